@@ -31,12 +31,12 @@ import (
 
 // New returns the HTTP handlers of a node: one for the public port and the S3 port, and one for the admin port.
 func New(s *node.Service) node.Handlers {
-	rt := publicRoutes(s)
-	public := newFront(s, guard(s, rt, rt.writeError), rt.writeError)
-	public.isQuick, public.enter = isQuick(s), rt.tenants.enter
+	rt := newPublicHandler(s)
+	public := newFront(s, setSecurityHeaders(s, rt, rt.writeError), rt.writeError)
+	public.isQuick, public.enter = isServedFromMemory(s), rt.tenants.admitRequest
 	byAPI := hashbin.NewRouter(s)
 	admin.AddRoutes(byAPI, s)
-	return node.Handlers{Public: public, Admin: adminRoutes(s, public.before(byAPI, hashbin.WriteError))}
+	return node.Handlers{Public: public, Admin: adminRoutes(s, public.withNext(byAPI, hashbin.WriteError))}
 }
 
 // root is the router of the public port. It passes each request to one of the HTTP APIs, or to a
@@ -58,7 +58,7 @@ type dialect struct {
 	anonymous string
 	// keys is true if the API accepts API keys in headers. root.ServeHTTP then exempts requests
 	// with a known key from the rate limit per client address. The API itself must rate-limit those
-	// requests: by key if it accepts the key, and otherwise by address, with [web.CountAnonymous].
+	// requests: by key if it accepts the key, and otherwise by address, with [web.RateLimitAnonymous].
 	keys bool
 	// preflights is like anonymous, but only for OPTIONS, which a router answers before any handler can apply a limit.
 	preflights string
@@ -77,7 +77,7 @@ func (d dialect) countsByAddress(r *http.Request) bool {
 func mainRouter(s *node.Service) *web.Router {
 	rt := hashbin.New(s)
 	admin.AddPublicRoutes(rt, s)
-	for path, h := range healthRoutes(s, codesOnly) {
+	for path, h := range healthRoutes(s, publicHealthReport) {
 		rt.Handle(http.MethodGet, path, web.NoBody, func(w http.ResponseWriter, r *http.Request, _ httprouter.Params) error {
 			return h(w, r)
 		})
@@ -97,40 +97,40 @@ func mainRouter(s *node.Service) *web.Router {
 	return rt
 }
 
-func publicRoutes(s *node.Service) *root {
+func newPublicHandler(s *node.Service) *root {
 	rt := mainRouter(s)
 	others := slices.Concat(rt.Routes(), pastewizard.PageRoutes())
 	bins, wizard, pastes := jsonbin.New(s), pastewizard.New(s), paste69.New(s, others)
-	s.Moving.SetReserved(ownPaths(pastes))
+	s.Moving.SetReserved(reservedIDChecker(pastes))
 	open := newTenants(s)
 	buckets := s3.New(s3.Services{Keys: s.Accounts, Objects: s.Objects, Limits: s.Limits, Memory: s.Content, Tenants: open, Node: s})
 	desk := dashboard.New(s, dashboard.APIs{
-		CreatePaste: pastes.CreateFor, Shorten: pastes.ShortenFor, Redirect: pastes.RedirectFor, SaveBin: bins.SaveFor,
-		ShareFolder: buckets.ShareFolder, RevokeFolders: buckets.RevokeFolders, Upload: buckets.Upload, StoreFile: buckets.StoreFile,
-		SignedURL: buckets.SignedURL,
+		CreatePaste: pastes.CreatePasteFromForm, Shorten: pastes.ShortenForUser, Redirect: pastes.UpdateLinkForUser, SaveBin: bins.SaveBinForUser,
+		ShareFolder: buckets.ShareFolder, RevokeFolders: buckets.RevokeFolders, Upload: buckets.ServeDashboardUpload, StoreFile: buckets.StoreFile,
+		SignedURL: buckets.PresignURL,
 	})
 	operators, domain := operator.New(s), s.Config().S3Domain
-	provider := logins.New(s, pastewizard.AfterLogin, operator.AfterLogin)
-	count := func(r *http.Request) error { return web.CountAnonymous(r, s.Limits, s.Config().TrustedProxies) }
+	provider := logins.New(s, pastewizard.PathAfterLogin, operator.PathAfterLogin)
+	count := func(r *http.Request) error { return web.RateLimitAnonymous(r, s.Limits, s.Config().TrustedProxies) }
 	shared := sharedPaths{objects: s.Objects, pastes: pastes}
 	return &root{count: count, tenants: open, dialects: []dialect{
-		{has: isMinIOHealth, serve: minioHealth(s), fail: buckets.WriteError},
-		{has: func(r *http.Request) bool { return isS3(r, domain) }, claims: isSignedForm, serve: buckets.ServeHTTP, fail: buckets.WriteError}, // early, because buckets may have any name
-		{has: byPath(site.IsAsset), serve: site.ServeAsset, fail: pastes.WriteError},
-		{has: byPath(operator.IsPage), serve: operators.ServeHTTP, fail: operators.WriteError, anonymous: "operator"},
-		{has: byPath(logins.IsPage), serve: provider.ServeHTTP, fail: provider.WriteError, anonymous: "logins"},
-		{has: byPath(dashboard.IsPage), serve: desk.ServeHTTP, fail: desk.WriteError, anonymous: "dashboard"},
-		{has: dashboard.IsCompose, serve: desk.Compose, fail: desk.WriteError},
-		{has: byPath(isJSONBin), serve: bins.ServeHTTP, fail: bins.WriteError, anonymous: accounts.APIJSONBin, keys: true},
-		{has: byPath(pastewizard.IsAPI), serve: wizard.ServeHTTP, fail: wizard.WriteError, anonymous: accounts.APIPasteWizard, keys: true},
-		{has: byPath(pastewizard.IsPage), claims: wizard.ClaimsPaste, serve: wizard.ServePage, fail: wizard.WritePageError, anonymous: accounts.APIPasteWizard},
-		{has: func(r *http.Request) bool { return s3.IsForm(r) && !pastes.TakesPost(r.URL.Path) }, claims: shared.isInBucket, serve: buckets.ServeHTTP, fail: buckets.WriteError},
-		{has: byPath(isPaste69), serve: pastes.ServeHTTP, fail: pastes.WriteError, preflights: accounts.APIPaste69},
+		{has: isMinIOHealth, serve: minioHealthHandler(s), fail: buckets.WriteError},
+		{has: func(r *http.Request) bool { return isS3Request(r, domain) }, claims: isSignedForm, serve: buckets.ServeHTTP, fail: buckets.WriteError}, // early, because buckets may have any name
+		{has: matchByPath(site.IsAsset), serve: site.ServeAsset, fail: pastes.WriteError},
+		{has: matchByPath(operator.IsPage), serve: operators.ServeHTTP, fail: operators.WriteError, anonymous: "operator"},
+		{has: matchByPath(logins.IsPage), serve: provider.ServeHTTP, fail: provider.WriteError, anonymous: "logins"},
+		{has: matchByPath(dashboard.IsPage), serve: desk.ServeHTTP, fail: desk.WriteError, anonymous: "dashboard"},
+		{has: dashboard.IsNewPasteForm, serve: desk.ServeNewPasteForm, fail: desk.WriteError},
+		{has: matchByPath(isJSONBinPath), serve: bins.ServeHTTP, fail: bins.WriteError, anonymous: accounts.APIJSONBin, keys: true},
+		{has: matchByPath(pastewizard.IsAPIPath), serve: wizard.ServeHTTP, fail: wizard.WriteError, anonymous: accounts.APIPasteWizard, keys: true},
+		{has: matchByPath(pastewizard.IsPage), claims: wizard.HandlesPastePath, serve: wizard.ServePage, fail: wizard.WritePageError, anonymous: accounts.APIPasteWizard},
+		{has: func(r *http.Request) bool { return s3.IsFormUpload(r) && !pastes.AcceptsPost(r.URL.Path) }, claims: shared.isInBucket, serve: buckets.ServeHTTP, fail: buckets.WriteError},
+		{has: matchByPath(isPaste69Path), serve: pastes.ServeHTTP, fail: pastes.WriteError, preflights: accounts.APIPaste69},
 		{has: func(*http.Request) bool { return true }, serve: rt.ServeHTTP, fail: hashbin.WriteError, preflights: accounts.APIHashBin},
 	}}
 }
 
-func byPath(has func(path string) bool) func(*http.Request) bool {
+func matchByPath(has func(path string) bool) func(*http.Request) bool {
 	return func(r *http.Request) bool { return has(r.URL.Path) }
 }
 
@@ -164,15 +164,15 @@ func (rt *root) writeError(w http.ResponseWriter, r *http.Request, err error) {
 	}
 }
 
-// isJSONBin reports whether a path is /v3 or below it.
-func isJSONBin(path string) bool {
+// isJSONBinPath reports whether a path is /v3 or below it.
+func isJSONBinPath(path string) bool {
 	first, _, _ := strings.Cut(strings.TrimPrefix(path, "/"), "/")
 	return first == "v3"
 }
 
-// isPaste69 reports whether a path belongs to the Paste69 API. That API gets every path except those of
+// isPaste69Path reports whether a path belongs to the Paste69 API. That API gets every path except those of
 // the other HTTP APIs, the node's own routes (such as health checks), and content downloads at /<CID>.
-func isPaste69(path string) bool {
+func isPaste69Path(path string) bool {
 	first, _, _ := strings.Cut(strings.TrimPrefix(path, "/"), "/")
 	switch first {
 	case "api", "v3", "livez", "readyz", "healthz", "openapi":
@@ -185,10 +185,10 @@ func isPaste69(path string) bool {
 
 type plainHandler func(w http.ResponseWriter, r *http.Request) error
 
-// codesOnly returns a node's health report for the public port: the status, and the codes of the
+// publicHealthReport returns a node's health report for the public port: the status, and the codes of the
 // reasons for it. The texts and numbers of the reasons would show details of the cluster, so only
 // the admin port has them.
-func codesOnly(h node.Health) any {
+func publicHealthReport(h node.Health) any {
 	codes := make([]string, 0, len(h.Reasons))
 	for _, r := range h.Reasons {
 		codes = append(codes, r.Code)
@@ -200,10 +200,12 @@ func codesOnly(h node.Health) any {
 	}{h.Status, h.Ready, codes}
 }
 
-func inFull(h node.Health) any { return h }
+func fullHealthReport(h node.Health) any { return h }
 
-// isHealth reports whether a path is that of a health check.
-func isHealth(path string) bool { return path == "/livez" || path == "/readyz" || path == "/healthz" }
+// isHealthPath reports whether a path is that of a health check.
+func isHealthPath(path string) bool {
+	return path == "/livez" || path == "/readyz" || path == "/healthz"
+}
 
 // healthRoutes returns the routes by which supervisors, load balancers and people check a node.
 func healthRoutes(s *node.Service, render func(node.Health) any) map[string]plainHandler {
@@ -241,7 +243,7 @@ func adminRoutes(s *node.Service, api http.Handler) http.Handler {
 	mux.HandleFunc("GET /debug/pprof/profile", pprof.Profile)
 	mux.HandleFunc("GET /debug/pprof/symbol", pprof.Symbol)
 	mux.HandleFunc("GET /debug/pprof/trace", pprof.Trace)
-	for path, h := range healthRoutes(s, inFull) {
+	for path, h := range healthRoutes(s, fullHealthReport) {
 		mux.HandleFunc("GET "+path, func(w http.ResponseWriter, r *http.Request) { _ = h(w, r) })
 	}
 	return mux

@@ -35,7 +35,7 @@ type front struct {
 	next    http.Handler
 	render  web.ErrorFunc // for requests that fail before any API handles them
 	logger  *slog.Logger
-	numbers *numbers
+	numbers *requestMetrics
 	slots   chan struct{}
 	// isQuick reports whether a request is answered at once from memory, like a health check. Such requests
 	// bypass the semaphore f.places, which limits concurrent requests. If isQuick is nil, no request bypasses it.
@@ -49,14 +49,14 @@ type front struct {
 
 func newFront(s *node.Service, next http.Handler, render web.ErrorFunc) *front {
 	return &front{
-		next: next, render: render, logger: httpserver.ClientLog(s.Logger()), numbers: newNumbers(s.Metrics()), slots: make(chan struct{}, requestsMax),
+		next: next, render: render, logger: httpserver.ClientLog(s.Logger()), numbers: newRequestMetrics(s.Metrics()), slots: make(chan struct{}, requestsMax),
 		linger: web.NewLinger(s.Closing()), onPanic: s.Recovered,
 	}
 }
 
-// before returns a copy of the middleware f that wraps a different handler, next. The copy shares
+// withNext returns a copy of the middleware f that wraps a different handler, next. The copy shares
 // f's metrics and f's limit on concurrent requests (requestsMax).
-func (f *front) before(next http.Handler, render web.ErrorFunc) *front {
+func (f *front) withNext(next http.Handler, render web.ErrorFunc) *front {
 	other := *f
 	other.next, other.render, other.enter = next, render, nil
 	return &other
@@ -72,22 +72,22 @@ func (f *front) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	h["X-Content-Type-Options"] = noSniff
 	ctx, rec := web.WithRecord(r.Context())
 	rec.Crowded = httpserver.Crowded(ctx)
-	r = r.WithContext(ctx) // a copy, which web.Track requires
-	sent := web.Track(w, r)
+	r = r.WithContext(ctx) // a copy, which web.EnforceMinRate requires
+	sent := web.EnforceMinRate(w, r)
 	f.numbers.inFlight.Inc()
 	defer func() {
 		f.numbers.inFlight.Dec()
 		trapped := f.recoverPanic(recover(), sent, r, rec, id)
-		sent.Finish()
+		sent.ExtendFlushDeadline()
 		took := time.Since(start)
 		f.numbers.observe(r, rec, sent, start, took)
-		f.log(r, rec, sent, id, took)
+		f.logRequest(r, rec, sent, id, took)
 		if trapped {
 			panic(http.ErrAbortHandler)
 		}
 		f.linger.DrainAfterResponse(sent) // may wait, so it runs last, when the request's slot is free
 	}()
-	own, leave, err := f.admit(r)
+	own, leave, err := f.acquireSlots(r)
 	if err != nil {
 		rec.Err = err
 		f.render(sent, r, err)
@@ -97,9 +97,9 @@ func (f *front) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	f.next.ServeHTTP(sent, own)
 }
 
-// admit counts a request against two concurrency limits: the node's overall limit, and the limit of
+// acquireSlots counts a request against two concurrency limits: the node's overall limit, and the limit of
 // the request's account or client address. Calling the returned function `leave` releases both slots.
-func (f *front) admit(r *http.Request) (with *http.Request, leave func(), err error) {
+func (f *front) acquireSlots(r *http.Request) (with *http.Request, leave func(), err error) {
 	if f.isQuick != nil && f.isQuick(r) {
 		return r, func() {}, nil
 	}
@@ -120,7 +120,7 @@ func (f *front) admit(r *http.Request) (with *http.Request, leave func(), err er
 	return with, func() { own(); free() }, nil
 }
 
-var errOverloaded = &storage.Error{Op: "api.admit", Kind: storage.KindUnavailable, Code: "overloaded"}
+var errOverloaded = &storage.Error{Op: "api.acquireSlots", Kind: storage.KindUnavailable, Code: "overloaded"}
 
 // requestID returns the client's own id if it is safe to log, or else a new one.
 func requestID(given string) string {
@@ -157,13 +157,13 @@ func (f *front) recoverPanic(panicked any, sent *web.Response, r *http.Request, 
 // RequestLine is the slog message of each entry in the access log.
 const RequestLine = "request"
 
-// log writes one line for a request to the node's own log. It logs a path only if the route
+// logRequest writes one line for a request to the node's own log. It logs a path only if the route
 // declares that its paths hold no secret. It never logs queries and headers.
-func (f *front) log(r *http.Request, rec *web.Record, sent *web.Response, id string, took time.Duration) {
+func (f *front) logRequest(r *http.Request, rec *web.Record, sent *web.Response, id string, took time.Duration) {
 	level := slog.LevelInfo
 	attrs := []slog.Attr{
 		slog.String("id", id), slog.String("method", r.Method), slog.String("dialect", rec.Dialect), slog.String("route", rec.Route),
-		slog.Int("status", sent.Status()), slog.Int64("bytes", sent.Bytes()), slog.Duration("took", took),
+		slog.Int("status", sent.Status()), slog.Int64("bytes", sent.BytesWritten()), slog.Duration("took", took),
 	}
 	if rec.Path != "" {
 		attrs = append(attrs, slog.String("path", rec.Path))

@@ -51,7 +51,7 @@ func testFront(t *testing.T) (*front, *web.Router, *journal) {
 	rt := web.NewRouter("test", hashbin.WriteError, nil)
 	return &front{
 		next: rt, render: hashbin.WriteError, logger: slog.New(slog.NewJSONHandler(log, nil)),
-		numbers: newNumbers(prometheus.NewRegistry()), slots: make(chan struct{}, 1),
+		numbers: newRequestMetrics(prometheus.NewRegistry()), slots: make(chan struct{}, 1),
 		linger: web.NewLinger(t.Context()), onPanic: func(any, []byte) {},
 	}, rt, log
 }
@@ -153,7 +153,7 @@ func TestTooManyRequests(t *testing.T) {
 	var wg sync.WaitGroup
 	wg.Go(func() { do(t, f, "/slow") })
 	<-started
-	w := do(t, f.before(http.NotFoundHandler(), hashbin.WriteError), "/other") // another port's front has the same places
+	w := do(t, f.withNext(http.NotFoundHandler(), hashbin.WriteError), "/other") // another port's front has the same places
 	if w.Code != http.StatusServiceUnavailable || w.Header().Get("Retry-After") == "" || !strings.Contains(w.Body.String(), "overloaded") {
 		t.Errorf("%d %s", w.Code, w.Body)
 	}
@@ -311,7 +311,7 @@ func TestCodesOnly(t *testing.T) {
 		{node.Health{Status: "ok", Ready: true}, `{"status":"ok","ready":true,"reasons":[]}`},
 		{node.Health{Status: "unavailable", Reasons: []health.Reason{{Code: "no_leader", Text: "n1", Count: 3}, {Code: "node_down"}}}, `{"status":"unavailable","ready":false,"reasons":["no_leader","node_down"]}`},
 	} {
-		b, err := json.Marshal(codesOnly(tt.health))
+		b, err := json.Marshal(publicHealthReport(tt.health))
 		if err != nil || string(b) != tt.want {
 			t.Errorf("%s, want %s", b, tt.want)
 		}
@@ -369,11 +369,11 @@ func TestFirstByteExcludesTransfer(t *testing.T) {
 		reg := prometheus.NewRegistry()
 		r := httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/", http.NoBody)
 		ctx, rec := web.WithRecord(r.Context())
-		sent := web.Track(httptest.NewRecorder(), r.WithContext(ctx))
+		sent := web.EnforceMinRate(httptest.NewRecorder(), r.WithContext(ctx))
 		if responds {
 			sent.WriteHeader(http.StatusOK)
 		}
-		newNumbers(reg).observe(r, rec, sent, sent.Began().Add(-time.Second), time.Hour)
+		newRequestMetrics(reg).observe(r, rec, sent, sent.StartTime().Add(-time.Second), time.Hour)
 		families, err := reg.Gather()
 		if err != nil {
 			t.Fatal(err)
@@ -392,10 +392,10 @@ func TestFirstByteExcludesTransfer(t *testing.T) {
 func TestMethodsAsLabels(t *testing.T) {
 	t.Parallel()
 	reg := prometheus.NewRegistry()
-	numbers := newNumbers(reg)
+	numbers := newRequestMetrics(reg)
 	w := httptest.NewRecorder()
 	r := httptest.NewRequestWithContext(t.Context(), "SECRETMETHOD", "/", http.NoBody)
-	numbers.observe(r, &web.Record{Err: storage.E("x", storage.KindInternal, nil)}, web.Track(w, r), time.Now(), time.Second)
+	numbers.observe(r, &web.Record{Err: storage.E("x", storage.KindInternal, nil)}, web.EnforceMinRate(w, r), time.Now(), time.Second)
 	families, err := reg.Gather()
 	if err != nil {
 		t.Fatal(err)

@@ -13,10 +13,10 @@ import (
 // headerMax limits the size of a request's URL and headers, in bytes.
 const headerMax = 36 << 10
 
-// fitHeader reports whether the URL and the headers of a request fit into headerMax. If they are too large,
+// headerFitsLimit reports whether the URL and the headers of a request fit into headerMax. If they are too large,
 // it first removes all cookies except the __Host- ones, which only this host can set. Otherwise other hosts
 // below the same domain could set so many cookies for this site that every request is refused.
-func fitHeader(r *http.Request) bool {
+func headerFitsLimit(r *http.Request) bool {
 	fits := func() bool {
 		size := len(r.RequestURI)
 		for name, values := range r.Header {
@@ -39,35 +39,35 @@ func fitHeader(r *http.Request) bool {
 	return fits()
 }
 
-// guard protects browsers from uploaded content, which has the same host as the pages. It runs before
+// setSecurityHeaders protects browsers from uploaded content, which has the same host as the pages. It runs before
 // all routes of the public port. It also reports clients that send X-Forwarded-For without being a
 // trusted proxy. The node's health report can then name a proxy that the operator forgot to configure.
 //
 // It refuses to serve content as the script of a service worker. Such a script would answer all
 // later requests of that browser to this host, forms and logins included. Browsers send the header
 // Service-Worker with the request for such a script, and no page can remove it.
-func guard(s *node.Service, next http.Handler, render web.ErrorFunc) http.Handler {
+func setSecurityHeaders(s *node.Service, next http.Handler, render web.ErrorFunc) http.Handler {
 	cfg := s.Config()
 	var hsts []string
 	if cfg.TLSCert != "" && !cfg.BehindTLS && cfg.HSTSMaxAge >= 0 {
 		hsts = []string{fmt.Sprintf("max-age=%.0f", cfg.HSTSMaxAge.Seconds())}
 	}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if !fitHeader(r) {
-			web.RecordOf(r).Err = storage.Invalid("api.guard", web.CodeInvalidHeader, "headers", "smaller")
+		if !headerFitsLimit(r) {
+			web.RecordOf(r).Err = storage.Invalid("api.setSecurityHeaders", web.CodeInvalidHeader, "headers", "smaller")
 			http.Error(w, "The headers of the request are too large", http.StatusRequestHeaderFieldsTooLarge)
 			return
 		}
-		proxied := web.FromProxy(r, cfg.TrustedProxies)
+		proxied := web.IsFromTrustedProxy(r, cfg.TrustedProxies)
 		if !proxied && len(r.Header["X-Forwarded-For"]) > 0 {
 			s.ReportForwarder(web.ClientAddr(r, nil))
 		}
-		watchLinks(s, w, r)
+		detectProxyMistakes(s, w, r)
 		if !proxied && hsts != nil { // behind a proxy, the proxy sets HSTS for its own host name
 			w.Header()["Strict-Transport-Security"] = hsts
 		}
 		if r.Header.Get("Service-Worker") == "script" {
-			err := storage.Invalid("api.guard", web.CodeInvalidHeader, "Service-Worker", "absent")
+			err := storage.Invalid("api.setSecurityHeaders", web.CodeInvalidHeader, "Service-Worker", "absent")
 			err.Text = "Nothing on this host can be installed as a service worker"
 			web.RecordOf(r).Err = err
 			render(w, r, err)

@@ -11,8 +11,8 @@ import (
 	"ringbin/api/web"
 )
 
-// numbers are the metrics of the public port.
-type numbers struct {
+// requestMetrics are the metrics of the public port.
+type requestMetrics struct {
 	inFlight prometheus.Gauge
 	requests *prometheus.CounterVec
 	seconds  *prometheus.HistogramVec
@@ -20,9 +20,9 @@ type numbers struct {
 	sent     *prometheus.CounterVec
 }
 
-func newNumbers(r *prometheus.Registry) *numbers {
+func newRequestMetrics(r *prometheus.Registry) *requestMetrics {
 	buckets := prometheus.ExponentialBuckets(0.0005, 2, 18)
-	n := &numbers{
+	n := &requestMetrics{
 		inFlight: prometheus.NewGauge(prometheus.GaugeOpts{
 			Namespace: "ringbin", Name: "http_requests_in_flight", Help: "HTTP requests in progress.",
 		}),
@@ -51,7 +51,7 @@ var methods = []string{
 	http.MethodGet, http.MethodHead, http.MethodPost, http.MethodPut, http.MethodPatch, http.MethodDelete, http.MethodOptions,
 }
 
-func (n *numbers) observe(r *http.Request, rec *web.Record, sent *web.Response, start time.Time, took time.Duration) {
+func (n *requestMetrics) observe(r *http.Request, rec *web.Record, sent *web.Response, start time.Time, took time.Duration) {
 	method := r.Method
 	if !slices.Contains(methods, method) {
 		method = "other"
@@ -59,9 +59,9 @@ func (n *numbers) observe(r *http.Request, rec *web.Record, sent *web.Response, 
 	n.requests.WithLabelValues(rec.Dialect, rec.Route, method, strconv.Itoa(sent.Status())).Inc()
 	n.seconds.WithLabelValues(rec.Dialect, rec.Route, method).Observe(took.Seconds())
 	waited := took // if there was no response, the client waited until the request ended
-	if began := sent.Began(); !began.IsZero() {
+	if began := sent.StartTime(); !began.IsZero() {
 		waited = began.Sub(start)
 	}
 	n.waited.WithLabelValues(rec.Dialect, rec.Route, method).Observe(waited.Seconds())
-	n.sent.WithLabelValues(rec.Dialect).Add(float64(sent.Bytes()))
+	n.sent.WithLabelValues(rec.Dialect).Add(float64(sent.BytesWritten()))
 }

@@ -21,15 +21,15 @@ var onePath = map[string]string{
 func TestOutcomeStandsInEveryDialect(t *testing.T) {
 	t.Parallel()
 	n, _ := openNode(t)
-	rt := publicRoutes(n.Service())
+	rt := newPublicHandler(n.Service())
 	f, _, _ := testFront(t)
 	fails := func(err error) http.Handler {
-		return f.before(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		return f.withNext(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			web.RecordOf(r).Err = err
 			rt.writeError(w, r, err)
 		}), rt.writeError)
 	}
-	full := f.before(http.NotFoundHandler(), rt.writeError)
+	full := f.withNext(http.NotFoundHandler(), rt.writeError)
 	full.slots = nil // nobody gets one
 	for _, tt := range []struct {
 		name    string

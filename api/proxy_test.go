@@ -47,7 +47,7 @@ func TestWrongLinks(t *testing.T) {
 		if c.behindTLS {
 			cfg.TrustedProxies = health.PrivateNetworks
 		}
-		if got := wrongLinks(r, cfg); (got == "") != (c.want == "") || !strings.Contains(got, c.want) {
+		if got := checkForwardedURLs(r, cfg); (got == "") != (c.want == "") || !strings.Contains(got, c.want) {
 			t.Errorf("%s: %q, want a text with %q", c.name, got, c.want)
 		}
 	}

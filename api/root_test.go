@@ -21,7 +21,7 @@ func TestWhoAnswersWhat(t *testing.T) {
 		"/openapi/paste69.yaml": false, "/v3/b": false, "/AAAAAAAA": false, "/AAAAAAAA.txt": false, "/AAAAAAAA/x": false,
 		"/" + long: false, "/" + long + ".tar.gz": false, "/" + long[1:]: true,
 	} {
-		if isPaste69(path) != want {
+		if isPaste69Path(path) != want {
 			t.Errorf("%s is Paste69's: %t", path, !want)
 		}
 	}
@@ -82,9 +82,9 @@ func TestPeopleGetPages(t *testing.T) {
 func TestOverloadedInEachDialect(t *testing.T) {
 	t.Parallel()
 	n, _ := openNode(t)
-	rt := publicRoutes(n.Service())
+	rt := newPublicHandler(n.Service())
 	f, _, _ := testFront(t)
-	f.render, f.next, f.isQuick = rt.writeError, rt, isQuick(n.Service())
+	f.render, f.next, f.isQuick = rt.writeError, rt, isServedFromMemory(n.Service())
 	f.slots <- struct{}{} // the one place is taken
 	for path, want := range map[string]string{
 		"/api/balance": `"code":"overloaded"`,

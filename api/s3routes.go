@@ -12,12 +12,13 @@ import (
 	"ringbin/node/service/objects"
 )
 
-// isS3 reports whether a request belongs to S3 by its port, host, headers or query, whatever its path.
-func isS3(r *http.Request, domain string) bool {
-	return httpserver.OnS3Port(r.Context()) || s3.Has(r, domain)
+// isS3Request reports whether a request belongs to S3 by its port, host, headers or query, whatever its path.
+func isS3Request(r *http.Request, domain string) bool {
+	return httpserver.OnS3Port(r.Context()) || s3.IsS3Request(r, domain)
 }
 
-// sharedPaths decides between S3 and the other APIs for requests on the public port that isS3 does not recognise.
+// sharedPaths decides between S3 and the other APIs for requests on the public port that isS3Request does not
+// recognise.
 type sharedPaths struct {
 	objects *objects.Service
 	pastes  *paste69.Dialect
@@ -25,7 +26,7 @@ type sharedPaths struct {
 
 // isSignedForm reports whether a request is an S3 form upload, even if its path is a route of another API.
 func isSignedForm(r *http.Request) bool {
-	return r.Method == http.MethodPost && s3.IsForm(r) && s3.HasPolicy(r)
+	return r.Method == http.MethodPost && s3.IsFormUpload(r) && s3.HasPostPolicy(r)
 }
 
 // isInBucket reports whether the path of an anonymous request begins with an existing bucket, and is neither a route
@@ -33,12 +34,14 @@ func isSignedForm(r *http.Request) bool {
 func (p sharedPaths) isInBucket(r *http.Request) bool {
 	bucket, key, _ := strings.Cut(strings.TrimPrefix(r.URL.Path, "/"), "/")
 	if key == "" { // each download of a paste comes here, so this must not wait for the leader
-		return isRead(r) && p.objects.Knows(bucket) && isPaste69(r.URL.Path) && !p.pastes.HasID(bucket)
+		return isGetOrHead(r) && p.objects.Knows(bucket) && isPaste69Path(r.URL.Path) && !p.pastes.IsRouteOrPaste(bucket)
 	}
-	return isPaste69(r.URL.Path) && !p.pastes.HasPath(r.URL) && p.objects.Exists(r.Context(), bucket)
+	return isPaste69Path(r.URL.Path) && !p.pastes.HasPath(r.URL) && p.objects.Exists(r.Context(), bucket)
 }
 
-func isRead(r *http.Request) bool { return r.Method == http.MethodGet || r.Method == http.MethodHead }
+func isGetOrHead(r *http.Request) bool {
+	return r.Method == http.MethodGet || r.Method == http.MethodHead
+}
 
 // minioHealthPath is the prefix of MinIO's health checks, which compose files and "mc ready" request.
 const minioHealthPath = "/minio/health/"
@@ -47,13 +50,14 @@ const minioHealthPath = "/minio/health/"
 func isMinIOHealth(r *http.Request) bool {
 	switch check, found := strings.CutPrefix(r.URL.Path, minioHealthPath); check {
 	case "live", "ready", "cluster", "cluster/read":
-		return found && isRead(r) && !s3.Signed(r)
+		return found && isGetOrHead(r) && !s3.IsSigned(r)
 	}
 	return false
 }
 
-// minioHealth returns the handler of MinIO's health checks. "live" corresponds to /livez, and the others to /readyz.
-func minioHealth(s *node.Service) http.HandlerFunc {
+// minioHealthHandler returns the handler of MinIO's health checks. "live" corresponds to /livez, and the others to
+// /readyz.
+func minioHealthHandler(s *node.Service) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		rec := web.RecordOf(r)
 		rec.Dialect, rec.Route, rec.Path = s3.Name, r.URL.Path, r.URL.Path

@@ -405,7 +405,7 @@ func TestFormsSurviveTheirLogin(t *testing.T) {
 func TestFormsSurviveLimits(t *testing.T) {
 	t.Parallel()
 	n, _ := openNode(t)
-	rt := publicRoutes(n.Service())
+	rt := newPublicHandler(n.Service())
 	for from, want := range map[string]bool{"same-origin": true, "cross-site": false} {
 		r := httptest.NewRequestWithContext(t.Context(), http.MethodPost, "/dashboard/links", strings.NewReader("do=shorten&title=My+title"))
 		r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
@@ -440,7 +440,7 @@ func TestMoneyOfAMonth(t *testing.T) {
 			t.Fatal(a.status, a.body)
 		}
 	}
-	spent := site.Money(cents)
+	spent := site.FormatMoney(cents)
 	if a := d.get("/dashboard", cookie); !strings.Contains(a.body, spent+" spent this month") {
 		t.Errorf("the overview lacks %s", spent)
 	}

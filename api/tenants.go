@@ -27,16 +27,16 @@ func newTenants(s *node.Service) *tenants {
 	return &tenants{s: s, anonymous: make(chan struct{}, anonymousMax)}
 }
 
-// enter counts a request as open for its tenant (an account or a client's address) until leave is called. It
+// admitRequest counts a request as open for its tenant (an account or a client's address) until leave is called. It
 // returns the request with this tenant in its context. If the tenant has too many open requests, the error
 // is KindRateLimited. If the node has too many open requests without a known key, it is KindUnavailable.
-func (c *tenants) enter(r *http.Request) (with *http.Request, leave func(), err error) {
+func (c *tenants) admitRequest(r *http.Request) (with *http.Request, leave func(), err error) {
 	settings, rec := c.s.Settings(), web.RecordOf(r)
 	account, isOperator := c.findKnownKey(r)
 	rec.Known = account != "" || isOperator
 	if account != "" {
 		who := fairshare.Account(account)
-		own, err := c.count(who, settings.ConcurrentKey, "key")
+		own, err := c.acquireSlot(who, settings.ConcurrentKey, "key")
 		if err != nil {
 			return r, nil, err
 		}
@@ -48,11 +48,11 @@ func (c *tenants) enter(r *http.Request) (with *http.Request, leave func(), err 
 	if addr.IsLoopback() || isOperator {
 		limit = 0 // no limit: the operator, a local program, or a proxy that sends no client addresses
 	}
-	own, err := c.count(who, limit, "ip")
+	own, err := c.acquireSlot(who, limit, "ip")
 	if err != nil {
 		return r, nil, err
 	}
-	if !isOperator && !s3.Signed(r) { // a signed S3 request moves to its account's limit before any work
+	if !isOperator && !s3.IsSigned(r) { // a signed S3 request moves to its account's limit before any work
 		select {
 		case c.anonymous <- struct{}{}:
 			counted := own
@@ -67,7 +67,7 @@ func (c *tenants) enter(r *http.Request) (with *http.Request, leave func(), err 
 }
 
 // withSlot returns a copy of r whose context records who sent the request and which concurrency slot
-// it occupies. The argument `own` releases that slot. tenants.Become may later move the request
+// it occupies. The argument `own` releases that slot. tenants.ChargeToAccount may later move the request
 // to another slot, so the returned function `leave` releases whichever slot is current.
 func withSlot(r *http.Request, who fairshare.Tenant, own func()) (with *http.Request, leave func()) {
 	at := &requestSlot{leave: own}
@@ -77,7 +77,7 @@ func withSlot(r *http.Request, who fairshare.Tenant, own func()) (with *http.Req
 // findKnownKey looks for the first known secret in a request's headers. For a key it returns the key's
 // account. For the operator's token or the backup token it sets isOperator.
 func (c *tenants) findKnownKey(r *http.Request) (account string, isOperator bool) {
-	for _, secret := range secretsOf(r.Header) {
+	for _, secret := range credentialHeaders(r.Header) {
 		if account := c.s.Accounts.AccountOf(secret); account != "" {
 			return account, false
 		}
@@ -94,16 +94,16 @@ type requestSlot struct{ leave func() }
 
 type slotKey struct{}
 
-// Become makes an S3 request in flight count against the concurrency limit of an account instead of that of the
-// client's address. An S3 request starts under its address, because the account is unknown until the signature
+// ChargeToAccount makes an S3 request in flight count against the concurrency limit of an account instead of that of
+// the client's address. An S3 request starts under its address, because the account is unknown until the signature
 // (of the request or its form) is verified. If the account is at its limit, the error is KindRateLimited.
-func (c *tenants) Become(r *http.Request, account string) (*http.Request, error) {
+func (c *tenants) ChargeToAccount(r *http.Request, account string) (*http.Request, error) {
 	at, ok := r.Context().Value(slotKey{}).(*requestSlot)
 	if !ok {
-		return r, storage.E("api.Become", storage.KindInternal, errors.New("the request was not counted"))
+		return r, storage.E("api.ChargeToAccount", storage.KindInternal, errors.New("the request was not counted"))
 	}
 	who := fairshare.Account(account)
-	leave, err := c.count(who, c.s.Settings().ConcurrentKey, "key")
+	leave, err := c.acquireSlot(who, c.s.Settings().ConcurrentKey, "key")
 	if err != nil {
 		return r, err
 	}
@@ -113,11 +113,11 @@ func (c *tenants) Become(r *http.Request, account string) (*http.Request, error)
 	return r.WithContext(fairshare.WithTenant(r.Context(), who)), nil
 }
 
-func (c *tenants) count(who fairshare.Tenant, limit int64, scope string) (leave func(), err error) {
+func (c *tenants) acquireSlot(who fairshare.Tenant, limit int64, scope string) (leave func(), err error) {
 	leave, ok := c.open.Enter(who, limit, networkMax)
 	if !ok {
 		return nil, &storage.Error{
-			Op: "api.count", Kind: storage.KindRateLimited, Code: "rate_limited", RetryAfter: time.Second,
+			Op: "api.acquireSlot", Kind: storage.KindRateLimited, Code: "rate_limited", RetryAfter: time.Second,
 			Details: map[string]any{"limit": limit, "scope": scope, "reason": "requests at a time"},
 		}
 	}
@@ -127,9 +127,9 @@ func (c *tenants) count(who fairshare.Tenant, limit int64, scope string) (leave 
 // networkMax limits the concurrent requests from one IPv6 network that carry no API key.
 const networkMax = requestsMax / 4
 
-// secretsOf returns the values of all headers that can carry an API key, for any of the HTTP APIs. It ignores
+// credentialHeaders returns the values of all headers that can carry an API key, for any of the HTTP APIs. It ignores
 // keys in the query or the body, so such requests count against the concurrency limit of the client's address.
-func secretsOf(h http.Header) []string {
+func credentialHeaders(h http.Header) []string {
 	var found []string
 	if scheme, secret, ok := strings.Cut(h.Get("Authorization"), " "); ok && !strings.HasPrefix(scheme, "AWS") { // a signature is no secret
 		found = append(found, strings.TrimSpace(secret))
@@ -142,10 +142,10 @@ func secretsOf(h http.Header) []string {
 	return found
 }
 
-// isQuick reports whether a request is answered at once, from memory: a health check, or an asset of the pages. Such
-// requests do not count against the concurrency limits, so that a load balancer does not drop a busy node.
-func isQuick(s *node.Service) func(r *http.Request) bool {
+// isServedFromMemory reports whether a request is answered at once, from memory: a health check, or an asset of the
+// pages. Such requests do not count against the concurrency limits, so that a load balancer does not drop a busy node.
+func isServedFromMemory(s *node.Service) func(r *http.Request) bool {
 	return func(r *http.Request) bool {
-		return isMinIOHealth(r) || (isHealth(r.URL.Path) || site.IsAsset(r.URL.Path)) && !isS3(r, s.Config().S3Domain)
+		return isMinIOHealth(r) || (isHealthPath(r.URL.Path) || site.IsAsset(r.URL.Path)) && !isS3Request(r, s.Config().S3Domain)
 	}
 }

@@ -82,7 +82,7 @@ func TestAnonymousClientsLeaveSlots(t *testing.T) {
 		for i := 0; i < len(header); i += 2 {
 			r.Header.Set(header[i], header[i+1])
 		}
-		_, leave, err = c.enter(r)
+		_, leave, err = c.admitRequest(r)
 		return leave, err
 	}
 	first, err := enter("192.0.2.1")

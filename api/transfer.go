@@ -7,11 +7,11 @@ import (
 	"ringbin/api/site/operator"
 )
 
-// ownPaths returns a function that reports whether a paste id is reserved, because the path /<id>
+// reservedIDChecker returns a function that reports whether a paste id is reserved, because the path /<id>
 // serves something other than a paste. An imported item must not have such an id.
-func ownPaths(pastes *paste69.Dialect) func(id string) bool {
+func reservedIDChecker(pastes *paste69.Dialect) func(id string) bool {
 	return func(id string) bool {
 		path := "/" + id
-		return pastes.IsReserved(id) || !isPaste69(path) || site.IsAsset(path) || operator.IsPage(path) || dashboard.IsPage(path)
+		return pastes.IsReservedID(id) || !isPaste69Path(path) || site.IsAsset(path) || operator.IsPage(path) || dashboard.IsPage(path)
 	}
 }

@@ -31,7 +31,7 @@ type detailsJSON struct {
 func renderDetails(s meta.ItemDetails) detailsJSON {
 	out := detailsJSON{
 		Link: abuse.LinkTo(s.Item), Kind: s.Item.Kind.String(), Target: web.OrNull(s.Target), Name: web.OrNull(s.Name),
-		Account: web.OrNull(s.Account), Created: rest.TimestampOrNull(s.Created), Expires: rest.TimestampOrNull(s.Expires), Private: s.Private, Blocked: s.Blocked,
+		Account: web.OrNull(s.Account), Created: rest.FormatTimeOrNull(s.Created), Expires: rest.FormatTimeOrNull(s.Expires), Private: s.Private, Blocked: s.Blocked,
 	}
 	if s.Target == "" {
 		out.CID = new(s.CID.String())
@@ -41,26 +41,26 @@ func renderDetails(s meta.ItemDetails) detailsJSON {
 
 // takeDown blocks the content or short link at the URL in the request's "link". If "block" is false, it unblocks it.
 func (d *dialect) takeDown(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
-	in, err := web.ReadObject(r)
+	in, err := web.ReadJSONObject(r)
 	if err != nil {
 		return err
 	}
-	link, reason, block := in.String("link"), in.String("reason"), in.Bool("block")
-	of, err := required("admin.takeDown", in, link, "link")
+	link, reason, block := in.StringMember("link"), in.StringMember("reason"), in.BoolMember("block")
+	of, err := requiredMember("admin.takeDown", in, link, "link")
 	if err != nil {
 		return err
 	}
-	details, err := d.s.Abuse.Block(r.Context(), c, of, rest.Or(block, true), rest.Or(reason, ""))
+	details, err := d.s.Abuse.Block(r.Context(), c, of, rest.ValueOr(block, true), rest.ValueOr(reason, ""))
 	if err != nil {
 		return err
 	}
-	return rest.Respond(w, http.StatusOK, renderDetails(details))
+	return rest.RespondJSON(w, http.StatusOK, renderDetails(details))
 }
 
 // listReports lists the links that were reported for abuse and wait for the operator's decision.
 // With the query parameter "link" it lists only that link.
 func (d *dialect) listReports(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
-	limit, at, err := web.Paging(r.URL.Query(), rest.PageDefault, rest.PageMax)
+	limit, at, err := web.ParsePaging(r.URL.Query(), rest.PageDefault, rest.PageMax)
 	if err != nil {
 		return err
 	}
@@ -92,19 +92,19 @@ func (d *dialect) listReports(w http.ResponseWriter, r *http.Request, _ httprout
 	for _, item := range page.Items {
 		one := reported{detailsJSON: renderDetails(item.Shown), Hidden: item.Hidden}
 		for _, by := range item.Reports {
-			one.Reports = append(one.Reports, report{rest.Timestamp(by.Time), by.Reason, web.OrNull(by.Contact)})
+			one.Reports = append(one.Reports, report{rest.FormatTime(by.Time), by.Reason, web.OrNull(by.Contact)})
 		}
 		out.Reported = append(out.Reported, one)
 	}
-	return rest.Respond(w, http.StatusOK, out)
+	return rest.RespondJSON(w, http.StatusOK, out)
 }
 
 func (d *dialect) dismissReports(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
-	in, err := web.ReadObject(r)
+	in, err := web.ReadJSONObject(r)
 	if err != nil {
 		return err
 	}
-	link, err := required("admin.dismissReports", in, in.String("link"), "link")
+	link, err := requiredMember("admin.dismissReports", in, in.StringMember("link"), "link")
 	if err != nil {
 		return err
 	}
@@ -112,7 +112,7 @@ func (d *dialect) dismissReports(w http.ResponseWriter, r *http.Request, _ httpr
 	if err != nil {
 		return err
 	}
-	return rest.Respond(w, http.StatusOK, renderDetails(details))
+	return rest.RespondJSON(w, http.StatusOK, renderDetails(details))
 }
 
 func (d *dialect) blockContent(w http.ResponseWriter, r *http.Request, p httprouter.Params, c accounts.Caller) error {
@@ -120,19 +120,19 @@ func (d *dialect) blockContent(w http.ResponseWriter, r *http.Request, p httprou
 	if err != nil {
 		return err
 	}
-	in, err := web.ReadObject(r)
+	in, err := web.ReadJSONObject(r)
 	if err != nil {
 		return err
 	}
-	block, reason := in.Bool("block"), in.String("reason")
+	block, reason := in.BoolMember("block"), in.StringMember("reason")
 	if err := in.Err(); err != nil {
 		return err
 	}
-	res, err := d.s.Content.BlockContent(r.Context(), c, cid, "", rest.Or(block, true), rest.Or(reason, ""))
+	res, err := d.s.Content.BlockContent(r.Context(), c, cid, "", rest.ValueOr(block, true), rest.ValueOr(reason, ""))
 	if err != nil {
 		return err
 	}
-	return rest.Respond(w, http.StatusOK, struct {
+	return rest.RespondJSON(w, http.StatusOK, struct {
 		CID     string `json:"cid"`
 		Blocked bool   `json:"blocked"`
 	}{res.CID.String(), res.Blocked})
@@ -150,7 +150,7 @@ func (d *dialect) listTakedowns(w http.ResponseWriter, r *http.Request, _ httpro
 	all, next, err := rest.ReadPage(r, func(limit int, at string) (state.Page[meta.Takedown], error) {
 		return d.s.Content.Takedowns(r.Context(), c, limit, at)
 	}, func(t meta.Takedown) entry {
-		e := entry{Target: web.OrNull(t.Target), Blocked: t.Block, Reason: t.Reason, At: rest.Timestamp(t.Time), Index: t.Index}
+		e := entry{Target: web.OrNull(t.Target), Blocked: t.Block, Reason: t.Reason, At: rest.FormatTime(t.Time), Index: t.Index}
 		if t.Target == "" {
 			e.CID = new(t.CID.String())
 		}
@@ -159,7 +159,7 @@ func (d *dialect) listTakedowns(w http.ResponseWriter, r *http.Request, _ httpro
 	if err != nil {
 		return err
 	}
-	return rest.Respond(w, http.StatusOK, struct {
+	return rest.RespondJSON(w, http.StatusOK, struct {
 		Takedowns []entry `json:"takedowns"`
 		Next      *string `json:"next_cursor"`
 	}{all, next})

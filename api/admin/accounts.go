@@ -32,7 +32,7 @@ const (
 
 func renderAccount(a meta.Account) accountJSON {
 	shown := accountJSON{
-		ID: a.ID, Email: a.Email, Name: a.Name, BalanceCents: a.BalanceCents, Disabled: a.Disabled, Role: roleUser, Created: rest.Timestamp(a.Created),
+		ID: a.ID, Email: a.Email, Name: a.Name, BalanceCents: a.BalanceCents, Disabled: a.Disabled, Role: roleUser, Created: rest.FormatTime(a.Created),
 		Number: web.OrNull(a.Number),
 	}
 	if a.Admin {
@@ -43,20 +43,20 @@ func renderAccount(a meta.Account) accountJSON {
 
 func (d *dialect) createAccount(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
 	const op = "admin.createAccount"
-	in, err := web.ReadObject(r)
+	in, err := web.ReadJSONObject(r)
 	if err != nil {
 		return err
 	}
-	email, name, balance := in.String("email"), in.String("name"), in.Int("balance_cents")
+	email, name, balance := in.StringMember("email"), in.StringMember("name"), in.IntMember("balance_cents")
 	var a accounts.NewAccount
-	if a.Email, err = required(op, in, email, "email"); err != nil {
+	if a.Email, err = requiredMember(op, in, email, "email"); err != nil {
 		return err
 	}
-	if a.Name, err = required(op, in, name, "name"); err != nil {
+	if a.Name, err = requiredMember(op, in, name, "name"); err != nil {
 		return err
 	}
-	a.BalanceCents = rest.Or(balance, 0)
-	idem, err := rest.Idempotency(r, in.Canonical())
+	a.BalanceCents = rest.ValueOr(balance, 0)
+	idem, err := rest.ParseIdempotency(r, in.CanonicalJSON())
 	if err != nil {
 		return err
 	}
@@ -65,7 +65,7 @@ func (d *dialect) createAccount(w http.ResponseWriter, r *http.Request, _ httpro
 		return err
 	}
 	rest.MarkReplayed(w, again)
-	return rest.Respond(w, http.StatusCreated, renderAccount(made))
+	return rest.RespondJSON(w, http.StatusCreated, renderAccount(made))
 }
 
 func (d *dialect) listAccounts(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
@@ -75,20 +75,20 @@ func (d *dialect) listAccounts(w http.ResponseWriter, r *http.Request, _ httprou
 	if err != nil {
 		return err
 	}
-	return rest.Respond(w, http.StatusOK, struct {
+	return rest.RespondJSON(w, http.StatusOK, struct {
 		Accounts []accountJSON `json:"accounts"`
 		Next     *string       `json:"next_cursor"`
 	}{all, next})
 }
 
 func (d *dialect) updateAccount(w http.ResponseWriter, r *http.Request, p httprouter.Params, c accounts.Caller) error {
-	in, err := web.ReadObject(r)
+	in, err := web.ReadJSONObject(r)
 	if err != nil {
 		return err
 	}
 	const op = "admin.updateAccount"
-	patch := accounts.AccountPatch{Disabled: in.Bool("disabled"), Name: in.String("name"), Email: in.String("email"), QuotaBytes: in.Int("quota_bytes")}
-	role := in.String("role")
+	patch := accounts.AccountPatch{Disabled: in.BoolMember("disabled"), Name: in.StringMember("name"), Email: in.StringMember("email"), QuotaBytes: in.IntMember("quota_bytes")}
+	role := in.StringMember("role")
 	if err := in.Err(); err != nil {
 		return err
 	}
@@ -105,24 +105,24 @@ func (d *dialect) updateAccount(w http.ResponseWriter, r *http.Request, p httpro
 	if err != nil {
 		return err
 	}
-	return rest.Respond(w, http.StatusOK, renderAccount(a))
+	return rest.RespondJSON(w, http.StatusOK, renderAccount(a))
 }
 
 func (d *dialect) deposit(w http.ResponseWriter, r *http.Request, p httprouter.Params, c accounts.Caller) error {
 	const op = "admin.deposit"
-	in, err := web.ReadObject(r)
+	in, err := web.ReadJSONObject(r)
 	if err != nil {
 		return err
 	}
-	amount, reference := in.Int("amount_cents"), in.String("reference")
-	ref, err := required(op, in, reference, "reference")
+	amount, reference := in.IntMember("amount_cents"), in.StringMember("reference")
+	ref, err := requiredMember(op, in, reference, "reference")
 	if err != nil {
 		return err
 	}
 	if amount == nil {
 		return storage.Invalid(op, "invalid_parameter", "amount_cents", "required: a positive integer")
 	}
-	idem, err := rest.Idempotency(r, in.Canonical())
+	idem, err := rest.ParseIdempotency(r, in.CanonicalJSON())
 	if err != nil {
 		return err
 	}
@@ -131,29 +131,29 @@ func (d *dialect) deposit(w http.ResponseWriter, r *http.Request, p httprouter.P
 		return err
 	}
 	rest.MarkReplayed(w, again)
-	return rest.Respond(w, http.StatusOK, struct {
+	return rest.RespondJSON(w, http.StatusOK, struct {
 		ID           string `json:"id"`
 		AccountID    string `json:"account_id"`
 		AmountCents  int64  `json:"amount_cents"`
 		BalanceAfter int64  `json:"balance_after_cents"`
 		Reference    string `json:"reference"`
 		CreatedAt    string `json:"created_at"`
-	}{got.EntryID, got.Account, got.AmountCents, got.BalanceAfterCents, got.Reference, rest.Timestamp(got.Created)})
+	}{got.EntryID, got.Account, got.AmountCents, got.BalanceAfterCents, got.Reference, rest.FormatTime(got.Created)})
 }
 
 func (d *dialect) createKeyFor(w http.ResponseWriter, r *http.Request, p httprouter.Params, c accounts.Caller) error {
-	in, err := web.ReadObject(r)
+	in, err := web.ReadJSONObject(r)
 	if err != nil {
 		return err
 	}
-	made, err := rest.MakeKey(d.s, r, c, p.ByName("id"), in, accounts.NewKey{
-		API: rest.Or(in.String("api"), accounts.APIHashBin), Scopes: rest.Or(in.Strings("scopes"), nil), RatePerMinute: in.Int("rate_limit_per_minute"),
-		AccessKey: rest.Or(in.String("access_key"), ""), Secret: rest.Or(in.String("secret"), ""), Buckets: rest.Or(in.Strings("buckets"), nil),
+	made, err := rest.CreateKey(d.s, r, c, p.ByName("id"), in, accounts.NewKey{
+		API: rest.ValueOr(in.StringMember("api"), accounts.APIHashBin), Scopes: rest.ValueOr(in.StringListMember("scopes"), nil), RatePerMinute: in.IntMember("rate_limit_per_minute"),
+		AccessKey: rest.ValueOr(in.StringMember("access_key"), ""), Secret: rest.ValueOr(in.StringMember("secret"), ""), Buckets: rest.ValueOr(in.StringListMember("buckets"), nil),
 	})
 	if err != nil {
 		return err
 	}
-	return rest.Respond(w, http.StatusOK, made)
+	return rest.RespondJSON(w, http.StatusOK, made)
 }
 
 func (d *dialect) listCredentialsOf(w http.ResponseWriter, r *http.Request, p httprouter.Params, c accounts.Caller) error {

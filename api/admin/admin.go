@@ -31,36 +31,36 @@ func AddPublicRoutes(rt *web.Router, s *node.Service) { (&dialect{s: s}).addRout
 func AddRoutes(rt *web.Router, s *node.Service) { (&dialect{s: s, adminPort: true}).addRoutes(rt) }
 
 func (d *dialect) addRoutes(rt *web.Router) {
-	rt.Handle(http.MethodPost, "/api/admin/accounts", web.SmallBody, d.asOperator(d.createAccount))
-	rt.Handle(http.MethodGet, "/api/admin/accounts", web.NoBody, d.asOperator(d.listAccounts))
-	rt.Handle(http.MethodPatch, "/api/admin/accounts/:id", web.SmallBody, d.asOperator(d.updateAccount))
-	rt.Handle(http.MethodPost, "/api/admin/accounts/:id/deposit", web.SmallBody, d.asOperator(d.deposit))
-	rt.Handle(http.MethodPost, "/api/admin/accounts/:id/apikeys", web.SmallBody, d.asOperator(d.createKeyFor))
-	rt.Handle(http.MethodPost, "/api/admin/accounts/:id/items", d.importLimit(), d.asOperator(d.importItem))
-	rt.Handle(http.MethodGet, "/api/admin/accounts/:id/credentials", web.NoBody, d.asOperator(d.listCredentialsOf))
-	rt.Handle(http.MethodDelete, "/api/admin/accounts/:id/credentials/:credential", web.NoBody, d.asOperator(d.revokeCredentialOf))
-	rt.Handle(http.MethodDelete, "/api/admin/content/:cid", web.SmallBody, d.asOperator(d.blockContent))
-	rt.Handle(http.MethodGet, "/api/admin/takedowns", web.NoBody, d.asOperator(d.listTakedowns))
-	rt.Handle(http.MethodPost, "/api/admin/takedowns", web.SmallBody, d.asOperator(d.takeDown))
-	rt.Handle(http.MethodGet, "/api/admin/reports", web.NoBody, d.asOperator(d.listReports))
-	rt.Handle(http.MethodPost, "/api/admin/reports/dismiss", web.SmallBody, d.asOperator(d.dismissReports))
-	rt.Handle(http.MethodGet, "/api/admin/s3/targets", web.NoBody, d.asOperator(d.listWebhooks))
-	rt.Handle(http.MethodPut, "/api/admin/s3/targets/:name", web.SmallBody, d.asOperator(d.setWebhook))
-	rt.Handle(http.MethodDelete, "/api/admin/s3/targets/:name", web.NoBody, d.asOperator(d.removeWebhook))
-	rt.Handle(http.MethodPost, "/api/admin/s3/resume-events", web.NoBody, d.asOperator(d.resumeWebhooks))
-	rt.Handle(http.MethodGet, "/api/admin/settings", web.NoBody, d.asOperator(d.getSettings))
-	rt.Handle(http.MethodPatch, "/api/admin/settings", web.SmallBody, d.asOperator(d.setSettings))
-	rt.Handle(http.MethodGet, "/api/admin/cluster", web.NoBody, d.asOperator(d.getClusterStatus))
-	rt.Handle(http.MethodGet, "/api/admin/cluster/events", web.NoBody, d.asOperator(d.listClusterEvents))
-	rt.Handle(http.MethodDelete, "/api/admin/cluster/nodes/:id", web.NoBody, d.asOperator(d.removeNode))
-	rt.Handle(http.MethodPost, "/api/admin/cluster/nodes/:id/leave", web.SmallBody, d.asOperator(d.leave))
-	rt.Handle(http.MethodDelete, "/api/admin/cluster/nodes/:id/leave", web.NoBody, d.asOperator(d.abortLeave))
-	rt.Handle(http.MethodPost, "/api/admin/cluster/nodes/:id/remove-drive", web.SmallBody, d.asOperator(d.removeDrive))
-	rt.Handle(http.MethodPost, "/api/admin/cluster/probe-drives", web.SmallBody, d.asOperator(d.probeDrives))
-	rt.Handle(http.MethodPost, "/api/admin/cluster/moves", web.SmallBody, d.asOperator(d.holdRebalance))
-	rt.Handle(http.MethodGet, "/api/admin/backup/snapshot", web.NoBody, d.asBackup(d.getSnapshot))
-	rt.Handle(http.MethodGet, "/api/admin/backup/blobs/:cid", web.NoBody, d.asBackup(d.getStoredBlob))
-	rt.Handle(http.MethodPost, "/api/admin/backup/finished", web.NoBody, d.asBackup(d.finishBackup))
+	rt.Handle(http.MethodPost, "/api/admin/accounts", web.SmallBody, d.requireOperator(d.createAccount))
+	rt.Handle(http.MethodGet, "/api/admin/accounts", web.NoBody, d.requireOperator(d.listAccounts))
+	rt.Handle(http.MethodPatch, "/api/admin/accounts/:id", web.SmallBody, d.requireOperator(d.updateAccount))
+	rt.Handle(http.MethodPost, "/api/admin/accounts/:id/deposit", web.SmallBody, d.requireOperator(d.deposit))
+	rt.Handle(http.MethodPost, "/api/admin/accounts/:id/apikeys", web.SmallBody, d.requireOperator(d.createKeyFor))
+	rt.Handle(http.MethodPost, "/api/admin/accounts/:id/items", d.importLimit(), d.requireOperator(d.importItem))
+	rt.Handle(http.MethodGet, "/api/admin/accounts/:id/credentials", web.NoBody, d.requireOperator(d.listCredentialsOf))
+	rt.Handle(http.MethodDelete, "/api/admin/accounts/:id/credentials/:credential", web.NoBody, d.requireOperator(d.revokeCredentialOf))
+	rt.Handle(http.MethodDelete, "/api/admin/content/:cid", web.SmallBody, d.requireOperator(d.blockContent))
+	rt.Handle(http.MethodGet, "/api/admin/takedowns", web.NoBody, d.requireOperator(d.listTakedowns))
+	rt.Handle(http.MethodPost, "/api/admin/takedowns", web.SmallBody, d.requireOperator(d.takeDown))
+	rt.Handle(http.MethodGet, "/api/admin/reports", web.NoBody, d.requireOperator(d.listReports))
+	rt.Handle(http.MethodPost, "/api/admin/reports/dismiss", web.SmallBody, d.requireOperator(d.dismissReports))
+	rt.Handle(http.MethodGet, "/api/admin/s3/targets", web.NoBody, d.requireOperator(d.listWebhooks))
+	rt.Handle(http.MethodPut, "/api/admin/s3/targets/:name", web.SmallBody, d.requireOperator(d.setWebhook))
+	rt.Handle(http.MethodDelete, "/api/admin/s3/targets/:name", web.NoBody, d.requireOperator(d.removeWebhook))
+	rt.Handle(http.MethodPost, "/api/admin/s3/resume-events", web.NoBody, d.requireOperator(d.resumeWebhooks))
+	rt.Handle(http.MethodGet, "/api/admin/settings", web.NoBody, d.requireOperator(d.getSettings))
+	rt.Handle(http.MethodPatch, "/api/admin/settings", web.SmallBody, d.requireOperator(d.setSettings))
+	rt.Handle(http.MethodGet, "/api/admin/cluster", web.NoBody, d.requireOperator(d.getClusterStatus))
+	rt.Handle(http.MethodGet, "/api/admin/cluster/events", web.NoBody, d.requireOperator(d.listClusterEvents))
+	rt.Handle(http.MethodDelete, "/api/admin/cluster/nodes/:id", web.NoBody, d.requireOperator(d.removeNode))
+	rt.Handle(http.MethodPost, "/api/admin/cluster/nodes/:id/leave", web.SmallBody, d.requireOperator(d.startLeave))
+	rt.Handle(http.MethodDelete, "/api/admin/cluster/nodes/:id/leave", web.NoBody, d.requireOperator(d.abortLeave))
+	rt.Handle(http.MethodPost, "/api/admin/cluster/nodes/:id/remove-drive", web.SmallBody, d.requireOperator(d.removeDrive))
+	rt.Handle(http.MethodPost, "/api/admin/cluster/probe-drives", web.SmallBody, d.requireOperator(d.probeDrives))
+	rt.Handle(http.MethodPost, "/api/admin/cluster/moves", web.SmallBody, d.requireOperator(d.holdRebalance))
+	rt.Handle(http.MethodGet, "/api/admin/backup/snapshot", web.NoBody, d.requireBackupToken(d.getSnapshot))
+	rt.Handle(http.MethodGet, "/api/admin/backup/blobs/:cid", web.NoBody, d.requireBackupToken(d.getStoredBlob))
+	rt.Handle(http.MethodPost, "/api/admin/backup/finished", web.NoBody, d.requireBackupToken(d.finishBackup))
 }
 
 // importLimit allows the description and the content of the largest kind of item.
@@ -71,39 +71,39 @@ func (d *dialect) importLimit() web.BodyLimit {
 	}}
 }
 
-// asOperator requires the operator's token.
-func (d *dialect) asOperator(h rest.CallerHandler) web.Handler {
-	return d.withToken(d.s.Accounts.AuthenticateOperator, h)
+// requireOperator requires the operator's token.
+func (d *dialect) requireOperator(h rest.CallerHandler) web.Handler {
+	return d.requireToken(d.s.Accounts.AuthenticateOperator, h)
 }
 
-// asBackup requires the backup token or the operator's.
-func (d *dialect) asBackup(h rest.CallerHandler) web.Handler {
-	return d.withToken(d.s.Accounts.AuthenticateBackup, h)
+// requireBackupToken requires the backup token or the operator's.
+func (d *dialect) requireBackupToken(h rest.CallerHandler) web.Handler {
+	return d.requireToken(d.s.Accounts.AuthenticateBackup, h)
 }
 
-// withToken requires a token that the function `authenticate` accepts. If the setting admin_api
+// requireToken requires a token that the function `authenticate` accepts. If the setting admin_api
 // switches the operator's endpoints off, the public port answers as if they did not exist.
-func (d *dialect) withToken(authenticate func(ctx context.Context, token string) (accounts.Caller, error), h rest.CallerHandler) web.Handler {
+func (d *dialect) requireToken(authenticate func(ctx context.Context, token string) (accounts.Caller, error), h rest.CallerHandler) web.Handler {
 	return func(w http.ResponseWriter, r *http.Request, p httprouter.Params) error {
 		if !d.adminPort && !d.s.Settings().AdminAPI {
-			return &storage.Error{Op: "admin.withToken", Kind: storage.KindNotFound, Code: web.CodeEndpointNotFound}
+			return &storage.Error{Op: "admin.requireToken", Kind: storage.KindNotFound, Code: web.CodeEndpointNotFound}
 		}
 		rest.AllowListedOrigin(d.s, w, r)
-		token := rest.Bearer(r)
+		token := rest.BearerToken(r)
 		if token == "" {
 			token = r.Header.Get("X-Admin-Token")
 		}
 		c, err := authenticate(r.Context(), token)
 		if err != nil {
-			return rest.CountRefused(d.s, w, r, err)
+			return rest.CountFailedAuth(d.s, w, r, err)
 		}
 		return h(w, r, p, c)
 	}
 }
 
-// required returns *v, the value of the mandatory JSON member `name`. It returns an error if the
+// requiredMember returns *v, the value of the mandatory JSON member `name`. It returns an error if the
 // member is missing (v is nil), or if the body `in` is invalid.
-func required(op string, in *web.Object, v *string, name string) (string, error) {
+func requiredMember(op string, in *web.Object, v *string, name string) (string, error) {
 	if err := in.Err(); err != nil {
 		return "", err
 	}

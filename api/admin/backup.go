@@ -40,7 +40,7 @@ func (d *dialect) finishBackup(w http.ResponseWriter, r *http.Request, _ httprou
 	if err := d.s.FinishBackup(r.Context(), c); err != nil {
 		return err
 	}
-	return rest.Respond(w, http.StatusOK, struct {
+	return rest.RespondJSON(w, http.StatusOK, struct {
 		Recorded bool `json:"recorded"`
 	}{true})
 }

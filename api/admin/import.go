@@ -48,13 +48,13 @@ func (d *dialect) importItem(w http.ResponseWriter, r *http.Request, p httproute
 	}
 	sizeMax, err := d.s.Moving.Check(ctx, c, in.Account, in.Item)
 	if err == nil {
-		err = checkTexts(&in.Item)
+		err = validateImportedFields(&in.Item)
 	}
 	if err != nil {
 		return err
 	}
 	if in.Kind.HasContent() {
-		release, err := d.receiveItem(ctx, &in, body, sizeMax)
+		release, err := d.receiveItemContent(ctx, &in, body, sizeMax)
 		defer release()
 		if err != nil {
 			return err
@@ -64,12 +64,12 @@ func (d *dialect) importItem(w http.ResponseWriter, r *http.Request, p httproute
 	if err != nil {
 		return err
 	}
-	return rest.Respond(w, http.StatusOK, map[string]bool{"created": created})
+	return rest.RespondJSON(w, http.StatusOK, map[string]bool{"created": created})
 }
 
-// checkTexts validates an imported item's language, name and target URL, and cleans a link's title.
+// validateImportedFields validates an imported item's language, name and target URL, and cleans a link's title.
 // The rules are those of the API that normally creates such items.
-func checkTexts(i *transfer.Item) error {
+func validateImportedFields(i *transfer.Item) error {
 	switch {
 	case !languageName.MatchString(i.Language):
 		return storage.Invalid(opImport, web.CodeInvalidParameter, "language", "at most 32 letters, digits and +#._-")
@@ -84,9 +84,9 @@ func checkTexts(i *transfer.Item) error {
 	return nil
 }
 
-// receiveItem reads the content of an item, and checks it against the item's CID and the rules of its kind.
+// receiveItemContent reads the content of an item, and checks it against the item's CID and the rules of its kind.
 // Pastes and extra-large (XL) bins are buffered on disk. release frees the content and is never nil.
-func (d *dialect) receiveItem(ctx context.Context, in *transfer.Incoming, body io.Reader, sizeMax int64) (release func(), err error) {
+func (d *dialect) receiveItemContent(ctx context.Context, in *transfer.Incoming, body io.Reader, sizeMax int64) (release func(), err error) {
 	release = func() {}
 	size, sent := in.CID.Size(), storage.NewHasher()
 	if size == 0 {
@@ -98,7 +98,7 @@ func (d *dialect) receiveItem(ctx context.Context, in *transfer.Incoming, body i
 	var text naming.UTF8
 	body = io.TeeReader(io.TeeReader(io.LimitReader(body, size+1), sent), textWriter{&text})
 	if in.Kind == transfer.Bin || in.Kind == transfer.Schema {
-		body = rawjson.NewReader(fields.JSONText(body, ""))
+		body = rawjson.NewReader(fields.JSONToUTF8(body, ""))
 	}
 	if in.Kind == transfer.Paste || in.XL && in.Kind == transfer.Bin {
 		if in.Received, err = d.s.Content.Receive(ctx, body, size+1, -1, pastes.HeadBytes); err == nil {
@@ -123,20 +123,20 @@ func (d *dialect) receiveItem(ctx context.Context, in *transfer.Incoming, body i
 	if cid, err := sent.CID(); err != nil || cid != in.CID {
 		return release, &storage.Error{Op: opImport, Kind: storage.KindInvalid, Code: "hash_mismatch", Text: "The content is not the one that cid names"}
 	}
-	return release, describeContent(in, &text)
+	return release, deriveContentFields(in, &text)
 }
 
-// describeContent derives fields of an imported item from its content, such as the media type or
+// deriveContentFields derives fields of an imported item from its content, such as the media type or
 // the CID. It refuses content that the normal API for such items would not store.
-func describeContent(in *transfer.Incoming, text *naming.UTF8) error {
+func deriveContentFields(in *transfer.Incoming, text *naming.UTF8) error {
 	switch {
 	case in.Kind == transfer.Note && !text.Valid():
 		return storage.Invalid(opImport, web.CodeInvalidParameter, "content", "text in UTF-8")
 	case in.Kind == transfer.Schema && schema.Check(in.Content) != nil:
 		return storage.Invalid(opImport, web.CodeInvalidParameter, "content", "a JSON Schema of draft 7 without remote $ref")
 	case in.Kind == transfer.Paste:
-		in.UTF8 = naming.Text(text, in.Received.Head)
-		described := naming.Describe([]string{in.Name}, []string{in.Extension}, in.Received.Head, in.UTF8)
+		in.UTF8 = naming.IsText(text, in.Received.Head)
+		described := naming.DeriveNameAndType([]string{in.Name}, []string{in.Extension}, in.Received.Head, in.UTF8)
 		in.Name, in.Extension, in.MediaType = described.Name, described.Extension, described.MediaType
 	case in.Received != nil:
 		in.CID = in.Received.CID // JSON is stored without white space

@@ -31,24 +31,24 @@ func (d *dialect) listClusterEvents(w http.ResponseWriter, r *http.Request, _ ht
 	all, next, err := rest.ReadPage(r, func(limit int, at string) (state.Page[node.Event], error) {
 		return d.s.Events(r.Context(), c, limit, at)
 	}, func(e node.Event) event {
-		words := site.TellEvent(e)
-		return event{rest.Timestamp(e.Date), e.Kind, plainSpaces.Replace(words.What), plainSpaces.Replace(words.More), e.Subject, e.Text, e.Amount}
+		words := site.DescribeEvent(e)
+		return event{rest.FormatTime(e.Date), e.Kind, plainSpaces.Replace(words.What), plainSpaces.Replace(words.More), e.Subject, e.Text, e.Amount}
 	})
 	if err != nil {
 		return err
 	}
-	return rest.Respond(w, http.StatusOK, struct {
+	return rest.RespondJSON(w, http.StatusOK, struct {
 		Events []event `json:"events"`
 		Next   *string `json:"next_cursor"`
 	}{all, next})
 }
 
-func (d *dialect) leave(w http.ResponseWriter, r *http.Request, p httprouter.Params, c accounts.Caller) error {
-	in, err := web.ReadObject(r)
+func (d *dialect) startLeave(w http.ResponseWriter, r *http.Request, p httprouter.Params, c accounts.Caller) error {
+	in, err := web.ReadJSONObject(r)
 	if err != nil {
 		return err
 	}
-	force := in.Bool("force")
+	force := in.BoolMember("force")
 	if err := in.Err(); err != nil {
 		return err
 	}
@@ -56,14 +56,14 @@ func (d *dialect) leave(w http.ResponseWriter, r *http.Request, p httprouter.Par
 	if err != nil {
 		return err
 	}
-	l, err := d.s.Leave(r.Context(), c, id, rest.Or(force, false))
+	l, err := d.s.Leave(r.Context(), c, id, rest.ValueOr(force, false))
 	if err != nil {
 		return err
 	}
 	if l.Warnings == nil {
 		l.Warnings = []string{}
 	}
-	return rest.Respond(w, http.StatusOK, l)
+	return rest.RespondJSON(w, http.StatusOK, l)
 }
 
 func (d *dialect) abortLeave(w http.ResponseWriter, r *http.Request, p httprouter.Params, c accounts.Caller) error {
@@ -74,15 +74,15 @@ func (d *dialect) abortLeave(w http.ResponseWriter, r *http.Request, p httproute
 	if err := d.s.AbortLeave(r.Context(), c, id); err != nil {
 		return err
 	}
-	return rest.Respond(w, http.StatusOK, node.Leaving{ID: string(id), Warnings: []string{}})
+	return rest.RespondJSON(w, http.StatusOK, node.Leaving{ID: string(id), Warnings: []string{}})
 }
 
 func (d *dialect) probeDrives(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
-	in, err := web.ReadObject(r)
+	in, err := web.ReadJSONObject(r)
 	if err != nil {
 		return err
 	}
-	member := in.String("node")
+	member := in.StringMember("node")
 	if err := in.Err(); err != nil {
 		return err
 	}
@@ -96,17 +96,17 @@ func (d *dialect) probeDrives(w http.ResponseWriter, r *http.Request, _ httprout
 	if err != nil {
 		return err
 	}
-	return rest.Respond(w, http.StatusOK, struct {
+	return rest.RespondJSON(w, http.StatusOK, struct {
 		Unfinished []string `json:"unfinished"`
 	}{unfinished})
 }
 
 func (d *dialect) removeDrive(w http.ResponseWriter, r *http.Request, p httprouter.Params, c accounts.Caller) error {
-	in, err := web.ReadObject(r)
+	in, err := web.ReadJSONObject(r)
 	if err != nil {
 		return err
 	}
-	path, force := rest.Or(in.String("path"), ""), rest.Or(in.Bool("force"), false)
+	path, force := rest.ValueOr(in.StringMember("path"), ""), rest.ValueOr(in.BoolMember("force"), false)
 	if err := in.Err(); err != nil {
 		return err
 	}
@@ -121,15 +121,15 @@ func (d *dialect) removeDrive(w http.ResponseWriter, r *http.Request, p httprout
 	if err != nil {
 		return err
 	}
-	return rest.Respond(w, http.StatusOK, status)
+	return rest.RespondJSON(w, http.StatusOK, status)
 }
 
 func (d *dialect) holdRebalance(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
-	in, err := web.ReadObject(r)
+	in, err := web.ReadJSONObject(r)
 	if err != nil {
 		return err
 	}
-	hold := in.Bool("hold")
+	hold := in.BoolMember("hold")
 	if err := in.Err(); err != nil {
 		return err
 	}
@@ -139,7 +139,7 @@ func (d *dialect) holdRebalance(w http.ResponseWriter, r *http.Request, _ httpro
 	if err := d.s.HoldMoves(r.Context(), c, *hold); err != nil {
 		return err
 	}
-	return rest.Respond(w, http.StatusOK, struct {
+	return rest.RespondJSON(w, http.StatusOK, struct {
 		Held bool `json:"held"`
 	}{*hold})
 }
@@ -149,7 +149,7 @@ func (d *dialect) getClusterStatus(w http.ResponseWriter, r *http.Request, _ htt
 	if err != nil {
 		return err
 	}
-	return rest.Respond(w, http.StatusOK, s)
+	return rest.RespondJSON(w, http.StatusOK, s)
 }
 
 func (d *dialect) removeNode(w http.ResponseWriter, r *http.Request, p httprouter.Params, c accounts.Caller) error {
@@ -160,7 +160,7 @@ func (d *dialect) removeNode(w http.ResponseWriter, r *http.Request, p httproute
 	if err := d.s.RemoveNode(r.Context(), c, id); err != nil {
 		return err
 	}
-	return rest.Respond(w, http.StatusOK, struct {
+	return rest.RespondJSON(w, http.StatusOK, struct {
 		ID      string `json:"id"`
 		Removed bool   `json:"removed"`
 	}{string(id), true})

@@ -19,11 +19,11 @@ func (d *dialect) writeSettings(w http.ResponseWriter, s meta.Settings) error {
 	if s.CORSOrigins == nil {
 		s.CORSOrigins = []string{}
 	}
-	return rest.Respond(w, http.StatusOK, s)
+	return rest.RespondJSON(w, http.StatusOK, s)
 }
 
 func (d *dialect) setSettings(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
-	in, err := web.ReadObject(r)
+	in, err := web.ReadJSONObject(r)
 	if err != nil {
 		return err
 	}

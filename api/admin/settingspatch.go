@@ -28,8 +28,8 @@ func readSettingsPatch(in *web.Object, current meta.Settings) (meta.SettingsPatc
 	r := patchReader{settings: meta.DescribeSettings(), current: current, faults: map[string][]web.Fault{}}
 	r.readGroup("", in.Members())
 	return r.patch, cmp.Or(
-		web.Faults(op, web.CodeInvalidJSON, r.faults[web.CodeInvalidJSON]...),
-		web.Faults(op, web.CodeInvalidParameter, r.faults[web.CodeInvalidParameter]...),
+		web.InvalidFieldsError(op, web.CodeInvalidJSON, r.faults[web.CodeInvalidJSON]...),
+		web.InvalidFieldsError(op, web.CodeInvalidParameter, r.faults[web.CodeInvalidParameter]...),
 	)
 }
 
@@ -44,10 +44,10 @@ func (r *patchReader) readGroup(prefix string, members map[string]json.RawMessag
 		case string(members[key]) == "null":
 		case !strings.Contains(key, ".") && r.readMember(name, members[key]):
 		case prefix == "":
-			r.reject(web.CodeInvalidParameter, cmp.Or(key, `""`), "is not a setting")
+			r.addFault(web.CodeInvalidParameter, cmp.Or(key, `""`), "is not a setting")
 		default:
 			group, _, _ := strings.Cut(prefix, ".")
-			r.reject(web.CodeInvalidJSON, group, prefix+key+" is not a setting")
+			r.addFault(web.CodeInvalidJSON, group, prefix+key+" is not a setting")
 		}
 	}
 }
@@ -59,13 +59,13 @@ func (r *patchReader) readMember(name string, value json.RawMessage) (known bool
 		case info.Name == name:
 			if e, ok := errors.AsType[*storage.Error](info.Set(&r.patch, r.current, value)); ok {
 				want, _ := e.Details[name].(string)
-				r.reject(e.Code, name, want)
+				r.addFault(e.Code, name, want)
 			}
 			return true
 		case strings.HasPrefix(info.Name, name+"."):
 			var members map[string]json.RawMessage
 			if json.Unmarshal(value, &members) != nil {
-				r.reject(web.CodeInvalidJSON, name, "must be an object with settings such as "+info.Name)
+				r.addFault(web.CodeInvalidJSON, name, "must be an object with settings such as "+info.Name)
 			}
 			r.readGroup(name+".", members)
 			return true
@@ -74,6 +74,6 @@ func (r *patchReader) readMember(name string, value json.RawMessage) (known bool
 	return false
 }
 
-func (r *patchReader) reject(code, field, want string) {
+func (r *patchReader) addFault(code, field, want string) {
 	r.faults[code] = append(r.faults[code], web.Fault{Field: field, Want: want})
 }

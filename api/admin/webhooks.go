@@ -30,30 +30,30 @@ func (d *dialect) listWebhooks(w http.ResponseWriter, r *http.Request, _ httprou
 	for i, t := range all {
 		webhooks[i] = webhookJSON{t.Name, t.URL, len(t.Sealed) > 0, t.Waiting, t.Lost, t.Paused, t.Accounts}
 	}
-	return rest.Respond(w, http.StatusOK, map[string]any{"targets": webhooks})
+	return rest.RespondJSON(w, http.StatusOK, map[string]any{"targets": webhooks})
 }
 
 func (d *dialect) setWebhook(w http.ResponseWriter, r *http.Request, p httprouter.Params, c accounts.Caller) error {
-	in, err := web.ReadObject(r)
+	in, err := web.ReadJSONObject(r)
 	if err != nil {
 		return err
 	}
-	to, token, owners := in.String("url"), in.String("token"), in.Strings("accounts")
-	address, err := required("admin.setWebhook", in, to, "url")
+	to, token, owners := in.StringMember("url"), in.StringMember("token"), in.StringListMember("accounts")
+	address, err := requiredMember("admin.setWebhook", in, to, "url")
 	if err != nil {
 		return err
 	}
-	if err := d.s.SetEventTargetFor(r.Context(), c, p.ByName("name"), address, rest.Or(token, ""), owners); err != nil {
+	if err := d.s.SetEventTargetFor(r.Context(), c, p.ByName("name"), address, rest.ValueOr(token, ""), owners); err != nil {
 		return err
 	}
-	return rest.Respond(w, http.StatusOK, map[string]string{"name": p.ByName("name"), "url": address})
+	return rest.RespondJSON(w, http.StatusOK, map[string]string{"name": p.ByName("name"), "url": address})
 }
 
 func (d *dialect) removeWebhook(w http.ResponseWriter, r *http.Request, p httprouter.Params, c accounts.Caller) error {
 	if err := d.s.RemoveEventTarget(r.Context(), c, p.ByName("name")); err != nil {
 		return err
 	}
-	return rest.Respond(w, http.StatusOK, map[string]any{"name": p.ByName("name"), "removed": true})
+	return rest.RespondJSON(w, http.StatusOK, map[string]any{"name": p.ByName("name"), "removed": true})
 }
 
 func (d *dialect) resumeWebhooks(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
@@ -61,5 +61,5 @@ func (d *dialect) resumeWebhooks(w http.ResponseWriter, r *http.Request, _ httpr
 	if err != nil {
 		return err
 	}
-	return rest.Respond(w, http.StatusOK, map[string][]string{"resumed": append([]string{}, names...)})
+	return rest.RespondJSON(w, http.StatusOK, map[string][]string{"resumed": append([]string{}, names...)})
 }

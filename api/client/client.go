@@ -154,8 +154,8 @@ func (e *Error) Error() string {
 	return fmt.Sprintf("%s (%s, %d)%s", e.message, e.code, e.Status, details.String())
 }
 
-// again reports whether the same request may succeed later or through another node.
-func (e *Error) again() bool {
+// isRetryable reports whether the same request may succeed later or through another node.
+func (e *Error) isRetryable() bool {
 	return e.Status == http.StatusServiceUnavailable || e.Status == http.StatusTooManyRequests || e.code == "idempotency_in_progress"
 }
 
@@ -184,7 +184,7 @@ func (c *Client) Do(ctx context.Context, r Request) (*http.Response, error) {
 	p := pauses{c: c, began: time.Now(), next: minRetryPause, silent: true, told: c.Waiting == nil}
 	var last error // the last failure; an attempt that is cut off by the timeout does not overwrite it
 	for try := 1; ; try++ {
-		resp, err := c.attempt(ctx, r, idem, limit)
+		resp, err := c.sendOnce(ctx, r, idem, limit)
 		if err == nil {
 			c.replayed = c.replayed && try == 1 // after a retry, the replay may be of this call's own write
 			return resp, nil
@@ -192,7 +192,7 @@ func (c *Client) Do(ctx context.Context, r Request) (*http.Response, error) {
 		if last == nil || ctx.Err() == nil {
 			last = err
 		}
-		asks, again := r.again(err)
+		asks, again := r.shouldRetry(err)
 		if !again {
 			return nil, err
 		}
@@ -200,7 +200,7 @@ func (c *Client) Do(ctx context.Context, r Request) (*http.Response, error) {
 			return nil, fmt.Errorf("%w; the last response was: %w", ErrTimeout, last)
 		}
 		c.next++
-		wait, useless := p.after(ctx, try, err, asks)
+		wait, useless := p.nextDelay(ctx, try, err, asks)
 		if useless {
 			return nil, err
 		}
@@ -222,9 +222,9 @@ type pauses struct {
 	told   bool          // Client.Waiting was called already, or is nil
 }
 
-// after returns how long to wait after a failed attempt. The argument `asks` is the node's Retry-After, or 0. It
+// nextDelay returns how long to wait after a failed attempt. The argument `asks` is the node's Retry-After, or 0. It
 // sets `useless` if retrying is pointless: the error is permanent, or every node's Retry-After exceeds the timeout.
-func (p *pauses) after(ctx context.Context, try int, err error, asks time.Duration) (wait time.Duration, useless bool) {
+func (p *pauses) nextDelay(ctx context.Context, try int, err error, asks time.Duration) (wait time.Duration, useless bool) {
 	_, refused := errors.AsType[*Error](err)
 	p.silent = p.silent && !refused
 	if (try-1)%len(p.c.urls) == 0 || asks < p.asked {
@@ -233,7 +233,7 @@ func (p *pauses) after(ctx context.Context, try int, err error, asks time.Durati
 	if try%len(p.c.urls) != 0 {
 		return 0, false // try the next node without a pause
 	}
-	if isFinal(err) || p.asked > p.c.Timeout {
+	if isPermanentFailure(err) || p.asked > p.c.Timeout {
 		return 0, true
 	}
 	wait = max(min(p.asked, maxRetryPause), p.next)
@@ -245,28 +245,28 @@ func (p *pauses) after(ctx context.Context, try int, err error, asks time.Durati
 	return wait, false
 }
 
-// again reports whether the request may be sent again after an error, and how long the node wants
+// shouldRetry reports whether the request may be sent again after an error, and how long the node wants
 // the client to wait.
-func (r Request) again(err error) (wait time.Duration, ok bool) {
-	if r.Once && !untouched(err) {
+func (r Request) shouldRetry(err error) (wait time.Duration, ok bool) {
+	if r.Once && !hadNoEffect(err) {
 		return 0, false
 	}
 	if ae, responded := errors.AsType[*Error](err); responded {
-		return ae.retry, ae.again()
+		return ae.retry, ae.isRetryable()
 	}
 	return 0, true
 }
 
-// isFinal reports whether a retry of the connection would fail in the same way: the node speaks
+// isPermanentFailure reports whether a retry of the connection would fail in the same way: the node speaks
 // plain HTTP, or its certificate is not valid for this client.
-func isFinal(err error) bool {
+func isPermanentFailure(err error) bool {
 	_, distrusted := errors.AsType[*tls.CertificateVerificationError](err)
 	return distrusted || errors.Is(err, http.ErrSchemeMismatch)
 }
 
-// untouched reports whether a failed request had no effect on any node: it was not sent, or the
+// hadNoEffect reports whether a failed request had no effect on any node: it was not sent, or the
 // node says that it did nothing.
-func untouched(err error) bool {
+func hadNoEffect(err error) bool {
 	if ae, ok := errors.AsType[*Error](err); ok {
 		return ae.noTrace
 	}
@@ -277,7 +277,7 @@ func untouched(err error) bool {
 // Unclear reports whether a node may have carried out a request that failed.
 func Unclear(err error) bool {
 	e, responded := errors.AsType[*Error](err)
-	return err != nil && !untouched(err) && (!responded || e.Status >= http.StatusInternalServerError)
+	return err != nil && !hadNoEffect(err) && (!responded || e.Status >= http.StatusInternalServerError)
 }
 
 // ErrTimeout means that no attempt succeeded within the client's timeout.
@@ -312,8 +312,8 @@ func (p *waitLimit) stop() {
 	p.timer.Stop()
 }
 
-// attempt makes one attempt at a request. It restarts the timer in `limit` whenever a part of the body was sent.
-func (c *Client) attempt(ctx context.Context, r Request, idem string, limit *waitLimit) (*http.Response, error) {
+// sendOnce makes one attempt at a request. It restarts the timer in `limit` whenever a part of the body was sent.
+func (c *Client) sendOnce(ctx context.Context, r Request, idem string, limit *waitLimit) (*http.Response, error) {
 	var body io.Reader // not *sentBody: a nil pointer in an interface would count as a body
 	var sent *sentBody
 	if r.Body != nil {
@@ -460,16 +460,16 @@ func (c *Client) Skip() { c.next++ }
 
 // Call sends the argument `in` as JSON and decodes the response into v. Either may be nil.
 func (c *Client) Call(ctx context.Context, method, path string, in, v any) error {
-	return c.call(ctx, Request{Method: method, Path: path, Write: method != http.MethodGet}, in, v)
+	return c.callJSON(ctx, Request{Method: method, Path: path, Write: method != http.MethodGet}, in, v)
 }
 
 // CallOnce is Call for requests that are not idempotent. [Unclear] tells whether such a request may
 // have been carried out although it failed.
 func (c *Client) CallOnce(ctx context.Context, method, path string, in, v any) error {
-	return c.call(ctx, Request{Method: method, Path: path, Once: true}, in, v)
+	return c.callJSON(ctx, Request{Method: method, Path: path, Once: true}, in, v)
 }
 
-func (c *Client) call(ctx context.Context, r Request, in, v any) error {
+func (c *Client) callJSON(ctx context.Context, r Request, in, v any) error {
 	r.Header = map[string]string{"Accept": "application/json"}
 	if in != nil {
 		b, err := json.Marshal(in)

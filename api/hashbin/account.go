@@ -28,7 +28,7 @@ func (d *dialect) getSession(w http.ResponseWriter, r *http.Request, _ httproute
 		Email string `json:"email"`
 		Name  string `json:"name"`
 	}
-	return rest.Respond(w, http.StatusOK, struct {
+	return rest.RespondJSON(w, http.StatusOK, struct {
 		Authenticated bool   `json:"authenticated"`
 		User          user   `json:"user"`
 		UserID        string `json:"user_id"`
@@ -53,13 +53,13 @@ func (d *dialect) listKeys(w http.ResponseWriter, r *http.Request, _ httprouter.
 		Keys []keyJSON `json:"keys"`
 	}{Keys: make([]keyJSON, 0, len(keys))}
 	for _, k := range keys {
-		out.Keys = append(out.Keys, keyJSON{k.ID, k.Name, rest.Timestamp(k.Created), rest.Timestamp(k.Expires), rest.TimestampOrNull(k.LastUsed)})
+		out.Keys = append(out.Keys, keyJSON{k.ID, k.Name, rest.FormatTime(k.Created), rest.FormatTime(k.Expires), rest.FormatTimeOrNull(k.LastUsed)})
 	}
-	return rest.Respond(w, http.StatusOK, out)
+	return rest.RespondJSON(w, http.StatusOK, out)
 }
 
 func (d *dialect) createKey(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
-	in, err := web.ReadObject(r)
+	in, err := web.ReadJSONObject(r)
 	if err != nil {
 		return err
 	}
@@ -70,12 +70,12 @@ func (d *dialect) createKey(w http.ResponseWriter, r *http.Request, _ httprouter
 			return storage.Invalid("hashbin.createKey", web.CodeInvalidParameter, limit, "not available: a key has all rights of its account; ask again without it")
 		}
 	}
-	made, err := rest.MakeKey(d.s, r, c, c.Account, in, accounts.NewKey{API: accounts.APIHashBin})
+	made, err := rest.CreateKey(d.s, r, c, c.Account, in, accounts.NewKey{API: accounts.APIHashBin})
 	if err != nil {
 		return err
 	}
 	// The response repeats some values under the names that the original HashBin service uses.
-	return rest.Respond(w, http.StatusOK, struct {
+	return rest.RespondJSON(w, http.StatusOK, struct {
 		rest.NewKeyJSON
 
 		KeyID     string  `json:"key_id"`
@@ -90,7 +90,7 @@ func (d *dialect) revokeKey(w http.ResponseWriter, r *http.Request, p httprouter
 	if err != nil {
 		return err
 	}
-	return rest.Respond(w, http.StatusOK, struct {
+	return rest.RespondJSON(w, http.StatusOK, struct {
 		ID      string `json:"id"`
 		Revoked bool   `json:"revoked"`
 	}{k.ID, true})
@@ -101,12 +101,12 @@ func (d *dialect) getBalance(w http.ResponseWriter, r *http.Request, _ httproute
 	if err != nil {
 		return err
 	}
-	return rest.Respond(w, http.StatusOK, struct {
+	return rest.RespondJSON(w, http.StatusOK, struct {
 		Cents     int64  `json:"balance_cents"`
 		Formatted string `json:"balance_formatted"`
 		Deposited *int64 `json:"total_deposited_cents"`
 		Spent     *int64 `json:"total_spent_cents"`
-	}{b.Cents, money(b.Cents), b.Deposited, b.Spent})
+	}{b.Cents, formatCents(b.Cents), b.Deposited, b.Spent})
 }
 
 type entryJSON struct {
@@ -118,11 +118,11 @@ type entryJSON struct {
 	CreatedAt    string `json:"created_at"`
 }
 
-func (d *dialect) getHistory(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
+func (d *dialect) getBalanceHistory(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
 	entries, next, err := rest.ReadPage(r, func(limit int, at string) (state.Page[meta.HistoryEntry], error) {
 		return d.s.Accounts.History(r.Context(), c, limit, at)
 	}, func(e meta.HistoryEntry) entryJSON {
-		j := entryJSON{ID: e.ID, Type: e.Type, AmountCents: e.AmountCents, BalanceAfter: e.BalanceAfterCents, CreatedAt: rest.Timestamp(e.Created)}
+		j := entryJSON{ID: e.ID, Type: e.Type, AmountCents: e.AmountCents, BalanceAfter: e.BalanceAfterCents, CreatedAt: rest.FormatTime(e.Created)}
 		if e.CID != nil {
 			j.CID = e.CID.String()
 		}
@@ -131,7 +131,7 @@ func (d *dialect) getHistory(w http.ResponseWriter, r *http.Request, _ httproute
 	if err != nil {
 		return err
 	}
-	return rest.Respond(w, http.StatusOK, struct {
+	return rest.RespondJSON(w, http.StatusOK, struct {
 		Entries []entryJSON `json:"entries"`
 		Next    *string     `json:"next_cursor"`
 	}{entries, next})
@@ -140,20 +140,20 @@ func (d *dialect) getHistory(w http.ResponseWriter, r *http.Request, _ httproute
 // priceQuery has the parameters of a price calculation. Those that were not sent are nil.
 type priceQuery struct{ size, months, days *int64 }
 
-func (d *dialect) calculateBody(w http.ResponseWriter, r *http.Request, _ httprouter.Params) error {
+func (d *dialect) servePriceFromBody(w http.ResponseWriter, r *http.Request, _ httprouter.Params) error {
 	rest.AllowListedOrigin(d.s, w, r)
-	in, err := web.ReadObject(r)
+	in, err := web.ReadJSONObject(r)
 	if err != nil {
 		return err
 	}
-	q := priceQuery{in.Int("size_bytes"), in.Int("retention_months"), in.Int("retention_days")}
+	q := priceQuery{in.IntMember("size_bytes"), in.IntMember("retention_months"), in.IntMember("retention_days")}
 	if err := in.Err(); err != nil {
 		return err
 	}
-	return d.calculate(w, q)
+	return d.respondWithPrice(w, q)
 }
 
-func (d *dialect) calculateQuery(w http.ResponseWriter, r *http.Request, _ httprouter.Params) error {
+func (d *dialect) servePriceFromQuery(w http.ResponseWriter, r *http.Request, _ httprouter.Params) error {
 	rest.AllowListedOrigin(d.s, w, r)
 	query := r.URL.Query()
 	var faults []web.Fault
@@ -169,29 +169,29 @@ func (d *dialect) calculateQuery(w http.ResponseWriter, r *http.Request, _ httpr
 		return &n
 	}
 	q := priceQuery{integer("size_bytes"), integer("retention_months"), integer("retention_days")}
-	if err := web.Faults("hashbin.calculate", web.CodeInvalidParameter, faults...); err != nil {
+	if err := web.InvalidFieldsError("hashbin.respondWithPrice", web.CodeInvalidParameter, faults...); err != nil {
 		return err
 	}
-	return d.calculate(w, q)
+	return d.respondWithPrice(w, q)
 }
 
-func (d *dialect) calculate(w http.ResponseWriter, q priceQuery) error {
-	const op = "hashbin.calculate"
+func (d *dialect) respondWithPrice(w http.ResponseWriter, q priceQuery) error {
+	const op = "hashbin.respondWithPrice"
 	if q.size == nil || *q.size < 0 || *q.size > storage.ContentMax {
 		return storage.Invalid(op, "invalid_parameter", "size_bytes", "integer from 0 to 2^48-1")
 	}
-	days, err := retention(op, q)
+	days, err := retentionDays(op, q)
 	if err != nil {
 		return err
 	}
 	cost := d.s.Content.Quote(*q.size, days)
-	return rest.Respond(w, http.StatusOK, struct {
+	return rest.RespondJSON(w, http.StatusOK, struct {
 		Size      int64  `json:"size_bytes"`
 		Months    int    `json:"retention_months"`
 		Days      int    `json:"retention_days"`
 		Cost      int64  `json:"cost_cents"`
 		Formatted string `json:"cost_formatted"`
-	}{*q.size, days / daysOfMonth, days, cost, money(cost)})
+	}{*q.size, days / daysOfMonth, days, cost, formatCents(cost)})
 }
 
 // A month has 30 days. monthsMax is the number of whole months in retentionMax.
@@ -200,8 +200,8 @@ const (
 	monthsMax   = 1216
 )
 
-// retention returns the retention period, in days, that a price query specifies in either days or months.
-func retention(op string, q priceQuery) (int, error) {
+// retentionDays returns the retention period, in days, that a price query specifies in either days or months.
+func retentionDays(op string, q priceQuery) (int, error) {
 	switch {
 	case q.months != nil && q.days != nil:
 		return 0, storage.Invalid(op, "invalid_parameter", "retention_days", "instead of retention_months, not beside it")

@@ -28,9 +28,9 @@ func (d *dialect) listBuckets(w http.ResponseWriter, r *http.Request, _ httprout
 	}
 	shown := make([]bucketJSON, len(all))
 	for i, b := range all {
-		shown[i] = bucketJSON{b.Name, rest.Timestamp(b.Created), versioningName(b.Versioning), b.Objects, b.Bytes, b.OldBytes}
+		shown[i] = bucketJSON{b.Name, rest.FormatTime(b.Created), versioningName(b.Versioning), b.Objects, b.Bytes, b.OldBytes}
 	}
-	return rest.Respond(w, http.StatusOK, map[string][]bucketJSON{"buckets": shown})
+	return rest.RespondJSON(w, http.StatusOK, map[string][]bucketJSON{"buckets": shown})
 }
 
 func versioningName(v meta.Versioning) string {

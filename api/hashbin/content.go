@@ -18,28 +18,28 @@ import (
 	"ringbin/storage/meta"
 )
 
-func (d *dialect) read(w http.ResponseWriter, r *http.Request, p httprouter.Params) error {
+func (d *dialect) getContent(w http.ResponseWriter, r *http.Request, p httprouter.Params) error {
 	cid, err := rest.PathCID(p)
 	if err != nil {
 		return err
 	}
-	return d.serve(w, r, cid, "")
+	return d.serveContent(w, r, cid, "")
 }
 
-// readRoot serves content at the path /<CID>, as the specification of content identifiers (named "256t")
+// getContentAtRoot serves content at the path /<CID>, as the specification of content identifiers (named "256t")
 // requires. A file extension after the CID only sets the Content-Type. A malformed CID or extension gives 404.
-func (d *dialect) readRoot(w http.ResponseWriter, r *http.Request, p httprouter.Params) error {
+func (d *dialect) getContentAtRoot(w http.ResponseWriter, r *http.Request, p httprouter.Params) error {
 	name, ext, dotted := strings.Cut(p.ByName("file"), ".")
 	cid, err := storage.ParseCID(name)
 	if err != nil || dotted && !isExtension(ext) {
-		return &storage.Error{Op: "hashbin.readRoot", Kind: storage.KindNotFound, Code: "endpoint_not_found"}
+		return &storage.Error{Op: "hashbin.getContentAtRoot", Kind: storage.KindNotFound, Code: "endpoint_not_found"}
 	}
-	return d.serve(w, r, cid, ext)
+	return d.serveContent(w, r, cid, ext)
 }
 
-// serve sends the content with the given CID. If the file extension ext is not empty, it determines
+// serveContent sends the content with the given CID. If the file extension ext is not empty, it determines
 // the Content-Type, overriding the stored one.
-func (d *dialect) serve(w http.ResponseWriter, r *http.Request, cid storage.CID, ext string) error {
+func (d *dialect) serveContent(w http.ResponseWriter, r *http.Request, cid storage.CID, ext string) error {
 	c, err := d.s.Content.Content(r.Context(), cid)
 	if err != nil {
 		return err
@@ -50,7 +50,7 @@ func (d *dialect) serve(w http.ResponseWriter, r *http.Request, cid storage.CID,
 	values := [...]string{`"` + name + `"`, c.ContentType, "public, max-age=" + strconv.FormatInt(int64(c.MaxAge/time.Second), 10) + ", immutable"}
 	h["Etag"], h["Content-Type"], h["Cache-Control"], h["Vary"] = values[0:1:1], values[1:2:2], values[2:3:3], byWorker
 	if ext != "" {
-		h.Set("Content-Type", typeOf(ext))
+		h.Set("Content-Type", mediaTypeForExtension(ext))
 		name += "." + ext
 	}
 	if r.URL.RawQuery != "" && r.URL.Query().Get("download") == "true" {
@@ -68,7 +68,7 @@ func (d *dialect) getMetadata(w http.ResponseWriter, r *http.Request, p httprout
 	if err != nil {
 		return err
 	}
-	return rest.Respond(w, http.StatusOK, newItem(cid, c.Uploaded, c.Expires, c.ContentType))
+	return rest.RespondJSON(w, http.StatusOK, newItemJSON(cid, c.Uploaded, c.Expires, c.ContentType))
 }
 
 // itemJSON describes stored content, or the caller's upload of it. Status is always "active":
@@ -82,8 +82,8 @@ type itemJSON struct {
 	ContentType string `json:"content_type"`
 }
 
-func newItem(cid storage.CID, uploaded, expires int64, contentType string) itemJSON {
-	return itemJSON{cid.String(), cid.Size(), rest.Timestamp(uploaded), rest.Timestamp(expires), "active", contentType}
+func newItemJSON(cid storage.CID, uploaded, expires int64, contentType string) itemJSON {
+	return itemJSON{cid.String(), cid.Size(), rest.FormatTime(uploaded), rest.FormatTime(expires), "active", contentType}
 }
 
 func (d *dialect) checkExists(w http.ResponseWriter, r *http.Request, p httprouter.Params) error {
@@ -93,18 +93,18 @@ func (d *dialect) checkExists(w http.ResponseWriter, r *http.Request, p httprout
 			return err
 		}
 	}
-	return rest.Respond(w, http.StatusOK, struct {
+	return rest.RespondJSON(w, http.StatusOK, struct {
 		Exists bool   `json:"exists"`
 		CID    string `json:"cid"`
 	}{there, p.ByName("cid")})
 }
 
-func (d *dialect) list(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
-	return respondWithItems(w, r, d.references(r, c))
+func (d *dialect) listContent(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
+	return respondWithItems(w, r, d.uploadPageReader(r, c))
 }
 
-// references returns the function that reads a page of the caller's uploads.
-func (d *dialect) references(r *http.Request, c accounts.Caller) func(limit int, cursor string) (state.Page[meta.Reference], error) {
+// uploadPageReader returns the function that reads a page of the caller's uploads.
+func (d *dialect) uploadPageReader(r *http.Request, c accounts.Caller) func(limit int, cursor string) (state.Page[meta.Reference], error) {
 	return func(limit int, cursor string) (state.Page[meta.Reference], error) {
 		return d.s.Content.References(r.Context(), c, limit, cursor)
 	}
@@ -124,26 +124,26 @@ func (d *dialect) listUploads(w http.ResponseWriter, r *http.Request, _ httprout
 		ExpiresAt  string `json:"expires_at"`
 		Inline     bool   `json:"is_inline"` // the CID contains the content
 	}
-	uploads, next, err := rest.ReadPage(r, d.references(r, c), func(ref meta.Reference) upload {
-		uploaded := rest.Timestamp(ref.Uploaded)
-		return upload{ref.CID.String(), ref.CID.Size(), uploaded, uploaded, rest.Timestamp(ref.Expires), ref.CID.Inline()}
+	uploads, next, err := rest.ReadPage(r, d.uploadPageReader(r, c), func(ref meta.Reference) upload {
+		uploaded := rest.FormatTime(ref.Uploaded)
+		return upload{ref.CID.String(), ref.CID.Size(), uploaded, uploaded, rest.FormatTime(ref.Expires), ref.CID.Inline()}
 	})
 	if err != nil {
 		return err
 	}
-	return rest.Respond(w, http.StatusOK, struct {
+	return rest.RespondJSON(w, http.StatusOK, struct {
 		Uploads []upload `json:"uploads"`
 		More    bool     `json:"has_more"`
 		Next    *string  `json:"cursor"`
 	}{uploads, next != nil, next})
 }
 
-func (d *dialect) extend(w http.ResponseWriter, r *http.Request, p httprouter.Params, c accounts.Caller) error {
+func (d *dialect) extendRetention(w http.ResponseWriter, r *http.Request, p httprouter.Params, c accounts.Caller) error {
 	cid, err := rest.PathCID(p)
 	if err != nil {
 		return err
 	}
-	in, err := web.ReadObject(r)
+	in, err := web.ReadJSONObject(r)
 	if err != nil {
 		return err
 	}
@@ -151,7 +151,7 @@ func (d *dialect) extend(w http.ResponseWriter, r *http.Request, p httprouter.Pa
 	if err != nil {
 		return err
 	}
-	idem, err := rest.Idempotency(r, in.Canonical())
+	idem, err := rest.ParseIdempotency(r, in.CanonicalJSON())
 	if err != nil {
 		return err
 	}
@@ -165,8 +165,8 @@ func (d *dialect) extend(w http.ResponseWriter, r *http.Request, p httprouter.Pa
 		return err
 	}
 	rest.MarkReplayed(w, again)
-	expires := rest.Timestamp(got.Expires)
-	return rest.Respond(w, http.StatusOK, struct {
+	expires := rest.FormatTime(got.Expires)
+	return rest.RespondJSON(w, http.StatusOK, struct {
 		CID         string `json:"cid"`
 		Size        int64  `json:"size"`
 		Cost        int64  `json:"cost_cents"`
@@ -181,8 +181,8 @@ func (d *dialect) extend(w http.ResponseWriter, r *http.Request, p httprouter.Pa
 // addedDays returns the days to add to the retention. The body must have either days or
 // additional_months, not both.
 func addedDays(in *web.Object) (int, error) {
-	const op = "hashbin.extend"
-	days, months := in.Int("days"), in.Int("additional_months")
+	const op = "hashbin.extendRetention"
+	days, months := in.IntMember("days"), in.IntMember("additional_months")
 	if err := in.Err(); err != nil {
 		return 0, err
 	}
@@ -199,16 +199,16 @@ func addedDays(in *web.Object) (int, error) {
 	return int(*months) * daysOfMonth, nil
 }
 
-func (d *dialect) remove(w http.ResponseWriter, r *http.Request, p httprouter.Params, c accounts.Caller) error {
+func (d *dialect) deleteContent(w http.ResponseWriter, r *http.Request, p httprouter.Params, c accounts.Caller) error {
 	cid, err := rest.PathCID(p)
 	if err != nil {
 		return err
 	}
-	idem, err := rest.Idempotency(r, "")
+	idem, err := rest.ParseIdempotency(r, "")
 	if err != nil {
 		return err
 	}
-	name, named, err := queryText(r, "filename")
+	name, named, err := queryParameter(r, "filename")
 	if err != nil {
 		return err
 	}
@@ -223,7 +223,7 @@ func (d *dialect) remove(w http.ResponseWriter, r *http.Request, p httprouter.Pa
 		return err
 	}
 	rest.MarkReplayed(w, again)
-	return rest.Respond(w, http.StatusOK, struct {
+	return rest.RespondJSON(w, http.StatusOK, struct {
 		Success bool   `json:"success"`
 		CID     string `json:"cid"`
 		Exists  bool   `json:"exists"`

@@ -21,17 +21,17 @@ func (d *dialect) revokeOwnCredential(w http.ResponseWriter, r *http.Request, p 
 
 // createOwnS3Key makes an S3 key for the caller's account, as the dashboard does.
 func (d *dialect) createOwnS3Key(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
-	in, err := web.ReadObject(r)
+	in, err := web.ReadJSONObject(r)
 	if err != nil {
 		return err
 	}
 	k := accounts.NewKey{
-		API: meta.APIS3, Scopes: rest.Or(in.Strings("scopes"), nil), Buckets: rest.Or(in.Strings("buckets"), nil),
-		AccessKey: rest.Or(in.String("access_key"), ""), Secret: rest.Or(in.String("secret"), ""),
+		API: meta.APIS3, Scopes: rest.ValueOr(in.StringListMember("scopes"), nil), Buckets: rest.ValueOr(in.StringListMember("buckets"), nil),
+		AccessKey: rest.ValueOr(in.StringMember("access_key"), ""), Secret: rest.ValueOr(in.StringMember("secret"), ""),
 	}
-	made, err := rest.MakeKey(d.s, r, c, c.Account, in, k)
+	made, err := rest.CreateKey(d.s, r, c, c.Account, in, k)
 	if err != nil {
 		return err
 	}
-	return rest.Respond(w, http.StatusOK, made)
+	return rest.RespondJSON(w, http.StatusOK, made)
 }

@@ -85,41 +85,41 @@ type errorBody struct {
 
 // WriteError renders an error in HashBin's format.
 func WriteError(w http.ResponseWriter, _ *http.Request, err error) {
-	status, body := describe(err)
+	status, body := errorResponse(err)
 	h := w.Header()
 	h.Set("Cache-Control", "no-store")
 	switch status {
 	case http.StatusUnauthorized:
 		h.Set("WWW-Authenticate", `Bearer realm="hashbin"`)
 	case http.StatusTooManyRequests:
-		body.Details["retry_after_seconds"] = web.RetryAfter(err)
+		body.Details["retry_after_seconds"] = web.RetryAfterSeconds(err)
 		web.SetRetryAfter(h, err)
 	case http.StatusConflict:
 		if body.Code == "idempotency_in_progress" {
 			web.SetRetryAfter(h, err)
 		}
 	case http.StatusServiceUnavailable, http.StatusInsufficientStorage:
-		body.Details["outcome"] = web.Outcome(err) // also sent as X-Outcome
+		body.Details["outcome"] = web.OutcomeOfError(err) // also sent as X-Outcome
 		web.SetRetryAfter(h, err)
 	}
 	_ = web.WriteJSON(w, status, body) // can't fail: strings and numbers only
 }
 
-// describe returns the status and the body for an error. Internal errors give clients
+// errorResponse returns the status and the body for an error. Internal errors give clients
 // no details.
-func describe(err error) (int, errorBody) {
+func errorResponse(err error) (int, errorBody) {
 	if errors.Is(err, web.ErrMethodNotAllowed) {
-		return http.StatusMethodNotAllowed, newBody("method_not_allowed", "", nil)
+		return http.StatusMethodNotAllowed, newErrorBody("method_not_allowed", "", nil)
 	}
-	status := web.StatusOf(err)
+	status := web.StatusForError(err)
 	e, ok := errors.AsType[*storage.Error](err)
 	if !ok || status == http.StatusInternalServerError {
-		return http.StatusInternalServerError, newBody("internal_error", "", nil)
+		return http.StatusInternalServerError, newErrorBody("internal_error", "", nil)
 	}
 	if e.Kind == storage.KindForbidden {
 		// Here KindForbidden means that the operator has taken the content down. The HashBin API never uses
 		// status 403, so report it as a 400 for the header X-Content-Hash, which names the content.
-		return http.StatusBadRequest, newBody("invalid_header", "This content is refused", map[string]any{
+		return http.StatusBadRequest, newErrorBody("invalid_header", "This content is refused", map[string]any{
 			"field": "X-Content-Hash", "X-Content-Hash": "names content that was taken down",
 		})
 	}
@@ -137,11 +137,11 @@ func describe(err error) (int, errorBody) {
 	if e.Field != "" {
 		details["field"] = e.Field
 	}
-	return status, newBody(code, e.Text, details)
+	return status, newErrorBody(code, e.Text, details)
 }
 
-// newBody returns the body of an error. If text is "", the message is the default one for the code.
-func newBody(code, text string, details map[string]any) errorBody {
+// newErrorBody returns the body of an error. If text is "", the message is the default one for the code.
+func newErrorBody(code, text string, details map[string]any) errorBody {
 	if text == "" {
 		text = messages[code]
 	}

@@ -49,7 +49,7 @@ func TestErrorsAreRenderedAsDescribed(t *testing.T) {
 			ctx, rec := web.WithRecord(t.Context())
 			rec.Err = tt.err
 			r := httptest.NewRequestWithContext(ctx, http.MethodPost, "/api/content", http.NoBody)
-			hashbin.WriteError(web.Track(w, r), r, tt.err)
+			hashbin.WriteError(web.EnforceMinRate(w, r), r, tt.err)
 			a := dialogue.Response{Status: w.Code, Header: w.Header(), Body: w.Body.Bytes()}
 			if err := dialect.Check(t.Context(), dialogue.Request{Method: http.MethodPost, Target: "/api/content"}, a); err != nil {
 				t.Error(err)

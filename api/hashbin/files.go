@@ -17,17 +17,17 @@ import (
 
 const oneEscapedValue = "one value, with %25 for a percent sign"
 
-// queryText returns a query parameter, or an error if it is repeated or badly escaped. URL.Query is
+// queryParameter returns a query parameter, or an error if it is repeated or badly escaped. URL.Query is
 // unsafe here, because it silently drops a badly escaped parameter. A delete request that loses its
 // filename in that way would delete every file with the same content instead of one.
-func queryText(r *http.Request, name string) (text string, sent bool, err error) {
+func queryParameter(r *http.Request, name string) (text string, sent bool, err error) {
 	for pair := range strings.SplitSeq(r.URL.RawQuery, "&") {
 		key, value, _ := strings.Cut(pair, "=")
 		if key, _ = url.QueryUnescape(key); key != name {
 			continue
 		}
 		if text, err = url.QueryUnescape(value); err != nil || sent {
-			return "", false, storage.Invalid("hashbin.queryText", web.CodeInvalidParameter, name, oneEscapedValue)
+			return "", false, storage.Invalid("hashbin.queryParameter", web.CodeInvalidParameter, name, oneEscapedValue)
 		}
 		sent = true
 	}
@@ -40,7 +40,7 @@ type namedJSON struct {
 	Former   string `json:"former_cid,omitempty"` // the content that had the filename before
 }
 
-func newNamed(got meta.UploadResult) namedJSON {
+func newNamedJSON(got meta.UploadResult) namedJSON {
 	n := namedJSON{Filename: got.Filename}
 	if got.Former != nil {
 		n.Former = got.Former.String()
@@ -59,12 +59,12 @@ type ownItemJSON struct {
 // respondWithItems responds with one page of the list of the caller's uploads.
 func respondWithItems(w http.ResponseWriter, r *http.Request, read func(limit int, cursor string) (state.Page[meta.Reference], error)) error {
 	items, next, err := rest.ReadPage(r, read, func(ref meta.Reference) ownItemJSON {
-		return ownItemJSON{newItem(ref.CID, ref.Uploaded, ref.Expires, ref.ContentType), ref.Filename, ref.MoreFilenames}
+		return ownItemJSON{newItemJSON(ref.CID, ref.Uploaded, ref.Expires, ref.ContentType), ref.Filename, ref.MoreFilenames}
 	})
 	if err != nil {
 		return err
 	}
-	return rest.Respond(w, http.StatusOK, struct {
+	return rest.RespondJSON(w, http.StatusOK, struct {
 		Items []ownItemJSON `json:"items"`
 		Next  *string       `json:"next_cursor"`
 	}{items, next})
@@ -72,7 +72,7 @@ func respondWithItems(w http.ResponseWriter, r *http.Request, read func(limit in
 
 // listFiles lists the caller's uploads by filename.
 func (d *dialect) listFiles(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
-	prefix, _, err := queryText(r, "prefix")
+	prefix, _, err := queryParameter(r, "prefix")
 	if err != nil {
 		return err
 	}

@@ -23,26 +23,26 @@ type formBody struct {
 	ended   bool             // the content was read to its end
 }
 
-// readForm returns a reader for the multipart form in a request's body. It does not read the body
+// newFormReader returns a reader for the multipart form in a request's body. It does not read the body
 // yet.
-func readForm(r *http.Request, keep *retentionChoice) (*formBody, error) {
-	parts, err := fields.Multipart(r.Body, r.Header.Get("Content-Type"))
+func newFormReader(r *http.Request, keep *retentionChoice) (*formBody, error) {
+	parts, err := fields.NewMultipartReader(r.Body, r.Header.Get("Content-Type"))
 	if err != nil {
-		return nil, storage.Invalid("hashbin.readForm", "invalid_header", "Content-Type", "a multipart form needs a boundary")
+		return nil, storage.Invalid("hashbin.newFormReader", "invalid_header", "Content-Type", "a multipart form needs a boundary")
 	}
 	return &formBody{parts: parts, keep: keep}, nil
 }
 
-// missingContent returns an error with code missing_content. The argument `want` describes the expected part.
-func missingContent(want string) error {
-	return storage.Invalid("hashbin.missingContent", "missing_content", "content", want)
+// missingContentError returns an error with code missing_content. The argument `want` describes the expected part.
+func missingContentError(want string) error {
+	return storage.Invalid("hashbin.missingContentError", "missing_content", "content", want)
 }
 
 // Read reads the content. All errors except io.EOF are faults of the client:
 // KindInvalid or KindTooLarge.
 func (f *formBody) Read(p []byte) (int, error) {
 	if f.content == nil {
-		if err := f.find(); err != nil {
+		if err := f.advanceToContent(); err != nil {
 			return 0, err
 		}
 	}
@@ -52,20 +52,20 @@ func (f *formBody) Read(p []byte) (int, error) {
 		f.ended = true
 		return n, io.EOF
 	case err != nil:
-		return n, formFault(err)
+		return n, malformedFormError(err)
 	}
 	return n, nil
 }
 
-// find reads the fields before the content and stops at the content.
-func (f *formBody) find() error {
+// advanceToContent reads the fields before the content and stops at the content.
+func (f *formBody) advanceToContent() error {
 	for {
-		part, err := f.next()
+		part, err := f.nextPart()
 		switch {
 		case err != nil:
 			return err
 		case part == nil:
-			return missingContent("required: one part of that name")
+			return missingContentError("required: one part of that name")
 		case part.Name == "content":
 			f.content = part
 			return nil
@@ -76,14 +76,14 @@ func (f *formBody) find() error {
 	}
 }
 
-// next returns the next part, or nil after the last one.
-func (f *formBody) next() (*fields.Field, error) {
+// nextPart returns the next part, or nil after the last one.
+func (f *formBody) nextPart() (*fields.Field, error) {
 	part, err := f.parts.Next()
 	if err == io.EOF { //nolint:errorlint // never wrapped
 		return nil, nil //nolint:nilnil // nil is the end of the form
 	}
 	if err != nil {
-		return nil, formFault(err)
+		return nil, malformedFormError(err)
 	}
 	return part, nil
 }
@@ -94,15 +94,15 @@ func (f *formBody) readField(part *fields.Field) error {
 	b, err := io.ReadAll(io.LimitReader(part.Value, fields.ValueMax+1))
 	switch {
 	case err != nil:
-		return formFault(err)
+		return malformedFormError(err)
 	case len(b) > fields.ValueMax:
 		details := map[string]any{part.Name: "at most 64 KiB"} // the next line wins if the part is named max_bytes
 		details["max_bytes"] = fields.ValueMax
 		return &storage.Error{Op: "hashbin.readField", Kind: storage.KindTooLarge, Code: "payload_too_large", Field: part.Name, Details: details}
 	case part.Name == "retention_months":
 		return f.keep.addMonths(string(b))
-	case fields.Protects(part.Name, string(b)):
-		return fields.UnsupportedProtection(part.Name)
+	case fields.RequestsProtection(part.Name, string(b)):
+		return fields.UnsupportedProtectionError(part.Name)
 	}
 	return nil
 }
@@ -110,7 +110,7 @@ func (f *formBody) readField(part *fields.Field) error {
 // uploadForm stores the content of a form. It commits the upload after the last field,
 // since fields after the content may set its retention.
 func (d *dialect) uploadForm(r *http.Request, c accounts.Caller, u content.Upload, keep *retentionChoice) (got meta.UploadResult, again bool, err error) {
-	form, err := readForm(r, keep)
+	form, err := newFormReader(r, keep)
 	if err != nil {
 		return got, false, err
 	}
@@ -123,10 +123,10 @@ func (d *dialect) uploadForm(r *http.Request, c accounts.Caller, u content.Uploa
 	if err := in.Read(r.Context(), form); err != nil {
 		return got, false, err
 	}
-	if err := form.finish(); err != nil {
+	if err := form.readTrailingFields(); err != nil {
 		return got, false, err
 	}
-	contentType := declaredType(form.content.ContentType)
+	contentType := declaredMediaType(form.content.ContentType)
 	if u.Idem != nil {
 		u.Idem.Request += " " + contentType
 	}
@@ -137,18 +137,18 @@ func (d *dialect) uploadForm(r *http.Request, c accounts.Caller, u content.Uploa
 	return in.Commit(r.Context(), days, contentType)
 }
 
-// finish reads the fields after the content. A second part named content is an error.
-func (f *formBody) finish() error {
+// readTrailingFields reads the fields after the content. A second part named content is an error.
+func (f *formBody) readTrailingFields() error {
 	if f.content == nil || !f.ended {
-		return missingContent("required: one part of that name")
+		return missingContentError("required: one part of that name")
 	}
 	for {
-		part, err := f.next()
+		part, err := f.nextPart()
 		if err != nil || part == nil {
 			return err
 		}
 		if part.Name == "content" {
-			return missingContent("one part of that name only")
+			return missingContentError("one part of that name only")
 		}
 		if err := f.readField(part); err != nil {
 			return err
@@ -156,8 +156,8 @@ func (f *formBody) finish() error {
 	}
 }
 
-// formFault returns the error for a form that is malformed or truncated. It copies the text of err instead
+// malformedFormError returns the error for a form that is malformed or truncated. It copies the text of err instead
 // of wrapping it, because callers would mistake a wrapped io.EOF for the normal end of the content.
-func formFault(err error) error {
-	return &storage.Error{Op: "hashbin.formFault", Kind: storage.KindInvalid, Code: "incomplete_body", Err: errors.New(err.Error())}
+func malformedFormError(err error) error {
+	return &storage.Error{Op: "hashbin.malformedFormError", Kind: storage.KindInvalid, Code: "incomplete_body", Err: errors.New(err.Error())}
 }

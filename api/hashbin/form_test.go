@@ -18,14 +18,14 @@ func TestFormParts(t *testing.T) {
 		body := strings.Replace(part, "%", "content", 1) + strings.Repeat(strings.Replace(part, "%", "retention_months", 1), parts-1) + "--x--\r\n"
 		r := httptest.NewRequest(http.MethodPost, "/api/content", strings.NewReader(body))
 		r.Header.Set("Content-Type", formType+"; boundary=x")
-		form, err := readForm(r, &retentionChoice{})
+		form, err := newFormReader(r, &retentionChoice{})
 		if err != nil {
 			t.Fatal(err)
 		}
 		if got, err := io.ReadAll(form); err != nil || string(got) != "1" {
 			t.Fatalf("the content is %q, %v", got, err)
 		}
-		if err := form.finish(); storage.CodeOf(err) != code {
+		if err := form.readTrailingFields(); storage.CodeOf(err) != code {
 			t.Errorf("%d parts: %v, want code %q", parts, err, code)
 		}
 	}

@@ -34,7 +34,7 @@ func (d *dialect) getQuota(w http.ResponseWriter, r *http.Request, _ httprouter.
 	for i, q := range rooms {
 		quotas[i] = quotaJSON{web.OrNull(q.Setting), q.FreeOnly, q.Bytes, q.UsedBytes, q.Items, q.UsedItems}
 	}
-	return rest.Respond(w, http.StatusOK, struct {
+	return rest.RespondJSON(w, http.StatusOK, struct {
 		Account string      `json:"account_id"`
 		Quotas  []quotaJSON `json:"quotas"`
 		Price   int64       `json:"price_cents_per_gib_month"`
@@ -46,7 +46,7 @@ func (d *dialect) listItems(w http.ResponseWriter, r *http.Request, p httprouter
 	if err != nil {
 		return err
 	}
-	return rest.Respond(w, http.StatusOK, struct {
+	return rest.RespondJSON(w, http.StatusOK, struct {
 		Items []transfer.Item `json:"items"`
 		Next  *string         `json:"next_cursor"`
 	}{append([]transfer.Item{}, page.Items...), web.OrNull(page.Next)})

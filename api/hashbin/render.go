@@ -6,8 +6,8 @@ import (
 	"github.com/dustin/go-humanize"
 )
 
-// money formats an amount in cents: "$1,234.05", or "-$1.00" below zero.
-func money(cents int64) string {
+// formatCents formats an amount in cents: "$1,234.05", or "-$1.00" below zero.
+func formatCents(cents int64) string {
 	sign := ""
 	if cents < 0 {
 		sign, cents = "-", -cents

@@ -39,9 +39,9 @@ var typesByExtension = func() map[string]string {
 	return m
 }()
 
-// typeOf returns the media type for an extension, whose case is ignored. It returns rawType for
+// mediaTypeForExtension returns the media type for an extension, whose case is ignored. It returns rawType for
 // unknown extensions.
-func typeOf(ext string) string {
+func mediaTypeForExtension(ext string) string {
 	if t, ok := typesByExtension[strings.ToLower(ext)]; ok {
 		return t
 	}

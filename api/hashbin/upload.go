@@ -36,13 +36,13 @@ func (d *dialect) upload(w http.ResponseWriter, r *http.Request, _ httprouter.Pa
 	}
 	mediaType, _ := web.MediaType(r.Header.Get("Content-Type"))
 	if r.URL.Query().Has("retention_months") || mediaType == formType {
-		return d.uploadSecondForm(w, r, c, mediaType)
+		return d.uploadLegacyFormat(w, r, c, mediaType)
 	}
-	u, err := parseDocumentedForm(r)
-	if err != nil && d.isPlain(r) {
+	u, err := parseUploadHeaders(r)
+	if err != nil && d.isPlainUpload(r) {
 		plain := r.WithContext(r.Context()) // a copy, because the HTTP server still uses r
 		plain.Body = &plainBody{ReadCloser: r.Body, empty: err}
-		return d.uploadSecondForm(w, plain, c, mediaType)
+		return d.uploadLegacyFormat(w, plain, c, mediaType)
 	}
 	if err != nil {
 		return err
@@ -52,7 +52,7 @@ func (d *dialect) upload(w http.ResponseWriter, r *http.Request, _ httprouter.Pa
 		return err
 	}
 	rest.MarkReplayed(w, again)
-	return rest.Respond(w, http.StatusOK, struct {
+	return rest.RespondJSON(w, http.StatusOK, struct {
 		CID        string `json:"cid"`
 		Size       int64  `json:"size"`
 		Cost       int64  `json:"cost_cents"`
@@ -61,12 +61,12 @@ func (d *dialect) upload(w http.ResponseWriter, r *http.Request, _ httprouter.Pa
 		Existing   bool   `json:"existing"`
 
 		namedJSON
-	}{got.CID.String(), got.CID.Size(), got.CostCents, rest.Timestamp(got.Expires), got.BalanceCents, got.Existing, newNamed(got)})
+	}{got.CID.String(), got.CID.Size(), got.CostCents, rest.FormatTime(got.Expires), got.BalanceCents, got.Existing, newNamedJSON(got)})
 }
 
-// isPlain reports whether a request has a body but neither X-Content-Hash nor X-Retention-Days. It
+// isPlainUpload reports whether a request has a body but neither X-Content-Hash nor X-Retention-Days. It
 // is always false if the setting hashbin.plain_uploads is off.
-func (d *dialect) isPlain(r *http.Request) bool {
+func (d *dialect) isPlainUpload(r *http.Request) bool {
 	return r.ContentLength != 0 && r.Header.Get("X-Content-Hash") == "" && r.Header.Get("X-Retention-Days") == "" &&
 		d.s.Settings().HashBin.PlainUploads
 }
@@ -106,10 +106,12 @@ func (f *headerFaults) add(code, header, want string) {
 	}
 }
 
-func (f *headerFaults) err() error { return web.Faults("hashbin.upload", f.code, f.faults...) }
+func (f *headerFaults) err() error {
+	return web.InvalidFieldsError("hashbin.upload", f.code, f.faults...)
+}
 
-// parseDocumentedForm reads the headers and query of an upload in the format that HashBin's documentation describes.
-func parseDocumentedForm(r *http.Request) (content.Upload, error) {
+// parseUploadHeaders reads the headers and query of an upload in the format that HashBin's documentation describes.
+func parseUploadHeaders(r *http.Request) (content.Upload, error) {
 	var f headerFaults
 	if t := r.Header.Values("Content-Type"); len(t) > 0 {
 		if mediaType, ok := web.MediaType(t[0]); !ok || len(t) > 1 || mediaType != rawType {
@@ -120,7 +122,7 @@ func parseDocumentedForm(r *http.Request) (content.Upload, error) {
 	u.CID = parseContentHash(r.Header, true, &f)
 	u.Days = parseRetentionDays(r.Header, true, &f)
 	rejectCompressed(r.Header, &f)
-	u.Idem = uploadIdempotency(r, "raw", &f)
+	u.Idem = parseIdempotencyKey(r, "raw", &f)
 	u.CostMax = parseCostMax(r, &f)
 	u.Filename = parseFilename(r, &f)
 	return u, f.err()
@@ -179,7 +181,7 @@ func parseCostMax(r *http.Request, f *headerFaults) *int64 {
 
 // parseFilename reads filename from the query. It returns "" if the parameter is missing or invalid.
 func parseFilename(r *http.Request, f *headerFaults) string {
-	name, _, err := queryText(r, "filename")
+	name, _, err := queryParameter(r, "filename")
 	if err != nil {
 		f.add(web.CodeInvalidParameter, "filename", oneEscapedValue)
 	}
@@ -197,21 +199,21 @@ func rejectCompressed(h http.Header, f *headerFaults) {
 	}
 }
 
-// uploadIdempotency reads the Idempotency-Key header, and returns nil if there is none. An upload
+// parseIdempotencyKey reads the Idempotency-Key header, and returns nil if there is none. An upload
 // with a known key is a retry only if its method, path, query, CID, retention and request format
 // all match the first upload. The argument `form` identifies the request format.
-func uploadIdempotency(r *http.Request, form string, f *headerFaults) *state.Idempotency {
-	idem, err := rest.Idempotency(r, form)
+func parseIdempotencyKey(r *http.Request, form string, f *headerFaults) *state.Idempotency {
+	idem, err := rest.ParseIdempotency(r, form)
 	if err != nil {
 		f.add("invalid_header", "Idempotency-Key", "1 to 255 printable ASCII characters")
 	}
 	return idem
 }
 
-// uploadSecondForm handles an upload in the undocumented format that clients of the original
+// uploadLegacyFormat handles an upload in the undocumented format that clients of the original
 // HashBin service send. The content may have any media type, and is either the whole body or a part
 // of a multipart form. The retention may be given in months, and X-Content-Hash is optional.
-func (d *dialect) uploadSecondForm(w http.ResponseWriter, r *http.Request, c accounts.Caller, mediaType string) error {
+func (d *dialect) uploadLegacyFormat(w http.ResponseWriter, r *http.Request, c accounts.Caller, mediaType string) error {
 	var f headerFaults
 	u := content.Upload{ContentLength: r.ContentLength}
 	u.CID = parseContentHash(r.Header, false, &f)
@@ -222,7 +224,7 @@ func (d *dialect) uploadSecondForm(w http.ResponseWriter, r *http.Request, c acc
 	if mediaType == formType {
 		form = "second" // a retry has another multipart boundary; uploadForm adds the content's type
 	}
-	u.Idem = uploadIdempotency(r, form, &f)
+	u.Idem = parseIdempotencyKey(r, form, &f)
 	u.CostMax = parseCostMax(r, &f)
 	u.Filename = parseFilename(r, &f)
 	if err := f.err(); err != nil {
@@ -239,7 +241,7 @@ func (d *dialect) uploadSecondForm(w http.ResponseWriter, r *http.Request, c acc
 	if mediaType == formType {
 		got, again, err = d.uploadForm(r, c, u, &keep)
 	} else if u.Days, err = keep.days(); err == nil {
-		got, again, err = d.s.Content.Put(r.Context(), c, u, r.Body, declaredType(r.Header.Get("Content-Type")))
+		got, again, err = d.s.Content.Put(r.Context(), c, u, r.Body, declaredMediaType(r.Header.Get("Content-Type")))
 	}
 	if err != nil {
 		return err
@@ -249,8 +251,8 @@ func (d *dialect) uploadSecondForm(w http.ResponseWriter, r *http.Request, c acc
 	if got.Existing {
 		status = http.StatusOK
 	}
-	expires := rest.Timestamp(got.Expires)
-	return rest.Respond(w, status, struct {
+	expires := rest.FormatTime(got.Expires)
+	return rest.RespondJSON(w, status, struct {
 		CID        string `json:"cid"`
 		Size       int64  `json:"size"`
 		SizeBytes  int64  `json:"size_bytes"`
@@ -264,13 +266,13 @@ func (d *dialect) uploadSecondForm(w http.ResponseWriter, r *http.Request, c acc
 		namedJSON
 	}{
 		got.CID.String(), got.CID.Size(), got.CID.Size(), got.CostCents, got.BalanceCents, got.Existing,
-		expires, expires, d.contentURL(r, got.CID), newNamed(got),
+		expires, expires, d.contentURL(r, got.CID), newNamedJSON(got),
 	})
 }
 
-// declaredType returns the media type to store with content. It returns "" if the client's type is
+// declaredMediaType returns the media type to store with content. It returns "" if the client's type is
 // malformed. It drops parameters, since the type is stored on every node and sent with each download.
-func declaredType(contentType string) string {
+func declaredMediaType(contentType string) string {
 	mediaType, ok := web.MediaType(contentType)
 	if !ok {
 		return ""

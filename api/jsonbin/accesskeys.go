@@ -39,12 +39,12 @@ type accessKeyMade struct {
 	Metadata       onlyName    `json:"metadata"`
 }
 
-func madeOf(k accounts.AccessKey) accessKeyMade {
+func renderNewAccessKey(k accounts.AccessKey) accessKeyMade {
 	return accessKeyMade{k.Key, permissionsOf(k.Rights), k.ID, onlyName{k.Name}}
 }
 
 func (c *call) listAccessKeys() error {
-	if err := c.requireMaster(); err != nil {
+	if err := c.requireMasterKey(); err != nil {
 		return err
 	}
 	keys, err := c.s.Accounts.AccessKeys(c.r.Context(), c.caller)
@@ -60,26 +60,26 @@ func (c *call) parseKeyName(name string) error { return c.checkName(name, blankK
 
 // parseRights reads the rights of an access key from the body.
 func (c *call) parseRights() ([]string, error) {
-	if err := c.needJSON(); err != nil {
+	if err := c.requireJSONContentType(); err != nil {
 		return nil, err
 	}
 	body, release, err := c.readBody("Payload", web.JSONMax)
 	defer release()
 	if err != nil {
-		return nil, invalid(invalidPayload)
+		return nil, badRequestError(invalidPayload)
 	}
 	rights, ok := parseRights(body)
 	if !ok {
-		return nil, invalid(invalidPayload)
+		return nil, badRequestError(invalidPayload)
 	}
 	return rights, nil
 }
 
 func (c *call) createAccessKey() error {
-	if err := c.requireMaster(); err != nil {
+	if err := c.requireMasterKey(); err != nil {
 		return err
 	}
-	name, _ := c.name("X-Key-Name")
+	name, _ := c.nameFromHeader("X-Key-Name")
 	if err := c.parseKeyName(name); err != nil {
 		return err
 	}
@@ -88,21 +88,21 @@ func (c *call) createAccessKey() error {
 		return err
 	}
 	k, err := c.s.Accounts.CreateAccessKey(c.r.Context(), c.caller, name, rights)
-	return c.respond(madeOf(k), err)
+	return c.respond(renderNewAccessKey(k), err)
 }
 
-// ownAccessKey returns the access key whose id is in the URL path. The request must carry the owner's master key.
-func (c *call) ownAccessKey() (accounts.AccessKey, error) {
+// findOwnAccessKey returns the access key whose id is in the URL path. The request must carry the owner's master key.
+func (c *call) findOwnAccessKey() (accounts.AccessKey, error) {
 	return findOwned(c, invalidAccessID, c.s.Accounts.AccessKey)
 }
 
 func (c *call) updateAccessKey() error {
-	k, err := c.ownAccessKey()
+	k, err := c.findOwnAccessKey()
 	if err != nil {
 		return err
 	}
 	var rename *string
-	if name, sent := c.name("X-Key-Name"); sent {
+	if name, sent := c.nameFromHeader("X-Key-Name"); sent {
 		if err := c.parseKeyName(name); err != nil {
 			return err
 		}
@@ -113,11 +113,11 @@ func (c *call) updateAccessKey() error {
 		return err
 	}
 	k, err = c.s.Accounts.UpdateAccessKey(c.r.Context(), c.caller, k.ID, rights, rename)
-	return c.respond(madeOf(k), err)
+	return c.respond(renderNewAccessKey(k), err)
 }
 
 func (c *call) deleteAccessKey() error {
-	k, err := c.ownAccessKey()
+	k, err := c.findOwnAccessKey()
 	if err != nil {
 		return err
 	}
@@ -130,7 +130,7 @@ type masterKey struct {
 }
 
 func (c *call) rotateMasterKey() error {
-	if err := c.requireMaster(); err != nil {
+	if err := c.requireMasterKey(); err != nil {
 		return err
 	}
 	secret, err := c.s.Accounts.RotateMasterKey(c.r.Context(), c.caller, "")

@@ -67,17 +67,17 @@ type onlyPrivate struct {
 	Private bool `json:"private"`
 }
 
-// setCaching sets the cache headers of answers about bins. Clients may cache a response, but must
+// setCacheHeaders sets the cache headers of answers about bins. Clients may cache a response, but must
 // revalidate it before each use. Answers depend on the headers in Vary.
-func (c *call) setCaching() {
+func (c *call) setCacheHeaders() {
 	h := c.w.Header()
 	h.Set("Cache-Control", "private, no-cache")
 	h.Set("Vary", "X-Bin-Meta, X-JSON-Path, X-Master-Key, X-Access-Key")
 }
 
 func (c *call) createBin() error {
-	c.setCaching()
-	if err := c.needJSON(); err != nil {
+	c.setCacheHeaders()
+	if err := c.requireJSONContentType(); err != nil {
 		return err
 	}
 	if err := c.requireRight(meta.ScopeCreate); err != nil {
@@ -86,21 +86,21 @@ func (c *call) createBin() error {
 	if err := fields.RejectProtections(c.r, "X-Bin-Private"); err != nil {
 		return err
 	}
-	record, release, err := c.record("Record", c.settings.RecordMaxBytes, blankBin, c.settings.AllowBlank)
+	record, release, err := c.readRecord("Record", c.settings.RecordMaxBytes, blankBin, c.settings.AllowBlank)
 	defer release()
 	if err != nil {
 		return err
 	}
 	b := bins.NewBin{Record: record, Private: true, Collection: strings.ToLower(c.header("X-Collection-Id"))}
-	if private := c.parseFlag("X-Bin-Private"); private != nil {
+	if private := c.parseBoolHeader("X-Bin-Private"); private != nil {
 		b.Private = *private
 	}
-	name, sent := c.name("X-Bin-Name")
+	name, sent := c.nameFromHeader("X-Bin-Name")
 	switch {
-	case sent && (isBlankName(name) || isLonger(name, c.settings.BinNameMax)):
-		return c.wrongBinName()
+	case sent && (isBlankName(name) || isLongerThan(name, c.settings.BinNameMax)):
+		return c.binNameError()
 	case b.Collection != "" && !isID(b.Collection):
-		return invalid(invalidCollectionHeader)
+		return badRequestError(invalidCollectionHeader)
 	}
 	b.Name = name
 	made, err := validateAndWrite(c, b.Collection, c.caller.Account, record, func(used *bins.SchemaUsed) (meta.Bin, error) {
@@ -115,18 +115,18 @@ func (c *call) createBin() error {
 	}
 	c.bin = made
 	c.setETag(made)
-	return c.respondWithRecord(record, binCreated{made.ID, date(made.Created), made.Private, made.Name, made.Collection})
+	return c.respondWithRecord(record, binCreated{made.ID, formatTime(made.Created), made.Private, made.Name, made.Collection})
 }
 
-func (c *call) wrongBinName() error {
-	return invalid(fmt.Sprintf("X-Bin-Name cannot be blank or over %d characters", c.settings.BinNameMax))
+func (c *call) binNameError() error {
+	return badRequestError(fmt.Sprintf("X-Bin-Name cannot be blank or over %d characters", c.settings.BinNameMax))
 }
 
 // readBin responds with the version of a bin that the URL path names. If the path has no version
 // number, it responds with the bin's base record: the unnumbered record that precedes version 1.
 func (c *call) readBin() error {
-	c.setCaching()
-	id, err := c.id(invalidBinID)
+	c.setCacheHeaders()
+	id, err := c.parsePathID(invalidBinID)
 	if err != nil {
 		return err
 	}
@@ -136,16 +136,16 @@ func (c *call) readBin() error {
 			return err
 		}
 	}
-	return c.read(id, version)
+	return c.respondWithVersion(id, version)
 }
 
 func (c *call) readLatest() error {
-	c.setCaching()
-	id, err := c.id(invalidBinID)
+	c.setCacheHeaders()
+	id, err := c.parsePathID(invalidBinID)
 	if err != nil {
 		return err
 	}
-	return c.read(id, meta.Latest)
+	return c.respondWithVersion(id, meta.Latest)
 }
 
 // versionMax is higher than the number of any version.
@@ -155,7 +155,7 @@ const versionMax = 1 << 62
 // versionMax, so that they lead to "not found" rather than to a syntax error.
 func parseVersion(text string) (int64, error) {
 	if strings.Trim(text, "0123456789") != "" {
-		return 0, invalid(invalidVersion)
+		return 0, badRequestError(invalidVersion)
 	}
 	if n, ok := web.ParseUint(text, versionMax); ok {
 		return n, nil
@@ -163,31 +163,31 @@ func parseVersion(text string) (int64, error) {
 	return versionMax, nil
 }
 
-// read responds with one version of a bin.
-func (c *call) read(id string, version int64) error {
+// respondWithVersion responds with one version of a bin.
+func (c *call) respondWithVersion(id string, version int64) error {
 	v, err := c.s.Bins.BinVersion(c.r.Context(), id, version)
 	if err != nil {
 		return err
 	}
 	c.bin = v.Bin
-	err = c.mayRead(v.Bin)
+	err = c.authorizeRead(v.Bin)
 	if v.Hidden && !c.caller.OwnsBin(v.Bin) {
-		err = &storage.Error{Op: "jsonbin.read", Kind: storage.KindNotFound, Code: "bin_not_found"}
+		err = &storage.Error{Op: "jsonbin.respondWithVersion", Kind: storage.KindNotFound, Code: "bin_not_found"}
 	}
 	if err != nil {
 		return err
 	}
 	c.setETag(v.Bin)
 	if !v.Found {
-		return &storage.Error{Op: "jsonbin.read", Kind: storage.KindNotFound, Text: noVersion}
+		return &storage.Error{Op: "jsonbin.respondWithVersion", Kind: storage.KindNotFound, Text: noVersion}
 	}
 	var path *jsonpath.Path
-	if text := web.HeaderText(c.header("X-JSON-Path")); text != "" {
+	if text := web.HeaderToUTF8(c.header("X-JSON-Path")); text != "" {
 		if path, err = jsonpath.Parse(text); err != nil {
-			return invalid(invalidPath)
+			return badRequestError(invalidPath)
 		}
 	}
-	c.setFormETag(v.Bin, c.header("X-JSON-Path"))
+	c.setVariantETag(v.Bin, c.header("X-JSON-Path"))
 	if c.respondIfNotModified() {
 		return nil
 	}
@@ -200,56 +200,56 @@ func (c *call) read(id string, version int64) error {
 	if err != nil {
 		return err
 	}
-	return c.render(v.Bin, record, path)
+	return c.respondWithRecordOrMatches(v.Bin, record, path)
 }
 
-// mayRead checks that the caller may read a bin. Public bins need no key.
-func (c *call) mayRead(b meta.Bin) error {
+// authorizeRead checks that the caller may read a bin. Public bins need no key.
+func (c *call) authorizeRead(b meta.Bin) error {
 	if b.Private {
 		return c.requireBinRight(b, meta.ScopeRead)
 	}
-	return c.identifyOptional(b, meta.ScopeRead)
+	return c.authenticateIfKeySent(b, meta.ScopeRead)
 }
 
-// mayReadAsOwner checks that the caller may read a bin, for routes that do not accept access keys.
+// authorizeOwnerRead checks that the caller may read a bin, for routes that do not accept access keys.
 // A private bin requires its owner's master key. A public bin needs no key.
-func (c *call) mayReadAsOwner(b meta.Bin) error {
+func (c *call) authorizeOwnerRead(b meta.Bin) error {
 	if b.Private {
 		return c.requireBinRight(b, "")
 	}
-	return c.identifyOptional(b, "")
+	return c.authenticateIfKeySent(b, "")
 }
 
 // pathTimeMax is how long the evaluation of one JSONPath may take.
 const pathTimeMax = time.Second
 
-// render responds with a record. If path is not nil, it responds with the list of JSONPath matches
+// respondWithRecordOrMatches responds with a record. If path is not nil, it responds with the list of JSONPath matches
 // instead. It adds the bin's metadata unless the client declined it. With metadata, the list appears
 // twice, as "record" and as "records", because some clients read one name and some the other.
-func (c *call) render(b meta.Bin, record []byte, path *jsonpath.Path) error {
-	body := asParts(record)
+func (c *call) respondWithRecordOrMatches(b meta.Bin, record []byte, path *jsonpath.Path) error {
+	body := partsSeq(record)
 	if path != nil {
-		values, release, err := c.find(path, record)
+		values, release, err := c.findPathMatches(path, record)
 		defer release()
 		if err != nil {
 			return err
 		}
-		body = asList(values)
+		body = jsonArrayParts(values)
 	}
-	if c.isBare() {
+	if c.omitsMetadata() {
 		return c.respondParts(body)
 	}
-	parts := []iter.Seq[[]byte]{asParts([]byte(`{"record":`)), body}
+	parts := []iter.Seq[[]byte]{partsSeq([]byte(`{"record":`)), body}
 	if path != nil {
-		parts = append(parts, asParts([]byte(`,"records":`)), body)
+		parts = append(parts, partsSeq([]byte(`,"records":`)), body)
 	}
-	known := web.JSON(binMeta{b.ID, b.Private, date(b.Created), b.Collection, b.Name})
-	return c.respondParts(append(parts, asParts([]byte(`,"metadata":`), known, []byte("}")))...)
+	known := web.EncodeJSON(binMeta{b.ID, b.Private, formatTime(b.Created), b.Collection, b.Name})
+	return c.respondParts(append(parts, partsSeq([]byte(`,"metadata":`), known, []byte("}")))...)
 }
 
-// find returns the matches of a path in a record. release frees the memory of the matches and is
+// findPathMatches returns the matches of a path in a record. release frees the memory of the matches and is
 // never nil.
-func (c *call) find(path *jsonpath.Path, record []byte) (values [][]byte, release func(), err error) {
+func (c *call) findPathMatches(path *jsonpath.Path, record []byte) (values [][]byte, release func(), err error) {
 	var releases []func()
 	release = func() {
 		for _, free := range releases {
@@ -266,13 +266,13 @@ func (c *call) find(path *jsonpath.Path, record []byte) (values [][]byte, releas
 		return err
 	})
 	if errors.Is(err, jsonpath.ErrPath) {
-		err = invalid(invalidPath)
+		err = badRequestError(invalidPath)
 	}
 	return values, release, err
 }
 
-// asList yields the parts of a JSON list that has values as its items.
-func asList(values [][]byte) iter.Seq[[]byte] {
+// jsonArrayParts yields the parts of a JSON list that has values as its items.
+func jsonArrayParts(values [][]byte) iter.Seq[[]byte] {
 	comma := []byte(",")
 	return func(yield func([]byte) bool) {
 		if !yield([]byte("[")) {
@@ -288,19 +288,19 @@ func asList(values [][]byte) iter.Seq[[]byte] {
 }
 
 func (c *call) updateBin() error {
-	c.setCaching()
-	id, err := c.id(invalidBinID)
+	c.setCacheHeaders()
+	id, err := c.parsePathID(invalidBinID)
 	if err != nil {
 		return err
 	}
-	if err := c.needJSON(); err != nil {
+	if err := c.requireJSONContentType(); err != nil {
 		return err
 	}
 	b, refused := c.binToUpdate(id)
 	if size := c.r.ContentLength; refused != nil && (size < 0 || size > web.BodyStep) {
 		return refused // there is no need to read a large body first
 	}
-	record, release, err := c.record("Record", c.settings.RecordMaxBytes, blankBin, c.settings.AllowBlank)
+	record, release, err := c.readRecord("Record", c.settings.RecordMaxBytes, blankBin, c.settings.AllowBlank)
 	defer release()
 	if err != nil {
 		return err // JSONBin reports errors in the body before errors about the bin
@@ -316,7 +316,7 @@ func (c *call) updateBin() error {
 		return err
 	}
 	c.setETag(b)
-	u := bins.BinUpdate{Record: record, Versioning: c.parseFlag("X-Bin-Versioning"), IfMatch: c.parseIfMatch()}
+	u := bins.BinUpdate{Record: record, Versioning: c.parseBoolHeader("X-Bin-Versioning"), IfMatch: c.parseIfMatch()}
 	made, err := validateAndWrite(c, b.Collection, b.Account, record, func(used *bins.SchemaUsed) (meta.BinUpdate, error) {
 		u.Schema = used
 		return c.s.Bins.UpdateBin(c.r.Context(), c.caller, id, u)
@@ -325,7 +325,7 @@ func (c *call) updateBin() error {
 		err = &storage.Error{Op: "jsonbin.updateBin", Kind: storage.KindUnauthenticated, Code: codeMissing, Err: err}
 	}
 	if err != nil {
-		return c.withShortMessage(err)
+		return c.shortenNotFoundMessage(err)
 	}
 	c.setETag(made.Bin)
 	return c.respondWithRecord(record, binUpdated{made.Bin.ID, made.Bin.Private, made.Version})
@@ -338,16 +338,16 @@ func (c *call) binToUpdate(id string) (meta.Bin, error) {
 	c.bin = b
 	switch {
 	case err != nil:
-		return b, c.withShortMessage(err)
+		return b, c.shortenNotFoundMessage(err)
 	case b.Private || !c.settings.PublicUpdate:
 		return b, c.requireBinRight(b, meta.ScopeUpdate)
 	}
-	return b, c.identifyOptional(b, meta.ScopeUpdate)
+	return b, c.authenticateIfKeySent(b, meta.ScopeUpdate)
 }
 
-// withShortMessage replaces the message of bin_not_found by the shorter one that JSONBin has for
+// shortenNotFoundMessage replaces the message of bin_not_found by the shorter one that JSONBin has for
 // updates.
-func (c *call) withShortMessage(err error) error {
+func (c *call) shortenNotFoundMessage(err error) error {
 	if storage.CodeOf(err) != "bin_not_found" {
 		return err
 	}
@@ -355,8 +355,8 @@ func (c *call) withShortMessage(err error) error {
 }
 
 func (c *call) deleteBin() error {
-	c.setCaching()
-	id, err := c.id(invalidBinID)
+	c.setCacheHeaders()
+	id, err := c.parsePathID(invalidBinID)
 	if err != nil {
 		return err
 	}
@@ -369,27 +369,27 @@ func (c *call) deleteBin() error {
 	}
 	c.bin = b
 	if !c.caller.OwnsBin(b) {
-		return c.notOwner()
+		return c.notOwnerError()
 	}
 	b, err = c.s.Bins.DeleteBin(c.r.Context(), c.caller, id, c.parseIfMatch())
 	return c.respond(gone{versionsGone{b.ID, b.Versions}, binDeleted}, err)
 }
 
-// ownBin returns the bin whose id is in the URL path. The request must carry the owner's master
+// findOwnBin returns the bin whose id is in the URL path. The request must carry the owner's master
 // key. A bin of another account gives the same error as a bin that does not exist.
-func (c *call) ownBin() (meta.Bin, error) {
-	c.setCaching()
-	id, err := c.id(invalidBinID)
+func (c *call) findOwnBin() (meta.Bin, error) {
+	c.setCacheHeaders()
+	id, err := c.parsePathID(invalidBinID)
 	if err != nil {
 		return meta.Bin{}, err
 	}
-	if err := c.requireMaster(); err != nil {
+	if err := c.requireMasterKey(); err != nil {
 		return meta.Bin{}, err
 	}
 	b, err := c.s.Bins.Bin(c.r.Context(), id)
 	c.bin = b
 	if err == nil && !c.caller.OwnsBin(b) {
-		err = &storage.Error{Op: "jsonbin.ownBin", Kind: storage.KindNotFound, Code: "bin_not_found"}
+		err = &storage.Error{Op: "jsonbin.findOwnBin", Kind: storage.KindNotFound, Code: "bin_not_found"}
 	}
 	if err == nil {
 		c.setETag(b)
@@ -398,13 +398,13 @@ func (c *call) ownBin() (meta.Bin, error) {
 }
 
 func (c *call) setPrivacy() error {
-	b, err := c.ownBin()
+	b, err := c.findOwnBin()
 	if err != nil {
 		return err
 	}
-	private := c.parseFlag("X-Bin-Private")
+	private := c.parseBoolHeader("X-Bin-Private")
 	if private == nil {
-		return invalid(needPrivacy)
+		return badRequestError(needPrivacy)
 	}
 	if b, err = c.s.Bins.SetBinPrivacy(c.r.Context(), c.caller, b.ID, *private, c.parseIfMatch()); err != nil {
 		return err
@@ -414,16 +414,16 @@ func (c *call) setPrivacy() error {
 }
 
 func (c *call) renameBin() error {
-	b, err := c.ownBin()
+	b, err := c.findOwnBin()
 	if err != nil {
 		return err
 	}
-	name, sent := c.name("X-Bin-Name")
+	name, sent := c.nameFromHeader("X-Bin-Name")
 	switch {
 	case !sent:
-		return invalid(needBinName)
-	case isBlankName(name) || isLonger(name, c.settings.BinNameMax):
-		return c.wrongBinName()
+		return badRequestError(needBinName)
+	case isBlankName(name) || isLongerThan(name, c.settings.BinNameMax):
+		return c.binNameError()
 	}
 	if b, err = c.s.Bins.RenameBin(c.r.Context(), c.caller, b.ID, name, c.parseIfMatch()); err != nil {
 		return err

@@ -41,11 +41,12 @@ const idLength = 24
 
 func isID(s string) bool { return len(s) == idLength && strings.Trim(s, "0123456789abcdef") == "" }
 
-// id returns the id in the path. If the id is malformed, it returns an error whose message is the argument `wrong`.
-func (c *call) id(wrong string) (string, error) {
+// parsePathID returns the id in the path. If the id is malformed, it returns an error whose message is the argument
+// `wrong`.
+func (c *call) parsePathID(wrong string) (string, error) {
 	id := c.params.ByName("id")
 	if !isID(id) {
-		return "", invalid(wrong)
+		return "", badRequestError(wrong)
 	}
 	return id, nil
 }
@@ -54,10 +55,10 @@ func (c *call) id(wrong string) (string, error) {
 // to fetch the item with that id. The argument `wrong` is the error message for a malformed id.
 func findOwned[T any](c *call, wrong string, read func(context.Context, accounts.Caller, string) (T, error)) (T, error) {
 	var none T
-	if err := c.requireMaster(); err != nil {
+	if err := c.requireMasterKey(); err != nil {
 		return none, err
 	}
-	id, err := c.id(wrong)
+	id, err := c.parsePathID(wrong)
 	if err != nil {
 		return none, err
 	}
@@ -67,35 +68,35 @@ func findOwned[T any](c *call, wrong string, read func(context.Context, accounts
 // header returns the value of a header. An empty value counts as not sent.
 func (c *call) header(name string) string { return c.r.Header.Get(name) }
 
-// name returns the value of a header that holds a name, such as that of a bin or a key. The result
+// nameFromHeader returns the value of a header that holds a name, such as that of a bin or a key. The result
 // `sent` is true if the header is present, even if it is empty.
-func (c *call) name(header string) (name string, sent bool) {
+func (c *call) nameFromHeader(header string) (name string, sent bool) {
 	values := c.r.Header.Values(header)
 	if len(values) == 0 {
 		return "", false
 	}
-	return web.HeaderText(values[0]), true
+	return web.HeaderToUTF8(values[0]), true
 }
 
 func isBlankName(name string) bool { return strings.TrimSpace(name) == "" }
 
-// isLonger reports whether a name has more than limit characters.
-func isLonger(name string, limit int64) bool { return int64(utf8.RuneCountInString(name)) > limit }
+// isLongerThan reports whether a name has more than limit characters.
+func isLongerThan(name string, limit int64) bool { return int64(utf8.RuneCountInString(name)) > limit }
 
 // checkName returns an error if a name is blank or too long. The argument `blank` is the error message for a
 // blank name. The argument `subject` is the noun, such as "Schema Doc", in the error message for a long name.
 func (c *call) checkName(name, blank, subject string) error {
 	switch {
 	case isBlankName(name):
-		return invalid(blank)
-	case isLonger(name, c.settings.NameMax):
-		return tooLong(subject, c.settings.NameMax)
+		return badRequestError(blank)
+	case isLongerThan(name, c.settings.NameMax):
+		return nameTooLongError(subject, c.settings.NameMax)
 	}
 	return nil
 }
 
-// parseFlag reads a boolean header. It returns nil if the value is neither true nor false.
-func (c *call) parseFlag(header string) *bool {
+// parseBoolHeader reads a boolean header. It returns nil if the value is neither true nor false.
+func (c *call) parseBoolHeader(header string) *bool {
 	var v bool
 	switch strings.ToLower(c.header(header)) {
 	case "true":
@@ -107,24 +108,24 @@ func (c *call) parseFlag(header string) *bool {
 	return &v
 }
 
-// isTrue reports whether a boolean header is true.
-func (c *call) isTrue(header string) bool {
-	v := c.parseFlag(header)
+// isHeaderTrue reports whether a boolean header is true.
+func (c *call) isHeaderTrue(header string) bool {
+	v := c.parseBoolHeader(header)
 	return v != nil && *v
 }
 
-// needJSON returns an error if the Content-Type is not JSON.
-func (c *call) needJSON() error {
+// requireJSONContentType returns an error if the Content-Type is not JSON.
+func (c *call) requireJSONContentType() error {
 	if t, _ := web.MediaType(c.r.Header.Get("Content-Type")); t != "application/json" {
-		return invalid(needContentType)
+		return badRequestError(needContentType)
 	}
 	return nil
 }
 
-// record reads the request body, of at most limit bytes, and returns it as compact JSON. The argument
+// readRecord reads the request body, of at most limit bytes, and returns it as compact JSON. The argument
 // `name` is the noun, such as "Record", in the error message for a larger body. The argument `blank`
 // is the error message for a blank body. release frees the memory of the body and is never nil.
-func (c *call) record(name string, limit int64, blank string, allowBlank bool) (record []byte, release func(), err error) {
+func (c *call) readRecord(name string, limit int64, blank string, allowBlank bool) (record []byte, release func(), err error) {
 	body, release, err := c.readBody(name, limit)
 	if err != nil {
 		return nil, release, err
@@ -144,22 +145,22 @@ func isTooDeep(body []byte) bool {
 // `blank` is the error message for a blank body. Unless allowBlank is true, {} and [] also count as blank.
 func compactRecord(body []byte, blank string, allowBlank bool) ([]byte, error) {
 	if isBlank(body) {
-		return nil, invalid(blank)
+		return nil, badRequestError(blank)
 	}
 	record, ok := rawjson.Compact(body)
 	switch {
 	case !ok && isTooDeep(body):
-		return nil, invalid(fmt.Sprintf(tooDeep, rawjson.DepthMax))
+		return nil, badRequestError(fmt.Sprintf(tooDeep, rawjson.DepthMax))
 	case !ok:
-		return nil, invalid(invalidJSON)
+		return nil, badRequestError(invalidJSON)
 	case len(record) == len("{}") && !allowBlank:
-		return nil, invalid(blank)
+		return nil, badRequestError(blank)
 	}
 	return record, nil
 }
 
-// date formats a time in Unix milliseconds, in UTC.
-func date(ms int64) string { return time.UnixMilli(ms).UTC().Format("2006-01-02T15:04:05.000Z") }
+// formatTime formats a time in Unix milliseconds, in UTC.
+func formatTime(ms int64) string { return time.UnixMilli(ms).UTC().Format("2006-01-02T15:04:05.000Z") }
 
 // respond responds with status 200 and v as JSON. If err is not nil, it sends nothing and returns err.
 func (c *call) respond(v any, err error) error {
@@ -171,7 +172,7 @@ func (c *call) respond(v any, err error) error {
 
 // respondText responds with status 200 and a JSON text that is given in parts. The parts are sent as
 // they are, which saves copying a large record.
-func (c *call) respondText(parts ...[]byte) error { return c.respondParts(asParts(parts...)) }
+func (c *call) respondText(parts ...[]byte) error { return c.respondParts(partsSeq(parts...)) }
 
 // respondParts responds with status 200 and a JSON body, which it builds by concatenating the chunks
 // that the iterators yield.
@@ -188,14 +189,16 @@ func (c *call) respondParts(all ...iter.Seq[[]byte]) error {
 	return nil
 }
 
-func asParts(parts ...[]byte) iter.Seq[[]byte] { return slices.Values(parts) }
+func partsSeq(parts ...[]byte) iter.Seq[[]byte] { return slices.Values(parts) }
 
 // respondWithRecord responds with a record and its metadata.
 func (c *call) respondWithRecord(record []byte, metadata any) error {
-	return c.respondText([]byte(`{"record":`), record, []byte(`,"metadata":`), web.JSON(metadata), []byte("}"))
+	return c.respondText([]byte(`{"record":`), record, []byte(`,"metadata":`), web.EncodeJSON(metadata), []byte("}"))
 }
 
-func writeJSON(w http.ResponseWriter, status int, v any) { writeText(w, status, asParts(web.JSON(v))) }
+func writeJSON(w http.ResponseWriter, status int, v any) {
+	writeText(w, status, partsSeq(web.EncodeJSON(v)))
+}
 
 // writeText sends a text that is given in parts. It iterates over the parts twice, the first time
 // to compute the length.

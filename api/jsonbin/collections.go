@@ -17,8 +17,8 @@ type collectionMade struct {
 	} `json:"metadata"`
 }
 
-func asMade(l meta.Collection) (m collectionMade) {
-	m.Record, m.Metadata.CreatedAt, m.Metadata.Name = l.ID, date(l.Created), l.Name
+func renderNewCollection(l meta.Collection) (m collectionMade) {
+	m.Record, m.Metadata.CreatedAt, m.Metadata.Name = l.ID, formatTime(l.Created), l.Name
 	return m
 }
 
@@ -40,15 +40,15 @@ type binItem struct {
 
 // parseCollectionName reads the name of a collection.
 func (c *call) parseCollectionName() (string, error) {
-	name, sent := c.name("X-Collection-Name")
+	name, sent := c.nameFromHeader("X-Collection-Name")
 	if !sent {
-		return "", invalid(needCollectionName)
+		return "", badRequestError(needCollectionName)
 	}
 	return name, c.checkName(name, blankCollectionName, "Collection")
 }
 
 func (c *call) createCollection() error {
-	if err := c.requireMaster(); err != nil {
+	if err := c.requireMasterKey(); err != nil {
 		return err
 	}
 	name, err := c.parseCollectionName()
@@ -56,33 +56,33 @@ func (c *call) createCollection() error {
 		return err
 	}
 	l, err := c.s.Bins.CreateCollection(c.r.Context(), c.caller, name)
-	return c.respond(asMade(l), err)
+	return c.respond(renderNewCollection(l), err)
 }
 
 func (c *call) listCollections() error {
-	if err := c.requireMaster(); err != nil {
+	if err := c.requireMasterKey(); err != nil {
 		return err
 	}
 	all, err := c.s.Bins.Collections(c.r.Context(), c.caller)
 	items := make([]collectionItem, len(all))
 	for i, l := range all {
-		items[i] = collectionItem{l.ID, onlyName{l.Name}, l.SchemaDoc, date(l.Created)}
+		items[i] = collectionItem{l.ID, onlyName{l.Name}, l.SchemaDoc, formatTime(l.Created)}
 	}
 	return c.respond(items, err)
 }
 
-// ownCollection returns the collection whose id is in the URL path. The request must carry the owner's master key.
-func (c *call) ownCollection() (meta.Collection, error) {
+// findOwnCollection returns the collection whose id is in the URL path. The request must carry the owner's master key.
+func (c *call) findOwnCollection() (meta.Collection, error) {
 	return findOwned(c, invalidCollectionID, c.s.Bins.Collection)
 }
 
 func (c *call) readCollection() error {
-	l, err := c.ownCollection()
-	return c.respond(asMade(l), err)
+	l, err := c.findOwnCollection()
+	return c.respond(renderNewCollection(l), err)
 }
 
 func (c *call) deleteCollection() error {
-	l, err := c.ownCollection()
+	l, err := c.findOwnCollection()
 	if err != nil {
 		return err
 	}
@@ -91,7 +91,7 @@ func (c *call) deleteCollection() error {
 }
 
 func (c *call) renameCollection() error {
-	l, err := c.ownCollection()
+	l, err := c.findOwnCollection()
 	if err != nil {
 		return err
 	}
@@ -108,12 +108,12 @@ const uncategorized = "uncategorized"
 
 func (c *call) listBins() error {
 	if c.params.ByName("id") == uncategorized {
-		if err := c.requireMaster(); err != nil {
+		if err := c.requireMasterKey(); err != nil {
 			return err
 		}
 		return c.respondWithBins("")
 	}
-	l, err := c.ownCollection()
+	l, err := c.findOwnCollection()
 	if err != nil {
 		return err
 	}
@@ -135,17 +135,17 @@ func (c *call) respondWithBins(collection string) error {
 	default:
 		page, err := strconv.Atoi(last)
 		if err != nil || page < 1 || len(last) > pageDigits || strings.Trim(last, "0123456789") != "" {
-			return invalid(invalidBinID)
+			return badRequestError(invalidBinID)
 		}
 		list.Page = page
 	}
 	page, err := c.s.Bins.BinsOfCollection(c.r.Context(), c.caller, list)
 	if storage.KindOf(err) == storage.KindInvalid {
-		return invalid(invalidBinID) // the id in the path is not a valid cursor for this list
+		return badRequestError(invalidBinID) // the id in the path is not a valid cursor for this list
 	}
 	items := make([]binItem, len(page))
 	for i, b := range page {
-		items[i] = binItem{Private: b.Private, Record: b.ID, CreatedAt: date(b.Created)}
+		items[i] = binItem{Private: b.Private, Record: b.ID, CreatedAt: formatTime(b.Created)}
 		items[i].SnippetMeta.Name = b.Name
 	}
 	return c.respond(items, err)

@@ -21,11 +21,11 @@ func (c *call) parseIfMatch() *bins.IfMatch {
 		return nil
 	}
 	m := &bins.IfMatch{}
-	for _, tag := range tagsOf(values) {
+	for _, tag := range splitETags(values) {
 		if tag == "*" {
 			m.Any = true
 		}
-		if revision, ok := revisionOf(strings.TrimPrefix(tag, "W/")); ok { // ignores the hash suffix that setFormETag may add
+		if revision, ok := etagRevision(strings.TrimPrefix(tag, "W/")); ok { // ignores the hash suffix that setVariantETag may add
 			m.Revisions = append(m.Revisions, revision)
 		}
 	}
@@ -37,38 +37,38 @@ func (c *call) setETag(b meta.Bin) {
 	c.w.Header().Set("ETag", `"`+strconv.FormatUint(b.Revision, 10)+`"`)
 }
 
-// setFormETag sets the ETag of a response to a read. It is the revision of the bin. If the client
+// setVariantETag sets the ETag of a response to a read. It is the revision of the bin. If the client
 // asked for a JSONPath or for no metadata, a hash of these options is appended.
-func (c *call) setFormETag(b meta.Bin, path string) {
+func (c *call) setVariantETag(b meta.Bin, path string) {
 	c.setETag(b)
-	if form := c.form(path); form != "" {
+	if form := c.etagSuffix(path); form != "" {
 		c.w.Header().Set("ETag", fmt.Sprintf(`"%d-%s"`, b.Revision, form))
 	}
 }
 
-// form returns the ETag suffix for a read that asks for a JSONPath or for no metadata: a short hash of
+// etagSuffix returns the ETag suffix for a read that asks for a JSONPath or for no metadata: a short hash of
 // these options. It returns "" for an ordinary read. The options arrive in headers, which browsers do
 // not compare when they reuse a cached response, so responses to different options need different ETags.
-func (c *call) form(path string) string {
-	if c.r.Method != http.MethodGet && c.r.Method != http.MethodHead || path == "" && !c.isBare() {
+func (c *call) etagSuffix(path string) string {
+	if c.r.Method != http.MethodGet && c.r.Method != http.MethodHead || path == "" && !c.omitsMetadata() {
 		return ""
 	}
-	sum := sha256.Sum256(fmt.Appendf(nil, "%t %s", c.isBare(), path))
+	sum := sha256.Sum256(fmt.Appendf(nil, "%t %s", c.omitsMetadata(), path))
 	return hex.EncodeToString(sum[:formBytes])
 }
 
 // formBytes is the length in bytes of the hash that distinguishes the ETags of reads with different options.
 const formBytes = 4
 
-// isBare reports whether the client wants a record without its metadata.
-func (c *call) isBare() bool {
-	withMeta := c.parseFlag("X-Bin-Meta")
+// omitsMetadata reports whether the client wants a record without its metadata.
+func (c *call) omitsMetadata() bool {
+	withMeta := c.parseBoolHeader("X-Bin-Meta")
 	return withMeta != nil && !*withMeta || strings.EqualFold(c.r.URL.Query().Get("meta"), "false")
 }
 
 // respondIfNotModified responds with 304 and returns true if If-None-Match has the response's ETag.
 func (c *call) respondIfNotModified() bool {
-	for _, tag := range tagsOf(c.r.Header.Values("If-None-Match")) {
+	for _, tag := range splitETags(c.r.Header.Values("If-None-Match")) {
 		if tag == "*" || strings.TrimPrefix(tag, "W/") == c.w.Header().Get("ETag") {
 			c.w.WriteHeader(http.StatusNotModified)
 			return true
@@ -77,8 +77,8 @@ func (c *call) respondIfNotModified() bool {
 	return false
 }
 
-// tagsOf splits the values of a header into tags.
-func tagsOf(values []string) []string {
+// splitETags splits the values of a header into tags.
+func splitETags(values []string) []string {
 	tags := strings.Split(strings.Join(values, ","), ",")
 	for i := range tags {
 		tags[i] = strings.TrimSpace(tags[i])
@@ -86,8 +86,8 @@ func tagsOf(values []string) []string {
 	return tags
 }
 
-// revisionOf returns the revision in an ETag of the form "<revision>" or "<revision>-<hash>".
-func revisionOf(tag string) (revision uint64, ok bool) {
+// etagRevision returns the revision in an ETag of the form "<revision>" or "<revision>-<hash>".
+func etagRevision(tag string) (revision uint64, ok bool) {
 	text, ok := strings.CutPrefix(tag, `"`)
 	text, closed := strings.CutSuffix(text, `"`)
 	text, _, _ = strings.Cut(text, "-")

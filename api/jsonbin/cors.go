@@ -6,9 +6,9 @@ import (
 	"ringbin/api/web"
 )
 
-// setOrigin lets pages of any origin read a response. Credentials that browsers add
+// allowAnyOrigin lets pages of any origin read a response. Credentials that browsers add
 // themselves, such as cookies, are never allowed. A page has to send a key in a header.
-func setOrigin(h http.Header) {
+func allowAnyOrigin(h http.Header) {
 	h.Set("Access-Control-Allow-Origin", "*")
 	h.Set("Access-Control-Expose-Headers", "ETag, Retry-After, Content-Disposition")
 }
@@ -19,6 +19,6 @@ func servePreflight(w http.ResponseWriter, r *http.Request) {
 	h := w.Header()
 	h.Set("Access-Control-Allow-Methods", "GET,HEAD,PUT,PATCH,POST,DELETE")
 	h.Set("Access-Control-Max-Age", "86400")
-	web.AllowHeaders(h, r)
+	web.AllowRequestedHeaders(h, r)
 	w.WriteHeader(http.StatusNoContent)
 }

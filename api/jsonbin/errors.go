@@ -19,10 +19,10 @@ type errorBody struct {
 	SchemaDocName string `json:"schemaDocName,omitempty"`
 }
 
-// refuse answers a request with an error. If no key was accepted, the request counts against the rate
+// respondWithError answers a request with an error. If no key was accepted, the request counts against the rate
 // limit of its client's address.
-func (d *Dialect) refuse(w http.ResponseWriter, r *http.Request, err error) {
-	if limited := web.CountAnonymous(r, d.s.Limits, d.s.Config().TrustedProxies); limited != nil {
+func (d *Dialect) respondWithError(w http.ResponseWriter, r *http.Request, err error) {
+	if limited := web.RateLimitAnonymous(r, d.s.Limits, d.s.Config().TrustedProxies); limited != nil {
 		err = limited
 		web.RecordOf(r).Err = err
 	}
@@ -31,8 +31,8 @@ func (d *Dialect) refuse(w http.ResponseWriter, r *http.Request, err error) {
 
 // WriteError writes an error in JSONBin's format.
 func (d *Dialect) WriteError(w http.ResponseWriter, _ *http.Request, err error) {
-	setOrigin(w.Header())
-	status, message := d.describe(err)
+	allowAnyOrigin(w.Header())
+	status, message := d.errorResponse(err)
 	body := errorBody{Message: message}
 	h := w.Header()
 	h.Del("Allow") // JSONBin has no 405: an unknown method gives 404
@@ -55,9 +55,9 @@ func (d *Dialect) WriteError(w http.ResponseWriter, _ *http.Request, err error) 
 	writeJSON(w, status, body)
 }
 
-// describe returns the status and the message for an error. Internal errors give clients
+// errorResponse returns the status and the message for an error. Internal errors give clients
 // no details.
-func (d *Dialect) describe(err error) (status int, message string) {
+func (d *Dialect) errorResponse(err error) (status int, message string) {
 	e, ok := errors.AsType[*storage.Error](err)
 	switch {
 	case errors.Is(err, web.ErrMethodNotAllowed), ok && e.Code == web.CodeEndpointNotFound:
@@ -65,7 +65,7 @@ func (d *Dialect) describe(err error) (status int, message string) {
 	case !ok:
 		return http.StatusInternalServerError, internal
 	}
-	switch status = web.Status(e.Kind); status {
+	switch status = web.StatusForKind(e.Kind); status {
 	case http.StatusInternalServerError:
 		return status, internal
 	case http.StatusServiceUnavailable, http.StatusInsufficientStorage: // JSONBin has no 507
@@ -78,7 +78,7 @@ func (d *Dialect) describe(err error) (status int, message string) {
 	if e.Text != "" {
 		return status, e.Text
 	}
-	if text := messageOf(e, d.s.Settings().JSONBin); text != "" {
+	if text := messageForCode(e, d.s.Settings().JSONBin); text != "" {
 		return status, text
 	}
 	return status, http.StatusText(status)

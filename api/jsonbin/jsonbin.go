@@ -27,12 +27,12 @@ type Dialect struct {
 func New(s *node.Service) *Dialect {
 	d := &Dialect{s: s}
 	// The router needs no function for OPTIONS, because ServeHTTP answers these requests itself.
-	d.router = web.NewRouter(accounts.APIJSONBin, d.refuse, nil)
+	d.router = web.NewRouter(accounts.APIJSONBin, d.respondWithError, nil)
 	d.router.TrailingSlash, d.router.LiteralsOnly = true, true
 	for _, rt := range routes(s) {
 		d.router.Handle(rt.method, rt.pattern, rt.body, func(w http.ResponseWriter, r *http.Request, p httprouter.Params) error {
 			c := &call{s: s, w: w, r: r, params: p, keys: rt.keys, settings: s.Settings().JSONBin}
-			return c.withKeyMessage(d.withRequestLog(c, rt))
+			return c.rewordAuthError(d.withRequestLog(c, rt))
 		})
 	}
 	return d
@@ -42,7 +42,7 @@ func New(s *node.Service) *Dialect {
 // JSONBin ignores their case. Ids are always stored in lower case.
 func (d *Dialect) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	h := w.Header()
-	setOrigin(h)
+	allowAnyOrigin(h)
 	h.Set("Cache-Control", "no-store")
 	if r.Method == http.MethodOptions {
 		web.RecordOf(r).Dialect = accounts.APIJSONBin

@@ -71,8 +71,8 @@ type keyMessages struct {
 	none, master, access string
 }
 
-// forCode returns the message for an authentication error, by its code.
-func (t keyMessages) forCode(code string) string {
+// messageFor returns the message for an authentication error, by its code.
+func (t keyMessages) messageFor(code string) string {
 	switch code {
 	case codeMaster:
 		return t.master
@@ -108,20 +108,20 @@ var (
 	masterOnly = keyMessages{none: needMaster, master: wrongMaster}
 )
 
-// invalid returns an error with status 400 and a message.
-func invalid(text string) error {
+// badRequestError returns an error with status 400 and a message.
+func badRequestError(text string) error {
 	return &storage.Error{Op: "jsonbin", Kind: storage.KindInvalid, Text: text}
 }
 
-// tooLong returns the error for a name of more than limit characters. The argument `subject` is the
+// nameTooLongError returns the error for a name of more than limit characters. The argument `subject` is the
 // kind of object that has the name.
-func tooLong(subject string, limit int64) error {
-	return invalid(fmt.Sprintf("Name of the %s cannot be above %d characters", subject, limit))
+func nameTooLongError(subject string, limit int64) error {
+	return badRequestError(fmt.Sprintf("Name of the %s cannot be above %d characters", subject, limit))
 }
 
-// messageOf returns the message for an error that has a code but no text. It returns "" if there
+// messageForCode returns the message for an error that has a code but no text. It returns "" if there
 // is no message for the code.
-func messageOf(e *storage.Error, settings meta.JSONBinSettings) string {
+func messageForCode(e *storage.Error, settings meta.JSONBinSettings) string {
 	switch e.Code {
 	case "bin_not_found":
 		return foreignOrNoBin

@@ -28,7 +28,7 @@ func (c *call) respondWithSchemaDoc(d meta.SchemaDoc, text []byte, err error) er
 	if err != nil {
 		return err
 	}
-	return c.respondWithRecord(text, schemaDocMeta{d.ID, d.Name, date(d.Created)})
+	return c.respondWithRecord(text, schemaDocMeta{d.ID, d.Name, formatTime(d.Created)})
 }
 
 // validateTimeMax is how long the validation of one record may take.
@@ -39,8 +39,8 @@ func (c *call) parseSchemaName(name string) error {
 	return c.checkName(name, needSchemaName, "Schema Doc")
 }
 
-// schemaText returns a body without insignificant white space, if it is a valid schema.
-func schemaText(body []byte) ([]byte, error) {
+// compactSchema returns a body without insignificant white space, if it is a valid schema.
+func compactSchema(body []byte) ([]byte, error) {
 	text, err := compactRecord(body, blankSchema, false)
 	if err != nil {
 		return nil, err
@@ -49,7 +49,7 @@ func schemaText(body []byte) ([]byte, error) {
 	if err == nil {
 		return text, nil
 	}
-	e := &storage.Error{Op: "jsonbin.schemaText", Kind: storage.KindInvalid, Text: invalidSchema, Err: err}
+	e := &storage.Error{Op: "jsonbin.compactSchema", Kind: storage.KindInvalid, Text: invalidSchema, Err: err}
 	if errors.Is(err, schema.ErrRemoteRef) {
 		e.Text = remoteRef
 	}
@@ -57,14 +57,14 @@ func schemaText(body []byte) ([]byte, error) {
 }
 
 func (c *call) createSchemaDoc() error {
-	if err := c.requireMaster(); err != nil {
+	if err := c.requireMasterKey(); err != nil {
 		return err
 	}
-	name, _ := c.name("X-Schema-Doc-Name")
+	name, _ := c.nameFromHeader("X-Schema-Doc-Name")
 	if err := c.parseSchemaName(name); err != nil {
 		return err
 	}
-	if err := c.needJSON(); err != nil {
+	if err := c.requireJSONContentType(); err != nil {
 		return err
 	}
 	body, release, err := c.readBody("Schema Doc", c.settings.SchemaMaxBytes)
@@ -72,7 +72,7 @@ func (c *call) createSchemaDoc() error {
 	if err != nil {
 		return err
 	}
-	text, err := schemaText(body)
+	text, err := compactSchema(body)
 	if err != nil {
 		return err
 	}
@@ -80,13 +80,13 @@ func (c *call) createSchemaDoc() error {
 	return c.respondWithSchemaDoc(d, text, err)
 }
 
-// ownSchemaDoc returns the schema doc whose id is in the URL path. The request must carry the owner's master key.
-func (c *call) ownSchemaDoc() (meta.SchemaDoc, error) {
+// findOwnSchemaDoc returns the schema doc whose id is in the URL path. The request must carry the owner's master key.
+func (c *call) findOwnSchemaDoc() (meta.SchemaDoc, error) {
 	return findOwned(c, invalidSchemaID, c.s.Bins.SchemaDoc)
 }
 
 func (c *call) readSchemaDoc() error {
-	d, err := c.ownSchemaDoc()
+	d, err := c.findOwnSchemaDoc()
 	if err != nil {
 		return err
 	}
@@ -97,12 +97,12 @@ func (c *call) readSchemaDoc() error {
 // updateSchemaDoc replaces a schema. It also renames the schema doc if the request has a name. If
 // the body is empty, it only renames, and the Content-Type does not matter.
 func (c *call) updateSchemaDoc() error {
-	d, err := c.ownSchemaDoc()
+	d, err := c.findOwnSchemaDoc()
 	if err != nil {
 		return err
 	}
 	var rename *string
-	if name, sent := c.name("X-Schema-Doc-Name"); sent {
+	if name, sent := c.nameFromHeader("X-Schema-Doc-Name"); sent {
 		if err := c.parseSchemaName(name); err != nil {
 			return err
 		}
@@ -113,13 +113,13 @@ func (c *call) updateSchemaDoc() error {
 	if rename != nil && tooLarge == nil && isEmptySchema(body) {
 		return c.renameOnly(d, *rename)
 	}
-	if err := c.needJSON(); err != nil {
+	if err := c.requireJSONContentType(); err != nil {
 		return err
 	}
 	if tooLarge != nil {
 		return tooLarge
 	}
-	text, err := schemaText(body)
+	text, err := compactSchema(body)
 	if err != nil {
 		return err
 	}
@@ -143,11 +143,11 @@ func (c *call) renameOnly(d meta.SchemaDoc, name string) error {
 }
 
 func (c *call) renameSchemaDoc() error {
-	d, err := c.ownSchemaDoc()
+	d, err := c.findOwnSchemaDoc()
 	if err != nil {
 		return err
 	}
-	name, _ := c.name("X-Schema-Doc-Name")
+	name, _ := c.nameFromHeader("X-Schema-Doc-Name")
 	if err := c.parseSchemaName(name); err != nil {
 		return err
 	}
@@ -156,26 +156,26 @@ func (c *call) renameSchemaDoc() error {
 }
 
 func (c *call) attachSchema() error {
-	l, err := c.ownCollection()
+	l, err := c.findOwnCollection()
 	if err != nil {
 		return err
 	}
 	if len(c.r.Header.Values("X-Schema-Doc-Id")) == 0 {
-		return invalid(needSchemaDocID)
+		return badRequestError(needSchemaDocID)
 	}
 	doc := strings.ToLower(c.header("X-Schema-Doc-Id"))
 	if !isID(doc) {
-		return invalid(invalidSchemaID)
+		return badRequestError(invalidSchemaID)
 	}
-	return c.attach(l, doc)
+	return c.setCollectionSchema(l, doc)
 }
 
 func (c *call) detachSchema() error {
-	l, err := c.ownCollection()
+	l, err := c.findOwnCollection()
 	if err != nil {
 		return err
 	}
-	return c.attach(l, "")
+	return c.setCollectionSchema(l, "")
 }
 
 type attached struct {
@@ -187,11 +187,11 @@ type attached struct {
 	} `json:"metadata"`
 }
 
-// attach sets the schema doc of a collection. If doc is "", it removes the schema doc.
-func (c *call) attach(l meta.Collection, doc string) error {
+// setCollectionSchema sets the schema doc of a collection. If doc is "", it removes the schema doc.
+func (c *call) setCollectionSchema(l meta.Collection, doc string) error {
 	l, d, err := c.s.Bins.AttachSchema(c.r.Context(), c.caller, l.ID, doc)
 	a := attached{CollectionName: l.Name, SchemaDocID: d.ID}
-	a.Metadata.ID, a.Metadata.CreatedAt = l.ID, date(l.Created)
+	a.Metadata.ID, a.Metadata.CreatedAt = l.ID, formatTime(l.Created)
 	return c.respond(a, err)
 }
 
@@ -204,7 +204,7 @@ const schemaTries = 5
 func validateAndWrite[T any](c *call, collection, account string, record []byte, propose func(*bins.SchemaUsed) (T, error)) (T, error) {
 	var none T
 	for range schemaTries {
-		used, err := c.validate(collection, account, record)
+		used, err := c.validateRecord(collection, account, record)
 		if err != nil {
 			return none, err
 		}
@@ -216,11 +216,11 @@ func validateAndWrite[T any](c *call, collection, account string, record []byte,
 	return none, &storage.Error{Op: "jsonbin.validateAndWrite", Kind: storage.KindUnavailable, Code: "schema_changed"}
 }
 
-// validate checks a record against the JSON Schema attached to a collection, and returns the
+// validateRecord checks a record against the JSON Schema attached to a collection, and returns the
 // schema's id and revision, or nil if there is no schema. If another account owns the schema, it
-// also owns the collection, so validate returns collection_not_found.
-func (c *call) validate(collection, account string, record []byte) (*bins.SchemaUsed, error) {
-	const op = "jsonbin.validate"
+// also owns the collection, so validateRecord returns collection_not_found.
+func (c *call) validateRecord(collection, account string, record []byte) (*bins.SchemaUsed, error) {
+	const op = "jsonbin.validateRecord"
 	doc, text, found, err := c.s.Bins.SchemaFor(c.r.Context(), collection)
 	if err != nil || !found {
 		return nil, err

@@ -20,17 +20,17 @@ func (d *Dialect) withRequestLog(c *call, rt route) (err error) {
 	defer func() { // also if the handler cuts the connection with a panic
 		status := http.StatusInternalServerError
 		if sent, ok := c.w.(*web.Response); err != nil {
-			status, _ = d.describe(err)
+			status, _ = d.errorResponse(err)
 		} else if ok && sent.Status() != 0 {
 			status = sent.Status()
 		}
-		c.logUse(rt.pattern, status)
+		c.logBinRequest(rt.pattern, status)
 	}()
 	return rt.do(c)
 }
 
-// logUse adds a request on a bin to the log of the bin's owner.
-func (c *call) logUse(pattern string, status int) {
+// logBinRequest adds a request on a bin to the log of the bin's owner.
+func (c *call) logBinRequest(pattern string, status int) {
 	route := strings.TrimPrefix(pattern, "/v3")
 	isAboutBin := strings.HasPrefix(route, "/b") || strings.HasPrefix(route, "/qs") || strings.HasPrefix(route, "/xl/b")
 	if !isAboutBin {
@@ -58,7 +58,7 @@ type usageDays struct {
 }
 
 func (c *call) listUsage() error {
-	if err := c.requireMaster(); err != nil {
+	if err := c.requireMasterKey(); err != nil {
 		return err
 	}
 	days, err := c.s.Requests.UsageDays(c.r.Context(), c.caller)
@@ -90,7 +90,7 @@ type usageItem struct {
 
 func asUsageItem(f requestlog.FoundUse) usageItem {
 	i := usageItem{
-		Time: date(f.Time), Method: f.Method, Route: f.Route, BinID: f.Bin, Status: f.Status, IP: f.Addr, UserAgent: f.Agent, Key: "none",
+		Time: formatTime(f.Time), Method: f.Method, Route: f.Route, BinID: f.Bin, Status: f.Status, IP: f.Addr, UserAgent: f.Agent, Key: "none",
 	}
 	switch {
 	case f.Master:
@@ -104,7 +104,7 @@ func asUsageItem(f requestlog.FoundUse) usageItem {
 // readUsage responds with a zip file that has the requests of one day.
 func (c *call) readUsage() error {
 	const op = "jsonbin.readUsage"
-	if err := c.requireMaster(); err != nil {
+	if err := c.requireMasterKey(); err != nil {
 		return err
 	}
 	text := c.params.ByName("day")
@@ -153,7 +153,7 @@ func (c *call) writeUsage(usage *requestlog.Usage, name string) error {
 		if n > 0 {
 			_ = list.WriteByte(',')
 		}
-		if _, err := list.Write(web.JSON(asUsageItem(f))); err != nil {
+		if _, err := list.Write(web.EncodeJSON(asUsageItem(f))); err != nil {
 			return err
 		}
 	}
@@ -164,7 +164,7 @@ func (c *call) writeUsage(usage *requestlog.Usage, name string) error {
 	if nodes := usage.Missing(); len(nodes) > 0 {
 		entry, err := file.Create("missing.json")
 		if err == nil {
-			_, err = entry.Write(web.JSON(missingNodes{nodes}))
+			_, err = entry.Write(web.EncodeJSON(missingNodes{nodes}))
 		}
 		if err != nil {
 			return err

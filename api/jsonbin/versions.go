@@ -24,8 +24,8 @@ type onlyMessage struct {
 }
 
 func (c *call) countVersions() error {
-	c.setCaching()
-	id, err := c.id(invalidBinID)
+	c.setCacheHeaders()
+	id, err := c.parsePathID(invalidBinID)
 	if err != nil {
 		return err
 	}
@@ -34,7 +34,7 @@ func (c *call) countVersions() error {
 		return err
 	}
 	c.bin = b
-	if err := c.mayReadAsOwner(b); err != nil {
+	if err := c.authorizeOwnerRead(b); err != nil {
 		return err
 	}
 	c.setETag(b)
@@ -46,13 +46,13 @@ func (c *call) countVersions() error {
 }
 
 func (c *call) deleteVersions() error {
-	b, err := c.ownBin()
+	b, err := c.findOwnBin()
 	if err != nil {
 		return err
 	}
-	keep := c.isTrue("X-Preserve-Latest")
-	if c.header("X-Preserve-Latest") != "" && c.parseFlag("X-Preserve-Latest") == nil {
-		return invalid(unclearPreserve) // guessing at an invalid value could delete the latest version
+	keep := c.isHeaderTrue("X-Preserve-Latest")
+	if c.header("X-Preserve-Latest") != "" && c.parseBoolHeader("X-Preserve-Latest") == nil {
+		return badRequestError(unclearPreserve) // guessing at an invalid value could delete the latest version
 	}
 	cleared, err := c.s.Bins.ClearVersions(c.r.Context(), c.caller, b.ID, keep, c.parseIfMatch())
 	if err != nil {

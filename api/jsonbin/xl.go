@@ -29,53 +29,54 @@ type onlyID struct {
 }
 
 func (c *call) createXLBin() error {
-	c.setCaching()
+	c.setCacheHeaders()
 	if t, _ := web.MediaType(c.r.Header.Get("Content-Type")); t != "multipart/form-data" {
-		return invalid(needMultipart)
+		return badRequestError(needMultipart)
 	}
-	if err := c.requireMaster(); err != nil {
+	if err := c.requireMasterKey(); err != nil {
 		return err
 	}
 	if err := fields.RejectProtections(c.r, "X-Bin-Private"); err != nil {
 		return err
 	}
-	name, sent := c.name("X-Bin-Name")
-	if sent && (isBlankName(name) || isLonger(name, c.settings.BinNameMax)) {
-		return c.wrongBinName()
+	name, sent := c.nameFromHeader("X-Bin-Name")
+	if sent && (isBlankName(name) || isLongerThan(name, c.settings.BinNameMax)) {
+		return c.binNameError()
 	}
 	in, err := c.s.Bins.BeginXL(c.r.Context(), c.caller)
 	if err != nil {
 		return err
 	}
 	defer in.Close()
-	if err := c.readForm(in); err != nil {
+	if err := c.readXLForm(in); err != nil {
 		return err
 	}
-	private := c.parseFlag("X-Bin-Private")
+	private := c.parseBoolHeader("X-Bin-Private")
 	b, err := in.Commit(c.r.Context(), name, private == nil || *private)
 	if err != nil {
 		return err
 	}
 	c.bin = b
 	c.setETag(b)
-	return c.respond(xlCreated{binCreated{ID: b.ID, CreatedAt: date(b.Created), Private: b.Private, Name: b.Name}}, nil)
+	return c.respond(xlCreated{binCreated{ID: b.ID, CreatedAt: formatTime(b.Created), Private: b.Private, Name: b.Name}}, nil)
 }
 
-// readForm reads the record from the field "xlbin" of a form. If there is no such field, the record is the first file.
-func (c *call) readForm(in *bins.IncomingXL) error {
+// readXLForm reads the record from the field "xlbin" of a form. If there is no such field, the record is the first
+// file.
+func (c *call) readXLForm(in *bins.IncomingXL) error {
 	limit := c.settings.XLMaxBytes
 	if c.r.ContentLength > limit+xlFormMax {
-		return recordTooLarge(limit)
+		return recordTooLargeError(limit)
 	}
 	body, _, err := web.Decompress(c.r, limit+xlFormMax)
 	if err != nil {
 		return err
 	}
-	form, err := fields.Multipart(web.Limited(body, limit+xlFormMax, recordTooLarge(limit)), c.r.Header.Get("Content-Type"))
+	form, err := fields.NewMultipartReader(web.LimitReader(body, limit+xlFormMax, recordTooLargeError(limit)), c.r.Header.Get("Content-Type"))
 	if err != nil {
-		return invalid(invalidForm)
+		return badRequestError(invalidForm)
 	}
-	hasFile, result := false, invalid(blankBin)
+	hasFile, result := false, badRequestError(blankBin)
 	for {
 		f, err := form.Next()
 		switch {
@@ -84,7 +85,7 @@ func (c *call) readForm(in *bins.IncomingXL) error {
 		case storage.KindOf(err) == storage.KindTooLarge:
 			return err
 		case err != nil:
-			return &storage.Error{Op: "jsonbin.readForm", Kind: storage.KindInvalid, Text: invalidForm, Err: err}
+			return &storage.Error{Op: "jsonbin.readXLForm", Kind: storage.KindInvalid, Text: invalidForm, Err: err}
 		case f.Name == xlField:
 			if err := c.readXLRecord(in, f); err != nil {
 				return err
@@ -104,27 +105,27 @@ func (c *call) readForm(in *bins.IncomingXL) error {
 // and too deeply nested JSON with the same messages as for ordinary bins.
 func (c *call) readXLRecord(in *bins.IncomingXL, f *fields.Field) error {
 	limit := c.settings.XLMaxBytes
-	text := fields.JSONText(web.Limited(f.Value, limit, recordTooLarge(limit)), f.ContentType)
+	text := fields.JSONToUTF8(web.LimitReader(f.Value, limit, recordTooLargeError(limit)), f.ContentType)
 	err := in.Read(c.r.Context(), rawjson.NewReader(text), limit)
 	switch {
 	case errors.Is(err, rawjson.ErrBlank), err == nil && in.Size() == int64(len("{}")) && !c.settings.AllowBlank:
-		return invalid(blankBin)
+		return badRequestError(blankBin)
 	case errors.Is(err, rawjson.ErrTooDeep):
-		return invalid(fmt.Sprintf(tooDeep, rawjson.DepthMax))
+		return badRequestError(fmt.Sprintf(tooDeep, rawjson.DepthMax))
 	}
 	return rewordBodyError(err, "Record")
 }
 
-// recordTooLarge returns the error for a record of more than limit bytes.
-func recordTooLarge(limit int64) error {
+// recordTooLargeError returns the error for a record of more than limit bytes.
+func recordTooLargeError(limit int64) error {
 	return &storage.Error{
-		Op: "jsonbin.readForm", Kind: storage.KindTooLarge, Field: "Record", Details: map[string]any{"max_bytes": limit},
+		Op: "jsonbin.readXLForm", Kind: storage.KindTooLarge, Field: "Record", Details: map[string]any{"max_bytes": limit},
 	}
 }
 
 func (c *call) readXLBin() error {
-	c.setCaching()
-	id, err := c.id(invalidXLBinID)
+	c.setCacheHeaders()
+	id, err := c.parsePathID(invalidXLBinID)
 	if err != nil {
 		return err
 	}
@@ -133,22 +134,22 @@ func (c *call) readXLBin() error {
 		return err
 	}
 	c.bin = v.Bin
-	if err := c.mayReadAsOwner(v.Bin); err != nil {
+	if err := c.authorizeOwnerRead(v.Bin); err != nil {
 		return err
 	}
 	if v.Hidden && !c.caller.OwnsBin(v.Bin) {
-		return invalid(noXLBin)
+		return badRequestError(noXLBin)
 	}
-	c.setFormETag(v.Bin, "")
+	c.setVariantETag(v.Bin, "")
 	if c.respondIfNotModified() {
 		return nil
 	}
-	return c.streamXL(v)
+	return c.streamXLRecord(v)
 }
 
-// streamXL responds with the record of an extra-large (XL) bin. It adds the bin's metadata unless
+// streamXLRecord responds with the record of an extra-large (XL) bin. It adds the bin's metadata unless
 // the client declined it.
-func (c *call) streamXL(v bins.BinVersion) error {
+func (c *call) streamXLRecord(v bins.BinVersion) error {
 	record, err := c.s.Bins.XLRecord(c.r.Context(), v)
 	if err != nil {
 		return err
@@ -158,15 +159,15 @@ func (c *call) streamXL(v bins.BinVersion) error {
 		return err
 	}
 	var before, after []byte
-	if !c.isBare() {
-		known := web.JSON(binMeta{ID: v.Bin.ID, Private: v.Bin.Private, CreatedAt: date(v.Bin.Created), Name: v.Bin.Name})
+	if !c.omitsMetadata() {
+		known := web.EncodeJSON(binMeta{ID: v.Bin.ID, Private: v.Bin.Private, CreatedAt: formatTime(v.Bin.Created), Name: v.Bin.Name})
 		before, after = []byte(`{"record":`), fmt.Appendf(nil, `,"metadata":%s}`, known)
 	}
 	writeHeader(c.w, http.StatusOK, int64(len(before))+record.Size()+int64(len(after)))
 	if c.r.Method == http.MethodHead {
 		return nil
 	}
-	if _, err := c.w.Write(before); err != nil || !web.SendAll(c.w, c.r, record) {
+	if _, err := c.w.Write(before); err != nil || !web.CopyBody(c.w, c.r, record) {
 		return nil
 	}
 	_, _ = c.w.Write(after) // fails only if the client is gone
@@ -174,12 +175,12 @@ func (c *call) streamXL(v bins.BinVersion) error {
 }
 
 func (c *call) deleteXLBin() error {
-	c.setCaching()
-	id, err := c.id(invalidXLBinID)
+	c.setCacheHeaders()
+	id, err := c.parsePathID(invalidXLBinID)
 	if err != nil {
 		return err
 	}
-	if err := c.requireMaster(); err != nil {
+	if err := c.requireMasterKey(); err != nil {
 		return err
 	}
 	b, err := c.s.Bins.DeleteXL(c.r.Context(), c.caller, id)

@@ -26,10 +26,10 @@ func (c *call) deleteKey() string {
 	return cmp.Or(c.params.ByName("key"), c.r.Header.Get("X-Delete-Key"), c.r.URL.Query().Get("key"))
 }
 
-// enter identifies the caller and counts the request against the caller's rate limit.
-func (c *call) enter(w who, rate limits.RateClass) error {
-	refused := c.identify(w)
-	if err := c.admit(rate); err != nil {
+// authenticateAndAdmit identifies the caller and counts the request against the caller's rate limit.
+func (c *call) authenticateAndAdmit(w who, rate limits.RateClass) error {
+	refused := c.authenticate(w)
+	if err := c.checkRateLimit(rate); err != nil {
 		return err
 	}
 	if storage.CodeOf(refused) != "auth_missing" {
@@ -38,15 +38,15 @@ func (c *call) enter(w who, rate limits.RateClass) error {
 	return refused
 }
 
-// identify finds the account of the API key, if the route uses keys. GET and HEAD without a key may
+// authenticate finds the account of the API key, if the route uses keys. GET and HEAD without a key may
 // use the login cookie. That is safe: they change nothing, and other sites can't read the responses.
-func (c *call) identify(w who) error {
+func (c *call) authenticate(w who) error {
 	key := c.apiKey()
 	if w == nobody {
 		return nil
 	}
 	if reads := c.r.Method == http.MethodGet || c.r.Method == http.MethodHead; key == "" && reads {
-		user, err := c.d.logins().User(c.r.Context(), c.r)
+		user, err := c.d.logins().CurrentUser(c.r.Context(), c.r)
 		if err != nil {
 			c.unsure = err
 		}
@@ -69,17 +69,17 @@ func (c *call) identify(w who) error {
 	return err
 }
 
-// needKey returns an error if the request is anonymous.
-func (c *call) needKey() error {
+// requireKey returns an error if the request is anonymous.
+func (c *call) requireKey() error {
 	if c.caller.Account == "" {
-		return &storage.Error{Op: "paste69.needKey", Kind: storage.KindUnauthenticated, Code: "auth_missing"}
+		return &storage.Error{Op: "paste69.requireKey", Kind: storage.KindUnauthenticated, Code: "auth_missing"}
 	}
 	return nil
 }
 
-// admit counts the request against a rate limit: the limit of the API key if the key is valid, or
+// checkRateLimit counts the request against a rate limit: the limit of the API key if the key is valid, or
 // else the limit of the client's address.
-func (c *call) admit(rate limits.RateClass) error {
+func (c *call) checkRateLimit(rate limits.RateClass) error {
 	return c.service().Limits.Admit(rate, c.caller, web.ClientAddr(c.r, c.service().Config().TrustedProxies))
 }
 
@@ -106,17 +106,17 @@ func (c *call) countDeleteKeyFailure(err error) error {
 	return c.countWrongSecret(err)
 }
 
-// withMessage attaches the given client-facing message, such as "Paste not found or expired", to a
+// withNotFoundMessage attaches the given client-facing message, such as "Paste not found or expired", to a
 // not-found error. If the request's API key could not be verified, it returns that failure instead,
 // because the item might exist and be visible with that key.
-func (c *call) withMessage(err error, sentence string) error {
+func (c *call) withNotFoundMessage(err error, sentence string) error {
 	if storage.KindOf(err) != storage.KindNotFound {
 		return err
 	}
 	if c.unsure != nil {
 		return c.unsure
 	}
-	return &storage.Error{Op: "paste69.withMessage", Kind: storage.KindNotFound, Text: sentence, Err: err}
+	return &storage.Error{Op: "paste69.withNotFoundMessage", Kind: storage.KindNotFound, Text: sentence, Err: err}
 }
 
 // Messages for clients in not-found errors.

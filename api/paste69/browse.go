@@ -23,24 +23,24 @@ func pageRoutes() []route {
 		{method: get, pattern: "/", body: web.NoBody, who: nobody, rate: reads, do: (*call).serveFrontPage, html: true},
 		{method: get, pattern: "/submit", body: web.NoBody, who: nobody, rate: reads, do: (*call).serveFrontPage, html: true},
 		{method: get, pattern: "/docs", body: web.NoBody, who: nobody, rate: reads, do: (*call).serveDocsPage, html: true},
-		{method: get, pattern: "/docs/:name", body: web.NoBody, who: nobody, rate: reads, do: (*call).serveRecipe, html: true},
+		{method: get, pattern: "/docs/:name", body: web.NoBody, who: nobody, rate: reads, do: (*call).serveToolConfig, html: true},
 		{method: get, pattern: "/stats", body: web.NoBody, who: nobody, rate: reads, do: (*call).serveStatsPage, html: true},
 		{method: get, pattern: "/keys/request", body: web.NoBody, who: nobody, rate: reads, do: (*call).serveKeyForm, html: true},
 		{method: get, pattern: "/assets/:name", body: web.NoBody, who: nobody, rate: reads, do: (*call).serveAsset},
 	}
 }
 
-// site returns the data about the request that every page needs.
-func (d *Dialect) site(r *http.Request) pages.Site {
-	user, _ := d.logins().User(r.Context(), r) // on an error, a public page just lacks the user's name
-	return pages.Site{Base: d.base(r), Now: d.s.Now(), Reports: d.s.Abuse.Open(), Contact: d.s.Settings().Contact, Visitor: d.logins().Visitor(user)}
+// siteData returns the data about the request that every page needs.
+func (d *Dialect) siteData(r *http.Request) pages.Site {
+	user, _ := d.logins().CurrentUser(r.Context(), r) // on an error, a public page just lacks the user's name
+	return pages.Site{Base: d.baseURL(r), Now: d.s.Now(), Reports: d.s.Abuse.Open(), Contact: d.s.Settings().Contact, Visitor: d.logins().HeaderInfo(user)}
 }
 
 func (d *Dialect) logins() site.Logins { return site.Logins{Accounts: d.s.Accounts} }
 
-func (c *call) site() pages.Site { return c.d.site(c.r) }
+func (c *call) siteData() pages.Site { return c.d.siteData(c.r) }
 
-func (d *Dialect) retention() pages.Retention {
+func (d *Dialect) retentionLimits() pages.Retention {
 	p := d.s.Settings().Paste69
 	return pages.Retention{
 		AnonymousMinDays: p.AnonymousMinDays, AnonymousMaxDays: p.AnonymousMaxDays,
@@ -51,13 +51,13 @@ func (d *Dialect) retention() pages.Retention {
 func (c *call) serveFrontPage() error {
 	settings := c.service().Settings()
 	p := settings.Paste69
-	user, err := c.d.logins().User(c.r.Context(), c.r)
+	user, err := c.d.logins().CurrentUser(c.r.Context(), c.r)
 	if err != nil {
 		return err
 	}
 	may := user.Account != "" && user.May(accounts.Change)
 	page := pages.Front{
-		Site: c.site(), Retention: c.d.retention(), MaxUpload: p.MaxUpload, MaxUploadKey: p.MaxUploadKey, Anonymous: p.AnonymousUploads,
+		Site: c.siteData(), Retention: c.d.retentionLimits(), MaxUpload: p.MaxUpload, MaxUploadKey: p.MaxUploadKey, Anonymous: p.AnonymousUploads,
 		User: may, Never: p.RetentionNever == "anyone" || p.RetentionNever == "key" && may, Copies: int64(settings.Copies),
 	}
 	if may && user.May(accounts.Spend) && settings.MaxUploadBytes > p.MaxUploadKey {
@@ -67,21 +67,21 @@ func (c *call) serveFrontPage() error {
 		}
 		page.Paid = &pages.Paid{Max: settings.MaxUploadBytes, CentsPerGiB: settings.PriceCentsPerGiB, Balance: a.BalanceCents}
 	}
-	if id := c.r.URL.Query().Get("from"); id != "" && page.Open() {
-		return c.duplicate(page, user, id)
+	if id := c.r.URL.Query().Get("from"); id != "" && page.CanPaste() {
+		return c.serveDuplicateForm(page, user, id)
 	}
 	return c.d.pages.Show(c.w, c.r, page)
 }
 
-// duplicate shows the front page with the text of a paste in its form.
-func (c *call) duplicate(page pages.Front, user accounts.Caller, id string) error {
+// serveDuplicateForm shows the front page with the text of a paste in its form.
+func (c *call) serveDuplicateForm(page pages.Front, user accounts.Caller, id string) error {
 	p, err := c.service().Pastes.Paste(c.r.Context(), user, id)
 	if err != nil {
-		return c.withMessage(err, noPaste)
+		return c.withNotFoundMessage(err, noPaste)
 	}
 	refused := &storage.Error{
-		Op: "paste69.duplicate", Kind: storage.KindInvalid,
-		Text: "Only text of up to " + site.Size(site.DraftMax) + " that is not encrypted can be duplicated. Download this paste, and upload it again",
+		Op: "paste69.serveDuplicateForm", Kind: storage.KindInvalid,
+		Text: "Only text of up to " + site.FormatSize(site.DraftMax) + " that is not encrypted can be duplicated. Download this paste, and upload it again",
 	}
 	if p.CID.Size() > site.DraftMax {
 		return refused
@@ -91,14 +91,14 @@ func (c *call) duplicate(page pages.Front, user accounts.Caller, id string) erro
 		return err
 	}
 	defer release()
-	text, err := c.text(p, site.DraftMax, true)
+	text, err := c.readPasteText(p, site.DraftMax, true)
 	if err != nil {
 		return err
 	}
-	if text == nil || encrypted.Is(text) {
+	if text == nil || encrypted.IsEncrypted(text) {
 		return refused
 	}
-	page.Draft = &pages.Draft{Filename: p.Filename, Text: highlight.Text(text), Private: p.Private}
+	page.Draft = &pages.Draft{Filename: p.Filename, Text: highlight.NormalizeText(text), Private: p.Private}
 	return c.d.pages.Show(c.w, c.r, page)
 }
 
@@ -106,20 +106,22 @@ func (c *call) serveDocsPage() error {
 	settings := c.service().Settings()
 	p := settings.Paste69
 	return c.d.pages.Show(c.w, c.r, pages.Docs{
-		Site: c.site(), Retention: c.d.retention(), MaxUpload: p.MaxUpload, MaxUploadKey: p.MaxUploadKey, Anonymous: p.AnonymousUploads,
-		KeysMode: keysMode(c.service().Config(), settings), FetchUploads: p.FetchUploads,
+		Site: c.siteData(), Retention: c.d.retentionLimits(), MaxUpload: p.MaxUpload, MaxUploadKey: p.MaxUploadKey, Anonymous: p.AnonymousUploads,
+		KeysMode: keyDeliveryMode(c.service().Config(), settings), FetchUploads: p.FetchUploads,
 	})
 }
 
 func (c *call) serveStatsPage() error {
 	p, n := c.service().Settings().Paste69, c.service().Pastes.Stats()
 	return c.d.pages.Show(c.w, c.r, pages.Stats{
-		Site: c.site(), Pastes: n.Pastes, Links: n.Links,
-		Retention: c.d.retention(), MaxUpload: p.MaxUpload, MaxUploadKey: p.MaxUploadKey,
+		Site: c.siteData(), Pastes: n.Pastes, Links: n.Links,
+		Retention: c.d.retentionLimits(), MaxUpload: p.MaxUpload, MaxUploadKey: p.MaxUploadKey,
 	})
 }
 
-func (c *call) serveRecipe() error { return pages.ServeRecipe(c.w, c.site(), c.params.ByName("name")) }
+func (c *call) serveToolConfig() error {
+	return pages.ServeToolConfig(c.w, c.siteData(), c.params.ByName("name"))
+}
 
 // serveAsset answers 404 for assets that do not exist. Package api serves the existing ones.
 func (c *call) serveAsset() error {
@@ -132,7 +134,7 @@ func (c *call) serveKeyForm() error {
 		c.w.Header().Set("Allow", "POST, OPTIONS")
 		return web.ErrMethodNotAllowed
 	}
-	return c.d.pages.Show(c.w, c.r, pages.KeyRequest{Site: c.site(), Mode: keysMode(c.service().Config(), c.service().Settings())})
+	return c.d.pages.Show(c.w, c.r, pages.KeyRequest{Site: c.siteData(), Mode: keyDeliveryMode(c.service().Config(), c.service().Settings())})
 }
 
 // isFormPost reports whether the Content-Type is one that browsers use for forms.
@@ -148,11 +150,11 @@ const (
 	cookieSeconds = 5 * 60
 )
 
-// showPaste redirects a browser that sent an upload form to the page of the new paste.
-func (c *call) showPaste(p meta.Paste, deleteKey string) error {
-	at := c.base() + "/" + pasteTail(p)
-	c.keepDeleteKey(p, deleteKey)
-	c.setSecretHeaders()
+// redirectToPaste redirects a browser that sent an upload form to the page of the new paste.
+func (c *call) redirectToPaste(p meta.Paste, deleteKey string) error {
+	at := c.baseURL() + "/" + pasteURLSuffix(p)
+	c.setDeleteKeyCookie(p, deleteKey)
+	c.setPrivateHeaders()
 	h := c.w.Header()
 	h.Set("Location", at)
 	h.Set("Content-Length", "0")
@@ -160,34 +162,35 @@ func (c *call) showPaste(p meta.Paste, deleteKey string) error {
 	return nil
 }
 
-// keepDeleteKey stores the delete URL of a new paste in a short-lived cookie, so that the paste's page can show it.
-func (c *call) keepDeleteKey(p meta.Paste, deleteKey string) {
+// setDeleteKeyCookie stores the delete URL of a new paste in a short-lived cookie, so that the paste's page can show
+// it.
+func (c *call) setDeleteKeyCookie(p meta.Paste, deleteKey string) {
 	path, secure := "/", false
-	if u, err := url.Parse(c.base()); err == nil {
-		path, secure = strings.TrimRight(u.EscapedPath(), "/")+"/"+pasteTail(p), u.Scheme == "https"
+	if u, err := url.Parse(c.baseURL()); err == nil {
+		path, secure = strings.TrimRight(u.EscapedPath(), "/")+"/"+pasteURLSuffix(p), u.Scheme == "https"
 	}
 	http.SetCookie(c.w, &http.Cookie{ //nolint:gosec // Secure on https: on plain HTTP the browser would drop it
-		Name: cookieName, Value: c.base() + deletePath(p.ID, deleteKey), Path: path, MaxAge: cookieSeconds, HttpOnly: true, Secure: secure, SameSite: http.SameSiteLaxMode,
+		Name: cookieName, Value: c.baseURL() + deletePath(p.ID, deleteKey), Path: path, MaxAge: cookieSeconds, HttpOnly: true, Secure: secure, SameSite: http.SameSiteLaxMode,
 	})
 }
 
-// cookieKey returns the delete key from this paste's cookie. It returns "" if the request has no
+// deleteKeyFromCookie returns the delete key from this paste's cookie. It returns "" if the request has no
 // such cookie.
-func (c *call) cookieKey(p meta.Paste) string {
+func (c *call) deleteKeyFromCookie(p meta.Paste) string {
 	cookie, err := c.r.Cookie(cookieName)
 	if err != nil {
 		return ""
 	}
-	key, ok := strings.CutPrefix(cookie.Value, c.base()+deletePath(p.ID, "")+"/")
+	key, ok := strings.CutPrefix(cookie.Value, c.baseURL()+deletePath(p.ID, "")+"/")
 	if !ok || strings.Trim(key, web.Alphanumeric) != "" {
 		return ""
 	}
 	return key
 }
 
-// viewPaste responds with the page of a paste. For the paste's author, the page begins with a box
+// servePastePage responds with the page of a paste. For the paste's author, the page begins with a box
 // that has the links to share and to delete it.
-func (c *call) viewPaste(p meta.Paste) error {
+func (c *call) servePastePage(p meta.Paste) error {
 	var text []byte
 	if _, media := site.MediaKind(p.MediaType); !media {
 		release, err := c.reserveMemory(p, pages.TextMax)
@@ -195,19 +198,19 @@ func (c *call) viewPaste(p meta.Paste) error {
 			return err
 		}
 		defer release()
-		if text, err = c.text(p, pages.TextMax, true); err != nil {
+		if text, err = c.readPasteText(p, pages.TextMax, true); err != nil {
 			return err
 		}
 	}
 	page := pages.Paste{
-		Site: c.site(), ID: p.ID, Filename: p.Filename, Extension: p.Extension, MediaType: p.MediaType,
+		Site: c.siteData(), ID: p.ID, Filename: p.Filename, Extension: p.Extension, MediaType: p.MediaType,
 		Size: p.CID.Size(), Created: p.Created, Expires: p.Expires, Views: p.Views, Private: p.Private, Owned: p.Account != "", Text: text,
 		Rendered: c.r.URL.Query().Get("view") == "rendered", QueryKey: c.r.URL.Query().Get("api_key"),
 	}
 	page.Mine = page.Owned && p.Account == c.caller.Account && c.apiKey() == ""
 	page.Unasked = !isBrowser(c.r)
 	if c.r.Method == http.MethodGet {
-		page.DeleteKey = c.cookieKey(p)
+		page.DeleteKey = c.deleteKeyFromCookie(p)
 	}
 	if err := c.d.pages.Show(c.w, c.r, page); err != nil {
 		return err

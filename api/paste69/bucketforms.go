@@ -17,7 +17,7 @@ func isBucketField(name string) bool {
 	return strings.EqualFold(name, "x-amz-signature") || strings.EqualFold(name, "AWSAccessKeyId")
 }
 
-func formForBucket() error { return invalid("form_for_bucket", textBucket, nil) }
+func formForBucket() error { return badRequestError("form_for_bucket", textBucket, nil) }
 
 // refuseBucketForm returns a reader of the unchanged body, which fails before its end if the body is an S3 form upload.
 func refuseBucketForm(body io.ReadCloser, contentType string) io.ReadCloser {
@@ -25,7 +25,7 @@ func refuseBucketForm(body io.ReadCloser, contentType string) io.ReadCloser {
 		return body
 	}
 	s := &formScanner{Closer: body, body: stickyReader{r: body}}
-	s.parts, _ = fields.Multipart(io.TeeReader(&s.body, &s.scanned), contentType) // without a boundary, there are no fields
+	s.parts, _ = fields.NewMultipartReader(io.TeeReader(&s.body, &s.scanned), contentType) // without a boundary, there are no fields
 	return s
 }
 

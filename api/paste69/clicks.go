@@ -31,8 +31,8 @@ var families = map[string]string{
 	useragent.Bingbot: "Bot",
 }
 
-// classify returns the referrer's host, or "" if there is none, and the browser's family.
-func classify(r *http.Request) (referrer, browser string) {
+// classifyClick returns the referrer's host, or "" if there is none, and the browser's family.
+func classifyClick(r *http.Request) (referrer, browser string) {
 	return referrerHost(r.Header.Get("Referer")), browserFamily(r.Header.Get("User-Agent"))
 }
 
@@ -49,7 +49,7 @@ func referrerHost(referrer string) string {
 }
 
 func browserFamily(agent string) string {
-	ua := useragent.Parse(naming.CutText(agent, userAgentMax))
+	ua := useragent.Parse(naming.Truncate(agent, userAgentMax))
 	if ua.Bot {
 		return "Bot"
 	}
@@ -67,20 +67,20 @@ var previewers = []string{
 	"google-pagerenderer", "snap url preview", "applebot", "rocket.chat",
 }
 
-// isPreview reports whether a request for a link is automatic, and not made by a person. Browsers
+// isAutomaticRequest reports whether a request for a link is automatic, and not made by a person. Browsers
 // prefetch links, and messengers load them for previews. Neither kind of request counts as a click.
-func isPreview(r *http.Request) bool {
+func isAutomaticRequest(r *http.Request) bool {
 	for _, name := range []string{"Sec-Purpose", "Purpose", "X-Purpose", "X-Moz"} {
 		value := strings.ToLower(r.Header.Get(name))
 		if strings.Contains(value, "prefetch") || strings.Contains(value, "preview") {
 			return true
 		}
 	}
-	return isPreviewer(r)
+	return isPreviewBot(r)
 }
 
-// isPreviewer reports whether the User-Agent belongs to a known link preview bot.
-func isPreviewer(r *http.Request) bool {
-	agent := strings.ToLower(naming.CutText(r.Header.Get("User-Agent"), userAgentMax))
+// isPreviewBot reports whether the User-Agent belongs to a known link preview bot.
+func isPreviewBot(r *http.Request) bool {
+	agent := strings.ToLower(naming.Truncate(r.Header.Get("User-Agent"), userAgentMax))
 	return slices.ContainsFunc(previewers, func(part string) bool { return strings.Contains(agent, part) })
 }

@@ -7,9 +7,9 @@ import (
 	"ringbin/api/web"
 )
 
-// setOrigin sets the CORS headers that let a page read the response, if the operator has listed the
+// setCORSHeaders sets the CORS headers that let a page read the response, if the operator has listed the
 // page's origin. It never allows credentials that browsers add themselves, such as cookies.
-func setOrigin(h http.Header, r *http.Request, origins []string) {
+func setCORSHeaders(h http.Header, r *http.Request, origins []string) {
 	if web.AllowOrigin(h, r, origins) {
 		h.Set("Access-Control-Expose-Headers", "Content-Disposition, Content-Length, Content-Range, ETag, Retry-After, X-Request-Id")
 	}

@@ -57,9 +57,9 @@ type createOptions struct {
 	Now   func() time.Time                 // the clock from which the expiry is computed
 }
 
-// create parses a request to create a paste, and is an io.Reader for the paste's content. Form
+// upload parses a request to create a paste, and is an io.Reader for the paste's content. Form
 // fields with options may come before or after the content.
-type create struct {
+type upload struct {
 	o       createOptions
 	options *options
 	length  int64            // of the body in bytes; -1: unknown
@@ -78,10 +78,10 @@ type create struct {
 	utf8 naming.UTF8
 }
 
-// readCreate finds out the format of a body, and reads the body up to the content.
-func readCreate(r *http.Request, o createOptions) (*create, error) {
+// openUpload finds out the format of a body, and reads the body up to the content.
+func openUpload(r *http.Request, o createOptions) (*upload, error) {
 	if r.ContentLength > o.Limit+framingMax {
-		return nil, tooLarge(o.Limit)
+		return nil, tooLargeError(o.Limit)
 	}
 	if err := fields.RejectProtections(r, appliedOptions...); err != nil {
 		return nil, err
@@ -90,7 +90,7 @@ func readCreate(r *http.Request, o createOptions) (*create, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &create{o: o, options: newOptions(r, createFields), declared: -1, length: r.ContentLength}
+	c := &upload{o: o, options: newOptions(r, createFields), declared: -1, length: r.ContentLength}
 	if compressed {
 		c.length = -1
 	}
@@ -102,7 +102,7 @@ func readCreate(r *http.Request, o createOptions) (*create, error) {
 	}
 	delete(c.options.query, contentField)
 	delete(c.options.query, urlField)
-	body := web.Limited(decompressed, o.Limit+framingMax, tooLarge(o.Limit))
+	body := web.LimitReader(decompressed, o.Limit+framingMax, tooLargeError(o.Limit))
 	if err := c.open(r, body); err != nil {
 		c.close()
 		if e, ok := errors.AsType[*storage.Error](err); ok && compressed && e.Code == "invalid_body" {
@@ -116,49 +116,50 @@ func readCreate(r *http.Request, o createOptions) (*create, error) {
 }
 
 // open finds out the format of the body and reads up to the start of the content.
-func (c *create) open(r *http.Request, body io.Reader) error {
-	src, body, err := c.formOf(r, body)
+func (c *upload) open(r *http.Request, body io.Reader) error {
+	src, body, err := c.detectFormat(r, body)
 	if err != nil {
 		return err
 	}
 	if src != nil {
 		c.src = src
-		c.options.takeHeaders(r.Header, "expires_in", "expires_at", "private") // a protection is never ignored
-		return c.find()
+		c.options.addHeaders(r.Header, "expires_in", "expires_at", "private") // a protection is never ignored
+		return c.advanceToContent()
 	}
 	c.value, c.declared = body, c.length
-	c.options.takeHeaders(r.Header, createFields...)
-	if err := c.queryBesideRaw(); err != nil {
+	c.options.addHeaders(r.Header, createFields...)
+	if err := c.handleQueryContent(); err != nil {
 		return err
 	}
-	_, err = c.check(nil) // no fields follow a raw body, so the options can be checked now
+	_, err = c.validateOptions(nil) // no fields follow a raw body, so the options can be checked now
 	return err
 }
 
-// formOf detects the body's format. It returns a reader of the fields if the body has fields, or else the raw body.
-func (c *create) formOf(r *http.Request, body io.Reader) (fields.Reader, io.Reader, error) {
+// detectFormat detects the body's format. It returns a reader of the fields if the body has fields, or else the raw
+// body.
+func (c *upload) detectFormat(r *http.Request, body io.Reader) (fields.Reader, io.Reader, error) {
 	contentType := r.Header.Get("Content-Type")
 	mediaType, _ := web.MediaType(contentType)
 	switch {
 	case mediaType == "multipart/form-data":
-		src, err := fields.Multipart(body, contentType)
+		src, err := fields.NewMultipartReader(body, contentType)
 		if err != nil {
 			return nil, nil, err
 		}
 		return src, nil, nil
 	case mediaType == "application/json":
-		return fields.JSON(body, contentType), nil, nil
+		return fields.NewJSONReader(body, contentType), nil, nil
 	case mediaType == "application/x-www-form-urlencoded":
-		src, raw, err := c.decide(body, formTest(createFields), func(r io.Reader) fields.Reader { return fields.Form(r) })
+		src, raw, err := c.detectFormOrRaw(body, formDetectionRules(createFields), func(r io.Reader) fields.Reader { return fields.NewFormReader(r) })
 		if raw != nil {
 			raw, err = rejectProtectedForm(raw)
 		}
 		return src, raw, err
 	case mediaType == "application/xml", mediaType == "text/xml":
-		return c.decide(body, createXMLTest, func(r io.Reader) fields.Reader { return fields.XML(r) })
-	case strings.TrimSpace(contentType) == "" && !namesFile(r):
-		return c.decide(body, createJSONTest, func(r io.Reader) fields.Reader {
-			return fields.JSON(web.Limited(r, jsonTestMax, errNoForm), contentType)
+		return c.detectFormOrRaw(body, createXMLTest, func(r io.Reader) fields.Reader { return fields.NewXMLReader(r) })
+	case strings.TrimSpace(contentType) == "" && !specifiesFilename(r):
+		return c.detectFormOrRaw(body, createJSONTest, func(r io.Reader) fields.Reader {
+			return fields.NewJSONReader(web.LimitReader(r, jsonTestMax, errNoForm), contentType)
 		})
 	}
 	return nil, body, nil
@@ -182,7 +183,7 @@ func rejectProtectedForm(body io.Reader) (io.Reader, error) {
 	buffered := bufio.NewReaderSize(body, smallMax)
 	head, err := buffered.Peek(smallMax)
 	if err != nil && err != io.EOF { //nolint:errorlint // never wrapped
-		return nil, fields.Fault(err)
+		return nil, fields.ClientError(err)
 	}
 	form := "&" + string(head)
 	if strings.ContainsAny(form, "\r\n") || !strings.Contains(form, "&"+contentField+"=") {
@@ -192,7 +193,7 @@ func rejectProtectedForm(body io.Reader) (io.Reader, error) {
 		return nil, err
 	}
 	if fields.RejectQueryProtections(form) != nil {
-		return nil, invalid("invalid_body", textUnknownField, nil)
+		return nil, badRequestError("invalid_body", textUnknownField, nil)
 	}
 	return buffered, nil
 }
@@ -200,10 +201,10 @@ func rejectProtectedForm(body io.Reader) (io.Reader, error) {
 const textUnknownField = "The form has an unknown or repeated field, so it would be stored as a file, without its privacy or expiry. " +
 	"Remove that field, or send a file as application/octet-stream"
 
-// namesFile reports whether the query or the headers specify a file name or extension. If they do,
+// specifiesFilename reports whether the query or the headers specify a file name or extension. If they do,
 // a body without a Content-Type is stored as a file instead of being parsed for fields.
-func namesFile(r *http.Request) bool {
-	for name, text := range fields.Query(r.URL.RawQuery) {
+func specifiesFilename(r *http.Request) bool {
+	for name, text := range fields.ParseQuery(r.URL.RawQuery) {
 		if slices.Contains([]string{"filename", "extension", "ext"}, name) && text() != "" {
 			return true
 		}
@@ -211,13 +212,13 @@ func namesFile(r *http.Request) bool {
 	return r.Header.Get("X-Filename") != "" || r.Header.Get("X-Extension") != ""
 }
 
-// decide reads a body to its end, to find out whether it is a form (upload fields) or raw content. It then
+// detectFormOrRaw reads a body to its end, to find out whether it is a form (upload fields) or raw content. It then
 // rewinds, and returns a reader of the fields if the body is a form, or else a reader of the raw body.
-func (c *create) decide(body io.Reader, test fields.Test, open func(io.Reader) fields.Reader) (fields.Reader, io.Reader, error) {
+func (c *upload) detectFormOrRaw(body io.Reader, test fields.Test, open func(io.Reader) fields.Reader) (fields.Reader, io.Reader, error) {
 	c.kept = c.o.Keep(body)
-	isForm := test.Passes(open(c.kept))
+	isForm := test.IsForm(open(c.kept))
 	if err := c.kept.Err(); err != nil {
-		return nil, nil, fields.Fault(err)
+		return nil, nil, fields.ClientError(err)
 	}
 	again, err := c.kept.Again()
 	if err != nil {
@@ -229,34 +230,34 @@ func (c *create) decide(body io.Reader, test fields.Test, open func(io.Reader) f
 	return nil, again, nil
 }
 
-// queryBesideRaw handles content that was sent in the URL's query, in a request whose body is not a
+// handleQueryContent handles content that was sent in the URL's query, in a request whose body is not a
 // form. If the body is empty, the query's content is used. If both have content, it returns an error.
-func (c *create) queryBesideRaw() error {
+func (c *upload) handleQueryContent() error {
 	if c.query == "" {
 		return nil
 	}
-	value, some, err := fields.Filled(c.value)
+	value, some, err := fields.PeekNonEmpty(c.value)
 	switch {
 	case err != nil:
 		return err
 	case some:
 		c.value = value
-		return tooManySources()
+		return tooManySourcesError()
 	}
-	c.takeQuery()
+	c.useQueryAsContent()
 	return nil
 }
 
-func (c *create) takeQuery() {
+func (c *upload) useQueryAsContent() {
 	c.source, c.value, c.declared = contentField, strings.NewReader(c.query), int64(len(c.query))
 }
 
-func tooManySources() error { return invalid("too_many_sources", textOneSource, nil) }
+func tooManySourcesError() error { return badRequestError("too_many_sources", textOneSource, nil) }
 
-// find reads the fields before the content and stops at the content.
-func (c *create) find() error {
+// advanceToContent reads the fields before the content and stops at the content.
+func (c *upload) advanceToContent() error {
 	for c.value == nil && c.src != nil {
-		if err := c.advance(); err != nil {
+		if err := c.nextField(); err != nil {
 			return err
 		}
 	}
@@ -266,70 +267,70 @@ func (c *create) find() error {
 	return c.handleMissingContent()
 }
 
-// advance reads the next field. After the last one it sets c.src to nil.
-func (c *create) advance() error {
+// nextField reads the next field. After the last one it sets c.src to nil.
+func (c *upload) nextField() error {
 	f, err := c.src.Next()
 	if err == io.EOF { //nolint:errorlint // never wrapped
 		c.src = nil
 		return nil
 	}
 	if err != nil {
-		return fields.Fault(err)
+		return fields.ClientError(err)
 	}
 	return c.readField(f)
 }
 
 // handleMissingContent handles a body without content: the content must come from a URL or from the query.
-func (c *create) handleMissingContent() error {
+func (c *upload) handleMissingContent() error {
 	switch {
 	case c.sourceURL != "" && c.query != "":
-		return tooManySources()
+		return tooManySourcesError()
 	case c.sourceURL != "":
 		return nil
 	case c.query == "":
-		return invalid("no_file", textNoFile, nil)
+		return badRequestError("no_file", textNoFile, nil)
 	}
-	c.takeQuery()
+	c.useQueryAsContent()
 	return nil
 }
 
 // readField handles one field. If the field is the content, it sets c.value.
-func (c *create) readField(f *fields.Field) error {
+func (c *upload) readField(f *fields.Field) error {
 	switch {
 	case f.Name == apiKeyField:
-		return invalid("invalid_api_key_place", textAPIKey, nil)
+		return badRequestError("invalid_api_key_place", textAPIKey, nil)
 	case isBucketField(f.Name):
 		return formForBucket()
-	case f.Name == fileField && c.isParts():
+	case f.Name == fileField && c.isMultipart():
 		return c.readFile(f)
-	case f.Name == contentField, c.isParts() && slices.Contains(contentAliases, f.Name):
+	case f.Name == contentField, c.isMultipart() && slices.Contains(contentAliases, f.Name):
 		return c.readContent(f)
 	case f.Name == urlField:
 		return c.readURL(f)
 	case slices.Contains(createFields, f.Name):
-		return c.options.take(f)
+		return c.options.addField(f)
 	}
 	return f.RejectProtection() // other unknown fields are ignored
 }
 
-func (c *create) isParts() bool {
+func (c *upload) isMultipart() bool {
 	_, parts := c.src.(*fields.Parts)
 	return parts
 }
 
 // readFile handles the multipart field named "file". An empty part without a file name means that the
 // user chose no file in the browser's form.
-func (c *create) readFile(f *fields.Field) error {
-	value, some, err := fields.Filled(f.Value)
+func (c *upload) readFile(f *fields.Field) error {
+	value, some, err := fields.PeekNonEmpty(f.Value)
 	switch {
 	case err != nil:
 		return err
 	case !some && f.IsFile && f.Filename == "":
 		return nil
 	case c.source == fileField:
-		return invalid("too_many_files", textOneFile, nil)
+		return badRequestError("too_many_files", textOneFile, nil)
 	case c.source != "" || c.sourceURL != "" || c.query != "":
-		return tooManySources()
+		return tooManySourcesError()
 	case !some:
 		value = strings.NewReader("")
 	}
@@ -337,18 +338,18 @@ func (c *create) readFile(f *fields.Field) error {
 	return nil
 }
 
-func (c *create) readContent(f *fields.Field) error {
+func (c *upload) readContent(f *fields.Field) error {
 	if f.Kind != fields.Text {
-		return fields.Invalid(errors.New("content is not a string"))
+		return fields.MalformedBodyError(errors.New("content is not a string"))
 	}
-	value, some, err := fields.Filled(f.Value)
+	value, some, err := fields.PeekNonEmpty(f.Value)
 	switch {
 	case err != nil:
 		return err
 	case !some || c.source == contentField: // of several content fields, the first one counts
 		return nil
 	case c.source != "" || c.sourceURL != "":
-		return tooManySources()
+		return tooManySourcesError()
 	}
 	if c.o.Typed {
 		value = &typedText{bufio.NewReader(value)}
@@ -389,9 +390,9 @@ func (t *typedText) isLineFeed(read []byte) bool {
 	return len(next) > 0 && next[0] == '\n'
 }
 
-func (c *create) readURL(f *fields.Field) error {
+func (c *upload) readURL(f *fields.Field) error {
 	if f.Kind != fields.Text {
-		return fields.Invalid(errors.New("url is not a string"))
+		return fields.MalformedBodyError(errors.New("url is not a string"))
 	}
 	text, err := f.Text()
 	switch {
@@ -400,14 +401,14 @@ func (c *create) readURL(f *fields.Field) error {
 	case text == "" || c.sourceURL != "":
 		return nil
 	case c.source != "":
-		return tooManySources()
+		return tooManySourcesError()
 	}
 	c.sourceURL = text
 	return nil
 }
 
 // Read reads the content.
-func (c *create) Read(p []byte) (int, error) {
+func (c *upload) Read(p []byte) (int, error) {
 	if c.value == nil {
 		return 0, io.EOF
 	}
@@ -416,62 +417,63 @@ func (c *create) Read(p []byte) (int, error) {
 	c.utf8.Write(p[:n])
 	switch {
 	case c.read > c.o.Limit:
-		return n, tooLarge(c.o.Limit)
+		return n, tooLargeError(c.o.Limit)
 	case err != nil && err != io.EOF: // at the regular end, err is io.EOF itself
-		return n, fields.Fault(err)
+		return n, fields.ClientError(err)
 	}
 	return n, err
 }
 
-// URL returns the URL to fetch the content from, or "" if the request has its own content.
-func (c *create) URL() string { return c.sourceURL }
+// FetchURL returns the URL to fetch the content from, or "" if the request has its own content.
+func (c *upload) FetchURL() string { return c.sourceURL }
 
-// useFetched sets the content of the upload to body, which was downloaded from a URL. c.close closes body.
-func (c *create) useFetched(body io.ReadCloser, name string) {
+// useFetchedContent sets the content of the upload to body, which was downloaded from a URL. c.close closes body.
+func (c *upload) useFetchedContent(body io.ReadCloser, name string) {
 	c.source, c.value, c.fetch, c.partName = urlField, body, body, name
 }
 
-// size returns the declared size of the content, or -1 if it is unknown.
-func (c *create) size() int64 { return c.declared }
+// declaredSize returns the declared size of the content, or -1 if it is unknown.
+func (c *upload) declaredSize() int64 { return c.declared }
 
-// finish reads the fields after the content, and returns the paste to create. head is the
+// readTrailingFields reads the fields after the content, and returns the paste to create. head is the
 // beginning of the content.
-func (c *create) finish(head []byte) (pastes.NewPaste, error) {
+func (c *upload) readTrailingFields(head []byte) (pastes.NewPaste, error) {
 	for c.src != nil {
-		if err := c.advance(); err != nil {
+		if err := c.nextField(); err != nil {
 			return pastes.NewPaste{}, err
 		}
 	}
 	if c.read == 0 {
-		return pastes.NewPaste{}, invalid("empty_file", textEmptyFile, nil)
+		return pastes.NewPaste{}, badRequestError("empty_file", textEmptyFile, nil)
 	}
-	return c.check(head)
+	return c.validateOptions(head)
 }
 
-// check validates the upload's options, and returns the paste to create. head is the beginning of the content.
-func (c *create) check(head []byte) (p pastes.NewPaste, err error) {
-	if p.Private, err = c.options.private(); err != nil {
+// validateOptions validates the upload's options, and returns the paste to create. head is the beginning of the
+// content.
+func (c *upload) validateOptions(head []byte) (p pastes.NewPaste, err error) {
+	if p.Private, err = c.options.wantsPrivate(); err != nil {
 		return p, err
 	}
 	if p.Expiry, err = c.options.expiry(c.o.Now()); err != nil {
 		return p, err
 	}
-	names, err := c.options.texts("filename")
+	names, err := c.options.textValues("filename")
 	if err != nil {
 		return p, err
 	}
-	extensions, err := c.options.texts("extension", "ext")
+	extensions, err := c.options.textValues("extension", "ext")
 	if err != nil {
 		return p, err
 	}
-	p.UTF8 = naming.Text(&c.utf8, head)
-	described := naming.Describe(append(names, c.partName), extensions, head, p.UTF8)
+	p.UTF8 = naming.IsText(&c.utf8, head)
+	described := naming.DeriveNameAndType(append(names, c.partName), extensions, head, p.UTF8)
 	p.Filename, p.Extension, p.MediaType = described.Name, described.Extension, described.MediaType
 	return p, nil
 }
 
 // close closes the fetched content and frees the copy of the body.
-func (c *create) close() {
+func (c *upload) close() {
 	if c.kept != nil {
 		c.kept.Close()
 	}

@@ -89,24 +89,24 @@ func take(t *testing.T, s sent, chunks func(io.Reader) io.Reader) parsedPaste {
 }
 
 func takeRequest(r *http.Request, o createOptions) (parsedPaste, error) {
-	c, err := readCreate(r, o)
+	c, err := openUpload(r, o)
 	if err != nil {
 		return parsedPaste{}, err
 	}
 	defer c.close()
-	if c.URL() != "" {
-		c.useFetched(io.NopCloser(strings.NewReader("fetched")), "dir/from.url")
+	if c.FetchURL() != "" {
+		c.useFetchedContent(io.NopCloser(strings.NewReader("fetched")), "dir/from.url")
 	}
 	content, err := io.ReadAll(c)
 	if err != nil {
 		return parsedPaste{}, err
 	}
-	p, err := c.finish(content[:min(len(content), 3072)])
+	p, err := c.readTrailingFields(content[:min(len(content), 3072)])
 	if err != nil {
 		return parsedPaste{}, err
 	}
 	return parsedPaste{
-		Content: string(content), URL: c.URL(), Name: p.Filename, Extension: p.Extension, Type: p.MediaType,
+		Content: string(content), URL: c.FetchURL(), Name: p.Filename, Extension: p.Extension, Type: p.MediaType,
 		UTF8: p.UTF8, Private: p.Private, Expiry: p.Expiry,
 	}, nil
 }
@@ -428,7 +428,7 @@ func TestCreateDeclaredTooLarge(t *testing.T) {
 	t.Parallel()
 	r := httptest.NewRequest(http.MethodPost, "/p", iotest.ErrReader(errors.New("was read")))
 	r.ContentLength = testLimit + framingMax + 1
-	_, err := readCreate(r, createOptions{Limit: testLimit, Keep: keepIn(t, t.TempDir()), Now: at(noon)})
+	_, err := openUpload(r, createOptions{Limit: testLimit, Keep: keepIn(t, t.TempDir()), Now: at(noon)})
 	if storage.KindOf(err) != storage.KindTooLarge {
 		t.Error(err)
 	}
@@ -461,7 +461,7 @@ func TestCreateStreams(t *testing.T) {
 		r := httptest.NewRequest(http.MethodPost, "/p", body)
 		r.ContentLength = -1
 		r.Header.Set("Content-Type", contentType)
-		c, err := readCreate(r, createOptions{Limit: testLimit, Keep: keepIn(t, t.TempDir()), Now: at(noon)})
+		c, err := openUpload(r, createOptions{Limit: testLimit, Keep: keepIn(t, t.TempDir()), Now: at(noon)})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -14,9 +14,10 @@ import (
 // the paste was imported.
 const linkIDLength = 6
 
-// isLink reports whether the id in the URL path names a short link rather than a paste. Generated link ids are recognized
-// by their length. Other ids could be either a custom link id or a paste id, so they count as links only under /u/.
-func (c *call) isLink() bool {
+// isShortLink reports whether the id in the URL path names a short link rather than a paste. Generated link ids are
+// recognized by their length. Other ids could be either a custom link id or a paste id, so they count as links only
+// under /u/.
+func (c *call) isShortLink() bool {
 	if len(c.pasteID()) == linkIDLength {
 		return !c.service().Pastes.OwnsPaste(c.caller, c.pasteID())
 	}
@@ -27,33 +28,33 @@ func (c *call) isLink() bool {
 	return err == nil
 }
 
-// delete deletes a paste or a short link.
-func (c *call) delete() error {
-	if c.isLink() {
+// deletePasteOrLink deletes a paste or a short link.
+func (c *call) deletePasteOrLink() error {
+	if c.isShortLink() {
 		return c.deleteLink()
 	}
 	return c.deletePaste()
 }
 
 func (c *call) deletePaste() error {
-	err := c.service().Pastes.DeletePaste(c.r.Context(), c.deleter(), c.pasteID(), c.deleteKey())
-	if err := c.countDeleteKeyFailure(c.withMessage(err, noPaste)); err != nil {
+	err := c.service().Pastes.DeletePaste(c.r.Context(), c.deleteCredentials(), c.pasteID(), c.deleteKey())
+	if err := c.countDeleteKeyFailure(c.withNotFoundMessage(err, noPaste)); err != nil {
 		return err
 	}
 	return c.respondDeleted("Paste deleted successfully", false)
 }
 
 func (c *call) deleteLink() error {
-	err := c.service().Pastes.DeleteLink(c.r.Context(), c.deleter(), c.pasteID(), c.deleteKey())
-	if err := c.countDeleteKeyFailure(c.withMessage(err, noLink)); err != nil {
+	err := c.service().Pastes.DeleteLink(c.r.Context(), c.deleteCredentials(), c.pasteID(), c.deleteKey())
+	if err := c.countDeleteKeyFailure(c.withNotFoundMessage(err, noLink)); err != nil {
 		return err
 	}
 	return c.respondDeleted("URL deleted successfully", true)
 }
 
-// deleter returns the identity under which a deletion runs. If the URL path has a delete key, that
+// deleteCredentials returns the identity under which a deletion runs. If the URL path has a delete key, that
 // identity is anonymous, and any API key is ignored.
-func (c *call) deleter() accounts.Caller {
+func (c *call) deleteCredentials() accounts.Caller {
 	if c.params.ByName("key") != "" {
 		return accounts.Caller{}
 	}
@@ -62,41 +63,42 @@ func (c *call) deleter() accounts.Caller {
 
 func (c *call) respondDeleted(message string, link bool) error {
 	if c.r.Method == http.MethodPost && isBrowser(c.r) {
-		return c.d.pages.Show(c.w, c.r, pages.Deleted{Site: c.site(), ID: c.pasteID(), Link: link})
+		return c.d.pages.Show(c.w, c.r, pages.Deleted{Site: c.siteData(), ID: c.pasteID(), Link: link})
 	}
-	return c.respondDone(message)
+	return c.respondWithMessage(message)
 }
 
-// confirm shows a page that names the paste or short link behind a delete URL, and asks for confirmation. It never
-// deletes, because bots open the links in chat messages and emails. Clients other than browsers get an error.
-func (c *call) confirm() error {
-	if c.isLink() {
-		return c.confirmLink()
+// serveDeleteConfirmation shows a page that names the paste or short link behind a delete URL, and asks for
+// confirmation. It never deletes, because bots open the links in chat messages and emails. Clients other than browsers
+// get an error.
+func (c *call) serveDeleteConfirmation() error {
+	if c.isShortLink() {
+		return c.confirmLinkDeletion()
 	}
-	return c.confirmPaste()
+	return c.confirmPasteDeletion()
 }
 
-func (c *call) confirmPaste() error {
+func (c *call) confirmPasteDeletion() error {
 	p, err := c.service().Pastes.CheckPasteKey(c.r.Context(), c.pasteID(), c.deleteKey())
-	if err := c.countDeleteKeyFailure(c.withMessage(err, noPaste)); err != nil {
+	if err := c.countDeleteKeyFailure(c.withNotFoundMessage(err, noPaste)); err != nil {
 		return err
 	}
-	return c.askToConfirm(pages.Confirm{ID: p.ID, Name: p.Filename, Size: p.CID.Size(), Created: p.Created, Expires: p.Expires})
+	return c.showConfirmPage(pages.Confirm{ID: p.ID, Name: p.Filename, Size: p.CID.Size(), Created: p.Created, Expires: p.Expires})
 }
 
-func (c *call) confirmLink() error {
+func (c *call) confirmLinkDeletion() error {
 	l, err := c.service().Pastes.CheckLinkKey(c.r.Context(), c.pasteID(), c.deleteKey())
-	if err := c.countDeleteKeyFailure(c.withMessage(err, noLink)); err != nil {
+	if err := c.countDeleteKeyFailure(c.withNotFoundMessage(err, noLink)); err != nil {
 		return err
 	}
-	return c.askToConfirm(pages.Confirm{ID: l.ID, Link: true, Name: l.Target, Created: l.Created, Expires: l.Expires})
+	return c.showConfirmPage(pages.Confirm{ID: l.ID, Link: true, Name: l.Target, Created: l.Created, Expires: l.Expires})
 }
 
-func (c *call) askToConfirm(page pages.Confirm) error {
+func (c *call) showConfirmPage(page pages.Confirm) error {
 	if isBrowser(c.r) {
-		page.Site, page.DeleteKey = c.site(), c.deleteKey()
+		page.Site, page.DeleteKey = c.siteData(), c.deleteKey()
 		return c.d.pages.Show(c.w, c.r, page)
 	}
 	c.w.Header().Set("Allow", "DELETE, POST")
-	return &storage.Error{Op: "paste69.confirm", Kind: storage.KindInvalid, Text: textNotDeleted, Err: web.ErrMethodNotAllowed}
+	return &storage.Error{Op: "paste69.serveDeleteConfirmation", Kind: storage.KindInvalid, Text: textNotDeleted, Err: web.ErrMethodNotAllowed}
 }

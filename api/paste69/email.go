@@ -19,8 +19,8 @@ const (
 
 var plainAddress = regexp.MustCompile(`^` + addressWord + `(?:\.` + addressWord + `)*@` + addressLabel + `(?:\.` + addressLabel + `)*$`)
 
-// isPlainAddress reports whether s is a single e-mail address in ASCII, without a
+// isPlainEmailAddress reports whether s is a single e-mail address in ASCII, without a
 // display name, quotes, comments or an address literal.
-func isPlainAddress(s string) bool {
+func isPlainEmailAddress(s string) bool {
 	return len(s) <= emailMax && strings.IndexByte(s, '@') <= localPartMax && plainAddress.MatchString(s)
 }

@@ -57,7 +57,7 @@ type errorBody struct {
 // WriteError responds with an error, as JSON. A browser gets an HTML error page instead, if the
 // route serves HTML or no route matched.
 func (d *Dialect) WriteError(w http.ResponseWriter, r *http.Request, err error) {
-	status, message := explain(err)
+	status, message := errorResponse(err)
 	h := w.Header()
 	for _, name := range []string{"Content-Disposition", "Content-Type", "ETag", "Last-Modified"} {
 		h.Del(name) // these headers were set for content that could not be sent
@@ -74,33 +74,33 @@ func (d *Dialect) WriteError(w http.ResponseWriter, r *http.Request, err error) 
 		}
 	}
 	if route := web.RecordOf(r).Route; route == "" || d.htmlForm[route] {
-		if isBrowser(r) && d.pages.ShowProblem(w, r, d.site(r), status, inWords(err, message), err) == nil {
+		if isBrowser(r) && d.pages.ShowError(w, r, d.siteData(r), status, userMessage(err, message), err) == nil {
 			return
 		}
 		h.Add("Vary", "Accept")
 	}
-	if wantsLink(r) { // a person at a command line
-		message = inWords(err, message)
+	if wantsPlainLink(r) { // a person at a command line
+		message = userMessage(err, message)
 	}
 	_ = web.WriteJSON(w, status, errorBody{Error: message}) // can't fail: only a string and a bool
 }
 
-// inWords returns the error message to show to a person. For a paste that is too large, it names
+// userMessage returns the error message to show to a person. For a paste that is too large, it names
 // the size limit, which the API's message omits.
-func inWords(err error, message string) string {
+func userMessage(err error, message string) string {
 	e, _ := errors.AsType[*storage.Error](err)
 	if e == nil {
 		return message
 	}
 	if maximum, _ := e.Details["max_bytes"].(int64); e.Kind == storage.KindTooLarge && maximum > 0 {
-		return "The paste is larger than " + site.Size(maximum) + ", which is the limit here"
+		return "The paste is larger than " + site.FormatSize(maximum) + ", which is the limit here"
 	}
 	return message
 }
 
-// explain returns the status and the message for an error. Internal errors give clients no
+// errorResponse returns the status and the message for an error. Internal errors give clients no
 // details.
-func explain(err error) (status int, message string) {
+func errorResponse(err error) (status int, message string) {
 	e, ok := errors.AsType[*storage.Error](err)
 	if errors.Is(err, web.ErrMethodNotAllowed) {
 		if ok && e.Text != "" {
@@ -108,7 +108,7 @@ func explain(err error) (status int, message string) {
 		}
 		return http.StatusMethodNotAllowed, "Method Not Allowed"
 	}
-	status = web.StatusOf(err)
+	status = web.StatusForError(err)
 	switch {
 	case !ok || status == http.StatusInternalServerError:
 		return http.StatusInternalServerError, "Internal Server Error"
@@ -117,14 +117,14 @@ func explain(err error) (status int, message string) {
 	}
 	if e.Code == "expiry_too_long" {
 		hours, _ := e.Details["max_hours"].(int64)
-		return status, tooLong(hours)
+		return status, lifetimeTooLongMessage(hours)
 	}
-	return status, cmp.Or(errorTexts.Of(e), http.StatusText(status))
+	return status, cmp.Or(errorTexts.MessageFor(e), http.StatusText(status))
 }
 
-// tooLong returns the error message for a requested lifetime that exceeds the maximum, which is
+// lifetimeTooLongMessage returns the error message for a requested lifetime that exceeds the maximum, which is
 // given in hours. The message states the maximum in days, truncated to one decimal.
-func tooLong(hours int64) string {
+func lifetimeTooLongMessage(hours int64) string {
 	tenths := hours * 10 / 24
 	days := strconv.FormatInt(tenths/10, 10)
 	if tenths%10 != 0 {

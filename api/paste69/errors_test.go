@@ -36,9 +36,9 @@ func TestErrorsInWords(t *testing.T) {
 		{fault(storage.KindUnavailable, "no_leader"), 503, "The service is temporarily unavailable, please try again later"},
 		{fault(storage.KindUnavailable, "mail_failed"), 503, "Failed to send verification email"},
 		{fault(storage.KindUnknown, ""), 503, "The outcome is not known, please look before trying again"},
-		{invalid("x", "Words of a parser", nil), 400, "Words of a parser"},
+		{badRequestError("x", "Words of a parser", nil), 400, "Words of a parser"},
 	} {
-		if status, message := explain(tt.err); status != tt.status || message != tt.message {
+		if status, message := errorResponse(tt.err); status != tt.status || message != tt.message {
 			t.Errorf("%v: %d %s, want %d %s", tt.err, status, message, tt.status, tt.message)
 		}
 	}
@@ -51,7 +51,7 @@ func TestCapInDays(t *testing.T) {
 		3071: "127.9", 17519: "729.9", 168: "7", 720: "30", 1620: "67.5", 894: "37.2", 349: "14.5", 1770: "73.7", 1: "0", 3: "0.1", 0: "0",
 	} {
 		e := &storage.Error{Kind: storage.KindInvalid, Code: "expiry_too_long", Details: map[string]any{"max_hours": hours}}
-		if _, got := explain(e); got != "Maximum allowed expiry for this file size is "+want+" days" {
+		if _, got := errorResponse(e); got != "Maximum allowed expiry for this file size is "+want+" days" {
 			t.Errorf("%d hours: %s", hours, got)
 		}
 	}
@@ -60,14 +60,14 @@ func TestCapInDays(t *testing.T) {
 // No id equals the start of a path or a CID.
 func TestReservedIDs(t *testing.T) {
 	t.Parallel()
-	d := &Dialect{reserved: firstSegments(append(Routes(), web.Route{Method: "GET", Pattern: "/manifest.json"}))}
+	d := &Dialect{reserved: routeFirstSegments(append(Routes(), web.Route{Method: "GET", Pattern: "/manifest.json"}))}
 	for _, id := range []string{"download", "manifest", "upload", "delete", "AAAAAAAA"} {
-		if !d.IsReserved(id) {
+		if !d.IsReservedID(id) {
 			t.Errorf("%s may be issued", id)
 		}
 	}
 	for _, id := range []string{"abc12345", "abc123", "Download", "AAAAAAAB"} {
-		if d.IsReserved(id) {
+		if d.IsReservedID(id) {
 			t.Errorf("%s may not be issued", id)
 		}
 	}

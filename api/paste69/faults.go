@@ -23,13 +23,13 @@ const (
 	textName        = "Invalid name"
 )
 
-// invalid returns an error for a client's mistake, with a text for the client. err is
+// badRequestError returns an error for a client's mistake, with a text for the client. err is
 // the cause, for operators.
-func invalid(code, text string, err error) error {
+func badRequestError(code, text string, err error) error {
 	return &storage.Error{Op: "paste69", Kind: storage.KindInvalid, Code: code, Text: text, Err: err}
 }
 
-func tooLarge(limit int64) error {
+func tooLargeError(limit int64) error {
 	return &storage.Error{
 		Op: "paste69", Kind: storage.KindTooLarge, Code: "payload_too_large", Text: textTooLarge,
 		Details: map[string]any{"max_bytes": limit},

@@ -9,8 +9,8 @@ import (
 // or twice. The groups are the last path segment and the key.
 var escapedKey = regexp.MustCompile(`/([\w.-]+)(?:#|%23)([\w-]{43})(?:[^\w-]|$)`)
 
-// restoredLink returns the relative URL that has the key in its fragment again, or "" if the request needs none.
-func restoredLink(r *http.Request) string {
+// linkWithKeyFragment returns the relative URL that has the key in its fragment again, or "" if the request needs none.
+func linkWithKeyFragment(r *http.Request) string {
 	m := escapedKey.FindStringSubmatch(r.URL.Path)
 	if m == nil || r.Method != http.MethodGet || !isBrowser(r) {
 		return ""

@@ -27,21 +27,21 @@ func (c *call) requestKey() error {
 	}
 	if isBrowser(c.r) && isFormPost(c.r) {
 		if made.Secret != "" {
-			return c.d.pages.Show(c.w, c.r, pages.Key{Site: c.site(), Key: made.Secret, Name: name, Email: email})
+			return c.d.pages.Show(c.w, c.r, pages.Key{Site: c.siteData(), Key: made.Secret, Name: name, Email: email})
 		}
 		sent := messages[made.Delivery]
 		if made.Delivery == "email" {
 			sent += ". The mail can take some minutes. Only the link of your latest request works"
 		}
-		return c.d.pages.Show(c.w, c.r, pages.KeyRequest{Site: c.site(), Sent: sent})
+		return c.d.pages.Show(c.w, c.r, pages.KeyRequest{Site: c.siteData(), Sent: sent})
 	}
-	u := c.union()
-	u.put("email", email)
-	u.put("delivery", made.Delivery)
+	u := c.newResponse()
+	u.add("email", email)
+	u.add("delivery", made.Delivery)
 	if made.Secret != "" {
-		u.put("api_key", made.Secret)
+		u.add("api_key", made.Secret)
 	}
-	return c.send(u, messages[made.Delivery])
+	return c.sendSuccess(u, messages[made.Delivery])
 }
 
 // verifyKey answers GET /keys/verify. With a token from an e-mail it creates the API key. Without
@@ -52,20 +52,20 @@ func (c *call) verifyKey() error {
 	case token == "":
 		return c.describeKey()
 	case isBrowser(c.r) || c.r.Method == http.MethodHead:
-		return c.askToRedeem(token) // mail scanners follow links, so this must not use up the token
+		return c.showRedeemPage(token) // mail scanners follow links, so this must not use up the token
 	}
-	return c.redeem(token)
+	return c.createKeyFromToken(token)
 }
 
-func (c *call) askToRedeem(token string) error {
+func (c *call) showRedeemPage(token string) error {
 	name, email, err := c.service().Accounts.PendingKey(c.r.Context(), token)
-	if err := c.countWrongSecret(c.withMessage(err, noToken)); err != nil {
+	if err := c.countWrongSecret(c.withNotFoundMessage(err, noToken)); err != nil {
 		return err
 	}
 	if isBrowser(c.r) {
-		return c.d.pages.Show(c.w, c.r, pages.Token{Site: c.site(), Token: token, Name: name, Email: email})
+		return c.d.pages.Show(c.w, c.r, pages.Token{Site: c.siteData(), Token: token, Name: name, Email: email})
 	}
-	c.setSecretHeaders()
+	c.setPrivateHeaders()
 	c.w.Header().Set("Content-Type", "application/json")
 	c.w.WriteHeader(http.StatusOK)
 	return nil
@@ -78,29 +78,29 @@ func (c *call) redeemToken() error {
 	if err != nil {
 		return err
 	}
-	return c.redeem(token)
+	return c.createKeyFromToken(token)
 }
 
-func (c *call) redeem(token string) error {
+func (c *call) createKeyFromToken(token string) error {
 	secret, name, email, err := c.service().Accounts.RedeemToken(c.r.Context(), token)
-	if err := c.countWrongSecret(c.withMessage(err, noToken)); err != nil {
+	if err := c.countWrongSecret(c.withNotFoundMessage(err, noToken)); err != nil {
 		return err
 	}
 	if isBrowser(c.r) {
-		return c.d.pages.Show(c.w, c.r, pages.Key{Site: c.site(), Key: secret, Name: name, Email: email})
+		return c.d.pages.Show(c.w, c.r, pages.Key{Site: c.siteData(), Key: secret, Name: name, Email: email})
 	}
-	u := c.union()
-	u.put("api_key", secret)
-	u.put("name", name)
-	u.put("email", email)
-	return c.send(u, "API key verified")
+	u := c.newResponse()
+	u.add("api_key", secret)
+	u.add("name", name)
+	u.add("email", email)
+	return c.sendSuccess(u, "API key verified")
 }
 
 func (c *call) describeKey() error {
 	if c.apiKey() == "" { // a login cookie is not enough: its key may belong to another API
 		return &storage.Error{Op: "paste69.describeKey", Kind: storage.KindUnauthenticated, Code: "auth_missing"}
 	}
-	if err := c.identify(keyOnly); err != nil {
+	if err := c.authenticate(keyOnly); err != nil {
 		if storage.CodeOf(err) == "auth_missing" {
 			return err
 		}
@@ -110,19 +110,19 @@ func (c *call) describeKey() error {
 	if err != nil {
 		return err
 	}
-	u := c.union()
-	u.put("valid", true)
-	u.put("name", k.Name)
-	u.put("email", k.Email)
-	u.put("email_verified", k.EmailVerified)
-	u.put("created_at", stamp(k.Created))
-	u.put("max_upload_size", k.MaxUpload)
-	u.put("retention_days", object{{"min", k.MinDays}, {"max", k.MaxDays}})
-	return c.send(u, "")
+	u := c.newResponse()
+	u.add("valid", true)
+	u.add("name", k.Name)
+	u.add("email", k.Email)
+	u.add("email_verified", k.EmailVerified)
+	u.add("created_at", formatTime(k.Created))
+	u.add("max_upload_size", k.MaxUpload)
+	u.add("retention_days", object{{"min", k.MinDays}, {"max", k.MaxDays}})
+	return c.sendSuccess(u, "")
 }
 
-// keysMode returns how new API keys are delivered, for the docs page.
-func keysMode(cfg node.Config, settings meta.Settings) string {
+// keyDeliveryMode returns how new API keys are delivered, for the docs page.
+func keyDeliveryMode(cfg node.Config, settings meta.Settings) string {
 	if cfg.SMTP.Host != "" {
 		return "email"
 	}

@@ -23,26 +23,26 @@ type clicks struct {
 	referrers, countries, browsers []pages.Tally
 }
 
-func (c *call) linkStats() error {
+func (c *call) serveLinkStats() error {
 	from, to, err := parseDayRange(c.r.URL.Query(), c.now())
 	if err != nil {
 		return err
 	}
 	stats, err := c.service().Pastes.LinkStats(c.r.Context(), c.caller, c.params.ByName("id"), from, to)
-	if err := c.withMessage(err, noLink); err != nil {
+	if err := c.withNotFoundMessage(err, noLink); err != nil {
 		return err
 	}
 	k := countClicks(stats, from, to)
 	if isBrowser(c.r) {
 		return c.d.pages.Show(c.w, c.r, pages.LinkStats{
-			Site: c.site(), ID: k.link.ID, Target: k.link.Target, Title: k.link.Title, Clicks: k.link.Clicks, LastClick: k.link.LastClick,
+			Site: c.siteData(), ID: k.link.ID, Target: k.link.Target, Title: k.link.Title, Clicks: k.link.Clicks, LastClick: k.link.LastClick,
 			Created: k.link.Created, Expires: k.link.Expires, Range: k.days, Views: k.views, Unique: k.visitors,
 			Referrers: k.referrers, Countries: k.countries, Browsers: k.browsers, QueryKey: c.r.URL.Query().Get("api_key"),
 		})
 	}
-	u := c.union()
-	putClicks(u, k)
-	return c.send(u, "")
+	u := c.newResponse()
+	addClickFields(u, k)
+	return c.sendSuccess(u, "")
 }
 
 // countClicks sums a link's daily statistics into totals and rankings.
@@ -59,23 +59,23 @@ func countClicks(stats pastes.LinkStats, from, to int32) clicks {
 	return k
 }
 
-func putClicks(u *union, k clicks) {
-	putLink(u, k.link, "")
-	u.put("start_date", dayTime(k.days.From).Format(time.DateOnly))
-	u.put("end_date", dayTime(k.days.To).Format(time.DateOnly))
-	u.put("total_views", k.views)
-	u.put("unique_views", k.visitors)
+func addClickFields(u *responseBuilder, k clicks) {
+	addLinkFields(u, k.link, "")
+	u.add("start_date", startOfDay(k.days.From).Format(time.DateOnly))
+	u.add("end_date", startOfDay(k.days.To).Format(time.DateOnly))
+	u.add("total_views", k.views)
+	u.add("unique_views", k.visitors)
 	days := []object{}
 	for _, d := range k.days.Days {
-		days = append(days, object{{"date", dayTime(d.Day).Format(time.RFC3339)}, {"value", d.Number}})
+		days = append(days, object{{"date", startOfDay(d.Day).Format(time.RFC3339)}, {"value", d.Number}})
 	}
-	u.put("views_by_day", days)
-	u.put("top_referrers", counted(k.referrers))
-	u.put("top_countries", counted(k.countries))
-	u.put("top_browsers", counted(k.browsers))
+	u.add("views_by_day", days)
+	u.add("top_referrers", countsToObject(k.referrers))
+	u.add("top_countries", countsToObject(k.countries))
+	u.add("top_browsers", countsToObject(k.browsers))
 }
 
-func dayTime(day int32) time.Time { return time.Unix(int64(day)*24*60*60, 0).UTC() }
+func startOfDay(day int32) time.Time { return time.Unix(int64(day)*24*60*60, 0).UTC() }
 
 // rankTop ranks referrers, countries or browsers. It sums their daily counts and returns the topMax most frequent.
 func rankTop(days []meta.LinkDay, counts func(meta.LinkDay) map[string]int64) []pages.Tally {
@@ -97,8 +97,8 @@ func rankTop(days []meta.LinkDay, counts func(meta.LinkDay) map[string]int64) []
 	return list[:min(len(list), topMax)]
 }
 
-// counted turns a list of names with their counts into a JSON object, in the same order.
-func counted(list []pages.Tally) object {
+// countsToObject turns a list of names with their counts into a JSON object, in the same order.
+func countsToObject(list []pages.Tally) object {
 	out := object{}
 	for _, t := range list {
 		out = append(out, member{t.Name, t.Count})

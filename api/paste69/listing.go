@@ -27,7 +27,7 @@ var sorts = map[string]bool{
 // parsePaging reads page, limit (or per_page) and sort.
 func parsePaging(q url.Values) (pastes.ListOrder, error) {
 	if q.Get("cursor") != "" {
-		return pastes.ListOrder{}, invalid("invalid_paging", textCursor, nil)
+		return pastes.ListOrder{}, badRequestError("invalid_paging", textCursor, nil)
 	}
 	limitName := "limit"
 	if !q.Has(limitName) {
@@ -60,7 +60,7 @@ func parsePositive(q url.Values, name string, standard, maximum int) (int, error
 		return maximum, nil
 	}
 	if err != nil || n == 0 {
-		return 0, invalid("invalid_paging", textPaging, err)
+		return 0, badRequestError("invalid_paging", textPaging, err)
 	}
 	return int(min(n, uint64(maximum))), nil
 }
@@ -68,7 +68,7 @@ func parsePositive(q url.Values, name string, standard, maximum int) (int, error
 // parseDayRange reads start_date and end_date. It returns days since 1970 in UTC. Both days
 // belong to the range. An empty date counts as absent, because browsers send empty fields.
 func parseDayRange(q url.Values, now time.Time) (from, to int32, err error) {
-	today := dayOf(now)
+	today := epochDay(now)
 	start, end := q.Get("start_date"), q.Get("end_date")
 	if from, err = parseDay(start); err != nil {
 		return 0, 0, err
@@ -85,7 +85,7 @@ func parseDayRange(q url.Values, now time.Time) (from, to int32, err error) {
 		to = min(from+(daysStandard-1), today)
 	}
 	if from > to {
-		return 0, 0, invalid("invalid_dates", textDates, nil)
+		return 0, 0, badRequestError("invalid_dates", textDates, nil)
 	}
 	return from, to, nil
 }
@@ -96,13 +96,13 @@ func parseDay(text string) (int32, error) {
 	}
 	day, err := time.Parse(time.DateOnly, text)
 	if err != nil {
-		return 0, invalid("invalid_dates", textDates, err)
+		return 0, badRequestError("invalid_dates", textDates, err)
 	}
-	return dayOf(day), nil
+	return epochDay(day), nil
 }
 
-// dayOf returns the day of a time, counted from 1970 in UTC.
-func dayOf(t time.Time) int32 {
+// epochDay returns the day of a time, counted from 1970 in UTC.
+func epochDay(t time.Time) int32 {
 	const secondsOfDay = 24 * 60 * 60
 	t = t.UTC()
 	midnight := time.Date(t.Year(), t.Month(), t.Day(), 0, 0, 0, 0, time.UTC)

@@ -95,7 +95,7 @@ func TestClassify(t *testing.T) {
 	} {
 		r := httptest.NewRequest("GET", "/u/abc123", nil)
 		r.Header.Set("User-Agent", agent)
-		if _, got := classify(r); got != want {
+		if _, got := classifyClick(r); got != want {
 			t.Errorf("%q is %q, want %q", agent, got, want)
 		}
 	}
@@ -105,7 +105,7 @@ func TestClassify(t *testing.T) {
 	} {
 		r := httptest.NewRequest("GET", "/u/abc123", nil)
 		r.Header.Set("Referer", referrer)
-		if got, _ := classify(r); got != want {
+		if got, _ := classifyClick(r); got != want {
 			t.Errorf("%q is %q, want %q", referrer, got, want)
 		}
 	}
@@ -121,7 +121,7 @@ func TestClassify(t *testing.T) {
 		r := httptest.NewRequest("GET", "/u/abc123", nil)
 		name, value, _ := strings.Cut(header, ": ")
 		r.Header.Set(name, value)
-		if isPreview(r) != want {
+		if isAutomaticRequest(r) != want {
 			t.Errorf("%q is a preview: %v", header, !want)
 		}
 	}

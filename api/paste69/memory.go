@@ -6,8 +6,8 @@ import "ringbin/storage/meta"
 // after sending the response. If there is not enough memory, the error is KindUnavailable
 // (overloaded).
 func (c *call) reserveMemory(p meta.Paste, limit int64) (release func(), err error) {
-	if !p.UTF8 && !isOldText(p) {
+	if !p.UTF8 && !isLegacyEncodedText(p) {
 		return func() {}, nil
 	}
-	return c.d.renderBudget.Take(c.r.Context(), min(p.CID.Size(), limit))
+	return c.d.renderBudget.Reserve(c.r.Context(), min(p.CID.Size(), limit))
 }

@@ -21,16 +21,16 @@ const (
 // contentType is the media type that a client puts in Accept to get a paste's metadata and text together as JSON.
 const contentType = "application/vnd.0x45.paste+json"
 
-// wanted returns the representation of a paste that a request asks for. The first rule that matches
+// negotiateFormat returns the representation of a paste that a request asks for. The first rule that matches
 // decides. If no rule matches, the response is the paste's bytes.
-func wanted(r *http.Request) form {
-	accepted := web.Accepted(r.Header)
+func negotiateFormat(r *http.Request) form {
+	accepted := web.ParseAccept(r.Header)
 	switch {
 	case r.URL.Query().Has("raw"):
 		return formBytes
-	case names(accepted, contentType):
+	case acceptsType(accepted, contentType):
 		return formContent
-	case namesHTML(accepted):
+	case acceptsHTML(accepted):
 		return formView
 	case prefersJSON(accepted):
 		return formMetadata
@@ -42,24 +42,24 @@ func wanted(r *http.Request) form {
 // so they would normally get the raw content. But they can preview raw content only if it is an image, audio or video.
 func wantsPreview(r *http.Request, mediaType string) bool {
 	_, media := site.MediaKind(mediaType)
-	return !media && isPreviewer(r) && !r.URL.Query().Has("raw")
+	return !media && isPreviewBot(r) && !r.URL.Query().Has("raw")
 }
 
-// wantsLink reports whether the response to an upload is the link alone: Accept names text/plain, and
+// wantsPlainLink reports whether the response to an upload is the link alone: Accept names text/plain, and
 // neither JSON nor HTML.
-func wantsLink(r *http.Request) bool {
-	accepted := web.Accepted(r.Header)
-	return names(accepted, "text/plain") && !names(accepted, "application/json") && !namesHTML(accepted)
+func wantsPlainLink(r *http.Request) bool {
+	accepted := web.ParseAccept(r.Header)
+	return acceptsType(accepted, "text/plain") && !acceptsType(accepted, "application/json") && !acceptsHTML(accepted)
 }
 
 // isBrowser reports whether the Accept header names HTML explicitly, not only by a wildcard.
-func isBrowser(r *http.Request) bool { return namesHTML(web.Accepted(r.Header)) }
+func isBrowser(r *http.Request) bool { return acceptsHTML(web.ParseAccept(r.Header)) }
 
-func namesHTML(accepted []web.MediaRange) bool {
-	return names(accepted, "text/html") || names(accepted, "application/xhtml+xml")
+func acceptsHTML(accepted []web.MediaRange) bool {
+	return acceptsType(accepted, "text/html") || acceptsType(accepted, "application/xhtml+xml")
 }
 
-func names(accepted []web.MediaRange, mediaType string) bool {
+func acceptsType(accepted []web.MediaRange, mediaType string) bool {
 	return slices.ContainsFunc(accepted, func(m web.MediaRange) bool { return m.Type == mediaType && m.Q > 0 })
 }
 

@@ -45,7 +45,7 @@ func TestWantedForm(t *testing.T) {
 		if tt.accept != "" {
 			r.Header.Set("Accept", tt.accept)
 		}
-		if got := wanted(r); got != tt.want || isBrowser(r) != tt.browser {
+		if got := negotiateFormat(r); got != tt.want || isBrowser(r) != tt.browser {
 			t.Errorf("%q %q: form %d, want %d; browser %t", tt.query, tt.accept, got, tt.want, isBrowser(r))
 		}
 	}

@@ -33,28 +33,28 @@ type readExpires func(text string, now time.Time) (pastes.Expiry, error)
 
 func newOptions(r *http.Request, names []string) *options {
 	w := &options{body: map[string]option{}, query: map[string]option{}, expires: expiry.ParseDuration}
-	for name, text := range fields.Query(r.URL.RawQuery) { // not url.ParseQuery, which drops malformed pairs
+	for name, text := range fields.ParseQuery(r.URL.RawQuery) { // not url.ParseQuery, which drops malformed pairs
 		if slices.Contains(names, name) {
-			put(w.query, name, option{text: text()})
+			setOptionOnce(w.query, name, option{text: text()})
 		}
 	}
 	return w
 }
 
-func put(into map[string]option, name string, v option) {
+func setOptionOnce(into map[string]option, name string, v option) {
 	if _, given := into[name]; given || v.kind == fields.Text && v.text == "" && name != "private" {
 		return
 	}
 	into[name] = v
 }
 
-// take adds an option from the body.
-func (w *options) take(f *fields.Field) error {
+// addField adds an option from the body.
+func (w *options) addField(f *fields.Field) error {
 	text, err := f.Text()
 	if err != nil {
 		return err
 	}
-	put(w.body, f.Name, option{text, f.Kind})
+	setOptionOnce(w.body, f.Name, option{text, f.Kind})
 	return nil
 }
 
@@ -64,19 +64,19 @@ var optionHeaders = map[string]string{
 	"expires_in": "X-Expires-In", "expires_at": "X-Expires-At", "private": "X-Private",
 }
 
-// takeHeaders adds the named options from the headers.
-func (w *options) takeHeaders(h http.Header, names ...string) {
+// addHeaders adds the named options from the headers.
+func (w *options) addHeaders(h http.Header, names ...string) {
 	w.header = map[string]option{}
 	for _, name := range names {
 		for _, text := range h.Values(optionHeaders[name]) {
-			put(w.header, name, option{text: web.HeaderText(text)})
+			setOptionOnce(w.header, name, option{text: web.HeaderToUTF8(text)})
 		}
 	}
 }
 
-// all returns every value that the request gives for an option, in order of priority: body, query, headers. The
+// values returns every value that the request gives for an option, in order of priority: body, query, headers. The
 // arguments are the option's alternative names. Earlier names have priority, so pass an outdated name last.
-func (w *options) all(names ...string) []option {
+func (w *options) values(names ...string) []option {
 	var found []option
 	for _, source := range []map[string]option{w.body, w.query, w.header} {
 		for _, name := range names {
@@ -88,12 +88,12 @@ func (w *options) all(names ...string) []option {
 	return found
 }
 
-// texts returns every value of an option, in order of priority. It returns an error if a value is not a string.
-func (w *options) texts(names ...string) ([]string, error) {
+// textValues returns every value of an option, in order of priority. It returns an error if a value is not a string.
+func (w *options) textValues(names ...string) ([]string, error) {
 	var texts []string
-	for _, v := range w.all(names...) {
+	for _, v := range w.values(names...) {
 		if v.kind != fields.Text {
-			return nil, fields.Invalid(errors.New(names[0] + " is not a string"))
+			return nil, fields.MalformedBodyError(errors.New(names[0] + " is not a string"))
 		}
 		texts = append(texts, v.text)
 	}
@@ -102,16 +102,16 @@ func (w *options) texts(names ...string) ([]string, error) {
 
 // text returns the value of an option from the source with the highest priority, or "" if there is none.
 func (w *options) text(names ...string) (string, error) {
-	texts, err := w.texts(names...)
+	texts, err := w.textValues(names...)
 	if err != nil || len(texts) == 0 {
 		return "", err
 	}
 	return texts[0], nil
 }
 
-// private reports whether the request asks for a private paste. The default is false.
-func (w *options) private() (bool, error) {
-	said := w.all("private")
+// wantsPrivate reports whether the request asks for a private paste. The default is false.
+func (w *options) wantsPrivate() (bool, error) {
+	said := w.values("private")
 	if len(said) == 0 {
 		return false, nil
 	}
@@ -123,16 +123,16 @@ func (w *options) private() (bool, error) {
 			return false, nil
 		}
 	}
-	return false, invalid("invalid_private", textPrivate, nil)
+	return false, badRequestError("invalid_private", textPrivate, nil)
 }
 
 // expiry returns the requested lifetime, or the zero Expiry if there is none. It is an error to
 // send both a duration and a point in time, even in different parts of the request. If a request
 // has both the option "expires" and its newer name "expires_in", the two values must be equal.
 func (w *options) expiry(now time.Time) (pastes.Expiry, error) {
-	in, alias, at := w.all("expires_in"), w.all("expires"), w.all("expires_at")
+	in, alias, at := w.values("expires_in"), w.values("expires"), w.values("expires_at")
 	if len(at) > 0 && len(in)+len(alias) > 0 {
-		return pastes.Expiry{}, invalid("expiry_twice", textTwoExpiries, nil)
+		return pastes.Expiry{}, badRequestError("expiry_twice", textTwoExpiries, nil)
 	}
 	if len(at) > 0 {
 		return parseOption(at[0], now, expiry.ParseTime)
@@ -147,7 +147,7 @@ func (w *options) expiry(now time.Time) (pastes.Expiry, error) {
 			return pastes.Expiry{}, err
 		}
 		if i > 0 && len(alias) > 0 && e != said {
-			return pastes.Expiry{}, invalid("expiry_twice", textTwoExpiries, nil)
+			return pastes.Expiry{}, badRequestError("expiry_twice", textTwoExpiries, nil)
 		}
 		said = e
 	}
@@ -156,7 +156,7 @@ func (w *options) expiry(now time.Time) (pastes.Expiry, error) {
 
 func parseOption(v option, now time.Time, parse readExpires) (pastes.Expiry, error) {
 	if v.kind != fields.Text {
-		return pastes.Expiry{}, expiry.Invalid(errors.New("not a string"))
+		return pastes.Expiry{}, expiry.InvalidError(errors.New("not a string"))
 	}
 	return parse(v.text, now)
 }

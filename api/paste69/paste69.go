@@ -49,15 +49,15 @@ func New(s *node.Service, others []web.Route) *Dialect {
 	d.router = web.NewRouter(accounts.APIPaste69, d.WriteError, d.servePreflight)
 	d.router.TrailingSlash, d.router.LiteralsOnly = true, true
 	for _, rt := range routes(s) {
-		d.handle(rt)
+		d.addRoute(rt)
 	}
-	d.reserved = firstSegments(append(d.router.Routes(), others...))
+	d.reserved = routeFirstSegments(append(d.router.Routes(), others...))
 	return d
 }
 
-// firstSegments returns the first path segment of each route, cut at its first dot. These words are
+// routeFirstSegments returns the first path segment of each route, cut at its first dot. These words are
 // reserved: a paste with such an id would collide with the route.
-func firstSegments(routes []web.Route) map[string]bool {
+func routeFirstSegments(routes []web.Route) map[string]bool {
 	words := map[string]bool{}
 	for _, rt := range routes {
 		first, _, _ := strings.Cut(strings.TrimPrefix(rt.Pattern, "/"), "/")
@@ -83,7 +83,7 @@ func (d *Dialect) fetchRules() fetch.Rules {
 // answer is 404.
 func (d *Dialect) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	settings := d.s.Settings().Paste69
-	setOrigin(w.Header(), r, settings.CORSOrigins)
+	setCORSHeaders(w.Header(), r, settings.CORSOrigins)
 	if !settings.Enabled {
 		rec := web.RecordOf(r)
 		rec.Dialect, rec.Render = accounts.APIPaste69, d.WriteError
@@ -94,48 +94,48 @@ func (d *Dialect) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	d.router.ServeHTTP(w, r)
 }
 
-// TakesPost reports whether clients can send POST to a path.
-func (d *Dialect) TakesPost(path string) bool { return d.router.Has(http.MethodPost, path) }
+// AcceptsPost reports whether clients can send POST to a path.
+func (d *Dialect) AcceptsPost(path string) bool { return d.router.HasRoute(http.MethodPost, path) }
 
 // HasPath reports whether a URL's path is a route of this API.
 func (d *Dialect) HasPath(u *url.URL) bool { return d.router.HasPath(u) }
 
-// HasID reports whether /<name> is a route or a paste. The name may have a file extension.
-func (d *Dialect) HasID(name string) bool {
+// IsRouteOrPaste reports whether /<name> is a route or a paste. The name may have a file extension.
+func (d *Dialect) IsRouteOrPaste(name string) bool {
 	id, _, _ := strings.Cut(name, ".")
-	return d.IsReserved(id) || d.s.Pastes.Knows(id)
+	return d.IsReservedID(id) || d.s.Pastes.Knows(id)
 }
 
-// CreateFor creates a paste from the web form for new pastes. c is the logged-in user, or the zero Caller for
+// CreatePasteFromForm creates a paste from the web form for new pastes. c is the logged-in user, or the zero Caller for
 // an anonymous paste. The calling code must have checked that the form comes from a page of this site.
-func (d *Dialect) CreateFor(w http.ResponseWriter, r *http.Request, c accounts.Caller) error {
+func (d *Dialect) CreatePasteFromForm(w http.ResponseWriter, r *http.Request, c accounts.Caller) error {
 	made := &call{d: d, w: w, r: r, caller: c, typed: true}
-	if err := made.admit(limits.RateWrites); err != nil {
+	if err := made.checkRateLimit(limits.RateWrites); err != nil {
 		return err
 	}
 	return made.createPaste()
 }
 
-// IsReserved reports whether an id must not be issued. That is so if it equals the first path segment of a
+// IsReservedID reports whether an id must not be issued. That is so if it equals the first path segment of a
 // route, or is a valid content identifier (CID), which clients use to fetch content.
-func (d *Dialect) IsReserved(id string) bool {
+func (d *Dialect) IsReservedID(id string) bool {
 	_, err := storage.ParseCID(id)
 	return err == nil || d.reserved[id]
 }
 
-func (d *Dialect) handle(rt route) {
+func (d *Dialect) addRoute(rt route) {
 	if rt.html {
 		d.htmlForm[rt.pattern] = true
 	}
 	d.router.Handle(rt.method, rt.pattern, rt.body, func(w http.ResponseWriter, r *http.Request, p httprouter.Params) error {
 		c := &call{d: d, w: w, r: r, params: p, alias: rt.alias}
 		if rt.page != "" && isBrowser(r) && c.apiKey() == "" {
-			return site.Redirect(w, http.StatusFound, d.site(r).Path(rt.page))
+			return site.Redirect(w, http.StatusFound, d.siteData(r).Path(rt.page))
 		}
-		if link := restoredLink(r); link != "" && rt.html {
+		if link := linkWithKeyFragment(r); link != "" && rt.html {
 			return site.Redirect(w, http.StatusFound, link)
 		}
-		if err := c.enter(rt.who, rt.rate); err != nil {
+		if err := c.authenticateAndAdmit(rt.who, rt.rate); err != nil {
 			return err
 		}
 		return rt.do(c)
@@ -150,7 +150,7 @@ type call struct {
 	params httprouter.Params
 	alias  bool            // the route is an alias, on which all URLs are absolute
 	plain  bool            // the client is a script for the file host 0x0.st, see createAtRoot
-	typed  bool            // the request comes from the web form for new pastes, see CreateFor
+	typed  bool            // the request comes from the web form for new pastes, see CreatePasteFromForm
 	caller accounts.Caller // zero: anonymous
 	unsure error           // why the API key could not be checked; only set for reads
 }

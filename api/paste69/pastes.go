@@ -25,41 +25,41 @@ func (c *call) pasteID() string {
 	return id
 }
 
-// putPaste adds the JSON fields of a paste to the response u, except its delete URL.
-func putPaste(u *union, p meta.Paste) {
-	tail := pasteTail(p)
-	u.put("id", p.ID)
-	u.put("filename", p.Filename)
-	u.put("size", p.CID.Size())
-	u.put("mime_type", p.MediaType)
-	u.put("created_at", stamp(p.Created))
-	u.put("expires_at", stampOrNull(p.Expires))
-	u.put("private", p.Private)
-	u.link("url", "/"+tail)
-	u.link("raw_url", "/raw/"+tail)
-	u.link("download_url", "/download/"+tail)
+// addPasteFields adds the JSON fields of a paste to the response u, except its delete URL.
+func addPasteFields(u *responseBuilder, p meta.Paste) {
+	tail := pasteURLSuffix(p)
+	u.add("id", p.ID)
+	u.add("filename", p.Filename)
+	u.add("size", p.CID.Size())
+	u.add("mime_type", p.MediaType)
+	u.add("created_at", formatTime(p.Created))
+	u.add("expires_at", formatTimeOrNull(p.Expires))
+	u.add("private", p.Private)
+	u.addURL("url", "/"+tail)
+	u.addURL("raw_url", "/raw/"+tail)
+	u.addURL("download_url", "/download/"+tail)
 }
 
-// putOwned adds a paste's JSON fields and its delete URL to the response u. An anonymous paste gets no delete URL,
-// because that URL would have to contain the paste's secret delete key.
-func putOwned(u *union, p meta.Paste) {
-	putPaste(u, p)
+// addOwnedPasteFields adds a paste's JSON fields and its delete URL to the response u. An anonymous paste gets no
+// delete URL, because that URL would have to contain the paste's secret delete key.
+func addOwnedPasteFields(u *responseBuilder, p meta.Paste) {
+	addPasteFields(u, p)
 	if p.Account != "" {
-		u.link("delete_url", deletePath(p.ID, ""))
+		u.addURL("delete_url", deletePath(p.ID, ""))
 	}
 }
 
 // createPaste handles an upload in any format. It checks whether the caller may upload before it
 // reads the body.
 func (c *call) createPaste() error {
-	return c.create(func(p meta.Paste, deleteKey string) error {
-		if wantsLink(c.r) {
+	return c.createFromUpload(func(p meta.Paste, deleteKey string) error {
+		if wantsPlainLink(c.r) {
 			return c.sendLink(p, deleteKey)
 		}
-		u := c.union()
-		putPaste(u, p)
-		u.link("delete_url", deletePath(p.ID, deleteKey))
-		return c.send(u, "")
+		u := c.newResponse()
+		addPasteFields(u, p)
+		u.addURL("delete_url", deletePath(p.ID, deleteKey))
+		return c.sendSuccess(u, "")
 	})
 }
 
@@ -69,11 +69,11 @@ func (c *call) createPaste() error {
 func (c *call) createAtRoot() error {
 	mediaType, _ := web.MediaType(c.r.Header.Get("Content-Type"))
 	c.plain = c.service().Settings().Paste69.PlainLinks && mediaType == "multipart/form-data" &&
-		!names(web.Accepted(c.r.Header), "application/json")
+		!acceptsType(web.ParseAccept(c.r.Header), "application/json")
 	if !c.plain {
 		return c.createPaste()
 	}
-	return c.create(c.sendLink)
+	return c.createFromUpload(c.sendLink)
 }
 
 // putFile stores the body under the name in the path, as curl -T sends it, and responds with the
@@ -81,36 +81,36 @@ func (c *call) createAtRoot() error {
 func (c *call) putFile() error {
 	c.r.Header.Set("X-Filename", c.params.ByName("id"))
 	c.r.Header.Set("Content-Type", rawType)
-	return c.create(c.sendLink)
+	return c.createFromUpload(c.sendLink)
 }
 
-// createDocument handles POST /documents, the upload of the pastebin "hastebin". It stores the raw body as a
+// createHastebinDocument handles POST /documents, the upload of the pastebin "hastebin". It stores the raw body as a
 // paste and responds with the paste's id.
-func (c *call) createDocument() error {
+func (c *call) createHastebinDocument() error {
 	c.r.Body = refuseBucketForm(c.r.Body, c.r.Header.Get("Content-Type"))
 	c.r.Header.Set("Content-Type", rawType)
-	return c.create(func(p meta.Paste, _ string) error { return c.sendObject(object{{"key", p.ID}}) })
+	return c.createFromUpload(func(p meta.Paste, _ string) error { return c.sendObject(object{{"key", p.ID}}) })
 }
 
 // rawType is the media type for raw content. A body of this type is stored unparsed, even if it looks like a form.
 const rawType = "application/octet-stream"
 
-// create reads an upload and creates a paste. A browser that posts a form gets a page. For all other clients,
+// createFromUpload reads an upload and creates a paste. A browser that posts a form gets a page. For all other clients,
 // the callback `respond` sends the response.
-func (c *call) create(respond func(p meta.Paste, deleteKey string) error) error {
+func (c *call) createFromUpload(respond func(p meta.Paste, deleteKey string) error) error {
 	s := c.service()
 	if c.caller.Account == "" && !s.Settings().Paste69.AnonymousUploads {
 		return &storage.Error{Op: "paste69.createPaste", Kind: storage.KindUnauthenticated, Code: "anonymous_disabled"}
 	}
 	formPost := !c.plain && isBrowser(c.r) && isFormPost(c.r)
 	limit := s.Pastes.UploadLimit(c.caller)
-	in, err := readCreate(c.r, createOptions{Limit: limit, Keep: c.keep, Typed: formPost || c.typed, Hours: c.plain, Now: c.now})
+	in, err := openUpload(c.r, createOptions{Limit: limit, Keep: c.spoolBody, Typed: formPost || c.typed, Hours: c.plain, Now: c.now})
 	if err != nil {
 		return err
 	}
 	defer in.close()
-	if url := in.URL(); url != "" {
-		if err := c.fetch(in, url, limit); err != nil {
+	if url := in.FetchURL(); url != "" {
+		if err := c.fetchFromURL(in, url, limit); err != nil {
 			return err
 		}
 	}
@@ -119,32 +119,32 @@ func (c *call) create(respond func(p meta.Paste, deleteKey string) error) error 
 		return err
 	}
 	if formPost {
-		return c.showPaste(p, deleteKey)
+		return c.redirectToPaste(p, deleteKey)
 	}
 	if c.typed { // the page's script opens the paste next
-		c.keepDeleteKey(p, deleteKey)
+		c.setDeleteKeyCookie(p, deleteKey)
 	}
 	return respond(p, deleteKey)
 }
 
 // sendLink responds with nothing but the URL of a new paste, for people at a command line.
 func (c *call) sendLink(p meta.Paste, deleteKey string) error {
-	c.setSecretHeaders()
-	h, base := c.w.Header(), c.base()
+	c.setPrivateHeaders()
+	h, base := c.w.Header(), c.baseURL()
 	h.Set("Content-Type", "text/plain; charset=utf-8")
 	h.Set("X-Url-Delete", base+deletePath(p.ID, deleteKey))
-	_, err := io.WriteString(c.w, base+"/"+pasteTail(p)+"\n")
+	_, err := io.WriteString(c.w, base+"/"+pasteURLSuffix(p)+"\n")
 	return err
 }
 
-// keep wraps a request body in a reader that copies the bytes to disk, so that they can be read a second time.
-func (c *call) keep(body io.Reader) *spool.TwiceRead {
+// spoolBody wraps a request body in a reader that copies the bytes to disk, so that they can be read a second time.
+func (c *call) spoolBody(body io.Reader) *spool.TwiceRead {
 	return c.service().Pastes.Keep(c.r.Context(), body)
 }
 
 // storePaste stores the uploaded content, reads any form fields that follow it in the body, and creates the paste.
-func (c *call) storePaste(in *create) (p meta.Paste, deleteKey string, err error) {
-	incoming, err := c.service().Pastes.Begin(c.r.Context(), c.caller, pastes.Announcement{ContentLength: in.size()})
+func (c *call) storePaste(in *upload) (p meta.Paste, deleteKey string, err error) {
+	incoming, err := c.service().Pastes.Begin(c.r.Context(), c.caller, pastes.Announcement{ContentLength: in.declaredSize()})
 	if err != nil {
 		return p, "", err
 	}
@@ -152,68 +152,68 @@ func (c *call) storePaste(in *create) (p meta.Paste, deleteKey string, err error
 	if err := incoming.Read(c.r.Context(), in); err != nil {
 		return p, "", err
 	}
-	paste, err := in.finish(incoming.Head())
+	paste, err := in.readTrailingFields(incoming.Head())
 	if err != nil {
 		return p, "", err
 	}
-	paste.Reserved = c.d.IsReserved
+	paste.Reserved = c.d.IsReservedID
 	return incoming.Commit(c.r.Context(), paste)
 }
 
-// fetch downloads the content of an upload by URL.
-func (c *call) fetch(in *create, url string, limit int64) error {
+// fetchFromURL downloads the content of an upload by URL.
+func (c *call) fetchFromURL(in *upload, url string, limit int64) error {
 	if !c.service().Settings().Paste69.FetchUploads {
-		return &storage.Error{Op: "paste69.fetch", Kind: storage.KindForbidden, Code: "fetch_disabled", Text: "URL uploads are disabled"}
+		return &storage.Error{Op: "paste69.fetchFromURL", Kind: storage.KindForbidden, Code: "fetch_disabled", Text: "URL uploads are disabled"}
 	}
-	if err := c.needKey(); err != nil {
+	if err := c.requireKey(); err != nil {
 		return err
 	}
 	body, name, err := c.d.fetcher.Get(c.r.Context(), url, limit)
 	if err != nil {
 		return err
 	}
-	in.useFetched(body, name)
+	in.useFetchedContent(body, name)
 	return nil
 }
 
 // readPaste responds with a paste in the form that the client asks for: page, bytes or metadata.
 func (c *call) readPaste() error {
-	wanted := wanted(c.r)
-	p, err := c.paste()
+	wanted := negotiateFormat(c.r)
+	p, err := c.findPaste()
 	if err != nil {
 		return err
 	}
 	if wanted == formView || wanted == formBytes && wantsPreview(c.r, p.MediaType) {
-		return c.viewPaste(p)
+		return c.servePastePage(p)
 	}
 	c.w.Header().Add("Vary", "Accept")
 	if wanted == formBytes {
-		return c.sendBytes(p)
+		return c.sendPasteContent(p)
 	}
-	u := c.union()
-	putPaste(u, p)
-	u.put("views", p.Views)
+	u := c.newResponse()
+	addPasteFields(u, p)
+	u.add("views", p.Views)
 	if wanted == formContent {
 		release, err := c.reserveMemory(p, contentMax)
 		if err != nil {
 			return err
 		}
 		defer release()
-		text, err := c.text(p, contentMax, false)
+		text, err := c.readPasteText(p, contentMax, false)
 		if err != nil {
 			return err
 		}
-		u.put("mimeType", p.MediaType)
-		u.put("content", string(text))
+		u.add("mimeType", p.MediaType)
+		u.add("content", string(text))
 		c.countView(p)
 	}
-	return c.send(u, "")
+	return c.sendSuccess(u, "")
 }
 
-// paste returns the paste whose id is in the path, if the caller may read it.
-func (c *call) paste() (meta.Paste, error) {
+// findPaste returns the paste whose id is in the path, if the caller may read it.
+func (c *call) findPaste() (meta.Paste, error) {
 	p, err := c.service().Pastes.Paste(c.r.Context(), c.caller, c.pasteID())
-	return p, c.withMessage(err, noPaste)
+	return p, c.withNotFoundMessage(err, noPaste)
 }
 
 // countView counts a view for GET, but not for HEAD.
@@ -223,39 +223,42 @@ func (c *call) countView(p meta.Paste) {
 	}
 }
 
-// text returns the content of a paste, or nil if it is longer than limit bytes or not UTF-8. If `part` is true,
-// as for display on a page, text instead truncates long content and converts other text encodings to UTF-8.
-func (c *call) text(p meta.Paste, limit int64, part bool) ([]byte, error) {
-	if !p.UTF8 && (!part || !isOldText(p)) || p.CID.Size() > limit && !part {
+// readPasteText returns the content of a paste, or nil if it is longer than limit bytes or not UTF-8. If `part` is
+// true, as for display on a page, readPasteText instead truncates long content and converts other text encodings to
+// UTF-8.
+func (c *call) readPasteText(p meta.Paste, limit int64, part bool) ([]byte, error) {
+	if !p.UTF8 && (!part || !isLegacyEncodedText(p)) || p.CID.Size() > limit && !part {
 		return nil, nil
 	}
 	content, err := c.service().Pastes.Content(c.r.Context(), p)
 	if err != nil {
-		return nil, c.withMessage(err, noPaste)
+		return nil, c.withNotFoundMessage(err, noPaste)
 	}
 	text, err := io.ReadAll(io.LimitReader(content, limit))
 	if err := errors.Join(err, content.Close()); err != nil {
-		return nil, storage.E("paste69.text", storage.KindUnavailable, err)
+		return nil, storage.E("paste69.readPasteText", storage.KindUnavailable, err)
 	}
 	if !p.UTF8 {
-		text = naming.Readable(text)
+		text = naming.ToUTF8(text)
 	}
 	return text, nil
 }
 
-// isOldText reports whether a paste is text in UTF-16 or a legacy encoding such as Latin-1. Pages convert it to
-// UTF-8 for display; the stored bytes do not change.
-func isOldText(p meta.Paste) bool { return !p.UTF8 && strings.HasPrefix(p.MediaType, "text/") }
+// isLegacyEncodedText reports whether a paste is text in UTF-16 or a legacy encoding such as Latin-1. Pages convert it
+// to UTF-8 for display; the stored bytes do not change.
+func isLegacyEncodedText(p meta.Paste) bool {
+	return !p.UTF8 && strings.HasPrefix(p.MediaType, "text/")
+}
 
 func (c *call) serveRawPaste() error {
-	p, err := c.paste()
+	p, err := c.findPaste()
 	if err != nil {
 		return err
 	}
 	if p.UTF8 && !opensInBrowser(p.MediaType) {
 		p.MediaType = "text/plain"
 	}
-	return c.sendBytes(p)
+	return c.sendPasteContent(p)
 }
 
 // opensInBrowser reports whether browsers display text of a media type. They save other types,
@@ -270,27 +273,27 @@ func opensInBrowser(mediaType string) bool {
 }
 
 func (c *call) downloadPaste() error {
-	p, err := c.paste()
+	p, err := c.findPaste()
 	if err != nil {
 		return err
 	}
-	c.w.Header().Set("Content-Disposition", attachment(p.Filename))
-	return c.sendBytes(p)
+	c.w.Header().Set("Content-Disposition", attachmentDisposition(p.Filename))
+	return c.sendPasteContent(p)
 }
 
 // bytesPolicy is the Content-Security-Policy of uploaded bytes. It keeps browsers from running
 // scripts in them.
 const bytesPolicy = "default-src 'none'; img-src data:; style-src 'unsafe-inline'; sandbox"
 
-// sendBytes responds with a paste's bytes.
-func (c *call) sendBytes(p meta.Paste) error {
+// sendPasteContent responds with a paste's bytes.
+func (c *call) sendPasteContent(p meta.Paste) error {
 	content, err := c.service().Pastes.Content(c.r.Context(), p)
 	if err != nil {
-		return c.withMessage(err, noPaste)
+		return c.withNotFoundMessage(err, noPaste)
 	}
 	defer func() { _ = content.Close() }() // only read, and Read has already returned all errors that matter
 	h := c.w.Header()
-	h.Set("Content-Type", c.bytesType(p))
+	h.Set("Content-Type", c.pasteContentType(p))
 	h.Set("Content-Security-Policy", bytesPolicy)
 	h.Set("Referrer-Policy", "no-referrer")
 	h.Set("X-Robots-Tag", "noindex")
@@ -303,15 +306,15 @@ func (c *call) sendBytes(p meta.Paste) error {
 	if err := web.ServeContent(c.w, c.r, content, time.UnixMilli(p.Created)); err != nil {
 		return err
 	}
-	if web.SentFromStart(c.w, c.r) {
+	if web.SentFirstByte(c.w, c.r) {
 		c.service().Counts.View(p.ID)
 	}
 	return nil
 }
 
-// bytesType returns the Content-Type for a paste's bytes. An HTML page could run scripts with the
+// pasteContentType returns the Content-Type for a paste's bytes. An HTML page could run scripts with the
 // origin of this host. So it is sent as plain text unless the operator allows HTML.
-func (c *call) bytesType(p meta.Paste) string {
+func (c *call) pasteContentType(p meta.Paste) string {
 	mediaType := p.MediaType
 	if (mediaType == "text/html" || mediaType == "application/xhtml+xml") && !c.service().Settings().Paste69.ServeHTML {
 		mediaType = "text/plain"
@@ -322,9 +325,9 @@ func (c *call) bytesType(p meta.Paste) string {
 	return mediaType
 }
 
-// attachment returns the Content-Disposition of a download. It has the file name twice: in ASCII for old
+// attachmentDisposition returns the Content-Disposition of a download. It has the file name twice: in ASCII for old
 // clients, and in percent-encoded UTF-8.
-func attachment(filename string) string {
+func attachmentDisposition(filename string) string {
 	var plain, exact strings.Builder
 	for _, r := range filename {
 		switch {
@@ -353,24 +356,24 @@ func isAttrChar(b byte) bool {
 }
 
 func (c *call) setPasteExpiry() error {
-	e, err := c.newExpiry()
+	e, err := c.readNewExpiry()
 	if err != nil {
 		return err
 	}
 	p, err := c.service().Pastes.SetPasteExpiry(c.r.Context(), c.caller, c.pasteID(), c.deleteKey(), e)
-	if err := c.countDeleteKeyFailure(c.withMessage(err, noPaste)); err != nil {
+	if err := c.countDeleteKeyFailure(c.withNotFoundMessage(err, noPaste)); err != nil {
 		return err
 	}
-	u := c.union()
-	putOwned(u, p)
-	return c.send(u, "")
+	u := c.newResponse()
+	addOwnedPasteFields(u, p)
+	return c.sendSuccess(u, "")
 }
 
-// newExpiry reads the new expiry from a request. If the request has neither a delete key nor
+// readNewExpiry reads the new expiry from a request. If the request has neither a delete key nor
 // an API key, it returns an error before it reads the body.
-func (c *call) newExpiry() (pastes.Expiry, error) {
+func (c *call) readNewExpiry() (pastes.Expiry, error) {
 	if c.deleteKey() == "" {
-		if err := c.needKey(); err != nil {
+		if err := c.requireKey(); err != nil {
 			return pastes.Expiry{}, err
 		}
 	}
@@ -386,18 +389,18 @@ func (c *call) listPastes() error {
 	if err != nil {
 		return err
 	}
-	u := c.union()
-	data, flat := items(u, page, func(u *union, p meta.Paste) {
-		putOwned(u, p)
-		u.put("views", p.Views)
+	u := c.newResponse()
+	data, flat := renderItemsTwice(u, page, func(u *responseBuilder, p meta.Paste) {
+		addOwnedPasteFields(u, p)
+		u.add("views", p.Views)
 	})
 	return c.sendList(u, data, flat, total, order)
 }
 
-func (c *call) sendList(u *union, data, flat []object, total int, order pastes.ListOrder) error {
-	u.split("items", data, flat)
-	u.put("total", total)
-	u.put("page", order.Page)
-	u.put("limit", order.Limit)
-	return c.send(u, "")
+func (c *call) sendList(u *responseBuilder, data, flat []object, total int, order pastes.ListOrder) error {
+	u.addDiffering("items", data, flat)
+	u.add("total", total)
+	u.add("page", order.Page)
+	u.add("limit", order.Limit)
+	return c.sendSuccess(u, "")
 }

@@ -39,58 +39,64 @@ func (o object) MarshalJSON() ([]byte, error) {
 	return b.Bytes(), nil
 }
 
-// union builds a JSON response in which each member appears twice: inside the object "data", and at the
+// responseBuilder builds a JSON response in which each member appears twice: inside the object "data", and at the
 // top level, as in {"data": {"id": 1}, "id": 1}. Some members have different values in the two places.
-type union struct {
+type responseBuilder struct {
 	data, flat object
 	base       string
 	absolute   bool // URLs in data are absolute, too
 }
 
-// union returns an empty builder for the JSON response to this request. URLs inside the response's "data"
+// newResponse returns an empty builder for the JSON response to this request. URLs inside the response's "data"
 // object are relative, unless the request came in on an alias route (an alternative path of an endpoint).
-func (c *call) union() *union { return &union{base: c.base(), absolute: c.alias} }
+func (c *call) newResponse() *responseBuilder {
+	return &responseBuilder{base: c.baseURL(), absolute: c.alias}
+}
 
-// like returns an empty response builder with the same URL settings as u. It is used to build one item of a list.
-func (u *union) like() *union { return &union{base: u.base, absolute: u.absolute} }
+// newSibling returns an empty response builder with the same URL settings as u. It is used to build one item of a list.
+func (u *responseBuilder) newSibling() *responseBuilder {
+	return &responseBuilder{base: u.base, absolute: u.absolute}
+}
 
-// put adds a member to the JSON response twice, with the same value: inside its "data" object and at its top level.
-func (u *union) put(name string, value any) { u.split(name, value, value) }
+// add adds a member to the JSON response twice, with the same value: inside its "data" object and at its top level.
+func (u *responseBuilder) add(name string, value any) { u.addDiffering(name, value, value) }
 
-// split adds a member to the JSON response twice, with different values: the argument `data` inside
+// addDiffering adds a member to the JSON response twice, with different values: the argument `data` inside
 // the response's "data" object, and the argument `flat` at its top level.
-func (u *union) split(name string, data, flat any) {
+func (u *responseBuilder) addDiffering(name string, data, flat any) {
 	u.data = append(u.data, member{name, data})
 	u.flat = append(u.flat, member{name, flat})
 }
 
-// link adds a member whose value is the URL of a path on this server. The copy at the top level of
-// the response is always absolute. The copy inside the "data" object may be relative; see inData.
-func (u *union) link(name, path string) { u.split(name, u.inData(path), u.base+path) }
+// addURL adds a member whose value is the URL of a path on this server. The copy at the top level of
+// the response is always absolute. The copy inside the "data" object may be relative; see dataURL.
+func (u *responseBuilder) addURL(name, path string) {
+	u.addDiffering(name, u.dataURL(path), u.base+path)
+}
 
-// inData returns the URL of path for the response's "data" object: absolute if u.absolute is set, otherwise relative.
-func (u *union) inData(path string) string {
+// dataURL returns the URL of path for the response's "data" object: absolute if u.absolute is set, otherwise relative.
+func (u *responseBuilder) dataURL(path string) string {
 	if u.absolute {
 		return u.base + path
 	}
 	return path
 }
 
-// items renders a list twice, because a response repeats its members inside its "data" object and
+// renderItemsTwice renders a list twice, because a response repeats its members inside its "data" object and
 // at its top level. It calls add once per item to fill in both renderings of that item.
-func items[T any](u *union, all []T, add func(*union, T)) (data, flat []object) {
+func renderItemsTwice[T any](u *responseBuilder, all []T, add func(*responseBuilder, T)) (data, flat []object) {
 	data, flat = []object{}, []object{}
 	for _, v := range all {
-		one := u.like()
+		one := u.newSibling()
 		add(one, v)
 		data, flat = append(data, one.data), append(flat, one.flat)
 	}
 	return data, flat
 }
 
-// send writes a JSON success response that has the members of u twice: inside "data" and at the top
+// sendSuccess writes a JSON success response that has the members of u twice: inside "data" and at the top
 // level. It omits an empty message. Responses may hold private data or secrets, so it forbids caching.
-func (c *call) send(u *union, message string) error {
+func (c *call) sendSuccess(u *responseBuilder, message string) error {
 	out := object{{"success", true}}
 	if message != "" {
 		out = append(out, member{"message", message})
@@ -99,34 +105,34 @@ func (c *call) send(u *union, message string) error {
 	return c.sendObject(append(out, u.flat...))
 }
 
-// respondDone responds with success and a message, but no data.
-func (c *call) respondDone(message string) error {
+// respondWithMessage responds with success and a message, but no data.
+func (c *call) respondWithMessage(message string) error {
 	return c.sendObject(object{{"success", true}, {"message", message}})
 }
 
 func (c *call) sendObject(o object) error {
-	c.setSecretHeaders()
+	c.setPrivateHeaders()
 	return web.WriteJSON(c.w, http.StatusOK, o)
 }
 
-// setSecretHeaders sets the headers of answers that hold private data or secrets.
-func (c *call) setSecretHeaders() {
+// setPrivateHeaders sets the headers of answers that hold private data or secrets.
+func (c *call) setPrivateHeaders() {
 	h := c.w.Header()
 	h.Set("Cache-Control", "private, no-store")
 	h.Set("Referrer-Policy", "no-referrer")
 	h.Set("X-Robots-Tag", "noindex")
 }
 
-// stamp formats a time in UTC, in whole seconds.
-func stamp(ms int64) string {
+// formatTime formats a time in UTC, in whole seconds.
+func formatTime(ms int64) string {
 	return time.UnixMilli(ms).UTC().Truncate(time.Second).Format(time.RFC3339)
 }
 
-// stampOrNull formats a time like stamp. It returns nil, which becomes null, for 0, because 0 means
+// formatTimeOrNull formats a time like stamp. It returns nil, which becomes null, for 0, because 0 means
 // that there is no time.
-func stampOrNull(ms int64) any {
+func formatTimeOrNull(ms int64) any {
 	if ms == 0 {
 		return nil
 	}
-	return stamp(ms)
+	return formatTime(ms)
 }

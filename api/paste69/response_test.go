@@ -35,15 +35,15 @@ func TestUnionOfPaste(t *testing.T) {
 		alias bool
 		data  string
 	}{{false, relative}, {true, absolute}} {
-		u := &union{base: "https://H", absolute: tt.alias}
-		putOwned(u, p)
+		u := &responseBuilder{base: "https://H", absolute: tt.alias}
+		addOwnedPasteFields(u, p)
 		if data, flat := encode(t, u.data), encode(t, u.flat); data != tt.data || flat != absolute {
 			t.Errorf("alias %t:\ndata %s\nflat %s", tt.alias, data, flat)
 		}
 	}
-	u := &union{base: "https://H"}
+	u := &responseBuilder{base: "https://H"}
 	p.Extension, p.Account, p.Expires = "", "user_1", 0
-	putOwned(u, p)
+	addOwnedPasteFields(u, p)
 	want := `{"id":"abc12345","filename":"example.txt","size":4,"mime_type":"text/plain","created_at":"2024-03-20T15:30:00Z","expires_at":null,` +
 		`"private":false,"url":"/abc12345","raw_url":"/raw/abc12345","download_url":"/download/abc12345","delete_url":"/delete/abc12345"}`
 	if data := encode(t, u.data); data != want {
@@ -53,8 +53,8 @@ func TestUnionOfPaste(t *testing.T) {
 
 func TestUnionOfLink(t *testing.T) {
 	t.Parallel()
-	u := &union{base: "https://H"}
-	putLink(u, meta.Link{ID: "abc123", Target: "https://example.com", Title: "T", Created: made, Clicks: 9, LastClick: made}, "KEY")
+	u := &responseBuilder{base: "https://H"}
+	addLinkFields(u, meta.Link{ID: "abc123", Target: "https://example.com", Title: "T", Created: made, Clicks: 9, LastClick: made}, "KEY")
 	if got, want := encode(t, u.data), `{"id":"abc123","url":"https://example.com","original_url":"https://example.com","short_url":"/u/abc123","title":"T",`+
 		`"clicks":9,"last_click":"2024-03-20T15:30:00Z","created_at":"2024-03-20T15:30:00Z","expires_at":null,"stats_url":"/u/abc123/stats",`+
 		`"delete_url":"/delete/abc123/KEY"}`; got != want {
@@ -76,11 +76,11 @@ func TestTopNames(t *testing.T) {
 	for name := range 20 {
 		days[0].Referrers[string(rune('k'+name))] = 1
 	}
-	got := encode(t, counted(rankTop(days, func(d meta.LinkDay) map[string]int64 { return d.Referrers })))
+	got := encode(t, countsToObject(rankTop(days, func(d meta.LinkDay) map[string]int64 { return d.Referrers })))
 	if want := `{"c":9,"a":2,"b":2,"k":1,"l":1,"m":1,"n":1,"o":1,"p":1,"q":1}`; got != want {
 		t.Errorf("%s, want %s", got, want)
 	}
-	if got := encode(t, counted(nil)); got != "{}" {
+	if got := encode(t, countsToObject(nil)); got != "{}" {
 		t.Errorf("nothing is %s", got)
 	}
 }
@@ -94,7 +94,7 @@ func TestAttachment(t *testing.T) {
 		"a\r\nX: b.txt": `attachment; filename="a__X: b.txt"; filename*=UTF-8''a%0D%0AX%3A%20b.txt`,
 		"100%'*().txt":  `attachment; filename="100%'*().txt"; filename*=UTF-8''100%25%27%2A%28%29.txt`,
 	} {
-		if got := attachment(name); got != want {
+		if got := attachmentDisposition(name); got != want {
 			t.Errorf("%q\n%s, want\n%s", name, got, want)
 		}
 	}

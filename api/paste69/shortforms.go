@@ -38,11 +38,11 @@ type shortenForm struct {
 	Expiry             pastes.Expiry
 }
 
-// readShorten reads the input of POST /u and validates the destination URL. The caller must also check that the
-// target is not a short link of this server (weburl.RefuseOwn).
-func readShorten(r *http.Request, now time.Time) (shortenForm, error) {
+// readShortenRequest reads the input of POST /u and validates the destination URL. The caller must also check that the
+// target is not a short link of this server (weburl.RejectOwnShortLink).
+func readShortenRequest(r *http.Request, now time.Time) (shortenForm, error) {
 	var form shortenForm
-	w, err := readSmall(r, shortenFields)
+	w, err := readSmallBody(r, shortenFields)
 	if err != nil {
 		return form, err
 	}
@@ -50,20 +50,20 @@ func readShorten(r *http.Request, now time.Time) (shortenForm, error) {
 	if err != nil {
 		return form, err
 	}
-	if form.URL, err = weburl.Read(destination); err != nil {
+	if form.URL, err = weburl.Normalize(destination); err != nil {
 		return form, err
 	}
 	if form.Title, err = w.text("title"); err != nil {
 		return form, err
 	}
 	form.Title = naming.CleanTitle(form.Title)
-	w.takeHeaders(r.Header, "expires_in", "expires_at", "private")
-	private, err := w.private()
+	w.addHeaders(r.Header, "expires_in", "expires_at", "private")
+	private, err := w.wantsPrivate()
 	if err != nil {
 		return form, err
 	}
 	if private { // everybody can follow a short link
-		return form, fields.UnsupportedProtection("private")
+		return form, fields.UnsupportedProtectionError("private")
 	}
 	if form.Ending, err = w.text("ending"); err != nil {
 		return form, err
@@ -72,9 +72,9 @@ func readShorten(r *http.Request, now time.Time) (shortenForm, error) {
 	return form, err
 }
 
-// readLink reads the new destination and title of a short link. An empty field gives nil, which changes nothing.
-func readLink(r *http.Request) (destination, title *string, err error) {
-	w, err := readSmall(r, linkFields)
+// readLinkUpdate reads the new destination and title of a short link. An empty field gives nil, which changes nothing.
+func readLinkUpdate(r *http.Request) (destination, title *string, err error) {
+	w, err := readSmallBody(r, linkFields)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -87,7 +87,7 @@ func readLink(r *http.Request) (destination, title *string, err error) {
 		return nil, nil, err
 	}
 	if wanted != "" {
-		if wanted, err = weburl.Read(wanted); err != nil {
+		if wanted, err = weburl.Normalize(wanted); err != nil {
 			return nil, nil, err
 		}
 		destination = &wanted
@@ -96,20 +96,20 @@ func readLink(r *http.Request) (destination, title *string, err error) {
 		title = &name
 	}
 	if destination == nil && title == nil {
-		_, err = weburl.Read("") // the error for a missing URL
+		_, err = weburl.Normalize("") // the error for a missing URL
 	}
 	return destination, title, err
 }
 
 // readExpiry reads the new expiry of a paste or short link.
 func readExpiry(r *http.Request, now time.Time) (pastes.Expiry, error) {
-	w, err := readSmall(r, expiryFields)
+	w, err := readSmallBody(r, expiryFields)
 	if err != nil {
 		return pastes.Expiry{}, err
 	}
 	e, err := w.expiry(now)
 	if err == nil && e == (pastes.Expiry{}) {
-		err = invalid("expiry_missing", textNoExpiry, nil)
+		err = badRequestError("expiry_missing", textNoExpiry, nil)
 	}
 	return e, err
 }
@@ -119,7 +119,7 @@ const personMax = 100
 
 // readKeyRequest reads the name and e-mail address of a key request.
 func readKeyRequest(r *http.Request) (name, email string, err error) {
-	w, err := readSmall(r, keyFields)
+	w, err := readSmallBody(r, keyFields)
 	if err != nil {
 		return "", "", err
 	}
@@ -131,13 +131,13 @@ func readKeyRequest(r *http.Request) (name, email string, err error) {
 	}
 	email = strings.Trim(email, " ")
 	if email == "" {
-		return "", "", invalid("email_missing", textNoEmail, nil)
+		return "", "", badRequestError("email_missing", textNoEmail, nil)
 	}
-	if !isPlainAddress(email) {
-		return "", "", invalid("email_invalid", textEmail, nil)
+	if !isPlainEmailAddress(email) {
+		return "", "", badRequestError("email_invalid", textEmail, nil)
 	}
 	if name = strings.TrimSpace(naming.CleanText(name)); len(name) > personMax {
-		return "", "", invalid("name_invalid", textName, nil)
+		return "", "", badRequestError("name_invalid", textName, nil)
 	}
 	return name, email, nil
 }
@@ -145,17 +145,17 @@ func readKeyRequest(r *http.Request) (name, email string, err error) {
 // readToken reads the token from the body or the query. It returns "" if there is
 // none.
 func readToken(r *http.Request) (string, error) {
-	w, err := readSmall(r, tokenFields)
+	w, err := readSmallBody(r, tokenFields)
 	if err != nil {
 		return "", err
 	}
 	return w.text("token")
 }
 
-// readSmall reads the fields of a small body and of the query.
-func readSmall(r *http.Request, names []string) (*options, error) {
+// readSmallBody reads the fields of a small body and of the query.
+func readSmallBody(r *http.Request, names []string) (*options, error) {
 	if r.ContentLength > smallMax {
-		return nil, tooLarge(smallMax)
+		return nil, tooLargeError(smallMax)
 	}
 	if err := fields.RejectProtections(r, slices.Concat(names, appliedHeaders)...); err != nil {
 		return nil, err
@@ -164,27 +164,27 @@ func readSmall(r *http.Request, names []string) (*options, error) {
 	if err != nil {
 		return nil, err
 	}
-	body, err := io.ReadAll(web.Limited(decompressed, smallMax, tooLarge(smallMax)))
+	body, err := io.ReadAll(web.LimitReader(decompressed, smallMax, tooLargeError(smallMax)))
 	if err != nil {
-		return nil, fields.Fault(err)
+		return nil, fields.ClientError(err)
 	}
 	w := newOptions(r, names)
 	if len(bytes.TrimSpace(body)) == 0 {
 		return w, nil
 	}
-	src, err := smallFields(body, r.Header.Get("Content-Type"), names)
+	src, err := smallBodyReader(body, r.Header.Get("Content-Type"), names)
 	if err != nil {
 		return nil, err
 	}
 	if src == nil { // the body is just a URL
-		put(w.body, urlField, option{text: string(bytes.TrimSpace(body))})
+		setOptionOnce(w.body, urlField, option{text: string(bytes.TrimSpace(body))})
 		return w, nil
 	}
-	return w, w.takeAll(src, names)
+	return w, w.addBodyFields(src, names)
 }
 
-// takeAll reads all fields of a body, and adds those that are listed in `names` to w.
-func (w *options) takeAll(src fields.Reader, names []string) error {
+// addBodyFields reads all fields of a body, and adds those that are listed in `names` to w.
+func (w *options) addBodyFields(src fields.Reader, names []string) error {
 	// A client may edit an item by sending back its response, in which the protections only describe the item.
 	isResponse, unapplied := false, error(nil)
 	for {
@@ -195,11 +195,11 @@ func (w *options) takeAll(src fields.Reader, names []string) error {
 		case err == io.EOF: //nolint:errorlint // never wrapped
 			return unapplied
 		case err != nil:
-			return fields.Fault(err)
+			return fields.ClientError(err)
 		case f.Name == apiKeyField:
-			return invalid("invalid_api_key_place", textAPIKey, nil)
+			return badRequestError("invalid_api_key_place", textAPIKey, nil)
 		case slices.Contains(names, f.Name):
-			err = w.take(f)
+			err = w.addField(f)
 		case f.Name == "created_at":
 			isResponse = true
 		case f.Name == "private", f.Name == "expires_at":
@@ -215,54 +215,54 @@ func (w *options) takeAll(src fields.Reader, names []string) error {
 
 var errForeignBody = errors.New("no form of the route's")
 
-// smallFields detects the format of a small body and returns a reader of its fields. It returns nil for a body
+// smallBodyReader detects the format of a small body and returns a reader of its fields. It returns nil for a body
 // that is just a URL.
-func smallFields(body []byte, contentType string, names []string) (fields.Reader, error) {
+func smallBodyReader(body []byte, contentType string, names []string) (fields.Reader, error) {
 	mediaType, _ := web.MediaType(contentType)
 	if mediaType == "multipart/form-data" {
-		return fields.Multipart(bytes.NewReader(body), contentType)
+		return fields.NewMultipartReader(bytes.NewReader(body), contentType)
 	}
-	body = fields.UTF8(body)
+	body = fields.StripBOM(body)
 	switch mediaType {
 	case "application/json":
-		return fields.JSON(bytes.NewReader(body), contentType), nil
+		return fields.NewJSONReader(bytes.NewReader(body), contentType), nil
 	case "application/xml", "text/xml":
-		return fields.XML(bytes.NewReader(body)), testXML(body, names)
+		return fields.NewXMLReader(bytes.NewReader(body)), checkXMLForm(body, names)
 	case "", "application/x-www-form-urlencoded", "text/plain":
 	default:
-		return nil, fields.Invalid(errForeignBody)
+		return nil, fields.MalformedBodyError(errForeignBody)
 	}
 	switch {
 	case bytes.HasPrefix(bytes.TrimSpace(body), []byte("{")):
-		return fields.JSON(bytes.NewReader(body), contentType), nil
-	case formTest(names).Passes(fields.Form(bytes.NewReader(body))):
-		return fields.Form(bytes.NewReader(body)), nil
+		return fields.NewJSONReader(bytes.NewReader(body), contentType), nil
+	case formDetectionRules(names).IsForm(fields.NewFormReader(bytes.NewReader(body))):
+		return fields.NewFormReader(bytes.NewReader(body)), nil
 	case slices.Contains(names, urlField) && isURL(string(body)):
 		return nil, nil //nolint:nilnil // nil stands for a URL without a form
 	}
-	return nil, fields.Invalid(errForeignBody)
+	return nil, fields.MalformedBodyError(errForeignBody)
 }
 
 // isURL reports whether a body is a URL. A URL that is too long also counts, so that the client gets the
 // error that states the limit.
 func isURL(body string) bool {
-	_, err := weburl.Read(body)
+	_, err := weburl.Normalize(body)
 	return err == nil || storage.CodeOf(err) == weburl.CodeTooLong
 }
 
-func testXML(body []byte, names []string) error {
+func checkXMLForm(body []byte, names []string) error {
 	test := fields.Test{Names: names, Once: true, Enough: func(_, _ fields.Set) bool { return true }}
-	if !test.Passes(fields.XML(bytes.NewReader(body))) {
-		return fields.Invalid(errForeignBody)
+	if !test.IsForm(fields.NewXMLReader(bytes.NewReader(body))) {
+		return fields.MalformedBodyError(errForeignBody)
 	}
 	return nil
 }
 
 const apiKeyField = "api_key"
 
-// formTest returns the rules that decide whether a body labelled as URL-encoded is really a form or a raw file.
-// By default, curl sends files with that Content-Type too. A file hardly ever satisfies the rules by chance.
-func formTest(names []string) fields.Test {
+// formDetectionRules returns the rules that decide whether a body labelled as URL-encoded is really a form or a raw
+// file. By default, curl sends files with that Content-Type too. A file hardly ever satisfies the rules by chance.
+func formDetectionRules(names []string) fields.Test {
 	own := append(slices.Clone(names), apiKeyField)
 	return fields.Test{
 		Names: own, Once: true,

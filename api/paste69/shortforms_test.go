@@ -83,7 +83,7 @@ func TestReadShorten(t *testing.T) {
 		if tt.sent.query == "undeclared" {
 			r.ContentLength = -1
 		}
-		got, err := readShorten(r, noon)
+		got, err := readShortenRequest(r, noon)
 		if textOf(err) != tt.fault || err == nil && got != tt.want {
 			t.Errorf("%s: %+v, %v, want %+v %s", name, got, err, tt.want, tt.fault)
 		}
@@ -92,7 +92,7 @@ func TestReadShorten(t *testing.T) {
 		}
 	}
 	r := httptest.NewRequest(http.MethodPost, "/u", iotest.ErrReader(errors.New("gone")))
-	if _, err := readShorten(r, noon); textOf(err) != badBody {
+	if _, err := readShortenRequest(r, noon); textOf(err) != badBody {
 		t.Error(err)
 	}
 }
@@ -150,7 +150,7 @@ func TestReadToken(t *testing.T) {
 func TestPlainAddress(t *testing.T) {
 	t.Parallel()
 	for _, s := range []string{"a@b", "a.b@c.example", "a+b_c@d-e.f", "!#$%&'*+-/=?^_`{|}~@x.y", strings.Repeat("a", 64) + "@b.c", "1@2.3"} {
-		if !isPlainAddress(s) {
+		if !isPlainEmailAddress(s) {
 			t.Error(s, "is none")
 		}
 	}
@@ -159,7 +159,7 @@ func TestPlainAddress(t *testing.T) {
 		"a@.b", "a@-b", "a@b-", "a@b,c@d", "a@b\n", "a\x00@b", "ä@b", "a@ä.de", "a@b_c", strings.Repeat("a", 65) + "@b", "a@" + strings.Repeat("b", 64),
 		"a@" + strings.Repeat("b.", 130) + "c",
 	} {
-		if isPlainAddress(s) {
+		if isPlainEmailAddress(s) {
 			t.Error(s, "is one")
 		}
 	}

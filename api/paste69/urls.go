@@ -9,10 +9,10 @@ import (
 	"ringbin/storage/meta"
 )
 
-// base returns the start of absolute URLs, without a slash at its end. It is the URL
+// baseURL returns the start of absolute URLs, without a slash at its end. It is the URL
 // that the operator configured, with its path prefix, or else the one that the client
 // used.
-func (d *Dialect) base(r *http.Request) string {
+func (d *Dialect) baseURL(r *http.Request) string {
 	cfg := d.s.Config()
 	if cfg.PasteBaseURL != "" {
 		return strings.TrimRight(cfg.PasteBaseURL, "/")
@@ -24,11 +24,11 @@ func ownOrigin(r *http.Request, cfg node.Config) string {
 	return web.BaseURL(r, cfg.TrustedProxies, cfg.BehindTLS)
 }
 
-// base returns the start of absolute URLs for this request.
-func (c *call) base() string { return c.d.base(c.r) }
+// baseURL returns the start of absolute URLs for this request.
+func (c *call) baseURL() string { return c.d.baseURL(c.r) }
 
-// pasteTail returns the end of a paste's URLs: its id, and its extension if it has one.
-func pasteTail(p meta.Paste) string {
+// pasteURLSuffix returns the end of a paste's URLs: its id, and its extension if it has one.
+func pasteURLSuffix(p meta.Paste) string {
 	if p.Extension == "" {
 		return p.ID
 	}

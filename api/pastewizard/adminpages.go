@@ -15,52 +15,52 @@ import (
 // tokens and logs.
 
 func (v *visit) showTokens() error {
-	query := v.query()
+	query := v.queryFields()
 	user := query["user_id"].text
-	in := query.input()
-	account := v.d.account(v.R.Context(), v.Caller, in)
+	in := query.newParser()
+	account := v.d.resolveUserID(v.R.Context(), v.Caller, in)
 	if in.err != nil {
 		return in.err
 	}
-	page, err := v.tokenList(tokensPath, account, query)
+	page, err := v.loadTokensPage(tokensPath, account, query)
 	if err != nil {
 		return err
 	}
 	page.User, page.New = user, scopeBoxes{adminScopes, userScopes}
-	page.NewSecret = site.TakeSecret(v.W, v.R)
+	page.NewSecret = site.TakeNewKeyCookie(v.W, v.R)
 	return v.renderTokens("tokens", "All tokens", page)
 }
 
-func (v *visit) changeTokens() error {
-	form, err := v.form()
+func (v *visit) submitAdminTokensForm() error {
+	form, err := v.readForm()
 	if err != nil {
 		return err
 	}
 	back := tokensPath + tokensQuery(parseForm(strings.TrimPrefix(form["back"].text, "?")))
 	switch form["action"].text {
 	case "create":
-		return v.createAnyToken(form)
+		return v.createTokenForAccount(form)
 	case "edit":
 		return v.editToken(form, back)
 	case "revoke":
 		return v.revokeToken(form, back)
 	}
-	return invalid("action")
+	return invalidFieldError("action")
 }
 
-// createAnyToken creates a token for any account.
-func (v *visit) createAnyToken(form fields) error {
-	in := form.dropBlank().input()
-	t := accounts.NewToken{Scopes: form.ticked(adminScopes), Account: v.d.account(v.R.Context(), v.Caller, in)}
+// createTokenForAccount creates a token for any account.
+func (v *visit) createTokenForAccount(form fields) error {
+	in := form.dropBlank().newParser()
+	t := accounts.NewToken{Scopes: form.checkedScopes(adminScopes), Account: v.d.resolveUserID(v.R.Context(), v.Caller, in)}
 	t.RatePerMinute = in.parseNumber("rate_limit_per_minute", 0, rateMax)
 	return v.createToken(t, in, tokensPath)
 }
 
 // editToken changes the name, the rate limit and the scopes of an API token.
 func (v *visit) editToken(form fields, back string) error {
-	in := form.input()
+	in := form.newParser()
 	number, name, limit := in.parseTokenID(), in.parseName(), in.parseNumber("rate_limit_per_minute", 0, rateMax)
-	scopes := form.ticked(adminScopes)
+	scopes := form.checkedScopes(adminScopes)
 	if len(scopes) == 0 {
 		in.addFault("scopes")
 	}
@@ -92,10 +92,10 @@ func logFilters(asked fields) []filter {
 }
 
 func (v *visit) showLogs() error {
-	query := v.query()
+	query := v.queryFields()
 	page := logsPage{Filters: logFilters(query)}
-	in := query.input()
-	q := in.logQuery()
+	in := query.newParser()
+	q := in.parseLogQuery()
 	err := in.err
 	var list requestlog.Page
 	if err == nil {
@@ -103,8 +103,8 @@ func (v *visit) showLogs() error {
 	}
 	if storage.KindOf(err) == storage.KindInvalid { // show the form again, with the filters as typed
 		var status int
-		status, page.Wrong = explain(err)
-		return v.renderAs(status, "logs", "Requests with tokens", page)
+		status, page.Wrong = errorResponse(err)
+		return v.renderWithStatus(status, "logs", "Requests with tokens", page)
 	}
 	if err != nil {
 		return err

@@ -40,19 +40,19 @@ func (c *call) token() (string, error) {
 	if token := c.query["token"].text; token != "" || c.r.Method != http.MethodPost {
 		return token, nil
 	}
-	if token := c.tokenAhead(); token != "" {
+	if token := c.peekBodyToken(); token != "" {
 		return token, nil
 	}
-	body, err := c.body()
+	body, err := c.bodyFields()
 	if err != nil && storage.KindOf(err) != storage.KindInvalid {
 		return "", err
 	}
 	return body["token"].text, nil // body is nil if it could not be parsed
 }
 
-// tokenAhead returns the token in the first 64 KiB of the body, or "". If that token is invalid,
+// peekBodyToken returns the token in the first 64 KiB of the body, or "". If that token is invalid,
 // the node can refuse a large body without reading the rest.
-func (c *call) tokenAhead() string {
+func (c *call) peekBodyToken() string {
 	if c.r.Body == nil || c.r.Header.Get("Content-Encoding") != "" {
 		return ""
 	}
@@ -66,11 +66,11 @@ func (c *call) tokenAhead() string {
 	var src formfields.Reader
 	switch mediaType, _ := web.MediaType(contentType); mediaType {
 	case typeJSON:
-		src = formfields.JSON(bytes.NewReader(head), contentType)
+		src = formfields.NewJSONReader(bytes.NewReader(head), contentType)
 	case typeForm:
 		return parseForm(string(head[:bytes.LastIndexByte(head, '&')+1]))["token"].text // the last field may be cut
 	case typeParts:
-		parts, err := formfields.Multipart(bytes.NewReader(head), contentType)
+		parts, err := formfields.NewMultipartReader(bytes.NewReader(head), contentType)
 		if err != nil {
 			return ""
 		}

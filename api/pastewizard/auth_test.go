@@ -34,7 +34,7 @@ func TestTokenAhead(t *testing.T) {
 		r := httptest.NewRequestWithContext(t.Context(), http.MethodPost, "/", io.MultiReader(strings.NewReader(tt.body), iotest.ErrReader(unread)))
 		r.Header.Set("Content-Type", tt.contentType)
 		c := &call{r: r}
-		if got := c.tokenAhead(); got != tt.want {
+		if got := c.peekBodyToken(); got != tt.want {
 			t.Errorf("%s: %q, want %q", name, got, tt.want)
 		}
 		if all, err := io.ReadAll(c.r.Body); string(all) != tt.body || !errors.Is(err, unread) {

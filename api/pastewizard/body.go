@@ -26,20 +26,20 @@ func readBody(r *http.Request, limit int64, reserve web.Reserve) ([]byte, func()
 	body, freeBody, err := read(r, limit, reserve)
 	switch {
 	case storage.KindOf(err) == storage.KindTooLarge:
-		return nil, freeBody, refused(storage.KindTooLarge, tooLarge)
+		return nil, freeBody, clientError(storage.KindTooLarge, tooLarge)
 	case storage.CodeOf(err) == web.CodeIncompleteBody:
-		return nil, freeBody, unreadable(r.Header.Get("Content-Type"), err)
+		return nil, freeBody, unparsableBodyError(r.Header.Get("Content-Type"), err)
 	case err != nil:
 		return nil, freeBody, err
 	}
 	if hasTooManyFields(r.Header.Get("Content-Type"), body) {
-		return nil, freeBody, refused(storage.KindTooLarge, tooLarge)
+		return nil, freeBody, clientError(storage.KindTooLarge, tooLarge)
 	}
 	free, err := reserve(parsedCopies * int64(len(body)))
 	if err != nil {
 		return nil, freeBody, err
 	}
-	return formfields.UTF8(body), func() { freeBody(); free() }, nil
+	return formfields.StripBOM(body), func() { freeBody(); free() }, nil
 }
 
 // Types of bodies that are accepted.
@@ -49,9 +49,9 @@ const (
 	typeParts = "multipart/form-data"
 )
 
-// unreadable returns the error for a body that can't be parsed as its Content-Type. Only malformed JSON has a
+// unparsableBodyError returns the error for a body that can't be parsed as its Content-Type. Only malformed JSON has a
 // specific message in PasteWizard; all other bodies get "Unsupported content type".
-func unreadable(contentType string, err error) error {
+func unparsableBodyError(contentType string, err error) error {
 	message := unsupportedType
 	if t, _ := web.MediaType(contentType); t == typeJSON {
 		message = invalidJSON
@@ -73,16 +73,16 @@ func parseBody(contentType string, body []byte) (fields, error) {
 	case typeForm:
 		all = parseForm(string(body))
 		for name, v := range all {
-			all[name] = textOf(formfields.Decode(v.text, contentType))
+			all[name] = textValue(formfields.DecodeCharset(v.text, contentType))
 		}
 		return all, nil
 	case typeParts:
-		all, err = parseParts(contentType, body)
+		all, err = parseMultipart(contentType, body)
 	default:
 		err = errors.New("unknown type")
 	}
 	if err != nil {
-		return nil, unreadable(contentType, err)
+		return nil, unparsableBodyError(contentType, err)
 	}
 	return all, nil
 }
@@ -104,15 +104,15 @@ func parseJSON(body []byte) (fields, error) {
 // parseForm reads a URL-encoded form or a query.
 func parseForm(form string) fields {
 	all := fields{}
-	for name, value := range formfields.Query(form) {
+	for name, value := range formfields.ParseQuery(form) {
 		all.add(name, value)
 	}
 	return all
 }
 
-// parseParts reads a multipart form. File names and types of parts are ignored.
-func parseParts(contentType string, body []byte) (fields, error) {
-	parts, err := formfields.Multipart(bytes.NewReader(body), contentType)
+// parseMultipart reads a multipart form. File names and types of parts are ignored.
+func parseMultipart(contentType string, body []byte) (fields, error) {
+	parts, err := formfields.NewMultipartReader(bytes.NewReader(body), contentType)
 	if err != nil {
 		return nil, err
 	}
@@ -129,7 +129,7 @@ func parseParts(contentType string, body []byte) (fields, error) {
 		if err != nil {
 			return nil, err
 		}
-		all.add(part.Name, func() string { return formfields.Decode(string(content), part.ContentType) })
+		all.add(part.Name, func() string { return formfields.DecodeCharset(string(content), part.ContentType) })
 	}
 }
 
@@ -138,9 +138,9 @@ func parseParts(contentType string, body []byte) (fields, error) {
 func rejectBodyProtections(contentType string, body []byte, applied []string) error {
 	switch mediaType, _ := web.MediaType(contentType); mediaType {
 	case typeJSON:
-		return formfields.RejectFieldProtections(formfields.JSON(bytes.NewReader(body), ""), applied...)
+		return formfields.RejectFieldProtections(formfields.NewJSONReader(bytes.NewReader(body), ""), applied...)
 	case typeParts:
-		parts, err := formfields.Multipart(bytes.NewReader(body), contentType)
+		parts, err := formfields.NewMultipartReader(bytes.NewReader(body), contentType)
 		if err != nil {
 			return err
 		}

@@ -91,7 +91,7 @@ func TestParseBody(t *testing.T) {
 			t.Parallel()
 			all, err := parseBody(tt.contentType, []byte(tt.body))
 			if tt.fault != "" {
-				if status, message := explain(err); err == nil || status != http.StatusBadRequest || message != tt.fault {
+				if status, message := errorResponse(err); err == nil || status != http.StatusBadRequest || message != tt.fault {
 					t.Fatalf("%v and %v, want %s", all, err, tt.fault)
 				}
 				return
@@ -137,21 +137,21 @@ func TestReadBody(t *testing.T) {
 	}
 	_, release, err := readBody(post(strings.NewReader("aa")), 1, reserveAny)
 	release()
-	if _, message := explain(err); storage.KindOf(err) != storage.KindTooLarge || message != tooLarge {
+	if _, message := errorResponse(err); storage.KindOf(err) != storage.KindTooLarge || message != tooLarge {
 		t.Error(err)
 	}
 	broken := post(iotest.TimeoutReader(strings.NewReader("{}")))
 	broken.Header.Set("Content-Type", "application/json")
 	if _, _, err := readBody(broken, 100, reserveAny); err == nil {
 		t.Error("a body that broke off was read")
-	} else if _, message := explain(err); message != invalidJSON {
+	} else if _, message := errorResponse(err); message != invalidJSON {
 		t.Error(message)
 	}
 	latin := post(strings.NewReader("{\"title\":\"\xe9\"}"))
 	latin.Header.Set("Content-Type", "application/json")
 	if _, _, err := readBody(latin, 100, reserveAny); err == nil {
 		t.Error("Latin-1 was taken for UTF-8")
-	} else if _, message := explain(err); !strings.Contains(message, "charset=windows-1252") {
+	} else if _, message := errorResponse(err); !strings.Contains(message, "charset=windows-1252") {
 		t.Error(message)
 	}
 	full := errors.New("full")
@@ -190,10 +190,10 @@ func FuzzParseBody(f *testing.F) {
 			case "application/x-www-form-urlencoded":
 				checkForm(t, string(body), all)
 			}
-			_ = all.input().newNote(1 << 10)
-			_, _ = all.input().noteEdit(1 << 10)
-			_ = all.input().parseScopes()
-			_ = all.input().logQuery()
+			_ = all.newParser().parseNewNote(1 << 10)
+			_, _ = all.newParser().parseNoteEdit(1 << 10)
+			_ = all.newParser().parseScopes()
+			_ = all.newParser().parseLogQuery()
 		}
 	})
 }

@@ -35,8 +35,8 @@ func (c *call) service() *node.Service { return c.d.s }
 
 func (c *call) isHead() bool { return c.r.Method == http.MethodHead }
 
-// body returns the fields of the body. The first call reads it.
-func (c *call) body() (fields, error) {
+// bodyFields returns the fields of the body. The first call reads it.
+func (c *call) bodyFields() (fields, error) {
 	if c.read {
 		return c.parsed, c.bodyErr
 	}
@@ -48,8 +48,8 @@ func (c *call) body() (fields, error) {
 	return c.parsed, c.bodyErr
 }
 
-// base returns the URL of this site without a trailing slash.
-func (c *call) base() string {
+// baseURL returns the URL of this site without a trailing slash.
+func (c *call) baseURL() string {
 	if set := c.settings.BaseURL; set != "" {
 		return strings.TrimRight(set, "/")
 	}
@@ -67,14 +67,14 @@ func (c *call) close() {
 		return
 	}
 	c.service().Requests.Add(requestlog.Entry{
-		API: accounts.APIPasteWizard, Caller: c.caller, Endpoint: c.logName(), Status: c.status(),
+		API: accounts.APIPasteWizard, Caller: c.caller, Endpoint: c.logName(), Status: c.sentStatus(),
 		Addr: web.ClientAddr(c.r, c.service().Config().TrustedProxies),
 	})
 }
 
-// status returns the status that was sent. If there is none, the handler has
+// sentStatus returns the status that was sent. If there is none, the handler has
 // panicked, and the client will get a 500.
-func (c *call) status() int {
+func (c *call) sentStatus() int {
 	if sent, ok := c.w.(*web.Response); ok && sent.Status() != 0 {
 		return sent.Status()
 	}

@@ -12,8 +12,8 @@ import (
 // apiPrefix is the prefix of all paths of the API.
 const apiPrefix = "/api/v1/"
 
-// IsAPI reports whether a path is /api/v1 or below it.
-func IsAPI(path string) bool {
+// IsAPIPath reports whether a path is /api/v1 or below it.
+func IsAPIPath(path string) bool {
 	return path == strings.TrimSuffix(apiPrefix, "/") || strings.HasPrefix(path, apiPrefix)
 }
 
@@ -48,24 +48,24 @@ func IsPage(path string) bool {
 	return false
 }
 
-// ClaimsPaste reports whether this package handles a request below /p/, a prefix that it shares with package
+// HandlesPastePath reports whether this package handles a request below /p/, a prefix that it shares with package
 // paste69. It does if the path is /p/:id, without escapes, and the id names one of its own pastes (a "note")
 // that the visitor may see. All other requests go to paste69, which can't read, change or delete notes.
 //
 // This package also handles a POST to an unknown id, a request that paste69 does not need. A POST to another
 // user's private note then gets the same response as a POST to an unknown id.
-func (d *Dialect) ClaimsPaste(r *http.Request) bool {
+func (d *Dialect) HandlesPastePath(r *http.Request) bool {
 	id, ok := strings.CutPrefix(r.URL.Path, "/p/")
-	if !ok || r.URL.RawPath != "" || !isHash(id) {
+	if !ok || r.URL.RawPath != "" || !isNoteID(id) {
 		return false
 	}
 	switch r.Method {
 	case http.MethodGet, http.MethodHead, http.MethodOptions:
-		found, err := d.find(r, id)
+		found, err := d.classifyID(r, id)
 		// If the lookup failed, leave the request to package paste69, where it will fail too.
 		return err == nil && found == notes.FoundNote
 	case http.MethodPost:
-		found, err := d.find(r, id)
+		found, err := d.classifyID(r, id)
 		if len(id) != hashDrawn {
 			return err == nil && found == notes.FoundNote
 		}
@@ -74,10 +74,10 @@ func (d *Dialect) ClaimsPaste(r *http.Request) bool {
 	return false
 }
 
-// find reports whether an id names a note (a paste of this API), a paste of package paste69, or nothing that the
+// classifyID reports whether an id names a note (a paste of this API), a paste of package paste69, or nothing that the
 // visitor may see.
-func (d *Dialect) find(r *http.Request, id string) (notes.Found, error) {
-	caller, err := site.Logins{Accounts: d.s.Accounts}.User(r.Context(), r)
+func (d *Dialect) classifyID(r *http.Request, id string) (notes.Found, error) {
+	caller, err := site.Logins{Accounts: d.s.Accounts}.CurrentUser(r.Context(), r)
 	if err != nil {
 		return notes.FoundNothing, err
 	}
@@ -92,7 +92,7 @@ const (
 	hashDrawn = 8
 )
 
-// isHash reports whether s has the form of a note's id, which PasteWizard calls a hash.
-func isHash(s string) bool {
+// isNoteID reports whether s has the form of a note's id, which PasteWizard calls a hash.
+func isNoteID(s string) bool {
 	return len(s) >= hashMin && len(s) <= hashMax && strings.Trim(s, web.Alphanumeric) == ""
 }

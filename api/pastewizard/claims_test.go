@@ -17,7 +17,7 @@ func TestWhosePathItIs(t *testing.T) {
 	} {
 		got := ""
 		switch {
-		case pastewizard.IsAPI(path):
+		case pastewizard.IsAPIPath(path):
 			got = "api"
 		case pastewizard.IsPage(path):
 			got = "page"

@@ -23,7 +23,7 @@ func (d *Dialect) servePreflight(w http.ResponseWriter, r *http.Request) {
 	if h := w.Header(); h.Get("Access-Control-Allow-Origin") != "" {
 		h.Set("Access-Control-Allow-Methods", "GET, HEAD, POST, OPTIONS")
 		h.Set("Access-Control-Allow-Headers", "Authorization, Content-Type, X-Paste-Password")
-		web.AllowHeaders(h, r)
+		web.AllowRequestedHeaders(h, r)
 		h.Set("Access-Control-Max-Age", "86400")
 	}
 	w.WriteHeader(http.StatusNoContent)

@@ -65,24 +65,24 @@ type errorBody struct {
 	PasswordRequired bool   `json:"password_required,omitempty"`
 }
 
-// refused returns an error with a message for the client.
-func refused(kind storage.Kind, message string) error {
-	return &storage.Error{Op: "pastewizard.refused", Kind: kind, Text: message}
+// clientError returns an error with a message for the client.
+func clientError(kind storage.Kind, message string) error {
+	return &storage.Error{Op: "pastewizard.clientError", Kind: kind, Text: message}
 }
 
-// badRequest returns an error of KindInvalid with a message for the client.
-func badRequest(message string) error { return refused(storage.KindInvalid, message) }
+// badRequestError returns an error of KindInvalid with a message for the client.
+func badRequestError(message string) error { return clientError(storage.KindInvalid, message) }
 
-// invalid returns the error for a field with an invalid value.
-func invalid(field string) error {
-	return &storage.Error{Op: "pastewizard.invalid", Kind: storage.KindInvalid, Field: field}
+// invalidFieldError returns the error for a field with an invalid value.
+func invalidFieldError(field string) error {
+	return &storage.Error{Op: "pastewizard.invalidFieldError", Kind: storage.KindInvalid, Field: field}
 }
 
 // WriteError writes an error in the API's format.
 func (d *Dialect) WriteError(w http.ResponseWriter, _ *http.Request, err error) {
 	h := w.Header()
 	d.setHeaders(h)
-	status, message := explain(err)
+	status, message := errorResponse(err)
 	body := errorBody{Error: message}
 	e, _ := errors.AsType[*storage.Error](err)
 	switch status {
@@ -101,9 +101,9 @@ func (d *Dialect) WriteError(w http.ResponseWriter, _ *http.Request, err error) 
 	writeJSON(w, status, body)
 }
 
-// explain returns the status and the message for an error. Internal errors give
+// errorResponse returns the status and the message for an error. Internal errors give
 // clients no details.
-func explain(err error) (status int, message string) {
+func errorResponse(err error) (status int, message string) {
 	if errors.Is(err, web.ErrMethodNotAllowed) {
 		return http.StatusMethodNotAllowed, "Method not allowed"
 	}
@@ -114,7 +114,7 @@ func explain(err error) (status int, message string) {
 	if e.Code == codeContentBlocked {
 		return http.StatusBadRequest, "Invalid content"
 	}
-	switch status = web.Status(e.Kind); status {
+	switch status = web.StatusForKind(e.Kind); status {
 	case http.StatusInternalServerError:
 		return status, internalError
 	case http.StatusServiceUnavailable, http.StatusInsufficientStorage, http.StatusConflict:
@@ -124,7 +124,7 @@ func explain(err error) (status int, message string) {
 			return status, "Invalid " + e.Field
 		}
 	}
-	if text := messages.Of(e); text != "" {
+	if text := messages.MessageFor(e); text != "" {
 		return status, text
 	}
 	return http.StatusInternalServerError, internalError // other kinds do not occur here

@@ -18,8 +18,8 @@ func TestExplain(t *testing.T) {
 		status  int
 		message string
 	}{
-		{badRequest("Missing hash"), 400, "Missing hash"},
-		{invalid("title"), 400, "Invalid title"},
+		{badRequestError("Missing hash"), 400, "Missing hash"},
+		{invalidFieldError("title"), 400, "Invalid title"},
 		{storage.Invalid("x", "invalid_parameter", "cursor", "one of ours"), 400, "Invalid cursor"},
 		{coded(storage.KindForbidden, "content_blocked"), 400, "Invalid content"},
 		{coded(storage.KindInvalid, "key_limit_reached"), 400, "User has too many tokens"},
@@ -50,7 +50,7 @@ func TestExplain(t *testing.T) {
 		{coded(storage.KindFull, "insufficient_storage"), 503, "Try again later"},
 		{coded(storage.KindConflict, "revision_changed"), 503, "Try again later"},
 	} {
-		if status, message := explain(tt.err); status != tt.status || message != tt.message {
+		if status, message := errorResponse(tt.err); status != tt.status || message != tt.message {
 			t.Errorf("%v: %d %s, want %d %s", tt.err, status, message, tt.status, tt.message)
 		}
 	}
@@ -62,7 +62,7 @@ func TestExplainIsTotal(t *testing.T) {
 	t.Parallel()
 	statuses := map[int]bool{400: true, 401: true, 403: true, 404: true, 410: true, 413: true, 429: true, 500: true, 503: true}
 	for k := storage.Kind(0); !strings.HasPrefix(k.String(), "kind "); k++ {
-		status, message := explain(&storage.Error{Kind: k, Field: "x"})
+		status, message := errorResponse(&storage.Error{Kind: k, Field: "x"})
 		if !statuses[status] || message == "" {
 			t.Errorf("%s: %d %q", k, status, message)
 		}

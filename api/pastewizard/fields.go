@@ -28,10 +28,10 @@ const (
 	numberMax   = 1 << 53 // JSON readers that use float64 keep integers exact up to here
 )
 
-// sent reports whether a field has a value that is neither null nor empty. Empty fields count as absent, because
+// hasValue reports whether a field has a value that is neither null nor empty. Empty fields count as absent, because
 // browsers also submit inputs that were left blank. Three fields count as sent even when empty: "title", so that
 // an edit can clear it, and "content" and "scopes", so that an empty value is reported as an error.
-func (f fields) sent(name fieldName) bool {
+func (f fields) hasValue(name fieldName) bool {
 	v := f[name]
 	return v.kind == valueOther || v.kind == valueText && (v.text != "" || name == "title" || name == "content" || name == "scopes")
 }
@@ -52,13 +52,13 @@ type input struct {
 	err error
 }
 
-func (f fields) input() *input { return &input{fields: f} }
+func (f fields) newParser() *input { return &input{fields: f} }
 
 // fail records an error, unless there is one already.
 func (in *input) fail(err error) { in.err = cmp.Or(in.err, err) }
 
 // addFault records that a field has an invalid value.
-func (in *input) addFault(name fieldName) { in.fail(invalid(string(name))) }
+func (in *input) addFault(name fieldName) { in.fail(invalidFieldError(string(name))) }
 
 // text returns a text field; "" if it was not sent.
 func (in *input) text(name fieldName) string {
@@ -70,10 +70,10 @@ func (in *input) text(name fieldName) string {
 	return text
 }
 
-// parseFlag parses a boolean field: 1, true, on or yes, and 0, false, off or no. If the field was not sent, it
+// parseBool parses a boolean field: 1, true, on or yes, and 0, false, off or no. If the field was not sent, it
 // returns the argument `absent`.
-func (in *input) parseFlag(name fieldName, absent bool) bool {
-	if !in.sent(name) {
+func (in *input) parseBool(name fieldName, absent bool) bool {
+	if !in.hasValue(name) {
 		return absent
 	}
 	v := in.fields[name]
@@ -89,7 +89,7 @@ func (in *input) parseFlag(name fieldName, absent bool) bool {
 
 // parseNumber reads an integer in the range [minimum, maximum]. It returns nil if the field was not sent.
 func (in *input) parseNumber(name fieldName, minimum, maximum int64) *int64 {
-	if !in.sent(name) {
+	if !in.hasValue(name) {
 		return nil
 	}
 	v := in.fields[name]
@@ -101,15 +101,15 @@ func (in *input) parseNumber(name fieldName, minimum, maximum int64) *int64 {
 	return &n
 }
 
-// hash reads the id ("hash") of a note, which is required. A malformed hash gives the same error as an unknown
+// parseNoteID reads the id ("hash") of a note, which is required. A malformed hash gives the same error as an unknown
 // hash: KindNotFound.
-func (in *input) hash() string {
+func (in *input) parseNoteID() string {
 	v := in.fields["hash"]
 	switch {
 	case v.kind == valueAbsent, v.kind == valueText && v.text == "":
-		in.fail(badRequest(missingHash))
-	case !isHash(v.text):
-		in.fail(refused(storage.KindNotFound, noPaste))
+		in.fail(badRequestError(missingHash))
+	case !isNoteID(v.text):
+		in.fail(clientError(storage.KindNotFound, noPaste))
 	}
 	return v.text
 }
@@ -118,7 +118,7 @@ func (in *input) hash() string {
 func (in *input) parseTitle() string {
 	title := in.text("title")
 	if utf8.RuneCountInString(title) > titleMax {
-		in.fail(badRequest(titleTooLong))
+		in.fail(badRequestError(titleTooLong))
 	}
 	return title
 }
@@ -129,9 +129,9 @@ func (in *input) parseContent() []byte {
 	text, ok := v.asText()
 	switch {
 	case ok && text == "":
-		in.fail(badRequest(contentRequired))
+		in.fail(badRequestError(contentRequired))
 	case v.bad:
-		in.fail(badRequest(contentNotUTF8))
+		in.fail(badRequestError(contentNotUTF8))
 	case !ok:
 		in.addFault("content")
 	}
@@ -142,14 +142,14 @@ func (in *input) parseContent() []byte {
 // check this before all other fields.
 func (in *input) checkSize(contentMax int64) {
 	if int64(len(in.fields["content"].text)) > contentMax {
-		in.fail(refused(storage.KindTooLarge, tooLarge))
+		in.fail(clientError(storage.KindTooLarge, tooLarge))
 	}
 }
 
 // parseLanguage reads the name of a language.
 func (in *input) parseLanguage() string {
 	language := in.text("language")
-	if !isLanguage(language) {
+	if !isLanguageName(language) {
 		in.addFault("language")
 	}
 	return language
@@ -160,8 +160,8 @@ var privacies = map[string]meta.Privacy{
 	"public": meta.PrivacyPublic, "unlisted": meta.PrivacyUnlisted, "private": meta.PrivacyPrivate,
 }
 
-// privacyWord returns the API's word for p: "public", "unlisted" or "private".
-func privacyWord(p meta.Privacy) string {
+// privacyName returns the API's word for p: "public", "unlisted" or "private".
+func privacyName(p meta.Privacy) string {
 	for word, of := range privacies {
 		if of == p {
 			return word
@@ -191,7 +191,7 @@ var expiries = map[string]notes.NoteExpiry{
 // "never".
 func (in *input) parseExpiry(absent string) notes.NoteExpiry {
 	word := in.fields["expiry"].text
-	if !in.sent("expiry") {
+	if !in.hasValue("expiry") {
 		word = absent
 	}
 	e, ok := expiries[word]
@@ -205,7 +205,7 @@ func (in *input) parseExpiry(absent string) notes.NoteExpiry {
 func (in *input) parsePassword() string {
 	password := in.text("password")
 	if len(password) > passwordMax {
-		in.fail(badRequest(passwordTooLong))
+		in.fail(badRequestError(passwordTooLong))
 	}
 	return password
 }
@@ -272,21 +272,21 @@ func (in *input) parsePaging() (limit int, cursor string) {
 // timeLayout is the format of all times. They are in UTC.
 const timeLayout = time.DateTime
 
-// stamp converts Unix milliseconds to a date and time in UTC, as text.
-func stamp(ms int64) string { return time.UnixMilli(ms).UTC().Format(timeLayout) }
+// formatTime converts Unix milliseconds to a date and time in UTC, as text.
+func formatTime(ms int64) string { return time.UnixMilli(ms).UTC().Format(timeLayout) }
 
-// stampOrNull is like stamp, but returns nil (JSON null) if ms is 0.
-func stampOrNull(ms int64) *string {
+// formatTimeOrNull is like formatTime, but returns nil (JSON null) if ms is 0.
+func formatTimeOrNull(ms int64) *string {
 	if ms == 0 {
 		return nil
 	}
-	s := stamp(ms)
+	s := formatTime(ms)
 	return &s
 }
 
 // parseTime reads a time and returns Unix milliseconds; 0 if it was not sent.
 func (in *input) parseTime(name fieldName) int64 {
-	if !in.sent(name) {
+	if !in.hasValue(name) {
 		return 0
 	}
 	t, err := formfields.ParseTime(in.fields[name].text)
@@ -298,7 +298,7 @@ func (in *input) parseTime(name fieldName) int64 {
 
 // parseAddr reads an IP address; the zero Addr if it was not sent.
 func (in *input) parseAddr(name fieldName) netip.Addr {
-	if !in.sent(name) {
+	if !in.hasValue(name) {
 		return netip.Addr{}
 	}
 	a, err := netip.ParseAddr(in.fields[name].text)

@@ -13,12 +13,12 @@ import (
 // tokensPerPage is the number of tokens on a page.
 const tokensPerPage = 50
 
-// tokenList returns one page of an account's tokens, or of all tokens if account is "". It builds the links to
+// loadTokensPage returns one page of an account's tokens, or of all tokens if account is "". It builds the links to
 // other pages from the request's `path` and `query`, and modifies `query` in doing so.
-func (v *visit) tokenList(path, account string, query fields) (tokensPage, error) {
+func (v *visit) loadTokensPage(path, account string, query fields) (tokensPage, error) {
 	page := tokensPage{DefaultLimit: v.service().Settings().PasteWizard.RateLimitDefault}
-	in := query.input()
-	q := accounts.TokenQuery{Account: account, Limit: tokensPerPage, Revoked: in.parseFlag("revoked", false), Cursor: in.text("cursor")}
+	in := query.newParser()
+	q := accounts.TokenQuery{Account: account, Limit: tokensPerPage, Revoked: in.parseBool("revoked", false), Cursor: in.text("cursor")}
 	if in.err != nil {
 		return page, in.err
 	}
@@ -28,7 +28,7 @@ func (v *visit) tokenList(path, account string, query fields) (tokensPage, error
 	}
 	page.Revoked = q.Revoked
 	for _, key := range list.Items {
-		row, err := v.tokenRow(key)
+		row, err := v.newTokenRow(key)
 		if err != nil {
 			return page, err
 		}
@@ -36,18 +36,18 @@ func (v *visit) tokenList(path, account string, query fields) (tokensPage, error
 	}
 	page.Back = tokensQuery(query)
 	if list.Next != "" {
-		query["cursor"] = textOf(list.Next)
+		query["cursor"] = textValue(list.Next)
 		page.Next = path + tokensQuery(query)
 	}
 	delete(query, "cursor")
 	if delete(query, "revoked"); !q.Revoked {
-		query["revoked"] = textOf("1")
+		query["revoked"] = textValue("1")
 	}
 	page.Other = path + tokensQuery(query)
 	return page, nil
 }
 
-func (v *visit) tokenRow(key meta.Key) (row tokenRow, err error) {
+func (v *visit) newTokenRow(key meta.Key) (row tokenRow, err error) {
 	row.Key = key
 	row.User, row.UserName, _ = v.service().Accounts.PublicProfile(key.Account)
 	creator, found, err := v.service().Accounts.Creator(key)
@@ -79,12 +79,12 @@ func tokensQuery(asked fields) string {
 }
 
 func (v *visit) showKeys() error {
-	page, err := v.tokenList(keysPath, v.Caller.Account, v.query())
+	page, err := v.loadTokensPage(keysPath, v.Caller.Account, v.queryFields())
 	if err != nil {
 		return err
 	}
 	page.New = scopeBoxes{userScopes, userScopes}
-	page.NewSecret = site.TakeSecret(v.W, v.R)
+	page.NewSecret = site.TakeNewKeyCookie(v.W, v.R)
 	return v.renderTokens("keys", "My API Keys", page)
 }
 
@@ -94,24 +94,24 @@ func (v *visit) renderTokens(name, title string, page tokensPage) error {
 	return v.d.pages.show(v.W, v.R, f)
 }
 
-// changeKeys handles the form on the page that lists a user's API tokens. It either creates a token with the
+// submitKeysForm handles the form on the page that lists a user's API tokens. It either creates a token with the
 // default rate limit, or revokes a token.
-func (v *visit) changeKeys() error {
-	form, err := v.form()
+func (v *visit) submitKeysForm() error {
+	form, err := v.readForm()
 	if err != nil {
 		return err
 	}
 	switch form["action"].text {
 	case "create":
-		return v.createToken(accounts.NewToken{Scopes: form.ticked(userScopes)}, form.input(), keysPath)
+		return v.createToken(accounts.NewToken{Scopes: form.checkedScopes(userScopes)}, form.newParser(), keysPath)
 	case "revoke":
 		return v.revokeToken(form, keysPath)
 	}
-	return invalid("action")
+	return invalidFieldError("action")
 }
 
-// ticked returns the scopes whose boxes are ticked in a form.
-func (f fields) ticked(offered []string) []string {
+// checkedScopes returns the scopes whose boxes are ticked in a form.
+func (f fields) checkedScopes(offered []string) []string {
 	var scopes []string
 	for _, scope := range offered {
 		if f["scope_"+fieldName(scope)].text == "1" {
@@ -134,14 +134,14 @@ func (v *visit) createToken(t accounts.NewToken, in *input, back string) error {
 	if err != nil {
 		return err
 	}
-	site.KeepSecret(v.W, back, token)
+	site.SetNewKeyCookie(v.W, back, token)
 	return v.redirect(http.StatusSeeOther, back)
 }
 
 // revokeToken revokes an API token. Tokens that were created with the revoked one stay valid, so it shows a page
 // that lists them. If there are none, it redirects to the path `back`.
 func (v *visit) revokeToken(form fields, back string) error {
-	in := form.input()
+	in := form.newParser()
 	number := in.parseTokenID()
 	if in.err != nil {
 		return in.err
@@ -159,7 +159,7 @@ func (v *visit) revokeToken(form fields, back string) error {
 	}
 	page := revokedPage{Number: number, Back: back}
 	for _, key := range left {
-		row, err := v.tokenRow(key)
+		row, err := v.newTokenRow(key)
 		if err != nil {
 			return err
 		}

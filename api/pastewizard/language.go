@@ -14,9 +14,9 @@ const plainText = "plaintext"
 // languageMax is the longest name of a language, in bytes.
 const languageMax = 32
 
-// isLanguage reports whether s has the form of a language's name. There is no list
+// isLanguageName reports whether s has the form of a language's name. There is no list
 // of languages: names are stored as clients send them.
-func isLanguage(s string) bool {
+func isLanguageName(s string) bool {
 	return s != "" && len(s) <= languageMax && strings.Trim(s, web.Alphanumeric+"+#._-") == ""
 }
 
@@ -27,7 +27,7 @@ func guessLanguage(title string, content []byte) string {
 	if !strings.ContainsAny(title, " \t\r\n/") {
 		hint.Filename, hint.Extension = title, strings.ToLower(strings.TrimPrefix(path.Ext(title), "."))
 	}
-	if name := strings.ToLower(highlight.Guess(hint, content)); isLanguage(name) {
+	if name := strings.ToLower(highlight.GuessLanguage(hint, content)); isLanguageName(name) {
 		return name
 	}
 	return plainText

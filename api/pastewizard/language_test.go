@@ -41,13 +41,13 @@ func TestGuessedNamesAreLanguages(t *testing.T) {
 	for _, lexer := range lexers.GlobalLexerRegistry.Lexers {
 		for _, pattern := range lexer.Config().Filenames {
 			title := strings.ReplaceAll(pattern, "*", "x")
-			if got := guessLanguage(title, []byte("x")); !isLanguage(got) {
+			if got := guessLanguage(title, []byte("x")); !isLanguageName(got) {
 				t.Errorf("%s is %q", title, got)
 			}
 		}
 	}
 	for s, want := range map[string]bool{"": false, "c++": true, "a b": false, "é": false, "A-1_#.": true, strings.Repeat("a", 33): false} {
-		if isLanguage(s) != want {
+		if isLanguageName(s) != want {
 			t.Errorf("%q is a language: %t", s, !want)
 		}
 	}

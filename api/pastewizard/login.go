@@ -15,27 +15,27 @@ import (
 // loginKeyMax is the length of the longest API key that the login form accepts, in bytes.
 const loginKeyMax = 256
 
-// identify sets v.Caller to the user who is logged in. Without a valid session it
+// loadLogin sets v.Caller to the user who is logged in. Without a valid session it
 // stays zero.
-func (v *visit) identify() (err error) {
-	v.Caller, err = v.logins().User(v.R.Context(), v.R)
-	v.Visitor = v.logins().Visitor(v.Caller)
+func (v *visit) loadLogin() (err error) {
+	v.Caller, err = v.logins().CurrentUser(v.R.Context(), v.R)
+	v.Visitor = v.logins().HeaderInfo(v.Caller)
 	return err
 }
 
 func (v *visit) logins() site.Logins { return site.Logins{Accounts: v.service().Accounts} }
 
-// AfterLogin returns the page to open after a login. That is the requested URL `to` if it is the front page or a
-// page that needs a login, and the dashboard otherwise. See [site.AfterLogin].
-func AfterLogin(to string) string {
-	return site.AfterLogin(to, site.DashboardPath, func(path string) bool {
+// PathAfterLogin returns the page to open after a login. That is the requested URL `to` if it is the front page or a
+// page that needs a login, and the dashboard otherwise. See [site.PathAfterLogin].
+func PathAfterLogin(to string) string {
+	return site.PathAfterLogin(to, site.DashboardPath, func(path string) bool {
 		return dashboard.IsPage(path) || slices.Contains([]string{"/", keysPath, tokensPath, logsPath}, path)
 	})
 }
 
 func (v *visit) showLogin() error {
-	to := v.query().input().text("to") // "" if it is not valid text
-	return v.render("login", "Log in", loginPage{To: AfterLogin(to), Lost: v.At.Untrusted})
+	to := v.queryFields().newParser().text("to") // "" if it is not valid text
+	return v.render("login", "Log in", loginPage{To: PathAfterLogin(to), Lost: v.At.Untrusted})
 }
 
 // Messages of the login page for keys that are refused.
@@ -46,23 +46,23 @@ const (
 
 // login opens a session with the API key from the form.
 func (v *visit) login() error {
-	form, err := v.form()
+	form, err := v.readForm()
 	if err != nil {
 		return err
 	}
-	to, key := form.input().text("to"), strings.TrimSpace(form.input().text("key"))
+	to, key := form.newParser().text("to"), strings.TrimSpace(form.newParser().text("key"))
 	if len(key) > loginKeyMax {
 		key = "" // never a valid key
 	}
 	_, cookie, err := v.service().Accounts.OpenSession(v.R.Context(), key)
 	if err == nil {
-		site.SetLogin(v.W, cookie)
-		return v.redirect(http.StatusSeeOther, AfterLogin(to))
+		site.SetLoginCookie(v.W, cookie)
+		return v.redirect(http.StatusSeeOther, PathAfterLogin(to))
 	}
-	page := loginPage{To: AfterLogin(to), Lost: v.At.Untrusted}
+	page := loginPage{To: PathAfterLogin(to), Lost: v.At.Untrusted}
 	switch {
 	case storage.KindOf(err) == storage.KindUnauthenticated:
-		if err := v.service().Limits.Admit(limits.RateWrongSecrets, accounts.Caller{}, v.addr()); err != nil {
+		if err := v.service().Limits.Admit(limits.RateWrongSecrets, accounts.Caller{}, v.clientAddr()); err != nil {
 			return err
 		}
 		page.Wrong = keyRefused
@@ -71,7 +71,7 @@ func (v *visit) login() error {
 	default:
 		return err
 	}
-	return v.renderAs(http.StatusForbidden, "login", "Log in", page)
+	return v.renderWithStatus(http.StatusForbidden, "login", "Log in", page)
 }
 
 func (v *visit) logout() error {
@@ -80,6 +80,6 @@ func (v *visit) logout() error {
 			return err
 		}
 	}
-	site.SetLogin(v.W, "")
+	site.SetLoginCookie(v.W, "")
 	return v.redirect(http.StatusSeeOther, loginPath)
 }

@@ -30,8 +30,8 @@ const (
 	statusMax = 599
 )
 
-// logQuery reads the filters and the paging of a search in the request log.
-func (in *input) logQuery() requestlog.Query {
+// parseLogQuery reads the filters and the paging of a search in the request log.
+func (in *input) parseLogQuery() requestlog.Query {
 	q := requestlog.Query{API: accounts.APIPasteWizard}
 	q.Limit, q.Cursor = in.parsePaging()
 	q.From, q.To = in.parseTime("from"), in.parseTime("to")
@@ -48,8 +48,8 @@ func (in *input) logQuery() requestlog.Query {
 }
 
 func (c *call) listLogs() error {
-	in := c.fields.input()
-	q := in.logQuery()
+	in := c.fields.newParser()
+	q := in.parseLogQuery()
 	if in.err != nil {
 		return in.err
 	}
@@ -60,7 +60,7 @@ func (c *call) listLogs() error {
 	list := logList{OK: true, Logs: []logBody{}, NextCursor: web.OrNull(page.Next), MissingNodes: append([]string{}, page.Missing...)}
 	for _, e := range page.Logs {
 		one := logBody{
-			ID: e.ID, Time: stamp(e.Time), TokenID: e.Token, Endpoint: e.Endpoint, Status: e.Status, IP: e.Addr, Node: e.Node,
+			ID: e.ID, Time: formatTime(e.Time), TokenID: e.Token, Endpoint: e.Endpoint, Status: e.Status, IP: e.Addr, Node: e.Node,
 		}
 		if e.User != 0 {
 			one.User = &userBody{e.User, e.UserName}

@@ -24,10 +24,10 @@ const (
 	unlockSeconds = 10 * 60
 )
 
-// noteReader collects the visitor's credentials for reading a paste; it does not check them. A visitor who
+// readerCredentials collects the visitor's credentials for reading a paste; it does not check them. A visitor who
 // logged in with an API key that lacks the read scope counts as anonymous.
-func (v *visit) noteReader(hash string) notes.NoteReader {
-	r := notes.NoteReader{Web: true, Addr: v.addr()}
+func (v *visit) readerCredentials(hash string) notes.NoteReader {
+	r := notes.NoteReader{Web: true, Addr: v.clientAddr()}
 	if v.Caller.Can(meta.TokenRead) {
 		r.Caller = v.Caller
 	}
@@ -41,7 +41,7 @@ func (v *visit) noteReader(hash string) notes.NoteReader {
 // warning instead: browsers and chat programs that prefetch a link must not burn it.
 func (v *visit) showNote() error {
 	hash := v.Params.ByName("hash")
-	reader := v.noteReader(hash)
+	reader := v.readerCredentials(hash)
 	n, err := v.service().Notes.CheckNote(v.R.Context(), reader, hash)
 	switch {
 	case needsPassword(err):
@@ -49,30 +49,30 @@ func (v *visit) showNote() error {
 	case err != nil:
 		return err
 	case n.Burn:
-		page, title := warningPage{Hash: hash, Expires: n.Expires, Encrypted: n.Title == encrypted.Name, Ready: v.ready(n)}, "Burn After Read paste"
+		page, title := warningPage{Hash: hash, Expires: n.Expires, Encrypted: n.Title == encrypted.Name, Ready: v.readyCard(n)}, "Burn After Read paste"
 		if page.Ready != nil {
 			title = page.Ready.Title
 		}
 		return v.render("warning", title, page)
 	case v.isHead():
-		site.SetHeaders(v.W.Header())
+		site.SetPageHeaders(v.W.Header())
 		v.W.WriteHeader(http.StatusOK)
 		return nil
 	}
-	return v.deliver(reader, n)
+	return v.readAndShowNote(reader, n)
 }
 
-// openNote handles the two forms that a reader can submit for a note: the password prompt, and the confirmation
+// submitNoteForm handles the two forms that a reader can submit for a note: the password prompt, and the confirmation
 // to show and delete a burn-after-reading note.
-func (v *visit) openNote() error {
+func (v *visit) submitNoteForm() error {
 	hash := v.Params.ByName("hash")
-	form, err := v.form()
+	form, err := v.readForm()
 	if err != nil {
 		return err
 	}
-	reader, in := v.noteReader(hash), form.input()
+	reader, in := v.readerCredentials(hash), form.newParser()
 	reader.Password = in.parsePassword()
-	confirmed := in.parseFlag("confirm", false)
+	confirmed := in.parseBool("confirm", false)
 	if in.err != nil {
 		return in.err
 	}
@@ -88,17 +88,17 @@ func (v *visit) openNote() error {
 	case err != nil:
 		return v.handleReadError(err, hash)
 	case n.Burn && confirmed:
-		return v.deliver(reader, n)
+		return v.readAndShowNote(reader, n)
 	}
 	if unlock != "" {
-		v.setUnlock(hash, unlock)
+		v.setUnlockCookie(hash, unlock)
 	}
 	return v.redirect(http.StatusSeeOther, "/p/"+hash)
 }
 
-// ready returns the box that shows an author the link for sharing a paste. It returns nil if the visitor is not
+// readyCard returns the box that shows an author the link for sharing a paste. It returns nil if the visitor is not
 // the author, or if the paste is neither burn-after-reading nor protected by a password.
-func (v *visit) ready(n meta.Note) *site.Ready {
+func (v *visit) readyCard(n meta.Note) *site.Ready {
 	if n.Account != v.Caller.Account || !n.Burn && n.Password == "" {
 		return nil
 	}
@@ -139,22 +139,22 @@ func (v *visit) handleReadError(err error, hash string) error {
 }
 
 func (v *visit) askPassword(hash string, wrong bool) error {
-	return v.renderAs(http.StatusForbidden, "password", "Password required", passwordPage{Hash: hash, Wrong: wrong})
+	return v.renderWithStatus(http.StatusForbidden, "password", "Password required", passwordPage{Hash: hash, Wrong: wrong})
 }
 
-func (v *visit) setUnlock(hash, unlock string) {
+func (v *visit) setUnlockCookie(hash, unlock string) {
 	http.SetCookie(v.W, &http.Cookie{ //nolint:gosec // Secure on HTTPS only: on plain HTTP browsers would drop it
 		Name: unlockCookie + hash, Value: unlock, Path: v.At.Prefix + "/p/" + hash, MaxAge: unlockSeconds,
 		HttpOnly: true, Secure: v.At.Secure, SameSite: http.SameSiteLaxMode,
 	})
 }
 
-// deliver reads a paste and responds with the page that shows it. It reserves memory for the page before it
+// readAndShowNote reads a paste and responds with the page that shows it. It reserves memory for the page before it
 // reads. Reading deletes a burn-after-reading paste, so running out of memory afterwards would lose the content.
-func (v *visit) deliver(reader notes.NoteReader, n meta.Note) error {
+func (v *visit) readAndShowNote(reader notes.NoteReader, n meta.Note) error {
 	ctx := v.R.Context()
 	if size := n.CID.Size(); size <= highlight.BytesMax {
-		release, err := v.d.renderBudget.Take(ctx, size)
+		release, err := v.d.renderBudget.Reserve(ctx, size)
 		if err != nil {
 			return err
 		}
@@ -173,10 +173,10 @@ func (v *visit) deliver(reader notes.NoteReader, n meta.Note) error {
 		Burned: view.Note.Burn, Language: view.Note.Language, Created: view.Note.Created, Expires: view.Note.Expires, Views: view.Views,
 	}
 	if !n.Burn {
-		page.Ready = v.ready(n)
+		page.Ready = v.readyCard(n)
 	}
 	if view.Note.Privacy != meta.PrivacyPublic {
-		page.Privacy = privacyWord(view.Note.Privacy)
+		page.Privacy = privacyName(view.Note.Privacy)
 	}
 	if view.Owner != nil {
 		page.Owner = view.Owner.Name
@@ -185,17 +185,17 @@ func (v *visit) deliver(reader notes.NoteReader, n meta.Note) error {
 	f := v.NewPage("note", title, nil)
 	if !view.Note.Burn && view.Note.Privacy != meta.PrivacyPrivate {
 		f.About = f.URL("/p/" + n.Hash)
-		if view.Note.Password == "" && !encrypted.Is(view.Content) {
+		if view.Note.Password == "" && !encrypted.IsEncrypted(view.Content) {
 			f.Preview = &site.Preview{Link: f.About, Text: site.Excerpt(view.Content)}
 		}
 	}
-	return v.d.pages.note(v.W, v.R, f, page, view.Content, v.R.URL.Query().Get("view") == "rendered")
+	return v.d.pages.showNote(v.W, v.R, f, page, view.Content, v.R.URL.Query().Get("view") == "rendered")
 }
 
 // sendText responds with a paste's content as plain text, without an HTML page around it.
 func (v *visit) sendText(view *notes.NoteView, download bool) error {
 	h := v.W.Header()
-	site.SetHeaders(h)
+	site.SetPageHeaders(h)
 	h.Set("Content-Type", "text/plain; charset=utf-8")
 	h.Set("Content-Security-Policy", "default-src 'none'; sandbox")
 	h.Set("Content-Length", strconv.Itoa(len(view.Content)))
@@ -211,18 +211,18 @@ func (v *visit) sendText(view *notes.NoteView, download bool) error {
 	return nil
 }
 
-// followCode redirects from a short URL (/s/CODE) to its paste, even if the paste has expired or was deleted on
+// redirectShortCode redirects from a short URL (/s/CODE) to its paste, even if the paste has expired or was deleted on
 // reading. For another user's private paste it answers 404, as the paste's own page does.
 //
 // Older versions gave unlisted pastes codes of only 6 characters, which can be guessed. So each unknown code counts
 // against the client's rate limit for failed guesses. A client over that limit is refused before the lookup.
-func (v *visit) followCode() error {
-	if err := v.service().Limits.CheckWrongSecrets(v.addr()); err != nil {
+func (v *visit) redirectShortCode() error {
+	if err := v.service().Limits.CheckWrongSecrets(v.clientAddr()); err != nil {
 		return err
 	}
 	n, err := v.service().Notes.NoteByCode(v.R.Context(), notes.NoteReader{Caller: v.Caller}, v.Params.ByName("code"))
 	if storage.KindOf(err) == storage.KindNotFound {
-		if limited := v.service().Limits.Admit(limits.RateWrongSecrets, accounts.Caller{}, v.addr()); limited != nil {
+		if limited := v.service().Limits.Admit(limits.RateWrongSecrets, accounts.Caller{}, v.clientAddr()); limited != nil {
 			return limited
 		}
 	}

@@ -53,33 +53,33 @@ type pasteDeleted struct {
 	Deleted bool `json:"deleted"`
 }
 
-func (c *call) url(hash string) string { return c.base() + "/p/" + hash }
+func (c *call) noteURL(hash string) string { return c.baseURL() + "/p/" + hash }
 
-func (c *call) shortURL(code string) string { return c.base() + "/s/" + code }
+func (c *call) shortURL(code string) string { return c.baseURL() + "/s/" + code }
 
-// flagBody returns a boolean in the form that the API's answers use: 1 or 0.
-func flagBody(v bool) int {
+// boolJSON returns a boolean in the form that the API's answers use: 1 or 0.
+func boolJSON(v bool) int {
 	if v {
 		return 1
 	}
 	return 0
 }
 
-// readRequest returns the id of the requested note, and a NoteReader with the caller and the password that was
+// parseReadRequest returns the id of the requested note, and a NoteReader with the caller and the password that was
 // sent.
-func (c *call) readRequest() (hash string, r notes.NoteReader, err error) {
-	in := c.fields.input()
-	r.Caller, hash = c.caller, in.hash()
-	if r.Password = web.HeaderText(c.r.Header.Get("X-Paste-Password")); r.Password == "" {
+func (c *call) parseReadRequest() (hash string, r notes.NoteReader, err error) {
+	in := c.fields.newParser()
+	r.Caller, hash = c.caller, in.parseNoteID()
+	if r.Password = web.HeaderToUTF8(c.r.Header.Get("X-Paste-Password")); r.Password == "" {
 		r.Password = in.text("password")
 	}
 	return hash, r, in.err
 }
 
-// view reads a paste. That increments its view count, and deletes it if it is burn-after-reading. For a HEAD
-// request, view only checks access, sends the response itself, and returns nil.
-func (c *call) view(contentType string) (*notes.NoteView, error) {
-	hash, r, err := c.readRequest()
+// readAndCountView reads a paste. That increments its view count, and deletes it if it is burn-after-reading. For a
+// HEAD request, readAndCountView only checks access, sends the response itself, and returns nil.
+func (c *call) readAndCountView(contentType string) (*notes.NoteView, error) {
+	hash, r, err := c.parseReadRequest()
 	if err != nil {
 		return nil, err
 	}
@@ -94,21 +94,21 @@ func (c *call) view(contentType string) (*notes.NoteView, error) {
 }
 
 func (c *call) readPaste() error {
-	v, err := c.view(jsonType)
+	v, err := c.readAndCountView(jsonType)
 	if v == nil {
 		return err
 	}
 	defer v.Close()
 	n := v.Note
 	head, tail := pasteHead{n.Hash, web.OrNull(n.Title)}, pasteTail{
-		Language: n.Language, Privacy: privacyWord(n.Privacy), BurnAfterRead: flagBody(n.Burn), ShortURL: c.shortURL(n.Code),
-		CreatedAt: stamp(n.Created), ExpireAt: stampOrNull(n.Expires), ViewCount: v.Views,
+		Language: n.Language, Privacy: privacyName(n.Privacy), BurnAfterRead: boolJSON(n.Burn), ShortURL: c.shortURL(n.Code),
+		CreatedAt: formatTime(n.Created), ExpireAt: formatTimeOrNull(n.Expires), ViewCount: v.Views,
 	}
 	if v.Owner != nil {
 		tail.Owner = &userBody{v.Owner.Number, v.Owner.Name}
 	}
-	before, after := string(web.JSON(head)), string(web.JSON(tail))
-	return c.respondAround(`{"ok":true,"paste":`+before[:len(before)-1]+`,"content":`, v.Content, ","+after[1:]+"}")
+	before, after := string(web.EncodeJSON(head)), string(web.EncodeJSON(tail))
+	return c.respondWithStreamedContent(`{"ok":true,"paste":`+before[:len(before)-1]+`,"content":`, v.Content, ","+after[1:]+"}")
 }
 
 // textType is the Content-Type with which the endpoint raw.php sends a paste.
@@ -117,7 +117,7 @@ const textType = "text/plain; charset=utf-8"
 // serveRawPaste responds with nothing but the content. It ignores Range and conditional headers, because a client
 // that got only part of a burn-after-reading note could not ask for the rest.
 func (c *call) serveRawPaste() error {
-	v, err := c.view(textType)
+	v, err := c.readAndCountView(textType)
 	if v == nil {
 		return err
 	}
@@ -131,28 +131,28 @@ func (c *call) serveRawPaste() error {
 }
 
 func (c *call) createPaste() error {
-	in := c.fields.input()
-	n := in.newNote(c.settings.ContentMaxBytes)
+	in := c.fields.newParser()
+	n := in.parseNewNote(c.settings.ContentMaxBytes)
 	in.fail(c.rejectProtections())
 	if in.err != nil {
 		return in.err
 	}
 	made, err := c.service().Notes.CreateNote(c.r.Context(), c.caller, n)
-	return c.respond(pasteMade{true, made.Hash, c.url(made.Hash), c.shortURL(made.Code)}, err)
+	return c.respond(pasteMade{true, made.Hash, c.noteURL(made.Hash), c.shortURL(made.Code)}, err)
 }
 
 func (c *call) editPaste() error {
-	in := c.fields.input()
-	hash, e := in.noteEdit(c.settings.ContentMaxBytes)
+	in := c.fields.newParser()
+	hash, e := in.parseNoteEdit(c.settings.ContentMaxBytes)
 	in.fail(c.rejectProtections())
 	if in.err != nil {
 		return in.err
 	}
-	if err := c.rejectLateBurn(hash); err != nil {
+	if err := c.rejectBurnOnEdit(hash); err != nil {
 		return err
 	}
 	edited, err := c.service().Notes.EditNote(c.r.Context(), c.caller, hash, e)
-	return c.respond(pasteEdited{true, edited.Hash, c.url(edited.Hash)}, err)
+	return c.respond(pasteEdited{true, edited.Hash, c.noteURL(edited.Hash)}, err)
 }
 
 // rejectProtections returns an error if a write requests a protection under another API's name, or outside the body.
@@ -160,37 +160,37 @@ func (c *call) rejectProtections() error {
 	applied := []string{"password", "burn_after_read", "privacy", "expiry"}
 	inBody := slices.DeleteFunc(slices.Clone(applied), func(name string) bool {
 		v := c.fields[fieldName(name)]
-		return !formfields.Protects(name, v.text+string(v.raw))
+		return !formfields.RequestsProtection(name, v.text+string(v.raw))
 	})
 	// A client may edit a paste by sending back its response, in which expire_at only describes the paste.
-	if c.fields.sent("hash") && c.fields.sent("created_at") {
+	if c.fields.hasValue("hash") && c.fields.hasValue("created_at") {
 		applied = append(applied, "expire_at")
 	}
 	if err := rejectBodyProtections(c.r.Header.Get("Content-Type"), c.raw, applied); err != nil {
 		return err
 	}
 	// X-Paste-Password opens an existing paste, and clients may send it with every request.
-	if c.fields.sent("hash") || c.fields.sent("password") {
+	if c.fields.hasValue("hash") || c.fields.hasValue("password") {
 		inBody = append(inBody, "X-Paste-Password")
 	}
 	return formfields.RejectProtections(c.r, inBody...)
 }
 
-// rejectLateBurn returns an error if an edit turns on burn_after_read, which only a new paste can have.
-func (c *call) rejectLateBurn(hash string) error {
-	if !c.fields.input().parseFlag("burn_after_read", false) {
+// rejectBurnOnEdit returns an error if an edit turns on burn_after_read, which only a new paste can have.
+func (c *call) rejectBurnOnEdit(hash string) error {
+	if !c.fields.newParser().parseBool("burn_after_read", false) {
 		return nil
 	}
 	n, err := c.service().Notes.CheckNote(c.r.Context(), notes.NoteReader{Caller: c.caller}, hash)
 	if err == nil && !n.Burn {
-		return formfields.UnsupportedProtection("burn_after_read")
+		return formfields.UnsupportedProtectionError("burn_after_read")
 	}
 	return err
 }
 
 func (c *call) deletePaste() error {
-	in := c.fields.input()
-	hash := in.hash()
+	in := c.fields.newParser()
+	hash := in.parseNoteID()
 	if in.err != nil {
 		return in.err
 	}

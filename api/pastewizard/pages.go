@@ -86,16 +86,16 @@ type tokenRow struct {
 // Scopes returns the token's scopes as text.
 func (t tokenRow) Scopes() string { return strings.Join(t.Key.Scopes, ", ") }
 
-// Limit returns the token's limit of requests per minute as text.
-func (t tokenRow) Limit() string {
+// RateLimitText returns the token's limit of requests per minute as text.
+func (t tokenRow) RateLimitText() string {
 	if t.RatePerMinute == 0 {
 		return "unlimited"
 	}
 	return strconv.FormatInt(t.RatePerMinute, 10)
 }
 
-// Choice returns the checkboxes with which an administrator edits the token's scopes.
-func (t tokenRow) Choice() scopeBoxes { return scopeBoxes{adminScopes, t.Key.Scopes} }
+// ScopeBoxes returns the checkboxes with which an administrator edits the token's scopes.
+func (t tokenRow) ScopeBoxes() scopeBoxes { return scopeBoxes{adminScopes, t.Key.Scopes} }
 
 // Scopes that users and administrators can give to tokens.
 var (
@@ -138,7 +138,7 @@ type filter struct{ Name, Label, Value, Example string }
 
 // newPages parses the templates.
 func newPages(code *highlight.Highlighter) (*pages, error) {
-	parsed, err := site.Parse(pageFiles, "shared.html", template.FuncMap{
+	parsed, err := site.ParseTemplates(pageFiles, "shared.html", template.FuncMap{
 		"day": func(ms int64) string { return time.UnixMilli(ms).UTC().Format(time.DateOnly) },
 	})
 	if err != nil {
@@ -155,18 +155,18 @@ func (p *pages) show(w http.ResponseWriter, r *http.Request, page site.Page) err
 	return p.frame.Show(w, r, framed)
 }
 
-// note sends the page that shows a paste. It never truncates the content, because a burn-after-reading paste
+// showNote sends the page that shows a paste. It never truncates the content, because a burn-after-reading paste
 // can't be read again. Content above highlight.BytesMax is not highlighted but escaped while it is sent, to
 // avoid a copy in memory. If `rendered` is true, Markdown is shown as HTML instead of as source.
-func (p *pages) note(w http.ResponseWriter, r *http.Request, f site.Page, page notePage, content []byte, rendered bool) error {
-	page.Encrypted = encrypted.Is(content)
+func (p *pages) showNote(w http.ResponseWriter, r *http.Request, f site.Page, page notePage, content []byte, rendered bool) error {
+	page.Encrypted = encrypted.IsEncrypted(content)
 	plain := len(content) > highlight.BytesMax || page.Encrypted
 	page.Markdown = page.Language == "markdown" && !plain && !page.Burned
 	if page.Markdown && rendered {
-		page.Prose, _ = p.prose.Render(r.Context(), highlight.Text(content))
+		page.Prose, _ = p.prose.Render(r.Context(), highlight.NormalizeText(content))
 	}
 	if !plain && page.Prose == "" {
-		page.Listing = p.code.List(r.Context(), highlight.Text(content), highlight.Hint{Language: page.Language})
+		page.Listing = p.code.RenderListing(r.Context(), highlight.NormalizeText(content), highlight.Hint{Language: page.Language})
 	}
 	f.Name, f.Wide, f.Body = "note", true, page
 	f.Text = func(out io.Writer) error {

@@ -59,14 +59,14 @@ func samplePages(tb testing.TB) []samplePage {
 	note := func(name string, page notePage, content string) samplePage {
 		return samplePage{name, func(p *pages, w http.ResponseWriter, r *http.Request, at site.Site) error {
 			page.Hash, page.Now, page.Size = "Ab3Xy9Qk", at.Now, int64(len(content))
-			return p.note(w, r, site.Page{Site: at, Title: name + evil}, page, []byte(content), name == "note-prose")
+			return p.showNote(w, r, site.Page{Site: at, Title: name + evil}, page, []byte(content), name == "note-prose")
 		}}
 	}
 	soon := sampleTime + 600_000
-	filters := logFilters(fields{"endpoint": textOf(evil), "status": textOf("200")})
+	filters := logFilters(fields{"endpoint": textValue(evil), "status": textValue("200")})
 	return []samplePage{
 		{"problem", func(p *pages, w http.ResponseWriter, r *http.Request, at site.Site) error {
-			return p.frame.ShowProblem(w, r, at, site.Problem{Status: http.StatusGone, Message: "Paste has expired"}, nil)
+			return p.frame.ShowError(w, r, at, site.Problem{Status: http.StatusGone, Message: "Paste has expired"}, nil)
 		}},
 		plain("password", "password", http.StatusForbidden, passwordPage{Hash: "Ab3Xy9Qk"}),
 		plain("password-wrong", "password", http.StatusForbidden, passwordPage{Hash: "Ab3Xy9Qk", Wrong: true}),
@@ -152,7 +152,7 @@ func TestNoteIsShownWhole(t *testing.T) {
 	for _, content := range []string{evil, "a\nb", "\n\n", " ", "\tif a < b && c > d {\n\t}\n", "ümläut\u2028\n🙂", long, long + "1234567890\nthe end"} {
 		w := httptest.NewRecorder()
 		r := httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/", http.NoBody)
-		if err := p.note(w, r, site.Page{}, notePage{Language: "go"}, []byte(content), false); err != nil {
+		if err := p.showNote(w, r, site.Page{}, notePage{Language: "go"}, []byte(content), false); err != nil {
 			t.Fatal(err)
 		}
 		document, err := html.Parse(w.Body)

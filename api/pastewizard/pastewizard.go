@@ -37,7 +37,7 @@ func New(s *node.Service) *Dialect {
 		panic(err) // the templates are part of the program
 	}
 	d := &Dialect{s: s, pages: pages, renderBudget: highlight.NewBudget()}
-	d.forms = d.newForms()
+	d.forms = d.newPageHandler()
 	return d
 }
 
@@ -81,8 +81,8 @@ func (d *Dialect) bodyLimit(method string) web.BodyLimit {
 	return web.BodyLimit{Content: d.s.Notes.NoteBodyLimit}
 }
 
-// find returns the endpoint of a path.
-func find(path string) (e endpoint, known bool) {
+// findEndpoint returns the endpoint of a path.
+func findEndpoint(path string) (e endpoint, known bool) {
 	name, ok := strings.CutPrefix(path, apiPrefix)
 	all := endpoints()
 	i := slices.IndexFunc(all, func(e endpoint) bool { return e.name == name })
@@ -102,16 +102,16 @@ func (d *Dialect) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	c := &call{d: d, w: w, r: r, settings: d.s.Settings().PasteWizard, query: parseForm(r.URL.RawQuery)}
-	c.endpoint, c.known = find(r.URL.Path)
+	c.endpoint, c.known = findEndpoint(r.URL.Path)
 	if c.known {
 		rec.Route = apiPrefix + c.endpoint.name
 	}
 	defer c.close()
-	err := d.bodyLimit(r.Method).Enforce(r, c.run)
+	err := d.bodyLimit(r.Method).Enforce(r, c.dispatch)
 	if err == nil {
 		return
 	}
-	if limited := web.CountAnonymous(r, d.s.Limits, d.s.Config().TrustedProxies); limited != nil {
+	if limited := web.RateLimitAnonymous(r, d.s.Limits, d.s.Config().TrustedProxies); limited != nil {
 		err = limited // no token was accepted
 	}
 	rec.Err = err
@@ -121,26 +121,26 @@ func (d *Dialect) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	d.WriteError(w, r, err)
 }
 
-// run checks a request and calls its endpoint. The order of the checks must not change, because it
+// dispatch checks a request and calls its endpoint. The order of the checks must not change, because it
 // decides which error a client gets.
-func (c *call) run() error {
+func (c *call) dispatch() error {
 	if err := c.authenticate(); err != nil {
 		return err
 	}
 	if !c.known {
-		return &storage.Error{Op: "pastewizard.run", Kind: storage.KindNotFound, Code: web.CodeEndpointNotFound}
+		return &storage.Error{Op: "pastewizard.dispatch", Kind: storage.KindNotFound, Code: web.CodeEndpointNotFound}
 	}
 	if !slices.Contains(c.endpoint.methods, c.r.Method) {
 		c.w.Header().Set("Allow", strings.Join(append(slices.Clone(c.endpoint.methods), http.MethodOptions), ", "))
 		return web.ErrMethodNotAllowed
 	}
 	if !c.caller.Can(c.endpoint.scope) {
-		return refused(storage.KindForbidden, insufficientScope)
+		return clientError(storage.KindForbidden, insufficientScope)
 	}
 	c.fields = c.query
 	if c.r.Method == http.MethodPost {
 		var err error
-		if c.fields, err = c.body(); err != nil {
+		if c.fields, err = c.bodyFields(); err != nil {
 			return err
 		}
 	}

@@ -33,36 +33,37 @@ const (
 	nothingThere = "There is nothing under this link. It may be gone already"
 )
 
-// mayReport returns a not-found error until every node in the cluster runs a version that supports abuse reports.
-func (v *visit) mayReport() error {
+// requireReportSupport returns a not-found error until every node in the cluster runs a version that supports abuse
+// reports.
+func (v *visit) requireReportSupport() error {
 	if !v.service().Abuse.Open() {
-		return refused(storage.KindNotFound, noReports)
+		return clientError(storage.KindNotFound, noReports)
 	}
 	return nil
 }
 
 func (v *visit) showReport() error {
-	if err := v.mayReport(); err != nil {
+	if err := v.requireReportSupport(); err != nil {
 		return err
 	}
-	link := v.query().input().text("link") // "" if it is not valid text
+	link := v.queryFields().newParser().text("link") // "" if it is not valid text
 	return v.render("report", "Report abuse", newReportPage(abuse.NewReport{Link: link}))
 }
 
-func (v *visit) sendReport() error {
-	if err := v.mayReport(); err != nil {
+func (v *visit) submitReport() error {
+	if err := v.requireReportSupport(); err != nil {
 		return err
 	}
-	form, err := v.form()
+	form, err := v.readForm()
 	if err != nil {
 		return err
 	}
-	in := form.input()
+	in := form.newParser()
 	r := abuse.NewReport{Link: in.text("link"), Reason: in.text("reason"), Contact: in.text("contact")}
 	if in.err != nil {
 		return in.err
 	}
-	err = v.service().Abuse.Report(v.R.Context(), v.addr(), r)
+	err = v.service().Abuse.Report(v.R.Context(), v.clientAddr(), r)
 	if err == nil {
 		return v.render("report", "Thank you", reportPage{Sent: true})
 	}
@@ -76,6 +77,6 @@ func (v *visit) sendReport() error {
 	default:
 		return err
 	}
-	status, _ := explain(err)
-	return v.renderAs(status, "report", "Report abuse", page)
+	status, _ := errorResponse(err)
+	return v.renderWithStatus(status, "report", "Report abuse", page)
 }

@@ -36,12 +36,12 @@ func (c *call) respondHead(contentType string) {
 // contentStep is the size of the write buffer for content, in bytes.
 const contentStep = 32 << 10
 
-// respondAround responds with JSON in three pieces: `before`, then `content` as a JSON string, then `after`. It
-// escapes content while writing instead of copying it, since it may be large.
-func (c *call) respondAround(before string, content []byte, after string) error {
-	quoted, err := writeQuoted(io.Discard, content)
+// respondWithStreamedContent responds with JSON in three pieces: `before`, then `content` as a JSON string, then
+// `after`. It escapes content while writing instead of copying it, since it may be large.
+func (c *call) respondWithStreamedContent(before string, content []byte, after string) error {
+	quoted, err := writeJSONString(io.Discard, content)
 	if err != nil {
-		return storage.E("pastewizard.respondAround", storage.KindInternal, err)
+		return storage.E("pastewizard.respondWithStreamedContent", storage.KindInternal, err)
 	}
 	h := c.w.Header()
 	h.Set("Content-Type", jsonType)
@@ -49,15 +49,15 @@ func (c *call) respondAround(before string, content []byte, after string) error 
 	c.w.WriteHeader(http.StatusOK)
 	out := bufio.NewWriterSize(c.w, contentStep)
 	_, _ = out.WriteString(before)
-	_, _ = writeQuoted(out, content)
+	_, _ = writeJSONString(out, content)
 	_, _ = out.WriteString(after)
 	_ = out.Flush() // writes fail only if the connection is broken
 	return nil
 }
 
-// writeQuoted writes text, which must be UTF-8, as a JSON string. size is the full
+// writeJSONString writes text, which must be UTF-8, as a JSON string. size is the full
 // length in bytes, even if a write fails.
-func writeQuoted(w io.Writer, text []byte) (size int64, err error) {
+func writeJSONString(w io.Writer, text []byte) (size int64, err error) {
 	put := func(b []byte) {
 		size += int64(len(b))
 		if err == nil {
@@ -71,7 +71,7 @@ func writeQuoted(w io.Writer, text []byte) (size int64, err error) {
 			continue
 		}
 		put(text[plain:at])
-		put(escaped(c))
+		put(jsonEscape(c))
 		plain = at + 1
 	}
 	put(text[plain:])
@@ -79,8 +79,8 @@ func writeQuoted(w io.Writer, text []byte) (size int64, err error) {
 	return size, err
 }
 
-// escaped returns the JSON escape for a control character, a quote or a backslash.
-func escaped(c byte) []byte {
+// jsonEscape returns the JSON escape for a control character, a quote or a backslash.
+func jsonEscape(c byte) []byte {
 	switch c {
 	case '\n':
 		return []byte(`\n`)

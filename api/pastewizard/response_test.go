@@ -15,21 +15,21 @@ func TestWriteQuoted(t *testing.T) {
 		"": `""`, "a/b <b>&é\u2028\x7f": `"a/b <b>&é` + "\u2028\x7f" + `"`, "\"\\\n\r\t\b\x00\x1f": `"\"\\\n\r\t\u0008\u0000\u001f"`,
 	} {
 		var b bytes.Buffer
-		size, err := writeQuoted(&b, []byte(text))
+		size, err := writeJSONString(&b, []byte(text))
 		if err != nil || b.String() != want || size != int64(b.Len()) {
 			t.Errorf("%q is %s (%d bytes, %v), want %s", text, &b, size, err, want)
 		}
 	}
 }
 
-// writeQuoted returns the full size even if writing fails.
+// writeJSONString returns the full size even if writing fails.
 func TestWriteQuotedToNobody(t *testing.T) {
 	t.Parallel()
 	gone, in := io.Pipe()
 	if err := gone.Close(); err != nil {
 		t.Fatal(err)
 	}
-	if size, err := writeQuoted(in, []byte("a\nb")); size != int64(len(`"a\nb"`)) || !errors.Is(err, io.ErrClosedPipe) {
+	if size, err := writeJSONString(in, []byte("a\nb")); size != int64(len(`"a\nb"`)) || !errors.Is(err, io.ErrClosedPipe) {
 		t.Error(size, err)
 	}
 }
@@ -43,7 +43,7 @@ func FuzzWriteQuoted(f *testing.F) {
 			return
 		}
 		var b bytes.Buffer
-		size, err := writeQuoted(&b, text)
+		size, err := writeJSONString(&b, text)
 		if err != nil || size != int64(b.Len()) {
 			t.Fatalf("%q: %d bytes of %d, %v", text, size, b.Len(), err)
 		}

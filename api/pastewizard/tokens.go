@@ -41,8 +41,8 @@ type tokenRevoked struct {
 	Revoked bool `json:"revoked"`
 }
 
-// user returns an account's public id and name. It returns nil (JSON null) if the account no longer exists.
-func (c *call) user(account string) *userBody {
+// publicIdentity returns an account's public id and name. It returns nil (JSON null) if the account no longer exists.
+func (c *call) publicIdentity(account string) *userBody {
 	number, name, found := c.service().Accounts.PublicProfile(account)
 	if !found {
 		return nil
@@ -50,9 +50,9 @@ func (c *call) user(account string) *userBody {
 	return &userBody{number, name}
 }
 
-// account looks up the account with the public number in the field user_id, and returns its internal id. It
+// resolveUserID looks up the account with the public number in the field user_id, and returns its internal id. It
 // returns "" if the field was not sent, or if any field read so far was invalid.
-func (d *Dialect) account(ctx context.Context, caller accounts.Caller, in *input) string {
+func (d *Dialect) resolveUserID(ctx context.Context, caller accounts.Caller, in *input) string {
 	number := in.parseNumber("user_id", 1, numberMax)
 	if number == nil || in.err != nil {
 		return ""
@@ -63,11 +63,11 @@ func (d *Dialect) account(ctx context.Context, caller accounts.Caller, in *input
 }
 
 func (c *call) listTokens() error {
-	in := c.fields.input()
+	in := c.fields.newParser()
 	var q accounts.TokenQuery
 	q.Limit, q.Cursor = in.parsePaging()
-	q.Revoked = in.parseFlag("revoked", false)
-	if q.Account = c.d.account(c.r.Context(), c.caller, in); in.err != nil {
+	q.Revoked = in.parseBool("revoked", false)
+	if q.Account = c.d.resolveUserID(c.r.Context(), c.caller, in); in.err != nil {
 		return in.err
 	}
 	page, err := c.service().Accounts.Tokens(c.r.Context(), c.caller, q)
@@ -77,17 +77,17 @@ func (c *call) listTokens() error {
 	list := tokenList{OK: true, Tokens: []tokenBody{}, NextCursor: web.OrNull(page.Next)}
 	for _, k := range page.Items {
 		list.Tokens = append(list.Tokens, tokenBody{
-			TokenID: k.Number, Name: k.Name, User: c.user(k.Account), Scopes: k.Scopes, RateLimitPerMinute: k.RatePerMinute,
-			CreatedAt: stamp(k.Created), RevokedAt: stampOrNull(k.Revoked),
+			TokenID: k.Number, Name: k.Name, User: c.publicIdentity(k.Account), Scopes: k.Scopes, RateLimitPerMinute: k.RatePerMinute,
+			CreatedAt: formatTime(k.Created), RevokedAt: formatTimeOrNull(k.Revoked),
 		})
 	}
 	return c.respond(list, nil)
 }
 
 func (c *call) createToken() error {
-	in := c.fields.input()
+	in := c.fields.newParser()
 	t := accounts.NewToken{Name: in.parseName(), Scopes: in.parseScopes(), RatePerMinute: in.parseNumber("rate_limit_per_minute", 0, rateMax)}
-	if t.Account = c.d.account(c.r.Context(), c.caller, in); in.err != nil {
+	if t.Account = c.d.resolveUserID(c.r.Context(), c.caller, in); in.err != nil {
 		return in.err
 	}
 	key, token, err := c.service().Accounts.CreateToken(c.r.Context(), c.caller, t)
@@ -95,10 +95,10 @@ func (c *call) createToken() error {
 }
 
 func (c *call) editToken() error {
-	in := c.fields.input()
+	in := c.fields.newParser()
 	number := in.parseTokenID()
 	p := accounts.TokenPatch{
-		Name: optional(in, "name", in.parseName), Scopes: optional(in, "scopes", in.parseScopes), RatePerMinute: in.parseNumber("rate_limit_per_minute", 0, rateMax),
+		Name: parseIfSent(in, "name", in.parseName), Scopes: parseIfSent(in, "scopes", in.parseScopes), RatePerMinute: in.parseNumber("rate_limit_per_minute", 0, rateMax),
 	}
 	if in.err != nil {
 		return in.err
@@ -108,7 +108,7 @@ func (c *call) editToken() error {
 }
 
 func (c *call) revokeToken() error {
-	in := c.fields.input()
+	in := c.fields.newParser()
 	number := in.parseTokenID()
 	if in.err != nil {
 		return in.err

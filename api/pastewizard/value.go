@@ -36,7 +36,7 @@ func (n *fieldName) UnmarshalText(name []byte) error {
 // calls read only for a field that it sets.
 func (f fields) add(name string, read func() string) {
 	if _, again := f[fieldName(name)]; !again && slices.Contains(fieldNames, name) {
-		f[fieldName(name)] = textOf(read())
+		f[fieldName(name)] = textValue(read())
 	}
 }
 
@@ -56,8 +56,8 @@ const (
 	valueOther // a number, a boolean, a list or an object of JSON
 )
 
-// textOf wraps a string as a field value, and marks it as bad if it is not valid UTF-8.
-func textOf(s string) value { return value{kind: valueText, text: s, bad: !utf8.ValidString(s)} }
+// textValue wraps a string as a field value, and marks it as bad if it is not valid UTF-8.
+func textValue(s string) value { return value{kind: valueText, text: s, bad: !utf8.ValidString(s)} }
 
 // UnmarshalJSON sets v from JSON. It decodes a string only once, since the string may be large. It sets v.bad
 // if the string has invalid characters, which encoding/json silently replaces with U+FFFD.

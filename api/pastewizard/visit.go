@@ -35,14 +35,14 @@ type pageRoute struct {
 
 func pageRoutes() []pageRoute {
 	return []pageRoute{
-		{notePattern, loginOptional, (*visit).showNote, (*visit).openNote},
-		{"/s/:code", loginOptional, (*visit).followCode, nil},
+		{notePattern, loginOptional, (*visit).showNote, (*visit).submitNoteForm},
+		{"/s/:code", loginOptional, (*visit).redirectShortCode, nil},
 		{loginPath, loginIgnored, (*visit).showLogin, (*visit).login},
 		{logoutPath, loginIgnored, nil, (*visit).logout},
-		{keysPath, loginRequired, (*visit).showKeys, (*visit).changeKeys},
-		{tokensPath, adminRequired, (*visit).showTokens, (*visit).changeTokens},
+		{keysPath, loginRequired, (*visit).showKeys, (*visit).submitKeysForm},
+		{tokensPath, adminRequired, (*visit).showTokens, (*visit).submitAdminTokensForm},
 		{logsPath, adminRequired, (*visit).showLogs, nil},
-		{reportPath, loginIgnored, (*visit).showReport, (*visit).sendReport},
+		{reportPath, loginIgnored, (*visit).showReport, (*visit).submitReport},
 	}
 }
 
@@ -58,26 +58,26 @@ const (
 	logsPath   = "/admin/api_logs"
 )
 
-// newForms returns the handler of the HTML pages.
-func (d *Dialect) newForms() *forms.Handler {
+// newPageHandler returns the handler of the HTML pages.
+func (d *Dialect) newPageHandler() *forms.Handler {
 	var all []forms.Page
 	for _, rt := range pageRoutes() {
-		all = append(all, forms.Page{Pattern: rt.pattern, Show: d.guard(rt.access, rt.show), Post: d.guard(rt.access, rt.post)})
+		all = append(all, forms.Page{Pattern: rt.pattern, Show: d.requireLogin(rt.access, rt.show), Post: d.requireLogin(rt.access, rt.post)})
 	}
 	return forms.New(forms.Options{
-		Name: accounts.APIPasteWizard, Pages: d.pages.frame, Address: d.addressOf, Now: d.s.Now, Enter: d.enter, WriteError: d.WritePageError,
+		Name: accounts.APIPasteWizard, Pages: d.pages.frame, Address: d.siteAddress, Now: d.s.Now, Enter: d.prepareVisit, WriteError: d.WritePageError,
 	}, all)
 }
 
-// enter fills in the footer of a page. The pages differ in the login that they need, so guard reads it.
-func (d *Dialect) enter(v *forms.Visit) (login string, err error) {
+// prepareVisit fills in the footer of a page. The pages differ in the login that they need, so guard reads it.
+func (d *Dialect) prepareVisit(v *forms.Visit) (login string, err error) {
 	v.Reports, v.Contact = d.s.Abuse.Open(), d.s.Settings().Contact
-	v.Visitor = site.Logins{Accounts: d.s.Accounts}.Visitor(v.Caller)
+	v.Visitor = site.Logins{Accounts: d.s.Accounts}.HeaderInfo(v.Caller)
 	return "", nil
 }
 
-// guard returns a handler that calls handle if the visitor's login suffices. It returns nil if handle is nil.
-func (d *Dialect) guard(need access, handle func(*visit) error) func(*forms.Visit) error {
+// requireLogin returns a handler that calls handle if the visitor's login suffices. It returns nil if handle is nil.
+func (d *Dialect) requireLogin(need access, handle func(*visit) error) func(*forms.Visit) error {
 	if handle == nil {
 		return nil
 	}
@@ -98,7 +98,7 @@ const adminsOnly = "This page is for administrators"
 
 // WritePageError writes an error as a page.
 func (d *Dialect) WritePageError(w http.ResponseWriter, r *http.Request, err error) {
-	status, message := explain(err)
+	status, message := errorResponse(err)
 	switch status {
 	case http.StatusUnauthorized:
 		status = http.StatusForbidden // 401 needs WWW-Authenticate, but pages take credentials from a form
@@ -106,9 +106,9 @@ func (d *Dialect) WritePageError(w http.ResponseWriter, r *http.Request, err err
 		web.SetRetryAfter(w.Header(), err)
 	}
 	v := &visit{Visit: d.forms.NewVisit(w, r, nil), d: d}
-	_, _ = d.enter(v.Visit) // never fails
-	_ = v.identify()        // on failure, the page is shown without the user's name
-	if d.pages.frame.ShowProblem(w, r, v.Site, site.Problem{Status: status, Message: message}, err) != nil {
+	_, _ = d.prepareVisit(v.Visit) // never fails
+	_ = v.loadLogin()              // on failure, the page is shown without the user's name
+	if d.pages.frame.ShowError(w, r, v.Site, site.Problem{Status: status, Message: message}, err) != nil {
 		w.WriteHeader(http.StatusInternalServerError)
 	}
 }
@@ -124,7 +124,7 @@ func (v *visit) service() *node.Service { return v.d.s }
 
 func (v *visit) isHead() bool { return v.R.Method == http.MethodHead }
 
-func (v *visit) addr() netip.Addr {
+func (v *visit) clientAddr() netip.Addr {
 	return web.ClientAddr(v.R, v.service().Config().TrustedProxies)
 }
 
@@ -134,12 +134,12 @@ func (v *visit) authorize(need access) (admitted bool, err error) {
 	if need == loginIgnored {
 		return true, nil
 	}
-	if err := v.identify(); err != nil {
+	if err := v.loadLogin(); err != nil {
 		return false, err
 	}
 	if need == adminRequired && !v.Caller.Can(meta.TokenAdmin) && v.service().Settings().AdminAPI {
-		if c, expires := v.logins().Operator(v.R); c.Operator {
-			v.Caller, v.Visitor = c, site.OperatorVisitor(v.Now, expires)
+		if c, expires := v.logins().CurrentOperator(v.R); c.Operator {
+			v.Caller, v.Visitor = c, site.OperatorHeaderInfo(v.Now, expires)
 			v.Tabs, v.Numbers = site.OperatorTabs(v.service().Health())
 			return true, nil
 		}
@@ -150,11 +150,11 @@ func (v *visit) authorize(need access) (admitted bool, err error) {
 	case v.Caller.Account == "":
 		return false, v.redirect(v.redirectStatus(), loginPath+"?"+url.Values{"to": {v.R.URL.Path}}.Encode())
 	case !v.Caller.Can(meta.TokenRead) && !v.Caller.Can(meta.TokenWrite):
-		return false, refused(storage.KindForbidden, insufficientScope)
+		return false, clientError(storage.KindForbidden, insufficientScope)
 	case need == adminRequired && !v.Caller.Can(meta.TokenAdmin):
-		return false, refused(storage.KindForbidden, adminsOnly)
+		return false, clientError(storage.KindForbidden, adminsOnly)
 	}
-	v.Tabs = site.Tabs(v.Caller)
+	v.Tabs = site.UserTabs(v.Caller)
 	return true, nil
 }
 
@@ -170,7 +170,7 @@ func (v *visit) redirectStatus() int {
 // redirect responds with a redirect to another route of this site.
 func (v *visit) redirect(status int, route string) error {
 	h := v.W.Header()
-	site.SetHeaders(h)
+	site.SetPageHeaders(h)
 	h.Del("Content-Type")
 	h.Set("Cache-Control", "no-store") // as in earlier releases
 	h.Set("Location", v.At.Prefix+route)
@@ -180,10 +180,10 @@ func (v *visit) redirect(status int, route string) error {
 }
 
 func (v *visit) render(name, title string, body any) error {
-	return v.renderAs(http.StatusOK, name, title, body)
+	return v.renderWithStatus(http.StatusOK, name, title, body)
 }
 
-func (v *visit) renderAs(status int, name, title string, body any) error {
+func (v *visit) renderWithStatus(status int, name, title string, body any) error {
 	page := v.NewPage(name, title, body)
 	page.Status = status
 	return v.d.pages.show(v.W, v.R, page)
@@ -192,8 +192,8 @@ func (v *visit) renderAs(status int, name, title string, body any) error {
 // pageFormMax is the largest body of a form, in bytes.
 const pageFormMax = 64 << 10
 
-// form reads the fields of a form in the body.
-func (v *visit) form() (fields, error) {
+// readForm reads the fields of a form in the body.
+func (v *visit) readForm() (fields, error) {
 	body, _, err := readBody(v.R, pageFormMax, func(int64) (func(), error) { return func() {}, nil })
 	if err != nil {
 		return nil, err
@@ -201,8 +201,8 @@ func (v *visit) form() (fields, error) {
 	return parseBody(v.R.Header.Get("Content-Type"), body)
 }
 
-// query reads the fields of a form in the URL.
-func (v *visit) query() fields { return parseForm(v.R.URL.RawQuery).dropBlank() }
+// queryFields reads the fields of a form in the URL.
+func (v *visit) queryFields() fields { return parseForm(v.R.URL.RawQuery).dropBlank() }
 
 // dropBlank removes blank fields from f and returns f. Browsers submit every input of a form, even those that
 // the user left empty.
@@ -211,9 +211,9 @@ func (f fields) dropBlank() fields {
 	return f
 }
 
-// addressOf returns the address of the pages: the setting base_url or, if that is empty, the address
+// siteAddress returns the address of the pages: the setting base_url or, if that is empty, the address
 // in the request.
-func (d *Dialect) addressOf(r *http.Request) site.Address {
+func (d *Dialect) siteAddress(r *http.Request) site.Address {
 	cfg := d.s.Config()
-	return site.AddressOf(r, cfg, d.s.Settings().PasteWizard.BaseURL, cfg.PasteBaseURL)
+	return site.BaseAddress(r, cfg, d.s.Settings().PasteWizard.BaseURL, cfg.PasteBaseURL)
 }

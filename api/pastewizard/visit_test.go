@@ -14,7 +14,7 @@ func TestAfterLogin(t *testing.T) {
 		"//evil.example/": site.DashboardPath, "https://evil.example": site.DashboardPath, "/p/Ab3Xy9Qk": site.DashboardPath, "/dashboard.evil.example": site.DashboardPath,
 		"/dashboard/../u/abc": site.DashboardPath, "/dashboard/files?kind=upload": "/dashboard/files?kind=upload",
 	} {
-		if got := AfterLogin(to); got != want {
+		if got := PathAfterLogin(to); got != want {
 			t.Errorf("%q leads to %q", to, got)
 		}
 	}

@@ -81,11 +81,11 @@ func newBody(r *http.Request, sign *signature, ofBody bool) (*body, error) {
 	if text := r.Header.Get("X-Amz-Decoded-Content-Length"); text != "" {
 		size, ok := web.ParseUint(text, 1<<62)
 		if !ok {
-			return nil, invalid("x-amz-decoded-content-length", "must be a number of bytes")
+			return nil, invalidArgumentError("x-amz-decoded-content-length", "must be a number of bytes")
 		}
 		b.size = size
 	}
-	if err := b.unframe(sign); err != nil {
+	if err := b.setUpDecoding(sign); err != nil {
 		return nil, err
 	}
 	if values := r.Header["Content-Md5"]; values != nil { // an empty value is refused, not ignored
@@ -109,18 +109,18 @@ func newBody(r *http.Request, sign *signature, ofBody bool) (*body, error) {
 	return b, nil
 }
 
-// compute makes the server calculate a checksum with the given algorithm, which b.finish then returns. It does
+// enableChecksum makes the server calculate a checksum with the given algorithm, which b.verify then returns. It does
 // nothing if the client sends a checksum itself.
-func (b *body) compute(algorithm string) {
+func (b *body) enableChecksum(algorithm string) {
 	if create := objects.Hashes[algorithm]; create != nil && b.checksum == nil {
 		b.algorithm, b.checksum, b.own = algorithm, create(), true
 		b.hashes = io.MultiWriter(b.hashes, b.checksum)
 	}
 }
 
-// unframe sets up how the body is read, according to the header X-Amz-Content-Sha256. That header announces an
+// setUpDecoding sets up how the body is read, according to the header X-Amz-Content-Sha256. That header announces an
 // aws-chunked body to decode, a SHA-256 hash to verify, or an unsigned body.
-func (b *body) unframe(sign *signature) error {
+func (b *body) setUpDecoding(sign *signature) error {
 	chunks := func(signed *signature, trailing bool) {
 		c := newChunkReader(b.content, signed, trailing)
 		b.content, b.trailer = c, c.trailer
@@ -135,10 +135,10 @@ func (b *body) unframe(sign *signature) error {
 		chunks(nil, true)
 	default:
 		if strings.HasPrefix(sign.payload, "STREAMING-") {
-			return unsupported("this value of x-amz-content-sha256")
+			return unsupportedError("this value of x-amz-content-sha256")
 		}
 		if sum, err := hex.DecodeString(sign.payload); err != nil || len(sum) != sha256.Size {
-			return invalid("x-amz-content-sha256", "must be a SHA-256 in hexadecimal, or "+unsignedPayload)
+			return invalidArgumentError("x-amz-content-sha256", "must be a SHA-256 in hexadecimal, or "+unsignedPayload)
 		}
 		b.sha, b.sha256 = sha256.New(), strings.ToLower(sign.payload)
 	}
@@ -153,7 +153,7 @@ func (b *body) chooseChecksum(h http.Header) error {
 	}
 	for _, name := range announced {
 		if algorithm, ok := strings.CutPrefix(name, strings.ToLower(checksumHeader)); ok && objects.Hashes[algorithm] == nil {
-			return unsupported(name)
+			return unsupportedError(name)
 		}
 	}
 	for algorithm, create := range objects.Hashes {
@@ -163,14 +163,14 @@ func (b *body) chooseChecksum(h http.Header) error {
 			continue
 		}
 		if b.algorithm != "" || value != "" && trailing {
-			return invalid("x-amz-checksum-"+algorithm, "must be the only checksum of the request")
+			return invalidArgumentError("x-amz-checksum-"+algorithm, "must be the only checksum of the request")
 		}
 		b.algorithm, b.checksum, b.expected = algorithm, create(), value
 	}
 	for _, name := range slices.Concat(announced, slices.Collect(maps.Keys(h))) {
 		algorithm, ok := strings.CutPrefix(http.CanonicalHeaderKey(name), checksumHeader)
 		if ok && objects.Hashes[strings.ToLower(algorithm)] == nil && !slices.Contains(aboutChecksums, algorithm) {
-			return unsupported(strings.ToLower(name))
+			return unsupportedError(strings.ToLower(name))
 		}
 	}
 	return nil
@@ -186,29 +186,29 @@ func (b *body) Read(p []byte) (int, error) {
 	_, _ = b.hashes.Write(p[:n]) // hashes never fail
 	switch {
 	case b.size >= 0 && b.read > b.size:
-		b.failed = incomplete("The body has more bytes than announced")
+		b.failed = incompleteBodyError("The body has more bytes than announced")
 	case errors.Is(err, io.EOF):
 		b.ended = true
 		if b.size < 0 || b.read == b.size {
 			return n, io.EOF
 		}
-		b.failed = incomplete("The body has fewer bytes than announced")
+		b.failed = incompleteBodyError("The body has fewer bytes than announced")
 	case err != nil:
 		b.failed = err
 		if _, ours := errors.AsType[*storage.Error](err); !ours {
-			b.failed = cutOff(err)
+			b.failed = truncatedBodyError(err)
 		}
 	}
 	return n, b.failed
 }
 
-func incomplete(text string) error {
-	return &storage.Error{Op: "s3.incomplete", Kind: storage.KindInvalid, Code: codeIncomplete, Text: text}
+func incompleteBodyError(text string) error {
+	return &storage.Error{Op: "s3.incompleteBodyError", Kind: storage.KindInvalid, Code: codeIncomplete, Text: text}
 }
 
-// finish verifies the content against the size and checksums in the request, and returns the ETag and the client's
-// checksum. The caller must have read the content. If finish returns an error, the content must not be stored.
-func (b *body) finish() (etag string, sum meta.ObjectChecksum, err error) {
+// verify verifies the content against the size and checksums in the request, and returns the ETag and the client's
+// checksum. The caller must have read the content. If verify returns an error, the content must not be stored.
+func (b *body) verify() (etag string, sum meta.ObjectChecksum, err error) {
 	if !b.ended && b.failed == nil { // the caller may have stopped at the announced size, before the trailer
 		_, _ = b.Read(make([]byte, 1)) // sets failed or ended
 	}
@@ -216,21 +216,21 @@ func (b *body) finish() (etag string, sum meta.ObjectChecksum, err error) {
 		return "", sum, b.failed
 	}
 	if !b.ended {
-		return "", sum, incomplete("The body has more bytes than announced")
+		return "", sum, incompleteBodyError("The body has more bytes than announced")
 	}
 	digest := b.md5.Sum(nil)
 	if b.contentMD5 != nil && !bytes.Equal(digest, b.contentMD5) {
-		return "", sum, badDigest("Content-MD5")
+		return "", sum, badDigestError("Content-MD5")
 	}
 	if b.sha != nil && hex.EncodeToString(b.sha.Sum(nil)) != b.sha256 {
-		return "", sum, &storage.Error{Op: "s3.finish", Kind: storage.KindInvalid, Code: codeBadSHA256, Field: "x-amz-content-sha256"}
+		return "", sum, &storage.Error{Op: "s3.verify", Kind: storage.KindInvalid, Code: codeBadSHA256, Field: "x-amz-content-sha256"}
 	}
 	sum, err = b.verifyChecksum()
 	return hex.EncodeToString(digest), sum, err
 }
 
-func badDigest(header string) error {
-	return &storage.Error{Op: "s3.badDigest", Kind: storage.KindInvalid, Code: codeBadDigest, Field: header}
+func badDigestError(header string) error {
+	return &storage.Error{Op: "s3.badDigestError", Kind: storage.KindInvalid, Code: codeBadDigest, Field: header}
 }
 
 // verifyChecksum compares the client's checksum with the computed one. It also rejects a checksum in the body's
@@ -239,7 +239,7 @@ func (b *body) verifyChecksum() (meta.ObjectChecksum, error) {
 	for name, values := range b.trailer {
 		algorithm, ok := strings.CutPrefix(name, checksumHeader)
 		if algorithm = strings.ToLower(algorithm); ok && (algorithm != b.algorithm || b.own || len(values) > 1) {
-			return meta.ObjectChecksum{}, badDigest(strings.ToLower(name) + ", which x-amz-trailer does not announce")
+			return meta.ObjectChecksum{}, badDigestError(strings.ToLower(name) + ", which x-amz-trailer does not announce")
 		}
 	}
 	if b.checksum == nil {
@@ -250,14 +250,14 @@ func (b *body) verifyChecksum() (meta.ObjectChecksum, error) {
 	}
 	sum := meta.ObjectChecksum{Algorithm: b.algorithm, Value: base64.StdEncoding.EncodeToString(b.checksum.Sum(nil))}
 	if !b.own && sum.Value != b.expected {
-		return meta.ObjectChecksum{}, badDigest("x-amz-checksum-" + b.algorithm)
+		return meta.ObjectChecksum{}, badDigestError("x-amz-checksum-" + b.algorithm)
 	}
 	return sum, nil
 }
 
-// cause picks the error to report after storing the body failed with err. If reading the body had failed, it
-// returns that original error, because err only wraps it. Otherwise it returns err.
-func (b *body) cause(err error) error {
+// explainStoreError picks the error to report after storing the body failed with err. If reading the body had failed,
+// it returns that original error, because err only wraps it. Otherwise it returns err.
+func (b *body) explainStoreError(err error) error {
 	if b.failed != nil {
 		return b.failed
 	}

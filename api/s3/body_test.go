@@ -29,7 +29,7 @@ func framed(content []byte, s *signature, chunk int) []byte {
 	var b bytes.Buffer
 	previous := s.given
 	next := func(kind string, sums ...string) string {
-		previous = hex.EncodeToString(mac(s.key, strings.Join(append([]string{kind, s.date, s.scope, previous}, sums...), "\n")))
+		previous = hex.EncodeToString(hmacSHA256(s.key, strings.Join(append([]string{kind, s.date, s.scope, previous}, sums...), "\n")))
 		return previous
 	}
 	for ended := false; !ended; {
@@ -61,7 +61,7 @@ func withTrailer(body []byte, s *signature, sum string) []byte {
 	if s.payload == signedChunksTrailer {
 		last := bytes.LastIndex(body, []byte("0;chunk-signature=")) + len("0;chunk-signature=")
 		text := strings.Join([]string{"AWS4-HMAC-SHA256-TRAILER", s.date, s.scope, string(body[last:][:64]), hexSHA256(line + "\n")}, "\n")
-		body = append(body, "\r\nx-amz-trailer-signature:"+hex.EncodeToString(mac(s.key, text))+"\r\n"...)
+		body = append(body, "\r\nx-amz-trailer-signature:"+hex.EncodeToString(hmacSHA256(s.key, text))+"\r\n"...)
 	}
 	return append(body, "\r\n"...)
 }

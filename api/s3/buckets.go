@@ -13,12 +13,12 @@ import (
 )
 
 func (c *call) listBuckets() error {
-	limit, err := c.limit("max-buckets")
+	limit, err := c.pageLimit("max-buckets")
 	if err != nil {
 		return err
 	}
 	if limit == 0 {
-		return invalid("max-buckets", "must be a number from 1")
+		return invalidArgumentError("max-buckets", "must be a number from 1")
 	}
 	after, err := c.parseContinuation()
 	if err != nil {
@@ -46,10 +46,10 @@ func (c *call) listBuckets() error {
 	}{Namespace: namespace, Owner: c.owner(), Prefix: prefix}
 	if len(all) > limit {
 		all = all[:limit]
-		out.Next = newContinuation(all[limit-1].Name)
+		out.Next = newContinuationToken(all[limit-1].Name)
 	}
 	for _, b := range all {
-		out.Buckets = append(out.Buckets, item{b.Name, date(b.Created)})
+		out.Buckets = append(out.Buckets, item{b.Name, formatTime(b.Created)})
 	}
 	return c.respond(out)
 }
@@ -64,11 +64,11 @@ func (c *call) createBucket() error {
 	if err := c.readXML(&in, true); err != nil && !errors.Is(err, io.EOF) { // most clients send no body
 		return err
 	}
-	tags, err := textOfTags(in.Tags)
+	tags, err := encodeBucketTags(in.Tags)
 	if err != nil {
 		return err
 	}
-	public := publicACL(c.r.Header)
+	public := parseCannedACL(c.r.Header)
 	_, err = c.s.Objects.CreateBucket(c.r.Context(), c.caller, objects.NewBucket{
 		Name: c.bucket, Public: public != nil && *public, Lock: strings.EqualFold(c.r.Header.Get(bucketHeader), "true"), Tags: tags,
 	})
@@ -80,7 +80,7 @@ func (c *call) createBucket() error {
 }
 
 func (c *call) headBucket() error {
-	if err := c.exists(); err != nil {
+	if err := c.requireExists(); err != nil {
 		return err
 	}
 	c.w.Header().Set("X-Amz-Bucket-Region", Region)

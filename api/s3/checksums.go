@@ -18,7 +18,7 @@ const (
 	typeComposite = "COMPOSITE"
 )
 
-func sumsType(s meta.UploadSums) string {
+func uploadChecksumType(s meta.UploadSums) string {
 	if s.Whole {
 		return typeWhole
 	}
@@ -26,7 +26,7 @@ func sumsType(s meta.UploadSums) string {
 }
 
 func checksumType(sum meta.ObjectChecksum) string {
-	return sumsType(meta.UploadSums{Whole: !strings.Contains(sum.Value, "-")})
+	return uploadChecksumType(meta.UploadSums{Whole: !strings.Contains(sum.Value, "-")})
 }
 
 // checksumElements is a checksum in XML. At most one of the algorithms is set.
@@ -80,38 +80,40 @@ func newUploadChecksum(s meta.UploadSums) uploadChecksum {
 	if s.Algorithm == "" {
 		return uploadChecksum{}
 	}
-	return uploadChecksum{strings.ToUpper(s.Algorithm), sumsType(s)}
+	return uploadChecksum{strings.ToUpper(s.Algorithm), uploadChecksumType(s)}
 }
 
-// chosenSums returns the checksum algorithm and type that a client wants for a multipart upload or a copy.
-func chosenSums(h http.Header) (meta.UploadSums, error) {
+// requestedChecksumOptions returns the checksum algorithm and type that a client wants for a multipart upload or a
+// copy.
+func requestedChecksumOptions(h http.Header) (meta.UploadSums, error) {
 	algorithm, kind := h.Get(checksumHeader+"Algorithm"), h.Get(checksumHeader+"Type")
 	s := meta.UploadSums{Algorithm: strings.ToLower(algorithm), Whole: kind == typeWhole}
 	switch {
 	case algorithm == "" && kind == "":
 	case algorithm == "":
-		return s, invalidRequest("x-amz-checksum-type needs x-amz-checksum-algorithm")
+		return s, invalidRequestError("x-amz-checksum-type needs x-amz-checksum-algorithm")
 	case objects.Hashes[s.Algorithm] == nil:
-		return s, unsupported("x-amz-checksum-algorithm: " + algorithm)
+		return s, unsupportedError("x-amz-checksum-algorithm: " + algorithm)
 	case kind != "" && kind != typeWhole && kind != typeComposite:
-		return s, invalidRequest("x-amz-checksum-type must be FULL_OBJECT or COMPOSITE")
+		return s, invalidRequestError("x-amz-checksum-type must be FULL_OBJECT or COMPOSITE")
 	case s.Whole && !objects.CanJoin(s.Algorithm):
-		return s, invalidRequest("With " + algorithm + ", x-amz-checksum-type must be COMPOSITE")
+		return s, invalidRequestError("With " + algorithm + ", x-amz-checksum-type must be COMPOSITE")
 	case s.Algorithm == "crc64nvme":
 		if kind == typeComposite {
-			return s, invalidRequest("With " + algorithm + ", x-amz-checksum-type must be FULL_OBJECT")
+			return s, invalidRequestError("With " + algorithm + ", x-amz-checksum-type must be FULL_OBJECT")
 		}
 		s.Whole = true
 	}
 	return s, nil
 }
 
-func invalidRequest(text string) error {
-	return &storage.Error{Op: "s3.invalidRequest", Kind: storage.KindInvalid, Code: codeInvalidRequest, Text: text}
+func invalidRequestError(text string) error {
+	return &storage.Error{Op: "s3.invalidRequestError", Kind: storage.KindInvalid, Code: codeInvalidRequest, Text: text}
 }
 
-// wholeChecksum returns the checksum of the whole object from the headers of a CompleteMultipartUpload request.
-func wholeChecksum(h http.Header) meta.ObjectChecksum {
+// parseFullObjectChecksum returns the checksum of the whole object from the headers of a CompleteMultipartUpload
+// request.
+func parseFullObjectChecksum(h http.Header) meta.ObjectChecksum {
 	for algorithm := range objects.Hashes {
 		if value := h.Get(checksumHeader + algorithm); value != "" {
 			return meta.ObjectChecksum{Algorithm: algorithm, Value: value}
@@ -120,29 +122,29 @@ func wholeChecksum(h http.Header) meta.ObjectChecksum {
 	return meta.ObjectChecksum{}
 }
 
-// setAskedSums sets the ETag header of an object. If the request has X-Amz-Checksum-Mode: ENABLED, it also sets
+// setETagAndChecksum sets the ETag header of an object. If the request has X-Amz-Checksum-Mode: ENABLED, it also sets
 // the checksum header of the object or of the requested part.
-func (c *call) setAskedSums(o objects.Object) {
+func (c *call) setETagAndChecksum(o objects.Object) {
 	sum := o.Checksum
 	if !strings.EqualFold(c.r.Header.Get("X-Amz-Checksum-Mode"), "ENABLED") {
 		sum = meta.ObjectChecksum{}
 	} else if o.Parts > 0 && c.query.Has(partNumber) {
-		sum = c.partSum(o)
+		sum = c.partChecksum(o)
 	}
-	c.setSums(o.ETag, sum)
+	c.setChecksumHeaders(o.ETag, sum)
 	if sum.Algorithm != "" {
 		c.w.Header().Set(checksumHeader+"Type", checksumType(o.Checksum)) // the object's type, even for a part
 	}
 }
 
-// partSum returns the checksum of the part of o that the query parameter partNumber selects. It returns the zero
+// partChecksum returns the checksum of the part of o that the query parameter partNumber selects. It returns the zero
 // Checksum if the object has been overwritten since o was read.
-func (c *call) partSum(o objects.Object) meta.ObjectChecksum {
-	_, number, err := c.uploadedPart()
+func (c *call) partChecksum(o objects.Object) meta.ObjectChecksum {
+	_, number, err := c.parsePartQuery()
 	if err != nil {
 		return meta.ObjectChecksum{}
 	}
-	found, parts, _, err := c.s.Objects.ObjectParts(c.r.Context(), c.caller, c.name(), number-1, 1)
+	found, parts, _, err := c.s.Objects.ObjectParts(c.r.Context(), c.caller, c.objectName(), number-1, 1)
 	if err != nil || found.ETag != o.ETag || len(parts) == 0 {
 		return meta.ObjectChecksum{}
 	}
@@ -169,12 +171,12 @@ func (c *call) getAttributes() error {
 		if text := c.r.Header.Get(name); text != "" {
 			var ok bool
 			if *field, ok = web.ParseUint(text, partNumberMax); !ok {
-				return invalid(strings.ToLower(name), "must be a number up to 10000")
+				return invalidArgumentError(strings.ToLower(name), "must be a number up to 10000")
 			}
 		}
 	}
 	limit = min(limit, pageMax)
-	o, all, more, err := c.s.Objects.ObjectParts(c.r.Context(), c.caller, c.name(), int(after), int(limit))
+	o, all, more, err := c.s.Objects.ObjectParts(c.r.Context(), c.caller, c.objectName(), int(after), int(limit))
 	if err != nil {
 		return err
 	}
@@ -210,7 +212,7 @@ func (c *call) getAttributes() error {
 			out.ObjectSize = new(o.Size)
 		}
 	}
-	c.setVersion(o.Version)
+	c.setVersionHeader(o.Version)
 	c.w.Header().Set("Last-Modified", time.UnixMilli(o.Modified).UTC().Format(http.TimeFormat))
 	return c.respond(out)
 }

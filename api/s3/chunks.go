@@ -50,12 +50,12 @@ func newChunkReader(body io.Reader, sign *signature, trailing bool) *chunkReader
 	return c
 }
 
-func malformedChunks(text string) error {
-	return &storage.Error{Op: "s3.malformedChunks", Kind: storage.KindInvalid, Code: codeBadChunk, Text: text}
+func malformedChunksError(text string) error {
+	return &storage.Error{Op: "s3.malformedChunksError", Kind: storage.KindInvalid, Code: codeBadChunk, Text: text}
 }
 
-func cutOff(err error) error {
-	return &storage.Error{Op: "s3.cutOff", Kind: storage.KindInvalid, Code: codeIncomplete, Err: err}
+func truncatedBodyError(err error) error {
+	return &storage.Error{Op: "s3.truncatedBodyError", Kind: storage.KindInvalid, Code: codeIncomplete, Err: err}
 }
 
 // Read returns bytes of the content. It returns io.EOF only after the trailer, when all signatures
@@ -65,7 +65,7 @@ func (c *chunkReader) Read(p []byte) (int, error) {
 		return 0, nil
 	}
 	for c.left == 0 && !c.ended {
-		if err := c.next(); err != nil {
+		if err := c.nextChunk(); err != nil {
 			return 0, err
 		}
 	}
@@ -78,21 +78,21 @@ func (c *chunkReader) Read(p []byte) (int, error) {
 		c.sum.Write(p[:n])
 	}
 	if err != nil {
-		return n, cutOff(err)
+		return n, truncatedBodyError(err)
 	}
 	return n, nil
 }
 
-// next ends the current chunk and begins the following one. After the last chunk, which is empty, it
+// nextChunk ends the current chunk and begins the following one. After the last chunk, which is empty, it
 // reads the trailer.
-func (c *chunkReader) next() error {
+func (c *chunkReader) nextChunk() error {
 	if c.begun {
 		line, err := c.readLine()
 		if err != nil {
 			return err
 		}
 		if line != "" {
-			return malformedChunks("A chunk of the body is longer than its size says")
+			return malformedChunksError("A chunk of the body is longer than its size says")
 		}
 		if err := c.verifyChunk(); err != nil {
 			return err
@@ -106,7 +106,7 @@ func (c *chunkReader) next() error {
 	size, extension, _ := strings.Cut(line, ";")
 	n, err := strconv.ParseUint(size, 16, 63)
 	if err != nil {
-		return malformedChunks("A chunk of the body must begin with its size in hex digits")
+		return malformedChunksError("A chunk of the body must begin with its size in hex digits")
 	}
 	c.left, c.given = int64(n), strings.TrimPrefix(extension, "chunk-signature=")
 	if n > 0 {
@@ -127,9 +127,9 @@ func (c *chunkReader) readLine() (string, error) {
 	line, err := c.from.ReadSlice('\n')
 	switch {
 	case errors.Is(err, bufio.ErrBufferFull):
-		return "", malformedChunks("A line between the chunks of the body is too long")
+		return "", malformedChunksError("A line between the chunks of the body is too long")
 	case err != nil:
-		return "", cutOff(err)
+		return "", truncatedBodyError(err)
 	}
 	return strings.TrimSuffix(string(line[:len(line)-1]), "\r"), nil
 }
@@ -139,17 +139,17 @@ func (c *chunkReader) verifyChunk() error {
 	if c.sign == nil {
 		return nil
 	}
-	err := c.verify("AWS4-HMAC-SHA256-PAYLOAD", c.given, emptySHA256, hex.EncodeToString(c.sum.Sum(nil)))
+	err := c.verifySignature("AWS4-HMAC-SHA256-PAYLOAD", c.given, emptySHA256, hex.EncodeToString(c.sum.Sum(nil)))
 	c.sum.Reset()
 	return err
 }
 
-func (c *chunkReader) verify(kind, given string, sums ...string) error {
+func (c *chunkReader) verifySignature(kind, given string, sums ...string) error {
 	text := strings.Join(append([]string{kind, c.sign.date, c.sign.scope, c.previous}, sums...), "\n")
 	next := *c.sign
 	next.given = given
 	if !next.matches(text) {
-		return &storage.Error{Op: "s3.verify", Kind: storage.KindForbidden, Code: codeMismatch, Text: "The signature of a part of the body does not match"}
+		return &storage.Error{Op: "s3.verifySignature", Kind: storage.KindForbidden, Code: codeMismatch, Text: "The signature of a part of the body does not match"}
 	}
 	c.previous = given
 	return nil
@@ -175,7 +175,7 @@ func (c *chunkReader) readTrailer() error {
 		name, value = strings.ToLower(strings.TrimSpace(name)), strings.TrimSpace(value)
 		switch {
 		case !ok || !c.trailing:
-			return malformedChunks("The body continues after its last chunk")
+			return malformedChunksError("The body continues after its last chunk")
 		case name == "x-amz-trailer-signature":
 			given = value
 		default:
@@ -183,7 +183,7 @@ func (c *chunkReader) readTrailer() error {
 			signed.WriteString(name + ":" + value + "\n")
 		}
 	}
-	return malformedChunks("The trailer of the body has too many lines")
+	return malformedChunksError("The trailer of the body has too many lines")
 }
 
 // readTrailerLine reads one line of the trailer. Unlike c.line, it allows the body to end without a line break. It
@@ -193,16 +193,16 @@ func (c *chunkReader) readTrailerLine() (string, error) {
 		if errors.Is(err, io.EOF) {
 			return "", io.EOF
 		}
-		return "", cutOff(err)
+		return "", truncatedBodyError(err)
 	}
 	line, err := c.from.ReadSlice('\n')
 	switch {
 	case errors.Is(err, io.EOF):
 		return string(line), nil
 	case errors.Is(err, bufio.ErrBufferFull):
-		return "", malformedChunks("A line of the trailer is too long")
+		return "", malformedChunksError("A line of the trailer is too long")
 	case err != nil:
-		return "", cutOff(err)
+		return "", truncatedBodyError(err)
 	}
 	return strings.TrimSuffix(string(line[:len(line)-1]), "\r"), nil
 }
@@ -211,5 +211,5 @@ func (c *chunkReader) verifyTrailer(lines, given string) error {
 	if c.sign == nil || !c.trailing {
 		return nil
 	}
-	return c.verify("AWS4-HMAC-SHA256-TRAILER", given, hexSHA256(lines))
+	return c.verifySignature("AWS4-HMAC-SHA256-TRAILER", given, hexSHA256(lines))
 }

@@ -52,22 +52,22 @@ type corsRule struct {
 // corsMethods are the methods that a rule can allow.
 var corsMethods = []string{get, put, post, del, head}
 
-func (r *corsRule) check() error {
+func (r *corsRule) validate() error {
 	twice := func(pattern string) bool { return strings.Count(pattern, "*") > 1 }
 	_, badAge := strconv.ParseUint(r.MaxAge, 10, 31)
 	switch {
 	case len(r.ID) > ruleIDMax:
-		return invalid("ID", "must have at most 255 bytes")
+		return invalidArgumentError("ID", "must have at most 255 bytes")
 	case len(r.Origins) == 0 || slices.Contains(r.Origins, "") || slices.ContainsFunc(r.Origins, twice):
-		return invalid("AllowedOrigin", "must be there, as https://app.example, with at most one *")
+		return invalidArgumentError("AllowedOrigin", "must be there, as https://app.example, with at most one *")
 	case len(r.Methods) == 0 || slices.ContainsFunc(r.Methods, func(m string) bool { return !slices.Contains(corsMethods, m) }):
-		return invalid("AllowedMethod", "must be there, and be GET, PUT, POST, DELETE or HEAD")
+		return invalidArgumentError("AllowedMethod", "must be there, and be GET, PUT, POST, DELETE or HEAD")
 	case slices.ContainsFunc(r.Headers, twice):
-		return invalid("AllowedHeader", "must have at most one *")
+		return invalidArgumentError("AllowedHeader", "must have at most one *")
 	case slices.ContainsFunc(r.Exposed, func(name string) bool { return !httpguts.ValidHeaderFieldName(name) || name == "*" }):
-		return invalid("ExposeHeader", "must be the name of a header")
+		return invalidArgumentError("ExposeHeader", "must be the name of a header")
 	case r.MaxAge != "" && badAge != nil:
-		return invalid("MaxAgeSeconds", "must be a number of seconds")
+		return invalidArgumentError("MaxAgeSeconds", "must be a number of seconds")
 	}
 	return nil
 }
@@ -78,7 +78,7 @@ func (c *call) putCORS() error {
 		return err
 	}
 	for _, r := range in.Rules {
-		if err := r.check(); err != nil {
+		if err := r.validate(); err != nil {
 			return err
 		}
 	}
@@ -98,7 +98,7 @@ func (c *call) getCORS() error {
 		return err
 	}
 	if len(text) == 0 {
-		return notConfigured("NoSuchCORSConfiguration")
+		return notConfiguredError("NoSuchCORSConfiguration")
 	}
 	sendXML(c.w, http.StatusOK, text)
 	return nil
@@ -111,20 +111,20 @@ func (c *call) deleteCORS() error {
 	return c.respondEmpty(http.StatusNoContent)
 }
 
-// findRule returns the first rule that allows a request, or nil. `text` is the bucket's CORS configuration,
+// findCORSRule returns the first rule that allows a request, or nil. `text` is the bucket's CORS configuration,
 // and `headers` are the request headers that the page sets itself.
-func findRule(text []byte, origin, method string, headers []string) *corsRule {
+func findCORSRule(text []byte, origin, method string, headers []string) *corsRule {
 	var all corsRules
 	if xml.Unmarshal(text, &all) != nil { //nolint:gosec // never: putCORS wrote it, and it fills only this type
 		return nil
 	}
 	for _, r := range all.Rules {
-		allowed := slices.ContainsFunc(r.Origins, func(pattern string) bool { return fits(pattern, origin) }) && slices.Contains(r.Methods, method)
+		allowed := slices.ContainsFunc(r.Origins, func(pattern string) bool { return matchesWildcard(pattern, origin) }) && slices.Contains(r.Methods, method)
 		for i, pattern := range r.Headers {
 			r.Headers[i] = strings.ToLower(pattern)
 		}
 		for _, name := range headers {
-			allowed = allowed && slices.ContainsFunc(r.Headers, func(pattern string) bool { return fits(pattern, name) })
+			allowed = allowed && slices.ContainsFunc(r.Headers, func(pattern string) bool { return matchesWildcard(pattern, name) })
 		}
 		if allowed && origin != "" {
 			return &r
@@ -133,8 +133,8 @@ func findRule(text []byte, origin, method string, headers []string) *corsRule {
 	return nil
 }
 
-// fits reports whether a text fits a pattern with at most one asterisk.
-func fits(pattern, text string) bool {
+// matchesWildcard reports whether a text fits a pattern with at most one asterisk.
+func matchesWildcard(pattern, text string) bool {
 	before, after, open := strings.Cut(pattern, "*")
 	if !open {
 		return pattern == text
@@ -142,9 +142,9 @@ func fits(pattern, text string) bool {
 	return len(text) >= len(before)+len(after) && strings.HasPrefix(text, before) && strings.HasSuffix(text, after)
 }
 
-// allow sets the CORS headers that let a web page from `origin` read the response. It never allows credentials
+// setHeaders sets the CORS headers that let a web page from `origin` read the response. It never allows credentials
 // that browsers add themselves, such as cookies.
-func (r *corsRule) allow(h http.Header, origin string) {
+func (r *corsRule) setHeaders(h http.Header, origin string) {
 	if slices.Contains(r.Origins, "*") {
 		origin = "*"
 	}
@@ -161,7 +161,7 @@ func requestedHeaders(h http.Header) (names []string, err error) {
 			names = append(names, name)
 		}
 		if len(names) > preflightHeadersMax {
-			return nil, invalid("Access-Control-Request-Headers", "must name at most "+strconv.Itoa(preflightHeadersMax)+" headers")
+			return nil, invalidArgumentError("Access-Control-Request-Headers", "must name at most "+strconv.Itoa(preflightHeadersMax)+" headers")
 		}
 	}
 	return names, nil
@@ -169,7 +169,7 @@ func requestedHeaders(h http.Header) (names []string, err error) {
 
 // servePreflight answers OPTIONS.
 func (c *call) servePreflight() error {
-	if err := c.admitAnonymous(); err != nil {
+	if err := c.rateLimitAnonymous(); err != nil {
 		return err
 	}
 	headers, err := requestedHeaders(c.r.Header)
@@ -178,7 +178,7 @@ func (c *call) servePreflight() error {
 	}
 	origin := c.r.Header.Get("Origin")
 	if origin == "" {
-		return invalid("Origin", "must name the site of the page that asks")
+		return invalidArgumentError("Origin", "must name the site of the page that asks")
 	}
 	var text []byte
 	if isBucketName(c.bucket) {
@@ -188,21 +188,21 @@ func (c *call) servePreflight() error {
 	}
 	h := c.w.Header()
 	if len(text) == 0 {
-		if allowListed(h, c.r, c.s.Settings().CORSOrigins) {
+		if allowListedOrigin(h, c.r, c.s.Settings().CORSOrigins) {
 			h.Set("Access-Control-Allow-Methods", "GET, HEAD, POST, PUT, DELETE")
 			h.Set("Access-Control-Max-Age", "300")
 			vary := h["Vary"]
-			web.AllowHeaders(h, c.r)
+			web.AllowRequestedHeaders(h, c.r)
 			h["Vary"] = append(vary, h["Vary"]...)
 		}
 		return c.respondEmpty(http.StatusNoContent)
 	}
 	h.Set("Vary", "Origin, Access-Control-Request-Method, Access-Control-Request-Headers")
-	rule := findRule(text, origin, c.r.Header.Get("Access-Control-Request-Method"), headers)
+	rule := findCORSRule(text, origin, c.r.Header.Get("Access-Control-Request-Method"), headers)
 	if rule == nil {
 		return &storage.Error{Op: "s3.servePreflight", Kind: storage.KindForbidden, Code: codePageRefused}
 	}
-	rule.allow(h, origin)
+	rule.setHeaders(h, origin)
 	h.Set("Access-Control-Allow-Methods", strings.Join(rule.Methods, ", "))
 	if len(headers) > 0 {
 		h.Set("Access-Control-Allow-Headers", strings.Join(headers, ", "))
@@ -213,8 +213,8 @@ func (c *call) servePreflight() error {
 	return c.respondEmpty(http.StatusOK)
 }
 
-// allowListed sets the CORS headers if the request's origin is in the operator's list, and reports whether it is.
-func allowListed(h http.Header, r *http.Request, origins []string) bool {
+// allowListedOrigin sets the CORS headers if the request's origin is in the operator's list, and reports whether it is.
+func allowListedOrigin(h http.Header, r *http.Request, origins []string) bool {
 	allowed := web.AllowOrigin(h, r, origins)
 	if allowed {
 		h.Set("Access-Control-Expose-Headers", "*") // requests are signed, so browsers add no credentials
@@ -239,8 +239,8 @@ type pageWriter struct {
 func (w *pageWriter) WriteHeader(status int) {
 	if !w.begun && status >= http.StatusOK {
 		w.begun = true
-		w.allow()
-		respellHeaders(w.Header())
+		w.setCORSHeaders()
+		applyMinIOHeaderCase(w.Header())
 	}
 	w.ResponseWriter.WriteHeader(status)
 }
@@ -256,13 +256,13 @@ func (w *pageWriter) Write(p []byte) (int, error) {
 // Unwrap is for http.ResponseController.
 func (w *pageWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }
 
-func (w *pageWriter) allow() {
+func (w *pageWriter) setCORSHeaders() {
 	var text []byte
 	if isBucketName(w.bucket) {
 		text, _ = w.s.Objects.CORS(w.bucket) // the operation itself reports a broken disk
 	}
 	if len(text) == 0 {
-		allowListed(w.Header(), w.r, w.s.Settings().CORSOrigins)
+		allowListedOrigin(w.Header(), w.r, w.s.Settings().CORSOrigins)
 		return
 	}
 	w.Header().Add("Vary", "Origin") // even without Origin: a script may later fetch an image that the browser cached
@@ -270,7 +270,7 @@ func (w *pageWriter) allow() {
 	if origin == "" {
 		return
 	}
-	if rule := findRule(text, origin, w.r.Method, nil); rule != nil {
-		rule.allow(w.Header(), origin)
+	if rule := findCORSRule(text, origin, w.r.Method, nil); rule != nil {
+		rule.setHeaders(w.Header(), origin)
 	}
 }

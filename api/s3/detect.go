@@ -10,12 +10,12 @@ import (
 	"ringbin/api/web/fields"
 )
 
-// peekMax is how many bytes of a form HasPolicy reads: the most that S3 accepts before the file, with part headers.
+// peekMax is how many bytes of a form HasPostPolicy reads: the most that S3 accepts before the file, with part headers.
 const peekMax = formBytesMax + 12<<10
 
-// HasPolicy reports whether the start of a multipart form has an S3 signature or POST policy. It replaces r.Body
+// HasPostPolicy reports whether the start of a multipart form has an S3 signature or POST policy. It replaces r.Body
 // by a reader that returns the whole body again.
-func HasPolicy(r *http.Request) bool {
+func HasPostPolicy(r *http.Request) bool {
 	var start bytes.Buffer
 	body := r.Body
 	defer func() {
@@ -24,7 +24,7 @@ func HasPolicy(r *http.Request) bool {
 			io.Closer
 		}{io.MultiReader(&start, body), body}
 	}()
-	parts, err := fields.Multipart(io.TeeReader(io.LimitReader(body, peekMax), &start), r.Header.Get("Content-Type"))
+	parts, err := fields.NewMultipartReader(io.TeeReader(io.LimitReader(body, peekMax), &start), r.Header.Get("Content-Type"))
 	for err == nil {
 		var f *fields.Field
 		if f, err = parts.Next(); err == nil && isPolicyField(f) {

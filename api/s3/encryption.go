@@ -22,7 +22,7 @@ func (c *call) checkEncryption(wanted string) error {
 	case wanted == "":
 		return nil
 	case wanted != encryption:
-		return unsupported("x-amz-server-side-encryption: " + wanted)
+		return unsupportedError("x-amz-server-side-encryption: " + wanted)
 	case !c.s.Settings().S3.EncryptedVolumes:
 		return &storage.Error{
 			Op: "s3.checkEncryption", Kind: storage.KindInvalid, Code: codeUnsupported,
@@ -54,7 +54,7 @@ type encryptionRule struct {
 
 func (c *call) getEncryption() error {
 	if !c.s.Settings().S3.EncryptedVolumes {
-		return missing("ServerSideEncryptionConfigurationNotFoundError")(c)
+		return notConfiguredHandler("ServerSideEncryptionConfigurationNotFoundError")(c)
 	}
 	return c.respondIfExists(bucketEncryption{Namespace: namespace, Rules: []encryptionRule{{Algorithm: encryption}}})
 }
@@ -66,15 +66,15 @@ func (c *call) putEncryption() error {
 		return err
 	}
 	if len(in.Rules) != 1 || in.Rules[0].Algorithm == "" {
-		return refused(codeInvalidXML)
+		return codedError(codeInvalidXML)
 	}
 	if in.Rules[0].Key != "" {
-		return unsupported("KMSMasterKeyID")
+		return unsupportedError("KMSMasterKeyID")
 	}
 	if err := c.checkEncryption(in.Rules[0].Algorithm); err != nil {
 		return err
 	}
-	if err := c.exists(); err != nil {
+	if err := c.requireExists(); err != nil {
 		return err
 	}
 	return c.respondEmpty(http.StatusOK)
@@ -82,7 +82,7 @@ func (c *call) putEncryption() error {
 
 // deleteEncryption changes nothing: it resets a bucket to the default encryption, which every bucket always has.
 func (c *call) deleteEncryption() error {
-	if err := c.exists(); err != nil {
+	if err := c.requireExists(); err != nil {
 		return err
 	}
 	return c.respondEmpty(http.StatusNoContent)

@@ -176,8 +176,8 @@ func errorResponseFor(err error) errorResponse {
 
 // WriteError writes an error in S3's format.
 func (d *Dialect) WriteError(w http.ResponseWriter, r *http.Request, err error) {
-	if isAdminPath(r) && (storage.CodeOf(err) == "no_such_bucket" || errors.Is(err, web.ErrMethodNotAllowed)) {
-		err = noAdminAPI()
+	if isMinIOAdminPath(r) && (storage.CodeOf(err) == "no_such_bucket" || errors.Is(err, web.ErrMethodNotAllowed)) {
+		err = noAdminAPIError()
 	}
 	response := errorResponseFor(err)
 	h := w.Header()
@@ -185,7 +185,7 @@ func (d *Dialect) WriteError(w http.ResponseWriter, r *http.Request, err error) 
 	if response.status == http.StatusServiceUnavailable || response.status == http.StatusInsufficientStorage {
 		web.SetRetryAfter(h, err)
 	}
-	setMarker(h, err)
+	setDeleteMarkerHeaders(h, err)
 	if r.Method == http.MethodHead {
 		setErrorHeaders(h, response)
 		w.WriteHeader(response.status)
@@ -193,7 +193,7 @@ func (d *Dialect) WriteError(w http.ResponseWriter, r *http.Request, err error) 
 	}
 	out := errorBody{Code: response.code, Message: response.text, Resource: r.URL.Path, RequestID: h.Get("X-Request-Id")}
 	if response.status == http.StatusPreconditionFailed {
-		out.Condition = failedCondition(r)
+		out.Condition = failedPreconditionHeader(r)
 	}
 	if e, ok := errors.AsType[*storage.Error](err); ok && e.Code == codeMismatch {
 		out.StringToSign, _ = e.Details[detailStringToSign].(string)
@@ -217,23 +217,24 @@ const (
 	codeUnknownWebhook = "unknown_target"
 )
 
-// invalid returns the error for an invalid header, parameter or XML element. `want` describes a valid value.
-func invalid(field, want string) error {
-	return storage.Invalid("s3.invalid", web.CodeInvalidParameter, field, want)
+// invalidArgumentError returns the error for an invalid header, parameter or XML element. `want` describes a valid
+// value.
+func invalidArgumentError(field, want string) error {
+	return storage.Invalid("s3.invalidArgumentError", web.CodeInvalidParameter, field, want)
 }
 
-// unsupported returns the error for an S3 feature that this server lacks.
-func unsupported(what string) error {
-	return &storage.Error{Op: "s3.unsupported", Kind: storage.KindInvalid, Code: codeUnsupported, Field: what}
+// unsupportedError returns the error for an S3 feature that this server lacks.
+func unsupportedError(what string) error {
+	return &storage.Error{Op: "s3.unsupportedError", Kind: storage.KindInvalid, Code: codeUnsupported, Field: what}
 }
 
-// malformedXML returns the error for a body whose XML elements do not fit the operation. `text` describes
+// malformedXMLError returns the error for a body whose XML elements do not fit the operation. `text` describes
 // what is expected.
-func malformedXML(text string) error {
-	return &storage.Error{Op: "s3.malformedXML", Kind: storage.KindInvalid, Code: codeInvalidXML, Text: text}
+func malformedXMLError(text string) error {
+	return &storage.Error{Op: "s3.malformedXMLError", Kind: storage.KindInvalid, Code: codeInvalidXML, Text: text}
 }
 
-// refused returns an error of KindInvalid with a code. The client's message comes from the table `errorResponses`.
-func refused(code string) error {
-	return &storage.Error{Op: "s3.refused", Kind: storage.KindInvalid, Code: code}
+// codedError returns an error of KindInvalid with a code. The client's message comes from the table `errorResponses`.
+func codedError(code string) error {
+	return &storage.Error{Op: "s3.codedError", Kind: storage.KindInvalid, Code: code}
 }

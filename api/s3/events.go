@@ -38,17 +38,17 @@ const (
 	eventsRemoved = "s3:ObjectRemoved:*"
 )
 
-// rule validates a QueueConfiguration and converts it to an event rule.
-func (q queueRule) rule() (out meta.EventRule, err error) {
+// toEventRule validates a QueueConfiguration and converts it to an event rule.
+func (q queueRule) toEventRule() (out meta.EventRule, err error) {
 	name, is := strings.CutPrefix(q.Queue, "arn:minio:sqs::")
 	out.Target, _ = strings.CutSuffix(name, ":webhook")
 	switch {
 	case !is || out.Target == name:
 		return out, &storage.Error{Op: "s3.putNotification", Kind: storage.KindInvalid, Code: codeUnknownWebhook}
 	case len(q.ID) > ruleIDMax:
-		return out, invalid("Id", "must have at most 255 bytes")
+		return out, invalidArgumentError("Id", "must have at most 255 bytes")
 	case len(q.Events) == 0:
-		return out, invalid("Event", "must be there, as "+eventsCreated+" or "+eventsRemoved)
+		return out, invalidArgumentError("Event", "must be there, as "+eventsCreated+" or "+eventsRemoved)
 	}
 	for _, e := range q.Events {
 		switch e {
@@ -57,17 +57,17 @@ func (q queueRule) rule() (out meta.EventRule, err error) {
 		case eventsRemoved:
 			out.Removed = true
 		default:
-			return out, unsupported("Event " + e)
+			return out, unsupportedError("Event " + e)
 		}
 	}
 	if q.Filter != nil {
-		err = q.Filter.read(&out)
+		err = q.Filter.copyTo(&out)
 	}
 	return out, err
 }
 
-// read copies the filter's key prefix and suffix into the notification rule `out`.
-func (f queueFilter) read(out *meta.EventRule) error {
+// copyTo copies the filter's key prefix and suffix into the notification rule `out`.
+func (f queueFilter) copyTo(out *meta.EventRule) error {
 	if f.Key == nil {
 		return nil
 	}
@@ -76,7 +76,7 @@ func (f queueFilter) read(out *meta.EventRule) error {
 		name := strings.ToLower(r.Name)
 		switch {
 		case seen[name] || name != "prefix" && name != "suffix":
-			return invalid("FilterRule", "must have the Name prefix or suffix, each at most once")
+			return invalidArgumentError("FilterRule", "must have the Name prefix or suffix, each at most once")
 		case name == "prefix":
 			out.Prefix = r.Value
 		default:
@@ -95,7 +95,7 @@ func (c *call) putNotification() error {
 	}
 	var rules []meta.EventRule
 	for _, q := range in.Queues {
-		r, err := q.rule()
+		r, err := q.toEventRule()
 		if err != nil {
 			return err
 		}

@@ -15,13 +15,13 @@ const existingTries = 10
 // deleteExisting deletes an object that must exist (If-Match: *).
 func (c *call) deleteExisting() error {
 	for try := 1; ; try++ {
-		etag, err := c.anyETag(c.name())
+		etag, err := c.currentETag(c.objectName())
 		if err != nil {
 			return err
 		}
-		done, err := c.s.Objects.Delete(c.r.Context(), c.caller, c.name(), objects.Condition{ETag: etag, Bypass: bypasses(c.r.Header)})
+		done, err := c.s.Objects.Delete(c.r.Context(), c.caller, c.objectName(), objects.Condition{ETag: etag, Bypass: bypassesGovernance(c.r.Header)})
 		if err == nil {
-			c.setDeleted(done)
+			c.setDeletionHeaders(done)
 			return c.respondEmpty(http.StatusNoContent)
 		}
 		if storage.KindOf(err) != storage.KindPrecondition || try == existingTries {
@@ -30,12 +30,12 @@ func (c *call) deleteExisting() error {
 	}
 }
 
-// anyETag returns the current ETag of an object or version, for the condition If-Match: *. If it does not
+// currentETag returns the current ETag of an object or version, for the condition If-Match: *. If it does not
 // exist, the error is KindPrecondition.
-func (c *call) anyETag(n objects.Name) (string, error) {
+func (c *call) currentETag(n objects.Name) (string, error) {
 	o, err := c.s.Objects.Object(c.r.Context(), c.caller, n)
 	if storage.KindOf(err) == storage.KindNotFound {
-		err = &storage.Error{Op: "s3.anyETag", Kind: storage.KindPrecondition, Code: web.CodePreconditionFailed, Err: err}
+		err = &storage.Error{Op: "s3.currentETag", Kind: storage.KindPrecondition, Code: web.CodePreconditionFailed, Err: err}
 	}
 	return o.ETag, err
 }

@@ -18,14 +18,14 @@ import (
 // KindConflict if a statement shares the folder together with something else.
 func (d *Dialect) ShareFolder(r *http.Request, c accounts.Caller, bucket, folder string, shared bool) error {
 	const op = "s3.ShareFolder"
-	if shared && (!strings.HasSuffix(folder, "/") || isPattern(folder)) {
+	if shared && (!strings.HasSuffix(folder, "/") || hasWildcard(folder)) {
 		return storage.Invalid(op, "invalid_parameter", "folder", "a name that ends with /, without *, ? and ${")
 	}
 	text, err := d.s.Objects.Text(r.Context(), c, bucket, meta.TextPolicy)
 	if err != nil {
 		return err
 	}
-	text, grants, err := withFolder(text, bucket, folder, shared)
+	text, grants, err := setFolderInPolicy(text, bucket, folder, shared)
 	if err != nil {
 		return err
 	}
@@ -34,8 +34,8 @@ func (d *Dialect) ShareFolder(r *http.Request, c accounts.Caller, bucket, folder
 		return err
 	}
 	// Changing one folder must not put into effect the grants for other folders that the dashboard does not show.
-	others := slices.DeleteFunc(slices.Clone(b.Grants), func(g meta.Grant) bool { return shared && sameTarget(g, meta.Grant{Prefix: folder}) })
-	return d.s.Objects.SetPolicy(r.Context(), c, bucket, text, publish(grants, others))
+	others := slices.DeleteFunc(slices.Clone(b.Grants), func(g meta.Grant) bool { return shared && sameAccountAndNames(g, meta.Grant{Prefix: folder}) })
+	return d.s.Objects.SetPolicy(r.Context(), c, bucket, text, makeGrantsHostIndependent(grants, others))
 }
 
 // statement is the JSON of a bucket policy statement. It is used to make a folder publicly readable.
@@ -46,14 +46,14 @@ type statement struct {
 	Resource  string
 }
 
-// withFolder edits the bucket policy in `text`: it grants public read access to a folder if `shared` is true,
+// setFolderInPolicy edits the bucket policy in `text`: it grants public read access to a folder if `shared` is true,
 // and revokes it otherwise. It returns the new policy and its parsed grants, or nil if no statement is left.
-func withFolder(text []byte, bucket, folder string, shared bool) ([]byte, []meta.Grant, error) {
+func setFolderInPolicy(text []byte, bucket, folder string, shared bool) ([]byte, []meta.Grant, error) {
 	var id json.RawMessage
 	var all []oneStatement
 	if len(text) > 0 {
 		var err error
-		if id, all, err = statementsOf(text, bucket); err != nil {
+		if id, all, err = parseStatements(text, bucket); err != nil {
 			return nil, nil, err
 		}
 	}
@@ -66,14 +66,14 @@ func withFolder(text []byte, bucket, folder string, shared bool) ([]byte, []meta
 			all = append(all, oneStatement{text: more})
 		}
 	} else {
-		all = withoutLocation(slices.DeleteFunc(all, func(s oneStatement) bool {
-			return s.isOnly(func(g meta.Grant) bool { return g.Prefix == folder && g.Acts != meta.ActionLocate })
+		all = dropLocationStatements(slices.DeleteFunc(all, func(s oneStatement) bool {
+			return s.hasOnlyPublicGrants(func(g meta.Grant) bool { return g.Prefix == folder && g.Acts != meta.ActionLocate })
 		}))
 	}
 	text, grants, err := encodePolicy(id, all, bucket)
 	if err == nil && !shared && slices.ContainsFunc(grants, func(g meta.Grant) bool { return g.Account == "" && g.Prefix == folder && g.Acts&meta.ActionGet != 0 }) {
 		err = &storage.Error{
-			Op: "s3.withFolder", Kind: storage.KindConflict, Text: "A statement in the policy of the bucket shares this together with something else: change the policy with an S3 client",
+			Op: "s3.setFolderInPolicy", Kind: storage.KindConflict, Text: "A statement in the policy of the bucket shares this together with something else: change the policy with an S3 client",
 		}
 	}
 	return text, grants, err
@@ -97,9 +97,9 @@ func encodePolicy(id json.RawMessage, all []oneStatement, bucket string) ([]byte
 		return nil, nil, err
 	}
 	if len(text) > policyMax {
-		return nil, nil, malformed("Policy", "must have at most 20 KiB")
+		return nil, nil, malformedPolicyError("Policy", "must have at most 20 KiB")
 	}
-	grants, err := newGrants(text, bucket)
+	grants, err := parsePolicyGrants(text, bucket)
 	return text, grants, err
 }
 
@@ -109,23 +109,23 @@ type oneStatement struct {
 	grants []meta.Grant
 }
 
-// isOnly reports whether every grant of the statement is public and satisfies the predicate `fits`.
-func (s oneStatement) isOnly(fits func(meta.Grant) bool) bool {
+// hasOnlyPublicGrants reports whether every grant of the statement is public and satisfies the predicate `fits`.
+func (s oneStatement) hasOnlyPublicGrants(fits func(meta.Grant) bool) bool {
 	return !slices.ContainsFunc(s.grants, func(g meta.Grant) bool { return g.Account != "" || !fits(g) })
 }
 
-// statementsOf parses a bucket's stored policy, and returns its Id and its statements.
-func statementsOf(text []byte, bucket string) (id json.RawMessage, all []oneStatement, err error) {
+// parseStatements parses a bucket's stored policy, and returns its Id and its statements.
+func parseStatements(text []byte, bucket string) (id json.RawMessage, all []oneStatement, err error) {
 	p := policyText{bucket: bucket}
 	p.text, _ = rawjson.Compact(text) // it was checked when it was stored
-	top, err := p.members("Policy", rawjson.Span{End: len(p.text)}, "Version", "Id", "Statement")
+	top, err := p.objectMembers("Policy", rawjson.Span{End: len(p.text)}, "Version", "Id", "Statement")
 	if err != nil {
 		return nil, nil, err
 	}
 	if at, ok := top["Id"]; ok {
 		id = p.text[at.Start:at.End]
 	}
-	for _, at := range p.items(top["Statement"]) {
+	for _, at := range p.arrayItems(top["Statement"]) {
 		p.grants = nil
 		if err := p.parseStatement(at); err != nil {
 			return nil, nil, err
@@ -135,13 +135,13 @@ func statementsOf(text []byte, bucket string) (id json.RawMessage, all []oneStat
 	return id, all, nil
 }
 
-// withoutLocation removes the statements that let everybody call GetBucketLocation, unless the policy also
+// dropLocationStatements removes the statements that let everybody call GetBucketLocation, unless the policy also
 // grants other public access. MinIO's client adds such a statement whenever it makes a folder public.
-func withoutLocation(all []oneStatement) []oneStatement {
+func dropLocationStatements(all []oneStatement) []oneStatement {
 	for _, s := range all {
 		if slices.ContainsFunc(s.grants, func(g meta.Grant) bool { return g.Account == "" && g.Acts != meta.ActionLocate }) {
 			return all
 		}
 	}
-	return slices.DeleteFunc(all, func(s oneStatement) bool { return s.isOnly(func(meta.Grant) bool { return true }) })
+	return slices.DeleteFunc(all, func(s oneStatement) bool { return s.hasOnlyPublicGrants(func(meta.Grant) bool { return true }) })
 }

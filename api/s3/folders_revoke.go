@@ -27,7 +27,7 @@ func (d *Dialect) RevokeFolders(r *http.Request, c accounts.Caller, bucket strin
 	if err != nil {
 		return err
 	}
-	return d.s.Objects.SetPolicy(r.Context(), c, bucket, text, publish(grants, b.Grants))
+	return d.s.Objects.SetPolicy(r.Context(), c, bucket, text, makeGrantsHostIndependent(grants, b.Grants))
 }
 
 // isInFolders reports whether a grant is for one of the folders or for something in it. That includes the folder's
@@ -42,7 +42,7 @@ func isInFolders(g meta.Grant, folders []string) bool {
 // withoutFolders returns a policy without the grants for some folders, and its remaining grants. It returns nil if
 // no statement is left.
 func withoutFolders(text []byte, bucket string, folders []string) ([]byte, []meta.Grant, error) {
-	id, all, err := statementsOf(text, bucket)
+	id, all, err := parseStatements(text, bucket)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -57,7 +57,7 @@ func withoutFolders(text []byte, bucket string, folders []string) ([]byte, []met
 			kept = append(kept, s)
 		}
 	}
-	return encodePolicy(id, withoutLocation(kept), bucket)
+	return encodePolicy(id, dropLocationStatements(kept), bucket)
 }
 
 // withoutFolders removes the resources and listing prefixes in the folders from a statement, and the actions that then
@@ -90,9 +90,9 @@ func (s oneStatement) withoutFolders(bucket string, folders []string) (oneStatem
 				keys[key] = keepTexts(values, func(value string) bool { return isKept(meta.Grant{Prefix: strings.TrimSuffix(value, "*")}) })
 			}
 		}
-		members["Condition"] = web.JSON(condition)
+		members["Condition"] = web.EncodeJSON(condition)
 	}
-	p := policyText{text: web.JSON(members), bucket: bucket}
+	p := policyText{text: web.EncodeJSON(members), bucket: bucket}
 	err := p.parseStatement(rawjson.Span{End: len(p.text)})
 	return oneStatement{text: p.text, grants: p.grants}, err
 }
@@ -100,6 +100,6 @@ func (s oneStatement) withoutFolders(bucket string, folders []string) (oneStatem
 // keepTexts filters a valid policy element that is a string or an array of strings.
 func keepTexts(element json.RawMessage, keep func(string) bool) json.RawMessage {
 	p := policyText{text: element}
-	all, _ := p.texts("", rawjson.Span{End: len(element)}) // it was checked when it was stored
-	return web.JSON(slices.DeleteFunc(all, func(text string) bool { return !keep(text) }))
+	all, _ := p.stringValues("", rawjson.Span{End: len(element)}) // it was checked when it was stored
+	return web.EncodeJSON(slices.DeleteFunc(all, func(text string) bool { return !keep(text) }))
 }

@@ -38,7 +38,7 @@ func TestSharedFolderInPolicy(t *testing.T) {
 		"the end of what mc has written": {text: head + mc + end, folder: "2026/"},
 		"mc's for another folder":        {text: head + mc + "," + strings.ReplaceAll(folder, "2026", "2025") + end, folder: "2025/", want: head + mc + end},
 	} {
-		text, grants, err := withFolder([]byte(tt.text), "b", tt.folder, tt.shared)
+		text, grants, err := setFolderInPolicy([]byte(tt.text), "b", tt.folder, tt.shared)
 		if err != nil || string(text) != tt.want {
 			t.Errorf("%s: %v\n%s\nwant\n%s", name, err, text, tt.want)
 		}
@@ -46,7 +46,7 @@ func TestSharedFolderInPolicy(t *testing.T) {
 			t.Errorf("%s: nobody can read the folder: %v", name, grants)
 		}
 	}
-	if _, _, err := withFolder([]byte(head+both+end), "b", "2026/", false); storage.KindOf(err) != storage.KindConflict {
+	if _, _, err := setFolderInPolicy([]byte(head+both+end), "b", "2026/", false); storage.KindOf(err) != storage.KindConflict {
 		t.Errorf("a statement about two folders: %v", err)
 	}
 }

@@ -43,25 +43,25 @@ const (
 	codeFormTooLarge = "form_too_large"
 )
 
-// IsForm reports whether a request looks like an HTML form upload to /BUCKET, or like its CORS preflight. It is
+// IsFormUpload reports whether a request looks like an HTML form upload to /BUCKET, or like its CORS preflight. It is
 // used to route requests on a host that S3 shares with other APIs. The caller must check that no other API
 // accepts POST at this path.
-func IsForm(r *http.Request) bool {
+func IsFormUpload(r *http.Request) bool {
 	if !isBucketName(strings.Trim(r.URL.Path, "/")) {
 		return false
 	}
 	if r.Method == http.MethodOptions {
 		return r.Header.Get("Access-Control-Request-Method") == post
 	}
-	return isForm(r)
+	return isMultipartPost(r)
 }
 
-func isForm(r *http.Request) bool {
+func isMultipartPost(r *http.Request) bool {
 	mediaType, _ := web.MediaType(r.Header.Get("Content-Type"))
 	return r.Method == post && mediaType == "multipart/form-data"
 }
 
-func (c *call) hasForm() bool { return c.bucket != "" && c.key == "" && isForm(c.r) }
+func (c *call) isFormUpload() bool { return c.bucket != "" && c.key == "" && isMultipartPost(c.r) }
 
 // postObject handles an upload from an HTML form. It replaces c.r with the equivalent PutObject request, and
 // stores the file.
@@ -71,9 +71,9 @@ func (c *call) postObject(now time.Time) error {
 		err = c.authenticateForm(c.r.Context(), values)
 	}
 	if err != nil {
-		return c.countRefused(err)
+		return c.countFailedAuth(err)
 	}
-	if err := c.admit(); err != nil {
+	if err := c.checkRateLimits(); err != nil {
 		return err
 	}
 	if err := expandFilename(values, file.Filename); err != nil {
@@ -82,37 +82,37 @@ func (c *call) postObject(now time.Time) error {
 	c.key, values["bucket"] = values["key"], c.bucket
 	policy, err := parseFormPolicy(values["policy"])
 	if err == nil {
-		err = policy.check(values, now)
+		err = policy.checkFields(values, now)
 	}
 	if err != nil {
 		return err
 	}
-	at := c.url()
+	at := c.objectURL()
 	c.r = c.r.WithContext(c.r.Context()) // a copy, so that the middleware's request stays unchanged
-	if c.r.Header, err = formHeader(values); err != nil {
+	if c.r.Header, err = formToHeader(values); err != nil {
 		return err
 	}
 	c.r.ContentLength = -1
-	c.r.Body = io.NopCloser(web.Limited(file.Value, policy.maximum, &storage.Error{
+	c.r.Body = io.NopCloser(web.LimitReader(file.Value, policy.maximum, &storage.Error{
 		Op: "s3.postObject", Kind: storage.KindTooLarge, Code: "payload_too_large",
 		Text: fmt.Sprintf("The policy of the form allows files of up to %d bytes", policy.maximum),
 	}))
-	if err := c.checkRequest(); err != nil {
+	if err := c.rejectUnsupported(); err != nil {
 		return err
 	}
-	o, err := c.storeFile(policy.minimum)
+	o, err := c.storeFormFile(policy.minimum)
 	if err != nil {
 		return err
 	}
-	c.setSums(o.ETag, o.Checksum)
-	c.setVersion(o.Version)
-	c.setExpiry(o)
+	c.setChecksumHeaders(o.ETag, o.Checksum)
+	c.setVersionHeader(o.Version)
+	c.setExpirationHeader(o)
 	return c.respondToForm(values, at, o.ETag)
 }
 
 // readForm reads the fields of a form up to its file. Their names are in lower case.
 func readForm(r *http.Request) (values map[string]string, file *fields.Field, err error) {
-	parts, err := fields.Multipart(r.Body, r.Header.Get("Content-Type"))
+	parts, err := fields.NewMultipartReader(r.Body, r.Header.Get("Content-Type"))
 	if err != nil {
 		return nil, nil, err
 	}
@@ -120,10 +120,10 @@ func readForm(r *http.Request) (values map[string]string, file *fields.Field, er
 	for left := formBytesMax; ; {
 		f, err := parts.Next()
 		if err == io.EOF { //nolint:errorlint // never wrapped
-			return nil, nil, invalid("file", "must be the last field of the form")
+			return nil, nil, invalidArgumentError("file", "must be the last field of the form")
 		}
 		if err != nil {
-			return nil, nil, fields.Fault(err)
+			return nil, nil, fields.ClientError(err)
 		}
 		name := strings.ToLower(f.Name)
 		if name == "file" {
@@ -131,13 +131,13 @@ func readForm(r *http.Request) (values map[string]string, file *fields.Field, er
 		}
 		text, err := io.ReadAll(io.LimitReader(f.Value, int64(left)+1))
 		if err != nil {
-			return nil, nil, fields.Fault(err)
+			return nil, nil, fields.ClientError(err)
 		}
 		if left -= len(name) + len(text); left < 0 || len(values) == formFieldsMax {
-			return nil, nil, refused(codeFormTooLarge)
+			return nil, nil, codedError(codeFormTooLarge)
 		}
 		if _, twice := values[name]; twice {
-			return nil, nil, invalid(f.Name, "must be in the form only once")
+			return nil, nil, invalidArgumentError(f.Name, "must be in the form only once")
 		}
 		values[name] = string(text)
 	}
@@ -151,12 +151,12 @@ func expandFilename(values map[string]string, path string) error {
 		text := name
 		switch field {
 		case "success_action_redirect":
-			text = encode(name, "")
+			text = uriEncode(name, "")
 		case "tagging":
 			text = html.EscapeString(name)
 		}
 		if left -= len(value) + strings.Count(value, variable)*(len(text)-len(variable)); left < 0 {
-			return refused(codeFormTooLarge)
+			return codedError(codeFormTooLarge)
 		}
 		values[field] = strings.ReplaceAll(value, variable, text)
 	}
@@ -171,13 +171,13 @@ func parseFormSignature(values map[string]string) (*signature, error) {
 	}
 	switch {
 	case s.v2 && s.given == "":
-		return nil, invalid("signature", "must come before the file in a form with AWSAccessKeyId")
+		return nil, invalidArgumentError("signature", "must come before the file in a form with AWSAccessKeyId")
 	case s.given == "" || values["policy"] == "":
-		return nil, refuse(storage.KindForbidden, codeUnsigned, "A form needs the fields policy and x-amz-signature before its file")
+		return nil, authError(storage.KindForbidden, codeUnsigned, "A form needs the fields policy and x-amz-signature before its file")
 	case s.v2:
 		return s, nil
 	case values["x-amz-algorithm"] != algorithm:
-		return nil, refuse(storage.KindInvalid, codeVersion, "x-amz-algorithm must be "+algorithm)
+		return nil, authError(storage.KindInvalid, codeVersion, "x-amz-algorithm must be "+algorithm)
 	}
 	return s, s.setCredential(values["x-amz-credential"], "policy")
 }
@@ -199,11 +199,11 @@ func (c *call) authenticateForm(ctx context.Context, values map[string]string) e
 	if s.v2 {
 		valid = s.matchesV2(secret, values["policy"])
 	} else {
-		s.derive(secret)
+		s.deriveSigningKey(secret)
 		valid = s.matches(values["policy"])
 	}
 	if !valid {
-		return mismatch(values["policy"], "")
+		return signatureMismatchError(values["policy"], "")
 	}
 	c.sign, c.caller = s, caller
 	return nil
@@ -234,8 +234,8 @@ func (cond formCondition) isPrefixOf(value string) bool {
 	})
 }
 
-func badPolicy(text string, err error) error {
-	return &storage.Error{Op: "s3.badPolicy", Kind: storage.KindInvalid, Code: codeFormPolicy, Text: text, Err: err}
+func invalidPolicyError(text string, err error) error {
+	return &storage.Error{Op: "s3.invalidPolicyError", Kind: storage.KindInvalid, Code: codeFormPolicy, Text: text, Err: err}
 }
 
 // parseFormPolicy reads a policy. Its JSON members have Amazon's names, which are case-sensitive.
@@ -252,14 +252,14 @@ func parseFormPolicy(text string) (formPolicy, error) {
 		err = errors.Join(json.Unmarshal(in["expiration"], &expiration), json.Unmarshal(in["conditions"], &conditions))
 	}
 	if err != nil {
-		return p, badPolicy("", err)
+		return p, invalidPolicyError("", err)
 	}
 	if p.expires, err = time.Parse(time.RFC3339, expiration); err != nil {
-		return p, badPolicy("The expiration in the policy of the form must be a time, as 2026-12-31T12:00:00Z", err)
+		return p, invalidPolicyError("The expiration in the policy of the form must be a time, as 2026-12-31T12:00:00Z", err)
 	}
 	for _, one := range conditions {
-		if err := p.add(one); err != nil {
-			return p, badPolicy(fmt.Sprintf("The policy of the form has a condition that is not known: %.200s", one), err)
+		if err := p.addCondition(one); err != nil {
+			return p, invalidPolicyError(fmt.Sprintf("The policy of the form has a condition that is not known: %.200s", one), err)
 		}
 	}
 	return p, nil
@@ -267,9 +267,9 @@ func parseFormPolicy(text string) (formPolicy, error) {
 
 var errCondition = errors.New("neither an object nor a list of three values")
 
-// add adds a condition: {"FIELD": "VALUE"}, ["eq" or "starts-with", "$FIELD", "VALUE"], or ["content-length-range",
-// LEAST, MOST].
-func (p *formPolicy) add(condition json.RawMessage) error {
+// addCondition adds a condition: {"FIELD": "VALUE"}, ["eq" or "starts-with", "$FIELD", "VALUE"], or
+// ["content-length-range", LEAST, MOST].
+func (p *formPolicy) addCondition(condition json.RawMessage) error {
 	var exact map[string]formText
 	if json.Unmarshal(condition, &exact) == nil && len(exact) > 0 {
 		for field, value := range exact {
@@ -325,11 +325,11 @@ var freeFields = []string{"awsaccesskeyid", "policy", "signature", "x-amz-signat
 // the policy does not know the file.
 var freePrefixes = []string{"x-amz-checksum-", "x-ignore-"}
 
-// check verifies that the fields of a form satisfy its policy. It rejects any field that the policy does not
+// checkFields verifies that the fields of a form satisfy its policy. It rejects any field that the policy does not
 // mention, except those of freeFields and freePrefixes.
-func (p *formPolicy) check(values map[string]string, now time.Time) error {
+func (p *formPolicy) checkFields(values map[string]string, now time.Time) error {
 	refusal := func(text string) error {
-		return &storage.Error{Op: "s3.check", Kind: storage.KindForbidden, Code: codeFormRefused, Text: text}
+		return &storage.Error{Op: "s3.checkFields", Kind: storage.KindForbidden, Code: codeFormRefused, Text: text}
 	}
 	if !now.Before(p.expires) {
 		return refusal("The policy of the form has expired")
@@ -346,21 +346,21 @@ func (p *formPolicy) check(values map[string]string, now time.Time) error {
 		}
 	}
 	for _, field := range slices.Sorted(maps.Keys(values)) {
-		if !named[field] && !slices.Contains(freeFields, field) && !hasPrefix(field, freePrefixes) {
+		if !named[field] && !slices.Contains(freeFields, field) && !hasAnyPrefix(field, freePrefixes) {
 			return refusal("The policy of the form has no condition for the field " + field)
 		}
 	}
 	return nil
 }
 
-// formHeader converts the fields of a form to the headers of an equivalent plain upload.
-func formHeader(values map[string]string) (http.Header, error) {
+// formToHeader converts the fields of a form to the headers of an equivalent plain upload.
+func formToHeader(values map[string]string) (http.Header, error) {
 	h := http.Header{}
 	for field, value := range values {
 		switch field {
 		case "tagging":
 			var err error
-			if value, err = taggingOfForm(value); err != nil {
+			if value, err = formTaggingToHeader(value); err != nil {
 				return nil, err
 			}
 			field = taggingHeader
@@ -374,8 +374,9 @@ func formHeader(values map[string]string) (http.Header, error) {
 	return h, nil
 }
 
-// storeFile stores the body of c.r, whose size is not known in advance. It refuses a body of fewer than `minimum` bytes.
-func (c *call) storeFile(minimum int64) (objects.Object, error) {
+// storeFormFile stores the body of c.r, whose size is not known in advance. It refuses a body of fewer than `minimum`
+// bytes.
+func (c *call) storeFormFile(minimum int64) (objects.Object, error) {
 	to, err := c.parseWriteHeaders()
 	if err != nil {
 		return objects.Object{}, err
@@ -388,14 +389,14 @@ func (c *call) storeFile(minimum int64) (objects.Object, error) {
 		return objects.Object{}, err
 	}
 	o, err := c.s.Objects.Put(c.r.Context(), c.caller, to, b.size, b, func() (string, meta.ObjectChecksum, error) {
-		etag, sum, err := b.finish()
+		etag, sum, err := b.verify()
 		if err == nil && b.read < minimum {
-			err = refused(codeFileTooSmall)
+			err = codedError(codeFileTooSmall)
 		}
 		return etag, sum, err
 	})
 	if err != nil {
-		return objects.Object{}, b.cause(err)
+		return objects.Object{}, b.explainStoreError(err)
 	}
 	return o, nil
 }
@@ -408,7 +409,7 @@ func (c *call) respondToForm(values map[string]string, at, etag string) error {
 		q := to.Query()
 		q.Set("bucket", c.bucket)
 		q.Set("key", c.key)
-		q.Set("etag", quote(etag))
+		q.Set("etag", quoteETag(etag))
 		to.RawQuery = q.Encode()
 		h.Set("Location", to.String())
 		return c.respondEmpty(http.StatusSeeOther)
@@ -424,7 +425,7 @@ func (c *call) respondToForm(values map[string]string, at, etag string) error {
 			Bucket   string
 			Key      string
 			ETag     string
-		}{Location: at, Bucket: c.bucket, Key: c.key, ETag: quote(etag)})
+		}{Location: at, Bucket: c.bucket, Key: c.key, ETag: quoteETag(etag)})
 		return nil
 	}
 	return c.respondEmpty(http.StatusNoContent)

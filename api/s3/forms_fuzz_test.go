@@ -40,7 +40,7 @@ func wantClientError(t *testing.T, input string, err error) {
 }
 
 // FuzzForm checks that every rejection of an upload form is the client's error, that an accepted one is within
-// the limits, and that HasPolicy leaves the body intact.
+// the limits, and that HasPostPolicy leaves the body intact.
 func FuzzForm(f *testing.F) {
 	field := func(name, value string) string {
 		return "--b\r\nContent-Disposition: form-data; name=" + name + "\r\n\r\n" + value + "\r\n"
@@ -57,7 +57,7 @@ func FuzzForm(f *testing.F) {
 	f.Fuzz(func(t *testing.T, form string) {
 		r := httptest.NewRequestWithContext(t.Context(), http.MethodPost, "/b", strings.NewReader(form))
 		r.Header.Set("Content-Type", "multipart/form-data; boundary=b")
-		HasPolicy(r)
+		HasPostPolicy(r)
 		if again, err := io.ReadAll(r.Body); err != nil || string(again) != form {
 			t.Fatalf("%q is %q after HasPolicy, %v", form, again, err)
 		}
@@ -80,7 +80,7 @@ func FuzzForm(f *testing.F) {
 		if _, err := parseFormSignature(values); err != nil {
 			wantClientError(t, form, err)
 		}
-		if _, err := formHeader(values); err != nil {
+		if _, err := formToHeader(values); err != nil {
 			wantClientError(t, form, err)
 		}
 	})
@@ -101,7 +101,7 @@ func FuzzFormPolicy(f *testing.F) {
 		values := map[string]string{"bucket": "b", "key": "up/a", "content-type": contentType}
 		p, err := parseFormPolicy(base64.StdEncoding.EncodeToString([]byte(text)))
 		if err == nil {
-			err = p.check(values, now)
+			err = p.checkFields(values, now)
 		}
 		if err != nil {
 			wantClientError(t, text, err)
@@ -111,11 +111,11 @@ func FuzzFormPolicy(f *testing.F) {
 		if slices.Contains(p.conditions, formCondition{"content-type", "image/", true}) && !strings.HasPrefix(last, "image/") {
 			t.Errorf("%s allows %q", text, contentType)
 		}
-		if p.minimum < 0 || p.maximum < 0 || p.check(values, p.expires) == nil {
+		if p.minimum < 0 || p.maximum < 0 || p.checkFields(values, p.expires) == nil {
 			t.Errorf("%s was read as %+v", text, p)
 		}
 		values["acl"] = "public-read"
-		if p.check(values, now) == nil && !slices.ContainsFunc(p.conditions, func(c formCondition) bool { return c.field == "acl" }) {
+		if p.checkFields(values, now) == nil && !slices.ContainsFunc(p.conditions, func(c formCondition) bool { return c.field == "acl" }) {
 			t.Errorf("%s allows an ACL", text)
 		}
 	})

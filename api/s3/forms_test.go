@@ -37,7 +37,7 @@ func (f testForm) send(t *testing.T, r *rig) received {
 	if f.secret == "" {
 		f.secret = testSecret
 	}
-	s.derive(f.secret)
+	s.deriveSigningKey(f.secret)
 	if f.lifetime == 0 {
 		f.lifetime = time.Minute
 	}
@@ -49,7 +49,7 @@ func (f testForm) send(t *testing.T, r *rig) received {
 	}
 	values := map[string]string{
 		"key": "up/a", "policy": policy, "x-amz-algorithm": algorithm, "x-amz-credential": "KEY/" + s.scope, "X-Amz-Date": s.date,
-		"X-Amz-Signature": hex.EncodeToString(mac(s.key, policy)),
+		"X-Amz-Signature": hex.EncodeToString(hmacSHA256(s.key, policy)),
 	}
 	if f.v2 {
 		values["X-Amz-Signature"], values["AWSAccessKeyId"], values["signature"] = "", "KEY", signV2(f.secret, policy)

@@ -35,20 +35,20 @@ const (
 	aclOwner   = "bucket-owner-full-control" // makes an object neither public nor private
 )
 
-// checkHeaders refuses requests that ask for a feature which this server lacks.
-func checkHeaders(h http.Header) error {
+// rejectUnsupportedHeaders refuses requests that ask for a feature which this server lacks.
+func rejectUnsupportedHeaders(h http.Header) error {
 	for name, values := range h {
 		if !strings.HasPrefix(name, "X-Amz-") || strings.Join(values, "") == "" {
 			continue
 		}
-		if hasPrefix(name, unsupportedHeaders) {
-			return unsupported(strings.ToLower(name))
+		if hasAnyPrefix(name, unsupportedHeaders) {
+			return unsupportedError(strings.ToLower(name))
 		}
 	}
 	if class := h.Get("X-Amz-Storage-Class"); class != "" && !slices.Contains(storageClasses, class) {
-		return refused(codeStorageClass)
+		return codedError(codeStorageClass)
 	}
-	return checkUploadExtensions(h)
+	return rejectMinIOUploadExtensions(h)
 }
 
 // storageClasses lists the classes that an upload may name. All objects are stored as STANDARD, which meets
@@ -57,7 +57,7 @@ var storageClasses = []string{
 	storageClass, "DEEP_ARCHIVE", "EXPRESS_ONEZONE", "GLACIER", "GLACIER_IR", "INTELLIGENT_TIERING", "ONEZONE_IA", "REDUCED_REDUNDANCY", "STANDARD_IA",
 }
 
-func hasPrefix(name string, all []string) bool {
+func hasAnyPrefix(name string, all []string) bool {
 	for _, prefix := range all {
 		if strings.HasPrefix(name, prefix) {
 			return true
@@ -73,33 +73,33 @@ var ownParameters = []string{
 	"X-Amz-Sdk-Checksum-Algorithm", "X-Amz-Security-Token", "X-Amz-Signature", "X-Amz-Signedheaders", "X-Amz-Trailer",
 }
 
-// withParameters returns a copy of the headers, plus the x-amz- headers that some clients send as query
+// mergeQueryHeaders returns a copy of the headers, plus the x-amz- headers that some clients send as query
 // parameters of a signed URL.
-func withParameters(h http.Header, q url.Values) http.Header {
+func mergeQueryHeaders(h http.Header, q url.Values) http.Header {
 	all := h.Clone()
 	for parameter, values := range q {
 		name := http.CanonicalHeaderKey(parameter)
-		if strings.HasPrefix(name, "X-Amz-") && !hasPrefix(name, ownParameters) && all[name] == nil {
+		if strings.HasPrefix(name, "X-Amz-") && !hasAnyPrefix(name, ownParameters) && all[name] == nil {
 			all[name] = values
 		}
 	}
 	return all
 }
 
-// keptHeader returns the headers of an upload that are stored with the object.
-func keptHeader(h http.Header) (meta.ObjectHeader, error) {
+// storedHeaders returns the headers of an upload that are stored with the object.
+func storedHeaders(h http.Header) (meta.ObjectHeader, error) {
 	kept := meta.ObjectHeader{Meta: map[string]string{}}
 	total := 0
 	add := func(name, value string) error {
 		if !utf8.ValidString(value) || !httpguts.ValidHeaderFieldValue(value) {
-			return invalid(strings.ToLower(name), "must be UTF-8 without control characters")
+			return invalidArgumentError(strings.ToLower(name), "must be UTF-8 without control characters")
 		}
 		if total += len(name) + len(value); total > keptHeadersMax {
-			return refused("metadata_too_large")
+			return codedError("metadata_too_large")
 		}
 		return nil
 	}
-	for name, field := range fieldsOf(&kept) {
+	for name, field := range storedHeaderFields(&kept) {
 		*field = strings.Join(h.Values(name), ", ")
 		if name == "Content-Encoding" {
 			*field = withoutChunked(*field)
@@ -122,8 +122,8 @@ func keptHeader(h http.Header) (meta.ObjectHeader, error) {
 	return kept, nil
 }
 
-// fieldsOf maps the names of the standard HTTP headers that an object stores to their fields in h.
-func fieldsOf(h *meta.ObjectHeader) map[string]*string {
+// storedHeaderFields maps the names of the standard HTTP headers that an object stores to their fields in h.
+func storedHeaderFields(h *meta.ObjectHeader) map[string]*string {
 	return map[string]*string{
 		"Cache-Control": &h.CacheControl, "Content-Disposition": &h.ContentDisposition, "Content-Encoding": &h.ContentEncoding,
 		"Content-Language": &h.ContentLanguage, "Content-Type": &h.ContentType, "Expires": &h.Expires,
@@ -142,9 +142,9 @@ func withoutChunked(encoding string) string {
 	return strings.Join(kept, ", ")
 }
 
-// setHeader copies the headers that are stored with an object to the response.
-func setHeader(h http.Header, kept meta.ObjectHeader) {
-	for name, field := range fieldsOf(&kept) {
+// setStoredHeaders copies the headers that are stored with an object to the response.
+func setStoredHeaders(h http.Header, kept meta.ObjectHeader) {
+	for name, field := range storedHeaderFields(&kept) {
 		if *field != "" {
 			h.Set(name, *field)
 		}
@@ -157,19 +157,19 @@ func setHeader(h http.Header, kept meta.ObjectHeader) {
 	}
 }
 
-// parseCondition parses the precondition of a write or deletion from the headers If-Match and If-None-Match.
-func parseCondition(h http.Header) (objects.Condition, error) {
+// parsePrecondition parses the precondition of a write or deletion from the headers If-Match and If-None-Match.
+func parsePrecondition(h http.Header) (objects.Condition, error) {
 	match, none := h.Get("If-Match"), h.Get("If-None-Match")
-	cond := objects.Condition{Absent: none == "*", ETag: unquote(match)}
+	cond := objects.Condition{Absent: none == "*", ETag: unquoteETag(match)}
 	switch {
 	case none != "" && none != "*":
-		return cond, unsupported("If-None-Match with an ETag")
+		return cond, unsupportedError("If-None-Match with an ETag")
 	case match == "*" || strings.Contains(match, ","):
-		return cond, unsupported("If-Match with anything but one ETag")
+		return cond, unsupportedError("If-Match with anything but one ETag")
 	case match != "" && cond.ETag == "":
-		return cond, invalid("If-Match", wantETag)
+		return cond, invalidArgumentError("If-Match", wantETag)
 	case match != "" && none != "":
-		return cond, invalid("If-Match", "can't be combined with If-None-Match")
+		return cond, invalidArgumentError("If-Match", "can't be combined with If-None-Match")
 	}
 	if id := h.Get("Amz-Sdk-Invocation-Id"); cond != (objects.Condition{}) && len(id) <= invocationMax && utf8.ValidString(id) {
 		cond.Invocation = id
@@ -177,8 +177,9 @@ func parseCondition(h http.Header) (objects.Condition, error) {
 	return cond, nil
 }
 
-// failedCondition returns the name of the header for which a request got 412, or "" if several may be the cause.
-func failedCondition(r *http.Request) string {
+// failedPreconditionHeader returns the name of the header for which a request got 412, or "" if several may be the
+// cause.
+func failedPreconditionHeader(r *http.Request) string {
 	// In each group, a header makes the later ones irrelevant.
 	groups := [][]string{{"If-Match", "If-Unmodified-Since"}}
 	if r.Method != get && r.Method != head {
@@ -204,30 +205,30 @@ func failedCondition(r *http.Request) string {
 // Such a request is refused, because ignoring the ETag would run it without its precondition.
 const wantETag = "must be an ETag, not an empty one"
 
-// unquote returns an ETag without its quotes, and without the prefix W/ that compressing proxies add.
-func unquote(etag string) string {
+// unquoteETag returns an ETag without its quotes, and without the prefix W/ that compressing proxies add.
+func unquoteETag(etag string) string {
 	return strings.Trim(strings.TrimPrefix(strings.TrimSpace(etag), "W/"), `"`)
 }
 
-// source returns the object that a request copies, with its conditions.
-func source(h http.Header) (objects.Source, error) {
+// parseCopySource returns the object that a request copies, with its conditions.
+func parseCopySource(h http.Header) (objects.Source, error) {
 	const name = "x-amz-copy-source"
 	path, query, _ := strings.Cut(h.Get(name), "?")
 	path, err := url.QueryUnescape(path) // S3 reads a plus as a space here
 	if err != nil {
-		return objects.Source{}, invalid(name, "must be percent-encoded")
+		return objects.Source{}, invalidArgumentError(name, "must be percent-encoded")
 	}
 	version, ok := strings.CutPrefix(query, "versionId=")
 	if query != "" && (!ok || !meta.IsVersionID(version)) {
-		return objects.Source{}, refused(codeInvalidVersion)
+		return objects.Source{}, codedError(codeInvalidVersion)
 	}
-	from := objects.Source{Name: objects.Name{Version: version}, Match: unquote(h.Get(name + "-if-match")), NoneMatch: unquote(h.Get(name + "-if-none-match"))}
+	from := objects.Source{Name: objects.Name{Version: version}, Match: unquoteETag(h.Get(name + "-if-match")), NoneMatch: unquoteETag(h.Get(name + "-if-none-match"))}
 	if from.Match == "" && h.Get(name+"-if-match") != "" {
-		return from, invalid(name+"-if-match", wantETag)
+		return from, invalidArgumentError(name+"-if-match", wantETag)
 	}
 	from.Bucket, from.Key, _ = strings.Cut(strings.TrimPrefix(path, "/"), "/")
 	if from.Key == "" {
-		return from, invalid(name, "must be /BUCKET/KEY")
+		return from, invalidArgumentError(name, "must be /BUCKET/KEY")
 	}
 	for header, field := range map[string]*int64{
 		name + "-if-modified-since": &from.ModifiedSince, name + "-if-unmodified-since": &from.Unmodified,
@@ -238,7 +239,7 @@ func source(h http.Header) (objects.Source, error) {
 		}
 		at, err := http.ParseTime(text)
 		if err != nil || at.Before(time.Unix(1, 0)) {
-			return from, invalid(header, "must be an HTTP date")
+			return from, invalidArgumentError(header, "must be an HTTP date")
 		}
 		*field = at.UnixMilli()
 	}

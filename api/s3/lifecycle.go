@@ -42,14 +42,14 @@ type lifecycleExpiration struct {
 	Markers string `xml:"ExpiredObjectDeleteMarker,omitempty"`
 }
 
-// read validates an Expiration element and stores its values in the lifecycle rule `out`.
-func (e lifecycleExpiration) read(out *meta.ExpiryRule) (err error) {
+// copyTo validates an Expiration element and stores its values in the lifecycle rule `out`.
+func (e lifecycleExpiration) copyTo(out *meta.ExpiryRule) (err error) {
 	out.Markers = e.Markers == "true"
 	if e.Markers != "" && e.Markers != "true" && e.Markers != "false" {
-		return malformedXML("ExpiredObjectDeleteMarker must be true or false")
+		return malformedXMLError("ExpiredObjectDeleteMarker must be true or false")
 	}
 	if e.Markers != "" && e.Days != "" {
-		return malformedXML("Expiration can't have both Days and ExpiredObjectDeleteMarker: with Days, markers go as well")
+		return malformedXMLError("Expiration can't have both Days and ExpiredObjectDeleteMarker: with Days, markers go as well")
 	}
 	if e.Markers != "" {
 		return nil
@@ -58,14 +58,14 @@ func (e lifecycleExpiration) read(out *meta.ExpiryRule) (err error) {
 	return err
 }
 
-// read validates a NoncurrentVersionExpiration element and stores its values in the lifecycle rule `out`.
-func (e lifecycleOld) read(out *meta.ExpiryRule) (err error) {
+// copyTo validates a NoncurrentVersionExpiration element and stores its values in the lifecycle rule `out`.
+func (e lifecycleOld) copyTo(out *meta.ExpiryRule) (err error) {
 	if out.OldDays, err = parseDays("NoncurrentVersionExpiration/NoncurrentDays", e.Days); err != nil || e.Kept == nil {
 		return err
 	}
 	out.OldKept, err = strconv.ParseInt(*e.Kept, 10, 64)
 	if err != nil || out.OldKept < 1 || out.OldKept > meta.OldKeptMax {
-		return invalid("NoncurrentVersionExpiration/NewerNoncurrentVersions", "must be a number from 1 to 100")
+		return invalidArgumentError("NoncurrentVersionExpiration/NewerNoncurrentVersions", "must be a number from 1 to 100")
 	}
 	return nil
 }
@@ -81,16 +81,16 @@ func (c *call) putLifecycle() error {
 		return err
 	}
 	if len(in.Rules) == 0 {
-		return refused(codeInvalidXML)
+		return codedError(codeInvalidXML)
 	}
 	rules, ids := make([]meta.ExpiryRule, len(in.Rules)), map[string]bool{}
 	for i, r := range in.Rules {
 		var err error
-		if rules[i], err = r.rule(); err != nil {
+		if rules[i], err = r.toExpiryRule(); err != nil {
 			return err
 		}
 		if ids[rules[i].ID] {
-			return invalid("ID", "must differ between rules")
+			return invalidArgumentError("ID", "must differ between rules")
 		}
 		ids[rules[i].ID] = true
 	}
@@ -100,17 +100,17 @@ func (c *call) putLifecycle() error {
 	return c.respondEmpty(http.StatusOK)
 }
 
-func (r lifecycleRule) rule() (meta.ExpiryRule, error) {
+func (r lifecycleRule) toExpiryRule() (meta.ExpiryRule, error) {
 	out := meta.ExpiryRule{ID: r.ID, Disabled: r.Status == "Disabled", Filter: r.Filter != nil}
 	switch {
 	case len(r.ID) > ruleIDMax:
-		return out, invalid("ID", "must have at most 255 bytes")
+		return out, invalidArgumentError("ID", "must have at most 255 bytes")
 	case r.Status != "Enabled" && r.Status != "Disabled":
-		return out, invalid("Status", "must be Enabled or Disabled")
+		return out, invalidArgumentError("Status", "must be Enabled or Disabled")
 	case (r.Prefix == nil) == (r.Filter == nil):
-		return out, invalid("Rule", "must have either Filter or Prefix; an empty one stands for all objects")
+		return out, invalidArgumentError("Rule", "must have either Filter or Prefix; an empty one stands for all objects")
 	case r.Expiration == nil && r.Abort == nil && r.Old == nil:
-		return out, invalid("Rule", "must have Expiration, NoncurrentVersionExpiration or AbortIncompleteMultipartUpload")
+		return out, invalidArgumentError("Rule", "must have Expiration, NoncurrentVersionExpiration or AbortIncompleteMultipartUpload")
 	}
 	if r.ID == "" {
 		out.ID = rand.Text()
@@ -124,12 +124,12 @@ func (r lifecycleRule) rule() (meta.ExpiryRule, error) {
 	}
 	var err error
 	if r.Expiration != nil {
-		if err := r.Expiration.read(&out); err != nil {
+		if err := r.Expiration.copyTo(&out); err != nil {
 			return out, err
 		}
 	}
 	if r.Old != nil {
-		if err := r.Old.read(&out); err != nil {
+		if err := r.Old.copyTo(&out); err != nil {
 			return out, err
 		}
 	}
@@ -143,7 +143,7 @@ func (r lifecycleRule) rule() (meta.ExpiryRule, error) {
 func parseDays(element, text string) (int64, error) {
 	n, err := strconv.ParseInt(text, 10, 64)
 	if err != nil || n < 1 || n > 36_500 {
-		return 0, invalid(element, "must be a number from 1 to 36500")
+		return 0, invalidArgumentError(element, "must be a number from 1 to 36500")
 	}
 	return n, nil
 }
@@ -154,7 +154,7 @@ func (c *call) getLifecycle() error {
 		return err
 	}
 	if len(b.Rules) == 0 {
-		return notConfigured("NoSuchLifecycleConfiguration")
+		return notConfiguredError("NoSuchLifecycleConfiguration")
 	}
 	out := lifecycle{Namespace: namespace}
 	for _, r := range b.Rules {

@@ -13,15 +13,15 @@ import (
 // pageMax is the largest number of entries in a page of any list.
 const pageMax = 1000
 
-// limit returns the number of entries that a client wants in a page.
-func (c *call) limit(parameter string) (int, error) {
+// pageLimit returns the number of entries that a client wants in a page.
+func (c *call) pageLimit(parameter string) (int, error) {
 	text := c.query.Get(parameter)
 	if text == "" {
 		return pageMax, nil
 	}
 	n, ok := web.ParseUint(text, 1<<31-1)
 	if !ok {
-		return 0, invalid(parameter, "must be a number from 0 to 2147483647")
+		return 0, invalidArgumentError(parameter, "must be a number from 0 to 2147483647")
 	}
 	return int(min(n, pageMax)), nil
 }
@@ -32,34 +32,36 @@ func (c *call) parseContinuation() (last string, err error) {
 	const name = "continuation-token"
 	b, err := base64.RawURLEncoding.DecodeString(c.query.Get(name))
 	if err != nil {
-		return "", invalid(name, "must be the one of an earlier answer")
+		return "", invalidArgumentError(name, "must be the one of an earlier answer")
 	}
 	return string(b), nil
 }
 
-// newContinuation returns the token for the page that begins after the name `last`.
-func newContinuation(last string) string { return base64.RawURLEncoding.EncodeToString([]byte(last)) }
+// newContinuationToken returns the token for the page that begins after the name `last`.
+func newContinuationToken(last string) string {
+	return base64.RawURLEncoding.EncodeToString([]byte(last))
+}
 
-// encoder returns the function that encodes keys and prefixes for a listing. With encoding-type=url they are
+// keyEncoder returns the function that encodes keys and prefixes for a listing. With encoding-type=url they are
 // percent-encoded, because XML can't represent some characters.
-func (c *call) encoder() (encoding string, text func(string) string, err error) {
+func (c *call) keyEncoder() (encoding string, text func(string) string, err error) {
 	switch encoding = c.query.Get("encoding-type"); encoding {
 	case "":
 		return "", func(s string) string { return s }, nil
 	case "url":
-		return encoding, func(s string) string { return encode(s, "/") }, nil
+		return encoding, func(s string) string { return uriEncode(s, "/") }, nil
 	}
-	return "", nil, invalid("encoding-type", "must be url, or be left out")
+	return "", nil, invalidArgumentError("encoding-type", "must be url, or be left out")
 }
 
-// page returns a page of the objects that the query selects.
-func (c *call) page(after string) (limit int, page objects.Listing, err error) {
-	if limit, err = c.limit("max-keys"); err != nil {
+// listPage returns a page of the objects that the query selects.
+func (c *call) listPage(after string) (limit int, page objects.Listing, err error) {
+	if limit, err = c.pageLimit("max-keys"); err != nil {
 		return 0, page, err
 	}
-	prefix, _, err := c.recoverKey(c.query.Get("prefix"))
+	prefix, _, err := c.recoverReplacedKey(c.query.Get("prefix"))
 	if err == nil {
-		after, _, err = c.recoverKey(after)
+		after, _, err = c.recoverReplacedKey(after)
 	}
 	if err != nil {
 		return 0, page, err
@@ -113,7 +115,7 @@ type objectList struct {
 func (c *call) listObjects() error {
 	q := c.query
 	if kind := q.Get("list-type"); kind != "" && kind != "2" {
-		return invalid("list-type", "must be 2, or be left out")
+		return invalidArgumentError("list-type", "must be 2, or be left out")
 	}
 	second := q.Get("list-type") == "2"
 	after := q.Get("marker")
@@ -126,11 +128,11 @@ func (c *call) listObjects() error {
 			after = q.Get("start-after")
 		}
 	}
-	encoding, text, err := c.encoder()
+	encoding, text, err := c.keyEncoder()
 	if err != nil {
 		return err
 	}
-	limit, page, err := c.page(after)
+	limit, page, err := c.listPage(after)
 	if err != nil {
 		return err
 	}
@@ -139,11 +141,11 @@ func (c *call) listObjects() error {
 		EncodingType: encoding, IsTruncated: page.More, CommonPrefixes: listedPrefixes(page.Prefixes, text),
 	}
 	for _, o := range page.Objects {
-		metadata, err := c.metadataOf(o.Key, "")
+		metadata, err := c.listedMetadata(o.Key, "")
 		if err != nil {
 			return err
 		}
-		one := listedObject{text(o.Key), date(o.Modified), quote(o.ETag), o.Size, storageClass, nil, metadata}
+		one := listedObject{text(o.Key), formatTime(o.Modified), quoteETag(o.ETag), o.Size, storageClass, nil, metadata}
 		if c.caller.Account != "" && (!second || q.Get("fetch-owner") == "true") { // not for anonymous callers
 			one.Owner = &owner{page.Owner, page.Owner}
 		}
@@ -156,7 +158,7 @@ func (c *call) listObjects() error {
 		}
 		out.KeyCount = new(len(page.Objects) + len(page.Prefixes))
 		if page.More {
-			out.NextContinuationToken = newContinuation(page.Last)
+			out.NextContinuationToken = newContinuationToken(page.Last)
 		}
 		return c.respond(out)
 	}
@@ -182,11 +184,11 @@ func (c *call) listUploads() error {
 		Initiated    string
 		uploadChecksum
 	}
-	encoding, text, err := c.encoder()
+	encoding, text, err := c.keyEncoder()
 	if err != nil {
 		return err
 	}
-	limit, err := c.limit("max-uploads")
+	limit, err := c.pageLimit("max-uploads")
 	if err != nil {
 		return err
 	}
@@ -218,12 +220,12 @@ func (c *call) listUploads() error {
 		Namespace: namespace, Bucket: c.bucket, KeyMarker: text(after), UploadIDMarker: q.Get("upload-id-marker"), Prefix: text(prefix),
 		Delimiter: text(delimiter), EncodingType: encoding, MaxUploads: limit, IsTruncated: more,
 	}
-	listed := folded(after, prefix, delimiter) // the common prefix that the previous page has listed
+	listed := commonPrefix(after, prefix, delimiter) // the common prefix that the previous page has listed
 	for _, u := range all {
-		common := folded(u.Key, prefix, delimiter)
+		common := commonPrefix(u.Key, prefix, delimiter)
 		if common == "" {
 			own := owner{u.Account, u.Account}
-			out.Upload = append(out.Upload, upload{text(u.Key), u.ID, own, own, storageClass, date(u.Begun), newUploadChecksum(u.Sums)})
+			out.Upload = append(out.Upload, upload{text(u.Key), u.ID, own, own, storageClass, formatTime(u.Begun), newUploadChecksum(u.Sums)})
 		} else if common != listed {
 			out.CommonPrefixes, listed = append(out.CommonPrefixes, listedPrefix{text(common)}), common
 		}
@@ -235,8 +237,8 @@ func (c *call) listUploads() error {
 	return c.respond(out)
 }
 
-// folded returns the common prefix under which a listing groups `key`, or "" if the key is listed individually.
-func folded(key, prefix, delimiter string) string {
+// commonPrefix returns the common prefix under which a listing groups `key`, or "" if the key is listed individually.
+func commonPrefix(key, prefix, delimiter string) string {
 	rest, ok := strings.CutPrefix(key, prefix)
 	if !ok || delimiter == "" {
 		return ""
@@ -256,7 +258,7 @@ func (c *call) listParts() error {
 		Size         int64
 		checksumElements
 	}
-	limit, err := c.limit("max-parts")
+	limit, err := c.pageLimit("max-parts")
 	if err != nil {
 		return err
 	}
@@ -264,7 +266,7 @@ func (c *call) listParts() error {
 	if text := c.query.Get("part-number-marker"); text != "" {
 		n, ok := web.ParseUint(text, partNumberMax)
 		if !ok {
-			return invalid("part-number-marker", "must be a number from 0 to "+strconv.Itoa(partNumberMax))
+			return invalidArgumentError("part-number-marker", "must be a number from 0 to "+strconv.Itoa(partNumberMax))
 		}
 		after = int(n)
 	}
@@ -297,7 +299,7 @@ func (c *call) listParts() error {
 		uploadChecksum: newUploadChecksum(u.Sums),
 	}
 	for _, p := range all {
-		out.Part = append(out.Part, part{p.Number, date(p.Modified), quote(p.ETag), p.Size, newPartChecksum(p.Checksum)})
+		out.Part = append(out.Part, part{p.Number, formatTime(p.Modified), quoteETag(p.ETag), p.Size, newPartChecksum(p.Checksum)})
 		out.NextPartNumberMarker = p.Number
 	}
 	return c.respond(out)

@@ -26,7 +26,7 @@ const codeRetentionDays = "retention_days"
 // lockModes has S3's names of the modes.
 var lockModes = map[string]meta.LockMode{"GOVERNANCE": meta.LockGovernance, "COMPLIANCE": meta.LockCompliance}
 
-func modeName(m meta.LockMode) string {
+func lockModeName(m meta.LockMode) string {
 	for name, mode := range lockModes {
 		if mode == m {
 			return name
@@ -35,17 +35,19 @@ func modeName(m meta.LockMode) string {
 	return ""
 }
 
-func isOn(status string) bool { return status == "ON" }
+func isHoldOn(status string) bool { return status == "ON" }
 
-func holdStatus(on bool) string {
+func legalHoldStatus(on bool) string {
 	if on {
 		return "ON"
 	}
 	return "OFF"
 }
 
-// bypasses reports whether a request asks to override a lock in governance mode.
-func bypasses(h http.Header) bool { return strings.EqualFold(h.Get(governanceHeader), "true") }
+// bypassesGovernance reports whether a request asks to override a lock in governance mode.
+func bypassesGovernance(h http.Header) bool {
+	return strings.EqualFold(h.Get(governanceHeader), "true")
+}
 
 // parseRetention parses a lock mode and its retain-until date. If both are empty, there is no retention.
 func parseRetention(mode, until string) (l meta.ObjectLock, err error) {
@@ -54,35 +56,35 @@ func parseRetention(mode, until string) (l meta.ObjectLock, err error) {
 	}
 	var known bool
 	if l.Mode, known = lockModes[mode]; !known {
-		return l, invalid("object lock mode", "must be GOVERNANCE or COMPLIANCE, with a date")
+		return l, invalidArgumentError("object lock mode", "must be GOVERNANCE or COMPLIANCE, with a date")
 	}
 	at, err := time.Parse(time.RFC3339, until)
 	if err != nil {
-		return l, invalid("retain-until-date", "must be a time such as 2027-01-31T00:00:00Z, with a mode")
+		return l, invalidArgumentError("retain-until-date", "must be a time such as 2027-01-31T00:00:00Z, with a mode")
 	}
 	l.Until = at.UnixMilli()
 	return l, nil
 }
 
-// wantedLock returns the lock that the headers of a write ask for.
-func wantedLock(h http.Header) (meta.ObjectLock, error) {
+// parseLockHeaders returns the lock that the headers of a write ask for.
+func parseLockHeaders(h http.Header) (meta.ObjectLock, error) {
 	l, err := parseRetention(h.Get(lockModeHeader), h.Get(lockUntilHeader))
 	if hold := h.Get(lockHoldHeader); err == nil && hold != "" {
-		if l.Hold = isOn(hold); !l.Hold && hold != "OFF" {
-			err = invalid(strings.ToLower(lockHoldHeader), "must be ON or OFF")
+		if l.Hold = isHoldOn(hold); !l.Hold && hold != "OFF" {
+			err = invalidArgumentError(strings.ToLower(lockHoldHeader), "must be ON or OFF")
 		}
 	}
 	return l, err
 }
 
-// setLock sets the headers that describe the lock of an object version.
-func setLock(h http.Header, l meta.ObjectLock) {
+// setLockHeaders sets the headers that describe the lock of an object version.
+func setLockHeaders(h http.Header, l meta.ObjectLock) {
 	if l.Mode != meta.LockNone {
-		h.Set(lockModeHeader, modeName(l.Mode))
-		h.Set(lockUntilHeader, date(l.Until))
+		h.Set(lockModeHeader, lockModeName(l.Mode))
+		h.Set(lockUntilHeader, formatTime(l.Until))
 	}
 	if l.Hold {
-		h.Set(lockHoldHeader, holdStatus(true))
+		h.Set(lockHoldHeader, legalHoldStatus(true))
 	}
 }
 
@@ -111,12 +113,12 @@ func (c *call) getBucketLock() error {
 		return err
 	}
 	if !b.Lock.On {
-		return notConfigured("ObjectLockConfigurationNotFoundError")
+		return notConfiguredError("ObjectLockConfigurationNotFoundError")
 	}
 	out := bucketLock{Namespace: namespace, Enabled: enabled}
 	if b.Lock.Mode != meta.LockNone {
 		out.Rule = &lockRule{}
-		out.Rule.Default.Mode = modeName(b.Lock.Mode)
+		out.Rule.Default.Mode = lockModeName(b.Lock.Mode)
 		if years := b.Lock.Days / yearDays; b.Lock.Days%yearDays == 0 && !b.Lock.InDays {
 			out.Rule.Default.Years = new(strconv.FormatInt(years, 10))
 		} else {
@@ -131,7 +133,7 @@ func (c *call) putBucketLock() error {
 	if err := c.readXML(&in, true); err != nil {
 		return err
 	}
-	l, err := in.lock()
+	l, err := in.toRecord()
 	if err == nil {
 		err = c.s.Objects.SetLock(c.r.Context(), c.caller, c.bucket, l)
 	}
@@ -141,9 +143,9 @@ func (c *call) putBucketLock() error {
 	return c.respondEmpty(http.StatusOK)
 }
 
-func (in bucketLock) lock() (l meta.BucketLock, err error) {
+func (in bucketLock) toRecord() (l meta.BucketLock, err error) {
 	if in.Enabled != enabled {
-		return l, malformedXML("ObjectLockEnabled must be Enabled: object lock can't be turned off")
+		return l, malformedXMLError("ObjectLockEnabled must be Enabled: object lock can't be turned off")
 	}
 	if in.Rule == nil {
 		return l, nil
@@ -151,21 +153,21 @@ func (in bucketLock) lock() (l meta.BucketLock, err error) {
 	d := in.Rule.Default
 	var ok bool
 	if l.Mode, ok = lockModes[d.Mode]; !ok {
-		return l, malformedXML("Mode must be GOVERNANCE or COMPLIANCE")
+		return l, malformedXMLError("Mode must be GOVERNANCE or COMPLIANCE")
 	}
 	text, times := d.Days, int64(1)
 	if text == nil {
 		text, times = d.Years, yearDays
 	}
 	if text == nil || d.Days != nil && d.Years != nil {
-		return l, malformedXML("DefaultRetention must have either Days or Years")
+		return l, malformedXMLError("DefaultRetention must have either Days or Years")
 	}
 	n, err := strconv.ParseInt(strings.TrimSpace(*text), 10, 32)
 	if err != nil {
-		return l, malformedXML("Days and Years must be numbers")
+		return l, malformedXMLError("Days and Years must be numbers")
 	}
 	if n < 1 {
-		return l, refused(codeRetentionDays)
+		return l, codedError(codeRetentionDays)
 	}
 	l.Days, l.InDays = n*times, d.Days != nil && n%yearDays == 0
 	return l, nil
@@ -179,29 +181,29 @@ type versionRetention struct {
 	Until     string   `xml:"RetainUntilDate,omitempty"`
 }
 
-// lockOf returns the lock of the version that a request names. It returns an error if object lock is off
+// objectLock returns the lock of the version that a request names. It returns an error if object lock is off
 // for the bucket.
-func (c *call) lockOf() (meta.ObjectLock, error) {
-	o, err := c.s.Objects.Object(c.r.Context(), c.caller, c.name())
+func (c *call) objectLock() (meta.ObjectLock, error) {
+	o, err := c.s.Objects.Object(c.r.Context(), c.caller, c.objectName())
 	if err != nil {
 		return meta.ObjectLock{}, err
 	}
 	b, err := c.s.Objects.Bucket(c.r.Context(), c.caller, c.bucket)
 	if err == nil && !b.Lock.On {
-		err = refused("no_object_lock")
+		err = codedError("no_object_lock")
 	}
 	return o.Traits.Lock, err
 }
 
 func (c *call) getRetention() error {
-	l, err := c.lockOf()
+	l, err := c.objectLock()
 	if err != nil {
 		return err
 	}
 	if l.Mode == meta.LockNone {
-		return notConfigured("NoSuchObjectLockConfiguration")
+		return notConfiguredError("NoSuchObjectLockConfiguration")
 	}
-	return c.respond(versionRetention{Namespace: namespace, Mode: modeName(l.Mode), Until: date(l.Until)})
+	return c.respond(versionRetention{Namespace: namespace, Mode: lockModeName(l.Mode), Until: formatTime(l.Until)})
 }
 
 func (c *call) putRetention() error {
@@ -211,18 +213,18 @@ func (c *call) putRetention() error {
 	}
 	l, err := parseRetention(in.Mode, in.Until)
 	if err != nil {
-		return malformedXML("Mode must be GOVERNANCE or COMPLIANCE, with a RetainUntilDate such as 2027-01-31T00:00:00Z")
+		return malformedXMLError("Mode must be GOVERNANCE or COMPLIANCE, with a RetainUntilDate such as 2027-01-31T00:00:00Z")
 	}
-	return c.update(objects.Change{Retention: &l, Bypass: bypasses(c.r.Header)})
+	return c.updateProperties(objects.Change{Retention: &l, Bypass: bypassesGovernance(c.r.Header)})
 }
 
-// update changes the lock, tags or ACL of the object version that a request names.
-func (c *call) update(change objects.Change) error {
-	version, err := c.s.Objects.Update(c.r.Context(), c.caller, c.name(), change)
+// updateProperties changes the lock, tags or ACL of the object version that a request names.
+func (c *call) updateProperties(change objects.Change) error {
+	version, err := c.s.Objects.Update(c.r.Context(), c.caller, c.objectName(), change)
 	if err != nil {
 		return err
 	}
-	c.setVersion(version)
+	c.setVersionHeader(version)
 	return c.respondEmpty(http.StatusOK)
 }
 
@@ -234,21 +236,21 @@ type legalHold struct {
 	Status    string   `xml:",omitempty"`
 }
 
-func (c *call) getHold() error {
-	l, err := c.lockOf()
+func (c *call) getLegalHold() error {
+	l, err := c.objectLock()
 	if err != nil {
 		return err
 	}
-	return c.respond(legalHold{Namespace: namespace, Status: holdStatus(l.Hold)})
+	return c.respond(legalHold{Namespace: namespace, Status: legalHoldStatus(l.Hold)})
 }
 
-func (c *call) putHold() error {
+func (c *call) putLegalHold() error {
 	var in legalHold
 	if err := c.readXML(&in, true); err != nil {
 		return err
 	}
 	if in.Status != "ON" && in.Status != "OFF" {
-		return malformedXML("Status must be ON or OFF")
+		return malformedXMLError("Status must be ON or OFF")
 	}
-	return c.update(objects.Change{Hold: new(isOn(in.Status))})
+	return c.updateProperties(objects.Change{Hold: new(isHoldOn(in.Status))})
 }

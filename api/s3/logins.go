@@ -20,22 +20,22 @@ import (
 // uploading lists the S3 operations that a user of the web dashboard may call without a signature.
 var uploading = []string{"PutObject", "CreateMultipartUpload", "UploadPart", "CompleteMultipartUpload", "AbortMultipartUpload"}
 
-// Upload runs an S3 upload operation for a user who is logged in to the web dashboard. The id that makes retries
-// idempotent comes in the query parameter "call". The dashboard can't use the usual header,
+// ServeDashboardUpload runs an S3 upload operation for a user who is logged in to the web dashboard. The id that makes
+// retries idempotent comes in the query parameter "call". The dashboard can't use the usual header,
 // amz-sdk-invocation-id, because requests with that header are routed to the S3 API, which demands a signature.
-func (d *Dialect) Upload(w http.ResponseWriter, r *http.Request, caller accounts.Caller, bucket, key string) error {
-	c := d.loggedIn(w, r, caller, bucket, key)
+func (d *Dialect) ServeDashboardUpload(w http.ResponseWriter, r *http.Request, caller accounts.Caller, bucket, key string) error {
+	c := d.newCallForUser(w, r, caller, bucket, key)
 	op, err := c.findOperation()
 	if err != nil {
 		return err
 	}
 	if !slices.Contains(uploading, op.name) {
-		return unsupported(op.name + " with a login")
+		return unsupportedError(op.name + " with a login")
 	}
-	if err := c.admit(); err != nil {
+	if err := c.checkRateLimits(); err != nil {
 		return err
 	}
-	if err := c.checkRequest(); err != nil {
+	if err := c.rejectUnsupported(); err != nil {
 		return err
 	}
 	if id := c.query.Get("call"); id != "" {
@@ -51,28 +51,28 @@ func (d *Dialect) Upload(w http.ResponseWriter, r *http.Request, caller accounts
 			return err
 		}
 	}
-	return c.run(op)
+	return c.runOperation(op)
 }
 
 // StoreFile stores a file from an HTML form as an object. Unless `replace` is true, it fails if the object exists.
 func (d *Dialect) StoreFile(r *http.Request, caller accounts.Caller, bucket, key string, file *fields.Field, replace bool) error {
-	c := d.loggedIn(nil, r.Clone(r.Context()), caller, bucket, key)
+	c := d.newCallForUser(nil, r.Clone(r.Context()), caller, bucket, key)
 	c.r.Header = http.Header{"Content-Type": {file.ContentType}}
 	if !replace {
 		c.r.Header.Set("If-None-Match", "*")
 	}
 	c.r.ContentLength, c.r.Body = -1, io.NopCloser(file.Value)
-	_, err := c.storeFile(0)
+	_, err := c.storeFormFile(0)
 	return err
 }
 
-func (d *Dialect) loggedIn(w http.ResponseWriter, r *http.Request, caller accounts.Caller, bucket, key string) *call {
+func (d *Dialect) newCallForUser(w http.ResponseWriter, r *http.Request, caller accounts.Caller, bucket, key string) *call {
 	return &call{s: d.s, w: w, r: r, query: r.URL.Query(), bucket: bucket, key: key, caller: caller, sign: &signature{payload: unsignedPayload}}
 }
 
-// SignedURL returns a presigned URL with which anybody can read an object for the duration `life`, at most a
+// PresignURL returns a presigned URL with which anybody can read an object for the duration `life`, at most a
 // week. `base` is the URL of the site, and `key` is the id of the access key that signs.
-func (d *Dialect) SignedURL(ctx context.Context, key, base string, at objects.Name, life time.Duration) (string, error) {
+func (d *Dialect) PresignURL(ctx context.Context, key, base string, at objects.Name, life time.Duration) (string, error) {
 	_, secret, err := d.s.Keys.Key(ctx, key)
 	if err != nil {
 		return "", err
@@ -88,8 +88,8 @@ func (d *Dialect) SignedURL(ctx context.Context, key, base string, at objects.Na
 		"X-Amz-Expires": {strconv.Itoa(int(life / time.Second))},
 	}
 	path := "/" + at.Bucket + "/" + at.Key
-	request, _ := combine(s.canonicalLines(&http.Request{Method: get, Host: site.Host, URL: &url.URL{Path: path}}, q, isBlank), 0)
-	s.derive(secret)
-	q.Set("X-Amz-Signature", s.of(s.stringToSign(request)))
-	return base + encode(path, "/") + "?" + q.Encode(), nil
+	request, _ := joinLineVariants(s.canonicalLines(&http.Request{Method: get, Host: site.Host, URL: &url.URL{Path: path}}, q, isBlank), 0)
+	s.deriveSigningKey(secret)
+	q.Set("X-Amz-Signature", s.sign(s.stringToSign(request)))
+	return base + uriEncode(path, "/") + "?" + q.Encode(), nil
 }

@@ -284,7 +284,7 @@ func (m *memory) List(_ context.Context, c accounts.Caller, l objects.List) (obj
 	}
 	page := objects.Listing{Owner: b.owner}
 	for _, key := range slices.Sorted(maps.Keys(b.objects)) {
-		common := folded(key, l.Prefix, l.Delimiter)
+		common := commonPrefix(key, l.Prefix, l.Delimiter)
 		name := key
 		if common != "" {
 			name = common

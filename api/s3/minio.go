@@ -28,8 +28,8 @@ var minioSpellings = map[string]string{
 	"X-Amz-Version-Id":             "x-amz-version-id",
 }
 
-// respellHeaders applies minioSpellings. It must run last, because Header.Get does not find the new names.
-func respellHeaders(h http.Header) {
+// applyMinIOHeaderCase applies minioSpellings. It must run last, because Header.Get does not find the new names.
+func applyMinIOHeaderCase(h http.Header) {
 	for canonical, name := range minioSpellings {
 		if values, ok := h[canonical]; ok {
 			h[name] = values
@@ -48,36 +48,36 @@ func setErrorHeaders(h http.Header, e errorResponse) {
 	h.Set("X-Minio-Error-Desc", fmt.Sprintf("%+.200q", e.text)) // the text may quote the request
 }
 
-// notImplemented returns a 501 error for a feature, with advice on what to use instead.
-func notImplemented(feature, advice string) error {
-	return &storage.Error{Op: "s3.notImplemented", Kind: storage.KindInvalid, Code: codeUnsupported, Text: "ringbin does not support " + feature + ". " + advice}
+// notImplementedError returns a 501 error for a feature, with advice on what to use instead.
+func notImplementedError(feature, advice string) error {
+	return &storage.Error{Op: "s3.notImplementedError", Kind: storage.KindInvalid, Code: codeUnsupported, Text: "ringbin does not support " + feature + ". " + advice}
 }
 
-// checkExtensions rejects requests for MinIO extensions that would otherwise be mistaken for S3 operations. It
+// rejectMinIOExtensions rejects requests for MinIO extensions that would otherwise be mistaken for S3 operations. It
 // depends only on the request, so it can run before authentication.
-func (c *call) checkExtensions() error {
+func (c *call) rejectMinIOExtensions() error {
 	h := c.r.Header
 	switch {
 	case isSTS(c.r, c.query) && c.bucket == "":
-		return notImplemented("STS or IAM", "Create an access key with 'ringbin key create --api s3', or use presigned URLs")
-	case isAdminPath(c.r) && strings.Contains(c.r.UserAgent(), "madmin"):
-		return noAdminAPI()
-	case c.key == "" && c.query.Has("events") && Signed(c.r):
-		return notImplemented("listening for bucket events", "Register a webhook with 'ringbin s3 target add', or run 'mc mirror' without --watch")
+		return notImplementedError("STS or IAM", "Create an access key with 'ringbin key create --api s3', or use presigned URLs")
+	case isMinIOAdminPath(c.r) && strings.Contains(c.r.UserAgent(), "madmin"):
+		return noAdminAPIError()
+	case c.key == "" && c.query.Has("events") && IsSigned(c.r):
+		return notImplementedError("listening for bucket events", "Register a webhook with 'ringbin s3 target add', or run 'mc mirror' without --watch")
 	case c.key != "" && strings.EqualFold(h.Get("X-Minio-Extract"), "true"):
-		return notImplemented("reading files inside ZIP archives", "Download the whole archive")
+		return notImplementedError("reading files inside ZIP archives", "Download the whole archive")
 	case c.key != "" && strings.EqualFold(h.Get("X-Minio-Force-Delete"), "true"):
-		return notImplemented("forced deletion of a prefix", "Use 'mc rm --recursive --versions --force'")
+		return notImplementedError("forced deletion of a prefix", "Use 'mc rm --recursive --versions --force'")
 	case c.query.Has("lambdaArn"):
-		return notImplemented("object lambdas", "Download the object and transform it in the client")
+		return notImplementedError("object lambdas", "Download the object and transform it in the client")
 	}
 	return nil
 }
 
-// checkUploadExtensions rejects uploads that MinIO would store as several objects.
-func checkUploadExtensions(h http.Header) error {
+// rejectMinIOUploadExtensions rejects uploads that MinIO would store as several objects.
+func rejectMinIOUploadExtensions(h http.Header) error {
 	if strings.EqualFold(h.Get(metaHeader+"Snowball-Auto-Extract"), "true") || h.Get("X-Minio-Fanout-List") != "" {
-		return notImplemented("snowball or fan-out uploads", "Upload each object separately, for example with 'mc mirror'")
+		return notImplementedError("snowball or fan-out uploads", "Upload each object separately, for example with 'mc mirror'")
 	}
 	return nil
 }
@@ -88,14 +88,14 @@ func isSTS(r *http.Request, q url.Values) bool {
 		strings.HasPrefix(q.Get("Action"), "AssumeRole")
 }
 
-// isAdminPath reports whether a request has a path of MinIO's admin API. The same path names an object if there is a
-// bucket called "minio".
-func isAdminPath(r *http.Request) bool {
-	return hasPrefix(r.URL.Path, []string{"/minio/admin/", "/minio/kms/", "/minio/metrics/", "/minio/prometheus/", "/minio/v2/metrics/"})
+// isMinIOAdminPath reports whether a request has a path of MinIO's admin API. The same path names an object if there is
+// a bucket called "minio".
+func isMinIOAdminPath(r *http.Request) bool {
+	return hasAnyPrefix(r.URL.Path, []string{"/minio/admin/", "/minio/kms/", "/minio/metrics/", "/minio/prometheus/", "/minio/v2/metrics/"})
 }
 
-func noAdminAPI() error {
-	return notImplemented("MinIO's admin API",
+func noAdminAPIError() error {
+	return notImplementedError("MinIO's admin API",
 		"Use 'ringbin key create' for users and policies, 'ringbin account quota' for quotas, and /metrics on the admin port for monitoring")
 }
 
@@ -116,9 +116,9 @@ type listedHeader struct {
 // elementName matches the header names that are also valid as names of XML elements.
 var elementName = regexp.MustCompile(`^[A-Za-z][\w.-]*$`)
 
-// metadataOf returns the headers and tags of a listed object, if the request asks for them. Permission to list does
+// listedMetadata returns the headers and tags of a listed object, if the request asks for them. Permission to list does
 // not include them, so it looks the object up and returns nothing if the caller may not read it.
-func (c *call) metadataOf(key, version string) (listedMetadata, error) {
+func (c *call) listedMetadata(key, version string) (listedMetadata, error) {
 	if c.query.Get("metadata") != "true" || c.caller.Account == "" {
 		return listedMetadata{}, nil
 	}
@@ -130,7 +130,7 @@ func (c *call) metadataOf(key, version string) (listedMetadata, error) {
 		return listedMetadata{}, err
 	}
 	h, headers, tags := http.Header{}, &listedHeaders{}, url.Values{}
-	setHeader(h, o.Header)
+	setStoredHeaders(h, o.Header)
 	for _, name := range slices.Sorted(maps.Keys(h)) {
 		element := strings.ToLower(name)
 		if canonical := http.CanonicalHeaderKey(name); strings.HasPrefix(canonical, metaHeader) {

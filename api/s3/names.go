@@ -12,21 +12,21 @@ import (
 // to read objects, continue listings and open folders. The functions in this file map such names back to the
 // real keys. Writes and deletions take every name literally.
 
-// printable returns r as an XML listing shows it: control characters that XML forbids become U+FFFD.
-func printable(r rune) rune {
+// xmlSafeRune returns r as an XML listing shows it: control characters that XML forbids become U+FFFD.
+func xmlSafeRune(r rune) rune {
 	if r < ' ' && r != '\t' && r != '\n' && r != '\r' {
 		return utf8.RuneError
 	}
 	return r
 }
 
-// meantBy checks whether `key` begins with `name`, where U+FFFD in name also matches a control character in key.
-// It returns the matching prefix of key, or "".
-func meantBy(name, key string) string {
+// matchesReplacedPrefix checks whether `key` begins with `name`, where U+FFFD in name also matches a control character
+// in key. It returns the matching prefix of key, or "".
+func matchesReplacedPrefix(name, key string) string {
 	at := 0
 	for _, want := range name {
 		r, size := utf8.DecodeRuneInString(key[at:])
-		if size == 0 || printable(r) != want {
+		if size == 0 || xmlSafeRune(r) != want {
 			return ""
 		}
 		at += size
@@ -34,10 +34,10 @@ func meantBy(name, key string) string {
 	return key[:at]
 }
 
-// recoverKey recovers the real key or prefix from a name whose control characters an XML listing replaced with
+// recoverReplacedKey recovers the real key or prefix from a name whose control characters an XML listing replaced with
 // U+FFFD. It returns the first stored match, or `name` itself if there is none. The result `only` is false if
 // several match. It searches just one page of keys, because control characters sort before all other characters.
-func (c *call) recoverKey(name string) (key string, only bool, err error) {
+func (c *call) recoverReplacedKey(name string) (key string, only bool, err error) {
 	before, _, replaced := strings.Cut(name, string(utf8.RuneError))
 	if !replaced || c.query.Get("encoding-type") != "" {
 		return name, true, nil
@@ -51,7 +51,7 @@ func (c *call) recoverKey(name string) (key string, only bool, err error) {
 		return "", false, err
 	}
 	for _, o := range page.Objects {
-		switch found := meantBy(name, o.Key); {
+		switch found := matchesReplacedPrefix(name, o.Key); {
 		case found == "" || found == key:
 		case key != "":
 			return key, false, nil
@@ -65,13 +65,13 @@ func (c *call) recoverKey(name string) (key string, only bool, err error) {
 	return key, true, nil
 }
 
-// readMeant restores control characters in c.key that an XML listing had replaced by U+FFFD. It changes c.key
-// only if exactly one stored key matches.
-func (c *call) readMeant() error {
+// restoreKeyControlChars restores control characters in c.key that an XML listing had replaced by U+FFFD. It changes
+// c.key only if exactly one stored key matches.
+func (c *call) restoreKeyControlChars() error {
 	if c.sign == nil { // anonymous clients see no listings
 		return nil
 	}
-	key, only, err := c.recoverKey(c.key)
+	key, only, err := c.recoverReplacedKey(c.key)
 	if err == nil && only {
 		c.key = key
 	}

@@ -23,22 +23,22 @@ const deletionsMax = 1000
 // parseWriteHeaders parses the headers of a write request: the object's ACL, metadata, lock and tags, and the precondition.
 func (c *call) parseWriteHeaders() (objects.Write, error) {
 	w := objects.Write{Bucket: c.bucket, Key: c.key}
-	if public := publicACL(c.r.Header); public != nil && *public {
+	if public := parseCannedACL(c.r.Header); public != nil && *public {
 		w.Traits.Access, w.Traits.AnyHost = meta.AccessPublic, true
 	} else if public != nil {
 		w.Traits.Access = meta.AccessPrivate
 	}
 	var err error
-	if w.Header, err = keptHeader(c.r.Header); err != nil {
+	if w.Header, err = storedHeaders(c.r.Header); err != nil {
 		return w, err
 	}
-	if w.Traits.Lock, err = wantedLock(c.r.Header); err != nil {
+	if w.Traits.Lock, err = parseLockHeaders(c.r.Header); err != nil {
 		return w, err
 	}
-	if w.Traits.Tags, err = wantedTags(c.r.Header); err != nil {
+	if w.Traits.Tags, err = parseTaggingHeader(c.r.Header); err != nil {
 		return w, err
 	}
-	w.Condition, err = parseCondition(c.r.Header)
+	w.Condition, err = parsePrecondition(c.r.Header)
 	return w, err
 }
 
@@ -54,13 +54,13 @@ func (c *call) putObject() error {
 	if err := c.s.Objects.Check(c.r.Context(), c.caller, to, b.size); err != nil {
 		return err
 	}
-	o, err := c.s.Objects.Put(c.r.Context(), c.caller, to, b.size, b, b.finish)
+	o, err := c.s.Objects.Put(c.r.Context(), c.caller, to, b.size, b, b.verify)
 	if err != nil {
-		return b.cause(err)
+		return b.explainStoreError(err)
 	}
-	c.setSums(o.ETag, o.Checksum)
-	c.setVersion(o.Version)
-	c.setExpiry(o)
+	c.setChecksumHeaders(o.ETag, o.Checksum)
+	c.setVersionHeader(o.Version)
+	c.setExpirationHeader(o)
 	return c.respondEmpty(http.StatusOK)
 }
 
@@ -68,15 +68,15 @@ func (c *call) putObject() error {
 func (c *call) sizedBody() (*body, error) {
 	b, err := newBody(c.r, c.sign, true)
 	if err == nil && b.size < 0 {
-		return nil, refused(codeNoLength)
+		return nil, codedError(codeNoLength)
 	}
 	return b, err
 }
 
-// setSums sets the headers with the checksums of stored content.
-func (c *call) setSums(etag string, sum meta.ObjectChecksum) {
+// setChecksumHeaders sets the headers with the checksums of stored content.
+func (c *call) setChecksumHeaders(etag string, sum meta.ObjectChecksum) {
 	h := c.w.Header()
-	h.Set("ETag", quote(etag))
+	h.Set("ETag", quoteETag(etag))
 	c.setEncryption()
 	if sum.Algorithm != "" {
 		h.Set(checksumHeader+sum.Algorithm, sum.Value)
@@ -84,8 +84,8 @@ func (c *call) setSums(etag string, sum meta.ObjectChecksum) {
 	}
 }
 
-// setExpiry sets the header X-Amz-Expiration if a lifecycle rule will delete the object.
-func (c *call) setExpiry(o objects.Object) {
+// setExpirationHeader sets the header X-Amz-Expiration if a lifecycle rule will delete the object.
+func (c *call) setExpirationHeader(o objects.Object) {
 	if o.Expires != 0 {
 		at := time.UnixMilli(o.Expires).UTC().Format(http.TimeFormat)
 		c.w.Header().Set("X-Amz-Expiration", fmt.Sprintf(`expiry-date="%s", rule-id="%s"`, at, url.QueryEscape(o.Rule)))
@@ -94,16 +94,16 @@ func (c *call) setExpiry(o objects.Object) {
 
 // getObject answers GET and HEAD.
 func (c *call) getObject() error {
-	if err := c.readMeant(); err != nil {
+	if err := c.restoreKeyControlChars(); err != nil {
 		return err
 	}
 	var o objects.Object
 	var content objects.Content = unread{}
 	var err error
 	if c.r.Method == http.MethodHead && !c.query.Has(partNumber) {
-		o, err = c.s.Objects.Object(c.r.Context(), c.caller, c.name())
+		o, err = c.s.Objects.Object(c.r.Context(), c.caller, c.objectName())
 	} else {
-		o, content, err = c.s.Objects.Open(c.r.Context(), c.caller, c.name())
+		o, content, err = c.s.Objects.Open(c.r.Context(), c.caller, c.objectName())
 	}
 	if err != nil {
 		return err
@@ -120,17 +120,17 @@ func (c *call) getObject() error {
 			return err
 		}
 	}
-	setHeader(h, o.Header)
-	replaceHeader(h, c.query)
-	c.setVersion(o.Version)
-	setLock(h, o.Traits.Lock)
+	setStoredHeaders(h, o.Header)
+	applyResponseOverrides(h, c.query)
+	c.setVersionHeader(o.Version)
+	setLockHeaders(h, o.Traits.Lock)
 	c.setTagCount(o)
-	c.setExpiry(o)
-	if c.isSandboxed(o.Header.ContentType) {
+	c.setExpirationHeader(o)
+	if c.needsSandbox(o.Header.ContentType) {
 		h.Set("Content-Security-Policy", "default-src 'none'; sandbox")
 	}
 	h.Add("Vary", "Service-Worker")
-	c.setAskedSums(o)
+	c.setETagAndChecksum(o)
 	if strings.Contains(c.r.Header.Get("Range"), ",") { // S3 ignores several ranges
 		c.r = c.r.Clone(c.r.Context())
 		c.r.Header.Del("Range")
@@ -141,7 +141,7 @@ func (c *call) getObject() error {
 		body = unread{}
 	}
 	modified := time.UnixMilli(o.Modified)
-	err = web.ServeContent(&objectWriter{c.w, o.Size, modified, c.query.Has(partNumber)}, c.r, web.Sized(body, o.Size), modified)
+	err = web.ServeContent(&objectWriter{c.w, o.Size, modified, c.query.Has(partNumber)}, c.r, web.WithSize(body, o.Size), modified)
 	if err != nil {
 		ranges := h["Content-Range"]
 		clear(h)
@@ -156,12 +156,12 @@ func (c *call) getObject() error {
 // selectPart turns a request with partNumber into a range request for that part. Clients use this to read
 // parts in parallel. An object that was not uploaded in parts counts as one part.
 func (c *call) selectPart(o objects.Object, content objects.Content) error {
-	_, number, err := c.uploadedPart()
+	_, number, err := c.parsePartQuery()
 	if err != nil {
 		return err
 	}
 	if c.r.Header.Get("Range") != "" {
-		return invalid("Range", "can't be combined with partNumber")
+		return invalidArgumentError("Range", "can't be combined with partNumber")
 	}
 	offset, length, found := int64(0), o.Size, number == 1
 	if parts, ok := content.(objects.Parted); ok {
@@ -186,7 +186,7 @@ func (c *call) selectPart(o objects.Object, content objects.Content) error {
 func (c *call) isPlainRange() bool {
 	h := c.r.Header
 	bytes, ok := strings.CutPrefix(h.Get("Range"), "bytes=")
-	return ok && web.IsRange(h.Get("Range")) && !strings.Contains(bytes, ",") && h.Get("If-Match") == "" && h.Get("If-None-Match") == "" && h.Get("If-Range") == "" &&
+	return ok && web.IsByteRange(h.Get("Range")) && !strings.Contains(bytes, ",") && h.Get("If-Match") == "" && h.Get("If-None-Match") == "" && h.Get("If-Range") == "" &&
 		h.Get("If-Modified-Since") == "" && h.Get("If-Unmodified-Since") == ""
 }
 
@@ -201,15 +201,15 @@ func (c *call) quoteETags() {
 	for _, name := range []string{"If-Match", "If-None-Match", "If-Range"} {
 		if tag := c.r.Header.Get(name); tag != "" && tag != "*" && !strings.ContainsAny(tag, `" `) { // dates have spaces
 			c.r = c.r.Clone(c.r.Context())
-			c.r.Header.Set(name, quote(tag))
+			c.r.Header.Set(name, quoteETag(tag))
 		}
 	}
 }
 
-// replaceHeader overrides response headers with the values of query parameters such as
+// applyResponseOverrides overrides response headers with the values of query parameters such as
 // response-content-type=text/plain.
-func replaceHeader(h http.Header, q map[string][]string) {
-	for name := range fieldsOf(&meta.ObjectHeader{}) {
+func applyResponseOverrides(h http.Header, q map[string][]string) {
+	for name := range storedHeaderFields(&meta.ObjectHeader{}) {
 		if values := q["response-"+strings.ToLower(name)]; len(values) > 0 {
 			h.Set(name, values[0])
 		}
@@ -261,12 +261,12 @@ type copied struct {
 	checksumElements
 }
 
-func newCopied(element string, modified int64, etag string, sum meta.ObjectChecksum) copied {
-	return copied{xml.Name{Local: element}, namespace, date(modified), quote(etag), newChecksum(sum)}
+func newCopyResult(element string, modified int64, etag string, sum meta.ObjectChecksum) copied {
+	return copied{xml.Name{Local: element}, namespace, formatTime(modified), quoteETag(etag), newChecksum(sum)}
 }
 
 func (c *call) copyObject() error {
-	from, err := source(c.r.Header)
+	from, err := parseCopySource(c.r.Header)
 	if err != nil {
 		return err
 	}
@@ -274,10 +274,10 @@ func (c *call) copyObject() error {
 	if err != nil {
 		return err
 	}
-	if to.Sums, err = chosenSums(c.r.Header); err != nil {
+	if to.Sums, err = requestedChecksumOptions(c.r.Header); err != nil {
 		return err
 	}
-	if to.KeepTags, err = keepsTags(c.r.Header); err != nil {
+	if to.KeepTags, err = copiesSourceTags(c.r.Header); err != nil {
 		return err
 	}
 	// Clients change an object's encryption or storage class by copying it onto itself with one of these headers. Allow
@@ -289,38 +289,38 @@ func (c *call) copyObject() error {
 	case "REPLACE":
 		replace = true
 	default:
-		return invalid("x-amz-metadata-directive", "must be COPY or REPLACE")
+		return invalidArgumentError("x-amz-metadata-directive", "must be COPY or REPLACE")
 	}
 	o, err := c.s.Objects.Copy(c.r.Context(), c.caller, from, to, replace)
 	if err != nil {
 		return err
 	}
-	c.setVersion(o.Version)
+	c.setVersionHeader(o.Version)
 	if from.Version != "" {
 		c.w.Header().Set(sourceHeader, from.Version)
 	}
 	c.setEncryption()
-	c.w.Header().Set("ETag", quote(o.ETag)) // as MinIO does
-	return c.respond(newCopied("CopyObjectResult", o.Modified, o.ETag, o.Checksum))
+	c.w.Header().Set("ETag", quoteETag(o.ETag)) // as MinIO does
+	return c.respond(newCopyResult("CopyObjectResult", o.Modified, o.ETag, o.Checksum))
 }
 
 func (c *call) deleteObject() error {
 	if c.r.Header.Get("If-Match") == "*" {
 		return c.deleteExisting()
 	}
-	cond, err := parseCondition(c.r.Header)
+	cond, err := parsePrecondition(c.r.Header)
 	if err != nil {
 		return err
 	}
 	if cond.Absent {
-		return unsupported("If-None-Match with DELETE")
+		return unsupportedError("If-None-Match with DELETE")
 	}
-	cond.Bypass = bypasses(c.r.Header)
-	done, err := c.s.Objects.Delete(c.r.Context(), c.caller, c.name(), cond)
+	cond.Bypass = bypassesGovernance(c.r.Header)
+	done, err := c.s.Objects.Delete(c.r.Context(), c.caller, c.objectName(), cond)
 	if err != nil {
 		return err
 	}
-	c.setDeleted(done)
+	c.setDeletionHeaders(done)
 	return c.respondEmpty(http.StatusNoContent)
 }
 
@@ -372,7 +372,7 @@ type keptObject struct {
 	Message   string
 }
 
-func (out *deletionResult) fail(key, version string, err error) {
+func (out *deletionResult) addError(key, version string, err error) {
 	r := errorResponseFor(err)
 	out.Error = append(out.Error, keptObject{key, version, r.code, r.text})
 }
@@ -387,14 +387,14 @@ func (c *call) deleteObjects() error {
 		return err
 	}
 	if len(in.Object) == 0 {
-		return refused(codeInvalidXML)
+		return codedError(codeInvalidXML)
 	}
 	out := deletionResult{Namespace: namespace}
 	var wanted []meta.ObjectDeletion
 	for _, one := range in.Object {
 		d, err := c.parseDeletion(one)
 		if err != nil {
-			out.fail(one.Key, one.VersionID, err)
+			out.addError(one.Key, one.VersionID, err)
 			continue
 		}
 		wanted = append(wanted, d)
@@ -402,15 +402,15 @@ func (c *call) deleteObjects() error {
 	if len(wanted) == 0 {
 		return c.respond(out)
 	}
-	results, err := c.s.Objects.DeleteMany(c.r.Context(), c.caller, c.bucket, wanted, bypasses(c.r.Header))
+	results, err := c.s.Objects.DeleteMany(c.r.Context(), c.caller, c.bucket, wanted, bypassesGovernance(c.r.Header))
 	if err != nil {
 		return err
 	}
 	for i, one := range results {
 		if named := wanted[i].Version; one.Err != nil {
-			out.fail(one.Key, named, one.Err)
+			out.addError(one.Key, named, one.Err)
 		} else if !in.Quiet {
-			out.Deleted = append(out.Deleted, deletedAs(named, one))
+			out.Deleted = append(out.Deleted, deletedEntry(named, one))
 		}
 	}
 	return c.respond(out)
@@ -418,23 +418,23 @@ func (c *call) deleteObjects() error {
 
 // parseDeletion validates one entry of a DeleteObjects request and converts it to an meta.ObjectDeletion.
 func (c *call) parseDeletion(one deletion) (d meta.ObjectDeletion, err error) {
-	d = meta.ObjectDeletion{Key: one.Key, ETag: unquote(one.ETag), Version: one.VersionID}
+	d = meta.ObjectDeletion{Key: one.Key, ETag: unquoteETag(one.ETag), Version: one.VersionID}
 	switch {
 	case one.VersionID != "" && !meta.IsVersionID(one.VersionID):
-		err = refused(codeInvalidVersion)
+		err = codedError(codeInvalidVersion)
 	case one.LastModifiedTime != "" || one.Size != "":
-		err = unsupported("conditions on LastModifiedTime and Size")
+		err = unsupportedError("conditions on LastModifiedTime and Size")
 	case one.ETag != "" && d.ETag == "":
-		err = invalid("ETag", wantETag)
+		err = invalidArgumentError("ETag", wantETag)
 	case one.ETag == "*":
-		d.ETag, err = c.anyETag(objects.Name{Bucket: c.bucket, Key: one.Key, Version: one.VersionID})
+		d.ETag, err = c.currentETag(objects.Name{Bucket: c.bucket, Key: one.Key, Version: one.VersionID})
 	}
 	return d, err
 }
 
-// deletedAs returns the entry for one deleted object in the response. `named` is the version id that the
+// deletedEntry returns the entry for one deleted object in the response. `named` is the version id that the
 // client sent, or "".
-func deletedAs(named string, d objects.Deleted) deletedObject {
+func deletedEntry(named string, d objects.Deleted) deletedObject {
 	out := deletedObject{Key: d.Key, Marker: d.Marker}
 	if d.Version != "" || named != meta.VersionNull { // an unversioned bucket does not echo the version id "null"
 		out.VersionID = named

@@ -109,8 +109,8 @@ func operations() []operation {
 		{name: "GetObjectRetention", method: get, level: object, subresource: "retention", needs: mayGet, body: noBody, do: (*call).getRetention},
 		{name: "PutObjectAcl", method: put, level: object, subresource: "acl", needs: mayUpdate, body: settingsBody, do: (*call).putACL},
 		{name: "PutObjectRetention", method: put, level: object, subresource: "retention", needs: mayUpdate, body: settingsBody, do: (*call).putRetention},
-		{name: "GetObjectLegalHold", method: get, level: object, subresource: "legal-hold", needs: mayGet, body: noBody, do: (*call).getHold},
-		{name: "PutObjectLegalHold", method: put, level: object, subresource: "legal-hold", needs: mayUpdate, body: settingsBody, do: (*call).putHold},
+		{name: "GetObjectLegalHold", method: get, level: object, subresource: "legal-hold", needs: mayGet, body: noBody, do: (*call).getLegalHold},
+		{name: "PutObjectLegalHold", method: put, level: object, subresource: "legal-hold", needs: mayUpdate, body: settingsBody, do: (*call).putLegalHold},
 		{name: "GetObjectTagging", method: get, level: object, subresource: "tagging", needs: mayGet, body: noBody, do: (*call).getTags},
 		{name: "PutObjectTagging", method: put, level: object, subresource: "tagging", needs: mayUpdate, body: settingsBody, do: (*call).putTags},
 		{name: "DeleteObjectTagging", method: del, level: object, subresource: "tagging", needs: mayUpdate, body: noBody, do: (*call).deleteTags},
@@ -125,12 +125,12 @@ func operations() []operation {
 
 		// Bucket features that ringbin lacks. Clients query them routinely, and carry on if they are reported as
 		// not set.
-		{name: "GetBucketAccelerateConfiguration", method: get, level: bucket, subresource: "accelerate", needs: mayInspect, body: noBody, do: empty("AccelerateConfiguration")},
-		{name: "GetBucketLogging", method: get, level: bucket, subresource: "logging", needs: mayInspect, body: noBody, do: empty("BucketLoggingStatus")},
-		{name: "GetBucketOwnershipControls", method: get, level: bucket, subresource: "ownershipControls", needs: mayInspect, body: noBody, do: missing("OwnershipControlsNotFoundError")},
-		{name: "GetBucketReplication", method: get, level: bucket, subresource: "replication", needs: mayInspect, body: noBody, do: missing("ReplicationConfigurationNotFoundError")},
-		{name: "GetBucketRequestPayment", method: get, level: bucket, subresource: "requestPayment", needs: mayInspect, body: noBody, do: (*call).requestPayment},
-		{name: "GetBucketWebsite", method: get, level: bucket, subresource: "website", needs: mayInspect, body: noBody, do: missing("NoSuchWebsiteConfiguration")},
+		{name: "GetBucketAccelerateConfiguration", method: get, level: bucket, subresource: "accelerate", needs: mayInspect, body: noBody, do: emptyElementHandler("AccelerateConfiguration")},
+		{name: "GetBucketLogging", method: get, level: bucket, subresource: "logging", needs: mayInspect, body: noBody, do: emptyElementHandler("BucketLoggingStatus")},
+		{name: "GetBucketOwnershipControls", method: get, level: bucket, subresource: "ownershipControls", needs: mayInspect, body: noBody, do: notConfiguredHandler("OwnershipControlsNotFoundError")},
+		{name: "GetBucketReplication", method: get, level: bucket, subresource: "replication", needs: mayInspect, body: noBody, do: notConfiguredHandler("ReplicationConfigurationNotFoundError")},
+		{name: "GetBucketRequestPayment", method: get, level: bucket, subresource: "requestPayment", needs: mayInspect, body: noBody, do: (*call).getRequestPayment},
+		{name: "GetBucketWebsite", method: get, level: bucket, subresource: "website", needs: mayInspect, body: noBody, do: notConfiguredHandler("NoSuchWebsiteConfiguration")},
 		{name: "GetObjectAcl", method: get, level: object, subresource: "acl", needs: mayInspect, body: noBody, do: (*call).getACL},
 	}
 }
@@ -183,7 +183,7 @@ func (c *call) findOperation() (operation, error) {
 	if subresource == partNumber && at == object && (c.r.Method == get || c.r.Method == head) {
 		subresource = "" // it selects a part of the object
 	}
-	copies := c.r.Method == put && withParameters(c.r.Header, c.query).Get("X-Amz-Copy-Source") != ""
+	copies := c.r.Method == put && mergeQueryHeaders(c.r.Header, c.query).Get("X-Amz-Copy-Source") != ""
 	known := false
 	var allow []string
 	for _, op := range table {
@@ -199,13 +199,13 @@ func (c *call) findOperation() (operation, error) {
 		}
 	}
 	if known && c.r.Method == del && slices.Contains(deletable, subresource) {
-		return operation{name: "DeleteUnset", needs: mayInspect, body: noBody, do: (*call).deleteUnset}, nil
+		return operation{name: "DeleteUnset", needs: mayInspect, body: noBody, do: (*call).deleteAbsentConfig}, nil
 	}
 	if known && subresource == "" {
 		c.w.Header().Set("Allow", strings.Join(allow, ", "))
 		return operation{name: "Unsupported"}, web.ErrMethodNotAllowed
 	}
-	return operation{name: "Unsupported"}, unsupportedParameter(subresource)
+	return operation{name: "Unsupported"}, unsupportedParameterError(subresource)
 }
 
 // subresourceOf returns the query parameter that selects an S3 operation (a "subresource", such as ?acl), or "".
@@ -230,38 +230,39 @@ func subresourceOf(q map[string][]string, at level) (string, error) {
 	case 1:
 		return found[0], nil
 	}
-	return "", invalid("query", "names two subresources: "+strings.Join(found, ", "))
+	return "", invalidArgumentError("query", "names two subresources: "+strings.Join(found, ", "))
 }
 
-func unsupportedParameter(name string) error {
-	return storage.Invalid("s3.unsupportedParameter", codeUnsupported, "query", fmt.Sprintf("this server does not have the function %q with this method", name))
+func unsupportedParameterError(name string) error {
+	return storage.Invalid("s3.unsupportedParameterError", codeUnsupported, "query", fmt.Sprintf("this server does not have the function %q with this method", name))
 }
 
-// exists returns an error unless the bucket or object of a request exists.
-func (c *call) exists() error {
+// requireExists returns an error unless the bucket or object of a request exists.
+func (c *call) requireExists() error {
 	if c.key == "" {
 		return c.s.Objects.HasBucket(c.r.Context(), c.caller, c.bucket)
 	}
-	_, err := c.s.Objects.Object(c.r.Context(), c.caller, c.name())
+	_, err := c.s.Objects.Object(c.r.Context(), c.caller, c.objectName())
 	return err
 }
 
-// missing returns a handler that answers 404 with the given S3 error code, to report a configuration as not set.
-func missing(code string) func(*call) error {
+// notConfiguredHandler returns a handler that answers 404 with the given S3 error code, to report a configuration as
+// not set.
+func notConfiguredHandler(code string) func(*call) error {
 	return func(c *call) error {
-		if err := c.exists(); err != nil {
+		if err := c.requireExists(); err != nil {
 			return err
 		}
-		return notConfigured(code)
+		return notConfiguredError(code)
 	}
 }
 
-func notConfigured(code string) error {
-	return &storage.Error{Op: "s3.missing", Kind: storage.KindNotFound, Code: codeNotConfigured, Details: map[string]any{detailCode: code}}
+func notConfiguredError(code string) error {
+	return &storage.Error{Op: "s3.notConfiguredHandler", Kind: storage.KindNotFound, Code: codeNotConfigured, Details: map[string]any{detailCode: code}}
 }
 
-// empty returns an operation that responds with an empty XML element of the given name.
-func empty(element string) func(*call) error {
+// emptyElementHandler returns an operation that responds with an empty XML element of the given name.
+func emptyElementHandler(element string) func(*call) error {
 	return func(c *call) error {
 		return c.respondIfExists(struct {
 			XMLName   xml.Name
@@ -271,13 +272,13 @@ func empty(element string) func(*call) error {
 }
 
 func (c *call) respondIfExists(v any) error {
-	if err := c.exists(); err != nil {
+	if err := c.requireExists(); err != nil {
 		return err
 	}
 	return c.respond(v)
 }
 
-func (c *call) requestPayment() error {
+func (c *call) getRequestPayment() error {
 	return c.respondIfExists(struct {
 		XMLName   xml.Name `xml:"RequestPaymentConfiguration"`
 		Namespace string   `xml:"xmlns,attr"`
@@ -315,7 +316,7 @@ func (c *call) getACL() error {
 	public := b.Public
 	if err == nil && c.key != "" {
 		var o objects.Object
-		o, err = c.s.Objects.Object(c.r.Context(), c.caller, c.name())
+		o, err = c.s.Objects.Object(c.r.Context(), c.caller, c.objectName())
 		public = o.Public
 	}
 	if err != nil {

@@ -14,7 +14,7 @@ import (
 )
 
 // A bucket policy is a JSON document whose statements allow actions to certain accounts or to everybody. The
-// function newGrants converts a policy to a list of permissions (meta.Grant). It rejects a policy with
+// function parsePolicyGrants converts a policy to a list of permissions (meta.Grant). It rejects a policy with
 // elements that this server can't enforce, because the bucket's owner would wrongly rely on them.
 
 // policyMax is the size of the largest policy in bytes.
@@ -49,8 +49,8 @@ var policyActions = map[string]meta.Actions{
 // publicActions are the actions that a policy can allow everybody.
 var publicActions = []string{"s3:getobject", "s3:getobjectversion", "s3:get*", "s3:listbucket", "s3:getbucketlocation"}
 
-func malformed(element, want string) error {
-	return storage.Invalid("s3.newGrants", codeMalformedPolicy, element, want)
+func malformedPolicyError(element, want string) error {
+	return storage.Invalid("s3.parsePolicyGrants", codeMalformedPolicy, element, want)
 }
 
 // policyText parses a bucket policy. It holds the policy's compacted JSON, and collects the permissions found in it.
@@ -60,29 +60,29 @@ type policyText struct {
 	grants []meta.Grant
 }
 
-// newGrants parses a bucket policy and returns its grants.
-func newGrants(text []byte, bucket string) ([]meta.Grant, error) {
+// parsePolicyGrants parses a bucket policy and returns its grants.
+func parsePolicyGrants(text []byte, bucket string) ([]meta.Grant, error) {
 	compact, ok := rawjson.Compact(text)
 	if !ok {
-		return nil, malformed("Policy", "is not a valid JSON object: "+rawjson.Explain(text))
+		return nil, malformedPolicyError("Policy", "is not a valid JSON object: "+rawjson.Explain(text))
 	}
 	p := policyText{text: compact, bucket: bucket}
-	top, err := p.members("Policy", rawjson.Span{End: len(compact)}, "Version", "Id", "Statement")
+	top, err := p.objectMembers("Policy", rawjson.Span{End: len(compact)}, "Version", "Id", "Statement")
 	if err != nil {
 		return nil, err
 	}
 	if at, ok := top["Version"]; ok {
-		version, err := p.texts("Version", at)
+		version, err := p.stringValues("Version", at)
 		if err != nil {
 			return nil, err
 		}
 		if version[0] != "2012-10-17" && version[0] != "2008-10-17" {
-			return nil, malformed("Version", "must be 2012-10-17")
+			return nil, malformedPolicyError("Version", "must be 2012-10-17")
 		}
 	}
-	statements := p.items(top["Statement"])
+	statements := p.arrayItems(top["Statement"])
 	if len(statements) == 0 {
-		return nil, malformed("Statement", "is missing")
+		return nil, malformedPolicyError("Statement", "is missing")
 	}
 	for _, at := range statements {
 		if err := p.parseStatement(at); err != nil {
@@ -92,9 +92,9 @@ func newGrants(text []byte, bucket string) ([]meta.Grant, error) {
 	return p.grants, nil
 }
 
-// items returns the elements of a JSON array. It treats any other value as an array of one, and an absent value
+// arrayItems returns the elements of a JSON array. It treats any other value as an array of one, and an absent value
 // as an empty array.
-func (p *policyText) items(at rawjson.Span) (all []rawjson.Span) {
+func (p *policyText) arrayItems(at rawjson.Span) (all []rawjson.Span) {
 	if at.End == 0 {
 		return nil
 	}
@@ -107,44 +107,45 @@ func (p *policyText) items(at rawjson.Span) (all []rawjson.Span) {
 	return all
 }
 
-// texts returns the values of a policy element, which must be a string or an array of strings.
-func (p *policyText) texts(element string, at rawjson.Span) ([]string, error) {
+// stringValues returns the values of a policy element, which must be a string or an array of strings.
+func (p *policyText) stringValues(element string, at rawjson.Span) ([]string, error) {
 	var all []string
-	for _, item := range p.items(at) {
+	for _, item := range p.arrayItems(at) {
 		if p.text[item.Start] != '"' {
-			return nil, malformed(element, "must be a string or an array of strings")
+			return nil, malformedPolicyError(element, "must be a string or an array of strings")
 		}
 		all = append(all, rawjson.Unquote(p.text[item.Start:item.End]))
 	}
 	if len(all) == 0 {
-		return nil, malformed(element, "is missing")
+		return nil, malformedPolicyError(element, "is missing")
 	}
 	return all, nil
 }
 
-// members returns the members of a JSON object. It refuses duplicate names, and names that are not in `known`.
-func (p *policyText) members(element string, at rawjson.Span, known ...string) (map[string]rawjson.Span, error) {
+// objectMembers returns the members of a JSON object. It refuses duplicate names, and names that are not in `known`.
+func (p *policyText) objectMembers(element string, at rawjson.Span, known ...string) (map[string]rawjson.Span, error) {
 	if p.text[at.Start] != '{' {
-		return nil, malformed(element, "must be a JSON object")
+		return nil, malformedPolicyError(element, "must be a JSON object")
 	}
 	all := map[string]rawjson.Span{}
 	for m := range rawjson.Children(p.text, at) {
 		name := rawjson.Unquote(m.Name)
 		switch _, twice := all[name]; {
 		case slices.Contains([]string{"NotPrincipal", "NotAction", "NotResource"}, name):
-			return nil, unsupported(name + " in a policy")
+			return nil, unsupportedError(name + " in a policy")
 		case !slices.Contains(known, name):
-			return nil, malformed(name, "is not an element of "+element)
+			return nil, malformedPolicyError(name, "is not an element of "+element)
 		case twice:
-			return nil, malformed(name, "must not occur twice")
+			return nil, malformedPolicyError(name, "must not occur twice")
 		}
 		all[name] = m.Span
 	}
 	return all, nil
 }
 
-// only returns the single member of a JSON object. ok is false unless the value is an object with exactly one member.
-func (p *policyText) only(at rawjson.Span) (m rawjson.Child, ok bool) {
+// singleMember returns the single member of a JSON object. ok is false unless the value is an object with exactly one
+// member.
+func (p *policyText) singleMember(at rawjson.Span) (m rawjson.Child, ok bool) {
 	n := 0
 	for m = range rawjson.Children(p.text, at) {
 		n++
@@ -154,18 +155,18 @@ func (p *policyText) only(at rawjson.Span) (m rawjson.Child, ok bool) {
 
 // parseStatement parses one statement of the policy, and adds the permissions that it gives to p.grants.
 func (p *policyText) parseStatement(at rawjson.Span) error {
-	m, err := p.members("Statement", at, "Sid", "Effect", "Principal", "Action", "Resource", "Condition")
+	m, err := p.objectMembers("Statement", at, "Sid", "Effect", "Principal", "Action", "Resource", "Condition")
 	if err != nil {
 		return err
 	}
-	effect, err := p.texts("Effect", m["Effect"])
+	effect, err := p.stringValues("Effect", m["Effect"])
 	switch {
 	case err != nil:
 		return err
 	case effect[0] == "Deny":
-		return unsupported("Effect Deny in a policy")
+		return unsupportedError("Effect Deny in a policy")
 	case effect[0] != "Allow" || len(effect) > 1:
-		return malformed("Effect", "must be Allow")
+		return malformedPolicyError("Effect", "must be Allow")
 	}
 	who, err := p.parsePrincipals(m["Principal"])
 	if err != nil {
@@ -175,7 +176,7 @@ func (p *policyText) parseStatement(at rawjson.Span) error {
 	if err != nil {
 		return err
 	}
-	actions, err := p.actions(m["Action"], slices.Contains(who, ""), len(keys) > 0, ofBucket)
+	actions, err := p.parseActions(m["Action"], slices.Contains(who, ""), len(keys) > 0, ofBucket)
 	if err != nil {
 		return err
 	}
@@ -186,19 +187,19 @@ func (p *policyText) parseStatement(at rawjson.Span) error {
 	if lists == nil {
 		lists = []meta.Grant{{}}
 	} else if actions&(meta.ActionsOnObjects|meta.ActionLocate) != 0 {
-		return unsupported("Condition in a Statement with other actions than lists")
+		return unsupportedError("Condition in a Statement with other actions than lists")
 	}
-	for _, account := range distinct(who) {
-		if err := cmp.Or(p.add(account, actions&meta.ActionsOnObjects, keys), p.add(account, actions&^meta.ActionsOnObjects, lists)); err != nil {
+	for _, account := range deduplicate(who) {
+		if err := cmp.Or(p.addGrants(account, actions&meta.ActionsOnObjects, keys), p.addGrants(account, actions&^meta.ActionsOnObjects, lists)); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// distinct removes repeated values, and keeps the order. With distinct principals and names, each pair of them
+// deduplicate removes repeated values, and keeps the order. With distinct principals and names, each pair of them
 // is another grant, so the limit on grants also limits the work of expanding a statement.
-func distinct[T comparable](all []T) []T {
+func deduplicate[T comparable](all []T) []T {
 	seen := map[T]bool{}
 	return slices.DeleteFunc(all, func(v T) bool {
 		repeated := seen[v]
@@ -207,15 +208,15 @@ func distinct[T comparable](all []T) []T {
 	})
 }
 
-// add grants an account the actions on each of the names, or merges them into its existing grant for that name.
+// addGrants grants an account the actions on each of the names, or merges them into its existing grant for that name.
 // It fails at the first grant that exceeds the limits.
-func (p *policyText) add(account string, actions meta.Actions, names []meta.Grant) error {
+func (p *policyText) addGrants(account string, actions meta.Actions, names []meta.Grant) error {
 	if actions == 0 {
 		return nil
 	}
 	for _, g := range names {
 		g.Account, g.Acts = account, actions
-		if i := slices.IndexFunc(p.grants, func(has meta.Grant) bool { return sameTarget(has, g) }); i >= 0 {
+		if i := slices.IndexFunc(p.grants, func(has meta.Grant) bool { return sameAccountAndNames(has, g) }); i >= 0 {
 			p.grants[i].Acts |= actions
 			continue
 		}
@@ -227,15 +228,16 @@ func (p *policyText) add(account string, actions meta.Actions, names []meta.Gran
 	return nil
 }
 
-// sameTarget reports whether two grants are for the same account and the same names.
-func sameTarget(a, b meta.Grant) bool {
+// sameAccountAndNames reports whether two grants are for the same account and the same names.
+func sameAccountAndNames(a, b meta.Grant) bool {
 	return a.Account == b.Account && a.Prefix == b.Prefix && a.Exact == b.Exact && a.Pattern == b.Pattern
 }
 
-// publish makes the public grants valid at any host, except those that are among `keep` and need a domain there.
-func publish(grants, keep []meta.Grant) []meta.Grant {
+// makeGrantsHostIndependent makes the public grants valid at any host, except those that are among `keep` and need a
+// domain there.
+func makeGrantsHostIndependent(grants, keep []meta.Grant) []meta.Grant {
 	for i, g := range grants {
-		grants[i].AnyHost = g.Account == "" && !slices.ContainsFunc(keep, func(old meta.Grant) bool { return old.NeedsDomain() && sameTarget(old, g) })
+		grants[i].AnyHost = g.Account == "" && !slices.ContainsFunc(keep, func(old meta.Grant) bool { return old.NeedsDomain() && sameAccountAndNames(old, g) })
 	}
 	return grants
 }
@@ -244,15 +246,15 @@ func publish(grants, keep []meta.Grant) []meta.Grant {
 func (p *policyText) parsePrincipals(at rawjson.Span) ([]string, error) {
 	const want = `must be "*", or AWS with accounts, as in {"AWS": "arn:aws:iam::user_...:root"}`
 	if at.End > 0 && p.text[at.Start] == '{' {
-		m, one := p.only(at)
+		m, one := p.singleMember(at)
 		if !one || !m.IsNamed("AWS") {
-			return nil, malformed("Principal", want)
+			return nil, malformedPolicyError("Principal", want)
 		}
 		at = m.Span
 	} else if at.End > 0 && string(p.text[at.Start:at.End]) != `"*"` {
-		return nil, malformed("Principal", want)
+		return nil, malformedPolicyError("Principal", want)
 	}
-	all, err := p.texts("Principal", at)
+	all, err := p.stringValues("Principal", at)
 	if err != nil {
 		return nil, err
 	}
@@ -263,7 +265,7 @@ func (p *policyText) parsePrincipals(at rawjson.Span) ([]string, error) {
 		case name == everyone:
 			all[i] = ""
 		case arn != root || account == "" || strings.ContainsAny(account, ":*/"):
-			return nil, malformed("Principal", want)
+			return nil, malformedPolicyError("Principal", want)
 		default:
 			all[i] = account
 		}
@@ -274,45 +276,45 @@ func (p *policyText) parsePrincipals(at rawjson.Span) ([]string, error) {
 // parseResources parses a statement's Resource element. It returns a grant without account and actions for each
 // prefix, key or pattern that the element names, and whether it also names the bucket itself.
 func (p *policyText) parseResources(at rawjson.Span) (keys []meta.Grant, ofBucket bool, err error) {
-	all, err := p.texts("Resource", at)
+	all, err := p.stringValues("Resource", at)
 	for _, name := range all {
 		path, arn := strings.CutPrefix(name, "arn:aws:s3:::")
 		bucket, key, ofObjects := strings.Cut(path, "/")
 		prefix, open := strings.CutSuffix(key, "*")
 		switch {
 		case !arn || bucket != p.bucket:
-			return nil, false, malformed("Resource", "must be the bucket of the policy or objects in it: arn:aws:s3:::"+p.bucket+" or arn:aws:s3:::"+p.bucket+"/*")
+			return nil, false, malformedPolicyError("Resource", "must be the bucket of the policy or objects in it: arn:aws:s3:::"+p.bucket+" or arn:aws:s3:::"+p.bucket+"/*")
 		case !ofObjects:
 			ofBucket = true
 		case strings.Contains(key, "${"):
-			return nil, false, unsupported("Resource " + name + ", which has a policy variable")
+			return nil, false, unsupportedError("Resource " + name + ", which has a policy variable")
 		case key == "":
-			return nil, false, malformed("Resource", name+" names no object: add * for all objects, or remove the slash for the bucket")
-		case isPattern(prefix):
+			return nil, false, malformedPolicyError("Resource", name+" names no object: add * for all objects, or remove the slash for the bucket")
+		case hasWildcard(prefix):
 			keys = append(keys, meta.Grant{Prefix: key, Pattern: true})
 		default:
 			keys = append(keys, meta.Grant{Prefix: prefix, Exact: !open})
 		}
 	}
-	return distinct(keys), ofBucket, err
+	return deduplicate(keys), ofBucket, err
 }
 
-// isPattern reports whether a text has a wildcard or a variable.
-func isPattern(text string) bool {
+// hasWildcard reports whether a text has a wildcard or a variable.
+func hasWildcard(text string) bool {
 	return strings.ContainsAny(text, "*?") || strings.Contains(text, "${")
 }
 
-// actions returns the rights that a statement's Action element grants. Each action must apply to a kind of
+// parseActions returns the rights that a statement's Action element grants. Each action must apply to a kind of
 // resource that the statement names: objects (ofObjects) or the bucket (ofBucket).
-func (p *policyText) actions(at rawjson.Span, public, ofObjects, ofBucket bool) (actions meta.Actions, err error) {
-	all, err := p.texts("Action", at)
+func (p *policyText) parseActions(at rawjson.Span, public, ofObjects, ofBucket bool) (actions meta.Actions, err error) {
+	all, err := p.stringValues("Action", at)
 	for _, name := range all {
 		found, known := policyActions[strings.ToLower(name)]
 		switch {
 		case !known:
-			return 0, unsupported("Action " + name + " in a policy")
+			return 0, unsupportedError("Action " + name + " in a policy")
 		case public && !slices.Contains(publicActions, strings.ToLower(name)):
-			return 0, unsupported("Action " + name + ` for everybody. Anonymous clients can only read and list, as after "mc anonymous set download"`)
+			return 0, unsupportedError("Action " + name + ` for everybody. Anonymous clients can only read and list, as after "mc anonymous set download"`)
 		}
 		if !ofObjects {
 			found &^= meta.ActionsOnObjects
@@ -321,7 +323,7 @@ func (p *policyText) actions(at rawjson.Span, public, ofObjects, ofBucket bool) 
 			found &= meta.ActionsOnObjects
 		}
 		if found == 0 {
-			return 0, malformed("Action", name+" is about no Resource of its Statement: add arn:aws:s3:::"+p.bucket+" for the bucket, or arn:aws:s3:::"+p.bucket+"/* for its objects")
+			return 0, malformedPolicyError("Action", name+" is about no Resource of its Statement: add arn:aws:s3:::"+p.bucket+" for the bucket, or arn:aws:s3:::"+p.bucket+"/* for its objects")
 		}
 		actions |= found
 	}
@@ -334,47 +336,47 @@ func (p *policyText) parseCondition(at rawjson.Span) (lists []meta.Grant, err er
 	if at.End == 0 {
 		return nil, nil
 	}
-	operator, one := p.only(at)
+	operator, one := p.singleMember(at)
 	if !one {
-		return nil, unsupported("Condition with more or less than one operator")
+		return nil, unsupportedError("Condition with more or less than one operator")
 	}
-	key, one := p.only(operator.Span)
+	key, one := p.singleMember(operator.Span)
 	if !one {
-		return nil, unsupported("Condition with more or less than one key")
+		return nil, unsupportedError("Condition with more or less than one key")
 	}
 	kind, name := rawjson.Unquote(operator.Name), rawjson.Unquote(key.Name)
 	if kind != "StringEquals" && kind != "StringLike" || !strings.EqualFold(name, "s3:prefix") {
-		return nil, unsupported("Condition " + kind + " of " + name + " in a policy")
+		return nil, unsupportedError("Condition " + kind + " of " + name + " in a policy")
 	}
-	values, err := p.texts(name, key.Span)
+	values, err := p.stringValues(name, key.Span)
 	for _, value := range values {
 		g := meta.Grant{Prefix: value, Exact: true}
 		if kind == "StringLike" {
 			prefix, pattern := strings.CutSuffix(value, "*")
 			g = meta.Grant{Prefix: prefix, Exact: !pattern}
 		}
-		if kind == "StringLike" && isPattern(g.Prefix) || strings.Contains(value, "${") {
-			return nil, unsupported("Condition with the pattern " + value)
+		if kind == "StringLike" && hasWildcard(g.Prefix) || strings.Contains(value, "${") {
+			return nil, unsupportedError("Condition with the pattern " + value)
 		}
 		lists = append(lists, g)
 	}
-	return distinct(lists), err
+	return deduplicate(lists), err
 }
 
 func (c *call) putPolicy() error {
-	text, release, err := c.readText(true)
+	text, release, err := c.readVerifiedBody(true)
 	defer release()
 	if storage.KindOf(err) == storage.KindTooLarge {
-		return malformed("Policy", "must have at most 20 KiB")
+		return malformedPolicyError("Policy", "must have at most 20 KiB")
 	}
 	if err != nil {
 		return err
 	}
-	grants, err := newGrants(text, c.bucket)
+	grants, err := parsePolicyGrants(text, c.bucket)
 	if err != nil {
 		return err
 	}
-	if err := c.s.Objects.SetPolicy(c.r.Context(), c.caller, c.bucket, text, publish(grants, nil)); err != nil {
+	if err := c.s.Objects.SetPolicy(c.r.Context(), c.caller, c.bucket, text, makeGrantsHostIndependent(grants, nil)); err != nil {
 		return err
 	}
 	return c.respondEmpty(http.StatusNoContent)
@@ -393,7 +395,7 @@ func (c *call) getPolicy() error {
 		return err
 	}
 	if len(text) == 0 {
-		return notConfigured("NoSuchBucketPolicy")
+		return notConfiguredError("NoSuchBucketPolicy")
 	}
 	c.w.Header().Set("Content-Type", "application/json")
 	_, _ = c.w.Write(text) // fails only if the connection is broken
@@ -407,7 +409,7 @@ func (c *call) getPolicyStatus() error {
 		return err
 	}
 	if len(b.Grants) == 0 {
-		return notConfigured("NoSuchBucketPolicy")
+		return notConfiguredError("NoSuchBucketPolicy")
 	}
 	return c.respond(struct {
 		XMLName   xml.Name `xml:"PolicyStatus"`
@@ -437,7 +439,7 @@ func (c *call) putPublicBlock() error {
 		block = meta.BlockPublic
 	}
 	if in.NewACLs != in.ACLs || in.NewPolicy != in.ACLs || in.ByPolicies != in.ACLs {
-		return unsupported("PublicAccessBlockConfiguration whose four elements are not all true or all false")
+		return unsupportedError("PublicAccessBlockConfiguration whose four elements are not all true or all false")
 	}
 	return c.setPublicBlock(block, http.StatusOK)
 }
@@ -459,7 +461,7 @@ func (c *call) getPublicBlock() error {
 		return err
 	}
 	if b.Block == meta.BlockUnset {
-		return notConfigured("NoSuchPublicAccessBlockConfiguration")
+		return notConfiguredError("NoSuchPublicAccessBlockConfiguration")
 	}
 	all := b.Block == meta.BlockPublic
 	return c.respond(publicBlock{Namespace: namespace, NewACLs: all, ACLs: all, NewPolicy: all, ByPolicies: all})

@@ -25,15 +25,15 @@ func crossPolicy(n int) string {
 // TestGrantsAreCountedWhileExpanded checks that the parser stops at the first grant above the limit.
 func TestGrantsAreCountedWhileExpanded(t *testing.T) {
 	t.Parallel()
-	if grants, err := newGrants([]byte(crossPolicy(10)), "b"); err != nil || len(grants) != meta.GrantsMax {
+	if grants, err := parsePolicyGrants([]byte(crossPolicy(10)), "b"); err != nil || len(grants) != meta.GrantsMax {
 		t.Errorf("at the limit: %d grants, %v", len(grants), err)
 	}
 	p := policyText{text: []byte(crossPolicy(1400)), bucket: "b"}
-	top, err := p.members("Policy", rawjson.Span{End: len(p.text)}, "Version", "Statement")
+	top, err := p.objectMembers("Policy", rawjson.Span{End: len(p.text)}, "Version", "Statement")
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := p.parseStatement(p.items(top["Statement"])[0]); storage.CodeOf(err) != "invalid_grants" || len(p.grants) != meta.GrantsMax+1 {
+	if err := p.parseStatement(p.arrayItems(top["Statement"])[0]); storage.CodeOf(err) != "invalid_grants" || len(p.grants) != meta.GrantsMax+1 {
 		t.Errorf("above the limit: stopped at %d grants with %v", len(p.grants), err)
 	}
 }
@@ -49,7 +49,7 @@ func FuzzPolicy(f *testing.F) {
 		f.Add([]byte(seed), "a/ab.png")
 	}
 	f.Fuzz(func(t *testing.T, text []byte, key string) {
-		grants, err := newGrants(text, "b")
+		grants, err := parsePolicyGrants(text, "b")
 		if err != nil {
 			if status := errorResponseFor(err).status; status != 400 && status != 501 {
 				t.Errorf("status %d for %v", status, err)
@@ -63,7 +63,7 @@ func FuzzPolicy(f *testing.F) {
 		if (meta.Bucket{Account: "owner", Grants: grants}).Allows("", ^reading, key) {
 			t.Errorf("anonymous clients may do more than read %q: %+v", key, grants)
 		}
-		if _, _, err := statementsOf(text, "b"); err != nil {
+		if _, _, err := parseStatements(text, "b"); err != nil {
 			t.Errorf("the dashboard can't edit the policy: %v", err)
 		}
 	})

@@ -111,7 +111,7 @@ func TestPolicies(t *testing.T) {
 		"a condition of no sense":  {text: statementOf(map[string]string{"Action": `"s3:ListBucket"`, "Resource": bucketB, "Condition": `{}`}), code: "NotImplemented", says: "Condition"},
 		"a pattern in a condition": {text: statementOf(map[string]string{"Action": `"s3:ListBucket"`, "Resource": bucketB, "Condition": prefix("StringLike", `"a?b*"`)}), code: "NotImplemented", says: "a?b*"},
 	} {
-		got, err := newGrants([]byte(tt.text), "b")
+		got, err := parsePolicyGrants([]byte(tt.text), "b")
 		switch r := errorResponseFor(err); {
 		case tt.code == "" && (err != nil || !reflect.DeepEqual(got, tt.want)):
 			t.Errorf("%s: %+v, %v; want %+v", name, got, err, tt.want)

@@ -17,8 +17,8 @@ import (
 // any web server. At all other hosts, objects are sandboxed, so that browsers run no scripts in them. That includes
 // the S3 port, because cookies are shared among all ports of a host.
 
-// isSandboxed reports whether browsers must be kept from running scripts in an object of the given type.
-func (c *call) isSandboxed(contentType string) bool {
+// needsSandbox reports whether browsers must be kept from running scripts in an object of the given type.
+func (c *call) needsSandbox(contentType string) bool {
 	// In a list such as "image/png,text/html", browsers use the last type, but an upload may be checked by the first.
 	if !c.ownHost || strings.Contains(contentType, ",") {
 		return true
@@ -32,22 +32,22 @@ func (c *call) isSandboxed(contentType string) bool {
 	return false
 }
 
-// Has reports whether a request should be routed to the S3 API. That is so if it has an AWS signature, looks like an
-// unsigned request from an S3 client, or is addressed to the API's domain. `domain` is "" if there is none.
-func Has(r *http.Request, domain string) bool {
+// IsS3Request reports whether a request should be routed to the S3 API. That is so if it has an AWS signature, looks
+// like an unsigned request from an S3 client, or is addressed to the API's domain. `domain` is "" if there is none.
+func IsS3Request(r *http.Request, domain string) bool {
 	_, at := objects.BucketAt(r.Host, domain)
-	return at || Signed(r) || lacksSignature(r)
+	return at || IsSigned(r) || isUnsignedS3Request(r)
 }
 
 // visitBucket lists the bucket operations that a policy can allow without a signature.
 var visitBucket = []string{"ListObjects", "HeadBucket", "GetBucketLocation"}
 
-// visit answers a request without a signature. Such requests can only read.
-func (c *call) visit() error {
-	if err := c.admitAnonymous(); err != nil {
+// serveAnonymous answers a request without a signature. Such requests can only read.
+func (c *call) serveAnonymous() error {
+	if err := c.rateLimitAnonymous(); err != nil {
 		return err
 	}
-	unsigned := refuse(storage.KindForbidden, codeUnsigned, "Without a signature, only objects of public buckets can be read")
+	unsigned := authError(storage.KindForbidden, codeUnsigned, "Without a signature, only objects of public buckets can be read")
 	if c.bucket != "" && c.key == "" && (!c.ownHost || c.query.Has("list-type")) {
 		op, err := c.findOperation()
 		if err != nil || !slices.Contains(visitBucket, op.name) {
@@ -63,7 +63,7 @@ func (c *call) visit() error {
 			return unsigned
 		}
 		if strings.HasPrefix(name, "response-") { // else a link could have a text file served as HTML
-			return invalid(name, "can only be used in a signed URL")
+			return invalidArgumentError(name, "can only be used in a signed URL")
 		}
 	}
 	if c.query.Has("versionId") && !meta.IsVersionID(c.query.Get("versionId")) {
@@ -115,11 +115,11 @@ func (c *call) checkACL() error {
 	if _, ofObjects := cannedACLs[acl]; acl == "" || acl == aclOwner || acl == aclPrivate || acl == aclPublic || ofObjects && c.key != "" {
 		return nil
 	}
-	return refused(codeACL)
+	return codedError(codeACL)
 }
 
-// publicACL returns true if x-amz-acl grants public access, false if it denies it, and nil otherwise.
-func publicACL(h http.Header) *bool {
+// parseCannedACL returns true if x-amz-acl grants public access, false if it denies it, and nil otherwise.
+func parseCannedACL(h http.Header) *bool {
 	if access := cannedACLs[h.Get("X-Amz-Acl")]; access != meta.AccessAsBucket {
 		return new(access == meta.AccessPublic)
 	}
@@ -137,7 +137,7 @@ func (c *call) putACL() error {
 		if public {
 			access = meta.AccessPublic
 		}
-		return c.update(objects.Change{Access: &access})
+		return c.updateProperties(objects.Change{Access: &access})
 	}
 	if err := c.s.Objects.SetPublic(c.r.Context(), c.caller, c.bucket, public); err != nil {
 		return err
@@ -148,7 +148,7 @@ func (c *call) putACL() error {
 // parseACL parses a request to change an ACL, and reports whether it asks for public read access. The ACL may
 // be in the header x-amz-acl, or in an XML body of the form that GET ?acl returns.
 func (c *call) parseACL() (public bool, err error) {
-	if public := publicACL(c.r.Header); public != nil {
+	if public := parseCannedACL(c.r.Header); public != nil {
 		return *public, c.readXML(nil, true)
 	}
 	var in struct {
@@ -174,11 +174,11 @@ func (c *call) parseACL() (public bool, err error) {
 		case g.URI == everybody && g.Permission == "READ":
 			public = true
 		default:
-			return false, refused(codeACL)
+			return false, codedError(codeACL)
 		}
 	}
 	if !own {
-		return false, refused(codeACL)
+		return false, codedError(codeACL)
 	}
 	return public, nil
 }

@@ -47,12 +47,12 @@ func newRig(t *testing.T) *rig {
 	r.handler = http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
 		ctx, rec := web.WithRecord(q.Context())
 		w.Header().Set("X-Request-Id", rand.Text())
-		if !Has(q, r.Config().S3Domain) && !IsForm(q) {
+		if !IsS3Request(q, r.Config().S3Domain) && !IsFormUpload(q) {
 			http.Error(w, "another API", http.StatusTeapot)
 			return
 		}
 		q = q.WithContext(ctx)
-		sent := web.Track(w, q)
+		sent := web.EnforceMinRate(w, q)
 		d.ServeHTTP(sent, q)
 		if sent.Status() == 0 {
 			t.Errorf("%s %s has no answer", q.Method, q.URL)
@@ -89,9 +89,9 @@ func (*rig) ReserveMemory(context.Context, string, int64, int64) (func(), error)
 	return func() {}, nil
 }
 
-func (*rig) Become(r *http.Request, _ string) (*http.Request, error) { return r, nil }
-func (r *rig) Settings() meta.Settings                               { return r.settings }
-func (r *rig) Config() node.Config                                   { return node.Config{S3Domain: r.domain} }
+func (*rig) ChargeToAccount(r *http.Request, _ string) (*http.Request, error) { return r, nil }
+func (r *rig) Settings() meta.Settings                                        { return r.settings }
+func (r *rig) Config() node.Config                                            { return node.Config{S3Domain: r.domain} }
 
 var _ Limits = (*rig)(nil)
 
@@ -112,10 +112,10 @@ func sign(r *http.Request, key, secret, region string) *signature {
 	s.scope = s.date[:8] + "/" + region + "/s3/aws4_request"
 	s.key = []byte("AWS4" + secret)
 	for part := range strings.SplitSeq(s.scope, "/") {
-		s.key = mac(s.key, part)
+		s.key = hmacSHA256(s.key, part)
 	}
-	request, _ := combine(s.canonicalLines(r, r.URL.Query(), isBlank), 0)
-	s.given = hex.EncodeToString(mac(s.key, strings.Join([]string{algorithm, s.date, s.scope, hexSHA256(request)}, "\n")))
+	request, _ := joinLineVariants(s.canonicalLines(r, r.URL.Query(), isBlank), 0)
+	s.given = hex.EncodeToString(hmacSHA256(s.key, strings.Join([]string{algorithm, s.date, s.scope, hexSHA256(request)}, "\n")))
 	r.Header.Set("Authorization", algorithm+" Credential="+key+"/"+s.scope+",SignedHeaders="+strings.Join(s.headers, ";")+",Signature="+s.given)
 	return s
 }

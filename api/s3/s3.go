@@ -109,9 +109,9 @@ type Memory interface {
 
 // Tenants limits the number of concurrent requests per account.
 type Tenants interface {
-	// Become counts a request against the concurrency limit of `account`, instead of the limit of its client's
+	// ChargeToAccount counts a request against the concurrency limit of `account`, instead of the limit of its client's
 	// IP address. It returns the request with the account in its context.
-	Become(r *http.Request, account string) (*http.Request, error)
+	ChargeToAccount(r *http.Request, account string) (*http.Request, error)
 }
 
 // Node has the settings of the cluster and of the node that answers.
@@ -142,7 +142,7 @@ type call struct {
 	caller      accounts.Caller // zero for requests without a signature
 }
 
-// ServeHTTP answers a request for which Has returned true.
+// ServeHTTP answers a request for which IsS3Request returned true.
 func (d *Dialect) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	rec := web.RecordOf(r)
 	rec.Dialect, rec.Render = Name, d.WriteError
@@ -176,45 +176,45 @@ func (d *Dialect) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 func (d *Dialect) serve(c *call, rec *web.Record) (err error) {
 	r := c.r
 	if c.query, err = url.ParseQuery(r.URL.RawQuery); err != nil {
-		return invalid("query", "must be percent-encoded, semicolons included")
+		return invalidArgumentError("query", "must be percent-encoded, semicolons included")
 	}
-	if err := c.checkExtensions(); err != nil {
+	if err := c.rejectMinIOExtensions(); err != nil {
 		rec.Route = "Unsupported"
-		return c.countRefused(err)
+		return c.countFailedAuth(err)
 	}
-	if !Signed(r) && c.hasForm() {
+	if !IsSigned(r) && c.isFormUpload() {
 		rec.Route = "PostObject"
 		return c.postObject(d.now())
 	}
-	if !Signed(r) {
+	if !IsSigned(r) {
 		rec.Route = "PublicObject"
-		return c.visit()
+		return c.serveAnonymous()
 	}
 	op, unknown := c.findOperation()
 	rec.Route = op.name
 	if err := c.authenticate(r.Context(), d.now()); err != nil {
-		return c.countRefused(err)
+		return c.countFailedAuth(err)
 	}
-	if err := c.admit(); err != nil {
+	if err := c.checkRateLimits(); err != nil {
 		return err
 	}
 	if unknown != nil {
 		return unknown
 	}
-	if err := c.checkRequest(); err != nil {
+	if err := c.rejectUnsupported(); err != nil {
 		return err
 	}
-	if err := c.checkOwner(); err != nil {
+	if err := c.checkExpectedOwner(); err != nil {
 		return err
 	}
-	if err := c.checkVersion(op); err != nil {
+	if err := c.checkVersionID(op); err != nil {
 		return err
 	}
-	return c.run(op)
+	return c.runOperation(op)
 }
 
-// run carries out an operation, within the permission and the body limit that it declares.
-func (c *call) run(op operation) error {
+// runOperation carries out an operation, within the permission and the body limit that it declares.
+func (c *call) runOperation(op operation) error {
 	if err := c.s.Objects.Authorize(c.r.Context(), c.caller, op.needs, c.bucket, c.key); err != nil {
 		return err
 	}
@@ -244,44 +244,45 @@ func (c *call) authenticate(ctx context.Context, now time.Time) error {
 	c.sign, c.caller = sign, caller
 	if sign.presigned {
 		c.r = c.r.WithContext(ctx) // a copy, so that the middleware's request stays unchanged
-		c.r.Header = withParameters(c.r.Header, c.query)
+		c.r.Header = mergeQueryHeaders(c.r.Header, c.query)
 	}
 	return nil
 }
 
-// admit counts a request against the limits of its key and of its account.
-func (c *call) admit() error {
+// checkRateLimits counts a request against the limits of its key and of its account.
+func (c *call) checkRateLimits() error {
 	if isBucketName(c.bucket) {
 		web.RecordOf(c.r).Path = "/" + c.bucket // never log the object's key, which may be confidential
 	}
 	rate, err := c.s.Limits.AdmitCaller(c.caller)
-	web.SetRate(c.w.Header(), rate)
+	web.SetRateLimitHeaders(c.w.Header(), rate)
 	if err != nil {
 		return err
 	}
-	c.r, err = c.s.Tenants.Become(c.r, c.caller.Account)
+	c.r, err = c.s.Tenants.ChargeToAccount(c.r, c.caller.Account)
 	return err
 }
 
-// admitAnonymous counts a request without a signature against the rate limit of its client's address.
-func (c *call) admitAnonymous() error {
+// rateLimitAnonymous counts a request without a signature against the rate limit of its client's address.
+func (c *call) rateLimitAnonymous() error {
 	rate, err := c.s.Limits.AdmitAddr(web.ClientAddr(c.r, c.s.Config().TrustedProxies))
-	web.SetRate(c.w.Header(), rate)
+	web.SetRateLimitHeaders(c.w.Header(), rate)
 	return err
 }
 
-// checkRequest refuses requests that ask for a feature which this server lacks.
-func (c *call) checkRequest() error {
-	if err := cmp.Or(checkHeaders(c.r.Header), c.checkACL()); err != nil {
+// rejectUnsupported refuses requests that ask for a feature which this server lacks.
+func (c *call) rejectUnsupported() error {
+	if err := cmp.Or(rejectUnsupportedHeaders(c.r.Header), c.checkACL()); err != nil {
 		return err
 	}
 	return c.checkEncryption(c.r.Header.Get(encryptionHeader))
 }
 
-// checkOwner refuses a request whose X-Amz-*Expected-Bucket-Owner headers do not match the buckets' actual owners. If
-// the caller has no access to a bucket, it assumes that the caller is the owner; the operation then fails later.
-func (c *call) checkOwner() error {
-	source, _ := source(c.r.Header)
+// checkExpectedOwner refuses a request whose X-Amz-*Expected-Bucket-Owner headers do not match the buckets' actual
+// owners. If the caller has no access to a bucket, it assumes that the caller is the owner; the operation then fails
+// later.
+func (c *call) checkExpectedOwner() error {
+	source, _ := parseCopySource(c.r.Header)
 	for name, bucket := range map[string]string{"X-Amz-Expected-Bucket-Owner": c.bucket, "X-Amz-Source-Expected-Bucket-Owner": source.Bucket} {
 		expected := c.r.Header.Get(name)
 		if expected == "" {
@@ -292,15 +293,15 @@ func (c *call) checkOwner() error {
 			owner = c.caller.Account
 		}
 		if owner != expected {
-			return &storage.Error{Op: "s3.checkOwner", Kind: storage.KindForbidden, Code: "access_denied", Text: strings.ToLower(name) + " names another account than that of the bucket"}
+			return &storage.Error{Op: "s3.checkExpectedOwner", Kind: storage.KindForbidden, Code: "access_denied", Text: strings.ToLower(name) + " names another account than that of the bucket"}
 		}
 	}
 	return nil
 }
 
-// countRefused counts a request without a valid signature against the rate limit of its address. It
+// countFailedAuth counts a request without a valid signature against the rate limit of its address. It
 // returns err, or KindRateLimited if that limit is reached.
-func (c *call) countRefused(err error) error {
+func (c *call) countFailedAuth(err error) error {
 	if !slices.Contains([]storage.Kind{storage.KindInvalid, storage.KindForbidden, storage.KindUnauthenticated}, storage.KindOf(err)) {
 		return err
 	}

@@ -43,9 +43,9 @@ const (
 	codeURLParameter = "signature_parameters"
 )
 
-// Signed reports whether a request has an AWS signature, in the Authorization header or in the query. A CORS
+// IsSigned reports whether a request has an AWS signature, in the Authorization header or in the query. A CORS
 // preflight never has a signature. It counts as signed if it announces a request with an x-amz- header.
-func Signed(r *http.Request) bool {
+func IsSigned(r *http.Request) bool {
 	if strings.HasPrefix(r.Header.Get("Authorization"), "AWS") {
 		return true
 	}
@@ -75,8 +75,8 @@ type signature struct {
 	key   []byte // derived from the secret; nil before verify
 }
 
-func refuse(kind storage.Kind, code, text string) error {
-	return &storage.Error{Op: "s3.refuse", Kind: kind, Code: code, Text: text}
+func authError(kind storage.Kind, code, text string) error {
+	return &storage.Error{Op: "s3.authError", Kind: kind, Code: code, Text: text}
 }
 
 // parseSignature extracts the AWS signature from a request. It checks the syntax, but does not verify the signature.
@@ -84,24 +84,24 @@ func parseSignature(r *http.Request, q url.Values) (*signature, error) {
 	header := r.Header.Get("Authorization")
 	switch {
 	case header != "" && (q.Has("X-Amz-Signature") || q.Has("AWSAccessKeyId")):
-		return nil, refuse(storage.KindInvalid, codeVersion, "Sign the request either in Authorization or in the query, not in both")
+		return nil, authError(storage.KindInvalid, codeVersion, "Sign the request either in Authorization or in the query, not in both")
 	case header != "":
-		return parseHeader(r, header)
+		return parseAuthHeader(r, header)
 	case q.Has("X-Amz-Signature"):
-		return parseQuery(r, q)
+		return parsePresignedQuery(r, q)
 	case q.Has("AWSAccessKeyId"):
-		return &signature{keyID: q.Get("AWSAccessKeyId"), given: q.Get("Signature"), payload: payloadV2(r.Header), presigned: true, v2: true}, nil
+		return &signature{keyID: q.Get("AWSAccessKeyId"), given: q.Get("Signature"), payload: payloadFramingV2(r.Header), presigned: true, v2: true}, nil
 	}
-	return nil, refuse(storage.KindForbidden, codeMalformed, "The request is not signed")
+	return nil, authError(storage.KindForbidden, codeMalformed, "The request is not signed")
 }
 
-func parseHeader(r *http.Request, header string) (*signature, error) {
+func parseAuthHeader(r *http.Request, header string) (*signature, error) {
 	if credential, ok := strings.CutPrefix(header, "AWS "); ok {
-		return parseHeaderV2(r, credential)
+		return parseAuthHeaderV2(r, credential)
 	}
 	rest, ok := strings.CutPrefix(header, algorithm)
 	if !ok {
-		return nil, refuse(storage.KindInvalid, codeVersion, "The signature algorithm is not supported: configure the client to sign with "+algorithm)
+		return nil, authError(storage.KindInvalid, codeVersion, "The signature algorithm is not supported: configure the client to sign with "+algorithm)
 	}
 	fields := map[string]string{}
 	for field := range strings.SplitSeq(rest, ",") {
@@ -132,9 +132,9 @@ func parseDate(text string) (time.Time, bool) {
 	return t, err == nil
 }
 
-func parseQuery(r *http.Request, q url.Values) (*signature, error) {
+func parsePresignedQuery(r *http.Request, q url.Values) (*signature, error) {
 	if q.Get("X-Amz-Algorithm") != algorithm {
-		return nil, refuse(storage.KindInvalid, codeURLParameter, "X-Amz-Algorithm must be "+algorithm)
+		return nil, authError(storage.KindInvalid, codeURLParameter, "X-Amz-Algorithm must be "+algorithm)
 	}
 	s := &signature{given: q.Get("X-Amz-Signature"), payload: q.Get("X-Amz-Content-Sha256"), date: q.Get("X-Amz-Date"), presigned: true}
 	if s.payload == "" {
@@ -150,11 +150,11 @@ func (s *signature) setCredential(credential, headers string) error {
 	id, scope, _ := strings.Cut(credential, "/")
 	parts := strings.Split(scope, "/")
 	if id == "" || len(parts) != 4 || parts[2] != "s3" || parts[3] != "aws4_request" || s.given == "" || headers == "" {
-		return refuse(storage.KindInvalid, codeMalformed, "The signature must have a Credential of the form KEY/DATE/REGION/s3/aws4_request, SignedHeaders and a Signature")
+		return authError(storage.KindInvalid, codeMalformed, "The signature must have a Credential of the form KEY/DATE/REGION/s3/aws4_request, SignedHeaders and a Signature")
 	}
 	s.keyID, s.scope, s.headers = id, scope, strings.Split(headers, ";")
 	if len(s.headers) > signedHeadersMax {
-		return refuse(storage.KindInvalid, codeMalformed, "At most "+strconv.Itoa(signedHeadersMax)+" headers can be signed")
+		return authError(storage.KindInvalid, codeMalformed, "At most "+strconv.Itoa(signedHeadersMax)+" headers can be signed")
 	}
 	return nil
 }
@@ -168,10 +168,10 @@ func (s *signature) verify(r *http.Request, q url.Values, secret string, now tim
 	if err := s.checkTime(q, now); err != nil {
 		return err
 	}
-	if err := s.checkHeaders(r.Header); err != nil {
+	if err := s.checkSignedHeaders(r.Header); err != nil {
 		return err
 	}
-	s.derive(secret)
+	s.deriveSigningKey(secret)
 	var wrong error
 	for request := range s.canonicalRequests(r, q) {
 		text := s.stringToSign(request)
@@ -179,24 +179,24 @@ func (s *signature) verify(r *http.Request, q url.Values, secret string, now tim
 			return nil
 		}
 		if wrong == nil {
-			wrong = mismatch(text, request)
+			wrong = signatureMismatchError(text, request)
 		}
 	}
 	return wrong
 }
 
-// derive computes the key of the signature from the secret.
-func (s *signature) derive(secret string) {
+// deriveSigningKey computes the key of the signature from the secret.
+func (s *signature) deriveSigningKey(secret string) {
 	s.key = []byte("AWS4" + secret)
 	for part := range strings.SplitSeq(s.scope, "/") {
-		s.key = mac(s.key, part)
+		s.key = hmacSHA256(s.key, part)
 	}
 }
 
-// mismatch returns the error for a wrong signature. Its details have the text that the node expected to be
-// signed, so that users can see which header a proxy has changed. They contain no secret.
-func mismatch(stringToSign, canonicalRequest string) error {
-	e := &storage.Error{Op: "s3.mismatch", Kind: storage.KindForbidden, Code: codeMismatch, Details: map[string]any{}}
+// signatureMismatchError returns the error for a wrong signature. Its details have the text that the node expected to
+// be signed, so that users can see which header a proxy has changed. They contain no secret.
+func signatureMismatchError(stringToSign, canonicalRequest string) error {
+	e := &storage.Error{Op: "s3.signatureMismatchError", Kind: storage.KindForbidden, Code: codeMismatch, Details: map[string]any{}}
 	if max(len(stringToSign), len(canonicalRequest)) <= shownMax {
 		e.Details[detailStringToSign], e.Details[detailRequest] = stringToSign, canonicalRequest
 	}
@@ -208,53 +208,55 @@ func (s *signature) stringToSign(request string) string {
 	return strings.Join([]string{algorithm, s.date, s.scope, hexSHA256(request)}, "\n")
 }
 
-// of returns the signature of a text.
-func (s *signature) of(text string) string { return hex.EncodeToString(mac(s.key, text)) }
+// sign returns the signature of a text.
+func (s *signature) sign(text string) string { return hex.EncodeToString(hmacSHA256(s.key, text)) }
 
 // matches compares the signature of a text with the given one in constant time.
-func (s *signature) matches(text string) bool { return hmac.Equal([]byte(s.of(text)), []byte(s.given)) }
+func (s *signature) matches(text string) bool {
+	return hmac.Equal([]byte(s.sign(text)), []byte(s.given))
+}
 
 func (s *signature) checkTime(q url.Values, now time.Time) error {
 	signed, err := time.Parse(stampFormat, s.date)
 	if err != nil || !strings.HasPrefix(s.scope, s.date[:len("20060102")]+"/") {
-		return refuse(storage.KindForbidden, codeMalformed, "X-Amz-Date must be a time such as "+stampFormat+", on the day that the Credential names")
+		return authError(storage.KindForbidden, codeMalformed, "X-Amz-Date must be a time such as "+stampFormat+", on the day that the Credential names")
 	}
 	age := now.Sub(signed)
 	if !s.presigned {
-		return checkSkew(age)
+		return checkClockSkew(age)
 	}
 	seconds, err := strconv.Atoi(q.Get("X-Amz-Expires"))
 	switch {
 	case err != nil || seconds < 1 || seconds > int(presignedMax/time.Second):
-		return refuse(storage.KindInvalid, codeURLParameter, "X-Amz-Expires must be a number of seconds from 1 to 604800")
+		return authError(storage.KindInvalid, codeURLParameter, "X-Amz-Expires must be a number of seconds from 1 to 604800")
 	case age < -skewMax:
-		return refuse(storage.KindForbidden, codeExpired, "The URL is not valid yet")
+		return authError(storage.KindForbidden, codeExpired, "The URL is not valid yet")
 	case age > time.Duration(seconds)*time.Second:
-		return refuse(storage.KindForbidden, codeExpired, "The URL has expired")
+		return authError(storage.KindForbidden, codeExpired, "The URL has expired")
 	}
 	return nil
 }
 
-// checkSkew rejects a request whose date is too far from the node's time.
-func checkSkew(age time.Duration) error {
+// checkClockSkew rejects a request whose date is too far from the node's time.
+func checkClockSkew(age time.Duration) error {
 	if age.Abs() > skewMax {
-		return refuse(storage.KindForbidden, codeSkewed, "The clocks of client and server differ by more than 15 minutes: set the client's clock")
+		return authError(storage.KindForbidden, codeSkewed, "The clocks of client and server differ by more than 15 minutes: set the client's clock")
 	}
 	return nil
 }
 
-// checkHeaders returns an error unless the signature covers Host and every x-amz- header. Otherwise the holder
+// checkSignedHeaders returns an error unless the signature covers Host and every x-amz- header. Otherwise the holder
 // of a presigned upload URL could add x-amz-copy-source and copy any of the signer's objects.
-func (s *signature) checkHeaders(h http.Header) error {
+func (s *signature) checkSignedHeaders(h http.Header) error {
 	if !slices.Contains(s.headers, "host") {
-		return refuse(storage.KindForbidden, codeUnsigned, "The header host must be signed")
+		return authError(storage.KindForbidden, codeUnsigned, "The header host must be signed")
 	}
 	for name := range h {
 		if name == "X-Amz-Content-Sha256" { // always signed, as the last line of the canonical request
 			continue
 		}
 		if lower := strings.ToLower(name); strings.HasPrefix(lower, "x-amz-") && !slices.Contains(s.headers, lower) {
-			return refuse(storage.KindForbidden, codeUnsigned, "The header "+lower+" must be signed")
+			return authError(storage.KindForbidden, codeUnsigned, "The header "+lower+" must be signed")
 		}
 	}
 	return nil
@@ -280,7 +282,7 @@ func (s *signature) canonicalRequests(r *http.Request, q url.Values) iter.Seq[st
 		for _, isSpace := range []func(rune) bool{isBlank, unicode.IsSpace} {
 			lines := s.canonicalLines(r, q, isSpace)
 			for n := range variantsMax {
-				request, ok := combine(lines, n)
+				request, ok := joinLineVariants(lines, n)
 				if !ok {
 					break
 				}
@@ -295,8 +297,9 @@ func (s *signature) canonicalRequests(r *http.Request, q url.Values) iter.Seq[st
 	}
 }
 
-// combine joins one spelling of each line. It returns the nth combination, or false if there are not that many.
-func combine(lines [][]string, n int) (string, bool) {
+// joinLineVariants joins one spelling of each line. It returns the nth combination, or false if there are not that
+// many.
+func joinLineVariants(lines [][]string, n int) (string, bool) {
 	chosen := make([]string, len(lines))
 	for i, spellings := range lines {
 		chosen[i], n = spellings[n%len(spellings)], n/len(spellings)
@@ -310,7 +313,7 @@ func (s *signature) canonicalLines(r *http.Request, q url.Values, isSpace func(r
 	lines := [][]string{{r.Method}, {canonicalPath(r.URL)}, canonicalQueries(q)}
 	for _, name := range s.headers {
 		var spellings []string
-		for _, value := range signedValues(r, name) {
+		for _, value := range signedHeaderVariants(r, name) {
 			if line := name + ":" + strings.Join(strings.FieldsFunc(value, isSpace), " "); !slices.Contains(spellings, line) {
 				spellings = append(spellings, line)
 			}
@@ -320,12 +323,13 @@ func (s *signature) canonicalLines(r *http.Request, q url.Values, isSpace func(r
 	return append(lines, []string{""}, []string{strings.Join(s.headers, ";")}, []string{s.payload})
 }
 
-// signedValues returns the value of a header, followed by the other values that the client may have signed for it.
-func signedValues(r *http.Request, name string) []string {
+// signedHeaderVariants returns the value of a header, followed by the other values that the client may have signed for
+// it.
+func signedHeaderVariants(r *http.Request, name string) []string {
 	value := strings.Join(r.Header.Values(name), ",")
 	switch name { // net/http keeps some headers elsewhere
 	case "host":
-		return hostSpellings(r.Host)
+		return hostVariants(r.Host)
 	case "content-length":
 		value = strconv.FormatInt(r.ContentLength, 10)
 	case "transfer-encoding":
@@ -334,9 +338,9 @@ func signedValues(r *http.Request, name string) []string {
 	return append([]string{value}, proxiedHeaders[name]...)
 }
 
-// hostSpellings returns a host with and without a default port, because the program that signs a URL and the one
+// hostVariants returns a host with and without a default port, because the program that signs a URL and the one
 // that requests it may disagree. Behind a proxy, the node can't tell which scheme the client used.
-func hostSpellings(host string) []string {
+func hostVariants(host string) []string {
 	switch u := (url.URL{Host: host}); u.Port() {
 	case "":
 		return []string{host, host + ":443", host + ":80"}
@@ -358,7 +362,7 @@ func canonicalPath(u *url.URL) string {
 		if err != nil { // never: net/http has parsed the path
 			plain = segment
 		}
-		b.WriteString(encode(plain, ""))
+		b.WriteString(uriEncode(plain, ""))
 	}
 	return b.String()
 }
@@ -371,9 +375,9 @@ func canonicalQueries(q url.Values) []string {
 		if name == "X-Amz-Signature" {
 			continue
 		}
-		name = encode(name, "")
+		name = uriEncode(name, "")
 		for _, value := range values {
-			encoded[name] = append(encoded[name], name+"="+encode(value, ""))
+			encoded[name] = append(encoded[name], name+"="+uriEncode(value, ""))
 		}
 	}
 	var sorted, asSent []string
@@ -385,8 +389,8 @@ func canonicalQueries(q url.Values) []string {
 	return slices.Compact([]string{strings.Join(sorted, "&"), strings.Join(asSent, "&")})
 }
 
-// encode percent-encodes all bytes, except unreserved characters and those in the argument `keep`.
-func encode(s, keep string) string {
+// uriEncode percent-encodes all bytes, except unreserved characters and those in the argument `keep`.
+func uriEncode(s, keep string) string {
 	const digits = "0123456789ABCDEF"
 	var b strings.Builder
 	for i := range len(s) {
@@ -401,7 +405,7 @@ func encode(s, keep string) string {
 	return b.String()
 }
 
-func mac(key []byte, text string) []byte {
+func hmacSHA256(key []byte, text string) []byte {
 	h := hmac.New(sha256.New, key)
 	h.Write([]byte(text))
 	return h.Sum(nil)

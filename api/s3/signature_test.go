@@ -88,7 +88,7 @@ func TestPublishedSignatures(t *testing.T) {
 			if tt.now.IsZero() {
 				tt.now = exampleTime
 			}
-			if !Signed(tt.r) {
+			if !IsSigned(tt.r) {
 				t.Error("not told as signed")
 			}
 			if _, err := verify(tt.r, tt.now); err != nil {
@@ -161,7 +161,7 @@ func TestRefusedSignatures(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			if !Signed(tt.r) {
+			if !IsSigned(tt.r) {
 				t.Error("not told as signed")
 			}
 			if _, err := verify(tt.r, exampleTime.Add(tt.later)); storage.CodeOf(err) != tt.code {
@@ -218,14 +218,14 @@ func TestOthersAreNotSigned(t *testing.T) {
 		"/p?Signature=x&Expires=1": {"Authorization: Bearer AWS4"},
 		"/p?url=https%3A%2F%2Fb%2Fk%3FX-Amz-Signature%3Dx": {"X-Amz-Date: 20130524T000000Z"},
 	} {
-		if Signed(request(get, target, headers...)) {
+		if IsSigned(request(get, target, headers...)) {
 			t.Errorf("%s counts as signed", target)
 		}
 	}
-	if r := request(http.MethodOptions, "/b/k", "Access-Control-Request-Headers: content-type"); Signed(r) {
+	if r := request(http.MethodOptions, "/b/k", "Access-Control-Request-Headers: content-type"); IsSigned(r) {
 		t.Error("a preflight for another API counts as signed")
 	}
-	if r := request(http.MethodOptions, "/b/k", "Access-Control-Request-Headers: authorization,x-amz-date"); !Signed(r) {
+	if r := request(http.MethodOptions, "/b/k", "Access-Control-Request-Headers: authorization,x-amz-date"); !IsSigned(r) {
 		t.Error("a preflight for S3 does not count as signed")
 	}
 }
@@ -281,7 +281,7 @@ func TestPublishedChunks(t *testing.T) {
 			if err != nil || !bytes.Equal(got, []byte(content)) {
 				t.Errorf("%d bytes, %v", len(got), err)
 			}
-			if _, _, err := b.finish(); err != nil {
+			if _, _, err := b.verify(); err != nil {
 				t.Error(err)
 			}
 		})

@@ -30,17 +30,17 @@ var signedParametersV2 = []string{
 	"tagging", "torrent", "uploadId", "uploads", "versionId", "versioning", "versions", "website",
 }
 
-// parseHeaderV2 parses the "KEY:SIGNATURE" of an Authorization header.
-func parseHeaderV2(r *http.Request, credential string) (*signature, error) {
+// parseAuthHeaderV2 parses the "KEY:SIGNATURE" of an Authorization header.
+func parseAuthHeaderV2(r *http.Request, credential string) (*signature, error) {
 	id, given, _ := strings.Cut(strings.TrimSpace(credential), ":")
 	if id == "" || given == "" {
-		return nil, refuse(storage.KindInvalid, codeMalformed, "With Signature Version 2, Authorization must have the form AWS KEY:SIGNATURE")
+		return nil, authError(storage.KindInvalid, codeMalformed, "With Signature Version 2, Authorization must have the form AWS KEY:SIGNATURE")
 	}
-	return &signature{keyID: id, given: given, payload: payloadV2(r.Header), v2: true}, nil
+	return &signature{keyID: id, given: given, payload: payloadFramingV2(r.Header), v2: true}, nil
 }
 
-// payloadV2 returns how the body of a request is framed, as a value of X-Amz-Content-Sha256.
-func payloadV2(h http.Header) string {
+// payloadFramingV2 returns how the body of a request is framed, as a value of X-Amz-Content-Sha256.
+func payloadFramingV2(h http.Header) string {
 	if payload := h.Get("X-Amz-Content-Sha256"); payload != "" {
 		return payload
 	}
@@ -53,7 +53,7 @@ func payloadV2(h http.Header) string {
 // checkSignatureVersion rejects Signature Version 2 if the operator has disabled it.
 func (c *call) checkSignatureVersion(s *signature) error {
 	if s.v2 && c.s.Settings().S3.RequireSignatureV4 {
-		return refuse(storage.KindInvalid, codeVersion,
+		return authError(storage.KindInvalid, codeVersion,
 			"Signature Version 2 is disabled by the setting s3.require_signature_v4: configure the client to sign with "+algorithm)
 	}
 	return nil
@@ -76,7 +76,7 @@ func (s *signature) verifyV2(r *http.Request, q url.Values, secret string, now t
 	if slices.ContainsFunc(resources, func(resource string) bool { return s.matchesV2(secret, start+resource) }) {
 		return nil
 	}
-	return mismatch(start+resources[0], "")
+	return signatureMismatchError(start+resources[0], "")
 }
 
 // matchesV2 compares the signature of a text with the given one in constant time.
@@ -91,10 +91,10 @@ func (s *signature) checkTimeV2(h http.Header, q url.Values, now time.Time) (str
 	if s.presigned {
 		expires, err := strconv.ParseInt(q.Get("Expires"), 10, 64)
 		if err != nil {
-			return "", refuse(storage.KindInvalid, codeURLParameter, "Expires must be a time in Unix seconds")
+			return "", authError(storage.KindInvalid, codeURLParameter, "Expires must be a time in Unix seconds")
 		}
 		if now.Unix() > expires {
-			return "", refuse(storage.KindForbidden, codeExpired, "The URL has expired")
+			return "", authError(storage.KindForbidden, codeExpired, "The URL has expired")
 		}
 		return q.Get("Expires"), nil
 	}
@@ -104,9 +104,9 @@ func (s *signature) checkTimeV2(h http.Header, q url.Values, now time.Time) (str
 	}
 	signed, ok := parseDate(date)
 	if !ok {
-		return "", refuse(storage.KindForbidden, codeUnsigned, "The request needs a valid Date or X-Amz-Date header")
+		return "", authError(storage.KindForbidden, codeUnsigned, "The request needs a valid Date or X-Amz-Date header")
 	}
-	return line, checkSkew(now.Sub(signed))
+	return line, checkClockSkew(now.Sub(signed))
 }
 
 // canonicalHeadersV2 returns a line for each x-amz- header. In a presigned URL, x-amz- query parameters take effect
@@ -120,7 +120,7 @@ func (s *signature) canonicalHeadersV2(h http.Header, q url.Values) (string, err
 		}
 		// A line break or a second spelling would let two different requests share one string to sign.
 		if signed[name] != nil || !httpguts.ValidHeaderFieldName(name) || !httpguts.ValidHeaderFieldValue(strings.Join(values, ",")) {
-			return "", refuse(storage.KindInvalid, codeURLParameter, "Each x-amz- query parameter must be a valid HTTP header, with only one spelling")
+			return "", authError(storage.KindInvalid, codeURLParameter, "Each x-amz- query parameter must be a valid HTTP header, with only one spelling")
 		}
 		signed[name] = values
 	}

@@ -44,10 +44,10 @@ var unsupportedElements = map[string][]string{
 // or grants. It stops when ctx is cancelled. For a document without any element, the error wraps io.EOF.
 func decodeXML(ctx context.Context, text []byte, v any) error {
 	source := &xmlSource{Reader: bytes.NewReader(bytes.TrimPrefix(text, []byte("\uFEFF")))}
-	tokens := &strictTokens{cancelled: ctx.Err, source: source, decoder: xml.NewDecoder(source), root: schemaOf(reflect.TypeOf(v))}
+	tokens := &strictTokens{cancelled: ctx.Err, source: source, decoder: xml.NewDecoder(source), root: xmlSchemaForType(reflect.TypeOf(v))}
 	err := xml.NewTokenDecoder(tokens).Decode(v)
 	if err == nil {
-		err = tokens.finish()
+		err = tokens.checkTrailing()
 	}
 	if err == nil || storage.CodeOf(err) != "" {
 		return err
@@ -61,8 +61,8 @@ type schema struct {
 	repeats  bool               // the element may occur several times in its parent
 }
 
-// schemaOf derives a schema from the type that encoding/xml decodes an element into.
-func schemaOf(t reflect.Type) *schema {
+// xmlSchemaForType derives a schema from the type that encoding/xml decodes an element into.
+func xmlSchemaForType(t reflect.Type) *schema {
 	s := &schema{}
 	for t.Kind() == reflect.Pointer || t.Kind() == reflect.Slice {
 		s.repeats = s.repeats || t.Kind() == reflect.Slice
@@ -84,7 +84,7 @@ func schemaOf(t reflect.Type) *schema {
 			}
 			parent = parent.children[step]
 		}
-		parent.children[path[len(path)-1]] = schemaOf(f.Type)
+		parent.children[path[len(path)-1]] = xmlSchemaForType(f.Type)
 	}
 	return s
 }
@@ -100,7 +100,7 @@ type xmlSource struct {
 // ReadByte implements io.ByteReader, which is the only way in which xml.Decoder reads.
 func (s *xmlSource) ReadByte() (byte, error) {
 	if s.tokenBytes++; s.tokenBytes > xmlTokenBytesMax {
-		return 0, malformedXML(fmt.Sprintf("A tag, text or comment in the XML document exceeds %d KiB", xmlTokenBytesMax>>10))
+		return 0, malformedXMLError(fmt.Sprintf("A tag, text or comment in the XML document exceeds %d KiB", xmlTokenBytesMax>>10))
 	}
 	return s.Reader.ReadByte()
 }
@@ -137,14 +137,14 @@ func (s *strictTokens) Token() (xml.Token, error) {
 		return token, nil
 	case xml.StartElement:
 		s.nodes += len(t.Attr)
-		err = cmp.Or(s.enter(t.Name.Local), checkAttributes(t))
+		err = cmp.Or(s.enterElement(t.Name.Local), checkAttributes(t))
 	case xml.CharData:
 		err = s.checkText(t)
 	case xml.Directive:
-		err = malformedXML("The XML document must not have a DOCTYPE or any other declaration")
+		err = malformedXMLError("The XML document must not have a DOCTYPE or any other declaration")
 	}
 	if s.nodes++; s.nodes > xmlNodesMax {
-		err = malformedXML(fmt.Sprintf("The XML document has more than %d elements, attributes and texts", xmlNodesMax))
+		err = malformedXMLError(fmt.Sprintf("The XML document has more than %d elements, attributes and texts", xmlNodesMax))
 	}
 	if err != nil {
 		return nil, err
@@ -152,8 +152,8 @@ func (s *strictTokens) Token() (xml.Token, error) {
 	return token, nil
 }
 
-// finish checks what follows the root element.
-func (s *strictTokens) finish() error {
+// checkTrailing checks what follows the root element.
+func (s *strictTokens) checkTrailing() error {
 	for {
 		if _, err := s.Token(); errors.Is(err, io.EOF) {
 			return nil
@@ -163,11 +163,11 @@ func (s *strictTokens) finish() error {
 	}
 }
 
-// enter opens an element, if its parent allows it. The decoder itself checks the name of the root.
-func (s *strictTokens) enter(name string) error {
+// enterElement opens an element, if its parent allows it. The decoder itself checks the name of the root.
+func (s *strictTokens) enterElement(name string) error {
 	if len(s.open) == 0 {
 		if s.root == nil {
-			return malformedXML(fmt.Sprintf("Unexpected element %.64s after the end of the XML document", name))
+			return malformedXMLError(fmt.Sprintf("Unexpected element %.64s after the end of the XML document", name))
 		}
 		s.open, s.root = append(s.open, openElement{name: name, schema: s.root}), nil
 		return nil
@@ -176,11 +176,11 @@ func (s *strictTokens) enter(name string) error {
 	child := parent.schema.children[name]
 	switch {
 	case child == nil && slices.Contains(unsupportedElements[parent.name], name):
-		return unsupported(name + " in " + parent.name)
+		return unsupportedError(name + " in " + parent.name)
 	case child == nil:
-		return malformedXML(fmt.Sprintf("Unknown element %.64s in %s, which takes %s", name, parent.name, parent.schema.content()))
+		return malformedXMLError(fmt.Sprintf("Unknown element %.64s in %s, which takes %s", name, parent.name, parent.schema.describeContent()))
 	case slices.Contains(parent.seen, child):
-		return malformedXML(fmt.Sprintf("Repeated element %s in %s: it may occur only once", name, parent.name))
+		return malformedXMLError(fmt.Sprintf("Repeated element %s in %s: it may occur only once", name, parent.name))
 	case !child.repeats:
 		parent.seen = append(parent.seen, child)
 	}
@@ -188,8 +188,8 @@ func (s *strictTokens) enter(name string) error {
 	return nil
 }
 
-// content describes what an element may contain, for error messages.
-func (s *schema) content() string {
+// describeContent describes what an element may contain, for error messages.
+func (s *schema) describeContent() string {
 	if s.children == nil {
 		return "only text"
 	}
@@ -202,10 +202,10 @@ func (s *strictTokens) checkText(text []byte) error {
 		return nil
 	}
 	if len(s.open) == 0 {
-		return malformedXML("The body must be an XML document, but has text outside the root element")
+		return malformedXMLError("The body must be an XML document, but has text outside the root element")
 	}
 	if in := s.open[len(s.open)-1]; in.schema.children != nil {
-		return malformedXML(fmt.Sprintf("Unexpected text %.64q in %s, which takes %s", text, in.name, in.schema.content()))
+		return malformedXMLError(fmt.Sprintf("Unexpected text %.64q in %s, which takes %s", text, in.name, in.schema.describeContent()))
 	}
 	return nil
 }
@@ -214,7 +214,7 @@ func (s *strictTokens) checkText(text []byte) error {
 func checkAttributes(e xml.StartElement) error {
 	for _, a := range e.Attr {
 		if n := a.Name; n.Local != "xmlns" && n.Local != "type" && n.Space != "xmlns" && n.Space != schemaInstance {
-			return malformedXML(fmt.Sprintf("Unknown attribute %.64s of %.64s: values belong in elements", n.Local, e.Name.Local))
+			return malformedXMLError(fmt.Sprintf("Unknown attribute %.64s of %.64s: values belong in elements", n.Local, e.Name.Local))
 		}
 	}
 	return nil

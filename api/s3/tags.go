@@ -35,8 +35,8 @@ func newTagging(tags []meta.Tag) tagging {
 	return t
 }
 
-// wantedTags returns the tags in the header X-Amz-Tagging, which is encoded like a URL query.
-func wantedTags(h http.Header) (tags []meta.Tag, err error) {
+// parseTaggingHeader returns the tags in the header X-Amz-Tagging, which is encoded like a URL query.
+func parseTaggingHeader(h http.Header) (tags []meta.Tag, err error) {
 	for pair := range strings.SplitSeq(h.Get(taggingHeader), "&") {
 		if pair == "" {
 			continue
@@ -47,18 +47,18 @@ func wantedTags(h http.Header) (tags []meta.Tag, err error) {
 			value, err = url.QueryUnescape(value)
 		}
 		if err != nil {
-			return nil, &storage.Error{Op: "s3.wantedTags", Kind: storage.KindInvalid, Code: "invalid_tag", Text: "x-amz-tagging must be percent-encoded, as a=1&b=2"}
+			return nil, &storage.Error{Op: "s3.parseTaggingHeader", Kind: storage.KindInvalid, Code: "invalid_tag", Text: "x-amz-tagging must be percent-encoded, as a=1&b=2"}
 		}
 		tags = append(tags, meta.Tag{Key: key, Value: value})
 	}
 	return tags, nil
 }
 
-// taggingOfForm converts the XML in a form's field "tagging" to a value for the header X-Amz-Tagging.
-func taggingOfForm(field string) (string, error) {
+// formTaggingToHeader converts the XML in a form's field "tagging" to a value for the header X-Amz-Tagging.
+func formTaggingToHeader(field string) (string, error) {
 	var in tagging
 	if err := decodeXML(context.Background(), []byte(field), &in); err != nil { // a field is too short to need cancelling
-		return "", &storage.Error{Op: "s3.taggingOfForm", Kind: storage.KindInvalid, Code: codeInvalidXML, Text: "The field tagging must be XML, as for PutObjectTagging. " + errorResponseFor(err).text, Err: err}
+		return "", &storage.Error{Op: "s3.formTaggingToHeader", Kind: storage.KindInvalid, Code: codeInvalidXML, Text: "The field tagging must be XML, as for PutObjectTagging. " + errorResponseFor(err).text, Err: err}
 	}
 	var pairs []string
 	for _, t := range in.Set.Tags {
@@ -67,15 +67,15 @@ func taggingOfForm(field string) (string, error) {
 	return strings.Join(pairs, "&"), nil
 }
 
-// keepsTags reports whether a copy gets the tags of its source.
-func keepsTags(h http.Header) (bool, error) {
+// copiesSourceTags reports whether a copy gets the tags of its source.
+func copiesSourceTags(h http.Header) (bool, error) {
 	switch h.Get(directiveHeader) {
 	case "", "COPY":
 		return true, nil
 	case "REPLACE":
 		return false, nil
 	}
-	return false, invalid(strings.ToLower(directiveHeader), "must be COPY or REPLACE")
+	return false, invalidArgumentError(strings.ToLower(directiveHeader), "must be COPY or REPLACE")
 }
 
 // setTagCount tells a client how many tags an object has.
@@ -86,14 +86,14 @@ func (c *call) setTagCount(o objects.Object) {
 }
 
 func (c *call) getTags() error {
-	o, err := c.s.Objects.Object(c.r.Context(), c.caller, c.name())
+	o, err := c.s.Objects.Object(c.r.Context(), c.caller, c.objectName())
 	if err != nil {
 		return err
 	}
 	if o.TagsHidden {
-		return refused("access_denied")
+		return codedError("access_denied")
 	}
-	c.setVersion(o.Version)
+	c.setVersionHeader(o.Version)
 	return c.respond(newTagging(o.Traits.Tags))
 }
 
@@ -102,15 +102,15 @@ func (c *call) putTags() error {
 	if err := c.readXML(&in, true); err != nil {
 		return err
 	}
-	return c.update(objects.Change{Tags: &in.Set.Tags})
+	return c.updateProperties(objects.Change{Tags: &in.Set.Tags})
 }
 
 func (c *call) deleteTags() error {
-	version, err := c.s.Objects.Update(c.r.Context(), c.caller, c.name(), objects.Change{Tags: &[]meta.Tag{}})
+	version, err := c.s.Objects.Update(c.r.Context(), c.caller, c.objectName(), objects.Change{Tags: &[]meta.Tag{}})
 	if err != nil {
 		return err
 	}
-	c.setVersion(version)
+	c.setVersionHeader(version)
 	return c.respondEmpty(http.StatusNoContent)
 }
 
@@ -120,20 +120,20 @@ func (c *call) getBucketTags() error {
 		return err
 	}
 	if len(text) == 0 {
-		return notConfigured("NoSuchTagSet")
+		return notConfiguredError("NoSuchTagSet")
 	}
 	sendXML(c.w, http.StatusOK, text)
 	return nil
 }
 
-// textOfTags validates a bucket's tags and returns the XML in which they are stored, or nil for an empty list.
-func textOfTags(tags []meta.Tag) ([]byte, error) {
-	if err := objects.CheckTags("s3.textOfTags", tags, objects.BucketTagsMax); err != nil || len(tags) == 0 {
+// encodeBucketTags validates a bucket's tags and returns the XML in which they are stored, or nil for an empty list.
+func encodeBucketTags(tags []meta.Tag) ([]byte, error) {
+	if err := objects.CheckTags("s3.encodeBucketTags", tags, objects.BucketTagsMax); err != nil || len(tags) == 0 {
 		return nil, err
 	}
 	text, err := xml.Marshal(newTagging(tags))
 	if err != nil {
-		return nil, storage.E("s3.textOfTags", storage.KindInternal, err)
+		return nil, storage.E("s3.encodeBucketTags", storage.KindInternal, err)
 	}
 	return text, nil
 }
@@ -143,7 +143,7 @@ func (c *call) putBucketTags() error {
 	if err := c.readXML(&in, true); err != nil {
 		return err
 	}
-	text, err := textOfTags(in.Set.Tags)
+	text, err := encodeBucketTags(in.Set.Tags)
 	if err != nil {
 		return err
 	}

@@ -6,8 +6,8 @@ import "net/http"
 // Provisioning tools delete them without checking first, and Amazon S3 returns no error if they are not set.
 var deletable = []string{"cors", "encryption", "ownershipControls", "policy", "publicAccessBlock", "replication", "tagging", "website"}
 
-func (c *call) deleteUnset() error {
-	if err := c.exists(); err != nil {
+func (c *call) deleteAbsentConfig() error {
+	if err := c.requireExists(); err != nil {
 		return err
 	}
 	return c.respondEmpty(http.StatusNoContent)

@@ -12,11 +12,11 @@ var ownMarks = []string{
 	"X-Amz-Storage-Class",
 }
 
-// lacksSignature reports whether an unsigned request looks as if it came from an S3 client. Without this check,
+// isUnsignedS3Request reports whether an unsigned request looks as if it came from an S3 client. Without this check,
 // the request would be routed to the pastebin API, which would store the body of a CreateBucket as a paste.
-func lacksSignature(r *http.Request) bool {
+func isUnsignedS3Request(r *http.Request) bool {
 	for name := range r.Header {
-		if hasPrefix(name, ownMarks) {
+		if hasAnyPrefix(name, ownMarks) {
 			return true
 		}
 	}

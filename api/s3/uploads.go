@@ -22,7 +22,7 @@ func (c *call) createUpload() error {
 	if err != nil {
 		return err
 	}
-	if to.Sums, err = chosenSums(c.r.Header); err != nil {
+	if to.Sums, err = requestedChecksumOptions(c.r.Header); err != nil {
 		return err
 	}
 	u, err := c.s.Objects.Begin(c.r.Context(), c.caller, to)
@@ -32,7 +32,7 @@ func (c *call) createUpload() error {
 	c.setEncryption()
 	if u.Sums.Algorithm != "" {
 		c.w.Header().Set(checksumHeader+"Algorithm", strings.ToUpper(u.Sums.Algorithm))
-		c.w.Header().Set(checksumHeader+"Type", sumsType(u.Sums))
+		c.w.Header().Set(checksumHeader+"Type", uploadChecksumType(u.Sums))
 	}
 	return c.respond(struct {
 		XMLName   xml.Name `xml:"InitiateMultipartUploadResult"`
@@ -43,17 +43,17 @@ func (c *call) createUpload() error {
 	}{Namespace: namespace, Bucket: c.bucket, Key: c.key, UploadID: u.ID})
 }
 
-// uploadedPart returns the upload id and the part number from the request's query.
-func (c *call) uploadedPart() (upload string, number int, err error) {
+// parsePartQuery returns the upload id and the part number from the request's query.
+func (c *call) parsePartQuery() (upload string, number int, err error) {
 	n, ok := web.ParseUint(c.query.Get(partNumber), partNumberMax)
 	if !ok || n < 1 {
-		return "", 0, invalid(partNumber, "must be a number from 1 to "+strconv.Itoa(partNumberMax))
+		return "", 0, invalidArgumentError(partNumber, "must be a number from 1 to "+strconv.Itoa(partNumberMax))
 	}
 	return c.query.Get("uploadId"), int(n), nil
 }
 
 func (c *call) uploadPart() error {
-	upload, number, err := c.uploadedPart()
+	upload, number, err := c.parsePartQuery()
 	if err != nil {
 		return err
 	}
@@ -66,22 +66,22 @@ func (c *call) uploadPart() error {
 		if err != nil {
 			return err
 		}
-		b.compute(sums.Algorithm)
+		b.enableChecksum(sums.Algorithm)
 	}
-	p, err := c.s.Objects.PutPart(c.r.Context(), c.caller, c.bucket, c.key, upload, number, b.size, b, b.finish)
+	p, err := c.s.Objects.PutPart(c.r.Context(), c.caller, c.bucket, c.key, upload, number, b.size, b, b.verify)
 	if err != nil {
-		return b.cause(err)
+		return b.explainStoreError(err)
 	}
-	c.setSums(p.ETag, p.Checksum)
+	c.setChecksumHeaders(p.ETag, p.Checksum)
 	return c.respondEmpty(http.StatusOK)
 }
 
 func (c *call) copyPart() error {
-	upload, number, err := c.uploadedPart()
+	upload, number, err := c.parsePartQuery()
 	if err != nil {
 		return err
 	}
-	from, err := source(c.r.Header)
+	from, err := parseCopySource(c.r.Header)
 	if err != nil {
 		return err
 	}
@@ -95,7 +95,7 @@ func (c *call) copyPart() error {
 		return err
 	}
 	c.setEncryption()
-	return c.respond(newCopied("CopyPartResult", p.Modified, p.ETag, p.Checksum))
+	return c.respond(newCopyResult("CopyPartResult", p.Modified, p.ETag, p.Checksum))
 }
 
 // parseRange reads a range of the form bytes=FIRST-LAST.
@@ -106,7 +106,7 @@ func parseRange(text string) (offset, length int64, err error) {
 	from, valid := web.ParseUint(first, largest)
 	to, also := web.ParseUint(last, largest)
 	if !ok || !valid || !also || to < from {
-		return 0, 0, invalid("x-amz-copy-source-range", "must be bytes=FIRST-LAST")
+		return 0, 0, invalidArgumentError("x-amz-copy-source-range", "must be bytes=FIRST-LAST")
 	}
 	return from, to - from + 1, nil
 }
@@ -128,7 +128,7 @@ type completedPart struct {
 func (all *partList) parts() []objects.Part {
 	parts := make([]objects.Part, len(*all))
 	for i, one := range *all {
-		parts[i] = objects.Part{Number: one.PartNumber, ETag: unquote(one.ETag), Checksum: one.checksum()}
+		parts[i] = objects.Part{Number: one.PartNumber, ETag: unquoteETag(one.ETag), Checksum: one.checksum()}
 	}
 	return parts
 }
@@ -147,7 +147,7 @@ func (all *partList) UnmarshalXML(d *xml.Decoder, start xml.StartElement) error 
 }
 
 func (c *call) completeUpload() error {
-	cond, err := parseCondition(c.r.Header)
+	cond, err := parsePrecondition(c.r.Header)
 	if err != nil {
 		return err
 	}
@@ -159,22 +159,22 @@ func (c *call) completeUpload() error {
 		return err
 	}
 	if len(in.Part) == 0 {
-		return refused(codeInvalidXML)
+		return codedError(codeInvalidXML)
 	}
 	if text := c.r.Header.Get("X-Amz-Mp-Object-Size"); text != "" {
 		size, ok := web.ParseUint(text, 1<<62)
 		if !ok {
-			return invalid("x-amz-mp-object-size", "must be a number of bytes")
+			return invalidArgumentError("x-amz-mp-object-size", "must be a number of bytes")
 		}
 		cond.Size = &size
 	}
-	cond.Checksum = wholeChecksum(c.r.Header)
+	cond.Checksum = parseFullObjectChecksum(c.r.Header)
 	o, err := c.s.Objects.Complete(c.r.Context(), c.caller, c.bucket, c.key, c.query.Get("uploadId"), in.Part.parts(), cond)
 	if err != nil {
 		return err
 	}
-	c.setVersion(o.Version)
-	c.setSums(o.ETag, o.Checksum) // MinIO sends them as headers, too
+	c.setVersionHeader(o.Version)
+	c.setChecksumHeaders(o.ETag, o.Checksum) // MinIO sends them as headers, too
 	return c.respond(struct {
 		XMLName   xml.Name `xml:"CompleteMultipartUploadResult"`
 		Namespace string   `xml:"xmlns,attr"`
@@ -183,16 +183,16 @@ func (c *call) completeUpload() error {
 		Key       string
 		ETag      string
 		checksumElements
-	}{Namespace: namespace, Location: c.url(), Bucket: c.bucket, Key: c.key, ETag: quote(o.ETag), checksumElements: newChecksum(o.Checksum)})
+	}{Namespace: namespace, Location: c.objectURL(), Bucket: c.bucket, Key: c.key, ETag: quoteETag(o.ETag), checksumElements: newChecksum(o.Checksum)})
 }
 
-// url returns the URL of the object that a request is about.
-func (c *call) url() string {
+// objectURL returns the URL of the object that a request is about.
+func (c *call) objectURL() string {
 	cfg, path := c.s.Config(), "/"+c.bucket
 	if c.ownHost {
 		path = ""
 	}
-	return web.BaseURL(c.r, cfg.TrustedProxies, cfg.BehindTLS) + path + "/" + encode(c.key, "/")
+	return web.BaseURL(c.r, cfg.TrustedProxies, cfg.BehindTLS) + path + "/" + uriEncode(c.key, "/")
 }
 
 func (c *call) abortUpload() error {

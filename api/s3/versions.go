@@ -19,41 +19,42 @@ const (
 	codeInvalidVersion = "invalid_version"
 )
 
-// name returns the object or version that a request names.
-func (c *call) name() objects.Name {
+// objectName returns the object or version that a request names.
+func (c *call) objectName() objects.Name {
 	return objects.Name{Bucket: c.bucket, Key: c.key, Version: c.query.Get("versionId")}
 }
 
-// checkVersion refuses a malformed versionId, and any versionId on an operation that takes none.
-func (c *call) checkVersion(op operation) error {
+// checkVersionID refuses a malformed versionId, and any versionId on an operation that takes none.
+func (c *call) checkVersionID(op operation) error {
 	id := c.query.Get("versionId")
 	switch {
 	case !c.query.Has("versionId"):
 	case !meta.IsVersionID(id):
-		return refused(codeInvalidVersion)
+		return codedError(codeInvalidVersion)
 	case op.level != object, op.subresource == "" && op.method == put, op.method == post:
-		return invalid("versionId", "can't be given here: a write makes a new version")
+		return invalidArgumentError("versionId", "can't be given here: a write makes a new version")
 	}
 	return nil
 }
 
-// setVersion sets the header with the version that was read or written. id is "" in a bucket that never had versions.
-func (c *call) setVersion(id string) {
+// setVersionHeader sets the header with the version that was read or written. id is "" in a bucket that never had
+// versions.
+func (c *call) setVersionHeader(id string) {
 	if id != "" {
 		c.w.Header().Set(versionHeader, id)
 	}
 }
 
-// setDeleted sets the headers that name the deleted version, or the delete marker that now hides the object.
-func (c *call) setDeleted(d objects.Deleted) {
-	c.setVersion(d.Version)
+// setDeletionHeaders sets the headers that name the deleted version, or the delete marker that now hides the object.
+func (c *call) setDeletionHeaders(d objects.Deleted) {
+	c.setVersionHeader(d.Version)
 	if d.Marker {
 		c.w.Header().Set(markerHeader, "true")
 	}
 }
 
-// setMarker sets the headers that describe a delete marker, if the details of err name one.
-func setMarker(h http.Header, err error) {
+// setDeleteMarkerHeaders sets the headers that describe a delete marker, if the details of err name one.
+func setDeleteMarkerHeaders(h http.Header, err error) {
 	e, _ := errors.AsType[*storage.Error](err)
 	if e == nil || e.Details[objects.DetailMarker] == nil {
 		return
@@ -99,10 +100,10 @@ func (c *call) putVersioning() error {
 		return err
 	}
 	if in.MFADelete != "" && in.MFADelete != "Disabled" { // some clients always say that it is off
-		return unsupported("MfaDelete: " + in.MFADelete)
+		return unsupportedError("MfaDelete: " + in.MFADelete)
 	}
 	if in.Status != enabled && in.Status != suspended {
-		return malformedXML("Status must be Enabled or Suspended")
+		return malformedXMLError("Status must be Enabled or Suspended")
 	}
 	if err := c.s.Objects.SetVersioning(c.r.Context(), c.caller, c.bucket, in.Status == enabled); err != nil {
 		return err
@@ -125,11 +126,11 @@ type listedVersion struct {
 }
 
 func (c *call) listVersions() error {
-	encoding, text, err := c.encoder()
+	encoding, text, err := c.keyEncoder()
 	if err != nil {
 		return err
 	}
-	limit, err := c.limit("max-keys")
+	limit, err := c.pageLimit("max-keys")
 	if err != nil {
 		return err
 	}
@@ -139,7 +140,7 @@ func (c *call) listVersions() error {
 		AfterKey: q.Get("key-marker"), AfterVersion: q.Get("version-id-marker"), Limit: limit,
 	}
 	if l.AfterVersion != "" && (l.AfterKey == "" || !meta.IsVersionID(l.AfterVersion)) {
-		return invalid("version-id-marker", "must come with the key-marker of the same answer")
+		return invalidArgumentError("version-id-marker", "must come with the key-marker of the same answer")
 	}
 	page, err := c.s.Objects.Versions(c.r.Context(), c.caller, l)
 	if err != nil {
@@ -166,11 +167,11 @@ func (c *call) listVersions() error {
 	}
 	for _, v := range page.Versions {
 		one := listedVersion{
-			XMLName: xml.Name{Local: "DeleteMarker"}, Key: text(v.Key), VersionID: v.Version, IsLatest: v.Latest, LastModified: date(v.Modified), Owner: owner{page.Owner, page.Owner},
+			XMLName: xml.Name{Local: "DeleteMarker"}, Key: text(v.Key), VersionID: v.Version, IsLatest: v.Latest, LastModified: formatTime(v.Modified), Owner: owner{page.Owner, page.Owner},
 		}
 		if !v.Marker {
-			one.XMLName.Local, one.ETag, one.Size, one.StorageClass = "Version", quote(v.ETag), new(v.Size), storageClass
-			if one.listedMetadata, err = c.metadataOf(v.Key, v.Version); err != nil {
+			one.XMLName.Local, one.ETag, one.Size, one.StorageClass = "Version", quoteETag(v.ETag), new(v.Size), storageClass
+			if one.listedMetadata, err = c.listedMetadata(v.Key, v.Version); err != nil {
 				return err
 			}
 		}

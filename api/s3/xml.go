@@ -14,10 +14,10 @@ import (
 // namespace is the XML namespace of all answers except errors.
 const namespace = "http://s3.amazonaws.com/doc/2006-03-01/"
 
-// date formats a time in Unix milliseconds, in UTC.
-func date(ms int64) string { return time.UnixMilli(ms).UTC().Format("2006-01-02T15:04:05.000Z") }
+// formatTime formats a time in Unix milliseconds, in UTC.
+func formatTime(ms int64) string { return time.UnixMilli(ms).UTC().Format("2006-01-02T15:04:05.000Z") }
 
-func quote(etag string) string { return `"` + etag + `"` }
+func quoteETag(etag string) string { return `"` + etag + `"` }
 
 // writeXML responds with v as XML. Characters that XML can't represent become U+FFFD.
 func writeXML(w http.ResponseWriter, status int, v any) {
@@ -51,10 +51,10 @@ func (c *call) respondEmpty(status int) error {
 	return nil
 }
 
-// readText reads a request's body up to the limit of its operation, and verifies its checksums. It ignores the
+// readVerifiedBody reads a request's body up to the limit of its operation, and verifies its checksums. It ignores the
 // X-Amz-Checksum-* headers unless ofBody is true. The result `release` frees the memory reserved for the text,
 // and is never nil.
-func (c *call) readText(ofBody bool) (text []byte, release func(), err error) {
+func (c *call) readVerifiedBody(ofBody bool) (text []byte, release func(), err error) {
 	b, err := newBody(c.r, c.sign, ofBody)
 	if err != nil {
 		return nil, func() {}, err
@@ -62,23 +62,24 @@ func (c *call) readText(ofBody bool) (text []byte, release func(), err error) {
 	plain, limit := &http.Request{Body: readCloser{b}, ContentLength: b.size}, max(int64(c.op.body), 0)
 	plain.Header = http.Header{"Expect": c.r.Header["Expect"]} // a client that waits is not asked for an oversized body
 	text, release, err = web.ReadBody(plain, limit, func(size int64) (func(), error) {
-		return c.s.Memory.ReserveMemory(c.r.Context(), "s3.readText", size, int64(listBody))
+		return c.s.Memory.ReserveMemory(c.r.Context(), "s3.readVerifiedBody", size, int64(listBody))
 	})
 	if storage.KindOf(err) == storage.KindTooLarge {
 		return nil, release, &storage.Error{
-			Op: "s3.readText", Kind: storage.KindTooLarge, Code: "payload_too_large", Text: fmt.Sprintf("The body of %s must have at most %d KiB", c.op.name, limit>>10),
+			Op: "s3.readVerifiedBody", Kind: storage.KindTooLarge, Code: "payload_too_large", Text: fmt.Sprintf("The body of %s must have at most %d KiB", c.op.name, limit>>10),
 		}
 	}
 	if err != nil {
-		return nil, release, b.cause(err)
+		return nil, release, b.explainStoreError(err)
 	}
-	_, _, err = b.finish()
+	_, _, err = b.verify()
 	return text, release, err
 }
 
-// readXML reads and verifies a request's body with readText, and decodes it into v with decodeXML unless v is nil.
+// readXML reads and verifies a request's body with readVerifiedBody, and decodes it into v with decodeXML unless v is
+// nil.
 func (c *call) readXML(v any, ofBody bool) error {
-	text, release, err := c.readText(ofBody)
+	text, release, err := c.readVerifiedBody(ofBody)
 	defer release()
 	if err != nil || v == nil {
 		return err

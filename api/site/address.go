@@ -19,14 +19,14 @@ type Address struct {
 	own       []string
 }
 
-// AddressOf returns the base address of the web pages. It uses the first non-empty URL in `configured`, or else the
+// BaseAddress returns the base address of the web pages. It uses the first non-empty URL in `configured`, or else the
 // scheme and host of the request. Forms are accepted from the request's origin and from every configured one.
-func AddressOf(r *http.Request, cfg node.Config, configured ...string) Address {
-	scheme, host := web.Origin(r, cfg.TrustedProxies, cfg.BehindTLS)
-	return addressAt(scheme, host, configured...)
+func BaseAddress(r *http.Request, cfg node.Config, configured ...string) Address {
+	scheme, host := web.RequestOrigin(r, cfg.TrustedProxies, cfg.BehindTLS)
+	return addressForHost(scheme, host, configured...)
 }
 
-func addressAt(scheme, host string, configured ...string) Address {
+func addressForHost(scheme, host string, configured ...string) Address {
 	at := Address{Base: scheme + "://" + host, Secure: scheme == "https", own: []string{scheme + "://" + host}}
 	chosen := false
 	for _, text := range configured {
@@ -49,13 +49,13 @@ func addressAt(scheme, host string, configured ...string) Address {
 // CrossSite is the message for a form that another site has sent.
 const CrossSite = "This form was sent from another site"
 
-// IsOwn guards against cross-site request forgery. It reports whether a form was sent by a page of this site, or
+// IsSameOrigin guards against cross-site request forgery. It reports whether a form was sent by a page of this site, or
 // by no web page at all, as with curl. It checks Sec-Fetch-Site or, for old browsers, Origin.
 //
-// On plain HTTP (a.Untrusted), browsers send no Sec-Fetch-Site, and our Referrer-Policy makes Origin "null". So IsOwn
-// has to accept null there. That is safe, because a forged form arrives without cookies, and so gains no rights.
-// Browsers reject the login cookie over plain HTTP, and the cookie for a paste's password is SameSite=Lax.
-func (a Address) IsOwn(r *http.Request) bool {
+// On plain HTTP (a.Untrusted), browsers send no Sec-Fetch-Site, and our Referrer-Policy makes Origin "null". So
+// IsSameOrigin has to accept null there. That is safe, because a forged form arrives without cookies, and so gains no
+// rights. Browsers reject the login cookie over plain HTTP, and the cookie for a paste's password is SameSite=Lax.
+func (a Address) IsSameOrigin(r *http.Request) bool {
 	if from := r.Header.Get("Sec-Fetch-Site"); from != "" {
 		return from == "same-origin" || from == "none"
 	}

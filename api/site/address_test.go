@@ -36,7 +36,7 @@ func TestFormsOfOtherSites(t *testing.T) {
 		if tt.origin != "" {
 			r.Header.Set("Origin", tt.origin)
 		}
-		if at.IsOwn(r) != tt.own {
+		if at.IsSameOrigin(r) != tt.own {
 			t.Errorf("Sec-Fetch-Site %q, Origin %q: own is %v", tt.fetchSite, tt.origin, !tt.own)
 		}
 	}
@@ -67,7 +67,7 @@ func TestFormsByPlainHTTP(t *testing.T) {
 		if tt.fetchSite != "" {
 			r.Header.Set("Sec-Fetch-Site", tt.fetchSite)
 		}
-		if addressAt("http", tt.host, tt.base).IsOwn(r) != tt.own {
+		if addressForHost("http", tt.host, tt.base).IsSameOrigin(r) != tt.own {
 			t.Errorf("at %s (%s), Sec-Fetch-Site %q, Origin %q: own is %v", tt.host, tt.base, tt.fetchSite, tt.origin, !tt.own)
 		}
 	}

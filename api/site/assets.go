@@ -86,9 +86,9 @@ func newAsset(extension string, content []byte) asset {
 	}
 }
 
-// policy returns the Content-Security-Policy of a page. `more` names a script that the page runs in addition
-// to page.js, or is "".
-func policy(more string) string {
+// contentSecurityPolicy returns the Content-Security-Policy of a page. `more` names a script that the page runs in
+// addition to page.js, or is "".
+func contentSecurityPolicy(more string) string {
 	allowed := "'" + assets()[scriptName].integrity + "'"
 	if more != "" {
 		allowed += " '" + assets()[more].integrity + "'"
@@ -96,7 +96,7 @@ func policy(more string) string {
 	return fmt.Sprintf(policyFormat, allowed)
 }
 
-func assetAt(route string) (asset, bool) {
+func findAsset(route string) (asset, bool) {
 	name, found := otherPaths[route]
 	if !found {
 		name, _ = strings.CutPrefix(route, assetPrefix)
@@ -108,14 +108,14 @@ func assetAt(route string) (asset, bool) {
 // IsAsset reports whether a path names an asset. Assets are exempt from rate limits, so that a page never
 // loads without its style sheet.
 func IsAsset(route string) bool {
-	_, found := assetAt(route)
+	_, found := findAsset(route)
 	return found
 }
 
 // ServeAsset answers a request for an asset. Browsers may keep an asset for a year if the URL has its
 // current version. Otherwise they ask again with its ETag.
 func ServeAsset(w http.ResponseWriter, r *http.Request) {
-	a, _ := assetAt(r.URL.Path)
+	a, _ := findAsset(r.URL.Path)
 	rec := web.RecordOf(r)
 	rec.Dialect, rec.Route, rec.Path = "site", assetPrefix+":name", r.URL.Path
 	h := w.Header()

@@ -24,8 +24,8 @@ var problemWords = map[string][2]string{
 	health.CodeNoRoom:  {"Uploads are rejected, because too few disks have enough free space", "Uploads are accepted again"},
 }
 
-// TellEvent describes an entry of the cluster's event log. The web pages and the command line both use it.
-func TellEvent(e node.Event) EventWords {
+// DescribeEvent describes an entry of the cluster's event log. The web pages and the command line both use it.
+func DescribeEvent(e node.Event) EventWords {
 	about := func(format string) string { return fmt.Sprintf(format, e.Subject) }
 	if e.Subject == "" && e.Kind == "leader" { // older versions record the first leader after a restore without a name
 		e.Subject = "A new node"
@@ -38,7 +38,7 @@ func TellEvent(e node.Event) EventWords {
 	case "node_away":
 		return EventWords{about("%s stopped answering"), "", "bad"}
 	case "node_back":
-		return EventWords{about("%s is back"), "was down for " + Span(e.Amount), ""}
+		return EventWords{about("%s is back"), "was down for " + FormatDuration(e.Amount), ""}
 	case "node_joined":
 		return EventWords{about("%s joined the cluster"), "", ""}
 	case "node_removed":
@@ -48,7 +48,7 @@ func TellEvent(e node.Event) EventWords {
 	case "problem":
 		return EventWords{problem[0], "", "bad"}
 	case "problem_solved":
-		return EventWords{problem[1], "after " + Span(e.Amount), ""}
+		return EventWords{problem[1], "after " + FormatDuration(e.Amount), ""}
 	case "reported":
 		return EventWords{about("%s was reported as abuse"), "", "warn"}
 	case "report_dismissed":
@@ -58,7 +58,7 @@ func TellEvent(e node.Event) EventWords {
 	case "allowed_again":
 		return EventWords{about("%s was allowed again"), e.Text, ""}
 	case "deposit":
-		return EventWords{Money(e.Amount) + " deposited for " + e.Account, e.Text, ""}
+		return EventWords{FormatMoney(e.Amount) + " deposited for " + e.Account, e.Text, ""}
 	case "settings":
 		return EventWords{"Settings were changed", e.Text, ""}
 	case "backup":

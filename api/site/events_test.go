@@ -24,7 +24,7 @@ func TestEventsHaveWords(t *testing.T) {
 	said := map[string]string{}
 	for _, k := range kinds {
 		kind := string(k[1])
-		what := TellEvent(node.Event{Activity: meta.Activity{Kind: kind, Subject: "it"}}).What
+		what := DescribeEvent(node.Event{Activity: meta.Activity{Kind: kind, Subject: "it"}}).What
 		if before, again := said[what]; again || what == strings.ReplaceAll(kind, "_", " ") {
 			t.Errorf("%s has no words: %q, as %q", kind, what, before)
 		}
@@ -45,7 +45,7 @@ func TestTellEvent(t *testing.T) {
 		{meta.Activity{Kind: meta.ActivityProblem, Subject: "newer"}, EventWords{"Health reports newer", "", "bad"}},
 		{meta.Activity{Kind: "newer_kind", Subject: "x"}, EventWords{"newer kind", "x", ""}},
 	} {
-		if got := TellEvent(node.Event{Activity: c.event, Account: "Ann"}); got != c.want {
+		if got := DescribeEvent(node.Event{Activity: c.event, Account: "Ann"}); got != c.want {
 			t.Errorf("%+v: %q, want %q", c.event, got, c.want)
 		}
 	}

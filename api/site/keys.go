@@ -2,8 +2,8 @@ package site
 
 import "ringbin/node/service/accounts"
 
-// KeyKindWords returns what a kind of key is for, in plain words, and the name of the API that takes it.
-func KeyKindWords(kind accounts.KeyKind) (use, api string) {
+// DescribeKeyKind returns what a kind of key is for, in plain words, and the name of the API that takes it.
+func DescribeKeyKind(kind accounts.KeyKind) (use, api string) {
 	words := map[accounts.KeyKind][2]string{
 		accounts.KindHashBinKey: {"full access", "HashBin"}, accounts.KindPaste69Key: {"pastes and links", "Paste69"},
 		accounts.KindMasterKey: {"all JSON", "JSONBin"}, accounts.KindAccessKey: {"JSON", "JSONBin"},

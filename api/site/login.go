@@ -24,9 +24,9 @@ const (
 )
 
 // LoginCookie returns the value of the user's login cookie, or "".
-func LoginCookie(r *http.Request) string { return cookieOf(r, userCookie) }
+func LoginCookie(r *http.Request) string { return cookieValue(r, userCookie) }
 
-func cookieOf(r *http.Request, name string) string {
+func cookieValue(r *http.Request, name string) string {
 	cookie, err := r.Cookie(name)
 	if err != nil {
 		return ""
@@ -34,8 +34,8 @@ func cookieOf(r *http.Request, name string) string {
 	return cookie.Value
 }
 
-// SetLogin sets the cookie of a user's login; "" deletes it.
-func SetLogin(w http.ResponseWriter, value string) {
+// SetLoginCookie sets the cookie of a user's login; "" deletes it.
+func SetLoginCookie(w http.ResponseWriter, value string) {
 	cookie := &http.Cookie{Name: userCookie, Value: value, Path: "/", HttpOnly: true, Secure: true, SameSite: http.SameSiteLaxMode}
 	if value == "" {
 		cookie.MaxAge = -1
@@ -43,8 +43,8 @@ func SetLogin(w http.ResponseWriter, value string) {
 	http.SetCookie(w, cookie)
 }
 
-// SetOperatorLogin sets the cookie of the operator's login, valid for the duration `life`. An empty value deletes it.
-func SetOperatorLogin(w http.ResponseWriter, value string, life time.Duration) {
+// SetOperatorCookie sets the cookie of the operator's login, valid for the duration `life`. An empty value deletes it.
+func SetOperatorCookie(w http.ResponseWriter, value string, life time.Duration) {
 	cookie := &http.Cookie{
 		Name: operatorCookie, Value: value, Path: "/", MaxAge: int(life.Seconds()), HttpOnly: true, Secure: true, SameSite: http.SameSiteStrictMode,
 	}
@@ -55,11 +55,11 @@ func SetOperatorLogin(w http.ResponseWriter, value string, life time.Duration) {
 }
 
 // TicketCookie returns the ticket of the OpenID Connect login that this browser has begun, or "".
-func TicketCookie(r *http.Request) string { return cookieOf(r, ticketCookie) }
+func TicketCookie(r *http.Request) string { return cookieValue(r, ticketCookie) }
 
-// SetTicket sets the cookie that tracks an OpenID Connect login in progress; "" deletes it. It is SameSite=Lax,
+// SetTicketCookie sets the cookie that tracks an OpenID Connect login in progress; "" deletes it. It is SameSite=Lax,
 // because the browser would not send a Strict cookie when it returns from the provider's site.
-func SetTicket(w http.ResponseWriter, value string) {
+func SetTicketCookie(w http.ResponseWriter, value string) {
 	cookie := &http.Cookie{
 		Name: ticketCookie, Value: value, Path: "/", MaxAge: int(accounts.TicketLife.Seconds()), HttpOnly: true, Secure: true, SameSite: http.SameSiteLaxMode,
 	}
@@ -69,10 +69,10 @@ func SetTicket(w http.ResponseWriter, value string) {
 	http.SetCookie(w, cookie)
 }
 
-// AfterLogin returns the page to open after a login: the URL `to` if isPage accepts its path, or else `home`.
+// PathAfterLogin returns the page to open after a login: the URL `to` if isPage accepts its path, or else `home`.
 // `to` is untrusted, since anybody can write a link to the login page. Browsers resolve ".." in a redirect,
 // however it is escaped, so isPage gets the resolved path.
-func AfterLogin(to, home string, isPage func(route string) bool) string {
+func PathAfterLogin(to, home string, isPage func(route string) bool) string {
 	u, err := url.Parse(to)
 	if err != nil || u.Host != "" {
 		return home
@@ -92,24 +92,25 @@ const (
 	newKeySeconds = 60
 )
 
-// KeepSecret stores a newly created API key in a short-lived cookie, so that the page at `route` can display it
+// SetNewKeyCookie stores a newly created API key in a short-lived cookie, so that the page at `route` can display it
 // after a redirect. It ignores any query in `route`.
-func KeepSecret(w http.ResponseWriter, route, secret string) {
+func SetNewKeyCookie(w http.ResponseWriter, route, secret string) {
 	route, _, _ = strings.Cut(route, "?")
-	http.SetCookie(w, newKeyAt(route, secret, newKeySeconds))
+	http.SetCookie(w, makeNewKeyCookie(route, secret, newKeySeconds))
 }
 
-func newKeyAt(route, secret string, seconds int) *http.Cookie {
+func makeNewKeyCookie(route, secret string, seconds int) *http.Cookie {
 	return &http.Cookie{
 		Name: newKeyCookie + strings.ReplaceAll(route, "/", "."), Value: url.QueryEscape(secret), Path: "/", MaxAge: seconds, HttpOnly: true, Secure: true,
 		SameSite: http.SameSiteStrictMode,
 	}
 }
 
-// TakeSecret returns the new API key that KeepSecret stored in a cookie, or "" if there is none. It deletes the cookie.
-func TakeSecret(w http.ResponseWriter, r *http.Request) string {
-	gone := newKeyAt(r.URL.Path, "", -1)
-	secret, err := url.QueryUnescape(cookieOf(r, gone.Name))
+// TakeNewKeyCookie returns the new API key that SetNewKeyCookie stored in a cookie, or "" if there is none. It deletes
+// the cookie.
+func TakeNewKeyCookie(w http.ResponseWriter, r *http.Request) string {
+	gone := makeNewKeyCookie(r.URL.Path, "", -1)
+	secret, err := url.QueryUnescape(cookieValue(r, gone.Name))
 	if err != nil || secret == "" {
 		return ""
 	}
@@ -120,9 +121,9 @@ func TakeSecret(w http.ResponseWriter, r *http.Request) string {
 // Logins identifies the sender of a request by the login cookie. It leaves permission checks to package accounts.
 type Logins struct{ Accounts *accounts.Service }
 
-// User returns the user who is logged in, or the zero Caller. The error says why this node could
+// CurrentUser returns the user who is logged in, or the zero Caller. The error says why this node could
 // not check the login.
-func (l Logins) User(ctx context.Context, r *http.Request) (accounts.Caller, error) {
+func (l Logins) CurrentUser(ctx context.Context, r *http.Request) (accounts.Caller, error) {
 	cookie := LoginCookie(r)
 	if cookie == "" {
 		return accounts.Caller{}, nil
@@ -134,10 +135,10 @@ func (l Logins) User(ctx context.Context, r *http.Request) (accounts.Caller, err
 	return c, err
 }
 
-// Operator checks the operator's login cookie. If it is valid, it returns the operator's Caller and the time
+// CurrentOperator checks the operator's login cookie. If it is valid, it returns the operator's Caller and the time
 // when the login expires, in Unix milliseconds. Otherwise it returns the zero Caller.
-func (l Logins) Operator(r *http.Request) (c accounts.Caller, expires int64) {
-	cookie := cookieOf(r, operatorCookie)
+func (l Logins) CurrentOperator(r *http.Request) (c accounts.Caller, expires int64) {
+	cookie := cookieValue(r, operatorCookie)
 	if cookie == "" {
 		return accounts.Caller{}, 0
 	}
@@ -168,9 +169,9 @@ const DashboardPath = "/dashboard"
 // OperatorPath is the start page for the cluster's operator.
 const OperatorPath = "/admin"
 
-// Visitor returns what the page header shows about the user c. Anonymous visitors get a link to the dashboard
+// HeaderInfo returns what the page header shows about the user c. Anonymous visitors get a link to the dashboard
 // too; it leads them to the login page.
-func (l Logins) Visitor(c accounts.Caller) Visitor {
+func (l Logins) HeaderInfo(c accounts.Caller) Visitor {
 	v := Visitor{Home: DashboardPath, HomeName: "Dashboard", Provider: l.Accounts.ProviderName(accounts.AsUser)}
 	if c.Account == "" {
 		return v
@@ -181,22 +182,22 @@ func (l Logins) Visitor(c accounts.Caller) Visitor {
 			v.Name = name
 		}
 		if c.May(accounts.Spend) {
-			v.Note = Money(a.BalanceCents)
+			v.Note = FormatMoney(a.BalanceCents)
 		}
 	}
 	return v
 }
 
-// OperatorVisitor returns what the page header shows about the logged-in operator. The session expires at
+// OperatorHeaderInfo returns what the page header shows about the logged-in operator. The session expires at
 // `expires`. Both times are in Unix milliseconds.
-func OperatorVisitor(now, expires int64) Visitor {
+func OperatorHeaderInfo(now, expires int64) Visitor {
 	return Visitor{
-		Name: "Operator", Note: span(expires-now, "ends now", "%s left"), Own: OperatorPath, Out: OperatorPath + "/logout", Home: OperatorPath, HomeName: "Cluster",
+		Name: "Operator", Note: formatApproximate(expires-now, "ends now", "%s left"), Own: OperatorPath, Out: OperatorPath + "/logout", Home: OperatorPath, HomeName: "Cluster",
 	}
 }
 
-// Tabs returns the pages that a user may open.
-func Tabs(c accounts.Caller) []Tab {
+// UserTabs returns the pages that a user may open.
+func UserTabs(c accounts.Caller) []Tab {
 	tabs := []Tab{{DashboardPath, "Overview"}}
 	for _, t := range []struct {
 		need accounts.Permission

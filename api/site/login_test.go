@@ -27,7 +27,7 @@ func TestAfterLogin(t *testing.T) {
 		"https://evil.example/admin":      "/home",
 		"javascript:alert(1)":             "/home",
 	} {
-		if got := AfterLogin(to, "/home", isPage); got != want {
+		if got := PathAfterLogin(to, "/home", isPage); got != want {
 			t.Errorf("%q leads to %q, want %q", to, got, want)
 		}
 	}

@@ -19,7 +19,7 @@ const excerptMax = 200
 
 // Excerpt returns the beginning of a text in one line.
 func Excerpt(text []byte) string {
-	line := strings.Join(strings.Fields(highlight.Text(text[:min(len(text), excerptMax)])), " ")
+	line := strings.Join(strings.Fields(highlight.NormalizeText(text[:min(len(text), excerptMax)])), " ")
 	if line != "" && len(text) > excerptMax {
 		line += "…"
 	}

@@ -33,14 +33,14 @@ var (
 	secretFields = []string{"token", "password"}
 )
 
-// Hidden reports whether the field is a hidden form input.
-func (t Typed) Hidden() bool { return slices.Contains(hiddenFields, t.Name) }
+// IsHidden reports whether the field is a hidden form input.
+func (t Typed) IsHidden() bool { return slices.Contains(hiddenFields, t.Name) }
 
 // Secret reports whether the field holds a password or an API token.
 func (t Typed) Secret() bool { return slices.Contains(secretFields, t.Name) }
 
-// Long reports whether the text needs several lines.
-func (t Typed) Long() bool { return len(t.Text) > 200 || strings.Contains(t.Text, "\n") }
+// IsMultiline reports whether the text needs several lines.
+func (t Typed) IsMultiline() bool { return len(t.Text) > 200 || strings.Contains(t.Text, "\n") }
 
 // Label returns the field's name for display: "max_size" becomes "Max size".
 func (t Typed) Label() string {
@@ -48,32 +48,32 @@ func (t Typed) Label() string {
 	return strings.ToUpper(name[:min(1, len(name))]) + name[min(1, len(name)):]
 }
 
-// IsTyped reports whether `fields` has any input from the visitor, as opposed to hidden fields only.
-func IsTyped(fields []Typed) bool {
-	return slices.ContainsFunc(fields, func(t Typed) bool { return !t.Hidden() })
+// HasVisibleInput reports whether `fields` has any input from the visitor, as opposed to hidden fields only.
+func HasVisibleInput(fields []Typed) bool {
+	return slices.ContainsFunc(fields, func(t Typed) bool { return !t.IsHidden() })
 }
 
-// Again reports whether sending the same form again later may succeed.
-func (p Problem) Again() bool {
+// IsRetryable reports whether sending the same form again later may succeed.
+func (p Problem) IsRetryable() bool {
 	return len(p.Typed) > 0 && (p.Login != "" || p.Status == http.StatusTooManyRequests || p.Status >= http.StatusInternalServerError)
 }
 
-// Shown reports whether the error page repeats any input of the visitor.
-func (p Problem) Shown() bool { return IsTyped(p.Typed) }
+// ShowsInput reports whether the error page repeats any input of the visitor.
+func (p Problem) ShowsInput() bool { return HasVisibleInput(p.Typed) }
 
-// ShowProblem responds with the page of an error.
-func (p *Pages) ShowProblem(w http.ResponseWriter, r *http.Request, at Site, problem Problem, err error) error {
+// ShowError responds with the page of an error.
+func (p *Pages) ShowError(w http.ResponseWriter, r *http.Request, at Site, problem Problem, err error) error {
 	problem.RequestID = w.Header().Get("X-Request-Id")
 	problem.Contact, problem.Operator = at.Contact, at.Operator()
 	problem.Sent = r.Method == http.MethodPost
-	if wait := web.RetryAfter(err); problem.Status == http.StatusTooManyRequests || problem.Status == http.StatusServiceUnavailable && wait > 1 {
+	if wait := web.RetryAfterSeconds(err); problem.Status == http.StatusTooManyRequests || problem.Status == http.StatusServiceUnavailable && wait > 1 {
 		problem.Wait = wait // for a 503, one second is only the default and is not shown
 	}
 	return p.Show(w, r, Page{Site: at, Name: "problem", Title: problem.Message, Status: problem.Status, Body: problem})
 }
 
-// titleOf returns the title of an error page.
-func titleOf(status int) string {
+// errorTitle returns the title of an error page.
+func errorTitle(status int) string {
 	switch {
 	case status == http.StatusNotFound:
 		return "Nothing here"

@@ -1,6 +1,6 @@
 // Package site provides the shared layout ("frame") of all web pages: header and footer, one style sheet, one
 // script, the error page, and the logged-in user. It handles templates, assets, headers and compression. Other
-// packages supply the templates of their own pages, and Parse embeds them in the frame.
+// packages supply the templates of their own pages, and ParseTemplates embeds them in the frame.
 //
 // The package decides nothing about access. Package node does.
 package site
@@ -94,8 +94,8 @@ type Page struct {
 // because it has NUL bytes, which html/template replaces in all data.
 const Mark template.HTML = "\x00text\x00"
 
-// Report returns the link to the form for reports of abuse, or "".
-func (p Page) Report() string {
+// ReportURL returns the link to the form for reports of abuse, or "".
+func (p Page) ReportURL() string {
 	if !p.Reports {
 		return ""
 	}
@@ -129,11 +129,11 @@ type Pages struct {
 	sheets map[string]func() (*template.Template, error)
 }
 
-// Parse parses a package's page templates and combines each with the shared layout. Each file must define a template
-// named "main". `shared` optionally names a file of definitions for all pages, and `more` adds template functions.
-// Only the layout is parsed at once. A mistake in a page is reported when [Pages.Show] first renders it.
-func Parse(own fs.FS, shared string, more template.FuncMap) (*Pages, error) {
-	layout, err := template.New("layout").Funcs(words()).Funcs(more).ParseFS(files, "templates/*.html")
+// ParseTemplates parses a package's page templates and combines each with the shared layout. Each file must define a
+// template named "main". `shared` optionally names a file of definitions for all pages, and `more` adds template
+// functions. Only the layout is parsed at once. A mistake in a page is reported when [Pages.Show] first renders it.
+func ParseTemplates(own fs.FS, shared string, more template.FuncMap) (*Pages, error) {
+	layout, err := template.New("layout").Funcs(templateFuncs()).Funcs(more).ParseFS(files, "templates/*.html")
 	if err != nil {
 		return nil, fmt.Errorf("site: frame: %w", err)
 	}
@@ -178,29 +178,29 @@ func (p *Pages) Show(w http.ResponseWriter, r *http.Request, page Page) error {
 		return &storage.Error{Op: "site.Show", Kind: storage.KindInternal, Err: err}
 	}
 	h := w.Header()
-	SetHeaders(h)
+	SetPageHeaders(h)
 	if page.Sends || page.Script != "" {
-		h.Set("Content-Security-Policy", policy(page.Script)+"; connect-src 'self'")
+		h.Set("Content-Security-Policy", contentSecurityPolicy(page.Script)+"; connect-src 'self'")
 	}
-	h.Set("Cache-Control", cacheOf(page))
+	h.Set("Cache-Control", cacheControl(page))
 	h.Add("Vary", "Accept") // other clients get JSON or bytes from the same URL
 	if page.Index {
 		h.Del("X-Robots-Tag")
 	}
-	return send(w, r, page, text.Bytes())
+	return sendPage(w, r, page, text.Bytes())
 }
 
-// SetHeaders sets the content type and security headers of a page, and forbids caching it.
-func SetHeaders(h http.Header) {
+// SetPageHeaders sets the content type and security headers of a page, and forbids caching it.
+func SetPageHeaders(h http.Header) {
 	h.Set("Content-Type", "text/html; charset=utf-8")
-	h.Set("Content-Security-Policy", policy(""))
+	h.Set("Content-Security-Policy", contentSecurityPolicy(""))
 	h.Set("X-Content-Type-Options", "nosniff")
 	h.Set("Referrer-Policy", "no-referrer")
 	h.Set("Cache-Control", CacheSecret)
 	h.Set("X-Robots-Tag", "noindex")
 }
 
-func cacheOf(page Page) string {
+func cacheControl(page Page) string {
 	switch {
 	case page.Secret || !page.Open:
 		return CacheSecret
@@ -214,8 +214,8 @@ func cacheOf(page Page) string {
 // packet anyway.
 const compressedMin = 1200
 
-// send sends a rendered page. Errors of writing mean that the client is gone.
-func send(w http.ResponseWriter, r *http.Request, page Page, text []byte) error {
+// sendPage sends a rendered page. Errors of writing mean that the client is gone.
+func sendPage(w http.ResponseWriter, r *http.Request, page Page, text []byte) error {
 	h := w.Header()
 	status := max(page.Status, http.StatusOK)
 	if page.Text == nil && (page.Secret || len(text) < compressedMin) {
@@ -250,7 +250,7 @@ func send(w http.ResponseWriter, r *http.Request, page Page, text []byte) error 
 // Redirect responds with a redirect to another path of this site.
 func Redirect(w http.ResponseWriter, status int, to string) error {
 	h := w.Header()
-	SetHeaders(h)
+	SetPageHeaders(h)
 	h.Del("Content-Type")
 	h.Set("Location", to)
 	h.Set("Content-Length", "0")

@@ -8,27 +8,27 @@ import (
 	"time"
 )
 
-// words returns the functions that all templates can call. Most of them format sizes, dates, money or counts.
-func words() template.FuncMap {
+// templateFuncs returns the functions that all templates can call. Most of them format sizes, dates, money or counts.
+func templateFuncs() template.FuncMap {
 	return template.FuncMap{
 		"asset":     assetPath,
 		"integrity": func(name string) string { return assets()[name].integrity },
-		"size":      Size,
-		"count":     Count,
-		"plural":    Plural,
-		"money":     Money,
+		"size":      FormatSize,
+		"count":     FormatCount,
+		"plural":    Pluralize,
+		"money":     FormatMoney,
 		"iso":       func(ms int64) string { return time.UnixMilli(ms).UTC().Format(time.RFC3339) },
 		"date": func(ms int64) template.HTML { // in an attribute, only the text stays
-			return template.HTML(`<time datetime="` + time.UnixMilli(ms).UTC().Format(time.RFC3339) + `">` + Date(ms) + `</time>`) //nolint:gosec // digits and letters only
+			return template.HTML(`<time datetime="` + time.UnixMilli(ms).UTC().Format(time.RFC3339) + `">` + FormatDate(ms) + `</time>`) //nolint:gosec // digits and letters only
 		},
 		"day":     func(ms int64) string { return time.UnixMilli(ms).UTC().Format("2 Jan 2006") },
-		"since":   func(now, then int64) string { return span(now-then, "just now", "%s ago") },
-		"until":   func(now, then int64) string { return span(then-now, "any moment", "in %s") },
+		"since":   func(now, then int64) string { return formatApproximate(now-then, "just now", "%s ago") },
+		"until":   func(now, then int64) string { return formatApproximate(then-now, "any moment", "in %s") },
 		"soon":    func(now, then int64) bool { return then != 0 && then-now < 7*24*time.Hour.Milliseconds() },
-		"title":   titleOf,
+		"title":   errorTitle,
 		"qr":      qrCode,
 		"mark":    func() template.HTML { return Mark },
-		"current": isCurrent,
+		"current": isCurrentTab,
 	}
 }
 
@@ -36,13 +36,13 @@ func words() template.FuncMap {
 // can cache the asset for ever.
 func assetPath(name string) string { return assetPrefix + name + "?v=" + assets()[name].version }
 
-// Date returns a time in Unix milliseconds as text, in UTC.
-func Date(ms int64) string { return time.UnixMilli(ms).UTC().Format("2 Jan 2006, 15:04 UTC") }
+// FormatDate returns a time in Unix milliseconds as text, in UTC.
+func FormatDate(ms int64) string { return time.UnixMilli(ms).UTC().Format("2 Jan 2006, 15:04 UTC") }
 
-// Size formats a number of bytes for display, such as "1.5 MiB".
-func Size(n int64) string {
+// FormatSize formats a number of bytes for display, such as "1.5 MiB".
+func FormatSize(n int64) string {
 	if n < 1<<10 {
-		return Plural(n, "byte", "bytes")
+		return Pluralize(n, "byte", "bytes")
 	}
 	value, unit := float64(n), ""
 	for _, u := range []string{"KiB", "MiB", "GiB", "TiB", "PiB"} {
@@ -54,8 +54,8 @@ func Size(n int64) string {
 	return strings.TrimSuffix(strconv.FormatFloat(value, 'f', 1, 64), ".0") + "\u00a0" + unit
 }
 
-// Count formats a number with non-breaking spaces as thousands separators.
-func Count(n int64) string {
+// FormatCount formats a number with non-breaking spaces as thousands separators.
+func FormatCount(n int64) string {
 	digits := strconv.FormatInt(n, 10)
 	head := len(digits) % 3
 	if n < 0 || len(digits) <= 4 {
@@ -71,29 +71,29 @@ func Count(n int64) string {
 	return strings.Join(groups, "\u202f")
 }
 
-// Plural returns a count with its noun.
-func Plural(n int64, one, many string) string {
+// Pluralize returns a count with its noun.
+func Pluralize(n int64, one, many string) string {
 	if n == 1 {
 		return "1\u00a0" + one
 	}
-	return Count(n) + "\u00a0" + many
+	return FormatCount(n) + "\u00a0" + many
 }
 
-// Money returns an amount in cents as dollars.
-func Money(cents int64) string {
+// FormatMoney returns an amount in cents as dollars.
+func FormatMoney(cents int64) string {
 	sign := ""
 	if cents < 0 {
 		sign, cents = "−", -cents
 	}
-	return fmt.Sprintf("%s$%s.%02d", sign, Count(cents/100), cents%100)
+	return fmt.Sprintf("%s$%s.%02d", sign, FormatCount(cents/100), cents%100)
 }
 
-// Span formats a duration, given in milliseconds, as approximate text such as "3 days".
-func Span(ms int64) string { return span(ms, "a moment", "%s") }
+// FormatDuration formats a duration, given in milliseconds, as approximate text such as "3 days".
+func FormatDuration(ms int64) string { return formatApproximate(ms, "a moment", "%s") }
 
-// span formats a duration as approximate text such as "3 days", and inserts it into the format string `form`. For
-// less than a minute it returns the argument `now`, a text such as "just now".
-func span(ms int64, now, form string) string {
+// formatApproximate formats a duration as approximate text such as "3 days", and inserts it into the format string
+// `form`. For less than a minute it returns the argument `now`, a text such as "just now".
+func formatApproximate(ms int64, now, form string) string {
 	length := time.Duration(ms) * time.Millisecond
 	const day = 24 * time.Hour
 	units := []struct {
@@ -107,14 +107,15 @@ func span(ms int64, now, form string) string {
 	}
 	for _, u := range units {
 		if length >= u.from {
-			return fmt.Sprintf(form, Plural(int64(length/u.unit), u.one, u.many))
+			return fmt.Sprintf(form, Pluralize(int64(length/u.unit), u.one, u.many))
 		}
 	}
 	return now
 }
 
-// isCurrent reports whether a navigation link points to the current page, `route`, or to the section that contains it.
-func isCurrent(route, link string) bool {
+// isCurrentTab reports whether a navigation link points to the current page, `route`, or to the section that contains
+// it.
+func isCurrentTab(route, link string) bool {
 	if link == "/dashboard" || link == "/admin" || link == "/" {
 		return route == link
 	}

@@ -16,9 +16,9 @@ type MediaRange struct {
 	Q    int
 }
 
-// Accepted returns the ranges of the Accept headers, in their order. It skips
+// ParseAccept returns the ranges of the Accept headers, in their order. It skips
 // empty items.
-func Accepted(h http.Header) []MediaRange {
+func ParseAccept(h http.Header) []MediaRange {
 	var all []MediaRange
 	for item := range strings.SplitSeq(strings.Join(h.Values("Accept"), ","), ",") {
 		mediaType, params, _ := strings.Cut(item, ";")
@@ -29,14 +29,14 @@ func Accepted(h http.Header) []MediaRange {
 		if len(all) == acceptMax {
 			break
 		}
-		all = append(all, MediaRange{mediaType, quality(params)})
+		all = append(all, MediaRange{mediaType, parseQValue(params)})
 	}
 	return all
 }
 
-// quality returns the q parameter of an Accept entry, scaled to the range 0 to 1000. It returns 1000 if q is
+// parseQValue returns the q parameter of an Accept entry, scaled to the range 0 to 1000. It returns 1000 if q is
 // missing or not a number.
-func quality(params string) int {
+func parseQValue(params string) int {
 	const whole = 1000
 	for p := range strings.SplitSeq(params, ";") {
 		name, value, _ := strings.Cut(p, "=")
@@ -57,7 +57,7 @@ func AcceptsGzip(h http.Header) bool {
 	for item := range strings.SplitSeq(strings.Join(h.Values("Accept-Encoding"), ","), ",") {
 		coding, params, _ := strings.Cut(item, ";")
 		if strings.EqualFold(strings.TrimSpace(coding), "gzip") {
-			return quality(params) > 0
+			return parseQValue(params) > 0
 		}
 	}
 	return false

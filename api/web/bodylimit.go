@@ -41,7 +41,7 @@ func (l BodyLimit) Enforce(r *http.Request, handle func() error) error {
 	content := l.Content()
 	body := &cappedBody{ReadCloser: r.Body, content: content, left: content + l.Framing}
 	if r.Header.Get("Content-Encoding") != "" {
-		body.left = compressedMax(body.left)
+		body.left = maxCompressedSize(body.left)
 	}
 	if r.ContentLength > body.left {
 		body.left = -1
@@ -73,6 +73,6 @@ func (b *cappedBody) Read(p []byte) (n int, err error) {
 		}
 		n--
 	}
-	b.err = tooLarge("web.Enforce", b.content, -1)
+	b.err = tooLargeError("web.Enforce", b.content, -1)
 	return n, b.err
 }

@@ -25,7 +25,7 @@ func TestRouterEnforcesBodyLimit(t *testing.T) {
 		{1000, -1, 12, http.StatusRequestEntityTooLarge},
 	} {
 		var read int64
-		rt := NewRouter("test", func(w http.ResponseWriter, _ *http.Request, err error) { w.WriteHeader(StatusOf(err)) }, nil)
+		rt := NewRouter("test", func(w http.ResponseWriter, _ *http.Request, err error) { w.WriteHeader(StatusForError(err)) }, nil)
 		limit := BodyLimit{Content: func() int64 { return 10 }, Framing: 2}
 		rt.Handle(http.MethodPost, "/", limit, func(_ http.ResponseWriter, r *http.Request, _ httprouter.Params) (err error) {
 			if read, err = io.Copy(io.Discard, r.Body); err != nil {

@@ -41,7 +41,7 @@ func ServeContent(w http.ResponseWriter, r *http.Request, c Content, modified ti
 	}
 	source := &source{content: c, size: c.Size()}
 	response := &contentWriter{ResponseWriter: w, source: source}
-	http.ServeContent(response, withSaneRange(r, source.size), "", modified, source)
+	http.ServeContent(response, withNormalizedRange(r, source.size), "", modified, source)
 	failed := source.close()
 	switch {
 	case response.err != nil:
@@ -84,14 +84,14 @@ func sendWhole(w http.ResponseWriter, r *http.Request, c Content, modified time.
 	h["Accept-Ranges"] = acceptRanges
 	h["Content-Length"] = []string{strconv.FormatInt(left, 10)}
 	w.WriteHeader(http.StatusOK)
-	SendAll(w, r, c)
+	CopyBody(w, r, c)
 	return nil
 }
 
-// SendAll writes the whole content as the body of a response whose status was already sent. It returns false if
-// the client has disconnected. If a read fails, SendAll aborts the connection, so that the client can't mistake
+// CopyBody writes the whole content as the body of a response whose status was already sent. It returns false if
+// the client has disconnected. If a read fails, CopyBody aborts the connection, so that the client can't mistake
 // a partial response for a complete one.
-func SendAll(w http.ResponseWriter, r *http.Request, c Content) bool {
+func CopyBody(w http.ResponseWriter, r *http.Request, c Content) bool {
 	for left := c.Size(); left > 0; {
 		part, err := c.Next()
 		if err != nil {
@@ -116,9 +116,9 @@ func dropContentHeaders(h http.Header) {
 	}
 }
 
-// SentFromStart reports whether the response to a GET included the first byte of the content. Only such
+// SentFirstByte reports whether the response to a GET included the first byte of the content. Only such
 // responses are added to the content's view count.
-func SentFromStart(w http.ResponseWriter, r *http.Request) bool {
+func SentFirstByte(w http.ResponseWriter, r *http.Request) bool {
 	sent, ok := w.(*Response)
 	if !ok || r.Method != http.MethodGet {
 		return false
@@ -140,12 +140,12 @@ func SentFromStart(w http.ResponseWriter, r *http.Request) bool {
 	return false
 }
 
-// withSaneRange returns r with a Range header that http.ServeContent handles well. It drops the header if it is
+// withNormalizedRange returns r with a Range header that http.ServeContent handles well. It drops the header if it is
 // malformed, has too many ranges or a unit other than bytes, or if the content is empty. The client then gets
 // the whole content, as RFC 9110 allows. It also removes the empty suffix range "-0".
-func withSaneRange(r *http.Request, size int64) *http.Request {
+func withNormalizedRange(r *http.Request, size int64) *http.Request {
 	header := r.Header.Get("Range")
-	sane := saneRange(header, size)
+	sane := normalizeRange(header, size)
 	if sane == header {
 		return r
 	}
@@ -159,11 +159,11 @@ func withSaneRange(r *http.Request, size int64) *http.Request {
 	return &clone
 }
 
-// IsRange reports whether a Range header is a well-formed request for byte ranges. ServeContent ignores any
+// IsByteRange reports whether a Range header is a well-formed request for byte ranges. ServeContent ignores any
 // other Range header.
-func IsRange(header string) bool { return saneRange(header, 1) != "" }
+func IsByteRange(header string) bool { return normalizeRange(header, 1) != "" }
 
-func saneRange(header string, size int64) string {
+func normalizeRange(header string, size int64) string {
 	unit, specs, _ := strings.Cut(header, "=")
 	if size == 0 || !strings.EqualFold(strings.TrimSpace(unit), "bytes") {
 		return ""
@@ -172,11 +172,11 @@ func saneRange(header string, size int64) string {
 	dropped := false
 	for spec := range strings.SplitSeq(specs, ",") {
 		first, last, found := strings.Cut(spec, "-")
-		first, from := parseBound(first)
-		last, to := parseBound(last)
+		first, from := parseRangeBound(first)
+		last, to := parseRangeBound(last)
 		switch {
 		case strings.TrimSpace(spec) == "": // an empty element of a list is ignored
-		case !found || !isOf(first+last, digits) || first != "" && last != "" && from > to:
+		case !found || !consistsOf(first+last, digits) || first != "" && last != "" && from > to:
 			return ""
 		case first == "" && to == 0:
 			dropped = true
@@ -195,10 +195,10 @@ func saneRange(header string, size int64) string {
 	return "bytes=" + strings.Join(kept, ",")
 }
 
-// parseBound parses one end of a byte range. A number that overflows becomes math.MaxInt64.
-func parseBound(text string) (clean string, n int64) {
+// parseRangeBound parses one end of a byte range. A number that overflows becomes math.MaxInt64.
+func parseRangeBound(text string) (clean string, n int64) {
 	text = strings.TrimSpace(text)
-	if !isOf(text, digits) {
+	if !consistsOf(text, digits) {
 		return text, 0
 	}
 	n, _ = strconv.ParseInt(text, 10, 64)
@@ -230,7 +230,7 @@ func (w *contentWriter) WriteHeader(status int) {
 			Op: op, Kind: storage.KindRange, Code: CodeRangeNotSatisfiable, Details: map[string]any{"size": w.source.size},
 		}
 	default:
-		if w.err = w.source.prepare(); w.err != nil {
+		if w.err = w.source.openReplica(); w.err != nil {
 			h.Del("Content-Range")
 		}
 	}
@@ -292,7 +292,7 @@ func (s *source) Read(p []byte) (int, error) {
 	if s.at >= s.size {
 		return 0, io.EOF
 	}
-	if err := s.move(); err != nil {
+	if err := s.applySeek(); err != nil {
 		s.failed = err
 		return 0, err
 	}
@@ -311,7 +311,7 @@ func (s *source) Read(p []byte) (int, error) {
 	return n, err
 }
 
-func (s *source) move() error {
+func (s *source) applySeek() error {
 	if s.at == s.under {
 		return nil
 	}
@@ -322,14 +322,14 @@ func (s *source) move() error {
 	return nil
 }
 
-// prepare opens a replica for the next Read, unless the position is at the end of the content.
-func (s *source) prepare() error {
+// openReplica opens a replica for the next Read, unless the position is at the end of the content.
+func (s *source) openReplica() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.at >= s.size {
 		return nil
 	}
-	if err := s.move(); err != nil {
+	if err := s.applySeek(); err != nil {
 		return err
 	}
 	return s.content.Prepare()

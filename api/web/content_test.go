@@ -52,7 +52,7 @@ func TestSaneRange(t *testing.T) {
 		{"bytes=5-99999999999999999999", 10, "bytes=5-9223372036854775807"},
 		{many, 10, ""},
 	} {
-		if got := saneRange(tt.header, tt.size); got != tt.want {
+		if got := normalizeRange(tt.header, tt.size); got != tt.want {
 			t.Errorf("%q on %d: %q, want %q", tt.header, tt.size, got, tt.want)
 		}
 	}

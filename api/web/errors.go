@@ -15,16 +15,16 @@ import (
 // The Allow header is already set when an ErrorFunc gets it.
 var ErrMethodNotAllowed = errors.New("method not allowed")
 
-// StatusOf returns the HTTP status of an error.
-func StatusOf(err error) int {
+// StatusForError returns the HTTP status of an error.
+func StatusForError(err error) int {
 	if errors.Is(err, ErrMethodNotAllowed) {
 		return http.StatusMethodNotAllowed
 	}
-	return Status(storage.KindOf(err))
+	return StatusForKind(storage.KindOf(err))
 }
 
-// Status returns the HTTP status for a kind of error. No other code maps kinds to statuses.
-func Status(k storage.Kind) int {
+// StatusForKind returns the HTTP status for a kind of error. No other code maps kinds to statuses.
+func StatusForKind(k storage.Kind) int {
 	switch k {
 	case storage.KindInvalid:
 		return http.StatusBadRequest
@@ -60,23 +60,23 @@ func Status(k storage.Kind) int {
 	return http.StatusInternalServerError
 }
 
-// Outcome returns the effect of a request that failed with err: "unknown" if it may have changed something, and
+// OutcomeOfError returns the effect of a request that failed with err: "unknown" if it may have changed something, and
 // "none" otherwise.
-func Outcome(err error) string {
+func OutcomeOfError(err error) string {
 	if storage.KindOf(err) == storage.KindUnknown {
 		return "unknown"
 	}
 	return "none"
 }
 
-// setOutcome sets the header X-Outcome on 503 and 507 answers, so that clients can see before a retry whether
+// setOutcomeHeader sets the header X-Outcome on 503 and 507 answers, so that clients can see before a retry whether
 // the request may have had an effect. It adds the header to Access-Control-Expose-Headers, if that is set.
-func setOutcome(h http.Header, status int, err error) {
+func setOutcomeHeader(h http.Header, status int, err error) {
 	const name = "X-Outcome"
 	if status != http.StatusServiceUnavailable && status != http.StatusInsufficientStorage {
 		return
 	}
-	h.Set(name, Outcome(err))
+	h.Set(name, OutcomeOfError(err))
 	const expose = "Access-Control-Expose-Headers"
 	if list := h.Get(expose); list != "" && !strings.Contains(list, name) {
 		h.Set(expose, list+", "+name)
@@ -89,8 +89,8 @@ const (
 	retryAfterFull = 120 // default for a full disk or quota, which does not clear by itself
 )
 
-// RetryAfter returns how many whole seconds a client should wait before it retries.
-func RetryAfter(err error) int64 {
+// RetryAfterSeconds returns how many whole seconds a client should wait before it retries.
+func RetryAfterSeconds(err error) int64 {
 	e, ok := errors.AsType[*storage.Error](err)
 	if !ok {
 		return retryAfterMin
@@ -103,7 +103,7 @@ func RetryAfter(err error) int64 {
 
 // SetRetryAfter sets the Retry-After header for an error.
 func SetRetryAfter(h http.Header, err error) {
-	h.Set("Retry-After", strconv.FormatInt(RetryAfter(err), 10))
+	h.Set("Retry-After", strconv.FormatInt(RetryAfterSeconds(err), 10))
 }
 
 // Messages holds an API's error texts. They are looked up by error code first, and then by the error's kind.
@@ -112,9 +112,9 @@ type Messages struct {
 	Kinds map[storage.Kind]string
 }
 
-// Of returns the text for an error. It returns the error's own text, or else the text for the
+// MessageFor returns the text for an error. It returns the error's own text, or else the text for the
 // error's code, or else the text for its kind. If there is no text, it returns "".
-func (m Messages) Of(e *storage.Error) string {
+func (m Messages) MessageFor(e *storage.Error) string {
 	return cmp.Or(e.Text, m.Codes[e.Code], m.Kinds[e.Kind])
 }
 
@@ -136,9 +136,9 @@ type Fault struct {
 	Field, Want string
 }
 
-// Faults combines the invalid input fields into one error, or returns nil if there are none. The error's Field
-// names the first of them, and its Details list them all.
-func Faults(op, code string, faults ...Fault) error {
+// InvalidFieldsError combines the invalid input fields into one error, or returns nil if there are none. The error's
+// Field names the first of them, and its Details list them all.
+func InvalidFieldsError(op, code string, faults ...Fault) error {
 	if len(faults) == 0 {
 		return nil
 	}

@@ -17,8 +17,8 @@ import (
 // JSONMax is the largest JSON body of a request, in bytes.
 const JSONMax = 64 << 10
 
-// JSON returns v as compact JSON, without escapes for < > &. It panics if v can't be written.
-func JSON(v any) []byte {
+// EncodeJSON returns v as compact JSON, without escapes for < > &. It panics if v can't be written.
+func EncodeJSON(v any) []byte {
 	var b bytes.Buffer
 	enc := json.NewEncoder(&b)
 	enc.SetEscapeHTML(false)
@@ -28,10 +28,10 @@ func JSON(v any) []byte {
 	return bytes.TrimSuffix(b.Bytes(), []byte("\n"))
 }
 
-// WriteJSON responds with v as [JSON]. It keeps a Content-Type that is already set. It always returns
+// WriteJSON responds with v as [EncodeJSON]. It keeps a Content-Type that is already set. It always returns
 // nil, so that a handler can end with it.
 func WriteJSON(w http.ResponseWriter, status int, v any) error {
-	body := JSON(v)
+	body := EncodeJSON(v)
 	h := w.Header()
 	if h.Get("Content-Type") == "" {
 		h.Set("Content-Type", "application/json")
@@ -61,18 +61,18 @@ type Object struct {
 	invalid []Fault // integers out of range
 }
 
-// ReadObject reads a request's body as one JSON object, whatever its Content-Type. It returns KindTooLarge if
+// ReadJSONObject reads a request's body as one JSON object, whatever its Content-Type. It returns KindTooLarge if
 // the body exceeds JSONMax, and KindInvalid if the body is incomplete or not a JSON object. The error has a
-// message for the client if the character encoding is wrong, see [fields.JSONText].
-func ReadObject(r *http.Request) (*Object, error) {
-	const op = "web.ReadObject"
+// message for the client if the character encoding is wrong, see [fields.JSONToUTF8].
+func ReadJSONObject(r *http.Request) (*Object, error) {
+	const op = "web.ReadJSONObject"
 	if r.ContentLength > JSONMax {
-		return nil, tooLarge(op, JSONMax, r.ContentLength)
+		return nil, tooLargeError(op, JSONMax, r.ContentLength)
 	}
 	var body []byte
 	if r.Body != nil {
 		var err error
-		text := fields.JSONText(r.Body, r.Header.Get("Content-Type"))
+		text := fields.JSONToUTF8(r.Body, r.Header.Get("Content-Type"))
 		if body, err = io.ReadAll(io.LimitReader(text, JSONMax+1)); storage.CodeOf(err) == CodeInvalidJSON {
 			return nil, err
 		} else if err != nil {
@@ -80,12 +80,12 @@ func ReadObject(r *http.Request) (*Object, error) {
 		}
 	}
 	if len(body) > JSONMax {
-		return nil, tooLarge(op, JSONMax, -1)
+		return nil, tooLargeError(op, JSONMax, -1)
 	}
 	return parseObject(body)
 }
 
-func tooLarge(op string, limit, size int64) error {
+func tooLargeError(op string, limit, size int64) error {
 	details := map[string]any{"max_bytes": limit}
 	if size >= 0 {
 		details["size_bytes"] = size
@@ -100,7 +100,7 @@ func parseObject(body []byte) (*Object, error) {
 		err = errors.New("not a JSON object")
 	}
 	if err != nil {
-		return nil, &storage.Error{Op: "web.ReadObject", Kind: storage.KindInvalid, Code: CodeInvalidJSON, Err: err}
+		return nil, &storage.Error{Op: "web.ReadJSONObject", Kind: storage.KindInvalid, Code: CodeInvalidJSON, Err: err}
 	}
 	return o, nil
 }
@@ -115,7 +115,7 @@ func (o *Object) member(name string) json.RawMessage {
 	return raw
 }
 
-func ask[T any](o *Object, name, want string) *T {
+func decodeMember[T any](o *Object, name, want string) *T {
 	raw := o.member(name)
 	if raw == nil {
 		return nil
@@ -131,16 +131,20 @@ func ask[T any](o *Object, name, want string) *T {
 // Has reports whether a member is there and not null.
 func (o *Object) Has(name string) bool { return o.member(name) != nil }
 
-// String returns a string member, or nil if it is absent.
-func (o *Object) String(name string) *string { return ask[string](o, name, "must be a string") }
+// StringMember returns a string member, or nil if it is absent.
+func (o *Object) StringMember(name string) *string {
+	return decodeMember[string](o, name, "must be a string")
+}
 
-// Bool returns a boolean member, or nil if it is absent.
-func (o *Object) Bool(name string) *bool { return ask[bool](o, name, "must be true or false") }
+// BoolMember returns a boolean member, or nil if it is absent.
+func (o *Object) BoolMember(name string) *bool {
+	return decodeMember[bool](o, name, "must be true or false")
+}
 
-// Strings returns a member that is a list of strings, or nil if it is absent.
-func (o *Object) Strings(name string) *[]string {
+// StringListMember returns a member that is a list of strings, or nil if it is absent.
+func (o *Object) StringListMember(name string) *[]string {
 	const want = "must be a list of strings"
-	items := ask[[]*string](o, name, want)
+	items := decodeMember[[]*string](o, name, want)
 	if items == nil {
 		return nil
 	}
@@ -155,13 +159,14 @@ func (o *Object) Strings(name string) *[]string {
 	return &list
 }
 
-// Int returns an integer member, or nil if it is absent. For a number like 1.0 or 1e2 it records an error for o.Err.
-func (o *Object) Int(name string) *int64 {
+// IntMember returns an integer member, or nil if it is absent. For a number like 1.0 or 1e2 it records an error for
+// o.Err.
+func (o *Object) IntMember(name string) *int64 {
 	raw := o.member(name)
 	if raw == nil {
 		return nil
 	}
-	if !isOf(strings.TrimPrefix(string(raw), "-"), digits) {
+	if !consistsOf(strings.TrimPrefix(string(raw), "-"), digits) {
 		o.wrong = append(o.wrong, Fault{name, "must be an integer"})
 		return nil
 	}
@@ -176,15 +181,15 @@ func (o *Object) Int(name string) *int64 {
 // Err returns an error that lists the invalid members among those read so far, or nil. If some have the wrong
 // type, it lists only those. Otherwise it lists the integers that are out of range.
 func (o *Object) Err() error {
-	if err := Faults("web.Err", CodeInvalidJSON, o.wrong...); err != nil {
+	if err := InvalidFieldsError("web.Err", CodeInvalidJSON, o.wrong...); err != nil {
 		return err
 	}
-	return Faults("web.Err", CodeInvalidParameter, o.invalid...)
+	return InvalidFieldsError("web.Err", CodeInvalidParameter, o.invalid...)
 }
 
-// Canonical returns the members that the handler has read so far, as JSON with a fixed order and spacing.
+// CanonicalJSON returns the members that the handler has read so far, as JSON with a fixed order and spacing.
 // Handlers use it to find out whether two requests with the same Idempotency-Key are equal.
-func (o *Object) Canonical() string {
+func (o *Object) CanonicalJSON() string {
 	plain := make(map[string]any, len(o.asked))
 	for name, raw := range maps.All(o.asked) {
 		dec := json.NewDecoder(bytes.NewReader(raw))

@@ -53,12 +53,13 @@ func (l *Linger) DrainAfterResponse(w *Response) {
 	default:
 		return
 	}
-	w.body.drop(l.closing)
+	w.body.discardRest(l.closing)
 }
 
-// drop discards the rest of the body until it ends, the client stalls, or a limit is reached. If the body has not ended
-// by then, drop sets an expired read deadline, so that net/http closes the connection without reading more.
-func (b *Body) drop(closing context.Context) {
+// discardRest discards the rest of the body until it ends, the client stalls, or a limit is reached. If the body has
+// not ended by then, discardRest sets an expired read deadline, so that net/http closes the connection without reading
+// more.
+func (b *Body) discardRest(closing context.Context) {
 	past := time.Unix(1, 0)
 	defer context.AfterFunc(closing, func() { _ = b.ctl.SetReadDeadline(past) })()
 	end := time.Now().Add(lingerFor)
@@ -90,9 +91,9 @@ func earlier(a, b time.Time) time.Time {
 	return b
 }
 
-// respondsEarly reports whether too much of the request body is unread for net/http to drain it before responding. It is
-// always false for HTTP/2, which can abandon a request's stream without closing the connection.
-func (b *Body) respondsEarly(status int) bool {
+// hasTooMuchUnread reports whether too much of the request body is unread for net/http to drain it before responding.
+// It is always false for HTTP/2, which can abandon a request's stream without closing the connection.
+func (b *Body) hasTooMuchUnread(status int) bool {
 	switch {
 	case b.proto != 1 || b.done.Load():
 		return false

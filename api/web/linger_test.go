@@ -23,9 +23,9 @@ import (
 func lingering(l *Linger, h http.HandlerFunc) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		r = r.WithContext(r.Context())
-		sent := Track(w, r)
+		sent := EnforceMinRate(w, r)
 		h(sent, r)
-		sent.Finish()
+		sent.ExtendFlushDeadline()
 		l.DrainAfterResponse(sent)
 	})
 }

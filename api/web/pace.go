@@ -38,9 +38,9 @@ func (p *pace) deadline(now time.Time) time.Time {
 	return p.start.Add(time.Duration(bought)*time.Second + rateGrace)
 }
 
-// queued returns how long a client at the minimum rate needs for the bytes that may still be in the send buffer. Only
-// bytes that were written ahead of that rate count, so the allowance does not let a client stay below it.
-func (p *pace) queued(now time.Time) time.Duration {
+// sendBufferDelay returns how long a client at the minimum rate needs for the bytes that may still be in the send
+// buffer. Only bytes that were written ahead of that rate count, so the allowance does not let a client stay below it.
+func (p *pace) sendBufferDelay(now time.Time) time.Duration {
 	ahead := p.bytes/rateMin - int64(now.Sub(p.start)/time.Second)
 	return time.Duration(min(max(ahead, 0), queuedMax/rateMin)) * time.Second
 }
@@ -71,10 +71,10 @@ type Response struct {
 	early  bool      // the response began while the client was still sending
 }
 
-// Track wraps the request's body and the response, to enforce a minimum transfer rate on both. It replaces
+// EnforceMinRate wraps the request's body and the response, to enforce a minimum transfer rate on both. It replaces
 // r.Body, so r must be a copy of net/http's request. The original must keep its body, because net/http checks
 // that body's type to see whether the client still waits for 100-continue.
-func Track(w http.ResponseWriter, r *http.Request) *Response {
+func EnforceMinRate(w http.ResponseWriter, r *http.Request) *Response {
 	t := &Response{ResponseWriter: w, ctl: http.NewResponseController(w), record: RecordOf(r)}
 	if r.Body != nil && r.Body != http.NoBody {
 		t.body = &Body{
@@ -110,11 +110,11 @@ func (*Body) Close() error { return nil }
 // Status returns the status that was sent, or 0 if none was.
 func (w *Response) Status() int { return w.status }
 
-// Began returns when the handler wrote the status, or the zero time if it has not.
-func (w *Response) Began() time.Time { return w.began }
+// StartTime returns when the handler wrote the status, or the zero time if it has not.
+func (w *Response) StartTime() time.Time { return w.began }
 
-// Bytes returns how many bytes of the response's body were written.
-func (w *Response) Bytes() int64 { return w.pace.bytes }
+// BytesWritten returns how many bytes of the response's body were written.
+func (w *Response) BytesWritten() int64 { return w.pace.bytes }
 
 // WriteHeader sends the status. The responses of all HTTP APIs pass through it, so it also sets the headers that
 // they have in common, such as "Connection: close" and X-Outcome.
@@ -125,7 +125,7 @@ func (w *Response) WriteHeader(status int) {
 			_ = w.ctl.SetReadDeadline(time.Now().Add(drainMax))
 			// In full-duplex mode, net/http sends the response without first reading the rest of the
 			// request.
-			w.early = w.body.respondsEarly(status) && w.ctl.EnableFullDuplex() == nil
+			w.early = w.body.hasTooMuchUnread(status) && w.ctl.EnableFullDuplex() == nil
 			if w.early {
 				w.Header().Set("Connection", "close")
 			}
@@ -133,7 +133,7 @@ func (w *Response) WriteHeader(status int) {
 		if w.record.Crowded && !w.record.Known {
 			w.Header().Set("Connection", "close")
 		}
-		setOutcome(w.Header(), status, w.record.Err)
+		setOutcomeHeader(w.Header(), status, w.record.Err)
 		_ = w.ctl.SetWriteDeadline(time.Now().Add(drainMax + rateGrace))
 	}
 	w.ResponseWriter.WriteHeader(status)
@@ -146,16 +146,16 @@ func (w *Response) Write(p []byte) (int, error) {
 	}
 	now := time.Now()
 	deadline := w.pace.deadline(now)
-	_ = w.ctl.SetWriteDeadline(deadline.Add(w.pace.queued(now) + time.Duration(len(p)/rateMin)*time.Second))
+	_ = w.ctl.SetWriteDeadline(deadline.Add(w.pace.sendBufferDelay(now) + time.Duration(len(p)/rateMin)*time.Second))
 	n, err := w.ResponseWriter.Write(p)
 	w.pace.bytes += int64(n)
 	return n, err
 }
 
-// Finish renews the write deadline, so that net/http has time to flush what it still buffers. Otherwise the
-// deadline of an earlier write would apply.
-func (w *Response) Finish() {
-	_ = w.ctl.SetWriteDeadline(time.Now().Add(drainMax + rateGrace + w.pace.queued(time.Now())))
+// ExtendFlushDeadline renews the write deadline, so that net/http has time to flush what it still buffers. Otherwise
+// the deadline of an earlier write would apply.
+func (w *Response) ExtendFlushDeadline() {
+	_ = w.ctl.SetWriteDeadline(time.Now().Add(drainMax + rateGrace + w.pace.sendBufferDelay(time.Now())))
 }
 
 // Unwrap is for http.ResponseController.

@@ -50,7 +50,7 @@ func TestPaceQueued(t *testing.T) {
 		0: 0, 10 * rateMin: 0, 25 * rateMin: 15 * time.Second, 1 << 50: queuedMax / rateMin * time.Second,
 	} {
 		p := pace{start: start, bytes: bytes}
-		if got := p.queued(start.Add(10 * time.Second)); got != want {
+		if got := p.sendBufferDelay(start.Add(10 * time.Second)); got != want {
 			t.Errorf("%d bytes: %v, want %v", bytes, got, want)
 		}
 	}
@@ -91,7 +91,7 @@ func TestTrackReading(t *testing.T) {
 	t.Parallel()
 	w := &deadlines{ResponseRecorder: httptest.NewRecorder()}
 	r := httptest.NewRequestWithContext(t.Context(), http.MethodPost, "/", strings.NewReader("body"))
-	Track(w, r)
+	EnforceMinRate(w, r)
 	within(t, w.read[0], rateGrace)
 	b, err := io.ReadAll(r.Body)
 	if err != nil || string(b) != "body" {
@@ -110,7 +110,7 @@ func TestTrackAnswering(t *testing.T) {
 	t.Parallel()
 	w := &deadlines{ResponseRecorder: httptest.NewRecorder()}
 	r := httptest.NewRequestWithContext(t.Context(), http.MethodPost, "/", strings.NewReader("unread"))
-	sent := Track(w, r)
+	sent := EnforceMinRate(w, r)
 	sent.WriteHeader(http.StatusEarlyHints)
 	if sent.Status() != 0 {
 		t.Error("an interim status counts as the answer's")
@@ -119,8 +119,8 @@ func TestTrackAnswering(t *testing.T) {
 		t.Fatal(err)
 	}
 	sent.WriteHeader(http.StatusTeapot) // ignored: the status was sent
-	if sent.Status() != http.StatusOK || sent.Bytes() != 5 {
-		t.Errorf("%d, %d bytes", sent.Status(), sent.Bytes())
+	if sent.Status() != http.StatusOK || sent.BytesWritten() != 5 {
+		t.Errorf("%d, %d bytes", sent.Status(), sent.BytesWritten())
 	}
 	within(t, w.read[len(w.read)-1], drainMax) // for the unread body
 	within(t, w.write[len(w.write)-1], rateGrace)
@@ -133,7 +133,7 @@ func TestTrackAnswering(t *testing.T) {
 		t.Fatal(err)
 	}
 	within(t, w.write[len(w.write)-1], rateGrace+long)
-	sent.Finish()
+	sent.ExtendFlushDeadline()
 	within(t, w.write[len(w.write)-1], drainMax+rateGrace+long)
 	if sent.Unwrap() != http.ResponseWriter(w) {
 		t.Error("unwraps to something else")

@@ -17,21 +17,21 @@ import (
 // ParseUint parses a number that has decimal digits only. It returns false if s is not a number, or
 // if the number is above limit.
 func ParseUint(s string, limit int64) (int64, bool) {
-	if !isOf(s, digits) {
+	if !consistsOf(s, digits) {
 		return 0, false
 	}
 	n, err := strconv.ParseInt(s, 10, 64)
 	return n, err == nil && n <= limit
 }
 
-// Paging returns the limit and the cursor in a query. The limit must be from 1 to `maximum`, and defaults to
+// ParsePaging returns the limit and the cursor in a query. The limit must be from 1 to `maximum`, and defaults to
 // `standard`. An invalid limit gives KindInvalid.
-func Paging(q url.Values, standard, maximum int) (limit int, cursor string, err error) {
+func ParsePaging(q url.Values, standard, maximum int) (limit int, cursor string, err error) {
 	limit = standard
 	if q.Has("limit") {
 		n, ok := ParseUint(q.Get("limit"), int64(maximum))
 		if !ok || n < 1 {
-			return 0, "", Faults("web.Paging", CodeInvalidParameter, Fault{"limit", "integer from 1 to " + strconv.Itoa(maximum)})
+			return 0, "", InvalidFieldsError("web.ParsePaging", CodeInvalidParameter, Fault{"limit", "integer from 1 to " + strconv.Itoa(maximum)})
 		}
 		limit = int(n)
 	}
@@ -60,9 +60,9 @@ func IdempotencyKey(h http.Header) (key string, sent, ok bool) {
 	return key, true, true
 }
 
-// SetRate sets the headers that describe a rate limit, or none if there is no
+// SetRateLimitHeaders sets the headers that describe a rate limit, or none if there is no
 // limit.
-func SetRate(h http.Header, r limits.Rate) {
+func SetRateLimitHeaders(h http.Header, r limits.Rate) {
 	if r.Limit == 0 {
 		return
 	}
@@ -99,8 +99,8 @@ func ClientAddr(r *http.Request, trusted []netip.Prefix) netip.Addr {
 	return addr
 }
 
-// FromProxy reports whether a trusted proxy sent a request.
-func FromProxy(r *http.Request, trusted []netip.Prefix) bool {
+// IsFromTrustedProxy reports whether a trusted proxy sent a request.
+func IsFromTrustedProxy(r *http.Request, trusted []netip.Prefix) bool {
 	return isTrusted(parseAddr(r.RemoteAddr), trusted)
 }
 
@@ -127,7 +127,7 @@ func MediaType(contentType string) (mediaType string, ok bool) {
 	mediaType, _, _ = strings.Cut(contentType, ";")
 	mediaType = strings.ToLower(strings.TrimSpace(mediaType))
 	kind, sub, found := strings.Cut(mediaType, "/")
-	return mediaType, found && isOf(kind, tokenChars) && isOf(sub, tokenChars) && len(mediaType) <= mediaTypeMax
+	return mediaType, found && consistsOf(kind, tokenChars) && consistsOf(sub, tokenChars) && len(mediaType) <= mediaTypeMax
 }
 
 // mediaTypeMax is the longest type that RFC 6838 allows.
@@ -143,13 +143,13 @@ const (
 	Alphanumeric = digits + lowerCase + "ABCDEFGHIJKLMNOPQRSTUVWXYZ"
 )
 
-// isOf reports whether s is non-empty and consists only of characters in set.
-func isOf(s, set string) bool { return s != "" && strings.Trim(s, set) == "" }
+// consistsOf reports whether s is non-empty and consists only of characters in set.
+func consistsOf(s, set string) bool { return s != "" && strings.Trim(s, set) == "" }
 
-// BaseURL returns "scheme://host" for building absolute links to this node, with the values from [Origin]. If
+// BaseURL returns "scheme://host" for building absolute links to this node, with the values from [RequestOrigin]. If
 // the request has no host (HTTP/1.0), it uses the address that the client connected to.
 func BaseURL(r *http.Request, trusted []netip.Prefix, behindTLS bool) string {
-	scheme, host := Origin(r, trusted, behindTLS)
+	scheme, host := RequestOrigin(r, trusted, behindTLS)
 	if host == "" {
 		if at, ok := r.Context().Value(http.LocalAddrContextKey).(net.Addr); ok {
 			host = at.String()
@@ -158,18 +158,18 @@ func BaseURL(r *http.Request, trusted []netip.Prefix, behindTLS bool) string {
 	return scheme + "://" + host
 }
 
-// Origin returns the scheme and host by which the client reached this node. It takes them from X-Forwarded-Proto
+// RequestOrigin returns the scheme and host by which the client reached this node. It takes them from X-Forwarded-Proto
 // and X-Forwarded-Host if a trusted proxy sent the request, and from the request itself otherwise.
 //
 // behindTLS means that a proxy terminates TLS for this node, so the scheme defaults to https. Requests for a
 // loopback host still default to http, because clients on this machine bypass that proxy.
-func Origin(r *http.Request, trusted []netip.Prefix, behindTLS bool) (scheme, host string) {
+func RequestOrigin(r *http.Request, trusted []netip.Prefix, behindTLS bool) (scheme, host string) {
 	host = r.Host
 	var forwarded string
-	if FromProxy(r, trusted) {
+	if IsFromTrustedProxy(r, trusted) {
 		// Use only the last value of each header. The trusted proxy added it; the client may have forged earlier ones.
-		forwarded = strings.ToLower(lastValue(r.Header, "X-Forwarded-Proto"))
-		if h := lastValue(r.Header, "X-Forwarded-Host"); isHost(h) {
+		forwarded = strings.ToLower(lastHeaderValue(r.Header, "X-Forwarded-Proto"))
+		if h := lastHeaderValue(r.Header, "X-Forwarded-Host"); isHost(h) {
 			host = h
 		}
 	}
@@ -193,7 +193,7 @@ func IsLoopbackHost(host string) bool {
 	return name == "localhost" || strings.HasSuffix(name, ".localhost")
 }
 
-func lastValue(h http.Header, name string) string {
+func lastHeaderValue(h http.Header, name string) string {
 	values := strings.Join(h.Values(name), ",")
 	return strings.TrimSpace(values[strings.LastIndexByte(values, ',')+1:])
 }
@@ -202,11 +202,11 @@ func lastValue(h http.Header, name string) string {
 const hostMax = 253 + len(":65535")
 
 // isHost reports whether s can be the host or host:port of a URL.
-func isHost(s string) bool { return isOf(s, Alphanumeric+"-._:[]") && len(s) <= hostMax }
+func isHost(s string) bool { return consistsOf(s, Alphanumeric+"-._:[]") && len(s) <= hostMax }
 
-// HeaderText converts a header value to UTF-8. If the value is not valid UTF-8, it is decoded as Latin-1, the
+// HeaderToUTF8 converts a header value to UTF-8. If the value is not valid UTF-8, it is decoded as Latin-1, the
 // encoding that browsers and Python use for headers.
-func HeaderText(value string) string {
+func HeaderToUTF8(value string) string {
 	if utf8.ValidString(value) {
 		return value
 	}

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// requestHeadersMax is the maximum length in bytes of the list of header names that AllowHeaders accepts.
+// requestHeadersMax is the maximum length in bytes of the list of header names that AllowRequestedHeaders accepts.
 const requestHeadersMax = 4 << 10
 
 // AllowOrigin sets the CORS headers that let a web page read the response, if the page's origin is
@@ -29,9 +29,9 @@ func AllowOrigin(h http.Header, r *http.Request, origins []string) bool {
 	return true
 }
 
-// AllowHeaders allows all request headers that the browser names in a CORS preflight request. That
+// AllowRequestedHeaders allows all request headers that the browser names in a CORS preflight request. That
 // is safe, because unknown headers have no effect.
-func AllowHeaders(h http.Header, r *http.Request) {
+func AllowRequestedHeaders(h http.Header, r *http.Request) {
 	h.Set("Vary", "Access-Control-Request-Headers")
 	if names := strings.Join(r.Header.Values("Access-Control-Request-Headers"), ", "); isHeaderList(names) {
 		h.Set("Access-Control-Allow-Headers", names)
@@ -41,5 +41,5 @@ func AllowHeaders(h http.Header, r *http.Request) {
 // isHeaderList reports whether s has only characters of header names, commas, spaces
 // and tabs, and at most requestHeadersMax bytes.
 func isHeaderList(s string) bool {
-	return isOf(s, tokenChars+Alphanumeric+", \t") && len(s) <= requestHeadersMax
+	return consistsOf(s, tokenChars+Alphanumeric+", \t") && len(s) <= requestHeadersMax
 }

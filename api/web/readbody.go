@@ -39,7 +39,7 @@ func ReadBody(r *http.Request, limit int64, reserve Reserve) (body []byte, relea
 // If the body is not valid in its declared or default encoding, ReadJSON returns KindInvalid (invalid_json),
 // with a message for the client.
 func ReadJSON(r *http.Request, limit int64, reserve Reserve) (body []byte, release func(), err error) {
-	return readBody(r, limit, reserve, func(body io.Reader) io.Reader { return fields.JSONText(body, r.Header.Get("Content-Type")) })
+	return readBody(r, limit, reserve, func(body io.Reader) io.Reader { return fields.JSONToUTF8(body, r.Header.Get("Content-Type")) })
 }
 
 func readBody(r *http.Request, limit int64, reserve Reserve, decode func(io.Reader) io.Reader) (body []byte, release func(), err error) {
@@ -53,9 +53,9 @@ func readBody(r *http.Request, limit int64, reserve Reserve, decode func(io.Read
 	if r.Body == nil {
 		return nil, release, nil
 	}
-	large := tooLarge(op, limit, -1)
-	if r.ContentLength > compressedMax(limit) {
-		drain(r)
+	large := tooLargeError(op, limit, -1)
+	if r.ContentLength > maxCompressedSize(limit) {
+		drainBody(r)
 		return nil, release, large
 	}
 	from, compressed, err := Decompress(r, limit)
@@ -63,7 +63,7 @@ func readBody(r *http.Request, limit int64, reserve Reserve, decode func(io.Read
 		return nil, release, err
 	}
 	if !compressed && r.ContentLength > limit {
-		drain(r)
+		drainBody(r)
 		return nil, release, large
 	}
 	from = decode(from)
@@ -86,7 +86,7 @@ func readBody(r *http.Request, limit int64, reserve Reserve, decode func(io.Read
 		body = body[:len(body)+n]
 		switch {
 		case int64(len(body)) > limit, storage.KindOf(err) == storage.KindTooLarge:
-			drain(r)
+			drainBody(r)
 			return nil, release, large
 		case errors.Is(err, io.EOF):
 			return body, release, nil
@@ -98,8 +98,8 @@ func readBody(r *http.Request, limit int64, reserve Reserve, decode func(io.Read
 	}
 }
 
-// compressedMax returns the largest accepted size of a compressed body whose content has at most `limit` bytes.
-func compressedMax(limit int64) int64 { return limit + limit/1024 + compressedOverMax }
+// maxCompressedSize returns the largest accepted size of a compressed body whose content has at most `limit` bytes.
+func maxCompressedSize(limit int64) int64 { return limit + limit/1024 + compressedOverMax }
 
 // Decompress returns the body of a request, decompressed if its Content-Encoding is gzip. The result
 // packed reports whether it was compressed; the Content-Length is then not the length of the
@@ -119,11 +119,11 @@ func Decompress(r *http.Request, limit int64) (body io.Reader, compressed bool, 
 		return r.Body, false, nil
 	case "gzip", "x-gzip":
 	default:
-		return nil, false, badEncoding("Content-Encoding must be gzip, or be left out")
+		return nil, false, badEncodingError("Content-Encoding must be gzip, or be left out")
 	}
-	file := bufio.NewReader(io.LimitReader(r.Body, compressedMax(limit)))
+	file := bufio.NewReader(io.LimitReader(r.Body, maxCompressedSize(limit)))
 	if first, _ := file.Peek(len(gzipMagic)); len(first) > 0 && !strings.HasPrefix(gzipMagic, string(first)) {
-		return nil, true, badEncoding(notGzip) // gzip.NewReader would report a short non-gzip body as truncated
+		return nil, true, badEncodingError(notGzip) // gzip.NewReader would report a short non-gzip body as truncated
 	}
 	z, err := gzip.NewReader(file)
 	switch {
@@ -132,7 +132,7 @@ func Decompress(r *http.Request, limit int64) (body io.Reader, compressed bool, 
 	case err == io.EOF: //nolint:errorlint // an empty body; one that breaks off is ErrUnexpectedEOF
 		return http.NoBody, true, nil
 	case errors.Is(err, gzip.ErrHeader):
-		return nil, true, badEncoding(notGzip)
+		return nil, true, badEncodingError(notGzip)
 	}
 	return nil, true, &storage.Error{Op: "web.Decompress", Kind: storage.KindInvalid, Code: CodeIncompleteBody, Err: err}
 }
@@ -144,13 +144,13 @@ type gzipBody struct{ z *gzip.Reader }
 func (b gzipBody) Read(p []byte) (int, error) {
 	n, err := b.z.Read(p)
 	if _, corrupt := errors.AsType[flate.CorruptInputError](err); corrupt || errors.Is(err, gzip.ErrHeader) || errors.Is(err, gzip.ErrChecksum) {
-		err = badEncoding(notGzip)
+		err = badEncodingError(notGzip)
 	}
 	return n, err
 }
 
-// Limited returns a reader of r that fails with err if r has more than limit bytes.
-func Limited(r io.Reader, limit int64, err error) io.Reader {
+// LimitReader returns a reader of r that fails with err if r has more than limit bytes.
+func LimitReader(r io.Reader, limit int64, err error) io.Reader {
 	return &limitedReader{r: r, left: limit, err: err}
 }
 
@@ -177,14 +177,14 @@ const gzipMagic = "\x1f\x8b"
 
 const notGzip = "The body is not gzip, as its Content-Encoding says"
 
-func badEncoding(text string) error {
-	return &storage.Error{Op: "web.badEncoding", Kind: storage.KindInvalid, Code: CodeInvalidEncoding, Field: "Content-Encoding", Text: text}
+func badEncodingError(text string) error {
+	return &storage.Error{Op: "web.badEncodingError", Kind: storage.KindInvalid, Code: CodeInvalidEncoding, Field: "Content-Encoding", Text: text}
 }
 
-// drain discards the rest of a refused body. Otherwise the connection would close while the client
-// is still sending, and the client might never see the response. drain reads nothing if the body is
+// drainBody discards the rest of a refused body. Otherwise the connection would close while the client
+// is still sending, and the client might never see the response. drainBody reads nothing if the body is
 // larger than bodyDrainMax, or if the client waits for 100 Continue.
-func drain(r *http.Request) {
+func drainBody(r *http.Request) {
 	body := r.Body
 	if capped, ok := body.(*cappedBody); ok {
 		body = capped.ReadCloser

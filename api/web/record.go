@@ -38,10 +38,10 @@ func RecordOf(r *http.Request) *Record {
 	return &Record{}
 }
 
-// CountAnonymous counts an unauthenticated request against the rate limit of its client's IP
+// RateLimitAnonymous counts an unauthenticated request against the rate limit of its client's IP
 // address. It does nothing if a rate limit has counted the request already. It returns
 // KindRateLimited above the limit. APIs call it for requests whose key they have not accepted.
-func CountAnonymous(r *http.Request, l *limits.Service, trusted []netip.Prefix) error {
+func RateLimitAnonymous(r *http.Request, l *limits.Service, trusted []netip.Prefix) error {
 	rec := RecordOf(r)
 	if rec.Counted {
 		return nil

@@ -83,14 +83,14 @@ func (rt *Router) Handle(method, pattern string, limit BodyLimit, h Handler) {
 	}
 	rt.routes = append(rt.routes, Route{method, pattern})
 	secret := slices.ContainsFunc(secretParams, func(name string) bool { return strings.Contains(pattern, "/:"+name) })
-	rt.tiers[tier(pattern)].Handle(method, pattern, func(w http.ResponseWriter, r *http.Request, p httprouter.Params) {
+	rt.tiers[routePriority(pattern)].Handle(method, pattern, func(w http.ResponseWriter, r *http.Request, p httprouter.Params) {
 		rec := RecordOf(r)
 		rec.Route = pattern
 		if !secret {
 			rec.Path = withoutFragment(r.URL.Path)
 		}
 		if err := limit.Enforce(r, func() error { return h(w, r, p) }); err != nil {
-			rt.fail(w, r, err)
+			rt.writeError(w, r, err)
 		}
 	})
 }
@@ -104,7 +104,7 @@ func withoutFragment(path string) string {
 	return path
 }
 
-func tier(pattern string) int {
+func routePriority(pattern string) int {
 	if strings.HasPrefix(pattern, "/:") || strings.HasPrefix(pattern, "/*") {
 		return tiers - 1
 	}
@@ -121,22 +121,22 @@ func (rt *Router) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	rec := RecordOf(r)
 	rec.Dialect, rec.Render = rt.dialect, rt.render
 	path, escaped := routingPath(r.URL)
-	path = rt.trim(path)
-	trees := rt.trees(path)
+	path = rt.trimTrailingSlash(path)
+	trees := rt.treesFor(path)
 	h, p := lookup(trees, r.Method, path)
 	if h == nil && r.Method == http.MethodHead {
 		h, p = lookup(trees, http.MethodGet, path)
 	}
 	if h != nil {
 		if escaped {
-			unescape(p)
+			unescapeParams(p)
 		}
 		h(w, r, p)
 		return
 	}
-	allow := rt.allowed(trees, path)
+	allow := rt.allowedMethods(trees, path)
 	if len(allow) == 0 {
-		rt.fail(w, r, &storage.Error{Op: "web.ServeHTTP", Kind: storage.KindNotFound, Code: CodeEndpointNotFound})
+		rt.writeError(w, r, &storage.Error{Op: "web.ServeHTTP", Kind: storage.KindNotFound, Code: CodeEndpointNotFound})
 		return
 	}
 	w.Header().Set("Allow", strings.Join(allow, ", "))
@@ -144,38 +144,38 @@ func (rt *Router) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		rt.options(w, r, allow)
 		return
 	}
-	rt.fail(w, r, ErrMethodNotAllowed)
+	rt.writeError(w, r, ErrMethodNotAllowed)
 }
 
-// Has reports whether any route matches the method and the path.
-func (rt *Router) Has(method, path string) bool {
-	path = rt.trim(path)
-	h, _ := lookup(rt.trees(path), method, path)
+// HasRoute reports whether any route matches the method and the path.
+func (rt *Router) HasRoute(method, path string) bool {
+	path = rt.trimTrailingSlash(path)
+	h, _ := lookup(rt.treesFor(path), method, path)
 	return h != nil
 }
 
 // HasPath reports whether any route matches the URL's path, with any method.
 func (rt *Router) HasPath(u *url.URL) bool {
 	path, _ := routingPath(u)
-	path = rt.trim(path)
-	return len(rt.allowed(rt.trees(path), path)) > 0
+	path = rt.trimTrailingSlash(path)
+	return len(rt.allowedMethods(rt.treesFor(path), path)) > 0
 }
 
-// trim removes a single slash from the end of a path, if Router.TrailingSlash is set.
-func (rt *Router) trim(path string) string {
+// trimTrailingSlash removes a single slash from the end of a path, if Router.TrailingSlash is set.
+func (rt *Router) trimTrailingSlash(path string) string {
 	if rt.TrailingSlash && len(path) > 1 && !strings.HasSuffix(path, "//") {
 		return strings.TrimSuffix(path, "/")
 	}
 	return path
 }
 
-// trees returns the trees to search for a path, in order.
-func (rt *Router) trees(path string) []*httprouter.Router {
+// treesFor returns the trees to search for a path, in order.
+func (rt *Router) treesFor(path string) []*httprouter.Router {
 	if !rt.LiteralsOnly {
 		return rt.tiers[:]
 	}
 	for i := range rt.tiers {
-		if one := rt.tiers[i : i+1]; len(rt.allowed(one, path)) > 0 {
+		if one := rt.tiers[i : i+1]; len(rt.allowedMethods(one, path)) > 0 {
 			return one
 		}
 	}
@@ -184,19 +184,19 @@ func (rt *Router) trees(path string) []*httprouter.Router {
 
 func lookup(trees []*httprouter.Router, method, path string) (httprouter.Handle, httprouter.Params) {
 	for _, t := range trees {
-		if h, p, _ := t.Lookup(method, path); h != nil && !slices.ContainsFunc(p, isEmpty) {
+		if h, p, _ := t.Lookup(method, path); h != nil && !slices.ContainsFunc(p, isEmptyParam) {
 			return h, p
 		}
 	}
 	return nil, nil
 }
 
-// isEmpty reports whether a parameter matched an empty path segment. httprouter allows empty
+// isEmptyParam reports whether a parameter matched an empty path segment. httprouter allows empty
 // values, but in our routes each parameter needs a value.
-func isEmpty(p httprouter.Param) bool { return p.Value == "" }
+func isEmptyParam(p httprouter.Param) bool { return p.Value == "" }
 
-// allowed returns the methods of a path, or none if the path is unknown.
-func (rt *Router) allowed(trees []*httprouter.Router, path string) []string {
+// allowedMethods returns the methods of a path, or none if the path is unknown.
+func (rt *Router) allowedMethods(trees []*httprouter.Router, path string) []string {
 	var allow []string
 	for _, m := range rt.methods {
 		if h, _ := lookup(trees, m, path); h == nil {
@@ -213,9 +213,9 @@ func (rt *Router) allowed(trees []*httprouter.Router, path string) []string {
 	return append(allow, http.MethodOptions)
 }
 
-// fail writes an error response. If the response has already begun, fail aborts the connection
+// writeError writes an error response. If the response has already begun, writeError aborts the connection
 // instead.
-func (rt *Router) fail(w http.ResponseWriter, r *http.Request, err error) {
+func (rt *Router) writeError(w http.ResponseWriter, r *http.Request, err error) {
 	RecordOf(r).Err = err
 	if sent, ok := w.(*Response); ok && sent.Status() != 0 {
 		panic(http.ErrAbortHandler)
@@ -245,7 +245,7 @@ var (
 	unprotected = strings.NewReplacer("%25", "%", "%2F", "/")
 )
 
-func unescape(p httprouter.Params) {
+func unescapeParams(p httprouter.Params) {
 	for i := range p {
 		p[i].Value = unprotected.Replace(p[i].Value)
 	}

@@ -19,7 +19,7 @@ import (
 // parameters.
 func testRouter() *web.Router {
 	rt := web.NewRouter("test", func(w http.ResponseWriter, _ *http.Request, err error) {
-		w.WriteHeader(web.StatusOf(err))
+		w.WriteHeader(web.StatusForError(err))
 		_, _ = io.WriteString(w, storage.CodeOf(err))
 	}, func(w http.ResponseWriter, _ *http.Request, allow []string) {
 		w.Header().Set("X-Allow", strings.Join(allow, "+"))
@@ -133,7 +133,7 @@ func TestRouterCutsWhatFailsLate(t *testing.T) {
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		ctx, _ := web.WithRecord(r.Context())
 		r = r.WithContext(ctx)
-		rt.ServeHTTP(web.Track(w, r), r)
+		rt.ServeHTTP(web.EnforceMinRate(w, r), r)
 	}))
 	defer s.Close()
 	req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, s.URL+"/late/x", http.NoBody)

@@ -5,14 +5,14 @@ import (
 	"io"
 )
 
-// Unsized is the [Content] interface without the methods Size and Next. [Sized] adds them.
+// Unsized is the [Content] interface without the methods Size and Next. [WithSize] adds them.
 type Unsized interface {
 	io.ReadSeeker
 	Prepare() error
 }
 
-// Sized turns c into a Content of the given size in bytes.
-func Sized(c Unsized, size int64) Content { return &sized{Unsized: c, size: size} }
+// WithSize turns c into a Content of the given size in bytes.
+func WithSize(c Unsized, size int64) Content { return &sized{Unsized: c, size: size} }
 
 type sized struct {
 	Unsized

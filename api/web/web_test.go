@@ -38,27 +38,27 @@ func TestStatusIsTotal(t *testing.T) {
 		if !ok {
 			t.Errorf("%s has no status here", k)
 		}
-		if got := web.Status(k); got != status {
+		if got := web.StatusForKind(k); got != status {
 			t.Errorf("%s is %d, want %d", k, got, status)
 		}
-		if got := web.StatusOf(storage.E("x", k, nil)); got != status {
+		if got := web.StatusForError(storage.E("x", k, nil)); got != status {
 			t.Errorf("an error of %s is %d", k, got)
 		}
 	}
-	if got := web.StatusOf(errors.New("x")); got != http.StatusInternalServerError {
+	if got := web.StatusForError(errors.New("x")); got != http.StatusInternalServerError {
 		t.Errorf("an error without kind is %d", got)
 	}
-	if got := web.StatusOf(web.ErrMethodNotAllowed); got != http.StatusMethodNotAllowed {
+	if got := web.StatusForError(web.ErrMethodNotAllowed); got != http.StatusMethodNotAllowed {
 		t.Errorf("another method is %d", got)
 	}
-	if got := web.Status(storage.Kind(255)); got != http.StatusInternalServerError {
+	if got := web.StatusForKind(storage.Kind(255)); got != http.StatusInternalServerError {
 		t.Errorf("an unknown kind is %d", got)
 	}
 }
 
 func readObject(t *testing.T, body string) (*web.Object, error) {
 	t.Helper()
-	return web.ReadObject(httptest.NewRequestWithContext(t.Context(), http.MethodPost, "/", strings.NewReader(body)))
+	return web.ReadJSONObject(httptest.NewRequestWithContext(t.Context(), http.MethodPost, "/", strings.NewReader(body)))
 }
 
 func TestObject(t *testing.T) {
@@ -67,28 +67,28 @@ func TestObject(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if s := o.String("s"); s == nil || *s != "é" {
+	if s := o.StringMember("s"); s == nil || *s != "é" {
 		t.Error("s", s)
 	}
-	if n := o.Int("n"); n == nil || *n != -5 {
+	if n := o.IntMember("n"); n == nil || *n != -5 {
 		t.Error("n", n)
 	}
-	if b := o.Bool("b"); b == nil || *b {
+	if b := o.BoolMember("b"); b == nil || *b {
 		t.Error("b", b)
 	}
-	if l := o.Strings("l"); l == nil || !cmp.Equal(*l, []string{"a"}) {
+	if l := o.StringListMember("l"); l == nil || !cmp.Equal(*l, []string{"a"}) {
 		t.Error("l", l)
 	}
-	if n := o.Int("twice"); n == nil || *n != 2 {
+	if n := o.IntMember("twice"); n == nil || *n != 2 {
 		t.Error("the last of several counts", n)
 	}
-	if o.String("null") != nil || o.Int("null") != nil || o.Bool("absent") != nil || o.Strings("absent") != nil || o.Has("null") {
+	if o.StringMember("null") != nil || o.IntMember("null") != nil || o.BoolMember("absent") != nil || o.StringListMember("absent") != nil || o.Has("null") {
 		t.Error("null is not the same as absent")
 	}
 	if !o.Has("s") || o.Err() != nil {
 		t.Error(o.Err())
 	}
-	if got, want := o.Canonical(), `{"b":false,"l":["a"],"n":-5,"s":"é","twice":2}`; got != want {
+	if got, want := o.CanonicalJSON(), `{"b":false,"l":["a"],"n":-5,"s":"é","twice":2}`; got != want {
 		t.Errorf("canonical %s, want %s", got, want)
 	}
 }
@@ -116,10 +116,10 @@ func TestObjectFaults(t *testing.T) {
 			t.Parallel()
 			o, err := readObject(t, body)
 			if err == nil {
-				o.String("s")
-				o.Int("n")
-				o.Bool("b")
-				o.Strings("l")
+				o.StringMember("s")
+				o.IntMember("n")
+				o.BoolMember("b")
+				o.StringListMember("l")
 				err = o.Err()
 			}
 			e, ok := errors.AsType[*storage.Error](err)
@@ -217,7 +217,7 @@ func TestClientAddr(t *testing.T) {
 func TestPaging(t *testing.T) {
 	t.Parallel()
 	for query, want := range map[string]int{"": 50, "limit=1": 1, "limit=100": 100, "limit=007": 7, "limit=0": -1, "limit=101": -1, "limit=": -1, "limit=+1": -1, "limit=1.0": -1} {
-		limit, cursor, err := web.Paging(get(t, "/?cursor=c&"+query).URL.Query(), 50, 100)
+		limit, cursor, err := web.ParsePaging(get(t, "/?cursor=c&"+query).URL.Query(), 50, 100)
 		if want < 0 {
 			if e, ok := errors.AsType[*storage.Error](err); !ok || e.Field != "limit" {
 				t.Errorf("%s: %v", query, err)
@@ -255,11 +255,11 @@ func TestIdempotencyKey(t *testing.T) {
 func TestSetRate(t *testing.T) {
 	t.Parallel()
 	h := http.Header{}
-	web.SetRate(h, limits.Rate{})
+	web.SetRateLimitHeaders(h, limits.Rate{})
 	if len(h) != 0 {
 		t.Errorf("no limit gives %v", h)
 	}
-	web.SetRate(h, limits.Rate{Limit: 60, Remaining: 3, Reset: 1500 * time.Millisecond})
+	web.SetRateLimitHeaders(h, limits.Rate{Limit: 60, Remaining: 3, Reset: 1500 * time.Millisecond})
 	want := http.Header{"Ratelimit-Limit": {"60"}, "Ratelimit-Remaining": {"3"}, "Ratelimit-Reset": {"2"}}
 	if d := cmp.Diff(want, h); d != "" {
 		t.Error(d)
@@ -309,7 +309,7 @@ func TestOrigin(t *testing.T) {
 			if tt.host != "" {
 				r.Header.Set("X-Forwarded-Host", tt.host)
 			}
-			if scheme, host := web.Origin(r, trusted, tt.behindTLS); scheme+" "+host != tt.want {
+			if scheme, host := web.RequestOrigin(r, trusted, tt.behindTLS); scheme+" "+host != tt.want {
 				t.Errorf("%s %s, want %s", scheme, host, tt.want)
 			}
 		})
@@ -346,7 +346,7 @@ func TestOriginOnLoopback(t *testing.T) {
 func TestHeaderText(t *testing.T) {
 	t.Parallel()
 	for value, want := range map[string]string{"": "", "abc": "abc", "p\xe4ss": "päss", "päss": "päss"} {
-		if got := web.HeaderText(value); got != want {
+		if got := web.HeaderToUTF8(value); got != want {
 			t.Errorf("%q is %q, want %q", value, got, want)
 		}
 	}

@@ -89,7 +89,7 @@ func fetch(ctx context.Context, c *client.Client, d download, w io.Writer) error
 	}
 	body := bufio.NewReader(io.LimitReader(resp.Body, d.cid.Size()+1))
 	// The link decides whether the content must decrypt, because the node is not trusted.
-	if head, _ := body.Peek(len(encrypted.Prefix)); d.key != "" || !d.named && encrypted.Is(head) { // later reads report an error
+	if head, _ := body.Peek(len(encrypted.Prefix)); d.key != "" || !d.named && encrypted.IsEncrypted(head) { // later reads report an error
 		return d.decrypt(body, w)
 	}
 	h := storage.NewHasher()
@@ -121,7 +121,7 @@ func (d download) decrypt(body io.Reader, w io.Writer) error {
 	if got := storage.SumCID(text); got != d.cid {
 		return exitcode.With(exitcode.Corrupt, fmt.Errorf("the bytes received are %s, not %s", got, d.cid))
 	}
-	if !encrypted.Is(text) {
+	if !encrypted.IsEncrypted(text) {
 		return exitcode.With(exitcode.Corrupt, errors.New("the link has a decryption key, but the node sent content that is not encrypted: it may have been replaced"))
 	}
 	_, content, err := encrypted.Open(text, d.key)

@@ -125,7 +125,7 @@ func readOptions(path string) (map[string]any, error) {
 		return nil, errors.New("it has more than 1 MiB, so it is no file with options")
 	}
 	file := map[string]any{}
-	err = toml.Unmarshal(fields.UTF8(b), &file)
+	err = toml.Unmarshal(fields.StripBOM(b), &file)
 	if err != nil && strings.Contains(err.Error(), `\u00a0`) {
 		err = fmt.Errorf("%w: that is a no-break space, as web pages have them; replace it by a plain one", err)
 	}

@@ -15,11 +15,11 @@ import (
 // CallerHandler is a handler that is called with an authenticated caller.
 type CallerHandler func(w http.ResponseWriter, r *http.Request, p httprouter.Params, c accounts.Caller) error
 
-// Bearer returns the bearer token of a request, or "" if it has none.
-func Bearer(r *http.Request) string { return Authorization(r, "bearer") }
+// BearerToken returns the bearer token of a request, or "" if it has none.
+func BearerToken(r *http.Request) string { return CredentialsForScheme(r, "bearer") }
 
-// Authorization returns the credentials in Authorization if their scheme is the argument `want`.
-func Authorization(r *http.Request, want string) string {
+// CredentialsForScheme returns the credentials in Authorization if their scheme is the argument `want`.
+func CredentialsForScheme(r *http.Request, want string) string {
 	name, value, ok := strings.Cut(r.Header.Get("Authorization"), " ")
 	if !ok || !strings.EqualFold(name, want) {
 		return ""
@@ -27,22 +27,22 @@ func Authorization(r *http.Request, want string) string {
 	return strings.TrimSpace(value)
 }
 
-// CountRefused counts a request without valid credentials against the rate limit of
+// CountFailedAuth counts a request without valid credentials against the rate limit of
 // its address. It returns err, or rate_limited if that limit is reached.
-func CountRefused(s *node.Service, w http.ResponseWriter, r *http.Request, err error) error {
+func CountFailedAuth(s *node.Service, w http.ResponseWriter, r *http.Request, err error) error {
 	if storage.KindOf(err) != storage.KindUnauthenticated {
 		return err
 	}
-	if limited := AdmitAddr(s, w, r); limited != nil {
+	if limited := RateLimitAddr(s, w, r); limited != nil {
 		return limited
 	}
 	return err
 }
 
-// AdmitAddr counts a request against the rate limit of its client's address.
-func AdmitAddr(s *node.Service, w http.ResponseWriter, r *http.Request) error {
+// RateLimitAddr counts a request against the rate limit of its client's address.
+func RateLimitAddr(s *node.Service, w http.ResponseWriter, r *http.Request) error {
 	rate, err := s.Limits.AdmitAddr(web.ClientAddr(r, s.Config().TrustedProxies))
-	web.SetRate(w.Header(), rate)
+	web.SetRateLimitHeaders(w.Header(), rate)
 	return err
 }
 

@@ -21,10 +21,10 @@ type NewKeyJSON struct {
 	Expires *string `json:"expires"` // null: never, which is possible only for keys of other APIs
 }
 
-// MakeKey creates a key for an account. It reads the new key's name and lifetime from the request's
+// CreateKey creates a key for an account. It reads the new key's name and lifetime from the request's
 // body, `in`. The caller sets the new key's other properties in k.
-func MakeKey(s *node.Service, r *http.Request, c accounts.Caller, account string, in *web.Object, k accounts.NewKey) (NewKeyJSON, error) {
-	name, days, until := in.String("name"), in.Int("expiresInDays"), in.String("expires_at")
+func CreateKey(s *node.Service, r *http.Request, c accounts.Caller, account string, in *web.Object, k accounts.NewKey) (NewKeyJSON, error) {
+	name, days, until := in.StringMember("name"), in.IntMember("expiresInDays"), in.StringMember("expires_at")
 	if err := in.Err(); err != nil {
 		return NewKeyJSON{}, err
 	}
@@ -39,7 +39,7 @@ func MakeKey(s *node.Service, r *http.Request, c accounts.Caller, account string
 	case name != nil:
 		k.Name = *name
 	case k.API != accounts.APIJSONBin && k.API != accounts.APIPasteWizard: // these two have a default name
-		return NewKeyJSON{}, storage.Invalid("rest.MakeKey", "invalid_parameter", "name", "required: 1 to 100 characters")
+		return NewKeyJSON{}, storage.Invalid("rest.CreateKey", "invalid_parameter", "name", "required: 1 to 100 characters")
 	}
 	if days != nil {
 		n := int(min(*days, 1<<30))
@@ -49,7 +49,7 @@ func MakeKey(s *node.Service, r *http.Request, c accounts.Caller, account string
 	if err != nil {
 		return NewKeyJSON{}, err
 	}
-	return NewKeyJSON{key.ID, secret, key.Name, Timestamp(key.Created), TimestampOrNull(key.Expires)}, nil
+	return NewKeyJSON{key.ID, secret, key.Name, FormatTime(key.Created), FormatTimeOrNull(key.Expires)}, nil
 }
 
 // daysUntil converts a key's expiry time to a lifetime in days, rounded down. Clients of the
@@ -81,8 +81,8 @@ type credentialJSON struct {
 
 func renderCredential(c accounts.Credential) credentialJSON {
 	shown := credentialJSON{
-		ID: c.ID, Kind: c.Kind, Name: c.Name, Scopes: c.Scopes, Buckets: c.Buckets, TokenID: web.OrNull(c.Token), Created: Timestamp(c.Created),
-		Expires: TimestampOrNull(c.Expires), CreatedWith: web.OrNull(c.CreatedWith),
+		ID: c.ID, Kind: c.Kind, Name: c.Name, Scopes: c.Scopes, Buckets: c.Buckets, TokenID: web.OrNull(c.Token), Created: FormatTime(c.Created),
+		Expires: FormatTimeOrNull(c.Expires), CreatedWith: web.OrNull(c.CreatedWith),
 	}
 	if shown.Scopes == nil {
 		shown.Scopes = []string{}
@@ -101,7 +101,7 @@ func ListCredentials(s *node.Service, w http.ResponseWriter, r *http.Request, c 
 	if err != nil {
 		return err
 	}
-	return Respond(w, http.StatusOK, struct {
+	return RespondJSON(w, http.StatusOK, struct {
 		Credentials []credentialJSON `json:"credentials"`
 		Next        *string          `json:"next_cursor"`
 	}{all, next})
@@ -141,5 +141,5 @@ func RevokeCredential(s *node.Service, w http.ResponseWriter, r *http.Request, c
 	for _, k := range res.Created {
 		out.Created = append(out.Created, createdKeyJSON{k.ID, k.Account, k.Kind, k.Name, res.CreatedRevoked})
 	}
-	return Respond(w, http.StatusOK, out)
+	return RespondJSON(w, http.StatusOK, out)
 }

@@ -19,8 +19,8 @@ const (
 	PageMax     = 100
 )
 
-// Respond sends v as JSON that caches must not store.
-func Respond(w http.ResponseWriter, status int, v any) error {
+// RespondJSON sends v as JSON that caches must not store.
+func RespondJSON(w http.ResponseWriter, status int, v any) error {
 	w.Header().Set("Cache-Control", "no-store")
 	return web.WriteJSON(w, status, v)
 }
@@ -28,7 +28,7 @@ func Respond(w http.ResponseWriter, status int, v any) error {
 // ReadPage returns one page of a list, and the cursor of the next page. It calls the function `read`
 // with the limit and the cursor from the query, and converts each item with the function `show`.
 func ReadPage[T, J any](r *http.Request, read func(limit int, cursor string) (state.Page[T], error), show func(T) J) (items []J, next *string, err error) {
-	limit, at, err := web.Paging(r.URL.Query(), PageDefault, PageMax)
+	limit, at, err := web.ParsePaging(r.URL.Query(), PageDefault, PageMax)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -43,33 +43,33 @@ func ReadPage[T, J any](r *http.Request, read func(limit int, cursor string) (st
 	return items, web.OrNull(page.Next), nil
 }
 
-// Timestamp formats Unix milliseconds as RFC 3339, in UTC and whole seconds.
-func Timestamp(ms int64) string {
+// FormatTime formats Unix milliseconds as RFC 3339, in UTC and whole seconds.
+func FormatTime(ms int64) string {
 	return time.UnixMilli(ms).UTC().Truncate(time.Second).Format(time.RFC3339)
 }
 
-// TimestampOrNull is like [Timestamp], but returns nil for 0.
-func TimestampOrNull(ms int64) *string {
+// FormatTimeOrNull is like [FormatTime], but returns nil for 0.
+func FormatTimeOrNull(ms int64) *string {
 	if ms == 0 {
 		return nil
 	}
-	return new(Timestamp(ms))
+	return new(FormatTime(ms))
 }
 
-// Or returns the value of an optional JSON member: *v, or the fallback `another` if v is nil.
-func Or[T any](v *T, another T) T {
+// ValueOr returns the value of an optional JSON member: *v, or the fallback `another` if v is nil.
+func ValueOr[T any](v *T, another T) T {
 	if v == nil {
 		return another
 	}
 	return *v
 }
 
-// Idempotency reads the Idempotency-Key. It returns nil if the request has none. Two requests with
+// ParseIdempotency reads the Idempotency-Key. It returns nil if the request has none. Two requests with
 // the same key count as the same request if method, path, query and body are equal.
-func Idempotency(r *http.Request, body string) (*state.Idempotency, error) {
+func ParseIdempotency(r *http.Request, body string) (*state.Idempotency, error) {
 	key, sent, ok := web.IdempotencyKey(r.Header)
 	if !ok {
-		return nil, storage.Invalid("rest.Idempotency", "invalid_header", "Idempotency-Key", "1 to 255 printable ASCII characters")
+		return nil, storage.Invalid("rest.ParseIdempotency", "invalid_header", "Idempotency-Key", "1 to 255 printable ASCII characters")
 	}
 	if !sent {
 		return nil, nil //nolint:nilnil // most requests have none

@@ -45,8 +45,8 @@ func (p *Path) Find(ctx context.Context, record []byte, reserve func(int64) erro
 		record: record, meter: rawjson.NewMeter(ctx), reserve: reserve, memory: memoryStep,
 		left: max(resultFactor*len(record), resultFree),
 	}
-	w.follow(record, p.steps)
-	if !w.spend(0) { // the context may have ended in the middle of a script
+	w.applySteps(record, p.steps)
+	if !w.chargeBytes(0) { // the context may have ended in the middle of a script
 		return nil, w.err
 	}
 	return w.found, nil
@@ -64,32 +64,32 @@ type walk struct {
 	err     error
 }
 
-// spend counts the given number of bytes as read, so that w.meter checks for a timeout at regular
+// chargeBytes counts the given number of bytes as read, so that w.meter checks for a timeout at regular
 // intervals. It reports whether the evaluation may continue.
-func (w *walk) spend(bytes int) bool {
-	if !w.meter.Spend(bytes) {
-		w.refuse()
+func (w *walk) chargeBytes(bytes int) bool {
+	if !w.meter.ChargeBytes(bytes) {
+		w.failInvalidPath()
 	}
 	return w.err == nil
 }
 
-func (w *walk) refuse() {
+func (w *walk) failInvalidPath() {
 	w.err = cmp.Or(w.err, ErrPath)
 }
 
-// keep reserves memory for one more value in a list.
-func (w *walk) keep() {
+// reserveValue reserves memory for one more value in a list.
+func (w *walk) reserveValue() {
 	if w.memory -= memoryChild; w.memory < 0 && w.err == nil {
 		w.err = w.reserve(memoryStep)
 		w.memory += memoryStep
 	}
 }
 
-// scan yields the children of a value in the order of the text.
-func (w *walk) scan(value []byte) iter.Seq[rawjson.Child] {
+// scanChildren yields the children of a value in the order of the text.
+func (w *walk) scanChildren(value []byte) iter.Seq[rawjson.Child] {
 	return func(yield func(rawjson.Child) bool) {
 		for c := range rawjson.Children(value, rawjson.Span{End: len(value)}) {
-			if !w.spend(len(c.Name)+c.End-c.Start+1) || !yield(c) {
+			if !w.chargeBytes(len(c.Name)+c.End-c.Start+1) || !yield(c) {
 				return
 			}
 		}
@@ -108,20 +108,20 @@ type child struct {
 	text []byte
 }
 
-// list returns the children of a node in the order in which JavaScript lists them. Names that are
+// orderedChildren returns the children of a node in the order in which JavaScript lists them. Names that are
 // array indexes come first, in ascending order. If several members have the same name, the last
 // value counts, at the position of the first such member.
-func (w *walk) list(n *node) []child {
+func (w *walk) orderedChildren(n *node) []child {
 	if n.isListed || !rawjson.IsContainer(n.text[0]) {
 		return n.children
 	}
 	n.isListed = true
 	places := map[string]int{}
-	for c := range w.scan(n.text) {
+	for c := range w.scanChildren(n.text) {
 		if w.nodes++; w.nodes > nodesMax {
-			w.refuse()
+			w.failInvalidPath()
 		}
-		w.keep()
+		w.reserveValue()
 		one := child{text: n.text[c.Start:c.End]}
 		if c.Name != nil {
 			one.name = rawjson.Unquote(c.Name)
@@ -131,65 +131,65 @@ func (w *walk) list(n *node) []child {
 			}
 			places[one.name] = len(n.children)
 		}
-		n.children = push(n.children, one)
+		n.children = appendDoubling(n.children, one)
 	}
 	if n.text[0] == '{' {
-		slices.SortStableFunc(n.children, func(a, b child) int { return cmp.Compare(indexOf(a.name), indexOf(b.name)) })
+		slices.SortStableFunc(n.children, func(a, b child) int { return cmp.Compare(parseArrayIndex(a.name), parseArrayIndex(b.name)) })
 	}
 	return n.children
 }
 
-// push is like append, but always doubles the capacity when the slice is full. The built-in append
+// appendDoubling is like append, but always doubles the capacity when the slice is full. The built-in append
 // grows large slices more slowly, and so would copy these lists of up to a million values more often.
-func push[T any](list []T, v T) []T {
+func appendDoubling[T any](list []T, v T) []T {
 	if len(list) == cap(list) {
 		list = slices.Grow(list, max(len(list), 4))
 	}
 	return append(list, v)
 }
 
-// follow applies the steps of a path to a value, and appends the matches to w.found.
-func (w *walk) follow(value []byte, steps []step) {
+// applySteps applies the steps of a path to a value, and appends the matches to w.found.
+func (w *walk) applySteps(value []byte, steps []step) {
 	if w.err != nil {
 		return
 	}
 	if len(steps) == 0 {
-		w.keep()
-		w.found = push(w.found, value)
+		w.reserveValue()
+		w.found = appendDoubling(w.found, value)
 		if w.left -= len(value) + 1; w.left < 0 {
-			w.refuse()
+			w.failInvalidPath()
 		}
 		return
 	}
-	next := func(value []byte) { w.follow(value, steps[1:]) }
+	next := func(value []byte) { w.applySteps(value, steps[1:]) }
 	n := &node{text: value}
-	steps[0].choose(w, n, next)
+	steps[0].selectChildren(w, n, next)
 	if steps[0].isDeep {
-		w.descend(n, steps[0], next)
+		w.descendRecursively(n, steps[0], next)
 	}
 }
 
-// descend implements the ".." operator: it applies a step to every object and array below n, in the
+// descendRecursively implements the ".." operator: it applies a step to every object and array below n, in the
 // same order as the npm package jsonpath. With a single selector, that order is depth-first. With
-// several, as in [a,b], descend visits all children of a node before it recurses into any of them.
-func (w *walk) descend(n *node, s step, next func([]byte)) {
+// several, as in [a,b], descendRecursively visits all children of a node before it recurses into any of them.
+func (w *walk) descendRecursively(n *node, s step, next func([]byte)) {
 	var inner []*node
-	for _, c := range w.list(n) {
+	for _, c := range w.orderedChildren(n) {
 		if rawjson.IsContainer(c.text[0]) {
-			w.keep()
+			w.reserveValue()
 			inner = append(inner, &node{text: c.text})
 		}
 	}
 	isUnion := len(s.selectors) > 1
 	for _, c := range inner {
-		s.choose(w, c, next)
+		s.selectChildren(w, c, next)
 		if !isUnion {
-			w.descend(c, s, next)
+			w.descendRecursively(c, s, next)
 		}
 	}
 	for _, c := range inner {
 		if isUnion {
-			w.descend(c, s, next)
+			w.descendRecursively(c, s, next)
 		}
 	}
 }

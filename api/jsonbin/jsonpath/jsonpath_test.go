@@ -270,7 +270,7 @@ func FuzzJSONPath(f *testing.F) {
 		for _, v := range values {
 			at := cap(record) - cap(v) // where it lies in the record
 			isLength := strings.Contains(path, "length") && bytes.Trim(v, "0123456789") == nil
-			if !isLength && (at < 0 || rawjson.End(record, at) != at+len(v)) {
+			if !isLength && (at < 0 || rawjson.ValueEnd(record, at) != at+len(v)) {
 				t.Fatalf("%q in %q: %q", path, record, v)
 			}
 		}

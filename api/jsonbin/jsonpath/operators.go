@@ -12,7 +12,7 @@ import (
 // evaluated elsewhere, because they may skip their second operand.
 var (
 	unaryOperators = map[js.TokenType]func(w *walk, v any) any{
-		js.NotToken:    func(_ *walk, v any) any { return !isTrue(v) },
+		js.NotToken:    func(_ *walk, v any) any { return !isTruthy(v) },
 		js.PosToken:    func(w *walk, v any) any { return w.toNumber(v) },
 		js.NegToken:    func(w *walk, v any) any { return -w.toNumber(v) },
 		js.BitNotToken: func(w *walk, v any) any { return float64(^toInt32(w.toNumber(v))) },
@@ -20,22 +20,22 @@ var (
 		js.TypeofToken: nil, js.VoidToken: nil, js.DeleteToken: nil,
 	}
 	binaryOperators = map[js.TokenType]operator{
-		js.EqEqToken:    func(w *walk, a, b any) any { return w.equal(a, b) },
-		js.NotEqToken:   func(w *walk, a, b any) any { return !w.equal(a, b) },
-		js.EqEqEqToken:  func(_ *walk, a, b any) any { return isIdentical(a, b) },
-		js.NotEqEqToken: func(_ *walk, a, b any) any { return !isIdentical(a, b) },
-		js.LtToken:      ordered(func(order int) bool { return order < 0 }),
-		js.LtEqToken:    ordered(func(order int) bool { return order <= 0 }),
-		js.GtToken:      ordered(func(order int) bool { return order > 0 }),
-		js.GtEqToken:    ordered(func(order int) bool { return order >= 0 }),
-		js.AddToken:     (*walk).add,
-		js.SubToken:     numeric(func(a, b float64) float64 { return a - b }),
-		js.MulToken:     numeric(func(a, b float64) float64 { return a * b }),
-		js.DivToken:     numeric(func(a, b float64) float64 { return a / b }),
-		js.ModToken:     numeric(math.Mod),
-		js.BitAndToken:  numeric(func(a, b float64) float64 { return float64(toInt32(a) & toInt32(b)) }),
-		js.BitOrToken:   numeric(func(a, b float64) float64 { return float64(toInt32(a) | toInt32(b)) }),
-		js.BitXorToken:  numeric(func(a, b float64) float64 { return float64(toInt32(a) ^ toInt32(b)) }),
+		js.EqEqToken:    func(w *walk, a, b any) any { return w.isLooselyEqual(a, b) },
+		js.NotEqToken:   func(w *walk, a, b any) any { return !w.isLooselyEqual(a, b) },
+		js.EqEqEqToken:  func(_ *walk, a, b any) any { return isStrictlyEqual(a, b) },
+		js.NotEqEqToken: func(_ *walk, a, b any) any { return !isStrictlyEqual(a, b) },
+		js.LtToken:      comparisonOperator(func(order int) bool { return order < 0 }),
+		js.LtEqToken:    comparisonOperator(func(order int) bool { return order <= 0 }),
+		js.GtToken:      comparisonOperator(func(order int) bool { return order > 0 }),
+		js.GtEqToken:    comparisonOperator(func(order int) bool { return order >= 0 }),
+		js.AddToken:     (*walk).evalPlus,
+		js.SubToken:     numericOperator(func(a, b float64) float64 { return a - b }),
+		js.MulToken:     numericOperator(func(a, b float64) float64 { return a * b }),
+		js.DivToken:     numericOperator(func(a, b float64) float64 { return a / b }),
+		js.ModToken:     numericOperator(math.Mod),
+		js.BitAndToken:  numericOperator(func(a, b float64) float64 { return float64(toInt32(a) & toInt32(b)) }),
+		js.BitOrToken:   numericOperator(func(a, b float64) float64 { return float64(toInt32(a) | toInt32(b)) }),
+		js.BitXorToken:  numericOperator(func(a, b float64) float64 { return float64(toInt32(a) ^ toInt32(b)) }),
 
 		js.AndToken: nil, js.OrToken: nil,
 		js.InToken: nil, js.InstanceofToken: nil, js.LtLtToken: nil, js.GtGtToken: nil, js.GtGtGtToken: nil,
@@ -44,13 +44,13 @@ var (
 
 type operator func(w *walk, a, b any) any
 
-func numeric(calculate func(a, b float64) float64) operator {
+func numericOperator(calculate func(a, b float64) float64) operator {
 	return func(w *walk, a, b any) any { return calculate(w.toNumber(a), w.toNumber(b)) }
 }
 
-// ordered returns an operator that compares two strings by their characters, and other values as
+// comparisonOperator returns an operator that compares two strings by their characters, and other values as
 // numbers. NaN is neither less nor greater than any number.
-func ordered(holds func(order int) bool) operator {
+func comparisonOperator(holds func(order int) bool) operator {
 	return func(w *walk, a, b any) any {
 		a, b = w.toPrimitive(a), w.toPrimitive(b)
 		s, isText := a.(string)
@@ -63,8 +63,8 @@ func ordered(holds func(order int) bool) operator {
 	}
 }
 
-// add is JavaScript's operator +. It concatenates if either operand is a string, and adds numbers otherwise.
-func (w *walk) add(a, b any) any {
+// evalPlus is JavaScript's operator +. It concatenates if either operand is a string, and adds numbers otherwise.
+func (w *walk) evalPlus(a, b any) any {
 	a, b = w.toPrimitive(a), w.toPrimitive(b)
 	_, isText := a.(string)
 	_, isOtherText := b.(string)
@@ -73,13 +73,13 @@ func (w *walk) add(a, b any) any {
 	}
 	text := w.toText(a) + w.toText(b)
 	if len(text) > textMax {
-		w.refuse()
+		w.failInvalidPath()
 	}
 	return text
 }
 
-// isIdentical is the operator ===. An object or array is identical only to itself.
-func isIdentical(a, b any) bool {
+// isStrictlyEqual is the operator ===. An object or array is identical only to itself.
+func isStrictlyEqual(a, b any) bool {
 	x, ok := a.(container)
 	if !ok {
 		return a == b
@@ -88,15 +88,16 @@ func isIdentical(a, b any) bool {
 	return ok && &x[0] == &y[0]
 }
 
-// equal is the operator ==. It compares values of different types as numbers. null and undefined equal only each other.
-func (w *walk) equal(a, b any) bool {
-	if isMissing(a) || isMissing(b) {
-		return isMissing(a) && isMissing(b)
+// isLooselyEqual is the operator ==. It compares values of different types as numbers. null and undefined equal only
+// each other.
+func (w *walk) isLooselyEqual(a, b any) bool {
+	if isNullish(a) || isNullish(b) {
+		return isNullish(a) && isNullish(b)
 	}
 	_, isContainer := a.(container)
 	_, isOther := b.(container)
 	if isContainer && isOther {
-		return isIdentical(a, b)
+		return isStrictlyEqual(a, b)
 	}
 	a, b = w.toPrimitive(a), w.toPrimitive(b)
 	_, isText := a.(string)

@@ -14,12 +14,12 @@ func Parse(path string) (*Path, error) {
 		return nil, ErrPath
 	}
 	p := &pathParser{rest: path}
-	if !p.skip("$") && !strings.HasPrefix(path, ".") && !strings.HasPrefix(path, "[") {
+	if !p.consume("$") && !strings.HasPrefix(path, ".") && !strings.HasPrefix(path, "[") {
 		p.rest = "." + path
 	}
 	var steps []step
 	for p.rest != "" {
-		s, err := p.step()
+		s, err := p.parseStep()
 		if err != nil {
 			return nil, err
 		}
@@ -34,8 +34,8 @@ type pathParser struct {
 	parseCost int // of the regular expressions so far
 }
 
-// skip consumes token if it comes next, and reports whether it did.
-func (p *pathParser) skip(token string) bool {
+// consume consumes token if it comes next, and reports whether it did.
+func (p *pathParser) consume(token string) bool {
 	var ok bool
 	p.rest, ok = strings.CutPrefix(p.rest, token)
 	return ok
@@ -43,14 +43,14 @@ func (p *pathParser) skip(token string) bool {
 
 func (p *pathParser) skipBlanks() { p.rest = strings.TrimLeft(p.rest, " \t") }
 
-func (p *pathParser) step() (step, error) {
-	s := step{isDeep: p.skip("..")}
-	afterDot := s.isDeep || p.skip(".")
-	if (s.isDeep || !afterDot) && p.skip("[") {
+func (p *pathParser) parseStep() (step, error) {
+	s := step{isDeep: p.consume("..")}
+	afterDot := s.isDeep || p.consume(".")
+	if (s.isDeep || !afterDot) && p.consume("[") {
 		err := p.parseBrackets(&s)
 		return s, err
 	}
-	if afterDot && p.skip("*") {
+	if afterDot && p.consume("*") {
 		s.selectors = []selector{wildcard{}}
 		return s, nil
 	}
@@ -59,14 +59,14 @@ func (p *pathParser) step() (step, error) {
 		return s, ErrPath
 	}
 	p.rest = p.rest[len(name):]
-	s.selectors = []selector{named(name, s.isDeep)}
+	s.selectors = []selector{nameSelector(name, s.isDeep)}
 	return s, nil
 }
 
 // word matches an unquoted member name at the start of a string.
 var word = regexp.MustCompile(`^[a-zA-Z0-9_$\-\x{80}-\x{10ffff}]+`)
 
-func named(name string, isDeep bool) selector {
+func nameSelector(name string, isDeep bool) selector {
 	if isDeep {
 		return deepName(name)
 	}
@@ -77,33 +77,33 @@ func named(name string, isDeep bool) selector {
 func (p *pathParser) parseBrackets(s *step) error {
 	for {
 		p.skipBlanks()
-		one, err := p.selector()
+		one, err := p.parseSelector()
 		if err != nil {
 			return err
 		}
 		s.selectors = append(s.selectors, one)
 		p.skipBlanks()
-		if p.skip("]") {
+		if p.consume("]") {
 			break
 		}
-		if !p.skip(",") {
+		if !p.consume(",") {
 			return ErrPath
 		}
 	}
 	if name, ok := s.selectors[0].(property); ok && len(s.selectors) == 1 {
-		s.selectors[0] = named(string(name), s.isDeep)
+		s.selectors[0] = nameSelector(string(name), s.isDeep)
 	}
 	return nil
 }
 
-func (p *pathParser) selector() (selector, error) {
+func (p *pathParser) parseSelector() (selector, error) {
 	switch {
-	case p.skip("*"):
+	case p.consume("*"):
 		return wildcard{}, nil
-	case p.skip("?("):
+	case p.consume("?("):
 		s, err := p.parseScript()
 		return filter{s}, err
-	case p.skip("("):
+	case p.consume("("):
 		s, err := p.parseScript()
 		return computed{s}, err
 	}

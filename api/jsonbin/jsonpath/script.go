@@ -9,7 +9,7 @@ import (
 	"ringbin/api/jsonbin/pattern"
 )
 
-// patternMax limits the size of a regular expression, as [pattern.Size] estimates it.
+// patternMax limits the size of a regular expression, as [pattern.EstimateSize] estimates it.
 const patternMax = 1 << 14
 
 // parseCostMax limits the [pattern.ParseCost] of all regular expressions in a path together.
@@ -21,10 +21,10 @@ type script struct {
 	cost     int // the length of its source
 }
 
-// run evaluates a script. The argument `current` is the value of @ in the script. ok is false if
+// evaluateOn evaluates a script. The argument `current` is the value of @ in the script. ok is false if
 // the evaluation fails; see [expression].
-func (s script) run(w *walk, current []byte) (v any, ok bool) {
-	if !w.spend(s.cost) {
+func (s script) evaluateOn(w *walk, current []byte) (v any, ok bool) {
+	if !w.chargeBytes(s.cost) {
 		return nil, false
 	}
 	return s.evaluate(w, current)
@@ -72,9 +72,9 @@ func (c compiler) compile(e js.IExpr) (expression, error) {
 	case *js.GroupExpr:
 		return c.compile(e.X)
 	case *js.LiteralExpr:
-		return c.literal(e)
+		return c.compileLiteral(e)
 	case *js.Var:
-		return c.variable(string(e.Data))
+		return c.compileVariable(string(e.Data))
 	case *js.DotExpr:
 		name := e.Y.String()
 		if strings.Contains(name, c.at) {
@@ -88,18 +88,18 @@ func (c compiler) compile(e js.IExpr) (expression, error) {
 		}
 		return c.compileMember(e.X, e.Optional, name)
 	case *js.UnaryExpr:
-		return c.unary(e)
+		return c.compileUnary(e)
 	case *js.BinaryExpr:
-		return c.binary(e)
+		return c.compileBinary(e)
 	case *js.CondExpr:
-		return c.conditional(e)
+		return c.compileConditional(e)
 	case *js.CallExpr:
-		return c.test(e)
+		return c.compileRegexpTest(e)
 	}
 	return nil, ErrPath
 }
 
-func (c compiler) literal(e *js.LiteralExpr) (expression, error) {
+func (c compiler) compileLiteral(e *js.LiteralExpr) (expression, error) {
 	v, ok := parseLiteral(*e)
 	if !ok {
 		return nil, ErrPath
@@ -110,12 +110,12 @@ func (c compiler) literal(e *js.LiteralExpr) (expression, error) {
 	return func(*walk, []byte) (any, bool) { return v, true }, nil
 }
 
-func (c compiler) variable(name string) (expression, error) {
+func (c compiler) compileVariable(name string) (expression, error) {
 	switch name {
 	case c.at:
-		return func(_ *walk, current []byte) (any, bool) { return valueOf(current), true }, nil
+		return func(_ *walk, current []byte) (any, bool) { return decodeValue(current), true }, nil
 	case "$":
-		return func(w *walk, _ []byte) (any, bool) { return valueOf(w.record), true }, nil
+		return func(w *walk, _ []byte) (any, bool) { return decodeValue(w.record), true }, nil
 	}
 	return nil, ErrPath
 }
@@ -128,7 +128,7 @@ func (c compiler) compileMember(of js.IExpr, isOptional bool, name expression) (
 	}
 	return func(w *walk, current []byte) (any, bool) {
 		from, ok := owner(w, current)
-		if !ok || isMissing(from) {
+		if !ok || isNullish(from) {
 			return nil, false
 		}
 		key, ok := name(w, current)
@@ -139,7 +139,7 @@ func (c compiler) compileMember(of js.IExpr, isOptional bool, name expression) (
 	}, nil
 }
 
-func (c compiler) unary(e *js.UnaryExpr) (expression, error) {
+func (c compiler) compileUnary(e *js.UnaryExpr) (expression, error) {
 	operand, err := c.compile(e.X)
 	if err != nil {
 		return nil, err
@@ -157,7 +157,7 @@ func (c compiler) unary(e *js.UnaryExpr) (expression, error) {
 	}, nil
 }
 
-func (c compiler) binary(e *js.BinaryExpr) (expression, error) {
+func (c compiler) compileBinary(e *js.BinaryExpr) (expression, error) {
 	left, err := c.compile(e.X)
 	if err != nil {
 		return nil, err
@@ -172,7 +172,7 @@ func (c compiler) binary(e *js.BinaryExpr) (expression, error) {
 	}
 	return func(w *walk, current []byte) (any, bool) {
 		a, ok := left(w, current)
-		if !ok || e.Op == js.AndToken && !isTrue(a) || e.Op == js.OrToken && isTrue(a) {
+		if !ok || e.Op == js.AndToken && !isTruthy(a) || e.Op == js.OrToken && isTruthy(a) {
 			return a, ok
 		}
 		b, ok := right(w, current)
@@ -186,7 +186,7 @@ func (c compiler) binary(e *js.BinaryExpr) (expression, error) {
 	}, nil
 }
 
-func (c compiler) conditional(e *js.CondExpr) (expression, error) {
+func (c compiler) compileConditional(e *js.CondExpr) (expression, error) {
 	var parts [3]expression
 	for i, part := range []js.IExpr{e.Cond, e.X, e.Y} {
 		var err error
@@ -199,7 +199,7 @@ func (c compiler) conditional(e *js.CondExpr) (expression, error) {
 		switch {
 		case !ok:
 			return nil, false
-		case isTrue(v):
+		case isTruthy(v):
 			return parts[1](w, current)
 		}
 		return parts[2](w, current)
@@ -210,8 +210,8 @@ func (c compiler) conditional(e *js.CondExpr) (expression, error) {
 // no difference to a single call of test().
 var flagsOf = map[rune]string{'i': "(?i)", 'm': "(?m)", 's': "(?s)", 'g': "", 'u': ""}
 
-// test compiles /pattern/flags.test(value), the only function call that scripts may make.
-func (c compiler) test(e *js.CallExpr) (expression, error) {
+// compileRegexpTest compiles /pattern/flags.test(value), the only function call that scripts may make.
+func (c compiler) compileRegexpTest(e *js.CallExpr) (expression, error) {
 	method, ok := e.X.(*js.DotExpr)
 	if !ok || method.Y.String() != "test" || len(e.Args.List) != 1 || e.Args.List[0].Rest || e.Optional || method.Optional {
 		return nil, ErrPath

@@ -14,18 +14,19 @@ type step struct {
 	selectors []selector // more than one, as in [a,b], form a union
 }
 
-// choose calls `next` for each child that the step selects. A child that several selectors match is passed only once.
-func (s step) choose(w *walk, n *node, next func([]byte)) {
+// selectChildren calls `next` for each child that the step selects. A child that several selectors match is passed only
+// once.
+func (s step) selectChildren(w *walk, n *node, next func([]byte)) {
 	if len(s.selectors) == 1 {
-		s.selectors[0].choose(w, n, next)
+		s.selectors[0].selectChildren(w, n, next)
 		return
 	}
 	seen := map[*byte]bool{}
 	for _, one := range s.selectors {
-		one.choose(w, n, func(value []byte) {
+		one.selectChildren(w, n, func(value []byte) {
 			if at := &value[0]; !seen[at] {
 				seen[at] = true
-				w.keep()
+				w.reserveValue()
 				next(value)
 			}
 		})
@@ -34,7 +35,7 @@ func (s step) choose(w *walk, n *node, next func([]byte)) {
 
 // selector is the part of a path after a dot, or one of the parts between brackets.
 type selector interface {
-	choose(w *walk, n *node, next func([]byte))
+	selectChildren(w *walk, n *node, next func([]byte))
 }
 
 type (
@@ -50,40 +51,40 @@ type (
 	computed struct{ script } // an index that a script computes
 )
 
-func (wildcard) choose(w *walk, n *node, next func([]byte)) {
-	for _, c := range w.list(n) {
+func (wildcard) selectChildren(w *walk, n *node, next func([]byte)) {
+	for _, c := range w.orderedChildren(n) {
 		next(c.text)
 	}
 }
 
-func (p property) choose(w *walk, n *node, next func([]byte)) {
-	if value := w.property(n.text, string(p)); value != nil {
+func (p property) selectChildren(w *walk, n *node, next func([]byte)) {
+	if value := w.lookupProperty(n.text, string(p)); value != nil {
 		next(value)
 	}
 }
 
-// property returns the member, the item or the length that name selects. It returns nil if the
+// lookupProperty returns the member, the item or the length that name selects. It returns nil if the
 // value has no such property.
-func (w *walk) property(value []byte, name string) []byte {
-	index, length := indexOf(name), 0
+func (w *walk) lookupProperty(value []byte, name string) []byte {
+	index, length := parseArrayIndex(name), 0
 	switch {
 	case value[0] == '{':
 		var found []byte
-		for c := range w.scan(value) {
+		for c := range w.scanChildren(value) {
 			if c.IsNamed(name) {
 				found = value[c.Start:c.End]
 			}
 		}
 		return found
 	case value[0] == '[' && (index != noIndex || name == "length"):
-		for c := range w.scan(value) {
+		for c := range w.scanChildren(value) {
 			if c.Index == index {
 				return value[c.Start:c.End]
 			}
 			length++
 		}
 	case value[0] == '"' && name == "length":
-		length = lengthOf(rawjson.Unquote(value))
+		length = utf16Length(rawjson.Unquote(value))
 	default:
 		return nil
 	}
@@ -93,20 +94,20 @@ func (w *walk) property(value []byte, name string) []byte {
 	return strconv.AppendInt(nil, int64(length), 10)
 }
 
-func (d deepName) choose(w *walk, n *node, next func([]byte)) {
-	index := indexOf(string(d))
-	for i, c := range w.list(n) {
+func (d deepName) selectChildren(w *walk, n *node, next func([]byte)) {
+	index := parseArrayIndex(string(d))
+	for i, c := range w.orderedChildren(n) {
 		if n.text[0] == '{' && c.name == string(d) || n.text[0] == '[' && i == index {
 			next(c.text)
 		}
 	}
 }
 
-func (i item) choose(w *walk, n *node, next func([]byte)) {
+func (i item) selectChildren(w *walk, n *node, next func([]byte)) {
 	if n.text[0] != '[' {
 		return
 	}
-	for c := range w.scan(n.text) {
+	for c := range w.scanChildren(n.text) {
 		if c.Index == int(i) {
 			next(n.text[c.Start:c.End])
 			return
@@ -114,11 +115,11 @@ func (i item) choose(w *walk, n *node, next func([]byte)) {
 	}
 }
 
-func (s slice) choose(w *walk, n *node, next func([]byte)) {
+func (s slice) selectChildren(w *walk, n *node, next func([]byte)) {
 	if n.text[0] != '[' {
 		return
 	}
-	items := w.list(n)
+	items := w.orderedChildren(n)
 	length := len(items)
 	bound := func(p *int, unset, minimum, maximum int) int {
 		switch {
@@ -142,29 +143,29 @@ func (s slice) choose(w *walk, n *node, next func([]byte)) {
 	}
 }
 
-func (f filter) choose(w *walk, n *node, next func([]byte)) {
-	for _, c := range w.list(n) {
-		if v, ok := f.run(w, c.text); ok && isTrue(v) {
+func (f filter) selectChildren(w *walk, n *node, next func([]byte)) {
+	for _, c := range w.orderedChildren(n) {
+		if v, ok := f.evaluateOn(w, c.text); ok && isTruthy(v) {
 			next(c.text)
 		}
 	}
 }
 
-func (c computed) choose(w *walk, n *node, next func([]byte)) {
-	v, ok := c.run(w, n.text)
+func (c computed) selectChildren(w *walk, n *node, next func([]byte)) {
+	v, ok := c.evaluateOn(w, n.text)
 	index, isInteger := parseInteger(w.toText(v))
 	if !ok || !isInteger {
-		w.refuse()
+		w.failInvalidPath()
 		return
 	}
-	item(index).choose(w, n, next)
+	item(index).selectChildren(w, n, next)
 }
 
-// noIndex is what indexOf returns for a name that is not an array index. Such names sort after all indexes.
+// noIndex is what parseArrayIndex returns for a name that is not an array index. Such names sort after all indexes.
 const noIndex = math.MaxUint32
 
-// indexOf returns the array index that a name stands for in JavaScript, or noIndex.
-func indexOf(name string) int {
+// parseArrayIndex returns the array index that a name stands for in JavaScript, or noIndex.
+func parseArrayIndex(name string) int {
 	if name == "" || name[0] < '0' || name[0] > '9' {
 		return noIndex
 	}

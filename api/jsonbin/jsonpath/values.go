@@ -25,8 +25,8 @@ var undefined any = struct{}{}
 // textMax is the length of the longest string that a script may build, in bytes.
 const textMax = 1 << 20
 
-// valueOf returns the value of a JSON text. Numbers are rounded as in JavaScript.
-func valueOf(text []byte) any {
+// decodeValue returns the value of a JSON text. Numbers are rounded as in JavaScript.
+func decodeValue(text []byte) any {
 	switch text[0] {
 	case '{', '[':
 		return container(text)
@@ -59,14 +59,14 @@ func parseLiteral(literal js.LiteralExpr) (v any, ok bool) {
 func (w *walk) memberOf(v any, name string) any {
 	switch v := v.(type) {
 	case container:
-		if found := w.property(v, name); found != nil {
-			return valueOf(found)
+		if found := w.lookupProperty(v, name); found != nil {
+			return decodeValue(found)
 		}
 	case string:
 		if name == "length" {
-			return float64(lengthOf(v))
+			return float64(utf16Length(v))
 		}
-		at, index := 0, indexOf(name)
+		at, index := 0, parseArrayIndex(name)
 		for _, c := range v {
 			if at == index {
 				return string(c)
@@ -77,8 +77,8 @@ func (w *walk) memberOf(v any, name string) any {
 	return undefined
 }
 
-// lengthOf returns the length of a text in UTF-16, as JavaScript counts it.
-func lengthOf(text string) int {
+// utf16Length returns the length of a text in UTF-16, as JavaScript counts it.
+func utf16Length(text string) int {
 	n := 0
 	for _, c := range text {
 		n += utf16.RuneLen(c)
@@ -86,9 +86,9 @@ func lengthOf(text string) int {
 	return n
 }
 
-func isMissing(v any) bool { return v == nil || v == undefined }
+func isNullish(v any) bool { return v == nil || v == undefined }
 
-func isTrue(v any) bool {
+func isTruthy(v any) bool {
 	switch v := v.(type) {
 	case nil:
 		return false
@@ -174,32 +174,32 @@ func (w *walk) toText(v any) string {
 		return formatNumber(v)
 	case container:
 		var b strings.Builder
-		w.join(&b, v)
+		w.writeAsString(&b, v)
 		return b.String()
 	}
 	return "undefined"
 }
 
-// join converts an object or array to a string as JavaScript does, and writes it to b. An array
+// writeAsString converts an object or array to a string as JavaScript does, and writes it to b. An array
 // becomes its items, separated by commas.
-func (w *walk) join(b *strings.Builder, v container) {
+func (w *walk) writeAsString(b *strings.Builder, v container) {
 	if v[0] == '{' {
 		b.WriteString("[object Object]")
 		return
 	}
-	for c := range w.scan(v) {
+	for c := range w.scanChildren(v) {
 		if c.Index > 0 {
 			b.WriteByte(',')
 		}
-		switch one := valueOf(v[c.Start:c.End]).(type) {
+		switch one := decodeValue(v[c.Start:c.End]).(type) {
 		case nil:
 		case container:
-			w.join(b, one)
+			w.writeAsString(b, one)
 		default:
 			b.WriteString(w.toText(one))
 		}
 		if b.Len() > textMax {
-			w.refuse()
+			w.failInvalidPath()
 		}
 	}
 }

@@ -30,9 +30,9 @@ type Pattern struct {
 	size int
 }
 
-// Size estimates how many instructions a pattern compiles to, without compiling it. The estimate
+// EstimateSize estimates how many instructions a pattern compiles to, without compiling it. The estimate
 // itself takes up to 5 KiB of memory for each byte of the pattern.
-func Size(text string) (int, error) {
+func EstimateSize(text string) (int, error) {
 	tree, err := syntax.Parse(text, syntax.Perl)
 	if err != nil {
 		return 0, err
@@ -77,9 +77,9 @@ func expandedSize(re *syntax.Regexp) int {
 	return n
 }
 
-// Compile compiles a pattern. It returns ErrTooLarge if Size exceeds sizeMax.
+// Compile compiles a pattern. It returns ErrTooLarge if EstimateSize exceeds sizeMax.
 func Compile(text string, sizeMax int) (*Pattern, error) {
-	size, err := Size(text)
+	size, err := EstimateSize(text)
 	if err != nil {
 		return nil, err
 	}
@@ -101,9 +101,9 @@ func Compile(text string, sizeMax int) (*Pattern, error) {
 // meter detects cancellation, Match returns false.
 func (p *Pattern) Match(text string, meter *rawjson.Meter) bool {
 	if len(text) <= stepsAtOnce/p.size {
-		return meter.Spend(len(text)*p.size) && p.MatchString(text)
+		return meter.ChargeBytes(len(text)*p.size) && p.MatchString(text)
 	}
-	return p.MatchReader(&reader{rest: text, cost: p.size, meter: meter}) && meter.Spend(0)
+	return p.MatchReader(&reader{rest: text, cost: p.size, meter: meter}) && meter.ChargeBytes(0)
 }
 
 // reader is an io.RuneReader over a string. To abort a slow match, it returns io.EOF once the meter detects a timeout.
@@ -114,7 +114,7 @@ type reader struct {
 }
 
 func (r *reader) ReadRune() (rune, int, error) {
-	if r.rest == "" || !r.meter.Spend(r.cost) {
+	if r.rest == "" || !r.meter.ChargeBytes(r.cost) {
 		return 0, 0, io.EOF
 	}
 	next, size := utf8.DecodeRuneInString(r.rest)

@@ -16,7 +16,7 @@ func TestSizeIsLimited(t *testing.T) {
 	for _, text := range []string{
 		"a", "abc", "[a-cx]", "a{10}", "a{2,10}", "a{3,}", "(a?b){100}", "(a{10}|b{10}){50}", "(?:a|b|cd)*?$", `\pL+\b`, "(?i)straße", "", "(?:(?:a*)+){30}",
 	} {
-		size, err := Size(text)
+		size, err := EstimateSize(text)
 		if err != nil {
 			t.Fatal(err)
 		}

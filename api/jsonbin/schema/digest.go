@@ -55,7 +55,7 @@ func (h *digester) digest(text []byte) (d digest, length int) {
 		}
 		return d, length + 1
 	}
-	value := text[:rawjson.End(text, 0)]
+	value := text[:rawjson.ValueEnd(text, 0)]
 	switch kind {
 	case rawjson.TypeString:
 		return digestOfBytes('"', unquote(value)), len(value)
@@ -73,7 +73,7 @@ func (h *digester) digestObject(text []byte) (d digest, length int) {
 		if text[length] == ',' {
 			length++
 		}
-		colon := rawjson.End(text, length)
+		colon := rawjson.ValueEnd(text, length)
 		name := digestOfBytes('"', unquote(text[length:colon]))
 		value, n := h.digest(text[colon+1:])
 		if len(h.members) == cap(h.members) {

@@ -88,15 +88,15 @@ func newRule(n *node) *rule {
 	return r
 }
 
-func (r *rule) add(name string, check func(c *checker, v rawjson.Span) string) {
+func (r *rule) addKeyword(name string, check func(c *checker, v rawjson.Span) string) {
 	r.keywords = append(r.keywords, keyword{name, check})
 }
 
-// addFor adds a keyword that applies only to values of one JSON type, given in `kind`. The keyword
+// addKeywordForType adds a keyword that applies only to values of one JSON type, given in `kind`. The keyword
 // accepts values of all other types.
-func (r *rule) addFor(kind, name string, holds func(c *checker, v rawjson.Span) bool, text string) {
-	r.add(name, func(c *checker, v rawjson.Span) string {
-		if rawjson.TypeOf(c.value(v)) != kind || holds(c, v) {
+func (r *rule) addKeywordForType(kind, name string, holds func(c *checker, v rawjson.Span) bool, text string) {
+	r.addKeyword(name, func(c *checker, v rawjson.Span) string {
+		if rawjson.TypeOf(c.rawText(v)) != kind || holds(c, v) {
 			return ""
 		}
 		return text
@@ -105,24 +105,24 @@ func (r *rule) addFor(kind, name string, holds func(c *checker, v rawjson.Span) 
 
 func (r *rule) compileForAnything(m map[string]*node) {
 	if types := m["type"].asStrings(); types != nil {
-		r.add("type", ifNot(func(c *checker, v rawjson.Span) bool {
-			return slices.ContainsFunc(types, func(t string) bool { return isOfType(c.value(v), t) })
+		r.addKeyword("type", failUnless(func(c *checker, v rawjson.Span) bool {
+			return slices.ContainsFunc(types, func(t string) bool { return isOfType(c.rawText(v), t) })
 		}, "should be "+strings.Join(types, ",")))
 	}
 	if values := m["enum"].asList(); values != nil {
-		r.add("enum", ifNot(isOneOf(values), "should be equal to one of the allowed values"))
+		r.addKeyword("enum", failUnless(isOneOf(values), "should be equal to one of the allowed values"))
 	}
 	if constant := m["const"]; constant != nil {
-		r.add("const", ifNot(isOneOf([]*node{constant}), "should be equal to constant"))
+		r.addKeyword("const", failUnless(isOneOf([]*node{constant}), "should be equal to constant"))
 	}
 	if not := m["not"]; not != nil {
-		r.add("not", ifNot(func(c *checker, v rawjson.Span) bool { return !c.isValid(v, not) }, "should NOT be valid"))
+		r.addKeyword("not", failUnless(func(c *checker, v rawjson.Span) bool { return !c.isValid(v, not) }, "should NOT be valid"))
 	}
 	if schemas := m["anyOf"].asList(); schemas != nil {
-		r.add("anyOf", ifNot(func(c *checker, v rawjson.Span) bool { return c.countValid(v, schemas, 1) > 0 }, "should match some schema in anyOf"))
+		r.addKeyword("anyOf", failUnless(func(c *checker, v rawjson.Span) bool { return c.countValid(v, schemas, 1) > 0 }, "should match some schema in anyOf"))
 	}
 	if schemas := m["oneOf"].asList(); schemas != nil {
-		r.add("oneOf", ifNot(func(c *checker, v rawjson.Span) bool { return c.countValid(v, schemas, 2) == 1 }, "should match exactly one schema in oneOf"))
+		r.addKeyword("oneOf", failUnless(func(c *checker, v rawjson.Span) bool { return c.countValid(v, schemas, 2) == 1 }, "should match exactly one schema in oneOf"))
 	}
 }
 
@@ -130,14 +130,14 @@ func isOneOf(values []*node) func(c *checker, v rawjson.Span) bool {
 	var allowed map[digest]bool
 	return func(c *checker, v rawjson.Span) bool {
 		if allowed == nil {
-			c.spend(len(values[0].parent.text))
+			c.chargeBytes(len(values[0].parent.text))
 			allowed = digestSet(values)
 		}
 		return allowed[c.digest(v)]
 	}
 }
 
-func ifNot(holds func(c *checker, v rawjson.Span) bool, text string) func(c *checker, v rawjson.Span) string {
+func failUnless(holds func(c *checker, v rawjson.Span) bool, text string) func(c *checker, v rawjson.Span) string {
 	return func(c *checker, v rawjson.Span) string {
 		if holds(c, v) {
 			return ""
@@ -178,38 +178,38 @@ func (r *rule) compileForNumbers(m map[string]*node) {
 			continue
 		}
 		limit := rawjson.ParseDecimal(number.text)
-		r.addFor(rawjson.TypeNumber, k.name, func(c *checker, v rawjson.Span) bool {
-			return c.spend(len(number.text)) && k.holds(rawjson.ParseDecimal(c.value(v)), limit)
+		r.addKeywordForType(rawjson.TypeNumber, k.name, func(c *checker, v rawjson.Span) bool {
+			return c.chargeBytes(len(number.text)) && k.holds(rawjson.ParseDecimal(c.rawText(v)), limit)
 		}, k.text+string(number.text))
 	}
 }
 
 func (r *rule) compileForStrings(m map[string]*node) {
-	length := func(c *checker, v rawjson.Span) int { return utf8.RuneCount(unquote(c.value(v))) }
+	length := func(c *checker, v rawjson.Span) int { return utf8.RuneCount(unquote(c.rawText(v))) }
 	r.addBound(rawjson.TypeString, "minLength", m["minLength"], length, "should NOT be shorter than %d characters")
 	r.addBound(rawjson.TypeString, "maxLength", m["maxLength"], length, "should NOT be longer than %d characters")
 	if text, ok := m["pattern"].asString(); ok {
-		r.addFor(rawjson.TypeString, "pattern", func(c *checker, v rawjson.Span) bool { return c.matches(text, rawjson.Unquote(c.value(v))) },
+		r.addKeywordForType(rawjson.TypeString, "pattern", func(c *checker, v rawjson.Span) bool { return c.matchesPattern(text, rawjson.Unquote(c.rawText(v))) },
 			`should match pattern "`+text+`"`)
 	}
 	if format, ok := m["format"].asString(); format == "regex" {
-		r.addFor(rawjson.TypeString, "format", (*checker).isPattern, `should match format "regex"`)
+		r.addKeywordForType(rawjson.TypeString, "format", (*checker).isPattern, `should match format "regex"`)
 	} else if ok {
-		r.addFor(rawjson.TypeString, "format", func(c *checker, v rawjson.Span) bool { return hasFormat(rawjson.Unquote(c.value(v)), format) },
+		r.addKeywordForType(rawjson.TypeString, "format", func(c *checker, v rawjson.Span) bool { return hasFormat(rawjson.Unquote(c.rawText(v)), format) },
 			`should match format "`+format+`"`)
 	}
 }
 
 // isPattern reports whether a text is a regular expression that a schema may contain.
 func (c *checker) isPattern(v rawjson.Span) bool {
-	text := rawjson.Unquote(c.value(v))
+	text := rawjson.Unquote(c.rawText(v))
 	if len(text) > patternMax {
 		return false
 	}
-	if cost := pattern.ParseCost(text); cost > workMax || !c.spend(len(text)*stepCost+cost) {
+	if cost := pattern.ParseCost(text); cost > workMax || !c.chargeBytes(len(text)*stepCost+cost) {
 		return false
 	}
-	size, err := pattern.Size(text)
+	size, err := pattern.EstimateSize(text)
 	return err == nil && size <= patternsMax
 }
 
@@ -224,27 +224,27 @@ func (r *rule) addBound(kind, name string, bound *node, measure func(c *checker,
 	if strings.HasPrefix(name, "max") {
 		holds = func(c *checker, v rawjson.Span) bool { return measure(c, v) <= limit }
 	}
-	r.addFor(kind, name, holds, fmt.Sprintf(text, limit))
+	r.addKeywordForType(kind, name, holds, fmt.Sprintf(text, limit))
 }
 
 func (r *rule) compileForArrays(m map[string]*node) {
 	const tooMany = "should NOT have more than %d items"
-	r.addBound(rawjson.TypeArray, "minItems", m["minItems"], (*checker).count, "should NOT have fewer than %d items")
-	r.addBound(rawjson.TypeArray, "maxItems", m["maxItems"], (*checker).count, tooMany)
+	r.addBound(rawjson.TypeArray, "minItems", m["minItems"], (*checker).countChildren, "should NOT have fewer than %d items")
+	r.addBound(rawjson.TypeArray, "maxItems", m["maxItems"], (*checker).countChildren, tooMany)
 	switch r.tuple = m["items"].asList(); {
 	case r.tuple == nil:
 		r.otherItems = m["items"]
 	case m["additionalItems"].isFalse():
-		r.addFor(rawjson.TypeArray, "additionalItems", func(c *checker, v rawjson.Span) bool { return c.count(v) <= len(r.tuple) },
+		r.addKeywordForType(rawjson.TypeArray, "additionalItems", func(c *checker, v rawjson.Span) bool { return c.countChildren(v) <= len(r.tuple) },
 			fmt.Sprintf(tooMany, len(r.tuple)))
 	default:
 		r.otherItems = m["additionalItems"]
 	}
 	if m["uniqueItems"].isTrue() {
-		r.add("uniqueItems", (*checker).duplicates)
+		r.addKeyword("uniqueItems", (*checker).findDuplicateItem)
 	}
 	if wanted := m["contains"]; wanted != nil {
-		r.addFor(rawjson.TypeArray, "contains", func(c *checker, v rawjson.Span) bool { return c.contains(v, wanted) }, "should contain a valid item")
+		r.addKeywordForType(rawjson.TypeArray, "contains", func(c *checker, v rawjson.Span) bool { return c.contains(v, wanted) }, "should contain a valid item")
 	}
 }
 
@@ -257,9 +257,9 @@ func (c *checker) contains(v rawjson.Span, wanted *node) bool {
 	return false
 }
 
-// duplicates reports the first item that equals an earlier one.
-func (c *checker) duplicates(v rawjson.Span) string {
-	if rawjson.TypeOf(c.value(v)) != rawjson.TypeArray {
+// findDuplicateItem reports the first item that equals an earlier one.
+func (c *checker) findDuplicateItem(v rawjson.Span) string {
+	if rawjson.TypeOf(c.rawText(v)) != rawjson.TypeArray {
 		return ""
 	}
 	// Clearing a map takes time in proportion to the largest size that it has had.
@@ -278,12 +278,12 @@ func (c *checker) duplicates(v rawjson.Span) string {
 }
 
 func (r *rule) compileForObjects(m map[string]*node) {
-	r.addBound(rawjson.TypeObject, "minProperties", m["minProperties"], (*checker).count, "should NOT have fewer than %d properties")
-	r.addBound(rawjson.TypeObject, "maxProperties", m["maxProperties"], (*checker).count, "should NOT have more than %d properties")
+	r.addBound(rawjson.TypeObject, "minProperties", m["minProperties"], (*checker).countChildren, "should NOT have fewer than %d properties")
+	r.addBound(rawjson.TypeObject, "maxProperties", m["maxProperties"], (*checker).countChildren, "should NOT have more than %d properties")
 	if len(m["required"].asList()) > 0 {
 		required := newNameSet(m["required"])
-		r.add("required", func(c *checker, v rawjson.Span) string {
-			if name, ok := c.missing(v, required); ok {
+		r.addKeyword("required", func(c *checker, v rawjson.Span) string {
+			if name, ok := c.firstMissingMember(v, required); ok {
 				return c.message("should have required property '", name, "'")
 			}
 			return ""
@@ -291,7 +291,7 @@ func (r *rule) compileForObjects(m map[string]*node) {
 	}
 	r.properties, r.patterns = m["properties"].asMap(), sortedMembers(m["patternProperties"])
 	if m["additionalProperties"].isFalse() {
-		r.addFor(rawjson.TypeObject, "additionalProperties", r.knowsAllMembers, "should NOT have additional properties")
+		r.addKeywordForType(rawjson.TypeObject, "additionalProperties", r.knowsAllMembers, "should NOT have additional properties")
 	} else {
 		r.otherProperties = m["additionalProperties"]
 	}
@@ -301,15 +301,15 @@ func (r *rule) compileForObjects(m map[string]*node) {
 			continue
 		}
 		wanted := newNameSet(d.schema)
-		r.add("dependencies", func(c *checker, v rawjson.Span) string {
-			if missing, ok := c.missing(v, wanted); ok && c.has(v, d.name) {
+		r.addKeyword("dependencies", func(c *checker, v rawjson.Span) string {
+			if missing, ok := c.firstMissingMember(v, wanted); ok && c.hasMember(v, d.name) {
 				return c.message("should have property ", missing, " when property ", d.name, " is present")
 			}
 			return ""
 		})
 	}
 	if names := m["propertyNames"]; names != nil {
-		r.add("propertyNames", func(c *checker, v rawjson.Span) string { return c.badName(v, names) })
+		r.addKeyword("propertyNames", func(c *checker, v rawjson.Span) string { return c.findInvalidName(v, names) })
 	}
 }
 
@@ -325,7 +325,7 @@ func sortedMembers(object *node) (all []namedSchema) {
 func (r *rule) knowsAllMembers(c *checker, v rawjson.Span) bool {
 	for one := range c.children(v) {
 		name := unquote(one.Name)
-		if r.properties[string(name)] == nil && !slices.ContainsFunc(r.patterns, func(p namedSchema) bool { return c.matches(p.name, string(name)) }) {
+		if r.properties[string(name)] == nil && !slices.ContainsFunc(r.patterns, func(p namedSchema) bool { return c.matchesPattern(p.name, string(name)) }) {
 			return false
 		}
 	}
@@ -336,7 +336,7 @@ func (r *rule) knowsAllMembers(c *checker, v rawjson.Span) bool {
 type nameSet struct {
 	names []string
 	index map[string]int // into names
-	found []bool         // scratch space of checker.missing
+	found []bool         // scratch space of checker.firstMissingMember
 }
 
 func newNameSet(list *node) *nameSet {
@@ -347,9 +347,9 @@ func newNameSet(list *node) *nameSet {
 	return s
 }
 
-// missing returns the first of the names that an object does not have.
-func (c *checker) missing(v rawjson.Span, wanted *nameSet) (string, bool) {
-	if rawjson.TypeOf(c.value(v)) != rawjson.TypeObject || !c.spend(len(wanted.names)) {
+// firstMissingMember returns the first of the names that an object does not have.
+func (c *checker) firstMissingMember(v rawjson.Span, wanted *nameSet) (string, bool) {
+	if rawjson.TypeOf(c.rawText(v)) != rawjson.TypeObject || !c.chargeBytes(len(wanted.names)) {
 		return "", false
 	}
 	clear(wanted.found)
@@ -364,8 +364,8 @@ func (c *checker) missing(v rawjson.Span, wanted *nameSet) (string, bool) {
 	return "", false
 }
 
-// badName reports the first member whose name does not match the schema `names`, the value of propertyNames.
-func (c *checker) badName(v rawjson.Span, names *node) string {
+// findInvalidName reports the first member whose name does not match the schema `names`, the value of propertyNames.
+func (c *checker) findInvalidName(v rawjson.Span, names *node) string {
 	for one := range c.children(v) {
 		if one.Name == nil {
 			return ""

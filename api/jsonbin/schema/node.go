@@ -29,7 +29,7 @@ type node struct {
 func parse(text []byte, parent *node) *node {
 	n := &node{parent: parent}
 	if !rawjson.IsContainer(text[0]) {
-		n.text = text[:rawjson.End(text, 0)]
+		n.text = text[:rawjson.ValueEnd(text, 0)]
 		return n
 	}
 	at := 1
@@ -45,7 +45,7 @@ func parse(text []byte, parent *node) *node {
 		if n.members == nil {
 			n.members = map[string]*node{}
 		}
-		colon := rawjson.End(text, at)
+		colon := rawjson.ValueEnd(text, at)
 		member := parse(text[colon+1:], n)
 		n.members[rawjson.Unquote(text[at:colon])] = member
 		at = colon + 1 + len(member.text)

@@ -22,7 +22,7 @@ const (
 	// with an exponent into all its digits.
 	exponentDigitsMax = 3
 	// patternsMax limits the size of all patterns of a schema together, as
-	// [pattern.Size] estimates it.
+	// [pattern.EstimateSize] estimates it.
 	patternsMax = 1 << 18
 )
 
@@ -94,9 +94,9 @@ func hasHugeNumber(text []byte) bool {
 	for at := 0; at < len(text); at++ {
 		switch c := text[at]; {
 		case c == '"':
-			at = rawjson.End(text, at) - 1
+			at = rawjson.ValueEnd(text, at) - 1
 		case c >= '0' && c <= '9':
-			number := text[at:rawjson.End(text, at)]
+			number := text[at:rawjson.ValueEnd(text, at)]
 			at += len(number) - 1
 			e := bytes.IndexAny(number, "eE")
 			if e >= 0 && len(bytes.TrimLeft(number[e+1:], "+-0")) > exponentDigitsMax {

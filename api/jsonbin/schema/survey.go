@@ -64,7 +64,7 @@ func (s *survey) addPattern(text string) {
 			return
 		}
 		var err error
-		if size, err = pattern.Size(text); err != nil {
+		if size, err = pattern.EstimateSize(text); err != nil {
 			size = -1
 		}
 		s.patterns[text] = size
@@ -81,7 +81,7 @@ func (s *survey) walkSchema(n *node, base string) {
 	if draft := n.members["$schema"]; draft != nil && !isKnownDraft(draft) {
 		s.wrong = true
 	}
-	base = s.recordNames(n, base)
+	base = s.recordIDAndRef(n, base)
 	for name, member := range n.members {
 		switch shape := shapes[name]; {
 		case shape == anyValue, shape == anyList, shape == enumList:
@@ -105,9 +105,9 @@ func isKnownDraft(n *node) bool {
 	return (scheme == "http" || scheme == "https") && (rest == "//json-schema.org/draft-07/schema" || rest == "//json-schema.org/draft-06/schema")
 }
 
-// recordNames records the $id and the $ref of a schema. It returns the base URL for references inside
+// recordIDAndRef records the $id and the $ref of a schema. It returns the base URL for references inside
 // the schema. If the schema has a $ref, its $id is ignored.
-func (s *survey) recordNames(n *node, base string) string {
+func (s *survey) recordIDAndRef(n *node, base string) string {
 	if ref, ok := n.members["$ref"].asString(); ok {
 		target, _, ok := s.resolve(base, ref)
 		if s.wrong = s.wrong || !ok; target != "" {

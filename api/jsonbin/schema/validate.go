@@ -91,12 +91,12 @@ type applied struct {
 	previous int // the value of schema.position before this entry was pushed
 }
 
-// step counts one step and reports whether the validation may go on.
-func (c *checker) step() bool { return c.spend(stepCost) }
+// chargeStep counts one step and reports whether the validation may go on.
+func (c *checker) chargeStep() bool { return c.chargeBytes(stepCost) }
 
-// spend counts the given number of bytes as processed. It returns false once the validation has exceeded a limit.
-func (c *checker) spend(bytes int) bool {
-	c.exhausted = c.exhausted || c.depth > depthMax || len(c.stack) > stackMax || !c.meter.Spend(bytes)
+// chargeBytes counts the given number of bytes as processed. It returns false once the validation has exceeded a limit.
+func (c *checker) chargeBytes(bytes int) bool {
+	c.exhausted = c.exhausted || c.depth > depthMax || len(c.stack) > stackMax || !c.meter.ChargeBytes(bytes)
 	return !c.exhausted
 }
 
@@ -104,29 +104,29 @@ func (c *checker) spend(bytes int) bool {
 func (c *checker) children(v rawjson.Span) iter.Seq[rawjson.Child] {
 	return func(yield func(rawjson.Child) bool) {
 		for one := range rawjson.Children(c.text, v) {
-			if !c.spend(stepCost/8+len(one.Name)+one.End-one.Start) || !yield(one) {
+			if !c.chargeBytes(stepCost/8+len(one.Name)+one.End-one.Start) || !yield(one) {
 				return
 			}
 		}
 	}
 }
 
-// matches reports whether a text matches a pattern of the schema.
-func (c *checker) matches(expression, text string) bool {
-	if !c.spend(stepCost + len(expression)) {
+// matchesPattern reports whether a text matches a pattern of the schema.
+func (c *checker) matchesPattern(expression, text string) bool {
+	if !c.chargeBytes(stepCost + len(expression)) {
 		return false
 	}
 	p := c.schema.patterns[expression]
 	if p == nil {
 		var err error
 		p, err = pattern.Compile(expression, patternsMax)
-		if c.exhausted = err != nil; !c.spend(len(expression) * stepCost) { // the survey has parsed it, so err is nil
+		if c.exhausted = err != nil; !c.chargeBytes(len(expression) * stepCost) { // the survey has parsed it, so err is nil
 			return false
 		}
 		c.schema.patterns[expression] = p
 	}
 	matched := p.Match(text, &c.meter)
-	return c.spend(0) && matched
+	return c.chargeBytes(0) && matched
 }
 
 // push adds a schema to the topmost frame of the stack, which starts at the index `frame`, unless it is nil or there already.
@@ -141,7 +141,7 @@ func (c *checker) push(s *node, frame int) {
 // the message for the first mismatch, or "".
 func (c *checker) check(v rawjson.Span, frame int) string {
 	c.depth++
-	c.expand(v, frame)
+	c.expandSubschemas(v, frame)
 	text := c.validateValue(v, frame)
 	if text == "" && rawjson.IsContainer(c.text[v.Start]) {
 		text = c.validateChildren(v, frame)
@@ -171,14 +171,14 @@ func (c *checker) message(parts ...string) string {
 	return strings.Join(parts, "")
 }
 
-// expand adds to a frame every subschema that its schemas apply to the value v itself
+// expandSubschemas adds to a frame every subschema that its schemas apply to the value v itself
 // through $ref, allOf, if/then/else or dependencies.
-func (c *checker) expand(v rawjson.Span, frame int) {
-	for i := frame; i < len(c.stack) && c.step(); i++ {
+func (c *checker) expandSubschemas(v rawjson.Span, frame int) {
+	for i := frame; i < len(c.stack) && c.chargeStep(); i++ {
 		s := c.stack[i].schema
 		r := s.prepared()
 		c.push(s.ref, frame)
-		c.spend(len(r.allOf) + len(r.dependencies))
+		c.chargeBytes(len(r.allOf) + len(r.dependencies))
 		for _, one := range r.allOf {
 			c.push(one, frame)
 		}
@@ -190,7 +190,7 @@ func (c *checker) expand(v rawjson.Span, frame int) {
 			}
 		}
 		for _, d := range r.dependencies {
-			if c.has(v, d.name) {
+			if c.hasMember(v, d.name) {
 				c.push(d.schema, frame)
 			}
 		}
@@ -206,7 +206,7 @@ func (c *checker) validateValue(v rawjson.Span, frame int) (text string) {
 	}
 	for i := frame; i < len(c.stack) && !c.exhausted; i++ {
 		for _, k := range c.stack[i].schema.prepared().keywords {
-			if !c.spend(cost) {
+			if !c.chargeBytes(cost) {
 				return ""
 			}
 			if text != "" && k.compare(first) >= 0 {
@@ -229,7 +229,7 @@ func (c *checker) validateChildren(v rawjson.Span, frame int) string {
 		if one.Name != nil {
 			name = unquote(one.Name)
 		}
-		for i := frame; i < below && c.spend(stepCost/8+len(name)); i++ {
+		for i := frame; i < below && c.chargeBytes(stepCost/8+len(name)); i++ {
 			switch r := c.stack[i].schema.prepared(); {
 			case one.Name != nil:
 				c.pushForMember(r, name, below)
@@ -244,7 +244,7 @@ func (c *checker) validateChildren(v rawjson.Span, frame int) string {
 		}
 		if text := c.check(one.Span, below); text != "" {
 			if c.probes == 0 {
-				c.path = append(c.path, pathPart(one))
+				c.path = append(c.path, formatPathStep(one))
 			}
 			return text
 		}
@@ -258,7 +258,7 @@ func (c *checker) pushForMember(r *rule, name []byte, frame int) {
 	c.push(property, frame)
 	known := property != nil
 	for _, p := range r.patterns {
-		if !c.exhausted && c.matches(p.name, string(name)) {
+		if !c.exhausted && c.matchesPattern(p.name, string(name)) {
 			c.push(p.schema, frame)
 			known = true
 		}
@@ -269,15 +269,15 @@ func (c *checker) pushForMember(r *rule, name []byte, frame int) {
 }
 
 func (c *checker) digest(v rawjson.Span) digest {
-	if !c.spend(stepCost + v.End - v.Start) {
+	if !c.chargeBytes(stepCost + v.End - v.Start) {
 		return digest{}
 	}
-	d, _ := c.digester.digest(c.value(v))
+	d, _ := c.digester.digest(c.rawText(v))
 	return d
 }
 
-// has reports whether a value is an object with a member of that name.
-func (c *checker) has(v rawjson.Span, name string) bool {
+// hasMember reports whether a value is an object with a member of that name.
+func (c *checker) hasMember(v rawjson.Span, name string) bool {
 	for one := range c.children(v) {
 		if one.IsNamed(name) {
 			return true
@@ -286,9 +286,9 @@ func (c *checker) has(v rawjson.Span, name string) bool {
 	return false
 }
 
-func (c *checker) value(v rawjson.Span) []byte { return c.text[v.Start:v.End] }
+func (c *checker) rawText(v rawjson.Span) []byte { return c.text[v.Start:v.End] }
 
-func (c *checker) count(v rawjson.Span) int {
+func (c *checker) countChildren(v rawjson.Span) int {
 	n := 0
 	for range c.children(v) {
 		n++
@@ -298,8 +298,8 @@ func (c *checker) count(v rawjson.Span) int {
 
 var identifier = regexp.MustCompile(`^[A-Za-z_$][A-Za-z0-9_$]*$`)
 
-// pathPart formats a child as one step in the path of a mismatch, such as .name or [0].
-func pathPart(one rawjson.Child) string {
+// formatPathStep formats a child as one step in the path of a mismatch, such as .name or [0].
+func formatPathStep(one rawjson.Child) string {
 	if one.Name == nil {
 		return "[" + strconv.Itoa(one.Index) + "]"
 	}

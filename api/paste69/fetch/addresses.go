@@ -7,7 +7,7 @@ import (
 
 // refusedPrefixes are the private and local networks, and the addresses that no server on the
 // Internet has. The fetcher never connects to them.
-var refusedPrefixes = prefixes(
+var refusedPrefixes = mustParsePrefixes(
 	"0.0.0.0/8", "10.0.0.0/8", "100.64.0.0/10", "127.0.0.0/8", "169.254.0.0/16", "172.16.0.0/12",
 	"192.0.0.0/24", "192.0.2.0/24", "192.88.99.0/24", "192.168.0.0/16", "198.18.0.0/15",
 	"198.51.100.0/24", "203.0.113.0/24", "224.0.0.0/4", "240.0.0.0/4",
@@ -23,7 +23,7 @@ var (
 	sixToFour  = netip.MustParsePrefix("2002::/16")
 )
 
-func prefixes(list ...string) []netip.Prefix {
+func mustParsePrefixes(list ...string) []netip.Prefix {
 	parsed := make([]netip.Prefix, 0, len(list))
 	for _, p := range list {
 		parsed = append(parsed, netip.MustParsePrefix(p))
@@ -31,14 +31,14 @@ func prefixes(list ...string) []netip.Prefix {
 	return parsed
 }
 
-// refused reports whether the fetcher must not connect to an address. It checks the address, and any IPv4
+// isForbiddenAddr reports whether the fetcher must not connect to an address. It checks the address, and any IPv4
 // address inside it, against refusedPrefixes, `deny` (the operator's list) and `own` (the addresses of this
 // host and the cluster).
-func refused(a netip.Addr, deny []netip.Prefix, own []netip.Addr) bool {
+func isForbiddenAddr(a netip.Addr, deny []netip.Prefix, own []netip.Addr) bool {
 	if !a.IsValid() || a.Zone() != "" {
 		return true
 	}
-	for _, form := range append(inside(a), a.Unmap()) {
+	for _, form := range append(embeddedIPv4(a), a.Unmap()) {
 		within := func(p netip.Prefix) bool { return p.Contains(form) }
 		if slices.ContainsFunc(refusedPrefixes, within) || slices.ContainsFunc(deny, within) || slices.Contains(own, form) {
 			return true
@@ -47,8 +47,8 @@ func refused(a netip.Addr, deny []netip.Prefix, own []netip.Addr) bool {
 	return false
 }
 
-// inside returns the IPv4 addresses that may be embedded in an IPv6 address, as in NAT64 or 6to4.
-func inside(a netip.Addr) []netip.Addr {
+// embeddedIPv4 returns the IPv4 addresses that may be embedded in an IPv6 address, as in NAT64 or 6to4.
+func embeddedIPv4(a netip.Addr) []netip.Addr {
 	if !a.Is6() || a.Is4In6() {
 		return nil
 	}

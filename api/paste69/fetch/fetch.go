@@ -72,9 +72,9 @@ func New(o Options) *Fetcher {
 	return &Fetcher{o: o, slots: fairshare.New(fetchesMax, fetchesEach)}
 }
 
-// failed returns fetch_failed, the error that this package reports for every failure. It copies the text of err
-// instead of wrapping it, so that callers can't find io.EOF or another Kind in the error chain.
-func failed(err error) error {
+// fetchFailedError returns fetch_failed, the error that this package reports for every failure. It copies the text of
+// err instead of wrapping it, so that callers can't find io.EOF or another Kind in the error chain.
+func fetchFailedError(err error) error {
 	return &storage.Error{
 		Op: "paste69", Kind: storage.KindInvalid, Code: "fetch_failed", Text: "Failed to fetch URL", Err: errors.New(err.Error()),
 	}
@@ -84,17 +84,17 @@ func failed(err error) error {
 // fails, Read returns the same error as Get. name is the last segment of the URL's path, which may
 // be "". The caller closes the body.
 func (f *Fetcher) Get(ctx context.Context, rawURL string, limit int64) (body io.ReadCloser, name string, err error) {
-	target, err := weburl.Read(rawURL)
+	target, err := weburl.Normalize(rawURL)
 	if err != nil {
-		return nil, "", failed(err)
+		return nil, "", fetchFailedError(err)
 	}
 	u, err := weburl.Parse(target)
 	if err != nil {
-		return nil, "", failed(err)
+		return nil, "", fetchFailedError(err)
 	}
 	resp, err := f.open(ctx, u, totalMax) //nolint:bodyclose // the caller closes it
 	if err != nil {
-		return nil, "", failed(err)
+		return nil, "", fetchFailedError(err)
 	}
 	return &fetchedBody{ReadCloser: resp.Body, left: limit}, lastSegment(u), nil
 }
@@ -117,10 +117,10 @@ type fetchedBody struct {
 func (b *fetchedBody) Read(p []byte) (int, error) {
 	n, err := b.ReadCloser.Read(p)
 	if b.left -= int64(n); b.left < 0 {
-		return 0, failed(errors.New("too large"))
+		return 0, fetchFailedError(errors.New("too large"))
 	}
 	if err != nil && err != io.EOF { //nolint:errorlint // not wrapped at the regular end
-		err = failed(err)
+		err = fetchFailedError(err)
 	}
 	return n, err
 }
@@ -129,7 +129,7 @@ func (b *fetchedBody) Read(p []byte) (int, error) {
 // the Fetcher's concurrency slots until the caller closes the response body.
 func (f *Fetcher) open(ctx context.Context, u *url.URL, total time.Duration) (*http.Response, error) {
 	ctx, cancel := context.WithTimeout(ctx, total)
-	release, err := f.enter(ctx)
+	release, err := f.acquireSlot(ctx)
 	if err != nil {
 		cancel()
 		return nil, err
@@ -141,7 +141,7 @@ func (f *Fetcher) open(ctx context.Context, u *url.URL, total time.Duration) (*h
 		done()
 		return nil, err
 	}
-	resp, err := f.follow(ctx, u, &hop{f: f, rules: rules, own: own})
+	resp, err := f.followRedirects(ctx, u, &hop{f: f, rules: rules, own: own})
 	if err != nil {
 		done()
 		return nil, err
@@ -150,10 +150,10 @@ func (f *Fetcher) open(ctx context.Context, u *url.URL, total time.Duration) (*h
 	return resp, nil
 }
 
-// enter waits until the limits of concurrent fetches allow one more. The caller calls release at
+// acquireSlot waits until the limits of concurrent fetches allow one more. The caller calls release at
 // the end of its fetch.
-func (f *Fetcher) enter(ctx context.Context) (release func(), err error) {
-	return f.slots.Take(ctx, "fetch.enter", 1, totalMax)
+func (f *Fetcher) acquireSlot(ctx context.Context) (release func(), err error) {
+	return f.slots.Take(ctx, "fetch.acquireSlot", 1, totalMax)
 }
 
 // releasingBody calls end when it is closed for the first time.
@@ -190,7 +190,7 @@ func (f *Fetcher) ownAddresses(ctx context.Context, nodes []string) ([]netip.Add
 		if h, _, err := net.SplitHostPort(node); err == nil {
 			host = h
 		}
-		addresses, err := f.lookup(ctx, strings.Trim(host, "[]"))
+		addresses, err := f.resolveHost(ctx, strings.Trim(host, "[]"))
 		if notFound, ok := errors.AsType[*net.DNSError](err); ok && notFound.IsNotFound {
 			continue
 		}
@@ -204,28 +204,28 @@ func (f *Fetcher) ownAddresses(ctx context.Context, nodes []string) ([]netip.Add
 	return own, nil
 }
 
-func (f *Fetcher) lookup(ctx context.Context, host string) ([]netip.Addr, error) {
+func (f *Fetcher) resolveHost(ctx context.Context, host string) ([]netip.Addr, error) {
 	if a, err := netip.ParseAddr(host); err == nil {
 		return []netip.Addr{a}, nil
 	}
 	return f.o.Resolve(ctx, host)
 }
 
-// follow sends the first request and follows redirects. It checks each URL.
-func (f *Fetcher) follow(ctx context.Context, u *url.URL, h *hop) (*http.Response, error) {
+// followRedirects sends the first request and follows redirects. It checks each URL.
+func (f *Fetcher) followRedirects(ctx context.Context, u *url.URL, h *hop) (*http.Response, error) {
 	for redirects := 0; ; redirects++ {
-		if err := h.check(u); err != nil {
+		if err := h.checkURL(u); err != nil {
 			return nil, err
 		}
-		resp, err := h.request(ctx, u)
+		resp, err := h.get(ctx, u)
 		if err != nil {
 			return nil, err
 		}
-		if resp.StatusCode == http.StatusOK && isIdentity(resp.Header) {
+		if resp.StatusCode == http.StatusOK && isUncompressed(resp.Header) {
 			return resp, nil
 		}
 		_ = resp.Body.Close() // a redirect has no useful body
-		next := redirectOf(resp)
+		next := redirectLocation(resp)
 		if next == "" {
 			return nil, fmt.Errorf("answered %d", resp.StatusCode)
 		}
@@ -238,16 +238,16 @@ func (f *Fetcher) follow(ctx context.Context, u *url.URL, h *hop) (*http.Respons
 	}
 }
 
-// isIdentity reports whether a body has no Content-Encoding. The transport asks only for gzip. If a
+// isUncompressed reports whether a body has no Content-Encoding. The transport asks only for gzip. If a
 // server sends gzip, the transport decompresses the body and removes the header.
-func isIdentity(h http.Header) bool {
+func isUncompressed(h http.Header) bool {
 	return !slices.ContainsFunc(h.Values("Content-Encoding"), func(v string) bool {
 		return v != "" && !strings.EqualFold(v, "identity")
 	})
 }
 
-// redirectOf returns the URL that a response redirects to, or "" if it is not a redirect.
-func redirectOf(resp *http.Response) string {
+// redirectLocation returns the URL that a response redirects to, or "" if it is not a redirect.
+func redirectLocation(resp *http.Response) string {
 	switch resp.StatusCode {
 	case http.StatusMovedPermanently, http.StatusFound, http.StatusSeeOther,
 		http.StatusTemporaryRedirect, http.StatusPermanentRedirect:
@@ -265,9 +265,9 @@ type hop struct {
 
 var errRefused = errors.New("refused")
 
-// check refuses a URL with a forbidden port, with credentials or without a host, and one that is too long.
+// checkURL refuses a URL with a forbidden port, with credentials or without a host, and one that is too long.
 // It runs before the DNS lookup.
-func (h *hop) check(u *url.URL) error {
+func (h *hop) checkURL(u *url.URL) error {
 	ports := h.rules.Ports
 	if len(ports) == 0 {
 		ports = []int64{80, 443}
@@ -279,8 +279,8 @@ func (h *hop) check(u *url.URL) error {
 	return nil
 }
 
-// request sends a GET over a new connection.
-func (h *hop) request(ctx context.Context, u *url.URL) (*http.Response, error) {
+// get sends a GET over a new connection.
+func (h *hop) get(ctx context.Context, u *url.URL) (*http.Response, error) {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, u.String(), http.NoBody)
 	if err != nil {
 		return nil, err
@@ -304,7 +304,7 @@ func (h *hop) dial(ctx context.Context, _, address string) (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	addresses, err := h.f.lookup(ctx, host)
+	addresses, err := h.f.resolveHost(ctx, host)
 	if err != nil {
 		return nil, err
 	}
@@ -312,7 +312,7 @@ func (h *hop) dial(ctx context.Context, _, address string) (net.Conn, error) {
 	tried := 0
 	for _, a := range addresses {
 		to, badPort := netip.ParseAddrPort(net.JoinHostPort(a.String(), port))
-		if badPort != nil || refused(to.Addr(), h.rules.Deny, h.own) || tried == addressesMax {
+		if badPort != nil || isForbiddenAddr(to.Addr(), h.rules.Deny, h.own) || tried == addressesMax {
 			continue
 		}
 		tried++

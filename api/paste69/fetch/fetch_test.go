@@ -43,11 +43,11 @@ func TestRefused(t *testing.T) {
 		// The operator's, and the cluster's own; in any form.
 		"9.9.9.9", "9.9.255.1", "::ffff:9.9.9.9", "64:ff9b::9.9.9.9", "2a00::1", "45.1.2.3", "::ffff:45.1.2.3", "2002:2d01:203::", "2a02::7",
 	} {
-		if !refused(netip.MustParseAddr(s), prefixes("9.9.0.0/16", "2a00::/32"), []netip.Addr{netip.MustParseAddr("45.1.2.3"), netip.MustParseAddr("2a02::7")}) {
+		if !isForbiddenAddr(netip.MustParseAddr(s), mustParsePrefixes("9.9.0.0/16", "2a00::/32"), []netip.Addr{netip.MustParseAddr("45.1.2.3"), netip.MustParseAddr("2a02::7")}) {
 			t.Error(s, "is let through")
 		}
 	}
-	if !refused(netip.Addr{}, nil, nil) {
+	if !isForbiddenAddr(netip.Addr{}, nil, nil) {
 		t.Error("no address is let through")
 	}
 	for _, s := range []string{
@@ -57,7 +57,7 @@ func TestRefused(t *testing.T) {
 		"2606:4700:4700::1111", "2001:200::1", "2001:db7:ffff::", "2001:db9::", "100:0:0:1::", "2003::1", "fbff:ffff::", "::ffff:1.1.1.1",
 		"64:ff9b::8.8.8.8", "64:ff9b:1::8.8.8.8", "2002:808:808::1",
 	} {
-		if refused(netip.MustParseAddr(s), nil, nil) {
+		if isForbiddenAddr(netip.MustParseAddr(s), nil, nil) {
 			t.Error(s, "is refused")
 		}
 	}
@@ -176,7 +176,7 @@ func TestFetchRefuses(t *testing.T) {
 		"local.example": {"127.0.0.1"}, "meta.example": {"169.254.169.254"}, "six.example": {"::1", "fd00::1"}, "mapped.example": {"::ffff:10.0.0.1"},
 		"node-2": {"45.1.2.3"}, "own.example": {"45.1.2.3"}, "deny.example": {"9.9.9.9"}, "zone.example": {"fe80::1%lo"}, "e.example": {"93.184.216.34"}, "none.example": {},
 	}
-	w.rules = Rules{Deny: prefixes("9.9.9.0/24"), Nodes: []string{"node-2:8081", "[2a02::7]:8081", "node-gone:8081", "46.1.1.1"}}
+	w.rules = Rules{Deny: mustParsePrefixes("9.9.9.0/24"), Nodes: []string{"node-2:8081", "[2a02::7]:8081", "node-gone:8081", "46.1.1.1"}}
 	for _, url := range []string{
 		"", "x", "/p", "ftp://e.example/", "file:///etc/passwd", "gopher://e.example:80/", "http://", "http:///x", "http://:80/",
 		"http://u@e.example/", "http://u:p@e.example/", "http://@e.example/", "http://e.example:81/", "http://e.example:0/", "http://e.example:8080/", "https://e.example:22/",

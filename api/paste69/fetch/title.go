@@ -40,12 +40,12 @@ func (f *Fetcher) FetchTitle(ctx context.Context, rawURL string) string {
 	if err != nil {
 		return ""
 	}
-	return naming.CleanTitle(titleOf(text))
+	return naming.CleanTitle(extractTitle(text))
 }
 
-// titleOf returns the text of the first title element, with white space collapsed as
+// extractTitle returns the text of the first title element, with white space collapsed as
 // in a browser.
-func titleOf(page io.Reader) string {
+func extractTitle(page io.Reader) string {
 	tokens := html.NewTokenizer(page)
 	tokens.SetMaxBuf(titleBodyMax)
 	inside := false

@@ -61,8 +61,8 @@ type Draft struct {
 	Private        bool
 }
 
-// Open reports whether the visitor may make pastes.
-func (page Front) Open() bool { return page.Anonymous || page.User }
+// CanPaste reports whether the visitor may make pastes.
+func (page Front) CanPaste() bool { return page.Anonymous || page.User }
 
 // Max returns the size in bytes of the largest paste that the visitor may create.
 func (page Front) Max() int64 {
@@ -72,16 +72,16 @@ func (page Front) Max() int64 {
 	return page.MaxUpload
 }
 
-// Low returns the shortest retention for this visitor in days. It applies to the largest pastes.
-func (page Front) Low() int64 {
+// MinRetentionDays returns the shortest retention for this visitor in days. It applies to the largest pastes.
+func (page Front) MinRetentionDays() int64 {
 	if page.User {
 		return page.Retention.KeyMinDays
 	}
 	return page.Retention.AnonymousMinDays
 }
 
-// High returns the longest retention for this visitor in days. It applies to the smallest pastes.
-func (page Front) High() int64 {
+// MaxRetentionDays returns the longest retention for this visitor in days. It applies to the smallest pastes.
+func (page Front) MaxRetentionDays() int64 {
 	if page.User {
 		return page.Retention.KeyMaxDays
 	}
@@ -131,8 +131,8 @@ type Confirm struct {
 	Created, Expires int64
 }
 
-// Action returns the path that the form posts to.
-func (page Confirm) Action() string { return "/delete/" + page.ID + "/" + page.DeleteKey }
+// FormAction returns the path that the form posts to.
+func (page Confirm) FormAction() string { return "/delete/" + page.ID + "/" + page.DeleteKey }
 
 // Deleted is the page that a browser gets after it deleted a paste or short link.
 type Deleted struct {
@@ -172,8 +172,8 @@ type LinkStats struct {
 	QueryKey                            string  // the request's ?api_key=; the date range form resends it
 }
 
-// Short returns the short URL.
-func (page LinkStats) Short() string { return page.URL("/u/" + page.ID) }
+// ShortURL returns the short URL.
+func (page LinkStats) ShortURL() string { return page.URL("/u/" + page.ID) }
 
 // TopList is a ranking in a short link's statistics: the most frequent referrers, countries or browsers.
 type TopList struct {
@@ -181,8 +181,8 @@ type TopList struct {
 	Rows  []Tally
 }
 
-// Tops returns the top lists of the page.
-func (page LinkStats) Tops() []TopList {
+// TopLists returns the top lists of the page.
+func (page LinkStats) TopLists() []TopList {
 	return []TopList{{"Referrers", page.Referrers}, {"Countries", page.Countries}, {"Browsers", page.Browsers}}
 }
 
@@ -209,13 +209,13 @@ type Docs struct {
 
 // New parses the templates. The argument `code` does the syntax highlighting.
 func New(code *highlight.Highlighter) (*Pages, error) {
-	frame, err := site.Parse(pageFiles, "", template.FuncMap{
+	frame, err := site.ParseTemplates(pageFiles, "", template.FuncMap{
 		"languages": func() []site.Language { return site.Languages },
 		"len64":     func(b []byte) int64 { return int64(len(b)) },
-		"day":       chart.DayText,
+		"day":       chart.FormatDay,
 		"share":     barPercent,
-		"lifetimes": chart.Lifetimes,
-		"clicks":    chart.Clicks,
+		"lifetimes": chart.DrawRetention,
+		"clicks":    chart.DrawClicks,
 		"uploader":  shareXUploader,
 		"shortener": shareXShortener,
 		"flameshot": flameshotScript,
@@ -237,32 +237,32 @@ func barPercent(rows []Tally, n int64) int64 {
 
 // Page is one of the page types of this package.
 type Page interface {
-	page() site.Page
+	sitePage() site.Page
 }
 
 // Show renders a page and sends it. It sets all headers except cookies, which the caller sets. It renders the
 // whole page before it sends the first byte, so after an error the caller can still send an error page.
 func (p *Pages) Show(w http.ResponseWriter, r *http.Request, page Page) error {
-	framed := page.page()
+	framed := page.sitePage()
 	if paste, ok := page.(Paste); ok {
-		v := p.viewOf(r.Context(), paste)
+		v := p.renderView(r.Context(), paste)
 		framed.Body, framed.Sends = v, v.Kind == "encrypted" // the script loads the text
-		framed.Preview = v.preview()
+		framed.Preview = v.linkPreview()
 	}
 	return p.frame.Show(w, r, framed)
 }
 
-// ShowProblem responds with the page of an error.
-func (p *Pages) ShowProblem(w http.ResponseWriter, r *http.Request, at Site, status int, message string, err error) error {
-	return p.frame.ShowProblem(w, r, at, site.Problem{Status: status, Message: message}, err)
+// ShowError responds with the page of an error.
+func (p *Pages) ShowError(w http.ResponseWriter, r *http.Request, at Site, status int, message string, err error) error {
+	return p.frame.ShowError(w, r, at, site.Problem{Status: status, Message: message}, err)
 }
 
-func (page Front) page() site.Page {
+func (page Front) sitePage() site.Page {
 	empty := page.Draft == nil // a draft may be private
 	return site.Page{Name: "front", Open: empty, Index: empty, Sends: true, Site: page.Site, Body: page}
 }
 
-func (page Paste) page() site.Page {
+func (page Paste) sitePage() site.Page {
 	p := site.Page{Name: "paste", Title: page.Filename, Wide: true, Site: page.Site, Open: !page.Private && !page.Unasked, Secret: page.DeleteKey != "" || page.QueryKey != ""}
 	if !page.Private {
 		p.About = page.Link()
@@ -270,34 +270,34 @@ func (page Paste) page() site.Page {
 	return p
 }
 
-func (page Confirm) page() site.Page {
+func (page Confirm) sitePage() site.Page {
 	return site.Page{Name: "confirm", Title: "Delete " + page.ID, Secret: true, Site: page.Site, Body: page}
 }
 
-func (page Deleted) page() site.Page {
+func (page Deleted) sitePage() site.Page {
 	return site.Page{Name: "deleted", Title: "Deleted", Site: page.Site, Body: page}
 }
 
-func (page KeyRequest) page() site.Page {
+func (page KeyRequest) sitePage() site.Page {
 	return site.Page{Name: "request", Title: "Get an API key", Site: page.Site, Body: page}
 }
 
-func (page Token) page() site.Page {
+func (page Token) sitePage() site.Page {
 	return site.Page{Name: "token", Title: "Your API key", Secret: true, Site: page.Site, Body: page}
 }
 
-func (page Key) page() site.Page {
+func (page Key) sitePage() site.Page {
 	return site.Page{Name: "key", Title: "Your API key", Secret: true, Site: page.Site, Body: page}
 }
 
-func (page LinkStats) page() site.Page {
+func (page LinkStats) sitePage() site.Page {
 	return site.Page{Name: "linkstats", Title: "Clicks on " + page.ID, Secret: page.QueryKey != "", Site: page.Site, Body: page}
 }
 
-func (page Stats) page() site.Page {
+func (page Stats) sitePage() site.Page {
 	return site.Page{Name: "stats", Title: "Stats", Open: true, Index: true, Site: page.Site, Body: page}
 }
 
-func (page Docs) page() site.Page {
+func (page Docs) sitePage() site.Page {
 	return site.Page{Name: "docs", Title: "API", Open: true, Index: true, Site: page.Site, Body: page}
 }

@@ -149,10 +149,10 @@ func samplePages(tb testing.TB) []samplePage {
 			return p.Show(w, r, LinkStats{Site: at, ID: "abc123", Target: "javascript:alert(1)", Title: evil, Created: at.Now, Range: chart.Range{From: 20_000, To: 21_979}, QueryKey: "p69_x"})
 		}},
 		{"/problem", func(p *Pages, w http.ResponseWriter, r *http.Request, at Site) error {
-			return p.ShowProblem(w, r, at, http.StatusNotFound, "Paste not found or expired", nil)
+			return p.ShowError(w, r, at, http.StatusNotFound, "Paste not found or expired", nil)
 		}},
 		{"/problem-evil", func(p *Pages, w http.ResponseWriter, r *http.Request, at Site) error {
-			return p.ShowProblem(w, r, at, http.StatusInternalServerError, evil, nil)
+			return p.ShowError(w, r, at, http.StatusInternalServerError, evil, nil)
 		}},
 	}
 }

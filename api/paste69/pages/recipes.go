@@ -17,11 +17,11 @@ var recipes = map[string]func(Site) string{
 	"ringbin.sxcu": shareXUploader, "ringbin-links.sxcu": shareXShortener, "flameshot.sh": flameshotScript,
 }
 
-// ServeRecipe answers GET /docs/:name with the named config file or script for an upload tool, such as ShareX.
-func ServeRecipe(w http.ResponseWriter, s Site, name string) error {
+// ServeToolConfig answers GET /docs/:name with the named config file or script for an upload tool, such as ShareX.
+func ServeToolConfig(w http.ResponseWriter, s Site, name string) error {
 	write, found := recipes[name]
 	if !found {
-		return &storage.Error{Op: "pages.ServeRecipe", Kind: storage.KindNotFound, Code: "not_found", Text: "Not found"}
+		return &storage.Error{Op: "pages.ServeToolConfig", Kind: storage.KindNotFound, Code: "not_found", Text: "Not found"}
 	}
 	text := write(s)
 	h := w.Header()
@@ -50,7 +50,7 @@ type shareXConfig struct {
 	ErrorMessage    string
 }
 
-func shareX(kind string) shareXConfig {
+func newShareXConfig(kind string) shareXConfig {
 	return shareXConfig{
 		Version:         "15.0.0",
 		Name:            siteName,
@@ -67,21 +67,21 @@ func shareX(kind string) shareXConfig {
 // URLs from the top level of the JSON response, because those are absolute, as ShareX requires. It
 // has no API key: uploads work without one, and the server would reject a placeholder key.
 func shareXUploader(s Site) string {
-	c := shareX("ImageUploader, TextUploader, FileUploader")
+	c := newShareXConfig("ImageUploader, TextUploader, FileUploader")
 	delete(c.Headers, "Authorization")
 	c.RequestURL, c.Body, c.FileFormName = s.URL("/p"), "MultipartFormData", "file"
-	return indented(c)
+	return indentJSON(c)
 }
 
 // shareXShortener returns the ShareX config for shortening URLs. Users have to fill in their API key.
 func shareXShortener(s Site) string {
-	c := shareX("URLShortener")
+	c := newShareXConfig("URLShortener")
 	c.Name += " links"
 	c.RequestURL, c.Body, c.Arguments = s.URL("/u"), "FormURLEncoded", map[string]string{"url": "{input}"}
-	return indented(c)
+	return indentJSON(c)
 }
 
-func indented(c shareXConfig) string {
+func indentJSON(c shareXConfig) string {
 	var b strings.Builder
 	out := json.NewEncoder(&b)
 	out.SetEscapeHTML(false)

@@ -43,7 +43,7 @@ func TestDocsShowTheRecipes(t *testing.T) {
 			t.Errorf("%s: shown is\n%s\nwant\n%s", name, shown[name], want)
 		}
 		w := httptest.NewRecorder()
-		if err := ServeRecipe(w, at, name); err != nil || w.Body.String() != want {
+		if err := ServeToolConfig(w, at, name); err != nil || w.Body.String() != want {
 			t.Errorf("%s: %v, the download is\n%s", name, err, w.Body)
 		}
 	}

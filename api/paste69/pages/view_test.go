@@ -29,34 +29,34 @@ func TestViewKinds(t *testing.T) {
 		{"photo of a phone", samplePaste(at, "a.heic", "image/heic", ""), "none", false, false, false},
 		{"other", samplePaste(at, "a.bin", "application/octet-stream", ""), "none", false, false, false},
 	} {
-		v := p.viewOf(t.Context(), c.page)
+		v := p.renderView(t.Context(), c.page)
 		if v.Kind != c.kind || v.Numbered != c.numbered || strings.Contains(string(v.Code), "<span class=\"k") != c.colours {
 			t.Errorf("%s: kind %s, numbered %v, %.60s", c.name, v.Kind, v.Numbered, v.Code)
 		}
 	}
 	private := samplePaste(at, "a.png", "image/png", "")
 	private.Private, private.QueryKey = true, "p69_a&b"
-	if v := p.viewOf(t.Context(), private); v.Kind != "private" || v.Raw() != "/raw/abc12345.png?api_key=p69_a%26b" {
-		t.Errorf("private: %s %s", v.Kind, v.Raw())
+	if v := p.renderView(t.Context(), private); v.Kind != "private" || v.RawURL() != "/raw/abc12345.png?api_key=p69_a%26b" {
+		t.Errorf("private: %s %s", v.Kind, v.RawURL())
 	}
 	open := private
 	open.Private = false
-	if v := p.viewOf(t.Context(), open); v.Raw() != "/raw/abc12345.png" {
-		t.Errorf("a public paste's link carries the key: %s", v.Raw())
+	if v := p.renderView(t.Context(), open); v.RawURL() != "/raw/abc12345.png" {
+		t.Errorf("a public paste's link carries the key: %s", v.RawURL())
 	}
 	cut := samplePaste(at, "a.md", "text/markdown", "# a")
 	cut.Size, cut.Rendered = TextMax+1, true
-	if v := p.viewOf(t.Context(), cut); v.Kind != "text" || !v.Truncated || v.Markdown {
+	if v := p.renderView(t.Context(), cut); v.Kind != "text" || !v.Truncated || v.Markdown {
 		t.Errorf("cut Markdown: %+v", v)
 	}
 	converted := samplePaste(at, "a.md", "text/markdown", "# a") // from UTF-16, which has more bytes
 	converted.Size, converted.Rendered = 8, true
-	if v := p.viewOf(t.Context(), converted); v.Kind != "rendered" || v.Truncated {
+	if v := p.renderView(t.Context(), converted); v.Kind != "rendered" || v.Truncated {
 		t.Errorf("Markdown in UTF-16: kind %s, truncated %v", v.Kind, v.Truncated)
 	}
 	costly := samplePaste(at, "a.md", "text/markdown", strings.Repeat("**a ", 5000))
 	costly.Rendered = true
-	if v := p.viewOf(t.Context(), costly); v.Kind != "text" || v.Code == "" {
+	if v := p.renderView(t.Context(), costly); v.Kind != "text" || v.Code == "" {
 		t.Errorf("Markdown that is not rendered is not shown as source: %s", v.Kind)
 	}
 }
@@ -72,7 +72,7 @@ func FuzzView(f *testing.F) {
 	f.Fuzz(func(t *testing.T, name, mediaType, text string) {
 		page := samplePaste(Site{Base: "https://paste.example", Now: sampleNow}, name, mediaType, text)
 		page.Text = []byte(text)
-		v := p.viewOf(t.Context(), page)
+		v := p.renderView(t.Context(), page)
 		nodes, err := html.Parse(strings.NewReader("<pre><code>" + string(v.Code) + "</code></pre>"))
 		if err != nil {
 			t.Fatal(err)
@@ -89,7 +89,7 @@ func FuzzView(f *testing.F) {
 				shown.WriteString(browser.InnerText(n))
 			}
 		}
-		if want := highlight.Text([]byte(text)); v.Numbered && shown.String() != want {
+		if want := highlight.NormalizeText([]byte(text)); v.Numbered && shown.String() != want {
 			t.Errorf("%q is shown as %q", want, shown.String())
 		}
 	})

@@ -45,15 +45,15 @@ type canvas struct {
 	xMax, yMax float64
 }
 
-func (c *canvas) x(v float64) float64 { return v / c.xMax * chartSide }
-func (c *canvas) y(v float64) float64 { return chartSide - v/c.yMax*chartSide }
+func (c *canvas) scaleX(v float64) float64 { return v / c.xMax * chartSide }
+func (c *canvas) scaleY(v float64) float64 { return chartSide - v/c.yMax*chartSide }
 
-// begin opens the figure. Screen readers read title and description instead of the
+// openFigure opens the figure. Screen readers read title and description instead of the
 // drawing.
-func (c *canvas) begin(name, class, title, description string, scale []float64) {
+func (c *canvas) openFigure(name, class, title, description string, scale []float64) {
 	fmt.Fprintf(&c.out, `<figure class="plot%s"><div class="y" aria-hidden="true">`, class)
 	for _, v := range slices.Backward(scale) {
-		fmt.Fprintf(&c.out, "<span>%s</span>", site.Count(int64(v)))
+		fmt.Fprintf(&c.out, "<span>%s</span>", site.FormatCount(int64(v)))
 	}
 	fmt.Fprintf(&c.out, `</div><svg viewBox="0 0 %g %g" preserveAspectRatio="none" role="img" aria-labelledby="%s-title %s-desc">`,
 		chartSide, chartSide, name, name)
@@ -64,13 +64,13 @@ func (c *canvas) begin(name, class, title, description string, scale []float64) 
 		if v == 0 {
 			class = "axis"
 		}
-		fmt.Fprintf(&c.out, `<path class="%s" d="M0 %.1fH%g"/>`, class, c.y(v), chartSide)
+		fmt.Fprintf(&c.out, `<path class="%s" d="M0 %.1fH%g"/>`, class, c.scaleY(v), chartSide)
 	}
 }
 
-// finish finishes the chart and returns its HTML. The argument `below` has the labels of the x axis. They are
+// closeFigure finishes the chart and returns its HTML. The argument `below` has the labels of the x axis. They are
 // spaced evenly, with the first and the last at the edges.
-func (c *canvas) finish(class string, below []string, caption string) template.HTML {
+func (c *canvas) closeFigure(class string, below []string, caption string) template.HTML {
 	fmt.Fprintf(&c.out, `</svg><div class="x %s" aria-hidden="true">`, class)
 	for _, words := range below {
 		fmt.Fprintf(&c.out, "<span>%s</span>", template.HTMLEscapeString(words))
@@ -79,8 +79,9 @@ func (c *canvas) finish(class string, below []string, caption string) template.H
 	return template.HTML(c.out.String()) //nolint:gosec // numbers and escaped words only
 }
 
-// ticks returns at most n+1 round values for the ticks of an axis. The first is zero, and the last is at least `maximum`.
-func ticks(maximum float64, n int) []float64 {
+// axisTicks returns at most n+1 round values for the ticks of an axis. The first is zero, and the last is at least
+// `maximum`.
+func axisTicks(maximum float64, n int) []float64 {
 	if maximum <= 0 {
 		maximum = 1
 	}
@@ -100,9 +101,9 @@ func ticks(maximum float64, n int) []float64 {
 	}
 }
 
-// days returns how many days a paste of a given size is kept. It is used only to draw the chart; package node
+// daysForSize returns how many days a paste of a given size is kept. It is used only to draw the chart; package node
 // computes the real expiry.
-func (r Retention) days(withKey bool, size float64) float64 {
+func (r Retention) daysForSize(withKey bool, size float64) float64 {
 	low, high := r.AnonymousMinDays, r.AnonymousMaxDays
 	if withKey {
 		low, high = r.KeyMinDays, r.KeyMaxDays
@@ -110,22 +111,22 @@ func (r Retention) days(withKey bool, size float64) float64 {
 	return float64(low) + float64(high-low)*(1-min(1, size/float64(max(1, r.Reference))))
 }
 
-// Lifetimes draws a chart of a paste's lifetime in days against its size, with one curve for uploads with an API
+// DrawRetention draws a chart of a paste's lifetime in days against its size, with one curve for uploads with an API
 // key and one for those without. The curves are flat above r.Reference bytes, and end at 1.25 times that size.
-func Lifetimes(r Retention) template.HTML {
-	scale := ticks(float64(max(r.KeyMaxDays, r.AnonymousMaxDays, r.KeyMinDays, r.AnonymousMinDays)), 4)
+func DrawRetention(r Retention) template.HTML {
+	scale := axisTicks(float64(max(r.KeyMaxDays, r.AnonymousMaxDays, r.KeyMinDays, r.AnonymousMinDays)), 4)
 	reference := float64(max(1, r.Reference))
 	c := &canvas{xMax: reference * 1.25, yMax: scale[len(scale)-1]}
-	c.begin("retention", "", "How long a paste stays, by its size", fmt.Sprintf(
+	c.openFigure("retention", "", "How long a paste stays, by its size", fmt.Sprintf(
 		"With an API key from %d days for the smallest down to %d days from %s on; without one from %d down to %d days.",
-		r.KeyMaxDays, r.KeyMinDays, site.Size(r.Reference), r.AnonymousMaxDays, r.AnonymousMinDays), scale)
+		r.KeyMaxDays, r.KeyMinDays, site.FormatSize(r.Reference), r.AnonymousMaxDays, r.AnonymousMinDays), scale)
 	c.drawCurve(r, false)
 	c.drawCurve(r, true)
 	below := []string{"0"}
 	for i := range int64(4) {
-		below = append(below, site.Size(r.Reference*(i+1)/4))
+		below = append(below, site.FormatSize(r.Reference*(i+1)/4))
 	}
-	return c.finish("even", append(below, ""), fmt.Sprintf(
+	return c.closeFigure("even", append(below, ""), fmt.Sprintf(
 		`<figcaption class="legend"><span class="keyed">with a key: %d to %d days</span> <span class="anonymous">without: %d to %d days</span></figcaption>`,
 		r.KeyMaxDays, r.KeyMinDays, r.AnonymousMaxDays, r.AnonymousMinDays))
 }
@@ -135,7 +136,9 @@ func (c *canvas) drawCurve(r Retention, withKey bool) {
 	if withKey {
 		class = "keyed"
 	}
-	at := func(size float64) string { return fmt.Sprintf("%.1f %.1f", c.x(size), c.y(r.days(withKey, size))) }
+	at := func(size float64) string {
+		return fmt.Sprintf("%.1f %.1f", c.scaleX(size), c.scaleY(r.daysForSize(withKey, size)))
+	}
 	corner := float64(max(1, r.Reference))
 	path := "M" + at(0) + "L" + at(corner) + "L" + at(c.xMax)
 	fmt.Fprintf(&c.out, `<path class="area %s" d="%sV%gH0Z"/>`, class, path, chartSide)
@@ -148,9 +151,9 @@ type bar struct {
 	number   int64
 }
 
-// bars groups daily counts into at most barsMax chart bars. Each bar covers the same number of days, except that
-// the last may cover fewer.
-func bars(from, to int32, days []Day) []bar {
+// groupIntoBars groups daily counts into at most barsMax chart bars. Each bar covers the same number of days, except
+// that the last may cover fewer.
+func groupIntoBars(from, to int32, days []Day) []bar {
 	if to < from {
 		return nil
 	}
@@ -168,9 +171,9 @@ func bars(from, to int32, days []Day) []bar {
 	return all
 }
 
-// Clicks draws the clicks of each day. The flag `low` makes the chart half as high.
-func Clicks(r Range, low bool) template.HTML {
-	all := bars(r.From, r.To, r.Days)
+// DrawClicks draws the clicks of each day. The flag `low` makes the chart half as high.
+func DrawClicks(r Range, low bool) template.HTML {
+	all := groupIntoBars(r.From, r.To, r.Days)
 	maximum, sum := int64(0), int64(0)
 	for _, b := range all {
 		maximum = max(maximum, b.number)
@@ -180,32 +183,32 @@ func Clicks(r Range, low bool) template.HTML {
 	if low {
 		marks, class = 2, " low"
 	}
-	scale := ticks(float64(maximum), marks)
+	scale := axisTicks(float64(maximum), marks)
 	c := &canvas{xMax: float64(max(1, len(all))), yMax: scale[len(scale)-1]}
-	c.begin("clicks", class, "Clicks by day", fmt.Sprintf("%s from %s to %s.", site.Plural(sum, "click", "clicks"), DayText(r.From), DayText(r.To)), scale)
+	c.openFigure("clicks", class, "Clicks by day", fmt.Sprintf("%s from %s to %s.", site.Pluralize(sum, "click", "clicks"), FormatDay(r.From), FormatDay(r.To)), scale)
 	gap := 0.3
 	if len(all) > 45 {
 		gap = 0.15
 	}
 	for i, b := range all {
-		days := DayText(b.from)
+		days := FormatDay(b.from)
 		if b.to > b.from {
-			days += " to " + DayText(b.to)
+			days += " to " + FormatDay(b.to)
 		}
 		left := float64(i)
-		fmt.Fprintf(&c.out, `<g class="day"><title>%s: %s</title>`, days, site.Plural(b.number, "click", "clicks"))
-		fmt.Fprintf(&c.out, `<path class="hit" d="M%.2f 0H%.2fV%gH%.2fZ"/>`, c.x(left), c.x(left+1), chartSide, c.x(left))
+		fmt.Fprintf(&c.out, `<g class="day"><title>%s: %s</title>`, days, site.Pluralize(b.number, "click", "clicks"))
+		fmt.Fprintf(&c.out, `<path class="hit" d="M%.2f 0H%.2fV%gH%.2fZ"/>`, c.scaleX(left), c.scaleX(left+1), chartSide, c.scaleX(left))
 		if b.number > 0 {
 			fmt.Fprintf(&c.out, `<path d="M%.2f %gV%.1fH%.2fV%gZ"/>`,
-				c.x(left+gap/2), chartSide, c.y(float64(b.number)), c.x(left+1-gap/2), chartSide)
+				c.scaleX(left+gap/2), chartSide, c.scaleY(float64(b.number)), c.scaleX(left+1-gap/2), chartSide)
 		}
 		c.out.WriteString("</g>")
 	}
-	return c.finish("ends", []string{DayText(r.From), DayText(r.To)}, "")
+	return c.closeFigure("ends", []string{FormatDay(r.From), FormatDay(r.To)}, "")
 }
 
-// Spark draws the clicks of each day as a sparkline for a table row, without labels.
-func Spark(r Range) template.HTML {
+// DrawSparkline draws the clicks of each day as a sparkline for a table row, without labels.
+func DrawSparkline(r Range) template.HTML {
 	const step, height = 5, 20
 	maximum, sum := int64(1), int64(0)
 	for _, d := range r.Days {
@@ -218,10 +221,10 @@ func Spark(r Range) template.HTML {
 		fmt.Fprintf(&bars, "M%d %dv-%dh%dv%dz", (d.Day-r.From)*step, height, tall, step-1, tall)
 	}
 	return template.HTML(fmt.Sprintf(`<svg class="spark" viewBox="0 0 %d %d" role="img" aria-label="%s from %s to %s"><path d="%s"/></svg>`, //nolint:gosec // numbers and words only
-		(r.To-r.From+1)*step, height, site.Plural(sum, "click", "clicks"), DayText(r.From), DayText(r.To), bars.String()))
+		(r.To-r.From+1)*step, height, site.Pluralize(sum, "click", "clicks"), FormatDay(r.From), FormatDay(r.To), bars.String()))
 }
 
-// DayText returns a day as text, such as 2030-03-20.
-func DayText(day int32) string {
+// FormatDay returns a day as text, such as 2030-03-20.
+func FormatDay(day int32) string {
 	return time.Unix(int64(day)*86400, 0).UTC().Format(time.DateOnly)
 }

@@ -15,7 +15,7 @@ func TestTicks(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		maximum := float64(rapid.Int64Range(0, 1<<50).Draw(t, "most"))
-		scale := ticks(maximum, 4)
+		scale := axisTicks(maximum, 4)
 		if scale[0] != 0 || scale[len(scale)-1] < maximum || len(scale) < 2 || len(scale) > 6 {
 			t.Fatalf("%v: %v", maximum, scale)
 		}
@@ -42,7 +42,7 @@ func TestBars(t *testing.T) {
 				inside += d.Number
 			}
 		}
-		all := bars(from, to, days)
+		all := groupIntoBars(from, to, days)
 		drawn, next := int64(0), from
 		for _, b := range all {
 			if b.from != next || b.to < b.from {
@@ -54,7 +54,7 @@ func TestBars(t *testing.T) {
 			t.Fatalf("%d bars to %d of %d clicks; want to %d of %d", len(all), next-1, drawn, to, inside)
 		}
 	})
-	if got := bars(5, 4, nil); got != nil {
+	if got := groupIntoBars(5, 4, nil); got != nil {
 		t.Errorf("a range of no days: %v", got)
 	}
 }
@@ -66,10 +66,10 @@ func TestChartsSayWhatTheyShow(t *testing.T) {
 		words []string
 		paths int
 	}{
-		"retention": {string(Lifetimes(Retention{7, 128, 30, 730, 64 << 20})), []string{"from 730 days", "down to 30 days", "from 64\u00a0MiB on", "128 down to 7"}, 9},
-		"flat":      {string(Lifetimes(Retention{1, 1, 1, 1, 1})), []string{"from 1 days"}, 6},
-		"none":      {string(Lifetimes(Retention{})), []string{"from 0 days"}, 6},
-		"clicks":    {string(Clicks(Range{From: 0, To: 1, Days: []Day{{1, 3}}}, false)), []string{"3\u00a0clicks from 1970-01-01 to 1970-01-02", "1970-01-02: 3\u00a0clicks", "1970-01-01: 0\u00a0clicks"}, 7},
+		"retention": {string(DrawRetention(Retention{7, 128, 30, 730, 64 << 20})), []string{"from 730 days", "down to 30 days", "from 64\u00a0MiB on", "128 down to 7"}, 9},
+		"flat":      {string(DrawRetention(Retention{1, 1, 1, 1, 1})), []string{"from 1 days"}, 6},
+		"none":      {string(DrawRetention(Retention{})), []string{"from 0 days"}, 6},
+		"clicks":    {string(DrawClicks(Range{From: 0, To: 1, Days: []Day{{1, 3}}}, false)), []string{"3\u00a0clicks from 1970-01-01 to 1970-01-02", "1970-01-02: 3\u00a0clicks", "1970-01-01: 0\u00a0clicks"}, 7},
 	} {
 		document, err := html.Parse(strings.NewReader(c.chart))
 		if err != nil {
@@ -97,7 +97,7 @@ func TestChartsSayWhatTheyShow(t *testing.T) {
 
 func TestSpark(t *testing.T) {
 	t.Parallel()
-	got := string(Spark(Range{From: 10, To: 13, Days: []Day{{10, 40}, {12, 1}, {13, 20}}}))
+	got := string(DrawSparkline(Range{From: 10, To: 13, Days: []Day{{10, 40}, {12, 1}, {13, 20}}}))
 	for _, want := range []string{`viewBox="0 0 20 20"`, "aria-label=\"61\u00a0clicks from 1970-01-11 to 1970-01-14\"", `d="M0 20v-20h4v20zM10 20v-1h4v1zM15 20v-10h4v10z"`} {
 		if !strings.Contains(got, want) {
 			t.Errorf("%s lacks %s", got, want)

@@ -25,8 +25,8 @@ type shelf struct {
 	Bins []item
 }
 
-// shelves returns the caller's newest bins, by collection.
-func (d *Dashboard) shelves(v *forms.Visit) ([]shelf, error) {
+// binsByCollection returns the caller's newest bins, by collection.
+func (d *Dashboard) binsByCollection(v *forms.Visit) ([]shelf, error) {
 	ctx := v.R.Context()
 	collections, err := d.s.Bins.Collections(ctx, v.Caller)
 	if err != nil {
@@ -39,14 +39,14 @@ func (d *Dashboard) shelves(v *forms.Visit) ([]shelf, error) {
 			return nil, err
 		}
 		if len(found) > 0 {
-			all = append(all, shelf{c.Name, toItems(v, found, ofBin)})
+			all = append(all, shelf{c.Name, toItems(v, found, binItem)})
 		}
 	}
 	return all, nil
 }
 
 func (d *Dashboard) allBins(v *forms.Visit) (all []item, err error) {
-	shelves, err := d.shelves(v)
+	shelves, err := d.binsByCollection(v)
 	for _, s := range shelves {
 		all = append(all, s.Bins...)
 	}
@@ -54,7 +54,7 @@ func (d *Dashboard) allBins(v *forms.Visit) (all []item, err error) {
 }
 
 func (d *Dashboard) showBins(v *forms.Visit) error {
-	shelves, err := d.shelves(v)
+	shelves, err := d.binsByCollection(v)
 	if err != nil {
 		return err
 	}
@@ -102,9 +102,9 @@ func (d *Dashboard) showBin(v *forms.Visit) error {
 	if err != nil {
 		return err
 	}
-	page := binPage{item: ofBin(v, version.Bin), ID: version.Bin.ID, Label: version.Bin.Name, Revision: version.Bin.Revision, Stored: formatRecord(record)}
+	page := binPage{item: binItem(v, version.Bin), ID: version.Bin.ID, Label: version.Bin.Name, Revision: version.Bin.Revision, Stored: formatRecord(record)}
 	page.Size = version.Size()
-	page.Typed = v.Or("save", "record", page.Stored)
+	page.Typed = v.FieldOr("save", "record", page.Stored)
 	page.Lost = v.Wrong != "" && v.Field("do") == "save" && v.Field("revision") != "" && v.Field("revision") != strconv.FormatUint(page.Revision, 10)
 	return v.Show("bin", page.Name, page)
 }
@@ -120,7 +120,7 @@ func formatRecord(record []byte) string {
 	for at := 0; at < len(record) && added <= indentationMax; at++ {
 		switch record[at] {
 		case '"':
-			at = rawjson.End(record, at) - 1
+			at = rawjson.ValueEnd(record, at) - 1
 			continue
 		case '{', '[':
 			depth++
@@ -140,7 +140,7 @@ func formatRecord(record []byte) string {
 }
 
 func (d *Dashboard) saveBin(v *forms.Visit) error {
-	revision, err := v.Number("revision", 0)
+	revision, err := v.IntField("revision", 0)
 	if err != nil {
 		return err
 	}

@@ -42,9 +42,9 @@ type filePreview struct {
 	Life   string // how long Signed is valid
 }
 
-func (d *Dashboard) showBucketFile(v *forms.Visit) error { return d.showFile(v, "", "") }
+func (d *Dashboard) showBucketFile(v *forms.Visit) error { return d.showFilePreview(v, "", "") }
 
-func (d *Dashboard) showFile(v *forms.Visit, signed, life string) error {
+func (d *Dashboard) showFilePreview(v *forms.Visit, signed, life string) error {
 	ctx := v.R.Context()
 	b, err := d.s.Objects.Bucket(ctx, v.Caller, v.Params.ByName("name"))
 	if err != nil {
@@ -55,19 +55,19 @@ func (d *Dashboard) showFile(v *forms.Visit, signed, life string) error {
 		return err
 	}
 	defer func() { _ = content.Close() }() // only read
-	name, own := lastName(o.Key), bucketPath(b.Name)
+	name, own := baseName(o.Key), bucketPath(b.Name)
 	page := filePreview{
-		Object: o, Name: name, folderView: folderViewOf(v, own, b.Name, o.Key+"/", nil), Kind: previewOf(o), Signed: signed, Life: life,
+		Object: o, Name: name, folderView: newFolderView(v, own, b.Name, o.Key+"/", nil), Kind: previewKind(o), Signed: signed, Life: life,
 		Bytes: v.Path(own + "/object?" + url.Values{"key": {o.Key}}.Encode()), Shown: v.Path(own + "/object?" + url.Values{"key": {o.Key}, "show": {"1"}}.Encode()),
 	}
 	if page.Kind == "none" {
 		text, err := io.ReadAll(io.LimitReader(content, previewMax))
 		if err != nil {
-			return storage.E("dashboard.showFile", storage.KindUnavailable, err)
+			return storage.E("dashboard.showFilePreview", storage.KindUnavailable, err)
 		}
 		if isText(text) {
 			page.Kind, page.Truncated = "text", o.Size > previewMax
-			page.Listing = d.code.List(ctx, highlight.Text(text), highlight.Hint{Filename: name, MediaType: o.Header.ContentType})
+			page.Listing = d.code.RenderListing(ctx, highlight.NormalizeText(text), highlight.Hint{Filename: name, MediaType: o.Header.ContentType})
 		}
 	}
 	if b.Versioning != meta.VersionsNever {
@@ -82,8 +82,9 @@ func (d *Dashboard) showFile(v *forms.Visit, signed, life string) error {
 	return v.Show("bucketfile", name, page)
 }
 
-// previewOf returns the kind of preview that a browser can embed for a file, such as "image" or "pdf", or else "none".
-func previewOf(o objects.Object) string {
+// previewKind returns the kind of preview that a browser can embed for a file, such as "image" or "pdf", or else
+// "none".
+func previewKind(o objects.Object) string {
 	mediaType, _ := web.MediaType(o.Header.ContentType)
 	kind, media := site.MediaKind(mediaType)
 	switch {
@@ -111,19 +112,19 @@ func isText(start []byte) bool {
 // lives are the lifetimes that a user can choose for a presigned link to a file, by their label in the form.
 var lives = map[string]time.Duration{"an hour": time.Hour, "a day": 24 * time.Hour, "a week": 7 * 24 * time.Hour}
 
-// Lives returns the labels of the lifetimes that a link can have, the shortest first.
-func (filePreview) Lives() []string {
+// LinkLifetimes returns the labels of the lifetimes that a link can have, the shortest first.
+func (filePreview) LinkLifetimes() []string {
 	return slices.SortedFunc(maps.Keys(lives), func(a, b string) int { return cmp.Compare(lives[a], lives[b]) })
 }
 
 // PreviewMax returns how many bytes of a text file the page shows.
 func (filePreview) PreviewMax() int64 { return previewMax }
 
-// linkFile creates and shows a presigned link, with which anybody can read the file until the link expires.
-func (d *Dashboard) linkFile(v *forms.Visit) error {
+// createPresignedLink creates and shows a presigned link, with which anybody can read the file until the link expires.
+func (d *Dashboard) createPresignedLink(v *forms.Visit) error {
 	life, found := lives[v.Field("life")]
 	if !found {
-		return storage.Invalid("dashboard.linkFile", "invalid_parameter", "life", "an hour, a day or a week")
+		return storage.Invalid("dashboard.createPresignedLink", "invalid_parameter", "life", "an hour, a day or a week")
 	}
 	key, err := d.s.Accounts.LinkKey(v.R.Context(), v.Caller)
 	if err != nil {
@@ -133,7 +134,7 @@ func (d *Dashboard) linkFile(v *forms.Visit) error {
 	if err != nil {
 		return err
 	}
-	return d.showFile(v, link, v.Field("life"))
+	return d.showFilePreview(v, link, v.Field("life"))
 }
 
 // encodingExtensions maps content codings to their file extensions. The first is the usual one.
@@ -141,9 +142,9 @@ var encodingExtensions = map[string][]string{
 	"gzip": {".gz", ".tgz", ".svgz"}, "x-gzip": {".gz", ".tgz", ".svgz"}, "br": {".br"}, "zstd": {".zst"}, "deflate": {".zz"}, "compress": {".Z"},
 }
 
-// savedName returns the name under which an object's bytes are downloaded. They are sent as stored, so the name of
+// downloadName returns the name under which an object's bytes are downloaded. They are sent as stored, so the name of
 // an object with a Content-Encoding gets the extension that tells the user how to decompress it.
-func savedName(name, contentEncoding string) string {
+func downloadName(name, contentEncoding string) string {
 	for coding := range strings.SplitSeq(contentEncoding, ",") {
 		extensions := encodingExtensions[strings.ToLower(strings.TrimSpace(coding))]
 		if len(extensions) > 0 && !slices.ContainsFunc(extensions, func(e string) bool { return strings.EqualFold(e, path.Ext(name)) }) {
@@ -167,14 +168,14 @@ func (d *Dashboard) sendObject(v *forms.Visit) error {
 	}
 	h := v.W.Header()
 	h.Set("Content-Type", "application/octet-stream")
-	if v.Field("show") != "" && previewOf(o) != "none" {
-		mediaType, _ := web.MediaType(o.Header.ContentType) // the type that previewOf checked, without any that follow it
+	if v.Field("show") != "" && previewKind(o) != "none" {
+		mediaType, _ := web.MediaType(o.Header.ContentType) // the type that previewKind checked, without any that follow it
 		h.Set("Content-Type", mediaType)
 	} else {
-		h.Set("Content-Disposition", mime.FormatMediaType("attachment", map[string]string{"filename": savedName(lastName(o.Key), o.Header.ContentEncoding)}))
+		h.Set("Content-Disposition", mime.FormatMediaType("attachment", map[string]string{"filename": downloadName(baseName(o.Key), o.Header.ContentEncoding)}))
 	}
 	h.Set("Content-Security-Policy", "default-src 'none'; style-src 'unsafe-inline'; sandbox")
 	h.Set("X-Content-Type-Options", "nosniff")
 	h.Set("Cache-Control", site.CacheSecret)
-	return web.ServeContent(v.W, v.R, web.Sized(content, o.Size), time.UnixMilli(o.Modified))
+	return web.ServeContent(v.W, v.R, web.WithSize(content, o.Size), time.UnixMilli(o.Modified))
 }

@@ -43,8 +43,8 @@ func bucketPath(name string) string { return site.DashboardPath + "/buckets/" + 
 // bucket wraps an S3 bucket to add methods for the page templates.
 type bucket struct{ meta.Bucket }
 
-// Keeps reports whether the bucket keeps the old versions of files.
-func (b bucket) Keeps() bool { return b.Versioning == meta.VersionsEnabled }
+// KeepsVersions reports whether the bucket keeps the old versions of files.
+func (b bucket) KeepsVersions() bool { return b.Versioning == meta.VersionsEnabled }
 
 // folderView describes the bucket folder that a page shows, with links to its parents and subfolders.
 // Folder is the key prefix that the objects in the folder share.
@@ -61,10 +61,10 @@ type folder struct{ Name, Path string }
 // every level would grow quadratically.
 const breadcrumbsMax = 8
 
-// checkPrefix returns an error for a folder or file name that is too long to be the start of any object key.
-func checkPrefix(field, prefix string) error {
+// checkPrefixLength returns an error for a folder or file name that is too long to be the start of any object key.
+func checkPrefixLength(field, prefix string) error {
 	if len(prefix) > meta.ObjectKeyMax {
-		return storage.Invalid("dashboard.checkPrefix", "invalid_parameter", field, "at most 1,024 bytes")
+		return storage.Invalid("dashboard.checkPrefixLength", "invalid_parameter", field, "at most 1,024 bytes")
 	}
 	return nil
 }
@@ -74,11 +74,11 @@ func folderPath(page, prefix string) string {
 	return page + "?" + url.Values{"folder": {prefix}}.Encode()
 }
 
-// folderViewOf describes the bucket folder with the given key prefix, with links to its parents and
+// newFolderView describes the bucket folder with the given key prefix, with links to its parents and
 // subfolders. All the links have the URL path in the argument `page`, and differ only in their query.
-func folderViewOf(v *forms.Visit, page, bucket, prefix string, prefixes []string) folderView {
+func newFolderView(v *forms.Visit, page, bucket, prefix string, prefixes []string) folderView {
 	at := func(prefix, name string) folder { return folder{name, v.Path(folderPath(page, prefix))} }
-	p := folderView{Folder: prefix, Here: cmp.Or(strings.TrimSuffix(lastName(prefix), "/"), bucket)}
+	p := folderView{Folder: prefix, Here: cmp.Or(strings.TrimSuffix(baseName(prefix), "/"), bucket)}
 	if prefix != "" {
 		p.Above = []folder{{bucket, v.Path(page)}}
 	}
@@ -100,8 +100,8 @@ func folderViewOf(v *forms.Visit, page, bucket, prefix string, prefixes []string
 	return p
 }
 
-// findShared fills in the fields of p that show which folders the bucket policy makes public.
-func (p *folderPage) findShared(v *forms.Visit) {
+// markSharedFolders fills in the fields of p that show which folders the bucket policy makes public.
+func (p *folderPage) markSharedFolders(v *forms.Visit) {
 	p.Listed = p.Allows("", meta.ActionList, p.Folder)
 	for _, g := range p.Grants {
 		if g.Account != "" || g.Acts&meta.ActionGet == 0 {
@@ -123,9 +123,9 @@ func (p *folderPage) findShared(v *forms.Visit) {
 // exposedScanMax is how many objects a folder's page reads to find public ones.
 const exposedScanMax = 1000
 
-// findExposed counts the public objects in and below a folder that is not public itself. An object's own ACL
+// countPublicObjects counts the public objects in and below a folder that is not public itself. An object's own ACL
 // overrides that of its bucket, so the bucket's settings alone don't tell whether the folder is private.
-func (d *Dashboard) findExposed(v *forms.Visit, b meta.Bucket, p *folderPage) error {
+func (d *Dashboard) countPublicObjects(v *forms.Visit, b meta.Bucket, p *folderPage) error {
 	found, err := d.s.Objects.List(v.R.Context(), v.Caller, objects.List{Bucket: b.Name, Prefix: p.Folder, Limit: exposedScanMax})
 	for _, o := range found.Objects {
 		if d.s.Objects.IsOpen(b, o) {
@@ -164,11 +164,11 @@ func (d *Dashboard) publicURL(v *forms.Visit, bucket, name string) string {
 	return u.Scheme + "://" + host + "/" + (&url.URL{Path: name}).EscapedPath()
 }
 
-func (d *Dashboard) openBucket(v *forms.Visit) error {
+func (d *Dashboard) makeBucketPublic(v *forms.Visit) error {
 	return d.s.Objects.SetPublic(v.R.Context(), v.Caller, v.Params.ByName("name"), true)
 }
 
-func (d *Dashboard) closeBucket(v *forms.Visit) error {
+func (d *Dashboard) makeBucketPrivate(v *forms.Visit) error {
 	return d.s.Objects.SetPublic(v.R.Context(), v.Caller, v.Params.ByName("name"), false)
 }
 

@@ -26,9 +26,9 @@ func (d *Dashboard) upload(v *forms.Visit) error {
 // uploadForm stores the files of a form in the folder that the page shows. If it can't store one of them, it
 // goes on with the others.
 func (d *Dashboard) uploadForm(v *forms.Visit) error {
-	parts, err := fields.Multipart(v.R.Body, v.R.Header.Get("Content-Type"))
+	parts, err := fields.NewMultipartReader(v.R.Body, v.R.Header.Get("Content-Type"))
 	if err != nil {
-		return fields.Fault(err)
+		return fields.ClientError(err)
 	}
 	var first error
 	stored, refused, replace := 0, 0, false
@@ -38,34 +38,34 @@ func (d *Dashboard) uploadForm(v *forms.Visit) error {
 			break
 		}
 		if err != nil {
-			return fields.Fault(err)
+			return fields.ClientError(err)
 		}
 		replace = replace || f.Name == "replace"
 		if f.Filename == "" { // another field, or nothing was chosen
 			continue
 		}
-		err = d.s.StoreFile(v.R, v.Caller, v.Params.ByName("name"), folderOf(v)+f.Filename, f, replace)
+		err = d.s.StoreFile(v.R, v.Caller, v.Params.ByName("name"), requestedFolder(v)+f.Filename, f, replace)
 		if err == nil {
 			stored++
 			continue
 		}
 		if refused++; first == nil {
-			first = about(f.Filename, explainNameError(err))
+			first = prefixError(f.Filename, explainNameError(err))
 		}
 	}
 	switch {
 	case stored+refused == 0:
 		return storage.Invalid("dashboard.uploadForm", "invalid_parameter", "file", "a file")
 	case refused > 0 && stored+refused > 1:
-		return about(fmt.Sprintf("%d files were stored, and %d were not", stored, refused), first)
+		return prefixError(fmt.Sprintf("%d files were stored, and %d were not", stored, refused), first)
 	}
 	return first
 }
 
-// about returns err with the prefix "name: " in its message for users.
-func about(name string, err error) error {
-	_, message := forms.Refusal(err)
-	return &storage.Error{Op: "dashboard.about", Kind: storage.KindOf(err), Text: name + ": " + message, Err: err}
+// prefixError returns err with the prefix "name: " in its message for users.
+func prefixError(name string, err error) error {
+	_, message := forms.ExplainFormError(err)
+	return &storage.Error{Op: "dashboard.prefixError", Kind: storage.KindOf(err), Text: name + ": " + message, Err: err}
 }
 
 // explainNameError adds a message for users to an error about a file's name. It returns other errors unchanged.

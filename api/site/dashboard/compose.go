@@ -24,15 +24,17 @@ import (
 // composePath is where the form for new pastes is sent. A GET of this path is served by package paste69.
 const composePath = "/submit"
 
-// IsCompose reports whether a request is the form for new pastes.
-func IsCompose(r *http.Request) bool { return r.Method == http.MethodPost && r.URL.Path == composePath }
+// IsNewPasteForm reports whether a request is the form for new pastes.
+func IsNewPasteForm(r *http.Request) bool {
+	return r.Method == http.MethodPost && r.URL.Path == composePath
+}
 
-// Compose makes a paste from the form on the front page, with or without a login. A paste with a
+// ServeNewPasteForm makes a paste from the form on the front page, with or without a login. A paste with a
 // password, or one that burns after reading, is stored as a note, the only kind of record that supports these.
-func (d *Dashboard) Compose(w http.ResponseWriter, r *http.Request) {
+func (d *Dashboard) ServeNewPasteForm(w http.ResponseWriter, r *http.Request) {
 	rec := web.RecordOf(r)
 	rec.Dialect, rec.Route, rec.Path, rec.Render = "dashboard", composePath, composePath, d.WriteError
-	if err := paste69.PasteLimit(d.s.Service).Enforce(r, func() error { return d.compose(w, r) }); err != nil {
+	if err := paste69.PasteLimit(d.s.Service).Enforce(r, func() error { return d.createPasteFromForm(w, r) }); err != nil {
 		rec.Err = err
 		if sent, ok := w.(*web.Response); ok && sent.Status() != 0 {
 			panic(http.ErrAbortHandler) // part of the response was sent already
@@ -41,16 +43,16 @@ func (d *Dashboard) Compose(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-func (d *Dashboard) compose(w http.ResponseWriter, r *http.Request) error {
-	if !d.address(r).IsOwn(r) {
-		return &storage.Error{Op: "dashboard.compose", Kind: storage.KindForbidden, Text: site.CrossSite}
+func (d *Dashboard) createPasteFromForm(w http.ResponseWriter, r *http.Request) error {
+	if !d.siteAddress(r).IsSameOrigin(r) {
+		return &storage.Error{Op: "dashboard.createPasteFromForm", Kind: storage.KindForbidden, Text: site.CrossSite}
 	}
-	user, err := d.logins.User(r.Context(), r)
+	user, err := d.logins.CurrentUser(r.Context(), r)
 	if err != nil {
 		return err
 	}
 	if user.Account == "" {
-		return d.composeAnonymously(w, r)
+		return d.createAnonymousPaste(w, r)
 	}
 	// The page's script marks a plain paste with note=0. Otherwise the body is read twice, first to find a password
 	// or burn after reading, because these options may come after the text.
@@ -61,10 +63,10 @@ func (d *Dashboard) compose(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	limit := d.s.Pastes.UploadLimit(user)
-	body := web.Limited(r.Body, limit+1<<20, tooLarge(limit))
+	body := web.LimitReader(r.Body, limit+1<<20, tooLargeError(limit))
 	kept := d.s.Pastes.Keep(r.Context(), body)
 	defer kept.Close()
-	_, isNote, err := d.readNote(kept, r.Header.Get("Content-Type"), false)
+	_, isNote, err := d.readNoteForm(kept, r.Header.Get("Content-Type"), false)
 	if err := errors.Join(kept.Err(), err); err != nil {
 		return err
 	}
@@ -81,7 +83,7 @@ func (d *Dashboard) compose(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	defer release()
-	n, _, err := d.readNote(again, r.Header.Get("Content-Type"), true)
+	n, _, err := d.readNoteForm(again, r.Header.Get("Content-Type"), true)
 	if err != nil {
 		return err
 	}
@@ -96,7 +98,7 @@ func (d *Dashboard) createNote(w http.ResponseWriter, r *http.Request, user acco
 	if err != nil {
 		return err
 	}
-	link := d.address(r).Base + "/p/" + made.Hash
+	link := d.siteAddress(r).Base + "/p/" + made.Hash
 	if !forms.WantsJSON(r) {
 		return site.Redirect(w, http.StatusSeeOther, link)
 	}
@@ -104,12 +106,12 @@ func (d *Dashboard) createNote(w http.ResponseWriter, r *http.Request, user acco
 	return web.WriteJSON(w, http.StatusOK, map[string]any{"success": true, "url": link})
 }
 
-// readNote parses the form for new pastes. isNote reports whether it asks for a password or burn after
-// reading, which only notes support. If the argument `content` is false, readNote skips the text.
-func (d *Dashboard) readNote(body io.Reader, contentType string, content bool) (n notes.NewNote, isNote bool, err error) {
-	parts, err := fields.Multipart(body, contentType)
+// readNoteForm parses the form for new pastes. isNote reports whether it asks for a password or burn after
+// reading, which only notes support. If the argument `content` is false, readNoteForm skips the text.
+func (d *Dashboard) readNoteForm(body io.Reader, contentType string, content bool) (n notes.NewNote, isNote bool, err error) {
+	parts, err := fields.NewMultipartReader(body, contentType)
 	if err != nil {
-		return n, false, fields.Fault(err)
+		return n, false, fields.ClientError(err)
 	}
 	for {
 		f, err := parts.Next()
@@ -117,14 +119,14 @@ func (d *Dashboard) readNote(body io.Reader, contentType string, content bool) (
 			return n, n.Burn || n.Password != "", nil
 		}
 		if err != nil {
-			return n, false, fields.Fault(err)
+			return n, false, fields.ClientError(err)
 		}
 		if f.Name == "content" || f.Name == "file" {
 			if content {
-				err = d.readText(f, &n)
+				err = d.readNoteText(f, &n)
 			}
 		} else {
-			err = d.readOption(f, &n)
+			err = d.readNoteOption(f, &n)
 		}
 		if err != nil {
 			return n, false, err
@@ -132,7 +134,7 @@ func (d *Dashboard) readNote(body io.Reader, contentType string, content bool) (
 	}
 }
 
-func (d *Dashboard) readOption(f *fields.Field, n *notes.NewNote) error {
+func (d *Dashboard) readNoteOption(f *fields.Field, n *notes.NewNote) error {
 	text, err := f.Text()
 	if err != nil || text == "" {
 		return err
@@ -144,38 +146,39 @@ func (d *Dashboard) readOption(f *fields.Field, n *notes.NewNote) error {
 		n.Language = site.LanguageOf(text)
 	case "private":
 		n.Privacy = meta.PrivacyUnlisted
-		if fields.Protects(f.Name, text) {
+		if fields.RequestsProtection(f.Name, text) {
 			n.Privacy = meta.PrivacyPrivate
 		}
 	case "password":
 		n.Password = text
 	case "burn":
-		n.Burn = n.Burn || fields.Protects(f.Name, text)
+		n.Burn = n.Burn || fields.RequestsProtection(f.Name, text)
 	case "expires_in":
 		e, err := expiry.ParseDuration(text, time.UnixMilli(d.s.Now()).UTC())
-		n.Expiry = noteExpiry(e)
+		n.Expiry = toNoteExpiry(e)
 		return err
 	default:
-		if fields.Protects(f.Name, text) {
-			return fields.UnsupportedProtection(f.Name)
+		if fields.RequestsProtection(f.Name, text) {
+			return fields.UnsupportedProtectionError(f.Name)
 		}
 	}
 	return nil
 }
 
-// readText reads the text of a note. In typed text it turns CRLF into LF, because browsers send all line ends as CRLF.
-func (d *Dashboard) readText(f *fields.Field, n *notes.NewNote) error {
+// readNoteText reads the text of a note. In typed text it turns CRLF into LF, because browsers send all line ends as
+// CRLF.
+func (d *Dashboard) readNoteText(f *fields.Field, n *notes.NewNote) error {
 	limit := d.s.Settings().PasteWizard.ContentMaxBytes
 	text, err := io.ReadAll(io.LimitReader(f.Value, limit+1))
 	switch {
 	case err != nil:
-		return fields.Fault(err)
+		return fields.ClientError(err)
 	case len(text) == 0:
 		return nil
 	case int64(len(text)) > limit:
-		return tooLarge(limit)
+		return tooLargeError(limit)
 	case !utf8.Valid(text):
-		return storage.Invalid("dashboard.readText", "invalid_parameter", "file", "text: only text can have a password or burn")
+		return storage.Invalid("dashboard.readNoteText", "invalid_parameter", "file", "text: only text can have a password or burn")
 	case !f.IsFile:
 		text = []byte(strings.ReplaceAll(string(text), "\r\n", "\n"))
 	case n.Title == "":
@@ -185,8 +188,8 @@ func (d *Dashboard) readText(f *fields.Field, n *notes.NewNote) error {
 	return nil
 }
 
-func tooLarge(limit int64) error {
+func tooLargeError(limit int64) error {
 	return &storage.Error{
-		Op: "dashboard.compose", Kind: storage.KindTooLarge, Code: web.CodePayloadTooLarge, Details: map[string]any{"max_bytes": limit},
+		Op: "dashboard.createPasteFromForm", Kind: storage.KindTooLarge, Code: web.CodePayloadTooLarge, Details: map[string]any{"max_bytes": limit},
 	}
 }

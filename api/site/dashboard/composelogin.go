@@ -17,13 +17,13 @@ import (
 // composeFields are the fields of the form for new pastes that an error page repeats.
 var composeFields = []string{"content", "filename", "extension", "expires_in", "private", "password", "burn"}
 
-// composeAnonymously creates a paste for a visitor without a session. The form offers protections only after a
+// createAnonymousPaste creates a paste for a visitor without a session. The form offers protections only after a
 // login, so if it has one, the session has expired since: the visitor is asked to log in, and keeps the text.
-func (d *Dashboard) composeAnonymously(w http.ResponseWriter, r *http.Request) error {
+func (d *Dashboard) createAnonymousPaste(w http.ResponseWriter, r *http.Request) error {
 	if forms.WantsJSON(r) { // the page's script keeps the form
 		err := d.s.CreatePaste(w, r, accounts.Caller{})
 		if needsLogin(err) {
-			return loginExpired()
+			return loginExpiredError()
 		}
 		return err
 	}
@@ -42,22 +42,22 @@ func (d *Dashboard) composeAnonymously(w http.ResponseWriter, r *http.Request) e
 	if err != nil {
 		return err
 	}
-	typed := readTyped(web.Limited(again, site.DraftMax, tooLarge(site.DraftMax)), r.Header.Get("Content-Type"))
-	return d.ShowProblem(w, r, loginExpired(), site.Problem{Typed: typed, Login: "/login?to=%2F", Multipart: true})
+	typed := readTypedFields(web.LimitReader(again, site.DraftMax, tooLargeError(site.DraftMax)), r.Header.Get("Content-Type"))
+	return d.ShowError(w, r, loginExpiredError(), site.Problem{Typed: typed, Login: "/login?to=%2F", Multipart: true})
 }
 
 func needsLogin(err error) bool {
 	return errors.Is(err, fields.ErrUnsupportedProtection) || storage.KindOf(err) == storage.KindUnauthenticated
 }
 
-func loginExpired() error {
-	return &storage.Error{Op: "dashboard.loginExpired", Kind: storage.KindUnauthenticated}
+func loginExpiredError() error {
+	return &storage.Error{Op: "dashboard.loginExpiredError", Kind: storage.KindUnauthenticated}
 }
 
-// readTyped returns the filled-in fields of the form for new pastes. It returns nil if an error page can't repeat
+// readTypedFields returns the filled-in fields of the form for new pastes. It returns nil if an error page can't repeat
 // all of them, because the form is too large or has a file. The visitor then goes back to the original form.
-func readTyped(body io.Reader, contentType string) (typed []site.Typed) {
-	parts, err := fields.Multipart(body, contentType)
+func readTypedFields(body io.Reader, contentType string) (typed []site.Typed) {
+	parts, err := fields.NewMultipartReader(body, contentType)
 	if err != nil {
 		return nil
 	}

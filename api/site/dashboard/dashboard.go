@@ -68,8 +68,8 @@ type Dashboard struct {
 
 // New returns the handler of the pages.
 func New(s *node.Service, apis APIs) *Dashboard {
-	parsed, err := site.Parse(files, "shared.html", template.FuncMap{
-		"clicks": chart.Clicks, "spark": chart.Spark, "short": withoutScheme,
+	parsed, err := site.ParseTemplates(files, "shared.html", template.FuncMap{
+		"clicks": chart.DrawClicks, "spark": chart.DrawSparkline, "short": withoutScheme,
 		"quoted": func(word string) string { return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'" }, // for a shell
 		"month":  func(ms int64) string { return time.UnixMilli(ms).UTC().Format("January 2006") },
 		"rows":   func(v *forms.Visit, all []item) rows { return rows{v, all} },
@@ -85,34 +85,34 @@ func New(s *node.Service, apis APIs) *Dashboard {
 	oneFile := func() int64 { return s.Settings().MaxUploadBytes }
 	manyFiles := func() int64 { return fields.PartsMax * oneFile() }
 	d.Handler = forms.New(forms.Options{
-		Name: "dashboard", Pages: parsed, Address: d.address, Now: s.Now, Enter: d.enter,
+		Name: "dashboard", Pages: parsed, Address: d.siteAddress, Now: s.Now, Enter: d.authenticate,
 		Reserve: func(r *http.Request, size int64) (func(), error) {
 			return s.Content.ReserveRecordMemory(r.Context(), size)
 		},
 	}, []forms.Page{
 		{Pattern: site.DashboardPath, Show: d.showOverview},
 		{Pattern: site.DashboardPath + "/files", Show: d.showFiles},
-		{Pattern: site.DashboardPath + "/files/:kind/:id", Show: d.showItem, Do: map[string]func(*forms.Visit) error{"keep": d.keepFile, "delete": d.deleteFile}},
-		{Pattern: site.DashboardPath + "/upload", Show: d.newUpload, Do: map[string]func(*forms.Visit) error{}, Files: d.storeUpload, FilesMax: oneFile},
+		{Pattern: site.DashboardPath + "/files/:kind/:id", Show: d.showItem, Do: map[string]func(*forms.Visit) error{"keep": d.changeFileExpiry, "delete": d.deleteFile}},
+		{Pattern: site.DashboardPath + "/upload", Show: d.showUploadForm, Do: map[string]func(*forms.Visit) error{}, Files: d.storeUpload, FilesMax: oneFile},
 		{Pattern: site.DashboardPath + "/links", Show: d.showLinks, Do: map[string]func(*forms.Visit) error{"shorten": d.shorten}},
-		{Pattern: site.DashboardPath + "/links/:id", Show: d.link, Do: map[string]func(*forms.Visit) error{"keep": d.keepLink, "lead": d.changeDestination, "delete": d.deleteLink}},
+		{Pattern: site.DashboardPath + "/links/:id", Show: d.showLink, Do: map[string]func(*forms.Visit) error{"keep": d.changeLinkExpiry, "lead": d.changeDestination, "delete": d.deleteLink}},
 		{Pattern: site.DashboardPath + "/bins", Show: d.showBins, Max: record, Do: map[string]func(*forms.Visit) error{"create": d.createBin}},
 		{Pattern: site.DashboardPath + "/bins/:id", Show: d.showBin, Max: record, Do: map[string]func(*forms.Visit) error{
 			"save": d.saveBin, "change": d.changeBin, "clear": d.clearVersions, "delete": d.deleteBin,
 		}},
 		{Pattern: site.DashboardPath + "/buckets", Show: d.showBuckets, Do: map[string]func(*forms.Visit) error{"create": d.createBucket}},
 		{Pattern: site.DashboardPath + "/buckets/:name", Show: d.showBucket, Files: d.upload, FilesMax: manyFiles, Max: ticks, Do: map[string]func(*forms.Visit) error{
-			"drop": d.deleteSelected, "move": d.moveSelected, "zip": d.zipSelected, "folder": d.createFolder, "delete": d.deleteBucket, "open": d.openBucket, "close": d.closeBucket,
-			"share": d.shareFolder, "unshare": d.unshareFolder, "keep": d.keepVersions, "replace": d.dropVersions, "locks": d.allowLocks,
+			"drop": d.deleteSelected, "move": d.moveSelected, "zip": d.zipSelected, "folder": d.createFolder, "delete": d.deleteBucket, "open": d.makeBucketPublic, "close": d.makeBucketPrivate,
+			"share": d.shareFolder, "unshare": d.unshareFolder, "keep": d.enableVersioning, "replace": d.suspendVersioning, "locks": d.enableObjectLock,
 		}},
 		{Pattern: site.DashboardPath + "/buckets/:name/versions", Show: d.showVersions, Do: map[string]func(*forms.Visit) error{
 			"restore": d.restoreVersion, "undelete": d.undelete, "erase": d.eraseVersion, "lock": d.lockVersion,
 		}},
-		{Pattern: site.DashboardPath + "/buckets/:name/file", Show: d.showBucketFile, Do: map[string]func(*forms.Visit) error{"link": d.linkFile}},
+		{Pattern: site.DashboardPath + "/buckets/:name/file", Show: d.showBucketFile, Do: map[string]func(*forms.Visit) error{"link": d.createPresignedLink}},
 		{Pattern: site.DashboardPath + "/buckets/:name/object", Show: d.sendObject},
 		{Pattern: site.DashboardPath + "/keys", Show: d.showKeys, Do: map[string]func(*forms.Visit) error{"create": d.createKey}},
-		{Pattern: site.DashboardPath + "/keys/:id", Show: d.showKey, Do: map[string]func(*forms.Visit) error{"rename": d.renameKey, "replace": d.replaceKey, "revoke": d.revokeKey}},
-		{Pattern: site.DashboardPath + "/money", Show: d.showMoney},
+		{Pattern: site.DashboardPath + "/keys/:id", Show: d.showKey, Do: map[string]func(*forms.Visit) error{"rename": d.renameKey, "replace": d.rotateMasterKey, "revoke": d.revokeKey}},
+		{Pattern: site.DashboardPath + "/money", Show: d.showBalance},
 		{Pattern: site.DashboardPath + "/account", Show: d.showAccount, Do: map[string]func(*forms.Visit) error{"end": d.revokeLogins}},
 	})
 	return d
@@ -123,21 +123,21 @@ func IsPage(path string) bool {
 	return path == site.DashboardPath || strings.HasPrefix(path, site.DashboardPath+"/")
 }
 
-func (d *Dashboard) address(r *http.Request) site.Address {
-	return site.AddressOf(r, d.s.Config(), d.s.Config().PasteBaseURL, d.s.Settings().PasteWizard.BaseURL)
+func (d *Dashboard) siteAddress(r *http.Request) site.Address {
+	return site.BaseAddress(r, d.s.Config(), d.s.Config().PasteBaseURL, d.s.Settings().PasteWizard.BaseURL)
 }
 
-// enter finds out who is logged in. For an anonymous visitor it returns the URL of the login page,
+// authenticate finds out who is logged in. For an anonymous visitor it returns the URL of the login page,
 // which leads back to this page.
-func (d *Dashboard) enter(v *forms.Visit) (login string, err error) {
+func (d *Dashboard) authenticate(v *forms.Visit) (login string, err error) {
 	v.Reports, v.Contact = d.s.Abuse.Open(), d.s.Settings().Contact
-	if v.Caller, err = d.logins.User(v.R.Context(), v.R); err != nil {
+	if v.Caller, err = d.logins.CurrentUser(v.R.Context(), v.R); err != nil {
 		return "", err
 	}
-	v.Visitor = d.logins.Visitor(v.Caller)
+	v.Visitor = d.logins.HeaderInfo(v.Caller)
 	if v.Caller.Account == "" {
 		return "/login?" + url.Values{"to": {v.R.URL.Path}}.Encode(), nil
 	}
-	v.Tabs = site.Tabs(v.Caller)
+	v.Tabs = site.UserTabs(v.Caller)
 	return "", nil
 }

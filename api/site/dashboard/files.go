@@ -41,13 +41,13 @@ func (d *Dashboard) showItem(v *forms.Visit) error {
 		if err != nil {
 			return err
 		}
-		return v.Show("file", p.Filename, filePage{item: ofPaste(v, p)})
+		return v.Show("file", p.Filename, filePage{item: pasteItem(v, p)})
 	case kindNote:
-		n, err := d.ownNote(v, id)
+		n, err := d.findOwnNote(v, id)
 		if err != nil {
 			return err
 		}
-		shown := ofNote(v, n)
+		shown := noteItem(v, n)
 		return v.Show("file", shown.Name, filePage{item: shown})
 	case kindUpload:
 		cid, err := storage.ParseCID(id)
@@ -58,7 +58,7 @@ func (d *Dashboard) showItem(v *forms.Visit) error {
 		if err != nil {
 			return err
 		}
-		page := filePage{item: ofUpload(v, r)}
+		page := filePage{item: uploadItem(v, r)}
 		page.Ready = site.Ready{Link: page.Link, Facts: []string{"Anyone with the link can read it"}, Expires: r.Expires}
 		for _, days := range extensionDays {
 			page.Extensions = append(page.Extensions, extension{days, d.s.Content.Quote(cid.Size(), days)})
@@ -68,24 +68,24 @@ func (d *Dashboard) showItem(v *forms.Visit) error {
 	return state.NotFound("dashboard.showItem")
 }
 
-// ownNote finds a note of the caller's account. The note's password is not required.
-func (d *Dashboard) ownNote(v *forms.Visit, hash string) (meta.Note, error) {
+// findOwnNote finds a note of the caller's account. The note's password is not required.
+func (d *Dashboard) findOwnNote(v *forms.Visit, hash string) (meta.Note, error) {
 	n, err := d.s.Notes.CheckNote(v.R.Context(), notes.NoteReader{Caller: v.Caller}, hash)
 	if err == nil && n.Account != v.Caller.Account {
-		err = state.NotFound("dashboard.ownNote")
+		err = state.NotFound("dashboard.findOwnNote")
 	}
 	return n, err
 }
 
-// keepFile changes the expiry of the paste, note or upload in the path.
-func (d *Dashboard) keepFile(v *forms.Visit) error {
+// changeFileExpiry changes the expiry of the paste, note or upload in the path.
+func (d *Dashboard) changeFileExpiry(v *forms.Visit) error {
 	ctx, id := v.R.Context(), v.Params.ByName("id")
 	if v.Params.ByName("kind") == kindUpload {
 		cid, err := storage.ParseCID(id)
 		if err != nil {
-			return state.NotFound("dashboard.keepFile")
+			return state.NotFound("dashboard.changeFileExpiry")
 		}
-		days, err := v.Number("days", 0)
+		days, err := v.IntField("days", 0)
 		if err != nil {
 			return err
 		}
@@ -103,11 +103,11 @@ func (d *Dashboard) keepFile(v *forms.Visit) error {
 		return err
 	}
 	e, err := chosenExpiry(v, func() (int64, error) {
-		n, err := d.ownNote(v, id)
+		n, err := d.findOwnNote(v, id)
 		return n.Expires, err
 	})
 	if err == nil && e != nil {
-		_, err = d.s.Notes.EditNote(ctx, v.Caller, id, notes.NoteEdit{Expiry: noteExpiry(*e)})
+		_, err = d.s.Notes.EditNote(ctx, v.Caller, id, notes.NoteEdit{Expiry: toNoteExpiry(*e)})
 	}
 	return err
 }
@@ -135,17 +135,17 @@ func chosenExpiry(v *forms.Visit, present func() (int64, error)) (*pastes.Expiry
 	}
 	was := "never"
 	if expires != 0 {
-		was = "on " + site.Date(expires)
+		was = "on " + site.FormatDate(expires)
 	}
 	v.Asks = true
 	return nil, &storage.Error{
 		Op: "dashboard.chosenExpiry", Kind: storage.KindConflict,
-		Text: "It would be erased sooner: on " + site.Date(end) + ", instead of " + was + ". Nothing has changed yet",
+		Text: "It would be erased sooner: on " + site.FormatDate(end) + ", instead of " + was + ". Nothing has changed yet",
 	}
 }
 
-// noteExpiry converts a paste's expiry to the type that notes use. A month counts as 30 days.
-func noteExpiry(e pastes.Expiry) notes.NoteExpiry {
+// toNoteExpiry converts a paste's expiry to the type that notes use. A month counts as 30 days.
+func toNoteExpiry(e pastes.Expiry) notes.NoteExpiry {
 	const month = 30 * 24 * time.Hour
 	return notes.NoteExpiry{Never: e.Never, Span: time.Duration(e.Months)*month + time.Duration(e.Seconds)*time.Second}
 }

@@ -44,11 +44,13 @@ type folderPage struct {
 	Unchecked    bool   // the folder has more objects than were checked
 }
 
-// Everybody reports whether everybody can read the folder.
-func (p *folderPage) Everybody() bool { return p.Open != "" && !p.Blocked && (p.Public || p.IsShared) }
+// IsReadableByAll reports whether everybody can read the folder.
+func (p *folderPage) IsReadableByAll() bool {
+	return p.Open != "" && !p.Blocked && (p.Public || p.IsShared)
+}
 
-// Searched returns the largest number of object names that a search reads.
-func (*folderPage) Searched() int64 { return objects.SearchedMax }
+// SearchLimit returns the largest number of object names that a search reads.
+func (*folderPage) SearchLimit() int64 { return objects.SearchedMax }
 
 // row is one line in the listing of a folder: a file or a subfolder.
 type row struct {
@@ -61,22 +63,22 @@ type row struct {
 	Ticked bool
 }
 
-// Pick returns the object key, encoded as the value of the row's checkbox.
-func (r row) Pick() string { return encodedName(r.Key) }
+// FormValue returns the object key, encoded as the value of the row's checkbox.
+func (r row) FormValue() string { return encodedName(r.Key) }
 
 // Badge returns a short word for the kind of a file.
 func (r row) Badge() string {
 	if r.IsFolder() {
 		return "DIR"
 	}
-	return badgeOf(r.Name, "FILE")
+	return extensionBadge(r.Name, "FILE")
 }
 
 // column is a column by which the page can be sorted.
 type column struct{ Name, Path, Sorted string } // Sorted is ascending, descending or none
 
-// columns returns the column headers of the list. A second click on a header reverses the order.
-func columns(v *forms.Visit, o lists.Order) []column {
+// sortableColumns returns the column headers of the list. A second click on a header reverses the order.
+func sortableColumns(v *forms.Visit, o lists.Order) []column {
 	all := []column{{Name: "Name"}, {Name: "Size"}, {Name: "Changed"}}
 	for i, sort := range []string{"", "size", "modified"} {
 		query := url.Values{"folder": {v.Field("folder")}}
@@ -100,8 +102,8 @@ func columns(v *forms.Visit, o lists.Order) []column {
 	return all
 }
 
-// folderOf returns the folder that a page shows, with a slash at its end, or "" for the whole bucket.
-func folderOf(v *forms.Visit) string {
+// requestedFolder returns the folder that a page shows, with a slash at its end, or "" for the whole bucket.
+func requestedFolder(v *forms.Visit) string {
 	folder := v.Field("folder")
 	if folder != "" && !strings.HasSuffix(folder, "/") {
 		folder += "/"
@@ -115,8 +117,8 @@ func (d *Dashboard) showBucket(v *forms.Visit) error {
 	if err != nil {
 		return err
 	}
-	prefix, o := folderOf(v), parseOrder(v)
-	if err := checkPrefix("folder", prefix); err != nil {
+	prefix, o := requestedFolder(v), parseOrder(v)
+	if err := checkPrefixLength("folder", prefix); err != nil {
 		return err
 	}
 	o.Limit = filesPerPage
@@ -125,16 +127,16 @@ func (d *Dashboard) showBucket(v *forms.Visit) error {
 	}
 	o.Reverse = (o.Sort != "") != (v.Field("turn") != "") // the largest and the newest first
 	page := folderPage{
-		bucket: bucket{d.s.Objects.Effective(b)}, folderView: folderViewOf(v, bucketPath(b.Name), b.Name, prefix, nil), Columns: columns(v, o), Search: o.Search,
+		bucket: bucket{d.s.Objects.Effective(b)}, folderView: newFolderView(v, bucketPath(b.Name), b.Name, prefix, nil), Columns: sortableColumns(v, o), Search: o.Search,
 		Blocked: b.Block == meta.BlockPublic, Open: d.publicURL(v, b.Name, prefix), Website: d.s.Config().S3Domain != "",
 	}
-	entries, err := d.entries(v, b.Name, prefix, o, &page)
+	entries, err := d.listFolderPage(v, b.Name, prefix, o, &page)
 	if err != nil {
 		return err
 	}
-	ticked := picked(v)
+	ticked := checkedNames(v)
 	for _, e := range entries {
-		r := d.row(v, b, prefix, e)
+		r := d.newFileRow(v, b, prefix, e)
 		r.Ticked = v.Wrong != "" && slices.Contains(ticked, e.Key)
 		page.Rows = append(page.Rows, r)
 	}
@@ -145,10 +147,10 @@ func (d *Dashboard) showBucket(v *forms.Visit) error {
 	page.Quota = cmp.Or(a.QuotaBytes, d.s.Settings().QuotaBytes)
 	page.Free = max(0, page.Quota-a.UsedBytes)
 	if page.Open != "" {
-		page.findShared(v)
+		page.markSharedFolders(v)
 	}
-	if page.Open != "" && !page.Blocked && !page.Everybody() {
-		if err := d.findExposed(v, b, &page); err != nil {
+	if page.Open != "" && !page.Blocked && !page.IsReadableByAll() {
+		if err := d.countPublicObjects(v, b, &page); err != nil {
 			return err
 		}
 	}
@@ -156,14 +158,14 @@ func (d *Dashboard) showBucket(v *forms.Visit) error {
 	return v.Show("bucket", b.Name, &page)
 }
 
-// entries returns the files and subfolders for one page of a folder listing. In the default order, by name,
+// listFolderPage returns the files and subfolders for one page of a folder listing. In the default order, by name,
 // it reads only that page from the index. For a search or any other order it must scan the whole folder.
-func (d *Dashboard) entries(v *forms.Visit, bucket, prefix string, o lists.Order, page *folderPage) (all []objects.Entry, err error) {
+func (d *Dashboard) listFolderPage(v *forms.Visit, bucket, prefix string, o lists.Order, page *folderPage) (all []objects.Entry, err error) {
 	if o.Sort != "" || o.Reverse || o.Search != "" {
 		all, total, cut, err := d.s.Objects.Search(v.R.Context(), v.Caller, bucket, prefix, o)
 		page.Total, page.Cut = int64(total), cut
 		if o.Page*o.Limit < total {
-			page.Next = nextPage(v, "page", strconv.Itoa(o.Page+1))
+			page.Next = nextPageURL(v, "page", strconv.Itoa(o.Page+1))
 		}
 		return all, err
 	}
@@ -180,20 +182,20 @@ func (d *Dashboard) entries(v *forms.Visit, bucket, prefix string, o lists.Order
 		}
 	}
 	if found.More {
-		page.Next = nextPage(v, "after", found.Last)
+		page.Next = nextPageURL(v, "after", found.Last)
 	}
 	return all, nil
 }
 
-// nextPage returns the link to the next page: the current URL, with the query parameter `name` set
+// nextPageURL returns the link to the next page: the current URL, with the query parameter `name` set
 // to value. All other parameters keep their exact values, including leading and trailing spaces.
-func nextPage(v *forms.Visit, name, value string) string {
+func nextPageURL(v *forms.Visit, name, value string) string {
 	query := v.R.URL.Query()
 	query.Set(name, value)
 	return v.Path(v.R.URL.Path) + "?" + query.Encode()
 }
 
-func (d *Dashboard) row(v *forms.Visit, b meta.Bucket, prefix string, e objects.Entry) row {
+func (d *Dashboard) newFileRow(v *forms.Visit, b meta.Bucket, prefix string, e objects.Entry) row {
 	r := row{Entry: e, Name: strings.TrimPrefix(e.Key, prefix)}
 	own := v.Path(bucketPath(b.Name))
 	if e.IsFolder() {

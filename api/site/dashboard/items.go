@@ -37,17 +37,17 @@ func (t item) Badge() string {
 	case kindBin:
 		return "JSON"
 	case kindNote:
-		return badgeOf(t.Name, "TXT")
+		return extensionBadge(t.Name, "TXT")
 	}
-	return badgeOf(t.Name, "FILE")
+	return extensionBadge(t.Name, "FILE")
 }
 
 // badgeMax is the maximum length of a badge, the short file type label (such as "PDF") beside an item in a list.
 const badgeMax = 4
 
-// badgeOf returns the extension of a file name in capitals. If the extension is missing or too
+// extensionBadge returns the extension of a file name in capitals. If the extension is missing or too
 // long, it returns the argument `otherwise`.
-func badgeOf(name, otherwise string) string {
+func extensionBadge(name, otherwise string) string {
 	extension := strings.TrimPrefix(path.Ext(name), ".")
 	if extension == "" || len(extension) > badgeMax {
 		return otherwise
@@ -64,19 +64,19 @@ const (
 	kindBin    = "bin"
 )
 
-func ofPaste(v *forms.Visit, p meta.Paste) item {
+func pasteItem(v *forms.Visit, p meta.Paste) item {
 	tail := p.ID
 	if p.Extension != "" {
 		tail += "." + p.Extension
 	}
 	return item{
 		Kind: kindPaste, What: "paste", Name: p.Filename, Link: v.URL("/" + tail), More: "/dashboard/files/paste/" + p.ID, Size: p.CID.Size(),
-		Views: p.Views, Uses: site.Plural(p.Views, "view", "views"), Private: p.Private, Created: p.Created, Expires: p.Expires,
+		Views: p.Views, Uses: site.Pluralize(p.Views, "view", "views"), Private: p.Private, Created: p.Created, Expires: p.Expires,
 	}
 }
 
-func ofNote(v *forms.Visit, n meta.Note) item {
-	what, uses := "paste", site.Plural(n.Views, "view", "views")
+func noteItem(v *forms.Visit, n meta.Note) item {
+	what, uses := "paste", site.Pluralize(n.Views, "view", "views")
 	if n.Password != "" {
 		what = "secret with a password"
 	}
@@ -89,7 +89,7 @@ func ofNote(v *forms.Visit, n meta.Note) item {
 	}
 }
 
-func ofUpload(v *forms.Visit, r meta.Reference) item {
+func uploadItem(v *forms.Visit, r meta.Reference) item {
 	cid := r.CID.String()
 	unnamed := cmp.Or(r.ContentType, "content") + " " + cid[:min(len(cid), 10)] + "…"
 	return item{
@@ -98,17 +98,17 @@ func ofUpload(v *forms.Visit, r meta.Reference) item {
 	}
 }
 
-func ofLink(v *forms.Visit, l meta.Link) item {
+func linkItem(v *forms.Visit, l meta.Link) item {
 	return item{
 		Kind: kindLink, What: "short link", Name: cmp.Or(l.Title, withoutScheme(l.Target)), Link: v.URL("/u/" + l.ID), More: "/dashboard/links/" + l.ID,
-		Uses: site.Plural(l.Clicks, "click", "clicks"), Created: l.Created, Expires: l.Expires,
+		Uses: site.Pluralize(l.Clicks, "click", "clicks"), Created: l.Created, Expires: l.Expires,
 	}
 }
 
-func ofBin(v *forms.Visit, b meta.Bin) item {
+func binItem(v *forms.Visit, b meta.Bin) item {
 	uses := "no versions"
 	if b.Versions > 0 {
-		uses = site.Plural(b.Versions, "version", "versions")
+		uses = site.Pluralize(b.Versions, "version", "versions")
 	}
 	return item{
 		Kind: kindBin, What: "JSON bin", Name: cmp.Or(b.Name, "Bin "+b.ID), Link: v.URL("/v3/b/" + b.ID), More: "/dashboard/bins/" + b.ID,
@@ -131,8 +131,8 @@ type kept struct {
 	totals map[string]int
 }
 
-// gather lists the pastes, notes and short links that the caller may see.
-func (d *Dashboard) gather(v *forms.Visit, order lists.Order) (k kept, err error) {
+// listPastesAndLinks lists the pastes, notes and short links that the caller may see.
+func (d *Dashboard) listPastesAndLinks(v *forms.Visit, order lists.Order) (k kept, err error) {
 	ctx, c := v.R.Context(), v.Caller
 	k.totals = map[string]int{}
 	add := func(kind string, all []item, total int) {
@@ -143,17 +143,17 @@ func (d *Dashboard) gather(v *forms.Visit, order lists.Order) (k kept, err error
 		if err != nil {
 			return k, err
 		}
-		add(kindPaste, toItems(v, p, ofPaste), n)
+		add(kindPaste, toItems(v, p, pasteItem), n)
 		l, n, err := d.s.Pastes.Links(ctx, c, order)
 		if err != nil {
 			return k, err
 		}
-		add(kindLink, toItems(v, l, ofLink), n)
+		add(kindLink, toItems(v, l, linkItem), n)
 		o, n, err := d.s.Notes.List(ctx, c, order)
 		if err != nil {
 			return k, err
 		}
-		add(kindNote, toItems(v, o, ofNote), n)
+		add(kindNote, toItems(v, o, noteItem), n)
 	}
 	return k, nil
 }
@@ -162,9 +162,9 @@ func (d *Dashboard) gather(v *forms.Visit, order lists.Order) (k kept, err error
 // the combined list of pastes, notes and uploads.
 const uploadsMax = 1000
 
-// uploads returns the caller's uploads, the newest first. The result `more` is true if the list was
+// listUploads returns the caller's uploads, the newest first. The result `more` is true if the list was
 // cut off at uploadsMax.
-func (d *Dashboard) uploads(v *forms.Visit) (all []item, more bool, err error) {
+func (d *Dashboard) listUploads(v *forms.Visit) (all []item, more bool, err error) {
 	if !v.Caller.May(accounts.Spend) {
 		return nil, false, nil
 	}
@@ -173,7 +173,7 @@ func (d *Dashboard) uploads(v *forms.Visit) (all []item, more bool, err error) {
 		if err != nil {
 			return nil, false, err
 		}
-		all = append(all, toItems(v, page.Items, ofUpload)...)
+		all = append(all, toItems(v, page.Items, uploadItem)...)
 		if cursor = page.Next; cursor == "" {
 			return all, false, nil
 		}
@@ -181,14 +181,14 @@ func (d *Dashboard) uploads(v *forms.Visit) (all []item, more bool, err error) {
 	return all, true, nil
 }
 
-// newest returns the n most recently created items, the newest first.
-func newest(all []item, n int) []item {
+// newestItems returns the n most recently created items, the newest first.
+func newestItems(all []item, n int) []item {
 	sorted := slices.SortedFunc(slices.Values(all), func(a, b item) int { return cmp.Compare(b.Created, a.Created) })
 	return sorted[:min(n, len(sorted))]
 }
 
-// expiring returns the items that expire at or before the time `until`, the earliest first.
-func expiring(all []item, until int64) []item {
+// itemsExpiringBy returns the items that expire at or before the time `until`, the earliest first.
+func itemsExpiringBy(all []item, until int64) []item {
 	soon := slices.DeleteFunc(slices.Clone(all), func(t item) bool { return t.Expires == 0 || t.Expires > until })
 	slices.SortFunc(soon, func(a, b item) int { return cmp.Compare(a.Expires, b.Expires) })
 	return soon

@@ -35,9 +35,9 @@ func (d *Dashboard) listCredentials(v *forms.Visit) (all []accounts.Credential, 
 
 func isLogin(c accounts.Credential) bool { return c.Kind == accounts.KindLogin }
 
-// keyWords describes a key for people: its purpose, its scopes and buckets, and last the API that accepts it.
-func keyWords(c accounts.Credential) string {
-	name, api := site.KeyKindWords(c.Kind)
+// describeKey describes a key for people: its purpose, its scopes and buckets, and last the API that accepts it.
+func describeKey(c accounts.Credential) string {
+	name, api := site.DescribeKeyKind(c.Kind)
 	if len(c.Scopes) > 0 {
 		name += ": " + strings.Join(c.Scopes, ", ")
 	}
@@ -71,8 +71,8 @@ type keysPage struct {
 	API       string // the API of the key in NewSecret, and the choice that is preselected
 }
 
-// Chosen returns the kind of key that is preselected in the form for new keys.
-func (p keysPage) Chosen() string {
+// SelectedKind returns the kind of key that is preselected in the form for new keys.
+func (p keysPage) SelectedKind() string {
 	if slices.ContainsFunc(p.Choices, func(c keyChoice) bool { return c.API == p.API }) {
 		return p.API
 	}
@@ -91,8 +91,8 @@ type keyRow struct {
 	Own bool // the visitor logged in with this key
 }
 
-// Master reports whether the key is the account's master key.
-func (k keyRow) Master() bool { return k.Kind == accounts.KindMasterKey }
+// IsMaster reports whether the key is the account's master key.
+func (k keyRow) IsMaster() bool { return k.Kind == accounts.KindMasterKey }
 
 // Badge returns the short label, such as "S3", that shows the kind of the key in a list.
 func (k keyRow) Badge() string {
@@ -102,8 +102,8 @@ func (k keyRow) Badge() string {
 	}[k.Kind], "KEY")
 }
 
-// For returns what the key is for.
-func (k keyRow) For() string { return keyWords(k.Credential) }
+// Purpose returns what the key is for.
+func (k keyRow) Purpose() string { return describeKey(k.Credential) }
 
 func (d *Dashboard) showKeys(v *forms.Visit) error {
 	page := keysPage{Manages: v.Caller.ManagesKeys(v.Caller.Account), API: v.Field("api"), Choices: keyChoices}
@@ -115,11 +115,11 @@ func (d *Dashboard) showKeys(v *forms.Visit) error {
 		for _, c := range slices.DeleteFunc(all, isLogin) {
 			page.Keys = append(page.Keys, keyRow{c, c.ID == v.Caller.Key})
 		}
-		if slices.ContainsFunc(page.Keys, keyRow.Master) { // an account can have only one
+		if slices.ContainsFunc(page.Keys, keyRow.IsMaster) { // an account can have only one
 			page.Choices = slices.DeleteFunc(slices.Clone(keyChoices), func(c keyChoice) bool { return c.API == accounts.APIJSONBin })
 		}
 	}
-	if page.NewSecret = site.TakeSecret(v.W, v.R); page.NewSecret != "" {
+	if page.NewSecret = site.TakeNewKeyCookie(v.W, v.R); page.NewSecret != "" {
 		return v.ShowSecret("keys", "Keys", page)
 	}
 	return v.Show("keys", "Keys", page)
@@ -159,15 +159,15 @@ func (d *Dashboard) createKey(v *forms.Visit) error {
 		}
 	}
 	if err == nil {
-		showKey(v, v.Field("api"), secret)
+		redirectWithNewKey(v, v.Field("api"), secret)
 	}
 	return err
 }
 
-// showKey redirects to the page of keys, which shows the new key's secret once, with an example of its use.
-func showKey(v *forms.Visit, api, secret string) {
+// redirectWithNewKey redirects to the page of keys, which shows the new key's secret once, with an example of its use.
+func redirectWithNewKey(v *forms.Visit, api, secret string) {
 	v.Next = "/dashboard/keys?" + url.Values{"api": {api}}.Encode()
-	site.KeepSecret(v.W, v.Next, secret)
+	site.SetNewKeyCookie(v.W, v.Next, secret)
 }
 
 // createMasterKey makes the account's first master key.
@@ -207,20 +207,21 @@ func (d *Dashboard) renameKey(v *forms.Visit) error {
 	return d.s.Accounts.RenameKey(v.R.Context(), v.Caller, v.Caller.Account, v.Params.ByName("id"), v.Field("name"))
 }
 
-// replaceKey replaces the account's master key by a new one. The next page shows the new secret, only that one time.
-func (d *Dashboard) replaceKey(v *forms.Visit) error {
+// rotateMasterKey replaces the account's master key by a new one. The next page shows the new secret, only that one
+// time.
+func (d *Dashboard) rotateMasterKey(v *forms.Visit) error {
 	old, err := d.findKey(v)
 	if err != nil {
 		return err
 	}
 	if old.Kind != accounts.KindMasterKey {
-		return storage.Invalid("dashboard.replaceKey", "invalid_parameter", "key", "the master key")
+		return storage.Invalid("dashboard.rotateMasterKey", "invalid_parameter", "key", "the master key")
 	}
 	secret, err := d.s.Accounts.RotateMasterKey(v.R.Context(), v.Caller, "")
 	if err != nil {
 		return err
 	}
-	showKey(v, accounts.APIJSONBin, secret)
+	redirectWithNewKey(v, accounts.APIJSONBin, secret)
 	return nil
 }
 

@@ -21,7 +21,7 @@ func (d *Dashboard) showLinks(v *forms.Visit) error {
 	recent.From = recent.To - sparkDays + 1
 	for _, l := range found {
 		row := linkRow{Link: l, URL: v.URL("/u/" + l.ID), Days: recent}
-		if row.Days.Days, err = d.linkDays(v, l, recent); err != nil {
+		if row.Days.Days, err = d.dailyClicks(v, l, recent); err != nil {
 			return err
 		}
 		page.Links = append(page.Links, row)
@@ -45,19 +45,19 @@ type linkRow struct {
 	Days chart.Range
 }
 
-// Short returns the URL of the short link without its scheme.
-func (l linkRow) Short() string { return withoutScheme(l.URL) }
+// ShortURLText returns the URL of the short link without its scheme.
+func (l linkRow) ShortURLText() string { return withoutScheme(l.URL) }
 
-// To returns the target URL without its scheme.
-func (l linkRow) To() string { return withoutScheme(l.Target) }
+// DestinationText returns the target URL without its scheme.
+func (l linkRow) DestinationText() string { return withoutScheme(l.Target) }
 
 func withoutScheme(url string) string {
 	_, rest, _ := strings.Cut(url, "://")
 	return rest
 }
 
-// linkDays returns the clicks on a short link in a range of days.
-func (d *Dashboard) linkDays(v *forms.Visit, l meta.Link, r chart.Range) (days []chart.Day, err error) {
+// dailyClicks returns the clicks on a short link in a range of days.
+func (d *Dashboard) dailyClicks(v *forms.Visit, l meta.Link, r chart.Range) (days []chart.Day, err error) {
 	if l.LastClick < int64(r.From)*dayMillis {
 		return nil, nil
 	}
@@ -81,12 +81,12 @@ type linkPage struct {
 	Ready             site.Ready
 }
 
-func (d *Dashboard) link(v *forms.Visit) error {
+func (d *Dashboard) showLink(v *forms.Visit) error {
 	l, err := d.s.Pastes.OwnLink(v.R.Context(), v.Caller, v.Params.ByName("id"))
 	if err != nil {
 		return err
 	}
-	shown := ofLink(v, l)
+	shown := linkItem(v, l)
 	card := site.Ready{Link: shown.Link, Facts: []string{"Anyone can follow it"}, Expires: l.Expires}
 	return v.Show("link", shown.Name, linkPage{shown, l.Target, l.Title, l.ID, card})
 }
@@ -96,7 +96,7 @@ func (d *Dashboard) changeDestination(v *forms.Visit) error {
 	return d.s.Redirect(v.R, v.Caller, v.Params.ByName("id"), v.Field("target"), v.Field("title"))
 }
 
-func (d *Dashboard) keepLink(v *forms.Visit) error {
+func (d *Dashboard) changeLinkExpiry(v *forms.Visit) error {
 	ctx, id := v.R.Context(), v.Params.ByName("id")
 	e, err := chosenExpiry(v, func() (int64, error) {
 		l, err := d.s.Pastes.OwnLink(ctx, v.Caller, id)

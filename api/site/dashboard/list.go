@@ -64,21 +64,21 @@ func (d *Dashboard) showFiles(v *forms.Visit) error {
 		if err != nil {
 			return err
 		}
-		page.Items = toItems(v, found, ofPaste)
+		page.Items = toItems(v, found, pasteItem)
 		page.setPaging(o, total)
 	case page.Kind == kindNote:
 		found, total, err := d.s.Notes.List(ctx, v.Caller, o)
 		if err != nil {
 			return err
 		}
-		page.Items = toItems(v, found, ofNote)
+		page.Items = toItems(v, found, noteItem)
 		page.setPaging(o, total)
 	case page.Kind == kindUpload && o.Sort == "" && o.Search == "":
 		found, err := d.s.Content.References(ctx, v.Caller, perPage, v.Field("cursor"))
 		if err != nil {
 			return err
 		}
-		page.Items, page.Cursor = toItems(v, found.Items, ofUpload), found.Next
+		page.Items, page.Cursor = toItems(v, found.Items, uploadItem), found.Next
 	default:
 		if err := d.fillMixedPage(v, o, &page); err != nil {
 			return err
@@ -91,7 +91,7 @@ func (d *Dashboard) showFiles(v *forms.Visit) error {
 // applies to the combined list of pastes, notes and uploads, and to searched or sorted lists of uploads.
 func (d *Dashboard) fillMixedPage(v *forms.Visit, o lists.Order, page *filesPage) error {
 	o.Page = min(o.Page, mixedPagesMax)
-	uploads, more, err := d.uploads(v)
+	uploads, more, err := d.listUploads(v)
 	if err != nil {
 		return err
 	}
@@ -100,18 +100,18 @@ func (d *Dashboard) fillMixedPage(v *forms.Visit, o lists.Order, page *filesPage
 	}
 	search := strings.ToLower(o.Search)
 	uploads = slices.DeleteFunc(uploads, func(t item) bool { return !strings.Contains(strings.ToLower(t.Name), search) })
-	slices.SortStableFunc(uploads, before(o.Sort))
+	slices.SortStableFunc(uploads, itemComparator(o.Sort))
 	kinds, total := [][]item{uploads}, len(uploads)
 	if page.Kind == kindUpload {
 		err = accounts.Require("dashboard.fillMixedPage", v.Caller, accounts.Spend)
 	} else {
 		page.Kind = ""
-		kinds, total, err = d.withPastes(v, o, uploads)
+		kinds, total, err = d.listsToMerge(v, o, uploads)
 	}
 	if err != nil {
 		return err
 	}
-	all := merge(kinds, before(o.Sort), o.Page*o.Limit)
+	all := mergeSorted(kinds, itemComparator(o.Sort), o.Page*o.Limit)
 	page.Items = all[min(len(all), (o.Page-1)*o.Limit):]
 	if page.setPaging(o, total); page.Next > mixedPagesMax {
 		page.Next, page.Deeper = 0, true
@@ -119,9 +119,9 @@ func (d *Dashboard) fillMixedPage(v *forms.Visit, o lists.Order, page *filesPage
 	return nil
 }
 
-// withPastes returns three lists for the caller to merge: the user's pastes, the user's notes, and the given uploads.
+// listsToMerge returns three lists for the caller to merge: the user's pastes, the user's notes, and the given uploads.
 // It reads pastes and notes from the first page through the requested one. total is the full count of all three.
-func (d *Dashboard) withPastes(v *forms.Visit, o lists.Order, uploads []item) (kinds [][]item, total int, err error) {
+func (d *Dashboard) listsToMerge(v *forms.Visit, o lists.Order, uploads []item) (kinds [][]item, total int, err error) {
 	o.Page, o.Limit = 1, o.Page*o.Limit
 	p, pasteCount, err := d.s.Pastes.List(v.R.Context(), v.Caller, o)
 	if err != nil {
@@ -131,11 +131,12 @@ func (d *Dashboard) withPastes(v *forms.Visit, o lists.Order, uploads []item) (k
 	if err != nil {
 		return nil, 0, err
 	}
-	return [][]item{toItems(v, p, ofPaste), toItems(v, n, ofNote), uploads}, pasteCount + noteCount + len(uploads), nil
+	return [][]item{toItems(v, p, pasteItem), toItems(v, n, noteItem), uploads}, pasteCount + noteCount + len(uploads), nil
 }
 
-// before returns the comparison function for a sort key (see [lists.Order.Sort]). In a tie the newest item is first.
-func before(sort string) func(a, b item) int {
+// itemComparator returns the comparison function for a sort key (see [lists.Order.Sort]). In a tie the newest item is
+// first.
+func itemComparator(sort string) func(a, b item) int {
 	return func(a, b item) int {
 		by := 0
 		switch sort {
@@ -152,9 +153,9 @@ func before(sort string) func(a, b item) int {
 	}
 }
 
-// merge merges sorted lists and returns the first n items. It never reorders a list, so the result for a
+// mergeSorted merges sorted lists and returns the first n items. It never reorders a list, so the result for a
 // smaller n is a prefix of the result for a larger n. Paging therefore neither repeats nor skips an item.
-func merge(sorted [][]item, compare func(a, b item) int, n int) (all []item) {
+func mergeSorted(sorted [][]item, compare func(a, b item) int, n int) (all []item) {
 	for len(all) < n {
 		first := -1
 		for i, list := range sorted {

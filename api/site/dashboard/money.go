@@ -31,12 +31,12 @@ type price struct {
 	Cents [3]int64 // the price for each period in extensionDays
 }
 
-// Words returns the label for a kind of ledger entry.
-func (moneyPage) Words(kind string) string {
+// EntryLabel returns the label for a kind of ledger entry.
+func (moneyPage) EntryLabel(kind string) string {
 	return map[string]string{"deposit": "Deposit", "upload_payment": "Upload", "cid_extension": "Kept longer"}[kind]
 }
 
-func (d *Dashboard) showMoney(v *forms.Visit) error {
+func (d *Dashboard) showBalance(v *forms.Visit) error {
 	ctx := v.R.Context()
 	balance, err := d.s.Accounts.Balance(ctx, v.Caller)
 	if err != nil {
@@ -46,7 +46,7 @@ func (d *Dashboard) showMoney(v *forms.Visit) error {
 	if err != nil {
 		return err
 	}
-	page := moneyPage{Balance: balance, Entries: entries.Items, Cursor: entries.Next, Prices: d.prices()}
+	page := moneyPage{Balance: balance, Entries: entries.Items, Cursor: entries.Next, Prices: d.samplePrices()}
 	months, more, err := d.s.Accounts.Months(ctx, v.Caller, monthsBefore, movementsMax)
 	if err != nil {
 		return err
@@ -57,8 +57,8 @@ func (d *Dashboard) showMoney(v *forms.Visit) error {
 	return v.Show("money", "Billing", page)
 }
 
-// prices returns what uploads of some sizes cost. It returns nil if they are free.
-func (d *Dashboard) prices() (all []price) {
+// samplePrices returns what uploads of some sizes cost. It returns nil if they are free.
+func (d *Dashboard) samplePrices() (all []price) {
 	if d.s.Settings().PriceCentsPerGiB == 0 {
 		return nil
 	}

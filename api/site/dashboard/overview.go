@@ -55,18 +55,18 @@ func (d *Dashboard) showOverview(v *forms.Visit) error {
 	}
 	page := overviewPage{Stored: a.UsedBytes, Quota: a.QuotaBytes, Money: v.Caller.May(accounts.Spend), ManagesKeys: v.Caller.ManagesKeys(a.ID)}
 	page.Quota = cmp.Or(page.Quota, d.s.Settings().QuotaBytes)
-	if page.Old, err = d.oldBytes(v); err != nil {
+	if page.Old, err = d.oldVersionBytes(v); err != nil {
 		return err
 	}
-	fresh, err := d.gather(v, lists.Order{Limit: latestMax})
+	fresh, err := d.listPastesAndLinks(v, lists.Order{Limit: latestMax})
 	if err != nil {
 		return err
 	}
-	soon, err := d.gather(v, lists.Order{Limit: expiringCounted, Sort: "expires_at"})
+	soon, err := d.listPastesAndLinks(v, lists.Order{Limit: expiringCounted, Sort: "expires_at"})
 	if err != nil {
 		return err
 	}
-	uploads, more, err := d.uploads(v)
+	uploads, more, err := d.listUploads(v)
 	if err != nil {
 		return err
 	}
@@ -79,8 +79,8 @@ func (d *Dashboard) showOverview(v *forms.Visit) error {
 		}
 		fresh.items, fresh.totals[kindBin] = append(fresh.items, found...), len(found)
 	}
-	page.Latest = newest(fresh.items, latestMax)
-	page.Expiring = expiring(soon.items, v.Now+weekMillis)
+	page.Latest = newestItems(fresh.items, latestMax)
+	page.Expiring = itemsExpiringBy(soon.items, v.Now+weekMillis)
 	page.ExpiringTotal, page.CountMore, page.ExpiringMore = len(page.Expiring), more, more
 	byKind := map[string]int{}
 	for _, t := range page.Expiring {
@@ -90,10 +90,10 @@ func (d *Dashboard) showOverview(v *forms.Visit) error {
 		page.ExpiringMore = page.ExpiringMore || n == expiringCounted && soon.totals[kind] > n
 	}
 	page.Expiring = page.Expiring[:min(expiringMax, len(page.Expiring))]
-	page.Count, page.Kept, page.Links = counted(fresh.totals)
+	page.Count, page.Kept, page.Links = summarizeCounts(fresh.totals)
 	if page.Money {
 		page.Balance = a.BalanceCents
-		if page.Spent, page.SpentMore, err = d.spent(v); err != nil {
+		if page.Spent, page.SpentMore, err = d.spentThisMonth(v); err != nil {
 			return err
 		}
 	}
@@ -113,8 +113,8 @@ func (d *Dashboard) showOverview(v *forms.Visit) error {
 	return v.Show("overview", "Dashboard", page)
 }
 
-// oldBytes returns the size of all old versions in the account's buckets.
-func (d *Dashboard) oldBytes(v *forms.Visit) (n int64, err error) {
+// oldVersionBytes returns the size of all old versions in the account's buckets.
+func (d *Dashboard) oldVersionBytes(v *forms.Visit) (n int64, err error) {
 	if !v.Caller.May(accounts.UseBuckets) {
 		return 0, nil
 	}
@@ -125,9 +125,9 @@ func (d *Dashboard) oldBytes(v *forms.Visit) (n int64, err error) {
 	return n, err
 }
 
-// spent returns what the account has spent this month, in cents. The result `more` is true if the
+// spentThisMonth returns what the account has spent this month, in cents. The result `more` is true if the
 // sum is incomplete, because the month has more than movementsMax ledger entries.
-func (d *Dashboard) spent(v *forms.Visit) (cents int64, more bool, err error) {
+func (d *Dashboard) spentThisMonth(v *forms.Visit) (cents int64, more bool, err error) {
 	months, more, err := d.s.Accounts.Months(v.R.Context(), v.Caller, 0, movementsMax)
 	if len(months) > 0 {
 		cents = months[0].Spent
@@ -135,8 +135,8 @@ func (d *Dashboard) spent(v *forms.Visit) (cents int64, more bool, err error) {
 	return cents, more, err
 }
 
-// counted returns the number of all items, a summary such as "3 pastes, 1 link", and the number of links.
-func counted(totals map[string]int) (all int64, words string, links int) {
+// summarizeCounts returns the number of all items, a summary such as "3 pastes, 1 link", and the number of links.
+func summarizeCounts(totals map[string]int) (all int64, words string, links int) {
 	var parts []string
 	totals[kindPaste] += totals[kindNote] // the pages call notes "pastes", too
 	for _, kind := range []struct{ name, one, many string }{
@@ -144,7 +144,7 @@ func counted(totals map[string]int) (all int64, words string, links int) {
 	} {
 		if n := totals[kind.name]; n > 0 {
 			all += int64(n)
-			parts = append(parts, site.Plural(int64(n), kind.one, kind.many))
+			parts = append(parts, site.Pluralize(int64(n), kind.one, kind.many))
 		}
 	}
 	return all, strings.Join(parts, ", "), totals[kindLink]
@@ -163,7 +163,7 @@ func (d *Dashboard) sumClicks(v *forms.Visit) (r chart.Range, sum int64, err err
 		days[i].Day = r.From + int32(i)
 	}
 	for _, l := range links {
-		clicked, err := d.linkDays(v, l, r)
+		clicked, err := d.dailyClicks(v, l, r)
 		if err != nil {
 			return r, 0, err
 		}

@@ -29,7 +29,7 @@ func (d *Dashboard) createFolder(v *forms.Visit) error {
 	if name == "" {
 		return storage.Invalid("dashboard.createFolder", "invalid_parameter", "name", "a name without a slash at its end")
 	}
-	bucket, key := v.Params.ByName("name"), folderOf(v)+name+"/"
+	bucket, key := v.Params.ByName("name"), requestedFolder(v)+name+"/"
 	v.Next = folderPath(bucketPath(bucket), key)
 	return explainNameError(d.storePlaceholder(v, bucket, key))
 }
@@ -71,8 +71,8 @@ func decodedName(encoded string) string {
 	return encoded
 }
 
-// picked returns the names of the files and folders whose checkboxes are ticked.
-func picked(v *forms.Visit) []string {
+// checkedNames returns the names of the files and folders whose checkboxes are ticked.
+func checkedNames(v *forms.Visit) []string {
 	names := slices.Clone(v.Fields("pick"))
 	for i, encoded := range names {
 		names[i] = decodedName(encoded)
@@ -80,33 +80,33 @@ func picked(v *forms.Visit) []string {
 	return names
 }
 
-// selected returns the files that are ticked, and those in ticked folders.
-func (d *Dashboard) selected(v *forms.Visit, limit int) (all []objects.Object, more bool, err error) {
-	names := picked(v)
+// selectedFiles returns the files that are ticked, and those in ticked folders.
+func (d *Dashboard) selectedFiles(v *forms.Visit, limit int) (all []objects.Object, more bool, err error) {
+	names := checkedNames(v)
 	if len(names) == 0 || len(names) > pickedMax {
-		return nil, false, &storage.Error{Op: "dashboard.selected", Kind: storage.KindInvalid, Text: "Select between 1 and " + site.Count(pickedMax) + " files or folders"}
+		return nil, false, &storage.Error{Op: "dashboard.selectedFiles", Kind: storage.KindInvalid, Text: "Select between 1 and " + site.FormatCount(pickedMax) + " files or folders"}
 	}
 	return d.s.Objects.Selected(v.R.Context(), v.Caller, v.Params.ByName("name"), names, limit)
 }
 
 // deleteSelected deletes the ticked files and folders. In a bucket with versioning, it only adds delete markers.
 func (d *Dashboard) deleteSelected(v *forms.Visit) error {
-	if err := d.unshareFolders(v, picked(v)); err != nil {
+	if err := d.unshareFolders(v, checkedNames(v)); err != nil {
 		return err
 	}
 	for deleted := 0; deleted < deletedMax; {
 		n, more, err := d.deleteBatch(v)
 		if deleted += n; err != nil || !more {
-			return cmp.Or(partly("deleted", deleted, err), d.keepSharedFolders(v, picked(v)))
+			return cmp.Or(partialFailureError("deleted", deleted, err), d.keepSharedFolders(v, checkedNames(v)))
 		}
 	}
-	return &storage.Error{Op: "dashboard.deleteSelected", Kind: storage.KindTooLarge, Text: fmt.Sprintf("%s files were deleted, and there are more: delete again", site.Count(deletedMax))}
+	return &storage.Error{Op: "dashboard.deleteSelected", Kind: storage.KindTooLarge, Text: fmt.Sprintf("%s files were deleted, and there are more: delete again", site.FormatCount(deletedMax))}
 }
 
 // deleteBatch deletes the first of the selected files. It returns how many it deleted, also after an error.
 func (d *Dashboard) deleteBatch(v *forms.Visit) (deleted int, more bool, err error) {
 	const batchSize = 1000
-	found, more, err := d.selected(v, batchSize)
+	found, more, err := d.selectedFiles(v, batchSize)
 	if err != nil {
 		return 0, false, err
 	}
@@ -119,33 +119,33 @@ func (d *Dashboard) deleteBatch(v *forms.Visit) (deleted int, more bool, err err
 		if r.Err == nil {
 			deleted++
 		} else if err == nil {
-			err = about(r.Key, r.Err)
+			err = prefixError(r.Key, r.Err)
 		}
 	}
 	return deleted, more, err
 }
 
-// partly returns the error of an operation that failed after it had handled `done` files. Its kind is always
-// KindConflict, because pages report some other kinds as having changed nothing.
-func partly(verb string, done int, err error) error {
+// partialFailureError returns the error of an operation that failed after it had handled `done` files. Its kind is
+// always KindConflict, because pages report some other kinds as having changed nothing.
+func partialFailureError(verb string, done int, err error) error {
 	if err == nil || done == 0 {
 		return err
 	}
-	_, cause := forms.Explain(err)
-	text := fmt.Sprintf("Only some files were %s (%s). The others failed: %s", verb, site.Count(int64(done)), cause)
-	return &storage.Error{Op: "dashboard.partly", Kind: storage.KindConflict, Text: text, Err: err}
+	_, cause := forms.ExplainError(err)
+	text := fmt.Sprintf("Only some files were %s (%s). The others failed: %s", verb, site.FormatCount(int64(done)), cause)
+	return &storage.Error{Op: "dashboard.partialFailureError", Kind: storage.KindConflict, Text: text, Err: err}
 }
 
 // moveSelected moves the ticked files and folders to the destination in the form field "to".
 func (d *Dashboard) moveSelected(v *forms.Visit) error {
-	found, more, err := d.selected(v, objects.MovedMax)
+	found, more, err := d.selectedFiles(v, objects.MovedMax)
 	if err != nil {
 		return err
 	}
 	if more {
-		return invalidMove(fmt.Sprintf("A move is limited to %s files: select fewer, or use an S3 client", site.Count(objects.MovedMax)))
+		return invalidMoveError(fmt.Sprintf("A move is limited to %s files: select fewer, or use an S3 client", site.FormatCount(objects.MovedMax)))
 	}
-	targets, err := destinations(picked(v), strings.TrimPrefix(v.Field("to"), "/"))
+	targets, err := planMove(checkedNames(v), strings.TrimPrefix(v.Field("to"), "/"))
 	if err != nil {
 		return err
 	}
@@ -165,24 +165,24 @@ func (d *Dashboard) moveSelected(v *forms.Visit) error {
 		return err
 	}
 	moved, err := d.s.Objects.Move(v.R.Context(), v.Caller, found, rename)
-	return cmp.Or(partly("moved", moved, err), d.keepSharedFolders(v, names))
+	return cmp.Or(partialFailureError("moved", moved, err), d.keepSharedFolders(v, names))
 }
 
-// destinations maps the names that a move changes to their new names. A destination `to` that is empty or ends with
+// planMove maps the names that a move changes to their new names. A destination `to` that is empty or ends with
 // a slash is a folder. Any other destination is the new name of a single file or folder.
-func destinations(names []string, to string) (map[string]string, error) {
+func planMove(names []string, to string) (map[string]string, error) {
 	intoFolder := to == "" || strings.HasSuffix(to, "/")
 	if !intoFolder && len(names) > 1 {
-		return nil, invalidMove("To move several items, end the name of the destination folder with a slash")
+		return nil, invalidMoveError("To move several items, end the name of the destination folder with a slash")
 	}
-	if err := checkPrefix("to", to); err != nil {
+	if err := checkPrefixLength("to", to); err != nil {
 		return nil, err
 	}
 	targets := map[string]string{}
 	for _, name := range names {
 		target, isFolder := to, strings.HasSuffix(name, "/")
 		if intoFolder {
-			target += lastName(name)
+			target += baseName(name)
 		} else if isFolder {
 			target += "/"
 		}
@@ -190,19 +190,19 @@ func destinations(names []string, to string) (map[string]string, error) {
 			continue
 		}
 		if isFolder && strings.HasPrefix(target, name) {
-			return nil, invalidMove("A folder can't be moved into itself")
+			return nil, invalidMoveError("A folder can't be moved into itself")
 		}
 		targets[name] = target
 	}
 	return targets, nil
 }
 
-func invalidMove(text string) error {
-	return &storage.Error{Op: "dashboard.invalidMove", Kind: storage.KindInvalid, Text: text}
+func invalidMoveError(text string) error {
+	return &storage.Error{Op: "dashboard.invalidMoveError", Kind: storage.KindInvalid, Text: text}
 }
 
-// lastName returns the name of a file or folder without the folders that contain it. The name of a folder keeps
+// baseName returns the name of a file or folder without the folders that contain it. The name of a folder keeps
 // its slash.
-func lastName(key string) string {
+func baseName(key string) string {
 	return key[strings.LastIndexByte(strings.TrimSuffix(key, "/"), '/')+1:]
 }

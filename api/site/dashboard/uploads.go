@@ -22,11 +22,11 @@ type uploadPage struct {
 	Prices []price // nil: nothing costs anything here
 }
 
-func (d *Dashboard) newUpload(v *forms.Visit) error {
-	if err := accounts.Require("dashboard.newUpload", v.Caller, accounts.Spend); err != nil {
+func (d *Dashboard) showUploadForm(v *forms.Visit) error {
+	if err := accounts.Require("dashboard.showUploadForm", v.Caller, accounts.Spend); err != nil {
 		return err
 	}
-	return v.Show("upload", "Upload a large file", uploadPage{Max: d.s.Settings().MaxUploadBytes, Days: extensionDays, Prices: d.prices()})
+	return v.Show("upload", "Upload a large file", uploadPage{Max: d.s.Settings().MaxUploadBytes, Days: extensionDays, Prices: d.samplePrices()})
 }
 
 // storeUpload stores the file of a form as a paid upload. The request comes from the upload page,
@@ -62,9 +62,9 @@ func (d *Dashboard) storeUpload(v *forms.Visit) error {
 // idempotency key, so that a retry after a lost response is not charged again.
 func readUpload(r *http.Request) (u content.Upload, file *fields.Field, err error) {
 	const op = "dashboard.readUpload"
-	parts, err := fields.Multipart(r.Body, r.Header.Get("Content-Type"))
+	parts, err := fields.NewMultipartReader(r.Body, r.Header.Get("Content-Type"))
 	if err != nil {
-		return u, nil, fields.Fault(err)
+		return u, nil, fields.ClientError(err)
 	}
 	u.ContentLength = -1
 	for {
@@ -73,7 +73,7 @@ func readUpload(r *http.Request) (u content.Upload, file *fields.Field, err erro
 		case err == io.EOF: //nolint:errorlint // never wrapped
 			return u, nil, storage.Invalid(op, "invalid_parameter", "file", "a file")
 		case err != nil:
-			return u, nil, fields.Fault(err)
+			return u, nil, fields.ClientError(err)
 		case f.Filename != "" && u.Days == 0:
 			return u, nil, storage.Invalid(op, "invalid_parameter", "days", "sent before the file")
 		case f.Filename != "":
@@ -91,8 +91,8 @@ func readUploadOption(f *fields.Field, u *content.Upload) error {
 	if err != nil {
 		return err
 	}
-	if fields.Protects(f.Name, text) {
-		return fields.UnsupportedProtection(f.Name)
+	if fields.RequestsProtection(f.Name, text) {
+		return fields.UnsupportedProtectionError(f.Name)
 	}
 	n, wrong := strconv.ParseInt(text, 10, 64)
 	switch f.Name {

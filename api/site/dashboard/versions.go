@@ -33,14 +33,16 @@ type version struct {
 	Locked         bool
 }
 
-// Pick returns the object key, percent-encoded for use as a form value.
-func (v version) Pick() string { return encodedName(v.Key) }
+// FormValue returns the object key, percent-encoded for use as a form value.
+func (v version) FormValue() string { return encodedName(v.Key) }
 
-// Final reports whether the version's object lock is in compliance mode, in which nobody can end the lock early.
-func (v version) Final() bool { return v.Traits.Lock.Mode == meta.LockCompliance }
+// IsComplianceLocked reports whether the version's object lock is in compliance mode, in which nobody can end the lock
+// early.
+func (v version) IsComplianceLocked() bool { return v.Traits.Lock.Mode == meta.LockCompliance }
 
-// Day returns the day on which the lock ends, in the format of an HTML date input. It returns "" without a lock.
-func (v version) Day() string {
+// LockEndDate returns the day on which the lock ends, in the format of an HTML date input. It returns "" without a
+// lock.
+func (v version) LockEndDate() string {
 	if v.Traits.Lock.Mode == meta.LockNone {
 		return ""
 	}
@@ -60,7 +62,7 @@ func (d *Dashboard) showVersions(v *forms.Visit) error {
 	if page.File == "" {
 		list.Prefix, list.Delimiter = v.Field("folder"), "/"
 	}
-	if err := cmp.Or(checkPrefix("file", page.File), checkPrefix("folder", list.Prefix)); err != nil {
+	if err := cmp.Or(checkPrefixLength("file", page.File), checkPrefixLength("folder", list.Prefix)); err != nil {
 		return err
 	}
 	found, err := d.s.Objects.Versions(ctx, v.Caller, list)
@@ -68,7 +70,7 @@ func (d *Dashboard) showVersions(v *forms.Visit) error {
 		return err
 	}
 	folder := list.Prefix[:strings.LastIndexByte(list.Prefix, '/')+1]
-	page.folderView = folderViewOf(v, versionsPath(b.Name), b.Name, folder, found.Prefixes)
+	page.folderView = newFolderView(v, versionsPath(b.Name), b.Name, folder, found.Prefixes)
 	for i, o := range found.Versions {
 		if page.File != "" && o.Key != page.File { // another file, whose name only begins with page.File
 			found.More = false
@@ -90,11 +92,11 @@ func (d *Dashboard) showVersions(v *forms.Visit) error {
 	return v.Show("versions", "Old versions", page)
 }
 
-// versionOf returns the bucket, key and version id of the object version that the submitted form refers to.
-func versionOf(v *forms.Visit) (objects.Name, error) {
+// versionFromForm returns the bucket, key and version id of the object version that the submitted form refers to.
+func versionFromForm(v *forms.Visit) (objects.Name, error) {
 	n := objects.Name{Bucket: v.Params.ByName("name"), Key: decodedName(v.Field("key")), Version: v.Field("version")}
 	if !meta.IsVersionID(n.Version) {
-		return n, storage.Invalid("dashboard.versionOf", "invalid_parameter", "version", "the id of a version")
+		return n, storage.Invalid("dashboard.versionFromForm", "invalid_parameter", "version", "the id of a version")
 	}
 	return n, nil
 }
@@ -103,7 +105,7 @@ func versionOf(v *forms.Visit) (objects.Name, error) {
 // because the current version would be lost.
 func (d *Dashboard) restoreVersion(v *forms.Visit) error {
 	ctx := v.R.Context()
-	n, err := versionOf(v)
+	n, err := versionFromForm(v)
 	if err != nil {
 		return err
 	}
@@ -152,7 +154,7 @@ const markersMax = 1000
 
 // eraseVersion deletes a version for good.
 func (d *Dashboard) eraseVersion(v *forms.Visit) error {
-	n, err := versionOf(v)
+	n, err := versionFromForm(v)
 	if err == nil {
 		_, err = d.s.Objects.Delete(v.R.Context(), v.Caller, n, objects.Condition{})
 	}
@@ -161,7 +163,7 @@ func (d *Dashboard) eraseVersion(v *forms.Visit) error {
 
 // lockVersion sets an S3 object lock on a version. The lock lasts through the date in the form field "until" (UTC).
 func (d *Dashboard) lockVersion(v *forms.Visit) error {
-	n, err := versionOf(v)
+	n, err := versionFromForm(v)
 	if err != nil {
 		return err
 	}
@@ -177,17 +179,17 @@ func (d *Dashboard) lockVersion(v *forms.Visit) error {
 	return err
 }
 
-func (d *Dashboard) keepVersions(v *forms.Visit) error {
+func (d *Dashboard) enableVersioning(v *forms.Visit) error {
 	return d.s.Objects.SetVersioning(v.R.Context(), v.Caller, v.Params.ByName("name"), true)
 }
 
-func (d *Dashboard) dropVersions(v *forms.Visit) error {
+func (d *Dashboard) suspendVersioning(v *forms.Visit) error {
 	return d.s.Objects.SetVersioning(v.R.Context(), v.Caller, v.Params.ByName("name"), false)
 }
 
-// allowLocks turns on object lock for a bucket. If it is on already, allowLocks does nothing. Turning
+// enableObjectLock turns on object lock for a bucket. If it is on already, enableObjectLock does nothing. Turning
 // it on again would erase a default retention that a client has set since the page was shown.
-func (d *Dashboard) allowLocks(v *forms.Visit) error {
+func (d *Dashboard) enableObjectLock(v *forms.Visit) error {
 	b, err := d.s.Objects.Bucket(v.R.Context(), v.Caller, v.Params.ByName("name"))
 	if err != nil || b.Lock.On {
 		return err

@@ -52,7 +52,7 @@ func (d *Dashboard) zipSelected(v *forms.Visit) error {
 	}
 	defer release()
 	v.Next = ""
-	name := cmp.Or(strings.Trim(lastName(folderOf(v)), "/"), v.Params.ByName("name")) + ".zip"
+	name := cmp.Or(strings.Trim(baseName(requestedFolder(v)), "/"), v.Params.ByName("name")) + ".zip"
 	h := v.W.Header()
 	h.Set("Content-Type", "application/zip")
 	h.Set("Content-Disposition", mime.FormatMediaType("attachment", map[string]string{"filename": name}))
@@ -72,11 +72,11 @@ func (d *Dashboard) planZip(v *forms.Visit) ([]zipEntry, error) {
 		return nil, err
 	}
 	defer release()
-	found, more, err := d.selected(v, zipFilesMax)
+	found, more, err := d.selectedFiles(v, zipFilesMax)
 	if err != nil {
 		return nil, err
 	}
-	folder, size, levels := folderOf(v), int64(0), 0
+	folder, size, levels := requestedFolder(v), int64(0), 0
 	for _, o := range found {
 		size += o.Size
 		levels += strings.Count(strings.TrimPrefix(o.Key, folder), "/")
@@ -84,15 +84,15 @@ func (d *Dashboard) planZip(v *forms.Visit) ([]zipEntry, error) {
 	if more || size > zipBytesMax || levels > zipLevelsMax {
 		return nil, &storage.Error{Op: op, Kind: storage.KindTooLarge, Text: fmt.Sprintf(
 			"A ZIP file is limited to %s files, %s, and %s folder levels in all paths together: select fewer files",
-			site.Count(zipFilesMax), site.Size(zipBytesMax), site.Count(zipLevelsMax))}
+			site.FormatCount(zipFilesMax), site.FormatSize(zipBytesMax), site.FormatCount(zipLevelsMax))}
 	}
 	names, entries := portable.New(), make([]zipEntry, 0, len(found))
 	for _, o := range found {
 		wish := strings.TrimPrefix(o.Key, folder)
 		if inner, isFolder := strings.CutSuffix(wish, "/"); isFolder {
-			entries = append(entries, zipEntry{o.Key, names.Folder(inner)})
+			entries = append(entries, zipEntry{o.Key, names.AllocateFolder(inner)})
 		} else if wish != "" { // "" is the placeholder of the page's own folder
-			entries = append(entries, zipEntry{o.Key, names.File(savedName(wish, o.Header.ContentEncoding))})
+			entries = append(entries, zipEntry{o.Key, names.AllocateFile(downloadName(wish, o.Header.ContentEncoding))})
 		}
 	}
 	return entries, nil

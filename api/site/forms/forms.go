@@ -86,7 +86,7 @@ func New(o Options, pages []Page) *Handler {
 	for _, p := range pages {
 		if p.Show != nil {
 			h.router.Handle(http.MethodGet, p.Pattern, web.NoBody, func(w http.ResponseWriter, r *http.Request, params httprouter.Params) error {
-				return h.enter(h.NewVisit(w, r, params), p.Show)
+				return h.serveWithLogin(h.NewVisit(w, r, params), p.Show)
 			})
 		}
 		var methods []string
@@ -98,7 +98,7 @@ func New(o Options, pages []Page) *Handler {
 		}
 		for _, method := range methods {
 			h.router.Handle(method, p.Pattern, p.bodyLimit(), func(w http.ResponseWriter, r *http.Request, params httprouter.Params) error {
-				return h.receive(h.NewVisit(w, r, params), p)
+				return h.handleSubmit(h.NewVisit(w, r, params), p)
 			})
 		}
 	}
@@ -114,8 +114,8 @@ func (h *Handler) BodyLimits() map[web.Route]web.BodyLimit { return h.router.Bod
 // ServeHTTP answers a request for a page.
 func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) { h.router.ServeHTTP(w, r) }
 
-// enter identifies the visitor and calls handle, or redirects to the login page.
-func (h *Handler) enter(v *Visit, handle func(*Visit) error) error {
+// serveWithLogin identifies the visitor and calls handle, or redirects to the login page.
+func (h *Handler) serveWithLogin(v *Visit, handle func(*Visit) error) error {
 	login, err := h.o.Enter(v)
 	if err != nil {
 		return err
@@ -133,44 +133,44 @@ func (h *Handler) NewVisit(w http.ResponseWriter, r *http.Request, p httprouter.
 	return v
 }
 
-// receive handles a submitted form. If the form fails and its page can't be shown again, for example because
-// there is no Raft leader, receive responds with an error page that repeats all input.
-func (h *Handler) receive(v *Visit, p Page) error {
-	if !v.At.IsOwn(v.R) {
-		return &storage.Error{Op: "forms.receive", Kind: storage.KindForbidden, Text: site.CrossSite}
+// handleSubmit handles a submitted form. If the form fails and its page can't be shown again, for example because
+// there is no Raft leader, handleSubmit responds with an error page that repeats all input.
+func (h *Handler) handleSubmit(v *Visit, p Page) error {
+	if !v.At.IsSameOrigin(v.R) {
+		return &storage.Error{Op: "forms.handleSubmit", Kind: storage.KindForbidden, Text: site.CrossSite}
 	}
 	if p.Post != nil {
-		return h.enter(v, p.Post)
+		return h.serveWithLogin(v, p.Post)
 	}
 	login, err := h.o.Enter(v)
-	if p.Files != nil && !isTyped(v.R) {
+	if p.Files != nil && !isURLEncodedPost(v.R) {
 		switch {
 		case err != nil:
 			return err
 		case login != "":
-			return &storage.Error{Op: "forms.receive", Kind: storage.KindUnauthenticated}
+			return &storage.Error{Op: "forms.handleSubmit", Kind: storage.KindUnauthenticated}
 		}
-		return h.carryOut(v, p, p.Files)
+		return h.runAction(v, p, p.Files)
 	}
-	release, readErr := h.read(v, p, login != "")
+	release, readErr := h.readForm(v, p, login != "")
 	defer release()
 	switch {
-	case err == nil && login != "" && (readErr != nil || !site.IsTyped(v.typed)):
+	case err == nil && login != "" && (readErr != nil || !site.HasVisibleInput(v.typed)):
 		return site.Redirect(v.W, http.StatusSeeOther, v.Path(login))
 	case err == nil && login != "":
-		err = &storage.Error{Op: "forms.receive", Kind: storage.KindUnauthenticated}
+		err = &storage.Error{Op: "forms.handleSubmit", Kind: storage.KindUnauthenticated}
 	case err == nil && readErr == nil:
-		err = h.carryOut(v, p, p.Do[v.Field("do")])
+		err = h.runAction(v, p, p.Do[v.Field("do")])
 	}
 	if err == nil || readErr != nil {
 		return cmp.Or(err, readErr)
 	}
 	web.RecordOf(v.R).Err = err
-	return h.showProblem(v, err, site.Problem{Typed: v.typed, Login: login})
+	return h.showError(v, err, site.Problem{Typed: v.typed, Login: login})
 }
 
-// read reads the fields of a form. If the sender is not logged in (`anonymous`), the limit is always formMax.
-func (h *Handler) read(v *Visit, p Page, anonymous bool) (release func(), err error) {
+// readForm reads the fields of a form. If the sender is not logged in (`anonymous`), the limit is always formMax.
+func (h *Handler) readForm(v *Visit, p Page, anonymous bool) (release func(), err error) {
 	limit := int64(formMax)
 	reserve := func(int64) (func(), error) { return func() {}, nil }
 	if p.Max != nil && !anonymous {
@@ -183,7 +183,7 @@ func (h *Handler) read(v *Visit, p Page, anonymous bool) (release func(), err er
 	}
 	fields, err := url.ParseQuery(string(body))
 	if err != nil {
-		return release, storage.Invalid("forms.read", "invalid_body", "form", "a form as browsers send it")
+		return release, storage.Invalid("forms.readForm", "invalid_body", "form", "a form as browsers send it")
 	}
 	maps.Copy(v.fields, fields)
 	for pair := range strings.SplitSeq(string(body), "&") { // in the order of the page
@@ -197,21 +197,22 @@ func (h *Handler) read(v *Visit, p Page, anonymous bool) (release func(), err er
 	return release, nil
 }
 
-// isTyped reports whether a request is a POST of a URL-encoded form, which is how browsers send forms without files.
-func isTyped(r *http.Request) bool {
+// isURLEncodedPost reports whether a request is a POST of a URL-encoded form, which is how browsers send forms without
+// files.
+func isURLEncodedPost(r *http.Request) bool {
 	return r.Method == http.MethodPost && strings.HasPrefix(r.Header.Get("Content-Type"), "application/x-www-form-urlencoded")
 }
 
 // WantsJSON reports whether a request accepts application/json. That marks it as sent by the page's script.
 func WantsJSON(r *http.Request) bool {
-	return slices.ContainsFunc(web.Accepted(r.Header), func(m web.MediaRange) bool { return m.Type == "application/json" })
+	return slices.ContainsFunc(web.ParseAccept(r.Header), func(m web.MediaRange) bool { return m.Type == "application/json" })
 }
 
-// carryOut runs a form's handler, `do`. On success it redirects, so that a reload does not resubmit the form. If
-// the handler rejects the form, carryOut shows the page again with the error.
-func (h *Handler) carryOut(v *Visit, p Page, do func(*Visit) error) error {
+// runAction runs a form's handler, `do`. On success it redirects, so that a reload does not resubmit the form. If
+// the handler rejects the form, runAction shows the page again with the error.
+func (h *Handler) runAction(v *Visit, p Page, do func(*Visit) error) error {
 	if do == nil {
-		return storage.Invalid("forms.carryOut", "invalid_parameter", "do", "a form of this page")
+		return storage.Invalid("forms.runAction", "invalid_parameter", "do", "a form of this page")
 	}
 	here := v.R.URL.Path
 	if v.R.URL.RawQuery != "" {
@@ -222,7 +223,7 @@ func (h *Handler) carryOut(v *Visit, p Page, do func(*Visit) error) error {
 		if WantsJSON(v.R) {
 			return err
 		}
-		v.status, v.Wrong = Refusal(err)
+		v.status, v.Wrong = ExplainFormError(err)
 		web.RecordOf(v.R).Err = err
 		if v.status >= http.StatusInternalServerError && v.status != http.StatusServiceUnavailable || p.Show(v) != nil {
 			return err
@@ -243,7 +244,7 @@ func (h *Handler) carryOut(v *Visit, p Page, do func(*Visit) error) error {
 // refused before it was read, for example by a rate limit, the error page repeats the input.
 func (h *Handler) WriteError(w http.ResponseWriter, r *http.Request, err error) {
 	if WantsJSON(r) {
-		status, message := Refusal(err)
+		status, message := ExplainFormError(err)
 		w.Header().Set("Cache-Control", "no-store")
 		if status == http.StatusTooManyRequests || status == http.StatusServiceUnavailable {
 			web.SetRetryAfter(w.Header(), err)
@@ -252,29 +253,29 @@ func (h *Handler) WriteError(w http.ResponseWriter, r *http.Request, err error) 
 		return
 	}
 	v := h.NewVisit(w, r, nil)
-	if isTyped(r) && v.At.IsOwn(r) {
-		release, _ := h.read(v, Page{}, true) // on failure, the page is shown without the input
+	if isURLEncodedPost(r) && v.At.IsSameOrigin(r) {
+		release, _ := h.readForm(v, Page{}, true) // on failure, the page is shown without the input
 		defer release()
 	}
 	_, _ = h.o.Enter(v) // on failure, the page is shown without the user's name
-	if h.showProblem(v, err, site.Problem{Typed: v.typed}) != nil {
+	if h.showError(v, err, site.Problem{Typed: v.typed}) != nil {
 		w.WriteHeader(http.StatusInternalServerError)
 	}
 }
 
-// ShowProblem responds with the error page for a form that the caller has read itself.
-func (h *Handler) ShowProblem(w http.ResponseWriter, r *http.Request, err error, p site.Problem) error {
+// ShowError responds with the error page for a form that the caller has read itself.
+func (h *Handler) ShowError(w http.ResponseWriter, r *http.Request, err error, p site.Problem) error {
 	web.RecordOf(r).Err = err
 	v := h.NewVisit(w, r, nil)
 	_, _ = h.o.Enter(v) // on failure, the page is shown without the user's name
-	return h.showProblem(v, err, p)
+	return h.showError(v, err, p)
 }
 
-func (h *Handler) showProblem(v *Visit, err error, p site.Problem) error {
-	p.Status, p.Message = Explain(err)
+func (h *Handler) showError(v *Visit, err error, p site.Problem) error {
+	p.Status, p.Message = ExplainError(err)
 	switch {
 	case v.R.Method == http.MethodPost:
-		p.Status, p.Message = Refusal(err)
+		p.Status, p.Message = ExplainFormError(err)
 	case storage.KindOf(err) == storage.KindUnavailable:
 		p.Message += ". Try again soon"
 	}
@@ -285,7 +286,7 @@ func (h *Handler) showProblem(v *Visit, err error, p site.Problem) error {
 	if p.Status == http.StatusTooManyRequests || p.Status == http.StatusServiceUnavailable {
 		web.SetRetryAfter(v.W.Header(), err)
 	}
-	return h.o.Pages.ShowProblem(v.W, v.R, v.Site, p, err)
+	return h.o.Pages.ShowError(v.W, v.R, v.Site, p, err)
 }
 
 // Visit holds the state of one HTTP request for a web page. It is passed to the page's handlers.
@@ -318,26 +319,26 @@ func (v *Visit) Field(name string) string { return v.fields.Get(name) }
 // Fields returns all submitted values of a form field. A group of checkboxes can have several.
 func (v *Visit) Fields(name string) []string { return v.fields[name] }
 
-// Or returns the value with which a template prefills the form field `name`. That is the visitor's input if the
+// FieldOr returns the value with which a template prefills the form field `name`. That is the visitor's input if the
 // form was just rejected, and the default `text` otherwise. A page can have several forms, so `do` identifies
 // the form by its actions: the values of its submit buttons, separated by spaces.
-func (v *Visit) Or(do, name, text string) string {
-	if !v.refused(do) {
+func (v *Visit) FieldOr(do, name, text string) string {
+	if !v.wasRejected(do) {
 		return text
 	}
 	return v.Field(name)
 }
 
-// refused reports whether the submitted form was rejected and its action, the field "do", is one of the
+// wasRejected reports whether the submitted form was rejected and its action, the field "do", is one of the
 // space-separated actions in the argument.
-func (v *Visit) refused(do string) bool {
+func (v *Visit) wasRejected(do string) bool {
 	return v.Wrong != "" && slices.Contains(strings.Fields(do), v.Field("do"))
 }
 
-// Ticked reports whether a template should show a checkbox as checked. It returns the submitted state if the
-// form was just rejected, and the default `otherwise` if not. `do` identifies the form, as in [Visit.Or].
-func (v *Visit) Ticked(do, name string, otherwise bool) bool {
-	if !v.refused(do) {
+// IsChecked reports whether a template should show a checkbox as checked. It returns the submitted state if the
+// form was just rejected, and the default `otherwise` if not. `do` identifies the form, as in [Visit.FieldOr].
+func (v *Visit) IsChecked(do, name string, otherwise bool) bool {
+	if !v.wasRejected(do) {
 		return otherwise
 	}
 	return v.Field(name) != ""
@@ -349,19 +350,19 @@ type Option struct {
 	Chosen       bool
 }
 
-// Options returns the entries of an HTML select element. `all` has pairs of a value and a label. If the form was
-// just rejected, the submitted entry is preselected. `do` identifies the form, as in [Visit.Or].
-func (v *Visit) Options(do, name string, all ...string) []Option {
+// SelectOptions returns the entries of an HTML select element. `all` has pairs of a value and a label. If the form was
+// just rejected, the submitted entry is preselected. `do` identifies the form, as in [Visit.FieldOr].
+func (v *Visit) SelectOptions(do, name string, all ...string) []Option {
 	var options []Option
 	for pair := range slices.Chunk(all, 2) {
-		options = append(options, Option{pair[0], pair[1], v.refused(do) && v.Field(name) == pair[0]})
+		options = append(options, Option{pair[0], pair[1], v.wasRejected(do) && v.Field(name) == pair[0]})
 	}
 	return options
 }
 
-// With returns the page's own URL with one query parameter changed. It drops the paging parameters "page" and
+// URLWithParam returns the page's own URL with one query parameter changed. It drops the paging parameters "page" and
 // "cursor", unless it sets one of them.
-func (v *Visit) With(name string, value any) string {
+func (v *Visit) URLWithParam(name string, value any) string {
 	query := v.R.URL.Query()
 	query.Del("page")
 	query.Del("cursor")
@@ -369,26 +370,26 @@ func (v *Visit) With(name string, value any) string {
 	return v.Path(v.R.URL.Path) + "?" + query.Encode()
 }
 
-// Number returns a field as an integer. For an empty field it returns the default `otherwise`.
-func (v *Visit) Number(name string, otherwise int64) (int64, error) {
+// IntField returns a field as an integer. For an empty field it returns the default `otherwise`.
+func (v *Visit) IntField(name string, otherwise int64) (int64, error) {
 	text := strings.TrimSpace(v.Field(name))
 	if text == "" {
 		return otherwise, nil
 	}
 	n, err := strconv.ParseInt(text, 10, 64)
 	if err != nil {
-		return 0, storage.Invalid("forms.Number", "invalid_parameter", name, "a whole number")
+		return 0, storage.Invalid("forms.IntField", "invalid_parameter", name, "a whole number")
 	}
 	return n, nil
 }
 
-// Cents parses a form field that holds a dollar amount, such as 12.50, and returns the amount in cents.
-func (v *Visit) Cents(name string) (int64, error) {
+// CentsField parses a form field that holds a dollar amount, such as 12.50, and returns the amount in cents.
+func (v *Visit) CentsField(name string) (int64, error) {
 	const digits = 2
 	whole, part, _ := strings.Cut(strings.TrimPrefix(strings.TrimSpace(v.Field(name)), "$"), ".")
 	n, err := strconv.ParseInt(whole+part+strings.Repeat("0", max(0, digits-len(part))), 10, 64)
 	if err != nil || len(part) > digits || strings.ContainsAny(part, "+-") {
-		return 0, storage.Invalid("forms.Cents", "invalid_parameter", name, "an amount such as 12.50")
+		return 0, storage.Invalid("forms.CentsField", "invalid_parameter", name, "an amount such as 12.50")
 	}
 	return n, nil
 }
@@ -400,8 +401,8 @@ type view struct {
 	Body any
 }
 
-// Spends reports whether the logged-in user has permission to spend the account's balance.
-func (v view) Spends() bool { return v.Caller.May(accounts.Spend) }
+// CanSpend reports whether the logged-in user has permission to spend the account's balance.
+func (v view) CanSpend() bool { return v.Caller.May(accounts.Spend) }
 
 // Show responds with a page.
 func (v *Visit) Show(name, title string, body any) error { return v.show(name, title, body, false) }
@@ -465,33 +466,34 @@ var messages = web.Messages{Codes: map[string]string{
 	storage.KindFull:            "There is not enough space for this",
 }}
 
-// Refusal returns the HTTP status and the user-facing message for a form that failed with err. After a temporary
-// failure, the message also states whether the form may have taken effect.
-func Refusal(err error) (status int, message string) {
-	status, message = Explain(err)
+// ExplainFormError returns the HTTP status and the user-facing message for a form that failed with err. After a
+// temporary failure, the message also states whether the form may have taken effect.
+func ExplainFormError(err error) (status int, message string) {
+	status, message = ExplainError(err)
 	if storage.KindOf(err) == storage.KindUnavailable {
 		message += ". Nothing was changed: try again soon"
 	}
 	return status, message
 }
 
-// Explain returns the HTTP status and the user-facing message for an error. It hides the details of internal errors.
-func Explain(err error) (status int, message string) {
+// ExplainError returns the HTTP status and the user-facing message for an error. It hides the details of internal
+// errors.
+func ExplainError(err error) (status int, message string) {
 	if errors.Is(err, web.ErrMethodNotAllowed) {
 		return http.StatusMethodNotAllowed, "This page has no such form"
 	}
 	e, ok := errors.AsType[*storage.Error](err)
-	if status = web.StatusOf(err); !ok || status == http.StatusInternalServerError {
+	if status = web.StatusForError(err); !ok || status == http.StatusInternalServerError {
 		return http.StatusInternalServerError, "The node has written the cause to its log"
 	}
 	if status == http.StatusUnauthorized {
 		status = http.StatusForbidden // 401 needs WWW-Authenticate, but pages take credentials from a form
 	}
 	if maximum, _ := e.Details["max_bytes"].(int64); maximum > 0 && e.Kind == storage.KindTooLarge {
-		return status, "Too large: " + site.Size(maximum) + " is the limit"
+		return status, "Too large: " + site.FormatSize(maximum) + " is the limit"
 	}
 	if want, _ := e.Details[e.Field].(string); e.Field != "" && want != "" && e.Text == "" {
 		return status, strings.ReplaceAll(e.Field, "_", " ") + " must be " + want
 	}
-	return status, cmp.Or(messages.Of(e), http.StatusText(status))
+	return status, cmp.Or(messages.MessageFor(e), http.StatusText(status))
 }

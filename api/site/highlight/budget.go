@@ -13,7 +13,7 @@ const (
 	budgetMax  = 16 << 20        // total original size of the texts being rendered or sent
 	budgetEach = 8 << 20         // bytes for one account or client address
 	budgetFree = 64 << 10        // texts up to this size need no reservation
-	budgetWait = 5 * time.Second // how long Take waits for memory
+	budgetWait = 5 * time.Second // how long Reserve waits for memory
 )
 
 // Budget is the memory budget for texts that are being rendered as HTML and sent.
@@ -22,11 +22,11 @@ type Budget struct{ bytes *fairshare.Pool }
 // NewBudget returns a Budget with all of its memory free.
 func NewBudget() *Budget { return &Budget{fairshare.New(budgetMax, budgetEach)} }
 
-// Take reserves memory for a text of size bytes. The caller must call release when the response is
+// Reserve reserves memory for a text of size bytes. The caller must call release when the response is
 // sent. If no memory becomes free within 5 s, the error is KindUnavailable (overloaded).
-func (r *Budget) Take(ctx context.Context, size int64) (release func(), err error) {
+func (r *Budget) Reserve(ctx context.Context, size int64) (release func(), err error) {
 	if size <= budgetFree {
 		return func() {}, nil
 	}
-	return r.bytes.Take(ctx, "highlight.Take", size, budgetWait)
+	return r.bytes.Take(ctx, "highlight.Reserve", size, budgetWait)
 }

@@ -14,7 +14,7 @@ func TestBudget(t *testing.T) {
 	budget := NewBudget()
 	var held []func()
 	for range budgetMax / large {
-		release, err := budget.Take(t.Context(), large)
+		release, err := budget.Reserve(t.Context(), large)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -22,14 +22,14 @@ func TestBudget(t *testing.T) {
 	}
 	gone, cancel := context.WithCancel(t.Context())
 	cancel() // Take does not wait
-	if _, err := budget.Take(gone, large); storage.KindOf(err) != storage.KindUnavailable || storage.CodeOf(err) != "overloaded" {
+	if _, err := budget.Reserve(gone, large); storage.KindOf(err) != storage.KindUnavailable || storage.CodeOf(err) != "overloaded" {
 		t.Errorf("one more large text: %v", err)
 	}
-	if _, err := budget.Take(gone, budgetFree); err != nil {
+	if _, err := budget.Reserve(gone, budgetFree); err != nil {
 		t.Errorf("a small text: %v", err)
 	}
 	held[0]()
-	if _, err := budget.Take(t.Context(), large); err != nil {
+	if _, err := budget.Reserve(t.Context(), large); err != nil {
 		t.Errorf("a large text once there is room: %v", err)
 	}
 }

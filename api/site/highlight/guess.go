@@ -1,9 +1,9 @@
 package highlight
 
-// Guess returns the language of a text. It uses hint and the first bytes of the text. The result
+// GuessLanguage returns the language of a text. It uses hint and the first bytes of the text. The result
 // is a valid Hint.Language, or "" for plain text.
-func Guess(hint Hint, text []byte) string {
-	lexer := lexerOf(hint, string(text[:min(len(text), languageHeadBytes)]))
+func GuessLanguage(hint Hint, text []byte) string {
+	lexer := chooseLexer(hint, string(text[:min(len(text), languageHeadBytes)]))
 	if lexer == nil {
 		return ""
 	}

@@ -64,19 +64,19 @@ type Listing struct {
 	Numbered bool // each line is a row with its number
 }
 
-// Digits returns how many digits the largest line number has.
-func (l Listing) Digits() int { return len(strconv.FormatInt(l.Lines, 10)) }
+// LineNumberDigits returns how many digits the largest line number has.
+func (l Listing) LineNumberDigits() int { return len(strconv.FormatInt(l.Lines, 10)) }
 
-// List renders a text in the colours of its language, which it detects from hint and text. The text
-// must have been normalized by [Text].
-func (h *Highlighter) List(ctx context.Context, text string, hint Hint) Listing {
+// RenderListing renders a text in the colours of its language, which it detects from hint and text. The text
+// must have been normalized by [NormalizeText].
+func (h *Highlighter) RenderListing(ctx context.Context, text string, hint Hint) Listing {
 	l := Listing{Lines: int64(strings.Count(strings.TrimSuffix(text, "\n"), "\n")) + 1}
 	l.Numbered = l.Lines <= LinesMax
 	tokens := plainTokens(text)
 	if l.Numbered && len(text) <= BytesMax {
-		if lexer := lexerOf(hint, text); lexer != nil {
+		if lexer := chooseLexer(hint, text); lexer != nil {
 			l.Language = lexer.Config().Name
-			coloured := colourable(text)
+			coloured := highlightablePrefix(text)
 			tokens = h.tokenize(ctx, lexer, coloured)
 			if rest := text[len(coloured):]; rest != "" {
 				tokens = append(tokens, plainTokens(rest)...)
@@ -87,8 +87,9 @@ func (h *Highlighter) List(ctx context.Context, text string, hint Hint) Listing 
 	return l
 }
 
-// colourable returns the prefix of text that gets syntax highlighting: as many whole lines as the size limits allow.
-func colourable(text string) string {
+// highlightablePrefix returns the prefix of text that gets syntax highlighting: as many whole lines as the size limits
+// allow.
+func highlightablePrefix(text string) string {
 	end := 0
 	for line := range strings.Lines(text) {
 		if len(line) > lineMax || end+len(line) > colourMax {
@@ -99,10 +100,10 @@ func colourable(text string) string {
 	return text[:end]
 }
 
-// Block renders a code block inside a document (such as Markdown), without line numbers. It colours
+// RenderBlock renders a code block inside a document (such as Markdown), without line numbers. It colours
 // at most `limit` tokens. It must be called inside [Highlighter.RunWithBudget]. The result `coloured` is
 // the number of coloured tokens, which is 0 if there is no lexer for the language.
-func Block(ctx context.Context, language, code string, limit int) (block template.HTML, coloured int) {
+func RenderBlock(ctx context.Context, language, code string, limit int) (block template.HTML, coloured int) {
 	tokens := plainTokens(code)
 	if lexer := lexers.Get(language); language != "" && lexer != nil && limit > 0 {
 		tokens = lex(ctx, lexer, code, limit)
@@ -111,9 +112,9 @@ func Block(ctx context.Context, language, code string, limit int) (block templat
 	return renderRows(tokens, false), coloured
 }
 
-// Text normalizes raw bytes for display. It removes a byte order mark, and turns all line ends into \n, as browsers
-// and lexers do. A character that is cut off at the end is dropped, and other invalid bytes become U+FFFD.
-func Text(raw []byte) string {
+// NormalizeText normalizes raw bytes for display. It removes a byte order mark, and turns all line ends into \n, as
+// browsers and lexers do. A character that is cut off at the end is dropped, and other invalid bytes become U+FFFD.
+func NormalizeText(raw []byte) string {
 	raw = bytes.TrimPrefix(raw, []byte("\uFEFF"))
 	text := strings.ToValidUTF8(string(raw), "\uFFFD")
 	if cut := len(raw); cut > 0 && !utf8.Valid(raw) {

@@ -81,7 +81,7 @@ func TestCleanText(t *testing.T) {
 	for in, want := range map[string]string{
 		"a\r\nb\rc\n": "a\nb\nc\n", "": "", "a\xe2\x82": "a", "\xffa": "\uFFFDa", "a\x00b": "a\uFFFDb", "ü": "ü", "\uFEFF# a": "# a",
 	} {
-		if got := Text([]byte(in)); got != want {
+		if got := NormalizeText([]byte(in)); got != want {
 			t.Errorf("%q: %q, want %q", in, got, want)
 		}
 	}
@@ -104,11 +104,11 @@ func TestColoursAreBoundedBySize(t *testing.T) {
 		"only long ones": {long, 0},
 		"a long text":    {strings.Repeat(line, colourMax/len(line)+100), colourMax / len(line) * len(line)},
 	} {
-		if got := colourable(c.text); len(got) != c.coloured {
+		if got := highlightablePrefix(c.text); len(got) != c.coloured {
 			t.Errorf("%s: %d bytes have colours, want %d", name, len(got), c.coloured)
 		}
-		l := h.List(t.Context(), c.text, Hint{Language: "go"})
-		if again := h.List(t.Context(), c.text, Hint{Language: "go"}); again.Code != l.Code {
+		l := h.RenderListing(t.Context(), c.text, Hint{Language: "go"})
+		if again := h.RenderListing(t.Context(), c.text, Hint{Language: "go"}); again.Code != l.Code {
 			t.Errorf("%s: two pages differ", name)
 		}
 	}
@@ -117,7 +117,7 @@ func TestColoursAreBoundedBySize(t *testing.T) {
 // Characters that turn the direction of a text are visible, and copied with it.
 func TestDirectionsAreVisible(t *testing.T) {
 	t.Parallel()
-	l := New(TimeMax).List(t.Context(), "if admin \u202e { // “é”\u2066", Hint{Language: "go"})
+	l := New(TimeMax).RenderListing(t.Context(), "if admin \u202e { // “é”\u2066", Hint{Language: "go"})
 	for _, want := range []string{"<span class=\"turn\" title=\"U+202E\">\u202e</span>", "“é”", "<span class=\"turn\" title=\"U+2066\">\u2066</span>"} {
 		if !strings.Contains(string(l.Code), want) {
 			t.Errorf("%s lacks %s", l.Code, want)

@@ -53,18 +53,18 @@ type Hint struct {
 	MediaType string
 }
 
-// lexerOf returns the lexer for a text, or nil for plain text. It decides by the first of these
+// chooseLexer returns the lexer for a text, or nil for plain text. It decides by the first of these
 // that is known: the language in hint, the name and extension, the media type, the content.
-func lexerOf(hint Hint, text string) chroma.Lexer {
+func chooseLexer(hint Hint, text string) chroma.Lexer {
 	if hint.Language != "" {
-		return known([]string{hint.Language})
+		return firstKnownLexer([]string{hint.Language})
 	}
 	head := []byte(text[:min(len(text), languageHeadBytes)])
 	for _, find := range []func() chroma.Lexer{
-		func() chroma.Lexer { return known(languagesByFilename(hint.Filename)) },
-		func() chroma.Lexer { return byExtension(hint.Extension, head) },
-		func() chroma.Lexer { return byType(hint.MediaType) },
-		func() chroma.Lexer { return byContent(head) },
+		func() chroma.Lexer { return firstKnownLexer(languagesByFilename(hint.Filename)) },
+		func() chroma.Lexer { return lexerByExtension(hint.Extension, head) },
+		func() chroma.Lexer { return lexerByMediaType(hint.MediaType) },
+		func() chroma.Lexer { return lexerByContent(head) },
 	} {
 		if lexer := find(); lexer != nil {
 			return lexer
@@ -73,8 +73,8 @@ func lexerOf(hint Hint, text string) chroma.Lexer {
 	return nil
 }
 
-// known returns the lexer of the first language that has one, or nil.
-func known(languages []string) chroma.Lexer {
+// firstKnownLexer returns the lexer of the first language that has one, or nil.
+func firstKnownLexer(languages []string) chroma.Lexer {
 	for _, language := range languages {
 		if lexer := lexers.Get(language); lexer != nil && lexer != lexers.Fallback && lexer.Config().Name != "plaintext" {
 			return lexer
@@ -83,13 +83,13 @@ func known(languages []string) chroma.Lexer {
 	return nil
 }
 
-// byExtension returns the lexer for an extension. If several languages share the extension, the content decides. It
-// ignores the extensions of plain text, since text that is pasted without a name gets such an extension by default.
-func byExtension(extension string, head []byte) chroma.Lexer {
+// lexerByExtension returns the lexer for an extension. If several languages share the extension, the content decides.
+// It ignores the extensions of plain text, since text that is pasted without a name gets such an extension by default.
+func lexerByExtension(extension string, head []byte) chroma.Lexer {
 	if slices.Contains([]string{"", "txt", "text", "log"}, extension) {
 		return nil
 	}
-	candidates := slices.DeleteFunc(slices.Clone(languagesByExtension(extension)), func(language string) bool { return known([]string{language}) == nil })
+	candidates := slices.DeleteFunc(slices.Clone(languagesByExtension(extension)), func(language string) bool { return firstKnownLexer([]string{language}) == nil })
 	if len(candidates) > 1 {
 		if told := languagesByPatterns(extension, head); len(told) > 0 {
 			candidates = told
@@ -99,27 +99,27 @@ func byExtension(extension string, head []byte) chroma.Lexer {
 	if lexer != nil && (len(candidates) == 0 || slices.Contains(candidates, lexer.Config().Name)) {
 		candidates = []string{lexer.Config().Name} // the most common language with the extension
 	}
-	return known(candidates)
+	return firstKnownLexer(candidates)
 }
 
-func byType(mediaType string) chroma.Lexer {
+func lexerByMediaType(mediaType string) chroma.Lexer {
 	if mediaType == "" || mediaType == "text/plain" || mediaType == "application/octet-stream" {
 		return nil
 	}
 	return lexers.MatchMimeType(mediaType)
 }
 
-// byContent returns the lexer for content without a known name or type. It first looks for a
+// lexerByContent returns the lexer for content without a known name or type. It first looks for a
 // shebang or an editor's modeline.
-func byContent(head []byte) chroma.Lexer {
+func lexerByContent(head []byte) chroma.Lexer {
 	for _, strategy := range []func([]byte) []string{languagesByShebang, languagesByModeline} {
-		if lexer := known(strategy(head)); lexer != nil {
+		if lexer := firstKnownLexer(strategy(head)); lexer != nil {
 			return lexer
 		}
 	}
 	for _, signature := range signatures {
 		if signature.pattern.Match(head) {
-			return known([]string{signature.language})
+			return firstKnownLexer([]string{signature.language})
 		}
 	}
 	return nil

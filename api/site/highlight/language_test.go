@@ -56,7 +56,7 @@ func TestLanguage(t *testing.T) {
 		{"a.[", "", "", "", ""},
 	} {
 		got := ""
-		if lexer := lexerOf(Hint{Filename: c.name, Extension: c.extension, MediaType: c.mediaType}, c.text); lexer != nil {
+		if lexer := chooseLexer(Hint{Filename: c.name, Extension: c.extension, MediaType: c.mediaType}, c.text); lexer != nil {
 			got = lexer.Config().Name
 		}
 		if got != c.want {
@@ -70,7 +70,7 @@ func TestNamedLanguage(t *testing.T) {
 	t.Parallel()
 	for name, want := range map[string]string{"php": "PHP", "C++": "C++", "javascript": "JavaScript", "plaintext": "", "no-such": ""} {
 		got := ""
-		if lexer := lexerOf(Hint{Language: name, Filename: "a.go"}, "package main\n"); lexer != nil {
+		if lexer := chooseLexer(Hint{Language: name, Filename: "a.go"}, "package main\n"); lexer != nil {
 			got = lexer.Config().Name
 		}
 		if got != want {

@@ -14,9 +14,9 @@ import (
 // lexer does not understand a text, the text is not necessarily wrong.
 var uncoloured = []chroma.TokenType{chroma.Text, chroma.TextWhitespace, chroma.Name, chroma.Other, chroma.Error, chroma.None}
 
-// classOf returns the short class name of a token type, or the class name of its category if the
+// cssClass returns the short class name of a token type, or the class name of its category if the
 // type has none. It returns "" for types without colour.
-func classOf(t chroma.TokenType) string {
+func cssClass(t chroma.TokenType) string {
 	if slices.Contains(uncoloured, t) {
 		return ""
 	}
@@ -47,7 +47,7 @@ func renderRows(tokens []chroma.Token, numbered bool) template.HTML {
 	open()
 	pending := false // a line has ended and the next has not begun. No line begins after the last line end
 	for _, token := range tokens {
-		class := classOf(token.Type)
+		class := cssClass(token.Type)
 		for part := range strings.SplitAfterSeq(token.Value, "\n") {
 			if part == "" {
 				continue
@@ -61,17 +61,17 @@ func renderRows(tokens []chroma.Token, numbered bool) template.HTML {
 		}
 	}
 	shut()
-	return template.HTML(showDirections(b.String())) //nolint:gosec // every token went through writeToken, which escapes
+	return template.HTML(revealBidiControls(b.String())) //nolint:gosec // every token went through writeToken, which escapes
 }
 
-// directionsMax is how many bidirectional control characters showDirections marks up in one text.
+// directionsMax is how many bidirectional control characters revealBidiControls marks up in one text.
 // Without a limit, a text made only of such characters would produce a huge page.
 const directionsMax = 10_000
 
-// showDirections exposes Unicode's invisible bidirectional control characters, which can make code look
+// revealBidiControls exposes Unicode's invisible bidirectional control characters, which can make code look
 // different from what a compiler reads. It wraps each in a span, whose style shows the code point and
 // confines the character's effect. After directionsMax such characters, it replaces the rest by U+FFFD.
-func showDirections(rows string) string {
+func revealBidiControls(rows string) string {
 	const first = '\xe2' // the first UTF-8 byte of each of these characters
 	var b strings.Builder
 	marked := 0

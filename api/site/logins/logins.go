@@ -49,7 +49,7 @@ type Pages struct {
 
 // New returns the handler of the paths for which IsPage is true.
 func New(s *node.Service, afterUser, afterOperator After) *Pages {
-	parsed, err := site.Parse(files, "", nil)
+	parsed, err := site.ParseTemplates(files, "", nil)
 	if err != nil {
 		panic(err) // the templates are part of the program
 	}
@@ -58,9 +58,9 @@ func New(s *node.Service, afterUser, afterOperator After) *Pages {
 		accounts.ToConnect: func(string) string { return site.DashboardPath + "/keys#saved" },
 	}}
 	p.Router = web.NewRouter("logins", p.WriteError, func(w http.ResponseWriter, _ *http.Request, _ []string) { w.WriteHeader(http.StatusNoContent) })
-	p.Handle(http.MethodGet, userPath, web.NoBody, p.login(accounts.AsUser))
-	p.Handle(http.MethodGet, operatorPath, web.NoBody, p.login(accounts.AsOperator))
-	p.Handle(http.MethodPost, connectPath, web.NoBody, p.connect)
+	p.Handle(http.MethodGet, userPath, web.NoBody, p.loginHandler(accounts.AsUser))
+	p.Handle(http.MethodGet, operatorPath, web.NoBody, p.loginHandler(accounts.AsOperator))
+	p.Handle(http.MethodPost, connectPath, web.NoBody, p.startLinkingIdentity)
 	p.Handle(http.MethodGet, callbackPath, web.NoBody, p.finishLogin)
 	return p
 }
@@ -68,19 +68,19 @@ func New(s *node.Service, afterUser, afterOperator After) *Pages {
 // IsPage reports whether a path belongs to this package.
 func IsPage(path string) bool { return path == userPath || strings.HasPrefix(path, userPath+"/") }
 
-func (p *Pages) address(r *http.Request) site.Address {
-	return site.AddressOf(r, p.s.Config(), p.s.Config().PasteBaseURL, p.s.Settings().PasteWizard.BaseURL)
+func (p *Pages) siteAddress(r *http.Request) site.Address {
+	return site.BaseAddress(r, p.s.Config(), p.s.Config().PasteBaseURL, p.s.Settings().PasteWizard.BaseURL)
 }
 
-// login returns the handler that redirects to the provider. Login pages reach it by a link. A form would
+// loginHandler returns the handler that redirects to the provider. Login pages reach it by a link. A form would
 // not work: browsers apply the CSP directive form-action 'self' also to the redirect to the provider.
-func (p *Pages) login(purpose accounts.Purpose) web.Handler {
+func (p *Pages) loginHandler(purpose accounts.Purpose) web.Handler {
 	return func(w http.ResponseWriter, r *http.Request, _ httprouter.Params) error {
-		query, base := r.URL.Query(), p.address(r).Base
+		query, base := r.URL.Query(), p.siteAddress(r).Base
 		// If the request came in under another host name, redirect to the site's configured address first.
 		// The provider returns the browser to that address, so the login's state cookie must be set there.
 		// The parameter "moved" prevents a redirect loop behind a proxy that rewrites the Host header.
-		if here := site.AddressOf(r, p.s.Config()).Base; !strings.HasPrefix(base+"/", here+"/") && !query.Has("moved") {
+		if here := site.BaseAddress(r, p.s.Config()).Base; !strings.HasPrefix(base+"/", here+"/") && !query.Has("moved") {
 			query.Set("moved", "1")
 			return site.Redirect(w, http.StatusSeeOther, base+r.URL.Path+"?"+query.Encode())
 		}
@@ -88,40 +88,40 @@ func (p *Pages) login(purpose accounts.Purpose) web.Handler {
 		if len(to) > toMax {
 			to = p.after[purpose]("")
 		}
-		location, err := p.begin(w, r, accounts.Caller{}, purpose, to)
+		location, err := p.beginLogin(w, r, accounts.Caller{}, purpose, to)
 		if err != nil {
-			return p.refuse(w, r, accounts.Ticket{Purpose: purpose, To: to}, err)
+			return p.showLoginError(w, r, accounts.Ticket{Purpose: purpose, To: to}, err)
 		}
 		return site.Redirect(w, http.StatusSeeOther, location)
 	}
 }
 
-// connect starts linking the user's account to an identity at the provider. The account page sends
+// startLinkingIdentity starts linking the user's account to an identity at the provider. The account page sends
 // it as a form, not a link, so that other sites can't trigger it.
-func (p *Pages) connect(w http.ResponseWriter, r *http.Request, _ httprouter.Params) error {
-	if !p.address(r).IsOwn(r) {
-		return &storage.Error{Op: "logins.connect", Kind: storage.KindForbidden, Text: site.CrossSite}
+func (p *Pages) startLinkingIdentity(w http.ResponseWriter, r *http.Request, _ httprouter.Params) error {
+	if !p.siteAddress(r).IsSameOrigin(r) {
+		return &storage.Error{Op: "logins.startLinkingIdentity", Kind: storage.KindForbidden, Text: site.CrossSite}
 	}
-	c, err := p.logins.User(r.Context(), r)
+	c, err := p.logins.CurrentUser(r.Context(), r)
 	if err != nil {
 		return err
 	}
-	location, err := p.begin(w, r, c, accounts.ToConnect, p.after[accounts.ToConnect](""))
+	location, err := p.beginLogin(w, r, c, accounts.ToConnect, p.after[accounts.ToConnect](""))
 	if err != nil {
-		return p.refuse(w, r, accounts.Ticket{Purpose: accounts.ToConnect}, err)
+		return p.showLoginError(w, r, accounts.Ticket{Purpose: accounts.ToConnect}, err)
 	}
-	return p.redirectByPage(w, r, p.logins.Visitor(c), "On to "+p.s.Accounts.ProviderName(accounts.ToConnect), location)
+	return p.redirectWithRefresh(w, r, p.logins.HeaderInfo(c), "On to "+p.s.Accounts.ProviderName(accounts.ToConnect), location)
 }
 
-// begin stores the state of a new login (its ticket) in a cookie, and returns the provider's login URL.
-func (p *Pages) begin(w http.ResponseWriter, r *http.Request, c accounts.Caller, purpose accounts.Purpose, to string) (location string, err error) {
-	at := p.address(r)
+// beginLogin stores the state of a new login (its ticket) in a cookie, and returns the provider's login URL.
+func (p *Pages) beginLogin(w http.ResponseWriter, r *http.Request, c accounts.Caller, purpose accounts.Purpose, to string) (location string, err error) {
+	at := p.siteAddress(r)
 	if at.Untrusted {
-		return "", &storage.Error{Op: "logins.begin", Kind: storage.KindForbidden, Code: codePlainHTTP}
+		return "", &storage.Error{Op: "logins.beginLogin", Kind: storage.KindForbidden, Code: codePlainHTTP}
 	}
 	ticket, location, err := p.s.Accounts.BeginLogin(r.Context(), c, purpose, to, at.Base+callbackPath)
 	if err == nil {
-		site.SetTicket(w, ticket)
+		site.SetTicketCookie(w, ticket)
 	}
 	return location, err
 }
@@ -135,48 +135,48 @@ func (p *Pages) finishLogin(w http.ResponseWriter, r *http.Request, _ httprouter
 	if err != nil {
 		return err
 	}
-	site.SetTicket(w, "")
+	site.SetTicketCookie(w, "")
 	var c accounts.Caller
 	if t.Purpose == accounts.ToConnect {
-		if c, err = p.logins.User(ctx, r); err != nil {
-			return p.refuse(w, r, t, err)
+		if c, err = p.logins.CurrentUser(ctx, r); err != nil {
+			return p.showLoginError(w, r, t, err)
 		}
 	}
 	cookie, who, err := p.s.Accounts.FinishLogin(ctx, c, t, query)
 	if err != nil {
 		if t.Purpose == accounts.AsOperator && storage.CodeOf(err) == accounts.CodeRoleMissing {
-			site.SetOperatorLogin(w, "", 0)
+			site.SetOperatorCookie(w, "", 0)
 		}
-		return p.refuse(w, r, t, err)
+		return p.showLoginError(w, r, t, err)
 	}
-	next := p.address(r).Prefix + t.To
+	next := p.siteAddress(r).Prefix + t.To
 	switch t.Purpose {
 	case accounts.AsOperator:
 		p.s.RecordLogin(ctx, who)
-		site.SetOperatorLogin(w, cookie, accounts.OperatorLife)
-		return p.redirectByPage(w, r, site.OperatorVisitor(0, accounts.OperatorLife.Milliseconds()), "You are logged in", next)
+		site.SetOperatorCookie(w, cookie, accounts.OperatorLife)
+		return p.redirectWithRefresh(w, r, site.OperatorHeaderInfo(0, accounts.OperatorLife.Milliseconds()), "You are logged in", next)
 	case accounts.AsUser:
-		site.SetLogin(w, cookie)
+		site.SetLoginCookie(w, cookie)
 	case accounts.ToConnect: // the user keeps the current session
 	}
 	return site.Redirect(w, http.StatusSeeOther, next)
 }
 
-// redirectByPage sends the browser to a URL by a page with a Refresh header instead of a redirect. The
+// redirectWithRefresh sends the browser to a URL by a page with a Refresh header instead of a redirect. The
 // browser treats that as a new navigation that starts on this site. So the CSP directive
 // form-action does not block it, and the browser sends the operator's SameSite=Strict cookie.
-func (p *Pages) redirectByPage(w http.ResponseWriter, r *http.Request, visitor site.Visitor, title, location string) error {
+func (p *Pages) redirectWithRefresh(w http.ResponseWriter, r *http.Request, visitor site.Visitor, title, location string) error {
 	w.Header().Set("Refresh", "0; url="+location)
-	return p.pages.Show(w, r, site.Page{Site: p.site(r, visitor), Name: "onward", Title: title, Body: struct{ Title, Location string }{title, location}})
+	return p.pages.Show(w, r, site.Page{Site: p.siteData(r, visitor), Name: "onward", Title: title, Body: struct{ Title, Location string }{title, location}})
 }
 
-func (p *Pages) site(r *http.Request, visitor site.Visitor) site.Site {
-	return site.Site{Base: p.address(r).Base, Now: p.s.Now(), Contact: p.s.Settings().Contact, Visitor: visitor}
+func (p *Pages) siteData(r *http.Request, visitor site.Visitor) site.Site {
+	return site.Site{Base: p.siteAddress(r).Base, Now: p.s.Now(), Contact: p.s.Settings().Contact, Visitor: visitor}
 }
 
 // WriteError responds with the page of an error.
 func (p *Pages) WriteError(w http.ResponseWriter, r *http.Request, err error) {
-	if p.refuse(w, r, accounts.Ticket{}, err) != nil {
+	if p.showLoginError(w, r, accounts.Ticket{}, err) != nil {
 		w.WriteHeader(http.StatusInternalServerError)
 	}
 }
@@ -188,9 +188,9 @@ type refusedPage struct {
 	RequestID     string
 }
 
-func (p *Pages) refuse(w http.ResponseWriter, r *http.Request, t accounts.Ticket, err error) error {
+func (p *Pages) showLoginError(w http.ResponseWriter, r *http.Request, t accounts.Ticket, err error) error {
 	web.RecordOf(r).Err = err
-	frame := p.site(r, p.logins.Visitor(accounts.Caller{}))
+	frame := p.siteData(r, p.logins.HeaderInfo(accounts.Caller{}))
 	back, backFor := "/login", "Back to the login"
 	switch t.Purpose {
 	case accounts.AsOperator:
@@ -202,7 +202,7 @@ func (p *Pages) refuse(w http.ResponseWriter, r *http.Request, t accounts.Ticket
 	if t.To != "" {
 		back += "?" + url.Values{"to": {t.To}}.Encode()
 	}
-	status, message := explain(err, t.Purpose, cmp.Or(frame.Visitor.Provider, "The provider"))
+	status, message := explainLoginError(err, t.Purpose, cmp.Or(frame.Visitor.Provider, "The provider"))
 	if status == http.StatusTooManyRequests || status == http.StatusServiceUnavailable {
 		web.SetRetryAfter(w.Header(), err)
 	}

@@ -34,9 +34,9 @@ var messages = map[string]string{
 	codePlainHTTP:      "Browsers keep no login by plain HTTP. Open this site by HTTPS, or on the machine that it runs on",
 }
 
-// explain returns the status and the message for an error of a login.
-func explain(err error, purpose accounts.Purpose, provider string) (status int, message string) {
-	status, message = forms.Explain(err)
+// explainLoginError returns the status and the message for an error of a login.
+func explainLoginError(err error, purpose accounts.Purpose, provider string) (status int, message string) {
+	status, message = forms.ExplainError(err)
 	own, known := messages[storage.CodeOf(err)]
 	if !known {
 		return status, message

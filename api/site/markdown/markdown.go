@@ -68,7 +68,7 @@ func prosePolicy() *bluemonday.Policy {
 	p.AllowAttrs("start").Matching(bluemonday.Integer).OnElements("ol")
 	p.AllowAttrs("align").Matching(regexp.MustCompile(`^(left|center|right)$`)).OnElements("p", "div", "h1", "h2", "h3", "th", "td")
 	p.AllowAttrs("id").Matching(regexp.MustCompile(`^`+headingPrefix+`[\pL\pN_-]{1,100}$`)).OnElements("h1", "h2", "h3", "h4", "h5", "h6")
-	p.AllowAttrs("class").Matching(tokenClasses()).OnElements("span")
+	p.AllowAttrs("class").Matching(tokenClassPattern()).OnElements("span")
 	p.AllowAttrs("title").Matching(regexp.MustCompile(`^U\+20[26][0-9A-E]$`)).OnElements("span") // labels bidi controls
 	p.AllowAttrs("class").Matching(regexp.MustCompile(`^code$`)).OnElements("pre")
 	p.AllowAttrs("tabindex").Matching(regexp.MustCompile(`^0$`)).OnElements("pre")      // the keyboard can scroll it
@@ -85,9 +85,9 @@ func prosePolicy() *bluemonday.Policy {
 	return p
 }
 
-// tokenClasses returns a pattern that matches only the CSS classes for syntax highlighting. This keeps a
+// tokenClassPattern returns a pattern that matches only the CSS classes for syntax highlighting. This keeps a
 // document from using the classes of the page's layout.
-func tokenClasses() *regexp.Regexp {
+func tokenClassPattern() *regexp.Regexp {
 	classes := []string{"turn"}
 	for _, class := range chroma.StandardTypes {
 		if class != "" {
@@ -102,11 +102,11 @@ func tokenClasses() *regexp.Regexp {
 // the document is above the limits, or if the server is too busy.
 func (m *Renderer) Render(ctx context.Context, source string) (prose template.HTML, rendered bool) {
 	m.code.RunWithBudget(ctx, func(ctx context.Context) {
-		if !affordable(source) {
+		if !isCheapToRender(source) {
 			return
 		}
 		var dirty bytes.Buffer
-		err := converter(ctx).Convert([]byte(source), &dirty, parser.WithContext(parser.NewContext(parser.WithIDs(headings{}))))
+		err := newConverter(ctx).Convert([]byte(source), &dirty, parser.WithContext(parser.NewContext(parser.WithIDs(headings{}))))
 		if err == nil {
 			prose = template.HTML(policy().SanitizeReader(&dirty).String()) //nolint:gosec // the sanitiser's output
 			rendered = true
@@ -115,18 +115,18 @@ func (m *Renderer) Render(ctx context.Context, source string) (prose template.HT
 	return prose, rendered
 }
 
-// affordable reports whether a Markdown document is simple enough to render at an acceptable cost.
-func affordable(source string) bool {
-	return strings.Count(source, "]:") <= referencesMax && nesting(source) <= nestingMax &&
-		cells(source) <= cellsMax && marks([]byte(source)) <= marksMax
+// isCheapToRender reports whether a Markdown document is simple enough to render at an acceptable cost.
+func isCheapToRender(source string) bool {
+	return strings.Count(source, "]:") <= referencesMax && maxNestingDepth(source) <= nestingMax &&
+		maxTableCells(source) <= cellsMax && maxInlineMarkers([]byte(source)) <= marksMax
 }
 
 // marker matches the start of a quote or of a list item at the beginning of a line.
 var marker = regexp.MustCompile(`^[ \t]*(?:>|(?:[-+*]|[0-9]{1,9}[.)])(?:[ \t]|$))`)
 
-// nesting returns the largest number of block quotes and list items that a single line opens, as in "> >
+// maxNestingDepth returns the largest number of block quotes and list items that a single line opens, as in "> >
 // - x". It ignores nesting by indentation, which limits itself: n levels take about n² bytes of source.
-func nesting(source string) int {
+func maxNestingDepth(source string) int {
 	deepest := 0
 	for line := range strings.Lines(source) {
 		depth := 0
@@ -139,9 +139,9 @@ func nesting(source string) int {
 	return deepest
 }
 
-// cells returns an upper bound for the number of table cells in a document. It treats each run of non-empty
+// maxTableCells returns an upper bound for the number of table cells in a document. It treats each run of non-empty
 // lines as a table, with as many columns as the largest number of "|" characters in any of those lines.
-func cells(source string) int {
+func maxTableCells(source string) int {
 	all, lines, bars := 0, 0, 0
 	for line := range strings.Lines(source) {
 		if strings.TrimSpace(line) == "" {
@@ -156,9 +156,9 @@ func cells(source string) int {
 	return all
 }
 
-// marks returns the largest number of inline syntax characters, such as * or [, in any one paragraph. It parses
-// only the block structure, which takes linear time.
-func marks(source []byte) int {
+// maxInlineMarkers returns the largest number of inline syntax characters, such as * or [, in any one paragraph. It
+// parses only the block structure, which takes linear time.
+func maxInlineMarkers(source []byte) int {
 	blockParser := parser.NewParser(parser.WithBlockParsers(parser.DefaultBlockParsers()...), parser.WithParagraphTransformers(
 		util.Prioritized(parser.LinkReferenceParagraphTransformer, 100),
 		util.Prioritized(extension.NewTableParagraphTransformer(), 200)))
@@ -181,7 +181,7 @@ func marks(source []byte) int {
 	return maximum
 }
 
-func converter(ctx context.Context) goldmark.Markdown {
+func newConverter(ctx context.Context) goldmark.Markdown {
 	return goldmark.New(
 		goldmark.WithExtensions(extension.Linkify, extension.Strikethrough, extension.TaskList,
 			extension.NewTable(extension.WithTableCellAlignMethod(extension.TableCellAlignAttribute))),
@@ -197,7 +197,7 @@ type headings map[string]int
 
 // Generate returns the id for a heading's text.
 func (h headings) Generate(value []byte, _ ast.NodeKind) []byte {
-	slug := slugOf(string(value))
+	slug := headingSlug(string(value))
 	h[slug]++
 	if n := h[slug]; n > 1 {
 		slug += "-" + strconv.Itoa(n-1)
@@ -208,9 +208,9 @@ func (h headings) Generate(value []byte, _ ast.NodeKind) []byte {
 // Put does nothing: documents can't set ids themselves.
 func (h headings) Put([]byte) {}
 
-// slugOf turns a heading into an id as GitHub does: in lower case, with hyphens for
+// headingSlug turns a heading into an id as GitHub does: in lower case, with hyphens for
 // spaces.
-func slugOf(words string) string {
+func headingSlug(words string) string {
 	slug := strings.Map(func(c rune) rune {
 		switch {
 		case c == ' ', c == '-':
@@ -233,14 +233,14 @@ type fragments struct{}
 func (fragments) Transform(document *ast.Document, _ mdtext.Reader, _ parser.Context) {
 	_ = ast.Walk(document, func(n ast.Node, entering bool) (ast.WalkStatus, error) { // the walker returns no error
 		link, isLink := n.(*ast.Link)
-		if fragment, found := bytes.CutPrefix(destination(link, isLink), []byte("#")); found && entering {
+		if fragment, found := bytes.CutPrefix(linkDestination(link, isLink), []byte("#")); found && entering {
 			link.Destination = []byte("#" + headingPrefix + strings.ToLower(string(fragment)))
 		}
 		return ast.WalkContinue, nil
 	})
 }
 
-func destination(link *ast.Link, isLink bool) []byte {
+func linkDestination(link *ast.Link, isLink bool) []byte {
 	if !isLink {
 		return nil
 	}
@@ -255,9 +255,9 @@ type blocks struct {
 
 // RegisterFuncs registers the renderers of code, images and tasks.
 func (b *blocks) RegisterFuncs(r renderer.NodeRendererFuncRegisterer) {
-	r.Register(ast.KindFencedCodeBlock, b.fenced)
-	r.Register(ast.KindCodeBlock, b.fenced)
-	r.Register(ast.KindImage, b.image)
+	r.Register(ast.KindFencedCodeBlock, b.renderFencedCode)
+	r.Register(ast.KindCodeBlock, b.renderFencedCode)
+	r.Register(ast.KindImage, b.renderImage)
 	r.Register(extast.KindTaskCheckBox, renderCheckbox)
 }
 
@@ -274,7 +274,7 @@ func renderCheckbox(w util.BufWriter, _ []byte, n ast.Node, entering bool) (ast.
 	return ast.WalkContinue, err
 }
 
-func (b *blocks) fenced(w util.BufWriter, source []byte, n ast.Node, entering bool) (ast.WalkStatus, error) {
+func (b *blocks) renderFencedCode(w util.BufWriter, source []byte, n ast.Node, entering bool) (ast.WalkStatus, error) {
 	if !entering {
 		return ast.WalkContinue, nil
 	}
@@ -283,13 +283,13 @@ func (b *blocks) fenced(w util.BufWriter, source []byte, n ast.Node, entering bo
 	if block, isFenced := n.(*ast.FencedCodeBlock); isFenced {
 		language = string(block.Language(source))
 	}
-	block, coloured := highlight.Block(b.ctx, language, code, b.left)
+	block, coloured := highlight.RenderBlock(b.ctx, language, code, b.left)
 	b.left -= coloured
 	_, err := fmt.Fprintf(w, `<pre class="code" tabindex="0"><code>%s</code></pre>`, block)
 	return ast.WalkContinue, err
 }
 
-func (b *blocks) image(w util.BufWriter, _ []byte, n ast.Node, entering bool) (ast.WalkStatus, error) {
+func (b *blocks) renderImage(w util.BufWriter, _ []byte, n ast.Node, entering bool) (ast.WalkStatus, error) {
 	image, isImage := n.(*ast.Image)
 	for above := n.Parent(); above != nil; above = above.Parent() {
 		if above.Kind() == ast.KindLink {

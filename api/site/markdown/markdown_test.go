@@ -113,7 +113,7 @@ func FuzzMarkdown(f *testing.F) {
 		allowed[name] = true
 	}
 	f.Fuzz(func(t *testing.T, source string) {
-		prose, _ := p.Render(t.Context(), highlight.Text([]byte(source)))
+		prose, _ := p.Render(t.Context(), highlight.NormalizeText([]byte(source)))
 		document, err := html.Parse(strings.NewReader("<article>" + string(prose) + "</article>"))
 		if err != nil {
 			t.Fatal(err)

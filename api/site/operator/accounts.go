@@ -75,7 +75,7 @@ func (p *Pages) showAccount(v *forms.Visit) error {
 	if err != nil {
 		return err
 	}
-	page := accountPage{Account: a, More: found.Next != "", NewSecret: site.TakeSecret(v.W, v.R)}
+	page := accountPage{Account: a, More: found.Next != "", NewSecret: site.TakeNewKeyCookie(v.W, v.R)}
 	page.Keys = slices.DeleteFunc(found.Items, func(c accounts.Credential) bool { return c.Kind == accounts.KindLogin })
 	if page.NewSecret != "" {
 		return v.ShowSecret("account", a.Name, page)
@@ -83,15 +83,15 @@ func (p *Pages) showAccount(v *forms.Visit) error {
 	return v.Show("account", a.Name, page)
 }
 
-// keyUse returns what a kind of key is for.
-func keyUse(kind accounts.KeyKind) string {
-	use, _ := site.KeyKindWords(kind)
+// keyPurpose returns what a kind of key is for.
+func keyPurpose(kind accounts.KeyKind) string {
+	use, _ := site.DescribeKeyKind(kind)
 	return use
 }
 
 // deposit credits the account. The field "reference" makes it idempotent, so a form that is sent twice counts once.
 func (p *Pages) deposit(v *forms.Visit) error {
-	cents, err := v.Cents("amount")
+	cents, err := v.CentsField("amount")
 	if err == nil {
 		_, _, err = p.s.Accounts.Deposit(v.R.Context(), v.Caller, v.Params.ByName("id"), cents, v.Field("reference"), nil)
 	}
@@ -99,7 +99,7 @@ func (p *Pages) deposit(v *forms.Visit) error {
 }
 
 func (p *Pages) changeAccount(v *forms.Visit) error {
-	quota, err := v.Number("quota", 0)
+	quota, err := v.IntField("quota", 0)
 	if err != nil {
 		return err
 	}
@@ -137,7 +137,7 @@ func (p *Pages) createKey(v *forms.Visit) error {
 		secret = made.ID + " " + secret // clients of S3 need both
 	}
 	if err == nil {
-		site.KeepSecret(v.W, v.R.URL.Path, secret)
+		site.SetNewKeyCookie(v.W, v.R.URL.Path, secret)
 	}
 	return err
 }

@@ -67,8 +67,8 @@ func (c clusterPage) Need64() int64     { return int64(c.Need) }
 func (c clusterPage) Left64() int64     { return int64(c.Move.Left) }
 func (c clusterPage) Applied64() int64  { return int64(c.Applied) }
 
-// clusterOf builds the cluster page from the members' status reports and this node's health.
-func clusterOf(s node.ClusterStatus, h node.Health, now int64) clusterPage {
+// newClusterPage builds the cluster page from the members' status reports and this node's health.
+func newClusterPage(s node.ClusterStatus, h node.Health, now int64) clusterPage {
 	page := clusterPage{ClusterStatus: s, Drives: driveRows(s.Nodes)}
 	voters, there := 0, 0
 	for _, m := range s.Nodes {
@@ -88,20 +88,20 @@ func clusterOf(s node.ClusterStatus, h node.Health, now int64) clusterPage {
 		page.Missing, page.Lost, page.Corrupt = page.Missing+m.Missing, page.Lost+m.Lost, page.Corrupt+m.Corrupt
 		page.Blobs, page.Bytes = max(page.Blobs, m.Blobs), max(page.Bytes, m.Bytes)
 	}
-	page.Need, page.Away = voters/2+1, awayOf(s.Nodes)
+	page.Need, page.Away = voters/2+1, estimateOfflineReplicas(s.Nodes)
 	page.Verdict = verdict{What: "All is well.", Meaning: "All nodes are reachable, and every file has all its replicas."}
 	down := page.Up < len(s.Nodes)
 	if down {
-		page.Verdict = downOf(page, there, now)
+		page.Verdict = downNodesNotice(page, there, now)
 	}
 	todo, said := h.Waiting(), down
 	for _, r := range h.Reasons {
-		switch v := reasonOf(r); {
+		switch v := describeReason(r); {
 		case down && (r.Code == health.CodeNodeDown || r.Code == health.CodeNoTolerance): // in the verdict already
 		case !said && !slices.Contains(health.Advisory, r.Code):
 			page.Verdict, said = v, true
 		case slices.ContainsFunc(todo, func(w health.Reason) bool { return w.Code == r.Code }):
-			v.Meaning = sentence(r.Text) // unlike the general advice, r.Text has the node's name or a number
+			v.Meaning = toSentence(r.Text) // unlike the general advice, r.Text has the node's name or a number
 			page.Waiting = append(page.Waiting, waiting{v, pagesFor[r.Code][0], pagesFor[r.Code][1]})
 		default:
 			page.Others = append(page.Others, v)
@@ -110,9 +110,9 @@ func clusterOf(s node.ClusterStatus, h node.Health, now int64) clusterPage {
 	return page
 }
 
-// awayOf estimates how many blob replicas are on nodes that are down. It multiplies the number of
+// estimateOfflineReplicas estimates how many blob replicas are on nodes that are down. It multiplies the number of
 // partitions on those nodes by the average number of blobs per partition on the live nodes.
-func awayOf(nodes []node.MemberStatus) int64 {
+func estimateOfflineReplicas(nodes []node.MemberStatus) int64 {
 	var copies, partitions, away int64
 	for _, m := range nodes {
 		if m.Alive {
@@ -127,12 +127,12 @@ func awayOf(nodes []node.MemberStatus) int64 {
 	return (away*copies + partitions - 1) / partitions
 }
 
-func reasonOf(r health.Reason) verdict {
+func describeReason(r health.Reason) verdict {
 	advice := health.AdviceFor(r.Code)
 	what, meaning, _ := strings.Cut(advice.Meaning, ". ")
 	v := verdict{Class: "warn", What: strings.TrimSuffix(what, ".") + ".", Meaning: meaning, Do: advice.Do}
 	if advice.Meaning == "" {
-		v.What = sentence(r.Text)
+		v.What = toSentence(r.Text)
 	}
 	if r.Code == health.CodeNoLeader || r.Code == health.CodeDiverged {
 		v.Class = "bad"
@@ -140,16 +140,16 @@ func reasonOf(r health.Reason) verdict {
 	return v
 }
 
-func sentence(text string) string {
+func toSentence(text string) string {
 	if text == "" {
 		return ""
 	}
 	return strings.ToUpper(text[:1]) + strings.TrimSuffix(text[1:], ".") + "."
 }
 
-// downOf returns a notice that names the nodes that are down and explains the effect on reads and
+// downNodesNotice returns a notice that names the nodes that are down and explains the effect on reads and
 // writes. The argument `there` is the number of Raft voters that are up.
-func downOf(page clusterPage, there int, now int64) verdict {
+func downNodesNotice(page clusterPage, there int, now int64) verdict {
 	var names []string
 	since := now
 	for _, m := range page.Nodes {
@@ -165,7 +165,7 @@ func downOf(page clusterPage, there int, now int64) verdict {
 	if len(names) > 1 {
 		verb = "have"
 	}
-	v.What = fmt.Sprintf("%s %s been unreachable for %s.", strings.Join(names, ", "), verb, site.Span(now-since))
+	v.What = fmt.Sprintf("%s %s been unreachable for %s.", strings.Join(names, ", "), verb, site.FormatDuration(now-since))
 	spare := there - page.Need
 	switch {
 	case spare < 0:
@@ -174,10 +174,10 @@ func downOf(page clusterPage, there int, now int64) verdict {
 	case spare == 0:
 		v.Meaning = "Everything can be read and written. One more node lost, and nothing can be written."
 	default:
-		v.Meaning = fmt.Sprintf("Everything can be read and written, even if %s more %s lost.", site.Plural(int64(spare), "voter", "voters"), map[bool]string{true: "is", false: "are"}[spare == 1])
+		v.Meaning = fmt.Sprintf("Everything can be read and written, even if %s more %s lost.", site.Pluralize(int64(spare), "voter", "voters"), map[bool]string{true: "is", false: "are"}[spare == 1])
 	}
 	if page.Missing > 0 {
-		v.Meaning += " " + site.Plural(page.Missing, "copy is", "copies are") + " missing."
+		v.Meaning += " " + site.Pluralize(page.Missing, "copy is", "copies are") + " missing."
 	}
 	return v
 }
@@ -187,14 +187,14 @@ func (p *Pages) showCluster(v *forms.Visit) error {
 	if err != nil {
 		return err
 	}
-	page := clusterOf(s, p.s.Health(), v.Now)
+	page := newClusterPage(s, p.s.Health(), v.Now)
 	recent, err := p.s.Events(v.R.Context(), v.Caller, eventsShown, "")
 	if err != nil {
 		return err
 	}
 	for _, e := range recent.Items {
 		if e.Date > v.Now-state.DayMillis {
-			page.Events = append(page.Events, event{site.TellEvent(e), e.Date})
+			page.Events = append(page.Events, event{site.DescribeEvent(e), e.Date})
 		}
 	}
 	return v.Show("cluster", "Cluster", page)
@@ -222,17 +222,21 @@ func (p *Pages) showActivity(v *forms.Visit) error {
 	}
 	page := activityPage{Cursor: all.Next}
 	for _, e := range all.Items {
-		page.Events = append(page.Events, event{site.TellEvent(e), e.Date})
+		page.Events = append(page.Events, event{site.DescribeEvent(e), e.Date})
 	}
 	return v.Show("activity", "Activity", page)
 }
 
-func (p *Pages) hold(v *forms.Visit) error { return p.s.HoldMoves(v.R.Context(), v.Caller, true) }
+func (p *Pages) pauseRebalance(v *forms.Visit) error {
+	return p.s.HoldMoves(v.R.Context(), v.Caller, true)
+}
 
-func (p *Pages) release(v *forms.Visit) error { return p.s.HoldMoves(v.R.Context(), v.Caller, false) }
+func (p *Pages) resumeRebalance(v *forms.Visit) error {
+	return p.s.HoldMoves(v.R.Context(), v.Caller, false)
+}
 
-// find returns the cluster member that the URL path names, and the data of the cluster page.
-func (p *Pages) find(v *forms.Visit) (m node.MemberStatus, page clusterPage, err error) {
+// findMember returns the cluster member that the URL path names, and the data of the cluster page.
+func (p *Pages) findMember(v *forms.Visit) (m node.MemberStatus, page clusterPage, err error) {
 	id, err := p.s.MemberID(v.R.Context(), v.Caller, v.Params.ByName("name"))
 	if err != nil {
 		return m, page, err
@@ -243,10 +247,10 @@ func (p *Pages) find(v *forms.Visit) (m node.MemberStatus, page clusterPage, err
 	}
 	for _, m := range s.Nodes {
 		if m.ID == string(id) {
-			return m, clusterOf(s, node.Health{}, v.Now), nil
+			return m, newClusterPage(s, node.Health{}, v.Now), nil
 		}
 	}
-	return m, page, &storage.Error{Op: "operator.find", Kind: storage.KindNotFound}
+	return m, page, &storage.Error{Op: "operator.findMember", Kind: storage.KindNotFound}
 }
 
 type memberPage struct {
@@ -256,29 +260,29 @@ type memberPage struct {
 }
 
 func (p *Pages) showMember(v *forms.Visit) error {
-	m, page, err := p.find(v)
+	m, page, err := p.findMember(v)
 	if err != nil {
 		return err
 	}
 	return v.Show("member", m.Name, memberPage{m, page})
 }
 
-func (p *Pages) drain(v *forms.Visit) error {
-	m, _, err := p.find(v)
+func (p *Pages) drainMember(v *forms.Visit) error {
+	m, _, err := p.findMember(v)
 	if err == nil {
 		_, err = p.s.Leave(v.R.Context(), v.Caller, storage.NodeID(m.ID), v.Field("force") != "")
 	}
 	if e, ok := errors.AsType[*storage.Error](err); ok {
 		if cost, found := strings.CutSuffix(e.Text, ": force is needed (--force)"); found {
-			return &storage.Error{Op: "operator.drain", Kind: e.Kind, Text: sentence(cost) + " To drain it all the same, tick the box below", Err: err}
+			return &storage.Error{Op: "operator.drainMember", Kind: e.Kind, Text: toSentence(cost) + " To drain it all the same, tick the box below", Err: err}
 		}
 	}
 	v.Next = site.OperatorPath
 	return err
 }
 
-func (p *Pages) stay(v *forms.Visit) error {
-	m, _, err := p.find(v)
+func (p *Pages) abortLeave(v *forms.Visit) error {
+	m, _, err := p.findMember(v)
 	if err == nil {
 		err = p.s.AbortLeave(v.R.Context(), v.Caller, storage.NodeID(m.ID))
 	}
@@ -286,14 +290,14 @@ func (p *Pages) stay(v *forms.Visit) error {
 	return err
 }
 
-// remove removes a dead member, if the operator has confirmed by typing its name.
-func (p *Pages) remove(v *forms.Visit) error {
-	m, _, err := p.find(v)
+// removeMember removes a dead member, if the operator has confirmed by typing its name.
+func (p *Pages) removeMember(v *forms.Visit) error {
+	m, _, err := p.findMember(v)
 	if err != nil {
 		return err
 	}
 	if strings.TrimSpace(v.Field("typed")) != m.Name {
-		return &storage.Error{Op: "operator.remove", Kind: storage.KindInvalid, Text: "Type the name " + m.Name + " to remove this node"}
+		return &storage.Error{Op: "operator.removeMember", Kind: storage.KindInvalid, Text: "Type the name " + m.Name + " to remove this node"}
 	}
 	v.Next = site.OperatorPath
 	return p.s.RemoveNode(v.R.Context(), v.Caller, storage.NodeID(m.ID))

@@ -33,25 +33,25 @@ const loginPath = site.OperatorPath + "/login"
 
 // New returns the handler of the pages.
 func New(s *node.Service) *Pages {
-	parsed, err := site.Parse(files, "shared.html", template.FuncMap{"api": keyUse})
+	parsed, err := site.ParseTemplates(files, "shared.html", template.FuncMap{"api": keyPurpose})
 	if err != nil {
 		panic(err) // the templates are part of the program
 	}
 	p := &Pages{s: s, logins: site.Logins{Accounts: s.Accounts}}
 	type do = map[string]func(*forms.Visit) error
 	p.Handler = forms.New(forms.Options{
-		Name: "operator", Pages: parsed, Now: s.Now, Enter: p.enter,
-		Address: func(r *http.Request) site.Address { return site.AddressOf(r, s.Config(), s.Config().PasteBaseURL) },
+		Name: "operator", Pages: parsed, Now: s.Now, Enter: p.authenticate,
+		Address: func(r *http.Request) site.Address { return site.BaseAddress(r, s.Config(), s.Config().PasteBaseURL) },
 	}, []forms.Page{
-		{Pattern: site.OperatorPath, Show: p.showCluster, Do: do{"hold": p.hold, "release": p.release}},
-		{Pattern: site.OperatorPath + "/nodes/:name", Show: p.showMember, Do: do{"drain": p.drain, "stay": p.stay, "remove": p.remove}},
+		{Pattern: site.OperatorPath, Show: p.showCluster, Do: do{"hold": p.pauseRebalance, "release": p.resumeRebalance}},
+		{Pattern: site.OperatorPath + "/nodes/:name", Show: p.showMember, Do: do{"drain": p.drainMember, "stay": p.abortLeave, "remove": p.removeMember}},
 		{Pattern: loginPath, Show: p.showLogin, Do: do{"": p.login}},
 		{Pattern: site.OperatorPath + "/logout", Show: p.showCluster, Do: do{"": p.logout}},
 		{Pattern: site.OperatorPath + "/accounts", Show: p.showAccounts, Do: do{"create": p.createAccount}},
 		{Pattern: site.OperatorPath + "/accounts/:id", Show: p.showAccount, Do: do{"deposit": p.deposit, "change": p.changeAccount, "key": p.createKey, "revoke": p.revokeKey}},
 		{Pattern: site.OperatorPath + "/activity", Show: p.showActivity},
 		{Pattern: site.OperatorPath + "/settings", Show: p.showSettings, Do: do{"review": p.reviewSettings, "apply": p.applySettings}},
-		{Pattern: site.OperatorPath + "/takedowns", Show: p.showTakedowns, Do: do{"block": p.block, "allow": p.allow, "dismiss": p.dismiss}},
+		{Pattern: site.OperatorPath + "/takedowns", Show: p.showTakedowns, Do: do{"block": p.blockLink, "allow": p.unblockLink, "dismiss": p.dismissReports}},
 	})
 	return p
 }
@@ -63,22 +63,22 @@ func IsPage(path string) bool {
 	return found && (rest == "" || rest[0] == '/' && !strings.HasPrefix(rest, "/api_"))
 }
 
-// enter checks the operator's login, and returns the URL of the login page if there is none. If the setting
+// authenticate checks the operator's login, and returns the URL of the login page if there is none. If the setting
 // admin_api switches the operator's API off on the public port, these pages do not exist there either.
-func (p *Pages) enter(v *forms.Visit) (login string, err error) {
+func (p *Pages) authenticate(v *forms.Visit) (login string, err error) {
 	v.Contact = p.s.Settings().Contact
 	if !p.s.Settings().AdminAPI {
-		return "", &storage.Error{Op: "operator.enter", Kind: storage.KindNotFound, Code: web.CodeEndpointNotFound}
+		return "", &storage.Error{Op: "operator.authenticate", Kind: storage.KindNotFound, Code: web.CodeEndpointNotFound}
 	}
-	c, expires := p.logins.Operator(v.R)
+	c, expires := p.logins.CurrentOperator(v.R)
 	if !c.Operator {
-		if v.Visitor = p.logins.Visitor(accounts.Caller{}); v.R.URL.Path == loginPath {
+		if v.Visitor = p.logins.HeaderInfo(accounts.Caller{}); v.R.URL.Path == loginPath {
 			return "", nil
 		}
 		return loginPath + "?" + url.Values{"to": {v.R.URL.Path}}.Encode(), nil
 	}
 	h := p.s.Health()
-	v.Caller, v.Visitor, v.Waiting = c, site.OperatorVisitor(v.Now, expires), int64(len(h.Waiting()))
+	v.Caller, v.Visitor, v.Waiting = c, site.OperatorHeaderInfo(v.Now, expires), int64(len(h.Waiting()))
 	v.Tabs, v.Numbers = site.OperatorTabs(h)
 	return "", nil
 }
@@ -92,9 +92,9 @@ func (p *Pages) showLogin(v *forms.Visit) error {
 	return v.Show("login", "Log in as the operator", loginPage{Lost: v.At.Untrusted, Provider: p.s.Accounts.ProviderName(accounts.AsOperator)})
 }
 
-// AfterLogin returns the page that follows the operator's login, see [site.AfterLogin].
-func AfterLogin(to string) string {
-	return site.AfterLogin(to, site.OperatorPath, func(path string) bool { return IsPage(path) && path != loginPath })
+// PathAfterLogin returns the page that follows the operator's login, see [site.PathAfterLogin].
+func PathAfterLogin(to string) string {
+	return site.PathAfterLogin(to, site.OperatorPath, func(path string) bool { return IsPage(path) && path != loginPath })
 }
 
 // tokenRefused is the message for a wrong token.
@@ -112,13 +112,13 @@ func (p *Pages) login(v *forms.Visit) error {
 		return err
 	}
 	p.s.RecordLogin(v.R.Context(), "")
-	site.SetOperatorLogin(v.W, cookie, accounts.OperatorLife)
-	v.Next = AfterLogin(v.Field("to"))
+	site.SetOperatorCookie(v.W, cookie, accounts.OperatorLife)
+	v.Next = PathAfterLogin(v.Field("to"))
 	return nil
 }
 
 func (p *Pages) logout(v *forms.Visit) error {
-	site.SetOperatorLogin(v.W, "", 0)
+	site.SetOperatorCookie(v.W, "", 0)
 	v.Next = loginPath
 	return nil
 }

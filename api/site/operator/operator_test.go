@@ -38,7 +38,7 @@ func TestVerdict(t *testing.T) {
 		"no majority":         {members(1, 2), node.Health{}, "bad", "b, c have been unreachable for 14\u00a0minutes. Writes are stopped, and only known content can be read"},
 		"down and other news": {members(2, 1), short, "warn", "c has been unreachable"},
 	} {
-		page := clusterOf(c.status, c.health, now.UnixMilli())
+		page := newClusterPage(c.status, c.health, now.UnixMilli())
 		if got := page.Verdict.What + " " + page.Verdict.Meaning; page.Verdict.Class != c.class || !strings.Contains(got, c.want) {
 			t.Errorf("%s: %q %s", name, page.Verdict.Class, got)
 		}
@@ -61,7 +61,7 @@ func TestWaitingForOperator(t *testing.T) {
 		"ends by itself":   {true, []health.Reason{{Code: health.CodeRingChange}}, "The cluster is rebalancing, because members were added, removed or changed.||0"},
 		"nothing is wrong": {true, nil, "All is well.||0"},
 	} {
-		page := clusterOf(node.ClusterStatus{Nodes: []node.MemberStatus{{Name: "a", Alive: true, Voter: true}, {Name: "b", Alive: c.alive, Voter: true}}}, node.Health{Reasons: c.reasons}, 0)
+		page := newClusterPage(node.ClusterStatus{Nodes: []node.MemberStatus{{Name: "a", Alive: true, Voter: true}, {Name: "b", Alive: c.alive, Voter: true}}}, node.Health{Reasons: c.reasons}, 0)
 		waits := ""
 		for _, w := range page.Waiting {
 			waits += w.What + " " + w.Meaning + " " + w.Path
@@ -87,7 +87,7 @@ func TestCopiesOutOfReach(t *testing.T) {
 		{[]node.MemberStatus{member(true, 600, 300), member(true, 600, 300), member(false, 300, 0), member(false, 0, 0)}, 150},
 		{[]node.MemberStatus{member(false, 1024, 0)}, 0},
 	} {
-		if got := awayOf(c.nodes); got != c.want {
+		if got := estimateOfflineReplicas(c.nodes); got != c.want {
 			t.Errorf("%+v: %d copies are out of reach, want %d", c.nodes, got, c.want)
 		}
 	}
@@ -97,7 +97,7 @@ func TestCopiesOutOfReach(t *testing.T) {
 func TestDatesOfCluster(t *testing.T) {
 	t.Parallel()
 	at := func(day int) *time.Time { return new(time.Date(2027, 1, day, 0, 0, 0, 0, time.UTC)) }
-	page := clusterOf(node.ClusterStatus{Nodes: []node.MemberStatus{
+	page := newClusterPage(node.ClusterStatus{Nodes: []node.MemberStatus{
 		{Name: "a", Alive: true},
 		{Name: "b", Alive: true, CertificateEnds: at(9)},
 		{Name: "c", Alive: true, CertificateEnds: at(8)},

@@ -21,14 +21,14 @@ type setting struct {
 	Typed string // the text in the input field; equals Value until the visitor edits it
 }
 
-// About returns a rounded size to show next to a setting whose value appears as a raw byte count. It returns ""
+// RoundedSize returns a rounded size to show next to a setting whose value appears as a raw byte count. It returns ""
 // for all other settings.
-func (s setting) About() string {
+func (s setting) RoundedSize() string {
 	n, err := strconv.ParseInt(s.Value, 10, 64)
 	if err != nil || !s.IsSize() || n < 1<<10 {
 		return ""
 	}
-	return site.Size(n)
+	return site.FormatSize(n)
 }
 
 // group is a section of the settings page: the settings of one API, or of the whole cluster.
@@ -87,9 +87,9 @@ func (p *Pages) showSettings(v *forms.Visit) error {
 	return v.Show("settings", "Settings", page)
 }
 
-// changes returns the settings that the form changes.
-func (p *Pages) changes(v *forms.Visit) (changed []setting, patch meta.SettingsPatch, err error) {
-	const op = "operator.changes"
+// changedSettings returns the settings that the form changes.
+func (p *Pages) changedSettings(v *forms.Visit) (changed []setting, patch meta.SettingsPatch, err error) {
+	const op = "operator.changedSettings"
 	current := p.s.Settings()
 	changed = slices.DeleteFunc(allSettings(v, current), func(s setting) bool { return strings.TrimSpace(s.Typed) == s.Value })
 	if len(changed) == 0 {
@@ -109,7 +109,7 @@ func (p *Pages) changes(v *forms.Visit) (changed []setting, patch meta.SettingsP
 
 // reviewSettings shows what a form would change.
 func (p *Pages) reviewSettings(v *forms.Visit) error {
-	changes, _, err := p.changes(v)
+	changes, _, err := p.changedSettings(v)
 	if err != nil {
 		return err
 	}
@@ -117,7 +117,7 @@ func (p *Pages) reviewSettings(v *forms.Visit) error {
 }
 
 func (p *Pages) applySettings(v *forms.Visit) error {
-	_, patch, err := p.changes(v)
+	_, patch, err := p.changedSettings(v)
 	if err != nil {
 		return err
 	}

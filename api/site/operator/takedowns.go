@@ -36,17 +36,17 @@ func (p *Pages) showTakedowns(v *forms.Visit) error {
 	return v.Show("takedowns", "Reports", page)
 }
 
-func (p *Pages) block(v *forms.Visit) error {
+func (p *Pages) blockLink(v *forms.Visit) error {
 	_, err := p.s.Abuse.Block(v.R.Context(), v.Caller, v.Field("link"), true, v.Field("reason"))
 	return err
 }
 
-func (p *Pages) allow(v *forms.Visit) error {
+func (p *Pages) unblockLink(v *forms.Visit) error {
 	_, err := p.s.Abuse.Block(v.R.Context(), v.Caller, v.Field("link"), false, v.Field("reason"))
 	return err
 }
 
-func (p *Pages) dismiss(v *forms.Visit) error {
+func (p *Pages) dismissReports(v *forms.Visit) error {
 	_, err := p.s.Abuse.Dismiss(v.R.Context(), v.Caller, v.Field("link"))
 	return err
 }

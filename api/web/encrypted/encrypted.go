@@ -40,8 +40,8 @@ var (
 	ErrKey     = errors.New("the key of this link, the part after the #, is wrong")
 )
 
-// Is reports whether a paste that begins with head is encrypted.
-func Is(head []byte) bool { return bytes.HasPrefix(head, []byte(Prefix)) }
+// IsEncrypted reports whether a paste that begins with head is encrypted.
+func IsEncrypted(head []byte) bool { return bytes.HasPrefix(head, []byte(Prefix)) }
 
 // IsKey reports whether the part of a link after its # may be a key.
 func IsKey(fragment string) bool {
@@ -56,7 +56,7 @@ func Seal(name string, content []byte) (text []byte, key string) {
 	_, _ = rand.Read(nonce)
 	name = strings.ReplaceAll(name, "\x00", "") // a zero byte ends the name
 	plain := append(append(make([]byte, 0, len(name)+1+len(content)), name...), 0)
-	sealed := gcm(secret).Seal(nonce, nonce, append(plain, content...), []byte(header))
+	sealed := newGCM(secret).Seal(nonce, nonce, append(plain, content...), []byte(header))
 	return base64.StdEncoding.AppendEncode([]byte(header), sealed), base64.RawURLEncoding.EncodeToString(secret)
 }
 
@@ -72,7 +72,7 @@ func Open(text []byte, key string) (name string, content []byte, err error) {
 		return "", nil, ErrKey
 	}
 	secret, _ := base64.RawURLEncoding.DecodeString(key) // IsKey has checked it
-	plain, err := gcm(secret).Open(nil, sealed[:nonceBytes], sealed[nonceBytes:], []byte(header))
+	plain, err := newGCM(secret).Open(nil, sealed[:nonceBytes], sealed[nonceBytes:], []byte(header))
 	if err != nil {
 		return "", nil, ErrKey
 	}
@@ -80,7 +80,7 @@ func Open(text []byte, key string) (name string, content []byte, err error) {
 	return string(before), after, nil
 }
 
-func gcm(secret []byte) cipher.AEAD {
+func newGCM(secret []byte) cipher.AEAD {
 	block, err := aes.NewCipher(secret)
 	if err != nil {
 		panic(err) // the length is right

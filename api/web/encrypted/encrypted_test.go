@@ -30,7 +30,7 @@ func TestVectors(t *testing.T) {
 		if !errors.Is(err, refusals[v.Error]) || name != v.Name || !bytes.Equal(content, v.Content) {
 			t.Errorf("%s: %q %q %v", v.About, name, content, err)
 		}
-		if !Is([]byte(v.Text)) {
+		if !IsEncrypted([]byte(v.Text)) {
 			t.Errorf("%s: not recognized", v.About)
 		}
 	}

@@ -18,9 +18,9 @@ import (
 // yearMax is the last year in which an expiry may fall.
 const yearMax = 9999
 
-// Invalid returns the error that a client gets for an expiry that can't be read.
+// InvalidError returns the error that a client gets for an expiry that can't be read.
 // err is the cause, for operators.
-func Invalid(err error) error {
+func InvalidError(err error) error {
 	text := "Invalid expiration format"
 	if errors.Is(err, quantity.ErrAmbiguousUnit) {
 		text += ": " + quantity.ErrAmbiguousUnit.Error()
@@ -40,7 +40,7 @@ func ParseDuration(text string, now time.Time) (pastes.Expiry, error) {
 		_, err = e.End(now.UnixMilli())
 	}
 	if err != nil {
-		return pastes.Expiry{}, Invalid(err)
+		return pastes.Expiry{}, InvalidError(err)
 	}
 	return e, nil
 }
@@ -56,22 +56,22 @@ func ParseHours(text string, now time.Time) (pastes.Expiry, error) {
 	case n < millisMin:
 		return ParseDuration(text+"h", now)
 	}
-	return until(time.UnixMilli(int64(n)).Add(time.Second-time.Millisecond).UTC(), now)
+	return expiryAt(time.UnixMilli(int64(n)).Add(time.Second-time.Millisecond).UTC(), now)
 }
 
 // ParseTime reads a point in time after now, in the forms of [fields.ParseTime].
 func ParseTime(text string, now time.Time) (pastes.Expiry, error) {
 	at, err := fields.ParseTime(text)
 	if err != nil {
-		return pastes.Expiry{}, Invalid(err)
+		return pastes.Expiry{}, InvalidError(err)
 	}
-	return until(at, now)
+	return expiryAt(at, now)
 }
 
-// until returns an Expiry that ends at the given time, truncated to a second. That time must be in the future.
-func until(at, now time.Time) (pastes.Expiry, error) {
+// expiryAt returns an Expiry that ends at the given time, truncated to a second. That time must be in the future.
+func expiryAt(at, now time.Time) (pastes.Expiry, error) {
 	if at.Year() > yearMax {
-		return pastes.Expiry{}, Invalid(errors.New("beyond the year 9999"))
+		return pastes.Expiry{}, InvalidError(errors.New("beyond the year 9999"))
 	}
 	if !at.After(now) {
 		return pastes.Expiry{}, &storage.Error{

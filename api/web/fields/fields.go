@@ -52,25 +52,27 @@ const (
 
 var errMalformed = errors.New("malformed")
 
-func malformed(form, what string) error { return fmt.Errorf("%w %s: %s", errMalformed, form, what) }
-
-// Invalid returns the error that a client gets for a malformed body. err is the
-// cause, for operators.
-func Invalid(err error) error {
-	return &storage.Error{Op: "fields.Invalid", Kind: storage.KindInvalid, Code: "invalid_body", Text: "Invalid request body", Err: err}
+func malformedError(form, what string) error {
+	return fmt.Errorf("%w %s: %s", errMalformed, form, what)
 }
 
-// Fault converts an error from Reader.Next or from reading Field.Value into an error for clients.
-// It wraps the error with [Invalid], unless the error already has a storage.Kind. The result never
+// MalformedBodyError returns the error that a client gets for a malformed body. err is the
+// cause, for operators.
+func MalformedBodyError(err error) error {
+	return &storage.Error{Op: "fields.MalformedBodyError", Kind: storage.KindInvalid, Code: "invalid_body", Text: "Invalid request body", Err: err}
+}
+
+// ClientError converts an error from Reader.Next or from reading Field.Value into an error for clients.
+// It wraps the error with [MalformedBodyError], unless the error already has a storage.Kind. The result never
 // wraps io.EOF, which would look like the regular end of a body.
-func Fault(err error) error {
+func ClientError(err error) error {
 	if storage.KindOf(err) != storage.KindInternal {
 		return err
 	}
 	if _, ours := errors.AsType[*storage.Error](err); ours {
 		return err // an error of the disk
 	}
-	return Invalid(errors.New(err.Error()))
+	return MalformedBodyError(errors.New(err.Error()))
 }
 
 // Text reads a value of at most ValueMax bytes.
@@ -78,28 +80,28 @@ func (f *Field) Text() (string, error) {
 	b, err := io.ReadAll(io.LimitReader(f.Value, ValueMax+1))
 	switch {
 	case err != nil:
-		return "", Fault(err)
+		return "", ClientError(err)
 	case len(b) > ValueMax:
-		return "", Invalid(malformed(f.Name, "above 64 KiB"))
+		return "", MalformedBodyError(malformedError(f.Name, "above 64 KiB"))
 	}
 	return string(b), nil
 }
 
-// Filled reports whether a field's value is non-empty. It has to consume one byte to find out, so it also
+// PeekNonEmpty reports whether a field's value is non-empty. It has to consume one byte to find out, so it also
 // returns a reader that yields the whole value again.
-func Filled(value io.Reader) (io.Reader, bool, error) {
+func PeekNonEmpty(value io.Reader) (io.Reader, bool, error) {
 	var first [1]byte
 	switch _, err := io.ReadFull(value, first[:]); {
 	case errors.Is(err, io.EOF):
 		return nil, false, nil
 	case err != nil:
-		return nil, false, Fault(err)
+		return nil, false, ClientError(err)
 	}
 	return io.MultiReader(strings.NewReader(string(first[:])), value), true, nil
 }
 
-// skip reads a value to its end.
-func skip(value io.Reader) error {
+// discardValue reads a value to its end.
+func discardValue(value io.Reader) error {
 	if value == nil {
 		return nil
 	}
@@ -117,8 +119,8 @@ type Test struct {
 // Set is a set of field names.
 type Set map[string]bool
 
-// Passes reads all fields of a body and reports whether, by the rules in t, the body is a form and not a raw file.
-func (t Test) Passes(body Reader) bool {
+// IsForm reads all fields of a body and reports whether, by the rules in t, the body is a form and not a raw file.
+func (t Test) IsForm(body Reader) bool {
 	seen, nonEmpty := Set{}, Set{}
 	for {
 		f, err := body.Next()
@@ -129,8 +131,8 @@ func (t Test) Passes(body Reader) bool {
 			return false
 		}
 		seen[f.Name] = true
-		value, some, err := Filled(f.Value)
-		if err != nil || skip(value) != nil {
+		value, some, err := PeekNonEmpty(f.Value)
+		if err != nil || discardValue(value) != nil {
 			return false
 		}
 		if some && f.Kind == Text {

@@ -54,7 +54,7 @@ func FuzzJSONFields(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, body []byte) {
 		var members map[string]json.RawMessage
-		plain := UTF8(body)
+		plain := StripBOM(body)
 		want := utf8.Valid(plain) && json.Unmarshal(plain, &members) == nil && members != nil
 		if bytes.Count(plain, []byte("["))+bytes.Count(plain, []byte("{")) > rawjson.DepthMax {
 			return
@@ -83,7 +83,7 @@ func FuzzJSONFields(f *testing.F) {
 }
 
 func readJSON(r io.Reader) ([]pair, bool) {
-	src := JSON(r, "")
+	src := NewJSONReader(r, "")
 	var list []pair
 	for {
 		f, err := src.Next()
@@ -144,11 +144,11 @@ func FuzzXMLFields(f *testing.F) {
 		f.Add([]byte(s))
 	}
 	f.Fuzz(func(t *testing.T, body []byte) {
-		list, ok := readAllFields(XML(bytes.NewReader(body)))
-		if again, same := readAllFields(XML(iotest.OneByteReader(bytes.NewReader(body)))); same != ok || !slices.Equal(again, list) {
+		list, ok := readAllFields(NewXMLReader(bytes.NewReader(body)))
+		if again, same := readAllFields(NewXMLReader(iotest.OneByteReader(bytes.NewReader(body)))); same != ok || !slices.Equal(again, list) {
 			t.Fatalf("%q depends on its chunks", body)
 		}
-		cut := XML(bytes.NewReader(body))
+		cut := NewXMLReader(bytes.NewReader(body))
 		cut.(*xmlFields).source.cutAfter = 1 //nolint:errcheck // XML returns no other type
 		if again, same := readAllFields(cut); same != ok || !slices.Equal(again, list) {
 			t.Fatalf("%q is %q, and %q, %v where its text is cut", body, list, again, same)
@@ -182,7 +182,7 @@ func TestXMLFields(t *testing.T) {
 		"<?xml version='1.0' encoding='ISO-8859-1'?><r><a>\xe9</a></r>": {{"a", "é"}},
 		"<?xml version='1.0' encoding='windows-1252'?><r><a>é</a></r>":  {{"a", "é"}}, // it is UTF-8
 	} {
-		got, ok := readAllFields(XML(strings.NewReader(body)))
+		got, ok := readAllFields(NewXMLReader(strings.NewReader(body)))
 		if !ok || len(got) != len(want) {
 			t.Errorf("%s: %q, %v", body, got, ok)
 			continue
@@ -199,7 +199,7 @@ func TestXMLFields(t *testing.T) {
 		"<r>x<a/></r>", "<!DOCTYPE r><r/>", `<?xml version="1.0"?><?xml version="1.0"?><r/>`, "<r><!-- -- --></r>", "<r><![CDATA[x]]></r>",
 		"<r " + strings.Repeat("a='' ", 100) + "/>", "<r a='" + strings.Repeat("x", attributeMax+1) + "'/>", "<" + strings.Repeat("r", 1000) + "/>",
 	} {
-		if got, ok := readAllFields(XML(strings.NewReader(body))); ok {
+		if got, ok := readAllFields(NewXMLReader(strings.NewReader(body))); ok {
 			t.Errorf("%.60q is %q", body, got)
 		}
 	}
@@ -218,14 +218,14 @@ func TestXMLEncodings(t *testing.T) {
 				for _, unit := range units {
 					body = order.AppendUint16(body, unit)
 				}
-				got, ok := readAllFields(XML(iotest.HalfReader(bytes.NewReader(body))))
+				got, ok := readAllFields(NewXMLReader(iotest.HalfReader(bytes.NewReader(body))))
 				if !ok || !slices.Equal(got, []pair{{"a", "é €\U0001f600 A<b>"}}) {
 					t.Errorf("%s, %v, mark %q: %q, %v", declaration, order, mark, got, ok)
 				}
 			}
 		}
 	}
-	if got, ok := readAllFields(XML(strings.NewReader(`<?xml version="1.0" encoding="UTF-16"?><r/>`))); ok {
+	if got, ok := readAllFields(NewXMLReader(strings.NewReader(`<?xml version="1.0" encoding="UTF-16"?><r/>`))); ok {
 		t.Errorf("UTF-8 that is declared as UTF-16 is read: %q", got)
 	}
 }
@@ -237,7 +237,7 @@ func TestXMLTextIsCut(t *testing.T) {
 	for _, piece := range []string{"x", "\n", "\r\n", "]", "]>", ">", "&#x41;", "é", "\U0001f600", " "} {
 		for _, form := range []string{"<r><a>%s</a></r>", "<r><a><![CDATA[%s]]></a></r>"} {
 			text := strings.Repeat(piece, 3*tokenMax/len(piece))
-			src := XML(strings.NewReader(fmt.Sprintf(form, text)))
+			src := NewXMLReader(strings.NewReader(fmt.Sprintf(form, text)))
 			f, err := src.Next()
 			if err != nil {
 				t.Fatal(err)
@@ -265,7 +265,7 @@ func TestXMLTextIsCut(t *testing.T) {
 			}
 		}
 	}
-	if got, ok := readAllFields(XML(strings.NewReader("<r><a>x</a><!--" + strings.Repeat("x", tokenMax) + "--></r>"))); ok {
+	if got, ok := readAllFields(NewXMLReader(strings.NewReader("<r><a>x</a><!--" + strings.Repeat("x", tokenMax) + "--></r>"))); ok {
 		t.Errorf("a comment of 1 MiB is read: %q", got)
 	}
 }
@@ -276,7 +276,7 @@ func FuzzFormFields(f *testing.F) {
 		f.Add([]byte(s))
 	}
 	f.Fuzz(func(t *testing.T, body []byte) {
-		src := Form(iotest.HalfReader(bytes.NewReader(body)))
+		src := NewFormReader(iotest.HalfReader(bytes.NewReader(body)))
 		got := url.Values{}
 		for {
 			f, err := src.Next()
@@ -306,7 +306,7 @@ func FuzzFormFields(f *testing.F) {
 func TestTextReaderInSmallReads(t *testing.T) {
 	t.Parallel()
 	for _, size := range []int{1, 2, 3, 4, 5, 7} {
-		src := JSON(strings.NewReader(`{"a":"\u20acx\ud83d\ude00é"}`), "")
+		src := NewJSONReader(strings.NewReader(`{"a":"\u20acx\ud83d\ude00é"}`), "")
 		f, err := src.Next()
 		if err != nil {
 			t.Fatal(err)

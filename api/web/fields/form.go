@@ -14,15 +14,15 @@ type formFields struct {
 	value *textReader // the value of the field that Next returned last
 }
 
-// Form reads the fields of an urlencoded body.
-func Form(r io.Reader) Reader { return &formFields{scanner: newScanner(r)} }
+// NewFormReader reads the fields of an urlencoded body.
+func NewFormReader(r io.Reader) Reader { return &formFields{scanner: newScanner(r)} }
 
-var errForm = malformed("form", "a piece without =, or a bad escape")
+var errForm = malformedError("form", "a piece without =, or a bad escape")
 
 // Next returns the next field.
 func (f *formFields) Next() (*Field, error) {
 	if f.value != nil {
-		if err := skip(f.value); err != nil {
+		if err := discardValue(f.value); err != nil {
 			return nil, err
 		}
 		f.value = nil
@@ -39,7 +39,7 @@ func (f *formFields) Next() (*Field, error) {
 		case err != nil:
 			return nil, err
 		case end:
-			f.value = f.text()
+			f.value = f.valueReader()
 			return &Field{Name: string(name), Value: f.value}, nil
 		case len(name) == nameMax:
 			return nil, errForm
@@ -90,10 +90,10 @@ func (f *formFields) readChar(sign byte) (c byte, end bool, err error) {
 	return decoded[0], false, nil
 }
 
-// text returns a reader of the value that comes next.
-func (f *formFields) text() *textReader {
+// valueReader returns a reader of the value that comes next.
+func (f *formFields) valueReader() *textReader {
 	return &textReader{step: func(p []byte) (int, error) {
-		if n, err := f.run(p, "&+%"); n > 0 || err != nil {
+		if n, err := f.copyUntilDelimiter(p, "&+%"); n > 0 || err != nil {
 			return n, err
 		}
 		c, end, err := f.readChar('&')

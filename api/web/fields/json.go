@@ -26,14 +26,14 @@ type jsonFields struct {
 // may be large.
 const membersMax = 20_000
 
-// JSON returns a Reader for the members of a JSON object. It detects the character encoding with [JSONText].
-func JSON(r io.Reader, contentType string) Reader {
-	return &jsonFields{scanner: newScanner(rawjson.NewReader(JSONText(r, contentType)))}
+// NewJSONReader returns a Reader for the members of a JSON object. It detects the character encoding with [JSONToUTF8].
+func NewJSONReader(r io.Reader, contentType string) Reader {
+	return &jsonFields{scanner: newScanner(rawjson.NewReader(JSONToUTF8(r, contentType)))}
 }
 
 // Next returns the next member.
 func (j *jsonFields) Next() (*Field, error) {
-	if err := skip(j.value); err != nil {
+	if err := discardValue(j.value); err != nil {
 		return nil, err
 	}
 	j.value = nil
@@ -43,12 +43,12 @@ func (j *jsonFields) Next() (*Field, error) {
 		case err != nil:
 			return nil, err
 		case c == '[':
-			return nil, malformed("JSON", "not an object")
+			return nil, malformedError("JSON", "not an object")
 		case c != '"':
 			continue // a brace, or the comma between two members
 		}
 		if j.seen++; j.seen > membersMax {
-			return nil, malformed("JSON", "more than 20000 members")
+			return nil, malformedError("JSON", "more than 20000 members")
 		}
 		if f, err := j.readMember(); f != nil || err != nil {
 			return f, err
@@ -71,7 +71,7 @@ func (j *jsonFields) readMember() (*Field, error) {
 		return nil, err
 	}
 	if first == '"' {
-		j.value = j.text()
+		j.value = j.stringReader()
 		return &Field{Name: name, Value: j.value}, nil
 	}
 	literal := j.peekLiteral(first)
@@ -108,13 +108,13 @@ func (j *jsonFields) peekLiteral(first byte) string {
 // readName reads the rest of a member's name. It returns "" for a name that is too long, because no
 // field has a name of that length.
 func (j *jsonFields) readName() (string, error) {
-	text := j.text()
+	text := j.stringReader()
 	b, err := io.ReadAll(io.LimitReader(text, nameMax+1))
 	if err != nil {
 		return "", err
 	}
 	if len(b) > nameMax {
-		return "", skip(text)
+		return "", discardValue(text)
 	}
 	return string(b), nil
 }
@@ -129,7 +129,7 @@ func (j *jsonFields) skipValue(first byte) error {
 		case '}', ']':
 			open--
 		case '"':
-			if err := skip(j.text()); err != nil {
+			if err := discardValue(j.stringReader()); err != nil {
 				return err
 			}
 		}
@@ -144,10 +144,10 @@ func (j *jsonFields) skipValue(first byte) error {
 	}
 }
 
-// text returns a reader of a string whose opening quote was read.
-func (j *jsonFields) text() *textReader {
+// stringReader returns a reader of a string whose opening quote was read.
+func (j *jsonFields) stringReader() *textReader {
 	return &textReader{step: func(p []byte) (int, error) {
-		if n, err := j.run(p, `"\`); n > 0 || err != nil {
+		if n, err := j.copyUntilDelimiter(p, `"\`); n > 0 || err != nil {
 			return n, err
 		}
 		c, err := j.r.ReadByte()
@@ -157,7 +157,7 @@ func (j *jsonFields) text() *textReader {
 		case c == '"':
 			return 0, io.EOF
 		}
-		decoded, err := j.escape()
+		decoded, err := j.readEscape()
 		if err != nil {
 			return 0, err
 		}
@@ -165,9 +165,9 @@ func (j *jsonFields) text() *textReader {
 	}}
 }
 
-// escape decodes the characters after a backslash. Half a surrogate pair becomes
+// readEscape decodes the characters after a backslash. Half a surrogate pair becomes
 // U+FFFD.
-func (j *jsonFields) escape() (rune, error) {
+func (j *jsonFields) readEscape() (rune, error) {
 	c, err := j.r.ReadByte()
 	if err != nil {
 		return 0, err

@@ -26,13 +26,13 @@ type Parts struct {
 	delimiter string
 }
 
-var errNoBoundary = malformed("multipart", "no boundary")
+var errNoBoundary = malformedError("multipart", "no boundary")
 
-// Multipart reads the parts of a multipart form. contentType holds the boundary.
-func Multipart(r io.Reader, contentType string) (*Parts, error) {
+// NewMultipartReader reads the parts of a multipart form. contentType holds the boundary.
+func NewMultipartReader(r io.Reader, contentType string) (*Parts, error) {
 	_, params, err := mime.ParseMediaType(contentType)
 	if err != nil || params["boundary"] == "" {
-		return nil, Invalid(errNoBoundary)
+		return nil, MalformedBodyError(errNoBoundary)
 	}
 	body := &meteredReader{r: r, tailMax: len(params["boundary"]) + boundaryLineMax}
 	return &Parts{parts: multipart.NewReader(body, params["boundary"]), body: body, delimiter: "--" + params["boundary"]}, nil
@@ -41,7 +41,7 @@ func Multipart(r io.Reader, contentType string) (*Parts, error) {
 // Next returns the next part.
 func (f *Parts) Next() (*Field, error) {
 	if f.part != nil {
-		if err := skip(f.part); err != nil {
+		if err := discardValue(f.part); err != nil {
 			return nil, err
 		}
 	}
@@ -53,14 +53,14 @@ func (f *Parts) Next() (*Field, error) {
 	case err == io.EOF, f.body.ended && errors.Is(err, io.ErrUnexpectedEOF) && f.endsWithDelimiter():
 		return nil, io.EOF
 	case f.body.ended && errors.Is(err, io.ErrUnexpectedEOF):
-		return nil, malformed("multipart", "no final boundary")
+		return nil, malformedError("multipart", "no final boundary")
 	case errors.Is(err, io.EOF): // a wrapped one would look like the end of the form
-		return nil, malformed("multipart", err.Error())
+		return nil, malformedError("multipart", err.Error())
 	case err != nil:
 		return nil, err
 	}
 	if f.seen++; f.seen > PartsMax {
-		return nil, malformed("multipart", "above 1000 parts")
+		return nil, malformedError("multipart", "above 1000 parts")
 	}
 	f.part = part
 	_, params, _ := mime.ParseMediaType(part.Header.Get("Content-Disposition")) // on an error the part has no name
@@ -96,7 +96,7 @@ type meteredReader struct {
 func (m *meteredReader) Read(p []byte) (int, error) {
 	if m.metered {
 		if m.left <= 0 {
-			return 0, malformed("multipart", "headers above 64 KiB")
+			return 0, malformedError("multipart", "headers above 64 KiB")
 		}
 		p = p[:min(len(p), m.left)]
 	}

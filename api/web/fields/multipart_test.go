@@ -24,7 +24,7 @@ type readPart struct{ name, filename, value string }
 
 // readParts reads a form to its end or its first error. It leaves the values unread if skipValues is set.
 func readParts(body io.Reader, skipValues bool) (all []readPart, err error) {
-	parts, err := Multipart(body, sampleType)
+	parts, err := NewMultipartReader(body, sampleType)
 	for err == nil {
 		var f *Field
 		if f, err = parts.Next(); err != nil {
@@ -63,7 +63,7 @@ func FuzzMultipart(f *testing.F) {
 			t.Errorf("%d parts", len(all))
 		}
 		if err != io.EOF { //nolint:errorlint // only a bare io.EOF is the end
-			if errors.Is(err, io.EOF) || storage.KindOf(Fault(err)) != storage.KindInvalid {
+			if errors.Is(err, io.EOF) || storage.KindOf(ClientError(err)) != storage.KindInvalid {
 				t.Errorf("%q: %v", form, err)
 			}
 			return

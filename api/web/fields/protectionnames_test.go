@@ -20,7 +20,7 @@ func TestProtectionNames(t *testing.T) {
 			max_width=80 max_cost_cents=5 days=30 no_expiry=1 clear_password=1 has_password=true token_expires=60 =x`,
 	} {
 		for option := range strings.FieldsSeq(options) {
-			if name, value, _ := strings.Cut(option, "="); Protects(name, value) != want {
+			if name, value, _ := strings.Cut(option, "="); RequestsProtection(name, value) != want {
 				t.Errorf("%s requests a protection: %v, want %v", option, !want, want)
 			}
 		}
@@ -58,7 +58,7 @@ func TestProtectionValuesInJSON(t *testing.T) {
 		`{"burn": 0}`: false, `{"burn": 0, "a": 1}`: false, `{"ttl": -1}`: false, `{"burn": null}`: false, `{"encryption": { }}`: false,
 		`{"burn": 1}`: true, `{"ttl": 0.5}`: true, `{"ttl": -100000}`: true, `{"password": 0}`: true, `{"expiry": {"days": 1}}`: true,
 	} {
-		if err := RejectFieldProtections(JSON(strings.NewReader(body), "")); (err != nil) != want {
+		if err := RejectFieldProtections(NewJSONReader(strings.NewReader(body), "")); (err != nil) != want {
 			t.Errorf("%s: %v", body, err)
 		}
 	}

@@ -11,19 +11,19 @@ import (
 // The APIs ignore unknown options, except those that restrict who can read content, or for how long. A client that
 // sends one to an API without that feature gets an error, because it would otherwise publish what it meant to protect.
 
-// ErrUnsupportedProtection is wrapped by the errors from [UnsupportedProtection].
+// ErrUnsupportedProtection is wrapped by the errors from [UnsupportedProtectionError].
 var ErrUnsupportedProtection = errors.New("unsupported protection")
 
-// UnsupportedProtection returns the error for a protection that the request can't apply.
-func UnsupportedProtection(name string) error {
+// UnsupportedProtectionError returns the error for a protection that the request can't apply.
+func UnsupportedProtectionError(name string) error {
 	return &storage.Error{
-		Op: "fields.UnsupportedProtection", Kind: storage.KindInvalid, Code: "invalid_parameter", Err: ErrUnsupportedProtection,
+		Op: "fields.UnsupportedProtectionError", Kind: storage.KindInvalid, Code: "invalid_parameter", Err: ErrUnsupportedProtection,
 		Text: "This request cannot apply the protection " + name + ", so nothing was stored. Remove it, or send it to an endpoint that supports it",
 	}
 }
 
-// Protects reports whether a field or query parameter with the given value requests a protection.
-func Protects(name, value string) bool { return fieldMeaning(name).protects(value) }
+// RequestsProtection reports whether a field or query parameter with the given value requests a protection.
+func RequestsProtection(name, value string) bool { return fieldMeaning(name).protects(value) }
 
 // RejectProtection returns an error if a field that the caller is about to ignore requests a protection.
 func (f *Field) RejectProtection() error {
@@ -36,7 +36,7 @@ func (f *Field) RejectProtection() error {
 		text = f.literal
 	}
 	if err == nil && m.protects(text) {
-		return UnsupportedProtection(f.Name)
+		return UnsupportedProtectionError(f.Name)
 	}
 	return err
 }
@@ -61,9 +61,9 @@ func RejectFieldProtections(body Reader, applied ...string) error {
 // RejectQueryProtections returns an error if a query or a URL-encoded form requests a protection that is not listed in
 // `applied`.
 func RejectQueryProtections(query string, applied ...string) error {
-	for name, value := range Query(query) {
+	for name, value := range ParseQuery(query) {
 		if m := fieldMeaning(name); m.isProtection() && !slices.Contains(applied, name) && m.protects(value()) {
-			return UnsupportedProtection(name)
+			return UnsupportedProtectionError(name)
 		}
 	}
 	return nil
@@ -77,7 +77,7 @@ func RejectProtections(r *http.Request, applied ...string) error {
 	}
 	for name, values := range r.Header {
 		if m := headerMeaning(name); m.isProtection() && !slices.Contains(applied, name) && slices.ContainsFunc(values, m.protects) {
-			return UnsupportedProtection(name)
+			return UnsupportedProtectionError(name)
 		}
 	}
 	return nil

@@ -6,10 +6,10 @@ import (
 	"strings"
 )
 
-// Query iterates over the fields of a query string or a URL-encoded form. It yields each name with a function
+// ParseQuery iterates over the fields of a query string or a URL-encoded form. It yields each name with a function
 // that decodes the value. As in the URL standard, it never fails: a stray % and a semicolon are ordinary
-// characters. [Form] rejects a stray %, because callers rely on its errors to tell forms from raw files.
-func Query(text string) iter.Seq2[string, func() string] {
+// characters. [NewFormReader] rejects a stray %, because callers rely on its errors to tell forms from raw files.
+func ParseQuery(text string) iter.Seq2[string, func() string] {
 	return func(yield func(string, func() string) bool) {
 		for piece := range strings.SplitSeq(text, "&") {
 			name, value, _ := strings.Cut(piece, "=")

@@ -14,9 +14,9 @@ const scanBuffer = 32 << 10
 
 func newScanner(r io.Reader) scanner { return scanner{bufio.NewReaderSize(r, scanBuffer)} }
 
-// run copies input to p until it reaches one of the delimiters in `special`, which must be ASCII. It leaves the
-// delimiter unread, and may copy zero bytes.
-func (s *scanner) run(p []byte, special string) (int, error) {
+// copyUntilDelimiter copies input to p until it reaches one of the delimiters in `special`, which must be ASCII. It
+// leaves the delimiter unread, and may copy zero bytes.
+func (s *scanner) copyUntilDelimiter(p []byte, special string) (int, error) {
 	b, err := s.r.Peek(1)
 	if len(b) == 0 {
 		return 0, err

@@ -15,10 +15,10 @@ import (
 	"ringbin/storage"
 )
 
-// UTF8 strips the byte order mark from text. If the mark indicates UTF-16, it converts the text to
+// StripBOM strips the byte order mark from text. If the mark indicates UTF-16, it converts the text to
 // UTF-8, which takes up to 1.5 times the memory. Text without a mark is returned unchanged.
-func UTF8(text []byte) []byte {
-	if !hasMark(text) {
+func StripBOM(text []byte) []byte {
+	if !hasBOM(text) {
 		return text
 	}
 	if rest, ok := bytes.CutPrefix(text, []byte("\ufeff")); ok {
@@ -31,14 +31,14 @@ func UTF8(text []byte) []byte {
 	return plain
 }
 
-func hasMark(text []byte) bool {
+func hasBOM(text []byte) bool {
 	return bytes.HasPrefix(text, []byte("\ufeff")) || bytes.HasPrefix(text, []byte("\xff\xfe")) || bytes.HasPrefix(text, []byte("\xfe\xff"))
 }
 
-// JSONText returns a reader that converts JSON to UTF-8 and strips any byte order mark. It takes the source
+// JSONToUTF8 returns a reader that converts JSON to UTF-8 and strips any byte order mark. It takes the source
 // encoding from the byte order mark or else from the charset in contentType, and defaults to UTF-8. If the text
 // is not valid in that encoding, Read returns KindInvalid (invalid_json) with a message for the client.
-func JSONText(text io.Reader, contentType string) io.Reader {
+func JSONToUTF8(text io.Reader, contentType string) io.Reader {
 	decoder := encoding.UTF8Validator
 	if named := charsetOf(contentType); named != nil {
 		decoder = &sender{named: named.NewDecoder()}
@@ -53,16 +53,16 @@ func (t jsonText) Read(p []byte) (int, error) {
 	n, err := t.r.Read(p)
 	if errors.Is(err, encoding.ErrInvalidUTF8) {
 		err = &storage.Error{
-			Op: "fields.JSONText", Kind: storage.KindInvalid, Code: "invalid_json",
+			Op: "fields.JSONToUTF8", Kind: storage.KindInvalid, Code: "invalid_json",
 			Text: "The JSON is not in UTF-8. If it is in Windows-1252 (Latin-1), send Content-Type: application/json; charset=windows-1252", Err: err,
 		}
 	}
 	return n, err
 }
 
-// Decode converts text from the charset in contentType to UTF-8. It returns text unchanged if it is
+// DecodeCharset converts text from the charset in contentType to UTF-8. It returns text unchanged if it is
 // valid UTF-8 already, or can't be converted.
-func Decode(text, contentType string) string {
+func DecodeCharset(text, contentType string) string {
 	if utf8.ValidString(text) {
 		return text
 	}
@@ -81,10 +81,10 @@ func charsetOf(contentType string) encoding.Encoding {
 	if err != nil {
 		return nil
 	}
-	return encodingOf(params["charset"])
+	return encodingByLabel(params["charset"])
 }
 
-func encodingOf(label string) encoding.Encoding {
+func encodingByLabel(label string) encoding.Encoding {
 	named, name := charset.Lookup(label)
 	if name == "utf-8" {
 		return nil

@@ -24,15 +24,15 @@ func TestUTF8(t *testing.T) {
 	for name, sent := range map[string][]byte{
 		"plain": []byte(text), "marked": []byte("\ufeff" + text), "little endian": little, "big endian": big,
 	} {
-		if got := UTF8(sent); string(got) != text {
+		if got := StripBOM(sent); string(got) != text {
 			t.Errorf("%s: %q", name, got)
 		}
-		got, err := io.ReadAll(JSONText(iotest.OneByteReader(bytes.NewReader(sent)), ""))
+		got, err := io.ReadAll(JSONToUTF8(iotest.OneByteReader(bytes.NewReader(sent)), ""))
 		if err != nil || string(got) != text {
 			t.Errorf("%s, in pieces: %q, %v", name, got, err)
 		}
 	}
-	if got := UTF8([]byte("\xff\x00")); string(got) != "\xff\x00" {
+	if got := StripBOM([]byte("\xff\x00")); string(got) != "\xff\x00" {
 		t.Errorf("other bytes were changed: %q", got)
 	}
 }
@@ -57,7 +57,7 @@ func TestJSONText(t *testing.T) {
 		for name, r := range map[string]io.Reader{
 			"at once": strings.NewReader(c.sent), "in pieces": iotest.OneByteReader(strings.NewReader(c.sent)),
 		} {
-			got, err := io.ReadAll(JSONText(r, c.contentType))
+			got, err := io.ReadAll(JSONToUTF8(r, c.contentType))
 			if c.want != "" && (err != nil || string(got) != c.want) {
 				t.Errorf("%q as %s, %s: %q, %v", c.sent, c.contentType, name, got, err)
 			}
@@ -76,7 +76,7 @@ func TestDecode(t *testing.T) {
 		{"\xe9", "text/plain", "\xe9"},
 		{"\xe9", "text/plain; charset=utf-8", "\xe9"},
 	} {
-		if got := Decode(c.sent, c.contentType); got != c.want {
+		if got := DecodeCharset(c.sent, c.contentType); got != c.want {
 			t.Errorf("%q as %s is %q", c.sent, c.contentType, got)
 		}
 	}

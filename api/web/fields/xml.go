@@ -28,10 +28,10 @@ type xmlFields struct {
 	text    []byte // decoded text of that field which Read has not returned yet
 }
 
-// XML reads the children of an XML document's root.
-func XML(r io.Reader) Reader {
+// NewXMLReader reads the children of an XML document's root.
+func NewXMLReader(r io.Reader) Reader {
 	body, isUTF16 := decodeUTF16(bufio.NewReaderSize(r, scanBuffer))
-	body, isDecoded := decodeNamed(body)
+	body, isDecoded := decodeDeclaredEncoding(body)
 	if mark, _ := body.Peek(len(byteOrderMark)); string(mark) == byteOrderMark {
 		_, _ = body.Discard(len(byteOrderMark))
 	}
@@ -41,7 +41,7 @@ func XML(r io.Reader) Reader {
 		if isDecoded || isUTF16 && strings.HasPrefix(strings.ToLower(label), "utf-16") {
 			return input, nil // in UTF-8 already
 		}
-		return nil, malformed("XML", "encoding")
+		return nil, malformedError("XML", "encoding")
 	}
 	return x
 }
@@ -72,14 +72,14 @@ var namedEncoding = regexp.MustCompile(`^<\?xml[^>]*\sencoding\s*=\s*["']([\w.:-
 // declarationMax is how many bytes are searched for the name of an encoding.
 const declarationMax = 256
 
-// decodeNamed converts a document to UTF-8 if it declares an 8-bit encoding, such as ISO-8859-1.
-func decodeNamed(r *bufio.Reader) (decoded *bufio.Reader, isDecoded bool) {
+// decodeDeclaredEncoding converts a document to UTF-8 if it declares an 8-bit encoding, such as ISO-8859-1.
+func decodeDeclaredEncoding(r *bufio.Reader) (decoded *bufio.Reader, isDecoded bool) {
 	head, _ := r.Peek(declarationMax)
 	name := namedEncoding.FindSubmatch(head)
 	if name == nil || strings.HasPrefix(strings.ToLower(string(name[1])), "utf") {
 		return r, false
 	}
-	named := encodingOf(string(name[1]))
+	named := encodingByLabel(string(name[1]))
 	if named == nil {
 		return r, false
 	}
@@ -88,13 +88,13 @@ func decodeNamed(r *bufio.Reader) (decoded *bufio.Reader, isDecoded bool) {
 
 // Next returns the root's next child.
 func (x *xmlFields) Next() (*Field, error) {
-	if err := skip(x); err != nil {
+	if err := discardValue(x); err != nil {
 		return nil, err
 	}
 	for {
 		token, err := x.readToken()
 		if err == io.EOF && !x.ended { //nolint:errorlint // never wrapped
-			return nil, malformed("XML", "ends too early")
+			return nil, malformedError("XML", "ends too early")
 		}
 		if err != nil {
 			return nil, err
@@ -103,7 +103,7 @@ func (x *xmlFields) Next() (*Field, error) {
 		case xml.StartElement:
 			switch {
 			case x.ended:
-				return nil, malformed("XML", "two roots")
+				return nil, malformedError("XML", "two roots")
 			case x.root != "":
 				x.child = token.Name.Local
 				return &Field{Name: x.child, Value: x}, nil
@@ -111,12 +111,12 @@ func (x *xmlFields) Next() (*Field, error) {
 			x.root = token.Name.Local
 		case xml.EndElement:
 			if x.ended || token.Name.Local != x.root {
-				return nil, malformed("XML", "another end tag than the root's")
+				return nil, malformedError("XML", "another end tag than the root's")
 			}
 			x.ended = true
 		case xml.CharData:
 			if strings.Trim(string(token), " \t\r\n") != "" {
-				return nil, malformed("XML", "text beside the fields")
+				return nil, malformedError("XML", "text beside the fields")
 			}
 		}
 	}
@@ -130,17 +130,17 @@ func (x *xmlFields) Read(p []byte) (int, error) {
 		}
 		token, err := x.readToken()
 		if err == io.EOF { //nolint:errorlint // never wrapped
-			err = malformed("XML", "ends too early")
+			err = malformedError("XML", "ends too early")
 		}
 		if err != nil {
 			return 0, err
 		}
 		switch token := token.(type) {
 		case xml.StartElement:
-			return 0, malformed("XML", "an element inside a field")
+			return 0, malformedError("XML", "an element inside a field")
 		case xml.EndElement:
 			if token.Name.Local != x.child {
-				return 0, malformed("XML", "another end tag than the field's")
+				return 0, malformedError("XML", "another end tag than the field's")
 			}
 			x.child = ""
 		case xml.CharData:
@@ -161,25 +161,25 @@ const (
 // readToken reads the next XML token. It rejects a DOCTYPE, a misplaced XML declaration, and tags that have a
 // namespace prefix or exceed the limits. At the end of the body it returns io.EOF, unwrapped.
 func (x *xmlFields) readToken() (xml.Token, error) {
-	x.source.begin()
+	x.source.beginToken()
 	token, err := x.decoder.RawToken()
 	if err != nil {
-		return nil, x.source.explain(err)
+		return nil, x.source.explainError(err)
 	}
 	switch token := token.(type) {
 	case xml.Directive:
-		return nil, malformed("XML", "a document type")
+		return nil, malformedError("XML", "a document type")
 	case xml.ProcInst:
 		if x.begun && strings.EqualFold(token.Target, "xml") {
-			return nil, malformed("XML", "a declaration that is not at the start")
+			return nil, malformedError("XML", "a declaration that is not at the start")
 		}
 	case xml.StartElement:
 		if token.Name.Space != "" || len(token.Name.Local) > nameMax || len(token.Attr) > attributesMax {
-			return nil, malformed("XML", "a name with a prefix, a long name or too many attributes")
+			return nil, malformedError("XML", "a name with a prefix, a long name or too many attributes")
 		}
 		for _, a := range token.Attr {
 			if len(a.Value) > attributeMax {
-				return nil, malformed("XML", "an attribute that is too long")
+				return nil, malformedError("XML", "an attribute that is too long")
 			}
 		}
 	}
@@ -219,9 +219,9 @@ const (
 
 const cdataOpen = "<![CDATA["
 
-// begin resets the per-token state before the decoder reads the next XML token. It keeps the state if the
+// beginToken resets the per-token state before the decoder reads the next XML token. It keeps the state if the
 // decoder has already read that token's opening <, which happens because a < is what ends a run of text.
-func (s *xmlSource) begin() {
+func (s *xmlSource) beginToken() {
 	if s.kind == xmlText || s.consumed > 1 {
 		s.kind, s.consumed = xmlText, 0
 	}
@@ -230,11 +230,11 @@ func (s *xmlSource) begin() {
 // ReadByte returns the next byte for the decoder.
 func (s *xmlSource) ReadByte() (byte, error) {
 	if s.consumed >= tokenMax {
-		s.err = malformed("XML", "a token above 1 MiB")
+		s.err = malformedError("XML", "a token above 1 MiB")
 		return 0, s.err
 	}
-	s.cut()
-	b, err := s.take()
+	s.splitLongText()
+	b, err := s.nextByte()
 	if err != nil {
 		s.err = err
 		return 0, err
@@ -247,19 +247,19 @@ func (s *xmlSource) ReadByte() (byte, error) {
 	switch b {
 	case '<':
 		s.kind, s.consumed = xmlMarkup, 1
-		if s.follows(cdataOpen[1:]) {
+		if s.nextIs(cdataOpen[1:]) {
 			s.kind = xmlLiteral
 		}
 	case '&':
 		s.reference = true
-		s.err = s.checkReference()
+		s.err = s.checkCharReference()
 	case ';':
 		s.reference = false
 	}
 	return b, s.err
 }
 
-func (s *xmlSource) take() (byte, error) {
+func (s *xmlSource) nextByte() (byte, error) {
 	if s.inserted == "" {
 		return s.Reader.ReadByte()
 	}
@@ -268,7 +268,7 @@ func (s *xmlSource) take() (byte, error) {
 	return b, nil
 }
 
-func (s *xmlSource) follows(text string) bool {
+func (s *xmlSource) nextIs(text string) bool {
 	if s.inserted != "" {
 		return strings.HasPrefix(s.inserted, text)
 	}
@@ -276,11 +276,11 @@ func (s *xmlSource) follows(text string) bool {
 	return string(next) == text
 }
 
-// cut splits a long text token at the current position. It never splits a UTF-8 character, a
+// splitLongText splits a long text token at the current position. It never splits a UTF-8 character, a
 // reference such as &amp;, a CRLF or a ]]>.
-func (s *xmlSource) cut() {
+func (s *xmlSource) splitLongText() {
 	if s.consumed < s.cutAfter || s.inserted != "" || s.reference ||
-		s.last == '\r' && s.follows("\n") || s.last == ']' && (s.follows(">") || s.follows("]>")) {
+		s.last == '\r' && s.nextIs("\n") || s.last == ']' && (s.nextIs(">") || s.nextIs("]>")) {
 		return
 	}
 	if next, _ := s.Peek(1); len(next) == 0 || !utf8.RuneStart(next[0]) {
@@ -297,33 +297,33 @@ func (s *xmlSource) cut() {
 // referenceMax is the maximum length of an entity or character reference, between & and ;.
 const referenceMax = 16
 
-// checkReference rejects a character reference to half a surrogate pair, which the decoder would
+// checkCharReference rejects a character reference to half a surrogate pair, which the decoder would
 // replace by U+FFFD.
-func (s *xmlSource) checkReference() error {
+func (s *xmlSource) checkCharReference() error {
 	next, _ := s.Peek(referenceMax + 1)
 	name, _, ended := strings.Cut(string(next), ";")
 	if !ended {
-		return malformed("XML", "a reference that is too long")
+		return malformedError("XML", "a reference that is too long")
 	}
 	digits, base := strings.TrimPrefix(name, "#"), 10
 	if hex, found := strings.CutPrefix(digits, "x"); found {
 		digits, base = hex, 16
 	}
 	if n, err := strconv.ParseUint(digits, base, 21); err == nil && utf16.IsSurrogate(rune(n)) {
-		return malformed("XML", "half a surrogate pair")
+		return malformedError("XML", "half a surrogate pair")
 	}
 	return nil
 }
 
-// explain returns the error to report when the decoder fails. It returns io.EOF and errors of
+// explainError returns the error to report when the decoder fails. It returns io.EOF and errors of
 // reading the body unchanged. It replaces the decoder's own errors, because they quote the body,
 // which may hold a secret.
-func (s *xmlSource) explain(err error) error {
+func (s *xmlSource) explainError(err error) error {
 	switch {
 	case err == io.EOF: //nolint:errorlint // not wrapped after the last token
 		return err
 	case s.err != nil && s.err != io.EOF: //nolint:errorlint // as above
 		return s.err
 	}
-	return malformed("XML", "not well-formed")
+	return malformedError("XML", "not well-formed")
 }

@@ -24,15 +24,15 @@ type Description struct {
 	Name, Extension, MediaType string
 }
 
-// Describe returns the name, extension and media type of a paste. The arguments `names` and `extensions` are
+// DeriveNameAndType returns the name, extension and media type of a paste. The arguments `names` and `extensions` are
 // the candidates that the client sent, in order of priority. `head` is the start of the content, and isText is
-// the result of [Text]. A name that is empty after cleaning counts as absent.
-func Describe(names, extensions []string, head []byte, isText bool) Description {
-	found := sniff(head, isText)
+// the result of [IsText]. A name that is empty after cleaning counts as absent.
+func DeriveNameAndType(names, extensions []string, head []byte, isText bool) Description {
+	found := sniffMediaType(head, isText)
 	d := Description{MediaType: found.mediaType}
 	for _, name := range names {
 		if d.Name == "" {
-			d.Name = cleanName(name)
+			d.Name = cleanFilename(name)
 		}
 	}
 	candidates := append(slices.Clip(extensions), extensionOf(d.Name), found.extension)
@@ -49,16 +49,16 @@ func Describe(names, extensions []string, head []byte, isText bool) Description 
 	return d
 }
 
-// cleanName turns text from a client into a file name. Text that is not UTF-8 is taken for
-// Windows-1252. cleanName returns "" if no usable character is left.
-func cleanName(name string) string {
+// cleanFilename turns text from a client into a file name. Text that is not UTF-8 is taken for
+// Windows-1252. cleanFilename returns "" if no usable character is left.
+func cleanFilename(name string) string {
 	if i := strings.LastIndexAny(name, `/\`); i >= 0 {
 		name = name[i+1:]
 	}
-	name = trimEnd(strings.Map(visible, string(Readable([]byte(name)))))
+	name = trimEnd(strings.Map(dropInvisibleRune, string(ToUTF8([]byte(name)))))
 	if len(name) > nameMax {
-		suffix := suffixOf(name)
-		name = CutText(name[:len(name)-len(suffix)], nameMax-len(suffix)) + suffix
+		suffix := dottedExtension(name)
+		name = Truncate(name[:len(name)-len(suffix)], nameMax-len(suffix)) + suffix
 		name = trimEnd(name)
 	}
 	if name == "-" {
@@ -67,9 +67,9 @@ func cleanName(name string) string {
 	return name // trimEnd has already turned "." and ".." into ""
 }
 
-// visible is a mapping for strings.Map. It drops characters that are invisible or misleading: control, bidi
+// dropInvisibleRune is a mapping for strings.Map. It drops characters that are invisible or misleading: control, bidi
 // control and zero-width characters.
-func visible(r rune) rune {
+func dropInvisibleRune(r rune) rune {
 	if unicode.In(r, unicode.Cc, unicode.Cf, unicode.Zl, unicode.Zp) {
 		return -1
 	}
@@ -80,17 +80,17 @@ func trimEnd(name string) string {
 	return strings.TrimRightFunc(name, func(r rune) bool { return r == '.' || unicode.IsSpace(r) })
 }
 
-// suffixOf returns a name's extension with its dot, or "" if it is too long for an
+// dottedExtension returns a name's extension with its dot, or "" if it is too long for an
 // extension.
-func suffixOf(name string) string {
+func dottedExtension(name string) string {
 	if i := strings.LastIndexByte(name, '.'); i > 0 && len(name)-i <= 1+extensionMax {
 		return name[i:]
 	}
 	return ""
 }
 
-// CutText cuts s to at most limit bytes, between two characters.
-func CutText(s string, limit int) string {
+// Truncate cuts s to at most limit bytes, between two characters.
+func Truncate(s string, limit int) string {
 	if len(s) <= limit {
 		return s
 	}
@@ -125,7 +125,7 @@ func cleanExtension(extension string) string {
 }
 
 // CleanTitle removes control characters from the title of a short link, and truncates it to titleMax bytes.
-func CleanTitle(title string) string { return CutText(CleanText(title), titleMax) }
+func CleanTitle(title string) string { return Truncate(CleanText(title), titleMax) }
 
 // CleanText drops control characters, for titles and people's names. Text that is not UTF-8 is taken
 // for Windows-1252.
@@ -135,5 +135,5 @@ func CleanText(s string) string {
 			return -1
 		}
 		return r
-	}, string(Readable([]byte(s))))
+	}, string(ToUTF8([]byte(s))))
 }

@@ -24,8 +24,8 @@ func TestCleanName(t *testing.T) {
 
 		strings.Repeat("a", 250) + " ..  " + "b" + strings.Repeat("c", 40): strings.Repeat("a", 250),
 	} {
-		if got := cleanName(in); got != want {
-			t.Errorf("cleanName(%q) = %q, want %q", in, got, want)
+		if got := cleanFilename(in); got != want {
+			t.Errorf("cleanFilename(%q) = %q, want %q", in, got, want)
 		}
 	}
 }
@@ -35,13 +35,13 @@ func FuzzCleanName(f *testing.F) {
 		f.Add(s)
 	}
 	f.Fuzz(func(t *testing.T, in string) {
-		name := cleanName(in)
+		name := cleanFilename(in)
 		switch {
 		case len(name) > nameMax, !utf8.ValidString(name), strings.ContainsAny(name, "/\\\x00\n\r\u202e\u200b"),
 			name == "-", strings.HasSuffix(name, "."), strings.HasSuffix(name, " "):
-			t.Fatalf("cleanName(%q) = %q", in, name)
-		case cleanName(name) != name:
-			t.Fatalf("cleaning %q again gives %q", name, cleanName(name))
+			t.Fatalf("cleanFilename(%q) = %q", in, name)
+		case cleanFilename(name) != name:
+			t.Fatalf("cleaning %q again gives %q", name, cleanFilename(name))
 		}
 		extension := cleanExtension(in)
 		if len(extension) > extensionMax || strings.Trim(extension, "abcdefghijklmnopqrstuvwxyz0123456789") != "" || cleanExtension(extension) != extension {
@@ -88,7 +88,7 @@ func TestDescribe(t *testing.T) {
 		head := tt.head[:min(len(tt.head), sniffMax)]
 		var read UTF8
 		read.Write([]byte(tt.head))
-		if got := Describe(tt.names, tt.extensions, []byte(head), Text(&read, []byte(head))); got != tt.want {
+		if got := DeriveNameAndType(tt.names, tt.extensions, []byte(head), IsText(&read, []byte(head))); got != tt.want {
 			t.Errorf("describe(%q, %q, %.20q) = %+v, want %+v", tt.names, tt.extensions, tt.head, got, tt.want)
 		}
 	}
@@ -101,7 +101,7 @@ func TestReadable(t *testing.T) {
 		"UTF-8": want, "UTF-8 with a mark": "\ufeff" + want, "Windows": "Gr\xfc\xdfe, 3 \x80",
 		"UTF-16": "\xff\xfeG\x00r\x00\xfc\x00\xdf\x00e\x00,\x00 \x003\x00 \x00\xac\x20",
 	} {
-		if got := Readable([]byte(sent)); string(got) != want {
+		if got := ToUTF8([]byte(sent)); string(got) != want {
 			t.Errorf("%s: %q", name, got)
 		}
 	}

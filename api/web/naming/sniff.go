@@ -21,9 +21,9 @@ type sniffed struct {
 	text      bool
 }
 
-// sniff detects the media type of content from its first bytes, `head`. If the caller knows that the content
-// is text (isText), sniff never returns a binary type: a text may happen to begin like an executable.
-func sniff(head []byte, isText bool) sniffed {
+// sniffMediaType detects the media type of content from its first bytes, `head`. If the caller knows that the content
+// is text (isText), sniffMediaType never returns a binary type: a text may happen to begin like an executable.
+func sniffMediaType(head []byte, isText bool) sniffed {
 	// Set the library's process-wide read limit to the number of bytes that we pass it. It takes input
 	// shorter than its limit to be a complete file, and would then not recognise truncated JSON as JSON.
 	mimetype.SetLimit(sniffMax)
@@ -39,16 +39,16 @@ func sniff(head []byte, isText bool) sniffed {
 	return s
 }
 
-// Text reports whether content is UTF-8 text. All of the content must have been written to the
+// IsText reports whether content is UTF-8 text. All of the content must have been written to the
 // validator `read`. A PDF never counts as text, even if it happens to be valid UTF-8.
-func Text(read *UTF8, head []byte) bool {
+func IsText(read *UTF8, head []byte) bool {
 	return read.Valid() && !read.nul && !bytes.HasPrefix(head, []byte("%PDF-"))
 }
 
-// Readable converts text to UTF-8 for display. The text may be UTF-8, UTF-16 with a byte order mark, or
+// ToUTF8 converts text to UTF-8 for display. The text may be UTF-8, UTF-16 with a byte order mark, or
 // Windows-1252, which includes Latin-1.
-func Readable(text []byte) []byte {
-	if text = fields.UTF8(text); utf8.Valid(text) {
+func ToUTF8(text []byte) []byte {
+	if text = fields.StripBOM(text); utf8.Valid(text) {
 		return text
 	}
 	decoded, err := charmap.Windows1252.NewDecoder().Bytes(text)

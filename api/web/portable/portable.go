@@ -52,14 +52,14 @@ func New() *Names {
 	return &Names{taken: map[place]*entry{}, numbered: map[place]*entry{}, lastFile: map[place]int{}, lastFolder: map[place]int{}}
 }
 
-// folded returns the same place for all names that some file system treats as equal.
-func folded(parent *entry, name string) place {
+// foldedKey returns the same place for all names that some file system treats as equal.
+func foldedKey(parent *entry, name string) place {
 	return place{parent, strings.ToLower(norm.NFC.String(name))}
 }
 
 func (n *Names) add(parent *entry, name string, isFolder bool) *entry {
 	e := &entry{name, isFolder}
-	n.taken[folded(parent, name)] = e
+	n.taken[foldedKey(parent, name)] = e
 	if isFolder && strings.HasSuffix(name, ")") {
 		if plain := (place{parent, numberSuffix.ReplaceAllString(name, "")}); n.numbered[plain] == nil {
 			n.numbered[plain] = e
@@ -69,23 +69,25 @@ func (n *Names) add(parent *entry, name string, isFolder bool) *entry {
 }
 
 // Reserve marks an existing file and its folders as taken.
-func (n *Names) Reserve(file string) { n.add(n.existing(path.Dir(file)), path.Base(file), false) }
+func (n *Names) Reserve(file string) {
+	n.add(n.ensureFolderEntry(path.Dir(file)), path.Base(file), false)
+}
 
 // ReserveFolder marks an existing folder and those above it as taken.
-func (n *Names) ReserveFolder(folder string) { n.existing(folder) }
+func (n *Names) ReserveFolder(folder string) { n.ensureFolderEntry(folder) }
 
 // Release frees the path of a file that was not written.
 func (n *Names) Release(file string) {
-	delete(n.taken, folded(n.existing(path.Dir(file)), path.Base(file)))
+	delete(n.taken, foldedKey(n.ensureFolderEntry(path.Dir(file)), path.Base(file)))
 }
 
-// existing returns the entry of a folder whose path is already decided, and adds the missing entries.
-func (n *Names) existing(folder string) (at *entry) {
+// ensureFolderEntry returns the entry of a folder whose path is already decided, and adds the missing entries.
+func (n *Names) ensureFolderEntry(folder string) (at *entry) {
 	if folder == "." {
 		return nil
 	}
 	for name := range strings.SplitSeq(folder, "/") {
-		e := n.taken[folded(at, name)]
+		e := n.taken[foldedKey(at, name)]
 		if e == nil {
 			e = n.add(at, name, true)
 		}
@@ -94,24 +96,24 @@ func (n *Names) existing(folder string) (at *entry) {
 	return at
 }
 
-// Folder reserves and returns a folder path, with a trailing slash, for the preferred path `wish`. It replaces
+// AllocateFolder reserves and returns a folder path, with a trailing slash, for the preferred path `wish`. It replaces
 // unportable characters and numbers names that collide. The same `wish` always gives the same path.
-func (n *Names) Folder(wish string) string {
-	_, folder := n.walk(wish)
+func (n *Names) AllocateFolder(wish string) string {
+	_, folder := n.walkFolders(wish)
 	return folder
 }
 
-func (n *Names) walk(wish string) (at *entry, folder string) {
+func (n *Names) walkFolders(wish string) (at *entry, folder string) {
 	var b strings.Builder
 	for name := range strings.SplitSeq(wish, "/") {
-		at = n.subfolder(at, portableName(name))
+		at = n.allocateSubfolder(at, portableName(name))
 		b.WriteString(at.name + "/")
 	}
 	return at, b.String()
 }
 
-func (n *Names) subfolder(parent *entry, plain string) *entry {
-	at := folded(parent, plain)
+func (n *Names) allocateSubfolder(parent *entry, plain string) *entry {
+	at := foldedKey(parent, plain)
 	if e := n.taken[at]; e != nil && e.isFolder && e.name == plain {
 		return e
 	}
@@ -119,24 +121,24 @@ func (n *Names) subfolder(parent *entry, plain string) *entry {
 		return e
 	}
 	name := plain
-	for n.taken[folded(parent, name)] != nil {
+	for n.taken[foldedKey(parent, name)] != nil {
 		n.lastFolder[at]++
 		name = fmt.Sprintf("%s (%d)", plain, n.lastFolder[at]+1)
 	}
 	return n.add(parent, name, true)
 }
 
-// File reserves and returns an unused file path for the preferred path `wish`. If the name is taken, File adds a
-// number, as in "a (2).txt".
-func (n *Names) File(wish string) string {
+// AllocateFile reserves and returns an unused file path for the preferred path `wish`. If the name is taken,
+// AllocateFile adds a number, as in "a (2).txt".
+func (n *Names) AllocateFile(wish string) string {
 	var parent *entry
 	folder, plain := path.Split(wish)
 	if folder != "" {
-		parent, folder = n.walk(strings.TrimSuffix(folder, "/"))
+		parent, folder = n.walkFolders(strings.TrimSuffix(folder, "/"))
 	}
 	plain = portableName(plain)
-	name, extension, at := plain, extensionOf(plain), folded(parent, plain)
-	for n.taken[folded(parent, name)] != nil {
+	name, extension, at := plain, extensionOf(plain), foldedKey(parent, plain)
+	for n.taken[foldedKey(parent, name)] != nil {
 		n.lastFile[at]++
 		name = fmt.Sprintf("%s (%d)%s", strings.TrimSuffix(plain, extension), n.lastFile[at]+1, extension)
 	}
@@ -160,7 +162,7 @@ func portableName(name string) string {
 		return r
 	}, name)
 	if extension := extensionOf(name); len(name) > nameMax {
-		name = naming.CutText(name, nameMax-len(extension)) + extension
+		name = naming.Truncate(name, nameMax-len(extension)) + extension
 	}
 	if deviceName.MatchString(name) {
 		name = "_" + name

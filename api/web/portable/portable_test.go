@@ -28,7 +28,7 @@ func TestNames(t *testing.T) {
 		{"f/e\u0301", "f/e\u0301 (2)"},
 		{"f/" + strings.Repeat("ü", 200) + ".jpg", "f/" + strings.Repeat("ü", 118) + ".jpg"},
 	} {
-		if got := n.File(c[0]); got != c[1] {
+		if got := n.AllocateFile(c[0]); got != c[1] {
 			t.Errorf("%q becomes %q, want %q", c[0], got, c[1])
 		}
 	}
@@ -49,7 +49,7 @@ func TestExistingPaths(t *testing.T) {
 		{"f/Ab/x", "f/Ab (2)/x"},
 		{"f/ab/failed", "f/ab/failed"},
 	} {
-		if got := n.File(c[0]); got != c[1] {
+		if got := n.AllocateFile(c[0]); got != c[1] {
 			t.Errorf("%q becomes %q, want %q", c[0], got, c[1])
 		}
 	}

@@ -87,7 +87,7 @@ func tokens(t *testing.T, text []byte) string {
 // them, make up its whole text.
 func checkText(t *testing.T, text []byte, v Span) {
 	t.Helper()
-	if end := End(text, v.Start); end != v.End {
+	if end := ValueEnd(text, v.Start); end != v.End {
 		t.Fatalf("%q ends at %d and not at %d", text, v.End, end)
 	}
 	if !IsContainer(text[v.Start]) {

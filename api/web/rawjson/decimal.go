@@ -75,18 +75,18 @@ func (d Decimal) Compare(other Decimal) int {
 	return bytes.Compare(d.digits, other.digits) * sign
 }
 
-// lowest returns the decimal exponent of the last significant digit: -2 for 1.25.
-func (d Decimal) lowest() int64 { return d.exp - int64(len(d.digits)) }
+// lastDigitExponent returns the decimal exponent of the last significant digit: -2 for 1.25.
+func (d Decimal) lastDigitExponent() int64 { return d.exp - int64(len(d.digits)) }
 
 // IsInteger reports whether d has no fraction.
-func (d Decimal) IsInteger() bool { return len(d.digits) == 0 || d.lowest() >= 0 }
+func (d Decimal) IsInteger() bool { return len(d.digits) == 0 || d.lastDigitExponent() >= 0 }
 
 // IsMultipleOf reports whether d is a whole multiple of the argument `unit`, which must not be zero.
 func (d Decimal) IsMultipleOf(unit Decimal) bool {
 	if len(d.digits) == 0 {
 		return true
 	}
-	power := d.lowest() - unit.lowest()
+	power := d.lastDigitExponent() - unit.lastDigitExponent()
 	if power < 0 {
 		return false // d's digits do not end in 0, so they are not divisible by ten
 	}
@@ -124,7 +124,7 @@ func (d Decimal) Append(b []byte) []byte {
 	b = append(b, d.digits...)
 	b = append(b, 'e')
 	if len(d.digits) > 0 {
-		b = strconv.AppendInt(b, d.lowest(), 10)
+		b = strconv.AppendInt(b, d.lastDigitExponent(), 10)
 	}
 	return b
 }

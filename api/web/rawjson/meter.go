@@ -19,8 +19,8 @@ func NewMeter(ctx context.Context) Meter { return Meter{ended: ctx.Err} }
 // NewMeterFunc returns a Meter that calls `ended` once every 64 KiB, and stops when it returns an error.
 func NewMeterFunc(ended func() error) Meter { return Meter{ended: ended} }
 
-// Spend counts n more bytes as read. It returns false once a periodic check has found that the context ended.
-func (m *Meter) Spend(n int) bool {
+// ChargeBytes counts n more bytes as read. It returns false once a periodic check has found that the context ended.
+func (m *Meter) ChargeBytes(n int) bool {
 	if m.unchecked += n; m.unchecked >= checkEvery {
 		m.unchecked = 0
 		m.over = m.over || m.ended != nil && m.ended() != nil

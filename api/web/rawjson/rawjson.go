@@ -60,8 +60,8 @@ func TypeOf(value []byte) string {
 // IsContainer reports whether a value with this first byte is an object or array.
 func IsContainer(first byte) bool { return first == '{' || first == '[' }
 
-// End returns the end of the value that starts at start.
-func End(text []byte, start int) int {
+// ValueEnd returns the end of the value that starts at start.
+func ValueEnd(text []byte, start int) int {
 	at := start
 	switch {
 	case text[at] == '"':
@@ -116,7 +116,7 @@ func Children(text []byte, v Span) iter.Seq[Child] {
 				c.Name = text[at:end]
 				at = end + 1 // the colon
 			}
-			c.Span = Span{at, End(text, at)}
+			c.Span = Span{at, ValueEnd(text, at)}
 			if !yield(c) {
 				return
 			}

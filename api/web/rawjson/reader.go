@@ -75,7 +75,7 @@ func (c *Reader) Read(p []byte) (int, error) {
 				kept++
 				continue
 			}
-			significant, bad := c.step(b)
+			significant, bad := c.scanByte(b)
 			if bad != nil {
 				err = bad
 				break
@@ -116,8 +116,8 @@ func isDigit(b byte) bool { return b >= '0' && b <= '9' }
 
 func isHex(b byte) bool { return isDigit(b) || b >= 'a' && b <= 'f' || b >= 'A' && b <= 'F' }
 
-// step reads one byte. significant is false for white space between tokens.
-func (c *Reader) step(b byte) (significant bool, err error) {
+// scanByte reads one byte. significant is false for white space between tokens.
+func (c *Reader) scanByte(b byte) (significant bool, err error) {
 	if c.next >= afterMinus {
 		if c.scanNumber(b) {
 			return true, nil
@@ -131,7 +131,7 @@ func (c *Reader) step(b byte) (significant bool, err error) {
 	case inString:
 		ok = c.scanCharacter(b)
 	case inEscape:
-		ok = c.escape(b)
+		ok = c.scanEscape(b)
 	case inHex:
 		if c.hex--; c.hex == 0 {
 			c.next = inString
@@ -167,9 +167,9 @@ func (c *Reader) scanToken(b byte) bool {
 	case beforeValue:
 		return c.scanValue(b)
 	case beforeMember:
-		return b == '}' && c.scanClose(b) || c.name(b)
+		return b == '}' && c.scanClose(b) || c.beginMemberName(b)
 	case beforeName:
-		return c.name(b)
+		return c.beginMemberName(b)
 	case beforeColon:
 		c.next = beforeValue
 		return b == ':'
@@ -186,7 +186,7 @@ func (c *Reader) scanToken(b byte) bool {
 	return false // after the text, or in a number that is not complete
 }
 
-func (c *Reader) name(b byte) bool {
+func (c *Reader) beginMemberName(b byte) bool {
 	c.next, c.isName = inString, true
 	return b == '"'
 }
@@ -268,8 +268,8 @@ func (c *Reader) scanCharacter(b byte) bool {
 	return b >= ' '
 }
 
-// escape reads the character after a backslash.
-func (c *Reader) escape(b byte) bool {
+// scanEscape reads the character after a backslash.
+func (c *Reader) scanEscape(b byte) bool {
 	if b == 'u' {
 		c.next, c.hex = inHex, 4
 		return true

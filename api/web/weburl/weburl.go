@@ -20,31 +20,31 @@ import (
 // Max is the length of the longest URL in bytes.
 const Max = 8192
 
-// Read normalises text to a URL, as a browser's address bar would. It trims white space, escapes inner spaces
+// Normalize normalises text to a URL, as a browser's address bar would. It trims white space, escapes inner spaces
 // and stray percent signs, and puts https:// before a bare host name. It returns an error for clients if the
 // result can't be the target of a short link.
-func Read(text string) (string, error) {
+func Normalize(text string) (string, error) {
 	text = strings.TrimFunc(text, func(r rune) bool {
 		return unicode.IsSpace(r) || unicode.IsControl(r) || r == '\u200b' || r == '\ufeff' // the last two have no width
 	})
 	if text == "" {
-		return "", refuse("url_missing", "URL cannot be empty", nil)
+		return "", urlError("url_missing", "URL cannot be empty", nil)
 	}
 	if !utf8.ValidString(text) {
-		return "", invalid(ErrInvalid)
+		return "", invalidURLError(ErrInvalid)
 	}
 	if isHostName(text[:hostEnd(text)]) {
 		text = "https://" + text
 	}
 	if scheme, rest, found := strings.Cut(text, "://"); found {
 		at := hostEnd(rest)
-		text = scheme + "://" + rest[:at] + escape(rest[at:])
+		text = scheme + "://" + rest[:at] + escapeInvalid(rest[at:])
 	}
 	if len(text) > Max {
-		return "", refuse(CodeTooLong, fmt.Sprintf("The URL has %d bytes, and the limit is %d", len(text), Max), nil)
+		return "", urlError(CodeTooLong, fmt.Sprintf("The URL has %d bytes, and the limit is %d", len(text), Max), nil)
 	}
 	_, err := Parse(text)
-	return text, invalid(err)
+	return text, invalidURLError(err)
 }
 
 // hostEnd returns where the host ends in a URL without its scheme.
@@ -67,13 +67,13 @@ func isHostName(s string) bool {
 	return err == nil && len(last) < len(ascii)-1 && strings.Trim(last, "0123456789") != ""
 }
 
-// escape percent-encodes two things in the path or query of a URL: white space, and percent signs that begin
+// escapeInvalid percent-encodes two things in the path or query of a URL: white space, and percent signs that begin
 // no valid escape.
-func escape(path string) string {
+func escapeInvalid(path string) string {
 	var b strings.Builder
 	for at, r := range path {
 		switch {
-		case r == '%' && !isEscape(path[at:]):
+		case r == '%' && !startsWithPercentEscape(path[at:]):
 			b.WriteString("%25")
 		case unicode.IsSpace(r) && !unicode.IsControl(r):
 			b.WriteString(url.PathEscape(string(r)))
@@ -84,7 +84,7 @@ func escape(path string) string {
 	return b.String()
 }
 
-func isEscape(s string) bool {
+func startsWithPercentEscape(s string) bool {
 	const length = len("%20")
 	return len(s) >= length && strings.Trim(s[1:length], "0123456789abcdefABCDEF") == ""
 }
@@ -129,30 +129,30 @@ func Port(u *url.URL) (port int64, ok bool) {
 	return port, ok && port > 0
 }
 
-// RefuseOwn returns an error if the URL in `text` is a short link of this server, so that short links can't
+// RejectOwnShortLink returns an error if the URL in `text` is a short link of this server, so that short links can't
 // point to each other. `bases` are the URLs under which clients reach the server.
-func RefuseOwn(text string, bases ...string) error {
+func RejectOwnShortLink(text string, bases ...string) error {
 	u, err := Parse(text)
 	if err != nil {
-		return invalid(err)
+		return invalidURLError(err)
 	}
 	for _, base := range bases {
 		b, err := Parse(base)
 		if err == nil && sameHost(u, b) && isShortLink(u.Path, b.Path) {
-			return refuse("url_own", "URL must not point to a short link of this server", nil)
+			return urlError("url_own", "URL must not point to a short link of this server", nil)
 		}
 	}
 	return nil
 }
 
-func invalid(err error) error {
+func invalidURLError(err error) error {
 	if err == nil {
 		return nil
 	}
-	return refuse("url_invalid", "Invalid URL. Must be a valid absolute HTTP(S) URL", err)
+	return urlError("url_invalid", "Invalid URL. Must be a valid absolute HTTP(S) URL", err)
 }
 
-func refuse(code, text string, err error) error {
+func urlError(code, text string, err error) error {
 	return &storage.Error{Op: "paste69", Kind: storage.KindInvalid, Code: code, Text: text, Err: err}
 }
 
@@ -172,10 +172,10 @@ func isShortLink(path, prefix string) bool {
 	return found && id != "" && !strings.Contains(id, "/")
 }
 
-// ASCII converts a URL to ASCII, as HTTP headers require. It converts the host to Punycode (IDNA), because
+// ToASCII converts a URL to ASCII, as HTTP headers require. It converts the host to Punycode (IDNA), because
 // clients would not decode a percent-encoded host before the DNS lookup. Elsewhere it percent-encodes only
 // spaces and bytes that are not printable ASCII.
-func ASCII(target string) string {
+func ToASCII(target string) string {
 	u, err := url.Parse(target)
 	if err == nil && strings.ContainsFunc(u.Host, func(r rune) bool { return r > unicode.MaxASCII }) {
 		if host, err := idna.Lookup.ToASCII(u.Hostname()); err == nil {

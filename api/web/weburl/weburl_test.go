@@ -36,7 +36,7 @@ func TestRead(t *testing.T) {
 		if want == "" {
 			want = text
 		}
-		if got, err := Read(text); got != want || err != nil {
+		if got, err := Normalize(text); got != want || err != nil {
 			t.Errorf("%.60q is %.60q, %v, want %.60q", text, got, err, want)
 		}
 	}
@@ -45,14 +45,14 @@ func TestRead(t *testing.T) {
 		"http://a/\nhttp://b/", "http://a:99999/", "http://a:0/", "http://a:x/", "data:text/html,x", "http://a/\xff",
 		"me@example.com", "1.2.3", "10.0.0.1/x", "a.b=c.d", "example.com:x/", "Hello.you there",
 	} {
-		if _, err := Read(s); textOf(err) != "Invalid URL. Must be a valid absolute HTTP(S) URL" {
+		if _, err := Normalize(s); textOf(err) != "Invalid URL. Must be a valid absolute HTTP(S) URL" {
 			t.Errorf("%.60q: %v", s, err)
 		}
 	}
-	if _, err := Read(long + "b"); textOf(err) != "The URL has 8193 bytes, and the limit is 8192" {
+	if _, err := Normalize(long + "b"); textOf(err) != "The URL has 8193 bytes, and the limit is 8192" {
 		t.Error(err)
 	}
-	if _, err := Read(" \n"); textOf(err) != "URL cannot be empty" {
+	if _, err := Normalize(" \n"); textOf(err) != "URL cannot be empty" {
 		t.Error(err)
 	}
 }
@@ -64,7 +64,7 @@ func TestRefuseOwn(t *testing.T) {
 		"https://h.example/u/abc123", "http://h.example/u/abc123/", "https://H.EXAMPLE./u/abc123?x#y", "https://h.example:443/%75/abc123",
 		"https://h.example/prefix/u/ABCDEF", "http://10.0.0.1:8080/u/abc123", "https://h.example/u/abc12-",
 	} {
-		if err := RefuseOwn(s, bases...); textOf(err) != "URL must not point to a short link of this server" {
+		if err := RejectOwnShortLink(s, bases...); textOf(err) != "URL must not point to a short link of this server" {
 			t.Error(s, err)
 		}
 	}
@@ -72,7 +72,7 @@ func TestRefuseOwn(t *testing.T) {
 		"https://other.example/u/abc123", "https://h.example/abc12345", "https://h.example/u/",
 		"http://10.0.0.1/u/abc123", "https://h.example:8443/u/abc123", "https://h.example/u/abc123/stats",
 	} {
-		if err := RefuseOwn(s, bases...); err != nil {
+		if err := RejectOwnShortLink(s, bases...); err != nil {
 			t.Error(s, err)
 		}
 	}
@@ -89,7 +89,7 @@ func TestASCII(t *testing.T) {
 		"https://example.com/a?b=%20&c=[]'\"#x": "https://example.com/a?b=%20&c=[]'\"#x",
 		"https://example.com/\r\nX":             "https://example.com/%0D%0AX",
 	} {
-		if got := ASCII(target); got != want {
+		if got := ToASCII(target); got != want {
 			t.Errorf("%s: %s, want %s", target, got, want)
 		}
 	}

@@ -92,7 +92,7 @@ func Of(err error) int {
 		if e.Kind == storage.KindCorrupt {
 			return Corrupt
 		}
-		return ofStatus(web.Status(e.Kind))
+		return ofStatus(web.StatusForKind(e.Kind))
 	}
 	if errors.Is(err, fs.ErrNotExist) {
 		return NotFound

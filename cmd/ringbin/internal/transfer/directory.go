@@ -144,7 +144,7 @@ func (d *directory) read() error {
 		return errors.New(`it has no ` + headerFile + `, so it is no export. "ringbin account export" and "fetch" make one in a new or empty directory`)
 	}
 	if err == nil {
-		err = json.Unmarshal(fields.UTF8(text), &d.header)
+		err = json.Unmarshal(fields.StripBOM(text), &d.header)
 	}
 	if err != nil {
 		return fmt.Errorf("%s: %w", headerFile, err)
@@ -160,7 +160,7 @@ func (d *directory) read() error {
 		return err
 	}
 	defer func() { _ = index.Close() }() // it was only read
-	return d.readIndex(fields.JSONText(index, ""))
+	return d.readIndex(fields.JSONToUTF8(index, ""))
 }
 
 func (d *directory) readIndex(index io.Reader) error {
@@ -398,7 +398,7 @@ func (d *directory) add(e entry) error {
 func (d *directory) save(e entry, content io.Reader, right func(storage.CID) bool) error {
 	d.mu.Lock()
 	if e.Path = d.entries[e.identity()].Path; e.Path == "" {
-		e.Path = d.names.File(e.wish())
+		e.Path = d.names.AllocateFile(e.wish())
 	}
 	d.mu.Unlock()
 	err := d.write(e.Path, func(w io.Writer) (err error) {
@@ -429,7 +429,7 @@ func (d *directory) save(e entry, content io.Reader, right func(storage.CID) boo
 // saveFolder creates the local folder for an entry that represents a folder, and adds the entry to the index.
 func (d *directory) saveFolder(e entry) error {
 	d.mu.Lock()
-	folder := d.names.Folder(strings.TrimSuffix(e.wish(), "/"))
+	folder := d.names.AllocateFolder(strings.TrimSuffix(e.wish(), "/"))
 	d.mu.Unlock()
 	if err := d.root.MkdirAll(folder, 0o700); err != nil {
 		return err

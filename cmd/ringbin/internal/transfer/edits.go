@@ -46,12 +46,12 @@ func (d *directory) hashJSON(name string) (storage.CID, error) {
 	}
 	defer func() { _ = f.Close() }() // it was only read
 	sum := storage.NewHasher()
-	_, invalid := io.Copy(sum, rawjson.NewReader(fields.JSONText(f, "")))
+	_, invalid := io.Copy(sum, rawjson.NewReader(fields.JSONToUTF8(f, "")))
 	if invalid == nil {
 		return sum.CID()
 	}
 	if text, err := io.ReadAll(io.NewSectionReader(f, 0, explainedMax)); err == nil && len(text) < explainedMax {
-		invalid = errors.New(rawjson.Explain(fields.UTF8(text)))
+		invalid = errors.New(rawjson.Explain(fields.StripBOM(text)))
 	}
 	return storage.CID{}, leaveOutf("%s is not valid JSON: %w", name, invalid)
 }

@@ -57,7 +57,7 @@ var pasteView = regexp.MustCompile(`(/p/[^/]+)/(raw|download)(\.\w+)?$`)
 // ParseIDs returns the ids in a file that has one id or link on each line, each id once.
 func ParseIDs(text []byte) ([]string, error) {
 	found := map[string]bool{}
-	for n, line := range strings.Split(string(fields.UTF8(text)), "\n") {
+	for n, line := range strings.Split(string(fields.StripBOM(text)), "\n") {
 		if line = strings.TrimSpace(line); line == "" || line[0] == '#' {
 			continue
 		}
