@@ -17,9 +17,9 @@ type announcements struct {
 	newer map[storage.NodeID]*raft.AppendEntriesRequest
 }
 
-// begin reports whether req can be sent to the follower now. If another request is in flight, it queues req
+// beginOrQueue reports whether req can be sent to the follower now. If another request is in flight, it queues req
 // instead, replacing any request that was queued before. [announcements.dequeue] returns the queued request.
-func (p *announcements) begin(id storage.NodeID, req *raft.AppendEntriesRequest) bool {
+func (p *announcements) beginOrQueue(id storage.NodeID, req *raft.AppendEntriesRequest) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.newer == nil {
@@ -47,8 +47,8 @@ func (p *announcements) dequeue(id storage.NodeID) *raft.AppendEntriesRequest {
 	return req
 }
 
-// replaced reports whether a newer request is queued for a follower, behind the one that is in flight.
-func (p *announcements) replaced(id storage.NodeID) bool {
+// hasNewerQueued reports whether a newer request is queued for a follower, behind the one that is in flight.
+func (p *announcements) hasNewerQueued(id storage.NodeID) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.newer[id] != nil
@@ -67,12 +67,12 @@ func (r *Raft) AnnounceCommit(index uint64) {
 		Term:      l.Term, PrevLogEntry: index, PrevLogTerm: l.Term, LeaderCommitIndex: index,
 	}
 	for _, s := range r.Servers() {
-		if s.ID == r.opts.ID || r.lags.lacks(s.ID, index) || !r.announcements.begin(s.ID, req) {
+		if s.ID == r.opts.ID || r.lags.isDelayingEntry(s.ID, index) || !r.announcements.beginOrQueue(s.ID, req) {
 			continue
 		}
 		r.wg.Go(func() {
 			for req := req; req != nil; req = r.announcements.dequeue(s.ID) {
-				r.announce(s.ID, req)
+				r.sendCommitIndex(s.ID, req)
 			}
 		})
 	}
@@ -85,15 +85,15 @@ const (
 	announcePause = 4 * time.Millisecond
 )
 
-// announce sends a new commit index (req) to one follower. Log entries use another connection, so req may
-// arrive before the committed entry does. The follower then rejects req, and announce retries. If all retries
+// sendCommitIndex sends a new commit index (req) to one follower. Log entries use another connection, so req may
+// arrive before the committed entry does. The follower then rejects req, and sendCommitIndex retries. If all retries
 // fail, Raft sends the commit index later.
-func (r *Raft) announce(id storage.NodeID, req *raft.AppendEntriesRequest) {
+func (r *Raft) sendCommitIndex(id storage.NodeID, req *raft.AppendEntriesRequest) {
 	pause := announcePause
 	for range announceTries {
 		var resp raft.AppendEntriesResponse
 		err := r.transport.NetworkTransport.AppendEntries(raft.ServerID(id), raft.ServerAddress(id), req, &resp)
-		if err != nil || resp.Success || resp.Term > req.Term || r.announcements.replaced(id) || !r.pause(pause) {
+		if err != nil || resp.Success || resp.Term > req.Term || r.announcements.hasNewerQueued(id) || !r.sleep(pause) {
 			return
 		}
 		pause *= 2

@@ -14,18 +14,18 @@ func TestAnnouncementsAreNotLost(t *testing.T) {
 	request := func(index uint64) *raft.AppendEntriesRequest {
 		return &raft.AppendEntriesRequest{LeaderCommitIndex: index}
 	}
-	if !p.begin("a", request(1)) {
+	if !p.beginOrQueue("a", request(1)) {
 		t.Error("the first announcement is not sent")
 	}
-	if !p.begin("b", request(1)) {
+	if !p.beginOrQueue("b", request(1)) {
 		t.Error("an announcement waits for that to another follower")
 	}
 	for i := range uint64(3) {
-		if p.begin("a", request(2+i)) {
+		if p.beginOrQueue("a", request(2+i)) {
 			t.Error("two announcements are in flight to one follower")
 		}
 	}
-	if !p.replaced("a") || p.replaced("b") {
+	if !p.hasNewerQueued("a") || p.hasNewerQueued("b") {
 		t.Error("replaced is wrong: a newer announcement waits for follower a, and none for b")
 	}
 	if req := p.dequeue("a"); req == nil || req.LeaderCommitIndex != 4 {
@@ -34,7 +34,7 @@ func TestAnnouncementsAreNotLost(t *testing.T) {
 	if req := p.dequeue("a"); req != nil {
 		t.Errorf("%+v goes twice", req)
 	}
-	if !p.begin("a", request(5)) {
+	if !p.beginOrQueue("a", request(5)) {
 		t.Error("an announcement waits for none")
 	}
 }

@@ -22,12 +22,12 @@ type boltFault struct {
 	report func(error)
 }
 
-func (b boltFault) check(err error) error {
+func (b boltFault) recordWriteError(err error) error {
 	if err == nil {
 		return nil
 	}
 	err = withErrno(err)
-	full := blob.DiskError("cluster.check", err).Kind == storage.KindFull
+	full := blob.DiskError("cluster.recordWriteError", err).Kind == storage.KindFull
 	if b.report != nil && !full && !errors.Is(err, bolterrors.ErrDatabaseNotOpen) {
 		b.report(err)
 	}
@@ -46,20 +46,24 @@ func withErrno(err error) error {
 }
 
 // StoreLog implements raft.LogStore.
-func (b boltFault) StoreLog(l *raft.Log) error { return b.check(b.raftDisk.StoreLog(l)) }
+func (b boltFault) StoreLog(l *raft.Log) error { return b.recordWriteError(b.raftDisk.StoreLog(l)) }
 
 // StoreLogs implements raft.LogStore.
-func (b boltFault) StoreLogs(logs []*raft.Log) error { return b.check(b.raftDisk.StoreLogs(logs)) }
+func (b boltFault) StoreLogs(logs []*raft.Log) error {
+	return b.recordWriteError(b.raftDisk.StoreLogs(logs))
+}
 
 // DeleteRange implements raft.LogStore.
 func (b boltFault) DeleteRange(first, last uint64) error {
-	return b.check(b.raftDisk.DeleteRange(first, last))
+	return b.recordWriteError(b.raftDisk.DeleteRange(first, last))
 }
 
 // Set implements raft.StableStore.
-func (b boltFault) Set(key, value []byte) error { return b.check(b.raftDisk.Set(key, value)) }
+func (b boltFault) Set(key, value []byte) error {
+	return b.recordWriteError(b.raftDisk.Set(key, value))
+}
 
 // SetUint64 implements raft.StableStore.
 func (b boltFault) SetUint64(key []byte, value uint64) error {
-	return b.check(b.raftDisk.SetUint64(key, value))
+	return b.recordWriteError(b.raftDisk.SetUint64(key, value))
 }

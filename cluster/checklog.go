@@ -39,9 +39,9 @@ const logProblemsMax = 100
 // `check`, and a description of each problem to the callback `problem`.
 func CheckLog(dir string, check func(command []byte) error, problem func(string)) LogSummary {
 	c := &logCheck{dir: dir, check: check, problem: problem}
-	kind, err := kindIn(vfs.Default, dir)
+	kind, err := detectLogKind(vfs.Default, dir)
 	if err != nil {
-		c.report("%v", err)
+		c.reportProblem("%v", err)
 		return c.sum
 	}
 	checkStore := c.checkBolt
@@ -49,7 +49,7 @@ func CheckLog(dir string, check func(command []byte) error, problem func(string)
 		checkStore = c.checkPebble
 	}
 	if err := checkStore(); err != nil && !errors.Is(err, errTooMany) {
-		c.report("%v", err)
+		c.reportProblem("%v", err)
 	}
 	return c.sum
 }
@@ -71,12 +71,12 @@ func (c *logCheck) recordSnapshot(at position) {
 
 var errTooMany = errors.New("too many problems")
 
-func (c *logCheck) report(format string, args ...any) {
+func (c *logCheck) reportProblem(format string, args ...any) {
 	c.problem("raft log: " + fmt.Sprintf(format, args...))
 }
 
-// runGuarded calls check and turns a panic into an error, because bbolt panics on corrupt pages.
-func (c *logCheck) runGuarded(check func() error) (err error) {
+// runRecoveringPanic calls check and turns a panic into an error, because bbolt panics on corrupt pages.
+func (c *logCheck) runRecoveringPanic(check func() error) (err error) {
 	defer func() {
 		if p := recover(); p != nil {
 			err = fmt.Errorf("%s: %v", raftFile, p)
@@ -89,17 +89,17 @@ func (c *logCheck) runGuarded(check func() error) (err error) {
 func (c *logCheck) checkBolt() error {
 	c.checkSnapshots()
 	path := filepath.Join(c.dir, raftFile)
-	preload(path)
-	if err := c.runGuarded(func() error { return c.checkPages(path) }); err != nil {
+	warmPageCache(path)
+	if err := c.runRecoveringPanic(func() error { return c.checkPages(path) }); err != nil {
 		return err // entries on corrupt pages can't be read
 	}
-	return c.runGuarded(func() (err error) {
-		bolt, err := raftboltdb.New(raftboltdb.Options{Path: path, BoltOptions: readOnlyBolt(), MsgpackUseNewTimeFormat: true})
+	return c.runRecoveringPanic(func() (err error) {
+		bolt, err := raftboltdb.New(raftboltdb.Options{Path: path, BoltOptions: readOnlyBoltOptions(), MsgpackUseNewTimeFormat: true})
 		if err != nil {
 			return fmt.Errorf("open: %w", err)
 		}
 		defer func() { err = errors.Join(err, bolt.Close()) }()
-		return c.entries(bolt)
+		return c.checkEntries(bolt)
 	})
 }
 
@@ -109,12 +109,12 @@ func (c *logCheck) checkPebble() error {
 	snaps := &snapshotFiles{fs: vfs.Default, dir: filepath.Join(c.dir, snapshotsDir)}
 	list, err := snaps.List()
 	if err != nil {
-		c.report("%v", err)
+		c.reportProblem("%v", err)
 	}
 	for _, s := range list {
 		_, from, err := snaps.Open(s.ID)
 		if err != nil {
-			c.report("%v", err)
+			c.reportProblem("%v", err)
 			continue
 		}
 		_ = from.Close() // an error does not matter after reading
@@ -124,13 +124,15 @@ func (c *logCheck) checkPebble() error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(c.entries(log), log.Close())
+	return errors.Join(c.checkEntries(log), log.Close())
 }
 
-func readOnlyBolt() *bbolt.Options { return &bbolt.Options{ReadOnly: true, Timeout: time.Second} }
+func readOnlyBoltOptions() *bbolt.Options {
+	return &bbolt.Options{ReadOnly: true, Timeout: time.Second}
+}
 
 func (c *logCheck) checkPages(path string) error {
-	db, err := bbolt.Open(path, 0o600, readOnlyBolt())
+	db, err := bbolt.Open(path, 0o600, readOnlyBoltOptions())
 	if err != nil {
 		return fmt.Errorf("open: %w", err)
 	}
@@ -144,13 +146,13 @@ func (c *logCheck) checkPages(path string) error {
 	return errors.Join(err, db.Close())
 }
 
-func (c *logCheck) entries(disk raftDisk) (err error) {
+func (c *logCheck) checkEntries(disk raftDisk) (err error) {
 	stable := checkedStable{disk}
-	for _, fault := range voteFaults(stable) {
-		c.report("%v", fault)
+	for _, fault := range checkStoredVote(stable) {
+		c.reportProblem("%v", fault)
 	}
 	if c.sum.Term, err = stable.GetUint64(keyCurrentTerm); err != nil {
-		c.report("its term: %v", err)
+		c.reportProblem("its term: %v", err)
 	}
 	bad, term := 0, uint64(0)
 	c.sum.First, c.sum.Last, err = readEntries(disk, c.newest, c.check, func(e *raft.Log, fault error) error {
@@ -162,7 +164,7 @@ func (c *logCheck) entries(disk raftDisk) (err error) {
 			return nil
 		}
 		if bad++; bad > logProblemsMax {
-			c.report("more than %d bad entries; further ones are not listed", logProblemsMax)
+			c.reportProblem("more than %d bad entries; further ones are not listed", logProblemsMax)
 			return errTooMany
 		}
 		c.problem(fault.Error())
@@ -173,12 +175,12 @@ func (c *logCheck) entries(disk raftDisk) (err error) {
 	}
 	switch {
 	case c.sum.First > c.sum.Snapshot+1:
-		c.report("it begins at %d, and the newest snapshot ends at %d: entries between are missing", c.sum.First, c.sum.Snapshot)
+		c.reportProblem("it begins at %d, and the newest snapshot ends at %d: entries between are missing", c.sum.First, c.sum.Snapshot)
 	case c.sum.First == 0 && c.sum.Snapshot == 0:
-		c.report("it is empty, and there is no snapshot")
+		c.reportProblem("it is empty, and there is no snapshot")
 	}
 	if term > c.sum.Term {
-		c.report("its last entry is of term %d, and the node's term is %d", term, c.sum.Term)
+		c.reportProblem("its last entry is of term %d, and the node's term is %d", term, c.sum.Term)
 	}
 	return nil
 }
@@ -188,7 +190,7 @@ func (c *logCheck) entries(disk raftDisk) (err error) {
 func (c *logCheck) checkSnapshots() {
 	dirs, err := filepath.Glob(filepath.Join(c.dir, "snapshots", "*", "meta.json"))
 	if err != nil {
-		c.report("%v", err)
+		c.reportProblem("%v", err)
 	}
 	slices.Sort(dirs)
 	for _, path := range dirs {
@@ -198,7 +200,7 @@ func (c *logCheck) checkSnapshots() {
 		}
 		at, err := checkSnapshotDir(dir)
 		if err != nil {
-			c.report("snapshot %s: %v", filepath.Base(dir), err)
+			c.reportProblem("snapshot %s: %v", filepath.Base(dir), err)
 			continue
 		}
 		c.recordSnapshot(at)

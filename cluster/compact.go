@@ -25,15 +25,16 @@ const (
 	compactPause      = 3 * time.Second // after the start, before the first node checks its log
 )
 
-// newLog describes the log since the last snapshot.
-type newLog struct {
+// logTail describes the log since the last snapshot.
+type logTail struct {
 	entries  uint64
 	bytes    int64 // in the entries
 	snapshot int64 // size of the last snapshot in bytes
 }
 
-// due reports whether to take a snapshot now. Unless they are very large, it takes `threshold` new log entries.
-func (l newLog) due(threshold uint64) bool {
+// isSnapshotDue reports whether to take a snapshot now. Unless they are very large, it takes `threshold` new log
+// entries.
+func (l logTail) isSnapshotDue(threshold uint64) bool {
 	if l.bytes >= max(snapshotLogMax, l.snapshot) { // under heavy load, few entries hold many commands
 		return true
 	}
@@ -41,16 +42,16 @@ func (l newLog) due(threshold uint64) bool {
 		(l.bytes+snapshotCheap >= l.snapshot || l.bytes >= snapshotLogMax || l.entries >= snapshotDelayMax*threshold)
 }
 
-// trailing returns how many entries of this average size fit into snapshotLogMax.
-func (l newLog) trailing() uint64 {
+// trailingEntries returns how many entries of this average size fit into snapshotLogMax.
+func (l logTail) trailingEntries() uint64 {
 	if l.entries == 0 {
 		return trailingLogs
 	}
 	return snapshotLogMax / max(uint64(max(l.bytes, 0))/l.entries, 1)
 }
 
-// newLog measures the part of the log that follows the last snapshot.
-func (r *Raft) newLog() (l newLog) {
+// measureLogTail measures the part of the log that follows the last snapshot.
+func (r *Raft) measureLogTail() (l logTail) {
 	last, snapshot := r.raft.LastIndex(), uint64(0)
 	if list, err := r.log.snapshots.List(); err == nil && len(list) > 0 {
 		snapshot, l.snapshot = list[0].Index, list[0].Size
@@ -59,18 +60,18 @@ func (r *Raft) newLog() (l newLog) {
 	return l
 }
 
-// compact takes snapshots until r closes, so that Raft can drop old log entries. It replaces Raft's own snapshot
-// timer, which considers only the number of entries, not their size.
+// runSnapshotLoop takes snapshots until r closes, so that Raft can drop old log entries. It replaces Raft's own
+// snapshot timer, which considers only the number of entries, not their size.
 //
-// compact first checks the log's size soon after startup, or else the log of a node that restarts every minute would
-// grow for ever. Each node makes this first check at a different time, because all may have started together.
-func (r *Raft) compact() {
+// runSnapshotLoop first checks the log's size soon after startup, or else the log of a node that restarts every minute
+// would grow for ever. Each node makes this first check at a different time, because all may have started together.
+func (r *Raft) runSnapshotLoop() {
 	threshold := cmp.Or(r.opts.Tuning.SnapshotThreshold, snapshotThreshold)
 	interval := cmp.Or(r.opts.Tuning.SnapshotInterval, snapshotInterval)
-	turn := func() time.Duration { return r.stretch(compactPause) * time.Duration(1+r.electionTurn("")) }
-	for wait := turn(); r.pause(wait); {
+	turn := func() time.Duration { return r.scaleTimeout(compactPause) * time.Duration(1+r.electionTurn("")) }
+	for wait := turn(); r.sleep(wait); {
 		wait = interval + rand.N(interval) //nolint:gosec // jitter needs no secure randomness
-		if !r.newLog().due(threshold) {
+		if !r.measureLogTail().isSnapshotDue(threshold) {
 			continue
 		}
 		if err := r.Snapshot(r.ctx); err != nil {
@@ -84,7 +85,7 @@ func (r *Raft) compact() {
 // which can be gigabytes, so Snapshot keeps fewer if they are large.
 func (r *Raft) Snapshot(ctx context.Context) error {
 	const op = "cluster.Snapshot"
-	stored, keep := r.log.disk.stored.Load(), r.newLog().trailing()
+	stored, keep := r.log.disk.stored.Load(), r.measureLogTail().trailingEntries()
 	err := r.futures.wait(ctx, func() raft.Future { return r.raft.Snapshot() })
 	if err != nil && !errors.Is(err, raft.ErrNothingNewToSnapshot) {
 		return storage.E(op, storage.KindInternal, err)

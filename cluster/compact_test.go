@@ -16,20 +16,20 @@ func TestSnapshotDue(t *testing.T) {
 	t.Parallel()
 	const threshold, kb, mb = 8192, 1 << 10, 1 << 20
 	for name, c := range map[string]struct {
-		log newLog
+		log logTail
 		due bool
 	}{
-		"little is new":              {newLog{entries: threshold - 1, bytes: 100 * mb}, false},
-		"few large entries":          {newLog{entries: 100, bytes: 300 * mb, snapshot: 300 * mb}, true},
-		"few entries, much metadata": {newLog{entries: 100, bytes: 300 * mb, snapshot: 5000 * mb}, false},
-		"the first snapshot":         {newLog{entries: threshold, bytes: threshold * kb}, true},
-		"a small snapshot":           {newLog{entries: threshold, bytes: kb, snapshot: 8 * mb}, true},
-		"the log is smaller":         {newLog{entries: threshold, bytes: 8 * mb, snapshot: 300 * mb}, false},
-		"the log is as large":        {newLog{entries: threshold, bytes: 30 * mb, snapshot: 30 * mb}, true},
-		"too many entries for start": {newLog{entries: 8 * threshold, bytes: mb, snapshot: 5000 * mb}, true},
-		"too many bytes for a start": {newLog{entries: threshold, bytes: 256 * mb, snapshot: 5000 * mb}, true},
+		"little is new":              {logTail{entries: threshold - 1, bytes: 100 * mb}, false},
+		"few large entries":          {logTail{entries: 100, bytes: 300 * mb, snapshot: 300 * mb}, true},
+		"few entries, much metadata": {logTail{entries: 100, bytes: 300 * mb, snapshot: 5000 * mb}, false},
+		"the first snapshot":         {logTail{entries: threshold, bytes: threshold * kb}, true},
+		"a small snapshot":           {logTail{entries: threshold, bytes: kb, snapshot: 8 * mb}, true},
+		"the log is smaller":         {logTail{entries: threshold, bytes: 8 * mb, snapshot: 300 * mb}, false},
+		"the log is as large":        {logTail{entries: threshold, bytes: 30 * mb, snapshot: 30 * mb}, true},
+		"too many entries for start": {logTail{entries: 8 * threshold, bytes: mb, snapshot: 5000 * mb}, true},
+		"too many bytes for a start": {logTail{entries: threshold, bytes: 256 * mb, snapshot: 5000 * mb}, true},
 	} {
-		if due := c.log.due(threshold); due != c.due {
+		if due := c.log.isSnapshotDue(threshold); due != c.due {
 			t.Errorf("%s: due %v", name, due)
 		}
 	}
@@ -57,7 +57,7 @@ func TestTrailingEntriesAreLimitedBySize(t *testing.T) {
 			if err := node.raft.Snapshot(t.Context()); err != nil {
 				t.Fatal(err)
 			}
-			if n := node.raft.LogEntries(); n < c.min || n > c.max {
+			if n := node.raft.LogEntryCount(); n < c.min || n > c.max {
 				t.Errorf("%d entries of %d bytes were kept, want %d to %d", n, c.entryBytes, c.min, c.max)
 			}
 		}
@@ -116,8 +116,8 @@ func TestLogFails(t *testing.T) {
 		r := &Raft{log: &Log{disk: disk}}
 		store := func(want bool) {
 			t.Helper()
-			if err := disk.StoreLog(&raft.Log{}); (err != nil) != broken.Load() || r.LogFails() != want {
-				t.Errorf("a write: %v; the log fails: %v, want %v", err, r.LogFails(), want)
+			if err := disk.StoreLog(&raft.Log{}); (err != nil) != broken.Load() || r.IsLogFailing() != want {
+				t.Errorf("a write: %v; the log fails: %v, want %v", err, r.IsLogFailing(), want)
 			}
 		}
 		store(false)

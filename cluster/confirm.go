@@ -47,9 +47,9 @@ func (c *confirmations) sortQuickestFirst(voters []storage.NodeID) {
 	}
 }
 
-// enter increments wg and returns true. Once the node is closing, it leaves wg alone and returns
+// trackRequest increments wg and returns true. Once the node is closing, it leaves wg alone and returns
 // false, because Raft.Close may already be waiting for wg.
-func (c *confirmations) enter(wg *sync.WaitGroup) bool {
+func (c *confirmations) trackRequest(wg *sync.WaitGroup) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if !c.closed {
@@ -74,10 +74,10 @@ func (c *confirmations) close() {
 func (r *Raft) ConfirmTerm(ctx context.Context, term uint64) error {
 	const op = "cluster.ConfirmTerm"
 	if !r.IsLeader() || r.Term() != term {
-		return notLeader(op, nil)
+		return notLeaderError(op, nil)
 	}
-	if !r.confirmations.enter(&r.wg) {
-		return notLeader(op, errClosing)
+	if !r.confirmations.trackRequest(&r.wg) {
+		return notLeaderError(op, errClosing)
 	}
 	defer r.wg.Done()
 	voters := r.Voters()
@@ -101,7 +101,7 @@ func (r *Raft) ConfirmTerm(ctx context.Context, term uint64) error {
 		for ; asked < n; asked++ {
 			id := voters[asked]
 			r.wg.Go(func() { // the goroutine ends with ctx
-				in, err := r.askTerm(ctx, id)
+				in, err := r.queryTerm(ctx, id)
 				if err == nil && in != term {
 					err = errNewerTerm
 				}
@@ -130,14 +130,14 @@ func (r *Raft) ConfirmTerm(ctx context.Context, term uint64) error {
 	}
 	if newer {
 		// VerifyLeader makes Raft find the newer term and step down at once.
-		return errors.Join(notLeader(op, errNewerTerm), r.VerifyLeader(ctx))
+		return errors.Join(notLeaderError(op, errNewerTerm), r.VerifyLeader(ctx))
 	}
-	return notLeader(op, errNoMajority)
+	return notLeaderError(op, errNoMajority)
 }
 
-// askTerm returns the current term of a voter. The voter reports it in its reply to a heartbeat
+// queryTerm returns the current term of a voter. The voter reports it in its reply to a heartbeat
 // that is sent after the call.
-func (r *Raft) askTerm(ctx context.Context, id storage.NodeID) (uint64, error) {
+func (r *Raft) queryTerm(ctx context.Context, id storage.NodeID) (uint64, error) {
 	c := &r.confirmations
 	c.mu.Lock()
 	round := c.rounds[id]
@@ -157,7 +157,7 @@ func (r *Raft) askTerm(ctx context.Context, id storage.NodeID) (uint64, error) {
 func (r *Raft) sendHeartbeat(id storage.NodeID) (uint64, error) {
 	term := r.Term()
 	if !r.IsLeader() || r.Term() != term || r.ctx.Err() != nil {
-		return 0, notLeader("cluster.sendHeartbeat", nil) // a heartbeat would falsely claim that this node leads
+		return 0, notLeaderError("cluster.sendHeartbeat", nil) // a heartbeat would falsely claim that this node leads
 	}
 	req := &raft.AppendEntriesRequest{
 		RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(r.opts.ID), Addr: []byte(r.opts.ID)},

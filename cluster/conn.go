@@ -45,8 +45,8 @@ func (i *Identity) HandshakeAsClient(ctx context.Context, raw net.Conn, peer sto
 	return c, nil
 }
 
-// server returns the server side of a TLS connection, before its handshake.
-func server(raw net.Conn, c *tls.Config) *Conn {
+// newServerConn returns the server side of a TLS connection, before its handshake.
+func newServerConn(raw net.Conn, c *tls.Config) *Conn {
 	below := &rawConn{Conn: raw}
 	return &Conn{Conn: tls.Server(below, c), raw: below}
 }

@@ -35,7 +35,7 @@ func connPair(t *testing.T, below, other net.Conn) (ours, theirs *Conn, counted 
 	t.Helper()
 	trust := mustTrust(t, secretLine(1))
 	counted = &countedConn{Conn: below}
-	theirs = server(other, mustIssue(t, trust, "node-a").ServerTLS(ALPNPeer))
+	theirs = newServerConn(other, mustIssue(t, trust, "node-a").ServerTLS(ALPNPeer))
 	shaken := make(chan error, 1)
 	go func() { shaken <- theirs.HandshakeContext(t.Context()) }()
 	ours, err := mustIssue(t, trust, "node-b").HandshakeAsClient(t.Context(), counted, "node-a", ALPNPeer)
@@ -182,7 +182,7 @@ func TestConnCloseAbortsWrite(t *testing.T) {
 	trust := mustTrust(t, secretLine(1))
 	synctest.Test(t, func(t *testing.T) {
 		below, other := net.Pipe()
-		theirs := server(other, mustIssue(t, trust, "node-a").ServerTLS(ALPNPeer))
+		theirs := newServerConn(other, mustIssue(t, trust, "node-a").ServerTLS(ALPNPeer))
 		go func() { _ = theirs.HandshakeContext(context.Background()) }()
 		ours, err := mustIssue(t, trust, "node-b").HandshakeAsClient(t.Context(), below, "node-a", ALPNPeer)
 		if err != nil {

@@ -36,21 +36,21 @@ const (
 // An election that a follower starts early is an ordinary Raft election. Raft's pre-vote phase stops such an election
 // while a majority is still in contact with the leader. So a follower that is wrong about the leader does no harm.
 
-// electEarly is called when a connection from a node has ended. If that node was the leader and its
-// process has ended, electEarly starts an election.
-func (r *Raft) electEarly(id storage.NodeID) {
+// onPeerDisconnect is called when a connection from a node has ended. If that node was the leader and its
+// process has ended, onPeerDisconnect starts an election.
+func (r *Raft) onPeerDisconnect(id storage.NodeID) {
 	select {
 	case <-r.opened:
 	default:
 		return // there is no leader yet
 	}
-	if r.ctx.Err() != nil || !r.follows(id) || !r.electing.CompareAndSwap(false, true) {
+	if r.ctx.Err() != nil || !r.isFollowerOf(id) || !r.electing.CompareAndSwap(false, true) {
 		return
 	}
 	r.wg.Go(func() {
 		defer r.electing.Store(false)
-		if r.hasExited(id) {
-			r.replaceLeader(id, r.stretch(leaseTimeout))
+		if r.peerHasExited(id) {
+			r.electAfterSilence(id, r.scaleTimeout(leaseTimeout))
 		}
 	})
 }
@@ -58,14 +58,14 @@ func (r *Raft) electEarly(id storage.NodeID) {
 // watchLeader starts an election whenever the leader is silent for too long. It
 // returns when r closes.
 func (r *Raft) watchLeader() {
-	changes, stop := r.Watch()
+	changes, stop := r.WatchLeadership()
 	defer stop()
 	for {
-		wait := r.stretch(silenceMax)
-		if leader, _, _ := r.Leader(); r.follows(leader) {
-			wait -= r.silence()
+		wait := r.scaleTimeout(silenceMax)
+		if leader, _, _ := r.Leader(); r.isFollowerOf(leader) {
+			wait -= r.leaderSilence()
 			if wait <= 0 && r.electing.CompareAndSwap(false, true) {
-				r.replaceLeader(leader, r.stretch(silenceMax))
+				r.electAfterSilence(leader, r.scaleTimeout(silenceMax))
 				r.electing.Store(false)
 			}
 		}
@@ -73,25 +73,25 @@ func (r *Raft) watchLeader() {
 		case <-r.ctx.Done():
 			return
 		case <-changes:
-		case <-time.After(max(wait, r.stretch(electionStagger))):
+		case <-time.After(max(wait, r.scaleTimeout(electionStagger))):
 		}
 	}
 }
 
-// replaceLeader starts an election once the leader with this id has been silent for the given time. Followers
+// electAfterSilence starts an election once the leader with this id has been silent for the given time. Followers
 // stagger their elections. A follower refuses to vote for another one until it, too, considers the leader lost.
-func (r *Raft) replaceLeader(id storage.NodeID, silence time.Duration) {
-	wait := silence + r.stretch(electionStagger)*time.Duration(r.electionTurn(id)) - r.silence()
-	if !r.pause(wait) || !r.follows(id) || r.silence() < silence {
+func (r *Raft) electAfterSilence(id storage.NodeID, silence time.Duration) {
+	wait := silence + r.scaleTimeout(electionStagger)*time.Duration(r.electionTurn(id)) - r.leaderSilence()
+	if !r.sleep(wait) || !r.isFollowerOf(id) || r.leaderSilence() < silence {
 		return // another node was faster, or the leader is back
 	}
-	r.opts.Logger.Info("the leader is gone: starting an election immediately", "leader", string(id), "silent", r.silence())
-	r.elect()
+	r.opts.Logger.Info("the leader is gone: starting an election immediately", "leader", string(id), "silent", r.leaderSilence())
+	r.hastenElection()
 }
 
-// silence returns how long the leader has been silent. It returns 0 if Raft has recorded no contact yet.
+// leaderSilence returns how long the leader has been silent. It returns 0 if Raft has recorded no contact yet.
 // That happens while a new node is still processing its first message, which may be a large snapshot.
-func (r *Raft) silence() time.Duration {
+func (r *Raft) leaderSilence() time.Duration {
 	heard := r.raft.LastContact()
 	if heard.IsZero() {
 		return 0
@@ -101,21 +101,21 @@ func (r *Raft) silence() time.Duration {
 
 // electAtStart starts an election if no leader contacts this node soon after its start.
 func (r *Raft) electAtStart() {
-	if !r.pause(r.stretch(greetingMax)) || len(r.Voters()) == 0 || !r.pause(r.stretch(electionStagger)*time.Duration(r.electionTurn(""))) {
+	if !r.sleep(r.scaleTimeout(greetingMax)) || len(r.Voters()) == 0 || !r.sleep(r.scaleTimeout(electionStagger)*time.Duration(r.electionTurn(""))) {
 		return // closing, or not a member of a cluster yet
 	}
 	if _, _, ok := r.Leader(); !ok && r.electing.CompareAndSwap(false, true) {
-		r.elect()
+		r.hastenElection()
 		r.electing.Store(false)
 	}
 }
 
-// elect shortens Raft's timeouts until there is a leader. This makes Raft request votes at once,
+// hastenElection shortens Raft's timeouts until there is a leader. This makes Raft request votes at once,
 // and retry soon if no node wins.
-func (r *Raft) elect() {
+func (r *Raft) hastenElection() {
 	normal := r.raft.ReloadableConfig()
 	short := normal
-	short.HeartbeatTimeout, short.ElectionTimeout = r.stretch(leaseTimeout), r.stretch(leaseTimeout)
+	short.HeartbeatTimeout, short.ElectionTimeout = r.scaleTimeout(leaseTimeout), r.scaleTimeout(leaseTimeout)
 	if err := r.raft.ReloadConfig(short); err != nil {
 		r.opts.Logger.Error("election not started early", "err", err)
 		return
@@ -126,15 +126,15 @@ func (r *Raft) elect() {
 	}
 }
 
-func (r *Raft) follows(id storage.NodeID) bool {
+func (r *Raft) isFollowerOf(id storage.NodeID) bool {
 	leader, _, ok := r.Leader()
 	return ok && leader == id && id != r.opts.ID
 }
 
-// hasExited reports whether the process of a node has ended, which is the case if its address
-// refuses connections. A process that is ending closes its ports one after the other, so hasExited
+// peerHasExited reports whether the process of a node has ended, which is the case if its address
+// refuses connections. A process that is ending closes its ports one after the other, so peerHasExited
 // tries several times.
-func (r *Raft) hasExited(id storage.NodeID) bool {
+func (r *Raft) peerHasExited(id storage.NodeID) bool {
 	for range probesMax {
 		addr, ok := r.opts.Resolve(id)
 		if !ok {
@@ -150,7 +150,7 @@ func (r *Raft) hasExited(id storage.NodeID) bool {
 		} else {
 			return true
 		}
-		if !r.pause(probePause) {
+		if !r.sleep(probePause) {
 			return false
 		}
 	}
@@ -168,16 +168,16 @@ func (r *Raft) electionTurn(id storage.NodeID) int {
 // awaitLeader returns once this node leads or is in contact with a leader, or
 // after earlyElectionMax.
 func (r *Raft) awaitLeader() {
-	for late := time.Now().Add(r.stretch(earlyElectionMax)); time.Now().Before(late); {
-		heard := time.Since(r.raft.LastContact()) < r.stretch(leaseTimeout)
-		if _, _, ok := r.Leader(); ok && (heard || r.IsLeader()) || !r.pause(r.stretch(electionStagger)) {
+	for late := time.Now().Add(r.scaleTimeout(earlyElectionMax)); time.Now().Before(late); {
+		heard := time.Since(r.raft.LastContact()) < r.scaleTimeout(leaseTimeout)
+		if _, _, ok := r.Leader(); ok && (heard || r.IsLeader()) || !r.sleep(r.scaleTimeout(electionStagger)) {
 			return
 		}
 	}
 }
 
-// pause waits for d. It returns false as soon as r closes.
-func (r *Raft) pause(d time.Duration) bool {
+// sleep waits for d. It returns false as soon as r closes.
+func (r *Raft) sleep(d time.Duration) bool {
 	select {
 	case <-time.After(d):
 		return true

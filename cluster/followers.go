@@ -56,16 +56,16 @@ type followers struct {
 	// node. The callback `watch` returns a channel that is signaled whenever that answer changes.
 	sends    func(id storage.NodeID, term uint64) bool
 	watch    func() (ticks <-chan struct{}, stop func())
-	lag      func(id storage.NodeID, sent *raft.AppendEntriesRequest) // delays the next append; see [Raft.lag]
+	lag      func(id storage.NodeID, sent *raft.AppendEntriesRequest) // delays the next append; see [Raft.delayNextAppend]
 	contacts *contacts
 	inbound  *inbound
 }
 
 func newFollowers(r *Raft, log hclog.Logger) *followers {
-	f := &followers{sends: r.sends, watch: r.Watch, lag: r.lag, contacts: newContacts()}
+	f := &followers{sends: r.replicatesTo, watch: r.WatchLeadership, lag: r.delayNextAppend, contacts: newContacts()}
 	f.ctx, f.cancel = context.WithCancel(context.Background())
 	f.inbound = &inbound{r: r, ctx: f.ctx, mainLoop: make(chan raft.RPC)}
-	stream := &streamLayer{Listener: r.opts.Listener, o: r.opts, ctx: f.ctx, onOpen: f.contacts.record, onClose: r.electEarly}
+	stream := &streamLayer{Listener: r.opts.Listener, o: r.opts, ctx: f.ctx, onOpen: f.contacts.recordContact, onClose: r.onPeerDisconnect}
 	transport := func(s raft.StreamLayer, pool int, timeout time.Duration) *raft.NetworkTransport {
 		return raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
 			Stream: s, MaxPool: pool, Timeout: timeout, Logger: log, MsgpackUseNewTimeFormat: true,
@@ -75,13 +75,13 @@ func newFollowers(r *Raft, log hclog.Logger) *followers {
 	f.leading = &leaderStream{streamLayer: stream}
 	f.leading.disconnect()
 	f.entries = transport(f.leading, 1, rpcTimeout)
-	f.heartbeats = transport(f.leading, heartbeatsPool, r.stretch(heartbeatRPCTimeout))
+	f.heartbeats = transport(f.leading, heartbeatsPool, r.scaleTimeout(heartbeatRPCTimeout))
 	return f
 }
 
-// sends reports whether this node should still replicate to the node with this id. That requires that
+// replicatesTo reports whether this node should still replicate to the node with this id. That requires that
 // this node leads in the given term, is not transferring its leadership, and the other node is a member.
-func (r *Raft) sends(id storage.NodeID, term uint64) bool {
+func (r *Raft) replicatesTo(id storage.NodeID, term uint64) bool {
 	<-r.opened
 	return r.IsLeader() && r.Term() == term && r.transfers.Load() == 0 &&
 		slices.ContainsFunc(r.Servers(), func(s Server) bool { return s.ID == id })
@@ -134,9 +134,9 @@ func (l *leaderStream) Dial(address raft.ServerAddress, _ time.Duration) (net.Co
 	return l.dial(term, address)
 }
 
-// dialAhead opens the connections that this node needs if it wins the election: one for entries, the
+// predialFollowers opens the connections that this node needs if it wins the election: one for entries, the
 // others for heartbeats.
-func (l *leaderStream) dialAhead(address raft.ServerAddress) {
+func (l *leaderStream) predialFollowers(address raft.ServerAddress) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.ctx.Err() != nil || len(l.ahead[address]) > 0 {
@@ -162,8 +162,8 @@ func (l *leaderStream) Accept() (net.Conn, error) {
 // Close implements net.Listener.
 func (*leaderStream) Close() error { return nil }
 
-// abort cancels f's context, which ends all requests and retries that are waiting for other nodes.
-func (f *followers) abort() { f.cancel() }
+// abortRequests cancels f's context, which ends all requests and retries that are waiting for other nodes.
+func (f *followers) abortRequests() { f.cancel() }
 
 // SetHeartbeatHandler implements raft.Transport.
 func (f *followers) SetHeartbeatHandler(handle func(raft.RPC)) {
@@ -175,7 +175,7 @@ func (f *followers) Consumer() <-chan raft.RPC { return f.inbound.mainLoop }
 
 // Close implements raft.WithClose.
 func (f *followers) Close() error {
-	f.abort()
+	f.abortRequests()
 	f.leading.disconnect()
 	f.leading.opening.Wait()
 	return errors.Join(f.heartbeats.Close(), f.entries.Close(), f.NetworkTransport.Close())
@@ -194,7 +194,7 @@ func (f *followers) CloseStreams() {
 func (f *followers) RequestPreVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse) error {
 	err := f.NetworkTransport.RequestPreVote(id, target, args, resp)
 	if err == nil && resp.Granted {
-		f.leading.dialAhead(target)
+		f.leading.predialFollowers(target)
 	}
 	return err
 }
@@ -206,13 +206,13 @@ func (f *followers) AppendEntries(id raft.ServerID, target raft.ServerAddress, a
 	if isHeartbeat(args) {
 		err := f.heartbeats.AppendEntries(id, target, args, resp)
 		if err == nil {
-			f.contacts.record(storage.NodeID(id))
+			f.contacts.recordContact(storage.NodeID(id))
 		}
 		return err
 	}
 	part, rest := *args, args.Entries
 	for {
-		part.Entries = rest[:fitting(rest)]
+		part.Entries = rest[:countFittingEntries(rest)]
 		err := f.retry(storage.NodeID(id), args.Term, func() error {
 			var response raft.AppendEntriesResponse
 			err := f.entries.AppendEntries(id, target, &part, &response)
@@ -249,8 +249,8 @@ func isHeartbeat(a *raft.AppendEntriesRequest) bool {
 	return a.PrevLogEntry == 0 && a.PrevLogTerm == 0 && len(a.Entries) == 0 && a.LeaderCommitIndex == 0
 }
 
-// fitting returns how many of the entries fit into the next request.
-func fitting(entries []*raft.Log) int {
+// countFittingEntries returns how many of the entries fit into the next request.
+func countFittingEntries(entries []*raft.Log) int {
 	bytes := 0
 	for i, e := range entries {
 		if bytes += len(e.Data); i > 0 && bytes > appendBytesMax {
@@ -270,7 +270,7 @@ func (f *followers) InstallSnapshot(id raft.ServerID, target raft.ServerAddress,
 	began := time.Now()
 	err := f.NetworkTransport.InstallSnapshot(id, target, args, resp, data)
 	if err != nil {
-		f.await(storage.NodeID(id), args.Term, began, retryPauseFirst)
+		f.waitBeforeRetry(storage.NodeID(id), args.Term, began, retryPauseFirst)
 	}
 	return err
 }
@@ -283,20 +283,20 @@ func (f *followers) retry(id storage.NodeID, term uint64, try func() error) erro
 		if err != nil && !errors.Is(err, errNotConnected) && f.sends(id, term) {
 			err = try() // the first attempt may have used an idle connection to an ended process
 		}
-		if err == nil || !f.await(id, term, began, pause) {
+		if err == nil || !f.waitBeforeRetry(id, term, began, pause) {
 			return err
 		}
 	}
 }
 
-// await delays a retry to a follower. It returns true once the follower has been in contact at or after the time
-// `since`, and `pause` has elapsed. It returns false as soon as this node stops replicating to the follower.
-func (f *followers) await(id storage.NodeID, term uint64, since time.Time, pause time.Duration) bool {
+// waitBeforeRetry delays a retry to a follower. It returns true once the follower has been in contact at or after the
+// time `since`, and `pause` has elapsed. It returns false as soon as this node stops replicating to the follower.
+func (f *followers) waitBeforeRetry(id storage.NodeID, term uint64, since time.Time, pause time.Duration) bool {
 	ticks, stop := f.watch()
 	defer stop()
 	rested := time.NewTimer(pause)
 	defer rested.Stop()
-	contact, rest := f.contacts.since(id, since), rested.C
+	contact, rest := f.contacts.notifyOnContact(id, since), rested.C
 	for f.ctx.Err() == nil && f.sends(id, term) {
 		select {
 		case <-contact:
@@ -337,10 +337,10 @@ func (c *contacts) recordIndex(id storage.NodeID, index uint64) {
 	c.lastContact[id], c.lastIndex[id] = time.Now(), index
 }
 
-// latest returns the node with the highest acknowledged log index, among the given nodes that were
+// mostUpToDate returns the node with the highest acknowledged log index, among the given nodes that were
 // in contact at time t or later and have caught up since the last offer of leadership. It returns ""
 // if there is no such node.
-func (c *contacts) latest(nodes []storage.NodeID, t time.Time) (best storage.NodeID) {
+func (c *contacts) mostUpToDate(nodes []storage.NodeID, t time.Time) (best storage.NodeID) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, id := range nodes {
@@ -352,15 +352,15 @@ func (c *contacts) latest(nodes []storage.NodeID, t time.Time) (best storage.Nod
 	return best
 }
 
-// recordOffer records that leadership was offered to a node when the log ended at index.
-func (c *contacts) recordOffer(id storage.NodeID, index uint64) {
+// recordTransferOffer records that leadership was offered to a node when the log ended at index.
+func (c *contacts) recordTransferOffer(id storage.NodeID, index uint64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.offered[id] = index
 }
 
-// record records contact with a node, and wakes the goroutines that wait for it.
-func (c *contacts) record(id storage.NodeID) {
+// recordContact records contact with a node, and wakes the goroutines that wait for it.
+func (c *contacts) recordContact(id storage.NodeID) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.lastContact[id] = time.Now()
@@ -370,8 +370,8 @@ func (c *contacts) record(id storage.NodeID) {
 	}
 }
 
-// since returns a channel that is closed once there was contact with the node at time t or later.
-func (c *contacts) since(id storage.NodeID, t time.Time) <-chan struct{} {
+// notifyOnContact returns a channel that is closed once there was contact with the node at time t or later.
+func (c *contacts) notifyOnContact(id storage.NodeID, t time.Time) <-chan struct{} {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if newest, ok := c.lastContact[id]; ok && !newest.Before(t) {

@@ -261,7 +261,7 @@ func TestAppendsInParts(t *testing.T) {
 					identity, logger := mustIssue(t, trust, id), slog.New(slog.DiscardHandler)
 					mux := NewMux(wires.listen(string(id)), identity, logger)
 					r := &Raft{opened: make(chan struct{}), opts: Options{
-						ID: id, Identity: identity, Listener: mux.Raft(), Dial: from{wires, string(id)}, Logger: logger,
+						ID: id, Identity: identity, Listener: mux.RaftListener(), Dial: from{wires, string(id)}, Logger: logger,
 						Resolve: func(id storage.NodeID) (string, bool) { return string(id), true },
 					}}
 					r.ctx, r.cancel = context.WithCancel(t.Context())

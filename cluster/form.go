@@ -127,8 +127,8 @@ func NewFormation(o FormOptions) *Formation {
 	return &Formation{o: o, self: o.Self, promise: o.Promised, clusterID: o.ClusterID}
 }
 
-// IDOf returns the cluster id for a set of founders. It is a hash of their sorted ids.
-func IDOf(founders []storage.NodeID) string {
+// DeriveID returns the cluster id for a set of founders. It is a hash of their sorted ids.
+func DeriveID(founders []storage.NodeID) string {
 	ids := slices.Clone(founders)
 	slices.Sort(ids)
 	h := sha256.New()
@@ -139,8 +139,8 @@ func IDOf(founders []storage.NodeID) string {
 	return strings.ToLower(base32.StdEncoding.EncodeToString(h.Sum(nil)[:15]))
 }
 
-// Reply returns this node's reply to another node that has introduced itself.
-func (f *Formation) Reply(HelloRequest) HelloReply {
+// ReplyToHello returns this node's reply to another node that has introduced itself.
+func (f *Formation) ReplyToHello(HelloRequest) HelloReply {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return HelloReply{
@@ -161,8 +161,8 @@ func (f *Formation) candidate() Candidate {
 	return f.self
 }
 
-// SetMember makes Reply report that this node is a member of a cluster.
-func (f *Formation) SetMember(clusterID string) {
+// MarkAsMember makes ReplyToHello report that this node is a member of a cluster.
+func (f *Formation) MarkAsMember(clusterID string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.clusterID = clusterID
@@ -174,10 +174,10 @@ func (f *Formation) SetMember(clusterID string) {
 // FormOptions.Promise are returned unchanged.
 func (f *Formation) Run(ctx context.Context) (FormResult, error) {
 	if len(f.o.Join) == 0 {
-		return f.foundAlone()
+		return f.foundSingleNodeCluster()
 	}
 	for {
-		res, done, err := f.round(ctx)
+		res, done, err := f.runRound(ctx)
 		if err != nil || done {
 			return res, err
 		}
@@ -189,8 +189,8 @@ func (f *Formation) Run(ctx context.Context) (FormResult, error) {
 	}
 }
 
-// foundAlone founds a cluster of one node.
-func (f *Formation) foundAlone() (FormResult, error) {
+// foundSingleNodeCluster founds a cluster of one node.
+func (f *Formation) foundSingleNodeCluster() (FormResult, error) {
 	if f.o.Expect > 1 {
 		return FormResult{}, storage.Invalid("cluster.Formation.Run", "", "bootstrap-expect", "needs join with the addresses of the founders")
 	}
@@ -210,17 +210,17 @@ type roundResult struct {
 	foreign []string                      // addresses of nodes with another cluster secret
 }
 
-func (f *Formation) round(ctx context.Context) (FormResult, bool, error) {
-	m := f.ask(ctx)
+func (f *Formation) runRound(ctx context.Context) (FormResult, bool, error) {
+	m := f.sendHellos(ctx)
 	f.mu.Lock()
 	promise := f.promise
 	f.mu.Unlock()
 	if len(m.members) > 0 {
-		return f.handleMembers(m, promise)
+		return f.handleExistingCluster(m, promise)
 	}
 	// If most other nodes have another secret, this node's secret is the wrong one.
 	if len(m.foreign) > m.asked/2 {
-		return FormResult{}, false, WrongSecret("cluster.Formation.Run", m.foreign)
+		return FormResult{}, false, WrongSecretError("cluster.Formation.Run", m.foreign)
 	}
 	if f.o.Expect == 0 {
 		f.logProgress("waiting for a member to join", "unreachable", strings.Join(m.failed, "; "))
@@ -234,10 +234,10 @@ func (f *Formation) round(ctx context.Context) (FormResult, bool, error) {
 	case len(promise) > 0:
 		return f.awaitPromises(m, promise)
 	case len(ids) > f.o.Expect:
-		f.logProgress("more new nodes than --bootstrap-expect: not forming a cluster", "expected", f.o.Expect, "found", joinIDs(ids))
+		f.logProgress("more new nodes than --bootstrap-expect: not forming a cluster", "expected", f.o.Expect, "found", formatIDs(ids))
 	case len(ids) < f.o.Expect:
-		f.logProgress("waiting for founders", "expected", f.o.Expect, "found", joinIDs(ids), "unreachable", strings.Join(m.failed, "; "))
-	case f.agreed(m, ids):
+		f.logProgress("waiting for founders", "expected", f.o.Expect, "found", formatIDs(ids), "unreachable", strings.Join(m.failed, "; "))
+	case f.allAgreeOnFounders(m, ids):
 		if err := f.makePromise(ids); err != nil {
 			return FormResult{}, false, err
 		}
@@ -245,27 +245,27 @@ func (f *Formation) round(ctx context.Context) (FormResult, bool, error) {
 	return FormResult{}, false, nil
 }
 
-// handleMembers decides what this node does after it has found an existing cluster. Normally it joins. If it had
-// promised to be a founder of that cluster, it bootstraps instead. That is safe, because the cluster can exist
+// handleExistingCluster decides what this node does after it has found an existing cluster. Normally it joins. If it
+// had promised to be a founder of that cluster, it bootstraps instead. That is safe, because the cluster can exist
 // only if all founders made the same promise.
-func (f *Formation) handleMembers(found roundResult, promise []storage.NodeID) (FormResult, bool, error) {
+func (f *Formation) handleExistingCluster(found roundResult, promise []storage.NodeID) (FormResult, bool, error) {
 	m := found.members[0]
 	if len(promise) > 0 {
 		for _, other := range found.members {
-			if other.ClusterID == IDOf(promise) {
+			if other.ClusterID == DeriveID(promise) {
 				return FormResult{Bootstrap: found.founders(promise)}, true, nil
 			}
 		}
 		return FormResult{}, false, &storage.Error{
 			Op: "cluster.Formation.Run", Kind: storage.KindConflict,
 			Text: "this node promised to found another cluster than the one it meets: wipe its data directory to join",
-			Err:  fmt.Errorf("promised %s, met %s through %s", IDOf(promise), m.ClusterID, m.Via),
+			Err:  fmt.Errorf("promised %s, met %s through %s", DeriveID(promise), m.ClusterID, m.Via),
 		}
 	}
 	if len(found.members) > 1 {
 		// Join none of the clusters: any could be the wrong one, and a node can't switch clusters later.
 		f.logProgress("the join addresses belong to different clusters: this node joins none of them. Wipe the nodes that were not meant, or take them out of --join",
-			"clusters", joinMemberships(found.members))
+			"clusters", formatMemberships(found.members))
 		return FormResult{}, false, nil
 	}
 	return FormResult{Member: &m}, true, nil
@@ -279,9 +279,10 @@ func (m roundResult) founders(ids []storage.NodeID) []Candidate {
 	return founders
 }
 
-// agreed reports whether all nodes that replied agree that the nodes in ids found the new cluster. Each must expect the
-// same number of founders, have discovered exactly these nodes, and have promised no other set of founders.
-func (f *Formation) agreed(m roundResult, ids []storage.NodeID) bool {
+// allAgreeOnFounders reports whether all nodes that replied agree that the nodes in ids found the new cluster. Each
+// must expect the same number of founders, have discovered exactly these nodes, and have promised no other set of
+// founders.
+func (f *Formation) allAgreeOnFounders(m roundResult, ids []storage.NodeID) bool {
 	for id, r := range m.replies {
 		if id == f.o.Self.ID {
 			continue
@@ -327,8 +328,8 @@ func (f *Formation) makePromise(ids []storage.NodeID) error {
 	return nil
 }
 
-// ask introduces this node to the nodes at all join addresses, and collects their replies.
-func (f *Formation) ask(ctx context.Context) roundResult {
+// sendHellos introduces this node to the nodes at all join addresses, and collects their replies.
+func (f *Formation) sendHellos(ctx context.Context) roundResult {
 	type result struct {
 		addr  string
 		reply HelloReply
@@ -347,7 +348,7 @@ func (f *Formation) ask(ctx context.Context) roundResult {
 	wg.Wait()
 	close(results)
 	m := roundResult{
-		replies: map[storage.NodeID]HelloReply{self.ID: f.Reply(HelloRequest{})},
+		replies: map[storage.NodeID]HelloReply{self.ID: f.ReplyToHello(HelloRequest{})},
 		known:   map[storage.NodeID]Candidate{self.ID: self},
 	}
 	for a := range results {
@@ -357,7 +358,7 @@ func (f *Formation) ask(ctx context.Context) roundResult {
 		if a.err != nil || a.reply.Self.ID != self.ID {
 			m.asked++
 		}
-		if HasOtherSecret(a.err) {
+		if IsSecretMismatch(a.err) {
 			m.foreign = append(m.foreign, a.addr)
 		}
 		switch {
@@ -389,7 +390,7 @@ func (f *Formation) logProgress(msg string, args ...any) {
 	}
 }
 
-func joinIDs(ids []storage.NodeID) string {
+func formatIDs(ids []storage.NodeID) string {
 	text := make([]string, len(ids))
 	for i, id := range ids {
 		text[i] = string(id)
@@ -397,7 +398,7 @@ func joinIDs(ids []storage.NodeID) string {
 	return strings.Join(text, " ")
 }
 
-func joinMemberships(members []JoinableCluster) string {
+func formatMemberships(members []JoinableCluster) string {
 	text := make([]string, len(members))
 	for i, m := range members {
 		text[i] = m.ClusterID + " at " + m.Via

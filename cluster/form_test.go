@@ -83,7 +83,7 @@ func (w *formTest) hello(ctx context.Context, from, to string, q HelloRequest) (
 	if f == nil || cut {
 		return HelloReply{}, errors.New("unreachable")
 	}
-	r := f.Reply(q)
+	r := f.ReplyToHello(q)
 	return r, w.pause(ctx)
 }
 
@@ -126,9 +126,9 @@ func (w *formTest) form(ctx context.Context, i int, f *Formation) {
 		return
 	}
 	if res.Member != nil {
-		f.SetMember(res.Member.ClusterID)
+		f.MarkAsMember(res.Member.ClusterID)
 	} else {
-		f.SetMember(IDOf(foundersOf(res)))
+		f.MarkAsMember(DeriveID(foundersOf(res)))
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -230,7 +230,7 @@ func TestFormMeetsAMember(t *testing.T) {
 	for _, expect := range []int{0, 2, 3} {
 		synctest.Test(t, func(t *testing.T) {
 			w := newFormTest(t)
-			w.former(0, 0, nil).SetMember("there")
+			w.former(0, 0, nil).MarkAsMember("there")
 			w.former(1, 3, nil)
 			w.runFor(time.Minute, nil, nil, w.former(2, expect, addrsOf(3)))
 			res := w.found[nodeID(2)]
@@ -250,8 +250,8 @@ func TestFormMeetsTwoClusters(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w := newFormTest(t)
-		w.former(0, 0, nil).SetMember("one")
-		w.former(1, 0, nil).SetMember("other")
+		w.former(0, 0, nil).MarkAsMember("one")
+		w.former(1, 0, nil).MarkAsMember("other")
 		blank := w.former(2, 3, addrsOf(3))
 		w.runFor(time.Minute, nil, nil, blank)
 		if len(w.found)+len(w.promises) > 0 {
@@ -287,11 +287,11 @@ func TestFormPromiseSurvivesRestart(t *testing.T) {
 		w.runFor(time.Minute, w.former(0, 3, addrsOf(3)), w.former(1, 3, addrsOf(3)), w.former(2, 3, addrsOf(3)))
 		w.mustFind(3)
 	})
-	for id, ok := range map[string]bool{IDOf(abc): true, "another": false} {
+	for id, ok := range map[string]bool{DeriveID(abc): true, "another": false} {
 		synctest.Test(t, func(t *testing.T) {
 			w := newFormTest(t)
 			w.promises[nodeID(0)] = abc
-			w.former(1, 3, nil).SetMember(id)
+			w.former(1, 3, nil).MarkAsMember(id)
 			res, err := w.former(0, 3, addrsOf(3)).Run(t.Context())
 			if ok && (err != nil || !slices.Equal(foundersOf(res), abc)) || !ok && storage.KindOf(err) != storage.KindConflict {
 				t.Errorf("meets cluster %s: %+v, %v", id, res, err)
@@ -335,7 +335,7 @@ func TestFormPromiseFails(t *testing.T) {
 		}
 		<-ctx.Done()
 		synctest.Wait()
-		if len(w.found) > 0 || bad.Reply(HelloRequest{}).Promise != nil {
+		if len(w.found) > 0 || bad.ReplyToHello(HelloRequest{}).Promise != nil {
 			t.Errorf("%v", w.found)
 		}
 	})
@@ -414,8 +414,8 @@ func (w *formTest) mustBeOne(rt *rapid.T, n, expect int, calm bool) {
 		}
 	}
 	for id, res := range w.found {
-		if res.Member != nil && res.Member.ClusterID != IDOf(founders) {
-			rt.Fatalf("node %s joins %s, founded is %s", id, res.Member.ClusterID, IDOf(founders))
+		if res.Member != nil && res.Member.ClusterID != DeriveID(founders) {
+			rt.Fatalf("node %s joins %s, founded is %s", id, res.Member.ClusterID, DeriveID(founders))
 		}
 	}
 	for _, id := range founders {

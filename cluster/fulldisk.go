@@ -17,9 +17,9 @@ type Reserve interface {
 	RetryAppend(write func() error) error
 }
 
-// UseReserve makes a bbolt log retry writes that find the disk full. Call it before [OpenRaft]. It has no
+// RetryWhenDiskFull makes a bbolt log retry writes that find the disk full. Call it before [OpenRaft]. It has no
 // effect on a Pebble log, which writes through LogOptions.FS.
-func (l *Log) UseReserve(r Reserve) {
+func (l *Log) RetryWhenDiskFull(r Reserve) {
 	if bolt, ok := l.disk.raftDisk.(boltFault); ok {
 		l.disk.raftDisk = reserveBolt{bolt, r}
 	}
@@ -68,7 +68,7 @@ func (r *Raft) SoleVoterReadIndex() (uint64, error) {
 	r.logInUse.RLock()
 	defer r.logInUse.RUnlock()
 	if r.logClosed || !r.IsSoleVoter() {
-		return 0, notLeader(op, nil)
+		return 0, notLeaderError(op, nil)
 	}
 	last, err := r.log.disk.LastIndex()
 	if err != nil {

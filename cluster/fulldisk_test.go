@@ -30,7 +30,7 @@ func TestBoltLogUsesReserve(t *testing.T) {
 		t.Fatal(err)
 	}
 	var reserve countingReserve
-	log.UseReserve(&reserve)
+	log.RetryWhenDiskFull(&reserve)
 	for _, err := range []error{
 		log.entries.StoreLog(&raft.Log{Index: 1, Term: 1}), log.entries.DeleteRange(1, 1),
 		log.disk.Set([]byte("a"), []byte("b")), log.disk.SetUint64([]byte("c"), 1), log.Close(),

@@ -89,7 +89,7 @@ type Gossip struct {
 // ListenGossip opens memberlist's UDP and TCP sockets and returns their
 // address.
 func ListenGossip(addr string) (GossipTransport, string, error) {
-	host, port, err := hostPort(addr)
+	host, port, err := splitHostPort(addr)
 	if err != nil {
 		return nil, "", err
 	}
@@ -137,7 +137,7 @@ func OpenGossip(o GossipOptions) (*Gossip, error) {
 		return nil, storage.E(op, storage.KindInvalid, errors.Join(err, fmt.Errorf("gossip meta has %d bytes", len(meta))))
 	}
 	g := &Gossip{o: o, events: make(chan struct{}, 1), alive: map[storage.NodeID]aliveNode{}}
-	c, err := g.config(meta)
+	c, err := g.memberlistConfig(meta)
 	if err != nil {
 		return nil, storage.E(op, storage.KindInvalid, err)
 	}
@@ -148,11 +148,11 @@ func OpenGossip(o GossipOptions) (*Gossip, error) {
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	g.cancel = cancel
-	g.wg.Go(func() { g.rejoin(ctx) })
+	g.wg.Go(func() { g.runRejoinLoop(ctx) })
 	return g, nil
 }
 
-func (g *Gossip) config(meta []byte) (*memberlist.Config, error) {
+func (g *Gossip) memberlistConfig(meta []byte) (*memberlist.Config, error) {
 	c := memberlist.DefaultLANConfig()
 	c.Name = string(g.o.ID) + "/" + strconv.FormatUint(g.o.Incarnation, 10)
 	c.Label = g.o.ClusterID
@@ -162,10 +162,10 @@ func (g *Gossip) config(meta []byte) (*memberlist.Config, error) {
 		return nil, fmt.Errorf("gossip keys: %w", err)
 	}
 	c.Keyring = ring
-	if c.BindAddr, c.BindPort, err = hostPort(g.o.BindAddr); err != nil {
+	if c.BindAddr, c.BindPort, err = splitHostPort(g.o.BindAddr); err != nil {
 		return nil, err
 	}
-	host, port, err := hostPort(g.o.Advertise)
+	host, port, err := splitHostPort(g.o.Advertise)
 	if err != nil {
 		return nil, err
 	}
@@ -178,7 +178,7 @@ func (g *Gossip) config(meta []byte) (*memberlist.Config, error) {
 	return c, nil
 }
 
-func hostPort(addr string) (string, int, error) {
+func splitHostPort(addr string) (string, int, error) {
 	host, text, err := net.SplitHostPort(addr)
 	if err != nil {
 		return "", 0, fmt.Errorf("gossip address: %w", err)
@@ -190,18 +190,18 @@ func hostPort(addr string) (string, int, error) {
 	return host, port, nil
 }
 
-// rejoin keeps contacting the members in GossipOptions.Known that do not seem alive. It tries every
+// runRejoinLoop keeps contacting the members in GossipOptions.Known that do not seem alive. It tries every
 // second until it finds another member, then every 30 s.
-func (g *Gossip) rejoin(ctx context.Context) {
+func (g *Gossip) runRejoinLoop(ctx context.Context) {
 	for {
-		missing := g.resolveAddresses(ctx, g.missing())
+		missing := g.resolveAddresses(ctx, g.missingMembers())
 		if len(missing) > 0 {
 			if n, err := g.list.Join(missing); err != nil && n == 0 {
 				g.o.Logger.Debug("no other node responded to gossip", "tried", len(missing), "err", err)
 			}
 		}
 		every := rejoinEvery
-		if g.alone() {
+		if g.isAlone() {
 			every = firstJoinEvery
 		}
 		select {
@@ -212,10 +212,10 @@ func (g *Gossip) rejoin(ctx context.Context) {
 	}
 }
 
-// missing returns the members that do not seem alive. It compares node ids rather than addresses,
+// missingMembers returns the members that do not seem alive. It compares node ids rather than addresses,
 // because GossipOptions.Known may return host names, whereas memberlist has IP addresses.
-func (g *Gossip) missing() []GossipPeer {
-	return slices.DeleteFunc(slices.Clone(g.o.Known()), func(p GossipPeer) bool { return g.Alive(p.ID) })
+func (g *Gossip) missingMembers() []GossipPeer {
+	return slices.DeleteFunc(slices.Clone(g.o.Known()), func(p GossipPeer) bool { return g.IsAlive(p.ID) })
 }
 
 // resolveAddresses resolves the host names of peers on every call. This is not left to memberlist, which
@@ -249,32 +249,32 @@ func (g *Gossip) resolveAddresses(ctx context.Context, peers []GossipPeer) []str
 	return addrs
 }
 
-// Alive reports whether a node seems alive.
-func (g *Gossip) Alive(id storage.NodeID) bool {
+// IsAlive reports whether a node seems alive.
+func (g *Gossip) IsAlive(id storage.NodeID) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	_, ok := g.alive[id]
 	return ok || id == g.o.ID
 }
 
-// RPC returns the RPC address that a node has announced. The bool is false if the node does not
+// RPCAddr returns the RPC address that a node has announced. The bool is false if the node does not
 // seem alive or has announced none.
-func (g *Gossip) RPC(id storage.NodeID) (string, bool) {
+func (g *Gossip) RPCAddr(id storage.NodeID) (string, bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	m, ok := g.alive[id]
 	return m.meta.RPC, ok && m.meta.RPC != ""
 }
 
-// alone reports whether no other node seems alive.
-func (g *Gossip) alone() bool {
+// isAlone reports whether no other node seems alive.
+func (g *Gossip) isAlone() bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return len(g.alive) <= 1
 }
 
-// Events returns a channel that is signaled whenever the set of live nodes, or the data of one of them, changes.
-func (g *Gossip) Events() <-chan struct{} { return g.events }
+// Changes returns a channel that is signaled whenever the set of live nodes, or the data of one of them, changes.
+func (g *Gossip) Changes() <-chan struct{} { return g.events }
 
 // Close stops gossiping. It does not announce that this node leaves, because the node may be
 // restarting. The other nodes detect its absence themselves.
@@ -285,7 +285,7 @@ func (g *Gossip) Close() error {
 	return storage.Wrap("cluster.Gossip.Close", storage.KindInternal, err)
 }
 
-func (g *Gossip) update(n *memberlist.Node, alive bool) {
+func (g *Gossip) updateMember(n *memberlist.Node, alive bool) {
 	name, _, _ := strings.Cut(n.Name, "/")
 	id := storage.NodeID(name)
 	m := aliveNode{name: n.Name, addr: n.Address()}
@@ -312,9 +312,9 @@ func (g *Gossip) update(n *memberlist.Node, alive bool) {
 // gossipEvents only updates a map.
 type gossipEvents struct{ g *Gossip }
 
-func (e gossipEvents) NotifyJoin(n *memberlist.Node)   { e.g.update(n, true) }
-func (e gossipEvents) NotifyLeave(n *memberlist.Node)  { e.g.update(n, false) }
-func (e gossipEvents) NotifyUpdate(n *memberlist.Node) { e.g.update(n, true) }
+func (e gossipEvents) NotifyJoin(n *memberlist.Node)   { e.g.updateMember(n, true) }
+func (e gossipEvents) NotifyLeave(n *memberlist.Node)  { e.g.updateMember(n, false) }
+func (e gossipEvents) NotifyUpdate(n *memberlist.Node) { e.g.updateMember(n, true) }
 
 // gossipDelegate announces this node's GossipMeta, and gossips nothing else.
 type gossipDelegate struct{ meta []byte }

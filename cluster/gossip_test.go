@@ -70,8 +70,8 @@ func TestGossipUnauthenticatedPeersHoldConnections(t *testing.T) {
 	}
 	second, _ := openGossip(t, trust, "node-b", GossipPeer{"node-a", addr})
 	for _, g := range []*Gossip{first, second} {
-		for g.alone() {
-			<-g.Events()
+		for g.isAlone() {
+			<-g.Changes()
 		}
 	}
 }
@@ -86,10 +86,10 @@ func TestNextIncarnationStaysAlive(t *testing.T) {
 	}
 	events.NotifyJoin(node("a/1"))
 	events.NotifyJoin(node("a/2"))
-	if events.NotifyLeave(node("a/1")); !g.Alive("a") {
+	if events.NotifyLeave(node("a/1")); !g.IsAlive("a") {
 		t.Error("the new incarnation seems dead")
 	}
-	if events.NotifyLeave(node("a/2")); g.Alive("a") {
+	if events.NotifyLeave(node("a/2")); g.IsAlive("a") {
 		t.Error("a node that left seems alive")
 	}
 }

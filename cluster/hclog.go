@@ -14,13 +14,13 @@ import (
 // unreachable, which the health check reports anyway.
 type hcSink struct {
 	logger  *slog.Logger
-	repeats *repeats
+	repeats *logThrottle
 }
 
 // newHCLog returns a logger for a library. Each message carries the library's name in the attribute "part".
 func newHCLog(l *slog.Logger, name string) hclog.Logger {
 	log := hclog.NewInterceptLogger(&hclog.LoggerOptions{Name: name, Level: hclog.Off, Output: io.Discard})
-	log.RegisterSink(&hcSink{logger: l, repeats: newRepeats()})
+	log.RegisterSink(&hcSink{logger: l, repeats: newLogThrottle()})
 	return log
 }
 
@@ -34,7 +34,7 @@ func (h *hcSink) Accept(name string, level hclog.Level, msg string, args ...any)
 	if !h.logger.Enabled(context.Background(), hcLevels[level]) {
 		return
 	}
-	ok, leftOut := h.repeats.admit(level, msg, args)
+	ok, leftOut := h.repeats.shouldLog(level, msg, args)
 	if !ok {
 		return
 	}

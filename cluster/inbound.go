@@ -21,13 +21,13 @@ type inbound struct {
 	closed   bool         // protected by handling
 }
 
-// forward passes requests to Raft's main loop until the transport closes.
-func (in *inbound) forward(requests <-chan raft.RPC) {
+// forwardRequests passes requests to Raft's main loop until the transport closes.
+func (in *inbound) forwardRequests(requests <-chan raft.RPC) {
 	for {
 		select {
 		case rpc := <-requests:
 			if a, ok := rpc.Command.(*raft.AppendEntriesRequest); ok {
-				limitCommit(a)
+				clampCommitIndex(a)
 				in.skipCompacted(a)
 			}
 			in.enqueue(rpc)
@@ -44,9 +44,9 @@ func (in *inbound) enqueue(rpc raft.RPC) {
 	}
 }
 
-// limitCommit lowers the commit index of an append to its last entry, as figure 2 of the Raft paper requires. Raft
+// clampCommitIndex lowers the commit index of an append to its last entry, as figure 2 of the Raft paper requires. Raft
 // would commit up to the end of the follower's log, where an entry may remain that a later append replaces.
-func limitCommit(a *raft.AppendEntriesRequest) {
+func clampCommitIndex(a *raft.AppendEntriesRequest) {
 	if !storage.BugEnabled(storage.BugSplitCommit) {
 		a.LeaderCommitIndex = min(a.LeaderCommitIndex, a.PrevLogEntry+uint64(len(a.Entries)))
 	}

@@ -242,7 +242,7 @@ func (tt *tailTest) start(node *tailNode) {
 	log.entries = faultyLog{log.entries, node}
 	node.raft, err = OpenRaft(Options{
 		ID: node.id, Log: log, FSM: node.fsm, FSMIndex: index, Identity: identity,
-		Listener: node.mux.Raft(), Dial: from{tt.net, string(node.id)}, Logger: logger, Multiplier: node.multiplier,
+		Listener: node.mux.RaftListener(), Dial: from{tt.net, string(node.id)}, Logger: logger, Multiplier: node.multiplier,
 		Resolve: func(id storage.NodeID) (string, bool) { return string(id), true },
 		Tuning:  Tuning{TrailingLogs: cmp.Or(tt.trailing, tailTrailing), SnapshotThreshold: cmp.Or(tt.threshold, 1<<20)},
 		OnStuck: func(err error) {
@@ -262,7 +262,7 @@ func (tt *tailTest) stop(node *tailNode) {
 	if err := node.raft.Close(); err != nil {
 		tt.t.Error(err)
 	}
-	if entries := node.raft.LogEntries(); entries != 0 { // a node that closes may still be asked for its status
+	if entries := node.raft.LogEntryCount(); entries != 0 { // a node that closes may still be asked for its status
 		tt.t.Errorf("%d entries in a closed log", entries)
 	}
 	if err := node.mux.Close(); err != nil {
@@ -394,7 +394,7 @@ func TestLogOfRestartingNodes(t *testing.T) {
 		}
 		tt.leader(nil)
 		for _, node := range tt.nodes {
-			if n := node.raft.LogEntries(); n > rounds*each/2 {
+			if n := node.raft.LogEntryCount(); n > rounds*each/2 {
 				t.Errorf("%s has a log of %d entries", node.id, n)
 			}
 		}
@@ -485,7 +485,7 @@ func TestSnapshotOutlivesTerm(t *testing.T) {
 		tt.apply(leader, 2*tailTrailing, "after the snapshot")
 		joiner := tt.blank()
 		tt.start(joiner)
-		if silent := joiner.raft.silence(); silent != 0 {
+		if silent := joiner.raft.leaderSilence(); silent != 0 {
 			t.Errorf("a node that never had a leader finds it silent for %v", silent)
 		}
 		tt.net.silent.throttle(string(joiner.id), rate)

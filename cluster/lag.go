@@ -24,9 +24,9 @@ const (
 	commitPatience = 25 * time.Millisecond // a commit that takes longer ends the pauses of all voters
 )
 
-// lags is the leader's state for delaying appends to followers, so that they get entries in batches. It records
+// appendDelays is the leader's state for delaying appends to followers, so that they get entries in batches. It records
 // which followers are being delayed, and which commit index each follower needs without delay.
-type lags struct {
+type appendDelays struct {
 	mu     sync.Mutex                // protects the fields below
 	needed map[storage.NodeID]uint64 // a request on this follower waits until it knows this index to be committed
 	paused map[storage.NodeID]*lagging
@@ -38,35 +38,37 @@ type lagging struct {
 	resume         chan struct{} // closed to end the pause early
 }
 
-func newLags() *lags {
-	return &lags{needed: map[storage.NodeID]uint64{}, paused: map[storage.NodeID]*lagging{}}
+func newAppendDelays() *appendDelays {
+	return &appendDelays{needed: map[storage.NodeID]uint64{}, paused: map[storage.NodeID]*lagging{}}
 }
 
-// Hurry makes the leader send entries to a follower without the usual batching delay, until the follower
+// ExpediteEntry makes the leader send entries to a follower without the usual batching delay, until the follower
 // knows that the entry at index is committed. Call it when a client request on that follower waits for this entry.
-func (r *Raft) Hurry(id storage.NodeID, index uint64) { r.lags.hurry(id, index) }
+func (r *Raft) ExpediteEntry(id storage.NodeID, index uint64) { r.lags.expedite(id, index) }
 
-// HurryNext makes the leader send its next log entry to a follower without a batching delay. See [Raft.Hurry].
-func (r *Raft) HurryNext(id storage.NodeID) { r.Hurry(id, r.raft.LastIndex()+1) }
+// ExpediteNextEntry makes the leader send its next log entry to a follower without a batching delay. See
+// [Raft.ExpediteEntry].
+func (r *Raft) ExpediteNextEntry(id storage.NodeID) { r.ExpediteEntry(id, r.raft.LastIndex()+1) }
 
-// hurryVoters makes the leader send all voters its entries without a batching delay, up to and including the next one.
-func (r *Raft) hurryVoters() {
+// expediteToVoters makes the leader send all voters its entries without a batching delay, up to and including the next
+// one.
+func (r *Raft) expediteToVoters() {
 	for _, id := range r.Voters() {
-		r.HurryNext(id)
+		r.ExpediteNextEntry(id)
 	}
 }
 
-// lag is called after a follower has accepted an append. If commits do not depend on this follower, lag blocks
-// for a short time, so that the next append carries more entries.
-func (r *Raft) lag(id storage.NodeID, sent *raft.AppendEntriesRequest) {
+// delayNextAppend is called after a follower has accepted an append. If commits do not depend on this follower,
+// delayNextAppend blocks for a short time, so that the next append carries more entries.
+func (r *Raft) delayNextAppend(id storage.NodeID, sent *raft.AppendEntriesRequest) {
 	<-r.opened
-	if mayLag(id, sent, r.Voters(), r.CommitIndex()) {
+	if canDelayFollower(id, sent, r.Voters(), r.CommitIndex()) {
 		r.lags.pause(r.ctx, id, sent)
 	}
 }
 
-// mayLag reports whether commits can go on without a follower that has just accepted an append.
-func mayLag(id storage.NodeID, sent *raft.AppendEntriesRequest, voters []storage.NodeID, committed uint64) bool {
+// canDelayFollower reports whether commits can go on without a follower that has just accepted an append.
+func canDelayFollower(id storage.NodeID, sent *raft.AppendEntriesRequest, voters []storage.NodeID, committed uint64) bool {
 	n := len(sent.Entries)
 	if n == 0 || n == appendEntriesMax { // a full append means that the follower is catching up
 		return false
@@ -76,7 +78,7 @@ func mayLag(id storage.NodeID, sent *raft.AppendEntriesRequest, voters []storage
 
 // pause delays the next append to a follower by lagPause. It returns early if a client request on the follower
 // waits for a higher commit index than the one in `sent`, the previous append.
-func (l *lags) pause(ctx context.Context, id storage.NodeID, sent *raft.AppendEntriesRequest) {
+func (l *appendDelays) pause(ctx context.Context, id storage.NodeID, sent *raft.AppendEntriesRequest) {
 	has := sent.Entries[len(sent.Entries)-1].Index
 	p := &lagging{has: has, committed: min(sent.LeaderCommitIndex, has), resume: make(chan struct{})}
 	l.mu.Lock()
@@ -102,7 +104,7 @@ func (l *lags) pause(ctx context.Context, id storage.NodeID, sent *raft.AppendEn
 	}
 }
 
-func (l *lags) hurry(id storage.NodeID, index uint64) {
+func (l *appendDelays) expedite(id storage.NodeID, index uint64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.needed[id] = max(l.needed[id], index)
@@ -112,15 +114,16 @@ func (l *lags) hurry(id storage.NodeID, index uint64) {
 }
 
 // resume ends the pause of a follower, if it is in one. The caller holds l.mu.
-func (l *lags) resume(id storage.NodeID) {
+func (l *appendDelays) resume(id storage.NodeID) {
 	if p := l.paused[id]; p != nil {
 		close(p.resume)
 		delete(l.paused, id)
 	}
 }
 
-// lacks reports whether the leader is delaying appends to a follower that does not have the entry at index yet.
-func (l *lags) lacks(id storage.NodeID, index uint64) bool {
+// isDelayingEntry reports whether the leader is delaying appends to a follower that does not have the entry at index
+// yet.
+func (l *appendDelays) isDelayingEntry(id storage.NodeID, index uint64) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	p := l.paused[id]

@@ -35,7 +35,7 @@ func TestWhoMayLag(t *testing.T) {
 		"only a commit index was sent": {"x", five, appendOf(5, 4, 4), 4, false},
 		"catching up":                  {"x", five, appendOf(1, appendEntriesMax, 900), 900, false},
 	} {
-		if got := mayLag(c.id, c.sent, c.voters, c.committed); got != c.want {
+		if got := canDelayFollower(c.id, c.sent, c.voters, c.committed); got != c.want {
 			t.Errorf("%s: %t, want %t", name, got, c.want)
 		}
 	}
@@ -45,22 +45,22 @@ func TestWhoMayLag(t *testing.T) {
 func TestPauseEnds(t *testing.T) {
 	t.Parallel()
 	const later = lagPause / 10
-	nothing := func(*lags) {}
+	nothing := func(*appendDelays) {}
 	for name, c := range map[string]struct {
-		before, during func(*lags)
+		before, during func(*appendDelays)
 		want           time.Duration
 	}{
 		"nobody waits":                {nothing, nothing, lagPause},
-		"a request waits already":     {func(l *lags) { l.hurry("x", 5) }, nothing, 0},
-		"a request begins to wait":    {nothing, func(l *lags) { l.hurry("x", 5) }, later},
-		"a request needs nothing new": {func(l *lags) { l.hurry("x", 4) }, func(l *lags) { l.hurry("x", 4) }, lagPause},
-		"a request on another node":   {nothing, func(l *lags) { l.hurry("y", 5) }, lagPause},
+		"a request waits already":     {func(l *appendDelays) { l.expedite("x", 5) }, nothing, 0},
+		"a request begins to wait":    {nothing, func(l *appendDelays) { l.expedite("x", 5) }, later},
+		"a request needs nothing new": {func(l *appendDelays) { l.expedite("x", 4) }, func(l *appendDelays) { l.expedite("x", 4) }, lagPause},
+		"a request on another node":   {nothing, func(l *appendDelays) { l.expedite("y", 5) }, lagPause},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			l := newLags()
+			l := newAppendDelays()
 			c.before(l)
 			during := time.AfterFunc(later, func() {
-				if l.lacks("x", 5) || !l.lacks("x", 6) {
+				if l.isDelayingEntry("x", 5) || !l.isDelayingEntry("x", 6) {
 					t.Errorf("%s: the follower has entry 5 and lacks entry 6", name)
 				}
 				c.during(l)
@@ -68,8 +68,8 @@ func TestPauseEnds(t *testing.T) {
 			defer during.Stop()
 			began := time.Now()
 			l.pause(t.Context(), "x", appendOf(5, 5, 4))
-			if took := time.Since(began); took != c.want || l.lacks("x", 6) {
-				t.Errorf("%s: the pause took %v, want %v; it still lasts: %t", name, took, c.want, l.lacks("x", 6))
+			if took := time.Since(began); took != c.want || l.isDelayingEntry("x", 6) {
+				t.Errorf("%s: the pause took %v, want %v; it still lasts: %t", name, took, c.want, l.isDelayingEntry("x", 6))
 			}
 		})
 	}
@@ -79,8 +79,8 @@ func TestPauseEnds(t *testing.T) {
 func TestPauseOfFollowerBehind(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		l, began := newLags(), time.Now()
-		l.hurry("x", 7)
+		l, began := newAppendDelays(), time.Now()
+		l.expedite("x", 7)
 		if l.pause(t.Context(), "x", appendOf(5, 5, 9)); time.Since(began) > 0 {
 			t.Errorf("a read waited for %v", time.Since(began))
 		}
@@ -102,7 +102,7 @@ func TestNonvoterGetsBatches(t *testing.T) {
 		if want = append(want, "x"); len(want) > 2000 {
 			t.Fatal("the member gets each entry at once")
 		}
-		if index = rt.apply("x"); leader.raft.lags.lacks(member.id, index) {
+		if index = rt.apply("x"); leader.raft.lags.isDelayingEntry(member.id, index) {
 			paused++
 		}
 	}

@@ -9,17 +9,18 @@ import (
 	"ringbin/storage"
 )
 
-// Watch returns a channel that is signaled whenever the leader, this node's role or the membership
+// WatchLeadership returns a channel that is signaled whenever the leader, this node's role or the membership
 // changes. Pending signals are coalesced into one. Call `stop` to unsubscribe.
-func (r *Raft) Watch() (ticks <-chan struct{}, stop func()) { return r.watchers.Watch() }
+func (r *Raft) WatchLeadership() (ticks <-chan struct{}, stop func()) { return r.watchers.Watch() }
 
 // observationsMax is the size of the queue for Raft's observations. Raft drops observations when it
 // is full.
 const observationsMax = 64
 
-// observe subscribes to Raft's state changes and signals the channels of [Raft.Watch], without blocking
-// Raft. When this node stops leading, observe also closes the connections that it used as a leader.
-func (r *Raft) observe() {
+// observeStateChanges subscribes to Raft's state changes and signals the channels of [Raft.WatchLeadership], without
+// blocking Raft. When this node stops leading, observeStateChanges also closes the connections that it used as a
+// leader.
+func (r *Raft) observeStateChanges() {
 	ch := make(chan raft.Observation, observationsMax)
 	r.observer = raft.NewObserver(ch, false, func(o *raft.Observation) bool {
 		switch o.Data.(type) {
@@ -80,20 +81,20 @@ func (r *Raft) LastContact() time.Time {
 	return heard
 }
 
-// verifyEvery is the pause between two checks by verifyLeadership.
+// verifyEvery is the pause between two checks by runLeadershipCheckLoop.
 const verifyEvery = 500 * time.Millisecond
 
-// verifyLeadership checks every 500 ms that this node still leads, so that LastContact stays
+// runLeadershipCheckLoop checks every 500 ms that this node still leads, so that LastContact stays
 // current on a leader, too. It returns when r closes.
-func (r *Raft) verifyLeadership() {
-	changes, stop := r.Watch()
+func (r *Raft) runLeadershipCheckLoop() {
+	changes, stop := r.WatchLeadership()
 	defer stop()
-	timer := time.NewTicker(r.stretch(verifyEvery))
+	timer := time.NewTicker(r.scaleTimeout(verifyEvery))
 	defer timer.Stop()
 	for {
 		if r.IsLeader() {
 			asked := time.Now()
-			ctx, cancel := context.WithTimeout(r.ctx, r.stretch(heartbeatTimeout))
+			ctx, cancel := context.WithTimeout(r.ctx, r.scaleTimeout(heartbeatTimeout))
 			if err := r.ConfirmTerm(ctx, r.Term()); err == nil {
 				r.verified.Store(&asked)
 			}
@@ -112,7 +113,7 @@ func (r *Raft) verifyLeadership() {
 // Success is not enough for a linearizable read. Use [Raft.ConfirmTerm] for that.
 func (r *Raft) VerifyLeader(ctx context.Context) error {
 	if err := r.futures.wait(ctx, r.raft.VerifyLeader); err != nil {
-		return notLeader("cluster.VerifyLeader", err)
+		return notLeaderError("cluster.VerifyLeader", err)
 	}
 	return nil
 }

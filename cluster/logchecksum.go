@@ -75,7 +75,7 @@ var voteKeys = []string{"CurrentTerm", "LastVoteTerm", "LastVoteCand"}
 // `intact` rejects the data of a command. If `intact` is nil, commands are not checked. It returns
 // the total size in bytes of the entries that follow the snapshot.
 func verifyStores(logs raft.LogStore, stable raft.StableStore, snapshot position, intact func([]byte) error) (stored int64, err error) {
-	if err := errors.Join(voteFaults(stable)...); err != nil {
+	if err := errors.Join(checkStoredVote(stable)...); err != nil {
 		return 0, err
 	}
 	_, _, err = readEntries(logs, snapshot, intact, func(e *raft.Log, fault error) error {
@@ -87,8 +87,9 @@ func verifyStores(logs raft.LogStore, stable raft.StableStore, snapshot position
 	return stored, err
 }
 
-// voteFaults reads the stored term and vote (see voteKeys), and returns an error for each value that is unreadable.
-func voteFaults(stable raft.StableStore) (faults []error) {
+// checkStoredVote reads the stored term and vote (see voteKeys), and returns an error for each value that is
+// unreadable.
+func checkStoredVote(stable raft.StableStore) (faults []error) {
 	for _, key := range voteKeys {
 		if _, err := stable.Get([]byte(key)); err != nil && err.Error() != errNotFound.Error() {
 			faults = append(faults, err)

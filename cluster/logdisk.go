@@ -39,9 +39,9 @@ func (m *measuredDisk) StoreLogs(logs []*raft.Log) error {
 // This gives a node with a full disk time to delete its ballast file (reserved space).
 const logFailingMax = 2 * time.Second
 
-// LogFails reports whether writes to this node's Raft log have been failing for longer than logFailingMax,
+// IsLogFailing reports whether writes to this node's Raft log have been failing for longer than logFailingMax,
 // for example because the disk is full. The node then applies no commands, even if others commit them.
-func (r *Raft) LogFails() bool {
+func (r *Raft) IsLogFailing() bool {
 	since := r.log.disk.failing.Load()
 	return since != nil && time.Since(*since) > logFailingMax
 }

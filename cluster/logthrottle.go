@@ -15,9 +15,9 @@ const (
 	repeatsMax  = 1000        // distinct warnings that are tracked; one more clears the table
 )
 
-// repeats limits how often the same warning is logged, because Raft warns several times a second
+// logThrottle limits how often the same warning is logged, because Raft warns several times a second
 // about a member that is down.
-type repeats struct {
+type logThrottle struct {
 	mu   sync.Mutex // protects last
 	last map[repeatKey]*repeat
 }
@@ -30,7 +30,7 @@ type repeat struct {
 	leftOut int // equal warnings that were dropped since then
 }
 
-func newRepeats() *repeats { return &repeats{last: map[repeatKey]*repeat{}} }
+func newLogThrottle() *logThrottle { return &logThrottle{last: map[repeatKey]*repeat{}} }
 
 // unreachable lists the messages that mean that a peer does not respond. They count as the same
 // warning.
@@ -40,13 +40,13 @@ var unreachable = []string{
 	"failed to install snapshot",
 }
 
-// admit reports whether to log a message now. leftOut is the number of equal messages that were
+// shouldLog reports whether to log a message now. leftOut is the number of equal messages that were
 // dropped since the last one. Messages below Warn are always logged.
-func (r *repeats) admit(level hclog.Level, message string, args []any) (ok bool, leftOut int) {
+func (r *logThrottle) shouldLog(level hclog.Level, message string, args []any) (ok bool, leftOut int) {
 	if level < hclog.Warn {
 		return true, 0
 	}
-	key := repeatKey{message: message, peer: peerIn(args)}
+	key := repeatKey{message: message, peer: peerFromLogArgs(args)}
 	if key.peer != "" && slices.Contains(unreachable, message) {
 		key.message = ""
 	}
@@ -67,9 +67,9 @@ func (r *repeats) admit(level hclog.Level, message string, args []any) (ok bool,
 	return true, leftOut
 }
 
-// peerIn returns the peer that is named in the arguments of a Raft message. The address of a peer
+// peerFromLogArgs returns the peer that is named in the arguments of a Raft message. The address of a peer
 // is its id.
-func peerIn(args []any) string {
+func peerFromLogArgs(args []any) string {
 	for i := 0; i+1 < len(args); i += 2 {
 		switch args[i] {
 		case "peer", "server-id", "target", "candidate", "from":

@@ -26,10 +26,10 @@ func (r *Raft) Servers() []Server {
 	if f.Error() != nil {
 		return nil
 	}
-	return servers(f.Configuration())
+	return toServers(f.Configuration())
 }
 
-func servers(c raft.Configuration) []Server {
+func toServers(c raft.Configuration) []Server {
 	all := make([]Server, len(c.Servers))
 	for i, s := range c.Servers {
 		all[i] = Server{ID: storage.NodeID(s.ID), Voter: s.Suffrage == raft.Voter}
@@ -70,14 +70,14 @@ func (r *Raft) Bootstrap(ids []storage.NodeID) error {
 // AddNonvoter adds a member that replicates the Raft log but does not vote. It works only on the
 // leader.
 func (r *Raft) AddNonvoter(ctx context.Context, id storage.NodeID) error {
-	return r.change(ctx, "cluster.AddNonvoter", func() raft.Future {
+	return r.changeConfiguration(ctx, "cluster.AddNonvoter", func() raft.Future {
 		return r.raft.AddNonvoter(raft.ServerID(id), raft.ServerAddress(id), 0, memberTimeout)
 	})
 }
 
 // AddVoter gives a member a vote. It works only on the leader.
 func (r *Raft) AddVoter(ctx context.Context, id storage.NodeID) error {
-	return r.change(ctx, "cluster.AddVoter", func() raft.Future {
+	return r.changeConfiguration(ctx, "cluster.AddVoter", func() raft.Future {
 		return r.raft.AddVoter(raft.ServerID(id), raft.ServerAddress(id), 0, memberTimeout)
 	})
 }
@@ -92,21 +92,21 @@ func (r *Raft) DemoteVoter(ctx context.Context, id storage.NodeID) error {
 	r.demotions.Add(1)
 	defer r.demotions.Add(-1)
 	if r.transfers.Load() > 0 {
-		return notLeader(op, errors.New("the leadership is being transferred"))
+		return notLeaderError(op, errors.New("the leadership is being transferred"))
 	}
-	return r.change(ctx, op, func() raft.Future {
+	return r.changeConfiguration(ctx, op, func() raft.Future {
 		return r.raft.DemoteVoter(raft.ServerID(id), 0, memberTimeout)
 	})
 }
 
 // RemoveServer removes a member. It works only on the leader.
 func (r *Raft) RemoveServer(ctx context.Context, id storage.NodeID) error {
-	return r.change(ctx, "cluster.RemoveServer", func() raft.Future {
+	return r.changeConfiguration(ctx, "cluster.RemoveServer", func() raft.Future {
 		return r.raft.RemoveServer(raft.ServerID(id), 0, memberTimeout)
 	})
 }
 
-func (r *Raft) change(ctx context.Context, op string, ask func() raft.Future) error {
+func (r *Raft) changeConfiguration(ctx context.Context, op string, ask func() raft.Future) error {
 	if err := r.futures.wait(ctx, ask); err != nil {
 		return classifyError(op, err)
 	}
@@ -122,23 +122,23 @@ func (r *Raft) TransferLeadership(ctx context.Context, among ...storage.NodeID) 
 	voters := slices.DeleteFunc(r.Voters(), func(id storage.NodeID) bool {
 		return id == r.opts.ID || len(among) > 0 && !slices.Contains(among, id)
 	})
-	to := r.transport.contacts.latest(voters, time.Now().Add(-r.stretch(heartbeatTimeout)))
+	to := r.transport.contacts.mostUpToDate(voters, time.Now().Add(-r.scaleTimeout(heartbeatTimeout)))
 	if to == "" {
-		return notLeader(op, errors.New("no other voter responds and accepts log entries"))
+		return notLeaderError(op, errors.New("no other voter responds and accepts log entries"))
 	}
 	// Raft's transfer waits for the goroutine that sends entries to the new leader, so that goroutine must not
 	// be stuck in retries. While r.transfers is above 0, a failed append returns at once and is not retried.
 	r.transfers.Add(1)
 	defer r.transfers.Add(-1)
 	if r.demotions.Load() > 0 || !slices.Contains(r.Voters(), to) {
-		return notLeader(op, errors.New("a voter is being demoted"))
+		return notLeaderError(op, errors.New("a voter is being demoted"))
 	}
 	// A transfer that times out leaves a request in the queue of that goroutine. A second transfer would block on the
 	// full queue, and Raft would reject all entries until the voter recovers (hashicorp/raft issue 696).
-	defer func() { r.transport.contacts.recordOffer(to, r.raft.LastIndex()) }()
+	defer func() { r.transport.contacts.recordTransferOffer(to, r.raft.LastIndex()) }()
 	r.watchers.Tick()
-	r.hurryVoters()
-	return r.change(ctx, op, func() raft.Future {
+	r.expediteToVoters()
+	return r.changeConfiguration(ctx, op, func() raft.Future {
 		return r.raft.LeadershipTransferToServer(raft.ServerID(to), raft.ServerAddress(to))
 	})
 }

@@ -37,7 +37,7 @@ type Mux struct {
 	hosts    *admission.Hosts
 	limiter  *admission.Limiter
 	logger   *slog.Logger
-	refused  *repeats // limits the warnings about refused connections, by address
+	refused  *logThrottle // limits the warnings about refused connections, by address
 	lanes    map[string]*lane
 	ctx      context.Context // the lifetime of the mux's goroutines
 	cancel   context.CancelFunc
@@ -48,22 +48,22 @@ type Mux struct {
 func NewMux(l net.Listener, id *Identity, logger *slog.Logger) *Mux {
 	m := &Mux{
 		listener: l, tls: id.ServerTLS(ALPNRaft, ALPNPeer), hosts: id.Hosts(), limiter: admission.NewLimiter(id.Hosts()),
-		logger: logger, refused: newRepeats(), lanes: map[string]*lane{},
+		logger: logger, refused: newLogThrottle(), lanes: map[string]*lane{},
 	}
 	m.ctx, m.cancel = context.WithCancel(context.Background())
 	for _, p := range []string{ALPNRaft, ALPNPeer} {
 		m.lanes[p] = &lane{addr: l.Addr(), conns: make(chan net.Conn, acceptQueue), done: make(chan struct{})}
 	}
-	m.wg.Go(m.accept)
+	m.wg.Go(m.acceptLoop)
 	return m
 }
 
-// Raft returns the listener for Raft connections from other nodes.
-func (m *Mux) Raft() net.Listener { return m.lanes[ALPNRaft] }
+// RaftListener returns the listener for Raft connections from other nodes.
+func (m *Mux) RaftListener() net.Listener { return m.lanes[ALPNRaft] }
 
-// Peer returns the listener for RPC connections from other nodes. Its
+// PeerListener returns the listener for RPC connections from other nodes. Its
 // connections are of type *Conn.
-func (m *Mux) Peer() net.Listener { return m.lanes[ALPNPeer] }
+func (m *Mux) PeerListener() net.Listener { return m.lanes[ALPNPeer] }
 
 // Close closes all listeners, and waits for handshakes in progress.
 func (m *Mux) Close() error {
@@ -74,7 +74,7 @@ func (m *Mux) Close() error {
 	}
 	m.wg.Wait()
 	for _, l := range m.lanes {
-		l.drain()
+		l.closeQueued()
 	}
 	if errors.Is(err, net.ErrClosed) {
 		return nil
@@ -82,7 +82,7 @@ func (m *Mux) Close() error {
 	return err
 }
 
-func (m *Mux) accept() {
+func (m *Mux) acceptLoop() {
 	for {
 		conn, err := m.listener.Accept()
 		if err != nil {
@@ -105,7 +105,7 @@ func (m *Mux) accept() {
 // handshake finishes the TLS handshake and passes the connection on. It drops a client that has no
 // certificate of this cluster, before other code reads any of the client's data.
 func (m *Mux) handshake(raw *admission.Conn) {
-	conn := server(raw, m.tls)
+	conn := newServerConn(raw, m.tls)
 	ctx := raw.Context()
 	if err := conn.HandshakeContext(ctx); err != nil {
 		if cause := context.Cause(ctx); cause != nil {
@@ -118,7 +118,7 @@ func (m *Mux) handshake(raw *admission.Conn) {
 	m.hosts.Add(raw.RemoteAddr().String())
 	// Each protocol has its own queue, so a protocol whose server is not running does not block the others.
 	l := m.lanes[conn.ConnectionState().NegotiatedProtocol]
-	if l == nil || !l.offer(ctx, conn) {
+	if l == nil || !l.deliver(ctx, conn) {
 		_ = conn.Close()
 		return
 	}
@@ -130,11 +130,11 @@ func (m *Mux) logRefused(raw *admission.Conn, err error) {
 	from := raw.RemoteAddr().String()
 	// Members break off connections that take too long, for example on a busy machine.
 	brokenOff := m.hosts.Has(from) && (errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, syscall.ECONNRESET))
-	if brokenOff || !raw.Received() { // no data: a load balancer's health check, or a port scan
+	if brokenOff || !raw.HasReceivedData() { // no data: a load balancer's health check, or a port scan
 		m.logger.Debug("connection refused", "from", from, "err", err)
 		return
 	}
-	if ok, leftOut := m.refused.admit(hclog.Warn, "connection refused", []any{"from", raw.Origin().String()}); ok {
+	if ok, leftOut := m.refused.shouldLog(hclog.Warn, "connection refused", []any{"from", raw.SourceNetwork().String()}); ok {
 		m.logger.Warn("connection refused", "from", from, "err", err, "left_out", leftOut)
 	}
 }
@@ -147,7 +147,7 @@ type lane struct {
 	done  chan struct{}
 }
 
-func (l *lane) offer(ctx context.Context, c net.Conn) bool {
+func (l *lane) deliver(ctx context.Context, c net.Conn) bool {
 	select {
 	case l.conns <- c:
 		return true
@@ -176,7 +176,7 @@ func (l *lane) Close() error {
 // Addr implements net.Listener.
 func (l *lane) Addr() net.Addr { return l.addr }
 
-func (l *lane) drain() {
+func (l *lane) closeQueued() {
 	for {
 		select {
 		case c := <-l.conns:

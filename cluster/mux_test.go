@@ -114,7 +114,7 @@ func TestMuxRoutes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := newMuxTest(t)
 		for range 3 {
-			for alpn, lane := range map[string]net.Listener{ALPNRaft: m.mux.Raft(), ALPNPeer: m.mux.Peer()} {
+			for alpn, lane := range map[string]net.Listener{ALPNRaft: m.mux.RaftListener(), ALPNPeer: m.mux.PeerListener()} {
 				c := m.dial(t, alpn)
 				go func() { _, _ = c.Write([]byte(alpn)) }()
 				got, err := lane.Accept()
@@ -136,8 +136,8 @@ func TestMuxRoutes(t *testing.T) {
 				_ = got.Close()
 			}
 		}
-		if m.mux.Peer().Addr().String() != "pipe" {
-			t.Errorf("address %s", m.mux.Peer().Addr())
+		if m.mux.PeerListener().Addr().String() != "pipe" {
+			t.Errorf("address %s", m.mux.PeerListener().Addr())
 		}
 	})
 }
@@ -242,12 +242,12 @@ func TestMuxUnauthenticatedPeersHoldConnections(t *testing.T) {
 				}
 				time.Sleep(admission.Timeout/2 + time.Microsecond) // not at an instant at which strangers act
 				for range 20 {
-					late := time.AfterFunc(time.Second, func() { _ = m.mux.Peer().Close() })
+					late := time.AfterFunc(time.Second, func() { _ = m.mux.PeerListener().Close() })
 					c := tls.Client(m.l.dialFrom(t, tt.from), m.member.ClientTLS("node-a", ALPNPeer))
 					if err := c.HandshakeContext(t.Context()); err != nil {
 						t.Fatal(err)
 					}
-					got, err := m.mux.Peer().Accept()
+					got, err := m.mux.PeerListener().Accept()
 					if err != nil {
 						t.Fatalf("not accepted within a second: %v", err)
 					}
@@ -299,7 +299,7 @@ func TestMuxLanesAreApart(t *testing.T) {
 			t.Cleanup(func() { _ = c.Close() })
 		}
 		c := m.dial(t, ALPNPeer)
-		got, err := m.mux.Peer().Accept()
+		got, err := m.mux.PeerListener().Accept()
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -319,7 +319,7 @@ func TestMuxClose(t *testing.T) {
 		m := newMuxTest(t)
 		accepted := make(chan error, 1)
 		go func() {
-			_, err := m.mux.Raft().Accept()
+			_, err := m.mux.RaftListener().Accept()
 			accepted <- err
 		}()
 		silent := m.l.dial(t)
@@ -339,7 +339,7 @@ func TestMuxClose(t *testing.T) {
 		if err := <-accepted; !errors.Is(err, net.ErrClosed) {
 			t.Error(err)
 		}
-		if _, err := m.mux.Peer().Accept(); !errors.Is(err, net.ErrClosed) {
+		if _, err := m.mux.PeerListener().Accept(); !errors.Is(err, net.ErrClosed) {
 			t.Error(err)
 		}
 	})

@@ -37,7 +37,7 @@ type LogEnd struct {
 // OpenOfflineLog opens the Raft log in dir. The error is KindNotFound if there is no log.
 func OpenOfflineLog(dir string, logger *slog.Logger) (*OfflineLog, error) {
 	const op = "cluster.OpenOfflineLog"
-	kind, err := kindIn(vfs.Default, dir)
+	kind, err := detectLogKind(vfs.Default, dir)
 	if err == nil && kind == "" {
 		return nil, storage.E(op, storage.KindNotFound, errNoLog)
 	}
@@ -63,7 +63,7 @@ func (l *OfflineLog) Replay(fsm raft.BatchingFSM, fsmIndex uint64) (LogEnd, erro
 	if err := l.log.restoreIfBehind(fsm, fsmIndex); err != nil {
 		return LogEnd{}, storage.E(op, storage.KindCorrupt, err)
 	}
-	end, first, err := l.end()
+	end, first, err := l.bounds()
 	if err != nil {
 		return LogEnd{}, storage.E(op, storage.KindInternal, err)
 	}
@@ -77,7 +77,7 @@ func (l *OfflineLog) Replay(fsm raft.BatchingFSM, fsmIndex uint64) (LogEnd, erro
 			return LogEnd{}, storage.E(op, storage.KindCorrupt, fmt.Errorf("entry %d: %w", i, err))
 		}
 		if e.Type == raft.LogConfiguration {
-			end.Members = servers(raft.DecodeConfiguration(e.Data))
+			end.Members = toServers(raft.DecodeConfiguration(e.Data))
 		}
 		if !e.AppendedAt.IsZero() {
 			end.Appended = e.AppendedAt
@@ -95,15 +95,15 @@ func (l *OfflineLog) Replay(fsm raft.BatchingFSM, fsmIndex uint64) (LogEnd, erro
 	return end, nil
 }
 
-// end returns the end of the log, and the index of the first entry that is not obsolete. That index is
+// bounds returns the end of the log, and the index of the first entry that is not obsolete. That index is
 // 0 if the log has no such entries.
-func (l *OfflineLog) end() (end LogEnd, first uint64, err error) {
+func (l *OfflineLog) bounds() (end LogEnd, first uint64, err error) {
 	snaps, err := l.log.snapshots.List()
 	if err != nil {
 		return end, 0, fmt.Errorf("list snapshots: %w", err)
 	}
 	if len(snaps) > 0 {
-		end = LogEnd{Index: snaps[0].Index, Term: snaps[0].Term, Members: servers(snaps[0].Configuration)}
+		end = LogEnd{Index: snaps[0].Index, Term: snaps[0].Term, Members: toServers(snaps[0].Configuration)}
 	}
 	first, last, err := logRange(l.log.disk, position{end.Index, end.Term})
 	if err != nil {
@@ -128,7 +128,7 @@ func (l *OfflineLog) end() (end LogEnd, first uint64, err error) {
 // the log has both entries or neither.
 func (l *OfflineLog) ForceSingleVoter(id storage.NodeID, command []byte) (index uint64, err error) {
 	const op = "cluster.OfflineLog.ForceSingleVoter"
-	end, _, err := l.end()
+	end, _, err := l.bounds()
 	if err != nil {
 		return 0, storage.E(op, storage.KindInternal, err)
 	}
@@ -138,7 +138,7 @@ func (l *OfflineLog) ForceSingleVoter(id storage.NodeID, command []byte) (index 
 	}
 	term = max(term, end.Term)
 	entries := []*raft.Log{
-		{Index: end.Index + 1, Term: term, Type: raft.LogConfiguration, Data: raft.EncodeConfiguration(onlyVoter(id)), AppendedAt: time.Now()},
+		{Index: end.Index + 1, Term: term, Type: raft.LogConfiguration, Data: raft.EncodeConfiguration(singleVoterConfig(id)), AppendedAt: time.Now()},
 		{Index: end.Index + 2, Term: term, Type: raft.LogCommand, Data: command, AppendedAt: time.Now()},
 	}
 	if err := l.log.disk.StoreLogs(entries); err != nil {
@@ -147,7 +147,7 @@ func (l *OfflineLog) ForceSingleVoter(id storage.NodeID, command []byte) (index 
 	return end.Index + 2, nil
 }
 
-func onlyVoter(id storage.NodeID) raft.Configuration {
+func singleVoterConfig(id storage.NodeID) raft.Configuration {
 	return raft.Configuration{Servers: []raft.Server{{Suffrage: raft.Voter, ID: raft.ServerID(id), Address: raft.ServerAddress(id)}}}
 }
 
@@ -163,11 +163,12 @@ func BootstrapFromState(dir string, id storage.NodeID, index, term uint64, state
 	if err != nil {
 		return storage.E(op, storage.KindInternal, err)
 	}
-	return storage.Wrap(op, storage.KindInternal, errors.Join(log.beginWith(id, index, term, state), log.Close()))
+	return storage.Wrap(op, storage.KindInternal, errors.Join(log.writeInitialSnapshot(id, index, term, state), log.Close()))
 }
 
-// beginWith writes the given FSM state into a blank Raft log as its first snapshot, with id as the only voter.
-func (l *Log) beginWith(id storage.NodeID, index, term uint64, state raft.FSMSnapshot) error {
+// writeInitialSnapshot writes the given FSM state into a blank Raft log as its first snapshot, with id as the only
+// voter.
+func (l *Log) writeInitialSnapshot(id storage.NodeID, index, term uint64, state raft.FSMSnapshot) error {
 	defer state.Release()
 	if l.hasState {
 		return errors.New("the directory is not blank")
@@ -175,7 +176,7 @@ func (l *Log) beginWith(id storage.NodeID, index, term uint64, state raft.FSMSna
 	if err := l.stable.SetUint64(keyCurrentTerm, term); err != nil {
 		return fmt.Errorf("write term: %w", err)
 	}
-	sink, err := l.snapshots.Create(raft.SnapshotVersionMax, index, term, onlyVoter(id), index, noTransport{})
+	sink, err := l.snapshots.Create(raft.SnapshotVersionMax, index, term, singleVoterConfig(id), index, noTransport{})
 	if err != nil {
 		return fmt.Errorf("make snapshot: %w", err)
 	}

@@ -112,12 +112,12 @@ func (p *pebbleLog) lock() (unlock func()) {
 func entryKey(index uint64) []byte { return binary.BigEndian.AppendUint64([]byte{tagEntry}, index) }
 
 // FirstIndex implements raft.LogStore.
-func (p *pebbleLog) FirstIndex() (uint64, error) { return p.edge((*pebble.Iterator).First) }
+func (p *pebbleLog) FirstIndex() (uint64, error) { return p.boundaryIndex((*pebble.Iterator).First) }
 
 // LastIndex implements raft.LogStore.
-func (p *pebbleLog) LastIndex() (uint64, error) { return p.edge((*pebble.Iterator).Last) }
+func (p *pebbleLog) LastIndex() (uint64, error) { return p.boundaryIndex((*pebble.Iterator).Last) }
 
-func (p *pebbleLog) edge(seek func(*pebble.Iterator) bool) (index uint64, err error) {
+func (p *pebbleLog) boundaryIndex(seek func(*pebble.Iterator) bool) (index uint64, err error) {
 	it, err := p.db.NewIter(&pebble.IterOptions{LowerBound: []byte{tagEntry}, UpperBound: []byte{tagEntry + 1}})
 	if err != nil {
 		return 0, fmt.Errorf("read raft log: %w", err)
@@ -156,7 +156,7 @@ func (p *pebbleLog) StoreLogs(logs []*raft.Log) error {
 	defer func() { _ = b.Close() }()
 	var buf []byte
 	for _, l := range logs {
-		buf = appendEntry(buf[:0], l)
+		buf = appendEncodedEntry(buf[:0], l)
 		if err := b.Set(entryKey(l.Index), buf, nil); err != nil {
 			return fmt.Errorf("write raft log: %w", err)
 		}
@@ -237,7 +237,7 @@ func (p *pebbleLog) Close() error {
 	return nil
 }
 
-func appendEntry(b []byte, l *raft.Log) []byte {
+func appendEncodedEntry(b []byte, l *raft.Log) []byte {
 	b = binary.BigEndian.AppendUint64(b, l.Index)
 	b = binary.BigEndian.AppendUint64(b, l.Term)
 	b = append(b, byte(l.Type))

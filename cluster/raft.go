@@ -48,7 +48,7 @@ type Options struct {
 	FSM      raft.BatchingFSM
 	FSMIndex uint64 // the last index that the FSM has applied
 	Identity *Identity
-	Listener net.Listener // from Mux.Raft
+	Listener net.Listener // from Mux.RaftListener
 	Dial     Dialer
 	// Resolve returns the host:port of a node. The bool is false if it is not known.
 	Resolve func(storage.NodeID) (string, bool)
@@ -90,12 +90,12 @@ type Raft struct {
 	inFlight      atomic.Int64
 	inSnapshot    atomic.Int64 // bytes that had been stored in the log when the last snapshot began
 	announcements announcements
-	lags          *lags
+	lags          *appendDelays
 	electing      atomic.Bool
 	transfers     atomic.Int32 // calls of TransferLeadership in progress
 	demotions     atomic.Int32 // calls of DemoteVoter in progress
 	transferWatch transferWatch
-	verified      atomic.Pointer[time.Time] // when the last successful check by verifyLeadership began
+	verified      atomic.Pointer[time.Time] // when the last successful check by runLeadershipCheckLoop began
 	observer      *raft.Observer
 	watchers      watch.List
 	futures       futures
@@ -114,7 +114,7 @@ func OpenRaft(o Options) (*Raft, error) {
 	if o.OnStuck == nil {
 		o.OnStuck = func(error) {}
 	}
-	r := &Raft{opts: o, log: o.Log, lags: newLags(), opened: make(chan struct{}), transferWatch: transferWatch{stuck: o.OnStuck}}
+	r := &Raft{opts: o, log: o.Log, lags: newAppendDelays(), opened: make(chan struct{}), transferWatch: transferWatch{stuck: o.OnStuck}}
 	r.ctx, r.cancel = context.WithCancel(context.Background())
 	if err := r.log.restoreIfBehind(o.FSM, o.FSMIndex); err != nil {
 		return nil, storage.E(op, storage.KindCorrupt, errors.Join(err, r.log.Close()))
@@ -122,27 +122,27 @@ func OpenRaft(o Options) (*Raft, error) {
 	hlog := newHCLog(o.Logger, "raft")
 	r.transport = newFollowers(r, hlog)
 	entries := &truncationWatch{LogStore: r.log.entries, stuck: o.OnStuck}
-	rf, err := raft.NewRaft(r.config(hlog), installer{o.FSM, r.log}, entries, r.log.stable, r.log.snapshots, r.transport)
+	rf, err := raft.NewRaft(r.raftConfig(hlog), installer{o.FSM, r.log}, entries, r.log.stable, r.log.snapshots, r.transport)
 	if err != nil {
 		return nil, storage.E(op, storage.KindInternal, errors.Join(err, r.transport.Close(), r.log.Close()))
 	}
 	r.raft = rf
 	close(r.opened)
-	r.observe()
-	r.wg.Go(func() { r.transport.inbound.forward(r.transport.NetworkTransport.Consumer()) })
-	r.wg.Go(r.verifyLeadership)
+	r.observeStateChanges()
+	r.wg.Go(func() { r.transport.inbound.forwardRequests(r.transport.NetworkTransport.Consumer()) })
+	r.wg.Go(r.runLeadershipCheckLoop)
 	r.wg.Go(r.watchLeader)
 	r.wg.Go(r.electAtStart)
-	r.wg.Go(r.compact)
+	r.wg.Go(r.runSnapshotLoop)
 	return r, nil
 }
 
-func (r *Raft) config(hlog hclog.Logger) *raft.Config {
+func (r *Raft) raftConfig(hlog hclog.Logger) *raft.Config {
 	c := raft.DefaultConfig()
 	c.LocalID = raft.ServerID(r.opts.ID)
-	c.HeartbeatTimeout = r.stretch(heartbeatTimeout)
-	c.ElectionTimeout = r.stretch(electionTimeout)
-	c.LeaderLeaseTimeout = r.stretch(leaseTimeout)
+	c.HeartbeatTimeout = r.scaleTimeout(heartbeatTimeout)
+	c.ElectionTimeout = r.scaleTimeout(electionTimeout)
+	c.LeaderLeaseTimeout = r.scaleTimeout(leaseTimeout)
 	c.CommitTimeout = commitTimeout
 	c.TrailingLogs = cmp.Or(r.opts.Tuning.TrailingLogs, trailingLogs)
 	c.SnapshotThreshold = math.MaxUint64 // compact decides when to take snapshots
@@ -157,9 +157,9 @@ func (r *Raft) config(hlog hclog.Logger) *raft.Config {
 	return c
 }
 
-func (r *Raft) stretch(d time.Duration) time.Duration { return r.opts.stretch(d) }
+func (r *Raft) scaleTimeout(d time.Duration) time.Duration { return r.opts.scaleTimeout(d) }
 
-func (o Options) stretch(d time.Duration) time.Duration {
+func (o Options) scaleTimeout(d time.Duration) time.Duration {
 	return d * time.Duration(max(1, o.Multiplier))
 }
 
@@ -169,19 +169,19 @@ func (o Options) stretch(d time.Duration) time.Duration {
 // applied.
 func (r *Raft) Apply(ctx context.Context, data []byte) (uint64, error) {
 	if err := ctx.Err(); err != nil {
-		return 0, notLeader("cluster.Apply", err)
+		return 0, notLeaderError("cluster.Apply", err)
 	}
 	if r.inFlight.Add(1) > inFlightMax {
 		r.inFlight.Add(-1)
 		return 0, &storage.Error{Op: "cluster.Apply", Kind: storage.KindUnavailable, Code: "overloaded"}
 	}
-	defer time.AfterFunc(commitPatience, r.hurryVoters).Stop()
+	defer time.AfterFunc(commitPatience, r.expediteToVoters).Stop()
 	var f raft.ApplyFuture
 	err := r.futures.wait(ctx, func() raft.Future {
 		f = r.raft.Apply(data, applyTimeout(ctx))
 		return inFlightEntry{f, &r.inFlight}
 	})
-	r.transferWatch.observe(r.Term(), err)
+	r.transferWatch.recordProposal(r.Term(), err)
 	if err != nil {
 		return 0, classifyError("cluster.Apply", err)
 	}
@@ -196,7 +196,7 @@ func (r *Raft) Apply(ctx context.Context, data []byte) (uint64, error) {
 // terms. It returns KindUnavailable (not_leader) if this node does not lead, or stops leading meanwhile.
 func (r *Raft) Barrier(ctx context.Context) error {
 	if err := r.futures.wait(ctx, func() raft.Future { return r.raft.Barrier(applyTimeout(ctx)) }); err != nil {
-		return notLeader("cluster.Barrier", err)
+		return notLeaderError("cluster.Barrier", err)
 	}
 	return nil
 }
@@ -228,13 +228,13 @@ func classifyError(op string, err error) error {
 	switch {
 	case errors.Is(err, raft.ErrNotLeader), errors.Is(err, raft.ErrLeadershipTransferInProgress), errors.Is(err, raft.ErrNotVoter),
 		errors.Is(err, raft.ErrEnqueueTimeout), errors.Is(err, errClosing):
-		return notLeader(op, err)
+		return notLeaderError(op, err)
 	default:
 		return &storage.Error{Op: op, Kind: storage.KindUnknown, Code: "outcome_unknown", Err: err}
 	}
 }
 
-func notLeader(op string, err error) error {
+func notLeaderError(op string, err error) error {
 	return &storage.Error{Op: op, Kind: storage.KindUnavailable, Code: "not_leader", Err: err}
 }
 
@@ -263,9 +263,9 @@ func (r *Raft) ReadIndex() (uint64, error) {
 	return 0, nil
 }
 
-// LogEntries returns the number of entries in the Raft log. The log has the entries since the last
+// LogEntryCount returns the number of entries in the Raft log. The log has the entries since the last
 // snapshot, and some older ones.
-func (r *Raft) LogEntries() uint64 {
+func (r *Raft) LogEntryCount() uint64 {
 	r.logInUse.RLock()
 	defer r.logInUse.RUnlock()
 	if r.logClosed {
@@ -287,7 +287,7 @@ func (r *Raft) Close() error {
 		r.raft.DeregisterObserver(r.observer)
 		r.futures.close(futuresTimeout)
 		down := r.raft.Shutdown()
-		r.transport.abort()
+		r.transport.abortRequests()
 		err := down.Error()
 		err = errors.Join(err, r.transport.Close())
 		r.transport.CloseStreams()

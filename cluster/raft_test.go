@@ -176,7 +176,7 @@ func (rt *raftTest) start(node *raftNode) {
 		rt.t.Fatal(err)
 	}
 	node.raft, err = OpenRaft(Options{
-		ID: node.id, Log: log, FSM: node.fsm, FSMIndex: index, Identity: identity, Listener: node.mux.Raft(),
+		ID: node.id, Log: log, FSM: node.fsm, FSMIndex: index, Identity: identity, Listener: node.mux.RaftListener(),
 		Dial: dial, Resolve: rt.resolve, Multiplier: 2, Logger: logger,
 	})
 	if err != nil {
@@ -242,7 +242,7 @@ func (rt *raftTest) leader() *raftNode {
 		if node.raft == nil {
 			continue
 		}
-		ch, stop := node.raft.Watch()
+		ch, stop := node.raft.WatchLeadership()
 		defer stop()
 		go func() {
 			for {
@@ -589,13 +589,13 @@ func TestClosedTransportAsksNobody(t *testing.T) {
 	}
 	asked := 0
 	stream := &streamLayer{Listener: ln, o: Options{IsRemoved: func(storage.NodeID) bool { asked++; return false }}}
-	if stream.refuses("node-00") || asked != 1 {
+	if stream.shouldDrop("node-00") || asked != 1 {
 		t.Errorf("refused while open, asked %d times", asked)
 	}
 	if err := stream.Close(); err != nil {
 		t.Fatal(err)
 	}
-	if !stream.refuses("node-00") || asked != 1 {
+	if !stream.shouldDrop("node-00") || asked != 1 {
 		t.Errorf("taken in while closed, asked %d times", asked)
 	}
 }

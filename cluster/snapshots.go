@@ -64,7 +64,7 @@ func openSnapshotFiles(fs vfs.FS, dir string) (*snapshotFiles, error) {
 
 // Create implements raft.SnapshotStore.
 func (s *snapshotFiles) Create(version raft.SnapshotVersion, index, term uint64, c raft.Configuration, at uint64, _ raft.Transport) (raft.SnapshotSink, error) {
-	id, err := s.freeID(term, index)
+	id, err := s.unusedID(term, index)
 	if err != nil {
 		return nil, err
 	}
@@ -78,9 +78,9 @@ func (s *snapshotFiles) Create(version raft.SnapshotVersion, index, term uint64,
 	return sink, nil
 }
 
-// freeID returns an id that no file has. The id ends in a sequence number, because several
+// unusedID returns an id that no file has. The id ends in a sequence number, because several
 // snapshots may have the same term and index.
-func (s *snapshotFiles) freeID(term, index uint64) (string, error) {
+func (s *snapshotFiles) unusedID(term, index uint64) (string, error) {
 	for {
 		id := fmt.Sprintf("%d-%d-%d", term, index, s.number.Add(1))
 		_, err := s.fs.Stat(s.path(id))
@@ -200,8 +200,8 @@ func checkSnapshot(f vfs.File, sum uint32) error {
 	return nil
 }
 
-// reap removes all snapshots but the newest snapshotsKept.
-func (s *snapshotFiles) reap() error {
+// removeOld removes all snapshots but the newest snapshotsKept.
+func (s *snapshotFiles) removeOld() error {
 	list, err := s.List()
 	if err != nil {
 		return err
@@ -254,7 +254,7 @@ func (w *snapshotFile) Close() error {
 	if err := durable.SyncDir(w.s.fs, w.s.dir); err != nil {
 		return err
 	}
-	return w.s.reap()
+	return w.s.removeOld()
 }
 
 func (w *snapshotFile) finish() error {

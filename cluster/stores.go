@@ -45,9 +45,9 @@ func ParseLogKind(text string) (LogKind, error) {
 	return "", storage.Invalid("cluster.ParseLogKind", "", "raft-log", "bolt or pebble")
 }
 
-// kindIn returns the kind of the log in dir, or "" for a blank directory. A directory must never
+// detectLogKind returns the kind of the log in dir, or "" for a blank directory. A directory must never
 // get a second log, because the new one would lack the node's votes.
-func kindIn(fs vfs.FS, dir string) (LogKind, error) {
+func detectLogKind(fs vfs.FS, dir string) (LogKind, error) {
 	for _, l := range []struct {
 		kind LogKind
 		name string
@@ -97,7 +97,7 @@ type Log struct {
 func OpenLog(o LogOptions) (*Log, error) {
 	const op = "cluster.OpenLog"
 	o.FS = cmp.Or(o.FS, vfs.Default)
-	kind, err := kindIn(o.FS, o.Dir)
+	kind, err := detectLogKind(o.FS, o.Dir)
 	if err != nil {
 		return nil, storage.E(op, storage.KindInternal, err)
 	}
@@ -134,7 +134,7 @@ func (l *Log) Close() error {
 
 // openStores opens the log, the stable store and the snapshots. It does not check them for damage.
 func openStores(o LogOptions) (*Log, error) {
-	opened, snaps, err := openDisk(o)
+	opened, snaps, err := openLogBackend(o)
 	if err != nil {
 		return nil, err
 	}
@@ -150,7 +150,7 @@ func openStores(o LogOptions) (*Log, error) {
 	return l, nil
 }
 
-func openDisk(o LogOptions) (raftDisk, raft.SnapshotStore, error) {
+func openLogBackend(o LogOptions) (raftDisk, raft.SnapshotStore, error) {
 	switch o.Kind {
 	case LogBolt:
 		return openBolt(o)
@@ -191,7 +191,7 @@ func (l *Log) restoreIfBehind(fsm raft.FSM, fsmIndex uint64) error {
 // cost more than the entries.
 func openBolt(o LogOptions) (raftDisk, raft.SnapshotStore, error) {
 	path := filepath.Join(o.Dir, raftFile)
-	preload(path)
+	warmPageCache(path)
 	bolt, err := raftboltdb.New(raftboltdb.Options{
 		Path:                    path,
 		BoltOptions:             &bbolt.Options{NoFreelistSync: true, FreelistType: bbolt.FreelistMapType, Timeout: time.Second},
@@ -213,9 +213,9 @@ func openBolt(o LogOptions) (raftDisk, raft.SnapshotStore, error) {
 	return boltFault{bolt, o.OnFatal}, snaps, nil
 }
 
-// preload reads a bbolt file from start to end, so that its pages are in the page cache when the whole log is checked.
-// bbolt turns read-ahead off. After a reboot it would wait for the disk once for each page of 4 KiB.
-func preload(path string) {
+// warmPageCache reads a bbolt file from start to end, so that its pages are in the page cache when the whole log is
+// checked. bbolt turns read-ahead off. After a reboot it would wait for the disk once for each page of 4 KiB.
+func warmPageCache(path string) {
 	f, err := os.Open(path)
 	if err != nil {
 		return // the log is new, or bbolt reports the error

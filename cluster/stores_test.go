@@ -31,7 +31,7 @@ func TestLogKindStays(t *testing.T) {
 			rt.start(node)
 			index := rt.apply("second")
 			rt.mustReach(node, index, []string{"first", "second"})
-			if kind, err := kindIn(vfs.Default, node.dir); kind != made || err != nil {
+			if kind, err := detectLogKind(vfs.Default, node.dir); kind != made || err != nil {
 				t.Errorf("the log is of kind %q (%v), was made as %q", kind, err, made)
 			}
 		})

@@ -54,8 +54,8 @@ type transferWatch struct {
 	since time.Time
 }
 
-// observe records the result of proposing an entry in the given term.
-func (w *transferWatch) observe(term uint64, err error) {
+// recordProposal records the result of proposing an entry in the given term.
+func (w *transferWatch) recordProposal(term uint64, err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	switch {

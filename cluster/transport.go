@@ -44,8 +44,8 @@ func (s *streamLayer) Close() error {
 	return s.Listener.Close()
 }
 
-// refuses reports whether to drop a node's connection.
-func (s *streamLayer) refuses(id storage.NodeID) bool {
+// shouldDrop reports whether to drop a node's connection.
+func (s *streamLayer) shouldDrop(id storage.NodeID) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.closed || s.o.IsRemoved != nil && s.o.IsRemoved(id)
@@ -69,20 +69,20 @@ func (s *streamLayer) Accept() (net.Conn, error) {
 		if !ok {
 			return conn, nil
 		}
-		if s.refuses(id) {
+		if s.shouldDrop(id) {
 			_ = conn.Close() // removed, or this node is closing
 			continue
 		}
-		probeOften(c.raw.Conn)
+		setFastKeepAlive(c.raw.Conn)
 		s.onOpen(id)
 		return &watchedConn{Conn: conn, onClose: func() { s.onClose(id) }}, nil
 	}
 }
 
-// probeOften sets TCP keep-alives that detect a dead peer machine within 5 s. Raft answers no vote
+// setFastKeepAlive sets TCP keep-alives that detect a dead peer machine within 5 s. Raft answers no vote
 // request while it receives a snapshot. If the leader's machine loses power meanwhile, the default
 // settings would wait for minutes, and no new leader could be elected.
-func probeOften(c net.Conn) {
+func setFastKeepAlive(c net.Conn) {
 	if admitted, ok := c.(*admission.Conn); ok {
 		c = admitted.Conn
 	}
@@ -120,13 +120,13 @@ func (s *streamLayer) dial(life context.Context, address raft.ServerAddress) (ne
 func (s *streamLayer) connect(life context.Context, id storage.NodeID, addr string) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(life, rpcTimeout)
 	defer cancel()
-	connecting, connected := context.WithTimeout(ctx, s.o.stretch(connectTimeout))
+	connecting, connected := context.WithTimeout(ctx, s.o.scaleTimeout(connectTimeout))
 	raw, err := s.o.Dial.DialContext(connecting, "tcp", addr)
 	connected()
 	if err != nil {
 		return nil, fmt.Errorf("%w: dial node %s: %w", errNotConnected, id, err)
 	}
-	giveUpUnacknowledged(raw, s.o.stretch(heartbeatRPCTimeout))
+	setTCPUserTimeout(raw, s.o.scaleTimeout(heartbeatRPCTimeout))
 	conn, err := s.o.Identity.HandshakeAsClient(ctx, raw, id, ALPNRaft)
 	if err != nil {
 		return nil, fmt.Errorf("%w: tls with node %s: %w", errNotConnected, id, err)

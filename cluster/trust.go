@@ -91,28 +91,28 @@ func ParseTrust(file []byte) (*Trust, error) {
 			continue
 		}
 		e, err := parseEpoch(line)
-		if err == nil && t.has(e.number) {
+		if err == nil && t.hasEpoch(e.number) {
 			err = fmt.Errorf("the file has epoch %d twice", e.number)
 		}
 		if err == nil && len(t.epochs) == secretsMax {
 			err = fmt.Errorf("more than %d secrets", secretsMax)
 		}
 		if err != nil {
-			return nil, badSecret(fmt.Sprintf("line %d: %v", i+1, err))
+			return nil, badSecretError(fmt.Sprintf("line %d: %v", i+1, err))
 		}
 		t.epochs = append(t.epochs, e)
 	}
 	if len(t.epochs) == 0 {
-		return nil, badSecret("the file has no secret")
+		return nil, badSecretError("the file has no secret")
 	}
 	return t, nil
 }
 
-func badSecret(why string) error {
+func badSecretError(why string) error {
 	return &storage.Error{Op: "cluster.ParseTrust", Kind: storage.KindInvalid, Field: "cluster-secret-file", Text: "cluster secret: " + why}
 }
 
-func (t *Trust) has(number uint64) bool {
+func (t *Trust) hasEpoch(number uint64) bool {
 	return slices.ContainsFunc(t.epochs, func(e epoch) bool { return e.number == number })
 }
 
@@ -145,7 +145,7 @@ func (e epoch) adminToken() string { return AdminTokenPrefix + hex.EncodeToStrin
 
 // CheckAdminToken compares a token with the operator's tokens of all cluster secrets, in constant
 // time.
-func (t *Trust) CheckAdminToken(token string) bool { return t.check(token, epoch.adminToken) }
+func (t *Trust) CheckAdminToken(token string) bool { return t.matchesToken(token, epoch.adminToken) }
 
 // BackupToken returns the API token that only permits taking backups. It is derived from the first secret in the
 // cluster's secret file.
@@ -154,9 +154,9 @@ func (t *Trust) BackupToken() string { return t.epochs[0].backupToken() }
 func (e epoch) backupToken() string { return BackupTokenPrefix + hex.EncodeToString(e.backup) }
 
 // CheckBackupToken compares a token with the backup tokens of all cluster secrets, in constant time.
-func (t *Trust) CheckBackupToken(token string) bool { return t.check(token, epoch.backupToken) }
+func (t *Trust) CheckBackupToken(token string) bool { return t.matchesToken(token, epoch.backupToken) }
 
-func (t *Trust) check(token string, of func(epoch) string) bool {
+func (t *Trust) matchesToken(token string, of func(epoch) string) bool {
 	good := 0
 	for _, e := range t.epochs {
 		good |= subtle.ConstantTimeCompare([]byte(token), []byte(of(e)))
@@ -173,9 +173,9 @@ func (t *Trust) GossipKeys() [][]byte {
 	return keys
 }
 
-// Marks returns a hexadecimal fingerprint of each cluster secret. A node stores them to detect
+// Fingerprints returns a hexadecimal fingerprint of each cluster secret. A node stores them to detect
 // later that it was given another secret. A fingerprint does not reveal the secret.
-func (t *Trust) Marks() []string {
+func (t *Trust) Fingerprints() []string {
 	marks := make([]string, len(t.epochs))
 	for i, e := range t.epochs {
 		marks[i] = hex.EncodeToString(e.mark)
@@ -220,9 +220,9 @@ var (
 	validUntil = time.Date(2099, 1, 1, 0, 0, 0, 0, time.UTC)
 )
 
-// authority creates the CA certificate for one cluster secret. The CA's key is derived from the
+// newCACertificate creates the CA certificate for one cluster secret. The CA's key is derived from the
 // secret, so every node creates the same authority.
-func (e epoch) authority() (*x509.Certificate, ed25519.PrivateKey, error) {
+func (e epoch) newCACertificate() (*x509.Certificate, ed25519.PrivateKey, error) {
 	key := ed25519.NewKeyFromSeed(e.ca)
 	template := &x509.Certificate{
 		SerialNumber: new(big.Int).SetUint64(e.number + 1),
@@ -252,18 +252,18 @@ type Identity struct {
 // Hosts returns the set of known IP addresses of members. Each TLS handshake with a member adds its address.
 func (i *Identity) Hosts() *admission.Hosts { return &i.hosts }
 
-// Issue creates a node's certificate. The only name in it is the node's id.
-func (t *Trust) Issue(id storage.NodeID) (*Identity, error) {
-	const op = "cluster.Issue"
+// IssueIdentity creates a node's certificate. The only name in it is the node's id.
+func (t *Trust) IssueIdentity(id storage.NodeID) (*Identity, error) {
+	const op = "cluster.IssueIdentity"
 	pool := x509.NewCertPool()
 	for _, e := range t.epochs {
-		ca, _, err := e.authority()
+		ca, _, err := e.newCACertificate()
 		if err != nil {
 			return nil, storage.E(op, storage.KindInternal, err)
 		}
 		pool.AddCert(ca)
 	}
-	ca, caKey, err := t.epochs[0].authority()
+	ca, caKey, err := t.epochs[0].newCACertificate()
 	if err != nil {
 		return nil, storage.E(op, storage.KindInternal, err)
 	}
@@ -317,18 +317,18 @@ func (i *Identity) ClientTLS(peer storage.NodeID, alpn string) *tls.Config {
 	return c
 }
 
-// HasOtherSecret reports whether a connection failed because the peer's certificate was derived
+// IsSecretMismatch reports whether a connection failed because the peer's certificate was derived
 // from another cluster secret. If a specific node was dialed, true also means that the certificate
 // named that node. A different node at the same address causes another error.
-func HasOtherSecret(err error) bool {
+func IsSecretMismatch(err error) bool {
 	_, ok := errors.AsType[x509.UnknownAuthorityError](err)
 	return ok
 }
 
-// NodeAt dials an RPC address and returns the node id in the server's certificate. It works without
+// ProbeNodeID dials an RPC address and returns the node id in the server's certificate. It works without
 // the cluster secret, so the id is not verified.
-func NodeAt(ctx context.Context, addr string) (storage.NodeID, error) {
-	const op = "cluster.NodeAt"
+func ProbeNodeID(ctx context.Context, addr string) (storage.NodeID, error) {
+	const op = "cluster.ProbeNodeID"
 	raw, err := new(net.Dialer).DialContext(ctx, "tcp", addr)
 	if err != nil {
 		return "", storage.E(op, storage.KindUnavailable, err)
@@ -347,9 +347,9 @@ func NodeAt(ctx context.Context, addr string) (storage.NodeID, error) {
 	return id, nil
 }
 
-// WrongSecret returns an error reporting that this node's cluster secret differs from the secret of the
+// WrongSecretError returns an error reporting that this node's cluster secret differs from the secret of the
 // nodes at addrs.
-func WrongSecret(op string, addrs []string) error {
+func WrongSecretError(op string, addrs []string) error {
 	return &storage.Error{
 		Op: op, Kind: storage.KindInvalid, Field: "cluster-secret-file",
 		Text: "the cluster secret is not that of the nodes at " + strings.Join(addrs, ", ") + ": copy the secret file of one of them to this machine, and start this node again",

@@ -29,7 +29,7 @@ func mustTrust(t *testing.T, lines ...string) *Trust {
 
 func mustIssue(t *testing.T, trust *Trust, id storage.NodeID) *Identity {
 	t.Helper()
-	identity, err := trust.Issue(id)
+	identity, err := trust.IssueIdentity(id)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -9,11 +9,11 @@ import (
 // tcpUserTimeout is TCP_USER_TIMEOUT of tcp(7), which package syscall lacks.
 const tcpUserTimeout = 18
 
-// giveUpUnacknowledged sets a timeout for unacknowledged data: TCP closes the connection if the
+// setTCPUserTimeout sets a timeout for unacknowledged data: TCP closes the connection if the
 // other machine acknowledges nothing for d. Otherwise TCP resends the data after pauses that
 // double. A request that was in flight when the network failed would then stay stuck after the
 // network is back, for about as long as the failure lasted.
-func giveUpUnacknowledged(c net.Conn, d time.Duration) {
+func setTCPUserTimeout(c net.Conn, d time.Duration) {
 	tcp, ok := c.(syscall.Conn)
 	if !ok {
 		return // simulated

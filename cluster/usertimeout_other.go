@@ -7,6 +7,6 @@ import (
 	"time"
 )
 
-// giveUpUnacknowledged sets TCP_USER_TIMEOUT on Linux, and does nothing on other systems. There, a request on a
+// setTCPUserTimeout sets TCP_USER_TIMEOUT on Linux, and does nothing on other systems. There, a request on a
 // dead connection fails only at its deadline.
-func giveUpUnacknowledged(net.Conn, time.Duration) {}
+func setTCPUserTimeout(net.Conn, time.Duration) {}

@@ -120,7 +120,7 @@ func (ab *addressBook) lookupMember(ctx context.Context, host string) ([]string,
 // recordCallerLocal records the local IP address at which the calling peer has reached this machine.
 func (ab *addressBook) recordCallerLocal(ctx context.Context) {
 	addr, ok := ctx.Value(http.LocalAddrContextKey).(net.Addr)
-	if id, known := peer.Caller(ctx); ok && known && id != ab.self() {
+	if id, known := peer.CallingNode(ctx); ok && known && id != ab.self() {
 		ab.own.recordLocal(addr)
 	}
 }

@@ -72,7 +72,7 @@ func (ab *addressBook) sendHello(ctx context.Context, addr string, q cluster.Hel
 	}
 	ctx, cancel := context.WithTimeout(ctx, memberRPC)
 	defer cancel()
-	b, err := ab.peers.HelloAddr(ctx, addr, body)
+	b, err := ab.peers.SendHello(ctx, addr, body)
 	if err != nil {
 		ab.hints.unconfirm(addr)
 		return reply, err
@@ -127,7 +127,7 @@ func (ab *addressBook) completeHello(ctx context.Context, q cluster.HelloRequest
 	reply.Run = ab.discovery.run()
 	reply.Alive = ab.aliveMembers()
 	ab.recordCallerLocal(ctx)
-	id, ok := peer.Caller(ctx)
+	id, ok := peer.CallingNode(ctx)
 	switch {
 	case !ok || id != q.From.ID:
 	case id == ab.self() && q.Run.Nonce != ab.discovery.nonce:

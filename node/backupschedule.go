@@ -90,7 +90,7 @@ func (s *scheduledBackups) run(ctx context.Context, raft *cluster.Raft) {
 	}
 	s.Access.Owner = rand.Text() // not the node's id, which a copy of its data directory has, too
 	s.awaitRing(ctx)
-	periodic.Repeat(ctx, s.pause(), raft.Watch, func(ctx context.Context) { s.tick(ctx, raft) })
+	periodic.Repeat(ctx, s.pause(), raft.WatchLeadership, func(ctx context.Context) { s.tick(ctx, raft) })
 }
 
 // awaitRing waits until the cluster has its first ring, which is the last step of founding it. An earlier backup would
@@ -184,7 +184,7 @@ func whileLeading(ctx context.Context, raft *cluster.Raft, work func(context.Con
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	watching.Go(func() {
-		periodic.Repeat(ctx, backupCheckMax, raft.Watch, func(context.Context) {
+		periodic.Repeat(ctx, backupCheckMax, raft.WatchLeadership, func(context.Context) {
 			if !raft.IsLeader() {
 				cancel()
 			}

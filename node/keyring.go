@@ -79,7 +79,7 @@ type sealerName struct {
 // It is called once the node has reached a leader with these secrets.
 func (kr *keyring) saveSecretMarks() {
 	kr.secretProven.Store(true)
-	marks := kr.trust.Marks()
+	marks := kr.trust.Fingerprints()
 	if slices.Equal(kr.dir.Identity().SecretMarks, marks) {
 		return
 	}

@@ -25,7 +25,7 @@ const (
 // runReseal re-encrypts the secrets that are encrypted with old keys, whenever this node is the
 // leader. It returns when ctx ends.
 func (kr *keyring) runReseal(ctx context.Context, raft *cluster.Raft) {
-	periodic.Repeat(ctx, resealEvery, raft.Watch, func(ctx context.Context) {
+	periodic.Repeat(ctx, resealEvery, raft.WatchLeadership, func(ctx context.Context) {
 		if !raft.IsLeader() {
 			return
 		}

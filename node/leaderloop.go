@@ -51,7 +51,7 @@ func newLeaderLoop(o leaderLoopOptions) *leaderLoop { return &leaderLoop{leaderL
 
 // run does the tasks until ctx ends, whenever this node is the leader.
 func (l *leaderLoop) run(ctx context.Context, raft *cluster.Raft) {
-	leadership, stopLeadership := raft.Watch()
+	leadership, stopLeadership := raft.WatchLeadership()
 	defer stopLeadership()
 	changes, stopChanges := l.fsm.Watch()
 	defer stopChanges()

@@ -56,7 +56,7 @@ func (v *localView) gossiped(id storage.NodeID) string {
 	if g == nil {
 		return ""
 	}
-	addr, _ := g.RPC(id)
+	addr, _ := g.RPCAddr(id)
 	return addr
 }
 
@@ -120,7 +120,7 @@ func (v *localView) knownMembers(raft *cluster.Raft) []storage.NodeID {
 // if gossips is false and the member also does not answer requests.
 func (v *localView) gossips(id storage.NodeID) bool {
 	g := v.gossipNow.Load()
-	return g != nil && g.Alive(id)
+	return g != nil && g.IsAlive(id)
 }
 
 // respondingVoters returns the number of voters, and how many of them answered the last health
@@ -153,14 +153,14 @@ func (v *localView) otherMembers() []storage.NodeID {
 // commands, even if others commit them.
 func (v *localView) logFails() bool {
 	raft, ok := v.raft()
-	return ok && raft.LogFails()
+	return ok && raft.IsLogFailing()
 }
 
 // readsWithoutLeader reports whether this node is the only voter and can't write its Raft log. Raft then
 // has no leader, but this node's own log is enough for linearizable reads.
 func (v *localView) readsWithoutLeader() bool {
 	raft, ok := v.raft()
-	return ok && raft.LogFails() && raft.IsSoleVoter()
+	return ok && raft.IsLogFailing() && raft.IsSoleVoter()
 }
 
 // awaitsVote reports whether this node is waiting to be promoted to a Raft voter. Such a node reports that it is
@@ -222,7 +222,7 @@ func (p placement) Rings() (cur, next *storage.Ring) { return p.view.fsm.Ring() 
 
 func (p placement) Alive(id storage.NodeID) bool {
 	g := p.view.gossipNow.Load()
-	return g == nil || g.Alive(id)
+	return g == nil || g.IsAlive(id)
 }
 
 // Order puts members that seem alive first, and among them those in this node's zone. It drops none,

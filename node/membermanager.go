@@ -99,7 +99,7 @@ func (mm *memberManager) removeNode(ctx context.Context, id storage.NodeID) erro
 	case !ok:
 		return state.NoLeader(op, nil)
 	case leader != mm.self():
-		return mm.peers.Remove(ctx, leader, id)
+		return mm.peers.RemoveMember(ctx, leader, id)
 	case id == mm.self():
 		return &storage.Error{Op: op, Kind: storage.KindConflict, Text: "the leader does not remove itself: take it out with \"ringbin cluster leave\", or ask again once another node leads"}
 	}

@@ -107,7 +107,7 @@ func (ms *membership) becomeMember(ctx context.Context, raft *cluster.Raft) erro
 	if err := raft.Bootstrap(ids); err != nil && storage.KindOf(err) != storage.KindConflict {
 		return err
 	}
-	return ms.setCluster(cluster.IDOf(ids))
+	return ms.setCluster(cluster.DeriveID(ids))
 }
 
 // completeMembership writes the cluster's id to node.json if the node crashed after
@@ -120,17 +120,17 @@ func (ms *membership) completeMembership() error {
 	if len(id.Promise) == 0 {
 		return storage.E("node.completeMembership", storage.KindCorrupt, errors.New("raft has state, node.json names no cluster"))
 	}
-	return ms.setCluster(cluster.IDOf(id.Promise))
+	return ms.setCluster(cluster.DeriveID(id.Promise))
 }
 
 func (ms *membership) setCluster(id string) error {
-	ms.addresses.former.SetMember(id)
+	ms.addresses.former.MarkAsMember(id)
 	line := ms.addresses.joinLine() // the accepted --join line: see checkJoinLine
 	return ms.dir.Update(func(r *datadir.Identity) { r.Cluster, r.Join, r.WrongJoin = id, &line, "" })
 }
 
 func (ms *membership) join(ctx context.Context, raft *cluster.Raft, m cluster.JoinableCluster) error {
-	changes, stop := raft.Watch()
+	changes, stop := raft.WatchLeadership()
 	defer stop()
 	for ; ; m.Via = ms.addresses.discovery.next(m) { // the node at the first address may be gone by now
 		if raft.HasState() && ms.inConfiguration(ms.self()) {
@@ -154,7 +154,7 @@ func (ms *membership) join(ctx context.Context, raft *cluster.Raft, m cluster.Jo
 func (ms *membership) askToJoin(ctx context.Context, via string) error {
 	ctx, cancel := context.WithTimeout(ctx, 2*memberRPC)
 	defer cancel()
-	reply, err := ms.peers.JoinAddr(ctx, via, ms.joinRequest())
+	reply, err := ms.peers.RequestJoin(ctx, via, ms.joinRequest())
 	if err != nil {
 		return err
 	}
@@ -186,7 +186,7 @@ func (ms *membership) run(ctx context.Context) {
 	for {
 		var peersChanged <-chan struct{}
 		if g := ms.gossipNow.Load(); g != nil { // reopenGossip replaces it
-			peersChanged = g.Events()
+			peersChanged = g.Changes()
 		}
 		ms.tick(ctx)
 		select {
@@ -297,7 +297,7 @@ func (ms *membership) repeatOrder(ctx context.Context, leader storage.NodeID, te
 		if m, _ := ms.fsm.Node(old); successor != ms.self() || !isNamed(ms.cfg.Replace, m) {
 			continue
 		}
-		if _, err := ms.peers.Join(ctx, leader, ms.joinRequest()); err != nil {
+		if _, err := ms.peers.ForwardJoin(ctx, leader, ms.joinRequest()); err != nil {
 			ms.logger.Debug("the leader does not know yet whom this node replaces", "err", err)
 			return
 		}

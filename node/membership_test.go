@@ -15,7 +15,7 @@ func TestMembershipRegistersNode(t *testing.T) {
 	t.Parallel()
 	p := newTestParts(t)
 	p.elect(t)
-	if got, want := p.clusterID(), cluster.IDOf([]storage.NodeID{p.self()}); got != want {
+	if got, want := p.clusterID(), cluster.DeriveID([]storage.NodeID{p.self()}); got != want {
 		t.Errorf("cluster %q, want %q", got, want)
 	}
 	wait.For(t, partsTimeout, "the node's record", func() bool {

@@ -88,7 +88,7 @@ func (mon *monitor) mustSucceed(ctx context.Context) {
 	statuses := map[storage.NodeID]peer.Status{mon.self(): own}
 	otherSecret := map[storage.NodeID]bool{} // with another cluster secret
 	for _, a := range responses {
-		otherSecret[a.ID] = cluster.HasOtherSecret(a.Err)
+		otherSecret[a.ID] = cluster.IsSecretMismatch(a.Err)
 		if a.Err == nil {
 			statuses[a.ID] = a.Value
 			if a.Value.Removed {

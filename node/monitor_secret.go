@@ -31,7 +31,7 @@ func (mon *monitor) checkSecret(began time.Time, members []storage.NodeID, respo
 			otherSecret = append(otherSecret, addr)
 		}
 	}
-	wrong := !mon.keys.secretProven.Load() && hasWrongSecret(len(otherSecret), responded, mon.dir.Identity().SecretMarks, mon.keys.trust.Marks())
+	wrong := !mon.keys.secretProven.Load() && hasWrongSecret(len(otherSecret), responded, mon.dir.Identity().SecretMarks, mon.keys.trust.Fingerprints())
 	slices.Sort(otherSecret)
 	mon.mu.Lock()
 	if len(otherSecret) > 0 && !slices.Equal(otherSecret, mon.otherSecretAddrs) {
@@ -47,7 +47,7 @@ func (mon *monitor) checkSecret(began time.Time, members []storage.NodeID, respo
 	stops := !mon.outvoted.IsZero() && began.Sub(mon.outvoted) >= wrongSecretDelay
 	mon.mu.Unlock()
 	if stops {
-		mon.faults.fail("another cluster secret", cluster.WrongSecret("node.checkSecret", otherSecret))
+		mon.faults.fail("another cluster secret", cluster.WrongSecretError("node.checkSecret", otherSecret))
 	}
 }
 

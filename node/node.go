@@ -196,7 +196,7 @@ func (n *Node) openTrust() error {
 	if n.trust, err = cluster.ParseTrust(text); err != nil {
 		return err
 	}
-	n.identity, err = n.trust.Issue(n.self())
+	n.identity, err = n.trust.IssueIdentity(n.self())
 	return err
 }
 
@@ -231,7 +231,7 @@ func (n *Node) openLog() error {
 	if err != nil {
 		return err
 	}
-	n.raftLog.UseReserve(n.ballast)
+	n.raftLog.RetryWhenDiskFull(n.ballast)
 	return nil
 }
 
@@ -340,7 +340,7 @@ func (n *Node) serveRPC() {
 	n.mux = cluster.NewMux(n.listeners.RPC, n.identity, n.logger)
 	n.server = peer.NewServer(rpcServer{n}, peer.ServerOptions{Logger: n.logger, PeerID: cluster.PeerID, OnPanic: n.handlePanic})
 	n.wg.Go(func() {
-		if err := n.server.Serve(n.mux.Peer()); err != nil && n.ctx.Err() == nil {
+		if err := n.server.Serve(n.mux.PeerListener()); err != nil && n.ctx.Err() == nil {
 			n.faults.fail("the peer RPC server failed", err)
 		}
 	})
@@ -352,7 +352,7 @@ func (n *Node) openRaft() error {
 	n.raftLog = nil
 	raft, err := cluster.OpenRaft(cluster.Options{
 		ID: n.self(), Log: log, FSM: n.fsm, FSMIndex: n.fsm.AppliedIndex(),
-		Identity: n.identity, Listener: n.mux.Raft(), Dial: n.cfg.Network, Resolve: n.addresses.resolve, OnDial: n.addresses.hints.recordDial,
+		Identity: n.identity, Listener: n.mux.RaftListener(), Dial: n.cfg.Network, Resolve: n.addresses.resolve, OnDial: n.addresses.hints.recordDial,
 		Multiplier: n.cfg.RaftMultiplier, Tuning: n.cfg.Raft, Logger: n.logger,
 		IsRemoved: n.wasRemoved,
 		OnRemoved: n.membership.stopRemoved,
@@ -393,7 +393,7 @@ func (n *Node) start() {
 		n.logger.Info("member of the cluster", "cluster", n.clusterID(), "node", string(n.self()))
 		n.wg.Go(func() { n.leaderLoop.run(n.ctx, raft) })
 		n.wg.Go(func() {
-			periodic.Repeat(n.ctx, followEvery, raft.Watch, func(ctx context.Context) { n.follower.mustSucceed(ctx, raft) })
+			periodic.Repeat(n.ctx, followEvery, raft.WatchLeadership, func(ctx context.Context) { n.follower.mustSucceed(ctx, raft) })
 		})
 		n.wg.Go(func() { n.relay.watch(n.ctx, raft) })
 		n.wg.Go(func() { n.membership.run(n.ctx) })
@@ -421,7 +421,7 @@ func (n *Node) start() {
 
 // watchLeader cancels requests to a former leader as soon as the leader changes.
 func (n *Node) watchLeader(ctx context.Context, raft *cluster.Raft) {
-	changes, stop := raft.Watch()
+	changes, stop := raft.WatchLeadership()
 	defer stop()
 	var logged uint64 // the newest term whose leader was logged
 	for {

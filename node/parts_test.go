@@ -93,7 +93,7 @@ func newTestAddressBook(t *testing.T, v *localView) *addressBook {
 		listeners: &httpserver.Listeners{}, faults: newFaults(v.logger),
 	}
 	var err error
-	o.identity, err = o.trust.Issue(v.self())
+	o.identity, err = o.trust.IssueIdentity(v.self())
 	mustSucceed(t, err)
 	closeLater(t, o.listeners)
 	const anyPort = "127.0.0.1:0"
@@ -129,7 +129,7 @@ func newTestParts(t *testing.T) *testParts {
 	mux := cluster.NewMux(ab.listeners.RPC, ab.identity, v.logger)
 	closeLater(t, mux)
 	p.group, err = cluster.OpenRaft(cluster.Options{
-		ID: v.self(), Log: log, FSM: v.fsm, Identity: ab.identity, Listener: mux.Raft(), Dial: ab.cfg.Network, Resolve: ab.resolve, Logger: v.logger,
+		ID: v.self(), Log: log, FSM: v.fsm, Identity: ab.identity, Listener: mux.RaftListener(), Dial: ab.cfg.Network, Resolve: ab.resolve, Logger: v.logger,
 	})
 	mustSucceed(t, err)
 	closeLater(t, p.group)

@@ -176,7 +176,7 @@ func (r *relay) forwardTo(ctx context.Context, asked bool) (leader storage.NodeI
 		return "", 0, false
 	}
 	leader, term, ok = raft.Leader()
-	caller, _ := peer.Caller(ctx)
+	caller, _ := peer.CallingNode(ctx)
 	return leader, term, ok && leader != r.self() && leader != caller
 }
 

@@ -88,10 +88,10 @@ func (s rpcServer) ReadIndex(ctx context.Context, q peer.ReadIndexRequest) (peer
 	if !ok || !raft.IsLeader() {
 		return peer.ReadIndexReply{}, state.NoLeader("node.ReadIndex", nil)
 	}
-	asker, _ := peer.Caller(ctx)
+	asker, _ := peer.CallingNode(ctx)
 	index, err := s.n.reads.readIndexFor(ctx, raft, asker, q.Term)
 	if err == nil {
-		raft.Hurry(asker, index)
+		raft.ExpediteEntry(asker, index)
 	}
 	return peer.ReadIndexReply{Index: index, Term: raft.Term()}, err
 }
@@ -110,7 +110,7 @@ func (s rpcServer) Hello(ctx context.Context, body []byte) ([]byte, error) {
 	if err := cbor.Unmarshal(body, &q); err != nil {
 		return nil, storage.E(op, storage.KindInvalid, err)
 	}
-	response := s.n.addresses.former.Reply(q)
+	response := s.n.addresses.former.ReplyToHello(q)
 	s.n.addresses.completeHello(ctx, q, &response)
 	reply, err := cbor.Marshal(response)
 	return reply, storage.Wrap(op, storage.KindInternal, err)
@@ -131,9 +131,9 @@ func (s rpcServer) Join(ctx context.Context, q peer.JoinRequest) (peer.JoinReply
 	case !ok:
 		return peer.JoinReply{}, state.NoLeader(op, nil)
 	case leader != n.self():
-		return n.peers.Join(ctx, leader, q)
+		return n.peers.ForwardJoin(ctx, leader, q)
 	}
-	if id, ok := peer.Caller(ctx); ok && id != q.ID && !n.isMember(id) {
+	if id, ok := peer.CallingNode(ctx); ok && id != q.ID && !n.isMember(id) {
 		return peer.JoinReply{}, &storage.Error{Op: op, Kind: storage.KindForbidden, Text: "a node can only join itself"}
 	}
 	n.addresses.hints.report(q.ID, q.RPC)
@@ -151,7 +151,7 @@ func (s rpcServer) Remove(ctx context.Context, id storage.NodeID) error {
 // peer that was down when it was removed learns about the removal from this reply.
 func (s rpcServer) Status(ctx context.Context) (peer.Status, error) {
 	st := s.n.reporter.status()
-	if id, ok := peer.Caller(ctx); ok {
+	if id, ok := peer.CallingNode(ctx); ok {
 		gone, err := s.n.fsm.Removed(id)
 		if err != nil {
 			return st, err
@@ -164,7 +164,7 @@ func (s rpcServer) Status(ctx context.Context) (peer.Status, error) {
 // WasRemoved reports whether the calling node was removed from the cluster. It also
 // responded nodes that are no longer members.
 func (s rpcServer) WasRemoved(ctx context.Context) (bool, error) {
-	id, ok := peer.Caller(ctx)
+	id, ok := peer.CallingNode(ctx)
 	if !ok {
 		return false, storage.E("node.WasRemoved", storage.KindUnauthenticated, nil)
 	}
@@ -178,9 +178,9 @@ func (s rpcServer) RequestLogs(ctx context.Context, query []byte) ([]byte, error
 	return s.n.service.Requests.Answer(ctx, query)
 }
 
-// CountRequests counts API requests that another node serves, for a limit that applies
+// RequestRateGrant counts API requests that another node serves, for a limit that applies
 // to the whole cluster.
-func (s rpcServer) CountRequests(ctx context.Context, q peer.WindowRequest) (peer.WindowReply, error) {
+func (s rpcServer) RequestRateGrant(ctx context.Context, q peer.WindowRequest) (peer.WindowReply, error) {
 	if err := s.n.knownPeer(ctx); err != nil {
 		return peer.WindowReply{}, err
 	}
@@ -190,7 +190,7 @@ func (s rpcServer) CountRequests(ctx context.Context, q peer.WindowRequest) (pee
 // knownPeer returns KindForbidden (not_a_member) for callers that are not members. This check is
 // needed because a removed node still has a valid certificate.
 func (n *Node) knownPeer(ctx context.Context) error {
-	id, ok := peer.Caller(ctx)
+	id, ok := peer.CallingNode(ctx)
 	if !ok {
 		return storage.E("node.knownPeer", storage.KindUnauthenticated, nil)
 	}

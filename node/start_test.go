@@ -71,7 +71,7 @@ func heavyNode(b *testing.B, references int) (dir string) {
 	if err := fsm.Close(); err != nil {
 		b.Fatal(err)
 	}
-	text, err := json.Marshal(datadir.Identity{Format: datadir.FormatReleased, Node: self.ID, Incarnation: 1, Cluster: cluster.IDOf([]storage.NodeID{self.ID})})
+	text, err := json.Marshal(datadir.Identity{Format: datadir.FormatReleased, Node: self.ID, Incarnation: 1, Cluster: cluster.DeriveID([]storage.NodeID{self.ID})})
 	if err == nil {
 		err = durable.WriteFile(vfs.Default, filepath.Join(dir, datadir.IdentityFile), text)
 	}

@@ -58,7 +58,7 @@ func (sr *statusReporter) status() peer.Status {
 	st.BallastOut, st.DiskSlow = sr.ballast.IsOut(), sr.slow.Recent()+sr.logWrites.Slow()
 	st.LogWrite = sr.logWrites.Usual().Microseconds()
 	if raft, ok := sr.raft(); ok {
-		st.LogEntries = raft.LogEntries()
+		st.LogEntries = raft.LogEntryCount()
 	}
 	st.LogFailing = sr.requestLogFails()
 	mustSucceed := sr.fsm.Checkpoint()

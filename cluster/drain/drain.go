@@ -25,11 +25,11 @@ type Server struct {
 // New returns a server that is not started yet. It sets s.ConnState.
 func New(s *http.Server) *Server {
 	d := &Server{Server: s, unused: map[net.Conn]struct{}{}}
-	s.ConnState = d.track
+	s.ConnState = d.trackConnState
 	return d
 }
 
-func (d *Server) track(c net.Conn, state http.ConnState) {
+func (d *Server) trackConnState(c net.Conn, state http.ConnState) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if state == http.StateNew {
@@ -42,7 +42,7 @@ func (d *Server) track(c net.Conn, state http.ConnState) {
 // Shutdown accepts no more connections and lets running requests finish until ctx ends. Then it
 // closes the remaining connections.
 func (d *Server) Shutdown(ctx context.Context) error {
-	timer := time.AfterFunc(unusedMax, d.closeUnused)
+	timer := time.AfterFunc(unusedMax, d.closeUnusedConns)
 	defer timer.Stop()
 	if err := d.Server.Shutdown(ctx); err != nil {
 		return d.Close()
@@ -50,7 +50,7 @@ func (d *Server) Shutdown(ctx context.Context) error {
 	return nil
 }
 
-func (d *Server) closeUnused() {
+func (d *Server) closeUnusedConns() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for c := range d.unused {

@@ -6,38 +6,38 @@ import (
 	"ringbin/storage"
 )
 
-// assign chooses the nodes that store each partition. It computes a minimum-cost maximum flow in this graph:
+// assignPartitions chooses the nodes that store each partition. It computes a minimum-cost maximum flow in this graph:
 //
 //	source -> partition -> zone of the partition -> node -> sink
 //
 // A copy costs 0 on a node that already has it, and 1 on any other node. So the cheapest flow moves
 // the fewest copies. The search starts with all copies that can stay, and adds the others along the
 // cheapest paths.
-func assign(nodes []storage.RingNode, z zones, quota []int, copies int, keep [][]int) [][]int {
+func assignPartitions(nodes []storage.RingNode, z zones, quota []int, copies int, keep [][]int) [][]int {
 	g := &flow{}
-	source, sink := g.vertex(), g.vertex()
+	source, sink := g.addVertex(), g.addVertex()
 	atNode := make([]int, len(nodes))
 	toSink := make([]int, len(nodes))
 	for i := range nodes {
-		atNode[i] = g.vertex()
-		toSink[i] = g.edge(atNode[i], sink, quota[i], 0)
+		atNode[i] = g.addVertex()
+		toSink[i] = g.addEdge(atNode[i], sink, quota[i], 0)
 	}
 	place := make([][]int, storage.Partitions) // edge of each partition and node
 	for p := range place {
-		atPart := g.vertex()
-		fromSource := g.edge(source, atPart, copies, 0)
+		atPart := g.addVertex()
+		fromSource := g.addEdge(source, atPart, copies, 0)
 		place[p] = make([]int, len(nodes))
 		for _, in := range z.in {
-			atZone := g.vertex()
-			toZone := g.edge(atPart, atZone, z.cap, 0)
+			atZone := g.addVertex()
+			toZone := g.addEdge(atPart, atZone, z.cap, 0)
 			for _, n := range in {
 				cost := 1
 				if slices.Contains(keep[p], n) {
 					cost = 0
 				}
-				place[p][n] = g.edge(atZone, atNode[n], 1, cost)
+				place[p][n] = g.addEdge(atZone, atNode[n], 1, cost)
 				if cost == 0 {
-					g.push([]int{fromSource, toZone, place[p][n], toSink[n]})
+					g.pushAlongPath([]int{fromSource, toZone, place[p][n], toSink[n]})
 				}
 			}
 		}
@@ -63,12 +63,12 @@ type flow struct {
 	cost []int
 }
 
-func (g *flow) vertex() int {
+func (g *flow) addVertex() int {
 	g.out = append(g.out, nil)
 	return len(g.out) - 1
 }
 
-func (g *flow) edge(from, to, capacity, cost int) int {
+func (g *flow) addEdge(from, to, capacity, cost int) int {
 	i := len(g.to)
 	g.to = append(g.to, to, from)
 	g.cap = append(g.cap, capacity, 0)
@@ -78,8 +78,8 @@ func (g *flow) edge(from, to, capacity, cost int) int {
 	return i
 }
 
-// push sends one unit along a path if each of its edges has capacity left.
-func (g *flow) push(path []int) {
+// pushAlongPath sends one unit along a path if each of its edges has capacity left.
+func (g *flow) pushAlongPath(path []int) {
 	for _, e := range path {
 		if g.cap[e] == 0 {
 			return
@@ -96,13 +96,13 @@ func (g *flow) push(path []int) {
 // needed.
 func (g *flow) augment(source, sink int) bool {
 	a := augmentation{
-		flow: g, sink: sink, dist: g.distances(source),
+		flow: g, sink: sink, dist: g.shortestDistances(source),
 		arc: make([]int, len(g.out)), onPath: make([]bool, len(g.out)),
 	}
 	if a.dist[sink] == far {
 		return false
 	}
-	for a.send(source) {
+	for a.sendUnit(source) {
 	}
 	return true
 }
@@ -110,9 +110,9 @@ func (g *flow) augment(source, sink int) bool {
 // far is the distance of vertices that can't be reached.
 const far = 1 << 30
 
-// distances returns the cost of the cheapest path from source to each vertex. Reverse edges may
+// shortestDistances returns the cost of the cheapest path from source to each vertex. Reverse edges may
 // have negative costs, but no cycle does. The algorithm is Bellman-Ford with a queue.
-func (g *flow) distances(source int) []int {
+func (g *flow) shortestDistances(source int) []int {
 	dist := make([]int, len(g.out))
 	queued := make([]bool, len(g.out))
 	for i := range dist {
@@ -147,8 +147,8 @@ type augmentation struct {
 	onPath []bool // vertices on the current path: the graph has cycles of cost 0
 }
 
-// send sends one unit from vertex v to the sink, and reports whether there was a path.
-func (a *augmentation) send(v int) bool {
+// sendUnit sends one unit from vertex v to the sink, and reports whether there was a path.
+func (a *augmentation) sendUnit(v int) bool {
 	if v == a.sink {
 		return true
 	}
@@ -157,7 +157,7 @@ func (a *augmentation) send(v int) bool {
 	for ; a.arc[v] < len(a.out[v]); a.arc[v]++ {
 		e := a.out[v][a.arc[v]]
 		w := a.to[e]
-		if a.cap[e] > 0 && !a.onPath[w] && a.dist[w] == a.dist[v]+a.cost[e] && a.send(w) {
+		if a.cap[e] > 0 && !a.onPath[w] && a.dist[w] == a.dist[v]+a.cost[e] && a.sendUnit(w) {
 			a.cap[e]--
 			a.cap[e^1]++
 			return true

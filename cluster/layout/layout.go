@@ -61,10 +61,10 @@ func ComputeRing(cur *storage.Ring, nodes []storage.RingNode, copies int) (stora
 	if copies < 1 || copies > len(eligible) {
 		return storage.Ring{}, storage.E(op, storage.KindInvalid, fmt.Errorf("%d copies on %d nodes", copies, len(eligible)))
 	}
-	eligible = scaled(eligible)
+	eligible = scaleCapacities(eligible)
 	z := newZones(eligible, copies)
-	quota := z.quotas(eligible, copies, loadsOf(cur, eligible))
-	owners := assign(eligible, z, quota, copies, keepable(cur, eligible))
+	quota := z.replicaQuotas(eligible, copies, replicasPerNode(cur, eligible))
+	owners := assignPartitions(eligible, z, quota, copies, keepableOwners(cur, eligible))
 	ring := storage.Ring{Version: 1, R: copies, W: storage.QuorumFor(copies), Nodes: nodes, Owners: make([][]uint16, storage.Partitions)}
 	if cur != nil {
 		ring.Version = cur.Version + 1
@@ -75,7 +75,7 @@ func ComputeRing(cur *storage.Ring, nodes []storage.RingNode, copies int) (stora
 		index[i] = uint16(at)
 	}
 	for p, own := range owners {
-		slices.SortFunc(own, func(a, b int) int { return cmp.Compare(rank(p, eligible[a].ID), rank(p, eligible[b].ID)) })
+		slices.SortFunc(own, func(a, b int) int { return cmp.Compare(ownerRank(p, eligible[a].ID), ownerRank(p, eligible[b].ID)) })
 		for _, i := range own {
 			ring.Owners[p] = append(ring.Owners[p], index[i])
 		}
@@ -86,9 +86,9 @@ func ComputeRing(cur *storage.Ring, nodes []storage.RingNode, copies int) (stora
 	return ring, nil
 }
 
-// rank returns the sort key of a node among the owners of partition p. It is a hash, so each node comes
+// ownerRank returns the sort key of a node among the owners of partition p. It is a hash, so each node comes
 // first in about the same number of partitions. The order of two owners does not depend on the other nodes.
-func rank(p int, id storage.NodeID) uint64 {
+func ownerRank(p int, id storage.NodeID) uint64 {
 	h := fnv.New64a()
 	_, _ = fmt.Fprintf(h, "%d/%s", p, id) // never fails
 	// The last bytes hardly change FNV's high bits, so mix the bits.
@@ -135,9 +135,9 @@ func newZones(nodes []storage.RingNode, copies int) zones {
 	}
 }
 
-// quotas returns how many partition copies each node should store. It divides the copies by capacity,
+// replicaQuotas returns how many partition copies each node should store. It divides the copies by capacity,
 // first among the zones, then among the nodes of each zone.
-func (z zones) quotas(nodes []storage.RingNode, copies int, load []int) []int {
+func (z zones) replicaQuotas(nodes []storage.RingNode, copies int, load []int) []int {
 	weights := make([]uint64, len(z.in))
 	limits := make([]int, len(z.in))
 	held := make([]int, len(z.in))
@@ -149,23 +149,23 @@ func (z zones) quotas(nodes []storage.RingNode, copies int, load []int) []int {
 		limits[i] = storage.Partitions * min(z.cap, len(in))
 	}
 	quota := make([]int, len(nodes))
-	for i, total := range shares(storage.Partitions*copies, weights, limits, held) {
+	for i, total := range apportion(storage.Partitions*copies, weights, limits, held) {
 		in := z.in[i]
 		w, l, h := make([]uint64, len(in)), make([]int, len(in)), make([]int, len(in))
 		for j, n := range in {
 			w[j], l[j], h[j] = nodes[n].Capacity, storage.Partitions, load[n]
 		}
-		for j, q := range shares(total, w, l, h) {
+		for j, q := range apportion(total, w, l, h) {
 			quota[in[j]] = q
 		}
 	}
 	return quota
 }
 
-// shares divides total copies among nodes or zones in proportion to weights. Share i is at most limits[i].
+// apportion divides total copies among nodes or zones in proportion to weights. Share i is at most limits[i].
 // held[i] is the number of copies that i stores now. Fractional shares are rounded up or down; those that
 // held exceeds the most are rounded up first, so that fewer copies move.
-func shares(total int, weights []uint64, limits, held []int) []int {
+func apportion(total int, weights []uint64, limits, held []int) []int {
 	out := make([]int, len(weights))
 	open := make([]int, 0, len(weights))
 	for i := range weights {
@@ -174,7 +174,7 @@ func shares(total int, weights []uint64, limits, held []int) []int {
 	left := total
 	for changed := true; changed; {
 		changed = false
-		sum := weightOf(weights, open)
+		sum := totalWeight(weights, open)
 		for _, i := range open {
 			if mulDiv(left, weights[i], sum) >= limits[i] {
 				out[i] = limits[i]
@@ -185,7 +185,7 @@ func shares(total int, weights []uint64, limits, held []int) []int {
 			}
 		}
 	}
-	sum := weightOf(weights, open)
+	sum := totalWeight(weights, open)
 	rest := left
 	for _, i := range open {
 		out[i] = mulDiv(left, weights[i], sum)
@@ -194,7 +194,7 @@ func shares(total int, weights []uint64, limits, held []int) []int {
 	slices.SortStableFunc(open, func(a, b int) int { return cmp.Compare(held[b]-out[b], held[a]-out[a]) })
 	for _, i := range open {
 		// A share that is a whole number is not rounded up.
-		if rest > 0 && out[i] < limits[i] && exactRest(left, weights[i], sum) {
+		if rest > 0 && out[i] < limits[i] && hasRemainder(left, weights[i], sum) {
 			out[i]++
 			rest--
 		}
@@ -208,7 +208,7 @@ func shares(total int, weights []uint64, limits, held []int) []int {
 	return out
 }
 
-func weightOf(weights []uint64, of []int) uint64 {
+func totalWeight(weights []uint64, of []int) uint64 {
 	var sum uint64
 	for _, i := range of {
 		sum += weights[i]
@@ -225,7 +225,7 @@ func mulDiv(total int, weight, sum uint64) int {
 	return int(uint64(total) * weight / sum)
 }
 
-func exactRest(total int, weight, sum uint64) bool {
+func hasRemainder(total int, weight, sum uint64) bool {
 	return sum != 0 && uint64(total)*weight%sum != 0
 }
 
@@ -233,9 +233,9 @@ func exactRest(total int, weight, sum uint64) bool {
 // overflow. Even in the largest ring, the sum of all weights times the number of copies stays below 2^63.
 const weightMax = 1 << 32
 
-// scaled returns the nodes with their capacities divided by a common factor, so that none exceeds
+// scaleCapacities returns the nodes with their capacities divided by a common factor, so that none exceeds
 // weightMax. Proportions stay the same, and a capacity above 0 stays above 0.
-func scaled(nodes []storage.RingNode) []storage.RingNode {
+func scaleCapacities(nodes []storage.RingNode) []storage.RingNode {
 	largest := uint64(0)
 	for _, n := range nodes {
 		largest = max(largest, n.Capacity)
@@ -251,10 +251,10 @@ func scaled(nodes []storage.RingNode) []storage.RingNode {
 	return nodes
 }
 
-// loadsOf counts the copies of partitions that the ring cur assigns to each node.
-func loadsOf(cur *storage.Ring, nodes []storage.RingNode) []int {
+// replicasPerNode counts the copies of partitions that the ring cur assigns to each node.
+func replicasPerNode(cur *storage.Ring, nodes []storage.RingNode) []int {
 	load := make([]int, len(nodes))
-	for _, own := range keepable(cur, nodes) {
+	for _, own := range keepableOwners(cur, nodes) {
 		for _, n := range own {
 			load[n]++
 		}
@@ -262,9 +262,9 @@ func loadsOf(cur *storage.Ring, nodes []storage.RingNode) []int {
 	return load
 }
 
-// keepable returns, for each partition, the current owners whose copies can stay, as indexes into
+// keepableOwners returns, for each partition, the current owners whose copies can stay, as indexes into
 // `nodes`. An owner in the ring `cur` qualifies if it is still in `nodes` and has not lost its blobs.
-func keepable(cur *storage.Ring, nodes []storage.RingNode) [][]int {
+func keepableOwners(cur *storage.Ring, nodes []storage.RingNode) [][]int {
 	keep := make([][]int, storage.Partitions)
 	if cur == nil {
 		return keep

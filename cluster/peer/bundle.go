@@ -40,12 +40,12 @@ const bundleWireBytes = storage.BundleBytesMax + storage.BundleNamesMax
 // KindUnknown, the bundle may have arrived.
 func (c *Client) PutBlobs(ctx context.Context, to storage.NodeID, blobs []storage.VerifiedBlob) ([]storage.PutReply, error) {
 	const op = "peer.PutBlobs"
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, address(string(to), pathBundle), bytes.NewReader(bundleBody(blobs)))
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, rpcURL(string(to), pathBundle), bytes.NewReader(encodeBundle(blobs)))
 	if err != nil {
 		return nil, storage.E(op, storage.KindInternal, err)
 	}
-	req.Header.Set(crcsHeader, crcsOf(blobs))
-	wire, err := receive[[]bundleVerdict](c.byID, op, req)
+	req.Header.Set(crcsHeader, encodeCRCs(blobs))
+	wire, err := sendAndDecode[[]bundleVerdict](c.byID, op, req)
 	if err != nil {
 		return nil, err
 	}
@@ -66,9 +66,9 @@ func (c *Client) PutBlobs(ctx context.Context, to storage.NodeID, blobs []storag
 	return verdicts, nil
 }
 
-// bundleBody returns the body of a bundle. It copies the blobs into one slice, because each separate
+// encodeBundle returns the body of a bundle. It copies the blobs into one slice, because each separate
 // slice would cost a TLS record and a system call.
-func bundleBody(blobs []storage.VerifiedBlob) []byte {
+func encodeBundle(blobs []storage.VerifiedBlob) []byte {
 	parts := make([][]byte, 0, 2*len(blobs))
 	for _, p := range blobs {
 		name, _ := p.CID().MarshalBinary() // never fails
@@ -77,8 +77,8 @@ func bundleBody(blobs []storage.VerifiedBlob) []byte {
 	return bytes.Join(parts, nil)
 }
 
-// crcsOf returns the blobs' CRCs, concatenated and base64-encoded, as the value for the HTTP header crcsHeader.
-func crcsOf(blobs []storage.VerifiedBlob) string {
+// encodeCRCs returns the blobs' CRCs, concatenated and base64-encoded, as the value for the HTTP header crcsHeader.
+func encodeCRCs(blobs []storage.VerifiedBlob) string {
 	crcs := make([]byte, 0, crcBytes*len(blobs))
 	for _, p := range blobs {
 		crcs = binary.BigEndian.AppendUint32(crcs, p.CRC())
@@ -104,7 +104,7 @@ func (s *Server) putBundle(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return storage.E(op, storage.KindInvalid, err)
 	}
-	blobs, wire, err := unbundle(*buf, crcs)
+	blobs, wire, err := decodeBundle(*buf, crcs)
 	if err != nil {
 		return err
 	}
@@ -121,14 +121,14 @@ func (s *Server) putBundle(w http.ResponseWriter, r *http.Request) error {
 		}
 		next++
 	}
-	return reply(w, wire)
+	return writeCBOR(w, wire)
 }
 
-// unbundle parses a request body that contains several blobs (a bundle). It checks each blob against its CRC in
+// decodeBundle parses a request body that contains several blobs (a bundle). It checks each blob against its CRC in
 // crcs, or against the hash in its CID if crcs has run out. It returns the blobs that pass, and one verdict for
 // every blob in the body. The verdict holds the error if the check failed, and is still empty otherwise.
-func unbundle(b, crcs []byte) ([]storage.VerifiedBlob, []bundleVerdict, error) {
-	const op = "peer.unbundle"
+func decodeBundle(b, crcs []byte) ([]storage.VerifiedBlob, []bundleVerdict, error) {
+	const op = "peer.decodeBundle"
 	var blobs []storage.VerifiedBlob
 	var verdicts []bundleVerdict
 	for len(b) > 0 {

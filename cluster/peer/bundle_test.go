@@ -30,7 +30,7 @@ func TestPutBlobs(t *testing.T) {
 	blobs := proven(t, []byte("inline"), nil, someContent[:storage.BundledMax], someContent[:1000], someContent[:65])
 	full := &storage.Error{Kind: storage.KindFull, Code: "insufficient_storage"}
 	r.back.putBlobs = func(ctx context.Context, got []storage.VerifiedBlob) []storage.PutReply {
-		if id, _ := Caller(ctx); id != "client" {
+		if id, _ := CallingNode(ctx); id != "client" {
 			t.Errorf("%s calls", id)
 		}
 		verdicts := make([]storage.PutReply, len(got))
@@ -82,7 +82,7 @@ func TestUnbundle(t *testing.T) {
 		return w
 	}
 	whole := wire(a, b, c)
-	blobs, verdicts, err := unbundle(whole, nil)
+	blobs, verdicts, err := decodeBundle(whole, nil)
 	if err != nil || len(blobs) != 3 || len(verdicts) != 3 || blobs[2].CID() != storage.SumCID(c) {
 		t.Fatalf("%d blobs, %d verdicts, %v", len(blobs), len(verdicts), err)
 	}
@@ -92,12 +92,12 @@ func TestUnbundle(t *testing.T) {
 	for i := range 8 * len(b) {
 		if i%2 == 0 {
 			crcs = nil
-		} else if crcs, err = base64.StdEncoding.DecodeString(crcsOf(blobs)); err != nil {
+		} else if crcs, err = base64.StdEncoding.DecodeString(encodeCRCs(blobs)); err != nil {
 			t.Fatal(err)
 		}
 		bad := slices.Clone(whole)
 		bad[from+i/8] ^= 1 << (i % 8)
-		blobs, verdicts, err := unbundle(bad, crcs)
+		blobs, verdicts, err := decodeBundle(bad, crcs)
 		if err != nil || len(blobs) != 2 || blobs[0].CID() != storage.SumCID(a) || blobs[1].CID() != storage.SumCID(c) {
 			t.Fatalf("bit %d: %d blobs, %v", i, len(blobs), err)
 		}
@@ -106,15 +106,15 @@ func TestUnbundle(t *testing.T) {
 		}
 	}
 	for n := range whole { // a truncated bundle is not read as fewer blobs
-		if blobs, _, err := unbundle(whole[:n], nil); err == nil && !slices.Contains([]int{0, len(wire(a)), len(wire(a, b))}, n) {
+		if blobs, _, err := decodeBundle(whole[:n], nil); err == nil && !slices.Contains([]int{0, len(wire(a)), len(wire(a, b))}, n) {
 			t.Errorf("%d bytes of %d are %d blobs", n, len(whole), len(blobs))
 		}
 	}
 	many := slices.Repeat([][]byte{a}, storage.BundleBlobsMax+1)
-	if _, _, err := unbundle(wire(many[1:]...), nil); err != nil {
+	if _, _, err := decodeBundle(wire(many[1:]...), nil); err != nil {
 		t.Error(err)
 	}
-	if _, _, err := unbundle(wire(many...), nil); storage.KindOf(err) != storage.KindInvalid {
+	if _, _, err := decodeBundle(wire(many...), nil); storage.KindOf(err) != storage.KindInvalid {
 		t.Errorf("too many blobs: %v", err)
 	}
 }
@@ -154,7 +154,7 @@ func FuzzUnbundle(f *testing.F) {
 	f.Add(append(w, someContent[:100]...))
 	f.Add([]byte{0, 0, 0, 0, 0, 1, 'x'})
 	f.Fuzz(func(t *testing.T, b []byte) {
-		blobs, verdicts, err := unbundle(b, nil)
+		blobs, verdicts, err := decodeBundle(b, nil)
 		if err != nil {
 			return
 		}

@@ -50,7 +50,7 @@ func NewClient(o ClientOptions) *Client {
 		c, err := o.DialAddr(ctx, addr)
 		return c, markUnsent(err)
 	}
-	return &Client{byID: newHTTP(dialID), byAddr: newHTTP(dialAddr)}
+	return &Client{byID: newHTTPClient(dialID), byAddr: newHTTPClient(dialAddr)}
 }
 
 func markUnsent(err error) error {
@@ -60,7 +60,7 @@ func markUnsent(err error) error {
 	return fmt.Errorf("%w: %w", errUnsent, err)
 }
 
-func newHTTP(dial func(ctx context.Context, network, addr string) (net.Conn, error)) *http.Client {
+func newHTTPClient(dial func(ctx context.Context, network, addr string) (net.Conn, error)) *http.Client {
 	return &http.Client{
 		Transport: &http.Transport{
 			DialTLSContext: dial, MaxIdleConnsPerHost: idlePerPeer, IdleConnTimeout: idleTimeout,
@@ -86,13 +86,13 @@ func (c *Client) CloseIdleByAddr() { c.byAddr.CloseIdleConnections() }
 // because net/http can't close only those to one host.
 func (c *Client) CloseIdleByID(storage.NodeID) { c.byID.CloseIdleConnections() }
 
-func address(host, path string) string { return "https://" + host + path }
+func rpcURL(host, path string) string { return "https://" + host + path }
 
-// do sends one request. It returns the response of a successful call, or the error in the response.
-func do(h *http.Client, op string, req *http.Request) (*http.Response, error) {
+// sendRequest sends one request. It returns the response of a successful call, or the error in the response.
+func sendRequest(h *http.Client, op string, req *http.Request) (*http.Response, error) {
 	resp, err := h.Do(req)
 	if err != nil {
-		return nil, sendError(op, err)
+		return nil, classifySendError(op, err)
 	}
 	if resp.StatusCode == http.StatusOK {
 		return resp, nil
@@ -100,7 +100,7 @@ func do(h *http.Client, op string, req *http.Request) (*http.Response, error) {
 	defer func() { _ = resp.Body.Close() }()
 	b, err := io.ReadAll(io.LimitReader(resp.Body, controlBytesMax))
 	if err != nil {
-		return nil, sendError(op, err)
+		return nil, classifySendError(op, err)
 	}
 	if resp.Header.Get("Content-Type") != errorType {
 		return nil, storage.E(op, storage.KindUnavailable, fmt.Errorf("peer answered %s", resp.Status))
@@ -108,10 +108,10 @@ func do(h *http.Client, op string, req *http.Request) (*http.Response, error) {
 	return nil, decodeError(op, b)
 }
 
-// sendError returns KindUnavailable (unreachable) if certainly nothing was sent, otherwise
+// classifySendError returns KindUnavailable (unreachable) if certainly nothing was sent, otherwise
 // KindUnknown (outcome_unknown). It wraps err, so that errors.Is finds an error of the request's
 // body.
-func sendError(op string, err error) error {
+func classifySendError(op string, err error) error {
 	if about, ok := errors.AsType[*url.Error](err); ok {
 		err = about.Err // without the URL, which may contain a CID
 	}
@@ -121,9 +121,9 @@ func sendError(op string, err error) error {
 	return &storage.Error{Op: op, Kind: storage.KindUnknown, Code: "outcome_unknown", Err: err}
 }
 
-// exchange makes a control call, which is any call that does not transfer content. It sends q in
+// callControlRPC makes a control call, which is any call that does not transfer content. It sends q in
 // CBOR and decodes the response.
-func exchange[A any](ctx context.Context, h *http.Client, host, path string, timeout time.Duration, q any) (A, error) {
+func callControlRPC[A any](ctx context.Context, h *http.Client, host, path string, timeout time.Duration, q any) (A, error) {
 	var a A
 	name, _, _ := strings.Cut(path[1:], "/") // the path may end in a CID
 	op := "peer/" + name
@@ -133,27 +133,27 @@ func exchange[A any](ctx context.Context, h *http.Client, host, path string, tim
 	if err != nil {
 		return a, storage.E(op, storage.KindInternal, err)
 	}
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, address(host, path), bytes.NewReader(body))
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, rpcURL(host, path), bytes.NewReader(body))
 	if err != nil {
 		return a, storage.E(op, storage.KindInternal, err)
 	}
 	// Without GetBody, net/http can't resend the request over a second connection. After a resend,
 	// the caller could not know whether the first request had arrived.
 	req.GetBody = nil
-	return receive[A](h, op, req)
+	return sendAndDecode[A](h, op, req)
 }
 
-// receive sends a request and decodes the response.
-func receive[A any](h *http.Client, op string, req *http.Request) (A, error) {
+// sendAndDecode sends a request and decodes the response.
+func sendAndDecode[A any](h *http.Client, op string, req *http.Request) (A, error) {
 	var a A
-	resp, err := do(h, op, req)
+	resp, err := sendRequest(h, op, req)
 	if err != nil {
 		return a, err
 	}
 	defer func() { _ = resp.Body.Close() }()
 	b, err := io.ReadAll(io.LimitReader(resp.Body, replyBytesMax))
 	if err != nil {
-		return a, sendError(op, err)
+		return a, classifySendError(op, err)
 	}
 	if err := decMode.Unmarshal(b, &a); err != nil {
 		return a, storage.E(op, storage.KindInternal, err)
@@ -164,71 +164,71 @@ func receive[A any](h *http.Client, op string, req *http.Request) (A, error) {
 // Propose sends a batch of commands to the leader. After KindUnavailable the commands are certainly
 // not applied. After KindUnknown they may be.
 func (c *Client) Propose(ctx context.Context, to storage.NodeID, p ProposalBatch) (ProposalReply, error) {
-	return exchange[ProposalReply](ctx, c.byID, string(to), pathPropose, proposeTimeout, p)
+	return callControlRPC[ProposalReply](ctx, c.byID, string(to), pathPropose, proposeTimeout, p)
 }
 
 // ReadIndex asks the leader for the index that a node must have applied before it answers a
 // linearizable read.
 func (c *Client) ReadIndex(ctx context.Context, to storage.NodeID, q ReadIndexRequest) (ReadIndexReply, error) {
-	return exchange[ReadIndexReply](ctx, c.byID, string(to), pathReadIndex, controlTimeout, q)
+	return callControlRPC[ReadIndexReply](ctx, c.byID, string(to), pathReadIndex, controlTimeout, q)
 }
 
 // Term asks a node for its current term.
 func (c *Client) Term(ctx context.Context, to storage.NodeID) (uint64, error) {
-	return exchange[uint64](ctx, c.byID, string(to), pathTerm, controlTimeout, nil)
+	return callControlRPC[uint64](ctx, c.byID, string(to), pathTerm, controlTimeout, nil)
 }
 
 // Status asks a node for its status.
 func (c *Client) Status(ctx context.Context, to storage.NodeID) (Status, error) {
-	return exchange[Status](ctx, c.byID, string(to), pathStatus, controlTimeout, nil)
+	return callControlRPC[Status](ctx, c.byID, string(to), pathStatus, controlTimeout, nil)
 }
 
 // WasRemoved asks another node whether this node was removed from the cluster.
 func (c *Client) WasRemoved(ctx context.Context, to storage.NodeID) (bool, error) {
-	return exchange[bool](ctx, c.byID, string(to), pathGone, controlTimeout, nil)
+	return callControlRPC[bool](ctx, c.byID, string(to), pathGone, controlTimeout, nil)
 }
 
-// CountRequests asks for permission to admit more requests under a key's rate limit. The argument
+// RequestRateGrant asks for permission to admit more requests under a key's rate limit. The argument
 // `to` is the node that keeps this key's counter for the whole cluster.
-func (c *Client) CountRequests(ctx context.Context, to storage.NodeID, q WindowRequest) (WindowReply, error) {
-	return exchange[WindowReply](ctx, c.byID, string(to), pathWindow, windowTimeout, q)
+func (c *Client) RequestRateGrant(ctx context.Context, to storage.NodeID, q WindowRequest) (WindowReply, error) {
+	return callControlRPC[WindowReply](ctx, c.byID, string(to), pathWindow, windowTimeout, q)
 }
 
 // RequestLogs queries the API request log of another node.
 func (c *Client) RequestLogs(ctx context.Context, to storage.NodeID, query []byte) ([]byte, error) {
-	return exchange[[]byte](ctx, c.byID, string(to), pathLogs, controlTimeout, query)
+	return callControlRPC[[]byte](ctx, c.byID, string(to), pathLogs, controlTimeout, query)
 }
 
-// HelloAddr sends a hello, with which this node introduces itself, to the node at addr. The result
+// SendHello sends a hello, with which this node introduces itself, to the node at addr. The result
 // describes the other node.
-func (c *Client) HelloAddr(ctx context.Context, addr string, body []byte) ([]byte, error) {
-	return exchange[[]byte](ctx, c.byAddr, addr, pathHello, controlTimeout, body)
+func (c *Client) SendHello(ctx context.Context, addr string, body []byte) ([]byte, error) {
+	return callControlRPC[[]byte](ctx, c.byAddr, addr, pathHello, controlTimeout, body)
 }
 
-// JoinAddr asks the member whose RPC address is addr to admit this node to the cluster.
-func (c *Client) JoinAddr(ctx context.Context, addr string, q JoinRequest) (JoinReply, error) {
-	return exchange[JoinReply](ctx, c.byAddr, addr, pathJoin, joinTimeout, q)
+// RequestJoin asks the member whose RPC address is addr to admit this node to the cluster.
+func (c *Client) RequestJoin(ctx context.Context, addr string, q JoinRequest) (JoinReply, error) {
+	return callControlRPC[JoinReply](ctx, c.byAddr, addr, pathJoin, joinTimeout, q)
 }
 
-// Join forwards a new node's join request to the leader, whose id is `to`.
-func (c *Client) Join(ctx context.Context, to storage.NodeID, q JoinRequest) (JoinReply, error) {
-	return exchange[JoinReply](ctx, c.byID, string(to), pathJoin, joinTimeout, q)
+// ForwardJoin forwards a new node's join request to the leader, whose id is `to`.
+func (c *Client) ForwardJoin(ctx context.Context, to storage.NodeID, q JoinRequest) (JoinReply, error) {
+	return callControlRPC[JoinReply](ctx, c.byID, string(to), pathJoin, joinTimeout, q)
 }
 
-// Remove asks the leader to remove a member.
-func (c *Client) Remove(ctx context.Context, to, id storage.NodeID) error {
-	_, err := exchange[bool](ctx, c.byID, string(to), pathRemove, joinTimeout, id)
+// RemoveMember asks the leader to remove a member.
+func (c *Client) RemoveMember(ctx context.Context, to, id storage.NodeID) error {
+	_, err := callControlRPC[bool](ctx, c.byID, string(to), pathRemove, joinTimeout, id)
 	return err
 }
 
 // RemoveDrive asks a node to start removing one of its drives, and returns the drive's status.
 func (c *Client) RemoveDrive(ctx context.Context, to storage.NodeID, q RemoveDriveRequest) (storage.DriveStatus, error) {
-	return exchange[storage.DriveStatus](ctx, c.byID, string(to), pathRemoveDrive, driveTimeout, q)
+	return callControlRPC[storage.DriveStatus](ctx, c.byID, string(to), pathRemoveDrive, driveTimeout, q)
 }
 
 // ProbeDrives asks a node to test its drives, and returns true when it has done so.
 func (c *Client) ProbeDrives(ctx context.Context, to storage.NodeID) (bool, error) {
-	return exchange[bool](ctx, c.byID, string(to), pathProbeDrives, driveTimeout, nil)
+	return callControlRPC[bool](ctx, c.byID, string(to), pathProbeDrives, driveTimeout, nil)
 }
 
 // PutBlob sends a blob to an owner, and returns the receipt with which the owner confirms that it
@@ -236,13 +236,13 @@ func (c *Client) ProbeDrives(ctx context.Context, to storage.NodeID) (bool, erro
 // transfer is aborted, so that it never looks complete.
 func (c *Client) PutBlob(ctx context.Context, to storage.NodeID, cid storage.CID, framed io.Reader) (storage.Receipt, error) {
 	const op = "peer.PutBlob"
-	req, err := http.NewRequestWithContext(ctx, http.MethodPut, address(string(to), pathBlob+cid.String()), io.NopCloser(framed))
+	req, err := http.NewRequestWithContext(ctx, http.MethodPut, rpcURL(string(to), pathBlob+cid.String()), io.NopCloser(framed))
 	if err != nil {
 		return storage.Receipt{}, storage.E(op, storage.KindInternal, err)
 	}
 	req.ContentLength = storage.FramedSize(cid.Size()) // so that the connection sends the pieces without copying them
 	req.Header.Set("Expect", "100-continue")
-	receipt, err := receive[storage.Receipt](c.byID, op, req)
+	receipt, err := sendAndDecode[storage.Receipt](c.byID, op, req)
 	if err == nil && (receipt.CID != cid || receipt.Node != to) {
 		err = storage.E(op, storage.KindCorrupt, errors.New("the receipt is for something else"))
 	}
@@ -252,13 +252,13 @@ func (c *Client) PutBlob(ctx context.Context, to storage.NodeID, cid storage.CID
 // ConfirmBlob asks an owner to confirm again that it stores a blob, and returns the new receipt.
 // The bool is false if the owner does not have the blob.
 func (c *Client) ConfirmBlob(ctx context.Context, to storage.NodeID, cid storage.CID) (storage.Receipt, bool, error) {
-	h, err := exchange[optional[storage.Receipt]](ctx, c.byID, string(to), pathConfirm+cid.String(), controlTimeout, nil)
+	h, err := callControlRPC[optional[storage.Receipt]](ctx, c.byID, string(to), pathConfirm+cid.String(), controlTimeout, nil)
 	return h.Value, h.Held, err
 }
 
 // StatBlob asks a node about its copy of a blob. The bool is false if the node has none.
 func (c *Client) StatBlob(ctx context.Context, to storage.NodeID, cid storage.CID) (storage.BlobInfo, bool, error) {
-	h, err := exchange[optional[storage.BlobInfo]](ctx, c.byID, string(to), pathBlob+cid.String(), controlTimeout, nil)
+	h, err := callControlRPC[optional[storage.BlobInfo]](ctx, c.byID, string(to), pathBlob+cid.String(), controlTimeout, nil)
 	return h.Value, h.Held, err
 }
 
@@ -266,7 +266,7 @@ func (c *Client) StatBlob(ctx context.Context, to storage.NodeID, cid storage.CI
 // order of cids.
 func (c *Client) StatBlobs(ctx context.Context, to storage.NodeID, cids []storage.CID) ([]storage.CopyStatus, error) {
 	const op = "peer.StatBlobs"
-	holdings, err := exchange[[]byte](ctx, c.byID, string(to), pathStats, controlTimeout, cids)
+	holdings, err := callControlRPC[[]byte](ctx, c.byID, string(to), pathStats, controlTimeout, cids)
 	if err != nil {
 		return nil, err
 	}
@@ -285,11 +285,11 @@ func (c *Client) StatBlobs(ctx context.Context, to storage.NodeID, cids []storag
 func (c *Client) OpenBlob(ctx context.Context, to storage.NodeID, cid storage.CID, offset, length int64) (io.ReadCloser, error) {
 	const op = "peer.OpenBlob"
 	q := url.Values{"offset": {strconv.FormatInt(offset, 10)}, "length": {strconv.FormatInt(length, 10)}}
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, address(string(to), pathBlob+cid.String()+"?"+q.Encode()), nil)
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, rpcURL(string(to), pathBlob+cid.String()+"?"+q.Encode()), nil)
 	if err != nil {
 		return nil, storage.E(op, storage.KindInternal, err)
 	}
-	resp, err := do(c.byID, op, req)
+	resp, err := sendRequest(c.byID, op, req)
 	if err != nil {
 		return nil, err
 	}

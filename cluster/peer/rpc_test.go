@@ -93,7 +93,7 @@ func (s *stub) Hello(_ context.Context, body []byte) ([]byte, error) {
 
 func (s *stub) Join(ctx context.Context, q JoinRequest) (JoinReply, error) {
 	s.record(q)
-	id, _ := Caller(ctx)
+	id, _ := CallingNode(ctx)
 	return JoinReply{ClusterID: "c", Leader: id, Nodes: []NodeAddr{{ID: "n1", RPC: "a:1"}}, CommitIndex: 9}, s.err
 }
 
@@ -111,7 +111,7 @@ func (s *stub) RequestLogs(_ context.Context, query []byte) ([]byte, error) {
 }
 
 func (s *stub) WasRemoved(ctx context.Context) (bool, error) {
-	id, _ := Caller(ctx)
+	id, _ := CallingNode(ctx)
 	return id == "client", s.err
 }
 
@@ -121,7 +121,7 @@ func (s *stub) RemoveDrive(_ context.Context, q RemoveDriveRequest) (storage.Dri
 	return storage.DriveStatus{Path: q.Path, State: storage.DriveRemoving}, s.err
 }
 
-func (s *stub) CountRequests(_ context.Context, q WindowRequest) (WindowReply, error) {
+func (s *stub) RequestRateGrant(_ context.Context, q WindowRequest) (WindowReply, error) {
 	s.record(q)
 	return WindowReply{Granted: q.Want, Window: 1 << 40, EndsMillis: 59_999}, s.err
 }
@@ -154,7 +154,7 @@ func newRPC(t *testing.T) *rpcTest {
 	r.mux = cluster.NewMux(l, r.issue(t, "server"), quiet)
 	r.server = NewServer(r.back, ServerOptions{Logger: quiet, PeerID: cluster.PeerID, OnPanic: func(value any, _ []byte) { r.panics <- value }})
 	served := make(chan error, 1)
-	go func() { served <- r.server.Serve(r.mux.Peer()) }()
+	go func() { served <- r.server.Serve(r.mux.PeerListener()) }()
 	r.Client = r.client(t, "client")
 	t.Cleanup(func() {
 		r.CloseIdle()
@@ -170,7 +170,7 @@ func newRPC(t *testing.T) *rpcTest {
 
 func (r *rpcTest) issue(t *testing.T, id storage.NodeID) *cluster.Identity {
 	t.Helper()
-	identity, err := r.trust.Issue(id)
+	identity, err := r.trust.IssueIdentity(id)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -237,14 +237,14 @@ func TestControlCalls(t *testing.T) {
 	must0(t, uint64(77))(r.Term(ctx, "server"))
 	must0(t, Status{ID: "server", Name: "one", Clock: -5, Applied: 1<<64 - 1, StateHash: [32]byte{1, 31: 2}, CheckIndex: 4096})(r.Status(ctx, "server"))
 	must0(t, []byte("logs of all"))(r.RequestLogs(ctx, "server", []byte("all")))
-	must0(t, []byte("hello you"))(r.HelloAddr(ctx, r.addr, []byte("you")))
-	must0(t, joined)(r.JoinAddr(ctx, r.addr, join))
-	must0(t, joined)(r.Join(ctx, "server", join))
-	if err := r.Remove(ctx, "server", "gone"); err != nil {
+	must0(t, []byte("hello you"))(r.SendHello(ctx, r.addr, []byte("you")))
+	must0(t, joined)(r.RequestJoin(ctx, r.addr, join))
+	must0(t, joined)(r.ForwardJoin(ctx, "server", join))
+	if err := r.RemoveMember(ctx, "server", "gone"); err != nil {
 		t.Error(err)
 	}
 	counted := WindowRequest{Key: "rate/7", Limit: 60, Want: 1 << 40}
-	must0(t, WindowReply{Granted: 1 << 40, Window: 1 << 40, EndsMillis: 59_999})(r.CountRequests(ctx, "server", counted))
+	must0(t, WindowReply{Granted: 1 << 40, Window: 1 << 40, EndsMillis: 59_999})(r.RequestRateGrant(ctx, "server", counted))
 	for _, held := range []bool{true, false} {
 		r.back.held = held
 		if got, ok, err := r.ConfirmBlob(ctx, "server", someCID); err != nil || ok != held || got != r.back.receipt {
@@ -296,13 +296,13 @@ func TestCallerIsProved(t *testing.T) {
 	r := newRPC(t)
 	for range 2 {
 		for _, id := range []storage.NodeID{"n-a", "n-b"} {
-			reply, err := r.client(t, id).Join(t.Context(), "server", JoinRequest{ID: "somebody else"})
+			reply, err := r.client(t, id).ForwardJoin(t.Context(), "server", JoinRequest{ID: "somebody else"})
 			if err != nil || reply.Leader != id {
 				t.Errorf("the caller is %q, %v; want %q", reply.Leader, err, id)
 			}
 		}
 	}
-	if id, ok := Caller(t.Context()); ok {
+	if id, ok := CallingNode(t.Context()); ok {
 		t.Errorf("a caller without a call: %q", id)
 	}
 }
@@ -316,7 +316,7 @@ func TestUnreachable(t *testing.T) {
 	}
 	_ = l.Close()
 	calls := map[string]func() error{
-		"nobody listens":    func() error { _, err := r.HelloAddr(t.Context(), l.Addr().String(), nil); return err },
+		"nobody listens":    func() error { _, err := r.SendHello(t.Context(), l.Addr().String(), nil); return err },
 		"another's address": func() error { _, err := r.Propose(t.Context(), "another", ProposalBatch{}); return err },
 		"blob":              func() error { _, err := r.PutBlob(t.Context(), "another", someCID, bytes.NewReader(nil)); return err },
 		"read":              func() error { _, err := r.OpenBlob(t.Context(), "another", someCID, 0, -1); return err },
@@ -393,7 +393,7 @@ func TestLimits(t *testing.T) {
 	if _, err := r.Propose(t.Context(), "server", ProposalBatch{Commands: [][]byte{make([]byte, batchBytesMax)}}); storage.KindOf(err) != storage.KindInvalid {
 		t.Errorf("a pack too large: %v", err)
 	}
-	if _, err := r.HelloAddr(t.Context(), r.addr, make([]byte, controlBytesMax)); storage.KindOf(err) != storage.KindInvalid {
+	if _, err := r.SendHello(t.Context(), r.addr, make([]byte, controlBytesMax)); storage.KindOf(err) != storage.KindInvalid {
 		t.Errorf("a hello too large: %v", err)
 	}
 	if len(r.back.seen) > 0 {

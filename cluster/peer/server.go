@@ -40,8 +40,8 @@ type Server struct {
 
 type callerKey struct{}
 
-// Caller returns the node that made the call to which ctx belongs.
-func Caller(ctx context.Context) (storage.NodeID, bool) {
+// CallingNode returns the node that made the call to which ctx belongs.
+func CallingNode(ctx context.Context) (storage.NodeID, bool) {
 	id, ok := ctx.Value(callerKey{}).(storage.NodeID)
 	return id, ok
 }
@@ -50,26 +50,26 @@ func Caller(ctx context.Context) (storage.NodeID, bool) {
 func NewServer(b Backend, o ServerOptions) *Server {
 	s := &Server{b: b, o: o, blobs: make(chan struct{}, blobsMax), controls: make(chan struct{}, controlsMax)}
 	mux := http.NewServeMux()
-	mux.HandleFunc("PUT "+pathBlob+"{cid}", s.call(s.blobs, s.putBlob))
-	mux.HandleFunc("POST "+pathBundle, s.call(s.blobs, s.putBundle))
-	mux.HandleFunc("GET "+pathBlob+"{cid}", s.call(s.blobs, s.getBlob))
-	mux.HandleFunc("POST "+pathConfirm+"{cid}", s.call(s.controls, aboutBlob(b.ConfirmBlob)))
-	mux.HandleFunc("POST "+pathBlob+"{cid}", s.call(s.controls, aboutBlob(b.StatBlob)))
-	mux.HandleFunc("POST "+pathStats, s.call(s.controls, control(statBytesMax, controlTimeout, s.statBlobs)))
-	mux.HandleFunc("POST "+pathPropose, s.call(s.controls, control(batchBytesMax, proposeTimeout, b.Propose)))
-	mux.HandleFunc("POST "+pathReadIndex, s.call(s.controls, control(controlBytesMax, controlTimeout, b.ReadIndex)))
-	mux.HandleFunc("POST "+pathTerm, s.call(s.controls, ask(controlTimeout, b.Term)))
-	mux.HandleFunc("POST "+pathHello, s.call(s.controls, control(controlBytesMax, controlTimeout, b.Hello)))
-	mux.HandleFunc("POST "+pathJoin, s.call(s.controls, control(controlBytesMax, joinTimeout, b.Join)))
-	mux.HandleFunc("POST "+pathRemove, s.call(s.controls, control(controlBytesMax, joinTimeout, func(ctx context.Context, id storage.NodeID) (bool, error) {
+	mux.HandleFunc("PUT "+pathBlob+"{cid}", s.wrapHandler(s.blobs, s.putBlob))
+	mux.HandleFunc("POST "+pathBundle, s.wrapHandler(s.blobs, s.putBundle))
+	mux.HandleFunc("GET "+pathBlob+"{cid}", s.wrapHandler(s.blobs, s.getBlob))
+	mux.HandleFunc("POST "+pathConfirm+"{cid}", s.wrapHandler(s.controls, blobQueryHandler(b.ConfirmBlob)))
+	mux.HandleFunc("POST "+pathBlob+"{cid}", s.wrapHandler(s.controls, blobQueryHandler(b.StatBlob)))
+	mux.HandleFunc("POST "+pathStats, s.wrapHandler(s.controls, controlHandler(statBytesMax, controlTimeout, s.statBlobs)))
+	mux.HandleFunc("POST "+pathPropose, s.wrapHandler(s.controls, controlHandler(batchBytesMax, proposeTimeout, b.Propose)))
+	mux.HandleFunc("POST "+pathReadIndex, s.wrapHandler(s.controls, controlHandler(controlBytesMax, controlTimeout, b.ReadIndex)))
+	mux.HandleFunc("POST "+pathTerm, s.wrapHandler(s.controls, noArgumentHandler(controlTimeout, b.Term)))
+	mux.HandleFunc("POST "+pathHello, s.wrapHandler(s.controls, controlHandler(controlBytesMax, controlTimeout, b.Hello)))
+	mux.HandleFunc("POST "+pathJoin, s.wrapHandler(s.controls, controlHandler(controlBytesMax, joinTimeout, b.Join)))
+	mux.HandleFunc("POST "+pathRemove, s.wrapHandler(s.controls, controlHandler(controlBytesMax, joinTimeout, func(ctx context.Context, id storage.NodeID) (bool, error) {
 		return true, b.Remove(ctx, id)
 	})))
-	mux.HandleFunc("POST "+pathRemoveDrive, s.call(s.controls, control(controlBytesMax, driveTimeout, b.RemoveDrive)))
-	mux.HandleFunc("POST "+pathProbeDrives, s.call(s.controls, ask(driveTimeout, b.ProbeDrives)))
-	mux.HandleFunc("POST "+pathStatus, s.call(s.controls, ask(controlTimeout, b.Status)))
-	mux.HandleFunc("POST "+pathGone, s.call(s.controls, ask(controlTimeout, b.WasRemoved)))
-	mux.HandleFunc("POST "+pathLogs, s.call(s.controls, control(controlBytesMax, controlTimeout, b.RequestLogs)))
-	mux.HandleFunc("POST "+pathWindow, s.call(s.controls, control(controlBytesMax, windowTimeout, b.CountRequests)))
+	mux.HandleFunc("POST "+pathRemoveDrive, s.wrapHandler(s.controls, controlHandler(controlBytesMax, driveTimeout, b.RemoveDrive)))
+	mux.HandleFunc("POST "+pathProbeDrives, s.wrapHandler(s.controls, noArgumentHandler(driveTimeout, b.ProbeDrives)))
+	mux.HandleFunc("POST "+pathStatus, s.wrapHandler(s.controls, noArgumentHandler(controlTimeout, b.Status)))
+	mux.HandleFunc("POST "+pathGone, s.wrapHandler(s.controls, noArgumentHandler(controlTimeout, b.WasRemoved)))
+	mux.HandleFunc("POST "+pathLogs, s.wrapHandler(s.controls, controlHandler(controlBytesMax, controlTimeout, b.RequestLogs)))
+	mux.HandleFunc("POST "+pathWindow, s.wrapHandler(s.controls, controlHandler(controlBytesMax, windowTimeout, b.RequestRateGrant)))
 	s.http = drain.New(&http.Server{
 		Handler: mux, ReadHeaderTimeout: headerTimeout, IdleTimeout: 2 * idleTimeout, MaxHeaderBytes: headerBytesMax,
 		ConnContext: withCaller,
@@ -129,8 +129,9 @@ func withCaller(ctx context.Context, c net.Conn) context.Context {
 
 type handler func(w http.ResponseWriter, r *http.Request) error
 
-// call wraps an RPC handler. It limits the number of concurrent calls, recovers panics, and sends errors to the caller.
-func (s *Server) call(slots chan struct{}, h handler) http.HandlerFunc {
+// wrapHandler wraps an RPC handler. It limits the number of concurrent calls, recovers panics, and sends errors to the
+// caller.
+func (s *Server) wrapHandler(slots chan struct{}, h handler) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		defer func() {
 			if p := recover(); p != nil {
@@ -149,48 +150,48 @@ func (s *Server) call(slots chan struct{}, h handler) http.HandlerFunc {
 		case slots <- struct{}{}:
 			defer func() { <-slots }()
 		default:
-			s.fail(w, &storage.Error{Op: "peer.call", Kind: storage.KindUnavailable, Code: "overloaded"})
+			s.writeError(w, &storage.Error{Op: "peer.wrapHandler", Kind: storage.KindUnavailable, Code: "overloaded"})
 			return
 		}
 		if err := h(w, r); err != nil {
-			s.fail(w, err)
+			s.writeError(w, err)
 		}
 	}
 }
 
-func (s *Server) fail(w http.ResponseWriter, err error) {
+func (s *Server) writeError(w http.ResponseWriter, err error) {
 	w.Header().Set("Content-Type", errorType)
 	w.WriteHeader(wireStatus)
 	_, _ = w.Write(encodeError(err)) // ignore the error: the caller is gone
 }
 
-func reply(w http.ResponseWriter, v any) error {
+func writeCBOR(w http.ResponseWriter, v any) error {
 	b, err := cbor.Marshal(v)
 	if err != nil {
-		return storage.E("peer.reply", storage.KindInternal, err)
+		return storage.E("peer.writeCBOR", storage.KindInternal, err)
 	}
 	w.Header().Set("Content-Length", strconv.Itoa(len(b)))
 	_, _ = w.Write(b) // ignore the error: the caller is gone
 	return nil
 }
 
-// control returns the handler for an RPC whose request and response are each one CBOR value.
-func control[Q, A any](bytesMax int64, timeout time.Duration, f func(context.Context, Q) (A, error)) handler {
+// controlHandler returns the handler for an RPC whose request and response are each one CBOR value.
+func controlHandler[Q, A any](bytesMax int64, timeout time.Duration, f func(context.Context, Q) (A, error)) handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
 		b, err := io.ReadAll(http.MaxBytesReader(w, r.Body, bytesMax))
 		if err != nil {
-			return storage.E("peer.control", storage.KindInvalid, err)
+			return storage.E("peer.controlHandler", storage.KindInvalid, err)
 		}
 		var q Q
 		if err := decMode.Unmarshal(b, &q); err != nil {
-			return storage.E("peer.control", storage.KindInvalid, err)
+			return storage.E("peer.controlHandler", storage.KindInvalid, err)
 		}
-		return ask(timeout, func(ctx context.Context) (A, error) { return f(ctx, q) })(w, r)
+		return noArgumentHandler(timeout, func(ctx context.Context) (A, error) { return f(ctx, q) })(w, r)
 	}
 }
 
-// ask returns the handler for an RPC that takes no arguments.
-func ask[A any](timeout time.Duration, f func(context.Context) (A, error)) handler {
+// noArgumentHandler returns the handler for an RPC that takes no arguments.
+func noArgumentHandler[A any](timeout time.Duration, f func(context.Context) (A, error)) handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
 		ctx, cancel := context.WithTimeout(r.Context(), timeout)
 		defer cancel()
@@ -198,7 +199,7 @@ func ask[A any](timeout time.Duration, f func(context.Context) (A, error)) handl
 		if err != nil {
 			return err
 		}
-		return reply(w, a)
+		return writeCBOR(w, a)
 	}
 }
 
@@ -216,7 +217,7 @@ func (s *Server) putBlob(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	return reply(w, receipt)
+	return writeCBOR(w, receipt)
 }
 
 // progressReader extends the read deadline as long as a body makes progress. A read returns at most one TLS
@@ -237,8 +238,8 @@ func (b *progressReader) Read(p []byte) (int, error) {
 	return b.r.Read(p)
 }
 
-// aboutBlob returns the handler for a query about one blob. The reply also says whether this node has the blob.
-func aboutBlob[T any](f func(context.Context, storage.CID) (T, bool, error)) handler {
+// blobQueryHandler returns the handler for a query about one blob. The reply also says whether this node has the blob.
+func blobQueryHandler[T any](f func(context.Context, storage.CID) (T, bool, error)) handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
 		cid, err := pathCID(r)
 		if err != nil {
@@ -248,7 +249,7 @@ func aboutBlob[T any](f func(context.Context, storage.CID) (T, bool, error)) han
 		if err != nil {
 			return err
 		}
-		return reply(w, optional[T]{Value: v, Held: ok})
+		return writeCBOR(w, optional[T]{Value: v, Held: ok})
 	}
 }
 
@@ -275,7 +276,7 @@ func (s *Server) getBlob(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	offset, length, err := rangeOf(r, cid)
+	offset, length, err := parseRange(r, cid)
 	if err != nil {
 		return err
 	}
@@ -295,15 +296,15 @@ func (s *Server) getBlob(w http.ResponseWriter, r *http.Request) error {
 	return nil
 }
 
-func rangeOf(r *http.Request, cid storage.CID) (offset, length int64, err error) {
+func parseRange(r *http.Request, cid storage.CID) (offset, length int64, err error) {
 	q := r.URL.Query()
 	offset, err1 := strconv.ParseInt(q.Get("offset"), 10, 64)
 	length, err2 := strconv.ParseInt(q.Get("length"), 10, 64)
 	if err := errors.Join(err1, err2); err != nil {
-		return 0, 0, storage.E("peer.rangeOf", storage.KindInvalid, err)
+		return 0, 0, storage.E("peer.parseRange", storage.KindInvalid, err)
 	}
 	if offset < 0 || offset > cid.Size() || length > cid.Size()-offset {
-		return 0, 0, storage.E("peer.rangeOf", storage.KindRange, nil)
+		return 0, 0, storage.E("peer.parseRange", storage.KindRange, nil)
 	}
 	if length < 0 {
 		length = cid.Size() - offset

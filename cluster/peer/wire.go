@@ -86,8 +86,8 @@ type Backend interface {
 	// RequestLogs queries the node's log of API requests. Package peer does not know the formats of
 	// query and result.
 	RequestLogs(ctx context.Context, query []byte) ([]byte, error)
-	// CountRequests lets the calling node serve more API requests for a key, up to the key's per-minute rate limit.
-	CountRequests(ctx context.Context, q WindowRequest) (WindowReply, error)
+	// RequestRateGrant lets the calling node serve more API requests for a key, up to the key's per-minute rate limit.
+	RequestRateGrant(ctx context.Context, q WindowRequest) (WindowReply, error)
 }
 
 // WindowRequest asks for permission to admit more requests in the current minute (window) of a

@@ -112,7 +112,7 @@ func (r *restore) run(ctx context.Context) error {
 	}
 	self := meta.Node{ID: datadir.NewNodeID(), Incarnation: 1, Capacity: storage.DefaultCapacity}
 	r.report = RestoreReport{
-		Node: self.ID, Cluster: cluster.IDOf([]storage.NodeID{self.ID}), From: v.Cluster, Index: v.Index, Counts: v.Counts, Lost: []storage.CID{},
+		Node: self.ID, Cluster: cluster.DeriveID([]storage.NodeID{self.ID}), From: v.Cluster, Index: v.Index, Counts: v.Counts, Lost: []storage.CID{},
 		Skipped: v.Skipped, PausedWebhooks: []string{},
 	}
 	err = r.fill(ctx, fsm, self)

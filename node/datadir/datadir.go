@@ -78,7 +78,7 @@ type Identity struct {
 	// its own removal adds its own id.
 	Removed []storage.NodeID `json:"removed,omitempty"`
 	// SecretMarks are fingerprints of the cluster secrets with which this node last reached a
-	// leader, see [cluster.Trust.Marks]. The list is empty if an older version ran here last.
+	// leader, see [cluster.Trust.Fingerprints]. The list is empty if an older version ran here last.
 	SecretMarks []string `json:"secret_marks,omitempty"`
 }
 

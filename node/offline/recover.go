@@ -252,7 +252,7 @@ func (r *recovery) askOthers(ctx context.Context) {
 	asking.SetLimit(askAtOnce)
 	for i, addr := range addrs {
 		asking.Go(func() error {
-			found[i], _ = cluster.NodeAt(ctx, addr) // an address without a member is no error
+			found[i], _ = cluster.ProbeNodeID(ctx, addr) // an address without a member is no error
 			return nil
 		})
 	}

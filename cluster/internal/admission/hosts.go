@@ -25,7 +25,7 @@ func (h *Hosts) Add(addrs ...string) {
 		h.ips = map[netip.Addr]bool{}
 	}
 	for _, addr := range addrs {
-		ip := parse(addr)
+		ip := parseIP(addr)
 		if !ip.IsValid() || h.ips[ip] {
 			continue
 		}
@@ -40,7 +40,7 @@ func (h *Hosts) Add(addrs ...string) {
 }
 
 // Has reports whether an address, with or without a port, was added.
-func (h *Hosts) Has(addr string) bool { return h.has(parse(addr)) }
+func (h *Hosts) Has(addr string) bool { return h.has(parseIP(addr)) }
 
 func (h *Hosts) has(ip netip.Addr) bool {
 	h.mu.Lock()
@@ -48,8 +48,8 @@ func (h *Hosts) has(ip netip.Addr) bool {
 	return h.ips[ip]
 }
 
-// parse returns the IP address in addr, or an invalid one if there is none.
-func parse(addr string) netip.Addr {
+// parseIP returns the IP address in addr, or an invalid one if there is none.
+func parseIP(addr string) netip.Addr {
 	if host, _, err := net.SplitHostPort(addr); err == nil {
 		addr = host
 	}

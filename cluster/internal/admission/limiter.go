@@ -72,7 +72,7 @@ type Conn struct {
 // Admit gives an accepted connection a slot in the Limiter. If none is free, Admit closes another
 // connection to free one. It never waits.
 func (l *Limiter) Admit(ctx context.Context, raw net.Conn) *Conn {
-	ip := parse(raw.RemoteAddr().String())
+	ip := parseIP(raw.RemoteAddr().String())
 	c := &Conn{Conn: raw, limiter: l, slots: &l.unknown, since: time.Now()}
 	bits := ip.BitLen()
 	if l.hosts.has(ip) {
@@ -91,7 +91,7 @@ func (l *Limiter) Admit(ctx context.Context, raw net.Conn) *Conn {
 		displaced.cancel(errDisplaced)
 	}
 	c.keepOpen = context.AfterFunc(c.ctx, func() {
-		c.leave()
+		c.freeSlot()
 		_ = c.Conn.Close()
 	})
 	return c
@@ -101,12 +101,12 @@ func (l *Limiter) Admit(ctx context.Context, raw net.Conn) *Conn {
 // Limiter. After a timeout or an eviction, the context's cause says which it was.
 func (c *Conn) Context() context.Context { return c.ctx }
 
-// Origin returns the remote IP address as a prefix, or its /64 network for an unknown IPv6 address. Connections
-// with the same Origin share one connection limit.
-func (c *Conn) Origin() netip.Prefix { return c.origin }
+// SourceNetwork returns the remote IP address as a prefix, or its /64 network for an unknown IPv6 address. Connections
+// with the same SourceNetwork share one connection limit.
+func (c *Conn) SourceNetwork() netip.Prefix { return c.origin }
 
-// Received reports whether any data has arrived. Only the goroutine that reads may call it.
-func (c *Conn) Received() bool { return c.received }
+// HasReceivedData reports whether any data has arrived. Only the goroutine that reads may call it.
+func (c *Conn) HasReceivedData() bool { return c.received }
 
 // Read implements net.Conn. One goroutine reads at a time.
 func (c *Conn) Read(p []byte) (int, error) {
@@ -122,11 +122,11 @@ func (c *Conn) Read(p []byte) (int, error) {
 // it is a member. The limits then no longer apply to the connection.
 func (c *Conn) Release() {
 	c.keepOpen()
-	c.leave()
+	c.freeSlot()
 	c.cancel(nil)
 }
 
-func (c *Conn) leave() {
+func (c *Conn) freeSlot() {
 	c.silent.Stop()
 	c.slow.Stop()
 	c.limiter.mu.Lock()

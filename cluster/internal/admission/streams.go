@@ -30,7 +30,7 @@ type Streams struct {
 func LimitStreams(t memberlist.NodeAwareTransport, hosts *Hosts) *Streams {
 	s := &Streams{NodeAwareTransport: t, limiter: NewLimiter(hosts), passed: make(chan net.Conn)}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
-	s.wg.Go(s.pass)
+	s.wg.Go(s.forwardAdmitted)
 	return s
 }
 
@@ -46,7 +46,7 @@ func (s *Streams) Shutdown() error {
 	return err
 }
 
-func (s *Streams) pass() {
+func (s *Streams) forwardAdmitted() {
 	for {
 		select {
 		case raw := <-s.NodeAwareTransport.StreamCh():

@@ -54,7 +54,7 @@ func (l slowLog) IsLeader() bool                       { return l.self == leader
 func (slowLog) Leader() (storage.NodeID, uint64, bool) { return leaderOfAll, term, true }
 func (slowLog) Barrier(context.Context) error          { return nil }
 func (slowLog) Term() uint64                           { return term }
-func (slowLog) HurryNext(storage.NodeID)               {}
+func (slowLog) ExpediteNextEntry(storage.NodeID)       {}
 func (slowLog) AnnounceCommit(uint64)                  {}
 
 // proposers returns the proposers of three nodes with one log. The first node leads.

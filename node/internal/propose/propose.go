@@ -49,7 +49,7 @@ type Log interface {
 	Leader() (storage.NodeID, uint64, bool)
 	Term() uint64
 	AnnounceCommit(index uint64)
-	HurryNext(follower storage.NodeID)
+	ExpediteNextEntry(follower storage.NodeID)
 }
 
 // Options are the dependencies of a Proposer.
@@ -494,7 +494,7 @@ func (p *Proposer) commit(ctx context.Context, batches []*queuedBatch) {
 			continue
 		}
 		live = append(live, r)
-		raft.HurryNext(r.origin) // its requests wait until it has applied the entry
+		raft.ExpediteNextEntry(r.origin) // its requests wait until it has applied the entry
 		commands = append(commands, r.commands...)
 	}
 	if len(live) == 0 {

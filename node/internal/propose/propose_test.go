@@ -76,7 +76,7 @@ func (l *oneLog) Barrier(context.Context) error { return nil }
 
 func (l *oneLog) AnnounceCommit(uint64) {}
 
-func (l *oneLog) HurryNext(storage.NodeID) {}
+func (l *oneLog) ExpediteNextEntry(storage.NodeID) {}
 
 func (l *oneLog) elect(id storage.NodeID, term uint64) {
 	l.mu.Lock()

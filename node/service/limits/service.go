@@ -15,7 +15,7 @@ import (
 
 // Peers asks another node to count requests.
 type Peers interface {
-	CountRequests(ctx context.Context, id storage.NodeID, q peer.WindowRequest) (peer.WindowReply, error)
+	RequestRateGrant(ctx context.Context, id storage.NodeID, q peer.WindowRequest) (peer.WindowReply, error)
 }
 
 // Service admits requests, or refuses them with KindRateLimited or KindForbidden.

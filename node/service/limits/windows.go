@@ -195,7 +195,7 @@ func (s *Service) askCounter(ctx context.Context, key string, limit, want int64)
 	case id == "" || !s.silent.ask(id):
 		return peer.WindowReply{}, &storage.Error{Op: op, Kind: storage.KindUnavailable, Code: "unreachable"}
 	}
-	reply, err := s.peers.CountRequests(ctx, id, q)
+	reply, err := s.peers.RequestRateGrant(ctx, id, q)
 	code := storage.CodeOf(err)
 	s.silent.recordReply(id, code != "unreachable" && code != "outcome_unknown")
 	return reply, err
