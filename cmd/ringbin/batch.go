@@ -30,8 +30,8 @@ const (
 type batchFile interface {
 	// label names the file in messages.
 	label() string
-	// alone reports whether this file must not be transferred in parallel with others.
-	alone() bool
+	// runsAlone reports whether this file must not be transferred in parallel with others.
+	runsAlone() bool
 }
 
 // batch works on many files, several at a time. A file that fails does not stop the others.
@@ -44,8 +44,8 @@ type batch[F batchFile, R any] struct {
 	done func(f F, result R) error              // is called in the order of the files
 }
 
-// bindParallel adds the option --parallel: how many files are transferred concurrently.
-func bindParallel(cmd *cobra.Command) *int {
+// addParallelFlag adds the option --parallel: how many files are transferred concurrently.
+func addParallelFlag(cmd *cobra.Command) *int {
 	return cmd.Flags().Int("parallel", parallelDefault, fmt.Sprintf("number of small files to transfer concurrently, 1 to %d", parallelMax))
 }
 
@@ -59,7 +59,7 @@ func (b batch[F, R]) run(c *client.Client, files []F) error {
 	var stop atomic.Bool
 	var first, stopErr error
 	succeeded := 0
-	for o := range b.start(c, files, &stop) {
+	for o := range b.startWorkers(c, files, &stop) {
 		<-o.ready
 		if o.err == nil {
 			succeeded++
@@ -69,13 +69,13 @@ func (b batch[F, R]) run(c *client.Client, files []F) error {
 			}
 			continue
 		}
-		err := fmt.Errorf("%s: %w", printable(o.file.label()), o.err)
+		err := fmt.Errorf("%s: %w", sanitizeForTerminal(o.file.label()), o.err)
 		if len(files) == 1 || stopsBatch(b.cmd.Context(), err) {
 			stopErr = cmp.Or(stopErr, err)
 			continue
 		}
 		first = cmp.Or(first, err)
-		b.progress.printAbove(func() { warn(b.cmd, "%s", oneLine(err)) })
+		b.progress.printAbove(func() { warn(b.cmd, "%s", errorLine(err)) })
 	}
 	left := len(files) - succeeded
 	switch {
@@ -84,7 +84,7 @@ func (b batch[F, R]) run(c *client.Client, files []F) error {
 	case stopErr != nil:
 		return fmt.Errorf("%w. %d of %d files are not done", stopErr, left, len(files))
 	case first != nil:
-		return exitcode.With(exitcode.Of(first), fmt.Errorf("%d of %d files failed, see above", left, len(files)))
+		return exitcode.Attach(exitcode.ForError(first), fmt.Errorf("%d of %d files failed, see above", left, len(files)))
 	}
 	return context.Cause(b.cmd.Context())
 }
@@ -97,9 +97,9 @@ type outcome[F, R any] struct {
 	ready  chan struct{}
 }
 
-// start processes the files in the background, and starts no further file once the flag `stop` is true.
+// startWorkers processes the files in the background, and starts no further file once the flag `stop` is true.
 // The returned channel yields their outcomes in order, and is closed when all goroutines have ended.
-func (b batch[F, R]) start(c *client.Client, files []F, stop *atomic.Bool) <-chan *outcome[F, R] {
+func (b batch[F, R]) startWorkers(c *client.Client, files []F, stop *atomic.Bool) <-chan *outcome[F, R] {
 	ctx := b.cmd.Context()
 	outcomes := make(chan *outcome[F, R], resultsAhead)
 	slots := semaphore.NewWeighted(int64(b.parallel))
@@ -113,7 +113,7 @@ func (b batch[F, R]) start(c *client.Client, files []F, stop *atomic.Bool) <-cha
 		defer workers.Wait()
 		for _, f := range files {
 			weight := int64(1)
-			if f.alone() {
+			if f.runsAlone() {
 				weight = int64(b.parallel)
 			}
 			if slots.Acquire(ctx, weight) != nil || stop.Load() {
@@ -146,11 +146,11 @@ func stopsBatch(ctx context.Context, err error) bool {
 			return true
 		}
 	}
-	return ctx.Err() != nil || errors.Is(err, client.ErrTimeout) || withNextStep(err) != err //nolint:errorlint // whether it was replaced
+	return ctx.Err() != nil || errors.Is(err, client.ErrTimeout) || withAdvice(err) != err //nolint:errorlint // whether it was replaced
 }
 
-// countFiles formats a count as "1 file" or "3 files".
-func countFiles(n int) string {
+// formatFileCount formats a count as "1 file" or "3 files".
+func formatFileCount(n int) string {
 	if n == 1 {
 		return "1 file"
 	}

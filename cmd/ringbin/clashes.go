@@ -19,9 +19,9 @@ import (
 // the folder that contains them all.
 const rootsMax = 16
 
-// foldersOf yields the folders that contain a name, innermost first. The name of an empty folder ends in a slash,
+// parentFolders yields the folders that contain a name, innermost first. The name of an empty folder ends in a slash,
 // and yields that folder too.
-func foldersOf(name string) iter.Seq[string] {
+func parentFolders(name string) iter.Seq[string] {
 	return func(yield func(string) bool) {
 		for end := strings.LastIndex(name, "/"); end > 0; end = strings.LastIndex(name[:end], "/") {
 			if !yield(name[:end]) {
@@ -38,7 +38,7 @@ func indexNames(all []metadata) nameIndex {
 	x := nameIndex{map[string]time.Time{}, map[string]time.Time{}}
 	for _, m := range all {
 		x.files[m.Filename] = m.Uploaded
-		for folder := range foldersOf(m.Filename) {
+		for folder := range parentFolders(m.Filename) {
 			if latest, found := x.folders[folder]; !found || m.Uploaded.After(latest) {
 				x.folders[folder] = m.Uploaded
 			}
@@ -47,39 +47,39 @@ func indexNames(all []metadata) nameIndex {
 	return x
 }
 
-// checkNew returns an error if storing a file under this name would cause a clash.
-func (x nameIndex) checkNew(name string) error {
+// checkNewNameClash returns an error if storing a file under this name would cause a clash.
+func (x nameIndex) checkNewNameClash(name string) error {
 	if _, found := x.folders[name]; found {
-		return clashf(`%q is a stored folder: remove it with "ringbin rm -r", or choose another name with --name`, name+"/")
+		return nameClashError(`%q is a stored folder: remove it with "ringbin rm -r", or choose another name with --name`, name+"/")
 	}
-	for folder := range foldersOf(name) {
+	for folder := range parentFolders(name) {
 		if _, found := x.files[folder]; found {
-			return clashf(`%q is a stored file: remove it with "ringbin rm", or choose another name with --name`, folder)
+			return nameClashError(`%q is a stored file: remove it with "ringbin rm", or choose another name with --name`, folder)
 		}
 	}
 	return nil
 }
 
-// checkStored returns an error if a stored file is on the older side of a clash.
-func (x nameIndex) checkStored(name string) error {
+// checkStoredNameClash returns an error if a stored file is on the older side of a clash.
+func (x nameIndex) checkStoredNameClash(name string) error {
 	if latest, found := x.folders[name]; found && !x.files[name].After(latest) {
-		return clashf("not written, because a newer folder has the same name: download this file separately")
+		return nameClashError("not written, because a newer folder has the same name: download this file separately")
 	}
-	for folder := range foldersOf(name) {
+	for folder := range parentFolders(name) {
 		if uploaded, found := x.files[folder]; found && uploaded.After(x.folders[folder]) {
-			return clashf("not written, because %q is also a newer file: download this folder separately", folder+"/")
+			return nameClashError("not written, because %q is also a newer file: download this folder separately", folder+"/")
 		}
 	}
 	return nil
 }
 
-func clashf(format string, args ...any) error {
-	return exitcode.With(exitcode.Refused, fmt.Errorf(format, args...))
+func nameClashError(format string, args ...any) error {
+	return exitcode.Attach(exitcode.Refused, fmt.Errorf(format, args...))
 }
 
 // rejectClashes marks the files that would clash with stored ones as failed.
 func (l *localFiles) rejectClashes(ctx context.Context, c *client.Client) error {
-	related, err := l.listRelated(ctx, c)
+	related, err := l.listPossibleClashes(ctx, c)
 	if errors.Is(err, client.ErrTimeout) {
 		return err
 	}
@@ -87,27 +87,27 @@ func (l *localFiles) rejectClashes(ctx context.Context, c *client.Client) error 
 	x := indexNames(related)
 	for i, f := range l.files {
 		if f.err == nil {
-			l.files[i].err = x.checkNew(f.name)
+			l.files[i].err = x.checkNewNameClash(f.name)
 		}
 	}
 	return nil
 }
 
-// listRelated returns the stored files that may clash with l: those below its roots, and those that have the name of
-// a folder of l.
-func (l *localFiles) listRelated(ctx context.Context, c *client.Client) (all []metadata, err error) {
+// listPossibleClashes returns the stored files that may clash with l: those below its roots, and those that have the
+// name of a folder of l.
+func (l *localFiles) listPossibleClashes(ctx context.Context, c *client.Client) (all []metadata, err error) {
 	roots, folders := l.roots, map[string]bool{}
 	if len(roots) > rootsMax {
 		roots = []string{commonFolder(roots)}
 	}
 	for _, root := range roots {
 		prefix := strings.TrimPrefix(root+"/", "/")
-		below, err := fetchPages[metadata](ctx, c, filesPath(prefix), "items")
+		below, err := fetchAllPages[metadata](ctx, c, filesPath(prefix), "items")
 		if err != nil {
 			return all, err
 		}
 		all = append(all, below...)
-		for folder := range foldersOf(prefix) {
+		for folder := range parentFolders(prefix) {
 			folders[folder] = true
 		}
 	}
@@ -126,7 +126,7 @@ func (l *localFiles) listRelated(ctx context.Context, c *client.Client) (all []m
 
 // commonFolder returns the innermost folder that contains all names, or "".
 func commonFolder(names []string) string {
-	for folder := range foldersOf(names[0]) {
+	for folder := range parentFolders(names[0]) {
 		if !slices.ContainsFunc(names, func(name string) bool { return !strings.HasPrefix(name, folder+"/") }) {
 			return folder
 		}

@@ -48,52 +48,52 @@ type clientOptions struct {
 	secret, secretFile         string // the cluster secret
 }
 
-// bindNodes adds the options that every command needs to reach a cluster: --url, --ca-file and --timeout.
-func bindNodes(cmd *cobra.Command) *clientOptions {
+// addConnectionFlags adds the options that every command needs to reach a cluster: --url, --ca-file and --timeout.
+func addConnectionFlags(cmd *cobra.Command) *clientOptions {
 	o := &clientOptions{cmd: cmd}
 	f := cmd.Flags()
 	f.StringSliceVar(&o.urls, "url", []string{"http://" + defaultHTTP}, "node URLs; if one is unreachable, the next is tried")
 	f.StringVar(&o.caFile, "ca-file", "", "additional certificate (PEM) to trust: a node's, or that of the CA that signed it")
-	option.TimeVar(f, &o.timeout, "timeout", time.Minute, "how long to keep retrying")
+	option.DurationVar(f, &o.timeout, "timeout", time.Minute, "how long to keep retrying")
 	cmd.Annotations = map[string]string{annotationLogin: "yes"}
 	return o
 }
 
-// bindKey adds the options for an API key.
-func (o *clientOptions) bindKey() {
+// addKeyFlags adds the options for an API key.
+func (o *clientOptions) addKeyFlags() {
 	f := o.cmd.Flags()
 	f.StringVar(&o.key, "key", "", "API key; other users of this machine can see command lines, so prefer a file, RINGBIN_KEY or \"ringbin login\"")
 	f.StringVar(&o.keyFile, "key-file", "", "file with the API key")
 }
 
-// bindPasteKey adds the options for a key of Paste69's API.
-func (o *clientOptions) bindPasteKey() {
+// addPasteKeyFlags adds the options for a key of Paste69's API.
+func (o *clientOptions) addPasteKeyFlags() {
 	f := o.cmd.Flags()
-	addSecretVar(f, &o.pasteKey, "paste-key", "paste-key-file", "API key for pastes")
+	addSecretOption(f, &o.pasteKey, "paste-key", "paste-key-file", "API key for pastes")
 	f.StringVar(&o.pasteKeyFile, "paste-key-file", "", "file with an API key for pastes; RINGBIN_PASTE_KEY can hold the key itself")
 }
 
-// bindClient adds the options of commands that use an API key.
-func bindClient(cmd *cobra.Command) *clientOptions {
-	o := bindNodes(cmd)
-	o.bindKey()
+// addClientFlags adds the options of commands that use an API key.
+func addClientFlags(cmd *cobra.Command) *clientOptions {
+	o := addConnectionFlags(cmd)
+	o.addKeyFlags()
 	return o
 }
 
-// bindOperator adds the options of operator commands.
-func bindOperator(cmd *cobra.Command) *clientOptions {
-	o := bindNodes(cmd)
+// addOperatorFlags adds the options of operator commands.
+func addOperatorFlags(cmd *cobra.Command) *clientOptions {
+	o := addConnectionFlags(cmd)
 	f := cmd.Flags()
 	f.StringVar(&o.adminToken, "admin-token", "", "the admin token")
 	f.StringVar(&o.adminTokenFile, "admin-token-file", "", "file with the admin token")
-	addSecretVar(f, &o.secret, "cluster-secret", "cluster-secret-file", "the cluster secret")
+	addSecretOption(f, &o.secret, "cluster-secret", "cluster-secret-file", "the cluster secret")
 	f.StringVar(&o.secretFile, "cluster-secret-file", "", "file with the cluster secret, from which the admin token is derived; RINGBIN_CLUSTER_SECRET can hold the secret itself")
 	return o
 }
 
-// run sets the command's RunE to a function that calls connect to get a client, and then calls action
-// with that client. Callers pass the method o.account or o.operator as connect.
-func (o *clientOptions) run(connect func() (*client.Client, error), action func(cmd *cobra.Command, c *client.Client, args []string) error) {
+// setAction sets the command's RunE to a function that calls connect to get a client, and then calls action
+// with that client. Callers pass the method o.accountClient or o.operatorClient as connect.
+func (o *clientOptions) setAction(connect func() (*client.Client, error), action func(cmd *cobra.Command, c *client.Client, args []string) error) {
 	o.cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		c, err := connect()
 		if err != nil {
@@ -104,7 +104,7 @@ func (o *clientOptions) run(connect func() (*client.Client, error), action func(
 }
 
 // client returns a client with the API key, if there is one.
-func (o *clientOptions) client() (*client.Client, error) { return o.clientOf(o.urls) }
+func (o *clientOptions) client() (*client.Client, error) { return o.clientForURLs(o.urls) }
 
 // progress returns the command's progress display. The client prints its notices above the progress bars.
 func (o *clientOptions) progress() *progress {
@@ -114,15 +114,15 @@ func (o *clientOptions) progress() *progress {
 	return o.bars
 }
 
-// clientOf returns a client for the given URLs instead of those of --url, with the API key if there is one.
-func (o *clientOptions) clientOf(urls []string) (*client.Client, error) {
+// clientForURLs returns a client for the given URLs instead of those of --url, with the API key if there is one.
+func (o *clientOptions) clientForURLs(urls []string) (*client.Client, error) {
 	key, err := o.apiKey()
 	if err != nil {
 		return nil, err
 	}
 	c, err := client.New(urls, key, o.timeout)
 	if err != nil {
-		return nil, exitcode.With(exitcode.Usage, err)
+		return nil, exitcode.Attach(exitcode.Usage, err)
 	}
 	if o.caFile != "" {
 		pem, err := os.ReadFile(o.caFile)
@@ -134,12 +134,12 @@ func (o *clientOptions) clientOf(urls []string) (*client.Client, error) {
 		}
 	}
 	p := o.progress()
-	if !isSet(o.cmd, "quiet") {
+	if !isFlagTrue(o.cmd, "quiet") {
 		c.Waiting = func(last error, left time.Duration) {
-			o.once.Do(func() { p.printAbove(func() { tellWaiting(o.cmd.ErrOrStderr(), urls, last, left) }) })
+			o.once.Do(func() { p.printAbove(func() { printRetryReason(o.cmd.ErrOrStderr(), urls, last, left) }) })
 		}
 	}
-	if isSet(o.cmd, "verbose") {
+	if isFlagTrue(o.cmd, "verbose") {
 		c.Tried = func(method, at, outcome string, took time.Duration) {
 			p.printAbove(func() { warn(o.cmd, "%s %s: %s after %s", method, at, outcome, took.Round(time.Millisecond)) })
 		}
@@ -147,21 +147,21 @@ func (o *clientOptions) clientOf(urls []string) (*client.Client, error) {
 	return c, nil
 }
 
-// tellWaiting prints why a command keeps retrying, and what the user can do.
-func tellWaiting(w io.Writer, urls []string, last error, left time.Duration) {
+// printRetryReason prints why a command keeps retrying, and what the user can do.
+func printRetryReason(w io.Writer, urls []string, last error, left time.Duration) {
 	if e, ok := errors.AsType[*client.Error](last); ok {
-		_, _ = fmt.Fprintf(w, "ringbin: %s responded: %s. Trying for another %s\n", e.Node, oneLine(e), quantity.TimeText(left))
+		_, _ = fmt.Fprintf(w, "ringbin: %s responded: %s. Trying for another %s\n", e.Node, errorLine(e), quantity.TimeText(left))
 		return
 	}
 	_, _ = fmt.Fprintf(w, "ringbin: no node is reachable at %s (%s). Trying for another %s. Start a node with \"ringbin serve --data-dir DIR\", or give the address of a running one with --url\n",
-		strings.Join(urls, ", "), innermost(last), quantity.TimeText(left))
+		strings.Join(urls, ", "), rootCauseMessage(last), quantity.TimeText(left))
 }
 
-var errNoKey = exitcode.With(exitcode.Denied,
+var errNoKey = exitcode.Attach(exitcode.Denied,
 	errors.New(`key: required. Store one with "ringbin login", or give --key-file. The operator makes one with "ringbin key create --account ACCOUNT --name NAME"`))
 
-// account returns a client with an API key. It returns errNoKey if there is none.
-func (o *clientOptions) account() (*client.Client, error) {
+// accountClient returns a client with an API key. It returns errNoKey if there is none.
+func (o *clientOptions) accountClient() (*client.Client, error) {
 	c, err := o.client()
 	if err == nil && c.Key == "" {
 		err = errNoKey
@@ -170,16 +170,16 @@ func (o *clientOptions) account() (*client.Client, error) {
 }
 
 // apiKey returns the API key, or "".
-func (o *clientOptions) apiKey() (string, error) { return secretOr(o.key, "key-file", o.keyFile) }
+func (o *clientOptions) apiKey() (string, error) { return secretOrFile(o.key, "key-file", o.keyFile) }
 
-// keyForPastes returns the key of Paste69's API, or "".
-func (o *clientOptions) keyForPastes() (string, error) {
-	return secretOr(o.pasteKey, "paste-key-file", o.pasteKeyFile)
+// pasteAPIKey returns the key of Paste69's API, or "".
+func (o *clientOptions) pasteAPIKey() (string, error) {
+	return secretOrFile(o.pasteKey, "paste-key-file", o.pasteKeyFile)
 }
 
-// secretOr returns the argument `secret` if it is not empty, otherwise the trimmed content of the
+// secretOrFile returns the argument `secret` if it is not empty, otherwise the trimmed content of the
 // file. The argument `flag` is the flag that named the file, for error messages.
-func secretOr(secret, flag, file string) (string, error) {
+func secretOrFile(secret, flag, file string) (string, error) {
 	if secret != "" || file == "" {
 		return secret, nil
 	}
@@ -193,8 +193,8 @@ func secretOr(secret, flag, file string) (string, error) {
 	return secret, nil
 }
 
-// operator returns a client with the operator's token.
-func (o *clientOptions) operator() (*client.Client, error) {
+// operatorClient returns a client with the operator's token.
+func (o *clientOptions) operatorClient() (*client.Client, error) {
 	token, err := o.operatorToken()
 	if err != nil {
 		return nil, err
@@ -207,11 +207,11 @@ func (o *clientOptions) operator() (*client.Client, error) {
 	return c, nil
 }
 
-var errNoSecret = exitcode.With(exitcode.Denied,
+var errNoSecret = exitcode.Attach(exitcode.Denied,
 	errors.New("admin-token or cluster-secret-file: one is required. Give --cluster-secret-file FILE with the file that the nodes use; a node that was started without one has DATA-DIR/cluster.secret"))
 
 func (o *clientOptions) operatorToken() (string, error) {
-	token, err := secretOr(o.adminToken, "admin-token-file", o.adminTokenFile)
+	token, err := secretOrFile(o.adminToken, "admin-token-file", o.adminTokenFile)
 	switch {
 	case err != nil || token != "":
 		return token, err
@@ -236,14 +236,14 @@ func (o *clientOptions) loadTrust() (*cluster.Trust, error) {
 	}
 	t, err := cluster.ParseTrust(secret)
 	if err != nil {
-		return nil, exitcode.With(exitcode.Usage, err)
+		return nil, exitcode.Attach(exitcode.Usage, err)
 	}
 	return t, nil
 }
 
-// withOtherSecret explains an HTTP 401. If the rejected token was derived from a cluster secret, it
+// explainSecretMismatch explains an HTTP 401. If the rejected token was derived from a cluster secret, it
 // returns an error that says that the secret is wrong. It returns other errors unchanged.
-func withOtherSecret(cmd *cobra.Command, err error) error {
+func explainSecretMismatch(cmd *cobra.Command, err error) error {
 	value := func(flag string) string {
 		s, _ := cmd.Flags().GetString(flag) // "" for a command without the option
 		return s
@@ -256,13 +256,13 @@ func withOtherSecret(cmd *cobra.Command, err error) error {
 	if !responded || e.Status != http.StatusUnauthorized || !strings.HasPrefix(e.Path, "/api/admin/") || source == "" || value("admin-token")+value("admin-token-file") != "" {
 		return err
 	}
-	return exitcode.With(exitcode.Denied, fmt.Errorf("the secret in %s is not that of the cluster at %s (401): "+
+	return exitcode.Attach(exitcode.Denied, fmt.Errorf("the secret in %s is not that of the cluster at %s (401): "+
 		"give --cluster-secret-file with the file that its nodes use, or --url of the cluster that has this secret", source, e.Node))
 }
 
-// withNextStep adds the cause and the next step to an error about TLS, the wrong port or the
+// withAdvice adds the cause and the next step to an error about TLS, the wrong port or the
 // balance. It returns other errors unchanged.
-func withNextStep(err error) error {
+func withAdvice(err error) error {
 	var at string // the URL of the node without the path
 	if e, ok := errors.AsType[*url.Error](err); ok {
 		if u, parseErr := url.Parse(e.URL); parseErr == nil {
@@ -292,7 +292,7 @@ func withNextStep(err error) error {
 			}
 			next = ". Give a URL with a name of the certificate, such as --url https://" + name
 		}
-		return exitcode.With(exitcode.Denied, fmt.Errorf("%s: %w%s", at, distrusted, next))
+		return exitcode.Attach(exitcode.Denied, fmt.Errorf("%s: %w%s", at, distrusted, next))
 	}
 	return err
 }

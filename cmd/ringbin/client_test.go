@@ -24,7 +24,7 @@ func TestTellWaiting(t *testing.T) {
 		{errors.New("refused"), `ringbin: no node is reachable at http://a, http://b (refused). Trying for another 58s. Start a node with "ringbin serve --data-dir DIR", or give the address of a running one with --url` + "\n"},
 	} {
 		var out strings.Builder
-		if tellWaiting(&out, []string{"http://a", "http://b"}, c.last, 58*time.Second); out.String() != c.want {
+		if printRetryReason(&out, []string{"http://a", "http://b"}, c.last, 58*time.Second); out.String() != c.want {
 			t.Errorf("got %q, want %q", out.String(), c.want)
 		}
 	}

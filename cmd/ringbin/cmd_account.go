@@ -20,7 +20,7 @@ import (
 
 func adminCommand() *cobra.Command {
 	token := tokenCommand("Print the admin token", (*cluster.Trust).AdminToken)
-	return group("admin", "Print the admin token, and handle abuse reports and takedowns", token, adminRemove(), adminReports())
+	return groupCommand("admin", "Print the admin token, and handle abuse reports and takedowns", token, adminRemoveCommand(), adminReportsCommand())
 }
 
 // tokenCommand returns a command that prints a token. The function `of` derives it from the cluster secret.
@@ -37,10 +37,10 @@ func tokenCommand(short string, of func(*cluster.Trust) string) *cobra.Command {
 				return err
 			}
 			t := of(trust)
-			return show(cmd, map[string]string{"token": t}, func(w io.Writer) { _, _ = fmt.Fprintln(w, t) })
+			return printResult(cmd, map[string]string{"token": t}, func(w io.Writer) { _, _ = fmt.Fprintln(w, t) })
 		},
 	}
-	addSecretVar(cmd.Flags(), &o.secret, "cluster-secret", "cluster-secret-file", "the cluster secret")
+	addSecretOption(cmd.Flags(), &o.secret, "cluster-secret", "cluster-secret-file", "the cluster secret")
 	cmd.Flags().StringVar(&o.secretFile, "cluster-secret-file", "", "file with the cluster secret (required)")
 	return cmd
 }
@@ -57,26 +57,26 @@ type account struct {
 	Created      time.Time `json:"created"`
 }
 
-func dollars(cents int64) string { return fmt.Sprintf("$%d.%02d", cents/100, cents%100) }
+func formatDollars(cents int64) string { return fmt.Sprintf("$%d.%02d", cents/100, cents%100) }
 
 func accountCommand() *cobra.Command {
-	return group("account", "Manage, export and import accounts", accountCreate(), accountList(), accountDeposit(), accountDisable(), accountRole(),
-		accountQuota(), accountExport(), accountFetch(), accountImport())
+	return groupCommand("account", "Manage, export and import accounts", accountCreateCommand(), accountListCommand(), accountDepositCommand(), accountDisableCommand(), accountRoleCommand(),
+		accountQuotaCommand(), accountExportCommand(), accountFetchCommand(), accountImportCommand())
 }
 
-func accountCreate() *cobra.Command {
+func accountCreateCommand() *cobra.Command {
 	var in struct {
 		Email        string `json:"email"`
 		Name         string `json:"name"`
 		BalanceCents int64  `json:"balance_cents,omitempty"`
 	}
 	cmd := &cobra.Command{Use: "create", Short: "Create an account", Args: cobra.NoArgs}
-	o := bindOperator(cmd)
+	o := addOperatorFlags(cmd)
 	cmd.Flags().StringVar(&in.Email, "email", "", "email address that identifies the account (required); it does not have to exist")
 	cmd.Flags().StringVar(&in.Name, "name", "", "display name; default: the part of the email address before the @")
 	ignoreEnvironment(cmd.Flags(), "name")
 	cmd.Flags().Int64Var(&in.BalanceCents, "balance-cents", 0, "opening balance")
-	o.run(o.operator, func(cmd *cobra.Command, c *client.Client, _ []string) error {
+	o.setAction(o.operatorClient, func(cmd *cobra.Command, c *client.Client, _ []string) error {
 		if in.Email == "" {
 			return exitcode.Usagef("email: required. It identifies the account and need not exist, for example: --email backup@example.com")
 		}
@@ -88,36 +88,36 @@ func accountCreate() *cobra.Command {
 	return cmd
 }
 
-func accountList() *cobra.Command {
+func accountListCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "list", Short: "List accounts", Args: cobra.NoArgs}
-	o := bindOperator(cmd)
-	o.run(o.operator, func(cmd *cobra.Command, c *client.Client, _ []string) error {
-		all, err := fetchPages[account](cmd.Context(), c, "/api/admin/accounts", "accounts")
+	o := addOperatorFlags(cmd)
+	o.setAction(o.operatorClient, func(cmd *cobra.Command, c *client.Client, _ []string) error {
+		all, err := fetchAllPages[account](cmd.Context(), c, "/api/admin/accounts", "accounts")
 		if err != nil {
 			return err
 		}
-		return showTable(cmd, all, "ID\tEMAIL\tNAME\tBALANCE\tROLE\tSTATE", func(a account) []any {
+		return printList(cmd, all, "ID\tEMAIL\tNAME\tBALANCE\tROLE\tSTATE", func(a account) []any {
 			state := "active"
 			if a.Disabled {
 				state = "disabled"
 			}
-			return []any{a.ID, a.Email, a.Name, dollars(a.BalanceCents), a.Role, state}
+			return []any{a.ID, a.Email, a.Name, formatDollars(a.BalanceCents), a.Role, state}
 		})
 	})
 	return cmd
 }
 
-func accountDeposit() *cobra.Command {
+func accountDepositCommand() *cobra.Command {
 	var in struct {
 		AmountCents int64  `json:"amount_cents"`
 		Reference   string `json:"reference"`
 	}
 	cmd := &cobra.Command{Use: "deposit ACCOUNT", Short: "Credit an account, once per payment reference", Args: cobra.ExactArgs(1)}
-	o := bindOperator(cmd)
-	cmd.ValidArgsFunction = o.complete(o.operator, false, accountNames)
+	o := addOperatorFlags(cmd)
+	cmd.ValidArgsFunction = o.remoteCompletion(o.operatorClient, false, completeAccountNames)
 	cmd.Flags().Int64Var(&in.AmountCents, "amount-cents", 0, "cents to credit (required)")
 	cmd.Flags().StringVar(&in.Reference, "reference", "", "unique id of the payment; each can be used only once (required)")
-	o.run(o.operator, func(cmd *cobra.Command, c *client.Client, args []string) error {
+	o.setAction(o.operatorClient, func(cmd *cobra.Command, c *client.Client, args []string) error {
 		type deposit struct {
 			ID           string    `json:"id"`
 			AccountID    string    `json:"account_id"`
@@ -131,48 +131,48 @@ func accountDeposit() *cobra.Command {
 			if c.Replayed() {
 				credited = "was credited before:"
 			}
-			_, _ = fmt.Fprintf(w, "%s %s %s; balance %s\n", d.ID, credited, dollars(d.AmountCents), dollars(d.BalanceAfter))
+			_, _ = fmt.Fprintf(w, "%s %s %s; balance %s\n", d.ID, credited, formatDollars(d.AmountCents), formatDollars(d.BalanceAfter))
 		})
 	})
 	return cmd
 }
 
-func accountDisable() *cobra.Command {
+func accountDisableCommand() *cobra.Command {
 	var enable bool
 	cmd := &cobra.Command{Use: "disable ACCOUNT", Short: "Disable an account's keys immediately", Args: cobra.ExactArgs(1)}
-	o := bindOperator(cmd)
-	cmd.ValidArgsFunction = o.complete(o.operator, false, accountNames)
+	o := addOperatorFlags(cmd)
+	cmd.ValidArgsFunction = o.remoteCompletion(o.operatorClient, false, completeAccountNames)
 	cmd.Flags().BoolVar(&enable, "undo", false, "enable the account again")
-	o.run(o.operator, func(cmd *cobra.Command, c *client.Client, args []string) error {
+	o.setAction(o.operatorClient, func(cmd *cobra.Command, c *client.Client, args []string) error {
 		var a account
 		in := map[string]bool{"disabled": !enable}
 		if err := c.Call(cmd.Context(), http.MethodPatch, "/api/admin/accounts/"+url.PathEscape(args[0]), in, &a); err != nil {
 			return err
 		}
-		return show(cmd, a, func(w io.Writer) { _, _ = fmt.Fprintf(w, "%s disabled: %t\n", a.ID, a.Disabled) })
+		return printResult(cmd, a, func(w io.Writer) { _, _ = fmt.Fprintf(w, "%s disabled: %t\n", a.ID, a.Disabled) })
 	})
 	return cmd
 }
 
-func accountRole() *cobra.Command {
+func accountRoleCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "role ACCOUNT admin|user", Short: "Set whether an account can administer PasteWizard's pages and tokens", Args: cobra.ExactArgs(2),
 	}
-	o := bindOperator(cmd)
-	ids := o.complete(o.operator, false, accountNames)
+	o := addOperatorFlags(cmd)
+	ids := o.remoteCompletion(o.operatorClient, false, completeAccountNames)
 	cmd.ValidArgsFunction = func(cmd *cobra.Command, args []string, typed string) ([]cobra.Completion, cobra.ShellCompDirective) {
 		if len(args) == 1 {
 			return []cobra.Completion{"admin", "user"}, cobra.ShellCompDirectiveNoFileComp
 		}
 		return ids(cmd, args, typed)
 	}
-	o.run(o.operator, func(cmd *cobra.Command, c *client.Client, args []string) error {
+	o.setAction(o.operatorClient, func(cmd *cobra.Command, c *client.Client, args []string) error {
 		var a account
 		in := map[string]string{"role": args[1]}
 		if err := c.Call(cmd.Context(), http.MethodPatch, "/api/admin/accounts/"+url.PathEscape(args[0]), in, &a); err != nil {
 			return err
 		}
-		return show(cmd, a, func(w io.Writer) { _, _ = fmt.Fprintf(w, "%s role: %s\n", a.ID, a.Role) })
+		return printResult(cmd, a, func(w io.Writer) { _, _ = fmt.Fprintf(w, "%s role: %s\n", a.ID, a.Role) })
 	})
 	return cmd
 }
@@ -189,15 +189,15 @@ type apiKey struct {
 }
 
 func keyCommand() *cobra.Command {
-	return group("key", "API keys", keyCreate(), keyList(), keyRevoke())
+	return groupCommand("key", "API keys", keyCreateCommand(), keyListCommand(), keyRevokeCommand())
 }
 
-// secretGood is the recommended minimum length of an S3 secret, in characters. keyCreate warns of shorter ones.
+// secretGood is the recommended minimum length of an S3 secret, in characters. keyCreateCommand warns of shorter ones.
 const secretGood = 20
 
-// keyCreate returns the command that creates an API key. The request needs another key
+// keyCreateCommand returns the command that creates an API key. The request needs another key
 // of the same account, or the operator's token.
-func keyCreate() *cobra.Command {
+func keyCreateCommand() *cobra.Command {
 	var in struct {
 		Name   string   `json:"name"`
 		Days   *int     `json:"expiresInDays,omitempty"`
@@ -213,7 +213,7 @@ func keyCreate() *cobra.Command {
 	var days int
 	var rate int64
 	cmd := &cobra.Command{Use: "create", Short: "Create a key and print it once; for S3, print its id and secret", Args: cobra.NoArgs}
-	o := bindEither(cmd)
+	o := addKeyAndTokenFlags(cmd)
 	f := cmd.Flags()
 	f.StringVar(&accountID, "account", "", "account id; requires the admin token")
 	f.StringVar(&in.Name, "name", "", "name (required for hashbin, paste69 and s3)")
@@ -229,14 +229,14 @@ func keyCreate() *cobra.Command {
 		path := "/api/auth/apikeys"
 		c, err := o.client()
 		if err == nil {
-			in.Secret, err = secretOr("", "secret-file", secretFile)
+			in.Secret, err = secretOrFile("", "secret-file", secretFile)
 		}
 		switch {
 		case err != nil:
 			return err
 		case accountID != "": // --account takes precedence, even if RINGBIN_KEY is set
 			path = "/api/admin/accounts/" + url.PathEscape(accountID) + "/apikeys"
-			c, err = o.operator()
+			c, err = o.operatorClient()
 		case c.Key == "":
 			return exitcode.Usagef("account: required with the admin token")
 		case in.API != "hashbin" || in.Scopes != nil || cmd.Flags().Changed("rate-limit") || in.AccessKey != "" || in.Secret != "" || in.Buckets != nil:
@@ -262,7 +262,7 @@ func keyCreate() *cobra.Command {
 		} else if err != nil {
 			return err
 		}
-		return show(cmd, k, func(w io.Writer) {
+		return printResult(cmd, k, func(w io.Writer) {
 			if in.API == meta.APIS3 { // clients need the id as well
 				_, _ = fmt.Fprint(w, k.ID, " ")
 			}
@@ -274,8 +274,8 @@ func keyCreate() *cobra.Command {
 
 func balanceCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "balance", Short: "Print the account's balance", Args: cobra.NoArgs}
-	o := bindClient(cmd)
-	o.run(o.account, func(cmd *cobra.Command, c *client.Client, _ []string) error {
+	o := addClientFlags(cmd)
+	o.setAction(o.accountClient, func(cmd *cobra.Command, c *client.Client, _ []string) error {
 		type balance struct {
 			Cents     int64  `json:"balance_cents"`
 			Formatted string `json:"balance_formatted"`

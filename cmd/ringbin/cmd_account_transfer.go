@@ -30,9 +30,9 @@ const (
 // leftOutShown is the maximum number of skipped items that the text form of a report lists.
 const leftOutShown = 20
 
-// bindTransfer adds the options that the account commands export, fetch and import share. It returns a
+// addTransferFlags adds the options that the account commands export, fetch and import share. It returns a
 // function that builds their transfer.Options, with progress going to standard error.
-func bindTransfer(cmd *cobra.Command, perMinute uint32) func(dir string, c *client.Client) transfer.Options {
+func addTransferFlags(cmd *cobra.Command, perMinute uint32) func(dir string, c *client.Client) transfer.Options {
 	cmd.Flags().Uint32Var(&perMinute, "per-minute", perMinute, "maximum requests per minute, including retries; 0: unlimited")
 	return func(dir string, c *client.Client) transfer.Options {
 		return transfer.Options{Dir: dir, Client: c, PerMinute: int(perMinute), Progress: func(items int) {
@@ -41,13 +41,13 @@ func bindTransfer(cmd *cobra.Command, perMinute uint32) func(dir string, c *clie
 	}
 }
 
-// printTransfer prints the report of an export, fetch or import that ended with err. It also returns an
+// printTransferResult prints the report of an export, fetch or import that ended with err. It also returns an
 // error if items were skipped, so that a script does not go on to delete the source.
-func printTransfer(cmd *cobra.Command, r transfer.Report, err error) error {
+func printTransferResult(cmd *cobra.Command, r transfer.Report, err error) error {
 	if err != nil && len(r.Kinds)+len(r.Remarks) == 0 {
 		return err
 	}
-	printed := printReport(cmd, r)
+	printed := printTransferReport(cmd, r)
 	switch {
 	case err != nil && len(r.Kinds) > 0:
 		return fmt.Errorf("%w. Run the same command again to resume", err)
@@ -57,41 +57,41 @@ func printTransfer(cmd *cobra.Command, r transfer.Report, err error) error {
 	return cmp.Or(err, printed)
 }
 
-func printReport(cmd *cobra.Command, r transfer.Report) error {
-	return show(cmd, r, func(w io.Writer) {
+func printTransferReport(cmd *cobra.Command, r transfer.Report) error {
+	return printResult(cmd, r, func(w io.Writer) {
 		if len(r.Kinds) > 0 {
 			printTable(w, "KIND\tCOPIED\tUNCHANGED\tLEFT OUT", r.Kinds, func(c transfer.Count) []any { return []any{c.Kind, c.Copied, c.Unchanged, c.LeftOut} })
 		}
 		for _, l := range r.LeftOut[:min(len(r.LeftOut), leftOutShown)] {
-			_, _ = fmt.Fprintln(w, printable(fmt.Sprintf("left out: %s %s: %s", l.Kind, l.ID, l.Reason)))
+			_, _ = fmt.Fprintln(w, sanitizeForTerminal(fmt.Sprintf("left out: %s %s: %s", l.Kind, l.ID, l.Reason)))
 		}
 		if more := len(r.LeftOut) - leftOutShown; more > 0 {
 			_, _ = fmt.Fprintf(w, "and %d more, which --output json lists\n", more)
 		}
 		for _, remark := range r.Remarks {
-			_, _ = fmt.Fprintln(w, printable(remark))
+			_, _ = fmt.Fprintln(w, sanitizeForTerminal(remark))
 		}
 		if r.CostCents > 0 {
-			_, _ = fmt.Fprintln(w, "the files cost", dollars(r.CostCents))
+			_, _ = fmt.Fprintln(w, "the files cost", formatDollars(r.CostCents))
 		}
 	})
 }
 
-func accountExport() *cobra.Command {
+func accountExportCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "export DIR", Short: "Export everything in the key's account to a directory", Args: cobra.ExactArgs(1),
 		Long: "Write the account's files, pastes, short links, notes, bins, buckets and ledger into DIR, as ordinary files and JSON. " +
 			"A second run downloads only what is new. The exit status is 1 if something was left out.",
 	}
-	o, options := bindClient(cmd), bindTransfer(cmd, 0)
-	o.run(o.account, func(cmd *cobra.Command, c *client.Client, args []string) error {
+	o, options := addClientFlags(cmd), addTransferFlags(cmd, 0)
+	o.setAction(o.accountClient, func(cmd *cobra.Command, c *client.Client, args []string) error {
 		report, err := transfer.Export(cmd.Context(), options(args[0], c))
-		return printTransfer(cmd, report, err)
+		return printTransferResult(cmd, report, err)
 	})
 	return cmd
 }
 
-func accountImport() *cobra.Command {
+func accountImportCommand() *cobra.Command {
 	var in transfer.ImportOptions
 	cmd := &cobra.Command{
 		Use: "import DIR", Short: "Import an exported or fetched directory into the key's account", Args: cobra.ExactArgs(1),
@@ -99,56 +99,56 @@ func accountImport() *cobra.Command {
 			"which requires the admin token in addition to the key. Files are paid for from the account's balance. Nothing is stored " +
 			"if the quota or the balance is too small. The exit status is 1 if something was left out.",
 	}
-	o, options := bindEither(cmd), bindTransfer(cmd, 0)
+	o, options := addKeyAndTokenFlags(cmd), addTransferFlags(cmd, 0)
 	cmd.Flags().BoolVar(&in.DryRun, "dry-run", false, "only check the files, the quota and the balance, and print what the import would add and cost")
 	cmd.Flags().BoolVar(&in.AcceptEdits, "accept-edits", false, "import files that were edited after the export, instead of leaving them out as damaged")
 	ignoreEnvironment(cmd.Flags(), "dry-run")
 	ignoreEnvironment(cmd.Flags(), "accept-edits")
-	o.run(o.account, func(cmd *cobra.Command, c *client.Client, args []string) (err error) {
+	o.setAction(o.accountClient, func(cmd *cobra.Command, c *client.Client, args []string) (err error) {
 		if in.OperatorToken, err = o.operatorToken(); err != nil && !errors.Is(err, errNoSecret) {
 			return err
 		}
 		in.Options = options(args[0], c)
 		report, err := transfer.Import(cmd.Context(), in)
 		if in.DryRun && len(report.LeftOut) > 0 {
-			return cmp.Or(printReport(cmd, report), err, fmt.Errorf("items that the import would leave out: %d", len(report.LeftOut)))
+			return cmp.Or(printTransferReport(cmd, report), err, fmt.Errorf("items that the import would leave out: %d", len(report.LeftOut)))
 		}
-		return printTransfer(cmd, report, err)
+		return printTransferResult(cmd, report, err)
 	})
 	return cmd
 }
 
-func accountFetch() *cobra.Command {
+func accountFetchCommand() *cobra.Command {
 	var from, key, keyFile, idsFile string
 	cmd := &cobra.Command{
 		Use: "fetch jsonbin|paste69|pastewizard DIR", Short: "Download an account from a hosted service to a directory", Args: cobra.ExactArgs(2),
 		Long: `Read an account through the public API of a service, and write it into DIR for "ringbin account import". ` +
 			"An interrupted run resumes where it stopped. The exit status is 1 if something was left out.",
 	}
-	// Do not call bindClient here. It would load the URLs and keys of the user's own cluster, and those
+	// Do not call addClientFlags here. It would load the URLs and keys of the user's own cluster, and those
 	// keys must not be sent to a third-party service.
-	o, options, f := &clientOptions{cmd: cmd}, bindTransfer(cmd, fetchPerMinute), cmd.Flags()
+	o, options, f := &clientOptions{cmd: cmd}, addTransferFlags(cmd, fetchPerMinute), cmd.Flags()
 	f.StringVar(&from, "from", "", "URL of the service (required)")
-	addSecretVar(f, &key, "from-key", "from-key-file", "the account's key at the service")
+	addSecretOption(f, &key, "from-key", "from-key-file", "the account's key at the service")
 	f.StringVar(&keyFile, "from-key-file", "", "file with the account's key at the service, for jsonbin the master key; RINGBIN_FROM_KEY can hold the key itself")
 	f.StringVar(&idsFile, "ids", "", "file with a link or id on each line: the pastes of pastewizard (required), the XL bins of jsonbin, or pastes of paste69 that its API does not list")
 	f.StringVar(&o.caFile, "ca-file", "", "additional certificate (PEM) to trust")
-	option.TimeVar(f, &o.timeout, "timeout", fetchTimeout, "how long to keep retrying each request")
+	option.DurationVar(f, &o.timeout, "timeout", fetchTimeout, "how long to keep retrying each request")
 	ignoreEnvironment(f, "from")
 	ignoreEnvironment(f, "ids")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		base, err := sourceURL(from)
+		base, err := parseServiceURL(from)
 		if err != nil {
 			return err
 		}
-		ids, err := readIDs(idsFile)
+		ids, err := readIDFile(idsFile)
 		if err != nil {
 			return err
 		}
 		o.urls = []string{base}
 		c, err := o.client()
 		if err == nil {
-			c.Key, err = secretOr(key, "from-key-file", keyFile)
+			c.Key, err = secretOrFile(key, "from-key-file", keyFile)
 		}
 		if err != nil {
 			return err
@@ -158,17 +158,17 @@ func accountFetch() *cobra.Command {
 		}
 		c.Waiting = func(last error, left time.Duration) {
 			o.once.Do(func() {
-				_, _ = fmt.Fprintf(cmd.ErrOrStderr(), "waiting for %s: %s. Trying for another %s\n", base, printable(last.Error()), quantity.TimeText(left))
+				_, _ = fmt.Fprintf(cmd.ErrOrStderr(), "waiting for %s: %s. Trying for another %s\n", base, sanitizeForTerminal(last.Error()), quantity.TimeText(left))
 			})
 		}
 		report, err := transfer.Fetch(cmd.Context(), options(args[1], c), args[0], ids)
-		return printTransfer(cmd, report, err)
+		return printTransferResult(cmd, report, err)
 	}
 	return cmd
 }
 
-// sourceURL returns the base URL of a service. It strips the API path (/v3, /api/v1), which users often include.
-func sourceURL(text string) (string, error) {
+// parseServiceURL returns the base URL of a service. It strips the API path (/v3, /api/v1), which users often include.
+func parseServiceURL(text string) (string, error) {
 	u, err := url.Parse(text)
 	if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" || u.User != nil || u.RawQuery+u.Fragment != "" {
 		return "", exitcode.Usagef("from: required: the URL of the service, such as https://paste.example, without a key in it")
@@ -176,8 +176,8 @@ func sourceURL(text string) (string, error) {
 	return strings.TrimSuffix(strings.TrimSuffix(strings.TrimRight(text, "/"), "/v3"), "/api/v1"), nil
 }
 
-// readIDs parses the file that the --ids flag names. It returns nil if file is "".
-func readIDs(file string) (ids []string, err error) {
+// readIDFile parses the file that the --ids flag names. It returns nil if file is "".
+func readIDFile(file string) (ids []string, err error) {
 	if file == "" {
 		return nil, nil
 	}
@@ -191,7 +191,7 @@ func readIDs(file string) (ids []string, err error) {
 	return ids, nil
 }
 
-func accountQuota() *cobra.Command {
+func accountQuotaCommand() *cobra.Command {
 	var more transfer.Load
 	var own int64
 	cmd := &cobra.Command{
@@ -199,8 +199,8 @@ func accountQuota() *cobra.Command {
 		Long: "Show the quotas of the key's account. With --bytes or --items, exit with status 5 if that many objects, pastes or bins do " +
 			"not fit. The operator names an ACCOUNT and gives it a quota of its own with --set.",
 	}
-	o, f := bindEither(cmd), cmd.Flags()
-	cmd.ValidArgsFunction = o.complete(o.operator, false, accountNames)
+	o, f := addKeyAndTokenFlags(cmd), cmd.Flags()
+	cmd.ValidArgsFunction = o.remoteCompletion(o.operatorClient, false, completeAccountNames)
 	option.SizeVar(f, &more.Bytes, "bytes", 0, "size of a migration, to check whether it fits")
 	f.Int64Var(&more.Items, "items", 0, "number of objects, pastes and bins in a migration, to check whether they fit")
 	option.SizeVar(f, &own, "set", 0, "quota for ACCOUNT that overrides the cluster settings; 0: use the settings again")
@@ -214,7 +214,7 @@ func accountQuota() *cobra.Command {
 		if len(args) == 1 {
 			return setQuota(cmd, o, args[0], own)
 		}
-		c, err := o.account()
+		c, err := o.accountClient()
 		if err != nil {
 			return err
 		}
@@ -222,7 +222,7 @@ func accountQuota() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		return cmp.Or(show(cmd, limits, func(w io.Writer) { printQuotas(w, limits.Quotas) }), limits.Check(more, transfer.Load{}))
+		return cmp.Or(printResult(cmd, limits, func(w io.Writer) { printQuotas(w, limits.Quotas) }), limits.Check(more, transfer.Load{}))
 	}
 	return cmd
 }
@@ -238,7 +238,7 @@ func printQuotas(w io.Writer, all []transfer.Quota) {
 }
 
 func setQuota(cmd *cobra.Command, o *clientOptions, id string, size int64) error {
-	c, err := o.operator()
+	c, err := o.operatorClient()
 	if err != nil {
 		return err
 	}

@@ -33,29 +33,29 @@ type report struct {
 
 const reportsPath = "/api/admin/reports"
 
-// adminReports returns the command that lists items reported as abuse. An item is listed
+// adminReportsCommand returns the command that lists items reported as abuse. An item is listed
 // until the operator has decided about its reports.
-func adminReports() *cobra.Command {
+func adminReportsCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "reports", Short: "List abuse reports (operator)", Args: cobra.NoArgs,
 		Long: `List what strangers have reported as abuse, the most reported first. Decide about
 each with "ringbin admin rm LINK" or "ringbin admin reports dismiss LINK". A report
 also goes when its thing is deleted, expires or is taken down.`,
 	}
-	o := bindOperator(cmd)
-	o.run(o.operator, func(cmd *cobra.Command, c *client.Client, _ []string) error {
-		all, err := fetchPages[reported](cmd.Context(), c, reportsPath, "reported")
+	o := addOperatorFlags(cmd)
+	o.setAction(o.operatorClient, func(cmd *cobra.Command, c *client.Client, _ []string) error {
+		all, err := fetchAllPages[reported](cmd.Context(), c, reportsPath, "reported")
 		if err != nil {
 			return err
 		}
 		slices.SortFunc(all, func(a, b reported) int {
 			return cmp.Or(len(b.Reports)-len(a.Reports), a.Reports[0].At.Compare(b.Reports[0].At), strings.Compare(a.Link, b.Link))
 		})
-		return showTable(cmd, all, "LINK\tREPORTS\tSINCE\tHIDDEN\tLAST REASON", func(r reported) []any {
+		return printList(cmd, all, "LINK\tREPORTS\tSINCE\tHIDDEN\tLAST REASON", func(r reported) []any {
 			return []any{r.Link, len(r.Reports), r.Reports[0].At.Format(time.RFC3339), r.Hidden, firstLine(r.Reports[len(r.Reports)-1].Reason)}
 		})
 	})
-	cmd.AddCommand(reportsShow(), reportsDismiss())
+	cmd.AddCommand(reportsShowCommand(), reportsDismissCommand())
 	return cmd
 }
 
@@ -72,13 +72,13 @@ func firstLine(text string) string {
 	return line
 }
 
-// reportsShow returns the command that prints an item's abuse reports and the beginning of its content.
-func reportsShow() *cobra.Command {
+// reportsShowCommand returns the command that prints an item's abuse reports and the beginning of its content.
+func reportsShowCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "show LINK", Short: "Show the reports about an item, and the beginning of its content", Args: cobra.ExactArgs(1),
 	}
-	o := bindOperator(cmd)
-	o.run(o.operator, func(cmd *cobra.Command, c *client.Client, args []string) error {
+	o := addOperatorFlags(cmd)
+	o.setAction(o.operatorClient, func(cmd *cobra.Command, c *client.Client, args []string) error {
 		var page struct {
 			Reported []reported `json:"reported"`
 		}
@@ -86,48 +86,48 @@ func reportsShow() *cobra.Command {
 			return err
 		}
 		if len(page.Reported) == 0 {
-			return exitcode.With(exitcode.NotFound, fmt.Errorf("%s: there are no reports about it", args[0]))
+			return exitcode.Attach(exitcode.NotFound, fmt.Errorf("%s: there are no reports about it", args[0]))
 		}
 		r := page.Reported[0]
-		begins, err := preview(cmd, c, r.CID)
+		begins, err := fetchTextPreview(cmd, c, r.CID)
 		if err != nil {
 			return err
 		}
-		return show(cmd, r, func(w io.Writer) { tellReported(w, r, begins) })
+		return printResult(cmd, r, func(w io.Writer) { printReportedItem(w, r, begins) })
 	})
 	return cmd
 }
 
-func tellReported(w io.Writer, r reported, begins string) {
+func printReportedItem(w io.Writer, r reported, begins string) {
 	_, _ = fmt.Fprintf(w, "%s %s\n", r.Kind, r)
 	for _, fact := range [][2]string{{"name", r.Name}, {"account", r.Account}} {
 		if fact[1] != "" {
-			_, _ = fmt.Fprintf(w, "%s: %s\n", fact[0], printable(fact[1]))
+			_, _ = fmt.Fprintf(w, "%s: %s\n", fact[0], sanitizeForTerminal(fact[1]))
 		}
 	}
 	for _, one := range r.Reports {
 		_, _ = fmt.Fprintf(w, "\n%s", one.At.Format(time.RFC3339))
 		if one.Contact != "" {
-			_, _ = fmt.Fprintf(w, ", from %s", printable(one.Contact))
+			_, _ = fmt.Fprintf(w, ", from %s", sanitizeForTerminal(one.Contact))
 		}
-		_, _ = fmt.Fprintf(w, "\n%s", indented(one.Reason))
+		_, _ = fmt.Fprintf(w, "\n%s", indentLines(one.Reason))
 	}
 	if begins != "" {
-		_, _ = fmt.Fprintf(w, "\nThe content begins with\n%s", indented(begins))
+		_, _ = fmt.Fprintf(w, "\nThe content begins with\n%s", indentLines(begins))
 	}
 }
 
-// indented returns a text that a person entered, with each line indented.
-func indented(text string) string {
+// indentLines returns a text that a person entered, with each line indented.
+func indentLines(text string) string {
 	var b strings.Builder
 	for line := range strings.Lines(text) {
-		b.WriteString("    " + printable(strings.TrimRight(line, "\r\n")) + "\n")
+		b.WriteString("    " + sanitizeForTerminal(strings.TrimRight(line, "\r\n")) + "\n")
 	}
 	return b.String()
 }
 
-// preview returns the beginning of some content, or "" if there is none or it is not text.
-func preview(cmd *cobra.Command, c *client.Client, cid string) (string, error) {
+// fetchTextPreview returns the beginning of some content, or "" if there is none or it is not text.
+func fetchTextPreview(cmd *cobra.Command, c *client.Client, cid string) (string, error) {
 	if cid == "" {
 		return "", nil
 	}
@@ -152,19 +152,19 @@ func preview(cmd *cobra.Command, c *client.Client, cid string) (string, error) {
 	return "", nil
 }
 
-func reportsDismiss() *cobra.Command {
+func reportsDismissCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "dismiss LINK...", Short: "Dismiss the reports about items, and leave the items in place", Args: cobra.MinimumNArgs(1),
 	}
-	o := bindOperator(cmd)
-	o.run(o.operator, func(cmd *cobra.Command, c *client.Client, args []string) error {
+	o := addOperatorFlags(cmd)
+	o.setAction(o.operatorClient, func(cmd *cobra.Command, c *client.Client, args []string) error {
 		all := make([]itemDetails, len(args))
 		for i, link := range args {
 			if err := c.Call(cmd.Context(), http.MethodPost, reportsPath+"/dismiss", map[string]string{"link": link}, &all[i]); err != nil {
 				return fmt.Errorf("%s: %w", link, err)
 			}
 		}
-		return show(cmd, all, func(w io.Writer) {
+		return printResult(cmd, all, func(w io.Writer) {
 			for _, s := range all {
 				_, _ = fmt.Fprintln(w, "dismissed:", s)
 			}

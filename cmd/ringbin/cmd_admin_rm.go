@@ -43,14 +43,14 @@ func (s itemDetails) String() string {
 	case "content":
 		return s.CID
 	case "link":
-		return s.Link + ", which leads to " + printable(s.Target)
+		return s.Link + ", which leads to " + sanitizeForTerminal(s.Target)
 	}
 	return s.Link + ", with content " + s.CID
 }
 
-// adminRemove returns the command that takes down the item behind a link. No node serves or
+// adminRemoveCommand returns the command that takes down the item behind a link. No node serves or
 // accepts the item after that.
-func adminRemove() *cobra.Command {
+func adminRemoveCommand() *cobra.Command {
 	var undo, list bool
 	var reason string
 	cmd := &cobra.Command{
@@ -68,7 +68,7 @@ grace it is as it was, later it can be uploaded afresh. Short links come back at
 time. Both are written into a record that --list prints.`,
 		Args: cobra.MaximumNArgs(1),
 	}
-	o := bindOperator(cmd)
+	o := addOperatorFlags(cmd)
 	cmd.Flags().StringVar(&reason, "reason", "", "reason to record (required for a takedown)")
 	cmd.Flags().BoolVar(&undo, "undo", false, "undo the takedown")
 	cmd.Flags().BoolVar(&list, "list", false, "list all takedowns and undone takedowns")
@@ -81,7 +81,7 @@ time. Both are written into a record that --list prints.`,
 		case !list && !undo && strings.TrimSpace(reason) == "":
 			return exitcode.Usagef("reason: required")
 		}
-		c, err := o.operator()
+		c, err := o.operatorClient()
 		if err != nil {
 			return err
 		}
@@ -105,15 +105,15 @@ time. Both are written into a record that --list prints.`,
 }
 
 func listTakedowns(cmd *cobra.Command, c *client.Client) error {
-	all, err := fetchPages[takedown](cmd.Context(), c, "/api/admin/takedowns", "takedowns")
+	all, err := fetchAllPages[takedown](cmd.Context(), c, "/api/admin/takedowns", "takedowns")
 	if err != nil {
 		return err
 	}
-	return showTable(cmd, all, "TIME\tINDEX\tWHAT\tCID OR TARGET\tREASON", func(t takedown) []any {
+	return printList(cmd, all, "TIME\tINDEX\tWHAT\tCID OR TARGET\tREASON", func(t takedown) []any {
 		what := "allowed again"
 		if t.Blocked {
 			what = "taken down"
 		}
-		return []any{t.At.Format(time.RFC3339), t.Index, what, t.CID + t.Target, cell(t.Reason)}
+		return []any{t.At.Format(time.RFC3339), t.Index, what, t.CID + t.Target, escapeCell(t.Reason)}
 	})
 }

@@ -27,24 +27,24 @@ func backupCommand() *cobra.Command {
 	token := tokenCommand("Print a token that can only read backups", (*cluster.Trust).BackupToken)
 	token.Long = `Print the token that only reads backups. "ringbin backup create" takes it with
 --admin-token-file, and needs neither the cluster secret nor the operator's token.`
-	return group("backup", "Back up and restore the cluster (operator)", backupCreate(), backupList(), backupVerify(), backupRestore(), backupKey(), token)
+	return groupCommand("backup", "Back up and restore the cluster (operator)", backupCreateCommand(), backupListCommand(), backupVerifyCommand(), backupRestoreCommand(), backupKeyCommand(), token)
 }
 
-// addAccessFlags adds the options for accessing a backup: encryption key, credentials, region and CA. The
+// addBackupAccessFlags adds the options for accessing a backup: encryption key, credentials, region and CA. The
 // server and the backup commands share these options, so a node's configuration file works for both.
-func addAccessFlags(f *pflag.FlagSet, a *backup.Access) {
+func addBackupAccessFlags(f *pflag.FlagSet, a *backup.Access) {
 	f.StringVar(&a.KeyFile, "backup-key-file", "", "file with the encryption key from \"ringbin backup key\"; default: no encryption")
 	f.StringVar(&a.CredentialsFile, "backup-credentials-file", "", "file with the access key id, a space and the secret for the backup's bucket; default: AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY")
 	f.StringVar(&a.Region, "backup-region", "", "region of the backup's bucket; default: detected automatically")
 	f.StringVar(&a.CAFile, "backup-ca-file", "", "additional certificate (PEM) to trust for the backup's S3 endpoint")
 }
 
-// scheduleFlags adds the options for a node's scheduled backups.
-func scheduleFlags(f *pflag.FlagSet, s *node.BackupSchedule) {
+// addBackupScheduleFlags adds the options for a node's scheduled backups.
+func addBackupScheduleFlags(f *pflag.FlagSet, s *node.BackupSchedule) {
 	f.StringVar(&s.To, "backup-to", "", "where the leader writes scheduled backups: a directory or s3:https://HOST/BUCKET/PREFIX")
-	option.TimeVar(f, &s.Every, "backup-every", 0, "interval between scheduled backups; 0: daily (1d), at midnight UTC")
-	option.TimeVar(f, &s.Keep, "backup-keep", 0, "remove backups that are older than this, and their content; 0: keep all")
-	addAccessFlags(f, &s.Access)
+	option.DurationVar(f, &s.Every, "backup-every", 0, "interval between scheduled backups; 0: daily (1d), at midnight UTC")
+	option.DurationVar(f, &s.Keep, "backup-keep", 0, "remove backups that are older than this, and their content; 0: keep all")
+	addBackupAccessFlags(f, &s.Access)
 }
 
 // aboutLocations is the last paragraph in the help of commands that take a backup location.
@@ -52,7 +52,7 @@ const aboutLocations = `
 
 DIR is a directory, or s3:https://HOST/BUCKET/PREFIX for a store that speaks S3.`
 
-func backupKey() *cobra.Command {
+func backupKeyCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "key", Short: "Generate a key for encrypted backups", Args: cobra.NoArgs,
 		Long: `Make a key for encrypted backups, and print it or write it to a file that only
@@ -67,12 +67,12 @@ the backup.`,
 			return err
 		}
 		if file == "" {
-			return show(cmd, map[string]string{"key": key}, func(w io.Writer) { _, _ = fmt.Fprintln(w, key) })
+			return printResult(cmd, map[string]string{"key": key}, func(w io.Writer) { _, _ = fmt.Fprintln(w, key) })
 		}
 		if _, err := os.Lstat(file); err == nil {
 			return fmt.Errorf("%s exists, and may hold the key of a backup: name another file", file)
 		}
-		return writeSecret(file, key, false)
+		return writeSecretFile(file, key, false)
 	}
 	return cmd
 }
@@ -94,7 +94,7 @@ type nodeSource struct {
 	free []*client.Client // a client serves one call at a time
 }
 
-func (s *nodeSource) take() (*client.Client, error) {
+func (s *nodeSource) acquireClient() (*client.Client, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if n := len(s.free); n > 0 {
@@ -102,21 +102,21 @@ func (s *nodeSource) take() (*client.Client, error) {
 		s.free = s.free[:n-1]
 		return c, nil
 	}
-	return s.o.operator()
+	return s.o.operatorClient()
 }
 
-func (s *nodeSource) give(c *client.Client) {
+func (s *nodeSource) releaseClient(c *client.Client) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.free = append(s.free, c)
 }
 
 func (s *nodeSource) get(ctx context.Context, path string, within time.Duration) (*http.Response, error) {
-	c, err := s.take()
+	c, err := s.acquireClient()
 	if err != nil {
 		return nil, err
 	}
-	defer s.give(c)
+	defer s.releaseClient(c)
 	c.Timeout = within
 	for range c.Nodes() {
 		var resp *http.Response
@@ -152,7 +152,7 @@ func (s *nodeSource) Blob(ctx context.Context, cid storage.CID) (io.ReadCloser, 
 	return nil, err
 }
 
-func backupCreate() *cobra.Command {
+func backupCreateCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "create DIR", Short: "Create or update a backup", Args: cobra.ExactArgs(1),
 		Long: `Make a backup of all metadata and all content, or bring the one in DIR up to
@@ -160,15 +160,15 @@ date: only content that is not there yet is fetched. The backup in DIR stays
 what it was until the new one is complete, and a sample of it was read back. A
 run that was interrupted goes on with the content that it lacks.` + aboutLocations,
 	}
-	o := bindOperator(cmd)
+	o := addOperatorFlags(cmd)
 	cmd.Flags().Lookup("admin-token-file").Usage = "file with the token from \"ringbin backup token\", or with the admin token"
 	var b backup.CreateOptions
-	addAccessFlags(cmd.Flags(), &b.Access)
+	addBackupAccessFlags(cmd.Flags(), &b.Access)
 	cmd.Flags().BoolVar(&b.Check, "check", false, "also hash the content that is already in the backup, and replace damaged files")
 	cmd.Flags().BoolVar(&b.Prune, "prune", false, "remove older snapshots and the content that only they refer to")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		source := &nodeSource{o: o}
-		c, err := source.take() // reports wrong options before any file is created
+		c, err := source.acquireClient() // reports wrong options before any file is created
 		if err != nil {
 			return err
 		}
@@ -184,7 +184,7 @@ run that was interrupted goes on with the content that it lacks.` + aboutLocatio
 				b.Logger.Error("the cluster does not know of this backup", "err", err)
 			}
 		}
-		if err := show(cmd, r, func(w io.Writer) {
+		if err := printResult(cmd, r, func(w io.Writer) {
 			printManifest(w, r.Manifest)
 			_, _ = fmt.Fprintf(w, "fetched   %d blobs (%d bytes); %d were there\n", r.Fetched, r.FetchedBytes, r.Kept)
 			if r.Damaged > 0 {
@@ -222,33 +222,33 @@ func printManifest(w io.Writer, m backup.Manifest) {
 	}
 }
 
-// selectFlags adds the options that select one of the backups at a target.
-func selectFlags(f *pflag.FlagSet, name *string, index *uint64) {
+// addBackupSelectionFlags adds the options that select one of the backups at a target.
+func addBackupSelectionFlags(f *pflag.FlagSet, name *string, index *uint64) {
 	f.StringVar(name, "backup-name", "", "the backup with this name in \"ringbin backup list\", instead of the newest complete one")
 	f.Uint64Var(index, "index", 0, "the backup at this Raft index, instead of the newest complete one")
 }
 
-// printSkipped prints the newer backups that a command has passed over.
-func printSkipped(w io.Writer, skipped []string) {
+// printSkippedBackups prints the newer backups that a command has passed over.
+func printSkippedBackups(w io.Writer, skipped []string) {
 	for _, s := range skipped {
 		_, _ = fmt.Fprintf(w, "skipped   the newer backup %s\n", s)
 	}
 }
 
-func backupList() *cobra.Command {
+func backupListCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "list DIR", Short: "List the backups at a target, oldest first", Args: cobra.ExactArgs(1),
 		Long: `List the backups at a target, oldest first. "verify" and "restore" use the one
 that is marked as the default, unless --backup-name or --index selects another.` + aboutLocations,
 	}
 	var access backup.Access
-	addAccessFlags(cmd.Flags(), &access)
+	addBackupAccessFlags(cmd.Flags(), &access)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		backups, err := backup.List(cmd.Context(), args[0], access)
 		if err != nil {
 			return err
 		}
-		return show(cmd, map[string][]backup.Listed{"backups": backups}, func(w io.Writer) {
+		return printResult(cmd, map[string][]backup.Listed{"backups": backups}, func(w io.Writer) {
 			const row = "%-17v  %-20v  %5v  %10v  %9v  %v\n"
 			_, _ = fmt.Fprintf(w, row, "NAME", "CREATED", "EPOCH", "INDEX", "BLOBS", "STATE")
 			for _, l := range backups {
@@ -267,14 +267,14 @@ that is marked as the default, unless --backup-name or --index selects another.`
 	return cmd
 }
 
-func backupVerify() *cobra.Command {
+func backupVerifyCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "verify DIR", Short: "Verify a backup by hashing its contents", Args: cobra.ExactArgs(1),
 		Long: "Read the metadata of a backup and all its content, or a sample, and hash them." + aboutLocations,
 	}
 	var o backup.VerifyOptions
-	addAccessFlags(cmd.Flags(), &o.Access)
-	selectFlags(cmd.Flags(), &o.Name, &o.Index)
+	addBackupAccessFlags(cmd.Flags(), &o.Access)
+	addBackupSelectionFlags(cmd.Flags(), &o.Name, &o.Index)
 	cmd.Flags().IntVar(&o.Sample, "sample", 0, "verify only this many randomly chosen blobs; 0: all")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		o.Dir, o.Logger = args[0], offlineLogger(cmd)
@@ -282,9 +282,9 @@ func backupVerify() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		if err := show(cmd, r, func(w io.Writer) {
+		if err := printResult(cmd, r, func(w io.Writer) {
 			printManifest(w, r.Manifest)
-			printSkipped(w, r.Skipped)
+			printSkippedBackups(w, r.Skipped)
 			for _, p := range r.Problems {
 				_, _ = fmt.Fprintln(w, "PROBLEM  ", p)
 			}
@@ -303,7 +303,7 @@ func backupVerify() *cobra.Command {
 	return cmd
 }
 
-func backupRestore() *cobra.Command {
+func backupRestoreCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "restore DIR", Short: "Restore a backup as the first node of a new cluster", Args: cobra.ExactArgs(1),
 		Long: `Make the data directory of a cluster of one node, with everything that the
@@ -313,10 +313,10 @@ file for it, if there is one, and clients' keys, balances and content are as
 they were.` + aboutLocations,
 	}
 	var o backup.RestoreOptions
-	addAccessFlags(cmd.Flags(), &o.Access)
+	addBackupAccessFlags(cmd.Flags(), &o.Access)
 	cmd.Flags().StringVar(&o.DataDir, "data-dir", "", "data directory to create (required)")
 	option.AbsolutePathsVar(cmd.Flags(), &o.Drives, "drive", "restore large blobs to this drive, prepared with \"ringbin drive add\"; repeat for several")
-	selectFlags(cmd.Flags(), &o.Name, &o.Index)
+	addBackupSelectionFlags(cmd.Flags(), &o.Name, &o.Index)
 	cmd.Flags().BoolVar(&o.AllowLost, "allow-lost", false, "restore the rest even if some content is missing or damaged")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		o.Dir, o.Logger = args[0], offlineLogger(cmd)
@@ -324,14 +324,14 @@ they were.` + aboutLocations,
 		if err != nil {
 			return err
 		}
-		return show(cmd, r, func(w io.Writer) {
+		return printResult(cmd, r, func(w io.Writer) {
 			_, _ = fmt.Fprintf(w, "node      %s, the first of cluster %s\nfrom      cluster %s at index %d\n", r.Node, r.Cluster, r.From, r.Index)
 			_, _ = fmt.Fprintf(w, "holds     %d accounts, %d keys, %d references, %d ledger entries\n", r.Counts.Accounts, r.Counts.Keys, r.Counts.References, r.Counts.Entries)
 			_, _ = fmt.Fprintf(w, "content   %d blobs (%d bytes)\n", r.Blobs, r.BlobBytes)
 			if len(o.Drives) > 0 {
 				_, _ = fmt.Fprintf(w, "drives    start the node with --drive %s\n", strings.Join(o.Drives, ","))
 			}
-			printSkipped(w, r.Skipped)
+			printSkippedBackups(w, r.Skipped)
 			for _, cid := range r.Lost {
 				_, _ = fmt.Fprintf(w, "lost      %s\n", cid)
 			}

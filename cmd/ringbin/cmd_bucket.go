@@ -11,15 +11,15 @@ import (
 )
 
 func bucketCommand() *cobra.Command {
-	return group("bucket", "Buckets of S3", bucketList())
+	return groupCommand("bucket", "Buckets of S3", bucketListCommand())
 }
 
-// bucketList returns the command that lists buckets with their sizes. All other bucket operations
+// bucketListCommand returns the command that lists buckets with their sizes. All other bucket operations
 // are left to S3 clients.
-func bucketList() *cobra.Command {
+func bucketListCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "list", Short: "List the account's buckets and the size of their current and old versions", Args: cobra.NoArgs}
-	o := bindClient(cmd)
-	o.run(o.account, func(cmd *cobra.Command, c *client.Client, _ []string) error {
+	o := addClientFlags(cmd)
+	o.setAction(o.accountClient, func(cmd *cobra.Command, c *client.Client, _ []string) error {
 		type bucket struct {
 			Name       string    `json:"name"`
 			Created    time.Time `json:"created"`
@@ -34,7 +34,7 @@ func bucketList() *cobra.Command {
 		if err := c.Call(cmd.Context(), http.MethodGet, "/api/buckets", nil, &r); err != nil {
 			return err
 		}
-		return showTable(cmd, r.Buckets, "NAME\tOBJECTS\tSIZE\tOLD VERSIONS\tVERSIONING", func(b bucket) []any {
+		return printList(cmd, r.Buckets, "NAME\tOBJECTS\tSIZE\tOLD VERSIONS\tVERSIONING", func(b bucket) []any {
 			return []any{b.Name, b.Objects, humanize.IBytes(uint64(b.Bytes)), humanize.IBytes(uint64(b.OldBytes)), b.Versioning}
 		})
 	})

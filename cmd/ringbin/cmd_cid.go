@@ -15,12 +15,12 @@ func cidCommand() *cobra.Command {
 		Use: "cid FILE...", Short: "Print the CID of files; - is standard input", Args: cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, files []string) error {
 			for _, f := range files {
-				cid, err := sumFile(cmd, f)
+				cid, err := computeFileCID(cmd, f)
 				if err != nil {
 					return err
 				}
 				v := map[string]string{"file": f, "cid": cid.String()}
-				if err := show(cmd, v, func(w io.Writer) { _, _ = fmt.Fprintln(w, cid) }); err != nil {
+				if err := printResult(cmd, v, func(w io.Writer) { _, _ = fmt.Fprintln(w, cid) }); err != nil {
 					return err
 				}
 			}
@@ -29,17 +29,17 @@ func cidCommand() *cobra.Command {
 	}
 }
 
-func sumFile(cmd *cobra.Command, name string) (storage.CID, error) {
+func computeFileCID(cmd *cobra.Command, name string) (storage.CID, error) {
 	r, _, err := openInput(cmd, name)
 	if err != nil {
 		return storage.CID{}, err
 	}
 	defer func() { _ = r.Close() }() // it was only read, so an error does no harm
-	return sum(cmd.Context(), r)
+	return computeCID(cmd.Context(), r)
 }
 
-// sum reads r to its end and returns the CID of the content.
-func sum(ctx context.Context, r io.Reader) (storage.CID, error) {
+// computeCID reads r to its end and returns the CID of the content.
+func computeCID(ctx context.Context, r io.Reader) (storage.CID, error) {
 	h := storage.NewHasher()
 	if err := copyInput(ctx, h, r); err != nil {
 		return storage.CID{}, err

@@ -20,14 +20,14 @@ import (
 )
 
 func clusterCommand() *cobra.Command {
-	return group("cluster", "Manage cluster membership (operator)", clusterStatus(), clusterEvents(), clusterRemove(), clusterLeave(), clusterAbortLeave(),
-		clusterHold(true), clusterHold(false), clusterRecover(), clusterRejoin())
+	return groupCommand("cluster", "Manage cluster membership (operator)", clusterStatusCommand(), clusterEventsCommand(), clusterRemoveCommand(), clusterLeaveCommand(), clusterAbortLeaveCommand(),
+		clusterHoldCommand(true), clusterHoldCommand(false), clusterRecoverCommand(), clusterRejoinCommand())
 }
 
-func clusterStatus() *cobra.Command {
+func clusterStatusCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "status", Short: "Show the members and their state", Args: cobra.NoArgs}
-	o := bindOperator(cmd)
-	o.run(o.operator, func(cmd *cobra.Command, c *client.Client, _ []string) error {
+	o := addOperatorFlags(cmd)
+	o.setAction(o.operatorClient, func(cmd *cobra.Command, c *client.Client, _ []string) error {
 		return printResponse(cmd, c, http.MethodGet, "/api/admin/cluster", nil, func(w io.Writer, s node.ClusterStatus) { printStatus(w, s) })
 	})
 	return cmd
@@ -56,7 +56,7 @@ func printStatus(w io.Writer, s node.ClusterStatus) {
 	}
 	for _, n := range s.Nodes {
 		if n.SilentSince != nil {
-			printDown(w, health.DownMember{ID: n.ID, Name: n.Name, Since: *n.SilentSince, Replace: n.Replace})
+			printReplacementAdvice(w, health.DownMember{ID: n.ID, Name: n.Name, Since: *n.SilentSince, Replace: n.Replace})
 		}
 	}
 }
@@ -98,7 +98,7 @@ func printMembers(w io.Writer, s node.ClusterStatus) {
 // printCapacity prints the zones, and how much content fits into the cluster.
 func printCapacity(w io.Writer, s node.ClusterStatus) {
 	for _, z := range s.Zones {
-		_, _ = fmt.Fprintf(w, "zone %s: %d of %s up, %s\n", cell(z.Name), z.Alive, english.Plural(z.Nodes, "node", ""), english.Plural(z.Voters, "voter", ""))
+		_, _ = fmt.Fprintf(w, "zone %s: %d of %s up, %s\n", escapeCell(z.Name), z.Alive, english.Plural(z.Nodes, "node", ""), english.Plural(z.Voters, "voter", ""))
 	}
 	if c := s.Capacity; c != nil {
 		_, _ = fmt.Fprintf(w, "usable capacity %s, %s free, limited by %s\n", humanize.IBytes(uint64(c.UsableBytes)), humanize.IBytes(uint64(c.FreeBytes)), c.LimitedBy)
@@ -116,7 +116,7 @@ type event struct {
 	Amount  int64     `json:"amount,omitempty"`
 }
 
-func clusterEvents() *cobra.Command {
+func clusterEventsCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "events", Short: "Show the cluster's activity log", Args: cobra.NoArgs,
 		Long: `Print what happened in the cluster, the newest last: nodes that were away,
@@ -124,20 +124,20 @@ leaders, missing copies, reports of abuse, takedowns, deposits, changed settings
 backups, and logins of the operator. The cluster remembers it for 90 days, and up
 to 1000 events of each kind.`,
 	}
-	o := bindOperator(cmd)
-	o.run(o.operator, func(cmd *cobra.Command, c *client.Client, _ []string) error {
-		all, err := fetchPages[event](cmd.Context(), c, "/api/admin/cluster/events", "events")
+	o := addOperatorFlags(cmd)
+	o.setAction(o.operatorClient, func(cmd *cobra.Command, c *client.Client, _ []string) error {
+		all, err := fetchAllPages[event](cmd.Context(), c, "/api/admin/cluster/events", "events")
 		if err != nil {
 			return err
 		}
 		slices.Reverse(all)
-		return showTable(cmd, all, "TIME\tWHAT\tMORE", func(e event) []any { return []any{e.At.Format(time.RFC3339), cell(e.What), cell(e.More)} })
+		return printList(cmd, all, "TIME\tWHAT\tMORE", func(e event) []any { return []any{e.At.Format(time.RFC3339), escapeCell(e.What), escapeCell(e.More)} })
 	})
 	return cmd
 }
 
-// printDown prints how to replace a member that does not answer, if that is possible now.
-func printDown(w io.Writer, m health.DownMember) {
+// printReplacementAdvice prints how to replace a member that does not answer, if that is possible now.
+func printReplacementAdvice(w io.Writer, m health.DownMember) {
 	if m.Replace == "" {
 		return
 	}

@@ -21,7 +21,7 @@ const (
 	leaveSilence = 10 * time.Second // longest time without a response from any URL
 )
 
-func clusterLeave() *cobra.Command {
+func clusterLeaveCommand() *cobra.Command {
 	var force, wait bool
 	cmd := &cobra.Command{
 		Use: "leave [ID|NAME]", Short: "Drain a running member and remove it from the cluster", Args: cobra.MaximumNArgs(1),
@@ -30,10 +30,10 @@ func clusterLeave() *cobra.Command {
 	}
 	cmd.Flags().BoolVar(&force, "force", false, "proceed even if this reduces the number of replicas or leaves no fault tolerance")
 	cmd.Flags().BoolVar(&wait, "wait", false, "wait until the member has left")
-	o := bindOperator(cmd)
-	cmd.ValidArgsFunction = o.complete(o.operator, false, memberNames)
-	o.run(o.operator, func(cmd *cobra.Command, c *client.Client, args []string) error {
-		id, err := memberID(cmd, c, args)
+	o := addOperatorFlags(cmd)
+	cmd.ValidArgsFunction = o.remoteCompletion(o.operatorClient, false, completeMemberNames)
+	o.setAction(o.operatorClient, func(cmd *cobra.Command, c *client.Client, args []string) error {
+		id, err := resolveMemberID(cmd, c, args)
 		if err != nil {
 			return err
 		}
@@ -42,11 +42,11 @@ func clusterLeave() *cobra.Command {
 			return err
 		}
 		if wait {
-			if err := waitGone(cmd, c, id); err != nil {
+			if err := waitUntilLeft(cmd, c, id); err != nil {
 				return err
 			}
 		}
-		return show(cmd, l, func(w io.Writer) {
+		return printResult(cmd, l, func(w io.Writer) {
 			for _, text := range l.Warnings {
 				_, _ = fmt.Fprintln(w, "note:", text)
 			}
@@ -62,9 +62,9 @@ func clusterLeave() *cobra.Command {
 
 func leavePath(id string) string { return "/api/admin/cluster/nodes/" + url.PathEscape(id) + "/leave" }
 
-// memberID returns the id of the member with the given id or name. If args is empty, it
+// resolveMemberID returns the id of the member with the given id or name. If args is empty, it
 // returns the id of the node that answers.
-func memberID(cmd *cobra.Command, c *client.Client, args []string) (string, error) {
+func resolveMemberID(cmd *cobra.Command, c *client.Client, args []string) (string, error) {
 	var s node.ClusterStatus
 	if err := c.Call(cmd.Context(), http.MethodGet, "/api/admin/cluster", nil, &s); err != nil {
 		return "", err
@@ -97,7 +97,7 @@ func findMember(s node.ClusterStatus, ref string) (node.MemberStatus, error) {
 	}
 	switch len(found) {
 	case 0:
-		return node.MemberStatus{}, exitcode.With(exitcode.NotFound, noMemberError(ref))
+		return node.MemberStatus{}, exitcode.Attach(exitcode.NotFound, noMemberError(ref))
 	case 1:
 		return found[0], nil
 	}
@@ -108,10 +108,10 @@ func findMember(s node.ClusterStatus, ref string) (node.MemberStatus, error) {
 	return node.MemberStatus{}, fmt.Errorf("several members have the name %q: give an id of %s", ref, strings.Join(ids, ", "))
 }
 
-// waitGone polls the cluster's status until the member with this id has left. A member that has left stops
-// answering, so the client then tries its other URLs. If none answers, waitGone still succeeds, provided
+// waitUntilLeft polls the cluster's status until the member with this id has left. A member that has left stops
+// answering, so the client then tries its other URLs. If none answers, waitUntilLeft still succeeds, provided
 // that the last status showed the member leaving with no partitions left.
-func waitGone(cmd *cobra.Command, c *client.Client, id string) error {
+func waitUntilLeft(cmd *cobra.Command, c *client.Client, id string) error {
 	c.Timeout = min(c.Timeout, leaveSilence)
 	c.Waiting = nil // print no retry notice: a member that has left stops answering
 	empty := false
@@ -140,12 +140,12 @@ func waitGone(cmd *cobra.Command, c *client.Client, id string) error {
 	}
 }
 
-func clusterAbortLeave() *cobra.Command {
+func clusterAbortLeaveCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "abort-leave ID|NAME", Short: "Cancel the departure of a leaving member", Args: cobra.ExactArgs(1)}
-	o := bindOperator(cmd)
-	cmd.ValidArgsFunction = o.complete(o.operator, false, memberNames)
-	o.run(o.operator, func(cmd *cobra.Command, c *client.Client, args []string) error {
-		id, err := memberID(cmd, c, args)
+	o := addOperatorFlags(cmd)
+	cmd.ValidArgsFunction = o.remoteCompletion(o.operatorClient, false, completeMemberNames)
+	o.setAction(o.operatorClient, func(cmd *cobra.Command, c *client.Client, args []string) error {
+		id, err := resolveMemberID(cmd, c, args)
 		if err != nil {
 			return err
 		}
@@ -154,7 +154,7 @@ func clusterAbortLeave() *cobra.Command {
 	return cmd
 }
 
-func clusterHold(hold bool) *cobra.Command {
+func clusterHoldCommand(hold bool) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "abort-move", Short: "Cancel the current rebalance and pause rebalancing", Args: cobra.NoArgs,
 		Long: "Cancel the current rebalance, and start no other until resume-move is run or the membership changes.\n" +
@@ -164,8 +164,8 @@ func clusterHold(hold bool) *cobra.Command {
 	if !hold {
 		cmd.Use, cmd.Short, cmd.Long, said = "resume-move", "Resume rebalancing after abort-move", "", "ring changes go on"
 	}
-	o := bindOperator(cmd)
-	o.run(o.operator, func(cmd *cobra.Command, c *client.Client, _ []string) error {
+	o := addOperatorFlags(cmd)
+	o.setAction(o.operatorClient, func(cmd *cobra.Command, c *client.Client, _ []string) error {
 		type held struct {
 			Held bool `json:"held"`
 		}

@@ -12,9 +12,9 @@ import (
 	"ringbin/node/offline"
 )
 
-// bindOffline adds the option of commands that work on a data directory without a
+// addDataDirFlag adds the option of commands that work on a data directory without a
 // running node.
-func bindOffline(cmd *cobra.Command, dir *string) {
+func addDataDirFlag(cmd *cobra.Command, dir *string) {
 	cmd.Flags().StringVar(dir, "data-dir", "", "the data directory of the stopped node (required)")
 }
 
@@ -25,7 +25,7 @@ func offlineLogger(cmd *cobra.Command) *slog.Logger {
 
 var errNotSure = exitcode.Usagef("nothing was changed: give --yes to do it")
 
-func clusterRecover() *cobra.Command {
+func clusterRecoverCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "recover", Short: "Rebuild a cluster from one node after the others are permanently lost", Args: cobra.NoArgs,
 		Long: `Rebuild a cluster from the node that survived, when so many others are lost for
@@ -42,7 +42,7 @@ would go on from one history. The command asks the other members first, and
 changes nothing while one of them runs.`,
 	}
 	var o offline.RecoverOptions
-	bindOffline(cmd, &o.DataDir)
+	addDataDirFlag(cmd, &o.DataDir)
 	cmd.Flags().BoolVar(&o.Do, "yes", false, "do it")
 	cmd.Flags().BoolVar(&o.Force, "force", false, "proceed even though other members are running")
 	cmd.Flags().StringVar(&o.LostFile, "lost-file", "", "file for the list of blobs without a replica on this node; default: lost-blobs.txt in the data directory")
@@ -52,7 +52,7 @@ changes nothing while one of them runs.`,
 		if err != nil {
 			return err
 		}
-		if err := show(cmd, r, func(w io.Writer) { printRecovery(w, r) }); err != nil {
+		if err := printResult(cmd, r, func(w io.Writer) { printRecovery(w, r) }); err != nil {
 			return err
 		}
 		if o.Do {
@@ -84,7 +84,7 @@ func printRecovery(w io.Writer, r offline.RecoverReport) {
 		line("            this node has no blob store")
 	}
 	for _, d := range r.AbsentDrives {
-		line("drive       %s is %s", printable(d.Path), printable(d.StateText()))
+		line("drive       %s is %s", sanitizeForTerminal(d.Path), sanitizeForTerminal(d.StateText()))
 		line("            its %d blobs (%d bytes) are not counted as lost, but cannot be read until it is mounted again", d.Blobs, d.Bytes)
 	}
 	if !r.Voter {
@@ -104,7 +104,7 @@ func printRecovery(w io.Writer, r offline.RecoverReport) {
 	}
 }
 
-func clusterRejoin() *cobra.Command {
+func clusterRejoinCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "rejoin", Short: "Turn an old data directory into a new node that keeps its blobs", Args: cobra.NoArgs,
 		Long: `Make a node forget that it was a member: it loses its id, its log and its
@@ -115,7 +115,7 @@ The new node also keeps the drives.`,
 	}
 	var dir string
 	var yes bool
-	bindOffline(cmd, &dir)
+	addDataDirFlag(cmd, &dir)
 	cmd.Flags().BoolVar(&yes, "yes", false, "do it")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if !yes {
@@ -129,7 +129,7 @@ The new node also keeps the drives.`,
 			Was string `json:"was"`
 			Is  string `json:"is"`
 		}{string(was), string(is)}
-		return show(cmd, v, func(w io.Writer) { _, _ = fmt.Fprintf(w, "%s is %s now; start it with --join\n", v.Was, v.Is) })
+		return printResult(cmd, v, func(w io.Writer) { _, _ = fmt.Fprintf(w, "%s is %s now; start it with --join\n", v.Was, v.Is) })
 	}
 	return cmd
 }

@@ -18,7 +18,7 @@ import (
 	"ringbin/node"
 )
 
-func clusterRemove() *cobra.Command {
+func clusterRemoveCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "remove ID|NAME", Short: "Remove a dead member permanently", Args: cobra.ExactArgs(1),
 		Long: `Take a member out for ever: its disk is refused, should it come back. It is for
@@ -27,9 +27,9 @@ the command asks before it removes a member that answers.`,
 	}
 	var yes bool
 	cmd.Flags().BoolVar(&yes, "yes", false, "do not ask for confirmation, even if the member is reachable")
-	o := bindOperator(cmd)
-	cmd.ValidArgsFunction = o.complete(o.operator, false, memberNames)
-	o.run(o.operator, func(cmd *cobra.Command, c *client.Client, args []string) error {
+	o := addOperatorFlags(cmd)
+	cmd.ValidArgsFunction = o.remoteCompletion(o.operatorClient, false, completeMemberNames)
+	o.setAction(o.operatorClient, func(cmd *cobra.Command, c *client.Client, args []string) error {
 		var s node.ClusterStatus
 		if err := c.Call(cmd.Context(), http.MethodGet, "/api/admin/cluster", nil, &s); err != nil {
 			return err
@@ -40,7 +40,7 @@ the command asks before it removes a member that answers.`,
 		} else if err != nil {
 			return err
 		}
-		if m.Alive && !yes && interactive(cmd) {
+		if m.Alive && !yes && isInteractive(cmd) {
 			_, _ = fmt.Fprintf(cmd.ErrOrStderr(), "%s (%s, %s) answers. Removed, it never comes back with this disk;\n\"ringbin cluster leave %s\" lets it hand over its content first.\nRemove it all the same? [y/N] ",
 				m.Name, m.ID, m.RPC, m.ID)
 			err := readInterruptibly(cmd.Context(), func() error {
@@ -53,11 +53,11 @@ the command asks before it removes a member that answers.`,
 				return err
 			}
 		}
-		why := noMajority(s)
+		why := requireQuorum(s)
 		if why != nil && len(o.urls) == 1 { // with several URLs, another node may still reach a majority
 			return why
 		}
-		if err := remove(cmd, c, m.ID); why == nil || !errors.Is(err, client.ErrTimeout) {
+		if err := removeMember(cmd, c, m.ID); why == nil || !errors.Is(err, client.ErrTimeout) {
 			return err
 		}
 		return why
@@ -65,9 +65,9 @@ the command asks before it removes a member that answers.`,
 	return cmd
 }
 
-// noMajority returns an error that explains why no member can be removed, or nil if a majority of the
+// requireQuorum returns an error that explains why no member can be removed, or nil if a majority of the
 // voters answers.
-func noMajority(s node.ClusterStatus) error {
+func requireQuorum(s node.ClusterStatus) error {
 	voters, responding := 0, 0
 	var down []string
 	for _, n := range s.Nodes {
@@ -83,12 +83,12 @@ func noMajority(s node.ClusterStatus) error {
 	if voters == 0 || responding > voters/2 {
 		return nil
 	}
-	return exitcode.With(exitcode.Unavailable, fmt.Errorf(
+	return exitcode.Attach(exitcode.Unavailable, fmt.Errorf(
 		"%d of %d voters are reachable, and without a quorum no member can be removed: start %s. If the quorum is permanently lost, run \"ringbin cluster recover\" on a survivor",
 		responding, voters, strings.Join(down, ", ")))
 }
 
-func remove(cmd *cobra.Command, c *client.Client, id string) error {
+func removeMember(cmd *cobra.Command, c *client.Client, id string) error {
 	var r struct {
 		ID      string `json:"id"`
 		Removed bool   `json:"removed"`
@@ -96,7 +96,7 @@ func remove(cmd *cobra.Command, c *client.Client, id string) error {
 	if err := c.Call(cmd.Context(), http.MethodDelete, "/api/admin/cluster/nodes/"+url.PathEscape(id), nil, &r); err != nil {
 		return err
 	}
-	return show(cmd, r, func(w io.Writer) {
+	return printResult(cmd, r, func(w io.Writer) {
 		_, _ = fmt.Fprintln(w, "removed", r.ID)
 		var s node.ClusterStatus
 		if err := c.Call(cmd.Context(), http.MethodGet, "/api/admin/cluster", nil, &s); err != nil {
@@ -112,9 +112,9 @@ func remove(cmd *cobra.Command, c *client.Client, id string) error {
 	})
 }
 
-// interactive reports whether a person uses the command: input and output are
+// isInteractive reports whether a person uses the command: input and output are
 // terminals.
-func interactive(cmd *cobra.Command) bool {
+func isInteractive(cmd *cobra.Command) bool {
 	for _, stream := range []any{cmd.InOrStdin(), cmd.OutOrStdout()} {
 		if f, ok := stream.(*os.File); !ok || !term.IsTerminal(int(f.Fd())) {
 			return false

@@ -73,7 +73,7 @@ func TestRemoveAsks(t *testing.T) {
 				}
 				s.in, s.out = program, program
 			}
-			root := newRoot(s)
+			root := newRootCommand(s)
 			root.SetArgs(append([]string{"cluster", "remove", "--admin-token", "x", "--url", server.URL}, strings.Fields(c.args)...))
 			err := root.ExecuteContext(t.Context())
 			if removed != c.removed || (err == nil) != (c.says == "") || err != nil && !strings.Contains(err.Error(), c.says) {

@@ -30,25 +30,25 @@ be read. The command opens no port and no data directory, so the node may be run
 FILE is that of --config if you leave it out, or else ` + packagedConfig + `.`,
 		// Do not load this command's own options from the file that it checks.
 		PersistentPreRunE: func(cmd *cobra.Command, _ []string) error {
-			return exitcode.With(exitcode.Usage, errors.Join(apply(cmd, nil, os.LookupEnv), checkOutput(cmd)))
+			return exitcode.Attach(exitcode.Usage, errors.Join(applyEnvAndConfig(cmd, nil, os.LookupEnv), checkOutputFormat(cmd)))
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
 			path := cmp.Or(append(args, cmd.Flag("config").Value.String(), packagedConfig)...)
-			for _, warning := range mistypedVariables(cmd.Root(), os.Environ()) {
+			for _, warning := range mistypedEnvWarnings(cmd.Root(), os.Environ()) {
 				warn(cmd, "%s", warning)
 			}
-			file, err := readOptions(path)
+			file, err := readConfigFile(path)
 			if err != nil {
 				return exitcode.Usagef("config %s: %w", path, err)
 			}
 			if len(file) == 0 {
 				return exitcode.Usagef("%s sets no option: a node needs data-dir at least", path)
 			}
-			ofNode, err := checkOptions(cmd, file)
+			ofNode, err := checkConfigFile(cmd, file)
 			if err != nil {
-				return exitcode.Usagef("%s: %s", path, oneLine(err))
+				return exitcode.Usagef("%s: %s", path, errorLine(err))
 			}
-			return show(cmd, map[string]any{"file": path, "options": len(file), "node": ofNode}, func(w io.Writer) {
+			return printResult(cmd, map[string]any{"file": path, "options": len(file), "node": ofNode}, func(w io.Writer) {
 				if ofNode {
 					_, _ = fmt.Fprintf(w, "%s is valid\n", path)
 				} else {
@@ -57,15 +57,15 @@ FILE is that of --config if you leave it out, or else ` + packagedConfig + `.`,
 			})
 		},
 	}
-	return group("config", "The configuration file", check)
+	return groupCommand("config", "The configuration file", check)
 }
 
-// checkOptions validates a configuration file. The result ofNode reports whether the file configures a node.
-func checkOptions(cmd *cobra.Command, file map[string]any) (ofNode bool, err error) {
-	root := newRoot(streams{in: cmd.InOrStdin(), out: io.Discard, err: io.Discard}) // a scratch command tree
-	faults := []error{unknownKeys(root, file)}
+// checkConfigFile validates a configuration file. The result ofNode reports whether the file configures a node.
+func checkConfigFile(cmd *cobra.Command, file map[string]any) (ofNode bool, err error) {
+	root := newRootCommand(streams{in: cmd.InOrStdin(), out: io.Discard, err: io.Discard}) // a scratch command tree
+	faults := []error{rejectUnknownKeys(root, file)}
 	for _, key := range slices.Sorted(maps.Keys(file)) {
-		users := commandsWith(root, key)
+		users := commandsWithOption(root, key)
 		if len(users) == 0 {
 			continue
 		}
@@ -81,23 +81,23 @@ func checkOptions(cmd *cobra.Command, file map[string]any) (ofNode bool, err err
 	if err := errors.Join(faults...); err != nil || !ofNode {
 		return ofNode, err
 	}
-	serve := nodeCommand(func(_ context.Context, _ io.Writer, cfg node.Config) error { return cfg.Check() })
+	serve := commandWithNodeFlags(func(_ context.Context, _ io.Writer, cfg node.Config) error { return cfg.Check() })
 	root.AddCommand(serve)
-	normalizeInput(serve)
+	normalizeFlagValues(serve)
 	serve.SetContext(cmd.Context())
-	if err := apply(serve, file, os.LookupEnv); err != nil {
+	if err := applyEnvAndConfig(serve, file, os.LookupEnv); err != nil {
 		return true, err
 	}
 	return true, serve.RunE(serve, nil)
 }
 
-// commandsWith returns the commands in cmd's tree that can read the given option from a configuration file.
-func commandsWith(cmd *cobra.Command, option string) (users []*cobra.Command) {
+// commandsWithOption returns the commands in cmd's tree that can read the given option from a configuration file.
+func commandsWithOption(cmd *cobra.Command, option string) (users []*cobra.Command) {
 	if f := cmd.LocalFlags().Lookup(option); f != nil && f.Annotations[annotationGiven] == nil {
 		users = append(users, cmd)
 	}
 	for _, sub := range cmd.Commands() {
-		users = append(users, commandsWith(sub, option)...)
+		users = append(users, commandsWithOption(sub, option)...)
 	}
 	return users
 }

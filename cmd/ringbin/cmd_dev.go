@@ -80,8 +80,9 @@ type devState struct {
 	OpenKeys bool `json:"open_keys,omitempty"`
 }
 
-// keys maps each API's name to the field that holds the account's key for it. [devCluster.waitReady] fills the empty ones.
-func (s *devState) keys() map[string]*string {
+// keysByAPI maps each API's name to the field that holds the account's key for it. [devCluster.waitAndProvision] fills
+// the empty ones.
+func (s *devState) keysByAPI() map[string]*string {
 	return map[string]*string{
 		accounts.APIHashBin: &s.Key, accounts.APIPaste69: &s.PasteKey, accounts.APIJSONBin: &s.BinKey, accounts.APIPasteWizard: &s.WizardKey,
 		meta.APIS3: &s.S3Secret,
@@ -108,7 +109,7 @@ Ctrl-C stops all nodes; the next start goes on with the same data, also when oth
 programs have taken its ports and it finds new ones. A node that was removed, or whose
 directory was deleted, is a new node at the next start.`,
 	}
-	cmd.AddCommand(devStop(), devStart(), devServe())
+	cmd.AddCommand(devStopCommand(), devStartCommand(), devServeCommand())
 	f := cmd.Flags()
 	f.IntVar(&o.nodes, "nodes", 3, "number of nodes in a new cluster, 1 to 9")
 	f.StringVar(&o.dir, "data-dir", "./dev", "directory for the data of all nodes")
@@ -123,25 +124,25 @@ directory was deleted, is a new node at the next start.`,
 }
 
 func runDev(ctx context.Context, o devOptions, out, errOut io.Writer) error {
-	if _, err := logger(errOut, "text", o.level); err != nil {
+	if _, err := newLogger(errOut, "text", o.level); err != nil {
 		return err
 	}
 	d := &devCluster{o: o, errOut: errOut, changed: make(chan struct{}, 1)}
-	if err := d.load(); err != nil {
+	if err := d.loadState(); err != nil {
 		return err
 	}
 	lock, err := vfs.Default.Lock(filepath.Join(o.dir, devLockFile))
 	if err != nil {
-		return exitcode.With(exitcode.Refused, fmt.Errorf("data directory %s is used by another process: %w", o.dir, err))
+		return exitcode.Attach(exitcode.Refused, fmt.Errorf("data directory %s is used by another process: %w", o.dir, err))
 	}
 	orders := make(chan devOrder)
-	stop, err := d.listenForOrders(ctx, orders)
+	stop, err := d.listenForControlRequests(ctx, orders)
 	if err != nil {
 		return errors.Join(err, lock.Close())
 	}
-	if err = d.begin(ctx); err == nil {
-		d.tell(out)
-		d.supervise(ctx, orders)
+	if err = d.startAll(ctx); err == nil {
+		d.printUsageHints(out)
+		d.serveControlRequests(ctx, orders)
 	}
 	stop()
 	return errors.Join(err, d.close(), lock.Close())
@@ -157,42 +158,42 @@ type devCluster struct {
 	errOut  io.Writer
 }
 
-// begin starts all nodes, and returns once the cluster and its account can be used.
-func (d *devCluster) begin(ctx context.Context) error {
+// startAll starts all nodes, and returns once the cluster and its account can be used.
+func (d *devCluster) startAll(ctx context.Context) error {
 	trust, err := cluster.ParseTrust([]byte(d.state.Secret))
 	if err != nil {
-		return fmt.Errorf("%s: %w", d.file(), err)
+		return fmt.Errorf("%s: %w", d.stateFile(), err)
 	}
 	d.token = trust.AdminToken()
 	if err := d.choosePorts(ctx); err != nil {
 		return err
 	}
 	d.nodes = make([]*devProcess, d.state.Nodes)
-	members, err := d.members()
+	members, err := d.initialMembers()
 	if err != nil {
 		return err
 	}
 	for _, i := range members {
-		if err := d.open(ctx, i, d.state.Nodes); err != nil {
+		if err := d.startNode(ctx, i, d.state.Nodes); err != nil {
 			return err
 		}
 	}
-	return d.waitReady(ctx)
+	return d.waitAndProvision(ctx)
 }
 
 // isMember reports whether the data directory of node i belongs to a cluster. The node must not be running.
 func (d *devCluster) isMember(i int) (bool, error) {
-	dir, err := datadir.Open(vfs.Default, d.dir(i))
+	dir, err := datadir.Open(vfs.Default, d.nodeDir(i))
 	if err != nil {
 		return false, err
 	}
 	return dir.Identity().Cluster != "", dir.Close()
 }
 
-// members returns the indexes of the nodes to start first: those whose data directory belongs to the cluster.
+// initialMembers returns the indexes of the nodes to start first: those whose data directory belongs to the cluster.
 // If there is no cluster yet, it returns all nodes. It does the same if all nodes have lost their data, and
 // then also forgets the saved account and its keys.
-func (d *devCluster) members() ([]int, error) {
+func (d *devCluster) initialMembers() ([]int, error) {
 	var all, members []int
 	for i := range d.state.Nodes {
 		member, err := d.isMember(i)
@@ -207,18 +208,18 @@ func (d *devCluster) members() ([]int, error) {
 		return all, nil
 	}
 	if len(members) == 0 {
-		d.say("no node has its data any more: a new cluster begins, with a new account")
+		d.logf("no node has its data any more: a new cluster begins, with a new account")
 		d.state = devState{Nodes: d.state.Nodes, Secret: d.state.Secret}
-		return all, d.save()
+		return all, d.saveState()
 	}
 	return members, nil
 }
 
-// open starts node i. The argument `found` is the number of founders, the nodes that form a new
+// startNode starts node i. The argument `found` is the number of founders, the nodes that form a new
 // cluster together. If it is 0, the node joins the existing cluster.
-func (d *devCluster) open(ctx context.Context, i, found int) (err error) {
+func (d *devCluster) startNode(ctx context.Context, i, found int) (err error) {
 	c := devNode{
-		Dir: d.dir(i), Name: nodeName(i), Secret: d.state.Secret, LogLevel: d.o.level,
+		Dir: d.nodeDir(i), Name: nodeName(i), Secret: d.state.Secret, LogLevel: d.o.level,
 		HTTP: d.addr(i, 0), RPC: d.addr(i, 1), Gossip: d.addr(i, gossipOffset), Admin: d.addr(i, adminOffset),
 	}
 	if i == 0 {
@@ -234,16 +235,16 @@ func (d *devCluster) open(ctx context.Context, i, found int) (err error) {
 	return err
 }
 
-// await waits until each of the given nodes has reached the startup stage, or has exited because it
-// is no longer a member. If a node exits for another reason, await returns that node's error.
-func (d *devCluster) await(ctx context.Context, stage int64, nodes []int) error {
+// awaitStage waits until each of the given nodes has reached the startup stage, or has exited because it
+// is no longer a member. If a node exits for another reason, awaitStage returns that node's error.
+func (d *devCluster) awaitStage(ctx context.Context, stage int64, nodes []int) error {
 	for {
 		var late []string
 		for _, i := range nodes {
 			switch p := d.nodes[i]; {
 			case p == nil:
 			case p.hasExited():
-				if gone, err := d.reap(i); !gone || err != nil {
+				if gone, err := d.cleanUpExited(i); !gone || err != nil {
 					return fmt.Errorf("%s: %w", nodeName(i), err)
 				}
 			case p.stage.Load() < stage:
@@ -256,31 +257,31 @@ func (d *devCluster) await(ctx context.Context, stage int64, nodes []int) error 
 		select {
 		case <-d.changed:
 		case <-ctx.Done():
-			return exitcode.With(exitcode.Unavailable, fmt.Errorf("%s did not get ready: %w", strings.Join(late, ", "), ctx.Err()))
+			return exitcode.Attach(exitcode.Unavailable, fmt.Errorf("%s did not get ready: %w", strings.Join(late, ", "), ctx.Err()))
 		}
 	}
 }
 
-// reap cleans up after the process of node i has exited. If the node exited because it was removed from the
-// cluster, reap resets its data directory, and returns gone = true and any error from the reset.
+// cleanUpExited cleans up after the process of node i has exited. If the node exited because it was removed from the
+// cluster, cleanUpExited resets its data directory, and returns gone = true and any error from the reset.
 // Otherwise it returns the reason for the exit as err.
-func (d *devCluster) reap(i int) (gone bool, err error) {
+func (d *devCluster) cleanUpExited(i int) (gone bool, err error) {
 	p := d.nodes[i]
 	d.nodes[i] = nil
-	if exitcode.Of(p.err) != exitcode.Removed {
+	if exitcode.ForError(p.err) != exitcode.Removed {
 		return false, cmp.Or(p.err, errors.New("a signal stopped it"))
 	}
-	_, _, err = offline.Forget(d.dir(i))
+	_, _, err = offline.Forget(d.nodeDir(i))
 	return true, err
 }
 
-// renew starts node i, which is not a member, and lets it join as a new node. If the node's directory
+// rejoinAsNewNode starts node i, which is not a member, and lets it join as a new node. If the node's directory
 // was deleted, the cluster still lists a member with its name. That member is removed first.
-func (d *devCluster) renew(ctx context.Context, i int) error {
-	if len(d.running()) == 0 {
+func (d *devCluster) rejoinAsNewNode(ctx context.Context, i int) error {
+	if len(d.runningNodes()) == 0 {
 		return fmt.Errorf("%s has no data, and no member runs that it could join: start the others first, or \"ringbin dev\" again", nodeName(i))
 	}
-	c, err := d.operator()
+	c, err := d.operatorClient()
 	if err != nil {
 		return err
 	}
@@ -298,28 +299,28 @@ func (d *devCluster) renew(ctx context.Context, i int) error {
 			return fmt.Errorf("%s %s, and the member of this name can't be removed: %w", nodeName(i), why, err)
 		}
 	}
-	if err := d.open(ctx, i, 0); err != nil {
+	if err := d.startNode(ctx, i, 0); err != nil {
 		return err
 	}
-	d.say("%s %s: it joins as a new node", nodeName(i), why)
-	if err := d.await(ctx, stageReady, []int{i}); err != nil || d.nodes[i] != nil {
+	d.logf("%s %s: it joins as a new node", nodeName(i), why)
+	if err := d.awaitStage(ctx, stageReady, []int{i}); err != nil || d.nodes[i] != nil {
 		return err
 	}
 	return fmt.Errorf("%s was removed while it joined", nodeName(i))
 }
 
-// operator returns a client of the running nodes with the operator's token. It uses their admin ports, which
+// operatorClient returns a client of the running nodes with the operator's token. It uses their admin ports, which
 // no setting turns off.
-func (d *devCluster) operator() (*client.Client, error) {
+func (d *devCluster) operatorClient() (*client.Client, error) {
 	var urls []string
-	for _, i := range d.running() {
+	for _, i := range d.runningNodes() {
 		urls = append(urls, "http://"+d.addr(i, adminOffset))
 	}
 	return client.New(urls, d.token, devReady)
 }
 
-// running returns the numbers of the nodes that have a process.
-func (d *devCluster) running() []int {
+// runningNodes returns the numbers of the nodes that have a process.
+func (d *devCluster) runningNodes() []int {
 	var all []int
 	for i, p := range d.nodes {
 		if p != nil {
@@ -329,22 +330,22 @@ func (d *devCluster) running() []int {
 	return all
 }
 
-func (d *devCluster) say(format string, args ...any) {
+func (d *devCluster) logf(format string, args ...any) {
 	_, _ = fmt.Fprintf(d.errOut, "ringbin dev: "+format+"\n", args...) // an error here can't be reported anywhere
 }
 
-func (d *devCluster) dir(i int) string { return filepath.Join(d.o.dir, nodeName(i)) }
+func (d *devCluster) nodeDir(i int) string { return filepath.Join(d.o.dir, nodeName(i)) }
 
 func nodeName(i int) string { return "n" + strconv.Itoa(i+1) }
 
-func (d *devCluster) file() string { return filepath.Join(d.o.dir, devFile) }
+func (d *devCluster) stateFile() string { return filepath.Join(d.o.dir, devFile) }
 
-// load reads the state of an earlier run, or creates a new one.
-func (d *devCluster) load() error {
-	b, err := os.ReadFile(d.file())
+// loadState reads the state of an earlier run, or creates a new one.
+func (d *devCluster) loadState() error {
+	b, err := os.ReadFile(d.stateFile())
 	if err == nil {
 		if err := json.Unmarshal(b, &d.state); err != nil {
-			return fmt.Errorf("%s: %w", d.file(), err)
+			return fmt.Errorf("%s: %w", d.stateFile(), err)
 		}
 		return nil
 	}
@@ -355,10 +356,10 @@ func (d *devCluster) load() error {
 		return exitcode.Usagef("nodes: %d is not 1 to %d", d.o.nodes, devNodesMax)
 	}
 	d.state = devState{Nodes: d.o.nodes, Secret: cluster.NewSecret()}
-	return d.save()
+	return d.saveState()
 }
 
-func (d *devCluster) save() error { return d.saveJSON(devFile, d.state) }
+func (d *devCluster) saveState() error { return d.saveJSON(devFile, d.state) }
 
 // saveJSON writes v to a file in the development cluster's directory. Only this user can read the file.
 func (d *devCluster) saveJSON(name string, v any) error {
@@ -376,10 +377,10 @@ func (d *devCluster) saveJSON(name string, v any) error {
 	return os.Rename(path+".tmp", path)
 }
 
-// portChoices returns the candidates for the cluster's first port, in the order to try them. The default port
+// candidateBasePorts returns the candidates for the cluster's first port, in the order to try them. The default port
 // comes first, because the manual uses it. Next is `last`, the port of the previous run. The two are swapped
 // if the user chose `last` explicitly.
-func portChoices(last int) []int {
+func candidateBasePorts(last int) []int {
 	choices := []int{devHTTPPort, last}
 	if last < devHTTPPort || last > devPortsEnd || (last-devHTTPPort)%devPortsStep != 0 { // the user chose it
 		slices.Reverse(choices)
@@ -395,7 +396,7 @@ func (d *devCluster) choosePorts(ctx context.Context) error {
 	if d.o.httpPort != 0 { // chosen by the user; if a port is taken, its node reports that
 		return nil
 	}
-	for _, d.o.httpPort = range portChoices(d.state.HTTPPort) {
+	for _, d.o.httpPort = range candidateBasePorts(d.state.HTTPPort) {
 		if d.o.httpPort != 0 && d.portsFree(ctx) {
 			return nil
 		}
@@ -429,38 +430,38 @@ func (d *devCluster) addr(i, offset int) string {
 
 // waitAllReady waits until the running nodes are ready. It then starts the other nodes, which join as new members.
 func (d *devCluster) waitAllReady(ctx context.Context) error {
-	err := d.await(ctx, stageReady, d.running())
-	if blank := len(d.nodes) - len(d.running()); errors.Is(err, context.DeadlineExceeded) && blank > 0 {
+	err := d.awaitStage(ctx, stageReady, d.runningNodes())
+	if blank := len(d.nodes) - len(d.runningNodes()); errors.Is(err, context.DeadlineExceeded) && blank > 0 {
 		return fmt.Errorf("%w. The data of %d nodes is gone, and the others may not form a quorum: delete %s to start over", err, blank, d.o.dir)
 	}
 	for i, p := range d.nodes {
 		if err == nil && p == nil {
-			err = d.renew(ctx, i)
+			err = d.rejoinAsNewNode(ctx, i)
 		}
 	}
 	return err
 }
 
-// waitReady waits until all nodes are ready, and creates the account and its keys if they are missing.
+// waitAndProvision waits until all nodes are ready, and creates the account and its keys if they are missing.
 // It lets anybody request a Paste69 key, because a development cluster has no mail server to email
 // keys.
-func (d *devCluster) waitReady(ctx context.Context) error {
+func (d *devCluster) waitAndProvision(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, devReady)
 	defer cancel()
 	if err := d.waitAllReady(ctx); err != nil {
 		return err
 	}
-	missing := d.state.keys()
+	missing := d.state.keysByAPI()
 	maps.DeleteFunc(missing, func(_ string, key *string) bool { return *key != "" })
 	moved := d.state.HTTPPort != d.o.httpPort
 	d.state.HTTPPort = d.o.httpPort
 	if len(missing) == 0 && d.state.OpenKeys {
 		if moved {
-			return d.save()
+			return d.saveState()
 		}
 		return nil
 	}
-	c, err := d.operator()
+	c, err := d.operatorClient()
 	if err != nil {
 		return err
 	}
@@ -470,7 +471,7 @@ func (d *devCluster) waitReady(ctx context.Context) error {
 		}
 		d.state.OpenKeys = true
 	}
-	if d.state.Account, err = devAccount(ctx, c); err != nil {
+	if d.state.Account, err = ensureDevAccount(ctx, c); err != nil {
 		return err
 	}
 	for dialect, key := range missing {
@@ -478,12 +479,12 @@ func (d *devCluster) waitReady(ctx context.Context) error {
 			return err
 		}
 	}
-	return d.save()
+	return d.saveState()
 }
 
-// devAccount returns the id of the developer's account, and creates the account if necessary. It may exist
+// ensureDevAccount returns the id of the developer's account, and creates the account if necessary. It may exist
 // already, if an earlier run was interrupted after creating it.
-func devAccount(ctx context.Context, c *client.Client) (string, error) {
+func ensureDevAccount(ctx context.Context, c *client.Client) (string, error) {
 	const path, email = "/api/admin/accounts", "dev@localhost"
 	var found struct {
 		Accounts []account `json:"accounts"`
@@ -532,9 +533,9 @@ Which API is for what:
   a secret for one reader   PasteWizard  POST /api/v1/paste_create.php, with $T
 `
 
-// tell prints the nodes' addresses, shell export lines for the API keys, and commands to try. The exported
+// printUsageHints prints the nodes' addresses, shell export lines for the API keys, and commands to try. The exported
 // variables have the same names as in the manual.
-func (d *devCluster) tell(out io.Writer) {
+func (d *devCluster) printUsageHints(out io.Writer) {
 	var b bytes.Buffer
 	fmt.Fprintf(&b, "\nringbin %s: %d nodes on loopback, data in %s\n\n", programVersion(), len(d.nodes), d.o.dir)
 	urls, pids := make([]string, len(d.nodes)), make([]string, len(d.nodes))
@@ -599,9 +600,9 @@ Ctrl-C stops it; the next start goes on with the same data.
 	_, _ = out.Write(b.Bytes()) // an error of standard output can't be reported anywhere
 }
 
-// supervise handles the requests of "ringbin dev stop" and "ringbin dev start" until ctx ends. If a
+// serveControlRequests handles the requests of "ringbin dev stop" and "ringbin dev start" until ctx ends. If a
 // node exits for any reason, the others keep running.
-func (d *devCluster) supervise(ctx context.Context, orders <-chan devOrder) {
+func (d *devCluster) serveControlRequests(ctx context.Context, orders <-chan devOrder) {
 	for {
 		d.reportExited()
 		select {
@@ -610,7 +611,7 @@ func (d *devCluster) supervise(ctx context.Context, orders <-chan devOrder) {
 		case <-d.changed:
 		case o := <-orders:
 			d.reportExited()
-			o.done <- d.carryOut(ctx, o)
+			o.done <- d.executeControlRequest(ctx, o)
 		}
 	}
 }
@@ -621,10 +622,10 @@ func (d *devCluster) reportExited() {
 			continue
 		}
 		name := nodeName(i)
-		if gone, err := d.reap(i); err != nil {
-			d.say("%s has ended: %s. \"ringbin dev start %s\" starts it again", name, oneLine(err), name)
+		if gone, err := d.cleanUpExited(i); err != nil {
+			d.logf("%s has ended: %s. \"ringbin dev start %s\" starts it again", name, errorLine(err), name)
 		} else if gone {
-			d.say("%s is no member any more and has ended; the others go on. \"ringbin dev start %s\" makes a new node of it", name, name)
+			d.logf("%s is no member any more and has ended; the others go on. \"ringbin dev start %s\" makes a new node of it", name, name)
 		}
 	}
 }
@@ -632,7 +633,7 @@ func (d *devCluster) reportExited() {
 // close ends the nodes one after the other, so that each can hand its work over.
 func (d *devCluster) close() error {
 	var errs []error
-	for _, i := range d.running() {
+	for _, i := range d.runningNodes() {
 		errs = append(errs, d.nodes[i].close())
 	}
 	return errors.Join(errs...)

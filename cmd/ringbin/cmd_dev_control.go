@@ -53,21 +53,21 @@ type devResult struct {
 	Code    int      `json:"exit_code,omitempty"`
 }
 
-func devStop() *cobra.Command {
-	return devOrderCommand(false, &cobra.Command{
+func devStopCommand() *cobra.Command {
+	return devControlCommand(false, &cobra.Command{
 		Use: "stop NODE...", Short: "Kill nodes of the \"ringbin dev\" cluster",
 		Long: "Kill nodes of the \"ringbin dev\" cluster with SIGKILL, so that they cannot save or hand over\nanything. The other nodes keep running.",
 	})
 }
 
-func devStart() *cobra.Command {
-	return devOrderCommand(true, &cobra.Command{
+func devStartCommand() *cobra.Command {
+	return devControlCommand(true, &cobra.Command{
 		Use: "start NODE...", Short: "Restart nodes of the \"ringbin dev\" cluster",
 		Long: "Restart nodes of the \"ringbin dev\" cluster and, if a quorum is running, wait until they are ready.\nA node that was removed, or whose directory was deleted, joins as a new node.",
 	})
 }
 
-func devOrderCommand(start bool, cmd *cobra.Command) *cobra.Command {
+func devControlCommand(start bool, cmd *cobra.Command) *cobra.Command {
 	var dir, exported string
 	cmd.Flags().StringVar(&dir, "data-dir", "./dev", "data directory of the running \"ringbin dev\"")
 	// This second flag exists for its environment variable, RINGBIN_DEV_DIR, which "ringbin dev" tells the user
@@ -83,11 +83,11 @@ func devOrderCommand(start bool, cmd *cobra.Command) *cobra.Command {
 		if exported != "" && !cmd.Flags().Changed("data-dir") {
 			dir = exported
 		}
-		r, err := sendOrder(cmd.Context(), dir, devOrder{Start: start, Nodes: args})
+		r, err := sendControlRequest(cmd.Context(), dir, devOrder{Start: start, Nodes: args})
 		if err != nil {
 			return err
 		}
-		return show(cmd, r, func(w io.Writer) {
+		return printResult(cmd, r, func(w io.Writer) {
 			_, _ = fmt.Fprintln(w, strings.TrimSuffix(fmt.Sprintf("%d of %d nodes run: %s", len(r.Running), r.Nodes, strings.Join(r.Running, ", ")), ": "))
 			if len(r.Running) <= r.Nodes/2 {
 				_, _ = fmt.Fprintln(w, "Without a quorum, the cluster accepts no writes.")
@@ -97,9 +97,10 @@ func devOrderCommand(start bool, cmd *cobra.Command) *cobra.Command {
 	return cmd
 }
 
-// sendOrder sends a stop or start request to the "ringbin dev" process that uses dir, and waits for the result.
-func sendOrder(ctx context.Context, dir string, o devOrder) (r devResult, err error) {
-	notRunning := exitcode.With(exitcode.Unavailable,
+// sendControlRequest sends a stop or start request to the "ringbin dev" process that uses dir, and waits for the
+// result.
+func sendControlRequest(ctx context.Context, dir string, o devOrder) (r devResult, err error) {
+	notRunning := exitcode.Attach(exitcode.Unavailable,
 		fmt.Errorf("no \"ringbin dev\" runs on %s: start it, paste its export lines, or name its directory with --data-dir", dir))
 	var c devControl
 	text, err := os.ReadFile(filepath.Join(dir, devControlFile))
@@ -124,14 +125,14 @@ func sendOrder(ctx context.Context, dir string, o devOrder) (r devResult, err er
 		return r, notRunning
 	}
 	if r.Error != "" {
-		return r, exitcode.With(r.Code, errors.New(r.Error))
+		return r, exitcode.Attach(r.Code, errors.New(r.Error))
 	}
 	return r, nil
 }
 
-// listenForOrders accepts orders from "ringbin dev stop" and "ringbin dev start" on a loopback
+// listenForControlRequests accepts orders from "ringbin dev stop" and "ringbin dev start" on a loopback
 // port. It sends them to the channel one at a time, until stop is called.
-func (d *devCluster) listenForOrders(ctx context.Context, orders chan<- devOrder) (stop func(), err error) {
+func (d *devCluster) listenForControlRequests(ctx context.Context, orders chan<- devOrder) (stop func(), err error) {
 	var lc net.ListenConfig
 	l, err := lc.Listen(ctx, "tcp", "127.0.0.1:0")
 	if err != nil {
@@ -145,7 +146,7 @@ func (d *devCluster) listenForOrders(ctx context.Context, orders chan<- devOrder
 	var accepting sync.WaitGroup
 	accepting.Go(func() {
 		for conn, err := l.Accept(); err == nil; conn, err = l.Accept() {
-			takeOrder(ctx, conn, c.Token, orders)
+			handleControlConn(ctx, conn, c.Token, orders)
 		}
 	})
 	return func() {
@@ -156,9 +157,9 @@ func (d *devCluster) listenForOrders(ctx context.Context, orders chan<- devOrder
 	}, nil
 }
 
-// takeOrder reads one stop or start request from conn, and writes back its result. It ignores
+// handleControlConn reads one stop or start request from conn, and writes back its result. It ignores
 // connection errors, which affect only the sender.
-func takeOrder(ctx context.Context, conn net.Conn, token string, orders chan<- devOrder) {
+func handleControlConn(ctx context.Context, conn net.Conn, token string, orders chan<- devOrder) {
 	defer func() { _ = conn.Close() }()
 	_ = conn.SetReadDeadline(time.Now().Add(orderWithin))
 	o := devOrder{done: make(chan devResult, 1)}
@@ -172,20 +173,20 @@ func takeOrder(ctx context.Context, conn net.Conn, token string, orders chan<- d
 	}
 }
 
-// carryOut stops or starts the nodes that o lists. It skips nodes that are already in the requested state.
-func (d *devCluster) carryOut(ctx context.Context, o devOrder) devResult {
-	err := d.change(ctx, o)
-	r := devResult{Nodes: len(d.nodes), Running: []string{}, Code: exitcode.Of(err)}
+// executeControlRequest stops or starts the nodes that o lists. It skips nodes that are already in the requested state.
+func (d *devCluster) executeControlRequest(ctx context.Context, o devOrder) devResult {
+	err := d.startOrStopNodes(ctx, o)
+	r := devResult{Nodes: len(d.nodes), Running: []string{}, Code: exitcode.ForError(err)}
 	if err != nil {
-		r.Error = oneLine(err)
+		r.Error = errorLine(err)
 	}
-	for _, i := range d.running() {
+	for _, i := range d.runningNodes() {
 		r.Running = append(r.Running, nodeName(i))
 	}
 	return r
 }
 
-func (d *devCluster) change(ctx context.Context, o devOrder) error {
+func (d *devCluster) startOrStopNodes(ctx context.Context, o devOrder) error {
 	names := make([]string, len(d.nodes))
 	for i := range names {
 		names[i] = nodeName(i)
@@ -194,7 +195,7 @@ func (d *devCluster) change(ctx context.Context, o devOrder) error {
 	for _, name := range o.Nodes {
 		i := slices.Index(names, name)
 		if i < 0 {
-			return exitcode.With(exitcode.NotFound, fmt.Errorf("there is no node %.40q: the nodes are %s", name, strings.Join(names, ", ")))
+			return exitcode.Attach(exitcode.NotFound, fmt.Errorf("there is no node %.40q: the nodes are %s", name, strings.Join(names, ", ")))
 		}
 		if runs := d.nodes[i] != nil; runs != o.Start && !slices.Contains(changing, i) {
 			changing = append(changing, i)
@@ -206,7 +207,7 @@ func (d *devCluster) change(ctx context.Context, o devOrder) error {
 	for _, i := range changing {
 		d.nodes[i].kill()
 		d.nodes[i] = nil
-		d.say("%s was killed", nodeName(i))
+		d.logf("%s was killed", nodeName(i))
 	}
 	return nil
 }
@@ -219,26 +220,26 @@ func (d *devCluster) restart(ctx context.Context, nodes []int) error {
 	for _, i := range nodes {
 		member, err := d.isMember(i)
 		if err == nil && member {
-			err = d.open(ctx, i, len(d.nodes))
+			err = d.startNode(ctx, i, len(d.nodes))
 		}
 		if err != nil {
 			return err
 		}
 	}
 	stage, awaited := int64(stageOpen), nodes
-	if len(d.running()) > len(d.nodes)/2 {
-		stage, awaited = stageReady, d.running()
+	if len(d.runningNodes()) > len(d.nodes)/2 {
+		stage, awaited = stageReady, d.runningNodes()
 	}
-	if err := d.await(ctx, stage, awaited); err != nil {
+	if err := d.awaitStage(ctx, stage, awaited); err != nil {
 		return err
 	}
 	for _, i := range nodes {
 		if d.nodes[i] == nil {
-			if err := d.renew(ctx, i); err != nil {
+			if err := d.rejoinAsNewNode(ctx, i); err != nil {
 				return err
 			}
 		}
-		d.say("%s runs as process %d", nodeName(i), d.nodes[i].cmd.Process.Pid)
+		d.logf("%s runs as process %d", nodeName(i), d.nodes[i].cmd.Process.Pid)
 	}
 	return nil
 }

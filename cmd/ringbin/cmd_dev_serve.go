@@ -44,7 +44,7 @@ type devNode struct {
 	Found                    int // number of blank nodes that make a new cluster; 0: the node joins one
 }
 
-func devServe() *cobra.Command {
+func devServeCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "serve NAME", Short: "Run one node of \"ringbin dev\"", Hidden: true, Args: cobra.ExactArgs(1),
 		PersistentPreRun: func(*cobra.Command, []string) {}, // ignore the user's environment and configuration files
@@ -73,7 +73,7 @@ func devServe() *cobra.Command {
 // serve runs the node until ctx ends or the node fails. If the node has left the cluster or was removed
 // from it, the error has the code exitcode.Removed.
 func (c devNode) serve(ctx context.Context, stages, errOut io.Writer) error {
-	log, err := logger(errOut, "text", c.LogLevel)
+	log, err := newLogger(errOut, "text", c.LogLevel)
 	if err != nil {
 		return err
 	}
@@ -96,7 +96,7 @@ func (c devNode) serve(ctx context.Context, stages, errOut io.Writer) error {
 		}
 		closeErr := closeNode(n, faultDrain)
 		if errors.Is(err, node.ErrRemoved) || errors.Is(err, node.ErrLeft) {
-			return exitcode.With(exitcode.Removed, err)
+			return exitcode.Attach(exitcode.Removed, err)
 		}
 		if closeErr != nil || !errors.Is(err, node.ErrReopen) {
 			return errors.Join(err, closeErr)
@@ -123,7 +123,7 @@ func startDevProcess(ctx context.Context, c devNode, errOut io.Writer, changed c
 	p := &devProcess{changed: changed, exited: make(chan struct{})}
 	// Detach the child from ctx: only p.close and p.kill may end it.
 	p.cmd = exec.CommandContext(context.WithoutCancel(ctx), program, "dev", "serve", c.Name) //nolint:gosec // this program itself
-	p.cmd.Stdout, p.cmd.SysProcAttr = p, childAttributes()
+	p.cmd.Stdout, p.cmd.SysProcAttr = p, childProcAttr()
 	if p.input, err = p.cmd.StdinPipe(); err != nil {
 		return nil, err
 	}
@@ -139,7 +139,7 @@ func startDevProcess(ctx context.Context, c devNode, errOut io.Writer, changed c
 		if started <- err; err != nil {
 			return
 		}
-		p.err = p.wait(log, errOut)
+		p.err = p.relayLog(log, errOut)
 		close(p.exited)
 		p.notify()
 	}()
@@ -150,9 +150,9 @@ func startDevProcess(ctx context.Context, c devNode, errOut io.Writer, changed c
 	return p, nil
 }
 
-// wait copies the child's log to errOut line by line, so that the lines of several nodes do not
+// relayLog copies the child's log to errOut line by line, so that the lines of several nodes do not
 // mix. It returns once the process has ended.
-func (p *devProcess) wait(log io.Reader, errOut io.Writer) error {
+func (p *devProcess) relayLog(log io.Reader, errOut io.Writer) error {
 	var message string
 	for lines := bufio.NewReader(log); ; {
 		line, err := lines.ReadSlice('\n')
@@ -167,7 +167,7 @@ func (p *devProcess) wait(log io.Reader, errOut io.Writer) error {
 	}
 	err := p.cmd.Wait()
 	if err != nil && message != "" {
-		return exitcode.With(max(p.cmd.ProcessState.ExitCode(), exitcode.Failed), errors.New(message))
+		return exitcode.Attach(max(p.cmd.ProcessState.ExitCode(), exitcode.Failed), errors.New(message))
 	}
 	return err
 }

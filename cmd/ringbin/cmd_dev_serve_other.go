@@ -4,5 +4,5 @@ package main
 
 import "syscall"
 
-// childAttributes returns nil on this system. The nodes of "ringbin dev" exit when their standard input closes.
-func childAttributes() *syscall.SysProcAttr { return nil }
+// childProcAttr returns nil on this system. The nodes of "ringbin dev" exit when their standard input closes.
+func childProcAttr() *syscall.SysProcAttr { return nil }

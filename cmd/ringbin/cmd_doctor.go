@@ -70,10 +70,10 @@ nothing was found.`,
 		}
 		var all []examined
 		for _, u := range admins {
-			all = append(all, examine(cmd.Context(), strings.TrimRight(u, "/"), single))
+			all = append(all, diagnoseNode(cmd.Context(), strings.TrimRight(u, "/"), single))
 		}
 		if dir != "" {
-			all = append(all, examineHere(dir))
+			all = append(all, diagnoseDataDir(dir))
 		}
 		found := 0
 		for _, e := range all {
@@ -81,7 +81,7 @@ nothing was found.`,
 				found += len(e.Findings)
 			}
 		}
-		if err := show(cmd, all, func(w io.Writer) { printExamined(w, all) }); err != nil {
+		if err := printResult(cmd, all, func(w io.Writer) { printDiagnoses(w, all) }); err != nil {
 			return err
 		}
 		return findingsError(all, found)
@@ -102,7 +102,7 @@ func findingsError(all []examined, found int) error {
 
 func isSingleCopy(f diagnosis) bool { return f.Code == health.CodeSingleCopy }
 
-func printExamined(w io.Writer, all []examined) {
+func printDiagnoses(w io.Writer, all []examined) {
 	for _, e := range all {
 		_, _ = fmt.Fprintf(w, "%s: %s\n", e.Where, e.Status)
 		for _, f := range e.Findings {
@@ -115,21 +115,21 @@ func printExamined(w io.Writer, all []examined) {
 			}
 			_, _ = fmt.Fprintf(w, ": %s\n    What it means: %s\n    What to do:    %s\n", f.Text, f.Meaning, f.Do)
 			for _, m := range f.Members {
-				printDown(w, m)
+				printReplacementAdvice(w, m)
 			}
 		}
 	}
 	if slices.ContainsFunc(all, func(e examined) bool { return len(e.Findings) > 0 }) {
-		_, _ = fmt.Fprintf(w, "\n%s\n", manualLine())
+		_, _ = fmt.Fprintf(w, "\n%s\n", manualLocationHint())
 	}
 }
 
-// examine queries the health of one node. If `single` is set, a single replica is not a problem.
-func examine(ctx context.Context, u string, single bool) examined {
+// diagnoseNode queries the health of one node. If `single` is set, a single replica is not a problem.
+func diagnoseNode(ctx context.Context, u string, single bool) examined {
 	e := examined{Where: u, Findings: []diagnosis{}}
 	ctx, cancel := context.WithTimeout(ctx, examineWithin)
 	defer cancel()
-	found, err := askHealth(ctx, u)
+	found, err := fetchHealth(ctx, u)
 	if err != nil {
 		e.Status = "unreachable"
 		e.Findings = append(e.Findings, diagnosis{Code: "unreachable", Text: err.Error(), Advice: health.Advice{
@@ -155,7 +155,7 @@ func examine(ctx context.Context, u string, single bool) examined {
 			e.Status = "ok"
 		}
 	}
-	if text := wrongLink(u, found.link); text != "" {
+	if text := checkLinkOrigin(u, found.link); text != "" {
 		e.Findings = slices.DeleteFunc(e.Findings, func(f diagnosis) bool { return f.Code == health.CodeLinks }) // this one has details
 		e.Findings = append(e.Findings, diagnosis{Code: health.CodeLinks, Text: text, Advice: health.AdviceFor(health.CodeLinks)})
 	}
@@ -167,9 +167,9 @@ func examine(ctx context.Context, u string, single bool) examined {
 	return e
 }
 
-// wrongLink compares the scheme and host of a link that a node returned with those of the requested URL.
+// checkLinkOrigin compares the scheme and host of a link that a node returned with those of the requested URL.
 // It returns a description of the mismatch, or "" if there is none.
-func wrongLink(asked, link string) string {
+func checkLinkOrigin(asked, link string) string {
 	site := func(text string) string {
 		u, err := url.Parse(text)
 		if err != nil || u.Host == "" {
@@ -195,8 +195,8 @@ type healthResponse struct {
 	link string        // the Content-Location header; empty from admin ports and older versions
 }
 
-// askHealth asks the node at a URL for its health.
-func askHealth(ctx context.Context, u string) (h healthResponse, err error) {
+// fetchHealth asks the node at a URL for its health.
+func fetchHealth(ctx context.Context, u string) (h healthResponse, err error) {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, u+"/healthz", http.NoBody)
 	if err != nil {
 		return h, err
@@ -249,7 +249,7 @@ func parseHealth(b []byte) (node.Health, error) {
 	return h, nil
 }
 
-func examineHere(dir string) examined {
+func diagnoseDataDir(dir string) examined {
 	e := examined{Where: "this machine, " + dir, Status: "ok", Findings: []diagnosis{}}
 	for _, f := range health.Examine(dir) {
 		e.Status = "degraded"

@@ -19,7 +19,7 @@ func TestWrongLink(t *testing.T) {
 		{"https://name:secret@a.example", "http://a.example/healthz", "visitors of https://a.example get links to http://a.example"},
 		{"https://a.example:8443", "https://a.example/healthz", "visitors of https://a.example:8443 get links to https://a.example"},
 	} {
-		if got := wrongLink(c.asked, c.link); got != c.want {
+		if got := checkLinkOrigin(c.asked, c.link); got != c.want {
 			t.Errorf("%s with the link %q: %q, want %q", c.asked, c.link, got, c.want)
 		}
 	}
@@ -33,7 +33,7 @@ func TestDoctorReady(t *testing.T) {
 		}))
 		t.Cleanup(server.Close)
 		var out strings.Builder
-		root := newRoot(streams{in: strings.NewReader(""), out: &out, err: io.Discard})
+		root := newRootCommand(streams{in: strings.NewReader(""), out: &out, err: io.Discard})
 		root.SetArgs([]string{"doctor", "--ready", "--admin-url", server.URL})
 		if err := root.ExecuteContext(t.Context()); (err == nil) != passes || !strings.Contains(out.String(), "node_down") {
 			t.Errorf("%s: %v\n%s", status, err, out.String())

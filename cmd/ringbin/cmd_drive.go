@@ -25,7 +25,7 @@ import (
 const packagedUser = "ringbin"
 
 func driveCommand() *cobra.Command {
-	return group("drive", "Manage the drives that store a node's large blobs", driveAdd(), driveList(), driveRemove())
+	return groupCommand("drive", "Manage the drives that store a node's large blobs", driveAdd(), driveList(), driveRemove())
 }
 
 func driveAdd() *cobra.Command {
@@ -72,7 +72,7 @@ Run as root, the command gives the directory to the user of the node: that of
 		if err != nil {
 			return err
 		}
-		return show(cmd, added, func(w io.Writer) { printAddedDrive(w, added, slices.Contains(listed, o.Path)) })
+		return printResult(cmd, added, func(w io.Writer) { printAddedDrive(w, added, slices.Contains(listed, o.Path)) })
 	}
 	return cmd
 }
@@ -88,7 +88,7 @@ func needsPackagedUser(dataDir string) bool {
 // printAddedDrive prints a new drive and the next step. `listed` is whether the node's options are known to have its path.
 func printAddedDrive(w io.Writer, d offline.AddedDrive, listed bool) {
 	line := func(format string, args ...any) { _, _ = fmt.Fprintf(w, format+"\n", args...) }
-	line("drive  %s (id %s)", printable(d.Path), d.ID)
+	line("drive  %s (id %s)", sanitizeForTerminal(d.Path), d.ID)
 	line("space  %s free of %s", humanize.IBytes(uint64(d.FreeBytes)), humanize.IBytes(uint64(d.TotalBytes)))
 	if d.Owner != "" {
 		line("owner  %s (if the node runs as another user, repeat the command with --owner)", d.Owner)
@@ -124,7 +124,7 @@ func drivesOf(members []node.MemberStatus) []memberDrive {
 func addMemberFlag(cmd *cobra.Command, o *clientOptions, member *string, usage string) {
 	cmd.Flags().StringVar(member, "node", "", usage)
 	ignoreEnvironment(cmd.Flags(), "node")
-	_ = cmd.RegisterFlagCompletionFunc("node", o.complete(o.operator, true, memberNames)) // it fails only for an unknown flag
+	_ = cmd.RegisterFlagCompletionFunc("node", o.remoteCompletion(o.operatorClient, true, completeMemberNames)) // it fails only for an unknown flag
 }
 
 // fetchMembers returns the member with the given id or name, or all members if ref is empty.
@@ -145,10 +145,10 @@ the nodes notice drives that were removed, exchanged or added. With --cached, an
 "ringbin cluster status", the figures are those of each node's last access.`,
 	}
 	var member string
-	o := bindOperator(cmd)
+	o := addOperatorFlags(cmd)
 	addMemberFlag(cmd, o, &member, "show only the member with this name or id")
 	cached := cmd.Flags().Bool("cached", false, "do not test the drives, so that idle ones stay spun down")
-	o.run(o.operator, func(cmd *cobra.Command, c *client.Client, _ []string) error {
+	o.setAction(o.operatorClient, func(cmd *cobra.Command, c *client.Client, _ []string) error {
 		members, err := fetchMembers(cmd, c, member)
 		if err == nil && !*cached && len(drivesOf(members)) > 0 {
 			if err = probeDrives(cmd, c, member); err == nil {
@@ -160,11 +160,11 @@ the nodes notice drives that were removed, exchanged or added. With --cached, an
 		}
 		for _, m := range members {
 			if !m.Alive {
-				warn(cmd, "%s is unreachable, so its drives are not listed", printable(m.Name))
+				warn(cmd, "%s is unreachable, so its drives are not listed", sanitizeForTerminal(m.Name))
 			}
 		}
 		drives := drivesOf(members)
-		return show(cmd, drives, func(w io.Writer) {
+		return printResult(cmd, drives, func(w io.Writer) {
 			if len(drives) == 0 {
 				_, _ = fmt.Fprintln(w, `no drives: all content is in the data directories; see "ringbin drive add --help"`)
 				return
@@ -185,7 +185,7 @@ func probeDrives(cmd *cobra.Command, c *client.Client, ref string) error {
 	}
 	err := c.Call(cmd.Context(), http.MethodPost, "/api/admin/cluster/probe-drives", request, &response)
 	for _, name := range response.Unfinished {
-		warn(cmd, "%s has not finished testing its drives, so their state may be outdated", printable(name))
+		warn(cmd, "%s has not finished testing its drives, so their state may be outdated", sanitizeForTerminal(name))
 	}
 	return err
 }
@@ -210,7 +210,7 @@ func printDrives(w io.Writer, drives []memberDrive) {
 	})
 	for _, d := range drives {
 		if d.Reason != "" {
-			_, _ = fmt.Fprintln(w, printable(fmt.Sprintf("%s on %s is %s", d.Path, d.Node, d.StateText())))
+			_, _ = fmt.Fprintln(w, sanitizeForTerminal(fmt.Sprintf("%s on %s is %s", d.Path, d.Node, d.StateText())))
 		}
 	}
 }

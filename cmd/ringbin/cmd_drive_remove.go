@@ -33,12 +33,12 @@ needs --force while the drive has blobs that repair has not replaced.`,
 	}
 	var member string
 	var force, wait bool
-	o := bindOperator(cmd)
+	o := addOperatorFlags(cmd)
 	addMemberFlag(cmd, o, &member, "name or id of the drive's member; required if several may have a drive at PATH")
 	cmd.Flags().BoolVar(&force, "force", false, "proceed even if the blobs do not fit elsewhere, or if the drive is out of service and may hold their only replicas")
 	cmd.Flags().BoolVar(&wait, "wait", false, "show the progress, and wait until the drive is removed")
 	ignoreEnvironment(cmd.Flags(), "force")
-	o.run(o.operator, func(cmd *cobra.Command, c *client.Client, args []string) error {
+	o.setAction(o.operatorClient, func(cmd *cobra.Command, c *client.Client, args []string) error {
 		members, err := fetchMembers(cmd, c, member)
 		if err != nil {
 			return err
@@ -60,7 +60,7 @@ needs --force while the drive has blobs that repair has not replaced.`,
 				return err
 			}
 		}
-		return show(cmd, d, func(w io.Writer) { printDriveRemoval(w, d) })
+		return printResult(cmd, d, func(w io.Writer) { printDriveRemoval(w, d) })
 	})
 	return cmd
 }
@@ -84,7 +84,7 @@ func findDrive(members []node.MemberStatus, at string) (memberDrive, error) {
 	}
 	switch names := strings.Join(candidates, ", "); {
 	case len(candidates) == 0:
-		return found, exitcode.With(exitcode.NotFound, fmt.Errorf(`there is no drive at %q: see "ringbin drive list"`, at))
+		return found, exitcode.Attach(exitcode.NotFound, fmt.Errorf(`there is no drive at %q: see "ringbin drive list"`, at))
 	case len(candidates) > 1:
 		return found, exitcode.Usagef("several members may have a drive at %q: select one of %s with --node", at, names)
 	case found.Path == "":
@@ -98,7 +98,7 @@ func findDrive(members []node.MemberStatus, at string) (memberDrive, error) {
 func waitDriveRemoved(cmd *cobra.Command, c *client.Client, d memberDrive) (storage.DriveStatus, error) {
 	bar := newProgress(cmd)
 	defer bar.hide()
-	moving := bar.task(d.Path, d.Bytes)
+	moving := bar.newTask(d.Path, d.Bytes)
 	for d.State != storage.DriveRemoved {
 		if d.Out() || d.Reason != "" && d.State == storage.DriveRemoving {
 			return d.DriveStatus, fmt.Errorf("%d blobs are still on %s, which is %s. The removal continues when that is resolved", d.Blobs, d.Path, d.StateText())
@@ -126,7 +126,7 @@ func waitDriveRemoved(cmd *cobra.Command, c *client.Client, d memberDrive) (stor
 }
 
 func printDriveRemoval(w io.Writer, d memberDrive) {
-	name := printable(d.Path + " on " + d.Node)
+	name := sanitizeForTerminal(d.Path + " on " + d.Node)
 	if d.State == storage.DriveRemoved {
 		_, _ = fmt.Fprintf(w, "%s is removed: delete it from the node's --drive option, and unmount it\n", name)
 		return

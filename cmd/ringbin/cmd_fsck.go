@@ -19,7 +19,7 @@ every copy of content against its name, also on the node's drives. Each problem
 is one line; the exit code is 0 when there is none.`,
 	}
 	var o offline.FsckOptions
-	bindOffline(cmd, &o.DataDir)
+	addDataDirFlag(cmd, &o.DataDir)
 	cmd.Flags().BoolVar(&o.Blobs, "blobs", true, "also read and hash every replica")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		o.Logger = slog.New(slog.DiscardHandler) // the report lists the problems
@@ -27,7 +27,7 @@ is one line; the exit code is 0 when there is none.`,
 		if err != nil {
 			return err
 		}
-		if err := show(cmd, r, func(w io.Writer) { printFsck(w, r, o.Blobs) }); err != nil {
+		if err := printResult(cmd, r, func(w io.Writer) { printFsck(w, r, o.Blobs) }); err != nil {
 			return err
 		}
 		if n := len(r.Problems); n > 0 {
@@ -50,6 +50,6 @@ func printFsck(w io.Writer, r offline.FsckReport, blobs bool) {
 		line("content   %d copies, %d hashed (%d bytes), %d orphans, %d owned and not held", r.Blobs, r.Hashed, r.HashedBytes, r.Orphans, r.Unheld)
 	}
 	for _, d := range r.Drives {
-		line("drive     %s: %s, %d copies (%d bytes)", printable(d.Path), d.State, d.Blobs, d.Bytes)
+		line("drive     %s: %s, %d copies (%d bytes)", sanitizeForTerminal(d.Path), d.State, d.Blobs, d.Bytes)
 	}
 }

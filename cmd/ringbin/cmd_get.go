@@ -39,10 +39,10 @@ The files of a folder are written into the folder of -o, which is made if it is 
 Files that differ are replaced. Equal ones are skipped, so the same command continues a
 download that broke off.`,
 	}
-	o := bindClient(cmd)
-	o.bindPasteKey()
-	parallel := bindParallel(cmd)
-	cmd.ValidArgsFunction = o.complete(o.account, false, contentNames)
+	o := addClientFlags(cmd)
+	o.addPasteKeyFlags()
+	parallel := addParallelFlag(cmd)
+	cmd.ValidArgsFunction = o.remoteCompletion(o.accountClient, false, completeContentNames)
 	cmd.Flags().StringVarP(&to, "file", "o", "", "write to this file, or into this folder; default or -: standard output")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		t, err := o.resolveOperand(args[0])
@@ -50,15 +50,15 @@ download that broke off.`,
 		case err != nil:
 			return err
 		case t.folder && to == "":
-			return exitcode.Usagef("%q is a folder with %s: give -o FOLDER, into which they are written", args[0], countFiles(len(t.files)))
+			return exitcode.Usagef("%q is a folder with %s: give -o FOLDER, into which they are written", args[0], formatFileCount(len(t.files)))
 		case t.folder:
-			return getFolder(o, t, to, *parallel)
+			return downloadFolder(o, t, to, *parallel)
 		case to == "":
-			return fetch(cmd.Context(), t.client, t.download, cmd.OutOrStdout())
+			return downloadVerified(cmd.Context(), t.client, t.download, cmd.OutOrStdout())
 		}
 		p := o.progress()
 		defer p.hide()
-		return getFile(cmd.Context(), t, to, p.task(t.baseName(), t.cid.Size()))
+		return downloadToPath(cmd.Context(), t, to, p.newTask(t.baseName(), t.cid.Size()))
 	}
 	return cmd
 }
@@ -75,8 +75,8 @@ func (t operand) baseName() string {
 	return t.cid.String()
 }
 
-// fetch downloads content to w. It fails unless the bytes match the CID.
-func fetch(ctx context.Context, c *client.Client, d download, w io.Writer) error {
+// downloadVerified downloads content to w. It fails unless the bytes match the CID.
+func downloadVerified(ctx context.Context, c *client.Client, d download, w io.Writer) error {
 	resp, err := c.Do(ctx, client.Request{Method: http.MethodGet, Path: d.path})
 	if err != nil {
 		return err
@@ -84,7 +84,7 @@ func fetch(ctx context.Context, c *client.Client, d download, w io.Writer) error
 	defer func() { _ = resp.Body.Close() }()
 	if !d.named {
 		if d.cid, err = storage.ParseCID(strings.Trim(strings.TrimPrefix(resp.Header.Get("ETag"), "W/"), `"`)); err != nil {
-			return exitcode.With(exitcode.NotFound, errors.New("the link leads to a page, and not to content or to a paste of Paste69"))
+			return exitcode.Attach(exitcode.NotFound, errors.New("the link leads to a page, and not to content or to a paste of Paste69"))
 		}
 	}
 	body := bufio.NewReader(io.LimitReader(resp.Body, d.cid.Size()+1))
@@ -94,14 +94,14 @@ func fetch(ctx context.Context, c *client.Client, d download, w io.Writer) error
 	}
 	h := storage.NewHasher()
 	if _, err := io.Copy(io.MultiWriter(w, h), body); err != nil {
-		return exitcode.With(exitcode.Unavailable, fmt.Errorf("the download broke off: %w", err))
+		return exitcode.Attach(exitcode.Unavailable, fmt.Errorf("the download broke off: %w", err))
 	}
 	got, err := h.CID()
 	if err != nil {
 		return err
 	}
 	if got != d.cid {
-		return exitcode.With(exitcode.Corrupt, fmt.Errorf("the bytes received are %s, not %s", got, d.cid))
+		return exitcode.Attach(exitcode.Corrupt, fmt.Errorf("the bytes received are %s, not %s", got, d.cid))
 	}
 	return nil
 }
@@ -110,56 +110,56 @@ func fetch(ctx context.Context, c *client.Client, d download, w io.Writer) error
 func (d download) decrypt(body io.Reader, w io.Writer) error {
 	switch {
 	case d.key == "":
-		return exitcode.With(exitcode.Denied, errors.New("this paste is encrypted, and the link lacks its key: give the whole link with the part after the #, in quotes"))
+		return exitcode.Attach(exitcode.Denied, errors.New("this paste is encrypted, and the link lacks its key: give the whole link with the part after the #, in quotes"))
 	case d.cid.Size() > encryptMax:
-		return exitcode.With(exitcode.Refused, fmt.Errorf("the encrypted paste is larger than %s", humanize.IBytes(encryptMax)))
+		return exitcode.Attach(exitcode.Refused, fmt.Errorf("the encrypted paste is larger than %s", humanize.IBytes(encryptMax)))
 	}
 	text, err := io.ReadAll(body)
 	if err != nil {
-		return exitcode.With(exitcode.Unavailable, fmt.Errorf("the download broke off: %w", err))
+		return exitcode.Attach(exitcode.Unavailable, fmt.Errorf("the download broke off: %w", err))
 	}
 	if got := storage.SumCID(text); got != d.cid {
-		return exitcode.With(exitcode.Corrupt, fmt.Errorf("the bytes received are %s, not %s", got, d.cid))
+		return exitcode.Attach(exitcode.Corrupt, fmt.Errorf("the bytes received are %s, not %s", got, d.cid))
 	}
 	if !encrypted.IsEncrypted(text) {
-		return exitcode.With(exitcode.Corrupt, errors.New("the link has a decryption key, but the node sent content that is not encrypted: it may have been replaced"))
+		return exitcode.Attach(exitcode.Corrupt, errors.New("the link has a decryption key, but the node sent content that is not encrypted: it may have been replaced"))
 	}
 	_, content, err := encrypted.Open(text, d.key)
 	if err != nil {
-		return exitcode.With(exitcode.Denied, err)
+		return exitcode.Attach(exitcode.Denied, err)
 	}
 	_, err = w.Write(content)
 	return err
 }
 
-// getFile downloads to the path that the user gave: a file, a device or a folder.
-func getFile(ctx context.Context, t operand, name string, counted *task) error {
+// downloadToPath downloads to the path that the user gave: a file, a device or a folder.
+func downloadToPath(ctx context.Context, t operand, name string, counted *task) error {
 	old, err := os.Stat(name)
 	switch {
 	case err == nil && old.IsDir(), name != "" && os.IsPathSeparator(name[len(name)-1]):
-		root, err := openFolder(name)
+		root, err := openOrCreateFolder(name)
 		if err != nil {
 			return err
 		}
 		defer func() { _ = root.Close() }() // it only holds the folder open
-		return saveFile(ctx, t.client, t.download, root, t.baseName(), counted)
+		return downloadAtomically(ctx, t.client, t.download, root, t.baseName(), counted)
 	case err == nil && !old.Mode().IsRegular():
-		return getDevice(ctx, t.client, t.download, name)
+		return downloadToDevice(ctx, t.client, t.download, name)
 	}
-	if name, err = followLinks(name); err != nil {
+	if name, err = followSymlinks(name); err != nil {
 		return err
 	}
-	return saveFile(ctx, t.client, t.download, anywhere{}, name, counted)
+	return downloadAtomically(ctx, t.client, t.download, anywhere{}, name, counted)
 }
 
-// getDevice downloads directly into an existing pipe or device, such as /dev/null. Renaming a
+// downloadToDevice downloads directly into an existing pipe or device, such as /dev/null. Renaming a
 // temporary file, as for regular files, would replace the device.
-func getDevice(ctx context.Context, c *client.Client, d download, name string) error {
+func downloadToDevice(ctx context.Context, c *client.Client, d download, name string) error {
 	f, err := os.OpenFile(name, os.O_WRONLY, 0)
 	if err != nil {
 		return err
 	}
-	return errors.Join(fetch(ctx, c, d, f), f.Close())
+	return errors.Join(downloadVerified(ctx, c, d, f), f.Close())
 }
 
 // fileTree is where files are saved. File names from a server are used only with an [os.Root], so
@@ -182,9 +182,9 @@ func (anywhere) OpenFile(name string, flag int, perm fs.FileMode) (*os.File, err
 	return os.OpenFile(name, flag, perm)
 }
 
-// saveFile downloads into a temporary file in the destination's directory, and renames it to `name`
+// downloadAtomically downloads into a temporary file in the destination's directory, and renames it to `name`
 // once its content is verified. After an incomplete or wrong download it tries the next node.
-func saveFile(ctx context.Context, c *client.Client, d download, tree fileTree, name string, counted *task) (err error) {
+func downloadAtomically(ctx context.Context, c *client.Client, d download, tree fileTree, name string, counted *task) (err error) {
 	hidden := filepath.Join(filepath.Dir(name), ".ringbin-"+rand.Text())
 	// The user's umask decides the permissions of a new file. An old file keeps its own.
 	tmp, err := tree.OpenFile(hidden, os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o666)
@@ -203,7 +203,7 @@ func saveFile(ctx context.Context, c *client.Client, d download, tree fileTree, 
 	}
 	written := &attempt{task: counted}
 	for try := 1; ; try++ {
-		err = fetchInto(ctx, c, d, tmp, written)
+		err = downloadInto(ctx, c, d, tmp, written)
 		if _, responded := errors.AsType[*client.Error](err); err == nil || responded || ctx.Err() != nil || try == c.Nodes() {
 			break
 		}
@@ -215,16 +215,16 @@ func saveFile(ctx context.Context, c *client.Client, d download, tree fileTree, 
 	return tree.Rename(hidden, name)
 }
 
-// fetchInto replaces the content of a file by a download.
-func fetchInto(ctx context.Context, c *client.Client, d download, f *os.File, written *attempt) error {
+// downloadInto replaces the content of a file by a download.
+func downloadInto(ctx context.Context, c *client.Client, d download, f *os.File, written *attempt) error {
 	if _, err := f.Seek(0, io.SeekStart); err != nil {
 		return err
 	}
 	if err := f.Truncate(0); err != nil {
 		return err
 	}
-	written.restart()
+	written.resetProgress()
 	out := &resultWriter{Writer: f}
-	err := fetch(ctx, c, d, io.MultiWriter(out, written))
+	err := downloadVerified(ctx, c, d, io.MultiWriter(out, written))
 	return cmp.Or(out.err, err) // report a write error, such as a full disk, first
 }

@@ -15,29 +15,29 @@ import (
 	"ringbin/storage"
 )
 
-// openFolder opens a folder for downloads, and makes it if it is missing.
-func openFolder(dir string) (*os.Root, error) {
+// openOrCreateFolder opens a folder for downloads, and makes it if it is missing.
+func openOrCreateFolder(dir string) (*os.Root, error) {
 	if err := os.MkdirAll(dir, 0o777); err != nil { //nolint:gosec // restricted by the umask
 		return nil, err
 	}
 	return os.OpenRoot(dir)
 }
 
-// getFolder downloads the files in t.files into the local directory dir.
-func getFolder(o *clientOptions, t operand, dir string, parallel int) error {
-	root, err := openFolder(dir)
+// downloadFolder downloads the files in t.files into the local directory dir.
+func downloadFolder(o *clientOptions, t operand, dir string, parallel int) error {
+	root, err := openOrCreateFolder(dir)
 	if err != nil {
 		return err
 	}
 	defer func() { _ = root.Close() }() // it only holds the folder open
-	if a, b := differInCase(t.files); a != "" && ignoresCase(root) {
-		return exitcode.With(exitcode.Refused, fmt.Errorf("%q and %q would be one file in %s, which ignores case: get them one by one, or into another volume", a, b, dir))
+	if a, b := findCaseConflict(t.files); a != "" && isCaseInsensitive(root) {
+		return exitcode.Attach(exitcode.Refused, fmt.Errorf("%q and %q would be one file in %s, which ignores case: get them one by one, or into another volume", a, b, dir))
 	}
 	p, size := o.progress(), totalSize(t.files)
-	d := folderDownload{o: o, root: root, prefix: t.prefix, names: indexNames(t.files), counted: p.task(countFiles(len(t.files)), size)}
+	d := folderDownload{o: o, root: root, prefix: t.prefix, names: indexNames(t.files), counted: p.newTask(formatFileCount(len(t.files)), size)}
 	skipped := 0
 	err = batch[metadata, bool]{
-		cmd: o.cmd, progress: p, parallel: parallel, work: d.get,
+		cmd: o.cmd, progress: p, parallel: parallel, work: d.downloadIfChanged,
 		done: func(_ metadata, equal bool) error {
 			if equal {
 				skipped++
@@ -46,13 +46,13 @@ func getFolder(o *clientOptions, t operand, dir string, parallel int) error {
 		},
 	}.run(t.client, t.files)
 	if err == nil {
-		printNotice(o.cmd, "%s, %s, in %s; %d were there already", countFiles(len(t.files)), humanize.IBytes(uint64(size)), dir, skipped)
+		printNotice(o.cmd, "%s, %s, in %s; %d were there already", formatFileCount(len(t.files)), humanize.IBytes(uint64(size)), dir, skipped)
 	}
 	return err
 }
 
-// differInCase returns two file names that differ only in case and have different content, or "" if there are none.
-func differInCase(files []metadata) (a, b string) {
+// findCaseConflict returns two file names that differ only in case and have different content, or "" if there are none.
+func findCaseConflict(files []metadata) (a, b string) {
 	seen := map[string]metadata{}
 	for _, m := range files {
 		lower := strings.ToLower(m.Filename)
@@ -64,11 +64,11 @@ func differInCase(files []metadata) (a, b string) {
 	return "", ""
 }
 
-// caseProbe is the name of the temporary file that ignoresCase creates.
+// caseProbe is the name of the temporary file that isCaseInsensitive creates.
 const caseProbe = ".ringbin-case"
 
-// ignoresCase reports whether file names in a folder are case-insensitive, as on macOS and Windows.
-func ignoresCase(root *os.Root) bool {
+// isCaseInsensitive reports whether file names in a folder are case-insensitive, as on macOS and Windows.
+func isCaseInsensitive(root *os.Root) bool {
 	if root.WriteFile(caseProbe, nil, 0o600) != nil {
 		return false // the downloads will fail with the cause
 	}
@@ -86,8 +86,9 @@ type folderDownload struct {
 	counted *task
 }
 
-// get downloads one file. If the folder already has that file with the same content, it skips it and returns true.
-func (d folderDownload) get(c *client.Client, m metadata) (equal bool, err error) {
+// downloadIfChanged downloads one file. If the folder already has that file with the same content, it skips it and
+// returns true.
+func (d folderDownload) downloadIfChanged(c *client.Client, m metadata) (equal bool, err error) {
 	if m.Filename == d.prefix { // the entry for the folder itself, uploaded when it was empty
 		return false, nil
 	}
@@ -95,9 +96,9 @@ func (d folderDownload) get(c *client.Client, m metadata) (equal bool, err error
 	rest, folder := strings.CutSuffix(rest, "/")
 	name, err := filepath.Localize(rest)
 	if err != nil || !below || name == "." {
-		return false, exitcode.With(exitcode.Refused, errors.New("this name can't be a file inside the folder"))
+		return false, exitcode.Attach(exitcode.Refused, errors.New("this name can't be a file inside the folder"))
 	}
-	if err := d.names.checkStored(m.Filename); err != nil {
+	if err := d.names.checkStoredNameClash(m.Filename); err != nil {
 		return false, err
 	}
 	if folder {
@@ -107,18 +108,18 @@ func (d folderDownload) get(c *client.Client, m metadata) (equal bool, err error
 	if err != nil {
 		return false, fmt.Errorf("the server lists it as %q: %w", m.CID, err)
 	}
-	if d.has(name, cid) {
+	if d.hasIdenticalFile(name, cid) {
 		d.counted.add(0, -m.Size)
 		return true, nil
 	}
 	if err := d.root.MkdirAll(filepath.Dir(name), 0o777); err != nil {
 		return false, err
 	}
-	return false, saveFile(d.o.cmd.Context(), c, downloadOf(cid), d.root, name, d.counted)
+	return false, downloadAtomically(d.o.cmd.Context(), c, downloadForCID(cid), d.root, name, d.counted)
 }
 
-// has reports whether the folder has a file with this content.
-func (d folderDownload) has(name string, cid storage.CID) bool {
+// hasIdenticalFile reports whether the folder has a file with this content.
+func (d folderDownload) hasIdenticalFile(name string, cid storage.CID) bool {
 	if info, err := d.root.Lstat(name); err != nil || !info.Mode().IsRegular() || info.Size() != cid.Size() {
 		return false
 	}
@@ -127,6 +128,6 @@ func (d folderDownload) has(name string, cid storage.CID) bool {
 		return false
 	}
 	defer func() { _ = f.Close() }() // it was only read
-	got, err := sum(d.o.cmd.Context(), io.LimitReader(f, cid.Size()+1))
+	got, err := computeCID(d.o.cmd.Context(), io.LimitReader(f, cid.Size()+1))
 	return err == nil && got == cid
 }

@@ -28,49 +28,49 @@ type credential struct {
 	CreatedWith *string    `json:"created_with"` // id of a key; nil: none, or not known
 }
 
-// bindEither adds the options for both an API key and the operator's token. A command uses the
+// addKeyAndTokenFlags adds the options for both an API key and the operator's token. A command uses the
 // token when the user names an account.
-func bindEither(cmd *cobra.Command) *clientOptions {
-	o := bindOperator(cmd)
-	o.bindKey()
+func addKeyAndTokenFlags(cmd *cobra.Command) *clientOptions {
+	o := addOperatorFlags(cmd)
+	o.addKeyFlags()
 	return o
 }
 
-// credentials returns a client and the path of an account's credentials. If account is
+// credentialsEndpoint returns a client and the path of an account's credentials. If account is
 // empty, the path is for the account of the API key.
-func (o *clientOptions) credentials(account string) (c *client.Client, path string, err error) {
+func (o *clientOptions) credentialsEndpoint(account string) (c *client.Client, path string, err error) {
 	if account == "" {
-		c, err = o.account()
+		c, err = o.accountClient()
 		return c, "/api/auth/credentials", err
 	}
-	c, err = o.operator()
+	c, err = o.operatorClient()
 	return c, "/api/admin/accounts/" + url.PathEscape(account) + "/credentials", err
 }
 
-func keyList() *cobra.Command {
+func keyListCommand() *cobra.Command {
 	var all bool
 	cmd := &cobra.Command{
 		Use: "list [ACCOUNT]", Short: "List the account's keys", Args: cobra.MaximumNArgs(1),
 		Long: "List the account's HashBin keys. With --all, list all of its credentials: the keys and tokens " +
 			"of all APIs, and open sessions. With the admin token, give an ACCOUNT to get that list.",
 	}
-	o := bindEither(cmd)
-	cmd.ValidArgsFunction = o.complete(o.operator, false, accountNames)
+	o := addKeyAndTokenFlags(cmd)
+	cmd.ValidArgsFunction = o.remoteCompletion(o.operatorClient, false, completeAccountNames)
 	cmd.Flags().BoolVar(&all, "all", false, "list the keys and tokens of all APIs, and open sessions")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		c, path, err := o.credentials(strings.Join(args, ""))
+		c, path, err := o.credentialsEndpoint(strings.Join(args, ""))
 		if err != nil {
 			return err
 		}
 		if !all && len(args) == 0 {
 			return listHashBinKeys(cmd, c)
 		}
-		found, err := fetchPages[credential](cmd.Context(), c, path, "credentials")
+		found, err := fetchAllPages[credential](cmd.Context(), c, path, "credentials")
 		if err != nil {
 			return err
 		}
-		return showTable(cmd, found, "ID\tKIND\tNAME\tEXPIRES\tLAST USED\tCREATED WITH", func(f credential) []any {
-			return []any{f.ID, f.Kind, cell(f.Name), dateOrNever(f.Expires), or(f.LastUsed, "never"), or(f.CreatedWith, "-")}
+		return printList(cmd, found, "ID\tKIND\tNAME\tEXPIRES\tLAST USED\tCREATED WITH", func(f credential) []any {
+			return []any{f.ID, f.Kind, escapeCell(f.Name), dateOrNever(f.Expires), stringOr(f.LastUsed, "never"), stringOr(f.CreatedWith, "-")}
 		})
 	}
 	return cmd
@@ -83,17 +83,17 @@ func listHashBinKeys(cmd *cobra.Command, c *client.Client) error {
 	if err := c.Call(cmd.Context(), http.MethodGet, "/api/auth/apikeys", nil, &r); err != nil {
 		return err
 	}
-	return showTable(cmd, r.Keys, "ID\tNAME\tEXPIRES\tLAST USED", func(k apiKey) []any {
+	return printList(cmd, r.Keys, "ID\tNAME\tEXPIRES\tLAST USED", func(k apiKey) []any {
 		used := "never"
 		if k.LastUsed != nil {
 			used = k.LastUsed.Format(time.RFC3339)
 		}
-		return []any{k.ID, cell(k.Name), dateOrNever(k.Expires), used}
+		return []any{k.ID, escapeCell(k.Name), dateOrNever(k.Expires), used}
 	})
 }
 
-// cell prepares text for a table cell. It replaces tabs with spaces, because tabs separate the columns.
-func cell(text string) string { return strings.ReplaceAll(text, "\t", " ") }
+// escapeCell prepares text for a table cell. It replaces tabs with spaces, because tabs separate the columns.
+func escapeCell(text string) string { return strings.ReplaceAll(text, "\t", " ") }
 
 func dateOrNever(t *time.Time) string {
 	if t == nil {
@@ -102,7 +102,7 @@ func dateOrNever(t *time.Time) string {
 	return t.Format(time.DateOnly)
 }
 
-func or(text *string, missing string) string {
+func stringOr(text *string, missing string) string {
 	if text == nil {
 		return missing
 	}
@@ -123,18 +123,18 @@ type revocation struct {
 	More bool `json:"more_created_keys"`
 }
 
-func keyRevoke() *cobra.Command {
+func keyRevokeCommand() *cobra.Command {
 	var withCreated bool
 	cmd := &cobra.Command{
 		Use: "revoke [ACCOUNT] ID", Short: "Revoke a key of the account", Args: cobra.RangeArgs(1, 2),
 		Long: "Revoke a key or token of any API, or a session. Keys and tokens that were created with it stay valid, unless " +
 			"--with-created is given. The command lists them. With the admin token, also give the ACCOUNT.",
 	}
-	o := bindEither(cmd)
+	o := addKeyAndTokenFlags(cmd)
 	cmd.Flags().BoolVar(&withCreated, "with-created", false, "also revoke the keys and tokens that were created with it")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		account, id := strings.Join(args[:len(args)-1], ""), args[len(args)-1]
-		c, path, err := o.credentials(account)
+		c, path, err := o.credentialsEndpoint(account)
 		if err != nil {
 			return err
 		}
@@ -151,7 +151,7 @@ func keyRevoke() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		return show(cmd, r, func(w io.Writer) { r.print(w) })
+		return printResult(cmd, r, func(w io.Writer) { r.print(w) })
 	}
 	return cmd
 }

@@ -35,7 +35,7 @@ type login struct {
 // annotationLogin marks commands that use the file of "ringbin login".
 const annotationLogin = "ringbin_login"
 
-func loginPath() (string, error) {
+func loginFilePath() (string, error) {
 	dir, err := os.UserConfigDir()
 	if err != nil {
 		return "", fmt.Errorf("there is no directory for the login: %w", err)
@@ -43,13 +43,13 @@ func loginPath() (string, error) {
 	return filepath.Join(dir, filepath.FromSlash(loginFile)), nil
 }
 
-// applyLogin sets options from the file of "ringbin login", if the command uses it. The keys of a
+// applyStoredLogin sets options from the file of "ringbin login", if the command uses it. The keys of a
 // login are sent only to its URLs: with any other --url the login is ignored.
-func applyLogin(cmd *cobra.Command) error {
+func applyStoredLogin(cmd *cobra.Command) error {
 	if cmd.Annotations[annotationLogin] == "" {
 		return nil
 	}
-	path, err := loginPath()
+	path, err := loginFilePath()
 	if err != nil {
 		return nil //nolint:nilerr // without a configuration directory nobody has logged in
 	}
@@ -64,10 +64,10 @@ func applyLogin(cmd *cobra.Command) error {
 		}
 	}
 	if cmd.Flags().Lookup("admin-token") == nil {
-		stored = append(stored.forClients(), stored...) // --url may name either port of a login
+		stored = append(stored.withPublicPort(), stored...) // --url may name either port of a login
 	}
 	for _, l := range stored {
-		if !slices.ContainsFunc(urls, func(u string) bool { return !l.has(u) }) {
+		if !slices.ContainsFunc(urls, func(u string) bool { return !l.hasURL(u) }) {
 			return applySource(cmd, l, func(option string) string { return path + ": " + option })
 		}
 	}
@@ -90,34 +90,34 @@ Operators give --cluster-secret-file or --admin-token-file, with or without a ke
 After a login at an admin port, commands such as put and paste use the latest login at
 a public port, or else the public port of the same node.`,
 	}
-	o := bindOperator(cmd)
-	o.bindKey()
-	o.bindPasteKey()
+	o := addOperatorFlags(cmd)
+	o.addKeyFlags()
+	o.addPasteKeyFlags()
 	cmd.Annotations = nil // do not take options from the stored login
 	cmd.RunE = func(_ *cobra.Command, args []string) error {
 		if len(args) > 0 {
 			o.urls = strings.Split(strings.Join(args, ","), ",")
 		}
-		return o.logIn()
+		return o.verifyAndSaveLogin()
 	}
 	return cmd
 }
 
-// logIn verifies a new login and stores it as the first entry of the login file.
-func (o *clientOptions) logIn() error {
-	path, err := loginPath()
+// verifyAndSaveLogin verifies a new login and stores it as the first entry of the login file.
+func (o *clientOptions) verifyAndSaveLogin() error {
+	path, err := loginFilePath()
 	if err != nil {
 		return err
 	}
 	stored, err := readLogins(path)
 	if err != nil {
-		warn(o.cmd, "%v; the new login replaces this file", oneLine(err))
+		warn(o.cmd, "%v; the new login replaces this file", errorLine(err))
 	}
-	same, others := stored.split(o.urls)
+	same, others := stored.findByURL(o.urls)
 	if ca, ok := same["ca-file"].(string); ok && o.caFile == "" {
 		o.caFile = ca
 	}
-	l, err := o.login(same != nil)
+	l, err := o.collectLogin(same != nil)
 	if err != nil {
 		return err
 	}
@@ -125,7 +125,7 @@ func (o *clientOptions) logIn() error {
 	if err != nil {
 		return err
 	}
-	merged, kept, replaced := same.with(l)
+	merged, kept, replaced := same.mergedWith(l)
 	if err := append(logins{merged}, others...).write(path); err != nil {
 		return err
 	}
@@ -136,7 +136,7 @@ func (o *clientOptions) logIn() error {
 		Kept     []string `json:"kept,omitempty"`
 		Replaced []string `json:"replaced,omitempty"`
 	}{path, l.URL, who, kept, replaced}
-	return show(o.cmd, v, func(w io.Writer) {
+	return printResult(o.cmd, v, func(w io.Writer) {
 		_, _ = fmt.Fprintf(w, "%s: %s; stored in %s\n", strings.Join(l.URL, ", "), cmp.Or(strings.Join(who, ", "), "as before"), path)
 		for _, what := range kept {
 			_, _ = fmt.Fprintln(w, "kept:", what)
@@ -150,9 +150,9 @@ func (o *clientOptions) logIn() error {
 	})
 }
 
-// login collects the URLs and credentials that "ringbin login" stores. It prompts for a key if the options have
+// collectLogin collects the URLs and credentials that "ringbin login" stores. It prompts for a key if the options have
 // no credential. The user may skip the prompt if `again` is true, which means that a login is already stored.
-func (o *clientOptions) login(again bool) (login, error) {
+func (o *clientOptions) collectLogin(again bool) (login, error) {
 	l := login{AdminToken: o.adminToken}
 	for _, u := range o.urls {
 		l.URL = append(l.URL, strings.TrimRight(u, "/"))
@@ -169,7 +169,7 @@ func (o *clientOptions) login(again bool) (login, error) {
 	if l.Key, err = o.apiKey(); err != nil {
 		return l, err
 	}
-	if l.PasteKey, err = o.keyForPastes(); err != nil {
+	if l.PasteKey, err = o.pasteAPIKey(); err != nil {
 		return l, err
 	}
 	if o.adminTokenFile != "" || o.secret != "" {
@@ -178,7 +178,7 @@ func (o *clientOptions) login(again bool) (login, error) {
 		}
 	}
 	if l.Key+l.PasteKey+l.AdminToken+l.SecretFile == "" {
-		if l.Key, err = askKey(o.cmd, again); err != nil {
+		if l.Key, err = promptForKey(o.cmd, again); err != nil {
 			return l, err
 		}
 		if l.Key == "" && !again {
@@ -188,8 +188,8 @@ func (o *clientOptions) login(again bool) (login, error) {
 	return l, nil
 }
 
-// askKey reads a key from the terminal, without echo, or from standard input.
-func askKey(cmd *cobra.Command, optional bool) (string, error) {
+// promptForKey reads a key from the terminal, without echo, or from standard input.
+func promptForKey(cmd *cobra.Command, optional bool) (string, error) {
 	var text string
 	read := func() error {
 		line, err := bufio.NewReader(io.LimitReader(cmd.InOrStdin(), secretMax)).ReadString('\n')
@@ -250,7 +250,7 @@ func (o *clientOptions) checkLogin(l *login) (who []string, err error) {
 		who = append(who, "a key for pastes")
 	}
 	if l.AdminToken != "" || l.SecretFile != "" {
-		c, err := o.operator()
+		c, err := o.operatorClient()
 		if err != nil {
 			return nil, err
 		}
@@ -296,21 +296,21 @@ func logoutCommand() *cobra.Command {
 		Use: "logout", Short: "Delete the saved URL and keys", Args: cobra.NoArgs,
 		Long: "Delete the file that \"ringbin login\" wrote, with the credentials for all URLs. The keys stay valid; use \"ringbin key revoke ID\" to revoke one.",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			path, err := loginPath()
+			path, err := loginFilePath()
 			if err != nil {
 				return err
 			}
 			// If the file is a symbolic link, the keys are in its target.
-			if path, err = replaceableFile(path); err == nil {
+			if path, err = resolveSymlinkTarget(path); err == nil {
 				err = os.Remove(path)
 			}
 			if errors.Is(err, fs.ErrNotExist) {
-				return exitcode.With(exitcode.NotFound, errors.New("nobody is logged in"))
+				return exitcode.Attach(exitcode.NotFound, errors.New("nobody is logged in"))
 			}
 			if err != nil {
 				return err
 			}
-			return show(cmd, map[string]string{"removed": path}, func(w io.Writer) { _, _ = fmt.Fprintln(w, "removed", path) })
+			return printResult(cmd, map[string]string{"removed": path}, func(w io.Writer) { _, _ = fmt.Fprintln(w, "removed", path) })
 		},
 	}
 }

@@ -27,8 +27,8 @@ type metadata struct {
 	More        bool      `json:"more_filenames,omitempty"`
 }
 
-func (m metadata) label() string { return m.Filename }
-func (m metadata) alone() bool   { return m.Size >= largeFile }
+func (m metadata) label() string   { return m.Filename }
+func (m metadata) runsAlone() bool { return m.Size >= largeFile }
 
 func totalSize(files []metadata) (bytes int64) {
 	for _, m := range files {
@@ -48,9 +48,9 @@ a name. Equal files have one CID, and a line for each of their names.
 Scripts read the CID from the end of each line. So in a pipe, plain "ringbin ls" prints
 one line for each upload, without its name. --names adds the names there, too.`,
 	}
-	o := bindClient(cmd)
-	o.bindPasteKey()
-	cmd.ValidArgsFunction = o.complete(o.account, false, contentNames)
+	o := addClientFlags(cmd)
+	o.addPasteKeyFlags()
+	cmd.ValidArgsFunction = o.remoteCompletion(o.accountClient, false, completeContentNames)
 	cmd.Flags().BoolVar(&pastes, "pastes", false, "list the account's pastes instead of its files")
 	ignoreEnvironment(cmd.Flags(), "pastes")
 	cmd.Flags().BoolVar(&names, "names", false, "print one line per name, even in a pipe")
@@ -62,12 +62,12 @@ one line for each upload, without its name. --names adds the names there, too.`,
 		if pastes {
 			return listPastes(o)
 		}
-		c, err := o.account()
+		c, err := o.accountClient()
 		if err != nil {
 			return err
 		}
 		names = names || len(args) > 0 || isTerminal(cmd.OutOrStdout())
-		all, err := uploadsOf(cmd.Context(), c, args, names)
+		all, err := listUploads(cmd.Context(), c, args, names)
 		if err != nil {
 			return err
 		}
@@ -76,25 +76,25 @@ one line for each upload, without its name. --names adds the names there, too.`,
 			return []any{m.Uploaded.Format(time.DateOnly), m.Expires.Format(time.DateOnly), humanize.IBytes(uint64(m.Size)), m.CID}
 		}
 		if !names {
-			return showTable(cmd, all, head, row)
+			return printList(cmd, all, head, row)
 		}
-		return showTable(cmd, all, head+"\tNAME", func(m metadata) []any { return append(row(m), m.Filename) })
+		return printList(cmd, all, head+"\tNAME", func(m metadata) []any { return append(row(m), m.Filename) })
 	}
 	return cmd
 }
 
-// uploadsOf returns the uploads that "ringbin ls" lists for args. If eachName is true, an upload
+// listUploads returns the uploads that "ringbin ls" lists for args. If eachName is true, an upload
 // appears once for each of its names.
-func uploadsOf(ctx context.Context, c *client.Client, args []string, eachName bool) ([]metadata, error) {
+func listUploads(ctx context.Context, c *client.Client, args []string, eachName bool) ([]metadata, error) {
 	if len(args) > 0 {
 		t, err := resolveName(ctx, c, args[0])
 		return t.files, err
 	}
-	uploads, err := fetchPages[metadata](ctx, c, "/api/content", "items")
+	uploads, err := fetchAllPages[metadata](ctx, c, "/api/content", "items")
 	if err != nil || !eachName || !slices.ContainsFunc(uploads, func(m metadata) bool { return m.More }) {
 		return uploads, err
 	}
-	files, err := fetchPages[metadata](ctx, c, filesPath(""), "items")
+	files, err := fetchAllPages[metadata](ctx, c, filesPath(""), "items")
 	if err != nil {
 		return nil, err
 	}
@@ -126,7 +126,7 @@ type pasteInfo struct {
 	Views    int64      `json:"views"`
 }
 
-func (p pasteInfo) expires(layout string) string {
+func (p pasteInfo) formatExpiry(layout string) string {
 	if p.Expires == nil {
 		return "never"
 	}
@@ -136,7 +136,7 @@ func (p pasteInfo) expires(layout string) string {
 func listPastes(o *clientOptions) error {
 	c, err := o.client()
 	if err == nil {
-		c.Key, err = o.keyForPastes()
+		c.Key, err = o.pasteAPIKey()
 	}
 	if err != nil {
 		return err
@@ -161,16 +161,16 @@ func listPastes(o *clientOptions) error {
 		}
 		more = len(page.Items) > 0 && number*page.Limit < page.Total
 	}
-	return showTable(o.cmd, all, "CREATED\tEXPIRES\tSIZE\tLINK\tNAME", func(p pasteInfo) []any {
-		return []any{p.Created.Format(time.DateOnly), p.expires(time.DateOnly), humanize.IBytes(uint64(p.Size)), p.URL, p.Filename}
+	return printList(o.cmd, all, "CREATED\tEXPIRES\tSIZE\tLINK\tNAME", func(p pasteInfo) []any {
+		return []any{p.Created.Format(time.DateOnly), p.formatExpiry(time.DateOnly), humanize.IBytes(uint64(p.Size)), p.URL, p.Filename}
 	})
 }
 
 func statCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "stat WHAT", Short: "Print size, type and expiry of a file, a folder or a paste", Long: operandHelp, Args: cobra.ExactArgs(1)}
-	o := bindClient(cmd)
-	o.bindPasteKey()
-	cmd.ValidArgsFunction = o.complete(o.account, false, contentNames)
+	o := addClientFlags(cmd)
+	o.addPasteKeyFlags()
+	cmd.ValidArgsFunction = o.remoteCompletion(o.accountClient, false, completeContentNames)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		t, err := o.resolveOperand(args[0])
 		switch {
@@ -179,7 +179,7 @@ func statCommand() *cobra.Command {
 		case t.folder:
 			return statFolder(cmd, t)
 		case t.files != nil:
-			return show(cmd, t.files[0], func(w io.Writer) { printMetadata(w, t.files[0]) })
+			return printResult(cmd, t.files[0], func(w io.Writer) { printMetadata(w, t.files[0]) })
 		case t.named:
 			return printResponse(cmd, t.client, http.MethodGet, "/api/content/"+t.cid.String()+"/metadata", nil, printMetadata)
 		}
@@ -192,7 +192,7 @@ func printMetadata(w io.Writer, m metadata) {
 	_, _ = fmt.Fprintf(w, "cid       %s\nsize      %d\ntype      %s\nuploaded  %s\nexpires   %s\nstatus    %s\n",
 		m.CID, m.Size, m.ContentType, m.Uploaded.Format(time.RFC3339), m.Expires.Format(time.RFC3339), m.Status)
 	if m.Filename != "" {
-		_, _ = fmt.Fprintf(w, "name      %s\n", printable(m.Filename))
+		_, _ = fmt.Fprintf(w, "name      %s\n", sanitizeForTerminal(m.Filename))
 	}
 }
 
@@ -203,18 +203,18 @@ func statFolder(cmd *cobra.Command, t operand) error {
 		Size    int64     `json:"size"`
 		Expires time.Time `json:"expires"` // of the file that expires first
 	}{len(t.files), totalSize(t.files), first.Expires}
-	return show(cmd, v, func(w io.Writer) {
+	return printResult(cmd, v, func(w io.Writer) {
 		_, _ = fmt.Fprintf(w, "files     %d\nsize      %d\nexpires   %s (the first of them)\n", v.Files, v.Size, v.Expires.Format(time.RFC3339))
 	})
 }
 
 func statPaste(cmd *cobra.Command, t operand) error {
-	id, _, err := t.paste()
+	id, _, err := t.parsePasteLink()
 	if err != nil {
 		return err
 	}
 	return printResponse(cmd, t.client, http.MethodGet, "/p/"+id, nil, func(w io.Writer, p pasteInfo) {
 		_, _ = fmt.Fprintf(w, "link      %s\nsize      %d\ntype      %s\ncreated   %s\nexpires   %s\nprivate   %t\nviews     %d\nname      %s\n",
-			printable(p.URL), p.Size, printable(p.Type), p.Created.Format(time.RFC3339), p.expires(time.RFC3339), p.Private, p.Views, printable(p.Filename))
+			sanitizeForTerminal(p.URL), p.Size, sanitizeForTerminal(p.Type), p.Created.Format(time.RFC3339), p.formatExpiry(time.RFC3339), p.Private, p.Views, sanitizeForTerminal(p.Filename))
 	})
 }

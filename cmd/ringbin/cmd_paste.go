@@ -26,9 +26,9 @@ type pasted struct {
 	Delete string `json:"delete_url"`
 }
 
-// readPasted reads the links of a new paste from a response. `node` is the URL of the node that
+// parsePasteResponse reads the links of a new paste from a response. `node` is the URL of the node that
 // sent it. Nodes of the first release answer with JSON, in which links may lack the host.
-func readPasted(resp *http.Response, node string) (pasted, error) {
+func parsePasteResponse(resp *http.Response, node string) (pasted, error) {
 	text, err := io.ReadAll(io.LimitReader(resp.Body, pastedMax))
 	if err != nil {
 		return pasted{}, err
@@ -50,7 +50,7 @@ func readPasted(resp *http.Response, node string) (pasted, error) {
 	return old.Data, nil
 }
 
-var errNoPasteKey = exitcode.With(exitcode.Denied, errors.New("a key for pastes is required: give --paste-key-file, or store one with \"ringbin login\". "+
+var errNoPasteKey = exitcode.Attach(exitcode.Denied, errors.New("a key for pastes is required: give --paste-key-file, or store one with \"ringbin login\". "+
 	"The operator creates one with \"ringbin key create --account ACCOUNT --api paste69 --name NAME\""))
 
 // explainPasteError adds advice for the user to the error of a paste that lacks a key or is too large.
@@ -92,8 +92,8 @@ may be kept for ever. On a terminal the command also prints the link that delete
 With --encrypt, nobody can read the paste without the part of the link after the #.
 No node ever sees that part. "ringbin get" and browsers decrypt the paste.`,
 	}
-	o := bindNodes(cmd)
-	o.bindPasteKey()
+	o := addConnectionFlags(cmd)
+	o.addPasteKeyFlags()
 	f := cmd.Flags()
 	f.StringVar(&name, "name", "", "name of the paste, whose extension selects the syntax highlighting; default: the file's name")
 	ignoreEnvironment(f, "name")
@@ -101,7 +101,7 @@ No node ever sees that part. "ringbin get" and browsers decrypt the paste.`,
 	f.BoolVar(&encrypt, "encrypt", false, "encrypt the name and content with a key that is only in the link")
 	f.BoolVar(&private, "private", false, "allow only your account to read it; requires a key")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		apiKey, err := o.keyForPastes()
+		apiKey, err := o.pasteAPIKey()
 		if err != nil {
 			return err
 		}
@@ -116,32 +116,32 @@ No node ever sees that part. "ringbin get" and browsers decrypt the paste.`,
 		if err != nil {
 			return err
 		}
-		defer in.remove()
-		name, key := cmp.Or(name, in.base()), ""
+		defer in.removeTempFile()
+		name, key := cmp.Or(name, in.baseName()), ""
 		if encrypt {
 			if in, key, err = in.encrypt(cmd.Context(), name); err != nil {
 				return err
 			}
-			defer in.remove()
+			defer in.removeTempFile()
 			name = encrypted.Name
 		}
-		resp, err := send(cmd, c, in, client.Request{
+		resp, err := sendWithBody(cmd, c, in, client.Request{
 			Method: http.MethodPost, Path: "/p?" + pasteQuery(name, expires, private), Once: true,
 			Header: map[string]string{"Accept": "text/plain", "Content-Type": "application/octet-stream"},
-		}, bars.task(inputLabel(in.name), in.cid.Size()))
+		}, bars.newTask(inputLabel(in.name), in.cid.Size()))
 		bars.hide()
 		if err != nil {
 			return explainPasteError(err, apiKey)
 		}
 		defer func() { _ = resp.Body.Close() }()
-		p, err := readPasted(resp, c.URL())
+		p, err := parsePasteResponse(resp, c.URL())
 		if err != nil {
 			return err
 		}
 		if encrypt {
 			p.URL += "#" + key
 		}
-		return show(cmd, p, func(w io.Writer) {
+		return printResult(cmd, p, func(w io.Writer) {
 			_, _ = fmt.Fprintln(w, p.URL)
 			if isTerminal(w) {
 				_, _ = fmt.Fprintln(w, "to delete it:", p.Delete)

@@ -51,8 +51,8 @@ FILE may be a pipe, and - is standard input: they are copied to the directory fo
 temporary files ($TMPDIR) first, since an upload may have to be sent again. On a
 terminal the command also prints a URL for each file, and only a total for folders.`,
 	}
-	o := bindClient(cmd)
-	parallel := bindParallel(cmd)
+	o := addClientFlags(cmd)
+	parallel := addParallelFlag(cmd)
 	option.DaysVar(cmd.Flags(), &days, "days", monthDays, "retention, such as 90, 6mo or 1y; rounded up to a multiple of 30 days")
 	cmd.Flags().BoolP("recursive", "r", false, "has no effect, because folders are always uploaded recursively")
 	ignoreEnvironment(cmd.Flags(), "recursive")
@@ -67,7 +67,7 @@ terminal the command also prints a URL for each file, and only a total for folde
 		case name != "" && !meta.ValidFilename(name):
 			return exitcode.Usagef("name: %w", errBadName)
 		}
-		c, err := o.account()
+		c, err := o.accountClient()
 		if err != nil {
 			return err
 		}
@@ -79,8 +79,8 @@ terminal the command also prints a URL for each file, and only a total for folde
 		if u.days != days {
 			printNotice(cmd, "--days %d is rounded up to %d, because retention is a multiple of %d days", days, u.days, monthDays)
 		}
-		u.sending = u.progress.task(found.label(), found.bytes)
-		err = batch[localFile, stored]{cmd: cmd, progress: u.progress, parallel: *parallel, work: u.put, done: u.print}.run(c, found.files)
+		u.sending = u.progress.newTask(found.label(), found.bytes)
+		err = batch[localFile, stored]{cmd: cmd, progress: u.progress, parallel: *parallel, work: u.put, done: u.reportUploaded}.run(c, found.files)
 		return errors.Join(err, u.printSummary(found.folders))
 	}
 	return cmd
@@ -112,7 +112,7 @@ func (u *uploader) put(c *client.Client, f localFile) (stored, error) {
 	if err != nil {
 		return stored{}, err
 	}
-	defer in.remove()
+	defer in.removeTempFile()
 	u.sending.add(0, in.cid.Size()-f.size)
 	r := client.Request{
 		Method: http.MethodPost, Path: "/api/content", Write: true,
@@ -124,23 +124,24 @@ func (u *uploader) put(c *client.Client, f localFile) (stored, error) {
 	if in.cid.Size() >= expectFrom {
 		r.Header["Expect"] = "100-continue"
 	}
-	resp, err := send(u.cmd, c, in, r, u.sending)
+	resp, err := sendWithBody(u.cmd, c, in, r, u.sending)
 	if err != nil {
 		return stored{}, err
 	}
 	defer func() { _ = resp.Body.Close() }()
-	s := stored{File: f.path, URL: c.URL() + "/" + in.cid.String() + extension(f.name)}
+	s := stored{File: f.path, URL: c.URL() + "/" + in.cid.String() + urlSafeExtension(f.name)}
 	if err := json.NewDecoder(io.LimitReader(resp.Body, responseMax)).Decode(&s); err != nil {
 		return stored{}, err
 	}
 	if s.CID != in.cid.String() {
-		return stored{}, exitcode.With(exitcode.Corrupt, fmt.Errorf("the server stored %s, the file is %s", s.CID, in.cid))
+		return stored{}, exitcode.Attach(exitcode.Corrupt, fmt.Errorf("the server stored %s, the file is %s", s.CID, in.cid))
 	}
 	return s, nil
 }
 
-// print adds an uploaded file to the totals and prints its CID. For a file in a folder it also prints the name.
-func (u *uploader) print(f localFile, s stored) (err error) {
+// reportUploaded adds an uploaded file to the totals and prints its CID. For a file in a folder it also prints the
+// name.
+func (u *uploader) reportUploaded(f localFile, s stored) (err error) {
 	u.files, u.bytes, u.cents = u.files+1, u.bytes+s.Size, u.cents+s.CostCents
 	if u.files == 1 || s.Expiration.Before(u.expires) {
 		u.expires = s.Expiration
@@ -153,10 +154,10 @@ func (u *uploader) print(f localFile, s stored) (err error) {
 	}
 	terminal := isTerminal(u.cmd.OutOrStdout())
 	write := func() {
-		err = show(u.cmd, s, func(w io.Writer) {
+		err = printResult(u.cmd, s, func(w io.Writer) {
 			switch {
 			case f.inFolder:
-				_, _ = fmt.Fprintf(w, "%s  %s\n", s.CID, printable(f.name))
+				_, _ = fmt.Fprintf(w, "%s  %s\n", s.CID, sanitizeForTerminal(f.name))
 			case terminal:
 				_, _ = fmt.Fprintf(w, "%s\n%s\n", s.CID, s.URL)
 			default:
@@ -177,18 +178,18 @@ func (u *uploader) print(f localFile, s stored) (err error) {
 // the file names, it returns an error, because nobody can download the files as a folder.
 func (u *uploader) printSummary(folders bool) error {
 	if folders && u.files > 0 {
-		printNotice(u.cmd, "stored %s, %s, for %s", countFiles(u.files), humanize.IBytes(uint64(u.bytes)), dollars(u.cents))
+		printNotice(u.cmd, "stored %s, %s, for %s", formatFileCount(u.files), humanize.IBytes(uint64(u.bytes)), formatDollars(u.cents))
 	}
 	if u.files > 0 {
 		printNotice(u.cmd, "expires on %s (see --days); anyone who knows a CID can read its content", u.expires.Format(time.DateOnly))
 	}
 	if u.renamed > 0 {
-		printNotice(u.cmd, "%s took the name of other content, which stays stored: \"ringbin ls\" shows its CID", countFiles(u.renamed))
+		printNotice(u.cmd, "%s took the name of other content, which stays stored: \"ringbin ls\" shows its CID", formatFileCount(u.renamed))
 	}
 	if u.nameless == 0 {
 		return nil
 	}
-	err := fmt.Errorf("stored %s without a name, because a node still runs an older version. Repeat the command after the upgrade", countFiles(u.nameless))
+	err := fmt.Errorf("stored %s without a name, because a node still runs an older version. Repeat the command after the upgrade", formatFileCount(u.nameless))
 	if folders {
 		return err
 	}
@@ -196,16 +197,16 @@ func (u *uploader) printSummary(folders bool) error {
 	return nil
 }
 
-// send sends a request with the input `in` as its body. If the file has grown since it was
+// sendWithBody sends a request with the input `in` as its body. If the file has grown since it was
 // hashed, as a log may, only the hashed part is sent.
-func send(cmd *cobra.Command, c *client.Client, in *input, r client.Request, t *task) (*http.Response, error) {
+func sendWithBody(cmd *cobra.Command, c *client.Client, in *input, r client.Request, t *task) (*http.Response, error) {
 	sent := &attempt{task: t}
 	r.Body = func() (io.ReadCloser, int64, error) {
 		f, err := os.Open(in.path)
 		if err != nil {
 			return nil, 0, err
 		}
-		sent.restart()
+		sent.resetProgress()
 		return struct {
 			io.Reader
 			io.Closer
@@ -217,13 +218,13 @@ func send(cmd *cobra.Command, c *client.Client, in *input, r client.Request, t *
 	case errors.Is(err, client.ErrChanged), responded && e.Code() == "hash_mismatch":
 		err = fmt.Errorf("%w. To upload what is there now: cat FILE | ringbin %s -", err, cmd.Name())
 	case responded && e.Status == http.StatusRequestEntityTooLarge:
-		err = exitcode.With(exitcode.Refused, tooLarge(e, in.cid.Size()))
+		err = exitcode.Attach(exitcode.Refused, explainTooLarge(e, in.cid.Size()))
 	}
 	return resp, err
 }
 
-// tooLarge explains a response with the status 413.
-func tooLarge(e *client.Error, size int64) error {
+// explainTooLarge explains a response with the status 413.
+func explainTooLarge(e *client.Error, size int64) error {
 	if limit, ok := e.Detail("max_bytes").(float64); ok {
 		return fmt.Errorf("it has %s, and this cluster takes up to %s (413): split it, or ask the operator to raise max_upload_bytes",
 			humanize.IBytes(uint64(size)), humanize.IBytes(uint64(limit)))
@@ -237,9 +238,9 @@ func tooLarge(e *client.Error, size int64) error {
 
 var plainExtension = regexp.MustCompile(`^\.[A-Za-z0-9]{1,16}$`)
 
-// extension returns a file name's extension, with the dot, or "" if nodes would reject it in a URL such as
+// urlSafeExtension returns a file name's extension, with the dot, or "" if nodes would reject it in a URL such as
 // /CID.ext. Nodes derive the Content-Type from that extension.
-func extension(name string) string {
+func urlSafeExtension(name string) string {
 	if ext := filepath.Ext(name); plainExtension.MatchString(ext) {
 		return ext
 	}

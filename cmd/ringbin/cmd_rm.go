@@ -39,7 +39,7 @@ func (j removalJob) label() string {
 	return j.CID + j.Paste
 }
 
-func (removalJob) alone() bool { return false }
+func (removalJob) runsAlone() bool { return false }
 
 func rmCommand() *cobra.Command {
 	var recursive bool
@@ -51,20 +51,20 @@ A name removes that name, and the content only if it has no other name. A CID re
 your content with all its names. Nothing is refunded. A paste needs your key for pastes,
 or the link that deletes it.`,
 	}
-	o := bindClient(cmd)
-	o.bindPasteKey()
-	parallel := bindParallel(cmd)
-	cmd.ValidArgsFunction = o.complete(o.account, true, contentNames)
+	o := addClientFlags(cmd)
+	o.addPasteKeyFlags()
+	parallel := addParallelFlag(cmd)
+	cmd.ValidArgsFunction = o.remoteCompletion(o.accountClient, true, completeContentNames)
 	cmd.Flags().BoolVarP(&recursive, "recursive", "r", false, "remove folders with all their files")
 	ignoreEnvironment(cmd.Flags(), "recursive")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		jobs, err := o.removals(args, recursive)
+		jobs, err := o.planRemovals(args, recursive)
 		if err != nil {
 			return err
 		}
 		connect := o.client
 		if slices.ContainsFunc(jobs, func(j removalJob) bool { return j.host == nil }) {
-			connect = o.account
+			connect = o.accountClient
 		}
 		c, err := connect()
 		if err != nil {
@@ -73,15 +73,15 @@ or the link that deletes it.`,
 		return batch[removalJob, removal]{
 			cmd: cmd, progress: o.progress(), parallel: *parallel,
 			work: func(c *client.Client, j removalJob) (removal, error) { return j.send(cmd, c) },
-			done: func(_ removalJob, r removal) error { return show(cmd, r, r.print) },
+			done: func(_ removalJob, r removal) error { return printResult(cmd, r, r.print) },
 		}.run(c, jobs)
 	}
 	return cmd
 }
 
-// removals returns the deletions that the arguments of "ringbin rm" ask for, without duplicates. It deletes
+// planRemovals returns the deletions that the arguments of "ringbin rm" ask for, without duplicates. It deletes
 // nothing, so a mistyped argument is found before anything is removed.
-func (o *clientOptions) removals(args []string, recursive bool) (jobs []removalJob, err error) {
+func (o *clientOptions) planRemovals(args []string, recursive bool) (jobs []removalJob, err error) {
 	type removable struct {
 		removal
 
@@ -106,7 +106,7 @@ func (o *clientOptions) removals(args []string, recursive bool) (jobs []removalJ
 		case err != nil:
 			return nil, err
 		case t.folder && !recursive:
-			return nil, exitcode.Usagef("%q is a folder with %s: give -r to remove them", arg, countFiles(len(t.files)))
+			return nil, exitcode.Usagef("%q is a folder with %s: give -r to remove them", arg, formatFileCount(len(t.files)))
 		case t.files != nil:
 			for _, m := range t.files {
 				add(removalJob{removal: removal{CID: m.CID, Filename: m.Filename}})
@@ -115,7 +115,7 @@ func (o *clientOptions) removals(args []string, recursive bool) (jobs []removalJ
 			add(removalJob{removal: removal{CID: t.cid.String()}})
 		default:
 			j := removalJob{host: t.client}
-			if j.Paste, j.deleteKey, err = t.paste(); err != nil {
+			if j.Paste, j.deleteKey, err = t.parsePasteLink(); err != nil {
 				return nil, err
 			}
 			if j.deleteKey+t.client.Key == "" {
@@ -130,7 +130,7 @@ func (o *clientOptions) removals(args []string, recursive bool) (jobs []removalJ
 // checkRemovable rejects a path that stands for more than it seems to. "./$DIR" with an empty variable must not
 // remove every file, and neither must "old/..".
 func checkRemovable(arg string) error {
-	shown, _ := cutKey(arg) // the key of a paste must not be printed
+	shown, _ := cutDecryptionKey(arg) // the key of a paste must not be printed
 	switch {
 	case slices.Contains(strings.Split(arg, "/"), ".."):
 		return exitcode.Usagef(`%q: refusing to remove a path that contains "..": give the name as "ringbin ls" shows it`, shown)
@@ -140,7 +140,7 @@ func checkRemovable(arg string) error {
 	return nil
 }
 
-var errNoDeleteKey = exitcode.With(exitcode.Denied, errors.New(`to remove a paste, give the link that deletes it, which "ringbin paste" showed. `+
+var errNoDeleteKey = exitcode.Attach(exitcode.Denied, errors.New(`to remove a paste, give the link that deletes it, which "ringbin paste" showed. `+
 	`For a paste of your account, store a key for pastes for this host with "ringbin login"`))
 
 func (j removalJob) send(cmd *cobra.Command, c *client.Client) (removal, error) {
@@ -169,5 +169,5 @@ func (r removal) print(w io.Writer) {
 		_, _ = fmt.Fprintf(w, "removed; %s stays readable by others' references\n", r.CID)
 		return
 	}
-	_, _ = fmt.Fprintln(w, "removed", printable(removalJob{removal: r}.label()))
+	_, _ = fmt.Fprintln(w, "removed", sanitizeForTerminal(removalJob{removal: r}.label()))
 }

@@ -27,11 +27,11 @@ type webhook struct {
 }
 
 func s3Command() *cobra.Command {
-	webhooks := group("target", "Manage webhooks for S3 event notifications (operator)", webhookAdd(), webhookList(), webhookRemove(), webhookResume())
-	return group("s3", "Administer the S3 API (operator)", webhooks)
+	webhooks := groupCommand("target", "Manage webhooks for S3 event notifications (operator)", webhookAddCommand(), webhookListCommand(), webhookRemoveCommand(), webhookResumeCommand())
+	return groupCommand("s3", "Administer the S3 API (operator)", webhooks)
 }
 
-func webhookAdd() *cobra.Command {
+func webhookAddCommand() *cobra.Command {
 	var tokenFile string
 	var owners []string
 	var all bool
@@ -44,13 +44,13 @@ an address of their own. Events that wait for a target stay when it is changed.
 Name the accounts that may use the target with --account. Without it, a new target is
 open to all accounts, and an existing target keeps its accounts.`,
 	}
-	o := bindOperator(cmd)
+	o := addOperatorFlags(cmd)
 	cmd.Flags().StringVar(&tokenFile, "token-file", "", "file with the token that the target expects (Authorization: Bearer TOKEN)")
 	cmd.Flags().StringArrayVar(&owners, "account", nil, "id of an account that may use the target; repeat it for several; replaces the previous list")
 	cmd.Flags().BoolVar(&all, "all-accounts", false, "let all accounts use the target")
 	cmd.MarkFlagsMutuallyExclusive("account", "all-accounts")
-	o.run(o.operator, func(cmd *cobra.Command, c *client.Client, args []string) error {
-		token, err := secretOr("", "token-file", tokenFile)
+	o.setAction(o.operatorClient, func(cmd *cobra.Command, c *client.Client, args []string) error {
+		token, err := secretOrFile("", "token-file", tokenFile)
 		if err != nil {
 			return err
 		}
@@ -73,31 +73,31 @@ open to all accounts, and an existing target keeps its accounts.`,
 	return cmd
 }
 
-func webhookList() *cobra.Command {
+func webhookListCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "list", Short: "List the targets and their queued events", Args: cobra.NoArgs}
-	o := bindOperator(cmd)
-	o.run(o.operator, func(cmd *cobra.Command, c *client.Client, _ []string) error {
+	o := addOperatorFlags(cmd)
+	o.setAction(o.operatorClient, func(cmd *cobra.Command, c *client.Client, _ []string) error {
 		var all struct {
 			Targets []webhook `json:"targets"`
 		}
 		if err := c.Call(cmd.Context(), http.MethodGet, webhooksPath, nil, &all); err != nil {
 			return err
 		}
-		return showTable(cmd, all.Targets, "NAME\tURL\tTOKEN\tWAITING\tLOST\tPAUSED\tACCOUNTS", func(t webhook) []any {
+		return printList(cmd, all.Targets, "NAME\tURL\tTOKEN\tWAITING\tLOST\tPAUSED\tACCOUNTS", func(t webhook) []any {
 			return []any{t.Name, t.URL, t.Token, t.Waiting, t.Lost, t.Paused, cmp.Or(strings.Join(t.Accounts, ","), "all")}
 		})
 	})
 	return cmd
 }
 
-func webhookRemove() *cobra.Command {
+func webhookRemoveCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "remove NAME", Short: "Remove a target and its queued events", Args: cobra.ExactArgs(1),
 		Long: `Remove a target, and the events that wait for it. Buckets that name it keep their
 configuration, which has no effect until there is a target of this name again.`,
 	}
-	o := bindOperator(cmd)
-	o.run(o.operator, func(cmd *cobra.Command, c *client.Client, args []string) error {
+	o := addOperatorFlags(cmd)
+	o.setAction(o.operatorClient, func(cmd *cobra.Command, c *client.Client, args []string) error {
 		return printResponse(cmd, c, http.MethodDelete, webhooksPath+"/"+url.PathEscape(args[0]), nil, func(w io.Writer, t struct {
 			Name    string `json:"name"`
 			Removed bool   `json:"removed"`
@@ -109,15 +109,15 @@ configuration, which has no effect until there is a target of this name again.`,
 	return cmd
 }
 
-func webhookResume() *cobra.Command {
+func webhookResumeCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "resume", Short: "Resume event delivery after a restore", Args: cobra.NoArgs,
 		Long: `Resume event delivery after a restore. A cluster that was restored from a backup
 queues events but posts none, because the original cluster may still be posting to
 the same targets. Run this command only if this cluster replaces the original one.`,
 	}
-	o := bindOperator(cmd)
-	o.run(o.operator, func(cmd *cobra.Command, c *client.Client, _ []string) error {
+	o := addOperatorFlags(cmd)
+	o.setAction(o.operatorClient, func(cmd *cobra.Command, c *client.Client, _ []string) error {
 		return printResponse(cmd, c, http.MethodPost, "/api/admin/s3/resume-events", nil, func(w io.Writer, t struct {
 			Resumed []string `json:"resumed"`
 		},

@@ -27,19 +27,19 @@ func secretCommand() *cobra.Command {
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		s := cluster.NewSecret()
 		if file != "" {
-			return writeSecret(file, s, force)
+			return writeSecretFile(file, s, force)
 		}
-		return show(cmd, map[string]string{"secret": s}, func(w io.Writer) { _, _ = fmt.Fprintln(w, s) })
+		return printResult(cmd, map[string]string{"secret": s}, func(w io.Writer) { _, _ = fmt.Fprintln(w, s) })
 	}
 	return cmd
 }
 
-// writeSecret writes a secret to a file that only this user can read. With force it
+// writeSecretFile writes a secret to a file that only this user can read. With force it
 // replaces an existing file, which stays as it is until the new one is complete.
-func writeSecret(path, secret string, force bool) (err error) {
+func writeSecretFile(path, secret string, force bool) (err error) {
 	name := path
 	if force {
-		if path, err = replaceableFile(path); err != nil {
+		if path, err = resolveSymlinkTarget(path); err != nil {
 			return err
 		}
 		name = filepath.Join(filepath.Dir(path), "."+filepath.Base(path)+"."+rand.Text())
@@ -62,11 +62,11 @@ func writeSecret(path, secret string, force bool) (err error) {
 	return nil
 }
 
-// replaceableFile returns the file that path leads to through symbolic links. It rejects a device or a pipe, which
+// resolveSymlinkTarget returns the file that path leads to through symbolic links. It rejects a device or a pipe, which
 // must be neither replaced nor deleted.
-func replaceableFile(path string) (string, error) {
+func resolveSymlinkTarget(path string) (string, error) {
 	if info, err := os.Stat(path); err == nil && !info.Mode().IsRegular() {
 		return "", fmt.Errorf("%s is not a regular file", path)
 	}
-	return followLinks(path)
+	return followSymlinks(path)
 }

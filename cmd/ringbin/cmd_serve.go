@@ -42,10 +42,10 @@ const (
 	faultDrain  = 5 * time.Second  // time for current requests after a fault; some may hang
 )
 
-func serveCommand() *cobra.Command { return nodeCommand(serve) }
+func serveCommand() *cobra.Command { return commandWithNodeFlags(serve) }
 
-// nodeCommand returns a command that reads a node's options and passes them to the function `use`.
-func nodeCommand(use func(ctx context.Context, w io.Writer, cfg node.Config) error) *cobra.Command {
+// commandWithNodeFlags returns a command that reads a node's options and passes them to the function `use`.
+func commandWithNodeFlags(use func(ctx context.Context, w io.Writer, cfg node.Config) error) *cobra.Command {
 	var cfg node.Config
 	var format, level, raftLog, secret string
 	var memory memoryOptions
@@ -76,11 +76,11 @@ func nodeCommand(use func(ctx context.Context, w io.Writer, cfg node.Config) err
 		f.StringVar(&cfg.GeoIPFile, "geoip-file", "", "GeoIP database (MMDB) for the countries in click statistics")
 		addMailFlags(f, &cfg.SMTP)
 	})
-	addFlagGroup(f, "Single sign-on (OpenID Connect)", func(f *pflag.FlagSet) { addProviderFlags(f, &cfg.OIDC) })
-	addFlagGroup(f, "Disk", func(f *pflag.FlagSet) { storeFlags(f, &cfg, &raftLog) })
-	addFlagGroup(f, "Backups", func(f *pflag.FlagSet) { scheduleFlags(f, &cfg.Backup) })
+	addFlagGroup(f, "Single sign-on (OpenID Connect)", func(f *pflag.FlagSet) { addOIDCFlags(f, &cfg.OIDC) })
+	addFlagGroup(f, "Disk", func(f *pflag.FlagSet) { addStoreFlags(f, &cfg, &raftLog) })
+	addFlagGroup(f, "Backups", func(f *pflag.FlagSet) { addBackupScheduleFlags(f, &cfg.Backup) })
 	addFlagGroup(f, "Memory and timing", func(f *pflag.FlagSet) {
-		memory.bind(f)
+		memory.addFlags(f)
 		f.IntVar(&cfg.RaftMultiplier, "raft-multiplier", 1, "multiply Raft's timeouts, for slow machines or networks")
 	})
 	addFlagGroup(f, "Logs", func(f *pflag.FlagSet) {
@@ -94,35 +94,35 @@ func nodeCommand(use func(ctx context.Context, w io.Writer, cfg node.Config) err
 		}
 		cfg.Secret = []byte(secret)
 		setDefaultPeerPorts(&cfg)
-		if isTrial(cmd, cfg.DataDir) {
+		if isTrialRun(cmd, cfg.DataDir) {
 			cfg.BallastBytes = trialBallastBytes
 		}
 		var err error
-		if cfg.TrustedProxies, err = prefixes(proxies); err != nil {
+		if cfg.TrustedProxies, err = parsePrefixes(proxies); err != nil {
 			return err
 		}
 		if cfg.SMTP.Password == "" {
-			if cfg.SMTP.Password, err = readPassword(cfg.SMTP.PasswordFile); err != nil {
+			if cfg.SMTP.Password, err = readPasswordFile(cfg.SMTP.PasswordFile); err != nil {
 				return err
 			}
 		}
 		lines := loglines.New(cmd.ErrOrStderr())
 		defer lines.Flush()
-		if cfg.Logger, err = nodeLogger(lines, format, logLevel(cmd, level)); err != nil {
+		if cfg.Logger, err = newBufferedLogger(lines, format, logLevel(cmd, level)); err != nil {
 			return err
 		}
 		warnOfZeroCapacity(&cfg)
 		if cfg.RaftLog, err = cluster.ParseLogKind(raftLog); err != nil {
 			return exitcode.Usagef("raft-log: %q is neither bolt nor pebble", raftLog)
 		}
-		if err := cmp.Or(memory.set(), scaleDown(&cfg)); err != nil {
+		if err := cmp.Or(memory.apply(), scaleDownForSoak(&cfg)); err != nil {
 			return err
 		}
 		cfg.Version = programVersion()
 		if waits {
-			profileWaits()
+			enableContentionProfiles()
 		}
-		defer memory.paceCollector(cmd.Context())()
+		defer memory.startGCPacer(cmd.Context())()
 		return use(cmd.Context(), cmd.ErrOrStderr(), cfg)
 	}
 	return cmd
@@ -148,7 +148,7 @@ func warnOfZeroCapacity(c *node.Config) {
 // addClusterFlags adds the options that make a node a member of a cluster.
 func addClusterFlags(f *pflag.FlagSet, c *node.Config, secret *string) {
 	f.StringVar(&c.SecretFile, "cluster-secret-file", "", "file with the cluster secret; RINGBIN_CLUSTER_SECRET can hold the secret itself; a single node generates one if neither is set")
-	addSecretVar(f, secret, "cluster-secret", "cluster-secret-file", "the cluster secret")
+	addSecretOption(f, secret, "cluster-secret", "cluster-secret-file", "the cluster secret")
 	f.StringSliceVar(&c.Join, "join", nil, "RPC addresses of other nodes, as HOST or HOST:PORT; the default port is 8081")
 	f.IntVar(&c.BootstrapExpect, "bootstrap-expect", 0, "form a new cluster of exactly this many nodes")
 	f.StringVar(&c.Replace, "replace", "", "name or id of a dead member that this new node replaces when it joins")
@@ -157,7 +157,7 @@ func addClusterFlags(f *pflag.FlagSet, c *node.Config, secret *string) {
 func addCertificateFlags(f *pflag.FlagSet, cfg *node.Config) {
 	f.StringVar(&cfg.TLSCert, "tls-cert", "", "TLS certificate for the public port; reloaded on SIGHUP")
 	f.StringVar(&cfg.TLSKey, "tls-key", "", "private key for tls-cert")
-	option.TimeVar(f, &cfg.HSTSMaxAge, "hsts-max-age", 0, "with tls-cert, how long browsers use only HTTPS for this host (HSTS); 0: one day (1d), -1s: off")
+	option.DurationVar(f, &cfg.HSTSMaxAge, "hsts-max-age", 0, "with tls-cert, how long browsers use only HTTPS for this host (HSTS); 0: one day (1d), -1s: off")
 }
 
 // Sampling rates of the mutex and block profiles.
@@ -166,12 +166,12 @@ const (
 	waitNoted  = 100_000 // in nanoseconds: on average one wait is recorded per this much waiting time
 )
 
-func profileWaits() {
+func enableContentionProfiles() {
 	runtime.SetMutexProfileFraction(mutexNoted)
 	runtime.SetBlockProfileRate(waitNoted)
 }
 
-func prefixes(list []string) ([]netip.Prefix, error) {
+func parsePrefixes(list []string) ([]netip.Prefix, error) {
 	var nets []netip.Prefix
 	for _, s := range list {
 		p, err := netip.ParsePrefix(s)
@@ -215,15 +215,15 @@ func setDefaultPeerPorts(c *node.Config) {
 	c.Gossip = cmp.Or(c.Gossip, net.JoinHostPort(host, gossipPort))
 }
 
-// storeFlags adds the options of the blob store and its disk.
-func storeFlags(f *pflag.FlagSet, c *node.Config, raftLog *string) {
+// addStoreFlags adds the options of the blob store and its disk.
+func addStoreFlags(f *pflag.FlagSet, c *node.Config, raftLog *string) {
 	option.AbsolutePathsVar(f, &c.Drives, "drive", "directory for blobs of 512 KiB and more, prepared with \"ringbin drive add\"; repeat for several; default: all blobs stay in data-dir")
 	option.SizeVar(f, &c.FreeFloorBytes, "free-floor-bytes", 0, "minimum free space for data-dir, below which uploads are rejected; 0: 5 % or 2 GiB, -1: no minimum")
 	option.SizeVar(f, &c.BallastBytes, "ballast-bytes", -1, "size of the ballast file, which reserves space for a full disk; 0: none, -1: 1 GiB or 1 % of the volume; default: -1, or 16MiB for a node with no option but data-dir")
 	f.Lookup("ballast-bytes").DefValue = "" // the text explains the default
 	option.SizeVar(f, &c.CacheBytes, "cache-bytes", 0, "cache size of the blob store; 0: 64 MiB")
 	option.SizeVar(f, &c.RebalanceRate, "rebalance-rate", 64<<20, "bytes per second that this node fetches for rebalancing and repair; 0: no limit")
-	option.TimeVar(f, &c.ScrubEvery, "scrub-every", 0, "interval within which every replica is read and hashed; 0: 14 days (14d), -1s: never")
+	option.DurationVar(f, &c.ScrubEvery, "scrub-every", 0, "interval within which every replica is read and hashed; 0: 14 days (14d), -1s: never")
 	f.StringVar(&c.ScrubHours, "scrub-hours", "", "daily window in local time to which scrubbing is confined, such as 01:00-06:00; default: any time")
 	f.StringVar(raftLog, "raft-log", string(cluster.LogBolt), "Raft log store for a new data directory, bolt or pebble; an existing directory keeps its store")
 }
@@ -231,9 +231,9 @@ func storeFlags(f *pflag.FlagSet, c *node.Config, raftLog *string) {
 // trialBallastBytes is the ballast of a trial node. It is enough for deletes on a full disk, and too small to be in the way.
 const trialBallastBytes = 16 << 20
 
-// isTrial reports whether the user is only trying ringbin out: no node option is set except the data directory.
+// isTrialRun reports whether the user is only trying ringbin out: no node option is set except the data directory.
 // A node that already has a larger ballast than a trial node gets is no trial.
-func isTrial(cmd *cobra.Command, dataDir string) bool {
+func isTrialRun(cmd *cobra.Command, dataDir string) bool {
 	trial := true
 	cmd.Flags().Visit(func(f *pflag.Flag) {
 		trial = trial && slices.Contains([]string{"data-dir", "config", "quiet", "verbose"}, f.Name)
@@ -248,14 +248,14 @@ func addMailFlags(f *pflag.FlagSet, c *accounts.SMTPConfig) {
 	f.IntVar(&c.Port, "smtp-port", 0, "SMTP port; 0: 587, 465 or 25, depending on smtp-tls")
 	f.StringVar(&c.User, "smtp-user", "", "SMTP username; leave empty to skip authentication")
 	f.StringVar(&c.PasswordFile, "smtp-password-file", "", "file with the SMTP password; RINGBIN_SMTP_PASSWORD can hold the password itself")
-	addSecretVar(f, &c.Password, "smtp-password", "smtp-password-file", "the user's password")
+	addSecretOption(f, &c.Password, "smtp-password", "smtp-password-file", "the user's password")
 	f.StringVar(&c.From, "smtp-from", "", "sender address for email")
 	f.StringVar(&c.TLS, "smtp-tls", "starttls", "starttls, tls (from the first byte), or none")
 }
 
-// readPassword reads a password from a file, without the line ending. No file means
+// readPasswordFile reads a password from a file, without the line ending. No file means
 // no password.
-func readPassword(file string) (string, error) {
+func readPasswordFile(file string) (string, error) {
 	if file == "" {
 		return "", nil
 	}
@@ -292,7 +292,7 @@ func serve(ctx context.Context, w io.Writer, cfg node.Config) error {
 			return closeNode(n, closeWithin-closeRest) // ctx has ended, and closing has its own timeout
 		case err := <-n.Failed():
 			if !errors.Is(err, node.ErrReopen) {
-				return closeStopped(n, cfg.Logger, err)
+				return closeStoppedNode(n, cfg.Logger, err)
 			}
 			if err := closeNode(n, closeWithin-closeRest); err != nil || ctx.Err() != nil {
 				return err
@@ -302,8 +302,9 @@ func serve(ctx context.Context, w io.Writer, cfg node.Config) error {
 	}
 }
 
-// closeStopped closes a node that has stopped for the reason err. It returns the error with which the process exits.
-func closeStopped(n *node.Node, log *slog.Logger, err error) error {
+// closeStoppedNode closes a node that has stopped for the reason err. It returns the error with which the process
+// exits.
+func closeStoppedNode(n *node.Node, log *slog.Logger, err error) error {
 	if errors.Is(err, node.ErrLeft) {
 		log.Info("left the cluster: this node's data directory can be wiped")
 		return closeNode(n, closeWithin-closeRest)
@@ -312,7 +313,7 @@ func closeStopped(n *node.Node, log *slog.Logger, err error) error {
 		log.Warn("not closed cleanly after the fault", "err", closeErr)
 	}
 	if errors.Is(err, node.ErrRemoved) {
-		return exitcode.With(exitcode.Removed, err)
+		return exitcode.Attach(exitcode.Removed, err)
 	}
 	return err
 }

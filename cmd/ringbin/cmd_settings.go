@@ -22,10 +22,10 @@ func settingsCommand() *cobra.Command {
 		Long: `Print all settings, or those that are named. NAME may also be the beginning of
 several names, such as paste69.rates. With one NAME of a single setting only its value
 is printed.`,
-		ValidArgsFunction: settingNames("", cobra.ShellCompDirectiveNoFileComp),
+		ValidArgsFunction: completeSettingNames("", cobra.ShellCompDirectiveNoFileComp),
 	}
-	o := bindOperator(get)
-	o.run(o.operator, func(cmd *cobra.Command, c *client.Client, args []string) error {
+	o := addOperatorFlags(get)
+	o.setAction(o.operatorClient, func(cmd *cobra.Command, c *client.Client, args []string) error {
 		return printSettings(cmd, c, args)
 	})
 	set := &cobra.Command{
@@ -33,10 +33,10 @@ is printed.`,
 		Long: `Change settings for all nodes, and print their new values. With --output json the
 command prints all settings. Sizes and times may have a unit: quota_bytes=10GiB,
 deletion_grace_seconds=2d. Lists are separated by commas.`,
-		ValidArgsFunction: settingNames("=", cobra.ShellCompDirectiveNoFileComp|cobra.ShellCompDirectiveNoSpace),
+		ValidArgsFunction: completeSettingNames("=", cobra.ShellCompDirectiveNoFileComp|cobra.ShellCompDirectiveNoSpace),
 	}
-	so := bindOperator(set)
-	so.run(so.operator, func(cmd *cobra.Command, c *client.Client, args []string) error {
+	so := addOperatorFlags(set)
+	so.setAction(so.operatorClient, func(cmd *cobra.Command, c *client.Client, args []string) error {
 		in, changed := map[string]any{}, []string{}
 		for _, a := range args {
 			name, value, ok := strings.Cut(a, "=")
@@ -44,7 +44,7 @@ deletion_grace_seconds=2d. Lists are separated by commas.`,
 				return exitcode.Usagef("%q is not NAME=VALUE", a)
 			}
 			changed = append(changed, name)
-			v, err := settingValue(name, value)
+			v, err := settingToJSON(name, value)
 			if err == nil {
 				err = setNested(in, name, v)
 			}
@@ -55,12 +55,12 @@ deletion_grace_seconds=2d. Lists are separated by commas.`,
 		return printResponse(cmd, c, http.MethodPatch, "/api/admin/settings", in, func(w io.Writer, all map[string]any) {
 			now := map[string]any{}
 			for _, name := range changed {
-				now[name], _ = settingAt(all, name)
+				now[name], _ = lookupSetting(all, name)
 			}
-			tellSettings(w, "", now)
+			printSettingLines(w, "", now)
 		})
 	})
-	return group("settings", "Show and change cluster settings (operator)", get, set)
+	return groupCommand("settings", "Show and change cluster settings (operator)", get, set)
 }
 
 // setNested sets a member of a nested object by its dotted name: a.b is member b of
@@ -83,9 +83,9 @@ func setNested(in map[string]any, name string, value any) error {
 	}
 }
 
-// settingValue converts a value to JSON. A name that this version does not know may be a setting of a newer node, so
+// settingToJSON converts a value to JSON. A name that this version does not know may be a setting of a newer node, so
 // its value is passed on: as it is if it is JSON, and otherwise as a string, which the node parses if it has a unit.
-func settingValue(name, text string) (json.RawMessage, error) {
+func settingToJSON(name, text string) (json.RawMessage, error) {
 	info, known := meta.FindSetting(name)
 	switch {
 	case known:
@@ -107,28 +107,28 @@ func printSettings(cmd *cobra.Command, c *client.Client, names []string) error {
 		return err
 	}
 	if len(names) == 0 {
-		return show(cmd, v, func(w io.Writer) { tellSettings(w, "", v) })
+		return printResult(cmd, v, func(w io.Writer) { printSettingLines(w, "", v) })
 	}
 	found := map[string]any{}
 	for _, name := range names {
-		value, ok := settingAt(v, name)
+		value, ok := lookupSetting(v, name)
 		if !ok {
-			return exitcode.With(exitcode.NotFound, fmt.Errorf("there is no setting %q: \"ringbin settings get\" lists them", name))
+			return exitcode.Attach(exitcode.NotFound, fmt.Errorf("there is no setting %q: \"ringbin settings get\" lists them", name))
 		}
 		found[name] = value
 	}
-	return show(cmd, found, func(w io.Writer) {
+	return printResult(cmd, found, func(w io.Writer) {
 		value := found[names[0]]
 		if _, several := value.(map[string]any); len(names) > 1 || several {
-			tellSettings(w, "", found)
+			printSettingLines(w, "", found)
 			return
 		}
-		_, _ = fmt.Fprintln(w, settingText(value))
+		_, _ = fmt.Fprintln(w, formatSetting(value))
 	})
 }
 
-// settingAt looks up a dotted name, such as a.b, in nested objects.
-func settingAt(v map[string]any, name string) (any, bool) {
+// lookupSetting looks up a dotted name, such as a.b, in nested objects.
+func lookupSetting(v map[string]any, name string) (any, bool) {
 	first, rest, deeper := strings.Cut(name, ".")
 	value, ok := v[first]
 	if !deeper || !ok {
@@ -138,11 +138,11 @@ func settingAt(v map[string]any, name string) (any, bool) {
 	if !ok {
 		return nil, false
 	}
-	return settingAt(inner, rest)
+	return lookupSetting(inner, rest)
 }
 
-// settingText returns a value for scripts: strings without quotes, all else as JSON.
-func settingText(value any) string {
+// formatSetting returns a value for scripts: strings without quotes, all else as JSON.
+func formatSetting(value any) string {
 	if s, ok := value.(string); ok {
 		return s
 	}
@@ -150,11 +150,11 @@ func settingText(value any) string {
 	return string(b)
 }
 
-// tellSettings prints one line per setting. Members of objects have dotted names.
-func tellSettings(w io.Writer, prefix string, v map[string]any) {
+// printSettingLines prints one line per setting. Members of objects have dotted names.
+func printSettingLines(w io.Writer, prefix string, v map[string]any) {
 	for _, name := range slices.Sorted(maps.Keys(v)) {
 		if inner, ok := v[name].(map[string]any); ok {
-			tellSettings(w, prefix+name+".", inner)
+			printSettingLines(w, prefix+name+".", inner)
 			continue
 		}
 		b, _ := json.Marshal(v[name]) // the value was decoded from JSON

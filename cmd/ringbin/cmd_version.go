@@ -16,21 +16,21 @@ const release = "1.1.0"
 // programVersion returns the version that was set at build time, or else the constant `release`.
 func programVersion() string { return cmp.Or(version, release) }
 
-// manualLine returns a sentence that names the folder of the manual.
-func manualLine() string {
+// manualLocationHint returns a sentence that names the folder of the manual.
+func manualLocationHint() string {
 	program, err := os.Executable()
 	if err == nil {
 		program, err = filepath.EvalSymlinks(program)
 	}
-	if dir := manualBeside(program); err == nil && dir != "" {
+	if dir := findManualDir(program); err == nil && dir != "" {
 		return "The manual is in " + dir
 	}
 	return "The manual is in the folder docs of the source, and in /usr/share/doc/ringbin/docs with a package"
 }
 
-// manualBeside returns the folder of the manual for the executable at the path `program`, or "".
+// findManualDir returns the folder of the manual for the executable at the path `program`, or "".
 // It expects the executable in the bin folder of an installation or a Git clone.
-func manualBeside(program string) string {
+func findManualDir(program string) string {
 	prefix := filepath.Dir(filepath.Dir(program))
 	for _, dir := range []string{filepath.Join(prefix, "share", "doc", "ringbin", "docs"), filepath.Join(prefix, "docs")} {
 		if _, err := os.Stat(filepath.Join(dir, "operate", "troubleshooting.md")); err == nil { //nolint:gosec // it only looks for the manual

@@ -34,7 +34,7 @@ func TestManualBeside(t *testing.T) {
 		if err := os.WriteFile(page, nil, 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if got := manualBeside(filepath.Join(prefix, "bin", "ringbin")); strings.TrimPrefix(got, prefix+"/") != c.want {
+		if got := findManualDir(filepath.Join(prefix, "bin", "ringbin")); strings.TrimPrefix(got, prefix+"/") != c.want {
 			t.Errorf("%s: %q, want %q", c.name, got, c.want)
 		}
 	}

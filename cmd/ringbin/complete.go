@@ -33,19 +33,19 @@ var flagValues = map[string][]string{
 	"api":        apis,
 	"scopes":     {"read", "write", "admin", "append", "get", "list", "put", "delete", "bypass"},
 	"keys":       {"uniform", "zipf"},
-	"workloads":  bench.Workloads(),
+	"workloads":  bench.WorkloadNames(),
 }
 
-// completeFlags registers shell completion for the values of a command's flags.
-func completeFlags(cmd *cobra.Command) {
+// registerFlagCompletions registers shell completion for the values of a command's flags.
+func registerFlagCompletions(cmd *cobra.Command) {
 	complete := func(f *pflag.Flag) {
 		values := cobra.NoFileCompletions
 		switch {
 		case flagValues[f.Name] != nil:
 			values = cobra.FixedCompletions(flagValues[f.Name], cobra.ShellCompDirectiveNoFileComp)
-		case namesFile(f):
+		case isFileFlag(f):
 			return // the shell's own completion
-		case namesDirectory(f):
+		case isDirectoryFlag(f):
 			values = cobra.FixedCompletions(nil, cobra.ShellCompDirectiveFilterDirs)
 		}
 		_ = cmd.RegisterFlagCompletionFunc(f.Name, values) // fails only for an unknown or already registered flag
@@ -60,9 +60,10 @@ func completeFlags(cmd *cobra.Command) {
 // Each value comes with a description.
 type names func(ctx context.Context, c *client.Client) ([]cobra.Completion, error)
 
-// complete returns a shell completion function that calls n to fetch candidates from the cluster. It completes
-// only the first argument, unless `all` is true. It calls connect (o.account or o.operator) to get a client.
-func (o *clientOptions) complete(connect func() (*client.Client, error), all bool, n names) cobra.CompletionFunc {
+// remoteCompletion returns a shell completion function that calls n to fetch candidates from the cluster. It completes
+// only the first argument, unless `all` is true. It calls connect (o.accountClient or o.operatorClient) to get a
+// client.
+func (o *clientOptions) remoteCompletion(connect func() (*client.Client, error), all bool, n names) cobra.CompletionFunc {
 	return func(cmd *cobra.Command, args []string, _ string) ([]cobra.Completion, cobra.ShellCompDirective) {
 		if len(args) > 0 && !all {
 			return nil, cobra.ShellCompDirectiveNoFileComp
@@ -76,7 +77,7 @@ func (o *clientOptions) complete(connect func() (*client.Client, error), all boo
 			return nil, cobra.ShellCompDirectiveError
 		}
 		c.Waiting = nil // the shell shows no messages
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(contextOf(cmd)), completeWithin)
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(commandContext(cmd)), completeWithin)
 		defer cancel()
 		found, err := n(ctx, c)
 		if err != nil {
@@ -89,15 +90,15 @@ func (o *clientOptions) complete(connect func() (*client.Client, error), all boo
 	}
 }
 
-// contextOf returns the command's context, or context.Background during shell completion, when it has none.
-func contextOf(cmd *cobra.Command) context.Context {
+// commandContext returns the command's context, or context.Background during shell completion, when it has none.
+func commandContext(cmd *cobra.Command) context.Context {
 	if ctx := cmd.Context(); ctx != nil {
 		return ctx
 	}
 	return context.Background()
 }
 
-func memberNames(ctx context.Context, c *client.Client) ([]cobra.Completion, error) {
+func completeMemberNames(ctx context.Context, c *client.Client) ([]cobra.Completion, error) {
 	var s node.ClusterStatus
 	if err := c.Call(ctx, http.MethodGet, "/api/admin/cluster", nil, &s); err != nil {
 		return nil, err
@@ -113,8 +114,8 @@ func memberNames(ctx context.Context, c *client.Client) ([]cobra.Completion, err
 	return all, nil
 }
 
-func accountNames(ctx context.Context, c *client.Client) ([]cobra.Completion, error) {
-	found, err := fetchPages[account](ctx, c, "/api/admin/accounts", "accounts")
+func completeAccountNames(ctx context.Context, c *client.Client) ([]cobra.Completion, error) {
+	found, err := fetchAllPages[account](ctx, c, "/api/admin/accounts", "accounts")
 	all := make([]cobra.Completion, 0, len(found))
 	for _, a := range found {
 		all = append(all, cobra.CompletionWithDesc(a.ID, a.Email))
@@ -122,20 +123,21 @@ func accountNames(ctx context.Context, c *client.Client) ([]cobra.Completion, er
 	return all, err
 }
 
-func contentNames(ctx context.Context, c *client.Client) ([]cobra.Completion, error) {
-	found, err := uploadsOf(ctx, c, nil, true)
+func completeContentNames(ctx context.Context, c *client.Client) ([]cobra.Completion, error) {
+	found, err := listUploads(ctx, c, nil, true)
 	all := make([]cobra.Completion, 0, len(found))
 	for _, m := range found {
 		all = append(all, cobra.CompletionWithDesc(m.CID, "of "+m.Uploaded.Format(time.DateTime)))
-		if m.Filename != "" && m.Filename == printable(m.Filename) {
+		if m.Filename != "" && m.Filename == sanitizeForTerminal(m.Filename) {
 			all = append(all, m.Filename)
 		}
 	}
 	return all, err
 }
 
-// settingNames returns a shell completion function that offers the names of all settings, with `suffix` appended.
-func settingNames(suffix string, then cobra.ShellCompDirective) cobra.CompletionFunc {
+// completeSettingNames returns a shell completion function that offers the names of all settings, with `suffix`
+// appended.
+func completeSettingNames(suffix string, then cobra.ShellCompDirective) cobra.CompletionFunc {
 	return func(*cobra.Command, []string, string) ([]cobra.Completion, cobra.ShellCompDirective) {
 		var all []cobra.Completion
 		for _, s := range meta.DescribeSettings() {

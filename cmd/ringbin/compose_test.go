@@ -136,7 +136,7 @@ func TestComposeLinksOpen(t *testing.T) {
 			}
 			args = append(args, strings.NewReplacer(names...).Replace(arg))
 		}
-		root := newRoot(streams{in: strings.NewReader(""), out: io.Discard, err: io.Discard})
+		root := newRootCommand(streams{in: strings.NewReader(""), out: io.Discard, err: io.Discard})
 		root.SetArgs(args)
 		if healthy(t, n, admin[name]) {
 			t.Errorf("%s is healthy before it runs", name)
@@ -171,7 +171,7 @@ func healthy(t *testing.T, n composeNode, admin string) bool {
 	if len(n.Health.Test) <= program {
 		t.Fatalf("the health check is %q", n.Health.Test)
 	}
-	root := newRoot(streams{in: strings.NewReader(""), out: io.Discard, err: io.Discard})
+	root := newRootCommand(streams{in: strings.NewReader(""), out: io.Discard, err: io.Discard})
 	root.SetArgs(slices.Concat(n.Health.Test[program:], []string{"--admin-url", "http://" + admin}))
 	return root.ExecuteContext(t.Context()) == nil
 }

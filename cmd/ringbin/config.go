@@ -56,17 +56,17 @@ func ignoreEnvironment(f *pflag.FlagSet, option string) {
 // machine could see it. The annotation's value is the option that reads the secret from a file instead.
 const annotationSecret = "ringbin_secret"
 
-// addSecretVar adds a hidden option for a secret, which only an environment variable or the configuration file
+// addSecretOption adds a hidden option for a secret, which only an environment variable or the configuration file
 // may set. The argument `file` names the alternative option that reads the secret from a file.
-func addSecretVar(f *pflag.FlagSet, p *string, name, file, usage string) {
+func addSecretOption(f *pflag.FlagSet, p *string, name, file, usage string) {
 	f.StringVar(p, name, "", usage)
 	flag := f.Lookup(name)
 	flag.Hidden = true
 	flag.Annotations = map[string][]string{annotationSecret: {file}}
 }
 
-// refuseSecrets returns an error if a secret is on the command line.
-func refuseSecrets(cmd *cobra.Command) error {
+// rejectSecretFlags returns an error if a secret is on the command line.
+func rejectSecretFlags(cmd *cobra.Command) error {
 	var err error
 	cmd.Flags().Visit(func(f *pflag.Flag) {
 		if file := f.Annotations[annotationSecret]; file != nil && err == nil {
@@ -81,7 +81,7 @@ func refuseSecrets(cmd *cobra.Command) error {
 // have the same names. A key in the configuration file that no command knows is an error. If the
 // configuration file belongs to a node, the command sends its requests to that node by default.
 func mergeOptions(cmd *cobra.Command) error {
-	if err := refuseSecrets(cmd); err != nil {
+	if err := rejectSecretFlags(cmd); err != nil {
 		return err
 	}
 	path, err := cmd.Flags().GetString("config")
@@ -91,27 +91,27 @@ func mergeOptions(cmd *cobra.Command) error {
 	path = cmp.Or(path, os.Getenv(envName("config")))
 	file := map[string]any{}
 	if path != "" {
-		if file, err = readOptions(path); err != nil {
+		if file, err = readConfigFile(path); err != nil {
 			return fmt.Errorf("config %s: %w", path, err)
 		}
 	}
-	if err := apply(cmd, file, os.LookupEnv); err != nil {
+	if err := applyEnvAndConfig(cmd, file, os.LookupEnv); err != nil {
 		return err
 	}
-	// Whichever of applyLogin and applyNode runs first chooses the URL. User commands prefer the stored login,
-	// because a node's configuration file has no user keys. Operator commands prefer the node that the file
+	// Whichever of applyStoredLogin and defaultURLFromNodeConfig runs first chooses the URL. User commands prefer the
+	// stored login, because a node's configuration file has no user keys. Operator commands prefer the node that the file
 	// configures, because the file's secret must be sent only to that node.
-	if takesKey(cmd) && cmd.Flags().Lookup("admin-token") == nil {
-		return errors.Join(applyLogin(cmd), applyNode(cmd, file))
+	if acceptsAPIKey(cmd) && cmd.Flags().Lookup("admin-token") == nil {
+		return errors.Join(applyStoredLogin(cmd), defaultURLFromNodeConfig(cmd, file))
 	}
-	return errors.Join(applyNode(cmd, file), applyLogin(cmd))
+	return errors.Join(defaultURLFromNodeConfig(cmd, file), applyStoredLogin(cmd))
 }
 
 // optionsMax is the size of the largest file with options, in bytes.
 const optionsMax = 1 << 20
 
-// readOptions reads a TOML file in UTF-8, or in UTF-16 as Windows writes it.
-func readOptions(path string) (map[string]any, error) {
+// readConfigFile reads a TOML file in UTF-8, or in UTF-16 as Windows writes it.
+func readConfigFile(path string) (map[string]any, error) {
 	f, err := os.Open(path) //nolint:gosec // the user names this file
 	if err != nil {
 		return nil, err
@@ -132,9 +132,9 @@ func readOptions(path string) (map[string]any, error) {
 	return file, err
 }
 
-// unknownKeys returns an error that names the keys of a configuration file that no command knows.
-func unknownKeys(root *cobra.Command, file map[string]any) error {
-	known := optionsOf(root)
+// rejectUnknownKeys returns an error that names the keys of a configuration file that no command knows.
+func rejectUnknownKeys(root *cobra.Command, file map[string]any) error {
+	known := allOptionNames(root)
 	for _, option := range notInFile {
 		delete(known, option)
 	}
@@ -144,11 +144,11 @@ func unknownKeys(root *cobra.Command, file map[string]any) error {
 			continue
 		}
 		hint := ""
-		if setting := settingFor(key, file[key]); setting != "" {
+		if setting := settingForKey(key, file[key]); setting != "" {
 			hint = ": " + settingHint(setting)
 		} else if _, section := file[key].(map[string]any); section {
-			hint = fmt.Sprintf(": the file has no sections, so delete the line [%s]", printable(key))
-		} else if option := similarOption(key, known); option != "" {
+			hint = fmt.Sprintf(": the file has no sections, so delete the line [%s]", sanitizeForTerminal(key))
+		} else if option := suggestOption(key, known); option != "" {
 			hint = fmt.Sprintf(" (did you mean %s?)", option)
 		}
 		faults = append(faults, fmt.Errorf("unknown key %q%s", key, hint))
@@ -156,12 +156,12 @@ func unknownKeys(root *cobra.Command, file map[string]any) error {
 	return errors.Join(faults...)
 }
 
-// settingFor returns the cluster setting that a key of the file or the name of an environment variable stands for,
+// settingForKey returns the cluster setting that a key of the file or the name of an environment variable stands for,
 // or "". If the value is a section, it looks at the keys in it.
-func settingFor(key string, value any) string {
+func settingForKey(key string, value any) string {
 	if section, ok := value.(map[string]any); ok {
 		for _, inner := range slices.Sorted(maps.Keys(section)) {
-			if name := cmp.Or(settingFor(key+"."+inner, section[inner]), settingFor(inner, section[inner])); name != "" {
+			if name := cmp.Or(settingForKey(key+"."+inner, section[inner]), settingForKey(inner, section[inner])); name != "" {
 				return name
 			}
 		}
@@ -180,14 +180,14 @@ func settingHint(name string) string {
 	return fmt.Sprintf("%s is a setting of the whole cluster; change it with \"ringbin settings set %[1]s=VALUE\"", name)
 }
 
-// takesKey reports whether a command can send a user's key.
-func takesKey(cmd *cobra.Command) bool {
+// acceptsAPIKey reports whether a command can send a user's key.
+func acceptsAPIKey(cmd *cobra.Command) bool {
 	return cmd.Flags().Lookup("key") != nil || cmd.Flags().Lookup("paste-key") != nil
 }
 
-// applyNode points a command at the node that the configuration file describes, unless a URL was
+// defaultURLFromNodeConfig points a command at the node that the configuration file describes, unless a URL was
 // given. The operator's requests go to the admin port, and those of users to the public one.
-func applyNode(cmd *cobra.Command, file map[string]any) error {
+func defaultURLFromNodeConfig(cmd *cobra.Command, file map[string]any) error {
 	if file["data-dir"] == nil {
 		return nil
 	}
@@ -202,7 +202,7 @@ func applyNode(cmd *cobra.Command, file map[string]any) error {
 		scheme = "https://"
 	}
 	url := scheme + dialableAddress(public)
-	byKey := takesKey(cmd) && (cmd.Flags().Lookup("admin-token") == nil || cmd.Flags().Changed("key") || cmd.Flags().Changed("key-file"))
+	byKey := acceptsAPIKey(cmd) && (cmd.Flags().Lookup("admin-token") == nil || cmd.Flags().Changed("key") || cmd.Flags().Changed("key-file"))
 	if admin != "" && !byKey {
 		url = "http://" + dialableAddress(admin)
 	}
@@ -226,14 +226,14 @@ func envName(option string) string {
 	return envPrefix + strings.ToUpper(strings.ReplaceAll(option, "-", "_"))
 }
 
-// apply sets options from environment variables and from the keys of a configuration
+// applyEnvAndConfig sets options from environment variables and from the keys of a configuration
 // file.
-func apply(cmd *cobra.Command, file map[string]any, env func(string) (string, bool)) error {
-	if err := unknownKeys(cmd.Root(), file); err != nil {
+func applyEnvAndConfig(cmd *cobra.Command, file map[string]any, env func(string) (string, bool)) error {
+	if err := rejectUnknownKeys(cmd.Root(), file); err != nil {
 		return fmt.Errorf("config: %w", err)
 	}
 	variables := map[string]any{}
-	for option := range optionsOfOne(cmd) {
+	for option := range ownOptionNames(cmd) {
 		if value, given := env(envName(option)); given && (strings.TrimSpace(value) != "" || option == emptyMeansOff) {
 			variables[option] = value
 		}
@@ -251,7 +251,7 @@ func applySource(cmd *cobra.Command, values map[string]any, named func(option st
 	cmd.Flags().Visit(func(f *pflag.Flag) {
 		given[f.Name] = true
 		for _, set := range alternatives {
-			if slices.Contains(set, f.Name) && !isEmpty(f) {
+			if slices.Contains(set, f.Name) && !isSetToEmpty(f) {
 				for _, other := range set {
 					given[other] = true
 				}
@@ -264,7 +264,7 @@ func applySource(cmd *cobra.Command, values map[string]any, named func(option st
 			continue
 		}
 		if given[option] {
-			if isEmpty(f) && option != emptyMeansOff && values[option] != "" {
+			if isSetToEmpty(f) && option != emptyMeansOff && values[option] != "" {
 				warn(cmd, "%s is ignored, because %s is set to an empty value", named(option), option)
 			}
 			continue
@@ -276,22 +276,22 @@ func applySource(cmd *cobra.Command, values map[string]any, named func(option st
 	return nil
 }
 
-// isEmpty reports whether a string option was set to "", as --key-file "$FILE" does if FILE is not set.
-func isEmpty(f *pflag.Flag) bool {
+// isSetToEmpty reports whether a string option was set to "", as --key-file "$FILE" does if FILE is not set.
+func isSetToEmpty(f *pflag.Flag) bool {
 	return f.Changed && f.Value.Type() == "string" && f.Value.String() == ""
 }
 
-// optionsOf returns the option names of a command and all its subcommands. A configuration file
+// allOptionNames returns the option names of a command and all its subcommands. A configuration file
 // may set any of them, because several commands can share one file.
-func optionsOf(cmd *cobra.Command) map[string]bool {
-	all := optionsOfOne(cmd)
+func allOptionNames(cmd *cobra.Command) map[string]bool {
+	all := ownOptionNames(cmd)
 	for _, c := range cmd.Commands() {
-		maps.Copy(all, optionsOf(c))
+		maps.Copy(all, allOptionNames(c))
 	}
 	return all
 }
 
-func optionsOfOne(cmd *cobra.Command) map[string]bool {
+func ownOptionNames(cmd *cobra.Command) map[string]bool {
 	all := map[string]bool{}
 	add := func(f *pflag.Flag) { all[f.Name] = true }
 	cmd.LocalFlags().VisitAll(add)

@@ -24,7 +24,7 @@ import (
 // run the command.
 func parsed(tb testing.TB, args ...string) *cobra.Command {
 	tb.Helper()
-	root := newRoot(streams{in: strings.NewReader(""), out: io.Discard, err: io.Discard})
+	root := newRootCommand(streams{in: strings.NewReader(""), out: io.Discard, err: io.Discard})
 	cmd, rest, err := root.Find(args)
 	if err != nil {
 		tb.Fatal(err)
@@ -95,7 +95,7 @@ func TestApply(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
 			cmd := parsed(t, strings.Fields(c.args)...)
-			if err := apply(cmd, decode(t, c.file), environment(c.env)); err != nil {
+			if err := applyEnvAndConfig(cmd, decode(t, c.file), environment(c.env)); err != nil {
 				t.Fatal(err)
 			}
 			got := map[string]string{}
@@ -131,7 +131,7 @@ func TestApplyRefuses(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
-			err := apply(parsed(t, strings.Fields(c.args)...), decode(t, c.file), environment(c.env))
+			err := applyEnvAndConfig(parsed(t, strings.Fields(c.args)...), decode(t, c.file), environment(c.env))
 			if err == nil || !strings.HasPrefix(err.Error(), c.want) {
 				t.Errorf("got %v, want %q", err, c.want)
 			}
@@ -158,7 +158,7 @@ func TestApplyNode(t *testing.T) {
 		{"doctor", file + "admin = '[::]:9'", "admin-url", "[http://127.0.0.1:9]"},
 	} {
 		cmd, file := parsed(t, strings.Fields(c.args)...), decode(t, c.file)
-		if err := errors.Join(apply(cmd, file, environment(nil)), applyNode(cmd, file)); err != nil {
+		if err := errors.Join(applyEnvAndConfig(cmd, file, environment(nil)), defaultURLFromNodeConfig(cmd, file)); err != nil {
 			t.Fatal(err)
 		}
 		if got := cmd.Flags().Lookup(c.option).Value.String(); got != c.want {
@@ -171,7 +171,7 @@ func TestApplyNode(t *testing.T) {
 // their names alone.
 func TestOptionsOfRoot(t *testing.T) {
 	t.Parallel()
-	known := optionsOf(parsed(t, "serve").Root())
+	known := allOptionNames(parsed(t, "serve").Root())
 	for _, name := range []string{"data-dir", "tls-cert", "nodes", "http-base-port", "key", "url", "days", "file", "undo", "amount-cents", "self"} {
 		if !known[name] {
 			t.Errorf("%q is not known", name)
@@ -193,7 +193,7 @@ func TestErrorTextIsJoinedIntoOneLine(t *testing.T) {
 		{"unknown\n\nDid you mean this?\n\tput\n", "unknown; Did you mean this? put"},
 		{"", ""},
 	} {
-		if got := oneLine(textError(c.text)); got != c.want {
+		if got := errorLine(textError(c.text)); got != c.want {
 			t.Errorf("%q: got %q, want %q", c.text, got, c.want)
 		}
 	}
@@ -221,13 +221,13 @@ func FuzzConfig(f *testing.F) {
 		for _, args := range []string{"serve", "put", "account deposit"} {
 			cmd := parsed(t, strings.Fields(args)...)
 			before := values(cmd)
-			if err := apply(cmd, maps.Clone(file), environment(nil)); err != nil {
-				if strings.TrimSpace(err.Error()) == "" || strings.Contains(oneLine(err), "\n") {
+			if err := applyEnvAndConfig(cmd, maps.Clone(file), environment(nil)); err != nil {
+				if strings.TrimSpace(err.Error()) == "" || strings.Contains(errorLine(err), "\n") {
 					t.Errorf("%q is not one line", err)
 				}
 				continue
 			}
-			known := optionsOf(cmd.Root())
+			known := allOptionNames(cmd.Root())
 			for key := range file {
 				if !known[key] || slices.Contains(notInFile, key) {
 					t.Errorf("%s: %q was taken", args, key)
@@ -245,7 +245,7 @@ func FuzzConfig(f *testing.F) {
 // values returns the current values of all options of a command.
 func values(cmd *cobra.Command) map[string]string {
 	all := map[string]string{}
-	for name := range optionsOfOne(cmd) {
+	for name := range ownOptionNames(cmd) {
 		if f := cmd.Flags().Lookup(name); f != nil {
 			all[name] = f.Value.String()
 		}
@@ -292,7 +292,7 @@ func TestDefaultPeerPorts(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
 			cmd := parsed(t, append([]string{"serve", "--data-dir", t.TempDir()}, strings.Fields(c.args)...)...)
-			if err := apply(cmd, decode(t, c.file), environment(c.env)); err != nil {
+			if err := applyEnvAndConfig(cmd, decode(t, c.file), environment(c.env)); err != nil {
 				t.Fatal(err)
 			}
 			get := func(name string) string { return cmd.Flags().Lookup(name).Value.String() }
@@ -334,10 +334,10 @@ func TestTrialHasSmallBallast(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
 			cmd := parsed(t, append([]string{"serve"}, strings.Fields(c.args)...)...)
-			if err := apply(cmd, decode(t, c.file), environment(c.env)); err != nil {
+			if err := applyEnvAndConfig(cmd, decode(t, c.file), environment(c.env)); err != nil {
 				t.Fatal(err)
 			}
-			if got := isTrial(cmd, cmd.Flags().Lookup("data-dir").Value.String()); got != c.want {
+			if got := isTrialRun(cmd, cmd.Flags().Lookup("data-dir").Value.String()); got != c.want {
 				t.Errorf("a trial: %t", got)
 			}
 		})

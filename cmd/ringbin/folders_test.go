@@ -323,7 +323,7 @@ func TestNameOf(t *testing.T) {
 	for arg, want := range map[string]string{
 		"a.txt": "a.txt", "./a//b/": "a/b", ".": "", "/": "", "/home/ann/photos/": "photos", "../up/a.txt": "a.txt", "..": "cmd", "a/../b": "b",
 	} {
-		if got := nameOf(arg); got != want {
+		if got := remoteName(arg); got != want {
 			t.Errorf("%q: got %q, want %q", arg, got, want)
 		}
 	}

@@ -21,8 +21,8 @@ import (
 //go:embed examples.txtar
 var examples []byte
 
-// addGroup adds commands to root, and lists them under their own heading in the help.
-func addGroup(root *cobra.Command, title string, commands ...*cobra.Command) {
+// addCommandGroup adds commands to root, and lists them under their own heading in the help.
+func addCommandGroup(root *cobra.Command, title string, commands ...*cobra.Command) {
 	root.AddGroup(&cobra.Group{ID: title, Title: title})
 	for _, cmd := range commands {
 		cmd.GroupID = title
@@ -30,17 +30,17 @@ func addGroup(root *cobra.Command, title string, commands ...*cobra.Command) {
 	root.AddCommand(commands...)
 }
 
-// finish adds help topics, examples and shell completion to the command tree. The manual
+// finishCommandTree adds help topics, examples and shell completion to the command tree. The manual
 // can then be generated from the tree and [exitcode.Table] alone. A generator finds each flag's
 // help heading in Annotations[annotationGroup].
-func finish(root *cobra.Command) {
+func finishCommandTree(root *cobra.Command) {
 	root.AddCommand(exitCodesTopic(), configurationTopic())
-	width := widthOf(root.OutOrStdout())
+	width := terminalWidth(root.OutOrStdout())
 	root.SetUsageFunc(func(cmd *cobra.Command) error {
 		printUsage(cmd, width)
 		return nil
 	})
-	root.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return exitcode.With(exitcode.Usage, err) })
+	root.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return exitcode.Attach(exitcode.Usage, err) })
 	for _, f := range txtar.Parse(examples).Files {
 		if cmd, _, err := root.Find(strings.Fields(f.Name)[1:]); err == nil { // a test finds wrong names
 			cmd.Example = "  " + strings.ReplaceAll(strings.TrimSpace(string(f.Data)), "\n", "\n  ")
@@ -50,11 +50,13 @@ func finish(root *cobra.Command) {
 }
 
 func finishCommand(cmd *cobra.Command) {
-	normalizeInput(cmd)
+	normalizeFlagValues(cmd)
 	if check := cmd.Args; check != nil {
-		cmd.Args = func(cmd *cobra.Command, args []string) error { return exitcode.With(exitcode.Usage, check(cmd, args)) }
+		cmd.Args = func(cmd *cobra.Command, args []string) error {
+			return exitcode.Attach(exitcode.Usage, check(cmd, args))
+		}
 	}
-	completeFlags(cmd)
+	registerFlagCompletions(cmd)
 	for _, sub := range cmd.Commands() {
 		finishCommand(sub)
 	}
@@ -113,9 +115,9 @@ func addFlagGroup(f *pflag.FlagSet, title string, add func(f *pflag.FlagSet)) {
 	f.AddFlagSet(group)
 }
 
-// widthOf returns the width of a terminal in characters. It returns 0, which means no line breaks, for
+// terminalWidth returns the width of a terminal in characters. It returns 0, which means no line breaks, for
 // any other stream.
-func widthOf(stream any) int {
+func terminalWidth(stream any) int {
 	f, ok := stream.(*os.File)
 	if !ok {
 		return 0
@@ -143,7 +145,7 @@ func printUsage(cmd *cobra.Command, width int) {
 		line("\nExamples:\n%s", cmd.Example)
 	}
 	if cmd.HasAvailableSubCommands() {
-		line("\nAvailable Commands:\n%s", commandList(cmd))
+		line("\nAvailable Commands:\n%s", formatCommandList(cmd))
 	}
 	for _, part := range []struct {
 		title string
@@ -165,12 +167,12 @@ func printUsage(cmd *cobra.Command, width int) {
 		line("\nUse \"%s [command] --help\" for more information about a command.", cmd.CommandPath())
 	}
 	if !cmd.HasParent() {
-		line("%s", manualLine())
+		line("%s", manualLocationHint())
 	}
 }
 
-// commandList returns the help text that lists cmd's subcommands, under group headings if cmd has groups.
-func commandList(cmd *cobra.Command) string {
+// formatCommandList returns the help text that lists cmd's subcommands, under group headings if cmd has groups.
+func formatCommandList(cmd *cobra.Command) string {
 	var b strings.Builder
 	for _, g := range slices.Concat(cmd.Groups(), []*cobra.Group{{Title: "Other"}}) {
 		if len(cmd.Groups()) > 0 {

@@ -25,7 +25,7 @@ func eachCommand(cmd *cobra.Command, visit func(*cobra.Command)) {
 }
 
 func testRoot() *cobra.Command {
-	return newRoot(streams{in: strings.NewReader(""), out: io.Discard, err: io.Discard})
+	return newRootCommand(streams{in: strings.NewReader(""), out: io.Discard, err: io.Discard})
 }
 
 // parseLine returns the command that a line calls, without the program's name, and an error if the

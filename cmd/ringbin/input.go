@@ -39,27 +39,27 @@ func readInput(cmd *cobra.Command, name string, p *progress) (*input, error) {
 	defer func() { _ = r.Close() }() // it was only read
 	in, h := &input{name: name, path: name}, storage.NewHasher()
 	if regular {
-		err = copyInput(cmd.Context(), io.MultiWriter(h, hashing(name, p)), r)
+		err = copyInput(cmd.Context(), io.MultiWriter(h, hashProgressWriter(name, p)), r)
 	} else {
-		err = in.keep(cmd.Context(), io.TeeReader(r, h))
+		err = in.spoolToTempFile(cmd.Context(), io.TeeReader(r, h))
 	}
 	if err == nil {
 		in.cid, err = h.CID()
 	}
 	if err != nil {
-		in.remove()
+		in.removeTempFile()
 		return nil, err
 	}
 	return in, nil
 }
 
-// hashing returns a writer that shows the progress of hashing a large file.
-func hashing(name string, p *progress) io.Writer {
+// hashProgressWriter returns a writer that shows the progress of hashing a large file.
+func hashProgressWriter(name string, p *progress) io.Writer {
 	info, err := os.Stat(name)
 	if err != nil || info.Size() < largeFile {
 		return io.Discard
 	}
-	return &attempt{task: p.task("hashing "+inputLabel(name), info.Size())}
+	return &attempt{task: p.newTask("hashing "+inputLabel(name), info.Size())}
 }
 
 // inputLabel returns the progress bar's label for a file argument.
@@ -85,17 +85,17 @@ func (in *input) encrypt(ctx context.Context, name string) (out *input, key stri
 	}
 	text, key := encrypted.Seal(name, content)
 	out, h := &input{name: in.name}, storage.NewHasher()
-	if err = out.keep(ctx, io.TeeReader(bytes.NewReader(text), h)); err == nil {
+	if err = out.spoolToTempFile(ctx, io.TeeReader(bytes.NewReader(text), h)); err == nil {
 		out.cid, err = h.CID()
 	}
 	if err != nil {
-		out.remove()
+		out.removeTempFile()
 	}
 	return out, key, err
 }
 
-// keep copies r to a temporary file, and points in.path at that file.
-func (in *input) keep(ctx context.Context, r io.Reader) error {
+// spoolToTempFile copies r to a temporary file, and points in.path at that file.
+func (in *input) spoolToTempFile(ctx context.Context, r io.Reader) error {
 	tmp, err := os.CreateTemp("", "ringbin-*")
 	if err != nil {
 		return err
@@ -104,15 +104,15 @@ func (in *input) keep(ctx context.Context, r io.Reader) error {
 	return errors.Join(copyInput(ctx, tmp, r), tmp.Close())
 }
 
-// remove deletes the temporary copy, if there is one.
-func (in *input) remove() {
+// removeTempFile deletes the temporary copy, if there is one.
+func (in *input) removeTempFile() {
 	if in.temp {
 		_ = os.Remove(in.path) // the system cleans its directory for temporary files
 	}
 }
 
-// base returns the name of the file without its directory, or "" for standard input.
-func (in *input) base() string {
+// baseName returns the name of the file without its directory, or "" for standard input.
+func (in *input) baseName() string {
 	if in.name == stdinName {
 		return ""
 	}

@@ -28,8 +28,8 @@ type localFile struct {
 	err      error // why it can't be uploaded
 }
 
-func (f localFile) label() string { return f.path }
-func (f localFile) alone() bool   { return f.stream || f.size >= largeFile }
+func (f localFile) label() string   { return f.path }
+func (f localFile) runsAlone() bool { return f.stream || f.size >= largeFile }
 
 // read returns the content of the file.
 func (f localFile) read(cmd *cobra.Command, p *progress) (*input, error) {
@@ -63,23 +63,23 @@ func findFiles(cmd *cobra.Command, args []string, name string) *localFiles {
 		case err != nil:
 			l.add(localFile{path: arg, err: err})
 		case info.IsDir():
-			l.folders, l.roots = true, append(l.roots, cmp.Or(name, nameOf(arg)))
-			l.addFolder(arg, cmp.Or(name, nameOf(arg)))
+			l.folders, l.roots = true, append(l.roots, cmp.Or(name, remoteName(arg)))
+			l.addFolder(arg, cmp.Or(name, remoteName(arg)))
 		case !info.Mode().IsRegular():
 			l.add(localFile{path: arg, name: name, stream: true})
-		case name == "" && !meta.ValidFilename(nameOf(arg)):
-			warn(cmd, "%s is stored without its name: %v", printable(arg), errBadName)
+		case name == "" && !meta.ValidFilename(remoteName(arg)):
+			warn(cmd, "%s is stored without its name: %v", sanitizeForTerminal(arg), errBadName)
 			l.add(localFile{path: arg, size: info.Size()})
 		default:
-			l.add(localFile{path: arg, name: cmp.Or(name, nameOf(arg)), size: info.Size()})
+			l.add(localFile{path: arg, name: cmp.Or(name, remoteName(arg)), size: info.Size()})
 		}
 	}
 	return l
 }
 
-// nameOf returns the name under which the local path arg is stored in the cluster. A relative path below the
+// remoteName returns the name under which the local path arg is stored in the cluster. A relative path below the
 // working directory keeps its folders, so that "put */*.jpg" gives each file a different name.
-func nameOf(arg string) string {
+func remoteName(arg string) string {
 	if !filepath.IsLocal(arg) {
 		if whole, err := filepath.Abs(arg); err == nil {
 			arg = whole
@@ -100,9 +100,9 @@ func (l *localFiles) add(f localFile) {
 		l.paths[f.name] = f.path
 	case sameFile(first, f.path):
 	case f.inFolder:
-		f.err = exitcode.Usagef("%s has the same name: upload this folder by itself with --name", printable(first))
+		f.err = exitcode.Usagef("%s has the same name: upload this folder by itself with --name", sanitizeForTerminal(first))
 	default:
-		warn(l.cmd, "%s is stored without its name, which %s has: --name gives it another", printable(f.path), printable(first))
+		warn(l.cmd, "%s is stored without its name, which %s has: --name gives it another", sanitizeForTerminal(f.path), sanitizeForTerminal(first))
 		f.name = ""
 	}
 	if f.name != "" && !f.inFolder {
@@ -141,7 +141,7 @@ func (l *localFiles) addFolder(dir, name string) {
 			}
 			l.add(f)
 		default:
-			warn(l.cmd, "%s is left out: it is a symbolic link or a special file", printable(f.path))
+			warn(l.cmd, "%s is left out: it is a symbolic link or a special file", sanitizeForTerminal(f.path))
 		}
 	}
 	if len(l.files) == before && name != "" {
@@ -152,7 +152,7 @@ func (l *localFiles) addFolder(dir, name string) {
 // label returns a text for a progress bar.
 func (l *localFiles) label() string {
 	if len(l.files) != 1 {
-		return countFiles(len(l.files))
+		return formatFileCount(len(l.files))
 	}
 	return inputLabel(l.files[0].path)
 }

@@ -27,7 +27,7 @@ const publicURL = "public-url"
 
 // readLogins reads the file of logins. A missing or empty file has none.
 func readLogins(path string) (logins, error) {
-	latest, err := readOptions(path)
+	latest, err := readConfigFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
@@ -45,7 +45,7 @@ func readLogins(path string) (logins, error) {
 
 // savedAdminURLs returns the URLs of the most recent login if that was at an admin port, and nil otherwise.
 func savedAdminURLs() []string {
-	path, err := loginPath()
+	path, err := loginFilePath()
 	if err != nil {
 		return nil
 	}
@@ -70,13 +70,13 @@ func (all logins) write(path string) error {
 	if err := toml.NewEncoder(&b).Encode(file); err != nil {
 		return err
 	}
-	return writeSecret(path, strings.TrimRight(b.String(), "\n"), true)
+	return writeSecretFile(path, strings.TrimRight(b.String(), "\n"), true)
 }
 
-// split returns the most recent login that has one of the given URLs, or nil, and all the other logins.
-func (all logins) split(urls []string) (same storedLogin, others logins) {
+// findByURL returns the most recent login that has one of the given URLs, or nil, and all the other logins.
+func (all logins) findByURL(urls []string) (same storedLogin, others logins) {
 	for _, l := range all {
-		if same == nil && slices.ContainsFunc(urls, l.has) {
+		if same == nil && slices.ContainsFunc(urls, l.hasURL) {
 			same = l
 		} else {
 			others = append(others, l)
@@ -85,9 +85,9 @@ func (all logins) split(urls []string) (same storedLogin, others logins) {
 	return same, others
 }
 
-// forClients returns the logins for commands that need a public port: first those at public ports, then those at
+// withPublicPort returns the logins for commands that need a public port: first those at public ports, then those at
 // admin ports, each with its public URL, and last any options without a URL.
-func (all logins) forClients() logins {
+func (all logins) withPublicPort() logins {
 	var public, admin, other logins
 	for _, l := range all {
 		switch at, isAdmin := l[publicURL].(string); {
@@ -112,13 +112,13 @@ func (l storedLogin) urls() (urls []string) {
 	return urls
 }
 
-func (l storedLogin) has(url string) bool {
+func (l storedLogin) hasURL(url string) bool {
 	return slices.Contains(l.urls(), strings.TrimRight(url, "/"))
 }
 
-// with returns l updated with the values of a new login. It also lists which kinds of stored keys were kept and
+// mergedWith returns l updated with the values of a new login. It also lists which kinds of stored keys were kept and
 // which were replaced. The user needs to know, because the server can't show a replaced key again.
-func (l storedLogin) with(given login) (merged storedLogin, kept, replaced []string) {
+func (l storedLogin) mergedWith(given login) (merged storedLogin, kept, replaced []string) {
 	merged = storedLogin{}
 	maps.Copy(merged, l)
 	if merged["url"] = given.URL; given.CAFile != "" {

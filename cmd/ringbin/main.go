@@ -28,7 +28,7 @@ func main() {
 func run(s streams, args []string) int {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	root := newRoot(s)
+	root := newRootCommand(s)
 	if len(args) == 1 && args[0] == "-v" { // -v alone means --version; with a command it means --verbose
 		args = []string{"--version"}
 	}
@@ -38,25 +38,25 @@ func run(s streams, args []string) int {
 		return exitcode.OK
 	}
 	if cmd == root { // there is no such command
-		err = exitcode.With(exitcode.Usage, err)
+		err = exitcode.Attach(exitcode.Usage, err)
 	}
 	if ctx.Err() != nil && cmd.Name() != "serve" && cmd.Name() != "dev" { // these two normally end by a signal
-		err = exitcode.With(exitcode.Interrupted, errors.New("interrupted"))
+		err = exitcode.Attach(exitcode.Interrupted, errors.New("interrupted"))
 	}
-	err = withNextStep(withOtherSecret(cmd, err))
-	line := oneLine(err)
+	err = withAdvice(explainSecretMismatch(cmd, err))
+	line := errorLine(err)
 	_, _ = fmt.Fprintln(s.err, "ringbin: "+line) // an error here can't be reported anywhere
-	return exitcode.Of(err)
+	return exitcode.ForError(err)
 }
 
-// oneLine returns an error as one line. If the error has a text for users, it returns
+// errorLine returns an error as one line. If the error has a text for users, it returns
 // that text.
-func oneLine(err error) string {
+func errorLine(err error) string {
 	text := err.Error()
 	if e, ok := errors.AsType[*storage.Error](err); ok {
 		switch {
 		case e.Text != "" && e.Err != nil:
-			text = e.Text + ": " + innermost(e.Err)
+			text = e.Text + ": " + rootCauseMessage(e.Err)
 		case e.Text != "":
 			text = e.Text
 		case e.Field != "" && e.Details[e.Field] != nil:
@@ -79,7 +79,7 @@ func oneLine(err error) string {
 	return line
 }
 
-func innermost(err error) string {
+func rootCauseMessage(err error) string {
 	for {
 		next := errors.Unwrap(err)
 		if next == nil {

@@ -28,13 +28,13 @@ type memoryOptions struct {
 // would run all the time.
 const memoryMin = 64 << 20
 
-func (o *memoryOptions) bind(f *pflag.FlagSet) {
+func (o *memoryOptions) addFlags(f *pflag.FlagSet) {
 	f.IntVar(&o.gcPercent, "gc-percent", 0, "heap growth, in percent, that triggers garbage collection; 0: GOGC, or adapt to the load; -1: collect only at the memory limit")
 	option.SizeVar(f, &o.limitMemory, "memory-limit-bytes", 0, "soft memory limit, at least 64MiB, near which garbage is collected more often; 0: GOMEMLIMIT, or no limit")
 }
 
-// set applies the options to the runtime.
-func (o *memoryOptions) set() error {
+// apply applies the options to the runtime.
+func (o *memoryOptions) apply() error {
 	switch {
 	case o.gcPercent < -1:
 		return exitcode.Usagef("gc-percent: a percentage, 0 or -1")
@@ -52,7 +52,7 @@ func (o *memoryOptions) set() error {
 	return nil
 }
 
-// Values by which followLoad paces the garbage collector.
+// Values by which runGCPacer paces the garbage collector.
 const (
 	loadEvery       = 2 * time.Second
 	busyBytes       = 4 << 20  // a node that allocates more within loadEvery is busy
@@ -63,20 +63,20 @@ const (
 	idleAfterRounds = 15 // rounds of loadEvery without load, after which a node returns its spare memory
 )
 
-// paceCollector runs followLoad in the background. The result `stop` ends it and waits for it.
-func (o *memoryOptions) paceCollector(ctx context.Context) (stop func()) {
+// startGCPacer runs runGCPacer in the background. The result `stop` ends it and waits for it.
+func (o *memoryOptions) startGCPacer(ctx context.Context) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	var pacing sync.WaitGroup
-	pacing.Go(func() { o.followLoad(ctx) })
+	pacing.Go(func() { o.runGCPacer(ctx) })
 	return func() {
 		cancel()
 		pacing.Wait()
 	}
 }
 
-// followLoad paces the garbage collector until ctx ends, unless the operator has chosen a percentage. A node's
+// runGCPacer paces the garbage collector until ctx ends, unless the operator has chosen a percentage. A node's
 // heap is small, so Go's default would collect many times a second under load, and keep unused memory after it.
-func (o *memoryOptions) followLoad(ctx context.Context) {
+func (o *memoryOptions) runGCPacer(ctx context.Context) {
 	if o.gcPercent != 0 || os.Getenv("GOGC") != "" {
 		return
 	}
@@ -86,7 +86,7 @@ func (o *memoryOptions) followLoad(ctx context.Context) {
 	ticks := time.Tick(loadEvery)
 	for {
 		metrics.Read(samples)
-		if percent := pace.next(samples[0].Value.Uint64(), samples[1].Value.Uint64()); percent != was {
+		if percent := pace.nextGCPercent(samples[0].Value.Uint64(), samples[1].Value.Uint64()); percent != was {
 			debug.SetGCPercent(percent)
 			if was = percent; percent == idlePercent {
 				debug.FreeOSMemory()
@@ -106,8 +106,8 @@ type collectorPace struct {
 	busyFor   int    // further rounds in which the node counts as busy
 }
 
-// next returns the percentage for the next round. Its arguments are in bytes.
-func (p *collectorPace) next(allocated, live uint64) int {
+// nextGCPercent returns the percentage for the next round. Its arguments are in bytes.
+func (p *collectorPace) nextGCPercent(allocated, live uint64) int {
 	p.busyFor = max(p.busyFor-1, 0)
 	if p.allocated > 0 && allocated-p.allocated > busyBytes {
 		p.busyFor = idleAfterRounds

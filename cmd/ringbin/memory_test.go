@@ -19,7 +19,7 @@ func TestMemoryOptionsRefused(t *testing.T) {
 		"never without limit": {memoryOptions{gcPercent: -1}, "memory-limit-bytes"},
 		"nothing is no fault": {memoryOptions{}, ""},
 	} {
-		err := c.o.set()
+		err := c.o.apply()
 		if c.want == "" && err != nil || c.want != "" && (err == nil || !strings.Contains(err.Error(), c.want)) {
 			t.Errorf("%s: %v, want %q", name, err, c.want)
 		}
@@ -46,7 +46,7 @@ func TestCollectorFollowsLoad(t *testing.T) {
 	} {
 		for range c.rounds {
 			allocated += c.more
-			if got := p.next(allocated, c.live); got != c.wantsPercent {
+			if got := p.nextGCPercent(allocated, c.live); got != c.wantsPercent {
 				t.Errorf("%s: %d %%, want %d", c.name, got, c.wantsPercent)
 			}
 		}

@@ -6,8 +6,8 @@ import (
 	"ringbin/node/openid"
 )
 
-// addProviderFlags adds the options for logins through OpenID Connect.
-func addProviderFlags(f *pflag.FlagSet, c *openid.Config) {
+// addOIDCFlags adds the options for logins through OpenID Connect.
+func addOIDCFlags(f *pflag.FlagSet, c *openid.Config) {
 	f.StringVar(&c.Issuer, "oidc-issuer", "", "URL of the OpenID Connect provider; without one, users log in with keys")
 	f.StringVar(&c.ClientID, "oidc-client-id", "", "ringbin's client id at the provider")
 	f.StringVar(&c.ClientSecretFile, "oidc-client-secret-file", "", "file with ringbin's client secret")

@@ -45,14 +45,14 @@ type download struct {
 	key string
 }
 
-func downloadOf(cid storage.CID) download {
+func downloadForCID(cid storage.CID) download {
 	return download{path: "/api/content/" + cid.String(), cid: cid, named: true}
 }
 
 // resolveOperand resolves a command-line argument, which is a URL, a CID or the name of a stored file. If a file's
 // name looks like a CID, the user must write ./NAME.
 func (o *clientOptions) resolveOperand(arg string) (operand, error) {
-	link, key := cutKey(arg)
+	link, key := cutDecryptionKey(arg)
 	if link = strings.Trim(link, linkPunctuation); strings.HasPrefix(link, "http://") || strings.HasPrefix(link, "https://") {
 		return o.resolveURL(link, key)
 	}
@@ -62,7 +62,7 @@ func (o *clientOptions) resolveOperand(arg string) (operand, error) {
 	}
 	cid, err := storage.ParseCID(arg)
 	if err == nil {
-		return operand{download: downloadOf(cid), client: c}, nil
+		return operand{download: downloadForCID(cid), client: c}, nil
 	}
 	// Refuse the URL of an encrypted paste that lacks its scheme. It would be looked up as a file name,
 	// which would send the decryption key after the # to the node.
@@ -73,7 +73,7 @@ func (o *clientOptions) resolveOperand(arg string) (operand, error) {
 		return operand{}, exitcode.Usagef("%q is neither a CID nor a link that begins with http. The name of a file needs your key: see \"ringbin login\"", arg)
 	}
 	t, missing := resolveName(o.cmd.Context(), c, arg)
-	if exitcode.Of(missing) == exitcode.NotFound && likeCID.MatchString(arg) { // scripts must not conclude that the content is gone
+	if exitcode.ForError(missing) == exitcode.NotFound && likeCID.MatchString(arg) { // scripts must not conclude that the content is gone
 		return t, exitcode.Usagef("%q is no CID: %w", arg, err)
 	}
 	return t, missing
@@ -89,9 +89,9 @@ const linkPunctuation = " \t\r\n<>()[]\"'.,;!"
 // sometimes repeatedly.
 var keyInLink = regexp.MustCompile(`(?:#|%(?:25)*23)([A-Za-z0-9_-]{16,})`)
 
-// cutKey splits a link into the part that may be sent to a node and the decryption key, which is "" if it is missing
-// or damaged. It drops whatever follows the key, such as a tracking parameter or a bracket.
-func cutKey(arg string) (link, key string) {
+// cutDecryptionKey splits a link into the part that may be sent to a node and the decryption key, which is "" if it is
+// missing or damaged. It drops whatever follows the key, such as a tracking parameter or a bracket.
+func cutDecryptionKey(arg string) (link, key string) {
 	at := keyInLink.FindStringSubmatchIndex(arg)
 	if at == nil {
 		return arg, ""
@@ -117,18 +117,18 @@ func (o *clientOptions) resolveURL(link, key string) (operand, error) {
 		t.cid, t.named = cid, true
 	}
 	at := u.Scheme + "://" + u.Host
-	if t.client, err = o.clientOf([]string{at}); err != nil {
+	if t.client, err = o.clientForURLs([]string{at}); err != nil {
 		return t, err
 	}
 	known := slices.ContainsFunc(o.urls, func(s string) bool { return strings.TrimRight(s, "/") == at })
 	if t.client.Key = ""; known && !t.named { // send the key only to the configured nodes
-		t.client.Key, err = o.keyForPastes()
+		t.client.Key, err = o.pasteAPIKey()
 	}
 	return t, err
 }
 
-// paste returns the paste id in the target's link. For a deletion link it also returns the delete key.
-func (t operand) paste() (id, deleteKey string, err error) {
+// parsePasteLink returns the paste id in the target's link. For a deletion link it also returns the delete key.
+func (t operand) parsePasteLink() (id, deleteKey string, err error) {
 	parts := strings.Split(strings.Trim(t.link.Path, "/"), "/")
 	if len(parts) > 1 && slices.Contains([]string{"p", "raw", "download", "share", "delete"}, parts[0]) {
 		parts = parts[1:]
@@ -149,16 +149,16 @@ func (t operand) paste() (id, deleteKey string, err error) {
 // that name. A name that ends in a slash always means the folder. If nothing has the name, resolveName tries its
 // other Unicode spellings, because macOS stores accents decomposed and keyboards compose them.
 func resolveName(ctx context.Context, c *client.Client, arg string) (operand, error) {
-	t, err := resolveSpelling(ctx, c, arg)
+	t, err := resolveExactName(ctx, c, arg)
 	for _, other := range []string{norm.NFC.String(arg), norm.NFD.String(arg)} {
-		if other != arg && exitcode.Of(err) == exitcode.NotFound {
-			t, err = resolveSpelling(ctx, c, other)
+		if other != arg && exitcode.ForError(err) == exitcode.NotFound {
+			t, err = resolveExactName(ctx, c, other)
 		}
 	}
 	return t, err
 }
 
-func resolveSpelling(ctx context.Context, c *client.Client, arg string) (operand, error) {
+func resolveExactName(ctx context.Context, c *client.Client, arg string) (operand, error) {
 	t, name := operand{client: c}, path.Clean(arg)
 	if arg == "" || name != "." && !meta.ValidFilename(name) {
 		return t, exitcode.Usagef("%q: %w", arg, errBadName)
@@ -166,11 +166,11 @@ func resolveSpelling(ctx context.Context, c *client.Client, arg string) (operand
 	if name != "." && !strings.HasSuffix(arg, "/") {
 		file, err := findFile(ctx, c, name)
 		if err != nil {
-			return t, withoutNames(err, arg)
+			return t, explainNoNameSupport(err, arg)
 		}
 		if file != nil {
 			cid, err := storage.ParseCID(file[0].CID)
-			t.download, t.files = downloadOf(cid), file
+			t.download, t.files = downloadForCID(cid), file
 			return t, err
 		}
 	}
@@ -178,11 +178,11 @@ func resolveSpelling(ctx context.Context, c *client.Client, arg string) (operand
 		t.prefix = name + "/"
 	}
 	var err error
-	if t.files, err = fetchPages[metadata](ctx, c, filesPath(t.prefix), "items"); err != nil {
-		return t, withoutNames(err, arg)
+	if t.files, err = fetchAllPages[metadata](ctx, c, filesPath(t.prefix), "items"); err != nil {
+		return t, explainNoNameSupport(err, arg)
 	}
 	if len(t.files) == 0 {
-		return t, exitcode.With(exitcode.NotFound, fmt.Errorf("%q is neither a CID nor a file or folder of yours: \"ringbin ls\" lists them", arg))
+		return t, exitcode.Attach(exitcode.NotFound, fmt.Errorf("%q is neither a CID nor a file or folder of yours: \"ringbin ls\" lists them", arg))
 	}
 	return t, nil
 }
@@ -201,11 +201,11 @@ func findFile(ctx context.Context, c *client.Client, name string) ([]metadata, e
 
 func filesPath(prefix string) string { return "/api/files?prefix=" + url.QueryEscape(prefix) }
 
-// withoutNames replaces a 404 error with one that says that the node is too old to look up files by name.
+// explainNoNameSupport replaces a 404 error with one that says that the node is too old to look up files by name.
 // It returns other errors unchanged.
-func withoutNames(err error, arg string) error {
+func explainNoNameSupport(err error, arg string) error {
 	if e, ok := errors.AsType[*client.Error](err); ok && e.Status == http.StatusNotFound && !e.NoRoute() {
-		return exitcode.With(exitcode.NotFound, fmt.Errorf("%q is no CID, and %s runs an older version, which knows no names of files", arg, e.Node))
+		return exitcode.Attach(exitcode.NotFound, fmt.Errorf("%q is no CID, and %s runs an older version, which knows no names of files", arg, e.Node))
 	}
 	return err
 }

@@ -12,24 +12,24 @@ import (
 	"ringbin/cmd/ringbin/internal/option"
 )
 
-func namesFile(f *pflag.Flag) bool {
+func isFileFlag(f *pflag.Flag) bool {
 	return strings.HasSuffix(f.Name, "-file") || slices.Contains([]string{"file", "config", "tls-cert", "tls-key", "ids"}, f.Name)
 }
 
-func namesDirectory(f *pflag.Flag) bool {
+func isDirectoryFlag(f *pflag.Flag) bool {
 	return strings.HasSuffix(f.Name, "-dir") || slices.Contains([]string{"dir", "profile"}, f.Name)
 }
 
-// normalizeInput gives the flags of a command the rules for numbers, lists and paths that all commands share. It
+// normalizeFlagValues gives the flags of a command the rules for numbers, lists and paths that all commands share. It
 // applies the rule for paths to a final argument DIR, too.
-func normalizeInput(cmd *cobra.Command) {
+func normalizeFlagValues(cmd *cobra.Command) {
 	cmd.NonInheritedFlags().VisitAll(func(f *pflag.Flag) {
 		option.Normalize(f)
-		if namesFile(f) || namesDirectory(f) {
-			option.MarkPath(f)
+		if isFileFlag(f) || isDirectoryFlag(f) {
+			option.MarkAsPath(f)
 		}
 		if f.Shorthand == "o" {
-			option.MarkOutput(f)
+			option.MarkAsOutputFile(f)
 		}
 	})
 	if checkCount := cmd.Args; checkCount != nil && strings.HasSuffix(cmd.Use, " DIR") {
@@ -59,14 +59,14 @@ func setOption(flags *pflag.FlagSet, f *pflag.Flag, value any) error {
 			return fmt.Errorf("%t is not a value of this option: delete the line to leave it unset", v)
 		}
 	case []any:
-		return setList(flags, f, v)
+		return setListOption(flags, f, v)
 	default:
 		return fmt.Errorf("a string, a number, true or false, or a list of strings is required, not %T", v)
 	}
 	return flags.Set(f.Name, fmt.Sprint(value))
 }
 
-func setList(flags *pflag.FlagSet, f *pflag.Flag, items []any) error {
+func setListOption(flags *pflag.FlagSet, f *pflag.Flag, items []any) error {
 	if kind := f.Value.Type(); len(items) > 1 && kind != "stringSlice" && kind != "stringArray" {
 		return fmt.Errorf("takes one value, not a list of %d", len(items))
 	}

@@ -19,7 +19,7 @@ import (
 func readServeOptions(t *testing.T, flags, variable, file string) (cmd *cobra.Command, warnings string, err error) {
 	t.Helper()
 	var stderr strings.Builder
-	cmd, _, err = newRoot(streams{out: io.Discard, err: &stderr}).Find([]string{"serve"})
+	cmd, _, err = newRootCommand(streams{out: io.Discard, err: &stderr}).Find([]string{"serve"})
 	options := map[string]any{}
 	if err != nil || toml.Unmarshal([]byte(file), &options) != nil {
 		t.Fatal(file, err)
@@ -27,7 +27,7 @@ func readServeOptions(t *testing.T, flags, variable, file string) (cmd *cobra.Co
 	if err := cmd.ParseFlags(strings.Fields(flags)); err != nil {
 		return cmd, "", err
 	}
-	err = apply(cmd, options, func(name string) (string, bool) { return strings.CutPrefix(variable, name+"=") })
+	err = applyEnvAndConfig(cmd, options, func(name string) (string, bool) { return strings.CutPrefix(variable, name+"=") })
 	return cmd, stderr.String(), err
 }
 
@@ -66,7 +66,7 @@ func TestEveryFlagIsStrict(t *testing.T) {
 			if strings.Contains(f.Value.Type(), "int") && (f.Value.Set("010") != nil || f.Value.String() != "10") {
 				t.Errorf("%s --%s reads 010 as %s", cmd.CommandPath(), f.Name, f.Value)
 			}
-			takesPath := namesFile(f) || namesDirectory(f) || strings.HasPrefix(f.Usage, "file ") || strings.HasPrefix(f.Usage, "directory ")
+			takesPath := isFileFlag(f) || isDirectoryFlag(f) || strings.HasPrefix(f.Usage, "file ") || strings.HasPrefix(f.Usage, "directory ")
 			if takesPath && f.Value.Set("~/x") == nil {
 				t.Errorf("%s --%s accepts ~/x", cmd.CommandPath(), f.Name)
 			}
@@ -75,7 +75,7 @@ func TestEveryFlagIsStrict(t *testing.T) {
 			visit(sub)
 		}
 	}
-	root := newRoot(streams{out: io.Discard, err: io.Discard})
+	root := newRootCommand(streams{out: io.Discard, err: io.Discard})
 	visit(root)
 	export, _, err := root.Find([]string{"account", "export"})
 	if err != nil || export.ValidateArgs([]string{"~/x"}) == nil {
@@ -125,7 +125,7 @@ func TestConfigCheckRejects(t *testing.T) {
 		}
 		cmd := &cobra.Command{}
 		cmd.SetContext(t.Context())
-		if _, err := checkOptions(cmd, file); (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
+		if _, err := checkConfigFile(cmd, file); (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want %q", lines, err, want)
 		}
 	}

@@ -18,9 +18,9 @@ import (
 	"ringbin/cmd/ringbin/internal/exitcode"
 )
 
-// group returns a command that only has subcommands. Without a subcommand it prints its
+// groupCommand returns a command that only has subcommands. Without a subcommand it prints its
 // help. An unknown subcommand is an error, as it is for the root command.
-func group(use, short string, subs ...*cobra.Command) *cobra.Command {
+func groupCommand(use, short string, subs ...*cobra.Command) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: use, Short: short, Args: rejectUnknownCommand,
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
@@ -42,8 +42,8 @@ func rejectUnknownCommand(cmd *cobra.Command, args []string) error {
 	return errors.New(text)
 }
 
-// checkOutput returns an error unless --output names a format.
-func checkOutput(cmd *cobra.Command) error {
+// checkOutputFormat returns an error unless --output names a format.
+func checkOutputFormat(cmd *cobra.Command) error {
 	o, err := cmd.Flags().GetString("output")
 	switch {
 	case err != nil || o == "text" || o == "json":
@@ -59,8 +59,8 @@ func wantsJSON(cmd *cobra.Command) bool {
 	return err == nil && o == "json"
 }
 
-// show prints the result v as JSON with --output json. Otherwise it calls the function `words` to print text.
-func show(cmd *cobra.Command, v any, words func(w io.Writer)) error {
+// printResult prints the result v as JSON with --output json. Otherwise it calls the function `words` to print text.
+func printResult(cmd *cobra.Command, v any, words func(w io.Writer)) error {
 	if wantsJSON(cmd) {
 		enc := json.NewEncoder(cmd.OutOrStdout())
 		enc.SetIndent("", "  ")
@@ -91,9 +91,9 @@ func (w *resultWriter) Write(p []byte) (int, error) {
 	return n, err
 }
 
-// printable makes a text that a person entered safe for a terminal. It escapes control
+// sanitizeForTerminal makes a text that a person entered safe for a terminal. It escapes control
 // characters and other invisible ones.
-func printable(s string) string {
+func sanitizeForTerminal(s string) string {
 	var b strings.Builder
 	for _, r := range s {
 		if unicode.IsPrint(r) {
@@ -113,7 +113,7 @@ func printTable[T any](w io.Writer, head string, all []T, row func(T) []any) {
 	for _, one := range all {
 		var cells []string
 		for _, cell := range row(one) {
-			cells = append(cells, printable(fmt.Sprint(cell)))
+			cells = append(cells, sanitizeForTerminal(fmt.Sprint(cell)))
 		}
 		_, _ = fmt.Fprintln(tw, strings.Join(cells, "\t"))
 	}
@@ -123,9 +123,9 @@ func printTable[T any](w io.Writer, head string, all []T, row func(T) []any) {
 	}
 }
 
-// showTable prints a list as a table, or as JSON with --output json.
-func showTable[T any](cmd *cobra.Command, all []T, head string, row func(T) []any) error {
-	return show(cmd, all, func(w io.Writer) { printTable(w, head, all, row) })
+// printList prints a list as a table, or as JSON with --output json.
+func printList[T any](cmd *cobra.Command, all []T, head string, row func(T) []any) error {
+	return printResult(cmd, all, func(w io.Writer) { printTable(w, head, all, row) })
 }
 
 // isTerminal reports whether a stream is a terminal.

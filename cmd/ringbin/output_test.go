@@ -13,7 +13,7 @@ func TestLostOutput(t *testing.T) {
 	t.Parallel()
 	full := errors.New("no space left")
 	for _, format := range []string{"text", "json"} {
-		root := newRoot(streams{in: strings.NewReader(""), out: failingWriter{full}, err: io.Discard})
+		root := newRootCommand(streams{in: strings.NewReader(""), out: failingWriter{full}, err: io.Discard})
 		root.SetArgs([]string{"secret", "--output", format})
 		if err := root.Execute(); !errors.Is(err, full) {
 			t.Errorf("%s: %v, want %v", format, err, full)

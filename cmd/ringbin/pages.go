@@ -14,9 +14,9 @@ import (
 	"ringbin/api/client"
 )
 
-// fetchPages fetches all pages of a list. member is the JSON member of
+// fetchAllPages fetches all pages of a list. member is the JSON member of
 // a response that contains the list.
-func fetchPages[T any](ctx context.Context, c *client.Client, path, member string) ([]T, error) {
+func fetchAllPages[T any](ctx context.Context, c *client.Client, path, member string) ([]T, error) {
 	all := []T{}
 	if strings.Contains(path, "?") {
 		path += "&limit=100"
@@ -51,5 +51,5 @@ func printResponse[T any](cmd *cobra.Command, c *client.Client, method, path str
 	if err := c.Call(cmd.Context(), method, path, in, &v); err != nil {
 		return err
 	}
-	return show(cmd, v, func(w io.Writer) { words(w, v) })
+	return printResult(cmd, v, func(w io.Writer) { words(w, v) })
 }

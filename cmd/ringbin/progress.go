@@ -33,7 +33,7 @@ type progress struct {
 
 // newProgress returns the progress of a command. The caller must call hide at the end.
 func newProgress(cmd *cobra.Command) *progress {
-	if w := cmd.ErrOrStderr(); isTerminal(w) && !isSet(cmd, "quiet") && !isSet(cmd, "verbose") {
+	if w := cmd.ErrOrStderr(); isTerminal(w) && !isFlagTrue(cmd, "quiet") && !isFlagTrue(cmd, "verbose") {
 		return &progress{terminal: w}
 	}
 	return &progress{}
@@ -47,11 +47,11 @@ type task struct {
 	speed       speedometer // used by the bar's goroutine only
 }
 
-func (p *progress) task(label string, total int64) *task {
-	if r := []rune(printable(label)); len(r) > labelMax {
+func (p *progress) newTask(label string, total int64) *task {
+	if r := []rune(sanitizeForTerminal(label)); len(r) > labelMax {
 		label = string(r[:labelMax-3]) + "..."
 	}
-	return &task{p: p, label: printable(label), total: total}
+	return &task{p: p, label: sanitizeForTerminal(label), total: total}
 }
 
 // add increases the task's counts of finished and total bytes, and updates the progress bar.
@@ -115,8 +115,8 @@ func (a *attempt) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// restart subtracts this attempt's bytes from the task's progress.
-func (a *attempt) restart() {
+// resetProgress subtracts this attempt's bytes from the task's progress.
+func (a *attempt) resetProgress() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.task.add(-a.bytes, 0)

@@ -19,8 +19,8 @@ type streams struct {
 	out, err io.Writer
 }
 
-// newRoot returns the root command with all its subcommands.
-func newRoot(s streams) *cobra.Command {
+// newRootCommand returns the root command with all its subcommands.
+func newRootCommand(s streams) *cobra.Command {
 	root := &cobra.Command{
 		Use:           "ringbin",
 		Short:         "A replicated object store with S3, content-addressed storage, a pastebin, a URL shortener and a JSON store",
@@ -33,23 +33,23 @@ func newRoot(s streams) *cobra.Command {
 	root.SetErr(s.err)
 	root.PersistentFlags().String("config", "", "TOML configuration file; flags and RINGBIN_* environment variables override it. Given a node's file, commands connect to that node")
 	root.PersistentFlags().String("output", "text", "output format: text or json")
-	bindVerbosity(root)
+	addVerbosityFlags(root)
 	root.PersistentPreRunE = func(cmd *cobra.Command, _ []string) error {
-		for _, warning := range mistypedVariables(root, os.Environ()) {
+		for _, warning := range mistypedEnvWarnings(root, os.Environ()) {
 			warn(cmd, "%s", warning)
 		}
 		if err := mergeOptions(cmd); err != nil {
-			return exitcode.With(exitcode.Usage, err)
+			return exitcode.Attach(exitcode.Usage, err)
 		}
-		return checkOutput(cmd)
+		return checkOutputFormat(cmd)
 	}
-	addGroup(root, "Content", putCommand(), getCommand(), lsCommand(), statCommand(), rmCommand(), cidCommand(), pasteCommand())
-	addGroup(root, "Your account", loginCommand(), logoutCommand(), balanceCommand(), keyCommand(), bucketCommand())
-	addGroup(root, "Nodes", serveCommand(), configCommand(), driveCommand(), devCommand(), secretCommand(), doctorCommand(), fsckCommand(), backupCommand(), benchCommand())
-	addGroup(root, "For operators", clusterCommand(), settingsCommand(), accountCommand(), adminCommand(), s3Command())
+	addCommandGroup(root, "Content", putCommand(), getCommand(), lsCommand(), statCommand(), rmCommand(), cidCommand(), pasteCommand())
+	addCommandGroup(root, "Your account", loginCommand(), logoutCommand(), balanceCommand(), keyCommand(), bucketCommand())
+	addCommandGroup(root, "Nodes", serveCommand(), configCommand(), driveCommand(), devCommand(), secretCommand(), doctorCommand(), fsckCommand(), backupCommand(), benchCommand())
+	addCommandGroup(root, "For operators", clusterCommand(), settingsCommand(), accountCommand(), adminCommand(), s3Command())
 	root.AddCommand(versionCommand(), manCommand())
-	finish(root)
-	explainMistakes(root)
+	finishCommandTree(root)
+	addUsageHints(root)
 	return root
 }
 
@@ -62,15 +62,15 @@ func versionCommand() *cobra.Command {
 				Go       string `json:"go"`
 				Platform string `json:"platform"`
 			}{programVersion(), runtime.Version(), runtime.GOOS + "/" + runtime.GOARCH}
-			return show(cmd, v, func(w io.Writer) {
+			return printResult(cmd, v, func(w io.Writer) {
 				_, _ = fmt.Fprintf(w, "ringbin %s %s %s\n", v.Version, v.Go, v.Platform)
 			})
 		},
 	}
 }
 
-// logger returns a server's logger, which writes to w.
-func logger(w io.Writer, format, level string) (*slog.Logger, error) {
+// newLogger returns a server's logger, which writes to w.
+func newLogger(w io.Writer, format, level string) (*slog.Logger, error) {
 	var l slog.Level
 	if err := l.UnmarshalText([]byte(level)); err != nil {
 		return nil, exitcode.Usagef("log-level: %q is not one of debug, info, warn, error", level)
@@ -85,11 +85,11 @@ func logger(w io.Writer, format, level string) (*slog.Logger, error) {
 	return nil, exitcode.Usagef("log-format: %q is neither text nor json", format)
 }
 
-// nodeLogger returns a logger that buffers the lines about requests and writes them in batches.
-func nodeLogger(lines *loglines.Lines, format, level string) (*slog.Logger, error) {
-	log, err := logger(lines, format, level)
+// newBufferedLogger returns a logger that buffers the lines about requests and writes them in batches.
+func newBufferedLogger(lines *loglines.Lines, format, level string) (*slog.Logger, error) {
+	log, err := newLogger(lines, format, level)
 	if err != nil {
 		return nil, err
 	}
-	return slog.New(lines.Prompt(log.Handler())), nil
+	return slog.New(lines.FlushingHandler(log.Handler())), nil
 }

@@ -11,12 +11,12 @@ import (
 	"ringbin/node"
 )
 
-// scaleDown makes rare events frequent, for the soak test. It lowers the thresholds and periods that have
+// scaleDownForSoak makes rare events frequent, for the soak test. It lowers the thresholds and periods that have
 // no option, and lets the test skip days.
 //
 // The file in RINGBIN_SOAK_CALENDAR has one byte for each skipped day. Every clock reading looks at
 // its length, so all nodes on the machine skip a day at the same instant.
-func scaleDown(cfg *node.Config) error {
+func scaleDownForSoak(cfg *node.Config) error {
 	calendar, err := os.Open(os.Getenv("RINGBIN_SOAK_CALENDAR")) //nolint:gosec // the test names this file; it stays open until the process exits
 	if err != nil {
 		return fmt.Errorf("this program was built for the soak test and needs RINGBIN_SOAK_CALENDAR: %w", err)

@@ -19,9 +19,9 @@ var synonyms = map[string]string{
 	"start": "serve", "run": "serve", "validate": "config check",
 }
 
-// explainMistakes adds hints to usage errors: the likely command for an unknown one, an example for wrong arguments.
-func explainMistakes(root *cobra.Command) {
-	explainArguments(root)
+// addUsageHints adds hints to usage errors: the likely command for an unknown one, an example for wrong arguments.
+func addUsageHints(root *cobra.Command) {
+	addArgumentHints(root)
 	for word, meant := range synonyms {
 		root.AddCommand(&cobra.Command{
 			Use: word, Hidden: true, DisableFlagParsing: true,
@@ -33,10 +33,10 @@ func explainMistakes(root *cobra.Command) {
 	}
 }
 
-// explainArguments adds an example to the errors for a wrong number of arguments.
-func explainArguments(cmd *cobra.Command) {
+// addArgumentHints adds an example to the errors for a wrong number of arguments.
+func addArgumentHints(cmd *cobra.Command) {
 	for _, sub := range cmd.Commands() {
-		explainArguments(sub)
+		addArgumentHints(sub)
 	}
 	check := cmd.Args
 	if check == nil || cmd.HasSubCommands() {
@@ -62,9 +62,9 @@ func explainArguments(cmd *cobra.Command) {
 	}
 }
 
-// similarOption returns the option that a mistyped name probably means, or "". Case, hyphens and
+// suggestOption returns the option that a mistyped name probably means, or "". Case, hyphens and
 // underscores do not count.
-func similarOption(typed string, known map[string]bool) string {
+func suggestOption(typed string, known map[string]bool) string {
 	plain := func(s string) string { return strings.NewReplacer("-", "", "_", "").Replace(strings.ToLower(s)) }
 	// Cobra suggests only command names, so wrap each option in a dummy command. Allow a smaller edit
 	// distance for short names, which would otherwise all match each other.
@@ -83,20 +83,20 @@ func similarOption(typed string, known map[string]bool) string {
 	return ""
 }
 
-// mistypedVariables returns a warning for each RINGBIN_* environment variable that looks like a misspelled
+// mistypedEnvWarnings returns a warning for each RINGBIN_* environment variable that looks like a misspelled
 // option. It ignores other RINGBIN_* variables, because other software, such as Kubernetes, sets some.
-func mistypedVariables(root *cobra.Command, environment []string) (warnings []string) {
-	known := optionsOf(root)
+func mistypedEnvWarnings(root *cobra.Command, environment []string) (warnings []string) {
+	known := allOptionNames(root)
 	for _, variable := range environment {
 		name, _, _ := strings.Cut(variable, "=")
 		if !strings.HasPrefix(name, envPrefix) {
 			continue
 		}
-		option := similarOption(name[len(envPrefix):], known)
+		option := suggestOption(name[len(envPrefix):], known)
 		if envName(option) == name {
 			continue
 		}
-		if setting := settingFor(name[len(envPrefix):], nil); setting != "" {
+		if setting := settingForKey(name[len(envPrefix):], nil); setting != "" {
 			warnings = append(warnings, name+" sets no option: "+settingHint(setting))
 		} else if option != "" {
 			warnings = append(warnings, fmt.Sprintf("%s sets no option. Did you mean %s?", name, envName(option)))

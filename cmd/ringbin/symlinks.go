@@ -10,9 +10,9 @@ import (
 // linksMax limits a chain of symbolic links, as Linux does.
 const linksMax = 40
 
-// followLinks returns the path of the file that a write to name would change, even if that file does not exist yet.
+// followSymlinks returns the path of the file that a write to name would change, even if that file does not exist yet.
 // Renaming a new file to that path keeps the symbolic links that lead to it.
-func followLinks(name string) (string, error) {
+func followSymlinks(name string) (string, error) {
 	for range linksMax {
 		// Resolve the directory first, because ".." in a link's target refers to the real parent.
 		dir, file := filepath.Split(name)

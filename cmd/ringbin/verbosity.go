@@ -6,15 +6,15 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// bindVerbosity adds -q and -v to all commands. They change only what goes to standard error.
-func bindVerbosity(root *cobra.Command) {
+// addVerbosityFlags adds -q and -v to all commands. They change only what goes to standard error.
+func addVerbosityFlags(root *cobra.Command) {
 	f := root.PersistentFlags()
 	f.BoolP("quiet", "q", false, "print only results, warnings and errors: no progress and no notices")
 	f.BoolP("verbose", "v", false, "print each request and its response; a node logs at debug level")
 }
 
-// isSet reports whether a boolean option exists and is true.
-func isSet(cmd *cobra.Command, option string) bool {
+// isFlagTrue reports whether a boolean option exists and is true.
+func isFlagTrue(cmd *cobra.Command, option string) bool {
 	set, err := cmd.Flags().GetBool(option)
 	return err == nil && set
 }
@@ -26,7 +26,7 @@ func warn(cmd *cobra.Command, format string, args ...any) {
 
 // printNotice prints a line like warn does, but prints nothing with -q or --output json.
 func printNotice(cmd *cobra.Command, format string, args ...any) {
-	if !isSet(cmd, "quiet") && !wantsJSON(cmd) {
+	if !isFlagTrue(cmd, "quiet") && !wantsJSON(cmd) {
 		warn(cmd, format, args...)
 	}
 }
@@ -36,9 +36,9 @@ func logLevel(cmd *cobra.Command, level string) string {
 	switch {
 	case cmd.Flags().Changed("log-level"):
 		return level
-	case isSet(cmd, "verbose"):
+	case isFlagTrue(cmd, "verbose"):
 		return "debug"
-	case isSet(cmd, "quiet"):
+	case isFlagTrue(cmd, "quiet"):
 		return "warn"
 	}
 	return level

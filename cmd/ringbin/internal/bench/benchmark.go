@@ -33,12 +33,12 @@ const (
 	workMemory  = "memory"  // memory use of idle nodes, and of nodes that receive large uploads
 )
 
-// Workloads returns the names that Options.Workloads may have.
-func Workloads() []string {
+// WorkloadNames returns the names that Options.Workloads may have.
+func WorkloadNames() []string {
 	return []string{workPut, workGet, workMixed, workReread, workS3, workBalance, workMemory}
 }
 
-// Options are the options of the command "ringbin bench". Start from [Defaults].
+// Options are the options of the command "ringbin bench". Start from [DefaultOptions].
 type Options struct {
 	// Program is the path of ringbin. Run also starts it as the bare HTTP server that the nodes are
 	// compared with.
@@ -72,9 +72,9 @@ type Options struct {
 	Profile string // directory for profiles of each node in each workload; "": none
 }
 
-// Defaults returns the default options. They suit a running cluster as well as one that Run
+// DefaultOptions returns the default options. They suit a running cluster as well as one that Run
 // starts.
-func Defaults() Options {
+func DefaultOptions() Options {
 	return Options{
 		Nodes: goalNodes, Workloads: []string{workPut, workGet, workS3, workBalance, workMemory}, Sizes: []string{"1KiB", "64KiB", "1MiB", "16MiB"},
 		Duration: 5 * time.Second, Reads: 90, Keys: keysUniform, IdempotencyKeys: true, Dir: os.TempDir(),
@@ -104,7 +104,7 @@ func Run(ctx context.Context, o Options) (*Report, error) {
 	if b.report.Machine, err = measureMachine(o.Dir); err != nil {
 		return nil, err
 	}
-	if b.report.Floors, err = b.floors(ctx); err != nil {
+	if b.report.Floors, err = b.measureBaseline(ctx); err != nil {
 		return nil, err
 	}
 	if !o.Self {
@@ -119,15 +119,15 @@ func Run(ctx context.Context, o Options) (*Report, error) {
 		return nil, err
 	}
 	if b.report.Nodes = len(o.URLs); !o.Self || o.Nodes == goalNodes {
-		b.report.Goals = goalsOf(&b.report)
+		b.report.Goals = evaluateGoals(&b.report)
 	}
 	return &b.report, err
 }
 
 func (o *Options) check() error {
 	for _, w := range o.Workloads {
-		if !slices.Contains(Workloads(), w) {
-			return fmt.Errorf("workloads: %q is none of %s", w, strings.Join(Workloads(), ", "))
+		if !slices.Contains(WorkloadNames(), w) {
+			return fmt.Errorf("workloads: %q is none of %s", w, strings.Join(WorkloadNames(), ", "))
 		}
 	}
 	puts := slices.Contains(o.Workloads, workPut)
@@ -171,14 +171,14 @@ type bench struct {
 func (b *bench) runClusterWorkloads(ctx context.Context) error {
 	b.nodes = &nodes{urls: b.o.AdminURLs}
 	wanted := func(w string) bool { return slices.Contains(b.o.Workloads, w) }
-	if wanted(workMemory) && b.nodes.known() {
+	if wanted(workMemory) && b.nodes.hasMetrics() {
 		var err error
-		if b.report.IdleBytes, b.report.IdleCPUs, err = b.nodes.idle(ctx); err != nil {
+		if b.report.IdleBytes, b.report.IdleCPUs, err = b.nodes.measureIdle(ctx); err != nil {
 			return err
 		}
 	}
 	for _, size := range b.sizes {
-		if err := b.size(ctx, size, wanted); err != nil {
+		if err := b.measureSize(ctx, size, wanted); err != nil {
 			return err
 		}
 	}
@@ -187,14 +187,14 @@ func (b *bench) runClusterWorkloads(ctx context.Context) error {
 			return err
 		}
 	}
-	if wanted(workMemory) && b.nodes.known() {
+	if wanted(workMemory) && b.nodes.hasMetrics() {
 		return b.measureLargeUploads(ctx)
 	}
 	return nil
 }
 
-// size runs and measures the workloads for one content size.
-func (b *bench) size(ctx context.Context, size int64, wanted func(string) bool) error {
+// measureSize runs and measures the workloads for one content size.
+func (b *bench) measureSize(ctx context.Context, size int64, wanted func(string) bool) error {
 	c := &content{size: size, o: b.o, client: b.client, template: newTemplate(size)}
 	objects := &content{size: size, o: b.o, client: b.client, template: c.template}
 	s3 := wanted(workS3) && b.o.s3.id != ""
@@ -204,18 +204,18 @@ func (b *bench) size(ctx context.Context, size int64, wanted func(string) bool) 
 		op     func(*loadWorker) (send, error)
 		wanted bool
 	}{
-		{workPut, c, c.put, wanted(workPut)},
-		{workGet, c, c.get, wanted(workGet)},
-		{workMixed, c, c.mixed, wanted(workMixed)},
-		{workReread, c, c.reread, wanted(workReread)},
-		{workS3 + " " + workPut, objects, objects.putObject, s3},
-		{workS3 + " " + workGet, objects, objects.getObject, s3},
+		{workPut, c, c.uploadRequest, wanted(workPut)},
+		{workGet, c, c.downloadRequest, wanted(workGet)},
+		{workMixed, c, c.mixedRequest, wanted(workMixed)},
+		{workReread, c, c.uploadThenReadRequest, wanted(workReread)},
+		{workS3 + " " + workPut, objects, objects.putObjectRequest, s3},
+		{workS3 + " " + workGet, objects, objects.getObjectRequest, s3},
 	} {
 		if !w.wanted {
 			continue
 		}
-		w.on.freeze(b.o.Keys)
-		row, err := b.measure(ctx, w.name, size, load{concurrency: b.concurrency(size), duration: b.o.Duration, rate: b.o.Rate, prepare: w.op})
+		w.on.freezeReadSet(b.o.Keys)
+		row, err := b.measureWorkload(ctx, w.name, size, load{concurrency: b.concurrency(size), duration: b.o.Duration, rate: b.o.Rate, prepare: w.op})
 		if err != nil {
 			return err
 		}
@@ -238,11 +238,11 @@ func (b *bench) concurrency(size int64) int {
 	return 4
 }
 
-// measure runs one workload and reads the metrics of the nodes before and after.
-func (b *bench) measure(ctx context.Context, kind string, size int64, l load) (Row, error) {
-	_, _ = fmt.Fprintf(b.o.Progress, "%s %s, %d at once\n", kind, sizeText(size), l.concurrency)
-	stop := b.profile(ctx, strings.ReplaceAll(kind, " ", "-")+"-"+strings.ReplaceAll(sizeText(size), " ", ""))
-	before, err := b.nodes.sample(ctx)
+// measureWorkload runs one workload and reads the metrics of the nodes before and after.
+func (b *bench) measureWorkload(ctx context.Context, kind string, size int64, l load) (Row, error) {
+	_, _ = fmt.Fprintf(b.o.Progress, "%s %s, %d at once\n", kind, formatSize(size), l.concurrency)
+	stop := b.captureProfiles(ctx, strings.ReplaceAll(kind, " ", "-")+"-"+strings.ReplaceAll(formatSize(size), " ", ""))
+	before, err := b.nodes.sampleMetrics(ctx)
 	if err != nil {
 		return Row{}, errors.Join(err, stop())
 	}
@@ -250,32 +250,32 @@ func (b *bench) measure(ctx context.Context, kind string, size int64, l load) (R
 	if err != nil {
 		return Row{}, errors.Join(err, stop())
 	}
-	after, err := b.nodes.sample(ctx)
+	after, err := b.nodes.sampleMetrics(ctx)
 	if err = errors.Join(err, stop()); err != nil {
 		return Row{}, err
 	}
 	if result.ops == 0 {
-		return Row{}, fmt.Errorf("no %s of %s worked: %w", kind, sizeText(size), result.firstErr)
+		return Row{}, fmt.Errorf("no %s of %s worked: %w", kind, formatSize(size), result.firstErr)
 	}
 	row := newRow(kind, size, l, result)
-	row.use(before, after)
-	settled, err := b.nodes.settle(ctx)
+	row.setCPUUsage(before, after)
+	settled, err := b.nodes.waitUntilQuiet(ctx)
 	if err != nil {
 		return Row{}, err
 	}
-	row.settle(before, after, settled)
+	row.setBackgroundCost(before, after, settled)
 	return row, nil
 }
 
 // measureStrongReads measures linearizable reads of a balance through a follower. Each read must see every
 // change that was committed before it.
 func (b *bench) measureStrongReads(ctx context.Context) error {
-	follower, err := b.nodes.follower(ctx)
+	follower, err := b.nodes.followerIndex(ctx)
 	if err != nil {
 		return err
 	}
-	op := b.client.balance(b.o.URLs[follower], b.o.Key)
-	row, err := b.measure(ctx, workBalance, 0, load{concurrency: strongReaders, duration: b.o.Duration, rate: b.o.Rate, prepare: op})
+	op := b.client.balanceRequest(b.o.URLs[follower], b.o.Key)
+	row, err := b.measureWorkload(ctx, workBalance, 0, load{concurrency: strongReaders, duration: b.o.Duration, rate: b.o.Rate, prepare: op})
 	if err != nil {
 		return err
 	}
@@ -287,7 +287,7 @@ func (b *bench) measureStrongReads(ctx context.Context) error {
 func (b *bench) measureLargeUploads(ctx context.Context) error {
 	c := &content{size: largeUpload, o: b.o, client: b.client, template: newTemplate(largeUpload)}
 	watch := b.nodes.watchMemory(ctx)
-	row, err := b.measure(ctx, workMemory, largeUpload, load{concurrency: largeUploads, duration: largeWithin, opsMax: largeUploads, prepare: c.put})
+	row, err := b.measureWorkload(ctx, workMemory, largeUpload, load{concurrency: largeUploads, duration: largeWithin, opsMax: largeUploads, prepare: c.uploadRequest})
 	maximum, watchErr := watch()
 	if err = errors.Join(err, watchErr); err != nil {
 		return err
@@ -323,7 +323,7 @@ func parseSizes(list []string) ([]int64, error) {
 // sizeMax limits the content size, because the benchmark keeps one whole content in memory.
 const sizeMax = 1 << 30
 
-func sizeText(n int64) string {
+func formatSize(n int64) string {
 	switch {
 	case n == 0:
 		return "-"

@@ -39,7 +39,7 @@ func TestTemplateNames(t *testing.T) {
 		template := newTemplate(size)
 		seen := map[storage.CID]bool{}
 		for range 3 {
-			cid, tail, err := template.next()
+			cid, tail, err := template.nextContent()
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -58,7 +58,7 @@ func TestTemplateNames(t *testing.T) {
 func slowly(l load, took time.Duration) load {
 	l.prepare = func(*loadWorker) (send, error) {
 		return func(ctx context.Context) error {
-			pause(ctx, took)
+			sleep(ctx, took)
 			return nil
 		}, nil
 	}
@@ -149,7 +149,7 @@ func TestKeySpread(t *testing.T) {
 	const draws = 20_000
 	share := func(keys string) float64 {
 		c := &content{cids: make([]storage.CID, 100)}
-		c.freeze(keys)
+		c.freezeReadSet(keys)
 		rng := rand.New(rand.NewPCG(1, 1))
 		first := 0
 		for range draws {
@@ -206,8 +206,8 @@ func TestRowOfSamples(t *testing.T) {
 	t.Parallel()
 	before, after, settled := samples()
 	row := Row{Kind: workPut, Ops: 10, WrittenPerByte: -1, CommandsPerRound: -1}
-	row.use(before, after)
-	row.settle(before, after, settled)
+	row.setCPUUsage(before, after)
+	row.setBackgroundCost(before, after, settled)
 	want := Row{
 		Kind: workPut, Ops: 10, ServerCPUMicros: 300_000, AfterCPUMicros: 100_000,
 		WrittenPerByte:      3.5, // 600 bytes written, and 100 still in the log only
@@ -220,8 +220,8 @@ func TestRowOfSamples(t *testing.T) {
 	// After the restart of a node, or without nodes, no value is known.
 	for _, s := range [][2]sample{{after, before}, {sample{}, sample{}}} {
 		row := Row{Ops: 10, WrittenPerByte: -1, CommandsPerRound: -1}
-		row.use(s[0], s[1])
-		row.settle(s[0], s[1], s[1])
+		row.setCPUUsage(s[0], s[1])
+		row.setBackgroundCost(s[0], s[1], s[1])
 		if row.ServerCPUMicros != -1 || row.WrittenPerByte != -1 || row.CommandsPerRound != -1 {
 			t.Errorf("%+v", row)
 		}
@@ -240,7 +240,7 @@ func TestIsSettled(t *testing.T) {
 		return s
 	}
 	for _, nodes := range []int{1, 3, 4, 5, 7} {
-		if !isSettled(settled(nodes), nodes) {
+		if !hasFinalLayout(settled(nodes), nodes) {
 			t.Errorf("%d nodes are not settled", nodes)
 		}
 		for name, change := range map[string]func(*node.ClusterStatus){
@@ -253,7 +253,7 @@ func TestIsSettled(t *testing.T) {
 			"one less vote": func(s *node.ClusterStatus) { s.Nodes[0].Voter = false },
 		} {
 			s := settled(nodes)
-			if change(s); isSettled(s, nodes) {
+			if change(s); hasFinalLayout(s, nodes) {
 				t.Errorf("%d nodes, %s: settled", nodes, name)
 			}
 		}
@@ -275,8 +275,8 @@ func TestGoals(t *testing.T) {
 		BusyBytes: 301 * mib, IdleBytes: 61 * mib, IdleCPUs: 0.012,
 	}
 	got := map[string]string{}
-	for _, g := range goalsOf(r) {
-		got[g.Name] = g.Want() + ": " + g.result()
+	for _, g := range evaluateGoals(r) {
+		got[g.Name] = g.LimitText() + ": " + g.verdict()
 	}
 	want := map[string]string{
 		"CPU of put 1 KiB":             "<= 19.2x = 576 us: short: 1.04x of it",

@@ -68,9 +68,9 @@ func newTemplate(size int64) *template {
 	return t
 }
 
-// next makes new content, which differs from the template in its last bytes only. It returns these
+// nextContent makes new content, which differs from the template in its last bytes only. It returns these
 // bytes and the CID of the whole content.
-func (t *template) next() (storage.CID, []byte, error) {
+func (t *template) nextContent() (storage.CID, []byte, error) {
 	tail := make([]byte, tailBytes)
 	_, _ = crand.Read(tail) // never fails
 	h, err := t.state.Clone()
@@ -83,17 +83,17 @@ func (t *template) next() (storage.CID, []byte, error) {
 	return cid, tail, err
 }
 
-// put returns a function that uploads one new blob.
-func (c *content) put(w *loadWorker) (send, error) {
-	cid, tail, err := c.template.next()
+// uploadRequest returns a function that uploads one new blob.
+func (c *content) uploadRequest(w *loadWorker) (send, error) {
+	cid, tail, err := c.template.nextContent()
 	if err != nil {
 		return nil, err
 	}
-	return c.putOf(w, cid, tail), nil
+	return c.uploadRequestWithTail(w, cid, tail), nil
 }
 
-// putOf returns a function that uploads the template with the given last bytes.
-func (c *content) putOf(w *loadWorker, cid storage.CID, tail []byte) send {
+// uploadRequestWithTail returns a function that uploads the template with the given last bytes.
+func (c *content) uploadRequestWithTail(w *loadWorker, cid storage.CID, tail []byte) send {
 	header := http.Header{
 		"Authorization": {"Bearer " + c.o.Key}, "Content-Type": {"application/octet-stream"},
 		"X-Content-Hash": {cid.String()}, "X-Retention-Days": {"30"},
@@ -101,7 +101,7 @@ func (c *content) putOf(w *loadWorker, cid storage.CID, tail []byte) send {
 	if c.o.IdempotencyKeys {
 		header.Set("Idempotency-Key", crand.Text())
 	}
-	url := c.url(w) + "/api/content"
+	url := c.nextNodeURL(w) + "/api/content"
 	return func(ctx context.Context) error {
 		return c.recordStored(cid, c.client.upload(ctx, http.MethodPost, url, header, c.template.head, tail))
 	}
@@ -110,13 +110,13 @@ func (c *content) putOf(w *loadWorker, cid storage.CID, tail []byte) send {
 // rereads is the number of downloads that follow each upload in the workload "reread".
 const rereads = 10
 
-// reread returns a function that uploads one new blob, and then downloads it from the nodes in turn.
-func (c *content) reread(w *loadWorker) (send, error) {
-	cid, tail, err := c.template.next()
+// uploadThenReadRequest returns a function that uploads one new blob, and then downloads it from the nodes in turn.
+func (c *content) uploadThenReadRequest(w *loadWorker) (send, error) {
+	cid, tail, err := c.template.nextContent()
 	if err != nil {
 		return nil, err
 	}
-	put := c.putOf(w, cid, tail)
+	put := c.uploadRequestWithTail(w, cid, tail)
 	return func(ctx context.Context) error {
 		err := put(ctx)
 		for i := 0; i < rereads && err == nil; i++ {
@@ -136,11 +136,11 @@ func (c *content) recordStored(cid storage.CID, err error) error {
 	return err
 }
 
-func (c *content) url(w *loadWorker) string { return c.o.URLs[w.turn%len(c.o.URLs)] }
+func (c *content) nextNodeURL(w *loadWorker) string { return c.o.URLs[w.turn%len(c.o.URLs)] }
 
-// freeze fixes the set of blobs that later reads pick from: those uploaded so far. The argument
+// freezeReadSet fixes the set of blobs that later reads pick from: those uploaded so far. The argument
 // `keys` names the random distribution of the picks, uniform or zipf. No requests may be in progress.
-func (c *content) freeze(keys string) {
+func (c *content) freezeReadSet(keys string) {
 	n := uint64(len(c.cids))
 	c.choose = func(r *rand.Rand) uint64 { return r.Uint64N(n) }
 	if keys == keysZipf && n > 0 {
@@ -148,31 +148,33 @@ func (c *content) freeze(keys string) {
 	}
 }
 
-// get returns a function that downloads one random blob. The request has no API key, because content is public.
-func (c *content) get(w *loadWorker) (send, error) {
-	cid := c.at(c.choose(w.rng))
-	url := c.url(w) + "/api/content/" + cid.String()
+// downloadRequest returns a function that downloads one random blob. The request has no API key, because content is
+// public.
+func (c *content) downloadRequest(w *loadWorker) (send, error) {
+	cid := c.cidAt(c.choose(w.rng))
+	url := c.nextNodeURL(w) + "/api/content/" + cid.String()
 	hashed := w.rng.IntN(hashEvery) == 0
 	return func(ctx context.Context) error {
 		if hashed {
-			return c.client.getHashed(ctx, url, cid)
+			return c.client.getAndVerify(ctx, url, cid)
 		}
 		return c.client.get(ctx, url, nil, cid.Size())
 	}, nil
 }
 
-func (c *content) at(i uint64) storage.CID {
+func (c *content) cidAt(i uint64) storage.CID {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.cids[i]
 }
 
-// mixed returns a function that sends either a download or an upload. Options.Reads is the percentage of downloads.
-func (c *content) mixed(w *loadWorker) (send, error) {
+// mixedRequest returns a function that sends either a download or an upload. Options.Reads is the percentage of
+// downloads.
+func (c *content) mixedRequest(w *loadWorker) (send, error) {
 	if w.rng.IntN(100) < c.o.Reads {
-		return c.get(w)
+		return c.downloadRequest(w)
 	}
-	return c.put(w)
+	return c.uploadRequest(w)
 }
 
 // loadClient sends requests with as little work as possible. It does not retry;
@@ -227,7 +229,7 @@ func (c *loadClient) get(ctx context.Context, url string, header http.Header, si
 	return err
 }
 
-func (c *loadClient) getHashed(ctx context.Context, url string, cid storage.CID) error {
+func (c *loadClient) getAndVerify(ctx context.Context, url string, cid storage.CID) error {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
 	if err != nil {
 		return err
@@ -255,26 +257,26 @@ func (c *loadClient) send(req *http.Request, body io.Writer) (int64, error) {
 	return n, errors.Join(err, resp.Body.Close())
 }
 
-// balance returns a request generator for linearizable reads of an account's balance from the node at url.
-func (c *loadClient) balance(url, key string) func(*loadWorker) (send, error) {
+// balanceRequest returns a request generator for linearizable reads of an account's balance from the node at url.
+func (c *loadClient) balanceRequest(url, key string) func(*loadWorker) (send, error) {
 	header := http.Header{"Authorization": {"Bearer " + key}}
 	return func(*loadWorker) (send, error) {
 		return func(ctx context.Context) error { return c.get(ctx, url+"/api/balance", header, -1) }, nil
 	}
 }
 
-// blank returns a request generator for downloads of the given size from the bare HTTP server that
+// baselineDownloadRequest returns a request generator for downloads of the given size from the bare HTTP server that
 // is the benchmark's baseline.
-func (c *loadClient) blank(url string, size int64) func(*loadWorker) (send, error) {
+func (c *loadClient) baselineDownloadRequest(url string, size int64) func(*loadWorker) (send, error) {
 	url += "/" + strconv.FormatInt(size, 10)
 	return func(*loadWorker) (send, error) {
 		return func(ctx context.Context) error { return c.get(ctx, url, nil, size) }, nil
 	}
 }
 
-// sink returns a request generator for uploads to the bare HTTP server that is the benchmark's
+// baselineUploadRequest returns a request generator for uploads to the bare HTTP server that is the benchmark's
 // baseline. That server discards the data.
-func (c *loadClient) sink(url string, size int64) func(*loadWorker) (send, error) {
+func (c *loadClient) baselineUploadRequest(url string, size int64) func(*loadWorker) (send, error) {
 	t := newTemplate(size)
 	return func(*loadWorker) (send, error) {
 		return func(ctx context.Context) error {

@@ -75,10 +75,10 @@ func hashSpeed() float64 {
 	return hashedBytes / mib / time.Since(start).Seconds()
 }
 
-// floors measures the baseline, with the same client that measures the nodes. The baseline ("floor") is a bare HTTP
-// server in a separate process that answers from memory. The result is the cost of HTTP alone on this machine.
-func (b *bench) floors(ctx context.Context) ([]Row, error) {
-	url, stop, err := startFloorServer(ctx, b.o.Program)
+// measureBaseline measures the baseline, with the same client that measures the nodes. The baseline ("floor") is a bare
+// HTTP server in a separate process that answers from memory. The result is the cost of HTTP alone on this machine.
+func (b *bench) measureBaseline(ctx context.Context) ([]Row, error) {
+	url, stop, err := startBaselineServer(ctx, b.o.Program)
 	if err != nil {
 		return nil, err
 	}
@@ -88,8 +88,8 @@ func (b *bench) floors(ctx context.Context) ([]Row, error) {
 		for _, w := range []struct {
 			kind string
 			op   func(*loadWorker) (send, error)
-		}{{workGet, b.client.blank(url, size)}, {workPut, b.client.sink(url, size)}} {
-			row, err := b.measure(ctx, "floor "+w.kind, size, load{concurrency: b.concurrency(size), duration: b.o.Duration, rate: b.o.Rate, prepare: w.op})
+		}{{workGet, b.client.baselineDownloadRequest(url, size)}, {workPut, b.client.baselineUploadRequest(url, size)}} {
+			row, err := b.measureWorkload(ctx, "floor "+w.kind, size, load{concurrency: b.concurrency(size), duration: b.o.Duration, rate: b.o.Rate, prepare: w.op})
 			if err != nil {
 				return nil, errors.Join(err, stop())
 			}
@@ -99,9 +99,9 @@ func (b *bench) floors(ctx context.Context) ([]Row, error) {
 	return rows, stop()
 }
 
-// startFloorServer starts the bare HTTP server that is the benchmark's baseline, as a child
+// startBaselineServer starts the bare HTTP server that is the benchmark's baseline, as a child
 // process. It returns the server's URL and a function that stops it.
-func startFloorServer(ctx context.Context, program string) (url string, stop func() error, err error) {
+func startBaselineServer(ctx context.Context, program string) (url string, stop func() error, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	cmd := exec.CommandContext(ctx, program, "bench", "floor-server")
 	cmd.Env = nodeEnv(os.TempDir())
@@ -130,17 +130,17 @@ func startFloorServer(ctx context.Context, program string) (url string, stop fun
 	return "http://" + strings.TrimSpace(line), stop, nil
 }
 
-// ServeFloor runs the bare HTTP server until ctx ends. It listens on a free loopback port and
+// ServeBaseline runs the bare HTTP server until ctx ends. It listens on a free loopback port and
 // prints the address to out. It answers GET /N with N bytes from memory, other GETs with its
 // metrics, and POST with a few bytes. Run starts it as a separate process, with the command
 // "ringbin bench floor-server".
-func ServeFloor(ctx context.Context, out io.Writer) error {
+func ServeBaseline(ctx context.Context, out io.Writer) error {
 	var lc net.ListenConfig
 	ln, err := lc.Listen(ctx, "tcp", "127.0.0.1:0")
 	if err != nil {
 		return err
 	}
-	s := &http.Server{Handler: floorHandler(), ReadHeaderTimeout: floorHeader}
+	s := &http.Server{Handler: baselineHandler(), ReadHeaderTimeout: floorHeader}
 	done := context.AfterFunc(ctx, func() { _ = s.Close() }) // no request is open by then
 	defer done()
 	if _, err := fmt.Fprintln(out, ln.Addr()); err != nil {
@@ -152,7 +152,7 @@ func ServeFloor(ctx context.Context, out io.Writer) error {
 	return nil
 }
 
-func floorHandler() http.Handler {
+func baselineHandler() http.Handler {
 	block := make([]byte, mib)
 	_, _ = rand.Read(block) // never fails
 	registry := prometheus.NewRegistry()

@@ -28,9 +28,9 @@ const (
 	unitCount   = ""
 )
 
-// goalsOf compares a report with the goals. Goals without a measured value are
+// evaluateGoals compares a report with the goals. Goals without a measured value are
 // left out.
-func goalsOf(r *Report) []Goal {
+func evaluateGoals(r *Report) []Goal {
 	var goals []Goal
 	add := func(g Goal) {
 		if g.Figure < 0 {
@@ -51,10 +51,10 @@ func goalsOf(r *Report) []Goal {
 		}
 		goals = append(goals, g)
 	}
-	getKiB, putKiB := cpuOf(r.Floors, "floor "+workGet, kib), cpuOf(r.Floors, "floor "+workPut, kib)
-	getMiB, putMiB := cpuOf(r.Floors, "floor "+workGet, mib), cpuOf(r.Floors, "floor "+workPut, mib)
+	getKiB, putKiB := cpuPerRequest(r.Floors, "floor "+workGet, kib), cpuPerRequest(r.Floors, "floor "+workPut, kib)
+	getMiB, putMiB := cpuPerRequest(r.Floors, "floor "+workGet, mib), cpuPerRequest(r.Floors, "floor "+workPut, mib)
 	cpu := func(kind string, size int64, g Goal) {
-		g.Name, g.Unit, g.Figure = fmt.Sprintf("CPU of %s %s", kind, sizeText(size)), unitMicros, cpuOf(r.Rows, kind, size)
+		g.Name, g.Unit, g.Figure = fmt.Sprintf("CPU of %s %s", kind, formatSize(size)), unitMicros, cpuPerRequest(r.Rows, kind, size)
 		add(g)
 	}
 	// Goal.Times is the CPU limit as a multiple of what a bare HTTP server needs. Its first factor is the
@@ -74,7 +74,7 @@ func goalsOf(r *Report) []Goal {
 			limit = 1.1
 		}
 		if x.Kind == workPut {
-			add(Goal{Name: "written per byte, " + sizeText(x.SizeBytes), Unit: unitWritten, Figure: x.WrittenPerByte, Limit: limit})
+			add(Goal{Name: "written per byte, " + formatSize(x.SizeBytes), Unit: unitWritten, Figure: x.WrittenPerByte, Limit: limit})
 		}
 		if x.Kind == workPut && x.SizeBytes == kib {
 			add(Goal{Name: "commands in a log append", Unit: unitCount, Figure: x.CommandsPerRound, Limit: 24, Least: true})
@@ -87,11 +87,11 @@ func goalsOf(r *Report) []Goal {
 	if r.BusyBytes > 0 {
 		add(Goal{Name: "memory, 16 uploads of 64 MiB", Unit: unitMiB, Figure: r.BusyBytes / mib, Limit: 300})
 	}
-	add(Goal{Name: "CPU of a strong read", Unit: unitMicros, Figure: cpuOf(r.Rows, workBalance, 0), Limit: 20})
+	add(Goal{Name: "CPU of a strong read", Unit: unitMicros, Figure: cpuPerRequest(r.Rows, workBalance, 0), Limit: 20})
 	return goals
 }
 
-func cpuOf(rows []Row, kind string, size int64) float64 {
+func cpuPerRequest(rows []Row, kind string, size int64) float64 {
 	for _, x := range rows {
 		if x.Kind == kind && x.SizeBytes == size {
 			return x.ServerCPUMicros
@@ -100,7 +100,7 @@ func cpuOf(rows []Row, kind string, size int64) float64 {
 	return -1
 }
 
-func (g Goal) text(v float64) string {
+func (g Goal) formatValue(v float64) string {
 	switch {
 	case v < 0:
 		return "-"
@@ -111,21 +111,21 @@ func (g Goal) text(v float64) string {
 }
 
 // Value returns the measured value with its unit.
-func (g Goal) Value() string { return g.text(g.Figure) }
+func (g Goal) Value() string { return g.formatValue(g.Figure) }
 
-// Want returns the goal's limit as text, such as "<= 60 MiB".
-func (g Goal) Want() string {
+// LimitText returns the goal's limit as text, such as "<= 60 MiB".
+func (g Goal) LimitText() string {
 	if g.Least {
-		return ">= " + g.text(g.Limit)
+		return ">= " + g.formatValue(g.Limit)
 	}
 	if g.Times > 0 {
-		return fmt.Sprintf("<= %.3gx = %s", g.Times, g.text(g.Limit))
+		return fmt.Sprintf("<= %.3gx = %s", g.Times, g.formatValue(g.Limit))
 	}
-	return "<= " + g.text(g.Limit)
+	return "<= " + g.formatValue(g.Limit)
 }
 
-// result describes whether a goal is met, or by how much it is missed.
-func (g Goal) result() string {
+// verdict describes whether a goal is met, or by how much it is missed.
+func (g Goal) verdict() string {
 	switch {
 	case g.Met:
 		return "met"

@@ -68,7 +68,7 @@ func (l load) run(ctx context.Context) (loadResult, error) {
 	for i := range workers {
 		w := &loadWorker{number: i, turn: i, rng: rand.New(rand.NewPCG(rand.Uint64(), uint64(i))), hist: newHistogram()}
 		workers[i] = w
-		wg.Go(func() { l.work(ctx, w, schedule) })
+		wg.Go(func() { l.runWorker(ctx, w, schedule) })
 	}
 	wg.Wait()
 	r := loadResult{elapsed: time.Since(schedule.start), hist: newHistogram()}
@@ -83,14 +83,14 @@ func (l load) run(ctx context.Context) (loadResult, error) {
 	return r, ctx.Err()
 }
 
-func (l load) work(ctx context.Context, w *loadWorker, s *schedule) {
+func (l load) runWorker(ctx context.Context, w *loadWorker, s *schedule) {
 	for ctx.Err() == nil {
 		once, err := l.prepare(w)
 		if err != nil {
 			w.failed, w.err = w.failed+1, errors.Join(w.err, err)
 			return
 		}
-		at, ok := s.next(ctx)
+		at, ok := s.waitForNext(ctx)
 		if !ok {
 			return
 		}
@@ -105,7 +105,7 @@ func (l load) work(ctx context.Context, w *loadWorker, s *schedule) {
 		if w.err == nil {
 			w.err = err
 		}
-		pause(ctx, failurePause)
+		sleep(ctx, failurePause)
 	}
 }
 
@@ -117,9 +117,9 @@ type schedule struct {
 	begun      atomic.Int64
 }
 
-// next waits until the next request is due and returns that time. It returns false when the load
+// waitForNext waits until the next request is due and returns that time. It returns false when the load
 // is over.
-func (s *schedule) next(ctx context.Context) (time.Time, bool) {
+func (s *schedule) waitForNext(ctx context.Context) (time.Time, bool) {
 	i := s.begun.Add(1) - 1
 	if s.opsMax > 0 && i >= s.opsMax {
 		return time.Time{}, false
@@ -132,11 +132,11 @@ func (s *schedule) next(ctx context.Context) (time.Time, bool) {
 	if !at.Before(s.end) {
 		return at, false
 	}
-	return at, pause(ctx, time.Until(at))
+	return at, sleep(ctx, time.Until(at))
 }
 
-// pause waits for d. It reports false if ctx ended before.
-func pause(ctx context.Context, d time.Duration) bool {
+// sleep waits for d. It reports false if ctx ended before.
+func sleep(ctx context.Context, d time.Duration) bool {
 	if d <= 0 {
 		return ctx.Err() == nil
 	}

@@ -49,14 +49,14 @@ type nodes struct {
 // sample holds the metrics of each node at one time.
 type sample []map[string]float64
 
-// known reports whether there are nodes to read metrics from.
-func (n *nodes) known() bool { return len(n.urls) > 0 }
+// hasMetrics reports whether there are nodes to read metrics from.
+func (n *nodes) hasMetrics() bool { return len(n.urls) > 0 }
 
-// sample reads the metrics of all nodes. Without admin URLs, the result is empty.
-func (n *nodes) sample(ctx context.Context) (sample, error) {
+// sampleMetrics reads the metrics of all nodes. Without admin URLs, the result is empty.
+func (n *nodes) sampleMetrics(ctx context.Context) (sample, error) {
 	s := make(sample, 0, len(n.urls))
 	for _, u := range n.urls {
-		m, err := scrape(ctx, strings.TrimRight(u, "/")+"/metrics")
+		m, err := scrapeMetrics(ctx, strings.TrimRight(u, "/")+"/metrics")
 		if err != nil {
 			return nil, err
 		}
@@ -65,9 +65,9 @@ func (n *nodes) sample(ctx context.Context) (sample, error) {
 	return s, nil
 }
 
-// sum returns the sum of a metric over all nodes. The result `known` is false if a node does not have the
+// sumMetric returns the sum of a metric over all nodes. The result `known` is false if a node does not have the
 // metric.
-func (s sample) sum(name string) (total float64, known bool) {
+func (s sample) sumMetric(name string) (total float64, known bool) {
 	for _, m := range s {
 		v, ok := m[name]
 		if !ok {
@@ -78,19 +78,19 @@ func (s sample) sum(name string) (total float64, known bool) {
 	return total, len(s) > 0
 }
 
-// grown returns the increase of a metric's sum between two samples. It returns -1 if the increase
+// metricIncrease returns the increase of a metric's sum between two samples. It returns -1 if the increase
 // is not known.
-func grown(before, after sample, name string) float64 {
-	from, ok := before.sum(name)
-	to, known := after.sum(name)
+func metricIncrease(before, after sample, name string) float64 {
+	from, ok := before.sumMetric(name)
+	to, known := after.sumMetric(name)
 	if !ok || !known || to < from { // a smaller value means that a node restarted
 		return -1
 	}
 	return to - from
 }
 
-// maxOf returns the largest value of a metric on any node. It returns -1 if no node has the metric.
-func (s sample) maxOf(name string) float64 {
+// maxMetric returns the largest value of a metric on any node. It returns -1 if no node has the metric.
+func (s sample) maxMetric(name string) float64 {
 	maximum := -1.0
 	for _, m := range s {
 		if v, ok := m[name]; ok {
@@ -100,17 +100,17 @@ func (s sample) maxOf(name string) float64 {
 	return maximum
 }
 
-// settle waits until the nodes have finished background replication and no compaction is running.
+// waitUntilQuiet waits until the nodes have finished background replication and no compaction is running.
 // It waits for two minutes at most. It returns the last metrics that it read.
-func (n *nodes) settle(ctx context.Context) (sample, error) {
+func (n *nodes) waitUntilQuiet(ctx context.Context) (sample, error) {
 	var last sample
 	same := 0
 	for deadline := time.Now().Add(settleWithin); ; {
-		now, err := n.sample(ctx)
-		if err != nil || n.floor || !n.known() {
+		now, err := n.sampleMetrics(ctx)
+		if err != nil || n.floor || !n.hasMetrics() {
 			return now, err
 		}
-		if last != nil && now.restsSince(last) {
+		if last != nil && now.isIdleSince(last) {
 			same++
 		} else {
 			same = 0
@@ -119,14 +119,14 @@ func (n *nodes) settle(ctx context.Context) (sample, error) {
 			return now, nil
 		}
 		last = now
-		if !pause(ctx, settleEvery) {
+		if !sleep(ctx, settleEvery) {
 			return nil, ctx.Err()
 		}
 	}
 }
 
-// restsSince reports whether the metrics in s show no activity of the blob stores since the earlier sample `last`.
-func (s sample) restsSince(last sample) bool {
+// isIdleSince reports whether the metrics in s show no activity of the blob stores since the earlier sample `last`.
+func (s sample) isIdleSince(last sample) bool {
 	for i, m := range s {
 		if m[metricRunning] != 0 || m[metricUnsettled] != 0 || m[metricStored] != last[i][metricStored] {
 			return false
@@ -140,19 +140,19 @@ func (s sample) restsSince(last sample) bool {
 	return true
 }
 
-// idle measures the idle nodes for three seconds. It returns the largest memory
+// measureIdle measures the idle nodes for three seconds. It returns the largest memory
 // use of a node in bytes, and the number of CPUs that all nodes together keep
 // busy.
-func (n *nodes) idle(ctx context.Context) (resident, cpus float64, err error) {
-	before, err := n.settle(ctx)
+func (n *nodes) measureIdle(ctx context.Context) (resident, cpus float64, err error) {
+	before, err := n.waitUntilQuiet(ctx)
 	if err != nil {
 		return 0, 0, err
 	}
-	if !pause(ctx, idleWatched) {
+	if !sleep(ctx, idleWatched) {
 		return 0, 0, ctx.Err()
 	}
-	after, err := n.sample(ctx)
-	return after.maxOf(metricResident), grown(before, after, metricCPU) / idleWatched.Seconds(), err
+	after, err := n.sampleMetrics(ctx)
+	return after.maxMetric(metricResident), metricIncrease(before, after, metricCPU) / idleWatched.Seconds(), err
 }
 
 // watchMemory samples the nodes' memory until the returned function is called.
@@ -163,13 +163,13 @@ func (n *nodes) watchMemory(ctx context.Context) func() (float64, error) {
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		for pause(ctx, watchEvery) {
-			s, err := n.sample(ctx)
+		for sleep(ctx, watchEvery) {
+			s, err := n.sampleMetrics(ctx)
 			if err != nil {
 				failed = err
 				return
 			}
-			maximum = max(maximum, s.maxOf(metricResident))
+			maximum = max(maximum, s.maxMetric(metricResident))
 		}
 	}()
 	return func() (float64, error) {
@@ -182,10 +182,10 @@ func (n *nodes) watchMemory(ctx context.Context) func() (float64, error) {
 	}
 }
 
-// follower returns the index of a node that is not the leader. It returns 0 if
+// followerIndex returns the index of a node that is not the leader. It returns 0 if
 // there is none or the leader is not known.
-func (n *nodes) follower(ctx context.Context) (int, error) {
-	s, err := n.sample(ctx)
+func (n *nodes) followerIndex(ctx context.Context) (int, error) {
+	s, err := n.sampleMetrics(ctx)
 	if err != nil {
 		return 0, err
 	}
@@ -195,8 +195,8 @@ func (n *nodes) follower(ctx context.Context) (int, error) {
 	})), nil
 }
 
-// open sends a GET request and returns the response body, which the caller must close.
-func open(ctx context.Context, url string) (io.ReadCloser, error) {
+// httpGet sends a GET request and returns the response body, which the caller must close.
+func httpGet(ctx context.Context, url string) (io.ReadCloser, error) {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
 	if err != nil {
 		return nil, err
@@ -211,11 +211,11 @@ func open(ctx context.Context, url string) (io.ReadCloser, error) {
 	return resp.Body, nil
 }
 
-// scrape reads a page of metrics in Prometheus's text format. The keys of the result include the labels.
-func scrape(ctx context.Context, url string) (map[string]float64, error) {
+// scrapeMetrics reads a page of metrics in Prometheus's text format. The keys of the result include the labels.
+func scrapeMetrics(ctx context.Context, url string) (map[string]float64, error) {
 	ctx, cancel := context.WithTimeout(ctx, scrapeWithin)
 	defer cancel()
-	page, err := open(ctx, url)
+	page, err := httpGet(ctx, url)
 	if err != nil {
 		return nil, err
 	}
@@ -248,9 +248,9 @@ func parseMetrics(r io.Reader) (map[string]float64, error) {
 	return m, lines.Err()
 }
 
-// storeWrites returns the bytes that the blob stores wrote between two samples,
+// bytesWrittenByReason returns the bytes that the blob stores wrote between two samples,
 // by reason.
-func storeWrites(before, after sample) map[string]float64 {
+func bytesWrittenByReason(before, after sample) map[string]float64 {
 	reasons := map[string]bool{}
 	for _, m := range after {
 		for name := range maps.Keys(m) {
@@ -261,7 +261,7 @@ func storeWrites(before, after sample) map[string]float64 {
 	}
 	writes := map[string]float64{}
 	for by := range reasons {
-		writes[by] = grown(before, after, metricStoreBy+by+`"}`)
+		writes[by] = metricIncrease(before, after, metricStoreBy+by+`"}`)
 	}
 	return writes
 }

@@ -45,23 +45,23 @@ func (k s3Key) makeBucket(ctx context.Context, url string) error {
 	return resp.Body.Close()
 }
 
-// putObject returns a function that uploads one new object through the S3 API.
-func (c *content) putObject(w *loadWorker) (send, error) {
-	cid, tail, err := c.template.next()
+// putObjectRequest returns a function that uploads one new object through the S3 API.
+func (c *content) putObjectRequest(w *loadWorker) (send, error) {
+	cid, tail, err := c.template.nextContent()
 	if err != nil {
 		return nil, err
 	}
-	url := c.url(w) + bucket + "/" + cid.String()
+	url := c.nextNodeURL(w) + bucket + "/" + cid.String()
 	header, err := c.o.s3.sign(http.MethodPut, url)
 	return func(ctx context.Context) error {
 		return c.recordStored(cid, c.client.upload(ctx, http.MethodPut, url, header, c.template.head, tail))
 	}, err
 }
 
-// getObject returns a function that downloads one random object through the S3 API.
-func (c *content) getObject(w *loadWorker) (send, error) {
-	cid := c.at(c.choose(w.rng))
-	url := c.url(w) + bucket + "/" + cid.String()
+// getObjectRequest returns a function that downloads one random object through the S3 API.
+func (c *content) getObjectRequest(w *loadWorker) (send, error) {
+	cid := c.cidAt(c.choose(w.rng))
+	url := c.nextNodeURL(w) + bucket + "/" + cid.String()
 	header, err := c.o.s3.sign(http.MethodGet, url)
 	return func(ctx context.Context) error { return c.client.get(ctx, url, header, cid.Size()) }, err
 }

@@ -20,10 +20,10 @@ var profileKinds = []string{"profile", "allocs", "mutex", "block"}
 // profileMax is the largest size of a profile, in bytes.
 const profileMax = 64 * mib
 
-// profile takes profiles of every node during a workload, and writes them to files named after the
+// captureProfiles takes profiles of every node during a workload, and writes them to files named after the
 // workload. The returned function blocks until the profiles are complete, which may be after the end of a short
 // workload.
-func (b *bench) profile(ctx context.Context, workload string) (wait func() error) {
+func (b *bench) captureProfiles(ctx context.Context, workload string) (wait func() error) {
 	if b.o.Profile == "" || b.nodes.floor {
 		return func() error { return nil }
 	}
@@ -42,7 +42,7 @@ func (b *bench) profile(ctx context.Context, workload string) (wait func() error
 func fetchProfile(ctx context.Context, url, path string) error {
 	ctx, cancel := context.WithTimeout(ctx, loadTimeout)
 	defer cancel()
-	profile, err := open(ctx, url)
+	profile, err := httpGet(ctx, url)
 	if err != nil {
 		return err
 	}

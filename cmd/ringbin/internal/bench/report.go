@@ -57,10 +57,10 @@ func newRow(kind string, size int64, l load, r loadResult) Row {
 	row := Row{
 		Kind: kind, SizeBytes: size, Concurrency: l.concurrency, Rate: l.rate, Ops: r.ops, Failed: r.failed,
 		OpsPerSec:       float64(r.ops) / r.elapsed.Seconds(),
-		P50Millis:       millis(r.hist.ValueAtQuantile(50)),
-		P99Millis:       millis(r.hist.ValueAtQuantile(99)),
-		P999Millis:      millis(r.hist.ValueAtQuantile(99.9)),
-		MaxMillis:       millis(r.hist.Max()),
+		P50Millis:       microsToMillis(r.hist.ValueAtQuantile(50)),
+		P99Millis:       microsToMillis(r.hist.ValueAtQuantile(99)),
+		P999Millis:      microsToMillis(r.hist.ValueAtQuantile(99.9)),
+		MaxMillis:       microsToMillis(r.hist.Max()),
 		ServerCPUMicros: -1, AfterCPUMicros: -1, WrittenPerByte: -1, CommandsPerRound: -1,
 	}
 	row.MiBPerSec = row.OpsPerSec * float64(size) / mib
@@ -70,40 +70,41 @@ func newRow(kind string, size int64, l load, r loadResult) Row {
 	return row
 }
 
-func millis(micros int64) float64 { return float64(micros) / 1000 }
+func microsToMillis(micros int64) float64 { return float64(micros) / 1000 }
 
-// use fills in the row's CPU time per request and its commands per Raft append, from two samples of the nodes' metrics.
-func (r *Row) use(before, after sample) {
-	r.ServerCPUMicros = perOp(grown(before, after, metricCPU), r.Ops)
-	if rounds := grown(before, after, metricRounds); rounds > 0 {
-		r.CommandsPerRound = grown(before, after, metricCommands) / rounds
+// setCPUUsage fills in the row's CPU time per request and its commands per Raft append, from two samples of the nodes'
+// metrics.
+func (r *Row) setCPUUsage(before, after sample) {
+	r.ServerCPUMicros = microsPerOp(metricIncrease(before, after, metricCPU), r.Ops)
+	if rounds := metricIncrease(before, after, metricRounds); rounds > 0 {
+		r.CommandsPerRound = metricIncrease(before, after, metricCommands) / rounds
 	}
 }
 
-func perOp(seconds float64, ops int64) float64 {
+func microsPerOp(seconds float64, ops int64) float64 {
 	if seconds < 0 {
 		return -1
 	}
 	return seconds * 1e6 / float64(ops)
 }
 
-// settle fills in the row's background CPU time and write amplification. It needs three samples of
+// setBackgroundCost fills in the row's background CPU time and write amplification. It needs three samples of
 // the nodes' metrics: before the load, right after it, and once the nodes are idle again.
-func (r *Row) settle(before, after, settled sample) {
+func (r *Row) setBackgroundCost(before, after, settled sample) {
 	if strings.HasPrefix(r.Kind, "floor") {
 		return
 	}
-	r.AfterCPUMicros = perOp(grown(after, settled, metricCPU), r.Ops)
-	stored := grown(before, settled, metricStored)
-	written := grown(before, settled, metricWritten)
+	r.AfterCPUMicros = microsPerOp(metricIncrease(after, settled, metricCPU), r.Ops)
+	stored := metricIncrease(before, settled, metricStored)
+	written := metricIncrease(before, settled, metricWritten)
 	if stored <= 0 || written < 0 {
 		return
 	}
-	from, _ := before.sum(metricUnflushed)
-	to, _ := settled.sum(metricUnflushed)
+	from, _ := before.sumMetric(metricUnflushed)
+	to, _ := settled.sumMetric(metricUnflushed)
 	r.WrittenPerByte = (written + to - from) / stored
 	r.StoreWrittenPerByte = map[string]float64{"unflushed": (to - from) / stored}
-	for by, bytes := range storeWrites(before, settled) {
+	for by, bytes := range bytesWrittenByReason(before, settled) {
 		r.StoreWrittenPerByte[by] = bytes / stored
 	}
 }
@@ -112,16 +113,16 @@ func (r *Row) settle(before, after, settled sample) {
 func (r *Report) WriteText(w io.Writer) {
 	_, _ = fmt.Fprintf(w, "nodes: %d; this machine: %d CPUs, %.0f fsyncs/s (4 KiB appends), SHA-512 %.0f MiB/s on one core\n\n",
 		r.Nodes, r.Machine.CPUs, r.Machine.FsyncsPerSecond, r.Machine.SHA512MiBPerSec)
-	table(w, "KIND\tSIZE\tAT ONCE\tOPS\tFAILED\tOPS/S\tMIB/S\tP50 MS\tP99 MS\tP99.9 MS\tSERVER CPU US/OP\tAFTER\tWRITTEN/BYTE\tCOMMANDS/APPEND", func(line func(string, ...any)) {
+	writeTable(w, "KIND\tSIZE\tAT ONCE\tOPS\tFAILED\tOPS/S\tMIB/S\tP50 MS\tP99 MS\tP99.9 MS\tSERVER CPU US/OP\tAFTER\tWRITTEN/BYTE\tCOMMANDS/APPEND", func(line func(string, ...any)) {
 		for _, x := range slices.Concat(r.Floors, r.Rows) {
-			line("%s\t%s\t%d\t%d\t%d\t%.0f\t%.1f\t%.2f\t%.2f\t%.2f\t%s\t%s\t%s\t%s", x.Kind, sizeText(x.SizeBytes), x.Concurrency, x.Ops, x.Failed,
+			line("%s\t%s\t%d\t%d\t%d\t%.0f\t%.1f\t%.2f\t%.2f\t%.2f\t%s\t%s\t%s\t%s", x.Kind, formatSize(x.SizeBytes), x.Concurrency, x.Ops, x.Failed,
 				x.OpsPerSec, x.MiBPerSec, x.P50Millis, x.P99Millis, x.P999Millis,
-				known("%.0f", x.ServerCPUMicros), known("%.0f", x.AfterCPUMicros), known("%.2f", x.WrittenPerByte), known("%.1f", x.CommandsPerRound))
+				formatIfKnown("%.0f", x.ServerCPUMicros), formatIfKnown("%.0f", x.AfterCPUMicros), formatIfKnown("%.2f", x.WrittenPerByte), formatIfKnown("%.1f", x.CommandsPerRound))
 		}
 	})
 	for _, x := range slices.Concat(r.Floors, r.Rows) {
 		if x.Failed > 0 {
-			_, _ = fmt.Fprintf(w, "%s %s: %d failed, the first one: %s\n", x.Kind, sizeText(x.SizeBytes), x.Failed, x.FirstError)
+			_, _ = fmt.Fprintf(w, "%s %s: %d failed, the first one: %s\n", x.Kind, formatSize(x.SizeBytes), x.Failed, x.FirstError)
 		}
 	}
 	if r.IdleBytes > 0 {
@@ -131,22 +132,22 @@ func (r *Report) WriteText(w io.Writer) {
 		return
 	}
 	_, _ = fmt.Fprintln(w)
-	table(w, "GOAL\tFIGURE\tFLOOR\tRATIO\tGOAL\tRESULT", func(line func(string, ...any)) {
+	writeTable(w, "GOAL\tFIGURE\tFLOOR\tRATIO\tGOAL\tRESULT", func(line func(string, ...any)) {
 		for _, g := range r.Goals {
-			line("%s\t%s\t%s\t%s\t%s\t%s", g.Name, g.Value(), g.text(g.Floor), known("%.1fx", g.Ratio), g.Want(), g.result())
+			line("%s\t%s\t%s\t%s\t%s\t%s", g.Name, g.Value(), g.formatValue(g.Floor), formatIfKnown("%.1fx", g.Ratio), g.LimitText(), g.verdict())
 		}
 	})
 }
 
-// known formats a number; "-" if it is not known.
-func known(format string, v float64) string {
+// formatIfKnown formats a number; "-" if it is not known.
+func formatIfKnown(format string, v float64) string {
 	if v < 0 {
 		return "-"
 	}
 	return fmt.Sprintf(format, v)
 }
 
-func table(w io.Writer, head string, rows func(line func(format string, args ...any))) {
+func writeTable(w io.Writer, head string, rows func(line func(format string, args ...any))) {
 	tw := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	_, _ = fmt.Fprintln(tw, head)
 	rows(func(format string, args ...any) { _, _ = fmt.Fprintf(tw, format+"\n", args...) })

@@ -91,7 +91,7 @@ func (c *ownCluster) start(ctx context.Context, o *Options) error {
 	if err := os.WriteFile(secretFile, []byte(secret+"\n"), 0o600); err != nil {
 		return err
 	}
-	addrs, err := sparePorts(ctx, portsOfNode*o.Nodes)
+	addrs, err := freeAddresses(ctx, portsOfNode*o.Nodes)
 	if err != nil {
 		return err
 	}
@@ -132,8 +132,8 @@ const portsOfNode = 4
 // them to another program before the node listens on it.
 const sparePortsFirst, sparePortsEnd = 32_000, 32_768
 
-// sparePorts returns n different loopback addresses that are free now.
-func sparePorts(ctx context.Context, n int) ([]string, error) {
+// freeAddresses returns n different loopback addresses that are free now.
+func freeAddresses(ctx context.Context, n int) ([]string, error) {
 	var lc net.ListenConfig
 	var addrs []string
 	for _, i := range rand.Perm(sparePortsEnd - sparePortsFirst) {
@@ -195,7 +195,7 @@ func (c *ownCluster) waitReady(ctx context.Context) error {
 				return fmt.Errorf("node %d ended", i+1)
 			default:
 			}
-			if !pause(ready, selfPoll) {
+			if !sleep(ready, selfPoll) {
 				return fmt.Errorf("node %d is not ready: %w", i+1, ready.Err())
 			}
 		}
@@ -203,9 +203,9 @@ func (c *ownCluster) waitReady(ctx context.Context) error {
 	return nil
 }
 
-// isSettled reports whether the cluster has its final layout with the given number of nodes. Every node
+// hasFinalLayout reports whether the cluster has its final layout with the given number of nodes. Every node
 // must own partitions, the number of Raft voters must be right, and no partition may be about to move.
-func isSettled(s *node.ClusterStatus, nodes int) bool {
+func hasFinalLayout(s *node.ClusterStatus, nodes int) bool {
 	voters := 0
 	for _, n := range s.Nodes {
 		if !n.Alive || n.Partitions == 0 {
@@ -218,17 +218,17 @@ func isSettled(s *node.ClusterStatus, nodes int) bool {
 	return len(s.Nodes) == nodes && voters == layout.VoterTarget(nodes) && s.RingVersion > 0 && s.NextRing == 0 && s.R == min(selfCopies, nodes)
 }
 
-// settle waits until the ring no longer changes.
-func (c *ownCluster) settle(ctx context.Context, op *client.Client) error {
+// waitForStableRing waits until the ring no longer changes.
+func (c *ownCluster) waitForStableRing(ctx context.Context, op *client.Client) error {
 	ctx, cancel := context.WithTimeout(ctx, selfSettled)
 	defer cancel()
 	for {
 		var s node.ClusterStatus
 		err := op.Call(ctx, http.MethodGet, "/api/admin/cluster", nil, &s)
-		if err == nil && isSettled(&s, len(c.procs)) {
+		if err == nil && hasFinalLayout(&s, len(c.procs)) {
 			return nil
 		}
-		if !pause(ctx, selfPoll) {
+		if !sleep(ctx, selfPoll) {
 			return errors.Join(fmt.Errorf("the ring is not settled: %w", ctx.Err()), err)
 		}
 	}
@@ -240,7 +240,7 @@ func (c *ownCluster) prepare(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := c.settle(ctx, op); err != nil {
+	if err := c.waitForStableRing(ctx, op); err != nil {
 		return err
 	}
 	settings := map[string]int64{"rate_limit_ip_per_minute": selfRate, "rate_limit_key_per_minute": selfRate, "free_quota_bytes": 0}
@@ -272,7 +272,7 @@ func (c *ownCluster) prepare(ctx context.Context) error {
 func isReady(ctx context.Context, url string) bool {
 	ctx, cancel := context.WithTimeout(ctx, scrapeWithin)
 	defer cancel()
-	page, err := open(ctx, url+"/readyz")
+	page, err := httpGet(ctx, url+"/readyz")
 	return err == nil && page.Close() == nil
 }
 

@@ -60,8 +60,8 @@ type codedError struct {
 // Unwrap returns the error without its code.
 func (e codedError) Unwrap() error { return e.error }
 
-// With attaches an exit code to an error, which [Of] then returns. With returns nil if err is nil.
-func With(code int, err error) error {
+// Attach attaches an exit code to an error, which [ForError] then returns. Attach returns nil if err is nil.
+func Attach(code int, err error) error {
 	if err == nil {
 		return nil
 	}
@@ -69,10 +69,10 @@ func With(code int, err error) error {
 }
 
 // Usagef returns an error with the code Usage. It takes the arguments of fmt.Errorf.
-func Usagef(format string, args ...any) error { return With(Usage, fmt.Errorf(format, args...)) }
+func Usagef(format string, args ...any) error { return Attach(Usage, fmt.Errorf(format, args...)) }
 
-// Of returns the exit code for an error.
-func Of(err error) int {
+// ForError returns the exit code for an error.
+func ForError(err error) int {
 	if err == nil {
 		return OK
 	}
@@ -86,13 +86,13 @@ func Of(err error) int {
 		return Interrupted
 	}
 	if e, ok := errors.AsType[*client.Error](err); ok && e.Status != 0 {
-		return ofStatus(e.Status)
+		return forHTTPStatus(e.Status)
 	}
 	if e, ok := errors.AsType[*storage.Error](err); ok && e.Kind != storage.KindInternal {
 		if e.Kind == storage.KindCorrupt {
 			return Corrupt
 		}
-		return ofStatus(web.StatusForKind(e.Kind))
+		return forHTTPStatus(web.StatusForKind(e.Kind))
 	}
 	if errors.Is(err, fs.ErrNotExist) {
 		return NotFound
@@ -103,7 +103,7 @@ func Of(err error) int {
 	return Failed
 }
 
-func ofStatus(status int) int {
+func forHTTPStatus(status int) int {
 	switch status {
 	case http.StatusBadRequest, http.StatusUnprocessableEntity:
 		return Usage

@@ -23,9 +23,9 @@ func TestOf(t *testing.T) {
 	}{
 		{nil, OK},
 		{errors.New("x"), Failed},
-		{With(Usage, errors.New("x")), Usage},
-		{fmt.Errorf("f: %w", With(Corrupt, errors.New("x"))), Corrupt},
-		{With(Usage, nil), OK},
+		{Attach(Usage, errors.New("x")), Usage},
+		{fmt.Errorf("f: %w", Attach(Corrupt, errors.New("x"))), Corrupt},
+		{Attach(Usage, nil), OK},
 		{&client.Error{Status: 400}, Usage},
 		{&client.Error{Status: 401}, Denied},
 		{&client.Error{Status: 402}, Refused},
@@ -44,7 +44,7 @@ func TestOf(t *testing.T) {
 		{&fs.PathError{Op: "open", Err: syscall.EACCES}, Failed},
 		{context.Canceled, Interrupted},
 	} {
-		if got := Of(c.err); got != c.want {
+		if got := ForError(c.err); got != c.want {
 			t.Errorf("%v: %d, want %d", c.err, got, c.want)
 		}
 	}

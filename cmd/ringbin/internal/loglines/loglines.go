@@ -29,9 +29,9 @@ type Lines struct {
 // New returns a Lines that writes to `to`.
 func New(to io.Writer) *Lines { return &Lines{to: to} }
 
-// Prompt returns a handler that passes each record to h, which must write to l. The handler then flushes l
+// FlushingHandler returns a handler that passes each record to h, which must write to l. The handler then flushes l
 // at once, unless the record is a request log line below the warning level.
-func (l *Lines) Prompt(h slog.Handler) slog.Handler { return promptLines{h, l} }
+func (l *Lines) FlushingHandler(h slog.Handler) slog.Handler { return promptLines{h, l} }
 
 // Write implements io.Writer. It buffers p for at most linesPause.
 func (l *Lines) Write(p []byte) (int, error) {

@@ -40,7 +40,7 @@ func TestLogLines(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var out countingWriter
 		lines := New(&out)
-		log := slog.New(lines.Prompt(slog.NewTextHandler(lines, nil)))
+		log := slog.New(lines.FlushingHandler(slog.NewTextHandler(lines, nil)))
 		check := func(when, want string, wantWrites int) {
 			t.Helper()
 			synctest.Wait()

@@ -44,8 +44,8 @@ func SizeVar(f *pflag.FlagSet, p *int64, name string, byDefault int64, usage str
 	f.Var(&value[int64]{p, "size", quantity.ParseSize, quantity.SizeText}, name, usage)
 }
 
-// TimeVar adds a flag for a duration.
-func TimeVar(f *pflag.FlagSet, p *time.Duration, name string, byDefault time.Duration, usage string) {
+// DurationVar adds a flag for a duration.
+func DurationVar(f *pflag.FlagSet, p *time.Duration, name string, byDefault time.Duration, usage string) {
 	*p = byDefault
 	f.Var(&value[time.Duration]{p, "duration", quantity.ParseTime, quantity.TimeText}, name, usage)
 }
@@ -79,24 +79,24 @@ var spaceAfterComma = regexp.MustCompile(`,\s+`)
 func Normalize(f *pflag.Flag) {
 	switch strings.TrimRight(f.Value.Type(), "0123456789") {
 	case "int", "uint":
-		f.Value = checked{f.Value, decimal}
+		f.Value = checked{f.Value, normalizeDecimal}
 	case "stringSlice":
 		f.Value = checked{f.Value, func(text string) (string, error) { return spaceAfterComma.ReplaceAllString(text, ","), nil }}
 	}
 }
 
-func decimal(text string) (string, error) {
+func normalizeDecimal(text string) (string, error) {
 	n, err := quantity.ParseInt(text)
 	return strconv.FormatInt(n, 10), err
 }
 
-// MarkPath makes a string flag reject the values that [CheckPath] rejects.
-func MarkPath(f *pflag.Flag) {
+// MarkAsPath makes a string flag reject the values that [CheckPath] rejects.
+func MarkAsPath(f *pflag.Flag) {
 	f.Value = checked{f.Value, func(path string) (string, error) { return path, CheckPath(path) }}
 }
 
-// MarkOutput makes a flag that names an output file read "-" as "", which stands for standard output.
-func MarkOutput(f *pflag.Flag) {
+// MarkAsOutputFile makes a flag that names an output file read "-" as "", which stands for standard output.
+func MarkAsOutputFile(f *pflag.Flag) {
 	f.Value = checked{f.Value, func(path string) (string, error) {
 		if path == "-" {
 			return "", nil

@@ -14,7 +14,7 @@ func TestFlags(t *testing.T) {
 	var days int
 	f := pflag.NewFlagSet("", pflag.ContinueOnError)
 	SizeVar(f, &size, "size", 64<<20, "")
-	TimeVar(f, &span, "time", time.Minute, "")
+	DurationVar(f, &span, "time", time.Minute, "")
 	DaysVar(f, &days, "days", 30, "")
 	if size != 64<<20 || span != time.Minute || days != 30 || f.Lookup("size").DefValue != "64MiB" || f.Lookup("time").DefValue != "1m" {
 		t.Errorf("defaults: %d, %s, %d; %q, %q", size, span, days, f.Lookup("size").DefValue, f.Lookup("time").DefValue)

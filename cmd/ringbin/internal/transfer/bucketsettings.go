@@ -29,15 +29,15 @@ type destination struct {
 	configurable bool
 }
 
-// blocksPublic reports whether a bucket's settings include an active public access block.
-func blocksPublic(all map[string]string) bool {
+// blocksPublicAccess reports whether a bucket's settings include an active public access block.
+func blocksPublicAccess(all map[string]string) bool {
 	return strings.Contains(all["publicAccessBlock"], ">true<")
 }
 
 // inspectBucket reads the settings of the existing bucket that the entry b is imported into.
 func (im *importer) inspectBucket(ctx context.Context, s3 *client.Client, b entry) (d destination, err error) {
 	d = destination{name: b.ID, want: b.Settings}
-	if d.has, err = readSettings(ctx, s3, b.ID); err != nil {
+	if d.has, err = readBucketSettings(ctx, s3, b.ID); err != nil {
 		return d, err
 	}
 	if d.marked = strings.Contains(d.has["tagging"], unfinishedKey); d.marked {
@@ -88,11 +88,11 @@ func (im *importer) prepareBucket(ctx context.Context, s3 *client.Client, b entr
 
 // applySettings copies the exported settings that the bucket lacks, and then removes the tag unfinishedKey.
 func (d destination) applySettings(ctx context.Context, s3 *client.Client) error {
-	refused := d.eachSetting(func(name, text string) error {
+	refused := d.forEachSetting(func(name, text string) error {
 		d.marked = d.marked && name != "tagging" // the exported tags replace it
 		return putSetting(ctx, s3, d.name, name, text)
 	})
-	if d.marked && (refused == nil || concernsOne(refused)) {
+	if d.marked && (refused == nil || isItemError(refused)) {
 		if _, _, err := call(ctx, s3, client.Request{Method: http.MethodDelete, Path: "/" + url.PathEscape(d.name) + "?tagging"}); err != nil {
 			return err
 		}
@@ -100,8 +100,9 @@ func (d destination) applySettings(ctx context.Context, s3 *client.Client) error
 	return refused
 }
 
-// eachSetting calls put for each exported setting that the import may apply. It returns an error that names the others.
-func (d destination) eachSetting(put func(name, text string) error) error {
+// forEachSetting calls put for each exported setting that the import may apply. It returns an error that names the
+// others.
+func (d destination) forEachSetting(put func(name, text string) error) error {
 	var refused []string
 	for _, name := range settings {
 		var err error
@@ -109,15 +110,15 @@ func (d destination) eachSetting(put func(name, text string) error) error {
 		switch text := d.want[name]; {
 		case text == "" || text == d.has[name]:
 		case d.has[name] != "" && !prepared:
-			err = leaveOutf("the bucket has another one, which stays")
+			err = skipItemError("the bucket has another one, which stays")
 		case !d.configurable:
-			err = leaveOutf("not applied, because it would also affect the objects that the bucket already had")
-		case blocksPublic(d.want) && (name == "acl" || name == "policy" && !blocksPublic(d.has)):
-			err = leaveOutf("not applied, because the exported bucket blocks public access")
+			err = skipItemError("not applied, because it would also affect the objects that the bucket already had")
+		case blocksPublicAccess(d.want) && (name == "acl" || name == "policy" && !blocksPublicAccess(d.has)):
+			err = skipItemError("not applied, because the exported bucket blocks public access")
 		default:
 			err = put(name, text)
 		}
-		if err != nil && !concernsOne(err) {
+		if err != nil && !isItemError(err) {
 			return err
 		}
 		if err != nil {
@@ -125,7 +126,7 @@ func (d destination) eachSetting(put func(name, text string) error) error {
 		}
 	}
 	if refused != nil {
-		return leaveOutf("%s", strings.Join(refused, "; "))
+		return skipItemError("%s", strings.Join(refused, "; "))
 	}
 	return nil
 }

@@ -124,21 +124,21 @@ type directory struct {
 	journal *os.File // the index file, open for appending; an item's last line counts
 }
 
-// open opens an existing export directory, and loads its header and index.
-func open(dir string) (*directory, error) {
+// openExportDir opens an existing export directory, and loads its header and index.
+func openExportDir(dir string) (*directory, error) {
 	root, err := os.OpenRoot(dir)
 	if err != nil {
 		return nil, err
 	}
 	d := &directory{root: root, entries: map[identity]entry{}, names: portable.New()}
-	if err := d.read(); err != nil {
+	if err := d.loadHeaderAndIndex(); err != nil {
 		d.close()
 		return nil, exitcode.Usagef("%s: %w", dir, err)
 	}
 	return d, nil
 }
 
-func (d *directory) read() error {
+func (d *directory) loadHeaderAndIndex() error {
 	text, err := d.root.ReadFile(headerFile)
 	if errors.Is(err, fs.ErrNotExist) {
 		return errors.New(`it has no ` + headerFile + `, so it is no export. "ringbin account export" and "fetch" make one in a new or empty directory`)
@@ -195,9 +195,9 @@ func (d *directory) readIndex(index io.Reader) error {
 
 var errTooMany = fmt.Errorf("an export has at most %d items: migrate large buckets with rclone", entriesMax)
 
-// create opens dir to receive an export of the account that h describes. The directory must be
+// createExportDir opens dir to receive an export of the account that h describes. The directory must be
 // new or empty, or hold an earlier export of the same account.
-func create(dir string, h header) (*directory, error) {
+func createExportDir(dir string, h header) (*directory, error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, err
 	}
@@ -208,7 +208,7 @@ func create(dir string, h header) (*directory, error) {
 	h.Format, h.Pass = format, 1
 	var d *directory
 	if slices.ContainsFunc(inside, func(e fs.DirEntry) bool { return e.Name() != partFolder }) {
-		d, err = reopen(dir, &h)
+		d, err = reopenExportDir(dir, &h)
 	} else {
 		d = &directory{entries: map[identity]entry{}, names: portable.New()}
 		d.root, err = os.OpenRoot(dir)
@@ -217,17 +217,17 @@ func create(dir string, h header) (*directory, error) {
 		return nil, err
 	}
 	d.header = h
-	if err := d.begin(); err != nil {
+	if err := d.beginExport(); err != nil {
 		d.close()
 		return nil, err
 	}
 	return d, nil
 }
 
-// reopen opens a directory that holds an earlier export, and sets h.Pass, the sequence number of this export.
+// reopenExportDir opens a directory that holds an earlier export, and sets h.Pass, the sequence number of this export.
 // The number stays the same if the earlier export was interrupted, and grows by one if it finished.
-func reopen(dir string, h *header) (*directory, error) {
-	d, err := open(dir)
+func reopenExportDir(dir string, h *header) (*directory, error) {
+	d, err := openExportDir(dir)
 	if err != nil {
 		return nil, err
 	}
@@ -240,16 +240,16 @@ func reopen(dir string, h *header) (*directory, error) {
 	if h.Pass = was.Pass; !was.Finished.IsZero() {
 		h.Pass++
 	}
-	if err := d.reserveAll(); err != nil {
+	if err := d.reserveExistingPaths(); err != nil {
 		d.close()
 		return nil, err
 	}
 	return d, nil
 }
 
-// reserveAll marks every existing path in the directory as taken. The index does not list empty folders, or
+// reserveExistingPaths marks every existing path in the directory as taken. The index does not list empty folders, or
 // files that the source no longer has. Such a file may be the last copy, so no new item may overwrite it.
-func (d *directory) reserveAll() error {
+func (d *directory) reserveExistingPaths() error {
 	return fs.WalkDir(d.root.FS(), ".", func(name string, e fs.DirEntry, err error) error {
 		switch {
 		case name == ".":
@@ -263,8 +263,8 @@ func (d *directory) reserveAll() error {
 	})
 }
 
-// begin writes a header that marks the export as unfinished, and opens the index file for appending.
-func (d *directory) begin() (err error) {
+// beginExport writes a header that marks the export as unfinished, and opens the index file for appending.
+func (d *directory) beginExport() (err error) {
 	if err := cmp.Or(d.root.RemoveAll(partFolder), d.root.Mkdir(partFolder, 0o700), d.writeJSON(headerFile, d.header), d.writeIndex()); err != nil {
 		return err
 	}
@@ -272,9 +272,9 @@ func (d *directory) begin() (err error) {
 	return err
 }
 
-// finish writes the final index, and marks the export as finished. If `prune` is set, it first drops the
+// finishExport writes the final index, and marks the export as finished. If `prune` is set, it first drops the
 // index entries of items that the source account no longer has. Their files stay on disk.
-func (d *directory) finish(prune bool, left []LeftOut) error {
+func (d *directory) finishExport(prune bool, left []LeftOut) error {
 	folders := map[string]bool{".": true}
 	for id, e := range d.entries {
 		if prune && e.Pass != d.header.Pass {
@@ -312,8 +312,8 @@ func (d *directory) close() {
 	_ = d.root.Close() // it has no buffers
 }
 
-// sorted returns all entries by kind, name and version.
-func (d *directory) sorted() []entry {
+// sortedEntries returns all entries by kind, name and version.
+func (d *directory) sortedEntries() []entry {
 	return slices.SortedFunc(maps.Values(d.entries), func(a, b entry) int {
 		return cmp.Or(
 			cmp.Compare(slices.Index(kinds, a.Kind), slices.Index(kinds, b.Kind)),
@@ -323,17 +323,17 @@ func (d *directory) sorted() []entry {
 	})
 }
 
-func encoder(w io.Writer) *json.Encoder {
+func newJSONEncoder(w io.Writer) *json.Encoder {
 	enc := json.NewEncoder(w)
 	enc.SetEscapeHTML(false)
 	return enc
 }
 
 func (d *directory) writeIndex() error {
-	return d.write(indexFile, func(w io.Writer) error {
+	return d.writeAtomically(indexFile, func(w io.Writer) error {
 		buffered := bufio.NewWriter(w)
-		enc := encoder(buffered)
-		for _, e := range d.sorted() {
+		enc := newJSONEncoder(buffered)
+		for _, e := range d.sortedEntries() {
 			if err := enc.Encode(e); err != nil {
 				return err
 			}
@@ -343,15 +343,15 @@ func (d *directory) writeIndex() error {
 }
 
 func (d *directory) writeJSON(name string, v any) error {
-	return d.write(name, func(w io.Writer) error {
-		enc := encoder(w)
+	return d.writeAtomically(name, func(w io.Writer) error {
+		enc := newJSONEncoder(w)
 		enc.SetIndent("", "  ")
 		return enc.Encode(v)
 	})
 }
 
-// write creates or replaces a file atomically.
-func (d *directory) write(name string, fill func(io.Writer) error) error {
+// writeAtomically creates or replaces a file atomically.
+func (d *directory) writeAtomically(name string, fill func(io.Writer) error) error {
 	part := path.Join(partFolder, rand.Text())
 	f, err := d.root.OpenFile(part, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
@@ -369,16 +369,16 @@ func (d *directory) write(name string, fill func(io.Writer) error) error {
 	return err
 }
 
-// earlier returns the entry that an earlier run made for the same item.
-func (d *directory) earlier(e entry) (entry, bool) {
+// previousEntry returns the entry that an earlier run made for the same item.
+func (d *directory) previousEntry(e entry) (entry, bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	was, found := d.entries[e.identity()]
 	return was, found
 }
 
-// add puts an entry into the index.
-func (d *directory) add(e entry) error {
+// addEntry puts an entry into the index.
+func (d *directory) addEntry(e entry) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if _, known := d.entries[e.identity()]; !known && len(d.entries) >= entriesMax {
@@ -386,22 +386,22 @@ func (d *directory) add(e entry) error {
 	}
 	e.Pass = d.header.Pass
 	d.entries[e.identity()] = e
-	if err := encoder(d.journal).Encode(e); err != nil || !e.Burn {
+	if err := newJSONEncoder(d.journal).Encode(e); err != nil || !e.Burn {
 		return err
 	}
 	d.syncFolder(path.Dir(e.Path)) // the source has deleted this burn-after-read note, so this is the only copy
 	return d.journal.Sync()
 }
 
-// save writes an entry's content to a file, and adds the entry to the index. The file is kept
+// saveContent writes an entry's content to a file, and adds the entry to the index. The file is kept
 // only if the function `right` accepts its CID. `right` may be nil.
-func (d *directory) save(e entry, content io.Reader, right func(storage.CID) bool) error {
+func (d *directory) saveContent(e entry, content io.Reader, right func(storage.CID) bool) error {
 	d.mu.Lock()
 	if e.Path = d.entries[e.identity()].Path; e.Path == "" {
-		e.Path = d.names.AllocateFile(e.wish())
+		e.Path = d.names.AllocateFile(e.preferredPath())
 	}
 	d.mu.Unlock()
-	err := d.write(e.Path, func(w io.Writer) (err error) {
+	err := d.writeAtomically(e.Path, func(w io.Writer) (err error) {
 		sum := storage.NewHasher()
 		if _, err := io.Copy(io.MultiWriter(w, sum), content); err != nil {
 			return err
@@ -423,32 +423,32 @@ func (d *directory) save(e entry, content io.Reader, right func(storage.CID) boo
 		_ = d.root.Chtimes(e.Path, e.Created, e.Created) // the index has the time, too
 	}
 	e.Size = e.CID.Size()
-	return d.add(e)
+	return d.addEntry(e)
 }
 
 // saveFolder creates the local folder for an entry that represents a folder, and adds the entry to the index.
 func (d *directory) saveFolder(e entry) error {
 	d.mu.Lock()
-	folder := d.names.AllocateFolder(strings.TrimSuffix(e.wish(), "/"))
+	folder := d.names.AllocateFolder(strings.TrimSuffix(e.preferredPath(), "/"))
 	d.mu.Unlock()
 	if err := d.root.MkdirAll(folder, 0o700); err != nil {
 		return err
 	}
-	return d.add(e)
+	return d.addEntry(e)
 }
 
-// verify returns an error unless an entry's file matches the entry's CID. It also copies the
+// verifyFile returns an error unless an entry's file matches the entry's CID. It also copies the
 // bytes to the writers in the argument `also`.
-func (d *directory) verify(e entry, also ...io.Writer) error {
+func (d *directory) verifyFile(e entry, also ...io.Writer) error {
 	if e.Path == "" && e.CID.Size() == 0 {
 		return nil
 	}
 	cid, err := d.hashFile(e.Path, also...)
 	if err != nil {
-		return leaveOutf("%w", err)
+		return skipItemError("%w", err)
 	}
 	if cid != e.CID {
-		return leaveOutf("%s has changed since the export: if you edited it, import with --accept-edits; otherwise it is damaged, so export again", e.Path)
+		return skipItemError("%s has changed since the export: if you edited it, import with --accept-edits; otherwise it is damaged, so export again", e.Path)
 	}
 	return e.invalid
 }
@@ -467,10 +467,10 @@ func (d *directory) hashFile(name string, also ...io.Writer) (storage.CID, error
 	return sum.CID()
 }
 
-// body returns a request body: the bytes in `head`, followed by `size` bytes of e's file, starting at `offset`.
-func (d *directory) body(head []byte, e entry, offset, size int64) func() (io.ReadCloser, int64, error) {
+// requestBody returns a request body: the bytes in `head`, followed by `size` bytes of e's file, starting at `offset`.
+func (d *directory) requestBody(head []byte, e entry, offset, size int64) func() (io.ReadCloser, int64, error) {
 	if size == 0 {
-		return bodyOf(head)
+		return bodyOpener(head)
 	}
 	return func() (io.ReadCloser, int64, error) {
 		f, err := d.root.Open(e.Path)

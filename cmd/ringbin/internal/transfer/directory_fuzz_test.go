@@ -37,13 +37,13 @@ func FuzzDirectory(f *testing.F) {
 		if err := os.Symlink("../secret", filepath.Join(dir, "link")); err != nil {
 			t.Fatal(err)
 		}
-		d, err := open(dir)
+		d, err := openExportDir(dir)
 		if err != nil {
 			return
 		}
 		defer d.close()
-		for _, e := range d.sorted() {
-			if d.verify(e) == nil && e.CID == storage.SumCID([]byte(secret)) {
+		for _, e := range d.sortedEntries() {
+			if d.verifyFile(e) == nil && e.CID == storage.SumCID([]byte(secret)) {
 				t.Errorf("%s: the path %q leaves the directory", e.label(), e.Path)
 			}
 		}
@@ -57,7 +57,7 @@ func checkRewrite(t *testing.T, d *directory, dir string) {
 	if d.writeIndex() != nil { // some times can be parsed but not formatted
 		return
 	}
-	again, err := open(dir)
+	again, err := openExportDir(dir)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -6,16 +6,16 @@ import (
 	"ringbin/api/client"
 )
 
-// rehearse reports the items that an import would leave out, as far as that is known without writing: damaged or
+// dryRun reports the items that an import would leave out, as far as that is known without writing: damaged or
 // missing files, and conflicts with what the account has.
-func (im *importer) rehearse(ctx context.Context, s3 *client.Client, tasks []task) error {
+func (im *importer) dryRun(ctx context.Context, s3 *client.Client, tasks []task) error {
 	for _, t := range tasks {
 		for i, e := range t.entries {
 			if ctx.Err() != nil {
 				return context.Cause(ctx)
 			}
-			if refused := im.predict(ctx, s3, e, t.had[min(i, len(t.had)):]); refused != nil {
-				if err := im.record(e, false, refused); err != nil {
+			if refused := im.predictSkip(ctx, s3, e, t.had[min(i, len(t.had)):]); refused != nil {
+				if err := im.recordOutcome(e, false, refused); err != nil {
 					return err
 				}
 			}
@@ -24,11 +24,12 @@ func (im *importer) rehearse(ctx context.Context, s3 *client.Client, tasks []tas
 	return nil
 }
 
-// predict returns why an import would leave out e, or nil. If the account has that version, it is the first in `had`.
-func (im *importer) predict(ctx context.Context, s3 *client.Client, e entry, had []entry) error {
+// predictSkip returns why an import would leave out e, or nil. If the account has that version, it is the first in
+// `had`.
+func (im *importer) predictSkip(ctx context.Context, s3 *client.Client, e entry, had []entry) error {
 	switch {
 	case len(had) == 0:
-		return im.dir.verify(e)
+		return im.dir.verifyFile(e)
 	case e.Kind == kindFile:
 		return compareFile(e, had[0])
 	case e.Kind == kindObject:
@@ -38,9 +39,9 @@ func (im *importer) predict(ctx context.Context, s3 *client.Client, e entry, had
 		if err != nil {
 			return err
 		}
-		return d.eachSetting(func(string, string) error { return nil })
+		return d.forEachSetting(func(string, string) error { return nil })
 	case !e.isStoredAs(had[0]):
-		return leaveOutf("the account has other content under this id")
+		return skipItemError("the account has other content under this id")
 	}
 	return compareExpiry(e, had[0])
 }

@@ -42,7 +42,7 @@ func (im *importer) acceptEdits(ctx context.Context, entries []entry) error {
 func (d *directory) hashJSON(name string) (storage.CID, error) {
 	f, err := d.root.Open(name)
 	if err != nil {
-		return storage.CID{}, leaveOutf("%w", err)
+		return storage.CID{}, skipItemError("%w", err)
 	}
 	defer func() { _ = f.Close() }() // it was only read
 	sum := storage.NewHasher()
@@ -53,7 +53,7 @@ func (d *directory) hashJSON(name string) (storage.CID, error) {
 	if text, err := io.ReadAll(io.NewSectionReader(f, 0, explainedMax)); err == nil && len(text) < explainedMax {
 		invalid = errors.New(rawjson.Explain(fields.StripBOM(text)))
 	}
-	return storage.CID{}, leaveOutf("%s is not valid JSON: %w", name, invalid)
+	return storage.CID{}, skipItemError("%s is not valid JSON: %w", name, invalid)
 }
 
 // isStoredAs reports whether `had`, an item of the account, has the content and schema that e would get.

@@ -20,18 +20,18 @@ import (
 // directory already has. The report is valid even if Export returns an error.
 func Export(ctx context.Context, o Options) (Report, error) {
 	r := newRun(o)
-	c := r.connect(o.Client, nil)
-	session, err := get[struct {
+	c := r.rateLimitedClient(o.Client, nil)
+	session, err := getJSON[struct {
 		User struct{ ID, Email, Name string }
 	}](ctx, c, "/api/auth/session")
 	if err != nil {
-		return r.outcome(), err
+		return r.finalReport(), err
 	}
-	h := header{Service: "ringbin", URL: withoutUser(c.URL()), Account: session.User.ID, Email: session.User.Email, Name: session.User.Name}
-	if h.BalanceCents, err = balance(ctx, c); err != nil {
-		return r.outcome(), err
+	h := header{Service: "ringbin", URL: stripURLCredentials(c.URL()), Account: session.User.ID, Email: session.User.Email, Name: session.User.Name}
+	if h.BalanceCents, err = fetchBalance(ctx, c); err != nil {
+		return r.finalReport(), err
 	}
-	return r.fill(h, true, func() error {
+	return r.fillExportDir(h, true, func() error {
 		for _, part := range []func(context.Context, *client.Client) error{r.exportLedger, r.exportFiles, r.exportItems, r.exportBuckets} {
 			if err := part(ctx, c); err != nil {
 				return err
@@ -41,8 +41,8 @@ func Export(ctx context.Context, o Options) (Report, error) {
 	})
 }
 
-// withoutUser removes the user name and password from a URL. They may be there to authenticate with a proxy.
-func withoutUser(text string) string {
+// stripURLCredentials removes the user name and password from a URL. They may be there to authenticate with a proxy.
+func stripURLCredentials(text string) string {
 	u, err := url.Parse(text)
 	if err != nil {
 		return "" // the client has parsed it before
@@ -51,15 +51,15 @@ func withoutUser(text string) string {
 	return u.String()
 }
 
-func balance(ctx context.Context, c *client.Client) (int64, error) {
-	b, err := get[struct {
+func fetchBalance(ctx context.Context, c *client.Client) (int64, error) {
+	b, err := getJSON[struct {
 		Cents int64 `json:"balance_cents"`
 	}](ctx, c, "/api/balance")
 	return b.Cents, err
 }
 
 func (r *run) exportLedger(ctx context.Context, c *client.Client) error {
-	entries, err := list[json.RawMessage](ctx, c, "/api/balance/history")
+	entries, err := listAllPages[json.RawMessage](ctx, c, "/api/balance/history")
 	if err != nil {
 		return err
 	}
@@ -69,7 +69,7 @@ func (r *run) exportLedger(ctx context.Context, c *client.Client) error {
 // listFiles returns an account's uploads. An upload with several names appears once for each name.
 func listFiles(ctx context.Context, c *client.Client) (all []entry, err error) {
 	for _, route := range []string{"/api/content", "/api/files"} {
-		uploads, err := list[struct {
+		uploads, err := listAllPages[struct {
 			CID               storage.CID
 			Filename          string
 			Uploaded, Expires time.Time
@@ -93,7 +93,7 @@ func listItems(ctx context.Context, c *client.Client, kind transfer.Kind) ([]ent
 	if kind == kindFile {
 		return listFiles(ctx, c)
 	}
-	return list[entry](ctx, c, "/api/items/"+string(kind))
+	return listAllPages[entry](ctx, c, "/api/items/"+string(kind))
 }
 
 func (r *run) exportFiles(ctx context.Context, c *client.Client) error {
@@ -103,9 +103,9 @@ func (r *run) exportFiles(ctx context.Context, c *client.Client) error {
 	}
 	return forEachParallel(ctx, r, c, all, func(ctx context.Context, c *client.Client, e entry) error {
 		if e.CID.Size() == 0 && strings.HasSuffix(e.Name, "/") {
-			return r.takeFolder(e)
+			return r.exportFolder(e)
 		}
-		return r.takeByCID(ctx, c, e, "/api/content/"+e.ID)
+		return r.downloadByCID(ctx, c, e, "/api/content/"+e.ID)
 	})
 }
 
@@ -118,11 +118,11 @@ func (r *run) exportItems(ctx context.Context, c *client.Client) error {
 		err = forEachParallel(ctx, r, c, all, func(ctx context.Context, c *client.Client, e entry) error {
 			switch {
 			case e.Withheld != "":
-				return r.record(e, false, leaveOutf("%s", e.Withheld))
+				return r.recordOutcome(e, false, skipItemError("%s", e.Withheld))
 			case !kind.HasContent():
-				return r.describe(e)
+				return r.saveMetadataOnly(e)
 			}
-			return r.takeByCID(ctx, c, e, fmt.Sprintf("/api/items/%s/%s?version=%d", kind, url.PathEscape(e.ID), e.Version))
+			return r.downloadByCID(ctx, c, e, fmt.Sprintf("/api/items/%s/%s?version=%d", kind, url.PathEscape(e.ID), e.Version))
 		})
 		if err != nil {
 			return err
@@ -131,15 +131,15 @@ func (r *run) exportItems(ctx context.Context, c *client.Client) error {
 	return nil
 }
 
-// takeFolder creates a local folder for e, an empty file or S3 object whose name ends in a slash. Clients
+// exportFolder creates a local folder for e, an empty file or S3 object whose name ends in a slash. Clients
 // upload such items to represent empty folders.
-func (r *run) takeFolder(e entry) error {
-	return r.take(e, func(entry) bool { return false }, func() error { return r.dir.saveFolder(e) })
+func (r *run) exportFolder(e entry) error {
+	return r.saveItem(e, func(entry) bool { return false }, func() error { return r.dir.saveFolder(e) })
 }
 
-// takeByCID downloads e's content and verifies it against e.CID. It skips content that the directory already has.
-func (r *run) takeByCID(ctx context.Context, c *client.Client, e entry, path string) error {
-	return r.take(e, func(was entry) bool { return was.CID == e.CID }, func() error {
+// downloadByCID downloads e's content and verifies it against e.CID. It skips content that the directory already has.
+func (r *run) downloadByCID(ctx context.Context, c *client.Client, e entry, path string) error {
+	return r.saveItem(e, func(was entry) bool { return was.CID == e.CID }, func() error {
 		return r.download(ctx, c, client.Request{Path: path}, e, func(cid storage.CID) bool { return cid == e.CID })
 	})
 }
@@ -147,11 +147,11 @@ func (r *run) takeByCID(ctx context.Context, c *client.Client, e entry, path str
 // download sends a request, and saves the response body as e's content. It fails if the callback `right`
 // rejects the body's CID.
 func (r *run) download(ctx context.Context, c *client.Client, request client.Request, e entry, right func(storage.CID) bool) error {
-	return send(ctx, c, request, func(_ *http.Response, body io.Reader) error { return r.dir.save(e, body, right) })
+	return send(ctx, c, request, func(_ *http.Response, body io.Reader) error { return r.dir.saveContent(e, body, right) })
 }
 
-// wish returns the preferred path for an entry's content in the directory.
-func (e entry) wish() string {
+// preferredPath returns the preferred path for an entry's content in the directory.
+func (e entry) preferredPath() string {
 	switch {
 	case e.Kind == kindFile:
 		return "files/" + cmp.Or(e.Name, e.ID)

@@ -32,15 +32,15 @@ func (r *run) exportBuckets(ctx context.Context, c *client.Client) error {
 	if err != nil || len(buckets) == 0 {
 		return err
 	}
-	return r.withS3(ctx, c, []string{"read"}, func(s3 *client.Client) error {
+	return r.withS3Client(ctx, c, []string{"read"}, func(s3 *client.Client) error {
 		for _, b := range buckets {
-			if b.Settings, err = readSettings(ctx, s3, b.ID); err != nil {
+			if b.Settings, err = readBucketSettings(ctx, s3, b.ID); err != nil {
 				return fmt.Errorf("bucket %s: %w", b.ID, err)
 			}
 			if strings.Contains(b.Settings["tagging"], unfinishedKey) {
 				delete(b.Settings, "tagging")
 			}
-			if err := r.describe(b); err != nil {
+			if err := r.saveMetadataOnly(b); err != nil {
 				return err
 			}
 			versions, err := listVersions(ctx, s3, b.ID)
@@ -57,20 +57,20 @@ func (r *run) exportBuckets(ctx context.Context, c *client.Client) error {
 
 func (r *run) exportObject(ctx context.Context, s3 *client.Client, v listedVersion) error {
 	if v.Deleted {
-		return r.describe(v.entry)
+		return r.saveMetadataOnly(v.entry)
 	}
 	e, err := describeObject(ctx, s3, v)
 	if err != nil {
-		return r.recordMiss(e, err)
+		return r.recordUnreadable(e, err)
 	}
 	if e.Size == 0 && strings.HasSuffix(e.ID, "/") {
-		return r.takeFolder(e)
+		return r.exportFolder(e)
 	}
-	return r.take(e, func(was entry) bool { return was.ETag == e.ETag && was.Size == e.Size }, func() error {
+	return r.saveItem(e, func(was entry) bool { return was.ETag == e.ETag && was.Size == e.Size }, func() error {
 		request := client.Request{Path: objectPath(e, url.Values{"versionId": {v.versionID}}), Header: map[string]string{"If-Match": e.ETag}}
 		return send(ctx, s3, request, func(_ *http.Response, body io.Reader) error {
 			sum := md5.New() //nolint:gosec // the checksum of S3
-			return r.dir.save(e, io.TeeReader(body, sum), func(cid storage.CID) bool {
+			return r.dir.saveContent(e, io.TeeReader(body, sum), func(cid storage.CID) bool {
 				inParts := strings.Contains(e.ETag, "-") // the ETag then depends on the sizes of the parts
 				return cid.Size() == e.Size && (inParts || e.ETag == etagOf(sum.Sum(nil)))
 			})
@@ -111,6 +111,6 @@ func describeObject(ctx context.Context, s3 *client.Client, v listedVersion) (en
 		e.Headers["X-Amz-Tagging"] = tags.Encode()
 	}
 	acl, _, err := call(ctx, s3, subresource("acl"))
-	e.Privacy = transfer.PrivacyOf(!isPublic(acl))
+	e.Privacy = transfer.PrivacyOf(!isPublicACL(acl))
 	return e, err
 }

@@ -21,14 +21,14 @@ var expiry = time.Now().Add(100 * 24 * time.Hour)
 func exportOf(t *testing.T, dir string, files map[string]string) {
 	t.Helper()
 	r := newRun(Options{Dir: dir})
-	_, err := r.fill(header{}, true, func() (err error) {
+	_, err := r.fillExportDir(header{}, true, func() (err error) {
 		for name, content := range files {
 			cid := storage.SumCID([]byte(content))
 			e := entry{Item: transfer.Item{Kind: kindFile, ID: cid.String(), Name: name, CID: cid, Expires: expiry}}
 			if strings.HasSuffix(name, "/") {
-				err = r.takeFolder(e)
+				err = r.exportFolder(e)
 			} else {
-				err = r.dir.save(e, strings.NewReader(content), nil)
+				err = r.dir.saveContent(e, strings.NewReader(content), nil)
 			}
 			if err != nil {
 				return err
@@ -48,7 +48,7 @@ func TestLaterExportKeepsFiles(t *testing.T) {
 	exportOf(t, dir, map[string]string{"again": "old", "file": "old", "folder/a": "old", "empty/": ""})
 	exportOf(t, dir, nil)
 	exportOf(t, dir, map[string]string{"again": "new", "file/a": "new", "folder": "new", "empty": "new"})
-	d, err := open(dir)
+	d, err := openExportDir(dir)
 	if err != nil {
 		t.Fatal(err)
 	}

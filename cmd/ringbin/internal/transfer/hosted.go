@@ -44,11 +44,11 @@ func Fetch(ctx context.Context, o Options, service string, ids []string) (Report
 	case service == PasteWizard && len(ids) > 0:
 		read = func() error { return r.fetchNotes(ctx, ids) }
 	case service == PasteWizard:
-		return r.outcome(), exitcode.Usagef("ids: required, because PasteWizard's API has no list. Give a file with one link or hash on each line")
+		return r.finalReport(), exitcode.Usagef("ids: required, because PasteWizard's API has no list. Give a file with one link or hash on each line")
 	default:
-		return r.outcome(), exitcode.Usagef("%q is not one of the services jsonbin, paste69 and pastewizard", service)
+		return r.finalReport(), exitcode.Usagef("%q is not one of the services jsonbin, paste69 and pastewizard", service)
 	}
-	return r.fill(header{Service: service, URL: withoutUser(o.Client.URL())}, service != PasteWizard, read)
+	return r.fillExportDir(header{Service: service, URL: stripURLCredentials(o.Client.URL())}, service != PasteWizard, read)
 }
 
 // pasteView matches the end of a Paste69 link to the raw content, which follows the id.
@@ -74,9 +74,9 @@ func ParseIDs(text []byte) ([]string, error) {
 	return slices.Sorted(maps.Keys(found)), nil
 }
 
-// thisPass reports whether an index entry was saved by the current fetch, counting its interrupted earlier runs.
-// Such an item is not downloaded again even though it may have changed, so that a resumed fetch can finish.
-func (r *run) thisPass(was entry) bool { return was.Pass == r.dir.header.Pass }
+// isFromCurrentFetch reports whether an index entry was saved by the current fetch, counting its interrupted earlier
+// runs. Such an item is not downloaded again even though it may have changed, so that a resumed fetch can finish.
+func (r *run) isFromCurrentFetch(was entry) bool { return was.Pass == r.dir.header.Pass }
 
 // number is an integer or a boolean in any of the JSON forms that PasteWizard's PHP server sends: 1, "1" or true.
 type number int64
@@ -106,9 +106,9 @@ func (t *wizardTime) UnmarshalText(text []byte) (err error) {
 }
 
 func (r *run) fetchNotes(ctx context.Context, hashes []string) error {
-	return forEachParallel(ctx, r, r.connect(r.Client, nil), hashes, func(ctx context.Context, c *client.Client, hash string) error {
+	return forEachParallel(ctx, r, r.rateLimitedClient(r.Client, nil), hashes, func(ctx context.Context, c *client.Client, hash string) error {
 		e := entry{Item: transfer.Item{Kind: transfer.Note, ID: hash}}
-		return r.take(e, func(was entry) bool { return was.Burn || r.thisPass(was) }, func() error { return r.fetchNote(ctx, c, e) })
+		return r.saveItem(e, func(was entry) bool { return was.Burn || r.isFromCurrentFetch(was) }, func() error { return r.fetchNote(ctx, c, e) })
 	})
 }
 
@@ -121,7 +121,7 @@ func (r *run) fetchNote(ctx context.Context, c *client.Client, e entry) error {
 	if status := statusOf(refused); refused != nil && (status == 0 || status == http.StatusTooManyRequests || status >= http.StatusInternalServerError) {
 		return refused
 	}
-	response, err := get[struct {
+	response, err := getJSON[struct {
 		Paste struct {
 			Title, Content, Language, Privacy string
 			ShortURL                          string     `json:"short_url"`
@@ -136,7 +136,7 @@ func (r *run) fetchNote(ctx context.Context, c *client.Client, e entry) error {
 	}
 	p := response.Paste
 	if p.Content == "" {
-		return leaveOutf("the response has no content")
+		return skipItemError("the response has no content")
 	}
 	e.Name, e.Language, e.Privacy, e.Burn = p.Title, p.Language, p.Privacy, p.Burn != 0
 	e.Created, e.Expires, e.Uses = p.Created.at, p.Expires.at, int64(p.Views)
@@ -148,17 +148,17 @@ func (r *run) fetchNote(ctx context.Context, c *client.Client, e entry) error {
 	if e.Burn {
 		r.addRemark("note %s has burned on the old host: the directory has its only copy", e.ID)
 	}
-	return r.dir.save(e, strings.NewReader(p.Content), nil)
+	return r.dir.saveContent(e, strings.NewReader(p.Content), nil)
 }
 
 func (r *run) fetchJSONBin(ctx context.Context, xl []string) error {
 	keyless := r.Client.Clone()
 	keyless.Key = ""
-	c := r.connect(keyless, func(req *http.Request) *http.Request {
+	c := r.rateLimitedClient(keyless, func(req *http.Request) *http.Request {
 		req.Header.Set("X-Master-Key", r.Client.Key)
 		return req
 	})
-	collections, err := get[[]struct {
+	collections, err := getJSON[[]struct {
 		Record, SchemaDocID string
 		CollectionMeta      struct{ Name string }
 		CreatedAt           time.Time
@@ -174,7 +174,7 @@ func (r *run) fetchJSONBin(ctx context.Context, xl []string) error {
 	for _, l := range collections {
 		item := transfer.Item{Kind: transfer.Collection, ID: l.Record, Name: l.CollectionMeta.Name, Created: l.CreatedAt, Schema: l.SchemaDocID}
 		inside, err := listBins(ctx, c, l.Record)
-		if err := cmp.Or(err, r.describe(entry{Item: item})); err != nil {
+		if err := cmp.Or(err, r.saveMetadataOnly(entry{Item: item})); err != nil {
 			return err
 		}
 		bins, schemas[l.SchemaDocID] = append(bins, inside...), true
@@ -198,7 +198,7 @@ func (r *run) fetchJSONBin(ctx context.Context, xl []string) error {
 func listBins(ctx context.Context, c *client.Client, collection string) (all []entry, err error) {
 	seen := map[string]bool{}
 	for last := ""; len(all) <= entriesMax; last = "/" + url.PathEscape(all[len(all)-1].ID) {
-		page, err := get[[]struct {
+		page, err := getJSON[[]struct {
 			Record      string
 			Private     bool
 			SnippetMeta struct{ Name string }
@@ -225,8 +225,8 @@ func listBins(ctx context.Context, c *client.Client, collection string) (all []e
 // fetchRecord saves a schema doc or an extra-large (XL) bin. One response has both its metadata and its content.
 func (r *run) fetchRecord(ctx context.Context, c *client.Client, route string, item transfer.Item) error {
 	e := entry{Item: item}
-	return r.take(e, r.thisPass, func() error {
-		response, err := get[struct {
+	return r.saveItem(e, r.isFromCurrentFetch, func() error {
+		response, err := getJSON[struct {
 			Record   json.RawMessage
 			Metadata struct {
 				Name      string
@@ -241,19 +241,19 @@ func (r *run) fetchRecord(ctx context.Context, c *client.Client, route string, i
 		if e.XL {
 			e.Privacy = transfer.PrivacyOf(response.Metadata.Private)
 		}
-		return r.dir.save(e, bytes.NewReader(response.Record), nil)
+		return r.dir.saveContent(e, bytes.NewReader(response.Record), nil)
 	})
 }
 
 // fetchBin downloads all versions of a bin, newest first. So if an interrupted run of this fetch has
 // already saved version 0, the bin is complete and needs no request.
 func (r *run) fetchBin(ctx context.Context, c *client.Client, base entry) error {
-	route, versions := "/v3/b/"+url.PathEscape(base.ID), r.savedVersions(base)
-	if was, found := r.dir.earlier(base); !found || !r.thisPass(was) {
+	route, versions := "/v3/b/"+url.PathEscape(base.ID), r.highestSavedVersion(base)
+	if was, found := r.dir.previousEntry(base); !found || !r.isFromCurrentFetch(was) {
 		type count struct{ VersionCount int64 }
-		response, err := get[struct{ Metadata count }](ctx, c, route+"/versions/count")
+		response, err := getJSON[struct{ Metadata count }](ctx, c, route+"/versions/count")
 		if err != nil {
-			return r.missBin(base, versions, err)
+			return r.reportBinUnreadable(base, versions, err)
 		}
 		versions = min(response.Metadata.VersionCount, entriesMax)
 	}
@@ -262,30 +262,30 @@ func (r *run) fetchBin(ctx context.Context, c *client.Client, base entry) error 
 		if e.Version = n; n > 0 {
 			request.Path += "/" + strconv.FormatInt(n, 10)
 		}
-		if err := r.take(e, r.thisPass, func() error { return r.download(ctx, c, request, e, nil) }); err != nil {
+		if err := r.saveItem(e, r.isFromCurrentFetch, func() error { return r.download(ctx, c, request, e, nil) }); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// missBin reports each version of a bin as unreadable. Copies from earlier runs stay in the index.
-func (r *run) missBin(e entry, versions int64, reason error) error {
+// reportBinUnreadable reports each version of a bin as unreadable. Copies from earlier runs stay in the index.
+func (r *run) reportBinUnreadable(e entry, versions int64, reason error) error {
 	for ; e.Version <= versions; e.Version++ {
-		if err := r.recordMiss(e, reason); err != nil {
+		if err := r.recordUnreadable(e, reason); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// savedVersions returns the highest version number of a bin that the directory holds. It ignores stale
+// highestSavedVersion returns the highest version number of a bin that the directory holds. It ignores stale
 // versions: those whose fetch number (Pass) is lower than that of the saved version 0.
-func (r *run) savedVersions(e entry) int64 {
-	base, _ := r.dir.earlier(e)
+func (r *run) highestSavedVersion(e entry) int64 {
+	base, _ := r.dir.previousEntry(e)
 	for {
 		e.Version++
-		if was, found := r.dir.earlier(e); !found || was.Pass < base.Pass {
+		if was, found := r.dir.previousEntry(e); !found || was.Pass < base.Pass {
 			return e.Version - 1
 		}
 	}

@@ -60,22 +60,22 @@ type importer struct {
 func Import(ctx context.Context, o ImportOptions) (Report, error) {
 	im := &importer{run: newRun(o.Options), token: o.OperatorToken, began: time.Now(), held: map[storage.CID]entry{}, listed: map[string]int{}}
 	err := im.importAll(ctx, o)
-	return im.outcome(), err
+	return im.finalReport(), err
 }
 
 func (im *importer) importAll(ctx context.Context, o ImportOptions) (err error) {
-	if im.dir, err = open(im.Dir); err != nil {
+	if im.dir, err = openExportDir(im.Dir); err != nil {
 		return err
 	}
 	defer im.dir.close()
 	if im.dir.header.Finished.IsZero() {
 		return exitcode.Usagef("%s is unfinished: repeat the export or fetch that fills it", im.Dir)
 	}
-	c := im.connect(im.Client, nil)
+	c := im.rateLimitedClient(im.Client, nil)
 	if im.limits, err = ReadLimits(ctx, c); err != nil {
 		return err
 	}
-	entries := im.dir.sorted()
+	entries := im.dir.sortedEntries()
 	if missing := im.dir.header.Items - len(entries); missing > 0 {
 		im.addRemark("%s lacks %d of the %d exported items: unless you removed their lines, it is damaged, so export again", indexFile, missing, im.dir.header.Items)
 	}
@@ -85,14 +85,14 @@ func (im *importer) importAll(ctx context.Context, o ImportOptions) (err error) 
 		}
 	}
 	work := func(s3 *client.Client) error {
-		tasks, err := im.plan(ctx, c, s3, entries)
+		tasks, err := im.planTasks(ctx, c, s3, entries)
 		if err != nil {
 			return err
 		}
 		if o.DryRun {
-			return cmp.Or(im.rehearse(ctx, s3, tasks), im.check(ctx, c, tasks, true))
+			return cmp.Or(im.dryRun(ctx, s3, tasks), im.checkQuotaAndBalance(ctx, c, tasks, true))
 		}
-		if err := im.check(ctx, c, tasks, false); err != nil {
+		if err := im.checkQuotaAndBalance(ctx, c, tasks, false); err != nil {
 			return err
 		}
 		if err := im.importItems(ctx, c, tasks); err != nil {
@@ -103,24 +103,24 @@ func (im *importer) importAll(ctx context.Context, o ImportOptions) (err error) 
 	if !slices.ContainsFunc(entries, func(e entry) bool { return e.Kind == kindBucket }) {
 		return work(nil)
 	}
-	return im.withS3(ctx, c, []string{"read", "write"}, work)
+	return im.withS3Client(ctx, c, []string{"read", "write"}, work)
 }
 
-// leaveOut reports entries as not imported, with the reason.
-func (im *importer) leaveOut(entries []entry, reason string) {
+// reportSkipped reports entries as not imported, with the reason.
+func (im *importer) reportSkipped(entries []entry, reason string) {
 	for _, e := range entries {
-		_ = im.record(e, false, leaveOutf("%s", reason)) // record returns nil for an error from leaveOutf
+		_ = im.recordOutcome(e, false, skipItemError("%s", reason)) // record returns nil for an error from skipItemError
 	}
 }
 
-// plan returns one task for each item to import. A task lists the item's exported versions, and the versions that
+// planTasks returns one task for each item to import. A task lists the item's exported versions, and the versions that
 // the destination already has. It reports entries that can't be imported as skipped.
-func (im *importer) plan(ctx context.Context, c, s3 *client.Client, entries []entry) (tasks []task, err error) {
+func (im *importer) planTasks(ctx context.Context, c, s3 *client.Client, entries []entry) (tasks []task, err error) {
 	itemOf := func(e entry) identity {
 		e.Version, e.OldVersion = 0, ""
 		return e.identity()
 	}
-	present, err := listAccount(ctx, c, s3, entries)
+	present, err := listExistingItems(ctx, c, s3, entries)
 	if err != nil {
 		return nil, err
 	}
@@ -136,12 +136,12 @@ func (im *importer) plan(ctx context.Context, c, s3 *client.Client, entries []en
 		last := len(tasks) - 1
 		switch {
 		case !e.Expires.IsZero() && !e.Expires.After(im.began):
-			im.leaveOut([]entry{e}, "it has expired")
+			im.reportSkipped([]entry{e}, "it has expired")
 		case im.token == "" && slices.Contains(transfer.Kinds, e.Kind):
-			im.leaveOut([]entry{e}, "only the operator can keep its id: repeat the import with the operator's token, too")
+			im.reportSkipped([]entry{e}, "only the operator can keep its id: repeat the import with the operator's token, too")
 		case last >= 0 && itemOf(tasks[last].entries[0]) == itemOf(e):
 			tasks[last].entries = append(tasks[last].entries, e)
-		case e.Kind == kindFile && e.Name == "" && im.lasts(e): // even if the account's copy has a name
+		case e.Kind == kindFile && e.Name == "" && im.isRetainedLongEnough(e): // even if the account's copy has a name
 			tasks = append(tasks, task{[]entry{e}, []entry{im.held[e.CID]}})
 		default:
 			tasks = append(tasks, task{[]entry{e}, had[itemOf(e)]})
@@ -150,15 +150,15 @@ func (im *importer) plan(ctx context.Context, c, s3 *client.Client, entries []en
 	return slices.DeleteFunc(tasks, func(t task) bool {
 		headless := t.entries[len(t.entries)-1].OldVersion != ""
 		if headless { // an old version must not become the current one
-			im.leaveOut(t.entries, "the directory lacks its newest version")
+			im.reportSkipped(t.entries, "the directory lacks its newest version")
 		}
 		return headless
 	}), nil
 }
 
-// listAccount lists the account's existing items, but only for the kinds and buckets that occur
+// listExistingItems lists the account's existing items, but only for the kinds and buckets that occur
 // in `entries`. The entries must be sorted.
-func listAccount(ctx context.Context, c, s3 *client.Client, entries []entry) (all []entry, err error) {
+func listExistingItems(ctx context.Context, c, s3 *client.Client, entries []entry) (all []entry, err error) {
 	own := map[string]bool{} // names of buckets
 	for i, e := range entries {
 		if i > 0 && entries[i-1].Kind == e.Kind && entries[i-1].Bucket == e.Bucket {
@@ -188,42 +188,42 @@ func listAccount(ctx context.Context, c, s3 *client.Client, entries []entry) (al
 	return all, nil
 }
 
-func ofKind(tasks []task, kind transfer.Kind) []task {
+func tasksOfKind(tasks []task, kind transfer.Kind) []task {
 	return slices.DeleteFunc(slices.Clone(tasks), func(t task) bool { return t.entries[0].Kind != kind })
 }
 
-// lasts reports whether the destination account already has e's content, and will keep it until e.Expires.
-// A shortfall of less than a day is accepted, because an upload extends retention only by whole days.
-func (im *importer) lasts(e entry) bool {
+// isRetainedLongEnough reports whether the destination account already has e's content, and will keep it until
+// e.Expires. A shortfall of less than a day is accepted, because an upload extends retention only by whole days.
+func (im *importer) isRetainedLongEnough(e entry) bool {
 	held, found := im.held[e.CID]
 	return found && e.Expires.Sub(held.Expires) < 24*time.Hour
 }
 
-// months returns how many months of retention to request, so that the file is kept at least until e.Expires.
-func (im *importer) months(e entry) int {
+// retentionMonths returns how many months of retention to request, so that the file is kept at least until e.Expires.
+func (im *importer) retentionMonths(e entry) int {
 	const month = monthDays * 24 * time.Hour
-	if im.lasts(e) { // the upload only adds a name; more months would be charged again
+	if im.isRetainedLongEnough(e) { // the upload only adds a name; more months would be charged again
 		return 1
 	}
 	return int(min(max(1, (e.Expires.Sub(im.began)-1)/month+1), monthsMax))
 }
 
-// cost returns what the upload of a file costs, in cents. Other items are free.
-func (im *importer) cost(e entry) int64 {
+// uploadCostCents returns what the upload of a file costs, in cents. Other items are free.
+func (im *importer) uploadCostCents(e entry) int64 {
 	if e.Kind != kindFile {
 		return 0
 	}
-	return meta.PriceCents(e.CID.Size(), im.months(e)*monthDays, im.limits.Price)
+	return meta.PriceCents(e.CID.Size(), im.retentionMonths(e)*monthDays, im.limits.Price)
 }
 
-// check returns an error if the quota or the balance would stop the import.
-func (im *importer) check(ctx context.Context, c *client.Client, tasks []task, dryRun bool) error {
+// checkQuotaAndBalance returns an error if the quota or the balance would stop the import.
+func (im *importer) checkQuotaAndBalance(ctx context.Context, c *client.Client, tasks []task, dryRun bool) error {
 	var free, paid Load
 	var cents int64
 	uploaded := map[storage.CID]bool{} // a file with several names is stored and paid for once
 	for _, t := range tasks {
 		for _, e := range t.entries[min(len(t.had), len(t.entries)):] {
-			load, cost := &free, im.cost(e)
+			load, cost := &free, im.uploadCostCents(e)
 			if cost > 0 {
 				load = &paid
 			}
@@ -233,7 +233,7 @@ func (im *importer) check(ctx context.Context, c *client.Client, tasks []task, d
 			}
 			uploaded[e.CID] = true // files come first, so other kinds change nothing here
 			if held, found := im.held[e.CID]; found && e.Kind == kindFile {
-				days := meta.AddedDays(im.began.UnixMilli(), held.Expires.UnixMilli(), im.months(e)*monthDays)
+				days := meta.AddedDays(im.began.UnixMilli(), held.Expires.UnixMilli(), im.retentionMonths(e)*monthDays)
 				cents += meta.PriceCents(e.CID.Size(), days, im.limits.Price)
 				continue
 			}
@@ -247,18 +247,18 @@ func (im *importer) check(ctx context.Context, c *client.Client, tasks []task, d
 	}
 	if dryRun {
 		im.addRemark("the import would add %s with %s, and cost %s",
-			english.Plural(int(free.Items+paid.Items), "item", ""), humanize.IBytes(uint64(free.Bytes+paid.Bytes)), dollars(cents))
+			english.Plural(int(free.Items+paid.Items), "item", ""), humanize.IBytes(uint64(free.Bytes+paid.Bytes)), formatDollars(cents))
 	}
 	if err := im.limits.Check(free, paid); err != nil {
 		return err
 	}
-	has, err := balance(ctx, c)
+	has, err := fetchBalance(ctx, c)
 	if err != nil || has >= cents {
 		return err
 	}
-	return exitcode.With(exitcode.Refused, fmt.Errorf(
+	return exitcode.Attach(exitcode.Refused, fmt.Errorf(
 		`the files cost %s, and the balance is %s. An import moves no money: the operator credits it with "ringbin account deposit %s --amount-cents %d --reference TEXT"`,
-		dollars(cents), dollars(has), im.limits.Account, cents-has))
+		formatDollars(cents), formatDollars(has), im.limits.Account, cents-has))
 }
 
 // quotaItems returns how much e counts against an account's limit on the number of items. Most entries count
@@ -281,7 +281,7 @@ func (e entry) quotaItems() int64 {
 	return int64(max(1, (length+itemBytes-1)/itemBytes))
 }
 
-func dollars(cents int64) string { return fmt.Sprintf("$%d.%02d", cents/100, cents%100) }
+func formatDollars(cents int64) string { return fmt.Sprintf("$%d.%02d", cents/100, cents%100) }
 
 // putVersions calls put for each version of t's item, oldest first. It passes the destination's existing version with
 // the same number as `had`, or nil. If a version is skipped, so are all later ones: they would get wrong numbers.
@@ -294,11 +294,11 @@ func (im *importer) putVersions(t task, put func(e entry, had *entry) (copied bo
 		placed := e
 		placed.Version = int64(i)
 		copied, refused := put(placed, had)
-		if err := im.record(e, copied, refused); err != nil {
+		if err := im.recordOutcome(e, copied, refused); err != nil {
 			return err
 		}
 		if refused != nil {
-			im.leaveOut(t.entries[i+1:], "an earlier version was left out")
+			im.reportSkipped(t.entries[i+1:], "an earlier version was left out")
 			break
 		}
 		if copied && e.Kind == transfer.Bin && placed.Version != e.Version {
@@ -315,7 +315,7 @@ func (im *importer) importItems(ctx context.Context, c *client.Client, tasks []t
 	// Import pastes, bins and the like before files. They need the operator's token and cost nothing,
 	// so a wrong token ends the import before any money is spent.
 	for _, kind := range transfer.Kinds {
-		err := forEachParallel(ctx, im.run, operator, ofKind(tasks, kind), func(ctx context.Context, c *client.Client, t task) error {
+		err := forEachParallel(ctx, im.run, operator, tasksOfKind(tasks, kind), func(ctx context.Context, c *client.Client, t task) error {
 			return im.putVersions(t, func(e entry, had *entry) (bool, error) {
 				if had != nil && e.isStoredAs(*had) {
 					return false, compareExpiry(e, *had)
@@ -327,7 +327,7 @@ func (im *importer) importItems(ctx context.Context, c *client.Client, tasks []t
 			return err
 		}
 	}
-	return forEachParallel(ctx, im.run, c, ofKind(tasks, kindFile), func(ctx context.Context, c *client.Client, t task) error {
+	return forEachParallel(ctx, im.run, c, tasksOfKind(tasks, kindFile), func(ctx context.Context, c *client.Client, t task) error {
 		return im.putVersions(t, func(e entry, had *entry) (bool, error) {
 			if had != nil {
 				return false, compareFile(e, *had)
@@ -340,10 +340,10 @@ func (im *importer) importItems(ctx context.Context, c *client.Client, tasks []t
 // compareFile returns nil if `had`, a file of the account, can stand in for the exported file e.
 func compareFile(e, had entry) error {
 	if had.CID != e.CID {
-		return leaveOutf("the account has other content under this name, which stays")
+		return skipItemError("the account has other content under this name, which stays")
 	}
 	if err := compareExpiry(e, had); err != nil {
-		return leaveOutf(`%w. To extend it, upload it with "ringbin put --days"`, err)
+		return skipItemError(`%w. To extend it, upload it with "ringbin put --days"`, err)
 	}
 	return nil
 }
@@ -355,36 +355,36 @@ func compareExpiry(e, had entry) error {
 	case had.Expires.IsZero():
 		return nil
 	case e.Expires.IsZero():
-		return leaveOutf("the account's copy expires on %s, and the exported one never", had.Expires.Format(time.DateOnly))
+		return skipItemError("the account's copy expires on %s, and the exported one never", had.Expires.Format(time.DateOnly))
 	case e.Expires.Sub(had.Expires) >= 24*time.Hour:
-		return leaveOutf("the account's copy expires on %s, and the exported one on %s", had.Expires.Format(time.DateOnly), e.Expires.Format(time.DateOnly))
+		return skipItemError("the account's copy expires on %s, and the exported one on %s", had.Expires.Format(time.DateOnly), e.Expires.Format(time.DateOnly))
 	}
 	return nil
 }
 
 func (im *importer) putItem(ctx context.Context, operator *client.Client, e entry) (created bool, err error) {
-	if err := im.dir.verify(e); err != nil {
+	if err := im.dir.verifyFile(e); err != nil {
 		return false, err
 	}
 	line, err := json.Marshal(e.Item) //nolint:gosec // Password is a hash, which the new cluster needs
 	if err != nil {
-		return false, leaveOutf("%w", err)
+		return false, skipItemError("%w", err)
 	}
 	response, err := callJSON[struct{ Created bool }](ctx, operator, client.Request{
 		Method: http.MethodPost, Path: "/api/admin/accounts/" + url.PathEscape(im.limits.Account) + "/items",
-		Header: map[string]string{"Content-Type": "application/octet-stream"}, Body: im.dir.body(append(line, '\n'), e, 0, e.CID.Size()),
+		Header: map[string]string{"Content-Type": "application/octet-stream"}, Body: im.dir.requestBody(append(line, '\n'), e, 0, e.CID.Size()),
 	})
 	if statusOf(err) == http.StatusNotFound { // every item would fail this way, so end the import
-		return false, exitcode.With(exitcode.NotFound, fmt.Errorf("%s has no operator's API: switch the setting admin_api on for the import", operator.URL()))
+		return false, exitcode.Attach(exitcode.NotFound, fmt.Errorf("%s has no operator's API: switch the setting admin_api on for the import", operator.URL()))
 	}
 	return response.Created, err
 }
 
 func (im *importer) putFile(ctx context.Context, c *client.Client, e entry) error {
-	if err := im.dir.verify(e); err != nil {
+	if err := im.dir.verifyFile(e); err != nil {
 		return err
 	}
-	query := url.Values{"retention_months": {strconv.Itoa(im.months(e))}, "max_cost_cents": {strconv.FormatInt(im.cost(e), 10)}}
+	query := url.Values{"retention_months": {strconv.Itoa(im.retentionMonths(e))}, "max_cost_cents": {strconv.FormatInt(im.uploadCostCents(e), 10)}}
 	if e.Name != "" {
 		query.Set("filename", e.Name)
 	}
@@ -398,13 +398,13 @@ func (im *importer) putFile(ctx context.Context, c *client.Client, e entry) erro
 		Cents    int64 `json:"cost_cents"`
 		Filename string
 	}](ctx, c, client.Request{
-		Method: http.MethodPost, Path: "/api/content?" + query.Encode(), Write: true, Header: header, Body: im.dir.body(nil, e, 0, e.CID.Size()),
+		Method: http.MethodPost, Path: "/api/content?" + query.Encode(), Write: true, Header: header, Body: im.dir.requestBody(nil, e, 0, e.CID.Size()),
 	})
 	im.mu.Lock()
 	defer im.mu.Unlock()
 	im.report.CostCents += response.Cents
 	if err == nil && response.Filename != e.Name {
-		return leaveOutf("it is stored without its name, because a node still runs an older version: repeat the import after the upgrade")
+		return skipItemError("it is stored without its name, because a node still runs an older version: repeat the import after the upgrade")
 	}
 	return err
 }

@@ -38,17 +38,17 @@ type partSums struct {
 
 func newPartSums(objectSize int64) *partSums {
 	p := &partSums{size: max(partBytes, objectSize/partsMax+1)}
-	p.begin()
+	p.beginPart()
 	return p
 }
 
-func (p *partSums) begin() { p.left, p.sums = p.size, append(p.sums, md5.New()) } //nolint:gosec // the checksum of S3
+func (p *partSums) beginPart() { p.left, p.sums = p.size, append(p.sums, md5.New()) } //nolint:gosec // the checksum of S3
 
 // Write implements io.Writer.
 func (p *partSums) Write(all []byte) (int, error) {
 	for rest := all; len(rest) > 0; {
 		if p.left == 0 {
-			p.begin()
+			p.beginPart()
 		}
 		n := min(int64(len(rest)), p.left)
 		_, _ = p.sums[len(p.sums)-1].Write(rest[:n]) // never fails
@@ -77,9 +77,9 @@ func (im *importer) importBucket(ctx context.Context, s3 *client.Client, bucket 
 	d, err := im.prepareBucket(ctx, s3, b, len(bucket.had) > 0)
 	if err != nil {
 		for _, t := range objects {
-			im.leaveOut(t.entries, "its bucket was left out")
+			im.reportSkipped(t.entries, "its bucket was left out")
 		}
-		return im.record(b, false, err)
+		return im.recordOutcome(b, false, err)
 	}
 	var imported atomic.Int64 // versions in the bucket that equal the export's
 	err = forEachParallel(ctx, im.run, s3, objects, func(ctx context.Context, s3 *client.Client, t task) error {
@@ -101,7 +101,7 @@ func (im *importer) importBucket(ctx context.Context, s3 *client.Client, bucket 
 		return err
 	}
 	d.configurable = d.configurable && int(imported.Load()) == im.listed[b.ID]
-	return im.record(b, len(bucket.had) == 0, d.applySettings(ctx, s3))
+	return im.recordOutcome(b, len(bucket.had) == 0, d.applySettings(ctx, s3))
 }
 
 // withoutOldVersions adapts a task to a bucket without versioning, where a later version would destroy an earlier one.
@@ -113,7 +113,7 @@ func (im *importer) withoutOldVersions(t task) task {
 	if t.entries[old].Deleted {
 		old++
 	}
-	im.leaveOut(t.entries[:old], "the bucket exists without versioning, so it keeps only current versions")
+	im.reportSkipped(t.entries[:old], "the bucket exists without versioning, so it keeps only current versions")
 	return task{t.entries[old:], t.had[max(0, len(t.had)-1):]}
 }
 
@@ -121,7 +121,7 @@ func putSetting(ctx context.Context, s3 *client.Client, bucket, name, text strin
 	put := client.Request{Method: http.MethodPut, Path: "/" + url.PathEscape(bucket) + "?" + name, Header: map[string]string{"X-Amz-Acl": text}}
 	if name != "acl" {
 		sum := md5.Sum([]byte(text)) //nolint:gosec // the checksum of S3
-		put.Header, put.Body = map[string]string{"Content-Md5": base64.StdEncoding.EncodeToString(sum[:])}, bodyOf([]byte(text))
+		put.Header, put.Body = map[string]string{"Content-Md5": base64.StdEncoding.EncodeToString(sum[:])}, bodyOpener([]byte(text))
 	}
 	_, _, err := call(ctx, s3, put)
 	return err
@@ -138,7 +138,7 @@ func (im *importer) compareObject(e, had entry) error {
 		return nil
 	}
 	sums := newPartSums(e.Size)
-	if err := im.dir.verify(e, sums); err != nil || had.ETag == sums.etag() {
+	if err := im.dir.verifyFile(e, sums); err != nil || had.ETag == sums.etag() {
 		return err
 	}
 	return errOtherObject
@@ -147,7 +147,7 @@ func (im *importer) compareObject(e, had entry) error {
 // putObject uploads one version of an object.
 func (im *importer) putObject(ctx context.Context, s3 *client.Client, e entry, d destination) error {
 	wasPublic, isPublic := d.want["acl"] == publicRead, d.has["acl"] == publicRead
-	if blocksPublic(d.want) { // the object's ACL had no effect at the source
+	if blocksPublicAccess(d.want) { // the object's ACL had no effect at the source
 		e.Privacy = transfer.Private
 	}
 	// This header makes the write idempotent: a retry gets the same response as the first attempt.
@@ -160,7 +160,7 @@ func (im *importer) putObject(ctx context.Context, s3 *client.Client, e entry, d
 		once["If-None-Match"] = "*" // somebody may have created the object since the bucket was listed
 	}
 	sums := newPartSums(e.Size)
-	if err := im.dir.verify(e, sums); err != nil {
+	if err := im.dir.verifyFile(e, sums); err != nil {
 		return err
 	}
 	header := map[string]string{}
@@ -189,7 +189,7 @@ func (im *importer) upload(ctx context.Context, s3 *client.Client, e entry, sums
 		offset := int64(n) * sums.size
 		header["Content-Md5"] = base64.StdEncoding.EncodeToString(sums.sums[n].Sum(nil))
 		_, _, err := call(ctx, s3, client.Request{
-			Method: http.MethodPut, Path: objectPath(e, query), Header: header, Body: im.dir.body(nil, e, offset, min(sums.size, e.Size-offset)),
+			Method: http.MethodPut, Path: objectPath(e, query), Header: header, Body: im.dir.requestBody(nil, e, offset, min(sums.size, e.Size-offset)),
 		})
 		return err
 	}
@@ -219,9 +219,9 @@ func (im *importer) upload(ctx context.Context, s3 *client.Client, e entry, sums
 	if err == nil {
 		text, _ := xml.Marshal(complete) // numbers and strings never fail
 		var response struct{ ETag, Message string }
-		response, err = callXML[struct{ ETag, Message string }](ctx, s3, client.Request{Method: http.MethodPost, Path: path, Header: once, Body: bodyOf(text)})
+		response, err = callXML[struct{ ETag, Message string }](ctx, s3, client.Request{Method: http.MethodPost, Path: path, Header: once, Body: bodyOpener(text)})
 		if err == nil && response.ETag != sums.etag() { // S3 can report an error with status 200
-			err = leaveOutf("%s", cmp.Or(response.Message, "the upload has ended with another ETag"))
+			err = skipItemError("%s", cmp.Or(response.Message, "the upload has ended with another ETag"))
 		}
 	}
 	if err != nil {
@@ -235,17 +235,17 @@ func (im *importer) upload(ctx context.Context, s3 *client.Client, e entry, sums
 // importBuckets imports the buckets and objects among tasks.
 func (im *importer) importBuckets(ctx context.Context, s3 *client.Client, tasks []task) error {
 	objects := map[string][]task{}
-	for _, t := range ofKind(tasks, kindObject) {
+	for _, t := range tasksOfKind(tasks, kindObject) {
 		objects[t.entries[0].Bucket] = append(objects[t.entries[0].Bucket], t)
 	}
-	for _, b := range ofKind(tasks, kindBucket) {
+	for _, b := range tasksOfKind(tasks, kindBucket) {
 		if err := im.importBucket(ctx, s3, b, objects[b.entries[0].ID]); err != nil {
 			return err
 		}
 		delete(objects, b.entries[0].ID)
 	}
 	for _, t := range slices.Concat(slices.Collect(maps.Values(objects))...) {
-		im.leaveOut(t.entries, indexFile+" has no line for its bucket")
+		im.reportSkipped(t.entries, indexFile+" has no line for its bucket")
 	}
 	return nil
 }

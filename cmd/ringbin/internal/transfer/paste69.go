@@ -33,7 +33,7 @@ var versions69 = []routes69{
 	{"/pastes", "/urls", "/raw/", ""},
 }
 
-func (v routes69) content(id string) client.Request {
+func (v routes69) contentRequest(id string) client.Request {
 	return client.Request{Path: v.beforeID + url.PathEscape(id) + v.afterID}
 }
 
@@ -78,17 +78,17 @@ func (p page69) items() (items []listed69, total int, err error) {
 // another item is skipped. listPaste69 detects that from the total count, and reads the list again.
 func listPaste69(ctx context.Context, c *client.Client, route string) ([]listed69, error) {
 	for range listingsMax {
-		if all, complete, err := listOnce(ctx, c, route); err != nil || complete {
+		if all, complete, err := tryListAllPages(ctx, c, route); err != nil || complete {
 			return all, err
 		}
 	}
 	return nil, fmt.Errorf("the list %s changed each of %d times that it was read: stop the programs that write to it", route, listingsMax)
 }
 
-func listOnce(ctx context.Context, c *client.Client, route string) (all []listed69, complete bool, err error) {
+func tryListAllPages(ctx context.Context, c *client.Client, route string) (all []listed69, complete bool, err error) {
 	seen, totals := map[string]bool{}, map[int]bool{}
 	for n, more := 1, true; more; n++ {
-		page, err := get[page69](ctx, c, fmt.Sprintf("%s?page=%d&limit=%d", route, n, pageItems))
+		page, err := getJSON[page69](ctx, c, fmt.Sprintf("%s?page=%d&limit=%d", route, n, pageItems))
 		items, total, malformed := page.items()
 		if err := cmp.Or(err, malformed); err != nil {
 			return nil, false, err
@@ -108,8 +108,8 @@ func listOnce(ctx context.Context, c *client.Client, route string) (all []listed
 	return all, len(totals) == 1 && (totals[len(all)] || totals[unknownTotal]), nil
 }
 
-// lacksList reports whether err means that the server has no such list, or one that always fails.
-func lacksList(err error) bool {
+// isListUnsupported reports whether err means that the server has no such list, or one that always fails.
+func isListUnsupported(err error) bool {
 	_, malformed := errors.AsType[itemError](err)
 	return malformed || errors.Is(err, errNoList) || statusOf(err) == http.StatusNotFound || statusOf(err) == http.StatusInternalServerError
 }
@@ -120,7 +120,7 @@ func findPastes(ctx context.Context, c *client.Client) (routes69, []listed69, er
 	var first error
 	for _, v := range versions69 {
 		pastes, err := listPaste69(ctx, c, v.pastes)
-		if !lacksList(err) {
+		if !isListUnsupported(err) {
 			return v, pastes, err
 		}
 		first = cmp.Or(first, err)
@@ -131,23 +131,23 @@ func findPastes(ctx context.Context, c *client.Client) (routes69, []listed69, er
 // fetchPaste69 saves the account's pastes and short links, and the pastes in ids. One list may fail, because the
 // newest published server has no working list.
 func (r *run) fetchPaste69(ctx context.Context, ids []string) error {
-	c := r.connect(r.Client, nil)
+	c := r.rateLimitedClient(r.Client, nil)
 	routes, pastes, pastesErr := findPastes(ctx, c)
-	if pastesErr != nil && !lacksList(pastesErr) {
+	if pastesErr != nil && !isListUnsupported(pastesErr) {
 		return pastesErr
 	}
 	links, linksErr := listPaste69(ctx, c, routes.links)
 	switch {
-	case linksErr != nil && !lacksList(linksErr):
+	case linksErr != nil && !isListUnsupported(linksErr):
 		return linksErr
 	case linksErr != nil && pastesErr != nil && len(ids) == 0:
 		return fmt.Errorf("%s lists neither pastes nor short links (%s): check --from, or name the pastes with --ids", c.URL(), pastesErr.Error())
 	}
-	r.reportList(transfer.Paste, pastesErr, len(ids) > 0)
-	r.reportList(transfer.Link, linksErr, len(ids) > 0)
+	r.reportListError(transfer.Paste, pastesErr, len(ids) > 0)
+	r.reportListError(transfer.Link, linksErr, len(ids) > 0)
 	for _, l := range links {
 		item := transfer.Item{Kind: transfer.Link, ID: l.ID, Name: l.Title, Created: l.Created, Expires: l.Expires, Uses: l.Clicks, Target: l.URL}
-		if err := r.describe(entry{Item: item}); err != nil {
+		if err := r.saveMetadataOnly(entry{Item: item}); err != nil {
 			return err
 		}
 	}
@@ -157,8 +157,8 @@ func (r *run) fetchPaste69(ctx context.Context, ids []string) error {
 			Extension: strings.TrimPrefix(path.Ext(p.URL), "."),
 		}}
 		// A paste's content never changes, so a saved copy of the right size is up to date.
-		return r.take(e, func(was entry) bool { return was.Size == p.Size }, func() error {
-			return r.download(ctx, c, routes.content(p.ID), e, func(cid storage.CID) bool { return cid.Size() == p.Size })
+		return r.saveItem(e, func(was entry) bool { return was.Size == p.Size }, func() error {
+			return r.download(ctx, c, routes.contentRequest(p.ID), e, func(cid storage.CID) bool { return cid.Size() == p.Size })
 		})
 	})
 	if err != nil {
@@ -167,9 +167,9 @@ func (r *run) fetchPaste69(ctx context.Context, ids []string) error {
 	return r.fetchUnlisted(ctx, c, routes, ids, pastes)
 }
 
-// reportList reports a list that failed with err, if err is not nil. If the user has named the items to fetch,
+// reportListError reports a list that failed with err, if err is not nil. If the user has named the items to fetch,
 // the failure is only a remark.
-func (r *run) reportList(kind transfer.Kind, err error, named bool) {
+func (r *run) reportListError(kind transfer.Kind, err error, named bool) {
 	if err == nil {
 		return
 	}
@@ -179,7 +179,7 @@ func (r *run) reportList(kind transfer.Kind, err error, named bool) {
 		return
 	}
 	e := entry{Item: transfer.Item{Kind: kind, ID: "*"}}
-	_ = r.record(e, false, leaveOutf("the server does not list them (%v); --ids can name pastes", err)) // nil for leaveOutf
+	_ = r.recordOutcome(e, false, skipItemError("the server does not list them (%v); --ids can name pastes", err)) // nil for skipItemError
 }
 
 // fetchUnlisted saves the pastes in ids that are not among the listed ones. An id may have an extension.
@@ -198,16 +198,16 @@ func (r *run) fetchUnlisted(ctx context.Context, c *client.Client, routes routes
 		r.addRemark("the server does not reveal the name and expiry of pastes that only --ids names, so they will never expire")
 	}
 	return forEachParallel(ctx, r, c, all, func(ctx context.Context, c *client.Client, e entry) error {
-		return r.take(e, func(entry) bool { return true }, func() error {
+		return r.saveItem(e, func(entry) bool { return true }, func() error {
 			// Only a paste that anonymous clients can read is saved as public.
 			anonymous := c.Clone()
 			anonymous.Key, e.Privacy = "", transfer.Public
-			err := r.download(ctx, anonymous, routes.content(e.ID), e, nil)
+			err := r.download(ctx, anonymous, routes.contentRequest(e.ID), e, nil)
 			if !slices.Contains([]int{http.StatusUnauthorized, http.StatusForbidden, http.StatusNotFound}, statusOf(err)) {
 				return err
 			}
 			e.Privacy = transfer.Private
-			return r.download(ctx, c, routes.content(e.ID), e, nil)
+			return r.download(ctx, c, routes.contentRequest(e.ID), e, nil)
 		})
 	})
 }

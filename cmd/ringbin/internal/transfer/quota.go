@@ -48,7 +48,7 @@ type Load struct {
 
 // ReadLimits returns the quotas of the client's account.
 func ReadLimits(ctx context.Context, c *client.Client) (Limits, error) {
-	limits, err := get[Limits](ctx, c, "/api/quota")
+	limits, err := getJSON[Limits](ctx, c, "/api/quota")
 	if statusOf(err) == http.StatusNotFound {
 		err = fmt.Errorf("%w: %s is an admin port, or a node of an older version. Give a public port with --url", err, c.URL())
 	}
@@ -80,6 +80,6 @@ func (l Limits) Check(free, paid Load) error {
 		return nil
 	}
 	enough := max(used.Bytes+free.Bytes+paid.Bytes, (used.Items+free.Items+paid.Items)*itemBytes)
-	return exitcode.With(exitcode.Refused, fmt.Errorf(`%s. The operator gives more with "ringbin account quota %s --set %dGiB"`,
+	return exitcode.Attach(exitcode.Refused, fmt.Errorf(`%s. The operator gives more with "ringbin account quota %s --set %dGiB"`,
 		strings.Join(full, "; "), l.Account, enough>>30+1))
 }

@@ -66,7 +66,7 @@ type itemError struct {
 // Unwrap returns the reason.
 func (e itemError) Unwrap() error { return e.error }
 
-func leaveOutf(format string, args ...any) error {
+func skipItemError(format string, args ...any) error {
 	return itemError{error: fmt.Errorf(format, args...)}
 }
 
@@ -81,9 +81,9 @@ func statusOf(err error) int {
 	return 0
 }
 
-// concernsOne reports whether an error affects only one item. Other errors, such as a wrong key,
+// isItemError reports whether an error affects only one item. Other errors, such as a wrong key,
 // a full disk or a host that is down, end the run.
-func concernsOne(err error) bool {
+func isItemError(err error) bool {
 	if _, ok := errors.AsType[itemError](err); ok {
 		return true
 	}
@@ -117,8 +117,9 @@ func newRun(o Options) *run {
 	return r
 }
 
-// connect returns a client that obeys this run's rate limit. `sign` adds credentials to a request, and may be nil.
-func (r *run) connect(c *client.Client, sign func(*http.Request) *http.Request) *client.Client {
+// rateLimitedClient returns a client that obeys this run's rate limit. `sign` adds credentials to a request, and may be
+// nil.
+func (r *run) rateLimitedClient(c *client.Client, sign func(*http.Request) *http.Request) *client.Client {
 	c = c.Through(func(next http.RoundTripper) http.RoundTripper { return wire{next, r.pace, sign} })
 	c.Timeout += workersMax * r.pace.gap // waiting for the rate limit must not cause a timeout
 	return c
@@ -164,10 +165,10 @@ func (e entry) label() string {
 	return e.ID
 }
 
-// record counts an entry in the report as copied, unchanged, or skipped because of err. If err affects more than
-// this entry, record returns it instead, which ends the run.
-func (r *run) record(e entry, copied bool, err error) error {
-	if err != nil && !concernsOne(err) {
+// recordOutcome counts an entry in the report as copied, unchanged, or skipped because of err. If err affects more than
+// this entry, recordOutcome returns it instead, which ends the run.
+func (r *run) recordOutcome(e entry, copied bool, err error) error {
+	if err != nil && !isItemError(err) {
 		return fmt.Errorf("%s %s: %w", e.Kind, e.label(), err)
 	}
 	r.mu.Lock()
@@ -197,8 +198,8 @@ func (r *run) addRemark(format string, args ...any) {
 	r.report.Remarks = append(r.report.Remarks, fmt.Sprintf(format, args...))
 }
 
-// outcome returns the report. All workers must have ended.
-func (r *run) outcome() Report {
+// finalReport returns the report. All workers must have ended.
+func (r *run) finalReport() Report {
 	report := r.report
 	for _, kind := range kinds {
 		if count := r.counts[kind]; count != nil {
@@ -209,16 +210,16 @@ func (r *run) outcome() Report {
 	return report
 }
 
-// take saves an item in the export directory, and counts it in the report. It calls download to do so, unless
+// saveItem saves an item in the export directory, and counts it in the report. It calls download to do so, unless
 // the directory has an intact copy from an earlier run and the callback `current` finds that copy up to date.
-func (r *run) take(e entry, current func(was entry) bool, download func() error) error {
-	was, found := r.dir.earlier(e)
-	if found && current(was) && r.dir.verify(was) == nil {
+func (r *run) saveItem(e entry, current func(was entry) bool, download func() error) error {
+	was, found := r.dir.previousEntry(e)
+	if found && current(was) && r.dir.verifyFile(was) == nil {
 		if e.Created.IsZero() { // the item's metadata comes only with a download, so keep the saved metadata
 			e = was
 		}
 		e.Path, e.CID, e.Size = was.Path, was.CID, was.Size
-		return r.record(e, false, r.dir.add(e))
+		return r.recordOutcome(e, false, r.dir.addEntry(e))
 	}
 	err := download()
 	for range attemptsMax - 1 {
@@ -227,37 +228,37 @@ func (r *run) take(e entry, current func(was entry) bool, download func() error)
 		}
 	}
 	if err != nil {
-		return r.recordMiss(e, err)
+		return r.recordUnreadable(e, err)
 	}
-	now, _ := r.dir.earlier(e)
-	return r.record(e, !found || !now.Same(was.Item), nil)
+	now, _ := r.dir.previousEntry(e)
+	return r.recordOutcome(e, !found || !now.Same(was.Item), nil)
 }
 
-// describe adds an index entry for an item that has only metadata, and counts it in the report.
-func (r *run) describe(e entry) error {
-	return r.take(e, func(entry) bool { return false }, func() error { return r.dir.add(e) })
+// saveMetadataOnly adds an index entry for an item that has only metadata, and counts it in the report.
+func (r *run) saveMetadataOnly(e entry) error {
+	return r.saveItem(e, func(entry) bool { return false }, func() error { return r.dir.addEntry(e) })
 }
 
-// recordMiss records that an item could not be read. The index keeps its entry from an earlier run.
-func (r *run) recordMiss(e entry, reason error) error {
-	if was, found := r.dir.earlier(e); found && concernsOne(reason) {
-		if err := r.dir.add(was); err != nil {
+// recordUnreadable records that an item could not be read. The index keeps its entry from an earlier run.
+func (r *run) recordUnreadable(e entry, reason error) error {
+	if was, found := r.dir.previousEntry(e); found && isItemError(reason) {
+		if err := r.dir.addEntry(was); err != nil {
 			return err
 		}
 	}
-	return r.record(e, false, reason)
+	return r.recordOutcome(e, false, reason)
 }
 
-// fill opens the export directory, and calls `read` to download the account into it. If `prune` is set, it then
-// drops the index entries that `read` did not visit. So `prune` must be false if `read` covers only some items.
-func (r *run) fill(h header, prune bool, read func() error) (_ Report, err error) {
-	if r.dir, err = create(r.Dir, h); err != nil {
-		return r.outcome(), err
+// fillExportDir opens the export directory, and calls `read` to download the account into it. If `prune` is set, it
+// then drops the index entries that `read` did not visit. So `prune` must be false if `read` covers only some items.
+func (r *run) fillExportDir(h header, prune bool, read func() error) (_ Report, err error) {
+	if r.dir, err = createExportDir(r.Dir, h); err != nil {
+		return r.finalReport(), err
 	}
 	defer r.dir.close()
 	if err := read(); err != nil {
-		return r.outcome(), err
+		return r.finalReport(), err
 	}
-	report := r.outcome()
-	return report, r.dir.finish(prune && !r.partial, report.LeftOut)
+	report := r.finalReport()
+	return report, r.dir.finishExport(prune && !r.partial, report.LeftOut)
 }

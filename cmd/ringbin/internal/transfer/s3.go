@@ -31,8 +31,9 @@ var settings = []string{"versioning", "object-lock", "lifecycle", "cors", "notif
 // document, because that names the owner, and the imported bucket has another owner.
 const publicRead = "public-read"
 
-// withS3 calls the function `use` with an S3 client for the account. The client's key exists only during the call.
-func (r *run) withS3(ctx context.Context, c *client.Client, scopes []string, use func(s3 *client.Client) error) error {
+// withS3Client calls the function `use` with an S3 client for the account. The client's key exists only during the
+// call.
+func (r *run) withS3Client(ctx context.Context, c *client.Client, scopes []string, use func(s3 *client.Client) error) error {
 	var key struct{ ID, Key string }
 	wish := map[string]any{"name": "Export or import", "scopes": scopes, "expiresInDays": s3KeyDays}
 	if err := c.CallOnce(ctx, http.MethodPost, "/api/auth/s3keys", wish, &key); err != nil {
@@ -47,7 +48,7 @@ func (r *run) withS3(ctx context.Context, c *client.Client, scopes []string, use
 	}()
 	keyless := r.Client.Clone()
 	keyless.Key = ""
-	return use(r.connect(keyless, func(req *http.Request) *http.Request {
+	return use(r.rateLimitedClient(keyless, func(req *http.Request) *http.Request {
 		req.Header.Set("X-Amz-Content-Sha256", "UNSIGNED-PAYLOAD") // uploads have Content-MD5
 		return signer.SignV4(*req, key.ID, key.Key, "", "ringbin")
 	}))
@@ -55,7 +56,7 @@ func (r *run) withS3(ctx context.Context, c *client.Client, scopes []string, use
 
 // listBuckets returns the buckets of an account, without their settings.
 func listBuckets(ctx context.Context, c *client.Client) ([]entry, error) {
-	response, err := get[struct {
+	response, err := getJSON[struct {
 		Buckets []struct {
 			Name    string
 			Created time.Time
@@ -76,11 +77,11 @@ func callXML[T any](ctx context.Context, s3 *client.Client, r client.Request) (v
 	return v, err
 }
 
-// isPublic reports whether an ACL lets everybody read.
-func isPublic(acl []byte) bool { return strings.Contains(string(acl), "/groups/global/AllUsers<") }
+// isPublicACL reports whether an ACL lets everybody read.
+func isPublicACL(acl []byte) bool { return strings.Contains(string(acl), "/groups/global/AllUsers<") }
 
-// readSettings returns the settings that a bucket has.
-func readSettings(ctx context.Context, s3 *client.Client, bucket string) (map[string]string, error) {
+// readBucketSettings returns the settings that a bucket has.
+func readBucketSettings(ctx context.Context, s3 *client.Client, bucket string) (map[string]string, error) {
 	all := map[string]string{}
 	for _, name := range settings {
 		text, _, err := call(ctx, s3, client.Request{Path: "/" + url.PathEscape(bucket) + "?" + name})
@@ -91,7 +92,7 @@ func readSettings(ctx context.Context, s3 *client.Client, bucket string) (map[st
 		case statusOf(err) == http.StatusNotFound:
 		case err != nil:
 			return nil, err
-		case name == "acl" && isPublic(text):
+		case name == "acl" && isPublicACL(text):
 			all[name] = publicRead
 		case name == "acl", name != "policy" && xml.Unmarshal(text, &document) == nil && document.Inside == "":
 		default:
@@ -138,7 +139,7 @@ func listVersions(ctx context.Context, s3 *client.Client, bucket string) (all []
 			if !marker && v.XMLName.Local != "Version" {
 				continue
 			}
-			e := entry{Item: transfer.Item{Kind: kindObject, ID: unescape(v.Key), Created: v.LastModified}, Bucket: bucket, Size: v.Size, ETag: v.ETag, Deleted: marker}
+			e := entry{Item: transfer.Item{Kind: kindObject, ID: unescapeKey(v.Key), Created: v.LastModified}, Bucket: bucket, Size: v.Size, ETag: v.ETag, Deleted: marker}
 			if len(all) > 0 && all[len(all)-1].ID == e.ID {
 				e.OldVersion = v.VersionID
 			}
@@ -148,7 +149,7 @@ func listVersions(ctx context.Context, s3 *client.Client, bucket string) (all []
 			return nil, errTooMany
 		}
 		more = page.IsTruncated
-		query.Set("key-marker", unescape(page.NextKeyMarker))
+		query.Set("key-marker", unescapeKey(page.NextKeyMarker))
 		query.Set("version-id-marker", page.NextVersion)
 	}
 	slices.Reverse(all)
@@ -160,8 +161,8 @@ func listVersions(ctx context.Context, s3 *client.Client, bucket string) (all []
 	return all, nil
 }
 
-// unescape decodes an object key from a listing that was requested with encoding-type=url.
-func unescape(key string) string {
+// unescapeKey decodes an object key from a listing that was requested with encoding-type=url.
+func unescapeKey(key string) string {
 	if plain, err := url.QueryUnescape(key); err == nil {
 		return plain
 	}

@@ -191,7 +191,7 @@ func TestFetchGoesOn(t *testing.T) {
 func TestPathsStayInside(t *testing.T) {
 	t.Parallel()
 	outer := t.TempDir()
-	d, err := create(filepath.Join(outer, "export"), header{})
+	d, err := createExportDir(filepath.Join(outer, "export"), header{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -201,7 +201,7 @@ func TestPathsStayInside(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, path := range []string{"../empty", outside, "link"} {
-		if err := d.verify(entry{Path: path}); err == nil {
+		if err := d.verifyFile(entry{Path: path}); err == nil {
 			t.Errorf("%s is read", path)
 		}
 	}

@@ -52,8 +52,8 @@ func (p *pacer) wait(ctx context.Context) error {
 	}
 }
 
-// hold delays all requests for as long as a Retry-After header asks.
-func (p *pacer) hold(retryAfter string) {
+// honorRetryAfter delays all requests for as long as a Retry-After header asks.
+func (p *pacer) honorRetryAfter(retryAfter string) {
 	until, _ := http.ParseTime(retryAfter) // if this fails, the header is a number of seconds or is missing
 	if seconds, err := strconv.ParseInt(retryAfter, 10, 32); err == nil {
 		until = time.Now().Add(time.Duration(seconds) * time.Second)
@@ -86,14 +86,14 @@ func (w wire) RoundTrip(r *http.Request) (*http.Response, error) {
 		return resp, err
 	}
 	if resp.StatusCode == http.StatusTooManyRequests {
-		w.pace.hold(resp.Header.Get("Retry-After"))
+		w.pace.honorRetryAfter(resp.Header.Get("Retry-After"))
 	}
-	translate(resp)
+	translateErrorResponse(resp)
 	return resp, nil
 }
 
-// translate rewrites redirects, S3 errors and JSONBin errors into HashBin's error format.
-func translate(resp *http.Response) {
+// translateErrorResponse rewrites redirects, S3 errors and JSONBin errors into HashBin's error format.
+func translateErrorResponse(resp *http.Response) {
 	text, _ := io.ReadAll(io.LimitReader(resp.Body, errorMax)) // the status is enough
 	_ = resp.Body.Close()
 	var other struct{ Code, Message string }
@@ -119,8 +119,8 @@ func translate(resp *http.Response) {
 	resp.Body = io.NopCloser(bytes.NewReader(text))
 }
 
-// bodyOf returns a function that opens `content` as a request body. It returns nil if `content` is empty.
-func bodyOf(content []byte) func() (io.ReadCloser, int64, error) {
+// bodyOpener returns a function that opens `content` as a request body. It returns nil if `content` is empty.
+func bodyOpener(content []byte) func() (io.ReadCloser, int64, error) {
 	if len(content) == 0 {
 		return nil
 	}
@@ -166,7 +166,7 @@ func call(ctx context.Context, c *client.Client, r client.Request) (text []byte,
 	err = send(ctx, c, r, func(resp *http.Response, body io.Reader) error {
 		h = resp.Header
 		if text, err = io.ReadAll(io.LimitReader(body, responseMax+1)); len(text) > responseMax {
-			return leaveOutf("the response has more than %d bytes", responseMax)
+			return skipItemError("the response has more than %d bytes", responseMax)
 		}
 		return err
 	})
@@ -180,20 +180,20 @@ func callJSON[T any](ctx context.Context, c *client.Client, r client.Request) (v
 		return v, err
 	}
 	if err := json.Unmarshal(text, &v); err != nil {
-		return v, leaveOutf("the response of %s%s does not match this API: %w", c.URL(), r.Path, err)
+		return v, skipItemError("the response of %s%s does not match this API: %w", c.URL(), r.Path, err)
 	}
 	return v, nil
 }
 
-func get[T any](ctx context.Context, c *client.Client, path string) (T, error) {
+func getJSON[T any](ctx context.Context, c *client.Client, path string) (T, error) {
 	return callJSON[T](ctx, c, client.Request{Path: path})
 }
 
-// list returns all pages of a list of HashBin's API.
-func list[T any](ctx context.Context, c *client.Client, path string) ([]T, error) {
+// listAllPages returns all pages of a list of HashBin's API.
+func listAllPages[T any](ctx context.Context, c *client.Client, path string) ([]T, error) {
 	all := []T{}
 	for query := "?limit=100"; ; {
-		page, err := get[struct {
+		page, err := getJSON[struct {
 			Items, Entries []T
 			Next           string `json:"next_cursor"`
 		}](ctx, c, path+query)

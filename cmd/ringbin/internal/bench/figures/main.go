@@ -48,7 +48,7 @@ func run(args []string) error {
 	if !found || !closed {
 		return fmt.Errorf("%s has no lines %q and %q", args[0], strings.TrimSpace(begin), strings.TrimSpace(end))
 	}
-	return os.WriteFile(args[0], []byte(before+begin+figures(reports)+end+after), 0o644)
+	return os.WriteFile(args[0], []byte(before+begin+renderMarkdown(reports)+end+after), 0o644)
 }
 
 // readReports returns all reports in a stream, at least one. They must have the same workloads in the same order, and
@@ -82,8 +82,9 @@ var requestNames = map[string]string{
 	"s3 put": "S3 upload", "s3 get": "S3 download", "put": "HashBin upload", "get": "HashBin download",
 }
 
-// figures returns the hardware and the results of the reports as Markdown. Each number is the median of all reports.
-func figures(reports []bench.Report) string {
+// renderMarkdown returns the hardware and the results of the reports as Markdown. Each number is the median of all
+// reports.
+func renderMarkdown(reports []bench.Report) string {
 	var b strings.Builder
 	runs := "one run"
 	if len(reports) > 1 {
@@ -93,9 +94,9 @@ func figures(reports []bench.Report) string {
 		runs, reports[0].Machine.CPUs,
 		median(reports, func(r bench.Report) float64 { return r.Machine.FsyncsPerSecond }),
 		median(reports, func(r bench.Report) float64 { return r.Machine.SHA512MiBPerSec }))
-	writeRequests(&b, reports)
+	writeRequestTable(&b, reports)
 	b.WriteString("\n### Resource use\n\n")
-	writeResources(&b, reports)
+	writeResourceTable(&b, reports)
 	return b.String()
 }
 
@@ -104,15 +105,15 @@ func rowMedian(reports []bench.Report, i int, of func(bench.Row) float64) float6
 	return median(reports, func(r bench.Report) float64 { return of(r.Rows[i]) })
 }
 
-// writeRequests writes the table of throughput, latency and CPU time.
-func writeRequests(b *strings.Builder, reports []bench.Report) {
+// writeRequestTable writes the table of throughput, latency and CPU time.
+func writeRequestTable(b *strings.Builder, reports []bench.Report) {
 	b.WriteString("| Request | Size | Concurrency | Requests/s | MiB/s | p50 (ms) | p99 (ms) | CPU per request (ms) |\n|---|---|---|---|---|---|---|---|\n")
 	for i, row := range reports[0].Rows {
 		name, ok := requestNames[row.Kind]
 		if !ok {
 			continue
 		}
-		fmt.Fprintf(b, "| %s | %s | %d |", name, size(float64(row.SizeBytes)), row.Concurrency)
+		fmt.Fprintf(b, "| %s | %s | %d |", name, formatSize(float64(row.SizeBytes)), row.Concurrency)
 		for _, of := range []func(bench.Row) float64{
 			func(x bench.Row) float64 { return x.OpsPerSec },
 			func(x bench.Row) float64 { return x.MiBPerSec },
@@ -120,35 +121,35 @@ func writeRequests(b *strings.Builder, reports []bench.Report) {
 			func(x bench.Row) float64 { return x.P99Millis },
 			func(x bench.Row) float64 { return x.ServerCPUMicros / 1000 },
 		} {
-			fmt.Fprintf(b, " %s |", number(rowMedian(reports, i, of)))
+			fmt.Fprintf(b, " %s |", formatNumber(rowMedian(reports, i, of)))
 		}
 		b.WriteString("\n")
 	}
 }
 
-// writeResources writes the table of memory use, idle CPU time and write amplification.
-func writeResources(b *strings.Builder, reports []bench.Report) {
+// writeResourceTable writes the table of memory use, idle CPU time and write amplification.
+func writeResourceTable(b *strings.Builder, reports []bench.Report) {
 	b.WriteString("| Measurement | Result |\n|---|---|\n")
-	fmt.Fprintf(b, "| Memory of an idle node | %s |\n", size(median(reports, func(r bench.Report) float64 { return r.IdleBytes })))
+	fmt.Fprintf(b, "| Memory of an idle node | %s |\n", formatSize(median(reports, func(r bench.Report) float64 { return r.IdleBytes })))
 	fmt.Fprintf(b, "| Memory of a node during 16 concurrent uploads of 64 MiB | %s |\n",
-		size(median(reports, func(r bench.Report) float64 { return r.BusyBytes })))
+		formatSize(median(reports, func(r bench.Report) float64 { return r.BusyBytes })))
 	fmt.Fprintf(b, "| CPU use of an idle node | %s%% of a core |\n",
-		number(median(reports, func(r bench.Report) float64 { return 100 * r.IdleCPUs / float64(r.Nodes) })))
+		formatNumber(median(reports, func(r bench.Report) float64 { return 100 * r.IdleCPUs / float64(r.Nodes) })))
 	for i, row := range reports[0].Rows {
 		if row.Kind == "put" {
 			fmt.Fprintf(b, "| Bytes written to disk per stored byte, for %s uploads | %s |\n",
-				size(float64(row.SizeBytes)), number(rowMedian(reports, i, func(x bench.Row) float64 { return x.WrittenPerByte })))
+				formatSize(float64(row.SizeBytes)), formatNumber(rowMedian(reports, i, func(x bench.Row) float64 { return x.WrittenPerByte })))
 		}
 	}
 }
 
-// size formats a number of bytes, such as "64 KiB".
-func size(bytes float64) string {
+// formatSize formats a number of bytes, such as "64 KiB".
+func formatSize(bytes float64) string {
 	return strings.Replace(humanize.IBytes(uint64(bytes)), ".0 ", " ", 1)
 }
 
-// number formats a measurement with at least two significant digits, down to 0.1.
-func number(v float64) string {
+// formatNumber formats a measurement with at least two significant digits, down to 0.1.
+func formatNumber(v float64) string {
 	switch {
 	case v < 1:
 		return fmt.Sprintf("%.2f", v)

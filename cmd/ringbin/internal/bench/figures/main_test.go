@@ -15,7 +15,7 @@ func TestMediansOfRuns(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	got := figures(reports)
+	got := renderMarkdown(reports)
 	for _, want := range []string{"medians of 3 runs", "| HashBin upload | 1 KiB | 64 | 200 | 0.00 | 3.0 | 0.00 | 0.70 |"} {
 		if !strings.Contains(got, want) {
 			t.Errorf("%q is missing in:\n%s", want, got)
