@@ -49,7 +49,7 @@ type front struct {
 
 func newFront(s *node.Service, next http.Handler, render web.ErrorFunc) *front {
 	return &front{
-		next: next, render: render, logger: httpserver.ClientLog(s.Logger()), numbers: newRequestMetrics(s.Metrics()), slots: make(chan struct{}, requestsMax),
+		next: next, render: render, logger: httpserver.SanitizingLogger(s.Logger()), numbers: newRequestMetrics(s.Metrics()), slots: make(chan struct{}, requestsMax),
 		linger: web.NewLinger(s.Closing()), onPanic: s.Recovered,
 	}
 }
@@ -71,7 +71,7 @@ func (f *front) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	h["X-Request-Id"] = []string{id}
 	h["X-Content-Type-Options"] = noSniff
 	ctx, rec := web.WithRecord(r.Context())
-	rec.Crowded = httpserver.Crowded(ctx)
+	rec.Crowded = httpserver.AreConnectionsScarce(ctx)
 	r = r.WithContext(ctx) // a copy, which web.EnforceMinRate requires
 	sent := web.EnforceMinRate(w, r)
 	f.numbers.inFlight.Inc()

@@ -35,7 +35,7 @@ func (c *tenants) admitRequest(r *http.Request) (with *http.Request, leave func(
 	account, isOperator := c.findKnownKey(r)
 	rec.Known = account != "" || isOperator
 	if account != "" {
-		who := fairshare.Account(account)
+		who := fairshare.AccountTenant(account)
 		own, err := c.acquireSlot(who, settings.ConcurrentKey, "key")
 		if err != nil {
 			return r, nil, err
@@ -44,7 +44,7 @@ func (c *tenants) admitRequest(r *http.Request) (with *http.Request, leave func(
 		return with, leave, nil
 	}
 	addr := web.ClientAddr(r, c.s.Config().TrustedProxies)
-	who, limit := fairshare.Client(addr), settings.ConcurrentIP
+	who, limit := fairshare.ClientTenant(addr), settings.ConcurrentIP
 	if addr.IsLoopback() || isOperator {
 		limit = 0 // no limit: the operator, a local program, or a proxy that sends no client addresses
 	}
@@ -102,7 +102,7 @@ func (c *tenants) ChargeToAccount(r *http.Request, account string) (*http.Reques
 	if !ok {
 		return r, storage.E("api.ChargeToAccount", storage.KindInternal, errors.New("the request was not counted"))
 	}
-	who := fairshare.Account(account)
+	who := fairshare.AccountTenant(account)
 	leave, err := c.acquireSlot(who, c.s.Settings().ConcurrentKey, "key")
 	if err != nil {
 		return r, err
@@ -114,7 +114,7 @@ func (c *tenants) ChargeToAccount(r *http.Request, account string) (*http.Reques
 }
 
 func (c *tenants) acquireSlot(who fairshare.Tenant, limit int64, scope string) (leave func(), err error) {
-	leave, ok := c.open.Enter(who, limit, networkMax)
+	leave, ok := c.open.TryAcquire(who, limit, networkMax)
 	if !ok {
 		return nil, &storage.Error{
 			Op: "api.acquireSlot", Kind: storage.KindRateLimited, Code: "rate_limited", RetryAfter: time.Second,

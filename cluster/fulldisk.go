@@ -12,9 +12,10 @@ import (
 // Reserve is disk space that the Raft log may use when the disk is full. Both methods call write, and
 // repeat it after freeing space for as long as it finds the disk full and the reserve lasts.
 type Reserve interface {
-	Retry(write func() error) error
-	// RetryAppend gives up earlier than Retry. Raft survives a failed append, but panics if it can't store its term.
-	RetryAppend(write func() error) error
+	RetryWhileFull(write func() error) error
+	// RetryAppendWhileFull gives up earlier than RetryWhileFull. Raft survives a failed append, but panics if it can't
+	// store its term.
+	RetryAppendWhileFull(write func() error) error
 }
 
 // RetryWhenDiskFull makes a bbolt log retry writes that find the disk full. Call it before [OpenRaft]. It has no
@@ -36,22 +37,22 @@ func (b reserveBolt) StoreLog(l *raft.Log) error { return b.StoreLogs([]*raft.Lo
 
 // StoreLogs implements raft.LogStore.
 func (b reserveBolt) StoreLogs(logs []*raft.Log) error {
-	return b.reserve.RetryAppend(func() error { return b.boltFault.StoreLogs(logs) })
+	return b.reserve.RetryAppendWhileFull(func() error { return b.boltFault.StoreLogs(logs) })
 }
 
 // DeleteRange implements raft.LogStore.
 func (b reserveBolt) DeleteRange(first, last uint64) error {
-	return b.reserve.RetryAppend(func() error { return b.boltFault.DeleteRange(first, last) })
+	return b.reserve.RetryAppendWhileFull(func() error { return b.boltFault.DeleteRange(first, last) })
 }
 
 // Set implements raft.StableStore.
 func (b reserveBolt) Set(key, value []byte) error {
-	return b.reserve.Retry(func() error { return b.boltFault.Set(key, value) })
+	return b.reserve.RetryWhileFull(func() error { return b.boltFault.Set(key, value) })
 }
 
 // SetUint64 implements raft.StableStore.
 func (b reserveBolt) SetUint64(key []byte, value uint64) error {
-	return b.reserve.Retry(func() error { return b.boltFault.SetUint64(key, value) })
+	return b.reserve.RetryWhileFull(func() error { return b.boltFault.SetUint64(key, value) })
 }
 
 // IsSoleVoter reports whether this node is the only voter in its latest configuration.

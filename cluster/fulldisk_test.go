@@ -12,12 +12,12 @@ import (
 // countingReserve counts the writes that go through it.
 type countingReserve struct{ essential, appends int }
 
-func (r *countingReserve) Retry(write func() error) error {
+func (r *countingReserve) RetryWhileFull(write func() error) error {
 	r.essential++
 	return write()
 }
 
-func (r *countingReserve) RetryAppend(write func() error) error {
+func (r *countingReserve) RetryAppendWhileFull(write func() error) error {
 	r.appends++
 	return write()
 }

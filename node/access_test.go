@@ -76,7 +76,7 @@ func TestBarredDataDirectories(t *testing.T) {
 func TestAccessElsewhereIsNotExplained(t *testing.T) {
 	t.Parallel()
 	err := &iofs.PathError{Op: "open", Path: "/etc/secret", Err: syscall.EACCES}
-	if got := datadir.ExplainAccess("/srv/data", err); !errors.Is(got, err) || storage.CodeOf(got) != "" {
+	if got := datadir.ExplainAccessError("/srv/data", err); !errors.Is(got, err) || storage.CodeOf(got) != "" {
 		t.Errorf("%v", got)
 	}
 }
@@ -152,7 +152,7 @@ func TestDamagedMetadataNamesTheNextStep(t *testing.T) {
 		t.Helper()
 		d, err := datadir.Open(vfs.Default, dir)
 		if err == nil {
-			err = errors.Join(d.Update(func(id *datadir.Identity) { id.Peers = p }), d.Close())
+			err = errors.Join(d.UpdateIdentity(func(id *datadir.Identity) { id.Peers = p }), d.Close())
 		}
 		if err != nil {
 			t.Fatal(err)

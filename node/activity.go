@@ -71,10 +71,10 @@ func (s *Service) Events(_ context.Context, c accounts.Caller, limit int, cursor
 // FinishBackup records that a backup of the whole cluster is complete. It returns KindUnavailable
 // (upgrade_unfinished) while some member runs an older version that can't record backups.
 func (s *Service) FinishBackup(ctx context.Context, c accounts.Caller) error {
-	if err := accounts.RequireBackup("node.FinishBackup", c); err != nil {
+	if err := accounts.RequireBackupAccess("node.FinishBackup", c); err != nil {
 		return err
 	}
-	return s.state.Run(ctx, meta.RecordActivity{Kind: meta.ActivityBackup, Node: s.n.self()})
+	return s.state.RunCommand(ctx, meta.RecordActivity{Kind: meta.ActivityBackup, Node: s.n.selfID()})
 }
 
 // RecordLogin records that the operator has logged in on this node. Logins must also work without a majority;
@@ -82,22 +82,22 @@ func (s *Service) FinishBackup(ctx context.Context, c accounts.Caller) error {
 func (s *Service) RecordLogin(ctx context.Context, who string) {
 	ctx, cancel := context.WithTimeout(ctx, loginRecorded)
 	defer cancel()
-	err := s.state.Run(ctx, meta.RecordActivity{Kind: meta.ActivityLogin, Node: s.n.self(), Who: who})
+	err := s.state.RunCommand(ctx, meta.RecordActivity{Kind: meta.ActivityLogin, Node: s.n.selfID(), Who: who})
 	s.logger.Info("the operator has logged in", "who", cmp.Or(who, "token"), "recorded", err == nil)
 }
 
-// observe records in the metadata who leads, which members are down, and which health problems
+// recordClusterObservations records in the metadata who leads, which members are down, and which health problems
 // persist. It writes only if one of these has changed.
-func (l *leaderLoop) observe(ctx context.Context) error {
+func (l *leaderLoop) recordClusterObservations(ctx context.Context) error {
 	if l.fsm.Level() < meta.Level3 || time.Since(l.observed) < observeEvery {
 		return nil
 	}
-	statuses, reasons := l.monitor.last()
+	statuses, reasons := l.monitor.lastCheck()
 	if len(statuses) == 0 { // there was no check yet
 		return nil
 	}
 	// After a restore, the leader's record has no name until the node has updated it, and the event log needs one.
-	if !slices.ContainsFunc(l.fsm.Nodes(), func(m meta.Node) bool { return m.ID == l.self() && m.Name != "" }) {
+	if !slices.ContainsFunc(l.fsm.Nodes(), func(m meta.Node) bool { return m.ID == l.selfID() && m.Name != "" }) {
 		return nil
 	}
 	was, _, err := l.fsm.Observed()
@@ -107,8 +107,8 @@ func (l *leaderLoop) observe(ctx context.Context) error {
 	knows := func(code string, id storage.NodeID) bool {
 		return slices.ContainsFunc(was.Conditions, func(c meta.Condition) bool { return c.Code == code && c.Node == id })
 	}
-	_, term := l.leads()
-	now := meta.ObserveCluster{Leader: l.self()}
+	_, term := l.leaderTerm()
+	now := meta.ObserveCluster{Leader: l.selfID()}
 	for _, m := range l.fsm.Nodes() {
 		_, responded := statuses[m.ID]
 		// Report a member as down once it has been unreachable for awayAfter. A new leader has not measured that
@@ -128,5 +128,5 @@ func (l *leaderLoop) observe(ctx context.Context) error {
 		return nil
 	}
 	l.observed = time.Now()
-	return l.state.Run(ctx, now)
+	return l.state.RunCommand(ctx, now)
 }

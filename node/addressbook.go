@@ -45,40 +45,40 @@ type addressBook struct {
 func newAddressBook(ctx context.Context, o addressBookOptions) *addressBook {
 	ab := &addressBook{addressBookOptions: o, hints: newAddressHints(), discovery: newDiscovery()}
 	ab.own = newOwnAddresses(ownOptions{
-		Join: o.cfg.Join, Host: o.cfg.AdvertiseHost, Lookup: ab.lookupMember, Last: func() string { return o.dir.Identity().Peers[o.self()] },
+		Join: o.cfg.Join, Host: o.cfg.AdvertiseHost, Lookup: ab.lookupMemberHost, Last: func() string { return o.dir.Identity().Peers[o.selfID()] },
 	})
-	ab.advertisedNow.Store(new(ab.advertise(ctx)))
+	ab.advertisedNow.Store(new(ab.computeAdvertised(ctx)))
 	ab.peers = peer.NewClient(peer.ClientOptions{Dial: ab.dialPeer, DialAddr: ab.dialAddr, Logger: o.logger})
 	saved := o.dir.Identity()
 	for id, addr := range saved.Peers {
-		ab.hints.save(id, addr)
+		ab.hints.recordSaved(id, addr)
 		o.identity.Hosts().Add(addr)
 	}
 	ab.former = cluster.NewFormation(cluster.FormOptions{
-		Self: cluster.Candidate{ID: o.self(), RPC: ab.advertised().RPC}, Expect: o.cfg.BootstrapExpect, Join: o.cfg.Join,
-		Hello: ab.sendHello, Promised: saved.Promise, Promise: ab.savePromise, ClusterID: saved.Cluster, Logger: o.logger, Every: formEvery,
+		Self: cluster.Candidate{ID: o.selfID(), RPC: ab.advertisedAddresses().RPC}, Expect: o.cfg.BootstrapExpect, Join: o.cfg.Join,
+		Hello: ab.sendHello, Promised: saved.Promise, Promise: ab.saveFounders, ClusterID: saved.Cluster, Logger: o.logger, Every: formEvery,
 	})
 	return ab
 }
 
-// advertised returns the addresses that others dial now.
-func (ab *addressBook) advertised() advertisedAddresses {
+// advertisedAddresses returns the addresses that others dial now.
+func (ab *addressBook) advertisedAddresses() advertisedAddresses {
 	if a := ab.advertisedNow.Load(); a != nil {
 		return *a
 	}
 	return advertisedAddresses{}
 }
 
-// advertise determines the addresses that others dial, from what is known now.
-func (ab *addressBook) advertise(ctx context.Context) advertisedAddresses {
-	return ab.own.advertise(ctx, ab.listeners.Addresses())
+// computeAdvertised determines the addresses that others dial, from what is known now.
+func (ab *addressBook) computeAdvertised(ctx context.Context) advertisedAddresses {
+	return ab.own.computeAdvertised(ctx, ab.listeners.Addresses())
 }
 
-// followAddress updates the advertised addresses when they have changed. This
+// refreshAdvertised updates the advertised addresses when they have changed. This
 // happens when the machine has a new address, or when a --join entry was found to
 // lead to this node.
-func (ab *addressBook) followAddress(ctx context.Context) {
-	was, is := ab.advertised(), ab.advertise(ctx)
+func (ab *addressBook) refreshAdvertised(ctx context.Context) {
+	was, is := ab.advertisedAddresses(), ab.computeAdvertised(ctx)
 	if was == is || ctx.Err() != nil {
 		return
 	}
@@ -109,19 +109,19 @@ func (ab *addressBook) lookupHost(ctx context.Context, host string) ([]string, e
 	return net.DefaultResolver.LookupHost(ctx, host)
 }
 
-// lookupMember resolves a member's host name. It adds the results to the known IP addresses of members,
+// lookupMemberHost resolves a member's host name. It adds the results to the known IP addresses of members,
 // whose incoming connections get priority.
-func (ab *addressBook) lookupMember(ctx context.Context, host string) ([]string, error) {
+func (ab *addressBook) lookupMemberHost(ctx context.Context, host string) ([]string, error) {
 	ips, err := ab.lookupHost(ctx, host)
 	ab.identity.Hosts().Add(ips...)
 	return ips, err
 }
 
-// recordCallerLocal records the local IP address at which the calling peer has reached this machine.
-func (ab *addressBook) recordCallerLocal(ctx context.Context) {
+// recordLocalIPOfCall records the local IP address at which the calling peer has reached this machine.
+func (ab *addressBook) recordLocalIPOfCall(ctx context.Context) {
 	addr, ok := ctx.Value(http.LocalAddrContextKey).(net.Addr)
-	if id, known := peer.CallingNode(ctx); ok && known && id != ab.self() {
-		ab.own.recordLocal(addr)
+	if id, known := peer.CallingNode(ctx); ok && known && id != ab.selfID() {
+		ab.own.recordLocalIP(addr)
 	}
 }
 
@@ -130,13 +130,13 @@ func (ab *addressBook) recordCallerLocal(ctx context.Context) {
 // member list, and the one saved by the last run. The member list ranks low because it may be
 // outdated: a node that moved can't update it before it reaches another node.
 func (ab *addressBook) resolve(id storage.NodeID) (string, bool) {
-	return ab.hints.best(id, ab.addressesOf(id))
+	return ab.hints.bestAddress(id, ab.addressesOf(id))
 }
 
 func (ab *addressBook) addressesOf(id storage.NodeID) []string {
-	confirmed, reported, saved := ab.hints.of(id)
+	confirmed, reported, saved := ab.hints.addressesOf(id)
 	m, _ := ab.fsm.Node(id)
-	return []string{confirmed, ab.gossiped(id), reported, m.RPC, saved}
+	return []string{confirmed, ab.gossipedAddress(id), reported, m.RPC, saved}
 }
 
 // dialPeer opens a peer RPC connection to a node. The other side's certificate must
@@ -162,17 +162,17 @@ func (ab *addressBook) dialAddr(ctx context.Context, addr string) (net.Conn, err
 func (ab *addressBook) aliveMembers() []cluster.Candidate {
 	var alive []cluster.Candidate
 	for _, id := range ab.otherMembers() {
-		confirmed, reported, _ := ab.hints.of(id)
-		if addr, ok := ab.hints.best(id, []string{confirmed, ab.gossiped(id), reported}); ok {
+		confirmed, reported, _ := ab.hints.addressesOf(id)
+		if addr, ok := ab.hints.bestAddress(id, []string{confirmed, ab.gossipedAddress(id), reported}); ok {
 			alive = append(alive, cluster.Candidate{ID: id, RPC: addr})
 		}
 	}
 	return alive[:min(len(alive), discoveryAddrsMax)]
 }
 
-// saveHints saves the addresses of all nodes to disk for the next start. It leaves out removed nodes,
+// savePeerAddresses saves the addresses of all nodes to disk for the next start. It leaves out removed nodes,
 // because after a restart localView.hasPeers treats every saved node as a member.
-func (ab *addressBook) saveHints() error {
+func (ab *addressBook) savePeerAddresses() error {
 	peers := ab.hints.allSaved()
 	maps.DeleteFunc(peers, func(id storage.NodeID, _ string) bool { return ab.wasRemoved(id) })
 	for _, m := range ab.fsm.Nodes() {
@@ -181,7 +181,7 @@ func (ab *addressBook) saveHints() error {
 	if maps.Equal(peers, ab.dir.Identity().Peers) {
 		return nil
 	}
-	return ab.dir.Update(func(r *datadir.Identity) { r.Peers = peers })
+	return ab.dir.UpdateIdentity(func(r *datadir.Identity) { r.Peers = peers })
 }
 
 // hostOf returns the host of a host:port, or addr if it has no port.
@@ -218,7 +218,7 @@ func (ab *addressBook) dialTLS(ctx context.Context, addr string, id storage.Node
 	if err != nil {
 		return nil, fmt.Errorf("tls with %s: %w", addr, err)
 	}
-	ab.own.recordLocal(conn.LocalAddr())
+	ab.own.recordLocalIP(conn.LocalAddr())
 	return conn, nil
 }
 
@@ -226,13 +226,13 @@ func (ab *addressBook) dialTLS(ctx context.Context, addr string, id storage.Node
 // no base URL is configured. They do not use the request's Host header, because a client can forge it.
 func (ab *addressBook) ownURL() string {
 	if ab.cfg.TLSCert != "" {
-		return "https://" + ab.advertised().HTTP
+		return "https://" + ab.advertisedAddresses().HTTP
 	}
-	return "http://" + ab.advertised().HTTP
+	return "http://" + ab.advertisedAddresses().HTTP
 }
 
-// savePromise writes to disk the set of founding nodes with which this node agrees to form a cluster.
+// saveFounders writes to disk the set of founding nodes with which this node agrees to form a cluster.
 // Other nodes may rely on that agreement only after the write has finished.
-func (ab *addressBook) savePromise(ids []storage.NodeID) error {
-	return ab.dir.Update(func(r *datadir.Identity) { r.Promise = ids })
+func (ab *addressBook) saveFounders(ids []storage.NodeID) error {
+	return ab.dir.UpdateIdentity(func(r *datadir.Identity) { r.Promise = ids })
 }

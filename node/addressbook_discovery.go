@@ -57,7 +57,7 @@ func newDiscovery() *discovery {
 	}
 }
 
-func (d *discovery) run() cluster.ProcessRun {
+func (d *discovery) processRun() cluster.ProcessRun {
 	return cluster.ProcessRun{Nonce: d.nonce, Since: d.since.Load()}
 }
 
@@ -65,7 +65,7 @@ func (d *discovery) run() cluster.ProcessRun {
 func (ab *addressBook) sendHello(ctx context.Context, addr string, q cluster.HelloRequest) (cluster.HelloReply, error) {
 	const op = "node.sendHello"
 	var reply cluster.HelloReply
-	q.Run = ab.discovery.run()
+	q.Run = ab.discovery.processRun()
 	body, err := cbor.Marshal(q)
 	if err != nil {
 		return reply, storage.E(op, storage.KindInternal, err)
@@ -74,7 +74,7 @@ func (ab *addressBook) sendHello(ctx context.Context, addr string, q cluster.Hel
 	defer cancel()
 	b, err := ab.peers.SendHello(ctx, addr, body)
 	if err != nil {
-		ab.hints.unconfirm(addr)
+		ab.hints.markUnreachable(addr)
 		return reply, err
 	}
 	if err := cbor.Unmarshal(b, &reply); err != nil {
@@ -88,15 +88,15 @@ func (ab *addressBook) sendHello(ctx context.Context, addr string, q cluster.Hel
 // it started before this one, recordHello stops this node.
 func (ab *addressBook) recordHello(addr string, r cluster.HelloReply) {
 	d := ab.discovery
-	if r.Self.ID == ab.self() {
+	if r.Self.ID == ab.selfID() {
 		ab.own.recordResponse(addr, r.Run.Nonce == d.nonce)
-		d.forget(addr)
-		if r.Run.Nonce != d.nonce && d.run().StartedAfter(r.Run) {
+		d.forgetCluster(addr)
+		if r.Run.Nonce != d.nonce && d.processRun().StartedAfter(r.Run) {
 			d.mu.Lock()
 			d.original = addr
 			d.mu.Unlock()
 			if d.since.Load() != 0 {
-				ab.faults.fail("copied data directory", ab.copiedDirError(addr))
+				ab.faults.recordFatal("copied data directory", ab.copiedDirError(addr))
 			}
 		}
 		return
@@ -105,18 +105,18 @@ func (ab *addressBook) recordHello(addr string, r cluster.HelloReply) {
 	if r.Run.Nonce != 0 && r.Run.Since == 0 {
 		return // the other process may run on a copied data directory, and be about to stop
 	}
-	ab.hints.confirm(r.Self.ID, addr)
-	if ab.own.inJoin(addr) {
+	ab.hints.markReachable(r.Self.ID, addr)
+	if ab.own.isJoinAddress(addr) {
 		d.recordCluster(addr, r.ClusterID)
 	}
 	if r.ClusterID == "" || r.ClusterID != ab.clusterID() {
 		return
 	}
 	for _, m := range r.Alive {
-		if m.ID == ab.self() {
+		if m.ID == ab.selfID() {
 			d.addDuplicate(m.RPC)
 		} else {
-			ab.hints.report(m.ID, m.RPC)
+			ab.hints.recordReported(m.ID, m.RPC)
 		}
 	}
 }
@@ -124,26 +124,26 @@ func (ab *addressBook) recordHello(addr string, r cluster.HelloReply) {
 // completeHello finishes the reply to a node that has introduced itself. It adds the identity of this
 // process and the members that seem alive. It also records the sender's address.
 func (ab *addressBook) completeHello(ctx context.Context, q cluster.HelloRequest, reply *cluster.HelloReply) {
-	reply.Run = ab.discovery.run()
+	reply.Run = ab.discovery.processRun()
 	reply.Alive = ab.aliveMembers()
-	ab.recordCallerLocal(ctx)
+	ab.recordLocalIPOfCall(ctx)
 	id, ok := peer.CallingNode(ctx)
 	switch {
 	case !ok || id != q.From.ID:
-	case id == ab.self() && q.Run.Nonce != ab.discovery.nonce:
+	case id == ab.selfID() && q.Run.Nonce != ab.discovery.nonce:
 		ab.discovery.addDuplicate(q.From.RPC)
-	case id != ab.self() && q.Run.Since != 0:
-		ab.hints.report(id, q.From.RPC)
+	case id != ab.selfID() && q.Run.Since != 0:
+		ab.hints.recordReported(id, q.From.RPC)
 	}
 }
 
-// askAddresses sends a HelloRequest to all addresses at the same time. It opens new
+// probeAddresses sends a HelloRequest to all addresses at the same time. It opens new
 // connections, since a name may lead to another host than before.
-func (ab *addressBook) askAddresses(ctx context.Context, addrs []string) {
+func (ab *addressBook) probeAddresses(ctx context.Context, addrs []string) {
 	ctx, cancel := context.WithTimeout(ctx, discoveryWithin)
 	defer cancel()
 	ab.peers.CloseIdleByAddr()
-	q := cluster.HelloRequest{From: cluster.Candidate{ID: ab.self(), RPC: ab.advertised().RPC}}
+	q := cluster.HelloRequest{From: cluster.Candidate{ID: ab.selfID(), RPC: ab.advertisedAddresses().RPC}}
 	var wg sync.WaitGroup
 	for _, addr := range addrs[:min(len(addrs), discoveryAddrsMax)] {
 		wg.Go(func() {
@@ -155,10 +155,10 @@ func (ab *addressBook) askAddresses(ctx context.Context, addrs []string) {
 	wg.Wait()
 }
 
-// askDuplicates probes the addresses at which another process is suspected of using this node's id.
-func (ab *addressBook) askDuplicates(ctx context.Context) {
+// probeDuplicates probes the addresses at which another process is suspected of using this node's id.
+func (ab *addressBook) probeDuplicates(ctx context.Context) {
 	if addrs := ab.discovery.takeDuplicates(); len(addrs) > 0 {
-		ab.askAddresses(ctx, addrs)
+		ab.probeAddresses(ctx, addrs)
 	}
 }
 
@@ -167,16 +167,16 @@ func (ab *addressBook) askDuplicates(ctx context.Context) {
 func (ab *addressBook) probeAtStart(ctx context.Context) {
 	addrs := ab.own.joinAddresses(ctx, discoveryAddrsMax)
 	addrs = addrs[:min(len(addrs), discoveryAddrsMax-1)]
-	if last := ab.dir.Identity().Peers[ab.self()]; last != "" && !slices.Contains(addrs, last) {
+	if last := ab.dir.Identity().Peers[ab.selfID()]; last != "" && !slices.Contains(addrs, last) {
 		addrs = append(addrs, last)
 	}
-	ab.askAddresses(ctx, addrs)
-	ab.askDuplicates(ctx)
+	ab.probeAddresses(ctx, addrs)
+	ab.probeDuplicates(ctx)
 }
 
-// takePart records that this process takes part in consensus from now on. It returns an error if
+// markParticipating records that this process takes part in consensus from now on. It returns an error if
 // [addressBook.probeAtStart] found an earlier process with the same node id, because that id would then vote twice.
-func (ab *addressBook) takePart(ctx context.Context) error {
+func (ab *addressBook) markParticipating(ctx context.Context) error {
 	d := ab.discovery
 	d.mu.Lock()
 	original := d.original
@@ -185,16 +185,16 @@ func (ab *addressBook) takePart(ctx context.Context) error {
 		return ab.copiedDirError(original)
 	}
 	d.since.Store(time.Now().UnixMilli())
-	ab.followAddress(ctx)
+	ab.refreshAdvertised(ctx)
 	ab.checkJoinLine(ctx)
 	return nil
 }
 
 func (ab *addressBook) copiedDirError(original string) error {
 	return &storage.Error{
-		Op: "node.takePart", Kind: storage.KindConflict, Code: "data_dir_copied",
+		Op: "node.markParticipating", Kind: storage.KindConflict, Code: "data_dir_copied",
 		Text: fmt.Sprintf("data directory %s is a copy: node %s runs already, at %s. Leave that one as it is; to make a new node of the copy, "+
-			"run \"ringbin cluster rejoin --data-dir %s --yes\", or wipe the directory", ab.cfg.DataDir, ab.self(), original, ab.cfg.DataDir),
+			"run \"ringbin cluster rejoin --data-dir %s --yes\", or wipe the directory", ab.cfg.DataDir, ab.selfID(), original, ab.cfg.DataDir),
 	}
 }
 
@@ -202,21 +202,21 @@ func (ab *addressBook) copiedDirError(original string) error {
 func (ab *addressBook) runDiscovery(ctx context.Context) {
 	var last time.Time
 	periodic.Repeat(ctx, discoveryTick, nil, func(ctx context.Context) {
-		if time.Since(last) < ab.discoveryEvery() {
+		if time.Since(last) < ab.discoveryInterval() {
 			return
 		}
 		addrs := ab.own.joinAddresses(ctx, discoveryAddrsMax)
-		ab.discovery.keep(ab.own.inJoin)
-		ab.askAddresses(ctx, addrs)
-		ab.askDuplicates(ctx)
+		ab.discovery.pruneClusters(ab.own.isJoinAddress)
+		ab.probeAddresses(ctx, addrs)
+		ab.probeDuplicates(ctx)
 		ab.checkJoinLine(ctx)
-		ab.followAddress(ctx)
+		ab.refreshAdvertised(ctx)
 		last = time.Now()
 	})
 }
 
-// discoveryEvery returns the pause before the --join addresses are asked again.
-func (ab *addressBook) discoveryEvery() time.Duration {
+// discoveryInterval returns the pause before the --join addresses are asked again.
+func (ab *addressBook) discoveryInterval() time.Duration {
 	raft, _ := ab.raft()
 	if _, _, led := raft.Leader(); !led || ab.discovery.hasDuplicates() {
 		return discoveryTick
@@ -225,7 +225,7 @@ func (ab *addressBook) discoveryEvery() time.Duration {
 	if line := ab.dir.Identity().Join; line != nil {
 		accepted = *line
 	}
-	if _, wrong := ab.wrongCluster(); wrong || ab.joinLine() != accepted || ab.own.awaitsJoinResponse() {
+	if _, wrong := ab.wrongClusterReasons(); wrong || ab.joinLine() != accepted || ab.own.awaitsJoinResponse() {
 		return discoveryPending
 	}
 	for _, m := range ab.fsm.Nodes() {
@@ -268,7 +268,7 @@ func (ab *addressBook) checkJoinLine(ctx context.Context) {
 		ab.saveJoinLine(func(r *datadir.Identity) { r.WrongJoin = line })
 	}
 	d := ab.discovery
-	reason, unready := ab.wrongCluster()
+	reason, unready := ab.wrongClusterReasons()
 	d.mu.Lock()
 	quiet := reason.Code == "" || time.Since(d.joinLogged) < joinLogEvery
 	if !quiet {
@@ -285,15 +285,15 @@ func (ab *addressBook) checkJoinLine(ctx context.Context) {
 }
 
 func (ab *addressBook) saveJoinLine(change func(*datadir.Identity)) {
-	if err := ab.dir.Update(change); err != nil {
+	if err := ab.dir.UpdateIdentity(change); err != nil {
 		ab.logger.Error("--join not written down", "err", err)
 	}
 }
 
-// wrongCluster returns a health problem if --join addresses belong to another cluster. It also reports
+// wrongClusterReasons returns a health problem if --join addresses belong to another cluster. It also reports
 // whether the problem makes this node unready. For an address that has stopped answering, the last
 // answer counts.
-func (ab *addressBook) wrongCluster() (reason health.Reason, unready bool) {
+func (ab *addressBook) wrongClusterReasons() (reason health.Reason, unready bool) {
 	id, line := ab.dir.Identity(), ab.joinLine()
 	if id.Cluster == "" || id.Join == nil || line == "" {
 		return health.Reason{}, false
@@ -301,7 +301,7 @@ func (ab *addressBook) wrongCluster() (reason health.Reason, unready bool) {
 	same, foreign := ab.discovery.clustersInJoin(ab.clusterID())
 	// The node is unready if its --join list has changed and leads, or last led, only to other clusters. The old result
 	// stops counting once a node without a cluster answers, because that node was probably wiped to join this cluster.
-	unready = !same && *id.Join != line && (len(foreign) > 0 || id.WrongJoin == line && !ab.discovery.hasBlank())
+	unready = !same && *id.Join != line && (len(foreign) > 0 || id.WrongJoin == line && !ab.discovery.hasUnjoinedNode())
 	switch {
 	case unready && len(foreign) == 0:
 		return health.Reason{Code: health.CodeWrongCluster, Count: 1, Text: "the addresses in --join belonged to another cluster when they last answered"}, true
@@ -324,24 +324,25 @@ func (d *discovery) recordCluster(addr, clusterID string) {
 	d.clusters[addr] = clusterID
 }
 
-// forget deletes the cluster id recorded for an address. It is called when the address turns out to be this node's own.
-func (d *discovery) forget(addr string) {
+// forgetCluster deletes the cluster id recorded for an address. It is called when the address turns out to be this
+// node's own.
+func (d *discovery) forgetCluster(addr string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	delete(d.clusters, addr)
 }
 
-// keep deletes the recorded cluster ids of all addresses for which inJoin returns false. Addresses become
-// obsolete when a host name in --join no longer resolves to them.
-func (d *discovery) keep(inJoin func(addr string) bool) {
+// pruneClusters deletes the recorded cluster ids of all addresses for which isJoinAddress returns false. Addresses
+// become obsolete when a host name in --join no longer resolves to them.
+func (d *discovery) pruneClusters(inJoin func(addr string) bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	maps.DeleteFunc(d.clusters, func(addr, _ string) bool { return !inJoin(addr) })
 }
 
-// next returns the address to try after a join attempt through the address m.Via. It cycles through the
+// nextJoinAddress returns the address to try after a join attempt through the address m.Via. It cycles through the
 // --join addresses at which members of the same cluster have answered.
-func (d *discovery) next(m cluster.JoinableCluster) string {
+func (d *discovery) nextJoinAddress(m cluster.JoinableCluster) string {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	var members []string
@@ -378,8 +379,8 @@ func (d *discovery) clustersInJoin(own string) (same bool, foreign []string) {
 	return same, foreign
 }
 
-// hasBlank reports whether a node without a cluster answered at a --join address.
-func (d *discovery) hasBlank() bool {
+// hasUnjoinedNode reports whether a node without a cluster answered at a --join address.
+func (d *discovery) hasUnjoinedNode() bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return slices.Contains(slices.Collect(maps.Values(d.clusters)), "")

@@ -12,22 +12,22 @@ func TestNext(t *testing.T) {
 	t.Parallel()
 	a := newDiscovery()
 	m := cluster.JoinableCluster{Via: "a:1", ClusterID: "one"}
-	if got := a.next(m); got != "a:1" {
+	if got := a.nextJoinAddress(m); got != "a:1" {
 		t.Errorf("nobody else is known: %s", got)
 	}
 	for addr, id := range map[string]string{"a:1": "one", "b:1": "other", "c:1": "one", "d:1": "", "e:1": "one"} {
 		a.recordCluster(addr, id)
 	}
 	for _, want := range []string{"c:1", "e:1", "a:1", "c:1"} {
-		if m.Via = a.next(m); m.Via != want {
+		if m.Via = a.nextJoinAddress(m); m.Via != want {
 			t.Errorf("%s, want %s", m.Via, want)
 		}
 	}
-	if same, foreign := a.clustersInJoin("one"); !same || !slices.Equal(foreign, []string{"b:1"}) || !a.hasBlank() {
-		t.Errorf("same %t, foreign %v, blank %t", same, foreign, a.hasBlank())
+	if same, foreign := a.clustersInJoin("one"); !same || !slices.Equal(foreign, []string{"b:1"}) || !a.hasUnjoinedNode() {
+		t.Errorf("same %t, foreign %v, blank %t", same, foreign, a.hasUnjoinedNode())
 	}
-	a.forget("d:1")
-	if a.hasBlank() {
+	a.forgetCluster("d:1")
+	if a.hasUnjoinedNode() {
 		t.Error("a forgotten address still counts")
 	}
 }
@@ -38,7 +38,7 @@ func TestKeep(t *testing.T) {
 	a := newDiscovery()
 	a.recordCluster("10.0.0.1:1", "own")
 	a.recordCluster("10.0.0.2:1", "other")
-	a.keep(func(addr string) bool { return addr == "10.0.0.1:1" })
+	a.pruneClusters(func(addr string) bool { return addr == "10.0.0.1:1" })
 	if same, foreign := a.clustersInJoin("own"); !same || len(foreign) > 0 {
 		t.Errorf("same %t, foreign %v", same, foreign)
 	}

@@ -9,9 +9,9 @@ import (
 // openGossip starts gossip with the currently advertised addresses. If ctx, the node's lifetime, has
 // ended, it stops gossip again, since Node.close may already be past the step that stops gossip.
 func (ab *addressBook) openGossip(ctx context.Context) error {
-	at := ab.advertised()
+	at := ab.advertisedAddresses()
 	g, err := cluster.OpenGossip(cluster.GossipOptions{
-		ID: ab.self(), Incarnation: ab.dir.Identity().Incarnation, ClusterID: ab.clusterID(), Trust: ab.trust,
+		ID: ab.selfID(), Incarnation: ab.dir.Identity().Incarnation, ClusterID: ab.clusterID(), Trust: ab.trust,
 		BindAddr: ab.listeners.GossipBind, Advertise: withHost(at.Gossip, at.GossipIP), Known: ab.gossipPeers, Lookup: ab.lookupHost,
 		Transport: ab.listeners.Gossip, Hosts: ab.identity.Hosts(),
 		Meta:   cluster.GossipMeta{RPC: at.RPC, HTTP: at.HTTP, Version: ab.cfg.Version},
@@ -48,11 +48,11 @@ func (ab *addressBook) gossipPeers() []cluster.GossipPeer {
 	members := ab.fsm.Nodes()
 	peers := make([]cluster.GossipPeer, 0, len(members))
 	for _, m := range members {
-		if m.ID == ab.self() || m.Gossip == "" {
+		if m.ID == ab.selfID() || m.Gossip == "" {
 			continue
 		}
 		addr := m.Gossip
-		if confirmed, _, _ := ab.hints.of(m.ID); confirmed != "" && hostOf(confirmed) != hostOf(m.RPC) {
+		if confirmed, _, _ := ab.hints.addressesOf(m.ID); confirmed != "" && hostOf(confirmed) != hostOf(m.RPC) {
 			addr = withHost(m.Gossip, hostOf(confirmed))
 		}
 		peers = append(peers, cluster.GossipPeer{ID: m.ID, Addr: addr})

@@ -14,7 +14,7 @@ func TestAddressBookPrefersRecentAddresses(t *testing.T) {
 	t.Parallel()
 	const saved, reported, confirmed = "127.0.0.1:1", "127.0.0.1:2", "127.0.0.1:3" // never dialed
 	v := newTestView(t)
-	mustSucceed(t, v.dir.Update(func(id *datadir.Identity) { id.Peers = map[storage.NodeID]string{"peer": saved} }))
+	mustSucceed(t, v.dir.UpdateIdentity(func(id *datadir.Identity) { id.Peers = map[storage.NodeID]string{"peer": saved} }))
 	ab := newTestAddressBook(t, v)
 	if addr, ok := ab.resolve("unknown"); ok {
 		t.Errorf("an unknown node resolves to %s", addr)
@@ -25,7 +25,7 @@ func TestAddressBookPrefersRecentAddresses(t *testing.T) {
 		want string
 	}{
 		{"at the start", func() {}, saved},
-		{"after a report", func() { ab.hints.report("peer", reported) }, reported},
+		{"after a report", func() { ab.hints.recordReported("peer", reported) }, reported},
 		{"after a response", func() { ab.recordHello(confirmed, cluster.HelloReply{Self: cluster.Candidate{ID: "peer"}}) }, confirmed},
 		{"after a failed dial", func() { ab.hints.recordDial("peer", confirmed, io.EOF) }, reported},
 	} {
@@ -41,9 +41,9 @@ func TestAddressBookRefusesCopy(t *testing.T) {
 	t.Parallel()
 	ab := newTestAddressBook(t, newTestView(t))
 	ab.recordHello("127.0.0.1:1", cluster.HelloReply{
-		Self: cluster.Candidate{ID: ab.self()}, Run: cluster.ProcessRun{Nonce: ab.discovery.nonce + 1, Since: 1},
+		Self: cluster.Candidate{ID: ab.selfID()}, Run: cluster.ProcessRun{Nonce: ab.discovery.nonce + 1, Since: 1},
 	})
-	if err := ab.takePart(t.Context()); storage.CodeOf(err) != "data_dir_copied" {
+	if err := ab.markParticipating(t.Context()); storage.CodeOf(err) != "data_dir_copied" {
 		t.Errorf("got %v, want data_dir_copied", err)
 	}
 }

@@ -41,11 +41,11 @@ func newAddressHints() *addressHints {
 	}
 }
 
-// save stores an address from the last run or from the reply to a join request.
-func (h *addressHints) save(id storage.NodeID, addr string) { h.put(h.saved, id, addr) }
+// recordSaved stores an address from the last run or from the reply to a join request.
+func (h *addressHints) recordSaved(id storage.NodeID, addr string) { h.put(h.saved, id, addr) }
 
-// report stores an address that a node sent for itself or for another one.
-func (h *addressHints) report(id storage.NodeID, addr string) { h.put(h.reported, id, addr) }
+// recordReported stores an address that a node sent for itself or for another one.
+func (h *addressHints) recordReported(id storage.NodeID, addr string) { h.put(h.reported, id, addr) }
 
 func (h *addressHints) put(into map[storage.NodeID]string, id storage.NodeID, addr string) {
 	h.mu.Lock()
@@ -55,8 +55,8 @@ func (h *addressHints) put(into map[storage.NodeID]string, id storage.NodeID, ad
 	}
 }
 
-// confirm records that a node answered at an address. The address then stops being confirmed for any other node.
-func (h *addressHints) confirm(id storage.NodeID, addr string) {
+// markReachable records that a node answered at an address. The address then stops being confirmed for any other node.
+func (h *addressHints) markReachable(id storage.NodeID, addr string) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	maps.DeleteFunc(h.confirmed, func(_ storage.NodeID, at string) bool { return at == addr })
@@ -66,8 +66,8 @@ func (h *addressHints) confirm(id storage.NodeID, addr string) {
 	delete(h.failed, route{id, addr})
 }
 
-// unconfirm records that no node answered at an address.
-func (h *addressHints) unconfirm(addr string) {
+// markUnreachable records that no node answered at an address.
+func (h *addressHints) markUnreachable(addr string) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	maps.DeleteFunc(h.confirmed, func(_ storage.NodeID, at string) bool { return at == addr })
@@ -93,9 +93,9 @@ func (h *addressHints) recordDial(id storage.NodeID, addr string, err error) {
 	}
 }
 
-// best returns the first address that has not failed. If all have failed, it
+// bestAddress returns the first address that has not failed. If all have failed, it
 // returns the one whose last failure is the oldest.
-func (h *addressHints) best(id storage.NodeID, addrs []string) (string, bool) {
+func (h *addressHints) bestAddress(id storage.NodeID, addrs []string) (string, bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	best := ""
@@ -115,9 +115,9 @@ func (h *addressHints) best(id storage.NodeID, addrs []string) (string, bool) {
 	return best, best != ""
 }
 
-// of returns three addresses of a node: the one at which it last answered, the one that a peer reported,
+// addressesOf returns three addresses of a node: the one at which it last answered, the one that a peer reported,
 // and the one saved from the previous run or from joining. An unknown address is "".
-func (h *addressHints) of(id storage.NodeID) (confirmed, reported, saved string) {
+func (h *addressHints) addressesOf(id storage.NodeID) (confirmed, reported, saved string) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.confirmed[id], h.reported[id], h.saved[id]

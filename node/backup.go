@@ -40,7 +40,7 @@ func (s *Snapshot) Close() { s.stream.Close() }
 // Snapshot returns the metadata. It includes every write that was acknowledged before
 // the call.
 func (s *Service) Snapshot(ctx context.Context, c accounts.Caller) (*Snapshot, error) {
-	if err := accounts.RequireBackup("node.Snapshot", c); err != nil {
+	if err := accounts.RequireBackupAccess("node.Snapshot", c); err != nil {
 		return nil, err
 	}
 	if err := s.n.reads.catchUp(ctx); err != nil {
@@ -50,7 +50,7 @@ func (s *Service) Snapshot(ctx context.Context, c accounts.Caller) (*Snapshot, e
 	if err != nil {
 		return nil, err
 	}
-	return &Snapshot{Cluster: s.n.clusterID(), stream: stream, sent: func() { s.n.reporter.backupRead.Store(s.n.clock.wall()) }}, nil
+	return &Snapshot{Cluster: s.n.clusterID(), stream: stream, sent: func() { s.n.reporter.backupRead.Store(s.n.clock.wallMillis()) }}, nil
 }
 
 // StoredBlob returns stored content for a backup, including content that was taken
@@ -60,7 +60,7 @@ func (s *Service) Snapshot(ctx context.Context, c accounts.Caller) (*Snapshot, e
 // content any more, and KindUnavailable otherwise. That is how a backup tells deleted from lost content.
 func (s *Service) StoredBlob(ctx context.Context, c accounts.Caller, cid storage.CID) (*content.Content, error) {
 	const op = "node.StoredBlob"
-	if err := accounts.RequireBackup(op, c); err != nil {
+	if err := accounts.RequireBackupAccess(op, c); err != nil {
 		return nil, err
 	}
 	stored := s.Content.Open(ctx, cid, "")

@@ -42,11 +42,11 @@ const (
 	recordRetryPause   = time.Second
 )
 
-// fault returns the name of the first invalid option and the requirement that it violates, or two empty
+// invalidOption returns the name of the first invalid option and the requirement that it violates, or two empty
 // strings. It does not open files, because a node should serve its users even if it can't make backups.
-func (b BackupSchedule) fault(dataDir string) (field, want string) {
+func (b BackupSchedule) invalidOption(dataDir string) (field, want string) {
 	every := cmp.Or(b.Every, defaultBackupEvery)
-	switch wrong := backup.TargetFault(b.To, dataDir); {
+	switch wrong := backup.InvalidTargetReason(b.To, dataDir); {
 	case b.To != "" && wrong != "":
 		return "backup-to", wrong
 	case every < minBackupInterval:
@@ -90,7 +90,7 @@ func (s *scheduledBackups) run(ctx context.Context, raft *cluster.Raft) {
 	}
 	s.Access.Owner = rand.Text() // not the node's id, which a copy of its data directory has, too
 	s.awaitRing(ctx)
-	periodic.Repeat(ctx, s.pause(), raft.WatchLeadership, func(ctx context.Context) { s.tick(ctx, raft) })
+	periodic.Repeat(ctx, s.checkInterval(), raft.WatchLeadership, func(ctx context.Context) { s.tick(ctx, raft) })
 }
 
 // awaitRing waits until the cluster has its first ring, which is the last step of founding it. An earlier backup would
@@ -98,18 +98,20 @@ func (s *scheduledBackups) run(ctx context.Context, raft *cluster.Raft) {
 func (s *scheduledBackups) awaitRing(ctx context.Context) {
 	ctx, founded := context.WithCancel(ctx)
 	defer founded()
-	periodic.Repeat(ctx, s.pause(), s.fsm.Watch, func(context.Context) {
+	periodic.Repeat(ctx, s.checkInterval(), s.fsm.Watch, func(context.Context) {
 		if ring, _ := s.fsm.Ring(); ring != nil {
 			founded()
 		}
 	})
 }
 
-func (s *scheduledBackups) pause() time.Duration { return min(s.Every/backupChecks, backupCheckMax) }
+func (s *scheduledBackups) checkInterval() time.Duration {
+	return min(s.Every/backupChecks, backupCheckMax)
+}
 
-// due reports whether the current period has no backup yet. A backup dated in the future was made
+// isDue reports whether the current period has no backup yet. A backup dated in the future was made
 // with a wrong clock and does not count.
-func (s *scheduledBackups) due() bool {
+func (s *scheduledBackups) isDue() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	now := time.Now()
@@ -121,11 +123,11 @@ func (s *scheduledBackups) tick(ctx context.Context, raft *cluster.Raft) {
 		s.locked = backup.RemoveLocks(ctx, s.To, s.Access) != nil
 	}
 	leads := raft.IsLeader()
-	if !s.due() || leads && time.Now().Before(s.retry) {
+	if !s.isDue() || leads && time.Now().Before(s.retry) {
 		return
 	}
 	err := s.readManifest(ctx)
-	if leads && s.due() {
+	if leads && s.isDue() {
 		if err = whileLeading(ctx, raft, s.create); !raft.IsLeader() {
 			return // the next leader goes on
 		}
@@ -139,26 +141,26 @@ func (s *scheduledBackups) tick(ctx context.Context, raft *cluster.Raft) {
 		s.failures, s.cause = 0, ""
 		return
 	}
-	if cause := backup.Cause(err); leads || cause != s.cause {
+	if cause := backup.ErrorMessage(err); leads || cause != s.cause {
 		s.cause = cause
 		s.logger.Warn("backup failed", "to", s.To, "err", cause)
 	}
 	if s.failures++; leads {
 		const doublingsMax = 10
-		s.retry = time.Now().Add(min(s.pause()<<min(s.failures-1, doublingsMax), s.Every/backupRetries))
+		s.retry = time.Now().Add(min(s.checkInterval()<<min(s.failures-1, doublingsMax), s.Every/backupRetries))
 	}
 }
 
 // readManifest reads the time of the newest backup from the destination, whichever node made it.
 func (s *scheduledBackups) readManifest(ctx context.Context) error {
-	m, err := backup.Last(ctx, s.To, s.Access)
+	m, err := backup.LatestManifest(ctx, s.To, s.Access)
 	switch {
 	case storage.KindOf(err) == storage.KindNotFound:
 		return nil
 	case err != nil:
 		return err
 	case m.Cluster != s.clusterID():
-		return backup.OtherCluster(m.Cluster, s.clusterID())
+		return backup.OtherClusterError(m.Cluster, s.clusterID())
 	}
 	return s.recordManifest(m)
 }
@@ -220,15 +222,15 @@ func (s *scheduledBackups) create(ctx context.Context) error {
 	s.mu.Lock()
 	s.unpruned = r.NotPruned
 	s.mu.Unlock()
-	if err := s.record(ctx); err != nil {
+	if err := s.recordEvent(ctx); err != nil {
 		s.logger.Warn("backup not recorded in the cluster's events", "err", err) // the backup is good without it
 	}
 	return nil
 }
 
-// record adds the finished backup to the cluster's events. It retries, because a backup that starts right after an
+// recordEvent adds the finished backup to the cluster's events. It retries, because a backup that starts right after an
 // upgrade can finish before the leader has raised the cluster level.
-func (s *scheduledBackups) record(ctx context.Context) error {
+func (s *scheduledBackups) recordEvent(ctx context.Context) error {
 	for try := 1; ; try++ {
 		err := s.service.FinishBackup(ctx, backupCaller)
 		if storage.KindOf(err) != storage.KindUnavailable || try == recordTries {
@@ -237,13 +239,13 @@ func (s *scheduledBackups) record(ctx context.Context) error {
 		select {
 		case <-ctx.Done():
 			return err
-		case <-time.After(min(recordRetryPause, s.pause())):
+		case <-time.After(min(recordRetryPause, s.checkInterval())):
 		}
 	}
 }
 
-// reasons returns health reasons if a scheduled backup is late or keeps failing, or if pruning has failed.
-func (s *scheduledBackups) reasons(now time.Time) (reasons []health.Reason) {
+// healthReasons returns health reasons if a scheduled backup is late or keeps failing, or if pruning has failed.
+func (s *scheduledBackups) healthReasons(now time.Time) (reasons []health.Reason) {
 	if s.To == "" {
 		return nil
 	}

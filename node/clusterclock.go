@@ -34,8 +34,8 @@ func newClusterClock(view *localView, peers *peer.Client, reads *readBarrier, wa
 // not confirm a change of the cluster's date.
 const askAgain = 5 * time.Second
 
-// wall returns this node's wall clock, in Unix milliseconds.
-func (c *clusterClock) wall() int64 { return c.wallClock().UnixMilli() }
+// wallMillis returns this node's wall clock, in Unix milliseconds.
+func (c *clusterClock) wallMillis() int64 { return c.wallClock().UnixMilli() }
 
 // clockReading is a reading of the wall clock, paired with the monotonic clock at the same moment. Comparisons use this
 // saved reading instead of a new one, because somebody may set the wall clock in between.
@@ -44,29 +44,32 @@ type clockReading struct {
 	now int64     // Unix milliseconds
 }
 
-func (c *clusterClock) readClock() clockReading { return clockReading{at: time.Now(), now: c.wall()} }
+func (c *clusterClock) readClock() clockReading {
+	return clockReading{at: time.Now(), now: c.wallMillis()}
+}
 
-// current returns the present time in Unix milliseconds. It adds the time that has
+// nowMillis returns the present time in Unix milliseconds. It adds the time that has
 // passed on the monotonic clock to the reading.
-func (r clockReading) current() int64 { return r.now + time.Since(r.at).Milliseconds() }
+func (r clockReading) nowMillis() int64 { return r.now + time.Since(r.at).Milliseconds() }
 
-// times estimates the current readings of the cluster's clocks. It takes their values at the newest applied log
+// estimateTimes estimates the current readings of the cluster's clocks. It takes their values at the newest applied log
 // entry, and adds the time that has elapsed since.
-func (c *clusterClock) times() clock.Times {
+func (c *clusterClock) estimateTimes() clock.Times {
 	t := c.fsm.Times()
 	if t.Running == 0 { // a new cluster, or a node that has not joined yet
-		return clock.Record{}.Times(c.wall())
+		return clock.Record{}.Times(c.wallMillis())
 	}
-	_, term := c.leads()
+	_, term := c.leaderTerm()
 	return t.After(c.counter.Now(t.Running, term, c.monotonic()) - t.Running)
 }
 
-// date returns the wall-clock time by which this node decides what has expired. Normally that is the node's own
-// clock, because the cluster's replicated time reaches followers late. If the two differ by more than SkewMax, date
-// returns the cluster's time, so that one wrong clock can't change what expires. The exception is a restarted node
-// that has not caught up: it uses its own clock if that is ahead, so as not to serve what expired while it was down.
-func (c *clusterClock) date() int64 {
-	date, own := c.times().Date, c.wall()
+// expiryNow returns the wall-clock time by which this node decides what has expired. Normally that is the node's own
+// clock, because the cluster's replicated time reaches followers late. If the two differ by more than SkewMax,
+// expiryNow returns the cluster's time, so that one wrong clock can't change what expires. The exception is a restarted
+// node that has not caught up: it uses its own clock if that is ahead, so as not to serve what expired while it was
+// down.
+func (c *clusterClock) expiryNow() int64 {
+	date, own := c.estimateTimes().Date, c.wallMillis()
 	agrees := (time.Duration(own-date) * time.Millisecond).Abs() <= clock.SkewMax
 	if agrees || own > date && !c.reads.hasCaughtUp() {
 		return own
@@ -74,23 +77,24 @@ func (c *clusterClock) date() int64 {
 	return date
 }
 
-// running returns the cluster's monotonic clock in milliseconds. That clock stands still while all nodes are off.
-func (c *clusterClock) running() int64 { return c.times().Running }
+// monotonicMillis returns the cluster's monotonic clock in milliseconds. That clock stands still while all nodes are
+// off.
+func (c *clusterClock) monotonicMillis() int64 { return c.estimateTimes().Running }
 
-// stamp returns the timestamps that this node, as the leader, writes into a new log entry.
-func (c *clusterClock) stamp(ctx context.Context) clock.Stamp {
-	now := c.times()
-	date := c.readDate(ctx, now)
+// entryTimestamps returns the timestamps that this node, as the leader, writes into a new log entry.
+func (c *clusterClock) entryTimestamps(ctx context.Context) clock.Stamp {
+	now := c.estimateTimes()
+	date := c.dateForEntry(ctx, now)
 	if c.fsm.Level() >= meta.Level3 {
 		return clock.Stamp{Running: now.Running, Date: date}
 	}
 	return clock.Stamp{Running: max(date, now.Running)}
 }
 
-// readDate returns the wall-clock time to write into a log entry. Normally that is this node's clock. If this
-// clock is far from the cluster's replicated time, readDate asks the voters and returns the time that a majority
+// dateForEntry returns the wall-clock time to write into a log entry. Normally that is this node's clock. If this
+// clock is far from the cluster's replicated time, dateForEntry asks the voters and returns the time that a majority
 // of their clocks supports. It returns 0 if no majority agrees that the replicated time is wrong.
-func (c *clusterClock) readDate(ctx context.Context, now clock.Times) int64 {
+func (c *clusterClock) dateForEntry(ctx context.Context, now clock.Times) int64 {
 	r := c.readClock()
 	if c.fsm.Level() < meta.Level3 && r.now < now.Clocks {
 		return 0 // below Level3 the cluster's time never goes back
@@ -101,7 +105,7 @@ func (c *clusterClock) readDate(ctx context.Context, now clock.Times) int64 {
 			return nil
 		}
 		asked = true
-		return c.votersAhead(ctx, r)
+		return c.voterClockOffsets(ctx, r)
 	})
 	switch {
 	case asked && date == 0:
@@ -116,26 +120,26 @@ func (c *clusterClock) readDate(ctx context.Context, now clock.Times) int64 {
 	return date
 }
 
-// clocksMoved reports whether the voters' wall clocks have jumped away from the cluster's replicated time, which must
+// clocksJumped reports whether the voters' wall clocks have jumped away from the cluster's replicated time, which must
 // then be corrected.
-func (c *clusterClock) clocksMoved(ctx context.Context, now clock.Times) bool {
-	date := c.readDate(ctx, now)
+func (c *clusterClock) clocksJumped(ctx context.Context, now clock.Times) bool {
+	date := c.dateForEntry(ctx, now)
 	return date != 0 && (time.Duration(date-now.Clocks)*time.Millisecond).Abs() > clock.SkewMax
 }
 
-// votersAhead returns how many milliseconds each voter's clock is ahead of this node's. The list
+// voterClockOffsets returns how many milliseconds each voter's clock is ahead of this node's. The list
 // includes this node, as 0. It is nil if fewer than a majority answer.
-func (c *clusterClock) votersAhead(ctx context.Context, r clockReading) []int64 {
+func (c *clusterClock) voterClockOffsets(ctx context.Context, r clockReading) []int64 {
 	raft, ok := c.raft()
 	if !ok {
 		return nil
 	}
 	voters := raft.Voters()
-	others := slices.DeleteFunc(slices.Clone(voters), func(id storage.NodeID) bool { return id == c.self() })
+	others := slices.DeleteFunc(slices.Clone(voters), func(id storage.NodeID) bool { return id == c.selfID() })
 	asking, cancel := context.WithTimeout(ctx, statusTimeout)
 	defer cancel()
 	ahead := []int64{0}
-	for _, a := range c.askStatus(asking, others, r) {
+	for _, a := range c.queryStatuses(asking, others, r) {
 		if a.Err == nil {
 			ahead = append(ahead, a.Value.Clock)
 		}
@@ -146,14 +150,14 @@ func (c *clusterClock) votersAhead(ctx context.Context, r clockReading) []int64 
 	return ahead
 }
 
-// askStatus asks nodes for their status. In each answer it replaces Status.Clock by an offset: the
+// queryStatuses asks nodes for their status. In each answer it replaces Status.Clock by an offset: the
 // number of milliseconds by which that node's clock is ahead of this node's.
-func (c *clusterClock) askStatus(ctx context.Context, ids []storage.NodeID, r clockReading) []peer.NodeResult[peer.Status] {
+func (c *clusterClock) queryStatuses(ctx context.Context, ids []storage.NodeID, r clockReading) []peer.NodeResult[peer.Status] {
 	return peer.FanOut(ctx, ids, len(ids), func(ctx context.Context, id storage.NodeID) (peer.Status, error) {
 		before := time.Now()
 		st, err := c.peers.Status(ctx, id)
 		// The peer read its clock about half a round trip ago.
-		st.Clock += time.Since(before).Milliseconds()/2 - r.current()
+		st.Clock += time.Since(before).Milliseconds()/2 - r.nowMillis()
 		return st, err
 	})
 }

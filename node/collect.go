@@ -8,10 +8,10 @@ import (
 	"ringbin/storage"
 )
 
-// runCollect garbage-collects the blobs on this node until ctx ends. It first waits until the node has applied
-// all committed log entries. After a crash, the local metadata may be older than it was when the node last
+// runGarbageCollection garbage-collects the blobs on this node until ctx ends. It first waits until the node has
+// applied all committed log entries. After a crash, the local metadata may be older than it was when the node last
 // confirmed storing a blob, and must not be used to erase that blob.
-func (n *Node) runCollect(ctx context.Context) {
+func (n *Node) runGarbageCollection(ctx context.Context) {
 	for n.reads.catchUp(ctx) != nil {
 		select {
 		case <-ctx.Done():
@@ -25,8 +25,8 @@ func (n *Node) runCollect(ctx context.Context) {
 // standings returns, for each CID, the metadata that decides whether this node may erase its copy.
 // If the nodes' replicated states have diverged, it returns an error, so that nothing is erased.
 func (n *Node) standings(cids []storage.CID) ([]storage.Standing, error) {
-	if n.proposer.Frozen() {
+	if n.proposer.IsFrozen() {
 		return nil, storage.E("node.standings", storage.KindUnavailable, propose.ErrDiverged)
 	}
-	return n.fsm.Standings(n.self(), cids)
+	return n.fsm.Standings(n.selfID(), cids)
 }

@@ -152,7 +152,7 @@ func (c Config) withDefaults() Config {
 	if c.BehindTLS && len(c.TrustedProxies) == 0 {
 		c.TrustedProxies = health.PrivateNetworks
 	}
-	c.Join = completeJoin(c.Join)
+	c.Join = normalizeJoinAddresses(c.Join)
 	c.HSTSMaxAge = cmp.Or(c.HSTSMaxAge, defaultHSTSMaxAge)
 	c.Backup.Every = cmp.Or(c.Backup.Every, defaultBackupEvery)
 	return c
@@ -166,16 +166,16 @@ func (c Config) validate() error {
 		e.Text = field + ": " + want
 		return e
 	}
-	if field, want := c.addressFault(); field != "" {
+	if field, want := c.invalidAddressOption(); field != "" {
 		return bad(field, want)
 	}
 	if (c.TLSCert == "") != (c.TLSKey == "") {
 		return bad("tls-cert", "tls-cert and tls-key go together")
 	}
-	if field := c.exposedPort(); field != "" {
+	if field := c.plaintextPortOption(); field != "" {
 		return bad(field, "plain HTTP is served on loopback addresses only: give tls-cert and tls-key, or behind-tls if a proxy terminates TLS")
 	}
-	if field, want := c.numberFault(); field != "" {
+	if field, want := c.invalidNumberOption(); field != "" {
 		return bad(field, want)
 	}
 	if field, want := c.storeFault(); field != "" {
@@ -193,7 +193,7 @@ func (c Config) validate() error {
 	if field, want := c.OIDC.Fault(); field != "" {
 		return bad(field, want)
 	}
-	if field, want := c.Backup.fault(c.DataDir); field != "" {
+	if field, want := c.Backup.invalidOption(c.DataDir); field != "" {
 		return bad(field, want)
 	}
 	if c.PasteBaseURL == "" && c.SMTP.Host != "" {
@@ -202,7 +202,7 @@ func (c Config) validate() error {
 	if c.PasteBaseURL != "" && !isURL(c.PasteBaseURL) {
 		return bad("paste-base-url", "an absolute http or https URL without query")
 	}
-	if want := c.domainFault(); want != "" {
+	if want := c.invalidDomainReason(); want != "" {
 		return bad("s3-domain", want)
 	}
 	if len(c.Join) > 0 && c.SecretFile == "" && len(c.Secret) == 0 {
@@ -211,8 +211,8 @@ func (c Config) validate() error {
 	return nil
 }
 
-// exposedPort returns the option of a port that would serve plain HTTP to other machines, or "".
-func (c Config) exposedPort() string {
+// plaintextPortOption returns the option of a port that would serve plain HTTP to other machines, or "".
+func (c Config) plaintextPortOption() string {
 	switch {
 	case c.TLSCert != "" || c.BehindTLS:
 	case !isLoopback(c.HTTP):
@@ -223,8 +223,8 @@ func (c Config) exposedPort() string {
 	return ""
 }
 
-// numberFault returns the first numeric option that is out of range and its requirement, or two empty strings.
-func (c Config) numberFault() (field, want string) {
+// invalidNumberOption returns the first numeric option that is out of range and its requirement, or two empty strings.
+func (c Config) invalidNumberOption() (field, want string) {
 	switch {
 	case c.RebalanceRate != 0 && c.RebalanceRate < replica.RateMin:
 		return "rebalance-rate", fmt.Sprintf("at least %d bytes each second, or 0 for no limit", replica.RateMin)
@@ -249,9 +249,9 @@ func (c Config) storeFault() (field, want string) {
 	return "", ""
 }
 
-// domainFault returns the requirement that S3Domain violates, or "" if it is valid. ringbin's own site, with its
-// logins and forms, must not be on S3Domain or a subdomain of it, because uploaded pages run scripts there.
-func (c Config) domainFault() string {
+// invalidDomainReason returns the requirement that S3Domain violates, or "" if it is valid. ringbin's own site, with
+// its logins and forms, must not be on S3Domain or a subdomain of it, because uploaded pages run scripts there.
+func (c Config) invalidDomainReason() string {
 	switch {
 	case c.S3Domain == "":
 		return ""
@@ -321,8 +321,8 @@ func isURL(text string) bool {
 	return err == nil && (u.Scheme == "http" || u.Scheme == "https") && u.Hostname() != "" && u.User == nil && !strings.ContainsAny(text, "?# ")
 }
 
-// isMail reports whether text is a bare email address, without a display name.
-func isMail(text string) bool {
+// isEmailAddress reports whether text is a bare email address, without a display name.
+func isEmailAddress(text string) bool {
 	a, err := mail.ParseAddress(text)
 	return err == nil && a.Address == text
 }
@@ -354,11 +354,11 @@ func isLoopback(addr string) bool {
 	return err == nil && ip.IsLoopback()
 }
 
-// openSecrets returns the configured secret files that every user of this machine can read.
-func (c Config) openSecrets() []health.OpenSecret {
+// worldReadableSecrets returns the configured secret files that every user of this machine can read.
+func (c Config) worldReadableSecrets() []health.OpenSecret {
 	files := []string{c.TLSKey, c.SMTP.PasswordFile, c.OIDC.ClientSecretFile, c.Backup.Access.KeyFile, c.Backup.Access.CredentialsFile}
 	if len(c.Secret) == 0 {
 		files = append(files, c.SecretFile)
 	}
-	return health.OpenSecrets(files...)
+	return health.WorldReadableSecrets(files...)
 }

@@ -11,8 +11,9 @@ import (
 // defaultRPCPort is the port of a Join entry that has none.
 const defaultRPCPort = "8081"
 
-// completeJoin returns the Join entries with their ports, and without blank ones such as a trailing comma leaves.
-func completeJoin(entries []string) (complete []string) {
+// normalizeJoinAddresses returns the Join entries with their ports, and without blank ones such as a trailing comma
+// leaves.
+func normalizeJoinAddresses(entries []string) (complete []string) {
 	for _, entry := range entries {
 		entry = strings.TrimSpace(entry)
 		if host := strings.Trim(entry, "[]"); isHost(host) {
@@ -39,8 +40,8 @@ func (c Config) listenAddresses() []listenAddress {
 	return all
 }
 
-// addressFault returns the first option with a malformed address and its requirement, or two empty strings.
-func (c Config) addressFault() (field, want string) {
+// invalidAddressOption returns the first option with a malformed address and its requirement, or two empty strings.
+func (c Config) invalidAddressOption() (field, want string) {
 	for _, a := range c.listenAddresses() {
 		if _, _, ok := splitAddress(a.addr); !ok {
 			return a.field, fmt.Sprintf("host:port required, with a port up to 65535, not %q", a.addr)

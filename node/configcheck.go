@@ -19,7 +19,7 @@ func (c Config) Check() error {
 	if err := c.withDefaults().validate(); err != nil {
 		return err
 	}
-	if err := cmp.Or(c.checkPortConflicts(), checkDirectory("data-dir", c.DataDir), c.checkBackup()); err != nil {
+	if err := cmp.Or(c.checkPortConflicts(), checkDirectory("data-dir", c.DataDir), c.checkBackupOptions()); err != nil {
 		return err
 	}
 	for _, path := range c.Drives { // a drive may be absent, because the node starts without it
@@ -44,13 +44,13 @@ func (c Config) Check() error {
 			return err
 		}
 	}
-	_, err := counters.OpenCountries(c.GeoIPFile)
+	_, err := counters.OpenGeoIP(c.GeoIPFile)
 	return err
 }
 
-// checkBackup returns an error if the node could not make its scheduled backups with these options. [Open] does not
-// check that, because a node should serve its users even then.
-func (c Config) checkBackup() error {
+// checkBackupOptions returns an error if the node could not make its scheduled backups with these options. [Open] does
+// not check that, because a node should serve its users even then.
+func (c Config) checkBackupOptions() error {
 	if c.Backup.To == "" {
 		return nil
 	}

@@ -26,7 +26,7 @@ func newDriveMetrics(drives func() []storage.DriveStatus) *driveMetrics {
 		desc := prometheus.NewDesc("ringbin_drive_"+name, help, []string{"path"}, nil)
 		m.gauges = append(m.gauges, driveGauge{desc, needsSpace, read})
 	}
-	add("out_of_service", "1 while the drive is missing, failed or foreign.", false, func(d storage.DriveStatus) int64 { return int64(count(d.Out())) })
+	add("out_of_service", "1 while the drive is missing, failed or foreign.", false, func(d storage.DriveStatus) int64 { return int64(boolToInt(d.Out())) })
 	add("blobs", "Blobs on the drive. For a drive that is out of service, those that repair has not replaced yet.", false,
 		func(d storage.DriveStatus) int64 { return d.Blobs })
 	add("bytes", "Bytes of the blobs on the drive.", false, func(d storage.DriveStatus) int64 { return d.Bytes })

@@ -35,7 +35,7 @@ func (s *Service) ProbeDrives(ctx context.Context, c accounts.Caller, id storage
 
 // ProbeDrives tests this node's drives for the member that received the operator's request.
 func (s rpcServer) ProbeDrives(ctx context.Context) (bool, error) {
-	if err := s.n.knownPeer(ctx); err != nil {
+	if err := s.n.requireMember(ctx); err != nil {
 		return false, err
 	}
 	s.n.ProbeDrives(ctx)

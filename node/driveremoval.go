@@ -16,11 +16,11 @@ import (
 // moves the blobs to its other drives in the background. Without force, RemoveDrive returns KindConflict if they
 // do not fit there, or if the drive is out of service and has blobs that repair has not replaced.
 func (s *Service) RemoveDrive(ctx context.Context, c accounts.Caller, id storage.NodeID, path string, force bool) (storage.DriveStatus, error) {
-	if err := s.operatorAtMember(ctx, "node.RemoveDrive", c, id); err != nil {
+	if err := s.requireOperatorAndMember(ctx, "node.RemoveDrive", c, id); err != nil {
 		return storage.DriveStatus{}, err
 	}
 	q := peer.RemoveDriveRequest{Path: path, Force: force}
-	if id == s.n.self() {
+	if id == s.n.selfID() {
 		return s.n.startDriveRemoval(q)
 	}
 	return s.n.peers.RemoveDrive(ctx, id, q)
@@ -28,7 +28,7 @@ func (s *Service) RemoveDrive(ctx context.Context, c accounts.Caller, id storage
 
 // RemoveDrive starts to remove one of this node's drives for the member that received the operator's request.
 func (s rpcServer) RemoveDrive(ctx context.Context, q peer.RemoveDriveRequest) (storage.DriveStatus, error) {
-	if err := s.n.knownPeer(ctx); err != nil {
+	if err := s.n.requireMember(ctx); err != nil {
 		return storage.DriveStatus{}, err
 	}
 	return s.n.startDriveRemoval(q)

@@ -71,7 +71,7 @@ func (m *driveManager) check(ctx context.Context) {
 		m.logger.Error("cannot enable the index of blobs", "err", err)
 		return
 	}
-	m.store.CheckDrives(ctx, blob.Membership{Cluster: m.clusterID(), Node: m.self(), WasRemoved: m.wasRemoved})
+	m.store.CheckDrives(ctx, blob.Membership{Cluster: m.clusterID(), Node: m.selfID(), WasRemoved: m.wasRemoved})
 }
 
 // probe is like check, but first tests the drives in service, which wakes them.

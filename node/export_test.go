@@ -11,7 +11,7 @@ import (
 
 // FindUnreadable counts the stored secrets that the node can't decrypt.
 func (n *Node) FindUnreadable(ctx context.Context) (health.Reason, error) {
-	return n.keys.findUnreadable(ctx)
+	return n.keys.countUndecryptable(ctx)
 }
 
 // WaitSealed returns once all secrets are sealed under the current key.
@@ -80,7 +80,7 @@ func (n *Node) WaitRing(ctx context.Context, nodes int) error {
 }
 
 // Propose commits a command as the cluster's own duties do.
-func (n *Node) Propose(ctx context.Context, c meta.Command) error { return n.state.Run(ctx, c) }
+func (n *Node) Propose(ctx context.Context, c meta.Command) error { return n.state.RunCommand(ctx, c) }
 
 // Levels returns the cluster's level and the highest one that the node supports.
 func (n *Node) Levels() (level, knows meta.Level) { return n.fsm.Level(), n.fsm.KnownLevel() }
@@ -89,7 +89,7 @@ func (n *Node) Levels() (level, knows meta.Level) { return n.fsm.Level(), n.fsm.
 // the given term.
 func (n *Node) RaiseAs(ctx context.Context, term uint64, level meta.Level) error {
 	raft, _ := n.raft()
-	return n.manager.commitLevel(ctx, raft, term, n.everyMember(raft), level)
+	return n.manager.commitLevel(ctx, raft, term, n.memberIDs(raft), level)
 }
 
 // Term returns the node's Raft term.
@@ -115,7 +115,7 @@ func (n *Node) OpenGossip(ctx context.Context) error {
 }
 
 // End reports an error through [Node.Failed], as a fault does.
-func (n *Node) End(err error) { n.faults.report(err) }
+func (n *Node) End(err error) { n.faults.signalFailed(err) }
 
 // CountedLong makes the node behave as if it had counted requests for an hour.
 func (n *Node) CountedLong() { n.service.Limits.SkipCounterDelay() }

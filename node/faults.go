@@ -20,19 +20,19 @@ func newFaults(logger *slog.Logger) *faults {
 	return &faults{logger: logger, failed: make(chan error, failedMax)}
 }
 
-// fail records the first fault after which this node must stop. The caller of
+// recordFatal records the first fault after which this node must stop. The caller of
 // [Open] receives it from [Node.Failed] and closes the node.
-func (f *faults) fail(what string, err error) {
+func (f *faults) recordFatal(what string, err error) {
 	f.logger.Error("node cannot continue", "what", what, "err", err)
 	fault := storage.E("node: "+what, storage.KindInternal, err)
 	if e, ok := errors.AsType[*storage.Error](err); ok && e.Text != "" {
 		fault.Text, fault.Err = e.Text, e.Err // the text for users appears only once
 	}
-	f.report(fault)
+	f.signalFailed(fault)
 }
 
-// report sends an error on [Node.Failed], unless an earlier one is still unread.
-func (f *faults) report(why error) {
+// signalFailed sends an error on [Node.Failed], unless an earlier one is still unread.
+func (f *faults) signalFailed(why error) {
 	select {
 	case f.failed <- why:
 	default:

@@ -37,15 +37,15 @@ func newFollower(view *localView, reads *readBarrier, st *state.State) *follower
 	return &follower{localView: view, reads: reads, state: st}
 }
 
-// mustSucceed tests whether this node keeps up with the Raft log, and updates f.proven.
-func (f *follower) mustSucceed(ctx context.Context, raft *cluster.Raft) {
+// checkCaughtUp tests whether this node keeps up with the Raft log, and updates f.proven.
+func (f *follower) checkCaughtUp(ctx context.Context, raft *cluster.Raft) {
 	if f.proven.Load() {
-		if f.reads.behindFor() > followEvery/2 { // otherwise a recent read has already caught up with the log
+		if f.reads.staleness() > followEvery/2 { // otherwise a recent read has already caught up with the log
 			ctx, cancel := context.WithTimeout(ctx, followWithin)
-			_ = f.reads.catchUp(ctx) // behindFor below gives the result
+			_ = f.reads.catchUp(ctx) // staleness below gives the result
 			cancel()
 		}
-		if f.reads.behindFor() <= behindMax {
+		if f.reads.staleness() <= behindMax {
 			return
 		}
 		f.proven.Store(false)
@@ -58,12 +58,12 @@ func (f *follower) mustSucceed(ctx context.Context, raft *cluster.Raft) {
 	// Propose an empty command as a probe. It succeeds only if a leader accepts it, a majority stores
 	// it, and this node receives it with all entries before it.
 	asked := time.Now()
-	if err := f.state.Run(ctx, meta.Tick{}); err != nil {
+	if err := f.state.RunCommand(ctx, meta.Tick{}); err != nil {
 		f.logger.Debug("not ready: no entry of this node's was committed and applied here", "err", err)
 		return
 	}
 	f.reads.recordCaughtUp(asked)
-	if f.awaitsVote(raft) {
+	if f.awaitsPromotion(raft) {
 		return
 	}
 	f.proven.Store(true)

@@ -37,7 +37,7 @@ func (n *Node) runAudits(ctx context.Context) {
 			return
 		case <-timer.C:
 			if _, err := n.Audit(ctx); storage.KindOf(err) == storage.KindCorrupt && err != nil {
-				n.faults.fail("audit of the metadata failed", err)
+				n.faults.recordFatal("audit of the metadata failed", err)
 			} else if err != nil && ctx.Err() == nil {
 				n.logger.Warn("metadata not audited", "err", err)
 			}
@@ -85,13 +85,13 @@ func (n *Node) Placed() bool {
 			return false
 		}
 	}
-	return n.isMember(n.self())
+	return n.isMember(n.selfID())
 }
 
 // Catalogued returns the CIDs of live stored content in this node's metadata, sorted.
 // It begins after the given CID, or with the first one for nil.
 func (n *Node) Catalogued(after *storage.CID, limit int) ([]storage.CID, error) {
-	return n.catalogue(after, limit)
+	return n.listLiveCIDs(after, limit)
 }
 
 // Now returns the date of the newest log entry that this node has applied, in Unix
@@ -171,7 +171,7 @@ func (n *Node) Holdings(ctx context.Context) (Holdings, error) {
 		for i := range page {
 			cids[i] = page[i].CID
 		}
-		standings, err := n.fsm.Standings(n.self(), cids)
+		standings, err := n.fsm.Standings(n.selfID(), cids)
 		if err != nil {
 			return all, err
 		}

@@ -46,22 +46,22 @@ func (j *janitor) run(ctx context.Context) {
 		more := time.Since(j.checked) >= min(sweepEvery, grace/10)
 		for more && ctx.Err() == nil && j.raft.IsLeader() {
 			j.checked = time.Now()
-			more = j.giveTurns(ctx)
+			more = j.runTasksOnce(ctx)
 		}
 	})
 }
 
-// giveTurns gives each task one turn, and reports whether any may have more to do.
-func (j *janitor) giveTurns(ctx context.Context) (more bool) {
+// runTasksOnce gives each task one turn, and reports whether any may have more to do.
+func (j *janitor) runTasksOnce(ctx context.Context) (more bool) {
 	for _, task := range []struct {
 		failure string
 		turn    func(context.Context) (more bool, err error)
 	}{
-		{"removing expired records failed", j.sweep},
+		{"removing expired records failed", j.sweepExpired},
 		{"expiring objects failed", j.expireObjects},
-		{"marking dead content for erasure failed", j.condemn},
+		{"marking dead content for erasure failed", j.condemnBlobs},
 		{"dropping the records of erased content failed", j.dropCondemned},
-		{"dropping settled abuse reports failed", j.dropReports},
+		{"dropping settled abuse reports failed", j.dropStaleReports},
 	} {
 		again, err := task.turn(ctx)
 		warnOfFailure(j.logger, task.failure, err)
@@ -70,9 +70,9 @@ func (j *janitor) giveTurns(ctx context.Context) (more bool) {
 	return more
 }
 
-// sweep removes expired records from the metadata.
-func (j *janitor) sweep(ctx context.Context) (more bool, err error) {
-	if !j.fsm.SweepDue(j.clock.times().Settled) || storage.BugEnabled(storage.BugExpiredServed) {
+// sweepExpired removes expired records from the metadata.
+func (j *janitor) sweepExpired(ctx context.Context) (more bool, err error) {
+	if !j.fsm.SweepDue(j.clock.estimateTimes().Settled) || storage.BugEnabled(storage.BugExpiredServed) {
 		return false, nil
 	}
 	r, err := state.Submit[meta.SweepResult](ctx, j.state, state.Nobody{}, meta.Sweep{Limit: sweepLimit})
@@ -82,7 +82,7 @@ func (j *janitor) sweep(ctx context.Context) (more bool, err error) {
 // expireObjects searches one page of a bucket, and deletes what its lifecycle rules have expired.
 func (j *janitor) expireObjects(ctx context.Context) (more bool, err error) {
 	began := time.Now()
-	c, due, err := j.fsm.ExpiredObjects(&j.expiry, j.clock.times().Settled)
+	c, due, err := j.fsm.ExpiredObjects(&j.expiry, j.clock.estimateTimes().Settled)
 	if err != nil || !due || storage.BugEnabled(storage.BugExpiredServed) {
 		return false, err
 	}
@@ -94,17 +94,17 @@ func (j *janitor) expireObjects(ctx context.Context) (more bool, err error) {
 		}
 		return true, nil
 	}
-	if err = j.state.Run(ctx, c); err != nil {
+	if err = j.state.RunCommand(ctx, c); err != nil {
 		j.expiry.Restart(c.Bucket) // the scan is already past these objects
 	}
 	return true, err
 }
 
-// condemn marks content for erasure on all nodes. It selects content that has been unreferenced or taken down for the
-// whole deletion grace period. The selection uses this node's estimate of the cluster's clock, so the FSM checks each
-// CID again against the timestamp of the log entry, and may find that none is due yet.
-func (j *janitor) condemn(ctx context.Context) (more bool, err error) {
-	cids, err := j.fsm.CondemnDue(j.clock.running(), condemnBatch)
+// condemnBlobs marks content for erasure on all nodes. It selects content that has been unreferenced or taken down for
+// the whole deletion grace period. The selection uses this node's estimate of the cluster's clock, so the FSM checks
+// each CID again against the timestamp of the log entry, and may find that none is due yet.
+func (j *janitor) condemnBlobs(ctx context.Context) (more bool, err error) {
+	cids, err := j.fsm.CondemnDue(j.clock.monotonicMillis(), condemnBatch)
 	if err != nil || len(cids) == 0 {
 		return false, err
 	}
@@ -114,7 +114,7 @@ func (j *janitor) condemn(ctx context.Context) (more bool, err error) {
 
 // dropCondemned deletes the records of content that was marked for erasure long ago.
 func (j *janitor) dropCondemned(ctx context.Context) (more bool, err error) {
-	due, err := j.fsm.DropDue(j.clock.running())
+	due, err := j.fsm.DropDue(j.clock.monotonicMillis())
 	if err != nil || !due {
 		return false, err
 	}
@@ -122,16 +122,16 @@ func (j *janitor) dropCondemned(ctx context.Context) (more bool, err error) {
 	return r.More, err
 }
 
-// dropReports drops the abuse reports of items that were taken down, were deleted or have expired, because the
+// dropStaleReports drops the abuse reports of items that were taken down, were deleted or have expired, because the
 // operator has nothing left to decide about them.
-func (j *janitor) dropReports(ctx context.Context) (more bool, err error) {
+func (j *janitor) dropStaleReports(ctx context.Context) (more bool, err error) {
 	if time.Since(j.reports) < reportsEvery {
 		return false, nil
 	}
 	j.reports = time.Now()
-	gone, err := j.fsm.GoneReports(j.clock.times().Settled)
+	gone, err := j.fsm.GoneReports(j.clock.estimateTimes().Settled)
 	if err != nil || len(gone) == 0 {
 		return false, err
 	}
-	return false, j.state.Run(ctx, meta.DismissReports{Items: gone, Gone: true})
+	return false, j.state.RunCommand(ctx, meta.DismissReports{Items: gone, Gone: true})
 }

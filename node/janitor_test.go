@@ -11,13 +11,13 @@ import (
 func TestJanitorRemovesExpiredRecords(t *testing.T) {
 	t.Parallel()
 	p := newFoundedParts(t)
-	j, now := newJanitor(p.localView, p.group, p.state, p.clock), p.clock.date()
-	mustSucceed(t, p.state.Run(t.Context(), meta.CreateAccount{ID: "a", Email: "a@example.com", Name: "A"}))
+	j, now := newJanitor(p.localView, p.group, p.state, p.clock), p.clock.expiryNow()
+	mustSucceed(t, p.state.RunCommand(t.Context(), meta.CreateAccount{ID: "a", Email: "a@example.com", Name: "A"}))
 	for id, expires := range map[string]int64{"link01": now + time.Hour.Milliseconds(), "link02": 0} {
-		mustSucceed(t, p.state.Run(t.Context(), meta.CreateLink{ID: id, Account: "a", Target: "https://example.com", Created: now, Expires: expires}))
+		mustSucceed(t, p.state.RunCommand(t.Context(), meta.CreateLink{ID: id, Account: "a", Target: "https://example.com", Created: now, Expires: expires}))
 	}
 	for _, want := range []int64{2, 1} {
-		j.giveTurns(t.Context())
+		j.runTasksOnce(t.Context())
 		if got := p.fsm.Counts().Links; got != want {
 			t.Errorf("after %v: %d links, want %d", time.Duration(p.wallAhead.Load()), got, want)
 		}

@@ -40,7 +40,7 @@ func (kr *keyring) sealer(kind cluster.SealInfo) (*secrets.Sealer, error) {
 	const op = "node.sealer"
 	id := kr.clusterID()
 	if id == "" {
-		return nil, state.NoLeader(op, nil)
+		return nil, state.NoLeaderError(op, nil)
 	}
 	epoch, err := kr.fsm.Epoch()
 	if err != nil {
@@ -75,19 +75,19 @@ type sealerName struct {
 	clusters string // the ids of this cluster and of those that it was restored from
 }
 
-// saveSecretMarks records that this node's cluster secrets are valid, by saving their fingerprints to disk.
+// saveSecretFingerprints records that this node's cluster secrets are valid, by saving their fingerprints to disk.
 // It is called once the node has reached a leader with these secrets.
-func (kr *keyring) saveSecretMarks() {
+func (kr *keyring) saveSecretFingerprints() {
 	kr.secretProven.Store(true)
 	marks := kr.trust.Fingerprints()
 	if slices.Equal(kr.dir.Identity().SecretMarks, marks) {
 		return
 	}
-	if secretReplaced(kr.dir.Identity().SecretMarks, marks) {
+	if wasSecretReplaced(kr.dir.Identity().SecretMarks, marks) {
 		kr.logger.Warn("the cluster secret is not the one of the last run: the admin and backup tokens have changed, and stored secrets that the old one encrypted are unreadable",
 			"do", "if this was not intended, restore the previous secret file and restart the node")
 	}
-	if err := kr.dir.Update(func(r *datadir.Identity) { r.SecretMarks = marks }); err != nil {
+	if err := kr.dir.UpdateIdentity(func(r *datadir.Identity) { r.SecretMarks = marks }); err != nil {
 		kr.logger.Error("marks of the cluster secret not written down", "err", err)
 	}
 }
@@ -105,9 +105,9 @@ func (kr *keyring) webhookToken(t meta.Webhook) (string, error) {
 	return string(token), err
 }
 
-// reporterKey returns the key under which the addresses of people who report abuse
+// reporterHashKey returns the key under which the addresses of people who report abuse
 // are hashed.
-func (kr *keyring) reporterKey() ([]byte, error) {
+func (kr *keyring) reporterHashKey() ([]byte, error) {
 	keys, err := kr.trust.SealKeys(kr.clusterID(), reporterAddresses)
 	if err != nil {
 		return nil, err

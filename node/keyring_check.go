@@ -16,16 +16,16 @@ const (
 	sealedPauseFold    = 20               // the latter pause is at least this many times as long as the search
 )
 
-// watchSealed reports stored secrets that no cluster secret of this node decrypts. If all nodes get a new
+// watchUndecryptable reports stored secrets that no cluster secret of this node decrypts. If all nodes get a new
 // secret together, they accept each other, and only the stored secrets reveal the change. The node keeps
 // running, because that is also how an operator replaces a secret that is lost.
 //
-// watchSealed returns when ctx ends or no such secret is left. New ones can't appear, because members
+// watchUndecryptable returns when ctx ends or no such secret is left. New ones can't appear, because members
 // encrypt with the same cluster secret that this node must accept in their certificates.
-func (kr *keyring) watchSealed(ctx context.Context) {
+func (kr *keyring) watchUndecryptable(ctx context.Context) {
 	for {
 		began, pause := time.Now(), sealedRetryEvery
-		reason, err := kr.findUnreadable(ctx)
+		reason, err := kr.countUndecryptable(ctx)
 		switch {
 		case err != nil:
 			kr.logger.Debug("stored secrets not checked yet", "err", err)
@@ -46,9 +46,9 @@ func (kr *keyring) watchSealed(ctx context.Context) {
 	}
 }
 
-// findUnreadable counts the stored secrets that this node can't decrypt. It catches up first, because
+// countUndecryptable counts the stored secrets that this node can't decrypt. It catches up first, because
 // outdated metadata may lack secrets, or have them under a key that a rotation has since replaced.
-func (kr *keyring) findUnreadable(ctx context.Context) (health.Reason, error) {
+func (kr *keyring) countUndecryptable(ctx context.Context) (health.Reason, error) {
 	reason := health.Reason{Code: health.CodeUnreadable}
 	if err := kr.state.CatchUp(ctx); err != nil {
 		return reason, err

@@ -82,7 +82,7 @@ type staleSecrets struct {
 
 func (kr *keyring) resealStale(ctx context.Context, what string, old staleSecrets) error {
 	for _, c := range old.again {
-		switch err := kr.state.Run(ctx, c); {
+		switch err := kr.state.RunCommand(ctx, c); {
 		case err == nil, storage.KindOf(err) == storage.KindNotFound, storage.KindOf(err) == storage.KindConflict:
 			// Neither error needs a retry. NotFound means that the record was deleted. Conflict means that
 			// it was rewritten, and so is already encrypted with the current key.
@@ -116,7 +116,7 @@ func (kr *keyring) staleKeys(sealer *secrets.Sealer, api string, again func(k me
 		secret, current, err := accounts.DecryptKey(sealer, k.Account, k.Hash, k.Sealed)
 		switch {
 		case err != nil:
-			old.unopened += count(k.Revoked == 0)
+			old.unopened += boolToInt(k.Revoked == 0)
 		case !current:
 			old.again = append(old.again, again(k, accounts.EncryptKey(sealer, k.Account, k.Hash, secret)))
 		}

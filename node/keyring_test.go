@@ -16,14 +16,14 @@ func TestKeyringFollowsRotation(t *testing.T) {
 	first, second := cluster.NewSecret(), "2"+strings.TrimPrefix(cluster.NewSecret(), "1")
 	sealer, err := newKeyring(p.localView, parseTrust(t, first), p.state).sealer(cluster.SealWebhooks)
 	mustSucceed(t, err)
-	mustSucceed(t, p.state.Run(t.Context(), meta.SetWebhook{Name: "hook", URL: "http://localhost/", Sealed: sealer.Seal([]byte("token"), []byte("hook"))}))
+	mustSucceed(t, p.state.RunCommand(t.Context(), meta.SetWebhook{Name: "hook", URL: "http://localhost/", Sealed: sealer.Seal([]byte("token"), []byte("hook"))}))
 
 	rotated := newKeyring(p.localView, parseTrust(t, second), p.state)
-	if reason, err := rotated.findUnreadable(t.Context()); err != nil || reason.Count != 1 {
+	if reason, err := rotated.countUndecryptable(t.Context()); err != nil || reason.Count != 1 {
 		t.Errorf("before re-encryption: %+v, %v; want one unreadable secret", reason, err)
 	}
 	mustSucceed(t, newKeyring(p.localView, parseTrust(t, second, first), p.state).reseal(t.Context()))
-	if reason, err := rotated.findUnreadable(t.Context()); err != nil || reason.Count != 0 {
+	if reason, err := rotated.countUndecryptable(t.Context()); err != nil || reason.Count != 0 {
 		t.Errorf("after re-encryption: %+v, %v; want no unreadable secret", reason, err)
 	}
 	hook, _, err := p.fsm.Webhook("hook", 0)

@@ -61,7 +61,7 @@ func (l *leaderLoop) run(ctx context.Context, raft *cluster.Raft) {
 	defer cleaning.Wait()
 	cleaning.Go(func() { newJanitor(l.localView, raft, l.state, l.clock).run(ctx) })
 	for {
-		l.clock.times() // called for its side effect: the first call after a log entry starts counting the running time
+		l.clock.estimateTimes() // called for its side effect: the first call after a log entry starts counting the running time
 		if raft.IsLeader() {
 			l.tick(ctx, raft)
 		}
@@ -76,17 +76,17 @@ func (l *leaderLoop) run(ctx context.Context, raft *cluster.Raft) {
 }
 
 func (l *leaderLoop) tick(ctx context.Context, raft *cluster.Raft) {
-	if !l.commitTick(ctx, raft) {
+	if !l.commitTermStart(ctx, raft) {
 		return
 	}
 	warnOfFailure(l.logger, "advancing the cluster's time failed", l.advanceTime(ctx))
 	warnOfFailure(l.logger, "raising the cluster's level failed", l.raiseLevel(ctx, raft))
-	warnOfFailure(l.logger, "storing the settings failed", l.storeSettings(ctx, raft))
+	warnOfFailure(l.logger, "storing the settings failed", l.storeInitialSettings(ctx, raft))
 	warnOfFailure(l.logger, "changing the ring failed", l.proposeRing(ctx, raft))
 	warnOfFailure(l.logger, "changing the voters failed", l.manager.adjustVoters(ctx, raft))
-	warnOfFailure(l.logger, "removing replaced members failed", l.manager.replace(ctx, raft))
-	warnOfFailure(l.logger, "removing leaving members failed", l.manager.removeLeaving(ctx, raft))
-	warnOfFailure(l.logger, "recording what happened failed", l.observe(ctx))
+	warnOfFailure(l.logger, "removing replaced members failed", l.manager.removeReplacedMembers(ctx, raft))
+	warnOfFailure(l.logger, "removing leaving members failed", l.manager.removeDrainedMembers(ctx, raft))
+	warnOfFailure(l.logger, "recording what happened failed", l.recordClusterObservations(ctx))
 }
 
 // warnOfFailure logs the error of a background task, if there is one.
@@ -96,21 +96,21 @@ func warnOfFailure(logger *slog.Logger, msg string, err error) {
 	}
 }
 
-// commitTick commits the empty command (a Tick) with which a leader begins its term, unless that is already done.
+// commitTermStart commits the empty command (a Tick) with which a leader begins its term, unless that is already done.
 // It reports whether the command is committed.
-func (l *leaderLoop) commitTick(ctx context.Context, raft *cluster.Raft) bool {
+func (l *leaderLoop) commitTermStart(ctx context.Context, raft *cluster.Raft) bool {
 	term := raft.Term()
-	if l.reads.hasTicked(term) {
+	if l.reads.hasTermStarted(term) {
 		return true
 	}
-	if err := l.state.Run(ctx, meta.Tick{}); err != nil {
+	if err := l.state.RunCommand(ctx, meta.Tick{}); err != nil {
 		l.logger.Debug("tick not committed", "term", term, "err", err)
 		return false
 	}
 	if raft.Term() != term || !raft.IsLeader() {
 		return false
 	}
-	l.reads.setTicked(term)
+	l.reads.markTermStarted(term)
 	return true
 }
 
@@ -123,26 +123,26 @@ func (l *leaderLoop) proposeRing(ctx context.Context, raft *cluster.Raft) error 
 	change := l.fsm.RingChange()
 	if next != nil {
 		switch {
-		case !fitsRing(next, nodes):
+		case !isPendingRingValid(next, nodes):
 			l.logger.Warn("rebalance cancelled: one of its nodes started or stopped leaving, was removed, or lost its blobs", "version", next.Version)
-			return l.state.Run(ctx, meta.AbortRing{Version: next.Version})
+			return l.state.RunCommand(ctx, meta.AbortRing{Version: next.Version})
 		case change.Left == 0:
 			// A ring change normally completes when nodes report that they have fetched their new partitions.
 			// Here no partition has to move, so the leader sends that report itself.
-			self, _ := l.fsm.Node(l.self())
-			return l.state.Run(ctx, meta.PartitionsSynced{Node: self.ID, Incarnation: self.Incarnation, Version: next.Version})
+			self, _ := l.fsm.Node(l.selfID())
+			return l.state.RunCommand(ctx, meta.PartitionsSynced{Node: self.ID, Incarnation: self.Incarnation, Version: next.Version})
 		}
 		return nil
 	}
 	if change.Held {
 		return nil
 	}
-	if cur == nil && (!haveAll(members, raft.Servers()) || !l.fsm.SettingsStored()) {
+	if cur == nil && (!allServersAreMembers(members, raft.Servers()) || !l.fsm.SettingsStored()) {
 		return nil // the first ring waits until all founders are in the member list, and for the settings
 	}
 	able := 0
 	for _, m := range nodes {
-		able += count(m.Capacity > 0)
+		able += boolToInt(m.Capacity > 0)
 	}
 	if able == 0 {
 		return nil
@@ -150,7 +150,7 @@ func (l *leaderLoop) proposeRing(ctx context.Context, raft *cluster.Raft) error 
 	copies := min(l.fsm.Settings().Copies, able)
 	// Keep the current ring if it still fits, unless an aborted rebalancing has left it half-changed
 	// (Mixed). Such a ring has all copies, but some of them on the wrong nodes.
-	if cur != nil && cur.R == copies && sameRing(cur.Nodes, nodes) && !change.Mixed {
+	if cur != nil && cur.R == copies && sameRingMembers(cur.Nodes, nodes) && !change.Mixed {
 		return nil
 	}
 	ring, err := layout.ComputeRing(cur, nodes, copies)
@@ -162,7 +162,7 @@ func (l *leaderLoop) proposeRing(ctx context.Context, raft *cluster.Raft) error 
 		set.From = cur.Version
 		l.logger.Info("rebalance proposed", "version", ring.Version, "nodes", len(nodes), "partitions_moved", layout.CountMoves(cur, &ring))
 	}
-	return l.state.Run(ctx, set)
+	return l.state.RunCommand(ctx, set)
 }
 
 // ringMembers returns the members for the next ring. Draining members have capacity
@@ -186,10 +186,10 @@ func (l *leaderLoop) ringMembers(members []meta.Node) []storage.RingNode {
 	return nodes
 }
 
-// fitsRing reports whether the pending hash ring `next` is still valid for the current members `now`. It is
+// isPendingRingValid reports whether the pending hash ring `next` is still valid for the current members `now`. It is
 // not if it includes a removed node, because the rebalancing could never finish. Nor is it valid if it
 // assigns data to a node that is leaving, because copying content there would be wasted.
-func fitsRing(next *storage.Ring, now []storage.RingNode) bool {
+func isPendingRingValid(next *storage.Ring, now []storage.RingNode) bool {
 	for _, rn := range next.Nodes {
 		i := slices.IndexFunc(now, func(m storage.RingNode) bool { return m.ID == rn.ID })
 		switch {
@@ -202,15 +202,16 @@ func fitsRing(next *storage.Ring, now []storage.RingNode) bool {
 	return true
 }
 
-// haveAll reports whether every server in Raft's configuration is in members, the replicated list of members.
-func haveAll(members []meta.Node, servers []cluster.Server) bool {
+// allServersAreMembers reports whether every server in Raft's configuration is in members, the replicated list of
+// members.
+func allServersAreMembers(members []meta.Node, servers []cluster.Server) bool {
 	return !slices.ContainsFunc(servers, func(sv cluster.Server) bool {
 		return !slices.ContainsFunc(members, func(m meta.Node) bool { return m.ID == sv.ID })
 	})
 }
 
-// sameRing reports whether two lists of hash ring members have the same nodes, with the same capacities.
-func sameRing(ring, now []storage.RingNode) bool {
+// sameRingMembers reports whether two lists of hash ring members have the same nodes, with the same capacities.
+func sameRingMembers(ring, now []storage.RingNode) bool {
 	return len(ring) == len(now) && !slices.ContainsFunc(now, func(m storage.RingNode) bool { return !slices.Contains(ring, m) })
 }
 
@@ -221,11 +222,11 @@ const idleTick = time.Minute
 // advanceTime updates the cluster's replicated clock, which advances only with log entries. It commits an empty
 // command (a Tick) if nothing was committed for a while, or if the voters' wall clocks have jumped.
 func (l *leaderLoop) advanceTime(ctx context.Context) error {
-	s, now := l.fsm.Settings(), l.clock.times()
+	s, now := l.fsm.Settings(), l.clock.estimateTimes()
 	pause := min(idleTick.Milliseconds(), s.DeletionGraceSeconds*1000/4, s.ClockProofMillis()/4)
 	idle := now.Running-l.fsm.Times().Running >= pause
-	if !idle && !l.clock.clocksMoved(ctx, now) {
+	if !idle && !l.clock.clocksJumped(ctx, now) {
 		return nil
 	}
-	return l.state.Run(ctx, meta.Tick{})
+	return l.state.RunCommand(ctx, meta.Tick{})
 }

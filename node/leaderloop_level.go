@@ -50,11 +50,11 @@ func (l *leaderLoop) raiseLevel(ctx context.Context, raft *cluster.Raft) error {
 	}
 	// Skip the attempt if the last one was recent, or if the last health check found a member that is down or
 	// does not support the next level. Asking such a member again would only block the leader.
-	if !founding && (time.Since(l.levels) < levelEvery || len(l.monitor.behind(l.fsm.Level()+1)) > 0) {
+	if !founding && (time.Since(l.levels) < levelEvery || len(l.monitor.membersBelowLevel(l.fsm.Level()+1)) > 0) {
 		return nil
 	}
 	l.levels = time.Now()
-	term, asked := raft.Term(), l.everyMember(raft)
+	term, asked := raft.Term(), l.memberIDs(raft)
 	level := l.manager.commonLevel(ctx, asked)
 	if level <= l.fsm.Level() {
 		return nil
@@ -71,16 +71,16 @@ func (mm *memberManager) commitLevel(ctx context.Context, raft *cluster.Raft, te
 	default:
 		return nil // a node is joining: the next call asks it, too
 	}
-	if mm.proposer.Frozen() || !slices.Equal(asked, mm.everyMember(raft)) {
+	if mm.proposer.IsFrozen() || !slices.Equal(asked, mm.memberIDs(raft)) {
 		return nil
 	}
-	command, err := meta.Encode(mm.proposer.Named(meta.Header{}), meta.RaiseLevel{Level: level, Members: asked})
+	command, err := meta.Encode(mm.proposer.WithRequestID(meta.Header{}), meta.RaiseLevel{Level: level, Members: asked})
 	if err != nil {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, propose.BatchTimeout)
 	defer cancel()
-	if _, err := mm.proposer.Accept(ctx, peer.ProposalBatch{Origin: mm.self(), Term: term, Commands: [][]byte{command}}); err != nil {
+	if _, err := mm.proposer.AcceptBatch(ctx, peer.ProposalBatch{Origin: mm.selfID(), Term: term, Commands: [][]byte{command}}); err != nil {
 		return err
 	}
 	if mm.fsm.Level() >= level {
@@ -92,7 +92,7 @@ func (mm *memberManager) commitLevel(ctx context.Context, raft *cluster.Raft, te
 // commonLevel asks the given members for their feature levels, and returns the highest level that all of
 // them support. If a member does not answer, it returns the lowest level, [meta.LevelReleased].
 func (mm *memberManager) commonLevel(ctx context.Context, asked []storage.NodeID) meta.Level {
-	others := slices.DeleteFunc(slices.Clone(asked), func(id storage.NodeID) bool { return id == mm.self() })
+	others := slices.DeleteFunc(slices.Clone(asked), func(id storage.NodeID) bool { return id == mm.selfID() })
 	if len(others) == len(asked) {
 		return meta.LevelReleased // this node is not in the member list yet
 	}
@@ -125,42 +125,42 @@ func (mm *memberManager) checkVersion(ctx context.Context, q peer.JoinRequest) e
 	}
 }
 
-// storeSettings stores the cluster's settings in the metadata if none are stored yet.
+// storeInitialSettings stores the cluster's settings in the metadata if none are stored yet.
 //
 // A new cluster (one without a hash ring) gets this version's defaults. An existing cluster must keep the settings that
 // it was running with. So the leader commits an empty settings update, which makes every node, even an older version,
 // store its current settings. Being empty, the update can't undo an operator's concurrent change.
-func (l *leaderLoop) storeSettings(ctx context.Context, raft *cluster.Raft) error {
+func (l *leaderLoop) storeInitialSettings(ctx context.Context, raft *cluster.Raft) error {
 	fsm := l.fsm
 	if fsm.SettingsStored() {
 		return nil
 	}
 	var set meta.SetSettings
 	if cur, _ := fsm.Ring(); cur == nil {
-		first, ready := l.firstSettings(ctx, raft)
+		first, ready := l.initialSettings(ctx, raft)
 		if !ready {
 			return nil
 		}
 		set.Patch = first.Patch()
 	}
-	return l.state.Run(ctx, set)
+	return l.state.RunCommand(ctx, set)
 }
 
-// firstSettings returns the settings of a new cluster. They depend on its feature level and on the disk sizes
+// initialSettings returns the settings of a new cluster. They depend on its feature level and on the disk sizes
 // of its founding nodes. `ready` is false while the leader waits for their answers, at most foundingWait.
-func (l *leaderLoop) firstSettings(ctx context.Context, raft *cluster.Raft) (s meta.Settings, ready bool) {
-	founders := l.everyMember(raft)
+func (l *leaderLoop) initialSettings(ctx context.Context, raft *cluster.Raft) (s meta.Settings, ready bool) {
+	founders := l.memberIDs(raft)
 	if founders == nil {
 		return s, false
 	}
 	if l.founding.IsZero() {
 		l.founding = time.Now()
 	}
-	statuses := map[storage.NodeID]peer.Status{l.self(): l.reporter.status()}
+	statuses := map[storage.NodeID]peer.Status{l.selfID(): l.reporter.status()}
 	level, responded := l.fsm.KnownLevel(), true
 	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
 	defer cancel()
-	others := slices.DeleteFunc(founders, func(id storage.NodeID) bool { return id == l.self() })
+	others := slices.DeleteFunc(founders, func(id storage.NodeID) bool { return id == l.selfID() })
 	for _, a := range peer.FanOut(ctx, others, len(others), l.peers.Status) {
 		if a.Err != nil {
 			responded = false
@@ -175,9 +175,9 @@ func (l *leaderLoop) firstSettings(ctx context.Context, raft *cluster.Raft) (s m
 	return meta.NewClusterSettings(l.fsm.Level(), health.SmallestVolume(statuses)), true
 }
 
-// behindLevel returns the names of the members that did not report support for a feature
+// membersBelowLevel returns the names of the members that did not report support for a feature
 // level.
-func behindLevel(members []meta.Node, statuses map[storage.NodeID]peer.Status, level meta.Level) []string {
+func membersBelowLevel(members []meta.Node, statuses map[storage.NodeID]peer.Status, level meta.Level) []string {
 	behind := []string{}
 	for _, m := range members {
 		name := cmp.Or(m.Name, string(m.ID))

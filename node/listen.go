@@ -53,7 +53,7 @@ func (n *Node) ReloadTLS() error {
 	if n.certs == nil {
 		return nil
 	}
-	return n.certs.Load()
+	return n.certs.Reload()
 }
 
 // serveHTTP starts the HTTP ports. One server has both the public port and the S3 port, so that they share
@@ -68,13 +68,13 @@ func (n *Node) serveHTTP(h Handlers) {
 		}
 		serve = func(ln net.Listener) error { return n.public.ServeTLS(ln, "", "") }
 	} else {
-		httpserver.TakeCookies(n.public)
+		httpserver.RaiseHeaderLimit(n.public)
 	}
 	if site := n.cfg.siteSharingDomain(); site != "" {
 		n.logger.Warn("pages in public buckets can set cookies for the site: if untrusted users have buckets, give s3-domain a registered domain of its own",
 			"s3_domain", n.cfg.S3Domain, "site", site)
 	}
-	public, descriptors := httpserver.Limit(&n.listeners, n.cfg.TrustedProxies)
+	public, descriptors := httpserver.LimitListeners(&n.listeners, n.cfg.TrustedProxies)
 	if descriptors < httpserver.DescriptorsMin {
 		n.logger.Warn("few file descriptors: raise the limit of this process", "limit", descriptors, "wanted", httpserver.DescriptorsMin)
 	}
@@ -90,7 +90,7 @@ func (n *Node) serveHTTP(h Handlers) {
 func (n *Node) runHTTP(ln net.Listener, serve func(net.Listener) error) {
 	n.wg.Go(func() {
 		if err := serve(ln); err != nil && !errors.Is(err, http.ErrServerClosed) && n.ctx.Err() == nil {
-			n.faults.fail("the HTTP server failed", err)
+			n.faults.recordFatal("the HTTP server failed", err)
 		}
 	})
 }

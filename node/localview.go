@@ -33,25 +33,25 @@ func (v *localView) raft() (*cluster.Raft, bool) {
 	return r, r != nil
 }
 
-func (v *localView) self() storage.NodeID { return v.dir.Identity().Node }
+func (v *localView) selfID() storage.NodeID { return v.dir.Identity().Node }
 
 func (v *localView) clusterID() string { return v.dir.Identity().Cluster }
 
-// leads reports whether this node is the leader, and in which term.
-func (v *localView) leads() (leads bool, term uint64) {
+// leaderTerm reports whether this node is the leader, and in which term.
+func (v *localView) leaderTerm() (leads bool, term uint64) {
 	raft, ok := v.raft()
 	if !ok {
 		return false, 0
 	}
 	leader, term, led := raft.Leader()
-	if !led || leader != v.self() {
+	if !led || leader != v.selfID() {
 		return false, 0
 	}
 	return true, term
 }
 
-// gossiped returns the address that a node gossips, or "".
-func (v *localView) gossiped(id storage.NodeID) string {
+// gossipedAddress returns the address that a node gossips, or "".
+func (v *localView) gossipedAddress(id storage.NodeID) string {
 	g := v.gossipNow.Load()
 	if g == nil {
 		return ""
@@ -60,11 +60,11 @@ func (v *localView) gossiped(id storage.NodeID) string {
 	return addr
 }
 
-// everyMember returns the ids of all nodes in the replicated member list, sorted. It returns nil
+// memberIDs returns the ids of all nodes in the replicated member list, sorted. It returns nil
 // while Raft's configuration has a server that is not in that list.
-func (v *localView) everyMember(raft *cluster.Raft) []storage.NodeID {
+func (v *localView) memberIDs(raft *cluster.Raft) []storage.NodeID {
 	members := v.fsm.Nodes()
-	if !haveAll(members, raft.Servers()) {
+	if !allServersAreMembers(members, raft.Servers()) {
 		return nil
 	}
 	ids := make([]storage.NodeID, 0, len(members))
@@ -92,9 +92,9 @@ func (v *localView) voterTarget(members int) int {
 	return layout.VoterTarget(members)
 }
 
-// leaves reports whether a member is about to be removed: it was asked to leave, or it is dead and being
+// isLeaving reports whether a member is about to be removed: it was asked to leave, or it is dead and being
 // replaced. Such a member is not promoted to voter and is assigned no data.
-func (v *localView) leaves(id storage.NodeID) bool {
+func (v *localView) isLeaving(id storage.NodeID) bool {
 	if _, draining := v.fsm.Draining()[id]; draining {
 		return true
 	}
@@ -113,12 +113,12 @@ func (v *localView) knownMembers(raft *cluster.Raft) []storage.NodeID {
 		ids = append(ids, sv.ID)
 	}
 	slices.Sort(ids)
-	return slices.DeleteFunc(slices.Compact(ids), func(id storage.NodeID) bool { return id == v.self() })
+	return slices.DeleteFunc(slices.Compact(ids), func(id storage.NodeID) bool { return id == v.selfID() })
 }
 
-// gossips reports whether the gossip protocol considers a member alive. A member is replaced only
+// isAliveInGossip reports whether the gossip protocol considers a member alive. A member is replaced only
 // if gossips is false and the member also does not answer requests.
-func (v *localView) gossips(id storage.NodeID) bool {
+func (v *localView) isAliveInGossip(id storage.NodeID) bool {
 	g := v.gossipNow.Load()
 	return g != nil && g.IsAlive(id)
 }
@@ -133,7 +133,7 @@ func (v *localView) respondingVoters(statuses map[storage.NodeID]peer.Status) (v
 	all := raft.Voters()
 	for _, id := range all {
 		_, responded := statuses[id]
-		responding += count(responded)
+		responding += boolToInt(responded)
 	}
 	return len(all), responding
 }
@@ -142,16 +142,16 @@ func (v *localView) respondingVoters(statuses map[storage.NodeID]peer.Status) (v
 func (v *localView) otherMembers() []storage.NodeID {
 	var others []storage.NodeID
 	for _, m := range v.fsm.Nodes() {
-		if m.ID != v.self() {
+		if m.ID != v.selfID() {
 			others = append(others, m.ID)
 		}
 	}
-	return placement{v}.Order(others)
+	return placement{v}.SortAliveFirst(others)
 }
 
-// logFails reports whether writes to this node's Raft log fail. The node then applies no
+// isLogFailing reports whether writes to this node's Raft log fail. The node then applies no
 // commands, even if others commit them.
-func (v *localView) logFails() bool {
+func (v *localView) isLogFailing() bool {
 	raft, ok := v.raft()
 	return ok && raft.IsLogFailing()
 }
@@ -163,14 +163,14 @@ func (v *localView) readsWithoutLeader() bool {
 	return ok && raft.IsLogFailing() && raft.IsSoleVoter()
 }
 
-// awaitsVote reports whether this node is waiting to be promoted to a Raft voter. Such a node reports that it is
+// awaitsPromotion reports whether this node is waiting to be promoted to a Raft voter. Such a node reports that it is
 // not ready. Otherwise a rolling restart could stop another voter while the cluster is still one voter short.
-func (v *localView) awaitsVote(raft *cluster.Raft) bool {
-	servers := slices.DeleteFunc(raft.Servers(), func(s cluster.Server) bool { return v.leaves(s.ID) })
+func (v *localView) awaitsPromotion(raft *cluster.Raft) bool {
+	servers := slices.DeleteFunc(raft.Servers(), func(s cluster.Server) bool { return v.isLeaving(s.ID) })
 	voters, waits := 0, false
 	for _, s := range servers {
-		voters += count(s.Voter)
-		waits = waits || s.ID == v.self() && !s.Voter
+		voters += boolToInt(s.Voter)
+		waits = waits || s.ID == v.selfID() && !s.Voter
 	}
 	return waits && voters < v.voterTarget(len(servers))
 }
@@ -199,7 +199,7 @@ func (v *localView) isMember(id storage.NodeID) bool {
 	return ok
 }
 
-func (v *localView) inConfiguration(id storage.NodeID) bool {
+func (v *localView) inRaftConfiguration(id storage.NodeID) bool {
 	raft, ok := v.raft()
 	return ok && slices.ContainsFunc(raft.Servers(), func(s cluster.Server) bool { return s.ID == id })
 }
@@ -225,10 +225,10 @@ func (p placement) Alive(id storage.NodeID) bool {
 	return g == nil || g.IsAlive(id)
 }
 
-// Order puts members that seem alive first, and among them those in this node's zone. It drops none,
+// SortAliveFirst puts members that seem alive first, and among them those in this node's zone. It drops none,
 // since gossip can be wrong.
-func (p placement) Order(ids []storage.NodeID) []storage.NodeID {
-	self, _ := p.view.fsm.Node(p.view.self())
+func (p placement) SortAliveFirst(ids []storage.NodeID) []storage.NodeID {
+	self, _ := p.view.fsm.Node(p.view.selfID())
 	near := make([]storage.NodeID, 0, len(ids))
 	var far, down []storage.NodeID
 	for _, id := range ids {

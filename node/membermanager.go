@@ -65,7 +65,7 @@ func (mm *memberManager) addMember(ctx context.Context, raft *cluster.Raft, q pe
 	if err := mm.checkVersion(ctx, q); err != nil {
 		return peer.JoinReply{}, err
 	}
-	name, err := mm.admit(ctx, q)
+	name, err := mm.chooseJoinName(ctx, q)
 	if err != nil {
 		return peer.JoinReply{}, err
 	}
@@ -73,15 +73,15 @@ func (mm *memberManager) addMember(ctx context.Context, raft *cluster.Raft, q pe
 		ID: q.ID, Name: name, Incarnation: q.Incarnation, RPC: q.RPC, Gossip: q.Gossip,
 		HTTP: q.HTTP, Zone: q.Zone, Capacity: q.Capacity, Version: q.Version, Level: mm.levelToRecord(meta.Level(q.Level)),
 	}
-	if err := mm.state.Run(ctx, meta.PutNode{Node: record}); err != nil {
+	if err := mm.state.RunCommand(ctx, meta.PutNode{Node: record}); err != nil {
 		return peer.JoinReply{}, err
 	}
-	if !mm.inConfiguration(q.ID) {
+	if !mm.inRaftConfiguration(q.ID) {
 		if err := raft.AddNonvoter(ctx, q.ID); err != nil {
 			return peer.JoinReply{}, err
 		}
 	}
-	reply := peer.JoinReply{ClusterID: mm.clusterID(), Leader: mm.self(), CommitIndex: raft.CommitIndex(), Name: name}
+	reply := peer.JoinReply{ClusterID: mm.clusterID(), Leader: mm.selfID(), CommitIndex: raft.CommitIndex(), Name: name}
 	for _, m := range mm.fsm.Nodes() {
 		reply.Nodes = append(reply.Nodes, peer.NodeAddr{ID: m.ID, RPC: m.RPC})
 	}
@@ -92,15 +92,15 @@ func (mm *memberManager) removeNode(ctx context.Context, id storage.NodeID) erro
 	const op = "node.removeNode"
 	raft, ok := mm.raft()
 	if !ok {
-		return state.NoLeader(op, nil)
+		return state.NoLeaderError(op, nil)
 	}
 	leader, _, ok := raft.Leader()
 	switch {
 	case !ok:
-		return state.NoLeader(op, nil)
-	case leader != mm.self():
+		return state.NoLeaderError(op, nil)
+	case leader != mm.selfID():
 		return mm.peers.RemoveMember(ctx, leader, id)
-	case id == mm.self():
+	case id == mm.selfID():
 		return &storage.Error{Op: op, Kind: storage.KindConflict, Text: "the leader does not remove itself: take it out with \"ringbin cluster leave\", or ask again once another node leads"}
 	}
 	unlock, err := mm.lockVotes(ctx)
@@ -111,10 +111,10 @@ func (mm *memberManager) removeNode(ctx context.Context, id storage.NodeID) erro
 	if len(raft.Voters()) <= 1 && slices.Contains(raft.Voters(), id) {
 		return &storage.Error{Op: op, Kind: storage.KindConflict, Text: "the last voter can't be removed"}
 	}
-	if err := mm.quorumWithout(ctx, raft.Voters(), id); err != nil {
+	if err := mm.checkQuorumWithout(ctx, raft.Voters(), id); err != nil {
 		return err
 	}
-	if err := mm.addVoters(ctx, raft, id); err != nil {
+	if err := mm.promoteVoters(ctx, raft, id); err != nil {
 		return err
 	}
 	if voters := raft.Voters(); slices.Contains(voters, id) {
@@ -124,19 +124,19 @@ func (mm *memberManager) removeNode(ctx context.Context, id storage.NodeID) erro
 		return err
 	}
 	mm.peers.CloseIdleByID(id)
-	return mm.state.Run(ctx, meta.RemoveNode{ID: id})
+	return mm.state.RunCommand(ctx, meta.RemoveNode{ID: id})
 }
 
-// quorumWithout returns an error if removing a voter would leave no majority of
+// checkQuorumWithout returns an error if removing a voter would leave no majority of
 // voters that answer. The removal itself could then not be committed, and the
 // cluster would stop writing.
-func (mm *memberManager) quorumWithout(ctx context.Context, voters []storage.NodeID, id storage.NodeID) error {
+func (mm *memberManager) checkQuorumWithout(ctx context.Context, voters []storage.NodeID, id storage.NodeID) error {
 	if !slices.Contains(voters, id) {
 		return nil
 	}
 	left, there := len(voters)-1, 0
 	for _, v := range voters {
-		if v != id && mm.responds(ctx, v) {
+		if v != id && mm.isResponsive(ctx, v) {
 			there++
 		}
 	}
@@ -144,20 +144,20 @@ func (mm *memberManager) quorumWithout(ctx context.Context, voters []storage.Nod
 		return nil
 	}
 	return &storage.Error{
-		Op: "node.quorumWithout", Kind: storage.KindConflict,
+		Op: "node.checkQuorumWithout", Kind: storage.KindConflict,
 		Text: fmt.Sprintf("only %d of the other %d voters are reachable: without a quorum of them, writes would stop", there, left),
 	}
 }
 
-// responds reports whether a member answers a request within a second.
-func (mm *memberManager) responds(ctx context.Context, id storage.NodeID) bool {
+// isResponsive reports whether a member answers a request within a second.
+func (mm *memberManager) isResponsive(ctx context.Context, id storage.NodeID) bool {
 	_, err := mm.statusOf(ctx, id)
 	return err == nil
 }
 
 // statusOf returns the status of a member, which may be this node, within a second.
 func (mm *memberManager) statusOf(ctx context.Context, id storage.NodeID) (peer.Status, error) {
-	if id == mm.self() {
+	if id == mm.selfID() {
 		return mm.reporter.status(), nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, askWithin)
@@ -165,7 +165,7 @@ func (mm *memberManager) statusOf(ctx context.Context, id storage.NodeID) (peer.
 	return mm.peers.Status(ctx, id)
 }
 
-func (mm *memberManager) caughtUp(ctx context.Context, raft *cluster.Raft, id storage.NodeID) bool {
+func (mm *memberManager) isCaughtUp(ctx context.Context, raft *cluster.Raft, id storage.NodeID) bool {
 	st, err := mm.statusOf(ctx, id)
 	return err == nil && st.Applied+caughtUpWithin >= raft.CommitIndex()
 }

@@ -36,7 +36,7 @@ type Leaving struct {
 // the cluster could no longer tolerate the loss of a voter.
 func (s *Service) Leave(ctx context.Context, c accounts.Caller, id storage.NodeID, force bool) (Leaving, error) {
 	const op = "node.Leave"
-	if err := s.operatorAtMember(ctx, op, c, id); err != nil {
+	if err := s.requireOperatorAndMember(ctx, op, c, id); err != nil {
 		return Leaving{}, err
 	}
 	n := s.n
@@ -47,7 +47,7 @@ func (s *Service) Leave(ctx context.Context, c accounts.Caller, id storage.NodeI
 	if len(grave) > 0 && !force {
 		return Leaving{}, &storage.Error{Op: op, Kind: storage.KindConflict, Text: grave[0] + ": force is needed (--force)"}
 	}
-	if err := n.state.Run(ctx, meta.DrainNode{ID: id, Drain: true, Force: force}); err != nil {
+	if err := n.state.RunCommand(ctx, meta.DrainNode{ID: id, Drain: true, Force: force}); err != nil {
 		if storage.CodeOf(err) == "last_node" {
 			return Leaving{}, &storage.Error{Op: op, Kind: storage.KindConflict, Text: "the last node can't leave"}
 		}
@@ -91,10 +91,10 @@ func (mm *memberManager) leaveConsequences(id storage.NodeID) (warnings, grave [
 
 // AbortLeave cancels the draining of a member that was asked to leave.
 func (s *Service) AbortLeave(ctx context.Context, c accounts.Caller, id storage.NodeID) error {
-	if err := s.operatorAtMember(ctx, "node.AbortLeave", c, id); err != nil {
+	if err := s.requireOperatorAndMember(ctx, "node.AbortLeave", c, id); err != nil {
 		return err
 	}
-	return s.n.state.Run(ctx, meta.DrainNode{ID: id})
+	return s.n.state.RunCommand(ctx, meta.DrainNode{ID: id})
 }
 
 // HoldMoves pauses or resumes the rebalancing of content between nodes. If `hold` is true, it aborts the
@@ -104,14 +104,14 @@ func (s *Service) HoldMoves(ctx context.Context, c accounts.Caller, hold bool) e
 	if err := accounts.RequireOperator("node.HoldMoves", c); err != nil {
 		return err
 	}
-	return s.n.state.Run(ctx, meta.HoldRing{Hold: hold})
+	return s.n.state.RunCommand(ctx, meta.HoldRing{Hold: hold})
 }
 
-// removeLeaving removes the members that were asked to leave, once they are no longer needed. A member is
+// removeDrainedMembers removes the members that were asked to leave, once they are no longer needed. A member is
 // still needed while it owns partitions or is the leader, while other nodes lack copies that it may have, or
 // while its replacement as voter is pending. Every call checks all conditions again, so a new leader
 // continues where the old one stopped.
-func (mm *memberManager) removeLeaving(ctx context.Context, raft *cluster.Raft) error {
+func (mm *memberManager) removeDrainedMembers(ctx context.Context, raft *cluster.Raft) error {
 	draining := mm.fsm.Draining()
 	cur, next := mm.fsm.Ring()
 	if len(draining) == 0 || cur == nil || next != nil {
@@ -121,12 +121,12 @@ func (mm *memberManager) removeLeaving(ctx context.Context, raft *cluster.Raft) 
 		if cur.CountPartitions(id) > 0 || !mm.copiesNotNeeded(ctx, cur, id, draining[id].Force) || mm.voteReplacementPending(ctx, raft, id) {
 			continue
 		}
-		if id == mm.self() {
+		if id == mm.selfID() {
 			if len(raft.Voters()) < 2 {
 				continue // no other node could lead; checked again when another one votes
 			}
 			mm.logger.Info("leadership is handed over: this node leaves")
-			return handOver(ctx, raft)
+			return transferLeadership(ctx, raft)
 		}
 		if err := mm.removeNode(ctx, id); err != nil {
 			return err
@@ -164,16 +164,16 @@ func (mm *memberManager) voteReplacementPending(ctx context.Context, raft *clust
 		switch {
 		case sv.ID == id:
 			goes = sv.Voter
-		case !mm.leaves(sv.ID):
+		case !mm.isLeaving(sv.ID):
 			stay++
-			voters += count(sv.Voter)
+			voters += boolToInt(sv.Voter)
 		}
 	}
 	if !goes || voters >= mm.voterTarget(stay) {
 		return false
 	}
 	for _, sv := range servers {
-		if sv.ID != id && !sv.Voter && !mm.leaves(sv.ID) && mm.isMember(sv.ID) && mm.responds(ctx, sv.ID) {
+		if sv.ID != id && !sv.Voter && !mm.isLeaving(sv.ID) && mm.isMember(sv.ID) && mm.isResponsive(ctx, sv.ID) {
 			return true
 		}
 	}

@@ -32,15 +32,15 @@ const (
 	codeNameWaits   = "name_waits"
 )
 
-// admit decides, on the leader, which name a joining node gets. It also records in the
+// chooseJoinName decides, on the leader, which name a joining node gets. It also records in the
 // metadata which dead members the node replaces.
-func (mm *memberManager) admit(ctx context.Context, q peer.JoinRequest) (string, error) {
+func (mm *memberManager) chooseJoinName(ctx context.Context, q peer.JoinRequest) (string, error) {
 	const op = "node.Join"
-	leads, term := mm.leads()
+	leads, term := mm.leaderTerm()
 	if !leads {
-		return "", state.NoLeader(op, nil)
+		return "", state.NoLeaderError(op, nil)
 	}
-	if err := mm.reads.waitTick(ctx, term); err != nil { // until then the member list may be outdated
+	if err := mm.reads.waitTermStart(ctx, term); err != nil { // until then the member list may be outdated
 		return "", storage.E(op, storage.KindUnavailable, err)
 	}
 	if gone, err := mm.fsm.Removed(q.ID); err != nil || gone {
@@ -48,16 +48,16 @@ func (mm *memberManager) admit(ctx context.Context, q peer.JoinRequest) (string,
 	}
 	name, given := q.WantedName, q.NameGiven
 	if name == "" { // an older version does not report who chose its name
-		name, given = q.Name, !isUnnamed(meta.Node{Name: q.Name, RPC: q.RPC})
+		name, given = q.Name, !hasDefaultName(meta.Node{Name: q.Name, RPC: q.RPC})
 	}
-	if mm.inConfiguration(q.ID) {
-		mm.recordOrder(q)
+	if mm.inRaftConfiguration(q.ID) {
+		mm.recordReplaceRequest(q)
 		if self, listed := mm.fsm.Node(q.ID); listed && q.WantedName != "" {
 			name = self.Name
 		}
 		return name, nil
 	}
-	others := without(mm.fsm.Nodes(), q.ID)
+	others := withoutMember(mm.fsm.Nodes(), q.ID)
 	var dead []meta.Node
 	if q.Replace != "" {
 		m, err := mm.memberToReplace(ctx, others, q)
@@ -65,16 +65,16 @@ func (mm *memberManager) admit(ctx context.Context, q peer.JoinRequest) (string,
 			return "", err
 		}
 		dead = append(dead, m)
-		others = without(others, m.ID)
+		others = withoutMember(others, m.ID)
 	}
 	switch same := membersNamed(others, name); {
 	case len(same) == 0:
 	case storage.BugEnabled(storage.BugEvictByName):
-		dead = append(dead, slices.DeleteFunc(same, func(m meta.Node) bool { return mm.responds(ctx, m.ID) })...)
+		dead = append(dead, slices.DeleteFunc(same, func(m meta.Node) bool { return mm.isResponsive(ctx, m.ID) })...)
 	case !given:
-		name = freeName(name, others)
+		name = unusedName(name, others)
 	default:
-		if err := mm.mayTakeName(ctx, same); err != nil {
+		if err := mm.checkNameTakeover(ctx, same); err != nil {
 			return "", err
 		}
 		dead = append(dead, same...)
@@ -82,7 +82,7 @@ func (mm *memberManager) admit(ctx context.Context, q peer.JoinRequest) (string,
 	if err := mm.replaceAll(ctx, dead, q); err != nil {
 		return "", err
 	}
-	mm.recordOrder(q)
+	mm.recordReplaceRequest(q)
 	return name, nil
 }
 
@@ -106,7 +106,7 @@ func (mm *memberManager) replaceAll(ctx context.Context, dead []meta.Node, q pee
 // memberToReplace returns the member that an operator wants replaced, or an error
 // when that member is alive or already has another replacement.
 func (mm *memberManager) memberToReplace(ctx context.Context, others []meta.Node, q peer.JoinRequest) (meta.Node, error) {
-	const op = "node.replace"
+	const op = "node.removeReplacedMembers"
 	refuse := func(format string, args ...any) error {
 		return &storage.Error{Op: op, Kind: storage.KindConflict, Code: codeNotReplaced, Field: "replace", Text: "replace: " + fmt.Sprintf(format, args...)}
 	}
@@ -117,50 +117,50 @@ func (mm *memberManager) memberToReplace(ctx context.Context, others []meta.Node
 		}
 		return m, err
 	}
-	if mm.responds(ctx, m.ID) {
-		return m, refuse("the member %s is running: stop it first, or let it leave with \"ringbin cluster leave %s\"", memberText(m), m.ID)
+	if mm.isResponsive(ctx, m.ID) {
+		return m, refuse("the member %s is running: stop it first, or let it leave with \"ringbin cluster leave %s\"", describeMember(m), m.ID)
 	}
 	successor, taken := mm.fsm.Replaced()[m.ID]
-	if taken && successor != q.ID && mm.responds(ctx, successor) {
-		return m, refuse("%s already comes in the place of %s", successor, memberText(m))
+	if taken && successor != q.ID && mm.isResponsive(ctx, successor) {
+		return m, refuse("%s already comes in the place of %s", successor, describeMember(m))
 	}
-	if mm.gossips(m.ID) {
+	if mm.isAliveInGossip(m.ID) {
 		return m, &storage.Error{
 			Op: op, Kind: storage.KindUnavailable, Code: codeNameWaits,
-			Text: fmt.Sprintf("the member %s may be alive: it is unreachable, but has recently taken part in gossip", memberText(m)),
+			Text: fmt.Sprintf("the member %s may be alive: it is unreachable, but has recently taken part in gossip", describeMember(m)),
 		}
 	}
 	return m, nil
 }
 
-// mayTakeName returns nil if a joining node may replace the members in `same`, which all have the name that it
+// checkNameTakeover returns nil if a joining node may replace the members in `same`, which all have the name that it
 // asks for. There can be several such members if earlier replacement nodes died before they took over.
-func (mm *memberManager) mayTakeName(ctx context.Context, same []meta.Node) error {
+func (mm *memberManager) checkNameTakeover(ctx context.Context, same []meta.Node) error {
 	const op = "node.Join"
 	name := same[0].Name
 	refuse := func(format string, args ...any) error {
 		return &storage.Error{Op: op, Kind: storage.KindConflict, Code: codeNameTaken, Field: "name", Text: fmt.Sprintf("name: "+format, args...)}
 	}
 	for _, m := range same {
-		if mm.responds(ctx, m.ID) {
-			return refuse("the member %s has this name and is running: choose another --name", memberText(m))
+		if mm.isResponsive(ctx, m.ID) {
+			return refuse("the member %s has this name and is running: choose another --name", describeMember(m))
 		}
 	}
 	replaced := mm.fsm.Replaced()
 	owners := slices.DeleteFunc(slices.Clone(same), func(m meta.Node) bool { _, marked := replaced[m.ID]; return marked })
 	if len(owners) > 1 {
-		return refuse("%d members have the name %q and none of them is reachable: give the id of one with --replace, %s", len(owners), name, memberIDs(owners))
+		return refuse("%d members have the name %q and none of them is reachable: give the id of one with --replace, %s", len(owners), name, formatMemberIDs(owners))
 	}
-	if m := same[0]; isUnnamed(m) {
-		return refuse("the unreachable member %s has this name: start with --replace %s to take its place, or choose another --name", memberText(m), m.ID)
+	if m := same[0]; hasDefaultName(m) {
+		return refuse("the unreachable member %s has this name: start with --replace %s to take its place, or choose another --name", describeMember(m), m.ID)
 	}
-	_, term := mm.leads()
+	_, term := mm.leaderTerm()
 	for _, m := range same {
 		if left := replaceAfter - mm.unreachable.DeadFor(m.ID, term); left > 0 {
 			return &storage.Error{
 				Op: op, Kind: storage.KindUnavailable, Code: codeNameWaits,
 				Text: fmt.Sprintf("the member %s has this name and is unreachable: this node takes its place if that lasts another %s; start with --replace %s to take it now, or choose another --name",
-					memberText(m), left.Round(time.Minute), health.ShellWord(name)),
+					describeMember(m), left.Round(time.Minute), health.ShellQuote(name)),
 			}
 		}
 	}
@@ -177,22 +177,22 @@ func (mm *memberManager) markReplaced(ctx context.Context, dead meta.Node, succe
 	// join attempt may have registered the new node under another name, so rename it first.
 	if m, listed := mm.fsm.Node(successor); listed && m.Name != dead.Name {
 		m.Name = dead.Name
-		if err := mm.state.Run(ctx, meta.PutNode{Node: m}); err != nil {
+		if err := mm.state.RunCommand(ctx, meta.PutNode{Node: m}); err != nil {
 			return err
 		}
 	}
-	if err := mm.state.Run(ctx, meta.ReplaceNode{Old: dead.ID, New: successor}); err != nil {
+	if err := mm.state.RunCommand(ctx, meta.ReplaceNode{Old: dead.ID, New: successor}); err != nil {
 		return err
 	}
 	mm.logger.Info("a node comes in the place of a dead one", "node", string(successor), "dead", string(dead.ID), "name", dead.Name)
 	return nil
 }
 
-// recordOrder remembers, in the leader's memory, that an operator asked with --replace for the
+// recordReplaceRequest remembers, in the leader's memory, that an operator asked with --replace for the
 // joining node to replace a dead member.
-func (mm *memberManager) recordOrder(q peer.JoinRequest) {
+func (mm *memberManager) recordReplaceRequest(q peer.JoinRequest) {
 	for old, successor := range mm.fsm.Replaced() {
-		if m, _ := mm.fsm.Node(old); successor == q.ID && isNamed(q.Replace, m) {
+		if m, _ := mm.fsm.Node(old); successor == q.ID && matchesMember(q.Replace, m) {
 			mm.mu.Lock()
 			mm.orders[old] = successor
 			mm.mu.Unlock()
@@ -200,23 +200,24 @@ func (mm *memberManager) recordOrder(q peer.JoinRequest) {
 	}
 }
 
-// replace removes dead members that have a replacement. It waits until the new node has caught up, and until there are
-// enough voters without the dead one. If the old member answers after all, the replacement is canceled instead.
-func (mm *memberManager) replace(ctx context.Context, raft *cluster.Raft) error {
+// removeReplacedMembers removes dead members that have a replacement. It waits until the new node has caught up, and
+// until there are enough voters without the dead one. If the old member answers after all, the replacement is canceled
+// instead.
+func (mm *memberManager) removeReplacedMembers(ctx context.Context, raft *cluster.Raft) error {
 	replaced := mm.fsm.Replaced()
 	mm.mu.Lock()
 	maps.DeleteFunc(mm.orders, func(old, successor storage.NodeID) bool { return replaced[old] != successor })
 	mm.mu.Unlock()
 	for _, old := range slices.Sorted(maps.Keys(replaced)) {
 		successor := replaced[old]
-		if mm.responds(ctx, old) {
+		if mm.isResponsive(ctx, old) {
 			mm.logger.Warn("not replaced: the member is running", "node", string(old), "newcomer", string(successor))
-			if err := mm.state.Run(ctx, meta.ReplaceNode{Old: old, New: successor, Cancel: true}); err != nil {
+			if err := mm.state.RunCommand(ctx, meta.ReplaceNode{Old: old, New: successor, Cancel: true}); err != nil {
 				return err
 			}
 			continue
 		}
-		if !mm.mayReplace(old, successor) || !mm.caughtUp(ctx, raft, successor) || mm.voteReplacementPending(ctx, raft, old) {
+		if !mm.canRemoveReplaced(old, successor) || !mm.isCaughtUp(ctx, raft, successor) || mm.voteReplacementPending(ctx, raft, old) {
 			continue
 		}
 		if err := mm.removeNode(ctx, old); err != nil {
@@ -228,10 +229,10 @@ func (mm *memberManager) replace(ctx context.Context, raft *cluster.Raft) error 
 	return nil
 }
 
-// mayReplace reports whether the member `old`, which the metadata lists as being replaced, may be removed. That
+// canRemoveReplaced reports whether the member `old`, which the metadata lists as being replaced, may be removed. That
 // entry alone is not enough: leaders running older versions wrote it whenever a new node had the name of an
 // unreachable member. The entry does not record its reason, so each leader checks the conditions itself.
-func (mm *memberManager) mayReplace(old, successor storage.NodeID) bool {
+func (mm *memberManager) canRemoveReplaced(old, successor storage.NodeID) bool {
 	dead, _ := mm.fsm.Node(old)
 	mm.mu.Lock()
 	ordered := mm.orders[old] == successor
@@ -239,11 +240,11 @@ func (mm *memberManager) mayReplace(old, successor storage.NodeID) bool {
 	switch {
 	case storage.BugEnabled(storage.BugEvictByName):
 		return true
-	case mm.gossips(old):
+	case mm.isAliveInGossip(old):
 		return false
-	case ordered || successor == mm.self() && isNamed(mm.cfg.Replace, dead):
+	case ordered || successor == mm.selfID() && matchesMember(mm.cfg.Replace, dead):
 		return true
-	case isUnnamed(dead):
+	case hasDefaultName(dead):
 		return false
 	}
 	replaced := mm.fsm.Replaced()
@@ -252,6 +253,6 @@ func (mm *memberManager) mayReplace(old, successor storage.NodeID) bool {
 			return false // another member also has this name
 		}
 	}
-	_, term := mm.leads()
+	_, term := mm.leaderTerm()
 	return mm.unreachable.DeadFor(old, term) >= replaceAfter
 }

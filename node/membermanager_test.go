@@ -21,12 +21,12 @@ func TestMemberManagerProtectsLiveMember(t *testing.T) {
 		{peer.JoinRequest{ID: "new", WantedName: "first", NameGiven: true}, "", codeNameTaken},
 		{peer.JoinRequest{ID: "new", WantedName: "second", Replace: "first"}, "", codeNotReplaced},
 	} {
-		name, err := p.manager.admit(t.Context(), tt.request)
+		name, err := p.manager.chooseJoinName(t.Context(), tt.request)
 		if name != tt.name || storage.CodeOf(err) != tt.code {
 			t.Errorf("%+v: %q, %v; want %q, %q", tt.request, name, err, tt.name, tt.code)
 		}
 	}
-	if err := p.manager.removeNode(t.Context(), p.self()); storage.KindOf(err) != storage.KindConflict {
+	if err := p.manager.removeNode(t.Context(), p.selfID()); storage.KindOf(err) != storage.KindConflict {
 		t.Errorf("the leader removes itself: %v", err)
 	}
 }

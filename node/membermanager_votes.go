@@ -47,17 +47,17 @@ func (mm *memberManager) adjustVoters(ctx context.Context, raft *cluster.Raft) e
 		return err
 	}
 	defer unlock()
-	if err := mm.addVoters(ctx, raft, ""); err != nil {
+	if err := mm.promoteVoters(ctx, raft, ""); err != nil {
 		return err
 	}
 	return mm.spreadVotes(ctx, raft)
 }
 
-// addVoters promotes up-to-date non-voters until the cluster has enough voters, from the zones with the fewest
+// promoteVoters promotes up-to-date non-voters until the cluster has enough voters, from the zones with the fewest
 // votes first. The count excludes members that are leaving, and the member `going`, which is about to be removed.
 // So their replacements are promoted before they are gone. The caller must hold voteLock.
-func (mm *memberManager) addVoters(ctx context.Context, raft *cluster.Raft, going storage.NodeID) error {
-	seats := slices.DeleteFunc(mm.seats(), func(s layout.Seat) bool { return s.ID == going || mm.leaves(s.ID) })
+func (mm *memberManager) promoteVoters(ctx context.Context, raft *cluster.Raft, going storage.NodeID) error {
+	seats := slices.DeleteFunc(mm.seats(), func(s layout.Seat) bool { return s.ID == going || mm.isLeaving(s.ID) })
 	for i := range seats {
 		seats[i].Healthy = mm.isMember(seats[i].ID) // until it is asked
 	}
@@ -67,7 +67,7 @@ func (mm *memberManager) addVoters(ctx context.Context, raft *cluster.Raft, goin
 			return nil // the next call tries again
 		}
 		seat := &seats[slices.Index(seats, next)]
-		if seat.Healthy = mm.caughtUp(ctx, raft, seat.ID); !seat.Healthy {
+		if seat.Healthy = mm.isCaughtUp(ctx, raft, seat.ID); !seat.Healthy {
 			continue
 		}
 		if err := mm.promote(ctx, raft, next); err != nil {
@@ -91,7 +91,7 @@ func (mm *memberManager) promote(ctx context.Context, raft *cluster.Raft, s layo
 // waits while members leave, because their successors are surplus voters on purpose. The caller must hold voteLock.
 func (mm *memberManager) spreadVotes(ctx context.Context, raft *cluster.Raft) error {
 	term, seats := raft.Term(), mm.seats()
-	unsettled := func(s layout.Seat) bool { return !mm.isMember(s.ID) || mm.leaves(s.ID) }
+	unsettled := func(s layout.Seat) bool { return !mm.isMember(s.ID) || mm.isLeaving(s.ID) }
 	if mm.fsm.Level() < meta.Level4 || time.Since(mm.spreadTried) < spreadRetry || slices.ContainsFunc(seats, unsettled) {
 		return nil
 	}
@@ -101,11 +101,11 @@ func (mm *memberManager) spreadVotes(ctx context.Context, raft *cluster.Raft) er
 		seats[i].Healthy = !unreachable
 	}
 	target := mm.voterTarget(len(seats))
-	if _, ok := layout.NextVoteChange(seats, target, mm.self()); !ok {
+	if _, ok := layout.NextVoteChange(seats, target, mm.selfID()); !ok {
 		return nil
 	}
 	mm.verifyHealthy(ctx, raft, seats)
-	s, ok := layout.NextVoteChange(seats, target, mm.self())
+	s, ok := layout.NextVoteChange(seats, target, mm.selfID())
 	switch {
 	case !ok || raft.Term() != term: // another leader may have changed the voters in between
 		mm.spreadTried = time.Now()

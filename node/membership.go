@@ -44,7 +44,7 @@ type membershipOptions struct {
 type membership struct {
 	membershipOptions
 
-	name        atomic.Pointer[string] // see wantedName
+	name        atomic.Pointer[string] // see preferredName
 	joinProblem atomic.Pointer[string] // why this node has not joined yet; nil: no attempt has failed
 	leaving     atomic.Bool            // whether this node was draining when it was last listed as a member
 
@@ -58,7 +58,7 @@ type membership struct {
 
 func newMembership(o membershipOptions) *membership {
 	ms := &membership{membershipOptions: o}
-	ms.setName(ms.wantedName())
+	ms.setName(ms.preferredName())
 	return ms
 }
 
@@ -70,7 +70,7 @@ func (ms *membership) becomeMember(ctx context.Context, raft *cluster.Raft) erro
 	id := ms.dir.Identity()
 	joining := raft.HasState() && id.Cluster == "" && len(id.Promise) == 0
 	if raft.HasState() && !joining {
-		return ms.completeMembership()
+		return ms.recoverClusterID()
 	}
 	if joining && len(ms.cfg.Join) == 0 {
 		return storage.Invalid("node.becomeMember", "", "join", "this node was joining a cluster: the addresses are needed once more")
@@ -97,9 +97,9 @@ func (ms *membership) becomeMember(ctx context.Context, raft *cluster.Raft) erro
 	ids := make([]storage.NodeID, 0, len(res.Bootstrap))
 	for _, c := range res.Bootstrap {
 		ids = append(ids, c.ID)
-		ms.addresses.hints.save(c.ID, c.RPC)
+		ms.addresses.hints.recordSaved(c.ID, c.RPC)
 	}
-	if err := ms.addresses.saveHints(); err != nil {
+	if err := ms.addresses.savePeerAddresses(); err != nil {
 		return err
 	}
 	// Ignore KindConflict: it means that another founding node has already requested this node's vote or
@@ -107,40 +107,40 @@ func (ms *membership) becomeMember(ctx context.Context, raft *cluster.Raft) erro
 	if err := raft.Bootstrap(ids); err != nil && storage.KindOf(err) != storage.KindConflict {
 		return err
 	}
-	return ms.setCluster(cluster.DeriveID(ids))
+	return ms.setClusterID(cluster.DeriveID(ids))
 }
 
-// completeMembership writes the cluster's id to node.json if the node crashed after
+// recoverClusterID writes the cluster's id to node.json if the node crashed after
 // Raft's log was bootstrapped and before the id was written.
-func (ms *membership) completeMembership() error {
+func (ms *membership) recoverClusterID() error {
 	id := ms.dir.Identity()
 	if id.Cluster != "" {
 		return nil
 	}
 	if len(id.Promise) == 0 {
-		return storage.E("node.completeMembership", storage.KindCorrupt, errors.New("raft has state, node.json names no cluster"))
+		return storage.E("node.recoverClusterID", storage.KindCorrupt, errors.New("raft has state, node.json names no cluster"))
 	}
-	return ms.setCluster(cluster.DeriveID(id.Promise))
+	return ms.setClusterID(cluster.DeriveID(id.Promise))
 }
 
-func (ms *membership) setCluster(id string) error {
+func (ms *membership) setClusterID(id string) error {
 	ms.addresses.former.MarkAsMember(id)
 	line := ms.addresses.joinLine() // the accepted --join line: see checkJoinLine
-	return ms.dir.Update(func(r *datadir.Identity) { r.Cluster, r.Join, r.WrongJoin = id, &line, "" })
+	return ms.dir.UpdateIdentity(func(r *datadir.Identity) { r.Cluster, r.Join, r.WrongJoin = id, &line, "" })
 }
 
 func (ms *membership) join(ctx context.Context, raft *cluster.Raft, m cluster.JoinableCluster) error {
 	changes, stop := raft.WatchLeadership()
 	defer stop()
-	for ; ; m.Via = ms.addresses.discovery.next(m) { // the node at the first address may be gone by now
-		if raft.HasState() && ms.inConfiguration(ms.self()) {
-			return ms.setCluster(m.ClusterID)
+	for ; ; m.Via = ms.addresses.discovery.nextJoinAddress(m) { // the node at the first address may be gone by now
+		if raft.HasState() && ms.inRaftConfiguration(ms.selfID()) {
+			return ms.setClusterID(m.ClusterID)
 		}
-		if err := ms.askToJoin(ctx, m.Via); err != nil {
-			if refused := refusal(err); refused != nil {
+		if err := ms.sendJoinRequest(ctx, m.Via); err != nil {
+			if refused := permanentJoinError(err); refused != nil {
 				return refused
 			}
-			ms.reportWaiting(m.Via, err)
+			ms.recordJoinWaitReason(m.Via, err)
 		}
 		select {
 		case <-ctx.Done():
@@ -151,25 +151,25 @@ func (ms *membership) join(ctx context.Context, raft *cluster.Raft, m cluster.Jo
 	}
 }
 
-func (ms *membership) askToJoin(ctx context.Context, via string) error {
+func (ms *membership) sendJoinRequest(ctx context.Context, via string) error {
 	ctx, cancel := context.WithTimeout(ctx, 2*memberRPC)
 	defer cancel()
 	reply, err := ms.peers.RequestJoin(ctx, via, ms.joinRequest())
 	if err != nil {
 		return err
 	}
-	ms.takeName(reply)
+	ms.adoptName(reply)
 	for _, a := range reply.Nodes {
-		ms.addresses.hints.save(a.ID, a.RPC)
+		ms.addresses.hints.recordSaved(a.ID, a.RPC)
 	}
-	return ms.addresses.saveHints()
+	return ms.addresses.savePeerAddresses()
 }
 
-// record returns this node's entry for the cluster's replicated list of members.
-func (ms *membership) record() meta.Node {
-	at := ms.addresses.advertised()
+// ownMemberRecord returns this node's entry for the cluster's replicated list of members.
+func (ms *membership) ownMemberRecord() meta.Node {
+	at := ms.addresses.advertisedAddresses()
 	return meta.Node{
-		ID: ms.self(), Name: ms.nodeName(), Incarnation: ms.dir.Identity().Incarnation,
+		ID: ms.selfID(), Name: ms.nodeName(), Incarnation: ms.dir.Identity().Incarnation,
 		RPC: at.RPC, Gossip: at.Gossip, HTTP: at.HTTP,
 		Zone: ms.cfg.Zone, Capacity: ms.capacity(), Version: ms.cfg.Version, Level: ms.levelToRecord(ms.fsm.KnownLevel()),
 	}
@@ -208,25 +208,25 @@ func (ms *membership) tick(ctx context.Context) {
 	if !ok {
 		return
 	}
-	ms.raiseFormat()
-	ms.recordLeaving()
+	ms.upgradeDataFormat()
+	ms.refreshLeavingFlag()
 	ms.detectRemoval(ctx)
 	ms.notifyRingChange()
 	leader, term, led := raft.Leader()
 	if !led {
 		return
 	}
-	ms.keys.saveSecretMarks()
-	ms.repeatOrder(ctx, leader, term)
-	ms.settleName()
-	if m, ok := ms.fsm.Node(ms.self()); ms.inConfiguration(ms.self()) && (!ok || m != ms.record()) {
-		if err := ms.state.Run(ctx, meta.PutNode{Node: ms.record()}); storage.CodeOf(err) == meta.CodeNeededForCopies {
+	ms.keys.saveSecretFingerprints()
+	ms.resendReplaceRequest(ctx, leader, term)
+	ms.resolveNameConflict()
+	if m, ok := ms.fsm.Node(ms.selfID()); ms.inRaftConfiguration(ms.selfID()) && (!ok || m != ms.ownMemberRecord()) {
+		if err := ms.state.RunCommand(ctx, meta.PutNode{Node: ms.ownMemberRecord()}); storage.CodeOf(err) == meta.CodeNeededForCopies {
 			ms.stopNeededForCopies()
 		} else if err != nil {
 			ms.logger.Debug("own record not written yet", "err", err)
 		}
 	}
-	if err := ms.addresses.saveHints(); err != nil {
+	if err := ms.addresses.savePeerAddresses(); err != nil {
 		ms.logger.Error("addresses not written down", "err", err)
 	}
 }
@@ -235,7 +235,7 @@ func (ms *membership) tick(ctx context.Context) {
 // that a node makes on behalf of a user must not go to these hosts.
 func (s *Service) ClusterHosts() []string {
 	known := s.n.fsm.Nodes()
-	known = append(known, s.n.membership.record())
+	known = append(known, s.n.membership.ownMemberRecord())
 	seen := map[string]bool{}
 	for _, m := range known {
 		for _, addr := range []string{m.RPC, m.Gossip, m.HTTP} {
@@ -249,7 +249,7 @@ func (s *Service) ClusterHosts() []string {
 
 // joinRequest returns the request with which this node joins a cluster.
 func (ms *membership) joinRequest() peer.JoinRequest {
-	self := ms.record()
+	self := ms.ownMemberRecord()
 	return peer.JoinRequest{
 		ID: self.ID, Name: string(self.ID), Incarnation: self.Incarnation, RPC: self.RPC, Gossip: self.Gossip,
 		HTTP: self.HTTP, Zone: self.Zone, Capacity: self.Capacity, Version: self.Version,
@@ -257,8 +257,9 @@ func (ms *membership) joinRequest() peer.JoinRequest {
 	}
 }
 
-// refusal returns the leader's error if it has refused a join for good. It returns nil if a retry may succeed.
-func refusal(err error) error {
+// permanentJoinError returns the leader's error if it has refused a join for good. It returns nil if a retry may
+// succeed.
+func permanentJoinError(err error) error {
 	e, ok := errors.AsType[*storage.Error](err)
 	if !ok || e.Code != codeNameTaken && e.Code != codeNotReplaced {
 		return nil
@@ -266,8 +267,9 @@ func refusal(err error) error {
 	return &storage.Error{Op: e.Op, Kind: e.Kind, Code: e.Code, Field: e.Field, Text: e.Text} // without the errors of the nodes in between
 }
 
-// reportWaiting stores why this node has not joined yet, for the health report. It logs the reason when it has changed.
-func (ms *membership) reportWaiting(via string, err error) {
+// recordJoinWaitReason stores why this node has not joined yet, for the health report. It logs the reason when it has
+// changed.
+func (ms *membership) recordJoinWaitReason(via string, err error) {
 	text := err.Error()
 	if e, ok := errors.AsType[*storage.Error](err); ok && e.Text != "" {
 		text = e.Text
@@ -277,8 +279,8 @@ func (ms *membership) reportWaiting(via string, err error) {
 	}
 }
 
-// takeName adopts the name that the leader chose for this node.
-func (ms *membership) takeName(reply peer.JoinReply) {
+// adoptName adopts the name that the leader chose for this node.
+func (ms *membership) adoptName(reply peer.JoinReply) {
 	switch {
 	case reply.Name != "" && ms.cfg.Name == "":
 		ms.setName(reply.Name)
@@ -287,14 +289,14 @@ func (ms *membership) takeName(reply peer.JoinReply) {
 	}
 }
 
-// repeatOrder resends the operator's --replace request to each new leader, because leaders keep it only in
+// resendReplaceRequest resends the operator's --replace request to each new leader, because leaders keep it only in
 // memory. It does nothing once this node has replaced the dead member.
-func (ms *membership) repeatOrder(ctx context.Context, leader storage.NodeID, term uint64) {
-	if ms.cfg.Replace == "" || ms.orderTerm == term || leader == ms.self() {
+func (ms *membership) resendReplaceRequest(ctx context.Context, leader storage.NodeID, term uint64) {
+	if ms.cfg.Replace == "" || ms.orderTerm == term || leader == ms.selfID() {
 		return
 	}
 	for old, successor := range ms.fsm.Replaced() {
-		if m, _ := ms.fsm.Node(old); successor != ms.self() || !isNamed(ms.cfg.Replace, m) {
+		if m, _ := ms.fsm.Node(old); successor != ms.selfID() || !matchesMember(ms.cfg.Replace, m) {
 			continue
 		}
 		if _, err := ms.peers.ForwardJoin(ctx, leader, ms.joinRequest()); err != nil {
@@ -305,14 +307,14 @@ func (ms *membership) repeatOrder(ctx context.Context, leader storage.NodeID, te
 	}
 }
 
-// raiseFormat raises the data directory's format number in node.json to match the cluster's feature level.
+// upgradeDataFormat raises the data directory's format number in node.json to match the cluster's feature level.
 // This makes ringbin's first release refuse to open the directory, whose data it could not understand.
-func (ms *membership) raiseFormat() {
-	format := datadir.FormatOf(ms.fsm.Level())
+func (ms *membership) upgradeDataFormat() {
+	format := datadir.FormatForLevel(ms.fsm.Level())
 	if ms.dir.Identity().Format >= format {
 		return
 	}
-	if err := ms.dir.Update(func(id *datadir.Identity) { id.Format = format }); err != nil {
+	if err := ms.dir.UpdateIdentity(func(id *datadir.Identity) { id.Format = format }); err != nil {
 		ms.logger.Error("format of the data directory not written down", "err", err)
 	}
 }

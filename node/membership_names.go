@@ -22,13 +22,13 @@ import (
 // host name, so a generated name may already be in use. The node then appends a number, as in
 // HOST-8081-2. The name is stored in the replicated member list, so it survives restarts.
 
-// wantedName returns the node name that the operator configured, or else the default name
+// preferredName returns the node name that the operator configured, or else the default name
 // without the numeric suffix that makes it unique.
-func (ms *membership) wantedName() string {
+func (ms *membership) preferredName() string {
 	if ms.cfg.Name != "" {
 		return ms.cfg.Name
 	}
-	return defaultName(ms.addresses.advertised().RPC)
+	return defaultName(ms.addresses.advertisedAddresses().RPC)
 }
 
 func (ms *membership) nodeName() string {
@@ -40,15 +40,15 @@ func (ms *membership) nodeName() string {
 
 func (ms *membership) setName(name string) { ms.name.Store(&name) }
 
-// settleName renames this node if its generated name collides with another member's. If both members
+// resolveNameConflict renames this node if its generated name collides with another member's. If both members
 // are already registered under that name, the one with the smaller id keeps it.
-func (ms *membership) settleName() {
+func (ms *membership) resolveNameConflict() {
 	replaced := ms.fsm.Replaced()
-	others := slices.DeleteFunc(without(ms.fsm.Nodes(), ms.self()), func(m meta.Node) bool {
-		return replaced[m.ID] == ms.self() // this node replaces it, so its name is free soon
+	others := slices.DeleteFunc(withoutMember(ms.fsm.Nodes(), ms.selfID()), func(m meta.Node) bool {
+		return replaced[m.ID] == ms.selfID() // this node replaces it, so its name is free soon
 	})
 	if ms.cfg.Name != "" {
-		if _, listed := ms.fsm.Node(ms.self()); !listed {
+		if _, listed := ms.fsm.Node(ms.selfID()); !listed {
 			return // this node is catching up, and may not have applied yet whom it replaces
 		}
 		same := membersNamed(others, ms.cfg.Name)
@@ -58,15 +58,15 @@ func (ms *membership) settleName() {
 		ms.nameConflict = len(same) > 0
 		return
 	}
-	base, name := ms.wantedName(), ms.nodeName()
-	self, listed := ms.fsm.Node(ms.self())
-	if listed && isNumbered(self.Name, base) {
+	base, name := ms.preferredName(), ms.nodeName()
+	self, listed := ms.fsm.Node(ms.selfID())
+	if listed && isNumberedVariant(self.Name, base) {
 		name = self.Name
 	}
 	if slices.ContainsFunc(others, func(m meta.Node) bool {
-		return m.Name == name && (!listed || self.Name != name || m.ID < ms.self())
+		return m.Name == name && (!listed || self.Name != name || m.ID < ms.selfID())
 	}) {
-		name = freeName(base, others)
+		name = unusedName(base, others)
 	}
 	if name != ms.nodeName() {
 		ms.logger.Info("node has a name of its own now", "name", name, "default", base)
@@ -86,14 +86,14 @@ func (s *Service) MemberID(ctx context.Context, c accounts.Caller, ref string) (
 	}
 	m, err := findMember(op, s.n.fsm.Nodes(), ref)
 	if e, ok := errors.AsType[*storage.Error](err); ok && e.Code == codeNoMember {
-		return "", state.NotFound(op)
+		return "", state.NotFoundError(op)
 	}
 	return m.ID, err
 }
 
-// freeName returns base if no member has that name. Otherwise it adds the first free
+// unusedName returns base if no member has that name. Otherwise it adds the first free
 // number, as in base-2.
-func freeName(base string, members []meta.Node) string {
+func unusedName(base string, members []meta.Node) string {
 	name := base
 	for i := 2; slices.ContainsFunc(members, func(m meta.Node) bool { return m.Name == name }); i++ {
 		name = base + "-" + strconv.Itoa(i)
@@ -101,9 +101,9 @@ func freeName(base string, members []meta.Node) string {
 	return name
 }
 
-// isNumbered reports whether name is base, or base with a number that freeName has
+// isNumberedVariant reports whether name is base, or base with a number that unusedName has
 // added.
-func isNumbered(name, base string) bool {
+func isNumberedVariant(name, base string) bool {
 	number, found := strings.CutPrefix(name, base)
 	if !found || number == "" {
 		return found
@@ -112,20 +112,20 @@ func isNumbered(name, base string) bool {
 	return err == nil && i >= 2 && number == "-"+strconv.Itoa(i)
 }
 
-// isUnnamed reports whether a member's name has the form of a default name: HOST-PORT with the member's RPC port, and
-// perhaps a numeric suffix. An operator's name of that form counts too, because the metadata does not record who chose
-// a name. A new node with the same name does not replace such a member unless an operator asks for it.
-func isUnnamed(m meta.Node) bool {
+// hasDefaultName reports whether a member's name has the form of a default name: HOST-PORT with the member's RPC port,
+// and perhaps a numeric suffix. An operator's name of that form counts too, because the metadata does not record who
+// chose a name. A new node with the same name does not replace such a member unless an operator asks for it.
+func hasDefaultName(m meta.Node) bool {
 	_, port, err := net.SplitHostPort(m.RPC)
 	if err != nil {
 		return true
 	}
 	i := strings.LastIndex(m.Name, "-"+port)
-	return i > 0 && isNumbered(m.Name, m.Name[:i]+"-"+port)
+	return i > 0 && isNumberedVariant(m.Name, m.Name[:i]+"-"+port)
 }
 
-// without returns a copy of the member list `members` that omits the member with the given id.
-func without(members []meta.Node, id storage.NodeID) []meta.Node {
+// withoutMember returns a copy of the member list `members` that omits the member with the given id.
+func withoutMember(members []meta.Node, id storage.NodeID) []meta.Node {
 	return slices.DeleteFunc(slices.Clone(members), func(m meta.Node) bool { return m.ID == id })
 }
 
@@ -164,11 +164,11 @@ func findMember(op string, members []meta.Node, ref string) (meta.Node, error) {
 	}
 }
 
-// memberText formats a member's name, id and RPC address for a message.
-func memberText(m meta.Node) string { return fmt.Sprintf("%s (id %s, %s)", m.Name, m.ID, m.RPC) }
+// describeMember formats a member's name, id and RPC address for a message.
+func describeMember(m meta.Node) string { return fmt.Sprintf("%s (id %s, %s)", m.Name, m.ID, m.RPC) }
 
-// memberIDs joins the members' ids with "or", for a message.
-func memberIDs(members []meta.Node) string {
+// formatMemberIDs joins the members' ids with "or", for a message.
+func formatMemberIDs(members []meta.Node) string {
 	ids := make([]string, len(members))
 	for i, m := range members {
 		ids[i] = string(m.ID)
@@ -180,19 +180,19 @@ func memberIDs(members []meta.Node) string {
 // operator chose the dead member's name, the command gives the new node that name.
 func replaceCommand(dead meta.Node, members []meta.Node, join []string) string {
 	name := ""
-	if !isUnnamed(dead) && len(membersNamed(members, dead.Name)) == 1 {
-		name = " --name " + health.ShellWord(dead.Name)
+	if !hasDefaultName(dead) && len(membersNamed(members, dead.Name)) == 1 {
+		name = " --name " + health.ShellQuote(dead.Name)
 	}
-	return fmt.Sprintf("ringbin serve --replace %s%s --join %s --cluster-secret-file FILE --data-dir DIR", memberRef(dead, members), name, health.ShellWord(strings.Join(join, ",")))
+	return fmt.Sprintf("ringbin serve --replace %s%s --join %s --cluster-secret-file FILE --data-dir DIR", memberNameOrID(dead, members), name, health.ShellQuote(strings.Join(join, ",")))
 }
 
-// memberRef returns a member's name for a command line, or its id if the name is
+// memberNameOrID returns a member's name for a command line, or its id if the name is
 // not unique.
-func memberRef(m meta.Node, members []meta.Node) string {
+func memberNameOrID(m meta.Node, members []meta.Node) string {
 	if found, err := findMember("", members, m.Name); err != nil || found.ID != m.ID || m.Name == "" {
 		return string(m.ID)
 	}
-	return health.ShellWord(m.Name)
+	return health.ShellQuote(m.Name)
 }
 
 // defaultName returns the host's name and the RPC port, so that nodes on one host
@@ -208,7 +208,7 @@ func defaultName(rpc string) string {
 	return host + "-" + port
 }
 
-// isNamed reports whether ref is the id or the name of a member.
-func isNamed(ref string, m meta.Node) bool {
+// matchesMember reports whether ref is the id or the name of a member.
+func matchesMember(ref string, m meta.Node) bool {
 	return ref != "" && (ref == string(m.ID) || ref == m.Name)
 }

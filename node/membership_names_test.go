@@ -27,15 +27,15 @@ func TestMadeNames(t *testing.T) {
 		{"box", "10.0.0.1:8081", false},
 		{"box", "", true}, // without an RPC address the name counts as generated
 	} {
-		if got := isUnnamed(meta.Node{Name: c.name, RPC: c.rpc}); got != c.unnamed {
+		if got := hasDefaultName(meta.Node{Name: c.name, RPC: c.rpc}); got != c.unnamed {
 			t.Errorf("%s at %s counts as unnamed: %t", c.name, c.rpc, got)
 		}
 	}
 	members := []meta.Node{{Name: "box-8081"}, {Name: "box-8081-3"}, {Name: "box-8081-2"}}
-	if got := freeName("box-8081", members); got != "box-8081-4" {
+	if got := unusedName("box-8081", members); got != "box-8081-4" {
 		t.Errorf("the next free name is %s", got)
 	}
-	if got := freeName("other-8081", members); got != "other-8081" {
+	if got := unusedName("other-8081", members); got != "other-8081" {
 		t.Errorf("a free name became %s", got)
 	}
 }

@@ -15,7 +15,7 @@ func (ms *membership) capacity() uint64 {
 	case !ms.cfg.NoContent:
 		return ms.cfg.Capacity
 	case ms.fsm.Level() < meta.Level4:
-		listed, _ := ms.fsm.Node(ms.self())
+		listed, _ := ms.fsm.Node(ms.selfID())
 		return listed.Capacity
 	}
 	return 0
@@ -23,9 +23,9 @@ func (ms *membership) capacity() uint64 {
 
 // stopNeededForCopies stops a member that was restarted with Config.NoContent although the cluster needs its copies.
 func (ms *membership) stopNeededForCopies() {
-	ms.faults.fail("the cluster needs its replicas", &storage.Error{
+	ms.faults.recordFatal("the cluster needs its replicas", &storage.Error{
 		Op: "node.stopNeededForCopies", Kind: storage.KindConflict, Field: "no-content",
-		Text: tooFewStoringText(ms.fsm, ms.self()),
+		Text: tooFewStoringText(ms.fsm, ms.selfID()),
 	})
 }
 

@@ -23,7 +23,7 @@ var ErrRemoved = errors.New("this node was removed")
 // node gets no more log entries, so it has to ask the others.
 func (ms *membership) detectRemoval(ctx context.Context) {
 	raft, ok := ms.raft()
-	if !ok || ms.removed || ms.inConfiguration(ms.self()) && time.Since(raft.LastContact()) < outsideAfter {
+	if !ok || ms.removed || ms.inRaftConfiguration(ms.selfID()) && time.Since(raft.LastContact()) < outsideAfter {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, askWithin)
@@ -32,37 +32,37 @@ func (ms *membership) detectRemoval(ctx context.Context) {
 	for _, a := range peer.FanOut(ctx, others, len(others), ms.peers.WasRemoved) {
 		if a.Err == nil && a.Value { // one answer is enough: a removal is committed and final
 			ms.removed = true
-			ms.stopRemoved()
+			ms.stopAfterRemoval()
 			return
 		}
 	}
 }
 
-// recordLeaving copies this node's draining flag from the metadata into ms.leaving. The metadata
+// refreshLeavingFlag copies this node's draining flag from the metadata into ms.leaving. The metadata
 // deletes that flag together with the node's record, possibly before the node learns of its
 // removal. The copy lets the node still distinguish a requested leave from a forced removal.
-func (ms *membership) recordLeaving() {
-	if _, member := ms.fsm.Node(ms.self()); member {
-		_, draining := ms.fsm.Draining()[ms.self()]
+func (ms *membership) refreshLeavingFlag() {
+	if _, member := ms.fsm.Node(ms.selfID()); member {
+		_, draining := ms.fsm.Draining()[ms.selfID()]
 		ms.leaving.Store(draining)
 	}
 }
 
-// stopRemoved stops this node once it is no longer a member. The error on [Node.Failed] is [ErrLeft]
+// stopAfterRemoval stops this node once it is no longer a member. The error on [Node.Failed] is [ErrLeft]
 // if the node was asked to leave, and wraps [ErrRemoved] otherwise.
-func (ms *membership) stopRemoved() {
-	if _, draining := ms.fsm.Draining()[ms.self()]; draining || ms.leaving.Load() {
+func (ms *membership) stopAfterRemoval() {
+	if _, draining := ms.fsm.Draining()[ms.selfID()]; draining || ms.leaving.Load() {
 		ms.logger.Info("this node has left the cluster")
-		ms.faults.report(ErrLeft)
+		ms.faults.signalFailed(ErrLeft)
 		return
 	}
 	if err := recordRemoval(ms.dir, true); err != nil {
 		ms.logger.Warn("removal not written down", "err", err)
 	}
 	err := fmt.Errorf("%w from cluster %s, which never takes its id back. To bring this machine back as a new member, %s",
-		ErrRemoved, ms.clusterID(), datadir.RejoinSteps(ms.cfg.DataDir))
+		ErrRemoved, ms.clusterID(), datadir.RejoinInstructions(ms.cfg.DataDir))
 	ms.logger.Error("removed from the cluster", "err", err)
-	ms.faults.report(err)
+	ms.faults.signalFailed(err)
 }
 
 // recordRemoval sets or clears the mark in node.json that this node was removed. "ringbin doctor" reads
@@ -72,7 +72,7 @@ func recordRemoval(dir *datadir.Dir, removed bool) error {
 	if slices.Contains(id.Removed, id.Node) == removed {
 		return nil
 	}
-	return dir.Update(func(r *datadir.Identity) {
+	return dir.UpdateIdentity(func(r *datadir.Identity) {
 		others := slices.DeleteFunc(slices.Clone(r.Removed), func(other storage.NodeID) bool { return other == r.Node })
 		if r.Removed = others; removed {
 			r.Removed = append(others, r.Node)

@@ -15,14 +15,14 @@ func TestMembershipRegistersNode(t *testing.T) {
 	t.Parallel()
 	p := newTestParts(t)
 	p.elect(t)
-	if got, want := p.clusterID(), cluster.DeriveID([]storage.NodeID{p.self()}); got != want {
+	if got, want := p.clusterID(), cluster.DeriveID([]storage.NodeID{p.selfID()}); got != want {
 		t.Errorf("cluster %q, want %q", got, want)
 	}
 	wait.For(t, partsTimeout, "the node's record", func() bool {
 		p.membership.tick(t.Context())
-		return p.isMember(p.self())
+		return p.isMember(p.selfID())
 	})
-	if m, _ := p.fsm.Node(p.self()); m.Name != "first" || m.RPC != p.addresses.advertised().RPC || p.dir.Identity().Peers[m.ID] != m.RPC {
+	if m, _ := p.fsm.Node(p.selfID()); m.Name != "first" || m.RPC != p.addresses.advertisedAddresses().RPC || p.dir.Identity().Peers[m.ID] != m.RPC {
 		t.Errorf("record %+v, saved addresses %v", m, p.dir.Identity().Peers)
 	}
 }
@@ -33,8 +33,8 @@ func TestMembershipStopsRemovedNode(t *testing.T) {
 	for leaving, want := range map[bool]error{true: ErrLeft, false: ErrRemoved} {
 		p := newTestParts(t)
 		p.membership.leaving.Store(leaving)
-		p.membership.stopRemoved()
-		marked := slices.Contains(p.dir.Identity().Removed, p.self())
+		p.membership.stopAfterRemoval()
+		marked := slices.Contains(p.dir.Identity().Removed, p.selfID())
 		if err := p.fault(); !errors.Is(err, want) || marked == leaving {
 			t.Errorf("leaving %t: %v, marked as removed %t; want %v", leaving, err, marked, want)
 		}

@@ -29,8 +29,8 @@ func (n *Node) registerMetrics() {
 	n.registry.MustRegister(
 		collectors.NewGoCollector(),
 		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
-		healthReasons{n.monitor.now},
-		buildInfo(n.cfg.Version),
+		healthReasons{n.monitor.currentHealth},
+		buildInfoMetric(n.cfg.Version),
 		newDriveMetrics(n.Drives),
 		&totals{fsm: n.fsm, logger: n.logger},
 	)
@@ -51,9 +51,9 @@ func (n *Node) registerMetrics() {
 	n.service.Requests.Metrics(n.registerCounter)
 }
 
-// buildInfo returns the metric whose labels describe the program. The revision is empty for a
+// buildInfoMetric returns the metric whose labels describe the program. The revision is empty for a
 // program that was built outside a Git clone.
-func buildInfo(version string) prometheus.Collector {
+func buildInfoMetric(version string) prometheus.Collector {
 	labels := prometheus.Labels{"version": version, "goversion": runtime.Version(), "revision": ""}
 	if info, ok := debug.ReadBuildInfo(); ok {
 		for _, s := range info.Settings {
@@ -84,13 +84,13 @@ func (healthReasons) Describe(out chan<- *prometheus.Desc) {
 // Collect implements prometheus.Collector.
 func (r healthReasons) Collect(out chan<- prometheus.Metric) {
 	report := r.health()
-	out <- prometheus.MustNewConstMetric(readyDesc, prometheus.GaugeValue, float64(count(report.Ready)))
+	out <- prometheus.MustNewConstMetric(readyDesc, prometheus.GaugeValue, float64(boolToInt(report.Ready)))
 	holds := map[string]bool{}
 	for _, reason := range report.Reasons {
 		holds[reason.Code] = true
 	}
-	for _, code := range health.Codes() {
-		out <- prometheus.MustNewConstMetric(reasonDesc, prometheus.GaugeValue, float64(count(holds[code])), code)
+	for _, code := range health.ReasonCodes() {
+		out <- prometheus.MustNewConstMetric(reasonDesc, prometheus.GaugeValue, float64(boolToInt(holds[code])), code)
 	}
 }
 
@@ -100,14 +100,14 @@ func (n *Node) registerRaftMetrics(gauge gaugeFunc) {
 	raft, _ := n.raft()
 	gauge("raft_term", "Current Raft term.", func() float64 { return float64(raft.Term()) })
 	gauge("raft_commit_index", "Commit index that this node knows.", func() float64 { return float64(raft.CommitIndex()) })
-	gauge("raft_is_leader", "1 on the leader.", func() float64 { return float64(count(raft.IsLeader())) })
+	gauge("raft_is_leader", "1 on the leader.", func() float64 { return float64(boolToInt(raft.IsLeader())) })
 	gauge("raft_voters", "Number of Raft voters.", func() float64 { return float64(len(raft.Voters())) })
 	n.registerCounter("raft_rounds_total", "Raft entries with commands that this node has appended as leader.", func() float64 {
-		entries, _ := n.proposer.Committed()
+		entries, _ := n.proposer.CommitCounts()
 		return float64(entries)
 	})
 	n.registerCounter("raft_round_commands_total", "Commands in the Raft entries that this node has appended as leader.", func() float64 {
-		_, commands := n.proposer.Committed()
+		_, commands := n.proposer.CommitCounts()
 		return float64(commands)
 	})
 	gauge("raft_last_contact_seconds", "Time since this node last heard from the leader.", func() float64 { return time.Since(raft.LastContact()).Seconds() })
@@ -148,11 +148,11 @@ func (n *Node) registerRingMetrics(gauge gaugeFunc) {
 	})
 	gauge("ring_partitions_owned", "Partitions that this node owns.", func() float64 {
 		cur, _ := n.fsm.Ring()
-		return float64(cur.CountPartitions(n.self()))
+		return float64(cur.CountPartitions(n.selfID()))
 	})
 	gauge("ring_change", "1 while the cluster is rebalancing.", func() float64 {
 		_, next := n.fsm.Ring()
-		return float64(count(next != nil))
+		return float64(boolToInt(next != nil))
 	})
 	gauge("ring_partitions_to_hand_over", "Partitions that the current rebalance still has to hand over.", func() float64 {
 		return float64(n.fsm.RingChange().Left)
@@ -189,13 +189,13 @@ func (n *Node) registerLedgerMetrics(gauge gaugeFunc) {
 // registerDiskMetrics registers metrics of the bytes written: by the whole process, where
 // the system reports that, and by the blob store for each reason.
 func (n *Node) registerDiskMetrics() {
-	if _, known := disk.ProcessWritten(); known {
+	if _, known := disk.ProcessBytesWritten(); known {
 		n.registerCounter("process_written_bytes_total", "Bytes that this process has sent to disks.", func() float64 {
-			written, _ := disk.ProcessWritten()
+			written, _ := disk.ProcessBytesWritten()
 			return float64(written)
 		})
 	}
-	n.registry.MustRegister(disk.StoreWrites(n.store.DiskStats))
+	n.registry.MustRegister(disk.StoreWritesCollector(n.store.DiskStats))
 }
 
 func (n *Node) registerRepairMetrics(gauge gaugeFunc) {
@@ -204,7 +204,7 @@ func (n *Node) registerRepairMetrics(gauge gaugeFunc) {
 	gauge("replica_pass_lacking_copies", "Replicas that the current or last repair pass found missing or corrupt.", func() float64 { return float64(r.Status().Progress.ToRestore) })
 	gauge("replica_pass_restored_copies", "Replicas that the current or last repair pass restored.", func() float64 { return float64(r.Status().Progress.Restored) })
 	gauge("replica_pass_restored_bytes", "Bytes that the current or last repair pass restored.", func() float64 { return float64(r.Status().Progress.RestoredBytes) })
-	gauge("store_rebuild", "1 while a corrupt blob database is being replaced.", func() float64 { return float64(count(r.Rebuilding())) })
+	gauge("store_rebuild", "1 while a corrupt blob database is being replaced.", func() float64 { return float64(boolToInt(r.Rebuilding())) })
 	checked, corrupt := func() float64 { return float64(r.Scrub().Bytes) }, func() float64 { return float64(r.Scrub().Found) }
 	n.registerCounter("scrub_checked_bytes_total", "Total bytes that scrubbing has verified.", checked)
 	n.registerCounter("scrub_corrupt_copies_total", "Total corrupt replicas that scrubbing has found.", corrupt)

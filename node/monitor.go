@@ -75,17 +75,17 @@ func newMonitor(o monitorOptions) *monitor {
 	return &monitor{monitorOptions: o, since: map[string]time.Time{}}
 }
 
-// mustSucceed asks every member for its status and updates this node's health.
-func (mon *monitor) mustSucceed(ctx context.Context) {
+// checkHealth asks every member for its status and updates this node's health.
+func (mon *monitor) checkHealth(ctx context.Context) {
 	began := time.Now()
 	unlisted := mon.unlistedMembers()
 	ids := append(mon.otherMembers(), unlisted...)
 	asking, cancel := context.WithTimeout(ctx, statusTimeout)
-	responses := mon.clock.askStatus(asking, ids, mon.clock.readClock())
+	responses := mon.clock.queryStatuses(asking, ids, mon.clock.readClock())
 	cancel()
 	own := mon.reporter.status()
 	own.Clock = 0
-	statuses := map[storage.NodeID]peer.Status{mon.self(): own}
+	statuses := map[storage.NodeID]peer.Status{mon.selfID(): own}
 	otherSecret := map[storage.NodeID]bool{} // with another cluster secret
 	for _, a := range responses {
 		otherSecret[a.ID] = cluster.IsSecretMismatch(a.Err)
@@ -94,36 +94,36 @@ func (mon *monitor) mustSucceed(ctx context.Context) {
 			if a.Value.Removed {
 				// This node was removed from the cluster while it was down. One member's report is enough to stop
 				// it, because node ids are not reused and a removal is never undone (invariant I15).
-				mon.membership.stopRemoved()
+				mon.membership.stopAfterRemoval()
 			}
 		}
 	}
 	if ctx.Err() == nil { // otherwise the members had no time to answer
-		_, term := mon.leads()
-		mon.unreachable.Record(time.Now(), term, ids, func(id storage.NodeID) bool {
+		_, term := mon.leaderTerm()
+		mon.unreachable.RecordCheck(time.Now(), term, ids, func(id storage.NodeID) bool {
 			_, responded := statuses[id]
 			return responded
-		}, mon.gossips, func(id storage.NodeID) bool { return otherSecret[id] })
-		mon.checkSecret(began, ids, len(statuses)-1)
+		}, mon.isAliveInGossip, func(id storage.NodeID) bool { return otherSecret[id] })
+		mon.stopIfWrongSecret(began, ids, len(statuses)-1)
 	}
 	for _, id := range unlisted {
 		delete(statuses, id) // the checks below count members by the metadata
 	}
-	mon.compareStates(statuses)
+	mon.compareStateHashes(statuses)
 	mon.updateReadiness(statuses)
-	margins := mon.collectReasons(statuses, len(mon.fsm.Nodes()))
+	margins := mon.collectHealthReasons(statuses, len(mon.fsm.Nodes()))
 	mon.mu.Lock()
 	mon.margins, mon.statuses = margins, statuses
 	mon.mu.Unlock()
-	mon.now() // records since when each reason has been there
+	mon.currentHealth() // records since when each reason has been there
 	if raft, ok := mon.raft(); ok && ctx.Err() == nil && raft.IsLeader() && mon.skew.Load() != 0 {
 		// Only a leader whose clock agrees with the others may write times into log
 		// entries.
-		if err := handOver(ctx, raft); err != nil {
+		if err := transferLeadership(ctx, raft); err != nil {
 			mon.logger.Warn("leadership not handed over with a clock that is off", "err", err)
 		}
 	} else if ok && ctx.Err() == nil && raft.IsLeader() {
-		mon.leaveSlowDisk(ctx, raft, statuses)
+		mon.handOverIfDiskSlow(ctx, raft, statuses)
 	}
 }
 
@@ -146,7 +146,7 @@ func (mon *monitor) updateReadiness(statuses map[storage.NodeID]peer.Status) {
 		if mon.noFreeSpace.Load() {
 			floor += floor / freeSpaceMarginParts
 		}
-		able += count(cur.CountPartitions(m.ID) > 0 && (!known || health.TakesContent(st, floor)))
+		able += boolToInt(cur.CountPartitions(m.ID) > 0 && (!known || health.HasSpaceForContent(st, floor)))
 	}
 	mon.noFreeSpace.Store(able < cur.W)
 }
@@ -155,51 +155,51 @@ func (mon *monitor) updateReadiness(statuses map[storage.NodeID]peer.Status) {
 // minimum by 1/freeSpaceMarginParts. The margin is needed because compactions make the free space go up and down.
 const freeSpaceMarginParts = 10
 
-func (mon *monitor) collectReasons(statuses map[storage.NodeID]peer.Status, size int) []health.Reason {
+func (mon *monitor) collectHealthReasons(statuses map[storage.NodeID]peer.Status, size int) []health.Reason {
 	var reasons []health.Reason
 	add := func(code string, count int64, text string) {
 		if count > 0 {
 			reasons = append(reasons, health.Reason{Code: code, Text: text, Count: count})
 		}
 	}
-	if r, unready := mon.addresses.wrongCluster(); r.Code != "" && !unready {
+	if r, unready := mon.addresses.wrongClusterReasons(); r.Code != "" && !unready {
 		reasons = append(reasons, r)
 	}
-	add(health.CodeLogFull, int64(count(mon.logFails())), "this node's disk has no space for Raft log entries: all writes through it fail, including deletes")
+	add(health.CodeLogFull, int64(boolToInt(mon.isLogFailing())), "this node's disk has no space for Raft log entries: all writes through it fail, including deletes")
 	cur, next := mon.fsm.Ring()
 	if cur != nil && cur.R == 1 {
 		add(health.CodeSingleCopy, 1, "degraded: single copy")
 	}
-	down := mon.down(statuses)
-	reasons = append(reasons, mon.otherSecretReasons(down)...)
+	down := mon.downMembers(statuses)
+	reasons = append(reasons, mon.secretMismatchReasons(down)...)
 	if r := mon.keys.unreadable.Load(); r != nil {
 		reasons = append(reasons, *r)
 	}
 	if len(down) > 0 {
-		reasons = append(reasons, health.Reason{Code: health.CodeNodeDown, Count: int64(len(down)), Text: health.DownText(down, size), Members: down})
+		reasons = append(reasons, health.Reason{Code: health.CodeNodeDown, Count: int64(len(down)), Text: health.DescribeDownMembers(down, size), Members: down})
 	}
-	add(health.CodeNoTolerance, mon.noTolerance(statuses), "one more voter lost and nothing can be written")
+	add(health.CodeNoTolerance, mon.countNoFaultTolerance(statuses), "one more voter lost and nothing can be written")
 	reasons = append(reasons, health.DriveReasons(statuses)...)
-	reasons = append(reasons, mon.reportedReasons(statuses, size)...)
+	reasons = append(reasons, mon.selfReportedReasons(statuses, size)...)
 	reasons = append(append(reasons, health.RebuildReasons(statuses)...), health.ZoneReasons(mon.seats())...)
-	reasons = append(reasons, health.JumpReasons(mon.clock.times(), time.Duration(mon.fsm.Settings().ClockProofMillis())*time.Millisecond)...)
-	reasons = append(reasons, health.CertificateReasons(statuses, time.UnixMilli(mon.clock.date()))...)
-	reasons = append(append(reasons, health.SecretReasons(mon.cfg.openSecrets())...), health.ProxyReasons(mon.untrustedProxy.Load(), mon.cfg.TrustedProxies, time.Now())...)
-	reasons = append(reasons, health.LinkReasons(mon.wrongLinks.Load(), time.Now())...)
-	reasons = append(reasons, health.ReportReasons(mon.fsm.Counts().Reports)...)
+	reasons = append(reasons, health.ClockJumpReasons(mon.clock.estimateTimes(), time.Duration(mon.fsm.Settings().ClockProofMillis())*time.Millisecond)...)
+	reasons = append(reasons, health.CertificateReasons(statuses, time.UnixMilli(mon.clock.expiryNow()))...)
+	reasons = append(append(reasons, health.ExposedSecretReasons(mon.cfg.worldReadableSecrets())...), health.UntrustedProxyReasons(mon.untrustedProxy.Load(), mon.cfg.TrustedProxies, time.Now())...)
+	reasons = append(reasons, health.WrongLinkReasons(mon.wrongLinks.Load(), time.Now())...)
+	reasons = append(reasons, health.AbuseReportReasons(mon.fsm.Counts().Reports)...)
 	if seen, last, err := mon.fsm.Observed(); err == nil { // after an error the node halts
-		reasons = append(reasons, health.BackupReasons(seen.Since, last.Date, mon.clock.date())...)
+		reasons = append(reasons, health.BackupReasons(seen.Since, last.Date, mon.clock.expiryNow())...)
 	}
-	reasons = append(reasons, mon.backups.reasons(time.Now())...)
+	reasons = append(reasons, mon.backups.healthReasons(time.Now())...)
 	paused := mon.pausedWebhooks()
 	add(health.CodeEventsPaused, int64(len(paused)), "S3 event delivery is paused since a restore for these targets: "+strings.Join(paused, ", "))
-	if mon.upgradeLate() {
-		behind := behindLevel(mon.fsm.Nodes(), statuses, mon.fsm.KnownLevel())
+	if mon.isUpgradeOverdue() {
+		behind := membersBelowLevel(mon.fsm.Nodes(), statuses, mon.fsm.KnownLevel())
 		add(health.CodeUpgrade, int64(len(behind)), "members that keep the cluster from using what its new version can do: "+strings.Join(behind, ", "))
 	}
-	add(health.CodeNoRoom, int64(count(mon.noFreeSpace.Load())), "too few nodes have free space for content: uploads are rejected")
+	add(health.CodeNoRoom, int64(boolToInt(mon.noFreeSpace.Load())), "too few nodes have free space for content: uploads are rejected")
 	if mon.fsm.Level() >= meta.Level2 {
-		missing, text := health.MissingLimits(mon.fsm.Settings(), statuses)
+		missing, text := health.CountMissingLimits(mon.fsm.Settings(), statuses)
 		add(health.CodeUnlimited, missing, text)
 	}
 	if next != nil {
@@ -209,9 +209,9 @@ func (mon *monitor) collectReasons(statuses map[storage.NodeID]peer.Status, size
 	return reasons
 }
 
-// reportedReasons returns the health problems that members report about themselves. It adds one if
+// selfReportedReasons returns the health problems that members report about themselves. It adds one if
 // the cluster has too few voters.
-func (mon *monitor) reportedReasons(statuses map[storage.NodeID]peer.Status, size int) []health.Reason {
+func (mon *monitor) selfReportedReasons(statuses map[storage.NodeID]peer.Status, size int) []health.Reason {
 	var reasons []health.Reason
 	names := make(map[storage.NodeID]string, len(statuses))
 	for id := range statuses {
@@ -219,7 +219,7 @@ func (mon *monitor) reportedReasons(statuses map[storage.NodeID]peer.Status, siz
 		names[id] = cmp.Or(m.Name, string(id)) // this node has no record before it is a member
 	}
 	ids := slices.SortedFunc(maps.Keys(statuses), func(a, b storage.NodeID) int { return strings.Compare(names[a], names[b]) })
-	one := func(holds bool) int64 { return int64(count(holds)) }
+	one := func(holds bool) int64 { return int64(boolToInt(holds)) }
 	floor := mon.store.FloorBytes()
 	for _, r := range []struct {
 		code  string
@@ -231,8 +231,8 @@ func (mon *monitor) reportedReasons(statuses map[storage.NodeID]peer.Status, siz
 		{health.CodeLost, func(st peer.Status) int64 { return st.Lost }, "blobs of which no owner has a good replica; damaged replicas are kept"},
 		{health.CodeRebuild, func(st peer.Status) int64 { return one(st.Rebuilding) }, "nodes that replace a corrupt database of blobs"},
 		{health.CodeScrub, func(st peer.Status) int64 { return one(st.ScrubLate) }, "nodes that have not finished scrubbing in time"},
-		{health.CodeDisk, func(st peer.Status) int64 { return one(health.DiskLow(st, st.FloorOr(floor))) }, "nodes below their minimum free space reject uploads"},
-		{health.CodeDiskSoon, func(st peer.Status) int64 { return one(health.DiskFilling(st, st.FloorOr(floor))) }, "nodes that will soon reach their minimum free space"},
+		{health.CodeDisk, func(st peer.Status) int64 { return one(health.IsDiskLow(st, st.FloorOr(floor))) }, "nodes below their minimum free space reject uploads"},
+		{health.CodeDiskSoon, func(st peer.Status) int64 { return one(health.IsDiskFilling(st, st.FloorOr(floor))) }, "nodes that will soon reach their minimum free space"},
 		{health.CodeBallast, func(st peer.Status) int64 { return one(st.BallastOut) }, "nodes whose disk was full reject content until space is freed"},
 		{health.CodeDiskSlow, func(st peer.Status) int64 { return st.DiskSlow }, "operations of disks took very long, in the last minute"},
 		{health.CodeLogLong, func(st peer.Status) int64 { return one(st.LogEntries > health.LogEntriesMax) }, "nodes whose Raft log is not shortened by snapshots"},
@@ -245,7 +245,7 @@ func (mon *monitor) reportedReasons(statuses map[storage.NodeID]peer.Status, siz
 			}
 		}
 		if total > 0 {
-			reasons = append(reasons, health.Reason{Code: r.code, Count: total, Text: health.Where(r.text, where)})
+			reasons = append(reasons, health.Reason{Code: r.code, Count: total, Text: health.AppendMemberNames(r.text, where)})
 		}
 	}
 	raft, _ := mon.raft()
@@ -255,17 +255,17 @@ func (mon *monitor) reportedReasons(statuses map[storage.NodeID]peer.Status, siz
 	return reasons
 }
 
-// noTolerance returns 1 if at most a bare majority of the voters answers, so that the cluster can't afford to
+// countNoFaultTolerance returns 1 if at most a bare majority of the voters answers, so that the cluster can't afford to
 // lose another one. Otherwise, and in a cluster with a single voter, it returns 0.
-func (mon *monitor) noTolerance(statuses map[storage.NodeID]peer.Status) int64 {
+func (mon *monitor) countNoFaultTolerance(statuses map[storage.NodeID]peer.Status) int64 {
 	voters, alive := mon.respondingVoters(statuses)
-	return int64(count(voters >= 2 && alive <= voters/2+1 && (voters == 2 || alive < voters)))
+	return int64(boolToInt(voters >= 2 && alive <= voters/2+1 && (voters == 2 || alive < voters)))
 }
 
-// now returns the node's health. The problems that make the node unready are evaluated during the
+// currentHealth returns the node's health. The problems that make the node unready are evaluated during the
 // call. Other problems, such as a voter that is down, come from the last periodic check.
-func (mon *monitor) now() health.Health {
-	reasons := mon.unready()
+func (mon *monitor) currentHealth() health.Health {
+	reasons := mon.notReadyReasons()
 	out := health.Health{Status: "ok", Ready: len(reasons) == 0}
 	mon.mu.Lock()
 	defer mon.mu.Unlock()
@@ -289,9 +289,9 @@ func (mon *monitor) now() health.Health {
 	return out
 }
 
-// last returns the statuses of the members that answered the last health check, and the current health problems.
-func (mon *monitor) last() (map[storage.NodeID]peer.Status, []health.Reason) {
-	reasons := mon.now().Reasons
+// lastCheck returns the statuses of the members that answered the last health check, and the current health problems.
+func (mon *monitor) lastCheck() (map[storage.NodeID]peer.Status, []health.Reason) {
+	reasons := mon.currentHealth().Reasons
 	return mon.lastStatuses(), reasons
 }
 
@@ -305,8 +305,8 @@ func (mon *monitor) lastStatuses() map[storage.NodeID]peer.Status {
 // Health returns the node's health report. The problems that make the node unready are evaluated during the
 // call. Other problems, such as a voter that is down, come from the last periodic check, a few seconds ago.
 func (s *Service) Health() Health {
-	out := s.n.monitor.now()
-	out.Lost = s.n.lost()
+	out := s.n.monitor.currentHealth()
+	out.Lost = s.n.lostBlobs()
 	return out
 }
 
@@ -317,9 +317,9 @@ type Health = health.Health
 // suggests for replacing a dead member.
 const joinNamedMax = 3
 
-// down returns the members that did not answer the last health check, sorted by
+// downMembers returns the members that did not answer the last health check, sorted by
 // name.
-func (mon *monitor) down(statuses map[storage.NodeID]peer.Status) []health.DownMember {
+func (mon *monitor) downMembers(statuses map[storage.NodeID]peer.Status) []health.DownMember {
 	members := mon.fsm.Nodes()
 	var join []string
 	for _, m := range members {
@@ -349,46 +349,46 @@ func (mon *monitor) down(statuses map[storage.NodeID]peer.Status) []health.DownM
 	return down
 }
 
-// compareStates compares the hash of this node's replicated state with the hashes of other nodes at
+// compareStateHashes compares the hash of this node's replicated state with the hashes of other nodes at
 // the same index of the Raft log (invariant I10). If a majority has another state, this node stops,
 // since its disk or its program is at fault. If no state has a majority, this node refuses all
 // commands.
-func (mon *monitor) compareStates(statuses map[storage.NodeID]peer.Status) {
-	own, ok := statuses[mon.self()]
+func (mon *monitor) compareStateHashes(statuses map[storage.NodeID]peer.Status) {
+	own, ok := statuses[mon.selfID()]
 	if !ok {
 		return
 	}
-	at, agree, differ := health.CompareStates(own, statuses)
+	at, agree, differ := health.FindDivergedNodes(own, statuses)
 	majority := len(mon.fsm.Nodes())/2 + 1
 	if differ > 0 {
 		mon.logger.Error("replicated states differ", "index", at, "agree", agree, "differ", differ)
 	}
 	switch {
 	case differ >= majority:
-		mon.faults.fail("its state differs from that of a quorum", &storage.Error{
-			Op: "node.compareStates", Kind: storage.KindInternal, Err: fmt.Errorf("%w at index %d", propose.ErrDiverged, at),
+		mon.faults.recordFatal("its state differs from that of a quorum", &storage.Error{
+			Op: "node.compareStateHashes", Kind: storage.KindInternal, Err: fmt.Errorf("%w at index %d", propose.ErrDiverged, at),
 			Text: "this node stops because its state differs from that of a quorum. Copy its data directory before you change it: " +
 				"if another member was rolled back to a VM snapshot, it may have the only copy of acknowledged writes (docs/operate/troubleshooting.md#vm-and-disk-snapshots)",
 		})
 	case agree >= majority:
-		mon.proposer.Freeze(false) // the nodes that differ stop by themselves
+		mon.proposer.SetFrozen(false) // the nodes that differ stop by themselves
 	case differ > 0:
-		mon.proposer.Freeze(true)
+		mon.proposer.SetFrozen(true)
 	}
 }
 
-// count converts true to 1 and false to 0.
-func count(holds bool) int {
+// boolToInt converts true to 1 and false to 0.
+func boolToInt(holds bool) int {
 	if holds {
 		return 1
 	}
 	return 0
 }
 
-// unready returns the reasons why this node should get no requests now. It asks no
+// notReadyReasons returns the reasons why this node should get no requests now. It asks no
 // other node, so load balancers may call it often. A full disk is no reason: the node
 // still serves reads, and deletions that make room.
-func (mon *monitor) unready() []health.Reason {
+func (mon *monitor) notReadyReasons() []health.Reason {
 	var reasons []health.Reason
 	add := func(holds bool, code, text string) {
 		if holds {
@@ -405,7 +405,7 @@ func (mon *monitor) unready() []health.Reason {
 		add(true, health.CodeNotMember, text)
 		return reasons
 	}
-	if r, wrong := mon.addresses.wrongCluster(); wrong {
+	if r, wrong := mon.addresses.wrongClusterReasons(); wrong {
 		reasons = append(reasons, r)
 	}
 	cur, _ := mon.fsm.Ring()
@@ -415,32 +415,32 @@ func (mon *monitor) unready() []health.Reason {
 		why = "every member runs with --no-content: start a node that stores content"
 	}
 	add(leaderless, health.CodeNoLeader, why)
-	behind := !mon.follower.proven.Load() || mon.reads.behindFor() > behindMax
+	behind := !mon.follower.proven.Load() || mon.reads.staleness() > behindMax
 	add(behind && !leaderless && !storage.BugEnabled(storage.BugReadyEarly), health.CodeBehind, "this node does not have all that is committed yet")
 	if skew := mon.skew.Load(); skew != 0 {
 		reasons = append(reasons, health.Reason{Code: health.CodeSkew, Text: "this node's clock is off from the others'", Count: skew})
 	}
-	add(mon.proposer.Frozen(), health.CodeDiverged, "nodes disagree about the state and no state has a quorum: writes are stopped")
+	add(mon.proposer.IsFrozen(), health.CodeDiverged, "nodes disagree about the state and no state has a quorum: writes are stopped")
 	return reasons
 }
 
 // Ready reports whether the node should get requests now: it has all committed
 // entries and can take a write, unless its disk is full.
-func (s *Service) Ready() bool { return len(s.n.monitor.unready()) == 0 }
+func (s *Service) Ready() bool { return len(s.n.monitor.notReadyReasons()) == 0 }
 
-// behind returns the names of the members that did not report support for the given feature level
+// membersBelowLevel returns the names of the members that did not report support for the given feature level
 // in the last health check.
-func (mon *monitor) behind(level meta.Level) []string {
+func (mon *monitor) membersBelowLevel(level meta.Level) []string {
 	if !mon.member.Load() {
 		return nil // this node has not asked yet
 	}
 	statuses := mon.lastStatuses()
-	return behindLevel(mon.fsm.Nodes(), statuses, level)
+	return membersBelowLevel(mon.fsm.Nodes(), statuses, level)
 }
 
-// upgradeLate reports whether, for upgradeMax or longer, the cluster has been at a
+// isUpgradeOverdue reports whether, for upgradeMax or longer, the cluster has been at a
 // lower feature level than this node supports.
-func (mon *monitor) upgradeLate() bool {
+func (mon *monitor) isUpgradeOverdue() bool {
 	mon.mu.Lock()
 	defer mon.mu.Unlock()
 	switch {

@@ -15,7 +15,7 @@ import (
 // It is a little shorter than that interval, so that the node stops at its own next check.
 const wrongSecretDelay = healthCheckEvery - time.Second
 
-// checkSecret stops this node if it has the wrong cluster secret. Otherwise an operator could believe that
+// stopIfWrongSecret stops this node if it has the wrong cluster secret. Otherwise an operator could believe that
 // the other members are dead, and make a second cluster out of this node. `members` are the other members.
 // `responded` is how many of them have the same secret as this node.
 //
@@ -23,7 +23,7 @@ const wrongSecretDelay = healthCheckEvery - time.Second
 // has ever reached a leader with it. So in a cluster of two, the node whose secret was changed stops. A node
 // that reaches nobody keeps running: it may be alone, or the first to start after the secret was changed on
 // all machines. A node that has reached a leader since its start is never stopped.
-func (mon *monitor) checkSecret(began time.Time, members []storage.NodeID, responded int) {
+func (mon *monitor) stopIfWrongSecret(began time.Time, members []storage.NodeID, responded int) {
 	var otherSecret []string
 	for _, id := range members {
 		if mon.unreachable.HadOtherSecret(id) {
@@ -47,7 +47,7 @@ func (mon *monitor) checkSecret(began time.Time, members []storage.NodeID, respo
 	stops := !mon.outvoted.IsZero() && began.Sub(mon.outvoted) >= wrongSecretDelay
 	mon.mu.Unlock()
 	if stops {
-		mon.faults.fail("another cluster secret", cluster.WrongSecretError("node.checkSecret", otherSecret))
+		mon.faults.recordFatal("another cluster secret", cluster.WrongSecretError("node.stopIfWrongSecret", otherSecret))
 	}
 }
 
@@ -55,12 +55,12 @@ func (mon *monitor) checkSecret(began time.Time, members []storage.NodeID, respo
 // (`same`). Both count only reachable members. This node counts itself, too, if its secret has worked before:
 // that is, if one of its current secret fingerprints (`marks`) is among those saved by earlier runs (`proven`).
 func hasWrongSecret(otherSecret, same int, proven, marks []string) bool {
-	return otherSecret > same+count(!secretReplaced(proven, marks))
+	return otherSecret > same+boolToInt(!wasSecretReplaced(proven, marks))
 }
 
-// secretReplaced reports whether none of this node's secret fingerprints (`marks`) is among those saved by
+// wasSecretReplaced reports whether none of this node's secret fingerprints (`marks`) is among those saved by
 // earlier runs (`proven`). A rotation always keeps one. Older versions saved none, which counts as unchanged.
-func secretReplaced(proven, marks []string) bool {
+func wasSecretReplaced(proven, marks []string) bool {
 	return len(proven) > 0 && !slices.ContainsFunc(proven, func(mark string) bool { return slices.Contains(marks, mark) })
 }
 
@@ -74,19 +74,19 @@ func (mon *monitor) unlistedMembers() []storage.NodeID {
 	}
 	var ids []storage.NodeID
 	for _, s := range raft.Servers() {
-		if _, listed := mon.fsm.Node(s.ID); !listed && s.ID != mon.self() {
+		if _, listed := mon.fsm.Node(s.ID); !listed && s.ID != mon.selfID() {
 			ids = append(ids, s.ID)
 		}
 	}
 	return ids
 }
 
-// otherSecretReasons returns a health reason if members have another cluster secret than this node.
-func (mon *monitor) otherSecretReasons(down []health.DownMember) []health.Reason {
+// secretMismatchReasons returns a health reason if members have another cluster secret than this node.
+func (mon *monitor) secretMismatchReasons(down []health.DownMember) []health.Reason {
 	down = slices.Clone(down)
 	for _, id := range mon.unlistedMembers() {
 		addr, _ := mon.addresses.resolve(id)
 		down = append(down, health.DownMember{ID: string(id), Name: string(id), RPC: addr, OtherSecret: mon.unreachable.HadOtherSecret(id)})
 	}
-	return health.OtherSecretReasons(down)
+	return health.SecretMismatchReasons(down)
 }

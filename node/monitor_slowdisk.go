@@ -28,9 +28,9 @@ type slowDisk struct {
 	left  time.Time  // when this node last handed leadership over because of its disk
 }
 
-// leave reports whether to hand leadership over now. The argument `quicker` is true if another
+// shouldHandOver reports whether to hand leadership over now. The argument `quicker` is true if another
 // voter's disk is much quicker.
-func (s *slowDisk) leave(quicker bool) bool {
+func (s *slowDisk) shouldHandOver(quicker bool) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	now := time.Now()
@@ -52,21 +52,21 @@ func (s *slowDisk) recordHandOver() {
 	s.left, s.since = time.Now(), time.Time{}
 }
 
-// leaveSlowDisk hands leadership over if this leader's disk is slow and another voter's disk is much quicker.
-func (mon *monitor) leaveSlowDisk(ctx context.Context, raft *cluster.Raft, statuses map[storage.NodeID]peer.Status) {
-	own := mon.logWrites.Usual()
+// handOverIfDiskSlow hands leadership over if this leader's disk is slow and another voter's disk is much quicker.
+func (mon *monitor) handOverIfDiskSlow(ctx context.Context, raft *cluster.Raft, statuses map[storage.NodeID]peer.Status) {
+	own := mon.logWrites.MedianDuration()
 	var quick []storage.NodeID
 	for _, id := range raft.Voters() {
-		if disk.MuchQuicker(time.Duration(statuses[id].LogWrite)*time.Microsecond, own) {
+		if disk.IsMuchFaster(time.Duration(statuses[id].LogWrite)*time.Microsecond, own) {
 			quick = append(quick, id)
 		}
 	}
-	if !mon.slowDisk.leave(len(quick) > 0) {
+	if !mon.slowDisk.shouldHandOver(len(quick) > 0) {
 		return
 	}
 	mon.logger.Warn("leadership goes to a node with a quicker disk", "log_write", own)
 	mon.slowDisk.recordHandOver() // a failed attempt counts too: Raft accepts no entries during it
-	if err := handOver(ctx, raft, quick...); err != nil {
+	if err := transferLeadership(ctx, raft, quick...); err != nil {
 		mon.logger.Warn("leadership not handed over with a slow disk", "err", err)
 	}
 }

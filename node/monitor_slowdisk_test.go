@@ -23,7 +23,7 @@ func TestLeaveSlowDisk(t *testing.T) {
 			{slowDiskPause / 2, true, true},
 		} {
 			time.Sleep(step.after)
-			leave := s.leave(step.quicker)
+			leave := s.shouldHandOver(step.quicker)
 			if leave != step.leave {
 				t.Errorf("step %d: leave %v", i, leave)
 			}

@@ -14,7 +14,7 @@ func TestMonitorReadiness(t *testing.T) {
 	expect := func(p *testParts, ready bool, code string) {
 		t.Helper()
 		wait.For(t, partsTimeout, "the reason "+code, func() bool {
-			report := p.monitor.now()
+			report := p.monitor.currentHealth()
 			return report.Ready == ready && slices.ContainsFunc(report.Reasons, func(r health.Reason) bool { return r.Code == code })
 		})
 	}
@@ -22,10 +22,10 @@ func TestMonitorReadiness(t *testing.T) {
 
 	p := newFoundedParts(t)
 	expect(p, false, health.CodeBehind)
-	p.monitor.mustSucceed(t.Context())
-	p.follower.mustSucceed(t.Context(), p.group)
+	p.monitor.checkHealth(t.Context())
+	p.follower.checkCaughtUp(t.Context(), p.group)
 	expect(p, true, health.CodeSingleCopy)
-	if st := p.monitor.lastStatuses()[p.self()]; st.Name != "first" || st.Leader != p.self() {
+	if st := p.monitor.lastStatuses()[p.selfID()]; st.Name != "first" || st.Leader != p.selfID() {
 		t.Errorf("own status: %+v", st)
 	}
 	p.monitor.shutdown.Store(true)

@@ -122,7 +122,7 @@ func Open(ctx context.Context, cfg Config, handlers func(*Service) Handlers) (*N
 	n.ctx, n.stop = context.WithCancelCause(context.WithoutCancel(ctx))
 	n.closing, n.beginClosing = context.WithCancel(n.ctx)
 	if err := n.open(ctx, handlers); err != nil {
-		err = datadir.ExplainAccess(cfg.DataDir, err)
+		err = datadir.ExplainAccessError(cfg.DataDir, err)
 		closing, cancel := context.WithCancel(context.Background())
 		cancel()                                       // nothing to drain
 		return nil, errors.Join(err, n.Close(closing)) // closing without draining, whatever ctx is
@@ -145,7 +145,7 @@ func (n *Node) open(ctx context.Context, handlers func(*Service) Handlers) error
 	if err := n.openCertificate(); err != nil {
 		return err
 	}
-	geoIP, err := counters.OpenCountries(n.cfg.GeoIPFile)
+	geoIP, err := counters.OpenGeoIP(n.cfg.GeoIPFile)
 	if err != nil {
 		return err
 	}
@@ -169,10 +169,10 @@ func (n *Node) open(ctx context.Context, handlers func(*Service) Handlers) error
 	if err := n.openService(geoIP); err != nil {
 		return err
 	}
-	n.buildLoops()
+	n.buildBackgroundLoops()
 	n.serveRPC()
 	<-probed
-	if err := n.addresses.takePart(ctx); err != nil {
+	if err := n.addresses.markParticipating(ctx); err != nil {
 		return err
 	}
 	if err := n.openRaft(); err != nil {
@@ -180,7 +180,7 @@ func (n *Node) open(ctx context.Context, handlers func(*Service) Handlers) error
 	}
 	n.registerMetrics()
 	n.start()
-	n.warnOfModes() // last, so that a node that can't start prints one line
+	n.warnOfFilePermissions() // last, so that a node that can't start prints one line
 	if full := n.Full(); full != "" {
 		n.logger.Warn("the disk has no free space for content", "why", full)
 	}
@@ -196,7 +196,7 @@ func (n *Node) openTrust() error {
 	if n.trust, err = cluster.ParseTrust(text); err != nil {
 		return err
 	}
-	n.identity, err = n.trust.IssueIdentity(n.self())
+	n.identity, err = n.trust.IssueIdentity(n.selfID())
 	return err
 }
 
@@ -205,7 +205,7 @@ func (n *Node) openDisks() error {
 	if n.ballast, err = disk.OpenBallast(n.fs, n.dir.Path(datadir.Ballast), n.cfg.BallastBytes, n.logger); err != nil {
 		return err
 	}
-	n.diskFS = n.ballast.FS()
+	n.diskFS = n.ballast.WrapFS()
 	fs := n.diskFS
 	var all errgroup.Group
 	all.Go(func() error {
@@ -214,19 +214,19 @@ func (n *Node) openDisks() error {
 		return err
 	})
 	all.Go(func() error { return n.openMetadata(fs) })
-	all.Go(func() error { return n.ballast.Retry(n.openLog) }) // bbolt writes when it opens, and bypasses fs
+	all.Go(func() error { return n.ballast.RetryWhileFull(n.openRaftLog) }) // bbolt writes when it opens, and bypasses fs
 	if err := all.Wait(); err != nil {
 		return err
 	}
-	n.ballast.Attach(n.store.SetFull)
+	n.ballast.AttachStore(n.store.SetFull)
 	return nil
 }
 
-func (n *Node) openLog() error {
+func (n *Node) openRaftLog() error {
 	var err error
 	n.raftLog, err = cluster.OpenLog(cluster.LogOptions{
 		FS: n.diskFS, Dir: n.dir.Path(datadir.Raft), Kind: n.cfg.RaftLog, Logger: n.logger, CheckCommand: table.VerifyChecksum,
-		OnFatal: func(err error) { n.faults.fail("the Raft log failed", err) }, OnWrite: n.logWrites.Add,
+		OnFatal: func(err error) { n.faults.recordFatal("the Raft log failed", err) }, OnWrite: n.logWrites.Add,
 	})
 	if err != nil {
 		return err
@@ -239,7 +239,9 @@ func (n *Node) openMetadata(fs vfs.FS) error {
 	var err error
 	n.fsm, err = meta.Open(n.dir.Path(datadir.Meta), meta.Options{
 		FS: fs, OnDiskSlow: n.slow.Add, Logger: n.logger, Level: n.cfg.Level,
-		OnHalt: func(err error) { n.faults.fail("the metadata database failed", n.dir.ExplainDamage(err, n.hasPeers())) },
+		OnHalt: func(err error) {
+			n.faults.recordFatal("the metadata database failed", n.dir.ExplainDamage(err, n.hasPeers()))
+		},
 		OnCommitted: func(cids []storage.CID) {
 			if r := n.replicasNow.Load(); r != nil {
 				r.OnCommit(cids)
@@ -263,8 +265,8 @@ func (n *Node) buildConsensus() {
 	n.reads = newReadBarrier(n.localView, n.peers, n.relay, &n.wg)
 	n.clock = newClusterClock(n.localView, n.peers, n.reads, n.cfg.Clock, n.cfg.Monotonic)
 	n.proposer = propose.New(propose.Options{
-		Self: n.self(), FSM: n.fsm, Running: n.clock.running, Stamp: n.clock.stamp, CutOff: n.relay.isCutOff, LogFails: n.logFails,
-		Behind: func(level meta.Level) []string { return n.monitor.behind(level) }, // the monitor is built later
+		Self: n.selfID(), FSM: n.fsm, Running: n.clock.monotonicMillis, Stamp: n.clock.entryTimestamps, CutOff: n.relay.isCutOff, LogFails: n.isLogFailing,
+		Behind: func(level meta.Level) []string { return n.monitor.membersBelowLevel(level) }, // the monitor is built later
 		Logger: n.logger,
 		Raft: func() (propose.Log, bool) {
 			r, ok := n.raft()
@@ -278,7 +280,7 @@ func (n *Node) buildConsensus() {
 		},
 	})
 	n.state = state.New(state.Options{
-		Applied: n.fsm, Log: n.proposer, CatchUp: n.reads.catchUp, Within: n.reads.freshWithin, Leaderless: n.reads.leaderless, Now: n.clock.date, Running: n.clock.running,
+		Applied: n.fsm, Log: n.proposer, CatchUp: n.reads.catchUp, Within: n.reads.waitFreshWithin, Leaderless: n.reads.isLeaderless, Now: n.clock.expiryNow, Running: n.clock.monotonicMillis,
 	})
 	n.follower = newFollower(n.localView, n.reads, n.state)
 	n.keys = newKeyring(n.localView, n.trust, n.state)
@@ -286,11 +288,11 @@ func (n *Node) buildConsensus() {
 
 // buildReplication creates the parts that copy content between nodes.
 func (n *Node) buildReplication() {
-	n.owner = replica.NewOwner(n.self(), n.store, n.holderState)
+	n.owner = replica.NewOwner(n.selfID(), n.store, n.holderState)
 	hours, _ := replica.ParseHours(n.cfg.ScrubHours) // Config.validate has checked it
 	n.replicas = replica.New(replica.Options{
 		Owner: n.owner, Peers: n.peers, Placement: placement{n.localView}, Logger: n.logger,
-		Catalogue: n.catalogue, RingChanges: rebalancing{n.localView, n.state}, BytesPerSecond: n.cfg.RebalanceRate,
+		Catalogue: n.listLiveCIDs, RingChanges: rebalancing{n.localView, n.state}, BytesPerSecond: n.cfg.RebalanceRate,
 		Standings: n.standings, CatchUp: n.reads.catchUp, CollectEvery: n.cfg.CollectEvery,
 		ScrubEvery: n.cfg.ScrubEvery, ScrubHours: hours, RebuildKeep: n.cfg.RebuildKeep,
 	})
@@ -301,7 +303,7 @@ func (n *Node) buildReplication() {
 // openService creates the Service that the HTTP APIs call.
 func (n *Node) openService(geoIP *counters.Countries) error {
 	var bodies *spool.Spool
-	err := n.ballast.Retry(func() (err error) { // Open creates a directory
+	err := n.ballast.RetryWhileFull(func() (err error) { // Open creates a directory
 		bodies, err = spool.Open(n.fs, n.dir.Path(datadir.Spool), n.store, n.logger)
 		return err
 	})
@@ -312,8 +314,8 @@ func (n *Node) openService(geoIP *counters.Countries) error {
 	return nil
 }
 
-// buildLoops creates the parts that manage and watch the cluster in the background. [Node.start] runs them.
-func (n *Node) buildLoops() {
+// buildBackgroundLoops creates the parts that manage and watch the cluster in the background. [Node.start] runs them.
+func (n *Node) buildBackgroundLoops() {
 	n.membership = newMembership(membershipOptions{
 		localView: n.localView, cfg: n.cfg, addresses: n.addresses, peers: n.peers, state: n.state, replicas: n.replicas, keys: n.keys, faults: n.faults,
 	})
@@ -341,7 +343,7 @@ func (n *Node) serveRPC() {
 	n.server = peer.NewServer(rpcServer{n}, peer.ServerOptions{Logger: n.logger, PeerID: cluster.PeerID, OnPanic: n.handlePanic})
 	n.wg.Go(func() {
 		if err := n.server.Serve(n.mux.PeerListener()); err != nil && n.ctx.Err() == nil {
-			n.faults.fail("the peer RPC server failed", err)
+			n.faults.recordFatal("the peer RPC server failed", err)
 		}
 	})
 }
@@ -351,12 +353,12 @@ func (n *Node) openRaft() error {
 	log := n.raftLog
 	n.raftLog = nil
 	raft, err := cluster.OpenRaft(cluster.Options{
-		ID: n.self(), Log: log, FSM: n.fsm, FSMIndex: n.fsm.AppliedIndex(),
+		ID: n.selfID(), Log: log, FSM: n.fsm, FSMIndex: n.fsm.AppliedIndex(),
 		Identity: n.identity, Listener: n.mux.RaftListener(), Dial: n.cfg.Network, Resolve: n.addresses.resolve, OnDial: n.addresses.hints.recordDial,
 		Multiplier: n.cfg.RaftMultiplier, Tuning: n.cfg.Raft, Logger: n.logger,
 		IsRemoved: n.wasRemoved,
-		OnRemoved: n.membership.stopRemoved,
-		OnStuck:   func(err error) { n.faults.fail("Raft is stuck", stuck(err)) },
+		OnRemoved: n.membership.stopAfterRemoval,
+		OnStuck:   func(err error) { n.faults.recordFatal("Raft is stuck", raftStuckError(err)) },
 	})
 	if err != nil {
 		return err
@@ -365,7 +367,7 @@ func (n *Node) openRaft() error {
 	return nil
 }
 
-func stuck(err error) error {
+func raftStuckError(err error) error {
 	return &storage.Error{
 		Op: "node.raft", Kind: storage.KindInternal, Err: err,
 		Text: "Raft cannot make progress on this node: restart the node, after freeing disk space if the disk is full",
@@ -386,36 +388,36 @@ func (n *Node) start() {
 			err = n.addresses.openGossip(n.ctx)
 		}
 		if err != nil {
-			n.faults.fail("can't become a member", err)
+			n.faults.recordFatal("can't become a member", err)
 			return
 		}
 		n.member.Store(true)
-		n.logger.Info("member of the cluster", "cluster", n.clusterID(), "node", string(n.self()))
+		n.logger.Info("member of the cluster", "cluster", n.clusterID(), "node", string(n.selfID()))
 		n.wg.Go(func() { n.leaderLoop.run(n.ctx, raft) })
 		n.wg.Go(func() {
-			periodic.Repeat(n.ctx, followEvery, raft.WatchLeadership, func(ctx context.Context) { n.follower.mustSucceed(ctx, raft) })
+			periodic.Repeat(n.ctx, followEvery, raft.WatchLeadership, func(ctx context.Context) { n.follower.checkCaughtUp(ctx, raft) })
 		})
 		n.wg.Go(func() { n.relay.watch(n.ctx, raft) })
 		n.wg.Go(func() { n.membership.run(n.ctx) })
 		n.wg.Go(func() { n.addresses.runDiscovery(n.ctx) })
 		n.wg.Go(func() { n.drives.run(n.ctx) })
 		n.wg.Go(func() { n.replicas.Run(n.ctx) })
-		n.wg.Go(func() { n.runCollect(n.ctx) })
+		n.wg.Go(func() { n.runGarbageCollection(n.ctx) })
 		n.wg.Go(func() { n.service.Counts.Run(n.ctx) })
 		n.wg.Go(func() { n.service.Limits.RunWindows(n.ctx) })
 		n.wg.Go(func() { n.service.Requests.RunRetention(n.ctx) })
 		n.wg.Go(func() { n.keys.runReseal(n.ctx, raft) })
-		n.wg.Go(func() { n.keys.watchSealed(n.ctx) })
+		n.wg.Go(func() { n.keys.watchUndecryptable(n.ctx) })
 		n.wg.Go(func() {
 			webhook.Run(n.ctx, webhook.Options{
-				State: n.state, Raft: raft, WaitTick: n.reads.waitTick, Token: n.keys.webhookToken, Dial: n.cfg.Network.DialContext, Logger: n.logger,
+				State: n.state, Raft: raft, WaitTick: n.reads.waitTermStart, Token: n.keys.webhookToken, Dial: n.cfg.Network.DialContext, Logger: n.logger,
 			})
 		})
 		n.wg.Go(func() { n.runAudits(n.ctx) })
 		n.wg.Go(func() { n.backups.run(n.ctx, raft) })
 	})
 	n.wg.Go(func() { n.service.Requests.Run(n.ctx) })
-	n.wg.Go(func() { periodic.Repeat(n.ctx, healthCheckEvery, n.fsm.Watch, n.monitor.mustSucceed) })
+	n.wg.Go(func() { periodic.Repeat(n.ctx, healthCheckEvery, n.fsm.Watch, n.monitor.checkHealth) })
 	n.wg.Go(func() { n.ballast.Run(n.ctx, n.store) })
 }
 
@@ -443,7 +445,7 @@ func (n *Node) watchLeader(ctx context.Context, raft *cluster.Raft) {
 // inside a database the node must stop: the database's locks may never be released.
 func (n *Node) handlePanic(value any, stack []byte) {
 	if pebbledb.PanickedInDatabase(stack) && n.closing.Err() == nil {
-		n.faults.fail("a database panicked", fmt.Errorf("%v", value))
+		n.faults.recordFatal("a database panicked", fmt.Errorf("%v", value))
 	}
 }
 
@@ -453,7 +455,7 @@ func (n *Node) handlePanic(value any, stack []byte) {
 func (n *Node) Failed() <-chan error { return n.faults.failed }
 
 // ID returns the node's id.
-func (n *Node) ID() storage.NodeID { return n.self() }
+func (n *Node) ID() storage.NodeID { return n.selfID() }
 
 // Service returns the operations that the HTTP APIs call.
 func (n *Node) Service() *Service { return n.service }
@@ -467,14 +469,14 @@ func (n *Node) AdminToken() string { return n.trust.AdminToken() }
 func (n *Node) WaitReady(ctx context.Context) error {
 	for {
 		if cur, _ := n.fsm.Ring(); cur != nil && n.follower.proven.Load() && n.reads.catchUp(ctx) == nil {
-			n.monitor.mustSucceed(ctx)
+			n.monitor.checkHealth(ctx)
 			return nil
 		}
 		select {
 		case <-ctx.Done():
 			return storage.E("node.WaitReady", storage.KindUnavailable, ctx.Err())
 		case err := <-n.faults.failed:
-			n.faults.report(err) // [Node.Failed] still yields it, or a fault that came after it
+			n.faults.signalFailed(err) // [Node.Failed] still yields it, or a fault that came after it
 			return err
 		case <-time.After(propose.RetryPause):
 		}
@@ -509,7 +511,7 @@ func (n *Node) close(ctx context.Context) error {
 	// wait for an election timeout.
 	raft, haveRaft := n.raft()
 	if haveRaft && ctx.Err() == nil && raft.IsLeader() {
-		if err := handOver(ctx, raft); err != nil {
+		if err := transferLeadership(ctx, raft); err != nil {
 			n.logger.Warn("leadership not handed over", "err", err)
 		}
 	}
@@ -584,11 +586,11 @@ func (n *Node) HandOver(ctx context.Context) error {
 	if !ok || !raft.IsLeader() {
 		return nil
 	}
-	return handOver(ctx, raft)
+	return transferLeadership(ctx, raft)
 }
 
-// handOver transfers leadership to one of the given voters, or to any if none is given.
-func handOver(ctx context.Context, raft *cluster.Raft, to ...storage.NodeID) error {
+// transferLeadership transfers leadership to one of the given voters, or to any if none is given.
+func transferLeadership(ctx context.Context, raft *cluster.Raft, to ...storage.NodeID) error {
 	if len(raft.Voters()) < 2 {
 		return nil
 	}
@@ -613,9 +615,9 @@ func (n *Node) holderState() replica.HolderState {
 	return v
 }
 
-// catalogue lists the CIDs of live stored content, sorted, so that replication can find
+// listLiveCIDs lists the CIDs of live stored content, sorted, so that replication can find
 // missing copies.
-func (n *Node) catalogue(after *storage.CID, limit int) ([]storage.CID, error) {
+func (n *Node) listLiveCIDs(after *storage.CID, limit int) ([]storage.CID, error) {
 	// Decide expiry by Settled, the cluster's time without recent clock jumps. Content must stay
 	// replicated if it only appears expired because a clock is wrong.
 	blobs, err := n.fsm.Blobs(after, limit, n.fsm.Times().Settled)
@@ -629,12 +631,12 @@ func (n *Node) catalogue(after *storage.CID, limit int) ([]storage.CID, error) {
 	return cids, nil
 }
 
-// warnOfModes logs a warning for each private file that other users of this machine can read.
-func (n *Node) warnOfModes() {
-	if err := n.dir.Protect(); err != nil {
+// warnOfFilePermissions logs a warning for each private file that other users of this machine can read.
+func (n *Node) warnOfFilePermissions() {
+	if err := n.dir.RestrictPermissions(); err != nil {
 		n.logger.Warn("other users may have access to the data directory", "err", err)
 	}
-	for _, s := range n.cfg.openSecrets() {
+	for _, s := range n.cfg.worldReadableSecrets() {
 		n.logger.Warn("every user of this machine can read a secret", "file", s.File, "run", s.Mend)
 	}
 }

@@ -55,26 +55,26 @@ func newOwnAddresses(o ownOptions) *ownAddresses {
 	return &ownAddresses{o: o, resolved: map[string][]string{}, responses: map[string]responders{}}
 }
 
-// advertise determines the addresses that others dial. It uses the first of these that
+// computeAdvertised determines the addresses that others dial. It uses the first of these that
 // exists: the host in --advertise-host, the address that a port is bound to, the --join
 // entry that leads to this node, an address of this machine.
 //
 // It does not use the machine's host name. Others often can't resolve that, and
 // Debian resolves it to 127.0.1.1.
-func (o *ownAddresses) advertise(ctx context.Context, b httpserver.Addresses) advertisedAddresses {
+func (o *ownAddresses) computeAdvertised(ctx context.Context, b httpserver.Addresses) advertisedAddresses {
 	a := advertisedAddresses{HTTP: b.HTTP, RPC: b.RPC, Gossip: b.Gossip}
 	if host := o.o.Host; host != "" {
 		a.HTTP, a.RPC, a.Gossip = withHost(a.HTTP, host), withHost(a.RPC, host), withHost(a.Gossip, host)
 	}
-	if allInterfaces(a.RPC) {
-		if entry := o.ownEntry(); entry != "" {
+	if isWildcardAddress(a.RPC) {
+		if entry := o.ownJoinEntry(); entry != "" {
 			a.RPC = entry
 		} else {
 			a.RPC = withHost(a.RPC, o.localIP(b))
 		}
 	}
 	for _, addr := range []*string{&a.HTTP, &a.Gossip} {
-		if allInterfaces(*addr) {
+		if isWildcardAddress(*addr) {
 			*addr = withHost(*addr, hostOf(a.RPC))
 		}
 	}
@@ -82,22 +82,22 @@ func (o *ownAddresses) advertise(ctx context.Context, b httpserver.Addresses) ad
 	return a
 }
 
-// ownEntry returns the first --join entry that points to this node and is not a loopback or
+// ownJoinEntry returns the first --join entry that points to this node and is not a loopback or
 // unspecified address. It returns "" if there is none.
-func (o *ownAddresses) ownEntry() string {
+func (o *ownAddresses) ownJoinEntry() string {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	for _, entry := range o.o.Join {
-		if !meansThisHost(hostOf(entry)) && o.leadsHere(entry) {
+		if !isLoopbackOrUnspecified(hostOf(entry)) && o.pointsToSelf(entry) {
 			return entry
 		}
 	}
 	return ""
 }
 
-// leadsHere reports whether this process, and no other node, has answered at the addresses of a --join
+// pointsToSelf reports whether this process, and no other node, has answered at the addresses of a --join
 // entry. Other nodes answer there too if the name resolves to all members or to a load balancer.
-func (o *ownAddresses) leadsHere(entry string) bool {
+func (o *ownAddresses) pointsToSelf(entry string) bool {
 	here := false
 	for _, addr := range append([]string{entry}, o.resolved[entry]...) {
 		a := o.responses[addr]
@@ -125,7 +125,7 @@ func (o *ownAddresses) gossipIP(ctx context.Context, host string, b httpserver.A
 	ctx, cancel := context.WithTimeout(ctx, lookupWithin)
 	defer cancel()
 	found, _ := o.o.Lookup(ctx, host) // a name that does not resolve yet is looked up again later
-	found = slices.DeleteFunc(found, meansThisHost)
+	found = slices.DeleteFunc(found, isLoopbackOrUnspecified)
 	own := localAddrs()
 	for _, ip := range found {
 		if a, err := netip.ParseAddr(ip); err == nil && slices.Contains(own, a) {
@@ -135,7 +135,7 @@ func (o *ownAddresses) gossipIP(ctx context.Context, host string, b httpserver.A
 	if len(found) > 0 {
 		return found[0]
 	}
-	if !allInterfaces(b.Gossip) {
+	if !isWildcardAddress(b.Gossip) {
 		return hostOf(b.Gossip)
 	}
 	return o.localIP(b)
@@ -183,8 +183,8 @@ func localAddrs() []netip.Addr {
 	return own
 }
 
-// recordLocal records this machine's address on a connection with another node.
-func (o *ownAddresses) recordLocal(addr net.Addr) {
+// recordLocalIP records this machine's address on a connection with another node.
+func (o *ownAddresses) recordLocalIP(addr net.Addr) {
 	tcp, ok := addr.(*net.TCPAddr)
 	if !ok {
 		return
@@ -208,8 +208,8 @@ func (o *ownAddresses) recordResponse(addr string, own bool) {
 	}
 }
 
-// inJoin reports whether addr is listed in --join, or a host name listed there has resolved to it.
-func (o *ownAddresses) inJoin(addr string) bool {
+// isJoinAddress reports whether addr is listed in --join, or a host name listed there has resolved to it.
+func (o *ownAddresses) isJoinAddress(addr string) bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	return slices.Contains(o.o.Join, addr) || slices.ContainsFunc(o.o.Join, func(entry string) bool { return slices.Contains(o.resolved[entry], addr) })
@@ -252,17 +252,17 @@ func (o *ownAddresses) joinAddresses(ctx context.Context, limit int) []string {
 	return slices.Concat(found...)
 }
 
-// allInterfaces reports whether an address stands for all interfaces, as 0.0.0.0:8081
+// isWildcardAddress reports whether an address stands for all interfaces, as 0.0.0.0:8081
 // does.
-func allInterfaces(addr string) bool {
+func isWildcardAddress(addr string) bool {
 	host := hostOf(addr)
 	ip := net.ParseIP(host)
 	return host == "" || ip != nil && ip.IsUnspecified()
 }
 
-// meansThisHost reports whether a host is a loopback or unspecified address, which on
+// isLoopbackOrUnspecified reports whether a host is a loopback or unspecified address, which on
 // every machine leads to that machine itself.
-func meansThisHost(host string) bool {
+func isLoopbackOrUnspecified(host string) bool {
 	ip := net.ParseIP(host)
 	return host == "localhost" || strings.HasSuffix(host, ".localhost") || ip != nil && (ip.IsLoopback() || ip.IsUnspecified())
 }

@@ -24,7 +24,7 @@ func TestOwnEntry(t *testing.T) {
 		{"the address of a gateway", []string{"192.0.2.1:1"}, nil, map[string]responders{"192.0.2.1:1": own}, "192.0.2.1:1"},
 	} {
 		o := &ownAddresses{o: ownOptions{Join: c.join}, resolved: c.resolved, responses: c.responses}
-		if got := o.ownEntry(); got != c.want {
+		if got := o.ownJoinEntry(); got != c.want {
 			t.Errorf("%s: %q, want %q", c.name, got, c.want)
 		}
 	}

@@ -93,7 +93,7 @@ func newTestAddressBook(t *testing.T, v *localView) *addressBook {
 		listeners: &httpserver.Listeners{}, faults: newFaults(v.logger),
 	}
 	var err error
-	o.identity, err = o.trust.IssueIdentity(v.self())
+	o.identity, err = o.trust.IssueIdentity(v.selfID())
 	mustSucceed(t, err)
 	closeLater(t, o.listeners)
 	const anyPort = "127.0.0.1:0"
@@ -114,12 +114,12 @@ func newTestParts(t *testing.T) *testParts {
 		func() time.Time { return time.Now().Add(time.Duration(p.wallAhead.Load())) },
 		func() time.Time { return time.Now().Add(time.Duration(p.monotonicAhead.Load())) })
 	p.proposer = propose.New(propose.Options{
-		Self: v.self(), FSM: v.fsm, Running: p.clock.running, Stamp: p.clock.stamp, Logger: v.logger,
+		Self: v.selfID(), FSM: v.fsm, Running: p.clock.monotonicMillis, Stamp: p.clock.entryTimestamps, Logger: v.logger,
 		Raft: func() (propose.Log, bool) { return v.raft() },
 	})
 	p.state = state.New(state.Options{
-		Applied: v.fsm, Log: p.proposer, CatchUp: p.reads.catchUp, Within: p.reads.freshWithin, Leaderless: p.reads.leaderless,
-		Now: p.clock.date, Running: p.clock.running,
+		Applied: v.fsm, Log: p.proposer, CatchUp: p.reads.catchUp, Within: p.reads.waitFreshWithin, Leaderless: p.reads.isLeaderless,
+		Now: p.clock.expiryNow, Running: p.clock.monotonicMillis,
 	})
 	p.follower = newFollower(v, p.reads, p.state)
 	p.buildLoops(t)
@@ -129,7 +129,7 @@ func newTestParts(t *testing.T) *testParts {
 	mux := cluster.NewMux(ab.listeners.RPC, ab.identity, v.logger)
 	closeLater(t, mux)
 	p.group, err = cluster.OpenRaft(cluster.Options{
-		ID: v.self(), Log: log, FSM: v.fsm, Identity: ab.identity, Listener: mux.RaftListener(), Dial: ab.cfg.Network, Resolve: ab.resolve, Logger: v.logger,
+		ID: v.selfID(), Log: log, FSM: v.fsm, Identity: ab.identity, Listener: mux.RaftListener(), Dial: ab.cfg.Network, Resolve: ab.resolve, Logger: v.logger,
 	})
 	mustSucceed(t, err)
 	closeLater(t, p.group)
@@ -145,7 +145,7 @@ func (p *testParts) buildLoops(t *testing.T) {
 	mustSucceed(t, err)
 	closeLater(t, store)
 	replicas := replica.New(replica.Options{
-		Owner: replica.NewOwner(v.self(), store, nil), Peers: ab.peers, Placement: placement{v}, Logger: v.logger,
+		Owner: replica.NewOwner(v.selfID(), store, nil), Peers: ab.peers, Placement: placement{v}, Logger: v.logger,
 	})
 	t.Cleanup(replicas.Close)
 	keys := newKeyring(v, ab.trust, p.state)

@@ -140,7 +140,7 @@ func TestAddressHasDailyBytes(t *testing.T) {
 		t.Fatal(err)
 	}
 	paste := func(c accounts.Caller, from, seed string) error {
-		ctx, body := fairshare.WithTenant(t.Context(), fairshare.Account(from)), strings.NewReader(strings.Repeat(seed, 3000))
+		ctx, body := fairshare.WithTenant(t.Context(), fairshare.AccountTenant(from)), strings.NewReader(strings.Repeat(seed, 3000))
 		in, err := r.s.Pastes.Begin(ctx, c, pastes.Announcement{ContentLength: 3000})
 		if err != nil {
 			return err

@@ -41,7 +41,7 @@ type readBarrier struct {
 // newReadBarrier returns a readBarrier whose requests run in goroutines of wg.
 func newReadBarrier(view *localView, peers *peer.Client, relay *relay, wg *sync.WaitGroup) *readBarrier {
 	b := &readBarrier{localView: view, peers: peers, relay: relay, ticked: make(chan struct{})}
-	b.followerReads = cluster.NewSharedRound(wg, readIndexTimeout, b.askReadIndex)
+	b.followerReads = cluster.NewSharedRound(wg, readIndexTimeout, b.requestReadIndex)
 	b.leaderReads = cluster.NewSharedRound(wg, readIndexTimeout, b.confirmReadIndex)
 	return b
 }
@@ -68,21 +68,21 @@ func (b *readBarrier) catchUp(ctx context.Context) error {
 		asked := time.Now()
 		index, err := b.followerReads.Get(ctx)
 		if err == nil {
-			if b.fsm.AppliedIndex() < index && b.logFails() {
-				return state.NoLeader(op, propose.ErrLogFails)
+			if b.fsm.AppliedIndex() < index && b.isLogFailing() {
+				return state.NoLeaderError(op, propose.ErrLogFails)
 			}
 			if err := b.fsm.Wait(ctx, index); err != nil {
-				return state.NoLeader(op, err)
+				return state.NoLeaderError(op, err)
 			}
 			b.recordCaughtUp(asked)
 			return nil
 		}
 		if b.relay.isCutOff() {
-			return state.NoLeader(op, propose.ErrCutOff)
+			return state.NoLeaderError(op, propose.ErrCutOff)
 		}
 		select {
 		case <-ctx.Done():
-			return state.NoLeader(op, err)
+			return state.NoLeaderError(op, err)
 		case <-time.After(propose.RetryPause):
 		}
 	}
@@ -92,20 +92,20 @@ func (b *readBarrier) catchUp(ctx context.Context) error {
 // enough for an election, so that the read waits for the new leader instead of failing.
 const catchUpTimeout = 5 * time.Second
 
-// freshWithin returns once this node's metadata is out of date by at most the duration `age`.
-func (b *readBarrier) freshWithin(ctx context.Context, age time.Duration) error {
+// waitFreshWithin returns once this node's metadata is out of date by at most the duration `age`.
+func (b *readBarrier) waitFreshWithin(ctx context.Context, age time.Duration) error {
 	if at := b.caughtUp.Load(); at != nil && time.Since(*at) <= age {
 		return nil
 	}
 	return b.catchUp(ctx)
 }
 
-// askReadIndex asks the leader for the read index, the index of the newest committed
+// requestReadIndex asks the leader for the read index, the index of the newest committed
 // command.
-func (b *readBarrier) askReadIndex(ctx context.Context) (uint64, error) {
+func (b *readBarrier) requestReadIndex(ctx context.Context) (uint64, error) {
 	raft, ok := b.raft()
 	if !ok {
-		return 0, state.NoLeader("node.askReadIndex", nil)
+		return 0, state.NoLeaderError("node.requestReadIndex", nil)
 	}
 	if b.readsWithoutLeader() {
 		return raft.SoleVoterReadIndex()
@@ -113,8 +113,8 @@ func (b *readBarrier) askReadIndex(ctx context.Context) (uint64, error) {
 	leader, _, ok := raft.Leader()
 	switch {
 	case !ok:
-		return 0, state.NoLeader("node.askReadIndex", nil)
-	case leader == b.self():
+		return 0, state.NoLeaderError("node.requestReadIndex", nil)
+	case leader == b.selfID():
 		return b.leaderReads.Get(ctx)
 	}
 	r, err := sendToLeader(ctx, b.relay, leader, func(ctx context.Context, to storage.NodeID, forward bool) (peer.ReadIndexReply, error) {
@@ -123,18 +123,18 @@ func (b *readBarrier) askReadIndex(ctx context.Context) (uint64, error) {
 	return r.Index, err
 }
 
-// readIndexFor answers another node's request for the read index, the index of the newest committed
+// serveReadIndex answers another node's request for the read index, the index of the newest committed
 // command. The leader must first have a majority confirm that it still leads. A request with the leader's own
 // term counts as the sender's confirmation. If these two nodes are a majority of the voters, no others are asked.
-func (b *readBarrier) readIndexFor(ctx context.Context, raft *cluster.Raft, asker storage.NodeID, term uint64) (uint64, error) {
+func (b *readBarrier) serveReadIndex(ctx context.Context, raft *cluster.Raft, asker storage.NodeID, term uint64) (uint64, error) {
 	voters := raft.Voters()
-	two := slices.Contains(voters, asker) && slices.Contains(voters, b.self()) && len(voters) <= 3
+	two := slices.Contains(voters, asker) && slices.Contains(voters, b.selfID()) && len(voters) <= 3
 	if !two || term != raft.Term() {
 		return b.leaderReads.Get(ctx)
 	}
 	return b.readIndex(ctx, func(_ context.Context, now uint64) error {
 		if now != term {
-			return state.NoLeader("node.readIndexFor", nil)
+			return state.NoLeaderError("node.serveReadIndex", nil)
 		}
 		return nil
 	})
@@ -146,7 +146,7 @@ func (b *readBarrier) readIndexFor(ctx context.Context, raft *cluster.Raft, aske
 func (b *readBarrier) confirmReadIndex(ctx context.Context) (uint64, error) {
 	raft, ok := b.raft()
 	if !ok {
-		return 0, state.NoLeader("node.confirmReadIndex", nil)
+		return 0, state.NoLeaderError("node.confirmReadIndex", nil)
 	}
 	return b.readIndex(ctx, raft.ConfirmTerm)
 }
@@ -158,33 +158,33 @@ func (b *readBarrier) readIndex(ctx context.Context, confirm func(ctx context.Co
 	const op = "node.readIndex"
 	raft, ok := b.raft()
 	if !ok || !raft.IsLeader() {
-		return 0, state.NoLeader(op, nil)
+		return 0, state.NoLeaderError(op, nil)
 	}
 	if storage.BugEnabled(storage.BugStaleLeaderRead) {
 		return b.fsm.AppliedIndex(), nil
 	}
 	term := raft.Term()
 	if !storage.BugEnabled(storage.BugNoBarrier) {
-		if err := b.waitTick(ctx, term); err != nil {
-			return 0, state.NoLeader(op, err)
+		if err := b.waitTermStart(ctx, term); err != nil {
+			return 0, state.NoLeaderError(op, err)
 		}
 	}
 	index, err := raft.ReadIndex()
 	if err != nil {
-		return 0, state.NoLeader(op, err)
+		return 0, state.NoLeaderError(op, err)
 	}
 	if err := confirm(ctx, term); err != nil {
-		return 0, state.NoLeader(op, err)
+		return 0, state.NoLeaderError(op, err)
 	}
 	if raft.Term() != term || !raft.IsLeader() {
-		return 0, state.NoLeader(op, nil)
+		return 0, state.NoLeaderError(op, nil)
 	}
 	return index, nil
 }
 
-// leaderless reports whether there has been no leader for so long that requests
+// isLeaderless reports whether there has been no leader for so long that requests
 // should fail at once. Requests still wait during an election or a start.
-func (b *readBarrier) leaderless() bool {
+func (b *readBarrier) isLeaderless() bool {
 	raft, ok := b.raft()
 	if !ok {
 		return true
@@ -196,8 +196,8 @@ func (b *readBarrier) leaderless() bool {
 	return b.relay.isCutOff() || !led && time.Since(raft.LastContact()) > propose.Timeout && time.Since(b.opened) > propose.Timeout
 }
 
-// behindFor returns the time since this node last had all committed entries.
-func (b *readBarrier) behindFor() time.Duration {
+// staleness returns the time since this node last had all committed entries.
+func (b *readBarrier) staleness() time.Duration {
 	at := b.caughtUp.Load()
 	if at == nil {
 		return time.Since(b.opened)
@@ -205,9 +205,9 @@ func (b *readBarrier) behindFor() time.Duration {
 	return time.Since(*at)
 }
 
-// waitTick returns once this node has applied the Tick, the empty command with which the leader begins the
+// waitTermStart returns once this node has applied the Tick, the empty command with which the leader begins the
 // given term. From then on this node's FSM has everything that earlier leaders committed.
-func (b *readBarrier) waitTick(ctx context.Context, term uint64) error {
+func (b *readBarrier) waitTermStart(ctx context.Context, term uint64) error {
 	for {
 		b.mu.Lock()
 		now, changed := b.tickTerm, b.ticked
@@ -223,7 +223,7 @@ func (b *readBarrier) waitTick(ctx context.Context, term uint64) error {
 	}
 }
 
-func (b *readBarrier) setTicked(term uint64) {
+func (b *readBarrier) markTermStarted(term uint64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.tickTerm = term
@@ -231,8 +231,8 @@ func (b *readBarrier) setTicked(term uint64) {
 	b.ticked = make(chan struct{})
 }
 
-// hasTicked reports whether this node has applied the Tick with which it began the given term as the leader.
-func (b *readBarrier) hasTicked(term uint64) bool {
+// hasTermStarted reports whether this node has applied the Tick with which it began the given term as the leader.
+func (b *readBarrier) hasTermStarted(term uint64) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.tickTerm == term

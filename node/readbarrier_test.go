@@ -15,11 +15,11 @@ import (
 func TestReadBarrierWaitsForFirstEntry(t *testing.T) {
 	t.Parallel()
 	p := newTestParts(t)
-	if _, err := p.reads.askReadIndex(t.Context()); storage.CodeOf(err) != "no_leader" {
+	if _, err := p.reads.requestReadIndex(t.Context()); storage.CodeOf(err) != "no_leader" {
 		t.Errorf("without a leader: %v", err)
 	}
 	p.elect(t)
-	mustSucceed(t, p.state.Run(t.Context(), meta.Tick{}))
+	mustSucceed(t, p.state.RunCommand(t.Context(), meta.Tick{}))
 	canceled, cancel := context.WithCancel(t.Context())
 	cancel()
 	confirmed := func(context.Context, uint64) error { return nil }
@@ -30,9 +30,9 @@ func TestReadBarrierWaitsForFirstEntry(t *testing.T) {
 		t.Error("the node counts as up to date before its first read")
 	}
 
-	p.reads.setTicked(p.group.Term())
+	p.reads.markTermStarted(p.group.Term())
 	mustSucceed(t, p.reads.catchUp(t.Context()))
-	if err := p.reads.freshWithin(canceled, time.Hour); err != nil {
+	if err := p.reads.waitFreshWithin(canceled, time.Hour); err != nil {
 		t.Errorf("a read that accepts older data needs no request: %v", err)
 	}
 }

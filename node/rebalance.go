@@ -18,7 +18,7 @@ type rebalancing struct {
 }
 
 func (m rebalancing) PartitionsToFetch() (version uint64, partitions []int, err error) {
-	return m.fsm.PartitionsToReport(m.self(), m.dir.Identity().Incarnation)
+	return m.fsm.PartitionsToReport(m.selfID(), m.dir.Identity().Incarnation)
 }
 
 func (m rebalancing) ReportComplete(ctx context.Context, version uint64, partitions []int) error {
@@ -26,8 +26,8 @@ func (m rebalancing) ReportComplete(ctx context.Context, version uint64, partiti
 	for _, p := range partitions {
 		set.Add(p)
 	}
-	return m.state.Run(ctx, meta.PartitionsSynced{
-		Node: m.self(), Incarnation: m.dir.Identity().Incarnation, Version: version, Partitions: set,
+	return m.state.RunCommand(ctx, meta.PartitionsSynced{
+		Node: m.selfID(), Incarnation: m.dir.Identity().Incarnation, Version: version, Partitions: set,
 	})
 }
 
@@ -48,9 +48,10 @@ func (n *Node) rebalanceStatus(statuses map[storage.NodeID]peer.Status) MoveStat
 	return m
 }
 
-// confirmOwned returns this node's confirmation (a receipt) that it stores a blob that the hash ring assigns to it.
-// If the blob is missing, because the ring changed during its upload, confirmOwned first fetches it from other nodes.
-func (n *Node) confirmOwned(ctx context.Context, cid storage.CID) (storage.Receipt, bool, error) {
+// issueOwnReceipt returns this node's confirmation (a receipt) that it stores a blob that the hash ring assigns to it.
+// If the blob is missing, because the ring changed during its upload, issueOwnReceipt first fetches it from other
+// nodes.
+func (n *Node) issueOwnReceipt(ctx context.Context, cid storage.CID) (storage.Receipt, bool, error) {
 	r, held, err := n.owner.Confirm(ctx, cid)
 	if err != nil || held || !n.replicas.Fetch(ctx, cid) {
 		return r, held, err
@@ -58,10 +59,10 @@ func (n *Node) confirmOwned(ctx context.Context, cid storage.CID) (storage.Recei
 	return n.owner.Confirm(ctx, cid)
 }
 
-// confirmAt asks a node, which may be this one, to confirm again that it stores a blob.
-func (n *Node) confirmAt(ctx context.Context, id storage.NodeID, cid storage.CID) (storage.Receipt, bool, error) {
-	if id == n.self() {
-		return n.confirmOwned(ctx, cid)
+// requestReceipt asks a node, which may be this one, to confirm again that it stores a blob.
+func (n *Node) requestReceipt(ctx context.Context, id storage.NodeID, cid storage.CID) (storage.Receipt, bool, error) {
+	if id == n.selfID() {
+		return n.issueOwnReceipt(ctx, cid)
 	}
 	return n.peers.ConfirmBlob(ctx, id, cid)
 }

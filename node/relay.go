@@ -70,14 +70,14 @@ func (r *relay) recordDialFailure(heard time.Time, margin time.Duration) bool {
 	return heard.After(r.refused.Add(margin))
 }
 
-func (r *relay) begin(leader storage.NodeID, term uint64) {
+func (r *relay) activate(leader storage.NodeID, term uint64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.leader, r.term, r.since = leader, term, time.Now()
 	r.closed.Store(false)
 }
 
-func (r *relay) active(leader storage.NodeID, term uint64) bool {
+func (r *relay) isActive(leader storage.NodeID, term uint64) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.leader == leader && r.term == term
@@ -90,17 +90,17 @@ func sendToLeader[A any](
 	raft, ok := r.raft()
 	if !ok {
 		var none A
-		return none, state.NoLeader("node.sendToLeader", nil)
+		return none, state.NoLeaderError("node.sendToLeader", nil)
 	}
 	term := raft.Term()
 	var direct error
-	if !r.active(leader, term) {
+	if !r.isActive(leader, term) {
 		a, err := callLeader(ctx, r, raft, leader, call)
 		if !errors.Is(err, errOneWay) {
 			return a, err
 		}
 		r.logger.Warn("can't reach the leader: other members forward requests to it", "leader", string(leader), "err", err)
-		r.begin(leader, term)
+		r.activate(leader, term)
 		direct = err
 	}
 	a, err := sendThroughOthers(ctx, r, leader, call)
@@ -132,18 +132,18 @@ func callLeader[A any](
 	if err == nil || ctx.Err() != nil {
 		return a, err
 	}
-	if errors.Is(context.Cause(direct), errOneWay) || storage.CodeOf(err) == "unreachable" && r.recordDialFailure(raft.LastContact(), r.leaderHeard()/2) {
+	if errors.Is(context.Cause(direct), errOneWay) || storage.CodeOf(err) == "unreachable" && r.recordDialFailure(raft.LastContact(), r.leaderContactWindow()/2) {
 		return a, &storage.Error{Op: "node.callLeader", Kind: storage.KindOf(err), Code: storage.CodeOf(err), Err: errors.Join(errOneWay, err)}
 	}
 	return a, err
 }
 
-func (r *relay) leaderHeard() time.Duration {
+func (r *relay) leaderContactWindow() time.Duration {
 	return leaderHeard * time.Duration(r.multiplier)
 }
 
 func (r *relay) hasLeaderContact(raft *cluster.Raft) bool {
-	return time.Since(raft.LastContact()) < r.leaderHeard()
+	return time.Since(raft.LastContact()) < r.leaderContactWindow()
 }
 
 func (r *relay) respondsToTerm(ctx context.Context, id storage.NodeID) bool {
@@ -158,7 +158,7 @@ func (r *relay) respondsToTerm(ctx context.Context, id storage.NodeID) bool {
 func sendThroughOthers[A any](
 	ctx context.Context, r *relay, leader storage.NodeID, call func(context.Context, storage.NodeID, bool) (A, error),
 ) (a A, err error) {
-	err = state.NoLeader("node.sendThroughOthers", errOneWay)
+	err = state.NoLeaderError("node.sendThroughOthers", errOneWay)
 	others := slices.DeleteFunc(r.otherMembers(), func(id storage.NodeID) bool { return id == leader })
 	for _, id := range others[:min(len(others), relayTries)] {
 		if a, err = call(ctx, id, true); err == nil || storage.KindOf(err) != storage.KindUnavailable {
@@ -168,16 +168,16 @@ func sendThroughOthers[A any](
 	return a, err
 }
 
-// forwardTo returns the leader to which this node forwards a peer's request. It
+// forwardingTarget returns the leader to which this node forwards a peer's request. It
 // forwards only when asked to, and never a request that was forwarded already.
-func (r *relay) forwardTo(ctx context.Context, asked bool) (leader storage.NodeID, term uint64, ok bool) {
+func (r *relay) forwardingTarget(ctx context.Context, asked bool) (leader storage.NodeID, term uint64, ok bool) {
 	raft, open := r.raft()
 	if !open || !asked {
 		return "", 0, false
 	}
 	leader, term, ok = raft.Leader()
 	caller, _ := peer.CallingNode(ctx)
-	return leader, term, ok && leader != r.self() && leader != caller
+	return leader, term, ok && leader != r.selfID() && leader != caller
 }
 
 // watch checks, until ctx ends, whether the leader can be reached directly
@@ -185,8 +185,8 @@ func (r *relay) forwardTo(ctx context.Context, asked bool) (leader storage.NodeI
 func (r *relay) watch(ctx context.Context, raft *cluster.Raft) {
 	periodic.Repeat(ctx, relayCheckEvery, nil, func(ctx context.Context) {
 		leader, term, led := raft.Leader()
-		if led && r.active(leader, term) && r.respondsToTerm(ctx, leader) {
-			r.begin("", 0)
+		if led && r.isActive(leader, term) && r.respondsToTerm(ctx, leader) {
+			r.activate("", 0)
 		}
 		r.cutOff.Store(r.lacksLeaderContact(raft) && r.othersFollowLeader(ctx, raft.Term()))
 	})
@@ -206,7 +206,7 @@ func (r *relay) othersFollowLeader(ctx context.Context, term uint64) bool {
 	ctx, cancel := context.WithTimeout(ctx, relayCheckEvery)
 	defer cancel()
 	for _, a := range peer.FanOut(ctx, others, len(others), r.peers.Status) {
-		if a.Err == nil && a.Value.Leader != "" && a.Value.Leader != r.self() && a.Value.Term >= term {
+		if a.Err == nil && a.Value.Leader != "" && a.Value.Leader != r.selfID() && a.Value.Term >= term {
 			return true
 		}
 	}
@@ -225,7 +225,7 @@ func (r *relay) isCutOff() bool {
 	r.mu.Unlock()
 	if r.closed.Load() && time.Since(since) > relayCheckEvery && r.hasLeaderContact(raft) {
 		leader, term, led := raft.Leader()
-		return led && r.active(leader, term)
+		return led && r.isActive(leader, term)
 	}
 	return r.cutOff.Load() && r.lacksLeaderContact(raft)
 }

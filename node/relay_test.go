@@ -15,13 +15,13 @@ func TestRelayAsksOtherMembers(t *testing.T) {
 	t.Parallel()
 	p := newFoundedParts(t)
 	for _, id := range []storage.NodeID{"leader", "other"} {
-		mustSucceed(t, p.state.Run(t.Context(), meta.PutNode{Node: meta.Node{ID: id, Name: string(id), Incarnation: 1, Level: p.fsm.KnownLevel()}}))
+		mustSucceed(t, p.state.RunCommand(t.Context(), meta.PutNode{Node: meta.Node{ID: id, Name: string(id), Incarnation: 1, Level: p.fsm.KnownLevel()}}))
 	}
 	route := func(_ context.Context, to storage.NodeID, forward bool) (string, error) {
 		return fmt.Sprint(to, " ", forward), nil
 	}
 	for term, want := range map[uint64]string{p.group.Term(): "other true", p.group.Term() - 1: "leader false"} {
-		p.relay.begin("leader", term)
+		p.relay.activate("leader", term)
 		if got, err := sendToLeader(t.Context(), p.relay, "leader", route); err != nil || got != want {
 			t.Errorf("after a failure in term %d: %q, %v; want %q", term, got, err, want)
 		}

@@ -29,7 +29,7 @@ var ErrReopen = errors.New("it must start again, with a new database: it then co
 func (n *Node) openStore(fs vfs.FS) (*blob.Store, error) {
 	dir := n.dir.Path(datadir.Blobs)
 	for range setAsideMax {
-		store, err := n.tryStore(fs, dir)
+		store, err := n.tryOpenStore(fs, dir)
 		corrupt, ok := errors.AsType[*pebbledb.CorruptError](err)
 		if !ok {
 			return store, err
@@ -43,17 +43,17 @@ func (n *Node) openStore(fs vfs.FS) (*blob.Store, error) {
 		}
 		n.logger.Error("a database of blobs can't be opened: it is set aside, and filled again by other nodes",
 			"path", corrupt.Path, "err", corrupt.Err)
-		if err := n.dir.Update(func(r *datadir.Identity) { r.Incarnation++ }); err != nil {
+		if err := n.dir.UpdateIdentity(func(r *datadir.Identity) { r.Incarnation++ }); err != nil {
 			return nil, err
 		}
 		if err := blob.SetAside(fs, corrupt); err != nil {
 			return nil, err
 		}
 	}
-	return n.tryStore(fs, dir)
+	return n.tryOpenStore(fs, dir)
 }
 
-func (n *Node) tryStore(fs vfs.FS, dir string) (*blob.Store, error) {
+func (n *Node) tryOpenStore(fs vfs.FS, dir string) (*blob.Store, error) {
 	return blob.Open(dir, blob.Options{
 		FS: fs, OnDiskSlow: n.slow.Add, Logger: n.logger, CacheBytes: n.cfg.CacheBytes, FreeFloorBytes: n.cfg.FreeFloorBytes,
 		OnCorrupt: func(cid storage.CID, err error) {
@@ -63,20 +63,20 @@ func (n *Node) tryStore(fs vfs.FS, dir string) (*blob.Store, error) {
 			}
 		},
 		// A full drive must not consume the ballast, so the drives bypass fs.
-		Drives: n.cfg.Drives, DriveFS: n.fs, DriveTimeout: n.cfg.DriveTimeout, Node: n.self(),
+		Drives: n.cfg.Drives, DriveFS: n.fs, DriveTimeout: n.cfg.DriveTimeout, Node: n.selfID(),
 		OnDriveChange: func() {
 			if r := n.replicasNow.Load(); r != nil {
 				r.ScheduleReconcile()
 				r.OnRingChange() // a rebalance may be waiting for a drive
 			}
 		},
-		OnFatal:   func(err error) { n.faults.fail("the blob store failed", err) },
-		OnDamaged: func() { n.faults.fail("a database of blobs is damaged", ErrReopen) },
+		OnFatal:   func(err error) { n.faults.recordFatal("the blob store failed", err) },
+		OnDamaged: func() { n.faults.recordFatal("a database of blobs is damaged", ErrReopen) },
 	})
 }
 
-// lost returns the CIDs of blobs for which this node's last repair pass found no good copy on any node.
-func (n *Node) lost() []string {
+// lostBlobs returns the CIDs of blobs for which this node's last repair pass found no good copy on any node.
+func (n *Node) lostBlobs() []string {
 	var out []string
 	for _, cid := range n.replicas.Lost() {
 		out = append(out, cid.String())

@@ -30,7 +30,7 @@ func TestHasPeers(t *testing.T) {
 				t.Fatal(err)
 			}
 			tt.id.Node = "self"
-			if err := d.Update(func(id *datadir.Identity) { *id = tt.id }); err != nil {
+			if err := d.UpdateIdentity(func(id *datadir.Identity) { *id = tt.id }); err != nil {
 				t.Fatal(err)
 			}
 			if got := (&localView{dir: d}).hasPeers(); got != tt.want {

@@ -26,7 +26,7 @@ func (s rpcServer) PutBlobs(ctx context.Context, blobs []storage.VerifiedBlob) [
 }
 
 func (s rpcServer) ConfirmBlob(ctx context.Context, cid storage.CID) (storage.Receipt, bool, error) {
-	return s.n.confirmOwned(ctx, cid)
+	return s.n.issueOwnReceipt(ctx, cid)
 }
 
 func (s rpcServer) OpenBlob(ctx context.Context, cid storage.CID, offset, length int64) (io.ReadCloser, error) {
@@ -69,27 +69,27 @@ func (s rpcServer) StatBlobs(ctx context.Context, cids []storage.CID) ([]storage
 }
 
 func (s rpcServer) Propose(ctx context.Context, p peer.ProposalBatch) (peer.ProposalReply, error) {
-	if err := s.n.knownPeer(ctx); err != nil {
+	if err := s.n.requireMember(ctx); err != nil {
 		return peer.ProposalReply{}, err
 	}
-	if leader, term, ok := s.n.relay.forwardTo(ctx, p.Forward); ok {
+	if leader, term, ok := s.n.relay.forwardingTarget(ctx, p.Forward); ok {
 		p.Forward, p.Term = false, term
 		return s.n.peers.Propose(ctx, leader, p)
 	}
-	index, err := s.n.proposer.Accept(ctx, p)
+	index, err := s.n.proposer.AcceptBatch(ctx, p)
 	return peer.ProposalReply{Index: index}, err
 }
 
 func (s rpcServer) ReadIndex(ctx context.Context, q peer.ReadIndexRequest) (peer.ReadIndexReply, error) {
 	raft, ok := s.n.raft()
-	if leader, term, ok := s.n.relay.forwardTo(ctx, q.Forward); ok {
+	if leader, term, ok := s.n.relay.forwardingTarget(ctx, q.Forward); ok {
 		return s.n.peers.ReadIndex(ctx, leader, peer.ReadIndexRequest{Term: term})
 	}
 	if !ok || !raft.IsLeader() {
-		return peer.ReadIndexReply{}, state.NoLeader("node.ReadIndex", nil)
+		return peer.ReadIndexReply{}, state.NoLeaderError("node.ReadIndex", nil)
 	}
 	asker, _ := peer.CallingNode(ctx)
-	index, err := s.n.reads.readIndexFor(ctx, raft, asker, q.Term)
+	index, err := s.n.reads.serveReadIndex(ctx, raft, asker, q.Term)
 	if err == nil {
 		raft.ExpediteEntry(asker, index)
 	}
@@ -99,7 +99,7 @@ func (s rpcServer) ReadIndex(ctx context.Context, q peer.ReadIndexRequest) (peer
 func (s rpcServer) Term(context.Context) (uint64, error) {
 	raft, ok := s.n.raft()
 	if !ok {
-		return 0, state.NoLeader("node.Term", nil)
+		return 0, state.NoLeaderError("node.Term", nil)
 	}
 	return raft.Term(), nil
 }
@@ -124,24 +124,24 @@ func (s rpcServer) Join(ctx context.Context, q peer.JoinRequest) (peer.JoinReply
 	n := s.n
 	raft, ok := n.raft()
 	if !ok {
-		return peer.JoinReply{}, state.NoLeader(op, nil)
+		return peer.JoinReply{}, state.NoLeaderError(op, nil)
 	}
 	leader, _, ok := raft.Leader()
 	switch {
 	case !ok:
-		return peer.JoinReply{}, state.NoLeader(op, nil)
-	case leader != n.self():
+		return peer.JoinReply{}, state.NoLeaderError(op, nil)
+	case leader != n.selfID():
 		return n.peers.ForwardJoin(ctx, leader, q)
 	}
 	if id, ok := peer.CallingNode(ctx); ok && id != q.ID && !n.isMember(id) {
 		return peer.JoinReply{}, &storage.Error{Op: op, Kind: storage.KindForbidden, Text: "a node can only join itself"}
 	}
-	n.addresses.hints.report(q.ID, q.RPC)
+	n.addresses.hints.recordReported(q.ID, q.RPC)
 	return n.manager.addMember(ctx, raft, q)
 }
 
 func (s rpcServer) Remove(ctx context.Context, id storage.NodeID) error {
-	if err := s.n.knownPeer(ctx); err != nil {
+	if err := s.n.requireMember(ctx); err != nil {
 		return err
 	}
 	return s.n.manager.removeNode(ctx, id)
@@ -172,7 +172,7 @@ func (s rpcServer) WasRemoved(ctx context.Context) (bool, error) {
 }
 
 func (s rpcServer) RequestLogs(ctx context.Context, query []byte) ([]byte, error) {
-	if err := s.n.knownPeer(ctx); err != nil {
+	if err := s.n.requireMember(ctx); err != nil {
 		return nil, err
 	}
 	return s.n.service.Requests.Answer(ctx, query)
@@ -181,21 +181,21 @@ func (s rpcServer) RequestLogs(ctx context.Context, query []byte) ([]byte, error
 // RequestRateGrant counts API requests that another node serves, for a limit that applies
 // to the whole cluster.
 func (s rpcServer) RequestRateGrant(ctx context.Context, q peer.WindowRequest) (peer.WindowReply, error) {
-	if err := s.n.knownPeer(ctx); err != nil {
+	if err := s.n.requireMember(ctx); err != nil {
 		return peer.WindowReply{}, err
 	}
 	return s.n.service.Limits.CountWindow(ctx, q)
 }
 
-// knownPeer returns KindForbidden (not_a_member) for callers that are not members. This check is
+// requireMember returns KindForbidden (not_a_member) for callers that are not members. This check is
 // needed because a removed node still has a valid certificate.
-func (n *Node) knownPeer(ctx context.Context) error {
+func (n *Node) requireMember(ctx context.Context) error {
 	id, ok := peer.CallingNode(ctx)
 	if !ok {
-		return storage.E("node.knownPeer", storage.KindUnauthenticated, nil)
+		return storage.E("node.requireMember", storage.KindUnauthenticated, nil)
 	}
-	if n.isMember(id) || n.inConfiguration(id) {
+	if n.isMember(id) || n.inRaftConfiguration(id) {
 		return nil
 	}
-	return &storage.Error{Op: "node.knownPeer", Kind: storage.KindForbidden, Code: "not_a_member"}
+	return &storage.Error{Op: "node.requireMember", Kind: storage.KindForbidden, Code: "not_a_member"}
 }

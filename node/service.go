@@ -52,24 +52,24 @@ type Service struct {
 
 func newService(n *Node, geoIP *counters.Countries, bodies *spool.Spool) *Service {
 	st := n.state
-	s := &Service{n: n, state: st, logger: n.logger, Limits: limits.New(st, n.self, n.peers), Counts: counters.New(st, geoIP, n.logger)}
+	s := &Service{n: n, state: st, logger: n.logger, Limits: limits.New(st, n.selfID, n.peers), Counts: counters.New(st, geoIP, n.logger)}
 	s.Accounts = accounts.New(accounts.Options{
 		State: st, Counts: s.Counts, Trust: n.trust, Sealers: n.keys.sealer, AdmitEmail: s.Limits.AdmitEmail,
 		SMTP: n.cfg.SMTP, Dial: n.cfg.Network.DialContext, MaxStale: n.cfg.MaxStale, PasteBaseURL: cmp.Or(n.cfg.PasteBaseURL, n.addresses.ownURL()), Logger: n.logger,
 		Provider: openid.New(n.cfg.OIDC, n.cfg.Network.DialContext, n.cfg.Clock),
 	})
-	s.Content = content.New(st, s.Accounts, s.Limits, n.replicas, n.confirmAt, bodies)
+	s.Content = content.New(st, s.Accounts, s.Limits, n.replicas, n.requestReceipt, bodies)
 	s.Pastes = pastes.New(st, s.Accounts, s.Content, s.Counts, n.store)
 	s.Bins = bins.New(st, s.Content)
 	s.Notes = notes.New(st, s.Accounts, s.Content, s.Counts, n.keys.sealer, n.trust)
 	s.Moving = transfer.New(st, s.Accounts, s.Content, s.Notes)
 	s.Objects = objects.New(st, s.Accounts, s.Content, n.cfg.S3Domain)
 	s.Requests = requestlog.New(requestlog.Options{
-		State: st, Accounts: s.Accounts, Self: n.self, Peers: n.peers, Logger: n.logger,
+		State: st, Accounts: s.Accounts, Self: n.selfID, Peers: n.peers, Logger: n.logger,
 		FS: n.diskFS, Dir: n.dir.Path(datadir.Logs), CheckFreeSpace: n.store.CheckFreeSpace, RetireEvery: n.cfg.MaintenanceEvery,
 		Log: apilog.Options{Logger: n.logger, OnDiskSlow: n.slow.Add},
 	})
-	s.Abuse = abuse.New(abuse.Options{State: st, Content: s.Content, Limits: s.Limits, ReporterKey: n.keys.reporterKey, S3Domain: n.cfg.S3Domain})
+	s.Abuse = abuse.New(abuse.Options{State: st, Content: s.Content, Limits: s.Limits, ReporterKey: n.keys.reporterHashKey, S3Domain: n.cfg.S3Domain})
 	return s
 }
 
@@ -140,7 +140,7 @@ func (s *Service) SetSettings(ctx context.Context, c accounts.Caller, p meta.Set
 	if p.PasteWizard != nil && p.PasteWizard.BaseURL != nil && *p.PasteWizard.BaseURL != "" && !isURL(*p.PasteWizard.BaseURL) {
 		return meta.Settings{}, storage.Invalid(op, "invalid_parameter", "pastewizard.base_url", "an absolute http or https URL without query, or empty")
 	}
-	if p.Contact != nil && *p.Contact != "" && !isURL(*p.Contact) && !isMail(*p.Contact) {
+	if p.Contact != nil && *p.Contact != "" && !isURL(*p.Contact) && !isEmailAddress(*p.Contact) {
 		return meta.Settings{}, storage.Invalid(op, "invalid_parameter", "contact", "a mail address such as ann@example.org, an absolute http or https URL without query, or empty")
 	}
 	return state.Submit[meta.Settings](ctx, s.state, c, meta.SetSettings{Patch: p})

@@ -46,7 +46,7 @@ func heavyNode(b *testing.B, references int) (dir string) {
 	if err != nil {
 		b.Fatal(err)
 	}
-	if _, _, err := stores.BeginEpoch(fsm, meta.NewEpoch{Node: self, Reason: "benchmark"}, 1, 1); err != nil {
+	if _, _, err := stores.NewEpochEntry(fsm, meta.NewEpoch{Node: self, Reason: "benchmark"}, 1, 1); err != nil {
 		b.Fatal(err)
 	}
 	h := heavy{b: b, fsm: fsm, self: self.ID, now: time.Now().Add(-time.Hour).UnixMilli()}

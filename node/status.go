@@ -104,8 +104,8 @@ func (s *Service) ClusterStatus(ctx context.Context, c accounts.Caller) (Cluster
 		return ClusterStatus{}, err
 	}
 	n := s.n
-	n.monitor.mustSucceed(ctx)
-	out := ClusterStatus{ClusterID: n.clusterID(), Node: string(n.self()), Applied: n.fsm.AppliedIndex(), Nodes: []MemberStatus{}, Behind: []string{}}
+	n.monitor.checkHealth(ctx)
+	out := ClusterStatus{ClusterID: n.clusterID(), Node: string(n.selfID()), Applied: n.fsm.AppliedIndex(), Nodes: []MemberStatus{}, Behind: []string{}}
 	out.Level, out.Newest = uint64(n.fsm.Level()), uint64(n.fsm.KnownLevel())
 	_, last, err := n.fsm.Observed()
 	if err != nil {
@@ -131,17 +131,17 @@ func (s *Service) ClusterStatus(ctx context.Context, c accounts.Caller) (Cluster
 	statuses := n.monitor.lastStatuses()
 	out.Move = n.rebalanceStatus(statuses)
 	if n.fsm.Level() < n.fsm.KnownLevel() {
-		out.Behind = behindLevel(n.fsm.Nodes(), statuses, n.fsm.KnownLevel())
+		out.Behind = membersBelowLevel(n.fsm.Nodes(), statuses, n.fsm.KnownLevel())
 	}
 	down := map[string]health.DownMember{}
-	for _, m := range n.monitor.down(statuses) {
+	for _, m := range n.monitor.downMembers(statuses) {
 		down[m.ID] = m
 	}
 	for _, m := range n.fsm.Nodes() {
 		row := MemberStatus{
 			ID: string(m.ID), Name: m.Name, HTTP: m.HTTP, RPC: m.RPC, Zone: m.Zone, NoContent: m.Capacity == 0, Version: m.Version,
 			Voter: slices.Contains(voters, m.ID), Leader: m.ID == leader, Partitions: cur.CountPartitions(m.ID),
-			Next: next.CountPartitions(m.ID), Leaving: n.leaves(m.ID),
+			Next: next.CountPartitions(m.ID), Leaving: n.isLeaving(m.ID),
 		}
 		if st, ok := statuses[m.ID]; ok {
 			row.Alive, row.Applied, row.Blobs, row.Bytes = true, st.Applied, st.Blobs, st.BlobBytes
@@ -181,7 +181,7 @@ func timeOrNil(millis int64) *time.Time {
 // RemoveNode removes a dead member: its vote, its address and its place in the
 // ring. Its id is never accepted again. For a living node use [Service.Leave].
 func (s *Service) RemoveNode(ctx context.Context, c accounts.Caller, id storage.NodeID) error {
-	if err := s.operatorAtMember(ctx, "node.RemoveNode", c, id); err != nil {
+	if err := s.requireOperatorAndMember(ctx, "node.RemoveNode", c, id); err != nil {
 		return err
 	}
 	if err := s.n.manager.removeNode(ctx, id); err != nil {
@@ -193,9 +193,9 @@ func (s *Service) RemoveNode(ctx context.Context, c accounts.Caller, id storage.
 	return nil
 }
 
-// operatorAtMember returns an error unless `c` is the operator and `id` names a member. The check
+// requireOperatorAndMember returns an error unless `c` is the operator and `id` names a member. The check
 // sees every write that was committed before the call.
-func (s *Service) operatorAtMember(ctx context.Context, op string, c accounts.Caller, id storage.NodeID) error {
+func (s *Service) requireOperatorAndMember(ctx context.Context, op string, c accounts.Caller, id storage.NodeID) error {
 	if err := accounts.RequireOperator(op, c); err != nil {
 		return err
 	}
@@ -203,7 +203,7 @@ func (s *Service) operatorAtMember(ctx context.Context, op string, c accounts.Ca
 		return err
 	}
 	if !s.n.isMember(id) {
-		return state.NotFound(op)
+		return state.NotFoundError(op)
 	}
 	return nil
 }

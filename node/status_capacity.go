@@ -51,7 +51,7 @@ func summarizeZones(members []MemberStatus) []ZoneStatus {
 	byName := map[string]ZoneStatus{}
 	for _, m := range members {
 		if z := byName[m.Zone]; m.Zone != "" {
-			byName[m.Zone] = ZoneStatus{Name: m.Zone, Nodes: z.Nodes + 1, Alive: z.Alive + count(m.Alive), Voters: z.Voters + count(m.Voter)}
+			byName[m.Zone] = ZoneStatus{Name: m.Zone, Nodes: z.Nodes + 1, Alive: z.Alive + boolToInt(m.Alive), Voters: z.Voters + boolToInt(m.Voter)}
 		}
 	}
 	var zones []ZoneStatus

@@ -35,8 +35,8 @@ type statusReporter struct {
 // status returns what this node reports to its peers.
 func (sr *statusReporter) status() peer.Status {
 	st := peer.Status{
-		ID: sr.self(), Name: sr.membership.nodeName(), Version: sr.version, Incarnation: sr.dir.Identity().Incarnation,
-		Applied: sr.fsm.AppliedIndex(), Clock: sr.clock.wall(), Level: uint64(sr.fsm.KnownLevel()),
+		ID: sr.selfID(), Name: sr.membership.nodeName(), Version: sr.version, Incarnation: sr.dir.Identity().Incarnation,
+		Applied: sr.fsm.AppliedIndex(), Clock: sr.clock.wallMillis(), Level: uint64(sr.fsm.KnownLevel()),
 	}
 	if raft, ok := sr.raft(); ok {
 		st.Term, st.Commit = raft.Term(), raft.CommitIndex()
@@ -53,10 +53,10 @@ func (sr *statusReporter) status() peer.Status {
 	}
 	st.BackupRead = sr.backupRead.Load()
 	if sr.certs != nil {
-		st.CertificateEnds, st.CertificateFile, st.CertificateFault = sr.certs.Expires(), sr.certs.File(), sr.certs.Fault()
+		st.CertificateEnds, st.CertificateFile, st.CertificateFault = sr.certs.Expires(), sr.certs.File(), sr.certs.LoadError()
 	}
-	st.BallastOut, st.DiskSlow = sr.ballast.IsOut(), sr.slow.Recent()+sr.logWrites.Slow()
-	st.LogWrite = sr.logWrites.Usual().Microseconds()
+	st.BallastOut, st.DiskSlow = sr.ballast.IsReleased(), sr.slow.CountRecent()+sr.logWrites.CountSlow()
+	st.LogWrite = sr.logWrites.MedianDuration().Microseconds()
 	if raft, ok := sr.raft(); ok {
 		st.LogEntries = raft.LogEntryCount()
 	}
@@ -67,16 +67,16 @@ func (sr *statusReporter) status() peer.Status {
 	st.MoveBlobs, st.MoveBytes, st.PulledBlobs, st.PulledBytes = left.Blobs, left.Bytes, pulled.Blobs, pulled.Bytes
 	rs := sr.replicas.Status()
 	st.Missing, st.Corrupt, st.SyncedRing = rs.Missing, rs.Corrupt, sr.replicas.SyncedFor()
-	st.Lost, st.Rebuilding, st.ScrubLate = rs.LostFirst, sr.replicas.Rebuilding(), sr.scrubLate()
+	st.Lost, st.Rebuilding, st.ScrubLate = rs.LostFirst, sr.replicas.Rebuilding(), sr.isScrubLate()
 	blockedBy := sr.replicas.RebuildBlockedBy()
 	st.BlockedBy, st.BlockedByBytes = blockedBy.Paths, blockedBy.Bytes
 	st.NoContent, st.FloorBytes = sr.membership.capacity() == 0, new(sr.store.FloorBytes())
 	return st
 }
 
-// scrubLate reports whether the scrub, which reads and checks all copies, takes more
+// isScrubLate reports whether the scrub, which reads and checks all copies, takes more
 // than scrubLatePercent longer than configured.
-func (sr *statusReporter) scrubLate() bool {
+func (sr *statusReporter) isScrubLate() bool {
 	every := sr.replicas.ScrubEvery()
 	return every > 0 && sr.replicas.Scrub().Age(time.Now()) > every+every/100*scrubLatePercent
 }

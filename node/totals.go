@@ -27,32 +27,32 @@ var totalsOf = []struct {
 	bucket  func(meta.Bucket) int64
 }{
 	{
-		desc: totalDesc("ledger_balance_cents", "Sum of the balances of all accounts."), kind: prometheus.GaugeValue,
+		desc: newTotalDesc("ledger_balance_cents", "Sum of the balances of all accounts."), kind: prometheus.GaugeValue,
 		account: func(a meta.Account) int64 { return a.BalanceCents },
 	},
 	{
-		desc: totalDesc("ledger_deposited_cents_total", "Sum of all deposits."), kind: prometheus.CounterValue,
+		desc: newTotalDesc("ledger_deposited_cents_total", "Sum of all deposits."), kind: prometheus.CounterValue,
 		account: func(a meta.Account) int64 { return a.DepositedCents },
 	},
 	{
-		desc: totalDesc("ledger_charged_cents_total", "Sum of all charges."), kind: prometheus.CounterValue,
+		desc: newTotalDesc("ledger_charged_cents_total", "Sum of all charges."), kind: prometheus.CounterValue,
 		account: func(a meta.Account) int64 { return max(0, a.DepositedCents-a.BalanceCents) }, // deposits are 0 below Level2
 	},
 	{
-		desc: totalDesc("s3_object_bytes", "Sizes of the current objects of all buckets. Equal objects count each time."), kind: prometheus.GaugeValue,
+		desc: newTotalDesc("s3_object_bytes", "Sizes of the current objects of all buckets. Equal objects count each time."), kind: prometheus.GaugeValue,
 		bucket: func(b meta.Bucket) int64 { return b.Bytes },
 	},
 	{
-		desc: totalDesc("s3_old_version_bytes", "Sizes of the old versions of objects."), kind: prometheus.GaugeValue,
+		desc: newTotalDesc("s3_old_version_bytes", "Sizes of the old versions of objects."), kind: prometheus.GaugeValue,
 		bucket: func(b meta.Bucket) int64 { return b.OldBytes },
 	},
 	{
-		desc: totalDesc("s3_unfinished_uploads", "Multipart uploads that are neither completed nor aborted."), kind: prometheus.GaugeValue,
+		desc: newTotalDesc("s3_unfinished_uploads", "Multipart uploads that are neither completed nor aborted."), kind: prometheus.GaugeValue,
 		bucket: func(b meta.Bucket) int64 { return b.Uploads },
 	},
 }
 
-func totalDesc(name, help string) *prometheus.Desc {
+func newTotalDesc(name, help string) *prometheus.Desc {
 	return prometheus.NewDesc("ringbin_"+name, help, nil, nil)
 }
 
@@ -80,7 +80,7 @@ func (t *totals) Collect(out chan<- prometheus.Metric) {
 	defer t.mu.Unlock()
 	if began := time.Now(); !began.Before(t.next) {
 		var err error
-		if t.sums, err = t.scan(); err != nil {
+		if t.sums, err = t.computeTotals(); err != nil {
 			t.logger.Warn("the metrics lack the sums of money and of buckets", "err", err)
 		}
 		t.next = time.Now().Add(totalsRest * time.Since(began))
@@ -90,7 +90,7 @@ func (t *totals) Collect(out chan<- prometheus.Metric) {
 	}
 }
 
-func (t *totals) scan() ([]float64, error) {
+func (t *totals) computeTotals() ([]float64, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), totalsWithin)
 	defer cancel()
 	sums := make([]float64, len(totalsOf))

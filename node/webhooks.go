@@ -51,7 +51,7 @@ func (s *Service) SetEventTargetFor(ctx context.Context, c accounts.Caller, name
 		}
 		set.Sealed = sealer.Seal([]byte(token), []byte(name))
 	}
-	return s.state.RunFor(ctx, c, set)
+	return s.state.RunCommandFor(ctx, c, set)
 }
 
 // EventTargets returns all targets, sorted by name. Only the operator may call it.
@@ -71,7 +71,7 @@ func (s *Service) RemoveEventTarget(ctx context.Context, c accounts.Caller, name
 	if err := accounts.RequireOperator("node.RemoveEventTarget", c); err != nil {
 		return err
 	}
-	return s.state.RunFor(ctx, c, meta.RemoveWebhook{Name: name})
+	return s.state.RunCommandFor(ctx, c, meta.RemoveWebhook{Name: name})
 }
 
 // ResumeEvents resumes the delivery to the targets that a restore has paused, and returns their names. Only the

@@ -130,7 +130,7 @@ func TestIncompleteBackupIsNoDefault(t *testing.T) {
 	if err != nil || len(incomplete.Missing) != 1 || incomplete.Pruned != 0 {
 		t.Fatalf("%+v: %v", incomplete, err)
 	}
-	if m, err := backup.Last(t.Context(), dir, backup.Access{}); err != nil || m.Name != complete.Name {
+	if m, err := backup.LatestManifest(t.Context(), dir, backup.Access{}); err != nil || m.Name != complete.Name {
 		t.Errorf("the last backup: %+v: %v", m, err)
 	}
 	o := backup.RestoreOptions{Dir: dir, DataDir: filepath.Join(t.TempDir(), "new")}

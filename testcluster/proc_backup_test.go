@@ -57,7 +57,7 @@ func TestProcessBackupOnSchedule(t *testing.T) {
 		t.Helper()
 		since := time.Now().Add(time.Second) // a snapshot is taken a little before its date
 		p.WaitFor("a new backup", func() bool {
-			m, _ = backup.Last(t.Context(), to, access) // zero after an error
+			m, _ = backup.LatestManifest(t.Context(), to, access) // zero after an error
 			return m.Created.After(since)
 		})
 		return m

@@ -103,7 +103,7 @@ func TestRecoverFromOneOfThree(t *testing.T) {
 	c.WaitReady()
 
 	// An old disk can join as a new member. It keeps its blobs.
-	was, is, err := offline.Forget(c.DataDir(2))
+	was, is, err := offline.ResetMembership(c.DataDir(2))
 	if err != nil || was == is {
 		t.Fatal(was, is, err)
 	}

@@ -30,7 +30,7 @@ type detailsJSON struct {
 
 func renderDetails(s meta.ItemDetails) detailsJSON {
 	out := detailsJSON{
-		Link: abuse.LinkTo(s.Item), Kind: s.Item.Kind.String(), Target: web.OrNull(s.Target), Name: web.OrNull(s.Name),
+		Link: abuse.ItemPath(s.Item), Kind: s.Item.Kind.String(), Target: web.OrNull(s.Target), Name: web.OrNull(s.Name),
 		Account: web.OrNull(s.Account), Created: rest.FormatTimeOrNull(s.Created), Expires: rest.FormatTimeOrNull(s.Expires), Private: s.Private, Blocked: s.Blocked,
 	}
 	if s.Target == "" {

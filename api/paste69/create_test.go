@@ -542,5 +542,5 @@ func keepIn(tb testing.TB, dir string) func(io.Reader) *spool.TwiceRead {
 	if err != nil {
 		tb.Fatal(err)
 	}
-	return func(body io.Reader) *spool.TwiceRead { return s.Keep(context.Background(), body) }
+	return func(body io.Reader) *spool.TwiceRead { return s.NewTwiceRead(context.Background(), body) }
 }

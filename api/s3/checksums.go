@@ -96,7 +96,7 @@ func requestedChecksumOptions(h http.Header) (meta.UploadSums, error) {
 		return s, unsupportedError("x-amz-checksum-algorithm: " + algorithm)
 	case kind != "" && kind != typeWhole && kind != typeComposite:
 		return s, invalidRequestError("x-amz-checksum-type must be FULL_OBJECT or COMPOSITE")
-	case s.Whole && !objects.CanJoin(s.Algorithm):
+	case s.Whole && !objects.CanCombineChecksums(s.Algorithm):
 		return s, invalidRequestError("With " + algorithm + ", x-amz-checksum-type must be COMPOSITE")
 	case s.Algorithm == "crc64nvme":
 		if kind == typeComposite {

@@ -126,7 +126,7 @@ func (m *memory) SetPolicy(_ context.Context, c accounts.Caller, name string, te
 	switch {
 	case err != nil:
 		return err
-	case b.block == meta.BlockPublic && objects.IsPublic(grants):
+	case b.block == meta.BlockPublic && objects.HasPublicGrant(grants):
 		return memoryError(storage.KindForbidden, "public_blocked")
 	case slices.ContainsFunc(grants, func(g meta.Grant) bool { return !slices.Contains([]string{"", "owner", "other"}, g.Account) }):
 		return memoryError(storage.KindInvalid, "invalid_grants")
@@ -677,7 +677,7 @@ func (m *memory) Complete(
 	if cond.Size != nil && *cond.Size != int64(len(all)) {
 		return objects.Object{}, memoryError(storage.KindInvalid, "size_mismatch")
 	}
-	checksum, err := objects.JoinedChecksum(u.Sums, cond.Checksum, kept)
+	checksum, err := objects.MultipartChecksum(u.Sums, cond.Checksum, kept)
 	if err != nil {
 		return objects.Object{}, err
 	}

@@ -415,7 +415,7 @@ func (c *call) getPolicyStatus() error {
 		XMLName   xml.Name `xml:"PolicyStatus"`
 		Namespace string   `xml:"xmlns,attr"`
 		IsPublic  bool
-	}{Namespace: namespace, IsPublic: objects.IsPublic(b.Grants)})
+	}{Namespace: namespace, IsPublic: objects.HasPublicGrant(b.Grants)})
 }
 
 // publicBlock is the configuration that blocks all public access to a bucket. This server supports its four

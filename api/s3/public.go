@@ -35,7 +35,7 @@ func (c *call) needsSandbox(contentType string) bool {
 // IsS3Request reports whether a request should be routed to the S3 API. That is so if it has an AWS signature, looks
 // like an unsigned request from an S3 client, or is addressed to the API's domain. `domain` is "" if there is none.
 func IsS3Request(r *http.Request, domain string) bool {
-	_, at := objects.BucketAt(r.Host, domain)
+	_, at := objects.BucketFromHost(r.Host, domain)
 	return at || IsSigned(r) || isUnsignedS3Request(r)
 }
 

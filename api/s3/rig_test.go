@@ -74,7 +74,7 @@ func (r *rig) Key(_ context.Context, id string) (accounts.Caller, string, error)
 	case "OTHER":
 		return accounts.Caller{Account: "other", Key: "k2"}, testSecret, nil
 	}
-	return accounts.Caller{}, "", accounts.Unauthenticated("rig.Key", "invalid_access_key")
+	return accounts.Caller{}, "", accounts.UnauthenticatedError("rig.Key", "invalid_access_key")
 }
 
 func (r *rig) AdmitCaller(accounts.Caller) (limits.Rate, error) {

@@ -153,7 +153,7 @@ func (d *Dialect) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	setRequestID(w.Header())
 	c := &call{s: d.s, w: w, r: r}
-	if c.bucket, _ = objects.BucketAt(r.Host, d.s.Config().S3Domain); c.bucket != "" {
+	if c.bucket, _ = objects.BucketFromHost(r.Host, d.s.Config().S3Domain); c.bucket != "" {
 		c.key, c.ownHost = strings.TrimPrefix(r.URL.Path, "/"), true
 	} else {
 		c.bucket, c.key, _ = strings.Cut(strings.TrimPrefix(r.URL.Path, "/"), "/")

@@ -252,7 +252,7 @@ that is marked as the default, unless --backup-name or --index selects another.`
 			const row = "%-17v  %-20v  %5v  %10v  %9v  %v\n"
 			_, _ = fmt.Fprintf(w, row, "NAME", "CREATED", "EPOCH", "INDEX", "BLOBS", "STATE")
 			for _, l := range backups {
-				state := cmp.Or(l.Fault(), "complete")
+				state := cmp.Or(l.IncompleteReason(), "complete")
 				if l.Default {
 					state += " (default)"
 				}

@@ -121,7 +121,7 @@ The new node also keeps the drives.`,
 		if !yes {
 			return errNotSure
 		}
-		was, is, err := offline.Forget(dir)
+		was, is, err := offline.ResetMembership(dir)
 		if err != nil {
 			return err
 		}

@@ -271,7 +271,7 @@ func (d *devCluster) cleanUpExited(i int) (gone bool, err error) {
 	if exitcode.ForError(p.err) != exitcode.Removed {
 		return false, cmp.Or(p.err, errors.New("a signal stopped it"))
 	}
-	_, _, err = offline.Forget(d.nodeDir(i))
+	_, _, err = offline.ResetMembership(d.nodeDir(i))
 	return true, err
 }
 

@@ -251,7 +251,7 @@ func parseHealth(b []byte) (node.Health, error) {
 
 func diagnoseDataDir(dir string) examined {
 	e := examined{Where: "this machine, " + dir, Status: "ok", Findings: []diagnosis{}}
-	for _, f := range health.Examine(dir) {
+	for _, f := range health.CheckDataDir(dir) {
 		e.Status = "degraded"
 		e.Findings = append(e.Findings, diagnosis{Code: f.Code, Text: f.Text, Advice: f.Advice})
 	}

@@ -208,7 +208,7 @@ const (
 // these options. Earlier versions always did so, and its peers must still reach it after an upgrade.
 func setDefaultPeerPorts(c *node.Config) {
 	host := "127.0.0.1"
-	if c.RPC != "" || len(c.Join) > 0 || c.SecretFile != "" || len(c.Secret) > 0 || datadir.RanWithOthers(c.DataDir) {
+	if c.RPC != "" || len(c.Join) > 0 || c.SecretFile != "" || len(c.Secret) > 0 || datadir.WasInMultiHostCluster(c.DataDir) {
 		host = "0.0.0.0"
 	}
 	c.RPC = cmp.Or(c.RPC, net.JoinHostPort(host, rpcPort))

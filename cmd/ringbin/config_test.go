@@ -272,7 +272,7 @@ func TestDefaultPeerPorts(t *testing.T) {
 		t.Fatal(err)
 	}
 	peers := map[storage.NodeID]string{d.Identity().Node: "10.0.0.1:8081", "other": "10.0.0.2:8081"}
-	if err := errors.Join(d.Update(func(id *datadir.Identity) { id.Peers = peers }), d.Close()); err != nil {
+	if err := errors.Join(d.UpdateIdentity(func(id *datadir.Identity) { id.Peers = peers }), d.Close()); err != nil {
 		t.Fatal(err)
 	}
 	for _, c := range []struct {

@@ -50,7 +50,7 @@ func TestAddresses(t *testing.T) {
 		"s3:http://127.0.0.1:9000/backups/a/b/": {host: "127.0.0.1:9000", name: "backups", prefix: "a/b/"},
 		"s3:http://[::1]:9000//backups//my%20a": {host: "[::1]:9000", name: "backups", prefix: "my a/"},
 	} {
-		if got, wrong := parseBucket(address); got != want || wrong != "" {
+		if got, wrong := parseBucketAddress(address); got != want || wrong != "" {
 			t.Errorf("%s: %+v %s", address, got, wrong)
 		}
 	}
@@ -79,7 +79,7 @@ func TestAddresses(t *testing.T) {
 		"s3:https://id:hunter2/x@s3.example/backups": "Credentials",
 		"s3:https://s3.example/backups?key=hunter2":  "Credentials",
 	} {
-		if got := TargetFault(address, ""); !strings.Contains(got, want) || (got == "") != (want == "") || strings.Contains(got, "hunter2") {
+		if got := InvalidTargetReason(address, ""); !strings.Contains(got, want) || (got == "") != (want == "") || strings.Contains(got, "hunter2") {
 			t.Errorf("%s: %q", address, got)
 		}
 	}
@@ -130,8 +130,8 @@ func TestEncryptedSize(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got, err := io.Copy(io.Discard, r); err != nil || got != k.size(size) {
-			t.Errorf("%d bytes became %d, not %d: %v", size, got, k.size(size), err)
+		if got, err := io.Copy(io.Discard, r); err != nil || got != k.encryptedSize(size) {
+			t.Errorf("%d bytes became %d, not %d: %v", size, got, k.encryptedSize(size), err)
 		}
 	}
 }

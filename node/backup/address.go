@@ -21,14 +21,14 @@ func isDirectory(address string) bool {
 	return !strings.HasPrefix(address, bucketScheme) && !strings.Contains(address, "://")
 }
 
-// addressFault returns "" if the address of a backup is well-formed, and otherwise describes valid addresses. The
-// text does not repeat the address, which may contain a secret.
+// invalidAddressReason returns "" if the address of a backup is well-formed, and otherwise describes valid addresses.
+// The text does not repeat the address, which may contain a secret.
 //
 // It rejects relative paths that scp, rsync, restic, rclone or a shell would interpret, because the backup would
 // end up on the local disk while the operator believes that it is elsewhere.
-func addressFault(address string) (want string) {
+func invalidAddressReason(address string) (want string) {
 	if !isDirectory(address) {
-		_, want = parseBucket(address)
+		_, want = parseBucketAddress(address)
 		return want
 	}
 	const local = "For a local directory of that name, begin the path with ./"
@@ -41,20 +41,20 @@ func addressFault(address string) (want string) {
 	case strings.ContainsAny(first, ":@") || strings.HasPrefix(first, `\\`):
 		return "a directory, or " + bucketForm + ". Other remote targets are not supported: mount them, or run the command on that machine. " + local
 	}
-	return optionfile.PathFault(address)
+	return optionfile.InvalidPathReason(address)
 }
 
-// TargetFault returns "" if backups may be written to an address, and otherwise describes valid targets. A target
-// must not be inside a data directory, with which it would be lost or wiped. That applies to any existing data
+// InvalidTargetReason returns "" if backups may be written to an address, and otherwise describes valid targets. A
+// target must not be inside a data directory, with which it would be lost or wiped. That applies to any existing data
 // directory, and to dataDir, which may be "" and need not exist yet. Reading a backup from there is allowed.
-func TargetFault(address, dataDir string) (want string) {
-	if want = addressFault(address); want != "" || !isDirectory(address) {
+func InvalidTargetReason(address, dataDir string) (want string) {
+	if want = invalidAddressReason(address); want != "" || !isDirectory(address) {
 		return want
 	}
 	if dataDir != "" {
-		dataDir = resolve(dataDir)
+		dataDir = realPath(dataDir)
 	}
-	for dir := resolve(address); ; dir = filepath.Dir(dir) {
+	for dir := realPath(address); ; dir = filepath.Dir(dir) {
 		if dir == dataDir || isDataDir(dir) {
 			return "a directory outside the data directory " + dir + ", preferably on another disk"
 		}
@@ -70,11 +70,11 @@ func isDataDir(dir string) bool {
 	return noIdentity == nil && noLog == nil
 }
 
-// resolve returns an absolute path without symbolic links. The path, and the targets of its links, need not exist.
-func resolve(path string) string {
+// realPath returns an absolute path without symbolic links. The path, and the targets of its links, need not exist.
+func realPath(path string) string {
 	path, rest := filepath.Clean(path), ""
 	if cwd, err := os.Getwd(); err == nil && !filepath.IsAbs(path) {
-		path = filepath.Join(resolve(cwd), path)
+		path = filepath.Join(realPath(cwd), path)
 	}
 	for links := 0; path != filepath.Dir(path); {
 		if resolved, err := filepath.EvalSymlinks(path); err == nil {
@@ -87,7 +87,7 @@ func resolve(path string) string {
 		case filepath.IsAbs(target):
 			path, links = filepath.Clean(target), links+1
 		default:
-			path, links = filepath.Join(resolve(filepath.Dir(path)), target), links+1
+			path, links = filepath.Join(realPath(filepath.Dir(path)), target), links+1
 		}
 	}
 	return filepath.Join(path, rest)

@@ -27,7 +27,7 @@ func TestTargetInDataDirectory(t *testing.T) {
 		"newer": false, "disk": false, "used/out/a": false, "loop/a": false, ".": false,
 	} {
 		for _, dataDir := range []string{"new", "alias/new"} {
-			if fault := TargetFault(at(target), at(dataDir)); (fault != "") != inside {
+			if fault := InvalidTargetReason(at(target), at(dataDir)); (fault != "") != inside {
 				t.Errorf("%s with the data directory %s: %q", target, dataDir, fault)
 			}
 		}

@@ -106,95 +106,96 @@ func openArchive(address string, access Access, logger *slog.Logger) (*archive, 
 			return nil, err
 		}
 	}
-	if a.files, err = openFiles(address, access); err != nil {
+	if a.files, err = openStorage(address, access); err != nil {
 		return nil, err
 	}
 	return a, nil
 }
 
-// hold locks the backup and runs the callback `work`, with a.work set to a new temporary directory inside `parent`. If
-// `parent` is empty, an unencrypted local backup uses its own tmp/, and all others use the system's. That keeps
-// unencrypted metadata out of the directory of an encrypted backup.
-func (a *archive) hold(ctx context.Context, u use, parent string, work func(ctx context.Context) error) error {
+// withLockAndWorkDir locks the backup and runs the callback `work`, with a.work set to a new temporary directory inside
+// `parent`. If `parent` is empty, an unencrypted local backup uses its own tmp/, and all others use the system's. That
+// keeps unencrypted metadata out of the directory of an encrypted backup.
+func (a *archive) withLockAndWorkDir(ctx context.Context, u use, parent string, work func(ctx context.Context) error) error {
 	if d, local := a.files.(*directory); local && parent == "" && a.key == nil {
-		parent = d.join(archiveTmp)
+		parent = d.localPath(archiveTmp)
 	}
-	return a.files.hold(ctx, u, func(ctx context.Context) (err error) {
+	return a.files.withLock(ctx, u, func(ctx context.Context) (err error) {
 		if a.work, err = os.MkdirTemp(parent, "ringbin-backup-"); err != nil {
-			return blob.DiskError("backup.hold", err)
+			return blob.DiskError("backup.withLockAndWorkDir", err)
 		}
 		return errors.Join(work(ctx), os.RemoveAll(a.work))
 	})
 }
 
-// readArchive opens an existing backup, locks it for reading, and runs the callback `work` on it.
-func readArchive(ctx context.Context, address string, access Access, logger *slog.Logger, work func(context.Context, *archive) error) error {
+// withArchiveForReading opens an existing backup, locks it for reading, and runs the callback `work` on it.
+func withArchiveForReading(ctx context.Context, address string, access Access, logger *slog.Logger, work func(context.Context, *archive) error) error {
 	a, err := openArchive(address, access, logger)
 	if err != nil {
 		return err
 	}
 	defer a.files.close()
-	if _, err := a.newest(ctx); err != nil {
+	if _, err := a.latestManifest(ctx); err != nil {
 		return err
 	}
-	return a.hold(ctx, reading, "", func(ctx context.Context) error { return work(ctx, a) })
+	return a.withLockAndWorkDir(ctx, reading, "", func(ctx context.Context) error { return work(ctx, a) })
 }
 
-// Last returns the manifest of the newest complete backup at an address, or of the newest incomplete one if none
-// is complete. It returns KindNotFound if no backup was finished there. It takes no lock, and usually reads only
+// LatestManifest returns the manifest of the newest complete backup at an address, or of the newest incomplete one if
+// none is complete. It returns KindNotFound if no backup was finished there. It takes no lock, and usually reads only
 // manifest.json, which can be one backup behind after runs have overlapped.
-func Last(ctx context.Context, address string, access Access) (Manifest, error) {
+func LatestManifest(ctx context.Context, address string, access Access) (Manifest, error) {
 	a, err := openArchive(address, access, nil)
 	if err != nil {
 		return Manifest{}, err
 	}
 	defer a.files.close()
-	return a.newest(ctx)
+	return a.latestManifest(ctx)
 }
 
-// newest checks that the encryption key matches the backup, and returns the manifest that [Last] describes.
-func (a *archive) newest(ctx context.Context) (Manifest, error) {
-	if _, err := a.checkKey(ctx); err != nil {
+// latestManifest checks that the encryption key matches the backup, and returns the manifest that [LatestManifest]
+// describes.
+func (a *archive) latestManifest(ctx context.Context) (Manifest, error) {
+	if _, err := a.checkEncryptionKey(ctx); err != nil {
 		return Manifest{}, err
 	}
 	head, headErr := a.readManifest(ctx, manifestFile)
-	if headErr == nil && head.Fault() == "" || headErr != nil && !isDamage(headErr) {
+	if headErr == nil && head.IncompleteReason() == "" || headErr != nil && !isMissingOrCorrupt(headErr) {
 		return head.Manifest, headErr
 	}
-	m, _, err := a.choose(ctx, selection{})
+	m, _, err := a.selectManifest(ctx, selection{})
 	if storage.KindOf(err) == storage.KindNotFound && storage.KindOf(headErr) == storage.KindCorrupt {
 		err = headErr
 	}
 	return m, err
 }
 
-// checkKey returns an error unless a.key is the backup's encryption key, or is nil for an unencrypted
+// checkEncryptionKey returns an error unless a.key is the backup's encryption key, or is nil for an unencrypted
 // backup. It reports whether the backup has a [cover], the file that marks it as encrypted.
-func (a *archive) checkKey(ctx context.Context) (covered bool, err error) {
-	const op = "backup.checkKey"
+func (a *archive) checkEncryptionKey(ctx context.Context) (covered bool, err error) {
+	const op = "backup.checkEncryptionKey"
 	var c cover
 	inClear := archive{files: a.files}
 	switch err := inClear.readJSON(ctx, manifestFile, &c); {
-	case isDamage(err):
+	case isMissingOrCorrupt(err):
 		return false, nil
 	case err != nil:
 		return false, err
 	case c.Encryption == "" && a.key != nil:
-		return false, badOption("backup-key-file", "%s is not encrypted: leave the option out, or begin an encrypted backup in another place", a.address)
+		return false, badOptionError("backup-key-file", "%s is not encrypted: leave the option out, or begin an encrypted backup in another place", a.address)
 	case c.Encryption == "":
 		return false, nil
 	case c.Encryption != encryptionAge:
 		return false, &storage.Error{Op: op, Kind: storage.KindConflict, Text: a.address + " has an encryption that this version does not support: use a newer version"}
 	case a.key == nil:
 		return false, &storage.Error{Op: op, Kind: storage.KindUnauthenticated, Text: a.address + " is encrypted: give its key with --backup-key-file"}
-	case c.KeyID != a.key.id():
+	case c.KeyID != a.key.fingerprint():
 		return false, &storage.Error{Op: op, Kind: storage.KindUnauthenticated, Text: "backup-key-file: " + a.address + " is encrypted with another key"}
 	}
 	return true, nil
 }
 
-// stored returns a file's name in the backup's storage, which has an extra suffix if the backup is encrypted.
-func (a *archive) stored(name string) string {
+// storedName returns a file's name in the backup's storage, which has an extra suffix if the backup is encrypted.
+func (a *archive) storedName(name string) string {
 	if a.key == nil {
 		return name
 	}
@@ -206,27 +207,27 @@ func (a *archive) storedSize(content int64) int64 {
 	if a.key == nil {
 		return content
 	}
-	return a.key.size(content)
+	return a.key.encryptedSize(content)
 }
 
 func (a *archive) blobName(cid storage.CID) string {
 	if a.key == nil {
 		return fmt.Sprintf("%s/%03x/%s", archiveBlobs, cid.Partition(), cid)
 	}
-	hidden := a.key.hide(cid.String())
+	hidden := a.key.hashedName(cid.String())
 	return fmt.Sprintf("%s/%s/%s", archiveBlobs, hidden[:3], hidden)
 }
 
 func (m Manifest) snapshotName() string { return snapshotsDir + "/" + m.Snapshot }
 
-// write stores a file.
-func (a *archive) write(ctx context.Context, name string, body io.Reader, size int64) (err error) {
+// writeFile stores a file.
+func (a *archive) writeFile(ctx context.Context, name string, body io.Reader, size int64) (err error) {
 	if a.key != nil {
 		if body, err = a.key.encrypt(body); err != nil {
 			return err
 		}
 	}
-	return a.files.put(ctx, a.stored(name), body, a.storedSize(size))
+	return a.files.put(ctx, a.storedName(name), body, a.storedSize(size))
 }
 
 // writeJSON stores a file durably.
@@ -236,25 +237,25 @@ func (a *archive) writeJSON(ctx context.Context, name string, v any) error {
 		return storage.E("backup.writeJSON", storage.KindInternal, err)
 	}
 	text = append(text, '\n')
-	if err := a.write(ctx, name, bytes.NewReader(text), int64(len(text))); err != nil {
+	if err := a.writeFile(ctx, name, bytes.NewReader(text), int64(len(text))); err != nil {
 		return err
 	}
 	return a.files.sync()
 }
 
-// read passes the content of a file to the callback `take`. If the transfer breaks off, it calls `take`
+// readFile passes the content of a file to the callback `take`. If the transfer breaks off, it calls `take`
 // again. The outcomes:
 //
 //  1. The file is missing: KindNotFound.
 //  2. It can't be read from the disk, or can't be decrypted: KindCorrupt.
 //  3. The directory or bucket failed, so nothing is known about the file: that failure's error.
 //  4. Otherwise the error of take.
-func (a *archive) read(ctx context.Context, name string, take func(io.Reader) error) error {
+func (a *archive) readFile(ctx context.Context, name string, take func(io.Reader) error) error {
 	for try := 1; ; try++ {
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
-		body, err := a.files.open(ctx, a.stored(name))
+		body, err := a.files.open(ctx, a.storedName(name))
 		if err != nil {
 			return err
 		}
@@ -275,15 +276,15 @@ func (a *archive) read(ctx context.Context, name string, take func(io.Reader) er
 				return raw.err
 			}
 		case plain.err != nil:
-			return storage.E("backup.read", storage.KindCorrupt, fmt.Errorf("%s: %w", a.stored(name), plain.err))
+			return storage.E("backup.readFile", storage.KindCorrupt, fmt.Errorf("%s: %w", a.storedName(name), plain.err))
 		default:
 			return err
 		}
 	}
 }
 
-// isDamage reports whether an error of read means that the file is missing or damaged.
-func isDamage(err error) bool {
+// isMissingOrCorrupt reports whether an error of read means that the file is missing or damaged.
+func isMissingOrCorrupt(err error) bool {
 	return storage.KindOf(err) == storage.KindNotFound || storage.KindOf(err) == storage.KindCorrupt
 }
 
@@ -303,28 +304,29 @@ func (s *sourceErrors) Read(p []byte) (int, error) {
 }
 
 func (a *archive) readJSON(ctx context.Context, name string, v any) error {
-	return a.read(ctx, name, func(r io.Reader) error {
+	return a.readFile(ctx, name, func(r io.Reader) error {
 		text, err := io.ReadAll(io.LimitReader(r, manifestMax))
 		if err == nil {
 			err = json.Unmarshal(text, v)
 		}
 		if err != nil {
-			return storage.E("backup.readJSON", storage.KindCorrupt, fmt.Errorf("%s: %w", a.stored(name), err))
+			return storage.E("backup.readJSON", storage.KindCorrupt, fmt.Errorf("%s: %w", a.storedName(name), err))
 		}
 		return nil
 	})
 }
 
-// snapshotCopy returns the path of the copy of a snapshot on this machine.
-func (a *archive) snapshotCopy() string { return filepath.Join(a.work, "state.snap") }
+// localSnapshotPath returns the path of the copy of a snapshot on this machine.
+func (a *archive) localSnapshotPath() string { return filepath.Join(a.work, "state.snap") }
 
-// openCopy opens the local copy of a snapshot as a metadata database. Only one such database can be open at a time.
-func (a *archive) openCopy() (*meta.FSM, error) {
+// openLocalSnapshot opens the local copy of a snapshot as a metadata database. Only one such database can be open at a
+// time.
+func (a *archive) openLocalSnapshot() (*meta.FSM, error) {
 	dir := filepath.Join(a.work, "state")
 	if err := os.RemoveAll(dir); err != nil {
-		return nil, storage.E("backup.openCopy", storage.KindInternal, err)
+		return nil, storage.E("backup.openLocalSnapshot", storage.KindInternal, err)
 	}
-	return openSnapshot(dir, a.snapshotCopy(), a.logger)
+	return openSnapshot(dir, a.localSnapshotPath(), a.logger)
 }
 
 // openSnapshot opens metadata from a snapshot file, and checks the file's trailer.
@@ -343,10 +345,11 @@ func openSnapshot(dir, file string, logger *slog.Logger) (*meta.FSM, error) {
 	return fsm, nil
 }
 
-// describe returns a backup manifest with those fields filled in that can be derived from the metadata in fsm.
-func describe(fsm *meta.FSM) Manifest {
+// manifestFromMetadata returns a backup manifest with those fields filled in that can be derived from the metadata in
+// fsm.
+func manifestFromMetadata(fsm *meta.FSM) Manifest {
 	m := Manifest{
-		Format: datadir.FormatOf(fsm.Level()), Level: fsm.Level(), Index: fsm.AppliedIndex(), Term: fsm.AppliedTerm(), Time: time.UnixMilli(fsm.Now()).UTC(),
+		Format: datadir.FormatForLevel(fsm.Level()), Level: fsm.Level(), Index: fsm.AppliedIndex(), Term: fsm.AppliedTerm(), Time: time.UnixMilli(fsm.Now()).UTC(),
 		Counts: fsm.Counts(), Missing: []storage.CID{},
 	}
 	if e, err := fsm.Epoch(); err == nil {

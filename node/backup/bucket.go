@@ -43,9 +43,9 @@ type bucketAddress struct {
 	prefix string // empty, or with a slash at its end
 }
 
-// parseBucket parses the address of a backup in S3. If the address is invalid, `want` describes a valid
+// parseBucketAddress parses the address of a backup in S3. If the address is invalid, `want` describes a valid
 // one. That text does not repeat the address, which may contain a secret.
-func parseBucket(address string) (b bucketAddress, want string) {
+func parseBucketAddress(address string) (b bucketAddress, want string) {
 	rest, isS3 := strings.CutPrefix(address, bucketScheme)
 	if strings.ContainsAny(rest, "@?#") {
 		return b, bucketForm + " without @, ? and #. Credentials go into the file of --backup-credentials-file"
@@ -84,9 +84,9 @@ type bucket struct {
 }
 
 func openBucket(address string, access Access) (*bucket, error) {
-	at, want := parseBucket(address)
+	at, want := parseBucketAddress(address)
 	if want != "" {
-		return nil, badOption(theAddress, "%s", want)
+		return nil, badOptionError(theAddress, "%s", want)
 	}
 	creds, err := readCredentials(access.CredentialsFile)
 	if err != nil {
@@ -98,7 +98,7 @@ func openBucket(address string, access Access) (*bucket, error) {
 	}
 	b.client, err = minio.New(at.host, &minio.Options{Creds: creds, Secure: at.secure, Region: access.Region, Transport: b.transport, MaxRetries: bucketTriesMax})
 	if err != nil {
-		return nil, badOption(theAddress, "%v", err)
+		return nil, badOptionError(theAddress, "%v", err)
 	}
 	return b, nil
 }
@@ -110,18 +110,18 @@ func readCredentials(file string) (*credentials.Credentials, error) {
 	if file == "" {
 		id, secret := os.Getenv("AWS_ACCESS_KEY_ID"), os.Getenv("AWS_SECRET_ACCESS_KEY")
 		if id == "" || secret == "" {
-			return nil, badOption(option, "required for S3, unless AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY are set")
+			return nil, badOptionError(option, "required for S3, unless AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY are set")
 		}
 		return credentials.NewStaticV4(id, secret, os.Getenv("AWS_SESSION_TOKEN")), nil
 	}
-	text, err := readOption(option, file)
+	text, err := readOptionFile(option, file)
 	if err != nil {
 		return nil, err
 	}
 	words := strings.Fields(text)
 	// The access key id is sent in clear text. So refuse a first word like NAME=SECRET, which would leak the secret.
 	if len(words) != 2 || strings.ContainsAny(words[0], "=:") {
-		return nil, badOption(option, "%s must have the access key id, a space and the secret, and nothing else", file)
+		return nil, badOptionError(option, "%s must have the access key id, a space and the secret, and nothing else", file)
 	}
 	return credentials.NewStaticV4(words[0], words[1], ""), nil
 }
@@ -141,7 +141,7 @@ func newTransport(caFile string) (*http.Transport, error) {
 	if caFile == "" {
 		return t, nil
 	}
-	pem, err := readOption("backup-ca-file", caFile)
+	pem, err := readOptionFile("backup-ca-file", caFile)
 	if err != nil {
 		return nil, err
 	}
@@ -150,7 +150,7 @@ func newTransport(caFile string) (*http.Transport, error) {
 		roots = x509.NewCertPool() // a system without certificates
 	}
 	if !roots.AppendCertsFromPEM([]byte(pem)) {
-		return nil, badOption("backup-ca-file", "%s has no certificate in PEM format", caFile)
+		return nil, badOptionError("backup-ca-file", "%s has no certificate in PEM format", caFile)
 	}
 	t.TLSClientConfig = &tls.Config{RootCAs: roots, MinVersion: tls.VersionTLS12}
 	return t, nil
@@ -170,8 +170,8 @@ func (c busyConn) Write(p []byte) (int, error) {
 	return c.Conn.Write(p)
 }
 
-// failure converts an error from the S3 store into a storage.Error with a Kind, and with advice if there is any.
-func (b *bucket) failure(ctx context.Context, op string, err error) error {
+// wrapS3Error converts an error from the S3 store into a storage.Error with a Kind, and with advice if there is any.
+func (b *bucket) wrapS3Error(ctx context.Context, op string, err error) error {
 	if err == nil {
 		return nil
 	}
@@ -196,9 +196,9 @@ func (b *bucket) failure(ctx context.Context, op string, err error) error {
 func (b *bucket) open(ctx context.Context, name string) (io.ReadCloser, error) {
 	body, _, _, err := minio.Core{Client: b.client}.GetObject(ctx, b.name, b.prefix+name, minio.GetObjectOptions{})
 	if err != nil {
-		return nil, b.failure(ctx, "backup.open", err)
+		return nil, b.wrapS3Error(ctx, "backup.open", err)
 	}
-	return objectBody{body, func(err error) error { return b.failure(ctx, "backup.open", err) }}, nil
+	return objectBody{body, func(err error) error { return b.wrapS3Error(ctx, "backup.open", err) }}, nil
 }
 
 // objectBody wraps the body of an S3 download. It reports read errors as failures of the
@@ -233,7 +233,7 @@ func (b *bucket) forEachObject(ctx context.Context, folder string, each func(min
 func (b *bucket) listObjects(ctx context.Context, start string, versions bool, each func(minio.ObjectInfo) error) error {
 	for o := range b.client.ListObjectsIter(ctx, b.name, minio.ListObjectsOptions{Prefix: b.prefix + start, Recursive: true, WithVersions: versions}) {
 		if o.Err != nil {
-			return b.failure(ctx, "backup.list", o.Err)
+			return b.wrapS3Error(ctx, "backup.list", o.Err)
 		}
 		o.Key = strings.TrimPrefix(o.Key, b.prefix)
 		if err := each(o); err != nil {

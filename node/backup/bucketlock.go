@@ -32,12 +32,12 @@ const (
 	unlockTimeout = 3 * time.Second
 )
 
-func (b *bucket) hold(ctx context.Context, u use, work func(ctx context.Context) error) error {
+func (b *bucket) withLock(ctx context.Context, u use, work func(ctx context.Context) error) error {
 	if u == reading { // readers take no lock, so read-only credentials are enough for a restore
 		return work(ctx)
 	}
 	id := rand.Text() // new for each lock, so that a delayed request can't remove a later one
-	name := b.ownLocks() + id
+	name := b.ownLockPrefix() + id
 	if u == pruning {
 		name += pruneSuffix
 	}
@@ -55,7 +55,7 @@ func (b *bucket) hold(ctx context.Context, u use, work func(ctx context.Context)
 		defer cancel()
 		_ = b.remove(ctx, name) // if this fails, the lock expires with its lease
 	}()
-	if err := b.create(ctx, write); err != nil {
+	if err := b.writeCreatingBucket(ctx, write); err != nil {
 		return err
 	}
 	if u == adding {
@@ -66,7 +66,7 @@ func (b *bucket) hold(ctx context.Context, u use, work func(ctx context.Context)
 	}
 	held, cancel := context.WithCancelCause(ctx)
 	// If the lock can't be renewed, cancel the work well before other processes consider the lock expired.
-	lost := time.AfterFunc(b.lease/2, func() { cancel(b.notRenewed()) })
+	lost := time.AfterFunc(b.lease/2, func() { cancel(b.leaseExpiredError()) })
 	defer lost.Stop()
 	var renewing sync.WaitGroup
 	defer renewing.Wait()
@@ -84,7 +84,7 @@ func (b *bucket) hold(ctx context.Context, u use, work func(ctx context.Context)
 		}
 	})
 	if u == pruning {
-		b.askVersioning(held)
+		b.detectVersioning(held)
 		b.removeOldVersions(held)
 	}
 	err := work(held)
@@ -98,14 +98,14 @@ func (b *bucket) hold(ctx context.Context, u use, work func(ctx context.Context)
 // backup asks first, because the timers of hold don't notice that the machine has slept.
 func (b *bucket) checkLease() error {
 	if at := b.renewed.Load(); at != nil && time.Since(*at) > b.lease/2 {
-		return b.notRenewed()
+		return b.leaseExpiredError()
 	}
 	return nil
 }
 
-func (b *bucket) notRenewed() error {
+func (b *bucket) leaseExpiredError() error {
 	return &storage.Error{
-		Op: "backup.hold", Kind: storage.KindUnavailable,
+		Op: "backup.withLock", Kind: storage.KindUnavailable,
 		Text: fmt.Sprintf("the lock of this backup was not renewed in time, because the store at %s failed or this machine slept: try again", b.host),
 	}
 }
@@ -122,25 +122,26 @@ func RemoveLocks(ctx context.Context, address string, access Access) error {
 	}
 	defer b.close()
 	return b.list(ctx, locksDir, func(name string, _ int64) error {
-		if !strings.HasPrefix(name, b.ownLocks()) {
+		if !strings.HasPrefix(name, b.ownLockPrefix()) {
 			return nil
 		}
 		return b.remove(ctx, name)
 	})
 }
 
-// ownLocks returns how the names of this owner's locks begin.
-func (b *bucket) ownLocks() string { return locksDir + "/" + b.owner + "-" }
+// ownLockPrefix returns how the names of this owner's locks begin.
+func (b *bucket) ownLockPrefix() string { return locksDir + "/" + b.owner + "-" }
 
-// create runs the callback `write`. If the bucket does not exist, it makes the bucket and runs `write` again.
-func (b *bucket) create(ctx context.Context, write func(context.Context) error) error {
+// writeCreatingBucket runs the callback `write`. If the bucket does not exist, it makes the bucket and runs `write`
+// again.
+func (b *bucket) writeCreatingBucket(ctx context.Context, write func(context.Context) error) error {
 	err := write(ctx)
 	if storage.KindOf(err) != storage.KindNotFound {
 		return err
 	}
 	err = b.client.MakeBucket(ctx, b.name, minio.MakeBucketOptions{})
 	if err != nil && minio.ToErrorResponse(err).Code != minio.BucketAlreadyOwnedByYou {
-		return b.failure(ctx, "backup.create", err)
+		return b.wrapS3Error(ctx, "backup.writeCreatingBucket", err)
 	}
 	return write(ctx)
 }

@@ -64,7 +64,7 @@ func bucketIn(t *testing.T, s *namesStore) *bucket {
 func TestFailedLockIsRemoved(t *testing.T) {
 	t.Parallel()
 	store := &namesStore{refuses: true}
-	err := bucketIn(t, store).hold(t.Context(), pruning, func(context.Context) error { return nil })
+	err := bucketIn(t, store).withLock(t.Context(), pruning, func(context.Context) error { return nil })
 	if storage.KindOf(err) != storage.KindForbidden || len(store.list()) > 0 {
 		t.Errorf("the store has %q: %v", store.list(), err)
 	}
@@ -76,7 +76,7 @@ func TestSleepEndsTheLock(t *testing.T) {
 	t.Parallel()
 	store := &namesStore{}
 	b := bucketIn(t, store)
-	err := b.hold(t.Context(), adding, func(ctx context.Context) error {
+	err := b.withLock(t.Context(), adding, func(ctx context.Context) error {
 		if err := b.put(ctx, "blob", strings.NewReader("x"), 1); err != nil {
 			return err
 		}

@@ -41,7 +41,7 @@ func (b *bucket) put(ctx context.Context, name string, body io.Reader, size int6
 	if info.VersionID != "" && info.VersionID != "null" {
 		b.versioned.Store(true)
 	}
-	return b.failure(ctx, op, err)
+	return b.wrapS3Error(ctx, op, err)
 }
 
 func (b *bucket) putParts(ctx context.Context, key string, body io.Reader, size int64) (err error) {
@@ -49,7 +49,7 @@ func (b *bucket) putParts(ctx context.Context, key string, body io.Reader, size 
 	core := minio.Core{Client: b.client}
 	upload, err := core.NewMultipartUpload(ctx, b.name, key, minio.PutObjectOptions{})
 	if err != nil {
-		return b.failure(ctx, op, err)
+		return b.wrapS3Error(ctx, op, err)
 	}
 	defer func() {
 		if err != nil {
@@ -68,7 +68,7 @@ func (b *bucket) putParts(ctx context.Context, key string, body io.Reader, size 
 		number := len(parts) + 1
 		part, err := core.PutObjectPart(ctx, b.name, key, upload, number, bytes.NewReader(data), int64(len(data)), b.checksums(data))
 		if err != nil {
-			return b.failure(ctx, op, err)
+			return b.wrapS3Error(ctx, op, err)
 		}
 		parts = append(parts, minio.CompletePart{PartNumber: number, ETag: part.ETag})
 	}
@@ -76,7 +76,7 @@ func (b *bucket) putParts(ctx context.Context, key string, body io.Reader, size 
 		return err
 	}
 	_, err = core.CompleteMultipartUpload(ctx, b.name, key, upload, parts, minio.PutObjectOptions{})
-	return b.failure(ctx, op, err)
+	return b.wrapS3Error(ctx, op, err)
 }
 
 // checksums returns the checksums for a request body. Buckets with object lock require the MD5. Without TLS the

@@ -31,7 +31,7 @@ func (b *bucket) removeObject(ctx context.Context, o minio.ObjectInfo) error {
 	if err := b.checkLease(); err != nil {
 		return err
 	}
-	err := b.failure(ctx, "backup.remove", b.client.RemoveObject(ctx, b.name, o.Key, minio.RemoveObjectOptions{VersionID: o.VersionID}))
+	err := b.wrapS3Error(ctx, "backup.remove", b.client.RemoveObject(ctx, b.name, o.Key, minio.RemoveObjectOptions{VersionID: o.VersionID}))
 	if storage.KindOf(err) == storage.KindNotFound {
 		return nil
 	}
@@ -43,13 +43,13 @@ func (b *bucket) removeObject(ctx context.Context, o minio.ObjectInfo) error {
 func (b *bucket) removeAll(ctx context.Context, folder string, unneeded func(name string) (bool, error)) (int64, error) {
 	filter := func(o minio.ObjectInfo) (bool, error) { return unneeded(o.Key) }
 	erased := b.removeVersions(ctx, folder+"/", filter)
-	deleted, err := b.removeListed(ctx, folder+"/", false, filter)
+	deleted, err := b.removeListedObjects(ctx, folder+"/", false, filter)
 	return erased + deleted, err
 }
 
-// askVersioning finds buckets that keep versions although they return no version ids, such as those whose
+// detectVersioning finds buckets that keep versions although they return no version ids, such as those whose
 // versioning is suspended.
-func (b *bucket) askVersioning(ctx context.Context) {
+func (b *bucket) detectVersioning(ctx context.Context) {
 	if b.versioned.Load() {
 		return
 	}
@@ -74,23 +74,24 @@ func (b *bucket) removeVersions(ctx context.Context, start string, filter object
 	}
 	// Markers go last, since removing one would bring back a version that could not be deleted.
 	hasMarkers := false
-	current, err := b.removeListed(ctx, start, true, func(o minio.ObjectInfo) (bool, error) {
+	current, err := b.removeListedObjects(ctx, start, true, func(o minio.ObjectInfo) (bool, error) {
 		goes, err := filter(o)
 		hasMarkers = hasMarkers || goes && o.IsDeleteMarker
 		return goes && !o.IsDeleteMarker, err
 	})
 	if err == nil && hasMarkers {
-		_, err = b.removeListed(ctx, start, true, filter)
+		_, err = b.removeListedObjects(ctx, start, true, filter)
 	}
 	if err != nil {
 		b.versionsKept = cmp.Or(b.versionsKept, fmt.Sprintf("bucket %s keeps deleted files as noncurrent versions, which ringbin could not remove (%s). "+
-			"Allow the key to list and delete versions, or add a lifecycle rule that expires noncurrent versions", b.name, Cause(err)))
+			"Allow the key to list and delete versions, or add a lifecycle rule that expires noncurrent versions", b.name, ErrorMessage(err)))
 	}
 	return current
 }
 
-// removeListed deletes the selected entries of a listing in batches, and returns how many of them were visible objects.
-func (b *bucket) removeListed(ctx context.Context, start string, versions bool, filter objectFilter) (int64, error) {
+// removeListedObjects deletes the selected entries of a listing in batches, and returns how many of them were visible
+// objects.
+func (b *bucket) removeListedObjects(ctx context.Context, start string, versions bool, filter objectFilter) (int64, error) {
 	g, ctx := errgroup.WithContext(ctx)
 	g.SetLimit(batchesMax)
 	var removed atomic.Int64

@@ -67,7 +67,7 @@ func (b *backup) rewriteSnapshot(ctx context.Context, fsm *meta.FSM) error {
 		return err
 	}
 	defer stream.Close()
-	f, err := os.OpenFile(b.snapshotCopy(), os.O_TRUNC|os.O_WRONLY, 0o600)
+	f, err := os.OpenFile(b.localSnapshotPath(), os.O_TRUNC|os.O_WRONLY, 0o600)
 	if err != nil {
 		return blob.DiskError(op, err)
 	}

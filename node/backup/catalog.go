@@ -41,8 +41,8 @@ type Listed struct {
 	generation uint64
 }
 
-// Fault returns why the backup is not complete, or "".
-func (l Listed) Fault() string {
+// IncompleteReason returns why the backup is not complete, or "".
+func (l Listed) IncompleteReason() string {
 	if len(l.Missing) > 0 {
 		return fmt.Sprintf("incomplete: %d blobs are missing", len(l.Missing))
 	}
@@ -59,18 +59,18 @@ func List(ctx context.Context, address string, access Access) ([]Listed, error) 
 		return nil, err
 	}
 	defer a.files.close()
-	if _, err := a.checkKey(ctx); err != nil {
+	if _, err := a.checkEncryptionKey(ctx); err != nil {
 		return nil, err
 	}
 	c, err := a.readCatalog(ctx)
 	if err == nil && len(c) == 0 {
-		err = a.noBackup()
+		err = a.noBackupError()
 	}
 	return c, err
 }
 
-func (a *archive) noBackup() error {
-	return &storage.Error{Op: "backup.readCatalog", Kind: storage.KindNotFound, Text: fmt.Sprintf("%s holds no backup: it has no %s", a.address, a.stored(manifestFile))}
+func (a *archive) noBackupError() error {
+	return &storage.Error{Op: "backup.readCatalog", Kind: storage.KindNotFound, Text: fmt.Sprintf("%s holds no backup: it has no %s", a.address, a.storedName(manifestFile))}
 }
 
 func manifestName(name string) string { return snapshotsDir + "/" + name + ".json" }
@@ -79,12 +79,12 @@ func manifestName(name string) string { return snapshotsDir + "/" + name + ".jso
 // manifest. `ours` is false for files that no backup has written.
 func (a *archive) parseSnapshotName(file string) (number uint64, isManifest, ours bool) {
 	name, kind, _ := strings.Cut(path.Base(file), ".")
-	if kind == a.stored("snap") {
+	if kind == a.storedName("snap") {
 		name, _, _ = strings.Cut(name, "-")
 	}
 	number, err := strconv.ParseUint(name, 10, 64)
-	isManifest = kind == a.stored("json")
-	return number, isManifest, err == nil && path.Dir(file) == snapshotsDir && (isManifest || kind == a.stored("snap"))
+	isManifest = kind == a.storedName("json")
+	return number, isManifest, err == nil && path.Dir(file) == snapshotsDir && (isManifest || kind == a.storedName("snap"))
 }
 
 // readManifest reads a manifest. It returns KindConflict if the manifest has the format of a newer version.
@@ -102,10 +102,10 @@ func (a *archive) readManifest(ctx context.Context, file string) (Listed, error)
 	}
 	m.Name = cmp.Or(m.Name, strconv.FormatUint(m.Index, 10))
 	number, err := strconv.ParseUint(m.Name, 10, 64)
-	ofSnapshot, _, ours := a.parseSnapshotName(a.stored(m.snapshotName()))
+	ofSnapshot, _, ours := a.parseSnapshotName(a.storedName(m.snapshotName()))
 	if err != nil || !ours || ofSnapshot != number || number%generationUnit != m.Index || m.Format < datadir.FormatReleased ||
 		file != manifestFile && file != manifestName(m.Name) {
-		return Listed{}, &storage.Error{Op: op, Kind: storage.KindCorrupt, Text: a.stored(file) + " is damaged: its fields contradict each other"}
+		return Listed{}, &storage.Error{Op: op, Kind: storage.KindCorrupt, Text: a.storedName(file) + " is damaged: its fields contradict each other"}
 	}
 	return Listed{Manifest: m, number: number}, nil
 }
@@ -114,7 +114,7 @@ func (a *archive) readManifest(ctx context.Context, file string) (Listed, error)
 func (a *archive) readCatalog(ctx context.Context) (catalog, error) {
 	// manifest.json is read first, so that the list includes the backup that it names even if another run publishes.
 	head, err := a.readManifest(ctx, manifestFile)
-	if err != nil && !isDamage(err) {
+	if err != nil && !isMissingOrCorrupt(err) {
 		return nil, err
 	}
 	hasHead := err == nil
@@ -127,7 +127,7 @@ func (a *archive) readCatalog(ctx context.Context) (catalog, error) {
 	}
 	c.sort(head.Name)
 	for _, acceptable := range []func(Listed) bool{
-		func(l Listed) bool { return l.Fault() == "" },
+		func(l Listed) bool { return l.IncompleteReason() == "" },
 		func(l Listed) bool { return l.err == nil }, // a restore refuses it without AllowLost
 	} {
 		for i, l := range slices.Backward(c) {
@@ -162,8 +162,8 @@ func (a *archive) readManifests(ctx context.Context) (catalog, error) {
 			switch l, err := a.readManifest(ctx, manifestName(c[i].Name)); {
 			case err == nil:
 				c[i] = l
-			case isDamage(err) || storage.KindOf(err) == storage.KindConflict:
-				c[i].err, c[i].Problem = err, Cause(err)
+			case isMissingOrCorrupt(err) || storage.KindOf(err) == storage.KindConflict:
+				c[i].err, c[i].Problem = err, ErrorMessage(err)
 			default:
 				return err
 			}
@@ -195,7 +195,7 @@ func (c catalog) sort(head string) {
 			l.Epoch = first[l.generation].Epoch
 		}
 		for g, m := range first {
-			if l.number < generationUnit && compareLogs(l.Manifest, m) > 0 && !l.Time.Before(m.Time) {
+			if l.number < generationUnit && compareLogPositions(l.Manifest, m) > 0 && !l.Time.Before(m.Time) {
 				l.generation = max(l.generation, g)
 			}
 		}
@@ -207,18 +207,18 @@ func (c catalog) sort(head string) {
 		return l.generation + 1
 	}
 	slices.SortFunc(c, func(x, y Listed) int {
-		return cmp.Or(cmp.Compare(rank(x), rank(y)), compareLogs(x.Manifest, y.Manifest), cmp.Compare(x.number, y.number))
+		return cmp.Or(cmp.Compare(rank(x), rank(y)), compareLogPositions(x.Manifest, y.Manifest), cmp.Compare(x.number, y.number))
 	})
 }
 
-// compareLogs compares the positions of two backups in the cluster's history.
-func compareLogs(x, y Manifest) int {
+// compareLogPositions compares the positions of two backups in the cluster's history.
+func compareLogPositions(x, y Manifest) int {
 	return cmp.Or(cmp.Compare(x.Epoch, y.Epoch), cmp.Compare(x.Index, y.Index))
 }
 
-// nameFor returns the name for a new backup. The catalog must have been read before the backup's snapshot was taken,
-// so that a higher index in the catalog proves that the cluster's history was rewound.
-func (c catalog) nameFor(m Manifest) (string, error) {
+// newBackupName returns the name for a new backup. The catalog must have been read before the backup's snapshot was
+// taken, so that a higher index in the catalog proves that the cluster's history was rewound.
+func (c catalog) newBackupName(m Manifest) (string, error) {
 	generation := m.Epoch + 1
 	for _, l := range c {
 		continued := l.Index < m.Index || l.Index == m.Index && l.StateHash == m.StateHash
@@ -229,13 +229,13 @@ func (c catalog) nameFor(m Manifest) (string, error) {
 		}
 	}
 	if generation > generationsMax {
-		return "", &storage.Error{Op: "backup.nameFor", Kind: storage.KindConflict, Text: "the backup target has no names left: use a new directory or prefix"}
+		return "", &storage.Error{Op: "backup.newBackupName", Kind: storage.KindConflict, Text: "the backup target has no names left: use a new directory or prefix"}
 	}
 	return strconv.FormatUint(generation*generationUnit+m.Index, 10), nil
 }
 
-// defaultAt returns the position of the default backup, or -1 if no manifest can be read.
-func (c catalog) defaultAt() int {
+// defaultIndex returns the position of the default backup, or -1 if no manifest can be read.
+func (c catalog) defaultIndex() int {
 	return slices.IndexFunc(c, func(l Listed) bool { return l.Default })
 }
 
@@ -245,22 +245,22 @@ type selection struct {
 	index uint64
 }
 
-// choose returns the manifest of the selected backup. For the default backup it also describes the newer ones.
-func (a *archive) choose(ctx context.Context, s selection) (m Manifest, skipped []string, err error) {
-	const op = "backup.choose"
+// selectManifest returns the manifest of the selected backup. For the default backup it also describes the newer ones.
+func (a *archive) selectManifest(ctx context.Context, s selection) (m Manifest, skipped []string, err error) {
+	const op = "backup.selectManifest"
 	if _, err := strconv.ParseUint(s.name, 10, 64); s.name != "" && (err != nil || s.index != 0) {
-		return m, nil, badOption("backup-name", "give a name that \"ringbin backup list\" prints, and no --index")
+		return m, nil, badOptionError("backup-name", "give a name that \"ringbin backup list\" prints, and no --index")
 	}
 	c, err := a.readCatalog(ctx)
 	if storage.KindOf(err) == storage.KindForbidden { // the credentials may allow reading but not listing
-		l, err := a.readManifest(ctx, s.file())
+		l, err := a.readManifest(ctx, s.manifestFile())
 		return l.Manifest, nil, err
 	}
 	if err != nil {
 		return m, nil, err
 	}
 	if s == (selection{}) {
-		return a.chooseDefault(c)
+		return a.selectDefaultManifest(c)
 	}
 	c = slices.DeleteFunc(c, func(l Listed) bool { return l.Name != s.name && (s.index == 0 || l.Index != s.index) })
 	if len(c) == 0 {
@@ -268,29 +268,29 @@ func (a *archive) choose(ctx context.Context, s selection) (m Manifest, skipped 
 	}
 	last := c[len(c)-1]
 	if slices.ContainsFunc(c, func(l Listed) bool { return l.StateHash != last.StateHash }) {
-		return m, nil, badOption("index", "%d backups have the index %d: select one with --backup-name, see \"ringbin backup list\"", len(c), s.index)
+		return m, nil, badOptionError("index", "%d backups have the index %d: select one with --backup-name, see \"ringbin backup list\"", len(c), s.index)
 	}
 	return last.Manifest, nil, last.err
 }
 
-// file returns the manifest that can be found for a selection without a listing.
-func (s selection) file() string {
+// manifestFile returns the manifest that can be found for a selection without a listing.
+func (s selection) manifestFile() string {
 	if s == (selection{}) {
 		return manifestFile
 	}
 	return manifestName(cmp.Or(s.name, strconv.FormatUint(s.index, 10)))
 }
 
-func (a *archive) chooseDefault(c catalog) (m Manifest, skipped []string, err error) {
+func (a *archive) selectDefaultManifest(c catalog) (m Manifest, skipped []string, err error) {
 	if len(c) == 0 {
-		return m, nil, a.noBackup()
+		return m, nil, a.noBackupError()
 	}
-	at := c.defaultAt()
+	at := c.defaultIndex()
 	if at < 0 {
 		return m, nil, c[len(c)-1].err
 	}
 	for _, l := range c[at+1:] {
-		skipped = append(skipped, l.Name+": "+l.Fault())
+		skipped = append(skipped, l.Name+": "+l.IncompleteReason())
 	}
 	return c[at].Manifest, skipped, nil
 }

@@ -38,7 +38,7 @@ func writeManifest(t *testing.T, dir string, m Manifest, files ...string) {
 	t.Helper()
 	a := archive{files: newDirectory(dir)}
 	for _, file := range files {
-		if err := a.hold(t.Context(), adding, "", func(ctx context.Context) error { return a.writeJSON(ctx, file, m) }); err != nil {
+		if err := a.withLockAndWorkDir(t.Context(), adding, "", func(ctx context.Context) error { return a.writeJSON(ctx, file, m) }); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -79,8 +79,8 @@ func TestRepeatedIndex(t *testing.T) {
 func TestLateBackupOfOldEpoch(t *testing.T) {
 	t.Parallel()
 	before := catalog{{Manifest: Manifest{Index: 100}, number: generationUnit + 100, generation: 1}}
-	late, lateErr := before.nameFor(Manifest{Index: 200})
-	recovered, err := before.nameFor(Manifest{Epoch: 1, Index: 150})
+	late, lateErr := before.newBackupName(Manifest{Index: 200})
+	recovered, err := before.newBackupName(Manifest{Epoch: 1, Index: 150})
 	if err = errors.Join(err, lateErr); err != nil || late != "1000000000000200" || recovered != "2000000000000150" {
 		t.Errorf("%s, %s: %v", late, recovered, err)
 	}
@@ -184,7 +184,7 @@ func TestChooseWithoutListing(t *testing.T) {
 	created(t, CreateOptions{Dir: dir, Source: sourceAt(t, 11, 0)})
 	a := archive{files: unlistable{newDirectory(dir)}}
 	for s, index := range map[selection]uint64{{}: 11, {name: first.Name}: 10} {
-		if m, _, err := a.choose(t.Context(), s); err != nil || m.Index != index {
+		if m, _, err := a.selectManifest(t.Context(), s); err != nil || m.Index != index {
 			t.Errorf("%+v: index %d: %v", s, m.Index, err)
 		}
 	}
@@ -200,7 +200,7 @@ func TestUnlistedManifestFailsTheRun(t *testing.T) {
 	t.Parallel()
 	a := &archive{files: lagging{newDirectory(t.TempDir())}, logger: slog.New(slog.DiscardHandler)}
 	b := &backup{archive: a, o: CreateOptions{Source: sourceAt(t, 10, 0)}}
-	if err := b.hold(t.Context(), adding, t.TempDir(), b.run); storage.KindOf(err) != storage.KindUnavailable {
+	if err := b.withLockAndWorkDir(t.Context(), adding, t.TempDir(), b.run); storage.KindOf(err) != storage.KindUnavailable {
 		t.Errorf("%+v: %v", b.report, err)
 	}
 }

@@ -24,12 +24,12 @@ const (
 	sampleBytes = 256 << 20 // a sample stops growing once it has this many bytes
 )
 
-// takeContent takes a snapshot, copies its blobs into the backup, and reads a sample back. If the sample has a damaged
-// file, takeContent starts over and checks all files.
-func (b *backup) takeContent(ctx context.Context) error {
+// copySnapshotAndBlobs takes a snapshot, copies its blobs into the backup, and reads a sample back. If the sample has a
+// damaged file, copySnapshotAndBlobs starts over and checks all files.
+func (b *backup) copySnapshotAndBlobs(ctx context.Context) error {
 	var problems []string
 	for _, check := range []bool{b.o.Check, true} {
-		fsm, err := b.takeRounds(ctx, check)
+		fsm, err := b.copyUntilConsistent(ctx, check)
 		if err != nil {
 			return err
 		}
@@ -45,12 +45,12 @@ func (b *backup) takeContent(ctx context.Context) error {
 		}
 		b.logger.Warn("the sample of the backup has damaged content", "first", problems[0])
 	}
-	return &storage.Error{Op: "backup.takeContent", Kind: storage.KindCorrupt, Text: b.address + " does not return what was written to it: " + problems[0]}
+	return &storage.Error{Op: "backup.copySnapshotAndBlobs", Kind: storage.KindCorrupt, Text: b.address + " does not return what was written to it: " + problems[0]}
 }
 
-// takeRounds returns the metadata of a snapshot of which each blob is either in the backup or lost, and lists the lost
-// ones in the report. If `check` is set, it also verifies the blobs that the backup already has.
-func (b *backup) takeRounds(ctx context.Context, check bool) (*meta.FSM, error) {
+// copyUntilConsistent returns the metadata of a snapshot of which each blob is either in the backup or lost, and lists
+// the lost ones in the report. If `check` is set, it also verifies the blobs that the backup already has.
+func (b *backup) copyUntilConsistent(ctx context.Context, check bool) (*meta.FSM, error) {
 	files, err := b.takeInventory(ctx)
 	if err != nil {
 		return nil, err
@@ -63,12 +63,12 @@ func (b *backup) takeRounds(ctx context.Context, check bool) (*meta.FSM, error) 
 			return nil, err
 		}
 		r := &round{backup: b, inventory: files, check: check, deleted: map[storage.CID]bool{}, missing: []storage.CID{}}
-		err = forEachLiveBlobParallel(ctx, fsm, r.takeBlob)
+		err = forEachLiveBlobParallel(ctx, fsm, r.copyAndCountBlob)
 		slices.SortFunc(r.missing, storage.CID.Compare)
 		if err == nil && number > 1 { // the first round may have taken days, and a newer snapshot is more exact
 			err = b.burnNotes(ctx, fsm, r.deleted)
 		}
-		if err == nil && len(r.deleted) == 0 && (r.confirms(last) || number == roundsMax) {
+		if err == nil && len(r.deleted) == 0 && (r.sameBlobsMissing(last) || number == roundsMax) {
 			b.report.Kept, b.report.Missing = r.kept, r.missing
 			return fsm, nil
 		}
@@ -78,7 +78,7 @@ func (b *backup) takeRounds(ctx context.Context, check bool) (*meta.FSM, error) 
 		last = r
 	}
 	return nil, &storage.Error{
-		Op: "backup.takeRounds", Kind: storage.KindUnavailable,
+		Op: "backup.copyUntilConsistent", Kind: storage.KindUnavailable,
 		Text: fmt.Sprintf("the cluster erased deleted content before the backup could copy it, %d times in a row: raise the setting deletion_grace_seconds", roundsMax),
 	}
 }
@@ -97,10 +97,10 @@ type round struct {
 	deleted map[storage.CID]bool // erased since the snapshot; it stops growing above burnsMax
 }
 
-// confirms reports whether all missing blobs were already missing in the round before. That proves that they are lost,
-// because a snapshot taken after the failed read still refers to them. One round is no proof: nodes up to version
-// 1.0.0 respond in the same way for deleted and for lost content.
-func (r *round) confirms(before *round) bool {
+// sameBlobsMissing reports whether all missing blobs were already missing in the round before. That proves that they
+// are lost, because a snapshot taken after the failed read still refers to them. One round is no proof: nodes up to
+// version 1.0.0 respond in the same way for deleted and for lost content.
+func (r *round) sameBlobsMissing(before *round) bool {
 	return !slices.ContainsFunc(r.missing, func(cid storage.CID) bool {
 		_, found := slices.BinarySearchFunc(before.missing, cid, storage.CID.Compare)
 		return !found
@@ -118,8 +118,8 @@ const (
 	blobMissing
 )
 
-// takeBlob copies a blob unless the backup has it, and counts the outcome.
-func (r *round) takeBlob(ctx context.Context, cid storage.CID) error {
+// copyAndCountBlob copies a blob unless the backup has it, and counts the outcome.
+func (r *round) copyAndCountBlob(ctx context.Context, cid storage.CID) error {
 	result, damaged, err := r.ensureBlob(ctx, cid)
 	if err != nil {
 		return err
@@ -151,7 +151,7 @@ func (r *round) takeBlob(ctx context.Context, cid storage.CID) error {
 
 // ensureBlob copies a blob unless the backup has it. It also reports whether the backup had it with wrong bytes.
 func (r *round) ensureBlob(ctx context.Context, cid storage.CID) (result outcome, damaged bool, err error) {
-	name, size := r.stored(r.blobName(cid)), r.storedSize(cid.Size())
+	name, size := r.storedName(r.blobName(cid)), r.storedSize(cid.Size())
 	file, err := r.inventory.get(name)
 	switch {
 	case err != nil:
@@ -165,11 +165,11 @@ func (r *round) ensureBlob(ctx context.Context, cid storage.CID) (result outcome
 		if err = r.checkBlob(ctx, cid); err == nil {
 			return blobKept, false, r.inventory.set(name, fileInfo{size, fileChecked})
 		}
-		if damaged = isDamage(err); !damaged {
+		if damaged = isMissingOrCorrupt(err); !damaged {
 			return 0, false, err
 		}
 	}
-	if result, err = r.fetch(ctx, cid); err != nil {
+	if result, err = r.copyBlob(ctx, cid); err != nil {
 		return 0, false, err
 	}
 	if result != blobFetched {
@@ -178,8 +178,8 @@ func (r *round) ensureBlob(ctx context.Context, cid storage.CID) (result outcome
 	return result, damaged, r.inventory.set(name, fileInfo{size, fileFetched})
 }
 
-// fetch copies a blob from the source into the backup.
-func (b *backup) fetch(ctx context.Context, cid storage.CID) (result outcome, err error) {
+// copyBlob copies a blob from the source into the backup.
+func (b *backup) copyBlob(ctx context.Context, cid storage.CID) (result outcome, err error) {
 	for range fetchTriesMax {
 		var body io.ReadCloser
 		if body, err = b.o.Source.Blob(ctx, cid); storage.KindOf(err) == storage.KindNotFound {
@@ -192,7 +192,7 @@ func (b *backup) fetch(ctx context.Context, cid storage.CID) (result outcome, er
 			return 0, err
 		}
 		checked := &blobReader{r: body, cid: cid, left: cid.Size(), hash: storage.NewHasher()}
-		err = b.write(ctx, b.blobName(cid), checked, cid.Size())
+		err = b.writeFile(ctx, b.blobName(cid), checked, cid.Size())
 		_ = body.Close() // it was only read, so an error does no harm
 		if checked.err == nil {
 			return blobFetched, err

@@ -71,8 +71,8 @@ type CreateReport struct {
 // metadata and a sample of the blobs. If it is interrupted, the last backup stays valid, and
 // the next call reuses the blobs that were fetched.
 func Create(ctx context.Context, o CreateOptions) (CreateReport, error) {
-	if want := TargetFault(o.Dir, ""); want != "" {
-		return CreateReport{}, badOption(theAddress, "%s", want)
+	if want := InvalidTargetReason(o.Dir, ""); want != "" {
+		return CreateReport{}, badOptionError(theAddress, "%s", want)
 	}
 	a, err := openArchive(o.Dir, o.Access, o.Logger)
 	if err != nil {
@@ -80,7 +80,7 @@ func Create(ctx context.Context, o CreateOptions) (CreateReport, error) {
 	}
 	defer a.files.close()
 	b := &backup{archive: a, o: o}
-	err = a.hold(ctx, adding, o.WorkDir, b.run)
+	err = a.withLockAndWorkDir(ctx, adding, o.WorkDir, b.run)
 	return b.report, err
 }
 
@@ -97,25 +97,25 @@ type backup struct {
 }
 
 func (b *backup) run(ctx context.Context) error {
-	err := b.prepare(ctx)
+	err := b.prepareEncryption(ctx)
 	if err != nil {
 		return err
 	}
 	if b.earlier, err = b.readCatalog(ctx); err != nil {
 		return err
 	}
-	if at := b.earlier.defaultAt(); at >= 0 {
+	if at := b.earlier.defaultIndex(); at >= 0 {
 		b.cluster = b.earlier[at].Cluster
 	}
-	if err := b.takeContent(ctx); err != nil {
+	if err := b.copySnapshotAndBlobs(ctx); err != nil {
 		return err
 	}
-	if err := b.publish(ctx); err != nil {
+	if err := b.publishManifest(ctx); err != nil {
 		return err
 	}
 	if b.o.Prune && len(b.report.Missing) == 0 { // an older backup may have the missing blobs
-		if err := b.files.hold(ctx, pruning, b.prune); err != nil {
-			b.report.NotPruned = Cause(err)
+		if err := b.files.withLock(ctx, pruning, b.prune); err != nil {
+			b.report.NotPruned = ErrorMessage(err)
 		}
 		if in, remote := b.files.(*bucket); remote {
 			b.report.VersionsKept = in.versionsKept
@@ -124,23 +124,23 @@ func (b *backup) run(ctx context.Context) error {
 	return nil
 }
 
-// Cause returns the user-facing text of a backup error, or err.Error() if it has none.
-func Cause(err error) string {
+// ErrorMessage returns the user-facing text of a backup error, or err.Error() if it has none.
+func ErrorMessage(err error) string {
 	if e, ok := errors.AsType[*storage.Error](err); ok && e.Text != "" {
 		return e.Text
 	}
 	return err.Error()
 }
 
-// prepare checks that the encryption key matches the backup, and writes the [cover] file if this is a new
+// prepareEncryption checks that the encryption key matches the backup, and writes the [cover] file if this is a new
 // encrypted backup.
-func (b *backup) prepare(ctx context.Context) error {
-	covered, err := b.checkKey(ctx)
+func (b *backup) prepareEncryption(ctx context.Context) error {
+	covered, err := b.checkEncryptionKey(ctx)
 	if err != nil {
 		return err
 	}
 	_, err = b.readManifest(ctx, manifestFile)
-	if err == nil && (covered || b.key == nil) || err != nil && !isDamage(err) {
+	if err == nil && (covered || b.key == nil) || err != nil && !isMissingOrCorrupt(err) {
 		return err
 	}
 	if covered {
@@ -148,15 +148,15 @@ func (b *backup) prepare(ctx context.Context) error {
 	}
 	if b.key != nil && storage.KindOf(err) == storage.KindCorrupt { // without a cover, only this manifest shows the key
 		return &storage.Error{
-			Op: "backup.prepare", Kind: storage.KindUnauthenticated,
+			Op: "backup.prepareEncryption", Kind: storage.KindUnauthenticated,
 			Text: "backup-key-file: this key does not open the backup in " + b.address + ": give its key, or use another place",
 		}
 	}
 	// No manifest shows whether the backup is encrypted. But an interrupted run may have left blobs, so check that they
 	// are encrypted if and only if this run has a key.
 	err = b.files.list(ctx, archiveBlobs, func(name string, _ int64) error {
-		if isBlob, encrypted := classify(name); isBlob && encrypted != (b.key != nil) {
-			return badOption("backup-key-file", "%s has an unfinished backup that was begun with another setting of this option: use that, or another place", b.address)
+		if isBlob, encrypted := classifyBlobFile(name); isBlob && encrypted != (b.key != nil) {
+			return badOptionError("backup-key-file", "%s has an unfinished backup that was begun with another setting of this option: use that, or another place", b.address)
 		}
 		return nil
 	})
@@ -164,11 +164,11 @@ func (b *backup) prepare(ctx context.Context) error {
 		return err
 	}
 	inClear := archive{files: b.files}
-	return inClear.writeJSON(ctx, manifestFile, cover{Format: formatCovered, Encryption: encryptionAge, KeyID: b.key.id()})
+	return inClear.writeJSON(ctx, manifestFile, cover{Format: formatCovered, Encryption: encryptionAge, KeyID: b.key.fingerprint()})
 }
 
-// classify reports whether a file in the folder blobs/ holds a blob, and whether it is encrypted.
-func classify(name string) (isBlob, encrypted bool) {
+// classifyBlobFile reports whether a file in the folder blobs/ holds a blob, and whether it is encrypted.
+func classifyBlobFile(name string) (isBlob, encrypted bool) {
 	name = name[strings.LastIndexByte(name, '/')+1:]
 	if hidden, ok := strings.CutSuffix(name, sealedSuffix); ok {
 		sum, err := hex.DecodeString(hidden)
@@ -186,19 +186,19 @@ func (b *backup) takeSnapshot(ctx context.Context) (*meta.FSM, error) {
 		return nil, err
 	}
 	sum := sha256.New()
-	size, err := writeFile(b.snapshotCopy(), io.TeeReader(body, sum))
+	size, err := writeFile(b.localSnapshotPath(), io.TeeReader(body, sum))
 	if err = errors.Join(err, body.Close()); err != nil {
 		return nil, storage.E(op, storage.KindUnavailable, fmt.Errorf("the snapshot broke off: %w", err))
 	}
 	if b.cluster != "" && b.cluster != clusterID {
-		return nil, OtherCluster(b.cluster, clusterID)
+		return nil, OtherClusterError(b.cluster, clusterID)
 	}
 	b.cluster = clusterID
-	fsm, err := b.openCopy()
+	fsm, err := b.openLocalSnapshot()
 	if err != nil {
 		return nil, err
 	}
-	if err = b.refuseItself(fsm); err == nil {
+	if err = b.rejectSelfHostedTarget(fsm); err == nil {
 		err = b.describeSnapshot(ctx, fsm, size, sum.Sum(nil))
 	}
 	if err != nil {
@@ -211,63 +211,63 @@ func (b *backup) takeSnapshot(ctx context.Context) (*meta.FSM, error) {
 // SHA-256.
 func (b *backup) describeSnapshot(ctx context.Context, fsm *meta.FSM, size int64, sum []byte) error {
 	m := &b.report.Manifest
-	*m = describe(fsm)
+	*m = manifestFromMetadata(fsm)
 	m.Cluster, m.Created = b.cluster, time.Now().UTC().Truncate(time.Second)
 	m.SnapshotBytes, m.SnapshotSHA256 = size, hex.EncodeToString(sum)
 	b.settled = time.UnixMilli(fsm.Times().Settled)
-	return stores.EachAlive(ctx, fsm, func(blob meta.Blob) error {
+	return stores.ForEachLiveBlob(ctx, fsm, func(blob meta.Blob) error {
 		m.Blobs++
 		m.BlobBytes += blob.CID.Size()
 		return nil
 	})
 }
 
-// OtherCluster returns the error for a backup location that belongs to a different cluster. `was` is the cluster id in
-// the existing backup, and `is` is the id of the cluster being backed up.
-func OtherCluster(was, is string) error {
+// OtherClusterError returns the error for a backup location that belongs to a different cluster. `was` is the cluster
+// id in the existing backup, and `is` is the id of the cluster being backed up.
+func OtherClusterError(was, is string) error {
 	return &storage.Error{
-		Op: "backup.OtherCluster", Kind: storage.KindConflict,
+		Op: "backup.OtherClusterError", Kind: storage.KindConflict,
 		Text: fmt.Sprintf("this backup is of cluster %s, the node is of %s: give this cluster a place of its own", was, is),
 	}
 }
 
-// refuseItself returns an error if the destination bucket is hosted by the very cluster that is backed up. Each backup
-// would then contain all earlier ones, and be lost with the cluster. To detect this, it searches the cluster's metadata
-// for the lock object that this process wrote to the bucket.
-func (b *backup) refuseItself(fsm *meta.FSM) error {
+// rejectSelfHostedTarget returns an error if the destination bucket is hosted by the very cluster that is backed up.
+// Each backup would then contain all earlier ones, and be lost with the cluster. To detect this, it searches the
+// cluster's metadata for the lock object that this process wrote to the bucket.
+func (b *backup) rejectSelfHostedTarget(fsm *meta.FSM) error {
 	in, remote := b.files.(*bucket)
 	if !remote {
 		return nil
 	}
 	_, found, err := fsm.Blob(in.ownLock, fsm.Times().Settled)
 	if found {
-		return badOption(theAddress, "%s is a node of the cluster that is backed up: choose another store", in.host)
+		return badOptionError(theAddress, "%s is a node of the cluster that is backed up: choose another store", in.host)
 	}
 	return err
 }
 
-// publish names the backup and stores its snapshot and manifest. It writes the manifest only after all other files of
-// the backup are durable.
-func (b *backup) publish(ctx context.Context) (err error) {
+// publishManifest names the backup and stores its snapshot and manifest. It writes the manifest only after all other
+// files of the backup are durable.
+func (b *backup) publishManifest(ctx context.Context) (err error) {
 	const sumDigits = 16
 	m := &b.report.Manifest
-	if m.Name, err = b.earlier.nameFor(*m); err != nil {
+	if m.Name, err = b.earlier.newBackupName(*m); err != nil {
 		return err
 	}
 	// With the checksum in its name, the file never replaces a different one that a manifest describes.
 	m.Snapshot = m.Name + "-" + m.SnapshotSHA256[:sumDigits] + ".snap"
-	f, err := os.Open(b.snapshotCopy())
+	f, err := os.Open(b.localSnapshotPath())
 	if err != nil {
-		return storage.E("backup.publish", storage.KindInternal, err)
+		return storage.E("backup.publishManifest", storage.KindInternal, err)
 	}
 	defer func() { _ = f.Close() }() // it was only read, so an error does no harm
-	if err := b.write(ctx, m.snapshotName(), f, m.SnapshotBytes); err != nil {
+	if err := b.writeFile(ctx, m.snapshotName(), f, m.SnapshotBytes); err != nil {
 		return err
 	}
 	if err := b.files.sync(); err != nil {
 		return err
 	}
-	if err := b.read(ctx, m.snapshotName(), m.checkSnapshot); err != nil {
+	if err := b.readFile(ctx, m.snapshotName(), m.checkSnapshot); err != nil {
 		return err
 	}
 	if err := b.writeJSON(ctx, manifestName(m.Name), m); err != nil {
@@ -277,7 +277,7 @@ func (b *backup) publish(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	return b.writeHead(ctx, c)
+	return b.writeLatestManifest(ctx, c)
 }
 
 // rereadCatalog reads the catalog after this run has written its manifest. It fails if the catalog lacks that
@@ -290,11 +290,11 @@ func (b *backup) rereadCatalog(ctx context.Context) (catalog, error) {
 	return c, err
 }
 
-// writeHead copies the manifest of the newest complete backup to manifest.json, where the schedule and released
-// versions look for it. Overlapping runs can leave an older one there, so the catalog does not rely on it.
-func (a *archive) writeHead(ctx context.Context, c catalog) error {
-	at := c.defaultAt()
-	if at < 0 || c[at].Fault() != "" {
+// writeLatestManifest copies the manifest of the newest complete backup to manifest.json, where the schedule and
+// released versions look for it. Overlapping runs can leave an older one there, so the catalog does not rely on it.
+func (a *archive) writeLatestManifest(ctx context.Context, c catalog) error {
+	at := c.defaultIndex()
+	if at < 0 || c[at].IncompleteReason() != "" {
 		return nil
 	}
 	return a.writeJSON(ctx, manifestFile, c[at].Manifest)

@@ -40,7 +40,7 @@ func (fixedSource) Blob(context.Context, storage.CID) (io.ReadCloser, error) {
 // sourceAt returns a cluster that has run for some time, up to an index.
 func sourceAt(t *testing.T, index uint64, running time.Duration) fixedSource {
 	t.Helper()
-	fsm := statetest.MetaAt(t, t.TempDir(), meta.LevelNewest)
+	fsm := statetest.NewMetaAtLevel(t, t.TempDir(), meta.LevelNewest)
 	self, _ := fsm.Node("n1")
 	command, err := meta.Encode(meta.Header{ID: meta.RequestID{byte(index)}}, meta.PutNode{Node: self})
 	if err == nil {
@@ -79,7 +79,7 @@ func TestWrongClockPrunesNothing(t *testing.T) {
 	m := created(t, CreateOptions{Dir: dir, Source: sourceAt(t, 10, 0)}).Manifest
 	m.Created = m.Created.Add(-365 * day) // as a machine sees it whose clock is a year ahead
 	a := archive{files: newDirectory(dir)}
-	if err := a.hold(t.Context(), adding, "", func(ctx context.Context) error { return a.writeJSON(ctx, manifestName(m.Name), m) }); err != nil {
+	if err := a.withLockAndWorkDir(t.Context(), adding, "", func(ctx context.Context) error { return a.writeJSON(ctx, manifestName(m.Name), m) }); err != nil {
 		t.Fatal(err)
 	}
 	for _, step := range []struct {
@@ -97,7 +97,7 @@ func TestWrongClockPrunesNothing(t *testing.T) {
 // unlocked is a directory to which several processes may add at once, as they may to a bucket.
 type unlocked struct{ *directory }
 
-func (unlocked) hold(ctx context.Context, _ use, work func(context.Context) error) error {
+func (unlocked) withLock(ctx context.Context, _ use, work func(context.Context) error) error {
 	return work(ctx)
 }
 
@@ -122,7 +122,7 @@ func TestOvertakenBackup(t *testing.T) {
 	}
 	b := &backup{archive: &archive{files: unlocked{newDirectory(dir)}}, o: CreateOptions{Source: slow, Prune: true}}
 	b.logger = slog.New(slog.DiscardHandler)
-	if err := b.hold(t.Context(), adding, t.TempDir(), b.run); err != nil || b.report.Pruned != 2 {
+	if err := b.withLockAndWorkDir(t.Context(), adding, t.TempDir(), b.run); err != nil || b.report.Pruned != 2 {
 		t.Errorf("%+v: %v", b.report, err)
 	}
 	wantNewest(12)

@@ -33,13 +33,13 @@ func newDirectory(path string) *directory {
 	return &directory{path: filepath.Clean(path), touched: map[string]bool{}}
 }
 
-func (d *directory) join(name string) string {
+func (d *directory) localPath(name string) string {
 	return filepath.Join(d.path, filepath.FromSlash(name))
 }
 
 func (d *directory) open(_ context.Context, name string) (io.ReadCloser, error) {
 	const op = "backup.open"
-	f, err := os.Open(d.join(name))
+	f, err := os.Open(d.localPath(name))
 	switch {
 	case errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR):
 		return nil, storage.E(op, storage.KindNotFound, err)
@@ -52,7 +52,7 @@ func (d *directory) open(_ context.Context, name string) (io.ReadCloser, error) 
 }
 
 func (d *directory) put(_ context.Context, name string, body io.Reader, _ int64) error {
-	path, tmp := d.join(name), d.join(archiveTmp+"/"+rand.Text())
+	path, tmp := d.localPath(name), d.localPath(archiveTmp+"/"+rand.Text())
 	folder := filepath.Dir(path)
 	err := os.MkdirAll(folder, 0o700)
 	if err == nil {
@@ -74,7 +74,7 @@ func (d *directory) put(_ context.Context, name string, body io.Reader, _ int64)
 func (d *directory) sync() error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.touched[d.join(archiveBlobs)] = true // it may have new folders
+	d.touched[d.localPath(archiveBlobs)] = true // it may have new folders
 	for folder := range d.touched {
 		if err := durable.SyncDir(vfs.Default, folder); err != nil {
 			return blob.DiskError("backup.sync", err)
@@ -102,7 +102,7 @@ func (d *directory) list(ctx context.Context, folder string, each func(name stri
 		return each(name, info.Size())
 	})
 	if err != nil {
-		return fmt.Errorf("go through %s: %w", d.join(folder), err)
+		return fmt.Errorf("go through %s: %w", d.localPath(folder), err)
 	}
 	return nil
 }
@@ -112,7 +112,7 @@ func (d *directory) removeAll(ctx context.Context, folder string, unneeded func(
 		if goes, err := unneeded(name); err != nil || !goes {
 			return err
 		}
-		if err := os.Remove(d.join(name)); err != nil {
+		if err := os.Remove(d.localPath(name)); err != nil {
 			return storage.E("backup.removeAll", storage.KindInternal, err)
 		}
 		removed++
@@ -121,25 +121,25 @@ func (d *directory) removeAll(ctx context.Context, folder string, unneeded func(
 	return removed, err
 }
 
-// hold runs `work` under an exclusive lock on the backup. Even readers need that lock, because all processes share one
-// temporary folder. For pruning, the caller already holds the lock.
-func (d *directory) hold(ctx context.Context, u use, work func(ctx context.Context) error) error {
-	const op = "backup.hold"
+// withLock runs `work` under an exclusive lock on the backup. Even readers need that lock, because all processes share
+// one temporary folder. For pruning, the caller already holds the lock.
+func (d *directory) withLock(ctx context.Context, u use, work func(ctx context.Context) error) error {
+	const op = "backup.withLock"
 	if u == pruning {
 		return work(ctx)
 	}
 	if u == adding {
 		for _, folder := range []string{"", snapshotsDir, archiveBlobs} {
-			if err := durable.MkdirAll(vfs.Default, d.join(folder)); err != nil {
+			if err := durable.MkdirAll(vfs.Default, d.localPath(folder)); err != nil {
 				return storage.E(op, storage.KindInternal, err)
 			}
 		}
 	}
-	lock, err := vfs.Default.Lock(d.join(datadir.LockFile))
+	lock, err := vfs.Default.Lock(d.localPath(datadir.LockFile))
 	if err != nil {
 		return &storage.Error{Op: op, Kind: storage.KindConflict, Text: fmt.Sprintf("backup %s is in use by another process", d.path), Err: err}
 	}
-	tmp := d.join(archiveTmp)
+	tmp := d.localPath(archiveTmp)
 	if err = storage.Wrap(op, storage.KindInternal, errors.Join(os.RemoveAll(tmp), os.MkdirAll(tmp, 0o700))); err == nil {
 		err = work(ctx)
 	}

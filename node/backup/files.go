@@ -39,9 +39,9 @@ type files interface {
 	list(ctx context.Context, folder string, each func(name string, size int64) error) error
 	// removeAll removes the files below a folder for which `unneeded` returns true, and returns their number.
 	removeAll(ctx context.Context, folder string, unneeded func(name string) (bool, error)) (int64, error)
-	// hold locks the backup for the use u and calls work. It returns KindConflict if another
+	// withLock locks the backup for the use u and calls work. It returns KindConflict if another
 	// process holds a conflicting lock.
-	hold(ctx context.Context, u use, work func(ctx context.Context) error) error
+	withLock(ctx context.Context, u use, work func(ctx context.Context) error) error
 	close()
 }
 
@@ -54,9 +54,9 @@ const (
 	pruning // only while adding
 )
 
-func openFiles(address string, access Access) (files, error) {
-	if want := addressFault(address); want != "" {
-		return nil, badOption(theAddress, "%s", want)
+func openStorage(address string, access Access) (files, error) {
+	if want := invalidAddressReason(address); want != "" {
+		return nil, badOptionError(theAddress, "%s", want)
 	}
 	if isDirectory(address) {
 		return newDirectory(address), nil
@@ -64,15 +64,15 @@ func openFiles(address string, access Access) (files, error) {
 	return openBucket(address, access)
 }
 
-// readOption returns the text in the file that an option names.
-func readOption(option, path string) (string, error) {
+// readOptionFile returns the text in the file that an option names.
+func readOptionFile(option, path string) (string, error) {
 	text, err := optionfile.Read(path)
 	if err != nil {
-		return "", badOption(option, "%v", err)
+		return "", badOptionError(option, "%v", err)
 	}
 	return text, nil
 }
 
-func badOption(option, format string, args ...any) error {
+func badOptionError(option, format string, args ...any) error {
 	return &storage.Error{Op: "backup.openArchive", Kind: storage.KindInvalid, Text: option + ": " + fmt.Sprintf(format, args...)}
 }

@@ -54,7 +54,7 @@ func (a *archive) takeInventory(ctx context.Context) (inventory, error) {
 		return i, err
 	}
 	err = a.files.list(ctx, archiveBlobs, func(name string, size int64) error {
-		if isBlob, _ := classify(name); !isBlob {
+		if isBlob, _ := classifyBlobFile(name); !isBlob {
 			return nil
 		}
 		return i.set(name, fileInfo{size, fileListed})

@@ -46,7 +46,7 @@ func NewKey() (string, error) {
 // readKey reads a key file, which has one key and may have comments. Its errors never quote the file's content.
 func readKey(file string) (*backupKey, error) {
 	const op, option = "backup.readKey", "backup-key-file"
-	text, err := readOption(option, file)
+	text, err := readOptionFile(option, file)
 	if err != nil {
 		return nil, err
 	}
@@ -58,7 +58,7 @@ func readKey(file string) (*backupKey, error) {
 	}
 	k := &backupKey{}
 	if k.identity, err = age.ParseX25519Identity(strings.Join(lines, " ")); err != nil {
-		return nil, badOption(option, "%s must have one key that begins with AGE-SECRET-KEY-1: \"ringbin backup key\" generates one", file)
+		return nil, badOptionError(option, "%s must have one key that begins with AGE-SECRET-KEY-1: \"ringbin backup key\" generates one", file)
 	}
 	if k.names, err = hkdf.Key(sha256.New, []byte(k.identity.String()), nil, labelNames, sha256.Size); err != nil {
 		return nil, storage.E(op, storage.KindInternal, err)
@@ -70,19 +70,19 @@ func readKey(file string) (*backupKey, error) {
 	return k, storage.Wrap(op, storage.KindInternal, err)
 }
 
-// hide returns the HMAC of text, for use as a file name that does not reveal the text. File names must not show a
+// hashedName returns the HMAC of text, for use as a file name that does not reveal the text. File names must not show a
 // blob's content hash (CID), because anybody who knows the hash can download the content.
-func (k *backupKey) hide(text string) string {
+func (k *backupKey) hashedName(text string) string {
 	h := hmac.New(sha256.New, k.names)
 	_, _ = io.WriteString(h, text) // never fails
 	return hex.EncodeToString(h.Sum(nil))
 }
 
-// id returns a fingerprint of the key. It is no secret.
-func (k *backupKey) id() string { return k.hide("id")[:16] }
+// fingerprint returns a fingerprint of the key. It is no secret.
+func (k *backupKey) fingerprint() string { return k.hashedName("id")[:16] }
 
-// size returns the size of an encrypted file whose plaintext has `content` bytes.
-func (k *backupKey) size(content int64) int64 {
+// encryptedSize returns the size of an encrypted file whose plaintext has `content` bytes.
+func (k *backupKey) encryptedSize(content int64) int64 {
 	return k.emptySize + content + max(content-1, 0)/chunkBytes*tagBytes
 }
 

@@ -20,7 +20,7 @@ import (
 func backupAt(t *testing.T, level meta.Level) string {
 	t.Helper()
 	dir := t.TempDir()
-	fsm := statetest.MetaAt(t, t.TempDir(), level)
+	fsm := statetest.NewMetaAtLevel(t, t.TempDir(), level)
 	state, err := fsm.Stream()
 	if err != nil {
 		t.Fatal(err)
@@ -28,7 +28,7 @@ func backupAt(t *testing.T, level meta.Level) string {
 	var b bytes.Buffer
 	err = state.Write(&b)
 	state.Close()
-	m := describe(fsm)
+	m := manifestFromMetadata(fsm)
 	m.Snapshot = fmt.Sprintf("%d.snap", m.Index)
 	sum := sha256.Sum256(b.Bytes())
 	m.SnapshotBytes, m.SnapshotSHA256 = int64(b.Len()), hex.EncodeToString(sum[:])
@@ -49,10 +49,10 @@ func TestNewerBackupIsRefused(t *testing.T) {
 	t.Parallel()
 	dir := backupAt(t, statetest.LevelNewer)
 	_, err := Verify(t.Context(), VerifyOptions{Dir: dir})
-	statetest.RefusesNewer(t, "verify", err)
+	statetest.AssertNeedsNewerVersion(t, "verify", err)
 	into := filepath.Join(t.TempDir(), "new")
 	_, err = Restore(t.Context(), RestoreOptions{Dir: dir, DataDir: into})
-	statetest.RefusesNewer(t, "restore", err)
+	statetest.AssertNeedsNewerVersion(t, "restore", err)
 	if _, err := os.Stat(into); !errors.Is(err, os.ErrNotExist) {
 		t.Errorf("something was restored: %v", err)
 	}

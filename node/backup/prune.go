@@ -22,7 +22,7 @@ func (b *backup) prune(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	kept, due := b.keptBackups(c)
+	kept, due := b.backupsToKeep(c)
 	if !due {
 		return nil
 	}
@@ -32,15 +32,15 @@ func (b *backup) prune(ctx context.Context) error {
 	}
 	defer func() { _ = needed.close() }() // it is thrown away
 	for _, l := range kept {
-		if err := b.addFiles(ctx, l, needed); err != nil {
-			text := fmt.Sprintf("backup %s: %s", l.Name, Cause(err))
-			if isDamage(err) {
-				text += fmt.Sprintf(". Pruning resumes when that backup expires, or when you delete %s", b.stored(manifestName(l.Name)))
+		if err := b.markNeededFiles(ctx, l, needed); err != nil {
+			text := fmt.Sprintf("backup %s: %s", l.Name, ErrorMessage(err))
+			if isMissingOrCorrupt(err) {
+				text += fmt.Sprintf(". Pruning resumes when that backup expires, or when you delete %s", b.storedName(manifestName(l.Name)))
 			}
 			return &storage.Error{Op: "backup.prune", Kind: storage.KindOf(err), Text: text}
 		}
 	}
-	if err := b.writeHead(ctx, c); err != nil { // an overlapping run may have left the name of an expired backup there
+	if err := b.writeLatestManifest(ctx, c); err != nil { // an overlapping run may have left the name of an expired backup there
 		return err
 	}
 	for _, step := range []struct {
@@ -49,7 +49,7 @@ func (b *backup) prune(ctx context.Context) error {
 	}{
 		{snapshotsDir, func(name string) bool { _, isManifest, ours := b.parseSnapshotName(name); return ours && isManifest }},
 		{snapshotsDir, func(name string) bool { _, _, ours := b.parseSnapshotName(name); return ours }},
-		{archiveBlobs, func(name string) bool { isBlob, _ := classify(name); return isBlob }},
+		{archiveBlobs, func(name string) bool { isBlob, _ := classifyBlobFile(name); return isBlob }},
 	} {
 		removed, err := b.files.removeAll(ctx, step.folder, func(name string) (bool, error) {
 			file, err := needed.get(name)
@@ -62,16 +62,16 @@ func (b *backup) prune(ctx context.Context) error {
 	return nil
 }
 
-// keptBackups returns the backups that stay, and whether it is time to prune. Only a backup that was finished before
+// backupsToKeep returns the backups that stay, and whether it is time to prune. Only a backup that was finished before
 // this run took its snapshot can expire, so a run never removes the result of a run that overlapped it.
-func (b *backup) keptBackups(c catalog) (kept catalog, due bool) {
+func (b *backup) backupsToKeep(c catalog) (kept catalog, due bool) {
 	earlier := map[string]bool{}
 	for _, l := range b.earlier {
 		earlier[l.Name] = true
 	}
 	// A manifest of a newer format stays, and stops the pruning: it is unknown which files it needs.
 	removable := func(l Listed) bool {
-		return earlier[l.Name] && !l.Default && l.Name != b.report.Name && (l.err == nil || isDamage(l.err))
+		return earlier[l.Name] && !l.Default && l.Name != b.report.Name && (l.err == nil || isMissingOrCorrupt(l.err))
 	}
 	// A single wrong clock must not delete backups. So measure the age twice and take the lower value: by this
 	// machine's clock, and by the cluster's clock that ignores recent jumps (b.settled).
@@ -92,22 +92,22 @@ func (b *backup) keptBackups(c catalog) (kept catalog, due bool) {
 	return kept, b.o.Keep == 0 || oldest > b.o.Keep+b.o.Keep/keepSlack
 }
 
-// addFiles adds the names of all files that a backup needs to an inventory.
-func (b *backup) addFiles(ctx context.Context, l Listed, to inventory) error {
+// markNeededFiles adds the names of all files that a backup needs to an inventory.
+func (b *backup) markNeededFiles(ctx context.Context, l Listed, to inventory) error {
 	if l.err != nil {
 		return l.err
 	}
-	add := func(name string) error { return to.set(b.stored(name), fileInfo{}) }
+	add := func(name string) error { return to.set(b.storedName(name), fileInfo{}) }
 	if err := errors.Join(add(manifestName(l.Name)), add(l.snapshotName())); err != nil {
 		return err
 	}
 	if err := b.copySnapshot(ctx, l.Manifest); err != nil {
 		return err
 	}
-	fsm, err := b.openCopy()
+	fsm, err := b.openLocalSnapshot()
 	if err != nil {
 		return err
 	}
-	err = stores.EachAlive(ctx, fsm, func(blob meta.Blob) error { return add(b.blobName(blob.CID)) })
+	err = stores.ForEachLiveBlob(ctx, fsm, func(blob meta.Blob) error { return add(b.blobName(blob.CID)) })
 	return errors.Join(err, fsm.Close())
 }

@@ -72,7 +72,7 @@ func Restore(ctx context.Context, o RestoreOptions) (RestoreReport, error) {
 		return RestoreReport{}, err
 	}
 	r := &restore{o: o, dir: filepath.Clean(o.DataDir) + restoring}
-	err := readArchive(ctx, o.Dir, o.Access, o.Logger, func(ctx context.Context, a *archive) error {
+	err := withArchiveForReading(ctx, o.Dir, o.Access, o.Logger, func(ctx context.Context, a *archive) error {
 		r.archive = a
 		if err := r.run(ctx); err != nil {
 			return errors.Join(err, os.RemoveAll(r.dir), r.releaseDrives())
@@ -96,7 +96,7 @@ type restore struct {
 func (r *restore) run(ctx context.Context) error {
 	const op = "backup.run"
 	var v VerifyReport
-	fsm, err := r.open(ctx, selection{r.o.Name, r.o.Index}, &v)
+	fsm, err := r.openMetadata(ctx, selection{r.o.Name, r.o.Index}, &v)
 	if err != nil {
 		return err
 	}
@@ -115,17 +115,17 @@ func (r *restore) run(ctx context.Context) error {
 		Node: self.ID, Cluster: cluster.DeriveID([]storage.NodeID{self.ID}), From: v.Cluster, Index: v.Index, Counts: v.Counts, Lost: []storage.CID{},
 		Skipped: v.Skipped, PausedWebhooks: []string{},
 	}
-	err = r.fill(ctx, fsm, self)
+	err = r.writeDataDir(ctx, fsm, self)
 	if err = errors.Join(err, fsm.Close()); err != nil {
 		return err
 	}
-	return r.publish()
+	return r.commitDataDir()
 }
 
-// fill writes all files of the new data directory except node.json.
-func (r *restore) fill(ctx context.Context, fsm *meta.FSM, self meta.Node) error {
-	const op = "backup.fill"
-	if err := r.fillBlobs(ctx, fsm); err != nil {
+// writeDataDir writes all files of the new data directory except node.json.
+func (r *restore) writeDataDir(ctx context.Context, fsm *meta.FSM, self meta.Node) error {
+	const op = "backup.writeDataDir"
+	if err := r.restoreBlobs(ctx, fsm); err != nil {
 		return err
 	}
 	if len(r.report.Lost) > 0 && !r.o.AllowLost {
@@ -136,7 +136,7 @@ func (r *restore) fill(ctx context.Context, fsm *meta.FSM, self meta.Node) error
 	}
 	reason := fmt.Sprintf("restored from a backup of cluster %s at index %d", r.report.From, r.report.Index)
 	begin := meta.NewEpoch{Node: self, Reason: reason, Former: r.report.From}
-	_, epoch, err := stores.BeginEpoch(fsm, begin, r.report.Index+1, fsm.AppliedTerm())
+	_, epoch, err := stores.NewEpochEntry(fsm, begin, r.report.Index+1, fsm.AppliedTerm())
 	if err != nil {
 		return err
 	}
@@ -159,7 +159,7 @@ func (r *restore) fill(ctx context.Context, fsm *meta.FSM, self meta.Node) error
 	return cluster.BootstrapFromState(filepath.Join(r.dir, datadir.Raft), self.ID, fsm.AppliedIndex(), max(fsm.AppliedTerm(), 1), state, r.logger)
 }
 
-func (r *restore) fillBlobs(ctx context.Context, fsm *meta.FSM) error {
+func (r *restore) restoreBlobs(ctx context.Context, fsm *meta.FSM) error {
 	store, err := stores.OpenBlobs(filepath.Join(r.dir, datadir.Blobs), r.report.Node, r.o.Drives, r.logger) // a store outlives the call that opens it
 	if err != nil {
 		return err
@@ -168,20 +168,20 @@ func (r *restore) fillBlobs(ctx context.Context, fsm *meta.FSM) error {
 		return errors.Join(err, store.Close())
 	}
 	mark := blob.Mark{Generation: r.report.Index + 1, Time: fsm.Times().Running}
-	err = forEachLiveBlobParallel(ctx, fsm, func(ctx context.Context, cid storage.CID) error { return r.fillBlob(ctx, store, cid, mark) })
+	err = forEachLiveBlobParallel(ctx, fsm, func(ctx context.Context, cid storage.CID) error { return r.restoreBlob(ctx, store, cid, mark) })
 	slices.SortFunc(r.report.Lost, storage.CID.Compare)
 	return errors.Join(err, store.Close())
 }
 
-func (r *restore) fillBlob(ctx context.Context, store *blob.Store, cid storage.CID, mark blob.Mark) error {
-	err := r.read(ctx, r.blobName(cid), func(content io.Reader) error {
+func (r *restore) restoreBlob(ctx context.Context, store *blob.Store, cid storage.CID, mark blob.Mark) error {
+	err := r.readFile(ctx, r.blobName(cid), func(content io.Reader) error {
 		_, err := store.Put(ctx, cid, content, mark) // Put checks the bytes against the CID
 		if kind := storage.KindOf(err); err == nil || kind == storage.KindFull || kind == storage.KindInternal {
 			return err // nil or a local disk error; any other error means that the backup's file is damaged
 		}
-		return storage.E("backup.fillBlob", storage.KindCorrupt, err)
+		return storage.E("backup.restoreBlob", storage.KindCorrupt, err)
 	})
-	if err != nil && !isDamage(err) { // a failure of the backup's storage does not mean that the blob is lost
+	if err != nil && !isMissingOrCorrupt(err) { // a failure of the backup's storage does not mean that the blob is lost
 		return err
 	}
 	r.mu.Lock()
@@ -196,10 +196,10 @@ func (r *restore) fillBlob(ctx context.Context, store *blob.Store, cid storage.C
 	return nil
 }
 
-// publish writes node.json and gives the directory its final name.
-func (r *restore) publish() error {
-	const op = "backup.publish"
-	id := datadir.Identity{Format: datadir.FormatOf(r.level), Node: r.report.Node, Incarnation: 1, Cluster: r.report.Cluster, Join: new(string)}
+// commitDataDir writes node.json and gives the directory its final name.
+func (r *restore) commitDataDir() error {
+	const op = "backup.commitDataDir"
+	id := datadir.Identity{Format: datadir.FormatForLevel(r.level), Node: r.report.Node, Incarnation: 1, Cluster: r.report.Cluster, Join: new(string)}
 	if err := datadir.WriteIdentity(vfs.Default, r.dir, id); err != nil {
 		return err
 	}

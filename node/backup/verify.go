@@ -56,10 +56,10 @@ func (r *VerifyReport) addProblem(format string, args ...any) {
 func Verify(ctx context.Context, o VerifyOptions) (VerifyReport, error) {
 	var r VerifyReport
 	if o.Sample < 0 || o.Sample > SampleMax {
-		return r, badOption("sample", "%d is not 0 to %d", o.Sample, SampleMax)
+		return r, badOptionError("sample", "%d is not 0 to %d", o.Sample, SampleMax)
 	}
-	err := readArchive(ctx, o.Dir, o.Access, o.Logger, func(ctx context.Context, a *archive) error {
-		fsm, err := a.open(ctx, selection{o.Name, o.Index}, &r)
+	err := withArchiveForReading(ctx, o.Dir, o.Access, o.Logger, func(ctx context.Context, a *archive) error {
+		fsm, err := a.openMetadata(ctx, selection{o.Name, o.Index}, &r)
 		if err != nil || fsm == nil {
 			return err
 		}
@@ -68,30 +68,30 @@ func Verify(ctx context.Context, o VerifyOptions) (VerifyReport, error) {
 	return r, err
 }
 
-// open loads a backup's metadata and checks it against the backup's manifest. If the metadata is
-// damaged and can't be read, open returns a nil FSM and records the problem in r.
-func (a *archive) open(ctx context.Context, s selection, r *VerifyReport) (*meta.FSM, error) {
+// openMetadata loads a backup's metadata and checks it against the backup's manifest. If the metadata is
+// damaged and can't be read, openMetadata returns a nil FSM and records the problem in r.
+func (a *archive) openMetadata(ctx context.Context, s selection, r *VerifyReport) (*meta.FSM, error) {
 	r.Problems = []string{}
-	m, skipped, err := a.choose(ctx, s)
+	m, skipped, err := a.selectManifest(ctx, s)
 	if err != nil {
 		return nil, err
 	}
 	r.Manifest, r.Skipped = m, skipped
 	var fsm *meta.FSM
-	if err = a.copySnapshot(ctx, m); err != nil && !isDamage(err) {
+	if err = a.copySnapshot(ctx, m); err != nil && !isMissingOrCorrupt(err) {
 		return nil, err
 	}
 	if err == nil {
-		fsm, err = a.openCopy()
+		fsm, err = a.openLocalSnapshot()
 	}
 	if storage.CodeOf(err) == meta.CodeNewerLevel {
 		return nil, err // the backup is not damaged, only newer than this program
 	}
 	if err != nil {
-		r.addProblem("snapshot %s: %s", m.Snapshot, Cause(err))
+		r.addProblem("snapshot %s: %s", m.Snapshot, ErrorMessage(err))
 		return nil, nil //nolint:nilnil // the problem is in the report
 	}
-	is := describe(fsm)
+	is := manifestFromMetadata(fsm)
 	if is.Index != m.Index || is.StateHash != m.StateHash || is.Counts != m.Counts {
 		r.addProblem("snapshot %s: index %d, hash %s; the manifest says %d, %s", m.Snapshot, is.Index, is.StateHash, m.Index, m.StateHash)
 	}
@@ -103,8 +103,8 @@ func (a *archive) open(ctx context.Context, s selection, r *VerifyReport) (*meta
 
 // copySnapshot copies the snapshot of a manifest to this machine, and checks it.
 func (a *archive) copySnapshot(ctx context.Context, m Manifest) error {
-	return a.read(ctx, m.snapshotName(), func(r io.Reader) error {
-		f, err := os.OpenFile(a.snapshotCopy(), os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
+	return a.readFile(ctx, m.snapshotName(), func(r io.Reader) error {
+		f, err := os.OpenFile(a.localSnapshotPath(), os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
 		if err != nil {
 			return blob.DiskError("backup.copySnapshot", err)
 		}
@@ -135,7 +135,7 @@ func (a *archive) checkBlobs(ctx context.Context, fsm *meta.FSM, count int, byte
 			return nil
 		}
 		err := a.checkBlob(ctx, cid)
-		if err != nil && !isDamage(err) {
+		if err != nil && !isMissingOrCorrupt(err) {
 			return err
 		}
 		mu.Lock()
@@ -143,7 +143,7 @@ func (a *archive) checkBlobs(ctx context.Context, fsm *meta.FSM, count int, byte
 		r.Checked++
 		r.CheckedBytes += cid.Size()
 		if err != nil {
-			r.addProblem("blob %s: %s", cid, Cause(err))
+			r.addProblem("blob %s: %s", cid, ErrorMessage(err))
 		}
 		return nil
 	}
@@ -151,7 +151,7 @@ func (a *archive) checkBlobs(ctx context.Context, fsm *meta.FSM, count int, byte
 	if count == 0 {
 		return forEachLiveBlobParallel(ctx, fsm, check)
 	}
-	chosen, err := sample(ctx, fsm, count)
+	chosen, err := randomLiveBlobs(ctx, fsm, count)
 	if err != nil {
 		return err
 	}
@@ -166,11 +166,11 @@ func (a *archive) checkBlobs(ctx context.Context, fsm *meta.FSM, count int, byte
 	return g.Wait()
 }
 
-// sample returns up to count blobs in random order. Each blob with a live reference has the same chance.
-func sample(ctx context.Context, fsm *meta.FSM, count int) ([]storage.CID, error) {
+// randomLiveBlobs returns up to count blobs in random order. Each blob with a live reference has the same chance.
+func randomLiveBlobs(ctx context.Context, fsm *meta.FSM, count int) ([]storage.CID, error) {
 	var chosen []storage.CID
 	seen := 0
-	err := stores.EachAlive(ctx, fsm, func(b meta.Blob) error {
+	err := stores.ForEachLiveBlob(ctx, fsm, func(b meta.Blob) error {
 		seen++
 		i := rand.IntN(seen) //nolint:gosec // a sample is no secret
 		if seen <= count {
@@ -187,7 +187,7 @@ func sample(ctx context.Context, fsm *meta.FSM, count int) ([]storage.CID, error
 
 // checkBlob checks the bytes of a blob's file against the CID.
 func (a *archive) checkBlob(ctx context.Context, cid storage.CID) error {
-	return a.read(ctx, a.blobName(cid), func(r io.Reader) error {
+	return a.readFile(ctx, a.blobName(cid), func(r io.Reader) error {
 		h := storage.NewHasher()
 		_, _ = io.Copy(h, io.LimitReader(r, cid.Size()+1)) // a.read reports the errors of r
 		if got, err := h.CID(); err != nil || got != cid {
@@ -201,7 +201,7 @@ func (a *archive) checkBlob(ctx context.Context, cid storage.CID) error {
 func forEachLiveBlobParallel(ctx context.Context, fsm *meta.FSM, each func(context.Context, storage.CID) error) error {
 	g, ctx := errgroup.WithContext(ctx)
 	slots := semaphore.NewWeighted(fetchersMax)
-	err := stores.EachAlive(ctx, fsm, func(b meta.Blob) error {
+	err := stores.ForEachLiveBlob(ctx, fsm, func(b meta.Blob) error {
 		taken := min(b.CID.Size()/slotBytes+1, slotsPerBlob)
 		if slots.Acquire(ctx, taken) != nil {
 			return ctx.Err()

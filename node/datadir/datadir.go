@@ -44,9 +44,9 @@ const (
 	FormatLeveled  = 2 // the cluster's feature level was raised
 )
 
-// FormatOf returns the format of node.json for a node whose cluster is at the given feature
+// FormatForLevel returns the format of node.json for a node whose cluster is at the given feature
 // level.
-func FormatOf(level meta.Level) int {
+func FormatForLevel(level meta.Level) int {
 	if level > meta.LevelReleased {
 		return FormatLeveled
 	}
@@ -103,15 +103,15 @@ func Open(fs vfs.FS, path string) (*Dir, error) {
 		return nil, storage.Invalid(op, "", "data-dir", "required")
 	}
 	if err := durable.MkdirAll(fs, path); err != nil {
-		return nil, ExplainAccess(path, storage.E(op, storage.KindInternal, err))
+		return nil, ExplainAccessError(path, storage.E(op, storage.KindInternal, err))
 	}
 	lock, err := lockDataDir(fs, path)
 	if err != nil {
 		return nil, err
 	}
 	d := &Dir{fs: fs, path: path, lock: lock}
-	_ = d.Protect() // the node calls Protect again after it has started, and logs the error
-	if err := d.load(); err != nil {
+	_ = d.RestrictPermissions() // the node calls RestrictPermissions again after it has started, and logs the error
+	if err := d.loadOrCreateIdentity(); err != nil {
 		return nil, errors.Join(err, lock.Close())
 	}
 	return d, nil
@@ -120,7 +120,7 @@ func Open(fs vfs.FS, path string) (*Dir, error) {
 func lockDataDir(fs vfs.FS, path string) (io.Closer, error) {
 	lock, err := fs.Lock(fs.PathJoin(path, LockFile))
 	if _, file := errors.AsType[*iofs.PathError](err); file {
-		return nil, ExplainAccess(path, storage.E("datadir.lockDataDir", storage.KindInternal, err)) // the lock file can't be opened
+		return nil, ExplainAccessError(path, storage.E("datadir.lockDataDir", storage.KindInternal, err)) // the lock file can't be opened
 	}
 	if err != nil {
 		return nil, &storage.Error{
@@ -131,20 +131,20 @@ func lockDataDir(fs vfs.FS, path string) (io.Closer, error) {
 	return lock, nil
 }
 
-func (d *Dir) load() error {
-	err := d.read()
+func (d *Dir) loadOrCreateIdentity() error {
+	err := d.readIdentity()
 	if isNotExist(err) {
 		d.id = Identity{Format: FormatReleased, Node: NewNodeID(), Incarnation: 1}
-		return d.write()
+		return d.saveIdentity()
 	}
 	if err != nil {
 		return err
 	}
-	return d.checkLosses()
+	return d.checkMissingParts()
 }
 
-// read reads node.json.
-func (d *Dir) read() error {
+// readIdentity reads node.json.
+func (d *Dir) readIdentity() error {
 	b, err := d.ReadFile(IdentityFile)
 	if err != nil {
 		return err
@@ -153,10 +153,10 @@ func (d *Dir) read() error {
 	return err
 }
 
-// checkLosses handles a cluster member that has lost part of its data directory. If the Raft log is
+// checkMissingParts handles a cluster member that has lost part of its data directory. If the Raft log is
 // missing, the node gets a new id. If the blob store is missing, the node increments its incarnation
 // number, so that the cluster no longer counts on the copies that the node had stored.
-func (d *Dir) checkLosses() error {
+func (d *Dir) checkMissingParts() error {
 	if d.id.Cluster == "" {
 		return nil
 	}
@@ -164,27 +164,27 @@ func (d *Dir) checkLosses() error {
 		// Remove the metadata too. The cluster that this node joins next may have a different history, for
 		// example if an operator has restored a backup or recovered the cluster after it lost its majority.
 		if err := d.fs.RemoveAll(d.Path(Meta)); err != nil && !isNotExist(err) {
-			return storage.E("datadir.checkLosses", storage.KindInternal, err)
+			return storage.E("datadir.checkMissingParts", storage.KindInternal, err)
 		}
 		d.id = Identity{Format: FormatReleased, Node: NewNodeID(), Incarnation: 1, Peers: d.id.Peers}
-		return d.write()
+		return d.saveIdentity()
 	}
 	blobs, err := blob.HasStore(d.fs, d.Path(Blobs))
 	if err == nil && !blobs {
 		d.id.Incarnation++
-		return d.write()
+		return d.saveIdentity()
 	}
 	return err
 }
 
-// RanWithOthers reports whether the node in a data directory has been in a cluster that spans several
+// WasInMultiHostCluster reports whether the node in a data directory has been in a cluster that spans several
 // machines. If node.json exists but can't be read, it returns true, and leaves reporting the error to Open.
 //
 // It looks only at the members' addresses in node.json, which every version of ringbin keeps up to date
 // within seconds. If they are all loopback addresses, this node's included, the cluster ran on one machine.
-func RanWithOthers(path string) bool {
+func WasInMultiHostCluster(path string) bool {
 	d := &Dir{fs: vfs.Default, path: path}
-	if err := d.read(); err != nil {
+	if err := d.readIdentity(); err != nil {
 		return !isNotExist(err)
 	}
 	others, remote := false, false
@@ -196,19 +196,19 @@ func RanWithOthers(path string) bool {
 	return others && remote
 }
 
-// RemovedFrom returns the cluster of the node in a data directory, and whether that node knows
+// RemovalStatus returns the cluster of the node in a data directory, and whether that node knows
 // that the cluster has removed it. It takes no lock.
-func RemovedFrom(path string) (cluster string, removed bool) {
+func RemovalStatus(path string) (cluster string, removed bool) {
 	d := &Dir{fs: vfs.Default, path: path}
-	if err := d.read(); err != nil {
+	if err := d.readIdentity(); err != nil {
 		return "", false
 	}
 	return d.id.Cluster, slices.Contains(d.id.Removed, d.id.Node)
 }
 
-// RejoinSteps returns instructions for the operator on how to make a node join its cluster again as
+// RejoinInstructions returns instructions for the operator on how to make a node join its cluster again as
 // a new member. They are for a node that can't continue under its old id.
-func RejoinSteps(path string) string {
+func RejoinInstructions(path string) string {
 	return fmt.Sprintf("run \"ringbin cluster rejoin --data-dir %s --yes\", which keeps its copies of content, and start it with --join (docs/operate/troubleshooting.md#rejoin-a-node)", path)
 }
 
@@ -229,14 +229,14 @@ func (d *Dir) Identity() Identity {
 	return d.id
 }
 
-// Update applies change to the node's identity, and writes node.json durably. If the write fails, it
+// UpdateIdentity applies change to the node's identity, and writes node.json durably. If the write fails, it
 // also undoes the change in memory, so that callers do not take it for saved.
-func (d *Dir) Update(change func(*Identity)) error {
+func (d *Dir) UpdateIdentity(change func(*Identity)) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	was := d.id
 	change(&d.id)
-	err := d.write()
+	err := d.saveIdentity()
 	if err != nil {
 		d.id = was
 	}
@@ -245,10 +245,10 @@ func (d *Dir) Update(change func(*Identity)) error {
 
 // WriteIdentity writes node.json into a directory that is being prepared for a new node.
 func WriteIdentity(fs vfs.FS, path string, id Identity) error {
-	return (&Dir{fs: fs, path: path, id: id}).write()
+	return (&Dir{fs: fs, path: path, id: id}).saveIdentity()
 }
 
-func (d *Dir) write() error {
+func (d *Dir) saveIdentity() error {
 	b, err := encodeIdentity(d.id)
 	if err != nil {
 		return err
@@ -307,7 +307,7 @@ func OpenExisting(path string) (*Dir, error) {
 		return nil, err
 	}
 	d.lock = lock
-	if err := d.read(); err != nil {
+	if err := d.readIdentity(); err != nil {
 		return nil, errors.Join(err, lock.Close())
 	}
 	return d, nil
@@ -321,23 +321,23 @@ const (
 	othersBits = 0o077
 )
 
-// Protect removes other users' permissions from the data directory, and from the cluster secret
+// RestrictPermissions removes other users' permissions from the data directory, and from the cluster secret
 // that the node made in it. An administrator, a restore or a copy may have loosened the modes.
 // Callers only log the error, since a node also runs in a directory whose mode it can't change.
-func (d *Dir) Protect() error {
+func (d *Dir) RestrictPermissions() error {
 	if vfs.Root(d.fs) != vfs.Default {
 		return nil // a file system in memory has no modes
 	}
-	return errors.Join(restrict(d.path, dirMode), restrict(d.Path(SecretFile), secretMode))
+	return errors.Join(restrictMode(d.path, dirMode), restrictMode(d.Path(SecretFile), secretMode))
 }
 
 // errShared is the error for a directory with the sticky bit, such as /tmp. Protect
 // does not change its mode, since other users need it.
 var errShared = errors.New("it is shared with other users: give the node a directory of its own")
 
-// restrict sets the mode of a file or directory if other users have rights to it. A
+// restrictMode sets the mode of a file or directory if other users have rights to it. A
 // missing path is no error.
-func restrict(path string, mode os.FileMode) error {
+func restrictMode(path string, mode os.FileMode) error {
 	st, err := os.Stat(path)
 	switch {
 	case isNotExist(err):
@@ -361,7 +361,7 @@ func (d *Dir) WriteSecret(b []byte) error {
 	if err := d.WriteFile(SecretFile, b); err != nil {
 		return err
 	}
-	_ = d.Protect() // the node calls Protect again after it has started, and logs the error
+	_ = d.RestrictPermissions() // the node calls RestrictPermissions again after it has started, and logs the error
 	return nil
 }
 

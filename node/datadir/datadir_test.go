@@ -37,7 +37,7 @@ func TestLostDirectories(t *testing.T) {
 	fs := vfs.NewMem()
 	d := openDir(t, fs)
 	first := d.Identity()
-	if err := d.Update(func(r *Identity) { r.Cluster = "c" }); err != nil {
+	if err := d.UpdateIdentity(func(r *Identity) { r.Cluster = "c" }); err != nil {
 		t.Fatal(err)
 	}
 	for _, dir := range []string{d.Path(Raft), fs.PathJoin(d.Path(Blobs), "db")} {
@@ -104,11 +104,11 @@ func TestPromiseSurvivesPowerLoss(t *testing.T) {
 		}))
 		d := openDir(t, fs)
 		was := d.Identity().Node
-		if err := d.Update(func(r *Identity) { r.Promise = []storage.NodeID{"a", "b"} }); err != nil {
+		if err := d.UpdateIdentity(func(r *Identity) { r.Promise = []storage.NodeID{"a", "b"} }); err != nil {
 			t.Fatal(err)
 		}
 		promised = true
-		if err := d.Update(func(r *Identity) { r.Cluster = "c" }); err != nil {
+		if err := d.UpdateIdentity(func(r *Identity) { r.Cluster = "c" }); err != nil {
 			t.Fatal(err)
 		}
 		if err := d.Close(); err != nil {
@@ -137,7 +137,7 @@ func TestFailedUpdate(t *testing.T) {
 		}
 		return nil
 	})))
-	raise := func() error { return d.Update(func(r *Identity) { r.Format = FormatLeveled }) }
+	raise := func() error { return d.UpdateIdentity(func(r *Identity) { r.Format = FormatLeveled }) }
 	full = true
 	if err := raise(); err == nil || d.Identity().Format != FormatReleased {
 		t.Errorf("format %d after %v", d.Identity().Format, err)
@@ -226,7 +226,7 @@ func TestRanWithOthers(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
 			path := t.TempDir()
-			if RanWithOthers(path) {
+			if WasInMultiHostCluster(path) {
 				t.Error("a new node has run with others")
 			}
 			d, err := Open(vfs.Default, path)
@@ -237,10 +237,10 @@ func TestRanWithOthers(t *testing.T) {
 			if tt.other != "" {
 				peers["other"] = tt.other
 			}
-			if err := errors.Join(d.Update(func(id *Identity) { id.Peers = peers }), d.Close()); err != nil {
+			if err := errors.Join(d.UpdateIdentity(func(id *Identity) { id.Peers = peers }), d.Close()); err != nil {
 				t.Fatal(err)
 			}
-			if got := RanWithOthers(path); got != tt.want {
+			if got := WasInMultiHostCluster(path); got != tt.want {
 				t.Errorf("got %v, want %v", got, tt.want)
 			}
 		})

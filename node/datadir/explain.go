@@ -53,10 +53,10 @@ func (d *Dir) joinHint() string {
 	return strings.Join(addrs, ",")
 }
 
-// ExplainAccess adds an explanation to an error that keeps this process from using its
+// ExplainAccessError adds an explanation to an error that keeps this process from using its
 // data directory: missing permissions or a read-only file system. It returns other
 // errors, and errors about files outside the directory, unchanged.
-func ExplainAccess(path string, err error) error {
+func ExplainAccessError(path string, err error) error {
 	const code = "data_dir_access"
 	at, ok := errors.AsType[*iofs.PathError](err)
 	if !ok || storage.CodeOf(err) == code {
@@ -78,7 +78,7 @@ func ExplainAccess(path string, err error) error {
 		text = fmt.Sprintf(
 			"data directory %s belongs to another user: run ringbin as that user, or hand the directory over with \"chown -R %d %s\"", path, os.Getuid(), path)
 	}
-	return &storage.Error{Op: "datadir.ExplainAccess", Kind: storage.KindForbidden, Code: code, Text: text, Err: err}
+	return &storage.Error{Op: "datadir.ExplainAccessError", Kind: storage.KindForbidden, Code: code, Text: text, Err: err}
 }
 
 // isUnder reports whether a path is dir or inside it.

@@ -74,7 +74,7 @@ func TestSharedDirectoryStaysShared(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := d.Protect(); err == nil || modeOf(t, path) != 0o777 {
+	if err := d.RestrictPermissions(); err == nil || modeOf(t, path) != 0o777 {
 		t.Errorf("%o, %v", modeOf(t, path), err)
 	}
 	if err := d.Close(); err != nil {

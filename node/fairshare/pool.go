@@ -28,7 +28,7 @@ type Pool struct {
 
 type part struct {
 	held  *semaphore.Weighted
-	users int // callers of Take that hold units or wait for them
+	users int // callers of Acquire that hold units or wait for them
 }
 
 // New returns a Pool whose size in units is `total`. The argument `each` is the limit for one tenant.
@@ -36,13 +36,13 @@ func New(total, each int64) *Pool {
 	return &Pool{all: semaphore.NewWeighted(total), total: total, each: min(each, total), parts: map[string]*part{}}
 }
 
-// Take reserves n units of the pool for the tenant in ctx. If they do not become free within the duration `wait`, it
-// returns KindUnavailable (overloaded). If n exceeds the per-tenant limit, Take does not fail, but uses up that whole
-// limit. Without a tenant in ctx, only the pool's total size applies.
-func (p *Pool) Take(ctx context.Context, op string, n int64, wait time.Duration) (release func(), err error) {
+// Acquire reserves n units of the pool for the tenant in ctx. If they do not become free within the duration `wait`, it
+// returns KindUnavailable (overloaded). If n exceeds the per-tenant limit, Acquire does not fail, but uses up that
+// whole limit. Without a tenant in ctx, only the pool's total size applies.
+func (p *Pool) Acquire(ctx context.Context, op string, n int64, wait time.Duration) (release func(), err error) {
 	ctx, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
-	leave, err := p.takePart(ctx, n)
+	leave, err := p.acquireTenantShare(ctx, n)
 	if err == nil {
 		if err = acquire(ctx, p.all, min(n, p.total)); err == nil {
 			return sync.OnceFunc(func() {
@@ -55,8 +55,8 @@ func (p *Pool) Take(ctx context.Context, op string, n int64, wait time.Duration)
 	return nil, &storage.Error{Op: op, Kind: storage.KindUnavailable, Code: "overloaded", Err: err}
 }
 
-// Idle reports whether all units are free.
-func (p *Pool) Idle() bool {
+// IsIdle reports whether all units are free.
+func (p *Pool) IsIdle() bool {
 	if !p.all.TryAcquire(p.total) {
 		return false
 	}
@@ -64,7 +64,7 @@ func (p *Pool) Idle() bool {
 	return true
 }
 
-// acquire takes n units from s. If they are available, it succeeds even when ctx has ended. So Take
+// acquire takes n units from s. If they are available, it succeeds even when ctx has ended. So Acquire
 // with a timeout of 0 still gets available units.
 func acquire(ctx context.Context, s *semaphore.Weighted, n int64) error {
 	if s.TryAcquire(n) {
@@ -73,11 +73,11 @@ func acquire(ctx context.Context, s *semaphore.Weighted, n int64) error {
 	return s.Acquire(ctx, n)
 }
 
-// takePart counts n units against the tenant's own limit, and against the limits of the IPv6
+// acquireTenantShare counts n units against the tenant's own limit, and against the limits of the IPv6
 // networks that contain its address.
-func (p *Pool) takePart(ctx context.Context, n int64) (leave func(), err error) {
+func (p *Pool) acquireTenantShare(ctx context.Context, n int64) (leave func(), err error) {
 	n = min(n, p.each)
-	tenant := TenantOf(ctx)
+	tenant := TenantFromContext(ctx)
 	if tenant == (Tenant{}) {
 		return func() {}, nil
 	}
@@ -88,7 +88,7 @@ func (p *Pool) takePart(ctx context.Context, n int64) (leave func(), err error) 
 		}
 	}
 	for name := range tenant.Counted {
-		give, err := p.takeFrom(ctx, name, n)
+		give, err := p.acquireNamedShare(ctx, name, n)
 		if err != nil {
 			leave()
 			return nil, err
@@ -98,7 +98,7 @@ func (p *Pool) takePart(ctx context.Context, n int64) (leave func(), err error) 
 	return leave, nil
 }
 
-func (p *Pool) takeFrom(ctx context.Context, name string, n int64) (give func(), err error) {
+func (p *Pool) acquireNamedShare(ctx context.Context, name string, n int64) (give func(), err error) {
 	p.mu.Lock()
 	own := p.parts[name]
 	if own == nil {
@@ -130,10 +130,10 @@ type Counter struct {
 	open map[string]int64
 }
 
-// Enter counts one more open resource, such as a connection, for a tenant. It returns false if a limit is reached.
+// TryAcquire counts one more open resource, such as a connection, for a tenant. It returns false if a limit is reached.
 // `each` is the limit per tenant; 0 means no limit. The tenant's IPv6 networks are limited to a multiple of `each`,
 // capped by `maximum`. The caller must call leave when it closes the resource.
-func (c *Counter) Enter(tenant Tenant, each, maximum int64) (leave func(), ok bool) {
+func (c *Counter) TryAcquire(tenant Tenant, each, maximum int64) (leave func(), ok bool) {
 	if each == 0 {
 		return func() {}, true
 	}
@@ -161,9 +161,9 @@ func (c *Counter) Enter(tenant Tenant, each, maximum int64) (leave func(), ok bo
 	}, true
 }
 
-// HalfFull reports whether a tenant has more than half as many resources open as Enter allows with the same
-// arguments. Like Enter, it also checks the tenant's IPv6 networks.
-func (c *Counter) HalfFull(tenant Tenant, each, maximum int64) bool {
+// IsOverHalfLimit reports whether a tenant has more than half as many resources open as TryAcquire allows with the same
+// arguments. Like TryAcquire, it also checks the tenant's IPv6 networks.
+func (c *Counter) IsOverHalfLimit(tenant Tenant, each, maximum int64) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for name, times := range tenant.Counted {

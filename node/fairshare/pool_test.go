@@ -15,27 +15,27 @@ import (
 func TestOneTenantLeavesRoom(t *testing.T) {
 	t.Parallel()
 	p := New(4, 3)
-	greedy, other := WithTenant(t.Context(), Account("greedy")), WithTenant(t.Context(), Account("other"))
+	greedy, other := WithTenant(t.Context(), AccountTenant("greedy")), WithTenant(t.Context(), AccountTenant("other"))
 	var held []func()
 	for range 3 {
-		release, err := p.Take(greedy, "test", 1, 0)
+		release, err := p.Acquire(greedy, "test", 1, 0)
 		if err != nil {
 			t.Fatal(err)
 		}
 		held = append(held, release)
 	}
-	if _, err := p.Take(greedy, "test", 1, 0); storage.CodeOf(err) != "overloaded" {
+	if _, err := p.Acquire(greedy, "test", 1, 0); storage.CodeOf(err) != "overloaded" {
 		t.Error("a customer got more than its part:", err)
 	}
-	release, err := p.Take(other, "test", 1, 0)
+	release, err := p.Acquire(other, "test", 1, 0)
 	if err != nil {
 		t.Error("nothing was left:", err)
 	}
-	if _, err := p.Take(t.Context(), "test", 1, 0); storage.CodeOf(err) != "overloaded" {
+	if _, err := p.Acquire(t.Context(), "test", 1, 0); storage.CodeOf(err) != "overloaded" {
 		t.Error("more was given than there is:", err)
 	}
 	release()
-	if release, err := p.Take(t.Context(), "test", 1, 0); err != nil {
+	if release, err := p.Acquire(t.Context(), "test", 1, 0); err != nil {
 		t.Error("the node's own work has no part:", err)
 	} else {
 		release()
@@ -44,7 +44,7 @@ func TestOneTenantLeavesRoom(t *testing.T) {
 		release()
 		release() // a second call has no effect
 	}
-	if release, err := p.Take(greedy, "test", 100, 0); err != nil {
+	if release, err := p.Acquire(greedy, "test", 100, 0); err != nil {
 		t.Error("an amount above the part takes the part:", err)
 	} else {
 		release()
@@ -58,17 +58,17 @@ func TestTakeWaits(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		p := New(2, 1)
-		ctx := WithTenant(t.Context(), Account("a"))
-		first, err := p.Take(ctx, "test", 1, 0)
+		ctx := WithTenant(t.Context(), AccountTenant("a"))
+		first, err := p.Acquire(ctx, "test", 1, 0)
 		if err != nil {
 			t.Fatal(err)
 		}
 		start := time.Now()
-		if _, err := p.Take(ctx, "test", 1, time.Second); err == nil || time.Since(start) != time.Second {
+		if _, err := p.Acquire(ctx, "test", 1, time.Second); err == nil || time.Since(start) != time.Second {
 			t.Errorf("%v after %v", err, time.Since(start))
 		}
 		time.AfterFunc(time.Second, first)
-		second, err := p.Take(ctx, "test", 1, time.Minute)
+		second, err := p.Acquire(ctx, "test", 1, time.Minute)
 		if err != nil || time.Since(start) != 2*time.Second {
 			t.Errorf("%v after %v", err, time.Since(start))
 		}
@@ -77,7 +77,7 @@ func TestTakeWaits(t *testing.T) {
 }
 
 // client returns the tenant at an address.
-func client(addr string) Tenant { return Client(netip.MustParseAddr(addr)) }
+func client(addr string) Tenant { return ClientTenant(netip.MustParseAddr(addr)) }
 
 // TestClientAt checks which addresses belong to one tenant, and which networks are
 // counted with it.
@@ -105,7 +105,7 @@ func TestNetworksAreCounted(t *testing.T) {
 	t.Parallel()
 	var c Counter
 	enter := func(from string) bool {
-		_, ok := c.Enter(client(from), 2, 16)
+		_, ok := c.TryAcquire(client(from), 2, 16)
 		return ok
 	}
 	fill := func(networks ...string) (n int) {
@@ -119,14 +119,14 @@ func TestNetworksAreCounted(t *testing.T) {
 	if n := fill("2001:db8:0:1"); n != 2 {
 		t.Errorf("a /64 has %d open, want 2", n)
 	}
-	if !c.HalfFull(client("2001:db8:0:1::1"), 2, 16) || c.HalfFull(client("2001:db8:0:2::1"), 2, 16) {
-		t.Error("HalfFull is wrong for a full /64, or for its neighbor")
+	if !c.IsOverHalfLimit(client("2001:db8:0:1::1"), 2, 16) || c.IsOverHalfLimit(client("2001:db8:0:2::1"), 2, 16) {
+		t.Error("IsOverHalfLimit is wrong for a full /64, or for its neighbor")
 	}
 	if n := fill("2001:db8:0:2", "2001:db8:0:3", "2001:db8:0:4", "2001:db8:0:5", "2001:db8:0:6"); n != 6 {
 		t.Errorf("the rest of a /56 has %d open, want 6", n)
 	}
-	if !c.HalfFull(client("2001:db8:0:9::1"), 2, 16) {
-		t.Error("HalfFull is wrong in a full /56")
+	if !c.IsOverHalfLimit(client("2001:db8:0:9::1"), 2, 16) {
+		t.Error("IsOverHalfLimit is wrong in a full /56")
 	}
 	if n := fill("2001:db8:0:100", "2001:db8:0:101", "2001:db8:0:102", "2001:db8:0:103", "2001:db8:0:200"); n != 8 {
 		t.Errorf("the rest of a /48 has %d open, want 8: no network may have more than 16", n)
@@ -142,7 +142,7 @@ func TestNetworkLeavesRoom(t *testing.T) {
 	t.Parallel()
 	p := New(4, 2)
 	take := func(from string) error {
-		_, err := p.Take(WithTenant(t.Context(), client(from)), "test", 1, 0)
+		_, err := p.Acquire(WithTenant(t.Context(), client(from)), "test", 1, 0)
 		return err
 	}
 	for _, from := range []string{"2001:db8:0:1::1", "2001:db8:0:f00::1"} {

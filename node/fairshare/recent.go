@@ -21,8 +21,8 @@ func NewRecent[V any](size int) *Recent[V] {
 	return &Recent[V]{kept: kept}
 }
 
-// Of returns the cached value for a name. If there is none, it calls create and caches the result.
-func (r *Recent[V]) Of(name string, create func() V) V {
+// GetOrCreate returns the cached value for a name. If there is none, it calls create and caches the result.
+func (r *Recent[V]) GetOrCreate(name string, create func() V) V {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	v, found := r.kept.Get(name)
@@ -33,8 +33,8 @@ func (r *Recent[V]) Of(name string, create func() V) V {
 	return v
 }
 
-// Known returns the value of name if there is one.
-func (r *Recent[V]) Known(name string) (V, bool) {
+// Lookup returns the value of name if there is one.
+func (r *Recent[V]) Lookup(name string) (V, bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.kept.Get(name)

@@ -32,24 +32,24 @@ var networks = [...]struct {
 // subscriber chooses the remaining bits of an address.
 const tenantBits = 64
 
-// Account returns a Tenant that is identified by an account id, an API key id, or any
+// AccountTenant returns a Tenant that is identified by an account id, an API key id, or any
 // other id that is not an IP address.
-func Account(id string) Tenant { return Tenant{ID: id} }
+func AccountTenant(id string) Tenant { return Tenant{ID: id} }
 
-// Client returns a Tenant that is identified by its IP address. All IPv6 addresses in a /64 are one Tenant.
-func Client(a netip.Addr) Tenant {
+// ClientTenant returns a Tenant that is identified by its IP address. All IPv6 addresses in a /64 are one Tenant.
+func ClientTenant(a netip.Addr) Tenant {
 	a = a.Unmap().WithZone("")
 	if !a.Is6() {
 		return Tenant{ID: a.String()}
 	}
-	c := Tenant{ID: network(a, tenantBits)}
+	c := Tenant{ID: networkPrefix(a, tenantBits)}
 	for i, n := range networks {
-		c.around[i] = network(a, n.bits)
+		c.around[i] = networkPrefix(a, n.bits)
 	}
 	return c
 }
 
-func network(a netip.Addr, bits int) string { return netip.PrefixFrom(a, bits).Masked().String() }
+func networkPrefix(a netip.Addr, bits int) string { return netip.PrefixFrom(a, bits).Masked().String() }
 
 // Counted yields the names that a tenant's usage is charged to: first its ID, then its enclosing IPv6 networks from
 // smallest to largest. The limit for each name is the per-tenant limit multiplied by `times`.
@@ -71,9 +71,9 @@ func WithTenant(ctx context.Context, c Tenant) context.Context {
 	return context.WithValue(ctx, tenantKey{}, c)
 }
 
-// TenantOf returns the tenant on whose behalf work is done. It returns the zero
+// TenantFromContext returns the tenant on whose behalf work is done. It returns the zero
 // Customer for the node's own work.
-func TenantOf(ctx context.Context) Tenant {
+func TenantFromContext(ctx context.Context) Tenant {
 	c, _ := ctx.Value(tenantKey{}).(Tenant)
 	return c
 }

@@ -227,8 +227,8 @@ var advice = map[string]Advice{
 	},
 }
 
-// Codes returns the codes of all reasons, sorted.
-func Codes() []string { return slices.Sorted(maps.Keys(advice)) }
+// ReasonCodes returns the codes of all reasons, sorted.
+func ReasonCodes() []string { return slices.Sorted(maps.Keys(advice)) }
 
 // AdviceFor returns the advice for a reason's code; it is empty for an unknown one.
 func AdviceFor(code string) Advice { return advice[code] }
@@ -274,9 +274,9 @@ type Finding struct {
 	Advice Advice `json:"advice"`
 }
 
-// Examine checks a data directory and its machine, whether a node runs there or
+// CheckDataDir checks a data directory and its machine, whether a node runs there or
 // not. It changes nothing.
-func Examine(dir string) []Finding {
+func CheckDataDir(dir string) []Finding {
 	var all []Finding
 	add := func(code, text, meaning, do string) {
 		all = append(all, Finding{code, text, Advice{meaning, do}})
@@ -286,8 +286,8 @@ func Examine(dir string) []Finding {
 		add(findNoDir, fmt.Sprintf("%s: %v", dir, err), "There is no such directory.", "Give the node's data directory.")
 		return all
 	}
-	if cluster, removed := datadir.RemovedFrom(dir); removed {
-		add(findRemoved, "this node was removed from cluster "+cluster, "A removed node cannot rejoin under its old id.", "To bring the machine back as a new member: "+datadir.RejoinSteps(dir))
+	if cluster, removed := datadir.RemovalStatus(dir); removed {
+		add(findRemoved, "this node was removed from cluster "+cluster, "A removed node cannot rejoin under its old id.", "To bring the machine back as a new member: "+datadir.RejoinInstructions(dir))
 	}
 	if perm := st.Mode().Perm(); perm&0o077 != 0 {
 		add(findPermission, fmt.Sprintf("%s is open to others (%s)", dir, perm), "Other users of this machine can read content and secrets.", "chmod 700 "+dir)

@@ -35,7 +35,7 @@ func DriveReasons(statuses map[storage.NodeID]peer.Status) []Reason {
 	var reasons []Reason
 	add := func(code, text string, named []string) {
 		if len(named) > 0 {
-			reasons = append(reasons, Reason{Code: code, Count: int64(len(named)), Text: Where(text, named)})
+			reasons = append(reasons, Reason{Code: code, Count: int64(len(named)), Text: AppendMemberNames(text, named)})
 		}
 	}
 	for _, check := range driveChecks {

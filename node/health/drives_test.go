@@ -70,7 +70,7 @@ func TestSpaceWithDrives(t *testing.T) {
 		"not claimed yet":     {5 * gib, drives{{State: storage.DriveWaiting, TotalBytes: 100 * gib}}, 100, true, false, false},
 	} {
 		st := peer.Status{FreeBytes: c.dataFree, TotalBytes: 10 * gib, Drives: c.drives}
-		total, takes, low, filling := st.ContentSpace(gib).Total/gib, TakesContent(st, gib), DiskLow(st, gib), DiskFilling(st, gib)
+		total, takes, low, filling := st.ContentSpace(gib).Total/gib, HasSpaceForContent(st, gib), IsDiskLow(st, gib), IsDiskFilling(st, gib)
 		if total != c.totalGiB || takes != c.takes || low != c.low || filling != c.filling {
 			t.Errorf("%s: %d GiB, takes content %t, low %t, filling %t", name, total, takes, low, filling)
 		}

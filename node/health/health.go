@@ -122,17 +122,17 @@ type DownMember struct {
 // namedMax is how many members the text of a reason names.
 const namedMax = 5
 
-// DownText describes the members that are down in one sentence.
-func DownText(down []DownMember, members int) string {
+// DescribeDownMembers describes the members that are down in one sentence.
+func DescribeDownMembers(down []DownMember, members int) string {
 	named := make([]string, 0, len(down))
 	for _, m := range down {
 		named = append(named, fmt.Sprintf("%s (id %s, %s) since %s", m.Name, m.ID, m.RPC, m.Since.Format(time.RFC3339)))
 	}
-	return Where(fmt.Sprintf("%d of %d members are unreachable", len(down), members), named)
+	return AppendMemberNames(fmt.Sprintf("%d of %d members are unreachable", len(down), members), named)
 }
 
-// OtherSecretReasons returns a health reason if any of the members that are down has a different cluster secret.
-func OtherSecretReasons(down []DownMember) []Reason {
+// SecretMismatchReasons returns a health reason if any of the members that are down has a different cluster secret.
+func SecretMismatchReasons(down []DownMember) []Reason {
 	var named []string
 	for _, m := range down {
 		if m.OtherSecret {
@@ -144,7 +144,7 @@ func OtherSecretReasons(down []DownMember) []Reason {
 	}
 	return []Reason{{
 		Code: CodeOtherSecret, Count: int64(len(named)),
-		Text: Where("members have another cluster secret than this node", named),
+		Text: AppendMemberNames("members have another cluster secret than this node", named),
 	}}
 }
 
@@ -153,10 +153,10 @@ func OtherSecretReasons(down []DownMember) []Reason {
 // look like jumps, but stay below this threshold.
 const jumpShown = time.Hour
 
-// JumpReasons returns a health reason if the nodes' clocks have jumped ahead together. The argument
+// ClockJumpReasons returns a health reason if the nodes' clocks have jumped ahead together. The argument
 // `proof` is how long the clocks must agree on a new date before it is trusted. Records that the jump
 // made expire are removed within 2*proof.
-func JumpReasons(now clock.Times, proof time.Duration) []Reason {
+func ClockJumpReasons(now clock.Times, proof time.Duration) []Reason {
 	ahead := time.Duration(now.Date-now.Settled) * time.Millisecond
 	if ahead <= jumpShown {
 		return nil

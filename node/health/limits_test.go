@@ -30,7 +30,7 @@ func TestMissingLimits(t *testing.T) {
 	} {
 		s := meta.ReleasedSettings()
 		c.change(&s)
-		count, text := MissingLimits(s, statuses)
+		count, text := CountMissingLimits(s, statuses)
 		if count != c.count || count > 0 && text != c.text {
 			t.Errorf("%s: %d, %q", name, count, text)
 		}

@@ -9,9 +9,9 @@ type WrongLinks struct {
 	At  time.Time
 }
 
-// LinkReasons returns a health reason if a recent response through a reverse proxy contained URLs
+// WrongLinkReasons returns a health reason if a recent response through a reverse proxy contained URLs
 // that don't point to the proxy.
-func LinkReasons(w *WrongLinks, now time.Time) []Reason {
+func WrongLinkReasons(w *WrongLinks, now time.Time) []Reason {
 	if w == nil || now.Sub(w.At) > forwarderKept {
 		return nil
 	}

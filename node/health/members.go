@@ -32,10 +32,10 @@ type unreachableMember struct {
 	otherSecret bool
 }
 
-// Record stores the result of a health check of all other members. A member that does not answer
+// RecordCheck stores the result of a health check of all other members. A member that does not answer
 // but still gossips does not count as dead. The argument `term` is the Raft term in which this node
 // leads, or 0. The callback `otherSecret` reports whether a member has a different cluster secret.
-func (s *Unreachable) Record(now time.Time, term uint64, members []storage.NodeID, answers, gossips, otherSecret func(storage.NodeID) bool) {
+func (s *Unreachable) RecordCheck(now time.Time, term uint64, members []storage.NodeID, answers, gossips, otherSecret func(storage.NodeID) bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	passed := min(now.Sub(s.lastCheck), passedMax)
@@ -87,10 +87,10 @@ func (s *Unreachable) DeadFor(id storage.NodeID, term uint64) time.Duration {
 	return 0
 }
 
-// CompareStates detects diverged nodes, by comparing hashes of the replicated state at the same Raft log
+// FindDivergedNodes detects diverged nodes, by comparing hashes of the replicated state at the same Raft log
 // index. It groups the nodes by hash. The result `agree` is the size of this node's group, and `differ` is
 // the size of the largest other group.
-func CompareStates(own peer.Status, statuses map[storage.NodeID]peer.Status) (at uint64, agree, differ int) {
+func FindDivergedNodes(own peer.Status, statuses map[storage.NodeID]peer.Status) (at uint64, agree, differ int) {
 	for _, pick := range []func(peer.Status) (uint64, [32]byte){
 		func(s peer.Status) (uint64, [32]byte) { return s.CheckIndex, s.CheckHash },
 		func(s peer.Status) (uint64, [32]byte) { return s.StateIndex, s.StateHash },
@@ -118,26 +118,27 @@ func CompareStates(own peer.Status, statuses map[storage.NodeID]peer.Status) (at
 	return 0, agree, 0
 }
 
-// TakesContent reports whether a node has room for content. It needs at least `floor` bytes of free
+// HasSpaceForContent reports whether a node has room for content. It needs at least `floor` bytes of free
 // space, and must not have deleted its ballast (the file that reserves disk space). If it has drives, one must have room.
-func TakesContent(st peer.Status, floor int64) bool {
+func HasSpaceForContent(st peer.Status, floor int64) bool {
 	return !st.BallastOut && !drivesReject(st) && (floor == 0 || st.TotalBytes == 0 || st.FreeBytes >= floor)
 }
 
-// DiskLow reports whether a node has less than `floor` bytes of free space for its data directory, or only full drives.
-func DiskLow(st peer.Status, floor int64) bool {
+// IsDiskLow reports whether a node has less than `floor` bytes of free space for its data directory, or only full
+// drives.
+func IsDiskLow(st peer.Status, floor int64) bool {
 	return floor > 0 && st.TotalBytes > 0 && st.FreeBytes < floor || drivesFull(st)
 }
 
-// DiskFilling reports whether a node's free space is below twice `floor` bytes, but not yet below `floor`.
+// IsDiskFilling reports whether a node's free space is below twice `floor` bytes, but not yet below `floor`.
 // The same rule applies to the sum over its drives.
-func DiskFilling(st peer.Status, floor int64) bool {
-	return (DiskLow(st, 2*floor) || drivesFilling(st)) && !DiskLow(st, floor)
+func IsDiskFilling(st peer.Status, floor int64) bool {
+	return (IsDiskLow(st, 2*floor) || drivesFilling(st)) && !IsDiskLow(st, floor)
 }
 
-// Where appends the names of the affected members to the text of a health reason. It names at
+// AppendMemberNames appends the names of the affected members to the text of a health reason. It names at
 // most namedMax of them.
-func Where(text string, names []string) string {
+func AppendMemberNames(text string, names []string) string {
 	if len(names) == 0 {
 		return text
 	}

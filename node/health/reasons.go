@@ -54,8 +54,8 @@ func CertificateReasons(statuses map[storage.NodeID]peer.Status, now time.Time) 
 	return reasons
 }
 
-// ReportReasons returns a health reason if any content that was reported for abuse awaits the operator's decision.
-func ReportReasons(open int64) []Reason {
+// AbuseReportReasons returns a health reason if any content that was reported for abuse awaits the operator's decision.
+func AbuseReportReasons(open int64) []Reason {
 	switch open {
 	case 0:
 		return nil
@@ -95,10 +95,10 @@ func SmallestVolume(statuses map[storage.NodeID]peer.Status) int64 {
 	return volume
 }
 
-// MissingLimits returns how many of the recommended quotas and request limits are not set. It also returns a message
-// with the shell command that sets them to the defaults of a new cluster. Clusters that were created before these
-// limits existed lack them until an operator sets them.
-func MissingLimits(s meta.Settings, statuses map[storage.NodeID]peer.Status) (missing int64, text string) {
+// CountMissingLimits returns how many of the recommended quotas and request limits are not set. It also returns a
+// message with the shell command that sets them to the defaults of a new cluster. Clusters that were created before
+// these limits existed lack them until an operator sets them.
+func CountMissingLimits(s meta.Settings, statuses map[storage.NodeID]peer.Status) (missing int64, text string) {
 	if s.UnlimitedOK {
 		return 0, ""
 	}
@@ -143,9 +143,9 @@ type Forwarder struct {
 	At   time.Time
 }
 
-// ProxyReasons returns a health reason if an untrusted proxy has recently forwarded a request.
+// UntrustedProxyReasons returns a health reason if an untrusted proxy has recently forwarded a request.
 // The argument `trusts` lists the proxies that the node trusts.
-func ProxyReasons(f *Forwarder, trusts []netip.Prefix, now time.Time) []Reason {
+func UntrustedProxyReasons(f *Forwarder, trusts []netip.Prefix, now time.Time) []Reason {
 	if f == nil || now.Sub(f.At) > forwarderKept {
 		return nil
 	}
@@ -170,10 +170,10 @@ type OpenSecret struct {
 	Mend string // the shell command that removes their read permission
 }
 
-// OpenSecrets returns those of the given secret files that every user can read. The
+// WorldReadableSecrets returns those of the given secret files that every user can read. The
 // files may be mounted read-only, so a node only reports them and does not change their
 // modes.
-func OpenSecrets(files ...string) []OpenSecret {
+func WorldReadableSecrets(files ...string) []OpenSecret {
 	if runtime.GOOS == "windows" {
 		return nil // permission bits mean nothing there
 	}
@@ -181,24 +181,24 @@ func OpenSecrets(files ...string) []OpenSecret {
 	var open []OpenSecret
 	for _, file := range slices.Compact(files) {
 		if st, err := os.Stat(file); file != "" && err == nil && st.Mode().Perm()&othersRead != 0 {
-			open = append(open, OpenSecret{file, hideCommand(file, st)})
+			open = append(open, OpenSecret{file, chmodCommand(file, st)})
 		}
 	}
 	return open
 }
 
-// hideCommand returns the shell command after which only this process's user can read a
+// chmodCommand returns the shell command after which only this process's user can read a
 // file. If another user owns the file, the command also changes the owner.
-func hideCommand(file string, st os.FileInfo) string {
-	command, uid := "chmod 600 "+ShellWord(file), os.Getuid()
-	if owner, known := disk.OwnerOf(st); known && owner != uid && uid != 0 {
-		return fmt.Sprintf("chown %d %s && %s", uid, ShellWord(file), command)
+func chmodCommand(file string, st os.FileInfo) string {
+	command, uid := "chmod 600 "+ShellQuote(file), os.Getuid()
+	if owner, known := disk.FileOwner(st); known && owner != uid && uid != 0 {
+		return fmt.Sprintf("chown %d %s && %s", uid, ShellQuote(file), command)
 	}
 	return command
 }
 
-// SecretReasons returns a health reason if other users can read any secret files.
-func SecretReasons(open []OpenSecret) []Reason {
+// ExposedSecretReasons returns a health reason if other users can read any secret files.
+func ExposedSecretReasons(open []OpenSecret) []Reason {
 	if len(open) == 0 {
 		return nil
 	}
@@ -212,8 +212,8 @@ func SecretReasons(open []OpenSecret) []Reason {
 	}}
 }
 
-// ShellWord quotes a text for a shell if necessary.
-func ShellWord(s string) string {
+// ShellQuote quotes a text for a shell if necessary.
+func ShellQuote(s string) string {
 	plain := func(r rune) bool {
 		return r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || strings.ContainsRune("._-:,@+/", r)
 	}

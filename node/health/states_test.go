@@ -35,7 +35,7 @@ func TestCompareStates(t *testing.T) {
 			for i, s := range tt.others {
 				all[storage.NodeID(rune('a'+i))] = s
 			}
-			if _, agree, differ := CompareStates(tt.own, all); agree != tt.agree || differ != tt.differ {
+			if _, agree, differ := FindDivergedNodes(tt.own, all); agree != tt.agree || differ != tt.differ {
 				t.Errorf("agree %d differ %d, want %d and %d", agree, differ, tt.agree, tt.differ)
 			}
 		})
@@ -83,7 +83,7 @@ func TestWhere(t *testing.T) {
 		{[]string{"a", "b", "c", "d", "e"}, "disks are full: a, b, c, d, e"},
 		{[]string{"a", "b", "c", "d", "e", "f", "g"}, "disks are full: a, b, c, d, e, and 2 more"},
 	} {
-		if got := Where("disks are full", c.names); got != c.want {
+		if got := AppendMemberNames("disks are full", c.names); got != c.want {
 			t.Errorf("%q: got %q, want %q", c.names, got, c.want)
 		}
 	}

@@ -17,7 +17,7 @@ func TestUnreachableMembers(t *testing.T) {
 	gossips, otherSecret := false, false
 	check := func(after time.Duration, term uint64, heard ...storage.NodeID) {
 		now = now.Add(after)
-		s.Record(now, term, []storage.NodeID{"a", "b"}, func(id storage.NodeID) bool { return slices.Contains(heard, id) },
+		s.RecordCheck(now, term, []storage.NodeID{"a", "b"}, func(id storage.NodeID) bool { return slices.Contains(heard, id) },
 			func(storage.NodeID) bool { return gossips }, func(storage.NodeID) bool { return otherSecret })
 	}
 	want := func(what string, id storage.NodeID, term uint64, d time.Duration) {

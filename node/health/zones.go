@@ -22,5 +22,5 @@ func ZoneReasons(seats []layout.Seat) []Reason {
 	if len(named) == 0 {
 		return nil
 	}
-	return []Reason{{Code: CodeZoneMajority, Count: int64(len(named)), Text: Where("the loss of one zone would stop writes", named)}}
+	return []Reason{{Code: CodeZoneMajority, Count: int64(len(named)), Text: AppendMemberNames("the loss of one zone would stop writes", named)}}
 }

@@ -17,17 +17,17 @@ const loggedMax = 200
 // so it is not truncated.
 const StackKey = "stack"
 
-// ClientLog returns a logger for lines that contain client input. It truncates each string to 200
+// SanitizingLogger returns a logger for lines that contain client input. It truncates each string to 200
 // bytes, and masks anything that looks like an API key.
-func ClientLog(l *slog.Logger) *slog.Logger { return slog.New(clientLog{l.Handler()}) }
+func SanitizingLogger(l *slog.Logger) *slog.Logger { return slog.New(clientLog{l.Handler()}) }
 
 type clientLog struct{ slog.Handler }
 
 // Handle implements slog.Handler.
 func (h clientLog) Handle(ctx context.Context, line slog.Record) error {
-	safe := slog.NewRecord(line.Time, line.Level, loggable(line.Message), line.PC)
+	safe := slog.NewRecord(line.Time, line.Level, sanitizeForLog(line.Message), line.PC)
 	line.Attrs(func(a slog.Attr) bool {
-		safe.AddAttrs(loggableAttr(a))
+		safe.AddAttrs(sanitizeAttr(a))
 		return true
 	})
 	return h.Handler.Handle(ctx, safe)
@@ -37,7 +37,7 @@ func (h clientLog) Handle(ctx context.Context, line slog.Record) error {
 func (h clientLog) WithAttrs(all []slog.Attr) slog.Handler {
 	safe := make([]slog.Attr, len(all))
 	for i, a := range all {
-		safe[i] = loggableAttr(a)
+		safe[i] = sanitizeAttr(a)
 	}
 	return clientLog{h.Handler.WithAttrs(safe)}
 }
@@ -45,19 +45,19 @@ func (h clientLog) WithAttrs(all []slog.Attr) slog.Handler {
 // WithGroup implements slog.Handler.
 func (h clientLog) WithGroup(name string) slog.Handler { return clientLog{h.Handler.WithGroup(name)} }
 
-func loggableAttr(a slog.Attr) slog.Attr {
+func sanitizeAttr(a slog.Attr) slog.Attr {
 	a.Value = a.Value.Resolve()
 	switch kind := a.Value.Kind(); {
 	case kind == slog.KindString && a.Key != StackKey:
-		a.Value = slog.StringValue(loggable(a.Value.String()))
+		a.Value = slog.StringValue(sanitizeForLog(a.Value.String()))
 	case kind == slog.KindAny || kind == slog.KindGroup:
-		a.Value = slog.StringValue(loggable(fmt.Sprint(a.Value.Any())))
+		a.Value = slog.StringValue(sanitizeForLog(fmt.Sprint(a.Value.Any())))
 	}
 	return a // numbers and times as they are
 }
 
-func loggable(text string) string {
-	text = accounts.Mask(text)
+func sanitizeForLog(text string) string {
+	text = accounts.MaskSecrets(text)
 	if len(text) <= loggedMax {
 		return text
 	}

@@ -23,7 +23,7 @@ func TestClientLog(t *testing.T) {
 		{StackKey, long, long},
 	} {
 		var out bytes.Buffer
-		log := ClientLog(slog.New(slog.NewTextHandler(&out, nil)))
+		log := SanitizingLogger(slog.New(slog.NewTextHandler(&out, nil)))
 		log.Info("request", c.key, c.text, "status", 200)
 		if want := slog.String(c.key, c.want); !strings.Contains(out.String(), quoted(want)) || !strings.Contains(out.String(), "status=200") {
 			t.Errorf("%.100s: logged %.300s", c.text, out.String())

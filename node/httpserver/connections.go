@@ -23,7 +23,7 @@ import (
 // Above an address's limit, its new connections are closed.
 //
 // A client can hold a connection with just one request every two minutes. So when a limit is near (see
-// [Crowded]), connections of clients without a known key are closed after each response. That keeps
+// [AreConnectionsScarce]), connections of clients without a known key are closed after each response. That keeps
 // the remaining connections free for other clients.
 const (
 	descriptorsMax = 1 << 16 // assumed when the limit is higher or unknown
@@ -34,11 +34,11 @@ const (
 	keyShare       = 4       // the last 1/keyShare of the connections are kept alive only for known keys
 )
 
-// Limit returns the listeners of the public port and, if it is open, of the S3 port. They share one limit on
+// LimitListeners returns the listeners of the public port and, if it is open, of the S3 port. They share one limit on
 // connections, in total and per address. The limit per address does not apply to proxies and to programs on
-// this machine. Limit also returns the process's file descriptor limit. The node logs a warning if that is
+// this machine. LimitListeners also returns the process's file descriptor limit. The node logs a warning if that is
 // below [DescriptorsMin].
-func Limit(l *Listeners, proxies []netip.Prefix) (limited []net.Listener, descriptors int) {
+func LimitListeners(l *Listeners, proxies []netip.Prefix) (limited []net.Listener, descriptors int) {
 	descriptors = DescriptorLimit()
 	public := limitConnections(l.HTTP, max(2, descriptors/publicShare), proxies) // each port holds a slot while it waits
 	if l.S3 == nil {
@@ -92,10 +92,10 @@ func (l *limitListener) Accept() (net.Conn, error) {
 			<-l.slots
 			return nil, err
 		}
-		client := l.clientAt(conn.RemoteAddr())
+		client := l.clientForAddr(conn.RemoteAddr())
 		leave, ok := func() {}, true
 		if client != (fairshare.Tenant{}) {
-			leave, ok = l.open.Enter(client, l.each, l.maximum)
+			leave, ok = l.open.TryAcquire(client, l.each, l.maximum)
 		}
 		if !ok {
 			_ = conn.Close() // its address or network has reached the limit
@@ -105,9 +105,9 @@ func (l *limitListener) Accept() (net.Conn, error) {
 	}
 }
 
-// clientAt returns the client whose connection limit applies to a remote address. It returns the zero Customer for
+// clientForAddr returns the client whose connection limit applies to a remote address. It returns the zero Customer for
 // proxies and for programs on this machine, which have no limit.
-func (l *limitListener) clientAt(from net.Addr) fairshare.Tenant {
+func (l *limitListener) clientForAddr(from net.Addr) fairshare.Tenant {
 	tcp, isTCP := from.(*net.TCPAddr)
 	if !isTCP {
 		return fairshare.Tenant{}
@@ -116,7 +116,7 @@ func (l *limitListener) clientAt(from net.Addr) fairshare.Tenant {
 	if addr.IsLoopback() || slices.ContainsFunc(l.proxies, func(p netip.Prefix) bool { return p.Contains(addr) }) {
 		return fairshare.Tenant{}
 	}
-	return fairshare.Client(addr)
+	return fairshare.ClientTenant(addr)
 }
 
 // Close implements net.Listener.
@@ -134,7 +134,7 @@ type limitedConn struct {
 
 type connKey struct{}
 
-// withConn stores a connection in the context of its requests, so that [Crowded] can find it.
+// withConn stores a connection in the context of its requests, so that [AreConnectionsScarce] can find it.
 func withConn(ctx context.Context, c net.Conn) context.Context {
 	if encrypted, ok := c.(*tls.Conn); ok {
 		c = encrypted.NetConn()
@@ -142,16 +142,17 @@ func withConn(ctx context.Context, c net.Conn) context.Context {
 	return context.WithValue(ctx, connKey{}, c)
 }
 
-// Crowded reports whether connections are scarce for a request's client. That is so if the client, or an IPv6
-// network that contains its address, has used over half of its connection limit. It is also so if the public port has
-// few connections left. The caller then closes the connection, unless the client has a known key. ctx is the request's.
-func Crowded(ctx context.Context) bool {
+// AreConnectionsScarce reports whether connections are scarce for a request's client. That is so if the client, or an
+// IPv6 network that contains its address, has used over half of its connection limit. It is also so if the public port
+// has few connections left. The caller then closes the connection, unless the client has a known key. ctx is the
+// request's.
+func AreConnectionsScarce(ctx context.Context) bool {
 	c, ok := ctx.Value(connKey{}).(*limitedConn)
 	if !ok || c.client == (fairshare.Tenant{}) {
 		return false
 	}
 	l := c.from
-	return len(l.slots) > cap(l.slots)-cap(l.slots)/keyShare || l.open.HalfFull(c.client, l.each, l.maximum)
+	return len(l.slots) > cap(l.slots)-cap(l.slots)/keyShare || l.open.IsOverHalfLimit(c.client, l.each, l.maximum)
 }
 
 // Close implements net.Conn.

@@ -70,7 +70,7 @@ func TestOneAddressLeavesConnections(t *testing.T) {
 		t.Fatal(err)
 	}
 	ll := l
-	if leave, ok := ll.open.Enter(fairshare.Client(netip.MustParseAddr("192.0.2.1")), ll.each, ll.maximum); !ok {
+	if leave, ok := ll.open.TryAcquire(fairshare.ClientTenant(netip.MustParseAddr("192.0.2.1")), ll.each, ll.maximum); !ok {
 		t.Error("a closed connection still counts")
 	} else {
 		leave()
@@ -89,7 +89,7 @@ func TestCrowded(t *testing.T) {
 				t.Fatal(err)
 			}
 			t.Cleanup(func() { _ = c.Close() })
-			last = func() bool { return Crowded(withConn(t.Context(), tls.Server(c, nil))) }
+			last = func() bool { return AreConnectionsScarce(withConn(t.Context(), tls.Server(c, nil))) }
 		}
 		return last
 	}
@@ -116,7 +116,7 @@ func TestCrowded(t *testing.T) {
 			t.Errorf("%s: %t", c.name, got)
 		}
 	}
-	if Crowded(t.Context()) {
+	if AreConnectionsScarce(t.Context()) {
 		t.Error("a request without a connection of the public port")
 	}
 }

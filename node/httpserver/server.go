@@ -22,10 +22,10 @@ const (
 	streamsMax        = 100     // requests that one HTTP/2 connection may have open
 )
 
-// TakeCookies raises the server's header size limit, so that a browser can send all its cookies. The handler must then
-// limit the other headers itself. Use it only for a server without TLS, whose clients are local or behind a proxy that
-// buffers headers. Otherwise clients could exhaust the memory by sending large, incomplete headers.
-func TakeCookies(s *drain.Server) { s.MaxHeaderBytes = cookieBytesMax }
+// RaiseHeaderLimit raises the server's header size limit, so that a browser can send all its cookies. The handler must
+// then limit the other headers itself. Use it only for a server without TLS, whose clients are local or behind a proxy
+// that buffers headers. Otherwise clients could exhaust the memory by sending large, incomplete headers.
+func RaiseHeaderLimit(s *drain.Server) { s.MaxHeaderBytes = cookieBytesMax }
 
 // NewServer returns a server for an HTTP port. ctx is the context of all its requests. Errors of
 // net/http are mostly caused by broken clients, so they are logged at debug level, with client
@@ -34,7 +34,7 @@ func NewServer(ctx context.Context, h http.Handler, logger *slog.Logger) *drain.
 	return drain.New(&http.Server{
 		Handler: h, ReadHeaderTimeout: readHeaderTimeout, IdleTimeout: idleTimeout, MaxHeaderBytes: headerBytesMax,
 		HTTP2:       &http.HTTP2Config{MaxConcurrentStreams: streamsMax},
-		ErrorLog:    slog.NewLogLogger(ClientLog(logger).Handler(), slog.LevelDebug),
+		ErrorLog:    slog.NewLogLogger(SanitizingLogger(logger).Handler(), slog.LevelDebug),
 		BaseContext: func(net.Listener) context.Context { return ctx },
 		ConnContext: withConn,
 	})
@@ -44,21 +44,21 @@ func NewServer(ctx context.Context, h http.Handler, logger *slog.Logger) *drain.
 type Certificate struct {
 	certFile, keyFile string
 	current           atomic.Pointer[tls.Certificate]
-	fault             atomic.Pointer[string] // why the last Load failed; nil: it did not
+	fault             atomic.Pointer[string] // why the last Reload failed; nil: it did not
 }
 
 // OpenCertificate reads a certificate and its key.
 func OpenCertificate(certFile, keyFile string) (*Certificate, error) {
 	c := &Certificate{certFile: certFile, keyFile: keyFile}
-	return c, c.Load()
+	return c, c.Reload()
 }
 
-// Load reads the files again. If that fails, the old certificate stays in use.
-func (c *Certificate) Load() error {
+// Reload reads the files again. If that fails, the old certificate stays in use.
+func (c *Certificate) Reload() error {
 	pair, err := tls.LoadX509KeyPair(c.certFile, c.keyFile)
 	if err != nil {
 		c.fault.Store(new(err.Error()))
-		return &storage.Error{Op: "httpserver.Load", Kind: storage.KindInvalid, Field: "tls-cert", Text: "certificate or key can't be read", Err: err}
+		return &storage.Error{Op: "httpserver.Reload", Kind: storage.KindInvalid, Field: "tls-cert", Text: "certificate or key can't be read", Err: err}
 	}
 	c.current.Store(&pair)
 	c.fault.Store(nil)
@@ -68,8 +68,8 @@ func (c *Certificate) Load() error {
 // File returns the name of the file with the certificate.
 func (c *Certificate) File() string { return c.certFile }
 
-// Fault returns why the last Load of the certificate and key failed, or "" if it succeeded.
-func (c *Certificate) Fault() string {
+// LoadError returns why the last Reload of the certificate and key failed, or "" if it succeeded.
+func (c *Certificate) LoadError() string {
 	if why := c.fault.Load(); why != nil {
 		return *why
 	}

@@ -154,7 +154,7 @@ func driveOwner(o AddDriveOptions) (uid int, known bool, err error) {
 			return 0, false, storage.E(op, storage.KindInternal, err)
 		}
 	}
-	uid, known = disk.OwnerOf(info)
+	uid, known = disk.FileOwner(info)
 	return uid, known, nil
 }
 
@@ -179,7 +179,7 @@ func giveDriveTo(path, id string, uid int) error {
 		if err != nil {
 			return errors.Is(err, fs.ErrNotExist)
 		}
-		owner, _ := disk.OwnerOf(info)
+		owner, _ := disk.FileOwner(info)
 		return owner == uid
 	}
 	if !ownedBy(id) { // the drive comes from a machine with other user ids

@@ -33,7 +33,7 @@ func TestAddDriveAsRoot(t *testing.T) {
 			if err != nil {
 				return err
 			}
-			if owner, _ := disk.OwnerOf(info); owner != want || name == path && info.Mode().Perm() != 0o700 {
+			if owner, _ := disk.FileOwner(info); owner != want || name == path && info.Mode().Perm() != 0o700 {
 				t.Errorf("%s has owner %d and mode %s, want owner %d", name, owner, info.Mode(), want)
 			}
 			return nil

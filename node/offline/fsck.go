@@ -175,9 +175,9 @@ func (f *fsck) checkBlobs(ctx context.Context, fsm *meta.FSM) error {
 		f.addProblem("blob store: %v", err)
 		return nil
 	}
-	err = f.checkListed(ctx, store, fsm)
+	err = f.checkListedBlobs(ctx, store, fsm)
 	if fsm != nil {
-		err = errors.Join(err, f.checkOwned(ctx, store, fsm))
+		err = errors.Join(err, f.checkOwnedBlobs(ctx, store, fsm))
 	}
 	f.report.Drives = store.Drives()
 	for _, d := range absentDrives(store) {
@@ -186,7 +186,7 @@ func (f *fsck) checkBlobs(ctx context.Context, fsm *meta.FSM) error {
 	return errors.Join(err, store.Close())
 }
 
-func (f *fsck) checkListed(ctx context.Context, store *blob.Store, fsm *meta.FSM) error {
+func (f *fsck) checkListedBlobs(ctx context.Context, store *blob.Store, fsm *meta.FSM) error {
 	var after *storage.CID
 	for {
 		infos, err := store.List(after, listedAtOnce)
@@ -197,7 +197,7 @@ func (f *fsck) checkListed(ctx context.Context, store *blob.Store, fsm *meta.FSM
 		}
 		for i := range infos {
 			f.report.Blobs++
-			if err := f.hash(ctx, store, infos[i]); err != nil {
+			if err := f.verifyBlob(ctx, store, infos[i]); err != nil {
 				return err
 			}
 			if fsm == nil {
@@ -217,9 +217,9 @@ func (f *fsck) checkListed(ctx context.Context, store *blob.Store, fsm *meta.FSM
 	}
 }
 
-// hash reads a stored blob and checks it against its CID. Damage goes into the report; hash returns an
+// verifyBlob reads a stored blob and checks it against its CID. Damage goes into the report; verifyBlob returns an
 // error only if ctx was cancelled.
-func (f *fsck) hash(ctx context.Context, store *blob.Store, info storage.BlobInfo) error {
+func (f *fsck) verifyBlob(ctx context.Context, store *blob.Store, info storage.BlobInfo) error {
 	if info.Corrupt {
 		f.report.Quarantined++
 		f.addProblem("blob %s: it is in quarantine, or its mark can't be read", info.CID)
@@ -247,13 +247,14 @@ func (f *fsck) hash(ctx context.Context, store *blob.Store, info storage.BlobInf
 	return nil
 }
 
-// checkOwned checks that the store has each blob that the hash ring assigns to this node, and counts the missing ones.
-func (f *fsck) checkOwned(ctx context.Context, store *blob.Store, fsm *meta.FSM) error {
+// checkOwnedBlobs checks that the store has each blob that the hash ring assigns to this node, and counts the missing
+// ones.
+func (f *fsck) checkOwnedBlobs(ctx context.Context, store *blob.Store, fsm *meta.FSM) error {
 	cur, _ := fsm.Ring()
 	if cur == nil {
 		return nil
 	}
-	err := stores.EachAlive(ctx, fsm, func(b meta.Blob) error {
+	err := stores.ForEachLiveBlob(ctx, fsm, func(b meta.Blob) error {
 		if !cur.Owns(f.report.Node, b.CID) {
 			return nil
 		}
@@ -261,7 +262,7 @@ func (f *fsck) checkOwned(ctx context.Context, store *blob.Store, fsm *meta.FSM)
 		if err == nil && !held { // it may be in a database that is being replaced
 			var status storage.CopyStatus
 			if status, err = store.CopyStatus(b.CID); status == storage.CopyGood {
-				return f.hash(ctx, store, storage.BlobInfo{CID: b.CID})
+				return f.verifyBlob(ctx, store, storage.BlobInfo{CID: b.CID})
 			}
 		}
 		switch {
@@ -271,7 +272,7 @@ func (f *fsck) checkOwned(ctx context.Context, store *blob.Store, fsm *meta.FSM)
 		case !held:
 			f.report.Unheld++
 		case f.cutShort:
-			return f.hash(ctx, store, info) // some copies are hashed twice
+			return f.verifyBlob(ctx, store, info) // some copies are hashed twice
 		}
 		return nil
 	})

@@ -25,7 +25,7 @@ func TestFsckReportsOtherBytes(t *testing.T) {
 		t.Fatal(err)
 	}
 	var f fsck
-	if err := f.hash(t.Context(), store, info); err != nil {
+	if err := f.verifyBlob(t.Context(), store, info); err != nil {
 		t.Error(err)
 	}
 	if want := []string{"blob " + cid.String() + ": its bytes have another CID"}; !slices.Equal(f.report.Problems, want) {

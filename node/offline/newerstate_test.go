@@ -16,7 +16,7 @@ import (
 func newerDirectory(t *testing.T) string {
 	t.Helper()
 	dir := t.TempDir()
-	if err := statetest.MetaAt(t, filepath.Join(dir, datadir.Meta), statetest.LevelNewer).Close(); err != nil {
+	if err := statetest.NewMetaAtLevel(t, filepath.Join(dir, datadir.Meta), statetest.LevelNewer).Close(); err != nil {
 		t.Fatal(err)
 	}
 	id, err := json.Marshal(datadir.Identity{Format: datadir.FormatLeveled, Node: "n1", Incarnation: 1, Cluster: "c"})
@@ -38,7 +38,7 @@ func TestNewerDirectoryIsRefused(t *testing.T) {
 	t.Parallel()
 	dir := newerDirectory(t)
 	_, err := Recover(t.Context(), RecoverOptions{DataDir: dir, Do: true})
-	statetest.RefusesNewer(t, "recover", err)
+	statetest.AssertNeedsNewerVersion(t, "recover", err)
 	r, err := Fsck(t.Context(), FsckOptions{DataDir: dir})
 	if err != nil || !strings.Contains(strings.Join(r.Problems, "\n"), "use ringbin 7.0") {
 		t.Errorf("fsck: %v, %q", err, r.Problems)

@@ -141,20 +141,20 @@ func (r *recovery) run(ctx context.Context) error {
 		return &storage.Error{Op: op, Kind: storage.KindCorrupt, Text: "this node has lost its Raft log or its metadata: it can't be the one that a cluster is rebuilt from"}
 	}
 	r.report.Node, r.report.Cluster = id.Node, id.Cluster
-	if err := r.previewLog(); err != nil {
+	if err := r.replayLogOnCopy(); err != nil {
 		return err
 	}
-	r.listOthers()
-	r.askOthers(ctx)
+	r.listOtherMembers()
+	r.probeOtherMembers(ctx)
 	if r.o.Do {
 		if err := r.report.Refusal(r.o); err != nil {
 			return err
 		}
 	}
-	if err := r.countLost(ctx); err != nil {
+	if err := r.countLostBlobs(ctx); err != nil {
 		return err
 	}
-	command, err := r.decide()
+	command, err := r.buildEpochEntry()
 	if err != nil || !r.o.Do {
 		return err
 	}
@@ -167,14 +167,14 @@ func (r *recovery) run(ctx context.Context) error {
 	}
 	// Also write the removed members to node.json, because at startup the node needs that list before it has replayed
 	// the Raft log. If power is lost before this write, running the recovery again completes it.
-	err = r.d.Update(func(id *datadir.Identity) { id.Removed = removed })
+	err = r.d.UpdateIdentity(func(id *datadir.Identity) { id.Removed = removed })
 	r.report.Done = err == nil
 	return err
 }
 
-// previewLog applies the whole Raft log to a copy of the metadata, which shows the state
+// replayLogOnCopy applies the whole Raft log to a copy of the metadata, which shows the state
 // after the recovery.
-func (r *recovery) previewLog() error {
+func (r *recovery) replayLogOnCopy() error {
 	const op = "offline.Recover"
 	if err := os.RemoveAll(r.d.Path(recoverDir)); err != nil {
 		return storage.E(op, storage.KindInternal, err)
@@ -213,8 +213,8 @@ func (r *recovery) previewLog() error {
 	return nil
 }
 
-// listOthers lists the other members, which the recovery removes.
-func (r *recovery) listOthers() {
+// listOtherMembers lists the other members, which the recovery removes.
+func (r *recovery) listOtherMembers() {
 	rep := &r.report
 	rep.Removed = []RemovedMember{}
 	for _, m := range r.ahead.Nodes() {
@@ -231,10 +231,10 @@ func (r *recovery) listOthers() {
 	slices.SortFunc(rep.Removed, func(a, b RemovedMember) int { return strings.Compare(string(a.ID), string(b.ID)) })
 }
 
-// askOthers finds out which of the other members are still running. It probes every address that this node knows, since
-// a member may have moved. Members are recognized by their node id, even if their cluster secret differs. So an
-// unrelated node at an old address is ignored.
-func (r *recovery) askOthers(ctx context.Context) {
+// probeOtherMembers finds out which of the other members are still running. It probes every address that this node
+// knows, since a member may have moved. Members are recognized by their node id, even if their cluster secret differs.
+// So an unrelated node at an old address is ignored.
+func (r *recovery) probeOtherMembers(ctx context.Context) {
 	id := r.d.Identity()
 	addrs := slices.Collect(maps.Values(id.Peers))
 	for _, m := range r.report.Removed {
@@ -281,8 +281,8 @@ func (rep RecoverReport) Refusal(o RecoverOptions) error {
 	}
 }
 
-// countLost counts and lists the blobs of which this node has no intact copy.
-func (r *recovery) countLost(ctx context.Context) error {
+// countLostBlobs counts and lists the blobs of which this node has no intact copy.
+func (r *recovery) countLostBlobs(ctx context.Context) error {
 	const op = "offline.Recover"
 	rep := &r.report
 	if rep.LostFile = r.o.LostFile; rep.LostFile == "" {
@@ -306,7 +306,7 @@ func (r *recovery) countLost(ctx context.Context) error {
 		return storage.E(op, storage.KindInternal, err)
 	}
 	w := bufio.NewWriter(f)
-	err = stores.EachAlive(ctx, r.ahead, func(b meta.Blob) error { return r.checkBlob(store, b.CID, w) })
+	err = stores.ForEachLiveBlob(ctx, r.ahead, func(b meta.Blob) error { return r.checkBlob(store, b.CID, w) })
 	return storage.Wrap(op, storage.KindInternal, errors.Join(err, w.Flush(), f.Sync(), f.Close()))
 }
 
@@ -324,10 +324,10 @@ func (r *recovery) checkBlob(store *blob.Store, cid storage.CID, lost io.Writer)
 	return err
 }
 
-// decide builds the Raft log entry that restarts the cluster's history (a new epoch) with this node
+// buildEpochEntry builds the Raft log entry that restarts the cluster's history (a new epoch) with this node
 // as the only member. It first tries the entry on the copy of the metadata, since a refused entry
 // must not get into the log.
-func (r *recovery) decide() (entry []byte, err error) {
+func (r *recovery) buildEpochEntry() (entry []byte, err error) {
 	rep := &r.report
 	self, known := r.ahead.Node(rep.Node)
 	if !known {
@@ -335,17 +335,17 @@ func (r *recovery) decide() (entry []byte, err error) {
 	}
 	self.Incarnation = max(self.Incarnation, r.d.Identity().Incarnation)
 	reason := fmt.Sprintf("recovered from node %s, whose log ends at index %d of term %d; what came later is lost", self.ID, rep.LastIndex, rep.LastTerm)
-	entry, epoch, err := stores.BeginEpoch(r.ahead, meta.NewEpoch{Node: self, Others: r.unnamed, Reason: reason}, rep.LastIndex+2, rep.LastTerm)
+	entry, epoch, err := stores.NewEpochEntry(r.ahead, meta.NewEpoch{Node: self, Others: r.unnamed, Reason: reason}, rep.LastIndex+2, rep.LastTerm)
 	rep.Epoch = epoch.Number
 	return entry, err
 }
 
-// Forget turns a former member into a new node that keeps its blobs. The node gets a
+// ResetMembership turns a former member into a new node that keeps its blobs. The node gets a
 // new id and joins like any other, but need not fetch the blobs that it already has.
 // Use it for the other members after a recovery, and for old disks that turn up
 // later. It returns the old and the new id.
-func Forget(path string) (was, is storage.NodeID, err error) {
-	const op = "offline.Forget"
+func ResetMembership(path string) (was, is storage.NodeID, err error) {
+	const op = "offline.ResetMembership"
 	d, err := datadir.OpenExisting(path)
 	if err != nil {
 		return "", "", err
@@ -359,7 +359,7 @@ func Forget(path string) (was, is storage.NodeID, err error) {
 		}
 	}
 	if err == nil {
-		err = d.Update(func(id *datadir.Identity) {
+		err = d.UpdateIdentity(func(id *datadir.Identity) {
 			*id = datadir.Identity{Format: datadir.FormatReleased, Node: datadir.NewNodeID(), Incarnation: 1}
 		})
 	}

@@ -13,5 +13,5 @@ func TestNewerDirectoryDoesNotStart(t *testing.T) {
 	_, err := node.Open(t.Context(), node.Config{
 		DataDir: offline.NewerDirectory(t), Name: "n1", HTTP: "127.0.0.1:0", RPC: "127.0.0.1:0", Gossip: "127.0.0.1:0", FreeFloorBytes: -1,
 	}, func(*node.Service) node.Handlers { return node.Handlers{} })
-	statetest.RefusesNewer(t, "start", err)
+	statetest.AssertNeedsNewerVersion(t, "start", err)
 }

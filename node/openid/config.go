@@ -61,7 +61,7 @@ func (c Config) Fault() (field, want string) {
 		return "", ""
 	case c.Issuer == "":
 		return "oidc-issuer", "required with the other options for OpenID Connect"
-	case err != nil || !isProtected(u) || u.User != nil || strings.ContainsAny(c.Issuer, "?# ") || len(c.Issuer) > issuerMax:
+	case err != nil || !isSecureURL(u) || u.User != nil || strings.ContainsAny(c.Issuer, "?# ") || len(c.Issuer) > issuerMax:
 		return "oidc-issuer", "an https URL without query, such as https://id.example.com; http only on loopback"
 	case strings.Contains(c.Issuer, "/.well-known/"):
 		return "oidc-issuer", "the URL without /.well-known/openid-configuration"
@@ -78,9 +78,9 @@ func (c Config) Fault() (field, want string) {
 	return "", ""
 }
 
-// isProtected reports whether requests to a URL are safe from eavesdropping and tampering: the URL
+// isSecureURL reports whether requests to a URL are safe from eavesdropping and tampering: the URL
 // uses HTTPS, or HTTP to a loopback address.
-func isProtected(u *url.URL) bool {
+func isSecureURL(u *url.URL) bool {
 	ip, err := netip.ParseAddr(u.Hostname())
 	local := u.Hostname() == "localhost" || err == nil && ip.IsLoopback()
 	return u.Scheme == "https" && u.Hostname() != "" || u.Scheme == "http" && local

@@ -35,8 +35,8 @@ const (
 
 // Limits of the requests to the provider.
 const (
-	stepTimeout = 10 * time.Second // for all requests of Begin or of Finish
-	stepsMax    = 32               // concurrent calls of Begin and Finish, so a hung provider blocks few requests
+	stepTimeout = 10 * time.Second // for all requests of BeginLogin or of FinishLogin
+	stepsMax    = 32               // concurrent calls of BeginLogin and FinishLogin, so a hung provider blocks few requests
 	clientSteps = 2                // the part of stepsMax that one client address or account may use
 	responseMax = 1 << 20          // bytes
 	causeMax    = 300              // longest error text, in characters; it may quote the provider
@@ -63,7 +63,7 @@ func New(c Config, dial func(ctx context.Context, network, addr string) (net.Con
 	}
 }
 
-// Attempt has the secrets of one login. The caller keeps it from Begin to Finish, and ties it to the browser.
+// Attempt has the secrets of one login. The caller keeps it from BeginLogin to FinishLogin, and ties it to the browser.
 type Attempt struct {
 	State    string `json:"state"`
 	Nonce    string `json:"nonce"`
@@ -71,15 +71,15 @@ type Attempt struct {
 	Callback string `json:"callback"` // the URL to which the provider sends the browser back
 }
 
-// Begin returns a new attempt, and the URL at the provider that the browser must open. Its errors have the codes
+// BeginLogin returns a new attempt, and the URL at the provider that the browser must open. Its errors have the codes
 // CodeDown and CodeUnusable.
-func (p *Provider) Begin(ctx context.Context, callback string) (a Attempt, location string, err error) {
+func (p *Provider) BeginLogin(ctx context.Context, callback string) (a Attempt, location string, err error) {
 	a = Attempt{State: rand.Text(), Nonce: rand.Text(), Verifier: oauth2.GenerateVerifier(), Callback: callback}
-	err = p.step(ctx, "openid.Begin", func(_ context.Context, found *oidc.Provider, _ *watched) error {
-		if u, err := url.Parse(found.Endpoint().AuthURL); err != nil || !isProtected(u) {
+	err = p.withDiscovery(ctx, "openid.BeginLogin", func(_ context.Context, found *oidc.Provider, _ *watched) error {
+		if u, err := url.Parse(found.Endpoint().AuthURL); err != nil || !isSecureURL(u) {
 			return errors.New("the authorization endpoint is no https URL")
 		}
-		location = p.client(found, callback).AuthCodeURL(a.State, oidc.Nonce(a.Nonce), oauth2.S256ChallengeOption(a.Verifier))
+		location = p.oauthConfig(found, callback).AuthCodeURL(a.State, oidc.Nonce(a.Nonce), oauth2.S256ChallengeOption(a.Verifier))
 		return nil
 	})
 	return a, location, err
@@ -90,20 +90,21 @@ func (a Attempt) Answers(query url.Values) bool {
 	return a.State != "" && subtle.ConstantTimeCompare([]byte(query.Get("state")), []byte(a.State)) == 1
 }
 
-// Finish completes a login. It redeems the authorization code in the callback's query and returns the authenticated
-// person. A code works only once, so a repeated callback fails. Every error has one of this package's Code constants.
-func (p *Provider) Finish(ctx context.Context, a Attempt, query url.Values) (who Person, err error) {
-	const op = "openid.Finish"
+// FinishLogin completes a login. It redeems the authorization code in the callback's query and returns the
+// authenticated person. A code works only once, so a repeated callback fails. Every error has one of this package's
+// Code constants.
+func (p *Provider) FinishLogin(ctx context.Context, a Attempt, query url.Values) (who Person, err error) {
+	const op = "openid.FinishLogin"
 	switch refusal := query.Get("error"); {
 	case !a.Answers(query):
-		return who, failure(op, CodeStale, errors.New("the state is that of another login"))
+		return who, loginError(op, CodeStale, errors.New("the state is that of another login"))
 	case query.Has("iss") && query.Get("iss") != p.Issuer:
-		return who, failure(op, CodeUnusable, fmt.Errorf("the response comes from the issuer %q", query.Get("iss")))
+		return who, loginError(op, CodeUnusable, fmt.Errorf("the response comes from the issuer %q", query.Get("iss")))
 	case refusal != "":
-		return who, failure(op, codeOfRefusal(refusal), fmt.Errorf("the provider reports %q: %q", refusal, query.Get("error_description")))
+		return who, loginError(op, callbackErrorCode(refusal), fmt.Errorf("the provider reports %q: %q", refusal, query.Get("error_description")))
 	}
-	err = p.step(ctx, op, func(ctx context.Context, found *oidc.Provider, requests *watched) error {
-		client := p.client(found, a.Callback)
+	err = p.withDiscovery(ctx, op, func(ctx context.Context, found *oidc.Provider, requests *watched) error {
+		client := p.oauthConfig(found, a.Callback)
 		if client.ClientSecret, err = p.readSecret(); err != nil {
 			return err
 		}
@@ -111,14 +112,14 @@ func (p *Provider) Finish(ctx context.Context, a Attempt, query url.Values) (who
 		if err != nil {
 			return fmt.Errorf("token endpoint: %w", err)
 		}
-		who, err = p.identify(ctx, found, requests, tokens, a.Nonce)
+		who, err = p.personFromTokens(ctx, found, requests, tokens, a.Nonce)
 		return err
 	})
 	return who, err
 }
 
-// codeOfRefusal maps the query parameter "error" of a callback to an error code of this package.
-func codeOfRefusal(refusal string) string {
+// callbackErrorCode maps the query parameter "error" of a callback to an error code of this package.
+func callbackErrorCode(refusal string) string {
 	switch refusal {
 	case "access_denied", "login_required", "consent_required", "interaction_required":
 		return CodeDenied
@@ -128,8 +129,8 @@ func codeOfRefusal(refusal string) string {
 	return CodeUnusable
 }
 
-// client returns the OAuth 2 configuration for the provider, without the client secret.
-func (p *Provider) client(found *oidc.Provider, callback string) *oauth2.Config {
+// oauthConfig returns the OAuth 2 configuration for the provider, without the client secret.
+func (p *Provider) oauthConfig(found *oidc.Provider, callback string) *oauth2.Config {
 	var described struct {
 		Methods []string `json:"token_endpoint_auth_methods_supported"`
 	}
@@ -145,14 +146,14 @@ func (p *Provider) client(found *oidc.Provider, callback string) *oauth2.Config 
 	return &oauth2.Config{ClientID: p.ClientID, Endpoint: endpoint, RedirectURL: callback, Scopes: append([]string{oidc.ScopeOpenID}, more...)}
 }
 
-// step fetches the provider's discovery document and passes it to the callback `do`. It times out after
+// withDiscovery fetches the provider's discovery document and passes it to the callback `do`. It times out after
 // stepTimeout, which includes the wait for a free slot. Every error has one of this package's codes.
-func (p *Provider) step(ctx context.Context, op string, do func(context.Context, *oidc.Provider, *watched) error) error {
+func (p *Provider) withDiscovery(ctx context.Context, op string, do func(context.Context, *oidc.Provider, *watched) error) error {
 	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
-	release, err := p.steps.Take(ctx, op, 1, stepTimeout)
+	release, err := p.steps.Acquire(ctx, op, 1, stepTimeout)
 	if err != nil {
-		return failure(op, CodeDown, errors.New("too many logins wait for the provider"))
+		return loginError(op, CodeDown, errors.New("too many logins wait for the provider"))
 	}
 	defer release()
 	requests := &watched{step: ctx, next: p.transport}
@@ -169,15 +170,15 @@ func (p *Provider) step(ctx context.Context, op string, do func(context.Context,
 	case err == nil:
 		return nil
 	case requests.down.Load() || ctx.Err() != nil:
-		return failure(op, CodeDown, err)
+		return loginError(op, CodeDown, err)
 	case refused != nil && refused.ErrorCode == "invalid_grant": // the code was used, or has expired
-		return failure(op, CodeStale, errors.New("the provider reports invalid_grant"))
+		return loginError(op, CodeStale, errors.New("the provider reports invalid_grant"))
 	}
-	return failure(op, CodeUnusable, err)
+	return loginError(op, CodeUnusable, err)
 }
 
-// failure returns an error with a code. It shortens the cause, which may quote a whole page of the provider.
-func failure(op, code string, cause error) error {
+// loginError returns an error with a code. It shortens the cause, which may quote a whole page of the provider.
+func loginError(op, code string, cause error) error {
 	kind := storage.KindForbidden
 	if code == CodeDown || code == CodeUnusable {
 		kind = storage.KindUnavailable

@@ -77,11 +77,11 @@ func TestRolesInClaims(t *testing.T) {
 		"one": {"a b"}, "list": {"a", "b"}, "https://example.com/roles": {"a"}, "in.side": {"a"}, "in": {"side"}, "one.more": nil, "none": nil,
 		"object": {"a", "c"}, "objects": {"a", "c"},
 	} {
-		if got := c.texts(name); !slices.Equal(got, want) {
+		if got := c.stringValues(name); !slices.Equal(got, want) {
 			t.Errorf("%s: %q, want %q", name, got, want)
 		}
 	}
-	if (Person{Roles: []string{""}}).Has("") {
+	if (Person{Roles: []string{""}}).HasRole("") {
 		t.Error("an option without a role matches an empty one")
 	}
 }
@@ -117,7 +117,7 @@ func TestProviderHangs(t *testing.T) {
 		})
 		failsAfter := func(want time.Duration) {
 			start := time.Now()
-			if _, _, err := p.Begin(t.Context(), "https://paste.example/"); storage.CodeOf(err) != CodeDown || time.Since(start) != want {
+			if _, _, err := p.BeginLogin(t.Context(), "https://paste.example/"); storage.CodeOf(err) != CodeDown || time.Since(start) != want {
 				t.Errorf("%v after %s, want %s after %s", err, time.Since(start), CodeDown, want)
 			}
 		}
@@ -144,9 +144,9 @@ func TestOneClientLeavesSlotsForOthers(t *testing.T) {
 		})
 		var logins sync.WaitGroup
 		for i, client := range []string{"192.0.2.1", "192.0.2.2"} {
-			ctx := fairshare.WithTenant(t.Context(), fairshare.Client(netip.MustParseAddr(client)))
+			ctx := fairshare.WithTenant(t.Context(), fairshare.ClientTenant(netip.MustParseAddr(client)))
 			for range 2 * stepsMax {
-				logins.Go(func() { _, _, _ = p.Begin(ctx, "https://paste.example/") })
+				logins.Go(func() { _, _, _ = p.BeginLogin(ctx, "https://paste.example/") })
 			}
 			synctest.Wait()
 			if want := int64(i+1) * clientSteps; open.Load() != want {

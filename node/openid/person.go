@@ -31,31 +31,31 @@ type Person struct {
 	RolesErr, EmailErr error
 }
 
-// Has reports whether the person has a role. Nobody has the role "".
-func (p Person) Has(role string) bool { return role != "" && slices.Contains(p.Roles, role) }
+// HasRole reports whether the person has a role. Nobody has the role "".
+func (p Person) HasRole(role string) bool { return role != "" && slices.Contains(p.Roles, role) }
 
-// identify verifies the ID token and returns the person that it describes. Many providers leave the
-// email address or the roles out of that token. identify then asks the UserInfo endpoint for them.
-func (p *Provider) identify(ctx context.Context, found *oidc.Provider, requests *watched, tokens *oauth2.Token, nonce string) (Person, error) {
-	subject, signed, err := p.verify(ctx, found, tokens, nonce)
+// personFromTokens verifies the ID token and returns the person that it describes. Many providers leave the
+// email address or the roles out of that token. personFromTokens then asks the UserInfo endpoint for them.
+func (p *Provider) personFromTokens(ctx context.Context, found *oidc.Provider, requests *watched, tokens *oauth2.Token, nonce string) (Person, error) {
+	subject, signed, err := p.verifyIDToken(ctx, found, tokens, nonce)
 	if err != nil {
 		return Person{}, err
 	}
 	var asked claims
 	var failed error
-	lacksRoles := p.UserRole+p.AdminRole+p.OperatorRole != "" && signed.find(p.RolesClaim) == nil
-	lacksMail := signed["email"] == nil || signed.verification() == nil
+	lacksRoles := p.UserRole+p.AdminRole+p.OperatorRole != "" && signed.lookup(p.RolesClaim) == nil
+	lacksMail := signed["email"] == nil || signed.emailVerified() == nil
 	if (lacksRoles || lacksMail) && found.UserInfoEndpoint() != "" {
-		if asked, failed = askUserInfo(ctx, found, requests, tokens); failed == nil && asked.text("sub") != subject {
+		if asked, failed = fetchUserInfo(ctx, found, requests, tokens); failed == nil && asked.stringClaim("sub") != subject {
 			return Person{}, errors.New("the UserInfo endpoint describes another subject than the ID token")
 		}
 	}
 	who := Person{
-		Subject: subject, Roles: signed.texts(p.RolesClaim),
-		Name: cmp.Or(signed.text("name"), asked.text("name"), signed.text("preferred_username"), asked.text("preferred_username")),
+		Subject: subject, Roles: signed.stringValues(p.RolesClaim),
+		Name: cmp.Or(signed.stringClaim("name"), asked.stringClaim("name"), signed.stringClaim("preferred_username"), asked.stringClaim("preferred_username")),
 	}
 	if lacksRoles {
-		who.Roles, who.RolesErr = asked.texts(p.RolesClaim), failed
+		who.Roles, who.RolesErr = asked.stringValues(p.RolesClaim), failed
 	}
 	mail := signed // an address and its verification must come from the same response
 	if lacksMail {
@@ -63,12 +63,12 @@ func (p *Provider) identify(ctx context.Context, found *oidc.Provider, requests 
 			mail = asked
 		}
 	}
-	who.Email, who.EmailVerified = mail.text("email"), mail.verification() == true || mail.verification() == "true"
+	who.Email, who.EmailVerified = mail.stringClaim("email"), mail.emailVerified() == true || mail.emailVerified() == "true"
 	return who, nil
 }
 
-// askUserInfo returns the claims of the UserInfo endpoint. Its errors have the codes CodeDown and CodeUnusable.
-func askUserInfo(ctx context.Context, found *oidc.Provider, requests *watched, tokens *oauth2.Token) (asked claims, err error) {
+// fetchUserInfo returns the claims of the UserInfo endpoint. Its errors have the codes CodeDown and CodeUnusable.
+func fetchUserInfo(ctx context.Context, found *oidc.Provider, requests *watched, tokens *oauth2.Token) (asked claims, err error) {
 	info, err := found.UserInfo(ctx, oauth2.StaticTokenSource(tokens))
 	if err == nil {
 		err = info.Claims(&asked)
@@ -80,11 +80,11 @@ func askUserInfo(ctx context.Context, found *oidc.Provider, requests *watched, t
 	if requests.down.Load() || ctx.Err() != nil {
 		code = CodeDown
 	}
-	return nil, failure("openid.askUserInfo", code, fmt.Errorf("UserInfo endpoint: %w", err))
+	return nil, loginError("openid.fetchUserInfo", code, fmt.Errorf("UserInfo endpoint: %w", err))
 }
 
-// verify checks signature, issuer, audience, expiry and nonce of the ID token.
-func (p *Provider) verify(ctx context.Context, found *oidc.Provider, tokens *oauth2.Token, nonce string) (subject string, signed claims, err error) {
+// verifyIDToken checks signature, issuer, audience, expiry and nonce of the ID token.
+func (p *Provider) verifyIDToken(ctx context.Context, found *oidc.Provider, tokens *oauth2.Token, nonce string) (subject string, signed claims, err error) {
 	raw, _ := tokens.Extra("id_token").(string)
 	if raw == "" {
 		return "", nil, errors.New("the token endpoint returns no ID token")
@@ -93,7 +93,7 @@ func (p *Provider) verify(ctx context.Context, found *oidc.Provider, tokens *oau
 	if err == nil {
 		err = token.Claims(&signed)
 	}
-	switch party := signed.text("azp"); {
+	switch party := signed.stringClaim("azp"); {
 	case err != nil:
 		return "", nil, fmt.Errorf("ID token: %w", err)
 	case subtle.ConstantTimeCompare([]byte(token.Nonce), []byte(nonce)) != 1:
@@ -109,23 +109,23 @@ func (p *Provider) verify(ctx context.Context, found *oidc.Provider, tokens *oau
 // claims is the decoded JSON of an ID token or of a UserInfo response.
 type claims map[string]any
 
-func (c claims) text(name string) string {
+func (c claims) stringClaim(name string) string {
 	text, _ := c[name].(string)
 	return text
 }
 
-// verification returns the claim that says whether the email address is verified, or nil. Entra ID never sends
+// emailVerified returns the claim that says whether the email address is verified, or nil. Entra ID never sends
 // email_verified; its xms_edov states that the owner of the address's domain is verified.
-func (c claims) verification() any {
+func (c claims) emailVerified() any {
 	if stated := c["email_verified"]; stated != nil {
 		return stated
 	}
 	return c["xms_edov"]
 }
 
-// find returns the named claim, or nil. If no claim has the whole name, find treats it as a dotted path
+// lookup returns the named claim, or nil. If no claim has the whole name, lookup treats it as a dotted path
 // into nested objects.
-func (c claims) find(name string) any {
+func (c claims) lookup(name string) any {
 	if value, ok := c[name]; ok {
 		return value
 	}
@@ -134,13 +134,13 @@ func (c claims) find(name string) any {
 	if !nested || !ok {
 		return nil
 	}
-	return claims(inner).find(rest)
+	return claims(inner).lookup(rest)
 }
 
-// texts returns the values of a claim that is a string, an object, or a list of these. The values of an object, as
-// Zitadel sends it, are the names of its members, except those that are false or null.
-func (c claims) texts(name string) (all []string) {
-	value := c.find(name)
+// stringValues returns the values of a claim that is a string, an object, or a list of these. The values of an object,
+// as Zitadel sends it, are the names of its members, except those that are false or null.
+func (c claims) stringValues(name string) (all []string) {
+	value := c.lookup(name)
 	list, ok := value.([]any)
 	if !ok {
 		list = []any{value}

@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 )
 
-// watched is the HTTP transport for one call of Begin or Finish. It refuses plain HTTP to other
+// watched is the HTTP transport for one call of BeginLogin or FinishLogin. It refuses plain HTTP to other
 // machines, and limits the size of responses. It also records whether the provider is down, because
 // the libraries' errors do not distinguish an outage from an invalid response.
 type watched struct {
@@ -20,7 +20,7 @@ type watched struct {
 
 // RoundTrip implements http.RoundTripper.
 func (w *watched) RoundTrip(r *http.Request) (*http.Response, error) {
-	if !isProtected(r.URL) {
+	if !isSecureURL(r.URL) {
 		return nil, errors.New("the endpoint is no https URL")
 	}
 	resp, err := w.next.RoundTrip(r.WithContext(w.step))

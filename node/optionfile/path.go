@@ -11,13 +11,13 @@ import (
 // variable matches a path up to the end of its first element with $NAME, ${NAME}, $(NAME) or %NAME%.
 var variable = regexp.MustCompile(`^.*?(\$[A-Za-z_{(]|%[A-Za-z_]{3,}%)[^/]*`)
 
-// PathFault returns "" if a path means what it appears to mean, and otherwise describes valid paths. It rejects
+// InvalidPathReason returns "" if a path means what it appears to mean, and otherwise describes valid paths. It rejects
 // what only a shell would interpret: ~, environment variables, quotes and surrounding white space. Taken
 // literally, such a path would put data in an unexpected place that depends on the working directory.
 //
 // These paths are not expanded, because earlier versions took them literally: a node would no longer find its data.
 // For the same reason a path that exists is accepted. So is any path that begins with ./.
-func PathFault(path string) (want string) {
+func InvalidPathReason(path string) (want string) {
 	const literal = ". For a file or directory of that name, begin the path with ./"
 	slashed := filepath.ToSlash(path)
 	switch {

@@ -33,6 +33,6 @@ type Placement interface {
 	// Rings returns the current ring and the next one. next is nil unless the ring is changing: the
 	// new owners are then fetching their copies. cur is nil if there is no ring yet.
 	Rings() (cur, next *storage.Ring)
-	// Order sorts nodes that seem alive to the front. It omits none.
-	Order(ids []storage.NodeID) []storage.NodeID
+	// SortAliveFirst sorts nodes that seem alive to the front. It omits none.
+	SortAliveFirst(ids []storage.NodeID) []storage.NodeID
 }

@@ -73,7 +73,7 @@ func (r *Replicator) others(cid storage.CID) []storage.NodeID {
 			}
 		}
 	}
-	return r.late.sortLateLast(r.o.Placement.Order(ids))
+	return r.late.sortLateLast(r.o.Placement.SortAliveFirst(ids))
 }
 
 // get is the reader that Replicator.Open returns. It reads a range of a blob from one node, and switches to

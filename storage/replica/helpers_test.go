@@ -81,7 +81,7 @@ type testCluster struct {
 	mu        sync.Mutex // protects the fields below and the nodes' faults and counts
 	nodes     map[storage.NodeID]*testNode
 	cur, next *storage.Ring
-	dead      []storage.NodeID // last in Order
+	dead      []storage.NodeID // last in SortAliveFirst
 	opens     []opened
 	asked     []storage.NodeID // by each call of StatBlobs
 	statErr   error            // returned by StatBlobs
@@ -385,8 +385,8 @@ func (c *testCluster) Rings() (cur, next *storage.Ring) {
 	return c.cur, c.next
 }
 
-// Order implements Placement.
-func (c *testCluster) Order(ids []storage.NodeID) []storage.NodeID {
+// SortAliveFirst implements Placement.
+func (c *testCluster) SortAliveFirst(ids []storage.NodeID) []storage.NodeID {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	ids = slices.Clone(ids)

@@ -76,7 +76,7 @@ func (r *Replicator) ask(ctx context.Context, of map[storage.NodeID][]*missingCo
 	var mu sync.Mutex // protects the missingCopy values in the map
 	var g errgroup.Group
 	g.SetLimit(surveyPeers)
-	for _, id := range r.o.Placement.Order(slices.Sorted(maps.Keys(of))) {
+	for _, id := range r.o.Placement.SortAliveFirst(slices.Sorted(maps.Keys(of))) {
 		g.Go(func() error {
 			copies := of[id]
 			cids := make([]storage.CID, len(copies))
@@ -107,7 +107,7 @@ func (r *Replicator) ask(ctx context.Context, of map[storage.NodeID][]*missingCo
 	for _, copies := range of {
 		for _, l := range copies {
 			slices.Sort(l.good)
-			l.good = r.o.Placement.Order(l.good)
+			l.good = r.o.Placement.SortAliveFirst(l.good)
 		}
 	}
 }

@@ -93,7 +93,7 @@ func TestMonitoringNames(t *testing.T) {
 				}
 			}
 			for _, m := range reasonCode.FindAllStringSubmatch(expr, -1) {
-				if !slices.Contains(health.Codes(), m[1]) {
+				if !slices.Contains(health.ReasonCodes(), m[1]) {
 					t.Errorf("%s: there is no health reason %s", name, m[1])
 				}
 			}

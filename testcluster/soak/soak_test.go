@@ -294,7 +294,7 @@ func (s *soak) restoreBackup() {
 	for range 2 {
 		since := time.Now()
 		s.waitFor("new backup", func() string {
-			if m, err := backup.Last(s.t.Context(), s.backups, backup.Access{}); err != nil || !m.Created.After(since) {
+			if m, err := backup.LatestManifest(s.t.Context(), s.backups, backup.Access{}); err != nil || !m.Created.After(since) {
 				return fmt.Sprintf("the newest is of %v: %v", m.Created, err)
 			}
 			return ""

@@ -153,7 +153,7 @@ func (f *Fetcher) open(ctx context.Context, u *url.URL, total time.Duration) (*h
 // acquireSlot waits until the limits of concurrent fetches allow one more. The caller calls release at
 // the end of its fetch.
 func (f *Fetcher) acquireSlot(ctx context.Context) (release func(), err error) {
-	return f.slots.Take(ctx, "fetch.acquireSlot", 1, totalMax)
+	return f.slots.Acquire(ctx, "fetch.acquireSlot", 1, totalMax)
 }
 
 // releasingBody calls end when it is closed for the first time.

@@ -128,7 +128,7 @@ func got(t *testing.T, f *Fetcher, url string, limit int64) (content, name strin
 			t.Error(err)
 		}
 	}
-	if !f.slots.Idle() {
+	if !f.slots.IsIdle() {
 		t.Error("a slot is lost")
 	}
 	if err == nil {
@@ -429,7 +429,7 @@ func TestFetchSlots(t *testing.T) {
 			},
 		})
 		for range fetchesMax {
-			if _, err := f.slots.Take(t.Context(), "test", 1, 0); err != nil {
+			if _, err := f.slots.Acquire(t.Context(), "test", 1, 0); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -466,7 +466,7 @@ func TestTitle(t *testing.T) {
 		if title := f.FetchTitle(t.Context(), "http://e.example"+path); title != p.want {
 			t.Errorf("%s: %q, want %q", path, title, p.want)
 		}
-		if !f.slots.Idle() {
+		if !f.slots.IsIdle() {
 			t.Error("a slot is lost")
 		}
 	}

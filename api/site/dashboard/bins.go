@@ -88,7 +88,7 @@ func (d *Dashboard) showBin(v *forms.Visit) error {
 		err = &storage.Error{Op: "dashboard.showBin", Kind: storage.KindNotFound, Code: "bin_not_found"}
 	}
 	if err == nil {
-		err = accounts.Require("dashboard.showBin", v.Caller, accounts.UseBins)
+		err = accounts.RequirePermission("dashboard.showBin", v.Caller, accounts.UseBins)
 	}
 	if err != nil {
 		return err

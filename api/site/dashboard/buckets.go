@@ -22,7 +22,7 @@ type bucketsPage struct {
 }
 
 func (d *Dashboard) showBuckets(v *forms.Visit) error {
-	if err := accounts.Require("dashboard.showBuckets", v.Caller, accounts.UseBuckets); err != nil {
+	if err := accounts.RequirePermission("dashboard.showBuckets", v.Caller, accounts.UseBuckets); err != nil {
 		return err
 	}
 	found, err := d.s.Objects.Buckets(v.R.Context(), v.Caller)

@@ -13,7 +13,7 @@ import (
 // upload stores files in a bucket. The page's script sends each file in its own request, with the object key
 // in the query. It sends large files in parts. Without the script, all files come in one form.
 func (d *Dashboard) upload(v *forms.Visit) error {
-	if err := accounts.Require("dashboard.upload", v.Caller, accounts.UseBuckets); err != nil {
+	if err := accounts.RequirePermission("dashboard.upload", v.Caller, accounts.UseBuckets); err != nil {
 		return err
 	}
 	if !v.R.URL.Query().Has("key") {

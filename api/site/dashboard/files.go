@@ -36,7 +36,7 @@ func (d *Dashboard) showItem(v *forms.Visit) error {
 	case kindPaste:
 		p, err := d.s.Pastes.Paste(ctx, v.Caller, id)
 		if err == nil && p.Account != v.Caller.Account {
-			err = state.NotFound("dashboard.showItem")
+			err = state.NotFoundError("dashboard.showItem")
 		}
 		if err != nil {
 			return err
@@ -52,7 +52,7 @@ func (d *Dashboard) showItem(v *forms.Visit) error {
 	case kindUpload:
 		cid, err := storage.ParseCID(id)
 		if err != nil {
-			return state.NotFound("dashboard.showItem")
+			return state.NotFoundError("dashboard.showItem")
 		}
 		r, err := d.s.Content.OwnReference(ctx, v.Caller, cid)
 		if err != nil {
@@ -65,14 +65,14 @@ func (d *Dashboard) showItem(v *forms.Visit) error {
 		}
 		return v.Show("file", page.Name, page)
 	}
-	return state.NotFound("dashboard.showItem")
+	return state.NotFoundError("dashboard.showItem")
 }
 
 // findOwnNote finds a note of the caller's account. The note's password is not required.
 func (d *Dashboard) findOwnNote(v *forms.Visit, hash string) (meta.Note, error) {
 	n, err := d.s.Notes.CheckNote(v.R.Context(), notes.NoteReader{Caller: v.Caller}, hash)
 	if err == nil && n.Account != v.Caller.Account {
-		err = state.NotFound("dashboard.findOwnNote")
+		err = state.NotFoundError("dashboard.findOwnNote")
 	}
 	return n, err
 }
@@ -83,7 +83,7 @@ func (d *Dashboard) changeFileExpiry(v *forms.Visit) error {
 	if v.Params.ByName("kind") == kindUpload {
 		cid, err := storage.ParseCID(id)
 		if err != nil {
-			return state.NotFound("dashboard.changeFileExpiry")
+			return state.NotFoundError("dashboard.changeFileExpiry")
 		}
 		days, err := v.IntField("days", 0)
 		if err != nil {
@@ -125,7 +125,7 @@ func chosenExpiry(v *forms.Visit, present func() (int64, error)) (*pastes.Expiry
 	if err != nil || e.Never || v.Field("sooner") == chosen {
 		return &e, err
 	}
-	end, err := e.End(state.Second(v.Now))
+	end, err := e.End(state.TruncateToSecond(v.Now))
 	if err != nil {
 		return nil, err
 	}
@@ -168,5 +168,5 @@ func (d *Dashboard) deleteFile(v *forms.Visit) (err error) {
 		}
 		return err
 	}
-	return state.NotFound("dashboard.deleteFile")
+	return state.NotFoundError("dashboard.deleteFile")
 }

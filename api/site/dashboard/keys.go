@@ -188,7 +188,7 @@ func (d *Dashboard) findKey(v *forms.Visit) (accounts.Credential, error) {
 	}
 	i := slices.IndexFunc(all, func(c accounts.Credential) bool { return c.ID == v.Params.ByName("id") })
 	if i < 0 {
-		return accounts.Credential{}, state.NotFound("dashboard.findKey")
+		return accounts.Credential{}, state.NotFoundError("dashboard.findKey")
 	}
 	return all[i], nil
 }

@@ -103,7 +103,7 @@ func (d *Dashboard) fillMixedPage(v *forms.Visit, o lists.Order, page *filesPage
 	slices.SortStableFunc(uploads, itemComparator(o.Sort))
 	kinds, total := [][]item{uploads}, len(uploads)
 	if page.Kind == kindUpload {
-		err = accounts.Require("dashboard.fillMixedPage", v.Caller, accounts.Spend)
+		err = accounts.RequirePermission("dashboard.fillMixedPage", v.Caller, accounts.Spend)
 	} else {
 		page.Kind = ""
 		kinds, total, err = d.listsToMerge(v, o, uploads)

@@ -23,7 +23,7 @@ type uploadPage struct {
 }
 
 func (d *Dashboard) showUploadForm(v *forms.Visit) error {
-	if err := accounts.Require("dashboard.showUploadForm", v.Caller, accounts.Spend); err != nil {
+	if err := accounts.RequirePermission("dashboard.showUploadForm", v.Caller, accounts.Spend); err != nil {
 		return err
 	}
 	return v.Show("upload", "Upload a large file", uploadPage{Max: d.s.Settings().MaxUploadBytes, Days: extensionDays, Prices: d.samplePrices()})

@@ -28,5 +28,5 @@ func (r *Budget) Reserve(ctx context.Context, size int64) (release func(), err e
 	if size <= budgetFree {
 		return func() {}, nil
 	}
-	return r.bytes.Take(ctx, "highlight.Reserve", size, budgetWait)
+	return r.bytes.Acquire(ctx, "highlight.Reserve", size, budgetWait)
 }

@@ -31,7 +31,7 @@ func (p *Pages) showTakedowns(v *forms.Visit) error {
 	}
 	page := takedownsPage{Takedowns: done.Items, Cursor: done.Next, More: waiting.Next != ""}
 	for _, w := range waiting.Items {
-		page.Reports = append(page.Reports, report{w, abuse.LinkTo(w.Item)})
+		page.Reports = append(page.Reports, report{w, abuse.ItemPath(w.Item)})
 	}
 	return v.Show("takedowns", "Reports", page)
 }

@@ -33,12 +33,12 @@ const (
 // Ballast is a file that only reserves disk space. Uploads are refused when free space falls below
 // a floor, but the disk may still fill up. The node then releases half of the ballast, for any
 // writer on the volume. Another program may take that space too, so the node keeps the other half
-// and frees it in small steps, only for its own essential writes: see [Ballast.Retry].
+// and frees it in small steps, only for its own essential writes: see [Ballast.RetryWhileFull].
 //
 // Without its complete ballast the node refuses content. It recreates the file automatically when
 // there is enough free space.
 type Ballast struct {
-	fs     vfs.FS // must not be the wrapper that [Ballast.FS] returns
+	fs     vfs.FS // must not be the wrapper that [Ballast.WrapFS] returns
 	path   string
 	bytes  int64 // size of the file; 0: no ballast
 	logger *slog.Logger
@@ -67,7 +67,7 @@ func OpenBallast(fs vfs.FS, path string, wanted int64, logger *slog.Logger) (*Ba
 	}
 	st, err := fs.Stat(path)
 	switch {
-	case err == nil && st.Size() == b.bytes && b.bytes > 0 && (b.reserved(st) || b.isFilled()):
+	case err == nil && st.Size() == b.bytes && b.bytes > 0 && (b.isFullyAllocated(st) || b.isFilled()):
 		b.left = b.bytes
 		b.in.Store(true)
 	case err == nil && st.Size() > 0 && st.Size() < b.bytes: // the disk may still be full, so the rest stays reserved
@@ -79,7 +79,7 @@ func OpenBallast(fs vfs.FS, path string, wanted int64, logger *slog.Logger) (*Ba
 	case !errors.Is(err, iofs.ErrNotExist):
 		return nil, storage.E(op, storage.KindInternal, err)
 	}
-	b.adjust(int64(use.AvailBytes), 0)
+	b.adjustToFreeSpace(int64(use.AvailBytes), 0)
 	return b, nil
 }
 
@@ -90,14 +90,14 @@ func (b *Ballast) Run(ctx context.Context, store *blob.Store) {
 	}
 	periodic.Repeat(ctx, ballastEvery, nil, func(context.Context) {
 		if free, total, err := store.FreeBytes(); err == nil && total > 0 {
-			b.adjust(free, store.FloorBytes())
+			b.adjustToFreeSpace(free, store.FloorBytes())
 		}
 	})
 }
 
-// adjust releases the ballast file when free space falls below the file's size, and recreates it when there
+// adjustToFreeSpace releases the ballast file when free space falls below the file's size, and recreates it when there
 // is plenty again. free is the free space, and floor the minimum that uploads must leave, both in bytes.
-func (b *Ballast) adjust(free, floor int64) {
+func (b *Ballast) adjustToFreeSpace(free, floor int64) {
 	in := b.in.Load()
 	switch {
 	case b.bytes == 0:
@@ -106,7 +106,7 @@ func (b *Ballast) adjust(free, floor int64) {
 	case !in && free >= b.FreeSpaceNeeded(floor):
 		b.create()
 	case !in:
-		b.report(false)
+		b.lockAndSetAcceptsContent(false)
 	}
 }
 
@@ -132,7 +132,7 @@ func (b *Ballast) shrink(size int64) bool {
 	}
 	if b.in.Swap(false) {
 		b.logger.Error("the disk is full: the node uses its ballast and rejects content", "bytes", b.bytes)
-		b.set(false)
+		b.setAcceptsContent(false)
 	}
 	return true
 }
@@ -157,33 +157,33 @@ func (b *Ballast) create() {
 	if b.in.Load() {
 		return
 	}
-	if err := b.write(); err != nil {
+	if err := b.writeFile(); err != nil {
 		b.logger.Warn("can't create the ballast", "err", errors.Join(err, b.truncate(b.left)))
-		b.set(false)
+		b.setAcceptsContent(false)
 		return
 	}
 	b.left = b.bytes
 	b.in.Store(true)
-	b.set(true)
+	b.setAcceptsContent(true)
 }
 
-func (b *Ballast) report(in bool) {
+func (b *Ballast) lockAndSetAcceptsContent(in bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.set(in)
+	b.setAcceptsContent(in)
 }
 
-// set tells the blob store to accept new content if `in` is true (the ballast is complete), and to
+// setAcceptsContent tells the blob store to accept new content if `in` is true (the ballast is complete), and to
 // refuse it otherwise. The caller holds mu.
-func (b *Ballast) set(in bool) {
+func (b *Ballast) setAcceptsContent(in bool) {
 	if b.full != nil {
 		b.full(!in)
 	}
 }
 
-// Attach connects the ballast to a blob store that was just opened. The ballast calls
+// AttachStore connects the ballast to a blob store that was just opened. The ballast calls
 // full(true) to make the store refuse content, and full(false) to make it accept content.
-func (b *Ballast) Attach(full func(bool)) {
+func (b *Ballast) AttachStore(full func(bool)) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.full = full
@@ -192,9 +192,9 @@ func (b *Ballast) Attach(full func(bool)) {
 	}
 }
 
-// IsOut reports whether the node should have a complete ballast file but does not, as after the disk filled up. It
+// IsReleased reports whether the node should have a complete ballast file but does not, as after the disk filled up. It
 // must not block on disk I/O, because it is called for each status that the node reports to its peers.
-func (b *Ballast) IsOut() bool { return b.bytes > 0 && !b.in.Load() }
+func (b *Ballast) IsReleased() bool { return b.bytes > 0 && !b.in.Load() }
 
 // Values of the last byte of the file. It records whether the file system reserved the
 // space, or the file was filled with data.
@@ -203,43 +203,43 @@ const (
 	ballastFilled   byte = 2
 )
 
-// write creates the ballast file. It writes the final byte last, so a file of the full size is known to be
-// complete. Some file systems report a successful preallocation but reserve nothing; on those, write
+// writeFile creates the ballast file. It writes the final byte last, so a file of the full size is known to be
+// complete. Some file systems report a successful preallocation but reserve nothing; on those, writeFile
 // fills the file with data.
-func (b *Ballast) write() error {
+func (b *Ballast) writeFile() error {
 	f, err := b.fs.OpenReadWrite(b.path, vfs.WriteCategoryUnspecified)
 	if err != nil {
 		return err
 	}
 	err = f.Preallocate(0, b.bytes)
 	if err == nil {
-		err = b.finish(f, ballastReserved)
+		err = b.writeFinalByte(f, ballastReserved)
 	}
 	if err == nil {
 		var st vfs.FileInfo
-		if st, err = f.Stat(); err == nil && b.reserved(st) {
+		if st, err = f.Stat(); err == nil && b.isFullyAllocated(st) {
 			return f.Close()
 		}
 	}
-	if isFull(err) {
+	if isDiskFull(err) {
 		return errors.Join(err, f.Close()) // a quota: the free space of the volume does not show it
 	}
-	if err = b.fill(f); err == nil {
-		err = b.finish(f, ballastFilled)
+	if err = b.fillWithRandom(f); err == nil {
+		err = b.writeFinalByte(f, ballastFilled)
 	}
 	return errors.Join(err, f.Close())
 }
 
-func (b *Ballast) finish(f vfs.File, how byte) error {
+func (b *Ballast) writeFinalByte(f vfs.File, how byte) error {
 	if _, err := f.WriteAt([]byte{how}, b.bytes-1); err != nil {
 		return err
 	}
 	return f.Sync()
 }
 
-// reserved reports whether the file occupies its full size on the disk. It is false
+// isFullyAllocated reports whether the file occupies its full size on the disk. It is false
 // where the system does not report that.
-func (b *Ballast) reserved(st vfs.FileInfo) bool {
+func (b *Ballast) isFullyAllocated(st vfs.FileInfo) bool {
 	bytes, known := allocatedBytes(st)
 	return known && bytes >= b.bytes
 }
@@ -256,9 +256,9 @@ func (b *Ballast) isFilled() bool {
 	return errors.Join(err, f.Close()) == nil && last[0] == ballastFilled
 }
 
-// fill writes random bytes. Zeroes would occupy nothing where the file system
+// fillWithRandom writes random bytes. Zeroes would occupy nothing where the file system
 // compresses.
-func (b *Ballast) fill(f vfs.File) error {
+func (b *Ballast) fillWithRandom(f vfs.File) error {
 	var seed [32]byte
 	_, _ = rand.Read(seed[:]) // never fails
 	random := mathrand.NewChaCha8(seed)

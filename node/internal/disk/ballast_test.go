@@ -45,24 +45,24 @@ func TestBallast(t *testing.T) {
 	}
 	b := open()
 	var full []bool
-	b.Attach(func(f bool) { full = append(full, f) })
+	b.AttachStore(func(f bool) { full = append(full, f) })
 	st, err := os.Stat(path)
-	if err != nil || st.Size() != size || b.IsOut() {
+	if err != nil || st.Size() != size || b.IsReleased() {
 		t.Fatalf("created: %v %v", st, err)
 	}
 	if sys := blocksOf(t, path); sys < size {
 		t.Errorf("it takes up %d bytes, want %d", sys, size)
 	}
-	b.adjust(size-1, floor)
-	if left := blocksOf(t, path); left < size/2 || left >= size || !b.IsOut() {
+	b.adjustToFreeSpace(size-1, floor)
+	if left := blocksOf(t, path); left < size/2 || left >= size || !b.IsReleased() {
 		t.Errorf("the disk is full, and the ballast has %d bytes", left)
 	}
-	b.adjust(floor+2*size-1, floor) // too little: the ballast would soon be deleted again
-	if !b.IsOut() {
+	b.adjustToFreeSpace(floor+2*size-1, floor) // too little: the ballast would soon be deleted again
+	if !b.IsReleased() {
 		t.Error("created without room")
 	}
-	b.adjust(floor+2*size, floor)
-	if b.IsOut() {
+	b.adjustToFreeSpace(floor+2*size, floor)
+	if b.IsReleased() {
 		t.Error("not created again")
 	}
 	if want := []bool{false, true, true, false}; !slices.Equal(full, want) {
@@ -71,7 +71,7 @@ func TestBallast(t *testing.T) {
 	// A node that starts on a full disk frees the space before it opens anything.
 	disk.free = size - 1
 	for range 2 { // the second start keeps the other half
-		if b = open(); !b.IsOut() || sizeOf(t, path) != size/2 {
+		if b = open(); !b.IsReleased() || sizeOf(t, path) != size/2 {
 			t.Errorf("started on a full disk: %d bytes of ballast", sizeOf(t, path))
 		}
 	}
@@ -79,7 +79,7 @@ func TestBallast(t *testing.T) {
 	b = open()
 	b.Release()
 	b.Release()
-	if !b.IsOut() {
+	if !b.IsReleased() {
 		t.Error("not out")
 	}
 }
@@ -129,7 +129,7 @@ func TestBallastWhereNothingIsReserved(t *testing.T) {
 	}
 	disk := &lazyFS{smallDisk: smallDisk{FS: vfs.Default, total: 1 << 30, free: 512 << 20}}
 	b, err := OpenBallast(disk, path, size, slog.New(slog.DiscardHandler))
-	if err != nil || b.IsOut() {
+	if err != nil || b.IsReleased() {
 		t.Fatal("not created", err)
 	}
 	if got := blocksOf(t, path); got < size {
@@ -145,7 +145,7 @@ func TestBallastWhereNothingIsReserved(t *testing.T) {
 	if err = errors.Join(err, w.Close()); err != nil || compressed.Len() < size {
 		t.Errorf("%d bytes compress to %d: %v", size, compressed.Len(), err)
 	}
-	if b, err = OpenBallast(disk, path, size, slog.New(slog.DiscardHandler)); err != nil || b.IsOut() {
+	if b, err = OpenBallast(disk, path, size, slog.New(slog.DiscardHandler)); err != nil || b.IsReleased() {
 		t.Fatal("out after a restart", err)
 	}
 	if again, err := os.ReadFile(path); err != nil || !bytes.Equal(again, content) {
@@ -166,18 +166,18 @@ func TestIsOutWhileFilling(t *testing.T) {
 	disk.onWrite = func() {
 		writes++
 		out := make(chan bool, 1)
-		go func() { out <- b.IsOut() }()
+		go func() { out <- b.IsReleased() }()
 		select {
 		case is := <-out:
 			if !is {
 				t.Error("in, before it is whole")
 			}
 		case <-time.After(10 * time.Second):
-			t.Fatal("IsOut waits for the disk")
+			t.Fatal("IsReleased waits for the disk")
 		}
 	}
-	b.adjust(2*size, 0)
-	if b.IsOut() || writes == 0 {
+	b.adjustToFreeSpace(2*size, 0)
+	if b.IsReleased() || writes == 0 {
 		t.Errorf("not created after %d writes", writes)
 	}
 }

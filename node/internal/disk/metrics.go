@@ -6,7 +6,7 @@ import (
 	"ringbin/storage/blob"
 )
 
-// storeWrites is the collector that StoreWrites returns. It reads all its numbers in
+// storeWrites is the collector that StoreWritesCollector returns. It reads all its numbers in
 // one call, so that they are from the same moment.
 type storeWrites struct {
 	read      func() blob.DiskStats
@@ -15,8 +15,8 @@ type storeWrites struct {
 	running   *prometheus.Desc
 }
 
-// StoreWrites returns a collector of the bytes that a blob store has written.
-func StoreWrites(read func() blob.DiskStats) prometheus.Collector {
+// StoreWritesCollector returns a collector of the bytes that a blob store has written.
+func StoreWritesCollector(read func() blob.DiskStats) prometheus.Collector {
 	name := func(s string) string { return prometheus.BuildFQName("ringbin", "store", s) }
 	return &storeWrites{
 		read:      read,

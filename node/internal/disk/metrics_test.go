@@ -16,7 +16,7 @@ import (
 func TestStoreWritesAreNamed(t *testing.T) {
 	t.Parallel()
 	r := prometheus.NewRegistry()
-	r.MustRegister(StoreWrites(func() blob.DiskStats {
+	r.MustRegister(StoreWritesCollector(func() blob.DiskStats {
 		return blob.DiskStats{Logged: 1, Flushed: 2, Ingested: 3, Compacted: 4, Unflushed: 5, Running: 6}
 	}))
 	page := httptest.NewRecorder()
@@ -34,7 +34,7 @@ func TestStoreWritesAreNamed(t *testing.T) {
 
 func TestProcessWritten(t *testing.T) {
 	t.Parallel()
-	if _, known := ProcessWritten(); known != (runtime.GOOS == "linux") {
+	if _, known := ProcessBytesWritten(); known != (runtime.GOOS == "linux") {
 		t.Errorf("known: %t, on %s", known, runtime.GOOS)
 	}
 }

@@ -19,41 +19,41 @@ const (
 	appendKeepParts = 8
 )
 
-// isFull reports whether err means that the volume or its quota is full.
-func isFull(err error) bool {
-	return err != nil && blob.DiskError("disk.isFull", err).Kind == storage.KindFull
+// isDiskFull reports whether err means that the volume or its quota is full.
+func isDiskFull(err error) bool {
+	return err != nil && blob.DiskError("disk.isDiskFull", err).Kind == storage.KindFull
 }
 
-// Retry calls write. While write fails because the disk is full, Retry frees a part of the ballast and
-// calls it again. It returns the last error once the ballast is used up.
-func (b *Ballast) Retry(write func() error) error { return b.retry(0, write) }
+// RetryWhileFull calls write. While write fails because the disk is full, RetryWhileFull frees a part of the ballast
+// and calls it again. It returns the last error once the ballast is used up.
+func (b *Ballast) RetryWhileFull(write func() error) error { return b.retryKeeping(0, write) }
 
-// RetryAppend is like Retry for new entries of the Raft log. It leaves the last part of the ballast.
-func (b *Ballast) RetryAppend(write func() error) error {
-	return b.retry(b.bytes/appendKeepParts, write)
+// RetryAppendWhileFull is like RetryWhileFull for new entries of the Raft log. It leaves the last part of the ballast.
+func (b *Ballast) RetryAppendWhileFull(write func() error) error {
+	return b.retryKeeping(b.bytes/appendKeepParts, write)
 }
 
-// retry never shrinks the ballast below keep bytes.
-func (b *Ballast) retry(keep int64, write func() error) error {
+// retryKeeping never shrinks the ballast below keep bytes.
+func (b *Ballast) retryKeeping(keep int64, write func() error) error {
 	err := write()
-	for step, more := int64(firstStep), true; more && isFull(err); step = min(2*step, b.bytes) {
-		more = b.free(step, keep)
+	for step, more := int64(firstStep), true; more && isDiskFull(err); step = min(2*step, b.bytes) {
+		more = b.shrinkOneStep(step, keep)
 		err = write() // also if nothing was left: a concurrent writer may have freed enough
 	}
 	return err
 }
 
-// free shrinks the ballast by step bytes, or by half if it is complete, but not below keep bytes. It
+// shrinkOneStep shrinks the ballast by step bytes, or by half if it is complete, but not below keep bytes. It
 // reports whether it freed anything.
-func (b *Ballast) free(step, keep int64) bool {
+func (b *Ballast) shrinkOneStep(step, keep int64) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.shrink(max(keep, min(b.left-step, b.bytes/2)))
 }
 
-// FS returns the file system for Pebble databases. It retries writes that find the disk or the quota
+// WrapFS returns the file system for Pebble databases. It retries writes that find the disk or the quota
 // full. Only essential files may use the whole ballast; other files get the half that Release frees.
-func (b *Ballast) FS() vfs.FS { return reserveFS{b.fs, b} }
+func (b *Ballast) WrapFS() vfs.FS { return reserveFS{b.fs, b} }
 
 type reserveFS struct {
 	vfs.FS
@@ -61,9 +61,9 @@ type reserveFS struct {
 	ballast *Ballast
 }
 
-// keep returns how many bytes of the ballast the writes to a file must leave. A file is essential if
+// ballastToKeep returns how many bytes of the ballast the writes to a file must leave. A file is essential if
 // Pebble can't open or commit without it. Compactions and uploads are large and may fail.
-func (fs reserveFS) keep(name string, category vfs.DiskWriteCategory) int64 {
+func (fs reserveFS) ballastToKeep(name string, category vfs.DiskWriteCategory) int64 {
 	base := fs.PathBase(name)
 	essential := category == "pebble-wal" || category == "pebble-memtable-flush" || category == "pebble-manifest" ||
 		strings.HasPrefix(base, "marker.") || strings.HasSuffix(base, ".dbtmp") // the new OPTIONS file
@@ -75,7 +75,7 @@ func (fs reserveFS) keep(name string, category vfs.DiskWriteCategory) int64 {
 
 func (fs reserveFS) create(keep int64, open func() (vfs.File, error)) (vfs.File, error) {
 	var f vfs.File
-	err := fs.ballast.retry(keep, func() (err error) {
+	err := fs.ballast.retryKeeping(keep, func() (err error) {
 		f, err = open()
 		return err
 	})
@@ -87,32 +87,32 @@ func (fs reserveFS) create(keep int64, open func() (vfs.File, error)) (vfs.File,
 
 // Create implements vfs.FS.
 func (fs reserveFS) Create(name string, category vfs.DiskWriteCategory) (vfs.File, error) {
-	return fs.create(fs.keep(name, category), func() (vfs.File, error) { return fs.FS.Create(name, category) })
+	return fs.create(fs.ballastToKeep(name, category), func() (vfs.File, error) { return fs.FS.Create(name, category) })
 }
 
 // ReuseForWrite implements vfs.FS.
 func (fs reserveFS) ReuseForWrite(from, to string, category vfs.DiskWriteCategory) (vfs.File, error) {
-	return fs.create(fs.keep(to, category), func() (vfs.File, error) { return fs.FS.ReuseForWrite(from, to, category) })
+	return fs.create(fs.ballastToKeep(to, category), func() (vfs.File, error) { return fs.FS.ReuseForWrite(from, to, category) })
 }
 
 // Link implements vfs.FS.
 func (fs reserveFS) Link(from, to string) error {
-	return fs.ballast.Retry(func() error { return fs.FS.Link(from, to) })
+	return fs.ballast.RetryWhileFull(func() error { return fs.FS.Link(from, to) })
 }
 
 // Rename implements vfs.FS.
 func (fs reserveFS) Rename(from, to string) error {
-	return fs.ballast.Retry(func() error { return fs.FS.Rename(from, to) })
+	return fs.ballast.RetryWhileFull(func() error { return fs.FS.Rename(from, to) })
 }
 
 // Remove implements vfs.FS. A copy-on-write file system needs space to remove a file.
 func (fs reserveFS) Remove(name string) error {
-	return fs.ballast.Retry(func() error { return fs.FS.Remove(name) })
+	return fs.ballast.RetryWhileFull(func() error { return fs.FS.Remove(name) })
 }
 
 // RemoveAll implements vfs.FS.
 func (fs reserveFS) RemoveAll(name string) error {
-	return fs.ballast.Retry(func() error { return fs.FS.RemoveAll(name) })
+	return fs.ballast.RetryWhileFull(func() error { return fs.FS.RemoveAll(name) })
 }
 
 // Unwrap implements vfs.FS.
@@ -127,7 +127,7 @@ type reserveFile struct {
 
 // Write implements vfs.File.
 func (f reserveFile) Write(p []byte) (written int, err error) {
-	err = f.ballast.retry(f.keep, func() error {
+	err = f.ballast.retryKeeping(f.keep, func() error {
 		n, err := f.File.Write(p[written:])
 		written += n
 		return err
@@ -151,8 +151,8 @@ func (f reserveFile) SyncTo(length int64) (bool, error) {
 // dropped the data. If the file system reports a full disk only now, small steps can't work, so the file
 // gets its whole share of the ballast, for the next attempt or the next start.
 func (f reserveFile) handleSyncResult(err error) error {
-	if isFull(err) {
-		f.ballast.free(f.ballast.bytes, f.keep)
+	if isDiskFull(err) {
+		f.ballast.shrinkOneStep(f.ballast.bytes, f.keep)
 	}
 	return err
 }

@@ -69,7 +69,7 @@ func TestReserve(t *testing.T) {
 		}
 		write := func(category vfs.DiskWriteCategory, n int) error {
 			name, data := filepath.Join(dir, "000001"), bytes.Repeat([]byte("abcdefg"), n/7)
-			f, err := b.FS().Create(name, category)
+			f, err := b.WrapFS().Create(name, category)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -81,14 +81,14 @@ func TestReserve(t *testing.T) {
 		}
 		expect := func(what string, err, want error, left int64) {
 			t.Helper()
-			if got := sizeOf(t, path); !errors.Is(err, want) || got != left || !b.IsOut() {
+			if got := sizeOf(t, path); !errors.Is(err, want) || got != left || !b.IsReleased() {
 				t.Errorf("%v: %s: error %v with %d bytes of ballast, want %v with %d", errno, what, err, got, want, left)
 			}
 		}
 		expect("a large compaction", write("pebble-compaction", size), errno, size/2)
 		expect("a write-ahead log", write("pebble-wal", 2*firstStep), nil, size/2-3*firstStep)
-		expect("another error", b.Retry(func() error { return syscall.EIO }), syscall.EIO, size/2-3*firstStep)
-		expect("endless appends", b.RetryAppend(func() error { return errno }), errno, size/appendKeepParts)
+		expect("another error", b.RetryWhileFull(func() error { return syscall.EIO }), syscall.EIO, size/2-3*firstStep)
+		expect("endless appends", b.RetryAppendWhileFull(func() error { return errno }), errno, size/appendKeepParts)
 		expect("a manifest", write("pebble-manifest", 100), nil, size/appendKeepParts-firstStep)
 		expect("a large flush", write("pebble-memtable-flush", size), errno, 0)
 	}

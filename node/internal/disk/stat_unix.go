@@ -17,8 +17,8 @@ func allocatedBytes(st fs.FileInfo) (bytes int64, known bool) {
 	return int64(sys.Blocks) * blockBytes, true //nolint:unconvert // of another type on some systems
 }
 
-// OwnerOf returns the id of the user that owns a file.
-func OwnerOf(st fs.FileInfo) (uid int, known bool) {
+// FileOwner returns the id of the user that owns a file.
+func FileOwner(st fs.FileInfo) (uid int, known bool) {
 	if sys, ok := st.Sys().(*syscall.Stat_t); ok {
 		return int(sys.Uid), true
 	}

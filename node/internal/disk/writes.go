@@ -41,9 +41,9 @@ func (w *Writes) Add(took time.Duration) {
 	w.newest = append(w.newest, write{time.Now(), max(took, time.Microsecond)}) // 0 stands for unknown
 }
 
-// Usual returns the median duration of the newest writes, so that single slow ones do not matter.
+// MedianDuration returns the median duration of the newest writes, so that single slow ones do not matter.
 // It returns 0 if there were too few writes in the last minutes.
-func (w *Writes) Usual() time.Duration {
+func (w *Writes) MedianDuration() time.Duration {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	var took []time.Duration
@@ -59,10 +59,10 @@ func (w *Writes) Usual() time.Duration {
 	return took[len(took)/2]
 }
 
-// Slow returns the number of slow writes (writeSlow or longer) among the recorded writes of the last minute.
+// CountSlow returns the number of slow writes (writeSlow or longer) among the recorded writes of the last minute.
 // It returns 0 if the median write is not slow, so that isolated slow writes do not count.
-func (w *Writes) Slow() (n int64) {
-	if w.Usual() < writeSlow {
+func (w *Writes) CountSlow() (n int64) {
+	if w.MedianDuration() < writeSlow {
 		return 0
 	}
 	w.mu.Lock()
@@ -75,10 +75,10 @@ func (w *Writes) Slow() (n int64) {
 	return n
 }
 
-// MuchQuicker reports whether another node's disk is so much faster that it should take over
+// IsMuchFaster reports whether another node's disk is so much faster that it should take over
 // leadership. The arguments are the median write durations of the other node and of this one; 0
 // means unknown. If all disks are slow, leadership stays.
-func MuchQuicker(other, own time.Duration) bool {
+func IsMuchFaster(other, own time.Duration) bool {
 	return other > 0 && own >= leaderSlow && own >= leaderSlower*other
 }
 
@@ -98,22 +98,22 @@ type Slow struct {
 func (s *Slow) Add(time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.forget()
+	s.dropOld()
 	if len(s.at) < slowMax {
 		s.at = append(s.at, time.Now())
 	}
 }
 
-// Recent returns how many slow operations there were in the last minute.
-func (s *Slow) Recent() int64 {
+// CountRecent returns how many slow operations there were in the last minute.
+func (s *Slow) CountRecent() int64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.forget()
+	s.dropOld()
 	return int64(len(s.at))
 }
 
-// forget drops operations that are older than slowWindow. The caller holds mu.
-func (s *Slow) forget() {
+// dropOld drops operations that are older than slowWindow. The caller holds mu.
+func (s *Slow) dropOld() {
 	for len(s.at) > 0 && time.Since(s.at[0]) > slowWindow {
 		s.at = s.at[1:]
 	}

@@ -28,11 +28,11 @@ func TestUsualWrite(t *testing.T) {
 				for _, took := range c.took {
 					w.Add(took)
 				}
-				if usual, slow := w.Usual(), w.Slow(); usual != c.usual || slow != c.slow {
+				if usual, slow := w.MedianDuration(), w.CountSlow(); usual != c.usual || slow != c.slow {
 					t.Errorf("usual %v, slow %d; want %v, %d", usual, slow, c.usual, c.slow)
 				}
 				time.Sleep(writesWindow)
-				if usual, slow := w.Usual(), w.Slow(); usual != 0 || slow != 0 {
+				if usual, slow := w.MedianDuration(), w.CountSlow(); usual != 0 || slow != 0 {
 					t.Errorf("after a long pause: usual %v, slow %d", usual, slow)
 				}
 			})
@@ -52,7 +52,7 @@ func TestMuchQuicker(t *testing.T) {
 		{0, 600 * time.Millisecond, false},                      // the other one is not known
 		{5 * time.Millisecond, 0, false},
 	} {
-		if got := MuchQuicker(c.other, c.own); got != c.want {
+		if got := IsMuchFaster(c.other, c.own); got != c.want {
 			t.Errorf("%v instead of %v: %v", c.other, c.own, got)
 		}
 	}

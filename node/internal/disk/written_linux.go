@@ -8,9 +8,9 @@ import (
 	"strings"
 )
 
-// ProcessWritten returns how many bytes this process has caused to be written to
+// ProcessBytesWritten returns how many bytes this process has caused to be written to
 // disks. Data that is overwritten in the page cache counts once.
-func ProcessWritten() (written uint64, known bool) {
+func ProcessBytesWritten() (written uint64, known bool) {
 	b, err := os.ReadFile("/proc/self/io")
 	if err != nil {
 		return 0, false

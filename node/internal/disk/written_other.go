@@ -2,6 +2,6 @@
 
 package disk
 
-// ProcessWritten returns how many bytes this process has caused to be written to
+// ProcessBytesWritten returns how many bytes this process has caused to be written to
 // disks; known is false on this system.
-func ProcessWritten() (written uint64, known bool) { return 0, false }
+func ProcessBytesWritten() (written uint64, known bool) { return 0, false }

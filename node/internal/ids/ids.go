@@ -57,20 +57,22 @@ func IsAlphanumeric(s string) bool {
 	return true
 }
 
-// Fits reports whether id consists of exactly n letters and digits. Callers use it to refuse
+// HasFormat reports whether id consists of exactly n letters and digits. Callers use it to refuse
 // malformed ids without asking the leader.
-func Fits(id string, n int) bool { return len(id) == n && IsAlphanumeric(id) }
+func HasFormat(id string, n int) bool { return len(id) == n && IsAlphanumeric(id) }
 
-// Possible reports whether id could exist: it consists of n letters and digits, or it was imported in
+// CouldExist reports whether id could exist: it consists of n letters and digits, or it was imported in
 // another format. Imported ids are looked up only in this node's metadata, so that requests for arbitrary
 // URL paths do not reach the leader.
-func Possible(applied *meta.FSM, id string, n int) bool { return Fits(id, n) || applied.Issued(id) }
+func CouldExist(applied *meta.FSM, id string, n int) bool {
+	return HasFormat(id, n) || applied.Issued(id)
+}
 
 // New returns a new random id. The prefix names the type of record, for example "user" or "key".
 func New(prefix string) string { return prefix + "_" + Random(idSymbols) }
 
-// Entry returns a new id of a ledger entry; now is in Unix milliseconds.
-func Entry(now int64) string {
+// NewLedgerEntryID returns a new id of a ledger entry; now is in Unix milliseconds.
+func NewLedgerEntryID(now int64) string {
 	now = max(now, 0) // a wrong clock may be before 1970
 	var symbols [timeSymbols]byte
 	for i := len(symbols) - 1; i >= 0; i-- {
@@ -80,9 +82,9 @@ func Entry(now int64) string {
 	return "txn_" + string(symbols[:]) + Random(entrySymbols)
 }
 
-// Request returns a new request id: 48 bits of time, and 80 random ones. now is in Unix
+// NewRequestID returns a new request id: 48 bits of time, and 80 random ones. now is in Unix
 // milliseconds.
-func Request(now int64) (id meta.RequestID) {
+func NewRequestID(now int64) (id meta.RequestID) {
 	_, _ = rand.Read(id[timeBytes:]) // never fails: crypto/rand ends the process instead
 	var t [8]byte
 	binary.BigEndian.PutUint64(t[:], uint64(now))
@@ -90,9 +92,10 @@ func Request(now int64) (id meta.RequestID) {
 	return id
 }
 
-// Draw calls `create` with a random id of n symbols. It retries with a new id after the error id_taken, for at most
-// drawsMax draws. It skips reserved ids, and texts that are also valid CIDs. The argument `reserved` may be nil.
-func Draw[T any](op string, n int, reserved func(id string) bool, create func(id string) (T, error)) (T, error) {
+// CreateWithRandomID calls `create` with a random id of n symbols. It retries with a new id after the error id_taken,
+// for at most drawsMax draws. It skips reserved ids, and texts that are also valid CIDs. The argument `reserved` may be
+// nil.
+func CreateWithRandomID[T any](op string, n int, reserved func(id string) bool, create func(id string) (T, error)) (T, error) {
 	var v T
 	err := error(&storage.Error{Op: op, Kind: storage.KindConflict, Code: "id_taken"})
 	for range drawsMax {
@@ -107,10 +110,10 @@ func Draw[T any](op string, n int, reserved func(id string) bool, create func(id
 	return v, err
 }
 
-// DrawPart calls `create` with random bits for an id that consists of a timestamp and a random part. If `create`
-// returns id_taken, DrawPart retries with new bits. That is rare: the part has 48 bits, and an account seldom has
-// two ids with the same timestamp.
-func DrawPart[T any](create func(part meta.RandomID) (T, error)) (v T, err error) {
+// CreateWithRandomBits calls `create` with random bits for an id that consists of a timestamp and a random part. If
+// `create` returns id_taken, CreateWithRandomBits retries with new bits. That is rare: the part has 48 bits, and an
+// account seldom has two ids with the same timestamp.
+func CreateWithRandomBits[T any](create func(part meta.RandomID) (T, error)) (v T, err error) {
 	for range drawsMax {
 		var part meta.RandomID
 		_, _ = rand.Read(part[:]) // never fails: crypto/rand ends the process instead

@@ -20,17 +20,17 @@ func TestOrderedIDs(t *testing.T) {
 	for range times {
 		at := rng.Int64N(1 << 44) // the year 2527
 		later := at + 1 + rng.Int64N(1<<uint(rng.IntN(44)))
-		text, id := Entry(at), Request(at)
+		text, id := NewLedgerEntryID(at), NewRequestID(at)
 		if !form.MatchString(text) {
 			t.Fatalf("%q", text)
 		}
-		if next := Entry(later); strings.Compare(text, next) >= 0 {
+		if next := NewLedgerEntryID(later); strings.Compare(text, next) >= 0 {
 			t.Errorf("%q of %d is not before %q of %d", text, at, next, later)
 		}
-		if next := Request(later); bytes.Compare(id[:], next[:]) >= 0 {
+		if next := NewRequestID(later); bytes.Compare(id[:], next[:]) >= 0 {
 			t.Errorf("%x of %d is not before %x of %d", id, at, next, later)
 		}
-		texts[Entry(1)], ids[Request(1)] = true, true
+		texts[NewLedgerEntryID(1)], ids[NewRequestID(1)] = true, true
 	}
 	if len(texts) != times || len(ids) != times {
 		t.Errorf("%d and %d ids of %d draws", len(texts), len(ids), times)

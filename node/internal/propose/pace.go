@@ -19,11 +19,11 @@ const (
 	joinMax         = 2 * time.Millisecond  // longest wait of the leader for batches of other nodes
 )
 
-// gatherPause returns how long a node collects new commands after its previous batch to the leader has
+// batchingDelay returns how long a node collects new commands after its previous batch to the leader has
 // finished. If that batch had several commands, the pause is as long as the batch took to commit, up to gatherMax.
 // This makes the next batch larger, and delays a command no more than waiting behind a batch in flight would.
 // The duration of a failed batch does not lengthen the pause, since it says nothing about the next batch.
-func gatherPause(commands int, took time.Duration, err error) time.Duration {
+func batchingDelay(commands int, took time.Duration, err error) time.Duration {
 	if commands < gatherThreshold || err != nil {
 		return batchPause - took
 	}
@@ -38,9 +38,9 @@ type expectedBatches struct {
 	before, last map[storage.NodeID]bool // nodes whose commands were in the last two entries
 }
 
-// expected returns how many nodes are likely to send commands for the next log entry: all those that had
+// expectedSenders returns how many nodes are likely to send commands for the next log entry: all those that had
 // commands in one of the last two entries.
-func (j *expectedBatches) expected() int {
+func (j *expectedBatches) expectedSenders() int {
 	n := len(j.last)
 	for id := range j.before {
 		if !j.last[id] {

@@ -75,7 +75,7 @@ func proposers(ctx context.Context, t *testing.T, wg *sync.WaitGroup) []*Propose
 		p.Stamp = func(context.Context) clock.Stamp { return clock.Stamp{Running: p.Running()} }
 		p.Send = func(ctx context.Context, _ storage.NodeID, batch peer.ProposalBatch) (peer.ProposalReply, error) {
 			time.Sleep(wireTakes)
-			index, err := all[0].Accept(ctx, batch)
+			index, err := all[0].AcceptBatch(ctx, batch)
 			time.Sleep(wireTakes)
 			return peer.ProposalReply{Index: index}, err
 		}

@@ -92,7 +92,7 @@ type Proposer struct {
 	gather chan struct{}     // signals that a proposal waits
 	queue  chan *queuedBatch // batches of commands that wait on this node as the leader
 
-	appliedBefore uint64 // the FSM has applied all entries from before this term; only runQueue uses it
+	appliedBefore uint64 // the FSM has applied all entries from before this term; only runCommitLoop uses it
 
 	committed struct{ entries, commands atomic.Int64 } // by this node as the leader
 }
@@ -112,7 +112,7 @@ type queuedBatch struct {
 	done     chan batchResult
 }
 
-func (r *queuedBatch) bytes() int {
+func (r *queuedBatch) size() int {
 	n := 0
 	for _, c := range r.commands {
 		n += len(c)
@@ -133,15 +133,15 @@ func New(o Options) *Proposer {
 	return &Proposer{Options: o, gather: make(chan struct{}, 1), queue: make(chan *queuedBatch, batchesMax)}
 }
 
-// Freeze makes this node refuse all commands if frozen is true, and accept them again if it is false.
-func (p *Proposer) Freeze(frozen bool) { p.frozen.Store(frozen) }
+// SetFrozen makes this node refuse all commands if frozen is true, and accept them again if it is false.
+func (p *Proposer) SetFrozen(frozen bool) { p.frozen.Store(frozen) }
 
-// Frozen reports whether this node refuses all commands.
-func (p *Proposer) Frozen() bool { return p.frozen.Load() }
+// IsFrozen reports whether this node refuses all commands.
+func (p *Proposer) IsFrozen() bool { return p.frozen.Load() }
 
-// Committed returns how many entries this node has committed as the leader, and the
+// CommitCounts returns how many entries this node has committed as the leader, and the
 // number of commands in them.
-func (p *Proposer) Committed() (entries, commands int64) {
+func (p *Proposer) CommitCounts() (entries, commands int64) {
 	return p.committed.entries.Load(), p.committed.commands.Load()
 }
 
@@ -150,22 +150,22 @@ func (p *Proposer) Committed() (entries, commands int64) {
 func (p *Proposer) Run(ctx context.Context) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
-	wg.Go(func() { p.runGather(ctx) })
-	wg.Go(func() { p.runQueue(ctx) })
+	wg.Go(func() { p.runBatcher(ctx) })
+	wg.Go(func() { p.runCommitLoop(ctx) })
 }
 
 // Propose returns the result of a command once this node has applied it. If the FSM refuses the
 // command, the refusal is in Result.Err. The error is KindUnavailable if the command was certainly
 // not carried out, and KindUnknown if that is not known. A header without a request id gets a new
-// one. To retry safely after an unknown outcome, get a header from [Proposer.Named] and pass it in
+// one. To retry safely after an unknown outcome, get a header from [Proposer.WithRequestID] and pass it in
 // every attempt.
 func (p *Proposer) Propose(ctx context.Context, h meta.Header, c meta.Command) (meta.Result, error) {
 	const op = "propose.Propose"
 	if p.frozen.Load() {
-		return meta.Result{}, state.NoLeader(op, ErrDiverged)
+		return meta.Result{}, state.NoLeaderError(op, ErrDiverged)
 	}
 	if p.LogFails != nil && p.LogFails() {
-		return meta.Result{}, state.NoLeader(op, ErrLogFails)
+		return meta.Result{}, state.NoLeaderError(op, ErrLogFails)
 	}
 	if err := p.checkLevel(op, meta.RequiredLevel(c)); err != nil {
 		return meta.Result{}, err
@@ -175,11 +175,11 @@ func (p *Proposer) Propose(ctx context.Context, h meta.Header, c meta.Command) (
 	if h.ID != (meta.RequestID{}) {
 		return p.propose(ctx, h, c)
 	}
-	r, err := p.propose(ctx, p.Named(h), c)
+	r, err := p.propose(ctx, p.WithRequestID(h), c)
 	if err == nil && r.Err != nil && r.Err.Code == "too_late" {
 		// The command's deadline was computed from this node's view of the cluster's clock, which was stale
 		// after downtime. Applying the refused command has updated that view, so retry with a new deadline.
-		return p.propose(ctx, p.Named(h), c)
+		return p.propose(ctx, p.WithRequestID(h), c)
 	}
 	return r, err
 }
@@ -199,7 +199,7 @@ func (p *Proposer) propose(ctx context.Context, h meta.Header, c meta.Command) (
 	for {
 		pr := &proposal{command: command, tried: make(chan error, 1)}
 		if err := p.enqueue(pr); err != nil && unknown {
-			return meta.Result{}, p.giveUp(unknown, err)
+			return meta.Result{}, p.finalError(unknown, err)
 		} else if err != nil {
 			return meta.Result{}, err
 		}
@@ -212,16 +212,16 @@ func (p *Proposer) propose(ctx context.Context, h meta.Header, c meta.Command) (
 			}
 			unknown = unknown || storage.KindOf(err) == storage.KindUnknown
 		case <-ctx.Done():
-			return meta.Result{}, p.giveUp(unknown || p.withdraw(pr), ctx.Err())
+			return meta.Result{}, p.finalError(unknown || p.withdraw(pr), ctx.Err())
 		}
 		if p.CutOff != nil && p.CutOff() {
-			return meta.Result{}, p.giveUp(unknown, ErrCutOff)
+			return meta.Result{}, p.finalError(unknown, ErrCutOff)
 		}
 		select {
 		case r := <-pending.Done():
 			return r, nil
 		case <-ctx.Done():
-			return meta.Result{}, p.giveUp(unknown, ctx.Err())
+			return meta.Result{}, p.finalError(unknown, ctx.Err())
 		case <-time.After(RetryPause):
 		}
 	}
@@ -235,30 +235,30 @@ func (p *Proposer) awaitApply(ctx context.Context, pending *meta.Pending) (meta.
 			return r, nil
 		case <-time.After(applyCheck):
 			if p.LogFails != nil && p.LogFails() {
-				return meta.Result{}, p.giveUp(true, ErrLogFails)
+				return meta.Result{}, p.finalError(true, ErrLogFails)
 			}
 		case <-ctx.Done():
-			return meta.Result{}, p.giveUp(true, ctx.Err())
+			return meta.Result{}, p.finalError(true, ctx.Err())
 		}
 	}
 }
 
-// Named returns h with a new request id and a deadline (NotAfter), after which the command is
+// WithRequestID returns h with a new request id and a deadline (NotAfter), after which the command is
 // refused.
-func (p *Proposer) Named(h meta.Header) meta.Header {
+func (p *Proposer) WithRequestID(h meta.Header) meta.Header {
 	now := max(p.Running(), p.FSM.Times().Running)
-	h.ID, h.NotAfter = ids.Request(now), now+NotAfterSpan.Milliseconds()
+	h.ID, h.NotAfter = ids.NewRequestID(now), now+NotAfterSpan.Milliseconds()
 	return h
 }
 
-// giveUp returns the error for a command that is not retried. The argument `unknown` is true if the
+// finalError returns the error for a command that is not retried. The argument `unknown` is true if the
 // command may have been carried out.
-func (p *Proposer) giveUp(unknown bool, err error) error {
+func (p *Proposer) finalError(unknown bool, err error) error {
 	const op = "propose.propose"
 	if unknown {
 		return &storage.Error{Op: op, Kind: storage.KindUnknown, Code: "outcome_unknown", Err: err}
 	}
-	return state.NoLeader(op, err)
+	return state.NoLeaderError(op, err)
 }
 
 func (p *Proposer) enqueue(pr *proposal) error {
@@ -271,11 +271,11 @@ func (p *Proposer) enqueue(pr *proposal) error {
 	if full {
 		return &storage.Error{Op: "propose.propose", Kind: storage.KindUnavailable, Code: "overloaded"}
 	}
-	p.wake()
+	p.wakeBatcher()
 	return nil
 }
 
-func (p *Proposer) wake() {
+func (p *Proposer) wakeBatcher() {
 	select {
 	case p.gather <- struct{}{}:
 	default:
@@ -296,8 +296,8 @@ func (p *Proposer) withdraw(pr *proposal) (sent bool) {
 	return true
 }
 
-// runGather sends batches of commands to the leader, one at a time, until ctx ends.
-func (p *Proposer) runGather(ctx context.Context) {
+// runBatcher sends batches of commands to the leader, one at a time, until ctx ends.
+func (p *Proposer) runBatcher(ctx context.Context) {
 	for {
 		select {
 		case <-ctx.Done():
@@ -305,7 +305,7 @@ func (p *Proposer) runGather(ctx context.Context) {
 		case <-p.gather:
 		}
 		for {
-			batch := p.take()
+			batch := p.takeBatch()
 			if len(batch) == 0 {
 				break
 			}
@@ -314,15 +314,15 @@ func (p *Proposer) runGather(ctx context.Context) {
 			for _, pr := range batch {
 				pr.tried <- err
 			}
-			if !sleep(ctx, gatherPause(len(batch), time.Since(began), err)) {
+			if !sleep(ctx, batchingDelay(len(batch), time.Since(began), err)) {
 				return
 			}
 		}
 	}
 }
 
-// take removes the commands for the next batch from the waiting ones, and returns them.
-func (p *Proposer) take() []*proposal {
+// takeBatch removes the commands for the next batch from the waiting ones, and returns them.
+func (p *Proposer) takeBatch() []*proposal {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	n, bytes := 0, 0
@@ -346,11 +346,11 @@ func (p *Proposer) sendBatch(ctx context.Context, batch []*proposal) error {
 	defer cancel()
 	raft, ok := p.Raft()
 	if !ok {
-		return state.NoLeader("propose.sendBatch", nil)
+		return state.NoLeaderError("propose.sendBatch", nil)
 	}
 	leader, term, ok := raft.Leader()
 	if !ok {
-		return state.NoLeader("propose.sendBatch", nil)
+		return state.NoLeaderError("propose.sendBatch", nil)
 	}
 	p.mu.Lock()
 	p.seq++
@@ -368,7 +368,7 @@ func (p *Proposer) sendBatch(ctx context.Context, batch []*proposal) error {
 	}
 	wire := peer.ProposalBatch{Origin: p.Self, Seq: seq, Term: term, Commands: commands}
 	if leader == p.Self {
-		_, err := p.Accept(ctx, wire)
+		_, err := p.AcceptBatch(ctx, wire)
 		return err
 	}
 	_, err := p.Send(ctx, leader, wire)
@@ -385,13 +385,13 @@ func (p *Proposer) OnLeaderChange() {
 	}
 }
 
-// Accept queues a batch of commands from one node on the leader. It returns the
-// index of the log entry with the batch once this node has applied that entry. Accept
+// AcceptBatch queues a batch of commands from one node on the leader. It returns the
+// index of the log entry with the batch once this node has applied that entry. AcceptBatch
 // returns KindUnavailable if this node is not the leader (not_leader) or has too many
 // batches waiting (overloaded). It returns KindUnknown (outcome_unknown) if ctx ends
 // first.
-func (p *Proposer) Accept(ctx context.Context, batch peer.ProposalBatch) (uint64, error) {
-	const op = "propose.Accept"
+func (p *Proposer) AcceptBatch(ctx context.Context, batch peer.ProposalBatch) (uint64, error) {
+	const op = "propose.AcceptBatch"
 	raft, ok := p.Raft()
 	if !ok || !raft.IsLeader() || raft.Term() != batch.Term {
 		return 0, &storage.Error{Op: op, Kind: storage.KindUnavailable, Code: "not_leader"}
@@ -422,34 +422,34 @@ func (p *Proposer) Accept(ctx context.Context, batch peer.ProposalBatch) (uint64
 	}
 }
 
-// runQueue commits the batches (batches of commands) that wait on this node as the leader, until ctx
+// runCommitLoop commits the batches (batches of commands) that wait on this node as the leader, until ctx
 // ends. It commits one entry at a time. So the uncommitted entries are always far fewer than the
 // entries that Raft keeps after a snapshot (invariant I19).
-func (p *Proposer) runQueue(ctx context.Context) {
+func (p *Proposer) runCommitLoop(ctx context.Context) {
 	var expect expectedBatches
 	var next *queuedBatch // did not fit into the last entry
 	for {
 		if next == nil {
 			select {
 			case <-ctx.Done():
-				p.failQueue()
+				p.failQueuedBatches()
 				return
 			case next = <-p.queue:
 			}
 		}
 		var batches []*queuedBatch
-		batches, next = p.merge(ctx, next, expect.expected())
+		batches, next = p.mergeBatches(ctx, next, expect.expectedSenders())
 		expect.recordMerged(batches)
 		p.commit(ctx, batches)
 	}
 }
 
-// merge collects waiting batches of commands from different nodes for one log entry. It
+// mergeBatches collects waiting batches of commands from different nodes for one log entry. It
 // waits up to joinMax for the expected number of batches. The result `over` is a batch that did not
 // fit into the entry, or nil.
-func (p *Proposer) merge(ctx context.Context, first *queuedBatch, expected int) (batches []*queuedBatch, over *queuedBatch) {
+func (p *Proposer) mergeBatches(ctx context.Context, first *queuedBatch, expected int) (batches []*queuedBatch, over *queuedBatch) {
 	batches = []*queuedBatch{first}
-	bytes := first.bytes()
+	bytes := first.size()
 	var late <-chan time.Time
 	for {
 		var r *queuedBatch
@@ -470,7 +470,7 @@ func (p *Proposer) merge(ctx context.Context, first *queuedBatch, expected int) 
 				return batches, nil
 			}
 		}
-		if bytes += r.bytes(); bytes > entryBytesMax {
+		if bytes += r.size(); bytes > entryBytesMax {
 			return batches, r
 		}
 		batches = append(batches, r)
@@ -480,7 +480,7 @@ func (p *Proposer) merge(ctx context.Context, first *queuedBatch, expected int) 
 func (p *Proposer) commit(ctx context.Context, batches []*queuedBatch) {
 	raft, ok := p.Raft()
 	if !ok {
-		deliverResult(batches, batchResult{err: state.NoLeader("propose.commit", nil)})
+		deliverResult(batches, batchResult{err: state.NoLeaderError("propose.commit", nil)})
 		return
 	}
 	// Refuse batches that were sent for another Raft term. Their senders will retry, perhaps with another
@@ -520,11 +520,11 @@ func (p *Proposer) commit(ctx context.Context, batches []*queuedBatch) {
 	}
 }
 
-func (p *Proposer) failQueue() {
+func (p *Proposer) failQueuedBatches() {
 	for {
 		select {
 		case r := <-p.queue:
-			deliverResult([]*queuedBatch{r}, batchResult{err: state.NoLeader("propose.failQueue", errors.New("closing"))})
+			deliverResult([]*queuedBatch{r}, batchResult{err: state.NoLeaderError("propose.failQueuedBatches", errors.New("closing"))})
 		default:
 			return
 		}
@@ -537,7 +537,7 @@ func deliverResult(batches []*queuedBatch, res batchResult) {
 	}
 }
 
-// ErrDiverged is the reason why a node refuses commands after [Proposer.Freeze]: the nodes disagree on their state.
+// ErrDiverged is the reason why a node refuses commands after [Proposer.SetFrozen]: the nodes disagree on their state.
 var ErrDiverged = errors.New("the replicated states of nodes differ")
 
 // ErrCutOff is the reason why a node gives up on a command when it can't reach the leader.

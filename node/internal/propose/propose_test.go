@@ -177,7 +177,7 @@ func TestEntriesAreSmall(t *testing.T) {
 	for i := range batches {
 		r := &queuedBatch{origin: storage.NodeID(fmt.Sprint(i)), term: 1, done: make(chan batchResult, 1)}
 		for range 3 {
-			c, err := meta.Encode(p.Named(meta.Header{}), meta.CreateAccount{ID: ids.New("acc"), Name: strings.Repeat("x", 50<<10)})
+			c, err := meta.Encode(p.WithRequestID(meta.Header{}), meta.CreateAccount{ID: ids.New("acc"), Name: strings.Repeat("x", 50<<10)})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -300,12 +300,12 @@ func TestAcceptRefuses(t *testing.T) {
 		"an empty pack":           {Term: 1},
 		"too many commands":       {Term: 1, Commands: make([][]byte, batchCommandsMax+1)},
 	} {
-		if _, err := p.Accept(t.Context(), batch); err == nil {
+		if _, err := p.AcceptBatch(t.Context(), batch); err == nil {
 			t.Errorf("%s was accepted", name)
 		}
 	}
 	l.elect("other", 1)
-	if _, err := p.Accept(t.Context(), peer.ProposalBatch{Term: 1, Commands: [][]byte{command}}); storage.CodeOf(err) != "not_leader" {
+	if _, err := p.AcceptBatch(t.Context(), peer.ProposalBatch{Term: 1, Commands: [][]byte{command}}); storage.CodeOf(err) != "not_leader" {
 		t.Errorf("a follower accepted a pack: %v", err)
 	}
 }
@@ -313,7 +313,7 @@ func TestAcceptRefuses(t *testing.T) {
 func TestFrozenWritesNothing(t *testing.T) {
 	t.Parallel()
 	p, l := openProposer(t)
-	p.Freeze(true)
+	p.SetFrozen(true)
 	if _, err := p.Propose(t.Context(), meta.Header{}, meta.Tick{}); storage.KindOf(err) != storage.KindUnavailable {
 		t.Errorf("proposed while frozen: %v", err)
 	}
@@ -366,7 +366,7 @@ func TestUnreadableCommandsStayOut(t *testing.T) {
 		t.Errorf("text that is no UTF-8: %v", err)
 	}
 	batch := peer.ProposalBatch{Term: 1, Commands: [][]byte{{0xee, 1, 0xa0}}}
-	if _, err := p.Accept(t.Context(), batch); storage.KindOf(err) != storage.KindInvalid {
+	if _, err := p.AcceptBatch(t.Context(), batch); storage.KindOf(err) != storage.KindInvalid {
 		t.Errorf("an unknown type of command: %v", err)
 	}
 	if l.entries != 0 {

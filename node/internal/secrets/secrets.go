@@ -45,7 +45,7 @@ type key struct {
 func New(keys []cluster.SealKey) (*Sealer, error) {
 	s := &Sealer{}
 	for _, k := range keys {
-		aead, err := AEAD(k.Key)
+		aead, err := NewAEAD(k.Key)
 		if err != nil {
 			return nil, err
 		}
@@ -54,14 +54,14 @@ func New(keys []cluster.SealKey) (*Sealer, error) {
 	return s, nil
 }
 
-// AEAD returns an AES-GCM cipher that uses the key k.
-func AEAD(k []byte) (cipher.AEAD, error) {
+// NewAEAD returns an AES-GCM cipher that uses the key k.
+func NewAEAD(k []byte) (cipher.AEAD, error) {
 	block, err := aes.NewCipher(k)
 	if err != nil {
-		return nil, storage.E("secrets.AEAD", storage.KindInternal, err)
+		return nil, storage.E("secrets.NewAEAD", storage.KindInternal, err)
 	}
 	aead, err := cipher.NewGCM(block)
-	return aead, storage.Wrap("secrets.AEAD", storage.KindInternal, err)
+	return aead, storage.Wrap("secrets.NewAEAD", storage.KindInternal, err)
 }
 
 // Seal encrypts a secret. The argument `record` identifies the record that stores the secret, and
@@ -80,10 +80,10 @@ func (s *Sealer) Seal(secret, record []byte) []byte {
 // the caller can then re-encrypt it. Errors contain no part of the secret.
 func (s *Sealer) Open(sealed, record []byte) (secret []byte, current bool, err error) {
 	if len(sealed) < headSize || sealed[0] != version {
-		return nil, false, NotOpened("it is of no known form")
+		return nil, false, UndecryptableError("it is of no known form")
 	}
 	epoch := binary.BigEndian.Uint32(sealed[1:])
-	err = NotOpened(fmt.Sprintf("it was encrypted under cluster secret number %d, which this node's secret file lacks", epoch))
+	err = UndecryptableError(fmt.Sprintf("it was encrypted under cluster secret number %d, which this node's secret file lacks", epoch))
 	for i, k := range s.keys {
 		if k.epoch != epoch {
 			continue
@@ -92,14 +92,14 @@ func (s *Sealer) Open(sealed, record []byte) (secret []byte, current bool, err e
 		if openErr == nil {
 			return b, i == 0, nil
 		}
-		err = NotOpened(fmt.Sprintf("cluster secret number %d is not the one that encrypted it, or the record is damaged", epoch))
+		err = UndecryptableError(fmt.Sprintf("cluster secret number %d is not the one that encrypted it, or the record is damaged", epoch))
 	}
 	return nil, false, err
 }
 
-// NotOpened returns the error for a secret that can't be decrypted.
-func NotOpened(why string) error {
-	return storage.E("secrets.NotOpened", storage.KindInternal, fmt.Errorf("%w: %s", errNotOpened, why))
+// UndecryptableError returns the error for a secret that can't be decrypted.
+func UndecryptableError(why string) error {
+	return storage.E("secrets.UndecryptableError", storage.KindInternal, fmt.Errorf("%w: %s", errNotOpened, why))
 }
 
 func (k key) open(sealed, record []byte) ([]byte, error) {

@@ -29,17 +29,17 @@ type Server struct {
 	startTLS bool
 	refuse   bool          // refuse all recipients
 	auth     bool          // require a password
-	held     chan struct{} // closed by Release
+	held     chan struct{} // closed by ReleaseHeldMail
 	release  func()
 	wg       sync.WaitGroup
 }
 
 // Mode sets how a server protects its connections and what it refuses. If Hold is true, the server
-// acknowledges mails only after [Server.Release].
+// acknowledges mails only after [Server.ReleaseHeldMail].
 type Mode struct{ TLS, StartTLS, Refuse, Auth, Hold bool }
 
-// Release lets a server with Mode.Hold acknowledge the mails that it has received.
-func (s *Server) Release() { s.release() }
+// ReleaseHeldMail lets a server with Mode.Hold acknowledge the mails that it has received.
+func (s *Server) ReleaseHeldMail() { s.release() }
 
 // Serve runs a mail server until the test ends.
 func Serve(t *testing.T, mode Mode) *Server {
@@ -58,10 +58,10 @@ func Serve(t *testing.T, mode Mode) *Server {
 	}
 	s.Addr, _ = ln.Addr().(*net.TCPAddr)
 	if mode.TLS {
-		ln = tls.NewListener(ln, s.tls())
+		ln = tls.NewListener(ln, s.tlsConfig())
 	}
 	s.ln = ln
-	s.wg.Go(s.accept)
+	s.wg.Go(s.acceptLoop)
 	t.Cleanup(func() {
 		_ = ln.Close()
 		s.release()
@@ -70,11 +70,11 @@ func Serve(t *testing.T, mode Mode) *Server {
 	return s
 }
 
-func (s *Server) tls() *tls.Config {
+func (s *Server) tlsConfig() *tls.Config {
 	return &tls.Config{Certificates: []tls.Certificate{s.cert}, MinVersion: tls.VersionTLS12}
 }
 
-func (s *Server) accept() {
+func (s *Server) acceptLoop() {
 	for {
 		conn, err := s.ln.Accept()
 		if err != nil {
@@ -114,7 +114,7 @@ func (s *Server) serveConn(conn net.Conn, safe bool) {
 			say("250 8BITMIME")
 		case "STARTTLS":
 			say("220 go ahead")
-			secure := tls.Server(conn, s.tls())
+			secure := tls.Server(conn, s.tlsConfig())
 			conn, in, safe = secure, bufio.NewReader(secure), true
 		case "AUTH":
 			envelope.WriteString(line + "\n")

@@ -17,8 +17,8 @@ import (
 // LevelNewer is a level that only a future version knows.
 const LevelNewer = meta.LevelNewest + 5
 
-// MetaAt makes metadata whose cluster was raised to a level.
-func MetaAt(t *testing.T, dir string, level meta.Level) *meta.FSM {
+// NewMetaAtLevel makes metadata whose cluster was raised to a level.
+func NewMetaAtLevel(t *testing.T, dir string, level meta.Level) *meta.FSM {
 	t.Helper()
 	fsm, err := meta.Open(dir, meta.Options{FS: vfs.Default, Level: &level})
 	if err != nil {
@@ -44,8 +44,8 @@ func MetaAt(t *testing.T, dir string, level meta.Level) *meta.FSM {
 	return fsm
 }
 
-// RefusesNewer fails the test unless an error names the version that is needed.
-func RefusesNewer(t *testing.T, what string, err error) {
+// AssertNeedsNewerVersion fails the test unless an error names the version that is needed.
+func AssertNeedsNewerVersion(t *testing.T, what string, err error) {
 	t.Helper()
 	if e, _ := errors.AsType[*storage.Error](err); e == nil || e.Code != meta.CodeNewerLevel || !strings.Contains(e.Text, "use ringbin 7.0") {
 		t.Errorf("%s: %v", what, err)

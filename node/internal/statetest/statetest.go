@@ -54,18 +54,18 @@ func New(tb testing.TB) (*state.State, *Log) {
 	}), l
 }
 
-// Must runs a command, and fails the test if the command fails.
-func Must(tb testing.TB, s *state.State, c meta.Command) {
+// MustRun runs a command, and fails the test if the command fails.
+func MustRun(tb testing.TB, s *state.State, c meta.Command) {
 	tb.Helper()
-	if err := s.Run(tb.Context(), c); err != nil {
+	if err := s.RunCommand(tb.Context(), c); err != nil {
 		tb.Fatalf("%T: %v", c, err)
 	}
 }
 
-// Named implements state.Log.
-func (l *Log) Named(h meta.Header) meta.Header {
+// WithRequestID implements state.Log.
+func (l *Log) WithRequestID(h meta.Header) meta.Header {
 	now := max(time.Now().UnixMilli(), l.FSM.Now())
-	h.ID, h.NotAfter = ids.Request(now), now+time.Minute.Milliseconds()
+	h.ID, h.NotAfter = ids.NewRequestID(now), now+time.Minute.Milliseconds()
 	return h
 }
 
@@ -78,7 +78,7 @@ const (
 // Propose implements state.Log. It retries a command with the same request id, as a real node does.
 func (l *Log) Propose(ctx context.Context, h meta.Header, c meta.Command) (meta.Result, error) {
 	if h.ID == (meta.RequestID{}) {
-		h = l.Named(h)
+		h = l.WithRequestID(h)
 	}
 	b, err := meta.Encode(h, c)
 	if err != nil {
@@ -99,7 +99,7 @@ func (l *Log) Propose(ctx context.Context, h meta.Header, c meta.Command) (meta.
 			if unknown {
 				return meta.Result{}, &storage.Error{Op: "statetest", Kind: storage.KindUnknown, Code: "outcome_unknown"}
 			}
-			return meta.Result{}, state.NoLeader("statetest", ctx.Err())
+			return meta.Result{}, state.NoLeaderError("statetest", ctx.Err())
 		case <-time.After(retryPause):
 		}
 	}
@@ -110,7 +110,7 @@ func (l *Log) append(entry []byte) error {
 	defer l.mu.Unlock()
 	switch {
 	case l.down:
-		return state.NoLeader("statetest", nil)
+		return state.NoLeaderError("statetest", nil)
 	case l.lose:
 		l.lost = append(l.lost, bytes.Clone(entry))
 		return &storage.Error{Op: "statetest", Kind: storage.KindUnknown, Code: "outcome_unknown"}
@@ -130,33 +130,33 @@ func (l *Log) apply(entry []byte) {
 	l.FSM.Apply(&raft.Log{Index: l.index, Term: 1, Type: raft.LogCommand, Data: entry})
 }
 
-// Set injects faults into later proposals. If `lose` is true, a proposal fails with an unknown outcome, and
+// SetFaults injects faults into later proposals. If `lose` is true, a proposal fails with an unknown outcome, and
 // its entry is saved for [Log.CommitLost]. If `down` is true, a proposal fails because there is no leader.
-func (l *Log) Set(lose, down bool) {
+func (l *Log) SetFaults(lose, down bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.lose, l.down = lose, down
 }
 
-// Before installs a hook that runs just before each log entry is committed, and gets the entry's
-// number. The hook may call [Log.Insert]. If the hook returns an error, the entry is not committed.
-func (l *Log) Before(f func(entry int) error) {
+// SetBeforeCommitHook installs a hook that runs just before each log entry is committed, and gets the entry's
+// number. The hook may call [Log.CommitAhead]. If the hook returns an error, the entry is not committed.
+func (l *Log) SetBeforeCommitHook(f func(entry int) error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.before = f
 }
 
-// Insert commits a command ahead of the entry that is being proposed, as if another client had
-// been faster. It may be called only from the hook installed with [Log.Before].
-func (l *Log) Insert(c meta.Command) error {
-	b, err := meta.Encode(l.Named(meta.Header{}), c)
+// CommitAhead commits a command ahead of the entry that is being proposed, as if another client had
+// been faster. It may be called only from the hook installed with [Log.SetBeforeCommitHook].
+func (l *Log) CommitAhead(c meta.Command) error {
+	b, err := meta.Encode(l.WithRequestID(meta.Header{}), c)
 	if err == nil {
 		l.apply(table.EncodeEntry(clock.Stamp{Running: time.Now().UnixMilli()}, [][]byte{b}))
 	}
 	return err
 }
 
-// CommitLost commits the entries whose proposals failed with an unknown outcome because of [Log.Set]. It
+// CommitLost commits the entries whose proposals failed with an unknown outcome because of [Log.SetFaults]. It
 // imitates a leader that received these entries and commits them, although its replies never reached the node.
 func (l *Log) CommitLost(tb testing.TB) {
 	tb.Helper()
@@ -171,15 +171,15 @@ func (l *Log) CommitLost(tb testing.TB) {
 	l.lost = nil
 }
 
-// TurnTo sets the metadata's clock, in Unix milliseconds.
-func (l *Log) TurnTo(millis int64) {
+// SetClock sets the metadata's clock, in Unix milliseconds.
+func (l *Log) SetClock(millis int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.apply(table.EncodeEntry(clock.Stamp{Running: millis}, nil))
 }
 
-// Entries returns how many entries were committed.
-func (l *Log) Entries() int {
+// EntryCount returns how many entries were committed.
+func (l *Log) EntryCount() int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.entries

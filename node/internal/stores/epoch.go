@@ -12,11 +12,11 @@ import (
 	"ringbin/storage/table"
 )
 
-// BeginEpoch builds the Raft log entry that restarts the cluster's history (a new epoch) with one
+// NewEpochEntry builds the Raft log entry that restarts the cluster's history (a new epoch) with one
 // node as the only member. It applies the entry to fsm, with the given index and term.
-func BeginEpoch(fsm *meta.FSM, begin meta.NewEpoch, index, term uint64) (entry []byte, e meta.Epoch, err error) {
-	const op = "stores.BeginEpoch"
-	if begin.Ring, err = ringOfOne(fsm, begin.Node); err != nil {
+func NewEpochEntry(fsm *meta.FSM, begin meta.NewEpoch, index, term uint64) (entry []byte, e meta.Epoch, err error) {
+	const op = "stores.NewEpochEntry"
+	if begin.Ring, err = singleNodeRing(fsm, begin.Node); err != nil {
 		return nil, e, err
 	}
 	var id meta.RequestID
@@ -39,8 +39,8 @@ func BeginEpoch(fsm *meta.FSM, begin meta.NewEpoch, index, term uint64) (entry [
 	return entry, e, nil
 }
 
-// ringOfOne returns a ring that assigns every partition to one node.
-func ringOfOne(fsm *meta.FSM, self meta.Node) (storage.Ring, error) {
+// singleNodeRing returns a ring that assigns every partition to one node.
+func singleNodeRing(fsm *meta.FSM, self meta.Node) (storage.Ring, error) {
 	member := storage.RingNode{ID: self.ID, Incarnation: self.Incarnation, Zone: self.Zone, Capacity: max(self.Capacity, 1)}
 	ring, err := layout.ComputeRing(nil, []storage.RingNode{member}, 1)
 	if err != nil {

@@ -27,12 +27,12 @@ func OpenBlobs(dir string, node storage.NodeID, drives []string, logger *slog.Lo
 	return blob.Open(dir, blob.Options{FS: vfs.Default, Logger: logger, FreeFloorBytes: -1, Node: node, Drives: drives})
 }
 
-// blobsPage is the number of blob records that EachAlive reads at a time.
+// blobsPage is the number of blob records that ForEachLiveBlob reads at a time.
 const blobsPage = 1000
 
-// EachAlive calls `each` for every stored blob that has an unexpired reference. It judges expiry by a clock that
+// ForEachLiveBlob calls `each` for every stored blob that has an unexpired reference. It judges expiry by a clock that
 // ignores recent jumps ([clock.Times].Settled), so a wrong clock can't make it skip blobs.
-func EachAlive(ctx context.Context, fsm *meta.FSM, each func(meta.Blob) error) error {
+func ForEachLiveBlob(ctx context.Context, fsm *meta.FSM, each func(meta.Blob) error) error {
 	var after *storage.CID
 	for ctx.Err() == nil {
 		blobs, err := fsm.Blobs(after, blobsPage, fsm.Times().Settled)

@@ -51,7 +51,7 @@ func postEvent(ctx context.Context, client *http.Client, to, token string, e met
 	r.Header.Set("Content-Type", "application/json")
 	r.Header.Set("User-Agent", "ringbin")
 	if token != "" {
-		r.Header.Set("Authorization", authorization(token))
+		r.Header.Set("Authorization", authorizationHeader(token))
 	}
 	if lost > 0 {
 		r.Header.Set(lostHeader, strconv.FormatInt(lost, 10))
@@ -71,9 +71,9 @@ func postEvent(ctx context.Context, client *http.Client, to, token string, e met
 	return nil
 }
 
-// authorization returns the Authorization header for a token. A token that contains a space, such
+// authorizationHeader returns the Authorization header for a token. A token that contains a space, such
 // as "Basic ...", is used unchanged.
-func authorization(token string) string {
+func authorizationHeader(token string) string {
 	if strings.Contains(token, " ") {
 		return token
 	}

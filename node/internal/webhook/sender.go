@@ -23,12 +23,12 @@ type backoff struct {
 	next     time.Time
 }
 
-func (b backoff) failed() backoff {
+func (b backoff) afterFailure() backoff {
 	pause := min(max(2*b.pause, eventPauseFirst), eventPauseMax)
 	return backoff{failures: b.failures + 1, pause: pause, next: time.Now().Add(pause)}
 }
 
-func (b backoff) due() bool { return !time.Now().Before(b.next) }
+func (b backoff) isDue() bool { return !time.Now().Before(b.next) }
 
 // sender delivers the events of one webhook.
 //
@@ -55,8 +55,8 @@ type sender struct {
 	lost     int64             // number of dropped events that was last logged, see [meta.Webhook]
 }
 
-// start runs `work` in a goroutine, unless the previous one still holds `running`.
-func (s *sender) start(running *sync.Mutex, work func()) {
+// startIfIdle runs `work` in a goroutine, unless the previous one still holds `running`.
+func (s *sender) startIfIdle(running *sync.Mutex, work func()) {
 	if running.TryLock() {
 		s.wg.Go(func() {
 			defer running.Unlock()
@@ -71,23 +71,23 @@ func (s *sender) isolatedQueues() map[int64]backoff {
 	return maps.Clone(s.isolated)
 }
 
-func (s *sender) isolate(queue int64, b backoff) {
+func (s *sender) isolateQueue(queue int64, b backoff) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.isolated[queue] = b
 }
 
-// due reports whether deliver should start a round: the pause is over, the URL has changed, or a bucket has events
+// isDue reports whether deliver should start a round: the pause is over, the URL has changed, or a bucket has events
 // that have not been tried.
-func (s *sender) due(t meta.Webhook) bool {
+func (s *sender) isDue(t meta.Webhook) bool {
 	if t.URL != s.url {
 		s.url = t.URL
 		for queue := range s.isolatedQueues() {
-			s.isolate(queue, backoff{})
+			s.isolateQueue(queue, backoff{})
 		}
 		return true
 	}
-	if s.retry.due() {
+	if s.retry.isDue() {
 		return true
 	}
 	if s.refused == nil || time.Since(s.checked) < eventsEvery {
@@ -105,7 +105,7 @@ func (s *sender) due(t meta.Webhook) bool {
 // deliver posts the events of all buckets that are not isolated, until none is left or the receiver accepts none.
 func (s *sender) deliver(ctx context.Context) {
 	refused := map[int64]bool{}
-	for s.leads(ctx) {
+	for s.isLeader(ctx) {
 		isolated := s.isolatedQueues()
 		b := s.postBatch(ctx, func(queue int64) bool {
 			_, is := isolated[queue]
@@ -113,14 +113,14 @@ func (s *sender) deliver(ctx context.Context) {
 		})
 		if b.accepted > 0 {
 			for queue := range refused {
-				s.isolate(queue, s.retry.failed())
+				s.isolateQueue(queue, s.retry.afterFailure())
 			}
 			clear(refused)
 			s.retry = backoff{}
 		}
 		switch {
 		case b.err == nil && b.empty && len(refused) > 0:
-			s.retry, s.refused = s.retry.failed(), refused
+			s.retry, s.refused = s.retry.afterFailure(), refused
 			return
 		case b.err == nil && b.empty:
 			s.retry, s.refused = backoff{}, nil
@@ -130,12 +130,12 @@ func (s *sender) deliver(ctx context.Context) {
 			return
 		case b.err == nil:
 		case !b.rejected || s.retry.failures+1 < triesInOrder:
-			s.retry, s.refused = s.retry.failed(), nil
+			s.retry, s.refused = s.retry.afterFailure(), nil
 			s.logFailure(ctx, b, s.retry)
 			return
 		default:
 			if len(refused) == 0 { // one line per round
-				s.logFailure(ctx, b, s.retry.failed())
+				s.logFailure(ctx, b, s.retry.afterFailure())
 			}
 			refused[b.event.Queue] = true
 		}
@@ -147,26 +147,26 @@ func (s *sender) retryIsolated(ctx context.Context) {
 	for again := true; again; {
 		again = false
 		for queue, retry := range s.isolatedQueues() {
-			if !retry.due() || !s.leads(ctx) {
+			if !retry.isDue() || !s.isLeader(ctx) {
 				continue
 			}
 			switch b := s.postBatch(ctx, func(number int64) bool { return number == queue }); {
 			case b.err != nil:
-				s.isolate(queue, retry.failed())
-				s.logFailure(ctx, b, retry.failed())
+				s.isolateQueue(queue, retry.afterFailure())
+				s.logFailure(ctx, b, retry.afterFailure())
 			case b.empty:
 				s.mu.Lock()
 				delete(s.isolated, queue)
 				s.mu.Unlock()
 			default:
-				s.isolate(queue, backoff{})
+				s.isolateQueue(queue, backoff{})
 				again = true
 			}
 		}
 	}
 }
 
-func (s *sender) leads(ctx context.Context) bool { return ctx.Err() == nil && s.Raft.IsLeader() }
+func (s *sender) isLeader(ctx context.Context) bool { return ctx.Err() == nil && s.Raft.IsLeader() }
 
 func (s *sender) logFailure(ctx context.Context, b batch, retry backoff) {
 	if ctx.Err() == nil {
@@ -199,10 +199,10 @@ func (s *sender) postBatch(ctx context.Context, wanted func(queue int64) bool) b
 	if old > 0 {
 		drop := t.Pass(events[:old])
 		drop.Lost = true
-		b.err = s.State.Run(ctx, drop)
+		b.err = s.State.RunCommand(ctx, drop)
 		return b
 	}
-	s.logLost(t)
+	s.logLostEvents(t)
 	token, err := s.Token(t)
 	if b.err = err; err != nil {
 		return b
@@ -218,14 +218,14 @@ func (s *sender) postBatch(ctx context.Context, wanted func(queue int64) bool) b
 	if b.accepted > 0 {
 		pass := t.Pass(events[:b.accepted])
 		pass.Told = t.Lost
-		if err := s.State.Run(ctx, pass); err != nil {
+		if err := s.State.RunCommand(ctx, pass); err != nil {
 			b.err, b.rejected = fmt.Errorf("delivered, but not removed: %w", err), false
 		}
 	}
 	return b
 }
 
-func (s *sender) logLost(t meta.Webhook) {
+func (s *sender) logLostEvents(t meta.Webhook) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if n := t.Lost - max(t.Told, s.lost); n > 0 {

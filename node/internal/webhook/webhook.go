@@ -83,12 +83,12 @@ func (p *poster) tick(ctx context.Context) {
 		if t.Paused || t.Waiting == 0 {
 			continue
 		}
-		s.start(&s.delivering, func() {
-			if s.due(t) {
+		s.startIfIdle(&s.delivering, func() {
+			if s.isDue(t) {
 				s.deliver(ctx)
 			}
 		})
-		s.start(&s.retrying, func() { s.retryIsolated(ctx) })
+		s.startIfIdle(&s.retrying, func() { s.retryIsolated(ctx) })
 	}
 	p.senders = senders
 }

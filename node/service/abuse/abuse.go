@@ -56,8 +56,8 @@ func (s *Service) Block(ctx context.Context, c accounts.Caller, link string, blo
 	if err := accounts.RequireOperator(op, c); err != nil {
 		return meta.ItemDetails{}, err
 	}
-	details, isObject, err := s.resolve(ctx, op, link)
-	if cid, isCID := contentOf(link); isCID && !isObject && storage.KindOf(err) == storage.KindNotFound {
+	details, isObject, err := s.resolveLink(ctx, op, link)
+	if cid, isCID := cidFromLink(link); isCID && !isObject && storage.KindOf(err) == storage.KindNotFound {
 		details, err = meta.ItemDetails{Item: meta.Item{Kind: meta.ItemContent, ID: cid.String()}, CID: cid}, nil
 	}
 	if err != nil {
@@ -79,32 +79,32 @@ func (s *Service) Block(ctx context.Context, c accounts.Caller, link string, blo
 	if _, waits, err := s.o.State.Applied.Reported(details.Item); err != nil || !block || !waits {
 		return details, err
 	}
-	return details, s.o.State.Run(ctx, meta.DismissReports{Items: []meta.Item{details.Item}})
+	return details, s.o.State.RunCommand(ctx, meta.DismissReports{Items: []meta.Item{details.Item}})
 }
 
-// resolve returns the item or S3 object that a link points to. At hosts other than the S3 domain, the other APIs
+// resolveLink returns the item or S3 object that a link points to. At hosts other than the S3 domain, the other APIs
 // take precedence over a path-style URL, as they do when a request is routed.
-func (s *Service) resolve(ctx context.Context, op, link string) (details meta.ItemDetails, isObject bool, err error) {
+func (s *Service) resolveLink(ctx context.Context, op, link string) (details meta.ItemDetails, isObject bool, err error) {
 	u, err := url.Parse(strings.TrimSpace(link))
 	if err != nil {
 		u = &url.URL{} // it may be a link without a host
 	}
-	if bucket, at := objects.BucketAt(u.Host, s.o.S3Domain); at {
-		details, err = s.object(ctx, op, bucket, u.Path)
+	if bucket, at := objects.BucketFromHost(u.Host, s.o.S3Domain); at {
+		details, err = s.findObject(ctx, op, bucket, u.Path)
 		return details, true, err
 	}
-	details, err = s.find(ctx, op, link)
+	details, err = s.findItem(ctx, op, link)
 	if kind := storage.KindOf(err); err != nil && (kind == storage.KindNotFound || kind == storage.KindInvalid) {
-		if object, missing := s.object(ctx, op, "", u.Path); missing == nil {
+		if object, missing := s.findObject(ctx, op, "", u.Path); missing == nil {
 			return object, true, nil
 		}
 	}
 	return details, false, err
 }
 
-// object returns the content of the S3 object at a URL path. If bucket is "", the path begins with the bucket. For
+// findObject returns the content of the S3 object at a URL path. If bucket is "", the path begins with the bucket. For
 // a multipart object it returns the first part: blocking that part blocks the whole object.
-func (s *Service) object(ctx context.Context, op, bucket, path string) (meta.ItemDetails, error) {
+func (s *Service) findObject(ctx context.Context, op, bucket, path string) (meta.ItemDetails, error) {
 	key := strings.TrimPrefix(path, "/")
 	if bucket == "" {
 		bucket, key, _ = strings.Cut(key, "/")
@@ -112,7 +112,7 @@ func (s *Service) object(ctx context.Context, op, bucket, path string) (meta.Ite
 	if key == "" || strings.HasSuffix(key, "/") {
 		key += objects.IndexName
 	}
-	return state.LookUpLatest(ctx, s.o.State, state.NotFound(op), func() (meta.ItemDetails, bool, error) {
+	return state.LookUpLatest(ctx, s.o.State, state.NotFoundError(op), func() (meta.ItemDetails, bool, error) {
 		o, err := s.o.State.Applied.ObjectParts(bucket, key, "", s.o.State.ClusterTime())
 		cid := o.Object.CID
 		if len(o.Parts) > 0 {
@@ -128,16 +128,16 @@ func (s *Service) object(ctx context.Context, op, bucket, path string) (meta.Ite
 func (s *Service) blockDestination(ctx context.Context, op, destination string, block bool, reason string) error {
 	if block || reason != "" {
 		var err error
-		if reason, err = accounts.CleanText(op, "reason", reason, ReasonMax); err != nil {
+		if reason, err = accounts.ValidateText(op, "reason", reason, ReasonMax); err != nil {
 			return err
 		}
 	}
-	return s.o.State.Run(ctx, meta.BlockDestination{Target: destination, Block: block, Reason: reason})
+	return s.o.State.RunCommand(ctx, meta.BlockDestination{Target: destination, Block: block, Reason: reason})
 }
 
-// contentOf returns the CID that a link names.
-func contentOf(link string) (storage.CID, bool) {
-	for _, i := range itemsOf(link, noneIssued) {
+// cidFromLink returns the CID that a link names.
+func cidFromLink(link string) (storage.CID, bool) {
+	for _, i := range candidatesForLink(link, noneIssued) {
 		if i.Kind == meta.ItemContent {
 			cid, err := storage.ParseCID(i.ID)
 			return cid, err == nil
@@ -146,15 +146,15 @@ func contentOf(link string) (storage.CID, bool) {
 	return storage.CID{}, false
 }
 
-// find returns the paste, short link, bin or content that a link points to, from up-to-date metadata.
+// findItem returns the paste, short link, bin or content that a link points to, from up-to-date metadata.
 // It also finds items that are private or were taken down. It returns KindInvalid (invalid_parameter)
 // if the link has no known format, and KindNotFound (not_found) if no such item exists.
-func (s *Service) find(ctx context.Context, op, link string) (meta.ItemDetails, error) {
-	items := itemsOf(link, s.o.State.Applied.Issued)
+func (s *Service) findItem(ctx context.Context, op, link string) (meta.ItemDetails, error) {
+	items := candidatesForLink(link, s.o.State.Applied.Issued)
 	if len(items) == 0 {
 		return meta.ItemDetails{}, storage.Invalid(op, "invalid_parameter", "link", "a link to a paste, a short link, a bin or content of this cluster")
 	}
-	return state.LookUpLatest(ctx, s.o.State, state.NotFound(op), func() (details meta.ItemDetails, found bool, err error) {
+	return state.LookUpLatest(ctx, s.o.State, state.NotFoundError(op), func() (details meta.ItemDetails, found bool, err error) {
 		for _, i := range items {
 			if details, found, err = s.o.State.Applied.Show(i, s.o.State.Now()); found || err != nil {
 				break
@@ -181,19 +181,19 @@ type NewReport struct {
 // KindUnavailable (reports_full) if too many other reports wait for the operator.
 func (s *Service) Report(ctx context.Context, from netip.Addr, r NewReport) error {
 	const op = "abuse.Report"
-	network := networkOf(from)
+	network := reporterNetwork(from)
 	if err := s.o.Limits.Admit(limits.RateReports, accounts.Caller{}, network); err != nil {
 		return err
 	}
-	reason, err := clean(op, "reason", r.Reason, 1, ReasonMax)
+	reason, err := normalizeText(op, "reason", r.Reason, 1, ReasonMax)
 	if err != nil {
 		return err
 	}
-	contact, err := clean(op, "contact", r.Contact, 0, ContactMax)
+	contact, err := normalizeText(op, "contact", r.Contact, 0, ContactMax)
 	if err != nil {
 		return err
 	}
-	details, err := s.find(ctx, op, r.Link)
+	details, err := s.findItem(ctx, op, r.Link)
 	if err != nil {
 		return err
 	}
@@ -202,13 +202,13 @@ func (s *Service) Report(ctx context.Context, from netip.Addr, r NewReport) erro
 		return err
 	}
 	mac := hmac.New(sha256.New, key)
-	_, _ = mac.Write([]byte(LinkTo(details.Item) + " " + network.String())) // never fails
-	return s.o.State.Run(ctx, meta.AddReport{Item: details.Item, From: [16]byte(mac.Sum(nil)), Reason: reason, Contact: contact})
+	_, _ = mac.Write([]byte(ItemPath(details.Item) + " " + network.String())) // never fails
+	return s.o.State.RunCommand(ctx, meta.AddReport{Item: details.Item, From: [16]byte(mac.Sum(nil)), Reason: reason, Contact: contact})
 }
 
-// clean returns user input with CRLF converted to LF and surrounding space trimmed. It returns
+// normalizeText returns user input with CRLF converted to LF and surrounding space trimmed. It returns
 // KindInvalid if the number of characters is outside the range [minimum, maximum].
-func clean(op, field, text string, minimum, maximum int) (string, error) {
+func normalizeText(op, field, text string, minimum, maximum int) (string, error) {
 	text = strings.TrimSpace(strings.ReplaceAll(text, "\r\n", "\n"))
 	if n := utf8.RuneCountInString(text); n < minimum || n > maximum || !utf8.ValidString(text) {
 		return "", storage.Invalid(op, "invalid_parameter", field, fmt.Sprintf("%d to %d characters", minimum, maximum))
@@ -219,9 +219,9 @@ func clean(op, field, text string, minimum, maximum int) (string, error) {
 // subscriberBits is the prefix length of an IPv6 network that a single person can easily obtain.
 const subscriberBits = 48
 
-// networkOf maps an IPv6 address to its /48 prefix, so that one person's addresses count as one
+// reporterNetwork maps an IPv6 address to its /48 prefix, so that one person's addresses count as one
 // reporter. An IPv4 address stays the same.
-func networkOf(a netip.Addr) netip.Addr {
+func reporterNetwork(a netip.Addr) netip.Addr {
 	a = a.Unmap().WithZone("")
 	if p, err := a.Prefix(subscriberBits); err == nil && a.Is6() {
 		return p.Addr()
@@ -247,13 +247,13 @@ func (s *Service) ReportsOf(ctx context.Context, c accounts.Caller, link string)
 	if err := accounts.RequireOperator(op, c); err != nil {
 		return meta.Waiting{}, err
 	}
-	details, err := s.find(ctx, op, link)
+	details, err := s.findItem(ctx, op, link)
 	if err != nil {
 		return meta.Waiting{}, err
 	}
 	r, waits, err := s.o.State.Applied.Reported(details.Item)
 	if err == nil && !waits {
-		err = state.NotFound(op)
+		err = state.NotFoundError(op)
 	}
 	return meta.Waiting{Reported: r, Shown: details}, err
 }
@@ -265,13 +265,13 @@ func (s *Service) Dismiss(ctx context.Context, c accounts.Caller, link string) (
 	if err := accounts.RequireOperator(op, c); err != nil {
 		return meta.ItemDetails{}, err
 	}
-	details, err := s.find(ctx, op, link)
+	details, err := s.findItem(ctx, op, link)
 	if err != nil {
 		return meta.ItemDetails{}, err
 	}
 	n, err := state.Submit[int64](ctx, s.o.State, c, meta.DismissReports{Items: []meta.Item{details.Item}})
 	if err == nil && n == 0 {
-		err = state.NotFound(op)
+		err = state.NotFoundError(op)
 	}
 	return details, err
 }

@@ -19,11 +19,11 @@ const (
 	binID   = 24 // in hexadecimal
 )
 
-// itemsOf returns the items that a link may point to, the likeliest first. A link is a URL, its
+// candidatesForLink returns the items that a link may point to, the likeliest first. A link is a URL, its
 // path, or an id alone. The host does not matter, nor does the path prefix of a reverse proxy.
-// itemsOf drops parts of the link from the front until it recognizes the rest. The function
+// candidatesForLink drops parts of the link from the front until it recognizes the rest. The function
 // `issued` reports whether an id exists; it is needed because imported ids may have any length.
-func itemsOf(link string, issued func(id string) bool) (items []meta.Item) {
+func candidatesForLink(link string, issued func(id string) bool) (items []meta.Item) {
 	link = strings.TrimSpace(link)
 	if len(link) > LinkMax {
 		return nil
@@ -34,16 +34,16 @@ func itemsOf(link string, issued func(id string) bool) (items []meta.Item) {
 	link, _, _ = strings.Cut(link, "#")
 	path, query, _ := strings.Cut(link, "?")
 	if values, err := url.ParseQuery(query); err == nil && strings.HasSuffix(path, ".php") { // PasteWizard's API
-		return itemOf(meta.ItemNote, values.Get("hash"), longID, issued)
+		return candidateForID(meta.ItemNote, values.Get("hash"), longID, issued)
 	}
 	for parts := strings.Split(path, "/"); len(parts) > 0; parts = parts[1:] {
-		items = append(items, itemsAt(parts, issued)...)
+		items = append(items, candidatesForPath(parts, issued)...)
 	}
 	return items
 }
 
-// itemsAt returns the items that a path may point to. `parts` is the path, split at its slashes.
-func itemsAt(parts []string, issued func(id string) bool) []meta.Item {
+// candidatesForPath returns the items that a path may point to. `parts` is the path, split at its slashes.
+func candidatesForPath(parts []string, issued func(id string) bool) []meta.Item {
 	if len(parts) == 0 {
 		return nil
 	}
@@ -53,26 +53,27 @@ func itemsAt(parts []string, issued func(id string) bool) []meta.Item {
 	}
 	switch id {
 	case "p", "raw", "download", "delete", "content":
-		return itemsAt(parts[1:min(2, len(parts))], issued)
+		return candidatesForPath(parts[1:min(2, len(parts))], issued)
 	case "u", "url":
 		if pastes.IsCustomID(next) {
 			return []meta.Item{{Kind: meta.ItemLink, ID: next}}
 		}
 		return nil
 	case "s":
-		return append(itemOf(meta.ItemNote, next, shortID, issued), itemOf(meta.ItemNote, next, codeID, issued)...)
+		return append(candidateForID(meta.ItemNote, next, shortID, issued), candidateForID(meta.ItemNote, next, codeID, issued)...)
 	}
 	if cid, err := storage.ParseCID(id); err == nil {
 		return []meta.Item{{Kind: meta.ItemContent, ID: cid.String()}}
 	}
 	if bin := strings.ToLower(id); len(bin) == binID && strings.Trim(bin, "0123456789abcdef") == "" {
-		return []meta.Item{meta.BinItem(bin, versionOf(next))}
+		return []meta.Item{meta.BinItem(bin, parseBinVersion(next))}
 	}
-	items := append(itemOf(meta.ItemPaste, id, longID, issued), itemOf(meta.ItemNote, id, longID, issued)...)
-	return append(items, itemOf(meta.ItemLink, id, shortID, issued)...)
+	items := append(candidateForID(meta.ItemPaste, id, longID, issued), candidateForID(meta.ItemNote, id, longID, issued)...)
+	return append(items, candidateForID(meta.ItemLink, id, shortID, issued)...)
 }
 
-// noneIssued is an id lookup that never finds an id. Passing it makes itemsOf recognize ids by their format alone.
+// noneIssued is an id lookup that never finds an id. Passing it makes candidatesForLink recognize ids by their format
+// alone.
 func noneIssued(string) bool { return false }
 
 func withoutExtension(part string) string {
@@ -80,15 +81,15 @@ func withoutExtension(part string) string {
 	return part
 }
 
-func itemOf(kind meta.ItemKind, id string, length int, issued func(id string) bool) []meta.Item {
-	if !ids.Fits(id, length) && !issued(id) {
+func candidateForID(kind meta.ItemKind, id string, length int, issued func(id string) bool) []meta.Item {
+	if !ids.HasFormat(id, length) && !issued(id) {
 		return nil
 	}
 	return []meta.Item{{Kind: kind, ID: id}}
 }
 
-// versionOf parses the path segment that follows a bin's id as a version number.
-func versionOf(part string) int64 {
+// parseBinVersion parses the path segment that follows a bin's id as a version number.
+func parseBinVersion(part string) int64 {
 	if part == "latest" {
 		return meta.Latest
 	}
@@ -99,8 +100,8 @@ func versionOf(part string) int64 {
 	return n
 }
 
-// LinkTo returns the path under which an item is shown.
-func LinkTo(i meta.Item) string {
+// ItemPath returns the path under which an item is shown.
+func ItemPath(i meta.Item) string {
 	switch i.Kind {
 	case meta.ItemLink:
 		return "/u/" + i.ID

@@ -19,7 +19,7 @@ func TestOpenFromItsLevel(t *testing.T) {
 	if s.Open() {
 		t.Error("it is open at the released level")
 	}
-	statetest.Must(t, st, meta.RaiseLevel{Level: meta.Level2})
+	statetest.MustRun(t, st, meta.RaiseLevel{Level: meta.Level2})
 	if !s.Open() {
 		t.Error("it is shut at its level")
 	}
@@ -52,7 +52,7 @@ func TestLinks(t *testing.T) {
 				if !strings.HasPrefix(l, "/") && base != "" {
 					continue
 				}
-				all := itemsOf(base+l, noneIssued)
+				all := candidatesForLink(base+l, noneIssued)
 				found := false
 				for i, item := range all {
 					found = found || item == want && (i == 0 || want.Kind == meta.ItemNote || want.Kind == meta.ItemLink)
@@ -64,7 +64,7 @@ func TestLinks(t *testing.T) {
 		}
 	}
 	for _, l := range []string{"", "/", "https://paste.example/", "/docs", "/p/", "/u", "/u/a", "/v3/b/x", "%", "::", "/" + strings.Repeat("a/", LinkMax)} {
-		if all := itemsOf(l, noneIssued); len(all) > 0 {
+		if all := candidatesForLink(l, noneIssued); len(all) > 0 {
 			t.Errorf("%q leads to %v", l, all)
 		}
 	}
@@ -79,8 +79,8 @@ func TestLinkTo(t *testing.T) {
 		{Kind: meta.ItemContent, ID: "AAAAAAAFSGVsbG8"},
 		meta.BinItem("665c6a0e4f3a2b1c0d9e8f7a", 3),
 	} {
-		if all := itemsOf(LinkTo(i), noneIssued); len(all) == 0 || all[0] != i {
-			t.Errorf("%s leads to %v", LinkTo(i), all)
+		if all := candidatesForLink(ItemPath(i), noneIssued); len(all) == 0 || all[0] != i {
+			t.Errorf("%s leads to %v", ItemPath(i), all)
 		}
 	}
 }
@@ -98,7 +98,7 @@ func TestNetworks(t *testing.T) {
 		{"2001:db8:1::1", "2001:db8:2::1", false},
 		{"fe80::1%a", "fe80::1%b", true},
 	} {
-		if got := networkOf(netip.MustParseAddr(c.a)) == networkOf(netip.MustParseAddr(c.b)); got != c.same {
+		if got := reporterNetwork(netip.MustParseAddr(c.a)) == reporterNetwork(netip.MustParseAddr(c.b)); got != c.same {
 			t.Errorf("%s and %s are one: %t", c.a, c.b, got)
 		}
 	}

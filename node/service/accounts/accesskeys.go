@@ -20,7 +20,7 @@ type binRights uint8
 
 var allRights = []string{meta.ScopeCreate, meta.ScopeRead, meta.ScopeUpdate, meta.ScopeDelete}
 
-func rightsOf(scopes []string) (r binRights) {
+func rightsFromScopes(scopes []string) (r binRights) {
 	for i, right := range allRights {
 		if slices.Contains(scopes, right) {
 			r |= 1 << i
@@ -31,17 +31,17 @@ func rightsOf(scopes []string) (r binRights) {
 
 // CanBins reports whether the caller has the given right, such as RightRead, on its account's bins.
 func (c Caller) CanBins(right string) bool {
-	return c.Master || c.rights&rightsOf([]string{right}) != 0
+	return c.Master || c.rights&rightsFromScopes([]string{right}) != 0
 }
 
 // OwnsBin reports whether a bin belongs to the caller's account.
 func (c Caller) OwnsBin(b meta.Bin) bool { return c.Account != "" && c.Account == b.Account }
 
-// RequireMaster returns KindUnauthenticated (auth_missing) unless the caller used a
+// RequireMasterKey returns KindUnauthenticated (auth_missing) unless the caller used a
 // master key.
-func RequireMaster(op string, c Caller) error {
+func RequireMasterKey(op string, c Caller) error {
 	if !c.Master {
-		return Unauthenticated(op, "auth_missing")
+		return UnauthenticatedError(op, "auth_missing")
 	}
 	return nil
 }
@@ -63,9 +63,9 @@ func (c Caller) KeyError(err error) error {
 		return err
 	}
 	if c.Master {
-		return Unauthenticated("accounts.KeyError", codeMaster)
+		return UnauthenticatedError("accounts.KeyError", codeMaster)
 	}
-	return Unauthenticated("accounts.KeyError", codeAccess)
+	return UnauthenticatedError("accounts.KeyError", codeAccess)
 }
 
 // The format of a JSONBin key. It looks like a bcrypt hash, but it is random: 53 characters
@@ -76,7 +76,7 @@ const (
 	binKeySymbols = "./ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789"
 )
 
-func drawBinKey() string {
+func randomBinKey() string {
 	b := make([]byte, binKeyRandom)
 	_, _ = rand.Read(b) // never fails: crypto/rand ends the process instead
 	for i := range b {
@@ -96,7 +96,7 @@ func (s *Service) AuthenticateBin(ctx context.Context, masterKey, accessKey stri
 	secret, wrong := masterKey, codeMaster
 	switch {
 	case masterKey == "" && accessKey == "":
-		return Caller{}, Unauthenticated(op, "auth_missing")
+		return Caller{}, UnauthenticatedError(op, "auth_missing")
 	case masterKey == "":
 		secret, wrong = accessKey, codeAccess
 	}
@@ -112,14 +112,14 @@ func (s *Service) AuthenticateBin(ctx context.Context, masterKey, accessKey stri
 		return Caller{}, err
 	}
 	if !found {
-		return Caller{}, Unauthenticated(op, wrong)
+		return Caller{}, UnauthenticatedError(op, wrong)
 	}
-	account, err := s.usable(op, key)
+	account, err := s.accountOfUsableKey(op, key)
 	if err != nil {
 		return Caller{}, Caller{Master: isMaster(key)}.KeyError(err)
 	}
 	s.counts.Use(key.ID, key.LastUsed, s.state.Now())
-	return s.callerOf(key, account, false), nil
+	return s.callerForKey(key, account, false), nil
 }
 
 func isMaster(k meta.Key) bool { return slices.Contains(k.Scopes, meta.ScopeMaster) }
@@ -129,7 +129,7 @@ func isMaster(k meta.Key) bool { return slices.Contains(k.Scopes, meta.ScopeMast
 // gets the name of the old one.
 func (s *Service) RotateMasterKey(ctx context.Context, c Caller, name string) (string, error) {
 	const op = "accounts.RotateMasterKey"
-	if err := RequireMaster(op, c); err != nil {
+	if err := RequireMasterKey(op, c); err != nil {
 		return "", err
 	}
 	if name == "" {
@@ -139,7 +139,7 @@ func (s *Service) RotateMasterKey(ctx context.Context, c Caller, name string) (s
 		}
 		name = cmp.Or(old.Name, meta.ScopeMaster)
 	}
-	name, err := CleanText(op, "name", name, keyNameMax)
+	name, err := ValidateText(op, "name", name, keyNameMax)
 	if err != nil {
 		return "", err
 	}
@@ -166,7 +166,7 @@ func (s *Service) createMasterKey(ctx context.Context, c Caller, account string,
 	if k.Name == "" {
 		k.Name = meta.ScopeMaster // an account has only one, so the name need not be unique
 	}
-	name, err := CleanText(op, "name", k.Name, keyNameMax)
+	name, err := ValidateText(op, "name", k.Name, keyNameMax)
 	if err != nil {
 		return meta.Key{}, "", err
 	}
@@ -176,8 +176,8 @@ func (s *Service) createMasterKey(ctx context.Context, c Caller, account string,
 // setMasterKey gives an account a new master key, which replaces the old one if
 // there is one.
 func (s *Service) setMasterKey(ctx context.Context, c Caller, account, name string) (meta.Key, string, error) {
-	secret := drawBinKey()
-	k, err := ids.DrawPart(func(random meta.RandomID) (meta.Key, error) {
+	secret := randomBinKey()
+	k, err := ids.CreateWithRandomBits(func(random meta.RandomID) (meta.Key, error) {
 		return SubmitWithKey[meta.Key](ctx, s.state, c, meta.SetMasterKey{Account: account, Random: random, Hash: sha256.Sum256([]byte(secret)), Name: name})
 	})
 	if err != nil {
@@ -213,7 +213,7 @@ func decryptedKey(s *secrets.Sealer, k meta.Key) (AccessKey, error) {
 // oldest first. If one secret can't be decrypted, the whole call fails with
 // KindInternal.
 func (s *Service) AccessKeys(ctx context.Context, c Caller) ([]AccessKey, error) {
-	if err := RequireMaster("accounts.AccessKeys", c); err != nil {
+	if err := RequireMasterKey("accounts.AccessKeys", c); err != nil {
 		return nil, err
 	}
 	if err := s.state.CatchUp(ctx); err != nil {
@@ -239,12 +239,12 @@ func (s *Service) AccessKeys(ctx context.Context, c Caller) ([]AccessKey, error)
 // AccessKey returns an access key of the caller's account without its secret. It returns
 // KindNotFound (key_not_found) if the account has no such key.
 func (s *Service) AccessKey(ctx context.Context, c Caller, id string) (AccessKey, error) {
-	k, err := s.accessKey(ctx, "accounts.AccessKey", c, id)
+	k, err := s.findAccessKey(ctx, "accounts.AccessKey", c, id)
 	return accessKeyOf(k), err
 }
 
-func (s *Service) accessKey(ctx context.Context, op string, c Caller, id string) (meta.Key, error) {
-	if err := RequireMaster(op, c); err != nil {
+func (s *Service) findAccessKey(ctx context.Context, op string, c Caller, id string) (meta.Key, error) {
+	if err := RequireMasterKey(op, c); err != nil {
 		return meta.Key{}, err
 	}
 	missing := &storage.Error{Op: op, Kind: storage.KindNotFound, Code: "key_not_found"}
@@ -261,17 +261,17 @@ func (s *Service) accessKey(ctx context.Context, op string, c Caller, id string)
 // CreateAccessKey makes an access key for the caller's account. It returns KindForbidden
 // (access_key_limit; Details limit) if the account has the maximum number of keys.
 func (s *Service) CreateAccessKey(ctx context.Context, c Caller, name string, rights []string) (AccessKey, error) {
-	if err := RequireMaster("accounts.CreateAccessKey", c); err != nil {
+	if err := RequireMasterKey("accounts.CreateAccessKey", c); err != nil {
 		return AccessKey{}, err
 	}
 	sealer, err := s.sealers(cluster.SealAccessKeys)
 	if err != nil {
 		return AccessKey{}, err
 	}
-	secret := drawBinKey()
+	secret := randomBinKey()
 	hash := sha256.Sum256([]byte(secret))
 	cmd := meta.CreateAccessKey{Account: c.Account, Name: name, Hash: hash, Sealed: EncryptKey(sealer, c.Account, hash, secret), Scopes: rights}
-	k, err := ids.DrawPart(func(random meta.RandomID) (meta.Key, error) {
+	k, err := ids.CreateWithRandomBits(func(random meta.RandomID) (meta.Key, error) {
 		cmd.Random = random
 		return SubmitWithKey[meta.Key](ctx, s.state, c, cmd)
 	})
@@ -285,7 +285,7 @@ func (s *Service) CreateAccessKey(ctx context.Context, c Caller, name string, ri
 // The secret stays the same and is encrypted again with the newest cluster secret.
 // UpdateAccessKey returns KindNotFound (key_not_found) if the account has no such key.
 func (s *Service) UpdateAccessKey(ctx context.Context, c Caller, id string, rights []string, name *string) (AccessKey, error) {
-	k, err := s.accessKey(ctx, "accounts.UpdateAccessKey", c, id)
+	k, err := s.findAccessKey(ctx, "accounts.UpdateAccessKey", c, id)
 	if err != nil {
 		return AccessKey{}, err
 	}
@@ -327,17 +327,17 @@ func SubmitWithKey[T any](ctx context.Context, s *state.State, c Caller, cmd met
 
 // SubmitAsMaster is SubmitWithKey for commands that need a master key.
 func SubmitAsMaster[T any](ctx context.Context, s *state.State, op string, c Caller, cmd meta.Command) (v T, err error) {
-	if err := RequireMaster(op, c); err != nil {
+	if err := RequireMasterKey(op, c); err != nil {
 		return v, err
 	}
 	return SubmitWithKey[T](ctx, s, c, cmd)
 }
 
-// MissingRight returns the error for a caller who may not access a bin: KindUnauthenticated
+// MissingRightError returns the error for a caller who may not access a bin: KindUnauthenticated
 // (key_needed) if the caller is anonymous, and KindForbidden (not_authorized) otherwise.
-func MissingRight(op string, c Caller) error {
+func MissingRightError(op string, c Caller) error {
 	if c == (Caller{}) {
-		return Unauthenticated(op, codeKeyNeeded)
+		return UnauthenticatedError(op, codeKeyNeeded)
 	}
-	return NotAuthorized(op)
+	return NotAuthorizedError(op)
 }

@@ -71,31 +71,31 @@ var secretForms = map[string]secretForm{
 	APIPasteWizard: {prefix: "pw_", symbols: 43},
 }
 
-func (f secretForm) draw() string { return f.prefix + ids.Random(f.symbols) }
+func (f secretForm) generate() string { return f.prefix + ids.Random(f.symbols) }
 
-// fits reports whether a secret has this format. Secrets of any other format are refused
+// matches reports whether a secret has this format. Secrets of any other format are refused
 // at once, which saves a request to the leader.
-func (f secretForm) fits(secret string) bool {
+func (f secretForm) matches(secret string) bool {
 	random, ok := strings.CutPrefix(secret, f.prefix)
 	return ok && len(random) == f.symbols && ids.IsAlphanumeric(random)
 }
 
-// maskedFrom is how many key characters must follow a known key prefix before Mask hides them as a secret.
+// maskedFrom is how many key characters must follow a known key prefix before MaskSecrets hides them as a secret.
 const maskedFrom = 16
 
-// Mask replaces everything in a text that looks like a key of one of the HTTP APIs, or
+// MaskSecrets replaces everything in a text that looks like a key of one of the HTTP APIs, or
 // like the operator's token.
-func Mask(text string) string {
-	text = mask(text, cluster.AdminTokenPrefix, ids.IsAlphanumeric)
-	text = mask(text, cluster.BackupTokenPrefix, ids.IsAlphanumeric)
-	text = mask(text, binKeyPrefix, func(s string) bool { return strings.Trim(s, binKeySymbols) == "" })
+func MaskSecrets(text string) string {
+	text = maskPrefixed(text, cluster.AdminTokenPrefix, ids.IsAlphanumeric)
+	text = maskPrefixed(text, cluster.BackupTokenPrefix, ids.IsAlphanumeric)
+	text = maskPrefixed(text, binKeyPrefix, func(s string) bool { return strings.Trim(s, binKeySymbols) == "" })
 	for _, f := range secretForms {
-		text = mask(text, f.prefix, ids.IsAlphanumeric)
+		text = maskPrefixed(text, f.prefix, ids.IsAlphanumeric)
 	}
 	return text
 }
 
-func mask(text, prefix string, isSymbol func(string) bool) string {
+func maskPrefixed(text, prefix string, isSymbol func(string) bool) string {
 	var masked strings.Builder
 	for {
 		before, after, found := strings.Cut(text, prefix)
@@ -117,8 +117,8 @@ func mask(text, prefix string, isSymbol func(string) bool) string {
 	}
 }
 
-// Unauthenticated returns a KindUnauthenticated error with a code.
-func Unauthenticated(op, code string) error {
+// UnauthenticatedError returns a KindUnauthenticated error with a code.
+func UnauthenticatedError(op, code string) error {
 	return &storage.Error{Op: op, Kind: storage.KindUnauthenticated, Code: code}
 }
 
@@ -130,10 +130,10 @@ func Unauthenticated(op, code string) error {
 func (s *Service) Authenticate(ctx context.Context, api, secret string) (Caller, error) {
 	const op = "accounts.Authenticate"
 	if secret == "" {
-		return Caller{}, Unauthenticated(op, "auth_missing")
+		return Caller{}, UnauthenticatedError(op, "auth_missing")
 	}
-	if form, ok := secretForms[api]; !ok || !form.fits(secret) {
-		return Caller{}, Unauthenticated(op, "auth_invalid")
+	if form, ok := secretForms[api]; !ok || !form.matches(secret) {
+		return Caller{}, UnauthenticatedError(op, "auth_invalid")
 	}
 	if err := s.waitFresh(ctx, op); err != nil {
 		return Caller{}, err
@@ -144,14 +144,14 @@ func (s *Service) Authenticate(ctx context.Context, api, secret string) (Caller,
 		return Caller{}, err
 	}
 	if !found || key.API != api {
-		return Caller{}, Unauthenticated(op, "auth_invalid")
+		return Caller{}, UnauthenticatedError(op, "auth_invalid")
 	}
-	account, err := s.usable(op, key)
+	account, err := s.accountOfUsableKey(op, key)
 	if err != nil {
 		return Caller{}, err
 	}
 	s.counts.Use(key.ID, key.LastUsed, s.state.Now())
-	return s.callerOf(key, account, false), nil
+	return s.callerForKey(key, account, false), nil
 }
 
 // AccountOf returns the account that a valid key of any HTTP API belongs to, or "". It uses only this node's metadata,
@@ -161,28 +161,28 @@ func (s *Service) AccountOf(secret string) string {
 	if err != nil || !found {
 		return ""
 	}
-	if _, err := s.usable("accounts.AccountOf", key); err != nil {
+	if _, err := s.accountOfUsableKey("accounts.AccountOf", key); err != nil {
 		return ""
 	}
 	return key.Account
 }
 
-// usable returns the account of a key. It returns KindUnauthenticated if the key was
+// accountOfUsableKey returns the account of a key. It returns KindUnauthenticated if the key was
 // revoked (auth_revoked) or has expired (auth_expired), or if the account is disabled or
 // gone (account_disabled).
-func (s *Service) usable(op string, key meta.Key) (meta.Account, error) {
+func (s *Service) accountOfUsableKey(op string, key meta.Key) (meta.Account, error) {
 	switch {
 	case key.Revoked != 0:
-		return meta.Account{}, Unauthenticated(op, "auth_revoked")
+		return meta.Account{}, UnauthenticatedError(op, "auth_revoked")
 	case key.Expires != 0 && key.Expires <= s.state.Now():
-		return meta.Account{}, Unauthenticated(op, "auth_expired")
+		return meta.Account{}, UnauthenticatedError(op, "auth_expired")
 	}
 	account, found, err := s.state.Applied.Account(key.Account)
 	if err != nil {
 		return meta.Account{}, err
 	}
 	if !found || account.Disabled {
-		return meta.Account{}, Unauthenticated(op, "account_disabled")
+		return meta.Account{}, UnauthenticatedError(op, "account_disabled")
 	}
 	return account, nil
 }
@@ -192,7 +192,7 @@ func (s *Service) usable(op string, key meta.Key) (meta.Account, error) {
 // enough: a node that was paused can reach a new leader before it has that leader's log entries.
 func (s *Service) waitFresh(ctx context.Context, op string) error {
 	if s.state.Leaderless() {
-		return state.NoLeader(op, nil)
+		return state.NoLeaderError(op, nil)
 	}
 	return s.state.Within(ctx, s.maxStale)
 }
@@ -203,11 +203,11 @@ func (s *Service) AuthenticateOperator(_ context.Context, token string) (Caller,
 	const op = "accounts.AuthenticateOperator"
 	switch {
 	case token == "":
-		return Caller{}, Unauthenticated(op, "auth_missing")
+		return Caller{}, UnauthenticatedError(op, "auth_missing")
 	case s.trust.CheckBackupToken(token):
-		return Caller{}, Unauthenticated(op, "backups_only")
+		return Caller{}, UnauthenticatedError(op, "backups_only")
 	case !s.trust.CheckAdminToken(token):
-		return Caller{}, Unauthenticated(op, "auth_invalid")
+		return Caller{}, UnauthenticatedError(op, "auth_invalid")
 	}
 	return Caller{Operator: true}, nil
 }
@@ -221,8 +221,8 @@ func (s *Service) AuthenticateBackup(ctx context.Context, token string) (Caller,
 	return s.AuthenticateOperator(ctx, token)
 }
 
-// RequireBackup returns KindUnauthenticated (auth_invalid) unless the caller may read backups.
-func RequireBackup(op string, c Caller) error {
+// RequireBackupAccess returns KindUnauthenticated (auth_invalid) unless the caller may read backups.
+func RequireBackupAccess(op string, c Caller) error {
 	if c.Backups {
 		return nil
 	}
@@ -233,14 +233,14 @@ func RequireBackup(op string, c Caller) error {
 // operator.
 func RequireOperator(op string, c Caller) error {
 	if !c.Operator {
-		return Unauthenticated(op, "auth_invalid")
+		return UnauthenticatedError(op, "auth_invalid")
 	}
 	return nil
 }
 
-// NotAuthorized returns the KindForbidden error (not_authorized) for a caller who
+// NotAuthorizedError returns the KindForbidden error (not_authorized) for a caller who
 // lacks a right.
-func NotAuthorized(op string) error {
+func NotAuthorizedError(op string) error {
 	return &storage.Error{Op: op, Kind: storage.KindForbidden, Code: "not_authorized"}
 }
 
@@ -248,7 +248,7 @@ func NotAuthorized(op string) error {
 // account.
 func RequireAccount(op string, c Caller) error {
 	if c.Account == "" {
-		return Unauthenticated(op, "auth_missing")
+		return UnauthenticatedError(op, "auth_missing")
 	}
 	return nil
 }

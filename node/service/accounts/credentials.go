@@ -34,7 +34,7 @@ const createdMax = 100
 
 func (s *Service) credentialOf(k meta.Key) Credential {
 	c := Credential{
-		ID: k.ID, Account: k.Account, Kind: kindOf(k), Name: k.Name, Token: k.Number, Created: k.Created, Expires: k.Expires,
+		ID: k.ID, Account: k.Account, Kind: keyKindOf(k), Name: k.Name, Token: k.Number, Created: k.Created, Expires: k.Expires,
 		LastUsed: max(k.LastUsed, s.counts.LastUse(k.ID)), CreatedWith: k.CreatedWith, Buckets: k.Buckets,
 	}
 	if c.Kind == KindToken || c.Kind == KindAccessKey || c.Kind == KindS3Key {
@@ -54,7 +54,7 @@ func (s *Service) loginOf(l meta.Session) Credential {
 // returns KindUnauthenticated (auth_invalid) if the caller does not manage the account's keys. It
 // returns KindNotFound (not_found) if there is no such account.
 func (s *Service) Credentials(ctx context.Context, c Caller, account string, limit int, cursor string) (state.Page[Credential], error) {
-	if err := requireKeys("accounts.Credentials", c, account); err != nil {
+	if err := requireKeyManager("accounts.Credentials", c, account); err != nil {
 		return state.Page[Credential]{}, err
 	}
 	return state.ReadPage(ctx, s.state, limit, func(limit int) ([]Credential, string, error) {
@@ -100,7 +100,7 @@ type Revocation struct {
 // manage the account's keys. It returns KindNotFound (not_found) if the account has no
 // such credential.
 func (s *Service) RevokeCredential(ctx context.Context, c Caller, account, id string, withCreated bool) (Revocation, error) {
-	if err := requireKeys("accounts.RevokeCredential", c, account); err != nil {
+	if err := requireKeyManager("accounts.RevokeCredential", c, account); err != nil {
 		return Revocation{}, err
 	}
 	key, since := id, int64(0)
@@ -118,7 +118,7 @@ func (s *Service) RevokeCredential(ctx context.Context, c Caller, account, id st
 		within = "" // an administrator's token can create tokens for all accounts
 	}
 	res := Revocation{ID: id, CreatedRevoked: withCreated}
-	created, more, err := s.createdWith(key, within, since)
+	created, more, err := s.descendantKeys(key, within, since)
 	if err != nil {
 		return Revocation{}, err
 	}
@@ -132,12 +132,12 @@ func (s *Service) RevokeCredential(ctx context.Context, c Caller, account, id st
 	for _, k := range created {
 		// The node submits this command in its own name, since the caller's key may be
 		// revoked by now.
-		if err := s.state.Run(ctx, meta.RevokeKey{Account: k.Account, ID: k.ID}); err != nil {
+		if err := s.state.RunCommand(ctx, meta.RevokeKey{Account: k.Account, ID: k.ID}); err != nil {
 			return Revocation{}, err
 		}
 	}
 	// Search again: one of these keys may have created another key just before it was revoked.
-	left, _, err := s.createdWith(key, within, since)
+	left, _, err := s.descendantKeys(key, within, since)
 	res.More = len(left) > 0
 	return res, err
 }
@@ -151,18 +151,18 @@ func (s *Service) revokeLogin(ctx context.Context, account string, hash [32]byte
 		return "", 0, err
 	}
 	if login.Account != account {
-		return "", 0, state.NotFound("accounts.revokeLogin")
+		return "", 0, state.NotFoundError("accounts.revokeLogin")
 	}
 	// Callers compare `since` with the creation times of keys, which come from the leader's clock in whole seconds.
 	// The login's time may come from another node's clock, so subtract the maximum clock skew and round down.
-	since = state.Second(login.Created - clock.SkewMax.Milliseconds())
-	return login.Key, since, s.state.Run(ctx, meta.CloseSession{Hash: hash})
+	since = state.TruncateToSecond(login.Created - clock.SkewMax.Milliseconds())
+	return login.Key, since, s.state.RunCommand(ctx, meta.CloseSession{Hash: hash})
 }
 
-// createdWith returns the valid keys that `key` has created, directly or through other keys. It ignores
+// descendantKeys returns the valid keys that `key` has created, directly or through other keys. It ignores
 // keys created before `since`, a time in Unix milliseconds. It returns at most createdMax keys, and `more`
 // reports whether there are others. If `within` is not empty, only that account's keys are returned.
-func (s *Service) createdWith(key, within string, since int64) (valid []meta.Key, more bool, err error) {
+func (s *Service) descendantKeys(key, within string, since int64) (valid []meta.Key, more bool, err error) {
 	if key == "" {
 		return nil, false, nil
 	}
@@ -191,16 +191,18 @@ func (s *Service) createdWith(key, within string, since int64) (valid []meta.Key
 // EncryptKey encrypts the secret of a key. account and hash are those in the key's record. Without
 // the same two values, nobody can decrypt the result.
 func EncryptKey(s *secrets.Sealer, account string, hash [32]byte, secret string) []byte {
-	return s.Seal([]byte(secret), recordOf(account, hash))
+	return s.Seal([]byte(secret), keyAssociatedData(account, hash))
 }
 
 // DecryptKey decrypts the secret of a key of an account. current is false if an older
 // cluster secret encrypted it. It must then be encrypted again.
 func DecryptKey(s *secrets.Sealer, account string, hash [32]byte, sealed []byte) (secret string, current bool, err error) {
-	b, current, err := s.Open(sealed, recordOf(account, hash))
+	b, current, err := s.Open(sealed, keyAssociatedData(account, hash))
 	return string(b), current, err
 }
 
-// recordOf returns the associated data for encrypting a key's secret. It identifies the key's
+// keyAssociatedData returns the associated data for encrypting a key's secret. It identifies the key's
 // record, so an encrypted secret that is copied into another record can't be decrypted.
-func recordOf(account string, hash [32]byte) []byte { return append([]byte(account), hash[:]...) }
+func keyAssociatedData(account string, hash [32]byte) []byte {
+	return append([]byte(account), hash[:]...)
+}

@@ -73,17 +73,17 @@ func (s *Service) requireProvider(op string, c Caller, p Purpose) error {
 		return nil
 	}
 	if c.Account == "" {
-		return Unauthenticated(op, "session_missing")
+		return UnauthenticatedError(op, "session_missing")
 	}
 	if !c.ManagesKeys(c.Account) {
-		return ScopeMissing(op)
+		return ScopeMissingError(op)
 	}
 	return nil
 }
 
 // BeginLogin begins a login through the provider, which will send the browser back to the URL callback. It returns
-// the encrypted ticket, and the URL that the browser must open. Besides the errors of [openid.Provider.Begin] it returns
-// KindNotFound (no_provider).
+// the encrypted ticket, and the URL that the browser must open. Besides the errors of [openid.Provider.BeginLogin] it
+// returns KindNotFound (no_provider).
 func (s *Service) BeginLogin(ctx context.Context, c Caller, p Purpose, to, callback string) (sealed, location string, err error) {
 	const op = "accounts.BeginLogin"
 	if err := s.requireProvider(op, c, p); err != nil {
@@ -94,7 +94,7 @@ func (s *Service) BeginLogin(ctx context.Context, c Caller, p Purpose, to, callb
 		return "", "", err
 	}
 	t := Ticket{Purpose: p, To: to, Key: c.Key, Ends: s.state.Now() + TicketLife.Milliseconds()}
-	if t.Attempt, location, err = s.provider.Begin(ctx, callback); err != nil {
+	if t.Attempt, location, err = s.provider.BeginLogin(ctx, callback); err != nil {
 		return "", "", err
 	}
 	text, err := json.Marshal(t)
@@ -117,7 +117,7 @@ func (s *Service) OpenTicket(sealed string, query url.Values) (t Ticket, err err
 	}
 	raw, _ := base64.RawURLEncoding.DecodeString(sealed) // a damaged text does not decrypt
 	text, _, damaged := sealer.Open(raw, []byte(s.provider.Issuer))
-	if damaged != nil || json.Unmarshal(text, &t) != nil || !s.lasts(t.Ends, TicketLife) || !t.Attempt.Answers(query) {
+	if damaged != nil || json.Unmarshal(text, &t) != nil || !s.isLoginValid(t.Ends, TicketLife) || !t.Attempt.Answers(query) {
 		return Ticket{}, &storage.Error{Op: op, Kind: storage.KindForbidden, Code: openid.CodeStale}
 	}
 	return t, nil
@@ -127,42 +127,42 @@ func (s *Service) OpenTicket(sealed string, query url.Values) (t Ticket, err err
 // or the operator's login cookie, and a name for the person. If t.Purpose is ToConnect, the caller must already
 // be logged in, and the cookie is empty.
 //
-// It returns the errors of [openid.Provider.Finish] and [meta.AdmitIdentity], and KindForbidden (role_missing).
+// It returns the errors of [openid.Provider.FinishLogin] and [meta.AdmitIdentity], and KindForbidden (role_missing).
 // Logging in as the operator writes nothing, so it works even if the cluster has no quorum.
 func (s *Service) FinishLogin(ctx context.Context, c Caller, t Ticket, query url.Values) (cookie, who string, err error) {
 	const op = "accounts.FinishLogin"
 	if t.Purpose != ToConnect {
 		c = Caller{}
 	} else if c.Key != t.Key { // somebody else has logged in since
-		return "", "", Unauthenticated(op, "session_invalid")
+		return "", "", UnauthenticatedError(op, "session_invalid")
 	}
 	if err := s.requireProvider(op, c, t.Purpose); err != nil {
 		return "", "", err
 	}
-	person, err := s.provider.Finish(ctx, t.Attempt, query)
+	person, err := s.provider.FinishLogin(ctx, t.Attempt, query)
 	if err != nil {
 		return "", "", err
 	}
-	if person.RolesErr != nil && s.needsRoles(t.Purpose, person.RolesErr) {
+	if person.RolesErr != nil && s.lacksRequiredRoleData(t.Purpose, person.RolesErr) {
 		return "", "", person.RolesErr
 	}
 	if t.Purpose == AsOperator {
-		if !person.Has(s.provider.OperatorRole) {
-			return "", "", s.roleMissing(person, s.provider.OperatorRole)
+		if !person.HasRole(s.provider.OperatorRole) {
+			return "", "", s.roleMissingError(person, s.provider.OperatorRole)
 		}
-		cookie, err = s.operatorCookie()
-		return cookie, labelOf(person), err
+		cookie, err = s.newOperatorCookie()
+		return cookie, displayName(person), err
 	}
 	key, err := s.admitIdentity(ctx, c, person)
 	if err == nil && t.Purpose == AsUser {
 		_, cookie, err = s.openSessionAs(ctx, Caller{Account: key.Account, Key: key.ID})
 	}
-	return cookie, labelOf(person), err
+	return cookie, displayName(person), err
 }
 
-// needsRoles reports whether a login must fail because the person's roles could not be fetched. The admin role is
-// optional, but an outage must not remove it from an account.
-func (s *Service) needsRoles(p Purpose, failure error) bool {
+// lacksRequiredRoleData reports whether a login must fail because the person's roles could not be fetched. The admin
+// role is optional, but an outage must not remove it from an account.
+func (s *Service) lacksRequiredRoleData(p Purpose, failure error) bool {
 	return p == AsOperator || s.provider.UserRole != "" || s.provider.AdminRole != "" && storage.CodeOf(failure) == openid.CodeDown
 }
 
@@ -170,16 +170,16 @@ func (s *Service) needsRoles(p Purpose, failure error) bool {
 // provider. It also stores the person's current roles.
 func (s *Service) admitIdentity(ctx context.Context, c Caller, person openid.Person) (meta.Key, error) {
 	p := s.provider
-	if p.UserRole != "" && !person.Has(p.UserRole) && !person.Has(p.AdminRole) {
-		if err := s.state.Run(ctx, meta.BarIdentity{Issuer: p.Issuer, Subject: person.Subject}); err != nil {
+	if p.UserRole != "" && !person.HasRole(p.UserRole) && !person.HasRole(p.AdminRole) {
+		if err := s.state.RunCommand(ctx, meta.BarIdentity{Issuer: p.Issuer, Subject: person.Subject}); err != nil {
 			return meta.Key{}, err
 		}
-		return meta.Key{}, s.roleMissing(person, p.UserRole)
+		return meta.Key{}, s.roleMissingError(person, p.UserRole)
 	}
-	address, verified := addressOf(person)
+	address, verified := validEmailOf(person)
 	admit := meta.AdmitIdentity{
-		Issuer: p.Issuer, Subject: person.Subject, Admin: person.Has(p.AdminRole), KeyID: ids.New("key"),
-		KeyName: asName(cmp.Or(address, asName(person.Name), person.Subject) + " at " + p.Name),
+		Issuer: p.Issuer, Subject: person.Subject, Admin: person.HasRole(p.AdminRole), KeyID: ids.New("key"),
+		KeyName: sanitizeName(cmp.Or(address, sanitizeName(person.Name), person.Subject) + " at " + p.Name),
 	}
 	_, _ = rand.Read(admit.KeyHash[:]) // never fails
 	if !verified {
@@ -190,7 +190,7 @@ func (s *Service) admitIdentity(ctx context.Context, c Caller, person openid.Per
 	// During an outage the address may be unknown, and a new account would be a permanent duplicate.
 	outage := storage.CodeOf(person.EmailErr) == openid.CodeDown
 	if p.FirstLogin == openid.FirstCreate && !outage {
-		admit.NewAccount, admit.Name = ids.New("user"), cmp.Or(asName(person.Name), asName(address), asName(person.Subject))
+		admit.NewAccount, admit.Name = ids.New("user"), cmp.Or(sanitizeName(person.Name), sanitizeName(address), sanitizeName(person.Subject))
 	}
 	key, err := state.Submit[meta.Key](ctx, s.state, c, admit)
 	if storage.CodeOf(err) == meta.CodeIdentityUnknown {
@@ -202,36 +202,36 @@ func (s *Service) admitIdentity(ctx context.Context, c Caller, person openid.Per
 	return key, err
 }
 
-// roleMissing returns the error for a person who lacks a required OpenID Connect role. It also logs the refusal,
+// roleMissingError returns the error for a person who lacks a required OpenID Connect role. It also logs the refusal,
 // because the operator may have misspelled the role, or the name of the token claim that lists roles.
-func (s *Service) roleMissing(person openid.Person, role string) error {
+func (s *Service) roleMissingError(person openid.Person, role string) error {
 	s.logger.Info("a login through the provider lacks its role", "subject", person.Subject, "role", role, "claim", s.provider.RolesClaim, "roles_in_claim", len(person.Roles))
 	return &storage.Error{Op: "accounts.FinishLogin", Kind: storage.KindForbidden, Code: CodeRoleMissing}
 }
 
-// addressOf returns a person's e-mail address, or "" if it is not valid for an account. Accounts are
+// validEmailOf returns a person's e-mail address, or "" if it is not valid for an account. Accounts are
 // looked up by the lower-cased address. Lower-casing turns some non-ASCII letters, such as the Kelvin
 // sign, into ASCII. An address with such a letter could imitate another, so it counts as unverified.
-func addressOf(person openid.Person) (address string, verified bool) {
-	if checkEmail("accounts.addressOf", person.Email) != nil {
+func validEmailOf(person openid.Person) (address string, verified bool) {
+	if checkEmail("accounts.validEmailOf", person.Email) != nil {
 		return "", false
 	}
 	imitates := func(r rune) bool { return r > unicode.MaxASCII && unicode.ToLower(r) <= unicode.MaxASCII }
 	return person.Email, person.EmailVerified && !strings.ContainsFunc(person.Email, imitates)
 }
 
-// labelOf returns the name that identifies a person in the operator's records: the verified e-mail address, or
+// displayName returns the name that identifies a person in the operator's records: the verified e-mail address, or
 // else the OpenID subject. An unverified address is never used, because a person can set it to anything.
-func labelOf(person openid.Person) string {
-	if address, verified := addressOf(person); verified {
+func displayName(person openid.Person) string {
+	if address, verified := validEmailOf(person); verified {
 		return address
 	}
-	return asName(person.Subject)
+	return sanitizeName(person.Subject)
 }
 
-// asName sanitizes a text from the OpenID Connect provider, so that [CleanText] accepts it as an
+// sanitizeName sanitizes a text from the OpenID Connect provider, so that [ValidateText] accepts it as an
 // account or key name. It returns "" if nothing is left.
-func asName(text string) string {
+func sanitizeName(text string) string {
 	name := []rune(strings.Join(strings.FieldsFunc(text, func(r rune) bool { return unicode.IsSpace(r) || unicode.IsControl(r) }), " "))
 	return strings.TrimSpace(string(name[:min(len(name), accountNameMax, keyNameMax)]))
 }

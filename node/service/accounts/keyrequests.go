@@ -48,12 +48,12 @@ func (s *Service) RequestKey(ctx context.Context, name, email string) (KeyReques
 	}
 	if name != "" {
 		var err error
-		if name, err = CleanText(op, "name", name, keyNameMax); err != nil {
+		if name, err = ValidateText(op, "name", name, keyNameMax); err != nil {
 			return KeyRequested{}, err
 		}
 	}
 	mode := s.state.Settings().Paste69.KeysMode
-	byMail := s.mails.configured()
+	byMail := s.mails.isConfigured()
 	if !byMail && mode != keysLog && mode != keysOpen {
 		return KeyRequested{}, &storage.Error{Op: op, Kind: storage.KindUnavailable, Code: "key_requests_closed"}
 	}
@@ -61,9 +61,9 @@ func (s *Service) RequestKey(ctx context.Context, name, email string) (KeyReques
 		return KeyRequested{}, err
 	}
 	if !byMail && mode == keysOpen {
-		return s.openKey(ctx, name, email)
+		return s.createKeyWithoutMail(ctx, name, email)
 	}
-	token, err := s.newToken(ctx, name, email)
+	token, err := s.createKeyRequest(ctx, name, email)
 	if err != nil {
 		return KeyRequested{}, err
 	}
@@ -74,28 +74,28 @@ func (s *Service) RequestKey(ctx context.Context, name, email string) (KeyReques
 		s.logger.Warn("a key was requested; open this link to get it", "email", email, "link", link)
 		return KeyRequested{Delivery: "log"}, nil
 	}
-	if err := s.mails.sendLink(ctx, email, link); err != nil {
+	if err := s.mails.sendKeyLink(ctx, email, link); err != nil {
 		return KeyRequested{}, err
 	}
 	return KeyRequested{Delivery: "email"}, nil
 }
 
-// newToken stores a key request and returns its token. The request replaces an earlier
+// createKeyRequest stores a key request and returns its token. The request replaces an earlier
 // one for the same address.
-func (s *Service) newToken(ctx context.Context, name, email string) (string, error) {
+func (s *Service) createKeyRequest(ctx context.Context, name, email string) (string, error) {
 	raw := make([]byte, tokenBytes)
 	_, _ = rand.Read(raw)
 	token := hex.EncodeToString(raw)
-	err := s.state.Run(ctx, meta.RequestKey{
+	err := s.state.RunCommand(ctx, meta.RequestKey{
 		Email: email, Name: name, Token: sha256.Sum256([]byte(token)), Expires: s.state.Now() + tokenLife.Milliseconds(),
 	})
 	return token, err
 }
 
-// openKey makes a key without sending a mail. The e-mail address is unverified, so the key gets a
+// createKeyWithoutMail makes a key without sending a mail. The e-mail address is unverified, so the key gets a
 // new account. It gives no access to existing accounts with the same address.
-func (s *Service) openKey(ctx context.Context, name, email string) (KeyRequested, error) {
-	secret := secretForms[APIPaste69].draw()
+func (s *Service) createKeyWithoutMail(ctx context.Context, name, email string) (KeyRequested, error) {
+	secret := secretForms[APIPaste69].generate()
 	_, err := state.Submit[meta.Key](ctx, s.state, Caller{}, meta.OpenKey{
 		Account: ids.New("user"), KeyID: ids.New("key"), KeyHash: sha256.Sum256([]byte(secret)), API: APIPaste69, Email: email, Name: name,
 	})
@@ -105,8 +105,8 @@ func (s *Service) openKey(ctx context.Context, name, email string) (KeyRequested
 	return KeyRequested{Delivery: "response", Secret: secret}, nil
 }
 
-// wellFormedToken reports whether a text has the format of a token.
-func wellFormedToken(token string) bool {
+// isWellFormedToken reports whether a text has the format of a token.
+func isWellFormedToken(token string) bool {
 	if len(token) != 2*tokenBytes {
 		return false
 	}
@@ -118,13 +118,13 @@ func wellFormedToken(token string) bool {
 // such request, or it was redeemed or has expired.
 func (s *Service) PendingKey(ctx context.Context, token string) (name, email string, err error) {
 	const op = "accounts.PendingKey"
-	if !wellFormedToken(token) {
-		return "", "", state.NotFound(op)
+	if !isWellFormedToken(token) {
+		return "", "", state.NotFoundError(op)
 	}
 	hash := sha256.Sum256([]byte(token))
 	r, found, err := state.LookUp(ctx, s.state, func() (meta.KeyRequest, bool, error) { return s.state.Applied.PendingKey(hash, s.state.Now()) })
 	if err == nil && !found {
-		err = state.NotFound(op)
+		err = state.NotFoundError(op)
 	}
 	return r.Name, r.Email, err
 }
@@ -134,10 +134,10 @@ func (s *Service) PendingKey(ctx context.Context, token string) (name, email str
 // there is no such account yet, RedeemToken makes it. RedeemToken returns KindNotFound
 // (not_found) if there is no such request, or if it was redeemed or has expired.
 func (s *Service) RedeemToken(ctx context.Context, token string) (secret, name, email string, err error) {
-	if !wellFormedToken(token) {
-		return "", "", "", state.NotFound("accounts.RedeemToken")
+	if !isWellFormedToken(token) {
+		return "", "", "", state.NotFoundError("accounts.RedeemToken")
 	}
-	secret = secretForms[APIPaste69].draw()
+	secret = secretForms[APIPaste69].generate()
 	made, err := state.Submit[meta.Redeemed](ctx, s.state, Caller{}, meta.RedeemToken{
 		Token: sha256.Sum256([]byte(token)), Account: ids.New("user"), KeyID: ids.New("key"),
 		KeyHash: sha256.Sum256([]byte(secret)), API: APIPaste69,

@@ -54,7 +54,7 @@ func (s *Service) ByID(id string) (meta.Account, error) {
 		return meta.Account{}, err
 	}
 	if !found {
-		return meta.Account{}, state.NotFound("accounts.ByID")
+		return meta.Account{}, state.NotFoundError("accounts.ByID")
 	}
 	return a, nil
 }
@@ -63,7 +63,7 @@ func (s *Service) ByID(id string) (meta.Account, error) {
 // keys, and keys that expired more than 90 days ago. [Service.Credentials] lists the
 // keys for all APIs.
 func (s *Service) Keys(ctx context.Context, c Caller, api string) ([]meta.Key, error) {
-	if err := requireKeys("accounts.Keys", c, c.Account); err != nil {
+	if err := requireKeyManager("accounts.Keys", c, c.Account); err != nil {
 		return nil, err
 	}
 	if err := s.state.CatchUp(ctx); err != nil {
@@ -88,7 +88,7 @@ func (s *Service) Keys(ctx context.Context, c Caller, api string) ([]meta.Key, e
 // account's keys. The secret is not stored and can't be shown again.
 func (s *Service) CreateKey(ctx context.Context, c Caller, account string, k NewKey) (key meta.Key, secret string, err error) {
 	const op = "accounts.CreateKey"
-	if err := requireKeys(op, c, account); err != nil {
+	if err := requireKeyManager(op, c, account); err != nil {
 		return meta.Key{}, "", err
 	}
 	if k.API != meta.APIS3 && (k.AccessKey != "" || k.Secret != "" || len(k.Buckets) > 0) {
@@ -102,11 +102,11 @@ func (s *Service) CreateKey(ctx context.Context, c Caller, account string, k New
 	case meta.APIS3:
 		return s.createS3Key(ctx, c, account, k)
 	}
-	days, err := k.days(op)
+	days, err := k.lifetimeDays(op)
 	if err != nil {
 		return meta.Key{}, "", err
 	}
-	name, err := CleanText(op, "name", k.Name, keyNameMax)
+	name, err := ValidateText(op, "name", k.Name, keyNameMax)
 	if err != nil {
 		return meta.Key{}, "", err
 	}
@@ -118,7 +118,7 @@ func (s *Service) CreateKey(ctx context.Context, c Caller, account string, k New
 	if k.RatePerMinute != nil {
 		rate = *k.RatePerMinute
 	}
-	secret = form.draw()
+	secret = form.generate()
 	v, err := state.Submit[meta.Key](ctx, s.state, c, meta.CreateKey{
 		ID: ids.New("key"), Account: account, API: k.API, Name: name, Hash: sha256.Sum256([]byte(secret)),
 		Days: days, Scopes: k.Scopes, RatePerMinute: rate,
@@ -134,18 +134,18 @@ func (s *Service) CreateKey(ctx context.Context, c Caller, account string, k New
 // (not_found) if the account has no such key, or if the key is revoked.
 func (s *Service) RenameKey(ctx context.Context, c Caller, account, id, name string) error {
 	const op = "accounts.RenameKey"
-	if err := requireKeys(op, c, account); err != nil {
+	if err := requireKeyManager(op, c, account); err != nil {
 		return err
 	}
-	name, err := CleanText(op, "name", name, keyNameMax)
+	name, err := ValidateText(op, "name", name, keyNameMax)
 	if err != nil {
 		return err
 	}
-	return s.state.RunFor(ctx, c, meta.RenameKey{Account: account, ID: id, Name: name})
+	return s.state.RunCommandFor(ctx, c, meta.RenameKey{Account: account, ID: id, Name: name})
 }
 
-// days returns the lifetime of the key in days; 0 means that it never expires.
-func (k NewKey) days(op string) (int, error) {
+// lifetimeDays returns the lifetime of the key in days; 0 means that it never expires.
+func (k NewKey) lifetimeDays(op string) (int, error) {
 	switch {
 	case k.ExpiresInDays == nil && (k.API == APIPaste69 || k.API == meta.APIS3):
 		return 0, nil
@@ -157,9 +157,9 @@ func (k NewKey) days(op string) (int, error) {
 	return *k.ExpiresInDays, nil
 }
 
-// CleanText trims a text and returns KindInvalid unless it then has 1 to charsMax
+// ValidateText trims a text and returns KindInvalid unless it then has 1 to charsMax
 // characters and no control characters.
-func CleanText(op, field, text string, charsMax int) (string, error) {
+func ValidateText(op, field, text string, charsMax int) (string, error) {
 	text = strings.TrimSpace(text)
 	n := utf8.RuneCountInString(text)
 	if n < 1 || n > charsMax || !utf8.ValidString(text) || strings.ContainsFunc(text, unicode.IsControl) {
@@ -171,7 +171,7 @@ func CleanText(op, field, text string, charsMax int) (string, error) {
 // RevokeKey revokes a key of an account. Revoking it again succeeds and changes nothing, as long as
 // the key's expiry time has not passed.
 func (s *Service) RevokeKey(ctx context.Context, c Caller, account, id string) (meta.Key, error) {
-	if err := requireKeys("accounts.RevokeKey", c, account); err != nil {
+	if err := requireKeyManager("accounts.RevokeKey", c, account); err != nil {
 		return meta.Key{}, err
 	}
 	return state.Submit[meta.Key](ctx, s.state, c, meta.RevokeKey{Account: account, ID: id})

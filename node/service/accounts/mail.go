@@ -87,17 +87,17 @@ func newMailer(cfg SMTPConfig, dial func(ctx context.Context, network, addr stri
 	return m
 }
 
-func (m *mailer) configured() bool { return m.cfg.Host != "" }
+func (m *mailer) isConfigured() bool { return m.cfg.Host != "" }
 
-// sendLink e-mails the link to a requested API key. It waits until the mail server accepts the mail, but at
+// sendKeyLink e-mails the link to a requested API key. It waits until the mail server accepts the mail, but at
 // most for mailReported. After that it returns nil, and sending continues in the background, where a failure
 // is only logged. Its error is KindUnavailable (mail_failed), and contains neither the link nor the SMTP password.
-func (m *mailer) sendLink(ctx context.Context, to, link string) error {
-	const op = "accounts.sendLink"
+func (m *mailer) sendKeyLink(ctx context.Context, to, link string) error {
+	const op = "accounts.sendKeyLink"
 	failed := func(err error) error {
 		return &storage.Error{Op: op, Kind: storage.KindUnavailable, Code: "mail_failed", Err: err}
 	}
-	msg, err := m.message(to, link)
+	msg, err := m.newMessage(to, link)
 	if err != nil {
 		return failed(err)
 	}
@@ -136,7 +136,7 @@ func (m *mailer) send(msg *mail.Msg) error {
 	}
 	ctx, cancel := context.WithTimeout(m.ctx, mailTimeout)
 	defer cancel()
-	client, err := m.client(ctx)
+	client, err := m.newClient(ctx)
 	if err != nil {
 		return err
 	}
@@ -156,8 +156,8 @@ func (m *mailer) close(ctx context.Context) {
 	m.stop()
 }
 
-// client returns a client for one mail. The connection is closed when ctx ends.
-func (m *mailer) client(ctx context.Context) (*mail.Client, error) {
+// newClient returns a client for one mail. The connection is closed when ctx ends.
+func (m *mailer) newClient(ctx context.Context) (*mail.Client, error) {
 	options := []mail.Option{
 		mail.WithTimeout(mailTimeout), mail.WithTLSConfig(m.tls), mail.WithDialContextFunc(m.dialer(ctx)),
 	}
@@ -203,8 +203,8 @@ func (m *mailer) dialer(life context.Context) mail.DialContextFunc {
 	}
 }
 
-// message returns the mail in plain text, which every mail program can show.
-func (m *mailer) message(to, link string) (*mail.Msg, error) {
+// newMessage returns the mail in plain text, which every mail program can show.
+func (m *mailer) newMessage(to, link string) (*mail.Msg, error) {
 	msg := mail.NewMsg()
 	if err := msg.From(m.cfg.From); err != nil {
 		return nil, err

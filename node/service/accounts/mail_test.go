@@ -46,7 +46,7 @@ func TestMail(t *testing.T) {
 			if !c.unknownCA {
 				m.tls.RootCAs = server.Roots
 			}
-			err := m.sendLink(t.Context(), "you@example.com", link)
+			err := m.sendKeyLink(t.Context(), "you@example.com", link)
 			if c.fails {
 				if storage.CodeOf(err) != "mail_failed" || strings.Contains(err.Error(), "0123456789abcdef") {
 					t.Fatalf("%v", err)
@@ -84,23 +84,23 @@ func TestSlowMailServer(t *testing.T) {
 		m := newMailer(SMTPConfig{Host: "127.0.0.1", Port: server.Addr.Port, From: "ringbin@p.example", TLS: tlsNone},
 			(&net.Dialer{}).DialContext, slog.New(slog.NewTextHandler(&log, nil)))
 		m.reported = 0
-		if err := m.sendLink(t.Context(), "you@example.com", "https://p.example/"); err != nil {
+		if err := m.sendKeyLink(t.Context(), "you@example.com", "https://p.example/"); err != nil {
 			t.Fatal(err)
 		}
 		<-server.Mails // the server has the mail, and does not say so yet
 		closing, giveUp := context.WithCancel(t.Context())
 		if patient {
-			go server.Release()
+			go server.ReleaseHeldMail()
 		} else {
 			giveUp()
 		}
 		m.close(closing)
 		giveUp()
-		server.Release()
+		server.ReleaseHeldMail()
 		if failed := strings.Contains(log.String(), "not mailed"); failed == patient {
 			t.Errorf("closing waits: %t, log: %s", patient, log.String())
 		}
-		if err := m.sendLink(t.Context(), "you@example.com", "https://p.example/"); storage.CodeOf(err) != "mail_failed" {
+		if err := m.sendKeyLink(t.Context(), "you@example.com", "https://p.example/"); storage.CodeOf(err) != "mail_failed" {
 			t.Errorf("after closing: %v", err)
 		}
 	}

@@ -19,7 +19,7 @@ type Balance struct {
 // Balance returns the newest balance of the caller's account. It returns KindNotFound
 // (not_found) if the caller has no account.
 func (s *Service) Balance(ctx context.Context, c Caller) (Balance, error) {
-	if err := Require("accounts.Balance", c, Spend); err != nil {
+	if err := RequirePermission("accounts.Balance", c, Spend); err != nil {
 		return Balance{}, err
 	}
 	counted := s.state.Applied.Level() >= meta.Level2 // read before the account, or it may lack the totals
@@ -33,7 +33,7 @@ func (s *Service) Balance(ctx context.Context, c Caller) (Balance, error) {
 // History returns the ledger entries of the caller's account, newest first. It returns
 // KindInvalid (field cursor) if the cursor is not valid.
 func (s *Service) History(ctx context.Context, c Caller, limit int, cursor string) (state.Page[meta.HistoryEntry], error) {
-	if err := Require("accounts.History", c, Spend); err != nil {
+	if err := RequirePermission("accounts.History", c, Spend); err != nil {
 		return state.Page[meta.HistoryEntry]{}, err
 	}
 	return state.ReadPage(ctx, s.state, limit, func(limit int) ([]meta.HistoryEntry, string, error) {
@@ -47,8 +47,8 @@ type Month struct {
 	Deposited, Spent int64
 }
 
-// monthOf returns the start of the month in which a time lies, in Unix milliseconds and UTC.
-func monthOf(millis int64) int64 {
+// startOfMonth returns the start of the month in which a time lies, in Unix milliseconds and UTC.
+func startOfMonth(millis int64) int64 {
 	year, month, _ := time.UnixMilli(millis).UTC().Date()
 	return time.Date(year, month, 1, 0, 0, 0, 0, time.UTC).UnixMilli()
 }
@@ -57,20 +57,20 @@ func monthOf(millis int64) int64 {
 // current month and `before` earlier months, but reads at most `limit` ledger entries. If that limit
 // cuts the ledger short, `more` is true, and the sums of the oldest month returned may be too low.
 func (s *Service) Months(ctx context.Context, c Caller, before, limit int) (all []Month, more bool, err error) {
-	if err := Require("accounts.Months", c, Spend); err != nil {
+	if err := RequirePermission("accounts.Months", c, Spend); err != nil {
 		return nil, false, err
 	}
 	if err := s.state.CatchUp(ctx); err != nil {
 		return nil, false, err
 	}
-	first := time.UnixMilli(monthOf(s.state.ClusterTime())).UTC().AddDate(0, -before, 0).UnixMilli()
+	first := time.UnixMilli(startOfMonth(s.state.ClusterTime())).UTC().AddDate(0, -before, 0).UnixMilli()
 	for cursor := ""; ; {
 		page, next, err := s.state.Applied.History(c.Account, cursor, state.PageMax)
 		if err != nil {
 			return nil, false, err
 		}
 		for _, e := range page {
-			start := monthOf(e.Created)
+			start := startOfMonth(e.Created)
 			if start < first {
 				return all, false, nil
 			}

@@ -24,7 +24,7 @@ func TestMonths(t *testing.T) {
 	start := func(m time.Month) int64 { return time.Date(year, m, 1, 0, 0, 0, 0, time.UTC).UnixMilli() }
 	const perMonth = state.PageMax + 1
 	for m := time.January; m <= time.March; m++ {
-		log.TurnTo(start(m))
+		log.SetClock(start(m))
 		for i := range perMonth {
 			if _, _, err := r.s.Deposit(t.Context(), operator, r.account, int64(m), fmt.Sprint(m, i), nil); err != nil {
 				t.Fatal(err)

@@ -48,15 +48,15 @@ func (s *Service) CreateAccount(ctx context.Context, c Caller, a NewAccount, ide
 	if err := checkEmail(op, a.Email); err != nil {
 		return meta.Account{}, false, err
 	}
-	name, err := CleanText(op, "name", a.Name, accountNameMax)
+	name, err := ValidateText(op, "name", a.Name, accountNameMax)
 	if err != nil {
 		return meta.Account{}, false, err
 	}
 	if a.BalanceCents < 0 || a.BalanceCents > centsMax {
 		return meta.Account{}, false, storage.Invalid(op, "invalid_parameter", "balance_cents", "integer from 0 to 2^53-1")
 	}
-	return state.SubmitOnce[meta.Account](ctx, s.state, c, meta.CreateAccount{
-		ID: ids.New("user"), Email: a.Email, Name: name, BalanceCents: a.BalanceCents, EntryID: ids.Entry(s.state.Now()), Numbered: true,
+	return state.SubmitExclusive[meta.Account](ctx, s.state, c, meta.CreateAccount{
+		ID: ids.New("user"), Email: a.Email, Name: name, BalanceCents: a.BalanceCents, EntryID: ids.NewLedgerEntryID(s.state.Now()), Numbered: true,
 	}, idem)
 }
 
@@ -100,7 +100,7 @@ func (s *Service) UpdateAccount(ctx context.Context, c Caller, id string, p Acco
 		}
 	}
 	if p.Name != nil {
-		name, err := CleanText(op, "name", *p.Name, accountNameMax)
+		name, err := ValidateText(op, "name", *p.Name, accountNameMax)
 		if err != nil {
 			return meta.Account{}, err
 		}
@@ -125,12 +125,12 @@ func (s *Service) Deposit(ctx context.Context, c Caller, account string, cents i
 	if cents < 1 || cents > centsMax {
 		return meta.DepositResult{}, false, storage.Invalid(op, "invalid_parameter", "amount_cents", "integer from 1 to 2^53-1")
 	}
-	reference, err := CleanText(op, "reference", reference, referenceMax)
+	reference, err := ValidateText(op, "reference", reference, referenceMax)
 	if err != nil {
 		return meta.DepositResult{}, false, err
 	}
-	entry := ids.Entry(s.state.Now())
-	got, again, err := state.SubmitOnce[meta.DepositResult](ctx, s.state, c, meta.Deposit{
+	entry := ids.NewLedgerEntryID(s.state.Now())
+	got, again, err := state.SubmitExclusive[meta.DepositResult](ctx, s.state, c, meta.Deposit{
 		EntryID: entry, Account: account, AmountCents: cents, Reference: reference,
 	}, idem)
 	return got, again || err == nil && got.EntryID != entry, err
@@ -153,20 +153,20 @@ func (s *Service) OpenOperatorLogin(ctx context.Context, token string) (cookie s
 	if _, err := s.AuthenticateOperator(ctx, token); err != nil {
 		return "", err
 	}
-	return s.operatorCookie()
+	return s.newOperatorCookie()
 }
 
-// operatorCookie returns a new login cookie for the operator.
-func (s *Service) operatorCookie() (string, error) {
+// newOperatorCookie returns a new login cookie for the operator.
+func (s *Service) newOperatorCookie() (string, error) {
 	keys, err := s.trust.SealKeys("", operatorLogins)
 	if err != nil {
 		return "", err
 	}
 	end := binary.BigEndian.AppendUint64(nil, uint64(s.state.Now()+OperatorLife.Milliseconds()))
-	return base64.RawURLEncoding.EncodeToString(append(end, signed(keys[0].Key, end)...)), nil
+	return base64.RawURLEncoding.EncodeToString(append(end, computeHMAC(keys[0].Key, end)...)), nil
 }
 
-func signed(key, text []byte) []byte {
+func computeHMAC(key, text []byte) []byte {
 	mac := hmac.New(sha256.New, key)
 	_, _ = mac.Write(text) // never fails
 	return mac.Sum(nil)
@@ -176,7 +176,7 @@ func signed(key, text []byte) []byte {
 // and the login's expiry in Unix milliseconds. It returns KindUnauthenticated
 // (session_invalid) if the cookie is not valid or the login is over.
 func (s *Service) OperatorLogin(cookie string) (c Caller, expires int64, err error) {
-	invalid := Unauthenticated("accounts.OperatorLogin", "session_invalid")
+	invalid := UnauthenticatedError("accounts.OperatorLogin", "session_invalid")
 	const expiryBytes = 8
 	raw, malformed := base64.RawURLEncoding.DecodeString(cookie)
 	if malformed != nil || len(raw) != expiryBytes+sha256.Size {
@@ -188,7 +188,7 @@ func (s *Service) OperatorLogin(cookie string) (c Caller, expires int64, err err
 	}
 	expires = int64(binary.BigEndian.Uint64(raw))
 	for _, key := range keys {
-		if hmac.Equal(raw[expiryBytes:], signed(key.Key, raw[:expiryBytes])) && s.lasts(expires, OperatorLife) {
+		if hmac.Equal(raw[expiryBytes:], computeHMAC(key.Key, raw[:expiryBytes])) && s.isLoginValid(expires, OperatorLife) {
 			return Caller{Operator: true}, expires, nil
 		}
 	}

@@ -17,7 +17,7 @@ const (
 	KindLogin      KeyKind = "login"
 )
 
-func kindOf(k meta.Key) KeyKind {
+func keyKindOf(k meta.Key) KeyKind {
 	switch {
 	case k.API == APIPaste69:
 		return KindPaste69Key
@@ -84,20 +84,21 @@ func (c Caller) May(a Permission) bool {
 	return false
 }
 
-// Require returns KindForbidden (scope_missing) if the caller's login session does not allow the action a.
-func Require(op string, c Caller, a Permission) error {
+// RequirePermission returns KindForbidden (scope_missing) if the caller's login session does not allow the action a.
+func RequirePermission(op string, c Caller, a Permission) error {
 	if !c.May(a) {
-		return ScopeMissing(op)
+		return ScopeMissingError(op)
 	}
 	return nil
 }
 
-// RequireSee returns an error unless the caller has an account and may view its pastes, notes and short links.
-func RequireSee(op string, c Caller) error {
+// RequireViewPermission returns an error unless the caller has an account and may view its pastes, notes and short
+// links.
+func RequireViewPermission(op string, c Caller) error {
 	if err := RequireAccount(op, c); err != nil {
 		return err
 	}
-	return Require(op, c, See)
+	return RequirePermission(op, c, See)
 }
 
 // grants lists what each kind of key allows: in requests that carry the key, and in a
@@ -121,18 +122,18 @@ var grants = map[KeyKind]struct{ request, login grant }{
 	KindMasterKey:  {login: grant{scopes: scopeRead | scopeWrite, bins: true}},
 	KindAccessKey:  {},
 	KindS3Key:      {},
-	// For the next two kinds, the scopes are only a maximum. callerOf drops those that the key's own record lacks.
+	// For the next two kinds, the scopes are only a maximum. callerForKey drops those that the key's own record lacks.
 	KindIdentity: {login: grant{scopes: scopeRead | scopeWrite | scopeAdmin, keys: true, money: true, bins: true, buckets: true}},
 	KindToken:    {request: grant{scopes: scopeRead | scopeWrite | scopeAdmin}, login: grant{scopes: scopeRead | scopeWrite | scopeAdmin}},
 }
 
-// callerOf returns the caller that a valid key identifies. login reports whether the
-// request uses a login session instead of the key itself. callerOf is called for each
+// callerForKey returns the caller that a valid key identifies. login reports whether the
+// request uses a login session instead of the key itself. callerForKey is called for each
 // request, so a change of the key or its account takes effect at once.
-func (s *Service) callerOf(k meta.Key, a meta.Account, login bool) Caller {
-	allowed := grants[kindOf(k)].request
+func (s *Service) callerForKey(k meta.Key, a meta.Account, login bool) Caller {
+	allowed := grants[keyKindOf(k)].request
 	if login {
-		allowed = grants[kindOf(k)].login
+		allowed = grants[keyKindOf(k)].login
 	}
 	if k.API == APIPasteWizard || k.API == meta.APIIdentity {
 		allowed.scopes &= TokenScopesOf(k.Scopes)
@@ -152,7 +153,7 @@ func (s *Service) callerOf(k meta.Key, a meta.Account, login bool) Caller {
 	}
 	c.Rate, c.Token = k.RatePerMinute, k.Number
 	if k.API == APIJSONBin {
-		c.Master, c.rights = isMaster(k), rightsOf(k.Scopes)
+		c.Master, c.rights = isMaster(k), rightsFromScopes(k.Scopes)
 	}
 	if k.API == meta.APIS3 {
 		c.objects = new(k.ObjectRights())
@@ -166,11 +167,11 @@ func (c Caller) ManagesKeys(account string) bool {
 	return c.Operator || c.keys && c.Account == account
 }
 
-// requireKeys returns KindUnauthenticated (auth_invalid) unless the caller manages the
+// requireKeyManager returns KindUnauthenticated (auth_invalid) unless the caller manages the
 // keys of an account.
-func requireKeys(op string, c Caller, account string) error {
+func requireKeyManager(op string, c Caller, account string) error {
 	if !c.ManagesKeys(account) {
-		return Unauthenticated(op, "auth_invalid")
+		return UnauthenticatedError(op, "auth_invalid")
 	}
 	return nil
 }

@@ -29,7 +29,7 @@ func newRig(t *testing.T, level meta.Level) *rig {
 	t.Helper()
 	st, _ := statetest.New(t)
 	if level > meta.LevelReleased {
-		statetest.Must(t, st, meta.RaiseLevel{Level: level})
+		statetest.MustRun(t, st, meta.RaiseLevel{Level: level})
 	}
 	sealer := sealerOf(t, 1)
 	r := &rig{t: t, st: st, s: New(Options{
@@ -176,11 +176,11 @@ func TestRights(t *testing.T) {
 			identity.Scopes = allScopes
 		}
 		account := meta.Account{Admin: c.account}
-		login, request := r.s.callerOf(identity, account, true), r.s.callerOf(identity, account, false)
+		login, request := r.s.callerForKey(identity, account, true), r.s.callerForKey(identity, account, false)
 		if got := rightsIn(login, r.account); got != c.want || !login.May(Spend) || rightsIn(request, r.account) != "" {
 			t.Errorf("an identity, %+v: %q", c, got)
 		}
-		tested[kindOf(identity)] = true
+		tested[keyKindOf(identity)] = true
 	}
 	for kind := range grants {
 		if !tested[kind] {
@@ -205,7 +205,7 @@ func TestRightsBeforeTheLevel(t *testing.T) {
 		}
 	}
 	want("below the level", true, false)
-	statetest.Must(t, r.st, meta.RaiseLevel{Level: meta.Level2})
+	statetest.MustRun(t, r.st, meta.RaiseLevel{Level: meta.Level2})
 	want("from the level on", true, true)
 	r.setRole(false)
 	want("after the role was taken", false, false)

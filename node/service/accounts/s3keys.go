@@ -42,8 +42,8 @@ var reservedPrefixes = []string{
 	cluster.AdminTokenPrefix, cluster.BackupTokenPrefix, "key_", "login_",
 }
 
-// isS3ID reports whether a text can be an access key id.
-func isS3ID(id string) bool {
+// isAccessKeyID reports whether a text can be an access key id.
+func isAccessKeyID(id string) bool {
 	return len(id) >= s3IDMin && len(id) <= s3IDMax && strings.Trim(id, s3IDAlphabet) == "" &&
 		!slices.ContainsFunc(reservedPrefixes, func(prefix string) bool { return strings.HasPrefix(id, prefix) })
 }
@@ -67,7 +67,7 @@ func (k NewKey) checkS3Fields(op string) error {
 	if k.RatePerMinute != nil && *k.RatePerMinute != 0 {
 		return invalid("rate_limit_per_minute", "none for a key of S3")
 	}
-	if k.AccessKey != "" && (!isS3ID(k.AccessKey) || k.AccessKey[0] == '-') { // commands would take it for a flag
+	if k.AccessKey != "" && (!isAccessKeyID(k.AccessKey) || k.AccessKey[0] == '-') { // commands would take it for a flag
 		return invalid("access_key", "3 to 128 letters, digits, dots, hyphens and the characters _ and @; not beginning with a hyphen or "+strings.Join(reservedPrefixes, ", "))
 	}
 	n := utf8.RuneCountInString(k.Secret)
@@ -91,11 +91,11 @@ func (k NewKey) checkS3Fields(op string) error {
 // The operator can also choose the id of a revoked key, so that no user can block an id.
 func (s *Service) createS3Key(ctx context.Context, c Caller, account string, k NewKey) (meta.Key, string, error) {
 	const op = "accounts.createS3Key"
-	days, err := k.days(op)
+	days, err := k.lifetimeDays(op)
 	if err != nil {
 		return meta.Key{}, "", err
 	}
-	name, err := CleanText(op, "name", k.Name, keyNameMax)
+	name, err := ValidateText(op, "name", k.Name, keyNameMax)
 	if err != nil {
 		return meta.Key{}, "", err
 	}
@@ -160,8 +160,8 @@ func (s *Service) LinkKey(ctx context.Context, c Caller) (id string, err error) 
 // can't confirm that this metadata is up to date.
 func (s *Service) Key(ctx context.Context, id string) (c Caller, secret string, err error) {
 	const op = "accounts.Key"
-	invalid := Unauthenticated(op, "invalid_access_key")
-	if !isS3ID(id) {
+	invalid := UnauthenticatedError(op, "invalid_access_key")
+	if !isAccessKeyID(id) {
 		return Caller{}, "", invalid
 	}
 	if err := s.waitFresh(ctx, op); err != nil {
@@ -174,7 +174,7 @@ func (s *Service) Key(ctx context.Context, id string) (c Caller, secret string, 
 	if !found || key.API != meta.APIS3 {
 		return Caller{}, "", invalid
 	}
-	account, err := s.usable(op, key)
+	account, err := s.accountOfUsableKey(op, key)
 	if storage.KindOf(err) == storage.KindUnauthenticated {
 		return Caller{}, "", invalid
 	}
@@ -188,7 +188,7 @@ func (s *Service) Key(ctx context.Context, id string) (c Caller, secret string, 
 	if secret, _, err = DecryptKey(sealer, key.Account, key.Hash, key.Sealed); err != nil {
 		return Caller{}, "", err
 	}
-	return s.callerOf(key, account, false), secret, nil
+	return s.callerForKey(key, account, false), secret, nil
 }
 
 // CountUse updates the last-used time of an S3 key. Call it after verifying the request's signature.

@@ -22,7 +22,7 @@ func TestS3Key(t *testing.T) {
 			list = strings.Split(scopes, ",")
 		}
 		k, secret := r.key(meta.APIS3, list...)
-		if len(secret) != 40 || !isS3ID(k.ID) || k.Expires != 0 || strings.Contains(string(k.Sealed), secret) {
+		if len(secret) != 40 || !isAccessKeyID(k.ID) || k.Expires != 0 || strings.Contains(string(k.Sealed), secret) {
 			t.Errorf("key %+v", k)
 		}
 		c, got, err := r.s.Key(t.Context(), k.ID)

@@ -43,10 +43,10 @@ func (s *Service) openSessionAs(ctx context.Context, c Caller) (meta.Session, st
 	return made, cookie, nil
 }
 
-// lasts reports whether a login that expires at `expires` (Unix milliseconds) is valid now. `life` is the
+// isLoginValid reports whether a login that expires at `expires` (Unix milliseconds) is valid now. `life` is the
 // lifetime of a new login. A login that expires more than life+clock.SkewMax from now is invalid,
 // because it must have been issued by a clock that was ahead.
-func (s *Service) lasts(expires int64, life time.Duration) bool {
+func (s *Service) isLoginValid(expires int64, life time.Duration) bool {
 	left := time.Duration(expires-s.state.Now()) * time.Millisecond
 	return 0 < left && left <= life+clock.SkewMax
 }
@@ -56,22 +56,22 @@ func (s *Service) lasts(expires int64, life time.Duration) bool {
 func (s *Service) authenticateAny(ctx context.Context, secret string) (Caller, error) {
 	const op = "accounts.OpenSession"
 	if secret == "" {
-		return Caller{}, Unauthenticated(op, "auth_missing")
+		return Caller{}, UnauthenticatedError(op, "auth_missing")
 	}
 	for api, form := range secretForms {
-		if form.fits(secret) {
+		if form.matches(secret) {
 			return s.Authenticate(ctx, api, secret)
 		}
 	}
 	if !strings.HasPrefix(secret, binKeyPrefix) || len(secret) != len(binKeyPrefix)+binKeyRandom {
-		return Caller{}, Unauthenticated(op, "auth_invalid")
+		return Caller{}, UnauthenticatedError(op, "auth_invalid")
 	}
 	c, err := s.AuthenticateBin(ctx, secret, "")
 	if storage.CodeOf(err) == codeMaster {
 		c, err = s.AuthenticateBin(ctx, "", secret)
 	}
 	if storage.CodeOf(err) == codeAccess {
-		err = Unauthenticated(op, "auth_invalid")
+		err = UnauthenticatedError(op, "auth_invalid")
 	}
 	return c, err
 }
@@ -84,10 +84,10 @@ func (s *Service) authenticateAny(ctx context.Context, secret string) (Caller, e
 func (s *Service) Session(ctx context.Context, cookie string) (Caller, error) {
 	const op = "accounts.Session"
 	if cookie == "" {
-		return Caller{}, Unauthenticated(op, "session_missing")
+		return Caller{}, UnauthenticatedError(op, "session_missing")
 	}
-	invalid := Unauthenticated(op, "session_invalid")
-	if !isSessionText(cookie) {
+	invalid := UnauthenticatedError(op, "session_invalid")
+	if !isSessionCookie(cookie) {
 		return Caller{}, invalid
 	}
 	if err := s.waitFresh(ctx, op); err != nil {
@@ -98,7 +98,7 @@ func (s *Service) Session(ctx context.Context, cookie string) (Caller, error) {
 	if err != nil {
 		return Caller{}, err
 	}
-	if !found || !s.lasts(session.Expires, sessionLife) {
+	if !found || !s.isLoginValid(session.Expires, sessionLife) {
 		return Caller{}, invalid
 	}
 	key, found, err := s.state.Applied.Key(session.Key)
@@ -108,7 +108,7 @@ func (s *Service) Session(ctx context.Context, cookie string) (Caller, error) {
 	if !found {
 		return Caller{}, invalid
 	}
-	account, err := s.usable(op, key)
+	account, err := s.accountOfUsableKey(op, key)
 	if storage.KindOf(err) == storage.KindUnauthenticated {
 		return Caller{}, invalid
 	}
@@ -119,17 +119,17 @@ func (s *Service) Session(ctx context.Context, cookie string) (Caller, error) {
 	if s.state.Applied.Level() >= meta.Level2 { // at lower feature levels the metadata can't store the last use of a session
 		s.counts.Use(session.ID(), session.LastUsed, s.state.Now())
 	}
-	return s.callerOf(key, account, true), nil
+	return s.callerForKey(key, account, true), nil
 }
 
-func isSessionText(cookie string) bool {
+func isSessionCookie(cookie string) bool {
 	return len(cookie) == sessionSymbols && ids.IsAlphanumeric(cookie)
 }
 
 // CloseSession logs out. An unknown cookie is no error.
 func (s *Service) CloseSession(ctx context.Context, cookie string) error {
-	if !isSessionText(cookie) {
+	if !isSessionCookie(cookie) {
 		return nil
 	}
-	return s.state.Run(ctx, meta.CloseSession{Hash: sha256.Sum256([]byte(cookie))})
+	return s.state.RunCommand(ctx, meta.CloseSession{Hash: sha256.Sum256([]byte(cookie))})
 }

@@ -68,28 +68,28 @@ type TokenQuery struct {
 	Cursor  string
 }
 
-// managesAll reports whether the caller manages the tokens of all accounts. It returns false for a
+// managesAllTokens reports whether the caller manages the tokens of all accounts. It returns false for a
 // login session with the given scope, which manages only its own account's tokens. All other
 // callers get KindForbidden (scope_missing).
-func managesAll(op string, c Caller, scope string) (bool, error) {
+func managesAllTokens(op string, c Caller, scope string) (bool, error) {
 	switch {
 	case c.Operator || c.Can(meta.TokenAdmin):
 		return true, nil
 	case c.session && c.Can(scope):
 		return false, nil
 	}
-	return false, ScopeMissing(op)
+	return false, ScopeMissingError(op)
 }
 
-// ScopeMissing returns the KindForbidden error (scope_missing) for a caller who
+// ScopeMissingError returns the KindForbidden error (scope_missing) for a caller who
 // lacks a scope.
-func ScopeMissing(op string) error {
+func ScopeMissingError(op string) error {
 	return &storage.Error{Op: op, Kind: storage.KindForbidden, Code: "scope_missing"}
 }
 
-// nameMissing replaces the error code not_found with a code that names what is missing,
+// specifyNotFound replaces the error code not_found with a code that names what is missing,
 // for example user_not_found.
-func nameMissing(op, code string, err error) error {
+func specifyNotFound(op, code string, err error) error {
 	if storage.CodeOf(err) == "not_found" {
 		return &storage.Error{Op: op, Kind: storage.KindNotFound, Code: code}
 	}
@@ -103,7 +103,7 @@ func nameMissing(op, code string, err error) error {
 // the caller lacks the right, and KindNotFound (user_not_found) if there is no such account.
 func (s *Service) CreateToken(ctx context.Context, c Caller, t NewToken) (meta.Key, string, error) {
 	const op = "accounts.CreateToken"
-	all, err := managesAll(op, c, meta.TokenWrite)
+	all, err := managesAllTokens(op, c, meta.TokenWrite)
 	if err != nil {
 		return meta.Key{}, "", err
 	}
@@ -112,9 +112,9 @@ func (s *Service) CreateToken(ctx context.Context, c Caller, t NewToken) (meta.K
 	}
 	foreign := t.Account != c.Account || t.RatePerMinute != nil || slices.ContainsFunc(t.Scopes, func(scope string) bool { return !c.Can(scope) })
 	if !all && foreign {
-		return meta.Key{}, "", ScopeMissing(op)
+		return meta.Key{}, "", ScopeMissingError(op)
 	}
-	name, err := CleanText(op, "name", t.Name, tokenNameMax)
+	name, err := ValidateText(op, "name", t.Name, tokenNameMax)
 	if err != nil {
 		return meta.Key{}, "", err
 	}
@@ -122,12 +122,12 @@ func (s *Service) CreateToken(ctx context.Context, c Caller, t NewToken) (meta.K
 	if t.RatePerMinute != nil {
 		rate = *t.RatePerMinute
 	}
-	secret := secretForms[APIPasteWizard].draw()
+	secret := secretForms[APIPasteWizard].generate()
 	k, err := state.Submit[meta.Key](ctx, s.state, c, meta.CreateToken{
 		ID: ids.New("key"), Account: t.Account, Name: name, Hash: sha256.Sum256([]byte(secret)), Scopes: t.Scopes, RatePerMinute: rate,
 	})
 	if err != nil {
-		return meta.Key{}, "", nameMissing(op, "user_not_found", err)
+		return meta.Key{}, "", specifyNotFound(op, "user_not_found", err)
 	}
 	return k, secret, nil
 }
@@ -150,7 +150,7 @@ func (s *Service) createTokenKey(ctx context.Context, c Caller, account string, 
 	}
 	key, secret, err := s.CreateToken(ctx, c, NewToken{Account: account, Name: k.Name, Scopes: k.Scopes, RatePerMinute: k.RatePerMinute})
 	if storage.CodeOf(err) == "user_not_found" { // the operator's API has one code for all missing accounts
-		err = state.NotFound(op)
+		err = state.NotFoundError(op)
 	}
 	return key, secret, err
 }
@@ -161,10 +161,10 @@ func (s *Service) createTokenKey(ctx context.Context, c Caller, account string, 
 func (s *Service) EditToken(ctx context.Context, c Caller, number int64, p TokenPatch) (meta.Key, error) {
 	const op = "accounts.EditToken"
 	if !c.Operator && !c.Can(meta.TokenAdmin) {
-		return meta.Key{}, ScopeMissing(op)
+		return meta.Key{}, ScopeMissingError(op)
 	}
 	if p.Name != nil {
-		name, err := CleanText(op, "name", *p.Name, tokenNameMax)
+		name, err := ValidateText(op, "name", *p.Name, tokenNameMax)
 		if err != nil {
 			return meta.Key{}, err
 		}
@@ -175,7 +175,7 @@ func (s *Service) EditToken(ctx context.Context, c Caller, number int64, p Token
 	}
 	k, err := state.Submit[meta.Key](ctx, s.state, c, meta.UpdateToken{Number: number, Name: p.Name, Scopes: p.Scopes, RatePerMinute: p.RatePerMinute})
 	if err != nil {
-		return meta.Key{}, nameMissing(op, "token_not_found", err)
+		return meta.Key{}, specifyNotFound(op, "token_not_found", err)
 	}
 	return k, nil
 }
@@ -186,7 +186,7 @@ func (s *Service) EditToken(ctx context.Context, c Caller, number int64, p Token
 // lacks the right, and KindNotFound (token_not_found) if there is no such token.
 func (s *Service) RevokeToken(ctx context.Context, c Caller, number int64) (meta.Key, error) {
 	const op = "accounts.RevokeToken"
-	all, err := managesAll(op, c, meta.TokenWrite)
+	all, err := managesAllTokens(op, c, meta.TokenWrite)
 	if err != nil {
 		return meta.Key{}, err
 	}
@@ -196,7 +196,7 @@ func (s *Service) RevokeToken(ctx context.Context, c Caller, number int64) (meta
 	}
 	k, err := state.Submit[meta.Key](ctx, s.state, c, cmd)
 	if err != nil {
-		return meta.Key{}, nameMissing(op, "token_not_found", err)
+		return meta.Key{}, specifyNotFound(op, "token_not_found", err)
 	}
 	return k, nil
 }
@@ -218,7 +218,7 @@ func (s *Service) CreatedTokens(c Caller, token meta.Key) ([]meta.Key, error) {
 	if c.Operator || c.Can(meta.TokenAdmin) {
 		within = ""
 	}
-	tokens, _, err := s.createdWith(token.ID, within, 0)
+	tokens, _, err := s.descendantKeys(token.ID, within, 0)
 	return tokens, err
 }
 
@@ -228,12 +228,12 @@ func (s *Service) CreatedTokens(c Caller, token meta.Key) ([]meta.Key, error) {
 // right.
 func (s *Service) Tokens(ctx context.Context, c Caller, q TokenQuery) (state.Page[meta.Key], error) {
 	const op = "accounts.Tokens"
-	all, err := managesAll(op, c, meta.TokenRead)
+	all, err := managesAllTokens(op, c, meta.TokenRead)
 	if err != nil {
 		return state.Page[meta.Key]{}, err
 	}
 	if !all && q.Account != "" && q.Account != c.Account {
-		return state.Page[meta.Key]{}, ScopeMissing(op)
+		return state.Page[meta.Key]{}, ScopeMissingError(op)
 	}
 	if !all {
 		q.Account = c.Account
@@ -241,7 +241,7 @@ func (s *Service) Tokens(ctx context.Context, c Caller, q TokenQuery) (state.Pag
 	if err := s.state.CatchUp(ctx); err != nil {
 		return state.Page[meta.Key]{}, err
 	}
-	after, err := s.tokenCursor(op, q.Cursor)
+	after, err := s.parseTokenCursor(op, q.Cursor)
 	if err != nil {
 		return state.Page[meta.Key]{}, err
 	}
@@ -259,9 +259,9 @@ func (s *Service) Tokens(ctx context.Context, c Caller, q TokenQuery) (state.Pag
 	return page, nil
 }
 
-// tokenCursor parses a cursor, which is the number of the last token on the previous page. It
+// parseTokenCursor parses a cursor, which is the number of the last token on the previous page. It
 // returns KindInvalid (field cursor) if no token ever had that number.
-func (s *Service) tokenCursor(op, cursor string) (after int64, err error) {
+func (s *Service) parseTokenCursor(op, cursor string) (after int64, err error) {
 	if cursor == "" {
 		return 0, nil
 	}
@@ -279,7 +279,7 @@ func (s *Service) tokenCursor(op, cursor string) (after int64, err error) {
 func (s *Service) AccountByNumber(ctx context.Context, c Caller, number int64) (meta.Account, error) {
 	const op = "accounts.AccountByNumber"
 	if !c.Operator && !c.Can(meta.TokenAdmin) {
-		return meta.Account{}, ScopeMissing(op)
+		return meta.Account{}, ScopeMissingError(op)
 	}
 	none := &storage.Error{Op: op, Kind: storage.KindNotFound, Code: "user_not_found"}
 	return state.LookUpLatest(ctx, s.state, none, func() (meta.Account, bool, error) { return s.state.Applied.AccountByNumber(number) })

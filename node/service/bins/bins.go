@@ -35,8 +35,8 @@ type SchemaUsed struct {
 	Revision uint64
 }
 
-// named returns the fields of u, or zero values if u is nil.
-func (u *SchemaUsed) named() (doc string, revision uint64) {
+// idAndRevision returns the fields of u, or zero values if u is nil.
+func (u *SchemaUsed) idAndRevision() (doc string, revision uint64) {
 	if u == nil {
 		return "", 0
 	}
@@ -50,10 +50,10 @@ type IfMatch struct {
 	Revisions []uint64
 }
 
-// match converts m to the precondition of a Raft command, which can list at most meta.MatchMax revisions.
-// A bin's revision only counts up from `current`. So match drops lower revisions, which can never match,
+// toPrecondition converts m to the precondition of a Raft command, which can list at most meta.MatchMax revisions.
+// A bin's revision only counts up from `current`. So toPrecondition drops lower revisions, which can never match,
 // and keeps the lowest of the rest.
-func (m *IfMatch) match(current uint64) *meta.Match {
+func (m *IfMatch) toPrecondition(current uint64) *meta.Match {
 	if m == nil {
 		return nil
 	}
@@ -96,11 +96,11 @@ func (v BinVersion) Size() int64 { return v.cid.Size() }
 func (s *Service) CreateBin(ctx context.Context, c accounts.Caller, b NewBin) (meta.Bin, error) {
 	const op = "bins.CreateBin"
 	if !c.CanBins(meta.ScopeCreate) {
-		return meta.Bin{}, accounts.NotAuthorized(op)
+		return meta.Bin{}, accounts.NotAuthorizedError(op)
 	}
 	cmd := meta.CreateBin{Account: c.Account, Name: b.Name, Private: b.Private, Collection: b.Collection}
-	cmd.SchemaDoc, cmd.SchemaRevision = b.Schema.named()
-	return ids.DrawPart(func(random meta.RandomID) (meta.Bin, error) {
+	cmd.SchemaDoc, cmd.SchemaRevision = b.Schema.idAndRevision()
+	return ids.CreateWithRandomBits(func(random meta.RandomID) (meta.Bin, error) {
 		return content.CommitRecord[meta.Bin](ctx, s.content, c, content.Claim{Account: c.Account}, b.Record, func(cid storage.CID, r []storage.Receipt) meta.Command {
 			cmd.Random, cmd.CID, cmd.Receipts = random, cid, r
 			return cmd
@@ -112,7 +112,7 @@ func (s *Service) CreateBin(ctx context.Context, c accounts.Caller, b NewBin) (m
 // a private bin: use OwnsBin and CanBins of [accounts.Caller] for that. Bin returns
 // KindNotFound (bin_not_found) if there is no such bin, or if it is an extra-large (XL) bin.
 func (s *Service) Bin(ctx context.Context, id string) (meta.Bin, error) {
-	return state.LookUpLatest(ctx, s.state, binNotFound("bins.Bin"), func() (meta.Bin, bool, error) {
+	return state.LookUpLatest(ctx, s.state, binNotFoundError("bins.Bin"), func() (meta.Bin, bool, error) {
 		b, found, err := s.state.Applied.Bin(id)
 		return b, found && !b.XL, err
 	})
@@ -123,7 +123,7 @@ func (s *Service) Bin(ctx context.Context, id string) (meta.Bin, error) {
 // is no such bin, or if it is an extra-large (XL) bin. If only the version is missing, there
 // is no error and Found is false.
 func (s *Service) BinVersion(ctx context.Context, id string, version int64) (BinVersion, error) {
-	return s.binVersion(ctx, id, version, false, binNotFound("bins.BinVersion"))
+	return s.binVersion(ctx, id, version, false, binNotFoundError("bins.BinVersion"))
 }
 
 // binVersion looks up one version of a bin. If xl is true it finds only extra-large (XL) bins, and otherwise
@@ -144,14 +144,14 @@ func (s *Service) binVersion(ctx context.Context, id string, version int64, xl b
 // (content_blocked) if the record was taken down. It returns KindUnavailable if no copy
 // can be read.
 func (s *Service) BinRecord(ctx context.Context, v BinVersion) ([]byte, error) {
-	if err := v.readable("bins.BinRecord"); err != nil {
+	if err := v.checkReadable("bins.BinRecord"); err != nil {
 		return nil, err
 	}
 	return s.content.ReadAll(ctx, v.cid)
 }
 
-// readable returns an error if the version does not exist or was taken down, and nil otherwise.
-func (v BinVersion) readable(op string) error {
+// checkReadable returns an error if the version does not exist or was taken down, and nil otherwise.
+func (v BinVersion) checkReadable(op string) error {
 	switch {
 	case v.blocked:
 		return &storage.Error{Op: op, Kind: storage.KindForbidden, Code: "content_blocked"}
@@ -168,34 +168,34 @@ func (v BinVersion) readable(op string) error {
 // (Details revision, an int64).
 func (s *Service) UpdateBin(ctx context.Context, c accounts.Caller, id string, u BinUpdate) (meta.BinUpdate, error) {
 	const op = "bins.UpdateBin"
-	b, err := s.knownBin(ctx, op, id)
+	b, err := s.findBinToChange(ctx, op, id)
 	if err != nil {
 		return meta.BinUpdate{}, err
 	}
 	if !c.OwnsBin(b) || !c.CanBins(meta.ScopeUpdate) {
 		if b.Private || !s.state.Settings().JSONBin.PublicUpdate {
-			return meta.BinUpdate{}, accounts.MissingRight(op, c)
+			return meta.BinUpdate{}, accounts.MissingRightError(op, c)
 		}
 		c = accounts.Caller{} // a caller without the right is treated as anonymous
 	}
-	claim, err := s.claimUpdate(c, b)
+	claim, err := s.quotaClaimForUpdate(c, b)
 	if err != nil {
 		return meta.BinUpdate{}, err
 	}
 	cmd := meta.UpdateBin{
-		ID: id, Versioning: u.Versioning, Master: c.Master, Keyless: c == accounts.Caller{}, IfMatch: u.IfMatch.match(b.Revision),
+		ID: id, Versioning: u.Versioning, Master: c.Master, Keyless: c == accounts.Caller{}, IfMatch: u.IfMatch.toPrecondition(b.Revision),
 	}
-	cmd.SchemaDoc, cmd.SchemaRevision = u.Schema.named()
+	cmd.SchemaDoc, cmd.SchemaRevision = u.Schema.idAndRevision()
 	return content.CommitRecord[meta.BinUpdate](ctx, s.content, c, claim, u.Record, func(cid storage.CID, r []storage.Receipt) meta.Command {
 		cmd.CID, cmd.Receipts = cid, r
 		return cmd
 	})
 }
 
-// claimUpdate describes an update of the bin b for the quota check. Whether the update replaces the latest
-// version or adds one is decided only when its Raft command is applied. claimUpdate assumes a replacement,
+// quotaClaimForUpdate describes an update of the bin b for the quota check. Whether the update replaces the latest
+// version or adds one is decided only when its Raft command is applied. quotaClaimForUpdate assumes a replacement,
 // which needs less space, so that the check never refuses an update that would fit.
-func (s *Service) claimUpdate(c accounts.Caller, b meta.Bin) (content.Claim, error) {
+func (s *Service) quotaClaimForUpdate(c accounts.Caller, b meta.Bin) (content.Claim, error) {
 	claim := content.Claim{Account: b.Account, Anonymous: c.Account == ""}
 	latest, found, err := s.state.Applied.BinVersion(b.ID, meta.Latest)
 	if found {
@@ -209,74 +209,74 @@ func (s *Service) claimUpdate(c accounts.Caller, b meta.Bin) (content.Claim, err
 // account's bin), revision_mismatch.
 func (s *Service) DeleteBin(ctx context.Context, c accounts.Caller, id string, m *IfMatch) (meta.Bin, error) {
 	const op = "bins.DeleteBin"
-	b, err := s.knownBin(ctx, op, id)
+	b, err := s.findBinToChange(ctx, op, id)
 	if err != nil {
 		return meta.Bin{}, err
 	}
 	if !c.OwnsBin(b) || !c.CanBins(meta.ScopeDelete) {
-		return meta.Bin{}, accounts.NotAuthorized(op)
+		return meta.Bin{}, accounts.NotAuthorizedError(op)
 	}
-	return accounts.SubmitWithKey[meta.Bin](ctx, s.state, c, meta.DeleteBin{ID: id, IfMatch: m.match(b.Revision)})
+	return accounts.SubmitWithKey[meta.Bin](ctx, s.state, c, meta.DeleteBin{ID: id, IfMatch: m.toPrecondition(b.Revision)})
 }
 
 // SetBinPrivacy makes a bin of the caller's account private or public. Error codes:
 // bin_not_found (also for another account's bin), revision_mismatch.
 func (s *Service) SetBinPrivacy(ctx context.Context, c accounts.Caller, id string, private bool, m *IfMatch) (meta.Bin, error) {
-	b, err := s.ownBin(ctx, "bins.SetBinPrivacy", c, id)
+	b, err := s.findOwnBin(ctx, "bins.SetBinPrivacy", c, id)
 	if err != nil {
 		return meta.Bin{}, err
 	}
-	return accounts.SubmitWithKey[meta.Bin](ctx, s.state, c, meta.SetBinPrivacy{ID: id, Private: private, IfMatch: m.match(b.Revision)})
+	return accounts.SubmitWithKey[meta.Bin](ctx, s.state, c, meta.SetBinPrivacy{ID: id, Private: private, IfMatch: m.toPrecondition(b.Revision)})
 }
 
 // RenameBin changes the name of a bin of the caller's account. It returns the same
 // error codes as SetBinPrivacy.
 func (s *Service) RenameBin(ctx context.Context, c accounts.Caller, id, name string, m *IfMatch) (meta.Bin, error) {
-	b, err := s.ownBin(ctx, "bins.RenameBin", c, id)
+	b, err := s.findOwnBin(ctx, "bins.RenameBin", c, id)
 	if err != nil {
 		return meta.Bin{}, err
 	}
-	return accounts.SubmitWithKey[meta.Bin](ctx, s.state, c, meta.RenameBin{ID: id, Name: name, IfMatch: m.match(b.Revision)})
+	return accounts.SubmitWithKey[meta.Bin](ctx, s.state, c, meta.RenameBin{ID: id, Name: name, IfMatch: m.toPrecondition(b.Revision)})
 }
 
 // ClearVersions removes all versions of a bin of the caller's account in one step. If preserveLatest is
 // set, the newest version's record first replaces the bin's base record (version 0). If the bin has no
 // versions, nothing changes. It returns the same error codes as SetBinPrivacy.
 func (s *Service) ClearVersions(ctx context.Context, c accounts.Caller, id string, preserveLatest bool, m *IfMatch) (meta.Cleared, error) {
-	b, err := s.ownBin(ctx, "bins.ClearVersions", c, id)
+	b, err := s.findOwnBin(ctx, "bins.ClearVersions", c, id)
 	if err != nil {
 		return meta.Cleared{}, err
 	}
-	return accounts.SubmitWithKey[meta.Cleared](ctx, s.state, c, meta.ClearVersions{ID: id, PreserveLatest: preserveLatest, IfMatch: m.match(b.Revision)})
+	return accounts.SubmitWithKey[meta.Cleared](ctx, s.state, c, meta.ClearVersions{ID: id, PreserveLatest: preserveLatest, IfMatch: m.toPrecondition(b.Revision)})
 }
 
-// knownBin finds a bin that is about to be changed. It may return outdated data, since
+// findBinToChange finds a bin that is about to be changed. It may return outdated data, since
 // the conditions of the change are checked again when the change is applied.
-func (s *Service) knownBin(ctx context.Context, op, id string) (meta.Bin, error) {
+func (s *Service) findBinToChange(ctx context.Context, op, id string) (meta.Bin, error) {
 	b, found, err := state.LookUp(ctx, s.state, func() (meta.Bin, bool, error) {
 		b, found, err := s.state.Applied.Bin(id)
 		return b, found && !b.XL, err
 	})
 	if err == nil && !found {
-		err = binNotFound(op)
+		err = binNotFoundError(op)
 	}
 	return b, err
 }
 
-// ownBin finds a bin that the caller's master key may change. Bins of other accounts
+// findOwnBin finds a bin that the caller's master key may change. Bins of other accounts
 // are reported as bin_not_found.
-func (s *Service) ownBin(ctx context.Context, op string, c accounts.Caller, id string) (meta.Bin, error) {
-	if err := accounts.RequireMaster(op, c); err != nil {
+func (s *Service) findOwnBin(ctx context.Context, op string, c accounts.Caller, id string) (meta.Bin, error) {
+	if err := accounts.RequireMasterKey(op, c); err != nil {
 		return meta.Bin{}, err
 	}
-	b, err := s.knownBin(ctx, op, id)
+	b, err := s.findBinToChange(ctx, op, id)
 	if err == nil && !c.OwnsBin(b) {
-		err = binNotFound(op)
+		err = binNotFoundError(op)
 	}
 	return b, err
 }
 
-func binNotFound(op string) error {
+func binNotFoundError(op string) error {
 	return &storage.Error{Op: op, Kind: storage.KindNotFound, Code: "bin_not_found"}
 }
 

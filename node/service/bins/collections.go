@@ -21,17 +21,17 @@ type CollectionBins struct {
 
 // CreateCollection makes a collection in the caller's account.
 func (s *Service) CreateCollection(ctx context.Context, c accounts.Caller, name string) (meta.Collection, error) {
-	if err := accounts.RequireMaster("bins.CreateCollection", c); err != nil {
+	if err := accounts.RequireMasterKey("bins.CreateCollection", c); err != nil {
 		return meta.Collection{}, err
 	}
-	return ids.DrawPart(func(random meta.RandomID) (meta.Collection, error) {
+	return ids.CreateWithRandomBits(func(random meta.RandomID) (meta.Collection, error) {
 		return accounts.SubmitWithKey[meta.Collection](ctx, s.state, c, meta.CreateCollection{Account: c.Account, Random: random, Name: name})
 	})
 }
 
 // Collections returns all collections of the caller's account, oldest first.
 func (s *Service) Collections(ctx context.Context, c accounts.Caller) ([]meta.Collection, error) {
-	if err := accounts.RequireMaster("bins.Collections", c); err != nil {
+	if err := accounts.RequireMasterKey("bins.Collections", c); err != nil {
 		return nil, err
 	}
 	if err := s.state.CatchUp(ctx); err != nil {
@@ -44,7 +44,7 @@ func (s *Service) Collections(ctx context.Context, c accounts.Caller) ([]meta.Co
 // (collection_not_found) if the account has no such collection.
 func (s *Service) Collection(ctx context.Context, c accounts.Caller, id string) (meta.Collection, error) {
 	const op = "bins.Collection"
-	if err := accounts.RequireMaster(op, c); err != nil {
+	if err := accounts.RequireMasterKey(op, c); err != nil {
 		return meta.Collection{}, err
 	}
 	missing := &storage.Error{Op: op, Kind: storage.KindNotFound, Code: "collection_not_found"}
@@ -95,7 +95,7 @@ func (s *Service) BinsOfCollection(ctx context.Context, c accounts.Caller, w Col
 // error if the caller's account does not own the collection.
 func (s *Service) checkCollection(ctx context.Context, c accounts.Caller, id string) error {
 	if id == "" {
-		if err := accounts.RequireMaster("bins.BinsOfCollection", c); err != nil {
+		if err := accounts.RequireMasterKey("bins.BinsOfCollection", c); err != nil {
 			return err
 		}
 		return s.state.CatchUp(ctx)
@@ -107,11 +107,11 @@ func (s *Service) checkCollection(ctx context.Context, c accounts.Caller, id str
 // CreateSchemaDoc stores a JSON Schema under a name in c's account. JSONBin calls that a schema doc.
 // The schema must have been validated before.
 func (s *Service) CreateSchemaDoc(ctx context.Context, c accounts.Caller, name string, schema []byte) (meta.SchemaDoc, error) {
-	if err := accounts.RequireMaster("bins.CreateSchemaDoc", c); err != nil {
+	if err := accounts.RequireMasterKey("bins.CreateSchemaDoc", c); err != nil {
 		return meta.SchemaDoc{}, err
 	}
 	cmd := meta.CreateSchemaDoc{Account: c.Account, Name: name}
-	return ids.DrawPart(func(random meta.RandomID) (meta.SchemaDoc, error) {
+	return ids.CreateWithRandomBits(func(random meta.RandomID) (meta.SchemaDoc, error) {
 		return content.CommitRecord[meta.SchemaDoc](ctx, s.content, c, content.Claim{Account: c.Account}, schema, func(cid storage.CID, r []storage.Receipt) meta.Command {
 			cmd.Random, cmd.CID, cmd.Receipts = random, cid, r
 			return cmd
@@ -123,7 +123,7 @@ func (s *Service) CreateSchemaDoc(ctx context.Context, c accounts.Caller, name s
 // (schema_not_found) if the account has no such schema doc.
 func (s *Service) SchemaDoc(ctx context.Context, c accounts.Caller, id string) (meta.SchemaDoc, error) {
 	const op = "bins.SchemaDoc"
-	if err := accounts.RequireMaster(op, c); err != nil {
+	if err := accounts.RequireMasterKey(op, c); err != nil {
 		return meta.SchemaDoc{}, err
 	}
 	missing := &storage.Error{Op: op, Kind: storage.KindNotFound, Code: "schema_not_found"}

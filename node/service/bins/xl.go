@@ -26,7 +26,7 @@ type IncomingXL struct {
 // (upgrade_unfinished), or if there is no leader (no_leader).
 func (s *Service) BeginXL(ctx context.Context, c accounts.Caller) (*IncomingXL, error) {
 	const op = "bins.BeginXL"
-	if err := accounts.RequireMaster(op, c); err != nil {
+	if err := accounts.RequireMasterKey(op, c); err != nil {
 		return nil, err
 	}
 	if s.state.Applied.Level() < meta.Level2 {
@@ -61,7 +61,7 @@ func (in *IncomingXL) Size() int64 { return in.received.CID.Size() }
 // sends anything, it checks that the account's quota has room.
 func (in *IncomingXL) Commit(ctx context.Context, name string, private bool) (meta.Bin, error) {
 	s := in.s
-	b, err := ids.DrawPart(func(random meta.RandomID) (meta.Bin, error) {
+	b, err := ids.CreateWithRandomBits(func(random meta.RandomID) (meta.Bin, error) {
 		return content.Commit[meta.Bin](ctx, s.content, in.caller, in.claim, in.received, func(cid storage.CID, r []storage.Receipt) meta.Command {
 			return meta.CreateBin{Account: in.caller.Account, CID: cid, Name: name, Private: private, XL: true, Random: random, Receipts: r}
 		})
@@ -80,13 +80,13 @@ func (in *IncomingXL) Close() {
 // XLBin returns an up-to-date extra-large (XL) bin of any account, like BinVersion. It returns KindInvalid
 // (xl_bin_not_found) if there is no such XL bin, because JSONBin's API does not answer 404 in that case.
 func (s *Service) XLBin(ctx context.Context, id string) (BinVersion, error) {
-	return s.binVersion(ctx, id, BinBase, true, xlNotFound("bins.XLBin"))
+	return s.binVersion(ctx, id, BinBase, true, xlBinNotFoundError("bins.XLBin"))
 }
 
 // XLRecord returns the record of an extra-large (XL) bin as a stream. The caller closes it.
 // XLRecord returns KindForbidden (content_blocked) if the record was taken down.
 func (s *Service) XLRecord(ctx context.Context, v BinVersion) (*content.Content, error) {
-	if err := v.readable("bins.XLRecord"); err != nil {
+	if err := v.checkReadable("bins.XLRecord"); err != nil {
 		return nil, err
 	}
 	return s.content.Open(ctx, v.cid, "application/json"), nil
@@ -96,24 +96,24 @@ func (s *Service) XLRecord(ctx context.Context, v BinVersion) (*content.Content,
 // It returns KindInvalid (xl_bin_not_found) if the account has no such XL bin.
 func (s *Service) DeleteXL(ctx context.Context, c accounts.Caller, id string) (meta.Bin, error) {
 	const op = "bins.DeleteXL"
-	if err := accounts.RequireMaster(op, c); err != nil {
+	if err := accounts.RequireMasterKey(op, c); err != nil {
 		return meta.Bin{}, err
 	}
 	v, err := s.XLBin(ctx, id)
 	if err == nil && !c.OwnsBin(v.Bin) {
-		err = xlNotFound(op)
+		err = xlBinNotFoundError(op)
 	}
 	if err != nil {
 		return meta.Bin{}, err
 	}
 	b, err := accounts.SubmitWithKey[meta.Bin](ctx, s.state, c, meta.DeleteBin{ID: id})
 	if storage.CodeOf(err) == "bin_not_found" { // another request has just deleted it
-		err = xlNotFound(op)
+		err = xlBinNotFoundError(op)
 	}
 	return b, err
 }
 
-func xlNotFound(op string) error {
+func xlBinNotFoundError(op string) error {
 	return &storage.Error{Op: op, Kind: storage.KindInvalid, Code: "xl_bin_not_found"}
 }
 

@@ -32,7 +32,7 @@ func Commit[T any](
 	ctx context.Context, s *Service, c accounts.Caller, claim Claim, body Body, with func(storage.CID, []storage.Receipt) meta.Command,
 ) (T, error) {
 	var none T
-	releaseSlot, err := s.acquireUpload(ctx)
+	releaseSlot, err := s.acquireUploadSlot(ctx)
 	if err != nil {
 		return none, err
 	}
@@ -54,7 +54,7 @@ func (r *Received) store(ctx context.Context, s *Service, c Claim) (_ *storedCon
 			r.release()
 		}
 		r.claim = c
-		r.stored, r.release, err = s.storeClaimed(ctx, c, r.CID.Size(), func() (*storedContent, error) { return s.send(ctx, r) })
+		r.stored, r.release, err = s.storeWithinQuota(ctx, c, r.CID.Size(), func() (*storedContent, error) { return s.sendToOwners(ctx, r) })
 	}
 	return r.stored, func() {}, err
 }
@@ -63,7 +63,7 @@ func (r *Received) store(ctx context.Context, s *Service, c Claim) (_ *storedCon
 type Bytes []byte
 
 func (b Bytes) store(ctx context.Context, s *Service, c Claim) (*storedContent, func(), error) {
-	return s.storeClaimed(ctx, c, int64(len(b)), func() (*storedContent, error) { return s.storeRecord(ctx, b) })
+	return s.storeWithinQuota(ctx, c, int64(len(b)), func() (*storedContent, error) { return s.storeRecord(ctx, b) })
 }
 
 // Known is content that the cluster probably has, such as a copied object. [Commit] asks the owner nodes first,
@@ -74,24 +74,24 @@ type Known struct {
 }
 
 func (k Known) store(ctx context.Context, s *Service, c Claim) (*storedContent, func(), error) {
-	return s.storeClaimed(ctx, c, k.CID.Size(), func() (stored *storedContent, err error) {
+	return s.storeWithinQuota(ctx, c, k.CID.Size(), func() (stored *storedContent, err error) {
 		stored = &storedContent{CID: k.CID, again: k.Open}
 		if !k.CID.Inline() {
-			stored.receipts, err = s.renew(ctx, k.CID, k.Open)
+			stored.receipts, err = s.renewReceipts(ctx, k.CID, k.Open)
 		}
 		return stored, err
 	})
 }
 
-// storeClaimed reserves quota for size bytes and calls send. It undoes the reservation if send fails.
-func (s *Service) storeClaimed(
+// storeWithinQuota reserves quota for size bytes and calls send. It undoes the reservation if send fails.
+func (s *Service) storeWithinQuota(
 	ctx context.Context, c Claim, size int64, send func() (*storedContent, error),
 ) (stored *storedContent, release func(), err error) {
-	if release, err = s.claim(ctx, c, size); err != nil {
+	if release, err = s.reserveQuota(ctx, c, size); err != nil {
 		return nil, nil, err
 	}
 	if stored, err = send(); err != nil {
-		s.notSent(ctx, c, size)
+		s.refundUnsentBytes(ctx, c, size)
 		release()
 		return nil, nil, err
 	}
@@ -108,9 +108,9 @@ func commitStored[T any](
 	ctx context.Context, s *Service, c accounts.Caller, content *storedContent, idem *meta.Idempotency, with func([]storage.Receipt) meta.Command,
 ) (T, bool, error) {
 	for try := 1; ; try++ {
-		r, replayed, err := state.SubmitUnder[T](ctx, s.state, c, with(content.receipts), idem)
+		r, replayed, err := state.SubmitIdempotent[T](ctx, s.state, c, with(content.receipts), idem)
 		if err == nil || try == commitTries || storage.CodeOf(err) != "not_enough_replicas" {
-			return r, replayed, ExplainQuota(err)
+			return r, replayed, ExplainQuotaError(err)
 		}
 		if try == commitTries-1 {
 			select {
@@ -119,7 +119,7 @@ func commitStored[T any](
 				return r, false, err
 			}
 		}
-		if content.receipts, err = s.renew(ctx, content.CID, content.again); err != nil {
+		if content.receipts, err = s.renewReceipts(ctx, content.CID, content.again); err != nil {
 			return r, false, err
 		}
 	}

@@ -49,7 +49,7 @@ func (s *Service) Content(ctx context.Context, cid storage.CID) (*Content, error
 	const op = "content.Content"
 	c := s.Open(ctx, cid, "")
 	c.MaxAge = maxAgeMax
-	b, live, err := s.lookUp(ctx, cid)
+	b, live, err := s.lookUpBlob(ctx, cid)
 	hidden := false
 	if err == nil && s.state.Applied.Counts().Hidden > 0 {
 		hidden, err = s.state.Applied.Hidden(meta.Item{Kind: meta.ItemContent, ID: cid.String()})
@@ -117,12 +117,12 @@ func (r *inlineReader) Next() ([]byte, error) {
 
 func (r *inlineReader) Close() error { return nil }
 
-// lookUp returns the metadata record of a CID and whether the content may be served. If the record is
-// missing, expired or about to expire, lookUp waits for this node to catch up with the Raft log and
+// lookUpBlob returns the metadata record of a CID and whether the content may be served. If the record is
+// missing, expired or about to expire, lookUpBlob waits for this node to catch up with the Raft log and
 // looks again. It skips that wait for inline content, whose bytes are in the CID. Inline content can be
 // served without a record, which would only add its content type or a takedown.
-func (s *Service) lookUp(ctx context.Context, cid storage.CID) (b meta.Blob, live bool, err error) {
-	b, live, err = s.blob(cid, s.state.Now())
+func (s *Service) lookUpBlob(ctx context.Context, cid storage.CID) (b meta.Blob, live bool, err error) {
+	b, live, err = s.localBlobRecord(cid, s.state.Now())
 	if err != nil || cid.Inline() {
 		return b, live, err
 	}
@@ -133,20 +133,20 @@ func (s *Service) lookUp(ctx context.Context, cid storage.CID) (b meta.Blob, liv
 		return b, false, err
 	}
 	now := s.state.Now()
-	b, live, err = s.blob(cid, now)
+	b, live, err = s.localBlobRecord(cid, now)
 	if err == nil && !live {
 		// This node's clock may be ahead of the cluster's replicated clock. So content that has only just
 		// expired by this node's clock is still served if it has not expired by the replicated clock.
-		if late, still, lateErr := s.blob(cid, s.state.Applied.Now()); lateErr == nil && still && now-late.Expires < deadlineZone.Milliseconds() {
+		if late, still, lateErr := s.localBlobRecord(cid, s.state.Applied.Now()); lateErr == nil && still && now-late.Expires < deadlineZone.Milliseconds() {
 			return late, true, nil
 		}
 	}
 	return b, live, err
 }
 
-// blob returns this node's metadata record of a CID, and whether the content is live. Live content
+// localBlobRecord returns this node's metadata record of a CID, and whether the content is live. Live content
 // has an upload that is unexpired at the time `now`, and was not taken down.
-func (s *Service) blob(cid storage.CID, now int64) (meta.Blob, bool, error) {
+func (s *Service) localBlobRecord(cid storage.CID, now int64) (meta.Blob, bool, error) {
 	if storage.BugEnabled(storage.BugExpiredServed) {
 		now = 0
 	}
@@ -208,7 +208,7 @@ func (c *Content) Read(p []byte) (int, error) {
 	}
 	n, err := c.reader.Read(p)
 	c.offset += int64(n)
-	return n, c.partError(err)
+	return n, c.translatePartError(err)
 }
 
 // Next implements storage.PieceReader. It advances the offset like Read.
@@ -218,11 +218,12 @@ func (c *Content) Next() ([]byte, error) {
 	}
 	bytes, err := c.reader.Next()
 	c.offset += int64(len(bytes))
-	return bytes, c.partError(err)
+	return bytes, c.translatePartError(err)
 }
 
-// partError translates an error from the reader of one part. io.EOF is passed on only at the end of the whole content.
-func (c *Content) partError(err error) error {
+// translatePartError translates an error from the reader of one part. io.EOF is passed on only at the end of the whole
+// content.
+func (c *Content) translatePartError(err error) error {
 	switch {
 	case !errors.Is(err, io.EOF) || c.offset == c.size:
 		return err
@@ -300,33 +301,33 @@ func (c *Content) Close() error {
 // Extend adds days to the current expiry of the caller's live upload of cid. The bool reports
 // that an earlier request with the same Idempotency-Key extended it already.
 func (s *Service) Extend(ctx context.Context, c accounts.Caller, cid storage.CID, days int, idem *state.Idempotency) (meta.ExtendResult, bool, error) {
-	if err := accounts.Require("content.Extend", c, accounts.Spend); err != nil {
+	if err := accounts.RequirePermission("content.Extend", c, accounts.Spend); err != nil {
 		return meta.ExtendResult{}, false, err
 	}
-	if err := checkDays("content.Extend", days); err != nil {
+	if err := checkRetentionDays("content.Extend", days); err != nil {
 		return meta.ExtendResult{}, false, err
 	}
-	r, replayed, err := state.SubmitOnce[meta.ExtendResult](ctx, s.state, c, meta.Extend{Account: c.Account, CID: cid, Days: days, EntryID: ids.Entry(s.state.Now())}, idem)
-	return r, replayed, ExplainQuota(err)
+	r, replayed, err := state.SubmitExclusive[meta.ExtendResult](ctx, s.state, c, meta.Extend{Account: c.Account, CID: cid, Days: days, EntryID: ids.NewLedgerEntryID(s.state.Now())}, idem)
+	return r, replayed, ExplainQuotaError(err)
 }
 
 // Delete removes the caller's live upload of cid, without a refund. The bool reports that an
 // earlier request with the same Idempotency-Key removed it already.
 func (s *Service) Delete(ctx context.Context, c accounts.Caller, cid storage.CID, idem *state.Idempotency) (meta.DeleteResult, bool, error) {
-	return s.remove(ctx, c, meta.DeleteReference{Account: c.Account, CID: cid}, idem)
+	return s.deleteReference(ctx, c, meta.DeleteReference{Account: c.Account, CID: cid}, idem)
 }
 
-func (s *Service) remove(ctx context.Context, c accounts.Caller, cmd meta.DeleteReference, idem *state.Idempotency) (meta.DeleteResult, bool, error) {
-	if err := accounts.Require("content.Delete", c, accounts.Spend); err != nil {
+func (s *Service) deleteReference(ctx context.Context, c accounts.Caller, cmd meta.DeleteReference, idem *state.Idempotency) (meta.DeleteResult, bool, error) {
+	if err := accounts.RequirePermission("content.Delete", c, accounts.Spend); err != nil {
 		return meta.DeleteResult{}, false, err
 	}
-	r, replayed, err := state.SubmitOnce[meta.DeleteResult](ctx, s.state, c, cmd, idem)
-	return r, replayed, ExplainQuota(err)
+	r, replayed, err := state.SubmitExclusive[meta.DeleteResult](ctx, s.state, c, cmd, idem)
+	return r, replayed, ExplainQuotaError(err)
 }
 
 // References returns the caller's live uploads, newest first.
 func (s *Service) References(ctx context.Context, c accounts.Caller, limit int, cursor string) (state.Page[meta.Reference], error) {
-	if err := accounts.Require("content.References", c, accounts.Spend); err != nil {
+	if err := accounts.RequirePermission("content.References", c, accounts.Spend); err != nil {
 		return state.Page[meta.Reference]{}, err
 	}
 	return state.ReadPage(ctx, s.state, limit, func(limit int) ([]meta.Reference, string, error) {
@@ -338,10 +339,10 @@ func (s *Service) References(ctx context.Context, c accounts.Caller, limit int, 
 // the caller has none.
 func (s *Service) OwnReference(ctx context.Context, c accounts.Caller, cid storage.CID) (meta.Reference, error) {
 	const op = "content.OwnReference"
-	if err := accounts.Require(op, c, accounts.Spend); err != nil {
+	if err := accounts.RequirePermission(op, c, accounts.Spend); err != nil {
 		return meta.Reference{}, err
 	}
-	return state.LookUpLatest(ctx, s.state, state.NotFound(op), func() (meta.Reference, bool, error) {
+	return state.LookUpLatest(ctx, s.state, state.NotFoundError(op), func() (meta.Reference, bool, error) {
 		return s.state.Applied.Reference(c.Account, cid, s.state.Now())
 	})
 }
@@ -355,7 +356,7 @@ func (s *Service) BlockContent(ctx context.Context, c accounts.Caller, cid stora
 	}
 	if block || reason != "" {
 		var err error
-		if reason, err = accounts.CleanText(op, "reason", reason, reasonMax); err != nil {
+		if reason, err = accounts.ValidateText(op, "reason", reason, reasonMax); err != nil {
 			return meta.BlockResult{}, err
 		}
 	}

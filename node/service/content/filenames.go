@@ -19,9 +19,9 @@ func CheckFilename(name string) error {
 	return nil
 }
 
-// keptFilename returns the filename to store with an upload. It returns "" while the cluster's feature
+// filenameToStore returns the filename to store with an upload. It returns "" while the cluster's feature
 // level is too low to store filenames. Storing the content without its name is better than refusing it.
-func (s *Service) keptFilename(name string) string {
+func (s *Service) filenameToStore(name string) string {
 	if s.state.Applied.Level() < meta.Level3 {
 		return ""
 	}
@@ -32,7 +32,7 @@ func (s *Service) keptFilename(name string) string {
 // of its filenames that begins with prefix.
 func (s *Service) Files(ctx context.Context, c accounts.Caller, prefix string, limit int, cursor string) (state.Page[meta.Reference], error) {
 	const op = "content.Files"
-	if err := accounts.Require(op, c, accounts.Spend); err != nil {
+	if err := accounts.RequirePermission(op, c, accounts.Spend); err != nil {
 		return state.Page[meta.Reference]{}, err
 	}
 	if len(prefix) > meta.FilenameMax || strings.Contains(prefix, "\x00") {
@@ -49,5 +49,5 @@ func (s *Service) DeleteFile(ctx context.Context, c accounts.Caller, cid storage
 	if err := CheckFilename(name); err != nil {
 		return meta.DeleteResult{}, false, err
 	}
-	return s.remove(ctx, c, meta.DeleteReference{Account: c.Account, CID: cid, Filename: name}, idem)
+	return s.deleteReference(ctx, c, meta.DeleteReference{Account: c.Account, CID: cid, Filename: name}, idem)
 }

@@ -37,7 +37,7 @@ func (s *Service) ReserveMemory(ctx context.Context, op string, size, sizeMax in
 	if size < 0 || size > sizeMax {
 		size = sizeMax
 	}
-	return s.records.Take(ctx, op, size, recordsWait)
+	return s.records.Acquire(ctx, op, size, recordsWait)
 }
 
 // CommitRecord is like [Commit] for content in memory, and for callers that authenticate with a key of the JSONBin API. If the key became
@@ -67,9 +67,9 @@ func (s *Service) storeRecord(ctx context.Context, content []byte) (*storedConte
 	}
 	if found && b.Alive {
 		asked, cancel := context.WithTimeout(ctx, confirmTimeout)
-		kept.receipts = s.confirm(asked, kept.CID)
+		kept.receipts = s.collectReceipts(asked, kept.CID)
 		cancel()
-		if s.isQuorum(kept.CID, kept.receipts) {
+		if s.hasWriteQuorum(kept.CID, kept.receipts) {
 			return kept, nil
 		}
 	}

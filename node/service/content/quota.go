@@ -28,12 +28,12 @@ func (c Claim) tenant(ctx context.Context) fairshare.Tenant {
 	if !c.Anonymous {
 		return fairshare.Tenant{}
 	}
-	return fairshare.TenantOf(ctx)
+	return fairshare.TenantFromContext(ctx)
 }
 
-// of converts c into the metadata's form of a quota check, for new content of `size` bytes. `pending` is the
+// toMetaClaim converts c into the metadata's form of a quota check, for new content of `size` bytes. `pending` is the
 // total size of the account's other uploads in progress.
-func (c Claim) of(size, pending int64) meta.Claim {
+func (c Claim) toMetaClaim(size, pending int64) meta.Claim {
 	return meta.Claim{
 		Account: c.Account, Size: size, Free: true, Replaces: c.Replaces, Freed: c.Freed, Pending: pending, AnonymousWriter: c.Anonymous && c.Account != "",
 	}
@@ -49,18 +49,18 @@ func (s *Service) CheckRoom(ctx context.Context, c Claim, size int64) error {
 	if err := s.limits.CheckBytes(c.tenant(ctx), size); err != nil {
 		return err
 	}
-	return s.checkQuota(ctx, c.of(size, s.pending.of(c.Account)))
+	return s.checkQuota(ctx, c.toMetaClaim(size, s.pending.forAccount(c.Account)))
 }
 
-// claim reserves quota for content that is about to be sent to its owner nodes. It returns the
+// reserveQuota reserves quota for content that is about to be sent to its owner nodes. It returns the
 // errors of CheckRoom. Until release is called, other uploads of the account through this node
 // count the content as stored. So simultaneous uploads can't exceed a quota together.
-func (s *Service) claim(ctx context.Context, c Claim, size int64) (release func(), err error) {
+func (s *Service) reserveQuota(ctx context.Context, c Claim, size int64) (release func(), err error) {
 	if err := s.limits.TakeBytes(c.tenant(ctx), size); err != nil {
 		return nil, err
 	}
 	before, release := s.pending.add(c.Account, size)
-	if err := s.checkQuota(ctx, c.of(size, before)); err != nil {
+	if err := s.checkQuota(ctx, c.toMetaClaim(size, before)); err != nil {
 		release()
 		s.limits.GiveBackBytes(c.tenant(ctx), size)
 		return nil, err
@@ -68,9 +68,9 @@ func (s *Service) claim(ctx context.Context, c Claim, size int64) (release func(
 	return release, nil
 }
 
-// notSent is called when content could not be sent to the nodes that store it. It credits the bytes back to the
-// client's daily upload limit, unless the client has disconnected: those nodes may then have the bytes after all.
-func (s *Service) notSent(ctx context.Context, c Claim, size int64) {
+// refundUnsentBytes is called when content could not be sent to the nodes that store it. It credits the bytes back to
+// the client's daily upload limit, unless the client has disconnected: those nodes may then have the bytes after all.
+func (s *Service) refundUnsentBytes(ctx context.Context, c Claim, size int64) {
 	if ctx.Err() == nil {
 		s.limits.GiveBackBytes(c.tenant(ctx), size)
 	}
@@ -87,7 +87,7 @@ func (s *Service) checkQuota(ctx context.Context, c meta.Claim) error {
 	if err := s.state.CatchUp(ctx); err != nil {
 		return err
 	}
-	return ExplainQuota(s.state.Applied.CheckQuota(c))
+	return ExplainQuotaError(s.state.Applied.CheckQuota(c))
 }
 
 // quotaTexts explain to clients why the quota has no room, by the reason in the error.
@@ -102,9 +102,9 @@ var quotaTexts = map[string]string{
 	"free_quota_answers":    "Too many results are stored for retries (7 days for an Idempotency-Key, 10 minutes for a conditional S3 write): wait, or send the request without the key or condition",
 }
 
-// ExplainQuota adds a message for the client to an out-of-quota error. The state machine's errors
+// ExplainQuotaError adds a message for the client to an out-of-quota error. The state machine's errors
 // have no message, because they are part of the replicated state.
-func ExplainQuota(err error) error {
+func ExplainQuotaError(err error) error {
 	e, ok := errors.AsType[*storage.Error](err)
 	if !ok || e.Kind != storage.KindFull || e.Text != "" {
 		return err
@@ -139,7 +139,7 @@ func (p *pendingBytes) add(account string, size int64) (before int64, release fu
 	})
 }
 
-func (p *pendingBytes) of(account string) int64 {
+func (p *pendingBytes) forAccount(account string) int64 {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.bytes[account]
@@ -177,7 +177,7 @@ func (s *Service) checkAffordable(ctx context.Context, o order) error {
 	if err != nil {
 		return err
 	}
-	return ExplainQuota(refusal)
+	return ExplainQuotaError(refusal)
 }
 
 // predictRefusal predicts from this node's metadata whether the state machine would refuse an upload for
@@ -212,7 +212,7 @@ func (in *Incoming) checkCost(ctx context.Context, cid storage.CID, days int, id
 		return nil
 	}
 	s := in.s
-	if replayed, err := s.hasResult(idem); err != nil || replayed {
+	if replayed, err := s.hasIdempotentResult(idem); err != nil || replayed {
 		return err
 	}
 	if err := s.state.CatchUp(ctx); err != nil {

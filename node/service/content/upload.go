@@ -60,7 +60,7 @@ type Incoming struct {
 // of the API: length, size limit, earlier request with the same Idempotency-Key, balance and
 // quota, free upload slot.
 func (s *Service) Begin(ctx context.Context, c accounts.Caller, u Upload) (*Incoming, error) {
-	if err := accounts.Require("content.Begin", c, accounts.Spend); err != nil {
+	if err := accounts.RequirePermission("content.Begin", c, accounts.Spend); err != nil {
 		return nil, err
 	}
 	if u.Filename != "" {
@@ -68,7 +68,7 @@ func (s *Service) Begin(ctx context.Context, c accounts.Caller, u Upload) (*Inco
 			return nil, err
 		}
 	}
-	unlock, err := s.state.LockKey(c, u.Idem)
+	unlock, err := s.state.LockIdempotencyKey(c, u.Idem)
 	if err != nil {
 		return nil, err
 	}
@@ -82,12 +82,12 @@ func (s *Service) Begin(ctx context.Context, c accounts.Caller, u Upload) (*Inco
 
 func (in *Incoming) begin(ctx context.Context) error {
 	if in.u.CID == nil {
-		if err := in.checkDeclared(ctx); err != nil {
+		if err := in.checkDeclaredCost(ctx); err != nil {
 			return err
 		}
 		return in.s.CheckLeader()
 	}
-	if err := in.admit(ctx, *in.u.CID, in.u.ContentLength, in.u.Days); err != nil || in.earlier != nil {
+	if err := in.checkDeclaredLength(ctx, *in.u.CID, in.u.ContentLength, in.u.Days); err != nil || in.earlier != nil {
 		return err
 	}
 	return in.acquireSlot(ctx)
@@ -95,7 +95,7 @@ func (in *Incoming) begin(ctx context.Context) error {
 
 // acquireSlot takes one of the node's upload slots until Close.
 func (in *Incoming) acquireSlot(ctx context.Context) error {
-	release, err := in.s.acquireUpload(ctx)
+	release, err := in.s.acquireUploadSlot(ctx)
 	if err != nil {
 		return err
 	}
@@ -103,23 +103,23 @@ func (in *Incoming) acquireSlot(ctx context.Context) error {
 	return nil
 }
 
-// admit checks that the declared length matches the size in the CID and is within the size limit. It then
+// checkDeclaredLength checks that the declared length matches the size in the CID and is within the size limit. It then
 // looks for the result of an earlier request with the same Idempotency-Key. If there is none, it checks balance
 // and quota. `days` is the retention period, or 0 if the client sends it after the body.
-func (in *Incoming) admit(ctx context.Context, cid storage.CID, length int64, days int) error {
+func (in *Incoming) checkDeclaredLength(ctx context.Context, cid storage.CID, length int64, days int) error {
 	s, size := in.s, cid.Size()
 	if length >= 0 && length != size {
-		return lengthMismatch(size, length)
+		return lengthMismatchError(size, length)
 	}
-	if err := CheckSize("content.admit", s.state.Settings().MaxUploadBytes, size); err != nil {
+	if err := CheckSize("content.checkDeclaredLength", s.state.Settings().MaxUploadBytes, size); err != nil {
 		return err
 	}
-	idem := in.u.Idem.Hashed(in.caller, fingerprintOf(cid, days))
+	idem := in.u.Idem.Hashed(in.caller, uploadFingerprint(cid, days))
 	if days == 0 {
-		if replayed, err := s.hasResult(idem); err != nil || replayed {
+		if replayed, err := s.hasIdempotentResult(idem); err != nil || replayed {
 			return err // Commit checks that it is the same request
 		}
-	} else if r, found, err := state.Replay[meta.UploadResult](s.state, idem); err != nil {
+	} else if r, found, err := state.ReplayResult[meta.UploadResult](s.state, idem); err != nil {
 		return err
 	} else if found {
 		in.earlier = &r
@@ -141,8 +141,8 @@ func (in *Incoming) admit(ctx context.Context, cid storage.CID, length int64, da
 	})
 }
 
-// hasResult reports whether a result is already stored for this Idempotency-Key.
-func (s *Service) hasResult(idem *meta.Idempotency) (bool, error) {
+// hasIdempotentResult reports whether a result is already stored for this Idempotency-Key.
+func (s *Service) hasIdempotentResult(idem *meta.Idempotency) (bool, error) {
 	if idem == nil {
 		return false, nil
 	}
@@ -150,13 +150,13 @@ func (s *Service) hasResult(idem *meta.Idempotency) (bool, error) {
 	return found, err
 }
 
-// checkDeclared checks balance and quota against the declared size, before the body and its CID are known. The
+// checkDeclaredCost checks balance and quota against the declared size, before the body and its CID are known. The
 // body might be content that the account already has, which may cost less. So the check can fail only if the
 // size exceeds the account's total stored bytes, which rules that out. A request with an Idempotency-Key
 // skips the check, because it may be a retry, which costs nothing.
-func (in *Incoming) checkDeclared(ctx context.Context) error {
+func (in *Incoming) checkDeclaredCost(ctx context.Context) error {
 	size := in.u.ContentLength
-	if err := CheckSize("content.checkDeclared", in.s.state.Settings().MaxUploadBytes, size); err != nil {
+	if err := CheckSize("content.checkDeclaredCost", in.s.state.Settings().MaxUploadBytes, size); err != nil {
 		return err
 	}
 	if size <= storage.InlineMax || in.u.Idem != nil {
@@ -190,8 +190,8 @@ func (in *Incoming) Read(ctx context.Context, body io.Reader) error {
 		return bodyError(head, err)
 	}
 	in.head = head.head
-	in.close = append(in.close, s.keepCopies(ctx, *in.u.CID))
-	in.stored = &storedContent{CID: *in.u.CID, receipts: receipts, again: s.readBack(*in.u.CID)}
+	in.close = append(in.close, s.protectFromCollection(ctx, *in.u.CID))
+	in.stored = &storedContent{CID: *in.u.CID, receipts: receipts, again: s.replicaSource(*in.u.CID)}
 	return nil
 }
 
@@ -201,7 +201,7 @@ func (in *Incoming) Read(ctx context.Context, body io.Reader) error {
 func (in *Incoming) Commit(ctx context.Context, days int, contentType string) (r meta.UploadResult, replayed bool, err error) {
 	s := in.s
 	if in.kept != nil {
-		if err := in.admit(ctx, in.kept.CID, -1, days); err != nil {
+		if err := in.checkDeclaredLength(ctx, in.kept.CID, -1, days); err != nil {
 			return r, false, err
 		}
 		if in.earlier != nil {
@@ -210,20 +210,20 @@ func (in *Incoming) Commit(ctx context.Context, days int, contentType string) (r
 		if err := in.acquireSlot(ctx); err != nil {
 			return r, false, err
 		}
-		if in.stored, err = s.send(ctx, in.kept); err != nil {
+		if in.stored, err = s.sendToOwners(ctx, in.kept); err != nil {
 			return r, false, err
 		}
 	}
 	cid := in.stored.CID
-	idem := in.u.Idem.Hashed(in.caller, fingerprintOf(cid, days))
+	idem := in.u.Idem.Hashed(in.caller, uploadFingerprint(cid, days))
 	if in.kept == nil && in.u.Days == 0 { // Begin could not know the cost
 		if err := in.checkCost(ctx, cid, days, idem); err != nil {
 			return r, false, err
 		}
 	}
 	cmd := meta.CommitUpload{
-		Account: in.caller.Account, CID: cid, Days: days, ContentType: storedType(contentType, in.head), EntryID: ids.Entry(s.state.Now()),
-		Filename: s.keptFilename(in.u.Filename),
+		Account: in.caller.Account, CID: cid, Days: days, ContentType: storedContentType(contentType, in.head), EntryID: ids.NewLedgerEntryID(s.state.Now()),
+		Filename: s.filenameToStore(in.u.Filename),
 	}
 	return commitStored[meta.UploadResult](ctx, s, in.caller, in.stored, idem, func(r []storage.Receipt) meta.Command {
 		cmd.Receipts = r
@@ -256,11 +256,11 @@ func (s *Service) Put(ctx context.Context, c accounts.Caller, u Upload, body io.
 	return in.Commit(ctx, u.Days, contentType)
 }
 
-// lengthMismatch is the error for a body whose length differs from the length in its
+// lengthMismatchError is the error for a body whose length differs from the length in its
 // CID. Both are in bytes.
-func lengthMismatch(expected, actual int64) error {
+func lengthMismatchError(expected, actual int64) error {
 	return &storage.Error{
-		Op: "content.lengthMismatch", Kind: storage.KindInvalid, Code: "hash_mismatch",
+		Op: "content.lengthMismatchError", Kind: storage.KindInvalid, Code: "hash_mismatch",
 		Details: map[string]any{"reason": "length", "expected": expected, "actual": actual},
 	}
 }
@@ -281,19 +281,19 @@ func CheckSize(op string, limit, size int64) error {
 // then not be committed.
 func (s *Service) CheckLeader() error {
 	if s.state.Leaderless() {
-		return state.NoLeader("content.CheckLeader", nil)
+		return state.NoLeaderError("content.CheckLeader", nil)
 	}
 	return nil
 }
 
-// acquireUpload takes one of this node's 256 upload slots. One tenant, an account or a
-// client address, gets at most 128. acquireUpload returns KindUnavailable if no slot
+// acquireUploadSlot takes one of this node's 256 upload slots. One tenant, an account or a
+// client address, gets at most 128. acquireUploadSlot returns KindUnavailable if no slot
 // became free within 5 s (overloaded), or there is no leader (no_leader).
-func (s *Service) acquireUpload(ctx context.Context) (release func(), err error) {
+func (s *Service) acquireUploadSlot(ctx context.Context) (release func(), err error) {
 	if err := s.CheckLeader(); err != nil {
 		return nil, err
 	}
-	return s.uploads.Take(ctx, "content.acquireUpload", 1, uploadsWait)
+	return s.uploads.Acquire(ctx, "content.acquireUploadSlot", 1, uploadsWait)
 }
 
 // Received is a request body that was saved to a temporary file, with its CID and its first bytes.
@@ -321,15 +321,15 @@ func (r *Received) Close() {
 // returned in Received.Head. The caller closes the result.
 func (s *Service) Receive(ctx context.Context, body io.Reader, limit, declared int64, head int) (*Received, error) {
 	h := &headReader{r: body, max: head}
-	kept, err := s.spool.Write(ctx, h, limit, declared)
+	kept, err := s.spool.WriteBody(ctx, h, limit, declared)
 	if err != nil {
 		return nil, bodyError(h, err)
 	}
 	return &Received{File: kept, Head: h.head}, nil
 }
 
-// send sends a received body to its owners.
-func (s *Service) send(ctx context.Context, received *Received) (*storedContent, error) {
+// sendToOwners sends a received body to its owners.
+func (s *Service) sendToOwners(ctx context.Context, received *Received) (*storedContent, error) {
 	body, err := received.Open()
 	if err != nil {
 		return nil, err
@@ -367,7 +367,7 @@ func verifyInline(cid storage.CID, body io.Reader) error {
 		return err
 	}
 	if int64(len(b)) != cid.Size() {
-		return lengthMismatch(cid.Size(), int64(len(b)))
+		return lengthMismatchError(cid.Size(), int64(len(b)))
 	}
 	if !bytes.Equal(b, cid.Content()) {
 		return &storage.Error{
@@ -381,31 +381,31 @@ func verifyInline(cid storage.CID, body io.Reader) error {
 // bodySource opens an upload's bytes again from the start.
 type bodySource func(ctx context.Context) (io.ReadCloser, error)
 
-// readBack returns a source that reads the bytes from any owner that has them. It is for
+// replicaSource returns a source that reads the bytes from any owner that has them. It is for
 // streamed uploads: their body is not spooled, and the client does not send it again.
-func (s *Service) readBack(cid storage.CID) bodySource {
+func (s *Service) replicaSource(cid storage.CID) bodySource {
 	return func(ctx context.Context) (io.ReadCloser, error) { return s.replicas.Open(ctx, cid, 0, -1) }
 }
 
-// renew returns fresh receipts for the content: confirmations from the responsible nodes that they store it.
-// If too few of these nodes have it, because copies were erased or the hash ring has changed, renew
+// renewReceipts returns fresh receipts for the content: confirmations from the responsible nodes that they store it.
+// If too few of these nodes have it, because copies were erased or the hash ring has changed, renewReceipts
 // sends the bytes again.
-func (s *Service) renew(ctx context.Context, cid storage.CID, again bodySource) ([]storage.Receipt, error) {
-	receipts := s.confirm(ctx, cid)
-	if s.isQuorum(cid, receipts) {
+func (s *Service) renewReceipts(ctx context.Context, cid storage.CID, again bodySource) ([]storage.Receipt, error) {
+	receipts := s.collectReceipts(ctx, cid)
+	if s.hasWriteQuorum(cid, receipts) {
 		return receipts, nil
 	}
 	body, err := again(ctx)
 	if err != nil {
-		return nil, &storage.Error{Op: "content.renew", Kind: storage.KindUnavailable, Code: "not_enough_replicas", Err: err}
+		return nil, &storage.Error{Op: "content.renewReceipts", Kind: storage.KindUnavailable, Code: "not_enough_replicas", Err: err}
 	}
 	receipts, err = s.replicas.Put(ctx, cid, body)
 	return receipts, errors.Join(err, body.Close())
 }
 
-// confirm asks each node that should store the content whether it has a copy, and returns the confirmations.
+// collectReceipts asks each node that should store the content whether it has a copy, and returns the confirmations.
 // While content is being rebalanced, it asks the nodes of both the current and the next hash ring.
-func (s *Service) confirm(ctx context.Context, cid storage.CID) []storage.Receipt {
+func (s *Service) collectReceipts(ctx context.Context, cid storage.CID) []storage.Receipt {
 	asked := map[storage.NodeID]bool{}
 	var receipts []storage.Receipt
 	cur, next := s.state.Applied.Ring()
@@ -426,10 +426,10 @@ func (s *Service) confirm(ctx context.Context, cid storage.CID) []storage.Receip
 	return receipts
 }
 
-// keepCopies keeps uploaded content from being garbage-collected before a metadata record refers to it. Until
-// stop is called, it periodically asks the nodes that store the content to confirm their copies. This is needed
+// protectFromCollection keeps uploaded content from being garbage-collected before a metadata record refers to it.
+// Until stop is called, it periodically asks the nodes that store the content to confirm their copies. This is needed
 // when a client is slow to send the form fields that follow the content.
-func (s *Service) keepCopies(ctx context.Context, cid storage.CID) (stop func()) {
+func (s *Service) protectFromCollection(ctx context.Context, cid storage.CID) (stop func()) {
 	if cid.Inline() {
 		return func() {}
 	}
@@ -444,7 +444,7 @@ func (s *Service) keepCopies(ctx context.Context, cid storage.CID) (stop func())
 			case <-ctx.Done():
 				return
 			case <-timer.C:
-				s.confirm(ctx, cid)
+				s.collectReceipts(ctx, cid)
 			}
 		}
 	}()
@@ -454,9 +454,9 @@ func (s *Service) keepCopies(ctx context.Context, cid storage.CID) (stop func())
 	}
 }
 
-// isQuorum reports whether the receipts show that a write quorum of nodes stores the content. While content
+// hasWriteQuorum reports whether the receipts show that a write quorum of nodes stores the content. While content
 // is being rebalanced, a quorum is needed in both the current and the next hash ring.
-func (s *Service) isQuorum(cid storage.CID, receipts []storage.Receipt) bool {
+func (s *Service) hasWriteQuorum(cid storage.CID, receipts []storage.Receipt) bool {
 	cur, next := s.state.Applied.Ring()
 	for _, ring := range []*storage.Ring{cur, next} {
 		if ring == nil {
@@ -472,9 +472,9 @@ func (s *Service) isQuorum(cid storage.CID, receipts []storage.Receipt) bool {
 	return cur != nil
 }
 
-// storedType returns the content type that the client declared. If that is missing or
+// storedContentType returns the content type that the client declared. If that is missing or
 // generic, it guesses the type from the first bytes.
-func storedType(declared string, head []byte) string {
+func storedContentType(declared string, head []byte) string {
 	declared, _, _ = strings.Cut(declared, ";")
 	declared = strings.ToLower(strings.TrimSpace(declared))
 	switch declared {
@@ -513,8 +513,8 @@ func bodyError(body *headReader, err error) error {
 	return &storage.Error{Op: "content.bodyError", Kind: storage.KindInvalid, Code: "incomplete_body", Err: body.err}
 }
 
-// checkDays returns KindInvalid unless days is a valid retention.
-func checkDays(op string, days int) error {
+// checkRetentionDays returns KindInvalid unless days is a valid retention.
+func checkRetentionDays(op string, days int) error {
 	if days < 1 || days%30 != 0 || days > retentionDaysMax {
 		return storage.Invalid(op, "invalid_parameter", "days", "a positive multiple of 30, at most 36480")
 	}
@@ -524,12 +524,12 @@ func checkDays(op string, days int) error {
 // Keep wraps body in a reader that also keeps the bytes in this node's spool, so that they can be
 // read a second time. The caller closes the result.
 func (s *Service) Keep(ctx context.Context, body io.Reader) *spool.TwiceRead {
-	return s.spool.Keep(ctx, body)
+	return s.spool.NewTwiceRead(ctx, body)
 }
 
-// fingerprintOf returns a string that identifies an upload by its content and its retention in days.
+// uploadFingerprint returns a string that identifies an upload by its content and its retention in days.
 // Comparing fingerprints detects a client that reuses an Idempotency-Key for a different upload.
-func fingerprintOf(cid storage.CID, days int) string {
+func uploadFingerprint(cid storage.CID, days int) string {
 	h := sha256.Sum256([]byte(cid.String()))
 	return fmt.Sprintf("%s %d", hex.EncodeToString(h[:]), days)
 }

@@ -23,10 +23,10 @@ func TestCommitWaitsForLaggingOwner(t *testing.T) {
 			for range storage.Partitions {
 				ring.Owners = append(ring.Owners, []uint16{0})
 			}
-			statetest.Must(t, st, meta.PutNode{Node: meta.Node{ID: "owner", Name: "owner", Incarnation: 1, Capacity: 1}})
-			statetest.Must(t, st, meta.SetRing{Ring: ring})
-			statetest.Must(t, st, meta.CreateAccount{ID: "a", Email: "a@example.com", Name: "A"})
-			statetest.Must(t, st, meta.Deposit{EntryID: "deposit", Account: "a", AmountCents: 100, Reference: "r"})
+			statetest.MustRun(t, st, meta.PutNode{Node: meta.Node{ID: "owner", Name: "owner", Incarnation: 1, Capacity: 1}})
+			statetest.MustRun(t, st, meta.SetRing{Ring: ring})
+			statetest.MustRun(t, st, meta.CreateAccount{ID: "a", Email: "a@example.com", Name: "A"})
+			statetest.MustRun(t, st, meta.Deposit{EntryID: "deposit", Account: "a", AmountCents: 100, Reference: "r"})
 
 			began := time.Now()
 			s := New(st, nil, nil, nil, func(_ context.Context, id storage.NodeID, cid storage.CID) (storage.Receipt, bool, error) {

@@ -15,10 +15,10 @@ type Countries struct {
 	db *maxminddb.Reader // nil if there is no database
 }
 
-// OpenCountries reads a GeoIP database in the MMDB format. An empty file name means that
-// there is no database. OpenCountries returns KindInvalid, with field geoip-file, if the
+// OpenGeoIP reads a GeoIP database in the MMDB format. An empty file name means that
+// there is no database. OpenGeoIP returns KindInvalid, with field geoip-file, if the
 // file can't be read.
-func OpenCountries(file string) (*Countries, error) {
+func OpenGeoIP(file string) (*Countries, error) {
 	c := &Countries{}
 	if file == "" {
 		return c, nil
@@ -31,15 +31,15 @@ func OpenCountries(file string) (*Countries, error) {
 	}
 	if err != nil {
 		return nil, &storage.Error{
-			Op: "counters.OpenCountries", Kind: storage.KindInvalid, Field: "geoip-file", Err: err,
+			Op: "counters.OpenGeoIP", Kind: storage.KindInvalid, Field: "geoip-file", Err: err,
 			Text: "geoip-file: " + file + " is not a GeoIP database (MMDB) that can be read",
 		}
 	}
 	return c, nil
 }
 
-// of returns the two-letter code of an address's country, or "" if it is unknown.
-func (c *Countries) of(a netip.Addr) string {
+// countryOf returns the two-letter code of an address's country, or "" if it is unknown.
+func (c *Countries) countryOf(a netip.Addr) string {
 	if c.db == nil || !a.IsValid() {
 		return ""
 	}

@@ -46,33 +46,33 @@ func TestCountries(t *testing.T) {
 		}
 		return file
 	}
-	if none, err := OpenCountries(""); err != nil || none.of(netip.MustParseAddr("198.51.100.1")) != "" {
+	if none, err := OpenGeoIP(""); err != nil || none.countryOf(netip.MustParseAddr("198.51.100.1")) != "" {
 		t.Fatal("without a file")
 	}
 	for _, file := range []string{filepath.Join(dir, "missing"), write("junk", []byte("no database")), write("empty", nil)} {
-		if _, err := OpenCountries(file); err == nil || !strings.Contains(err.Error(), "geoip-file") {
+		if _, err := OpenGeoIP(file); err == nil || !strings.Contains(err.Error(), "geoip-file") {
 			t.Errorf("%s: %v", file, err)
 		}
 	}
-	c, err := OpenCountries(write("good", tinyMMDB("DE")))
+	c, err := OpenGeoIP(write("good", tinyMMDB("DE")))
 	if err != nil {
 		t.Fatal(err)
 	}
 	for addr, want := range map[string]string{
 		"198.51.100.1": "DE", "::ffff:198.51.100.1": "DE", "10.0.0.1": "", "2001:db8::1": "",
 	} {
-		if got := c.of(netip.MustParseAddr(addr)); got != want {
+		if got := c.countryOf(netip.MustParseAddr(addr)); got != want {
 			t.Errorf("%s: %q, want %q", addr, got, want)
 		}
 	}
-	if got := c.of(netip.Addr{}); got != "" {
+	if got := c.countryOf(netip.Addr{}); got != "" {
 		t.Errorf("no address: %q", got)
 	}
-	odd, err := OpenCountries(write("odd", tinyMMDB("XYZ")))
+	odd, err := OpenGeoIP(write("odd", tinyMMDB("XYZ")))
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got := odd.of(netip.MustParseAddr("198.51.100.1")); got != "" {
+	if got := odd.countryOf(netip.MustParseAddr("198.51.100.1")); got != "" {
 		t.Errorf("a country of three letters: %q", got)
 	}
 }

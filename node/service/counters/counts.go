@@ -75,7 +75,7 @@ func New(s *state.State, geoIP *Countries, logger *slog.Logger) *Counts {
 		state: s, countries: geoIP, logger: logger, now: newTally(), used: usesToday{last: map[string]int64{}},
 		wake: make(chan struct{}, 1), full: make(chan struct{}, 1), turn: make(chan struct{}, 1),
 	}
-	c.notes = newNoteViews(c.viewsOf)
+	c.notes = newNoteViews(c.committedNoteViews)
 	return c
 }
 
@@ -90,25 +90,25 @@ type Click struct {
 // redirect.
 func (c *Counts) Click(id string, k Click) {
 	if k.Country == "" {
-		k.Country = c.countries.of(k.Addr)
+		k.Country = c.countries.countryOf(k.Addr)
 	}
 	visitor := ""
 	if k.Addr.IsValid() {
-		visitor = fairshare.Client(k.Addr).ID
+		visitor = fairshare.ClientTenant(k.Addr).ID
 	}
 	now := c.state.Now()
 	at := clickDay{link: id, day: int32(now / state.DayMillis)}
-	c.count(func(t *tally) bool { return t.addClick(at, now, visitor, k) })
+	c.addToTally(func(t *tally) bool { return t.addClick(at, now, visitor, k) })
 }
 
 // View counts a view of a paste. It only updates memory, so it does not delay the
 // response.
 func (c *Counts) View(paste string) {
-	c.count(func(t *tally) bool { return t.addView(paste) })
+	c.addToTally(func(t *tally) bool { return t.addView(paste) })
 }
 
-// count adds one view or click to the tally.
-func (c *Counts) count(add func(t *tally) bool) {
+// addToTally adds one view or click to the tally.
+func (c *Counts) addToTally(add func(t *tally) bool) {
 	c.gathered.Add(1)
 	c.mu.Lock()
 	kept := add(c.now)
@@ -137,9 +137,9 @@ func signal(ch chan struct{}) {
 func (c *Counts) Use(id string, written, now int64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	first := c.used.add(id, now)
+	first := c.used.recordUse(id, now)
 	if c.state.Applied.Level() < meta.Level2 || first && written/state.DayMillis < now/state.DayMillis {
-		c.now.addUse(id, now)
+		c.now.addKeyUse(id, now)
 	}
 }
 
@@ -154,7 +154,7 @@ func (c *Counts) LastUse(id string) int64 {
 // ViewNote counts a view of a note and returns the number of views including this
 // one.
 func (c *Counts) ViewNote(hash string) (int64, error) {
-	views, kept, err := c.notes.view(hash)
+	views, kept, err := c.notes.addView(hash)
 	if err != nil {
 		return 0, err
 	}
@@ -165,9 +165,9 @@ func (c *Counts) ViewNote(hash string) (int64, error) {
 	return views, nil
 }
 
-// viewsOf returns the committed view count of a note (a PasteWizard paste), and whether the note can
+// committedNoteViews returns the committed view count of a note (a PasteWizard paste), and whether the note can
 // still be read.
-func (c *Counts) viewsOf(hash string) (views int64, open bool, err error) {
+func (c *Counts) committedNoteViews(hash string) (views int64, open bool, err error) {
 	note, found, err := c.state.Applied.Note(hash)
 	return note.Views, found && note.Burned == 0 && !note.Expired(c.state.Applied.Now()), err
 }
@@ -188,14 +188,14 @@ func (c *Counts) Run(ctx context.Context) {
 			due = true
 			c.notesDue.Store(true)
 		case <-c.wake:
-			if !c.gather(ctx, c.full) {
+			if !c.waitForFlushTime(ctx, c.full) {
 				return
 			}
 		}
 		// After a failure the next attempt comes after the full interval, even if
 		// there is much to write by then.
 		for !c.flush(ctx) {
-			if !c.gather(ctx, nil) {
+			if !c.waitForFlushTime(ctx, nil) {
 				return
 			}
 		}
@@ -205,9 +205,9 @@ func (c *Counts) Run(ctx context.Context) {
 	}
 }
 
-// gather waits for the configured interval, or until the channel `full` is signalled. It
+// waitForFlushTime waits for the configured interval, or until the channel `full` is signalled. It
 // returns false when ctx ends.
-func (c *Counts) gather(ctx context.Context, full <-chan struct{}) bool {
+func (c *Counts) waitForFlushTime(ctx context.Context, full <-chan struct{}) bool {
 	every := time.Duration(c.state.Applied.Settings().Paste69.FlushMillis) * time.Millisecond
 	select {
 	case <-ctx.Done():
@@ -234,35 +234,35 @@ func (c *Counts) flush(ctx context.Context) bool {
 		return false
 	}
 	// First commit what the previous flush left unfinished. New counts keep accumulating in c.now.
-	if !c.drain(ctx) || !c.write(ctx) {
+	if !c.proposeQueued(ctx) || !c.commitTaken(ctx) {
 		return false
 	}
-	c.flushing = c.take()
+	c.flushing = c.swapTally()
 	if c.notesDue.Swap(false) {
-		c.flushingNotes = c.notes.take()
+		c.flushingNotes = c.notes.takeUnwritten()
 	}
-	return c.write(ctx)
+	return c.commitTaken(ctx)
 }
 
-// write commits the counts in c.taken and c.flushingNotes. It reports whether all of them are
+// commitTaken commits the counts in c.taken and c.flushingNotes. It reports whether all of them are
 // committed.
-func (c *Counts) write(ctx context.Context) bool {
+func (c *Counts) commitTaken(ctx context.Context) bool {
 	if c.flushing == nil {
 		return true
 	}
-	salts, err := c.salts(ctx, c.flushing)
+	salts, err := c.visitorSalts(ctx, c.flushing)
 	if err != nil {
 		c.logger.Debug("counts not written", "err", err)
 		return false
 	}
-	cmd := c.flushing.command(salts)
+	cmd := c.flushing.toCommand(salts)
 	cmd.Notes = c.flushingNotes
 	c.queue, c.flushing, c.flushingNotes = cmd.Split(), nil, nil
-	return c.drain(ctx)
+	return c.proposeQueued(ctx)
 }
 
-// take returns the tally of new counts and begins an empty one.
-func (c *Counts) take() *tally {
+// swapTally returns the tally of new counts and begins an empty one.
+func (c *Counts) swapTally() *tally {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	all := c.now
@@ -274,15 +274,15 @@ func (c *Counts) take() *tally {
 	return all
 }
 
-// salts returns, for each day in a tally, the salt for hashing the visitors of that
+// visitorSalts returns, for each day in a tally, the salt for hashing the visitors of that
 // day.
-func (c *Counts) salts(ctx context.Context, t *tally) (map[int32][32]byte, error) {
+func (c *Counts) visitorSalts(ctx context.Context, t *tally) (map[int32][32]byte, error) {
 	salts := map[int32][32]byte{}
 	for at := range t.clicks {
 		if _, ok := salts[at.day]; ok {
 			continue
 		}
-		salt, ok, err := c.salt(ctx, at.day)
+		salt, ok, err := c.ensureVisitorSalt(ctx, at.day)
 		if err != nil {
 			return nil, err
 		}
@@ -293,9 +293,9 @@ func (c *Counts) salts(ctx context.Context, t *tally) (map[int32][32]byte, error
 	return salts, nil
 }
 
-// salt returns the salt with which visitors' addresses are hashed on a day, and creates it if necessary.
+// ensureVisitorSalt returns the salt with which visitors' addresses are hashed on a day, and creates it if necessary.
 // ok is false for a day more than saltDays ago whose salt has been erased.
-func (c *Counts) salt(ctx context.Context, day int32) (salt [32]byte, ok bool, err error) {
+func (c *Counts) ensureVisitorSalt(ctx context.Context, day int32) (salt [32]byte, ok bool, err error) {
 	salt, ok, err = c.state.Applied.Salt(day)
 	if err != nil || ok || day < int32(c.state.Now()/state.DayMillis)-saltDays {
 		return salt, ok, err
@@ -305,27 +305,27 @@ func (c *Counts) salt(ctx context.Context, day int32) (salt [32]byte, ok bool, e
 	return made.Salt, err == nil, err
 }
 
-// drain proposes the commands in the queue and reports whether the queue is empty.
-func (c *Counts) drain(ctx context.Context) bool {
+// proposeQueued proposes the commands in the queue and reports whether the queue is empty.
+func (c *Counts) proposeQueued(ctx context.Context) bool {
 	for len(c.queue) > 0 {
-		if !c.send(ctx) {
+		if !c.proposeNext(ctx) {
 			return false
 		}
-		c.notes.settle(c.queue[0].Notes)
+		c.notes.markWritten(c.queue[0].Notes)
 		c.queue, c.first = c.queue[1:], sending{}
 	}
 	c.queue = nil
 	return true
 }
 
-// send proposes the first command in the queue. It reports whether the command is
+// proposeNext proposes the first command in the queue. It reports whether the command is
 // finished: carried out or dropped.
-func (c *Counts) send(ctx context.Context) bool {
+func (c *Counts) proposeNext(ctx context.Context) bool {
 	f := &c.first
 	if f.header.ID == (meta.RequestID{}) {
-		f.header, f.since = c.state.Log.Named(meta.Header{}), c.state.Applied.Times().Running
+		f.header, f.since = c.state.Log.WithRequestID(meta.Header{}), c.state.Applied.Times().Running
 	}
-	events := eventsOf(c.queue[0])
+	events := countEvents(c.queue[0])
 	res, err := c.state.Log.Propose(ctx, f.header, c.queue[0])
 	switch {
 	case storage.KindOf(err) == storage.KindUnknown || storage.KindOf(err) == storage.KindUnavailable:
@@ -352,8 +352,8 @@ func (c *Counts) send(ctx context.Context) bool {
 	return true
 }
 
-// eventsOf returns the number of views and clicks in a command.
-func eventsOf(c meta.AddCounts) (n int64) {
+// countEvents returns the number of views and clicks in a command.
+func countEvents(c meta.AddCounts) (n int64) {
 	for _, v := range c.Views {
 		n += v.N
 	}

@@ -22,9 +22,9 @@ func open(t *testing.T) (*Counts, *statetest.Log) {
 	t.Helper()
 	st, l := statetest.New(t)
 	now := st.Now()
-	statetest.Must(t, st, meta.CreateAccount{ID: "a", Email: "a@example.com", Name: "A"})
-	statetest.Must(t, st, meta.CreatePaste{ID: "paste001", CID: storage.SumCID([]byte("inline")), Created: now})
-	statetest.Must(t, st, meta.CreateLink{ID: "link01", Account: "a", Target: "https://example.com", Created: now})
+	statetest.MustRun(t, st, meta.CreateAccount{ID: "a", Email: "a@example.com", Name: "A"})
+	statetest.MustRun(t, st, meta.CreatePaste{ID: "paste001", CID: storage.SumCID([]byte("inline")), Created: now})
+	statetest.MustRun(t, st, meta.CreateLink{ID: "link01", Account: "a", Target: "https://example.com", Created: now})
 	return New(st, &Countries{}, slog.New(slog.DiscardHandler)), l
 }
 
@@ -64,8 +64,8 @@ func statsOf(t *testing.T, s *Counts) (meta.Link, meta.LinkDay) {
 func TestCountsAreExact(t *testing.T) {
 	t.Parallel()
 	s, l := open(t)
-	before := l.Entries()
-	if !s.flush(t.Context()) || l.Entries() != before {
+	before := l.EntryCount()
+	if !s.flush(t.Context()) || l.EntryCount() != before {
 		t.Fatal("something was written where there was nothing")
 	}
 	const clicks, perVisitor = 20_000, 10
@@ -97,7 +97,7 @@ func TestCountsAreExact(t *testing.T) {
 	if got := s.flushed.Load(); got != 2*clicks || s.gathered.Load() != got || s.dropped.Load() != 0 {
 		t.Fatalf("flushed %d, gathered %d, dropped %d", got, s.gathered.Load(), s.dropped.Load())
 	}
-	if n := l.Entries() - before; n > 10 {
+	if n := l.EntryCount() - before; n > 10 {
 		t.Errorf("%d entries of the log", n)
 	}
 	if link.LastClick == 0 || link.LastClick > s.state.Now() {
@@ -116,14 +116,14 @@ func TestCountsUnknownOutcome(t *testing.T) {
 			for range 3 {
 				s.View("paste001")
 			}
-			l.Set(true, false)
+			l.SetFaults(true, false)
 			ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
 			defer cancel()
 			if s.flush(ctx) {
 				t.Fatal("written to a log that loses everything")
 			}
 			s.View("paste001") // counted while the command is in progress
-			l.Set(false, false)
+			l.SetFaults(false, false)
 			if committed {
 				l.CommitLost(t)
 				if got := viewsOf(t, s); got != 3 {
@@ -155,14 +155,14 @@ func TestCountsTooLate(t *testing.T) {
 			for range 3 {
 				s.View("paste001")
 			}
-			l.Set(true, false)
+			l.SetFaults(true, false)
 			ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
 			defer cancel()
 			if s.flush(ctx) {
 				t.Fatal("written to a log that loses everything")
 			}
-			l.Set(false, false)
-			l.TurnTo(s.state.Now() + c.after.Milliseconds())
+			l.SetFaults(false, false)
+			l.SetClock(s.state.Now() + c.after.Milliseconds())
 			for !s.flush(t.Context()) { // the first attempt is refused as too late
 				if t.Context().Err() != nil {
 					t.Fatal("not written")
@@ -180,7 +180,7 @@ func TestCountsTooLate(t *testing.T) {
 func TestCountsWithoutLeader(t *testing.T) {
 	t.Parallel()
 	s, l := open(t)
-	l.Set(false, true)
+	l.SetFaults(false, true)
 	for i := range 10 {
 		s.Click("link01", Click{Addr: netip.MustParseAddr(fmt.Sprintf("2001:db8:0:%d:%d::1", i/5, i))})
 		ctx, cancel := context.WithTimeout(t.Context(), 30*time.Millisecond)
@@ -189,7 +189,7 @@ func TestCountsWithoutLeader(t *testing.T) {
 		}
 		cancel()
 	}
-	l.Set(false, false)
+	l.SetFaults(false, false)
 	if !s.flush(t.Context()) {
 		t.Fatal("not written")
 	}
@@ -233,17 +233,17 @@ func TestCountsFlushByThemselves(t *testing.T) {
 	t.Parallel()
 	s, l := open(t)
 	slow, few := int64(60_000), int64(50)
-	statetest.Must(t, s.state, meta.SetSettings{Patch: meta.SettingsPatch{Paste69: &meta.Paste69Patch{FlushMillis: &slow, FlushCount: &few}}})
+	statetest.MustRun(t, s.state, meta.SetSettings{Patch: meta.SettingsPatch{Paste69: &meta.Paste69Patch{FlushMillis: &slow, FlushCount: &few}}})
 	ctx, cancel := context.WithCancel(t.Context())
 	var wg sync.WaitGroup
 	wg.Go(func() { s.Run(ctx) })
 	defer wg.Wait()
 	defer cancel()
-	before := l.Entries()
+	before := l.EntryCount()
 	for range few - 1 {
 		s.View("paste001")
 	}
-	if n := l.Entries(); n != before {
+	if n := l.EntryCount(); n != before {
 		t.Fatalf("%d entries for what should gather", n-before)
 	}
 	s.View("paste001")
@@ -263,8 +263,8 @@ func TestCountsFlushByThemselves(t *testing.T) {
 func TestLastUseOnceADay(t *testing.T) {
 	t.Parallel()
 	first, l := open(t)
-	statetest.Must(t, first.state, meta.RaiseLevel{Level: meta.Level2})
-	statetest.Must(t, first.state, meta.CreateKey{ID: "key", Account: "a", API: "hashbin", Hash: [32]byte{1}})
+	statetest.MustRun(t, first.state, meta.RaiseLevel{Level: meta.Level2})
+	statetest.MustRun(t, first.state, meta.CreateKey{ID: "key", Account: "a", API: "hashbin", Hash: [32]byte{1}})
 	second := New(first.state, &Countries{}, slog.New(slog.DiscardHandler))
 	written := func() int64 {
 		k, found, err := first.state.Applied.Key("key")
@@ -275,7 +275,7 @@ func TestLastUseOnceADay(t *testing.T) {
 	}
 	const days, hour = 3, int64(3_600_000)
 	start := first.state.Now() / state.DayMillis * state.DayMillis
-	before := l.Entries()
+	before := l.EntryCount()
 	for at := start; at < start+days*state.DayMillis; at += hour {
 		for _, node := range []*Counts{first, second} {
 			node.Use("key", written(), at)
@@ -290,24 +290,24 @@ func TestLastUseOnceADay(t *testing.T) {
 			t.Fatalf("the metadata has day %d, want %d", written()/state.DayMillis, at/state.DayMillis)
 		}
 	}
-	if got := l.Entries() - before; got != days {
+	if got := l.EntryCount() - before; got != days {
 		t.Errorf("%d entries of the log for %d days", got, days)
 	}
 
 	// A use that is still on its way to the log is not written again.
 	next := start + days*state.DayMillis
 	first.Use("key", written(), next)
-	l.Set(false, true)
+	l.SetFaults(false, true)
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Millisecond)
 	defer cancel()
 	if first.flush(ctx) {
 		t.Fatal("written without a leader")
 	}
 	first.Use("key", written(), next+hour)
-	l.Set(false, false)
-	before = l.Entries()
-	if !first.flush(t.Context()) || l.Entries() != before+1 || written() != next {
-		t.Errorf("%d entries of the log, last use %d, want one for %d", l.Entries()-before, written(), next)
+	l.SetFaults(false, false)
+	before = l.EntryCount()
+	if !first.flush(t.Context()) || l.EntryCount() != before+1 || written() != next {
+		t.Errorf("%d entries of the log, last use %d, want one for %d", l.EntryCount()-before, written(), next)
 	}
 	for i := range talliedUsesMax + 5 {
 		first.Use(fmt.Sprint(i), 0, start)

@@ -61,10 +61,10 @@ func newNoteViews(applied func(hash string) (views int64, open bool, err error))
 	return &noteViews{applied: applied, all: map[string]*viewed{}}
 }
 
-// view counts a view and returns the number of views including this one. If there are
+// addView counts a view and returns the number of views including this one. If there are
 // too many notes in memory, the view is not counted and kept is false. The returned
 // number includes it nevertheless.
-func (v *noteViews) view(hash string) (views int64, kept bool, err error) {
+func (v *noteViews) addView(hash string) (views int64, kept bool, err error) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	written, _, err := v.applied(hash)
@@ -84,15 +84,15 @@ func (v *noteViews) view(hash string) (views int64, kept bool, err error) {
 	return e.shown, true, nil
 }
 
-// take returns the views that must be written. It also removes entries that are no
+// takeUnwritten returns the views that must be written. It also removes entries that are no
 // longer needed.
-func (v *noteViews) take() []meta.ViewCount {
+func (v *noteViews) takeUnwritten() []meta.ViewCount {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	var taken []meta.ViewCount
 	for hash, e := range v.all {
 		if e.unflushed == 0 {
-			v.forget(hash, e)
+			v.evictIfSafe(hash, e)
 			continue
 		}
 		taken = append(taken, meta.ViewCount{ID: hash, N: e.unflushed})
@@ -101,22 +101,22 @@ func (v *noteViews) take() []meta.ViewCount {
 	return taken
 }
 
-// settle subtracts the views in a finished Raft command from each note's count of views in flight. It is
+// markWritten subtracts the views in a finished Raft command from each note's count of views in flight. It is
 // called once this node has applied or dropped the command.
-func (v *noteViews) settle(done []meta.ViewCount) {
+func (v *noteViews) markWritten(done []meta.ViewCount) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	for _, c := range done {
 		e := v.all[c.ID]
 		e.pending -= c.N
-		v.forget(c.ID, e)
+		v.evictIfSafe(c.ID, e)
 	}
 }
 
-// forget removes a note's counters from memory if that can't make a reader see a lower view count. No views
+// evictIfSafe removes a note's counters from memory if that can't make a reader see a lower view count. No views
 // may be waiting to be written. Also, the note must be gone, or its committed count must have reached the
 // highest count shown. If the note's metadata can't be read, the counters stay.
-func (v *noteViews) forget(hash string, e *viewed) {
+func (v *noteViews) evictIfSafe(hash string, e *viewed) {
 	if e.unflushed+e.pending > 0 {
 		return
 	}

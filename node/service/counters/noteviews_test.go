@@ -29,7 +29,7 @@ func TestNoteViewsModel(t *testing.T) {
 		}
 		view := func(c *counter) {
 			total++
-			shown, kept, err := c.views.view("n")
+			shown, kept, err := c.views.addView("n")
 			if err != nil || !kept || shown <= c.last || shown > total {
 				rt.Fatalf("shown %d after %d, of %d views (%t, %v)", shown, c.last, total, kept, err)
 			}
@@ -42,7 +42,7 @@ func TestNoteViewsModel(t *testing.T) {
 			c.pending, c.written = nil, append(c.written, c.pending...)
 		}
 		settle := func(c *counter) {
-			c.views.settle(c.written)
+			c.views.markWritten(c.written)
 			c.written = nil
 		}
 		of := func(do func(*counter)) func(*rapid.T) {
@@ -50,13 +50,13 @@ func TestNoteViewsModel(t *testing.T) {
 		}
 		rt.Repeat(map[string]func(*rapid.T){
 			"view": of(view), "write": of(write), "settle": of(settle),
-			"take": of(func(c *counter) { c.pending = append(c.pending, c.views.take()...) }),
+			"take": of(func(c *counter) { c.pending = append(c.pending, c.views.takeUnwritten()...) }),
 		})
 		for _, c := range nodes {
-			c.pending = append(c.pending, c.views.take()...)
+			c.pending = append(c.pending, c.views.takeUnwritten()...)
 			write(c)
 			settle(c)
-			c.views.take() // removes entries that settle had to keep
+			c.views.takeUnwritten() // removes entries that settle had to keep
 			if len(c.views.all) != 0 {
 				rt.Fatalf("%d entries are left", len(c.views.all))
 			}
@@ -65,7 +65,7 @@ func TestNoteViewsModel(t *testing.T) {
 			rt.Fatalf("%d of %d views are written", replicated, total)
 		}
 		for _, c := range nodes {
-			if shown, _, _ := c.views.view("n"); shown != total+1 {
+			if shown, _, _ := c.views.addView("n"); shown != total+1 {
 				rt.Fatalf("shown %d after %d views", shown, total)
 			}
 		}
@@ -80,17 +80,17 @@ func TestNoteViewsGivenUp(t *testing.T) {
 	open := true
 	v := newNoteViews(func(string) (int64, bool, error) { return 7, open, nil })
 	for want := int64(8); want < 11; want++ {
-		if got, _, _ := v.view("n"); got != want {
+		if got, _, _ := v.addView("n"); got != want {
 			t.Fatalf("shown %d, want %d", got, want)
 		}
 	}
-	v.settle(v.take())
-	if got, _, _ := v.view("n"); got != 11 {
+	v.markWritten(v.takeUnwritten())
+	if got, _, _ := v.addView("n"); got != 11 {
 		t.Errorf("shown %d after 10", got)
 	}
-	v.settle(v.take())
+	v.markWritten(v.takeUnwritten())
 	open = false
-	v.take()
+	v.takeUnwritten()
 	if len(v.all) != 0 {
 		t.Error("the entry of a note that has ended stays")
 	}
@@ -102,11 +102,11 @@ func TestNoteViewsKeepToBounds(t *testing.T) {
 	t.Parallel()
 	v := newNoteViews(func(string) (int64, bool, error) { return 3, true, nil })
 	for i := range viewedNotesMax + 5 {
-		if got, kept, _ := v.view(fmt.Sprint(i)); got != 4 || kept != (i < viewedNotesMax) {
+		if got, kept, _ := v.addView(fmt.Sprint(i)); got != 4 || kept != (i < viewedNotesMax) {
 			t.Fatalf("note %d: %d %t", i, got, kept)
 		}
 	}
-	if got, kept, _ := v.view("0"); got != 5 || !kept {
+	if got, kept, _ := v.addView("0"); got != 5 || !kept {
 		t.Errorf("known: %d %t", got, kept)
 	}
 }

@@ -65,9 +65,9 @@ type usesToday struct {
 	last map[string]int64 // by key or login, in Unix milliseconds
 }
 
-// add records that the key or login id was used at `now`, and reports whether that is its first use of the
-// day. If the map is full, add ignores a new id and returns false.
-func (u *usesToday) add(id string, now int64) (first bool) {
+// recordUse records that the key or login id was used at `now`, and reports whether that is its first use of the
+// day. If the map is full, recordUse ignores a new id and returns false.
+func (u *usesToday) recordUse(id string, now int64) (first bool) {
 	if day := now / state.DayMillis; day != u.day {
 		u.day = day
 		clear(u.last)
@@ -83,7 +83,7 @@ func (u *usesToday) add(id string, now int64) (first bool) {
 	return true
 }
 
-func (t *tally) addUse(key string, at int64) {
+func (t *tally) addKeyUse(key string, at int64) {
 	if _, known := t.uses[key]; known || len(t.uses) < talliedUsesMax {
 		t.uses[key] = max(t.uses[key], at)
 	}
@@ -91,22 +91,22 @@ func (t *tally) addUse(key string, at int64) {
 
 // addClick counts one click on a short link. It returns false if the click was dropped because the tally is full.
 func (t *tally) addClick(at clickDay, now int64, visitor string, k Click) bool {
-	c := t.at(at)
+	c := t.linkDayCounters(at)
 	if c == nil {
 		return false
 	}
 	c.clicks++
 	c.last = max(c.last, now)
 	t.addVisitor(c, visitor)
-	t.addName(&c.referrers, k.Referrer)
-	t.addName(&c.countries, k.Country)
-	t.addName(&c.browsers, k.Browser)
+	t.countName(&c.referrers, k.Referrer)
+	t.countName(&c.countries, k.Country)
+	t.countName(&c.browsers, k.Browser)
 	return true
 }
 
-// at returns the counters for a short link on one day, and creates them if necessary. It returns nil if they
-// do not exist and the tally is full.
-func (t *tally) at(at clickDay) *clicked {
+// linkDayCounters returns the counters for a short link on one day, and creates them if necessary. It returns nil if
+// they do not exist and the tally is full.
+func (t *tally) linkDayCounters(at clickDay) *clicked {
 	c := t.clicks[at]
 	if c == nil && len(t.clicks) < talliedClicksMax {
 		c = &clicked{visitors: map[string]struct{}{}}
@@ -123,7 +123,7 @@ func (t *tally) addVisitor(c *clicked, visitor string) {
 	t.visitors++
 }
 
-func (t *tally) addName(names *map[string]int64, name string) {
+func (t *tally) countName(names *map[string]int64, name string) {
 	if name == "" || len(name) > nameBytesMax || !utf8.ValidString(name) {
 		return
 	}
@@ -139,9 +139,9 @@ func (t *tally) addName(names *map[string]int64, name string) {
 	(*names)[name]++
 }
 
-// command returns the Raft command that writes the tally. Visitors' addresses are hashed with the
+// toCommand returns the Raft command that writes the tally. Visitors' addresses are hashed with the
 // salt of their day. They are left out if that day has no salt.
-func (t *tally) command(salts map[int32][32]byte) meta.AddCounts {
+func (t *tally) toCommand(salts map[int32][32]byte) meta.AddCounts {
 	var cmd meta.AddCounts
 	for id, n := range t.views {
 		cmd.Views = append(cmd.Views, meta.ViewCount{ID: id, N: n})

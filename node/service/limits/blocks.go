@@ -29,16 +29,16 @@ func (b *block) lock(ctx context.Context) error {
 	case b.turn <- struct{}{}:
 		return nil
 	case <-ctx.Done():
-		return state.NoLeader("limits.admit", ctx.Err())
+		return state.NoLeaderError("limits.admit", ctx.Err())
 	}
 }
 
 func (b *block) unlock() { <-b.turn }
 
-// take uses up one of the reserved requests. If none is left, it calls the argument `reserve`,
+// takeRequest uses up one of the reserved requests. If none is left, it calls the argument `reserve`,
 // which must set b.left and b.until. If that yields no requests, the limit is used up. Later calls
 // then return false until the minute or month ends or the limit changes.
-func (b *block) take(now time.Time, limit int64, reserve func() error) (admitted bool, err error) {
+func (b *block) takeRequest(now time.Time, limit int64, reserve func() error) (admitted bool, err error) {
 	if !b.until.After(now) {
 		b.left, b.spent = 0, 0
 	}
@@ -77,26 +77,26 @@ func (s *Service) AdmitBins(ctx context.Context, c accounts.Caller) error {
 	if limits.RequestsPerMonth == 0 {
 		return nil
 	}
-	return s.takeRequest(ctx, c, limits.RequestsPerMonth)
+	return s.takeMonthlyRequest(ctx, c, limits.RequestsPerMonth)
 }
 
-// takeRequest uses one of the requests that this node has reserved from the account's
+// takeMonthlyRequest uses one of the requests that this node has reserved from the account's
 // monthly quota. If none is left, it reserves more.
-func (s *Service) takeRequest(ctx context.Context, c accounts.Caller, quota int64) error {
-	b := s.blocks.Of(c.Account, func() *block { return new(newBlock()) })
+func (s *Service) takeMonthlyRequest(ctx context.Context, c accounts.Caller, quota int64) error {
+	b := s.blocks.GetOrCreate(c.Account, func() *block { return new(newBlock()) })
 	if err := b.lock(ctx); err != nil {
 		return err
 	}
 	defer b.unlock()
 	now := time.UnixMilli(s.state.Now())
-	if nextMonth(now).Before(b.until) { // the date has gone back
+	if startOfNextMonth(now).Before(b.until) { // the date has gone back
 		b.until = time.Time{}
 	}
-	admitted, err := b.take(now, quota, func() error {
-		wanted := blockOf(quota, len(s.state.Applied.Nodes()))
+	admitted, err := b.takeRequest(now, quota, func() error {
+		wanted := reservationSize(quota, len(s.state.Applied.Nodes()))
 		got, err := accounts.SubmitWithKey[meta.RequestBlock](ctx, s.state, c, meta.ReserveRequests{Account: c.Account, Requests: wanted})
 		if storage.CodeOf(err) == "quota_exhausted" {
-			got.Until = nextMonth(now).UnixMilli()
+			got.Until = startOfNextMonth(now).UnixMilli()
 			err = nil
 		}
 		if err != nil {
@@ -116,13 +116,13 @@ func (s *Service) takeRequest(ctx context.Context, c accounts.Caller, quota int6
 	return err
 }
 
-// blockOf returns how many requests a node reserves at a time.
-func blockOf(quota int64, nodes int) int64 {
+// reservationSize returns how many requests a node reserves at a time.
+func reservationSize(quota int64, nodes int) int64 {
 	parts := int64(blocksPerNode * max(1, nodes))
 	return min(max(1, (quota+parts-1)/parts), meta.RequestsMax)
 }
 
-func nextMonth(now time.Time) time.Time {
+func startOfNextMonth(now time.Time) time.Time {
 	year, month, _ := now.UTC().Date()
 	return time.Date(year, month+1, 1, 0, 0, 0, 0, time.UTC)
 }

@@ -17,20 +17,20 @@ const contentBytesMin = 1 << 10
 // limit. A client that has used none of its allowance may make one upload of any size.
 func (s *Service) TakeBytes(tenant fairshare.Tenant, size int64) error {
 	size = max(size, contentBytesMin)
-	return s.countBytes(tenant, size, size)
+	return s.countDailyBytes(tenant, size, size)
 }
 
 // CheckBytes returns the error that TakeBytes would return, without charging the client's upload allowance.
 func (s *Service) CheckBytes(tenant fairshare.Tenant, size int64) error {
-	return s.countBytes(tenant, max(size, contentBytesMin), 0)
+	return s.countDailyBytes(tenant, max(size, contentBytesMin), 0)
 }
 
-func (s *Service) countBytes(tenant fairshare.Tenant, need, take int64) error {
+func (s *Service) countDailyBytes(tenant fairshare.Tenant, need, take int64) error {
 	daily := s.state.Settings().AnonymousDailyBytes
 	if tenant == (fairshare.Tenant{}) {
 		return nil
 	}
-	_, err := count(s.rates.stored, tenant, perSpan(24*time.Hour, daily), "ip", need, take)
+	_, err := takeTokens(s.rates.stored, tenant, allowancePer(24*time.Hour, daily), "ip", need, take)
 	if e, ok := errors.AsType[*storage.Error](err); ok {
 		e.Op, e.Text, e.Details["limit"] = "limits.TakeBytes", "Your address has stored as much as it may in a day without an API key", daily
 	}
@@ -40,7 +40,7 @@ func (s *Service) countBytes(tenant fairshare.Tenant, need, take int64) error {
 // GiveBackBytes undoes a TakeBytes for content that was not stored.
 func (s *Service) GiveBackBytes(tenant fairshare.Tenant, size int64) {
 	for name := range tenant.Counted {
-		if b, found := s.rates.stored.Known(name); found {
+		if b, found := s.rates.stored.Lookup(name); found {
 			b.mu.Lock()
 			b.used = max(0, b.used-float64(max(size, contentBytesMin)))
 			b.mu.Unlock()

@@ -20,7 +20,7 @@ func TestDailyBytes(t *testing.T) {
 	t.Parallel()
 	const daily, hour = 24_000, time.Hour
 	synctest.Test(t, func(t *testing.T) {
-		r, who := newRates(), fairshare.Account("a")
+		r, who := newRates(), fairshare.AccountTenant("a")
 		for _, c := range []struct {
 			after time.Duration
 			n     int64
@@ -37,7 +37,7 @@ func TestDailyBytes(t *testing.T) {
 			{100 * hour, 24_000, 0},
 		} {
 			time.Sleep(c.after)
-			_, err := count(r.stored, who, perSpan(24*hour, daily), "ip", c.n, c.n)
+			_, err := takeTokens(r.stored, who, allowancePer(24*hour, daily), "ip", c.n, c.n)
 			got := time.Duration(0)
 			if e, ok := errors.AsType[*storage.Error](err); ok {
 				got = e.RetryAfter
@@ -48,7 +48,7 @@ func TestDailyBytes(t *testing.T) {
 		}
 		s := &Service{rates: r}
 		s.GiveBackBytes(who, 2_000)
-		if _, err := count(r.stored, who, perSpan(24*hour, daily), "ip", 1_000, 1_000); err != nil {
+		if _, err := takeTokens(r.stored, who, allowancePer(24*hour, daily), "ip", 1_000, 1_000); err != nil {
 			t.Errorf("what was given back: %v", err)
 		}
 	})
@@ -60,13 +60,13 @@ func TestTakeBytes(t *testing.T) {
 	t.Parallel()
 	st, _ := statetest.New(t)
 	s := New(st, nil, nil)
-	client := func(addr string) fairshare.Tenant { return fairshare.Client(netip.MustParseAddr(addr)) }
+	client := func(addr string) fairshare.Tenant { return fairshare.ClientTenant(netip.MustParseAddr(addr)) }
 	a := client("2001:db8:0:1::1")
 	if err := s.TakeBytes(a, 1<<40); err != nil {
 		t.Errorf("without a limit: %v", err)
 	}
-	statetest.Must(t, st, meta.RaiseLevel{Level: meta.Level2})
-	statetest.Must(t, st, meta.SetSettings{Patch: meta.SettingsPatch{AnonymousDailyBytes: new(int64(4 << 10))}})
+	statetest.MustRun(t, st, meta.RaiseLevel{Level: meta.Level2})
+	statetest.MustRun(t, st, meta.SetSettings{Patch: meta.SettingsPatch{AnonymousDailyBytes: new(int64(4 << 10))}})
 	for range 4 {
 		if err := s.TakeBytes(a, 1); err != nil {
 			t.Fatal(err)

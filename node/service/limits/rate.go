@@ -72,12 +72,12 @@ type allowance struct {
 	burst     int64
 }
 
-func (a allowance) times(n int64) allowance {
+func (a allowance) scaledBy(n int64) allowance {
 	return allowance{perSecond: a.perSecond * float64(n), burst: a.burst * n}
 }
 
-// perSpan returns the allowance of n requests in a span of time.
-func perSpan(span time.Duration, n int64) allowance {
+// allowancePer returns the allowance of n requests in a span of time.
+func allowancePer(span time.Duration, n int64) allowance {
 	return allowance{perSecond: float64(n) / span.Seconds(), burst: n}
 }
 
@@ -104,14 +104,14 @@ func (s *Service) AdmitCaller(c accounts.Caller) (Rate, error) {
 	if c.Operator {
 		return Rate{}, nil
 	}
-	return admit(s.rates.keys, fairshare.Account(c.Key), perSpan(time.Minute, limit), "key")
+	return takeToken(s.rates.keys, fairshare.AccountTenant(c.Key), allowancePer(time.Minute, limit), "key")
 }
 
 // AdmitAddr counts a request without valid credentials against the bucket of its address. For
 // IPv6 it also counts against the buckets of the enclosing networks. It returns the same
 // errors as AdmitCaller.
 func (s *Service) AdmitAddr(a netip.Addr) (Rate, error) {
-	return admit(s.rates.addrs, fairshare.Client(a), perSpan(time.Minute, s.state.Settings().RateIPPerMinute), "ip")
+	return takeToken(s.rates.addrs, fairshare.ClientTenant(a), allowancePer(time.Minute, s.state.Settings().RateIPPerMinute), "ip")
 }
 
 // Admit counts one request to the Paste69 API against the rate limit of its class. Reads and writes with an API key are
@@ -125,17 +125,17 @@ func (s *Service) Admit(class RateClass, c accounts.Caller, a netip.Addr) error 
 	case RateWrites:
 		byKey, byAddr = r.WriteKey, allowanceOf(r.WriteAddr)
 	case RateKeyRequests:
-		c, byAddr = accounts.Caller{}, perSpan(time.Hour, r.KeyRequestsPerHour)
+		c, byAddr = accounts.Caller{}, allowancePer(time.Hour, r.KeyRequestsPerHour)
 	case RateWrongSecrets:
-		c, byAddr = accounts.Caller{}, perSpan(time.Minute, r.WrongSecretsPerMinute)
+		c, byAddr = accounts.Caller{}, allowancePer(time.Minute, r.WrongSecretsPerMinute)
 	case RateReports:
-		c, byAddr = accounts.Caller{}, perSpan(time.Hour, reportsPerHour)
+		c, byAddr = accounts.Caller{}, allowancePer(time.Hour, reportsPerHour)
 	}
 	var err error
 	if c.Key != "" {
-		_, err = admit(s.rates.pasteKeys[class], fairshare.Account(c.Key), allowanceOf(byKey), "key")
+		_, err = takeToken(s.rates.pasteKeys[class], fairshare.AccountTenant(c.Key), allowanceOf(byKey), "key")
 	} else {
-		_, err = admit(s.rates.pasteAddrs[class], fairshare.Client(a), byAddr, "ip")
+		_, err = takeToken(s.rates.pasteAddrs[class], fairshare.ClientTenant(a), byAddr, "ip")
 	}
 	return err
 }
@@ -144,25 +144,25 @@ func (s *Service) Admit(class RateClass, c accounts.Caller, a netip.Addr) error 
 // count as a guess. Call it before verifying a secret, and skip the verification if it returns an error. Then nobody
 // gets more guesses than the limit.
 func (s *Service) CheckWrongSecrets(a netip.Addr) error {
-	_, err := count(s.rates.pasteAddrs[RateWrongSecrets], fairshare.Client(a), perSpan(time.Minute, s.state.Settings().Paste69.Rates.WrongSecretsPerMinute), "ip", 1, 0)
+	_, err := takeTokens(s.rates.pasteAddrs[RateWrongSecrets], fairshare.ClientTenant(a), allowancePer(time.Minute, s.state.Settings().Paste69.Rates.WrongSecretsPerMinute), "ip", 1, 0)
 	return err
 }
 
 // AdmitEmail limits how many API keys can be requested for one e-mail address in a day. The limit is per recipient,
 // since anybody can enter another person's address. It returns the same errors as Admit.
 func (s *Service) AdmitEmail(email string) error {
-	_, err := admit(s.rates.emails, fairshare.Account(strings.ToLower(email)), perSpan(24*time.Hour, s.state.Settings().Paste69.Rates.KeyRequestsPerDayEmail), "email")
+	_, err := takeToken(s.rates.emails, fairshare.AccountTenant(strings.ToLower(email)), allowancePer(24*time.Hour, s.state.Settings().Paste69.Rates.KeyRequestsPerDayEmail), "email")
 	return err
 }
 
-func admit(cache *buckets, who fairshare.Tenant, a allowance, scope string) (Rate, error) {
-	return count(cache, who, a, scope, 1, 1)
+func takeToken(cache *buckets, who fairshare.Tenant, a allowance, scope string) (Rate, error) {
+	return takeTokens(cache, who, a, scope, 1, 1)
 }
 
-// count applies a rate limit to a tenant, who may have several token buckets. If every bucket is full or has at least
-// `need` tokens, count removes `take` tokens from each. Otherwise it removes none and returns KindRateLimited. The
-// returned Rate describes the bucket with the fewest tokens left.
-func count(cache *buckets, who fairshare.Tenant, a allowance, scope string, need, take int64) (Rate, error) {
+// takeTokens applies a rate limit to a tenant, who may have several token buckets. If every bucket is full or has at
+// least `need` tokens, takeTokens removes `take` tokens from each. Otherwise it removes none and returns
+// KindRateLimited. The returned Rate describes the bucket with the fewest tokens left.
+func takeTokens(cache *buckets, who fairshare.Tenant, a allowance, scope string, need, take int64) (Rate, error) {
 	if a.perSecond <= 0 || a.burst <= 0 {
 		return Rate{}, nil
 	}
@@ -172,18 +172,18 @@ func count(cache *buckets, who fairshare.Tenant, a allowance, scope string, need
 	// All requests lock the bucket of the tenant first, then those of the enclosing networks,
 	// the smallest first. This order prevents deadlocks.
 	for name, times := range who.Counted {
-		b := cache.Of(name, func() *bucket { return &bucket{} })
+		b := cache.GetOrCreate(name, func() *bucket { return &bucket{} })
 		b.mu.Lock()
 		defer b.mu.Unlock()
-		b.drain(now, a.times(times))
-		all, wait = append(all, b), max(wait, b.waitFor(need))
+		b.refill(now, a.scaledBy(times))
+		all, wait = append(all, b), max(wait, b.timeUntilTokens(need))
 	}
 	var fewest Rate
 	for i, b := range all {
 		if wait == 0 {
 			b.used += float64(take)
 		}
-		if r := b.rate(); i == 0 || r.Remaining < fewest.Remaining {
+		if r := b.status(); i == 0 || r.Remaining < fewest.Remaining {
 			fewest = r
 		}
 	}
@@ -191,13 +191,13 @@ func count(cache *buckets, who fairshare.Tenant, a allowance, scope string, need
 		return fewest, nil
 	}
 	return fewest, &storage.Error{
-		Op: "limits.admit", Kind: storage.KindRateLimited, Code: "rate_limited",
+		Op: "limits.takeToken", Kind: storage.KindRateLimited, Code: "rate_limited",
 		Details: map[string]any{"limit": fewest.Limit, "scope": scope}, RetryAfter: wait,
 	}
 }
 
-// drain refills the bucket for the time that has passed. If the allowance has changed, it resets the bucket to full.
-func (b *bucket) drain(now time.Time, a allowance) {
+// refill refills the bucket for the time that has passed. If the allowance has changed, it resets the bucket to full.
+func (b *bucket) refill(now time.Time, a allowance) {
 	b.used = max(0, b.used-a.perSecond*now.Sub(b.at).Seconds())
 	if b.a != a {
 		b.a, b.used = a, 0
@@ -205,13 +205,13 @@ func (b *bucket) drain(now time.Time, a allowance) {
 	b.at = now
 }
 
-// waitFor returns how long a tenant has to wait until the bucket has n tokens, or is full.
-func (b *bucket) waitFor(n int64) time.Duration {
+// timeUntilTokens returns how long a tenant has to wait until the bucket has n tokens, or is full.
+func (b *bucket) timeUntilTokens(n int64) time.Duration {
 	over := min(b.used, b.used+float64(n-b.a.burst))
 	return max(0, time.Duration(math.Ceil(over/b.a.perSecond*float64(time.Second))))
 }
 
-func (b *bucket) rate() Rate {
+func (b *bucket) status() Rate {
 	return Rate{
 		Limit: b.a.burst, Remaining: max(0, int64(float64(b.a.burst)-b.used)),
 		Reset: time.Duration(b.used / b.a.perSecond * float64(time.Second)),

@@ -21,27 +21,27 @@ func TestBucket(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRates()
 		for i := range 6 {
-			got, err := admit(r.keys, fairshare.Account("k"), perSpan(time.Minute, 6), "key")
+			got, err := takeToken(r.keys, fairshare.AccountTenant("k"), allowancePer(time.Minute, 6), "key")
 			if err != nil || got.Limit != 6 || got.Remaining != int64(5-i) {
 				t.Fatalf("request %d: %+v %v", i, got, err)
 			}
 		}
-		_, err := admit(r.keys, fairshare.Account("k"), perSpan(time.Minute, 6), "key")
+		_, err := takeToken(r.keys, fairshare.AccountTenant("k"), allowancePer(time.Minute, 6), "key")
 		e, ok := err.(*storage.Error) //nolint:errorlint // admit does not wrap it
 		if !ok || e.Kind != storage.KindRateLimited || e.RetryAfter.Round(time.Second) != 10*time.Second || e.Details["scope"] != "key" {
 			t.Fatalf("the seventh of six: %v", err)
 		}
-		if _, err := admit(r.keys, fairshare.Account("other"), perSpan(time.Minute, 6), "key"); err != nil {
+		if _, err := takeToken(r.keys, fairshare.AccountTenant("other"), allowancePer(time.Minute, 6), "key"); err != nil {
 			t.Fatalf("another key: %v", err)
 		}
 		time.Sleep(10 * time.Second)
-		if _, err := admit(r.keys, fairshare.Account("k"), perSpan(time.Minute, 6), "key"); err != nil {
+		if _, err := takeToken(r.keys, fairshare.AccountTenant("k"), allowancePer(time.Minute, 6), "key"); err != nil {
 			t.Fatalf("after the time it was told to wait: %v", err)
 		}
-		if _, err := admit(r.keys, fairshare.Account("k"), perSpan(time.Minute, 6), "key"); err == nil {
+		if _, err := takeToken(r.keys, fairshare.AccountTenant("k"), allowancePer(time.Minute, 6), "key"); err == nil {
 			t.Fatal("two were admitted where one had refilled")
 		}
-		if got, err := admit(r.keys, fairshare.Account("k"), perSpan(time.Minute, 0), "key"); err != nil || got.Limit != 0 {
+		if got, err := takeToken(r.keys, fairshare.AccountTenant("k"), allowancePer(time.Minute, 0), "key"); err != nil || got.Limit != 0 {
 			t.Fatalf("switched off: %+v %v", got, err)
 		}
 	})
@@ -55,7 +55,7 @@ func TestBursts(t *testing.T) {
 		a := allowanceOf(meta.Rate{PerSecond: 10, Burst: 50})
 		take := func(n int) (got int) {
 			for range n {
-				if _, err := admit(r.addrs, fairshare.Account("a"), a, "ip"); err == nil {
+				if _, err := takeToken(r.addrs, fairshare.AccountTenant("a"), a, "ip"); err == nil {
 					got++
 				}
 			}
@@ -79,7 +79,7 @@ func TestNetworksHaveBuckets(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRates()
 		take := func(from string) (Rate, error) {
-			return admit(r.addrs, fairshare.Client(netip.MustParseAddr(from)), perSpan(time.Minute, 6), "ip")
+			return takeToken(r.addrs, fairshare.ClientTenant(netip.MustParseAddr(from)), allowancePer(time.Minute, 6), "ip")
 		}
 		fill := func(from string) (n int) {
 			for ; n < 100; n++ {
@@ -119,7 +119,7 @@ func TestPasteRates(t *testing.T) {
 	s := &Service{state: st, rates: newRates()}
 	off, few := meta.Rate{}, meta.Rate{PerSecond: 1, Burst: 3}
 	two := int64(2)
-	statetest.Must(t, s.state, meta.SetSettings{Patch: meta.SettingsPatch{Paste69: &meta.Paste69Patch{Rates: &meta.Paste69RatesPatch{
+	statetest.MustRun(t, s.state, meta.SetSettings{Patch: meta.SettingsPatch{Paste69: &meta.Paste69Patch{Rates: &meta.Paste69RatesPatch{
 		WriteAddr: &few, WriteKey: &few, ReadAddr: &few, ReadKey: &off, KeyRequestsPerHour: &two, WrongSecretsPerMinute: &two,
 	}}}})
 	here, there := netip.MustParseAddr("2001:db8::1"), netip.MustParseAddr("2001:db8:0:1::1")

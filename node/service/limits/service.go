@@ -36,7 +36,7 @@ func New(st *state.State, self func() storage.NodeID, peers Peers) *Service {
 		state: st, self: self, peers: peers, rates: newRates(), blocks: fairshare.NewRecent[*block](bucketsMax),
 		counter: newWindowCounter(), silent: &unreachable{all: map[storage.NodeID]noAnswers{}},
 	}
-	s.windows = &windows{ask: s.askCounter, wall: st.Running, nodes: s.servingNodes, keys: map[string]*keyState{}}
+	s.windows = &windows{ask: s.requestGrant, wall: st.Running, nodes: s.countServingNodes, keys: map[string]*keyState{}}
 	return s
 }
 
@@ -54,7 +54,7 @@ func (s *Service) SkipCounterDelay() {
 
 // CountsFor reports whether this node is the one that tracks an API token's per-minute limit for the whole cluster.
 func (s *Service) CountsFor(token int64) bool {
-	id, _ := s.state.Applied.Counter(keyPartition(tokenWindow(token)))
+	id, _ := s.state.Applied.Counter(keyPartition(tokenWindowKey(token)))
 	return id == s.self()
 }
 
@@ -64,7 +64,7 @@ func (s *Service) AdmittedWithoutCounter(token int64) int64 {
 	w := s.windows
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if k := w.keys[tokenWindow(token)]; k != nil && k.window == w.window {
+	if k := w.keys[tokenWindowKey(token)]; k != nil && k.window == w.window {
 		return k.alone
 	}
 	return 0

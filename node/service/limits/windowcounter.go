@@ -30,7 +30,7 @@ const (
 	recordEvery = time.Second / 2
 )
 
-func windowOf(wall int64) int64 { return wall / windowLength.Milliseconds() }
+func windowNumber(wall int64) int64 { return wall / windowLength.Milliseconds() }
 
 // windowCounter counts the requests of the current minute (window), for those keys whose cluster-wide limit this node
 // tracks. Two nodes must never grant requests for a key in the same window. So after a restart or a takeover,
@@ -54,8 +54,9 @@ type grants struct{ limit, sum int64 }
 
 func newWindowCounter() *windowCounter { return &windowCounter{granted: map[string]*grants{}} }
 
-// record stores the current time together with the Raft log index that this node has applied, and drops old records.
-func (c *windowCounter) record(index uint64) {
+// recordAppliedIndex stores the current time together with the Raft log index that this node has applied, and drops old
+// records.
+func (c *windowCounter) recordAppliedIndex(index uint64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	now := time.Now()
@@ -65,14 +66,14 @@ func (c *windowCounter) record(index uint64) {
 	c.applied = append(c.applied, applied{now, index})
 }
 
-// grant allows up to q.Want requests from a key's per-minute limit. `entry` is the Raft log index at which this node
-// became responsible for that limit. `wall` is the current time in milliseconds. grant returns KindUnavailable
-// (counting_begins) if another node may have granted requests in this minute.
-func (c *windowCounter) grant(q peer.WindowRequest, entry uint64, wall int64) (peer.WindowReply, error) {
-	const op = "limits.grant"
+// grantRequests allows up to q.Want requests from a key's per-minute limit. `entry` is the Raft log index at which this
+// node became responsible for that limit. `wall` is the current time in milliseconds. grantRequests returns
+// KindUnavailable (counting_begins) if another node may have granted requests in this minute.
+func (c *windowCounter) grantRequests(q peer.WindowRequest, entry uint64, wall int64) (peer.WindowReply, error) {
+	const op = "limits.grantRequests"
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if w := windowOf(wall); w > c.window {
+	if w := windowNumber(wall); w > c.window {
 		c.window = w
 		clear(c.granted)
 	}
@@ -108,11 +109,11 @@ func (s *Service) CountWindow(ctx context.Context, q peer.WindowRequest) (peer.W
 	if id != s.self() {
 		return peer.WindowReply{}, &storage.Error{Op: op, Kind: storage.KindConflict, Code: "not_the_counter"}
 	}
-	return s.counter.grant(q, entry, s.state.Running())
+	return s.counter.grantRequests(q, entry, s.state.Running())
 }
 
 // RunWindows periodically records this node's applied Raft index with the time, until ctx ends. From these records the
 // node can tell how long ago a log entry made it responsible for a cluster-wide rate limit.
 func (s *Service) RunWindows(ctx context.Context) {
-	periodic.Repeat(ctx, recordEvery, nil, func(context.Context) { s.counter.record(s.state.Applied.AppliedIndex()) })
+	periodic.Repeat(ctx, recordEvery, nil, func(context.Context) { s.counter.recordAppliedIndex(s.state.Applied.AppliedIndex()) })
 }

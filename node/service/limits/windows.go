@@ -69,24 +69,24 @@ var errUnanswered = errors.New("the rate limit counter is unreachable")
 // (rate_limited) with RetryAfter and the detail limit_per_minute. Concurrent calls for one key share a single request
 // to the node that tracks the limit.
 func (w *windows) admit(ctx context.Context, key string, limit int64) error {
-	k, err := w.enter(key)
+	k, err := w.beginRequest(key)
 	if err != nil {
 		return err
 	}
-	defer w.leave(k)
+	defer w.endRequest(k)
 	came := time.Now()
 	if err := k.lock(ctx); err != nil {
 		return err
 	}
 	defer k.unlock()
 	now := time.Now()
-	admitted, err := k.take(now, limit, func() error {
+	admitted, err := k.takeRequest(now, limit, func() error {
 		if k.unanswered.After(came) {
 			return errUnanswered // the call that just failed was also made for this request
 		}
 		asking, cancel := context.WithTimeout(context.WithoutCancel(ctx), counterTimeout) // others wait for the answer
 		defer cancel()
-		reply, err := w.ask(asking, key, limit, w.waiting(k))
+		reply, err := w.ask(asking, key, limit, w.countWaiting(k))
 		if err != nil {
 			k.unanswered = time.Now()
 			return errUnanswered
@@ -96,35 +96,36 @@ func (w *windows) admit(ctx context.Context, key string, limit int64) error {
 	})
 	switch {
 	case err != nil:
-		return w.admitAlone(k, limit)
+		return w.admitLocally(k, limit)
 	case !admitted:
-		return overLimit(limit, time.Until(k.until))
+		return rateLimitedError(limit, time.Until(k.until))
 	}
 	return nil
 }
 
-// admitAlone is the fallback for when the node that tracks a key's cluster-wide limit is unavailable. It admits
+// admitLocally is the fallback for when the node that tracks a key's cluster-wide limit is unavailable. It admits
 // requests locally, up to this node's share of the per-minute limit.
-func (w *windows) admitAlone(k *keyState, limit int64) error {
+func (w *windows) admitLocally(k *keyState, limit int64) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.advance()
+	w.rollOver()
 	if k.window < w.window {
 		k.window, k.alone = w.window, 0
 	}
 	parts := shareParts * int64(max(1, w.nodes()))
 	if k.alone >= (limit+parts-1)/parts {
-		return overLimit(limit, time.Duration((w.window+1)*windowLength.Milliseconds()-w.wall())*time.Millisecond)
+		return rateLimitedError(limit, time.Duration((w.window+1)*windowLength.Milliseconds()-w.wall())*time.Millisecond)
 	}
 	k.alone++
 	return nil
 }
 
-// enter registers one more request in progress for a key, and returns the key's state. The caller must call leave.
-func (w *windows) enter(key string) (*keyState, error) {
+// beginRequest registers one more request in progress for a key, and returns the key's state. The caller must call
+// endRequest.
+func (w *windows) beginRequest(key string) (*keyState, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.advance()
+	w.rollOver()
 	k := w.keys[key]
 	if k == nil && len(w.keys) >= windowsMax {
 		return nil, &storage.Error{Op: "limits.admit", Kind: storage.KindUnavailable, Code: "overloaded"}
@@ -137,23 +138,23 @@ func (w *windows) enter(key string) (*keyState, error) {
 	return k, nil
 }
 
-func (w *windows) leave(k *keyState) {
+func (w *windows) endRequest(k *keyState) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	k.requests--
 }
 
-// waiting returns how many requests for a key are waiting to be admitted or refused.
-func (w *windows) waiting(k *keyState) int64 {
+// countWaiting returns how many requests for a key are waiting to be admitted or refused.
+func (w *windows) countWaiting(k *keyState) int64 {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return k.requests
 }
 
-// advance moves to the next window when a new minute has begun, and deletes the state of idle keys. Deleting that state
-// within a minute would reset its count, so this node could admit too many requests. The caller holds mu.
-func (w *windows) advance() {
-	now := windowOf(w.wall())
+// rollOver moves to the next window when a new minute has begun, and deletes the state of idle keys. Deleting that
+// state within a minute would reset its count, so this node could admit too many requests. The caller holds mu.
+func (w *windows) rollOver() {
+	now := windowNumber(w.wall())
 	if now <= w.window {
 		return
 	}
@@ -162,7 +163,7 @@ func (w *windows) advance() {
 	maps.DeleteFunc(w.keys, func(_ string, k *keyState) bool { return k.requests == 0 && !k.until.After(at) })
 }
 
-func overLimit(limit int64, wait time.Duration) error {
+func rateLimitedError(limit int64, wait time.Duration) error {
 	return &storage.Error{
 		Op: "limits.admit", Kind: storage.KindRateLimited, Code: "rate_limited",
 		Details: map[string]any{"limit_per_minute": limit}, RetryAfter: max(wait, time.Millisecond),
@@ -176,23 +177,23 @@ func (s *Service) AdmitToken(ctx context.Context, c accounts.Caller) error {
 	if c.Rate == 0 {
 		return nil
 	}
-	return s.windows.admit(ctx, tokenWindow(c.Token), c.Rate)
+	return s.windows.admit(ctx, tokenWindowKey(c.Token), c.Rate)
 }
 
-// tokenWindow returns the key under which a token's requests are counted.
-func tokenWindow(number int64) string { return "rate/" + strconv.FormatInt(number, 10) }
+// tokenWindowKey returns the key under which a token's requests are counted.
+func tokenWindowKey(number int64) string { return "rate/" + strconv.FormatInt(number, 10) }
 
 func keyPartition(key string) int { return storage.PartitionOf(sha512.Sum512([]byte(key))) }
 
-// askCounter asks the member that counts a key's requests to grant `want` more. That member may be this node.
-func (s *Service) askCounter(ctx context.Context, key string, limit, want int64) (peer.WindowReply, error) {
-	const op = "limits.askCounter"
+// requestGrant asks the member that counts a key's requests to grant `want` more. That member may be this node.
+func (s *Service) requestGrant(ctx context.Context, key string, limit, want int64) (peer.WindowReply, error) {
+	const op = "limits.requestGrant"
 	q := peer.WindowRequest{Key: key, Limit: limit, Want: want}
 	id, _ := s.state.Applied.Counter(keyPartition(key))
 	switch {
 	case id == s.self():
 		return s.CountWindow(ctx, q)
-	case id == "" || !s.silent.ask(id):
+	case id == "" || !s.silent.mayAsk(id):
 		return peer.WindowReply{}, &storage.Error{Op: op, Kind: storage.KindUnavailable, Code: "unreachable"}
 	}
 	reply, err := s.peers.RequestRateGrant(ctx, id, q)
@@ -212,8 +213,8 @@ type noAnswers struct {
 	next   time.Time // when the member may be asked again
 }
 
-// ask reports whether a member may be asked now.
-func (s *unreachable) ask(id storage.NodeID) bool {
+// mayAsk reports whether a member may be asked now.
+func (s *unreachable) mayAsk(id storage.NodeID) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	now, member := time.Now(), s.all[id]
@@ -241,9 +242,9 @@ func (s *unreachable) recordReply(id storage.NodeID, answered bool) {
 	s.all[id] = noAnswers{s.all[id].inARow + 1, now.Add(counterPause)}
 }
 
-// servingNodes returns the number of members that serve requests and are not
+// countServingNodes returns the number of members that serve requests and are not
 // draining.
-func (s *Service) servingNodes() int {
+func (s *Service) countServingNodes() int {
 	leaving := s.state.Applied.Draining()
 	serving := 0
 	for _, m := range s.state.Applied.Nodes() {

@@ -80,7 +80,7 @@ func (n *windowNode) apply() {
 		return
 	}
 	n.knows.counter, n.knows.entry = n.r.counter, n.r.entry
-	n.count.record(n.knows.entry)
+	n.count.recordAppliedIndex(n.knows.entry)
 }
 
 func (n *windowNode) wall() int64 { return time.Now().Add(n.skew).UnixMilli() }
@@ -106,7 +106,7 @@ func (n *windowNode) reply(ctx context.Context, q peer.WindowRequest) (peer.Wind
 	case !to.lost.IsZero() && time.Since(to.lost) > counterStale, to.knows.counter != to.id:
 		return peer.WindowReply{}, errUnanswered
 	}
-	return to.count.grant(q, to.knows.entry, to.wall())
+	return to.count.grantRequests(q, to.knows.entry, to.wall())
 }
 
 // move makes another node the counter.
@@ -120,7 +120,7 @@ func (r *windowFixture) move(to int) {
 
 // request makes one request of a client and reports whether it was admitted.
 func (n *windowNode) request(t errorer) bool {
-	now := windowOf(time.Now().UnixMilli())
+	now := windowNumber(time.Now().UnixMilli())
 	for w := now - 1; w <= now+1; w++ {
 		n.r.allowed[w] = max(n.r.allowed[w], n.r.limit)
 	}
@@ -476,7 +476,7 @@ func TestSilences(t *testing.T) {
 		s := &unreachable{all: map[storage.NodeID]noAnswers{}}
 		asked := 0
 		for range 100 {
-			if s.ask("a") {
+			if s.mayAsk("a") {
 				asked++
 				s.recordReply("a", false)
 			}
@@ -484,15 +484,15 @@ func TestSilences(t *testing.T) {
 		if asked != unansweredMax {
 			t.Errorf("asked %d times in a row", asked)
 		}
-		if !s.ask("b") {
+		if !s.mayAsk("b") {
 			t.Error("another member is not asked")
 		}
 		time.Sleep(counterPause)
-		if !s.ask("a") || s.ask("a") {
+		if !s.mayAsk("a") || s.mayAsk("a") {
 			t.Error("after the pause it is not asked once")
 		}
 		s.recordReply("a", true)
-		if !s.ask("a") || len(s.all) != 0 {
+		if !s.mayAsk("a") || len(s.all) != 0 {
 			t.Error("it answered, and is not asked")
 		}
 	})

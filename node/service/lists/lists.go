@@ -31,12 +31,12 @@ type SortKey func(meta.Listed) (number int64, text []byte)
 var (
 	Pastes  = map[string]SortKey{"expires_at": byExpiry, "size": bySize, "filename": byFilename, "views": byUses}
 	Links   = map[string]SortKey{"expires_at": byExpiry, "clicks": byUses}
-	Objects = map[string]SortKey{"size": bySize, "modified": byChange}
+	Objects = map[string]SortKey{"size": bySize, "modified": byModified}
 )
 
 func byExpiry(l meta.Listed) (int64, []byte)   { return l.Expires, nil }
 func bySize(l meta.Listed) (int64, []byte)     { return l.Size, nil }
-func byChange(l meta.Listed) (int64, []byte)   { return l.Modified, nil }
+func byModified(l meta.Listed) (int64, []byte) { return l.Modified, nil }
 func byUses(l meta.Listed) (int64, []byte)     { return l.Uses, nil }
 func byFilename(l meta.Listed) (int64, []byte) { return 0, l.Filename }
 
@@ -116,10 +116,10 @@ func (s *selection) sort() {
 	}
 }
 
-// Page returns a page of a list, and the number of entries on all pages. The argument `scan` must
+// SelectPage returns a page of a list, and the number of entries on all pages. The argument `scan` must
 // call its callback for every entry, newest first. The argument `fetch` returns the record of an
-// entry. Page leaves out entries that have expired or were deleted since the list was read.
-func Page[T any](o Order, sorts map[string]SortKey, scan func(each func(meta.Listed)) error, fetch func(id string) (T, bool, error)) (page []T, total int, err error) {
+// entry. SelectPage leaves out entries that have expired or were deleted since the list was read.
+func SelectPage[T any](o Order, sorts map[string]SortKey, scan func(each func(meta.Listed)) error, fetch func(id string) (T, bool, error)) (page []T, total int, err error) {
 	s := newSelection(o, sorts)
 	if err := scan(s.add); err != nil {
 		return nil, 0, err

@@ -16,7 +16,7 @@ import (
 func bareService(t *testing.T) (*Service, *statetest.Log) {
 	t.Helper()
 	st, l := statetest.New(t)
-	statetest.Must(t, st, meta.CreateAccount{ID: "a", Email: "a@example.com", Name: "A"})
+	statetest.MustRun(t, st, meta.CreateAccount{ID: "a", Email: "a@example.com", Name: "A"})
 	c := counters.New(st, &counters.Countries{}, slog.New(slog.DiscardHandler))
 	return New(st, accounts.New(accounts.Options{State: st, Counts: c}), content.New(st, nil, limits.New(st, nil, nil), nil, nil, nil), c, nil, nil), l
 }

@@ -13,7 +13,7 @@ import (
 	"ringbin/storage/meta"
 )
 
-// burnRetryTimeout limits how long burnAgain tries to find out whether a burn-after-read note was
+// burnRetryTimeout limits how long resolveUnknownBurn tries to find out whether a burn-after-read note was
 // burned.
 const burnRetryTimeout = 5 * time.Second
 
@@ -32,7 +32,7 @@ const burnRetryTimeout = 5 * time.Second
 //
 // burn returns errNoteChanged if another burn succeeded, or if the note was edited or has expired.
 func (s *Service) burn(ctx context.Context, c accounts.Caller, n meta.Note) (views int64, err error) {
-	h := s.state.Log.Named(meta.Header{Actor: c.Actor()})
+	h := s.state.Log.WithRequestID(meta.Header{Actor: c.Actor()})
 	cmd := meta.BurnNote{Hash: n.Hash, Revision: n.Revision}
 	if storage.BugEnabled(storage.BugBurnAfterSend) {
 		go func() { _, _ = s.state.Log.Propose(context.WithoutCancel(ctx), h, cmd) }()
@@ -40,7 +40,7 @@ func (s *Service) burn(ctx context.Context, c accounts.Caller, n meta.Note) (vie
 	}
 	res, err := s.state.Log.Propose(ctx, h, cmd)
 	if storage.KindOf(err) == storage.KindUnknown {
-		res, err = s.burnAgain(ctx, h, cmd, err)
+		res, err = s.resolveUnknownBurn(ctx, h, cmd, err)
 	}
 	if err == nil && res.Err != nil {
 		err = res.Err
@@ -48,7 +48,7 @@ func (s *Service) burn(ctx context.Context, c accounts.Caller, n meta.Note) (vie
 	if err != nil {
 		return 0, err
 	}
-	b, _, err := state.ValueOf[meta.Burn](res)
+	b, _, err := state.ResultValue[meta.Burn](res)
 	switch {
 	case err != nil:
 		return 0, err
@@ -59,27 +59,27 @@ func (s *Service) burn(ctx context.Context, c accounts.Caller, n meta.Note) (vie
 	return b.Note.Views, nil
 }
 
-// burnAgain finds out whether an attempt to destroy a burn-after-read note succeeded, when its outcome is unknown. It
-// proposes the command again with the same request id. Before and after proposing, it also checks the note's record,
-// because this node may have applied the first attempt even if the leader is now unreachable.
-func (s *Service) burnAgain(ctx context.Context, h meta.Header, cmd meta.BurnNote, unknown error) (meta.Result, error) {
+// resolveUnknownBurn finds out whether an attempt to destroy a burn-after-read note succeeded, when its outcome is
+// unknown. It proposes the command again with the same request id. Before and after proposing, it also checks the
+// note's record, because this node may have applied the first attempt even if the leader is now unreachable.
+func (s *Service) resolveUnknownBurn(ctx context.Context, h meta.Header, cmd meta.BurnNote, unknown error) (meta.Result, error) {
 	ctx, cancel := context.WithTimeout(ctx, burnRetryTimeout)
 	defer cancel()
-	if res, won := s.burnedBy(h.ID, cmd.Hash); won {
+	if res, won := s.wasBurnedByRequest(h.ID, cmd.Hash); won {
 		return res, nil
 	}
 	if res, err := s.state.Log.Propose(ctx, h, cmd); err == nil {
 		return res, nil
 	}
-	if res, won := s.burnedBy(h.ID, cmd.Hash); won {
+	if res, won := s.wasBurnedByRequest(h.ID, cmd.Hash); won {
 		return res, nil
 	}
 	return meta.Result{}, unknown // even if this attempt certainly failed, the first one may have succeeded
 }
 
-// burnedBy reports whether the request with this id is the one that destroyed a burn-after-read note. If so, it also
-// returns that request's result.
-func (s *Service) burnedBy(id meta.RequestID, hash string) (meta.Result, bool) {
+// wasBurnedByRequest reports whether the request with this id is the one that destroyed a burn-after-read note. If so,
+// it also returns that request's result.
+func (s *Service) wasBurnedByRequest(id meta.RequestID, hash string) (meta.Result, bool) {
 	n, found, err := s.state.Applied.Note(hash)
 	if err != nil || !found || n.Burned == 0 || n.BurnedBy != id {
 		return meta.Result{}, false
@@ -94,33 +94,33 @@ func (s *Service) burnedBy(id meta.RequestID, hash string) (meta.Result, bool) {
 // noteKeyBytes is the length of the key of a note's content, for AES-256.
 const noteKeyBytes = 32
 
-// sealContent encrypts the content of a note with a new random key.
-func sealContent(content []byte) (sealed, key []byte, err error) {
+// encryptContent encrypts the content of a note with a new random key.
+func encryptContent(content []byte) (sealed, key []byte, err error) {
 	key = make([]byte, noteKeyBytes)
 	_, _ = rand.Read(key) // never fails: crypto/rand ends the process instead
-	aead, err := secrets.AEAD(key)
+	aead, err := secrets.NewAEAD(key)
 	if err != nil {
 		return nil, nil, err
 	}
-	return aead.Seal(nil, onlyNonce(aead), content, nil), key, nil //nolint:gosec // the key seals this once
+	return aead.Seal(nil, zeroNonce(aead), content, nil), key, nil //nolint:gosec // the key seals this once
 }
 
-// openContent decrypts content in place.
-func openContent(sealed, key []byte) ([]byte, error) {
-	aead, err := secrets.AEAD(key)
+// decryptContent decrypts content in place.
+func decryptContent(sealed, key []byte) ([]byte, error) {
+	aead, err := secrets.NewAEAD(key)
 	if err != nil {
 		return nil, err
 	}
-	content, err := aead.Open(sealed[:0], onlyNonce(aead), sealed, nil)
+	content, err := aead.Open(sealed[:0], zeroNonce(aead), sealed, nil)
 	if err != nil {
-		return nil, secrets.NotOpened("the content is not what the key was drawn for")
+		return nil, secrets.UndecryptableError("the content is not what the key was drawn for")
 	}
 	return content, nil
 }
 
-// onlyNonce returns a nonce of zeros. Each key encrypts only once, so no nonce is
+// zeroNonce returns a nonce of zeros. Each key encrypts only once, so no nonce is
 // used twice with a key.
-func onlyNonce(aead cipher.AEAD) []byte { return make([]byte, aead.NonceSize()) }
+func zeroNonce(aead cipher.AEAD) []byte { return make([]byte, aead.NonceSize()) }
 
 // EncryptNoteKey encrypts a note's content key, so that it can be stored in the note's record.
 func EncryptNoteKey(s *secrets.Sealer, hash string, key []byte) []byte {

@@ -47,7 +47,7 @@ func ann() accounts.Caller {
 // testNote makes a note with content so short that its CID contains it.
 func (s *Service) testNote(t *testing.T, hash, content string, edit func(*meta.CreateNote)) meta.Note {
 	t.Helper()
-	cmd := meta.CreateNote{Hash: hash, Code: "c" + hash[3:], Account: "a", Title: "title", Language: "plaintext", Created: state.Second(s.state.Now())}
+	cmd := meta.CreateNote{Hash: hash, Code: "c" + hash[3:], Account: "a", Title: "title", Language: "plaintext", Created: state.TruncateToSecond(s.state.Now())}
 	if edit != nil {
 		edit(&cmd)
 	}
@@ -60,7 +60,7 @@ func (s *Service) testNote(t *testing.T, hash, content string, edit func(*meta.C
 	if cmd.Sealed, err = prepared.sealedKey(s.sealers, hash); err != nil {
 		t.Fatal(err)
 	}
-	statetest.Must(t, s.state, cmd)
+	statetest.MustRun(t, s.state, cmd)
 	return s.noteNow(t, hash)
 }
 
@@ -165,7 +165,7 @@ func TestBurnUnknownOutcome(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				s, l := bareNotes(t)
 				s.testNote(t, "note0001", "for one", burns)
-				l.Set(true, false)
+				l.SetFaults(true, false)
 				var wg sync.WaitGroup
 				wg.Go(func() {
 					if c.commitAt != 0 {
@@ -175,7 +175,7 @@ func TestBurnUnknownOutcome(t *testing.T) {
 				})
 				wg.Go(func() {
 					time.Sleep(c.healAt)
-					l.Set(false, false)
+					l.SetFaults(false, false)
 				})
 				began := time.Now()
 				contents, codes := s.readers(t.Context(), 5, "note0001")
@@ -205,18 +205,18 @@ func TestBurnToldByRecord(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, l := bareNotes(t)
 		n := s.testNote(t, "note0001", "for one", burns)
-		h, other := s.state.Log.Named(meta.Header{}), s.state.Log.Named(meta.Header{})
+		h, other := s.state.Log.WithRequestID(meta.Header{}), s.state.Log.WithRequestID(meta.Header{})
 		cmd := meta.BurnNote{Hash: n.Hash, Revision: n.Revision}
 		if _, err := s.state.Log.Propose(t.Context(), h, cmd); err != nil {
 			t.Fatal(err)
 		}
-		l.Set(true, true)
+		l.SetFaults(true, true)
 		lost := storage.E("test", storage.KindUnknown, nil)
-		res, err := s.burnAgain(t.Context(), h, cmd, lost)
+		res, err := s.resolveUnknownBurn(t.Context(), h, cmd, lost)
 		if b, ok := res.Value.(meta.Burn); err != nil || !ok || !b.Won || b.Note.Views != 1 {
 			t.Errorf("%+v %v", res, err)
 		}
-		if _, err := s.burnAgain(t.Context(), other, cmd, lost); storage.KindOf(err) != storage.KindUnknown {
+		if _, err := s.resolveUnknownBurn(t.Context(), other, cmd, lost); storage.KindOf(err) != storage.KindUnknown {
 			t.Errorf("another's: %v", err)
 		}
 	})
@@ -232,13 +232,13 @@ func TestBurnOfEdited(t *testing.T) {
 			s, l := bareNotes(t)
 			n := s.testNote(t, "note0001", "edited 0 times", burns)
 			done, last := 0, "edited 0 times"
-			l.Before(func(int) error {
+			l.SetBeforeCommitHook(func(int) error {
 				if done == edits {
 					return nil
 				}
 				done++
 				last = fmt.Sprintf("edited %d times", done)
-				sealed, key, err := sealContent([]byte(last))
+				sealed, key, err := encryptContent([]byte(last))
 				if err != nil {
 					return err
 				}
@@ -246,7 +246,7 @@ func TestBurnOfEdited(t *testing.T) {
 				if err != nil {
 					return err
 				}
-				return l.Insert(meta.EditNote{
+				return l.CommitAhead(meta.EditNote{
 					Hash: n.Hash, Account: "a", Admin: true, Content: &meta.NoteContent{CID: storage.SumCID(sealed), Sealed: wrapped},
 				})
 			})
@@ -278,22 +278,22 @@ func TestBurnNeedsTheContent(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, strange, err := sealContent(nil)
+	_, strange, err := encryptContent(nil)
 	if err != nil {
 		t.Fatal(err)
 	}
 	for name, sealed := range map[string][]byte{
 		"another note's": EncryptNoteKey(other, "note0002", strange), "another key": EncryptNoteKey(other, n.Hash, strange), "garbage": []byte("garbage"),
 	} {
-		statetest.Must(t, s.state, meta.ResealNote{Hash: n.Hash, Revision: n.Revision, Sealed: sealed})
-		before := l.Entries()
+		statetest.MustRun(t, s.state, meta.ResealNote{Hash: n.Hash, Revision: n.Revision, Sealed: sealed})
+		before := l.EntryCount()
 		_, err := s.ReadNote(t.Context(), NoteReader{}, n.Hash)
 		wantRefusal(t, name, err, storage.KindUnavailable, "content_unavailable")
-		if l.Entries() != before || s.noteNow(t, n.Hash).Burned != 0 {
+		if l.EntryCount() != before || s.noteNow(t, n.Hash).Burned != 0 {
 			t.Errorf("%s: burned", name)
 		}
 	}
-	statetest.Must(t, s.state, meta.ResealNote{Hash: n.Hash, Revision: n.Revision, Sealed: n.Sealed})
+	statetest.MustRun(t, s.state, meta.ResealNote{Hash: n.Hash, Revision: n.Revision, Sealed: n.Sealed})
 	if v, err := s.ReadNote(t.Context(), NoteReader{}, n.Hash); err != nil || string(v.Content) != "for one" {
 		t.Errorf("as it was: %v", err)
 	}
@@ -323,12 +323,12 @@ func TestBurnChecksAgain(t *testing.T) {
 			s, l := bareNotes(t)
 			n := s.testNote(t, "note0001", "for one", burns)
 			once := false
-			l.Before(func(int) error {
+			l.SetBeforeCommitHook(func(int) error {
 				if once {
 					return nil
 				}
 				once = true
-				return l.Insert(c.do(n.Hash))
+				return l.CommitAhead(c.do(n.Hash))
 			})
 			_, err := s.ReadNote(t.Context(), NoteReader{}, n.Hash)
 			wantRefusal(t, c.name, err, c.kind, c.code)
@@ -368,10 +368,10 @@ func TestNoteExpires(t *testing.T) {
 			_, err := s.EditNote(t.Context(), ann(), n.Hash, NoteEdit{Expiry: NoteExpiry{Never: true}})
 			wantRefusal(t, "edited", err, storage.KindGone, "note_expired")
 			const keptFor = 30 * 24 * 60 * 60 * 1000
-			l.TurnTo(s.state.Now() + keptFor - 1000)
+			l.SetClock(s.state.Now() + keptFor - 1000)
 			_, err = s.CheckNote(t.Context(), NoteReader{}, n.Hash)
 			wantRefusal(t, "30 days later", err, storage.KindGone, "note_expired")
-			l.TurnTo(s.state.Now() + keptFor)
+			l.SetClock(s.state.Now() + keptFor)
 			_, err = s.CheckNote(t.Context(), NoteReader{}, n.Hash)
 			wantRefusal(t, "and later", err, storage.KindNotFound, "not_found")
 			_, err = s.NoteByCode(t.Context(), NoteReader{}, n.Code)
@@ -386,7 +386,7 @@ func TestNoteExpiresByTheClusterClock(t *testing.T) {
 	t.Parallel()
 	s, l := bareNotes(t)
 	n := s.testNote(t, "note0001", "for a while", func(cmd *meta.CreateNote) { cmd.Burn, cmd.Expires = true, cmd.Created+60_000 })
-	l.TurnTo(s.state.Now() + 60_000)
+	l.SetClock(s.state.Now() + 60_000)
 	_, err := s.ReadNote(t.Context(), NoteReader{Web: true, Addr: netip.MustParseAddr("192.0.2.1")}, n.Hash)
 	wantRefusal(t, "behind", err, storage.KindGone, "note_expired")
 }
@@ -410,9 +410,9 @@ func TestNoteViewsAreWritten(t *testing.T) {
 		for i := range 600 {
 			switch i % 100 {
 			case 50:
-				l.Set(true, false)
+				l.SetFaults(true, false)
 			case 70:
-				l.Set(false, false)
+				l.SetFaults(false, false)
 			}
 			v, err := s.ReadNote(t.Context(), NoteReader{}, n.Hash)
 			if err != nil {

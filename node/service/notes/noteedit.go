@@ -10,9 +10,9 @@ import (
 	"ringbin/storage/meta"
 )
 
-// managedNote finds a note that the caller may change. Other callers get the error
+// findManagedNote finds a note that the caller may change. Other callers get the error
 // not_owner, or not_found if the note is private.
-func (s *Service) managedNote(ctx context.Context, op string, c accounts.Caller, hash string) (meta.Note, error) {
+func (s *Service) findManagedNote(ctx context.Context, op string, c accounts.Caller, hash string) (meta.Note, error) {
 	n, err := s.findNote(ctx, op, hash)
 	if err == nil {
 		err = s.checkVisible(op, c, n)
@@ -31,13 +31,13 @@ func (s *Service) managedNote(ctx context.Context, op string, c accounts.Caller,
 // (note_changing) if every attempt lost a race with another edit.
 func (s *Service) EditNote(ctx context.Context, c accounts.Caller, hash string, e NoteEdit) (meta.Note, error) {
 	const op = "notes.EditNote"
-	if err := accounts.Require(op, c, accounts.Change); err != nil {
+	if err := accounts.RequirePermission(op, c, accounts.Change); err != nil {
 		return meta.Note{}, err
 	}
 	for range noteTries {
-		n, err := s.managedNote(ctx, op, c, hash)
+		n, err := s.findManagedNote(ctx, op, c, hash)
 		if err == nil {
-			err = s.checkOpen(op, n)
+			err = s.checkNotGone(op, n)
 		}
 		if err != nil {
 			return meta.Note{}, err
@@ -66,12 +66,12 @@ func (s *Service) editNote(ctx context.Context, op string, c accounts.Caller, n 
 		}
 	}
 	var err error
-	if cmd.Password, err = s.editedPassword(ctx, e); err != nil {
+	if cmd.Password, err = s.passwordHashAfterEdit(ctx, e); err != nil {
 		return meta.Note{}, err
 	}
 	timed := func() meta.EditNote {
 		if e.Expiry.Never || e.Expiry.Span != 0 {
-			cmd.Expires = new(e.Expiry.expiresAt(state.Second(s.state.Now())))
+			cmd.Expires = new(e.Expiry.expiresAt(state.TruncateToSecond(s.state.Now())))
 		}
 		return cmd
 	}
@@ -109,16 +109,16 @@ func (s *Service) guessEditedLanguage(ctx context.Context, op string, n meta.Not
 		return "", err
 	}
 	defer release()
-	text, err := s.noteContent(ctx, op, n)
+	text, err := s.readNoteContent(ctx, op, n)
 	if err != nil {
 		return "", err
 	}
 	return s.guessLanguage(title, text), nil
 }
 
-// editedPassword returns the password hash that an edit sets. It returns a pointer to "" if the edit removes the
+// passwordHashAfterEdit returns the password hash that an edit sets. It returns a pointer to "" if the edit removes the
 // password, and nil if the password stays unchanged.
-func (s *Service) editedPassword(ctx context.Context, e NoteEdit) (*string, error) {
+func (s *Service) passwordHashAfterEdit(ctx context.Context, e NoteEdit) (*string, error) {
 	switch {
 	case e.ClearPassword:
 		return new(""), nil
@@ -133,11 +133,11 @@ func (s *Service) editedPassword(ctx context.Context, e NoteEdit) (*string, erro
 // may delete any note. DeleteNote returns KindNotFound (not_found) if there is no such
 // note, and KindForbidden (not_owner) if it belongs to somebody else.
 func (s *Service) DeleteNote(ctx context.Context, c accounts.Caller, hash string) error {
-	if err := accounts.Require("notes.DeleteNote", c, accounts.Change); err != nil {
+	if err := accounts.RequirePermission("notes.DeleteNote", c, accounts.Change); err != nil {
 		return err
 	}
-	if _, err := s.managedNote(ctx, "notes.DeleteNote", c, hash); err != nil {
+	if _, err := s.findManagedNote(ctx, "notes.DeleteNote", c, hash); err != nil {
 		return err
 	}
-	return s.state.RunFor(ctx, c, meta.DeleteNote{Hash: hash, Account: c.Account, Admin: c.Can(meta.TokenAdmin)})
+	return s.state.RunCommandFor(ctx, c, meta.DeleteNote{Hash: hash, Account: c.Account, Admin: c.Can(meta.TokenAdmin)})
 }

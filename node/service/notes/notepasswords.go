@@ -46,21 +46,21 @@ func newPasswords() *passwords {
 	}
 }
 
-// turn waits for a free slot to compute a password hash. It returns KindUnavailable (overloaded) if
+// acquireSlot waits for a free slot to compute a password hash. It returns KindUnavailable (overloaded) if
 // that takes longer than passwordWait.
-func (p *passwords) turn(ctx context.Context) (release func(), err error) {
+func (p *passwords) acquireSlot(ctx context.Context) (release func(), err error) {
 	ctx, cancel := context.WithTimeout(ctx, passwordWait)
 	defer cancel()
 	select {
 	case p.turns <- struct{}{}:
 		return func() { <-p.turns }, nil
 	case <-ctx.Done():
-		return nil, passwordsBusy(ctx.Err())
+		return nil, passwordsBusyError(ctx.Err())
 	}
 }
 
-func passwordsBusy(err error) error {
-	return &storage.Error{Op: "notes.passwordsBusy", Kind: storage.KindUnavailable, Code: "overloaded", Err: err}
+func passwordsBusyError(err error) error {
+	return &storage.Error{Op: "notes.passwordsBusyError", Kind: storage.KindUnavailable, Code: "overloaded", Err: err}
 }
 
 // hash returns the hash of a password. It returns KindInvalid (password_too_long) if the
@@ -71,7 +71,7 @@ func (p *passwords) hash(ctx context.Context, password string) (string, error) {
 	if len(password) > passwordBytesMax {
 		return "", storage.Invalid(op, "password_too_long", "password", "at most 1024 bytes")
 	}
-	release, err := p.turn(ctx)
+	release, err := p.acquireSlot(ctx)
 	if err != nil {
 		return "", err
 	}
@@ -88,13 +88,13 @@ func (p *passwords) check(ctx context.Context, note string, reader fairshare.Ten
 	const op = "notes.check"
 	right := true // only a password that was checked counts as wrong
 	for name, times := range reader.Counted {
-		tried := p.attempts.Of(note+" "+name, func() *attempts { return &attempts{max: attemptsMax * int(times)} })
-		if err := tried.begin(ctx); err != nil {
+		tried := p.attempts.GetOrCreate(note+" "+name, func() *attempts { return &attempts{max: attemptsMax * int(times)} })
+		if err := tried.reserveGuess(ctx); err != nil {
 			return err
 		}
-		defer func() { tried.finish(right) }()
+		defer func() { tried.finishGuess(right) }()
 	}
-	release, err := p.turn(ctx)
+	release, err := p.acquireSlot(ctx)
 	if err != nil {
 		return err
 	}
@@ -123,26 +123,26 @@ type attempts struct {
 	checked  chan struct{} // closed when the next check ends; nil: nobody waits
 }
 
-// begin reserves one of the reader's remaining password guesses. If checks in progress have reserved them all, it waits
-// until one of those checks ends.
-func (a *attempts) begin(ctx context.Context) error {
+// reserveGuess reserves one of the reader's remaining password guesses. If checks in progress have reserved them all,
+// it waits until one of those checks ends.
+func (a *attempts) reserveGuess(ctx context.Context) error {
 	for {
-		taken, checked, err := a.take(time.Now())
+		taken, checked, err := a.tryReserveGuess(time.Now())
 		if taken || err != nil {
 			return err
 		}
 		select {
 		case <-checked:
 		case <-ctx.Done():
-			return passwordsBusy(ctx.Err())
+			return passwordsBusyError(ctx.Err())
 		}
 	}
 }
 
-// take tries to reserve one of the reader's remaining password guesses. If checks in progress have reserved them
-// all, the caller may retry once the channel `checked` is closed. take returns KindRateLimited (password_attempts)
-// after too many wrong passwords.
-func (a *attempts) take(now time.Time) (taken bool, checked <-chan struct{}, err error) {
+// tryReserveGuess tries to reserve one of the reader's remaining password guesses. If checks in progress have reserved
+// them all, the caller may retry once the channel `checked` is closed. tryReserveGuess returns KindRateLimited
+// (password_attempts) after too many wrong passwords.
+func (a *attempts) tryReserveGuess(now time.Time) (taken bool, checked <-chan struct{}, err error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for len(a.wrong) > 0 && now.Sub(a.wrong[0]) >= attemptsSpan {
@@ -150,7 +150,7 @@ func (a *attempts) take(now time.Time) (taken bool, checked <-chan struct{}, err
 	}
 	switch {
 	case len(a.wrong) >= a.max:
-		return false, nil, &storage.Error{Op: "notes.take", Kind: storage.KindRateLimited, Code: "password_attempts"}
+		return false, nil, &storage.Error{Op: "notes.tryReserveGuess", Kind: storage.KindRateLimited, Code: "password_attempts"}
 	case len(a.wrong)+a.checking < a.max:
 		a.checking++
 		return true, nil, nil
@@ -160,7 +160,7 @@ func (a *attempts) take(now time.Time) (taken bool, checked <-chan struct{}, err
 	return false, a.checked, nil
 }
 
-func (a *attempts) finish(right bool) {
+func (a *attempts) finishGuess(right bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.checking--
@@ -177,14 +177,14 @@ func (a *attempts) finish(right bool) {
 // it, or has sent the right password.
 func (s *Service) checkPassword(ctx context.Context, op string, r NoteReader, n meta.Note) error {
 	switch {
-	case n.Password == "" || mayManage(r.Caller, n) || s.unlocks(n, r.Unlock):
+	case n.Password == "" || mayManage(r.Caller, n) || s.isUnlockTokenValid(n, r.Unlock):
 		return nil
 	case r.Password == "":
 		return &storage.Error{Op: op, Kind: storage.KindForbidden, Code: "password_required"}
 	}
-	reader := fairshare.Account(r.Caller.Key)
+	reader := fairshare.AccountTenant(r.Caller.Key)
 	if r.Web {
-		reader = fairshare.Client(r.Addr)
+		reader = fairshare.ClientTenant(r.Addr)
 	}
 	return s.passwords.check(ctx, n.Hash, reader, r.Password, n.Password)
 }
@@ -195,7 +195,7 @@ func (s *Service) checkPassword(ctx context.Context, op string, r NoteReader, n 
 func (s *Service) UnlockNote(ctx context.Context, r NoteReader, hash string) (unlock string, err error) {
 	r = r.withReadScope()
 	r.Unlock = "" // a token can't be renewed without the password
-	n, err := s.checkNote(ctx, "notes.UnlockNote", r, hash)
+	n, err := s.findReadableNote(ctx, "notes.UnlockNote", r, hash)
 	if err != nil || n.Password == "" || mayManage(r.Caller, n) {
 		return "", err
 	}
@@ -205,8 +205,8 @@ func (s *Service) UnlockNote(ctx context.Context, r NoteReader, hash string) (un
 	return base64.RawURLEncoding.EncodeToString(text), nil
 }
 
-// unlocks reports whether a token from UnlockNote is valid for the note's current password.
-func (s *Service) unlocks(n meta.Note, unlock string) bool {
+// isUnlockTokenValid reports whether a token from UnlockNote is valid for the note's current password.
+func (s *Service) isUnlockTokenValid(n meta.Note, unlock string) bool {
 	text, err := base64.RawURLEncoding.DecodeString(unlock)
 	if err != nil || len(text) != 8+sha256.Size {
 		return false

@@ -60,7 +60,7 @@ func TestPasswordHash(t *testing.T) {
 			t.Errorf("hash %q", hash)
 		}
 		seen[hash] = true
-		if err := p.check(t.Context(), "note", fairshare.Account("who"), password, hash); err != nil {
+		if err := p.check(t.Context(), "note", fairshare.AccountTenant("who"), password, hash); err != nil {
 			t.Error(err)
 		}
 	}
@@ -80,12 +80,12 @@ func TestPasswordOfNote(t *testing.T) {
 		reader := onWeb("192.0.2.1")
 		check := func(what string, r NoteReader, hash, want string) {
 			t.Helper()
-			before := l.Entries()
+			before := l.EntryCount()
 			_, err := s.CheckNote(t.Context(), r, hash)
 			if got := storage.CodeOf(err); got != want || (err == nil) != (want == "") {
 				t.Errorf("%s: %v, want %q", what, err, want)
 			}
-			if l.Entries() != before || s.noteNow(t, hash).Burned != 0 {
+			if l.EntryCount() != before || s.noteNow(t, hash).Burned != 0 {
 				t.Errorf("%s: something was done", what)
 			}
 		}
@@ -254,7 +254,7 @@ func TestPasswordsComputeTwoAtOnce(t *testing.T) {
 		n := s.lockedNote(t, "note0001", nil)
 		var releases []func()
 		for range passwordsAtOnce {
-			release, err := s.passwords.turn(t.Context())
+			release, err := s.passwords.acquireSlot(t.Context())
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -128,7 +128,7 @@ func (s *Service) CreateNote(ctx context.Context, c accounts.Caller, n NewNote) 
 	if err := accounts.RequireAccount(op, c); err != nil {
 		return meta.Note{}, err
 	}
-	if err := accounts.Require(op, c, accounts.Change); err != nil {
+	if err := accounts.RequirePermission(op, c, accounts.Change); err != nil {
 		return meta.Note{}, err
 	}
 	prepared, err := s.prepareContent(ctx, op, n.Burn, n.Content)
@@ -149,13 +149,13 @@ func (s *Service) CreateNote(ctx context.Context, c accounts.Caller, n NewNote) 
 	if n.Privacy != meta.PrivacyPublic && s.state.Applied.Level() >= meta.Level3 { // older members find no long codes
 		codeSymbols = longCodeSymbols
 	}
-	made, err := ids.Draw(op, noteHashSymbols, n.Reserved, func(hash string) (meta.Note, error) {
+	made, err := ids.CreateWithRandomID(op, noteHashSymbols, n.Reserved, func(hash string) (meta.Note, error) {
 		cmd.Hash, cmd.Code = hash, ids.Random(codeSymbols)
 		if cmd.Sealed, err = prepared.sealedKey(s.sealers, hash); err != nil {
 			return meta.Note{}, err
 		}
 		return content.Commit[meta.Note](ctx, s.content, c, content.Claim{Account: c.Account}, content.Bytes(prepared.content), func(cid storage.CID, r []storage.Receipt) meta.Command {
-			cmd.CID, cmd.Receipts, cmd.Created = cid, r, state.Second(s.state.Now())
+			cmd.CID, cmd.Receipts, cmd.Created = cid, r, state.TruncateToSecond(s.state.Now())
 			cmd.Expires = n.Expiry.expiresAt(cmd.Created)
 			return cmd
 		})
@@ -169,13 +169,13 @@ func (s *Service) CreateNote(ctx context.Context, c accounts.Caller, n NewNote) 
 // List returns a page of the caller's notes that still have content, and the number of notes
 // on all pages.
 func (s *Service) List(ctx context.Context, c accounts.Caller, o lists.Order) (page []meta.Note, total int, err error) {
-	if err := accounts.RequireSee("notes.List", c); err != nil {
+	if err := accounts.RequireViewPermission("notes.List", c); err != nil {
 		return nil, 0, err
 	}
 	if err := s.state.CatchUp(ctx); err != nil {
 		return nil, 0, err
 	}
-	return lists.Page(o, lists.Pastes, func(each func(meta.Listed)) error {
+	return lists.SelectPage(o, lists.Pastes, func(each func(meta.Listed)) error {
 		return s.state.Applied.ListNotes(c.Account, s.state.ClusterTime(), each)
 	},
 		func(hash string) (meta.Note, bool, error) {
@@ -213,7 +213,7 @@ func (s *Service) prepareContent(ctx context.Context, op string, burn bool, text
 	if err != nil {
 		return preparedContent{}, err
 	}
-	sealed, key, err := sealContent(text)
+	sealed, key, err := encryptContent(text)
 	if err != nil {
 		release()
 		return preparedContent{}, err
@@ -236,19 +236,19 @@ func (k preparedContent) sealedKey(sealers secrets.Source, hash string) ([]byte,
 
 // findNote returns an up-to-date note, even a burned or expired one.
 func (s *Service) findNote(ctx context.Context, op, hash string) (meta.Note, error) {
-	if !ids.Possible(s.state.Applied, hash, noteHashSymbols) {
-		return meta.Note{}, state.NotFound(op)
+	if !ids.CouldExist(s.state.Applied, hash, noteHashSymbols) {
+		return meta.Note{}, state.NotFoundError(op)
 	}
-	return state.LookUpLatest(ctx, s.state, state.NotFound(op), func() (meta.Note, bool, error) {
+	return state.LookUpLatest(ctx, s.state, state.NotFoundError(op), func() (meta.Note, bool, error) {
 		n, found, err := s.state.Applied.Note(hash)
-		return n, found && !s.forgotten(n), err
+		return n, found && !s.isPastRetention(n), err
 	})
 }
 
-// forgotten reports whether a note expired more than ExpiredKeepDays (a setting) days ago.
+// isPastRetention reports whether a note expired more than ExpiredKeepDays (a setting) days ago.
 // Such a note is reported as not_found, even if its record still exists. A burned note is
 // never forgotten.
-func (s *Service) forgotten(n meta.Note) bool {
+func (s *Service) isPastRetention(n meta.Note) bool {
 	return n.Forgotten(s.state.ClusterTime(), s.state.Settings().PasteWizard.ExpiredKeepDays)
 }
 
@@ -258,9 +258,9 @@ func mayManage(c accounts.Caller, n meta.Note) bool {
 	return c.Account != "" && c.Account == n.Account || c.Can(meta.TokenAdmin)
 }
 
-// mayKnow reports whether the caller may know that a note exists. Strangers must not
+// mayKnowOf reports whether the caller may know that a note exists. Strangers must not
 // learn of private notes, nor of notes that are hidden because they were reported.
-func (s *Service) mayKnow(c accounts.Caller, n meta.Note) bool {
+func (s *Service) mayKnowOf(c accounts.Caller, n meta.Note) bool {
 	switch {
 	case mayManage(c, n):
 		return true
@@ -273,15 +273,15 @@ func (s *Service) mayKnow(c accounts.Caller, n meta.Note) bool {
 
 // checkVisible returns not_found if the caller must not learn that a note exists.
 func (s *Service) checkVisible(op string, c accounts.Caller, n meta.Note) error {
-	if !s.mayKnow(c, n) {
-		return state.NotFound(op)
+	if !s.mayKnowOf(c, n) {
+		return state.NotFoundError(op)
 	}
 	return nil
 }
 
-// checkOpen returns KindGone for a note that was burned (note_burned) or has expired
+// checkNotGone returns KindGone for a note that was burned (note_burned) or has expired
 // (note_expired).
-func (s *Service) checkOpen(op string, n meta.Note) error {
+func (s *Service) checkNotGone(op string, n meta.Note) error {
 	switch {
 	case n.Burned != 0:
 		return &storage.Error{Op: op, Kind: storage.KindGone, Code: "note_burned"}
@@ -299,17 +299,17 @@ func (s *Service) checkOpen(op string, n meta.Note) error {
 // KindRateLimited (password_attempts). At any point it may return KindUnavailable
 // (no_leader, overloaded).
 func (s *Service) CheckNote(ctx context.Context, r NoteReader, hash string) (meta.Note, error) {
-	return s.checkNote(ctx, "notes.CheckNote", r, hash)
+	return s.findReadableNote(ctx, "notes.CheckNote", r, hash)
 }
 
-func (s *Service) checkNote(ctx context.Context, op string, r NoteReader, hash string) (meta.Note, error) {
+func (s *Service) findReadableNote(ctx context.Context, op string, r NoteReader, hash string) (meta.Note, error) {
 	r = r.withReadScope()
 	n, err := s.findNote(ctx, op, hash)
 	if err == nil {
 		err = s.checkVisible(op, r.Caller, n)
 	}
 	if err == nil {
-		err = s.checkOpen(op, n)
+		err = s.checkNotGone(op, n)
 	}
 	if err == nil {
 		err = s.checkPassword(ctx, op, r, n)
@@ -331,7 +331,7 @@ var errNoteChanged = errors.New("the note has changed")
 func (s *Service) ReadNote(ctx context.Context, r NoteReader, hash string) (*NoteView, error) {
 	const op = "notes.ReadNote"
 	for range noteTries {
-		n, err := s.checkNote(ctx, op, r, hash)
+		n, err := s.findReadableNote(ctx, op, r, hash)
 		if err != nil {
 			return nil, err
 		}
@@ -365,7 +365,7 @@ func (s *Service) viewNote(ctx context.Context, op string, c accounts.Caller, n 
 // content before it burns the note or counts the view.
 func (s *Service) fillView(ctx context.Context, op string, c accounts.Caller, v *NoteView) error {
 	var err error
-	if v.Content, err = s.noteContent(ctx, op, v.Note); err != nil {
+	if v.Content, err = s.readNoteContent(ctx, op, v.Note); err != nil {
 		return err
 	}
 	if v.Note.Burn {
@@ -376,9 +376,9 @@ func (s *Service) fillView(ctx context.Context, op string, c accounts.Caller, v 
 	return err
 }
 
-// noteContent returns the checked content of a note. Its error does not wrap the cause, which would
+// readNoteContent returns the checked content of a note. Its error does not wrap the cause, which would
 // reveal the content's CID.
-func (s *Service) noteContent(ctx context.Context, op string, n meta.Note) ([]byte, error) {
+func (s *Service) readNoteContent(ctx context.Context, op string, n meta.Note) ([]byte, error) {
 	text, err := s.content.ReadAll(ctx, n.CID)
 	if err == nil && n.Burn {
 		text, err = s.decrypt(n, text)
@@ -404,19 +404,19 @@ func (s *Service) decrypt(n meta.Note, sealed []byte) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	return openContent(sealed, key)
+	return decryptContent(sealed, key)
 }
 
 // NoteByCode looks up a note by the code in its short URL. It also returns burned and expired notes. It returns
 // KindNotFound (not_found) if there is no such note, or if it is somebody else's private note.
 func (s *Service) NoteByCode(ctx context.Context, r NoteReader, code string) (meta.Note, error) {
 	const op = "notes.NoteByCode"
-	if !ids.Fits(code, noteCodeSymbols) && !ids.Possible(s.state.Applied, code, longCodeSymbols) {
-		return meta.Note{}, state.NotFound(op)
+	if !ids.HasFormat(code, noteCodeSymbols) && !ids.CouldExist(s.state.Applied, code, longCodeSymbols) {
+		return meta.Note{}, state.NotFoundError(op)
 	}
-	return state.LookUpLatest(ctx, s.state, state.NotFound(op), func() (meta.Note, bool, error) {
+	return state.LookUpLatest(ctx, s.state, state.NotFoundError(op), func() (meta.Note, bool, error) {
 		n, found, err := s.state.Applied.NoteByCode(code)
-		return n, found && s.mayKnow(r.withReadScope().Caller, n) && !s.forgotten(n), err
+		return n, found && s.mayKnowOf(r.withReadScope().Caller, n) && !s.isPastRetention(n), err
 	})
 }
 
@@ -438,13 +438,13 @@ const (
 // the response time does not reveal that the note exists. Private pastes are treated like unknown
 // ids too, even for their owners, because Find does not check the paste API's keys.
 func (s *Service) Find(ctx context.Context, r NoteReader, id string) (Found, error) {
-	if !ids.Possible(s.state.Applied, id, noteHashSymbols) {
+	if !ids.CouldExist(s.state.Applied, id, noteHashSymbols) {
 		return FoundNothing, nil
 	}
 	r = r.withReadScope()
 	what, found, err := state.LookUp(ctx, s.state, func() (Found, bool, error) {
 		n, found, err := s.state.Applied.Note(id)
-		if err != nil || found && s.mayKnow(r.Caller, n) {
+		if err != nil || found && s.mayKnowOf(r.Caller, n) {
 			return FoundNote, err == nil, err
 		}
 		p, found, err := s.state.Applied.Paste(id, s.state.Now())

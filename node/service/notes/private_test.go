@@ -26,7 +26,7 @@ func TestPrivateNoteLooksLikeNone(t *testing.T) {
 	s.testNote(t, "Locked12", "x", func(c *meta.CreateNote) { c.Privacy, c.Password = meta.PrivacyPrivate, hash })
 	s.testNote(t, "Burning1", "x", func(c *meta.CreateNote) { c.Privacy, c.Burn = meta.PrivacyPrivate, true })
 	s.testNote(t, "Public12", "x", nil)
-	l.TurnTo(s.state.ClusterTime() + 2000)
+	l.SetClock(s.state.ClusterTime() + 2000)
 
 	var steps []string
 	catchUp, within, now := s.state.CatchUp, s.state.Within, s.state.Now
@@ -69,9 +69,9 @@ func TestPrivateNoteLooksLikeNone(t *testing.T) {
 		for who, c := range map[string]accounts.Caller{"nobody": {}, "a stranger": stranger} {
 			answer := func(hash string) string {
 				steps = nil
-				entries := l.Entries()
+				entries := l.EntryCount()
 				v, err := do(c, hash)
-				return fmt.Sprintf("%v, %v, after %q and %d entries", v, err, slices.Clone(steps), l.Entries()-entries)
+				return fmt.Sprintf("%v, %v, after %q and %d entries", v, err, slices.Clone(steps), l.EntryCount()-entries)
 			}
 			unknown := answer("Unknown1")
 			for _, hash := range []string{"Private1", "Expired1", "Locked12", "Burning1"} {

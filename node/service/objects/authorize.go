@@ -34,7 +34,7 @@ func (s *Service) Authorize(ctx context.Context, c accounts.Caller, p Permission
 	case p.On == OnKey:
 		return nil
 	case !r.Enter(bucket), p.On != OnSomeObjects && !r.Reach(bucket, key):
-		return limited(op, r)
+		return restrictedKeyError(op, r)
 	}
 	if s.checkBucket(op, c, p.On, bucket) == nil {
 		return nil
@@ -51,5 +51,5 @@ func (s *Service) checkBucket(op string, c accounts.Caller, on Resource, bucket 
 	if err != nil || found && on != OnBucket && b.IsSharedWith(c.Account) {
 		return err
 	}
-	return owned(op, c, b)
+	return checkBucketOwner(op, c, b)
 }

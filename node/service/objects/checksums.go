@@ -39,16 +39,17 @@ var joined = map[string]*storage.CRC{
 	"crc32": storage.NewCRC(crc32.IEEE, 32), "crc32c": storage.NewCRC(crc32.Castagnoli, 32), "crc64nvme": storage.NewCRC(nvme, 64),
 }
 
-// CanJoin reports whether the algorithm can compute a whole object's checksum from the checksums of its parts.
-func CanJoin(algorithm string) bool { return joined[algorithm] != nil }
+// CanCombineChecksums reports whether the algorithm can compute a whole object's checksum from the checksums of its
+// parts.
+func CanCombineChecksums(algorithm string) bool { return joined[algorithm] != nil }
 
-// JoinedChecksum computes the checksum of a multipart object. The result is zero if a part lacks a
+// MultipartChecksum computes the checksum of a multipart object. The result is zero if a part lacks a
 // checksum. The argument `given` is the checksum that the client sent, or zero. The error is KindInvalid
 // if `given` differs from the result (bad_digest), or can't be compared with it (checksum_missing).
-func JoinedChecksum(sums meta.UploadSums, given meta.ObjectChecksum, parts []Part) (meta.ObjectChecksum, error) {
-	const op = "objects.JoinedChecksum"
+func MultipartChecksum(sums meta.UploadSums, given meta.ObjectChecksum, parts []Part) (meta.ObjectChecksum, error) {
+	const op = "objects.MultipartChecksum"
 	if sums.Algorithm == "" { // the client did not choose one when it began the upload
-		sums = meta.UploadSums{Algorithm: given.Algorithm, Whole: CanJoin(given.Algorithm) && !isComposite(given)}
+		sums = meta.UploadSums{Algorithm: given.Algorithm, Whole: CanCombineChecksums(given.Algorithm) && !isComposite(given)}
 	}
 	if sums.Algorithm == "" {
 		return meta.ObjectChecksum{}, nil
@@ -68,7 +69,7 @@ func JoinedChecksum(sums meta.UploadSums, given meta.ObjectChecksum, parts []Par
 			Text: fmt.Sprintf("The %s checksum of the object can't be compared, because part %d was uploaded without one: choose the algorithm when the upload begins", given.Algorithm, p.Number),
 		}
 	}
-	sum := meta.ObjectChecksum{Algorithm: sums.Algorithm, Value: composite(sums.Algorithm, values)}
+	sum := meta.ObjectChecksum{Algorithm: sums.Algorithm, Value: compositeChecksum(sums.Algorithm, values)}
 	if sums.Whole {
 		sum.Value = combineCRCs(sums.Algorithm, values, parts)
 	}
@@ -84,8 +85,9 @@ func JoinedChecksum(sums meta.UploadSums, given meta.ObjectChecksum, parts []Par
 // isComposite reports whether sum was computed over the checksums of parts, rather than over the object's bytes.
 func isComposite(sum meta.ObjectChecksum) bool { return strings.Contains(sum.Value, "-") }
 
-// composite returns the checksum of the parts' concatenated checksums, followed by a hyphen and the number of parts.
-func composite(algorithm string, values [][]byte) string {
+// compositeChecksum returns the checksum of the parts' concatenated checksums, followed by a hyphen and the number of
+// parts.
+func compositeChecksum(algorithm string, values [][]byte) string {
 	sum := Hashes[algorithm]()
 	for _, v := range values {
 		_, _ = sum.Write(v) // a hash never fails
@@ -105,7 +107,7 @@ func combineCRCs(algorithm string, values [][]byte, parts []Part) string {
 // Sums returns the kind of checksum that an unfinished multipart upload uses.
 func (s *Service) Sums(ctx context.Context, c accounts.Caller, bucket, key, upload string) (meta.UploadSums, error) {
 	const op = "objects.Sums"
-	if err := s.may(op, c, meta.ActionAdd, bucket, key); err != nil {
+	if err := s.requireActionsOnPrefix(op, c, meta.ActionAdd, bucket, key); err != nil {
 		return meta.UploadSums{}, err
 	}
 	u, _, err := state.LookUp(ctx, s.state, func() (meta.UploadState, bool, error) {
@@ -118,21 +120,21 @@ func (s *Service) Sums(ctx context.Context, c accounts.Caller, bucket, key, uplo
 	return u.Upload.Sums, err
 }
 
-// copiedChecksum computes the checksum for a copy of an object, with the algorithm that the client asked for. It
+// checksumForCopy computes the checksum for a copy of an object, with the algorithm that the client asked for. It
 // returns nil if the copy keeps the source's checksum. It reads the object's bytes unless the checksums of its parts
 // are enough.
-func (s *Service) copiedChecksum(ctx context.Context, o meta.ObjectState, algorithm string) (*meta.ObjectChecksum, error) {
-	const op = "objects.copiedChecksum"
+func (s *Service) checksumForCopy(ctx context.Context, o meta.ObjectState, algorithm string) (*meta.ObjectChecksum, error) {
+	const op = "objects.checksumForCopy"
 	has := o.Object.Checksum
 	if algorithm == "" || has.Algorithm == algorithm && !isComposite(has) || s.state.Applied.Level() < meta.Level3 {
 		return nil, nil
 	}
-	if o.Object.Upload != "" && CanJoin(algorithm) {
+	if o.Object.Upload != "" && CanCombineChecksums(algorithm) {
 		u, err := s.state.Applied.Upload(o.Object.Upload, 0, meta.PartsMax)
 		if err != nil {
 			return nil, err
 		}
-		sum, err := JoinedChecksum(meta.UploadSums{Algorithm: algorithm, Whole: true}, meta.ObjectChecksum{}, partsOf(u.Parts))
+		sum, err := MultipartChecksum(meta.UploadSums{Algorithm: algorithm, Whole: true}, meta.ObjectChecksum{}, partsOf(u.Parts))
 		if err != nil || u.Found && sum.Value != "" {
 			return &sum, err
 		}
@@ -140,23 +142,23 @@ func (s *Service) copiedChecksum(ctx context.Context, o meta.ObjectState, algori
 	if err := content.CheckSize(op, s.state.Settings().MaxUploadBytes, o.Object.Size); err != nil {
 		return nil, err
 	}
-	known, err := s.sum(ctx, o.Object.Size, algorithm, func(ctx context.Context) (io.ReadCloser, error) { return s.open(ctx, o), nil })
+	known, err := s.hashContent(ctx, o.Object.Size, algorithm, func(ctx context.Context) (io.ReadCloser, error) { return s.openContent(ctx, o), nil })
 	return &known.sum, err
 }
 
 // ObjectParts returns an object, and up to limit of its parts with numbers above `after`. The parts of an object are
 // numbered without gaps. The result `more` reports whether further parts follow.
 func (s *Service) ObjectParts(ctx context.Context, c accounts.Caller, n Name, after, limit int) (o Object, parts []Part, more bool, err error) {
-	found, err := s.find(ctx, "objects.ObjectParts", c, n)
+	found, err := s.findReadableObject(ctx, "objects.ObjectParts", c, n)
 	if err != nil || found.Object.Upload == "" {
-		return foundObject(found), nil, false, err
+		return objectFromState(found), nil, false, err
 	}
 	u, err := s.state.Applied.Upload(found.Object.Upload, 0, after+min(limit, listMax))
 	parts = partsOf(u.Parts)
 	for i := range parts {
 		parts[i].Number = i + 1
 	}
-	return foundObject(found), parts[min(after, len(parts)):], u.More, err
+	return objectFromState(found), parts[min(after, len(parts)):], u.More, err
 }
 
 func partsOf(all []meta.Part) []Part {

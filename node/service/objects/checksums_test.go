@@ -49,7 +49,7 @@ func TestJoinedChecksum(t *testing.T) {
 			{meta.UploadSums{}, wrong, meta.ObjectChecksum{}, "bad_digest"},
 			{meta.UploadSums{}, meta.ObjectChecksum{Algorithm: "md4", Value: "AAAA"}, meta.ObjectChecksum{}, "checksum_missing"},
 		}
-		if CanJoin(algorithm) {
+		if CanCombineChecksums(algorithm) {
 			tries = append(tries,
 				try{meta.UploadSums{Algorithm: algorithm, Whole: true}, meta.ObjectChecksum{}, whole, ""},
 				try{meta.UploadSums{Algorithm: algorithm, Whole: true}, whole, whole, ""},
@@ -58,15 +58,15 @@ func TestJoinedChecksum(t *testing.T) {
 			)
 		}
 		for _, tt := range tries {
-			if got, err := JoinedChecksum(tt.sums, tt.given, parts); got != tt.want || storage.CodeOf(err) != tt.code {
+			if got, err := MultipartChecksum(tt.sums, tt.given, parts); got != tt.want || storage.CodeOf(err) != tt.code {
 				t.Errorf("%s, %+v with %+v: %+v, %v", algorithm, tt.sums, tt.given, got, err)
 			}
 		}
 		parts[2].Checksum = meta.ObjectChecksum{}
-		if got, err := JoinedChecksum(meta.UploadSums{Algorithm: algorithm}, meta.ObjectChecksum{}, parts); got != (meta.ObjectChecksum{}) || err != nil {
+		if got, err := MultipartChecksum(meta.UploadSums{Algorithm: algorithm}, meta.ObjectChecksum{}, parts); got != (meta.ObjectChecksum{}) || err != nil {
 			t.Errorf("%s of parts without one: %+v, %v", algorithm, got, err)
 		}
-		if _, err := JoinedChecksum(meta.UploadSums{Algorithm: algorithm}, whole, parts); storage.CodeOf(err) != "checksum_missing" {
+		if _, err := MultipartChecksum(meta.UploadSums{Algorithm: algorithm}, whole, parts); storage.CodeOf(err) != "checksum_missing" {
 			t.Errorf("%s of parts without one is compared: %v", algorithm, err)
 		}
 	}

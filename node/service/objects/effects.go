@@ -28,7 +28,7 @@ func (s *Service) checkNewVersion(ctx context.Context, c accounts.Caller, bucket
 
 // checkDeletion checks the object name of a deletion, and the effects of the delete marker that it may write.
 func (s *Service) checkDeletion(ctx context.Context, op string, c accounts.Caller, n Name) error {
-	if err := checkKey(op, n.Key); err != nil || n.Version != "" {
+	if err := checkObjectKey(op, n.Key); err != nil || n.Version != "" {
 		return err
 	}
 	return s.checkNewVersion(ctx, c, n.Bucket, n.Key, true)

@@ -44,7 +44,7 @@ func (s *Service) Search(ctx context.Context, c accounts.Caller, bucket, folder 
 		for range SearchedMax / listMax {
 			found, err := s.state.Applied.Objects(l)
 			if err == nil {
-				err = permitted(op, c, found.Bucket, meta.ActionList, folder)
+				err = checkBucketPermission(op, c, found.Bucket, meta.ActionList, folder)
 			}
 			if err != nil {
 				return err
@@ -57,12 +57,12 @@ func (s *Service) Search(ctx context.Context, c accounts.Caller, bucket, folder 
 		}
 		return nil
 	}
-	page, total, err = lists.Page(o, lists.Objects, scan, func(key string) (Entry, bool, error) {
+	page, total, err = lists.SelectPage(o, lists.Objects, scan, func(key string) (Entry, bool, error) {
 		if strings.HasSuffix(key, "/") {
 			return Entry{Object{Bucket: bucket, Key: key}}, true, nil
 		}
 		found, err := s.state.Applied.Object(bucket, key, "", now)
-		return Entry{objectOf(found.Bucket, found.Object)}, found.Found, err
+		return Entry{objectFromRecord(found.Bucket, found.Object)}, found.Found, err
 	})
 	return page, total, more, err
 }
@@ -85,10 +85,10 @@ func forEachListed(page meta.ObjectPage, folder string, each func(meta.Listed)) 
 }
 
 // Selected returns the objects with the given names. A name that ends with a slash selects all objects below that
-// folder. Selected returns at most limit objects, each once and [abridged]. The result `more` reports whether there
-// are further ones.
+// folder. Selected returns at most limit objects, each once and [withoutBulkyFields]. The result `more` reports whether
+// there are further ones.
 func (s *Service) Selected(ctx context.Context, c accounts.Caller, bucket string, names []string, limit int) (all []Object, more bool, err error) {
-	for _, name := range outermost(names) {
+	for _, name := range outermostNames(names) {
 		if !strings.HasSuffix(name, "/") {
 			o, err := s.Object(ctx, c, Name{Bucket: bucket, Key: name})
 			if storage.KindOf(err) == storage.KindNotFound { // it was deleted in the meantime
@@ -100,10 +100,10 @@ func (s *Service) Selected(ctx context.Context, c accounts.Caller, bucket string
 			if len(all) == limit {
 				return all, true, nil
 			}
-			all = append(all, abridged(o))
+			all = append(all, withoutBulkyFields(o))
 			continue
 		}
-		if all, err = s.appendFolder(ctx, c, all, List{Bucket: bucket, Prefix: name}, limit+1); err != nil {
+		if all, err = s.appendFolderObjects(ctx, c, all, List{Bucket: bucket, Prefix: name}, limit+1); err != nil {
 			return nil, false, err
 		}
 		if len(all) > limit {
@@ -113,8 +113,8 @@ func (s *Service) Selected(ctx context.Context, c accounts.Caller, bucket string
 	return all, false, nil
 }
 
-// appendFolder appends the objects that l lists, until `all` has `limit` entries.
-func (s *Service) appendFolder(ctx context.Context, c accounts.Caller, all []Object, l List, limit int) ([]Object, error) {
+// appendFolderObjects appends the objects that l lists, until `all` has `limit` entries.
+func (s *Service) appendFolderObjects(ctx context.Context, c accounts.Caller, all []Object, l List, limit int) ([]Object, error) {
 	for more := true; more && len(all) < limit; {
 		l.Limit = min(listMax, limit-len(all))
 		page, err := s.List(ctx, c, l)
@@ -122,15 +122,15 @@ func (s *Service) appendFolder(ctx context.Context, c accounts.Caller, all []Obj
 			return nil, err
 		}
 		for _, o := range page.Objects {
-			all = append(all, abridged(o))
+			all = append(all, withoutBulkyFields(o))
 		}
 		l.After, more = page.Last, page.More
 	}
 	return all, nil
 }
 
-// outermost returns the names in order, without duplicates and without those inside a folder that is also named.
-func outermost(names []string) []string {
+// outermostNames returns the names in order, without duplicates and without those inside a folder that is also named.
+func outermostNames(names []string) []string {
 	var kept []string
 	for _, name := range slices.Compact(slices.Sorted(slices.Values(names))) {
 		if n := len(kept); n == 0 || !strings.HasSuffix(kept[n-1], "/") || !strings.HasPrefix(name, kept[n-1]) {
@@ -140,9 +140,9 @@ func outermost(names []string) []string {
 	return kept
 }
 
-// abridged returns o without its tags and with only the start of one header, Content-Encoding. The rest can take
-// kilobytes per object.
-func abridged(o Object) Object {
+// withoutBulkyFields returns o without its tags and with only the start of one header, Content-Encoding. The rest can
+// take kilobytes per object.
+func withoutBulkyFields(o Object) Object {
 	const encodingMax = 64
 	encoding := o.Header.ContentEncoding
 	o.Header = meta.ObjectHeader{ContentEncoding: strings.Clone(encoding[:min(len(encoding), encodingMax)])}
@@ -164,16 +164,16 @@ func (s *Service) CheckMove(c accounts.Caller, all []Object, rename func(key str
 			continue
 		}
 		if sources[key] || targets[key] {
-			return nameTaken(key)
+			return nameTakenError(key)
 		}
 		targets[key] = true
-		if err := s.may(op, c, meta.ActionDelete, o.Bucket, o.Key); err != nil {
+		if err := s.requireActionsOnPrefix(op, c, meta.ActionDelete, o.Bucket, o.Key); err != nil {
 			return err
 		}
 		if err := s.checkWrite(op, c, Write{Bucket: o.Bucket, Key: key}); err != nil {
 			return err
 		}
-		if _, err := s.findCopy(o, key); err != nil {
+		if _, err := s.isAlreadyCopied(o, key); err != nil {
 			return err
 		}
 	}
@@ -193,7 +193,7 @@ func (s *Service) Move(ctx context.Context, c accounts.Caller, all []Object, ren
 			continue
 		}
 		group.Go(func() error {
-			err := s.move(ctx, c, o, key)
+			err := s.moveObject(ctx, c, o, key)
 			if err == nil {
 				count.Add(1)
 			}
@@ -204,12 +204,12 @@ func (s *Service) Move(ctx context.Context, c accounts.Caller, all []Object, ren
 	return int(count.Load()), err
 }
 
-// move copies an object and deletes the old one, unless somebody has replaced it in the meantime.
-func (s *Service) move(ctx context.Context, c accounts.Caller, o Object, key string) error {
+// moveObject copies an object and deletes the old one, unless somebody has replaced it in the meantime.
+func (s *Service) moveObject(ctx context.Context, c accounts.Caller, o Object, key string) error {
 	to := Write{Bucket: o.Bucket, Key: key, KeepTags: true, Traits: o.Traits.ACL(), Condition: Condition{Absent: true}}
 	_, err := s.Copy(ctx, c, Source{Name: Name{Bucket: o.Bucket, Key: o.Key}, Match: o.ETag}, to, false)
 	if storage.KindOf(err) == storage.KindPrecondition {
-		if copied, findErr := s.findCopy(o, key); copied || findErr != nil {
+		if copied, findErr := s.isAlreadyCopied(o, key); copied || findErr != nil {
 			err = findErr
 		}
 	}
@@ -219,9 +219,10 @@ func (s *Service) move(ctx context.Context, c accounts.Caller, o Object, key str
 	return err
 }
 
-// findCopy reports whether `key` already holds a copy of o, as after an interrupted move. A copy has the same content,
-// headers, tags and ACL, so that deleting o loses nothing. Any other object there gives KindConflict (name_taken).
-func (s *Service) findCopy(o Object, key string) (found bool, err error) {
+// isAlreadyCopied reports whether `key` already holds a copy of o, as after an interrupted move. A copy has the same
+// content, headers, tags and ACL, so that deleting o loses nothing. Any other object there gives KindConflict
+// (name_taken).
+func (s *Service) isAlreadyCopied(o Object, key string) (found bool, err error) {
 	now := s.state.ClusterTime()
 	to, err := s.state.Applied.Object(o.Bucket, key, "", now)
 	if err != nil || !to.Found {
@@ -234,11 +235,11 @@ func (s *Service) findCopy(o Object, key string) (found bool, err error) {
 	a, b := from.Object, to.Object
 	if !from.Found || a.CID != b.CID || a.Upload != b.Upload || a.Traits.Access != b.Traits.Access ||
 		!slices.Equal(a.Traits.Tags, b.Traits.Tags) || !reflect.DeepEqual(a.Header, b.Header) {
-		return false, nameTaken(key)
+		return false, nameTakenError(key)
 	}
 	return true, nil
 }
 
-func nameTaken(key string) error {
-	return &storage.Error{Op: "objects.nameTaken", Kind: storage.KindConflict, Code: "name_taken", Text: "A file named " + key + " already exists"}
+func nameTakenError(key string) error {
+	return &storage.Error{Op: "objects.nameTakenError", Kind: storage.KindConflict, Code: "name_taken", Text: "A file named " + key + " already exists"}
 }

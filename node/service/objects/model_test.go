@@ -345,8 +345,8 @@ func newPrincipals(t *testing.T, s *Service, buckets []string) (all []principal)
 		add("a", scopes, "")
 		add("a", scopes, "in/")
 	}
-	statetest.Must(t, s.state, meta.CreateAccount{ID: "b", Email: "b@example.com"})
-	statetest.Must(t, s.state, meta.CreateAccount{ID: "c", Email: "c@example.com"})
+	statetest.MustRun(t, s.state, meta.CreateAccount{ID: "b", Email: "b@example.com"})
+	statetest.MustRun(t, s.state, meta.CreateAccount{ID: "c", Email: "c@example.com"})
 	for _, scopes := range []string{"read,write", "read,write,bypass", "get,put,delete", "append"} {
 		add("b", scopes, "")
 	}

@@ -14,23 +14,23 @@ import (
 	"ringbin/storage/meta"
 )
 
-func objectOf(b meta.Bucket, o meta.Object) Object {
+func objectFromRecord(b meta.Bucket, o meta.Object) Object {
 	return Object{
 		Version: b.VersionID(o), Traits: o.Traits,
 		Bucket: b.Name, Key: o.Key, Size: o.Size, ETag: o.ETag, Modified: o.Modified, Parts: int(o.Parts), Header: o.Header, Checksum: o.Checksum,
 	}
 }
 
-// foundObject returns an object with its expiry.
-func foundObject(s meta.ObjectState) Object {
-	o := objectOf(s.Bucket, s.Object)
+// objectFromState returns an object with its expiry.
+func objectFromState(s meta.ObjectState) Object {
+	o := objectFromRecord(s.Bucket, s.Object)
 	o.Expires, o.Rule = s.Bucket.Expiry(o.Key, o.Modified)
 	o.Public = s.Bucket.IsPublic(s.Object)
 	return o
 }
 
-// writtenObject returns the object that a command has written.
-func writtenObject(bucket, key string, h meta.ObjectHeader, w meta.ObjectWritten) Object {
+// objectFromResult returns the object that a command has written.
+func objectFromResult(bucket, key string, h meta.ObjectHeader, w meta.ObjectWritten) Object {
 	return Object{
 		Bucket: bucket, Key: key, Size: w.Size, ETag: w.ETag, Modified: w.Modified, Parts: int(w.Parts), Header: h, Checksum: w.Checksum, Version: w.Version,
 	}
@@ -46,7 +46,7 @@ func (s *Service) List(ctx context.Context, c accounts.Caller, l List) (Listing,
 		Bucket: l.Bucket, Prefix: l.Prefix, Delimiter: l.Delimiter, After: l.After, Limit: min(l.Limit, listMax), Now: s.state.ClusterTime(),
 	})
 	if err == nil {
-		err = permitted(op, c, s.bucketFor(c.Account, page.Bucket), meta.ActionList, l.Prefix)
+		err = checkBucketPermission(op, c, s.bucketWithEffectiveGrants(c.Account, page.Bucket), meta.ActionList, l.Prefix)
 	}
 	if err != nil {
 		return Listing{}, err
@@ -55,7 +55,7 @@ func (s *Service) List(ctx context.Context, c accounts.Caller, l List) (Listing,
 		Objects: make([]Object, len(page.Objects)), Prefixes: page.Prefixes, More: page.More, Last: page.Last, Owner: page.Bucket.Account,
 	}
 	for i, o := range page.Objects {
-		listing.Objects[i] = objectOf(page.Bucket, o)
+		listing.Objects[i] = objectFromRecord(page.Bucket, o)
 	}
 	return listing, nil
 }
@@ -63,9 +63,10 @@ func (s *Service) List(ctx context.Context, c accounts.Caller, l List) (Listing,
 // listMax is how many names and common prefixes a page of a list has at most.
 const listMax = 1000
 
-// find looks up an object and its parts in up-to-date metadata, and checks that the caller may read it. It returns
-// access_denied if the operator has taken down any of its content. It omits tags that the caller may not read.
-func (s *Service) find(ctx context.Context, op string, c accounts.Caller, n Name) (meta.ObjectState, error) {
+// findReadableObject looks up an object and its parts in up-to-date metadata, and checks that the caller may read it.
+// It returns access_denied if the operator has taken down any of its content. It omits tags that the caller may not
+// read.
+func (s *Service) findReadableObject(ctx context.Context, op string, c accounts.Caller, n Name) (meta.ObjectState, error) {
 	if err := s.authorizeAnonymousRead(ctx, op, c, meta.ActionGet, n.Bucket, n.Key); err != nil {
 		return meta.ObjectState{}, err
 	}
@@ -75,15 +76,15 @@ func (s *Service) find(ctx context.Context, op string, c accounts.Caller, n Name
 	switch {
 	case err != nil:
 	case found.Bucket.Name == "" && c.Account != "":
-		err = missing(op, "no_such_bucket")
-	case !found.Found && n.Version == "" && s.bucketFor(c.Account, found.Bucket).Allows(c.Account, meta.ActionList, n.Key): // a list shows that too
-		err = notFound(op, n, found)
-	case !s.shows(c.Account, found.Bucket, wanted, s.versionIn(found.Bucket, n.Version)): // strangers get the same answer if there is no bucket
-		err = denied(op)
+		err = missingError(op, "no_such_bucket")
+	case !found.Found && n.Version == "" && s.bucketWithEffectiveGrants(c.Account, found.Bucket).Allows(c.Account, meta.ActionList, n.Key): // a list shows that too
+		err = notFoundError(op, n, found)
+	case !s.isVisible(c.Account, found.Bucket, wanted, s.versionForCommand(found.Bucket, n.Version)): // strangers get the same answer if there is no bucket
+		err = accessDeniedError(op)
 	case !found.Found:
-		err = notFound(op, n, found)
+		err = notFoundError(op, n, found)
 	case found.Blocked:
-		err = denied(op)
+		err = accessDeniedError(op)
 	case !found.Bucket.ShowsTags(c.Account, n.Key):
 		found.Object.Traits.Tags = nil
 	}
@@ -96,8 +97,8 @@ const (
 	DetailModified = "modified" // when the object was deleted, in Unix milliseconds
 )
 
-// notFound returns the error for an object or version that is not there.
-func notFound(op string, n Name, s meta.ObjectState) error {
+// notFoundError returns the error for an object or version that is not there.
+func notFoundError(op string, n Name, s meta.ObjectState) error {
 	e := &storage.Error{Op: op, Kind: storage.KindNotFound, Code: "no_such_key"}
 	switch marker := s.Object.Marker; {
 	case marker && n.Version != "":
@@ -113,11 +114,11 @@ func notFound(op string, n Name, s meta.ObjectState) error {
 
 // Object returns an object without its bytes.
 func (s *Service) Object(ctx context.Context, c accounts.Caller, n Name) (Object, error) {
-	found, err := s.find(ctx, "objects.Object", c, n)
+	found, err := s.findReadableObject(ctx, "objects.Object", c, n)
 	if err != nil {
 		return Object{}, err
 	}
-	o := foundObject(found)
+	o := objectFromState(found)
 	o.TagsHidden = !found.Bucket.ShowsTags(c.Account, n.Key)
 	return o, nil
 }
@@ -125,22 +126,22 @@ func (s *Service) Object(ctx context.Context, c accounts.Caller, n Name) (Object
 // Open returns an object and a reader of its bytes, which the caller must close. The reader
 // keeps working if the object is replaced or deleted afterwards.
 func (s *Service) Open(ctx context.Context, c accounts.Caller, n Name) (Object, Content, error) {
-	found, err := s.find(ctx, "objects.Open", c, n)
+	found, err := s.findReadableObject(ctx, "objects.Open", c, n)
 	if err != nil {
 		return Object{}, nil, err
 	}
-	return foundObject(found), s.open(ctx, found), nil
+	return objectFromState(found), s.openContent(ctx, found), nil
 }
 
-func (s *Service) open(ctx context.Context, o meta.ObjectState) Content {
+func (s *Service) openContent(ctx context.Context, o meta.ObjectState) Content {
 	if o.Object.Upload == "" {
 		return s.content.Open(ctx, o.Object.CID, o.Object.Header.ContentType)
 	}
 	return s.content.OpenParts(ctx, o.Parts, "")
 }
 
-// call returns the id under which the result of a conditional write is stored, so that a retry gets the same result.
-func (c Condition) call(of ...string) meta.Call {
+// retryID returns the id under which the result of a conditional write is stored, so that a retry gets the same result.
+func (c Condition) retryID(of ...string) meta.Call {
 	if c.Invocation == "" || !c.Absent && c.ETag == "" {
 		return meta.Call{}
 	}
@@ -152,17 +153,19 @@ func (c Condition) call(of ...string) meta.Call {
 	return meta.Call(h.Sum(nil))
 }
 
-func (c Condition) match() meta.ObjectMatch { return meta.ObjectMatch{Absent: c.Absent, ETag: c.ETag} }
+func (c Condition) toPrecondition() meta.ObjectMatch {
+	return meta.ObjectMatch{Absent: c.Absent, ETag: c.ETag}
+}
 
-// call returns the id under which the result of w is stored for retries. It is zero unless w is conditional.
-func (w Write) call() meta.Call { return w.Condition.call("write", w.Bucket, w.Key) }
+// retryID returns the id under which the result of w is stored for retries. It is zero unless w is conditional.
+func (w Write) retryID() meta.Call { return w.Condition.retryID("write", w.Bucket, w.Key) }
 
 // checkWrite makes the checks of a write that need no metadata.
 func (s *Service) checkWrite(op string, c accounts.Caller, w Write) error {
-	if err := s.may(op, c, meta.ActionAdd, w.Bucket, w.Key); err != nil {
+	if err := s.requireActionsOnPrefix(op, c, meta.ActionAdd, w.Bucket, w.Key); err != nil {
 		return err
 	}
-	if err := checkKey(op, w.Key); err != nil {
+	if err := checkObjectKey(op, w.Key); err != nil {
 		return err
 	}
 	if err := c.Objects().CheckProperties(w.Bucket, w.Traits); err != nil {
@@ -171,7 +174,7 @@ func (s *Service) checkWrite(op string, c accounts.Caller, w Write) error {
 	if err := CheckTags(op, w.Traits.Tags, ObjectTagsMax); err != nil {
 		return err
 	}
-	return checkHeader(op, w.Header)
+	return checkHeaderSize(op, w.Header)
 }
 
 // Check makes all checks of a write that need no body. size is the announced size of the
@@ -186,25 +189,25 @@ func (s *Service) Check(ctx context.Context, c accounts.Caller, w Write, size in
 		return err
 	}
 	// Asking the leader costs more than sending a small body in vain. But a refusal must not rest on outdated metadata.
-	if size >= 0 && size <= localCheckMax && s.state.Applied.Level() >= meta.Level3 && s.checkLocally(ctx, c, w, size) == nil {
+	if size >= 0 && size <= localCheckMax && s.state.Applied.Level() >= meta.Level3 && s.precheckWrite(ctx, c, w, size) == nil {
 		return s.content.CheckLeader()
 	}
 	if err := s.state.CatchUp(ctx); err != nil {
 		return err
 	}
-	return s.checkLocally(ctx, c, w, size)
+	return s.precheckWrite(ctx, c, w, size)
 }
 
 // localCheckMax is the size in bytes up to which Check accepts a write on this node's metadata alone. It does so
 // only from Level3 on: below it, [Service.propertiesFor] needs the bucket's current settings.
 const localCheckMax = 1 << 20
 
-// checkLocally checks a write against this node's metadata, which may be outdated.
-func (s *Service) checkLocally(ctx context.Context, c accounts.Caller, w Write, size int64) error {
-	const op = "objects.checkLocally"
+// precheckWrite checks a write against this node's metadata, which may be outdated.
+func (s *Service) precheckWrite(ctx context.Context, c accounts.Caller, w Write, size int64) error {
+	const op = "objects.precheckWrite"
 	found, err := s.state.Applied.Object(w.Bucket, w.Key, "", s.state.ClusterTime())
 	if err == nil {
-		err = permitted(op, c, found.Bucket, meta.ActionAdd, w.Key)
+		err = checkBucketPermission(op, c, found.Bucket, meta.ActionAdd, w.Key)
 	}
 	if err == nil {
 		err = found.Bucket.CheckTraits(c.Actor(), w.Traits)
@@ -212,19 +215,19 @@ func (s *Service) checkLocally(ctx context.Context, c accounts.Caller, w Write, 
 	if err != nil {
 		return err
 	}
-	known, err := s.state.Applied.HasCallResult(w.call())
+	known, err := s.state.Applied.HasCallResult(w.retryID())
 	if err == nil && !known {
-		err = w.Condition.match().Check(found)
+		err = w.Condition.toPrecondition().Check(found)
 	}
 	if err != nil {
 		return err
 	}
-	return s.content.CheckRoom(ctx, claimOf(c, found), size)
+	return s.content.CheckRoom(ctx, quotaClaimFor(c, found), size)
 }
 
-// claimOf describes how a write that replaces the object `old` affects the storage quota. The bucket's owner is
+// quotaClaimFor describes how a write that replaces the object `old` affects the storage quota. The bucket's owner is
 // charged, and is credited with any space that the old object frees.
-func claimOf(c accounts.Caller, old meta.ObjectState) content.Claim {
+func quotaClaimFor(c accounts.Caller, old meta.ObjectState) content.Claim {
 	claim := content.Claim{Account: cmp.Or(old.Bucket.Account, c.Account)}
 	switch {
 	case !old.Found || old.Object.Taken || old.Bucket.Versioning == meta.VersionsEnabled:
@@ -246,7 +249,7 @@ func (s *Service) Put(
 	if err := s.checkWrite(op, c, w); err != nil {
 		return Object{}, err
 	}
-	in, err := s.receive(ctx, size, body, finish)
+	in, err := s.spoolBody(ctx, size, body, finish)
 	if err != nil {
 		return Object{}, err
 	}
@@ -258,28 +261,28 @@ func (s *Service) Put(
 	if err != nil {
 		return Object{}, err
 	}
-	o, err := s.replace(ctx, c, w, old, in)
+	o, err := s.commitObject(ctx, c, w, old, in)
 	if storage.KindOf(err) == storage.KindFull {
 		// This node may have learned only now of an object that the write replaces, which frees quota.
 		if now, readErr := s.state.Applied.Object(w.Bucket, w.Key, "", s.state.ClusterTime()); readErr == nil && now.Object.ETag != old.Object.ETag {
-			o, err = s.replace(ctx, c, w, now, in)
+			o, err = s.commitObject(ctx, c, w, now, in)
 		}
 	}
 	return o, denyTakenDown(op, err)
 }
 
-// replace stores a received body as an object, in place of the object `old` if there is one.
-func (s *Service) replace(ctx context.Context, c accounts.Caller, w Write, old meta.ObjectState, in incoming) (Object, error) {
-	written, err := content.Commit[meta.ObjectWritten](ctx, s.content, c, claimOf(c, old), in.Received, func(_ storage.CID, r []storage.Receipt) meta.Command {
+// commitObject stores a received body as an object, in place of the object `old` if there is one.
+func (s *Service) commitObject(ctx context.Context, c accounts.Caller, w Write, old meta.ObjectState, in incoming) (Object, error) {
+	written, err := content.Commit[meta.ObjectWritten](ctx, s.content, c, quotaClaimFor(c, old), in.Received, func(_ storage.CID, r []storage.Receipt) meta.Command {
 		return meta.PutObject{
 			Bucket: w.Bucket, Key: w.Key, CID: in.CID, ETag: in.etag, Header: w.Header, Checksum: in.sum,
-			Match: w.Condition.match(), Call: w.call(), Receipts: r, Traits: s.propertiesFor(w, old.Bucket),
+			Match: w.Condition.toPrecondition(), Call: w.retryID(), Receipts: r, Traits: s.propertiesFor(w, old.Bucket),
 		}
 	})
 	if err != nil {
 		return Object{}, err
 	}
-	o := writtenObject(w.Bucket, w.Key, w.Header, written)
+	o := objectFromResult(w.Bucket, w.Key, w.Header, written)
 	if b, found, err := s.state.Applied.Bucket(w.Bucket); err == nil && found { // read again: `old` may lack the newest rules
 		o.Expires, o.Rule = b.Expiry(o.Key, o.Modified)
 	}
@@ -294,15 +297,15 @@ type incoming struct {
 	sum  meta.ObjectChecksum
 }
 
-// receive reads a body into this node's spool.
-func (s *Service) receive(ctx context.Context, size int64, body io.Reader, finish func() (string, meta.ObjectChecksum, error)) (incoming, error) {
+// spoolBody reads a body into this node's spool.
+func (s *Service) spoolBody(ctx context.Context, size int64, body io.Reader, finish func() (string, meta.ObjectChecksum, error)) (incoming, error) {
 	received, err := s.content.Receive(ctx, body, s.state.Settings().MaxUploadBytes, size, 0)
 	if err != nil {
 		return incoming{}, err
 	}
 	in := incoming{Received: received}
 	if size >= 0 && received.CID.Size() != size {
-		err = &storage.Error{Op: "objects.receive", Kind: storage.KindInvalid, Code: "incomplete_body"}
+		err = &storage.Error{Op: "objects.spoolBody", Kind: storage.KindInvalid, Code: "incomplete_body"}
 	} else {
 		in.etag, in.sum, err = finish()
 	}
@@ -328,10 +331,10 @@ func (s *Service) Copy(ctx context.Context, c accounts.Caller, from Source, to W
 		return Object{}, storage.Invalid(op, "copy_onto_itself", "source", "another object, or new headers")
 	}
 	for try := 1; ; try++ {
-		found, err := s.find(ctx, op, c, from.Name)
+		found, err := s.findReadableObject(ctx, op, c, from.Name)
 		source := found.Object
 		if err == nil {
-			err = from.check(op, source)
+			err = from.checkPreconditions(op, source)
 		}
 		if err == nil {
 			err = s.checkNewVersion(ctx, c, to.Bucket, to.Key, false)
@@ -349,10 +352,10 @@ func (s *Service) Copy(ctx context.Context, c accounts.Caller, from Source, to W
 		}
 		written, err := state.Submit[meta.ObjectWritten](ctx, s.state, c, cmd)
 		if err == nil {
-			return writtenObject(to.Bucket, to.Key, header, written), nil
+			return objectFromResult(to.Bucket, to.Key, header, written), nil
 		}
 		if storage.CodeOf(err) != "source_changed" || try == copyTries {
-			return Object{}, denyTakenDown(op, content.ExplainQuota(err))
+			return Object{}, denyTakenDown(op, content.ExplainQuotaError(err))
 		}
 	}
 }
@@ -365,20 +368,20 @@ func (s *Service) copyCommand(ctx context.Context, from Name, found meta.ObjectS
 	}
 	cmd := meta.CopyObject{
 		FromBucket: from.Bucket, FromKey: from.Key, FromETag: found.Object.ETag, FromModified: found.Object.Modified,
-		Bucket: to.Bucket, Key: to.Key, Match: to.Condition.match(), Call: to.call(), Traits: s.propertiesFor(to, b),
-		FromVersion: s.versionIn(found.Bucket, from.Version),
+		Bucket: to.Bucket, Key: to.Key, Match: to.Condition.toPrecondition(), Call: to.retryID(), Traits: s.propertiesFor(to, b),
+		FromVersion: s.versionForCommand(found.Bucket, from.Version),
 	}
 	if to.KeepTags {
 		cmd.Traits.Tags = found.Object.Traits.Tags
 	}
-	cmd.Checksum, err = s.copiedChecksum(ctx, found, to.Sums.Algorithm)
+	cmd.Checksum, err = s.checksumForCopy(ctx, found, to.Sums.Algorithm)
 	return cmd, err
 }
 
-// check returns precondition_failed unless the source object o meets the conditions of the
+// checkPreconditions returns precondition_failed unless the source object o meets the conditions of the
 // copy. It compares times in whole seconds, since clients see no finer ones.
-func (s Source) check(op string, o meta.Object) error {
-	modified := state.Second(o.Modified)
+func (s Source) checkPreconditions(op string, o meta.Object) error {
+	modified := state.TruncateToSecond(o.Modified)
 	if s.Match != "" && s.Match != o.ETag || s.Match == "" && s.Unmodified != 0 && modified > s.Unmodified ||
 		s.NoneMatch != "" && s.NoneMatch == o.ETag || s.NoneMatch == "" && s.ModifiedSince != 0 && modified <= s.ModifiedSince {
 		return &storage.Error{Op: op, Kind: storage.KindPrecondition, Code: "precondition_failed"}
@@ -386,10 +389,10 @@ func (s Source) check(op string, o meta.Object) error {
 	return nil
 }
 
-// versionIn returns the version id to put into a Raft command. In a bucket that never had versioning, S3 clients
-// call an object's only version "null". versionIn replaces that id with "", because nodes that run an older
-// release accept no version ids.
-func (s *Service) versionIn(b meta.Bucket, id string) string {
+// versionForCommand returns the version id to put into a Raft command. In a bucket that never had versioning, S3
+// clients call an object's only version "null". versionForCommand replaces that id with "", because nodes that run an
+// older release accept no version ids.
+func (s *Service) versionForCommand(b meta.Bucket, id string) string {
 	if b.Versioning == meta.VersionsNever && id == meta.VersionNull {
 		return ""
 	}
@@ -400,7 +403,7 @@ func (s *Service) versionIn(b meta.Bucket, id string) string {
 // is set, it deletes that version permanently. A missing object is no error unless cond has a condition.
 func (s *Service) Delete(ctx context.Context, c accounts.Caller, n Name, cond Condition) (Deleted, error) {
 	const op = "objects.Delete"
-	if err := s.may(op, c, meta.ActionDelete|meta.ActionLocks, n.Bucket, n.Key); err != nil {
+	if err := s.requireActionsOnPrefix(op, c, meta.ActionDelete|meta.ActionLocks, n.Bucket, n.Key); err != nil {
 		return Deleted{}, err
 	}
 	if err := s.checkDeletion(ctx, op, c, n); err != nil {
@@ -411,18 +414,18 @@ func (s *Service) Delete(ctx context.Context, c accounts.Caller, n Name, cond Co
 		return Deleted{}, err
 	}
 	res, err := state.Submit[meta.ObjectsDeleted](ctx, s.state, c, meta.DeleteObjects{
-		Bucket: n.Bucket, Objects: []meta.ObjectDeletion{{Key: n.Key, ETag: cond.ETag, Version: s.versionIn(b, n.Version)}},
-		Call: cond.call("delete", n.Bucket, n.Key, n.Version), Bypass: cond.Bypass,
+		Bucket: n.Bucket, Objects: []meta.ObjectDeletion{{Key: n.Key, ETag: cond.ETag, Version: s.versionForCommand(b, n.Version)}},
+		Call: cond.retryID("delete", n.Bucket, n.Key, n.Version), Bypass: cond.Bypass,
 	})
 	if err != nil {
 		return Deleted{}, err
 	}
 	done := res.Versions[0]
-	return Deleted{Key: n.Key, Version: done.ID, Marker: done.Marker}, notDeleted(op, res.Refused[0])
+	return Deleted{Key: n.Key, Version: done.ID, Marker: done.Marker}, deletionError(op, res.Refused[0])
 }
 
-// notDeleted converts the code with which a deletion was refused into an error. It returns nil for "".
-func notDeleted(op, code string) error {
+// deletionError converts the code with which a deletion was refused into an error. It returns nil for "".
+func deletionError(op, code string) error {
 	kind := storage.KindForbidden
 	switch code {
 	case "":
@@ -465,16 +468,16 @@ func (s *Service) DeleteMany(ctx context.Context, c accounts.Caller, bucket stri
 		res, err := state.Submit[meta.ObjectsDeleted](ctx, s.state, c, cmd)
 		for i, n := range at {
 			done := res.Versions[int64(i)]
-			results[n].Err, results[n].Version, results[n].Marker = notDeleted(op, res.Refused[int64(i)]), done.ID, done.Marker
+			results[n].Err, results[n].Version, results[n].Marker = deletionError(op, res.Refused[int64(i)]), done.ID, done.Marker
 		}
 		cmd.Objects, at, size = nil, nil, 0
 		return err
 	}
 	for i, d := range all {
 		results[i].Key = d.Key
-		d.Version = s.versionIn(b, d.Version)
+		d.Version = s.versionForCommand(b, d.Version)
 		if r := c.Objects(); !r.Reach(bucket, d.Key) {
-			results[i].Err = limited(op, r)
+			results[i].Err = restrictedKeyError(op, r)
 			continue
 		}
 		if results[i].Err = s.checkDeletion(ctx, op, c, Name{Bucket: bucket, Key: d.Key, Version: d.Version}); results[i].Err != nil {

@@ -29,7 +29,7 @@ func TestLaggingNodeReplacesAtFullQuota(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	statetest.Must(t, st, meta.UpdateAccount{ID: "a", QuotaBytes: new(a.UsedBytes + 1)})
+	statetest.MustRun(t, st, meta.UpdateAccount{ID: "a", QuotaBytes: new(a.UsedBytes + 1)})
 	if err := put("k", "b"); storage.KindOf(err) != storage.KindFull {
 		t.Fatal("a second object fits:", err)
 	}

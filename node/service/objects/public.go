@@ -9,9 +9,9 @@ import (
 // CanPublish reports whether this node can make objects public now. Without an S3 domain, that needs Level4.
 func (s *Service) CanPublish() bool { return s.hasDomain || s.state.Applied.Level() >= meta.Level4 }
 
-// anyHost returns the flag AnyHost for a new public permission. Below Level4, a command with the flag is refused
+// anyHostFlag returns the flag AnyHost for a new public permission. Below Level4, a command with the flag is refused
 // with upgrade_unfinished. That is intended on a node without a domain, where the permission would have no effect.
-func (s *Service) anyHost() bool { return !s.hasDomain || s.state.Applied.Level() >= meta.Level4 }
+func (s *Service) anyHostFlag() bool { return !s.hasDomain || s.state.Applied.Level() >= meta.Level4 }
 
 // Effective returns b with only those public permissions that this node grants to anonymous clients.
 func (s *Service) Effective(b meta.Bucket) meta.Bucket {
@@ -21,25 +21,26 @@ func (s *Service) Effective(b meta.Bucket) meta.Bucket {
 	return b.WithoutDomain()
 }
 
-// bucketFor returns b with the permissions that apply to an account, which is "" for an anonymous client.
-func (s *Service) bucketFor(account string, b meta.Bucket) meta.Bucket {
+// bucketWithEffectiveGrants returns b with the permissions that apply to an account, which is "" for an anonymous
+// client.
+func (s *Service) bucketWithEffectiveGrants(account string, b meta.Bucket) meta.Bucket {
 	if account != "" {
 		return b
 	}
 	return s.Effective(b)
 }
 
-// shows is [meta.Bucket.Shows] with the permissions that apply on this node.
-func (s *Service) shows(account string, b meta.Bucket, o meta.Object, version string) bool {
+// isVisible is [meta.Bucket.Shows] with the permissions that apply on this node.
+func (s *Service) isVisible(account string, b meta.Bucket, o meta.Object, version string) bool {
 	if account == "" && !s.hasDomain {
 		o.Traits = o.Traits.WithoutDomain()
 	}
-	return s.bucketFor(account, b).Shows(account, o, version)
+	return s.bucketWithEffectiveGrants(account, b).Shows(account, o, version)
 }
 
 // IsOpen reports whether anonymous clients can read an object of a bucket.
 func (s *Service) IsOpen(b meta.Bucket, o Object) bool {
-	return s.shows("", b, meta.Object{Key: o.Key, Traits: o.Traits}, "")
+	return s.isVisible("", b, meta.Object{Key: o.Key, Traits: o.Traits}, "")
 }
 
 // Knows reports whether this node's copy of the metadata has a bucket. It does not wait for the leader.

@@ -69,9 +69,9 @@ func checkBucketName(op, name string) error {
 	return nil
 }
 
-// checkKey returns KindInvalid (invalid_key, key_too_long) unless an object can have the
+// checkObjectKey returns KindInvalid (invalid_key, key_too_long) unless an object can have the
 // name.
-func checkKey(op, key string) error {
+func checkObjectKey(op, key string) error {
 	switch {
 	case len(key) > meta.ObjectKeyMax:
 		return storage.Invalid(op, "key_too_long", "key", "at most 1024 bytes")
@@ -81,8 +81,8 @@ func checkKey(op, key string) error {
 	return nil
 }
 
-// checkHeader returns KindInvalid (metadata_too_large) if the header has too many bytes.
-func checkHeader(op string, h meta.ObjectHeader) error {
+// checkHeaderSize returns KindInvalid (metadata_too_large) if the header has too many bytes.
+func checkHeaderSize(op string, h meta.ObjectHeader) error {
 	size := 0
 	for name, value := range h.Meta {
 		size += len(name) + len(value)
@@ -93,25 +93,26 @@ func checkHeader(op string, h meta.ObjectHeader) error {
 	return nil
 }
 
-// denied is the error for a caller who must not see or change something.
-func denied(op string) error {
+// accessDeniedError is the error for a caller who must not see or change something.
+func accessDeniedError(op string) error {
 	return &storage.Error{Op: op, Kind: storage.KindForbidden, Code: "access_denied"}
 }
 
-func missing(op, code string) error {
+func missingError(op, code string) error {
 	return &storage.Error{Op: op, Kind: storage.KindNotFound, Code: code}
 }
 
 // denyTakenDown replaces the error for blocked content by access_denied.
 func denyTakenDown(op string, err error) error {
 	if storage.CodeOf(err) == "content_blocked" {
-		return denied(op)
+		return accessDeniedError(op)
 	}
 	return err
 }
 
-// limited returns access_denied with a message that lists the buckets and prefixes to which the key is restricted.
-func limited(op string, r meta.ObjectRights) error {
+// restrictedKeyError returns access_denied with a message that lists the buckets and prefixes to which the key is
+// restricted.
+func restrictedKeyError(op string, r meta.ObjectRights) error {
 	return &storage.Error{
 		Op: op, Kind: storage.KindForbidden, Code: "access_denied",
 		Text: "This key is only for " + strings.Join(r.Buckets, ", ") + ". A list needs a prefix within these places",
@@ -127,7 +128,7 @@ func (s *Service) requireActions(op string, c accounts.Caller, actions meta.Acti
 		s.accounts.CountUse(c)
 		return nil
 	case r.Acts == 0:
-		return denied(op)
+		return accessDeniedError(op)
 	case r.Allow(meta.ActionLocks):
 		return &storage.Error{Op: op, Kind: storage.KindForbidden, Code: "append_only"}
 	}
@@ -136,27 +137,27 @@ func (s *Service) requireActions(op string, c accounts.Caller, actions meta.Acti
 	}
 }
 
-// may checks that the caller's key allows at least one of the actions in `actions`, on all object
+// requireActionsOnPrefix checks that the caller's key allows at least one of the actions in `actions`, on all object
 // names in the bucket that begin with prefix. If not, it returns the error code access_denied or
 // append_only. An empty prefix stands for the whole bucket and its settings.
-func (s *Service) may(op string, c accounts.Caller, actions meta.Actions, bucket, prefix string) error {
+func (s *Service) requireActionsOnPrefix(op string, c accounts.Caller, actions meta.Actions, bucket, prefix string) error {
 	if err := s.requireActions(op, c, actions); err != nil {
 		return err
 	}
 	if r := c.Objects(); !r.Reach(bucket, prefix) {
-		return limited(op, r)
+		return restrictedKeyError(op, r)
 	}
 	return nil
 }
 
-// mayEnter checks that the caller's key allows at least one of the actions in `actions`, on at least
+// requireActionsInBucket checks that the caller's key allows at least one of the actions in `actions`, on at least
 // some object names in the bucket. If not, it returns the error code access_denied or append_only.
-func (s *Service) mayEnter(op string, c accounts.Caller, actions meta.Actions, bucket string) error {
+func (s *Service) requireActionsInBucket(op string, c accounts.Caller, actions meta.Actions, bucket string) error {
 	if err := s.requireActions(op, c, actions); err != nil {
 		return err
 	}
 	if r := c.Objects(); !r.Enter(bucket) {
-		return limited(op, r)
+		return restrictedKeyError(op, r)
 	}
 	return nil
 }
@@ -164,19 +165,19 @@ func (s *Service) mayEnter(op string, c accounts.Caller, actions meta.Actions, b
 // authorizeRead prepares a read. It checks that the caller's key allows one of `actions` on the bucket and prefix.
 // It then waits until this node has applied everything committed before the call (invariant I4).
 func (s *Service) authorizeRead(ctx context.Context, op string, c accounts.Caller, actions meta.Actions, bucket, prefix string) error {
-	if err := s.may(op, c, actions, bucket, prefix); err != nil {
+	if err := s.requireActionsOnPrefix(op, c, actions, bucket, prefix); err != nil {
 		return err
 	}
 	return s.state.CatchUp(ctx)
 }
 
-// owned returns the error for a bucket that does not exist, or that another account owns.
-func owned(op string, c accounts.Caller, b meta.Bucket) error {
+// checkBucketOwner returns the error for a bucket that does not exist, or that another account owns.
+func checkBucketOwner(op string, c accounts.Caller, b meta.Bucket) error {
 	switch {
 	case b.Name == "":
-		return missing(op, "no_such_bucket")
+		return missingError(op, "no_such_bucket")
 	case b.Account != c.Account:
-		return denied(op)
+		return accessDeniedError(op)
 	}
 	return nil
 }
@@ -196,7 +197,7 @@ func (s *Service) Buckets(ctx context.Context, c accounts.Caller) ([]meta.Bucket
 
 // HasBucket returns an error unless the bucket exists and the caller has access to at least some names in it.
 func (s *Service) HasBucket(ctx context.Context, c accounts.Caller, name string) error {
-	_, err := s.shared(ctx, "objects.HasBucket", c, meta.ActionGet|meta.ActionList, name)
+	_, err := s.findAccessibleBucket(ctx, "objects.HasBucket", c, meta.ActionGet|meta.ActionList, name)
 	return err
 }
 
@@ -208,7 +209,7 @@ func (s *Service) Bucket(ctx context.Context, c accounts.Caller, name string) (m
 	}
 	b, _, err := s.state.Applied.Bucket(name)
 	if err == nil {
-		err = owned(op, c, b)
+		err = checkBucketOwner(op, c, b)
 	}
 	if err != nil {
 		return meta.Bucket{}, err
@@ -227,11 +228,11 @@ type NewBucket struct {
 // CreateBucket makes a bucket for the caller's account.
 func (s *Service) CreateBucket(ctx context.Context, c accounts.Caller, b NewBucket) (meta.Bucket, error) {
 	const op = "objects.CreateBucket"
-	if err := s.mayEnter(op, c, meta.ActionAdd, b.Name); err != nil {
+	if err := s.requireActionsInBucket(op, c, meta.ActionAdd, b.Name); err != nil {
 		return meta.Bucket{}, err
 	}
 	if b.Public || b.Lock || b.Tags != nil {
-		if err := s.may(op, c, meta.ActionManage, b.Name, ""); err != nil {
+		if err := s.requireActionsOnPrefix(op, c, meta.ActionManage, b.Name, ""); err != nil {
 			return meta.Bucket{}, err
 		}
 	}
@@ -239,25 +240,25 @@ func (s *Service) CreateBucket(ctx context.Context, c accounts.Caller, b NewBuck
 		return meta.Bucket{}, err
 	}
 	return state.Submit[meta.Bucket](ctx, s.state, c, meta.CreateBucket{
-		Name: b.Name, Account: c.Account, Public: b.Public, AnyHost: b.Public && s.anyHost(), Lock: b.Lock, Tags: b.Tags,
+		Name: b.Name, Account: c.Account, Public: b.Public, AnyHost: b.Public && s.anyHostFlag(), Lock: b.Lock, Tags: b.Tags,
 	})
 }
 
 // DeleteBucket removes a bucket without objects. Its unfinished uploads end with it.
 func (s *Service) DeleteBucket(ctx context.Context, c accounts.Caller, name string) error {
 	const op = "objects.DeleteBucket"
-	if err := s.may(op, c, meta.ActionManage, name, ""); err != nil {
+	if err := s.requireActionsOnPrefix(op, c, meta.ActionManage, name, ""); err != nil {
 		return err
 	}
-	return s.state.RunFor(ctx, c, meta.DeleteBucket{Name: name})
+	return s.state.RunCommandFor(ctx, c, meta.DeleteBucket{Name: name})
 }
 
 // SetPublic lets everybody read the objects of a bucket, or only its owner.
 func (s *Service) SetPublic(ctx context.Context, c accounts.Caller, bucket string, public bool) error {
-	if err := s.may("objects.SetPublic", c, meta.ActionManage, bucket, ""); err != nil {
+	if err := s.requireActionsOnPrefix("objects.SetPublic", c, meta.ActionManage, bucket, ""); err != nil {
 		return err
 	}
-	return s.state.RunFor(ctx, c, meta.UpdateBucket{Name: bucket, Public: &public, AnyHost: public && s.anyHost()})
+	return s.state.RunCommandFor(ctx, c, meta.UpdateBucket{Name: bucket, Public: &public, AnyHost: public && s.anyHostFlag()})
 }
 
 // SetRules replaces the rules by which objects of a bucket expire. They hold for existing
@@ -265,7 +266,7 @@ func (s *Service) SetPublic(ctx context.Context, c accounts.Caller, bucket strin
 // uploads for longer than the cluster does.
 func (s *Service) SetRules(ctx context.Context, c accounts.Caller, bucket string, rules []meta.ExpiryRule) error {
 	const op = "objects.SetRules"
-	if err := s.may(op, c, meta.ActionManage, bucket, ""); err != nil {
+	if err := s.requireActionsOnPrefix(op, c, meta.ActionManage, bucket, ""); err != nil {
 		return err
 	}
 	days := s.state.Settings().UploadDays()
@@ -275,13 +276,13 @@ func (s *Service) SetRules(ctx context.Context, c accounts.Caller, bucket string
 		}
 	}
 	rules = append([]meta.ExpiryRule{}, rules...) // not nil, which would leave the bucket's rules unchanged
-	return s.state.RunFor(ctx, c, meta.UpdateBucket{Name: bucket, Rules: &rules})
+	return s.state.RunCommandFor(ctx, c, meta.UpdateBucket{Name: bucket, Rules: &rules})
 }
 
-// BucketAt reports whether host is the S3 API's domain or a subdomain of it. For a subdomain
+// BucketFromHost reports whether host is the S3 API's domain or a subdomain of it. For a subdomain
 // it also returns the bucket name in it. host may have a port. domain is in lower case, or ""
 // if none is configured.
-func BucketAt(host, domain string) (bucket string, at bool) {
+func BucketFromHost(host, domain string) (bucket string, at bool) {
 	if domain == "" {
 		return "", false
 	}

@@ -17,14 +17,14 @@ func (s *Service) authorizeAnonymousRead(ctx context.Context, op string, c accou
 	return s.authorizeRead(ctx, op, c, actions, bucket, prefix)
 }
 
-// permitted returns an error unless the bucket lets the caller's account do at least one of `actions` on the given name.
-// Anonymous callers get access_denied even if the bucket does not exist.
-func permitted(op string, c accounts.Caller, b meta.Bucket, actions meta.Actions, name string) error {
+// checkBucketPermission returns an error unless the bucket lets the caller's account do at least one of `actions` on
+// the given name. Anonymous callers get access_denied even if the bucket does not exist.
+func checkBucketPermission(op string, c accounts.Caller, b meta.Bucket, actions meta.Actions, name string) error {
 	switch {
 	case b.Name == "" && c.Account != "":
-		return missing(op, "no_such_bucket")
+		return missingError(op, "no_such_bucket")
 	case !b.Allows(c.Account, actions, name):
-		return denied(op)
+		return accessDeniedError(op)
 	}
 	return nil
 }
@@ -37,15 +37,15 @@ func (s *Service) propertiesFor(w Write, b meta.Bucket) meta.ObjectProperties {
 	if s.state.Applied.Level() < meta.Level3 && (t.Access == meta.AccessPublic) == b.Public {
 		t.Access = meta.AccessAsBucket
 	}
-	t.AnyHost = t.AnyHost && t.Access == meta.AccessPublic && s.anyHost()
+	t.AnyHost = t.AnyHost && t.Access == meta.AccessPublic && s.anyHostFlag()
 	return t
 }
 
-// shared returns the named bucket if the caller's account has any right in it. The caller's key
+// findAccessibleBucket returns the named bucket if the caller's account has any right in it. The caller's key
 // must also allow one of the actions in `actions`.
-func (s *Service) shared(ctx context.Context, op string, c accounts.Caller, actions meta.Actions, name string) (b meta.Bucket, err error) {
+func (s *Service) findAccessibleBucket(ctx context.Context, op string, c accounts.Caller, actions meta.Actions, name string) (b meta.Bucket, err error) {
 	if c.Account != "" {
-		err = s.mayEnter(op, c, actions, name)
+		err = s.requireActionsInBucket(op, c, actions, name)
 	}
 	if err == nil {
 		err = s.state.CatchUp(ctx)
@@ -57,24 +57,24 @@ func (s *Service) shared(ctx context.Context, op string, c accounts.Caller, acti
 	switch {
 	case err != nil:
 	case !found && c.Account != "":
-		err = missing(op, "no_such_bucket")
-	case !s.bucketFor(c.Account, b).IsSharedWith(c.Account):
-		err = denied(op)
+		err = missingError(op, "no_such_bucket")
+	case !s.bucketWithEffectiveGrants(c.Account, b).IsSharedWith(c.Account):
+		err = accessDeniedError(op)
 	}
 	return b, err
 }
 
 // Owner returns the account that owns a bucket, if the caller has any right in the bucket.
 func (s *Service) Owner(ctx context.Context, c accounts.Caller, bucket string) (account string, err error) {
-	b, err := s.shared(ctx, "objects.Owner", c, ^meta.Actions(0), bucket)
+	b, err := s.findAccessibleBucket(ctx, "objects.Owner", c, ^meta.Actions(0), bucket)
 	if err != nil {
 		return "", err
 	}
 	return b.Account, nil
 }
 
-// IsPublic reports whether any of the grants is for everybody.
-func IsPublic(grants []meta.Grant) bool {
+// HasPublicGrant reports whether any of the grants is for everybody.
+func HasPublicGrant(grants []meta.Grant) bool {
 	return slices.ContainsFunc(grants, func(g meta.Grant) bool { return g.Account == "" })
 }
 
@@ -82,20 +82,20 @@ func IsPublic(grants []meta.Grant) bool {
 // are empty, the policy is removed. SetPolicy returns KindInvalid (invalid_grants) for too many grants, and for
 // accounts that do not exist.
 func (s *Service) SetPolicy(ctx context.Context, c accounts.Caller, bucket string, text []byte, grants []meta.Grant) error {
-	if err := s.may("objects.SetPolicy", c, meta.ActionManage, bucket, ""); err != nil {
+	if err := s.requireActionsOnPrefix("objects.SetPolicy", c, meta.ActionManage, bucket, ""); err != nil {
 		return err
 	}
 	grants = slices.Clone(grants)
 	for i := range grants {
-		grants[i].AnyHost = grants[i].AnyHost && s.anyHost()
+		grants[i].AnyHost = grants[i].AnyHost && s.anyHostFlag()
 	}
-	return s.state.RunFor(ctx, c, meta.SetBucketText{Bucket: bucket, Kind: meta.TextPolicy, Text: text, Grants: grants})
+	return s.state.RunCommandFor(ctx, c, meta.SetBucketText{Bucket: bucket, Kind: meta.TextPolicy, Text: text, Grants: grants})
 }
 
 // SetPublicBlock blocks all public access to a bucket, or lifts that block.
 func (s *Service) SetPublicBlock(ctx context.Context, c accounts.Caller, bucket string, block meta.PublicBlock) error {
-	if err := s.may("objects.SetPublicBlock", c, meta.ActionManage, bucket, ""); err != nil {
+	if err := s.requireActionsOnPrefix("objects.SetPublicBlock", c, meta.ActionManage, bucket, ""); err != nil {
 		return err
 	}
-	return s.state.RunFor(ctx, c, meta.UpdateBucket{Name: bucket, Block: &block})
+	return s.state.RunCommandFor(ctx, c, meta.UpdateBucket{Name: bucket, Block: &block})
 }

@@ -19,10 +19,10 @@ func (s *Service) Text(ctx context.Context, c accounts.Caller, bucket, kind stri
 
 // SetText replaces one of a bucket's configuration documents, such as its CORS rules. An empty text removes it.
 func (s *Service) SetText(ctx context.Context, c accounts.Caller, bucket, kind string, text []byte) error {
-	if err := s.may("objects.SetText", c, meta.ActionManage, bucket, ""); err != nil {
+	if err := s.requireActionsOnPrefix("objects.SetText", c, meta.ActionManage, bucket, ""); err != nil {
 		return err
 	}
-	return s.state.RunFor(ctx, c, meta.SetBucketText{Bucket: bucket, Kind: kind, Text: text})
+	return s.state.RunCommandFor(ctx, c, meta.SetBucketText{Bucket: bucket, Kind: kind, Text: text})
 }
 
 // CORS returns a bucket's CORS configuration, or nil. It needs no authentication, because the rules

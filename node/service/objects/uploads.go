@@ -49,37 +49,37 @@ func (s *Service) Begin(ctx context.Context, c accounts.Caller, w Write) (meta.U
 		cmd.Sums = w.Sums
 	}
 	u, err := state.Submit[meta.Upload](ctx, s.state, c, cmd)
-	return u, content.ExplainQuota(err)
+	return u, content.ExplainQuotaError(err)
 }
 
-// checkUpload returns no_such_upload if u is not an upload to this bucket and key. It returns the
+// checkUploadMatches returns no_such_upload if u is not an upload to this bucket and key. It returns the
 // same error if the caller's account is allowed none of the actions in `actions` on the upload.
-func (s *Service) checkUpload(op string, c accounts.Caller, u meta.UploadState, bucket, key string, actions meta.Actions) error {
+func (s *Service) checkUploadMatches(op string, c accounts.Caller, u meta.UploadState, bucket, key string, actions meta.Actions) error {
 	if !u.Found || u.Upload.Bucket != bucket || u.Upload.Key != key {
-		return missing(op, "no_such_upload")
+		return missingError(op, "no_such_upload")
 	}
 	if u.Upload.Account == c.Account {
 		return nil
 	}
 	b, _, err := s.state.Applied.Bucket(bucket)
 	if err == nil && !b.AllowsUpload(c.Actor(), actions, u.Upload) {
-		err = missing(op, "no_such_upload")
+		err = missingError(op, "no_such_upload")
 	}
 	return err
 }
 
-// checkUnfinished is like checkUpload, and also returns no_such_upload if the upload is
+// checkUnfinished is like checkUploadMatches, and also returns no_such_upload if the upload is
 // complete.
 func (s *Service) checkUnfinished(op string, c accounts.Caller, u meta.UploadState, bucket, key string, actions meta.Actions) error {
 	if u.Upload.Ends == 0 {
-		return missing(op, "no_such_upload")
+		return missingError(op, "no_such_upload")
 	}
-	return s.checkUpload(op, c, u, bucket, key, actions)
+	return s.checkUploadMatches(op, c, u, bucket, key, actions)
 }
 
-// checkChange is like checkUnfinished, and also returns append_only if the caller's key is
+// checkUploadWritable is like checkUnfinished, and also returns append_only if the caller's key is
 // append-only and did not begin the upload.
-func (s *Service) checkChange(op string, c accounts.Caller, u meta.UploadState, bucket, key string, actions meta.Actions) error {
+func (s *Service) checkUploadWritable(op string, c accounts.Caller, u meta.UploadState, bucket, key string, actions meta.Actions) error {
 	err := s.checkUnfinished(op, c, u, bucket, key, actions)
 	if err == nil && !c.Objects().Allow(meta.ActionReplace) && !u.Upload.OpenTo(c.Key) {
 		err = &storage.Error{Op: op, Kind: storage.KindForbidden, Code: "append_only"}
@@ -94,7 +94,7 @@ func (s *Service) checkChange(op string, c accounts.Caller, u meta.UploadState, 
 func (s *Service) checkPart(
 	ctx context.Context, op string, c accounts.Caller, bucket, key, upload string, number int, size int64,
 ) (content.Claim, meta.UploadSums, error) {
-	if err := s.may(op, c, meta.ActionAdd, bucket, key); err != nil {
+	if err := s.requireActionsOnPrefix(op, c, meta.ActionAdd, bucket, key); err != nil {
 		return content.Claim{}, meta.UploadSums{}, err
 	}
 	if number < 1 || number > meta.PartsMax {
@@ -105,7 +105,7 @@ func (s *Service) checkPart(
 		return u, u.Found, err
 	})
 	if err == nil {
-		err = s.checkChange(op, c, u, bucket, key, meta.ActionAdd)
+		err = s.checkUploadWritable(op, c, u, bucket, key, meta.ActionAdd)
 	}
 	if err != nil {
 		return content.Claim{}, meta.UploadSums{}, err
@@ -117,7 +117,7 @@ func (s *Service) checkPart(
 	return claim, u.Upload.Sums, s.content.CheckRoom(ctx, claim, size)
 }
 
-func writtenPart(number int, w meta.ObjectWritten) Part {
+func partFromResult(number int, w meta.ObjectWritten) Part {
 	return Part{Number: number, ETag: w.ETag, Size: w.Size, Modified: w.Modified, Checksum: w.Checksum}
 }
 
@@ -133,7 +133,7 @@ func (s *Service) PutPart(
 	if err != nil {
 		return Part{}, err
 	}
-	in, err := s.receive(ctx, size, body, finish)
+	in, err := s.spoolBody(ctx, size, body, finish)
 	if err != nil {
 		return Part{}, err
 	}
@@ -144,7 +144,7 @@ func (s *Service) PutPart(
 	if err != nil {
 		return Part{}, denyTakenDown(op, err)
 	}
-	return writtenPart(number, written), nil
+	return partFromResult(number, written), nil
 }
 
 // CopyPart copies a byte range of an object into a part of a multipart upload. It returns KindRange (invalid_range) if
@@ -154,10 +154,10 @@ func (s *Service) PutPart(
 //nolint:revive // the arguments are those of one request; a struct of them would have no other use
 func (s *Service) CopyPart(ctx context.Context, c accounts.Caller, bucket, key, upload string, number int, from Source) (Part, error) {
 	const op = "objects.CopyPart"
-	found, err := s.find(ctx, op, c, from.Name)
+	found, err := s.findReadableObject(ctx, op, c, from.Name)
 	source := found.Object
 	if err == nil {
-		err = from.check(op, source)
+		err = from.checkPreconditions(op, source)
 	}
 	if err != nil {
 		return Part{}, err
@@ -177,7 +177,7 @@ func (s *Service) CopyPart(ctx context.Context, c accounts.Caller, bucket, key, 
 		return Part{}, err
 	}
 	open := func(ctx context.Context) (io.ReadCloser, error) { return s.openRange(ctx, found, from.Offset, length) }
-	known, err := s.wholeContent(found, from.Offset, length)
+	known, err := s.findWholeBlob(found, from.Offset, length)
 	if known.sum.Algorithm != sums.Algorithm {
 		known.sum = meta.ObjectChecksum{}
 	}
@@ -185,7 +185,7 @@ func (s *Service) CopyPart(ctx context.Context, c accounts.Caller, bucket, key, 
 	// is unknown. A composite checksum (one made of the parts' checksums) is not worth a read. Without a read,
 	// the part has no checksum, and neither has the object.
 	if err == nil && (known.etag == "" || sums.Whole && known.sum.Value == "") {
-		known, err = s.sum(ctx, length, sums.Algorithm, open)
+		known, err = s.hashContent(ctx, length, sums.Algorithm, open)
 	}
 	if err != nil {
 		return Part{}, err
@@ -197,7 +197,7 @@ func (s *Service) CopyPart(ctx context.Context, c accounts.Caller, bucket, key, 
 	if err != nil {
 		return Part{}, denyTakenDown(op, err)
 	}
-	return writtenPart(number, written), nil
+	return partFromResult(number, written), nil
 }
 
 // summed is the CID, ETag and checksum of some content. etag is empty if they are not known.
@@ -207,9 +207,9 @@ type summed struct {
 	sum  meta.ObjectChecksum
 }
 
-// wholeContent returns the CID, ETag and checksum of a byte range that is exactly one stored
+// findWholeBlob returns the CID, ETag and checksum of a byte range that is exactly one stored
 // blob: the whole object or one part. Otherwise it returns the zero value.
-func (s *Service) wholeContent(o meta.ObjectState, offset, length int64) (summed, error) {
+func (s *Service) findWholeBlob(o meta.ObjectState, offset, length int64) (summed, error) {
 	if o.Object.Upload == "" {
 		if length == o.Object.Size {
 			return summed{o.Object.CID, o.Object.ETag, o.Object.Checksum}, nil
@@ -235,7 +235,7 @@ func (s *Service) wholeContent(o meta.ObjectState, offset, length int64) (summed
 
 // openRange returns a reader for a byte range of an object.
 func (s *Service) openRange(ctx context.Context, o meta.ObjectState, offset, length int64) (io.ReadCloser, error) {
-	bytes := s.open(ctx, o)
+	bytes := s.openContent(ctx, o)
 	if _, err := bytes.Seek(offset, io.SeekStart); err != nil {
 		return nil, errors.Join(err, bytes.Close())
 	}
@@ -245,12 +245,12 @@ func (s *Service) openRange(ctx context.Context, o meta.ObjectState, offset, len
 	}{io.LimitReader(bytes, length), bytes}, nil
 }
 
-// sum reads length bytes and computes their CID and ETag, plus their checksum if algorithm is set. It limits each
-// account to a few concurrent calls, because one small copy request can make the nodes read 5 GiB.
-func (s *Service) sum(
+// hashContent reads length bytes and computes their CID and ETag, plus their checksum if algorithm is set. It limits
+// each account to a few concurrent calls, because one small copy request can make the nodes read 5 GiB.
+func (s *Service) hashContent(
 	ctx context.Context, length int64, algorithm string, open func(context.Context) (io.ReadCloser, error),
 ) (known summed, err error) {
-	release, err := s.copies.Take(ctx, "objects.CopyPart", 1, copiesWait)
+	release, err := s.copies.Acquire(ctx, "objects.CopyPart", 1, copiesWait)
 	if err != nil {
 		return summed{}, err
 	}
@@ -316,7 +316,7 @@ func (s *Service) Uploads(
 		Bucket: bucket, Prefix: prefix, AfterKey: afterKey, AfterID: afterID, Limit: min(limit, listMax),
 	})
 	if err == nil {
-		err = permitted(op, c, b, meta.ActionListUploads, prefix)
+		err = checkBucketPermission(op, c, b, meta.ActionListUploads, prefix)
 	}
 	if err != nil {
 		return nil, false, err
@@ -330,7 +330,7 @@ func (s *Service) Uploads(
 //nolint:revive // the arguments name an upload and its parts; a struct of them would have no other use
 func (s *Service) Complete(ctx context.Context, c accounts.Caller, bucket, key, upload string, parts []Part, cond Condition) (Object, error) {
 	const op = "objects.Complete"
-	if err := s.may(op, c, meta.ActionAdd, bucket, key); err != nil {
+	if err := s.requireActionsOnPrefix(op, c, meta.ActionAdd, bucket, key); err != nil {
 		return Object{}, err
 	}
 	for try := 1; ; try++ {
@@ -339,24 +339,24 @@ func (s *Service) Complete(ctx context.Context, c accounts.Caller, bucket, key, 
 		}
 		u, err := s.state.Applied.Upload(upload, 0, meta.PartsMax)
 		if err == nil {
-			err = s.checkUpload(op, c, u, bucket, key, meta.ActionAdd)
+			err = s.checkUploadMatches(op, c, u, bucket, key, meta.ActionAdd)
 		}
 		if err != nil {
 			return Object{}, err
 		}
-		etag, err := etagOf(op, parts)
+		etag, err := multipartETag(op, parts)
 		if err != nil {
 			return Object{}, err
 		}
-		cmd := meta.CompleteUpload{Upload: upload, Revision: u.Upload.Revision, Parts: int64(len(parts)), ETag: etag, Match: cond.match()}
+		cmd := meta.CompleteUpload{Upload: upload, Revision: u.Upload.Revision, Parts: int64(len(parts)), ETag: etag, Match: cond.toPrecondition()}
 		if u.Upload.Ends != 0 { // it is not complete yet
-			if err := s.prepare(ctx, c, u, parts, cond, &cmd); err != nil {
+			if err := s.prepareCompletion(ctx, c, u, parts, cond, &cmd); err != nil {
 				return Object{}, err
 			}
 		}
 		written, err := state.Submit[meta.ObjectWritten](ctx, s.state, c, cmd)
 		if err == nil {
-			return writtenObject(bucket, key, u.Upload.Header, written), nil
+			return objectFromResult(bucket, key, u.Upload.Header, written), nil
 		}
 		if storage.CodeOf(err) != "upload_changed" || try == completeTries {
 			return Object{}, err
@@ -364,14 +364,14 @@ func (s *Service) Complete(ctx context.Context, c accounts.Caller, bucket, key, 
 	}
 }
 
-// prepare compares the client's list of parts with the parts that the upload has. It also checks
+// prepareCompletion compares the client's list of parts with the parts that the upload has. It also checks
 // the object's size and checksum against cond. It then fills in cmd: the size, the checksum and the
 // parts to drop.
-func (s *Service) prepare(ctx context.Context, c accounts.Caller, u meta.UploadState, parts []Part, cond Condition, cmd *meta.CompleteUpload) error {
+func (s *Service) prepareCompletion(ctx context.Context, c accounts.Caller, u meta.UploadState, parts []Part, cond Condition, cmd *meta.CompleteUpload) error {
 	if err := s.checkNewVersion(ctx, c, u.Upload.Bucket, u.Upload.Key, false); err != nil {
 		return err
 	}
-	const op = "objects.prepare"
+	const op = "objects.prepareCompletion"
 	kept, unnamed, err := checkParts(op, s.partBytesMin, parts, u.Parts)
 	if err != nil {
 		return err
@@ -384,7 +384,7 @@ func (s *Service) prepare(ctx context.Context, c accounts.Caller, u meta.UploadS
 		return &storage.Error{Op: op, Kind: storage.KindInvalid, Code: "size_mismatch", Details: map[string]any{"size_bytes": size}}
 	}
 	cmd.Size = size
-	if cmd.Checksum, err = JoinedChecksum(u.Upload.Sums, cond.Checksum, kept); err != nil {
+	if cmd.Checksum, err = MultipartChecksum(u.Upload.Sums, cond.Checksum, kept); err != nil {
 		return err
 	}
 	if s.state.Applied.Level() >= meta.Level3 {
@@ -401,7 +401,7 @@ func (s *Service) prepare(ctx context.Context, c accounts.Caller, u meta.UploadS
 		return err
 	}
 	for numbers := range slices.Chunk(unnamed, meta.DropPartsMax) {
-		if err := s.state.RunFor(ctx, c, meta.DropParts{Upload: u.Upload.ID, Numbers: numbers}); err != nil {
+		if err := s.state.RunCommandFor(ctx, c, meta.DropParts{Upload: u.Upload.ID, Numbers: numbers}); err != nil {
 			return err
 		}
 		cmd.Revision++
@@ -409,9 +409,9 @@ func (s *Service) prepare(ctx context.Context, c accounts.Caller, u meta.UploadS
 	return nil
 }
 
-// etagOf returns the ETag of a multipart object: the MD5 of its parts' MD5 sums, a hyphen, and the
+// multipartETag returns the ETag of a multipart object: the MD5 of its parts' MD5 sums, a hyphen, and the
 // number of parts. It returns invalid_part_order unless the numbers of the parts rise.
-func etagOf(op string, parts []Part) (string, error) {
+func multipartETag(op string, parts []Part) (string, error) {
 	if len(parts) == 0 || len(parts) > meta.PartsMax {
 		return "", storage.Invalid(op, "invalid_part", "parts", "1 to 10000 parts")
 	}
@@ -422,14 +422,14 @@ func etagOf(op string, parts []Part) (string, error) {
 		}
 		b, err := hex.DecodeString(p.ETag)
 		if err != nil || len(b) != md5.Size {
-			return "", invalidPart(op, p.Number)
+			return "", invalidPartError(op, p.Number)
 		}
 		_, _ = sum.Write(b) // a hash never fails
 	}
 	return fmt.Sprintf("%x-%d", sum.Sum(nil), len(parts)), nil
 }
 
-func invalidPart(op string, number int) error {
+func invalidPartError(op string, number int) error {
 	return &storage.Error{
 		Op: op, Kind: storage.KindInvalid, Code: "invalid_part", Field: "parts", Details: map[string]any{"part": int64(number)},
 		Text: fmt.Sprintf("The upload has no part %d with this ETag: send the part again", number),
@@ -445,8 +445,8 @@ func checkParts(op string, minimum int64, named []Part, has []meta.Part) (kept [
 			unnamed = append(unnamed, int64(p.Number))
 			continue
 		}
-		if named[0].Number < p.Number || named[0].ETag != p.ETag || !agree(named[0].Checksum, p.Checksum) {
-			return nil, nil, invalidPart(op, named[0].Number)
+		if named[0].Number < p.Number || named[0].ETag != p.ETag || !checksumsAgree(named[0].Checksum, p.Checksum) {
+			return nil, nil, invalidPartError(op, named[0].Number)
 		}
 		if named = named[1:]; len(named) > 0 && p.Size < minimum {
 			return nil, nil, &storage.Error{
@@ -457,19 +457,21 @@ func checkParts(op string, minimum int64, named []Part, has []meta.Part) (kept [
 		kept = append(kept, p)
 	}
 	if len(named) > 0 {
-		return nil, nil, invalidPart(op, named[0].Number)
+		return nil, nil, invalidPartError(op, named[0].Number)
 	}
 	return kept, unnamed, nil
 }
 
-// agree reports whether two checksums are equal, or can't be compared because their algorithms
+// checksumsAgree reports whether two checksums are equal, or can't be compared because their algorithms
 // differ.
-func agree(a, b meta.ObjectChecksum) bool { return a.Algorithm != b.Algorithm || a.Value == b.Value }
+func checksumsAgree(a, b meta.ObjectChecksum) bool {
+	return a.Algorithm != b.Algorithm || a.Value == b.Value
+}
 
 // Abort ends an unfinished upload without making an object.
 func (s *Service) Abort(ctx context.Context, c accounts.Caller, bucket, key, upload string) error {
 	const op = "objects.Abort"
-	if err := s.may(op, c, meta.ActionAdd, bucket, key); err != nil {
+	if err := s.requireActionsOnPrefix(op, c, meta.ActionAdd, bucket, key); err != nil {
 		return err
 	}
 	u, _, err := state.LookUp(ctx, s.state, func() (meta.UploadState, bool, error) {
@@ -477,10 +479,10 @@ func (s *Service) Abort(ctx context.Context, c accounts.Caller, bucket, key, upl
 		return u, u.Found, err
 	})
 	if err == nil {
-		err = s.checkChange(op, c, u, bucket, key, meta.ActionAbort)
+		err = s.checkUploadWritable(op, c, u, bucket, key, meta.ActionAbort)
 	}
 	if err != nil {
 		return err
 	}
-	return s.state.RunFor(ctx, c, meta.AbortUpload{Upload: upload})
+	return s.state.RunCommandFor(ctx, c, meta.AbortUpload{Upload: upload})
 }

@@ -44,8 +44,8 @@ func newService(t *testing.T) (*Service, *state.State, accounts.Caller) {
 func newServiceAt(t *testing.T, level meta.Level, domain string) (*Service, *state.State, accounts.Caller) {
 	t.Helper()
 	st, _ := statetest.New(t)
-	statetest.Must(t, st, meta.RaiseLevel{Level: level})
-	statetest.Must(t, st, meta.CreateAccount{ID: "a", Email: "a@example.com", Name: "A"})
+	statetest.MustRun(t, st, meta.RaiseLevel{Level: level})
+	statetest.MustRun(t, st, meta.CreateAccount{ID: "a", Email: "a@example.com", Name: "A"})
 	logger := slog.New(slog.DiscardHandler)
 	sealer, err := secrets.New([]cluster.SealKey{{Epoch: 1, Key: make([]byte, 32)}})
 	if err != nil {
@@ -187,11 +187,11 @@ func TestCopyPart(t *testing.T) {
 		{Source{Name: Name{Bucket: "one", Key: "parts"}, Offset: 7, Length: 14}, whole[7:21], true},
 		{Source{Name: Name{Bucket: "one", Key: "parts"}}, whole, true},
 	} {
-		found, err := s.find(t.Context(), "test", c, from.Name)
+		found, err := s.findReadableObject(t.Context(), "test", c, from.Name)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if known, err := s.wholeContent(found, from.Offset, int64(len(from.bytes))); err != nil || (known.etag == "") != from.read {
+		if known, err := s.findWholeBlob(found, from.Offset, int64(len(from.bytes))); err != nil || (known.etag == "") != from.read {
 			t.Errorf("%+v has the ETag %q, %v", from, known.etag, err)
 		}
 		p, err := s.CopyPart(t.Context(), c, "one", "copy", u.ID, i+1, from.Source)
@@ -284,7 +284,7 @@ func TestTenThousandParts(t *testing.T) {
 		}
 	}
 	for range meta.PartsMax/1000 + 1 {
-		statetest.Must(t, st, meta.Sweep{Limit: 1000})
+		statetest.MustRun(t, st, meta.Sweep{Limit: 1000})
 	}
 	a, _, err := st.Applied.Account("a")
 	if err != nil || a.UsedBytes != 0 || st.Applied.Counts().References != 0 {
@@ -310,7 +310,7 @@ func TestTakedownOfPart(t *testing.T) {
 		},
 	}
 	for _, block := range []bool{false, true, false} {
-		statetest.Must(t, st, meta.BlockContent{CID: storage.SumCID(parts[1]), Block: block})
+		statetest.MustRun(t, st, meta.BlockContent{CID: storage.SumCID(parts[1]), Block: block})
 		for name, call := range calls {
 			if err := call(); (storage.CodeOf(err) == "access_denied") != block || !block && err != nil {
 				t.Errorf("%s while the takedown is %t: %v", name, block, err)

@@ -46,7 +46,7 @@ func (s *Service) Versions(ctx context.Context, c accounts.Caller, l VersionList
 		Limit: min(l.Limit, listMax), Now: s.state.ClusterTime(),
 	})
 	if err == nil {
-		err = permitted(op, c, page.Bucket, meta.ActionListVersions, l.Prefix)
+		err = checkBucketPermission(op, c, page.Bucket, meta.ActionListVersions, l.Prefix)
 	}
 	if err != nil {
 		return VersionListing{}, err
@@ -56,7 +56,7 @@ func (s *Service) Versions(ctx context.Context, c accounts.Caller, l VersionList
 		Owner: page.Bucket.Account,
 	}
 	for i, v := range page.Versions {
-		listing.Versions[i] = Version{Object: objectOf(page.Bucket, v.Object), Latest: v.Latest, Marker: v.Marker}
+		listing.Versions[i] = Version{Object: objectFromRecord(page.Bucket, v.Object), Latest: v.Latest, Marker: v.Marker}
 		listing.Versions[i].Version = v.ID
 	}
 	return listing, nil
@@ -70,7 +70,7 @@ func (s *Service) SetVersioning(ctx context.Context, c accounts.Caller, bucket s
 	if enabled {
 		to = meta.VersionsEnabled
 	}
-	return s.update(ctx, "objects.SetVersioning", c, meta.UpdateBucket{Name: bucket, Versioning: &to})
+	return s.updateBucket(ctx, "objects.SetVersioning", c, meta.UpdateBucket{Name: bucket, Versioning: &to})
 }
 
 // SetLock enables object lock for a bucket, and sets the default lock for new versions. It
@@ -78,14 +78,14 @@ func (s *Service) SetVersioning(ctx context.Context, c accounts.Caller, bucket s
 func (s *Service) SetLock(ctx context.Context, c accounts.Caller, bucket string, l meta.BucketLock) error {
 	l.On = true
 	l.InDays = l.InDays && s.state.Applied.Level() >= meta.Level4 // older nodes can't store it
-	return s.update(ctx, "objects.SetLock", c, meta.UpdateBucket{Name: bucket, Lock: &l})
+	return s.updateBucket(ctx, "objects.SetLock", c, meta.UpdateBucket{Name: bucket, Lock: &l})
 }
 
-func (s *Service) update(ctx context.Context, op string, c accounts.Caller, cmd meta.UpdateBucket) error {
-	if err := s.may(op, c, meta.ActionManage, cmd.Name, ""); err != nil {
+func (s *Service) updateBucket(ctx context.Context, op string, c accounts.Caller, cmd meta.UpdateBucket) error {
+	if err := s.requireActionsOnPrefix(op, c, meta.ActionManage, cmd.Name, ""); err != nil {
 		return err
 	}
-	return s.state.RunFor(ctx, c, cmd)
+	return s.state.RunCommandFor(ctx, c, cmd)
 }
 
 // Change is a change of a version's lock, tags or ACL. Fields that are nil stay unchanged.
@@ -99,7 +99,7 @@ type Change struct {
 
 // Update changes the lock, tags or ACL of an object version, and returns the version's id.
 func (s *Service) Update(ctx context.Context, c accounts.Caller, n Name, change Change) (version string, err error) {
-	if err := s.may("objects.Update", c, meta.ActionReplace|meta.ActionLocks, n.Bucket, n.Key); err != nil {
+	if err := s.requireActionsOnPrefix("objects.Update", c, meta.ActionReplace|meta.ActionLocks, n.Bucket, n.Key); err != nil {
 		return "", err
 	}
 	if change.Tags != nil {
@@ -109,7 +109,7 @@ func (s *Service) Update(ctx context.Context, c accounts.Caller, n Name, change 
 	}
 	cmd := meta.UpdateObject{
 		Bucket: n.Bucket, Key: n.Key, Version: n.Version, Retention: change.Retention, Hold: change.Hold, Tags: change.Tags,
-		Access: change.Access, AnyHost: change.Access != nil && *change.Access == meta.AccessPublic && s.anyHost(), Bypass: change.Bypass,
+		Access: change.Access, AnyHost: change.Access != nil && *change.Access == meta.AccessPublic && s.anyHostFlag(), Bypass: change.Bypass,
 	}
 	if err := c.Objects().CheckProperties(n.Bucket, cmd.Requested()); err != nil {
 		return "", err

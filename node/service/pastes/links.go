@@ -46,10 +46,10 @@ func (s *Service) CreateLink(ctx context.Context, c accounts.Caller, l NewLink) 
 	if err := accounts.RequireAccount(op, c); err != nil {
 		return meta.Link{}, "", err
 	}
-	if err := accounts.Require(op, c, accounts.Change); err != nil {
+	if err := accounts.RequirePermission(op, c, accounts.Change); err != nil {
 		return meta.Link{}, "", err
 	}
-	now := state.Second(s.state.Now())
+	now := state.TruncateToSecond(s.state.Now())
 	expires, err := linkExpiry(l.Expiry, now)
 	if err != nil {
 		return meta.Link{}, "", err
@@ -60,11 +60,11 @@ func (s *Service) CreateLink(ctx context.Context, c accounts.Caller, l NewLink) 
 			ID: id, Account: c.Account, Target: l.Target, Title: l.Title, Created: now, Expires: expires,
 			DeleteKey: sha256.Sum256([]byte(deleteKey)), Chosen: l.Ending != "",
 		})
-		return made, content.ExplainQuota(err)
+		return made, content.ExplainQuotaError(err)
 	}
 	var made meta.Link
 	if l.Ending == "" {
-		made, err = ids.Draw(op, linkIDSymbols, l.Reserved, create)
+		made, err = ids.CreateWithRandomID(op, linkIDSymbols, l.Reserved, create)
 	} else {
 		made, err = createWithCustomID(op, l, create)
 	}
@@ -103,41 +103,41 @@ func (s *Service) Link(ctx context.Context, id string) (meta.Link, error) {
 
 func (s *Service) findLink(ctx context.Context, op, id string, allowed func(owned) error) (meta.Link, error) {
 	if !IsCustomID(id) {
-		return meta.Link{}, state.NotFound(op)
+		return meta.Link{}, state.NotFoundError(op)
 	}
-	return find(ctx, s, op, id, s.state.Applied.Link, func(l meta.Link) error { return allowed(ofLink(l)) })
+	return findUnexpired(ctx, s, op, id, s.state.Applied.Link, func(l meta.Link) error { return allowed(linkOwnership(l)) })
 }
 
-func ofLink(l meta.Link) owned { return owned{account: l.Account, deleteKey: l.DeleteKey} }
+func linkOwnership(l meta.Link) owned { return owned{account: l.Account, deleteKey: l.DeleteKey} }
 
 // OwnLink returns a short link if the caller owns it, and an error otherwise.
 func (s *Service) OwnLink(ctx context.Context, c accounts.Caller, id string) (meta.Link, error) {
-	return s.managedLink(ctx, "pastes.OwnLink", c, id, "", accounts.See)
+	return s.findManagedLink(ctx, "pastes.OwnLink", c, id, "", accounts.See)
 }
 
-// managedLink finds a short link that the caller may change, as its owner or with
+// findManagedLink finds a short link that the caller may change, as its owner or with
 // its delete key.
-func (s *Service) managedLink(ctx context.Context, op string, c accounts.Caller, id, deleteKey string, permission accounts.Permission) (meta.Link, error) {
-	return s.findLink(ctx, op, id, func(l owned) error { return l.manage(op, c, deleteKey, permission) })
+func (s *Service) findManagedLink(ctx context.Context, op string, c accounts.Caller, id, deleteKey string, permission accounts.Permission) (meta.Link, error) {
+	return s.findLink(ctx, op, id, func(l owned) error { return l.checkMayManage(op, c, deleteKey, permission) })
 }
 
 // CheckLinkKey returns a short link if the delete key is right. It changes nothing.
 // CheckLinkKey returns KindNotFound (not_found) if there is no such link, and
 // KindUnauthenticated (delete_key_invalid) if the delete key is wrong.
 func (s *Service) CheckLinkKey(ctx context.Context, id, deleteKey string) (meta.Link, error) {
-	return s.managedLink(ctx, "pastes.CheckLinkKey", accounts.Caller{}, id, deleteKey, accounts.Change)
+	return s.findManagedLink(ctx, "pastes.CheckLinkKey", accounts.Caller{}, id, deleteKey, accounts.Change)
 }
 
 // SetLinkExpiry changes when a short link expires. A link may also never expire.
 func (s *Service) SetLinkExpiry(ctx context.Context, c accounts.Caller, id, deleteKey string, e Expiry) (meta.Link, error) {
 	const op = "pastes.SetLinkExpiry"
-	if _, err := s.managedLink(ctx, op, c, id, deleteKey, accounts.Change); err != nil {
+	if _, err := s.findManagedLink(ctx, op, c, id, deleteKey, accounts.Change); err != nil {
 		return meta.Link{}, err
 	}
-	if !e.given() {
-		return meta.Link{}, expiryInvalid(op)
+	if !e.isSet() {
+		return meta.Link{}, invalidExpiryError(op)
 	}
-	expires, err := linkExpiry(e, state.Second(s.state.Now()))
+	expires, err := linkExpiry(e, state.TruncateToSecond(s.state.Now()))
 	if err != nil {
 		return meta.Link{}, err
 	}
@@ -148,35 +148,35 @@ func (s *Service) SetLinkExpiry(ctx context.Context, c accounts.Caller, id, dele
 // KindConflict (link_reported) while an abuse report about the link awaits the operator's decision.
 func (s *Service) UpdateLink(ctx context.Context, c accounts.Caller, id, deleteKey string, destination, title *string) (meta.Link, error) {
 	const op = "pastes.UpdateLink"
-	if _, err := s.managedLink(ctx, op, c, id, deleteKey, accounts.Change); err != nil {
+	if _, err := s.findManagedLink(ctx, op, c, id, deleteKey, accounts.Change); err != nil {
 		return meta.Link{}, err
 	}
 	l, err := state.Submit[meta.Link](ctx, s.state, c, meta.UpdateLink{ID: id, Target: destination, Title: title})
 	if storage.CodeOf(err) == "link_reported" {
 		err = &storage.Error{Op: op, Kind: storage.KindConflict, Code: "link_reported", Text: "This link was reported: it can change once the operator has decided"}
 	}
-	return l, content.ExplainQuota(err)
+	return l, content.ExplainQuotaError(err)
 }
 
 // DeleteLink deletes a short link. The caller must own it or have its delete key.
 func (s *Service) DeleteLink(ctx context.Context, c accounts.Caller, id, deleteKey string) error {
-	if _, err := s.managedLink(ctx, "pastes.DeleteLink", c, id, deleteKey, accounts.Change); err != nil {
+	if _, err := s.findManagedLink(ctx, "pastes.DeleteLink", c, id, deleteKey, accounts.Change); err != nil {
 		return err
 	}
-	return s.state.RunFor(ctx, c, meta.DeleteLink{ID: id})
+	return s.state.RunCommandFor(ctx, c, meta.DeleteLink{ID: id})
 }
 
 // Links returns a page of the caller's short links, and the number of links on all
 // pages.
 func (s *Service) Links(ctx context.Context, c accounts.Caller, o ListOrder) (page []meta.Link, total int, err error) {
-	if err := accounts.RequireSee("pastes.Links", c); err != nil {
+	if err := accounts.RequireViewPermission("pastes.Links", c); err != nil {
 		return nil, 0, err
 	}
 	if err := s.state.CatchUp(ctx); err != nil {
 		return nil, 0, err
 	}
 	now := s.state.Now()
-	return lists.Page(o, lists.Links, func(each func(meta.Listed)) error { return s.state.Applied.ListLinks(c.Account, now, each) },
+	return lists.SelectPage(o, lists.Links, func(each func(meta.Listed)) error { return s.state.Applied.ListLinks(c.Account, now, each) },
 		func(id string) (meta.Link, bool, error) { return s.state.Applied.Link(id, now) })
 }
 

@@ -15,10 +15,10 @@ func BenchmarkList(b *testing.B) {
 	const pastes = 100_000
 	st, _ := statetest.New(b)
 	s := New(st, nil, nil, nil, nil)
-	statetest.Must(b, st, meta.CreateAccount{ID: "a", Email: "a@example.com", Name: "A"})
+	statetest.MustRun(b, st, meta.CreateAccount{ID: "a", Email: "a@example.com", Name: "A"})
 	for i := range pastes {
 		id := fmt.Sprintf("%08x", uint32(i)*2_654_435_761) // all differ, in no order
-		statetest.Must(b, st, meta.CreatePaste{
+		statetest.MustRun(b, st, meta.CreatePaste{
 			ID: id, Account: "a", CID: storage.SumCID([]byte(id)), Filename: id + ".txt", Extension: "txt", MediaType: "text/plain", UTF8: true,
 			Created: st.Now()/1000*1000 - int64(pastes-i)*100,
 		})

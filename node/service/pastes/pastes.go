@@ -57,7 +57,7 @@ func (s *Service) UploadLimit(c accounts.Caller) int64 {
 // Begin makes all checks of a paste that need no content. The zero Caller is
 // anonymous.
 func (s *Service) Begin(ctx context.Context, c accounts.Caller, a Announcement) (*Incoming, error) {
-	if err := s.admitPaste(c, a); err != nil {
+	if err := s.precheckPaste(c, a); err != nil {
 		return nil, err
 	}
 	claim := content.Claim{Account: c.Account, Anonymous: c.Account == ""}
@@ -70,24 +70,24 @@ func (s *Service) Begin(ctx context.Context, c accounts.Caller, a Announcement) 
 	return &Incoming{s: s, caller: c, claim: claim, length: a.ContentLength}, nil
 }
 
-// admitPaste makes the checks that are possible before the content is read.
-func (s *Service) admitPaste(c accounts.Caller, a Announcement) error {
-	const op = "pastes.admitPaste"
-	if err := accounts.Require(op, c, accounts.Change); err != nil {
+// precheckPaste makes the checks that are possible before the content is read.
+func (s *Service) precheckPaste(c accounts.Caller, a Announcement) error {
+	const op = "pastes.precheckPaste"
+	if err := accounts.RequirePermission(op, c, accounts.Change); err != nil {
 		return err
 	}
 	withKey, settings := c.Account != "", s.state.Settings().Paste69
 	switch {
 	case !withKey && !settings.AnonymousUploads:
-		return accounts.Unauthenticated(op, "anonymous_disabled")
+		return accounts.UnauthenticatedError(op, "anonymous_disabled")
 	case !withKey && a.Private:
-		return accounts.Unauthenticated(op, "private_needs_key")
+		return accounts.UnauthenticatedError(op, "private_needs_key")
 	case a.Expiry.Never:
-		if err := checkNever(op, settings, withKey); err != nil {
+		if err := checkMayNeverExpire(op, settings, withKey); err != nil {
 			return err
 		}
-	case a.Expiry.given():
-		if _, err := a.Expiry.End(state.Second(s.state.Now())); err != nil {
+	case a.Expiry.isSet():
+		if _, err := a.Expiry.End(state.TruncateToSecond(s.state.Now())); err != nil {
 			return err
 		}
 	}
@@ -109,10 +109,10 @@ func (in *Incoming) Head() []byte { return in.received.Head }
 func (in *Incoming) Commit(ctx context.Context, p NewPaste) (meta.Paste, string, error) {
 	s, c := in.s, in.caller
 	// The options may have changed since Begin, so they are checked again.
-	if err := s.admitPaste(c, Announcement{ContentLength: in.length, Private: p.Private, Expiry: p.Expiry}); err != nil {
+	if err := s.precheckPaste(c, Announcement{ContentLength: in.length, Private: p.Private, Expiry: p.Expiry}); err != nil {
 		return meta.Paste{}, "", err
 	}
-	now := state.Second(s.state.Now())
+	now := state.TruncateToSecond(s.state.Now())
 	expires, err := pasteExpiry(s.state.Settings().Paste69, c.Account != "", in.received.CID.Size(), p.Expiry, now)
 	if err != nil {
 		return meta.Paste{}, "", err
@@ -122,7 +122,7 @@ func (in *Incoming) Commit(ctx context.Context, p NewPaste) (meta.Paste, string,
 		Account: c.Account, CID: in.received.CID, Filename: p.Filename, Extension: p.Extension, MediaType: p.MediaType,
 		UTF8: p.UTF8, Private: p.Private, Created: now, Expires: expires, DeleteKey: sha256.Sum256([]byte(deleteKey)),
 	}
-	made, err := ids.Draw("pastes.Commit", pasteIDSymbols, p.Reserved, func(id string) (meta.Paste, error) {
+	made, err := ids.CreateWithRandomID("pastes.Commit", pasteIDSymbols, p.Reserved, func(id string) (meta.Paste, error) {
 		cmd.ID = id
 		return content.Commit[meta.Paste](ctx, s.content, c, in.claim, in.received, func(_ storage.CID, r []storage.Receipt) meta.Command {
 			cmd.Receipts = r
@@ -143,10 +143,10 @@ func (in *Incoming) Close() {
 	}
 }
 
-// find looks up a paste or short link that has not expired by this node's clock. It returns the
-// record if the callback `allowed` returns nil. If the callback returns not_found, find does the
+// findUnexpired looks up a paste or short link that has not expired by this node's clock. It returns the
+// record if the callback `allowed` returns nil. If the callback returns not_found, findUnexpired does the
 // same work as for an unknown id. So the response time does not reveal that the record exists.
-func find[T any](ctx context.Context, s *Service, op, id string, lookup func(id string, now int64) (T, bool, error), allowed func(T) error) (T, error) {
+func findUnexpired[T any](ctx context.Context, s *Service, op, id string, lookup func(id string, now int64) (T, bool, error), allowed func(T) error) (T, error) {
 	var none T
 	var refused error
 	v, found, err := state.LookUp(ctx, s.state, func() (T, bool, error) {
@@ -157,7 +157,7 @@ func find[T any](ctx context.Context, s *Service, op, id string, lookup func(id 
 		return v, found && storage.KindOf(refused) != storage.KindNotFound, err
 	})
 	if err == nil && !found {
-		err = state.NotFound(op)
+		err = state.NotFoundError(op)
 	}
 	if err == nil {
 		err = refused
@@ -169,17 +169,17 @@ func find[T any](ctx context.Context, s *Service, op, id string, lookup func(id 
 }
 
 func (s *Service) findPaste(ctx context.Context, op, id string, allowed func(owned) error) (meta.Paste, error) {
-	if !ids.Possible(s.state.Applied, id, pasteIDSymbols) {
-		return meta.Paste{}, state.NotFound(op)
+	if !ids.CouldExist(s.state.Applied, id, pasteIDSymbols) {
+		return meta.Paste{}, state.NotFoundError(op)
 	}
-	return find(ctx, s, op, id, s.state.Applied.Paste, func(p meta.Paste) error { return allowed(ofPaste(p)) })
+	return findUnexpired(ctx, s, op, id, s.state.Applied.Paste, func(p meta.Paste) error { return allowed(pasteOwnership(p)) })
 }
 
 // OwnsPaste reports whether the caller owns the paste with this id. It reads local state, which may be stale. So use it
 // only to decide whether an id means a paste or a short link, not for access control.
 func (s *Service) OwnsPaste(c accounts.Caller, id string) bool {
 	p, found, err := s.state.Applied.Paste(id, s.state.Now())
-	return err == nil && found && ofPaste(p).ownedBy(c)
+	return err == nil && found && pasteOwnership(p).ownedBy(c)
 }
 
 // requireVisible returns not_found for a paste or short link that is hidden from the public after an
@@ -187,12 +187,12 @@ func (s *Service) OwnsPaste(c accounts.Caller, id string) bool {
 func (s *Service) requireVisible(op string, kind meta.ItemKind, id string) error {
 	hidden, err := s.state.Applied.Hidden(meta.Item{Kind: kind, ID: id})
 	if err == nil && hidden {
-		err = state.NotFound(op)
+		err = state.NotFoundError(op)
 	}
 	return err
 }
 
-func ofPaste(p meta.Paste) owned {
+func pasteOwnership(p meta.Paste) owned {
 	return owned{account: p.Account, deleteKey: p.DeleteKey, private: p.Private}
 }
 
@@ -206,7 +206,7 @@ func (s *Service) Paste(ctx context.Context, c accounts.Caller, id string) (meta
 		case p.ownedBy(c):
 			return nil
 		case p.private:
-			return state.NotFound(op)
+			return state.NotFoundError(op)
 		}
 		return s.requireVisible(op, meta.ItemPaste, id)
 	})
@@ -218,31 +218,31 @@ func (s *Service) Content(ctx context.Context, p meta.Paste) (*content.Content, 
 	return s.content.Open(ctx, p.CID, p.MediaType), nil
 }
 
-// managedPaste finds a paste that the caller may change, as its owner or with its
+// findManagedPaste finds a paste that the caller may change, as its owner or with its
 // delete key.
-func (s *Service) managedPaste(ctx context.Context, op string, c accounts.Caller, id, deleteKey string) (meta.Paste, error) {
-	return s.findPaste(ctx, op, id, func(p owned) error { return p.manage(op, c, deleteKey, accounts.Change) })
+func (s *Service) findManagedPaste(ctx context.Context, op string, c accounts.Caller, id, deleteKey string) (meta.Paste, error) {
+	return s.findPaste(ctx, op, id, func(p owned) error { return p.checkMayManage(op, c, deleteKey, accounts.Change) })
 }
 
 // CheckPasteKey returns a paste if the delete key is right. It changes nothing.
 // CheckPasteKey returns KindNotFound (not_found) if there is no such paste, and
 // KindUnauthenticated (delete_key_invalid) if the delete key is wrong.
 func (s *Service) CheckPasteKey(ctx context.Context, id, deleteKey string) (meta.Paste, error) {
-	return s.managedPaste(ctx, "pastes.CheckPasteKey", accounts.Caller{}, id, deleteKey)
+	return s.findManagedPaste(ctx, "pastes.CheckPasteKey", accounts.Caller{}, id, deleteKey)
 }
 
 // SetPasteExpiry changes when a paste expires. The new expiry may be at most the maximum retention
 // from now. That maximum depends on whether the paste was made with an API key.
 func (s *Service) SetPasteExpiry(ctx context.Context, c accounts.Caller, id, deleteKey string, e Expiry) (meta.Paste, error) {
 	const op = "pastes.SetPasteExpiry"
-	p, err := s.managedPaste(ctx, op, c, id, deleteKey)
+	p, err := s.findManagedPaste(ctx, op, c, id, deleteKey)
 	if err != nil {
 		return meta.Paste{}, err
 	}
-	if !e.given() {
-		return meta.Paste{}, expiryInvalid(op)
+	if !e.isSet() {
+		return meta.Paste{}, invalidExpiryError(op)
 	}
-	expires, err := pasteExpiry(s.state.Settings().Paste69, p.Account != "", p.CID.Size(), e, state.Second(s.state.Now()))
+	expires, err := pasteExpiry(s.state.Settings().Paste69, p.Account != "", p.CID.Size(), e, state.TruncateToSecond(s.state.Now()))
 	if err != nil {
 		return meta.Paste{}, err
 	}
@@ -251,22 +251,22 @@ func (s *Service) SetPasteExpiry(ctx context.Context, c accounts.Caller, id, del
 
 // DeletePaste deletes a paste. The caller must own it or have its delete key.
 func (s *Service) DeletePaste(ctx context.Context, c accounts.Caller, id, deleteKey string) error {
-	if _, err := s.managedPaste(ctx, "pastes.DeletePaste", c, id, deleteKey); err != nil {
+	if _, err := s.findManagedPaste(ctx, "pastes.DeletePaste", c, id, deleteKey); err != nil {
 		return err
 	}
-	return s.state.RunFor(ctx, c, meta.DeletePaste{ID: id})
+	return s.state.RunCommandFor(ctx, c, meta.DeletePaste{ID: id})
 }
 
 // List returns a page of the caller's pastes, and the number of pastes on all pages.
 func (s *Service) List(ctx context.Context, c accounts.Caller, o ListOrder) (page []meta.Paste, total int, err error) {
-	if err := accounts.RequireSee("pastes.List", c); err != nil {
+	if err := accounts.RequireViewPermission("pastes.List", c); err != nil {
 		return nil, 0, err
 	}
 	if err := s.state.CatchUp(ctx); err != nil {
 		return nil, 0, err
 	}
 	now := s.state.Now()
-	return lists.Page(o, lists.Pastes, func(each func(meta.Listed)) error { return s.state.Applied.ListPastes(c.Account, now, each) },
+	return lists.SelectPage(o, lists.Pastes, func(each func(meta.Listed)) error { return s.state.Applied.ListPastes(c.Account, now, each) },
 		func(id string) (meta.Paste, bool, error) { return s.state.Applied.Paste(id, now) })
 }
 

@@ -17,9 +17,9 @@ func TestPrivatePasteLooksLikeNone(t *testing.T) {
 	t.Parallel()
 	st, _ := statetest.New(t)
 	s := New(st, nil, nil, nil, nil)
-	statetest.Must(t, st, meta.CreateAccount{ID: "a", Email: "a@example.com", Name: "A"})
+	statetest.MustRun(t, st, meta.CreateAccount{ID: "a", Email: "a@example.com", Name: "A"})
 	for id, private := range map[string]bool{"Private1": true, "Public12": false} {
-		statetest.Must(t, st, meta.CreatePaste{
+		statetest.MustRun(t, st, meta.CreatePaste{
 			ID: id, Account: "a", CID: storage.SumCID([]byte("x")), Filename: "f", Extension: "txt", MediaType: "text/plain", UTF8: true,
 			Private: private, Created: st.Now(),
 		})

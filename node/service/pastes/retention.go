@@ -25,8 +25,8 @@ type Expiry struct {
 	Seconds int64 // added after Months
 }
 
-// given reports whether the client asked for a lifetime.
-func (e Expiry) given() bool { return e != Expiry{} }
+// isSet reports whether the client asked for a lifetime.
+func (e Expiry) isSet() bool { return e != Expiry{} }
 
 // End returns the time of expiry in Unix milliseconds. The argument `now` has the same unit, and
 // must be a whole second. End must not be called if Never is set. End returns KindInvalid if the
@@ -35,7 +35,7 @@ func (e Expiry) End(now int64) (int64, error) {
 	const op = "pastes.End"
 	if e.At != 0 {
 		if e.At > unixMax {
-			return 0, expiryInvalid(op)
+			return 0, invalidExpiryError(op)
 		}
 		if e.At*1000 <= now {
 			return 0, &storage.Error{Op: op, Kind: storage.KindInvalid, Code: "expiry_not_future"}
@@ -43,11 +43,11 @@ func (e Expiry) End(now int64) (int64, error) {
 		return e.At * 1000, nil
 	}
 	if e.Months < 0 || e.Months > yearMax*12 || e.Seconds < 0 || e.Seconds > secondsMax || e.Months+e.Seconds == 0 {
-		return 0, expiryInvalid(op)
+		return 0, invalidExpiryError(op)
 	}
 	expires := addMonths(time.UnixMilli(now).UTC(), e.Months).Unix() + e.Seconds
 	if expires > unixMax {
-		return 0, expiryInvalid(op)
+		return 0, invalidExpiryError(op)
 	}
 	return expires * 1000, nil
 }
@@ -55,7 +55,7 @@ func (e Expiry) End(now int64) (int64, error) {
 // unixMax is the last second of the year 9999 in Unix seconds.
 const unixMax = 253_402_300_799
 
-func expiryInvalid(op string) error {
+func invalidExpiryError(op string) error {
 	return &storage.Error{Op: op, Kind: storage.KindInvalid, Code: "expiry_invalid"}
 }
 
@@ -68,11 +68,11 @@ func addMonths(t time.Time, months int64) time.Time {
 	return first.AddDate(0, 0, min(day, last)-1)
 }
 
-// retention returns how many hours a paste may be kept; larger pastes get fewer. With min and max in
+// maxRetentionHours returns how many hours a paste may be kept; larger pastes get fewer. With min and max in
 // days, that is floor(24 * (min + (max-min) * (1 - min(1, size/reference)))). The result is exact,
 // since the product is computed with 128 bits.
-func retention(p meta.Paste69Settings, withKey bool, size int64) int64 {
-	daysMin, daysMax := retentionDays(p, withKey)
+func maxRetentionHours(p meta.Paste69Settings, withKey bool, size int64) int64 {
+	daysMin, daysMax := retentionBoundsDays(p, withKey)
 	reference := max(p.RetentionReference, 1)
 	left := reference - min(max(size, 0), reference)
 	hi, lo := bits.Mul64(uint64(24*max(daysMax-daysMin, 0)), uint64(left))
@@ -80,9 +80,9 @@ func retention(p meta.Paste69Settings, withKey bool, size int64) int64 {
 	return 24*daysMin + int64(more)
 }
 
-// retentionDays returns the bounds of how long pastes are kept, in days. Retention shrinks with size: the smallest
-// pastes get daysMax, and the largest get daysMin.
-func retentionDays(p meta.Paste69Settings, withKey bool) (daysMin, daysMax int64) {
+// retentionBoundsDays returns the bounds of how long pastes are kept, in days. Retention shrinks with size: the
+// smallest pastes get daysMax, and the largest get daysMin.
+func retentionBoundsDays(p meta.Paste69Settings, withKey bool) (daysMin, daysMax int64) {
 	if withKey {
 		return p.KeyMinDays, p.KeyMaxDays
 	}
@@ -95,12 +95,12 @@ func retentionDays(p meta.Paste69Settings, withKey bool) (daysMin, daysMax int64
 // for a longer time.
 func pasteExpiry(p meta.Paste69Settings, withKey bool, size int64, e Expiry, now int64) (int64, error) {
 	const op = "pastes.pasteExpiry"
-	hours := retention(p, withKey, size)
+	hours := maxRetentionHours(p, withKey, size)
 	switch {
-	case !e.given():
+	case !e.isSet():
 		return now + hours*hourMillis, nil
 	case e.Never:
-		return 0, checkNever(op, p, withKey)
+		return 0, checkMayNeverExpire(op, p, withKey)
 	}
 	expires, err := e.End(now)
 	if err != nil {
@@ -114,19 +114,19 @@ func pasteExpiry(p meta.Paste69Settings, withKey bool, size int64, e Expiry, now
 	return expires, nil
 }
 
-// checkNever returns KindUnauthenticated (never_needs_key) unless the setting
+// checkMayNeverExpire returns KindUnauthenticated (never_needs_key) unless the setting
 // retention_never lets the caller keep a paste for ever.
-func checkNever(op string, p meta.Paste69Settings, withKey bool) error {
+func checkMayNeverExpire(op string, p meta.Paste69Settings, withKey bool) error {
 	if p.RetentionNever == "anyone" || p.RetentionNever == "key" && withKey {
 		return nil
 	}
-	return accounts.Unauthenticated(op, "never_needs_key")
+	return accounts.UnauthenticatedError(op, "never_needs_key")
 }
 
 // linkExpiry returns when a short link expires, in Unix milliseconds. It is 0 (never)
 // unless the client asked for a lifetime.
 func linkExpiry(e Expiry, now int64) (int64, error) {
-	if !e.given() || e.Never {
+	if !e.isSet() || e.Never {
 		return 0, nil
 	}
 	return e.End(now)

@@ -29,10 +29,10 @@ func TestRetention(t *testing.T) {
 		{1 << 50, 168, 720},
 		{0, 128 * 24, 730 * 24},
 	} {
-		if got := retention(p, false, row.size); got != row.anonymous {
+		if got := maxRetentionHours(p, false, row.size); got != row.anonymous {
 			t.Errorf("%d bytes, anonymous: %d h, want %d", row.size, got, row.anonymous)
 		}
-		if got := retention(p, true, row.size); got != row.withKey {
+		if got := maxRetentionHours(p, true, row.size); got != row.withKey {
 			t.Errorf("%d bytes, with a key: %d h, want %d", row.size, got, row.withKey)
 		}
 	}
@@ -49,7 +49,7 @@ func TestRetentionFalls(t *testing.T) {
 		p.RetentionReference = rapid.Int64Range(1, 1<<62).Draw(t, "reference")
 		small := rapid.Int64Range(0, 1<<62).Draw(t, "small")
 		large := rapid.Int64Range(small, 1<<62).Draw(t, "large")
-		a, b := retention(p, true, small), retention(p, true, large)
+		a, b := maxRetentionHours(p, true, small), maxRetentionHours(p, true, large)
 		if a < b || b < 24*p.KeyMinDays || a > 24*p.KeyMaxDays {
 			t.Fatalf("%d h for %d bytes, %d h for %d", a, small, b, large)
 		}
@@ -147,7 +147,7 @@ func TestPasteExpiry(t *testing.T) {
 			}
 			if c.code == "expiry_too_long" {
 				e, ok := err.(*storage.Error) //nolint:errorlint // it is never wrapped
-				if !ok || e.Details["max_hours"] != retention(p, c.withKey, c.size) {
+				if !ok || e.Details["max_hours"] != maxRetentionHours(p, c.withKey, c.size) {
 					t.Fatalf("%#v", err)
 				}
 			}

@@ -56,28 +56,28 @@ func (p owned) ownedBy(c accounts.Caller) bool {
 	return p.account != "" && p.account == c.Account && c.May(accounts.See)
 }
 
-func (p owned) matches(deleteKey string) bool {
+func (p owned) matchesDeleteKey(deleteKey string) bool {
 	hash := sha256.Sum256([]byte(deleteKey))
 	return subtle.ConstantTimeCompare(hash[:], p.deleteKey[:]) == 1
 }
 
-// manage returns nil if the caller may manage a paste or short link. The caller needs the right delete key,
+// checkMayManage returns nil if the caller may manage a paste or short link. The caller needs the right delete key,
 // or must be the owner with credentials that allow the action. Other callers get an error, which is
 // not_found if the paste is private.
-func (p owned) manage(op string, c accounts.Caller, deleteKey string, permission accounts.Permission) error {
+func (p owned) checkMayManage(op string, c accounts.Caller, deleteKey string, permission accounts.Permission) error {
 	switch {
-	case deleteKey != "" && p.matches(deleteKey):
+	case deleteKey != "" && p.matchesDeleteKey(deleteKey):
 		return nil
 	case p.account != "" && p.account == c.Account:
-		return accounts.Require(op, c, permission)
+		return accounts.RequirePermission(op, c, permission)
 	case p.private:
-		return state.NotFound(op)
+		return state.NotFoundError(op)
 	case deleteKey != "":
-		return accounts.Unauthenticated(op, "delete_key_invalid")
+		return accounts.UnauthenticatedError(op, "delete_key_invalid")
 	case c.Account != "":
-		return accounts.NotAuthorized(op)
+		return accounts.NotAuthorizedError(op)
 	}
-	return accounts.Unauthenticated(op, "auth_missing")
+	return accounts.UnauthenticatedError(op, "auth_missing")
 }
 
 // KeyInfo describes a key to its owner.
@@ -113,8 +113,8 @@ func (s *Service) KeyInfo(_ context.Context, c accounts.Caller) (KeyInfo, error)
 		if a.Email == "" {
 			info.Email = a.UnverifiedEmail
 		}
-		info.MinDays, info.MaxDays = retentionDays(s.state.Settings().Paste69, true)
+		info.MinDays, info.MaxDays = retentionBoundsDays(s.state.Settings().Paste69, true)
 		return info, nil
 	}
-	return KeyInfo{}, state.NotFound(op)
+	return KeyInfo{}, state.NotFoundError(op)
 }

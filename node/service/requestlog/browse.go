@@ -74,9 +74,9 @@ func (s *Service) Browse(ctx context.Context, c accounts.Caller, q Query) (Page,
 	const op = "requestlog.Browse"
 	page := Page{Logs: []Found{}, Missing: []string{}}
 	if !c.Operator && !c.Can(meta.TokenAdmin) {
-		return page, accounts.ScopeMissing(op)
+		return page, accounts.ScopeMissingError(op)
 	}
-	query, found, err := s.logQuery(op, q)
+	query, found, err := s.toNodeQuery(op, q)
 	if err != nil || !found {
 		return page, err
 	}
@@ -85,12 +85,12 @@ func (s *Service) Browse(ctx context.Context, c accounts.Caller, q Query) (Page,
 		var merged []apilog.Merged
 		var next ulid.ULID
 		limit := query.Limit - len(page.Logs)
-		merged, nodes, next = s.askLogs(ctx, nodes, query, limit, &page)
+		merged, nodes, next = s.queryNodeLogs(ctx, nodes, query, limit, &page)
 		if ctx.Err() != nil {
 			return page, storage.E(op, storage.KindUnavailable, context.Cause(ctx))
 		}
 		for _, m := range merged {
-			page.Logs = append(page.Logs, s.logEntry(m.Entry, nodes[m.From]))
+			page.Logs = append(page.Logs, s.toFoundEntry(m.Entry, nodes[m.From]))
 		}
 		if next.IsZero() {
 			return page, nil
@@ -103,18 +103,18 @@ func (s *Service) Browse(ctx context.Context, c accounts.Caller, q Query) (Page,
 	}
 }
 
-// logQuery translates a query into the form that nodes answer. It returns false if
+// toNodeQuery translates a query into the form that nodes answer. It returns false if
 // no entry can match.
-func (s *Service) logQuery(op string, q Query) (apilog.Query, bool, error) {
+func (s *Service) toNodeQuery(op string, q Query) (apilog.Query, bool, error) {
 	query := apilog.Query{
 		// Entries past their retention are deleted only once an hour. Until then this bound
 		// hides them.
-		API: q.API, From: max(q.From, s.oldestRequest(s.state.Applied.Now())), To: q.To, Token: q.Token, Endpoint: q.Endpoint, Status: q.Status,
-		Addr: addrText(q.Addr), Limit: min(max(q.Limit, 1), PageMax),
+		API: q.API, From: max(q.From, s.retentionCutoff(s.state.Applied.Now())), To: q.To, Token: q.Token, Endpoint: q.Endpoint, Status: q.Status,
+		Addr: formatAddr(q.Addr), Limit: min(max(q.Limit, 1), PageMax),
 	}
 	if q.Cursor != "" {
 		var err error
-		if query.Before, err = ulid.ParseStrict(q.Cursor); err != nil || !s.wasCursor(query.Before) {
+		if query.Before, err = ulid.ParseStrict(q.Cursor); err != nil || !s.isPlausibleCursor(query.Before) {
 			return query, false, storage.Invalid(op, "invalid_parameter", "cursor", "a value from an earlier response")
 		}
 	}
@@ -130,23 +130,24 @@ func (s *Service) logQuery(op string, q Query) (apilog.Query, bool, error) {
 // keep paging while the oldest entries are deleted.
 const cursorGrace = 24 * time.Hour
 
-// wasCursor reports whether id is plausible as a paging cursor, judging by its timestamp. The timestamp may be at most
-// cursorGrace older than the log's retention cutoff. It may be in the future only by the clock skew between two nodes.
-func (s *Service) wasCursor(id ulid.ULID) bool {
+// isPlausibleCursor reports whether id is plausible as a paging cursor, judging by its timestamp. The timestamp may be
+// at most cursorGrace older than the log's retention cutoff. It may be in the future only by the clock skew between two
+// nodes.
+func (s *Service) isPlausibleCursor(id ulid.ULID) bool {
 	at := int64(id.Time())
-	return at >= s.oldestRequest(s.state.Applied.Now())-cursorGrace.Milliseconds() && at <= s.state.ClusterTime()+2*clock.SkewMax.Milliseconds()
+	return at >= s.retentionCutoff(s.state.Applied.Now())-cursorGrace.Milliseconds() && at <= s.state.ClusterTime()+2*clock.SkewMax.Milliseconds()
 }
 
-// askLogs queries nodes and merges their answers. It returns the nodes that
+// queryNodeLogs queries nodes and merges their answers. It returns the nodes that
 // answered, and adds the others to page.Missing.
-func (s *Service) askLogs(ctx context.Context, nodes []meta.Node, q apilog.Query, limit int, page *Page) ([]apilog.Merged, []meta.Node, ulid.ULID) {
+func (s *Service) queryNodeLogs(ctx context.Context, nodes []meta.Node, q apilog.Query, limit int, page *Page) ([]apilog.Merged, []meta.Node, ulid.ULID) {
 	q.Limit = limit
 	var answered []meta.Node
 	var results []apilog.QueryResult
-	for i, a := range peer.FanOut(ctx, idsOf(nodes), logsAskedMax, func(ctx context.Context, id storage.NodeID) (apilog.QueryResult, error) {
+	for i, a := range peer.FanOut(ctx, nodeIDs(nodes), logsAskedMax, func(ctx context.Context, id storage.NodeID) (apilog.QueryResult, error) {
 		ctx, cancel := context.WithTimeout(ctx, nodeTimeout)
 		defer cancel()
-		return s.askLog(ctx, id, q)
+		return s.queryNodeLog(ctx, id, q)
 	}) {
 		if a.Err != nil {
 			s.logger.Debug("a node's log of requests is missing", "node", string(a.ID), "err", a.Err)
@@ -160,7 +161,7 @@ func (s *Service) askLogs(ctx context.Context, nodes []meta.Node, q apilog.Query
 	return merged, answered, next
 }
 
-func idsOf(nodes []meta.Node) []storage.NodeID {
+func nodeIDs(nodes []meta.Node) []storage.NodeID {
 	ids := make([]storage.NodeID, len(nodes))
 	for i := range nodes {
 		ids[i] = nodes[i].ID
@@ -168,11 +169,11 @@ func idsOf(nodes []meta.Node) []storage.NodeID {
 	return ids
 }
 
-// askLog queries the log of one node, which may be this one.
-func (s *Service) askLog(ctx context.Context, id storage.NodeID, q apilog.Query) (apilog.QueryResult, error) {
-	const op = "requestlog.askLog"
+// queryNodeLog queries the log of one node, which may be this one.
+func (s *Service) queryNodeLog(ctx context.Context, id storage.NodeID, q apilog.Query) (apilog.QueryResult, error) {
+	const op = "requestlog.queryNodeLog"
 	if id == s.self() {
-		return s.browse(ctx, q)
+		return s.query(ctx, q)
 	}
 	var found apilog.QueryResult
 	query, err := cbor.Marshal(q)
@@ -196,7 +197,7 @@ func (s *Service) Answer(ctx context.Context, query []byte) ([]byte, error) {
 	if err := cbor.Unmarshal(query, &q); err != nil {
 		return nil, storage.E(op, storage.KindInvalid, err)
 	}
-	found, err := s.browse(ctx, q)
+	found, err := s.query(ctx, q)
 	if err != nil {
 		return nil, err
 	}
@@ -204,7 +205,7 @@ func (s *Service) Answer(ctx context.Context, query []byte) ([]byte, error) {
 	return result, storage.Wrap(op, storage.KindInternal, err)
 }
 
-func (s *Service) logEntry(e apilog.Entry, of meta.Node) Found {
+func (s *Service) toFoundEntry(e apilog.Entry, of meta.Node) Found {
 	number, name, _ := s.accounts.PublicProfile(e.Account)
 	return Found{
 		ID: e.ID.String(), Time: e.Time(), Token: e.Token, Account: e.Account, User: number, UserName: name,
@@ -217,6 +218,6 @@ func (s *Service) logEntry(e apilog.Entry, of meta.Node) Found {
 func (s *Service) RunRetention(ctx context.Context) {
 	s.runRetention(ctx, func() (millis, usageDay int64) {
 		settled := s.state.Applied.Times().Settled
-		return s.oldestRequest(settled), s.oldestUsage(settled)
+		return s.retentionCutoff(settled), s.oldestUsageDay(settled)
 	})
 }

@@ -46,13 +46,13 @@ type Entry struct {
 func (s *Service) Add(e Entry) {
 	s.add(apilog.Entry{
 		API: e.API, Token: e.Caller.Token, Key: e.Caller.Key, Account: e.Caller.Account,
-		Endpoint: strings.ToValidUTF8(e.Endpoint[:min(len(e.Endpoint), endpointBytesMax)], ""), Status: e.Status, Addr: addrText(e.Addr),
+		Endpoint: strings.ToValidUTF8(e.Endpoint[:min(len(e.Endpoint), endpointBytesMax)], ""), Status: e.Status, Addr: formatAddr(e.Addr),
 	})
 }
 
-// addrText returns an address in the form that is logged and searched for. It is
+// formatAddr returns an address in the form that is logged and searched for. It is
 // empty if there is no address.
-func addrText(a netip.Addr) string {
+func formatAddr(a netip.Addr) string {
 	if !a.IsValid() {
 		return ""
 	}
@@ -140,11 +140,11 @@ func (l *requestLog) add(e apilog.Entry) {
 	select {
 	case l.queue <- e:
 	default:
-		l.drop(1)
+		l.countDropped(1)
 	}
 }
 
-func (l *requestLog) drop(n int) {
+func (l *requestLog) countDropped(n int) {
 	l.dropped.Add(int64(n))
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -158,22 +158,22 @@ func (l *requestLog) Run(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 		case e := <-l.queue:
-			l.store(l.gather(ctx, e))
+			l.writeBatch(l.collectBatch(ctx, e))
 		}
 	}
 	for {
 		select {
 		case e := <-l.queue:
-			l.store(l.gather(ctx, e))
+			l.writeBatch(l.collectBatch(ctx, e))
 		default:
 			return
 		}
 	}
 }
 
-// gather collects a batch for one write: `first`, plus the entries that arrive within the duration logGather. If ctx
-// has ended, it does not wait and takes only what is in the queue.
-func (l *requestLog) gather(ctx context.Context, first apilog.Entry) []apilog.Entry {
+// collectBatch collects a batch for one write: `first`, plus the entries that arrive within the duration logGather. If
+// ctx has ended, it does not wait and takes only what is in the queue.
+func (l *requestLog) collectBatch(ctx context.Context, first apilog.Entry) []apilog.Entry {
 	entries := []apilog.Entry{first}
 	moment, cancel := context.WithTimeout(ctx, logGather)
 	defer cancel()
@@ -194,9 +194,9 @@ func (l *requestLog) gather(ctx context.Context, first apilog.Entry) []apilog.En
 	return entries
 }
 
-// store writes entries to the log of API requests. If the log can't be written, it drops
+// writeBatch writes entries to the log of API requests. If the log can't be written, it drops
 // them.
-func (l *requestLog) store(entries []apilog.Entry) {
+func (l *requestLog) writeBatch(entries []apilog.Entry) {
 	log := l.current()
 	if (log == nil || log.Broken()) && time.Since(l.tried) >= logOpenEvery {
 		l.open()
@@ -204,7 +204,7 @@ func (l *requestLog) store(entries []apilog.Entry) {
 	}
 	err := l.checkFreeSpace()
 	if err == nil && log == nil {
-		err = noRequestLog("requestlog.store")
+		err = logUnavailableError("requestlog.writeBatch")
 	}
 	if err == nil {
 		err = log.Append(entries)
@@ -217,14 +217,14 @@ func (l *requestLog) store(entries []apilog.Entry) {
 		l.reported = false
 		return
 	}
-	l.drop(len(entries))
+	l.countDropped(len(entries))
 	if !l.reported {
 		l.logger.Error("requests are not logged", "err", err)
 	}
 	l.reported = true
 }
 
-func noRequestLog(op string) *storage.Error {
+func logUnavailableError(op string) *storage.Error {
 	return &storage.Error{Op: op, Kind: storage.KindUnavailable, Code: "no_request_log"}
 }
 
@@ -244,10 +244,10 @@ func (l *requestLog) runRetention(ctx context.Context, oldest func() (millis, us
 	})
 }
 
-// oldestRequest returns the time before which log entries are expired, given the current date. Both are in Unix
+// retentionCutoff returns the time before which log entries are expired, given the current date. Both are in Unix
 // milliseconds. Callers that delete entries pass a date that ignores recent clock jumps (see package clock), so that
 // a wrong clock deletes nothing.
-func (s *Service) oldestRequest(date int64) int64 {
+func (s *Service) retentionCutoff(date int64) int64 {
 	return date - s.state.Settings().PasteWizard.LogRetentionDays*state.DayMillis
 }
 
@@ -264,11 +264,11 @@ func (l *requestLog) Failing() bool {
 	return aside || err != nil
 }
 
-// browse queries this node's log.
-func (l *requestLog) browse(ctx context.Context, q apilog.Query) (apilog.QueryResult, error) {
+// query queries this node's log.
+func (l *requestLog) query(ctx context.Context, q apilog.Query) (apilog.QueryResult, error) {
 	log := l.current()
 	if log == nil {
-		return apilog.QueryResult{}, noRequestLog("requestlog.browse")
+		return apilog.QueryResult{}, logUnavailableError("requestlog.query")
 	}
 	return log.Browse(ctx, q)
 }

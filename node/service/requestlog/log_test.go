@@ -79,7 +79,7 @@ func (r *logFixture) has(t *testing.T, from, n int) {
 	q := apilog.Query{Limit: apilog.LimitMax}
 	var got []string
 	for {
-		found, err := r.browse(t.Context(), q)
+		found, err := r.query(t.Context(), q)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -150,7 +150,7 @@ func TestRequestLogStored(t *testing.T) {
 			t.Errorf("failing %t, stored %d, dropped %d", r.Failing(), r.stored.Load(), r.dropped.Load())
 		}
 		r.Close()
-		if _, err := r.browse(t.Context(), apilog.Query{Limit: 1}); err == nil {
+		if _, err := r.query(t.Context(), apilog.Query{Limit: 1}); err == nil {
 			t.Error("a closed log is browsed")
 		}
 		r.open()
@@ -207,7 +207,7 @@ func TestRequestLogDiskFails(t *testing.T) {
 			t.Errorf("well again: failing %t, dropped %d", r.Failing(), r.dropped.Load())
 		}
 		r.stop()
-		found, err := r.browse(t.Context(), apilog.Query{Limit: apilog.LimitMax})
+		found, err := r.query(t.Context(), apilog.Query{Limit: apilog.LimitMax})
 		lost := func(e apilog.Entry) bool { return len(e.Endpoint) == 4 } // they may or may not be on disk
 		kept := slices.DeleteFunc(found.Entries, lost)
 		if err != nil || len(kept) != 20 || kept[0].Endpoint != "19" || kept[19].Endpoint != "0" {
@@ -228,7 +228,7 @@ func TestRequestLogOpensLater(t *testing.T) {
 		r.start()
 		r.log(0, 3)
 		time.Sleep(time.Second)
-		if _, err := r.browse(t.Context(), apilog.Query{Limit: 1}); err == nil || !r.Failing() || r.dropped.Load() != 3 {
+		if _, err := r.query(t.Context(), apilog.Query{Limit: 1}); err == nil || !r.Failing() || r.dropped.Load() != 3 {
 			t.Errorf("failing %t, dropped %d, %v", r.Failing(), r.dropped.Load(), err)
 		}
 		r.closed.Store(false)
@@ -335,11 +335,11 @@ func TestUsageOfOneDay(t *testing.T) {
 	t.Parallel()
 	c := &usageCounts{}
 	for range usageDayMax {
-		if !c.admit("a", 7) {
+		if !c.allowEntry("a", 7) {
 			t.Fatal("refused too early")
 		}
 	}
-	got := []bool{c.admit("a", 7), c.admit("b", 7), c.admit("a", 8), c.admit("a", 8)}
+	got := []bool{c.allowEntry("a", 7), c.allowEntry("b", 7), c.allowEntry("a", 8), c.allowEntry("a", 8)}
 	if want := []bool{false, true, true, true}; !slices.Equal(got, want) {
 		t.Errorf("%v, want %v", got, want)
 	}

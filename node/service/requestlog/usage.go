@@ -38,7 +38,7 @@ type Use struct {
 // API key is recorded only if it belongs to the owner.
 func (s *Service) AddUse(u Use) {
 	e := apilog.Entry{
-		API: accounts.APIJSONBin, Account: u.Owner, Endpoint: u.Route, Status: u.Status, Addr: addrText(u.Addr),
+		API: accounts.APIJSONBin, Account: u.Owner, Endpoint: u.Route, Status: u.Status, Addr: formatAddr(u.Addr),
 		Use: &apilog.Use{Bin: u.Bin, Method: u.Method, Agent: strings.ToValidUTF8(u.Agent[:min(len(u.Agent), agentBytesMax)], "")},
 	}
 	switch {
@@ -48,7 +48,7 @@ func (s *Service) AddUse(u Use) {
 	default:
 		e.Key = u.Caller.Key
 	}
-	if !s.usage.admit(u.Owner, apilog.DayOf(s.state.Now())) {
+	if !s.usage.allowEntry(u.Owner, apilog.DayOf(s.state.Now())) {
 		s.dropped.Add(1)
 		return
 	}
@@ -63,8 +63,8 @@ type usageCounts struct {
 	logged map[string]int
 }
 
-// admit reports whether one more request on the bins of an account may be logged.
-func (c *usageCounts) admit(owner string, day int64) bool {
+// allowEntry reports whether one more request on the bins of an account may be logged.
+func (c *usageCounts) allowEntry(owner string, day int64) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.logged == nil || day != c.day {
@@ -74,8 +74,8 @@ func (c *usageCounts) admit(owner string, day int64) bool {
 	return c.logged[owner] <= usageDayMax
 }
 
-// oldestUsage returns the oldest day for which logged JSONBin requests are still kept, given the current date.
-func (s *Service) oldestUsage(date int64) int64 {
+// oldestUsageDay returns the oldest day for which logged JSONBin requests are still kept, given the current date.
+func (s *Service) oldestUsageDay(date int64) int64 {
 	return apilog.DayOf(date) - s.state.Settings().JSONBin.LogRetentionDays
 }
 
@@ -83,12 +83,12 @@ func (s *Service) oldestUsage(date int64) int64 {
 // Days are counted as in [apilog.DayOf]. Nodes that do not answer within 2 s are left out.
 func (s *Service) UsageDays(ctx context.Context, c accounts.Caller) ([]int64, error) {
 	const op = "requestlog.UsageDays"
-	if err := accounts.RequireMaster(op, c); err != nil {
+	if err := accounts.RequireMasterKey(op, c); err != nil {
 		return nil, err
 	}
 	nodes := s.state.Applied.Nodes()
 	var days []int64
-	for _, a := range s.askUsage(ctx, nodes, apilog.UsageQuery{Account: c.Account, From: s.oldestUsage(s.state.Applied.Now())}) {
+	for _, a := range s.queryUsage(ctx, nodes, apilog.UsageQuery{Account: c.Account, From: s.oldestUsageDay(s.state.Applied.Now())}) {
 		days = append(days, a.Value.Days...)
 	}
 	if ctx.Err() != nil {
@@ -100,12 +100,12 @@ func (s *Service) UsageDays(ctx context.Context, c accounts.Caller) ([]int64, er
 	return days, nil
 }
 
-// askUsage sends a query to several nodes. The answers are in the order of the nodes.
-func (s *Service) askUsage(ctx context.Context, nodes []meta.Node, q apilog.UsageQuery) []peer.NodeResult[apilog.UsageResult] {
-	return peer.FanOut(ctx, idsOf(nodes), logsAskedMax, func(ctx context.Context, id storage.NodeID) (apilog.UsageResult, error) {
+// queryUsage sends a query to several nodes. The answers are in the order of the nodes.
+func (s *Service) queryUsage(ctx context.Context, nodes []meta.Node, q apilog.UsageQuery) []peer.NodeResult[apilog.UsageResult] {
+	return peer.FanOut(ctx, nodeIDs(nodes), logsAskedMax, func(ctx context.Context, id storage.NodeID) (apilog.UsageResult, error) {
 		ctx, cancel := context.WithTimeout(ctx, nodeTimeout)
 		defer cancel()
-		found, err := s.askLog(ctx, id, apilog.Query{API: accounts.APIJSONBin, Limit: 1, Usage: &q})
+		found, err := s.queryNodeLog(ctx, id, apilog.Query{API: accounts.APIJSONBin, Limit: 1, Usage: &q})
 		if err != nil {
 			s.logger.Debug("a node's log of requests on bins is missing", "node", string(id), "err", err)
 		}
@@ -149,16 +149,16 @@ type usageOfNode struct {
 // It returns KindNotFound (usage_not_found) if there are none and all nodes have answered.
 func (s *Service) Usage(ctx context.Context, c accounts.Caller, day int64) (*Usage, error) {
 	const op = "requestlog.Usage"
-	if err := accounts.RequireMaster(op, c); err != nil {
+	if err := accounts.RequireMasterKey(op, c); err != nil {
 		return nil, err
 	}
 	none := &storage.Error{Op: op, Kind: storage.KindNotFound, Code: "usage_not_found"}
-	if day < max(s.oldestUsage(s.state.Applied.Now()), 1) || day > apilog.DayOf(s.state.ClusterTime()) {
+	if day < max(s.oldestUsageDay(s.state.Applied.Now()), 1) || day > apilog.DayOf(s.state.ClusterTime()) {
 		return nil, none
 	}
 	u := &Usage{s: s, query: apilog.UsageQuery{Account: c.Account, Day: day}}
 	nodes, found := s.state.Applied.Nodes(), false
-	for i, a := range s.askUsage(ctx, nodes, u.query) {
+	for i, a := range s.queryUsage(ctx, nodes, u.query) {
 		if a.Err != nil {
 			u.missing = append(u.missing, nodes[i].Name)
 			continue
@@ -188,7 +188,7 @@ func (u *Usage) Next(ctx context.Context) (f FoundUse, ok bool) {
 	}
 	e := next.entries[0]
 	if next.entries = next.entries[1:]; len(next.entries) == 0 && next.more {
-		u.turnPage(ctx, next, e)
+		u.fetchNextPage(ctx, next, e)
 	}
 	return FoundUse{
 		Time: e.Time(), Bin: e.Use.Bin, Method: e.Use.Method, Route: e.Endpoint, Status: e.Status, Addr: e.Addr, Agent: e.Use.Agent,
@@ -196,12 +196,12 @@ func (u *Usage) Next(ctx context.Context) (f FoundUse, ok bool) {
 	}, true
 }
 
-// turnPage fetches a node's next page, which begins after the entry `last`. If the node does not
-// answer, turnPage adds it to u.missing and skips its remaining entries.
-func (u *Usage) turnPage(ctx context.Context, n *usageOfNode, last apilog.Entry) {
+// fetchNextPage fetches a node's next page, which begins after the entry `last`. If the node does not
+// answer, fetchNextPage adds it to u.missing and skips its remaining entries.
+func (u *Usage) fetchNextPage(ctx context.Context, n *usageOfNode, last apilog.Entry) {
 	q := u.query
 	q.After = last.ID
-	a := u.s.askUsage(ctx, []meta.Node{n.node}, q)[0]
+	a := u.s.queryUsage(ctx, []meta.Node{n.node}, q)[0]
 	if a.Err != nil {
 		u.missing = append(u.missing, n.node.Name)
 	}

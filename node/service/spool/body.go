@@ -21,9 +21,9 @@ type TwiceRead struct {
 	err   error     // of the body or the disk; io.EOF at the body's end
 }
 
-// Keep returns a TwiceRead for body. The caller closes it. Reading it returns KindFull
+// NewTwiceRead returns a TwiceRead for body. The caller closes it. Reading it returns KindFull
 // (insufficient_storage) when the volume is full.
-func (s *Spool) Keep(ctx context.Context, body io.Reader) *TwiceRead {
+func (s *Spool) NewTwiceRead(ctx context.Context, body io.Reader) *TwiceRead {
 	return &TwiceRead{ctx: ctx, body: body, kept: File{spool: s}}
 }
 
@@ -63,7 +63,7 @@ func (b *TwiceRead) flush() error {
 		return nil
 	}
 	b.last = piece{}
-	return b.kept.keep(b.ctx, last, b.size <= fileMemoryMax)
+	return b.kept.appendPiece(b.ctx, last, b.size <= fileMemoryMax)
 }
 
 // Err returns the error that stopped Read, whether it came from the body or from the disk. It
@@ -78,7 +78,7 @@ func (b *TwiceRead) Err() error {
 // Again returns a reader of the whole body: the kept bytes, then those that were
 // not read yet. Read must not be called afterwards.
 func (b *TwiceRead) Again() (io.Reader, error) {
-	if err := errors.Join(b.flush(), b.kept.finish()); err != nil {
+	if err := errors.Join(b.flush(), b.kept.finishWriting()); err != nil {
 		return nil, err
 	}
 	kept, err := b.kept.Open()
@@ -95,7 +95,7 @@ func (b *TwiceRead) Close() {
 		_ = b.again.Close() // it was only read, so an error does no harm
 	}
 	if b.last.Piece != nil {
-		b.kept.spool.release(b.last)
+		b.kept.spool.releasePiece(b.last)
 	}
 	b.again, b.last = nil, piece{}
 	b.kept.Close()

@@ -43,18 +43,18 @@ func (s *Spool) newPiece(left int64) piece {
 	return piece{Piece: storage.NewPiece(min(room, scarcePiece))}
 }
 
-func (s *Spool) release(p piece) {
+func (s *Spool) releasePiece(p piece) {
 	p.Release()
 	s.memory.Release(p.reserved)
 }
 
 func (p piece) content() []byte { return p.Buffer()[:p.filled] }
 
-// Write keeps a body and computes its CID. The argument `declared` is the size that the
-// client announced, or negative if it announced none. Write returns KindTooLarge
+// WriteBody keeps a body and computes its CID. The argument `declared` is the size that the
+// client announced, or negative if it announced none. WriteBody returns KindTooLarge
 // (payload_too_large) if the body has more than `limit` bytes, and KindFull (insufficient_storage)
 // if the volume has too little free space.
-func (s *Spool) Write(ctx context.Context, body io.Reader, limit, declared int64) (*File, error) {
+func (s *Spool) WriteBody(ctx context.Context, body io.Reader, limit, declared int64) (*File, error) {
 	if declared > limit {
 		return nil, &storage.Error{
 			Op: op, Kind: storage.KindTooLarge, Code: "payload_too_large",
@@ -69,22 +69,22 @@ func (s *Spool) Write(ctx context.Context, body io.Reader, limit, declared int64
 		return nil, err
 	}
 	f := &File{spool: s}
-	err := f.read(ctx, io.LimitReader(body, limit+1), declared)
+	err := f.readBody(ctx, io.LimitReader(body, limit+1), declared)
 	if err == nil && f.CID.Size() > limit {
 		err = &storage.Error{
 			Op: op, Kind: storage.KindTooLarge, Code: "payload_too_large", Details: map[string]any{"max_bytes": limit},
 		}
 	}
-	if err = errors.Join(err, f.finish()); err != nil {
+	if err = errors.Join(err, f.finishWriting()); err != nil {
 		f.Close()
 		return nil, err
 	}
 	return f, nil
 }
 
-// read reads the body to its end and sets f.Digest. A second goroutine hashes and stores each piece while the
+// readBody reads the body to its end and sets f.Digest. A second goroutine hashes and stores each piece while the
 // next one is read. So this SHA-512 runs in parallel with any hashing that body.Read itself does.
-func (f *File) read(ctx context.Context, body io.Reader, declared int64) error {
+func (f *File) readBody(ctx context.Context, body io.Reader, declared int64) error {
 	var (
 		digester = storage.NewDigester()
 		keeping  sync.WaitGroup
@@ -102,12 +102,12 @@ func (f *File) read(ctx context.Context, body io.Reader, declared int64) error {
 		ended := err == io.EOF //nolint:errorlint // an error that only wraps io.EOF means that the body was cut off
 		fits := max(size, declared) <= fileMemoryMax
 		if keeping.Wait(); keepErr != nil || err != nil && !ended {
-			f.spool.release(p)
+			f.spool.releasePiece(p)
 			return errors.Join(keepErr, err)
 		}
 		keep := func() {
 			_, _ = digester.Write(p.content()) // first, because a [vfs.File] may modify the slice that it writes
-			keepErr = f.keep(ctx, p, fits)
+			keepErr = f.appendPiece(ctx, p, fits)
 		}
 		if !ended {
 			keeping.Go(keep)
@@ -119,19 +119,19 @@ func (f *File) read(ctx context.Context, body io.Reader, declared int64) error {
 	}
 }
 
-// keep appends the bytes of p to the file, in memory if possible, and takes ownership of p. Once one piece
+// appendPiece appends the bytes of p to the file, in memory if possible, and takes ownership of p. Once one piece
 // has been written to disk, all later ones are written there, too.
-func (f *File) keep(ctx context.Context, p piece, fits bool) (err error) {
+func (f *File) appendPiece(ctx context.Context, p piece, fits bool) (err error) {
 	if f.disk == nil && fits && p.reserved > 0 && p.filled > 0 {
 		f.pieces = append(f.pieces, p)
 		return nil
 	}
-	defer f.spool.release(p)
+	defer f.spool.releasePiece(p)
 	if p.filled == 0 {
 		return nil
 	}
 	if f.disk == nil {
-		if f.disk, err = f.spool.create(ctx); err != nil {
+		if f.disk, err = f.spool.createFile(ctx); err != nil {
 			return err
 		}
 	}
@@ -139,8 +139,8 @@ func (f *File) keep(ctx context.Context, p piece, fits bool) (err error) {
 	return f.disk.err
 }
 
-// finish closes the file on disk for writing, if there is one.
-func (f *File) finish() error {
+// finishWriting closes the file on disk for writing, if there is one.
+func (f *File) finishWriting() error {
 	if f.disk == nil {
 		return nil
 	}
@@ -171,7 +171,7 @@ func (f *File) Open() (io.ReadCloser, error) {
 // Close frees the body's memory and removes its file.
 func (f *File) Close() {
 	for _, p := range f.pieces {
-		f.spool.release(p)
+		f.spool.releasePiece(p)
 	}
 	if f.disk != nil {
 		_ = f.disk.Close() // its bytes are not needed any more

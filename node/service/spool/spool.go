@@ -81,9 +81,9 @@ func (s *Spool) checkSpace(size int64) error {
 // network that contains a client's address.
 const tenantPart = 2
 
-// grow adds n bytes to the spool space that a tenant (an account or a client address) uses. It
+// chargeTenant adds n bytes to the spool space that a tenant (an account or a client address) uses. It
 // returns KindFull (insufficient_storage) if the volume, or the tenant's part of it, has no room.
-func (s *Spool) grow(tenant fairshare.Tenant, n int64) error {
+func (s *Spool) chargeTenant(tenant fairshare.Tenant, n int64) error {
 	if err := s.checkSpace(0); err != nil {
 		return err
 	}
@@ -105,7 +105,7 @@ func (s *Spool) grow(tenant fairshare.Tenant, n int64) error {
 	return nil
 }
 
-func (s *Spool) shrink(tenant fairshare.Tenant, n int64) {
+func (s *Spool) refundTenant(tenant fairshare.Tenant, n int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for name := range tenant.Counted {
@@ -115,7 +115,7 @@ func (s *Spool) shrink(tenant fairshare.Tenant, n int64) {
 	}
 }
 
-func (s *Spool) create(ctx context.Context) (*diskWriter, error) {
+func (s *Spool) createFile(ctx context.Context) (*diskWriter, error) {
 	if err := s.checkSpace(0); err != nil {
 		return nil, err
 	}
@@ -124,7 +124,7 @@ func (s *Spool) create(ctx context.Context) (*diskWriter, error) {
 	if err != nil {
 		return nil, blob.DiskError(op, err)
 	}
-	return &diskWriter{spool: s, path: path, file: f, tenant: fairshare.TenantOf(ctx)}, nil
+	return &diskWriter{spool: s, path: path, file: f, tenant: fairshare.TenantFromContext(ctx)}, nil
 }
 
 // spaceCheckBytes is the number of bytes after which a spooled body checks the free
@@ -148,7 +148,7 @@ type diskWriter struct {
 // Write implements io.Writer.
 func (d *diskWriter) Write(p []byte) (int, error) {
 	if d.since += int64(len(p)); d.since >= spaceCheckBytes {
-		if d.err = d.spool.grow(d.tenant, d.since); d.err != nil {
+		if d.err = d.spool.chargeTenant(d.tenant, d.since); d.err != nil {
 			return 0, d.err
 		}
 		d.counted, d.since = d.counted+d.since, 0
@@ -185,6 +185,6 @@ func (d *diskWriter) remove() {
 	if err := d.spool.fs.Remove(d.path); err != nil {
 		d.spool.logger.Warn("spool file not removed", "err", err)
 	}
-	d.spool.shrink(d.tenant, d.counted)
+	d.spool.refundTenant(d.tenant, d.counted)
 	d.counted = 0
 }

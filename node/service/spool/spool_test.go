@@ -58,7 +58,7 @@ func TestReadTwice(t *testing.T) {
 				dir := t.TempDir()
 				s := open(t, dir, volume{})
 				s.memory = semaphore.NewWeighted(memory)
-				b := s.Keep(t.Context(), iotest.HalfReader(bytes.NewReader(body)))
+				b := s.NewTwiceRead(t.Context(), iotest.HalfReader(bytes.NewReader(body)))
 				if _, err := io.CopyN(io.Discard, b, int64(first)); err != nil {
 					t.Fatal(err)
 				}
@@ -88,7 +88,7 @@ func TestNoDirectory(t *testing.T) {
 	if err := os.Remove(dir); err != nil {
 		t.Fatal(err)
 	}
-	b := s.Keep(t.Context(), bytes.NewReader(make([]byte, 2*fileMemoryMax)))
+	b := s.NewTwiceRead(t.Context(), bytes.NewReader(make([]byte, 2*fileMemoryMax)))
 	defer b.Close()
 	if _, err := io.Copy(io.Discard, b); err == nil || b.Err() == nil || storage.KindOf(err) == storage.KindInvalid {
 		t.Error(err)
@@ -103,7 +103,7 @@ func TestStopsBeforeTheDiskIsFull(t *testing.T) {
 		dir, looks := t.TempDir(), 0
 		s := open(t, dir, volume{full: func() bool { looks++; return looks >= asked }})
 		s.memory = semaphore.NewWeighted(0)
-		b := s.Keep(t.Context(), strings.NewReader(strings.Repeat("x", 3*spaceCheckBytes)))
+		b := s.NewTwiceRead(t.Context(), strings.NewReader(strings.Repeat("x", 3*spaceCheckBytes)))
 		n, err := io.Copy(io.Discard, b)
 		if storage.KindOf(err) != storage.KindFull || n > int64(want)+2*twicePiece {
 			t.Errorf("full at look %d: %d bytes kept, %v", asked, n, err)
@@ -119,16 +119,16 @@ func TestOneTenantLeavesSpace(t *testing.T) {
 	t.Parallel()
 	s := open(t, t.TempDir(), volume{})
 	s.volume, s.memory = smallVolume{}, semaphore.NewWeighted(0)
-	greedy, other := fairshare.WithTenant(t.Context(), fairshare.Account("greedy")), fairshare.WithTenant(t.Context(), fairshare.Account("other"))
+	greedy, other := fairshare.WithTenant(t.Context(), fairshare.AccountTenant("greedy")), fairshare.WithTenant(t.Context(), fairshare.AccountTenant("other"))
 	body := func() io.Reader { return strings.NewReader(strings.Repeat("x", 4*spaceCheckBytes)) }
-	first, err := s.Write(greedy, body(), 1<<30, -1)
+	first, err := s.WriteBody(greedy, body(), 1<<30, -1)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := s.Write(greedy, body(), 1<<30, -1); storage.KindOf(err) != storage.KindFull {
+	if _, err := s.WriteBody(greedy, body(), 1<<30, -1); storage.KindOf(err) != storage.KindFull {
 		t.Error("a customer took more than half:", err)
 	}
-	if f, err := s.Write(other, body(), 1<<30, -1); err != nil {
+	if f, err := s.WriteBody(other, body(), 1<<30, -1); err != nil {
 		t.Error("nothing was left:", err)
 	} else {
 		f.Close()
@@ -151,7 +151,7 @@ func TestWrite(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	s := open(t, dir, volume{})
-	f, err := s.Write(t.Context(), strings.NewReader("hello"), 5, -1)
+	f, err := s.WriteBody(t.Context(), strings.NewReader("hello"), 5, -1)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -168,7 +168,7 @@ func TestWrite(t *testing.T) {
 	}
 	f.Close()
 	for _, declared := range []int64{-1, 6} {
-		if _, err := s.Write(t.Context(), strings.NewReader("hello!"), 5, declared); storage.KindOf(err) != storage.KindTooLarge {
+		if _, err := s.WriteBody(t.Context(), strings.NewReader("hello!"), 5, declared); storage.KindOf(err) != storage.KindTooLarge {
 			t.Errorf("declared %d: %v", declared, err)
 		}
 	}
@@ -198,10 +198,10 @@ func TestMemoryThenDisk(t *testing.T) {
 		s := open(t, dir, volume{})
 		s.memory = semaphore.NewWeighted(c.memory)
 		cutOff := io.MultiReader(bytes.NewReader(b), iotest.ErrReader(io.ErrUnexpectedEOF))
-		if _, err := s.Write(t.Context(), cutOff, 1<<30, c.declared); !errors.Is(err, io.ErrUnexpectedEOF) {
+		if _, err := s.WriteBody(t.Context(), cutOff, 1<<30, c.declared); !errors.Is(err, io.ErrUnexpectedEOF) {
 			t.Errorf("%s, cut off: %v", name, err)
 		}
-		f, err := s.Write(t.Context(), bytes.NewReader(b), 1<<30, c.declared)
+		f, err := s.WriteBody(t.Context(), bytes.NewReader(b), 1<<30, c.declared)
 		if err != nil {
 			t.Fatal(name, err)
 		}
@@ -213,7 +213,7 @@ func TestMemoryThenDisk(t *testing.T) {
 			t.Fatal(name, err)
 		}
 		f.Close()
-		other, err := s.Write(t.Context(), bytes.NewReader(make([]byte, c.size)), 1<<30, c.declared) // must not get the memory that r reads
+		other, err := s.WriteBody(t.Context(), bytes.NewReader(make([]byte, c.size)), 1<<30, c.declared) // must not get the memory that r reads
 		if err != nil {
 			t.Fatal(name, err)
 		}

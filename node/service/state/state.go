@@ -21,9 +21,9 @@ type Log interface {
 	// command, the refusal is in Result.Err. The error is KindUnavailable when the command was
 	// certainly not carried out, and KindUnknown when that is not known.
 	Propose(ctx context.Context, h meta.Header, c meta.Command) (meta.Result, error)
-	// Named returns h with a new request id and a deadline, after which the command is refused. The id makes retries
-	// safe: a command that is proposed several times with the same id runs only once.
-	Named(h meta.Header) meta.Header
+	// WithRequestID returns h with a new request id and a deadline, after which the command is refused. The id makes
+	// retries safe: a command that is proposed several times with the same id runs only once.
+	WithRequestID(h meta.Header) meta.Header
 }
 
 // Options are the dependencies of a State.
@@ -65,12 +65,14 @@ func (s *State) Settings() meta.Settings { return s.Applied.Settings() }
 // of the newest applied log entry.
 func (s *State) ClusterTime() int64 { return max(s.Now(), s.Applied.Now()) }
 
-// Run executes a command on behalf of the node itself, not of a client. If the FSM refuses the
-// command, Run returns the refusal as its error.
-func (s *State) Run(ctx context.Context, c meta.Command) error { return s.RunFor(ctx, Nobody{}, c) }
+// RunCommand executes a command on behalf of the node itself, not of a client. If the FSM refuses the
+// command, RunCommand returns the refusal as its error.
+func (s *State) RunCommand(ctx context.Context, c meta.Command) error {
+	return s.RunCommandFor(ctx, Nobody{}, c)
+}
 
-// RunFor executes a command on behalf of a caller. If the FSM refuses the command, the refusal is the error.
-func (s *State) RunFor(ctx context.Context, a Actor, c meta.Command) error {
+// RunCommandFor executes a command on behalf of a caller. If the FSM refuses the command, the refusal is the error.
+func (s *State) RunCommandFor(ctx context.Context, a Actor, c meta.Command) error {
 	res, err := s.Log.Propose(ctx, meta.Header{Actor: a.Actor()}, c)
 	if err == nil && res.Err != nil {
 		err = res.Err
@@ -108,13 +110,13 @@ func LookUpLatest[T any](ctx context.Context, s *State, missing error, lookup fu
 	return v, nil
 }
 
-// NotFound is the error for a thing that does not exist.
-func NotFound(op string) error {
+// NotFoundError is the error for a thing that does not exist.
+func NotFoundError(op string) error {
 	return &storage.Error{Op: op, Kind: storage.KindNotFound, Code: "not_found"}
 }
 
-// NoLeader is the error of an operation that needs a leader while none can be reached.
-func NoLeader(op string, err error) error {
+// NoLeaderError is the error of an operation that needs a leader while none can be reached.
+func NoLeaderError(op string, err error) error {
 	return &storage.Error{Op: op, Kind: storage.KindUnavailable, Code: "no_leader", Err: err}
 }
 
@@ -143,6 +145,6 @@ func ReadPage[T any](ctx context.Context, s *State, limit int, read func(limit i
 // DayMillis is a day in milliseconds.
 const DayMillis = 86_400_000
 
-// Second rounds a time in milliseconds down to a whole second. Lifetimes start at such a time, because
+// TruncateToSecond rounds a time in milliseconds down to a whole second. Lifetimes start at such a time, because
 // clients see only whole seconds.
-func Second(millis int64) int64 { return millis / 1000 * 1000 }
+func TruncateToSecond(millis int64) int64 { return millis / 1000 * 1000 }

@@ -41,13 +41,13 @@ func (i *Idempotency) Hashed(c Actor, more string) *meta.Idempotency {
 
 // Submit carries out a command for an actor and returns its value.
 func Submit[T any](ctx context.Context, s *State, c Actor, cmd meta.Command) (T, error) {
-	v, _, err := SubmitUnder[T](ctx, s, c, cmd, nil)
+	v, _, err := SubmitIdempotent[T](ctx, s, c, cmd, nil)
 	return v, err
 }
 
-// SubmitUnder is like Submit, but makes the command idempotent under the key in idem, which may be nil. The result
+// SubmitIdempotent is like Submit, but makes the command idempotent under the key in idem, which may be nil. The result
 // `replayed` is true if an earlier request with the same key already ran the command.
-func SubmitUnder[T any](ctx context.Context, s *State, c Actor, cmd meta.Command, idem *meta.Idempotency) (v T, replayed bool, err error) {
+func SubmitIdempotent[T any](ctx context.Context, s *State, c Actor, cmd meta.Command, idem *meta.Idempotency) (v T, replayed bool, err error) {
 	res, err := s.Log.Propose(ctx, meta.Header{Actor: c.Actor(), Idem: idem}, cmd)
 	if err == nil && res.Err != nil {
 		err = res.Err
@@ -55,32 +55,32 @@ func SubmitUnder[T any](ctx context.Context, s *State, c Actor, cmd meta.Command
 	if err != nil {
 		return v, false, err
 	}
-	return ValueOf[T](res)
+	return ResultValue[T](res)
 }
 
-// ValueOf returns the value of a command's result.
-func ValueOf[T any](res meta.Result) (v T, replayed bool, err error) {
+// ResultValue returns the value of a command's result.
+func ResultValue[T any](res meta.Result) (v T, replayed bool, err error) {
 	v, ok := res.Value.(T)
 	if !ok {
-		return v, false, storage.E("state.ValueOf", storage.KindInternal, fmt.Errorf("command answered %T, want %T", res.Value, v))
+		return v, false, storage.E("state.ResultValue", storage.KindInternal, fmt.Errorf("command answered %T, want %T", res.Value, v))
 	}
 	return v, res.Replayed, nil
 }
 
-// SubmitOnce is like SubmitUnder, but refuses the request while another one with the same
+// SubmitExclusive is like SubmitIdempotent, but refuses the request while another one with the same
 // Idempotency-Key is in progress on this node.
-func SubmitOnce[T any](ctx context.Context, s *State, c Actor, cmd meta.Command, idem *Idempotency) (v T, replayed bool, err error) {
-	release, err := s.LockKey(c, idem)
+func SubmitExclusive[T any](ctx context.Context, s *State, c Actor, cmd meta.Command, idem *Idempotency) (v T, replayed bool, err error) {
+	release, err := s.LockIdempotencyKey(c, idem)
 	if err != nil {
 		return v, false, err
 	}
 	defer release()
-	return SubmitUnder[T](ctx, s, c, cmd, idem.Hashed(c, ""))
+	return SubmitIdempotent[T](ctx, s, c, cmd, idem.Hashed(c, ""))
 }
 
-// Replay returns the stored result of an earlier request with the same Idempotency-Key, if there is
+// ReplayResult returns the stored result of an earlier request with the same Idempotency-Key, if there is
 // one. It returns KindMismatch (idempotency_conflict) if the key was used for another request.
-func Replay[T any](s *State, idem *meta.Idempotency) (v T, found bool, err error) {
+func ReplayResult[T any](s *State, idem *meta.Idempotency) (v T, found bool, err error) {
 	if idem == nil {
 		return v, false, nil
 	}
@@ -89,17 +89,17 @@ func Replay[T any](s *State, idem *meta.Idempotency) (v T, found bool, err error
 		return v, false, err
 	}
 	if fingerprint != idem.Fingerprint {
-		return v, false, &storage.Error{Op: "state.Replay", Kind: storage.KindMismatch, Code: "idempotency_conflict"}
+		return v, false, &storage.Error{Op: "state.ReplayResult", Kind: storage.KindMismatch, Code: "idempotency_conflict"}
 	}
-	v, _, err = ValueOf[T](res)
+	v, _, err = ResultValue[T](res)
 	return v, true, err
 }
 
-// LockKey makes sure that this node handles only one request with an Idempotency-Key at
+// LockIdempotencyKey makes sure that this node handles only one request with an Idempotency-Key at
 // a time. If two nodes handle requests with the same key at the same time, the request
-// that is first in the Raft log takes effect. LockKey returns KindConflict
+// that is first in the Raft log takes effect. LockIdempotencyKey returns KindConflict
 // (idempotency_in_progress) if another request with the key is in progress on this node.
-func (s *State) LockKey(c Actor, idem *Idempotency) (release func(), err error) {
+func (s *State) LockIdempotencyKey(c Actor, idem *Idempotency) (release func(), err error) {
 	if idem == nil {
 		return func() {}, nil
 	}
@@ -107,7 +107,7 @@ func (s *State) LockKey(c Actor, idem *Idempotency) (release func(), err error) 
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if _, busy := s.inFlight[key]; busy {
-		return nil, &storage.Error{Op: "state.LockKey", Kind: storage.KindConflict, Code: "idempotency_in_progress"}
+		return nil, &storage.Error{Op: "state.LockIdempotencyKey", Kind: storage.KindConflict, Code: "idempotency_in_progress"}
 	}
 	s.inFlight[key] = struct{}{}
 	return func() {

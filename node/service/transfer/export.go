@@ -49,29 +49,30 @@ const (
 // notePrivacies has the word for each meta.Privacy.
 var notePrivacies = []string{meta.PrivacyPublic: Public, meta.PrivacyUnlisted: Unlisted, meta.PrivacyPrivate: Private}
 
-// admit checks that the caller may export its account. It then waits until this node has applied all committed writes.
-func (s *Service) admit(ctx context.Context, op string, c accounts.Caller, kind Kind) error {
+// authorizeExport checks that the caller may export its account. It then waits until this node has applied all
+// committed writes.
+func (s *Service) authorizeExport(ctx context.Context, op string, c accounts.Caller, kind Kind) error {
 	if c.Account == "" || !c.ManagesKeys(c.Account) {
-		return accounts.Unauthenticated(op, "auth_invalid")
+		return accounts.UnauthenticatedError(op, "auth_invalid")
 	}
 	if !slices.Contains(Kinds, kind) {
-		return unknownKind(op)
+		return unknownKindError(op)
 	}
 	return s.state.CatchUp(ctx)
 }
 
-func unknownKind(op string) error {
-	return invalid(op, "kind", "one of: paste, link, note, schema, collection, bin")
+func unknownKindError(op string) error {
+	return invalidParameterError(op, "kind", "one of: paste, link, note, schema, collection, bin")
 }
 
-func invalid(op, field, want string) error {
+func invalidParameterError(op, field, want string) error {
 	return storage.Invalid(op, "invalid_parameter", field, want)
 }
 
 // Items returns a page of the caller's items of one kind, such as pastes, sorted by id. The cursor is the last id of
 // the previous page. So creating or deleting items between two requests never causes others to be skipped.
 func (s *Service) Items(ctx context.Context, c accounts.Caller, kind Kind, cursor string) (page state.Page[Item], err error) {
-	if err := s.admit(ctx, "transfer.Items", c, kind); err != nil {
+	if err := s.authorizeExport(ctx, "transfer.Items", c, kind); err != nil {
 		return page, err
 	}
 	var first []string
@@ -97,7 +98,7 @@ func (s *Service) Items(ctx context.Context, c accounts.Caller, kind Kind, curso
 			break
 		}
 		for version, more := int64(0), true; more; version++ {
-			item, found, err := s.item(c.Account, kind, id, version)
+			item, found, err := s.findItem(c.Account, kind, id, version)
 			if err != nil {
 				return page, err
 			}
@@ -133,12 +134,12 @@ func (s *Service) forEachID(account string, kind Kind, each func(id string)) err
 	return err
 }
 
-// item looks up one item of an account. Items of other accounts are reported as not found.
-func (s *Service) item(account string, kind Kind, id string, version int64) (item Item, found bool, err error) {
+// findItem looks up one item of an account. Items of other accounts are reported as not found.
+func (s *Service) findItem(account string, kind Kind, id string, version int64) (item Item, found bool, err error) {
 	if version != 0 && kind != Bin {
 		return item, false, nil
 	}
-	item, owner, err := s.describe(kind, id, version)
+	item, owner, err := s.describeItem(kind, id, version)
 	if err != nil || owner == "" || owner != account {
 		return Item{}, false, err
 	}
@@ -149,21 +150,21 @@ func (s *Service) item(account string, kind Kind, id string, version int64) (ite
 	return item, true, nil
 }
 
-// describe looks up a paste, link or other record, and returns it as an Item with the fields of its kind filled in. The
-// result `owner` is the record's account, or "" if there is no such record.
-func (s *Service) describe(kind Kind, id string, version int64) (item Item, owner string, err error) {
+// describeItem looks up a paste, link or other record, and returns it as an Item with the fields of its kind filled in.
+// The result `owner` is the record's account, or "" if there is no such record.
+func (s *Service) describeItem(kind Kind, id string, version int64) (item Item, owner string, err error) {
 	applied, now := s.state.Applied, s.state.Now()
 	switch kind {
 	case Paste:
 		p, _, err := applied.Paste(id, now)
 		return Item{
-			Name: p.Filename, Created: timeOf(p.Created), Expires: timeOf(p.Expires), Privacy: PrivacyOf(p.Private), CID: p.CID, Uses: p.Views,
+			Name: p.Filename, Created: timeFromMillis(p.Created), Expires: timeFromMillis(p.Expires), Privacy: PrivacyOf(p.Private), CID: p.CID, Uses: p.Views,
 			Extension: p.Extension, DeleteKey: hex.EncodeToString(p.DeleteKey[:]),
 		}, p.Account, err
 	case Link:
 		l, _, err := applied.Link(id, now)
 		return Item{
-			Name: l.Title, Created: timeOf(l.Created), Expires: timeOf(l.Expires), Uses: l.Clicks, Target: l.Target,
+			Name: l.Title, Created: timeFromMillis(l.Created), Expires: timeFromMillis(l.Expires), Uses: l.Clicks, Target: l.Target,
 			DeleteKey: hex.EncodeToString(l.DeleteKey[:]),
 		}, l.Account, err
 	case Note:
@@ -172,15 +173,15 @@ func (s *Service) describe(kind Kind, id string, version int64) (item Item, owne
 			return item, "", err
 		}
 		return Item{
-			Name: n.Title, Created: timeOf(n.Created), Expires: timeOf(n.Expires), Privacy: notePrivacies[n.Privacy], CID: n.CID, Uses: n.Views,
+			Name: n.Title, Created: timeFromMillis(n.Created), Expires: timeFromMillis(n.Expires), Privacy: notePrivacies[n.Privacy], CID: n.CID, Uses: n.Views,
 			Code: n.Code, Language: n.Language, Burn: n.Burn, Password: n.Password, Withheld: reasonIf(n.Burn, withheldBurn),
 		}, n.Account, err
 	case Schema:
 		d, _, err := applied.SchemaDoc(id)
-		return Item{Name: d.Name, Created: timeOf(d.Created), CID: d.CID, Withheld: reasonIf(d.Taken, withheldTakenDown)}, d.Account, err
+		return Item{Name: d.Name, Created: timeFromMillis(d.Created), CID: d.CID, Withheld: reasonIf(d.Taken, withheldTakenDown)}, d.Account, err
 	case Collection:
 		c, _, err := applied.Collection(id)
-		return Item{Name: c.Name, Created: timeOf(c.Created), Schema: c.SchemaDoc}, c.Account, err
+		return Item{Name: c.Name, Created: timeFromMillis(c.Created), Schema: c.SchemaDoc}, c.Account, err
 	case Bin:
 	}
 	v, found, err := applied.BinVersion(id, version)
@@ -189,7 +190,7 @@ func (s *Service) describe(kind Kind, id string, version int64) (item Item, owne
 	}
 	b := v.Bin
 	return Item{
-		Name: b.Name, Created: timeOf(b.Created), Privacy: PrivacyOf(b.Private), CID: v.CID, Collection: b.Collection, XL: b.XL,
+		Name: b.Name, Created: timeFromMillis(b.Created), Privacy: PrivacyOf(b.Private), CID: v.CID, Collection: b.Collection, XL: b.XL,
 		Withheld: reasonIf(v.Blocked, withheldTakenDown),
 	}, b.Account, err
 }
@@ -206,15 +207,15 @@ func reasonIf(applies bool, reason string) string {
 // note, or if the operator took it down.
 func (s *Service) Content(ctx context.Context, c accounts.Caller, kind Kind, id string, version int64) (*content.Content, error) {
 	const op = "transfer.Content"
-	if err := s.admit(ctx, op, c, kind); err != nil {
+	if err := s.authorizeExport(ctx, op, c, kind); err != nil {
 		return nil, err
 	}
-	item, found, err := s.item(c.Account, kind, id, version)
+	item, found, err := s.findItem(c.Account, kind, id, version)
 	if err != nil {
 		return nil, err
 	}
 	if !found || item.Withheld != "" || !kind.HasContent() {
-		return nil, state.NotFound(op)
+		return nil, state.NotFoundError(op)
 	}
 	return s.content.Open(ctx, item.CID, "application/octet-stream"), nil
 }

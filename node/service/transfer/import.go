@@ -52,19 +52,19 @@ func (s *Service) Check(ctx context.Context, c accounts.Caller, account string, 
 	if _, err := s.accounts.Account(ctx, accounts.Caller{Account: account}); err != nil {
 		return 0, err
 	}
-	if err := s.checkID(i); err != nil {
+	if err := s.checkImportedID(i); err != nil {
 		return 0, err
 	}
 	settings := s.state.Settings()
 	switch {
 	case i.Privacy != "" && !slices.Contains(notePrivacies, i.Privacy):
-		return 0, invalid(opImport, "privacy", "public, unlisted or private")
+		return 0, invalidParameterError(opImport, "privacy", "public, unlisted or private")
 	case !i.Expires.IsZero() && i.Expires.UnixMilli() <= s.state.Now():
-		return 0, invalid(opImport, "expires", "a time in the future")
+		return 0, invalidParameterError(opImport, "expires", "a time in the future")
 	case i.Version < 0, i.Version > 0 && (i.Kind != Bin || i.XL):
-		return 0, invalid(opImport, "version", "from 0, and only for a bin that is not XL")
+		return 0, invalidParameterError(opImport, "version", "from 0, and only for a bin that is not XL")
 	case i.Version > 0 && (!settings.JSONBin.Versioning || i.Version > settings.JSONBin.VersionsMax):
-		return 0, invalid(opImport, "version", "more versions than the settings jsonbin.versioning and jsonbin.versions_max allow")
+		return 0, invalidParameterError(opImport, "version", "more versions than the settings jsonbin.versioning and jsonbin.versions_max allow")
 	case i.Kind == Bin && i.XL:
 		return settings.JSONBin.XLMaxBytes, nil
 	}
@@ -74,22 +74,23 @@ func (s *Service) Check(ctx context.Context, c accounts.Caller, account string, 
 	}[i.Kind], nil
 }
 
-// checkID refuses an imported id that is malformed or collides with a URL route, since no client could read the item.
-func (s *Service) checkID(i Item) error {
+// checkImportedID refuses an imported id that is malformed or collides with a URL route, since no client could read the
+// item.
+func (s *Service) checkImportedID(i Item) error {
 	form, known := idForms[i.Kind]
 	switch {
 	case !known:
-		return unknownKind(opImport)
+		return unknownKindError(opImport)
 	case !form.MatchString(i.ID):
-		return invalid(opImport, "id", form.words)
+		return invalidParameterError(opImport, "id", form.words)
 	case i.Code != "" && !noteID.MatchString(i.Code):
-		return invalid(opImport, "code", noteID.words)
+		return invalidParameterError(opImport, "code", noteID.words)
 	case i.Collection != "" && !binID.MatchString(i.Collection):
-		return invalid(opImport, "collection", binID.words)
+		return invalidParameterError(opImport, "collection", binID.words)
 	case i.Schema != "" && !binID.MatchString(i.Schema):
-		return invalid(opImport, "schema", binID.words)
+		return invalidParameterError(opImport, "schema", binID.words)
 	case i.ID == "list", i.Kind == Paste && s.reserved(i.ID): // /p/list and /u/list are routes
-		return invalid(opImport, "id", "not a path that ringbin uses itself")
+		return invalidParameterError(opImport, "id", "not a path that ringbin uses itself")
 	}
 	return nil
 }
@@ -102,64 +103,65 @@ func (s *Service) Import(ctx context.Context, c accounts.Caller, in Incoming) (c
 		return false, err
 	}
 	if in.Created.Unix() <= 0 || in.Created.UnixMilli() > s.state.Now() {
-		in.Created = timeOf(state.Second(s.state.Now()))
+		in.Created = timeFromMillis(state.TruncateToSecond(s.state.Now()))
 	}
-	had, found, err := s.item(in.Account, in.Kind, in.ID, in.Version)
+	had, found, err := s.findItem(in.Account, in.Kind, in.ID, in.Version)
 	switch {
 	case err != nil:
 		return false, err
 	case !found:
-		err = s.create(ctx, c, in)
+		err = s.createItem(ctx, c, in)
 	case !had.Same(in.Item):
-		return false, conflict("The account has this id with other content, which stays")
+		return false, conflictError("The account has this id with other content, which stays")
 	}
 	if err == nil && in.Kind == Collection && in.Schema != "" && had.Schema == "" {
-		err = s.state.RunFor(ctx, c, meta.AttachSchema{Account: in.Account, Collection: in.ID, SchemaDoc: in.Schema})
+		err = s.state.RunCommandFor(ctx, c, meta.AttachSchema{Account: in.Account, Collection: in.ID, SchemaDoc: in.Schema})
 	}
-	return !found, explain(err)
+	return !found, explainImportError(err)
 }
 
-func conflict(text string) error {
+func conflictError(text string) error {
 	return &storage.Error{Op: opImport, Kind: storage.KindConflict, Code: "id_taken", Text: text}
 }
 
-// explain adds a message for the client to an error from the replicated state machine, whose errors have no text.
-func explain(err error) error {
+// explainImportError adds a message for the client to an error from the replicated state machine, whose errors have no
+// text.
+func explainImportError(err error) error {
 	switch storage.CodeOf(err) {
 	case "id_taken":
-		return conflict("This id is taken on this cluster, or was: ids are never given out again")
+		return conflictError("This id is taken on this cluster, or was: ids are never given out again")
 	case "revision_mismatch", "schema_changed":
-		return conflict("The bin or its collection changed during the import: repeat it")
+		return conflictError("The bin or its collection changed during the import: repeat it")
 	case "collection_not_found":
-		return invalid(opImport, "collection", "a collection of the account: import it first")
+		return invalidParameterError(opImport, "collection", "a collection of the account: import it first")
 	case "schema_not_found":
-		return invalid(opImport, "schema", "a schema doc of the account: import it first")
+		return invalidParameterError(opImport, "schema", "a schema doc of the account: import it first")
 	case "owned_limit_reached":
-		return invalid(opImport, "kind", "the account has as many of this kind as it may have")
+		return invalidParameterError(opImport, "kind", "the account has as many of this kind as it may have")
 	}
-	return content.ExplainQuota(err)
+	return content.ExplainQuotaError(err)
 }
 
-func (s *Service) create(ctx context.Context, c accounts.Caller, in Incoming) error {
-	created, expires := millisOf(in.Created), millisOf(in.Expires)
+func (s *Service) createItem(ctx context.Context, c accounts.Caller, in Incoming) error {
+	created, expires := timeToMillis(in.Created), timeToMillis(in.Expires)
 	origin := &meta.Origin{ID: in.ID, Created: created}
 	// If the import has no delete key, the stored hash stays all zeros, which no key matches.
 	var deleteKey [32]byte
 	hash, err := hex.DecodeString(in.DeleteKey)
 	if err != nil || len(hash) != 0 && len(hash) != len(deleteKey) {
-		return invalid(opImport, "delete_key_sha256", "64 hexadecimal digits")
+		return invalidParameterError(opImport, "delete_key_sha256", "64 hexadecimal digits")
 	}
 	copy(deleteKey[:], hash)
 	switch in.Kind {
 	case Paste:
-		return commit[meta.Paste](ctx, s, c, in, func(cid storage.CID, r []storage.Receipt) meta.Command {
+		return storeAndCommit[meta.Paste](ctx, s, c, in, func(cid storage.CID, r []storage.Receipt) meta.Command {
 			return meta.CreatePaste{
 				ID: in.ID, Account: in.Account, CID: cid, Filename: in.Name, Extension: in.Extension, MediaType: in.MediaType, UTF8: in.UTF8,
 				Private: in.Privacy != Public, Created: created, Expires: expires, DeleteKey: deleteKey, Receipts: r, Imported: true,
 			}
 		})
 	case Link:
-		return s.state.RunFor(ctx, c, meta.CreateLink{
+		return s.state.RunCommandFor(ctx, c, meta.CreateLink{
 			ID: in.ID, Account: in.Account, Target: in.Target, Title: in.Name, Created: created, Expires: expires, DeleteKey: deleteKey, Imported: true,
 		})
 	case Note:
@@ -172,21 +174,21 @@ func (s *Service) create(ctx context.Context, c accounts.Caller, in Incoming) er
 			Password: in.Password, Created: created, Expires: expires,
 		}, in.Content)
 	case Schema:
-		return commit[meta.SchemaDoc](ctx, s, c, in, func(cid storage.CID, r []storage.Receipt) meta.Command {
+		return storeAndCommit[meta.SchemaDoc](ctx, s, c, in, func(cid storage.CID, r []storage.Receipt) meta.Command {
 			return meta.CreateSchemaDoc{Account: in.Account, Name: in.Name, CID: cid, Receipts: r, Imported: origin}
 		})
 	case Collection:
-		return s.state.RunFor(ctx, c, meta.CreateCollection{Account: in.Account, Name: in.Name, Imported: origin})
+		return s.state.RunCommandFor(ctx, c, meta.CreateCollection{Account: in.Account, Name: in.Name, Imported: origin})
 	case Bin:
 	}
 	if in.Version > 0 {
-		return s.addVersion(ctx, c, in)
+		return s.importBinVersion(ctx, c, in)
 	}
-	schema, err := s.schemaOf(in.Collection)
+	schema, err := s.collectionSchema(in.Collection)
 	if err != nil {
 		return err
 	}
-	return commit[meta.Bin](ctx, s, c, in, func(cid storage.CID, r []storage.Receipt) meta.Command {
+	return storeAndCommit[meta.Bin](ctx, s, c, in, func(cid storage.CID, r []storage.Receipt) meta.Command {
 		return meta.CreateBin{
 			Account: in.Account, CID: cid, Name: in.Name, Private: in.Privacy != Public, Collection: in.Collection, XL: in.XL,
 			SchemaDoc: schema.ID, SchemaRevision: schema.Revision, Receipts: r, Imported: origin,
@@ -194,20 +196,20 @@ func (s *Service) create(ctx context.Context, c accounts.Caller, in Incoming) er
 	})
 }
 
-// addVersion imports one more version of an existing JSON bin. Versions must be imported in order.
-func (s *Service) addVersion(ctx context.Context, c accounts.Caller, in Incoming) error {
+// importBinVersion imports one more version of an existing JSON bin. Versions must be imported in order.
+func (s *Service) importBinVersion(ctx context.Context, c accounts.Caller, in Incoming) error {
 	b, found, err := s.state.Applied.Bin(in.ID)
 	if err != nil {
 		return err
 	}
 	if !found || b.Account != in.Account || b.XL || b.Versions != in.Version-1 {
-		return conflict(fmt.Sprintf("The account has no bin with this id whose latest version is %d", in.Version-1))
+		return conflictError(fmt.Sprintf("The account has no bin with this id whose latest version is %d", in.Version-1))
 	}
-	schema, err := s.schemaOf(b.Collection)
+	schema, err := s.collectionSchema(b.Collection)
 	if err != nil {
 		return err
 	}
-	return commit[meta.BinUpdate](ctx, s, c, in, func(cid storage.CID, r []storage.Receipt) meta.Command {
+	return storeAndCommit[meta.BinUpdate](ctx, s, c, in, func(cid storage.CID, r []storage.Receipt) meta.Command {
 		return meta.UpdateBin{
 			ID: in.ID, CID: cid, Versioning: new(true), Master: true, SchemaDoc: schema.ID, SchemaRevision: schema.Revision,
 			IfMatch: &meta.Match{Revisions: []uint64{b.Revision}}, Receipts: r,
@@ -215,9 +217,9 @@ func (s *Service) addVersion(ctx context.Context, c accounts.Caller, in Incoming
 	})
 }
 
-// schemaOf returns the JSON schema of a collection of bins. Every command that writes one of these bins must name the
-// schema. Imported bins are not validated against it, because a bin may be older than the schema.
-func (s *Service) schemaOf(collection string) (meta.SchemaDoc, error) {
+// collectionSchema returns the JSON schema of a collection of bins. Every command that writes one of these bins must
+// name the schema. Imported bins are not validated against it, because a bin may be older than the schema.
+func (s *Service) collectionSchema(collection string) (meta.SchemaDoc, error) {
 	l, _, err := s.state.Applied.Collection(collection)
 	if err != nil || l.SchemaDoc == "" {
 		return meta.SchemaDoc{}, err
@@ -226,9 +228,9 @@ func (s *Service) schemaOf(collection string) (meta.SchemaDoc, error) {
 	return d, err
 }
 
-// commit stores the content of an imported item, and then proposes the Raft command that creates its record. The
-// callback `with` builds that command. T is the type of the command's result.
-func commit[T any](ctx context.Context, s *Service, c accounts.Caller, in Incoming, with func(storage.CID, []storage.Receipt) meta.Command) error {
+// storeAndCommit stores the content of an imported item, and then proposes the Raft command that creates its record.
+// The callback `with` builds that command. T is the type of the command's result.
+func storeAndCommit[T any](ctx context.Context, s *Service, c accounts.Caller, in Incoming, with func(storage.CID, []storage.Receipt) meta.Command) error {
 	var body content.Body = content.Bytes(in.Content)
 	if in.Received != nil {
 		body = in.Received

@@ -76,16 +76,16 @@ func (i Item) Same(o Item) bool {
 	return i.Target == o.Target && (i.CID == o.CID || i.Burn && o.Burn)
 }
 
-// timeOf returns the time for Unix milliseconds, and the zero time for 0.
-func timeOf(millis int64) time.Time {
+// timeFromMillis returns the time for Unix milliseconds, and the zero time for 0.
+func timeFromMillis(millis int64) time.Time {
 	if millis == 0 {
 		return time.Time{}
 	}
 	return time.UnixMilli(millis).UTC()
 }
 
-// millisOf is the reverse of timeOf.
-func millisOf(t time.Time) int64 {
+// timeToMillis is the reverse of timeFromMillis.
+func timeToMillis(t time.Time) int64 {
 	if t.IsZero() {
 		return 0
 	}

@@ -107,7 +107,7 @@ func MarkAsOutputFile(f *pflag.Flag) {
 
 // CheckPath returns an error for a path that only a shell could interpret, such as ~/data.
 func CheckPath(path string) error {
-	if want := optionfile.PathFault(path); want != "" {
+	if want := optionfile.InvalidPathReason(path); want != "" {
 		return errors.New("must be " + want)
 	}
 	return nil
