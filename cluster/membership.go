@@ -136,7 +136,7 @@ func (r *Raft) TransferLeadership(ctx context.Context, among ...storage.NodeID) 
 	// A transfer that times out leaves a request in the queue of that goroutine. A second transfer would block on the
 	// full queue, and Raft would reject all entries until the voter recovers (hashicorp/raft issue 696).
 	defer func() { r.transport.contacts.recordTransferOffer(to, r.raft.LastIndex()) }()
-	r.watchers.Tick()
+	r.watchers.Notify()
 	r.expediteToVoters()
 	return r.changeConfiguration(ctx, op, func() raft.Future {
 		return r.raft.LeadershipTransferToServer(raft.ServerID(to), raft.ServerAddress(to))

@@ -100,7 +100,7 @@ func (l *leaderLoop) recordClusterObservations(ctx context.Context) error {
 	if !slices.ContainsFunc(l.fsm.Nodes(), func(m meta.Node) bool { return m.ID == l.selfID() && m.Name != "" }) {
 		return nil
 	}
-	was, _, err := l.fsm.Observed()
+	was, _, err := l.fsm.LastObservation()
 	if err != nil {
 		return err
 	}

@@ -46,7 +46,7 @@ func (s *Service) Snapshot(ctx context.Context, c accounts.Caller) (*Snapshot, e
 	if err := s.n.reads.catchUp(ctx); err != nil {
 		return nil, err
 	}
-	stream, err := s.n.fsm.Stream()
+	stream, err := s.n.fsm.OpenSnapshotStream()
 	if err != nil {
 		return nil, err
 	}

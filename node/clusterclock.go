@@ -57,7 +57,7 @@ func (r clockReading) nowMillis() int64 { return r.now + time.Since(r.at).Millis
 func (c *clusterClock) estimateTimes() clock.Times {
 	t := c.fsm.Times()
 	if t.Running == 0 { // a new cluster, or a node that has not joined yet
-		return clock.Record{}.Times(c.wallMillis())
+		return clock.Record{}.TimesAt(c.wallMillis())
 	}
 	_, term := c.leaderTerm()
 	return t.After(c.counter.Now(t.Running, term, c.monotonic()) - t.Running)
@@ -100,7 +100,7 @@ func (c *clusterClock) dateForEntry(ctx context.Context, now clock.Times) int64 
 		return 0 // below Level3 the cluster's time never goes back
 	}
 	asked := false
-	date := clock.Read(now, r.now, func() []int64 {
+	date := clock.DateForEntry(now, r.now, func() []int64 {
 		if at := c.disagreed.Load(); at != nil && time.Since(*at) < askAgain {
 			return nil
 		}

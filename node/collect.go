@@ -19,7 +19,7 @@ func (n *Node) runGarbageCollection(ctx context.Context) {
 		case <-time.After(leaderLoopEvery):
 		}
 	}
-	n.replicas.RunCollect(ctx)
+	n.replicas.RunGarbageCollection(ctx)
 }
 
 // standings returns, for each CID, the metadata that decides whether this node may erase its copy.

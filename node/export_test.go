@@ -33,7 +33,7 @@ func (n *Node) WaitSealed(ctx context.Context) error {
 		if stale == 0 {
 			return nil
 		}
-		if err := n.fsm.Wait(ctx, applied+1); err != nil {
+		if err := n.fsm.WaitApplied(ctx, applied+1); err != nil {
 			return err
 		}
 	}
@@ -73,7 +73,7 @@ func (n *Node) WaitRing(ctx context.Context, nodes int) error {
 		if cur, next := n.fsm.Ring(); cur != nil && next == nil && len(cur.Nodes) == nodes {
 			return nil
 		}
-		if err := n.fsm.Wait(ctx, applied+1); err != nil {
+		if err := n.fsm.WaitApplied(ctx, applied+1); err != nil {
 			return err
 		}
 	}

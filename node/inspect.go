@@ -119,7 +119,7 @@ func (n *Node) Standings(cids []storage.CID) ([]storage.Standing, error) { retur
 
 // Erased returns how many blobs and bytes this node has erased for the given reason since it started.
 func (n *Node) Erased(f storage.Fate) (blobs, bytes int64) {
-	e := n.replicas.Erased(f)
+	e := n.replicas.ErasedTotals(f)
 	return e.Blobs, e.Bytes
 }
 
@@ -128,7 +128,7 @@ func (n *Node) Collect(ctx context.Context) error {
 	if err := n.reads.catchUp(ctx); err != nil {
 		return err
 	}
-	return n.replicas.Collect(ctx)
+	return n.replicas.CollectGarbage(ctx)
 }
 
 // Holdings counts the blobs on a node's disk, grouped by their garbage collection state.

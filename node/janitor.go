@@ -72,7 +72,7 @@ func (j *janitor) runTasksOnce(ctx context.Context) (more bool) {
 
 // sweepExpired removes expired records from the metadata.
 func (j *janitor) sweepExpired(ctx context.Context) (more bool, err error) {
-	if !j.fsm.SweepDue(j.clock.estimateTimes().Settled) || storage.BugEnabled(storage.BugExpiredServed) {
+	if !j.fsm.IsSweepDue(j.clock.estimateTimes().Settled) || storage.BugEnabled(storage.BugExpiredServed) {
 		return false, nil
 	}
 	r, err := state.Submit[meta.SweepResult](ctx, j.state, state.Nobody{}, meta.Sweep{Limit: sweepLimit})
@@ -86,7 +86,7 @@ func (j *janitor) expireObjects(ctx context.Context) (more bool, err error) {
 	if err != nil || !due || storage.BugEnabled(storage.BugExpiredServed) {
 		return false, err
 	}
-	if c.Empty() {
+	if c.IsEmpty() {
 		// Each change of a bucket's rules restarts its search. Resting limits that to half a core.
 		select {
 		case <-ctx.Done():
@@ -104,7 +104,7 @@ func (j *janitor) expireObjects(ctx context.Context) (more bool, err error) {
 // the whole deletion grace period. The selection uses this node's estimate of the cluster's clock, so the FSM checks
 // each CID again against the timestamp of the log entry, and may find that none is due yet.
 func (j *janitor) condemnBlobs(ctx context.Context) (more bool, err error) {
-	cids, err := j.fsm.CondemnDue(j.clock.monotonicMillis(), condemnBatch)
+	cids, err := j.fsm.CIDsDueForErasure(j.clock.monotonicMillis(), condemnBatch)
 	if err != nil || len(cids) == 0 {
 		return false, err
 	}
@@ -114,7 +114,7 @@ func (j *janitor) condemnBlobs(ctx context.Context) (more bool, err error) {
 
 // dropCondemned deletes the records of content that was marked for erasure long ago.
 func (j *janitor) dropCondemned(ctx context.Context) (more bool, err error) {
-	due, err := j.fsm.DropDue(j.clock.monotonicMillis())
+	due, err := j.fsm.HasDroppableBlobs(j.clock.monotonicMillis())
 	if err != nil || !due {
 		return false, err
 	}
@@ -129,7 +129,7 @@ func (j *janitor) dropStaleReports(ctx context.Context) (more bool, err error) {
 		return false, nil
 	}
 	j.reports = time.Now()
-	gone, err := j.fsm.GoneReports(j.clock.estimateTimes().Settled)
+	gone, err := j.fsm.StaleReports(j.clock.estimateTimes().Settled)
 	if err != nil || len(gone) == 0 {
 		return false, err
 	}

@@ -18,7 +18,7 @@ func TestJanitorRemovesExpiredRecords(t *testing.T) {
 	}
 	for _, want := range []int64{2, 1} {
 		j.runTasksOnce(t.Context())
-		if got := p.fsm.Counts().Links; got != want {
+		if got := p.fsm.RecordCounts().Links; got != want {
 			t.Errorf("after %v: %d links, want %d", time.Duration(p.wallAhead.Load()), got, want)
 		}
 		p.wallAhead.Add(int64(2 * time.Hour))

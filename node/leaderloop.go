@@ -137,7 +137,7 @@ func (l *leaderLoop) proposeRing(ctx context.Context, raft *cluster.Raft) error 
 	if change.Held {
 		return nil
 	}
-	if cur == nil && (!allServersAreMembers(members, raft.Servers()) || !l.fsm.SettingsStored()) {
+	if cur == nil && (!allServersAreMembers(members, raft.Servers()) || !l.fsm.HasAllSettings()) {
 		return nil // the first ring waits until all founders are in the member list, and for the settings
 	}
 	able := 0
@@ -168,7 +168,7 @@ func (l *leaderLoop) proposeRing(ctx context.Context, raft *cluster.Raft) error 
 // ringMembers returns the members for the next ring. Draining members have capacity
 // 0. Dead members that are being replaced are left out.
 func (l *leaderLoop) ringMembers(members []meta.Node) []storage.RingNode {
-	draining, replaced := l.fsm.Draining(), l.fsm.Replaced()
+	draining, replaced := l.fsm.DrainingNodes(), l.fsm.Replacements()
 	nodes := make([]storage.RingNode, 0, len(members))
 	for _, m := range members {
 		if storage.BugEnabled(storage.BugRingFromGossip) && !(placement{l.localView}).Alive(m.ID) {

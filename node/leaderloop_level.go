@@ -74,7 +74,7 @@ func (mm *memberManager) commitLevel(ctx context.Context, raft *cluster.Raft, te
 	if mm.proposer.IsFrozen() || !slices.Equal(asked, mm.memberIDs(raft)) {
 		return nil
 	}
-	command, err := meta.Encode(mm.proposer.WithRequestID(meta.Header{}), meta.RaiseLevel{Level: level, Members: asked})
+	command, err := meta.EncodeCommand(mm.proposer.WithRequestID(meta.Header{}), meta.RaiseLevel{Level: level, Members: asked})
 	if err != nil {
 		return err
 	}
@@ -132,7 +132,7 @@ func (mm *memberManager) checkVersion(ctx context.Context, q peer.JoinRequest) e
 // store its current settings. Being empty, the update can't undo an operator's concurrent change.
 func (l *leaderLoop) storeInitialSettings(ctx context.Context, raft *cluster.Raft) error {
 	fsm := l.fsm
-	if fsm.SettingsStored() {
+	if fsm.HasAllSettings() {
 		return nil
 	}
 	var set meta.SetSettings

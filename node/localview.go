@@ -95,10 +95,10 @@ func (v *localView) voterTarget(members int) int {
 // isLeaving reports whether a member is about to be removed: it was asked to leave, or it is dead and being
 // replaced. Such a member is not promoted to voter and is assigned no data.
 func (v *localView) isLeaving(id storage.NodeID) bool {
-	if _, draining := v.fsm.Draining()[id]; draining {
+	if _, draining := v.fsm.DrainingNodes()[id]; draining {
 		return true
 	}
-	_, replaced := v.fsm.Replaced()[id]
+	_, replaced := v.fsm.Replacements()[id]
 	return replaced
 }
 
@@ -190,7 +190,7 @@ func (v *localView) hasPeers() bool {
 // wasRemoved reports whether a node was removed. Raft uses it to ignore removed nodes. If the metadata can't
 // be read, wasRemoved uses only the list in node.json; the read error halts this node anyway.
 func (v *localView) wasRemoved(id storage.NodeID) bool {
-	gone, err := v.fsm.Removed(id)
+	gone, err := v.fsm.WasRemoved(id)
 	return err == nil && gone || slices.Contains(v.dir.Identity().Removed, id)
 }
 

@@ -61,7 +61,7 @@ func (s *Service) Leave(ctx context.Context, c accounts.Caller, id storage.NodeI
 // not empty, the member may leave only with --force.
 func (mm *memberManager) leaveConsequences(id storage.NodeID) (warnings, grave []string) {
 	raft, _ := mm.raft()
-	draining := mm.fsm.Draining()
+	draining := mm.fsm.DrainingNodes()
 	stay := 0
 	for _, m := range mm.fsm.Nodes() {
 		if _, leaves := draining[m.ID]; !leaves && m.ID != id {
@@ -112,7 +112,7 @@ func (s *Service) HoldMoves(ctx context.Context, c accounts.Caller, hold bool) e
 // while its replacement as voter is pending. Every call checks all conditions again, so a new leader
 // continues where the old one stopped.
 func (mm *memberManager) removeDrainedMembers(ctx context.Context, raft *cluster.Raft) error {
-	draining := mm.fsm.Draining()
+	draining := mm.fsm.DrainingNodes()
 	cur, next := mm.fsm.Ring()
 	if len(draining) == 0 || cur == nil || next != nil {
 		return nil

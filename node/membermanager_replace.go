@@ -43,7 +43,7 @@ func (mm *memberManager) chooseJoinName(ctx context.Context, q peer.JoinRequest)
 	if err := mm.reads.waitTermStart(ctx, term); err != nil { // until then the member list may be outdated
 		return "", storage.E(op, storage.KindUnavailable, err)
 	}
-	if gone, err := mm.fsm.Removed(q.ID); err != nil || gone {
+	if gone, err := mm.fsm.WasRemoved(q.ID); err != nil || gone {
 		return "", errors.Join(err, &storage.Error{Op: op, Kind: storage.KindForbidden, Code: "node_removed"})
 	}
 	name, given := q.WantedName, q.NameGiven
@@ -120,7 +120,7 @@ func (mm *memberManager) memberToReplace(ctx context.Context, others []meta.Node
 	if mm.isResponsive(ctx, m.ID) {
 		return m, refuse("the member %s is running: stop it first, or let it leave with \"ringbin cluster leave %s\"", describeMember(m), m.ID)
 	}
-	successor, taken := mm.fsm.Replaced()[m.ID]
+	successor, taken := mm.fsm.Replacements()[m.ID]
 	if taken && successor != q.ID && mm.isResponsive(ctx, successor) {
 		return m, refuse("%s already comes in the place of %s", successor, describeMember(m))
 	}
@@ -146,7 +146,7 @@ func (mm *memberManager) checkNameTakeover(ctx context.Context, same []meta.Node
 			return refuse("the member %s has this name and is running: choose another --name", describeMember(m))
 		}
 	}
-	replaced := mm.fsm.Replaced()
+	replaced := mm.fsm.Replacements()
 	owners := slices.DeleteFunc(slices.Clone(same), func(m meta.Node) bool { _, marked := replaced[m.ID]; return marked })
 	if len(owners) > 1 {
 		return refuse("%d members have the name %q and none of them is reachable: give the id of one with --replace, %s", len(owners), name, formatMemberIDs(owners))
@@ -170,7 +170,7 @@ func (mm *memberManager) checkNameTakeover(ctx context.Context, same []meta.Node
 // markReplaced records in the metadata which node replaces a dead member, so that
 // later leaders know it, too.
 func (mm *memberManager) markReplaced(ctx context.Context, dead meta.Node, successor storage.NodeID) error {
-	if mm.fsm.Replaced()[dead.ID] == successor {
+	if mm.fsm.Replacements()[dead.ID] == successor {
 		return nil
 	}
 	// The metadata accepts a replacement only if the new node has the dead member's name. An earlier
@@ -191,7 +191,7 @@ func (mm *memberManager) markReplaced(ctx context.Context, dead meta.Node, succe
 // recordReplaceRequest remembers, in the leader's memory, that an operator asked with --replace for the
 // joining node to replace a dead member.
 func (mm *memberManager) recordReplaceRequest(q peer.JoinRequest) {
-	for old, successor := range mm.fsm.Replaced() {
+	for old, successor := range mm.fsm.Replacements() {
 		if m, _ := mm.fsm.Node(old); successor == q.ID && matchesMember(q.Replace, m) {
 			mm.mu.Lock()
 			mm.orders[old] = successor
@@ -204,7 +204,7 @@ func (mm *memberManager) recordReplaceRequest(q peer.JoinRequest) {
 // until there are enough voters without the dead one. If the old member answers after all, the replacement is canceled
 // instead.
 func (mm *memberManager) removeReplacedMembers(ctx context.Context, raft *cluster.Raft) error {
-	replaced := mm.fsm.Replaced()
+	replaced := mm.fsm.Replacements()
 	mm.mu.Lock()
 	maps.DeleteFunc(mm.orders, func(old, successor storage.NodeID) bool { return replaced[old] != successor })
 	mm.mu.Unlock()
@@ -247,7 +247,7 @@ func (mm *memberManager) canRemoveReplaced(old, successor storage.NodeID) bool {
 	case hasDefaultName(dead):
 		return false
 	}
-	replaced := mm.fsm.Replaced()
+	replaced := mm.fsm.Replacements()
 	for _, m := range membersNamed(mm.fsm.Nodes(), dead.Name) {
 		if _, marked := replaced[m.ID]; !marked && m.ID != successor {
 			return false // another member also has this name

@@ -295,7 +295,7 @@ func (ms *membership) resendReplaceRequest(ctx context.Context, leader storage.N
 	if ms.cfg.Replace == "" || ms.orderTerm == term || leader == ms.selfID() {
 		return
 	}
-	for old, successor := range ms.fsm.Replaced() {
+	for old, successor := range ms.fsm.Replacements() {
 		if m, _ := ms.fsm.Node(old); successor != ms.selfID() || !matchesMember(ms.cfg.Replace, m) {
 			continue
 		}

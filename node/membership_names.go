@@ -43,7 +43,7 @@ func (ms *membership) setName(name string) { ms.name.Store(&name) }
 // resolveNameConflict renames this node if its generated name collides with another member's. If both members
 // are already registered under that name, the one with the smaller id keeps it.
 func (ms *membership) resolveNameConflict() {
-	replaced := ms.fsm.Replaced()
+	replaced := ms.fsm.Replacements()
 	others := slices.DeleteFunc(withoutMember(ms.fsm.Nodes(), ms.selfID()), func(m meta.Node) bool {
 		return replaced[m.ID] == ms.selfID() // this node replaces it, so its name is free soon
 	})

@@ -43,7 +43,7 @@ func (ms *membership) detectRemoval(ctx context.Context) {
 // removal. The copy lets the node still distinguish a requested leave from a forced removal.
 func (ms *membership) refreshLeavingFlag() {
 	if _, member := ms.fsm.Node(ms.selfID()); member {
-		_, draining := ms.fsm.Draining()[ms.selfID()]
+		_, draining := ms.fsm.DrainingNodes()[ms.selfID()]
 		ms.leaving.Store(draining)
 	}
 }
@@ -51,7 +51,7 @@ func (ms *membership) refreshLeavingFlag() {
 // stopAfterRemoval stops this node once it is no longer a member. The error on [Node.Failed] is [ErrLeft]
 // if the node was asked to leave, and wraps [ErrRemoved] otherwise.
 func (ms *membership) stopAfterRemoval() {
-	if _, draining := ms.fsm.Draining()[ms.selfID()]; draining || ms.leaving.Load() {
+	if _, draining := ms.fsm.DrainingNodes()[ms.selfID()]; draining || ms.leaving.Load() {
 		ms.logger.Info("this node has left the cluster")
 		ms.faults.signalFailed(ErrLeft)
 		return

@@ -129,7 +129,7 @@ func (n *Node) registerStoreMetrics(gauge gaugeFunc) {
 		counter := func(name, help string, read func(replica.Erased) int64) {
 			n.registry.MustRegister(prometheus.NewCounterFunc(prometheus.CounterOpts{
 				Namespace: "ringbin", Name: name, Help: help, ConstLabels: prometheus.Labels{"reason": f.String()},
-			}, func() float64 { return float64(read(n.replicas.Erased(f))) }))
+			}, func() float64 { return float64(read(n.replicas.ErasedTotals(f))) }))
 		}
 		counter("replica_erased_blobs_total", "Replicas that this node has erased.", func(e replica.Erased) int64 { return e.Blobs })
 		counter("replica_erased_bytes_total", "Bytes of the replicas that this node has erased.", func(e replica.Erased) int64 { return e.Bytes })
@@ -159,9 +159,9 @@ func (n *Node) registerRingMetrics(gauge gaugeFunc) {
 	})
 	gauge("ring_move_blobs_left", "Blobs that this node still has to fetch for the current rebalance.", func() float64 { return float64(n.replicas.RebalanceLeft().Blobs) })
 	gauge("ring_move_bytes_left", "Bytes that this node still has to fetch for the current rebalance.", func() float64 { return float64(n.replicas.RebalanceLeft().Bytes) })
-	n.registerCounter("replica_pulled_blobs_total", "Replicas fetched from other nodes for rebalancing and repair.", func() float64 { return float64(n.replicas.Pulled().Blobs) })
+	n.registerCounter("replica_pulled_blobs_total", "Replicas fetched from other nodes for rebalancing and repair.", func() float64 { return float64(n.replicas.FetchedTotals().Blobs) })
 	n.registerCounter("replica_pulled_bytes_total", "Bytes fetched from other nodes for rebalancing and repair, including failed attempts.", func() float64 {
-		return float64(n.replicas.Pulled().Bytes)
+		return float64(n.replicas.FetchedTotals().Bytes)
 	})
 }
 
@@ -171,7 +171,7 @@ func (n *Node) registerCounter(name, help string, read func() float64) {
 
 func (n *Node) registerLedgerMetrics(gauge gaugeFunc) {
 	count := func(read func(meta.Counts) int64) func() float64 {
-		return func() float64 { return float64(read(n.fsm.Counts())) }
+		return func() float64 { return float64(read(n.fsm.RecordCounts())) }
 	}
 	gauge("ledger_entries", "Number of ledger entries.", count(func(c meta.Counts) int64 { return c.Entries }))
 	gauge("ledger_accounts", "Number of accounts.", count(func(c meta.Counts) int64 { return c.Accounts }))
@@ -204,15 +204,15 @@ func (n *Node) registerRepairMetrics(gauge gaugeFunc) {
 	gauge("replica_pass_lacking_copies", "Replicas that the current or last repair pass found missing or corrupt.", func() float64 { return float64(r.Status().Progress.ToRestore) })
 	gauge("replica_pass_restored_copies", "Replicas that the current or last repair pass restored.", func() float64 { return float64(r.Status().Progress.Restored) })
 	gauge("replica_pass_restored_bytes", "Bytes that the current or last repair pass restored.", func() float64 { return float64(r.Status().Progress.RestoredBytes) })
-	gauge("store_rebuild", "1 while a corrupt blob database is being replaced.", func() float64 { return float64(boolToInt(r.Rebuilding())) })
-	checked, corrupt := func() float64 { return float64(r.Scrub().Bytes) }, func() float64 { return float64(r.Scrub().Found) }
+	gauge("store_rebuild", "1 while a corrupt blob database is being replaced.", func() float64 { return float64(boolToInt(r.IsRebuilding())) })
+	checked, corrupt := func() float64 { return float64(r.ScrubStatus().Bytes) }, func() float64 { return float64(r.ScrubStatus().Found) }
 	n.registerCounter("scrub_checked_bytes_total", "Total bytes that scrubbing has verified.", checked)
 	n.registerCounter("scrub_corrupt_copies_total", "Total corrupt replicas that scrubbing has found.", corrupt)
 	gauge("scrub_bytes", "Total bytes that scrubbing has verified. Deprecated: use ringbin_scrub_checked_bytes_total.", checked)
 	gauge("scrub_found_copies", "Total corrupt replicas that scrubbing has found. Deprecated: use ringbin_scrub_corrupt_copies_total.", corrupt)
-	gauge("scrub_age_seconds", "Time since the last complete scrub finished, or since the first one began.", func() float64 { return r.Scrub().Age(time.Now()).Seconds() })
+	gauge("scrub_age_seconds", "Time since the last complete scrub finished, or since the first one began.", func() float64 { return r.ScrubStatus().Age(time.Now()).Seconds() })
 	gauge("scrub_last_round_timestamp_seconds", "Time at which the last complete scrub finished; 0 before the first.", func() float64 {
-		if at := r.Scrub().Finished; !at.IsZero() {
+		if at := r.ScrubStatus().Finished; !at.IsZero() {
 			return float64(at.Unix())
 		}
 		return 0

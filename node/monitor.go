@@ -186,8 +186,8 @@ func (mon *monitor) collectHealthReasons(statuses map[storage.NodeID]peer.Status
 	reasons = append(reasons, health.CertificateReasons(statuses, time.UnixMilli(mon.clock.expiryNow()))...)
 	reasons = append(append(reasons, health.ExposedSecretReasons(mon.cfg.worldReadableSecrets())...), health.UntrustedProxyReasons(mon.untrustedProxy.Load(), mon.cfg.TrustedProxies, time.Now())...)
 	reasons = append(reasons, health.WrongLinkReasons(mon.wrongLinks.Load(), time.Now())...)
-	reasons = append(reasons, health.AbuseReportReasons(mon.fsm.Counts().Reports)...)
-	if seen, last, err := mon.fsm.Observed(); err == nil { // after an error the node halts
+	reasons = append(reasons, health.AbuseReportReasons(mon.fsm.RecordCounts().Reports)...)
+	if seen, last, err := mon.fsm.LastObservation(); err == nil { // after an error the node halts
 		reasons = append(reasons, health.BackupReasons(seen.Since, last.Date, mon.clock.expiryNow())...)
 	}
 	reasons = append(reasons, mon.backups.healthReasons(time.Now())...)

@@ -71,7 +71,7 @@ func (b *readBarrier) catchUp(ctx context.Context) error {
 			if b.fsm.AppliedIndex() < index && b.isLogFailing() {
 				return state.NoLeaderError(op, propose.ErrLogFails)
 			}
-			if err := b.fsm.Wait(ctx, index); err != nil {
+			if err := b.fsm.WaitApplied(ctx, index); err != nil {
 				return state.NoLeaderError(op, err)
 			}
 			b.recordCaughtUp(asked)

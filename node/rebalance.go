@@ -52,11 +52,11 @@ func (n *Node) rebalanceStatus(statuses map[storage.NodeID]peer.Status) MoveStat
 // If the blob is missing, because the ring changed during its upload, issueOwnReceipt first fetches it from other
 // nodes.
 func (n *Node) issueOwnReceipt(ctx context.Context, cid storage.CID) (storage.Receipt, bool, error) {
-	r, held, err := n.owner.Confirm(ctx, cid)
+	r, held, err := n.owner.RenewReceipt(ctx, cid)
 	if err != nil || held || !n.replicas.Fetch(ctx, cid) {
 		return r, held, err
 	}
-	return n.owner.Confirm(ctx, cid)
+	return n.owner.RenewReceipt(ctx, cid)
 }
 
 // requestReceipt asks a node, which may be this one, to confirm again that it stores a blob.

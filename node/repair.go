@@ -78,11 +78,11 @@ func (n *Node) tryOpenStore(fs vfs.FS, dir string) (*blob.Store, error) {
 // lostBlobs returns the CIDs of blobs for which this node's last repair pass found no good copy on any node.
 func (n *Node) lostBlobs() []string {
 	var out []string
-	for _, cid := range n.replicas.Lost() {
+	for _, cid := range n.replicas.LostBlobs() {
 		out = append(out, cid.String())
 	}
 	return out
 }
 
 // ScrubFound returns how many bad copies the scrub of this node has found.
-func (n *Node) ScrubFound() int64 { return n.replicas.Scrub().Found }
+func (n *Node) ScrubFound() int64 { return n.replicas.ScrubStatus().Found }

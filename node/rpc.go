@@ -152,7 +152,7 @@ func (s rpcServer) Remove(ctx context.Context, id storage.NodeID) error {
 func (s rpcServer) Status(ctx context.Context) (peer.Status, error) {
 	st := s.n.reporter.status()
 	if id, ok := peer.CallingNode(ctx); ok {
-		gone, err := s.n.fsm.Removed(id)
+		gone, err := s.n.fsm.WasRemoved(id)
 		if err != nil {
 			return st, err
 		}
@@ -168,7 +168,7 @@ func (s rpcServer) WasRemoved(ctx context.Context) (bool, error) {
 	if !ok {
 		return false, storage.E("node.WasRemoved", storage.KindUnauthenticated, nil)
 	}
-	return s.n.fsm.Removed(id)
+	return s.n.fsm.WasRemoved(id)
 }
 
 func (s rpcServer) RequestLogs(ctx context.Context, query []byte) ([]byte, error) {

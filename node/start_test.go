@@ -58,7 +58,7 @@ func heavyNode(b *testing.B, references int) (dir string) {
 		}
 		h.apply(commands...)
 	}
-	if got := fsm.Counts().References; got != int64(references) {
+	if got := fsm.RecordCounts().References; got != int64(references) {
 		b.Fatalf("%d references, want %d", got, references)
 	}
 	state, err := fsm.Snapshot()
@@ -119,7 +119,7 @@ func (h *heavy) apply(commands ...meta.Command) {
 		header := meta.Header{NotAfter: h.now + propose.NotAfterSpan.Milliseconds()}
 		binary.BigEndian.PutUint64(header.ID[:], h.ids)
 		var err error
-		if encoded[i], err = meta.Encode(header, c); err != nil {
+		if encoded[i], err = meta.EncodeCommand(header, c); err != nil {
 			h.b.Fatal(err)
 		}
 	}

@@ -107,7 +107,7 @@ func (s *Service) ClusterStatus(ctx context.Context, c accounts.Caller) (Cluster
 	n.monitor.checkHealth(ctx)
 	out := ClusterStatus{ClusterID: n.clusterID(), Node: string(n.selfID()), Applied: n.fsm.AppliedIndex(), Nodes: []MemberStatus{}, Behind: []string{}}
 	out.Level, out.Newest = uint64(n.fsm.Level()), uint64(n.fsm.KnownLevel())
-	_, last, err := n.fsm.Observed()
+	_, last, err := n.fsm.LastObservation()
 	if err != nil {
 		return out, err
 	}

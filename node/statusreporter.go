@@ -63,11 +63,11 @@ func (sr *statusReporter) status() peer.Status {
 	st.LogFailing = sr.requestLogFails()
 	mustSucceed := sr.fsm.Checkpoint()
 	st.CheckIndex, st.CheckHash = mustSucceed.Index, mustSucceed.Hash
-	left, pulled := sr.replicas.RebalanceLeft(), sr.replicas.Pulled()
+	left, pulled := sr.replicas.RebalanceLeft(), sr.replicas.FetchedTotals()
 	st.MoveBlobs, st.MoveBytes, st.PulledBlobs, st.PulledBytes = left.Blobs, left.Bytes, pulled.Blobs, pulled.Bytes
 	rs := sr.replicas.Status()
-	st.Missing, st.Corrupt, st.SyncedRing = rs.Missing, rs.Corrupt, sr.replicas.SyncedFor()
-	st.Lost, st.Rebuilding, st.ScrubLate = rs.LostFirst, sr.replicas.Rebuilding(), sr.isScrubLate()
+	st.Missing, st.Corrupt, st.SyncedRing = rs.Missing, rs.Corrupt, sr.replicas.SyncedRingVersion()
+	st.Lost, st.Rebuilding, st.ScrubLate = rs.LostFirst, sr.replicas.IsRebuilding(), sr.isScrubLate()
 	blockedBy := sr.replicas.RebuildBlockedBy()
 	st.BlockedBy, st.BlockedByBytes = blockedBy.Paths, blockedBy.Bytes
 	st.NoContent, st.FloorBytes = sr.membership.capacity() == 0, new(sr.store.FloorBytes())
@@ -77,6 +77,6 @@ func (sr *statusReporter) status() peer.Status {
 // isScrubLate reports whether the scrub, which reads and checks all copies, takes more
 // than scrubLatePercent longer than configured.
 func (sr *statusReporter) isScrubLate() bool {
-	every := sr.replicas.ScrubEvery()
-	return every > 0 && sr.replicas.Scrub().Age(time.Now()) > every+every/100*scrubLatePercent
+	every := sr.replicas.ScrubInterval()
+	return every > 0 && sr.replicas.ScrubStatus().Age(time.Now()) > every+every/100*scrubLatePercent
 }

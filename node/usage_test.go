@@ -44,7 +44,7 @@ func TestUsageOfAllNodes(t *testing.T) {
 	r := newBinRig(t, 3)
 	c := r.caller(0)
 	other, _ := r.newAccount("b@example.com")
-	day := apilog.DayOf(r.s(0).Now())
+	day := apilog.EpochDay(r.s(0).Now())
 	const requests = 2*apilog.LimitMax + 9
 	server := func(n int) int { // node 1 serves so many that its log has several pages
 		if n < 9 {

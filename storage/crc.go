@@ -31,9 +31,9 @@ func NewCRC(poly uint64, bits int) *CRC {
 	return c
 }
 
-// Join returns the CRC of two adjacent pieces of data. It needs only the CRC of each, and n, the length in bytes of the
-// second piece.
-func (c *CRC) Join(first, second uint64, n int64) uint64 {
+// Combine returns the CRC of two adjacent pieces of data. It needs only the CRC of each, and n, the length in bytes of
+// the second piece.
+func (c *CRC) Combine(first, second uint64, n int64) uint64 {
 	// Multiplying a CRC by x^8n appends n zero bytes.
 	product := first << c.low
 	for i := 0; n > 0; i, n = i+1, n>>1 {
@@ -62,9 +62,9 @@ func (c *CRC) multiply(a, b uint64) uint64 {
 
 var castagnoli = NewCRC(crc32.Castagnoli, 32)
 
-// JoinCRC returns the CRC-32C of two adjacent byte ranges, given the CRC of each and the length n of the second.
+// CombineCRC returns the CRC-32C of two adjacent byte ranges, given the CRC of each and the length n of the second.
 // Each chunk of a large blob is covered by three checksums: of the network frame, of the stored value, and of the
-// SSTable block. With JoinCRC, one pass over the chunk is enough for all three.
-func JoinCRC(first, second uint32, n int) uint32 {
-	return uint32(castagnoli.Join(uint64(first), uint64(second), int64(n)))
+// SSTable block. With CombineCRC, one pass over the chunk is enough for all three.
+func CombineCRC(first, second uint32, n int) uint32 {
+	return uint32(castagnoli.Combine(uint64(first), uint64(second), int64(n)))
 }

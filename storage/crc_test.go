@@ -16,7 +16,7 @@ func TestJoinCRC(t *testing.T) {
 		n := rapid.IntRange(0, len(whole)).Draw(t, "bytes")
 		at := rapid.IntRange(0, n).Draw(t, "cut")
 		first, second := crc32.Checksum(whole[:at], crcTable), crc32.Checksum(whole[at:n], crcTable)
-		if got, want := JoinCRC(first, second, n-at), crc32.Checksum(whole[:n], crcTable); got != want {
+		if got, want := CombineCRC(first, second, n-at), crc32.Checksum(whole[:n], crcTable); got != want {
 			t.Fatalf("%d bytes cut at %d: %08x, not %08x", n, at, got, want)
 		}
 	})
@@ -34,7 +34,7 @@ func TestJoinKinds(t *testing.T) {
 		"CRC-64/NVME": {NewCRC(0x9a6c9329ac4bc9b5, 64), func(b []byte) uint64 { return crc64.Checksum(b, nvme) }},
 	} {
 		for _, at := range []int{0, 1, 50_000, len(whole)} {
-			if got, want := tt.kind.Join(tt.sum(whole[:at]), tt.sum(whole[at:]), int64(len(whole)-at)), tt.sum(whole); got != want {
+			if got, want := tt.kind.Combine(tt.sum(whole[:at]), tt.sum(whole[at:]), int64(len(whole)-at)), tt.sum(whole); got != want {
 				t.Errorf("%s cut at %d: %x, not %x", name, at, got, want)
 			}
 		}
@@ -43,6 +43,6 @@ func TestJoinKinds(t *testing.T) {
 
 func BenchmarkJoinCRC(b *testing.B) {
 	for b.Loop() {
-		JoinCRC(1, 2, PieceBytes)
+		CombineCRC(1, 2, PieceBytes)
 	}
 }

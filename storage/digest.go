@@ -47,11 +47,11 @@ type Check struct {
 	size int64
 }
 
-// CheckHash returns a Check that hashes the bytes. Use it for bytes from a client.
-func CheckHash(cid CID) *Check { return &Check{want: Digest{CID: cid}, hash: NewHasher()} }
+// NewHashCheck returns a Check that hashes the bytes. Use it for bytes from a client.
+func NewHashCheck(cid CID) *Check { return &Check{want: Digest{CID: cid}, hash: NewHasher()} }
 
-// CheckCRC returns a Check that only compares the CRC. Use it for bytes that this node has hashed before.
-func CheckCRC(d Digest) *Check { return &Check{want: d} }
+// NewCRCCheck returns a Check that only compares the CRC. Use it for bytes that this node has hashed before.
+func NewCRCCheck(d Digest) *Check { return &Check{want: d} }
 
 // CID returns the CID that the bytes must match.
 func (c *Check) CID() CID { return c.want.CID }
@@ -77,32 +77,32 @@ func (c *Check) Err() error {
 	cid := c.want.CID
 	switch {
 	case c.size != cid.Size():
-		return LengthMismatch(cid.Size(), c.size)
+		return LengthMismatchError(cid.Size(), c.size)
 	case c.hash == nil && c.crc != c.want.crc:
-		return E("storage.Check", KindCorrupt, errChanged)
+		return E("storage.VerifyCRC", KindCorrupt, errChanged)
 	case c.hash == nil:
 		return nil
 	}
 	got, err := c.hash.CID()
 	if err == nil && got != cid {
-		err = DigestMismatch(cid, got)
+		err = DigestMismatchError(cid, got)
 	}
 	return err
 }
 
-// LengthMismatch returns the error for a body that is longer or shorter than its CID says. The
+// LengthMismatchError returns the error for a body that is longer or shorter than its CID says. The
 // argument `actual` is the number of bytes read so far.
-func LengthMismatch(expected, actual int64) error {
+func LengthMismatchError(expected, actual int64) error {
 	return &Error{
-		Op: "storage.LengthMismatch", Kind: KindInvalid, Code: "hash_mismatch",
+		Op: "storage.LengthMismatchError", Kind: KindInvalid, Code: "hash_mismatch",
 		Details: map[string]any{"reason": "length", "expected": expected, "actual": actual},
 	}
 }
 
-// DigestMismatch returns the error for a body that has the right length but a wrong digest.
-func DigestMismatch(expected, actual CID) error {
+// DigestMismatchError returns the error for a body that has the right length but a wrong digest.
+func DigestMismatchError(expected, actual CID) error {
 	return &Error{
-		Op: "storage.DigestMismatch", Kind: KindInvalid, Code: "hash_mismatch",
+		Op: "storage.DigestMismatchError", Kind: KindInvalid, Code: "hash_mismatch",
 		Details: map[string]any{"reason": "digest", "expected": expected.String(), "actual": actual.String()},
 	}
 }

@@ -49,8 +49,8 @@ func TestKindOfAndCodeOf(t *testing.T) {
 		"joined":          {errors.Join(io.EOF, full), KindFull, "insufficient_storage"},
 		"outermost kind":  {E("node.Put", KindUnavailable, full), KindUnavailable, ""},
 		"invalid":         {Invalid("api.Put", "bad_header", "X-Ttl", "a number"), KindInvalid, "bad_header"},
-		"length mismatch": {LengthMismatch(1, 2), KindInvalid, "hash_mismatch"},
-		"digest mismatch": {DigestMismatch(CID{}, SumCID([]byte("x"))), KindInvalid, "hash_mismatch"},
+		"length mismatch": {LengthMismatchError(1, 2), KindInvalid, "hash_mismatch"},
+		"digest mismatch": {DigestMismatchError(CID{}, SumCID([]byte("x"))), KindInvalid, "hash_mismatch"},
 	} {
 		if KindOf(c.err) != c.kind || CodeOf(c.err) != c.code {
 			t.Errorf("%s: %v, %q", name, KindOf(c.err), CodeOf(c.err))

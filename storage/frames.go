@@ -40,8 +40,8 @@ func crcOfCID(cid CID) uint32 {
 	return crc32.Checksum(bin, crcTable)
 }
 
-// addOffset updates cidCRC, the CRC of a CID, with the eight bytes of a piece's offset.
-func addOffset(cidCRC uint32, offset int64) uint32 {
+// crcWithOffset updates cidCRC, the CRC of a CID, with the eight bytes of a piece's offset.
+func crcWithOffset(cidCRC uint32, offset int64) uint32 {
 	var at [8]byte
 	binary.BigEndian.PutUint64(at[:], uint64(offset))
 	return crc32.Update(cidCRC, crcTable, at[:])
@@ -49,7 +49,7 @@ func addOffset(cidCRC uint32, offset int64) uint32 {
 
 // crcOfPiece returns the CRC that is sent after a piece with the bytes p.
 func crcOfPiece(cidCRC uint32, offset int64, p []byte) uint32 {
-	return crc32.Update(addOffset(cidCRC, offset), crcTable, p)
+	return crc32.Update(crcWithOffset(cidCRC, offset), crcTable, p)
 }
 
 // Piece is one piece of a framed stream. Its memory is shared and reused, so each reference must be
@@ -115,10 +115,10 @@ func (p *Piece) Bytes() []byte { return p.buf[pieceHead : pieceHead+p.n] }
 // Frame returns the piece as it is sent: length, content, checksum.
 func (p *Piece) Frame() []byte { return p.buf[:pieceOverhead+p.n] }
 
-// Check returns KindCorrupt if the bytes have changed since Framer.Frame.
-func (p *Piece) Check() error {
+// VerifyCRC returns KindCorrupt if the bytes have changed since Framer.Frame.
+func (p *Piece) VerifyCRC() error {
 	if crcOfPiece(p.cidCRC, p.at, p.Bytes()) != binary.BigEndian.Uint32(p.buf[pieceHead+p.n:]) {
-		return E("storage.Check", KindCorrupt, errBadCRC)
+		return E("storage.VerifyCRC", KindCorrupt, errBadCRC)
 	}
 	return nil
 }
@@ -164,12 +164,12 @@ type FramedReader struct {
 // position of the first byte within the blob cid. Close closes r, too.
 func NewFramedReader(cid CID, offset, length int64, r io.ReadCloser) *FramedReader {
 	s := &FramedReader{r: r, s: NewFramer(cid, offset), left: length}
-	s.Pieces = NewPieces(s.frame)
+	s.Pieces = NewPieces(s.nextFrame)
 	return s
 }
 
-// frame returns the next piece in wire format. After the last piece it returns the end marker, then io.EOF.
-func (s *FramedReader) frame() ([]byte, error) {
+// nextFrame returns the next piece in wire format. After the last piece it returns the end marker, then io.EOF.
+func (s *FramedReader) nextFrame() ([]byte, error) {
 	if s.ended {
 		return nil, io.EOF
 	}
@@ -181,7 +181,7 @@ func (s *FramedReader) frame() ([]byte, error) {
 	if s.piece == nil {
 		s.piece = NewPiece(int64(n))
 	}
-	if err := full(s.r, s.piece.Buffer()[:n]); err != nil {
+	if err := readFull(s.r, s.piece.Buffer()[:n]); err != nil {
 		return nil, err
 	}
 	s.s.Frame(s.piece, n)
@@ -228,7 +228,7 @@ func NewUnframer(cid CID, offset, length int64, r io.Reader) *Unframer {
 func (u *Unframer) Read(b []byte) (int, error) {
 	u.summed = 0
 	if len(u.rest) == 0 && u.err == nil && len(b) > 0 && int64(len(b)) >= min(u.left, PieceBytes) {
-		n, err := u.read(b)
+		n, err := u.readPieceInto(b)
 		u.summed = n
 		return n, err
 	}
@@ -243,18 +243,18 @@ func (u *Unframer) readFrame() ([]byte, error) {
 	if u.piece == nil {
 		u.piece = NewPiece(min(u.left, PieceBytes))
 	}
-	n, err := u.read(u.piece.Buffer())
+	n, err := u.readPieceInto(u.piece.Buffer())
 	if err != nil {
 		return nil, err
 	}
 	return u.piece.Buffer()[:n], nil
 }
 
-// read reads the next piece into the given buffer, and returns the size of its content.
-func (u *Unframer) read(into []byte) (int, error) {
+// readPieceInto reads the next piece into the given buffer, and returns the size of its content.
+func (u *Unframer) readPieceInto(into []byte) (int, error) {
 	n := min(u.left, PieceBytes)
 	if n > 0 {
-		if u.sum, u.err = u.check(into[:n]); u.err != nil {
+		if u.sum, u.err = u.readAndVerify(into[:n]); u.err != nil {
 			return 0, u.err
 		}
 		u.offset, u.left = u.offset+n, u.left-n
@@ -267,26 +267,26 @@ func (u *Unframer) read(into []byte) (int, error) {
 	return int(n), nil
 }
 
-// check reads a piece with exactly len(b) bytes of content into b. It returns the CRC of the
+// readAndVerify reads a piece with exactly len(b) bytes of content into b. It returns the CRC of the
 // content.
-func (u *Unframer) check(b []byte) (uint32, error) {
+func (u *Unframer) readAndVerify(b []byte) (uint32, error) {
 	var head [pieceHead]byte
-	if err := full(u.r, head[:]); err != nil {
+	if err := readFull(u.r, head[:]); err != nil {
 		return 0, err
 	}
 	if n := binary.BigEndian.Uint32(head[:]); int64(n) != int64(len(b)) {
-		return 0, E("storage.check", KindCorrupt, fmt.Errorf("a piece of %d bytes in the place of %d", n, len(b)))
+		return 0, E("storage.readAndVerify", KindCorrupt, fmt.Errorf("a piece of %d bytes in the place of %d", n, len(b)))
 	}
-	if err := full(u.r, b); err != nil {
+	if err := readFull(u.r, b); err != nil {
 		return 0, err
 	}
 	var foot [pieceFoot]byte
-	if err := full(u.r, foot[:]); err != nil {
+	if err := readFull(u.r, foot[:]); err != nil {
 		return 0, err
 	}
 	sum := crc32.Checksum(b, crcTable)
-	if JoinCRC(addOffset(u.cidCRC, u.offset), sum, len(b)) != binary.BigEndian.Uint32(foot[:]) {
-		return 0, E("storage.check", KindCorrupt, errBadCRC)
+	if CombineCRC(crcWithOffset(u.cidCRC, u.offset), sum, len(b)) != binary.BigEndian.Uint32(foot[:]) {
+		return 0, E("storage.readAndVerify", KindCorrupt, errBadCRC)
 	}
 	return sum, nil
 }
@@ -297,7 +297,7 @@ func (u *Unframer) LastCRC(n int) (uint32, bool) { return u.sum, n > 0 && n == u
 
 // readTrailer reads the end of the stream. It returns io.EOF if nothing follows.
 func (u *Unframer) readTrailer() error {
-	if _, err := u.check(nil); err != nil {
+	if _, err := u.readAndVerify(nil); err != nil {
 		return err
 	}
 	var one [1]byte
@@ -311,9 +311,9 @@ func (u *Unframer) readTrailer() error {
 	}
 }
 
-// full is io.ReadFull, but returns io.ErrUnexpectedEOF even if r ends before the
+// readFull is io.ReadFull, but returns io.ErrUnexpectedEOF even if r ends before the
 // first byte.
-func full(r io.Reader, b []byte) error {
+func readFull(r io.Reader, b []byte) error {
 	_, err := io.ReadFull(r, b)
 	if errors.Is(err, io.EOF) {
 		return io.ErrUnexpectedEOF

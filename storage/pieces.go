@@ -25,8 +25,9 @@ type Pieces struct {
 // the stream; io.EOF is the regular end. A piece must stay valid until the callback is called again.
 func NewPieces(next func() ([]byte, error)) *Pieces { return &Pieces{next: next} }
 
-// Load fetches the next piece if the current one has been consumed. A piece that is returned together with an error is dropped.
-func (p *Pieces) Load() error {
+// LoadIfEmpty fetches the next piece if the current one has been consumed. A piece that is returned together with an
+// error is dropped.
+func (p *Pieces) LoadIfEmpty() error {
 	if len(p.rest) > 0 {
 		return nil
 	}
@@ -43,7 +44,7 @@ func (p *Pieces) SetPiece(b []byte) { p.rest = b }
 
 // Next implements PieceReader. It returns the rest of the current piece, or the next one.
 func (p *Pieces) Next() ([]byte, error) {
-	if err := p.Load(); err != nil {
+	if err := p.LoadIfEmpty(); err != nil {
 		return nil, err
 	}
 	piece := p.rest
@@ -53,7 +54,7 @@ func (p *Pieces) Next() ([]byte, error) {
 
 // Read implements io.Reader.
 func (p *Pieces) Read(b []byte) (int, error) {
-	if err := p.Load(); err != nil {
+	if err := p.LoadIfEmpty(); err != nil {
 		return 0, err
 	}
 	n := copy(b, p.rest)
@@ -65,7 +66,7 @@ func (p *Pieces) Read(b []byte) (int, error) {
 func (p *Pieces) WriteTo(w io.Writer) (int64, error) {
 	var written int64
 	for {
-		if err := p.Load(); errors.Is(err, io.EOF) {
+		if err := p.LoadIfEmpty(); errors.Is(err, io.EOF) {
 			return written, nil
 		} else if err != nil {
 			return written, err
@@ -78,9 +79,9 @@ func (p *Pieces) WriteTo(w io.Writer) (int64, error) {
 	}
 }
 
-// Fill reads until b is full or the body ends. Unlike io.ReadFull, it returns io.EOF whenever the
+// ReadUntilFull reads until b is full or the body ends. Unlike io.ReadFull, it returns io.EOF whenever the
 // body ends regularly. So io.ErrUnexpectedEOF can only come from the body itself.
-func Fill(body io.Reader, b []byte) (n int, err error) {
+func ReadUntilFull(body io.Reader, b []byte) (n int, err error) {
 	for n < len(b) && err == nil {
 		var k int
 		k, err = body.Read(b[n:])

@@ -64,15 +64,15 @@ func (r *Ring) SameOwners(o *Ring, p int) bool {
 		return false
 	}
 	for _, n := range r.Owners[p] {
-		if !o.owned(p, r.Nodes[n]) {
+		if !o.isOwnedBy(p, r.Nodes[n]) {
 			return false
 		}
 	}
 	return true
 }
 
-// owned reports whether a partition has an owner with the ID and the incarnation of the given node.
-func (r *Ring) owned(p int, by RingNode) bool {
+// isOwnedBy reports whether a partition has an owner with the ID and the incarnation of the given node.
+func (r *Ring) isOwnedBy(p int, by RingNode) bool {
 	return slices.ContainsFunc(r.Owners[p], func(n uint16) bool {
 		return r.Nodes[n].ID == by.ID && r.Nodes[n].Incarnation == by.Incarnation
 	})
@@ -81,7 +81,7 @@ func (r *Ring) owned(p int, by RingNode) bool {
 // OwnsPartition reports whether partition p has an owner with this node id and incarnation. A
 // node's incarnation number changes when the node loses its blobs.
 func (r *Ring) OwnsPartition(p int, id NodeID, incarnation uint64) bool {
-	return r.owned(p, RingNode{ID: id, Incarnation: incarnation})
+	return r.isOwnedBy(p, RingNode{ID: id, Incarnation: incarnation})
 }
 
 // CountPartitions returns the number of partitions that a node owns. It matches the node by id alone, and

@@ -18,11 +18,13 @@ type VerifiedBlob struct {
 
 // VerifyBlob verifies content against cid. If they do not match, the error is KindInvalid with code
 // hash_mismatch.
-func VerifyBlob(cid CID, content []byte) (VerifiedBlob, error) { return CheckHash(cid).Blob(content) }
+func VerifyBlob(cid CID, content []byte) (VerifiedBlob, error) {
+	return NewHashCheck(cid).VerifyBlob(content)
+}
 
-// Blob verifies content, which is a whole blob, against the expected CID. Its errors are those of [Check.Err].
-// The Check must be new: do not call Write before Blob.
-func (c *Check) Blob(content []byte) (VerifiedBlob, error) {
+// VerifyBlob verifies content, which is a whole blob, against the expected CID. Its errors are those of [Check.Err].
+// The Check must be new: do not call Write before VerifyBlob.
+func (c *Check) VerifyBlob(content []byte) (VerifiedBlob, error) {
 	crc := crcOfPiece(crcOfCID(c.CID()), 0, content) // first, so that a later bit flip fails this CRC or the check
 	_, _ = c.Write(content)                          // never fails
 	if err := c.Err(); err != nil {

@@ -150,11 +150,11 @@ func (o *clientOptions) clientForURLs(urls []string) (*client.Client, error) {
 // printRetryReason prints why a command keeps retrying, and what the user can do.
 func printRetryReason(w io.Writer, urls []string, last error, left time.Duration) {
 	if e, ok := errors.AsType[*client.Error](last); ok {
-		_, _ = fmt.Fprintf(w, "ringbin: %s responded: %s. Trying for another %s\n", e.Node, errorLine(e), quantity.TimeText(left))
+		_, _ = fmt.Fprintf(w, "ringbin: %s responded: %s. Trying for another %s\n", e.Node, errorLine(e), quantity.FormatDuration(left))
 		return
 	}
 	_, _ = fmt.Fprintf(w, "ringbin: no node is reachable at %s (%s). Trying for another %s. Start a node with \"ringbin serve --data-dir DIR\", or give the address of a running one with --url\n",
-		strings.Join(urls, ", "), rootCauseMessage(last), quantity.TimeText(left))
+		strings.Join(urls, ", "), rootCauseMessage(last), quantity.FormatDuration(left))
 }
 
 var errNoKey = exitcode.Attach(exitcode.Denied,

@@ -158,7 +158,7 @@ func accountFetchCommand() *cobra.Command {
 		}
 		c.Waiting = func(last error, left time.Duration) {
 			o.once.Do(func() {
-				_, _ = fmt.Fprintf(cmd.ErrOrStderr(), "waiting for %s: %s. Trying for another %s\n", base, sanitizeForTerminal(last.Error()), quantity.TimeText(left))
+				_, _ = fmt.Fprintf(cmd.ErrOrStderr(), "waiting for %s: %s. Trying for another %s\n", base, sanitizeForTerminal(last.Error()), quantity.FormatDuration(left))
 			})
 		}
 		report, err := transfer.Fetch(cmd.Context(), options(args[1], c), args[0], ids)
@@ -245,7 +245,7 @@ func setQuota(cmd *cobra.Command, o *clientOptions, id string, size int64) error
 	return printResponse(cmd, c, http.MethodPatch, "/api/admin/accounts/"+url.PathEscape(id), map[string]int64{"quota_bytes": size}, func(w io.Writer, a account) {
 		quota := "as in the settings"
 		if size != 0 {
-			quota = quantity.SizeText(size)
+			quota = quantity.FormatSize(size)
 		}
 		_, _ = fmt.Fprintf(w, "%s quota: %s\n", a.ID, quota)
 	})

@@ -350,7 +350,7 @@ func openSnapshot(dir, file string, logger *slog.Logger) (*meta.FSM, error) {
 func manifestFromMetadata(fsm *meta.FSM) Manifest {
 	m := Manifest{
 		Format: datadir.FormatForLevel(fsm.Level()), Level: fsm.Level(), Index: fsm.AppliedIndex(), Term: fsm.AppliedTerm(), Time: time.UnixMilli(fsm.Now()).UTC(),
-		Counts: fsm.Counts(), Missing: []storage.CID{},
+		Counts: fsm.RecordCounts(), Missing: []storage.CID{},
 	}
 	if e, err := fsm.Epoch(); err == nil {
 		m.Epoch = e.Number

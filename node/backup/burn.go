@@ -36,7 +36,7 @@ func (b *backup) burnNotes(ctx context.Context, fsm *meta.FSM, deleted map[stora
 		}
 		var h meta.Header
 		_, _ = rand.Read(h.ID[:]) // never fails
-		command, err := meta.Encode(h, meta.BurnNote{Hash: n.Hash, Revision: n.Revision})
+		command, err := meta.EncodeCommand(h, meta.BurnNote{Hash: n.Hash, Revision: n.Revision})
 		commands = append(commands, command)
 		return err
 	})
@@ -62,7 +62,7 @@ func (b *backup) burnNotes(ctx context.Context, fsm *meta.FSM, deleted map[stora
 // rewriteSnapshot replaces the local copy of the snapshot by the state of fsm, and describes it in the report.
 func (b *backup) rewriteSnapshot(ctx context.Context, fsm *meta.FSM) error {
 	const op = "backup.rewriteSnapshot"
-	stream, err := fsm.Stream()
+	stream, err := fsm.OpenSnapshotStream()
 	if err != nil {
 		return err
 	}

@@ -42,14 +42,14 @@ func sourceAt(t *testing.T, index uint64, running time.Duration) fixedSource {
 	t.Helper()
 	fsm := statetest.NewMetaAtLevel(t, t.TempDir(), meta.LevelNewest)
 	self, _ := fsm.Node("n1")
-	command, err := meta.Encode(meta.Header{ID: meta.RequestID{byte(index)}}, meta.PutNode{Node: self})
+	command, err := meta.EncodeCommand(meta.Header{ID: meta.RequestID{byte(index)}}, meta.PutNode{Node: self})
 	if err == nil {
 		err = cluster.ApplyOffline(fsm, index, 1, table.EncodeEntry(clock.Stamp{Running: fsm.Times().Running + running.Milliseconds()}, [][]byte{command}))
 	}
 	if err != nil {
 		t.Fatal(err)
 	}
-	state, err := fsm.Stream()
+	state, err := fsm.OpenSnapshotStream()
 	if err != nil {
 		t.Fatal(err)
 	}

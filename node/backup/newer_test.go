@@ -21,7 +21,7 @@ func backupAt(t *testing.T, level meta.Level) string {
 	t.Helper()
 	dir := t.TempDir()
 	fsm := statetest.NewMetaAtLevel(t, t.TempDir(), level)
-	state, err := fsm.Stream()
+	state, err := fsm.OpenSnapshotStream()
 	if err != nil {
 		t.Fatal(err)
 	}

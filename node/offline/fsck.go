@@ -141,7 +141,7 @@ func (f *fsck) checkMetadata(ctx context.Context) (*meta.FSM, error) {
 		f.addProblem("metadata: %v", err)
 	}
 	r := &f.report
-	r.Applied, r.Counts = fsm.AppliedIndex(), fsm.Counts()
+	r.Applied, r.Counts = fsm.AppliedIndex(), fsm.RecordCounts()
 	if e, err := fsm.Epoch(); err == nil {
 		r.Epoch = e.Number
 	}
@@ -152,7 +152,7 @@ func (f *fsck) checkMetadata(ctx context.Context) (*meta.FSM, error) {
 	if end > 0 && r.Log.First > r.Applied+1 && r.Log.Snapshot <= r.Applied {
 		f.addProblem("metadata: it has applied index %d, and the log begins at %d", r.Applied, r.Log.First)
 	}
-	if gone, err := fsm.Removed(r.Node); err == nil && gone {
+	if gone, err := fsm.WasRemoved(r.Node); err == nil && gone {
 		f.addProblem("this node was removed from the cluster")
 	}
 	return fsm, nil

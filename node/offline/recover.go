@@ -200,7 +200,7 @@ func (r *recovery) replayLogOnCopy() error {
 	rep.LastIndex, rep.LastTerm, rep.Appended = r.end.Index, r.end.Term, r.end.Appended
 	rep.LastTime = time.UnixMilli(r.ahead.Now()).UTC()
 	rep.Unapplied = r.end.Index - min(applied, r.end.Index)
-	counts := r.ahead.Counts()
+	counts := r.ahead.RecordCounts()
 	rep.Accounts, rep.References = counts.Accounts, counts.References
 	voters := 0
 	for _, s := range r.end.Members {

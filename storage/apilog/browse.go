@@ -37,7 +37,7 @@ type Query struct {
 	Usage *UsageQuery `cbor:"11,keyasint,omitempty"`
 }
 
-func (q Query) wants(e Entry) bool {
+func (q Query) matches(e Entry) bool {
 	return (q.API == "" || q.API == e.API) &&
 		(q.Token == 0 || q.Token == e.Token) &&
 		(q.Account == "" || q.Account == e.Account) &&
@@ -46,16 +46,16 @@ func (q Query) wants(e Entry) bool {
 		(q.Addr == "" || q.Addr == e.Addr)
 }
 
-// bounds returns the range of keys to read.
-func (q Query) bounds() (first, end []byte) {
+// keyRange returns the range of keys to read.
+func (q Query) keyRange() (first, end []byte) {
 	first, end = []byte{tagEntry}, []byte{tagEntry + 1}
 	if q.From != 0 {
-		first = key(Entry{ID: firstID(q.From)})
+		first = entryKey(Entry{ID: firstIDAt(q.From)})
 	}
 	if q.To != 0 {
-		end = key(Entry{ID: firstID(q.To)})
+		end = entryKey(Entry{ID: firstIDAt(q.To)})
 	}
-	if before := key(Entry{ID: q.Before}); !q.Before.IsZero() && string(before) < string(end) {
+	if before := entryKey(Entry{ID: q.Before}); !q.Before.IsZero() && string(before) < string(end) {
 		end = before
 	}
 	return first, end
@@ -71,35 +71,35 @@ type QueryResult struct {
 	Usage *UsageResult `cbor:"3,keyasint,omitempty"`
 }
 
-// Browse returns matching entries, newest first. It stops when it has found q.Limit of them, or
+// Query returns matching entries, newest first. It stops when it has found q.Limit of them, or
 // when it has read readMax entries, so that one query does not delay others.
-func (l *Log) Browse(ctx context.Context, q Query) (QueryResult, error) {
-	const op = "apilog.Browse"
+func (l *Log) Query(ctx context.Context, q Query) (QueryResult, error) {
+	const op = "apilog.Query"
 	l.life.RLock()
 	defer l.life.RUnlock()
 	if l.closed {
 		return QueryResult{}, storage.E(op, storage.KindUnavailable, errClosed)
 	}
 	if q.Usage != nil {
-		found, err := l.usage(ctx, *q.Usage)
+		found, err := l.queryUsage(ctx, *q.Usage)
 		if err != nil {
 			return QueryResult{}, storage.E(op, storage.KindInternal, err)
 		}
 		return QueryResult{Usage: &found}, nil
 	}
-	first, end := q.bounds()
+	first, end := q.keyRange()
 	it, err := l.db.NewIter(&pebble.IterOptions{LowerBound: first, UpperBound: end})
 	if err != nil {
 		return QueryResult{}, storage.E(op, storage.KindInternal, err)
 	}
-	found, err := browse(ctx, it, q, readMax)
+	found, err := scanEntries(ctx, it, q, readMax)
 	if err = errors.Join(err, it.Close()); err != nil { // Close also returns the iterator's error
 		return QueryResult{}, storage.E(op, storage.KindInternal, err)
 	}
 	return found, nil
 }
 
-func browse(ctx context.Context, it *pebble.Iterator, q Query, readLimit int) (QueryResult, error) {
+func scanEntries(ctx context.Context, it *pebble.Iterator, q Query, readLimit int) (QueryResult, error) {
 	found := QueryResult{Entries: []Entry{}}
 	limit := min(max(q.Limit, 1), LimitMax)
 	read := 0
@@ -111,7 +111,7 @@ func browse(ctx context.Context, it *pebble.Iterator, q Query, readLimit int) (Q
 		if err := cbor.Unmarshal(it.Value(), &e); err != nil {
 			return found, fmt.Errorf("entry %x: %w", it.Key(), err)
 		}
-		if q.wants(e) {
+		if q.matches(e) {
 			found.Entries = append(found.Entries, e)
 		}
 		if read++; read == readLimit || len(found.Entries) == limit {

@@ -65,7 +65,7 @@ func NewIDs(node storage.NodeID) *IDs {
 
 // Next returns the id of a new entry. now is the time in Unix milliseconds.
 func (i *IDs) Next(now int64) ulid.ULID {
-	id := firstID(now)
+	id := firstIDAt(now)
 	var seq [8]byte
 	binary.BigEndian.PutUint64(seq[:], i.seq.Add(1))
 	copy(id[len(id)-seqBytes-nodeBytes:], i.node[:])
@@ -73,9 +73,9 @@ func (i *IDs) Next(now int64) ulid.ULID {
 	return id
 }
 
-// firstID returns an id that sorts before all ids with the time millis, and after all ids with an
+// firstIDAt returns an id that sorts before all ids with the time millis, and after all ids with an
 // earlier time.
-func firstID(millis int64) (id ulid.ULID) {
+func firstIDAt(millis int64) (id ulid.ULID) {
 	// Clamp times that are out of range, so that the order stays correct.
 	_ = id.SetTime(uint64(min(max(millis, 0), int64(ulid.MaxTime()))))
 	return id

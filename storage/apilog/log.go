@@ -122,7 +122,7 @@ func (l *Log) checkVersion() error {
 	v, closer, err := l.db.Get([]byte{tagVersion})
 	if errors.Is(err, pebble.ErrNotFound) {
 		err = l.db.Set([]byte{tagVersion}, []byte{version}, pebble.Sync)
-		return errors.Join(err, l.fault())
+		return errors.Join(err, l.fatalError())
 	}
 	if pebbledb.IsCorrupt(err) {
 		return &pebbledb.CorruptError{Path: l.dir, Err: err}
@@ -149,7 +149,7 @@ type logger struct {
 
 // Fatalf is called when Pebble can't continue. Pebble assumes that Fatalf does not return, but this
 // implementation does. So a write may seem to succeed although its batch was lost. Writers must
-// check Log.fault after each write.
+// check Log.fatalError after each write.
 func (g logger) Fatalf(format string, args ...any) {
 	err := fmt.Errorf("pebble: "+format, args...)
 	g.Logger.Error("the log of requests failed", "err", err)
@@ -158,8 +158,8 @@ func (g logger) Fatalf(format string, args ...any) {
 
 var errClosed = errors.New("the log is closed")
 
-// fault returns the reason why the log can't be written any more, or nil.
-func (l *Log) fault() error {
+// fatalError returns the reason why the log can't be written any more, or nil.
+func (l *Log) fatalError() error {
 	if l.closed {
 		return errClosed
 	}
@@ -169,9 +169,9 @@ func (l *Log) fault() error {
 	return nil
 }
 
-// writable returns the reason why the log should not be written now, or nil.
-func (l *Log) writable() error {
-	if err := l.fault(); err != nil {
+// checkWritable returns the reason why the log should not be written now, or nil.
+func (l *Log) checkWritable() error {
+	if err := l.fatalError(); err != nil {
 		return err
 	}
 	// Refuse writes while the memtables are nearly full. If Pebble can't flush them to disk, it
@@ -182,8 +182,8 @@ func (l *Log) writable() error {
 	return nil
 }
 
-// Broken reports whether the log must be closed and opened again before it accepts entries.
-func (l *Log) Broken() bool { return l.broken.Load() != nil }
+// IsBroken reports whether the log must be closed and opened again before it accepts entries.
+func (l *Log) IsBroken() bool { return l.broken.Load() != nil }
 
 // Append writes entries, and returns once they survive power loss. After an error, it is unknown
 // which of the entries are in the log.
@@ -191,7 +191,7 @@ func (l *Log) Append(entries []Entry) error {
 	const op = "apilog.Append"
 	l.life.RLock()
 	defer l.life.RUnlock()
-	if err := l.writable(); err != nil {
+	if err := l.checkWritable(); err != nil {
 		return storage.E(op, storage.KindUnavailable, err)
 	}
 	b := l.db.NewBatch()
@@ -199,19 +199,19 @@ func (l *Log) Append(entries []Entry) error {
 	for _, e := range entries {
 		v, err := cbor.Marshal(e)
 		if err == nil {
-			err = b.Set(key(e), v, nil)
+			err = b.Set(entryKey(e), v, nil)
 		}
 		if err != nil {
 			return storage.E(op, storage.KindInternal, err)
 		}
 	}
-	if err := errors.Join(b.Commit(pebble.Sync), l.fault()); err != nil {
+	if err := errors.Join(b.Commit(pebble.Sync), l.fatalError()); err != nil {
 		return blob.DiskError(op, err)
 	}
 	return nil
 }
 
-func key(e Entry) []byte {
+func entryKey(e Entry) []byte {
 	if e.Use != nil {
 		return usageKey(e)
 	}
@@ -221,19 +221,19 @@ func key(e Entry) []byte {
 // DropBefore erases all entries older than a time in Unix milliseconds, except entries for requests
 // on bins. It frees their disk space at once, and leaves no tombstones that would slow down reads.
 func (l *Log) DropBefore(ctx context.Context, millis int64) error {
-	return l.drop(ctx, "apilog.DropBefore", []byte{tagEntry}, key(Entry{ID: firstID(millis)}))
+	return l.dropRange(ctx, "apilog.DropBefore", []byte{tagEntry}, entryKey(Entry{ID: firstIDAt(millis)}))
 }
 
-// drop erases the entries in a range of keys.
-func (l *Log) drop(ctx context.Context, op string, first, end []byte) error {
+// dropRange erases the entries in a range of keys.
+func (l *Log) dropRange(ctx context.Context, op string, first, end []byte) error {
 	l.life.RLock()
 	defer l.life.RUnlock()
-	if err := l.writable(); err != nil {
+	if err := l.checkWritable(); err != nil {
 		return storage.E(op, storage.KindUnavailable, err)
 	}
 	old, err := l.hasEntries(first, end)
 	if err == nil && old {
-		err = errors.Join(l.db.Excise(ctx, pebble.KeyRange{Start: first, End: end}), l.fault())
+		err = errors.Join(l.db.Excise(ctx, pebble.KeyRange{Start: first, End: end}), l.fatalError())
 	}
 	return storage.Wrap(op, storage.KindInternal, err)
 }
@@ -259,8 +259,8 @@ func (l *Log) Close() error {
 	return storage.Wrap("apilog.Close", storage.KindInternal, l.db.Close())
 }
 
-// Aside reports whether there is a corrupt log that Open has moved aside from dir.
-func Aside(fs vfs.FS, dir string) (bool, error) {
+// HasQuarantinedLog reports whether there is a corrupt log that Open has moved aside from dir.
+func HasQuarantinedLog(fs vfs.FS, dir string) (bool, error) {
 	paths, err := blob.ListAside(fs, dir+asideMark)
-	return len(paths) > 0, storage.Wrap("apilog.Aside", storage.KindInternal, err)
+	return len(paths) > 0, storage.Wrap("apilog.HasQuarantinedLog", storage.KindInternal, err)
 }

@@ -83,7 +83,7 @@ func all(t fataler, l *Log, q Query) []Entry {
 	t.Helper()
 	got := []Entry{}
 	for {
-		found, err := l.Browse(context.Background(), q)
+		found, err := l.Query(context.Background(), q)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -190,12 +190,12 @@ func TestLogReadsSoMuch(t *testing.T) {
 	want := newestFirst(entries)
 	q := Query{Status: 999, Limit: 10}
 	for read := 300; ; read += 300 {
-		first, end := q.bounds()
+		first, end := q.keyRange()
 		it, err := l.db.NewIter(iterOptions(first, end))
 		if err != nil {
 			t.Fatal(err)
 		}
-		found, err := browse(t.Context(), it, q, 300)
+		found, err := scanEntries(t.Context(), it, q, 300)
 		if err = errors.Join(err, it.Close()); err != nil || len(found.Entries) != 0 {
 			t.Fatal(found, err)
 		}
@@ -212,7 +212,7 @@ func TestLogReadsSoMuch(t *testing.T) {
 	}
 	ended, cancel := context.WithCancel(t.Context())
 	cancel()
-	if _, err := l.Browse(ended, Query{Limit: 1}); err == nil {
+	if _, err := l.Query(ended, Query{Limit: 1}); err == nil {
 		t.Error("it looks for somebody who is gone")
 	}
 }
@@ -282,7 +282,7 @@ func TestLogRotten(t *testing.T) {
 			t.Errorf("round %d: %d entries of 7", round, len(got))
 		}
 		closeLog(t, l)
-		if aside, err := Aside(fs, testDir); !aside || err != nil {
+		if aside, err := HasQuarantinedLog(fs, testDir); !aside || err != nil {
 			t.Errorf("round %d: nothing is aside: %v", round, err)
 		}
 		names, err := fs.List("data")
@@ -353,7 +353,7 @@ func TestLogDiskFails(t *testing.T) {
 			closeLog(t, l) // Pebble does not use this kind of sync here
 			continue
 		}
-		if !l.Broken() {
+		if !l.IsBroken() {
 			t.Errorf("%d: a failed write leaves the log as it was: %v", op, err)
 		}
 		if err := l.Append(someEntries(ids, 3, 10)); storage.KindOf(err) != storage.KindUnavailable {
@@ -399,7 +399,7 @@ func TestLogFlushFails(t *testing.T) {
 			t.Fatalf("after %d times: %v", kept, err)
 		}
 	}
-	if found, err := l.Browse(t.Context(), Query{Limit: LimitMax}); len(found.Entries) != LimitMax || err != nil {
+	if found, err := l.Query(t.Context(), Query{Limit: LimitMax}); len(found.Entries) != LimitMax || err != nil {
 		t.Errorf("%d entries can be read: %v", len(found.Entries), err)
 	}
 	closeLog(t, l)
@@ -418,7 +418,7 @@ func TestLogClosed(t *testing.T) {
 	l := openLog(t, vfs.NewMem())
 	closeLog(t, l)
 	closeLog(t, l)
-	_, err := l.Browse(t.Context(), Query{Limit: 1})
+	_, err := l.Query(t.Context(), Query{Limit: 1})
 	for _, err := range []error{err, l.Append(someEntries(NewIDs("n1"), 1, 1)), l.DropBefore(t.Context(), 5)} {
 		if storage.KindOf(err) != storage.KindUnavailable {
 			t.Error(err)
@@ -438,7 +438,7 @@ func TestLogOfAnotherVersion(t *testing.T) {
 	if _, err := Open(testDir, Options{FS: fs}); err == nil {
 		t.Error("it opens")
 	}
-	if aside, err := Aside(fs, testDir); aside || err != nil {
+	if aside, err := HasQuarantinedLog(fs, testDir); aside || err != nil {
 		t.Errorf("it was moved aside: %v", err)
 	}
 }

@@ -13,14 +13,14 @@ type Merged struct {
 	From int // index of the QueryResult that it came from
 }
 
-// Merge combines the results of several nodes for one query. The page has the newest entries of all
+// MergeResults combines the results of several nodes for one query. The page has the newest entries of all
 // nodes, newest first, up to a limit. To get the next page, the caller sets Query.Before to next.
 // If next is zero, there are no more entries.
 //
 // The nodes may have searched back to different points (QueryResult.SearchedTo). The page covers only the
 // range that every node has searched, so that no entry is skipped. Older entries appear on later pages. A page
 // may be short or even empty, but the next one always continues with older entries.
-func Merge(results []QueryResult, limit int) (page []Merged, next ulid.ULID) {
+func MergeResults(results []QueryResult, limit int) (page []Merged, next ulid.ULID) {
 	for i, a := range results {
 		if next.Compare(a.SearchedTo) < 0 {
 			next = a.SearchedTo

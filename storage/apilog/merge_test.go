@@ -22,7 +22,7 @@ func found(entries []Entry, q Query, readLimit int) QueryResult {
 		if !q.Before.IsZero() && e.ID.Compare(q.Before) >= 0 {
 			continue
 		}
-		if q.wants(e) {
+		if q.matches(e) {
 			f.Entries = append(f.Entries, e)
 		}
 		if readLimit--; readLimit == 0 || len(f.Entries) == q.Limit {
@@ -52,7 +52,7 @@ func TestMerge(t *testing.T) {
 			nodes[i] = someEntries(makers[i], rapid.Int64Range(1, 10).Draw(t, "time"), rapid.IntRange(0, 30).Draw(t, "entries"))
 			want = append(want, nodes[i]...)
 		}
-		want = slices.DeleteFunc(want, func(e Entry) bool { return !q.wants(e) })
+		want = slices.DeleteFunc(want, func(e Entry) bool { return !q.matches(e) })
 		got := []Entry{}
 		for pages := 0; ; pages++ {
 			if pages > 10+len(nodes)*31 {
@@ -62,7 +62,7 @@ func TestMerge(t *testing.T) {
 			for i := range nodes {
 				results[i] = found(nodes[i], q, reads[i])
 			}
-			page, next := Merge(results, q.Limit)
+			page, next := MergeResults(results, q.Limit)
 			if len(page) > q.Limit {
 				t.Fatalf("%d entries on a page of %d", len(page), q.Limit)
 			}
@@ -93,18 +93,18 @@ func TestMerge(t *testing.T) {
 // exactly full.
 func TestMergeFew(t *testing.T) {
 	t.Parallel()
-	if page, next := Merge(nil, 5); len(page) > 0 || !next.IsZero() {
+	if page, next := MergeResults(nil, 5); len(page) > 0 || !next.IsZero() {
 		t.Errorf("of nobody: %v %s", page, next)
 	}
 	l := openLog(t, vfs.NewMem())
 	defer closeLog(t, l)
 	appendAll(t, l, someEntries(NewIDs("n1"), 1, 5))
 	for limit, last := range map[int]bool{4: false, 5: true, 6: true} {
-		f, err := l.Browse(context.Background(), Query{Limit: limit})
+		f, err := l.Query(context.Background(), Query{Limit: limit})
 		if err != nil {
 			t.Fatal(err)
 		}
-		page, next := Merge([]QueryResult{f, {}}, limit)
+		page, next := MergeResults([]QueryResult{f, {}}, limit)
 		if len(page) != min(limit, 5) || (next == ulid.ULID{}) != last {
 			t.Errorf("limit %d: %d entries, next %s", limit, len(page), next)
 		}

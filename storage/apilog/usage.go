@@ -12,9 +12,9 @@ import (
 	"github.com/oklog/ulid/v2"
 )
 
-// DayOf returns the day of a time in Unix milliseconds. Days begin at midnight UTC, and are counted
+// EpochDay returns the day of a time in Unix milliseconds. Days begin at midnight UTC, and are counted
 // from 1970-01-01, which is day 0.
-func DayOf(millis int64) int64 { return millis / (24 * 60 * 60 * 1000) }
+func EpochDay(millis int64) int64 { return millis / (24 * 60 * 60 * 1000) }
 
 // UsageQuery selects requests on the bins of one account.
 type UsageQuery struct {
@@ -33,10 +33,10 @@ type UsageResult struct {
 
 // usageKey returns the database key for a logged request to a JSON bin: tag, day, account, a zero byte, entry id. So
 // one account's entries for a day are contiguous, and can be read without scanning those of other accounts.
-func usageKey(e Entry) []byte { return append(usageOf(DayOf(e.Time()), e.Account), e.ID[:]...) }
+func usageKey(e Entry) []byte { return append(usagePrefix(EpochDay(e.Time()), e.Account), e.ID[:]...) }
 
-// usageOf returns the prefix of an account's keys of one day.
-func usageOf(day int64, account string) []byte {
+// usagePrefix returns the prefix of an account's keys of one day.
+func usagePrefix(day int64, account string) []byte {
 	return append(append(dayKey(day), account...), 0)
 }
 
@@ -46,15 +46,15 @@ func dayKey(day int64) []byte {
 
 // DropUsageBefore erases the requests on bins from before a day.
 func (l *Log) DropUsageBefore(ctx context.Context, day int64) error {
-	return l.drop(ctx, "apilog.DropUsageBefore", []byte{tagUsage}, dayKey(day))
+	return l.dropRange(ctx, "apilog.DropUsageBefore", []byte{tagUsage}, dayKey(day))
 }
 
-// usage answers a query for requests on bins. The caller has locked l.life.
-func (l *Log) usage(ctx context.Context, q UsageQuery) (UsageResult, error) {
+// queryUsage answers a query for requests on bins. The caller has locked l.life.
+func (l *Log) queryUsage(ctx context.Context, q UsageQuery) (UsageResult, error) {
 	o := &pebble.IterOptions{LowerBound: dayKey(q.From), UpperBound: []byte{tagUsage + 1}}
 	if q.Day != 0 {
-		o.LowerBound = usageOf(q.Day, q.Account)
-		o.UpperBound = append(usageOf(q.Day, q.Account), bytes.Repeat([]byte{0xff}, len(ulid.ULID{})+1)...)
+		o.LowerBound = usagePrefix(q.Day, q.Account)
+		o.UpperBound = append(usagePrefix(q.Day, q.Account), bytes.Repeat([]byte{0xff}, len(ulid.ULID{})+1)...)
 	}
 	it, err := l.db.NewIter(o)
 	if err != nil {
@@ -76,7 +76,7 @@ func usageDays(ctx context.Context, it *pebble.Iterator, account string, day int
 		if ctx.Err() != nil {
 			return nil, context.Cause(ctx)
 		}
-		prefix := usageOf(day, account)
+		prefix := usagePrefix(day, account)
 		if !it.SeekGE(prefix) {
 			return days, nil
 		}
@@ -97,7 +97,7 @@ func usageDays(ctx context.Context, it *pebble.Iterator, account string, day int
 func usagePage(it *pebble.Iterator, q UsageQuery) (found UsageResult, err error) {
 	ok := it.First()
 	if !q.After.IsZero() {
-		ok = it.SeekGE(append(append(usageOf(q.Day, q.Account), q.After[:]...), 0))
+		ok = it.SeekGE(append(append(usagePrefix(q.Day, q.Account), q.After[:]...), 0))
 	}
 	for ; ok; ok = it.Next() {
 		if len(found.Entries) == LimitMax {

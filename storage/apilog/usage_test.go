@@ -39,7 +39,7 @@ func TestUsageLog(t *testing.T) {
 			for day := range int64(7) {
 				want := []string{}
 				for _, e := range model {
-					if e.Account == account && DayOf(e.Time()) == day && day >= oldest {
+					if e.Account == account && EpochDay(e.Time()) == day && day >= oldest {
 						want = append(want, e.ID.String())
 					}
 				}
@@ -53,7 +53,7 @@ func TestUsageLog(t *testing.T) {
 					t.Fatalf("%s on day %d: %v, want %v", account, day, got, want)
 				}
 			}
-			found, err := l.Browse(t.Context(), Query{Usage: &UsageQuery{Account: account, From: from}})
+			found, err := l.Query(t.Context(), Query{Usage: &UsageQuery{Account: account, From: from}})
 			if err != nil || !slices.Equal(found.Usage.Days, days) {
 				t.Fatalf("days of %s from %d: %v, want %v; %v", account, from, found.Usage.Days, days, err)
 			}
@@ -69,7 +69,7 @@ func TestUsageLog(t *testing.T) {
 func usageIDs(t fataler, l *Log, account string, day int64) []string {
 	t.Helper()
 	read := func(after ulid.ULID) (ids []string, entries []Entry) {
-		found, err := l.Browse(context.Background(), Query{Usage: &UsageQuery{Account: account, Day: day, After: after}})
+		found, err := l.Query(context.Background(), Query{Usage: &UsageQuery{Account: account, Day: day, After: after}})
 		if err != nil || found.Usage.More {
 			t.Fatal(found, err)
 		}
@@ -100,7 +100,7 @@ func TestUsagePages(t *testing.T) {
 	appendAll(t, l, entries)
 	q := UsageQuery{Account: "a", Day: 1}
 	for _, want := range []int{LimitMax, 1} {
-		found, err := l.Browse(t.Context(), Query{Usage: &q})
+		found, err := l.Query(t.Context(), Query{Usage: &q})
 		if err != nil || len(found.Usage.Entries) != want || found.Usage.More != (want > 1) {
 			t.Fatalf("%d entries, more %t, %v", len(found.Usage.Entries), found.Usage.More, err)
 		}

@@ -86,9 +86,9 @@ func (v *tableValue) finish(sum uint32) {
 	t := v.t
 	n := len(v.bytes) + checksumBytes
 	block := v.head[:len(v.head)+len(v.bytes)] // head and bytes are adjacent
-	block = binary.LittleEndian.AppendUint32(block, storage.JoinCRC(crc32.Checksum(v.key, crcTable), sum, len(v.bytes)))
+	block = binary.LittleEndian.AppendUint32(block, storage.CombineCRC(crc32.Checksum(v.key, crcTable), sum, len(v.bytes)))
 	block = append(block, 0, 0, 0, 0, 1, 0, 0, 0)
-	begun := storage.JoinCRC(crc32.Checksum(v.head, crcTable), sum, len(v.bytes))
+	begun := storage.CombineCRC(crc32.Checksum(v.head, crcTable), sum, len(v.bytes))
 	block = finishBlock(block, begun, len(v.head)+len(v.bytes))
 	t.index.add(append(bytes.Clone(v.key), keyTrailer[:]...), t.handle(len(block)))
 	t.out.Advance(len(block))

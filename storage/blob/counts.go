@@ -130,6 +130,6 @@ func (s *Store) countHeld(ctx context.Context, v view) (pending []storage.CID, e
 	if err := errors.Join(marks.it.Close(), ctx.Err()); err != nil {
 		return nil, err
 	}
-	s.rows.Complete()
+	s.rows.MarkComplete()
 	return pending, nil
 }

@@ -57,7 +57,7 @@ func (s *Store) openCopy(ctx context.Context, cid storage.CID, offset, length in
 		// Skip the header and read the first chunk at once. That is safe, because each chunk's checksum covers
 		// the CID. It also saves work: a small blob's header is in the same block as the next blob's content.
 		r.takeBuffer()
-		err = r.Load()
+		err = r.LoadIfEmpty()
 	} else {
 		err = r.find()
 	}

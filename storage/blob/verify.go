@@ -37,7 +37,7 @@ type verifier struct {
 func newVerifier(cid storage.CID, body io.Reader) *verifier {
 	v := &verifier{cid: cid, body: body}
 	if _, ok := body.(verifiedBody); !ok {
-		v.hash = storage.CheckHash(cid)
+		v.hash = storage.NewHashCheck(cid)
 	}
 	return v
 }
@@ -91,7 +91,7 @@ func (v *verifier) checkEOF(ctx context.Context) error {
 		n, err := v.body.Read(one[:])
 		switch {
 		case n > 0:
-			return storage.LengthMismatch(v.cid.Size(), v.read+1)
+			return storage.LengthMismatchError(v.cid.Size(), v.read+1)
 		case errors.Is(err, io.EOF):
 			v.done = true
 		case err != nil:
@@ -104,7 +104,7 @@ func (v *verifier) checkEOF(ctx context.Context) error {
 // verdict returns nil if the body matches the CID.
 func (v *verifier) verdict() error {
 	if v.read != v.cid.Size() {
-		return storage.LengthMismatch(v.cid.Size(), v.read)
+		return storage.LengthMismatchError(v.cid.Size(), v.read)
 	}
 	if v.hash == nil {
 		if !v.done { // the sender confirms the hash only with the end of the stream
@@ -133,7 +133,7 @@ func (s *Store) Verify(ctx context.Context, cid storage.CID) (bool, error) {
 	}
 	defer func() { _ = r.Close() }()
 	r.scrub = true
-	hash := storage.CheckHash(cid)
+	hash := storage.NewHashCheck(cid)
 	if _, err := r.WriteTo(hash); err != nil {
 		return false, err
 	}

@@ -63,8 +63,8 @@ type Record struct {
 	High  [2]int64 `cbor:"5,keyasint"`
 }
 
-// Times returns the cluster's times at the moment when its monotonic clock reads `running`.
-func (r Record) Times(running int64) Times {
+// TimesAt returns the cluster's times at the moment when its monotonic clock reads `running`.
+func (r Record) TimesAt(running int64) Times {
 	t := Times{Running: running, Settled: running + r.Settled, Clocks: running + r.Ahead}
 	t.Date = max(t.Clocks, t.Settled)
 	return t
@@ -80,7 +80,7 @@ func (r Record) Next(s Stamp, proof int64) Record {
 		}
 		r.Since, r.Low[0], r.High[0] = s.Running, r.Ahead, r.Ahead
 	}
-	if ahead := s.Date - s.Running; s.Date != 0 && distance(ahead, r.Ahead) > noise {
+	if ahead := s.Date - s.Running; s.Date != 0 && absDiff(ahead, r.Ahead) > noise {
 		r.Ahead = ahead
 		r.Low[0], r.High[0] = min(r.Low[0], ahead), max(r.High[0], ahead)
 	}
@@ -90,21 +90,21 @@ func (r Record) Next(s Stamp, proof int64) Record {
 	return r
 }
 
-func distance(a, b int64) int64 { return max(a-b, b-a) }
+func absDiff(a, b int64) int64 { return max(a-b, b-a) }
 
 // SkewMax is how far the clocks of members may differ. A node whose clock is off by more is
 // not ready, and must not lead.
 const SkewMax = 2 * time.Second
 
-// Read returns the date that a leader writes into a log entry. Normally that is `own`, the leader's clock. If `own`
-// differs by more than SkewMax from the expected date now.Clocks, Read returns the date that a majority of the voters'
-// clocks supports. It returns 0 if no majority agrees that now.Clocks is wrong.
+// DateForEntry returns the date that a leader writes into a log entry. Normally that is `own`, the leader's clock. If
+// `own` differs by more than SkewMax from the expected date now.Clocks, DateForEntry returns the date that a majority
+// of the voters' clocks supports. It returns 0 if no majority agrees that now.Clocks is wrong.
 //
 // The callback `voters` returns how far each voter's clock is ahead of `own`, for a majority including the leader. It
 // returns nil if no majority answers.
-func Read(now Times, own int64, voters func() []int64) int64 {
+func DateForEntry(now Times, own int64, voters func() []int64) int64 {
 	off := own - now.Clocks
-	if distance(off, 0) <= SkewMax.Milliseconds() {
+	if absDiff(off, 0) <= SkewMax.Milliseconds() {
 		return own
 	}
 	ahead := voters()
@@ -115,7 +115,7 @@ func Read(now Times, own int64, voters func() []int64) int64 {
 	// Use the median of the voters' clocks, so that one wrong clock can't move the date. With two middle values,
 	// move only as far as both agree.
 	lower, upper := off+ahead[(len(ahead)-1)/2], off+ahead[len(ahead)/2]
-	if move := min(max(0, lower), upper); distance(move, 0) > noise {
+	if move := min(max(0, lower), upper); absDiff(move, 0) > noise {
 		return now.Clocks + move
 	}
 	return 0

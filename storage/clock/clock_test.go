@@ -38,7 +38,7 @@ func TestRead(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			if got := Read(now, tt.own, func() []int64 { return tt.voters }); got != tt.want {
+			if got := DateForEntry(now, tt.own, func() []int64 { return tt.voters }); got != tt.want {
 				t.Errorf("got day %v, want day %v", float64(got)/float64(day), float64(tt.want)/float64(day))
 			}
 		})
@@ -115,7 +115,7 @@ func (s *simulation) entry() {
 	l := s.machines[s.leader]
 	stamp := Stamp{Running: max(s.running, l.running())}
 	own := s.now + l.wrong
-	stamp.Date = Read(s.rec.Times(stamp.Running), own, func() []int64 {
+	stamp.Date = DateForEntry(s.rec.TimesAt(stamp.Running), own, func() []int64 {
 		var ahead []int64
 		for _, m := range s.machines {
 			if m.on {
@@ -135,12 +135,12 @@ func (s *simulation) entry() {
 		}
 	}
 	const tolerance = int64(SkewMax/time.Millisecond) + second
-	at := s.rec.Times(s.running)
+	at := s.rec.TimesAt(s.running)
 	s.early = max(s.early, at.Settled-s.now)
 	if at.Date < at.Settled {
 		s.t.Errorf("the date is %d ms before the settled date", at.Settled-at.Date)
 	}
-	if s.right && distance(at.Date, s.now) > tolerance {
+	if s.right && absDiff(at.Date, s.now) > tolerance {
 		s.t.Errorf("the clocks are right, and the date is off by %d s", (at.Date-s.now)/second)
 	}
 	if s.running > s.since {

@@ -7,16 +7,16 @@ import (
 	"ringbin/storage/table"
 )
 
-func (t *tx) account(id string) (Account, bool) {
+func (t *tx) getAccount(id string) (Account, bool) {
 	return table.Get[Account](t, key(tableAccounts).str(id))
 }
 
-// owner returns the account that a stored record names as its owner. A missing account means that the
+// mustGetOwner returns the account that a stored record names as its owner. A missing account means that the
 // metadata is damaged.
-func (t *tx) owner(id string) Account {
-	a, ok := t.account(id)
+func (t *tx) mustGetOwner(id string) Account {
+	a, ok := t.getAccount(id)
 	if !ok {
-		table.Damaged("no account %q", id)
+		table.AbortDamaged("no account %q", id)
 	}
 	return a
 }
@@ -27,25 +27,25 @@ func (t *tx) putAccount(a Account) { table.Put(t, key(tableAccounts).str(a.ID), 
 // and no balance exist for it. Only the count and total size of its uploads are stored.
 const anonymous = ""
 
-// holder returns an account for quota accounting. Unlike t.account, it also accepts the anonymous account. That account
-// has no record, so the result then contains only its usage counters.
-func (t *tx) holder(id string) (Account, bool) {
+// quotaAccount returns an account for quota accounting. Unlike t.getAccount, it also accepts the anonymous account.
+// That account has no record, so the result then contains only its usage counters.
+func (t *tx) quotaAccount(id string) (Account, bool) {
 	if id != anonymous {
-		return t.account(id)
+		return t.getAccount(id)
 	}
-	return anonymousAt(t), true
+	return readAnonymousAccount(t), true
 }
 
-func (t *tx) putHolder(a Account) {
+func (t *tx) putQuotaAccount(a Account) {
 	if a.ID != anonymous {
 		t.putAccount(a)
 		return
 	}
-	table.Put(t, single(singleUnpaid), a.UsedBytes)
+	table.Put(t, singletonKey(singleUnpaid), a.UsedBytes)
 	if t.level() < Level2 {
 		return
 	}
-	table.Put(t, single(singleAnonymous), a.Free)
+	table.Put(t, singletonKey(singleAnonymous), a.Free)
 }
 
 // requireOwnAccount refuses a command on an account if the client's key belongs to another
@@ -59,7 +59,7 @@ func emailKey(email string) []byte { return key(tableEmails).str(strings.ToLower
 
 func (t *tx) requireEmailFree(email, by string) {
 	if owner, ok := table.Value(t, emailKey(email)); ok && string(owner) != by {
-		table.Ensure(labelRefusal(opEmailTaken, refusal(storage.KindConflict, "email_taken", nil)))
+		table.AbortOnError(setRefusalOp(opEmailTaken, refusalError(storage.KindConflict, "email_taken", nil)))
 	}
 }
 
@@ -70,13 +70,13 @@ func (t *tx) createAccount(_ Header, c CreateAccount) Account {
 	a := Account{ID: c.ID, Email: c.Email, Name: c.Name, Created: t.now.Date}
 	if c.BalanceCents > 0 {
 		e := Entry{
-			ID: c.EntryID, Debit: ledgerCash, Credit: customer(c.ID), Kind: kindDeposit, AmountCents: c.BalanceCents,
+			ID: c.EntryID, Debit: ledgerCash, Credit: customerLedgerAccount(c.ID), Kind: kindDeposit, AmountCents: c.BalanceCents,
 			Reference: "opening balance of " + c.ID,
 		}
-		t.post(&a, e)
+		t.postLedgerEntry(&a, e)
 	}
 	if c.Numbered {
-		t.assignNumber(&a)
+		t.assignAccountNumber(&a)
 	}
 	t.addAccount(a)
 	return a
@@ -84,7 +84,7 @@ func (t *tx) createAccount(_ Header, c CreateAccount) Account {
 
 // requireAccountFree refuses an account id that is taken or malformed.
 func (t *tx) requireAccountFree(id string) {
-	if _, taken := t.account(id); taken || id == "" || strings.ContainsRune(id, 0) {
+	if _, taken := t.getAccount(id); taken || id == "" || strings.ContainsRune(id, 0) {
 		refuse(storage.KindConflict, "id_taken", nil)
 	}
 }
@@ -100,7 +100,7 @@ func (t *tx) addAccount(a Account) {
 }
 
 func (t *tx) updateAccount(_ Header, c UpdateAccount) Account {
-	a, ok := t.account(c.ID)
+	a, ok := t.getAccount(c.ID)
 	refuseMissingIf(!ok)
 	if c.Email != nil {
 		t.requireEmailFree(*c.Email, c.ID)
@@ -108,10 +108,10 @@ func (t *tx) updateAccount(_ Header, c UpdateAccount) Account {
 		t.Set(emailKey(*c.Email), []byte(c.ID))
 		a.Email = *c.Email
 	}
-	patch(&a.Name, c.Name)
-	patch(&a.Disabled, c.Disabled)
-	patch(&a.QuotaBytes, c.QuotaBytes)
-	patch(&a.Admin, c.Admin)
+	assignIfSet(&a.Name, c.Name)
+	assignIfSet(&a.Disabled, c.Disabled)
+	assignIfSet(&a.QuotaBytes, c.QuotaBytes)
+	assignIfSet(&a.Admin, c.Admin)
 	t.putAccount(a)
 	return a
 }
@@ -121,17 +121,17 @@ const keysMax = 25
 
 const dayMillis = 86_400_000
 
-func keysOf(account, api string) keyBuilder { return key(tableKeysOf).str(account).str(api) }
+func accountKeysPrefix(account, api string) keyBuilder { return key(tableKeysOf).str(account).str(api) }
 
-func keyKey(id string) []byte { return key(tableKeys).str(id) }
+func apiKeyRowKey(id string) []byte { return key(tableKeys).str(id) }
 
-var keys = declare(records[Key]{
+var keys = declareTable(records[Key]{
 	Table: table.Table[Key]{
-		Name: "key", Letter: tableKeys, Key: keyKey, ID: func(k Key) string { return k.ID },
+		Name: "key", Letter: tableKeys, Key: apiKeyRowKey, ID: func(k Key) string { return k.ID },
 		Rows: func(k Key) []table.Row {
-			rows := []table.Row{{Key: key(tableKeyHashes).raw(k.Hash[:]), Value: []byte(k.ID)}, {Key: keysOf(k.Account, k.API).str(k.ID)}}
+			rows := []table.Row{{Key: key(tableKeyHashes).raw(k.Hash[:]), Value: []byte(k.ID)}, {Key: accountKeysPrefix(k.Account, k.API).str(k.ID)}}
 			if k.CreatedWith != "" {
-				rows = append(rows, table.Row{Key: createdBy(k.CreatedWith).str(k.ID)})
+				rows = append(rows, table.Row{Key: createdKeysPrefix(k.CreatedWith).str(k.ID)})
 			}
 			return rows
 		},
@@ -141,17 +141,17 @@ var keys = declare(records[Key]{
 	},
 	count:      func(c *Counts) *int64 { return &c.Keys },
 	removed:    func(t *tx, k Key) { t.removeSessions(k.ID) },
-	extraCheck: func(c *check, k Key) { c.owner(k.Account, "key "+k.ID) },
+	extraCheck: func(c *check, k Key) { c.checkOwnerExists(k.Account, "key "+k.ID) },
 })
 
 func (t *tx) createKey(h Header, c CreateKey) Key {
 	refuseInvalidIf(c.Days < 0 || c.Days > daysAheadMax, "days", "0 to 36500")
-	_, ok := t.account(c.Account)
+	_, ok := t.getAccount(c.Account)
 	refuseMissingIf(!ok)
 	k := Key{
 		ID: c.ID, Account: c.Account, API: c.API, Name: c.Name, Hash: c.Hash,
-		Created: t.wholeSeconds(), // API responses show whole seconds; Expires is computed from the same time
-		Scopes:  c.Scopes, RatePerMinute: c.RatePerMinute, CreatedWith: t.creator(h), Index: t.keyIndex(),
+		Created: t.nowInWholeSeconds(), // API responses show whole seconds; Expires is computed from the same time
+		Scopes:  c.Scopes, RatePerMinute: c.RatePerMinute, CreatedWith: t.creatorKeyID(h), Index: t.newKeyIndex(),
 	}
 	if c.Days > 0 {
 		k.Expires = k.Created + int64(c.Days)*dayMillis
@@ -161,9 +161,9 @@ func (t *tx) createKey(h Header, c CreateKey) Key {
 	return k
 }
 
-// keyIndex returns the value of [Key].Index for a new key: the current Raft index. It returns 0 until all nodes support
-// that field (feature level Level2).
-func (t *tx) keyIndex() uint64 {
+// newKeyIndex returns the value of [Key].Index for a new key: the current Raft index. It returns 0 until all nodes
+// support that field (feature level Level2).
+func (t *tx) newKeyIndex() uint64 {
 	if t.level() < Level2 {
 		return 0
 	}
@@ -174,14 +174,14 @@ func (t *tx) keyIndex() uint64 {
 // already has keysMax valid keys in this API.
 func (t *tx) requireKeyFree(k Key) {
 	t.requireIDUnused(key(tableKeyHashes).raw(k.Hash[:]))
-	t.requireIDUnused(keyKey(k.ID))
-	active := t.activeKeys(k.Account, k.API)
+	t.requireIDUnused(apiKeyRowKey(k.ID))
+	active := t.countActiveKeys(k.Account, k.API)
 	if active >= keysMax {
 		refuse(storage.KindInvalid, "key_limit_reached", map[string]any{"limit": int64(keysMax), "active": active})
 	}
 }
 
-func (t *tx) activeKeys(account, api string) (active int64) {
+func (t *tx) countActiveKeys(account, api string) (active int64) {
 	for _, k := range liveKeys(t, account, api, t.now.Date) {
 		if k.Revoked == 0 {
 			active++
@@ -193,7 +193,7 @@ func (t *tx) activeKeys(account, api string) (active int64) {
 func (t *tx) revokeKey(_ Header, c RevokeKey) Key {
 	k, ok := keys.Get(t, c.ID)
 	refuseMissingIf(!ok || k.Account != c.Account || k.Revoked != 0 && k.Expires != 0 && k.Expires <= t.now.Date)
-	return t.revoke(k)
+	return t.revokeKeyAndSessions(k)
 }
 
 func (t *tx) renameKey(_ Header, c RenameKey) Key {
@@ -205,9 +205,9 @@ func (t *tx) renameKey(_ Header, c RenameKey) Key {
 	return k
 }
 
-// revoke revokes a key and ends its sessions. It changes nothing if the key was
+// revokeKeyAndSessions revokes a key and ends its sessions. It changes nothing if the key was
 // revoked before.
-func (t *tx) revoke(k Key) Key {
+func (t *tx) revokeKeyAndSessions(k Key) Key {
 	if k.Revoked != 0 {
 		return k
 	}
@@ -226,11 +226,11 @@ const touchMax = 1000
 
 func (t *tx) touchKeys(_ Header, c TouchKeys) none {
 	refuseInvalidIf(len(c.Used) > touchMax, "used", "at most 1000")
-	t.touch(c.Used)
+	t.recordKeyUses(c.Used)
 	return none{}
 }
 
-func (t *tx) touch(used []KeyUse) {
+func (t *tx) recordKeyUses(used []KeyUse) {
 	for _, u := range used {
 		if hash, ok := LoginHash(u.ID); ok {
 			t.touchSession(hash, u.Time)

@@ -66,11 +66,11 @@ const sealedMax = 1024
 
 var binScopes = []string{ScopeCreate, ScopeRead, ScopeUpdate, ScopeDelete}
 
-func (k Key) master() bool { return slices.Equal(k.Scopes, []string{ScopeMaster}) }
+func (k Key) isMaster() bool { return slices.Equal(k.Scopes, []string{ScopeMaster}) }
 
-// checkAccess refuses unknown or repeated scopes, and an encrypted key that is too
+// checkScopesAndSecret refuses unknown or repeated scopes, and an encrypted key that is too
 // long.
-func checkAccess(scopes []string, sealed []byte) {
+func checkScopesAndSecret(scopes []string, sealed []byte) {
 	for i, s := range scopes {
 		refuseInvalidIf(!slices.Contains(binScopes, s) || slices.Contains(scopes[:i], s), "scopes", "create, read, update and delete, each at most once")
 	}
@@ -80,28 +80,28 @@ func checkAccess(scopes []string, sealed []byte) {
 // binKeys returns all keys that an account has for the JSONBin API, oldest first,
 // including revoked ones.
 func binKeys(r table.Reader, account string) []Key {
-	return keys.Listed(r, keysOf(account, APIJSONBin))
+	return keys.ListByIndex(r, accountKeysPrefix(account, APIJSONBin))
 }
 
-// newBinKey assigns an id to a new key for JSONBin. It refuses the key if another one has the same
+// assignBinKeyID assigns an id to a new key for JSONBin. It refuses the key if another one has the same
 // id or secret. It also returns the account's updated JSONBin record, which holds the timestamp of
 // the newest id. The caller must store that record, so that the next id differs.
-func (t *tx) newBinKey(k Key, random RandomID) (Key, binAccount) {
-	_, ok := t.account(k.Account)
+func (t *tx) assignBinKeyID(k Key, random RandomID) (Key, binAccount) {
+	_, ok := t.getAccount(k.Account)
 	refuseMissingIf(!ok)
 	has := t.binAccount(k.Account)
 	k.API = APIJSONBin
 	k.ID, k.Created = has.newID(t.now.Date, random)
 	t.requireIDUnused(key(tableKeyHashes).raw(k.Hash[:]))
-	t.requireIDUnused(keyKey(k.ID))
+	t.requireIDUnused(apiKeyRowKey(k.ID))
 	return k, has
 }
 
 func (t *tx) setMasterKey(h Header, c SetMasterKey) Key {
 	requireOwnAccount(h, c.Account)
-	k, has := t.newBinKey(Key{Account: c.Account, Name: c.Name, Hash: c.Hash, Scopes: []string{ScopeMaster}, CreatedWith: t.creator(h)}, c.Random)
+	k, has := t.assignBinKeyID(Key{Account: c.Account, Name: c.Name, Hash: c.Hash, Scopes: []string{ScopeMaster}, CreatedWith: t.creatorKeyID(h)}, c.Random)
 	for _, old := range liveKeys(t, c.Account, APIJSONBin, 0) {
-		if old.master() {
+		if old.isMaster() {
 			keys.remove(t, old.ID)
 		}
 	}
@@ -112,12 +112,12 @@ func (t *tx) setMasterKey(h Header, c SetMasterKey) Key {
 
 func (t *tx) createAccessKey(h Header, c CreateAccessKey) Key {
 	requireOwnAccount(h, c.Account)
-	checkAccess(c.Scopes, c.Sealed)
-	k, has := t.newBinKey(Key{
-		Account: c.Account, Name: c.Name, Hash: c.Hash, Scopes: c.Scopes, Sealed: c.Sealed, CreatedWith: t.creator(h),
+	checkScopesAndSecret(c.Scopes, c.Sealed)
+	k, has := t.assignBinKeyID(Key{
+		Account: c.Account, Name: c.Name, Hash: c.Hash, Scopes: c.Scopes, Sealed: c.Sealed, CreatedWith: t.creatorKeyID(h),
 	}, c.Random)
 	limit := cmp.Or(t.cache.settings.JSONBin.AccessKeysMax, AccessKeysMax)
-	if int64(len(accessKeys(liveKeys(t, c.Account, APIJSONBin, 0)))) >= limit {
+	if int64(len(filterAccessKeys(liveKeys(t, c.Account, APIJSONBin, 0)))) >= limit {
 		refuse(storage.KindForbidden, "access_key_limit", map[string]any{"limit": limit})
 	}
 	t.addKey(k)
@@ -125,50 +125,50 @@ func (t *tx) createAccessKey(h Header, c CreateAccessKey) Key {
 	return k
 }
 
-// accessKeys returns the keys that are neither master keys nor revoked. It filters its argument in
+// filterAccessKeys returns the keys that are neither master keys nor revoked. It filters its argument in
 // place.
-func accessKeys(all []Key) []Key {
-	return slices.DeleteFunc(all, func(k Key) bool { return k.master() || k.Revoked != 0 })
+func filterAccessKeys(all []Key) []Key {
+	return slices.DeleteFunc(all, func(k Key) bool { return k.isMaster() || k.Revoked != 0 })
 }
 
-// accessKey returns the access key that a command wants to change. The command must
+// requireAccessKey returns the access key that a command wants to change. The command must
 // come from the key's own account.
-func (t *tx) accessKey(h Header, account, id string) Key {
+func (t *tx) requireAccessKey(h Header, account, id string) Key {
 	requireOwnAccount(h, account)
 	k, ok := keys.Get(t, id)
-	refuseIf(!ok || k.Account != account || k.API != APIJSONBin || k.master() || k.Revoked != 0, storage.KindNotFound, "key_not_found")
+	refuseIf(!ok || k.Account != account || k.API != APIJSONBin || k.isMaster() || k.Revoked != 0, storage.KindNotFound, "key_not_found")
 	return k
 }
 
 func (t *tx) updateAccessKey(h Header, c UpdateAccessKey) Key {
-	k := t.accessKey(h, c.Account, c.ID)
-	patch(&k.Name, c.Name)
-	patch(&k.Scopes, c.Scopes)
-	patch(&k.Sealed, c.Sealed)
-	checkAccess(k.Scopes, k.Sealed)
+	k := t.requireAccessKey(h, c.Account, c.ID)
+	assignIfSet(&k.Name, c.Name)
+	assignIfSet(&k.Scopes, c.Scopes)
+	assignIfSet(&k.Sealed, c.Sealed)
+	checkScopesAndSecret(k.Scopes, k.Sealed)
 	keys.put(t, k)
 	return k
 }
 
 func (t *tx) deleteAccessKey(h Header, c DeleteAccessKey) Key {
-	k := t.accessKey(h, c.Account, c.ID)
+	k := t.requireAccessKey(h, c.Account, c.ID)
 	keys.remove(t, k.ID)
 	return k
 }
 
 // AccessKeys lists an account's access keys, oldest first.
 func (f *FSM) AccessKeys(account string) (all []Key, err error) {
-	err = f.viewAtOnce("AccessKeys", func(r table.Reader) {
-		all = accessKeys(binKeys(r, account))
+	err = f.viewSnapshot("AccessKeys", func(r table.Reader) {
+		all = filterAccessKeys(binKeys(r, account))
 	})
 	return all, err
 }
 
 // MasterKey returns an account's master key.
 func (f *FSM) MasterKey(account string) (k Key, found bool, err error) {
-	err = f.viewAtOnce("MasterKey", func(r table.Reader) {
+	err = f.viewSnapshot("MasterKey", func(r table.Reader) {
 		all := binKeys(r, account)
-		if i := slices.IndexFunc(all, func(k Key) bool { return k.master() && k.Revoked == 0 }); i >= 0 {
+		if i := slices.IndexFunc(all, func(k Key) bool { return k.isMaster() && k.Revoked == 0 }); i >= 0 {
 			k, found = all[i], true
 		}
 	})

@@ -48,7 +48,7 @@ func TestSetMasterKey(t *testing.T) {
 	w.refused(as, w.newBin(1), storage.KindUnauthenticated, "auth_invalid")
 	_, found, err = w.f.KeyByHash(secret(1))
 	equal(t, "the old one", []any{found, err}, []any{false, nil})
-	equal(t, "keys", w.f.Counts().Keys, int64(2))
+	equal(t, "keys", w.f.RecordCounts().Keys, int64(2))
 	w.refused(Header{}, SetMasterKey{Account: "ann", Random: w.random(), Hash: secret(5)}, storage.KindConflict, "id_taken")
 	w.refused(Header{}, SetMasterKey{Account: "zoe"}, storage.KindNotFound, "not_found")
 	w.sound(t)

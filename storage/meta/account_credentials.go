@@ -13,23 +13,23 @@ type Credential struct {
 	Login *Session // a login that was opened with Key; nil if the credential is Key itself
 }
 
-// creator returns the value of [Key].CreatedWith for a new key: the id of the key that
+// creatorKeyID returns the value of [Key].CreatedWith for a new key: the id of the key that
 // the client used to create it. It returns "" until the cluster's feature level is
 // Level2, because older nodes cannot store the id.
-func (t *tx) creator(h Header) string {
+func (t *tx) creatorKeyID(h Header) string {
 	if t.level() < Level2 {
 		return ""
 	}
 	return h.Actor.Key
 }
 
-func createdBy(keyID string) keyBuilder { return key(tableKeysCreated).str(keyID) }
+func createdKeysPrefix(keyID string) keyBuilder { return key(tableKeysCreated).str(keyID) }
 
 // KeysCreatedWith returns the API keys that were created using the key keyID, directly or in a web
 // session opened with it. If that key was stolen, these keys must be revoked, too. They can belong to any
 // account, and may already be revoked.
 func (f *FSM) KeysCreatedWith(keyID string) (all []Key, err error) {
-	err = f.viewAtOnce("KeysCreatedWith", func(r table.Reader) { all = keys.Listed(r, createdBy(keyID)) })
+	err = f.viewSnapshot("KeysCreatedWith", func(r table.Reader) { all = keys.ListByIndex(r, createdKeysPrefix(keyID)) })
 	return all, err
 }
 
@@ -39,11 +39,11 @@ func (f *FSM) KeysCreatedWith(keyID string) (all []Key, err error) {
 // "" on the last page.
 func (f *FSM) Credentials(account, cursor string, limit int, now int64) (items []Credential, next string, err error) {
 	page := credentialPage{limit: limit, now: now}
-	err = f.viewAtOnce("Credentials", func(r table.Reader) {
+	err = f.viewSnapshot("Credentials", func(r table.Reader) {
 		var from []byte
-		page.after, from = credentialCursor(cursor)
+		page.after, from = parseCredentialCursor(cursor)
 		prefix := key(tableKeysOf).str(account)
-		table.ScanRange(r, append(bytes.Clone(prefix), from...), table.Past(prefix), func(row, _ []byte) bool {
+		table.ScanRange(r, append(bytes.Clone(prefix), from...), table.PrefixEnd(prefix), func(row, _ []byte) bool {
 			return page.addKey(r, bytes.Clone(row[len(prefix):]))
 		})
 	})
@@ -90,10 +90,10 @@ func (p *credentialPage) addKey(r table.Reader, position []byte) (more bool) {
 		return false
 	}
 	more = true
-	logins := sessionsOf(id)
+	logins := keySessionsPrefix(id)
 	table.Scan(r, logins, func(row, _ []byte) bool {
 		hash := row[len(logins):]
-		if s := sessions.Must(r, string(hash)); s.Expires > p.now {
+		if s := sessions.MustGet(r, string(hash)); s.Expires > p.now {
 			more = p.add(append(bytes.Clone(position), hash...), Credential{Key: k, Login: &s})
 		}
 		return more
@@ -101,10 +101,10 @@ func (p *credentialPage) addKey(r table.Reader, position []byte) (more bool) {
 	return more
 }
 
-// credentialCursor decodes a paging cursor of Credentials. The result `after` is the sort position of the last API key
-// or session on the previous page. `from` is the position of the API key that this entry belongs to. The next scan
+// parseCredentialCursor decodes a paging cursor of Credentials. The result `after` is the sort position of the last API
+// key or session on the previous page. `from` is the position of the API key that this entry belongs to. The next scan
 // begins at `from`, because that key may have more sessions.
-func credentialCursor(cursor string) (after, from []byte) {
+func parseCredentialCursor(cursor string) (after, from []byte) {
 	if cursor == "" {
 		return nil, nil
 	}
@@ -112,11 +112,11 @@ func credentialCursor(cursor string) (after, from []byte) {
 	api := bytes.IndexByte(after, 0)
 	id := bytes.IndexByte(after[api+1:], 0)
 	if !ok || api < 1 || id < 1 {
-		table.Ensure(unknownCursor())
+		table.AbortOnError(unknownCursorError())
 	}
 	from = after[:api+1+id+1]
 	if login := len(after) - len(from); login != 0 && login != sha256.Size {
-		table.Ensure(unknownCursor())
+		table.AbortOnError(unknownCursorError())
 	}
 	return after, from
 }

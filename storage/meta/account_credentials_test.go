@@ -185,8 +185,8 @@ func TestFormerAdministrators(t *testing.T) {
 func TestCheckOfCreatedKeys(t *testing.T) {
 	t.Parallel()
 	for want, damage := range map[string]func(*tx){
-		"the row of key new in the index of keys by the key that created them is missing": func(x *tx) { x.Del(createdBy("key").str("new")) },
-		"the index of keys by the key that created them has 2 rows, want 1":               func(x *tx) { x.Set(createdBy("key").str("key"), nil) },
+		"the row of key new in the index of keys by the key that created them is missing": func(x *tx) { x.Del(createdKeysPrefix("key").str("new")) },
+		"the index of keys by the key that created them has 2 rows, want 1":               func(x *tx) { x.Set(createdKeysPrefix("key").str("key"), nil) },
 	} {
 		w := newCluster(t)
 		w.must(w.raise(Level2))

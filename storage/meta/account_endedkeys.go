@@ -21,49 +21,49 @@ func (t *tx) addKey(k Key) {
 	if t.level() < Level4 {
 		return
 	}
-	a := t.owner(k.Account)
+	a := t.mustGetOwner(k.Account)
 	a.NewKeys = (a.NewKeys + 1) % keysPerCleanup
 	t.putAccount(a)
 	if a.NewKeys == 0 {
-		t.forgetEndedKeys(a.ID)
+		t.pruneEndedKeys(a.ID)
 	}
 }
 
-// ended returns when the key was revoked or expires, or `never`.
-func (k Key) ended() int64 { return min(cmp.Or(k.Revoked, never), cmp.Or(k.Expires, never)) }
+// endTime returns when the key was revoked or expires, or `never`.
+func (k Key) endTime() int64 { return min(cmp.Or(k.Revoked, never), cmp.Or(k.Expires, never)) }
 
-// forgetEndedKeys removes revoked and expired keys of an account that has more than keyRecordsKept records. An account
+// pruneEndedKeys removes revoked and expired keys of an account that has more than keyRecordsKept records. An account
 // from before Level4 can have any number, and reaches the cap only over several cleanups.
-func (t *tx) forgetEndedKeys(account string) {
+func (t *tx) pruneEndedKeys(account string) {
 	prefix := key(tableKeysOf).str(account)
-	rows := table.Keys(t, prefix, table.Past(prefix), keyRecordsKept+2*keysPerCleanup)
+	rows := table.Keys(t, prefix, table.PrefixEnd(prefix), keyRecordsKept+2*keysPerCleanup)
 	if len(rows) <= keyRecordsKept {
 		return
 	}
-	linked := identities.Listed(t, identitiesOfAccount(account)) // a revoked identity needs its key to stay revoked
+	linked := identities.ListByIndex(t, accountIdentitiesPrefix(account)) // a revoked identity needs its key to stay revoked
 	var ended []Key
 	for _, row := range rows {
 		_, id, _ := strings.Cut(string(row[len(prefix):len(row)-1]), "\x00") // after the API
-		k := keys.Must(t, id)
-		if k.ended() <= t.now.Date && !slices.ContainsFunc(linked, func(i Identity) bool { return i.Key == k.ID }) {
+		k := keys.MustGet(t, id)
+		if k.endTime() <= t.now.Date && !slices.ContainsFunc(linked, func(i Identity) bool { return i.Key == k.ID }) {
 			ended = append(ended, k)
 		}
 	}
-	slices.SortStableFunc(ended, func(a, b Key) int { return cmp.Compare(a.ended(), b.ended()) })
+	slices.SortStableFunc(ended, func(a, b Key) int { return cmp.Compare(a.endTime(), b.endTime()) })
 	ended = ended[:min(len(ended), len(rows)-keyRecordsKept)]
-	// Creators go first, so that forgetKey does not pass the same keys up a chain many times.
+	// Creators go first, so that removeKeyRecord does not pass the same keys up a chain many times.
 	slices.SortStableFunc(ended, func(a, b Key) int { return cmp.Or(cmp.Compare(a.Created, b.Created), cmp.Compare(a.Index, b.Index)) })
 	for _, k := range ended {
-		t.forgetKey(k.ID)
+		t.removeKeyRecord(k.ID)
 	}
 }
 
-// forgetKey removes the record of a key. The keys that it created pass to its own creator. Otherwise the thief of a
-// key could hide the keys made with it, by creating them through a key that is then forgotten.
-func (t *tx) forgetKey(id string) {
-	k := keys.Must(t, id)
+// removeKeyRecord removes the record of a key. The keys that it created pass to its own creator. Otherwise the thief of
+// a key could hide the keys made with it, by creating them through a key that is then forgotten.
+func (t *tx) removeKeyRecord(id string) {
+	k := keys.MustGet(t, id)
 	if k.CreatedWith != "" {
-		for _, created := range keys.Listed(t, createdBy(id)) {
+		for _, created := range keys.ListByIndex(t, createdKeysPrefix(id)) {
 			created.CreatedWith = k.CreatedWith
 			keys.put(t, created)
 		}

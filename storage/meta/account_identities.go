@@ -69,28 +69,30 @@ const (
 
 func identityID(issuer, subject string) string { return issuer + "\x00" + subject }
 
-func identitiesOfAccount(account string) keyBuilder { return key(tableIdentitiesOf).str(account) }
+func accountIdentitiesPrefix(account string) keyBuilder { return key(tableIdentitiesOf).str(account) }
 
-func identitiesOf(account, issuer string) keyBuilder { return identitiesOfAccount(account).str(issuer) }
+func issuerIdentitiesPrefix(account, issuer string) keyBuilder {
+	return accountIdentitiesPrefix(account).str(issuer)
+}
 
-var identities = declare(records[Identity]{
+var identities = declareTable(records[Identity]{
 	Table: table.Table[Identity]{
 		Name: "identity", Letter: tableIdentities, Key: func(id string) []byte { return key(tableIdentities).str(id) },
 		ID: func(i Identity) string { return identityID(i.Issuer, i.Subject) },
 		Rows: func(i Identity) []table.Row {
-			return []table.Row{{Key: identitiesOf(i.Account, i.Issuer).str(i.Subject)}}
+			return []table.Row{{Key: issuerIdentitiesPrefix(i.Account, i.Issuer).str(i.Subject)}}
 		},
 		Indexes: map[byte]string{tableIdentitiesOf: "identities by account"},
 	},
 	extraCheck: func(c *check, i Identity) {
-		if k, ok := table.Get[Key](c.r, keyKey(i.Key)); !ok || k.API != APIIdentity || k.Account != i.Account {
-			c.report("identity %q names %s, which is no key for an identity of account %s", i.Subject, i.Key, i.Account)
+		if k, ok := table.Get[Key](c.r, apiKeyRowKey(i.Key)); !ok || k.API != APIIdentity || k.Account != i.Account {
+			c.reportProblem("identity %q names %s, which is no key for an identity of account %s", i.Subject, i.Key, i.Account)
 		}
 	},
 })
 
-// identityKey returns the key of an identity, even a revoked one.
-func (t *tx) identityKey(issuer, subject string) (k Key, known bool) {
+// findIdentityKey returns the key of an identity, even a revoked one.
+func (t *tx) findIdentityKey(issuer, subject string) (k Key, known bool) {
 	for _, field := range [][2]string{{"issuer", issuer}, {"subject", subject}} {
 		text := field[1]
 		refuseInvalidIf(text == "" || len(text) > identityTextMax || strings.ContainsRune(text, 0), field[0], "1 to 255 bytes, no zero byte")
@@ -99,11 +101,11 @@ func (t *tx) identityKey(issuer, subject string) (k Key, known bool) {
 	if !known {
 		return Key{}, false
 	}
-	return keys.Must(t, i.Key), true
+	return keys.MustGet(t, i.Key), true
 }
 
 func (t *tx) admitIdentity(h Header, c AdmitIdentity) Key {
-	k, known := t.identityKey(c.Issuer, c.Subject)
+	k, known := t.findIdentityKey(c.Issuer, c.Subject)
 	own := h.Actor.Account
 	switch {
 	case known && k.Revoked == 0:
@@ -115,35 +117,35 @@ func (t *tx) admitIdentity(h Header, c AdmitIdentity) Key {
 	default:
 		k = t.connectIdentity(h, c, t.accountForIdentity(c))
 	}
-	refuseIf(t.owner(k.Account).Disabled, storage.KindUnauthenticated, "account_disabled")
+	refuseIf(t.mustGetOwner(k.Account).Disabled, storage.KindUnauthenticated, "account_disabled")
 	return t.setIdentityRole(k, c.Admin)
 }
 
 // accountForIdentity returns the id of the account for a person's first login.
 func (t *tx) accountForIdentity(c AdmitIdentity) string {
-	if a, found := t.accountOf(c.Email); found && c.Email != "" {
+	if a, found := t.accountByEmail(c.Email); found && c.Email != "" {
 		// A provider may reassign an email address to another person, who has a different subject.
 		// That person must not get the account.
-		others := identitiesOf(a.ID, c.Issuer)
-		refuseIf(len(table.Keys(t, others, table.Past(others), 1)) > 0, storage.KindConflict, CodeIdentityOther)
+		others := issuerIdentitiesPrefix(a.ID, c.Issuer)
+		refuseIf(len(table.Keys(t, others, table.PrefixEnd(others), 1)) > 0, storage.KindConflict, CodeIdentityOther)
 		return a.ID
 	}
 	refuseIf(c.NewAccount == "", storage.KindForbidden, CodeIdentityUnknown)
 	t.requireAccountFree(c.NewAccount)
 	a := Account{ID: c.NewAccount, Email: c.Email, UnverifiedEmail: c.UnverifiedEmail, Name: c.Name, Created: t.now.Date}
-	t.assignNumber(&a)
+	t.assignAccountNumber(&a)
 	t.addAccount(a)
 	return a.ID
 }
 
 func (t *tx) connectIdentity(h Header, c AdmitIdentity, account string) Key {
 	if old, _ := identities.Get(t, identityID(c.Issuer, c.Subject)); t.level() >= Level4 && old.Account != account {
-		own := identitiesOfAccount(account)
-		requireWithinCount(int64(len(table.Keys(t, own, table.Past(own), identitiesMax))), identitiesMax)
+		own := accountIdentitiesPrefix(account)
+		requireBelowLimit(int64(len(table.Keys(t, own, table.PrefixEnd(own), identitiesMax))), identitiesMax)
 	}
 	k := Key{
-		ID: c.KeyID, Account: account, API: APIIdentity, Name: c.KeyName, Hash: c.KeyHash, Created: t.wholeSeconds(),
-		Scopes: []string{TokenRead, TokenWrite}, CreatedWith: t.creator(h), Index: t.keyIndex(),
+		ID: c.KeyID, Account: account, API: APIIdentity, Name: c.KeyName, Hash: c.KeyHash, Created: t.nowInWholeSeconds(),
+		Scopes: []string{TokenRead, TokenWrite}, CreatedWith: t.creatorKeyID(h), Index: t.newKeyIndex(),
 	}
 	t.requireKeyFree(k)
 	t.addKey(k)
@@ -163,14 +165,14 @@ func (t *tx) setIdentityRole(k Key, admin bool) Key {
 		k.Scopes = append(k.Scopes, TokenAdmin)
 	}
 	keys.put(t, k)
-	a := t.owner(k.Account)
+	a := t.mustGetOwner(k.Account)
 	a.Admin = admin
 	t.putAccount(a)
 	return k
 }
 
 func (t *tx) barIdentity(_ Header, c BarIdentity) none {
-	if k, known := t.identityKey(c.Issuer, c.Subject); known {
+	if k, known := t.findIdentityKey(c.Issuer, c.Subject); known {
 		t.setIdentityRole(k, false)
 		t.removeSessions(k.ID)
 	}

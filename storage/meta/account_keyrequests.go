@@ -60,13 +60,17 @@ const (
 	pendingAheadMax = 7 * dayMillis // how long a request may wait, in milliseconds
 )
 
-func pendingOf(email string) []byte { return key(tablePendingOf).str(strings.ToLower(email)) }
+func pendingRequestsPrefix(email string) []byte {
+	return key(tablePendingOf).str(strings.ToLower(email))
+}
 
-var keyRequests = declare(records[KeyRequest]{
+var keyRequests = declareTable(records[KeyRequest]{
 	Table: table.Table[KeyRequest]{
 		Name: "key request", Letter: tablePending, Key: func(token string) []byte { return key(tablePending).raw([]byte(token)) },
-		ID:      func(r KeyRequest) string { return string(r.Token[:]) },
-		Rows:    func(r KeyRequest) []table.Row { return []table.Row{{Key: pendingOf(r.Email), Value: r.Token[:]}} },
+		ID: func(r KeyRequest) string { return string(r.Token[:]) },
+		Rows: func(r KeyRequest) []table.Row {
+			return []table.Row{{Key: pendingRequestsPrefix(r.Email), Value: r.Token[:]}}
+		},
 		Indexes: map[byte]string{tablePendingOf: "key requests by address"},
 	},
 	count:   func(c *Counts) *int64 { return &c.KeyRequests },
@@ -76,20 +80,20 @@ var keyRequests = declare(records[KeyRequest]{
 func (t *tx) requestKey(_ Header, c RequestKey) none {
 	refuseInvalidIf(c.Expires <= t.now.Date || c.Expires > t.now.Date+pendingAheadMax, "expires", "within 7 days")
 	refuseInvalidIf(c.Email == "" || strings.ContainsRune(c.Email, 0), "email", "an address")
-	if old, waits := table.Value(t, pendingOf(c.Email)); waits {
+	if old, waits := table.Value(t, pendingRequestsPrefix(c.Email)); waits {
 		keyRequests.remove(t, string(old))
 	}
 	_, taken := keyRequests.Get(t, string(c.Token[:]))
 	refuseIf(taken, storage.KindConflict, "id_taken")
 	refuseIf(t.counts.KeyRequests >= pendingMax, storage.KindRateLimited, "rate_limited")
-	keyRequests.put(t, KeyRequest{Email: c.Email, Name: c.Name, Token: c.Token, Created: t.wholeSeconds(), Expires: c.Expires})
+	keyRequests.put(t, KeyRequest{Email: c.Email, Name: c.Name, Token: c.Token, Created: t.nowInWholeSeconds(), Expires: c.Expires})
 	return none{}
 }
 
 func (t *tx) redeemToken(_ Header, c RedeemToken) Redeemed {
 	r, ok := keyRequests.Get(t, string(c.Token[:]))
 	refuseMissingIf(!ok || r.Expires <= t.now.Date)
-	a, joins := t.accountOf(r.Email)
+	a, joins := t.accountByEmail(r.Email)
 	switch {
 	case a.Disabled:
 		refuse(storage.KindUnauthenticated, "account_disabled", nil)
@@ -97,7 +101,7 @@ func (t *tx) redeemToken(_ Header, c RedeemToken) Redeemed {
 		t.requireAccountFree(c.Account)
 		a = Account{ID: c.Account, Email: r.Email, Name: r.Name, Created: t.now.Date}
 	}
-	k := Key{ID: c.KeyID, Account: a.ID, API: c.API, Name: r.Name, Hash: c.KeyHash, Created: t.wholeSeconds(), Index: t.keyIndex()}
+	k := Key{ID: c.KeyID, Account: a.ID, API: c.API, Name: r.Name, Hash: c.KeyHash, Created: t.nowInWholeSeconds(), Index: t.newKeyIndex()}
 	t.requireKeyFree(k)
 	if !joins {
 		t.addAccount(a)
@@ -107,18 +111,18 @@ func (t *tx) redeemToken(_ Header, c RedeemToken) Redeemed {
 	return Redeemed{Key: k, Account: a}
 }
 
-// accountOf returns the account that has this e-mail address.
-func (t *tx) accountOf(email string) (a Account, found bool) {
+// accountByEmail returns the account that has this e-mail address.
+func (t *tx) accountByEmail(email string) (a Account, found bool) {
 	id, ok := table.Value(t, emailKey(email))
 	if !ok {
 		return a, false
 	}
-	return t.owner(string(id)), true
+	return t.mustGetOwner(string(id)), true
 }
 
 func (t *tx) openKey(_ Header, c OpenKey) Key {
 	t.requireAccountFree(c.Account)
-	k := Key{ID: c.KeyID, Account: c.Account, API: c.API, Name: c.Name, Hash: c.KeyHash, Created: t.wholeSeconds(), Index: t.keyIndex()}
+	k := Key{ID: c.KeyID, Account: c.Account, API: c.API, Name: c.Name, Hash: c.KeyHash, Created: t.nowInWholeSeconds(), Index: t.newKeyIndex()}
 	t.requireKeyFree(k)
 	a := Account{ID: c.Account, Name: c.Name, UnverifiedEmail: c.Email, Created: t.now.Date}
 	t.addAccount(a)

@@ -62,7 +62,7 @@ func TestRedeemToken(t *testing.T) {
 	if !ok || third.Key.Account != "ann" || third.Account.BalanceCents != 1000 {
 		t.Errorf("third: %+v", third)
 	}
-	counts := w.f.Counts()
+	counts := w.f.RecordCounts()
 	equal(t, "counts", []int64{counts.Accounts, counts.Keys, counts.KeyRequests}, []int64{2, 3, 0})
 	w.sound(t)
 }
@@ -77,7 +77,7 @@ func TestRequestReplaces(t *testing.T) {
 	w.must(w.request("BOB@example.org", 2))
 	w.must(w.request("eve@example.org", 3))
 	equal(t, "waiting", []bool{w.waits(1), w.waits(2), w.waits(3)}, []bool{false, true, true})
-	equal(t, "counts", w.f.Counts().KeyRequests, int64(2))
+	equal(t, "counts", w.f.RecordCounts().KeyRequests, int64(2))
 	w.refused(Header{}, w.request("carol@example.org", 3), storage.KindConflict, "id_taken")
 	w.refused(Header{}, w.request("bob@example.org", 3), storage.KindConflict, "id_taken")
 	w.refused(Header{}, redeem(1, 1), storage.KindNotFound, "not_found")
@@ -89,7 +89,7 @@ func TestRequestReplaces(t *testing.T) {
 	w.refused(Header{}, redeem(2, 1), storage.KindNotFound, "not_found")
 	w.must(w.request("bob@example.org", 4)) // it replaces an expired request that no sweep has removed yet
 	equal(t, "swept", w.must(Sweep{Limit: 9}), SweepResult{Removed: 1})
-	equal(t, "counts", w.f.Counts().KeyRequests, int64(1))
+	equal(t, "counts", w.f.RecordCounts().KeyRequests, int64(1))
 	w.sound(t)
 }
 

@@ -41,25 +41,25 @@ const (
 	ledgerRevenue = "revenue"
 )
 
-func customer(account string) string { return "customer:" + account }
+func customerLedgerAccount(account string) string { return "customer:" + account }
 
 // balanceMax is the highest balance of an account in cents. It is the largest integer
 // that every JSON reader represents exactly.
 const balanceMax = 1<<53 - 1
 
-// post writes a ledger entry and updates a.BalanceCents. The caller must write the account. post
+// postLedgerEntry writes a ledger entry and updates a.BalanceCents. The caller must write the account. postLedgerEntry
 // refuses an entry whose id is taken; all other checks are up to the caller.
-func (t *tx) post(a *Account, e Entry) {
-	switch customer(a.ID) {
+func (t *tx) postLedgerEntry(a *Account, e Entry) {
+	switch customerLedgerAccount(a.ID) {
 	case e.Credit:
 		a.BalanceCents += e.AmountCents
 	case e.Debit:
 		a.BalanceCents -= e.AmountCents
 	default:
-		table.Ensure(fmt.Errorf("entry %s moves nothing of %s", e.ID, a.ID))
+		table.AbortOnError(fmt.Errorf("entry %s moves nothing of %s", e.ID, a.ID))
 	}
 	if e.AmountCents <= 0 || a.BalanceCents < 0 || a.BalanceCents > balanceMax {
-		table.Ensure(fmt.Errorf("entry %s of %d cents leaves %d", e.ID, e.AmountCents, a.BalanceCents)) // I6
+		table.AbortOnError(fmt.Errorf("entry %s of %d cents leaves %d", e.ID, e.AmountCents, a.BalanceCents)) // I6
 	}
 	id := key(tableEntries).str(e.ID)
 	unique := [][]byte{id}
@@ -68,12 +68,12 @@ func (t *tx) post(a *Account, e Entry) {
 	}
 	for _, k := range unique {
 		if table.Has(t, k) {
-			table.Ensure(labelRefusal(opPost, refusal(storage.KindConflict, "id_taken", nil)))
+			table.AbortOnError(setRefusalOp(opPost, refusalError(storage.KindConflict, "id_taken", nil)))
 		}
 	}
 	if e.Kind == kindDeposit && t.level() >= Level2 {
 		a.DepositedCents += e.AmountCents
-		t.record(Activity{Kind: ActivityDeposit, Subject: a.ID, Text: e.Reference, Amount: e.AmountCents})
+		t.appendActivity(Activity{Kind: ActivityDeposit, Subject: a.ID, Text: e.Reference, Amount: e.AmountCents})
 	}
 	e.Index, e.Time, e.Balance = t.index, t.now.Date, a.BalanceCents
 	t.counts.Entries++
@@ -94,13 +94,13 @@ func depositKey(kind, reference string) []byte { return key(tableDeposits).str(k
 func (t *tx) deposit(_ Header, c Deposit) DepositResult {
 	refuseInvalidIf(c.AmountCents < 1, "amount_cents", "a positive integer")
 	if id, used := table.Value(t, depositKey(kindDeposit, c.Reference)); used {
-		return t.depositAgain(c, string(id))
+		return t.handleDuplicateDeposit(c, string(id))
 	}
-	a, ok := t.account(c.Account)
+	a, ok := t.getAccount(c.Account)
 	refuseMissingIf(!ok)
 	refuseInvalidIf(c.AmountCents > balanceMax-a.BalanceCents, "amount_cents", "a balance is at most 2^53-1 cents")
-	e := Entry{ID: c.EntryID, Debit: ledgerCash, Credit: customer(a.ID), Kind: kindDeposit, AmountCents: c.AmountCents, Reference: c.Reference}
-	t.post(&a, e)
+	e := Entry{ID: c.EntryID, Debit: ledgerCash, Credit: customerLedgerAccount(a.ID), Kind: kindDeposit, AmountCents: c.AmountCents, Reference: c.Reference}
+	t.postLedgerEntry(&a, e)
 	t.putAccount(a)
 	return DepositResult{
 		EntryID: c.EntryID, Account: a.ID, AmountCents: c.AmountCents, BalanceAfterCents: a.BalanceCents,
@@ -108,12 +108,12 @@ func (t *tx) deposit(_ Header, c Deposit) DepositResult {
 	}
 }
 
-// depositAgain handles a deposit whose payment reference (c.Reference) was used before. If account and amount are the
-// same, it returns the result of the first deposit. Otherwise it refuses the command.
-func (t *tx) depositAgain(c Deposit, id string) DepositResult {
+// handleDuplicateDeposit handles a deposit whose payment reference (c.Reference) was used before. If account and amount
+// are the same, it returns the result of the first deposit. Otherwise it refuses the command.
+func (t *tx) handleDuplicateDeposit(c Deposit, id string) DepositResult {
 	e, ok := table.Get[Entry](t, key(tableEntries).str(id))
 	abortDamagedIf(!ok, "the index of deposits names an entry that does not exist: "+id)
-	if e.Credit != customer(c.Account) || e.AmountCents != c.AmountCents {
+	if e.Credit != customerLedgerAccount(c.Account) || e.AmountCents != c.AmountCents {
 		refuse(storage.KindMismatch, "idempotency_conflict", map[string]any{"field": "reference"})
 	}
 	return DepositResult{
@@ -121,19 +121,19 @@ func (t *tx) depositAgain(c Deposit, id string) DepositResult {
 	}
 }
 
-// countDeposits backfills Account.DepositedCents with the sum of each account's deposits. It reads
+// backfillDepositTotals backfills Account.DepositedCents with the sum of each account's deposits. It reads
 // all deposits, but runs only once: when the cluster reaches the feature level Level2.
-func (t *tx) countDeposits() {
+func (t *tx) backfillDepositTotals() {
 	totals := map[string]int64{}
 	r := t
 	table.Scan(r, key(tableDeposits).str(kindDeposit), func(_, id []byte) bool {
 		e, ok := table.Get[Entry](r, key(tableEntries).str(string(id)))
 		abortDamagedIf(!ok, "the index of deposits names an entry that does not exist: "+string(id))
-		totals[strings.TrimPrefix(e.Credit, customer(""))] += e.AmountCents
+		totals[strings.TrimPrefix(e.Credit, customerLedgerAccount(""))] += e.AmountCents
 		return true
 	})
 	for _, id := range slices.Sorted(maps.Keys(totals)) {
-		a, ok := t.account(id)
+		a, ok := t.getAccount(id)
 		abortDamagedIf(!ok, "deposit of account "+id+", which is not there")
 		a.DepositedCents = totals[id]
 		t.putAccount(a)
@@ -146,9 +146,9 @@ func (t *tx) charge(a *Account, e Entry) {
 	if e.AmountCents == 0 {
 		return
 	}
-	e.Debit, e.Credit, e.Reference = customer(a.ID), ledgerRevenue, e.ID
+	e.Debit, e.Credit, e.Reference = customerLedgerAccount(a.ID), ledgerRevenue, e.ID
 	e.PriceCents = t.cache.settings.PriceCentsPerGiB
-	t.post(a, e)
+	t.postLedgerEntry(a, e)
 }
 
 // requireAffordable refuses a command that costs more than the account's balance. The refusal

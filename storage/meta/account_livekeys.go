@@ -15,7 +15,7 @@ import (
 // liveKeyRow returns the key of k's row in the local index, or nil if k is revoked. A revoked master key keeps its row,
 // because the next master key replaces it.
 func liveKeyRow(k Key) []byte {
-	if k.Revoked != 0 && !k.master() {
+	if k.Revoked != 0 && !k.isMaster() {
 		return nil
 	}
 	return listKey(tableKeys, k.Account).str(k.API).time(cmp.Or(k.Expires, never)).str(k.ID)
@@ -24,8 +24,8 @@ func liveKeyRow(k Key) []byte {
 // liveKeys returns the keys of an account for one API that have a row in the local index and expire after `now`.
 func liveKeys(r table.Reader, account, api string, now int64) (live []Key) {
 	prefix := listKey(tableKeys, account).str(api)
-	table.ScanRange(r, prefix.time(now+1), table.Past(prefix), func(row, _ []byte) bool {
-		live = append(live, keys.Must(r, string(row[len(prefix)+8:len(row)-1])))
+	table.ScanRange(r, prefix.time(now+1), table.PrefixEnd(prefix), func(row, _ []byte) bool {
+		live = append(live, keys.MustGet(r, string(row[len(prefix)+8:len(row)-1])))
 		return true
 	})
 	return live

@@ -6,9 +6,9 @@ import (
 
 func accountNumberKey(n int64) []byte { return key(tableAccountNumbers).u64(uint64(n)) }
 
-// assignNumber assigns a number to an account, unless it has one. The PasteWizard API uses
+// assignAccountNumber assigns a number to an account, unless it has one. The PasteWizard API uses
 // the number as the account's id. The caller writes the account.
-func (t *tx) assignNumber(a *Account) {
+func (t *tx) assignAccountNumber(a *Account) {
 	if a.Number != 0 {
 		return
 	}
@@ -20,7 +20,7 @@ func (t *tx) assignNumber(a *Account) {
 // PasteWizard API.
 func (f *FSM) AccountByNumber(n int64) (a Account, found bool, err error) {
 	err = f.view("AccountByNumber", func(r table.Reader) {
-		id, ok := text(r, accountNumberKey(n))
+		id, ok := readString(r, accountNumberKey(n))
 		if !ok {
 			return
 		}
@@ -29,21 +29,21 @@ func (f *FSM) AccountByNumber(n int64) (a Account, found bool, err error) {
 	return a, found, err
 }
 
-// checkNumbers checks that no account has a number that was never issued, and that each
+// checkAccountNumbers checks that no account has a number that was never issued, and that each
 // account can be found by its number.
-func (c *check) checkNumbers() {
-	last, _ := table.Get[int64](c.r, single(singleAccountNumber))
+func (c *check) checkAccountNumbers() {
+	last, _ := table.Get[int64](c.r, singletonKey(singleAccountNumber))
 	var n int64
-	each(c, tableAccounts, func(_ []byte, a Account) {
+	forEachRecord(c, tableAccounts, func(_ []byte, a Account) {
 		if a.Number == 0 {
 			return
 		}
 		n++
 		if a.Number > last {
-			c.report("account %s has number %d, the last one given is %d", a.ID, a.Number, last)
+			c.reportProblem("account %s has number %d, the last one given is %d", a.ID, a.Number, last)
 			return
 		}
-		c.must(accountNumberKey(a.Number), []byte(a.ID), "the number of account %s", a.ID)
+		c.expectRow(accountNumberKey(a.Number), []byte(a.ID), "the number of account %s", a.ID)
 	})
-	c.rowsAre(tableAccountNumbers, n, "the index of accounts by number")
+	c.expectRowCount(tableAccountNumbers, n, "the index of accounts by number")
 }

@@ -30,9 +30,9 @@ import (
 // allows n/referenceBytes references.
 const referenceBytes = 1 << 10
 
-// referencesFor returns the quota cost of a metadata record with n bytes of text. Quotas measure metadata in units
+// quotaCostOfText returns the quota cost of a metadata record with n bytes of text. Quotas measure metadata in units
 // called references: one per referenceBytes, rounded up, and at least one.
-func referencesFor(n int) int64 { return max(1, (int64(n)+referenceBytes-1)/referenceBytes) }
+func quotaCostOfText(n int) int64 { return max(1, (int64(n)+referenceBytes-1)/referenceBytes) }
 
 // anonymousWriteShare limits what clients without an API key can add to an account's public bins. The versions that they
 // write may use 1/anonymousWriteShare of the account's quota.
@@ -76,9 +76,9 @@ func storedBytes(cid storage.CID) int64 {
 	return cid.Size()
 }
 
-// usage returns the account's counters for a class. References of classNone are not
+// usageOfClass returns the account's counters for a class. References of classNone are not
 // counted, so for them it returns a new Usage that is thrown away.
-func (a *Account) usage(c usageClass) *Usage {
+func (a *Account) usageOfClass(c usageClass) *Usage {
 	switch c {
 	case classPaid:
 		return &a.Paid
@@ -97,9 +97,9 @@ func (u *Usage) addReferences(cid storage.CID, n int64) {
 	u.Bytes += n * storedBytes(cid)
 }
 
-// remove counts cid as deleted content: it adds n to u.Deleted, and n times the stored size to
+// countDeleted counts cid as deleted content: it adds n to u.Deleted, and n times the stored size to
 // u.DeletedBytes. n may be negative.
-func (u *Usage) remove(cid storage.CID, n int64) {
+func (u *Usage) countDeleted(cid storage.CID, n int64) {
 	u.Deleted += n
 	u.DeletedBytes += n * storedBytes(cid)
 }
@@ -112,24 +112,24 @@ func (u Usage) plus(o Usage) Usage {
 	}
 }
 
-// countReferences charges metadata to an account's quota for unpaid storage. It adds n, which may be negative, to
+// chargeReferences charges metadata to an account's quota for unpaid storage. It adds n, which may be negative, to
 // Free.References and leaves the byte counters unchanged.
-func (t *tx) countReferences(account string, n int64) {
+func (t *tx) chargeReferences(account string, n int64) {
 	if n == 0 {
 		return
 	}
-	a := t.owner(account)
+	a := t.mustGetOwner(account)
 	a.Free.References += n
 	t.putAccount(a)
 }
 
-// classify returns the usage class (such as free or paid) of a reference before and after a change that costs `cents`.
-// `held` is true if the reference exists already. A new one starts in the class `first`, by default classFree. A
-// payment turns a free reference into a paid one.
-func (t *tx) classify(id refID, b blobRecord, held bool, first usageClass, cents int64) (was, now usageClass) {
+// usageClasses returns the usage class (such as free or paid) of a reference before and after a change that costs
+// `cents`. `held` is true if the reference exists already. A new one starts in the class `first`, by default classFree.
+// A payment turns a free reference into a paid one.
+func (t *tx) usageClasses(id refID, b blobRecord, held bool, first usageClass, cents int64) (was, now usageClass) {
 	switch {
 	case held:
-		r, _ := b.reference(t, id)
+		r, _ := b.findReference(t, id)
 		was, now = r.Class, r.Class
 	case t.level() >= Level2:
 		now = cmp.Or(first, classFree)
@@ -150,13 +150,13 @@ func (t *tx) releaseDeletedQuota(cid storage.CID, b *blobRecord, a *Account) {
 		return
 	}
 	if a != nil && a.ID == by.Account {
-		a.usage(by.Class).remove(cid, -1)
+		a.usageOfClass(by.Class).countDeleted(cid, -1)
 		return
 	}
-	other, ok := t.holder(by.Account)
+	other, ok := t.quotaAccount(by.Account)
 	abortDamagedIf(!ok, "deleted content of an account that is not there")
-	other.usage(by.Class).remove(cid, -1)
-	t.putHolder(other)
+	other.usageOfClass(by.Class).countDeleted(cid, -1)
+	t.putQuotaAccount(other)
 }
 
 // requireWithinQuota refuses a new reference to the content cid if it would exceed a quota of the account.
@@ -173,44 +173,44 @@ func (t *tx) requireWithinQuota(a Account, cid storage.CID, free bool, old *refI
 // quota of the account.
 func (t *tx) requireWithinQuotas(a Account, size, references int64, free bool) {
 	if refused := t.cache.settings.quotaRefusal(t.level(), a, size, references, free); refused != nil {
-		table.Ensure(refused)
+		table.AbortOnError(refused)
 	}
 }
 
-// checkResultQuota refuses a request with an Idempotency-Key if its account has too many stored responses. A
+// checkIdempotencyQuota refuses a request with an Idempotency-Key if its account has too many stored responses. A
 // quota of n bytes allows n/referenceBytes of them. Old responses can't be dropped to make room, because the
 // APIs promise to keep them.
-func (t *tx) checkResultQuota(h Header) {
+func (t *tx) checkIdempotencyQuota(h Header) {
 	if h.Idem == nil || t.level() < Level3 {
 		return
 	}
-	a, ok := t.holder(h.Idem.Scope)
+	a, ok := t.quotaAccount(h.Idem.Scope)
 	if !ok {
 		return // the Idempotency-Key belongs to the operator, who has no account and no quota
 	}
-	t.requireResultRoom(a)
+	t.requireStoredResultQuota(a)
 }
 
-// requireResultRoom refuses the command if the account's quota allows no more stored responses.
-func (t *tx) requireResultRoom(a Account) {
+// requireStoredResultQuota refuses the command if the account's quota allows no more stored responses.
+func (t *tx) requireStoredResultQuota(a Account) {
 	for _, q := range t.cache.settings.quotas(a, true) {
-		if q.bytes != 0 && q.used.Answers >= q.references() {
-			table.Ensure(labelRefusal(opResultQuota, refusal(storage.KindFull, "insufficient_storage", map[string]any{
-				"reason": q.reason + "_answers", "quota_answers": q.references(), "used_answers": q.used.Answers,
+		if q.bytes != 0 && q.used.Answers >= q.maxReferences() {
+			table.AbortOnError(setRefusalOp(opResultQuota, refusalError(storage.KindFull, "insufficient_storage", map[string]any{
+				"reason": q.reason + "_answers", "quota_answers": q.maxReferences(), "used_answers": q.used.Answers,
 			})))
 		}
 	}
 }
 
-// countResult adds n (1 or -1) to an account's count of responses stored under Idempotency-Keys. `scope` is the id of
-// the account. countResult returns false if there is no such account, as for the operator's requests.
-func (t *tx) countResult(scope string, n int64) bool {
-	a, ok := t.holder(scope)
+// countStoredResult adds n (1 or -1) to an account's count of responses stored under Idempotency-Keys. `scope` is the
+// id of the account. countStoredResult returns false if there is no such account, as for the operator's requests.
+func (t *tx) countStoredResult(scope string, n int64) bool {
+	a, ok := t.quotaAccount(scope)
 	if !ok {
 		return false
 	}
 	a.Free.Answers += n
-	t.putHolder(a)
+	t.putQuotaAccount(a)
 	return true
 }
 
@@ -229,7 +229,7 @@ func (s Settings) fitsAnonymousQuota(a Account, cid storage.CID) bool {
 	for _, q := range s.quotas(a, true) {
 		q.bytes = (q.bytes + anonymousWriteShare - 1) / anonymousWriteShare
 		q.used = Usage{References: a.Strangers.References, Bytes: a.Strangers.Bytes}
-		if q.refuse(storedBytes(cid), 1) != nil {
+		if q.check(storedBytes(cid), 1) != nil {
 			return false
 		}
 	}
@@ -239,10 +239,10 @@ func (s Settings) fitsAnonymousQuota(a Account, cid storage.CID) bool {
 // subtractReference subtracts an existing reference from the counters of an account,
 // without writing them.
 func (t *tx) subtractReference(a *Account, id refID) {
-	r, ok := t.reference(id)
+	r, ok := t.findReference(id)
 	abortDamagedIf(!ok, "content without its reference")
 	a.UsedBytes -= storedBytes(id.cid)
-	a.usage(r.Class).addReferences(id.cid, -1)
+	a.usageOfClass(r.Class).addReferences(id.cid, -1)
 }
 
 // quota is a limit on what an account stores.
@@ -275,39 +275,39 @@ func (s Settings) quotas(a Account, free bool) []quota {
 func (s Settings) quotaRefusal(level Level, a Account, size, references int64, free bool) *storage.Error {
 	for _, q := range s.quotas(a, free) {
 		if level < Level2 {
-			return q.refuseBytes(size)
+			return q.checkBytes(size)
 		}
-		if refusal := q.refuse(size, references); refusal != nil {
+		if refusal := q.check(size, references); refusal != nil {
 			return refusal
 		}
 	}
 	return nil
 }
 
-// references returns how many references (records that keep content stored) the quota allows.
-func (q quota) references() int64 { return (q.bytes + referenceBytes - 1) / referenceBytes }
+// maxReferences returns how many references (records that keep content stored) the quota allows.
+func (q quota) maxReferences() int64 { return (q.bytes + referenceBytes - 1) / referenceBytes }
 
-func (q quota) refuseBytes(size int64) *storage.Error {
+func (q quota) checkBytes(size int64) *storage.Error {
 	if q.bytes == 0 || size == 0 || q.used.Bytes+size <= q.bytes {
 		return nil
 	}
-	return labelRefusal(opWithinQuota, refusal(storage.KindFull, "insufficient_storage", map[string]any{
+	return setRefusalOp(opWithinQuota, refusalError(storage.KindFull, "insufficient_storage", map[string]any{
 		"reason": q.reason, "quota_bytes": q.bytes, "used_bytes": q.used.Bytes, "size_bytes": size,
 	}))
 }
 
-func (q quota) refuse(size, more int64) *storage.Error {
-	if refusal := q.refuseBytes(size); refusal != nil || q.bytes == 0 {
+func (q quota) check(size, more int64) *storage.Error {
+	if refusal := q.checkBytes(size); refusal != nil || q.bytes == 0 {
 		return refusal
 	}
-	references := q.references()
+	references := q.maxReferences()
 	switch {
 	case q.used.References+more > references:
-		return labelRefusal(opWithinQuota, refusal(storage.KindFull, "insufficient_storage", map[string]any{
+		return setRefusalOp(opWithinQuota, refusalError(storage.KindFull, "insufficient_storage", map[string]any{
 			"reason": q.reason + "_references", "quota_references": references, "used_references": q.used.References,
 		}))
 	case q.used.Deleted > references, size > 0 && q.used.DeletedBytes > q.bytes:
-		return labelRefusal(opWithinQuota, refusal(storage.KindFull, "insufficient_storage", map[string]any{
+		return setRefusalOp(opWithinQuota, refusalError(storage.KindFull, "insufficient_storage", map[string]any{
 			"reason": q.reason + "_deleted", "quota_bytes": q.bytes, "deleted_bytes": q.used.DeletedBytes, "deleted_contents": q.used.Deleted,
 		}))
 	}
@@ -331,7 +331,7 @@ type Claim struct {
 // leader's. Callers check the quota before they send content to the nodes that will
 // store it, which saves the transfer of refused content.
 func (f *FSM) CheckQuota(c Claim) error {
-	a, ok, err := f.holder(c.Account)
+	a, ok, err := f.quotaAccount(c.Account)
 	if err != nil || !ok {
 		return err // Apply refuses an unknown account
 	}
@@ -355,19 +355,19 @@ func (f *FSM) CheckQuota(c Claim) error {
 	return nil
 }
 
-// holder looks up an account by id. Unlike Account, it also accepts the id `anonymous`, and then returns a pseudo
+// quotaAccount looks up an account by id. Unlike Account, it also accepts the id `anonymous`, and then returns a pseudo
 // account that has only the usage counters of all anonymous content.
-func (f *FSM) holder(account string) (a Account, ok bool, err error) {
+func (f *FSM) quotaAccount(account string) (a Account, ok bool, err error) {
 	if account != anonymous {
 		return f.Account(account)
 	}
-	err = f.view("holder", func(r table.Reader) { a = anonymousAt(r) })
+	err = f.view("quotaAccount", func(r table.Reader) { a = readAnonymousAccount(r) })
 	return a, true, err
 }
 
-func anonymousAt(r table.Reader) (a Account) {
-	a.UsedBytes, _ = table.Get[int64](r, single(singleUnpaid))
-	a.Free, _ = table.Get[Usage](r, single(singleAnonymous)) // none below Level2
+func readAnonymousAccount(r table.Reader) (a Account) {
+	a.UsedBytes, _ = table.Get[int64](r, singletonKey(singleUnpaid))
+	a.Free, _ = table.Get[Usage](r, singletonKey(singleAnonymous)) // none below Level2
 	return a
 }
 
@@ -383,9 +383,9 @@ func (a *audit) countUsage(account string, by func(*Account)) {
 func (a *audit) countDeleted(r table.Reader) {
 	table.Scan(r, []byte{tableUnreferenced}, func(k, _ []byte) bool {
 		cid := splitQueueKey(k)
-		b, _ := blobIn(r, cid)
+		b, _ := readBlobRecord(r, cid)
 		if by := b.Deleted; by.Class != classNone {
-			a.countUsage(by.Account, func(u *Account) { u.usage(by.Class).remove(cid, 1) })
+			a.countUsage(by.Account, func(u *Account) { u.usageOfClass(by.Class).countDeleted(cid, 1) })
 		}
 		return true
 	})
@@ -401,17 +401,17 @@ func (a *audit) countResults(r table.Reader) {
 	})
 	table.Scan(r, []byte{tableIdemAge}, func(k, v []byte) bool {
 		if len(v) > 0 {
-			a.countUsage(scopeOfAge(k), func(u *Account) { u.Free.Answers++ })
+			a.countUsage(scopeFromAgeKey(k), func(u *Account) { u.Free.Answers++ })
 		}
 		return true
 	})
 }
 
-// usageOf returns an error if the stored counters of an account differ from what the
+// checkUsage returns an error if the stored counters of an account differ from what the
 // audit has counted.
-func (a *audit) usageOf(acc Account) {
+func (a *audit) checkUsage(acc Account) {
 	if want := a.usage[acc.ID]; acc.Paid != want.Paid || acc.Free != want.Free || acc.Strangers != want.Strangers {
-		table.Ensure(fmt.Errorf("account %q counts %+v that it pays for, %+v that is free and %+v of strangers, and has %+v, %+v and %+v",
+		table.AbortOnError(fmt.Errorf("account %q counts %+v that it pays for, %+v that is free and %+v of strangers, and has %+v, %+v and %+v",
 			acc.ID, acc.Paid, acc.Free, acc.Strangers, want.Paid, want.Free, want.Strangers))
 	}
 }

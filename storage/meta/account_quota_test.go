@@ -172,7 +172,7 @@ func TestOldReferencesDoNotCount(t *testing.T) {
 		t.Error(err)
 	}
 	w.poke(func(x *tx) {
-		a, _ := x.account("ann")
+		a, _ := x.getAccount("ann")
 		a.Free.Deleted++
 		x.putAccount(a)
 	})

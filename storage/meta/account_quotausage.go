@@ -17,7 +17,7 @@ type Room = Quota
 func (s Settings) Rooms(a Account) []Quota {
 	var all []Quota
 	for i, q := range s.quotas(a, true) {
-		r := Quota{FreeOnly: i > 0, Bytes: q.bytes, UsedBytes: q.used.Bytes, Items: q.references(), UsedItems: q.used.References}
+		r := Quota{FreeOnly: i > 0, Bytes: q.bytes, UsedBytes: q.used.Bytes, Items: q.maxReferences(), UsedItems: q.used.References}
 		if a.QuotaBytes == 0 {
 			r.Setting = q.reason + "_bytes"
 		}

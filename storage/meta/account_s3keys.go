@@ -52,7 +52,7 @@ type CreateS3Key struct {
 	Reassign bool `cbor:"10,keyasint,omitempty"`
 }
 
-func (c CreateS3Key) needs() Level {
+func (c CreateS3Key) requiredLevel() Level {
 	if c.Reassign {
 		return Level4
 	}
@@ -74,24 +74,24 @@ func (t *tx) createS3Key(h Header, c CreateS3Key) Key {
 	refuseInvalidIf(c.Days < 0 || c.Days > daysAheadMax, "days", "0 to 36500")
 	refuseInvalidIf(len(c.Sealed) == 0 || len(c.Sealed) > sealedMax, "sealed", "1 to 1024 bytes")
 	for i, s := range c.Scopes {
-		refuseInvalidIf(ActionsOf(s) == 0 || slices.Contains(c.Scopes[:i], s), "scopes", "read, write and append, each at most once")
+		refuseInvalidIf(ActionsForScope(s) == 0 || slices.Contains(c.Scopes[:i], s), "scopes", "read, write and append, each at most once")
 	}
 	length := 0
 	for _, bucketScope := range c.Buckets {
 		length += len(bucketScope)
 	}
 	refuseInvalidIf(len(c.Buckets) > S3BucketScopesMax || length > s3BucketScopesLength, "buckets", "at most 20, with 4096 bytes")
-	_, ok := t.account(c.Account)
+	_, ok := t.getAccount(c.Account)
 	refuseMissingIf(!ok)
 	k := Key{
-		ID: c.ID, Account: c.Account, API: APIS3, Name: c.Name, Hash: c.Hash, Created: t.wholeSeconds(), Scopes: c.Scopes, Sealed: c.Sealed,
-		CreatedWith: t.creator(h), Index: t.keyIndex(), Buckets: c.Buckets,
+		ID: c.ID, Account: c.Account, API: APIS3, Name: c.Name, Hash: c.Hash, Created: t.nowInWholeSeconds(), Scopes: c.Scopes, Sealed: c.Sealed,
+		CreatedWith: t.creatorKeyID(h), Index: t.newKeyIndex(), Buckets: c.Buckets,
 	}
 	if c.Days > 0 {
 		k.Expires = k.Created + int64(c.Days)*dayMillis
 	}
 	if old, _ := keys.Get(t, c.ID); c.Reassign && old.API == APIS3 && old.Revoked != 0 {
-		t.forgetKey(old.ID)
+		t.removeKeyRecord(old.ID)
 	}
 	t.requireKeyFree(k)
 	t.addKey(k)

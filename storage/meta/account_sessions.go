@@ -59,20 +59,20 @@ const (
 	sessionAheadMax = 7 * dayMillis // longest time until a session expires, in milliseconds
 )
 
-func sessionsOf(keyID string) keyBuilder { return key(tableSessionsOf).str(keyID) }
+func keySessionsPrefix(keyID string) keyBuilder { return key(tableSessionsOf).str(keyID) }
 
-var sessions = declare(records[Session]{
+var sessions = declareTable(records[Session]{
 	Table: table.Table[Session]{
 		Name: "session", Letter: tableSessions, Key: func(hash string) []byte { return key(tableSessions).raw([]byte(hash)) },
 		ID:      func(s Session) string { return string(s.Hash[:]) },
-		Rows:    func(s Session) []table.Row { return []table.Row{{Key: sessionsOf(s.Key).raw(s.Hash[:])}} },
+		Rows:    func(s Session) []table.Row { return []table.Row{{Key: keySessionsPrefix(s.Key).raw(s.Hash[:])}} },
 		Indexes: map[byte]string{tableSessionsOf: "sessions by key"},
 	},
 	removal: dueSession, expiry: func(s Session) int64 { return s.Expires },
 	extraCheck: func(c *check, s Session) {
-		k, ok := table.Get[Key](c.r, keyKey(s.Key))
+		k, ok := table.Get[Key](c.r, apiKeyRowKey(s.Key))
 		if !ok || k.Revoked != 0 || k.Account != s.Account {
-			c.report("a session of key %s is there, and the key does not count", s.Key)
+			c.reportProblem("a session of key %s is there, and the key does not count", s.Key)
 		}
 	},
 })
@@ -80,11 +80,11 @@ var sessions = declare(records[Session]{
 func (t *tx) openSession(_ Header, c OpenSession) Session {
 	k, ok := keys.Get(t, c.Key)
 	refuseIf(!ok, storage.KindUnauthenticated, "auth_invalid")
-	t.admit(Header{Actor: Actor{Account: k.Account, Key: c.Key}})
+	t.checkDeadline(Header{Actor: Actor{Account: k.Account, Key: c.Key}})
 	refuseInvalidIf(c.Expires <= t.now.Date || c.Expires > t.now.Date+sessionAheadMax, "expires", "within 7 days")
 	_, taken := sessions.Get(t, string(c.Hash[:]))
 	refuseIf(taken, storage.KindConflict, "id_taken")
-	open := table.Keys(t, sessionsOf(k.ID), table.Past(sessionsOf(k.ID)), sessionsMax)
+	open := table.Keys(t, keySessionsPrefix(k.ID), table.PrefixEnd(keySessionsPrefix(k.ID)), sessionsMax)
 	if len(open) == sessionsMax {
 		refuse(storage.KindRateLimited, "session_limit", map[string]any{"limit": int64(sessionsMax)})
 	}
@@ -105,8 +105,8 @@ func (t *tx) closeSession(_ Header, c CloseSession) none {
 
 // removeSessions removes all sessions of a key.
 func (t *tx) removeSessions(keyID string) {
-	prefix := sessionsOf(keyID)
-	for _, row := range table.Keys(t, prefix, table.Past(prefix), sessionsMax) {
+	prefix := keySessionsPrefix(keyID)
+	for _, row := range table.Keys(t, prefix, table.PrefixEnd(prefix), sessionsMax) {
 		sessions.remove(t, string(row[len(prefix):]))
 	}
 }

@@ -33,7 +33,7 @@ func TestAccounts(t *testing.T) {
 	if a, found, err := w.f.AccountByEmail("ANN@example.NET"); err != nil || !found || a.ID != "ann" {
 		t.Errorf("ann@example.net is %+v, %t, %v", a, found, err)
 	}
-	equal(t, "accounts", w.f.Counts().Accounts, int64(3))
+	equal(t, "accounts", w.f.RecordCounts().Accounts, int64(3))
 }
 
 func testKey(id string, n byte) CreateKey {
@@ -118,7 +118,7 @@ func TestActorIsCheckedInTheLog(t *testing.T) {
 	revoke := w.encoded(&Header{}, RevokeKey{Account: "ann", ID: "forever"})
 	h := act("forever")
 	late := w.encoded(&h, up('e'))
-	p := w.f.Expect(h.ID)
+	p := w.f.ExpectResult(h.ID)
 	if err := w.f.Apply(w.append(revoke, late)); err != nil {
 		t.Fatal(err)
 	}
@@ -192,7 +192,7 @@ func TestDeposit(t *testing.T) {
 	w.refused(none, Deposit{EntryID: "e4", Account: "eve", AmountCents: 1, Reference: "wire 3"}, storage.KindNotFound, "not_found")
 	w.refused(none, Deposit{EntryID: "e4", Account: "ann", AmountCents: balanceMax, Reference: "wire 3"}, storage.KindInvalid, "invalid_parameter")
 	w.refused(none, Deposit{EntryID: "e1", Account: "ann", AmountCents: 1, Reference: "wire 3"}, storage.KindConflict, "id_taken")
-	equal(t, "entries", w.f.Counts().Entries, int64(3))
+	equal(t, "entries", w.f.RecordCounts().Entries, int64(3))
 	if _, err := w.f.Audit(t.Context()); err != nil {
 		t.Error(err)
 	}
@@ -287,7 +287,7 @@ func TestCursorsOfLists(t *testing.T) {
 			return len(page), next, err
 		},
 		"history": func(cursor string) (int, string, error) {
-			page, next, err := w.f.History("ann", cursor, 1)
+			page, next, err := w.f.LedgerHistory("ann", cursor, 1)
 			return len(page), next, err
 		},
 		"takedowns": func(cursor string) (int, string, error) {

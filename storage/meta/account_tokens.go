@@ -73,11 +73,11 @@ func (k Key) checkToken() {
 }
 
 func (t *tx) createToken(h Header, c CreateToken) Key {
-	a, ok := t.account(c.Account)
+	a, ok := t.getAccount(c.Account)
 	refuseMissingIf(!ok)
 	k := Key{
-		ID: c.ID, Account: c.Account, API: APIPasteWizard, Name: c.Name, Hash: c.Hash, Created: t.wholeSeconds(),
-		Scopes: c.Scopes, RatePerMinute: c.RatePerMinute, CreatedWith: t.creator(h),
+		ID: c.ID, Account: c.Account, API: APIPasteWizard, Name: c.Name, Hash: c.Hash, Created: t.nowInWholeSeconds(),
+		Scopes: c.Scopes, RatePerMinute: c.RatePerMinute, CreatedWith: t.creatorKeyID(h),
 	}
 	k.checkToken()
 	admin := slices.Contains(k.Scopes, TokenAdmin)
@@ -86,7 +86,7 @@ func (t *tx) createToken(h Header, c CreateToken) Key {
 	}
 	t.requireKeyFree(k)
 	k.Number = t.nextPublicNumber(singleTokenNumber)
-	t.assignNumber(&a)
+	t.assignAccountNumber(&a)
 	if admin && t.level() >= Level2 {
 		a.Admin = true
 	}
@@ -98,24 +98,24 @@ func (t *tx) createToken(h Header, c CreateToken) Key {
 
 func (t *tx) updateToken(h Header, c UpdateToken) Key {
 	t.requireAdmin(h)
-	k, ok := tokenAt(t, c.Number)
+	k, ok := readToken(t, c.Number)
 	refuseMissingIf(!ok || k.Revoked != 0)
 	had := slices.Contains(k.Scopes, TokenAdmin)
-	patch(&k.Name, c.Name)
-	patch(&k.Scopes, c.Scopes)
-	patch(&k.RatePerMinute, c.RatePerMinute)
+	assignIfSet(&k.Name, c.Name)
+	assignIfSet(&k.Scopes, c.Scopes)
+	assignIfSet(&k.RatePerMinute, c.RatePerMinute)
 	k.checkToken()
 	if t.level() >= Level2 && !had && slices.Contains(k.Scopes, TokenAdmin) {
-		t.giveRole(k.Account)
+		t.grantAdminRole(k.Account)
 	}
 	keys.put(t, k)
 	return k
 }
 
 func (t *tx) revokeToken(_ Header, c RevokeToken) Key {
-	k, ok := tokenAt(t, c.Number)
+	k, ok := readToken(t, c.Number)
 	refuseMissingIf(!ok || c.Account != "" && k.Account != c.Account)
-	return t.revoke(k)
+	return t.revokeKeyAndSessions(k)
 }
 
 // Once the cluster's feature level is Level2, the scope admin of a token has an effect only
@@ -131,13 +131,13 @@ func (t *tx) requireAdmin(h Header) {
 		return
 	}
 	k, _ := keys.Get(t, h.Actor.Key)
-	a, _ := t.account(h.Actor.Account)
+	a, _ := t.getAccount(h.Actor.Account)
 	refuseIf(!a.Admin || k.API != APIPasteWizard && k.API != APIIdentity || !slices.Contains(k.Scopes, TokenAdmin), storage.KindForbidden, "scope_missing")
 }
 
-// giveRole gives an account the role of an administrator.
-func (t *tx) giveRole(account string) {
-	a := t.owner(account)
+// grantAdminRole gives an account the role of an administrator.
+func (t *tx) grantAdminRole(account string) {
+	a := t.mustGetOwner(account)
 	if a.Admin {
 		return
 	}
@@ -145,10 +145,10 @@ func (t *tx) giveRole(account string) {
 	t.putAccount(a)
 }
 
-// giveRoles makes every account that has a token with the scope "admin" an administrator. Below the feature level
-// Level2 such tokens worked without that role, and they must keep working. giveRoles reads all tokens, but runs
-// only once: when the cluster reaches that level.
-func (t *tx) giveRoles() {
+// backfillAdminRoles makes every account that has a token with the scope "admin" an administrator. Below the feature
+// level Level2 such tokens worked without that role, and they must keep working. backfillAdminRoles reads all tokens,
+// but runs only once: when the cluster reaches that level.
+func (t *tx) backfillAdminRoles() {
 	accounts := map[string]bool{}
 	r := t
 	table.Scan(r, []byte{tableTokens}, func(_, id []byte) bool {
@@ -159,13 +159,13 @@ func (t *tx) giveRoles() {
 		return true
 	})
 	for _, id := range slices.Sorted(maps.Keys(accounts)) {
-		t.giveRole(id)
+		t.grantAdminRole(id)
 	}
 }
 
-// tokenAt returns the token with this number, even if the token is revoked.
-func tokenAt(r table.Reader, number int64) (Key, bool) {
-	id, ok := text(r, tokenKey(number))
+// readToken returns the token with this number, even if the token is revoked.
+func readToken(r table.Reader, number int64) (Key, bool) {
+	id, ok := readString(r, tokenKey(number))
 	if !ok {
 		return Key{}, false
 	}
@@ -177,7 +177,7 @@ func tokenAt(r table.Reader, number int64) (Key, bool) {
 // Token returns a token by its number, even a revoked one.
 func (f *FSM) Token(number int64) (k Key, found bool, err error) {
 	err = f.view("Token", func(r table.Reader) {
-		k, found = tokenAt(r, number)
+		k, found = readToken(r, number)
 	})
 	return k, found, err
 }
@@ -186,7 +186,7 @@ func (f *FSM) Token(number int64) (k Key, found bool, err error) {
 // empty account means all accounts. Revoked tokens are listed only if `revoked` is true. The result
 // `more` reports whether further tokens follow.
 func (f *FSM) Tokens(account string, revoked bool, after int64, limit int) (tokens []Key, more bool, err error) {
-	err = f.viewAtOnce("Tokens", func(r table.Reader) {
+	err = f.viewSnapshot("Tokens", func(r table.Reader) {
 		forEachToken(r, account, after, func(k Key) bool {
 			if k.Revoked != 0 && !revoked {
 				return true
@@ -206,13 +206,13 @@ func (f *FSM) Tokens(account string, revoked bool, after int64, limit int) (toke
 func forEachToken(r table.Reader, account string, after int64, each func(Key) bool) {
 	if account == "" {
 		table.ScanRange(r, tokenKey(after+1), []byte{tableTokens + 1}, func(row, _ []byte) bool {
-			k, _ := tokenAt(r, int64(binary.BigEndian.Uint64(row[1:])))
+			k, _ := readToken(r, int64(binary.BigEndian.Uint64(row[1:])))
 			return each(k)
 		})
 		return
 	}
 	var own []Key
-	prefix := keysOf(account, APIPasteWizard)
+	prefix := accountKeysPrefix(account, APIPasteWizard)
 	table.Scan(r, prefix, func(row, _ []byte) bool {
 		k, ok := keys.Get(r, string(row[len(prefix):len(row)-1]))
 		if ok && k.Number > after {
@@ -231,26 +231,26 @@ func forEachToken(r table.Reader, account string, after int64, each func(Key) bo
 // checkTokens checks that no token has a number that was never issued, and that each token
 // can be found by its number.
 func (c *check) checkTokens() {
-	last, _ := table.Get[int64](c.r, single(singleTokenNumber))
+	last, _ := table.Get[int64](c.r, singletonKey(singleTokenNumber))
 	var n int64
-	each(c, tableKeys, func(_ []byte, k Key) {
+	forEachRecord(c, tableKeys, func(_ []byte, k Key) {
 		if k.Number == 0 {
 			return
 		}
 		n++
 		if k.Number > last {
-			c.report("token %s has number %d, the last one given is %d", k.ID, k.Number, last)
+			c.reportProblem("token %s has number %d, the last one given is %d", k.ID, k.Number, last)
 			return
 		}
-		c.must(tokenKey(k.Number), []byte(k.ID), "the number of token %s", k.ID)
+		c.expectRow(tokenKey(k.Number), []byte(k.ID), "the number of token %s", k.ID)
 	})
-	c.rowsAre(tableTokens, n, "the index of tokens by number")
+	c.expectRowCount(tableTokens, n, "the index of tokens by number")
 }
 
-// nextNumber increments the stored counter with this name and returns its new value. So
+// incrementCounter increments the stored counter with this name and returns its new value. So
 // it never returns a number twice.
-func (t *tx) nextNumber(name string) int64 {
-	last, _ := table.Get[int64](t, single(name))
-	table.Put(t, single(name), last+1)
+func (t *tx) incrementCounter(name string) int64 {
+	last, _ := table.Get[int64](t, singletonKey(name))
+	table.Put(t, singletonKey(name), last+1)
 	return last + 1
 }

@@ -94,7 +94,7 @@ type Backup struct {
 
 func (a Activity) id() string { return fmt.Sprintf("%s-%d", a.Kind, a.Slot) }
 
-var activities = declare(records[Activity]{
+var activities = declareTable(records[Activity]{
 	Table: table.Table[Activity]{
 		Name: "entry of what happened", Letter: tableActivities, ID: Activity.id,
 		Key:  func(id string) []byte { return key(tableActivities).str(id) },
@@ -103,19 +103,19 @@ var activities = declare(records[Activity]{
 	removal: dueActivity, expiry: func(a Activity) int64 { return a.Date + ActivityKept.Milliseconds() },
 })
 
-// record adds an entry to the event log. It does nothing below the feature level Level3.
-func (t *tx) record(a Activity) {
+// appendActivity adds an entry to the event log. It does nothing below the feature level Level3.
+func (t *tx) appendActivity(a Activity) {
 	if t.level() < Level3 {
 		return
 	}
 	a.Number, a.Date = t.nextPublicNumber(singleActivityNumber), t.now.Date
-	a.Slot = t.nextNumber(singleActivityNumber+"-"+a.Kind) % ActivityMax
-	a.Subject, a.Text = shortened(a.Subject), shortened(a.Text)
+	a.Slot = t.incrementCounter(singleActivityNumber+"-"+a.Kind) % ActivityMax
+	a.Subject, a.Text = truncateActivityText(a.Subject), truncateActivityText(a.Text)
 	activities.put(t, a)
 }
 
-// shortened cuts a text to activityTextMax bytes, between two characters.
-func shortened(text string) string {
+// truncateActivityText cuts a text to activityTextMax bytes, between two characters.
+func truncateActivityText(text string) string {
 	if len(text) <= activityTextMax {
 		return text
 	}
@@ -131,32 +131,32 @@ func (t *tx) recordActivity(_ Header, c RecordActivity) none {
 	refuseInvalidIf(c.Kind != ActivityBackup && c.Kind != ActivityLogin, "kind", "backup or operator_login")
 	n, known := t.cache.nodes[c.Node]
 	refuseMissingIf(!known)
-	t.record(Activity{Kind: c.Kind, Subject: n.Name, Text: c.Who})
+	t.appendActivity(Activity{Kind: c.Kind, Subject: n.Name, Text: c.Who})
 	if c.Kind == ActivityBackup {
-		table.Put(t, single(singleBackup), Backup{Date: t.now.Date, Node: n.Name})
+		table.Put(t, singletonKey(singleBackup), Backup{Date: t.now.Date, Node: n.Name})
 	}
 	return none{}
 }
 
 func (t *tx) observeCluster(_ Header, c ObserveCluster) none {
 	refuseInvalidIf(len(c.Conditions) > conditionsMax, "conditions", "at most 1000")
-	was, known := table.Get[Observed](t, single(singleObserved))
+	was, known := table.Get[Observed](t, singletonKey(singleObserved))
 	if !known {
 		was.Since = t.now.Date
 	}
 	if c.Leader != was.Leader {
-		t.record(Activity{Kind: ActivityLeader, Subject: t.cache.nodes[c.Leader].Name})
+		t.appendActivity(Activity{Kind: ActivityLeader, Subject: t.cache.nodes[c.Leader].Name})
 	}
 	now := Observed{Since: was.Since, Leader: c.Leader}
 	for _, is := range c.Conditions {
-		if i := slices.IndexFunc(was.Conditions, is.same); i >= 0 {
+		if i := slices.IndexFunc(was.Conditions, is.equal); i >= 0 {
 			now.Conditions = append(now.Conditions, was.Conditions[i])
 			continue
 		}
 		if is.Since = t.now.Date; is.Node != "" {
-			t.record(Activity{Kind: ActivityAway, Subject: t.cache.nodes[is.Node].Name})
+			t.appendActivity(Activity{Kind: ActivityAway, Subject: t.cache.nodes[is.Node].Name})
 		} else {
-			t.record(Activity{Kind: ActivityProblem, Subject: is.Code, Amount: is.Count})
+			t.appendActivity(Activity{Kind: ActivityProblem, Subject: is.Code, Amount: is.Count})
 		}
 		now.Conditions = append(now.Conditions, is)
 	}
@@ -164,25 +164,25 @@ func (t *tx) observeCluster(_ Header, c ObserveCluster) none {
 		member, there := t.cache.nodes[before.Node]
 		lasted := max(0, t.now.Date-before.Since)
 		switch {
-		case slices.ContainsFunc(now.Conditions, before.same):
+		case slices.ContainsFunc(now.Conditions, before.equal):
 		case before.Node == "":
-			t.record(Activity{Kind: ActivitySolved, Subject: before.Code, Amount: lasted})
+			t.appendActivity(Activity{Kind: ActivitySolved, Subject: before.Code, Amount: lasted})
 		case there: // for a removed member, the removal has its own entry
-			t.record(Activity{Kind: ActivityBack, Subject: member.Name, Amount: lasted})
+			t.appendActivity(Activity{Kind: ActivityBack, Subject: member.Name, Amount: lasted})
 		}
 	}
-	table.Put(t, single(singleObserved), now)
+	table.Put(t, singletonKey(singleObserved), now)
 	return none{}
 }
 
-func (c Condition) same(other Condition) bool { return c.Code == other.Code && c.Node == other.Node }
+func (c Condition) equal(other Condition) bool { return c.Code == other.Code && c.Node == other.Node }
 
-// recordSettings logs an event with the names of the changed settings. It omits the values, which may be secret.
-func (t *tx) recordSettings(was, now *Settings) {
+// logSettingsChange logs an event with the names of the changed settings. It omits the values, which may be secret.
+func (t *tx) logSettingsChange(was, now *Settings) {
 	values := map[string]reflect.Value{}
-	eachSetting("", reflect.ValueOf(was).Elem(), func(name string, v reflect.Value) { values[name] = v })
+	forEachSetting("", reflect.ValueOf(was).Elem(), func(name string, v reflect.Value) { values[name] = v })
 	var changed []string
-	eachSetting("", reflect.ValueOf(now).Elem(), func(name string, v reflect.Value) {
+	forEachSetting("", reflect.ValueOf(now).Elem(), func(name string, v reflect.Value) {
 		empty := v.Kind() == reflect.Slice && v.Len()+values[name].Len() == 0 // nil equals empty
 		if !empty && !reflect.DeepEqual(v.Interface(), values[name].Interface()) {
 			changed = append(changed, name)
@@ -190,7 +190,7 @@ func (t *tx) recordSettings(was, now *Settings) {
 	})
 	slices.Sort(changed) // all versions of ringbin must write the same text, however they order settings
 	if len(changed) > 0 {
-		t.record(Activity{Kind: ActivitySettings, Text: strings.Join(changed, ", ")})
+		t.appendActivity(Activity{Kind: ActivitySettings, Text: strings.Join(changed, ", ")})
 	}
 }
 
@@ -198,7 +198,7 @@ func (t *tx) recordSettings(was, now *Settings) {
 // `now` (Unix milliseconds). The argument `before` is the Number of the last entry on the previous
 // page, or 0. The result `more` reports whether there are older entries.
 func (f *FSM) Activities(before int64, limit int, now int64) (page []Activity, more bool, err error) {
-	err = f.viewAtOnce("Activities", func(r table.Reader) {
+	err = f.viewSnapshot("Activities", func(r table.Reader) {
 		table.Scan(r, []byte{tableActivities}, func(k, v []byte) bool {
 			if a := table.Decode[Activity](k, v); (before == 0 || a.Number < before) && activities.expiry(a) > now {
 				page = append(page, a)
@@ -213,11 +213,11 @@ func (f *FSM) Activities(before int64, limit int, now int64) (page []Activity, m
 	return page, more, err
 }
 
-// Observed returns the cluster's leader and problems as last reported, and the last backup.
-func (f *FSM) Observed() (o Observed, last Backup, err error) {
-	err = f.view("Observed", func(r table.Reader) {
-		o, _ = table.Get[Observed](r, single(singleObserved))
-		last, _ = table.Get[Backup](r, single(singleBackup))
+// LastObservation returns the cluster's leader and problems as last reported, and the last backup.
+func (f *FSM) LastObservation() (o Observed, last Backup, err error) {
+	err = f.view("LastObservation", func(r table.Reader) {
+		o, _ = table.Get[Observed](r, singletonKey(singleObserved))
+		last, _ = table.Get[Backup](r, singletonKey(singleBackup))
 	})
 	return o, last, err
 }

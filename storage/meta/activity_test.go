@@ -148,10 +148,10 @@ func TestObserveCluster(t *testing.T) {
 	w.must(ObserveCluster{Leader: "n3"})
 	equal(t, "a removed member is not back", w.happened(before), []string(nil))
 
-	o, last, err := w.f.Observed()
+	o, last, err := w.f.LastObservation()
 	equal(t, "observed", []any{o, last, err}, []any{Observed{Since: testStart, Leader: "n3"}, Backup{}, error(nil)})
 	w.must(RecordActivity{Kind: ActivityBackup, Node: "n2"})
-	_, last, _ = w.f.Observed()
+	_, last, _ = w.f.LastObservation()
 	equal(t, "last backup", last, Backup{Date: w.now, Node: "node n2"})
 	w.refused(Header{}, RecordActivity{Kind: ActivityDeposit, Node: "n2"}, storage.KindInvalid, "invalid_parameter")
 	w.refused(Header{}, RecordActivity{Kind: ActivityBackup, Node: "n1"}, storage.KindNotFound, "not_found")

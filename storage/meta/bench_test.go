@@ -16,7 +16,7 @@ func BenchmarkEncode(b *testing.B) {
 	g := newGrowth(b)
 	h, c := g.next()
 	for b.Loop() {
-		if _, err := Encode(h, c); err != nil {
+		if _, err := EncodeCommand(h, c); err != nil {
 			b.Fatal(err)
 		}
 	}
@@ -26,7 +26,7 @@ func BenchmarkDecode(b *testing.B) {
 	g := newGrowth(b)
 	command := g.commands(1)[0]
 	for b.Loop() {
-		if _, err := Check(command); err != nil {
+		if _, err := ValidateCommand(command); err != nil {
 			b.Fatal(err)
 		}
 	}

@@ -56,8 +56,8 @@ type CreateBin struct {
 	Imported       *Origin           `cbor:"11,keyasint,omitempty"` // nil: the id is made of Random
 }
 
-// needs returns the lowest feature level of the cluster at which the command may be proposed.
-func (c CreateBin) needs() Level {
+// requiredLevel returns the lowest feature level of the cluster at which the command may be proposed.
+func (c CreateBin) requiredLevel() Level {
 	if c.Imported != nil {
 		return Level3
 	}
@@ -110,7 +110,7 @@ type RenameBin struct {
 
 func binKey(id string) []byte { return key(tableBins).str(id) }
 
-func binsOf(account, collection string) keyBuilder {
+func collectionBinsPrefix(account, collection string) keyBuilder {
 	return key(tableBinsOf).str(account).str(collection)
 }
 
@@ -119,14 +119,14 @@ func binsOf(account, collection string) keyBuilder {
 // id, because ids are hexadecimal.
 const xlBins = "xl"
 
-var bins = declare(records[Bin]{
+var bins = declareTable(records[Bin]{
 	Table: table.Table[Bin]{
 		Name: "bin", Letter: tableBins, Key: binKey, ID: func(b Bin) string { return b.ID },
 		Rows: func(b Bin) []table.Row {
 			if b.XL {
 				b.Collection = xlBins
 			}
-			return []table.Row{{Key: binsOf(b.Account, b.Collection).str(b.ID)}}
+			return []table.Row{{Key: collectionBinsPrefix(b.Account, b.Collection).str(b.ID)}}
 		},
 		Indexes: map[byte]string{tableBinsOf: "bins by collection"},
 	},
@@ -134,18 +134,18 @@ var bins = declare(records[Bin]{
 	extraCheck: (*check).checkBin,
 })
 
-// bin returns the bin that a command wants to change. It refuses the command if the
+// requireBin returns the bin that a command wants to change. It refuses the command if the
 // client's key belongs to another account.
-func (t *tx) bin(h Header, id string) Bin {
-	b, ok := binAt(t, id)
+func (t *tx) requireBin(h Header, id string) Bin {
+	b, ok := readBin(t, id)
 	refuseIf(!ok, storage.KindNotFound, "bin_not_found")
 	requireOwnAccount(h, b.Account)
 	return b
 }
 
-// binAt returns a bin. If its collection was deleted, the returned bin is in no
+// readBin returns a bin. If its collection was deleted, the returned bin is in no
 // collection, even if its stored record still names the old one.
-func binAt(r table.Reader, id string) (Bin, bool) {
+func readBin(r table.Reader, id string) (Bin, bool) {
 	b, ok := bins.Get(r, id)
 	if !ok || b.Collection == "" {
 		return b, ok
@@ -157,13 +157,13 @@ func binAt(r table.Reader, id string) (Bin, bool) {
 	return b, true
 }
 
-// check refuses a change if the bin does not have a revision that the client expects.
-func (m *Match) check(b Bin) {
+// requireRevision refuses a change if the bin does not have a revision that the client expects.
+func (m *Match) requireRevision(b Bin) {
 	switch {
 	case m == nil || m.Any:
 		return
 	case len(m.Revisions) > MatchMax:
-		table.Ensure(invalid("if_match", "at most 1000 revisions"))
+		table.AbortOnError(invalidParameterError("if_match", "at most 1000 revisions"))
 	case slices.Contains(m.Revisions, b.Revision):
 		return
 	}
@@ -172,41 +172,41 @@ func (m *Match) check(b Bin) {
 
 func (t *tx) createBin(h Header, c CreateBin) Bin {
 	requireOwnAccount(h, c.Account)
-	a, ok := t.account(c.Account)
+	a, ok := t.getAccount(c.Account)
 	refuseMissingIf(!ok)
 	refuseInvalidIf(c.XL && c.Collection != "", "collection", "none for an XL bin")
 	if c.Collection != "" {
-		t.collection(c.Account, c.Collection)
+		t.requireCollection(c.Account, c.Collection)
 	}
-	t.requireValidated(c.Collection, c.SchemaDoc, c.SchemaRevision)
-	content, known := t.admitContent(c.CID, c.Receipts)
+	t.requireSchemaValidated(c.Collection, c.SchemaDoc, c.SchemaRevision)
+	content, known := t.requireContentAllowed(c.CID, c.Receipts)
 	t.checkContentQuota(a, c.CID, nil)
 	has := t.binAccount(c.Account)
-	requireWithinCount(has.Bins, binsMax)
-	id, created := t.identify(h, c.Account, &has, c.Random, c.Imported)
+	requireBelowLimit(has.Bins, binsMax)
+	id, created := t.assignIDAndTime(h, c.Account, &has, c.Random, c.Imported)
 	t.requireIDUnused(binKey(id))
 	has.Bins++
 	b := Bin{
 		ID: id, Account: c.Account, Name: c.Name, Private: c.Private, Collection: c.Collection, Revision: 1, Created: created, Base: c.CID,
 		XL: c.XL,
 	}
-	t.putContent(b.base(), content, known, nil)
+	t.addContentRef(b.baseContent(), content, known, nil)
 	t.putBinAccount(c.Account, has)
 	bins.put(t, b)
 	return b
 }
 
 func (t *tx) updateBin(h Header, c UpdateBin) BinUpdate {
-	b := t.bin(h, c.ID)
-	t.mayUpdate(b, c)
-	a := t.owner(b.Account)
-	versioned, class := t.versioned(b, c), classNone
+	b := t.requireBin(h, c.ID)
+	t.requireUpdateAllowed(b, c)
+	a := t.mustGetOwner(b.Account)
+	versioned, class := t.createsVersion(b, c), classNone
 	if c.Keyless && t.level() >= Level3 {
 		class = classAnonymousWrite
 		if versioned && !t.cache.settings.fitsAnonymousQuota(a, c.CID) {
 			// Versions written without an API key have used up their share of the quota. Overwrite the latest content
 			// instead of adding a version, but only if it was also written without a key.
-			replaces := t.writtenAnonymously(b)
+			replaces := t.wasWrittenAnonymously(b)
 			versioned = !replaces
 		}
 		a = a.forAnonymousWrite()
@@ -215,12 +215,12 @@ func (t *tx) updateBin(h Header, c UpdateBin) BinUpdate {
 	if versioned {
 		n++
 	}
-	old := t.content(b, n, versioned)
-	content, known := t.admitContent(c.CID, c.Receipts)
+	old := t.versionContent(b, n, versioned)
+	content, known := t.requireContentAllowed(c.CID, c.Receipts)
 	t.checkContentQuota(a, c.CID, old)
-	b.Revision = successor(t, b.Revision)
+	b.Revision = nextCounterValue(t, b.Revision)
 	b.Versions = n
-	t.setContent(&b, n, c.CID, false, class, content, known, old)
+	t.setVersionContent(&b, n, c.CID, false, class, content, known, old)
 	u := BinUpdate{Bin: b}
 	if versioned {
 		u.Version = n
@@ -229,19 +229,19 @@ func (t *tx) updateBin(h Header, c UpdateBin) BinUpdate {
 	return u
 }
 
-// mayUpdate refuses an update that the bin's present state or the settings of JSONBin
+// requireUpdateAllowed refuses an update that the bin's present state or the settings of JSONBin
 // do not allow.
-func (t *tx) mayUpdate(b Bin, c UpdateBin) {
+func (t *tx) requireUpdateAllowed(b Bin, c UpdateBin) {
 	s := t.cache.settings.JSONBin
 	refuseIf(c.Keyless && (b.Private || !s.PublicUpdate), storage.KindUnauthenticated, "key_needed")
-	t.requireValidated(b.Collection, c.SchemaDoc, c.SchemaRevision)
+	t.requireSchemaValidated(b.Collection, c.SchemaDoc, c.SchemaRevision)
 	refuseIf(!s.Versioning && c.Versioning != nil && *c.Versioning, storage.KindForbidden, "versioning_off")
-	c.IfMatch.check(b)
+	c.IfMatch.requireRevision(b)
 }
 
-// versioned reports whether an update makes a new version. Otherwise the update
+// createsVersion reports whether an update makes a new version. Otherwise the update
 // replaces the latest content.
-func (t *tx) versioned(b Bin, c UpdateBin) bool {
+func (t *tx) createsVersion(b Bin, c UpdateBin) bool {
 	s := t.cache.settings.JSONBin
 	if !s.Versioning || b.Versions >= s.VersionsMax {
 		return false
@@ -253,15 +253,15 @@ func (t *tx) versioned(b Bin, c UpdateBin) bool {
 }
 
 func (t *tx) deleteBin(h Header, c DeleteBin) Bin {
-	b := t.bin(h, c.ID)
-	c.IfMatch.check(b)
+	b := t.requireBin(h, c.ID)
+	c.IfMatch.requireRevision(b)
 	has := t.binAccount(b.Account)
 	has.Bins--
-	t.dropContent(b.base())
-	t.leaveVersions(b)
+	t.dropContentRef(b.baseContent())
+	t.detachVersions(b)
 	t.putBinAccount(b.Account, has)
 	bins.remove(t, b.ID)
-	t.retireBin(b.ID)
+	t.retireBinID(b.ID)
 	return b
 }
 
@@ -274,33 +274,33 @@ func (t *tx) renameBin(h Header, c RenameBin) Bin {
 }
 
 func (t *tx) changeBin(h Header, id string, match *Match, by func(*Bin)) Bin {
-	b := t.bin(h, id)
-	match.check(b)
+	b := t.requireBin(h, id)
+	match.requireRevision(b)
 	by(&b)
-	b.Revision = successor(t, b.Revision)
+	b.Revision = nextCounterValue(t, b.Revision)
 	bins.put(t, b)
 	return b
 }
 
 // Bin returns the bin with this id.
 func (f *FSM) Bin(id string) (b Bin, found bool, err error) {
-	err = f.viewAtOnce("Bin", func(r table.Reader) {
-		b, found = binAt(r, id)
+	err = f.viewSnapshot("Bin", func(r table.Reader) {
+		b, found = readBin(r, id)
 	})
 	return b, found, err
 }
 
 // checkBin checks that a bin's content, versions and collection exist.
 func (c *check) checkBin(b Bin) {
-	c.referenceOf(b.base())
-	c.owner(b.Account, "bin "+b.ID)
-	c.must(binAccountKey(b.Account), nil, "JSONBin's record of account %s, which has bin %s", b.Account, b.ID)
-	versions := table.Keys(c.r, b.version(1).key(), table.Past(b.version(b.Versions+1).key()), int(b.Versions)+1)
+	c.checkReferenceExists(b.baseContent())
+	c.checkOwnerExists(b.Account, "bin "+b.ID)
+	c.expectRow(binAccountKey(b.Account), nil, "JSONBin's record of account %s, which has bin %s", b.Account, b.ID)
+	versions := table.Keys(c.r, b.versionID(1).key(), table.PrefixEnd(b.versionID(b.Versions+1).key()), int(b.Versions)+1)
 	if int64(len(versions)) != b.Versions {
-		c.report("bin %s has not %d versions", b.ID, b.Versions)
+		c.reportProblem("bin %s has not %d versions", b.ID, b.Versions)
 	}
 	_, there := collections.Get(c.r, b.Collection)
-	if b.Collection != "" && !there && !c.waits(dueCollection, leavingID(b.Account, b.Collection)) {
-		c.report("bin %s is in collection %s, which is not there", b.ID, b.Collection)
+	if b.Collection != "" && !there && !c.isRemovalScheduled(dueCollection, dissolveJobID(b.Account, b.Collection)) {
+		c.reportProblem("bin %s is in collection %s, which is not there", b.ID, b.Collection)
 	}
 }

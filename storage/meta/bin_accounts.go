@@ -79,9 +79,9 @@ func (t *tx) requireIDUnused(k []byte) {
 	refuseIf(table.Has(t, k), storage.KindConflict, "id_taken")
 }
 
-// requireWithinCount refuses a new record if the account already has as many as the limit
+// requireBelowLimit refuses a new record if the account already has as many as the limit
 // allows.
-func requireWithinCount(has, limit int64) {
+func requireBelowLimit(has, limit int64) {
 	if has < limit {
 		return
 	}
@@ -91,10 +91,10 @@ func requireWithinCount(has, limit int64) {
 func (t *tx) reserveRequests(h Header, c ReserveRequests) RequestBlock {
 	requireOwnAccount(h, c.Account)
 	refuseInvalidIf(c.Requests < 1 || c.Requests > RequestsMax, "requests", "1 to 1000000000")
-	_, ok := t.account(c.Account)
+	_, ok := t.getAccount(c.Account)
 	refuseMissingIf(!ok)
 	a := t.binAccount(c.Account)
-	month, end := monthOf(t.now.Date)
+	month, end := monthBounds(t.now.Date)
 	quota := t.cache.settings.JSONBin.RequestsPerMonth
 	if quota == 0 {
 		return RequestBlock{Requests: c.Requests, Until: end}
@@ -112,16 +112,16 @@ func (t *tx) reserveRequests(h Header, c ReserveRequests) RequestBlock {
 	return RequestBlock{Requests: granted, Until: end}
 }
 
-// monthOf returns the beginning and the end of the calendar month that contains the
+// monthBounds returns the beginning and the end of the calendar month that contains the
 // time ms, in UTC. All three are Unix milliseconds.
-func monthOf(ms int64) (begin, end int64) {
+func monthBounds(ms int64) (begin, end int64) {
 	year, month, _ := time.UnixMilli(ms).UTC().Date()
 	at := func(m time.Month) int64 { return time.Date(year, m, 1, 0, 0, 0, 0, time.UTC).UnixMilli() }
 	return at(month), at(month + 1)
 }
 
-// binCounts counts the bins, collections and schema docs of all accounts.
-func binCounts(r table.Reader) map[string]binAccount {
+// countBinRecords counts the bins, collections and schema docs of all accounts.
+func countBinRecords(r table.Reader) map[string]binAccount {
 	all := map[string]binAccount{}
 	count := func(account string, by func(*binAccount)) {
 		a := all[account]
@@ -144,20 +144,20 @@ func countRecords[T any](r table.Reader, letter byte, count func(T)) {
 // checkBins checks, for each account, the stored numbers of its bins, collections and schema
 // docs.
 func (a *audit) checkBins(r table.Reader) {
-	counted := binCounts(r)
+	counted := countBinRecords(r)
 	table.Scan(r, []byte{tableBinAccounts}, func(k, v []byte) bool {
 		kept := table.Decode[binAccount](k, v)
 		id := string(k[1 : len(k)-1])
 		found := counted[id]
 		delete(counted, id)
 		if kept.Bins != found.Bins || kept.Collections != found.Collections || kept.SchemaDocs != found.SchemaDocs {
-			table.Ensure(fmt.Errorf("account %s counts %d bins, %d collections and %d schema docs, and has %d, %d and %d", id,
+			table.AbortOnError(fmt.Errorf("account %s counts %d bins, %d collections and %d schema docs, and has %d, %d and %d", id,
 				kept.Bins, kept.Collections, kept.SchemaDocs, found.Bins, found.Collections, found.SchemaDocs))
 		}
 		return true
 	})
 	for id := range counted {
-		table.Ensure(fmt.Errorf("account %s has bins, and JSONBin has no record of it", id))
+		table.AbortOnError(fmt.Errorf("account %s has bins, and JSONBin has no record of it", id))
 	}
 }
 
@@ -165,24 +165,24 @@ func (a *audit) checkBins(r table.Reader) {
 // collection in binAccount.Leaving: the collection no longer exists, and a job is scheduled to move
 // its bins out.
 func (c *check) checkBinAccounts() {
-	each(c, tableBinAccounts, func(k []byte, a binAccount) {
+	forEachRecord(c, tableBinAccounts, func(k []byte, a binAccount) {
 		id := string(k[1 : len(k)-1])
-		c.owner(id, "JSONBin's record of it")
+		c.checkOwnerExists(id, "JSONBin's record of it")
 		for _, collection := range a.Leaving {
 			_, there := table.Get[Collection](c.r, collectionKey(collection))
 			if there {
-				c.report("collection %s of account %s is there, and is noted as gone", collection, id)
+				c.reportProblem("collection %s of account %s is there, and is noted as gone", collection, id)
 			}
-			if !c.waits(dueCollection, leavingID(id, collection)) {
-				c.report("the move of the bins of collection %s of account %s, which was deleted, is not scheduled", collection, id)
+			if !c.isRemovalScheduled(dueCollection, dissolveJobID(id, collection)) {
+				c.reportProblem("the move of the bins of collection %s of account %s, which was deleted, is not scheduled", collection, id)
 			}
 		}
 	})
 }
 
-// queue reads the scheduled removals in tableDue into the map c.waiting, without their
-// times. So c.waits can look a removal up without reading the database.
-func (c *check) queue() {
+// loadScheduledRemovals reads the scheduled removals in tableDue into the map c.waiting, without their
+// times. So c.isRemovalScheduled can look a removal up without reading the database.
+func (c *check) loadScheduledRemovals() {
 	c.waiting = map[string]bool{}
 	table.Scan(c.r, []byte{tableDue}, func(k, _ []byte) bool {
 		if len(k) > 1+8 {
@@ -192,6 +192,8 @@ func (c *check) queue() {
 	})
 }
 
-// waits reports whether a removal is scheduled for the record with this id. The argument `kind` is
+// isRemovalScheduled reports whether a removal is scheduled for the record with this id. The argument `kind` is
 // the kind of removal.
-func (c *check) waits(kind byte, id []byte) bool { return c.waiting[string(kind)+string(id)] }
+func (c *check) isRemovalScheduled(kind byte, id []byte) bool {
+	return c.waiting[string(kind)+string(id)]
+}

@@ -103,20 +103,20 @@ func TestCheckFindsWrongBins(t *testing.T) {
 		"another collection":   {alter(func(b *Bin) { b.Collection = "x" }), "in the index of bins by collection"},
 		"another account":      {alter(func(b *Bin) { b.Account = "bob" }), "account bob"},
 		"another version's record": {func(x *tx, b, _ Bin) {
-			table.Put(x, b.version(1).key(), versionRecord{CID: record(9)})
+			table.Put(x, b.versionID(1).key(), versionRecord{CID: record(9)})
 		}, "the reference of"},
 		"a version of a bin that is not": {func(x *tx, b, _ Bin) {
 			b.ID = "x"
-			table.Put(x, b.version(1).key(), versionRecord{CID: record(9), TakenDown: true})
+			table.Put(x, b.versionID(1).key(), versionRecord{CID: record(9), TakenDown: true})
 		}, "version 1 of bin x does not belong to the bin"},
 		"a reference of nobody": {func(x *tx, _, _ Bin) {
 			h := heldContent{kind: refBin, holder: "bx", account: "ann", cid: record(2)}
-			plantRef(x, h.ref(), h.record())
+			plantRef(x, h.refID(), h.toRefRecord())
 		}, `"bx" has a reference to`},
 		"a reference for another account": {func(x *tx, b, _ Bin) {
-			h := b.base()
+			h := b.baseContent()
 			h.account = "bob"
-			table.Put(x, h.ref().key(), h.record())
+			table.Put(x, h.refID().key(), h.toRefRecord())
 		}, "names another one"},
 		"counts": {func(x *tx, _, _ Bin) {
 			a := x.binAccount("ann")
@@ -129,13 +129,13 @@ func TestCheckFindsWrongBins(t *testing.T) {
 			x.putBinAccount("ann", a)
 		}, "is noted as gone"},
 		"the end of versions that are there": {func(x *tx, b, _ Bin) {
-			x.scheduleRemoval(1, dueVersions, clearedID(b.ID, b.Clearings))
+			x.scheduleRemoval(1, dueVersions, clearJobID(b.ID, b.Clearings))
 		}, "schedules the removal of a record that does not exist"},
 		"the end of a collection that is there": {func(x *tx, b, _ Bin) {
-			x.scheduleRemoval(1, dueCollection, leavingID("ann", b.Collection))
+			x.scheduleRemoval(1, dueCollection, dissolveJobID("ann", b.Collection))
 		}, "schedules the removal of a record that does not exist"},
 		"a schema doc of none": {func(x *tx, b, _ Bin) {
-			change(x, collectionKey(b.Collection), func(c *Collection) { c.SchemaDoc = "x" })
+			modifyRecord(x, collectionKey(b.Collection), func(c *Collection) { c.SchemaDoc = "x" })
 		}, "schema doc x of collection"},
 	} {
 		w, b, gone := binWorld(t)
@@ -176,7 +176,7 @@ func TestBinSnapshot(t *testing.T) {
 	}
 	other.log, other.now, other.ids = w.log, w.now, w.ids
 	equal(t, "state hash", stateHash(t, other.f), stateHash(t, w.f))
-	equal(t, "counts", other.f.Counts(), w.f.Counts())
+	equal(t, "counts", other.f.RecordCounts(), w.f.RecordCounts())
 	equal(t, "again", bytes.Equal(snapshotOf(t, other.f), b), true)
 	w.sweep(2)
 	other.sweep(2)

@@ -56,40 +56,40 @@ type Attached struct {
 
 func collectionKey(id string) []byte { return key(tableCollections).str(id) }
 
-var collections = declare(records[Collection]{
+var collections = declareTable(records[Collection]{
 	Table: table.Table[Collection]{
 		Name: "collection", Letter: tableCollections, Key: collectionKey, ID: func(n Collection) string { return n.ID },
-		Rows:    func(n Collection) []table.Row { return owned(tableCollectionsOf, n.Account, n.ID) },
+		Rows:    func(n Collection) []table.Row { return accountIndexRow(tableCollectionsOf, n.Account, n.ID) },
 		Indexes: map[byte]string{tableCollectionsOf: "collections by account"},
 	},
 	count: func(c *Counts) *int64 { return &c.Collections },
 	extraCheck: func(c *check, n Collection) {
-		c.owner(n.Account, "collection "+n.ID)
+		c.checkOwnerExists(n.Account, "collection "+n.ID)
 		if n.SchemaDoc != "" {
-			c.must(schemaDocKey(n.SchemaDoc), nil, "schema doc %s of collection %s", n.SchemaDoc, n.ID)
+			c.expectRow(schemaDocKey(n.SchemaDoc), nil, "schema doc %s of collection %s", n.SchemaDoc, n.ID)
 		}
 	},
 })
 
-// collection returns a collection. It refuses the command if the collection belongs to
+// requireCollection returns a collection. It refuses the command if the collection belongs to
 // another account.
-func (t *tx) collection(account, id string) Collection {
+func (t *tx) requireCollection(account, id string) Collection {
 	c, ok := collections.Get(t, id)
 	refuseIf(!ok || c.Account != account, storage.KindNotFound, "collection_not_found")
 	return c
 }
 
-// ownCollection is like collection. It also refuses the command if the client's key
+// requireOwnCollection is like requireCollection. It also refuses the command if the client's key
 // belongs to another account.
-func (t *tx) ownCollection(h Header, account, id string) Collection {
+func (t *tx) requireOwnCollection(h Header, account, id string) Collection {
 	requireOwnAccount(h, account)
-	return t.collection(account, id)
+	return t.requireCollection(account, id)
 }
 
-// requireValidated refuses new content of a bin if it was not validated with the current schema of the
+// requireSchemaValidated refuses new content of a bin if it was not validated with the current schema of the
 // bin's collection. The proposing node validates the content, and the schema might have changed
 // since. The arguments `doc` and `revision` identify the schema that the node used.
-func (t *tx) requireValidated(collection, doc string, revision uint64) {
+func (t *tx) requireSchemaValidated(collection, doc string, revision uint64) {
 	c, _ := table.Get[Collection](t, collectionKey(collection))
 	var d SchemaDoc
 	if c.SchemaDoc != "" {
@@ -100,11 +100,11 @@ func (t *tx) requireValidated(collection, doc string, revision uint64) {
 
 func (t *tx) createCollection(h Header, c CreateCollection) Collection {
 	requireOwnAccount(h, c.Account)
-	_, ok := t.account(c.Account)
+	_, ok := t.getAccount(c.Account)
 	refuseMissingIf(!ok)
 	has := t.binAccount(c.Account)
-	requireWithinCount(has.Collections, collectionsMax)
-	id, created := t.identify(h, c.Account, &has, c.Random, c.Imported)
+	requireBelowLimit(has.Collections, collectionsMax)
+	id, created := t.assignIDAndTime(h, c.Account, &has, c.Random, c.Imported)
 	t.requireIDUnused(collectionKey(id))
 	has.Collections++
 	n := Collection{ID: id, Account: c.Account, Name: c.Name, Created: created}
@@ -114,21 +114,21 @@ func (t *tx) createCollection(h Header, c CreateCollection) Collection {
 }
 
 func (t *tx) renameCollection(h Header, c RenameCollection) Collection {
-	n := t.ownCollection(h, c.Account, c.ID)
+	n := t.requireOwnCollection(h, c.Account, c.ID)
 	n.Name = c.Name
 	collections.put(t, n)
 	return n
 }
 
 func (t *tx) deleteCollection(h Header, c DeleteCollection) Collection {
-	n := t.ownCollection(h, c.Account, c.ID)
+	n := t.requireOwnCollection(h, c.Account, c.ID)
 	has := t.binAccount(n.Account)
-	prefix := binsOf(n.Account, n.ID)
-	bins := table.Keys(t, prefix, table.Past(prefix), 1)
+	prefix := collectionBinsPrefix(n.Account, n.ID)
+	bins := table.Keys(t, prefix, table.PrefixEnd(prefix), 1)
 	if len(bins) > 0 {
 		refuseIf(len(has.Leaving) >= leavingMax, storage.KindUnavailable, "busy")
 		has.Leaving = append(has.Leaving, n.ID)
-		t.scheduleRemoval(t.now.Settled, dueCollection, leavingID(n.Account, n.ID))
+		t.scheduleRemoval(t.now.Settled, dueCollection, dissolveJobID(n.Account, n.ID))
 	}
 	has.Collections--
 	t.putBinAccount(n.Account, has)
@@ -136,24 +136,24 @@ func (t *tx) deleteCollection(h Header, c DeleteCollection) Collection {
 	return n
 }
 
-// leavingID returns the id of the scheduled job that moves the bins out of a deleted collection.
-func leavingID(account, collection string) []byte {
+// dissolveJobID returns the id of the scheduled job that moves the bins out of a deleted collection.
+func dissolveJobID(account, collection string) []byte {
 	return keyBuilder(nil).str(account).raw([]byte(collection))
 }
 
-// dissolveCollection moves up to `limit` bins of a deleted collection to the list of bins that are in no
+// detachCollectionBins moves up to `limit` bins of a deleted collection to the list of bins that are in no
 // collection. It returns the number of changed records. Readers do not wait for the move: they see
 // the bins in that list as soon as the collection is deleted. After the last bin, it deletes `row`,
 // the key in tableDue that scheduled this move.
-func (t *tx) dissolveCollection(row, id []byte, limit int) int {
+func (t *tx) detachCollectionBins(row, id []byte, limit int) int {
 	account, collection, ok := strings.Cut(string(id), "\x00")
 	if !ok {
-		table.Damaged("collection %x", id)
+		table.AbortDamaged("collection %x", id)
 	}
-	prefix := binsOf(account, collection)
-	keys := table.Keys(t, prefix, table.Past(prefix), limit)
+	prefix := collectionBinsPrefix(account, collection)
+	keys := table.Keys(t, prefix, table.PrefixEnd(prefix), limit)
 	for _, k := range keys {
-		b, ok := binAt(t, string(k[len(prefix):len(k)-1]))
+		b, ok := readBin(t, string(k[len(prefix):len(k)-1]))
 		abortDamagedIf(!ok, "list of a bin that is not there")
 		bins.put(t, b)
 	}
@@ -168,9 +168,9 @@ func (t *tx) dissolveCollection(row, id []byte, limit int) int {
 }
 
 func (t *tx) attachSchema(h Header, c AttachSchema) Attached {
-	n := t.ownCollection(h, c.Account, c.Collection)
+	n := t.requireOwnCollection(h, c.Account, c.Collection)
 	id := cmp.Or(c.SchemaDoc, n.SchemaDoc)
-	d := t.schemaDoc(n.Account, id)
+	d := t.requireSchemaDoc(n.Account, id)
 	n.SchemaDoc = c.SchemaDoc
 	collections.put(t, n)
 	return Attached{Collection: n, SchemaDoc: d}
@@ -186,15 +186,15 @@ func (f *FSM) Collection(id string) (c Collection, found bool, err error) {
 
 // CollectionsOf lists all of an account's collections, oldest first.
 func (f *FSM) CollectionsOf(account string) (all []Collection, err error) {
-	err = f.viewAtOnce("CollectionsOf", func(r table.Reader) {
-		all = collections.Listed(r, key(tableCollectionsOf).str(account))
+	err = f.viewSnapshot("CollectionsOf", func(r table.Reader) {
+		all = collections.ListByIndex(r, key(tableCollectionsOf).str(account))
 	})
 	return all, err
 }
 
-// leaving reports whether a scheduled job that moves the bins out of a deleted collection is valid. The collection must
-// be listed in its account's binAccount.Leaving.
-func (c *check) leaving(id []byte) bool {
+// isDissolveJobValid reports whether a scheduled job that moves the bins out of a deleted collection is valid. The
+// collection must be listed in its account's binAccount.Leaving.
+func (c *check) isDissolveJobValid(id []byte) bool {
 	account, collection, _ := strings.Cut(string(id), "\x00")
 	a, _ := table.Get[binAccount](c.r, binAccountKey(account))
 	return slices.Contains(a.Leaving, collection)

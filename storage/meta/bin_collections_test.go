@@ -61,8 +61,8 @@ func TestCollections(t *testing.T) {
 	equal(t, "list", list(), []Collection{a, b})
 	equal(t, "deleted", w.must(DeleteCollection{Account: "ann", ID: a.ID}), a)
 	equal(t, "list", list(), []Collection{b})
-	equal(t, "count", w.f.Counts().Collections, int64(2))
-	equal(t, "nothing is due", w.f.SweepDue(w.now), false)
+	equal(t, "count", w.f.RecordCounts().Collections, int64(2))
+	equal(t, "nothing is due", w.f.IsSweepDue(w.now), false)
 	got, found, err := w.f.Collection(b.ID)
 	equal(t, "read", []any{got, found, err}, []any{b, true, nil})
 
@@ -145,7 +145,7 @@ func TestSchemaDocs(t *testing.T) {
 	equal(t, "the old one dies", w.blob(record(1)).Alive, false)
 	got, found, err := w.f.SchemaDoc(d.ID)
 	equal(t, "read", []any{got, found, err}, []any{want, true, nil})
-	equal(t, "count", w.f.Counts().SchemaDocs, int64(1))
+	equal(t, "count", w.f.RecordCounts().SchemaDocs, int64(1))
 
 	w.must(CreateAccount{ID: "bob", Email: "bob@example.org"})
 	w.must(UpdateAccount{ID: "ann", QuotaBytes: new(int64(1999))})
@@ -270,7 +270,7 @@ func TestXLBins(t *testing.T) {
 	equal(t, "listed", w.listed(BinList{Limit: 10}), []string{})
 	equal(t, "used", w.account("ann").UsedBytes, int64(1000))
 	for _, i := range []Item{BinItem(b.ID, 0), {Kind: ItemXLBin, ID: b.ID}} {
-		details, found, err := w.f.Show(i, w.now)
+		details, found, err := w.f.DescribeItem(i, w.now)
 		equal(t, "item", []any{details.Item, details.CID, found, err}, []any{Item{Kind: ItemXLBin, ID: b.ID}, record(1), true, nil})
 	}
 	w.sound(t)
@@ -322,7 +322,7 @@ func TestDeleteCollectionWithBins(t *testing.T) {
 			all = append(all, mustBe[Bin](w, w.newBin(1)).ID)
 			down = slices.Insert(down, 0, all[8])
 		}
-		if !w.f.SweepDue(w.now) {
+		if !w.f.IsSweepDue(w.now) {
 			break
 		}
 		w.must(Sweep{Limit: 1})

@@ -41,17 +41,17 @@ func versionHolder(v versionID) string {
 func splitVersionHolder(holder string) (v versionID) {
 	parts := strings.Split(holder[1:], ".")
 	if len(parts) != 3 {
-		table.Damaged("holder %q", holder)
+		table.AbortDamaged("holder %q", holder)
 	}
 	clearing, err1 := strconv.ParseUint(parts[1], 10, 64)
 	n, err2 := strconv.ParseInt(parts[2], 10, 64)
 	if err := errors.Join(err1, err2); err != nil {
-		table.Damaged("holder %q", holder)
+		table.AbortDamaged("holder %q", holder)
 	}
 	return versionID{bin: parts[0], clearing: clearing, n: n}
 }
 
-func (b Bin) base() heldContent {
+func (b Bin) baseContent() heldContent {
 	return heldContent{kind: refBin, holder: baseHolder(b.ID), account: b.Account, cid: b.Base, takenDown: b.BaseTaken}
 }
 
@@ -59,10 +59,10 @@ func (d SchemaDoc) content() heldContent {
 	return heldContent{kind: refBin, holder: schemaHolder(d.ID), account: d.Account, cid: d.CID, takenDown: d.Taken}
 }
 
-func (h heldContent) ref() refID { return refID{cid: h.cid, kind: h.kind, holder: h.holder} }
+func (h heldContent) refID() refID { return refID{cid: h.cid, kind: h.kind, holder: h.holder} }
 
-// record returns the stored form of the reference. The reference does not expire.
-func (h heldContent) record() refRecord {
+// toRefRecord returns the stored form of the reference. The reference does not expire.
+func (h heldContent) toRefRecord() refRecord {
 	return refRecord{Expires: never, Account: h.account, Class: h.class}
 }
 
@@ -73,29 +73,29 @@ func (t *tx) checkContentQuota(a Account, cid storage.CID, old *heldContent) {
 		t.requireWithinQuota(a, cid, true, nil)
 		return
 	}
-	t.requireWithinQuota(a, cid, true, new(old.ref()))
+	t.requireWithinQuota(a, cid, true, new(old.refID()))
 }
 
-// putContent adds a reference to the content h, and removes the reference to the replaced content `old`, if
+// addContentRef adds a reference to the content h, and removes the reference to the replaced content `old`, if
 // not nil. b is the blob record of h's CID; `known` is false if that record is not stored yet. The caller
 // must have validated the content.
-func (t *tx) putContent(h heldContent, b blobRecord, known bool, old *heldContent) {
+func (t *tx) addContentRef(h heldContent, b blobRecord, known bool, old *heldContent) {
 	if old != nil && old.holder == h.holder && old.cid == h.cid && old.takenDown == h.takenDown {
 		return // the holder has this content already
 	}
 	if !h.takenDown {
-		a := t.owner(h.account)
-		t.addReference(&a, h.ref(), b, known, nil, h.record(), Entry{})
+		a := t.mustGetOwner(h.account)
+		t.addReference(&a, h.refID(), b, known, nil, h.toRefRecord(), Entry{})
 	}
 	if old != nil {
-		t.dropContent(*old)
+		t.dropContentRef(*old)
 	}
 }
 
-// dropContent removes the reference that keeps the content h stored, unless a takedown has already removed it.
-func (t *tx) dropContent(h heldContent) {
+// dropContentRef removes the reference that keeps the content h stored, unless a takedown has already removed it.
+func (t *tx) dropContentRef(h heldContent) {
 	if !h.takenDown {
-		t.dropRef(h.ref(), h.record())
+		t.dropRef(h.refID(), h.toRefRecord())
 	}
 }
 
@@ -105,35 +105,35 @@ func (t *tx) markTakenDown(holder string) {
 	abortDamagedIf(holder == "", "reference without a holder")
 	switch id := holder[1:]; holder[0] {
 	case holderBase:
-		change(t, binKey(id), func(b *Bin) { b.BaseTaken = true })
+		modifyRecord(t, binKey(id), func(b *Bin) { b.BaseTaken = true })
 	case holderSchema:
-		change(t, schemaDocKey(id), func(d *SchemaDoc) { d.Taken = true })
+		modifyRecord(t, schemaDocKey(id), func(d *SchemaDoc) { d.Taken = true })
 	case holderVersion:
-		change(t, splitVersionHolder(holder).key(), func(r *versionRecord) { r.TakenDown = true })
+		modifyRecord(t, splitVersionHolder(holder).key(), func(r *versionRecord) { r.TakenDown = true })
 	default:
-		table.Damaged("holder %q", holder)
+		table.AbortDamaged("holder %q", holder)
 	}
 }
 
-// change reads the record under the key k, lets the callback modify it, and writes it back. The
+// modifyRecord reads the record under the key k, lets the callback modify it, and writes it back. The
 // record must exist.
-func change[T any](t *tx, k []byte, by func(*T)) {
+func modifyRecord[T any](t *tx, k []byte, by func(*T)) {
 	v, ok := table.Get[T](t, k)
 	abortDamagedIf(!ok, fmt.Sprintf("no record under key %x", k))
 	by(&v)
 	table.Put(t, k, v)
 }
 
-// contentOf returns the content of a bin, bin version or schema. `holder` names that record: one byte for its
+// contentOfHolder returns the content of a bin, bin version or schema. `holder` names that record: one byte for its
 // kind, followed by its id.
-func contentOf(r table.Reader, holder string) (h heldContent, found bool) {
+func contentOfHolder(r table.Reader, holder string) (h heldContent, found bool) {
 	if holder == "" {
 		return h, false
 	}
 	switch id := holder[1:]; holder[0] {
 	case holderBase:
 		b, ok := table.Get[Bin](r, binKey(id))
-		return b.base(), ok
+		return b.baseContent(), ok
 	case holderSchema:
 		d, ok := table.Get[SchemaDoc](r, schemaDocKey(id))
 		return d.content(), ok
@@ -144,18 +144,18 @@ func contentOf(r table.Reader, holder string) (h heldContent, found bool) {
 	return h, false
 }
 
-// referenceOf reports a problem if the reference that keeps the content h stored is missing. It skips content that the
-// operator took down, whose reference was removed.
-func (c *check) referenceOf(h heldContent) {
+// checkReferenceExists reports a problem if the reference that keeps the content h stored is missing. It skips content
+// that the operator took down, whose reference was removed.
+func (c *check) checkReferenceExists(h heldContent) {
 	if !h.takenDown {
-		c.mustRef(h.ref(), new(h.record()), "the reference of %q to %s", h.holder, h.cid)
+		c.expectReference(h.refID(), new(h.toRefRecord()), "the reference of %q to %s", h.holder, h.cid)
 	}
 }
 
-// binHolderOf reports a problem if the bin, version or schema doc to which a reference
+// checkBinHolder reports a problem if the bin, version or schema doc to which a reference
 // belongs does not exist or has other content.
-func (c *check) binHolderOf(id refID) {
-	if h, ok := contentOf(c.r, id.holder); !ok || h.takenDown || h.cid != id.cid {
-		c.report("%q has a reference to %s, but no record", id.holder, id.cid)
+func (c *check) checkBinHolder(id refID) {
+	if h, ok := contentOfHolder(c.r, id.holder); !ok || h.takenDown || h.cid != id.cid {
+		c.reportProblem("%q has a reference to %s, but no record", id.holder, id.cid)
 	}
 }

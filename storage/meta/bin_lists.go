@@ -20,26 +20,26 @@ type BinList struct {
 // BinsOf lists bins by id, which is the order of their creation. It returns KindInvalid with the
 // field "after" if the account never had a bin with the id l.After.
 func (f *FSM) BinsOf(l BinList) (bins []Bin, err error) {
-	err = f.viewAtOnce("BinsOf", func(r table.Reader) {
-		bins = binsAt(r, l)
+	err = f.viewSnapshot("BinsOf", func(r table.Reader) {
+		bins = readBins(r, l)
 	})
 	return bins, err
 }
 
-// binsAt returns the bins that l selects. To list the bins without a collection, it merges their
+// readBins returns the bins that l selects. To list the bins without a collection, it merges their
 // own index with the indexes of deleted collections whose bins have not been moved yet.
-func binsAt(r table.Reader, l BinList) (bins []Bin) {
-	prefixes := [][]byte{binsOf(l.Account, l.Collection)}
+func readBins(r table.Reader, l BinList) (bins []Bin) {
+	prefixes := [][]byte{collectionBinsPrefix(l.Account, l.Collection)}
 	a, _ := table.Get[binAccount](r, binAccountKey(l.Account))
-	l.checkAfter(r, a)
+	l.checkCursor(r, a)
 	if l.Collection == "" {
 		for _, gone := range a.Leaving {
-			prefixes = append(prefixes, binsOf(l.Account, gone))
+			prefixes = append(prefixes, collectionBinsPrefix(l.Account, gone))
 		}
 	}
-	ids := mergedIDs(r, prefixes, l)
+	ids := mergeIDLists(r, prefixes, l)
 	for _, id := range ids {
-		b, ok := binAt(r, id)
+		b, ok := readBin(r, id)
 		abortDamagedIf(!ok, "list of a bin that is not there")
 		bins = append(bins, b)
 	}
@@ -49,10 +49,10 @@ func binsAt(r table.Reader, l BinList) (bins []Bin) {
 // idTimeDigits is how many hexadecimal digits of an id are the time of its creation.
 const idTimeDigits = 12
 
-// checkAfter refuses the paging cursor l.After if it can't be the id of one of the account's bins. That bin may have
+// checkCursor refuses the paging cursor l.After if it can't be the id of one of the account's bins. That bin may have
 // been deleted, so the check uses the timestamp with which every id begins. The timestamp must lie between the creation
 // of the account and that of its newest record, unless the account has imported records.
-func (l BinList) checkAfter(r table.Reader, has binAccount) {
+func (l BinList) checkCursor(r table.Reader, has binAccount) {
 	if l.After == "" {
 		return
 	}
@@ -63,9 +63,9 @@ func (l BinList) checkAfter(r table.Reader, has binAccount) {
 	refuseInvalidIf(unknown, "after", "the id of the last bin on the page before")
 }
 
-// mergedIDs merges several sorted lists of bin ids, and returns the part that l
+// mergeIDLists merges several sorted lists of bin ids, and returns the part that l
 // selects.
-func mergedIDs(r table.Reader, prefixes [][]byte, l BinList) (ids []string) {
+func mergeIDLists(r table.Reader, prefixes [][]byte, l BinList) (ids []string) {
 	var all []*idList
 	defer func() {
 		for _, one := range all {
@@ -73,7 +73,7 @@ func mergedIDs(r table.Reader, prefixes [][]byte, l BinList) (ids []string) {
 		}
 	}()
 	for _, p := range prefixes {
-		all = append(all, openIDs(r, p, l))
+		all = append(all, openIDList(r, p, l))
 	}
 	for skip := l.Skip; len(ids) < l.Limit; {
 		var next *idList
@@ -104,36 +104,36 @@ type idList struct {
 	id        string
 }
 
-// openIDs opens the list under prefix at the first row that l selects.
-func openIDs(r table.Reader, prefix []byte, l BinList) *idList {
-	from, to := prefix, table.Past(prefix)
+// openIDList opens the list under prefix at the first row that l selects.
+func openIDList(r table.Reader, prefix []byte, l BinList) *idList {
+	from, to := prefix, table.PrefixEnd(prefix)
 	if l.After != "" {
 		at := keyBuilder(slices.Clip(prefix)).str(l.After)
 		if l.Ascending {
-			from = table.Past(at)
+			from = table.PrefixEnd(at)
 		} else {
 			to = at
 		}
 	}
 	one := &idList{it: table.Iterate(r, from, to), prefix: len(prefix), ascending: l.Ascending}
 	if l.Ascending {
-		one.update(one.it.First())
+		one.syncWithIterator(one.it.First())
 	} else {
-		one.update(one.it.Last())
+		one.syncWithIterator(one.it.Last())
 	}
 	return one
 }
 
 func (l *idList) advance() {
 	if l.ascending {
-		l.update(l.it.Next())
+		l.syncWithIterator(l.it.Next())
 	} else {
-		l.update(l.it.Prev())
+		l.syncWithIterator(l.it.Prev())
 	}
 }
 
-// update updates l.ok and l.id after the iterator has moved. ok is false if the iterator is exhausted.
-func (l *idList) update(ok bool) {
+// syncWithIterator updates l.ok and l.id after the iterator has moved. ok is false if the iterator is exhausted.
+func (l *idList) syncWithIterator(ok bool) {
 	if l.ok = ok; ok {
 		k := l.it.Key()
 		l.id = string(k[l.prefix : len(k)-1])

@@ -42,22 +42,22 @@ type UpdateSchemaDoc struct {
 
 func schemaDocKey(id string) []byte { return key(tableSchemaDocs).str(id) }
 
-var schemaDocs = declare(records[SchemaDoc]{
+var schemaDocs = declareTable(records[SchemaDoc]{
 	Table: table.Table[SchemaDoc]{
 		Name: "schema doc", Letter: tableSchemaDocs, Key: schemaDocKey, ID: func(d SchemaDoc) string { return d.ID },
 		Rows: func(SchemaDoc) []table.Row { return nil },
 	},
 	count: func(c *Counts) *int64 { return &c.SchemaDocs },
 	extraCheck: func(c *check, d SchemaDoc) {
-		c.referenceOf(d.content())
-		c.owner(d.Account, "schema doc "+d.ID)
-		c.must(binAccountKey(d.Account), nil, "JSONBin's record of account %s, which has schema doc %s", d.Account, d.ID)
+		c.checkReferenceExists(d.content())
+		c.checkOwnerExists(d.Account, "schema doc "+d.ID)
+		c.expectRow(binAccountKey(d.Account), nil, "JSONBin's record of account %s, which has schema doc %s", d.Account, d.ID)
 	},
 })
 
-// schemaDoc returns a schema doc. It refuses the command if the schema doc belongs to
+// requireSchemaDoc returns a schema doc. It refuses the command if the schema doc belongs to
 // another account.
-func (t *tx) schemaDoc(account, id string) SchemaDoc {
+func (t *tx) requireSchemaDoc(account, id string) SchemaDoc {
 	d, ok := schemaDocs.Get(t, id)
 	refuseIf(!ok || d.Account != account, storage.KindNotFound, "schema_not_found")
 	return d
@@ -65,17 +65,17 @@ func (t *tx) schemaDoc(account, id string) SchemaDoc {
 
 func (t *tx) createSchemaDoc(h Header, c CreateSchemaDoc) SchemaDoc {
 	requireOwnAccount(h, c.Account)
-	a, ok := t.account(c.Account)
+	a, ok := t.getAccount(c.Account)
 	refuseMissingIf(!ok)
-	content, known := t.admitContent(c.CID, c.Receipts)
+	content, known := t.requireContentAllowed(c.CID, c.Receipts)
 	t.checkContentQuota(a, c.CID, nil)
 	has := t.binAccount(c.Account)
-	requireWithinCount(has.SchemaDocs, schemaDocsMax)
-	id, created := t.identify(h, c.Account, &has, c.Random, c.Imported)
+	requireBelowLimit(has.SchemaDocs, schemaDocsMax)
+	id, created := t.assignIDAndTime(h, c.Account, &has, c.Random, c.Imported)
 	t.requireIDUnused(schemaDocKey(id))
 	has.SchemaDocs++
 	d := SchemaDoc{ID: id, Account: c.Account, Name: c.Name, Created: created, CID: c.CID, Revision: 1}
-	t.putContent(d.content(), content, known, nil)
+	t.addContentRef(d.content(), content, known, nil)
 	t.putBinAccount(c.Account, has)
 	schemaDocs.put(t, d)
 	return d
@@ -83,11 +83,11 @@ func (t *tx) createSchemaDoc(h Header, c CreateSchemaDoc) SchemaDoc {
 
 func (t *tx) updateSchemaDoc(h Header, c UpdateSchemaDoc) SchemaDoc {
 	requireOwnAccount(h, c.Account)
-	d := t.schemaDoc(c.Account, c.ID)
+	d := t.requireSchemaDoc(c.Account, c.ID)
 	if c.CID != nil {
 		d = t.replaceSchema(d, *c.CID, c.Receipts)
 	}
-	patch(&d.Name, c.Name)
+	assignIfSet(&d.Name, c.Name)
 	schemaDocs.put(t, d)
 	return d
 }
@@ -95,13 +95,13 @@ func (t *tx) updateSchemaDoc(h Header, c UpdateSchemaDoc) SchemaDoc {
 // replaceSchema stores a reference to a new schema and returns the changed schema doc,
 // which the caller must write.
 func (t *tx) replaceSchema(d SchemaDoc, cid storage.CID, receipts []storage.Receipt) SchemaDoc {
-	content, known := t.admitContent(cid, receipts)
-	a := t.owner(d.Account)
+	content, known := t.requireContentAllowed(cid, receipts)
+	a := t.mustGetOwner(d.Account)
 	old := d.content()
 	t.checkContentQuota(a, cid, &old)
 	d.CID, d.Taken = cid, false
 	d.Revision++
-	t.putContent(d.content(), content, known, &old)
+	t.addContentRef(d.content(), content, known, &old)
 	return d
 }
 
@@ -112,7 +112,7 @@ func (f *FSM) SchemaDoc(id string) (d SchemaDoc, found bool, err error) {
 		if d, found = schemaDocs.Get(r, id); !found || d.Taken {
 			return
 		}
-		d.Taken = blockedAt(r, d.CID)
+		d.Taken = isTakenDown(r, d.CID)
 	})
 	return d, found, err
 }

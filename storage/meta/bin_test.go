@@ -56,7 +56,7 @@ func (w *world) bin(id string) Bin {
 // sweep sweeps up to limit records at a time until nothing is left to sweep.
 func (w *world) sweep(limit int) {
 	w.t.Helper()
-	for sweeps := 0; w.f.SweepDue(w.now); sweeps++ {
+	for sweeps := 0; w.f.IsSweepDue(w.now); sweeps++ {
 		if res := mustBe[SweepResult](w, Sweep{Limit: limit}); res.Removed > limit {
 			w.t.Fatalf("a sweep of %d removes %d", limit, res.Removed)
 		}
@@ -79,7 +79,7 @@ func TestCreateBin(t *testing.T) {
 	equal(t, "read", w.bin(want.ID), want)
 	equal(t, "used", w.account("ann").UsedBytes, int64(1000))
 	equal(t, "nothing is charged", w.account("ann").BalanceCents, int64(1000))
-	counts := w.f.Counts()
+	counts := w.f.RecordCounts()
 	equal(t, "counts", []int64{counts.Bins, counts.References, counts.Blobs}, []int64{1, 1, 1})
 	b := w.blob(record(1))
 	equal(t, "alive, and not shown elsewhere", []bool{b.Alive, b.HasLiveUpload}, []bool{true, false})
@@ -285,7 +285,7 @@ func TestIfMatch(t *testing.T) {
 		u := w.update(id, i)
 		u.IfMatch = tag(1)
 		entry = append(entry, w.encoded(&h, u))
-		waits = append(waits, w.f.Expect(h.ID))
+		waits = append(waits, w.f.ExpectResult(h.ID))
 	}
 	if err := w.f.Apply(w.append(entry...)); err != nil {
 		t.Fatal(err)
@@ -370,11 +370,11 @@ func TestDeleteBin(t *testing.T) {
 	equal(t, "value", w.must(DeleteBin{ID: id}), want)
 	_, found, err := w.f.Bin(id)
 	equal(t, "found", []any{found, err}, []any{false, nil})
-	equal(t, "bins", w.f.Counts().Bins, int64(0))
+	equal(t, "bins", w.f.RecordCounts().Bins, int64(0))
 	w.sound(t) // also while versions wait for a sweep
 	w.sweep(2)
 	equal(t, "used", w.account("ann").UsedBytes, int64(0))
-	equal(t, "references", w.f.Counts().References, int64(0))
+	equal(t, "references", w.f.RecordCounts().References, int64(0))
 	equal(t, "dead", w.blob(record(2)).Alive, false)
 	for k := range w.content() {
 		if strings.Contains(k, id) {

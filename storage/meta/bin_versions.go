@@ -48,80 +48,80 @@ type versionRecord struct {
 	TakenDown bool        `cbor:"2,keyasint,omitempty"` // taken down, and its bytes are erased
 }
 
-func versionsOf(bin string, clearing uint64) keyBuilder {
+func binVersionsPrefix(bin string, clearing uint64) keyBuilder {
 	return key(tableBinVersions).str(bin).u64(clearing)
 }
 
-func (v versionID) key() []byte { return versionsOf(v.bin, v.clearing).u64(uint64(v.n)) }
+func (v versionID) key() []byte { return binVersionsPrefix(v.bin, v.clearing).u64(uint64(v.n)) }
 
-func (b Bin) version(n int64) versionID { return versionID{bin: b.ID, clearing: b.Clearings, n: n} }
+func (b Bin) versionID(n int64) versionID { return versionID{bin: b.ID, clearing: b.Clearings, n: n} }
 
 // versionContent returns the content of version n of a bin. Version 0 is its
 // base.
 func (b Bin) versionContent(n int64, r versionRecord) heldContent {
 	if n == 0 {
-		return b.base()
+		return b.baseContent()
 	}
-	return heldContent{kind: refBin, holder: versionHolder(b.version(n)), account: b.Account, cid: r.CID, takenDown: r.TakenDown}
+	return heldContent{kind: refBin, holder: versionHolder(b.versionID(n)), account: b.Account, cid: r.CID, takenDown: r.TakenDown}
 }
 
-// contentAt reads version n of a bin from the database and returns its content. Version 0 is the base.
-func (b Bin) contentAt(r table.Reader, n int64) heldContent {
+// readVersionContent reads version n of a bin from the database and returns its content. Version 0 is the base.
+func (b Bin) readVersionContent(r table.Reader, n int64) heldContent {
 	if n == 0 {
-		return b.base()
+		return b.baseContent()
 	}
-	rec, ok := table.Get[versionRecord](r, b.version(n).key())
+	rec, ok := table.Get[versionRecord](r, b.versionID(n).key())
 	abortDamagedIf(!ok, "bin without its version")
 	return b.versionContent(n, rec)
 }
 
-// content returns the existing content of version n of a bin. It returns nil if isNew is true, which means that version
-// n is only now being created.
-func (t *tx) content(b Bin, n int64, isNew bool) *heldContent {
+// versionContent returns the existing content of version n of a bin. It returns nil if isNew is true, which means that
+// version n is only now being created.
+func (t *tx) versionContent(b Bin, n int64, isNew bool) *heldContent {
 	if isNew {
 		return nil
 	}
-	return new(b.contentAt(t, n))
+	return new(b.readVersionContent(t, n))
 }
 
-// setContent sets the content of version n of a bin to cid. Version 0 is stored in b itself, so the caller must then
-// store b. `content` is the blob record of cid, and `known` is false if that record is not stored yet. `old` is the
-// replaced content, or nil. `class` selects the quota counters that the new content is charged to.
+// setVersionContent sets the content of version n of a bin to cid. Version 0 is stored in b itself, so the caller must
+// then store b. `content` is the blob record of cid, and `known` is false if that record is not stored yet. `old` is
+// the replaced content, or nil. `class` selects the quota counters that the new content is charged to.
 //
 //nolint:revive // the parts of one decision; a struct of them would have no other use
-func (t *tx) setContent(b *Bin, n int64, cid storage.CID, taken bool, class usageClass, content blobRecord, known bool, old *heldContent) {
+func (t *tx) setVersionContent(b *Bin, n int64, cid storage.CID, taken bool, class usageClass, content blobRecord, known bool, old *heldContent) {
 	r := versionRecord{CID: cid, TakenDown: taken}
 	if n == 0 {
 		b.Base, b.BaseTaken = cid, taken
 	} else {
-		table.Put(t, b.version(n).key(), r)
+		table.Put(t, b.versionID(n).key(), r)
 	}
 	h := b.versionContent(n, r)
 	h.class = class
-	t.putContent(h, content, known, old)
+	t.addContentRef(h, content, known, old)
 }
 
-// writtenAnonymously reports whether the latest content of a bin was written without an API key. It returns false for content
-// written before the cluster reached the feature level Level3.
-func (t *tx) writtenAnonymously(b Bin) bool {
-	latest := t.content(b, b.Versions, false)
-	r, _ := t.reference(latest.ref())
+// wasWrittenAnonymously reports whether the latest content of a bin was written without an API key. It returns false
+// for content written before the cluster reached the feature level Level3.
+func (t *tx) wasWrittenAnonymously(b Bin) bool {
+	latest := t.versionContent(b, b.Versions, false)
+	r, _ := t.findReference(latest.refID())
 	return r.Class == classAnonymousWrite
 }
 
 func (t *tx) clearVersions(h Header, c ClearVersions) Cleared {
-	b := t.bin(h, c.ID)
-	c.IfMatch.check(b)
+	b := t.requireBin(h, c.ID)
+	c.IfMatch.requireRevision(b)
 	if b.Versions == 0 {
 		return Cleared{Bin: b}
 	}
 	res := Cleared{Versions: b.Versions, Deleted: b.Versions}
 	if c.PreserveLatest {
 		res.Deleted--
-		t.preserve(&b)
+		t.makeLatestVersionBase(&b)
 	}
-	t.leaveVersions(b)
-	b.Revision = successor(t, b.Revision)
+	t.detachVersions(b)
+	b.Revision = nextCounterValue(t, b.Revision)
 	b.Clearings++
 	b.Versions = 0
 	res.Bin = b
@@ -129,31 +129,31 @@ func (t *tx) clearVersions(h Header, c ClearVersions) Cleared {
 	return res
 }
 
-// preserve makes a bin's latest version its base (version 0). It does not check the quota, although
+// makeLatestVersionBase makes a bin's latest version its base (version 0). It does not check the quota, although
 // the content counts twice until the versions are removed.
-func (t *tx) preserve(b *Bin) {
-	latest := t.content(*b, b.Versions, false)
-	content, known := blobIn(t, latest.cid)
-	base := b.base()
-	t.setContent(b, 0, latest.cid, latest.takenDown, classNone, content, known, &base)
+func (t *tx) makeLatestVersionBase(b *Bin) {
+	latest := t.versionContent(*b, b.Versions, false)
+	content, known := readBlobRecord(t, latest.cid)
+	base := b.baseContent()
+	t.setVersionContent(b, 0, latest.cid, latest.takenDown, classNone, content, known, &base)
 }
 
-// leaveVersions schedules the removal of all versions of a bin. Later [Sweep] commands
+// detachVersions schedules the removal of all versions of a bin. Later [Sweep] commands
 // remove them, because there may be too many for one command.
-func (t *tx) leaveVersions(b Bin) {
+func (t *tx) detachVersions(b Bin) {
 	if b.Versions == 0 {
 		return
 	}
-	t.scheduleRemoval(t.now.Settled, dueVersions, clearedID(b.ID, b.Clearings))
+	t.scheduleRemoval(t.now.Settled, dueVersions, clearJobID(b.ID, b.Clearings))
 }
 
-// clearedID returns the id of the scheduled job (a row of tableDue) that removes a bin's deleted versions. `clearing`
+// clearJobID returns the id of the scheduled job (a row of tableDue) that removes a bin's deleted versions. `clearing`
 // is the value that Bin.Clearings had when those versions were created.
-func clearedID(bin string, clearing uint64) []byte { return keyBuilder(nil).str(bin).u64(clearing) }
+func clearJobID(bin string, clearing uint64) []byte { return keyBuilder(nil).str(bin).u64(clearing) }
 
-func splitClearedID(id []byte) (bin string, clearing uint64) {
+func splitClearJobID(id []byte) (bin string, clearing uint64) {
 	if len(id) < 1+8 || id[len(id)-9] != 0 {
-		table.Damaged("versions %x", id)
+		table.AbortDamaged("versions %x", id)
 	}
 	return string(id[:len(id)-9]), binary.BigEndian.Uint64(id[len(id)-8:])
 }
@@ -162,9 +162,9 @@ func splitClearedID(id []byte) (bin string, clearing uint64) {
 // number of removed records. After the last version it also deletes `row`, the key in tableDue that
 // scheduled the removal.
 func (t *tx) removeDetachedVersions(row, id []byte, limit int) int {
-	bin, clearing := splitClearedID(id)
-	prefix := versionsOf(bin, clearing)
-	keys := table.Keys(t, prefix, table.Past(prefix), limit)
+	bin, clearing := splitClearJobID(id)
+	prefix := binVersionsPrefix(bin, clearing)
+	keys := table.Keys(t, prefix, table.PrefixEnd(prefix), limit)
 	for _, k := range keys {
 		t.removeDetachedVersion(k)
 	}
@@ -181,7 +181,7 @@ func (t *tx) removeDetachedVersion(k []byte) {
 	abortDamagedIf(!ok, "version that is not there")
 	if !r.TakenDown {
 		id := refID{cid: r.CID, kind: refBin, holder: versionHolder(v)}
-		ref, ok := t.reference(id)
+		ref, ok := t.findReference(id)
 		abortDamagedIf(!ok, "version without its reference")
 		t.dropRef(id, ref)
 	}
@@ -191,7 +191,7 @@ func (t *tx) removeDetachedVersion(k []byte) {
 func splitVersionKey(k []byte) versionID {
 	const numbers = 8 + 8
 	if len(k) < 1+1+numbers || k[len(k)-numbers-1] != 0 {
-		table.Damaged("key %x", k)
+		table.AbortDamaged("key %x", k)
 	}
 	return versionID{
 		bin:      string(k[1 : len(k)-numbers-1]),
@@ -203,14 +203,14 @@ func splitVersionKey(k []byte) versionID {
 // BinVersion returns version n of a bin: 0 is its base, [Latest] the newest
 // version.
 func (f *FSM) BinVersion(id string, n int64) (v BinVersion, found bool, err error) {
-	err = f.viewAtOnce("BinVersion", func(r table.Reader) {
-		v, found = binVersionAt(r, id, n)
+	err = f.viewSnapshot("BinVersion", func(r table.Reader) {
+		v, found = readBinVersion(r, id, n)
 	})
 	return v, found, err
 }
 
-func binVersionAt(r table.Reader, id string, n int64) (v BinVersion, found bool) {
-	b, ok := binAt(r, id)
+func readBinVersion(r table.Reader, id string, n int64) (v BinVersion, found bool) {
+	b, ok := readBin(r, id)
 	if !ok {
 		return v, false
 	}
@@ -221,41 +221,41 @@ func binVersionAt(r table.Reader, id string, n int64) (v BinVersion, found bool)
 	if n < 0 || n > b.Versions {
 		return v, false
 	}
-	h := b.contentAt(r, n)
+	h := b.readVersionContent(r, n)
 	v.Version, v.CID, v.Blocked = n, h.cid, h.takenDown
 	if !v.Blocked {
-		v.Blocked = blockedAt(r, h.cid)
+		v.Blocked = isTakenDown(r, h.cid)
 	}
 	return v, true
 }
 
-// blockedAt reports whether content is taken down.
-func blockedAt(r table.Reader, cid storage.CID) bool {
-	b, _ := blobIn(r, cid)
+// isTakenDown reports whether content is taken down.
+func isTakenDown(r table.Reader, cid storage.CID) bool {
+	b, _ := readBlobRecord(r, cid)
 	return b.Blocked
 }
 
 // checkVersions checks that the reference to the content of each version exists. Each
 // version must belong to its bin, or its removal must be scheduled.
 func (c *check) checkVersions() {
-	each(c, tableBinVersions, func(k []byte, r versionRecord) {
+	forEachRecord(c, tableBinVersions, func(k []byte, r versionRecord) {
 		v := splitVersionKey(k)
 		if !r.TakenDown {
 			id := refID{cid: r.CID, kind: refBin, holder: versionHolder(v)}
-			c.mustRef(id, nil, "the reference of %q to %s", id.holder, id.cid)
+			c.expectReference(id, nil, "the reference of %q to %s", id.holder, id.cid)
 		}
 		b, ok := bins.Get(c.r, v.bin)
-		if ok && b.Clearings == v.clearing && v.n >= 1 && v.n <= b.Versions || c.waits(dueVersions, clearedID(v.bin, v.clearing)) {
+		if ok && b.Clearings == v.clearing && v.n >= 1 && v.n <= b.Versions || c.isRemovalScheduled(dueVersions, clearJobID(v.bin, v.clearing)) {
 			return
 		}
-		c.report("version %d of bin %s does not belong to the bin, and its removal is not scheduled", v.n, v.bin)
+		c.reportProblem("version %d of bin %s does not belong to the bin, and its removal is not scheduled", v.n, v.bin)
 	})
 }
 
-// cleared reports whether a scheduled job that removes bin versions is valid. Either the bin was deleted, or a
+// isClearJobValid reports whether a scheduled job that removes bin versions is valid. Either the bin was deleted, or a
 // ClearVersions command has deleted these versions.
-func (c *check) cleared(id []byte) bool {
-	bin, clearing := splitClearedID(id)
+func (c *check) isClearJobValid(id []byte) bool {
+	bin, clearing := splitClearJobID(id)
 	b, ok := bins.Get(c.r, bin)
 	return !ok || b.Clearings > clearing
 }

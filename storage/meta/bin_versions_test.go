@@ -79,14 +79,14 @@ func TestVersionsWorkedExample(t *testing.T) {
 	step(4, put(4, true, nil), 2, 4, 2, 4, 3, 4)
 	step(5, put(5, false, nil), 0, 5, 2, 5, 3, 5) // row 6 only reads
 	step(7, put(5, true, nil), 3, 6, 2, 5, 3, 5, 5)
-	equal(t, "versions 2 and 3 share one blob", []int64{w.f.Counts().References, w.f.Counts().Blobs}, []int64{4, 5})
+	equal(t, "versions 2 and 3 share one blob", []int64{w.f.RecordCounts().References, w.f.RecordCounts().Blobs}, []int64{4, 5})
 	equal(t, "row 8", w.refused(Header{}, put(6, false, &Match{Revisions: []uint64{5}}), storage.KindPrecondition, "revision_mismatch"),
 		map[string]any{"revision": int64(6)})
 	cleared := mustBe[Cleared](w, ClearVersions{ID: id, PreserveLatest: true})
 	equal(t, "row 9", cleared, Cleared{Bin: w.bin(id), Versions: 3, Deleted: 2})
 	step(10, nil, 0, 7, 5, 5)
 	w.sweep(1)
-	equal(t, "references after the sweep", w.f.Counts().References, int64(1))
+	equal(t, "references after the sweep", w.f.RecordCounts().References, int64(1))
 	step(10, put(7, true, nil), 1, 8, 5, 7, 7)
 }
 
@@ -128,7 +128,7 @@ func TestVersionsMax(t *testing.T) {
 	equal(t, "revision", last.Bin.Revision, uint64(1002))
 	v, _ := w.version(id, 1000)
 	equal(t, "version 1000", v.CID, record(9))
-	equal(t, "references", w.f.Counts().References, int64(1001))
+	equal(t, "references", w.f.RecordCounts().References, int64(1001))
 	w.sound(t)
 
 	// One step removes all versions and writes little. Sweeps remove their references
@@ -143,13 +143,13 @@ func TestVersionsMax(t *testing.T) {
 	for left := int64(1000); left > 700; left -= 100 {
 		res := mustBe[SweepResult](w, Sweep{Limit: 100})
 		equal(t, "a page", res, SweepResult{Removed: 100, More: true})
-		equal(t, "references", w.f.Counts().References, left-100+2)
+		equal(t, "references", w.f.RecordCounts().References, left-100+2)
 		w.sound(t)
 	}
 	equal(t, "deleted meanwhile", mustBe[Bin](w, DeleteBin{ID: id}).Versions, int64(1))
 	w.sound(t)
 	w.sweep(sweepMax)
-	counts := w.f.Counts()
+	counts := w.f.RecordCounts()
 	equal(t, "left", []int64{counts.References, counts.Bins, w.account("ann").UsedBytes}, []int64{0, 0, 0})
 	w.sound(t)
 }
@@ -173,7 +173,7 @@ func TestClearVersions(t *testing.T) {
 	equal(t, "the same record", got.Bin.Base, record(2))
 	w.sound(t)
 	w.sweep(1)
-	equal(t, "references", w.f.Counts().References, int64(1))
+	equal(t, "references", w.f.RecordCounts().References, int64(1))
 	equal(t, "the base lives", w.blob(record(2)).Alive, true)
 	w.sound(t)
 }
@@ -251,7 +251,7 @@ func TestBinTakedown(t *testing.T) {
 	w.must(UpdateSchemaDoc{Account: "ann", ID: doc, CID: new(record(4)), Receipts: w.proof(record(4))})
 	equal(t, "other content", blocked(), []bool{false, false})
 	w.sweep(1)
-	equal(t, "references", w.f.Counts().References, int64(2))
+	equal(t, "references", w.f.RecordCounts().References, int64(2))
 	w.sound(t)
 }
 
@@ -270,6 +270,6 @@ func TestPreserveTakenDown(t *testing.T) {
 	b := mustBe[Cleared](w, ClearVersions{ID: id, PreserveLatest: true}).Bin
 	equal(t, "base", []any{b.Base, b.BaseTaken}, []any{record(2), true})
 	w.sweep(10)
-	equal(t, "left", []int64{w.f.Counts().References, w.account("ann").UsedBytes}, []int64{0, 0})
+	equal(t, "left", []int64{w.f.RecordCounts().References, w.account("ann").UsedBytes}, []int64{0, 0})
 	w.sound(t)
 }

@@ -7,20 +7,20 @@ import (
 // daysAheadMax is the largest number of days between now and an expiry.
 const daysAheadMax = 36_500
 
-// upload returns the reference that an account got by uploading a CID, if there is one.
-func (t *tx) upload(cid storage.CID, account string) (refRecord, bool) {
-	return t.reference(uploadRef(cid, account))
+// findUploadRef returns the reference that an account got by uploading a CID, if there is one.
+func (t *tx) findUploadRef(cid storage.CID, account string) (refRecord, bool) {
+	return t.findReference(uploadRef(cid, account))
 }
 
-// wholeSeconds returns the present time of the replicated state, rounded down to whole
+// nowInWholeSeconds returns the present time of the replicated state, rounded down to whole
 // seconds. API responses show no milliseconds.
-func (t *tx) wholeSeconds() int64 { return t.now.Date / 1000 * 1000 }
+func (t *tx) nowInWholeSeconds() int64 { return t.now.Date / 1000 * 1000 }
 
 // uploadTime returns the timestamp for a new upload, in Unix milliseconds. Only its seconds are real time. The
 // milliseconds count the account's uploads within that second, so that lists keep their order. Two uploads get the same
 // timestamp only if there are more than 1000 in one second.
 func (t *tx) uploadTime(a Account) int64 {
-	now := t.wholeSeconds()
+	now := t.nowInWholeSeconds()
 	if t.level() < Level2 || a.LastUpload < now {
 		return now
 	}
@@ -32,23 +32,23 @@ func (t *tx) uploadTime(a Account) int64 {
 func (t *tx) commitUpload(h Header, c CommitUpload) UploadResult {
 	requireOwnAccount(h, c.Account)
 	refuseInvalidIf(c.Days < 1 || c.Days > daysAheadMax, "days", "1 to 36500")
-	a, ok := t.holder(c.Account)
+	a, ok := t.quotaAccount(c.Account)
 	refuseMissingIf(!ok)
-	b, known := t.admitContent(c.CID, c.Receipts)
-	old, held := t.upload(c.CID, c.Account)
+	b, known := t.requireContentAllowed(c.CID, c.Receipts)
+	old, held := t.findUploadRef(c.CID, c.Account)
 	live := held && old.Expires > t.now.Date
-	now := t.wholeSeconds()
+	now := t.nowInWholeSeconds()
 	next, days := refRecord{Uploaded: t.uploadTime(a), Expires: now + int64(c.Days)*dayMillis}, c.Days
 	if live {
 		days = AddedDays(now, old.Expires, c.Days)
-		next = old.extended(days)
+		next = old.extendedByDays(days)
 	}
-	cost := t.price(a, c.CID, days)
+	cost := t.priceCents(a, c.CID, days)
 	requireAffordable(a, cost)
 	entry := Entry{ID: c.EntryID, Kind: kindUpload, AmountCents: cost, CID: &c.CID, Days: int64(days)}
 	if storage.BugEnabled(storage.BugChargeFirst) {
 		t.charge(&a, entry)
-		t.putHolder(a)
+		t.putQuotaAccount(a)
 		entry.AmountCents = 0
 	}
 	if !held {
@@ -56,7 +56,7 @@ func (t *tx) commitUpload(h Header, c CommitUpload) UploadResult {
 	}
 	var named filenameRecord
 	if c.Filename != "" {
-		named = t.admitFilename(a, c, next.Filenames, held)
+		named = t.validateFilename(a, c, next.Filenames, held)
 		next.Filenames = named.Set
 	}
 	if live && (old.Filenames == 0) != (c.Filename == "") { // one of the two uploads has a filename
@@ -72,7 +72,7 @@ func (t *tx) commitUpload(h Header, c CommitUpload) UploadResult {
 	if !live && t.level() >= Level2 {
 		a.LastUpload = next.Uploaded
 	}
-	t.addReference(&a, uploadRef(c.CID, c.Account), b, known, heldRef(held, old), next, entry)
+	t.addReference(&a, uploadRef(c.CID, c.Account), b, known, refIfHeld(held, old), next, entry)
 	if !live {
 		t.dropFilenames(c.Account, old.Filenames)
 	}
@@ -80,7 +80,7 @@ func (t *tx) commitUpload(h Header, c CommitUpload) UploadResult {
 		CID: c.CID, CostCents: cost, BalanceCents: a.BalanceCents, Existing: live, Uploaded: next.Uploaded, Expires: next.Expires,
 	}
 	if c.Filename != "" {
-		r.Filename, r.Former = c.Filename, t.giveFilename(c.Account, c.Filename, named, named.Set != old.Filenames)
+		r.Filename, r.Former = c.Filename, t.putFilename(c.Account, c.Filename, named, named.Set != old.Filenames)
 	}
 	return r
 }
@@ -92,9 +92,9 @@ func AddedDays(now, expires int64, days int) int {
 	return int(max(0, (now+int64(days)*dayMillis-expires)/dayMillis))
 }
 
-// price returns the present price of keeping content for a number of days. It is
+// priceCents returns the present price of keeping content for a number of days. It is
 // 0 for the anonymous account.
-func (t *tx) price(a Account, cid storage.CID, days int) int64 {
+func (t *tx) priceCents(a Account, cid storage.CID, days int) int64 {
 	if a.ID == anonymous {
 		return 0
 	}
@@ -103,15 +103,15 @@ func (t *tx) price(a Account, cid storage.CID, days int) int64 {
 
 func (t *tx) extend(h Header, c Extend) ExtendResult {
 	requireOwnAccount(h, c.Account)
-	old, held := t.upload(c.CID, c.Account)
+	old, held := t.findUploadRef(c.CID, c.Account)
 	refuseMissingIf(!held || old.Expires <= t.now.Date)
-	b, _ := blobIn(t, c.CID)
+	b, _ := readBlobRecord(t, c.CID)
 	refuseMissingIf(b.Blocked)
-	next := old.extended(c.Days)
+	next := old.extendedByDays(c.Days)
 	refuseInvalidIf(c.Days < 1 || c.Days > daysAheadMax || next.Expires > t.now.Date+daysAheadMax*dayMillis, "days", "an expiry is at most 36500 days ahead")
-	a, ok := t.account(c.Account)
+	a, ok := t.getAccount(c.Account)
 	refuseMissingIf(!ok)
-	cost := t.price(a, c.CID, c.Days)
+	cost := t.priceCents(a, c.CID, c.Days)
 	requireAffordable(a, cost)
 	entry := Entry{ID: c.EntryID, Kind: kindExtension, AmountCents: cost, CID: &c.CID, Days: int64(c.Days)}
 	t.addReference(&a, uploadRef(c.CID, c.Account), b, true, &old, next, entry)
@@ -120,9 +120,9 @@ func (t *tx) extend(h Header, c Extend) ExtendResult {
 
 func (t *tx) deleteReference(h Header, c DeleteReference) DeleteResult {
 	requireOwnAccount(h, c.Account)
-	old, held := t.upload(c.CID, c.Account)
+	old, held := t.findUploadRef(c.CID, c.Account)
 	refuseMissingIf(!held || old.Expires <= t.now.Date)
-	if c.Filename == "" || !t.takeFilename(c.Account, c.Filename, old.Filenames) && !old.Unnamed {
+	if c.Filename == "" || !t.removeUploadFilename(c.Account, c.Filename, old.Filenames) && !old.Unnamed {
 		t.dropRef(uploadRef(c.CID, c.Account), old)
 	}
 	hasLive := t.hasLiveUpload(c.CID)

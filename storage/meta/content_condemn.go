@@ -30,39 +30,39 @@ const (
 // graceMillis returns how long content is kept after it was deleted, in milliseconds.
 func (s Settings) graceMillis() int64 { return s.DeletionGraceSeconds * 1000 }
 
-// receiptMillis returns for how long a receipt is valid, in milliseconds. A receipt is
+// receiptValidityMillis returns for how long a receipt is valid, in milliseconds. A receipt is
 // a node's confirmation that it has stored a copy.
-func (s Settings) receiptMillis() int64 { return min(receiptMaxAge, s.graceMillis()/2) }
+func (s Settings) receiptValidityMillis() int64 { return min(receiptMaxAge, s.graceMillis()/2) }
 
 // UnclaimedMillis returns how long a node keeps an unreferenced blob after it last issued a receipt for it. A receipt
 // proves that the node has a copy, and an upload needs unexpired receipts to commit. The blob outlives its receipt by a
 // third, so that a slow upload has time to renew the receipt.
-func (s Settings) UnclaimedMillis() int64 { return s.receiptMillis() * 4 / 3 }
+func (s Settings) UnclaimedMillis() int64 { return s.receiptValidityMillis() * 4 / 3 }
 
 // condemnedMillis returns how long a blob's record is kept after a Condemn command has allowed nodes to erase the blob.
 // A node that comes back online within this time learns from the record that it may erase its copy. The record also makes
 // Apply refuse receipts (confirmations of a stored copy) from before the Condemn. When it is dropped, those have expired.
 func (s Settings) condemnedMillis() int64 { return 2 * s.graceMillis() }
 
-// receiptsSince returns the earliest issue time of a receipt (a node's confirmation of a stored copy) that is still
-// valid, on the cluster's monotonic clock. Receipts expire with age, and also whenever DeletionGraceSeconds changes.
-// That setting decides when nodes erase unreferenced copies (see UnclaimedMillis). A lagging node might still use the
-// old value, and so might already have erased a copy that it confirmed before the change.
-func (t *tx) receiptsSince() int64 {
-	return max(t.now.Running-t.cache.settings.receiptMillis(), t.cache.graceSince)
+// oldestValidReceiptTime returns the earliest issue time of a receipt (a node's confirmation of a stored copy) that is
+// still valid, on the cluster's monotonic clock. Receipts expire with age, and also whenever DeletionGraceSeconds
+// changes. That setting decides when nodes erase unreferenced copies (see UnclaimedMillis). A lagging node might still
+// use the old value, and so might already have erased a copy that it confirmed before the change.
+func (t *tx) oldestValidReceiptTime() int64 {
+	return max(t.now.Running-t.cache.settings.receiptValidityMillis(), t.cache.graceSince)
 }
 
 // putBlob writes the record of a blob. It also updates tableUnreferenced and tableCondemned,
 // the queues of deleted content.
 func (t *tx) putBlob(cid storage.CID, b blobRecord) {
-	old, _ := blobIn(t, cid)
-	t.requeue(cid, old, b)
+	old, _ := readBlobRecord(t, cid)
+	t.updateErasureQueues(cid, old, b)
 	table.Put(t, key(tableBlobs).cid(cid), b)
 }
 
-// requeue updates tableUnreferenced and tableCondemned after a change of a blob's
+// updateErasureQueues updates tableUnreferenced and tableCondemned after a change of a blob's
 // record.
-func (t *tx) requeue(cid storage.CID, old, now blobRecord) {
+func (t *tx) updateErasureQueues(cid storage.CID, old, now blobRecord) {
 	for _, q := range []struct {
 		table    byte
 		was, now int64
@@ -82,15 +82,15 @@ func (t *tx) requeue(cid storage.CID, old, now blobRecord) {
 // splitQueueKey returns the CID in a key of tableUnreferenced or tableCondemned.
 func splitQueueKey(k []byte) storage.CID {
 	if len(k) < 1+8 {
-		table.Damaged("key %x", k)
+		table.AbortDamaged("key %x", k)
 	}
-	return cidIn(k[1+8:])
+	return cidFromKey(k[1+8:])
 }
 
-// due returns up to `limit` CIDs from tableUnreferenced or tableCondemned, the oldest first. It
+// oldestQueuedCIDs returns up to `limit` CIDs from tableUnreferenced or tableCondemned, the oldest first. It
 // returns only those that were queued at or before the time `until`. The result `more` reports
 // whether further CIDs are due.
-func due(r table.Reader, letter byte, until int64, limit int) (cids []storage.CID, more bool) {
+func oldestQueuedCIDs(r table.Reader, letter byte, until int64, limit int) (cids []storage.CID, more bool) {
 	if until < 0 {
 		return nil, false
 	}
@@ -110,7 +110,7 @@ func (t *tx) condemn(_ Header, c Condemn) CondemnResult {
 	refuseInvalidIf(len(c.CIDs) > condemnMax, "cids", "at most 500")
 	var res CondemnResult
 	for _, cid := range c.CIDs {
-		b, known := blobIn(t, cid)
+		b, known := readBlobRecord(t, cid)
 		if !known || b.Unreferenced == 0 || t.now.Running-b.Unreferenced < t.cache.settings.graceMillis() {
 			continue // it has a reference again, was condemned already, or was deleted too recently
 		}
@@ -148,23 +148,23 @@ func (t *tx) condemn(_ Header, c Condemn) CondemnResult {
 // object locks prevented the removal of some references.
 func (t *tx) dropReferences(cid storage.CID, limit int) (b blobRecord, kept bool) {
 	for _, id := range t.referencesOf(cid, limit) {
-		if t.isKept(id) {
+		if t.isProtectedByLock(id) {
 			kept = true
 			continue
 		}
-		r, ok := t.reference(id)
+		r, ok := t.findReference(id)
 		abortDamagedIf(!ok, "reference that is not there")
-		t.removeFromHolder(id)
+		t.markHolderTakenDown(id)
 		t.dropRef(id, r)
 	}
-	b, known := blobIn(t, cid)
+	b, known := readBlobRecord(t, cid)
 	abortDamagedIf(!known, "reference without its blob")
 	return b, kept
 }
 
 // referencesOf returns up to limit references to a CID.
 func (t *tx) referencesOf(cid storage.CID, limit int) []refID {
-	b, _ := blobIn(t, cid)
+	b, _ := readBlobRecord(t, cid)
 	if limit <= 0 {
 		return nil
 	}
@@ -172,7 +172,7 @@ func (t *tx) referencesOf(cid storage.CID, limit int) []refID {
 		return []refID{b.Only.id(cid)}
 	}
 	prefix := key(tableRefs).cid(cid)
-	keys := table.Keys(t, prefix, table.Past(prefix), limit)
+	keys := table.Keys(t, prefix, table.PrefixEnd(prefix), limit)
 	all := make([]refID, len(keys))
 	for i, k := range keys {
 		all[i] = splitRefID(k[1:])
@@ -180,16 +180,16 @@ func (t *tx) referencesOf(cid storage.CID, limit int) []refID {
 	return all
 }
 
-// removeFromHolder updates the bin, note or object to which a reference belongs, because its
+// markHolderTakenDown updates the bin, note or object to which a reference belongs, because its
 // content was taken down for good. The record of a paste needs no update: dropRef
 // removes it.
-func (t *tx) removeFromHolder(id refID) {
+func (t *tx) markHolderTakenDown(id refID) {
 	switch id.kind {
 	case refBin:
 		t.markTakenDown(id.holder)
 		return
 	case refNote:
-		t.removeTakenDown(id.holder)
+		t.removeTakenDownNote(id.holder)
 		return
 	case refObject:
 		t.markObjectTakenDown(id.holder)
@@ -202,39 +202,39 @@ func (t *tx) removeFromHolder(id refID) {
 // refuses receipts older than that index for every blob.
 func (t *tx) dropCondemned(_ Header, c DropCondemned) DropResult {
 	limit := min(max(c.Limit, 1), dropCondemnedMax)
-	cids, more := due(t, tableCondemned, t.now.Running-t.cache.settings.condemnedMillis(), limit)
+	cids, more := oldestQueuedCIDs(t, tableCondemned, t.now.Running-t.cache.settings.condemnedMillis(), limit)
 	if len(cids) == 0 {
 		return DropResult{}
 	}
-	floor, _ := table.Get[uint64](t, single(singleFloor))
+	floor, _ := table.Get[uint64](t, singletonKey(singleFloor))
 	for _, cid := range cids {
-		b, known := blobIn(t, cid)
+		b, known := readBlobRecord(t, cid)
 		abortDamagedIf(!known, "condemned blob without its record")
 		floor = max(floor, b.Condemned)
-		t.requeue(cid, b, blobRecord{})
+		t.updateErasureQueues(cid, b, blobRecord{})
 		t.Del(key(tableBlobs).cid(cid))
 		t.counts.Blobs--
 	}
-	table.Put(t, single(singleFloor), floor)
+	table.Put(t, singletonKey(singleFloor), floor)
 	return DropResult{Dropped: len(cids), More: more}
 }
 
-// CondemnDue returns up to limit CIDs of deleted content whose grace period is over. The leader passes them to a
+// CIDsDueForErasure returns up to limit CIDs of deleted content whose grace period is over. The leader passes them to a
 // Condemn command, which lets nodes erase the content. `now` is the cluster's monotonic time in Unix milliseconds.
-func (f *FSM) CondemnDue(now int64, limit int) (cids []storage.CID, err error) {
+func (f *FSM) CIDsDueForErasure(now int64, limit int) (cids []storage.CID, err error) {
 	until := now - f.Settings().graceMillis()
-	err = f.view("CondemnDue", func(r table.Reader) {
-		cids, _ = due(r, tableUnreferenced, until, min(limit, condemnMax))
+	err = f.view("CIDsDueForErasure", func(r table.Reader) {
+		cids, _ = oldestQueuedCIDs(r, tableUnreferenced, until, min(limit, condemnMax))
 	})
 	return cids, err
 }
 
-// DropDue reports whether any record of erased content is old enough for a DropCondemned command to remove it. `now` is
-// the cluster's monotonic time in Unix milliseconds.
-func (f *FSM) DropDue(now int64) (found bool, err error) {
+// HasDroppableBlobs reports whether any record of erased content is old enough for a DropCondemned command to remove
+// it. `now` is the cluster's monotonic time in Unix milliseconds.
+func (f *FSM) HasDroppableBlobs(now int64) (found bool, err error) {
 	until := now - f.Settings().condemnedMillis()
-	err = f.view("DropDue", func(r table.Reader) {
-		cids, _ := due(r, tableCondemned, until, 1)
+	err = f.view("HasDroppableBlobs", func(r table.Reader) {
+		cids, _ := oldestQueuedCIDs(r, tableCondemned, until, 1)
 		found = len(cids) > 0
 	})
 	return found, err
@@ -280,16 +280,16 @@ func (b blobRecord) fillStanding(st *storage.Standing) {
 	st.Referenced, st.Waiting, st.Condemned = b.References > 0, b.Unreferenced != 0, b.Condemned
 }
 
-// checkQueue checks one of the queues of deleted content, tableUnreferenced or tableCondemned. Each queued blob must have a
-// record, with the same time as in the queue.
-func checkQueue(r table.Reader, letter byte) {
+// checkErasureQueue checks one of the queues of deleted content, tableUnreferenced or tableCondemned. Each queued blob
+// must have a record, with the same time as in the queue.
+func checkErasureQueue(r table.Reader, letter byte) {
 	table.Scan(r, []byte{letter}, func(k, _ []byte) bool {
 		cid := splitQueueKey(k)
-		b, found := blobIn(r, cid)
+		b, found := readBlobRecord(r, cid)
 		at := int64(binary.BigEndian.Uint64(k[1:]))
 		switch {
 		case !found, letter == tableUnreferenced && b.Unreferenced != at, letter == tableCondemned && b.CondemnedAt != at:
-			table.Ensure(fmt.Errorf("blob %s waits in table %x since %d, its record says %+v", cid.LogValue(), letter, at, b))
+			table.AbortOnError(fmt.Errorf("blob %s waits in table %x since %d, its record says %+v", cid.LogValue(), letter, at, b))
 		}
 		return true
 	})

@@ -21,7 +21,7 @@ func (w *world) standing(cid storage.CID) storage.Standing {
 
 func (w *world) condemnDue() []storage.CID {
 	w.t.Helper()
-	cids, err := w.f.CondemnDue(w.now, 1000)
+	cids, err := w.f.CIDsDueForErasure(w.now, 1000)
 	if err != nil {
 		w.t.Fatal(err)
 	}
@@ -66,12 +66,12 @@ func TestCondemn(t *testing.T) {
 	w.wait(2*dayMillis - 1)
 	equal(t, "too early", w.must(DropCondemned{Limit: 10}), DropResult{})
 	w.wait(1)
-	if due, err := w.f.DropDue(w.now); err != nil || !due {
+	if due, err := w.f.HasDroppableBlobs(w.now); err != nil || !due {
 		t.Errorf("records to drop: %t, %v", due, err)
 	}
-	blobs := w.f.Counts().Blobs
+	blobs := w.f.RecordCounts().Blobs
 	equal(t, "value", w.must(DropCondemned{Limit: 10}), DropResult{Dropped: 1})
-	equal(t, "blobs", w.f.Counts().Blobs, blobs-1)
+	equal(t, "blobs", w.f.RecordCounts().Blobs, blobs-1)
 	if _, found, err := w.f.Blob(cid, w.now); found || err != nil {
 		t.Errorf("the record is still there: %t, %v", found, err)
 	}
@@ -130,7 +130,7 @@ func TestCondemnIsBounded(t *testing.T) {
 		w.must(DeleteReference{Account: "ann", CID: cid})
 	}
 	w.wait(dayMillis)
-	cids, err := w.f.CondemnDue(w.now, 2)
+	cids, err := w.f.CIDsDueForErasure(w.now, 2)
 	if err != nil || len(cids) != 2 {
 		t.Fatal(cids, err)
 	}
@@ -174,7 +174,7 @@ func TestSettingsWithoutAGrace(t *testing.T) {
 	t.Parallel()
 	w := newCluster(t)
 	w.poke(func(x *tx) {
-		table.Put(x, single(singleSettings), Settings{Copies: 3, MaxUploadBytes: 1})
+		table.Put(x, singletonKey(singleSettings), Settings{Copies: 3, MaxUploadBytes: 1})
 	})
 	w.must(RemoveNode{ID: "n3"}) // reloads the settings
 	equal(t, "grace", w.f.Settings().DeletionGraceSeconds, int64(86400))
@@ -321,6 +321,6 @@ func TestStandings(t *testing.T) {
 
 // CondemnFloor returns the highest log index of a Condemn whose record was dropped.
 func (f *FSM) CondemnFloor() (floor uint64, err error) {
-	err = f.view("CondemnFloor", func(r table.Reader) { floor, _ = table.Get[uint64](r, single(singleFloor)) })
+	err = f.view("CondemnFloor", func(r table.Reader) { floor, _ = table.Get[uint64](r, singletonKey(singleFloor)) })
 	return floor, err
 }

@@ -40,7 +40,7 @@ func ValidFilename(name string) bool {
 
 func filenameKey(account, name string) []byte { return key(tableFilenames).str(account).str(name) }
 
-func filenameSet(set uint64) keyBuilder { return key(tableFilenameSets).u64(set) }
+func filenameSetPrefix(set uint64) keyBuilder { return key(tableFilenameSets).u64(set) }
 
 // filenameRemovalID returns the id of the scheduled job (a row of tableDue) that removes the filenames of a deleted upload.
 func filenameRemovalID(set uint64, account string) []byte {
@@ -53,39 +53,39 @@ func filenamesIn(r table.Reader, set uint64, limit int) (names []string) {
 	if set == 0 {
 		return nil
 	}
-	prefix := filenameSet(set)
-	for _, k := range table.Keys(r, prefix, table.Past(prefix), limit) {
+	prefix := filenameSetPrefix(set)
+	for _, k := range table.Keys(r, prefix, table.PrefixEnd(prefix), limit) {
 		names = append(names, string(k[len(prefix):len(k)-1]))
 	}
 	return names
 }
 
-func (c CommitUpload) needs() Level    { return levelOfFilename(c.Filename) }
-func (c DeleteReference) needs() Level { return levelOfFilename(c.Filename) }
+func (c CommitUpload) requiredLevel() Level    { return levelForFilename(c.Filename) }
+func (c DeleteReference) requiredLevel() Level { return levelForFilename(c.Filename) }
 
-func levelOfFilename(name string) Level {
+func levelForFilename(name string) Level {
 	if name != "" {
 		return Level3
 	}
 	return LevelReleased
 }
 
-// admitFilename validates c.Filename, checks the quota, and returns the record to store for the filename. `set`
+// validateFilename validates c.Filename, checks the quota, and returns the record to store for the filename. `set`
 // is the number under which the upload's filenames are indexed, or 0 if it has none yet. `held` is true if the
 // account has this upload already.
 //
 // A filename is stored in two database keys, so its bytes count twice towards the quota. As with an S3 object's name,
 // the upload's own cost covers one quota unit (a reference) of its first filename.
-func (t *tx) admitFilename(a Account, c CommitUpload, set uint64, held bool) filenameRecord {
+func (t *tx) validateFilename(a Account, c CommitUpload, set uint64, held bool) filenameRecord {
 	refuseInvalidIf(c.Account == anonymous || !ValidFilename(c.Filename), "filename", "a relative path")
 	refuseInvalidIf(strings.HasSuffix(c.Filename, "/") && c.CID.Size() > 0, "filename", "ends with a slash only if the content is empty")
 	old, taken := table.Get[filenameRecord](t, filenameKey(c.Account, c.Filename))
 	if taken && old.Set == set {
 		return old
 	}
-	f := filenameRecord{CID: c.CID, Set: set, References: referencesFor(2 * len(c.Filename))}
+	f := filenameRecord{CID: c.CID, Set: set, References: quotaCostOfText(2 * len(c.Filename))}
 	if set == 0 {
-		last, _ := table.Get[uint64](t, single(singleFilenameSet))
+		last, _ := table.Get[uint64](t, singletonKey(singleFilenameSet))
 		f.Set = last + 1
 		f.References--
 	}
@@ -98,25 +98,25 @@ func (t *tx) admitFilename(a Account, c CommitUpload, set uint64, held bool) fil
 	return f
 }
 
-// giveFilename stores a filename that admitFilename has validated. `first` is true if the upload had no filename
-// before. If the filename belonged to another upload, giveFilename returns that upload's CID. That upload loses the
+// putFilename stores a filename that validateFilename has validated. `first` is true if the upload had no filename
+// before. If the filename belonged to another upload, putFilename returns that upload's CID. That upload loses the
 // filename but stays stored.
-func (t *tx) giveFilename(account, name string, f filenameRecord, first bool) (former *storage.CID) {
+func (t *tx) putFilename(account, name string, f filenameRecord, first bool) (former *storage.CID) {
 	if old, taken := table.Get[filenameRecord](t, filenameKey(account, name)); taken {
 		if old == f {
 			return nil
 		}
-		if _, live := old.upload(t, account, t.now.Date); live {
+		if _, live := old.resolveUpload(t, account, t.now.Date); live {
 			former = &old.CID
 		}
 		t.dropFilename(account, name)
 	}
 	if first {
-		table.Put(t, single(singleFilenameSet), f.Set)
+		table.Put(t, singletonKey(singleFilenameSet), f.Set)
 	}
-	t.countReferences(account, f.References)
+	t.chargeReferences(account, f.References)
 	table.Put(t, filenameKey(account, name), f)
-	t.Add(filenameSet(f.Set).str(name), nil)
+	t.Add(filenameSetPrefix(f.Set).str(name), nil)
 	return former
 }
 
@@ -125,12 +125,12 @@ func (t *tx) dropFilename(account, name string) {
 	f, ok := table.Get[filenameRecord](t, filenameKey(account, name))
 	abortDamagedIf(!ok, "filename of a set without its record")
 	t.Del(filenameKey(account, name))
-	t.Del(filenameSet(f.Set).str(name))
-	t.countReferences(account, -f.References)
+	t.Del(filenameSetPrefix(f.Set).str(name))
+	t.chargeReferences(account, -f.References)
 }
 
-// takeFilename removes one filename of an upload. It reports whether the upload has others.
-func (t *tx) takeFilename(account, name string, set uint64) (others bool) {
+// removeUploadFilename removes one filename of an upload. It reports whether the upload has others.
+func (t *tx) removeUploadFilename(account, name string, set uint64) (others bool) {
 	f, ok := table.Get[filenameRecord](t, filenameKey(account, name))
 	refuseMissingIf(!ok || f.Set != set)
 	t.dropFilename(account, name)
@@ -164,10 +164,10 @@ func (t *tx) removeFilenameSet(row, id []byte, limit int) int {
 	return len(names) + 1
 }
 
-// upload returns the upload that a filename resolves to. It returns false if that upload was deleted, or has
+// resolveUpload returns the upload that a filename resolves to. It returns false if that upload was deleted, or has
 // expired at the time `now`.
-func (f filenameRecord) upload(r table.Reader, account string, now int64) (Reference, bool) {
-	ref, set, live := uploadAt(r, account, f.CID, now)
+func (f filenameRecord) resolveUpload(r table.Reader, account string, now int64) (Reference, bool) {
+	ref, set, live := readUploadRef(r, account, f.CID, now)
 	return ref, live && set == f.Set
 }
 
@@ -177,8 +177,8 @@ func (f *FSM) Files(account, prefix, cursor string, limit int, now int64) (page 
 	err = f.view("Files", func(r table.Reader) {
 		all := key(tableFilenames).str(account)
 		known := func(row []byte) bool { return row[len(row)-1] == 0 }
-		page, next = list(r, all.raw([]byte(prefix)), cursor, limit, known, func(k, v []byte) (Reference, bool) {
-			ref, live := table.Decode[filenameRecord](k, v).upload(r, account, now)
+		page, next = readPage(r, all.raw([]byte(prefix)), cursor, limit, known, func(k, v []byte) (Reference, bool) {
+			ref, live := table.Decode[filenameRecord](k, v).resolveUpload(r, account, now)
 			ref.Filename = string(k[len(all) : len(k)-1])
 			return ref, live
 		})
@@ -190,7 +190,7 @@ func (f *FSM) Files(account, prefix, cursor string, limit int, now int64) (page 
 func splitFilenameKey(k []byte) (account, name string) {
 	parts := strings.Split(string(k[1:]), "\x00")
 	if len(parts) != 3 {
-		table.Damaged("key %x", k)
+		table.AbortDamaged("key %x", k)
 	}
 	return parts[0], parts[1]
 }
@@ -207,14 +207,14 @@ func (a *audit) countFilenames(r table.Reader) {
 // checkFilenames checks that each filename is indexed in its upload's set of filenames. It also checks that
 // the upload exists, or else that the removal of the set is scheduled.
 func (c *check) checkFilenames() {
-	each(c, tableFilenames, func(k []byte, f filenameRecord) {
+	forEachRecord(c, tableFilenames, func(k []byte, f filenameRecord) {
 		account, name := splitFilenameKey(k)
-		c.must(filenameSet(f.Set).str(name), nil, "the row of a filename of %s in its set", f.CID)
-		b, _ := blobIn(c.r, f.CID)
-		ref, _ := b.reference(c.r, uploadRef(f.CID, account))
-		if ref.Filenames != f.Set && !c.waits(dueFilenames, filenameRemovalID(f.Set, account)) {
-			c.report("account %s has a filename for %s, but no such upload", account, f.CID)
+		c.expectRow(filenameSetPrefix(f.Set).str(name), nil, "the row of a filename of %s in its set", f.CID)
+		b, _ := readBlobRecord(c.r, f.CID)
+		ref, _ := b.findReference(c.r, uploadRef(f.CID, account))
+		if ref.Filenames != f.Set && !c.isRemovalScheduled(dueFilenames, filenameRemovalID(f.Set, account)) {
+			c.reportProblem("account %s has a filename for %s, but no such upload", account, f.CID)
 		}
 	})
-	c.rowsAre(tableFilenameSets, c.rows[tableFilenames], "the index of filenames by upload")
+	c.expectRowCount(tableFilenameSets, c.rows[tableFilenames], "the index of filenames by upload")
 }

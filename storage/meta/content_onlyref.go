@@ -20,13 +20,13 @@ type onlyRef struct {
 
 func (o onlyRef) id(cid storage.CID) refID { return refID{cid: cid, kind: o.Kind, holder: o.Holder} }
 
-func (o onlyRef) is(id refID) bool { return o.Kind == id.kind && o.Holder == id.holder }
+func (o onlyRef) matches(id refID) bool { return o.Kind == id.kind && o.Holder == id.holder }
 
-// reference looks up one of the references to the blob b. It is stored either inline in b.Only, if the blob has had
+// findReference looks up one of the references to the blob b. It is stored either inline in b.Only, if the blob has had
 // no other, or in tableRefs.
-func (b blobRecord) reference(r table.Reader, id refID) (refRecord, bool) {
+func (b blobRecord) findReference(r table.Reader, id refID) (refRecord, bool) {
 	switch {
-	case b.Only.is(id):
+	case b.Only.matches(id):
 		return b.Only.Ref, true
 	case b.Only.Kind != 0 || b.References == 0:
 		return refRecord{}, false
@@ -37,24 +37,24 @@ func (b blobRecord) reference(r table.Reader, id refID) (refRecord, bool) {
 // putReference stores a reference to the blob b: inline in b.Only if the blob has no other, and otherwise in tableRefs.
 // `old` is the reference's previous value, or nil if it is new.
 func (t *tx) putReference(b *blobRecord, id refID, r refRecord, old *refRecord) {
-	if old == nil && b.References == 0 || b.Only.is(id) {
+	if old == nil && b.References == 0 || b.Only.matches(id) {
 		b.Only = onlyRef{Kind: id.kind, Holder: id.holder, Ref: r}
 		return
 	}
 	if first := b.Only; first.Kind != 0 {
 		b.Only = onlyRef{}
-		t.putRow(first.id(id.cid), first.Ref, nil)
+		t.putReferenceRow(first.id(id.cid), first.Ref, nil)
 	}
-	t.putRow(id, r, old)
+	t.putReferenceRow(id, r, old)
 }
 
-// putRow writes a reference to tableRefs, and to the indexes that sort the references of one CID by time.
-func (t *tx) putRow(id refID, r refRecord, old *refRecord) {
+// putReferenceRow writes a reference to tableRefs, and to the indexes that sort the references of one CID by time.
+func (t *tx) putReferenceRow(id refID, r refRecord, old *refRecord) {
 	if old != nil {
-		t.dropAll(id.contentIndexes(*old))
+		t.dropIndexRows(id.contentIndexKeys(*old))
 	}
 	table.Put(t, id.key(), r)
-	t.addAll(id.contentIndexes(r))
+	t.addIndexRows(id.contentIndexKeys(r))
 }
 
 // forEachReference calls each for every reference: first for those in tableRefs, then for
@@ -66,7 +66,7 @@ func forEachReference(r table.Reader, each func(id refID, ref refRecord)) {
 	})
 	table.Scan(r, []byte{tableBlobs}, func(k, v []byte) bool {
 		if b := table.Decode[blobRecord](k, v); b.Only.Kind != 0 {
-			each(b.Only.id(cidIn(k[1:])), b.Only.Ref)
+			each(b.Only.id(cidFromKey(k[1:])), b.Only.Ref)
 		}
 		return true
 	})

@@ -12,10 +12,10 @@ import (
 func (w *world) placed(t *testing.T, cid storage.CID) (only bool, rows int) {
 	t.Helper()
 	err := w.f.view("test", func(r table.Reader) {
-		b, _ := blobIn(r, cid)
+		b, _ := readBlobRecord(r, cid)
 		only = b.Only.Kind != 0
 		prefix := key(tableRefs).cid(cid)
-		keys := table.Keys(r, prefix, table.Past(prefix), 10)
+		keys := table.Keys(r, prefix, table.PrefixEnd(prefix), 10)
 		rows = len(keys)
 	})
 	if err != nil {
@@ -78,7 +78,7 @@ func TestCheckFindsWrongOnlyReference(t *testing.T) {
 	w := checkedWorld(t)
 	cid := sized(5, 2)
 	w.poke(func(x *tx) {
-		b, _ := blobIn(x, cid)
+		b, _ := readBlobRecord(x, cid)
 		b.Only.Ref.Expires++
 		x.putBlob(cid, b)
 	})

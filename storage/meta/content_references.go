@@ -21,9 +21,9 @@ const (
 // refKinds are all kinds of reference.
 var refKinds = []byte{refUpload, refPaste, refBin, refNote, refObject}
 
-// namesAccount reports whether references of this kind use the field refRecord.Account to name the account
+// hasAccountField reports whether references of this kind use the field refRecord.Account to name the account
 // that they are charged to.
-func (id refID) namesAccount() bool {
+func (id refID) hasAccountField() bool {
 	return id.kind == refBin || id.kind == refNote || id.kind == refObject
 }
 
@@ -59,8 +59,8 @@ type refRecord struct {
 	Unnamed bool `cbor:"7,keyasint,omitempty"`
 }
 
-// extended returns a copy of an upload's reference that expires the given number of days later.
-func (r refRecord) extended(days int) refRecord {
+// extendedByDays returns a copy of an upload's reference that expires the given number of days later.
+func (r refRecord) extendedByDays(days int) refRecord {
 	return refRecord{Uploaded: r.Uploaded, Expires: r.Expires + int64(days)*dayMillis, Filenames: r.Filenames, Unnamed: r.Unnamed}
 }
 
@@ -84,9 +84,9 @@ func uploadRef(cid storage.CID, account string) refID {
 
 func (id refID) key() []byte { return key(tableRefs).cid(id.cid).byte(id.kind).str(id.holder) }
 
-// indexes returns the keys that index a reference by expiry and, for an upload, by account. Every
+// indexKeys returns the keys that index a reference by expiry and, for an upload, by account. Every
 // reference has them, whether it is stored in tableRefs or in its content's record.
-func (id refID) indexes(r refRecord) [][]byte {
+func (id refID) indexKeys(r refRecord) [][]byte {
 	all := [][]byte{key(tableExpiry).time(r.Expires).cid(id.cid).byte(id.kind).str(id.holder)}
 	if id.kind == refUpload {
 		all = append(all, key(tableRefsOf).str(id.holder).byte(id.kind).timeDesc(r.Uploaded).cid(id.cid))
@@ -94,9 +94,9 @@ func (id refID) indexes(r refRecord) [][]byte {
 	return all
 }
 
-// contentIndexes returns the index rows that sort the references to one CID by time.
+// contentIndexKeys returns the index rows that sort the references to one CID by time.
 // Only references in tableRefs have them.
-func (id refID) contentIndexes(r refRecord) [][]byte {
+func (id refID) contentIndexKeys(r refRecord) [][]byte {
 	all := [][]byte{key(tableRefsExpiring).cid(id.cid).byte(id.kind).time(r.Expires).str(id.holder)}
 	if id.kind == refUpload {
 		all = append(all, key(tableRefsUploaded).cid(id.cid).byte(id.kind).time(r.Uploaded).str(id.holder))
@@ -107,7 +107,7 @@ func (id refID) contentIndexes(r refRecord) [][]byte {
 // splitExpiryKey returns the reference that a key of tableExpiry names.
 func splitExpiryKey(k []byte) refID {
 	if len(k) < 1+8 {
-		table.Damaged("key %x", k)
+		table.AbortDamaged("key %x", k)
 	}
 	return splitRefID(k[1+8:])
 }
@@ -116,34 +116,34 @@ func splitExpiryKey(k []byte) refID {
 func splitRefID(b []byte) refID {
 	cid, rest := cutCID(b)
 	if len(rest) < 2 || rest[len(rest)-1] != 0 {
-		table.Damaged("key %x", b)
+		table.AbortDamaged("key %x", b)
 	}
 	return refID{cid: cid, kind: rest[0], holder: string(rest[1 : len(rest)-1])}
 }
 
-func (t *tx) reference(id refID) (refRecord, bool) {
-	b, _ := blobIn(t, id.cid)
-	return b.reference(t, id)
+func (t *tx) findReference(id refID) (refRecord, bool) {
+	b, _ := readBlobRecord(t, id.cid)
+	return b.findReference(t, id)
 }
 
-func blobIn(r table.Reader, cid storage.CID) (blobRecord, bool) {
+func readBlobRecord(r table.Reader, cid storage.CID) (blobRecord, bool) {
 	return table.Get[blobRecord](r, key(tableBlobs).cid(cid))
 }
 
 // hasLiveUpload reports whether a CID has an upload that has not expired. If it has none,
 // answers to requests for the CID must not reveal that the content exists.
 func (t *tx) hasLiveUpload(cid storage.CID) bool {
-	b, _ := blobIn(t, cid)
+	b, _ := readBlobRecord(t, cid)
 	expires, ok := b.latestExpiry(t, cid, refUpload)
 	return ok && expires > t.now.Date
 }
 
-// admitContent checks whether content may get a new reference. It refuses content that
+// requireContentAllowed checks whether content may get a new reference. It refuses content that
 // is taken down. It also refuses content if the receipts do not prove that enough nodes
 // have synced it to disk. It returns the record of the content; known is false if there
 // is none.
-func (t *tx) admitContent(cid storage.CID, receipts []storage.Receipt) (b blobRecord, known bool) {
-	b, known = blobIn(t, cid)
+func (t *tx) requireContentAllowed(cid storage.CID, receipts []storage.Receipt) (b blobRecord, known bool) {
+	b, known = readBlobRecord(t, cid)
 	refuseIf(b.Blocked, storage.KindForbidden, "content_blocked")
 	t.checkReceipts(cid, receipts, b)
 	return b, known
@@ -159,20 +159,20 @@ func (t *tx) checkReceipts(cid storage.CID, receipts []storage.Receipt, b blobRe
 		return
 	}
 	if len(receipts) > receiptsMax {
-		table.Ensure(labelRefusal(opCheckReceipts, invalid("receipts", "too many")))
+		table.AbortOnError(setRefusalOp(opCheckReceipts, invalidParameterError("receipts", "too many")))
 	}
-	floor, _ := table.Get[uint64](t, single(singleFloor))
+	floor, _ := table.Get[uint64](t, singletonKey(singleFloor))
 	good := map[storage.NodeID]bool{}
 	for _, r := range receipts {
 		n, known := t.cache.nodes[r.Node]
-		if known && n.Incarnation == r.Incarnation && r.CID == cid && r.Time >= t.receiptsSince() && r.Generation >= max(b.Condemned, floor, 1) {
+		if known && n.Incarnation == r.Incarnation && r.CID == cid && r.Time >= t.oldestValidReceiptTime() && r.Generation >= max(b.Condemned, floor, 1) {
 			good[r.Node] = true
 		}
 	}
 	enough := func(got, wanted int) {
 		if got < wanted {
 			details := map[string]any{"wanted": int64(wanted), "got": int64(got)}
-			table.Ensure(labelRefusal(opCheckReceipts, refusal(storage.KindUnavailable, "not_enough_replicas", details)))
+			table.AbortOnError(setRefusalOp(opCheckReceipts, refusalError(storage.KindUnavailable, "not_enough_replicas", details)))
 		}
 	}
 	if t.cache.ring == nil {
@@ -185,7 +185,7 @@ func (t *tx) checkReceipts(cid storage.CID, receipts []storage.Receipt, b blobRe
 	}
 }
 
-func heldRef(held bool, r refRecord) *refRecord {
+func refIfHeld(held bool, r refRecord) *refRecord {
 	if !held {
 		return nil
 	}
@@ -205,7 +205,7 @@ func (t *tx) addReference(a *Account, id refID, b blobRecord, known bool, old *r
 	if !known {
 		t.counts.Blobs++
 	}
-	was, now := t.classify(id, b, old != nil, next.Class, e.AmountCents)
+	was, now := t.usageClasses(id, b, old != nil, next.Class, e.AmountCents)
 	next.Class = now
 	t.releaseDeletedQuota(id.cid, &b, a)
 	t.putRef(&b, id, next, old)
@@ -213,13 +213,13 @@ func (t *tx) addReference(a *Account, id refID, b blobRecord, known bool, old *r
 		t.counts.References++
 		a.UsedBytes += storedBytes(id.cid)
 	} else {
-		a.usage(was).addReferences(id.cid, -1)
+		a.usageOfClass(was).addReferences(id.cid, -1)
 	}
-	a.usage(now).addReferences(id.cid, 1)
+	a.usageOfClass(now).addReferences(id.cid, 1)
 	if !b.Blocked { // content that is taken down is still treated as deleted
 		b.Unreferenced, b.CondemnedAt = 0, 0
 	}
-	t.putHolder(*a)
+	t.putQuotaAccount(*a)
 	t.putBlob(id.cid, b)
 }
 
@@ -228,23 +228,23 @@ func (t *tx) addReference(a *Account, id refID, b blobRecord, known bool, old *r
 func (t *tx) putRef(b *blobRecord, id refID, r refRecord, old *refRecord) {
 	t.putReference(b, id, r, old)
 	if old != nil {
-		t.dropAll(id.indexes(*old))
+		t.dropIndexRows(id.indexKeys(*old))
 	} else {
 		b.References++
 	}
-	t.addAll(id.indexes(r))
+	t.addIndexRows(id.indexKeys(r))
 }
 
-// addAll and dropAll write and remove index rows, which have no value.
-func (t *tx) addAll(keys [][]byte) {
+// addIndexRows and dropIndexRows write and remove index rows, which have no value.
+func (t *tx) addIndexRows(keys [][]byte) {
 	for _, k := range keys {
 		t.Add(k, nil)
 	}
 }
 
-func (t *tx) dropAll(keys [][]byte) {
+func (t *tx) dropIndexRows(keys [][]byte) {
 	for _, k := range keys {
-		t.Drop(k, nil)
+		t.DeleteKnown(k, nil)
 	}
 }
 
@@ -252,20 +252,20 @@ func (t *tx) dropAll(keys [][]byte) {
 // belongs to a paste, dropRef also removes the paste. If it was the last reference, the grace period begins after which
 // the content may be erased.
 func (t *tx) dropRef(id refID, r refRecord) {
-	b, ok := blobIn(t, id.cid)
+	b, ok := readBlobRecord(t, id.cid)
 	abortDamagedIf(!ok, "reference without its blob")
-	stored, _ := b.reference(t, id)
+	stored, _ := b.findReference(t, id)
 	r.Class = stored.Class
-	if b.Only.is(id) {
+	if b.Only.matches(id) {
 		b.Only = onlyRef{}
 	} else {
 		t.Del(id.key())
-		t.dropAll(id.contentIndexes(r))
+		t.dropIndexRows(id.contentIndexKeys(r))
 	}
-	t.dropAll(id.indexes(r))
+	t.dropIndexRows(id.indexKeys(r))
 	t.counts.References--
 	b.References--
-	b.Deleted = t.uncount(id, r, b.References == 0)
+	b.Deleted = t.unchargeReference(id, r, b.References == 0)
 	t.dropFilenames(id.holder, stored.Filenames)
 	if b.References == 0 && b.Unreferenced == 0 { // if a takedown has already set Unreferenced, keep that time
 		b.Unreferenced = t.now.Running
@@ -276,19 +276,19 @@ func (t *tx) dropRef(id refID, r refRecord) {
 	t.putBlob(id.cid, b)
 }
 
-// uncount subtracts a reference from the usage counters of its account. `last` is true if the content has no other
-// reference. The content is then charged to the account as deleted but not yet erased, and the result identifies the
-// counters that were charged.
-func (t *tx) uncount(id refID, r refRecord, last bool) deletedBy {
+// unchargeReference subtracts a reference from the usage counters of its account. `last` is true if the content has no
+// other reference. The content is then charged to the account as deleted but not yet erased, and the result identifies
+// the counters that were charged.
+func (t *tx) unchargeReference(id refID, r refRecord, last bool) deletedBy {
 	account := id.holder
-	if id.namesAccount() {
+	if id.hasAccountField() {
 		account = r.Account
 	}
 	if id.kind == refPaste {
 		p := t.dropPaste(id.holder)
 		account = p.Account
 	}
-	a, ok := t.holder(account)
+	a, ok := t.quotaAccount(account)
 	if !ok {
 		return deletedBy{}
 	}
@@ -299,12 +299,12 @@ func (t *tx) uncount(id refID, r refRecord, last bool) deletedBy {
 	case refNote:
 		a.Notes--
 	}
-	usage, by := a.usage(r.Class), deletedBy{}
+	usage, by := a.usageOfClass(r.Class), deletedBy{}
 	usage.addReferences(id.cid, -1)
 	if last && r.Class != classNone {
 		by = deletedBy{Account: account, Class: r.Class}
-		usage.remove(id.cid, 1)
+		usage.countDeleted(id.cid, 1)
 	}
-	t.putHolder(a)
+	t.putQuotaAccount(a)
 	return by
 }

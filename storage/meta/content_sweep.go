@@ -57,14 +57,14 @@ const expiryMax = 253_402_300_799_000
 // never and is allowed.
 func (t *tx) requireFutureExpiry(at int64) {
 	if at != 0 && (at <= t.now.Date || at > expiryMax) {
-		table.Ensure(&storage.Error{Kind: storage.KindInvalid, Code: "expiry_not_future", Field: "expires"})
+		table.AbortOnError(&storage.Error{Kind: storage.KindInvalid, Code: "expiry_not_future", Field: "expires"})
 	}
 }
 
 // splitDueKey splits a key of tableDue.
 func splitDueKey(k []byte) (at int64, kind byte, id []byte) {
 	if len(k) <= 1+8+1 {
-		table.Damaged("key %x", k)
+		table.AbortDamaged("key %x", k)
 	}
 	return int64(binary.BigEndian.Uint64(k[1:])), k[1+8], k[1+8+1:]
 }
@@ -74,8 +74,8 @@ func splitDueKey(k []byte) (at int64, kind byte, id []byte) {
 func (t *tx) sweep(_ Header, c Sweep) SweepResult {
 	limit := min(max(c.Limit, 1), sweepMax)
 	removed := t.sweepReferences(limit)
-	others := t.sweepOthers(limit - removed)
-	more := overdue(t, t.now.Settled)
+	others := t.sweepScheduledRemovals(limit - removed)
+	more := hasDueRemoval(t, t.now.Settled)
 	return SweepResult{Removed: removed + others, More: more}
 }
 
@@ -83,19 +83,19 @@ func (t *tx) sweepReferences(limit int) int {
 	due := table.Keys(t, []byte{tableExpiry}, key(tableExpiry).time(t.now.Settled+1), limit)
 	for _, k := range due {
 		id := splitExpiryKey(k)
-		r, ok := t.reference(id)
+		r, ok := t.findReference(id)
 		abortDamagedIf(!ok, "expiry without its reference")
 		t.dropRef(id, r)
 		if id.kind == refNote {
-			t.noteExpired(id.holder)
+			t.clearExpiredNote(id.holder)
 		}
 	}
 	return len(due)
 }
 
-// sweepOthers carries out the removals in tableDue that are due, and returns the number of removed records. Expired
-// references are not in that table; sweepReferences removes them.
-func (t *tx) sweepOthers(limit int) (removed int) {
+// sweepScheduledRemovals carries out the removals in tableDue that are due, and returns the number of removed records.
+// Expired references are not in that table; sweepReferences removes them.
+func (t *tx) sweepScheduledRemovals(limit int) (removed int) {
 	due := table.Keys(t, []byte{tableDue}, key(tableDue).time(t.now.Settled+1), limit)
 	for _, k := range due {
 		if removed >= limit {
@@ -124,7 +124,7 @@ func (t *tx) removeDue(row []byte, limit int) int {
 	case dueVersions:
 		return t.removeDetachedVersions(row, id, limit)
 	case dueCollection:
-		return t.dissolveCollection(row, id, limit)
+		return t.detachCollectionBins(row, id, limit)
 	case dueFilenames:
 		return t.removeFilenameSet(row, id, limit)
 	case dueNote:
@@ -138,11 +138,11 @@ func (t *tx) removeDue(row []byte, limit int) int {
 		return t.removeRows(row, limit, key(tableEvents).raw(id))
 	case dueCall:
 		abortDamagedIf(len(id) != len(Call{}), "removal of a result with a wrong id")
-		t.forgetCall(Call(id))
+		t.takeCallResult(Call(id))
 		t.Del(row)
 		return 1
 	}
-	table.Damaged("key %x", row)
+	table.AbortDamaged("key %x", row)
 	return 0
 }
 
@@ -151,7 +151,7 @@ func (t *tx) removeDue(row []byte, limit int) int {
 func (t *tx) removeRows(row []byte, limit int, prefixes ...[]byte) int {
 	n := 0
 	for _, p := range prefixes {
-		keys := table.Keys(t, p, table.Past(p), limit-n)
+		keys := table.Keys(t, p, table.PrefixEnd(p), limit-n)
 		for _, k := range keys {
 			t.Del(k)
 		}
@@ -163,19 +163,19 @@ func (t *tx) removeRows(row []byte, limit int, prefixes ...[]byte) int {
 	return n + 1
 }
 
-// overdue reports whether any scheduled removal is due at the time `now`.
-func overdue(r table.Reader, now int64) bool {
+// hasDueRemoval reports whether any scheduled removal is due at the time `now`.
+func hasDueRemoval(r table.Reader, now int64) bool {
 	return slices.ContainsFunc([]byte{tableExpiry, tableDue}, func(letter byte) bool {
 		return len(table.Keys(r, []byte{letter}, key(letter).time(now+1), 1)) > 0
 	})
 }
 
-// SweepDue reports whether a [Sweep] command would remove anything at the time now, in
+// IsSweepDue reports whether a [Sweep] command would remove anything at the time now, in
 // Unix milliseconds.
-func (f *FSM) SweepDue(now int64) bool {
+func (f *FSM) IsSweepDue(now int64) bool {
 	due := false
-	err := f.view("SweepDue", func(r table.Reader) {
-		due = overdue(r, now)
+	err := f.view("IsSweepDue", func(r table.Reader) {
+		due = hasDueRemoval(r, now)
 	})
 	return err == nil && due
 }
@@ -185,22 +185,22 @@ func (c *check) requireRemoval(at int64, kind byte, id []byte, what string) {
 	if at == 0 {
 		return
 	}
-	c.must(dueKey(at, kind, id), nil, "the end of %s", what)
+	c.expectRow(dueKey(at, kind, id), nil, "the end of %s", what)
 }
 
 // checkRemovals checks that each removal in tableDue is for an existing record. For the counters
 // of a deleted short link, it checks that the link is gone.
 func (c *check) checkRemovals() {
-	c.scan(tableDue, func(k, _ []byte) {
-		if at, kind, id := splitDueKey(k); !c.expiresAt(at, kind, id) {
-			c.report("key %x schedules the removal of a record that does not exist", k)
+	c.scanTable(tableDue, func(k, _ []byte) {
+		if at, kind, id := splitDueKey(k); !c.isRemovalValid(at, kind, id) {
+			c.reportProblem("key %x schedules the removal of a record that does not exist", k)
 		}
 	})
 }
 
-// expiresAt reports whether a removal in tableDue is valid: the record that it names must exist, and
+// isRemovalValid reports whether a removal in tableDue is valid: the record that it names must exist, and
 // must be due for removal at the time `at`.
-func (c *check) expiresAt(at int64, kind byte, id []byte) bool {
+func (c *check) isRemovalValid(at int64, kind byte, id []byte) bool {
 	if d := recordsOfDueKind(kind); d != nil {
 		return d.expiresAt(c.r, at, string(id))
 	}
@@ -208,11 +208,11 @@ func (c *check) expiresAt(at int64, kind byte, id []byte) bool {
 	case dueClicks:
 		return !table.Has(c.r, linkKey(string(id)))
 	case dueDay:
-		return len(id) == 4 && at == eraseAt(int32(binary.BigEndian.Uint32(id)))
+		return len(id) == 4 && at == visitorErasureTime(int32(binary.BigEndian.Uint32(id)))
 	case dueVersions:
-		return c.cleared(id)
+		return c.isClearJobValid(id)
 	case dueCollection:
-		return c.leaving(id)
+		return c.isDissolveJobValid(id)
 	case dueNote:
 		n, ok := table.Get[Note](c.r, noteKey(string(id)))
 		return ok && n.Ends == at

@@ -10,7 +10,7 @@ import (
 
 // blockContent takes content down, or allows it again, and records the reason.
 func (t *tx) blockContent(_ Header, c BlockContent) BlockResult {
-	b, known := blobIn(t, c.CID)
+	b, known := readBlobRecord(t, c.CID)
 	if !known {
 		t.counts.Blobs++
 	}
@@ -32,7 +32,7 @@ func (t *tx) blockContent(_ Header, c BlockContent) BlockResult {
 		b.Unreferenced = t.now.Running // never stored: mark it as deleted, so that its record is dropped later
 	}
 	t.putBlob(c.CID, b)
-	record := takedown{Block: c.Block, Reason: c.Reason, Time: t.now.Date, Name: shortened(c.Name)}
+	record := takedown{Block: c.Block, Reason: c.Reason, Time: t.now.Date, Name: truncateActivityText(c.Name)}
 	table.Put(t, key(tableTakedowns).u64(t.index).cid(c.CID), record)
 	t.recordTakedown(cmp.Or(c.Name, c.CID.String()), c.Block, c.Reason)
 	return BlockResult{CID: c.CID, Blocked: c.Block}
@@ -43,7 +43,7 @@ func (t *tx) recordTakedown(name string, block bool, reason string) {
 	if block {
 		kind = ActivityTakedown
 	}
-	t.record(Activity{Kind: kind, Subject: name, Text: reason})
+	t.appendActivity(Activity{Kind: kind, Subject: name, Text: reason})
 }
 
 // Takedown records that the operator has taken something down (Block is true) or
@@ -63,9 +63,9 @@ type Takedown struct {
 // page returned as next, or "" for the first page.
 func (f *FSM) Takedowns(cursor string, limit int) (page []Takedown, next string, err error) {
 	err = f.view("Takedowns", func(r table.Reader) {
-		page, next = list(r, []byte{tableTakedowns}, cursor, limit, isRow(r), func(k, v []byte) (Takedown, bool) {
+		page, next = readPage(r, []byte{tableTakedowns}, cursor, limit, rowExistsFunc(r), func(k, v []byte) (Takedown, bool) {
 			if len(k) < 1+8 {
-				table.Damaged("key %x", k)
+				table.AbortDamaged("key %x", k)
 			}
 			rec := table.Decode[takedown](k, v)
 			t := Takedown{Target: rec.Target, Name: rec.Name, Block: rec.Block, Reason: rec.Reason, Time: rec.Time, Index: binary.BigEndian.Uint64(k[1:])}
@@ -74,7 +74,7 @@ func (f *FSM) Takedowns(cursor string, limit int) (page []Takedown, next string,
 			}
 			var err error
 			if t.CID, err = storage.CIDFromBinary(k[1+8:]); err != nil {
-				table.Damaged("%w", err)
+				table.AbortDamaged("%w", err)
 			}
 			return t, true
 		})

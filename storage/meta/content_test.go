@@ -73,9 +73,9 @@ func TestReuploadByWholeDays(t *testing.T) {
 				CID: cid, CostCents: c.cents, BalanceCents: 997 - c.cents, Existing: c.existing,
 				Uploaded: testStart + c.uploaded, Expires: testStart + c.expiresAfter*dayMillis,
 			})
-			equal(t, "references", w.f.Counts().References, int64(1))
+			equal(t, "references", w.f.RecordCounts().References, int64(1))
 			equal(t, "bytes", w.account("ann").UsedBytes, gib)
-			entries, _, err := w.f.History("ann", "", 10)
+			entries, _, err := w.f.LedgerHistory("ann", "", 10)
 			want := 2 // the opening balance and the first charge
 			if c.cents > 0 {
 				want++
@@ -142,10 +142,10 @@ func TestReceipts(t *testing.T) {
 			w.poke(func(x *tx) { x.putBlob(cid, blobRecord{Condemned: c.Receipts[0].Generation}) })
 		}, -1},
 		"below the floor": {func(w *world, c *CommitUpload) {
-			w.poke(func(x *tx) { table.Put(x, single(singleFloor), c.Receipts[0].Generation+1) })
+			w.poke(func(x *tx) { table.Put(x, singletonKey(singleFloor), c.Receipts[0].Generation+1) })
 		}, 0},
 		"at the floor": {func(w *world, c *CommitUpload) {
-			w.poke(func(x *tx) { table.Put(x, single(singleFloor), c.Receipts[0].Generation) })
+			w.poke(func(x *tx) { table.Put(x, singletonKey(singleFloor), c.Receipts[0].Generation) })
 		}, -1},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -265,7 +265,7 @@ func TestDelete(t *testing.T) {
 	}
 	w.must(DeleteReference{Account: "ann", CID: inline})
 	equal(t, "inline", w.must(DeleteReference{Account: "bob", CID: inline}), DeleteResult{CID: inline, Exists: true})
-	equal(t, "references", w.f.Counts().References, int64(0))
+	equal(t, "references", w.f.RecordCounts().References, int64(0))
 	w.must(w.upload("bob", cid, 1))
 	w.now += dayMillis
 	w.refused(Header{}, DeleteReference{Account: "bob", CID: cid}, storage.KindNotFound, "not_found") // expired
@@ -320,7 +320,7 @@ func (w *world) unpaidBytes() int64 {
 	w.t.Helper()
 	x := w.f.newTx(w.f.state.Load())
 	defer func() { _ = x.Close() }()
-	a, _ := x.holder(anonymous)
+	a, _ := x.quotaAccount(anonymous)
 	return a.UsedBytes
 }
 
@@ -360,12 +360,12 @@ func TestAnonymousUploads(t *testing.T) {
 		w.refused(Header{Actor: actor}, DeleteReference{Account: anonymous, CID: sized(1000, 4)}, storage.KindForbidden, "not_own_account")
 	}
 	equal(t, "balance", w.account("ann").BalanceCents, int64(997))
-	equal(t, "accounts", w.f.Counts().Accounts, int64(1))
-	equal(t, "entries", w.f.Counts().Entries, int64(2))
+	equal(t, "accounts", w.f.RecordCounts().Accounts, int64(1))
+	equal(t, "entries", w.f.RecordCounts().Entries, int64(2))
 	if _, err := w.f.Audit(t.Context()); err != nil {
 		t.Error(err)
 	}
-	w.poke(func(x *tx) { x.putHolder(Account{UsedBytes: 999}) })
+	w.poke(func(x *tx) { x.putQuotaAccount(Account{UsedBytes: 999}) })
 	if _, err := w.f.Audit(t.Context()); storage.KindOf(err) != storage.KindCorrupt {
 		t.Errorf("the audit finds %v", err)
 	}
@@ -380,17 +380,17 @@ func TestSweep(t *testing.T) {
 		w.must(w.upload("ann", sized(1000+int64(i), 1), 1+i))
 	}
 	equal(t, "nothing is over", w.must(Sweep{Limit: 10}), SweepResult{})
-	if w.f.SweepDue(testStart + dayMillis - 1) {
+	if w.f.IsSweepDue(testStart + dayMillis - 1) {
 		t.Error("a sweep is due before the first expiry")
 	}
 	w.now += 5 * dayMillis // exactly at the fifth expiry
-	if !w.f.SweepDue(w.now) {
+	if !w.f.IsSweepDue(w.now) {
 		t.Error("no sweep is due")
 	}
 	for _, want := range []SweepResult{{Removed: 2, More: true}, {Removed: 2, More: true}, {Removed: 1}, {}} {
 		equal(t, "sweep", w.must(Sweep{Limit: 2}), want)
 	}
-	equal(t, "references", w.f.Counts().References, int64(2))
+	equal(t, "references", w.f.RecordCounts().References, int64(2))
 	equal(t, "bytes", w.account("ann").UsedBytes, int64(1005+1006))
 	w.now += 5 * dayMillis
 	equal(t, "limit 0", w.must(Sweep{}), SweepResult{Removed: 1, More: true})

@@ -466,7 +466,7 @@ func TestRestoreSettles(t *testing.T) {
 	o := testOptions(vfs.NewMem())
 	o.OnHalt = func(error) {}
 	f := openTest(t, o)
-	p, other := f.Expect(h.ID), f.Expect(RequestID{8})
+	p, other := f.ExpectResult(h.ID), f.ExpectResult(RequestID{8})
 	if f.Apply(&raft.Log{Index: 1, Type: raft.LogCommand, Data: []byte("no envelope")}) == nil {
 		t.Error("no halt")
 	}
@@ -482,7 +482,7 @@ func TestRestoreSettles(t *testing.T) {
 	if len(other.Done()) != 0 {
 		t.Error("a request that nobody made is answered")
 	}
-	if err := f.Wait(t.Context(), uint64(len(w.log))); err != nil {
+	if err := f.WaitApplied(t.Context(), uint64(len(w.log))); err != nil {
 		t.Error(err)
 	}
 	w.must(Deposit{EntryID: "d", Account: "ann", AmountCents: 1, Reference: "d"})

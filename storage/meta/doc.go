@@ -7,7 +7,7 @@
 // change the state through the services of a node. Times in records are in Unix milliseconds.
 //
 // The state is a Pebble database. Each entry of the Raft log is an envelope of commands
-// ([table.EncodeEntry], [Encode]). [FSM.ApplyBatch] applies a batch of entries in one database
+// ([table.EncodeEntry], [EncodeCommand]). [FSM.ApplyBatch] applies a batch of entries in one database
 // batch, which also contains the applied index. So after a crash the Raft log is
 // replayed from exactly where the state ends. The batch is not synced, because the Raft
 // log is the durable copy.

@@ -13,11 +13,11 @@ import (
 
 // FuzzDecodeCommand checks that a decoded command encodes to a form that decodes
 // to the same command and is stable. The input may differ from it: only the
-// output of Encode is canonical.
+// output of EncodeCommand is canonical.
 func FuzzDecodeCommand(f *testing.F) {
 	for _, c := range allGoldenCommands() {
 		for _, h := range []Header{goldenHeader(), {ID: RequestID{1}}} {
-			b, err := Encode(h, c)
+			b, err := EncodeCommand(h, c)
 			if err != nil {
 				f.Fatal(err)
 			}
@@ -27,22 +27,22 @@ func FuzzDecodeCommand(f *testing.F) {
 	f.Add([]byte{})
 	f.Add([]byte{1, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 1})
 	f.Fuzz(func(t *testing.T, b []byte) {
-		d, err := decode(b)
+		d, err := decodeCommand(b)
 		if err != nil {
 			return
 		}
-		if specOf(d.body).typ != d.spec.typ || byte(d.spec.typ) != b[0] {
+		if commandSpec(d.body).typ != d.spec.typ || byte(d.spec.typ) != b[0] {
 			t.Fatalf("type %d is read as %T", b[0], d.body)
 		}
-		once, err := Encode(d.header, d.body)
+		once, err := EncodeCommand(d.header, d.body)
 		if err != nil {
 			return // its canonical form is too large
 		}
-		again, err := decode(once)
+		again, err := decodeCommand(once)
 		if err != nil {
 			t.Fatalf("%x does not decode: %v", once, err)
 		}
-		twice, err := Encode(again.header, again.body)
+		twice, err := EncodeCommand(again.header, again.body)
 		if err != nil || !bytes.Equal(once, twice) {
 			t.Fatalf("%x becomes %x, %v", once, twice, err)
 		}

@@ -199,7 +199,7 @@ func allGoldenCommands() []Command {
 // TestGoldenValues checks the stored form of answers, and that it can be read.
 func TestGoldenValues(t *testing.T) {
 	t.Parallel()
-	readers := map[string]commandType{"Paste": specOf(DeletePaste{}).typ, "Link": specOf(SetLinkExpiry{}).typ, "Salt": specOf(SetSalt{}).typ, "Redeemed": specOf(RedeemToken{}).typ, "Account": specOf(UpdateAccount{}).typ}
+	readers := map[string]commandType{"Paste": commandSpec(DeletePaste{}).typ, "Link": commandSpec(SetLinkExpiry{}).typ, "Salt": commandSpec(SetSalt{}).typ, "Redeemed": commandSpec(RedeemToken{}).typ, "Account": commandSpec(UpdateAccount{}).typ}
 	maps.Copy(readers, goldenBinReaders)
 	maps.Copy(readers, goldenNoteReaders)
 	maps.Copy(readers, goldenObjectReaders)
@@ -339,11 +339,11 @@ func TestGoldenLaterMembers(t *testing.T) {
 	mustBeFilled(t, "JSONBinPatch", reflect.ValueOf(goldenJSONBin()))
 	mustBeFilled(t, "PasteWizardPatch", reflect.ValueOf(goldenPasteWizard()))
 	for path, c := range laterFields {
-		b, err := Encode(goldenHeader(), c)
+		b, err := EncodeCommand(goldenHeader(), c)
 		if err != nil {
 			t.Fatal(err)
 		}
-		d, err := decode(golden(t, fmt.Sprintf("command-%02d-%s", specOf(c).typ, path), b))
+		d, err := decodeCommand(golden(t, fmt.Sprintf("command-%02d-%s", commandSpec(c).typ, path), b))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -384,17 +384,17 @@ func TestGoldenCommands(t *testing.T) {
 	seen := map[commandType]bool{}
 	mustBeFilled(t, "Header", reflect.ValueOf(goldenHeader()))
 	for _, c := range allGoldenCommands() {
-		name := string(specOf(c).name)
-		seen[specOf(c).typ] = true
+		name := string(commandSpec(c).name)
+		seen[commandSpec(c).typ] = true
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			mustBeFilled(t, name, reflect.ValueOf(c))
-			b, err := Encode(goldenHeader(), c)
+			b, err := EncodeCommand(goldenHeader(), c)
 			if err != nil {
 				t.Fatal(err)
 			}
-			pinned := golden(t, fmt.Sprintf("command-%02d-%s", specOf(c).typ, name), b)
-			d, err := decode(pinned)
+			pinned := golden(t, fmt.Sprintf("command-%02d-%s", commandSpec(c).typ, name), b)
+			d, err := decodeCommand(pinned)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -452,7 +452,7 @@ func withCRC(version byte, rest []byte) []byte {
 // skipped it, its state would differ from the others'.
 func TestHalts(t *testing.T) {
 	t.Parallel()
-	tick, err := Encode(Header{ID: RequestID{9}}, Tick{})
+	tick, err := EncodeCommand(Header{ID: RequestID{9}}, Tick{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -489,7 +489,7 @@ func TestHalts(t *testing.T) {
 					t.Error("no error for raft")
 				}
 			}
-			next, err := Encode(Header{ID: RequestID{10}}, Tick{})
+			next, err := EncodeCommand(Header{ID: RequestID{10}}, Tick{})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -506,20 +506,20 @@ func TestHalts(t *testing.T) {
 	}
 }
 
-// TestEncodeRefusesLargeCommands checks that Encode refuses large commands,
+// TestEncodeRefusesLargeCommands checks that EncodeCommand refuses large commands,
 // except a ring.
 func TestEncodeRefusesLargeCommands(t *testing.T) {
 	t.Parallel()
-	_, err := Encode(Header{}, CreateAccount{Name: strings.Repeat("x", CommandMax)})
+	_, err := EncodeCommand(Header{}, CreateAccount{Name: strings.Repeat("x", CommandMax)})
 	equal(t, "kind", storage.KindOf(err), storage.KindTooLarge)
-	if _, err := Encode(Header{}, CreateAccount{Name: strings.Repeat("x", CommandMax-100)}); err != nil {
+	if _, err := EncodeCommand(Header{}, CreateAccount{Name: strings.Repeat("x", CommandMax-100)}); err != nil {
 		t.Error(err)
 	}
 	var ids []storage.NodeID
 	for i := range 600 {
 		ids = append(ids, storage.NodeID(fmt.Sprintf("%0100d", i)))
 	}
-	if _, err := Encode(Header{}, SetRing{Ring: testRing(1, 7, ids...)}); err != nil {
+	if _, err := EncodeCommand(Header{}, SetRing{Ring: testRing(1, 7, ids...)}); err != nil {
 		t.Error(err)
 	}
 }

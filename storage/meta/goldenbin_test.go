@@ -80,7 +80,7 @@ func TestGoldenXLBin(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	got, err := specOf(DeleteBin{}).decodeValue(golden(t, "value-Bin-XL", stored))
+	got, err := commandSpec(DeleteBin{}).decodeValue(golden(t, "value-Bin-XL", stored))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -88,8 +88,8 @@ func TestGoldenXLBin(t *testing.T) {
 }
 
 var goldenBinReaders = map[string]commandType{
-	"Key": specOf(UpdateAccessKey{}).typ, "Bin": specOf(DeleteBin{}).typ, "BinUpdate": specOf(UpdateBin{}).typ, "Cleared": specOf(ClearVersions{}).typ, "Collection": specOf(RenameCollection{}).typ,
-	"Attached": specOf(AttachSchema{}).typ, "SchemaDoc": specOf(UpdateSchemaDoc{}).typ, "RequestBlock": specOf(ReserveRequests{}).typ,
+	"Key": commandSpec(UpdateAccessKey{}).typ, "Bin": commandSpec(DeleteBin{}).typ, "BinUpdate": commandSpec(UpdateBin{}).typ, "Cleared": commandSpec(ClearVersions{}).typ, "Collection": commandSpec(RenameCollection{}).typ,
+	"Attached": commandSpec(AttachSchema{}).typ, "SchemaDoc": commandSpec(UpdateSchemaDoc{}).typ, "RequestBlock": commandSpec(ReserveRequests{}).typ,
 }
 
 // goldenJSONBin changes each setting of JSONBin.

@@ -56,7 +56,7 @@ func goldenNoteValues() []any {
 	}
 }
 
-var goldenNoteReaders = map[string]commandType{"Note": specOf(EditNote{}).typ, "Burn": specOf(BurnNote{}).typ, "Session": specOf(OpenSession{}).typ}
+var goldenNoteReaders = map[string]commandType{"Note": commandSpec(EditNote{}).typ, "Burn": commandSpec(BurnNote{}).typ, "Session": commandSpec(OpenSession{}).typ}
 
 // goldenPasteWizard changes each setting of PasteWizard.
 func goldenPasteWizard() *PasteWizardPatch {
@@ -77,36 +77,36 @@ func TestGoldenLaterInValues(t *testing.T) {
 	}{
 		"value-Key.Number": {
 			Key{ID: "key_3", Account: "acc_1", API: APIPasteWizard, Name: "ci", Created: testStart, Scopes: []string{TokenRead}, Number: 300},
-			specOf(CreateToken{}).decodeValue,
+			commandSpec(CreateToken{}).decodeValue,
 		},
 		"value-Account.Number": {
 			Account{ID: "acc_1", Email: "ann@example.org", Name: "Ann", Created: testStart, Number: 300, Admin: true, Notes: 7},
-			specOf(UpdateAccount{}).decodeValue,
+			commandSpec(UpdateAccount{}).decodeValue,
 		},
 		"value-Key.CreatedWith": {
-			Key{ID: "key_3", Account: "acc_1", API: "hashbin", Name: "ci", Created: testStart, CreatedWith: "key_1"}, specOf(CreateKey{}).decodeValue,
+			Key{ID: "key_3", Account: "acc_1", API: "hashbin", Name: "ci", Created: testStart, CreatedWith: "key_1"}, commandSpec(CreateKey{}).decodeValue,
 		},
 		"value-Key.Buckets": {
 			Key{ID: "minio-nas", Account: "acc_1", API: APIS3, Name: "nas", Created: testStart, Scopes: []string{S3Put}, Buckets: []string{"photos/2026/", "backup"}},
-			specOf(CreateS3Key{}).decodeValue,
+			commandSpec(CreateS3Key{}).decodeValue,
 		},
 		"value-Bucket.Grants": {
 			Bucket{Name: "photos", Account: "acc_1", Created: testStart, Number: 300, Grants: goldenGrants(), Block: BlockPublic},
-			specOf(CreateBucket{}).decodeValue,
+			commandSpec(CreateBucket{}).decodeValue,
 		},
 		"value-Bucket.AnyHost": {
 			Bucket{Name: "photos", Account: "acc_1", Created: testStart, Number: 300, Public: true, AnyHost: true},
-			specOf(CreateBucket{}).decodeValue,
+			commandSpec(CreateBucket{}).decodeValue,
 		},
 		"value-Session.LastUsed": {
 			Session{Hash: [32]byte{31: 0xcd}, Account: "acc_1", Key: "key_3", Created: testStart, Expires: testStart + minute, LastUsed: testStart + 1},
-			specOf(OpenSession{}).decodeValue,
+			commandSpec(OpenSession{}).decodeValue,
 		},
 		"value-Paste.Index": {
-			Paste{ID: "abc12345", Filename: "a.txt", CID: sized(1<<20, 0xab), Created: testStart, Index: 300}, specOf(DeletePaste{}).decodeValue,
+			Paste{ID: "abc12345", Filename: "a.txt", CID: sized(1<<20, 0xab), Created: testStart, Index: 300}, commandSpec(DeletePaste{}).decodeValue,
 		},
 		"value-Link.Index": {
-			Link{ID: "abc123", Target: "https://example.org/", Account: "acc_1", Created: testStart, Index: 300}, specOf(SetLinkExpiry{}).decodeValue,
+			Link{ID: "abc123", Target: "https://example.org/", Account: "acc_1", Created: testStart, Index: 300}, commandSpec(SetLinkExpiry{}).decodeValue,
 		},
 		"value-refRecord.Graceless": {
 			refRecord{Uploaded: testStart, Expires: never, Account: "acc_1", Graceless: true},

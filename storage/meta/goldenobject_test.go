@@ -71,7 +71,7 @@ func goldenObjectCommands() []Command {
 
 // goldenObjectReaders are the commands that return the values of goldenObjectValues.
 var goldenObjectReaders = map[string]commandType{
-	"Bucket": specOf(CreateBucket{}).typ, "ObjectWritten": specOf(PutObject{}).typ, "ObjectsDeleted": specOf(DeleteObjects{}).typ, "Upload": specOf(BeginUpload{}).typ,
+	"Bucket": commandSpec(CreateBucket{}).typ, "ObjectWritten": commandSpec(PutObject{}).typ, "ObjectsDeleted": commandSpec(DeleteObjects{}).typ, "Upload": commandSpec(BeginUpload{}).typ,
 }
 
 // TestGoldenVersions checks the stored form of what buckets with versions have.

@@ -202,8 +202,8 @@ func (g *growth) fill(references uint64) {
 	cid := func(i uint64) (storage.CID, refID) { c := g.cid(i); return c, uploadRef(c, "bob") }
 	entry := func(i uint64) string { return fmt.Sprintf("txn_%08x%012x", at, i) }
 	for _, row := range []func(i uint64) ([]byte, any){
-		func(i uint64) ([]byte, any) { _, id := cid(i); return id.indexes(ref)[1], nil },
-		func(i uint64) ([]byte, any) { _, id := cid(i); return id.indexes(ref)[0], nil },
+		func(i uint64) ([]byte, any) { _, id := cid(i); return id.indexKeys(ref)[1], nil },
+		func(i uint64) ([]byte, any) { _, id := cid(i); return id.indexKeys(ref)[0], nil },
 		func(i uint64) ([]byte, any) {
 			c, id := cid(i)
 			return key(tableBlobs).cid(c), blobRecord{ContentType: "text/plain", References: 1, Only: onlyRef{Kind: id.kind, Holder: id.holder, Ref: ref}}
@@ -211,7 +211,7 @@ func (g *growth) fill(references uint64) {
 		func(i uint64) ([]byte, any) {
 			c, _ := cid(i)
 			return key(tableEntries).str(entry(i)), Entry{
-				ID: entry(i), Kind: kindUpload, AmountCents: 1, CID: &c, Days: 30, Debit: customer("bob"), Credit: ledgerRevenue, Index: g.index, Time: at, Balance: balanceMax / 5,
+				ID: entry(i), Kind: kindUpload, AmountCents: 1, CID: &c, Days: 30, Debit: customerLedgerAccount("bob"), Credit: ledgerRevenue, Index: g.index, Time: at, Balance: balanceMax / 5,
 			}
 		},
 		func(i uint64) ([]byte, any) {
@@ -243,7 +243,7 @@ func (g *growth) fill(references uint64) {
 	n := int64(g.made - g.filled)
 	g.poke(func(t *tx) {
 		t.counts.References, t.counts.Blobs, t.counts.Entries = t.counts.References+n, t.counts.Blobs+n, t.counts.Entries+n
-		table.Put(t, single(singleCounts), t.counts)
+		table.Put(t, singletonKey(singleCounts), t.counts)
 	})
 	g.taken, g.refs = references, g.refs+n
 }
@@ -286,7 +286,7 @@ func (g *growth) making() float64 {
 }
 
 func (g *growth) check() {
-	if got := g.f.Counts().References; got != g.refs {
+	if got := g.f.RecordCounts().References; got != g.refs {
 		g.b.Fatalf("%d references, want %d", got, g.refs)
 	}
 }
@@ -318,7 +318,7 @@ func (g *growth) repeat(rng *rand.Rand) float64 {
 func (g *growth) sweep(limit int) int {
 	h := Header{ID: RequestID(random('s', g.index, 16)), NotAfter: g.now + minute}
 	g.apply([][]byte{g.encoded(&h, Sweep{Limit: limit})})
-	swept := g.refs - g.f.Counts().References
+	swept := g.refs - g.f.RecordCounts().References
 	g.refs -= swept
 	return int(swept)
 }

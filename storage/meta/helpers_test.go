@@ -150,7 +150,7 @@ func (w *world) encoded(h *Header, c Command) []byte {
 	if h.ID == (RequestID{}) {
 		h.ID = w.nextID()
 	}
-	b, err := Encode(*h, c)
+	b, err := EncodeCommand(*h, c)
 	if err != nil {
 		w.t.Fatal(err)
 	}
@@ -161,7 +161,7 @@ func (w *world) encoded(h *Header, c Command) []byte {
 func (w *world) do(h Header, c Command) Result {
 	w.t.Helper()
 	b := w.encoded(&h, c)
-	p := w.f.Expect(h.ID)
+	p := w.f.ExpectResult(h.ID)
 	if err := w.f.Apply(w.append(b)); err != nil {
 		w.t.Fatalf("%T: %v", c, err)
 	}
@@ -225,7 +225,7 @@ func (w *world) content() map[string]string {
 		table.ScanRange(r, nil, nil, func(k, v []byte) bool {
 			switch {
 			case k[0] == tableRequests, k[0] == tableResults, k[0] == tableIdem, k[0] == tableIdemAge, k[0] == table.Local:
-			case string(k) == string(single(singleTime)):
+			case string(k) == string(singletonKey(singleTime)):
 			default:
 				m[string(k)] = string(v)
 			}

@@ -22,54 +22,54 @@ type Origin struct {
 // binIDDigits is the length of the ids of bins, collections and schema docs.
 const binIDDigits = 24
 
-func (c CreatePaste) needs() Level      { return levelIf(c.Imported) }
-func (c CreateNote) needs() Level       { return levelIf(c.Imported) }
-func (c CreateCollection) needs() Level { return levelIf(c.Imported != nil) }
-func (c CreateSchemaDoc) needs() Level  { return levelIf(c.Imported != nil) }
+func (c CreatePaste) requiredLevel() Level      { return level3If(c.Imported) }
+func (c CreateNote) requiredLevel() Level       { return level3If(c.Imported) }
+func (c CreateCollection) requiredLevel() Level { return level3If(c.Imported != nil) }
+func (c CreateSchemaDoc) requiredLevel() Level  { return level3If(c.Imported != nil) }
 
-// checkImporter refuses an import unless the operator sent it and it names an account.
-func checkImporter(h Header, account string, imported bool) {
+// requireOperatorImport refuses an import unless the operator sent it and it names an account.
+func requireOperatorImport(h Header, account string, imported bool) {
 	refuseIf(imported && (h.Actor != Actor{} || account == anonymous), storage.KindForbidden, "not_authorized")
 }
 
-// identify returns the id and creation time for a new bin, collection or schema. It takes them from `from` if the
-// record is imported, and generates them if `from` is nil. It updates `has`, the account's JSONBin state, which
+// assignIDAndTime returns the id and creation time for a new bin, collection or schema. It takes them from `from` if
+// the record is imported, and generates them if `from` is nil. It updates `has`, the account's JSONBin state, which
 // the caller must then store.
-func (t *tx) identify(h Header, account string, has *binAccount, random RandomID, from *Origin) (id string, created int64) {
+func (t *tx) assignIDAndTime(h Header, account string, has *binAccount, random RandomID, from *Origin) (id string, created int64) {
 	if from == nil {
 		return has.newID(t.now.Date, random)
 	}
-	checkImporter(h, account, true)
+	requireOperatorImport(h, account, true)
 	refuseInvalidIf(len(from.ID) != binIDDigits || strings.Trim(from.ID, "0123456789abcdef") != "", "id", "24 hexadecimal digits in lower case")
-	t.requireIDFree(retiredBin(from.ID))
+	t.requireIDFree(retiredBinName(from.ID))
 	has.Imported = true
 	return from.ID, from.Created
 }
 
-// retiredBin returns the name under which tableIssued records the id of a deleted bin. It contains
+// retiredBinName returns the name under which tableIssued records the id of a deleted bin. It contains
 // a slash, so it cannot collide with the id of a paste, link or note.
-func retiredBin(id string) string { return "b/" + id }
+func retiredBinName(id string) string { return "b/" + id }
 
-// retireBin marks the id of a deleted bin as used, so that no import can give that id to another account.
-func (t *tx) retireBin(id string) {
+// retireBinID marks the id of a deleted bin as used, so that no import can give that id to another account.
+func (t *tx) retireBinID(id string) {
 	if t.level() >= Level3 {
-		t.issue(retiredBin(id))
+		t.markIDIssued(retiredBinName(id))
 	}
 }
 
-// Issued reports whether `id` was ever given to a paste, short link or note, even one that is now deleted. It returns
-// false if the database can't be read.
-func (f *FSM) Issued(id string) (issued bool) {
+// WasIDIssued reports whether `id` was ever given to a paste, short link or note, even one that is now deleted. It
+// returns false if the database can't be read.
+func (f *FSM) WasIDIssued(id string) (issued bool) {
 	if len(id) > issuedMax || strings.ContainsRune(id, 0) {
 		return false
 	}
-	err := f.viewAtOnce("Issued", func(r table.Reader) { issued = table.Has(r, key(tableIssued).str(id)) })
+	err := f.viewSnapshot("WasIDIssued", func(r table.Reader) { issued = table.Has(r, key(tableIssued).str(id)) })
 	return err == nil && issued
 }
 
 // ListBins calls `each` with the id of every bin of an account, including extra-large (XL) bins.
 func (f *FSM) ListBins(account string, each func(id string)) error {
-	return f.viewAtOnce("ListBins", func(r table.Reader) {
+	return f.viewSnapshot("ListBins", func(r table.Reader) {
 		table.Scan(r, key(tableBinsOf).str(account), func(k, _ []byte) bool {
 			each(string(k[len(k)-1-binIDDigits : len(k)-1]))
 			return true

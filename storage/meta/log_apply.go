@@ -12,14 +12,14 @@ import (
 // applyEntry applies one log entry. If it fails, the node must halt.
 func (t *tx) applyEntry(index uint64, data []byte) []applied {
 	stamp, commands, err := table.DecodeEntry(data)
-	table.Ensure(err)
+	table.AbortOnError(err)
 	t.index, t.ordinal, t.events, t.results = index, 0, 0, t.results[:0]
-	t.setTimes(stamp)
+	t.advanceClock(stamp)
 	results := make([]applied, len(commands))
 	for i, c := range commands {
 		results[i] = t.applyCommand(c)
 	}
-	t.forget(forgetMin + 2*len(commands))
+	t.expireStoredResults(forgetMin + 2*len(commands))
 	t.putResults()
 	t.finishEntry()
 	return results
@@ -35,10 +35,10 @@ type applied struct {
 // runs once for each log entry, not once for each database batch. So the state after an entry does not
 // depend on how entries were batched.
 func (t *tx) finishEntry() {
-	table.Put(t, single(singleTime), t.now.Running)
+	table.Put(t, singletonKey(singleTime), t.now.Running)
 	if t.counts != t.stored {
 		t.stored = t.counts
-		table.Put(t, single(singleCounts), t.counts)
+		table.Put(t, singletonKey(singleCounts), t.counts)
 	}
 }
 
@@ -46,35 +46,35 @@ func (t *tx) applyCommand(b []byte) applied {
 	if len(b) > 0 && specs[b[0]] == nil && storage.BugEnabled(storage.BugSkipUnknown) {
 		return applied{}
 	}
-	d, err := decode(b)
-	table.Ensure(err)
+	d, err := decodeCommand(b)
+	table.AbortOnError(err)
 	// A request takes effect only one time. If it is repeated, it gets the first
 	// answer.
-	if known, ok := t.storedResult(d.header.ID); ok && !storage.BugEnabled(storage.BugNoRequestIDs) {
-		return applied{d.header.ID, known.result()}
+	if known, ok := t.findStoredResult(d.header.ID); ok && !storage.BugEnabled(storage.BugNoRequestIDs) {
+		return applied{d.header.ID, known.toResult()}
 	}
-	r := t.carryOut(d)
+	r := t.executeCommand(d)
 	r.Index = t.index
-	t.remember(d, r)
+	t.storeCommandResult(d, r)
 	return applied{d.header.ID, r}
 }
 
-// carryOut applies one command. If the command is refused, the error is returned in Result.Err.
-func (t *tx) carryOut(d decoded) Result {
+// executeCommand applies one command. If the command is refused, the error is returned in Result.Err.
+func (t *tx) executeCommand(d decoded) Result {
 	var known Result
 	var replay bool
 	var value any
 	t.actor = d.header.Actor
 	bug := storage.BugEnabled(storage.BugNoRequestIDs)
-	err := t.attempt(func() {
-		t.admit(d.header)
-		if known, replay = t.replay(d); replay && !bug {
+	err := t.runWithRollback(func() {
+		t.checkDeadline(d.header)
+		if known, replay = t.replayIdempotent(d); replay && !bug {
 			return
 		}
-		if d.spec.needs(d.body) > t.level() {
-			table.Ensure(labelRefusal(opCarryOut, refusal(storage.KindUnavailable, CodeUpgradeUnfinished, nil)))
+		if d.spec.requiredLevel(d.body) > t.level() {
+			table.AbortOnError(setRefusalOp(opCarryOut, refusalError(storage.KindUnavailable, CodeUpgradeUnfinished, nil)))
 		}
-		t.checkResultQuota(d.header)
+		t.checkIdempotencyQuota(d.header)
 		value = d.spec.apply(t, d.header, d.body)
 	})
 	if err == nil {
@@ -85,12 +85,12 @@ func (t *tx) carryOut(d decoded) Result {
 	}
 	refused, ok := errors.AsType[*storage.Error](err)
 	if !ok {
-		table.Ensure(fmt.Errorf("%s: %w", d.spec.name, err))
+		table.AbortOnError(fmt.Errorf("%s: %w", d.spec.name, err))
 	}
 	if replay { // only with the injected bug: the command ran twice, and a refusal would hide that from the test
 		return known
 	}
-	return Result{Err: labelRefusal(d.spec.name, refused)}
+	return Result{Err: setRefusalOp(d.spec.name, refused)}
 }
 
 // storedOp is the name of the command or check that refused a request. It is part of the stored result, and so of
@@ -111,18 +111,18 @@ const (
 	opWithinQuota     storedOp = "withinQuota"
 )
 
-// labelRefusal sets the Op of a refusal to "meta."+op, unless Op is already set.
-func labelRefusal(op storedOp, refused *storage.Error) *storage.Error {
+// setRefusalOp sets the Op of a refusal to "meta."+op, unless Op is already set.
+func setRefusalOp(op storedOp, refused *storage.Error) *storage.Error {
 	refused.Op = cmp.Or(refused.Op, "meta."+string(op))
 	return refused
 }
 
-// admit refuses a command whose deadline, h.NotAfter, has passed. It also refuses a command whose API key was revoked
-// or has expired, or whose account is disabled.
-func (t *tx) admit(h Header) {
+// checkDeadline refuses a command whose deadline, h.NotAfter, has passed. It also refuses a command whose API key was
+// revoked or has expired, or whose account is disabled.
+func (t *tx) checkDeadline(h Header) {
 	deny := func(is bool, kind storage.Kind, code string) {
 		if is {
-			table.Ensure(labelRefusal(opAdmit, refusal(kind, code, nil)))
+			table.AbortOnError(setRefusalOp(opAdmit, refusalError(kind, code, nil)))
 		}
 	}
 	deny(h.NotAfter != 0 && t.now.Running > h.NotAfter, storage.KindUnavailable, "too_late")
@@ -133,25 +133,25 @@ func (t *tx) admit(h Header) {
 	deny(!ok || k.Account != h.Actor.Account, storage.KindUnauthenticated, "auth_invalid")
 	deny(k.Revoked != 0, storage.KindUnauthenticated, "auth_revoked")
 	deny(k.Expires != 0 && k.Expires <= t.now.Date, storage.KindUnauthenticated, "auth_expired")
-	a, ok := t.account(k.Account)
+	a, ok := t.getAccount(k.Account)
 	deny(!ok || a.Disabled, storage.KindUnauthenticated, "account_disabled")
 }
 
-// replay returns the stored result if the client's Idempotency-Key was used
+// replayIdempotent returns the stored result if the client's Idempotency-Key was used
 // before.
-func (t *tx) replay(d decoded) (Result, bool) {
+func (t *tx) replayIdempotent(d decoded) (Result, bool) {
 	idem := d.header.Idem
 	if idem == nil {
 		return Result{}, false
 	}
-	known, ok := table.Get[storedResult](t, idemKey(idem.Scope, idem.Key))
+	known, ok := table.Get[storedResult](t, idempotencyRowKey(idem.Scope, idem.Key))
 	if !ok || known.Forget <= t.now.Running {
 		return Result{}, false
 	}
 	if string(known.Fingerprint) != string(idem.Fingerprint[:]) || known.Type != d.spec.typ {
-		table.Ensure(labelRefusal(opReplay, refusal(storage.KindMismatch, "idempotency_conflict", nil)))
+		table.AbortOnError(setRefusalOp(opReplay, refusalError(storage.KindMismatch, "idempotency_conflict", nil)))
 	}
-	r := known.result()
+	r := known.toResult()
 	r.Replayed = true
 	return r, true
 }

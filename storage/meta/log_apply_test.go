@@ -50,12 +50,12 @@ func TestRequestIDIsForgotten(t *testing.T) {
 	w.mustAs(h, c)
 	w.now += requestKept - 1
 	w.must(Tick{})
-	if _, found := w.f.remembered(h.ID); !found {
+	if _, found := w.f.appliedResult(h.ID); !found {
 		t.Error("forgotten too early")
 	}
 	w.now++
 	w.must(Tick{})
-	if _, found := w.f.remembered(h.ID); found {
+	if _, found := w.f.appliedResult(h.ID); found {
 		t.Error("not forgotten")
 	}
 	// By now the command itself comes too late.
@@ -205,7 +205,7 @@ func TestReplayedEntries(t *testing.T) {
 	w.f.ApplyBatch([]*raft.Log{{Index: index + 1, Term: 2, Type: raft.LogNoop}})
 	equal(t, "state hash", stateHash(t, w.f), before)
 	equal(t, "applied index", w.f.AppliedIndex(), index+1)
-	if err := w.f.Wait(t.Context(), index+1); err != nil {
+	if err := w.f.WaitApplied(t.Context(), index+1); err != nil {
 		t.Error(err)
 	}
 }

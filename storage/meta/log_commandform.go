@@ -15,12 +15,12 @@ import (
 // CommandMax is the largest size of a command in bytes. Only a SetRing may be larger.
 const CommandMax = 64 << 10
 
-// Encode returns one command in the form of the Raft log: a type byte, the header, the
+// EncodeCommand returns one command in the form of the Raft log: a type byte, the header, the
 // body. It returns KindTooLarge if the command is larger than [CommandMax], and
 // KindInvalid if text in it is not UTF-8.
-func Encode(h Header, c Command) ([]byte, error) {
-	const op = "meta.Encode"
-	s := specOf(c)
+func EncodeCommand(h Header, c Command) ([]byte, error) {
+	const op = "meta.EncodeCommand"
+	s := commandSpec(c)
 	if s == nil {
 		return nil, storage.E(op, storage.KindInternal, fmt.Errorf("%T is no command", c))
 	}
@@ -41,20 +41,20 @@ func Encode(h Header, c Command) ([]byte, error) {
 	}
 	// Text that is not UTF-8 can be encoded but not decoded. In the Raft log it would
 	// halt every node.
-	_, err = Check(b)
+	_, err = ValidateCommand(b)
 	return b, err
 }
 
-// Check returns the lowest feature level of the cluster at which a command may be
+// ValidateCommand returns the lowest feature level of the cluster at which a command may be
 // proposed. It returns KindInvalid if Apply could not read the command. The proposing
 // node checks a command before it sends it to the leader. The leader checks it again,
 // because it may run an older program that cannot read the command.
-func Check(command []byte) (Level, error) {
-	d, err := decode(command)
+func ValidateCommand(command []byte) (Level, error) {
+	d, err := decodeCommand(command)
 	if err != nil {
-		return 0, &storage.Error{Op: "meta.Check", Kind: storage.KindInvalid, Text: "The request holds text that is not UTF-8", Err: err}
+		return 0, &storage.Error{Op: "meta.ValidateCommand", Kind: storage.KindInvalid, Text: "The request holds text that is not UTF-8", Err: err}
 	}
-	return d.spec.needs(d.body), nil
+	return d.spec.requiredLevel(d.body), nil
 }
 
 // decoded is a command in the form that Apply uses.
@@ -64,9 +64,9 @@ type decoded struct {
 	body   Command
 }
 
-// decode reads one command. If decode fails for a committed command, the node must
+// decodeCommand reads one command. If decodeCommand fails for a committed command, the node must
 // halt: this program does not know a command that the cluster agreed on.
-func decode(b []byte) (decoded, error) {
+func decodeCommand(b []byte) (decoded, error) {
 	if len(b) == 0 {
 		return decoded{}, errors.New("empty command")
 	}
@@ -74,7 +74,7 @@ func decode(b []byte) (decoded, error) {
 	if sp == nil {
 		return decoded{}, fmt.Errorf("unknown command type %d", b[0])
 	}
-	head, body, err := table.CutBytes(b[1:])
+	head, body, err := table.CutLengthPrefixed(b[1:])
 	if err != nil {
 		return decoded{}, err
 	}
@@ -103,7 +103,7 @@ type spec struct {
 // none is the value of commands that return nothing.
 type none struct{}
 
-func define[C, V any](typ commandType, name storedOp, apply func(*tx, Header, C) V) *spec {
+func defineCommand[C, V any](typ commandType, name storedOp, apply func(*tx, Header, C) V) *spec {
 	return &spec{
 		typ: typ, name: name, command: reflect.TypeFor[C](),
 		decode: func(b []byte) (Command, error) {
@@ -120,8 +120,8 @@ func define[C, V any](typ commandType, name storedOp, apply func(*tx, Header, C)
 	}
 }
 
-// fromLevel sets the lowest feature level of the cluster at which a command may be proposed.
-func (s *spec) fromLevel(l Level) *spec {
+// withMinLevel sets the lowest feature level of the cluster at which a command may be proposed.
+func (s *spec) withMinLevel(l Level) *spec {
 	s.level = l
 	return s
 }
@@ -148,7 +148,7 @@ type storedError struct {
 	Details map[string]any `cbor:"6,keyasint,omitempty"`
 }
 
-func storeResult(typ commandType, r Result) storedResult {
+func toStoredResult(typ commandType, r Result) storedResult {
 	s := storedResult{Type: typ, Index: r.Index, Replayed: r.Replayed}
 	if r.Err != nil {
 		s.Err = &storedError{
@@ -157,12 +157,12 @@ func storeResult(typ commandType, r Result) storedResult {
 		return s
 	}
 	v, err := table.Marshal(r.Value)
-	table.Ensure(err)
+	table.AbortOnError(err)
 	s.Value = v
 	return s
 }
 
-func (s storedResult) result() Result {
+func (s storedResult) toResult() Result {
 	r := Result{Index: s.Index, Replayed: s.Replayed}
 	if s.Err != nil {
 		r.Err = &storage.Error{
@@ -172,10 +172,10 @@ func (s storedResult) result() Result {
 	}
 	sp := specs[s.Type]
 	if sp == nil {
-		table.Damaged("result of unknown command type %d", s.Type)
+		table.AbortDamaged("result of unknown command type %d", s.Type)
 	}
 	v, err := sp.decodeValue(s.Value)
-	table.Ensure(err)
+	table.AbortOnError(err)
 	r.Value = v
 	return r
 }

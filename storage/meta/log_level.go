@@ -35,8 +35,8 @@ import (
 // Apply stores refusals too, so their kinds, codes, texts and operation names
 // ([storedOp]) are as frozen as the records are.
 //
-// The field Level of [Node] is the example to copy: [Node.needs],
-// [PutNode.needs], putNode, and node.record, which sets it. The proposing node,
+// The field Level of [Node] is the example to copy: [Node.requiredLevel],
+// [PutNode.requiredLevel], putNode, and node.record, which sets it. The proposing node,
 // the leader and Apply each refuse a command above the cluster's level.
 type Level uint64
 
@@ -84,14 +84,14 @@ func (t *tx) raiseLevel(_ Header, c RaiseLevel) Level {
 		refuseIf(!slices.Contains(c.Members, id), storage.KindConflict, "members_changed")
 	}
 	if c.Level > t.newest {
-		table.Ensure(fmt.Errorf("cluster level %d, and this program knows levels up to %d: install the version that the other members run", c.Level, t.newest))
+		table.AbortOnError(fmt.Errorf("cluster level %d, and this program knows levels up to %d: install the version that the other members run", c.Level, t.newest))
 	}
 	if t.level() < Level2 && c.Level >= Level2 {
-		t.giveRoles()
-		t.countDeposits()
+		t.backfillAdminRoles()
+		t.backfillDepositTotals()
 	}
-	table.Put(t, single(singleLevel), c.Level)
-	t.reload()
+	table.Put(t, singletonKey(singleLevel), c.Level)
+	t.reloadCache()
 	return c.Level
 }
 
@@ -104,33 +104,33 @@ const CodeUpgradeUnfinished = "upgrade_unfinished"
 const CodeNewerLevel = "newer_level"
 
 // RequiredLevel returns the feature level that the cluster must have reached before c may be proposed.
-func RequiredLevel(c Command) Level { return specOf(c).needs(c) }
+func RequiredLevel(c Command) Level { return commandSpec(c).requiredLevel(c) }
 
-func (s *spec) needs(c Command) Level {
-	if f, ok := c.(interface{ needs() Level }); ok {
-		return max(s.level, f.needs())
+func (s *spec) requiredLevel(c Command) Level {
+	if f, ok := c.(interface{ requiredLevel() Level }); ok {
+		return max(s.level, f.requiredLevel())
 	}
 	return s.level
 }
 
-// needs returns the lowest feature level that the cluster must have before it may store all fields
+// requiredLevel returns the lowest feature level that the cluster must have before it may store all fields
 // that are set in n.
-func (n Node) needs() Level {
+func (n Node) requiredLevel() Level {
 	if n.Level != 0 {
 		return LevelMembers
 	}
 	return LevelReleased
 }
 
-func (c BlockContent) needs() Level {
+func (c BlockContent) requiredLevel() Level {
 	if c.Name != "" {
 		return Level3
 	}
 	return LevelReleased
 }
 
-func (c PutNode) needs() Level  { return c.Node.needs() }
-func (c NewEpoch) needs() Level { return c.Node.needs() }
+func (c PutNode) requiredLevel() Level  { return c.Node.requiredLevel() }
+func (c NewEpoch) requiredLevel() Level { return c.Node.requiredLevel() }
 
 // Level returns the cluster's current feature level.
 func (f *FSM) Level() Level { return f.state.Load().level }
@@ -143,24 +143,24 @@ func (f *FSM) KnownLevel() Level {
 	return LevelNewest
 }
 
-// readable returns an error if the database is at a higher feature level than this program supports, because the
-// program would misread parts of it.
-func (f *FSM) readable(r table.Reader) error {
+// checkLevelSupported returns an error if the database is at a higher feature level than this program supports, because
+// the program would misread parts of it.
+func (f *FSM) checkLevelSupported(r table.Reader) error {
 	return table.Try(func() {
-		level, _ := table.Get[Level](r, single(singleLevel))
+		level, _ := table.Get[Level](r, singletonKey(singleLevel))
 		if level <= f.KnownLevel() {
 			return
 		}
-		table.Ensure(&storage.Error{
-			Op: "meta.readable", Kind: storage.KindConflict, Code: CodeNewerLevel,
-			Text: fmt.Sprintf("this state is at cluster level %d, and this program knows levels up to %d: use %s", level, f.KnownLevel(), versionOf(r, level)),
+		table.AbortOnError(&storage.Error{
+			Op: "meta.checkLevelSupported", Kind: storage.KindConflict, Code: CodeNewerLevel,
+			Text: fmt.Sprintf("this state is at cluster level %d, and this program knows levels up to %d: use %s", level, f.KnownLevel(), versionForLevel(r, level)),
 		})
 	})
 }
 
-// versionOf returns, for an error message, a ringbin version that supports the given feature level. It takes the
+// versionForLevel returns, for an error message, a ringbin version that supports the given feature level. It takes the
 // version from the members' records, and skips records that this program cannot decode.
-func versionOf(r table.Reader, level Level) string {
+func versionForLevel(r table.Reader, level Level) string {
 	versions := map[string]bool{}
 	table.Scan(r, []byte{tableNodes}, func(_, v []byte) bool {
 		var n Node

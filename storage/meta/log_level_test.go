@@ -147,11 +147,11 @@ func TestFieldWaitsForItsLevel(t *testing.T) {
 func TestCommandWaitsForItsLevel(t *testing.T) {
 	t.Parallel()
 	w := above(t)
-	later := define(specOf(Tick{}).typ, "Tick", func(*tx, Header, Tick) string { return "done" }).fromLevel(3)
+	later := defineCommand(commandSpec(Tick{}).typ, "Tick", func(*tx, Header, Tick) string { return "done" }).withMinLevel(3)
 	carryOut := func() (r Result) {
 		t.Helper()
 		w.poke(func(x *tx) {
-			r = x.carryOut(decoded{spec: later, body: Tick{}})
+			r = x.executeCommand(decoded{spec: later, body: Tick{}})
 		})
 		return r
 	}

@@ -49,12 +49,12 @@ func TestStoredCommandNames(t *testing.T) {
 func TestRefusalStoresDeclaredName(t *testing.T) {
 	t.Parallel()
 	type renamed struct{}
-	s := define(1, "Original", func(*tx, Header, renamed) none {
+	s := defineCommand(1, "Original", func(*tx, Header, renamed) none {
 		refuseMissingIf(true)
 		return none{}
 	})
 	newWorld(t).poke(func(x *tx) {
-		equal(t, "stored name", storeResult(s.typ, x.carryOut(decoded{spec: s, body: renamed{}})).Err.Op, "meta.Original")
+		equal(t, "stored name", toStoredResult(s.typ, x.executeCommand(decoded{spec: s, body: renamed{}})).Err.Op, "meta.Original")
 	})
 }
 

@@ -99,7 +99,7 @@ func releasedLogs(t *testing.T) map[string][]releasedLog {
 			log := releasedLog{name: h.Name}
 			for len(b) > 0 {
 				var entry []byte
-				if entry, b, err = table.CutBytes(b); err != nil {
+				if entry, b, err = table.CutLengthPrefixed(b); err != nil {
 					t.Fatal(h.Name, err)
 				}
 				log.entries, log.hashes = append(log.entries, entry), append(log.hashes, b[:8])
@@ -152,7 +152,7 @@ func (log releasedLog) replay(t *testing.T) {
 func names(commands [][]byte) string {
 	var all []string
 	for _, c := range commands {
-		d, err := decode(c)
+		d, err := decodeCommand(c)
 		all = append(all, fmt.Sprintf("%T", d.body))
 		if err != nil {
 			all = append(all, err.Error())
@@ -179,7 +179,7 @@ func knownIn(t *testing.T, logs []releasedLog) known {
 				t.Fatal(log.name, err)
 			}
 			for _, b := range commands {
-				d, err := decode(b)
+				d, err := decodeCommand(b)
 				if err != nil {
 					t.Fatal(log.name, err)
 				}
@@ -234,7 +234,7 @@ func TestNewCommandsHaveLevels(t *testing.T) {
 			}
 		}
 		for typ, s := range specs {
-			if s != nil && (s != specOf(RaiseLevel{}) || k.level > LevelReleased) { // the first release had no levels
+			if s != nil && (s != commandSpec(RaiseLevel{}) || k.level > LevelReleased) { // the first release had no levels
 				check(fmt.Sprintf("command type %d", typ), s.level, k.types[s.typ])
 			}
 		}
@@ -242,7 +242,7 @@ func TestNewCommandsHaveLevels(t *testing.T) {
 			check(path, RequiredLevel(c), k.fields[path] || slices.Contains(missedFields, path))
 		}
 		for _, c := range allGoldenCommands() {
-			if k.types[specOf(c).typ] && RequiredLevel(c) > k.level {
+			if k.types[commandSpec(c).typ] && RequiredLevel(c) > k.level {
 				t.Errorf("%T needs level %d, and version %s has it", c, RequiredLevel(c), release)
 			}
 		}

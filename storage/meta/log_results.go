@@ -24,30 +24,30 @@ func requestKey(id RequestID) []byte { return key(tableRequests).raw(id[:]) }
 
 func resultsKey(index uint64) []byte { return key(tableResults).u64(index) }
 
-func idemKey(scope string, k [32]byte) []byte { return key(tableIdem).str(scope).raw(k[:]) }
+func idempotencyRowKey(scope string, k [32]byte) []byte { return key(tableIdem).str(scope).raw(k[:]) }
 
 func parseResult(b []byte) (s storedResult) {
 	if err := table.Unmarshal(b, &s); err != nil {
-		table.Damaged("answer: %w", err)
+		table.AbortDamaged("answer: %w", err)
 	}
 	return s
 }
 
-// storedResult returns the result of a request that was carried out before.
-func (t *tx) storedResult(id RequestID) (storedResult, bool) {
+// findStoredResult returns the result of a request that was carried out before.
+func (t *tx) findStoredResult(id RequestID) (storedResult, bool) {
 	if b, ok := table.Value(t, requestKey(id)); ok {
 		if p := table.ParseResultPosition(b); p.Index == t.index {
 			return parseResult(t.results[p.N].Data), true
 		}
-		s, ok := storedResultAt(t, id)
+		s, ok := readStoredResult(t, id)
 		abortDamagedIf(!ok, "request without its answer")
 		return s, true
 	}
 	return storedResult{}, false
 }
 
-// storedResultAt returns the stored result of a request that an earlier log entry has carried out.
-func storedResultAt(r table.Reader, id RequestID) (storedResult, bool) {
+// readStoredResult returns the stored result of a request that an earlier log entry has carried out.
+func readStoredResult(r table.Reader, id RequestID) (storedResult, bool) {
 	b, ok := table.Value(r, requestKey(id))
 	if !ok {
 		return storedResult{}, false
@@ -60,39 +60,39 @@ func storedResultAt(r table.Reader, id RequestID) (storedResult, bool) {
 	return parseResult(table.ResultAt(row, p, id)), true
 }
 
-// remember stores a command's answer under its request id. A success is also stored under the client's
+// storeCommandResult stores a command's answer under its request id. A success is also stored under the client's
 // Idempotency-Key, if there is one. A replayed answer is not stored under that key again, so retries
 // do not extend its lifetime.
-func (t *tx) remember(d decoded, r Result) {
-	s := storeResult(d.spec.typ, r)
+func (t *tx) storeCommandResult(d decoded, r Result) {
+	s := toStoredResult(d.spec.typ, r)
 	b, err := table.Marshal(s)
-	table.Ensure(err)
+	table.AbortOnError(err)
 	t.Set(requestKey(d.header.ID), table.ResultPosition{Index: t.index, N: uint32(len(t.results))}.Bytes())
 	t.results = append(t.results, table.Result{ID: d.header.ID, Data: b})
 	idem := d.header.Idem
 	if idem == nil || r.Err != nil || r.Replayed {
 		return // a refusal is not stored under the client's Idempotency-Key
 	}
-	t.forgetIdem(idem.Scope, idem.Key)
+	t.dropExpiredIdempotencyKey(idem.Scope, idem.Key)
 	s.Forget, s.Fingerprint = t.now.Running+idemKept, idem.Fingerprint[:]
-	table.Put(t, idemKey(idem.Scope, idem.Key), s)
+	table.Put(t, idempotencyRowKey(idem.Scope, idem.Key), s)
 	t.queues.idem.RecordAdded(s.Forget)
 	var counted []byte
-	if t.level() >= Level3 && t.countResult(idem.Scope, 1) {
+	if t.level() >= Level3 && t.countStoredResult(idem.Scope, 1) {
 		counted = []byte{1}
 	}
 	t.Add(key(tableIdemAge).time(s.Forget).str(idem.Scope).raw(idem.Key[:]), counted)
 }
 
-// scopeOfAge extracts the scope of an Idempotency-Key (an account id, or "operator") from a key of
+// scopeFromAgeKey extracts the scope of an Idempotency-Key (an account id, or "operator") from a key of
 // tableIdemAge.
-func scopeOfAge(k []byte) string { return string(k[1+8 : len(k)-1-len(Idempotency{}.Key)]) }
+func scopeFromAgeKey(k []byte) string { return string(k[1+8 : len(k)-1-len(Idempotency{}.Key)]) }
 
 // uncountResult subtracts a stored result from its account's counters. k and v are the result's row
 // in tableIdemAge. v is empty if the result was never counted.
 func (t *tx) uncountResult(k, v []byte) {
 	if len(v) > 0 {
-		t.countResult(scopeOfAge(k), -1)
+		t.countStoredResult(scopeFromAgeKey(k), -1)
 	}
 }
 
@@ -106,10 +106,10 @@ func (t *tx) putResults() {
 	t.Add(resultsKey(t.index), table.EncodeResults(forget, t.results))
 }
 
-// forgetIdem prepares the reuse of an expired Idempotency-Key: it removes the old answer's row from
+// dropExpiredIdempotencyKey prepares the reuse of an expired Idempotency-Key: it removes the old answer's row from
 // the expiry index, tableIdemAge.
-func (t *tx) forgetIdem(scope string, k [32]byte) {
-	old, ok := table.Get[storedResult](t, idemKey(scope, k))
+func (t *tx) dropExpiredIdempotencyKey(scope string, k [32]byte) {
+	old, ok := table.Get[storedResult](t, idempotencyRowKey(scope, k))
 	if !ok {
 		return
 	}
@@ -122,11 +122,11 @@ func (t *tx) forgetIdem(scope string, k [32]byte) {
 // resultQueues caches the position of the oldest row in tableResults and in tableIdemAge.
 type resultQueues struct{ results, idem table.Queue }
 
-// forget removes expired command results: up to n that are stored by request id, and up to n that are stored by
-// Idempotency-Key. It may remove a few more, because the results of one log entry share a row. It runs for each log
-// entry, with an n that grows with the entry's number of commands. So the tables stay bounded under any load, and
-// no single call takes long.
-func (t *tx) forget(n int) {
+// expireStoredResults removes expired command results: up to n that are stored by request id, and up to n that are
+// stored by Idempotency-Key. It may remove a few more, because the results of one log entry share a row. It runs for
+// each log entry, with an n that grows with the entry's number of commands. So the tables stay bounded under any load,
+// and no single call takes long.
+func (t *tx) expireStoredResults(n int) {
 	t.Expire(tableResults, &t.queues.results, t.now.Running, n, func(k, v []byte) (int64, int) {
 		forget, results := table.DecodeResults(v)
 		if forget > t.now.Running {
@@ -134,7 +134,7 @@ func (t *tx) forget(n int) {
 		}
 		index := binary.BigEndian.Uint64(k[1:])
 		for i, a := range results {
-			t.Drop(requestKey(a.ID), table.ResultPosition{Index: index, N: uint32(i)}.Bytes())
+			t.DeleteKnown(requestKey(a.ID), table.ResultPosition{Index: index, N: uint32(i)}.Bytes())
 		}
 		return forget, len(results)
 	})

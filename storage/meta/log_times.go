@@ -11,18 +11,18 @@ import (
 // time, and the settled date follows a clock jump only after a delay. Below the feature level [Level3], all three
 // equal the largest timestamp in the Raft log.
 
-// setTimes advances the replicated clock, t.now, to the timestamp that the leader wrote into the log entry.
-func (t *tx) setTimes(s clock.Stamp) {
+// advanceClock advances the replicated clock, t.now, to the timestamp that the leader wrote into the log entry.
+func (t *tx) advanceClock(s clock.Stamp) {
 	s.Running = max(t.now.Running, s.Running)
 	was := t.clocks
 	if t.level() >= Level3 {
 		t.clocks = t.clocks.Next(s, t.cache.settings.ClockProofMillis())
 	}
-	t.now = t.clocks.Times(s.Running)
+	t.now = t.clocks.TimesAt(s.Running)
 	if t.clocks == was {
 		return
 	}
-	table.Put(t, single(singleClocks), t.clocks)
+	table.Put(t, singletonKey(singleClocks), t.clocks)
 }
 
 // clockProofDefault is the default of Settings.ClockProofSeconds: how long a clock jump must last before the cluster
@@ -35,8 +35,8 @@ func (s Settings) ClockProofMillis() int64 {
 	return 1000 * cmp.Or(s.ClockProofSeconds, clockProofDefault)
 }
 
-// dateOf converts a time on the cluster's monotonic clock to wall-clock time. 0 means "never" and stays 0.
-func (s *state) dateOf(running int64) int64 {
+// toWallClock converts a time on the cluster's monotonic clock to wall-clock time. 0 means "never" and stays 0.
+func (s *state) toWallClock(running int64) int64 {
 	if running == 0 {
 		return 0
 	}
@@ -46,9 +46,9 @@ func (s *state) dateOf(running int64) int64 {
 // Times returns the cluster's clock readings as of the newest log entry that this node has applied.
 func (f *FSM) Times() clock.Times { return f.state.Load().now }
 
-// timesIn reads the cluster's clock readings, as of the last applied log entry, from the database.
-func timesIn(r table.Reader) clock.Times {
-	running, _ := table.Get[int64](r, single(singleTime))
-	c, _ := table.Get[clock.Record](r, single(singleClocks))
-	return c.Times(running)
+// readTimes reads the cluster's clock readings, as of the last applied log entry, from the database.
+func readTimes(r table.Reader) clock.Times {
+	running, _ := table.Get[int64](r, singletonKey(singleTime))
+	c, _ := table.Get[clock.Record](r, singletonKey(singleClocks))
+	return c.TimesAt(running)
 }

@@ -207,7 +207,7 @@ func (m *model) admitted(h Header, c Command) modelResult {
 	}
 	k := modelIdemKey{h.Idem.Scope, h.Idem.Key}
 	if known, ok := m.idem[k]; ok && known.until > m.time {
-		if known.typ != specOf(c).typ || known.fingerprint != h.Idem.Fingerprint {
+		if known.typ != commandSpec(c).typ || known.fingerprint != h.Idem.Fingerprint {
 			return modelResult{code: "idempotency_conflict"}
 		}
 		known.result.replayed = true
@@ -218,7 +218,7 @@ func (m *model) admitted(h Header, c Command) modelResult {
 	}
 	a := m.carryOut(h, c)
 	if a.code == "" {
-		m.idem[k] = modelIdem{counted: m.ownsResults(h.Idem.Scope), result: a, fingerprint: h.Idem.Fingerprint, typ: specOf(c).typ, until: m.time + idemKept}
+		m.idem[k] = modelIdem{counted: m.ownsResults(h.Idem.Scope), result: a, fingerprint: h.Idem.Fingerprint, typ: commandSpec(c).typ, until: m.time + idemKept}
 	}
 	return a
 }
@@ -294,8 +294,8 @@ func (m *model) carryOut(h Header, c Command) modelResult {
 		if m.settings.DeletionGraceSeconds != *c.Patch.DeletionGraceSeconds {
 			m.settings.DeletionGraceSeconds, m.changed = *c.Patch.DeletionGraceSeconds, m.time
 		}
-		patch(&m.settings.FreeQuotaBytes, c.Patch.FreeQuotaBytes)
-		patch(&m.settings.HideAfterReports, c.Patch.HideAfterReports)
+		assignIfSet(&m.settings.FreeQuotaBytes, c.Patch.FreeQuotaBytes)
+		assignIfSet(&m.settings.HideAfterReports, c.Patch.HideAfterReports)
 		if m.settled && !reflect.DeepEqual(was, m.settings) {
 			m.happens(ActivitySettings, 0)
 		}
@@ -873,7 +873,7 @@ func TestDeterminism(t *testing.T) {
 			if err := f.RecomputeStateHash(t.Context()); err != nil {
 				rt.Error(name, err)
 			}
-			equal(rt, name, f.Counts(), w.f.Counts())
+			equal(rt, name, f.RecordCounts(), w.f.RecordCounts())
 			if err := f.Close(); err != nil {
 				rt.Error(err)
 			}
@@ -884,7 +884,7 @@ func TestDeterminism(t *testing.T) {
 			applyInBatches(f, w.log[:at], pick)
 			b := snapshotOf(rt, f)
 			for i := range 3 { // entries that a failed leader has lost
-				other, err := Encode(Header{ID: RequestID{0xff, byte(i)}}, CreateAccount{ID: fmt.Sprint(i), Email: fmt.Sprint(i)})
+				other, err := EncodeCommand(Header{ID: RequestID{0xff, byte(i)}}, CreateAccount{ID: fmt.Sprint(i), Email: fmt.Sprint(i)})
 				if err != nil {
 					rt.Fatal(err)
 				}

@@ -553,7 +553,7 @@ func (m *binModel) compare(t *testing.T, rt *rapid.T, w *world) {
 	for cid, n := range references {
 		equal(rt, "alive", []any{w.blob(cid).Alive, n > 0}, []any{true, true})
 	}
-	counts := w.f.Counts()
+	counts := w.f.RecordCounts()
 	equal(rt, "counts", []int64{counts.Bins, counts.Collections, counts.SchemaDocs, counts.References},
 		[]int64{int64(len(m.bins)), int64(len(m.cols)), int64(len(m.docs)), total})
 	if err := w.f.Check(t.Context(), func(problem string) { rt.Errorf("%s", problem) }); err != nil {

@@ -54,7 +54,7 @@ func (m *model) compare(t *testing.T, rt *rapid.T, w *world) {
 		}
 		equal(rt, "usage of "+id, []Usage{got.Paid, got.Free}, []Usage{m.usage(id, classPaid), m.usage(id, classFree)})
 	}
-	unpaid, _, err := w.f.holder(anonymous)
+	unpaid, _, err := w.f.quotaAccount(anonymous)
 	if err != nil {
 		rt.Error(err)
 	}
@@ -77,7 +77,7 @@ func (m *model) compare(t *testing.T, rt *rapid.T, w *world) {
 	m.compareActivities(rt, w)
 	m.compareKeys(rt, w)
 	m.compareReports(rt, w)
-	counts := w.f.Counts()
+	counts := w.f.RecordCounts()
 	equal(rt, "blobs", counts.Blobs, int64(len(m.blobs)))
 	equal(rt, "accounts", counts.Accounts, int64(len(m.accounts)))
 	equal(rt, "references", counts.References, int64(len(m.refs)))
@@ -160,9 +160,9 @@ func (m *model) compareBlobs(rt *rapid.T, w *world) {
 	}
 	err = w.f.view("test", func(r table.Reader) {
 		for letter, want := range map[byte]int64{tableUnreferenced: unreferenced, tableCondemned: condemned} {
-			checkQueue(r, letter)
+			checkErasureQueue(r, letter)
 			if n := len(table.Keys(r, []byte{letter}, []byte{letter + 1}, math.MaxInt)); int64(n) != want {
-				table.Ensure(fmt.Errorf("%d wait in table %x, want %d", n, letter, want))
+				table.AbortOnError(fmt.Errorf("%d wait in table %x, want %d", n, letter, want))
 			}
 		}
 	})

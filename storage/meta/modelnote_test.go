@@ -202,9 +202,9 @@ func (m *noteModel) edit(c EditNote) (any, string) {
 			return nil, code
 		}
 	}
-	patch(&n.Title, c.Title)
-	patch(&n.Privacy, c.Privacy)
-	patch(&n.Expires, c.Expires)
+	assignIfSet(&n.Title, c.Title)
+	assignIfSet(&n.Privacy, c.Privacy)
+	assignIfSet(&n.Expires, c.Expires)
 	if c.Content != nil {
 		if c.Content.CID != n.CID {
 			m.dropContent(n)
@@ -451,7 +451,7 @@ func TestNoteModel(t *testing.T) {
 			}
 			h, c := s.next()
 			m.time = w.now
-			_, remembered := w.f.remembered(h.ID)
+			_, remembered := w.f.appliedResult(h.ID)
 			got := w.do(h, c)
 			if remembered {
 				equal(rt, "the same request", got, results[h.ID])
@@ -514,7 +514,7 @@ func (m *noteModel) compare(t *testing.T, rt *rapid.T, w *world) {
 	due := w.condemnDue()
 	slices.SortFunc(due, storage.CID.Compare)
 	equal(rt, "due to be condemned", due, m.due())
-	counts := w.f.Counts()
+	counts := w.f.RecordCounts()
 	equal(rt, "counts", []int64{counts.Notes, counts.References}, []int64{int64(len(m.notes)), int64(len(m.holding(nil)))})
 	if err := w.f.Check(t.Context(), func(problem string) { rt.Errorf("%s", problem) }); err != nil {
 		rt.Fatal(err)

@@ -283,7 +283,7 @@ func (m *objectModel) put(h Header, c PutObject) (any, string) {
 	}
 	if old != nil && appends(h, c.Key) {
 		if old.upload == nil && old.CID == c.CID && !old.Taken {
-			return Bucket{}.written(old.Object), ""
+			return Bucket{}.writeResult(old.Object), ""
 		}
 		return nil, "append_only"
 	}
@@ -303,9 +303,9 @@ func (m *objectModel) further(o Object) int64 {
 func (m *objectModel) write(b *bucketInModel, o *objectInModel, call Call) (any, string) {
 	b.objects[o.Key] = o
 	if call != (Call{}) {
-		m.calls[call] = callInModel{value: Bucket{}.written(o.Object), until: m.time + 10*minute}
+		m.calls[call] = callInModel{value: Bucket{}.writeResult(o.Object), until: m.time + 10*minute}
 	}
-	return Bucket{}.written(o.Object), ""
+	return Bucket{}.writeResult(o.Object), ""
 }
 
 func (m *objectModel) copy(h Header, c CopyObject) (any, string) {
@@ -385,7 +385,7 @@ func (m *objectModel) complete(h Header, c CompleteUpload) (any, string) {
 		if old == nil || old.upload != u || old.ETag != c.ETag {
 			return nil, "no_such_upload"
 		}
-		return Bucket{}.written(old.Object), ""
+		return Bucket{}.writeResult(old.Object), ""
 	}
 	if u.rev != c.Revision {
 		return nil, "upload_changed"
@@ -589,7 +589,7 @@ func (w *world) expire() {
 		if !due {
 			return
 		}
-		if !c.Empty() {
+		if !c.IsEmpty() {
 			w.must(c)
 		}
 	}
@@ -740,7 +740,7 @@ func (m *objectModel) compare(t *testing.T, rt *rapid.T, w *world, pick func(int
 		equal(rt, "unfinished uploads of "+account, w.account(account).Free.Uploads, uploads[account])
 		equal(rt, "references of records of "+account, w.account(account).Free.References-w.references(account), references[account])
 	}
-	counts := w.f.Counts()
+	counts := w.f.RecordCounts()
 	equal(rt, "counts", []int64{counts.Buckets, counts.Objects}, []int64{int64(len(m.buckets)), objects})
 	if err := w.f.Check(t.Context(), func(problem string) { rt.Errorf("%s", problem) }); err != nil {
 		rt.Fatal(err)
@@ -766,7 +766,7 @@ func (w *world) references(account string) (n int64) {
 			if u.Account == account && u.Objects > 1 {
 				n += u.Objects - 1
 			}
-			table.Ensure(err)
+			table.AbortOnError(err)
 			return true
 		})
 	})

@@ -68,7 +68,7 @@ func (m *model) carryOutPaste(c Command) modelResult {
 			return modelResult{code: "expiry_not_future"}
 		}
 		p.Expires = c.Expires
-		m.refer(modelRef{p.CID, refPaste, p.ID}, p.record(), 0)
+		m.refer(modelRef{p.CID, refPaste, p.ID}, p.toRefRecord(), 0)
 		return modelResult{value: *p}
 	case CreateLink:
 		return m.createLink(c)
@@ -166,7 +166,7 @@ func (m *model) createPaste(c CreatePaste) modelResult {
 	m.issued[c.ID] = true
 	p := &Paste{ID: c.ID, CID: c.CID, Account: c.Account, Created: c.Created, Expires: c.Expires, Index: m.made()}
 	m.pastes[c.ID] = p
-	m.refer(modelRef{c.CID, refPaste, c.ID}, p.record(), 0)
+	m.refer(modelRef{c.CID, refPaste, c.ID}, p.toRefRecord(), 0)
 	*m.used(c.Account) += stored(c.CID)
 	if a := m.accounts[c.Account]; a != nil {
 		a.pastes++
@@ -421,7 +421,7 @@ func (s *script) pasteCommand(account string) Command {
 	return c
 }
 
-func (s *script) day() int32 { return dayOf(s.w.now) - 2 + int32(s.pick(5)) }
+func (s *script) day() int32 { return epochDay(s.w.now) - 2 + int32(s.pick(5)) }
 
 func (s *script) counts(paste, link string) AddCounts {
 	k := ClickCount{ID: link, Day: s.day(), N: int64(1 + s.pick(3)), Last: s.w.now}
@@ -489,9 +489,9 @@ func (m *model) comparePastes(rt *rapid.T, w *world) {
 			rt.Errorf("request %+v is found: %t, %v", r, found, err)
 		}
 	}
-	counts := w.f.Counts()
+	counts := w.f.RecordCounts()
 	equal(rt, "counts", []int64{counts.Pastes, counts.Links, counts.KeyRequests}, []int64{int64(len(m.pastes)), int64(len(m.links)), int64(len(m.pending))})
-	equal(rt, "sweep due", w.f.SweepDue(now), len(m.due()) > 0 || m.expired())
+	equal(rt, "sweep due", w.f.IsSweepDue(now), len(m.due()) > 0 || m.expired())
 	rows := 0
 	for _, n := range m.removals {
 		rows += min(n, 0)
@@ -505,7 +505,7 @@ func (m *model) compareLists(rt *rapid.T, w *world, account string, now int64) {
 	var pastes, links []Listed
 	for _, p := range m.pastes {
 		if p.Account == account && m.ahead(p.Expires) && !m.blob(p.CID).blocked {
-			pastes = append(pastes, Listed{ID: []byte(p.ID), Expires: p.record().Expires, Size: p.CID.Size(), Uses: p.Views, Filename: []byte(p.Filename)})
+			pastes = append(pastes, Listed{ID: []byte(p.ID), Expires: p.toRefRecord().Expires, Size: p.CID.Size(), Uses: p.Views, Filename: []byte(p.Filename)})
 		}
 	}
 	for _, l := range m.links {

@@ -105,7 +105,7 @@ func (s *script) destination() string { return fmt.Sprintf("https://%d.example/"
 // that shows something.
 func (s *script) item() Item {
 	for range 10 {
-		if _, shown, err := s.w.f.Show(s.reported, s.w.now); err == nil && shown && s.pick(8) > 0 {
+		if _, shown, err := s.w.f.DescribeItem(s.reported, s.w.now); err == nil && shown && s.pick(8) > 0 {
 			break
 		}
 		s.reported = []Item{
@@ -132,7 +132,7 @@ func (s *script) reportCommand() Command {
 func (m *model) compareReports(rt *rapid.T, w *world) {
 	var waiting, hidden int64
 	for i, want := range m.reports {
-		got, waits, err := w.f.Reported(i)
+		got, waits, err := w.f.ReportsOf(i)
 		if err != nil || waits != (len(want.Reports) > 0) {
 			rt.Errorf("reports of %v wait: %t, %v", i, waits, err)
 		}
@@ -143,11 +143,11 @@ func (m *model) compareReports(rt *rapid.T, w *world) {
 		if want.Hidden {
 			hidden++
 		}
-		if is, err := w.f.Hidden(i); err != nil || is != (want.Hidden && m.settings.HideAfterReports > 0) {
+		if is, err := w.f.IsHidden(i); err != nil || is != (want.Hidden && m.settings.HideAfterReports > 0) {
 			rt.Errorf("%v is hidden: %t, %v", i, is, err)
 		}
 	}
-	counts := w.f.Counts()
+	counts := w.f.RecordCounts()
 	equal(rt, "counts of reports", []int64{counts.Reports, counts.Hidden}, []int64{waiting, hidden})
 	equal(rt, "rows of reports", w.rows(tableReports), len(m.reports))
 }

@@ -56,10 +56,10 @@ func (n Note) Expired(now int64) bool { return n.Expires != 0 && n.Expires <= no
 // Forgotten reports whether a note expired so long ago that it is treated as unknown, even if its record still exists.
 // It is never true for a burned note (one that was deleted when it was first read).
 func (n Note) Forgotten(now, keepDays int64) bool {
-	return n.Burned == 0 && n.Expired(now) && n.keptUntil(keepDays) <= now
+	return n.Burned == 0 && n.Expired(now) && n.purgeTime(keepDays) <= now
 }
 
-func (n Note) keptUntil(keepDays int64) int64 { return n.Expires + keepDays*dayMillis }
+func (n Note) purgeTime(keepDays int64) int64 { return n.Expires + keepDays*dayMillis }
 
 // redacted returns the note without title, password, CID and content key. Commands return only this form: their
 // results are stored for retries, and would keep these fields after a burn-after-read note has been erased.
@@ -107,17 +107,17 @@ func noteKey(hash string) []byte { return key(tableNotes).str(hash) }
 
 func noteCodeKey(code string) []byte { return key(tableNoteCodes).str(code) }
 
-// ref returns the id of the reference that keeps the note's content stored.
-func (n Note) ref() refID { return refID{cid: n.CID, kind: refNote, holder: n.Hash} }
+// refID returns the id of the reference that keeps the note's content stored.
+func (n Note) refID() refID { return refID{cid: n.CID, kind: refNote, holder: n.Hash} }
 
-func (n Note) record() refRecord {
+func (n Note) toRefRecord() refRecord {
 	r := refRecord{Uploaded: n.Created, Expires: n.Expires, Account: n.Account, Graceless: n.Burn}
 	r.Expires = cmp.Or(r.Expires, never)
 	return r
 }
 
-// check refuses the command if any field of the note is invalid.
-func (n Note) check() {
+// validate refuses the command if any field of the note is invalid.
+func (n Note) validate() {
 	refuseInvalidIf(len(n.Title) > noteTitleMax, "title", "at most 1020 bytes")
 	refuseInvalidIf(n.Language == "" || len(n.Language) > noteLanguageMax, "language", "1 to 64 bytes")
 	refuseInvalidIf(n.Privacy >= privacyEnd, "privacy", "public, unlisted or private")
@@ -128,7 +128,7 @@ func (n Note) check() {
 
 func (t *tx) createNote(h Header, c CreateNote) Note {
 	requireOwnAccount(h, c.Account)
-	checkImporter(h, c.Account, c.Imported)
+	requireOperatorImport(h, c.Account, c.Imported)
 	n := Note{
 		Hash: c.Hash, Code: c.Code, Account: c.Account, Title: c.Title, Language: c.Language, Privacy: c.Privacy, Burn: c.Burn,
 		Password: c.Password, CID: c.CID, Sealed: c.Sealed, Created: c.Created, Expires: c.Expires, Revision: 1,
@@ -136,24 +136,24 @@ func (t *tx) createNote(h Header, c CreateNote) Note {
 	if n.Password != "" {
 		n.PasswordRevision = 1
 	}
-	n.check()
-	t.noteIDsFree(n)
+	n.validate()
+	t.requireNoteIDsFree(n)
 	t.requireFutureExpiry(n.Expires)
-	a, ok := t.account(n.Account)
+	a, ok := t.getAccount(n.Account)
 	refuseMissingIf(!ok)
-	b, known := t.admitContent(n.CID, c.Receipts)
-	requireWithinOwned(a.Notes)
+	b, known := t.requireContentAllowed(n.CID, c.Receipts)
+	requireBelowOwnedLimit(a.Notes)
 	t.requireWithinQuota(a, n.CID, true, nil)
 	t.counts.Notes++
 	t.putNote(a, n, nil, b, known)
-	t.issue(n.Hash)
-	t.issue(n.Code)
+	t.markIDIssued(n.Hash)
+	t.markIDIssued(n.Code)
 	t.Set(noteCodeKey(n.Code), []byte(n.Hash))
 	return n.redacted()
 }
 
-// noteIDsFree refuses a note whose hash or code was ever used as a hash or a code.
-func (t *tx) noteIDsFree(n Note) {
+// requireNoteIDsFree refuses a note whose hash or code was ever used as a hash or a code.
+func (t *tx) requireNoteIDsFree(n Note) {
 	for _, id := range []string{n.Hash, n.Code} {
 		t.requireIDFree(id)
 	}
@@ -165,23 +165,23 @@ func (t *tx) noteIDsFree(n Note) {
 // caller must have validated the note.
 func (t *tx) putNote(a Account, n Note, was *Note, b blobRecord, known bool) {
 	if was != nil && was.CID == n.CID {
-		old := was.record()
-		t.addReference(&a, n.ref(), b, known, &old, n.record(), Entry{})
+		old := was.toRefRecord()
+		t.addReference(&a, n.refID(), b, known, &old, n.toRefRecord(), Entry{})
 		table.Put(t, noteKey(n.Hash), n)
 		return
 	}
 	a.Notes++
-	t.addReference(&a, n.ref(), b, known, nil, n.record(), Entry{})
+	t.addReference(&a, n.refID(), b, known, nil, n.toRefRecord(), Entry{})
 	if was != nil {
-		t.dropRef(was.ref(), was.record())
+		t.dropRef(was.refID(), was.toRefRecord())
 	}
 	table.Put(t, noteKey(n.Hash), n)
 }
 
-// noteOf returns a note that an account wants to change. It refuses unless the account is the owner
+// requireOwnNote returns a note that an account wants to change. It refuses unless the account is the owner
 // or an admin. To other accounts, a private note is reported as not found.
-func (t *tx) noteOf(hash, account string, admin bool) Note {
-	n, ok := noteAt(t, hash)
+func (t *tx) requireOwnNote(hash, account string, admin bool) Note {
+	n, ok := readNote(t, hash)
 	own := admin || n.Account == account
 	switch {
 	case !ok || n.Forgotten(t.now.Date, t.cache.settings.PasteWizard.ExpiredKeepDays) || !own && n.Privacy == PrivacyPrivate:
@@ -194,9 +194,9 @@ func (t *tx) noteOf(hash, account string, admin bool) Note {
 
 func (t *tx) deleteNote(h Header, c DeleteNote) Note {
 	requireOwnAccount(h, c.Account)
-	n := t.noteOf(c.Hash, c.Account, c.Admin)
+	n := t.requireOwnNote(c.Hash, c.Account, c.Admin)
 	if n.HasContent() {
-		t.dropRef(n.ref(), n.record())
+		t.dropRef(n.refID(), n.toRefRecord())
 	}
 	t.removeNote(n)
 	return n.redacted()
@@ -220,13 +220,13 @@ func (t *tx) addNoteViews(v ViewCount) {
 	table.Put(t, noteKey(n.Hash), n)
 }
 
-// noteAt returns a note in any state, unless its content is taken down.
-func noteAt(r table.Reader, hash string) (Note, bool) {
+// readNote returns a note in any state, unless its content is taken down.
+func readNote(r table.Reader, hash string) (Note, bool) {
 	n, ok := table.Get[Note](r, noteKey(hash))
 	if !ok || !n.HasContent() {
 		return n, ok
 	}
-	b, ok := blobIn(r, n.CID)
+	b, ok := readBlobRecord(r, n.CID)
 	if !ok || b.Blocked {
 		return Note{}, false
 	}
@@ -236,20 +236,20 @@ func noteAt(r table.Reader, hash string) (Note, bool) {
 // Note returns a note, also an expired or burned one. It finds nothing once the
 // record is removed, and while the content is taken down.
 func (f *FSM) Note(hash string) (n Note, found bool, err error) {
-	err = f.viewAtOnce("Note", func(r table.Reader) {
-		n, found = noteAt(r, hash)
+	err = f.viewSnapshot("Note", func(r table.Reader) {
+		n, found = readNote(r, hash)
 	})
 	return n, found, err
 }
 
 // NoteByCode is like Note, but finds the note by its short code.
 func (f *FSM) NoteByCode(code string) (n Note, found bool, err error) {
-	err = f.viewAtOnce("NoteByCode", func(r table.Reader) {
-		hash, ok := text(r, noteCodeKey(code))
+	err = f.viewSnapshot("NoteByCode", func(r table.Reader) {
+		hash, ok := readString(r, noteCodeKey(code))
 		if !ok {
 			return
 		}
-		n, found = noteAt(r, hash)
+		n, found = readNote(r, hash)
 	})
 	return n, found, err
 }

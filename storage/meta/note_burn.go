@@ -32,12 +32,12 @@ type ResealNote struct {
 // burn-after-read, or was edited, burned or has expired, burnNote changes nothing. It then returns the note instead of
 // an error, so that the caller can see the reason.
 func (t *tx) burnNote(h Header, c BurnNote) Burn {
-	n, ok := noteAt(t, c.Hash)
+	n, ok := readNote(t, c.Hash)
 	refuseMissingIf(!ok || n.Forgotten(t.now.Date, t.cache.settings.PasteWizard.ExpiredKeepDays))
 	if n.Burned != 0 || !n.Burn || n.Revision != c.Revision || n.Expired(t.now.Date) {
 		return Burn{Note: n.redacted(), Won: n.Burned != 0 && n.BurnedBy == h.ID}
 	}
-	t.dropRef(n.ref(), n.record())
+	t.dropRef(n.refID(), n.toRefRecord())
 	n = n.redacted()
 	n.Burned, n.BurnedBy = t.now.Date, h.ID
 	n.Views++
@@ -55,7 +55,7 @@ func (t *tx) resealNote(_ Header, c ResealNote) Note {
 		return Note{}
 	}
 	n.Sealed = c.Sealed
-	n.check()
+	n.validate()
 	table.Put(t, noteKey(n.Hash), n)
 	return n.redacted()
 }
@@ -68,7 +68,7 @@ func (f *FSM) ForEachSealedNote(each func(Note) error) error {
 	return f.view("SealedNotes", func(r table.Reader) {
 		table.Scan(r, []byte{tableNotes}, func(k, v []byte) bool {
 			if n := table.Decode[Note](k, v); len(n.Sealed) > 0 {
-				table.Ensure(each(n))
+				table.AbortOnError(each(n))
 			}
 			return true
 		})

@@ -45,7 +45,7 @@ func TestBurnHasOneWinner(t *testing.T) {
 	for range 10 {
 		w.must(Tick{}) // each entry drops only a few old answers
 	}
-	if _, found := w.f.remembered(first.ID); found {
+	if _, found := w.f.appliedResult(first.ID); found {
 		t.Fatal("the answer is still remembered")
 	}
 	equal(t, "the winner, later", w.burn(first, "n1", 2), Burn{Note: want, Won: true})
@@ -69,7 +69,7 @@ func TestBurnsOfOneBatch(t *testing.T) {
 	for range 64 {
 		h := Header{}
 		commands = append(commands, w.encoded(&h, BurnNote{Hash: "n1", Revision: 1}))
-		waiting = append(waiting, w.f.Expect(h.ID))
+		waiting = append(waiting, w.f.ExpectResult(h.ID))
 	}
 	var batch []*raft.Log
 	for pack := range slices.Chunk(commands, 16) {

@@ -8,22 +8,22 @@ import (
 // checkNotes checks that the reference and the index rows of each note exist, and that
 // burned notes have no content left.
 func (c *check) checkNotes() {
-	each(c, tableNotes, func(_ []byte, n Note) {
-		c.checkContent(n)
+	forEachRecord(c, tableNotes, func(_ []byte, n Note) {
+		c.checkNoteContent(n)
 		c.checkNoteState(n)
-		c.must(noteCodeKey(n.Code), []byte(n.Hash), "the code of note %s", n.Hash)
-		c.must(key(tableIssued).str(n.Hash), nil, "the hash of note %s among those issued", n.Hash)
-		c.must(key(tableIssued).str(n.Code), nil, "the code of note %s among those issued", n.Hash)
-		c.owner(n.Account, "note "+n.Hash)
+		c.expectRow(noteCodeKey(n.Code), []byte(n.Hash), "the code of note %s", n.Hash)
+		c.expectRow(key(tableIssued).str(n.Hash), nil, "the hash of note %s among those issued", n.Hash)
+		c.expectRow(key(tableIssued).str(n.Code), nil, "the code of note %s among those issued", n.Hash)
+		c.checkOwnerExists(n.Account, "note "+n.Hash)
 	})
-	c.rowsAre(tableNoteCodes, c.rows[tableNotes], "the index of notes by code")
+	c.expectRowCount(tableNoteCodes, c.rows[tableNotes], "the index of notes by code")
 }
 
-// checkContent checks that a note with content has the reference that keeps this content stored. The method
-// noteHolderOf checks the other direction, from reference to note.
-func (c *check) checkContent(n Note) {
+// checkNoteContent checks that a note with content has the reference that keeps this content stored. The method
+// checkNoteHolder checks the other direction, from reference to note.
+func (c *check) checkNoteContent(n Note) {
 	if n.HasContent() {
-		c.mustRef(n.ref(), new(n.record()), "the reference of note %s", n.Hash)
+		c.expectReference(n.refID(), new(n.toRefRecord()), "the reference of note %s", n.Hash)
 	}
 }
 
@@ -31,22 +31,22 @@ func (c *check) checkContent(n Note) {
 func (c *check) checkNoteState(n Note) {
 	switch {
 	case n.Burned != 0 && (!n.Burn || n.HasContent() || len(n.Sealed) > 0 || n.Title != "" || n.Password != "" || n.Ends != 0):
-		c.report("note %s was burned, and not all of it is gone", n.Hash)
+		c.reportProblem("note %s was burned, and not all of it is gone", n.Hash)
 		return
 	case n.Burned == 0 && n.HasContent() && (n.Burn != (len(n.Sealed) > 0) || n.Ends != 0):
-		c.report("note %s has content, and not the key to it, or an end", n.Hash)
+		c.reportProblem("note %s has content, and not the key to it, or an end", n.Hash)
 		return
 	case n.Burned == 0 && !n.HasContent() && (n.Expires == 0 || n.Ends == 0 || len(n.Sealed) > 0):
-		c.report("note %s has no content, and neither was burned nor has expired", n.Hash)
+		c.reportProblem("note %s has no content, and neither was burned nor has expired", n.Hash)
 		return
 	}
 	c.requireRemoval(n.Ends, dueNote, []byte(n.Hash), "note "+n.Hash)
 }
 
-// noteHolderOf checks that the note which holds the reference `id` exists and has the referenced content.
-func (c *check) noteHolderOf(id refID) {
+// checkNoteHolder checks that the note which holds the reference `id` exists and has the referenced content.
+func (c *check) checkNoteHolder(id refID) {
 	n, ok := table.Get[Note](c.r, noteKey(id.holder))
 	if !ok || n.CID != id.cid || n.CID == (storage.CID{}) {
-		c.report("note %s has a reference, and not its content", id.holder)
+		c.reportProblem("note %s has a reference, and not its content", id.holder)
 	}
 }

@@ -65,7 +65,7 @@ func TestCheckFindsMissingNoteRows(t *testing.T) {
 func TestCheckFindsWrongNotes(t *testing.T) {
 	t.Parallel()
 	alter := func(hash string, by func(*Note)) func(*tx) {
-		return func(x *tx) { change(x, noteKey(hash), by) }
+		return func(x *tx) { modifyRecord(x, noteKey(hash), by) }
 	}
 	for name, c := range map[string]struct {
 		damage func(*tx)
@@ -88,11 +88,11 @@ func TestCheckFindsWrongNotes(t *testing.T) {
 		"another end":           {alter("old", func(n *Note) { n.Ends++ }), "the end of note old is missing"},
 		"a reference of nobody": {func(x *tx) {
 			n := Note{Hash: "nobody", CID: sized(1000, 1), Account: "ann"}
-			plantRef(x, n.ref(), n.record())
+			plantRef(x, n.refID(), n.toRefRecord())
 		}, "note nobody has a reference, and not its content"},
 		"a second reference": {func(x *tx) {
 			n := Note{Hash: "open", CID: sized(1000, 2), Account: "ann"}
-			plantRef(x, n.ref(), n.record())
+			plantRef(x, n.refID(), n.toRefRecord())
 		}, "note open has a reference, and not its content"},
 		"a code of nothing": {func(x *tx) { x.Set(noteCodeKey("x"), []byte("open")) }, "the index of notes by code has 5 rows, want 4"},
 		"an end of nothing": {func(x *tx) { x.scheduleRemoval(1, dueNote, []byte("open")) }, "schedules the removal of a record that does not exist"},
@@ -101,25 +101,25 @@ func TestCheckFindsWrongNotes(t *testing.T) {
 			x.scheduleRemoval(1, dueSession, h[:])
 		}, "schedules the removal of a record that does not exist"},
 		"notes counted": {func(x *tx) {
-			a, _ := x.account("ann")
+			a, _ := x.getAccount("ann")
 			a.Notes++
 			x.putAccount(a)
 		}, "account ann counts 2 notes with content, and has 1"},
 		"all notes counted": {func(x *tx) {
 			x.counts.Notes--
-			table.Put(x, single(singleCounts), x.counts)
+			table.Put(x, singletonKey(singleCounts), x.counts)
 			x.finishEntry()
 		}, "3 notes are counted and 4 there"},
-		"a number not given yet": {func(x *tx) { table.Put(x, single(singleTokenNumber), int64(1)) }, "token token2 has number 2, the last one given is 1"},
+		"a number not given yet": {func(x *tx) { table.Put(x, singletonKey(singleTokenNumber), int64(1)) }, "token token2 has number 2, the last one given is 1"},
 		"an account's number not given yet": {
-			func(x *tx) { table.Put(x, single(singleAccountNumber), int64(1)) }, "account ann has number 2, the last one given is 1",
+			func(x *tx) { table.Put(x, singletonKey(singleAccountNumber), int64(1)) }, "account ann has number 2, the last one given is 1",
 		},
 		"a number of nothing": {func(x *tx) { x.Set(tokenKey(9), []byte("token1")) }, "the index of tokens by number has 3 rows, want 2"},
 		"another's number":    {func(x *tx) { x.Set(accountNumberKey(1), []byte("ann")) }, "the number of account bob names another one"},
 		"session of a revoked key": {func(x *tx) {
-			change(x, key(tableKeys).str("token1"), func(k *Key) { k.Revoked = 1 })
+			modifyRecord(x, key(tableKeys).str("token1"), func(k *Key) { k.Revoked = 1 })
 		}, "a session of key token1 is there, and the key does not count"},
-		"a session's row of nothing": {func(x *tx) { x.Set(sessionsOf("token1").raw([]byte("x")), nil) }, "the index of sessions by key has 2 rows, want 1"},
+		"a session's row of nothing": {func(x *tx) { x.Set(keySessionsPrefix("token1").raw([]byte("x")), nil) }, "the index of sessions by key has 2 rows, want 1"},
 	} {
 		w := stateOfNotes(t)
 		w.poke(c.damage)
@@ -135,7 +135,7 @@ func TestAuditOfNotes(t *testing.T) {
 	t.Parallel()
 	w := stateOfNotes(t)
 	w.poke(func(x *tx) {
-		change(x, key(tableAccounts).str("bob"), func(a *Account) { a.Notes-- })
+		modifyRecord(x, key(tableAccounts).str("bob"), func(a *Account) { a.Notes-- })
 	})
 	if _, err := w.f.Audit(t.Context()); storage.KindOf(err) != storage.KindCorrupt {
 		t.Error(err)
@@ -154,7 +154,7 @@ func TestNoteSnapshot(t *testing.T) {
 	}
 	other.log, other.now, other.ids = w.log, w.now, w.ids
 	equal(t, "state hash", stateHash(t, other.f), stateHash(t, w.f))
-	equal(t, "counts", other.f.Counts(), w.f.Counts())
+	equal(t, "counts", other.f.RecordCounts(), w.f.RecordCounts())
 	equal(t, "again", bytes.Equal(snapshotOf(t, other.f), b), true)
 	for _, x := range []*world{w, other} {
 		x.now += 31 * dayMillis

@@ -27,9 +27,9 @@ type NoteContent struct {
 	Receipts []storage.Receipt `cbor:"3,keyasint,omitempty"` // empty if the CID itself contains the content
 }
 
-// checkOpen refuses a note that can no longer be read. A burned note is always
+// requireNoteReadable refuses a note that can no longer be read. A burned note is always
 // reported as burned, even if it has expired since.
-func (t *tx) checkOpen(n Note) {
+func (t *tx) requireNoteReadable(n Note) {
 	switch {
 	case n.Burned != 0:
 		refuse(storage.KindGone, "note_burned", nil)
@@ -44,14 +44,14 @@ func refuseStaleRevision(n Note) {
 
 func (t *tx) editNote(h Header, c EditNote) Note {
 	requireOwnAccount(h, c.Account)
-	was := t.noteOf(c.Hash, c.Account, c.Admin)
-	t.checkOpen(was)
+	was := t.requireOwnNote(c.Hash, c.Account, c.Admin)
+	t.requireNoteReadable(was)
 	if c.Revision != 0 && c.Revision != was.Revision {
 		refuseStaleRevision(was)
 		return Note{}
 	}
-	n := c.edit(t, was)
-	n.check()
+	n := c.applyTo(t, was)
+	n.validate()
 	if n.Expires != was.Expires {
 		t.requireFutureExpiry(n.Expires)
 	}
@@ -59,19 +59,19 @@ func (t *tx) editNote(h Header, c EditNote) Note {
 		table.Put(t, noteKey(n.Hash), n)
 		return n.redacted()
 	}
-	t.putChanged(n, was, c.Content)
+	t.putChangedNote(n, was, c.Content)
 	return n.redacted()
 }
 
-// edit returns the note with the edit applied.
-func (c EditNote) edit(t *tx, n Note) Note {
-	patch(&n.Title, c.Title)
-	patch(&n.Language, c.Language)
-	patch(&n.Privacy, c.Privacy)
-	patch(&n.Expires, c.Expires)
+// applyTo returns the note with the edit applied.
+func (c EditNote) applyTo(t *tx, n Note) Note {
+	assignIfSet(&n.Title, c.Title)
+	assignIfSet(&n.Language, c.Language)
+	assignIfSet(&n.Privacy, c.Privacy)
+	assignIfSet(&n.Expires, c.Expires)
 	if c.Password != nil && *c.Password != n.Password {
 		n.Password = *c.Password
-		n.PasswordRevision = successor(t, n.PasswordRevision)
+		n.PasswordRevision = nextCounterValue(t, n.PasswordRevision)
 	}
 	if c.Content != nil {
 		n.CID, n.Sealed = c.Content.CID, c.Content.Sealed
@@ -80,15 +80,15 @@ func (c EditNote) edit(t *tx, n Note) Note {
 	return n
 }
 
-// putChanged writes a note whose content or expiry has changed.
-func (t *tx) putChanged(n, was Note, content *NoteContent) {
-	b, known := blobIn(t, n.CID)
+// putChangedNote writes a note whose content or expiry has changed.
+func (t *tx) putChangedNote(n, was Note, content *NoteContent) {
+	b, known := readBlobRecord(t, n.CID)
 	if content != nil {
-		b, known = t.admitContent(n.CID, content.Receipts)
+		b, known = t.requireContentAllowed(n.CID, content.Receipts)
 	}
-	a := t.owner(n.Account)
+	a := t.mustGetOwner(n.Account)
 	if n.CID != was.CID {
-		t.requireWithinQuota(a, n.CID, true, new(was.ref()))
+		t.requireWithinQuota(a, n.CID, true, new(was.refID()))
 	}
 	t.putNote(a, n, &was, b, known)
 }

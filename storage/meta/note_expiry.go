@@ -17,12 +17,12 @@ import (
 //
 // The note's two ids, Hash and Code, are never reused.
 
-// noteExpired clears the CID and the encryption key in the record of an expired note. It is called after a [Sweep]
+// clearExpiredNote clears the CID and the encryption key in the record of an expired note. It is called after a [Sweep]
 // command has removed the note's reference to its content.
-func (t *tx) noteExpired(hash string) {
+func (t *tx) clearExpiredNote(hash string) {
 	n, ok := table.Get[Note](t, noteKey(hash))
 	abortDamagedIf(!ok, "reference of a note that is not there")
-	b, known := blobIn(t, n.CID)
+	b, known := readBlobRecord(t, n.CID)
 	abortDamagedIf(!known, "note without its blob")
 	if b.Blocked { // an expired record would reveal that the note exists
 		t.removeNote(n)
@@ -34,7 +34,7 @@ func (t *tx) noteExpired(hash string) {
 
 // storeExpiredNote writes the record of an expired note, and schedules its removal.
 func (t *tx) storeExpiredNote(n Note) {
-	n.Ends = n.keptUntil(t.cache.settings.PasteWizard.ExpiredKeepDays)
+	n.Ends = n.purgeTime(t.cache.settings.PasteWizard.ExpiredKeepDays)
 	t.scheduleRemoval(n.Ends, dueNote, []byte(n.Hash))
 	table.Put(t, noteKey(n.Hash), n)
 }
@@ -53,9 +53,9 @@ func (t *tx) removeExpiredNote(row []byte, hash string) {
 	t.storeExpiredNote(n)
 }
 
-// removeTakenDown removes a note whose content was taken down for good. The
+// removeTakenDownNote removes a note whose content was taken down for good. The
 // caller drops its reference.
-func (t *tx) removeTakenDown(hash string) {
+func (t *tx) removeTakenDownNote(hash string) {
 	n, ok := table.Get[Note](t, noteKey(hash))
 	abortDamagedIf(!ok, fmt.Sprintf("reference of note %s, which is not there", hash))
 	t.removeNote(n)

@@ -76,7 +76,7 @@ func TestCreateNote(t *testing.T) {
 	}
 	ann := w.account("ann")
 	equal(t, "account", []int64{ann.UsedBytes, ann.Notes, ann.BalanceCents}, []int64{1000, 1, 1000})
-	counts := w.f.Counts()
+	counts := w.f.RecordCounts()
 	equal(t, "counts", []int64{counts.Notes, counts.References, counts.Blobs}, []int64{1, 1, 1})
 	if b := w.blob(cid); !b.Alive || b.HasLiveUpload {
 		t.Errorf("content of a note: %+v", b)
@@ -141,7 +141,7 @@ func TestNotesLimit(t *testing.T) {
 	t.Parallel()
 	w := noteWorld(t)
 	w.poke(func(x *tx) {
-		a, _ := x.account("ann")
+		a, _ := x.getAccount("ann")
 		a.Notes = ownedMax - 1
 		x.putAccount(a)
 	})
@@ -252,7 +252,7 @@ func TestEditNote(t *testing.T) {
 		want.Revision++
 		equal(t, step.name, w.must(step.edit), noteResult(want))
 		equal(t, step.name, w.noteNow("n1"), want)
-		equal(t, step.name+": references", w.f.Counts().References, int64(1))
+		equal(t, step.name+": references", w.f.RecordCounts().References, int64(1))
 		w.sound(t)
 	}
 	ann := w.account("ann")
@@ -324,7 +324,7 @@ func TestNotesExpire(t *testing.T) {
 	w.noNote("n1")
 	w.noNote("n2")
 	equal(t, "never expires", w.noteNow("n3").HasContent(), true)
-	equal(t, "notes", w.f.Counts().Notes, int64(1))
+	equal(t, "notes", w.f.RecordCounts().Notes, int64(1))
 	again := w.note("n1", "ann", sized(5, 1))
 	w.refused(Header{}, again, storage.KindConflict, "id_taken")
 	again.Hash = "n4"
@@ -413,7 +413,7 @@ func TestTakedownOfNotes(t *testing.T) {
 		} else {
 			w.noNote("n1")
 			w.noNote("n2")
-			equal(t, "counts", []int64{w.f.Counts().Notes, w.account("ann").Notes, w.account("ann").UsedBytes}, []int64{0, 0, 0})
+			equal(t, "counts", []int64{w.f.RecordCounts().Notes, w.account("ann").Notes, w.account("ann").UsedBytes}, []int64{0, 0, 0})
 			w.refused(Header{}, w.note("n1", "ann", sized(5, 1)), storage.KindConflict, "id_taken")
 		}
 		w.sound(t)

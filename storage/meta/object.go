@@ -141,8 +141,8 @@ type DeleteObjects struct {
 	Bypass  bool             `cbor:"4,keyasint,omitempty"` // delete versions despite a lock in governance mode
 }
 
-func (c DeleteObjects) needs() Level {
-	return levelIf(c.Bypass || slices.ContainsFunc(c.Objects, func(d ObjectDeletion) bool { return d.Version != "" }))
+func (c DeleteObjects) requiredLevel() Level {
+	return level3If(c.Bypass || slices.ContainsFunc(c.Objects, func(d ObjectDeletion) bool { return d.Version != "" }))
 }
 
 // ObjectDeletion names an object that is to be deleted.
@@ -153,8 +153,8 @@ type ObjectDeletion struct {
 	Version string `cbor:"3,keyasint,omitempty"`
 }
 
-// action returns the action that a bucket policy must allow for the deletion.
-func (d ObjectDeletion) action() Actions {
+// requiredAction returns the action that a bucket policy must allow for the deletion.
+func (d ObjectDeletion) requiredAction() Actions {
 	if d.Version != "" {
 		return ActionDeleteVersions
 	}
@@ -186,12 +186,12 @@ type DeletedVersion struct {
 	Marker bool   `cbor:"2,keyasint,omitempty"` // the version is a marker
 }
 
-func objectsOf(bucket int64) keyBuilder { return key(tableObjects).u64(uint64(bucket)) }
+func bucketObjectsPrefix(bucket int64) keyBuilder { return key(tableObjects).u64(uint64(bucket)) }
 
-func (b Bucket) objectKey(name string) []byte { return objectsOf(b.Number).str(name) }
+func (b Bucket) objectKey(name string) []byte { return bucketObjectsPrefix(b.Number).str(name) }
 
-// written returns the result of the command that has written o.
-func (b Bucket) written(o Object) ObjectWritten {
+// writeResult returns the result of the command that has written o.
+func (b Bucket) writeResult(o Object) ObjectWritten {
 	return ObjectWritten{Size: o.Size, ETag: o.ETag, Modified: o.Modified, Parts: o.Parts, Checksum: o.Checksum, Version: b.VersionID(o)}
 }
 
@@ -207,9 +207,9 @@ const (
 // latter must be text, because records store it as a string.
 const numberBase = 36
 
-// content describes the reference from a single-part object to its content. The reference identifies the object by the
-// bucket's number, the version's Sequence if any, and the object's name.
-func (b Bucket) content(name string, o Object) heldContent {
+// objectContent describes the reference from a single-part object to its content. The reference identifies the object
+// by the bucket's number, the version's Sequence if any, and the object's name.
+func (b Bucket) objectContent(name string, o Object) heldContent {
 	holder := string(holderObject) + strconv.FormatInt(b.Number, numberBase)
 	if o.Sequence != 0 {
 		holder = string(holderNumbered) + strconv.FormatInt(b.Number, numberBase) + "." + strconv.FormatInt(o.Sequence, numberBase)
@@ -226,7 +226,7 @@ func splitObjectHolder(r table.Reader, holder string) (row []byte) {
 	case strings.HasPrefix(holder, string(holderObject)):
 		bucket, name, _ := strings.Cut(id, "/")
 		number, err = strconv.ParseInt(bucket, numberBase, 64)
-		row = versionRow(r, number, name, 0)
+		row = versionRowKey(r, number, name, 0)
 	case strings.HasPrefix(holder, string(holderNumbered)):
 		var sequence int64
 		in, name, _ := strings.Cut(id, "/")
@@ -234,7 +234,7 @@ func splitObjectHolder(r table.Reader, holder string) (row []byte) {
 		if number, err = strconv.ParseInt(bucket, numberBase, 64); err == nil {
 			sequence, err = strconv.ParseInt(version, numberBase, 64)
 		}
-		row = versionRow(r, number, name, sequence)
+		row = versionRowKey(r, number, name, sequence)
 	case strings.HasPrefix(holder, string(holderPart)):
 		upload, part, _ := strings.Cut(id, ".")
 		number, err = strconv.ParseInt(part, 10, 64)
@@ -244,8 +244,8 @@ func splitObjectHolder(r table.Reader, holder string) (row []byte) {
 	return row
 }
 
-// checkKey refuses the command if `name` is not a valid object key.
-func checkKey(name string) {
+// checkObjectKey refuses the command if `name` is not a valid object key.
+func checkObjectKey(name string) {
 	refuseInvalidIf(name == "" || len(name) > ObjectKeyMax || strings.IndexByte(name, 0) >= 0, "key", "1 to 1024 bytes without NUL")
 }
 
@@ -274,34 +274,34 @@ func (m ObjectMatch) Check(s ObjectState) error {
 }
 
 func (t *tx) putObject(h Header, c PutObject) ObjectWritten {
-	b := t.bucketFor(h, ActionAdd, c.Bucket, c.Key)
+	b := t.requireBucketAccess(h, ActionAdd, c.Bucket, c.Key)
 	if known, ok := t.callResult(c.Call); ok {
 		return known
 	}
-	checkKey(c.Key)
+	checkObjectKey(c.Key)
 	checkObject(c.ETag, c.Header, c.Checksum)
-	table.Ensure(b.CheckTraits(h.Actor, c.Traits))
+	table.AbortOnError(b.CheckTraits(h.Actor, c.Traits))
 	t.checkProperties(h, b, c.Traits)
 	old := currentVersion(t, b, c.Key)
-	seen := t.visible(b, old)
+	seen := t.unlessExpired(b, old)
 	if !storage.BugEnabled(storage.BugMatchEarly) {
 		c.Match.check(seen)
 	}
-	content, known := t.admitContent(c.CID, c.Receipts)
-	if t.mustKeep(h, seen) {
+	content, known := t.requireContentAllowed(c.CID, c.Receipts)
+	if t.isProtectedFromClient(h, seen) {
 		refuseIf(old.Upload != "" || old.CID != c.CID || old.Taken, storage.KindForbidden, codeAppendOnly)
-		return b.written(*old) // same content: succeed, since this may be a retry after a lost answer
+		return b.writeResult(*old) // same content: succeed, since this may be a retry after a lost answer
 	}
 	o := Object{
 		Key: c.Key, Size: c.CID.Size(), ETag: c.ETag, Modified: t.now.Date, CID: c.CID, Header: c.Header, Checksum: c.Checksum, Traits: c.Traits,
 	}
 	t.checkNewVersion(h, b, o.Key, false)
-	t.lockNew(b, &o)
-	replaced := t.newVersion(b, old, &o)
+	t.checkNewVersionLock(b, &o)
+	replaced := t.assignVersionSequence(b, old, &o)
 	t.checkObjectQuota(b, storedBytes(c.CID), &o, replaced)
-	t.notify(b, o, EventPut)
+	t.queueObjectEvents(b, o, EventPut)
 	return t.writeObject(b, old, replaced, o, c.Call, func(was *heldContent) {
-		t.putContent(b.content(o.Key, o), content, known, was)
+		t.addContentRef(b.objectContent(o.Key, o), content, known, was)
 	})
 }
 
@@ -311,38 +311,38 @@ func (t *tx) putObject(h Header, c PutObject) ObjectWritten {
 func (t *tx) writeObject(b Bucket, old, replaced *Object, o Object, call Call, refer func(was *heldContent)) ObjectWritten {
 	var was *heldContent
 	if replaced != nil && replaced.Upload == "" && !replaced.Marker {
-		was = new(b.content(replaced.Key, *replaced))
+		was = new(b.objectContent(replaced.Key, *replaced))
 	}
 	refer(was)
 	if replaced != nil && replaced.Upload != "" {
-		t.leaveUpload(replaced.Upload)
+		t.releaseUpload(replaced.Upload)
 	}
 	more := o.References
 	if replaced != nil {
 		more -= replaced.References
 	}
-	t.countReferences(b.Account, more)
-	t.setAside(&b, old, replaced)
-	t.putCurrent(&b, o)
+	t.chargeReferences(b.Account, more)
+	t.displaceCurrentVersion(&b, old, replaced)
+	t.putCurrentVersion(&b, o)
 	t.putBucket(b)
-	t.rememberCall(b.Account, call, b.written(o))
-	return b.written(o)
+	t.storeCallResult(b.Account, call, b.writeResult(o))
+	return b.writeResult(o)
 }
 
 func (t *tx) copyObject(h Header, c CopyObject) ObjectWritten {
-	from := t.anyBucket(c.FromBucket)
-	source := versionAt(t, from, c.FromKey, c.FromVersion)
-	t.mustShow(h, from, c.FromKey, c.FromVersion, source)
-	b := t.bucketFor(h, ActionAdd, c.Bucket, c.Key)
+	from := t.requireBucket(c.FromBucket)
+	source := readObjectVersion(t, from, c.FromKey, c.FromVersion)
+	t.requireObjectReadable(h, from, c.FromKey, c.FromVersion, source)
+	b := t.requireBucketAccess(h, ActionAdd, c.Bucket, c.Key)
 	refuseIf(b.Account != from.Account && h.Actor == (Actor{}), storage.KindForbidden, codeDenied)
 	if known, ok := t.callResult(c.Call); ok {
 		return known
 	}
-	checkKey(c.Key)
-	table.Ensure(b.CheckTraits(h.Actor, c.Traits))
+	checkObjectKey(c.Key)
+	table.AbortOnError(b.CheckTraits(h.Actor, c.Traits))
 	t.checkProperties(h, b, c.Traits)
 	if c.FromVersion == "" {
-		source = t.visible(from, source)
+		source = t.unlessExpired(from, source)
 	}
 	refuseIf(source == nil || source.Marker, storage.KindNotFound, "no_such_key")
 	// Every copy of a multipart object is charged to the account that uploaded the parts. So it can't be copied into
@@ -350,9 +350,9 @@ func (t *tx) copyObject(h Header, c CopyObject) ObjectWritten {
 	refuseIf(b.Account != from.Account && source.Upload != "", storage.KindInvalid, "other_owner")
 	refuseIf(source.ETag != c.FromETag || source.Modified != c.FromModified, storage.KindConflict, "source_changed")
 	old := currentVersion(t, b, c.Key)
-	seen := t.visible(b, old)
+	seen := t.unlessExpired(b, old)
 	c.Match.check(seen)
-	t.mayReplace(h, seen)
+	t.requireMayReplace(h, seen)
 	o := *source
 	o.Key, o.Modified, o.Traits, o.Sequence, o.Null = c.Key, t.now.Date, c.Traits, 0, false
 	if c.Header != nil {
@@ -363,25 +363,25 @@ func (t *tx) copyObject(h Header, c CopyObject) ObjectWritten {
 	}
 	checkObject(o.ETag, o.Header, o.Checksum)
 	t.checkNewVersion(h, b, o.Key, false)
-	t.lockNew(b, &o)
-	replaced := t.newVersion(b, old, &o)
-	t.notify(b, o, EventCopy)
+	t.checkNewVersionLock(b, &o)
+	replaced := t.assignVersionSequence(b, old, &o)
+	t.queueObjectEvents(b, o, EventCopy)
 	if o.Upload != "" {
 		t.checkObjectQuota(b, o.Size, &o, replaced)
 		return t.writeObject(b, old, replaced, o, c.Call, func(was *heldContent) { t.retainUpload(o.Upload, was) })
 	}
-	content, known := blobIn(t, o.CID)
+	content, known := readBlobRecord(t, o.CID)
 	refuseIf(content.Blocked || o.Taken, storage.KindForbidden, "content_blocked")
 	t.checkObjectQuota(b, storedBytes(o.CID), &o, replaced)
 	return t.writeObject(b, old, replaced, o, c.Call, func(was *heldContent) {
-		t.putContent(b.content(o.Key, o), content, known, was)
+		t.addContentRef(b.objectContent(o.Key, o), content, known, was)
 	})
 }
 
 func (t *tx) deleteObjects(h Header, c DeleteObjects) ObjectsDeleted {
 	refuseInvalidIf(len(c.Objects) > deletionsMax, "objects", "at most 1000")
-	b := t.bucketFor(h, ActionDelete|ActionLocks, c.Bucket)
-	t.mustReach(h, ActionDelete|ActionLocks, c.Bucket, c.names()...)
+	b := t.requireBucketAccess(h, ActionDelete|ActionLocks, c.Bucket)
+	t.requireKeyScope(h, ActionDelete|ActionLocks, c.Bucket, c.names()...)
 	if _, ok := t.callResult(c.Call); ok {
 		return ObjectsDeleted{}
 	}
@@ -391,7 +391,7 @@ func (t *tx) deleteObjects(h Header, c DeleteObjects) ObjectsDeleted {
 		versions = map[int64]DeletedVersion{}
 	}
 	for i, d := range c.Objects {
-		o := versionAt(t, b, d.Key, d.Version)
+		o := readObjectVersion(t, b, d.Key, d.Version)
 		err := table.Try(func() { t.checkDeletion(h, b, d, o, c.Bypass) })
 		if code := storage.CodeOf(err); code != "" {
 			if refused == nil {
@@ -400,11 +400,11 @@ func (t *tx) deleteObjects(h Header, c DeleteObjects) ObjectsDeleted {
 			refused[int64(i)] = code
 			continue
 		}
-		table.Ensure(err)
+		table.AbortOnError(err)
 		switch {
 		case versions != nil && d.Version == "":
-			checkKey(d.Key)
-			versions[int64(i)] = DeletedVersion{ID: b.VersionID(t.hideObject(&b, d.Key, o)), Marker: true}
+			checkObjectKey(d.Key)
+			versions[int64(i)] = DeletedVersion{ID: b.VersionID(t.addDeleteMarker(&b, d.Key, o)), Marker: true}
 			continue
 		case versions != nil:
 			versions[int64(i)] = DeletedVersion{ID: d.Version, Marker: o != nil && o.Marker}
@@ -417,7 +417,7 @@ func (t *tx) deleteObjects(h Header, c DeleteObjects) ObjectsDeleted {
 	if len(refused) > 0 {
 		return ObjectsDeleted{Refused: refused, Versions: versions}
 	}
-	t.rememberCall(b.Account, c.Call, ObjectWritten{})
+	t.storeCallResult(b.Account, c.Call, ObjectWritten{})
 	return ObjectsDeleted{Versions: versions}
 }
 
@@ -425,47 +425,47 @@ func (t *tx) deleteObjects(h Header, c DeleteObjects) ObjectsDeleted {
 func (t *tx) checkDeletion(h Header, b Bucket, d ObjectDeletion, o *Object, bypass bool) {
 	seen := o
 	if d.Version == "" {
-		seen = t.visible(b, o)
+		seen = t.unlessExpired(b, o)
 	}
-	h.mustHave(b, d.action(), d.Key)
+	h.requireActions(b, d.requiredAction(), d.Key)
 	ObjectMatch{ETag: d.ETag}.check(seen)
-	t.mayDelete(h, seen)
+	t.requireMayDelete(h, seen)
 	if d.Version != "" && o != nil {
-		t.mayErase(h, *o, bypass)
+		t.requireNotLocked(h, *o, bypass)
 	}
 	if d.Version != "" || b.Versioning == VersionsNever {
 		return
 	}
 	t.checkNewVersion(h, b, d.Key, true)
 	if o == nil { // such a delete marker hides nothing and stays for ever
-		t.requireWithinQuotas(t.owner(b.Account), 0, referencesFor(len(d.Key)), true)
+		t.requireWithinQuotas(t.mustGetOwner(b.Account), 0, quotaCostOfText(len(d.Key)), true)
 	}
 }
 
-// furtherReferences returns the extra amount that an object's name, headers and tags add to Usage.References, which
+// metadataQuotaCost returns the extra amount that an object's name, headers and tags add to Usage.References, which
 // quotas limit. The first KiB is free, and each further KiB or part of one costs 1.
-func (t *tx) furtherReferences(o Object) int64 {
+func (t *tx) metadataQuotaCost(o Object) int64 {
 	if t.level() < Level3 {
 		return 0
 	}
-	return referencesFor(len(o.Key)+o.Header.Bytes()+o.Traits.tagBytes()) - 1
+	return quotaCostOfText(len(o.Key)+o.Header.Bytes()+o.Traits.tagBytes()) - 1
 }
 
 // checkObjectQuota refuses an object of `size` stored bytes if it would exceed a quota of the bucket's
 // account. It also sets o.References. `old` is the object that o replaces, or nil.
 func (t *tx) checkObjectQuota(b Bucket, size int64, o, old *Object) {
-	a := t.owner(b.Account)
-	o.References = t.furtherReferences(*o)
+	a := t.mustGetOwner(b.Account)
+	o.References = t.metadataQuotaCost(*o)
 	if old != nil {
 		a.Free.References -= old.References
 	}
 	switch {
 	case old == nil || old.Taken || old.Marker:
 	case old.Upload != "":
-		u := t.completed(old.Upload)
+		u := t.completedUpload(old.Upload)
 		a.countCopies(u, -1)
 	default:
-		t.subtractReference(&a, b.content(old.Key, *old).ref())
+		t.subtractReference(&a, b.objectContent(old.Key, *old).refID())
 	}
 	t.requireWithinQuotas(a, size, 1+o.References, true)
 }
@@ -482,38 +482,38 @@ type ObjectState struct {
 // Object returns a version of an object, or the current one if version is "". The current
 // one is not found if it has expired at the time now, in Unix milliseconds.
 func (f *FSM) Object(bucket, name, version string, now int64) (s ObjectState, err error) {
-	err = f.viewAtOnce("Object", func(r table.Reader) {
-		s = objectAt(r, bucket, name, version, now)
+	err = f.viewSnapshot("Object", func(r table.Reader) {
+		s = readObjectState(r, bucket, name, version, now)
 	})
 	return s, err
 }
 
 // ObjectParts is like Object, and also returns the parts of the object.
 func (f *FSM) ObjectParts(bucket, name, version string, now int64) (s ObjectState, err error) {
-	err = f.viewAtOnce("ObjectParts", func(r table.Reader) {
-		if s = objectAt(r, bucket, name, version, now); s.Object.Upload != "" {
-			p := f.completeParts(r, s.Object.Upload)
+	err = f.viewSnapshot("ObjectParts", func(r table.Reader) {
+		if s = readObjectState(r, bucket, name, version, now); s.Object.Upload != "" {
+			p := f.completedParts(r, s.Object.Upload)
 			s.Parts, s.Blocked = p.cids, p.blocked
 		}
 	})
 	return s, err
 }
 
-func objectAt(r table.Reader, bucket, name, version string, now int64) (s ObjectState) {
+func readObjectState(r table.Reader, bucket, name, version string, now int64) (s ObjectState) {
 	var ok bool
 	if s.Bucket, ok = buckets.Get(r, bucket); !ok {
 		return s
 	}
-	o := versionAt(r, s.Bucket, name, version)
+	o := readObjectVersion(r, s.Bucket, name, version)
 	if o == nil && version == "" {
-		o = newestOld(r, s.Bucket, name) // a marker, or nil
+		o = newestNoncurrent(r, s.Bucket, name) // a marker, or nil
 	}
-	if o == nil || version == "" && s.Bucket.expired(*o, now) {
+	if o == nil || version == "" && s.Bucket.isObjectExpired(*o, now) {
 		return s
 	}
 	s.Object, s.Found, s.Blocked = *o, !o.Marker, o.Taken
 	if o.Upload == "" && s.Found && !s.Blocked {
-		s.Blocked = blockedAt(r, o.CID)
+		s.Blocked = isTakenDown(r, o.CID)
 	}
 	return s
 }

@@ -59,8 +59,8 @@ type CreateBucket struct {
 	AnyHost bool   `cbor:"22,keyasint,omitempty"` // stored with Public
 }
 
-func (c CreateBucket) needs() Level {
-	return max(levelIf(c.Lock || len(c.Tags) > 0), anyHostLevel(c.AnyHost))
+func (c CreateBucket) requiredLevel() Level {
+	return max(level3If(c.Lock || len(c.Tags) > 0), anyHostLevel(c.AnyHost))
 }
 
 // UpdateBucket changes the fields of a bucket that are not nil. It is refused for API keys that may
@@ -76,17 +76,17 @@ type UpdateBucket struct {
 	Lock       *BucketLock `cbor:"5,keyasint,omitempty"`
 }
 
-func (c UpdateBucket) needs() Level {
+func (c UpdateBucket) requiredLevel() Level {
 	if c.Lock != nil && c.Lock.InDays {
 		return Level4
 	}
 	old := c.Rules != nil && slices.ContainsFunc(*c.Rules, ExpiryRule.needsVersions)
-	return max(levelIf(old || c.Versioning != nil || c.Lock != nil || c.Block != nil), anyHostLevel(c.AnyHost))
+	return max(level3If(old || c.Versioning != nil || c.Lock != nil || c.Block != nil), anyHostLevel(c.AnyHost))
 }
 
-// levelIf returns the feature level that a command needs: Level3 if `newer` is true, which means that the command
+// level3If returns the feature level that a command needs: Level3 if `newer` is true, which means that the command
 // uses a feature of that level, and otherwise the lowest level.
-func levelIf(newer bool) Level {
+func level3If(newer bool) Level {
 	if newer {
 		return Level3
 	}
@@ -111,15 +111,15 @@ const (
 // begin and end with a letter or digit, have no two dots in a row, and not be an IP address.
 func IsBucketName(name string) bool {
 	const edge = "abcdefghijklmnopqrstuvwxyz0123456789"
-	return len(name) >= bucketNameMin && len(name) <= bucketNameMax && strings.Trim(name, edge+".-") == "" && !strings.Contains(name, "..") && !isAddress(name) &&
+	return len(name) >= bucketNameMin && len(name) <= bucketNameMax && strings.Trim(name, edge+".-") == "" && !strings.Contains(name, "..") && !isIPv4Address(name) &&
 		strings.Contains(edge, name[:1]) && strings.Contains(edge, name[len(name)-1:])
 }
 
 // codeBucketState is the error code for a change that would leave a bucket with object locks but without versioning.
 const codeBucketState = "bucket_state"
 
-// isAddress reports whether name is an IPv4 address. IPv6 needs no check, because bucket names have no colons.
-func isAddress(name string) bool {
+// isIPv4Address reports whether name is an IPv4 address. IPv6 needs no check, because bucket names have no colons.
+func isIPv4Address(name string) bool {
 	parts := strings.Split(name, ".")
 	return len(parts) == 4 && !slices.ContainsFunc(parts, func(part string) bool {
 		n, err := strconv.ParseUint(part, 10, 8)
@@ -129,15 +129,15 @@ func isAddress(name string) bool {
 
 func bucketKey(name string) []byte { return key(tableBuckets).str(name) }
 
-func bucketsOf(account string) keyBuilder { return key(tableBucketsOf).str(account) }
+func accountBucketsPrefix(account string) keyBuilder { return key(tableBucketsOf).str(account) }
 
-var buckets = declare(records[Bucket]{
+var buckets = declareTable(records[Bucket]{
 	Table: table.Table[Bucket]{
 		Name: "bucket", Letter: tableBuckets, Key: bucketKey, ID: func(b Bucket) string { return b.Name },
 		Rows: func(b Bucket) []table.Row {
-			rows := owned(tableBucketsOf, b.Account, b.Name)
+			rows := accountIndexRow(tableBucketsOf, b.Account, b.Name)
 			if b.Search != 0 {
-				rows = append(rows, table.Row{Key: searchKey(b.Search, b.Name)})
+				rows = append(rows, table.Row{Key: expirySearchKey(b.Search, b.Name)})
 			}
 			return rows
 		},
@@ -145,12 +145,12 @@ var buckets = declare(records[Bucket]{
 	},
 	count: func(c *Counts) *int64 { return &c.Buckets },
 	extraCheck: func(c *check, b Bucket) {
-		c.owner(b.Account, "bucket "+b.Name)
+		c.checkOwnerExists(b.Account, "bucket "+b.Name)
 		if len(b.Grants) > 0 {
-			c.must(bucketTexts.Key(BucketText{Number: b.Number, Kind: TextPolicy}.id()), nil, "the policy of bucket %s", b.Name)
+			c.expectRow(bucketTexts.Key(BucketText{Number: b.Number, Kind: TextPolicy}.id()), nil, "the policy of bucket %s", b.Name)
 		}
 		if len(b.Events) > 0 {
-			c.must(bucketTexts.Key(BucketText{Number: b.Number, Kind: TextEvents}.id()), nil, "the configuration of events of bucket %s", b.Name)
+			c.expectRow(bucketTexts.Key(BucketText{Number: b.Number, Kind: TextEvents}.id()), nil, "the configuration of events of bucket %s", b.Name)
 		}
 	},
 
@@ -161,16 +161,16 @@ var buckets = declare(records[Bucket]{
 // faster than buckets.put.
 func (t *tx) putBucket(b Bucket) { table.Put(t, bucketKey(b.Name), b) }
 
-// bucket returns the bucket that a command wants to change as a whole. It refuses the command if
+// requireManagedBucket returns the bucket that a command wants to change as a whole. It refuses the command if
 // the client's key belongs to another account, or is restricted to other buckets or to a prefix.
-func (t *tx) bucket(h Header, name string) Bucket {
-	b := t.anyBucket(name)
-	h.mustOwn(b)
+func (t *tx) requireManagedBucket(h Header, name string) Bucket {
+	b := t.requireBucket(name)
+	h.requireBucketOwner(b)
 	refuseIf(!t.objectRights(h).Reach(name, ""), storage.KindForbidden, codeDenied)
 	return b
 }
 
-func (t *tx) anyBucket(name string) Bucket {
+func (t *tx) requireBucket(name string) Bucket {
 	b, ok := buckets.Get(t, name)
 	refuseIf(!ok, storage.KindNotFound, "no_such_bucket")
 	return b
@@ -180,20 +180,20 @@ func (t *tx) createBucket(h Header, c CreateBucket) Bucket {
 	requireOwnAccount(h, c.Account)
 	refuseIf(!t.objectRights(h).Enter(c.Name), storage.KindForbidden, codeDenied)
 	refuseInvalidIf(c.Name == "" || len(c.Name) > bucketNameMax || strings.IndexByte(c.Name, 0) >= 0, "name", "1 to 63 bytes without NUL")
-	_, ok := t.account(c.Account)
+	_, ok := t.getAccount(c.Account)
 	refuseMissingIf(!ok)
 	old, taken := buckets.Get(t, c.Name)
 	if taken {
 		refuseIf(old.Account == c.Account, storage.KindConflict, "bucket_owned")
 		refuse(storage.KindConflict, "bucket_exists", nil)
 	}
-	own := bucketsOf(c.Account)
-	has := table.Keys(t, own, table.Past(own), BucketsMax)
+	own := accountBucketsPrefix(c.Account)
+	has := table.Keys(t, own, table.PrefixEnd(own), BucketsMax)
 	if len(has) == BucketsMax {
 		refuse(storage.KindInvalid, "too_many_buckets", map[string]any{"limit": int64(BucketsMax)})
 	}
 	b := Bucket{Name: c.Name, Account: c.Account, Created: t.now.Date, Public: c.Public, AnyHost: c.AnyHost}
-	b.Number = t.nextNumber(singleBucketNumber)
+	b.Number = t.incrementCounter(singleBucketNumber)
 	if c.Lock {
 		b.Versioning, b.Lock.On = VersionsEnabled, true
 	}
@@ -204,18 +204,18 @@ func (t *tx) createBucket(h Header, c CreateBucket) Bucket {
 }
 
 func (t *tx) updateBucket(h Header, c UpdateBucket) none {
-	b := t.bucket(h, c.Name)
-	refuseIf(t.onlyAdds(h), storage.KindForbidden, codeAppendOnly)
+	b := t.requireManagedBucket(h, c.Name)
+	refuseIf(t.lacksManageRight(h), storage.KindForbidden, codeAppendOnly)
 	if c.Block != nil {
 		b.Block = *c.Block
 	}
 	if c.Public != nil {
-		refuseIf(b.refusesPublic(*c.Public), storage.KindForbidden, codePublicBlocked)
+		refuseIf(b.blocksPublicAccess(*c.Public), storage.KindForbidden, codePublicBlocked)
 		b.Public, b.AnyHost = *c.Public, c.AnyHost
 	}
 	if c.Rules != nil {
-		checkRules(*c.Rules)
-		growth := ruleBytes(*c.Rules) - ruleBytes(b.Rules)
+		checkLifecycleRules(*c.Rules)
+		growth := lifecycleRulesSize(*c.Rules) - lifecycleRulesSize(b.Rules)
 		b.Rules = *c.Rules
 		t.chargeConfiguration(&b, growth)
 		b.Search = 0
@@ -242,26 +242,28 @@ func (t *tx) updateBucket(h Header, c UpdateBucket) none {
 }
 
 func (t *tx) deleteBucket(h Header, c DeleteBucket) Bucket {
-	b := t.bucket(h, c.Name)
+	b := t.requireManagedBucket(h, c.Name)
 	refuseIf(b.Objects+b.Versions > 0, storage.KindConflict, "bucket_not_empty")
 	if b.Uploads > 0 {
-		t.scheduleRemoval(t.now.Settled, dueBucket, bucketID(b.Number))
+		t.scheduleRemoval(t.now.Settled, dueBucket, encodeBucketNumber(b.Number))
 	}
 	buckets.remove(t, b.Name)
 	b.Search = 0
 	return b
 }
 
-// bucketID returns the id of the scheduled job (a row of tableDue) that cleans up after a bucket is deleted.
-func bucketID(number int64) []byte { return binary.BigEndian.AppendUint64(nil, uint64(number)) }
+// encodeBucketNumber returns the id of the scheduled job (a row of tableDue) that cleans up after a bucket is deleted.
+func encodeBucketNumber(number int64) []byte {
+	return binary.BigEndian.AppendUint64(nil, uint64(number))
+}
 
 // abortBucketUploads aborts up to limit unfinished uploads of a deleted bucket, and returns the number of records handled. After
 // the last upload it also removes `row`, the row of tableDue that scheduled this cleanup.
 func (t *tx) abortBucketUploads(row, id []byte, limit int) int {
 	prefix := key(tableUploadsOf).raw(id)
-	keys := table.Keys(t, prefix, table.Past(prefix), limit)
+	keys := table.Keys(t, prefix, table.PrefixEnd(prefix), limit)
 	for _, k := range keys {
-		u, ok := table.Get[Upload](t, uploadKey(uploadOfRow(k)))
+		u, ok := table.Get[Upload](t, uploadKey(uploadIDFromListKey(k)))
 		abortDamagedIf(!ok, "list of an upload that is not there")
 		t.abortUploadNow(u)
 	}
@@ -288,8 +290,8 @@ func (f *FSM) Bucket(name string) (b Bucket, found bool, err error) {
 
 // Buckets returns an account's buckets, sorted by name. There are at most [BucketsMax].
 func (f *FSM) Buckets(account string) (all []Bucket, err error) {
-	err = f.viewAtOnce("Buckets", func(r table.Reader) {
-		all = buckets.Listed(r, bucketsOf(account))
+	err = f.viewSnapshot("Buckets", func(r table.Reader) {
+		all = buckets.ListByIndex(r, accountBucketsPrefix(account))
 	})
 	return all, err
 }

@@ -28,17 +28,17 @@ func (t *tx) callResult(c Call) (w ObjectWritten, found bool) {
 	return r.Written, ok && r.Expires > t.now.Settled
 }
 
-// rememberCall stores the result to an S3 request, so that a retry of the request gets the same result. It
+// storeCallResult stores the result to an S3 request, so that a retry of the request gets the same result. It
 // refuses the request if the account's quota allows no more results.
-func (t *tx) rememberCall(account string, c Call, w ObjectWritten) {
+func (t *tx) storeCallResult(account string, c Call, w ObjectWritten) {
 	if c == (Call{}) {
 		return
 	}
-	old := t.forgetCall(c)
+	old := t.takeCallResult(c)
 	r := callRecord{Written: w, Expires: t.now.Settled + callKept}
 	if t.level() >= Level4 {
-		t.requireResultRoom(t.owner(account))
-		t.countResult(account, 1)
+		t.requireStoredResultQuota(t.mustGetOwner(account))
+		t.countStoredResult(account, 1)
 		r.Account = account
 	}
 	t.cancelRemoval(old.Expires, dueCall, c[:])
@@ -46,15 +46,15 @@ func (t *tx) rememberCall(account string, c Call, w ObjectWritten) {
 	table.Put(t, callKey(c), r)
 }
 
-// forgetCall removes the stored result of a request, if there is one, and returns it. The caller cancels its scheduled
-// removal.
-func (t *tx) forgetCall(c Call) callRecord {
+// takeCallResult removes the stored result of a request, if there is one, and returns it. The caller cancels its
+// scheduled removal.
+func (t *tx) takeCallResult(c Call) callRecord {
 	r, found := table.Get[callRecord](t, callKey(c))
 	if found {
 		t.Del(callKey(c))
 	}
 	if r.Account != "" {
-		t.countResult(r.Account, -1)
+		t.countStoredResult(r.Account, -1)
 	}
 	return r
 }

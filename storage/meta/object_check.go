@@ -18,59 +18,59 @@ type bucketCheck struct {
 	objects, bytes, uploads, versions, oldBytes, sequence int64
 }
 
-// checkObjectsOf checks each bucket's counters of objects and uploads, and that the content of each
-// object has its reference. It fills c.objects, which check.checkDeclared later uses to check bucket
+// checkBucketObjects checks each bucket's counters of objects and uploads, and that the content of each
+// object has its reference. It fills c.objects, which check.checkDeclaredTables later uses to check bucket
 // configurations.
-func (c *check) checkObjectsOf() {
+func (c *check) checkBucketObjects() {
 	c.objects = objectCheck{buckets: map[int64]*bucketCheck{}, users: map[string]int64{}}
-	each(c, tableBuckets, func(_ []byte, b Bucket) { c.objects.buckets[b.Number] = &bucketCheck{Bucket: b} })
-	each(c, tableObjects, func(k []byte, o Object) {
+	forEachRecord(c, tableBuckets, func(_ []byte, b Bucket) { c.objects.buckets[b.Number] = &bucketCheck{Bucket: b} })
+	forEachRecord(c, tableObjects, func(k []byte, o Object) {
 		number, name := int64(binary.BigEndian.Uint64(k[1:])), string(k[1+8:len(k)-1])
 		b := c.objects.buckets[number]
 		if b == nil {
-			c.report("object %q is in bucket number %d, which is not there", name, number)
+			c.reportProblem("object %q is in bucket number %d, which is not there", name, number)
 			return
 		}
 		b.objects++
 		b.bytes += o.Size
 		b.sequence = max(b.sequence, o.Sequence)
-		if next := newestOld(c.r, b.Bucket, name); next != nil && next.Sequence >= o.Sequence {
-			c.report("object %q in bucket %s is current, and version %d is newer", name, b.Name, next.Sequence)
+		if next := newestNoncurrent(c.r, b.Bucket, name); next != nil && next.Sequence >= o.Sequence {
+			c.reportProblem("object %q in bucket %s is current, and version %d is newer", name, b.Name, next.Sequence)
 		}
-		c.checkContentOf(b, name, o)
+		c.checkObjectContent(b, name, o)
 	})
 	c.checkObjectVersions()
 	table.Scan(c.r, []byte{tableUploadsOf}, func(k, _ []byte) bool {
 		id := k[1 : 1+8]
 		if b := c.objects.buckets[int64(binary.BigEndian.Uint64(id))]; b != nil {
 			b.uploads++
-		} else if !c.waits(dueBucket, id) {
-			c.report("the removal of upload %s of a deleted bucket is not scheduled", uploadOfRow(k))
+		} else if !c.isRemovalScheduled(dueBucket, id) {
+			c.reportProblem("the removal of upload %s of a deleted bucket is not scheduled", uploadIDFromListKey(k))
 			return true
 		}
-		c.must(uploadKey(uploadOfRow(k)), nil, "upload %s, which is in a list", uploadOfRow(k))
+		c.expectRow(uploadKey(uploadIDFromListKey(k)), nil, "upload %s, which is in a list", uploadIDFromListKey(k))
 		return true
 	})
 	for _, b := range c.objects.buckets {
 		if b.versions != b.Versions || b.oldBytes != b.OldBytes || b.sequence > b.Sequence {
-			c.report("bucket %s counts %d old versions with %d bytes up to %d, and has %d with %d up to %d",
+			c.reportProblem("bucket %s counts %d old versions with %d bytes up to %d, and has %d with %d up to %d",
 				b.Name, b.Versions, b.OldBytes, b.Sequence, b.versions, b.oldBytes, b.sequence)
 		}
 		if b.objects != b.Objects || b.bytes != b.Bytes || b.uploads != b.Uploads {
-			c.report("bucket %s counts %d objects, %d bytes and %d uploads, and has %d, %d and %d",
+			c.reportProblem("bucket %s counts %d objects, %d bytes and %d uploads, and has %d, %d and %d",
 				b.Name, b.Objects, b.Bytes, b.Uploads, b.objects, b.bytes, b.uploads)
 		}
 	}
 }
 
-// checkContentOf checks that the reference from an object version to its content exists. A multipart object has no reference
-// of its own, so contentOf instead counts it among the objects that use its upload's parts.
-func (c *check) checkContentOf(b *bucketCheck, name string, o Object) {
+// checkObjectContent checks that the reference from an object version to its content exists. A multipart object has no
+// reference of its own, so contentOfHolder instead counts it among the objects that use its upload's parts.
+func (c *check) checkObjectContent(b *bucketCheck, name string, o Object) {
 	if o.Upload != "" {
 		c.objects.users[o.Upload]++
 		return
 	}
-	c.referenceOf(b.content(name, o))
+	c.checkReferenceExists(b.objectContent(name, o))
 }
 
 // checkObjectVersions checks tableVersions, which holds old object versions and delete markers. An object's newest version
@@ -78,12 +78,12 @@ func (c *check) checkContentOf(b *bucketCheck, name string, o Object) {
 func (c *check) checkObjectVersions() {
 	var name string
 	var number, nulls int64
-	each(c, tableVersions, func(k []byte, o Object) {
-		o.Key = nameIn(k)
+	forEachRecord(c, tableVersions, func(k []byte, o Object) {
+		o.Key = nameFromVersionKey(k)
 		in := int64(binary.BigEndian.Uint64(k[1:]))
 		b := c.objects.buckets[in]
 		if b == nil {
-			c.report("version %d of %q is in bucket number %d, which is not there", o.Sequence, o.Key, in)
+			c.reportProblem("version %d of %q is in bucket number %d, which is not there", o.Sequence, o.Key, in)
 			return
 		}
 		b.versions++
@@ -92,64 +92,64 @@ func (c *check) checkObjectVersions() {
 		newest := in != number || o.Key != name
 		number, name = in, o.Key
 		if newest && !o.Marker && currentVersion(c.r, b.Bucket, o.Key) == nil {
-			c.report("version %d of %q in bucket %s is the newest one, and not current", o.Sequence, o.Key, b.Name)
+			c.reportProblem("version %d of %q in bucket %s is the newest one, and not current", o.Sequence, o.Key, b.Name)
 		}
-		if sequenceIn(k) != o.Sequence {
-			c.report("version %d of %q has the key of version %d", o.Sequence, o.Key, sequenceIn(k))
+		if sequenceFromVersionKey(k) != o.Sequence {
+			c.reportProblem("version %d of %q has the key of version %d", o.Sequence, o.Key, sequenceFromVersionKey(k))
 		}
-		if o.isNull() {
+		if o.isNullVersion() {
 			nulls++
-			c.must(nullKey(in, o.Key), nil, "the null version of %q in bucket %s", o.Key, b.Name)
+			c.expectRow(nullVersionKey(in, o.Key), nil, "the null version of %q in bucket %s", o.Key, b.Name)
 		}
 		if !o.Marker {
-			c.checkContentOf(b, o.Key, o)
+			c.checkObjectContent(b, o.Key, o)
 		}
 	})
-	c.rowsAre(tableNulls, nulls, "the index of null versions")
+	c.expectRowCount(tableNulls, nulls, "the index of null versions")
 }
 
 // checkUploads checks each multipart upload's count of the objects that use its parts. An upload that no object uses
-// must be scheduled for removal, and each part must have its reference. The method objectsOf must run first.
+// must be scheduled for removal, and each part must have its reference. The method bucketObjectsPrefix must run first.
 func (c *check) checkUploads() {
-	now := timesIn(c.r)
-	each(c, tableUploads, func(_ []byte, u Upload) {
+	now := readTimes(c.r)
+	forEachRecord(c, tableUploads, func(_ []byte, u Upload) {
 		used := c.objects.users[u.ID]
 		delete(c.objects.users, u.ID)
 		if u.Objects != used || (u.Ends == 0) != (used > 0) {
-			c.report("upload %s counts %d objects, ends at %d, and %d objects have its parts", u.ID, u.Objects, u.Ends, used)
+			c.reportProblem("upload %s counts %d objects, ends at %d, and %d objects have its parts", u.ID, u.Objects, u.Ends, used)
 			return
 		}
 		if u.References != 0 {
-			c.must(u.listKey(), nil, "upload %s, which its account counts, in the list of its bucket", u.ID)
+			c.expectRow(u.listKey(), nil, "upload %s, which its account counts, in the list of its bucket", u.ID)
 		}
 		if u.Ends > now.Settled {
-			c.must(u.listKey(), nil, "upload %s in the list of its bucket", u.ID)
+			c.expectRow(u.listKey(), nil, "upload %s in the list of its bucket", u.ID)
 		}
 		c.requireRemoval(u.Ends, dueUpload, []byte(u.ID), "upload "+u.ID)
 	})
 	for id := range c.objects.users {
-		c.report("an object has the parts of upload %s, which is not there", id)
+		c.reportProblem("an object has the parts of upload %s, which is not there", id)
 	}
-	each(c, tableParts, func(k []byte, p Part) {
-		id := uploadOfPart(k)
+	forEachRecord(c, tableParts, func(k []byte, p Part) {
+		id := uploadIDFromPartKey(k)
 		u, ok := table.Get[Upload](c.r, uploadKey(id))
 		if !ok {
-			c.report("part of upload %s, which is not there", id)
+			c.reportProblem("part of upload %s, which is not there", id)
 			return
 		}
 		p.Number = int64(binary.BigEndian.Uint64(k[len(k)-8:]))
-		c.referenceOf(u.content(p))
+		c.checkReferenceExists(u.partContent(p))
 	})
 }
 
-// checkCalls checks that each result stored for retries of an S3 request is scheduled for removal.
-func (c *check) checkCalls() {
-	each(c, tableCalls, func(k []byte, r callRecord) { c.requireRemoval(r.Expires, dueCall, k[1:], "an answer to a call") })
+// checkCallResults checks that each result stored for retries of an S3 request is scheduled for removal.
+func (c *check) checkCallResults() {
+	forEachRecord(c, tableCalls, func(k []byte, r callRecord) { c.requireRemoval(r.Expires, dueCall, k[1:], "an answer to a call") })
 }
 
-// objectHolderOf reports a problem if the object or part to which a reference belongs
+// checkObjectHolder reports a problem if the object or part to which a reference belongs
 // does not exist or has other content.
-func (c *check) objectHolderOf(id refID) {
+func (c *check) checkObjectHolder(id refID) {
 	row := splitObjectHolder(c.r, id.holder)
 	var held bool
 	if id.holder[0] == holderPart {
@@ -162,7 +162,7 @@ func (c *check) objectHolderOf(id refID) {
 		held = held && !o.Taken && o.Upload == "" && o.CID == id.cid
 	}
 	if !held {
-		c.report("%q has a reference to %s, but no record", id.holder, id.cid)
+		c.reportProblem("%q has a reference to %s, but no record", id.holder, id.cid)
 	}
 }
 

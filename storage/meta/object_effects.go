@@ -25,12 +25,12 @@ func (r ObjectRights) CheckProperties(bucket string, p ObjectProperties) error {
 	default:
 		return nil
 	}
-	return labelRefusal(opCheckProperties, &storage.Error{Kind: storage.KindForbidden, Code: codeDenied, Text: text})
+	return setRefusalOp(opCheckProperties, &storage.Error{Kind: storage.KindForbidden, Code: codeDenied, Text: text})
 }
 
-// Requested returns the lock and ACL that the command asks for, for [ObjectRights.CheckProperties]. Removing an
-// object's own ACL counts as publishing it, because the bucket can be public.
-func (c UpdateObject) Requested() (p ObjectProperties) {
+// RequestedProperties returns the lock and ACL that the command asks for, for [ObjectRights.CheckProperties]. Removing
+// an object's own ACL counts as publishing it, because the bucket can be public.
+func (c UpdateObject) RequestedProperties() (p ObjectProperties) {
 	if c.Retention != nil {
 		p.Lock.Mode, p.Lock.Until = c.Retention.Mode, c.Retention.Until
 	}
@@ -44,7 +44,7 @@ func (c UpdateObject) Requested() (p ObjectProperties) {
 // checkProperties refuses a command whose key may not give an object the lock or ACL in p.
 func (t *tx) checkProperties(h Header, b Bucket, p ObjectProperties) {
 	if t.level() >= Level4 {
-		table.Ensure(t.objectRights(h).CheckProperties(b.Name, p))
+		table.AbortOnError(t.objectRights(h).CheckProperties(b.Name, p))
 	}
 }
 
@@ -59,14 +59,14 @@ type NewVersion struct {
 // check refuses the write if it hides an object or erases an old version without the permission to delete.
 // Replacing the current version is checked separately, because it needs only ActionReplace.
 func (v NewVersion) check(r table.Reader, b Bucket) {
-	deletes := v.Rights.change(ActionDelete, v.Key)
+	deletes := v.Rights.mayChange(ActionDelete, v.Key)
 	refuseIf(v.Marker && b.Versioning != VersionsNever && !deletes, storage.KindForbidden, codeAppendOnly)
 	if b.Versioning != VersionsSuspended || deletes && (v.Actor == Actor{} || b.Allows(v.Actor.Account, ActionDeleteVersions, v.Key)) {
 		return
 	}
 	current := currentVersion(r, b, v.Key)
 	if null := nullVersion(r, b, v.Key, current); null != nil && null != current && !null.Marker {
-		table.Ensure(&storage.Error{
+		table.AbortOnError(&storage.Error{
 			Kind: storage.KindForbidden, Code: codeDenied,
 			Text: "Versioning is suspended, so this write would erase the old version null. Enable versioning, or use a key that can delete versions",
 		})
@@ -83,7 +83,7 @@ func (t *tx) checkNewVersion(h Header, b Bucket, name string, marker bool) {
 // CheckNewVersion returns KindForbidden if the write would hide an object or erase an old version, and its client
 // may not delete. It returns nil if there is no such bucket.
 func (f *FSM) CheckNewVersion(bucket string, v NewVersion) error {
-	return f.viewAtOnce("CheckNewVersion", func(r table.Reader) {
+	return f.viewSnapshot("CheckNewVersion", func(r table.Reader) {
 		if b, ok := buckets.Get(r, bucket); ok {
 			v.check(r, b)
 		}

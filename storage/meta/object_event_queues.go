@@ -40,39 +40,39 @@ func (p EventPosition) compare(other EventPosition) int {
 }
 
 func accountEventsKey(webhook int64, account string) []byte {
-	return eventsOf(webhook).byte(rowAccountEvents).str(account)
+	return webhookEventsPrefix(webhook).byte(rowAccountEvents).str(account)
 }
 
 func queueKey(webhook, queue int64) []byte {
-	return eventsOf(webhook).byte(rowEventQueue).raw(bucketID(queue))
+	return webhookEventsPrefix(webhook).byte(rowEventQueue).raw(encodeBucketNumber(queue))
 }
 
-func eventsIn(webhook, queue int64) keyBuilder {
-	return eventsOf(webhook).byte(rowEvent).raw(bucketID(queue))
+func queueEventsPrefix(webhook, queue int64) keyBuilder {
+	return webhookEventsPrefix(webhook).byte(rowEvent).raw(encodeBucketNumber(queue))
 }
 
 func queuedEventKey(webhook, queue int64, p EventPosition) []byte {
-	return eventsIn(webhook, queue).raw(table.ResultPosition(p).Bytes())
+	return queueEventsPrefix(webhook, queue).raw(table.ResultPosition(p).Bytes())
 }
 
 // queueLimit returns how many events one bucket of an account may queue for a webhook. All its buckets together may
 // queue twice as many, so one failing bucket leaves room for the others.
 func (t *tx) queueLimit(account string) int64 {
 	limit := int64(EventsMax)
-	for _, q := range t.cache.settings.quotas(t.owner(account), true) {
+	for _, q := range t.cache.settings.quotas(t.mustGetOwner(account), true) {
 		if q.bytes != 0 {
-			limit = min(limit, (q.references()+1)/2)
+			limit = min(limit, (q.maxReferences()+1)/2)
 		}
 	}
 	return limit
 }
 
-// enqueue appends e to its bucket's queue; the caller must store v. A full queue drops its oldest event. If only the
-// account's limit is reached, e itself is dropped, so that a bucket never displaces the events of another.
-func (t *tx) enqueue(v *Webhook, e Event) {
+// enqueueEvent appends e to its bucket's queue; the caller must store v. A full queue drops its oldest event. If only
+// the account's limit is reached, e itself is dropped, so that a bucket never displaces the events of another.
+func (t *tx) enqueueEvent(v *Webhook, e Event) {
 	limit := t.queueLimit(e.Account)
 	if q, _ := table.Get[EventQueue](t, queueKey(v.Number, e.Queue)); q.Waiting >= limit {
-		v.Lost += t.dequeue(v, e.Queue, q.First)
+		v.Lost += t.dequeueEvents(v, e.Queue, q.First)
 	} else if used, _ := table.Get[int64](t, accountEventsKey(v.Number, e.Account)); used >= 2*limit {
 		v.Lost++
 		return
@@ -82,19 +82,19 @@ func (t *tx) enqueue(v *Webhook, e Event) {
 		q = EventQueue{Number: e.Queue, Account: e.Account, First: e.Position}
 	}
 	table.Put(t, queuedEventKey(v.Number, e.Queue, e.Position), e)
-	t.resizeQueue(v, q, 1)
+	t.adjustQueueCounts(v, q, 1)
 }
 
-// dequeue removes the oldest events of a bucket's queue and returns their number; the caller must store v. It stops
-// after the position `through`, or after EventsPassedMax events.
-func (t *tx) dequeue(v *Webhook, queue int64, through EventPosition) (n int64) {
+// dequeueEvents removes the oldest events of a bucket's queue and returns their number; the caller must store v. It
+// stops after the position `through`, or after EventsPassedMax events.
+func (t *tx) dequeueEvents(v *Webhook, queue int64, through EventPosition) (n int64) {
 	q, ok := table.Get[EventQueue](t, queueKey(v.Number, queue))
 	if !ok || q.First.compare(through) > 0 {
 		return 0
 	}
 	var passed [][]byte
-	table.ScanRange(t, queuedEventKey(v.Number, queue, q.First), table.Past(eventsIn(v.Number, queue)), func(k, _ []byte) bool {
-		q.First = positionIn(k)
+	table.ScanRange(t, queuedEventKey(v.Number, queue, q.First), table.PrefixEnd(queueEventsPrefix(v.Number, queue)), func(k, _ []byte) bool {
+		q.First = positionFromEventKey(k)
 		if q.First.compare(through) > 0 || len(passed) == EventsPassedMax {
 			return false
 		}
@@ -105,12 +105,12 @@ func (t *tx) dequeue(v *Webhook, queue int64, through EventPosition) (n int64) {
 		t.Del(k)
 	}
 	n = int64(len(passed))
-	t.resizeQueue(v, q, -n)
+	t.adjustQueueCounts(v, q, -n)
 	return n
 }
 
-// resizeQueue adds n to the counts of the queue, its account and its webhook. It stores all but v.
-func (t *tx) resizeQueue(v *Webhook, q EventQueue, n int64) {
+// adjustQueueCounts adds n to the counts of the queue, its account and its webhook. It stores all but v.
+func (t *tx) adjustQueueCounts(v *Webhook, q EventQueue, n int64) {
 	v.Waiting += n
 	v.InQueues += n
 	if q.Waiting += n; q.Waiting == 0 {
@@ -126,13 +126,13 @@ func (t *tx) resizeQueue(v *Webhook, q EventQueue, n int64) {
 	}
 }
 
-// queuesIn returns the non-empty queues of a webhook, the one with the oldest event first. While the shared queue has
-// events, it returns only that one, because its events precede those of every bucket.
-func queuesIn(r table.Reader, v Webhook) (all []EventQueue) {
+// readEventQueues returns the non-empty queues of a webhook, the one with the oldest event first. While the shared
+// queue has events, it returns only that one, because its events precede those of every bucket.
+func readEventQueues(r table.Reader, v Webhook) (all []EventQueue) {
 	if shared := v.Waiting - v.InQueues; shared > 0 {
 		return []EventQueue{{Number: SharedQueue, Waiting: shared}}
 	}
-	table.Scan(r, eventsOf(v.Number).byte(rowEventQueue), func(k, stored []byte) bool {
+	table.Scan(r, webhookEventsPrefix(v.Number).byte(rowEventQueue), func(k, stored []byte) bool {
 		all = append(all, table.Decode[EventQueue](k, stored))
 		return true
 	})
@@ -142,9 +142,9 @@ func queuesIn(r table.Reader, v Webhook) (all []EventQueue) {
 
 // EventQueues returns the queues of a webhook from which events can be delivered, the one with the oldest event first.
 func (f *FSM) EventQueues(v Webhook) (all []EventQueue, err error) {
-	err = f.viewAtOnce("EventQueues", func(r table.Reader) {
+	err = f.viewSnapshot("EventQueues", func(r table.Reader) {
 		if now, _ := webhooks.Get(r, v.Name); now.Number == v.Number {
-			all = queuesIn(r, now)
+			all = readEventQueues(r, now)
 		}
 	})
 	return all, err
@@ -153,11 +153,11 @@ func (f *FSM) EventQueues(v Webhook) (all []EventQueue, err error) {
 // Events returns the webhook with this name, and up to limit of its undelivered events, oldest first. It reads only
 // the queues for whose numbers `wanted` returns true.
 func (f *FSM) Events(name string, limit int, wanted func(queue int64) bool) (v Webhook, waiting []Event, err error) {
-	err = f.viewAtOnce("Events", func(r table.Reader) {
+	err = f.viewSnapshot("Events", func(r table.Reader) {
 		if v, _ = webhooks.Get(r, name); v.Waiting == 0 || limit == 0 {
 			return
 		}
-		for _, q := range queuesIn(r, v) {
+		for _, q := range readEventQueues(r, v) {
 			if len(waiting) == limit && q.First.compare(waiting[limit-1].Position) > 0 {
 				return
 			}
@@ -171,17 +171,17 @@ func (f *FSM) Events(name string, limit int, wanted func(queue int64) bool) (v W
 
 // mergeQueue merges the events of q into the sorted list `oldest`, and keeps the first limit events.
 func mergeQueue(r table.Reader, v Webhook, q EventQueue, oldest []Event, limit int) []Event {
-	from, to := queuedEventKey(v.Number, q.Number, q.First), table.Past(eventsIn(v.Number, q.Number))
+	from, to := queuedEventKey(v.Number, q.Number, q.First), table.PrefixEnd(queueEventsPrefix(v.Number, q.Number))
 	if q.Number == SharedQueue {
-		from, to = table.Past(eventKey(v.Number, v.Passed)), eventsOf(v.Number).byte(rowAccountEvents)
+		from, to = table.PrefixEnd(eventKey(v.Number, v.Passed)), webhookEventsPrefix(v.Number).byte(rowAccountEvents)
 	}
 	table.ScanRange(r, from, to, func(k, stored []byte) bool {
-		at, _ := slices.BinarySearchFunc(oldest, positionIn(k), func(e Event, p EventPosition) int { return e.Position.compare(p) })
+		at, _ := slices.BinarySearchFunc(oldest, positionFromEventKey(k), func(e Event, p EventPosition) int { return e.Position.compare(p) })
 		if at == limit {
 			return false
 		}
 		e := table.Decode[Event](k, stored)
-		e.Position, e.Queue = positionIn(k), q.Number
+		e.Position, e.Queue = positionFromEventKey(k), q.Number
 		oldest = slices.Insert(oldest[:min(len(oldest), limit-1)], at, e)
 		return true
 	})
@@ -191,19 +191,19 @@ func mergeQueue(r table.Reader, v Webhook, q EventQueue, oldest []Event, limit i
 // checkEvents checks all counts of queued events, and that events of removed webhooks are scheduled for removal.
 func (c *check) checkEvents() {
 	present := map[int64]bool{}
-	each(c, tableWebhooks, func(_ []byte, v Webhook) {
+	forEachRecord(c, tableWebhooks, func(_ []byte, v Webhook) {
 		present[v.Number] = true
 		c.checkQueues(v)
 	})
 	orphans := map[int64]int{} // by the number of the webhook
-	c.scan(tableEvents, func(k, _ []byte) {
+	c.scanTable(tableEvents, func(k, _ []byte) {
 		if number := int64(binary.BigEndian.Uint64(k[1:])); !present[number] {
 			orphans[number]++
 		}
 	})
 	for number, n := range orphans {
-		if !c.waits(dueEvents, bucketID(number)) {
-			c.report("the removal of %d events of target number %d, which is gone, is not scheduled", n, number)
+		if !c.isRemovalScheduled(dueEvents, encodeBucketNumber(number)) {
+			c.reportProblem("the removal of %d events of target number %d, which is gone, is not scheduled", n, number)
 		}
 	}
 }
@@ -212,7 +212,7 @@ func (c *check) checkEvents() {
 func (c *check) checkQueues(v Webhook) {
 	var shared, queued int64
 	excess := map[string]int64{} // stored count minus events, by the key of the count
-	prefix := eventsOf(v.Number)
+	prefix := webhookEventsPrefix(v.Number)
 	table.Scan(c.r, prefix, func(k, stored []byte) bool {
 		switch rest := k[len(prefix):]; rest[0] {
 		case rowAccountEvents:
@@ -221,7 +221,7 @@ func (c *check) checkQueues(v Webhook) {
 			q := table.Decode[EventQueue](k, stored)
 			excess[string(k)] += q.Waiting
 			if !table.Has(c.r, queuedEventKey(v.Number, q.Number, q.First)) {
-				c.report("target %s lacks the first event of queue %d", v.Name, q.Number)
+				c.reportProblem("target %s lacks the first event of queue %d", v.Name, q.Number)
 			}
 		case rowEvent:
 			queued++
@@ -234,11 +234,11 @@ func (c *check) checkQueues(v Webhook) {
 		return true
 	})
 	if shared+queued != v.Waiting || queued != v.InQueues {
-		c.report("target %s counts %d events and has %d", v.Name, v.Waiting, shared+queued)
+		c.reportProblem("target %s counts %d events and has %d", v.Name, v.Waiting, shared+queued)
 	}
 	for k, n := range excess {
 		if n != 0 {
-			c.report("target %s: the count of events in row %x is off by %d", v.Name, k, n)
+			c.reportProblem("target %s: the count of events in row %x is off by %d", v.Name, k, n)
 		}
 	}
 }

@@ -39,7 +39,7 @@ type Webhook struct {
 	InQueues int64 `cbor:"11,keyasint,omitempty"`
 }
 
-func (v Webhook) allows(account string) bool {
+func (v Webhook) allowsAccount(account string) bool {
 	return len(v.Accounts) == 0 || slices.Contains(v.Accounts, account)
 }
 
@@ -85,7 +85,7 @@ const (
 	EventMarker                          // hidden behind a delete marker
 )
 
-func (c EventChange) removes() bool { return c == EventDelete || c == EventMarker }
+func (c EventChange) isRemoval() bool { return c == EventDelete || c == EventMarker }
 
 // Event is a notification about a change to an S3 object, queued for delivery to a webhook ([Webhook]).
 type Event struct {
@@ -123,9 +123,9 @@ type EventRule struct {
 	Suffix  string `cbor:"5,keyasint,omitempty"`
 }
 
-func (r EventRule) wants(c EventChange, name string) bool {
+func (r EventRule) matches(c EventChange, name string) bool {
 	is := r.Created
-	if c.removes() {
+	if c.isRemoval() {
 		is = r.Removed
 	}
 	return is && strings.HasPrefix(name, r.Prefix) && strings.HasSuffix(name, r.Suffix)
@@ -155,7 +155,7 @@ type SetWebhook struct {
 	AllAccounts bool     `cbor:"6,keyasint,omitempty"`
 }
 
-func (c SetWebhook) needs() Level {
+func (c SetWebhook) requiredLevel() Level {
 	if len(c.Accounts) > 0 || c.AllAccounts {
 		return Level4
 	}
@@ -179,7 +179,7 @@ type PassEvents struct {
 	Queues  []int64       `cbor:"6,keyasint,omitempty"` // numbers of the queues; empty: SharedQueue
 }
 
-func (c PassEvents) needs() Level {
+func (c PassEvents) requiredLevel() Level {
 	if len(c.Queues) > 0 {
 		return Level4
 	}
@@ -195,7 +195,7 @@ func IsWebhookName(name string) bool {
 	return name != "" && len(name) <= webhookMax && strings.Trim(name, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_") == ""
 }
 
-var webhooks = declare(records[Webhook]{
+var webhooks = declareTable(records[Webhook]{
 	Table: table.Table[Webhook]{
 		Name: "target of events", Letter: tableWebhooks, ID: func(v Webhook) string { return v.Name },
 		Key:  func(name string) []byte { return key(tableWebhooks).str(name) },
@@ -203,14 +203,14 @@ var webhooks = declare(records[Webhook]{
 	},
 })
 
-func eventsOf(webhook int64) keyBuilder { return key(tableEvents).u64(uint64(webhook)) }
+func webhookEventsPrefix(webhook int64) keyBuilder { return key(tableEvents).u64(uint64(webhook)) }
 
 func eventKey(webhook int64, p EventPosition) []byte {
-	return eventsOf(webhook).raw(table.ResultPosition(p).Bytes())
+	return webhookEventsPrefix(webhook).raw(table.ResultPosition(p).Bytes())
 }
 
-// positionIn extracts an event's position in the Raft log from a key of tableEvents.
-func positionIn(k []byte) EventPosition {
+// positionFromEventKey extracts an event's position in the Raft log from a key of tableEvents.
+func positionFromEventKey(k []byte) EventPosition {
 	return EventPosition(table.ParseResultPosition(k[len(k)-8-4:]))
 }
 
@@ -222,12 +222,12 @@ func (t *tx) setWebhook(_ Header, c SetWebhook) none {
 	refuseIf(len(c.Was) > 0 && !bytes.Equal(v.Sealed, c.Was), storage.KindConflict, "target_changed")
 	if !ok {
 		all := []byte{tableWebhooks}
-		refuseInvalidIf(len(table.Keys(t, all, table.Past(all), WebhooksMax)) == WebhooksMax, "name", "there are 100 targets: remove one first")
-		v.Name, v.Number = c.Name, t.nextNumber(singleWebhookNumber)
+		refuseInvalidIf(len(table.Keys(t, all, table.PrefixEnd(all), WebhooksMax)) == WebhooksMax, "name", "there are 100 targets: remove one first")
+		v.Name, v.Number = c.Name, t.incrementCounter(singleWebhookNumber)
 	}
 	refuseInvalidIf(len(c.Accounts) > WebhookAccountsMax, "accounts", "at most 100 account ids")
 	for _, id := range c.Accounts {
-		_, known := t.account(id)
+		_, known := t.getAccount(id)
 		refuseInvalidIf(!known, "accounts", "ids of existing accounts")
 	}
 	if len(c.Accounts) > 0 || c.AllAccounts {
@@ -242,17 +242,17 @@ func (t *tx) removeWebhook(_ Header, c RemoveWebhook) none {
 	v, ok := webhooks.Get(t, c.Name)
 	refuseMissingIf(!ok)
 	if v.Waiting > 0 {
-		t.scheduleRemoval(t.now.Settled, dueEvents, bucketID(v.Number))
+		t.scheduleRemoval(t.now.Settled, dueEvents, encodeBucketNumber(v.Number))
 	}
 	webhooks.remove(t, c.Name)
 	return none{}
 }
 
-func (t *tx) resumeEvents(Header, ResumeEvents) []string { return t.setPaused(false) }
+func (t *tx) resumeEvents(Header, ResumeEvents) []string { return t.setWebhooksPaused(false) }
 
-// setPaused pauses or resumes all webhooks, and returns the names of those that it has changed.
-func (t *tx) setPaused(paused bool) (changed []string) {
-	for _, v := range webhooksIn(t) {
+// setWebhooksPaused pauses or resumes all webhooks, and returns the names of those that it has changed.
+func (t *tx) setWebhooksPaused(paused bool) (changed []string) {
+	for _, v := range readWebhooks(t) {
 		if v.Paused != paused {
 			v.Paused = paused
 			webhooks.put(t, v)
@@ -272,7 +272,7 @@ func (t *tx) passEvents(_ Header, c PassEvents) none {
 		n = t.dropEvents(&v, c.Through)
 	}
 	for _, queue := range c.Queues {
-		n += t.dequeue(&v, queue, c.Through)
+		n += t.dequeueEvents(&v, queue, c.Through)
 	}
 	if c.Lost {
 		v.Lost += n
@@ -286,33 +286,34 @@ func (t *tx) passEvents(_ Header, c PassEvents) none {
 // stops after the position `through`, or after EventsPassedMax events. The scan starts after v.Passed, the last event
 // removed before, to skip the tombstones that would slow it down until the next compaction.
 func (t *tx) dropEvents(v *Webhook, through EventPosition) int64 {
-	from, to := table.Past(eventKey(v.Number, v.Passed)), table.Past(eventKey(v.Number, through))
+	from, to := table.PrefixEnd(eventKey(v.Number, v.Passed)), table.PrefixEnd(eventKey(v.Number, through))
 	if bytes.Compare(from, to) >= 0 {
 		return 0
 	}
 	keys := table.Keys(t, from, to, EventsPassedMax)
 	for _, k := range keys {
 		t.Del(k)
-		v.Passed = positionIn(k)
+		v.Passed = positionFromEventKey(k)
 	}
 	v.Waiting -= int64(len(keys))
 	return int64(len(keys))
 }
 
-// notify queues an event about the change c to the object o, once for each webhook with a matching rule in b.
-func (t *tx) notify(b Bucket, o Object, c EventChange) {
+// queueObjectEvents queues an event about the change c to the object o, once for each webhook with a matching rule in
+// b.
+func (t *tx) queueObjectEvents(b Bucket, o Object, c EventChange) {
 	for i, r := range b.Events {
-		again := func(before EventRule) bool { return before.Target == r.Target && before.wants(c, o.Key) }
-		if !r.wants(c, o.Key) || slices.ContainsFunc(b.Events[:i], again) {
+		again := func(before EventRule) bool { return before.Target == r.Target && before.matches(c, o.Key) }
+		if !r.matches(c, o.Key) || slices.ContainsFunc(b.Events[:i], again) {
 			continue
 		}
 		v, ok := webhooks.Get(t, r.Target)
-		if !ok || !v.allows(b.Account) {
+		if !ok || !v.allowsAccount(b.Account) {
 			continue
 		}
 		e := t.newEvent(b, o, c)
 		if t.level() >= Level4 {
-			t.enqueue(&v, e)
+			t.enqueueEvent(&v, e)
 		} else {
 			t.enqueueShared(&v, e)
 		}
@@ -327,7 +328,7 @@ func (t *tx) newEvent(b Bucket, o Object, c EventChange) Event {
 		Change: c, Bucket: b.Name, Account: b.Account, Key: o.Key, Version: b.VersionID(o),
 		Date: t.now.Date, Running: t.now.Running, Offset: t.cache.epoch.EventOffset,
 	}
-	if !c.removes() {
+	if !c.isRemoval() {
 		e.Size, e.ETag, e.Meta = o.Size, o.ETag, o.Header.Meta
 		if len(o.Header.ContentType) <= eventTypeMax {
 			e.ContentType = o.Header.ContentType
@@ -357,18 +358,18 @@ func (t *tx) checkEventRules(rules []EventRule) {
 		refuseInvalidIf(!r.Created && !r.Removed, "events", "objects that are written, deleted or both")
 		v, ok := webhooks.Get(t, r.Target)
 		refuseIf(!ok, storage.KindInvalid, "unknown_target")
-		refuseIf(!v.allows(t.actor.Account), storage.KindForbidden, "target_denied") // only a bucket's owner sets its rules
+		refuseIf(!v.allowsAccount(t.actor.Account), storage.KindForbidden, "target_denied") // only a bucket's owner sets its rules
 	}
 	refuseInvalidIf(len(rules) > RulesMax || text > RulesTextMax, "events", "at most 100 rules, with 4096 bytes of targets, prefixes and suffixes")
 }
 
 // Webhooks returns all webhooks for S3 events, sorted by name.
 func (f *FSM) Webhooks() (all []Webhook, err error) {
-	err = f.view("EventTargets", func(r table.Reader) { all = webhooksIn(r) })
+	err = f.view("EventTargets", func(r table.Reader) { all = readWebhooks(r) })
 	return all, err
 }
 
-func webhooksIn(r table.Reader) (all []Webhook) {
+func readWebhooks(r table.Reader) (all []Webhook) {
 	table.Scan(r, []byte{tableWebhooks}, func(k, v []byte) bool {
 		all = append(all, table.Decode[Webhook](k, v))
 		return true

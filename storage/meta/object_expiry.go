@@ -66,10 +66,10 @@ type OldVersion struct {
 	Sequence int64  `cbor:"2,keyasint,omitempty"`
 }
 
-func (c ExpireObjects) needs() Level { return levelIf(len(c.Versions) > 0) }
+func (c ExpireObjects) requiredLevel() Level { return level3If(len(c.Versions) > 0) }
 
-// checkRules refuses the command if a bucket's lifecycle rules are invalid or exceed the limits.
-func checkRules(rules []ExpiryRule) {
+// checkLifecycleRules refuses the command if a bucket's lifecycle rules are invalid or exceed the limits.
+func checkLifecycleRules(rules []ExpiryRule) {
 	text := 0
 	for _, r := range rules {
 		text += len(r.ID) + len(r.Prefix)
@@ -84,10 +84,10 @@ func checkRules(rules []ExpiryRule) {
 // midnightAfter returns the first midnight (UTC) after a time.
 func midnightAfter(ms int64) int64 { return (ms/dayMillis + 1) * dayMillis }
 
-// expiry returns when the bucket's lifecycle rules expire an object or upload, and the id of the deciding rule. It
-// returns 0 if no rule applies. `key` is the object's name, and `since` is when it was written or the upload began.
-// `days` extracts the relevant lifetime from a rule.
-func (b Bucket) expiry(key string, since int64, days func(ExpiryRule) int64) (at int64, rule string) {
+// lifecycleExpiry returns when the bucket's lifecycle rules expire an object or upload, and the id of the deciding
+// rule. It returns 0 if no rule applies. `key` is the object's name, and `since` is when it was written or the upload
+// began. `days` extracts the relevant lifetime from a rule.
+func (b Bucket) lifecycleExpiry(key string, since int64, days func(ExpiryRule) int64) (at int64, rule string) {
 	for _, r := range b.Rules {
 		n := days(r)
 		if r.Disabled || n == 0 || !strings.HasPrefix(key, r.Prefix) {
@@ -103,32 +103,32 @@ func (b Bucket) expiry(key string, since int64, days func(ExpiryRule) int64) (at
 // Expiry returns when the object `key`, last written at the time `modified`, expires, and the id of the lifecycle rule
 // that expires it. It returns 0 if the object never expires.
 func (b Bucket) Expiry(key string, modified int64) (at int64, rule string) {
-	return b.expiry(key, modified, func(r ExpiryRule) int64 { return r.Days })
+	return b.lifecycleExpiry(key, modified, func(r ExpiryRule) int64 { return r.Days })
 }
 
-func (b Bucket) expired(o Object, now int64) bool {
+func (b Bucket) isObjectExpired(o Object, now int64) bool {
 	at, _ := b.Expiry(o.Key, o.Modified)
 	return at != 0 && at <= now
 }
 
-func (b Bucket) uploadExpired(u Upload, now int64) bool {
-	at, _ := b.expiry(u.Key, u.Begun, func(r ExpiryRule) int64 { return r.UploadDays })
+func (b Bucket) isUploadExpired(u Upload, now int64) bool {
+	at, _ := b.lifecycleExpiry(u.Key, u.Begun, func(r ExpiryRule) int64 { return r.UploadDays })
 	return at != 0 && at <= now
 }
 
-// visible returns o, or nil if the object has expired. A command can still overwrite or delete an expired object, but
-// its preconditions must treat the object as absent.
-func (t *tx) visible(b Bucket, o *Object) *Object {
-	if o == nil || b.expired(*o, t.now.Date) {
+// unlessExpired returns o, or nil if the object has expired. A command can still overwrite or delete an expired object,
+// but its preconditions must treat the object as absent.
+func (t *tx) unlessExpired(b Bucket, o *Object) *Object {
+	if o == nil || b.isObjectExpired(*o, t.now.Date) {
 		return nil
 	}
 	return o
 }
 
-// oldExpired reports whether a lifecycle rule has expired an old version or a delete marker. A locked version does
-// not expire until its lock ends. `locate` returns the place of o, and is called at most once.
-func (b Bucket) oldExpired(o Object, now int64, locate func() versionPosition) bool {
-	if o.Traits.Lock.keeps(now) && !storage.BugEnabled(storage.BugRulesUnlock) {
+// isNoncurrentExpired reports whether a lifecycle rule has expired an old version or a delete marker. A locked version
+// does not expire until its lock ends. `locate` returns the place of o, and is called at most once.
+func (b Bucket) isNoncurrentExpired(o Object, now int64, locate func() versionPosition) bool {
+	if o.Traits.Lock.isInForce(now) && !storage.BugEnabled(storage.BugRulesUnlock) {
 		return false
 	}
 	over := func(days, since int64) bool { return days > 0 && midnightAfter(since+days*dayMillis) <= now }
@@ -173,8 +173,8 @@ type versionPosition struct {
 	alone bool    // the name has no other version
 }
 
-// behind returns the place of the row that follows o, whose place is p.
-func (p versionPosition) behind(o *Object) versionPosition {
+// following returns the place of the row that follows o, whose place is p.
+func (p versionPosition) following(o *Object) versionPosition {
 	if p.next == nil { // o is the marker that hides the name, and not an old version
 		return versionPosition{next: o}
 	}
@@ -187,15 +187,15 @@ func (b Bucket) positionOf(r table.Reader, o Object) (p versionPosition) {
 	for _, rule := range b.Rules {
 		limit = max(limit, rule.OldKept)
 	}
-	of := oldVersionsOf(b.Number).str(o.Key)
-	it := table.Iterate(r, of, table.Past(of))
+	of := noncurrentVersionsPrefix(b.Number).str(o.Key)
+	it := table.Iterate(r, of, table.PrefixEnd(of))
 	defer table.Close(it)
 	own := versionKey(b.Number, o.Key, o.Sequence)
 	current := currentVersion(r, b, o.Key)
 	if !it.SeekLT(own) {
-		return versionPosition{next: current, alone: current == nil && !it.SeekGE(table.Past(own))}
+		return versionPosition{next: current, alone: current == nil && !it.SeekGE(table.PrefixEnd(own))}
 	}
-	p.next = oldVersion(it.Key(), it.Value())
+	p.next = decodeNoncurrentVersion(it.Key(), it.Value())
 	for ok := true; ok && p.newer < limit; ok = it.Prev() {
 		p.newer++
 	}
@@ -205,7 +205,9 @@ func (b Bucket) positionOf(r table.Reader, o Object) (p versionPosition) {
 	return p
 }
 
-func searchKey(at int64, bucket string) []byte { return key(tableExpirySearch).time(at).str(bucket) }
+func expirySearchKey(at int64, bucket string) []byte {
+	return key(tableExpirySearch).time(at).str(bucket)
+}
 
 func (t *tx) expireObjects(_ Header, c ExpireObjects) none {
 	refuseInvalidIf(len(c.Keys)+len(c.Uploads)+len(c.Versions) > deletionsMax, "keys", "at most 1000")
@@ -216,23 +218,23 @@ func (t *tx) expireObjects(_ Header, c ExpireObjects) none {
 	for _, k := range c.Keys {
 		o := currentVersion(t, b, k)
 		switch {
-		case o == nil || !b.expired(*o, t.now.Settled):
+		case o == nil || !b.isObjectExpired(*o, t.now.Settled):
 		case b.Versioning == VersionsNever:
 			t.eraseVersion(&b, *o)
 		default:
-			t.hideObject(&b, k, o)
+			t.addDeleteMarker(&b, k, o)
 		}
 	}
 	for _, v := range c.Versions {
 		o, ok := table.Get[Object](t, versionKey(b.Number, v.Key, v.Sequence))
 		o.Key = v.Key
-		if ok && b.oldExpired(o, t.now.Settled, func() versionPosition { return b.positionOf(t, o) }) {
+		if ok && b.isNoncurrentExpired(o, t.now.Settled, func() versionPosition { return b.positionOf(t, o) }) {
 			t.eraseVersion(&b, o)
 		}
 	}
 	for _, id := range c.Uploads {
 		u, ok := table.Get[Upload](t, uploadKey(id))
-		if ok && u.Number == b.Number && u.Ends > t.now.Settled && b.uploadExpired(u, t.now.Settled) {
+		if ok && u.Number == b.Number && u.Ends > t.now.Settled && b.isUploadExpired(u, t.now.Settled) {
 			b.Uploads--
 			t.abortUploadNow(u)
 		}
@@ -244,7 +246,7 @@ func (t *tx) expireObjects(_ Header, c ExpireObjects) none {
 	return none{}
 }
 
-// Empty reports whether the command would change nothing.
-func (c ExpireObjects) Empty() bool {
+// IsEmpty reports whether the command would change nothing.
+func (c ExpireObjects) IsEmpty() bool {
 	return len(c.Keys)+len(c.Uploads)+len(c.Versions) == 0 && c.Search == 0
 }

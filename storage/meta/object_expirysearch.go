@@ -39,7 +39,7 @@ func (s *ExpirySearch) Restart(bucket string) { delete(s.scans, bucket) }
 // ExpiredObjects scans one page of the next bucket, and returns a command that deletes the objects which have expired
 // at `now`, in Unix milliseconds. An empty command need not be proposed. `due` is false if no bucket needs a scan.
 func (f *FSM) ExpiredObjects(s *ExpirySearch, now int64) (c ExpireObjects, due bool, err error) {
-	err = f.viewAtOnce("ExpiredObjects", func(r table.Reader) {
+	err = f.viewSnapshot("ExpiredObjects", func(r table.Reader) {
 		var b Bucket
 		if b, due = s.nextBucket(r, now); !due {
 			return
@@ -50,7 +50,7 @@ func (f *FSM) ExpiredObjects(s *ExpirySearch, now int64) (c ExpireObjects, due b
 		}
 		delete(s.scans, b.Name)
 		page := expiryPage{ExpireObjects: ExpireObjects{Bucket: b.Name}, r: r, bucket: b, now: now}
-		if !scan.fill(&page) {
+		if !scan.fillPage(&page) {
 			page.Search, page.Began = scan.search, scan.began
 		} else if len(s.scans) < scansMax {
 			scan.round = s.round
@@ -65,7 +65,7 @@ func (f *FSM) ExpiredObjects(s *ExpirySearch, now int64) (c ExpireObjects, due b
 func (s *ExpirySearch) nextBucket(r table.Reader, now int64) (b Bucket, found bool) {
 	var rows [][]byte
 	if s.after != nil {
-		rows = table.Keys(r, table.Past(s.after), key(tableExpirySearch).time(s.due+1), 1)
+		rows = table.Keys(r, table.PrefixEnd(s.after), key(tableExpirySearch).time(s.due+1), 1)
 	}
 	if len(rows) == 0 {
 		if s.scans == nil {
@@ -79,7 +79,7 @@ func (s *ExpirySearch) nextBucket(r table.Reader, now int64) (b Bucket, found bo
 		return b, false
 	}
 	s.after = rows[0]
-	return buckets.Must(r, string(s.after[1+8:len(s.after)-1])), true
+	return buckets.MustGet(r, string(s.after[1+8:len(s.after)-1])), true
 }
 
 // expiryPage collects the command for one page of a bucket.
@@ -93,12 +93,12 @@ type expiryPage struct {
 	text   int // bytes of the names in the command
 }
 
-func (p *expiryPage) full() bool {
+func (p *expiryPage) isFull() bool {
 	return p.rows == searchRowsMax || len(p.Keys)+len(p.Uploads)+len(p.Versions) == deletionsMax || p.text > expireTextMax-ObjectKeyMax
 }
 
-// fill reads the next page, advances s, and reports whether further pages follow.
-func (s *bucketScan) fill(p *expiryPage) (more bool) {
+// fillPage reads the next page, advances s, and reports whether further pages follow.
+func (s *bucketScan) fillPage(p *expiryPage) (more bool) {
 	if s.old != "" {
 		return s.addVersions(p)
 	}
@@ -109,39 +109,39 @@ func (s *bucketScan) fill(p *expiryPage) (more bool) {
 		return true
 	}
 	// Versions get a page of their own, after Apply has turned the expired objects into old versions.
-	s.old = string(oldVersionsOf(p.bucket.Number))
+	s.old = string(noncurrentVersionsPrefix(p.bucket.Number))
 	return p.bucket.Versions > 0
 }
 
 // addUploads adds expired uploads, of which a bucket has at most uploadsMax, and reports whether the page is full.
 func (p *expiryPage) addUploads() bool {
 	table.Scan(p.r, key(tableUploadsOf).u64(uint64(p.bucket.Number)), func(k, _ []byte) bool {
-		u, ok := table.Get[Upload](p.r, uploadKey(uploadOfRow(k)))
+		u, ok := table.Get[Upload](p.r, uploadKey(uploadIDFromListKey(k)))
 		abortDamagedIf(!ok, "list of an upload that is not there")
-		if u.Ends > p.now && p.bucket.uploadExpired(u, p.now) {
+		if u.Ends > p.now && p.bucket.isUploadExpired(u, p.now) {
 			p.Uploads = append(p.Uploads, u.ID)
 			p.text += len(u.ID)
 		}
-		return !p.full()
+		return !p.isFull()
 	})
-	return p.full()
+	return p.isFull()
 }
 
 // addObjects adds expired objects, and reports whether the page ended before the last object.
 func (s *bucketScan) addObjects(p *expiryPage) (more bool) {
-	names := objectsOf(p.bucket.Number)
+	names := bucketObjectsPrefix(p.bucket.Number)
 	from := []byte(names)
 	if s.after != "" {
-		from = table.Past(p.bucket.objectKey(s.after))
+		from = table.PrefixEnd(p.bucket.objectKey(s.after))
 	}
-	table.ScanRange(p.r, from, table.Past(names), func(k, v []byte) bool {
-		if more = p.full(); more {
+	table.ScanRange(p.r, from, table.PrefixEnd(names), func(k, v []byte) bool {
+		if more = p.isFull(); more {
 			return false
 		}
 		p.rows++
 		o := table.Decode[Object](k, v)
 		o.Key = string(k[len(names) : len(k)-1])
-		if s.after = o.Key; p.bucket.expired(o, p.now) {
+		if s.after = o.Key; p.bucket.isObjectExpired(o, p.now) {
 			p.Keys = append(p.Keys, o.Key)
 			p.text += len(o.Key)
 		}
@@ -155,15 +155,15 @@ func (s *bucketScan) addObjects(p *expiryPage) (more bool) {
 func (s *bucketScan) addVersions(p *expiryPage) (more bool) {
 	var located *Object // the last row whose place is known
 	var position versionPosition
-	table.ScanRange(p.r, []byte(s.old+"\x00"), table.Past(oldVersionsOf(p.bucket.Number)), func(k, v []byte) bool {
-		if more = p.full(); more {
+	table.ScanRange(p.r, []byte(s.old+"\x00"), table.PrefixEnd(noncurrentVersionsPrefix(p.bucket.Number)), func(k, v []byte) bool {
+		if more = p.isFull(); more {
 			return false
 		}
 		p.rows++
 		s.old = string(k)
-		o := oldVersion(k, v)
+		o := decodeNoncurrentVersion(k, v)
 		if located != nil && located.Key == o.Key {
-			position, located = position.behind(located), o
+			position, located = position.following(located), o
 		}
 		locate := func() versionPosition {
 			if located != o {
@@ -171,7 +171,7 @@ func (s *bucketScan) addVersions(p *expiryPage) (more bool) {
 			}
 			return position
 		}
-		if p.bucket.oldExpired(*o, p.now, locate) {
+		if p.bucket.isNoncurrentExpired(*o, p.now, locate) {
 			p.Versions = append(p.Versions, OldVersion{Key: o.Key, Sequence: o.Sequence})
 			p.text += len(o.Key)
 		}

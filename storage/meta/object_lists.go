@@ -28,14 +28,14 @@ type ObjectPage struct {
 // Objects returns one page of a bucket's object listing. Names that l.Delimiter groups into one common prefix are
 // skipped with a single seek, however many there are.
 func (f *FSM) Objects(l ObjectList) (page ObjectPage, err error) {
-	err = f.viewAtOnce("Objects", func(r table.Reader) {
+	err = f.viewSnapshot("Objects", func(r table.Reader) {
 		b, ok := buckets.Get(r, l.Bucket)
 		if !ok {
 			return
 		}
 		page.Bucket = b
-		names := objectsOf(b.Number).raw([]byte(l.Prefix))
-		it := table.Iterate(r, names, table.Past(names))
+		names := bucketObjectsPrefix(b.Number).raw([]byte(l.Prefix))
+		it := table.Iterate(r, names, table.PrefixEnd(names))
 		defer table.Close(it)
 		page.fill(it, l)
 	})
@@ -44,14 +44,14 @@ func (f *FSM) Objects(l ObjectList) (page ObjectPage, err error) {
 
 // fill reads the page with an iterator over the names that begin with l.Prefix.
 func (p *ObjectPage) fill(it *table.Iterator, l ObjectList) {
-	rows := slices.Clip(objectsOf(p.Bucket.Number)) // so that appending makes a copy
+	rows := slices.Clip(bucketObjectsPrefix(p.Bucket.Number)) // so that appending makes a copy
 	from := rows.raw([]byte(l.Prefix))
 	if l.After != "" {
-		from = table.Past(rows.str(l.After))
+		from = table.PrefixEnd(rows.str(l.After))
 	}
 	for ok := it.SeekGE(from); ok && l.Limit > 0; {
 		name := string(it.Key()[len(rows) : len(it.Key())-1])
-		folded := foldName(name, l)
+		folded := commonPrefix(name, l)
 		var o Object
 		if folded == "" || len(p.Bucket.Rules) > 0 {
 			o = table.Decode[Object](it.Key(), it.Value())
@@ -59,7 +59,7 @@ func (p *ObjectPage) fill(it *table.Iterator, l ObjectList) {
 		}
 		switch {
 		case folded != "" && folded <= l.After: // the page before has ended with this prefix, or within it
-		case p.Bucket.expired(o, l.Now):
+		case p.Bucket.isObjectExpired(o, l.Now):
 			ok = it.Next()
 			continue
 		case len(p.Objects)+len(p.Prefixes) == l.Limit:
@@ -72,13 +72,13 @@ func (p *ObjectPage) fill(it *table.Iterator, l ObjectList) {
 			ok = it.Next()
 			continue
 		}
-		ok = it.SeekGE(table.Past(rows.raw([]byte(folded))))
+		ok = it.SeekGE(table.PrefixEnd(rows.raw([]byte(folded))))
 	}
 }
 
-// foldName returns the S3 common prefix under which a name is listed: the name up to and including the
+// commonPrefix returns the S3 common prefix under which a name is listed: the name up to and including the
 // first delimiter after l.Prefix. It returns "" if there is no such delimiter.
-func foldName(name string, l ObjectList) string {
+func commonPrefix(name string, l ObjectList) string {
 	if l.Delimiter == "" {
 		return ""
 	}
@@ -101,23 +101,23 @@ type UploadList struct {
 // whether further ones follow.
 func (f *FSM) Uploads(l UploadList) (b Bucket, uploads []Upload, more bool, err error) {
 	now := f.Now()
-	err = f.viewAtOnce("Uploads", func(r table.Reader) {
+	err = f.viewSnapshot("Uploads", func(r table.Reader) {
 		var ok bool
 		if b, ok = buckets.Get(r, l.Bucket); !ok {
 			return
 		}
 		rows := slices.Clip(key(tableUploadsOf).u64(uint64(b.Number)))
 		from := []byte(rows.raw([]byte(l.Prefix)))
-		to := table.Past(from)
+		to := table.PrefixEnd(from)
 		if l.AfterKey != "" {
 			after := rows.str(l.AfterKey)
 			if l.AfterID != "" {
 				after = after.str(l.AfterID)
 			}
-			from = slices.MaxFunc([][]byte{from, table.Past(after)}, slices.Compare)
+			from = slices.MaxFunc([][]byte{from, table.PrefixEnd(after)}, slices.Compare)
 		}
 		table.ScanRange(r, from, to, func(k, _ []byte) bool {
-			u, ok := table.Get[Upload](r, uploadKey(uploadOfRow(k)))
+			u, ok := table.Get[Upload](r, uploadKey(uploadIDFromListKey(k)))
 			abortDamagedIf(!ok, "list of an upload that is not there")
 			if u.Ends <= now {
 				return true

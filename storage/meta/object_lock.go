@@ -24,8 +24,9 @@ const lockDaysDefault = 3650
 // LockDays returns the longest time, in days, for which an object version can be locked.
 func (s Settings) LockDays() int64 { return cmp.Or(s.S3.LockDays, lockDaysDefault) }
 
-// keeps reports whether the lock is in force. `settled` is the cluster's settled date, which ignores brief clock jumps.
-func (l ObjectLock) keeps(settled int64) bool {
+// isInForce reports whether the lock is in force. `settled` is the cluster's settled date, which ignores brief clock
+// jumps.
+func (l ObjectLock) isInForce(settled int64) bool {
 	return l.Hold || l.Mode != LockNone && l.Until > settled
 }
 
@@ -42,35 +43,36 @@ func (t *tx) checkRetention(l ObjectLock) {
 	}
 }
 
-// mustHaveLocks refuses the command unless object locks are enabled in the bucket.
-func (b Bucket) mustHaveLocks() { refuseIf(!b.Lock.On, storage.KindInvalid, "no_object_lock") }
+// requireObjectLock refuses the command unless object locks are enabled in the bucket.
+func (b Bucket) requireObjectLock() { refuseIf(!b.Lock.On, storage.KindInvalid, "no_object_lock") }
 
 // checkLock refuses the command if it locks a new object version in a bucket without object locks, or with an
 // invalid mode or retention date.
 func (t *tx) checkLock(b Bucket, l ObjectLock) {
 	if l != (ObjectLock{}) {
-		b.mustHaveLocks()
+		b.requireObjectLock()
 		t.checkRetention(l)
 	}
 }
 
-// lockNew checks the tags and lock of a new version. If the client set no lock mode, it applies the bucket's default.
-func (t *tx) lockNew(b Bucket, o *Object) {
+// checkNewVersionLock checks the tags and lock of a new version. If the client set no lock mode, it applies the
+// bucket's default.
+func (t *tx) checkNewVersionLock(b Bucket, o *Object) {
 	o.Traits.checkTags()
 	t.checkLock(b, o.Traits.Lock)
-	t.lockByDefault(b, o)
+	t.applyDefaultLock(b, o)
 }
 
-func (t *tx) lockByDefault(b Bucket, o *Object) {
+func (t *tx) applyDefaultLock(b Bucket, o *Object) {
 	if l := &o.Traits.Lock; l.Mode == LockNone && b.Lock.Mode != LockNone {
 		l.Mode, l.Until = b.Lock.Mode, t.now.Date+b.Lock.Days*dayMillis
 	}
-	t.lockParts(o.Upload, ObjectLock{}, o.Traits.Lock)
+	t.updateUploadLock(o.Upload, ObjectLock{}, o.Traits.Lock)
 }
 
-// lockParts updates a multipart upload when the lock of a version that uses its parts changes from
+// updateUploadLock updates a multipart upload when the lock of a version that uses its parts changes from
 // `was` to `now`. Parts can't be erased while any such version is locked.
-func (t *tx) lockParts(upload string, was, now ObjectLock) {
+func (t *tx) updateUploadLock(upload string, was, now ObjectLock) {
 	if upload == "" || was == now {
 		return
 	}
@@ -86,17 +88,17 @@ func (t *tx) lockParts(upload string, was, now ObjectLock) {
 	t.putUpload(u)
 }
 
-// isKept reports whether an object lock forbids erasing the content of a reference.
-func (t *tx) isKept(id refID) bool {
+// isProtectedByLock reports whether an object lock forbids erasing the content of a reference.
+func (t *tx) isProtectedByLock(id refID) bool {
 	if id.kind != refObject {
 		return false
 	}
 	row := splitObjectHolder(t, id.holder)
 	if id.holder[0] != holderPart {
 		o, _ := table.Get[Object](t, row)
-		return o.Traits.Lock.keeps(t.now.Settled)
+		return o.Traits.Lock.isInForce(t.now.Settled)
 	}
-	u, _ := table.Get[Upload](t, uploadKey(uploadOfPart(row)))
+	u, _ := table.Get[Upload](t, uploadKey(uploadIDFromPartKey(row)))
 	return u.Holds > 0 || u.LockedUntil > t.now.Settled
 }
 
@@ -116,25 +118,25 @@ type UpdateObject struct {
 }
 
 func (t *tx) updateObject(h Header, c UpdateObject) ObjectWritten {
-	b := t.bucketFor(h, ActionReplace|ActionLocks, c.Bucket, c.Key)
-	h.mustOwn(b)
-	o := versionAt(t, b, c.Key, c.Version)
+	b := t.requireBucketAccess(h, ActionReplace|ActionLocks, c.Bucket, c.Key)
+	h.requireBucketOwner(b)
+	o := readObjectVersion(t, b, c.Key, c.Version)
 	if c.Version == "" {
-		o = t.visible(b, o)
+		o = t.unlessExpired(b, o)
 	}
 	refuseIf(o == nil && c.Version != "", storage.KindNotFound, "no_such_version")
 	refuseIf(o == nil, storage.KindNotFound, "no_such_key")
 	refuseIf(o.Marker, storage.KindConflict, "is_marker")
-	t.mayReplace(h, o)
-	t.checkProperties(h, b, c.Requested())
+	t.requireMayReplace(h, o)
+	t.checkProperties(h, b, c.RequestedProperties())
 	was := o.Traits.Lock
 	if c.Retention != nil {
-		b.mustHaveLocks()
+		b.requireObjectLock()
 		t.setRetention(h, o, *c.Retention, c.Bypass)
 	}
 	if c.Hold != nil {
-		b.mustHaveLocks()
-		refuseIf(was.Hold && !*c.Hold && !t.mayBypass(h), storage.KindForbidden, codeLocked)
+		b.requireObjectLock()
+		refuseIf(was.Hold && !*c.Hold && !t.mayBypassGovernance(h), storage.KindForbidden, codeLocked)
 		o.Traits.Lock.Hold = *c.Hold
 	}
 	if c.Tags != nil {
@@ -142,18 +144,18 @@ func (t *tx) updateObject(h Header, c UpdateObject) ObjectWritten {
 		o.Traits.checkTags()
 	}
 	if c.Access != nil {
-		table.Ensure(b.CheckTraits(h.Actor, ObjectProperties{Access: *c.Access}))
+		table.AbortOnError(b.CheckTraits(h.Actor, ObjectProperties{Access: *c.Access}))
 		o.Traits.Access, o.Traits.AnyHost = *c.Access, c.AnyHost
 	}
-	t.lockParts(o.Upload, was, o.Traits.Lock)
-	more := t.furtherReferences(*o) - o.References
+	t.updateUploadLock(o.Upload, was, o.Traits.Lock)
+	more := t.metadataQuotaCost(*o) - o.References
 	if more > 0 {
-		t.requireWithinQuotas(t.owner(b.Account), 0, more, true)
+		t.requireWithinQuotas(t.mustGetOwner(b.Account), 0, more, true)
 	}
-	t.countReferences(b.Account, more)
+	t.chargeReferences(b.Account, more)
 	o.References += more
-	table.Put(t, versionRow(t, b.Number, o.Key, o.Sequence), *o)
-	return b.written(*o)
+	table.Put(t, versionRowKey(t, b.Number, o.Key, o.Sequence), *o)
+	return b.writeResult(*o)
 }
 
 // setRetention changes the mode and end date of an object version's lock. Any client that may lock can extend an active lock.
@@ -161,7 +163,7 @@ func (t *tx) updateObject(h Header, c UpdateObject) ObjectWritten {
 func (t *tx) setRetention(h Header, o *Object, l ObjectLock, bypass bool) {
 	t.checkRetention(l)
 	if was := o.Traits.Lock; was.Mode != LockNone && was.Until > t.now.Settled && (l.Mode != was.Mode || l.Until < was.Until) {
-		refuseIf(was.Mode == LockCompliance || !bypass || !t.mayBypass(h), storage.KindForbidden, codeLocked)
+		refuseIf(was.Mode == LockCompliance || !bypass || !t.mayBypassGovernance(h), storage.KindForbidden, codeLocked)
 	}
 	o.Traits.Lock.Mode, o.Traits.Lock.Until = l.Mode, l.Until
 }

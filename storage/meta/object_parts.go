@@ -62,13 +62,13 @@ func (c *partCache) clear() {
 	c.kept.Purge()
 }
 
-// completeParts returns the parts of a completed upload. The caller must not change them.
-func (f *FSM) completeParts(r table.Reader, upload string) completeParts {
-	newest := newestTakedown(r)
+// completedParts returns the parts of a completed upload. The caller must not change them.
+func (f *FSM) completedParts(r table.Reader, upload string) completeParts {
+	newest := lastTakedownIndex(r)
 	if known, ok := f.parts.get(upload); ok && known.takedown == newest {
 		return known
 	}
-	parts, _, blocked := partsAt(r, upload, 0, PartsMax)
+	parts, _, blocked := readParts(r, upload, 0, PartsMax)
 	found := completeParts{cids: make([]storage.CID, len(parts)), blocked: blocked, takedown: newest}
 	for i, p := range parts {
 		found.cids[i] = p.CID
@@ -77,8 +77,8 @@ func (f *FSM) completeParts(r table.Reader, upload string) completeParts {
 	return found
 }
 
-// newestTakedown returns the log index of the newest record of a takedown; 0 if there is none.
-func newestTakedown(r table.Reader) uint64 {
+// lastTakedownIndex returns the log index of the newest record of a takedown; 0 if there is none.
+func lastTakedownIndex(r table.Reader) uint64 {
 	it := table.Iterate(r, []byte{tableTakedowns}, []byte{tableTakedowns + 1})
 	defer table.Close(it)
 	if it.Last() {

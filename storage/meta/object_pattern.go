@@ -35,22 +35,22 @@ func (g Grant) wildcardBytes() int {
 // matchPattern reports whether the whole name matches the pattern.
 func matchPattern(pattern, name string) bool {
 	piece, pattern, open := strings.Cut(pattern, "*")
-	name, ok := cutStart(name, piece)
+	name, ok := cutPatternPrefix(name, piece)
 	if !ok || !open {
 		return ok && name == ""
 	}
 	for {
 		if piece, pattern, open = strings.Cut(pattern, "*"); !open {
-			return matchEnd(name, piece)
+			return matchPatternSuffix(name, piece)
 		}
-		if name, ok = cutFirst(name, piece); !ok {
+		if name, ok = cutAfterFirstMatch(name, piece); !ok {
 			return false
 		}
 	}
 }
 
-// cutStart returns what follows piece in name, if name starts with it.
-func cutStart(name, piece string) (rest string, ok bool) {
+// cutPatternPrefix returns what follows piece in name, if name starts with it.
+func cutPatternPrefix(name, piece string) (rest string, ok bool) {
 	for i := range len(piece) {
 		switch {
 		case name == "":
@@ -67,27 +67,27 @@ func cutStart(name, piece string) (rest string, ok bool) {
 	return name, true
 }
 
-// cutFirst returns what follows the first occurrence of piece in name.
-func cutFirst(name, piece string) (rest string, ok bool) {
+// cutAfterFirstMatch returns what follows the first occurrence of piece in name.
+func cutAfterFirstMatch(name, piece string) (rest string, ok bool) {
 	if !strings.Contains(piece, "?") {
 		_, rest, ok = strings.Cut(name, piece)
 		return rest, ok
 	}
 	for i := range name {
-		if rest, ok = cutStart(name[i:], piece); ok {
+		if rest, ok = cutPatternPrefix(name[i:], piece); ok {
 			return rest, true
 		}
 	}
 	return "", false
 }
 
-// matchEnd reports whether name ends with piece.
-func matchEnd(name, piece string) bool {
+// matchPatternSuffix reports whether name ends with piece.
+func matchPatternSuffix(name, piece string) bool {
 	start := len(name)
 	for range utf8.RuneCountInString(piece) {
 		_, size := utf8.DecodeLastRuneInString(name[:start])
 		start -= size
 	}
-	rest, ok := cutStart(name[start:], piece)
+	rest, ok := cutPatternPrefix(name[start:], piece)
 	return ok && rest == ""
 }

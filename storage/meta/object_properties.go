@@ -34,21 +34,24 @@ func (s ObjectProperties) checkTags() {
 	refuseInvalidIf(s.tagBytes() > objectTagsMax, "tags", "at most 16384 bytes")
 }
 
-// needs returns the lowest feature level of the cluster at which a command may set this lock, these tags and this ACL.
-func (s ObjectProperties) needs() Level {
+// requiredLevel returns the lowest feature level of the cluster at which a command may set this lock, these tags and
+// this ACL.
+func (s ObjectProperties) requiredLevel() Level {
 	if s.IsZero() {
 		return LevelReleased
 	}
 	return max(Level3, anyHostLevel(s.AnyHost))
 }
 
-func (c PutObject) needs() Level { return c.Traits.needs() }
+func (c PutObject) requiredLevel() Level { return c.Traits.requiredLevel() }
 
-func (c CopyObject) needs() Level {
-	return max(c.Traits.needs(), levelIf(c.FromVersion != "" || c.Checksum != nil))
+func (c CopyObject) requiredLevel() Level {
+	return max(c.Traits.requiredLevel(), level3If(c.FromVersion != "" || c.Checksum != nil))
 }
 
-func (c BeginUpload) needs() Level { return max(c.Traits.needs(), levelIf(c.Sums != UploadSums{})) }
+func (c BeginUpload) requiredLevel() Level {
+	return max(c.Traits.requiredLevel(), level3If(c.Sums != UploadSums{}))
+}
 
 // ObjectLock is an S3 object lock, which protects an object version from deletion. The zero value is no lock.
 type ObjectLock struct {

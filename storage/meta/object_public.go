@@ -32,23 +32,23 @@ func (s ObjectProperties) ACL() ObjectProperties {
 // NeedsDomain reports whether g is a public grant that is in effect only on nodes with an S3 domain.
 func (g Grant) NeedsDomain() bool { return g.Account == "" && !g.AnyHost }
 
-// needs returns the lowest feature level at which a bucket policy may contain g.
-func (g Grant) needs() Level {
+// requiredLevel returns the lowest feature level at which a bucket policy may contain g.
+func (g Grant) requiredLevel() Level {
 	if g.AnyHost || g.Pattern {
 		return Level4
 	}
 	return LevelReleased
 }
 
-func (c SetBucketText) needs() Level {
+func (c SetBucketText) requiredLevel() Level {
 	level := LevelReleased
 	for _, g := range c.Grants {
-		level = max(level, g.needs())
+		level = max(level, g.requiredLevel())
 	}
 	return level
 }
 
-func (c UpdateObject) needs() Level { return anyHostLevel(c.AnyHost) }
+func (c UpdateObject) requiredLevel() Level { return anyHostLevel(c.AnyHost) }
 
 // anyHostLevel returns the feature level that a command needs for its flag AnyHost.
 func anyHostLevel(anyHost bool) Level {

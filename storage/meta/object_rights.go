@@ -57,8 +57,8 @@ var s3Scopes = []struct {
 	{S3Bypass, ActionBypass},
 }
 
-// ActionsOf returns the actions that a scope of an S3 API key allows, or 0 if the scope is unknown.
-func ActionsOf(scope string) Actions {
+// ActionsForScope returns the actions that a scope of an S3 API key allows, or 0 if the scope is unknown.
+func ActionsForScope(scope string) Actions {
 	for _, s := range s3Scopes {
 		if s.name == scope {
 			return s.actions
@@ -91,7 +91,7 @@ var OwnerRights = ObjectRights{Acts: ActionGet | ActionList | ActionAdd | Action
 func (k Key) ObjectRights() ObjectRights {
 	r := ObjectRights{Buckets: k.Buckets}
 	for _, s := range k.Scopes {
-		r.Acts |= ActionsOf(s)
+		r.Acts |= ActionsForScope(s)
 	}
 	return r
 }
@@ -115,10 +115,10 @@ func (r ObjectRights) Enter(bucket string) bool {
 	})
 }
 
-// change reports whether the client may replace or delete an object with this name. action is
+// mayChange reports whether the client may replace or delete an object with this name. action is
 // ActionReplace or ActionDelete.
-func (r ObjectRights) change(action Actions, name string) bool {
-	return r.Allow(action) || r.Allow(ActionLocks) && isLock(name)
+func (r ObjectRights) mayChange(action Actions, name string) bool {
+	return r.Allow(action) || r.Allow(ActionLocks) && isLockFile(name)
 }
 
 // objectRights returns the rights of the client that sent a command.
@@ -133,22 +133,22 @@ func (t *tx) objectRights(h Header) ObjectRights {
 	return k.ObjectRights()
 }
 
-// bucketFor returns the bucket in which a command acts on the objects in `names`. It refuses the
+// requireBucketAccess returns the bucket in which a command acts on the objects in `names`. It refuses the
 // command unless the client's account and key allow one of `actions` on each of them. If `names` is
 // empty, any right in the bucket is enough.
-func (t *tx) bucketFor(h Header, actions Actions, bucket string, names ...string) Bucket {
-	b := t.anyBucket(bucket)
+func (t *tx) requireBucketAccess(h Header, actions Actions, bucket string, names ...string) Bucket {
+	b := t.requireBucket(bucket)
 	refuseIf(h.Actor != (Actor{}) && !b.IsSharedWith(h.Actor.Account), storage.KindForbidden, codeDenied)
-	t.mustReach(h, actions, bucket, names...)
+	t.requireKeyScope(h, actions, bucket, names...)
 	for _, name := range names {
-		h.mustHave(b, actions, name)
+		h.requireActions(b, actions, name)
 	}
 	return b
 }
 
-// mustReach refuses a command if the client's key allows none of `actions`, or if any of `names` is
+// requireKeyScope refuses a command if the client's key allows none of `actions`, or if any of `names` is
 // outside the key's buckets and prefixes.
-func (t *tx) mustReach(h Header, actions Actions, bucket string, names ...string) {
+func (t *tx) requireKeyScope(h Header, actions Actions, bucket string, names ...string) {
 	if t.level() < Level3 {
 		return
 	}
@@ -165,31 +165,31 @@ const (
 	codeAppendOnly = "append_only" // the key can add objects, but not make this change
 )
 
-// onlyAdds reports whether the client's key lacks ActionManage, the right to change the settings of buckets.
-func (t *tx) onlyAdds(h Header) bool { return !t.objectRights(h).Allow(ActionManage) }
+// lacksManageRight reports whether the client's key lacks ActionManage, the right to change the settings of buckets.
+func (t *tx) lacksManageRight(h Header) bool { return !t.objectRights(h).Allow(ActionManage) }
 
-// isLock reports whether an object name is directly in a folder named "locks", where backup programs
+// isLockFile reports whether an object name is directly in a folder named "locks", where backup programs
 // keep their lock files. Even append-only API keys may replace and delete such objects.
-func isLock(name string) bool {
+func isLockFile(name string) bool {
 	folder := name[:strings.LastIndexByte(name, '/')+1]
 	return folder == "locks/" || strings.HasSuffix(folder, "/locks/")
 }
 
-// mustKeep reports whether the object o exists and the client's API key lacks the right to replace it.
+// isProtectedFromClient reports whether the object o exists and the client's API key lacks the right to replace it.
 // o is nil if there is no such object.
-func (t *tx) mustKeep(h Header, o *Object) bool {
-	return o != nil && !t.objectRights(h).change(ActionReplace, o.Key)
+func (t *tx) isProtectedFromClient(h Header, o *Object) bool {
+	return o != nil && !t.objectRights(h).mayChange(ActionReplace, o.Key)
 }
 
-// mayReplace refuses a command that replaces an object, if the client's key may not do so.
-func (t *tx) mayReplace(h Header, o *Object) {
-	refuseIf(t.mustKeep(h, o), storage.KindForbidden, codeAppendOnly)
+// requireMayReplace refuses a command that replaces an object, if the client's key may not do so.
+func (t *tx) requireMayReplace(h Header, o *Object) {
+	refuseIf(t.isProtectedFromClient(h, o), storage.KindForbidden, codeAppendOnly)
 }
 
-// mayDelete refuses a command that deletes an object, if the client's key may not do so.
-func (t *tx) mayDelete(h Header, o *Object) {
-	refuseIf(o != nil && !t.objectRights(h).change(ActionDelete, o.Key), storage.KindForbidden, codeAppendOnly)
+// requireMayDelete refuses a command that deletes an object, if the client's key may not do so.
+func (t *tx) requireMayDelete(h Header, o *Object) {
+	refuseIf(o != nil && !t.objectRights(h).mayChange(ActionDelete, o.Key), storage.KindForbidden, codeAppendOnly)
 }
 
-// mayBypass reports whether the client's key may bypass object locks in governance mode.
-func (t *tx) mayBypass(h Header) bool { return t.objectRights(h).Allow(ActionBypass) }
+// mayBypassGovernance reports whether the client's key may bypass object locks in governance mode.
+func (t *tx) mayBypassGovernance(h Header) bool { return t.objectRights(h).Allow(ActionBypass) }

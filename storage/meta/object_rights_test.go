@@ -90,7 +90,7 @@ func TestScopesOfCommands(t *testing.T) {
 			}
 		}
 		bypass := false
-		w.poke(func(x *tx) { bypass = x.mayBypass(h) })
+		w.poke(func(x *tx) { bypass = x.mayBypassGovernance(h) })
 		equal(t, "bypass with "+scopes, bypass, scopes == S3Bypass)
 	}
 	w.sound(t)

@@ -54,20 +54,20 @@ const (
 // Allows reports whether an account may perform one of the actions in `actions` on the named object. `account` is empty
 // for a client without an API key. For a listing, `name` is the requested prefix.
 func (b Bucket) Allows(account string, actions Actions, name string) bool {
-	return b.grants(account, func(g Grant) bool {
+	return b.hasGrant(account, func(g Grant) bool {
 		return g.Acts&actions != 0 && g.covers(name)
 	})
 }
 
 // IsSharedWith reports whether an account owns the bucket, or the policy gives it any right.
 func (b Bucket) IsSharedWith(account string) bool {
-	return b.grants(account, func(Grant) bool { return true })
+	return b.hasGrant(account, func(Grant) bool { return true })
 }
 
-// grants reports whether an account owns the bucket, or has a grant for which `fits` returns true.
-func (b Bucket) grants(account string, fits func(Grant) bool) bool {
+// hasGrant reports whether an account owns the bucket, or has a grant for which `fits` returns true.
+func (b Bucket) hasGrant(account string, fits func(Grant) bool) bool {
 	return account != "" && account == b.Account || slices.ContainsFunc(b.Grants, func(g Grant) bool {
-		return (g.Account == account || g.Account == "") && !b.refusesPublic(g.Account == "") && fits(g)
+		return (g.Account == account || g.Account == "") && !b.blocksPublicAccess(g.Account == "") && fits(g)
 	})
 }
 
@@ -84,13 +84,13 @@ func (b Bucket) Shows(account string, o Object, version string) bool {
 	if version != "" {
 		return b.Allows(account, ActionGetVersions, o.Key)
 	}
-	return b.IsPublic(o) && !b.refusesPublic(true) || b.Allows(account, ActionGet, o.Key)
+	return b.IsPublic(o) && !b.blocksPublicAccess(true) || b.Allows(account, ActionGet, o.Key)
 }
 
 // ShowsTags reports whether an account may read the tags of an object version. Public access opens only the
 // content, so that takes ownership, or a grant that names the account.
 func (b Bucket) ShowsTags(account, name string) bool {
-	return b.grants(account, func(g Grant) bool {
+	return b.hasGrant(account, func(g Grant) bool {
 		return g.Account != "" && g.Acts&(ActionGet|ActionGetVersions) != 0 && g.covers(name)
 	})
 }
@@ -101,9 +101,9 @@ func (b Bucket) AllowsUpload(a Actor, actions Actions, u Upload) bool {
 	return b.Allows(a.Account, actions, u.Key) || u.By != "" && u.By == a.Key && b.Allows(a.Account, ActionAdd, u.Key)
 }
 
-// refusesPublic reports whether the bucket's public access block forbids a grant or ACL. `everybody` is true if that
-// grant or ACL gives access to everybody.
-func (b Bucket) refusesPublic(everybody bool) bool { return everybody && b.Block == BlockPublic }
+// blocksPublicAccess reports whether the bucket's public access block forbids a grant or ACL. `everybody` is true if
+// that grant or ACL gives access to everybody.
+func (b Bucket) blocksPublicAccess(everybody bool) bool { return everybody && b.Block == BlockPublic }
 
 // CheckTraits returns KindForbidden if the client may not give an object the ACL or lock in s. Only the bucket's owner
 // may lock an object or make it public (access_denied). Nobody may make it public while the bucket's public access
@@ -112,27 +112,27 @@ func (b Bucket) CheckTraits(a Actor, s ObjectProperties) error {
 	guest := a != (Actor{}) && a.Account != b.Account
 	switch {
 	case guest && (s.Access == AccessPublic || s.Lock != (ObjectLock{})):
-		return labelRefusal(opCheckProperties, refusal(storage.KindForbidden, codeDenied, nil))
-	case b.refusesPublic(s.Access == AccessPublic):
-		return labelRefusal(opCheckProperties, refusal(storage.KindForbidden, codePublicBlocked, nil))
+		return setRefusalOp(opCheckProperties, refusalError(storage.KindForbidden, codeDenied, nil))
+	case b.blocksPublicAccess(s.Access == AccessPublic):
+		return setRefusalOp(opCheckProperties, refusalError(storage.KindForbidden, codePublicBlocked, nil))
 	}
 	return nil
 }
 
-// mustOwn refuses a command of a client whose account does not own the bucket.
-func (h Header) mustOwn(b Bucket) {
+// requireBucketOwner refuses a command of a client whose account does not own the bucket.
+func (h Header) requireBucketOwner(b Bucket) {
 	refuseIf(h.Actor != (Actor{}) && h.Actor.Account != b.Account, storage.KindForbidden, codeDenied)
 }
 
-// mustHave refuses a command unless the client's account may do one of `actions` with the named object.
-func (h Header) mustHave(b Bucket, actions Actions, name string) {
+// requireActions refuses a command unless the client's account may do one of `actions` with the named object.
+func (h Header) requireActions(b Bucket, actions Actions, name string) {
 	refuseIf(h.Actor != (Actor{}) && !b.Allows(h.Actor.Account, actions, name), storage.KindForbidden, codeDenied)
 }
 
-// mustShow refuses a command that copies an object which the client can't read. o is nil if there is no
+// requireObjectReadable refuses a command that copies an object which the client can't read. o is nil if there is no
 // object of this name.
-func (t *tx) mustShow(h Header, b Bucket, name, version string, o *Object) {
-	t.mustReach(h, ActionGet, b.Name, name)
+func (t *tx) requireObjectReadable(h Header, b Bucket, name, version string, o *Object) {
+	t.requireKeyScope(h, ActionGet, b.Name, name)
 	if h.Actor == (Actor{}) || h.Actor.Account == b.Account {
 		return
 	}
@@ -146,12 +146,12 @@ func (t *tx) mustShow(h Header, b Bucket, name, version string, o *Object) {
 // access while that is blocked.
 func (t *tx) checkGrants(b Bucket, grants []Grant) {
 	for _, g := range grants {
-		refuseIf(b.refusesPublic(g.Account == ""), storage.KindForbidden, codePublicBlocked)
-		if _, ok := t.account(g.Account); !ok && g.Account != "" {
-			table.Ensure(storage.Invalid("", codeInvalidGrants, "Principal", "there is no account "+g.Account))
+		refuseIf(b.blocksPublicAccess(g.Account == ""), storage.KindForbidden, codePublicBlocked)
+		if _, ok := t.getAccount(g.Account); !ok && g.Account != "" {
+			table.AbortOnError(storage.Invalid("", codeInvalidGrants, "Principal", "there is no account "+g.Account))
 		}
 	}
-	table.Ensure(CheckGrantLimits(grants))
+	table.AbortOnError(CheckGrantLimits(grants))
 }
 
 // CheckGrantLimits returns KindInvalid (invalid_grants) if the grants exceed the limits of one bucket.

@@ -40,9 +40,9 @@ type SetBucketText struct {
 	Events []EventRule `cbor:"40,keyasint,omitempty"`
 }
 
-func (c BucketText) id() string { return string(bucketID(c.Number)) + c.Kind }
+func (c BucketText) id() string { return string(encodeBucketNumber(c.Number)) + c.Kind }
 
-var bucketTexts = declare(records[BucketText]{
+var bucketTexts = declareTable(records[BucketText]{
 	Table: table.Table[BucketText]{
 		Name: "configuration of a bucket", Letter: tableBucketTexts, ID: BucketText.id,
 		Key:  func(id string) []byte { return key(tableBucketTexts).str(id) },
@@ -51,18 +51,18 @@ var bucketTexts = declare(records[BucketText]{
 	extraCheck: func(c *check, v BucketText) {
 		b := c.objects.buckets[v.Number]
 		if b == nil {
-			c.report("the configuration %s belongs to bucket number %d, which is not there", v.Kind, v.Number)
+			c.reportProblem("the configuration %s belongs to bucket number %d, which is not there", v.Kind, v.Number)
 		} else if v.Kind == TextPolicy && len(b.Grants) == 0 {
-			c.report("bucket %s has a policy, and no grants", b.Name)
+			c.reportProblem("bucket %s has a policy, and no grants", b.Name)
 		} else if v.Kind == TextEvents && len(b.Events) == 0 {
-			c.report("bucket %s has a configuration of events, and no rules", b.Name)
+			c.reportProblem("bucket %s has a configuration of events, and no rules", b.Name)
 		}
 	},
 })
 
 func (t *tx) setBucketText(h Header, c SetBucketText) none {
-	b := t.bucket(h, c.Bucket)
-	refuseIf(t.onlyAdds(h), storage.KindForbidden, codeAppendOnly)
+	b := t.requireManagedBucket(h, c.Bucket)
+	refuseIf(t.lacksManageRight(h), storage.KindForbidden, codeAppendOnly)
 	refuseInvalidIf(c.Kind == "" || len(c.Kind) > 20 || strings.IndexByte(c.Kind, 0) >= 0, "kind", "1 to 20 bytes without NUL")
 	refuseInvalidIf((c.Kind == TextPolicy && len(c.Text) > 0) != (len(c.Grants) > 0), "grants", "those of a policy")
 	if c.Kind == TextPolicy {
@@ -74,19 +74,19 @@ func (t *tx) setBucketText(h Header, c SetBucketText) none {
 		t.checkEventRules(c.Events)
 		b.Events = c.Events
 	}
-	growth := len(c.Text) - t.textBytes(b, c.Kind)
+	growth := len(c.Text) - t.bucketTextSize(b, c.Kind)
 	t.putBucketText(BucketText{Number: b.Number, Kind: c.Kind, Text: c.Text})
 	t.chargeConfiguration(&b, growth)
 	t.putBucket(b)
 	return none{}
 }
 
-func (t *tx) textBytes(b Bucket, kind string) int {
+func (t *tx) bucketTextSize(b Bucket, kind string) int {
 	v, _ := bucketTexts.Get(t, BucketText{Number: b.Number, Kind: kind}.id())
 	return len(v.Text)
 }
 
-func ruleBytes(rules []ExpiryRule) (n int) {
+func lifecycleRulesSize(rules []ExpiryRule) (n int) {
 	const numberBytes = 32 // about what the other fields of a rule take
 	for _, r := range rules {
 		n += len(r.ID) + len(r.Prefix) + numberBytes
@@ -101,15 +101,15 @@ func (t *tx) chargeConfiguration(b *Bucket, growth int) {
 	if t.level() < Level4 {
 		return
 	}
-	size := ruleBytes(b.Rules)
+	size := lifecycleRulesSize(b.Rules)
 	for _, kind := range textKinds {
-		size += t.textBytes(*b, kind)
+		size += t.bucketTextSize(*b, kind)
 	}
-	more := referencesFor(size) - 1 - b.References
+	more := quotaCostOfText(size) - 1 - b.References
 	if more > 0 && growth > 0 {
-		t.requireWithinQuotas(t.owner(b.Account), 0, more, true)
+		t.requireWithinQuotas(t.mustGetOwner(b.Account), 0, more, true)
 	}
-	t.countReferences(b.Account, more)
+	t.chargeReferences(b.Account, more)
 	b.References += more
 }
 
@@ -125,7 +125,7 @@ func (t *tx) putBucketText(v BucketText) {
 
 // removeBucketTexts removes all configurations of a deleted bucket, and frees their quota.
 func (t *tx) removeBucketTexts(b Bucket) {
-	t.countReferences(b.Account, -b.References)
+	t.chargeReferences(b.Account, -b.References)
 	for _, kind := range textKinds {
 		t.putBucketText(BucketText{Number: b.Number, Kind: kind})
 	}

@@ -118,8 +118,8 @@ type CompleteUpload struct {
 	Drop []int64 `cbor:"8,keyasint,omitempty"`
 }
 
-// needs returns the feature level that the cluster must have reached before the command may be proposed.
-func (c CompleteUpload) needs() Level {
+// requiredLevel returns the feature level that the cluster must have reached before the command may be proposed.
+func (c CompleteUpload) requiredLevel() Level {
 	if len(c.Drop) > 0 {
 		return Level3
 	}
@@ -134,48 +134,50 @@ type AbortUpload struct {
 
 func uploadKey(id string) []byte { return key(tableUploads).str(id) }
 
-func partsOf(upload string) keyBuilder { return key(tableParts).str(upload) }
+func uploadPartsPrefix(upload string) keyBuilder { return key(tableParts).str(upload) }
 
-func partKey(upload string, number int64) []byte { return partsOf(upload).u64(uint64(number)) }
+func partKey(upload string, number int64) []byte {
+	return uploadPartsPrefix(upload).u64(uint64(number))
+}
 
 // listKey returns the key of the upload's row in the list of its bucket.
 func (u Upload) listKey() []byte {
 	return key(tableUploadsOf).u64(uint64(u.Number)).str(u.Key).str(u.ID)
 }
 
-// uploadOfPart returns the id of the upload to which a row of tableParts belongs.
-func uploadOfPart(k []byte) string { return string(k[1 : len(k)-8-1]) }
+// uploadIDFromPartKey returns the id of the upload to which a row of tableParts belongs.
+func uploadIDFromPartKey(k []byte) string { return string(k[1 : len(k)-8-1]) }
 
-// uploadOfRow returns the id of the upload to which a row of tableUploadsOf belongs.
-func uploadOfRow(k []byte) string {
+// uploadIDFromListKey returns the id of the upload to which a row of tableUploadsOf belongs.
+func uploadIDFromListKey(k []byte) string {
 	k = k[:len(k)-1]
 	return string(k[bytes.LastIndexByte(k, 0)+1:])
 }
 
-// content describes the reference from an upload part to its content. The reference identifies the part by the upload's
-// id and the part's number.
-func (u Upload) content(p Part) heldContent {
+// partContent describes the reference from an upload part to its content. The reference identifies the part by the
+// upload's id and the part's number.
+func (u Upload) partContent(p Part) heldContent {
 	return heldContent{kind: refObject, holder: fmt.Sprintf("%c%s.%d", holderPart, u.ID, p.Number), account: u.Account, cid: p.CID, takenDown: p.TakenDown}
 }
 
 func (t *tx) putUpload(u Upload) { table.Put(t, uploadKey(u.ID), u) }
 
-// unfinished returns a multipart upload in progress, with its bucket. It refuses the command unless
+// requireUnfinishedUpload returns a multipart upload in progress, with its bucket. It refuses the command unless
 // the client is allowed at least one of the actions in `actions`.
-func (t *tx) unfinished(h Header, id string, actions Actions) (Upload, Bucket) {
-	u, b := t.openUpload(h, id, actions)
+func (t *tx) requireUnfinishedUpload(h Header, id string, actions Actions) (Upload, Bucket) {
+	u, b := t.requireUpload(h, id, actions)
 	refuseIf(u.Ends == 0, storage.KindNotFound, "no_such_upload")
 	return u, b
 }
 
-// openUpload returns a multipart upload that is in progress or completed, with its bucket. It refuses
+// requireUpload returns a multipart upload that is in progress or completed, with its bucket. It refuses
 // the command unless the client is allowed at least one of the actions in `actions`.
-func (t *tx) openUpload(h Header, id string, actions Actions) (Upload, Bucket) {
+func (t *tx) requireUpload(h Header, id string, actions Actions) (Upload, Bucket) {
 	u, ok := table.Get[Upload](t, uploadKey(id))
 	refuseIf(!ok || u.Ends != 0 && u.Ends <= t.now.Date, storage.KindNotFound, "no_such_upload")
 	b, ok := buckets.Get(t, u.Bucket)
 	refuseIf(!ok || b.Number != u.Number, storage.KindNotFound, "no_such_upload") // the bucket was deleted
-	t.mustReach(h, ActionAdd, u.Bucket, u.Key)
+	t.requireKeyScope(h, ActionAdd, u.Bucket, u.Key)
 	refuseIf(h.Actor != (Actor{}) && !b.AllowsUpload(h.Actor, actions, u), storage.KindForbidden, codeDenied)
 	refuseIf(!u.OpenTo(h.Actor.Key) && !t.objectRights(h).Allow(ActionReplace), storage.KindForbidden, codeAppendOnly)
 	return u, b
@@ -184,27 +186,27 @@ func (t *tx) openUpload(h Header, id string, actions Actions) (Upload, Bucket) {
 // OpenTo reports whether the append-only API key with this id may change the upload. That is so if the key began the
 // upload, or if the upload records no key. It is also so in a folder named "locks", where append-only keys may replace
 // objects. Other keys need no such check: they may change all uploads of their account.
-func (u Upload) OpenTo(key string) bool { return u.By == "" || u.By == key || isLock(u.Key) }
+func (u Upload) OpenTo(key string) bool { return u.By == "" || u.By == key || isLockFile(u.Key) }
 
-// completed returns a completed multipart upload. It reports the database as damaged if the upload is missing or
+// completedUpload returns a completed multipart upload. It reports the database as damaged if the upload is missing or
 // no object uses its parts.
-func (t *tx) completed(id string) Upload {
+func (t *tx) completedUpload(id string) Upload {
 	u, ok := table.Get[Upload](t, uploadKey(id))
 	abortDamagedIf(!ok || u.Objects == 0, "object without its upload")
 	return u
 }
 
 func (t *tx) beginUpload(h Header, c BeginUpload) Upload {
-	b := t.bucketFor(h, ActionAdd, c.Bucket, c.Key)
-	checkKey(c.Key)
-	table.Ensure(b.CheckTraits(h.Actor, c.Traits))
+	b := t.requireBucketAccess(h, ActionAdd, c.Bucket, c.Key)
+	checkObjectKey(c.Key)
+	table.AbortOnError(b.CheckTraits(h.Actor, c.Traits))
 	t.checkProperties(h, b, c.Traits)
 	refuseInvalidIf(c.ID == "" || len(c.ID) > uploadIDMax || bytes.ContainsAny([]byte(c.ID), "\x00."), "id", "1 to 64 bytes without NUL and dots")
 	refuseInvalidIf(c.Header.Bytes() > ObjectHeaderMax, "header", "at most 8192 bytes")
 	c.Traits.checkTags()
 	t.checkLock(b, c.Traits.Lock)
 	refuseInvalidIf(len(c.Sums.Algorithm) > objectFieldMax, "sums", "at most 100 bytes")
-	requireWithinCount(b.Uploads, uploadsMax)
+	requireBelowLimit(b.Uploads, uploadsMax)
 	t.requireIDUnused(uploadKey(c.ID))
 	u := Upload{
 		ID: c.ID, Bucket: b.Name, Number: b.Number, Account: b.Account, Key: c.Key, Begun: t.now.Date, Header: c.Header, Traits: c.Traits, Sums: c.Sums,
@@ -225,22 +227,22 @@ func (t *tx) beginUpload(h Header, c BeginUpload) Upload {
 // countUpload counts a new upload in its account. It refuses the upload if the account has
 // too many unfinished ones, or no room for its name and headers.
 func (t *tx) countUpload(u *Upload) {
-	a := t.owner(u.Account)
+	a := t.mustGetOwner(u.Account)
 	if a.Free.Uploads >= UploadsMax {
 		refuse(storage.KindForbidden, "too_many_uploads", map[string]any{"limit": int64(UploadsMax)})
 	}
-	u.References = referencesFor(len(u.Key) + u.Header.Bytes() + u.Traits.tagBytes())
+	u.References = quotaCostOfText(len(u.Key) + u.Header.Bytes() + u.Traits.tagBytes())
 	t.requireWithinQuotas(a, 0, u.References, true)
 	a.Free.Uploads++
 	a.Free.References += u.References
 	t.putAccount(a)
 }
 
-// unlist removes an upload from its bucket's list of unfinished uploads, and from its account's
+// unlistAndUncountUpload removes an upload from its bucket's list of unfinished uploads, and from its account's
 // counters. The caller writes the upload, and updates the bucket.
-func (t *tx) unlist(u *Upload) {
+func (t *tx) unlistAndUncountUpload(u *Upload) {
 	if u.References > 0 {
-		a := t.owner(u.Account)
+		a := t.mustGetOwner(u.Account)
 		a.Free.Uploads--
 		a.Free.References -= u.References
 		u.References = 0
@@ -250,28 +252,28 @@ func (t *tx) unlist(u *Upload) {
 }
 
 func (t *tx) putPart(h Header, c PutPart) ObjectWritten {
-	u, _ := t.unfinished(h, c.Upload, ActionAdd)
+	u, _ := t.requireUnfinishedUpload(h, c.Upload, ActionAdd)
 	refuseInvalidIf(c.Number < 1 || c.Number > PartsMax, "number", "1 to 10000")
 	checkObject(c.ETag, ObjectHeader{}, c.Checksum)
-	content, known := t.admitContent(c.CID, c.Receipts)
+	content, known := t.requireContentAllowed(c.CID, c.Receipts)
 	var was *heldContent
 	if old, ok := table.Get[Part](t, partKey(u.ID, c.Number)); ok {
 		old.Number = c.Number
-		was = new(u.content(old))
+		was = new(u.partContent(old))
 	}
-	a := t.owner(u.Account)
+	a := t.mustGetOwner(u.Account)
 	t.checkContentQuota(a, c.CID, was)
 	p := Part{Number: c.Number, CID: c.CID, ETag: c.ETag, Modified: t.now.Date, Checksum: c.Checksum}
 	u.Revision++
 	written := ObjectWritten{Size: p.CID.Size(), ETag: p.ETag, Modified: p.Modified, Checksum: p.Checksum}
-	t.putContent(u.content(p), content, known, was)
+	t.addContentRef(u.partContent(p), content, known, was)
 	table.Put(t, partKey(u.ID, p.Number), p)
 	t.putUpload(u)
 	return written
 }
 
 func (t *tx) dropParts(h Header, c DropParts) none {
-	u, _ := t.unfinished(h, c.Upload, ActionAdd)
+	u, _ := t.requireUnfinishedUpload(h, c.Upload, ActionAdd)
 	refuseInvalidIf(len(c.Numbers) > DropPartsMax, "numbers", "at most 1000")
 	for _, n := range c.Numbers {
 		t.dropPart(u, n)
@@ -288,49 +290,49 @@ func (t *tx) dropPart(u Upload, number int64) {
 		return
 	}
 	p.Number = number
-	t.dropContent(u.content(p))
+	t.dropContentRef(u.partContent(p))
 	t.Del(partKey(u.ID, number))
 }
 
 func (t *tx) completeUpload(h Header, c CompleteUpload) ObjectWritten {
-	u, b := t.openUpload(h, c.Upload, ActionAdd)
+	u, b := t.requireUpload(h, c.Upload, ActionAdd)
 	old := currentVersion(t, b, u.Key)
-	seen := t.visible(b, old)
+	seen := t.unlessExpired(b, old)
 	if u.Ends == 0 {
 		refuseIf(seen == nil || seen.Upload != u.ID || seen.ETag != c.ETag, storage.KindNotFound, "no_such_upload")
-		return b.written(*seen)
+		return b.writeResult(*seen)
 	}
 	refuseIf(u.Revision != c.Revision, storage.KindConflict, "upload_changed")
 	refuseInvalidIf(c.Parts < 1 || c.Parts > PartsMax || len(c.Drop) >= PartsMax || c.Size < 0, "parts", "1 to 10000")
 	checkObject(c.ETag, ObjectHeader{}, c.Checksum)
 	c.Match.check(seen)
-	t.mayReplace(h, seen)
+	t.requireMayReplace(h, seen)
 	t.checkNewVersion(h, b, u.Key, false)
 	o := Object{
 		Key: u.Key, Size: c.Size, ETag: c.ETag, Modified: t.now.Date, Upload: u.ID, Parts: c.Parts, Header: u.Header, Checksum: c.Checksum, Traits: u.Traits,
 	}
-	o.References = t.furtherReferences(o) // no quota check: the unfinished upload already cost more than this
-	replaced := t.newVersion(b, old, &o)
+	o.References = t.metadataQuotaCost(o) // no quota check: the unfinished upload already cost more than this
+	replaced := t.assignVersionSequence(b, old, &o)
 	for _, n := range c.Drop {
 		t.dropPart(u, n)
 	}
 	t.cancelRemoval(u.Ends, dueUpload, []byte(u.ID))
-	t.unlist(&u)
+	t.unlistAndUncountUpload(&u)
 	b.Uploads--
 	u.Ends, u.Header, u.Traits, u.Size, u.Objects, u.By = 0, ObjectHeader{}, ObjectProperties{}, c.Size, 1, ""
 	t.putUpload(u)
-	t.lockByDefault(b, &o)
-	t.notify(b, o, EventComplete)
+	t.applyDefaultLock(b, &o)
+	t.queueObjectEvents(b, o, EventComplete)
 	return t.writeObject(b, old, replaced, o, Call{}, func(was *heldContent) {
 		if was == nil {
 			return
 		}
-		t.dropContent(*was)
+		t.dropContentRef(*was)
 	})
 }
 
 func (t *tx) abortUpload(h Header, c AbortUpload) none {
-	u, b := t.unfinished(h, c.Upload, ActionAbort)
+	u, b := t.requireUnfinishedUpload(h, c.Upload, ActionAbort)
 	b.Uploads--
 	t.putBucket(b)
 	t.abortUploadNow(u)
@@ -340,7 +342,7 @@ func (t *tx) abortUpload(h Header, c AbortUpload) none {
 // abortUploadNow aborts an unfinished upload and removes it from its bucket's list of uploads. Later [Sweep] commands
 // remove its parts. The caller must update the bucket.
 func (t *tx) abortUploadNow(u Upload) {
-	t.unlist(&u)
+	t.unlistAndUncountUpload(&u)
 	if u.Ends <= t.now.Settled { // it has expired, and waits for the sweep already
 		t.putUpload(u)
 		return
@@ -362,7 +364,7 @@ func (a *Account) countCopies(u Upload, n int64) {
 // countUploadUse adds n, which is 1 or -1, to the number of objects that use an upload's parts, and updates
 // the account. At least one such object must be left.
 func (t *tx) countUploadUse(u Upload, n int64) {
-	a := t.owner(u.Account)
+	a := t.mustGetOwner(u.Account)
 	u.Objects += n
 	a.countCopies(u, n)
 	t.putAccount(a)
@@ -372,18 +374,18 @@ func (t *tx) countUploadUse(u Upload, n int64) {
 // retainUpload increments the number of objects that use the parts of an upload. If `was` is not nil, it is the content
 // that the new object overwrites, and retainUpload removes the reference to it.
 func (t *tx) retainUpload(id string, was *heldContent) {
-	u := t.completed(id)
+	u := t.completedUpload(id)
 	t.countUploadUse(u, 1)
 	if was == nil {
 		return
 	}
-	t.dropContent(*was)
+	t.dropContentRef(*was)
 }
 
-// leaveUpload decrements the number of objects that use the parts of an upload. When that number reaches zero, it
+// releaseUpload decrements the number of objects that use the parts of an upload. When that number reaches zero, it
 // schedules the removal of the parts.
-func (t *tx) leaveUpload(id string) {
-	u := t.completed(id)
+func (t *tx) releaseUpload(id string) {
+	u := t.completedUpload(id)
 	if u.Objects > 1 {
 		t.countUploadUse(u, -1)
 		return
@@ -399,23 +401,23 @@ func (t *tx) leaveUpload(id string) {
 func (t *tx) removeUploadParts(row []byte, id string, limit int) int {
 	u, ok := table.Get[Upload](t, uploadKey(id))
 	abortDamagedIf(!ok, "end of an upload that is not there")
-	prefix := partsOf(id)
-	keys := table.Keys(t, prefix, table.Past(prefix), limit)
+	prefix := uploadPartsPrefix(id)
+	keys := table.Keys(t, prefix, table.PrefixEnd(prefix), limit)
 	for _, k := range keys {
 		t.dropPart(u, int64(binary.BigEndian.Uint64(k[len(prefix):])))
 	}
 	if len(keys) == limit {
 		return limit // there may be more
 	}
-	t.unlistUpload(u)
+	t.unlistExpiredUpload(u)
 	t.Del(uploadKey(id))
 	t.Del(row)
 	return len(keys) + 1
 }
 
-// unlistUpload removes an expired upload from the list of its bucket. It does nothing if
+// unlistExpiredUpload removes an expired upload from the list of its bucket. It does nothing if
 // the upload is not in the list.
-func (t *tx) unlistUpload(u Upload) {
+func (t *tx) unlistExpiredUpload(u Upload) {
 	if listed := table.Has(t, u.listKey()); !listed {
 		return
 	}
@@ -424,7 +426,7 @@ func (t *tx) unlistUpload(u Upload) {
 		b.Uploads--
 		t.putBucket(b)
 	}
-	t.unlist(&u)
+	t.unlistAndUncountUpload(&u)
 }
 
 // markObjectTakenDown records in an object or a part that its content was taken down for
@@ -432,10 +434,10 @@ func (t *tx) unlistUpload(u Upload) {
 func (t *tx) markObjectTakenDown(holder string) {
 	row := splitObjectHolder(t, holder)
 	if holder[0] == holderPart {
-		change(t, row, func(p *Part) { p.TakenDown = true })
+		modifyRecord(t, row, func(p *Part) { p.TakenDown = true })
 		return
 	}
-	change(t, row, func(o *Object) { o.Taken = true })
+	modifyRecord(t, row, func(o *Object) { o.Taken = true })
 }
 
 // UploadState is an upload and a page of its parts, read from one consistent view of the metadata.
@@ -449,33 +451,33 @@ type UploadState struct {
 // Upload returns an upload with up to limit parts whose numbers are greater than `after`. It finds
 // completed uploads, too: their Ends is 0.
 func (f *FSM) Upload(id string, after int64, limit int) (s UploadState, err error) {
-	err = f.viewAtOnce("Upload", func(r table.Reader) {
+	err = f.viewSnapshot("Upload", func(r table.Reader) {
 		s.Upload, s.Found = table.Get[Upload](r, uploadKey(id))
 		if s.Found = s.Found && (s.Upload.Ends == 0 || s.Upload.Ends > f.Now()); !s.Found {
 			return
 		}
-		s.Parts, s.More, _ = partsAt(r, id, after, limit)
+		s.Parts, s.More, _ = readParts(r, id, after, limit)
 	})
 	return s, err
 }
 
-// partsAt returns up to limit parts of an upload whose numbers are greater than `after`. `more`
+// readParts returns up to limit parts of an upload whose numbers are greater than `after`. `more`
 // reports whether further parts follow. `blocked` reports whether a returned part was taken down.
-func partsAt(r table.Reader, upload string, after int64, limit int) (parts []Part, more, blocked bool) {
+func readParts(r table.Reader, upload string, after int64, limit int) (parts []Part, more, blocked bool) {
 	// Most clusters have no takedowns. Checking that once saves a read for each part.
 	takedowns := table.Keys(r, []byte{tableTakedowns}, []byte{tableTakedowns + 1}, 1)
-	prefix := partsOf(upload)
-	table.ScanRange(r, partKey(upload, after+1), table.Past(prefix), func(k, v []byte) bool {
+	prefix := uploadPartsPrefix(upload)
+	table.ScanRange(r, partKey(upload, after+1), table.PrefixEnd(prefix), func(k, v []byte) bool {
 		if more = len(parts) == limit; more {
 			return false
 		}
 		p := Part{Number: int64(binary.BigEndian.Uint64(k[len(prefix):]))}
 		if err := table.Unmarshal(v, &p); err != nil {
-			table.Damaged("key %x: %w", k, err)
+			table.AbortDamaged("key %x: %w", k, err)
 		}
 		takenDown := p.TakenDown
 		if !takenDown && len(takedowns) > 0 {
-			takenDown = blockedAt(r, p.CID)
+			takenDown = isTakenDown(r, p.CID)
 		}
 		blocked = blocked || takenDown
 		parts = append(parts, p)

@@ -41,45 +41,47 @@ func (b Bucket) VersionID(o Object) string {
 	switch {
 	case b.Versioning == VersionsNever:
 		return ""
-	case o.isNull():
+	case o.isNullVersion():
 		return VersionNull
 	}
 	sequence := strconv.FormatInt(o.Sequence, numberBase)
 	return strconv.FormatInt(b.Number, numberBase) + strings.Repeat("0", sequenceDigits-len(sequence)) + sequence
 }
 
-func (o Object) isNull() bool { return o.Null || o.Sequence == 0 }
+func (o Object) isNullVersion() bool { return o.Null || o.Sequence == 0 }
 
 // IsVersionID reports whether a text can be the id of a version.
 func IsVersionID(id string) bool {
 	return id == VersionNull || id != "" && len(id) <= 32 && strings.Trim(id, "0123456789abcdefghijklmnopqrstuvwxyz") == ""
 }
 
-// sequenceOf extracts Object.Sequence from a version id. ok is false if the id is malformed or from another bucket.
-func (b Bucket) sequenceOf(id string) (sequence int64, ok bool) {
+// parseVersionID extracts Object.Sequence from a version id. ok is false if the id is malformed or from another bucket.
+func (b Bucket) parseVersionID(id string) (sequence int64, ok bool) {
 	number, rest := id[:max(0, len(id)-sequenceDigits)], id[max(0, len(id)-sequenceDigits):]
 	sequence, err := strconv.ParseInt(rest, numberBase, 64)
 	return sequence, err == nil && sequence > 0 && number == strconv.FormatInt(b.Number, numberBase)
 }
 
-func oldVersionsOf(bucket int64) keyBuilder { return key(tableVersions).u64(uint64(bucket)) }
+func noncurrentVersionsPrefix(bucket int64) keyBuilder { return key(tableVersions).u64(uint64(bucket)) }
 
 // versionKey returns the key of a version that is not current. Newer ones sort first.
 func versionKey(bucket int64, name string, sequence int64) []byte {
-	return oldVersionsOf(bucket).str(name).u64(^uint64(sequence))
+	return noncurrentVersionsPrefix(bucket).str(name).u64(^uint64(sequence))
 }
 
-func nullKey(bucket int64, name string) []byte { return key(tableNulls).u64(uint64(bucket)).str(name) }
+func nullVersionKey(bucket int64, name string) []byte {
+	return key(tableNulls).u64(uint64(bucket)).str(name)
+}
 
-// oldVersion reads a row of tableVersions.
-func oldVersion(k, v []byte) *Object {
+// decodeNoncurrentVersion reads a row of tableVersions.
+func decodeNoncurrentVersion(k, v []byte) *Object {
 	o := table.Decode[Object](k, v)
-	o.Key = nameIn(k)
+	o.Key = nameFromVersionKey(k)
 	return &o
 }
 
-// nameIn extracts the object's name from a database key of tableVersions.
-func nameIn(k []byte) string { return string(k[1+8 : len(k)-8-1]) }
+// nameFromVersionKey extracts the object's name from a database key of tableVersions.
+func nameFromVersionKey(k []byte) string { return string(k[1+8 : len(k)-8-1]) }
 
 // currentVersion returns the current version of the object with this name, or nil.
 func currentVersion(r table.Reader, b Bucket, name string) *Object {
@@ -91,18 +93,18 @@ func currentVersion(r table.Reader, b Bucket, name string) *Object {
 	return &o
 }
 
-// versionRow returns the database key of an object version: in tableObjects if it is current, else in tableVersions.
-func versionRow(r table.Reader, bucket int64, name string, sequence int64) []byte {
-	current := objectsOf(bucket).str(name)
+// versionRowKey returns the database key of an object version: in tableObjects if it is current, else in tableVersions.
+func versionRowKey(r table.Reader, bucket int64, name string, sequence int64) []byte {
+	current := bucketObjectsPrefix(bucket).str(name)
 	if o, ok := table.Get[Object](r, current); ok && o.Sequence == sequence {
 		return current
 	}
 	return versionKey(bucket, name, sequence)
 }
 
-// versionAt returns the version `id` of the named object, or its current version if id is "". It
+// readObjectVersion returns the version `id` of the named object, or its current version if id is "". It
 // returns nil if there is none.
-func versionAt(r table.Reader, b Bucket, name, id string) *Object {
+func readObjectVersion(r table.Reader, b Bucket, name, id string) *Object {
 	current := currentVersion(r, b, name)
 	if id == "" {
 		return current
@@ -110,7 +112,7 @@ func versionAt(r table.Reader, b Bucket, name, id string) *Object {
 	if id == VersionNull {
 		return nullVersion(r, b, name, current)
 	}
-	sequence, ok := b.sequenceOf(id)
+	sequence, ok := b.parseVersionID(id)
 	if !ok {
 		return nil
 	}
@@ -123,7 +125,7 @@ func versionAt(r table.Reader, b Bucket, name, id string) *Object {
 		old.Key = name
 		found = &old
 	}
-	if found.isNull() {
+	if found.isNullVersion() {
 		return nil
 	}
 	return found
@@ -131,10 +133,10 @@ func versionAt(r table.Reader, b Bucket, name, id string) *Object {
 
 // nullVersion returns the version of the named object that has the S3 version id "null", or nil if there is none.
 func nullVersion(r table.Reader, b Bucket, name string, current *Object) *Object {
-	if current != nil && current.isNull() {
+	if current != nil && current.isNullVersion() {
 		return current
 	}
-	sequence, ok := table.Get[int64](r, nullKey(b.Number, name))
+	sequence, ok := table.Get[int64](r, nullVersionKey(b.Number, name))
 	if !ok {
 		return nil
 	}
@@ -145,35 +147,35 @@ func nullVersion(r table.Reader, b Bucket, name string, current *Object) *Object
 	return &o
 }
 
-// newestOld returns the newest noncurrent version or delete marker of the named object, or nil if there is none.
-func newestOld(r table.Reader, b Bucket, name string) (newest *Object) {
+// newestNoncurrent returns the newest noncurrent version or delete marker of the named object, or nil if there is none.
+func newestNoncurrent(r table.Reader, b Bucket, name string) (newest *Object) {
 	if b.Versions == 0 {
 		return nil
 	}
-	of := oldVersionsOf(b.Number).str(name)
-	table.ScanRange(r, of, table.Past(of), func(k, v []byte) bool {
-		newest = oldVersion(k, v)
+	of := noncurrentVersionsPrefix(b.Number).str(name)
+	table.ScanRange(r, of, table.PrefixEnd(of), func(k, v []byte) bool {
+		newest = decodeNoncurrentVersion(k, v)
 		return false
 	})
 	return newest
 }
 
-// newVersion assigns the next sequence number to the new object version o. It returns the version that o overwrites, or
-// nil if o overwrites none. `current` is the object's current version, or nil.
-func (t *tx) newVersion(b Bucket, current, o *Object) (replaced *Object) {
+// assignVersionSequence assigns the next sequence number to the new object version o. It returns the version that o
+// overwrites, or nil if o overwrites none. `current` is the object's current version, or nil.
+func (t *tx) assignVersionSequence(b Bucket, current, o *Object) (replaced *Object) {
 	if b.Versioning == VersionsNever {
 		return current
 	}
-	o.Sequence, o.Null = successor(t, b.Sequence), b.Versioning == VersionsSuspended
+	o.Sequence, o.Null = nextCounterValue(t, b.Sequence), b.Versioning == VersionsSuspended
 	if !o.Null {
 		return nil
 	}
 	return nullVersion(t, b, o.Key, current)
 }
 
-// putCurrent stores o as the object's current version; any previous one must have been removed first. It updates the
-// counters in b, and the caller must store b.
-func (t *tx) putCurrent(b *Bucket, o Object) {
+// putCurrentVersion stores o as the object's current version; any previous one must have been removed first. It updates
+// the counters in b, and the caller must store b.
+func (t *tx) putCurrentVersion(b *Bucket, o Object) {
 	b.Sequence = max(b.Sequence, o.Sequence)
 	b.Objects++
 	b.Bytes += o.Size
@@ -181,64 +183,64 @@ func (t *tx) putCurrent(b *Bucket, o Object) {
 	table.Put(t, b.objectKey(o.Key), o)
 }
 
-// takeCurrent subtracts a current version from the counters. The caller replaces or deletes its row.
-func (t *tx) takeCurrent(b *Bucket, o Object) {
+// uncountCurrentVersion subtracts a current version from the counters. The caller replaces or deletes its row.
+func (t *tx) uncountCurrentVersion(b *Bucket, o Object) {
 	b.Objects--
 	b.Bytes -= o.Size
 	t.counts.Objects--
 }
 
-// putOld stores an old version or a delete marker. It updates the counters in b; the caller must store b.
-func (t *tx) putOld(b *Bucket, o Object) {
+// putNoncurrentVersion stores an old version or a delete marker. It updates the counters in b; the caller must store b.
+func (t *tx) putNoncurrentVersion(b *Bucket, o Object) {
 	b.Sequence = max(b.Sequence, o.Sequence)
 	b.Versions++
 	b.OldBytes += o.Size
 	table.Put(t, versionKey(b.Number, o.Key, o.Sequence), o)
-	if o.isNull() {
-		table.Put(t, nullKey(b.Number, o.Key), o.Sequence)
+	if o.isNullVersion() {
+		table.Put(t, nullVersionKey(b.Number, o.Key), o.Sequence)
 	}
 }
 
-// takeOld removes an old version or a delete marker, and subtracts it from the bucket's counters.
-func (t *tx) takeOld(b *Bucket, o Object) {
+// removeNoncurrentVersion removes an old version or a delete marker, and subtracts it from the bucket's counters.
+func (t *tx) removeNoncurrentVersion(b *Bucket, o Object) {
 	b.Versions--
 	b.OldBytes -= o.Size
 	t.Del(versionKey(b.Number, o.Key, o.Sequence))
-	if o.isNull() {
-		t.Del(nullKey(b.Number, o.Key))
+	if o.isNullVersion() {
+		t.Del(nullVersionKey(b.Number, o.Key))
 	}
 }
 
-// setAside prepares an object's existing versions for the write of a new one. It keeps `current`, the current version,
-// as an old version, unless it is the one being overwritten. It discards `replaced`, the version being overwritten.
-// Either may be nil. The caller must overwrite or delete the object's row in tableObjects.
-func (t *tx) setAside(b *Bucket, current, replaced *Object) {
+// displaceCurrentVersion prepares an object's existing versions for the write of a new one. It keeps `current`, the
+// current version, as an old version, unless it is the one being overwritten. It discards `replaced`, the version being
+// overwritten. Either may be nil. The caller must overwrite or delete the object's row in tableObjects.
+func (t *tx) displaceCurrentVersion(b *Bucket, current, replaced *Object) {
 	if current != nil {
-		t.takeCurrent(b, *current)
+		t.uncountCurrentVersion(b, *current)
 		if current != replaced {
-			t.putOld(b, *current)
+			t.putNoncurrentVersion(b, *current)
 		}
 	}
 	if replaced != nil && replaced != current {
-		t.takeOld(b, *replaced)
+		t.removeNoncurrentVersion(b, *replaced)
 	}
 }
 
-// hideObject adds a delete marker as the newest version of the named object, and returns the marker. `current` is the
-// object's current version, or nil. The caller must store b.
-func (t *tx) hideObject(b *Bucket, name string, current *Object) Object {
-	m := Object{Key: name, Modified: t.now.Date, Marker: true, References: referencesFor(len(name))}
-	replaced := t.newVersion(*b, current, &m)
-	t.setAside(b, current, replaced)
+// addDeleteMarker adds a delete marker as the newest version of the named object, and returns the marker. `current` is
+// the object's current version, or nil. The caller must store b.
+func (t *tx) addDeleteMarker(b *Bucket, name string, current *Object) Object {
+	m := Object{Key: name, Modified: t.now.Date, Marker: true, References: quotaCostOfText(len(name))}
+	replaced := t.assignVersionSequence(*b, current, &m)
+	t.displaceCurrentVersion(b, current, replaced)
 	if current != nil {
 		t.Del(b.objectKey(name))
 	}
 	if replaced != nil {
-		t.release(*b, *replaced)
+		t.releaseVersionContent(*b, *replaced)
 	}
-	t.putOld(b, m)
-	t.countReferences(b.Account, m.References) // no quota check: a full account must still be able to delete
-	t.notify(*b, m, EventMarker)
+	t.putNoncurrentVersion(b, m)
+	t.chargeReferences(b.Account, m.References) // no quota check: a full account must still be able to delete
+	t.queueObjectEvents(*b, m, EventMarker)
 	return m
 }
 
@@ -247,32 +249,33 @@ func (t *tx) hideObject(b *Bucket, name string, current *Object) Object {
 func (t *tx) eraseVersion(b *Bucket, o Object) {
 	current := currentVersion(t, *b, o.Key)
 	if current != nil && current.Sequence == o.Sequence {
-		t.takeCurrent(b, o)
+		t.uncountCurrentVersion(b, o)
 		t.Del(b.objectKey(o.Key))
 		current = nil
 	} else {
-		t.takeOld(b, o)
+		t.removeNoncurrentVersion(b, o)
 	}
-	t.release(*b, o)
-	t.notify(*b, o, EventDelete)
+	t.releaseVersionContent(*b, o)
+	t.queueObjectEvents(*b, o, EventDelete)
 	if current != nil {
 		return
 	}
-	if next := newestOld(t, *b, o.Key); next != nil && !next.Marker {
-		t.takeOld(b, *next)
-		t.putCurrent(b, *next)
+	if next := newestNoncurrent(t, *b, o.Key); next != nil && !next.Marker {
+		t.removeNoncurrentVersion(b, *next)
+		t.putCurrentVersion(b, *next)
 	}
 }
 
-// release frees what a deleted object version used: its quota, and its reference to its content or upload parts.
-func (t *tx) release(b Bucket, o Object) {
-	t.countReferences(b.Account, -o.References)
+// releaseVersionContent frees what a deleted object version used: its quota, and its reference to its content or upload
+// parts.
+func (t *tx) releaseVersionContent(b Bucket, o Object) {
+	t.chargeReferences(b.Account, -o.References)
 	switch {
 	case o.Marker:
 	case o.Upload != "":
-		t.leaveUpload(o.Upload)
+		t.releaseUpload(o.Upload)
 	default:
-		t.dropContent(b.content(o.Key, o))
+		t.dropContentRef(b.objectContent(o.Key, o))
 	}
 }
 
@@ -307,16 +310,16 @@ type ListedVersion struct {
 // ObjectVersions returns a page of the versions in a bucket. A common prefix costs only two seeks,
 // however many names begin with it.
 func (f *FSM) ObjectVersions(l VersionList) (page VersionPage, err error) {
-	err = f.viewAtOnce("ObjectVersions", func(r table.Reader) {
+	err = f.viewSnapshot("ObjectVersions", func(r table.Reader) {
 		b, ok := buckets.Get(r, l.Bucket)
 		if !ok {
 			return
 		}
 		page.Bucket = b
 		w := versionWalk{bucket: b}
-		for i, rows := range []keyBuilder{objectsOf(b.Number), oldVersionsOf(b.Number)} {
+		for i, rows := range []keyBuilder{bucketObjectsPrefix(b.Number), noncurrentVersionsPrefix(b.Number)} {
 			of := rows.raw([]byte(l.Prefix))
-			w.its[i] = table.Iterate(r, of, table.Past(of))
+			w.its[i] = table.Iterate(r, of, table.PrefixEnd(of))
 			defer table.Close(w.its[i])
 		}
 		w.start(r, l)
@@ -334,7 +337,7 @@ type versionWalk struct {
 
 // start positions both iterators at the first version of the page that l requests.
 func (w *versionWalk) start(r table.Reader, l VersionList) {
-	objects, versions := objectsOf(w.bucket.Number), oldVersionsOf(w.bucket.Number)
+	objects, versions := bucketObjectsPrefix(w.bucket.Number), noncurrentVersionsPrefix(w.bucket.Number)
 	if l.AfterKey == "" {
 		w.its[0].First()
 		w.its[1].First()
@@ -342,15 +345,15 @@ func (w *versionWalk) start(r table.Reader, l VersionList) {
 	}
 	name := objects.str(l.AfterKey)
 	if l.AfterVersion == "" {
-		w.its[0].SeekGE(table.Past(name))
-		w.its[1].SeekGE(table.Past(versions.str(l.AfterKey)))
+		w.its[0].SeekGE(table.PrefixEnd(name))
+		w.its[1].SeekGE(table.PrefixEnd(versions.str(l.AfterKey)))
 		return
 	}
 	// The version l.AfterVersion may have been deleted since the previous page, so an older one may be current now.
-	after, ok := w.bucket.sequenceOf(l.AfterVersion)
+	after, ok := w.bucket.parseVersionID(l.AfterVersion)
 	if l.AfterVersion == VersionNull {
 		var null *Object
-		if null = versionAt(r, w.bucket, l.AfterKey, VersionNull); null != nil {
+		if null = readObjectVersion(r, w.bucket, l.AfterKey, VersionNull); null != nil {
 			after, ok = null.Sequence, true
 		}
 	}
@@ -361,10 +364,10 @@ func (w *versionWalk) start(r table.Reader, l VersionList) {
 	}
 	w.last = l.AfterKey
 	if current := currentVersion(r, w.bucket, l.AfterKey); current != nil && current.Sequence >= after {
-		name = table.Past(name)
+		name = table.PrefixEnd(name)
 	}
 	w.its[0].SeekGE(name)
-	w.its[1].SeekGE(table.Past(versionKey(w.bucket.Number, l.AfterKey, after)))
+	w.its[1].SeekGE(table.PrefixEnd(versionKey(w.bucket.Number, l.AfterKey, after)))
 }
 
 // next returns the version at the walk's position, and a function that advances to the following
@@ -372,7 +375,7 @@ func (w *versionWalk) start(r table.Reader, l VersionList) {
 func (w *versionWalk) next() (o *Object, latest bool, step func()) {
 	objects, versions := w.its[0], w.its[1]
 	if versions.Valid() {
-		o, step = oldVersion(versions.Key(), versions.Value()), func() { versions.Next() }
+		o, step = decodeNoncurrentVersion(versions.Key(), versions.Value()), func() { versions.Next() }
 	}
 	if objects.Valid() {
 		k := objects.Key()
@@ -385,10 +388,10 @@ func (w *versionWalk) next() (o *Object, latest bool, step func()) {
 	return o, o != nil && o.Key != w.last, step
 }
 
-// skip advances past all versions whose names begin with a prefix.
-func (w *versionWalk) skip(prefix string) {
-	w.its[0].SeekGE(table.Past(objectsOf(w.bucket.Number).raw([]byte(prefix))))
-	w.its[1].SeekGE(table.Past(oldVersionsOf(w.bucket.Number).raw([]byte(prefix))))
+// skipPrefix advances past all versions whose names begin with a prefix.
+func (w *versionWalk) skipPrefix(prefix string) {
+	w.its[0].SeekGE(table.PrefixEnd(bucketObjectsPrefix(w.bucket.Number).raw([]byte(prefix))))
+	w.its[1].SeekGE(table.PrefixEnd(noncurrentVersionsPrefix(w.bucket.Number).raw([]byte(prefix))))
 }
 
 func (p *VersionPage) fill(w *versionWalk, l VersionList) {
@@ -397,12 +400,12 @@ func (p *VersionPage) fill(w *versionWalk, l VersionList) {
 		if o == nil {
 			return
 		}
-		folded := foldName(o.Key, ObjectList{Prefix: l.Prefix, Delimiter: l.Delimiter})
+		folded := commonPrefix(o.Key, ObjectList{Prefix: l.Prefix, Delimiter: l.Delimiter})
 		if folded != "" && folded <= l.AfterKey { // the page before has ended with this prefix
-			w.skip(folded)
+			w.skipPrefix(folded)
 			continue
 		}
-		if p.Bucket.Versioning == VersionsNever && p.Bucket.expired(*o, l.Now) {
+		if p.Bucket.Versioning == VersionsNever && p.Bucket.isObjectExpired(*o, l.Now) {
 			step()
 			continue
 		}
@@ -411,7 +414,7 @@ func (p *VersionPage) fill(w *versionWalk, l VersionList) {
 		}
 		if folded != "" {
 			p.Prefixes, p.LastKey, p.Last = append(p.Prefixes, folded), folded, ""
-			w.skip(folded)
+			w.skipPrefix(folded)
 			continue
 		}
 		id := p.Bucket.VersionID(*o)
@@ -424,15 +427,16 @@ func (p *VersionPage) fill(w *versionWalk, l VersionList) {
 	}
 }
 
-// sequenceIn extracts the version's sequence number from a database key of tableVersions.
-func sequenceIn(k []byte) int64 { return int64(^binary.BigEndian.Uint64(k[len(k)-8:])) }
+// sequenceFromVersionKey extracts the version's sequence number from a database key of tableVersions.
+func sequenceFromVersionKey(k []byte) int64 { return int64(^binary.BigEndian.Uint64(k[len(k)-8:])) }
 
 // codeLocked is the code of a refusal to delete a version before its lock ends, or to shorten the lock.
 const codeLocked = "object_locked"
 
-// mayErase refuses a client's deletion of a locked version, unless the client bypasses a lock in governance mode.
-func (t *tx) mayErase(h Header, o Object, bypass bool) {
-	free := !o.Traits.Lock.keeps(t.now.Settled) ||
-		!o.Traits.Lock.Hold && o.Traits.Lock.Mode == LockGovernance && bypass && t.mayBypass(h)
+// requireNotLocked refuses a client's deletion of a locked version, unless the client bypasses a lock in governance
+// mode.
+func (t *tx) requireNotLocked(h Header, o Object, bypass bool) {
+	free := !o.Traits.Lock.isInForce(t.now.Settled) ||
+		!o.Traits.Lock.Hold && o.Traits.Lock.Mode == LockGovernance && bypass && t.mayBypassGovernance(h)
 	refuseIf(!free, storage.KindForbidden, codeLocked)
 }

@@ -392,7 +392,7 @@ func TestLocksOutlastTakedowns(t *testing.T) {
 		w.must(BlockContent{CID: cid, Block: true, Reason: "test"})
 	}
 	references := func(cid storage.CID) (n int64) {
-		if err := w.f.view("test", func(r table.Reader) { b, _ := blobIn(r, cid); n = b.References }); err != nil {
+		if err := w.f.view("test", func(r table.Reader) { b, _ := readBlobRecord(r, cid); n = b.References }); err != nil {
 			t.Fatal(err)
 		}
 		return n
@@ -400,7 +400,7 @@ func TestLocksOutlastTakedowns(t *testing.T) {
 	condemn := func() {
 		for range 30 {
 			w.now += dayMillis
-			due, err := w.f.CondemnDue(w.now, 100)
+			due, err := w.f.CIDsDueForErasure(w.now, 100)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -414,7 +414,7 @@ func TestLocksOutlastTakedowns(t *testing.T) {
 	if s, err := w.f.Object("one", "a", "", w.now); err != nil || !s.Blocked {
 		t.Errorf("a locked object that was taken down: %+v, %v", s, err)
 	}
-	w.poke(func(x *tx) { x.lockParts("up", ObjectLock{Hold: true}, ObjectLock{}) })
+	w.poke(func(x *tx) { x.updateUploadLock("up", ObjectLock{Hold: true}, ObjectLock{}) })
 	condemn()
 	if references(locked.CID) != 0 || references(part) != 0 {
 		t.Errorf("after the locks: locked %d, part %d", references(locked.CID), references(part))

@@ -58,55 +58,55 @@ type SetPasteExpiry struct {
 
 func pasteKey(id string) []byte { return key(tablePastes).str(id) }
 
-func (p Paste) ownedKey() []byte {
+func (p Paste) accountIndexKey() []byte {
 	return key(tablePastesOf).str(p.Account).timeDesc(p.Created).str(p.ID)
 }
 
-// ref returns the id of the reference that keeps the paste's content stored.
-func (p Paste) ref() refID { return refID{cid: p.CID, kind: refPaste, holder: p.ID} }
+// refID returns the id of the reference that keeps the paste's content stored.
+func (p Paste) refID() refID { return refID{cid: p.CID, kind: refPaste, holder: p.ID} }
 
-func (p Paste) record() refRecord {
+func (p Paste) toRefRecord() refRecord {
 	r := refRecord{Uploaded: p.Created, Expires: p.Expires}
 	r.Expires = cmp.Or(r.Expires, never)
 	return r
 }
 
-// live reports whether the paste has not expired at the time now.
-func (p Paste) live(now int64) bool { return p.Expires == 0 || p.Expires > now }
+// isLive reports whether the paste has not expired at the time now.
+func (p Paste) isLive(now int64) bool { return p.Expires == 0 || p.Expires > now }
 
 func (t *tx) createPaste(h Header, c CreatePaste) Paste {
 	requireOwnAccount(h, c.Account)
-	checkImporter(h, c.Account, c.Imported)
+	requireOperatorImport(h, c.Account, c.Imported)
 	t.requireIDFree(c.ID)
 	t.requireFutureExpiry(c.Expires)
-	a, ok := t.holder(c.Account)
+	a, ok := t.quotaAccount(c.Account)
 	refuseMissingIf(!ok)
-	b, known := t.admitContent(c.CID, c.Receipts)
-	requireWithinOwned(a.Pastes)
+	b, known := t.requireContentAllowed(c.CID, c.Receipts)
+	requireBelowOwnedLimit(a.Pastes)
 	t.requireWithinQuota(a, c.CID, true, nil)
 	p := Paste{
 		ID: c.ID, Filename: c.Filename, Extension: c.Extension, MediaType: c.MediaType, CID: c.CID, Account: c.Account,
-		UTF8: c.UTF8, Private: c.Private, Created: c.Created, Expires: c.Expires, DeleteKey: c.DeleteKey, Index: t.made(),
+		UTF8: c.UTF8, Private: c.Private, Created: c.Created, Expires: c.Expires, DeleteKey: c.DeleteKey, Index: t.creationIndex(),
 	}
 	a.Pastes++ // not stored for the anonymous account
 	t.counts.Pastes++
-	t.addReference(&a, p.ref(), b, known, nil, p.record(), Entry{})
-	t.issue(p.ID)
-	t.Set(p.ownedKey(), nil)
+	t.addReference(&a, p.refID(), b, known, nil, p.toRefRecord(), Entry{})
+	t.markIDIssued(p.ID)
+	t.Set(p.accountIndexKey(), nil)
 	table.Put(t, pasteKey(p.ID), p)
 	return p
 }
 
-// paste returns a paste that has not expired, even if it is taken down.
-func (t *tx) paste(id string) (Paste, bool) {
+// findLivePaste returns a paste that has not expired, even if it is taken down.
+func (t *tx) findLivePaste(id string) (Paste, bool) {
 	p, ok := table.Get[Paste](t, pasteKey(id))
-	return p, ok && p.live(t.now.Date)
+	return p, ok && p.isLive(t.now.Date)
 }
 
 func (t *tx) deletePaste(_ Header, c DeletePaste) Paste {
-	p, ok := t.paste(c.ID)
+	p, ok := t.findLivePaste(c.ID)
 	refuseMissingIf(!ok)
-	t.dropRef(p.ref(), p.record())
+	t.dropRef(p.refID(), p.toRefRecord())
 	return p
 }
 
@@ -116,29 +116,29 @@ func (t *tx) dropPaste(id string) Paste {
 	p, ok := table.Get[Paste](t, pasteKey(id))
 	abortDamagedIf(!ok, "reference of a paste that is not there")
 	t.counts.Pastes--
-	t.Del(p.ownedKey())
+	t.Del(p.accountIndexKey())
 	t.Del(pasteKey(id))
 	return p
 }
 
 func (t *tx) setPasteExpiry(_ Header, c SetPasteExpiry) Paste {
-	p, ok := t.paste(c.ID)
+	p, ok := t.findLivePaste(c.ID)
 	refuseMissingIf(!ok)
-	b, known := blobIn(t, p.CID)
+	b, known := readBlobRecord(t, p.CID)
 	refuseMissingIf(!known || b.Blocked)
 	t.requireFutureExpiry(c.Expires)
-	a, ok := t.holder(p.Account)
+	a, ok := t.quotaAccount(p.Account)
 	abortDamagedIf(!ok, "paste of an account that is not there")
-	old := p.record()
+	old := p.toRefRecord()
 	p.Expires = c.Expires
-	t.addReference(&a, p.ref(), b, true, &old, p.record(), Entry{})
+	t.addReference(&a, p.refID(), b, true, &old, p.toRefRecord(), Entry{})
 	table.Put(t, pasteKey(p.ID), p)
 	return p
 }
 
 // addViews adds views to a paste that has not expired.
 func (t *tx) addViews(v ViewCount) {
-	p, ok := t.paste(v.ID)
+	p, ok := t.findLivePaste(v.ID)
 	if !ok || v.N < 1 || v.N > countMax {
 		return
 	}
@@ -150,17 +150,17 @@ func (t *tx) addViews(v ViewCount) {
 // is not taken down.
 func (f *FSM) Paste(id string, now int64) (p Paste, found bool, err error) {
 	err = f.view("Paste", func(r table.Reader) {
-		p, found = pasteAt(r, id, now)
+		p, found = readPaste(r, id, now)
 	})
 	return p, found, err
 }
 
-func pasteAt(r table.Reader, id string, now int64) (Paste, bool) {
+func readPaste(r table.Reader, id string, now int64) (Paste, bool) {
 	p, ok := table.Get[Paste](r, pasteKey(id))
-	if !ok || !p.live(now) {
+	if !ok || !p.isLive(now) {
 		return Paste{}, false
 	}
-	b, ok := blobIn(r, p.CID)
+	b, ok := readBlobRecord(r, p.CID)
 	if !ok || b.Blocked {
 		return Paste{}, false
 	}
@@ -169,20 +169,20 @@ func pasteAt(r table.Reader, id string, now int64) (Paste, bool) {
 
 // checkPastes checks that the reference, the account and the index rows of each paste exist.
 func (c *check) checkPastes() {
-	each(c, tablePastes, func(_ []byte, p Paste) {
-		c.mustRef(p.ref(), new(p.record()), "the reference of paste %s", p.ID)
-		c.owner(p.Account, "paste "+p.ID)
-		c.must(p.ownedKey(), nil, "paste %s among those of account %q", p.ID, p.Account)
-		c.must(key(tableIssued).str(p.ID), nil, "the id of paste %s among those issued", p.ID)
+	forEachRecord(c, tablePastes, func(_ []byte, p Paste) {
+		c.expectReference(p.refID(), new(p.toRefRecord()), "the reference of paste %s", p.ID)
+		c.checkOwnerExists(p.Account, "paste "+p.ID)
+		c.expectRow(p.accountIndexKey(), nil, "paste %s among those of account %q", p.ID, p.Account)
+		c.expectRow(key(tableIssued).str(p.ID), nil, "the id of paste %s among those issued", p.ID)
 	})
-	c.rowsAre(tablePastesOf, c.rows[tablePastes], "the index of pastes by account")
+	c.expectRowCount(tablePastesOf, c.rows[tablePastes], "the index of pastes by account")
 }
 
-// owner reports a problem if the account that owns a record does not exist. `of` describes the record for the message.
-// Anonymous records are skipped, because no account is stored for them.
-func (c *check) owner(account, of string) {
+// checkOwnerExists reports a problem if the account that owns a record does not exist. `of` describes the record for
+// the message. Anonymous records are skipped, because no account is stored for them.
+func (c *check) checkOwnerExists(account, of string) {
 	if account == anonymous {
 		return
 	}
-	c.must(key(tableAccounts).str(account), nil, "account %s of %s", account, of)
+	c.expectRow(key(tableAccounts).str(account), nil, "account %s of %s", account, of)
 }

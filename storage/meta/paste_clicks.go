@@ -82,17 +82,18 @@ type dayRecord struct {
 	Names    [len(nameSorts)]int64 `cbor:"3,keyasint"`           // number of different referrers, countries and browsers, each up to namesMax
 }
 
-func dayOf(ms int64) int32 { return int32(ms / dayMillis) }
+func epochDay(ms int64) int32 { return int32(ms / dayMillis) }
 
-// eraseAt returns when a day's visitor hashes, and the salt used to compute them, may be erased. That is 24 hours after
-// the day ends, when nodes have stopped sending clicks for it. [Sweep] commands then have another day to erase them.
-func eraseAt(day int32) int64 { return (int64(day) + 2) * dayMillis }
+// visitorErasureTime returns when a day's visitor hashes, and the salt used to compute them, may be erased. That is 24
+// hours after the day ends, when nodes have stopped sending clicks for it. [Sweep] commands then have another day to
+// erase them.
+func visitorErasureTime(day int32) int64 { return (int64(day) + 2) * dayMillis }
 
-// countable reports whether clicks may be counted for a day. It accepts the next day,
+// isDayCountable reports whether clicks may be counted for a day. It accepts the next day,
 // because the clocks of nodes differ, but no later one.
-func (t *tx) countable(day int32) bool { return day >= 0 && day <= dayOf(t.now.Date)+1 }
+func (t *tx) isDayCountable(day int32) bool { return day >= 0 && day <= epochDay(t.now.Date)+1 }
 
-func dayKey(link string, day int32) keyBuilder { return key(tableClicks).str(link).day(day) }
+func linkDayKey(link string, day int32) keyBuilder { return key(tableClicks).str(link).day(day) }
 
 func saltKey(day int32) []byte { return key(tableSalts).day(day) }
 
@@ -109,33 +110,33 @@ func (t *tx) addCounts(_ Header, c AddCounts) none {
 	for _, k := range c.Clicks {
 		t.addClicks(k)
 	}
-	t.touch(c.Uses)
+	t.recordKeyUses(c.Uses)
 	return none{}
 }
 
 // addClicks adds clicks to a short link that has not expired.
 func (t *tx) addClicks(c ClickCount) {
-	l, ok := t.link(c.ID)
-	if !ok || c.N < 0 || c.N > countMax || !t.countable(c.Day) {
+	l, ok := t.findLiveLink(c.ID)
+	if !ok || c.N < 0 || c.N > countMax || !t.isDayCountable(c.Day) {
 		return
 	}
-	d, known := table.Get[dayRecord](t, dayKey(c.ID, c.Day))
+	d, known := table.Get[dayRecord](t, linkDayKey(c.ID, c.Day))
 	if !known && c.N == 0 {
 		return
 	}
 	t.addVisitors(&d, c)
-	t.addNames(&d, c)
+	t.addClickBreakdowns(&d, c)
 	d.Clicks += c.N
 	l.Clicks += c.N
 	l.LastClick = max(l.LastClick, c.Last)
-	table.Put(t, dayKey(c.ID, c.Day), d)
+	table.Put(t, linkDayKey(c.ID, c.Day), d)
 	table.Put(t, linkKey(l.ID), l)
 }
 
 // addVisitors counts the visitors in c that have not clicked this link on this day before. It does nothing once the
 // day's visitor hashes may have been erased, because it could not recognize repeat visitors.
 func (t *tx) addVisitors(d *dayRecord, c ClickCount) {
-	if len(c.Visitors) == 0 || t.now.Settled >= eraseAt(c.Day) {
+	if len(c.Visitors) == 0 || t.now.Settled >= visitorErasureTime(c.Day) {
 		return
 	}
 	for _, v := range c.Visitors {
@@ -147,19 +148,19 @@ func (t *tx) addVisitors(d *dayRecord, c ClickCount) {
 		d.Visitors++
 		t.Set(k, nil)
 	}
-	t.scheduleRemoval(eraseAt(c.Day), dueDay, dayID(c.Day))
+	t.scheduleRemoval(visitorErasureTime(c.Day), dueDay, dayID(c.Day))
 }
 
-// addNames adds the clicks in c to the day's counters for each referrer, country and browser. It counts at most
-// namesMax different referrers a day and ignores further ones; the same goes for countries and browsers.
-func (t *tx) addNames(d *dayRecord, c ClickCount) {
+// addClickBreakdowns adds the clicks in c to the day's counters for each referrer, country and browser. It counts at
+// most namesMax different referrers a day and ignores further ones; the same goes for countries and browsers.
+func (t *tx) addClickBreakdowns(d *dayRecord, c ClickCount) {
 	for i, names := range [len(nameSorts)]map[string]int64{c.Referrers, c.Countries, c.Browsers} {
 		for _, name := range slices.Sorted(maps.Keys(names)) {
 			n := names[name]
 			if name == "" || len(name) > nameMax || n < 1 || n > countMax {
 				continue
 			}
-			k := dayKey(c.ID, c.Day).byte(nameSorts[i]).raw([]byte(name))
+			k := linkDayKey(c.ID, c.Day).byte(nameSorts[i]).raw([]byte(name))
 			sum, known := table.Get[int64](t, k)
 			if !known {
 				if d.Names[i] >= namesMax {
@@ -173,14 +174,14 @@ func (t *tx) addNames(d *dayRecord, c ClickCount) {
 }
 
 func (t *tx) setSalt(_ Header, c SetSalt) Salt {
-	refuseInvalidIf(!t.countable(c.Day) || t.now.Settled >= eraseAt(c.Day), "day", "one of now")
+	refuseInvalidIf(!t.isDayCountable(c.Day) || t.now.Settled >= visitorErasureTime(c.Day), "day", "one of now")
 	s, known := table.Get[Salt](t, saltKey(c.Day))
 	if known {
 		return s
 	}
 	s = Salt(c)
 	table.Put(t, saltKey(c.Day), s)
-	t.scheduleRemoval(eraseAt(c.Day), dueDay, dayID(c.Day))
+	t.scheduleRemoval(visitorErasureTime(c.Day), dueDay, dayID(c.Day))
 	return s
 }
 
@@ -201,7 +202,7 @@ func (f *FSM) LinkDays(id string, from, to int32) (days []LinkDay, err error) {
 		if _, there := links.Get(r, id); !there {
 			return // the days of a deleted link are removed later
 		}
-		counted := countedDays(r, id, from, to)
+		counted := readLinkDays(r, id, from, to)
 		for _, d := range counted {
 			days = append(days, LinkDay{
 				Day: d.day, Clicks: d.Clicks, Visitors: d.Visitors, Referrers: d.names[0], Countries: d.names[1], Browsers: d.names[2],
@@ -219,11 +220,11 @@ type countedDay struct {
 	names [len(nameSorts)]map[string]int64
 }
 
-func countedDays(r table.Reader, link string, from, to int32) (days []countedDay) {
+func readLinkDays(r table.Reader, link string, from, to int32) (days []countedDay) {
 	if from = max(from, 0); to < from {
 		return nil
 	}
-	table.ScanRange(r, dayKey(link, from), table.Past(dayKey(link, to)), func(k, v []byte) bool {
+	table.ScanRange(r, linkDayKey(link, from), table.PrefixEnd(linkDayKey(link, to)), func(k, v []byte) bool {
 		day, sort, name := splitClickKey(link, k)
 		if sort < 0 {
 			d := countedDay{day: day, dayRecord: table.Decode[dayRecord](k, v)}
@@ -234,7 +235,7 @@ func countedDays(r table.Reader, link string, from, to int32) (days []countedDay
 			return true
 		}
 		if len(days) == 0 || days[len(days)-1].day != day {
-			table.Damaged("key %x of a day that is not there", k)
+			table.AbortDamaged("key %x of a day that is not there", k)
 		}
 		days[len(days)-1].names[sort][name] = table.Decode[int64](k, v)
 		return true
@@ -254,14 +255,14 @@ func splitClickKey(link string, k []byte) (day int32, sort int, name string) {
 			return int32(binary.BigEndian.Uint32(rest)), sort, string(rest[5:])
 		}
 	}
-	table.Damaged("key %x", k)
+	table.AbortDamaged("key %x", k)
 	return 0, 0, ""
 }
 
-// Salt returns the secret with which a day's visitors of short links are hashed. found is false if the day never had a
-// salt, or if it was erased.
-func (f *FSM) Salt(day int32) (salt [32]byte, found bool, err error) {
-	err = f.view("Salt", func(r table.Reader) {
+// VisitorSalt returns the secret with which a day's visitors of short links are hashed. found is false if the day never
+// had a salt, or if it was erased.
+func (f *FSM) VisitorSalt(day int32) (salt [32]byte, found bool, err error) {
+	err = f.view("VisitorSalt", func(r table.Reader) {
 		s, ok := table.Get[Salt](r, saltKey(day))
 		salt, found = s.Salt, ok
 	})

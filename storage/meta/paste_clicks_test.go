@@ -62,7 +62,7 @@ func TestAddCounts(t *testing.T) {
 	w.must(SetLinkExpiry{ID: "l1"})
 	w.must(SetLinkExpiry{ID: "l10"})
 	w.must(testKey("key", 1))
-	today := dayOf(testStart)
+	today := epochDay(testStart)
 	w.must(AddCounts{
 		Views: []ViewCount{{ID: "p1", N: 2}, {ID: "gone", N: 5}, {ID: "p1", N: 1}, {ID: "p2", N: 0}, {ID: "p2", N: -1}},
 		Clicks: []ClickCount{
@@ -116,7 +116,7 @@ func TestClicksThatCannotBe(t *testing.T) {
 	t.Parallel()
 	w := newCluster(t)
 	w.must(w.link("l1", "ann"))
-	today := dayOf(testStart)
+	today := epochDay(testStart)
 	before := w.content()
 	for _, c := range []ClickCount{
 		{ID: "l1", Day: today + 2, N: 1},
@@ -143,7 +143,7 @@ func TestCountsAreBounded(t *testing.T) {
 	t.Parallel()
 	w := newCluster(t)
 	w.must(w.link("l1", "ann"))
-	today := dayOf(testStart)
+	today := epochDay(testStart)
 	names := map[string]int64{}
 	for i := range namesMax + 50 {
 		names[fmt.Sprintf("%04d.example", i)] = 1
@@ -158,13 +158,13 @@ func TestCountsAreBounded(t *testing.T) {
 	equal(t, "browsers", d.Browsers, map[string]int64{long[1:]: 2})
 
 	w.poke(func(x *tx) { // plant nearly as many visitors as are counted
-		d, _ := table.Get[dayRecord](x, dayKey("l1", today))
+		d, _ := table.Get[dayRecord](x, linkDayKey("l1", today))
 		for i := range visitorsMax - 1 {
 			v := visitor(i)
 			x.Set(key(tableVisitors).day(today).str("l1").raw(v[:]), nil)
 		}
 		d.Visitors = visitorsMax - 1
-		table.Put(x, dayKey("l1", today), d)
+		table.Put(x, linkDayKey("l1", today), d)
 	})
 	add := func(ns ...int) {
 		w.must(AddCounts{Clicks: []ClickCount{{ID: "l1", Day: today, N: 1, Visitors: visitors(ns...)}}})
@@ -182,7 +182,7 @@ func TestCountsAreBounded(t *testing.T) {
 func TestSalts(t *testing.T) {
 	t.Parallel()
 	w := newCluster(t)
-	today := dayOf(testStart)
+	today := epochDay(testStart)
 	first := Salt{Day: today, Salt: [32]byte{1}}
 	equal(t, "first", w.must(SetSalt(first)), first)
 	equal(t, "second", w.must(SetSalt{Day: today, Salt: [32]byte{2}}), first)
@@ -190,11 +190,11 @@ func TestSalts(t *testing.T) {
 	for _, day := range []int32{-1, 0, today - 2, today + 2} {
 		w.refused(Header{}, SetSalt{Day: day}, storage.KindInvalid, "invalid_parameter")
 	}
-	salt, found, err := w.f.Salt(today)
+	salt, found, err := w.f.VisitorSalt(today)
 	if err != nil || !found || salt != first.Salt {
 		t.Errorf("%x, %t, %v", salt, found, err)
 	}
-	if _, found, err := w.f.Salt(today + 2); found || err != nil {
+	if _, found, err := w.f.VisitorSalt(today + 2); found || err != nil {
 		t.Errorf("a salt that is not there: %v", err)
 	}
 	w.sound(t)
@@ -206,7 +206,7 @@ func TestSalts(t *testing.T) {
 func TestVisitorsAreErased(t *testing.T) {
 	t.Parallel()
 	w := newCluster(t)
-	today := dayOf(testStart)
+	today := epochDay(testStart)
 	for _, id := range []string{"l1", "l2"} {
 		w.must(w.link(id, "ann"))
 		w.must(SetLinkExpiry{ID: id})
@@ -232,16 +232,16 @@ func TestVisitorsAreErased(t *testing.T) {
 
 	end := (int64(today) + 1) * dayMillis // end of the day today
 	w.wait(end + dayMillis - 1 - w.now)
-	equal(t, "due a day after the day", w.f.SweepDue(w.now), false)
+	equal(t, "due a day after the day", w.f.IsSweepDue(w.now), false)
 	w.wait(1)
-	if !w.f.SweepDue(w.now) || eraseAt(today)+dayMillis > end+2*dayMillis {
+	if !w.f.IsSweepDue(w.now) || visitorErasureTime(today)+dayMillis > end+2*dayMillis {
 		t.Error("not due a day after the day")
 	}
 	add("l1", today, 5, 6) // too late to count visitors
 	before := w.rows(tableVisitors)
 	equal(t, "a bounded sweep", w.must(Sweep{Limit: 2}), SweepResult{Removed: 2, More: true})
 	equal(t, "left", w.rows(tableVisitors), before-1) // the sweep has removed the salt and one visitor
-	if _, found, err := w.f.Salt(today); found || err != nil {
+	if _, found, err := w.f.VisitorSalt(today); found || err != nil {
 		t.Errorf("the salt is there: %v", err)
 	}
 	w.sound(t)
@@ -265,7 +265,7 @@ func TestVisitorsAreErased(t *testing.T) {
 func TestClicksFollowTheirLink(t *testing.T) {
 	t.Parallel()
 	w := newCluster(t)
-	today := dayOf(testStart)
+	today := epochDay(testStart)
 	for _, id := range []string{"l1", "l2", "l3"} {
 		w.must(w.link(id, "ann"))
 	}
@@ -276,7 +276,7 @@ func TestClicksFollowTheirLink(t *testing.T) {
 		}})
 	}
 	w.must(DeleteLink{ID: "l3"}) // a link without clicks leaves nothing behind
-	equal(t, "due", w.f.SweepDue(w.now), false)
+	equal(t, "due", w.f.IsSweepDue(w.now), false)
 	w.must(DeleteLink{ID: "l1"})
 	equal(t, "days of a link that is gone", len(w.days("l1", 0, today+1)), 0)
 	w.must(AddCounts{Clicks: []ClickCount{{ID: "l1", Day: today, N: 1}}})
@@ -314,7 +314,7 @@ func TestCountsInAnyOrder(t *testing.T) {
 		for _, n := range names {
 			m[n] = int64(len(n))
 		}
-		w.must(AddCounts{Clicks: []ClickCount{{ID: "l1", Day: dayOf(testStart), N: 9, Referrers: m, Browsers: m, Countries: m}}})
+		w.must(AddCounts{Clicks: []ClickCount{{ID: "l1", Day: epochDay(testStart), N: 9, Referrers: m, Browsers: m, Countries: m}}})
 		got := stateHash(t, w.f)
 		if want == ([32]byte{}) {
 			want = got
@@ -360,7 +360,7 @@ func TestSplitCounts(t *testing.T) {
 		var uses []KeyUse
 		got := map[string]*ClickCount{}
 		for _, part := range c.Split() {
-			if _, err := Encode(goldenHeader(), part); err != nil {
+			if _, err := EncodeCommand(goldenHeader(), part); err != nil {
 				rt.Fatal(err)
 			}
 			if max(len(part.Views), len(part.Notes), len(part.Clicks), len(part.Uses)) > CountsMax {
@@ -411,7 +411,7 @@ func BenchmarkAddCounts(b *testing.B) {
 			v = append(v, visitor(n))
 			n++
 		}
-		w.must(AddCounts{Clicks: []ClickCount{{ID: "l1", Day: dayOf(testStart), N: 1000, Visitors: v}}})
+		w.must(AddCounts{Clicks: []ClickCount{{ID: "l1", Day: epochDay(testStart), N: 1000, Visitors: v}}})
 	}
 	if err := f.Close(); err != nil {
 		b.Fatal(err)

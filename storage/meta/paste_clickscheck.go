@@ -11,10 +11,10 @@ import (
 // checkClicks checks each short link's counters: total clicks, the numbers of referrers, countries and
 // browsers, and the visitors that are not erased yet.
 func (c *check) checkClicks() {
-	now := timesIn(c.r)
+	now := readTimes(c.r)
 	var rows int64
-	each(c, tableLinks, func(_ []byte, l Link) {
-		n := c.checkDaysOf(l, now.Settled)
+	forEachRecord(c, tableLinks, func(_ []byte, l Link) {
+		n := c.checkLinkDays(l, now.Settled)
 		rows += n
 	})
 	// Also count the rows of deleted links, whose removal is scheduled.
@@ -23,20 +23,20 @@ func (c *check) checkClicks() {
 		if kind != dueClicks {
 			return true // not a removal of clicks; check.checkRemovals checks the row
 		}
-		n := c.below(key(tableClicks).str(string(id)))
+		n := c.countRows(key(tableClicks).str(string(id)))
 		rows += n
 		return true
 	})
-	c.rowsAre(tableClicks, rows, "the table of clicks")
+	c.expectRowCount(tableClicks, rows, "the table of clicks")
 	c.checkVisitors()
 	c.checkSalts()
 }
 
-// checkDaysOf checks the daily click counters of a short link, and returns how many rows they take in tableClicks.
-func (c *check) checkDaysOf(l Link, now int64) (rows int64) {
+// checkLinkDays checks the daily click counters of a short link, and returns how many rows they take in tableClicks.
+func (c *check) checkLinkDays(l Link, now int64) (rows int64) {
 	var days []countedDay
-	if err := table.Try(func() { days = countedDays(c.r, l.ID, 0, math.MaxInt32) }); err != nil {
-		c.report("short link %s: %v", l.ID, err)
+	if err := table.Try(func() { days = readLinkDays(c.r, l.ID, 0, math.MaxInt32) }); err != nil {
+		c.reportProblem("short link %s: %v", l.ID, err)
 		return 0
 	}
 	var clicks int64
@@ -46,25 +46,25 @@ func (c *check) checkDaysOf(l Link, now int64) (rows int64) {
 		for i, names := range d.names {
 			rows += int64(len(names))
 			if int64(len(names)) != d.Names[i] {
-				c.report("day %d of short link %s counts %d names of sort %c and has %d", d.day, l.ID, d.Names[i], nameSorts[i], len(names))
+				c.reportProblem("day %d of short link %s counts %d names of sort %c and has %d", d.day, l.ID, d.Names[i], nameSorts[i], len(names))
 			}
 		}
-		if now >= eraseAt(d.day) {
+		if now >= visitorErasureTime(d.day) {
 			continue
 		}
-		n := c.below(key(tableVisitors).day(d.day).str(l.ID))
+		n := c.countRows(key(tableVisitors).day(d.day).str(l.ID))
 		if n != d.Visitors {
-			c.report("day %d of short link %s counts %d visitors and has %d", d.day, l.ID, d.Visitors, n)
+			c.reportProblem("day %d of short link %s counts %d visitors and has %d", d.day, l.ID, d.Visitors, n)
 		}
 	}
 	if clicks != l.Clicks {
-		c.report("short link %s counts %d clicks, its days %d", l.ID, l.Clicks, clicks)
+		c.reportProblem("short link %s counts %d clicks, its days %d", l.ID, l.Clicks, clicks)
 	}
 	return rows
 }
 
-// below returns the number of rows under a prefix.
-func (c *check) below(prefix []byte) (n int64) {
+// countRows returns the number of rows under a prefix.
+func (c *check) countRows(prefix []byte) (n int64) {
 	table.Scan(c.r, prefix, func(_, _ []byte) bool {
 		n++
 		return true
@@ -82,14 +82,14 @@ func (c *check) checkVisitors() {
 		}
 		n := bytes.IndexByte(k[1+4:], 0)
 		if n < 0 {
-			c.report("key %x", k)
+			c.reportProblem("key %x", k)
 			return true
 		}
 		last = append(last[:0], k[:1+4+n+1]...)
 		day, link := int32(binary.BigEndian.Uint32(k[1:])), string(k[1+4:1+4+n])
-		c.requireRemoval(eraseAt(day), dueDay, dayID(day), "a day with visitors")
+		c.requireRemoval(visitorErasureTime(day), dueDay, dayID(day), "a day with visitors")
 		if _, there := links.Get(c.r, link); there {
-			c.must(dayKey(link, day), nil, "day %d of short link %s, which has visitors", day, link)
+			c.expectRow(linkDayKey(link, day), nil, "day %d of short link %s, which has visitors", day, link)
 		}
 		return true
 	})
@@ -97,7 +97,7 @@ func (c *check) checkVisitors() {
 
 // checkSalts checks that each daily salt, which is used to hash the visitors of short links, is scheduled for erasure.
 func (c *check) checkSalts() {
-	each(c, tableSalts, func(_ []byte, s Salt) {
-		c.requireRemoval(eraseAt(s.Day), dueDay, dayID(s.Day), "a day with a salt")
+	forEachRecord(c, tableSalts, func(_ []byte, s Salt) {
+		c.requireRemoval(visitorErasureTime(s.Day), dueDay, dayID(s.Day), "a day with a salt")
 	})
 }

@@ -28,7 +28,7 @@ func (c AddCounts) Split() []AddCounts {
 	for _, k := range c.Clicks {
 		s.addClicks(k)
 	}
-	return s.all()
+	return s.commands()
 }
 
 // splitter distributes view and click counts over several AddCounts commands, so that none is too large.
@@ -56,7 +56,7 @@ func (s *splitter) reserve(size, listed int) (fresh bool) {
 	return true
 }
 
-func (s *splitter) all() []AddCounts {
+func (s *splitter) commands() []AddCounts {
 	if s.size > 0 {
 		return append(s.full, s.last)
 	}

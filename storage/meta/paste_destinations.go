@@ -56,8 +56,8 @@ func destinationKey(destination string) []byte {
 	return key(tableBlockedDestinations).raw(hash[:])
 }
 
-// destinationBlocked reports whether the operator has blocked short links to the URL `destination`.
-func destinationBlocked(r table.Reader, destination string) bool {
+// isDestinationBlocked reports whether the operator has blocked short links to the URL `destination`.
+func isDestinationBlocked(r table.Reader, destination string) bool {
 	return table.Has(r, destinationKey(destination))
 }
 

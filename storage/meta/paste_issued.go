@@ -19,19 +19,19 @@ func (t *tx) requireIDFree(id string) {
 	refuseIf(table.Has(t, key(tableIssued).str(id)), storage.KindConflict, "id_taken")
 }
 
-// issue marks an id as used, for ever.
-func (t *tx) issue(id string) { t.Set(key(tableIssued).str(id), nil) }
+// markIDIssued marks an id as used, for ever.
+func (t *tx) markIDIssued(id string) { t.Set(key(tableIssued).str(id), nil) }
 
-func requireWithinOwned(owned int64) {
+func requireBelowOwnedLimit(owned int64) {
 	if owned < ownedMax {
 		return
 	}
 	refuse(storage.KindInvalid, "owned_limit_reached", map[string]any{"limit": int64(ownedMax)})
 }
 
-// made returns the log index to store in a new paste or short link. Lists use it to order items
+// creationIndex returns the log index to store in a new paste or short link. Lists use it to order items
 // that were created in the same second.
-func (t *tx) made() uint64 {
+func (t *tx) creationIndex() uint64 {
 	if t.level() < Level2 {
 		return 0
 	}

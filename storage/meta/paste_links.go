@@ -35,7 +35,7 @@ type CreateLink struct {
 	Imported  bool     `cbor:"9,keyasint,omitempty"` // the id is from another host
 }
 
-func (c CreateLink) needs() Level { return levelIf(c.Chosen || c.Imported) }
+func (c CreateLink) requiredLevel() Level { return level3If(c.Chosen || c.Imported) }
 
 // UpdateLink changes the fields of a short link that are not nil; applying it returns the [Link]. The target can't be
 // changed while an abuse report about the link awaits the operator's decision.
@@ -59,7 +59,7 @@ type SetLinkExpiry struct {
 
 func linkKey(id string) []byte { return key(tableLinks).str(id) }
 
-var links = declare(records[Link]{
+var links = declareTable(records[Link]{
 	Table: table.Table[Link]{
 		Name: "short link", Letter: tableLinks, Key: linkKey, ID: func(l Link) string { return l.ID },
 		Rows: func(l Link) []table.Row {
@@ -77,63 +77,63 @@ var links = declare(records[Link]{
 		}
 	},
 	extraCheck: func(c *check, l Link) {
-		c.must(key(tableIssued).str(l.ID), nil, "the id of short link %s among those issued", l.ID)
-		c.owner(l.Account, "short link "+l.ID)
+		c.expectRow(key(tableIssued).str(l.ID), nil, "the id of short link %s among those issued", l.ID)
+		c.checkOwnerExists(l.Account, "short link "+l.ID)
 	},
 })
 
 // countLink adds a link to its account's counters if n is 1, and subtracts it if n is -1.
 func (t *tx) countLink(l Link, n int64) {
-	a := t.owner(l.Account)
+	a := t.mustGetOwner(l.Account)
 	a.Links += n
 	a.Free.References += n * l.References
 	t.putAccount(a)
 }
 
-// live reports whether the link has not expired at the time now.
-func (l Link) live(now int64) bool { return l.Expires == 0 || l.Expires > now }
+// isLive reports whether the link has not expired at the time now.
+func (l Link) isLive(now int64) bool { return l.Expires == 0 || l.Expires > now }
 
 func (t *tx) createLink(h Header, c CreateLink) Link {
 	requireOwnAccount(h, c.Account)
-	checkImporter(h, c.Account, c.Imported)
+	requireOperatorImport(h, c.Account, c.Imported)
 	t.requireIDFree(c.ID)
 	t.requireFutureExpiry(c.Expires)
-	a, ok := t.account(c.Account)
+	a, ok := t.getAccount(c.Account)
 	refuseMissingIf(!ok)
-	refuseIf(destinationBlocked(t, c.Target), storage.KindForbidden, "content_blocked")
-	requireWithinOwned(a.Links)
+	refuseIf(isDestinationBlocked(t, c.Target), storage.KindForbidden, "content_blocked")
+	requireBelowOwnedLimit(a.Links)
 	l := Link{
-		ID: c.ID, Target: c.Target, Title: c.Title, Account: c.Account, Created: c.Created, Expires: c.Expires, DeleteKey: c.DeleteKey, Index: t.made(),
+		ID: c.ID, Target: c.Target, Title: c.Title, Account: c.Account, Created: c.Created, Expires: c.Expires, DeleteKey: c.DeleteKey, Index: t.creationIndex(),
 	}
 	if t.level() >= Level3 {
-		l.References = referencesFor(len(l.Target) + len(l.Title))
+		l.References = quotaCostOfText(len(l.Target) + len(l.Title))
 		t.requireWithinQuotas(a, 0, l.References, true)
 	}
 	t.countLink(l, 1)
-	t.issue(l.ID)
+	t.markIDIssued(l.ID)
 	links.put(t, l)
 	return l
 }
 
-// link returns a short link that has not expired, even if its destination is taken down.
-func (t *tx) link(id string) (Link, bool) {
+// findLiveLink returns a short link that has not expired, even if its destination is taken down.
+func (t *tx) findLiveLink(id string) (Link, bool) {
 	l, ok := links.Get(t, id)
-	return l, ok && l.live(t.now.Date)
+	return l, ok && l.isLive(t.now.Date)
 }
 
 func (t *tx) deleteLink(_ Header, c DeleteLink) Link {
-	l, ok := t.link(c.ID)
+	l, ok := t.findLiveLink(c.ID)
 	refuseMissingIf(!ok)
 	links.remove(t, l.ID)
 	return l
 }
 
 func (t *tx) updateLink(_ Header, c UpdateLink) Link {
-	l, ok := t.link(c.ID)
-	refuseMissingIf(!ok || destinationBlocked(t, l.Target))
+	l, ok := t.findLiveLink(c.ID)
+	refuseMissingIf(!ok || isDestinationBlocked(t, l.Target))
 	t.countLink(l, -1)
 	if c.Target != nil && *c.Target != l.Target {
-		refuseIf(destinationBlocked(t, *c.Target), storage.KindForbidden, "content_blocked")
+		refuseIf(isDestinationBlocked(t, *c.Target), storage.KindForbidden, "content_blocked")
 		// The target can't change while abuse reports are pending. If the operator dismissed earlier reports, forget
 		// that decision: it was about the old target.
 		reported := Item{Kind: ItemLink, ID: l.ID}.reportKey()
@@ -147,8 +147,8 @@ func (t *tx) updateLink(_ Header, c UpdateLink) Link {
 	if c.Title != nil {
 		l.Title = *c.Title
 	}
-	a := t.owner(l.Account)
-	l.References = referencesFor(len(l.Target) + len(l.Title))
+	a := t.mustGetOwner(l.Account)
+	l.References = quotaCostOfText(len(l.Target) + len(l.Title))
 	t.requireWithinQuotas(a, 0, l.References, true)
 	t.countLink(l, 1)
 	links.put(t, l)
@@ -156,8 +156,8 @@ func (t *tx) updateLink(_ Header, c UpdateLink) Link {
 }
 
 func (t *tx) setLinkExpiry(_ Header, c SetLinkExpiry) Link {
-	l, ok := t.link(c.ID)
-	refuseMissingIf(!ok || destinationBlocked(t, l.Target))
+	l, ok := t.findLiveLink(c.ID)
+	refuseMissingIf(!ok || isDestinationBlocked(t, l.Target))
 	t.requireFutureExpiry(c.Expires)
 	l.Expires = c.Expires
 	links.put(t, l)
@@ -168,14 +168,14 @@ func (t *tx) setLinkExpiry(_ Header, c SetLinkExpiry) Link {
 // and whose target is not taken down.
 func (f *FSM) Link(id string, now int64) (l Link, found bool, err error) {
 	err = f.view("Link", func(r table.Reader) {
-		l, found = linkAt(r, id, now)
+		l, found = readLink(r, id, now)
 	})
 	return l, found, err
 }
 
-func linkAt(r table.Reader, id string, now int64) (Link, bool) {
+func readLink(r table.Reader, id string, now int64) (Link, bool) {
 	l, ok := links.Get(r, id)
-	if !ok || !l.live(now) || destinationBlocked(r, l.Target) {
+	if !ok || !l.isLive(now) || isDestinationBlocked(r, l.Target) {
 		return Link{}, false
 	}
 	return l, true

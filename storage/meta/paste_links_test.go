@@ -41,7 +41,7 @@ func TestLinks(t *testing.T) {
 	w.must(CreateAccount{ID: "bob", Email: "bob@example.org"})
 	w.must(w.link("l3", "bob"))
 	w.must(testKey("key", 1))
-	equal(t, "links", []int64{w.account("ann").Links, w.f.Counts().Links}, []int64{2, 3})
+	equal(t, "links", []int64{w.account("ann").Links, w.f.RecordCounts().Links}, []int64{2, 3})
 	none, ann := Header{}, Header{Actor: Actor{Account: "ann", Key: "key"}}
 	for name, c := range map[string]struct {
 		header Header
@@ -70,7 +70,7 @@ func TestLinks(t *testing.T) {
 	equal(t, "deleted", w.must(DeleteLink{ID: "l1"}), want)
 	w.refused(none, DeleteLink{ID: "l1"}, storage.KindNotFound, "not_found")
 	w.refused(none, SetLinkExpiry{ID: "l1"}, storage.KindNotFound, "not_found")
-	equal(t, "links", []int64{w.account("ann").Links, w.f.Counts().Links}, []int64{1, 2})
+	equal(t, "links", []int64{w.account("ann").Links, w.f.RecordCounts().Links}, []int64{1, 2})
 	w.sound(t)
 }
 
@@ -91,11 +91,11 @@ func TestLinkExpiry(t *testing.T) {
 	}
 	w.must(SetLinkExpiry{ID: "l2"})
 	w.wait(minute - 1)
-	if _, found := w.linkNow("l1"); !found || w.f.SweepDue(w.now) {
+	if _, found := w.linkNow("l1"); !found || w.f.IsSweepDue(w.now) {
 		t.Error("it ends too soon")
 	}
 	w.wait(1)
-	if _, found := w.linkNow("l1"); found || !w.f.SweepDue(w.now) {
+	if _, found := w.linkNow("l1"); found || !w.f.IsSweepDue(w.now) {
 		t.Error("it does not end")
 	}
 	w.refused(none, SetLinkExpiry{ID: "l1"}, storage.KindNotFound, "not_found")
@@ -134,7 +134,7 @@ func TestLinkLeadsElsewhere(t *testing.T) {
 	w.must(UpdateLink{ID: "my-talk", Target: second.Target, Title: new("the same target")})
 	w.must(DismissReports{Items: []Item{item}})
 	w.must(third)
-	r, _, err := w.f.Reported(item)
+	r, _, err := w.f.ReportsOf(item)
 	if err != nil || r.Dismissed != 0 {
 		t.Errorf("the decision on the old target holds for the new one: %+v, %v", r, err)
 	}

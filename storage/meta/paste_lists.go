@@ -49,24 +49,24 @@ func listRow(letter byte, record []byte) (k, v []byte) {
 	case tableLinks:
 		l := table.Decode[Link](nil, record)
 		k = listKey(letter, l.Account).timeDesc(l.Created).u64(^l.Index).str(l.ID)
-		return k, listValue(l.Expires, 0, l.Clicks, destinationKey(l.Target)[1:], l.Title+" "+l.Target)
+		return k, encodeListValue(l.Expires, 0, l.Clicks, destinationKey(l.Target)[1:], l.Title+" "+l.Target)
 	case tableNotes:
 		if n := table.Decode[Note](nil, record); n.HasContent() {
 			k = listKey(letter, n.Account).timeDesc(n.Created).u64(0).str(n.Hash)
-			return k, listValue(n.Expires, n.CID.Size(), n.Views, key(tableBlobs).cid(n.CID)[1:], n.Title)
+			return k, encodeListValue(n.Expires, n.CID.Size(), n.Views, key(tableBlobs).cid(n.CID)[1:], n.Title)
 		}
 	case tablePastes:
 		if p := table.Decode[Paste](nil, record); p.Account != anonymous {
 			k = listKey(letter, p.Account).timeDesc(p.Created).u64(^p.Index).str(p.ID)
-			return k, listValue(p.Expires, p.CID.Size(), p.Views, key(tableBlobs).cid(p.CID)[1:], p.Filename)
+			return k, encodeListValue(p.Expires, p.CID.Size(), p.Views, key(tableBlobs).cid(p.CID)[1:], p.Filename)
 		}
 	}
 	return nil, nil
 }
 
-// listValue encodes the value of a row of the list index. `content` is the key by which the item can
+// encodeListValue encodes the value of a row of the list index. `content` is the key by which the item can
 // be taken down: the CID of a paste or note, or the hash of a short link's destination.
-func listValue(expires, size, uses int64, content []byte, filename string) []byte {
+func encodeListValue(expires, size, uses int64, content []byte, filename string) []byte {
 	expires = cmp.Or(expires, never)
 	v := make([]byte, 0, listedBytes+len(filename))
 	for _, n := range []uint64{uint64(expires), uint64(size), uint64(uses), takedownTag(content)} {
@@ -84,34 +84,34 @@ func takedownTag(content []byte) uint64 { return crc64.Checksum(content, takedow
 // ListPastes calls each for every paste of an account, newest first. It leaves out pastes that have
 // expired at the time now, in Unix milliseconds, or are taken down.
 func (f *FSM) ListPastes(account string, now int64, each func(Listed)) error {
-	return f.list("ListPastes", listKey(tablePastes, account), now, each, func(r table.Reader, id string) bool {
-		_, found := pasteAt(r, id, now)
+	return f.scanList("ListPastes", listKey(tablePastes, account), now, each, func(r table.Reader, id string) bool {
+		_, found := readPaste(r, id, now)
 		return found
 	})
 }
 
 // ListLinks is like ListPastes, for short links.
 func (f *FSM) ListLinks(account string, now int64, each func(Listed)) error {
-	return f.list("ListLinks", listKey(tableLinks, account), now, each, func(r table.Reader, id string) bool {
-		_, found := linkAt(r, id, now)
+	return f.scanList("ListLinks", listKey(tableLinks, account), now, each, func(r table.Reader, id string) bool {
+		_, found := readLink(r, id, now)
 		return found
 	})
 }
 
 // ListNotes is like ListPastes, for notes with content.
 func (f *FSM) ListNotes(account string, now int64, each func(Listed)) error {
-	return f.list("ListNotes", listKey(tableNotes, account), now, each, func(r table.Reader, id string) bool {
-		n, found := noteAt(r, id)
+	return f.scanList("ListNotes", listKey(tableNotes, account), now, each, func(r table.Reader, id string) bool {
+		n, found := readNote(r, id)
 		return found && n.HasContent()
 	})
 }
 
-func (f *FSM) list(op string, prefix []byte, now int64, each func(Listed), find func(r table.Reader, id string) bool) error {
-	return f.viewAtOnce(op, func(r table.Reader) {
+func (f *FSM) scanList(op string, prefix []byte, now int64, each func(Listed), find func(r table.Reader, id string) bool) error {
+	return f.viewSnapshot(op, func(r table.Reader) {
 		takenDown := takedownTags(r)
 		table.Scan(r, prefix, func(k, v []byte) bool {
 			if len(k) <= len(prefix)+2*8 || len(v) < listedBytes {
-				table.Damaged("key %x", k)
+				table.AbortDamaged("key %x", k)
 			}
 			number := func(i int) int64 { return int64(binary.BigEndian.Uint64(v[8*i:])) }
 			l := Listed{ID: k[len(prefix)+2*8 : len(k)-1], Expires: number(0), Size: number(1), Uses: number(2), Filename: v[listedBytes:]}
@@ -138,7 +138,7 @@ func takedownTags(r table.Reader) map[uint64]*bool {
 	tags := map[uint64]*bool{}
 	table.Scan(r, []byte{tableTakedowns}, func(k, _ []byte) bool {
 		if len(k) < 1+8 {
-			table.Damaged("key %x", k)
+			table.AbortDamaged("key %x", k)
 		}
 		tags[takedownTag(k[1+8:])] = nil
 		return true
@@ -148,15 +148,15 @@ func takedownTags(r table.Reader) map[uint64]*bool {
 
 // checkLists checks that the local list index matches the records.
 func (c *check) checkLists() {
-	if !lists.Complete(c.r) {
+	if !lists.IsUpToDate(c.r) {
 		return // the node will build it
 	}
 	want := 0
 	for _, letter := range lists.Tables {
-		c.scan(letter, func(k, record []byte) {
+		c.scanTable(letter, func(k, record []byte) {
 			if at, v := listRow(letter, record); at != nil {
 				want++
-				c.must(at, v, "entry of %s in the index for lists", bytes.TrimSuffix(k[1:], []byte{0}))
+				c.expectRow(at, v, "entry of %s in the index for lists", bytes.TrimSuffix(k[1:], []byte{0}))
 			}
 		})
 	}
@@ -166,6 +166,6 @@ func (c *check) checkLists() {
 		return true
 	})
 	if got != want {
-		c.report("the index for lists has %d entries, want %d", got, want)
+		c.reportProblem("the index for lists has %d entries, want %d", got, want)
 	}
 }

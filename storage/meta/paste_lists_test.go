@@ -40,7 +40,7 @@ func TestListsAreBuilt(t *testing.T) {
 	t.Parallel()
 	for name, spoil := range map[string]func(db *pebble.DB) error{
 		"of an older program": func(db *pebble.DB) error {
-			return db.DeleteRange(table.DerivedPrefix, table.Past(table.DerivedPrefix), pebble.Sync)
+			return db.DeleteRange(table.DerivedPrefix, table.PrefixEnd(table.DerivedPrefix), pebble.Sync)
 		},
 		"changed by an older program": func(db *pebble.DB) error {
 			// Such a program applies entries, but changes neither the index nor its row.
@@ -50,7 +50,7 @@ func TestListsAreBuilt(t *testing.T) {
 				err = b.Delete(listKey(tablePastes, "ann").timeDesc(testStart).u64(^uint64(0)).str("p1"), nil)
 			}
 			if err == nil {
-				err = b.Set(listKey(tablePastes, "ann").timeDesc(testStart).u64(^uint64(0)).str("gone"), listValue(0, 1, 2, nil, ""), nil)
+				err = b.Set(listKey(tablePastes, "ann").timeDesc(testStart).u64(^uint64(0)).str("gone"), encodeListValue(0, 1, 2, nil, ""), nil)
 			}
 			if err == nil {
 				err = b.Commit(pebble.Sync)
@@ -94,7 +94,7 @@ func TestSnapshotsHaveNoLists(t *testing.T) {
 	w := newCluster(t)
 	w.must(w.paste("p1", "ann", sized(5, 1)))
 	before := snapshotOf(t, w.f)
-	if err := w.f.db.Pebble().DeleteRange(table.DerivedPrefix, table.Past(table.DerivedPrefix), pebble.Sync); err != nil {
+	if err := w.f.db.Pebble().DeleteRange(table.DerivedPrefix, table.PrefixEnd(table.DerivedPrefix), pebble.Sync); err != nil {
 		t.Fatal(err)
 	}
 	equal(t, "the snapshot without an index", snapshotOf(t, w.f), before)
@@ -118,7 +118,7 @@ func TestCheckFindsFalseLists(t *testing.T) {
 		{"p1", "metadata: entry of p1 in the index for lists names another one"},
 		{"p2", "metadata: the index for lists has 2 entries, want 1"},
 	} {
-		if err := w.f.db.Pebble().Set(append(slices.Clip(k), c.id+"\x00"...), listValue(1, 2, 3, nil, ""), pebble.Sync); err != nil {
+		if err := w.f.db.Pebble().Set(append(slices.Clip(k), c.id+"\x00"...), encodeListValue(1, 2, 3, nil, ""), pebble.Sync); err != nil {
 			t.Fatal(err)
 		}
 		problems := problemsOf(t, w.f)

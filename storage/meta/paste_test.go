@@ -86,7 +86,7 @@ func TestCreatePaste(t *testing.T) {
 	equal(t, "used", ann.UsedBytes, int64(1000))
 	equal(t, "pastes", ann.Pastes, int64(1))
 	equal(t, "nothing is charged", ann.BalanceCents, int64(1000))
-	counts := w.f.Counts()
+	counts := w.f.RecordCounts()
 	equal(t, "counts", []int64{counts.Pastes, counts.References, counts.Blobs}, []int64{1, 1, 1})
 	w.sound(t)
 }
@@ -143,7 +143,7 @@ func TestOwnedLimit(t *testing.T) {
 	t.Parallel()
 	w := newCluster(t)
 	w.poke(func(x *tx) {
-		a, _ := x.account("ann")
+		a, _ := x.getAccount("ann")
 		a.Pastes, a.Links = ownedMax-1, ownedMax-1
 		x.putAccount(a)
 	})
@@ -170,8 +170,8 @@ func TestPastesOfEqualBytes(t *testing.T) {
 	first := w.mustPaste(w.paste("p1", "ann", cid))
 	w.must(w.paste("p2", "ann", cid))
 	w.must(w.paste("p3", anonymous, cid))
-	equal(t, "blobs", w.f.Counts().Blobs, int64(1))
-	equal(t, "references", w.f.Counts().References, int64(3))
+	equal(t, "blobs", w.f.RecordCounts().Blobs, int64(1))
+	equal(t, "references", w.f.RecordCounts().References, int64(3))
 	equal(t, "used", w.account("ann").UsedBytes, int64(2000))
 	equal(t, "anonymous", w.unpaidBytes(), int64(1000))
 	w.sound(t)
@@ -187,7 +187,7 @@ func TestPastesOfEqualBytes(t *testing.T) {
 	if b := w.blob(cid); b.Alive || !w.standing(cid).Waiting {
 		t.Errorf("with no paste left: %+v", b)
 	}
-	equal(t, "counts", w.f.Counts().Pastes, int64(0))
+	equal(t, "counts", w.f.RecordCounts().Pastes, int64(0))
 	w.sound(t)
 }
 
@@ -226,7 +226,7 @@ func TestIDsAreNeverUsedAgain(t *testing.T) {
 	w.must(BlockContent{CID: cid, Block: false})
 	w.wait(100 * dayMillis)
 	w.must(DropCondemned{Limit: 10})
-	equal(t, "pastes", w.f.Counts().Pastes, int64(0))
+	equal(t, "pastes", w.f.RecordCounts().Pastes, int64(0))
 	if err := restore(w.f, snapshotOf(t, w.f)); err != nil {
 		t.Fatal(err)
 	}
@@ -238,12 +238,12 @@ func TestIDsAreNeverUsedAgain(t *testing.T) {
 // removed records.
 func (w *world) sweepAll() (removed int) {
 	w.t.Helper()
-	for w.f.SweepDue(w.f.Now()) {
+	for w.f.IsSweepDue(w.f.Now()) {
 		r, ok := w.must(Sweep{Limit: sweepMax}).(SweepResult)
 		if !ok || r.Removed == 0 {
 			w.t.Fatalf("a sweep that is due does %+v", r)
 		}
-		equal(w.t, "more", r.More, w.f.SweepDue(w.f.Now()))
+		equal(w.t, "more", r.More, w.f.IsSweepDue(w.f.Now()))
 		removed += r.Removed
 	}
 	return removed
@@ -269,11 +269,11 @@ func TestPasteExpiry(t *testing.T) {
 		t.Errorf("value %+v", p)
 	}
 	w.wait(minute - 1)
-	if _, found := w.shown("p1"); !found || w.f.SweepDue(w.now) {
+	if _, found := w.shown("p1"); !found || w.f.IsSweepDue(w.now) {
 		t.Error("it ends too soon")
 	}
 	w.wait(1)
-	if _, found := w.shown("p1"); found || !w.f.SweepDue(w.now) {
+	if _, found := w.shown("p1"); found || !w.f.IsSweepDue(w.now) {
 		t.Error("it does not end")
 	}
 	equal(t, "owned", w.pasteIDs("ann"), []string{"p2"})

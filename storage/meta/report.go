@@ -81,14 +81,14 @@ func (c AddReport) check() {
 
 func (t *tx) addReport(_ Header, c AddReport) none {
 	c.check()
-	s, ok := detailsAt(t, c.Item, t.now.Date)
+	s, ok := readItemDetails(t, c.Item, t.now.Date)
 	refuseMissingIf(!ok || s.Item != c.Item || s.Private || s.Blocked)
 	r, _ := table.Get[Reported](t, c.Item.reportKey())
-	refuseMissingIf(t.cache.settings.hides(r))
+	refuseMissingIf(t.cache.settings.hidesReported(r))
 	if len(r.Reports) == 0 {
 		refuseIf(t.counts.Reports >= ReportedMax, storage.KindUnavailable, "reports_full")
 		t.counts.Reports++
-		t.record(Activity{Kind: ActivityReported, Subject: s.Title()})
+		t.appendActivity(Activity{Kind: ActivityReported, Subject: s.Title()})
 	}
 	r.Item = c.Item
 	r.Reports = slices.DeleteFunc(r.Reports, func(old Report) bool { return old.From == c.From })
@@ -103,8 +103,8 @@ func (t *tx) addReport(_ Header, c AddReport) none {
 	return none{}
 }
 
-// hides reports whether a reported item is hidden from visitors.
-func (s Settings) hides(r Reported) bool { return r.Hidden && s.HideAfterReports > 0 }
+// hidesReported reports whether a reported item is hidden from visitors.
+func (s Settings) hidesReported(r Reported) bool { return r.Hidden && s.HideAfterReports > 0 }
 
 func (t *tx) dismissReports(_ Header, c DismissReports) int64 {
 	refuseInvalidIf(len(c.Items) > DismissMax, "items", "at most 200")
@@ -114,7 +114,7 @@ func (t *tx) dismissReports(_ Header, c DismissReports) int64 {
 		if !ok {
 			continue
 		}
-		s, shown := detailsAt(t, i, t.now.Settled)
+		s, shown := readItemDetails(t, i, t.now.Settled)
 		gone := !shown || s.Blocked
 		if c.Gone && !gone {
 			continue
@@ -123,7 +123,7 @@ func (t *tx) dismissReports(_ Header, c DismissReports) int64 {
 			t.counts.Reports--
 			dismissed++
 			if !gone {
-				t.record(Activity{Kind: ActivityDismissed, Subject: s.Title()})
+				t.appendActivity(Activity{Kind: ActivityDismissed, Subject: s.Title()})
 			}
 		}
 		if r.Hidden {
@@ -148,44 +148,44 @@ type Waiting struct {
 // are gone or taken down at the time `now`, in Unix milliseconds. cursor is what the call for the
 // previous page returned as next, or "" for the first page.
 func (f *FSM) Reports(cursor string, limit int, now int64) (page []Waiting, next string, err error) {
-	err = f.viewAtOnce("Reports", func(r table.Reader) {
-		page, next = list(r, []byte{tableReports}, cursor, limit, isReportRow, func(k, v []byte) (w Waiting, ok bool) {
+	err = f.viewSnapshot("Reports", func(r table.Reader) {
+		page, next = readPage(r, []byte{tableReports}, cursor, limit, isReportRow, func(k, v []byte) (w Waiting, ok bool) {
 			if w.Reported = table.Decode[Reported](k, v); len(w.Reports) == 0 {
 				return w, false
 			}
-			w.Shown, ok = detailsAt(r, w.Item, now)
+			w.Shown, ok = readItemDetails(r, w.Item, now)
 			return w, ok && !w.Shown.Blocked
 		})
 	})
 	return page, next, err
 }
 
-// Reported returns the abuse reports about an item. `waits` is true if they still await the operator's decision.
-func (f *FSM) Reported(i Item) (r Reported, waits bool, err error) {
-	err = f.view("Reported", func(rows table.Reader) {
+// ReportsOf returns the abuse reports about an item. `waits` is true if they still await the operator's decision.
+func (f *FSM) ReportsOf(i Item) (r Reported, waits bool, err error) {
+	err = f.view("ReportsOf", func(rows table.Reader) {
 		r, _ = table.Get[Reported](rows, i.reportKey())
 	})
 	return r, len(r.Reports) > 0, err
 }
 
-// Hidden reports whether visitors must not see an item, because it was reported and the
+// IsHidden reports whether visitors must not see an item, because it was reported and the
 // operator has not decided yet.
-func (f *FSM) Hidden(i Item) (bool, error) {
+func (f *FSM) IsHidden(i Item) (bool, error) {
 	s := f.state.Load()
 	if s.settings.HideAfterReports == 0 || s.counts.Hidden == 0 {
 		return false, nil
 	}
-	r, _, err := f.Reported(i)
-	return s.settings.hides(r), err
+	r, _, err := f.ReportsOf(i)
+	return s.settings.hidesReported(r), err
 }
 
-// GoneReports returns up to [DismissMax] reported items that are deleted, expired or taken down at the
+// StaleReports returns up to [DismissMax] reported items that are deleted, expired or taken down at the
 // time `now`, in Unix milliseconds. The leader removes their reports.
-func (f *FSM) GoneReports(now int64) (gone []Item, err error) {
-	err = f.viewAtOnce("GoneReports", func(r table.Reader) {
+func (f *FSM) StaleReports(now int64) (gone []Item, err error) {
+	err = f.viewSnapshot("StaleReports", func(r table.Reader) {
 		table.Scan(r, []byte{tableReports}, func(k, v []byte) bool {
 			i := table.Decode[Reported](k, v).Item
-			if s, ok := detailsAt(r, i, now); !ok || s.Blocked {
+			if s, ok := readItemDetails(r, i, now); !ok || s.Blocked {
 				gone = append(gone, i)
 			}
 			return len(gone) < DismissMax
@@ -197,7 +197,7 @@ func (f *FSM) GoneReports(now int64) (gone []Item, err error) {
 // checkReports checks the counters of reported and hidden items.
 func (c *check) checkReports() {
 	var waiting, hidden int64
-	each(c, tableReports, func(k []byte, r Reported) {
+	forEachRecord(c, tableReports, func(k []byte, r Reported) {
 		if len(r.Reports) > 0 {
 			waiting++
 		}
@@ -205,12 +205,12 @@ func (c *check) checkReports() {
 			hidden++
 		}
 		if string(k) != string(r.Item.reportKey()) || r.Hidden && len(r.Reports) == 0 {
-			c.report("reports of %s are under key %x", r.Item.ID, k)
+			c.reportProblem("reports of %s are under key %x", r.Item.ID, k)
 			return
 		}
 	})
-	counts, _ := table.Get[Counts](c.r, single(singleCounts))
+	counts, _ := table.Get[Counts](c.r, singletonKey(singleCounts))
 	if counts.Reports != waiting || counts.Hidden != hidden {
-		c.report("%d reported and %d hidden items are counted, and %d and %d there", counts.Reports, counts.Hidden, waiting, hidden)
+		c.reportProblem("%d reported and %d hidden items are counted, and %d and %d there", counts.Reports, counts.Hidden, waiting, hidden)
 	}
 }

@@ -92,24 +92,24 @@ func (s ItemDetails) Title() string {
 	return cmp.Or(s.Name, s.Target, s.Item.ID)
 }
 
-// Show describes the content or link target behind the item i at the time `now`, in Unix milliseconds. The id in i may
-// be an alias, such as a note's short code or the bin version [Latest]; the result has the canonical id. The bool is false
-// if the item has expired, was deleted or burned after reading, or was erased after a takedown.
-func (f *FSM) Show(i Item, now int64) (s ItemDetails, found bool, err error) {
-	err = f.viewAtOnce("Show", func(r table.Reader) {
-		s, found = detailsAt(r, i, now)
+// DescribeItem describes the content or link target behind the item i at the time `now`, in Unix milliseconds. The id
+// in i may be an alias, such as a note's short code or the bin version [Latest]; the result has the canonical id. The
+// bool is false if the item has expired, was deleted or burned after reading, or was erased after a takedown.
+func (f *FSM) DescribeItem(i Item, now int64) (s ItemDetails, found bool, err error) {
+	err = f.viewSnapshot("DescribeItem", func(r table.Reader) {
+		s, found = readItemDetails(r, i, now)
 	})
 	return s, found, err
 }
 
-func detailsAt(r table.Reader, i Item, now int64) (s ItemDetails, found bool) {
+func readItemDetails(r table.Reader, i Item, now int64) (s ItemDetails, found bool) {
 	switch i.Kind {
 	case ItemContent:
 		s, found = contentDetails(r, i, now)
 	case ItemPaste:
 		var p Paste
 		p, found = table.Get[Paste](r, pasteKey(i.ID))
-		found = found && p.live(now)
+		found = found && p.isLive(now)
 		s = ItemDetails{CID: p.CID, Name: p.Filename, Account: p.Account, Created: p.Created, Expires: p.Expires, Private: p.Private}
 	case ItemLink:
 		return linkDetails(r, i, now)
@@ -122,7 +122,7 @@ func detailsAt(r table.Reader, i Item, now int64) (s ItemDetails, found bool) {
 		return ItemDetails{}, false
 	}
 	s.Item = i
-	s.Blocked = blockedAt(r, s.CID)
+	s.Blocked = isTakenDown(r, s.CID)
 	return s, true
 }
 
@@ -133,7 +133,7 @@ func contentDetails(r table.Reader, i Item, now int64) (ItemDetails, bool) {
 	if err != nil {
 		return ItemDetails{}, false // no such content
 	}
-	b, ok := blobIn(r, cid)
+	b, ok := readBlobRecord(r, cid)
 	if !ok {
 		return ItemDetails{}, false
 	}
@@ -143,10 +143,10 @@ func contentDetails(r table.Reader, i Item, now int64) (ItemDetails, bool) {
 
 func linkDetails(r table.Reader, i Item, now int64) (ItemDetails, bool) {
 	l, ok := links.Get(r, i.ID)
-	if !ok || !l.live(now) {
+	if !ok || !l.isLive(now) {
 		return ItemDetails{}, false
 	}
-	blocked := destinationBlocked(r, l.Target)
+	blocked := isDestinationBlocked(r, l.Target)
 	return ItemDetails{
 		Item: i, Target: l.Target, Name: l.Title, Account: l.Account, Created: l.Created, Expires: l.Expires, Blocked: blocked,
 	}, true
@@ -155,7 +155,7 @@ func linkDetails(r table.Reader, i Item, now int64) (ItemDetails, bool) {
 // noteDetails finds a note with content. If i contains the note's short code, noteDetails
 // replaces the code by the hash.
 func noteDetails(r table.Reader, i *Item, now int64) (ItemDetails, bool) {
-	if hash, ok := text(r, noteCodeKey(i.ID)); ok {
+	if hash, ok := readString(r, noteCodeKey(i.ID)); ok {
 		i.ID = hash
 	}
 	n, ok := table.Get[Note](r, noteKey(i.ID))
@@ -176,12 +176,12 @@ func binDetails(r table.Reader, i *Item) (ItemDetails, bool) {
 	if err != nil {
 		return ItemDetails{}, false // no such version
 	}
-	v, ok := binVersionAt(r, id, version)
+	v, ok := readBinVersion(r, id, version)
 	if !ok {
 		return ItemDetails{}, false
 	}
 	*i = v.Item()
-	blocked := blockedAt(r, v.CID)
+	blocked := isTakenDown(r, v.CID)
 	erased := v.Blocked && !blocked // a takedown erased this version, though its CID was allowed again later
 	return ItemDetails{CID: v.CID, Name: v.Bin.Name, Account: v.Bin.Account, Created: v.Bin.Created, Private: v.Bin.Private}, !erased
 }

@@ -155,7 +155,7 @@ func TestReports(t *testing.T) {
 	w.must(report(paste, 5)) // again: the report moves to the end
 	w.must(report(link, 1))
 	w.must(report(Item{ItemContent, sized(1<<20, 1).String()}, 1))
-	got, waits, err := w.f.Reported(paste)
+	got, waits, err := w.f.ReportsOf(paste)
 	from := ""
 	for _, r := range got.Reports {
 		from += fmt.Sprintf("%d ", r.From[0])
@@ -163,7 +163,7 @@ func TestReports(t *testing.T) {
 	if err != nil || !waits || from != "2 3 4 6 7 8 9 10 11 5 " {
 		t.Errorf("reports of %s, %t, %v", from, waits, err)
 	}
-	equal(t, "counts", w.f.Counts().Reports, int64(3))
+	equal(t, "counts", w.f.RecordCounts().Reports, int64(3))
 	first, next, err := w.f.Reports("", 2, w.now)
 	if err != nil || len(first) != 2 || next == "" {
 		t.Fatal(first, next, err)
@@ -177,13 +177,13 @@ func TestReports(t *testing.T) {
 	equal(t, "dismissed", w.must(DismissReports{Items: []Item{link, link, {ItemLink, "none"}}}), int64(1))
 	equal(t, "gone", w.must(DismissReports{Items: []Item{paste}, Gone: true}), int64(0))
 	w.must(BlockContent{CID: small, Block: true, Reason: "x"})
-	gone, err := w.f.GoneReports(w.now)
+	gone, err := w.f.StaleReports(w.now)
 	if err != nil {
 		t.Fatal(err)
 	}
 	equal(t, "taken down", gone, []Item{paste})
 	equal(t, "gone then", w.must(DismissReports{Items: gone, Gone: true}), int64(1))
-	equal(t, "counts then", w.f.Counts().Reports, int64(1))
+	equal(t, "counts then", w.f.RecordCounts().Reports, int64(1))
 	w.sound(t)
 }
 
@@ -197,7 +197,7 @@ func TestReportsHide(t *testing.T) {
 	set := func(n int64) { w.must(SetSettings{Patch: SettingsPatch{HideAfterReports: &n}}) }
 	hidden := func(what string, i Item, want bool) {
 		t.Helper()
-		got, err := w.f.Hidden(i)
+		got, err := w.f.IsHidden(i)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -233,7 +233,7 @@ func TestReportsHide(t *testing.T) {
 	w.must(EditNote{Hash: "note", Account: "ann", Content: &NoteContent{CID: sized(5, 2)}})
 	w.must(report(note, 9))
 	hidden("with other content", note, true)
-	equal(t, "counts", w.f.Counts().Hidden, int64(1))
+	equal(t, "counts", w.f.RecordCounts().Hidden, int64(1))
 	w.sound(t)
 }
 
@@ -248,7 +248,7 @@ func TestHiddenMax(t *testing.T) {
 		w.must(report(Item{ItemLink, id}, 1))
 		w.must(report(Item{ItemLink, id}, 2))
 	}
-	equal(t, "counts", []int64{w.f.Counts().Reports, w.f.Counts().Hidden}, []int64{HiddenMax + 2, HiddenMax})
+	equal(t, "counts", []int64{w.f.RecordCounts().Reports, w.f.RecordCounts().Hidden}, []int64{HiddenMax + 2, HiddenMax})
 }
 
 // TestReportedMax checks that no more items are reported once ReportedMax wait.
@@ -260,7 +260,7 @@ func TestReportedMax(t *testing.T) {
 	w.must(report(Item{ItemLink, "l1"}, 1))
 	w.poke(func(x *tx) {
 		x.counts.Reports = ReportedMax
-		table.Put(x, single(singleCounts), x.counts)
+		table.Put(x, singletonKey(singleCounts), x.counts)
 	})
 	w.refused(Header{}, report(Item{ItemLink, "l2"}, 1), storage.KindUnavailable, "reports_full")
 	w.must(report(Item{ItemLink, "l1"}, 2))

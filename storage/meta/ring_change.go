@@ -98,13 +98,13 @@ func (t *tx) putRingStatus(change func(*ringStatus)) {
 	if change != nil {
 		change(&n)
 	}
-	table.Put(t, single(singleRingStatus), n)
+	table.Put(t, singletonKey(singleRingStatus), n)
 }
 
 // checkRing refuses a ring that is malformed.
 func checkRing(r storage.Ring) {
 	if err := r.Validate(); err != nil {
-		table.Ensure(storage.E("", storage.KindInvalid, err))
+		table.AbortOnError(storage.E("", storage.KindInvalid, err))
 	}
 }
 
@@ -127,9 +127,9 @@ func (t *tx) setRing(_ Header, c SetRing) none {
 	if t.cache.ring == nil {
 		name = singleRing
 	}
-	table.Put(t, single(name), c.Ring)
+	table.Put(t, singletonKey(name), c.Ring)
 	t.putRingStatus(nil)
-	t.reload()
+	t.reloadCache()
 	return none{}
 }
 
@@ -142,7 +142,7 @@ func (t *tx) recordRingSynced(_ Header, c RingSynced) none {
 	if n, ok := next.Node(c.Node); !ok || n.Incarnation != c.Incarnation {
 		refuse(storage.KindConflict, "ring_names_stranger", nil)
 	}
-	synced, _ := table.Get[syncedRecord](t, single(singleSynced))
+	synced, _ := table.Get[syncedRecord](t, singletonKey(singleSynced))
 	if synced.Version != c.Version {
 		synced = syncedRecord{Version: c.Version}
 	}
@@ -150,11 +150,11 @@ func (t *tx) recordRingSynced(_ Header, c RingSynced) none {
 		synced.Nodes = slices.Insert(synced.Nodes, i, c.Node)
 	}
 	if len(synced.Nodes) < len(next.Nodes) {
-		table.Put(t, single(singleSynced), synced)
+		table.Put(t, singletonKey(singleSynced), synced)
 		return none{}
 	}
-	t.finishRing(next)
-	t.reload()
+	t.finishRingChange(next)
+	t.reloadCache()
 	return none{}
 }
 
@@ -168,7 +168,7 @@ func (t *tx) recordPartitionsSynced(_ Header, c PartitionsSynced) Handover {
 	}
 	refuseInvalidIf(len(c.Partitions) != 0 && len(c.Partitions) != partitionSetBytes, "partitions", "one bit for each partition")
 	if len(c.Partitions) > 0 {
-		t.addSynced(c)
+		t.addSyncedPartitions(c)
 	}
 	reports := partitionReports(t, next.Version)
 	h := Handover{}
@@ -176,7 +176,7 @@ func (t *tx) recordPartitionsSynced(_ Header, c PartitionsSynced) Handover {
 	for p := range storage.Partitions {
 		switch {
 		case t.cache.ring.SameOwners(next, p):
-		case enoughSynced(t.cache.ring, next, p, reports):
+		case canMovePartition(t.cache.ring, next, p, reports):
 			flip.Add(p)
 			h.Flipped++
 		default:
@@ -186,19 +186,20 @@ func (t *tx) recordPartitionsSynced(_ Header, c PartitionsSynced) Handover {
 	switch {
 	case h.Left == 0:
 		h.Done = true
-		t.finishRing(next)
+		t.finishRingChange(next)
 	case h.Flipped > 0:
-		table.Put(t, single(singleRing), mixed(t.cache.ring, next, flip))
+		table.Put(t, singletonKey(singleRing), mergeRings(t.cache.ring, next, flip))
 		t.putRingStatus(func(n *ringStatus) { n.Mixed = true })
 	default:
 		return h
 	}
-	t.reload()
+	t.reloadCache()
 	return h
 }
 
-// addSynced adds c.Partitions to the stored set of partitions that a node has copied for the next placement ring.
-func (t *tx) addSynced(c PartitionsSynced) {
+// addSyncedPartitions adds c.Partitions to the stored set of partitions that a node has copied for the next placement
+// ring.
+func (t *tx) addSyncedPartitions(c PartitionsSynced) {
 	at := key(tableSynced).str(string(c.Node))
 	report, _ := table.Get[partitionsRecord](t, at)
 	if report.Version != c.Version || report.Incarnation != c.Incarnation || len(report.Partitions) != partitionSetBytes {
@@ -223,10 +224,10 @@ func partitionReports(r table.Reader, version uint64) map[storage.NodeID]partiti
 	return reports
 }
 
-// enoughSynced reports whether partition p can move from its owners in the ring `cur` to those in `next`. Every new
+// canMovePartition reports whether partition p can move from its owners in the ring `cur` to those in `next`. Every new
 // owner must have reported that it has copied p. In addition, each blob must be certain to be on a write quorum of the
 // owners in `next`, no matter which owners in `cur` stored it. The proof is at the top of this file.
-func enoughSynced(cur, next *storage.Ring, p int, reports map[storage.NodeID]partitionsRecord) bool {
+func canMovePartition(cur, next *storage.Ring, p int, reports map[storage.NodeID]partitionsRecord) bool {
 	reported, silent := 0, 0
 	for _, o := range next.PartitionOwners(p) {
 		rec, ok := reports[o.ID]
@@ -245,9 +246,9 @@ func enoughSynced(cur, next *storage.Ring, p int, reports map[storage.NodeID]par
 	return certain >= storage.QuorumFor(have)
 }
 
-// mixed returns a copy of the ring `cur` in which the partitions in the set `flip` have their owners
+// mergeRings returns a copy of the ring `cur` in which the partitions in the set `flip` have their owners
 // from the ring `next`.
-func mixed(cur, next *storage.Ring, flip PartitionSet) storage.Ring {
+func mergeRings(cur, next *storage.Ring, flip PartitionSet) storage.Ring {
 	out := storage.Ring{Version: cur.Version, R: cur.R, W: cur.W, Owners: make([][]uint16, storage.Partitions)}
 	order := func(a, b storage.RingNode) int {
 		return cmp.Or(cmp.Compare(a.ID, b.ID), cmp.Compare(a.Incarnation, b.Incarnation))
@@ -271,22 +272,22 @@ func mixed(cur, next *storage.Ring, flip PartitionSet) storage.Ring {
 	return out
 }
 
-// finishRing completes a ring change by making `next` the current ring. All partitions must have been
+// finishRingChange completes a ring change by making `next` the current ring. All partitions must have been
 // copied to their new owners.
-func (t *tx) finishRing(next *storage.Ring) {
-	t.dropNext()
-	table.Put(t, single(singleRing), *next)
+func (t *tx) finishRingChange(next *storage.Ring) {
+	t.dropNextRing()
+	table.Put(t, singletonKey(singleRing), *next)
 	t.putRingStatus(func(n *ringStatus) { n.Mixed = false })
 }
 
-// dropNext removes the pending placement ring, and the nodes' reports of what they have copied for it.
-func (t *tx) dropNext() {
+// dropNextRing removes the pending placement ring, and the nodes' reports of what they have copied for it.
+func (t *tx) dropNextRing() {
 	var gone [][]byte
 	table.Scan(t, []byte{tableSynced}, func(k, _ []byte) bool {
 		gone = append(gone, append([]byte(nil), k...))
 		return true
 	})
-	for _, k := range append(gone, single(singleSynced), single(singleNextRing)) {
+	for _, k := range append(gone, singletonKey(singleSynced), singletonKey(singleNextRing)) {
 		t.Del(k)
 	}
 }
@@ -296,29 +297,29 @@ func (t *tx) dropNext() {
 func (t *tx) abortRing(_ Header, c AbortRing) none {
 	next := t.cache.next
 	refuseIf(next == nil || next.Version != c.Version, storage.KindConflict, "ring_changed")
-	t.abortNext()
+	t.abortNextRing()
 	t.putRingStatus(nil)
-	t.reload()
+	t.reloadCache()
 	return none{}
 }
 
-func (t *tx) abortNext() {
+func (t *tx) abortNextRing() {
 	cur := *t.cache.ring
 	cur.Version = t.cache.next.Version + 1
-	t.dropNext()
-	table.Put(t, single(singleRing), cur)
+	t.dropNextRing()
+	table.Put(t, singletonKey(singleRing), cur)
 }
 
 // holdRing blocks ring changes on the operator's request, or allows them again.
 func (t *tx) holdRing(_ Header, c HoldRing) none {
 	if c.Hold && t.cache.next != nil {
-		t.abortNext()
+		t.abortNextRing()
 	}
 	if c.Hold == t.cache.ringStatus.Held && t.cache.next == nil {
 		return none{}
 	}
 	t.putRingStatus(func(n *ringStatus) { n.Held = c.Hold })
-	t.reload()
+	t.reloadCache()
 	return none{}
 }
 
@@ -330,7 +331,7 @@ func (t *tx) releaseRing() {
 	}
 	n := t.cache.ringStatus
 	n.Held = false
-	table.Put(t, single(singleRingStatus), n)
+	table.Put(t, singletonKey(singleRingStatus), n)
 }
 
 // RingChange is the progress of a ring change.
@@ -344,7 +345,7 @@ type RingChange struct {
 // RingChange returns the progress of the present ring change.
 func (f *FSM) RingChange() RingChange {
 	s := f.state.Load()
-	c := RingChange{Since: s.dateOf(s.ringStatus.Since), Mixed: s.ringStatus.Mixed, Held: s.ringStatus.Held}
+	c := RingChange{Since: s.toWallClock(s.ringStatus.Since), Mixed: s.ringStatus.Mixed, Held: s.ringStatus.Held}
 	for p := range storage.Partitions {
 		if s.next != nil && !s.ring.SameOwners(s.next, p) {
 			c.Left++

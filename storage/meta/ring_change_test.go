@@ -201,12 +201,12 @@ func TestDrainAndReplace(t *testing.T) {
 	w.now += minute
 	w.must(DrainNode{ID: "n2", Drain: true, Force: true})
 	w.must(DrainNode{ID: "n3", Drain: true})
-	equal(t, "leaving", w.f.Draining(), map[storage.NodeID]Drain{"n2": {Since: since, Force: true}, "n3": {Since: w.now}})
+	equal(t, "leaving", w.f.DrainingNodes(), map[storage.NodeID]Drain{"n2": {Since: since, Force: true}, "n3": {Since: w.now}})
 	w.refused(none, DrainNode{ID: "n1", Drain: true}, storage.KindConflict, "last_node")
 	w.must(DrainNode{ID: "n3"})
 	w.must(DrainNode{ID: "n3"}) // again, which changes nothing
 	w.must(RemoveNode{ID: "n2"})
-	equal(t, "leaving", w.f.Draining(), map[storage.NodeID]Drain{})
+	equal(t, "leaving", w.f.DrainingNodes(), map[storage.NodeID]Drain{})
 	replacement := testNode("n4", 1)
 	replacement.Name = "node n3"
 	w.must(PutNode{Node: replacement})
@@ -215,16 +215,16 @@ func TestDrainAndReplace(t *testing.T) {
 	w.refused(none, ReplaceNode{Old: "n4", New: "n4"}, storage.KindConflict, "other_name")
 	w.refused(none, ReplaceNode{Old: "n3", New: "n4", Cancel: true}, storage.KindNotFound, "not_found")
 	w.must(ReplaceNode{Old: "n3", New: "n4"})
-	equal(t, "replaced", w.f.Replaced(), map[storage.NodeID]storage.NodeID{"n3": "n4"})
+	equal(t, "replaced", w.f.Replacements(), map[storage.NodeID]storage.NodeID{"n3": "n4"})
 	w.must(ReplaceNode{Old: "n3", New: "n4", Cancel: true})
-	equal(t, "replaced", w.f.Replaced(), map[storage.NodeID]storage.NodeID{})
+	equal(t, "replaced", w.f.Replacements(), map[storage.NodeID]storage.NodeID{})
 	w.must(ReplaceNode{Old: "n3", New: "n4"})
 	w.must(RemoveNode{ID: "n3"})
-	equal(t, "replaced", w.f.Replaced(), map[storage.NodeID]storage.NodeID{})
-	if gone, err := w.f.Removed("n3"); err != nil || !gone {
+	equal(t, "replaced", w.f.Replacements(), map[storage.NodeID]storage.NodeID{})
+	if gone, err := w.f.WasRemoved("n3"); err != nil || !gone {
 		t.Errorf("removed: %t, %v", gone, err)
 	}
-	if gone, err := w.f.Removed("n4"); err != nil || gone {
+	if gone, err := w.f.WasRemoved("n4"); err != nil || gone {
 		t.Errorf("removed: %t, %v", gone, err)
 	}
 }

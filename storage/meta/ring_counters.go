@@ -15,10 +15,11 @@ type counters struct {
 	since [storage.Partitions]uint64         // log index that appointed the member, or at which this node loaded its state
 }
 
-// assignCounters chooses, for each partition, the member that counts requests for rate limits. It runs after the ring or the
-// members change. It prefers the partition's owners in ring order, and falls back to the member with the lowest id.
-// Nodes that are leaving or have left are skipped. If nothing changes, it returns `was`, the previous assignment.
-func (c *cached) assignCounters(was *counters, index uint64) *counters {
+// assignRateCounters chooses, for each partition, the member that counts requests for rate limits. It runs after the
+// ring or the members change. It prefers the partition's owners in ring order, and falls back to the member with the
+// lowest id. Nodes that are leaving or have left are skipped. If nothing changes, it returns `was`, the previous
+// assignment.
+func (c *cached) assignRateCounters(was *counters, index uint64) *counters {
 	stays := func(id storage.NodeID) bool {
 		_, known := c.nodes[id]
 		_, leaves := c.draining[id]
@@ -56,10 +57,10 @@ func (c *cached) assignCounters(was *counters, index uint64) *counters {
 	return now
 }
 
-// Counter returns the member that counts a partition's requests for rate limits, or "" if there is none. `since` is the
-// log index at which that member got the task. If `since` differs between two calls, another member may have counted in
-// between, so this member's counts are incomplete even if the id is the same.
-func (f *FSM) Counter(partition int) (id storage.NodeID, since uint64) {
+// RateCounterNode returns the member that counts a partition's requests for rate limits, or "" if there is none.
+// `since` is the log index at which that member got the task. If `since` differs between two calls, another member may
+// have counted in between, so this member's counts are incomplete even if the id is the same.
+func (f *FSM) RateCounterNode(partition int) (id storage.NodeID, since uint64) {
 	c := f.state.Load().counters
 	return c.ids[partition], c.since[partition]
 }

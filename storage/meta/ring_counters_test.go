@@ -16,7 +16,7 @@ func TestCounter(t *testing.T) {
 	var last uint64
 	counts := func(what string, want storage.NodeID, changed bool) {
 		t.Helper()
-		id, since := w.f.Counter(partition)
+		id, since := w.f.RateCounterNode(partition)
 		if id != want || (since != last) != changed {
 			t.Errorf("%s: %q counts since %d, which was %d; want %q", what, id, since, last, want)
 		}

@@ -65,8 +65,8 @@ func (t *tx) newEpoch(_ Header, c NewEpoch) Epoch {
 	}
 	t.pruneRingChanges()
 	table.Put(t, nodeKey(c.Node.ID), c.Node)
-	table.Put(t, single(singleRing), c.Ring)
-	was, _ := table.Get[Epoch](t, single(singleEpoch))
+	table.Put(t, singletonKey(singleRing), c.Ring)
+	was, _ := table.Get[Epoch](t, singletonKey(singleEpoch))
 	e := Epoch{
 		Number: was.Number + 1, Index: t.index, Time: t.now.Running, Node: c.Node.ID, Reason: c.Reason,
 		FormerClusters: was.FormerClusters, Floor: was.Floor, EventOffset: was.EventOffset,
@@ -74,8 +74,8 @@ func (t *tx) newEpoch(_ Header, c NewEpoch) Epoch {
 	if c.Former != "" {
 		e.FormerClusters = append([]string{c.Former}, was.FormerClusters[:min(len(was.FormerClusters), formersMax-1)]...)
 	}
-	table.Put(t, single(singleEpoch), e)
-	t.reload()
+	table.Put(t, singletonKey(singleEpoch), e)
+	t.reloadCache()
 	return e
 }
 
@@ -90,7 +90,7 @@ func (t *tx) pruneRingChanges() {
 		})
 	}
 	for _, name := range []string{singleNextRing, singleSynced, singleRingStatus} {
-		gone = append(gone, single(name))
+		gone = append(gone, singletonKey(name))
 	}
 	for _, k := range gone {
 		t.Del(k)
@@ -115,7 +115,7 @@ func (t *tx) checkEpoch(c NewEpoch) {
 // Epoch returns the current epoch, the period since the cluster's last disaster recovery ([NewEpoch]).
 func (f *FSM) Epoch() (e Epoch, err error) {
 	e, _, err = readCached(f, "Epoch", &f.records.epoch, struct{}{}, func(r table.Reader) (Epoch, bool) {
-		e, _ := table.Get[Epoch](r, single(singleEpoch))
+		e, _ := table.Get[Epoch](r, singletonKey(singleEpoch))
 		return e, true // the zero value is cached, too
 	})
 	return e, err

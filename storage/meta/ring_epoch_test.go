@@ -43,7 +43,7 @@ func TestNewEpoch(t *testing.T) {
 	}
 	equal(t, "members", len(w.f.Nodes()), 1)
 	for id, want := range map[storage.NodeID]bool{"n1": true, "n2": false, "n3": true, "n4": true} {
-		gone, err := w.f.Removed(id)
+		gone, err := w.f.WasRemoved(id)
 		if err != nil || gone != want {
 			t.Errorf("%s removed: %t %v", id, gone, err)
 		}

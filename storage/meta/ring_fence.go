@@ -36,7 +36,7 @@ func EpochCommands(id RequestID, begin NewEpoch, now time.Time) ([][]byte, error
 		RaiseLevel{Level: Level4, Members: []storage.NodeID{begin.Node.ID}},
 		FenceEpoch{Floor: now.UnixMicro(), PauseEvents: begin.Former != ""},
 	} {
-		b, err := Encode(Header{ID: id}, c)
+		b, err := EncodeCommand(Header{ID: id}, c)
 		if err != nil {
 			return nil, err
 		}
@@ -47,27 +47,29 @@ func EpochCommands(id RequestID, begin NewEpoch, now time.Time) ([][]byte, error
 }
 
 func (t *tx) fenceEpoch(_ Header, c FenceEpoch) none {
-	e, _ := table.Get[Epoch](t, single(singleEpoch))
+	e, _ := table.Get[Epoch](t, singletonKey(singleEpoch))
 	e.Floor = max(e.Floor, min(c.Floor, floorMax))
 	if floor := uint64(e.Floor); floor > t.index {
 		e.EventOffset = max(e.EventOffset, floor-t.index)
 	}
-	table.Put(t, single(singleEpoch), e)
-	t.reload()
+	table.Put(t, singletonKey(singleEpoch), e)
+	t.reloadCache()
 	if c.PauseEvents {
-		t.setPaused(true)
+		t.setWebhooksPaused(true)
 	}
 	return none{}
 }
 
-// successor returns the value that follows `last` in a counter that clients see, such as a revision or the
+// nextCounterValue returns the value that follows `last` in a counter that clients see, such as a revision or the
 // sequence of a bucket's versions.
-func successor[N int64 | uint64](t *tx, last N) N { return max(last, N(t.cache.epoch.Floor)) + 1 }
+func nextCounterValue[N int64 | uint64](t *tx, last N) N {
+	return max(last, N(t.cache.epoch.Floor)) + 1
+}
 
-// nextPublicNumber is like nextNumber, for numbers that clients see.
+// nextPublicNumber is like incrementCounter, for numbers that clients see.
 func (t *tx) nextPublicNumber(name string) int64 {
-	last, _ := table.Get[int64](t, single(name))
-	next := successor(t, last)
-	table.Put(t, single(name), next)
+	last, _ := table.Get[int64](t, singletonKey(name))
+	next := nextCounterValue(t, last)
+	table.Put(t, singletonKey(name), next)
 	return next
 }

@@ -33,10 +33,10 @@ func (w *world) newestEvent(name string) Event {
 	w.t.Helper()
 	v, events := w.webhook(name)
 	newest := events[len(events)-1]
-	err := w.f.viewAtOnce("Events", func(r table.Reader) {
-		table.Scan(r, eventsOf(v.Number).byte(rowEvent), func(k, stored []byte) bool {
+	err := w.f.viewSnapshot("Events", func(r table.Reader) {
+		table.Scan(r, webhookEventsPrefix(v.Number).byte(rowEvent), func(k, stored []byte) bool {
 			newest = table.Decode[Event](k, stored)
-			newest.Position = positionIn(k)
+			newest.Position = positionFromEventKey(k)
 			return true
 		})
 	})

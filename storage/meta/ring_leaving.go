@@ -17,8 +17,8 @@ func drainKey(id storage.NodeID) []byte { return key(tableDraining).str(string(i
 
 func replaceKey(id storage.NodeID) []byte { return key(tableReplacing).str(string(id)) }
 
-// readLeaving reads which members are leaving or being replaced.
-func (c *cached) readLeaving(r table.Reader) {
+// readLeavingMembers reads which members are leaving or being replaced.
+func (c *cached) readLeavingMembers(r table.Reader) {
 	table.Scan(r, []byte{tableDraining}, func(k, v []byte) bool {
 		c.draining[storage.NodeID(k[1:len(k)-1])] = table.Decode[Drain](k, v)
 		return true
@@ -55,7 +55,7 @@ func (t *tx) drainNode(_ Header, c DrainNode) none {
 		table.Put(t, drainKey(c.ID), d)
 	}
 	t.releaseRing()
-	t.reload()
+	t.reloadCache()
 	return none{}
 }
 
@@ -68,7 +68,7 @@ func (t *tx) replaceNode(_ Header, c ReplaceNode) none {
 			refuseMissingIf(true)
 		}
 		t.Del(replaceKey(c.Old))
-		t.reload()
+		t.reloadCache()
 		return none{}
 	}
 	dead, known := t.cache.nodes[c.Old]
@@ -81,13 +81,13 @@ func (t *tx) replaceNode(_ Header, c ReplaceNode) none {
 	}
 	t.Set(replaceKey(c.Old), []byte(c.New))
 	t.releaseRing()
-	t.reload()
+	t.reloadCache()
 	return none{}
 }
 
-// forgetLeaving cleans up after a member was removed. It deletes any record that the member was leaving, was being
+// clearLeavingState cleans up after a member was removed. It deletes any record that the member was leaving, was being
 // replaced, or was replacing another member.
-func (t *tx) forgetLeaving(id storage.NodeID) {
+func (t *tx) clearLeavingState(id storage.NodeID) {
 	t.Del(drainKey(id))
 	t.Del(replaceKey(id))
 	for old, by := range t.cache.replaced {
@@ -97,19 +97,19 @@ func (t *tx) forgetLeaving(id storage.NodeID) {
 	}
 }
 
-// Draining returns the members that are leaving. The caller must not change the
+// DrainingNodes returns the members that are leaving. The caller must not change the
 // map.
-func (f *FSM) Draining() map[storage.NodeID]Drain { return f.state.Load().draining }
+func (f *FSM) DrainingNodes() map[storage.NodeID]Drain { return f.state.Load().draining }
 
-// Replaced returns the dead members, each with the id of its replacement.
-func (f *FSM) Replaced() map[storage.NodeID]storage.NodeID {
+// Replacements returns the dead members, each with the id of its replacement.
+func (f *FSM) Replacements() map[storage.NodeID]storage.NodeID {
 	return maps.Clone(f.state.Load().replaced)
 }
 
-// Removed reports whether a node was removed for ever.
-func (f *FSM) Removed(id storage.NodeID) (bool, error) {
+// WasRemoved reports whether a node was removed for ever.
+func (f *FSM) WasRemoved(id storage.NodeID) (bool, error) {
 	removed := false
-	err := f.view("Removed", func(r table.Reader) {
+	err := f.view("WasRemoved", func(r table.Reader) {
 		_, ok := table.Get[int64](r, key(tableRemoved).str(string(id)))
 		removed = ok
 	})

@@ -23,35 +23,37 @@ type cached struct {
 	epoch      Epoch // zero in the first epoch
 }
 
-// reload replaces the cache after one of the cached records was written.
-func (t *tx) reload() { t.cache, t.cacheChanged = cachedIn(t, t.cache.counters, t.index), true }
+// reloadCache replaces the cache after one of the cached records was written.
+func (t *tx) reloadCache() {
+	t.cache, t.cacheChanged = readCachedRecords(t, t.cache.counters, t.index), true
+}
 
-// cachedIn reads the records that nearly every command needs: settings, rings and members. It also
+// readCachedRecords reads the records that nearly every command needs: settings, rings and members. It also
 // recomputes which members count requests for rate limits. `was` is the previous assignment or nil, and
 // `index` is the current log index.
-func cachedIn(r table.Reader, was *counters, index uint64) *cached {
+func readCachedRecords(r table.Reader, was *counters, index uint64) *cached {
 	c := &cached{
 		nodes: map[storage.NodeID]Node{}, draining: map[storage.NodeID]Drain{}, replaced: map[storage.NodeID]storage.NodeID{},
-		ring: ringIn(r, singleRing), next: ringIn(r, singleNextRing),
+		ring: readRing(r, singleRing), next: readRing(r, singleNextRing),
 	}
-	settings, ok := table.Get[Settings](r, single(singleSettings))
+	settings, ok := table.Get[Settings](r, singletonKey(singleSettings))
 	c.settings, c.whole = withDefaults(settings, ok)
-	c.level, _ = table.Get[Level](r, single(singleLevel))
-	c.graceSince, _ = table.Get[int64](r, single(singleGraceSince))
-	c.epoch, _ = table.Get[Epoch](r, single(singleEpoch))
-	c.ringStatus, _ = table.Get[ringStatus](r, single(singleRingStatus))
+	c.level, _ = table.Get[Level](r, singletonKey(singleLevel))
+	c.graceSince, _ = table.Get[int64](r, singletonKey(singleGraceSince))
+	c.epoch, _ = table.Get[Epoch](r, singletonKey(singleEpoch))
+	c.ringStatus, _ = table.Get[ringStatus](r, singletonKey(singleRingStatus))
 	table.Scan(r, []byte{tableNodes}, func(k, v []byte) bool {
 		n := table.Decode[Node](k, v)
 		c.nodes[n.ID] = n
 		return true
 	})
-	c.readLeaving(r)
-	c.counters = c.assignCounters(was, index)
+	c.readLeavingMembers(r)
+	c.counters = c.assignRateCounters(was, index)
 	return c
 }
 
-func ringIn(r table.Reader, name string) *storage.Ring {
-	if ring, ok := table.Get[storage.Ring](r, single(name)); ok {
+func readRing(r table.Reader, name string) *storage.Ring {
+	if ring, ok := table.Get[storage.Ring](r, singletonKey(name)); ok {
 		return &ring
 	}
 	return nil
@@ -74,12 +76,12 @@ func (t *tx) putNode(_ Header, c PutNode) Node {
 	}
 	table.Put(t, nodeKey(n.ID), n)
 	if !known {
-		t.record(Activity{Kind: ActivityJoined, Subject: n.Name})
+		t.appendActivity(Activity{Kind: ActivityJoined, Subject: n.Name})
 	}
 	if !known || n.Incarnation != old.Incarnation || n.Zone != old.Zone || n.Capacity != old.Capacity {
 		t.releaseRing()
 	}
-	t.reload()
+	t.reloadCache()
 	return n
 }
 
@@ -113,16 +115,16 @@ func (f *FSM) NeededForCopies(id storage.NodeID) bool { return f.state.Load().ne
 func (t *tx) removeNode(_ Header, c RemoveNode) none {
 	n, known := t.cache.nodes[c.ID]
 	refuseMissingIf(!known)
-	t.record(Activity{Kind: ActivityRemoved, Subject: n.Name})
+	t.appendActivity(Activity{Kind: ActivityRemoved, Subject: n.Name})
 	t.Del(nodeKey(c.ID))
 	table.Put(t, key(tableRemoved).str(string(c.ID)), t.now.Date)
-	t.forgetLeaving(c.ID)
+	t.clearLeavingState(c.ID)
 	t.releaseRing()
-	t.reload()
+	t.reloadCache()
 	return none{}
 }
 
-func patch[T any](at, v *T) {
+func assignIfSet[T any](at, v *T) {
 	if v != nil {
 		*at = *v
 	}

@@ -147,12 +147,12 @@ func (s *search) apply(st *searchState, name string, later int64, run func(*tx))
 	if next, ok := st.next[name]; ok {
 		return next
 	}
-	x := &tx{Tx: table.Scratch(s.db, st.kv), index: st.index + 1, now: clock.Times{}.After((st.time + later) * 1000), outcome: outcome{cache: st.cache}}
+	x := &tx{Tx: table.NewScratchTx(s.db, st.kv), index: st.index + 1, now: clock.Times{}.After((st.time + later) * 1000), outcome: outcome{cache: st.cache}}
 	defer func() { _ = x.Close() }()
 	if st.next == nil {
 		st.next = map[string]*searchState{}
 	}
-	if err := x.attempt(func() { run(x) }); err != nil {
+	if err := x.runWithRollback(func() { run(x) }); err != nil {
 		if _, refused := errors.AsType[*storage.Error](err); !refused {
 			s.t.Fatalf("%s halts: %v", name, err)
 		}
@@ -173,7 +173,7 @@ func (s *search) apply(st *searchState, name string, later int64, run func(*tx))
 func (s *search) intern(x *tx) *searchState {
 	st := &searchState{index: x.index, time: x.now.Running / 1000, kv: map[string]string{}, cache: x.cache}
 	table.ScanRange(x, nil, nil, func(k, v []byte) bool {
-		if s.bug.noFloor && string(k) == string(single(singleFloor)) {
+		if s.bug.noFloor && string(k) == string(singletonKey(singleFloor)) {
 			return true
 		}
 		st.kv[string(k)] = string(v)

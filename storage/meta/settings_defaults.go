@@ -137,20 +137,20 @@ func NewClusterSettings(at Level, volumeBytes int64) Settings {
 // Patch converts s to a patch, so that a SetSettings command can store s. Settings that were added after the first
 // release are left out if they are zero.
 func (s Settings) Patch() (p SettingsPatch) {
-	recode(s, &p)
+	copyViaCBOR(s, &p)
 	return p
 }
 
-// with returns a copy of the settings with a patch applied. The copy shares no memory with s.
-func (s Settings) with(p SettingsPatch) (changed Settings) {
-	recode(s, &changed)
-	recode(p, &changed)
+// patched returns a copy of the settings with a patch applied. The copy shares no memory with s.
+func (s Settings) patched(p SettingsPatch) (changed Settings) {
+	copyViaCBOR(s, &changed)
+	copyViaCBOR(p, &changed)
 	return changed
 }
 
-// recode copies the fields that are set in `from` into `to`, through CBOR. This works because
+// copyViaCBOR copies the fields that are set in `from` into `to`, through CBOR. This works because
 // [Settings] and [SettingsPatch] have the same fields under the same CBOR numbers.
-func recode(from, to any) {
+func copyViaCBOR(from, to any) {
 	b, err := table.Marshal(from)
 	if err = errors.Join(err, table.Unmarshal(b, to)); err != nil {
 		panic(err) // cannot happen: a test covers all fields

@@ -19,7 +19,7 @@ func filledSettings() Settings {
 	}
 	paste69 := goldenPaste69()
 	paste69.PlainLinks = new(true)
-	return s.with(SettingsPatch{
+	return s.patched(SettingsPatch{
 		Paste69: paste69, JSONBin: goldenJSONBin(), PasteWizard: goldenPasteWizard(),
 		HashBin: &HashBinPatch{PlainUploads: new(true)}, S3: &S3Patch{UploadDays: new(int64(30)), LockDays: new(int64(40)), EncryptedVolumes: new(true), RequireSignatureV4: new(true)},
 	})
@@ -48,7 +48,7 @@ func TestSettingsPatchIsWhole(t *testing.T) {
 	equal(t, "released", w.f.Settings().Paste69, released)
 	for _, level := range []Level{LevelReleased, LevelMembers, Level2} {
 		c := SetSettings{Patch: NewClusterSettings(level, 1<<40).Patch()}
-		if _, err := Encode(Header{}, c); err != nil {
+		if _, err := EncodeCommand(Header{}, c); err != nil {
 			t.Error(err)
 		}
 		if needs := RequiredLevel(c); needs > level {
@@ -104,20 +104,20 @@ func TestSettingsAreCompleted(t *testing.T) {
 			w := newCluster(t)
 			if c.stored != nil {
 				w.poke(func(x *tx) {
-					table.Put(x, single(singleSettings), *c.stored)
-					x.reload()
+					table.Put(x, singletonKey(singleSettings), *c.stored)
+					x.reloadCache()
 				})
 			}
 			equal(t, "in force", w.f.Settings(), c.want)
-			equal(t, "all stored", w.f.SettingsStored(), false)
+			equal(t, "all stored", w.f.HasAllSettings(), false)
 			w.must(SetSettings{})
 			equal(t, "in force then", w.f.Settings(), c.want)
-			equal(t, "all stored then", w.f.SettingsStored(), true)
+			equal(t, "all stored then", w.f.HasAllSettings(), true)
 			b, err := table.Marshal(c.want)
 			if err != nil {
 				t.Fatal(err)
 			}
-			equal(t, "record", hex.EncodeToString([]byte(w.content()[string(single(singleSettings))])), hex.EncodeToString(b))
+			equal(t, "record", hex.EncodeToString([]byte(w.content()[string(singletonKey(singleSettings))])), hex.EncodeToString(b))
 		})
 	}
 }

@@ -43,16 +43,16 @@ func (u settingUnit) parse(text string) (int64, error) {
 		days, err := quantity.ParseDays(text)
 		return int64(days), err
 	case unitSeconds:
-		return wholeUnits(text, time.Second, "seconds")
+		return parseWholeUnits(text, time.Second, "seconds")
 	case unitMillis:
-		return wholeUnits(text, time.Millisecond, "milliseconds")
+		return parseWholeUnits(text, time.Millisecond, "milliseconds")
 	case unitNone:
 	}
 	return 0, err
 }
 
-func wholeUnits(text string, unit time.Duration, name string) (int64, error) {
-	d, err := quantity.ParseTime(text)
+func parseWholeUnits(text string, unit time.Duration, name string) (int64, error) {
+	d, err := quantity.ParseDuration(text)
 	if err == nil && d%unit != 0 {
 		err = fmt.Errorf("%q is not a whole number of %s", text, name)
 	}
@@ -63,11 +63,11 @@ func wholeUnits(text string, unit time.Duration, name string) (int64, error) {
 func (u settingUnit) format(n int64) string {
 	switch u {
 	case unitBytes:
-		return quantity.SizeText(n)
+		return quantity.FormatSize(n)
 	case unitSeconds:
-		return quantity.TimeText(time.Duration(n) * time.Second)
+		return quantity.FormatDuration(time.Duration(n) * time.Second)
 	case unitMillis:
-		return quantity.TimeText(time.Duration(n) * time.Millisecond)
+		return quantity.FormatDuration(time.Duration(n) * time.Millisecond)
 	case unitNone, unitDays:
 	}
 	return strconv.FormatInt(n, 10)
@@ -87,7 +87,7 @@ type SettingInfo struct {
 // DescribeSettings describes all settings, in the order of their fields.
 func DescribeSettings() (all []SettingInfo) {
 	s := NewClusterSettings(LevelNewest, 0)
-	eachSetting("", reflect.ValueOf(&s).Elem(), func(name string, v reflect.Value) {
+	forEachSetting("", reflect.ValueOf(&s).Elem(), func(name string, v reflect.Value) {
 		var rule settingRule
 		if i := slices.IndexFunc(settingRules, func(r settingRule) bool { return r.name == name }); i >= 0 {
 			rule = settingRules[i]
@@ -120,7 +120,7 @@ var volumeDefaults = map[string]string{
 func (r settingRule) describeRange(s *Settings, v reflect.Value) string {
 	switch {
 	case r.choices != nil:
-		return oneOf(r.choices)
+		return formatAlternatives(r.choices)
 	case v.Kind() == reflect.Bool:
 		return "true or false"
 	case v.Kind() == reflect.String:
@@ -145,7 +145,7 @@ func (i SettingInfo) IsSize() bool { return i.unit == unitBytes }
 func (i SettingInfo) Format(s Settings) string {
 	v := reflect.ValueOf(s)
 	for name := range strings.SplitSeq(i.Name, ".") {
-		v = fieldNamed(v, name)
+		v = fieldByJSONName(v, name)
 	}
 	return i.format(v)
 }
@@ -219,7 +219,7 @@ func (i SettingInfo) Set(p *SettingsPatch, current Settings, value json.RawMessa
 	}
 	to, from := reflect.ValueOf(p).Elem(), reflect.ValueOf(current)
 	for name := range strings.SplitSeq(i.Name, ".") {
-		to, from = fieldNamed(to, name), fieldNamed(from, name)
+		to, from = fieldByJSONName(to, name), fieldByJSONName(from, name)
 		if to.Kind() == reflect.Pointer && to.IsNil() {
 			to.Set(reflect.New(to.Type().Elem()))
 			if from.Type() == reflect.TypeFor[Rate]() {
@@ -273,8 +273,8 @@ func describeType(typ reflect.Type) string {
 	return "an integer"
 }
 
-// fieldNamed returns the field of a struct that has the given name in JSON.
-func fieldNamed(v reflect.Value, name string) reflect.Value {
+// fieldByJSONName returns the field of a struct that has the given name in JSON.
+func fieldByJSONName(v reflect.Value, name string) reflect.Value {
 	return v.FieldByNameFunc(func(goName string) bool {
 		f, _ := v.Type().FieldByName(goName)
 		return jsonName(f) == name

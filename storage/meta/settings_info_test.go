@@ -25,7 +25,7 @@ func TestSettingsReadBack(t *testing.T) {
 			t.Errorf("%s: %v", info.Name, err)
 		}
 	}
-	if got := (Settings{}).with(p); !reflect.DeepEqual(got, want) {
+	if got := (Settings{}).patched(p); !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v, want %+v", got, want)
 	}
 }
@@ -84,5 +84,5 @@ func TestSetKeepsOtherHalfOfRate(t *testing.T) {
 	if err := info.Set(&p, current, json.RawMessage("60")); err != nil {
 		t.Fatal(err)
 	}
-	equal(t, "rate", current.with(p).Paste69.Rates.WriteAddr, Rate{PerSecond: 10, Burst: 60})
+	equal(t, "rate", current.patched(p).Paste69.Rates.WriteAddr, Rate{PerSecond: 10, Burst: 60})
 }

@@ -83,7 +83,7 @@ func TestPaste69SettingsOfOldClusters(t *testing.T) {
 		Grace          int64 `cbor:"45,keyasint"`
 	}
 	w.poke(func(x *tx) {
-		table.Put(x, single(singleSettings), old{MaxUploadBytes: 1, Copies: 3, Grace: 60})
+		table.Put(x, singletonKey(singleSettings), old{MaxUploadBytes: 1, Copies: 3, Grace: 60})
 	})
 	w.must(RemoveNode{ID: "n3"}) // reloads the settings
 	equal(t, "settings", w.f.Settings().Paste69, ReleasedPaste69())

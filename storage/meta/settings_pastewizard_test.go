@@ -49,7 +49,7 @@ func TestPasteWizardSettingsOfOldClusters(t *testing.T) {
 		MaxUploadBytes int64 `cbor:"1,keyasint"`
 		Copies         int   `cbor:"9,keyasint"`
 	}
-	w.poke(func(x *tx) { table.Put(x, single(singleSettings), old{MaxUploadBytes: 7, Copies: 2}) })
+	w.poke(func(x *tx) { table.Put(x, singletonKey(singleSettings), old{MaxUploadBytes: 7, Copies: 2}) })
 	w.must(SetSettings{Patch: SettingsPatch{VoterTarget: new(3)}})
 	if err := restore(w.f, snapshotOf(t, w.f)); err != nil {
 		t.Fatal(err)

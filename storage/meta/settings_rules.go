@@ -55,7 +55,7 @@ var settingRules = []settingRule{
 	{name: "admin_api", text: "Whether the public port serves the admin API. The admin port always does."},
 	{name: "unlimited_ok", level: Level2, text: "Whether to suppress the health warning about missing limits."},
 	{name: "hide_after_reports", wrong: func(s *Settings) string {
-		return orElse(s.HideAfterReports != 1, "0, or 2 to 10: one person alone must not hide anything")
+		return wantUnless(s.HideAfterReports != 1, "0, or 2 to 10: one person alone must not hide anything")
 	}},
 
 	{name: "hashbin.plain_uploads", level: Level2, text: "Whether uploads with neither X-Content-Hash nor X-Retention-Days are accepted, and kept for a month."},
@@ -103,7 +103,7 @@ var settingRules = []settingRule{
 	{name: "paste69.flush_count", minimum: 1, maximum: flushCountMax, text: "Number of buffered views and clicks that triggers a write."},
 	{name: "paste69.fetch_ports", wrong: func(s *Settings) string {
 		for _, port := range s.Paste69.FetchPorts {
-			if want := between(port, 1, 65535); want != "" {
+			if want := checkRange(port, 1, 65535); want != "" {
 				return want
 			}
 		}
@@ -126,7 +126,7 @@ var settingRules = []settingRule{
 		// Check only the length. The proposing node has parsed the IP prefixes; Apply must not depend on a
 		// library's parser.
 		bad := slices.ContainsFunc(s.Paste69.FetchDeny, func(p string) bool { return p == "" || len(p) > prefixMax })
-		return orElse(!bad, "prefixes of addresses, as 192.0.2.0/24")
+		return wantUnless(!bad, "prefixes of addresses, as 192.0.2.0/24")
 	}},
 	{name: "paste69.enabled", text: "Whether the Paste69 API and its pages are served."},
 	{name: "paste69.anonymous_uploads", text: "Whether pastes can be created without a key."},
@@ -167,18 +167,18 @@ const (
 // process notes in memory.
 const noteBytesMax = 64 << 20
 
-func orElse(ok bool, want string) string {
+func wantUnless(ok bool, want string) string {
 	if ok {
 		return ""
 	}
 	return want
 }
 
-func between(v, minimum, maximum int64) string {
-	return orElse(minimum <= v && v <= maximum, fmt.Sprintf("%d to %d", minimum, maximum))
+func checkRange(v, minimum, maximum int64) string {
+	return wantUnless(minimum <= v && v <= maximum, fmt.Sprintf("%d to %d", minimum, maximum))
 }
 
-func oneOf(all []string) string {
+func formatAlternatives(all []string) string {
 	last := len(all) - 1
 	return strings.Join(all[:last], ", ") + " or " + all[last]
 }
@@ -186,9 +186,9 @@ func oneOf(all []string) string {
 // burstMin returns the smallest valid burst. While the limit is on, a burst of 0 would let no request through.
 func (r Rate) burstMin() int64 { return min(r.PerSecond, 1) }
 
-// eachSetting calls `each` with the name and value of every setting in a [Settings], or of every
+// forEachSetting calls `each` with the name and value of every setting in a [Settings], or of every
 // setting that a [SettingsPatch] sets.
-func eachSetting(prefix string, v reflect.Value, each func(name string, v reflect.Value)) {
+func forEachSetting(prefix string, v reflect.Value, each func(name string, v reflect.Value)) {
 	for i := range v.NumField() {
 		name, f := jsonName(v.Type().Field(i)), v.Field(i)
 		if f.Kind() == reflect.Pointer {
@@ -198,7 +198,7 @@ func eachSetting(prefix string, v reflect.Value, each func(name string, v reflec
 			f = f.Elem()
 		}
 		if f.Kind() == reflect.Struct {
-			eachSetting(prefix+name+".", f, each)
+			forEachSetting(prefix+name+".", f, each)
 		} else {
 			each(prefix+name, f)
 		}
@@ -211,51 +211,51 @@ func jsonName(f reflect.StructField) string {
 }
 
 func (t *tx) setSettings(_ Header, c SetSettings) Settings {
-	s := t.cache.settings.with(c.Patch)
-	table.Ensure(checkSettings(&s))
+	s := t.cache.settings.patched(c.Patch)
+	table.AbortOnError(checkSettings(&s))
 	if s.DeletionGraceSeconds != t.cache.settings.DeletionGraceSeconds {
-		table.Put(t, single(singleGraceSince), t.now.Running)
+		table.Put(t, singletonKey(singleGraceSince), t.now.Running)
 	}
 	if t.cache.whole { // a new cluster's first settings are not logged as a change
-		t.recordSettings(&t.cache.settings, &s)
+		t.logSettingsChange(&t.cache.settings, &s)
 	}
-	table.Put(t, single(singleSettings), s)
-	t.reload()
+	table.Put(t, singletonKey(singleSettings), s)
+	t.reloadCache()
 	return s
 }
 
 // checkSettings returns an error for the first setting that is wrong.
 func checkSettings(s *Settings) error {
 	values := map[string]reflect.Value{}
-	eachSetting("", reflect.ValueOf(s).Elem(), func(name string, v reflect.Value) { values[name] = v })
+	forEachSetting("", reflect.ValueOf(s).Elem(), func(name string, v reflect.Value) { values[name] = v })
 	for _, r := range settingRules {
 		want := ""
 		switch v := values[r.name]; {
 		case r.wrong != nil:
 			want = r.wrong(s)
 		case r.choices != nil:
-			want = orElse(slices.Contains(r.choices, v.String()), oneOf(r.choices))
+			want = wantUnless(slices.Contains(r.choices, v.String()), formatAlternatives(r.choices))
 		case r.maximum == 0:
 		case v.CanInt():
-			want = between(v.Int(), r.lowerBound(s), r.maximum)
+			want = checkRange(v.Int(), r.lowerBound(s), r.maximum)
 		default:
-			want = between(int64(v.Len()), r.minimum, r.maximum)
+			want = checkRange(int64(v.Len()), r.minimum, r.maximum)
 		}
 		if want != "" {
-			return invalid(r.name, want)
+			return invalidParameterError(r.name, want)
 		}
 	}
 	return nil
 }
 
-// needs returns the lowest feature level of the cluster at which the settings of a
+// requiredLevel returns the lowest feature level of the cluster at which the settings of a
 // patch can be stored.
-func (p SettingsPatch) needs() (level Level) {
+func (p SettingsPatch) requiredLevel() (level Level) {
 	if p.HashBin != nil || p.S3 != nil {
 		level = Level2 // older versions lack the fields HashBin and S3, even if they are empty
 	}
 	set := map[string]bool{}
-	eachSetting("", reflect.ValueOf(p), func(name string, _ reflect.Value) { set[name] = true })
+	forEachSetting("", reflect.ValueOf(p), func(name string, _ reflect.Value) { set[name] = true })
 	for _, r := range settingRules {
 		if set[r.name] {
 			level = max(level, r.level)
@@ -264,4 +264,4 @@ func (p SettingsPatch) needs() (level Level) {
 	return level
 }
 
-func (c SetSettings) needs() Level { return c.Patch.needs() }
+func (c SetSettings) requiredLevel() Level { return c.Patch.requiredLevel() }

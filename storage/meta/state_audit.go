@@ -52,13 +52,13 @@ func (f *FSM) Audit(ctx context.Context) (AuditReport, error) {
 	}
 	a := newAudit()
 	a.report.Index = f.AppliedIndex()
-	err := f.db.ViewAtOnce(func(r table.Reader) {
+	err := f.db.ViewSnapshot(func(r table.Reader) {
 		for _, step := range a.steps() {
-			table.Ensure(ctx.Err())
+			table.AbortOnError(ctx.Err())
 			step(r)
 		}
 		for _, letter := range []byte{tableUnreferenced, tableCondemned} {
-			checkQueue(r, letter)
+			checkErasureQueue(r, letter)
 		}
 	})
 	switch {
@@ -78,7 +78,7 @@ func (a *audit) checkEntries(r table.Reader) {
 	table.Scan(r, []byte{tableEntries}, func(k, v []byte) bool {
 		e := table.Decode[Entry](k, v)
 		if e.AmountCents <= 0 || e.Debit == e.Credit {
-			table.Ensure(fmt.Errorf("entry %s moves %d cents from %s to %s", e.ID, e.AmountCents, e.Debit, e.Credit))
+			table.AbortOnError(fmt.Errorf("entry %s moves %d cents from %s to %s", e.ID, e.AmountCents, e.Debit, e.Credit))
 		}
 		a.report.Entries++
 		for _, side := range []struct {
@@ -87,7 +87,7 @@ func (a *audit) checkEntries(r table.Reader) {
 			sum  *int64
 		}{{e.Debit, -1, &a.report.DebitCents}, {e.Credit, 1, &a.report.CreditCents}} {
 			*side.sum += e.AmountCents
-			if id, ok := strings.CutPrefix(side.name, customer("")); ok {
+			if id, ok := strings.CutPrefix(side.name, customerLedgerAccount("")); ok {
 				a.sums[id] += side.sign * e.AmountCents
 				if e.Kind == kindDeposit {
 					a.deposits[id] += e.AmountCents
@@ -97,9 +97,9 @@ func (a *audit) checkEntries(r table.Reader) {
 		if !e.isDeposit() {
 			return true
 		}
-		id, found := text(r, depositKey(e.Kind, e.Reference))
+		id, found := readString(r, depositKey(e.Kind, e.Reference))
 		if !found || id != e.ID {
-			table.Ensure(fmt.Errorf("the index of deposits has another entry for the reference of %s", e.ID))
+			table.AbortOnError(fmt.Errorf("the index of deposits has another entry for the reference of %s", e.ID))
 		}
 		return true
 	})
@@ -112,12 +112,12 @@ func (a *audit) countReferences(r table.Reader) {
 		if id.kind == refPaste {
 			p, ok := table.Get[Paste](r, pasteKey(id.holder))
 			if !ok {
-				table.Ensure(fmt.Errorf("reference of paste %s, which is not there", id.holder))
+				table.AbortOnError(fmt.Errorf("reference of paste %s, which is not there", id.holder))
 			}
 			account = p.Account
 			a.pastes[account]++
 		}
-		if id.namesAccount() {
+		if id.hasAccountField() {
 			account = ref.Account
 		}
 		if id.kind == refNote {
@@ -125,11 +125,11 @@ func (a *audit) countReferences(r table.Reader) {
 		}
 		a.used[account] += storedBytes(id.cid)
 		if ref.Class != classNone {
-			a.countUsage(account, func(u *Account) { u.usage(ref.Class).addReferences(id.cid, 1) })
+			a.countUsage(account, func(u *Account) { u.usageOfClass(ref.Class).addReferences(id.cid, 1) })
 		}
-		b, ok := blobIn(r, id.cid)
+		b, ok := readBlobRecord(r, id.cid)
 		if !ok || b.References < 1 {
-			table.Ensure(fmt.Errorf("reference to blob %s without its record", id.cid.LogValue()))
+			table.AbortOnError(fmt.Errorf("reference to blob %s without its record", id.cid.LogValue()))
 		}
 	})
 }
@@ -144,36 +144,36 @@ func (a *audit) countLinks(r table.Reader) {
 }
 
 func (a *audit) checkAccounts(r table.Reader) {
-	level, _ := table.Get[Level](r, single(singleLevel))
+	level, _ := table.Get[Level](r, singletonKey(singleLevel))
 	table.Scan(r, []byte{tableAccounts}, func(k, v []byte) bool {
 		acc := table.Decode[Account](k, v)
 		a.report.Accounts++
 		a.report.BalanceCents += acc.BalanceCents
 		switch {
 		case acc.BalanceCents != a.sums[acc.ID]:
-			table.Ensure(fmt.Errorf("account %s has %d cents, its entries say %d", acc.ID, acc.BalanceCents, a.sums[acc.ID]))
+			table.AbortOnError(fmt.Errorf("account %s has %d cents, its entries say %d", acc.ID, acc.BalanceCents, a.sums[acc.ID]))
 		case level >= Level2 && acc.DepositedCents != a.deposits[acc.ID]:
-			table.Ensure(fmt.Errorf("account %s counts deposits of %d cents, its entries say %d", acc.ID, acc.DepositedCents, a.deposits[acc.ID]))
+			table.AbortOnError(fmt.Errorf("account %s counts deposits of %d cents, its entries say %d", acc.ID, acc.DepositedCents, a.deposits[acc.ID]))
 		case acc.BalanceCents < 0:
-			table.Ensure(fmt.Errorf("account %s has %d cents", acc.ID, acc.BalanceCents))
+			table.AbortOnError(fmt.Errorf("account %s has %d cents", acc.ID, acc.BalanceCents))
 		case acc.UsedBytes != a.used[acc.ID]:
-			table.Ensure(fmt.Errorf("account %s uses %d bytes, its references say %d", acc.ID, acc.UsedBytes, a.used[acc.ID]))
+			table.AbortOnError(fmt.Errorf("account %s uses %d bytes, its references say %d", acc.ID, acc.UsedBytes, a.used[acc.ID]))
 		case acc.Pastes != a.pastes[acc.ID] || acc.Links != a.linked[acc.ID]:
-			table.Ensure(fmt.Errorf("account %s counts %d pastes and %d short links, and has %d and %d",
+			table.AbortOnError(fmt.Errorf("account %s counts %d pastes and %d short links, and has %d and %d",
 				acc.ID, acc.Pastes, acc.Links, a.pastes[acc.ID], a.linked[acc.ID]))
 		case acc.Notes != a.notes[acc.ID]:
-			table.Ensure(fmt.Errorf("account %s counts %d notes with content, and has %d", acc.ID, acc.Notes, a.notes[acc.ID]))
+			table.AbortOnError(fmt.Errorf("account %s counts %d notes with content, and has %d", acc.ID, acc.Notes, a.notes[acc.ID]))
 		}
-		a.usageOf(acc)
+		a.checkUsage(acc)
 		return true
 	})
 }
 
 // checkAnonymous checks the counters of content that was uploaded without an account.
 func (a *audit) checkAnonymous(r table.Reader) {
-	all := anonymousAt(r)
+	all := readAnonymousAccount(r)
 	if all.UsedBytes != a.used[anonymous] {
-		table.Ensure(fmt.Errorf("anonymous references use %d bytes, they say %d", all.UsedBytes, a.used[anonymous]))
+		table.AbortOnError(fmt.Errorf("anonymous references use %d bytes, they say %d", all.UsedBytes, a.used[anonymous]))
 	}
-	a.usageOf(all)
+	a.checkUsage(all)
 }

@@ -22,7 +22,7 @@ func CheckEntry(data []byte) error {
 		return storage.E("meta.CheckEntry", storage.KindCorrupt, err)
 	}
 	for _, c := range commands {
-		if _, err := decode(c); err != nil {
+		if _, err := decodeCommand(c); err != nil {
 			return storage.E("meta.CheckEntry", storage.KindCorrupt, err)
 		}
 	}
@@ -54,15 +54,15 @@ type check struct {
 // KindUnavailable when ctx ends.
 func (f *FSM) Check(ctx context.Context, problem func(string)) error {
 	const op = "meta.Check"
-	err := f.db.ViewAtOnce(func(r table.Reader) {
+	err := f.db.ViewSnapshot(func(r table.Reader) {
 		c := &check{r: r, problem: problem, refs: map[storage.CID]int64{}}
 		for _, step := range []func(){
-			c.checkHashes, c.queue, c.checkAccounts, c.checkReferences, c.checkBlobs, c.checkEntries, c.checkRemembered, c.checkMembers, c.checkCounts,
-			c.checkPastes, c.checkLists, c.checkClicks, c.checkRemovals, c.checkObjectsOf, c.checkDeclared, c.checkVersions, c.checkBinAccounts,
-			c.checkNotes, c.checkTokens, c.checkNumbers, c.checkReports, c.checkUploads, c.checkCalls, c.checkEvents, c.checkFilenames,
+			c.checkHashes, c.loadScheduledRemovals, c.checkAccounts, c.checkReferences, c.checkBlobs, c.checkEntries, c.checkStoredResults, c.checkMembers, c.checkCounts,
+			c.checkPastes, c.checkLists, c.checkClicks, c.checkRemovals, c.checkBucketObjects, c.checkDeclaredTables, c.checkVersions, c.checkBinAccounts,
+			c.checkNotes, c.checkTokens, c.checkAccountNumbers, c.checkReports, c.checkUploads, c.checkCallResults, c.checkEvents, c.checkFilenames,
 		} {
-			table.Ensure(ctx.Err())
-			c.try(step)
+			table.AbortOnError(ctx.Err())
+			c.tryOrReport(step)
 		}
 	})
 	switch {
@@ -74,41 +74,41 @@ func (f *FSM) Check(ctx context.Context, problem func(string)) error {
 	return storage.E(op, storage.KindCorrupt, err)
 }
 
-// report reports a problem. After checkProblemsMax problems it ends the check.
-func (c *check) report(format string, args ...any) {
+// reportProblem reports a problem. After checkProblemsMax problems it ends the check.
+func (c *check) reportProblem(format string, args ...any) {
 	if c.reported++; c.reported > checkProblemsMax {
 		c.problem(fmt.Sprintf("metadata: more than %d problems, further ones are not listed", checkProblemsMax))
-		table.Ensure(errTooManyProblems)
+		table.AbortOnError(errTooManyProblems)
 	}
 	c.problem("metadata: " + fmt.Sprintf(format, args...))
 }
 
-// try calls `visit`. If that finds damaged data, try reports the problem and the check continues.
-func (c *check) try(visit func()) {
+// tryOrReport calls `visit`. If that finds damaged data, tryOrReport reports the problem and the check continues.
+func (c *check) tryOrReport(visit func()) {
 	if err := table.Try(visit); errors.Is(err, table.ErrDamaged) {
-		c.report("%v", err)
+		c.reportProblem("%v", err)
 	} else {
-		table.Ensure(err)
+		table.AbortOnError(err)
 	}
 }
 
-// must reports a problem if a key is missing or does not have the expected value. If
-// value is nil, must only checks that the key exists.
-func (c *check) must(k, value []byte, format string, args ...any) {
+// expectRow reports a problem if a key is missing or does not have the expected value. If
+// value is nil, expectRow only checks that the key exists.
+func (c *check) expectRow(k, value []byte, format string, args ...any) {
 	v, found := table.Value(c.r, k)
 	switch {
 	case !found:
-		c.report("%s is missing", fmt.Sprintf(format, args...))
+		c.reportProblem("%s is missing", fmt.Sprintf(format, args...))
 	case value != nil && !bytes.Equal(v, value):
-		c.report("%s names another one", fmt.Sprintf(format, args...))
+		c.reportProblem("%s names another one", fmt.Sprintf(format, args...))
 	}
 }
 
-// rowsAre reports a problem unless a table has `want` rows. The caller has already checked that
+// expectRowCount reports a problem unless a table has `want` rows. The caller has already checked that
 // every required row exists, so a different number means surplus rows.
-func (c *check) rowsAre(letter byte, want int64, what string) {
+func (c *check) expectRowCount(letter byte, want int64, what string) {
 	if got := c.rows[letter]; got != want {
-		c.report("%s has %d rows, want %d", what, got, want)
+		c.reportProblem("%s has %d rows, want %d", what, got, want)
 	}
 }
 
@@ -117,24 +117,24 @@ func (c *check) checkHashes() {
 	var wrong []byte
 	c.rows, wrong = table.Rehash(c.r, func() error { return nil })
 	for _, letter := range wrong {
-		c.report("table 0x%02x does not match its hash", letter)
+		c.reportProblem("table 0x%02x does not match its hash", letter)
 	}
 }
 
-// scan calls `visit` for each row of a table. It reports and skips a damaged row.
-func (c *check) scan(letter byte, visit func(k, v []byte)) {
+// scanTable calls `visit` for each row of a table. It reports and skips a damaged row.
+func (c *check) scanTable(letter byte, visit func(k, v []byte)) {
 	table.Scan(c.r, []byte{letter}, func(k, v []byte) bool {
-		c.try(func() { visit(k, v) })
+		c.tryOrReport(func() { visit(k, v) })
 		return true
 	})
 }
 
-// each is like check.scan, but decodes each row into a record of type T.
-func each[T any](c *check, letter byte, visit func(k []byte, v T)) {
-	c.scan(letter, func(k, v []byte) { visit(k, table.Decode[T](k, v)) })
+// forEachRecord is like check.scanTable, but decodes each row into a record of type T.
+func forEachRecord[T any](c *check, letter byte, visit func(k []byte, v T)) {
+	c.scanTable(letter, func(k, v []byte) { visit(k, table.Decode[T](k, v)) })
 }
 
-func (c *check) checkDeclared() {
+func (c *check) checkDeclaredTables() {
 	for _, d := range declaredRecords {
 		d.check(c)
 	}
@@ -142,14 +142,14 @@ func (c *check) checkDeclared() {
 
 func (c *check) checkAccounts() {
 	var n int64
-	each(c, tableAccounts, func(_ []byte, a Account) {
+	forEachRecord(c, tableAccounts, func(_ []byte, a Account) {
 		if a.Email == "" {
 			return
 		}
 		n++
-		c.must(emailKey(a.Email), []byte(a.ID), "the address of account %s", a.ID)
+		c.expectRow(emailKey(a.Email), []byte(a.ID), "the address of account %s", a.ID)
 	})
-	c.rowsAre(tableEmails, n, "the index of addresses")
+	c.expectRowCount(tableEmails, n, "the index of addresses")
 }
 
 func (c *check) checkReferences() {
@@ -157,17 +157,17 @@ func (c *check) checkReferences() {
 	must := func(id refID, indexes [][]byte) {
 		for _, index := range indexes {
 			rows[index[0]]++
-			c.must(index, nil, "row of index %s for the reference of %q to %s", refIndexNames[index[0]], id.holder, id.cid)
+			c.expectRow(index, nil, "row of index %s for the reference of %q to %s", refIndexNames[index[0]], id.holder, id.cid)
 		}
 	}
-	each(c, tableRefs, func(k []byte, r refRecord) {
+	forEachRecord(c, tableRefs, func(k []byte, r refRecord) {
 		id := splitRefID(k[1:])
 		c.refs[id.cid]++
-		must(id, id.indexes(r))
-		must(id, id.contentIndexes(r))
-		c.holderOf(id)
+		must(id, id.indexKeys(r))
+		must(id, id.contentIndexKeys(r))
+		c.checkHolder(id)
 	})
-	each(c, tableBlobs, func(k []byte, b blobRecord) {
+	forEachRecord(c, tableBlobs, func(k []byte, b blobRecord) {
 		cid, err := storage.CIDFromBinary(k[1:])
 		if err != nil || b.Only.Kind == 0 {
 			return // check.checkBlobs reports an invalid key
@@ -175,44 +175,44 @@ func (c *check) checkReferences() {
 		id := b.Only.id(cid)
 		c.refs[cid]++
 		c.rows[tableRefs]++ // not a row of tableRefs, but Counts.References includes it
-		must(id, id.indexes(b.Only.Ref))
-		c.holderOf(id)
+		must(id, id.indexKeys(b.Only.Ref))
+		c.checkHolder(id)
 	})
 	for _, letter := range slices.Sorted(maps.Keys(refIndexNames)) {
-		c.rowsAre(letter, rows[letter], "index "+refIndexNames[letter])
+		c.expectRowCount(letter, rows[letter], "index "+refIndexNames[letter])
 	}
 }
 
-// mustRef reports a problem if the reference `id` is not stored. If r is not nil, the stored reference must also equal
-// *r, ignoring the field Class.
-func (c *check) mustRef(id refID, r *refRecord, format string, args ...any) {
-	b, _ := blobIn(c.r, id.cid)
-	got, found := b.reference(c.r, id)
+// expectReference reports a problem if the reference `id` is not stored. If r is not nil, the stored reference must
+// also equal *r, ignoring the field Class.
+func (c *check) expectReference(id refID, r *refRecord, format string, args ...any) {
+	b, _ := readBlobRecord(c.r, id.cid)
+	got, found := b.findReference(c.r, id)
 	got.Class = classNone
 	switch {
 	case !found:
-		c.report("%s is missing", fmt.Sprintf(format, args...))
+		c.reportProblem("%s is missing", fmt.Sprintf(format, args...))
 		return
 	case r != nil && got != *r:
-		c.report("%s names another one", fmt.Sprintf(format, args...))
+		c.reportProblem("%s names another one", fmt.Sprintf(format, args...))
 	}
 }
 
-// holderOf reports a problem if the paste, bin, note or object to which a reference belongs
+// checkHolder reports a problem if the paste, bin, note or object to which a reference belongs
 // does not exist or has other content.
-func (c *check) holderOf(id refID) {
+func (c *check) checkHolder(id refID) {
 	switch id.kind {
 	case refPaste:
-		c.must(pasteKey(id.holder), nil, "paste %s, which holds a reference to %s", id.holder, id.cid)
+		c.expectRow(pasteKey(id.holder), nil, "paste %s, which holds a reference to %s", id.holder, id.cid)
 		return
 	case refBin:
-		c.binHolderOf(id)
+		c.checkBinHolder(id)
 		return
 	case refNote:
-		c.noteHolderOf(id)
+		c.checkNoteHolder(id)
 		return
 	case refObject:
-		c.objectHolderOf(id)
+		c.checkObjectHolder(id)
 	}
 }
 
@@ -223,27 +223,27 @@ var refIndexNames = map[byte]string{
 
 func (c *check) checkBlobs() {
 	var unreferenced, condemned int64
-	each(c, tableBlobs, func(k []byte, b blobRecord) {
+	forEachRecord(c, tableBlobs, func(k []byte, b blobRecord) {
 		cid, err := storage.CIDFromBinary(k[1:])
 		if err != nil {
-			c.report("key %x: %v", k, err)
+			c.reportProblem("key %x: %v", k, err)
 			return
 		}
 		got := c.refs[cid]
 		delete(c.refs, cid)
 		if got != b.References {
-			c.report("%s counts %d references and has %d", cid, b.References, got)
+			c.reportProblem("%s counts %d references and has %d", cid, b.References, got)
 			return
 		}
 		switch {
 		case got == 0 && b.Unreferenced == 0 && b.Condemned == 0:
-			c.report("%s has no reference, and its removal is not scheduled", cid)
+			c.reportProblem("%s has no reference, and its removal is not scheduled", cid)
 			return
 		case got > 0 && b.Unreferenced != 0 && !b.Blocked:
-			c.report("%s has %d references and is unreferenced since %d", cid, got, b.Unreferenced)
+			c.reportProblem("%s has %d references and is unreferenced since %d", cid, got, b.Unreferenced)
 			return
 		case b.Deleted.Class != classNone && (got > 0 || b.Unreferenced == 0):
-			c.report("%s counts as deleted by account %q, and does not wait for its Condemn", cid, b.Deleted.Account)
+			c.reportProblem("%s counts as deleted by account %q, and does not wait for its Condemn", cid, b.Deleted.Account)
 			return
 		}
 		for _, q := range []struct {
@@ -256,35 +256,35 @@ func (c *check) checkBlobs() {
 				continue
 			}
 			*q.count++
-			c.must(key(q.table).time(q.since).cid(cid), nil, "row of %s for %s", q.what, cid)
+			c.expectRow(key(q.table).time(q.since).cid(cid), nil, "row of %s for %s", q.what, cid)
 		}
 	})
 	for _, cid := range slices.SortedFunc(maps.Keys(c.refs), storage.CID.Compare) {
-		c.report("reference to %s, which the catalogue does not have", cid)
+		c.reportProblem("reference to %s, which the catalogue does not have", cid)
 	}
-	c.rowsAre(tableUnreferenced, unreferenced, "the queue of unreferenced blobs")
-	c.rowsAre(tableCondemned, condemned, "the queue of condemned blobs")
+	c.expectRowCount(tableUnreferenced, unreferenced, "the queue of unreferenced blobs")
+	c.expectRowCount(tableCondemned, condemned, "the queue of condemned blobs")
 }
 
 // checkEntries checks the ledger's indexes, and runs the steps of [FSM.Audit]: balances and counters must
 // match their records, and debits must equal credits.
 func (c *check) checkEntries() {
 	var sides, deposits int64
-	each(c, tableEntries, func(_ []byte, e Entry) {
+	forEachRecord(c, tableEntries, func(_ []byte, e Entry) {
 		if e.isDeposit() {
 			deposits++
 		}
 		for _, side := range []string{e.Debit, e.Credit} {
-			if id, ok := strings.CutPrefix(side, customer("")); ok {
+			if id, ok := strings.CutPrefix(side, customerLedgerAccount("")); ok {
 				sides++
-				c.must(key(tableAccounts).str(id), nil, "account %s of ledger entry %s", id, e.ID)
+				c.expectRow(key(tableAccounts).str(id), nil, "account %s of ledger entry %s", id, e.ID)
 			}
 		}
 	})
-	c.rowsAre(tableEntriesOf, sides, "the index of ledger entries by account")
-	c.rowsAre(tableDeposits, deposits, "the index of deposits")
+	c.expectRowCount(tableEntriesOf, sides, "the index of ledger entries by account")
+	c.expectRowCount(tableDeposits, deposits, "the index of deposits")
 	table.Scan(c.r, []byte{tableEntriesOf}, func(_, v []byte) bool {
-		c.must(key(tableEntries).str(string(v)), nil, "ledger entry %s of an account's history", v)
+		c.expectRow(key(tableEntries).str(string(v)), nil, "ledger entry %s of an account's history", v)
 		return true
 	})
 	a := newAudit()
@@ -293,56 +293,56 @@ func (c *check) checkEntries() {
 			step(c.r)
 		}
 	}); problem != nil {
-		c.report("%v", problem)
+		c.reportProblem("%v", problem)
 		return
 	}
 	if a.report.DebitCents != a.report.CreditCents {
-		c.report("debits are %d cents, credits %d", a.report.DebitCents, a.report.CreditCents)
+		c.reportProblem("debits are %d cents, credits %d", a.report.DebitCents, a.report.CreditCents)
 	}
 }
 
-// checkRemembered checks the command results that are stored for retries. Each must be indexed by its request id, and each
-// result under an Idempotency-Key must be in the index that expires it.
-func (c *check) checkRemembered() {
+// checkStoredResults checks the command results that are stored for retries. Each must be indexed by its request id,
+// and each result under an Idempotency-Key must be in the index that expires it.
+func (c *check) checkStoredResults() {
 	var requests int64
 	table.Scan(c.r, []byte{tableResults}, func(k, v []byte) bool {
 		_, results := table.DecodeResults(v)
 		if len(k) != 1+8 {
-			table.Damaged("answers %x", k)
+			table.AbortDamaged("answers %x", k)
 		}
 		for i, a := range results {
 			requests++
 			at := table.ResultPosition{Index: binary.BigEndian.Uint64(k[1:]), N: uint32(i)}
-			c.must(requestKey(a.ID), at.Bytes(), "request %x, which has an answer", a.ID)
+			c.expectRow(requestKey(a.ID), at.Bytes(), "request %x, which has an answer", a.ID)
 		}
 		return true
 	})
-	each(c, tableIdem, func(k []byte, s storedResult) {
-		c.must(key(tableIdemAge).time(s.Forget).raw(k[1:]), nil, "the age of Idempotency-Key %x", k[1:])
+	forEachRecord(c, tableIdem, func(k []byte, s storedResult) {
+		c.expectRow(key(tableIdemAge).time(s.Forget).raw(k[1:]), nil, "the age of Idempotency-Key %x", k[1:])
 	})
-	c.rowsAre(tableRequests, requests, "the index of requests by id")
-	c.rowsAre(tableIdemAge, c.rows[tableIdem], "the index of Idempotency-Keys by age")
+	c.expectRowCount(tableRequests, requests, "the index of requests by id")
+	c.expectRowCount(tableIdemAge, c.rows[tableIdem], "the index of Idempotency-Keys by age")
 }
 
 // checkMembers checks that no member of the cluster is also marked as removed, and that the placement rings are valid.
 func (c *check) checkMembers() {
-	each(c, tableNodes, func(_ []byte, n Node) {
+	forEachRecord(c, tableNodes, func(_ []byte, n Node) {
 		_, gone := table.Get[int64](c.r, key(tableRemoved).str(string(n.ID)))
 		if gone {
-			c.report("node %s is a member, and was removed", n.ID)
+			c.reportProblem("node %s is a member, and was removed", n.ID)
 		}
 	})
 	for _, name := range []string{singleRing, singleNextRing} {
-		if r, ok := table.Get[storage.Ring](c.r, single(name)); ok {
+		if r, ok := table.Get[storage.Ring](c.r, singletonKey(name)); ok {
 			if err := r.Validate(); err != nil {
-				c.report("%s: %v", name, err)
+				c.reportProblem("%s: %v", name, err)
 			}
 		}
 	}
 }
 
 func (c *check) checkCounts() {
-	counts, _ := table.Get[Counts](c.r, single(singleCounts))
+	counts, _ := table.Get[Counts](c.r, singletonKey(singleCounts))
 	for _, t := range []struct {
 		what  string
 		count int64
@@ -357,7 +357,7 @@ func (c *check) checkCounts() {
 		{"objects", counts.Objects, tableObjects},
 	} {
 		if got := c.rows[t.table]; got != t.count {
-			c.report("%d %s are counted and %d there", t.count, t.what, got)
+			c.reportProblem("%d %s are counted and %d there", t.count, t.what, got)
 		}
 	}
 }

@@ -31,11 +31,11 @@ func checkedWorld(t *testing.T) *world {
 	w.must(w.link("gone", "ann"))
 	for _, id := range []string{"link", "gone"} {
 		w.must(AddCounts{Clicks: []ClickCount{{
-			ID: id, Day: dayOf(testStart), N: 2, Visitors: visitors(1, 2), Browsers: map[string]int64{"curl": 1, "Firefox": 1},
+			ID: id, Day: epochDay(testStart), N: 2, Visitors: visitors(1, 2), Browsers: map[string]int64{"curl": 1, "Firefox": 1},
 		}}})
 	}
 	w.must(DeleteLink{ID: "gone"}) // a sweep has yet to remove its clicks
-	w.must(SetSalt{Day: dayOf(testStart), Salt: [32]byte{1}})
+	w.must(SetSalt{Day: epochDay(testStart), Salt: [32]byte{1}})
 	w.must(w.request("bob@example.org", 1))
 	return w
 }
@@ -74,7 +74,7 @@ func TestCheckFindsWhatIsPlanted(t *testing.T) {
 
 // plantRef writes a reference that its holder does not have.
 func plantRef(x *tx, id refID, r refRecord) {
-	b, _ := blobIn(x, id.cid)
+	b, _ := readBlobRecord(x, id.cid)
 	x.putRef(&b, id, r, nil)
 	x.putBlob(id.cid, b)
 }
@@ -93,22 +93,22 @@ func rowOf(t *testing.T, tx *tx, letter byte, n int) []byte {
 // a key request that disagrees with other records.
 func TestCheckFindsWhatDisagrees(t *testing.T) {
 	t.Parallel()
-	today := dayOf(testStart)
+	today := epochDay(testStart)
 	v := visitor(9)
 	for want, plant := range map[string]func(*tx){
 		"the reference of paste paste names another one": func(x *tx) {
-			p, _ := x.paste("paste")
+			p, _ := x.findLivePaste("paste")
 			p.Expires = 0
 			table.Put(x, pasteKey(p.ID), p)
 		},
 		"the reference of paste other is missing": func(x *tx) {
-			p, _ := x.paste("paste")
+			p, _ := x.findLivePaste("paste")
 			p.ID = "other"
 			table.Put(x, pasteKey(p.ID), p)
 		},
 		"the id of paste paste among those issued is missing": func(x *tx) { x.Del(key(tableIssued).str("paste")) },
 		"account eve of paste paste is missing": func(x *tx) {
-			p, _ := x.paste("paste")
+			p, _ := x.findLivePaste("paste")
 			p.Account = "eve"
 			table.Put(x, pasteKey(p.ID), p)
 		},
@@ -116,7 +116,7 @@ func TestCheckFindsWhatDisagrees(t *testing.T) {
 		"the index of short links by account has 2 rows, want 1": func(x *tx) { x.Set(key(tableLinksOf).str("ann").timeDesc(1).str("x"), nil) },
 		"the end of short link link is missing":                  func(x *tx) { x.cancelRemoval(testStart+dayMillis, dueLink, []byte("link")) },
 		"short link link counts 3 clicks, its days 2": func(x *tx) {
-			l, _ := x.link("link")
+			l, _ := x.findLiveLink("link")
 			l.Clicks++
 			table.Put(x, linkKey(l.ID), l)
 		},
@@ -126,26 +126,26 @@ func TestCheckFindsWhatDisagrees(t *testing.T) {
 		"day 19676 of short link link, which has visitors is missing": func(x *tx) {
 			x.Set(key(tableVisitors).day(today+1).str("link").raw(v[:]), nil)
 		},
-		"the end of a day with visitors is missing": func(x *tx) { x.cancelRemoval(eraseAt(today), dueDay, dayID(today)) },
+		"the end of a day with visitors is missing": func(x *tx) { x.cancelRemoval(visitorErasureTime(today), dueDay, dayID(today)) },
 		"the end of a day with a salt is missing":   func(x *tx) { table.Put(x, saltKey(today+1), Salt{Day: today + 1}) },
 		"counts 2 names of sort b and has 3": func(x *tx) {
-			table.Put(x, dayKey("link", today).byte(nameBrowser).raw([]byte("w3m")), int64(1))
+			table.Put(x, linkDayKey("link", today).byte(nameBrowser).raw([]byte("w3m")), int64(1))
 		},
-		"short link link: state can't be read":   func(x *tx) { table.Put(x, dayKey("link", today).byte('?').raw([]byte("w3m")), int64(1)) },
-		"the table of clicks has 7 rows, want 6": func(x *tx) { table.Put(x, dayKey("never", today), dayRecord{}) },
+		"short link link: state can't be read":   func(x *tx) { table.Put(x, linkDayKey("link", today).byte('?').raw([]byte("w3m")), int64(1)) },
+		"the table of clicks has 7 rows, want 6": func(x *tx) { table.Put(x, linkDayKey("never", today), dayRecord{}) },
 		"the end of key request 01": func(x *tx) {
 			token := [32]byte{1}
 			x.cancelRemoval(testStart+dayMillis, dueKeyRequest, token[:])
 		},
-		"the index of key requests by address has 2 rows":       func(x *tx) { x.Set(pendingOf("x"), nil) },
+		"the index of key requests by address has 2 rows":       func(x *tx) { x.Set(pendingRequestsPrefix("x"), nil) },
 		"schedules the removal of a record that does not exist": func(x *tx) { x.scheduleRemoval(testStart, dueLink, []byte("link")) },
 		"0 pastes are counted and 1 there": func(x *tx) {
 			x.counts.Pastes--
-			table.Put(x, single(singleCounts), x.counts)
+			table.Put(x, singletonKey(singleCounts), x.counts)
 			x.finishEntry()
 		},
 		"account ann counts 2 pastes and 1 short links, and has 1 and 1": func(x *tx) {
-			a, _ := x.account("ann")
+			a, _ := x.getAccount("ann")
 			a.Pastes++
 			x.putAccount(a)
 		},
@@ -165,17 +165,17 @@ func TestAuditOfPastes(t *testing.T) {
 	for name, plant := range map[string]func(*tx){
 		"no paste": func(x *tx) { x.Del(pasteKey("paste")) },
 		"pastes counted": func(x *tx) {
-			a, _ := x.account("ann")
+			a, _ := x.getAccount("ann")
 			a.Pastes++
 			x.putAccount(a)
 		},
 		"links counted": func(x *tx) {
-			a, _ := x.account("ann")
+			a, _ := x.getAccount("ann")
 			a.Links--
 			x.putAccount(a)
 		},
 		"owner changed": func(x *tx) {
-			p, _ := x.paste("paste")
+			p, _ := x.findLivePaste("paste")
 			p.Account = anonymous
 			table.Put(x, pasteKey(p.ID), p)
 		},

@@ -45,7 +45,7 @@ func recordsOfDueKind(kind byte) declared {
 	return nil
 }
 
-func declare[T any](d records[T]) *records[T] {
+func declareTable[T any](d records[T]) *records[T] {
 	if rows := d.Rows; d.removal != 0 {
 		d.Rows = func(v T) []table.Row {
 			if at := d.expiry(v); at != 0 {
@@ -86,33 +86,34 @@ func (d *records[T]) expiresAt(r table.Reader, at int64, id string) bool {
 // check verifies the index rows and scheduled removal of each record, and the number of records in [Counts].
 func (d *records[T]) check(c *check) {
 	indexed := map[byte]int64{}
-	each(c, d.Letter, func(_ []byte, v T) {
+	forEachRecord(c, d.Letter, func(_ []byte, v T) {
 		for _, row := range d.Rows(v) {
 			letter := row.Key[0]
 			indexed[letter]++
 			if letter == tableDue {
-				c.must(row.Key, row.Value, "the end of %s %s", d.Name, printableID(d.ID(v)))
+				c.expectRow(row.Key, row.Value, "the end of %s %s", d.Name, printableID(d.ID(v)))
 				continue
 			}
-			c.must(row.Key, row.Value, "the row of %s %s in the index of %s", d.Name, printableID(d.ID(v)), d.Indexes[letter])
+			c.expectRow(row.Key, row.Value, "the row of %s %s in the index of %s", d.Name, printableID(d.ID(v)), d.Indexes[letter])
 		}
 		if d.extraCheck != nil {
 			d.extraCheck(c, v)
 		}
 	})
 	for letter, what := range d.Indexes {
-		c.rowsAre(letter, indexed[letter], "the index of "+what)
+		c.expectRowCount(letter, indexed[letter], "the index of "+what)
 	}
 	if d.count != nil {
-		counts, _ := table.Get[Counts](c.r, single(singleCounts))
+		counts, _ := table.Get[Counts](c.r, singletonKey(singleCounts))
 		if n := *d.count(&counts); n != c.rows[d.Letter] {
-			c.report("%d records of the type %s are counted and %d there", n, d.Name, c.rows[d.Letter])
+			c.reportProblem("%d records of the type %s are counted and %d there", n, d.Name, c.rows[d.Letter])
 		}
 	}
 }
 
-// owned returns the index row that lists the record `id` under its account. `letter` identifies the index table.
-func owned(letter byte, account, id string) []table.Row {
+// accountIndexRow returns the index row that lists the record `id` under its account. `letter` identifies the index
+// table.
+func accountIndexRow(letter byte, account, id string) []table.Row {
 	return []table.Row{{Key: key(letter).str(account).str(id)}}
 }
 

@@ -104,18 +104,18 @@ func Open(dir string, o Options) (*FSM, error) {
 	f := &FSM{opts: o, parts: newPartCache()}
 	db, err := table.Open(dir, table.Options{
 		FS: o.FS, Logger: o.Logger, CacheBytes: o.CacheBytes, MemTableBytes: o.MemTableBytes, OnHalt: o.OnHalt, OnDiskSlow: o.OnDiskSlow,
-		ReadOnly: o.ReadOnly, Derived: lists, Readable: f.readable, Load: f.load,
+		ReadOnly: o.ReadOnly, Derived: lists, Readable: f.checkLevelSupported, Load: f.load,
 	})
 	if err != nil {
-		return nil, unreadable("meta.Open", err)
+		return nil, unreadableError("meta.Open", err)
 	}
 	f.db = db
 	return f, nil
 }
 
-// unreadable wraps an error from opening or restoring the database: as KindCorrupt if the data is damaged, and
+// unreadableError wraps an error from opening or restoring the database: as KindCorrupt if the data is damaged, and
 // otherwise as KindInternal. An error with the code CodeNewerLevel is returned unchanged.
-func unreadable(op string, err error) error {
+func unreadableError(op string, err error) error {
 	switch {
 	case storage.CodeOf(err) == CodeNewerLevel:
 		return err
@@ -141,9 +141,9 @@ func (f *FSM) load(r table.Reader, at table.Position, hash [32]byte) error {
 	f.records.clear() // first, so that no reader sees the new log index with old cached records
 	f.parts.clear()
 	return table.Try(func() {
-		s := &state{cached: *cachedIn(r, nil, at.Index), at: at, now: timesIn(r), hash: hash}
-		s.clocks, _ = table.Get[clock.Record](r, single(singleClocks))
-		s.counts, _ = table.Get[Counts](r, single(singleCounts))
+		s := &state{cached: *readCachedRecords(r, nil, at.Index), at: at, now: readTimes(r), hash: hash}
+		s.clocks, _ = table.Get[clock.Record](r, singletonKey(singleClocks))
+		s.counts, _ = table.Get[Counts](r, singletonKey(singleCounts))
 		f.state.Store(s)
 	})
 }
@@ -152,7 +152,7 @@ func (f *FSM) load(r table.Reader, at table.Position, hash [32]byte) error {
 func (f *FSM) Apply(l *raft.Log) any { return f.ApplyBatch([]*raft.Log{l})[0] }
 
 // ApplyBatch applies log entries in one database batch, which also contains the applied
-// index. Answers to single commands go to the callers of Expect. ApplyBatch returns
+// index. Answers to single commands go to the callers of ExpectResult. ApplyBatch returns
 // nothing to Raft, except the error of a node that has halted.
 func (f *FSM) ApplyBatch(logs []*raft.Log) []any {
 	results := make([]any, len(logs))
@@ -174,7 +174,7 @@ func (f *FSM) ApplyBatch(logs []*raft.Log) []any {
 }
 
 func (f *FSM) applyBatch(logs []*raft.Log) error {
-	defer f.db.Hold()()
+	defer f.db.HoldOpen()()
 	was := f.state.Load()
 	t := f.newTx(was)
 	defer func() { _ = t.Close() }()
@@ -215,7 +215,7 @@ func (f *FSM) applyBatch(logs []*raft.Log) error {
 	}
 	f.waiters.WakeUpTo(at.Index)
 	if t.cacheChanged {
-		f.watch.Tick()
+		f.watch.Notify()
 	}
 	return nil
 }
@@ -238,12 +238,12 @@ func (f *FSM) commit(t *tx, at table.Position, check Checkpoint) error {
 
 // Flush makes the state durable, at least up to the AppliedIndex at the time of
 // the call.
-func (f *FSM) Flush() error { return failed("Flush", f.db.Flush()) }
+func (f *FSM) Flush() error { return wrapInternalError("Flush", f.db.Flush()) }
 
 // Close flushes and closes the database.
-func (f *FSM) Close() error { return failed("Close", f.db.Close()) }
+func (f *FSM) Close() error { return wrapInternalError("Close", f.db.Close()) }
 
-func failed(op string, err error) error {
+func wrapInternalError(op string, err error) error {
 	if err == nil {
 		return nil
 	}
@@ -264,7 +264,7 @@ func (f *FSM) Snapshot() (raft.FSMSnapshot, error) {
 		return nil, err
 	}
 	s, err := f.db.Snapshot()
-	return snapshot{s}, failed("Snapshot", err)
+	return snapshot{s}, wrapInternalError("Snapshot", err)
 }
 
 // Persist writes the state to Raft's sink.
@@ -295,9 +295,9 @@ func (f *FSM) Restore(from io.ReadCloser) error {
 		return storage.E(op, storage.KindCorrupt, err)
 	}
 	f.halted = nil
-	f.results.Settle(f.remembered)
+	f.results.ResolveKnown(f.appliedResult)
 	f.waiters.WakeUpTo(f.AppliedIndex())
-	f.watch.Tick()
+	f.watch.Notify()
 	if f.opts.OnCommitted != nil {
 		f.opts.OnCommitted(nil)
 	}
@@ -311,23 +311,23 @@ func (f *FSM) Restore(from io.ReadCloser) error {
 // snapshots. Close it after use: until then the database keeps that state.
 type Stream = table.Snapshot
 
-// Stream returns the present state. Unlike Snapshot it may be called from any
+// OpenSnapshotStream returns the present state. Unlike Snapshot it may be called from any
 // goroutine. It returns KindUnavailable if this node has applied nothing yet.
-func (f *FSM) Stream() (*Stream, error) {
+func (f *FSM) OpenSnapshotStream() (*Stream, error) {
 	s, err := f.db.Snapshot()
 	if err != nil {
-		return nil, failed("Stream", err)
+		return nil, wrapInternalError("OpenSnapshotStream", err)
 	}
 	if s.Index() == 0 {
 		s.Close()
-		return nil, storage.E("meta.Stream", storage.KindUnavailable, errors.New("nothing was applied yet"))
+		return nil, storage.E("meta.OpenSnapshotStream", storage.KindUnavailable, errors.New("nothing was applied yet"))
 	}
 	return s, nil
 }
 
 // CopyTo writes the present state into another directory, which [Open] can open. Where
 // the file system allows it, it links sstables instead of copying them.
-func (f *FSM) CopyTo(dir string) error { return failed("CopyTo", f.db.CopyTo(dir)) }
+func (f *FSM) CopyTo(dir string) error { return wrapInternalError("CopyTo", f.db.CopyTo(dir)) }
 
 // AppliedIndex returns the index of the last entry in the state. Raft's own applied
 // index also counts entries that were passed to the state machine and not applied yet.
@@ -339,16 +339,16 @@ func (f *FSM) AppliedTerm() uint64 { return f.state.Load().at.Term }
 // Now returns the cluster's wall-clock time as of the last applied log entry, in Unix milliseconds.
 func (f *FSM) Now() int64 { return f.Times().Date }
 
-// Wait returns when this node has applied the log entry at index. It returns
+// WaitApplied returns when this node has applied the log entry at index. It returns
 // KindUnavailable if ctx ends first.
-func (f *FSM) Wait(ctx context.Context, index uint64) error {
+func (f *FSM) WaitApplied(ctx context.Context, index uint64) error {
 	ch := f.waiters.Add(index, f.AppliedIndex)
 	select {
 	case <-ch:
 		return nil
 	case <-ctx.Done():
-		f.waiters.Drop(ch)
-		return storage.E("meta.Wait", storage.KindUnavailable, ctx.Err())
+		f.waiters.Cancel(ch)
+		return storage.E("meta.WaitApplied", storage.KindUnavailable, ctx.Err())
 	}
 }
 
@@ -359,9 +359,9 @@ func (f *FSM) Watch() (ticks <-chan struct{}, stop func()) { return f.watch.Watc
 // Pending is a future for the result of one command. It completes when this node has applied the command.
 type Pending = table.Pending[RequestID, Result]
 
-// Expect returns a future for the result of the command with this id. Call Expect before proposing the command, and
-// cancel the future if the result is no longer needed.
-func (f *FSM) Expect(id RequestID) *Pending { return f.results.Expect(id) }
+// ExpectResult returns a future for the result of the command with this id. Call ExpectResult before proposing the
+// command, and cancel the future if the result is no longer needed.
+func (f *FSM) ExpectResult(id RequestID) *Pending { return f.results.Expect(id) }
 
 // StateHash returns the hash of the replicated state and the index that it belongs to. Two nodes at
 // the same index must have the same hash (invariant I10).
@@ -383,5 +383,5 @@ func (f *FSM) RecomputeStateHash(ctx context.Context) error {
 	if err == nil && !same {
 		return storage.E("meta."+op, storage.KindCorrupt, fmt.Errorf("state does not match its hash at index %d", f.AppliedIndex()))
 	}
-	return failed(op, err)
+	return wrapInternalError(op, err)
 }

@@ -51,7 +51,7 @@ func (w *changedRecords) add(key []byte) {
 	case tableBucketTexts:
 		w.texts = append(w.texts, string(key[1:len(key)-1]))
 	case tableSingles:
-		if bytes.Equal(key, single(singleEpoch)) {
+		if bytes.Equal(key, singletonKey(singleEpoch)) {
 			w.epoch = []struct{}{{}}
 		}
 	case tableKeyHashes:
@@ -65,13 +65,13 @@ func (w *changedRecords) add(key []byte) {
 }
 
 func (c *recordCache) drop(w changedRecords) {
-	c.accounts.Drop(w.accounts)
-	c.keys.Drop(w.keys)
-	c.keyIDs.Drop(w.keyIDs)
-	c.live.Drop(w.live)
-	c.epoch.Drop(w.epoch)
-	c.buckets.Drop(w.buckets)
-	c.noText.Drop(w.texts)
+	c.accounts.Invalidate(w.accounts)
+	c.keys.Invalidate(w.keys)
+	c.keyIDs.Invalidate(w.keyIDs)
+	c.live.Invalidate(w.live)
+	c.epoch.Invalidate(w.epoch)
+	c.buckets.Invalidate(w.buckets)
+	c.noText.Invalidate(w.texts)
 }
 
 // clear empties the cache, because the database was replaced.

@@ -17,20 +17,20 @@ func (f *FSM) view(op string, read func(r table.Reader)) error {
 	return wrapReadError(op, f.db.View(read))
 }
 
-// viewAtOnce is like view, but all reads see the same state.
-func (f *FSM) viewAtOnce(op string, read func(r table.Reader)) error {
-	return wrapReadError(op, f.db.ViewAtOnce(read))
+// viewSnapshot is like view, but all reads see the same state.
+func (f *FSM) viewSnapshot(op string, read func(r table.Reader)) error {
+	return wrapReadError(op, f.db.ViewSnapshot(read))
 }
 
 func wrapReadError(op string, err error) error {
 	if refused, ok := errors.AsType[*storage.Error](err); ok {
-		return labelRefusal(storedOp(op), refused)
+		return setRefusalOp(storedOp(op), refused)
 	}
-	return failed(op, err)
+	return wrapInternalError(op, err)
 }
 
-// text returns the value of a row as a string. It is used for index rows whose value is an id.
-func text(r table.Reader, key []byte) (string, bool) {
+// readString returns the value of a row as a string. It is used for index rows whose value is an id.
+func readString(r table.Reader, key []byte) (string, bool) {
 	b, ok := table.Value(r, key)
 	return string(b), ok
 }
@@ -61,7 +61,7 @@ func (f *FSM) Account(id string) (Account, bool, error) {
 // case.
 func (f *FSM) AccountByEmail(email string) (a Account, found bool, err error) {
 	err = f.view("AccountByEmail", func(r table.Reader) {
-		id, ok := text(r, emailKey(email))
+		id, ok := readString(r, emailKey(email))
 		if !ok {
 			return
 		}
@@ -74,8 +74,8 @@ func (f *FSM) AccountByEmail(email string) (a Account, found bool, err error) {
 // the returned next for the following page. After the last page, next is "".
 func (f *FSM) Accounts(cursor string, limit int) (page []Account, next string, err error) {
 	err = f.view("Accounts", func(r table.Reader) {
-		page, next = list(r, []byte{tableAccounts}, cursor, limit, isRow(r), func(_, v []byte) (a Account, ok bool) {
-			table.Ensure(table.Unmarshal(v, &a))
+		page, next = readPage(r, []byte{tableAccounts}, cursor, limit, rowExistsFunc(r), func(_, v []byte) (a Account, ok bool) {
+			table.AbortOnError(table.Unmarshal(v, &a))
 			return a, true
 		})
 	})
@@ -94,22 +94,22 @@ func decodeCursor(cursor string) (position []byte, ok bool) {
 
 func encodeCursor(position []byte) string { return base64.RawURLEncoding.EncodeToString(position) }
 
-// unknownCursor is the error for a cursor that the server never returned. Without this error, a
+// unknownCursorError is the error for a cursor that the server never returned. Without this error, a
 // client that invents a cursor would get the first page again and again.
-func unknownCursor() *storage.Error {
-	return invalid("cursor", "one that a former answer gave")
+func unknownCursorError() *storage.Error {
+	return invalidParameterError("cursor", "one that a former answer gave")
 }
 
-// isRow returns a function that reports whether a row exists. list uses it to validate cursors in
+// rowExistsFunc returns a function that reports whether a row exists. list uses it to validate cursors in
 // tables whose rows are never removed.
-func isRow(r table.Reader) func(row []byte) bool {
+func rowExistsFunc(r table.Reader) func(row []byte) bool {
 	return func(row []byte) bool { return table.Has(r, row) }
 }
 
-// list returns one page of the rows under a key prefix, and the cursor for the next page. A cursor encodes
+// readPage returns one page of the rows under a key prefix, and the cursor for the next page. A cursor encodes
 // the key of the page's last row, without the prefix. So paging never repeats or skips a row, even if other
-// rows are added or removed. list refuses a cursor if the function `known` returns false for its key.
-func list[T any](
+// rows are added or removed. readPage refuses a cursor if the function `known` returns false for its key.
+func readPage[T any](
 	r table.Reader, prefix []byte, cursor string, limit int, known func(row []byte) bool, item func(k, v []byte) (T, bool),
 ) ([]T, string) {
 	from := prefix
@@ -117,14 +117,14 @@ func list[T any](
 		rest, ok := decodeCursor(cursor)
 		from = append(append([]byte(nil), prefix...), rest...)
 		if !ok || !known(from) {
-			table.Ensure(unknownCursor())
+			table.AbortOnError(unknownCursorError())
 		}
 		from = append(from, 0)
 	}
 	page := make([]T, 0, limit)
 	var last []byte
 	next := ""
-	table.ScanRange(r, from, table.Past(prefix), func(k, v []byte) bool {
+	table.ScanRange(r, from, table.PrefixEnd(prefix), func(k, v []byte) bool {
 		if len(page) == limit {
 			next = encodeCursor(last[len(prefix):])
 			return false
@@ -142,7 +142,7 @@ func list[T any](
 // KeyByHash returns the API key whose secret has this SHA-256. The caller must not modify the result.
 func (f *FSM) KeyByHash(hash [32]byte) (Key, bool, error) {
 	id, found, err := readCached(f, "KeyByHash", &f.records.keyIDs, hash, func(r table.Reader) (string, bool) {
-		return text(r, key(tableKeyHashes).raw(hash[:]))
+		return readString(r, key(tableKeyHashes).raw(hash[:]))
 	})
 	if err != nil || !found {
 		return Key{}, false, err
@@ -159,7 +159,7 @@ func (f *FSM) Key(id string) (Key, bool, error) {
 
 // Keys returns all keys that an account has for one API, newest first.
 func (f *FSM) Keys(account, api string) (all []Key, err error) {
-	err = f.viewAtOnce("Keys", func(r table.Reader) { all = keys.Listed(r, keysOf(account, api)) })
+	err = f.viewSnapshot("Keys", func(r table.Reader) { all = keys.ListByIndex(r, accountKeysPrefix(account, api)) })
 	slices.SortStableFunc(all, func(a, b Key) int {
 		return cmp.Or(cmp.Compare(b.Created, a.Created), cmp.Compare(b.Index, a.Index), strings.Compare(a.ID, b.ID))
 	})
@@ -173,7 +173,7 @@ func (f *FSM) Blob(cid storage.CID, now int64) (b Blob, found bool, err error) {
 		return kept.Blob, true, nil
 	}
 	err = f.view("Blob", func(r table.Reader) {
-		rec, ok := blobIn(r, cid)
+		rec, ok := readBlobRecord(r, cid)
 		if !ok {
 			return
 		}
@@ -182,7 +182,7 @@ func (f *FSM) Blob(cid storage.CID, now int64) (b Blob, found bool, err error) {
 		b.Expires, b.HasLiveUpload = rec.latestExpiry(r, cid, refUpload)
 		if b.HasLiveUpload = b.HasLiveUpload && b.Expires > now; !b.HasLiveUpload {
 			b.Expires = 0
-			b.Alive = rec.aliveAt(r, cid, now)
+			b.Alive = rec.isLiveAt(r, cid, now)
 			return
 		}
 		b.Alive = true
@@ -193,8 +193,8 @@ func (f *FSM) Blob(cid storage.CID, now int64) (b Blob, found bool, err error) {
 	return b, found, err
 }
 
-// aliveAt reports whether any reference to a CID has not expired at the time now.
-func (b blobRecord) aliveAt(r table.Reader, cid storage.CID, now int64) bool {
+// isLiveAt reports whether any reference to a CID has not expired at the time now.
+func (b blobRecord) isLiveAt(r table.Reader, cid storage.CID, now int64) bool {
 	for _, kind := range refKinds {
 		expires, ok := b.latestExpiry(r, cid, kind)
 		if ok && expires > now {
@@ -210,7 +210,7 @@ func (b blobRecord) latestExpiry(r table.Reader, cid storage.CID, kind byte) (in
 		return b.Only.Ref.Expires, b.Only.Kind == kind
 	}
 	prefix := key(tableRefsExpiring).cid(cid).byte(kind)
-	it := table.Iterate(r, prefix, table.Past(prefix))
+	it := table.Iterate(r, prefix, table.PrefixEnd(prefix))
 	defer table.Close(it)
 	if !it.Last() {
 		return 0, false
@@ -241,27 +241,27 @@ func (b blobRecord) earliestUpload(r table.Reader, cid storage.CID, now int64) (
 // now, in Unix milliseconds.
 func (f *FSM) Reference(account string, cid storage.CID, now int64) (ref Reference, live bool, err error) {
 	err = f.view("Reference", func(r table.Reader) {
-		ref, live = referenceAt(r, account, cid, now)
+		ref, live = readReference(r, account, cid, now)
 	})
 	return ref, live, err
 }
 
-func referenceAt(r table.Reader, account string, cid storage.CID, now int64) (Reference, bool) {
-	ref, set, live := uploadAt(r, account, cid, now)
+func readReference(r table.Reader, account string, cid storage.CID, now int64) (Reference, bool) {
+	ref, set, live := readUploadRef(r, account, cid, now)
 	if names := filenamesIn(r, set, 2); len(names) > 0 {
 		ref.Filename, ref.MoreFilenames = names[0], len(names) > 1
 	}
 	return ref, live
 }
 
-// uploadAt returns an account's upload of a CID, unless it has expired. It does not load the
+// readUploadRef returns an account's upload of a CID, unless it has expired. It does not load the
 // upload's filenames. Instead, the result `set` is the id under which they are stored.
-func uploadAt(r table.Reader, account string, cid storage.CID, now int64) (ref Reference, set uint64, live bool) {
-	b, ok := blobIn(r, cid)
+func readUploadRef(r table.Reader, account string, cid storage.CID, now int64) (ref Reference, set uint64, live bool) {
+	b, ok := readBlobRecord(r, cid)
 	if !ok || b.Blocked {
 		return Reference{}, 0, false
 	}
-	rec, ok := b.reference(r, uploadRef(cid, account))
+	rec, ok := b.findReference(r, uploadRef(cid, account))
 	if !ok || rec.Expires <= now {
 		return Reference{}, 0, false
 	}
@@ -273,18 +273,18 @@ func uploadAt(r table.Reader, account string, cid storage.CID, now int64) (ref R
 func (f *FSM) References(account, cursor string, limit int, now int64) (page []Reference, next string, err error) {
 	err = f.view("References", func(r table.Reader) {
 		prefix := key(tableRefsOf).str(account).byte(refUpload)
-		known := func(row []byte) bool { return isUploadRow(row[len(prefix):], now) }
-		page, next = list(r, prefix, cursor, limit, known, func(k, _ []byte) (Reference, bool) {
-			return referenceAt(r, account, cidIn(k[len(prefix)+8:]), now)
+		known := func(row []byte) bool { return isUploadCursor(row[len(prefix):], now) }
+		page, next = readPage(r, prefix, cursor, limit, known, func(k, _ []byte) (Reference, bool) {
+			return readReference(r, account, cidFromKey(k[len(prefix)+8:]), now)
 		})
 	})
 	return page, next, err
 }
 
-// isUploadRow reports whether b is a plausible cursor into an account's list of uploads: a
+// isUploadCursor reports whether b is a plausible cursor into an account's list of uploads: a
 // timestamp followed by a CID. It does not look up the row, which may have been removed. The
 // timestamp may be at most one minute after `now`, which allows for clock skew between nodes.
-func isUploadRow(b []byte, now int64) bool {
+func isUploadCursor(b []byte, now int64) bool {
 	if len(b) < 8 {
 		return false
 	}
@@ -293,23 +293,23 @@ func isUploadRow(b []byte, now int64) bool {
 	return err == nil && uploaded <= uint64(now)+60_000
 }
 
-// History returns one page of an account's ledger entries, newest first. Pass "" as cursor for the
+// LedgerHistory returns one page of an account's ledger entries, newest first. Pass "" as cursor for the
 // first page, and the returned next for the following page.
-func (f *FSM) History(account, cursor string, limit int) (page []HistoryEntry, next string, err error) {
-	err = f.view("History", func(r table.Reader) {
-		page, next = history(r, account, cursor, limit)
+func (f *FSM) LedgerHistory(account, cursor string, limit int) (page []HistoryEntry, next string, err error) {
+	err = f.view("LedgerHistory", func(r table.Reader) {
+		page, next = readLedgerHistory(r, account, cursor, limit)
 	})
 	return page, next, err
 }
 
-func history(r table.Reader, account, cursor string, limit int) ([]HistoryEntry, string) {
+func readLedgerHistory(r table.Reader, account, cursor string, limit int) ([]HistoryEntry, string) {
 	prefix := key(tableEntriesOf).str(account)
-	to := table.Past(prefix)
+	to := table.PrefixEnd(prefix)
 	if cursor != "" {
 		rest, ok := decodeCursor(cursor)
 		to = append(append([]byte(nil), prefix...), rest...)
 		if !ok || !table.Has(r, to) {
-			table.Ensure(unknownCursor())
+			table.AbortOnError(unknownCursorError())
 		}
 	}
 	it := table.Iterate(r, prefix, to)
@@ -324,15 +324,15 @@ func history(r table.Reader, account, cursor string, limit int) ([]HistoryEntry,
 		}
 		e, found := table.Get[Entry](r, key(tableEntries).str(string(it.Value())))
 		abortDamagedIf(!found, "history names no entry")
-		page = append(page, e.asHistory(account))
+		page = append(page, e.toHistoryEntry(account))
 		last = append(last[:0], it.Key()[len(prefix):]...)
 	}
 	return page, next
 }
 
-func (e Entry) asHistory(account string) HistoryEntry {
+func (e Entry) toHistoryEntry(account string) HistoryEntry {
 	amount := e.AmountCents
-	if e.Debit == customer(account) {
+	if e.Debit == customerLedgerAccount(account) {
 		amount = -amount
 	}
 	return HistoryEntry{ID: e.ID, Type: e.Kind, AmountCents: amount, BalanceAfterCents: e.Balance, CID: e.CID, Created: e.Time}
@@ -348,11 +348,11 @@ func (f *FSM) Blobs(after *storage.CID, limit int, now int64) (blobs []Blob, err
 	}
 	err = f.view("Blobs", func(r table.Reader) {
 		table.ScanRange(r, from, []byte{tableBlobs + 1}, func(k, v []byte) bool {
-			cid, rec := cidIn(k[1:]), table.Decode[blobRecord](k, v)
+			cid, rec := cidFromKey(k[1:]), table.Decode[blobRecord](k, v)
 			if cid.Inline() || rec.References == 0 {
 				return true
 			}
-			if rec.aliveAt(r, cid, now) {
+			if rec.isLiveAt(r, cid, now) {
 				blobs = append(blobs, Blob{CID: cid, ContentType: rec.ContentType, Alive: true, Condemned: rec.Condemned})
 			}
 			return len(blobs) < limit
@@ -367,24 +367,24 @@ func (f *FSM) Blobs(after *storage.CID, limit int, now int64) (blobs []Blob, err
 func (f *FSM) IdempotentResult(scope string, k [32]byte) (fingerprint [32]byte, res Result, found bool, err error) {
 	now := f.Times().Running
 	err = f.view("IdempotentResult", func(r table.Reader) {
-		s, ok := table.Get[storedResult](r, idemKey(scope, k))
+		s, ok := table.Get[storedResult](r, idempotencyRowKey(scope, k))
 		if !ok || s.Forget <= now {
 			return
 		}
 		found = true
 		copy(fingerprint[:], s.Fingerprint)
-		res = s.result()
+		res = s.toResult()
 		res.Replayed = true
 	})
 	return fingerprint, res, found, err
 }
 
-// remembered returns the stored result of the command with this request id, if that command was already applied.
-func (f *FSM) remembered(id RequestID) (res Result, found bool) {
-	err := f.view("remembered", func(r table.Reader) {
+// appliedResult returns the stored result of the command with this request id, if that command was already applied.
+func (f *FSM) appliedResult(id RequestID) (res Result, found bool) {
+	err := f.view("appliedResult", func(r table.Reader) {
 		var s storedResult
-		if s, found = storedResultAt(r, id); found {
-			res = s.result()
+		if s, found = readStoredResult(r, id); found {
+			res = s.toResult()
 		}
 	})
 	return res, found && err == nil
@@ -417,9 +417,9 @@ func (f *FSM) Node(id storage.NodeID) (Node, bool) {
 // Settings returns the cluster's settings.
 func (f *FSM) Settings() Settings { return f.state.Load().settings }
 
-// SettingsStored reports whether the replicated state has a value for every setting. For a missing
+// HasAllSettings reports whether the replicated state has a value for every setting. For a missing
 // setting, each node uses its own built-in default.
-func (f *FSM) SettingsStored() bool { return f.state.Load().whole }
+func (f *FSM) HasAllSettings() bool { return f.state.Load().whole }
 
-// Counts returns how many records of each type the state contains.
-func (f *FSM) Counts() Counts { return f.state.Load().counts }
+// RecordCounts returns how many records of each type the state contains.
+func (f *FSM) RecordCounts() Counts { return f.state.Load().counts }

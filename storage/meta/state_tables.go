@@ -150,13 +150,13 @@ func (k keyBuilder) day(d int32) keyBuilder { return binary.BigEndian.AppendUint
 // timeDesc appends a time so that later ones sort first.
 func (k keyBuilder) timeDesc(ms int64) keyBuilder { return k.u64(^uint64(ms)) }
 
-func single(name string) []byte { return key(tableSingles).str(name) }
+func singletonKey(name string) []byte { return key(tableSingles).str(name) }
 
-// cidIn decodes b, a slice of a database key, as a CID.
-func cidIn(b []byte) storage.CID {
+// cidFromKey decodes b, a slice of a database key, as a CID.
+func cidFromKey(b []byte) storage.CID {
 	cid, err := storage.CIDFromBinary(b)
 	if err != nil {
-		table.Damaged("%w", err)
+		table.AbortDamaged("%w", err)
 	}
 	return cid
 }
@@ -165,9 +165,9 @@ func cidIn(b []byte) storage.CID {
 func cutCID(b []byte) (cid storage.CID, rest []byte) {
 	n := storage.CIDBinaryLen(b)
 	if n < 0 || n > len(b) {
-		table.Damaged("key %x", b)
+		table.AbortDamaged("key %x", b)
 	}
-	return cidIn(b[:n]), b[n:]
+	return cidFromKey(b[:n]), b[n:]
 }
 
 // blobRecord is the stored metadata of a CID.

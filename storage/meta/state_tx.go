@@ -36,9 +36,9 @@ type outcome struct {
 	condemned []storage.CID // stored content that nodes may erase since this batch
 }
 
-// attempt runs a command. If the command is refused, or a read fails, attempt rolls back all its
+// runWithRollback runs a command. If the command is refused, or a read fails, runWithRollback rolls back all its
 // changes and returns the error.
-func (t *tx) attempt(do func()) error {
+func (t *tx) runWithRollback(do func()) error {
 	was := t.outcome
 	err := t.Attempt(do)
 	if err != nil {
@@ -47,15 +47,15 @@ func (t *tx) attempt(do func()) error {
 	return err
 }
 
-// refusal returns the error for a command that is not allowed. It leaves Op empty; carryOut sets
+// refusalError returns the error for a command that is not allowed. It leaves Op empty; carryOut sets
 // it to the command's name.
-func refusal(kind storage.Kind, code string, details map[string]any) *storage.Error {
+func refusalError(kind storage.Kind, code string, details map[string]any) *storage.Error {
 	return &storage.Error{Kind: kind, Code: code, Details: details}
 }
 
 // refuse aborts a command that is not allowed, and rolls back its writes. It does not return.
 func refuse(kind storage.Kind, code string, details map[string]any) {
-	table.Ensure(refusal(kind, code, details))
+	table.AbortOnError(refusalError(kind, code, details))
 }
 
 func refuseIf(is bool, kind storage.Kind, code string) {
@@ -71,11 +71,11 @@ func refuseMissingIf(is bool) { refuseIf(is, storage.KindNotFound, "not_found") 
 // The error names the field, and includes `want` as the description of a valid value.
 func refuseInvalidIf(is bool, field, want string) {
 	if is {
-		table.Ensure(invalid(field, want))
+		table.AbortOnError(invalidParameterError(field, want))
 	}
 }
 
-func invalid(field, want string) *storage.Error {
+func invalidParameterError(field, want string) *storage.Error {
 	return storage.Invalid("", "invalid_parameter", field, want)
 }
 
@@ -83,6 +83,6 @@ func invalid(field, want string) *storage.Error {
 // Callers use it when the stored state is inconsistent. In a command, this error halts the node.
 func abortDamagedIf(is bool, what string) {
 	if is {
-		table.Damaged("%s", what)
+		table.AbortDamaged("%s", what)
 	}
 }

@@ -51,9 +51,9 @@ func (w *world) putMarkers(bucket, name string, n int) {
 // costsAtMost fails the test if `work` takes more iterator steps than the limit.
 func (w *world) costsAtMost(limit int, work func()) {
 	w.t.Helper()
-	before := w.f.db.Steps()
+	before := w.f.db.IteratorSteps()
 	work()
-	if steps := w.f.db.Steps() - before; steps > uint64(limit) {
+	if steps := w.f.db.IteratorSteps() - before; steps > uint64(limit) {
 		w.t.Errorf("%d iterator steps, want at most %d", steps, limit)
 	}
 }
@@ -123,7 +123,7 @@ func TestSweepingIsLinear(t *testing.T) {
 	w.wait(2 * callKept)
 	sweeps := 0
 	w.costsAtMost(3*records*stepsPerRowMax, func() { // each sweep seeks the queue's head three times
-		for ; w.f.SweepDue(w.now); sweeps++ {
+		for ; w.f.IsSweepDue(w.now); sweeps++ {
 			w.must(Sweep{Limit: 1})
 		}
 	})

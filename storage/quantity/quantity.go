@@ -65,9 +65,9 @@ func ParseSize(text string) (int64, error) {
 	return int64(n), nil
 }
 
-// ParseTime reads a duration: 90s, 1h30m, 7d, "2 weeks", 6mo or 1y. A month has 30 days and a year 365. 0 needs no
+// ParseDuration reads a duration: 90s, 1h30m, 7d, "2 weeks", 6mo or 1y. A month has 30 days and a year 365. 0 needs no
 // unit. A duration in Go's form may be negative.
-func ParseTime(text string) (time.Duration, error) {
+func ParseDuration(text string) (time.Duration, error) {
 	text = strings.TrimSpace(text)
 	if d, err := time.ParseDuration(text); err == nil {
 		return d, nil
@@ -100,8 +100,9 @@ func spanError(text, want string, cause error) error {
 	return fmt.Errorf("%q is not %s", text, want)
 }
 
-// SizeText formats a number of bytes in the largest binary unit that divides it evenly. [ParseSize] parses the result.
-func SizeText(n int64) string {
+// FormatSize formats a number of bytes in the largest binary unit that divides it evenly. [ParseSize] parses the
+// result.
+func FormatSize(n int64) string {
 	const step = 1 << 10
 	unit := 0
 	for ; n != 0 && n%step == 0 && unit < 6; unit++ {
@@ -110,8 +111,8 @@ func SizeText(n int64) string {
 	return strconv.FormatInt(n, 10) + []string{"", "KiB", "MiB", "GiB", "TiB", "PiB", "EiB"}[unit]
 }
 
-// TimeText formats a duration without trailing zero units: 1h, not 1h0m0s. [ParseTime] parses the result.
-func TimeText(d time.Duration) string {
+// FormatDuration formats a duration without trailing zero units: 1h, not 1h0m0s. [ParseDuration] parses the result.
+func FormatDuration(d time.Duration) string {
 	switch {
 	case d == 0:
 		return "0"

@@ -32,12 +32,12 @@ func TestTime(t *testing.T) {
 		"7d": 7 * 24 * hour, "2 weeks": 14 * 24 * hour, "1d12h": 36 * hour, "1 day and 12 hours": 36 * hour, "336h": 336 * hour,
 		"6mo": 180 * 24 * hour, "1y": 365 * 24 * hour, "1H30M": 90 * time.Minute, "5 MIN": 5 * time.Minute,
 	} {
-		if got, err := ParseTime(text); err != nil || got != want {
+		if got, err := ParseDuration(text); err != nil || got != want {
 			t.Errorf("%q: %s, %v; want %s", text, got, err, want)
 		}
 	}
 	for _, text := range []string{"", "7", "never", "1,5h", "1.5y", "400 years", "999999999w", "-7d", "64MiB"} {
-		if got, err := ParseTime(text); err == nil {
+		if got, err := ParseDuration(text); err == nil {
 			t.Errorf("%q is taken for %s", text, got)
 		}
 	}
@@ -60,7 +60,7 @@ func TestDays(t *testing.T) {
 func TestCapitalMIsAmbiguous(t *testing.T) {
 	t.Parallel()
 	for _, text := range []string{"2M", "6 M", "1Y6M", "1440M", "1M15D"} {
-		_, timeErr := ParseTime(text)
+		_, timeErr := ParseDuration(text)
 		_, daysErr := ParseDays(text)
 		if !errors.Is(timeErr, ErrAmbiguousUnit) || !errors.Is(daysErr, ErrAmbiguousUnit) {
 			t.Errorf("%q: %v; %v", text, timeErr, daysErr)
@@ -73,13 +73,13 @@ func TestCapitalMIsAmbiguous(t *testing.T) {
 func TestValuesReadBack(t *testing.T) {
 	t.Parallel()
 	for _, n := range []int64{0, -1, 1, 1000, 1 << 10, 64 << 20, 5 << 40, math.MaxInt64} {
-		if got, err := ParseSize(SizeText(n)); err != nil || got != n {
-			t.Errorf("%d becomes %q, which is %d, %v", n, SizeText(n), got, err)
+		if got, err := ParseSize(FormatSize(n)); err != nil || got != n {
+			t.Errorf("%d becomes %q, which is %d, %v", n, FormatSize(n), got, err)
 		}
 	}
 	for _, d := range []time.Duration{0, -time.Second, time.Millisecond, time.Minute, time.Hour, 90 * time.Minute, 25 * time.Hour, 14 * 24 * time.Hour} {
-		if got, err := ParseTime(TimeText(d)); err != nil || got != d {
-			t.Errorf("%s becomes %q, which is %s, %v", d, TimeText(d), got, err)
+		if got, err := ParseDuration(FormatDuration(d)); err != nil || got != d {
+			t.Errorf("%s becomes %q, which is %s, %v", d, FormatDuration(d), got, err)
 		}
 	}
 }

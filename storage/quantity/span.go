@@ -29,7 +29,7 @@ type unit struct {
 	years, months, seconds, picos int64
 }
 
-var units = unitsOf(map[unit]string{
+var units = unitsByWord(map[unit]string{
 	{picos: picosOfNano}:             "ns nano nanos nanosecond nanoseconds",
 	{picos: picosOfNano * 1_000}:     "us micro micros microsecond microseconds",
 	{picos: picosOfNano * 1_000_000}: "ms milli millis millisecond milliseconds",
@@ -43,7 +43,7 @@ var units = unitsOf(map[unit]string{
 	{years: 1}:                       "y yr yrs year years",
 })
 
-func unitsOf(words map[unit]string) map[string]unit {
+func unitsByWord(words map[unit]string) map[string]unit {
 	byWord := map[string]unit{}
 	for u, list := range words {
 		for word := range strings.FieldsSeq(list) {

@@ -25,22 +25,22 @@ var errWaiting = errors.New("too many blobs wait for this owner")
 // other blobs in a bundle.
 func (r *Replicator) putBundled(ctx context.Context, p *put, body io.Reader) ([]storage.Receipt, error) {
 	content := make([]byte, p.cid.Size()+1)
-	n, err := storage.Fill(body, content)
+	n, err := storage.ReadUntilFull(body, content)
 	switch {
 	case int64(n) > p.cid.Size():
-		return nil, storage.LengthMismatch(p.cid.Size(), int64(n))
+		return nil, storage.LengthMismatchError(p.cid.Size(), int64(n))
 	case err != nil && !errors.Is(err, io.EOF):
 		return nil, err
 	}
-	blob, err := p.check.Blob(content[:n])
+	blob, err := p.check.VerifyBlob(content[:n])
 	if err != nil {
 		return nil, err
 	}
-	sendCtx, stop := r.outlive(ctx)
+	sendCtx, stop := r.detachedContext(ctx)
 	for _, s := range p.sends {
-		r.bundles.add(parcel{ctx: sendCtx, blob: blob, send: s}) // a bundle serves many requests, each with its own context
+		r.bundles.enqueue(parcel{ctx: sendCtx, blob: blob, send: s}) // a bundle serves many requests, each with its own context
 	}
-	return r.conclude(ctx, sendCtx, stop, p, nil)
+	return r.awaitPutResult(ctx, sendCtx, stop, p, nil)
 }
 
 // bundles batches small blobs by the node that will store them, which may be this node. If no bundle
@@ -63,8 +63,8 @@ type ownerQueue struct {
 	late     int // bundles in flight that have no reply after bundlePatience
 }
 
-// free reports whether another bundle may be sent. The caller holds bundles.mu.
-func (l *ownerQueue) free() bool { return l.inFlight == l.late && l.inFlight < bundlesInFlightMax }
+// canSend reports whether another bundle may be sent. The caller holds bundles.mu.
+func (l *ownerQueue) canSend() bool { return l.inFlight == l.late && l.inFlight < bundlesInFlightMax }
 
 // parcel is one blob that waits to be sent to one owner, a node that stores it.
 type parcel struct {
@@ -73,9 +73,9 @@ type parcel struct {
 	send *send
 }
 
-// awaited reports whether a caller still waits for this blob to be sent. If not, awaited fails the
+// isAwaited reports whether a caller still waits for this blob to be sent. If not, isAwaited fails the
 // transfer with the cause of the context's cancellation.
-func (p *parcel) awaited() bool {
+func (p *parcel) isAwaited() bool {
 	if p.ctx.Err() == nil {
 		return true
 	}
@@ -83,9 +83,9 @@ func (p *parcel) awaited() bool {
 	return false
 }
 
-// add queues a blob for sending to one node. If that node's queue is full, the transfer fails with
-// KindUnavailable. add does not block.
-func (b *bundles) add(p parcel) {
+// enqueue queues a blob for sending to one node. If that node's queue is full, the transfer fails with
+// KindUnavailable. enqueue does not block.
+func (b *bundles) enqueue(p parcel) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	l := b.queues[p.send.to]
@@ -94,21 +94,21 @@ func (b *bundles) add(p parcel) {
 		b.queues[l.to] = l
 	}
 	if len(l.waiting) >= bundleWaitingMax {
-		l.dropUnwanted()
+		l.dropAbandoned()
 	}
 	if len(l.waiting) >= bundleWaitingMax {
 		p.send.finish(storage.Receipt{}, storage.E("replica.Put", storage.KindUnavailable, errWaiting))
 		return
 	}
 	l.waiting = append(l.waiting, p)
-	b.start(l)
+	b.startSender(l)
 }
 
-// dropUnwanted removes the queued blobs whose callers have stopped waiting.
-func (l *ownerQueue) dropUnwanted() {
+// dropAbandoned removes the queued blobs whose callers have stopped waiting.
+func (l *ownerQueue) dropAbandoned() {
 	kept := l.waiting[:0]
 	for _, p := range l.waiting {
-		if p.awaited() {
+		if p.isAwaited() {
 			kept = append(kept, p)
 		}
 	}
@@ -116,10 +116,10 @@ func (l *ownerQueue) dropUnwanted() {
 	l.waiting = kept
 }
 
-// start starts a goroutine that sends the blobs queued in l. It does nothing if the queue is empty, or if
+// startSender starts a goroutine that sends the blobs queued in l. It does nothing if the queue is empty, or if
 // l.free allows no further request. The caller holds b.mu.
-func (b *bundles) start(l *ownerQueue) {
-	if len(l.waiting) == 0 || !l.free() {
+func (b *bundles) startSender(l *ownerQueue) {
+	if len(l.waiting) == 0 || !l.canSend() {
 		return
 	}
 	l.inFlight++
@@ -129,37 +129,37 @@ func (b *bundles) start(l *ownerQueue) {
 // sendAll sends the blobs queued in l, one batch after the other, until the queue is empty.
 func (b *bundles) sendAll(l *ownerQueue) {
 	for {
-		parcels := b.take(l)
+		parcels := b.takeBatch(l)
 		if len(parcels) == 0 {
 			return
 		}
-		answered := b.watch(l)
+		answered := b.startStallTimer(l)
 		began := time.Now()
 		b.sendBundle(l.to, parcels)
 		answered()
-		if len(parcels)+b.waitingFor(l) > 1 { // under load, collect more blobs for the next call and its fsync
+		if len(parcels)+b.queueLength(l) > 1 { // under load, collect more blobs for the next call and its fsync
 			time.Sleep(min(time.Since(began), bundleGatherMax))
 		}
 	}
 }
 
-// waitingFor returns the number of blobs in an owner's queue.
-func (b *bundles) waitingFor(l *ownerQueue) int {
+// queueLength returns the number of blobs in an owner's queue.
+func (b *bundles) queueLength(l *ownerQueue) int {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return len(l.waiting)
 }
 
-// take removes the next batch of blobs from an owner's queue and returns it. If the batch is empty,
-// the calling goroutine must exit. When the last such goroutine exits, take deletes the queue.
-func (b *bundles) take(l *ownerQueue) []parcel {
+// takeBatch removes the next batch of blobs from an owner's queue and returns it. If the batch is empty,
+// the calling goroutine must exit. When the last such goroutine exits, takeBatch deletes the queue.
+func (b *bundles) takeBatch(l *ownerQueue) []parcel {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	var parcels []parcel
 	taken, size := 0, int64(0)
 	for ; taken < len(l.waiting) && len(parcels) < storage.BundleBlobsMax; taken++ {
 		p := &l.waiting[taken]
-		if !p.awaited() {
+		if !p.isAwaited() {
 			continue
 		}
 		if size += p.blob.CID().Size(); size > storage.BundleBytesMax {
@@ -176,9 +176,9 @@ func (b *bundles) take(l *ownerQueue) []parcel {
 	return parcels
 }
 
-// watch starts a timer for the batch that is about to be sent. If no reply arrives within bundlePatience, the
+// startStallTimer starts a timer for the batch that is about to be sent. If no reply arrives within bundlePatience, the
 // next batch may be sent in parallel. The caller must call the returned function when the reply arrives.
-func (b *bundles) watch(l *ownerQueue) (answered func()) {
+func (b *bundles) startStallTimer(l *ownerQueue) (answered func()) {
 	done, late := false, false
 	patience := time.AfterFunc(bundlePatience, func() {
 		b.mu.Lock()
@@ -186,7 +186,7 @@ func (b *bundles) watch(l *ownerQueue) (answered func()) {
 		if !done { // the sending goroutine still counts in b.wg, so adding another one is safe
 			late = true
 			l.late++
-			b.start(l)
+			b.startSender(l)
 		}
 	})
 	return func() {
@@ -217,8 +217,8 @@ func (b *bundles) sendBundle(to storage.NodeID, parcels []parcel) {
 	}
 }
 
-// deliver sends a bundle to its owner, which may be this node.
-func (r *Replicator) deliver(ctx context.Context, to storage.NodeID, blobs []storage.VerifiedBlob) ([]storage.PutReply, error) {
+// deliverBundle sends a bundle to its owner, which may be this node.
+func (r *Replicator) deliverBundle(ctx context.Context, to storage.NodeID, blobs []storage.VerifiedBlob) ([]storage.PutReply, error) {
 	if to == r.o.Owner.id {
 		return r.o.Owner.ReceiveAll(ctx, blobs), nil
 	}

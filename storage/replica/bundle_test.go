@@ -216,7 +216,7 @@ func TestWaitingBlobsAreBounded(t *testing.T) {
 		}
 		ctx, cancel := context.WithCancel(t.Context())
 		add := func(ctx context.Context) {
-			c.r.bundles.add(parcel{ctx: ctx, blob: blob, send: &send{to: "n2", done: done}})
+			c.r.bundles.enqueue(parcel{ctx: ctx, blob: blob, send: &send{to: "n2", done: done}})
 		}
 		add(ctx)
 		synctest.Wait() // it is on its way

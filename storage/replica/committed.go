@@ -34,7 +34,7 @@ func (r *Replicator) OnCommit(cids []storage.CID) {
 func (r *Replicator) checkCommitted(_ context.Context, batch []queued) {
 	var missing []storage.CID
 	for _, c := range batch {
-		if !r.has(c.cid) {
+		if !r.canSkipFetch(c.cid) {
 			missing = append(missing, c.cid)
 		}
 	}
@@ -43,26 +43,26 @@ func (r *Replicator) checkCommitted(_ context.Context, batch []queued) {
 	}
 }
 
-// has reports whether this node can skip fetching a CID: either it is not one of the CID's owners, or
+// canSkipFetch reports whether this node can skip fetching a CID: either it is not one of the CID's owners, or
 // it already has a good copy.
-func (r *Replicator) has(cid storage.CID) bool {
+func (r *Replicator) canSkipFetch(cid storage.CID) bool {
 	if !r.owns(cid) {
 		return true
 	}
-	if !r.o.Owner.hasNew(cid) {
+	if !r.o.Owner.wasRecentlyStored(cid) {
 		held, ok, err := r.o.Owner.store.Stat(cid)
 		if err != nil || !ok || held.Corrupt {
 			return false
 		}
 	}
-	r.regained(cid)
+	r.clearLost(cid)
 	return true
 }
 
-// fetch queues for repair each blob in the batch that this node should store but does not have.
-func (r *Replicator) fetch(_ context.Context, batch []queued) {
+// queueMissing queues for repair each blob in the batch that this node should store but does not have.
+func (r *Replicator) queueMissing(_ context.Context, batch []queued) {
 	for _, c := range batch {
-		if !r.has(c.cid) && !r.wants.add(c.cid) {
+		if !r.canSkipFetch(c.cid) && !r.wants.add(c.cid) {
 			r.ScheduleReconcile()
 		}
 	}
@@ -76,9 +76,9 @@ func (r *Replicator) owns(cid storage.CID) bool {
 	return cur != nil && cur.Owns(id, cid) || next != nil && next.Owns(id, cid)
 }
 
-// fetchFailed counts a copy that could not be fetched as missing, and requests a full repair pass.
+// recordFetchFailure counts a copy that could not be fetched as missing, and requests a full repair pass.
 // That pass starts after the retry backoff, not at once.
-func (r *Replicator) fetchFailed() {
+func (r *Replicator) recordFetchFailure() {
 	r.mu.Lock()
 	r.status.Missing++
 	r.mu.Unlock()

@@ -35,8 +35,8 @@ type Erased struct {
 
 // collector erases the copies that this node does not need to keep any more.
 type collector struct {
-	// running lets awaitErasing wait for the erasures in progress. Each erasure holds one unit from
-	// before it reads the copy's metadata until it ends; awaitErasing takes all of them. So no copy is
+	// running lets awaitErasures wait for the erasures in progress. Each erasure holds one unit from
+	// before it reads the copy's metadata until it ends; awaitErasures takes all of them. So no copy is
 	// erased because of stale metadata after this node has reported having it for a ring change.
 	running *semaphore.Weighted
 
@@ -64,7 +64,7 @@ func notify(ch chan struct{}) {
 }
 
 // OnCondemn must be called when this node has applied a command that marks the given blobs for erasure. It
-// queues them for RunCollect, which checks and erases the copies soon. If cids is nil or the queue is full,
+// queues them for RunGarbageCollection, which checks and erases the copies soon. If cids is nil or the queue is full,
 // Condemned schedules a garbage collection of all copies instead. It does not block.
 func (r *Replicator) OnCondemn(cids []storage.CID) {
 	if cids == nil || !r.collector.condemned.add(cids) {
@@ -75,26 +75,26 @@ func (r *Replicator) OnCondemn(cids []storage.CID) {
 // ScheduleCollect schedules a garbage collection of all copies on this node. It does not block.
 func (r *Replicator) ScheduleCollect() { notify(r.collector.kick) }
 
-// Erased returns how many copies and bytes this node has erased for the reason f since it started.
-func (r *Replicator) Erased(f storage.Fate) Erased {
+// ErasedTotals returns how many copies and bytes this node has erased for the reason f since it started.
+func (r *Replicator) ErasedTotals(f storage.Fate) Erased {
 	return Erased{Blobs: r.collector.blobs[f].Load(), Bytes: r.collector.bytes[f].Load()}
 }
 
-// awaitErasing waits until the erasures in progress have finished, because they may rest on outdated
+// awaitErasures waits until the erasures in progress have finished, because they may rest on outdated
 // metadata. Any later erasure sees metadata that is at least as new as what the caller has read.
-func (r *Replicator) awaitErasing() {
+func (r *Replicator) awaitErasures() {
 	_ = r.collector.running.Acquire(context.Background(), erasuresAll) // fails only if the context ends
 	r.collector.running.Release(erasuresAll)
 }
 
-// RunCollect garbage-collects the copies that this node no longer needs, until ctx ends. It checks all copies
+// RunGarbageCollection garbage-collects the copies that this node no longer needs, until ctx ends. It checks all copies
 // soon after the start, after ScheduleCollect, and every ten minutes (see listingTime). In between, it checks only the blobs
 // that were passed to [Replicator.OnCondemn].
 //
-// RunCollect must not run before this node has applied everything that was committed when it
+// RunGarbageCollection must not run before this node has applied everything that was committed when it
 // started. Before a crash, the node may have reported that it has all copies for a new ring. Its
 // metadata after the crash may be older than that report, and would let it erase those copies.
-func (r *Replicator) RunCollect(ctx context.Context) {
+func (r *Replicator) RunGarbageCollection(ctx context.Context) {
 	every := cmp.Or(r.o.CollectEvery, collectEvery)
 	var wg sync.WaitGroup
 	defer wg.Wait()
@@ -108,7 +108,7 @@ func (r *Replicator) RunCollect(ctx context.Context) {
 		case <-r.collector.kick:
 		case <-timer.C:
 		}
-		if err := r.Collect(ctx); err != nil && ctx.Err() == nil {
+		if err := r.CollectGarbage(ctx); err != nil && ctx.Err() == nil {
 			r.o.Logger.Warn("garbage collection failed", "err", err)
 		}
 		timer.Reset(r.collector.listing.pause(every))
@@ -119,13 +119,13 @@ func (r *Replicator) RunCollect(ctx context.Context) {
 // this node's copies, unless the metadata shows that they are still needed.
 func (r *Replicator) collectCondemned(ctx context.Context, batch []queued) {
 	if len(batch) == 0 {
-		r.reclaim(ctx)
+		r.reclaimSpace(ctx)
 		return
 	}
 	var g errgroup.Group
 	g.SetLimit(erasersMax)
 	for _, c := range batch {
-		g.Go(func() error { return r.collect(ctx, c.cid) })
+		g.Go(func() error { return r.eraseIfUnneeded(ctx, c.cid) })
 	}
 	if err := g.Wait(); err != nil && ctx.Err() == nil {
 		r.o.Logger.Warn("condemned replicas not erased yet", "err", err)
@@ -133,7 +133,7 @@ func (r *Replicator) collectCondemned(ctx context.Context, batch []queued) {
 	}
 }
 
-func (r *Replicator) reclaim(ctx context.Context) {
+func (r *Replicator) reclaimSpace(ctx context.Context) {
 	if did, err := r.o.Owner.store.Reclaim(ctx); err != nil && ctx.Err() == nil {
 		r.o.Logger.Warn("disk space of erased blobs not freed yet", "err", err)
 	} else if did {
@@ -141,11 +141,11 @@ func (r *Replicator) reclaim(ctx context.Context) {
 	}
 }
 
-// Collect compares all copies on this node with the metadata, and erases those that are not needed.
+// CollectGarbage compares all copies on this node with the metadata, and erases those that are not needed.
 // It reads the list of copies in pages. If it fails to check or erase copies of one page, it
 // continues with the next page, and returns the first error at the end. It stops at once if the
 // store can't list its copies.
-func (r *Replicator) Collect(ctx context.Context) error {
+func (r *Replicator) CollectGarbage(ctx context.Context) error {
 	var errs []error
 	r.collector.listing.reset()
 	for after := (*storage.CID)(nil); ctx.Err() == nil; {
@@ -161,7 +161,7 @@ func (r *Replicator) Collect(ctx context.Context) error {
 		}
 		after = &page[len(page)-1].CID
 	}
-	r.reclaim(ctx)
+	r.reclaimSpace(ctx)
 	return errors.Join(append(errs, ctx.Err())...)
 }
 
@@ -178,7 +178,7 @@ func (r *Replicator) collectPage(ctx context.Context, page []storage.BlobInfo) e
 	g.SetLimit(erasersMax)
 	for i := range page {
 		if standings[i].Fate(page[i]) != storage.FateKeep {
-			g.Go(func() error { return r.collect(ctx, page[i].CID) })
+			g.Go(func() error { return r.eraseIfUnneeded(ctx, page[i].CID) })
 		}
 	}
 	return g.Wait()
@@ -193,8 +193,8 @@ func (r *Replicator) standing(cid storage.CID) (storage.Standing, error) {
 	return s[0], nil
 }
 
-// collect erases a copy if it is not needed according to the metadata.
-func (r *Replicator) collect(ctx context.Context, cid storage.CID) error {
+// eraseIfUnneeded erases a copy if it is not needed according to the metadata.
+func (r *Replicator) eraseIfUnneeded(ctx context.Context, cid storage.CID) error {
 	held, ok, err := r.o.Owner.store.Stat(cid)
 	if err != nil || !ok {
 		return err
@@ -215,7 +215,7 @@ func (r *Replicator) collect(ctx context.Context, cid storage.CID) error {
 	}
 	defer r.collector.running.Release(1)
 	erased, err := r.o.Owner.store.EraseIf(ctx, cid, func(held storage.BlobInfo) (bool, error) {
-		r.o.Owner.forget(cid)
+		r.o.Owner.unmarkRecentlyStored(cid)
 		now, err := r.standing(cid)
 		if err != nil {
 			return false, err
@@ -225,7 +225,7 @@ func (r *Replicator) collect(ctx context.Context, cid storage.CID) error {
 		case storage.FateKeep:
 			return false, nil
 		case storage.FateOrphan:
-			return !r.o.Owner.receives(cid), nil
+			return !r.o.Owner.isReceiving(cid), nil
 		case storage.FateMoved: // erase only if the owners that ownersHaveCopies asked are still the owners
 			return slices.Equal(now.Owners, before.Owners), nil
 		case storage.FateCondemned:
@@ -258,9 +258,9 @@ func (r *Replicator) ownersHaveCopies(ctx context.Context, cid storage.CID, owne
 	return len(owners) > 0
 }
 
-// referenced reports whether any metadata record refers to the blob. Repair fetches only such blobs.
+// isReferenced reports whether any metadata record refers to the blob. Repair fetches only such blobs.
 // It also returns true if the metadata can't be read.
-func (r *Replicator) referenced(cid storage.CID) bool {
+func (r *Replicator) isReferenced(cid storage.CID) bool {
 	if r.o.Standings == nil {
 		return true
 	}

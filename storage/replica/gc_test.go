@@ -72,7 +72,7 @@ func (c *testCluster) holdAt(b []byte, m blob.Mark) storage.CID {
 
 func (c *testCluster) mustCollect() {
 	c.t.Helper()
-	if err := c.r.Collect(c.t.Context()); err != nil {
+	if err := c.r.CollectGarbage(c.t.Context()); err != nil {
 		c.t.Fatal(err)
 	}
 }
@@ -136,7 +136,7 @@ func TestCollect(t *testing.T) {
 						if f == c.fate {
 							want = Erased{Blobs: 1, Bytes: int64(size)}
 						}
-						if got := cl.r.Erased(f); got != want {
+						if got := cl.r.ErasedTotals(f); got != want {
 							t.Errorf("%s: counted %+v, want %+v", f, got, want)
 						}
 					}
@@ -246,7 +246,7 @@ func TestCondemnedGoesAtOnce(t *testing.T) {
 		done := make(chan struct{})
 		go func() {
 			defer close(done)
-			c.r.RunCollect(t.Context())
+			c.r.RunGarbageCollection(t.Context())
 		}()
 		synctest.Wait()
 		condemn := func(cids []storage.CID) {
@@ -257,7 +257,7 @@ func TestCondemnedGoesAtOnce(t *testing.T) {
 		condemn(dead)
 		c.r.OnCondemn(dead[1:])
 		time.Sleep(time.Second)
-		if got := c.r.Erased(storage.FateCondemned).Blobs; got != int64(len(dead)-1) {
+		if got := c.r.ErasedTotals(storage.FateCondemned).Blobs; got != int64(len(dead)-1) {
 			t.Errorf("%d erased, want %d", got, len(dead)-1)
 		}
 		c.mustHold(dead[0], "n1")
@@ -294,7 +294,7 @@ func TestRebalanceAwaitsErasing(t *testing.T) {
 		}
 	}
 	erased := make(chan error, 1)
-	go func() { erased <- c.r.Collect(t.Context()) }()
+	go func() { erased <- c.r.CollectGarbage(t.Context()) }()
 	<-reached
 	c.setRings(ringOf(1, "n2", "n3", "n4"), ringOf(2, "n1", "n2", "n3"))
 	c.r.o.RingChanges = &oneRebalance{partition: cid.Partition()}
@@ -314,7 +314,7 @@ func TestRebalanceAwaitsErasing(t *testing.T) {
 		t.Error(err)
 	}
 	c.mustHold(cid, "n1", "n2", "n3", "n4") // erased first, and then fetched again
-	if got := c.r.Erased(storage.FateMoved).Blobs; got != 1 {
+	if got := c.r.ErasedTotals(storage.FateMoved).Blobs; got != 1 {
 		t.Errorf("%d erased", got)
 	}
 }

@@ -41,24 +41,24 @@ func (r *Replicator) Open(ctx context.Context, cid storage.CID, offset, length i
 		length = cid.Size() - offset
 	}
 	g := &get{r: r, ctx: ctx, cid: cid, offset: offset, end: offset + length}
-	g.Pieces = storage.NewPieces(g.piece)
+	g.Pieces = storage.NewPieces(g.nextPiece)
 	if length == 0 {
 		return g, nil
 	}
-	if err := g.advance(nil); err != nil {
+	if err := g.openNextSource(nil); err != nil {
 		return nil, err
 	}
 	return g, nil
 }
 
-// holders returns the nodes to ask for a blob, in this order: this node, then the others.
-func (r *Replicator) holders(cid storage.CID) []storage.NodeID {
-	return append([]storage.NodeID{r.o.Owner.id}, r.others(cid)...)
+// readCandidates returns the nodes to ask for a blob, in this order: this node, then the others.
+func (r *Replicator) readCandidates(cid storage.CID) []storage.NodeID {
+	return append([]storage.NodeID{r.o.Owner.id}, r.otherCandidates(cid)...)
 }
 
-// others returns the other nodes to ask for a blob. Owners that seem alive come first, then the other
+// otherCandidates returns the other nodes to ask for a blob. Owners that seem alive come first, then the other
 // owners. Nodes that timed out recently (within lateAgain) come last.
-func (r *Replicator) others(cid storage.CID) []storage.NodeID {
+func (r *Replicator) otherCandidates(cid storage.CID) []storage.NodeID {
 	cur, next := r.o.Placement.Rings()
 	var ids []storage.NodeID
 	seen := map[storage.NodeID]bool{r.o.Owner.id: true}
@@ -94,16 +94,16 @@ type get struct {
 	errs     []error
 }
 
-// advance moves the read on to the next node that has a copy, and opens that copy. `why` is the error
+// openNextSource moves the read on to the next node that has a copy, and opens that copy. `why` is the error
 // of the previous node.
-func (g *get) advance(why error) error {
+func (g *get) openNextSource(why error) error {
 	const op = "replica.Open"
-	g.leave(why)
-	for g.choose() {
+	g.closeSource(why)
+	for g.chooseNextNode() {
 		if g.ctx.Err() != nil {
 			return fmt.Errorf("replica.Open: %w", context.Cause(g.ctx))
 		}
-		reader, err := g.openAt(g.from)
+		reader, err := g.openOnNode(g.from)
 		if err == nil {
 			g.reader = reader
 			return nil
@@ -113,15 +113,15 @@ func (g *get) advance(why error) error {
 	return &storage.Error{Op: op, Kind: storage.KindUnavailable, Code: "content_unavailable", Err: errors.Join(g.errs...)}
 }
 
-// choose selects the next node to ask for the blob: first this node, then the other owners. Last, it
+// chooseNextNode selects the next node to ask for the blob: first this node, then the other owners. Last, it
 // retries those that were skipped because they answered too slowly. It returns false if none is left.
-func (g *get) choose() bool {
+func (g *get) chooseNextNode() bool {
 	switch self := g.r.o.Owner.id; g.from {
 	case "":
 		g.from = self
 		return true
 	case self:
-		g.holders = g.r.others(g.cid)
+		g.holders = g.r.otherCandidates(g.cid)
 	}
 	if len(g.holders) == 0 {
 		g.holders, g.skipped = g.skipped, nil
@@ -134,9 +134,9 @@ func (g *get) choose() bool {
 	return true
 }
 
-func (g *get) openAt(id storage.NodeID) (storage.PieceReader, error) {
+func (g *get) openOnNode(id storage.NodeID) (storage.PieceReader, error) {
 	if id == g.r.o.Owner.id {
-		return g.openHere()
+		return g.openLocal()
 	}
 	maySkip := !g.askedAll && len(g.holders) > 0
 	within := firstByteTimeout
@@ -156,8 +156,8 @@ func (g *get) openAt(id storage.NodeID) (storage.PieceReader, error) {
 	return reader, nil
 }
 
-// openHere opens this node's own copy.
-func (g *get) openHere() (storage.PieceReader, error) {
+// openLocal opens this node's own copy.
+func (g *get) openLocal() (storage.PieceReader, error) {
 	s, ctx := newStallReader(g.ctx)
 	s.timer = time.AfterFunc(nextByteTimeout, func() { s.cancel(errStalled) })
 	r, err := g.r.o.Owner.store.Open(ctx, g.cid, g.offset, g.end-g.offset)
@@ -220,8 +220,8 @@ func (p *peerReader) Close() error {
 	return p.framed.Close()
 }
 
-// leave closes the reader of the node that is currently being read from. `why` is that node's error, or nil.
-func (g *get) leave(why error) {
+// closeSource closes the reader of the node that is currently being read from. `why` is that node's error, or nil.
+func (g *get) closeSource(why error) {
 	if g.reader == nil {
 		return
 	}
@@ -233,9 +233,9 @@ func (g *get) leave(why error) {
 	g.reader = nil
 }
 
-// piece returns the next bytes of the blob. If the node being read from fails, piece continues with the
+// nextPiece returns the next bytes of the blob. If the node being read from fails, nextPiece continues with the
 // next node that has a copy.
-func (g *get) piece() ([]byte, error) {
+func (g *get) nextPiece() ([]byte, error) {
 	if g.offset == g.end {
 		return nil, io.EOF
 	}
@@ -255,7 +255,7 @@ func (g *get) piece() ([]byte, error) {
 		if g.ctx.Err() != nil {
 			return nil, fmt.Errorf("replica.Read: %w", context.Cause(g.ctx))
 		}
-		if err := g.advance(err); err != nil {
+		if err := g.openNextSource(err); err != nil {
 			return nil, err
 		}
 	}
@@ -263,8 +263,8 @@ func (g *get) piece() ([]byte, error) {
 
 // Close implements io.Closer.
 func (g *get) Close() error {
-	g.leave(nil)
-	g.Pieces = storage.NewPieces(g.piece) // drops the rest of the last piece, whose memory is released
+	g.closeSource(nil)
+	g.Pieces = storage.NewPieces(g.nextPiece) // drops the rest of the last piece, whose memory is released
 	return nil
 }
 

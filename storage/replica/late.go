@@ -40,9 +40,9 @@ func (l *lateOwners) recordReply(id storage.NodeID) {
 	delete(l.seen, id)
 }
 
-// forUploads reports whether a node was too slow for an upload, and has not completed a large upload
+// isSlowForUploads reports whether a node was too slow for an upload, and has not completed a large upload
 // since. Slow reads do not count: they are more frequent, and would make uploads skip a healthy node.
-func (l *lateOwners) forUploads(id storage.NodeID) bool {
+func (l *lateOwners) isSlowForUploads(id storage.NodeID) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.seen[id].upload

@@ -15,7 +15,7 @@ type Progress struct {
 	RestoredBytes int64
 }
 
-func (r *Replicator) progress(change func(*Progress)) {
+func (r *Replicator) updateProgress(change func(*Progress)) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	change(&r.status.Progress)
@@ -54,9 +54,9 @@ func (r *Replicator) setLost(p *pass, whole bool, st *Status) {
 	}
 }
 
-// regained is called when this node has a good copy of a blob again. If the blob was listed as lost,
-// regained schedules a repair pass, which updates that list and its alarm.
-func (r *Replicator) regained(cid storage.CID) {
+// clearLost is called when this node has a good copy of a blob again. If the blob was listed as lost,
+// clearLost schedules a repair pass, which updates that list and its alarm.
+func (r *Replicator) clearLost(cid storage.CID) {
 	r.mu.Lock()
 	_, lost := slices.BinarySearchFunc(r.lost, cid, storage.CID.Compare)
 	r.mu.Unlock()
@@ -65,9 +65,9 @@ func (r *Replicator) regained(cid storage.CID) {
 	}
 }
 
-// Lost returns up to 1000 blobs for which the last repair pass found no good copy on any node.
+// LostBlobs returns up to 1000 blobs for which the last repair pass found no good copy on any node.
 // [Status] has the number of all such blobs.
-func (r *Replicator) Lost() []storage.CID {
+func (r *Replicator) LostBlobs() []storage.CID {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return slices.Clone(r.lost)

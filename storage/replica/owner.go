@@ -28,7 +28,7 @@ type Owner struct {
 
 	mu        sync.Mutex // protects the fields below
 	receiving map[storage.CID]int
-	newest    map[storage.CID]time.Time // when the newest copies were stored; see hasNew
+	newest    map[storage.CID]time.Time // when the newest copies were stored; see wasRecentlyStored
 }
 
 // Size and lifetime limits of Owner.newest, the cache of recently stored CIDs.
@@ -78,23 +78,23 @@ func (o *Owner) receive(
 	put func(context.Context, storage.CID, io.Reader, blob.Mark) (storage.BlobInfo, error),
 ) (storage.Receipt, error) {
 	v := o.vouch()
-	o.count(cid, 1)
-	defer o.count(cid, -1)
+	o.addInbound(cid, 1)
+	defer o.addInbound(cid, -1)
 	info, err := put(ctx, cid, body, blob.Mark{Generation: v.Generation, Time: v.Time})
 	if err != nil {
 		return storage.Receipt{}, err
 	}
-	o.remember(cid)
+	o.markRecentlyStored(cid)
 	if o.vouch().Time-v.Time >= renewAfter {
-		if renewed, held, err := o.Confirm(ctx, cid); err == nil && held {
+		if renewed, held, err := o.RenewReceipt(ctx, cid); err == nil && held {
 			return renewed, nil
 		}
 	}
-	return o.receipt(v, info), nil
+	return o.newReceipt(v, info), nil
 }
 
-// count adds n to the number of transfers of this blob that the node is receiving.
-func (o *Owner) count(cid storage.CID, n int) {
+// addInbound adds n to the number of transfers of this blob that the node is receiving.
+func (o *Owner) addInbound(cid storage.CID, n int) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if o.receiving[cid] += n; o.receiving[cid] == 0 {
@@ -102,15 +102,15 @@ func (o *Owner) count(cid storage.CID, n int) {
 	}
 }
 
-// receives reports whether this node is receiving the blob right now.
-func (o *Owner) receives(cid storage.CID) bool {
+// isReceiving reports whether this node is receiving the blob right now.
+func (o *Owner) isReceiving(cid storage.CID) bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	return o.receiving[cid] > 0
 }
 
-// remember notes that a good copy of a blob was stored just now.
-func (o *Owner) remember(cid storage.CID) {
+// markRecentlyStored notes that a good copy of a blob was stored just now.
+func (o *Owner) markRecentlyStored(cid storage.CID) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if len(o.newest) >= newestMax {
@@ -119,16 +119,17 @@ func (o *Owner) remember(cid storage.CID) {
 	o.newest[cid] = time.Now()
 }
 
-// forget removes a blob from the cache of recently stored copies. It must be called before the copy is erased.
-func (o *Owner) forget(cid storage.CID) {
+// unmarkRecentlyStored removes a blob from the cache of recently stored copies. It must be called before the copy is
+// erased.
+func (o *Owner) unmarkRecentlyStored(cid storage.CID) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	delete(o.newest, cid)
 }
 
-// hasNew reports whether a good copy of a blob was stored a moment ago. That saves most look-ups in
+// wasRecentlyStored reports whether a good copy of a blob was stored a moment ago. That saves most look-ups in
 // the store after an upload.
-func (o *Owner) hasNew(cid storage.CID) bool {
+func (o *Owner) wasRecentlyStored(cid storage.CID) bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	at, ok := o.newest[cid]
@@ -142,25 +143,25 @@ func (o *Owner) ReceiveAll(ctx context.Context, blobs []storage.VerifiedBlob) []
 	verdicts := make([]storage.PutReply, len(blobs))
 	for i, r := range o.store.PutAll(ctx, blobs, blob.Mark{Generation: v.Generation, Time: v.Time}) {
 		if verdicts[i].Err = r.Err; r.Err == nil {
-			verdicts[i].Receipt = o.receipt(v, r.Info)
-			o.remember(blobs[i].CID())
+			verdicts[i].Receipt = o.newReceipt(v, r.Info)
+			o.markRecentlyStored(blobs[i].CID())
 		}
 	}
 	return verdicts
 }
 
-// Confirm returns a new receipt for a good copy, which confirms that this node still stores it. The
+// RenewReceipt returns a new receipt for a good copy, which confirms that this node still stores it. The
 // bool is false if there is no good copy.
-func (o *Owner) Confirm(_ context.Context, cid storage.CID) (storage.Receipt, bool, error) {
+func (o *Owner) RenewReceipt(_ context.Context, cid storage.CID) (storage.Receipt, bool, error) {
 	v := o.vouch()
 	info, held, err := o.store.Confirm(cid, blob.Mark{Generation: v.Generation, Time: v.Time})
 	if err != nil || !held {
 		return storage.Receipt{}, false, err
 	}
-	return o.receipt(v, info), true, nil
+	return o.newReceipt(v, info), true, nil
 }
 
-func (o *Owner) receipt(v HolderState, info storage.BlobInfo) storage.Receipt {
+func (o *Owner) newReceipt(v HolderState, info storage.BlobInfo) storage.Receipt {
 	return storage.Receipt{
 		Node: o.id, Incarnation: v.Incarnation, CID: info.CID, Generation: info.Generation, Time: v.Time, RingVersion: v.RingVersion,
 	}

@@ -43,8 +43,8 @@ func newPulls(bytesPerSecond int64) *pulls {
 	return p
 }
 
-// Pulled returns how many blobs and bytes this node has fetched from other nodes since it started.
-func (r *Replicator) Pulled() Pulled {
+// FetchedTotals returns how many blobs and bytes this node has fetched from other nodes since it started.
+func (r *Replicator) FetchedTotals() Pulled {
 	return Pulled{Blobs: r.pulls.blobs.Load(), Bytes: r.pulls.bytes.Load()}
 }
 
@@ -75,16 +75,16 @@ func (p *pulls) lock(ctx context.Context, cid storage.CID) (done func(), err err
 	}
 }
 
-// timeFor returns the timeout for fetching a copy. It is longer if the rate limit is low.
-func (p *pulls) timeFor(cid storage.CID) time.Duration {
+// timeoutFor returns the timeout for fetching a copy. It is longer if the rate limit is low.
+func (p *pulls) timeoutFor(cid storage.CID) time.Duration {
 	if p.rate == nil {
 		return pullTimeout
 	}
 	return pullTimeout + time.Duration(float64(cid.Size())*pullsMax/float64(p.rate.Limit()))*time.Second
 }
 
-// paced returns a reader that counts the bytes of r and limits their rate.
-func (p *pulls) paced(ctx context.Context, r io.Reader) io.Reader {
+// rateLimited returns a reader that counts the bytes of r and limits their rate.
+func (p *pulls) rateLimited(ctx context.Context, r io.Reader) io.Reader {
 	return &pacedReader{ctx: ctx, r: r, p: p}
 }
 
@@ -119,5 +119,5 @@ func (r *Replicator) Fetch(ctx context.Context, cid storage.CID) bool {
 	default:
 		return false
 	}
-	return r.pull(ctx, cid) == nil
+	return r.pullFromOwners(ctx, cid) == nil
 }

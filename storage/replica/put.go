@@ -47,13 +47,13 @@ var errDropped = errors.New("dropped: this owner is too slow")
 // completely before any owner receives it. If the caller cancels while a bundle is being sent,
 // owners may keep the blob, but no reference names it.
 func (r *Replicator) Put(ctx context.Context, cid storage.CID, body io.Reader) ([]storage.Receipt, error) {
-	return r.put(ctx, storage.CheckHash(cid), body)
+	return r.put(ctx, storage.NewHashCheck(cid), body)
 }
 
 // PutHashed is like Put for a body that this node has hashed already, and does not hash it again. It
 // returns KindCorrupt if the bytes have changed since then.
 func (r *Replicator) PutHashed(ctx context.Context, d storage.Digest, body io.Reader) ([]storage.Receipt, error) {
-	return r.put(ctx, storage.CheckCRC(d), body)
+	return r.put(ctx, storage.NewCRCCheck(d), body)
 }
 
 func (r *Replicator) put(ctx context.Context, check *storage.Check, body io.Reader) ([]storage.Receipt, error) {
@@ -67,17 +67,17 @@ func (r *Replicator) put(ctx context.Context, check *storage.Check, body io.Read
 	if cid.Size() <= storage.BundledMax {
 		return r.putBundled(ctx, p, body)
 	}
-	p.stream()
-	sendCtx, stop := r.outlive(ctx)
+	p.setUpStreaming()
+	sendCtx, stop := r.detachedContext(ctx)
 	for _, s := range p.sends {
-		r.wg.Go(func() { s.finish(r.send(sendCtx, s, cid)) })
+		r.wg.Go(func() { s.finish(r.sendToOwner(sendCtx, s, cid)) })
 	}
-	return r.conclude(ctx, sendCtx, stop, p, p.feed(ctx, body))
+	return r.awaitPutResult(ctx, sendCtx, stop, p, p.streamBody(ctx, body))
 }
 
-// outlive returns a context for sending copies. It does not end with the request, because the last
+// detachedContext returns a context for sending copies. It does not end with the request, because the last
 // copies may still be in transfer when Put returns. It ends when the Replicator is closed.
-func (r *Replicator) outlive(ctx context.Context) (context.Context, context.CancelCauseFunc) {
+func (r *Replicator) detachedContext(ctx context.Context) (context.Context, context.CancelCauseFunc) {
 	sendCtx, stop := context.WithCancelCause(context.WithoutCancel(ctx))
 	unbind := context.AfterFunc(r.ctx, func() { stop(context.Cause(r.ctx)) })
 	return sendCtx, func(cause error) {
@@ -86,18 +86,18 @@ func (r *Replicator) outlive(ctx context.Context) (context.Context, context.Canc
 	}
 }
 
-// conclude returns the result of the put. In the background it waits for the remaining copies, or
+// awaitPutResult returns the result of the put. In the background it waits for the remaining copies, or
 // stops them after an error.
-func (r *Replicator) conclude(
+func (r *Replicator) awaitPutResult(
 	ctx, sendCtx context.Context, stop context.CancelCauseFunc, p *put, feedErr error,
 ) ([]storage.Receipt, error) {
-	receipts, err := p.decide(ctx, feedErr)
+	receipts, err := p.awaitQuorum(ctx, feedErr)
 	if err != nil {
 		stop(err)
 		p.abort(err)
 	}
 	r.wg.Go(func() {
-		p.await(sendCtx, r.stragglers, stop)
+		p.awaitStragglers(sendCtx, r.stragglers, stop)
 		stop(nil)
 	})
 	return receipts, err
@@ -114,11 +114,11 @@ func (r *Replicator) rings() ([]*storage.Ring, error) {
 	return []*storage.Ring{cur, next}, nil
 }
 
-func (r *Replicator) send(ctx context.Context, s *send, cid storage.CID) (storage.Receipt, error) {
+func (r *Replicator) sendToOwner(ctx context.Context, s *send, cid storage.CID) (storage.Receipt, error) {
 	if s.to == r.o.Owner.id {
-		return r.o.Owner.receiveVerified(ctx, cid, s.plain())
+		return r.o.Owner.receiveVerified(ctx, cid, s.plainReader())
 	}
-	return r.o.Peers.PutBlob(ctx, s.to, cid, s.framed())
+	return r.o.Peers.PutBlob(ctx, s.to, cid, s.framedReader())
 }
 
 // put is one upload, whose body is sent to several owners.
@@ -151,26 +151,26 @@ func newPut(cid storage.CID, rings []*storage.Ring) *put {
 	return p
 }
 
-// stream sets up the per-owner queues with which the method feed sends a large body in
+// setUpStreaming sets up the per-owner queues with which the method feed sends a large body in
 // pieces. Small bodies are sent in bundles instead.
-func (p *put) stream() {
+func (p *put) setUpStreaming() {
 	p.framer = storage.NewFramer(p.cid, 0)
 	for _, s := range p.sends {
 		s.pieces = make(chan *storage.Piece, piecesQueued)
 	}
 }
 
-// feed reads the body and passes each piece to every owner, except those dropped as slow or failed. It
+// streamBody reads the body and passes each piece to every owner, except those dropped as slow or failed. It
 // returns nil if the body has ended and matches the CID.
-func (p *put) feed(ctx context.Context, body io.Reader) error {
+func (p *put) streamBody(ctx context.Context, body io.Reader) error {
 	for {
 		if err := ctx.Err(); err != nil {
 			return context.Cause(ctx)
 		}
-		if !p.possible() {
+		if !p.isQuorumPossible() {
 			return errTooFew
 		}
-		last, err := p.feedPiece(ctx, body)
+		last, err := p.streamPiece(ctx, body)
 		if err != nil {
 			return err
 		}
@@ -180,21 +180,21 @@ func (p *put) feed(ctx context.Context, body io.Reader) error {
 	}
 }
 
-// feedPiece reads one piece of the body and passes it to the owners. It computes the piece's checksum
+// streamPiece reads one piece of the body and passes it to the owners. It computes the piece's checksum
 // first and adds the piece to the content hash afterwards. So a bit flip in memory is always caught:
 // an early one makes the hash wrong, and a later one makes the checksum wrong.
-func (p *put) feedPiece(ctx context.Context, body io.Reader) (last bool, err error) {
+func (p *put) streamPiece(ctx context.Context, body io.Reader) (last bool, err error) {
 	left := p.cid.Size() - p.check.Size()
 	piece := storage.NewPiece(min(storage.PieceBytes, left+1)) // one byte more, to notice a body that is too long
 	defer piece.Release()
-	n, err := storage.Fill(body, piece.Buffer())
+	n, err := storage.ReadUntilFull(body, piece.Buffer())
 	if n > 0 {
 		p.framer.Frame(piece, n)
 		_, _ = p.check.Write(piece.Bytes()) // never fails
 		if p.check.Size() > p.cid.Size() {
-			return false, storage.LengthMismatch(p.cid.Size(), p.check.Size())
+			return false, storage.LengthMismatchError(p.cid.Size(), p.check.Size())
 		}
-		p.offer(ctx, piece)
+		p.broadcastPiece(ctx, piece)
 	}
 	if errors.Is(err, io.EOF) {
 		return true, nil
@@ -217,26 +217,26 @@ func (p *put) verifyAndFinish() error {
 	return nil
 }
 
-// offer queues a piece of the body for every owner, except those dropped as slow or failed.
-func (p *put) offer(ctx context.Context, piece *storage.Piece) {
+// broadcastPiece queues a piece of the body for every owner, except those dropped as slow or failed.
+func (p *put) broadcastPiece(ctx context.Context, piece *storage.Piece) {
 	began := time.Now()
 	for _, s := range p.sends {
 		if s.isDropped() {
 			continue
 		}
 		piece.Retain()
-		if !p.give(ctx, s, piece, began) {
+		if !p.enqueuePiece(ctx, s, piece, began) {
 			piece.Release()
 		}
 	}
-	p.collect()
+	p.collectResults()
 }
 
-// give adds a piece of the body to one node's send queue, and reports whether it did. If the queue is full,
-// give waits up to lagMax, or less if the node was slow before or has accepted nothing yet. Then it aborts the
+// enqueuePiece adds a piece of the body to one node's send queue, and reports whether it did. If the queue is full,
+// enqueuePiece waits up to lagMax, or less if the node was slow before or has accepted nothing yet. Then it aborts the
 // transfer to that node, provided that enough other nodes remain for a write quorum. After decideTimeout it
 // aborts the transfer in any case, so that the upload can't hang. Repair later restores that node's copy.
-func (p *put) give(ctx context.Context, s *send, piece *storage.Piece, began time.Time) bool {
+func (p *put) enqueuePiece(ctx context.Context, s *send, piece *storage.Piece, began time.Time) bool {
 	select {
 	case s.pieces <- piece:
 		return true
@@ -244,7 +244,7 @@ func (p *put) give(ctx context.Context, s *send, piece *storage.Piece, began tim
 	}
 	patience := lagMax
 	switch {
-	case p.late.forUploads(s.to):
+	case p.late.isSlowForUploads(s.to):
 		patience = lagAgainMax
 	case !s.begun.Load():
 		patience = beginTimeout
@@ -257,12 +257,12 @@ func (p *put) give(ctx context.Context, s *send, piece *storage.Piece, began tim
 		case s.pieces <- piece:
 			return true
 		case other := <-p.done:
-			p.record(other)
+			p.recordResult(other)
 		case <-lag.C:
 			// If the node started to accept data during this wait, give it the longer timeout, lagMax.
 			hasTime := patience == beginTimeout && s.begun.Load() && time.Since(waited) < lagMax
-			if !hasTime && p.possibleWithout(s.to) || time.Since(began) >= decideTimeout {
-				s.drop(errDropped)
+			if !hasTime && p.isQuorumPossibleWithout(s.to) || time.Since(began) >= decideTimeout {
+				s.abort(errDropped)
 				p.failed[s.to] = errDropped
 				p.late.add(s.to, true)
 			}
@@ -273,22 +273,22 @@ func (p *put) give(ctx context.Context, s *send, piece *storage.Piece, began tim
 	return false
 }
 
-// collect records all results that have arrived. It does not wait.
-func (p *put) collect() {
+// collectResults records all results that have arrived. It does not wait.
+func (p *put) collectResults() {
 	for {
 		select {
 		case s := <-p.done:
-			p.record(s)
+			p.recordResult(s)
 		default:
 			return
 		}
 	}
 }
 
-func (p *put) record(s *send) {
+func (p *put) recordResult(s *send) {
 	if s.err != nil {
 		p.failed[s.to] = s.err
-		s.drop(s.err)
+		s.abort(s.err)
 		return
 	}
 	p.got[s.to] = s.receipt
@@ -298,27 +298,27 @@ func (p *put) record(s *send) {
 	}
 }
 
-// possible reports whether a write quorum of each ring can still succeed.
-func (p *put) possible() bool { return p.possibleWithout("") }
+// isQuorumPossible reports whether a write quorum of each ring can still succeed.
+func (p *put) isQuorumPossible() bool { return p.isQuorumPossibleWithout("") }
 
-func (p *put) possibleWithout(id storage.NodeID) bool {
-	return p.quorum(func(owner storage.NodeID) bool {
+func (p *put) isQuorumPossibleWithout(id storage.NodeID) bool {
+	return p.formsQuorum(func(owner storage.NodeID) bool {
 		_, failed := p.failed[owner]
 		return !failed && owner != id
 	})
 }
 
-// enough reports whether a write quorum of nodes has confirmed storing the blob. During a ring change, both
+// hasQuorum reports whether a write quorum of nodes has confirmed storing the blob. During a ring change, both
 // the current and the next ring need a quorum (invariant I12).
-func (p *put) enough() bool {
-	return p.quorum(func(owner storage.NodeID) bool {
+func (p *put) hasQuorum() bool {
+	return p.formsQuorum(func(owner storage.NodeID) bool {
 		_, ok := p.got[owner]
 		return ok
 	})
 }
 
-// quorum reports whether the blob's owners for which `counts` returns true form a write quorum in each ring.
-func (p *put) quorum(counts func(storage.NodeID) bool) bool {
+// formsQuorum reports whether the blob's owners for which `counts` returns true form a write quorum in each ring.
+func (p *put) formsQuorum(counts func(storage.NodeID) bool) bool {
 	for _, ring := range p.rings {
 		n := ring.CountOwners(p.cid, func(o storage.RingNode) bool { return counts(o.ID) })
 		if n < ring.WriteQuorum(p.cid) {
@@ -328,36 +328,36 @@ func (p *put) quorum(counts func(storage.NodeID) bool) bool {
 	return true
 }
 
-// decide waits until a write quorum of nodes has confirmed storing the blob (in both rings during a ring change),
+// awaitQuorum waits until a write quorum of nodes has confirmed storing the blob (in both rings during a ring change),
 // and returns all confirmations so far. It fails as soon as a quorum is impossible, or after decideTimeout.
-func (p *put) decide(ctx context.Context, feedErr error) ([]storage.Receipt, error) {
+func (p *put) awaitQuorum(ctx context.Context, feedErr error) ([]storage.Receipt, error) {
 	if feedErr != nil && !errors.Is(feedErr, errTooFew) {
 		return nil, feedErr
 	}
 	timer := time.NewTimer(decideTimeout)
 	defer timer.Stop()
 	for {
-		p.collect()
-		if feedErr == nil && p.enough() {
+		p.collectResults()
+		if feedErr == nil && p.hasQuorum() {
 			return slices.Collect(maps.Values(p.got)), nil
 		}
-		if feedErr != nil || !p.possible() {
-			return nil, p.tooFew()
+		if feedErr != nil || !p.isQuorumPossible() {
+			return nil, p.noQuorumError()
 		}
 		select {
 		case s := <-p.done:
-			p.record(s)
+			p.recordResult(s)
 		case <-timer.C:
-			return nil, p.tooFew()
+			return nil, p.noQuorumError()
 		case <-ctx.Done():
 			return nil, context.Cause(ctx)
 		}
 	}
 }
 
-// tooFew returns the error for a put that too few owners have confirmed. It is KindFull if every
+// noQuorumError returns the error for a put that too few owners have confirmed. It is KindFull if every
 // owner that failed has no room, otherwise KindUnavailable.
-func (p *put) tooFew() error {
+func (p *put) noQuorumError() error {
 	full := 0
 	var reasons []error
 	for id, err := range p.failed {
@@ -376,16 +376,16 @@ func (p *put) tooFew() error {
 // abort ends the body with an error for every owner, so that no owner considers it complete.
 func (p *put) abort(err error) {
 	for _, s := range p.sends {
-		s.drop(err)
+		s.abort(err)
 	}
 }
 
-// await waits for the transfers that are still running after the upload has returned. It cancels them after
+// awaitStragglers waits for the transfers that are still running after the upload has returned. It cancels them after
 // lateTimeout, because a hung node would never finish. It cancels them at once if the semaphore `slots` is
 // full, which bounds the number of waiting uploads.
-func (p *put) await(ctx context.Context, slots chan struct{}, stop context.CancelCauseFunc) {
+func (p *put) awaitStragglers(ctx context.Context, slots chan struct{}, stop context.CancelCauseFunc) {
 	settled := func() bool { return len(p.got)+len(p.failed) == len(p.sends) }
-	if p.collect(); settled() {
+	if p.collectResults(); settled() {
 		return
 	}
 	select {
@@ -399,12 +399,12 @@ func (p *put) await(ctx context.Context, slots chan struct{}, stop context.Cance
 	for !settled() {
 		select {
 		case s := <-p.done:
-			p.record(s)
+			p.recordResult(s)
 		case <-late.C:
 			stop(errDropped)
 		case <-ctx.Done():
 			p.abort(context.Cause(ctx))
-			p.record(<-p.done)
+			p.recordResult(<-p.done)
 		}
 	}
 }
@@ -422,9 +422,9 @@ type send struct {
 	err     error
 }
 
-// next waits for the next piece, which the caller must release. It returns io.EOF only after the whole
-// body's hash has matched the CID. If the put has dropped this owner, next returns the reason.
-func (s *send) next() (*storage.Piece, error) {
+// nextPiece waits for the next piece, which the caller must release. It returns io.EOF only after the whole
+// body's hash has matched the CID. If the put has dropped this owner, nextPiece returns the reason.
+func (s *send) nextPiece() (*storage.Piece, error) {
 	select {
 	case <-s.dropped:
 		return nil, s.why
@@ -442,14 +442,14 @@ func (s *send) next() (*storage.Piece, error) {
 	}
 }
 
-// plain returns the content without framing, for the owner on this node.
-func (s *send) plain() *storage.Pieces {
-	b := &sendBody{s: s, view: func(p *storage.Piece) ([]byte, error) { return p.Bytes(), p.Check() }}
+// plainReader returns the content without framing, for the owner on this node.
+func (s *send) plainReader() *storage.Pieces {
+	b := &sendBody{s: s, view: func(p *storage.Piece) ([]byte, error) { return p.Bytes(), p.VerifyCRC() }}
 	return storage.NewPieces(b.next)
 }
 
-// framed returns the content as a framed stream, for an owner on another node.
-func (s *send) framed() *storage.Pieces {
+// framedReader returns the content as a framed stream, for an owner on another node.
+func (s *send) framedReader() *storage.Pieces {
 	b := &sendBody{s: s, view: func(p *storage.Piece) ([]byte, error) { return p.Frame(), nil }, ends: true}
 	return storage.NewPieces(b.next)
 }
@@ -470,7 +470,7 @@ func (b *sendBody) next() ([]byte, error) {
 		b.piece.Release()
 		b.piece = nil
 	}
-	piece, err := b.s.next()
+	piece, err := b.s.nextPiece()
 	switch {
 	case err == nil:
 		b.piece = piece
@@ -491,8 +491,8 @@ func (s *send) isDropped() bool {
 	}
 }
 
-// drop aborts the transfer to this node with the error `why`. Only the goroutine that runs the upload may call it.
-func (s *send) drop(why error) {
+// abort aborts the transfer to this node with the error `why`. Only the goroutine that runs the upload may call it.
+func (s *send) abort(why error) {
 	if !s.isDropped() {
 		s.why = why
 		close(s.dropped)

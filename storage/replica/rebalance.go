@@ -104,7 +104,7 @@ func (r *Replicator) rebalance(ctx context.Context) error {
 		if err := r.adoptFiles(ctx); err != nil {
 			return err
 		}
-		r.awaitErasing() // so that copies found now are not erased before the report
+		r.awaitErasures() // so that copies found now are not erased before the report
 		missing, err := r.findMissing(ctx, partitions)
 		if err != nil {
 			return err
@@ -227,11 +227,11 @@ func (r *Replicator) fetchPartition(ctx context.Context, version uint64, cids []
 		for i, cid := range some {
 			window[i] = &missingCopy{cid: cid}
 		}
-		if err := r.survey(ctx, window); err != nil {
+		if err := r.surveyCopies(ctx, window); err != nil {
 			return err
 		}
 		// The owners may have erased a blob because of a deletion that this node has not applied yet.
-		if r.o.CatchUp != nil && slices.ContainsFunc(window, (*missingCopy).lost) {
+		if r.o.CatchUp != nil && slices.ContainsFunc(window, (*missingCopy).isLost) {
 			if err := r.o.CatchUp(ctx); err != nil {
 				return err
 			}
@@ -252,10 +252,10 @@ func (r *Replicator) fetchPartition(ctx context.Context, version uint64, cids []
 
 // fetchUnlessLost fetches a missing copy. If no node has one, it reports the blob as lost, unless it was deleted.
 func (r *Replicator) fetchUnlessLost(ctx context.Context, l *missingCopy) error {
-	if !l.lost() {
-		return r.pullOf(ctx, l.cid, l.good)
+	if !l.isLost() {
+		return r.pullFromAny(ctx, l.cid, l.good)
 	}
-	if r.referenced(l.cid) {
+	if r.isReferenced(l.cid) {
 		r.o.Logger.Error("lost: the ring changes without this blob", "blob", l.cid)
 	}
 	return nil

@@ -119,7 +119,7 @@ func TestRebalanceByPartition(t *testing.T) {
 		if got := s.count(); got != storage.Partitions-1 || s.has(lost.Partition()) {
 			t.Errorf("%d partitions are whole, that of the lost one: %t", got, s.has(lost.Partition()))
 		}
-		if left := c.r.Pulled(); left.Blobs != 20 {
+		if left := c.r.FetchedTotals(); left.Blobs != 20 {
 			t.Errorf("%d blobs were fetched, want each of 20 once", left.Blobs)
 		}
 		c.set("n4", fault{})
@@ -232,7 +232,7 @@ func TestRebalanceIsDropped(t *testing.T) {
 		time.Sleep(5 * time.Second)
 		c.setRings(ringOf(3, "n2", "n3", "n4"), nil)
 		time.Sleep(time.Minute)
-		got := c.r.Pulled().Blobs
+		got := c.r.FetchedTotals().Blobs
 		if got < 5 || got > 30 || s.count() == 0 {
 			t.Errorf("%d of 50 blobs fetched, %d partitions whole", got, s.count())
 		}
@@ -255,7 +255,7 @@ func TestRebalanceIsPaced(t *testing.T) {
 		if err := c.r.rebalance(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		if got := c.r.Pulled(); got.Bytes != blobs*size {
+		if got := c.r.FetchedTotals(); got.Bytes != blobs*size {
 			t.Errorf("%d bytes counted of %d", got.Bytes, blobs*size)
 		}
 		took, want := time.Since(began), time.Duration(blobs*size-storage.PieceBytes)*time.Second/perSecond
@@ -276,13 +276,13 @@ func TestPullOnce(t *testing.T) {
 		var wg sync.WaitGroup
 		for range 5 {
 			wg.Go(func() {
-				if err := c.r.pull(t.Context(), cid); err != nil {
+				if err := c.r.pullFromOwners(t.Context(), cid); err != nil {
 					t.Error(err)
 				}
 			})
 		}
 		wg.Wait()
-		if got := c.r.Pulled(); got != (Pulled{Blobs: 1, Bytes: 1 << 20}) {
+		if got := c.r.FetchedTotals(); got != (Pulled{Blobs: 1, Bytes: 1 << 20}) {
 			t.Errorf("fetched %+v", got)
 		}
 	})

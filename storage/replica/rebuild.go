@@ -15,13 +15,13 @@ import (
 // to the new database.
 const rebuildKeep = 16 * time.Minute
 
-// Rebuilding reports whether this node is replacing a corrupt blob database.
-func (r *Replicator) Rebuilding() bool { return r.o.Owner.store.Rebuilding() }
+// IsRebuilding reports whether this node is replacing a corrupt blob database.
+func (r *Replicator) IsRebuilding() bool { return r.o.Owner.store.Rebuilding() }
 
-// finishesRebuild reports whether the old, corrupt blob database has been kept long enough. If so, the Reconcile
+// canFinishRebuild reports whether the old, corrupt blob database has been kept long enough. If so, the Reconcile
 // pass that begins now may remove it; see pass.finishRebuild. The time is counted from this process's
 // first pass. That is safe, because the node has confirmed no blob in the old database since then.
-func (r *Replicator) finishesRebuild() bool {
+func (r *Replicator) canFinishRebuild() bool {
 	keep := cmp.Or(r.o.RebuildKeep, rebuildKeep)
 	now := r.o.Owner.vouch().Time
 	r.mu.Lock()
@@ -29,12 +29,12 @@ func (r *Replicator) finishesRebuild() bool {
 	if r.rebuildFrom == 0 {
 		r.rebuildFrom = now
 	}
-	return r.Rebuilding() && now-r.rebuildFrom >= keep.Milliseconds()
+	return r.IsRebuilding() && now-r.rebuildFrom >= keep.Milliseconds()
 }
 
-// hasOld reports whether the old, replaced database has a copy that the new one lacks. A copy that
+// isOnlyInOldStore reports whether the old, replaced database has a copy that the new one lacks. A copy that
 // is known to be corrupt does not count.
-func (r *Replicator) hasOld(cid storage.CID) bool {
+func (r *Replicator) isOnlyInOldStore(cid storage.CID) bool {
 	status, err := r.o.Owner.store.CopyStatus(cid)
 	return err == nil && status == storage.CopyGood
 }
@@ -95,7 +95,7 @@ func (p *pass) finishRebuild(st Status) error {
 		}
 	}
 	switch {
-	case !r.Rebuilding() || st.Missing == 0:
+	case !r.IsRebuilding() || st.Missing == 0:
 		r.blockedBy.Store(nil)
 	case noRoom && r.blockedBy.Load() == nil:
 		replaced, err := store.MeasureReplaced()

@@ -72,7 +72,7 @@ func (c *testCluster) reconcileAndExpect(removed bool, when string) {
 	}
 	by := c.r.RebuildBlockedBy()
 	reported := slices.Equal(by.Paths, []string{"blobs/db.bad-1"}) && by.Bytes > 0
-	if c.r.Rebuilding() == removed || reported == removed {
-		c.t.Fatalf("%s: rebuilding %t, blocked by %+v", when, c.r.Rebuilding(), by)
+	if c.r.IsRebuilding() == removed || reported == removed {
+		c.t.Fatalf("%s: rebuilding %t, blocked by %+v", when, c.r.IsRebuilding(), by)
 	}
 }

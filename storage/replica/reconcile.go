@@ -55,9 +55,9 @@ func (r *Replicator) Status() Status {
 	return st
 }
 
-// SyncedFor returns the version of the newest ring for which this node had every blob that it owns;
+// SyncedRingVersion returns the version of the newest ring for which this node had every blob that it owns;
 // 0 if there is none yet.
-func (r *Replicator) SyncedFor() uint64 { return r.synced.Load() }
+func (r *Replicator) SyncedRingVersion() uint64 { return r.synced.Load() }
 
 // ScheduleReconcile schedules a pass that finds and restores missing copies, for example because
 // the ring changed or a peer came back. It does not block.
@@ -70,11 +70,11 @@ func (r *Replicator) Run(ctx context.Context) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	wg.Go(func() { r.commits.run(ctx, r.checkCommitted) })
-	wg.Go(func() { r.lacking.run(ctx, r.fetch) })
+	wg.Go(func() { r.lacking.run(ctx, r.queueMissing) })
 	wg.Go(func() { r.runRebalancer(ctx) })
-	wg.Go(func() { r.scrub(ctx) })
+	wg.Go(func() { r.runScrub(ctx) })
 	for range wantsWork {
-		wg.Go(func() { r.runWants(ctx) })
+		wg.Go(func() { r.runRepairQueue(ctx) })
 	}
 	r.awaitStart(ctx)
 	retry := retryFirst
@@ -84,7 +84,7 @@ func (r *Replicator) Run(ctx context.Context) {
 		if err != nil && ctx.Err() == nil {
 			r.o.Logger.Warn("reconciling failed", "err", err)
 		}
-		if err != nil || st.Missing > 0 || r.Rebuilding() {
+		if err != nil || st.Missing > 0 || r.IsRebuilding() {
 			wait = max(retry, r.listing.total())
 			retry = min(2*retry, retryMax)
 		} else {
@@ -130,10 +130,10 @@ func (r *Replicator) awaitStart(ctx context.Context) {
 // fetches missing and corrupt copies, and deletes nothing.
 func (r *Replicator) Reconcile(ctx context.Context) (Status, error) {
 	cur, _ := r.o.Placement.Rings()
-	r.awaitErasing() // else an erasure based on older metadata could remove a copy that this pass finds
+	r.awaitErasures() // else an erasure based on older metadata could remove a copy that this pass finds
 	pass := &pass{r: r, ctx: ctx, cur: cur, slots: make(chan struct{}, pullsMax)}
-	pass.keptLongEnough = r.finishesRebuild()
-	r.progress(func(g *Progress) { *g = Progress{} })
+	pass.keptLongEnough = r.canFinishRebuild()
+	r.updateProgress(func(g *Progress) { *g = Progress{} })
 	r.listing.reset()
 	err := pass.run()
 	pass.wg.Wait()
@@ -200,12 +200,12 @@ func (p *pass) run() error {
 			return err
 		}
 		for i := range page {
-			if err := p.check(page[i]); err != nil {
+			if err := p.queueIfMissing(page[i]); err != nil {
 				return err
 			}
 		}
 		if len(page) < pageSize {
-			return p.restore(true)
+			return p.restoreMissing(true)
 		}
 		after = &page[len(page)-1]
 	}
@@ -213,34 +213,34 @@ func (p *pass) run() error {
 
 // owns reports whether this node owns a CID in the ring that was current when the pass began. It
 // ignores the next ring of a pending ring change, because the pass reports its result for the
-// current ring; see SyncedFor. [Replicator.runRebalancer] fetches the blobs of the next ring.
+// current ring; see SyncedRingVersion. [Replicator.runRebalancer] fetches the blobs of the next ring.
 func (p *pass) owns(cid storage.CID) bool { return p.cur.Owns(p.r.o.Owner.id, cid) }
 
-// check queues a blob for restoring if this node should store it but has no good copy. While a corrupt database
-// is being replaced, check also queues blobs that this node does not own, if the old database has a good copy.
-// That copy may be the last one in the cluster.
-func (p *pass) check(cid storage.CID) error {
+// queueIfMissing queues a blob for restoring if this node should store it but has no good copy. While a corrupt
+// database is being replaced, queueIfMissing also queues blobs that this node does not own, if the old database has a
+// good copy. That copy may be the last one in the cluster.
+func (p *pass) queueIfMissing(cid storage.CID) error {
 	owned := p.owns(cid)
-	if !owned && !p.r.Rebuilding() {
+	if !owned && !p.r.IsRebuilding() {
 		return nil
 	}
-	info, held, err := p.find(cid)
+	info, held, err := p.findLocalCopy(cid)
 	if err != nil {
 		return err
 	}
 	if owned {
 		p.checked++
 	}
-	if held && !info.Corrupt || !owned && !p.r.hasOld(cid) {
+	if held && !info.Corrupt || !owned && !p.r.isOnlyInOldStore(cid) {
 		return nil
 	}
 	p.window = append(p.window, &missingCopy{cid: cid, corrupt: held})
-	return p.restore(false)
+	return p.restoreMissing(false)
 }
 
-// find returns this node's copy of a CID, if there is one. It advances through the store's sorted
+// findLocalCopy returns this node's copy of a CID, if there is one. It advances through the store's sorted
 // list of copies, so callers must pass CIDs in ascending order.
-func (p *pass) find(cid storage.CID) (storage.BlobInfo, bool, error) {
+func (p *pass) findLocalCopy(cid storage.CID) (storage.BlobInfo, bool, error) {
 	for {
 		for len(p.held) > 0 && p.held[0].CID.Compare(cid) < 0 {
 			if storage.BugEnabled(storage.BugDeleteByAbsence) {
@@ -276,10 +276,10 @@ func (p *pass) find(cid storage.CID) (storage.BlobInfo, bool, error) {
 	}
 }
 
-// pull fetches a blob from its other owners. It tries them in turn, until the local store has
+// pullFromOwners fetches a blob from its other owners. It tries them in turn, until the local store has
 // accepted and verified a copy.
-func (r *Replicator) pull(ctx context.Context, cid storage.CID) error {
-	return r.pullOf(ctx, cid, r.holders(cid))
+func (r *Replicator) pullFromOwners(ctx context.Context, cid storage.CID) error {
+	return r.pullFromAny(ctx, cid, r.readCandidates(cid))
 }
 
 func (r *Replicator) pullFrom(ctx context.Context, id storage.NodeID, cid storage.CID) error {
@@ -288,7 +288,7 @@ func (r *Replicator) pullFrom(ctx context.Context, id storage.NodeID, cid storag
 		return err
 	}
 	defer func() { _ = body.Close() }()
-	if _, err = r.o.Owner.Receive(ctx, cid, r.pulls.paced(ctx, body)); err == nil {
+	if _, err = r.o.Owner.Receive(ctx, cid, r.pulls.rateLimited(ctx, body)); err == nil {
 		r.pulls.blobs.Add(1)
 	}
 	return err

@@ -49,7 +49,7 @@ func (c *testCluster) runUntil() (stop func()) {
 }
 
 // TestReconcileRestores: a pass restores exactly the copies that this node owns
-// and does not hold. It deletes nothing, and SyncedFor then returns the ring's
+// and does not hold. It deletes nothing, and SyncedRingVersion then returns the ring's
 // version.
 func TestReconcileRestores(t *testing.T) {
 	t.Parallel()
@@ -61,7 +61,7 @@ func TestReconcileRestores(t *testing.T) {
 		orphan := content(4, 500)
 		c.keep(orphan, "n1")
 		c.alive = slices.DeleteFunc(c.alive, func(cid storage.CID) bool { return cid == storage.SumCID(orphan) })
-		if c.r.SyncedFor() != 0 || c.r.Status().Settled() {
+		if c.r.SyncedRingVersion() != 0 || c.r.Status().Settled() {
 			t.Errorf("settled before the first pass: %+v", c.r.Status())
 		}
 		c.mustReconcile(Status{Checked: 3})
@@ -69,8 +69,8 @@ func TestReconcileRestores(t *testing.T) {
 		c.mustHold(small, "n1", "n2", "n3")
 		c.mustHold(large, "n1", "n3")
 		c.mustHold(storage.SumCID(orphan), "n1")
-		if c.r.SyncedFor() != 1 || !c.r.Status().Settled() {
-			t.Errorf("synced for ring %d, %+v", c.r.SyncedFor(), c.r.Status())
+		if c.r.SyncedRingVersion() != 1 || !c.r.Status().Settled() {
+			t.Errorf("synced for ring %d, %+v", c.r.SyncedRingVersion(), c.r.Status())
 		}
 		c.takeOpens()
 		c.mustReconcile(Status{Checked: 3})
@@ -105,8 +105,8 @@ func TestReconcileLeavesTheNextRing(t *testing.T) {
 		cid := c.keep(content(1, 1000), "n2")
 		c.mustReconcile(Status{})
 		c.mustHold(cid, "n2")
-		if c.r.SyncedFor() != 1 {
-			t.Errorf("synced for ring %d", c.r.SyncedFor())
+		if c.r.SyncedRingVersion() != 1 {
+			t.Errorf("synced for ring %d", c.r.SyncedRingVersion())
 		}
 	})
 }
@@ -118,8 +118,8 @@ func TestReconcileWithoutARing(t *testing.T) {
 		c.setRings(nil, nil)
 		c.keep(content(1, 1000))
 		c.mustReconcile(Status{})
-		if c.r.SyncedFor() != 0 {
-			t.Errorf("synced for ring %d", c.r.SyncedFor())
+		if c.r.SyncedRingVersion() != 0 {
+			t.Errorf("synced for ring %d", c.r.SyncedRingVersion())
 		}
 	})
 }
@@ -255,14 +255,14 @@ func TestRunRepeatsUntilNothingIsMissing(t *testing.T) {
 				t.Fatalf("pass %d: asked %v", i, asked)
 			}
 		}
-		if c.r.Status().Settled() || c.r.SyncedFor() != 0 {
+		if c.r.Status().Settled() || c.r.SyncedRingVersion() != 0 {
 			t.Errorf("settled: %+v", c.r.Status())
 		}
 		c.set("n2", fault{})
 		time.Sleep(8 * retryFirst)
 		synctest.Wait()
 		c.mustHold(cid, "n1", "n2")
-		if !c.r.Status().Settled() || c.r.SyncedFor() != 1 {
+		if !c.r.Status().Settled() || c.r.SyncedRingVersion() != 1 {
 			t.Errorf("not settled: %+v", c.r.Status())
 		}
 		before := c.r.Status().Finished

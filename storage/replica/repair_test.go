@@ -69,16 +69,16 @@ func TestLost(t *testing.T) {
 		}
 		c.set("n3", fault{down: true})
 		c.mustReconcile(Status{Checked: 2, Missing: 1, Corrupt: 1})
-		if lost := c.r.Lost(); len(lost) != 0 {
+		if lost := c.r.LostBlobs(); len(lost) != 0 {
 			t.Errorf("lost %v, and an owner was not asked", lost)
 		}
 		c.set("n3", fault{})
 		c.mustReconcile(Status{Checked: 2, Lost: 1, Corrupt: 1})
 		st := c.r.Status()
-		if lost := c.r.Lost(); !slices.Equal(lost, []storage.CID{cid}) || st.LostFirst != 1 || st.LostSince.IsZero() || st.Settled() {
+		if lost := c.r.LostBlobs(); !slices.Equal(lost, []storage.CID{cid}) || st.LostFirst != 1 || st.LostSince.IsZero() || st.Settled() {
 			t.Errorf("lost %v, %+v", lost, st)
 		}
-		if c.r.SyncedFor() != 1 {
+		if c.r.SyncedRingVersion() != 1 {
 			t.Error("a lost blob makes the node one that is not in step")
 		}
 		since := st.LostSince
@@ -101,7 +101,7 @@ func TestLost(t *testing.T) {
 			t.Fatal(err)
 		}
 		c.mustReconcile(Status{Checked: 2})
-		if st := c.r.Status(); len(c.r.Lost()) != 0 || !st.LostSince.IsZero() || !st.Settled() {
+		if st := c.r.Status(); len(c.r.LostBlobs()) != 0 || !st.LostSince.IsZero() || !st.Settled() {
 			t.Errorf("%+v", st)
 		}
 	})
@@ -141,7 +141,7 @@ func TestDeadIsNotLost(t *testing.T) {
 		c.mustReconcile(Status{Checked: 3, Missing: 3, Corrupt: 1})
 		alone = false
 		c.mustReconcile(Status{Checked: 3, Lost: 1})
-		if got := c.r.Lost(); !slices.Equal(got, []storage.CID{lost}) {
+		if got := c.r.LostBlobs(); !slices.Equal(got, []storage.CID{lost}) {
 			t.Errorf("lost: %d blobs, %v", len(got), got)
 		}
 		alone = true
@@ -220,7 +220,7 @@ func TestWant(t *testing.T) {
 // TestWantPauses: a requested copy that can't be fetched is not retried at once.
 func TestWantPauses(t *testing.T) {
 	t.Parallel()
-	w := newWants()
+	w := newRepairQueue()
 	cid := storage.SumCID(content(1, 100))
 	first, again := w.add(cid), w.add(cid)
 	if !first || !again || len(w.queue) != 1 {
@@ -268,7 +268,7 @@ func TestScrub(t *testing.T) {
 		stop := c.runUntil()
 		time.Sleep(45 * time.Second)
 		synctest.Wait()
-		st := c.r.Scrub()
+		st := c.r.ScrubStatus()
 		if share := float64(st.Bytes) / float64(all); share < 0.4 || share > 0.6 {
 			t.Errorf("%.0f %% read after half of the planned time", 100*share)
 		}
@@ -280,7 +280,7 @@ func TestScrub(t *testing.T) {
 		stop = c.runUntil()
 		time.Sleep(55 * time.Second)
 		synctest.Wait()
-		st = c.r.Scrub()
+		st = c.r.ScrubStatus()
 		if st.Found != 1 || st.Finished.IsZero() || st.Bytes < all-(600<<10) || st.Bytes > all+half/2 {
 			t.Errorf("after a round over %d bytes: %+v", all, st)
 		}
@@ -326,12 +326,12 @@ func TestReconcileReplacesARottenStore(t *testing.T) {
 				t.Fatalf("%+v, %t, %v", info, ok, err)
 			}
 		}
-		if !c.r.Rebuilding() {
+		if !c.r.IsRebuilding() {
 			t.Error("the old database is gone while receipts for it may count")
 		}
 		c.self.vouch.Time += rebuildKeep.Milliseconds()
 		c.mustReconcile(Status{Checked: n})
-		if c.r.Rebuilding() {
+		if c.r.IsRebuilding() {
 			t.Error("the rebuild has no end")
 		}
 		infos, err := c.self.store.List(nil, 2*n)
@@ -363,7 +363,7 @@ func TestCopiesOfOthersOutliveTheOldDatabase(t *testing.T) {
 		c.mustReconcile(Status{})
 		c.self.vouch.Time += rebuildKeep.Milliseconds()
 		c.mustReconcile(Status{})
-		if c.r.Rebuilding() {
+		if c.r.IsRebuilding() {
 			t.Fatal("the old database is still there")
 		}
 		held := 0

@@ -15,21 +15,21 @@ const (
 	wantPause = time.Minute
 )
 
-// wants is the queue of copies to repair at once, without waiting for a Reconcile pass. A copy is
+// repairQueue is the queue of copies to repair at once, without waiting for a Reconcile pass. A copy is
 // queued if it fails a checksum, or if it is missing when a peer or a reader asks for it. Each copy
 // is queued only once, however often it is requested.
-type wants struct {
+type repairQueue struct {
 	mu    sync.Mutex                // protects until
 	until map[storage.CID]time.Time // when a CID may be requested again; zero while queued or being fetched
 	queue chan storage.CID
 }
 
-func newWants() wants {
-	return wants{until: map[storage.CID]time.Time{}, queue: make(chan storage.CID, wantsMax)}
+func newRepairQueue() repairQueue {
+	return repairQueue{until: map[storage.CID]time.Time{}, queue: make(chan storage.CID, wantsMax)}
 }
 
 // add queues a copy, unless it is queued already. It returns false if the queue is full.
-func (w *wants) add(cid storage.CID) bool {
+func (w *repairQueue) add(cid storage.CID) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	now := time.Now()
@@ -57,7 +57,7 @@ func (w *wants) add(cid storage.CID) bool {
 
 // release allows a copy to be requested again: at once if it was restored, otherwise
 // after wantPause.
-func (w *wants) release(cid storage.CID, restored bool) {
+func (w *repairQueue) release(cid storage.CID, restored bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if restored {
@@ -68,7 +68,7 @@ func (w *wants) release(cid storage.CID, restored bool) {
 }
 
 // len returns the number of copies that wait or are being fetched.
-func (w *wants) len() (n int) {
+func (w *repairQueue) len() (n int) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for _, until := range w.until {
@@ -96,32 +96,32 @@ func (r *Replicator) OnCorrupt(cid storage.CID) {
 	}
 }
 
-// runWants repairs requested copies until ctx ends.
-func (r *Replicator) runWants(ctx context.Context) {
+// runRepairQueue repairs requested copies until ctx ends.
+func (r *Replicator) runRepairQueue(ctx context.Context) {
 	for {
 		select {
 		case <-ctx.Done():
 			return
 		case cid := <-r.wants.queue:
-			err := r.heal(ctx, cid)
+			err := r.verifyOrRepair(ctx, cid)
 			if ctx.Err() != nil {
 				return
 			}
 			if err == nil {
-				r.regained(cid)
+				r.clearLost(cid)
 			} else {
 				r.o.Logger.Warn("requested replica not restored yet", "blob", cid, "err", err)
-				r.fetchFailed() // before wants.release, so that Status never omits the missing copy
+				r.recordFetchFailure() // before repairQueue.release, so that Status never omits the missing copy
 			}
 			r.wants.release(cid, err == nil)
 		}
 	}
 }
 
-// heal verifies one copy, and fetches another one if it is missing or corrupt. It does nothing if
+// verifyOrRepair verifies one copy, and fetches another one if it is missing or corrupt. It does nothing if
 // this node does not own the blob, or if no metadata record refers to it.
-func (r *Replicator) heal(ctx context.Context, cid storage.CID) error {
-	if !r.owns(cid) || !r.referenced(cid) {
+func (r *Replicator) verifyOrRepair(ctx context.Context, cid storage.CID) error {
+	if !r.owns(cid) || !r.isReferenced(cid) {
 		return nil
 	}
 	held, err := r.o.Owner.store.Verify(ctx, cid)
@@ -132,8 +132,8 @@ func (r *Replicator) heal(ctx context.Context, cid storage.CID) error {
 		return err
 	}
 	l := &missingCopy{cid: cid}
-	if err := r.survey(ctx, []*missingCopy{l}); err != nil {
+	if err := r.surveyCopies(ctx, []*missingCopy{l}); err != nil {
 		return err
 	}
-	return r.pullOf(ctx, cid, l.good)
+	return r.pullFromAny(ctx, cid, l.good)
 }

@@ -21,7 +21,7 @@ type Options struct {
 	Catalogue func(after *storage.CID, limit int) ([]storage.CID, error)
 	// Standings returns, for each CID, the metadata that decides whether its copy may be erased.
 	// The caller passes sorted CIDs, and the result has the same order. Standings may be nil if
-	// neither RunCollect nor Collect is called.
+	// neither RunGarbageCollection nor CollectGarbage is called.
 	Standings func(cids []storage.CID) ([]storage.Standing, error)
 	// CatchUp returns once this node has applied every metadata change that any peer had applied
 	// before the call. If CatchUp is nil, the Replicator assumes that the metadata is current.
@@ -55,7 +55,7 @@ type Replicator struct {
 
 	kick      chan struct{}
 	again     chan struct{} // signals a failed fetch; Run then starts a pass after its retry delay
-	wants     wants
+	wants     repairQueue
 	commits   queue // newly committed content; r.look checks whether this node has it
 	lacking   queue // committed content that is missing here; r.fetch downloads it
 	collector *collector
@@ -76,10 +76,10 @@ type Replicator struct {
 	rebuildFrom int64
 }
 
-// New returns a Replicator. Its background work begins with Run and RunCollect.
+// New returns a Replicator. Its background work begins with Run and RunGarbageCollection.
 func New(o Options) *Replicator {
 	r := &Replicator{
-		o: o, kick: make(chan struct{}, 1), again: make(chan struct{}, 1), wants: newWants(),
+		o: o, kick: make(chan struct{}, 1), again: make(chan struct{}, 1), wants: newRepairQueue(),
 		commits:    newQueue(settleFirst),
 		lacking:    newQueue(settleFor - settleFirst),
 		collector:  newCollector(),
@@ -88,7 +88,7 @@ func New(o Options) *Replicator {
 		scrubs: map[string]ScrubStatus{},
 	}
 	r.ctx, r.cancel = context.WithCancel(context.Background())
-	r.bundles = bundles{ctx: r.ctx, wg: &r.wg, deliver: r.deliver, queues: map[storage.NodeID]*ownerQueue{}}
+	r.bundles = bundles{ctx: r.ctx, wg: &r.wg, deliver: r.deliverBundle, queues: map[storage.NodeID]*ownerQueue{}}
 	return r
 }
 

@@ -45,9 +45,9 @@ func (s ScrubStatus) Age(now time.Time) time.Duration {
 	return 0
 }
 
-// Scrub returns the progress of the scrubs of the data directory and of all drives in service. A round
+// ScrubStatus returns the progress of the scrubs of the data directory and of all drives in service. A round
 // counts as complete when it is complete on all of them.
-func (r *Replicator) Scrub() ScrubStatus {
+func (r *Replicator) ScrubStatus() ScrubStatus {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	all, now := r.scrubs[""], time.Now()
@@ -70,8 +70,8 @@ func (r *Replicator) ScrubOf(path string) ScrubStatus {
 	return r.scrubs[path]
 }
 
-// ScrubEvery returns the time within which each copy is read once; 0 means never.
-func (r *Replicator) ScrubEvery() time.Duration {
+// ScrubInterval returns the time within which each copy is read once; 0 means never.
+func (r *Replicator) ScrubInterval() time.Duration {
 	switch {
 	case r.o.ScrubEvery < 0:
 		return 0
@@ -103,10 +103,10 @@ type scrubCursor struct {
 	Found    int64     `json:"found"`
 }
 
-// scrub reads and verifies all copies on this node, over and over, until ctx ends. The data directory
+// runScrub reads and verifies all copies on this node, over and over, until ctx ends. The data directory
 // and each drive have their own scrub, so a slow or hanging drive delays no other.
-func (r *Replicator) scrub(ctx context.Context) {
-	if r.ScrubEvery() == 0 {
+func (r *Replicator) runScrub(ctx context.Context) {
+	if r.ScrubInterval() == 0 {
 		return
 	}
 	var wg sync.WaitGroup
@@ -114,30 +114,30 @@ func (r *Replicator) scrub(ctx context.Context) {
 	for _, path := range r.o.Owner.store.DrivePaths() {
 		wg.Go(func() { r.scrubDriveAt(ctx, path) })
 	}
-	(&scrubber{r: r, every: r.ScrubEvery()}).run(ctx)
+	(&scrubber{r: r, every: r.ScrubInterval()}).run(ctx)
 }
 
 // scrubDriveAt scrubs whichever drive is in service at a path, until ctx ends.
 func (r *Replicator) scrubDriveAt(ctx context.Context, path string) {
 	for ctx.Err() == nil {
 		if id, ok := r.o.Owner.store.DriveAt(path); ok {
-			(&scrubber{r: r, every: r.ScrubEvery(), path: path, drive: id}).run(ctx)
+			(&scrubber{r: r, every: r.ScrubInterval(), path: path, drive: id}).run(ctx)
 		}
 		if ctx.Err() == nil {
 			r.mu.Lock()
 			delete(r.scrubs, path)
 			r.mu.Unlock()
 		}
-		sleep(ctx, min(scrubPoll, r.ScrubEvery()))
+		sleep(ctx, min(scrubPoll, r.ScrubInterval()))
 	}
 }
 
 func (s *scrubber) run(ctx context.Context) {
-	s.load()
+	s.loadPosition()
 	for s.active(ctx) {
 		s.scrubNextPage(ctx)
 	}
-	s.save()
+	s.savePosition()
 }
 
 // active reports whether the scrub should go on: ctx has not ended, and its drive is in service.
@@ -162,7 +162,7 @@ func (s *scrubber) savedName() string {
 	return scrubNote + "-" + s.drive.String()
 }
 
-func (s *scrubber) load() {
+func (s *scrubber) loadPosition() {
 	now := time.Now()
 	b, err := s.r.o.Owner.store.SavedValue(s.savedName())
 	if err == nil && b != nil {
@@ -179,16 +179,16 @@ func (s *scrubber) load() {
 		s.at.Started = now
 	}
 	s.saved = now
-	s.publish()
+	s.publishStatus()
 }
 
-func (s *scrubber) publish() {
+func (s *scrubber) publishStatus() {
 	s.r.mu.Lock()
 	defer s.r.mu.Unlock()
 	s.r.scrubs[s.path] = ScrubStatus{Bytes: s.at.Bytes, Found: s.at.Found, Since: s.at.Since, Finished: s.at.Finished}
 }
 
-func (s *scrubber) save() {
+func (s *scrubber) savePosition() {
 	s.saved = time.Now()
 	b, err := json.Marshal(s.at)
 	if err == nil {
@@ -219,22 +219,22 @@ func (s *scrubber) scrubNextPage(ctx context.Context) {
 		return
 	}
 	for _, info := range infos {
-		s.waitWhile(ctx, func() time.Duration { return max(s.due(info.CID), s.r.o.ScrubHours.waitFrom(time.Now())) })
-		sleep(ctx, time.Duration(float64(cost(info.CID))/scrubBytesMax*float64(time.Second)))
+		s.waitWhile(ctx, func() time.Duration { return max(s.pacingDelay(info.CID), s.r.o.ScrubHours.waitFrom(time.Now())) })
+		sleep(ctx, time.Duration(float64(scrubCost(info.CID))/scrubBytesMax*float64(time.Second)))
 		if !s.active(ctx) {
 			return
 		}
-		s.read(ctx, info)
-		s.publish()
+		s.verifyCopy(ctx, info)
+		s.publishStatus()
 		if time.Since(s.saved) >= scrubSaveEvery {
-			s.save()
+			s.savePosition()
 		}
 	}
 }
 
-// read verifies one copy. If the copy is corrupt, the store quarantines it and calls OnCorrupt,
+// verifyCopy verifies one copy. If the copy is corrupt, the store quarantines it and calls OnCorrupt,
 // which requests another copy.
-func (s *scrubber) read(ctx context.Context, info storage.BlobInfo) {
+func (s *scrubber) verifyCopy(ctx context.Context, info storage.BlobInfo) {
 	held := false
 	// A copy known to be corrupt is left to Reconcile, and one that has moved to the scrub of its new drive.
 	if !info.Corrupt && s.r.o.Owner.store.PlaceOf(info.CID) == s.drive {
@@ -253,17 +253,17 @@ func (s *scrubber) read(ctx context.Context, info storage.BlobInfo) {
 	if held {
 		s.at.Bytes += info.CID.Size()
 	}
-	s.at.After, s.at.Done = info.CID.String(), s.at.Done+cost(info.CID)
+	s.at.After, s.at.Done = info.CID.String(), s.at.Done+scrubCost(info.CID)
 }
 
-func cost(cid storage.CID) int64 { return cid.Size() + scrubBlobCost }
+func scrubCost(cid storage.CID) int64 { return cid.Size() + scrubBlobCost }
 
-// due returns how long to wait before a copy is read, so that the round proceeds at an even pace.
+// pacingDelay returns how long to wait before a copy is read, so that the round proceeds at an even pace.
 // Callers must ask again after a short time: the total amount to read changes, and is not known
 // immediately after a start.
-func (s *scrubber) due(cid storage.CID) time.Duration {
+func (s *scrubber) pacingDelay(cid storage.CID) time.Duration {
 	stats := s.r.o.Owner.store.StatsOn(s.drive)
-	done := s.at.Done + cost(cid)
+	done := s.at.Done + scrubCost(cid)
 	share := float64(done) / float64(max(done, stats.Bytes+stats.Blobs*scrubBlobCost))
 	planned := s.every / 100 * scrubAheadPercent
 	offset := time.Duration(share * float64(planned))
@@ -285,8 +285,8 @@ func (s *scrubber) finishRound(ctx context.Context) {
 	}
 	now := time.Now()
 	s.at.Finished, s.at.Started, s.at.After, s.at.Done = now, now, "", 0
-	s.publish()
-	s.save()
+	s.publishStatus()
+	s.savePosition()
 }
 
 // sleep waits for d, or until ctx ends.

@@ -17,7 +17,7 @@ import (
 const (
 	windowMax     = storage.CopyStatusMax // missing copies in one request to each peer
 	surveyPeers   = 8                     // peers that are asked at the same time
-	lostListMax   = 1000                  // most CIDs that Replicator.Lost returns; Status counts all
+	lostListMax   = 1000                  // most CIDs that Replicator.LostBlobs returns; Status counts all
 	strayPeersMax = 64                    // non-owners that are asked for lost blobs
 )
 
@@ -29,50 +29,50 @@ type missingCopy struct {
 	unanswered int              // owners that did not answer
 }
 
-// lost reports whether every owner has replied that it has no good copy. If an owner did not reply,
+// isLost reports whether every owner has replied that it has no good copy. If an owner did not reply,
 // the copy is missing, but not known to be lost.
-func (l *missingCopy) lost() bool { return len(l.good) == 0 && l.unanswered == 0 }
+func (l *missingCopy) isLost() bool { return len(l.good) == 0 && l.unanswered == 0 }
 
-// survey finds out which nodes have good copies of the blobs in the batch `window`. It asks their
+// surveyCopies finds out which nodes have good copies of the blobs in the batch `window`. It asks their
 // other owners, in the current and the next ring. For blobs that none of them has, it asks the
 // remaining ring members, because a former owner may still have its copy.
-func (r *Replicator) survey(ctx context.Context, window []*missingCopy) error {
+func (r *Replicator) surveyCopies(ctx context.Context, window []*missingCopy) error {
 	cur, next := r.o.Placement.Rings()
 	owners := map[storage.NodeID][]*missingCopy{}
 	for _, l := range window {
-		for _, id := range r.holders(l.cid) {
+		for _, id := range r.readCandidates(l.cid) {
 			if id != r.o.Owner.id {
 				owners[id] = append(owners[id], l)
 			}
 		}
 	}
-	r.ask(ctx, owners, true)
+	r.queryCopyStatus(ctx, owners, true)
 	for _, l := range window {
-		if r.hasOld(l.cid) {
+		if r.isOnlyInOldStore(l.cid) {
 			l.good = append(l.good, r.o.Owner.id)
 		}
 	}
 	strays := map[storage.NodeID][]*missingCopy{}
 	for _, l := range window {
-		if !l.lost() {
+		if !l.isLost() {
 			continue
 		}
-		for _, id := range members(cur, next) {
+		for _, id := range ringMembers(cur, next) {
 			if id != r.o.Owner.id && !owns(cur, next, id, l.cid) && (strays[id] != nil || len(strays) < strayPeersMax) {
 				strays[id] = append(strays[id], l)
 			}
 		}
 	}
-	r.ask(ctx, strays, false)
+	r.queryCopyStatus(ctx, strays, false)
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
 	return nil
 }
 
-// ask queries each node in the map `of`, with one request, for the state of its copies of the listed blobs. It
-// records the replies in the missingCopy values. The argument `owners` is true if these nodes own the blobs.
-func (r *Replicator) ask(ctx context.Context, of map[storage.NodeID][]*missingCopy, owners bool) {
+// queryCopyStatus queries each node in the map `of`, with one request, for the state of its copies of the listed blobs.
+// It records the replies in the missingCopy values. The argument `owners` is true if these nodes own the blobs.
+func (r *Replicator) queryCopyStatus(ctx context.Context, of map[storage.NodeID][]*missingCopy, owners bool) {
 	var mu sync.Mutex // protects the missingCopy values in the map
 	var g errgroup.Group
 	g.SetLimit(surveyPeers)
@@ -112,7 +112,7 @@ func (r *Replicator) ask(ctx context.Context, of map[storage.NodeID][]*missingCo
 	}
 }
 
-func members(rings ...*storage.Ring) []storage.NodeID {
+func ringMembers(rings ...*storage.Ring) []storage.NodeID {
 	var ids []storage.NodeID
 	for _, ring := range rings {
 		if ring == nil {
@@ -131,33 +131,33 @@ func owns(cur, next *storage.Ring, id storage.NodeID, cid storage.CID) bool {
 	return cur != nil && cur.Owns(id, cid) || next != nil && next.Owns(id, cid)
 }
 
-// restore fetches the missing copies that are collected in p.window, starting with the blobs that have the fewest
-// good copies elsewhere. It does nothing until p.window is full, unless `end` is true: the pass has finished.
-func (p *pass) restore(end bool) error {
+// restoreMissing fetches the missing copies that are collected in p.window, starting with the blobs that have the
+// fewest good copies elsewhere. It does nothing until p.window is full, unless `end` is true: the pass has finished.
+func (p *pass) restoreMissing(end bool) error {
 	window := p.window
 	if len(window) < windowMax && !end || len(window) == 0 {
 		return nil
 	}
 	p.window = nil
-	p.r.progress(func(g *Progress) { g.ToRestore += int64(len(window)) })
+	p.r.updateProgress(func(g *Progress) { g.ToRestore += int64(len(window)) })
 	for _, l := range window {
 		if l.corrupt {
 			p.corrupt.Add(1)
 		}
 	}
-	if err := p.r.survey(p.ctx, window); err != nil {
+	if err := p.r.surveyCopies(p.ctx, window); err != nil {
 		p.missing.Add(int64(len(window)))
 		return err
 	}
 	slices.SortStableFunc(window, func(a, b *missingCopy) int { return cmp.Compare(len(a.good), len(b.good)) })
-	current := p.current(window)
+	current := p.isMetadataFresh(window)
 	for _, l := range window {
 		switch {
-		case l.lost() && p.r.o.Owner.store.Adopt(p.ctx, l.cid) == nil:
+		case l.isLost() && p.r.o.Owner.store.Adopt(p.ctx, l.cid) == nil:
 			// No other node has a good copy, but Adopt has recovered the bytes from this node's old, corrupt
 			// database, although that database's metadata about the blob was incomplete.
-		case l.lost() && current:
-			p.claimLost(l)
+		case l.isLost() && current:
+			p.declareLostIfReferenced(l)
 		case len(l.good) == 0:
 			p.missing.Add(1) // an owner did not reply, or this node's metadata may be old
 		default:
@@ -171,11 +171,11 @@ func (p *pass) restore(end bool) error {
 	return nil
 }
 
-// current reports whether this node's metadata is fresh enough to declare blobs lost. To that end it first
+// isMetadataFresh reports whether this node's metadata is fresh enough to declare blobs lost. To that end it first
 // catches up with the peers that reported having no copy. They may have erased a blob because of a deletion
 // that this node has not applied yet, and a deleted blob must not count as lost.
-func (p *pass) current(window []*missingCopy) bool {
-	if p.r.o.CatchUp == nil || !slices.ContainsFunc(window, (*missingCopy).lost) {
+func (p *pass) isMetadataFresh(window []*missingCopy) bool {
+	if p.r.o.CatchUp == nil || !slices.ContainsFunc(window, (*missingCopy).isLost) {
 		return true
 	}
 	if p.unsure { // an earlier call of CatchUp in this pass has failed
@@ -188,10 +188,11 @@ func (p *pass) current(window []*missingCopy) bool {
 	return !p.unsure
 }
 
-// claimLost counts a blob that has no good copy on any node as lost, unless no metadata record refers to it.
-func (p *pass) claimLost(l *missingCopy) {
+// declareLostIfReferenced counts a blob that has no good copy on any node as lost, unless no metadata record refers to
+// it.
+func (p *pass) declareLostIfReferenced(l *missingCopy) {
 	switch {
-	case p.r.referenced(l.cid):
+	case p.r.isReferenced(l.cid):
 		p.countLost(l.cid)
 	case l.corrupt:
 		p.corrupt.Add(-1)
@@ -199,21 +200,21 @@ func (p *pass) claimLost(l *missingCopy) {
 }
 
 func (p *pass) fetch(l *missingCopy) {
-	if err := p.r.pullOf(p.ctx, l.cid, l.good); err != nil {
+	if err := p.r.pullFromAny(p.ctx, l.cid, l.good); err != nil {
 		p.recordFailedFetch(l, err)
 		p.r.o.Logger.Debug("replica not restored yet", "blob", l.cid, "err", err)
 		return
 	}
-	p.r.progress(func(g *Progress) { g.Restored++; g.RestoredBytes += l.cid.Size() })
+	p.r.updateProgress(func(g *Progress) { g.Restored++; g.RestoredBytes += l.cid.Size() })
 	if l.corrupt {
 		p.corrupt.Add(-1)
 	}
 }
 
-// pullOf fetches a copy from the given nodes, one after the other, until the store has accepted and
+// pullFromAny fetches a copy from the given nodes, one after the other, until the store has accepted and
 // verified it.
-func (r *Replicator) pullOf(ctx context.Context, cid storage.CID, ids []storage.NodeID) error {
-	ctx, cancel := context.WithTimeout(ctx, r.pulls.timeFor(cid))
+func (r *Replicator) pullFromAny(ctx context.Context, cid storage.CID, ids []storage.NodeID) error {
+	ctx, cancel := context.WithTimeout(ctx, r.pulls.timeoutFor(cid))
 	defer cancel()
 	done, err := r.pulls.lock(ctx, cid)
 	if err != nil {
@@ -242,5 +243,5 @@ func (r *Replicator) pullOf(ctx context.Context, cid storage.CID, ids []storage.
 		errs = append(errs, err)
 	}
 	errs = append(errs, ctx.Err())
-	return &storage.Error{Op: "replica.pull", Kind: storage.KindUnavailable, Code: "content_unavailable", Err: errors.Join(errs...)}
+	return &storage.Error{Op: "replica.pullFromOwners", Kind: storage.KindUnavailable, Code: "content_unavailable", Err: errors.Join(errs...)}
 }

@@ -50,8 +50,8 @@ func (r *Recent[K, V]) Put(k K, v V, drops uint64) {
 	r.young[k] = v
 }
 
-// Drop invalidates the cached values of the given keys. Call it when their rows have changed.
-func (r *Recent[K, V]) Drop(keys []K) {
+// Invalidate invalidates the cached values of the given keys. Call it when their rows have changed.
+func (r *Recent[K, V]) Invalidate(keys []K) {
 	if len(keys) == 0 {
 		return
 	}

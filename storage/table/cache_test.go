@@ -8,7 +8,7 @@ func TestRecentKeepsNothingOlder(t *testing.T) {
 	t.Parallel()
 	var r Recent[string, int]
 	_, _, drops := r.Get("a")
-	r.Drop([]string{"a"})
+	r.Invalidate([]string{"a"})
 	r.Put("a", 1, drops)
 	if v, found, _ := r.Get("a"); found {
 		t.Errorf("kept %d, which was read before a drop", v)

@@ -61,13 +61,13 @@ func localKey(name string) []byte { return append(append([]byte{Local}, name...)
 // Position identifies an entry of the Raft log.
 type Position struct{ Index, Term uint64 }
 
-func (p Position) bytes() []byte {
+func (p Position) encode() []byte {
 	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, p.Index), p.Term)
 }
 
 func parsePosition(b []byte) Position {
 	if len(b) != 8+8 {
-		Damaged("position %x", b)
+		AbortDamaged("position %x", b)
 	}
 	return Position{Index: binary.BigEndian.Uint64(b), Term: binary.BigEndian.Uint64(b[8:])}
 }
@@ -94,9 +94,9 @@ type DB struct {
 // Open opens the database in dir, and creates it unless the options say ReadOnly.
 func Open(dir string, o Options) (*DB, error) {
 	d := &DB{opts: o, dir: dir}
-	prepare := d.prepare
+	prepare := d.ensureActiveDB
 	if o.ReadOnly {
-		prepare = d.active
+		prepare = d.readActiveName
 	}
 	name, err := prepare()
 	if err == nil && name == "" {
@@ -151,12 +151,12 @@ func (d *DB) openDB(name string) (*pebble.DB, error) {
 // load checks a newly opened database, builds its derived index, and initializes the in-memory state from it.
 func (d *DB) load() error {
 	d.gaps = &gapCache{minSteps: gapSteps}
-	r := Of(d.db)
+	r := NewReader(d.db)
 	if err := d.opts.Readable(r); err != nil {
 		return err
 	}
 	if !d.opts.ReadOnly {
-		if err := d.opts.Derived.build(d.db, d.opts.Logger); err != nil {
+		if err := d.opts.Derived.rebuildIfStale(d.db, d.opts.Logger); err != nil {
 			return err
 		}
 	}
@@ -167,39 +167,39 @@ func (d *DB) load() error {
 			at = parsePosition(b)
 		}
 		b, _ := Value(r, hashesKey)
-		d.hashes.parse(b)
+		d.hashes.decode(b)
 	})
 	if err != nil {
 		return err
 	}
 	if !d.opts.ReadOnly {
-		d.memtables.begin(at.Index)
+		d.memtables.reset(at.Index)
 	}
 	return d.opts.Load(r, at, d.hashes.combine())
 }
 
-// Hold blocks Restore and Close until release is called, so that the current database stays open.
-func (d *DB) Hold() (release func()) {
+// HoldOpen blocks Restore and Close until release is called, so that the current database stays open.
+func (d *DB) HoldOpen() (release func()) {
 	d.life.RLock()
 	return d.life.RUnlock
 }
 
-// View calls the function `read` with the current state. If `read` aborts through [Ensure], View
+// View calls the function `read` with the current state. If `read` aborts through [AbortOnError], View
 // returns that error. The reads are not isolated: log entries can be applied between two of them.
 func (d *DB) View(read func(Reader)) error {
-	defer d.Hold()()
+	defer d.HoldOpen()()
 	return Try(func() { read(view{Reader: d.db, cache: d.gaps}) })
 }
 
-// ViewAtOnce is like View, but all reads see the same state.
-func (d *DB) ViewAtOnce(read func(Reader)) error {
-	defer d.Hold()()
+// ViewSnapshot is like View, but all reads see the same state.
+func (d *DB) ViewSnapshot(read func(Reader)) error {
+	defer d.HoldOpen()()
 	var snap *pebble.Snapshot
 	known := d.gaps.openWith(func() { snap = d.db.NewSnapshot() })
 	return errors.Join(Try(func() { read(view{Reader: snap, cache: d.gaps, fixed: &known}) }), snap.Close())
 }
 
-// Begin starts a batch of changes. The caller must keep the database open with [DB.Hold] until the batch is closed.
+// Begin starts a batch of changes. The caller must keep the database open with [DB.HoldOpen] until the batch is closed.
 func (d *DB) Begin() *Tx {
 	h := d.hashes
 	return &Tx{
@@ -210,7 +210,7 @@ func (d *DB) Begin() *Tx {
 
 // Checkpoint records the hash of the state after the entry at index, and returns it.
 func (t *Tx) Checkpoint(index uint64) (hash [32]byte) {
-	t.write()
+	t.flushRows()
 	hash = t.hashes.combine()
 	abortIfUnreadable(t.b.Set(binary.BigEndian.AppendUint64(slices.Clip(historyKey), index), hash[:], nil))
 	return hash
@@ -219,14 +219,14 @@ func (t *Tx) Checkpoint(index uint64) (hash [32]byte) {
 // Commit writes a batch to the database, with the position of its last entry. It does not fsync,
 // because the Raft log is the durable copy. Commit returns the hash of the new state.
 func (d *DB) Commit(t *Tx, at Position) (hash [32]byte, err error) {
-	if err := Try(t.write); err != nil {
+	if err := Try(t.flushRows); err != nil {
 		return hash, err
 	}
-	err = errors.Join(t.b.Set(appliedKey, at.bytes(), nil), t.b.Set(hashesKey, t.hashes.bytes(), nil), d.opts.Derived.complete(t.b, at))
+	err = errors.Join(t.b.Set(appliedKey, at.encode(), nil), t.b.Set(hashesKey, t.hashes.encode(), nil), d.opts.Derived.markUpToDate(t.b, at))
 	if err == nil {
 		err = Try(func() {
-			t.gaps.follow(t.b.Reader())
-			d.gaps.admit(t.b.Reader())
+			t.gaps.splitAtNewWrites(t.b.Reader())
+			d.gaps.splitAtWrites(t.b.Reader())
 		})
 	}
 	if err == nil {
@@ -244,7 +244,7 @@ func (d *DB) Commit(t *Tx, at Position) (hash [32]byte, err error) {
 // Verify reads the whole state and compares its hash with the stored one. If they differ, a fault of this node's disk
 // or memory has changed the state.
 func (d *DB) Verify(ctx context.Context) (same bool, err error) {
-	err = d.ViewAtOnce(func(r Reader) {
+	err = d.ViewSnapshot(func(r Reader) {
 		_, wrong := Rehash(r, ctx.Err)
 		same = len(wrong) == 0
 	})
@@ -257,13 +257,13 @@ func (d *DB) Verify(ctx context.Context) (same bool, err error) {
 func Rehash(r Reader, stop func() error) (rows map[byte]int64, wrong []byte) {
 	rows = map[byte]int64{}
 	var kept, found hashes
-	ScanRange(Of(r.rows()), nil, nil, func(k, v []byte) bool {
-		Ensure(stop())
+	ScanRange(NewReader(r.pebbleReader()), nil, nil, func(k, v []byte) bool {
+		AbortOnError(stop())
 		rows[k[0]]++
 		if k[0] != Local {
-			found[k[0]].add(pairLanes(k, v))
+			found[k[0]].add(hashPair(k, v))
 		} else if string(k) == string(hashesKey) {
-			kept.parse(v)
+			kept.decode(v)
 		}
 		return true
 	})
@@ -277,7 +277,7 @@ func Rehash(r Reader, stop func() error) (rows map[byte]int64, wrong []byte) {
 
 // Flush makes all changes durable that were applied before the call.
 func (d *DB) Flush() error {
-	defer d.Hold()()
+	defer d.HoldOpen()()
 	return d.db.Flush()
 }
 
@@ -295,9 +295,9 @@ func (d *DB) Close() error {
 // Pebble returns the current Pebble database, for tests that change it directly.
 func (d *DB) Pebble() *pebble.DB { return d.db }
 
-// Steps returns the total of [Iterator] seeks and steps, including those over tombstones, in views and batches. Tests
-// use it to measure work independently of the machine's speed.
-func (d *DB) Steps() uint64 {
-	defer d.Hold()()
+// IteratorSteps returns the total of [Iterator] seeks and steps, including those over tombstones, in views and batches.
+// Tests use it to measure work independently of the machine's speed.
+func (d *DB) IteratorSteps() uint64 {
+	defer d.HoldOpen()()
 	return d.gaps.steps.Load()
 }

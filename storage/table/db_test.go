@@ -54,7 +54,7 @@ func TestCommandsOnRows(t *testing.T) {
 						step(rt, x, next)
 					}
 					if fails {
-						Ensure(refused)
+						AbortOnError(refused)
 					}
 				})
 				if fails != errors.Is(err, refused) || !fails && err != nil {
@@ -98,7 +98,7 @@ func step(rt *rapid.T, x *Tx, model map[string]string) {
 		delete(model, k)
 	case 1:
 		if known {
-			x.Drop([]byte(k), []byte(old))
+			x.DeleteKnown([]byte(k), []byte(old))
 			delete(model, k)
 		}
 	case 2:
@@ -191,7 +191,7 @@ func openTest(t *testing.T) *DB {
 func TestFiltersMissNoKey(t *testing.T) {
 	t.Parallel()
 	m := &openTest(t).memtables
-	if !m.complete() {
+	if !m.isComplete() {
 		t.Fatal("not complete after the start")
 	}
 	mistaken := 0

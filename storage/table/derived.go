@@ -29,8 +29,8 @@ var DerivedPrefix = localKey("lists")
 // batchBytes is the size of each write batch when a snapshot is restored or a derived index is rebuilt.
 const batchBytes = 4 << 20
 
-// follow updates the derived index, in the batch b, to match the changed row r.
-func (d *Derived) follow(b *pebble.Batch, r *row) error {
+// applyRowChange updates the derived index, in the batch b, to match the changed row r.
+func (d *Derived) applyRowChange(b *pebble.Batch, r *row) error {
 	if d == nil || !slices.Contains(d.Tables, r.key[0]) {
 		return nil
 	}
@@ -47,36 +47,36 @@ func (d *Derived) follow(b *pebble.Batch, r *row) error {
 	return nil
 }
 
-func (d *Derived) row(applied []byte) []byte { return append([]byte{d.Format}, applied...) }
+func (d *Derived) markerValue(applied []byte) []byte { return append([]byte{d.Format}, applied...) }
 
-// complete records, in the batch b, that the derived index is up to date as of the given Raft log position.
-func (d *Derived) complete(b *pebble.Batch, at Position) error {
+// markUpToDate records, in the batch b, that the derived index is up to date as of the given Raft log position.
+func (d *Derived) markUpToDate(b *pebble.Batch, at Position) error {
 	if d == nil {
 		return nil
 	}
-	return b.Set(DerivedPrefix, d.row(at.bytes()), nil)
+	return b.Set(DerivedPrefix, d.markerValue(at.encode()), nil)
 }
 
-// Complete reports whether the derived index in r is up to date and in the current format.
-func (d *Derived) Complete(r Reader) bool {
+// IsUpToDate reports whether the derived index in r is up to date and in the current format.
+func (d *Derived) IsUpToDate(r Reader) bool {
 	applied, _ := Value(r, appliedKey)
 	at, found := Value(r, DerivedPrefix)
-	return found && string(at) == string(d.row(applied))
+	return found && string(at) == string(d.markerValue(applied))
 }
 
-// build rebuilds the index if it is missing, out of date, or in another format.
-func (d *Derived) build(db *pebble.DB, logger *slog.Logger) error {
+// rebuildIfStale rebuilds the index if it is missing, out of date, or in another format.
+func (d *Derived) rebuildIfStale(db *pebble.DB, logger *slog.Logger) error {
 	if d == nil {
 		return nil
 	}
 	rows := 0
 	err := Try(func() {
-		r := Of(db)
+		r := NewReader(db)
 		applied, found := Value(r, appliedKey)
-		if !found || d.Complete(r) {
+		if !found || d.IsUpToDate(r) {
 			return
 		}
-		abortIfUnreadable(db.DeleteRange(DerivedPrefix, Past(DerivedPrefix), pebble.NoSync))
+		abortIfUnreadable(db.DeleteRange(DerivedPrefix, PrefixEnd(DerivedPrefix), pebble.NoSync))
 		b := db.NewBatch()
 		defer func() { _ = b.Close() }()
 		for _, table := range d.Tables {
@@ -92,7 +92,7 @@ func (d *Derived) build(db *pebble.DB, logger *slog.Logger) error {
 				return true
 			})
 		}
-		abortIfUnreadable(b.Set(DerivedPrefix, d.row(applied), nil))
+		abortIfUnreadable(b.Set(DerivedPrefix, d.markerValue(applied), nil))
 		abortIfUnreadable(b.Commit(pebble.NoSync))
 	})
 	if err != nil {

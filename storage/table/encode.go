@@ -25,7 +25,7 @@ func Unmarshal(b []byte, v any) error { return decMode.Unmarshal(b, v) }
 // Decode decodes the stored value b into a record. key is only used in the error message.
 func Decode[T any](key, b []byte) (v T) {
 	if err := decMode.Unmarshal(b, &v); err != nil {
-		Damaged("key %x: %w", key, err)
+		AbortDamaged("key %x: %w", key, err)
 	}
 	return v
 }

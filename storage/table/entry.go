@@ -71,7 +71,7 @@ func DecodeEntry(b []byte) (s clock.Stamp, commands [][]byte, err error) {
 		s.Date = int64(binary.BigEndian.Uint64(b[entryHead:]))
 	}
 	for rest := b[head:]; len(rest) > 0; {
-		c, after, err := CutBytes(rest)
+		c, after, err := CutLengthPrefixed(rest)
 		if err != nil {
 			return s, nil, err
 		}
@@ -81,8 +81,8 @@ func DecodeEntry(b []byte) (s clock.Stamp, commands [][]byte, err error) {
 	return s, commands, nil
 }
 
-// CutBytes reads a byte string with a uvarint length prefix from b. It returns the string and the rest of b.
-func CutBytes(b []byte) (v, rest []byte, err error) {
+// CutLengthPrefixed reads a byte string with a uvarint length prefix from b. It returns the string and the rest of b.
+func CutLengthPrefixed(b []byte) (v, rest []byte, err error) {
 	n, k := binary.Uvarint(b)
 	if k <= 0 || n > uint64(len(b)-k) {
 		return nil, nil, errors.New("length does not fit")

@@ -36,18 +36,18 @@ type gap struct {
 // gaps is a sorted list of gaps that neither overlap nor touch. It is immutable: changes return a copy.
 type gaps []*gap
 
-// endingAfter returns the index of the first gap that contains key or lies after it.
-func (all gaps) endingAfter(key []byte) int {
+// firstEndingAfter returns the index of the first gap that contains key or lies after it.
+func (all gaps) firstEndingAfter(key []byte) int {
 	return sort.Search(len(all), func(i int) bool { return all[i].to > string(key) })
 }
 
-// beginningBefore returns the number of gaps that begin before key.
-func (all gaps) beginningBefore(key []byte) int {
+// countBeginningBefore returns the number of gaps that begin before key.
+func (all gaps) countBeginningBefore(key []byte) int {
 	return sort.Search(len(all), func(i int) bool { return all[i].from >= string(key) })
 }
 
-// with returns the list with g, merged with the gaps that it overlaps or touches.
-func (all gaps) with(g gap) gaps {
+// withGap returns the list with g, merged with the gaps that it overlaps or touches.
+func (all gaps) withGap(g gap) gaps {
 	first := sort.Search(len(all), func(i int) bool { return all[i].to >= g.from })
 	end := sort.Search(len(all), func(i int) bool { return all[i].from > g.to })
 	if first < end {
@@ -56,9 +56,9 @@ func (all gaps) with(g gap) gaps {
 	return all.replace(first, end, &g)
 }
 
-// without returns the list after a row was written under key, and whether that has changed it.
-func (all gaps) without(key []byte) (rest gaps, changed bool) {
-	i := all.endingAfter(key)
+// splitAt returns the list after a row was written under key, and whether that has changed it.
+func (all gaps) splitAt(key []byte) (rest gaps, changed bool) {
+	i := all.firstEndingAfter(key)
 	if i == len(all) || all[i].from > string(key) {
 		return all, false
 	}
@@ -83,8 +83,8 @@ func (all gaps) replace(first, end int, by ...*gap) gaps {
 	return slices.DeleteFunc(next, func(g *gap) bool { return g == oldest })
 }
 
-// forEachWritten calls `each` with the key of every row that the records of a Pebble batch set.
-func forEachWritten(records batchrepr.Reader, each func(key []byte)) {
+// forEachWrittenKey calls `each` with the key of every row that the records of a Pebble batch set.
+func forEachWrittenKey(records batchrepr.Reader, each func(key []byte)) {
 	for {
 		kind, key, _, more, err := records.Next()
 		if abortIfUnreadable(err); !more {
@@ -102,7 +102,7 @@ type gapCache struct {
 	all      atomic.Pointer[gaps] // nil: none; replaced only under mu
 	visible  atomic.Uint64        // the value of `written` after the last batch that is completely committed
 	found    atomic.Uint64        // number of gaps found so far
-	steps    atomic.Uint64        // see [DB.Steps]
+	steps    atomic.Uint64        // see [DB.IteratorSteps]
 	minSteps int                  // gapSteps, except in tests
 
 	mu      sync.Mutex // protects the fields below
@@ -133,18 +133,18 @@ func (c *gapCache) openWith(open func()) knownGaps {
 	return known
 }
 
-// admit splits the gaps at the rows of a batch. It must be called before the batch is committed.
-func (c *gapCache) admit(records batchrepr.Reader) {
+// splitAtWrites splits the gaps at the rows of a batch. It must be called before the batch is committed.
+func (c *gapCache) splitAtWrites(records batchrepr.Reader) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	forEachWritten(records, func(key []byte) {
+	forEachWrittenKey(records, func(key []byte) {
 		at := int(c.written % writesKept)
 		if at == len(c.recent) {
 			c.recent = append(c.recent, nil)
 		}
 		c.recent[at] = append(c.recent[at][:0], key...)
 		c.written++
-		if rest, changed := c.load().without(key); changed {
+		if rest, changed := c.load().splitAt(key); changed {
 			c.all.Store(new(rest))
 		}
 	})
@@ -167,7 +167,7 @@ func (c *gapCache) add(g gap, visible uint64) {
 	}
 	pieces := gaps{&g}
 	for n := visible; n < c.written; n++ {
-		pieces, _ = pieces.without(c.recent[n%writesKept])
+		pieces, _ = pieces.splitAt(c.recent[n%writesKept])
 	}
 	c.merge(pieces)
 }
@@ -175,7 +175,7 @@ func (c *gapCache) add(g gap, visible uint64) {
 // merge adds gaps that are valid for all writes so far. The caller must hold c.mu.
 func (c *gapCache) merge(found gaps) {
 	for _, g := range found {
-		c.all.Store(new(c.load().with(*g)))
+		c.all.Store(new(c.load().withGap(*g)))
 	}
 }
 
@@ -187,11 +187,11 @@ type batchGaps struct {
 	checked int  // bytes of the batch's records at which the gaps are already split
 }
 
-// follow splits the gaps at the rows that were added to the batch since the last call.
-func (b *batchGaps) follow(records batchrepr.Reader) {
-	forEachWritten(records[b.checked:], func(key []byte) {
-		b.all, _ = b.all.without(key)
-		b.found, _ = b.found.without(key)
+// splitAtNewWrites splits the gaps at the rows that were added to the batch since the last call.
+func (b *batchGaps) splitAtNewWrites(records batchrepr.Reader) {
+	forEachWrittenKey(records[b.checked:], func(key []byte) {
+		b.all, _ = b.all.splitAt(key)
+		b.found, _ = b.found.splitAt(key)
 	})
 	b.checked = len(records)
 }
@@ -199,6 +199,6 @@ func (b *batchGaps) follow(records batchrepr.Reader) {
 // add records a gap that an iterator has found, unless the batch has grown since the iterator was opened.
 func (b *batchGaps) add(g gap, checked int) {
 	if checked == b.checked {
-		b.all, b.found = b.all.with(g), b.found.with(g)
+		b.all, b.found = b.all.withGap(g), b.found.withGap(g)
 	}
 }

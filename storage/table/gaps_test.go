@@ -116,7 +116,7 @@ func TestGapsHideNoRow(t *testing.T) {
 				command(x, next)
 				_ = x.Attempt(func() {
 					command(x, maps.Clone(next))
-					Ensure(errors.New("refused"))
+					AbortOnError(errors.New("refused"))
 				})
 				command(x, next)
 			})
@@ -132,7 +132,7 @@ func TestGapsHideNoRow(t *testing.T) {
 			},
 			"old snapshot": func(*rapid.T) {
 				then := model
-				g.must(g.ViewAtOnce(func(r Reader) {
+				g.must(g.ViewSnapshot(func(r Reader) {
 					batch()
 					compareMoves(rt, r, then)
 				}))
@@ -151,7 +151,7 @@ func TestGapsUnderConcurrentReads(t *testing.T) {
 	g.apply(func(x *Tx) { x.Set(numbered(0), nil) })
 	var done atomic.Bool
 	var readers sync.WaitGroup
-	for _, view := range []func(func(Reader)) error{g.View, g.ViewAtOnce} {
+	for _, view := range []func(func(Reader)) error{g.View, g.ViewSnapshot} {
 		readers.Go(func() {
 			for !done.Load() {
 				var rows map[string]string
@@ -200,7 +200,7 @@ func TestEmptyingARangeIsLinear(t *testing.T) {
 		"found by a reader": func(g *gapRig, move func(*Iterator) bool) {
 			for range rows {
 				var key []byte
-				g.must(g.ViewAtOnce(func(r Reader) { key = end(r, move) }))
+				g.must(g.ViewSnapshot(func(r Reader) { key = end(r, move) }))
 				g.apply(func(x *Tx) { x.Del(key) })
 			}
 		},
@@ -215,7 +215,7 @@ func TestEmptyingARangeIsLinear(t *testing.T) {
 					}
 				})
 				empty(g, move)
-				if steps := g.Steps(); steps > rows*gapSteps {
+				if steps := g.IteratorSteps(); steps > rows*gapSteps {
 					t.Errorf("%d steps for %d rows", steps, rows)
 				}
 				g.must(g.Close())

@@ -11,15 +11,15 @@ import (
 // hashes.
 type lanes [4]uint64
 
-// pairLanes returns the hash of one key-value pair.
-func pairLanes(key, value []byte) lanes {
-	_, l := appendLanes(make([]byte, 0, 4+len(key)+len(value)), string(key), value)
+// hashPair returns the hash of one key-value pair.
+func hashPair(key, value []byte) lanes {
+	_, l := hashPairWithBuffer(make([]byte, 0, 4+len(key)+len(value)), string(key), value)
 	return l
 }
 
-// appendLanes hashes a key-value pair, using `room` as a scratch buffer. It
+// hashPairWithBuffer hashes a key-value pair, using `room` as a scratch buffer. It
 // returns that buffer for reuse, which saves allocations.
-func appendLanes(room []byte, key string, value []byte) ([]byte, lanes) {
+func hashPairWithBuffer(room []byte, key string, value []byte) ([]byte, lanes) {
 	room = binary.BigEndian.AppendUint32(room[:0], uint32(len(key)))
 	room = append(append(room, key...), value...)
 	sum := sha256.Sum256(room)
@@ -47,8 +47,8 @@ type hashes [256]lanes
 
 const lanesRow = 1 + 4*8 // encoded bytes per table: its key prefix and its hash
 
-// bytes encodes the hashes of all non-empty tables for storage, in table order.
-func (h *hashes) bytes() []byte {
+// encode encodes the hashes of all non-empty tables for storage, in table order.
+func (h *hashes) encode() []byte {
 	var b []byte
 	for t := range h {
 		if h[t] == (lanes{}) {
@@ -62,10 +62,10 @@ func (h *hashes) bytes() []byte {
 	return b
 }
 
-// parse decodes the output of h.bytes.
-func (h *hashes) parse(b []byte) {
+// decode decodes the output of h.encode.
+func (h *hashes) decode(b []byte) {
 	if len(b)%lanesRow != 0 {
-		Damaged("hashes of tables of %d bytes", len(b))
+		AbortDamaged("hashes of tables of %d bytes", len(b))
 	}
 	for ; len(b) > 0; b = b[lanesRow:] {
 		for i := range h[b[0]] {
@@ -75,4 +75,4 @@ func (h *hashes) parse(b []byte) {
 }
 
 // combine returns one hash over the hashes of all tables.
-func (h *hashes) combine() [32]byte { return sha256.Sum256(h.bytes()) }
+func (h *hashes) combine() [32]byte { return sha256.Sum256(h.encode()) }

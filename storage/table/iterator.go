@@ -24,11 +24,11 @@ func Iterate(r Reader, from, to []byte) *Iterator {
 		to = from
 	}
 	i := &Iterator{from: bytes.Clone(from), to: bytes.Clone(to)}
-	r.open(i)
+	r.openIterator(i)
 	if to != nil {
-		i.gaps = i.gaps[:i.gaps.beginningBefore(to)]
+		i.gaps = i.gaps[:i.gaps.countBeginningBefore(to)]
 	}
-	i.gaps = i.gaps[i.gaps.endingAfter(from):]
+	i.gaps = i.gaps[i.gaps.firstEndingAfter(from):]
 	return i
 }
 
@@ -41,7 +41,7 @@ func (i *Iterator) openOn(r pebble.Reader) {
 // Close closes an iterator. If one of its reads has failed, Close aborts with [ErrDamaged]; see [Try].
 func Close(i *Iterator) {
 	if i.cache != nil {
-		i.cache.steps.Add(uint64(i.steps()))
+		i.cache.steps.Add(uint64(i.stepCount()))
 	}
 	abortIfUnreadable(i.it.Close())
 }
@@ -56,7 +56,7 @@ func (i *Iterator) Key() []byte { return i.it.Key() }
 func (i *Iterator) Value() []byte { return i.it.Value() }
 
 // First moves to the first row.
-func (i *Iterator) First() bool { return i.forward(i.from, false) }
+func (i *Iterator) First() bool { return i.seekForward(i.from, false) }
 
 // Last moves to the last row.
 func (i *Iterator) Last() bool {
@@ -72,7 +72,7 @@ func (i *Iterator) SeekGE(key []byte) bool {
 		key = i.from
 	}
 	i.origin = append(i.origin[:0], key...)
-	return i.forward(i.origin, false)
+	return i.seekForward(i.origin, false)
 }
 
 // SeekLT moves to the last row before key.
@@ -87,7 +87,7 @@ func (i *Iterator) SeekLT(key []byte) bool {
 // Next moves to the next row. The iterator must be at a row.
 func (i *Iterator) Next() bool {
 	i.origin = append(append(i.origin[:0], i.Key()...), 0)
-	return i.forward(i.origin, true)
+	return i.seekForward(i.origin, true)
 }
 
 // Prev moves to the previous row. The iterator must be at a row.
@@ -96,11 +96,11 @@ func (i *Iterator) Prev() bool {
 	return i.seekBackward(i.origin, true)
 }
 
-// forward moves to the first row at or after `origin`. If `adjacent` is true, the iterator is at the key just before
-// it and need not seek.
-func (i *Iterator) forward(origin []byte, adjacent bool) bool {
-	steps, jumps := i.steps(), 0
-	for at, ahead := origin, i.gaps[i.gaps.endingAfter(origin):]; ; ahead = ahead[1:] {
+// seekForward moves to the first row at or after `origin`. If `adjacent` is true, the iterator is at the key just
+// before it and need not seek.
+func (i *Iterator) seekForward(origin []byte, adjacent bool) bool {
+	steps, jumps := i.stepCount(), 0
+	for at, ahead := origin, i.gaps[i.gaps.firstEndingAfter(origin):]; ; ahead = ahead[1:] {
 		var limit []byte // where the next gap begins
 		if len(ahead) > 0 {
 			limit = []byte(ahead[0].from)
@@ -131,8 +131,8 @@ func (i *Iterator) forward(origin []byte, adjacent bool) bool {
 
 // seekBackward moves to the last row before `origin`. If `adjacent` is true, the iterator is at that key and need not seek.
 func (i *Iterator) seekBackward(origin []byte, adjacent bool) bool {
-	steps, jumps := i.steps(), 0
-	for at, n := origin, i.gaps.beginningBefore(origin); ; n-- {
+	steps, jumps := i.stepCount(), 0
+	for at, n := origin, i.gaps.countBeginningBefore(origin); ; n-- {
 		var limit []byte // where the previous gap ends
 		if n > 0 {
 			limit = []byte(i.gaps[n-1].to)
@@ -161,18 +161,18 @@ func (i *Iterator) seekBackward(origin []byte, adjacent bool) bool {
 	return i.Valid()
 }
 
-// steps returns the number of the iterator's seeks and of the entries that it has passed, including tombstones and
+// stepCount returns the number of the iterator's seeks and of the entries that it has passed, including tombstones and
 // overwritten values.
-func (i *Iterator) steps() int {
+func (i *Iterator) stepCount() int {
 	const internal = pebble.InternalIterCall
 	s := i.it.Stats()
 	return s.ForwardSeekCount[internal] + s.ReverseSeekCount[internal] + s.ForwardStepCount[internal] + s.ReverseStepCount[internal]
 }
 
 // wasSlow reports whether the range that a move has crossed is worth recording as one gap. `steps` is the value of
-// i.steps before the move, and `jumps` is the number of gaps that the move has skipped.
+// i.stepCount before the move, and `jumps` is the number of gaps that the move has skipped.
 func (i *Iterator) wasSlow(steps, jumps int) bool {
-	return i.cache != nil && (jumps > 1 || i.steps()-steps >= i.cache.minSteps) && i.it.Error() == nil
+	return i.cache != nil && (jumps > 1 || i.stepCount()-steps >= i.cache.minSteps) && i.it.Error() == nil
 }
 
 func (i *Iterator) recordGap(from, to string) {

@@ -9,8 +9,8 @@ import (
 // Reader gives read access to a database, a snapshot, or a [Tx] with its uncommitted changes.
 type Reader interface {
 	value(key []byte) (v []byte, found bool)
-	rows() pebble.Reader
-	open(*Iterator)
+	pebbleReader() pebble.Reader
+	openIterator(*Iterator)
 	tx() *Tx // nil unless the Reader is a Tx
 }
 
@@ -22,10 +22,10 @@ type view struct {
 	fixed *knownGaps // the gaps of a snapshot; nil for a database, whose state changes
 }
 
-// Of returns a Reader for a Pebble database or snapshot.
-func Of(r pebble.Reader) Reader { return view{Reader: r} }
+// NewReader returns a Reader for a Pebble database or snapshot.
+func NewReader(r pebble.Reader) Reader { return view{Reader: r} }
 
-func (v view) open(i *Iterator) {
+func (v view) openIterator(i *Iterator) {
 	var known knownGaps
 	switch {
 	case v.cache == nil:
@@ -40,7 +40,7 @@ func (v view) open(i *Iterator) {
 	i.cache, i.gaps, i.record = v.cache, known.gaps, func(g gap) { v.cache.add(g, known.visible) }
 }
 
-func (v view) rows() pebble.Reader { return v.Reader }
+func (v view) pebbleReader() pebble.Reader { return v.Reader }
 
 func (v view) tx() *Tx { return nil }
 
@@ -74,7 +74,7 @@ func Get[T any](r Reader, key []byte) (v T, found bool) {
 		}
 		return Decode[T](key, b), true
 	}
-	row := t.row(key)
+	row := t.cachedRow(key)
 	if v, ok := row.record.(T); ok {
 		return v, true
 	}
@@ -91,7 +91,7 @@ func Get[T any](r Reader, key []byte) (v T, found bool) {
 // Scan calls the function `each` with the keys and values under a prefix, in key order, until it
 // returns false. The function must copy any bytes that it keeps, and must not write to the state.
 func Scan(r Reader, prefix []byte, each func(key, value []byte) bool) {
-	ScanRange(r, prefix, Past(prefix), each)
+	ScanRange(r, prefix, PrefixEnd(prefix), each)
 }
 
 // ScanRange is like [Scan], for the keys in the range [from, to). If `to` is nil, the range has no upper bound.
@@ -115,8 +115,8 @@ func Keys(r Reader, from, to []byte, limit int) (keys [][]byte) {
 	return keys
 }
 
-// Past returns the smallest key after all keys that begin with prefix.
-func Past(prefix []byte) []byte {
+// PrefixEnd returns the smallest key after all keys that begin with prefix.
+func PrefixEnd(prefix []byte) []byte {
 	end := append([]byte(nil), prefix...)
 	for i := len(end) - 1; i >= 0; i-- {
 		if end[i]++; end[i] != 0 {

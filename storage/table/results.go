@@ -29,7 +29,7 @@ func (p ResultPosition) Bytes() []byte {
 // ParseResultPosition reads what [ResultPosition.Bytes] has returned.
 func ParseResultPosition(b []byte) ResultPosition {
 	if len(b) != 8+4 {
-		Damaged("place of an answer %x", b)
+		AbortDamaged("place of an answer %x", b)
 	}
 	return ResultPosition{Index: binary.BigEndian.Uint64(b), N: binary.BigEndian.Uint32(b[8:])}
 }
@@ -49,17 +49,17 @@ func EncodeResults(forget int64, all []Result) []byte {
 // DecodeResults reads what [EncodeResults] has returned.
 func DecodeResults(b []byte) (forget int64, all []Result) {
 	if len(b) < 8 {
-		Damaged("answers of %d bytes", len(b))
+		AbortDamaged("answers of %d bytes", len(b))
 	}
 	forget = int64(binary.BigEndian.Uint64(b))
 	for b = b[8:]; len(b) > 0; {
 		var a Result
 		if len(b) < len(a.ID) {
-			Damaged("answers are cut short")
+			AbortDamaged("answers are cut short")
 		}
 		var err error
-		if a.Data, b, err = CutBytes(b[copy(a.ID[:], b):]); err != nil {
-			Damaged("answers: %w", err)
+		if a.Data, b, err = CutLengthPrefixed(b[copy(a.ID[:], b):]); err != nil {
+			AbortDamaged("answers: %w", err)
 		}
 		all = append(all, a)
 	}
@@ -70,7 +70,7 @@ func DecodeResults(b []byte) (forget int64, all []Result) {
 func ResultAt(row []byte, p ResultPosition, id [16]byte) []byte {
 	_, all := DecodeResults(row)
 	if uint64(p.N) >= uint64(len(all)) || all[p.N].ID != id {
-		Damaged("entry %d has no answer %d to the request that points there", p.Index, p.N)
+		AbortDamaged("entry %d has no answer %d to the request that points there", p.Index, p.N)
 	}
 	return all[p.N].Data
 }
@@ -107,7 +107,7 @@ func (t *Tx) Expire(letter byte, q *Queue, now int64, n int, each func(k, v []by
 	for n > 0 && q.at <= now {
 		// Rows written by the current batch sort last, and including them makes the search slower. Include
 		// them only if one has expired already, which happens only if the clock jumped within the batch.
-		k, v := t.first(q.from, q.inBatch != 0 && q.inBatch <= now)
+		k, v := t.firstRowFrom(q.from, q.inBatch != 0 && q.inBatch <= now)
 		if k == nil { // no row is left, except those that this batch wrote
 			if q.at = q.inBatch; q.at == 0 {
 				q.at = math.MaxInt64
@@ -121,7 +121,7 @@ func (t *Tx) Expire(letter byte, q *Queue, now int64, n int, each func(k, v []by
 			q.from, q.at = k[:1+8], forget
 			return
 		}
-		t.Drop(k, v)
+		t.DeleteKnown(k, v)
 		q.from = append(k, 0)
 		n -= dropped
 	}

@@ -42,17 +42,17 @@ const (
 	dbPrefix   = "db-"
 )
 
-// prepare returns the name of the active database, and creates one if there is
+// ensureActiveDB returns the name of the active database, and creates one if there is
 // none. It removes other databases that a crash has left.
-func (d *DB) prepare() (string, error) {
+func (d *DB) ensureActiveDB() (string, error) {
 	if err := durable.MkdirAll(d.opts.FS, d.dir); err != nil {
 		return "", err
 	}
-	name, err := d.active()
+	name, err := d.readActiveName()
 	if err != nil {
 		return "", err
 	}
-	if err := d.removeOthers(name); err != nil {
+	if err := d.removeInactiveDBs(name); err != nil {
 		return "", err
 	}
 	if name != "" {
@@ -69,7 +69,7 @@ func (d *DB) prepare() (string, error) {
 	return name, d.activate(name)
 }
 
-func (d *DB) active() (string, error) {
+func (d *DB) readActiveName() (string, error) {
 	file, err := d.opts.FS.Open(d.opts.FS.PathJoin(d.dir, activeFile))
 	if errors.Is(err, iofs.ErrNotExist) {
 		return "", nil
@@ -100,7 +100,7 @@ func (d *DB) activate(name string) error {
 	return durable.WriteFile(d.opts.FS, d.opts.FS.PathJoin(d.dir, activeFile), []byte(name+"\n"))
 }
 
-func (d *DB) removeOthers(name string) error {
+func (d *DB) removeInactiveDBs(name string) error {
 	names, err := d.opts.FS.List(d.dir)
 	if err != nil {
 		return fmt.Errorf("list %s: %w", d.dir, err)
@@ -177,11 +177,11 @@ func (o *openSnapshots) inUse() []string {
 
 // Snapshot returns the present state.
 func (d *DB) Snapshot() (*Snapshot, error) {
-	defer d.Hold()()
+	defer d.HoldOpen()()
 	d.snapshots.add(d.db)
 	s := &Snapshot{d: d, db: d.db, pebble: d.db.NewSnapshot()}
 	err := Try(func() {
-		if b, ok := Value(Of(s.pebble), appliedKey); ok {
+		if b, ok := Value(NewReader(s.pebble), appliedKey); ok {
 			s.index = parsePosition(b).Index
 		}
 	})
@@ -224,12 +224,12 @@ func (s *Snapshot) Write(to io.Writer) error {
 		scratch = binary.AppendUvarint(scratch, uint64(len(v)))
 		scratch = append(scratch, v...)
 		_, err := w.Write(scratch)
-		Ensure(err)
+		AbortOnError(err)
 		return true
 	}
 	err := Try(func() {
-		ScanRange(Of(s.pebble), nil, DerivedPrefix, pair) // each node builds the Derived index itself
-		ScanRange(Of(s.pebble), Past(DerivedPrefix), nil, pair)
+		ScanRange(NewReader(s.pebble), nil, DerivedPrefix, pair) // each node builds the Derived index itself
+		ScanRange(NewReader(s.pebble), PrefixEnd(DerivedPrefix), nil, pair)
 	})
 	if err != nil {
 		return fmt.Errorf("write snapshot: %w", err)
@@ -252,14 +252,14 @@ func (s *Snapshot) Write(to io.Writer) error {
 // snapshot into a new database, checks the trailer, syncs, and only then replaces the old database.
 // If only this last step fails, the error wraps [ErrReplace].
 func (d *DB) Restore(from io.Reader) error {
-	name, err := d.nextName()
+	name, err := d.nextDBName()
 	if err == nil {
-		err = d.fill(name, from)
+		err = d.createFromSnapshot(name, from)
 	}
 	if err != nil {
 		return err
 	}
-	if err := d.swap(name); err != nil {
+	if err := d.switchToDB(name); err != nil {
 		return fmt.Errorf("%w: %w", ErrReplace, err)
 	}
 	return nil
@@ -268,7 +268,7 @@ func (d *DB) Restore(from io.Reader) error {
 // ErrReplace means that a complete new state could not take the place of the old one.
 var ErrReplace = errors.New("can't replace the metadata")
 
-func (d *DB) nextName() (string, error) {
+func (d *DB) nextDBName() (string, error) {
 	n, err := strconv.Atoi(strings.TrimPrefix(d.name, dbPrefix))
 	if err != nil {
 		return "", fmt.Errorf("%w: database is named %q", ErrDamaged, d.name)
@@ -276,8 +276,8 @@ func (d *DB) nextName() (string, error) {
 	return dbPrefix + strconv.Itoa(n+1), nil
 }
 
-// fill creates a database from a snapshot.
-func (d *DB) fill(name string, from io.Reader) error {
+// createFromSnapshot creates a database from a snapshot.
+func (d *DB) createFromSnapshot(name string, from io.Reader) error {
 	if err := d.opts.FS.RemoveAll(d.opts.FS.PathJoin(d.dir, name)); err != nil && !errors.Is(err, iofs.ErrNotExist) {
 		return fmt.Errorf("clear %s: %w", name, err)
 	}
@@ -287,10 +287,10 @@ func (d *DB) fill(name string, from io.Reader) error {
 	}
 	err = readSnapshot(db, from)
 	if err == nil {
-		err = d.opts.Readable(Of(db))
+		err = d.opts.Readable(NewReader(db))
 	}
 	if err == nil {
-		err = d.opts.Derived.build(db, d.opts.Logger)
+		err = d.opts.Derived.rebuildIfStale(db, d.opts.Logger)
 	}
 	if err != nil {
 		return errors.Join(err, db.Close())
@@ -301,7 +301,7 @@ func (d *DB) fill(name string, from io.Reader) error {
 	return nil
 }
 
-func (d *DB) swap(name string) error {
+func (d *DB) switchToDB(name string) error {
 	d.life.Lock()
 	defer d.life.Unlock()
 	if err := d.activate(name); err != nil {
@@ -321,7 +321,7 @@ func (d *DB) swap(name string) error {
 			return fmt.Errorf("close replaced metadata: %w", err)
 		}
 	}
-	return d.removeOthers(name)
+	return d.removeInactiveDBs(name)
 }
 
 // sumReader hashes the bytes that are read through it, but not those that are only
@@ -339,7 +339,7 @@ func (s sumReader) ReadByte() (byte, error) {
 	return b, err
 }
 
-func (s sumReader) take(n uint64, limit int) ([]byte, error) {
+func (s sumReader) readBytes(n uint64, limit int) ([]byte, error) {
 	if n > uint64(limit) {
 		return nil, fmt.Errorf("%d bytes where %d are the most", n, limit)
 	}
@@ -357,19 +357,19 @@ func (s sumReader) readPair() (key, value []byte, err error) {
 	if err != nil || n == 0 {
 		return nil, nil, err
 	}
-	if key, err = s.take(n, snapshotKeyMax); err != nil {
+	if key, err = s.readBytes(n, snapshotKeyMax); err != nil {
 		return nil, nil, err
 	}
 	if n, err = binary.ReadUvarint(s); err != nil {
 		return nil, nil, err
 	}
-	value, err = s.take(n, snapshotValueMax)
+	value, err = s.readBytes(n, snapshotValueMax)
 	return key, value, err
 }
 
 func readSnapshot(db *pebble.DB, from io.Reader) error {
 	r := sumReader{r: bufio.NewReaderSize(from, 1<<20), sum: sha256.New()}
-	head, err := r.take(uint64(len(snapshotHead)), len(snapshotHead))
+	head, err := r.readBytes(uint64(len(snapshotHead)), len(snapshotHead))
 	if err != nil {
 		return fmt.Errorf("read snapshot: %w", err)
 	}
@@ -412,7 +412,7 @@ func readSnapshot(db *pebble.DB, from io.Reader) error {
 // readTrailer reads the snapshot's trailer and verifies its checksum, pair count and applied index.
 // This detects missing or changed data.
 func (s sumReader) readTrailer(db *pebble.DB, count uint64) error {
-	b, err := s.take(16, 16)
+	b, err := s.readBytes(16, 16)
 	if err != nil {
 		return fmt.Errorf("read trailer: %w", err)
 	}
@@ -441,7 +441,7 @@ func (s sumReader) readTrailer(db *pebble.DB, count uint64) error {
 // CopyTo writes the present state into another directory, which [Open] can open. Where
 // the file system allows it, it hard-links sstables instead of copying them.
 func (d *DB) CopyTo(dir string) error {
-	defer d.Hold()()
+	defer d.HoldOpen()()
 	fs := d.opts.FS
 	if err := durable.MkdirAll(fs, dir); err != nil {
 		return err

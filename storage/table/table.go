@@ -24,20 +24,21 @@ type Row struct{ Key, Value []byte }
 // Get returns a record by its id.
 func (d *Table[T]) Get(r Reader, id string) (T, bool) { return Get[T](r, d.Key(id)) }
 
-// Must returns a record that must exist, because other rows refer to it. If it is missing, Must calls [Damaged].
-func (d *Table[T]) Must(r Reader, id string) T {
+// MustGet returns a record that must exist, because other rows refer to it. If it is missing, MustGet calls
+// [AbortDamaged].
+func (d *Table[T]) MustGet(r Reader, id string) T {
 	v, ok := d.Get(r, id)
 	if !ok {
-		Damaged("no %s %q", d.Name, id)
+		AbortDamaged("no %s %q", d.Name, id)
 	}
 	return v
 }
 
-// Listed returns the records that the index keys with the given prefix point to. In each such key, the bytes
+// ListByIndex returns the records that the index keys with the given prefix point to. In each such key, the bytes
 // after the prefix are the record's id.
-func (d *Table[T]) Listed(r Reader, prefix []byte) (all []T) {
+func (d *Table[T]) ListByIndex(r Reader, prefix []byte) (all []T) {
 	Scan(r, prefix, func(k, _ []byte) bool {
-		all = append(all, d.Must(r, string(bytes.TrimSuffix(k[len(prefix):], []byte{0}))))
+		all = append(all, d.MustGet(r, string(bytes.TrimSuffix(k[len(prefix):], []byte{0}))))
 		return true
 	})
 	return all
@@ -51,7 +52,7 @@ func (d *Table[T]) Set(tx interface{ tx() *Tx }, v T) (created bool) {
 	if known {
 		was = d.Rows(old)
 	}
-	t.replace(was, d.Rows(v))
+	t.replaceIndexRows(was, d.Rows(v))
 	Put(t, d.Key(id), v)
 	return !known
 }
@@ -59,15 +60,15 @@ func (d *Table[T]) Set(tx interface{ tx() *Tx }, v T) (created bool) {
 // Delete removes a record that must exist, and returns it.
 func (d *Table[T]) Delete(tx interface{ tx() *Tx }, id string) T {
 	t := tx.tx()
-	v := d.Must(t, id)
-	t.replace(d.Rows(v), nil)
+	v := d.MustGet(t, id)
+	t.replaceIndexRows(d.Rows(v), nil)
 	t.Del(d.Key(id))
 	return v
 }
 
-// replace updates a record's secondary rows from the old set `was` to the new set `now`. It writes
+// replaceIndexRows updates a record's secondary rows from the old set `was` to the new set `now`. It writes
 // only the differences.
-func (t *Tx) replace(was, now []Row) {
+func (t *Tx) replaceIndexRows(was, now []Row) {
 	for _, w := range was {
 		if !contains(now, w) {
 			t.Del(w.Key)

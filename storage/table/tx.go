@@ -18,7 +18,7 @@ import (
 // are written in key order, which is the cheapest.
 type Tx struct {
 	db        *pebble.DB
-	b         *pebble.Batch    // filled by Tx.write; the first scan turns it into an indexed batch
+	b         *pebble.Batch    // filled by Tx.flushRows; the first scan turns it into an indexed batch
 	was       *pebble.Iterator // iterates over the state before the batch; opened when needed
 	tables    *pebble.Iterator // like the field `was`, but reads only sstables; opened when needed
 	hashes    *hashes          // hashes of the tables, including the rows that are in b
@@ -29,7 +29,7 @@ type Tx struct {
 	known      map[string]*row
 	dirty      []*row   // changed since the last write
 	undo       []former // undo log of the running command; nil between commands
-	read       int      // number of entries of the undo log that Tx.write has completed
+	read       int      // number of entries of the undo log that Tx.flushRows has completed
 	slab       []row
 	undoBuffer []former        // backing array that the undo log reuses
 	names      strings.Builder // shared allocation for the keys of several rows
@@ -40,7 +40,7 @@ type Tx struct {
 // nil if the key does not exist, and empty but not nil if the key has an empty value.
 type row struct {
 	key     string
-	was     []byte // value at the last Tx.write, or else before the batch
+	was     []byte // value at the last Tx.flushRows, or else before the batch
 	now     []byte
 	record  any  // decoded form of `now`, for [Plain] records
 	loaded  bool // `was` has been read from the database
@@ -69,7 +69,7 @@ const (
 
 func (t *Tx) tx() *Tx { return t }
 
-// Attempt runs one command, the function `do`. If [Ensure] aborts it, Attempt rolls back its writes
+// Attempt runs one command, the function `do`. If [AbortOnError] aborts it, Attempt rolls back its writes
 // and returns the error.
 func (t *Tx) Attempt(do func()) error {
 	t.undo, t.read = t.undoBuffer[:0], 0
@@ -79,7 +79,7 @@ func (t *Tx) Attempt(do func()) error {
 			if f.unread {
 				f.row.written = false
 			} else {
-				t.mark(f.row)
+				t.markDirty(f.row)
 			}
 			f.row.now, f.row.record, f.row.encoded = f.now, f.record, f.encoded
 		}
@@ -88,9 +88,9 @@ func (t *Tx) Attempt(do func()) error {
 	return err
 }
 
-// row returns the batch's cache entry for a key. If the batch has not used the key
+// cachedRow returns the batch's cache entry for a key. If the batch has not used the key
 // before, it adds an empty row.
-func (t *Tx) row(key []byte) *row {
+func (t *Tx) cachedRow(key []byte) *row {
 	if r := t.known[string(key)]; r != nil {
 		return r
 	}
@@ -99,13 +99,13 @@ func (t *Tx) row(key []byte) *row {
 	}
 	r := &t.slab[0]
 	t.slab = t.slab[1:]
-	r.key, r.encoded = t.name(key), true
+	r.key, r.encoded = t.internKey(key), true
 	t.known[r.key] = r
 	return r
 }
 
-// name converts a key to a string. To save allocations, it stores many keys in one shared buffer.
-func (t *Tx) name(key []byte) string {
+// internKey converts a key to a string. To save allocations, it stores many keys in one shared buffer.
+func (t *Tx) internKey(key []byte) string {
 	if t.names.Cap()-t.names.Len() < len(key) {
 		t.names = strings.Builder{} // a new buffer, because earlier keys still point into the old one
 		t.names.Grow(max(slabNames, len(key)))
@@ -115,13 +115,13 @@ func (t *Tx) name(key []byte) string {
 	return t.names.String()[from:]
 }
 
-// load reads the value that a row had before the batch, unless it is already cached.
-func (t *Tx) load(r *row) {
+// loadOriginal reads the value that a row had before the batch, unless it is already cached.
+func (t *Tx) loadOriginal(r *row) {
 	if r.loaded {
 		return
 	}
 	t.pair = append(t.pair[:0], r.key...)
-	r.was, r.loaded = t.before(t.pair), true
+	r.was, r.loaded = t.originalValue(t.pair), true
 	if !r.written {
 		r.now = r.was
 	}
@@ -133,7 +133,7 @@ func (r *row) encode() {
 		return
 	}
 	b, err := encMode.Marshal(r.record)
-	Ensure(err)
+	AbortOnError(err)
 	r.now, r.encoded = b, true
 }
 
@@ -141,22 +141,22 @@ func (r *row) encode() {
 // or encodes the cached record, if necessary.
 func (t *Tx) loadCurrent(r *row) {
 	if !r.written {
-		t.load(r)
+		t.loadOriginal(r)
 	}
 	r.encode()
 }
 
 func (t *Tx) value(key []byte) ([]byte, bool) {
-	r := t.row(key)
+	r := t.cachedRow(key)
 	t.loadCurrent(r)
 	return r.now, r.now != nil
 }
 
-// before returns the value that a key had before the batch, or nil. Most keys that a
+// originalValue returns the value that a key had before the batch, or nil. Most keys that a
 // batch looks up are new. Pebble's bloom filters show cheaply that such a key does not
 // exist. The look-up uses an iterator, because Pebble's Get skips the filters of the last LSM level.
-func (t *Tx) before(key []byte) []byte {
-	it := t.source(key)
+func (t *Tx) originalValue(key []byte) []byte {
+	it := t.lookupIterator(key)
 	if !it.SeekPrefixGE(key) {
 		abortIfUnreadable(it.Error())
 		return nil
@@ -166,28 +166,28 @@ func (t *Tx) before(key []byte) []byte {
 	return append([]byte{}, v...)
 }
 
-// source returns the iterator with which a key is looked up. Unless a memtable may
+// lookupIterator returns the iterator with which a key is looked up. Unless a memtable may
 // contain the key, the iterator reads only sstables, which is faster.
-func (t *Tx) source(key []byte) *pebble.Iterator {
+func (t *Tx) lookupIterator(key []byte) *pebble.Iterator {
 	if t.memtables.mayContain(key) {
-		return t.iter()
+		return t.baseIterator()
 	}
 	if t.tables == nil {
 		var err error
 		t.tables, err = t.db.NewIter(&pebble.IterOptions{UseL6Filters: true, OnlyReadGuaranteedDurable: true})
 		abortIfUnreadable(err)
 		if t.memtables.needsUpdate() {
-			t.memtables.update(t.tables)
+			t.memtables.setFlushedIndex(t.tables)
 		}
 	}
-	if !t.memtables.complete() {
-		return t.iter()
+	if !t.memtables.isComplete() {
+		return t.baseIterator()
 	}
 	return t.tables
 }
 
-// iter returns an iterator over the state before the batch.
-func (t *Tx) iter() *pebble.Iterator {
+// baseIterator returns an iterator over the state before the batch.
+func (t *Tx) baseIterator() *pebble.Iterator {
 	if t.was == nil {
 		var err error
 		t.was, err = t.db.NewIter(&pebble.IterOptions{UseL6Filters: true})
@@ -207,27 +207,27 @@ func (t *Tx) Close() error {
 	return err
 }
 
-// mark records that a row will be changed.
-func (t *Tx) mark(r *row) {
+// markDirty records that a row will be changed.
+func (t *Tx) markDirty(r *row) {
 	if !r.written {
 		r.written = true
 		t.dirty = append(t.dirty, r)
 	}
 }
 
-// change prepares a row for a new value, and saves the current one in the undo log.
-func (t *Tx) change(r *row) {
+// saveUndo prepares a row for a new value, and saves the current one in the undo log.
+func (t *Tx) saveUndo(r *row) {
 	if t.undo != nil {
 		t.undo = append(t.undo, former{r, r.now, r.record, r.encoded, !r.loaded && !r.written})
 	}
-	t.mark(r)
+	t.markDirty(r)
 	r.record, r.encoded = nil, true
 }
 
 // Set writes a value. The caller must not change it afterwards.
 func (t *Tx) Set(key, value []byte) {
-	r := t.row(key)
-	t.change(r)
+	r := t.cachedRow(key)
+	t.saveUndo(r)
 	if r.now = value; value == nil {
 		r.now = []byte{}
 	}
@@ -236,7 +236,7 @@ func (t *Tx) Set(key, value []byte) {
 // Add is like Set, for a row that can't exist yet. It does not look up the old value,
 // which saves a read.
 func (t *Tx) Add(key, value []byte) {
-	if r := t.row(key); !r.written {
+	if r := t.cachedRow(key); !r.written {
 		r.loaded = true
 	}
 	t.Set(key, value)
@@ -244,14 +244,14 @@ func (t *Tx) Add(key, value []byte) {
 
 // Del removes a row, if there is one.
 func (t *Tx) Del(key []byte) {
-	r := t.row(key)
-	t.change(r)
+	r := t.cachedRow(key)
+	t.saveUndo(r)
 	r.now = nil
 }
 
-// Drop deletes an existing row whose value the caller knows. Unlike Del, it need not read the old value.
-func (t *Tx) Drop(key, value []byte) {
-	if r := t.row(key); !r.loaded && !r.written {
+// DeleteKnown deletes an existing row whose value the caller knows. Unlike Del, it need not read the old value.
+func (t *Tx) DeleteKnown(key, value []byte) {
+	if r := t.cachedRow(key); !r.loaded && !r.written {
 		r.was, r.loaded = append([]byte{}, value...), true
 		r.now = r.was
 	}
@@ -262,22 +262,22 @@ func (t *Tx) Drop(key, value []byte) {
 func Put[T any](tx interface{ tx() *Tx }, key []byte, v T) {
 	t := tx.tx()
 	if _, ok := any(v).(Plain); ok {
-		r := t.row(key)
-		t.change(r)
+		r := t.cachedRow(key)
+		t.saveUndo(r)
 		r.record, r.encoded = v, false
 		return
 	}
 	b, err := encMode.Marshal(v)
-	Ensure(err)
+	AbortOnError(err)
 	t.Set(key, b)
 }
 
-// write writes all changed rows to the database batch and updates the hashes
+// flushRows writes all changed rows to the database batch and updates the hashes
 // of their tables.
-func (t *Tx) write() {
+func (t *Tx) flushRows() {
 	for ; t.read < len(t.undo); t.read++ { // only if a command scans rows after it has written some
 		if f := &t.undo[t.read]; f.unread {
-			t.load(f.row)
+			t.loadOriginal(f.row)
 			f.now, f.unread = f.row.was, false
 		}
 	}
@@ -286,24 +286,24 @@ func (t *Tx) write() {
 		if !r.written {
 			continue // rolled back, or listed twice
 		}
-		t.load(r)
+		t.loadOriginal(r)
 		r.encode()
 		r.written = false
 		if (r.was == nil) == (r.now == nil) && bytes.Equal(r.was, r.now) {
 			continue
 		}
-		if err := t.put(r); err != nil {
-			Ensure(fmt.Errorf("write state: %w", err))
+		if err := t.flushRow(r); err != nil {
+			AbortOnError(fmt.Errorf("write state: %w", err))
 		}
 		r.was = r.now
 	}
 	t.dirty = t.dirty[:0]
 }
 
-// put writes one changed row to the database batch and updates the hash of its
+// flushRow writes one changed row to the database batch and updates the hash of its
 // table.
-func (t *Tx) put(r *row) error {
-	if err := t.derived.follow(t.b, r); err != nil {
+func (t *Tx) flushRow(r *row) error {
+	if err := t.derived.applyRowChange(t.b, r); err != nil {
 		return err
 	}
 	l := &t.hashes[r.key[0]]
@@ -311,20 +311,20 @@ func (t *Tx) put(r *row) error {
 	t.pair = append(t.pair[:0], r.key...)
 	t.memtables.add(t.pair)
 	if r.was != nil {
-		t.pair, sum = appendLanes(t.pair, r.key, r.was)
+		t.pair, sum = hashPairWithBuffer(t.pair, r.key, r.was)
 		l.sub(sum)
 	}
 	if r.now == nil {
 		return t.b.Delete(append(t.pair[:0], r.key...), nil)
 	}
-	t.pair, sum = appendLanes(t.pair, r.key, r.now)
+	t.pair, sum = hashPairWithBuffer(t.pair, r.key, r.now)
 	l.add(sum)
 	return t.b.Set(append(t.pair[:0], r.key...), r.now, nil)
 }
 
-// rows returns a Pebble reader for range scans. It sees the database with this batch's changes applied.
-func (t *Tx) rows() pebble.Reader {
-	t.write()
+// pebbleReader returns a Pebble reader for range scans. It sees the database with this batch's changes applied.
+func (t *Tx) pebbleReader() pebble.Reader {
+	t.flushRows()
 	if !t.b.Indexed() {
 		indexed := t.db.NewIndexedBatch()
 		abortIfUnreadable(errors.Join(indexed.Apply(t.b, nil), t.b.Close()))
@@ -333,18 +333,18 @@ func (t *Tx) rows() pebble.Reader {
 	return t.b
 }
 
-func (t *Tx) open(i *Iterator) {
-	i.openOn(t.rows())
-	t.gaps.follow(t.b.Reader())
+func (t *Tx) openIterator(i *Iterator) {
+	i.openOn(t.pebbleReader())
+	t.gaps.splitAtNewWrites(t.b.Reader())
 	checked := t.gaps.checked
 	i.cache, i.gaps, i.record = t.gaps.cache, t.gaps.all, func(g gap) { t.gaps.add(g, checked) }
 }
 
-// first returns the first row at or after the key `from`, in the same table. It skips rows that
+// firstRowFrom returns the first row at or after the key `from`, in the same table. It skips rows that
 // this batch has removed, and returns a nil key if no row is left. Rows that the batch has written
 // are included only if the argument `fresh` is true, which is slower.
-func (t *Tx) first(from []byte, fresh bool) (k, v []byte) {
-	it := t.iter()
+func (t *Tx) firstRowFrom(from []byte, fresh bool) (k, v []byte) {
+	it := t.baseIterator()
 	if fresh {
 		withBatch := Iterate(t, from[:1], nil)
 		defer Close(withBatch)
@@ -365,7 +365,7 @@ func (t *Tx) first(from []byte, fresh bool) (k, v []byte) {
 // ForEachChanged calls the function `each` with the key of every row that the batch changes. The batch
 // must not be changed afterwards.
 func (t *Tx) ForEachChanged(each func(key []byte)) {
-	t.write()
+	t.flushRows()
 	for r := t.b.Reader(); ; {
 		_, key, _, more, err := r.Next()
 		if abortIfUnreadable(err); !more {
@@ -375,8 +375,8 @@ func (t *Tx) ForEachChanged(each func(key []byte)) {
 	}
 }
 
-// Scratch returns a Tx over the given in-memory state, for tests that try many states. db must be empty.
-func Scratch(db *pebble.DB, state map[string]string) *Tx {
+// NewScratchTx returns a Tx over the given in-memory state, for tests that try many states. db must be empty.
+func NewScratchTx(db *pebble.DB, state map[string]string) *Tx {
 	t := &Tx{db: db, b: db.NewIndexedBatch(), hashes: &hashes{}, memtables: &memtableFilter{}, known: map[string]*row{}, undoBuffer: []former{}}
 	for k, v := range state {
 		t.known[k] = &row{key: k, was: []byte(v), now: []byte(v), loaded: true, encoded: true}

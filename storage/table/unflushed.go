@@ -45,7 +45,7 @@ type keyFilter struct {
 
 func newKeyFilter() keyFilter {
 	f := keyFilter{Filter: rowfilter.New(filterBytes)}
-	f.Complete() // it begins empty
+	f.MarkComplete() // it begins empty
 	return f
 }
 
@@ -57,9 +57,9 @@ func (m *memtableFilter) hash(key []byte) (h [rowfilter.HashBytes]byte) {
 	return h
 }
 
-// begin empties the filter. index is the last log index in the database, whether in
+// reset empties the filter. index is the last log index in the database, whether in
 // memtables or sstables.
-func (m *memtableFilter) begin(index uint64) {
+func (m *memtableFilter) reset(index uint64) {
 	*m = memtableFilter{seed: maphash.MakeSeed(), ready: true, young: newKeyFilter(), old: newKeyFilter(), mid: index, floor: index, youngMax: filterKeys}
 }
 
@@ -80,15 +80,15 @@ func (m *memtableFilter) mayContain(key []byte) bool {
 	return !m.young.Excludes(h) || !m.old.Excludes(h)
 }
 
-// needsUpdate reports whether the caller should refresh m.flushed with m.update, which costs a database read.
+// needsUpdate reports whether the caller should refresh m.flushed with m.setFlushedIndex, which costs a database read.
 func (m *memtableFilter) needsUpdate() bool {
 	return m.ready && (m.flushed < m.floor || m.young.keys >= m.youngMax)
 }
 
-// update sets m.flushed to the Raft index of the last batch that was flushed to sstables. Every batch writes
-// its index under appliedKey, and memtables are flushed whole and in order. So update only has to read that
+// setFlushedIndex sets m.flushed to the Raft index of the last batch that was flushed to sstables. Every batch writes
+// its index under appliedKey, and memtables are flushed whole and in order. So setFlushedIndex only has to read that
 // key from the sstables. The iterator must not see the memtables.
-func (m *memtableFilter) update(it *pebble.Iterator) {
+func (m *memtableFilter) setFlushedIndex(it *pebble.Iterator) {
 	if it.SeekPrefixGE(appliedKey) {
 		v, err := it.ValueAndErr()
 		abortIfUnreadable(err)
@@ -97,9 +97,9 @@ func (m *memtableFilter) update(it *pebble.Iterator) {
 	abortIfUnreadable(it.Error())
 }
 
-// complete reports whether the filter contains the keys of every batch that may be
+// isComplete reports whether the filter contains the keys of every batch that may be
 // missing in sstables.
-func (m *memtableFilter) complete() bool { return m.ready && m.flushed >= m.floor }
+func (m *memtableFilter) isComplete() bool { return m.ready && m.flushed >= m.floor }
 
 // onCommit must be called after the commit of each batch. It rotates the filters once m.young is full and
 // all keys in m.old are flushed to sstables. Then m.young replaces m.old, and a new m.young starts empty.

@@ -38,8 +38,8 @@ func (w *Waiters) WakeUpTo(index uint64) {
 	}
 }
 
-// Drop ends a wait whose caller has given up.
-func (w *Waiters) Drop(ch chan struct{}) {
+// Cancel ends a wait whose caller has given up.
+func (w *Waiters) Cancel(ch chan struct{}) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	delete(w.all, ch)
@@ -93,10 +93,10 @@ func (w *PendingResults[ID, A]) Resolve(id ID, a A) {
 	}
 }
 
-// Settle calls `known` for each waiting request, and delivers the result if there is one. Call it after restoring
+// ResolveKnown calls `known` for each waiting request, and delivers the result if there is one. Call it after restoring
 // a Raft snapshot. This node never applies the log entries that the snapshot covers, so their requests would
 // otherwise get no answer.
-func (w *PendingResults[ID, A]) Settle(known func(ID) (A, bool)) {
+func (w *PendingResults[ID, A]) ResolveKnown(known func(ID) (A, bool)) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for id, p := range w.all {

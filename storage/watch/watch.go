@@ -26,8 +26,8 @@ func (l *List) Watch() (ticks <-chan struct{}, stop func()) {
 	}
 }
 
-// Tick notifies all watchers of a change. It never blocks.
-func (l *List) Tick() {
+// Notify notifies all watchers of a change. It never blocks.
+func (l *List) Notify() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for ch := range l.all {

@@ -65,7 +65,7 @@ func HasFormat(id string, n int) bool { return len(id) == n && IsAlphanumeric(id
 // another format. Imported ids are looked up only in this node's metadata, so that requests for arbitrary
 // URL paths do not reach the leader.
 func CouldExist(applied *meta.FSM, id string, n int) bool {
-	return HasFormat(id, n) || applied.Issued(id)
+	return HasFormat(id, n) || applied.WasIDIssued(id)
 }
 
 // New returns a new random id. The prefix names the type of record, for example "user" or "key".

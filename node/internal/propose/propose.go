@@ -186,11 +186,11 @@ func (p *Proposer) Propose(ctx context.Context, h meta.Header, c meta.Command) (
 
 // propose does the work of Propose for a header that already has a request id. It retries failed attempts.
 func (p *Proposer) propose(ctx context.Context, h meta.Header, c meta.Command) (meta.Result, error) {
-	command, err := meta.Encode(h, c)
+	command, err := meta.EncodeCommand(h, c)
 	if err != nil {
 		return meta.Result{}, err
 	}
-	pending := p.FSM.Expect(h.ID)
+	pending := p.FSM.ExpectResult(h.ID)
 	defer pending.Cancel()
 
 	// All attempts have the same request id, and the FSM carries out an id only once (invariant
@@ -400,7 +400,7 @@ func (p *Proposer) AcceptBatch(ctx context.Context, batch peer.ProposalBatch) (u
 		return 0, storage.Invalid(op, "", "commands", "1 to 1024")
 	}
 	for _, c := range batch.Commands {
-		need, err := meta.Check(c)
+		need, err := meta.ValidateCommand(c)
 		if err == nil {
 			err = p.checkLevel(op, need)
 		}

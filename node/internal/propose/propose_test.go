@@ -177,7 +177,7 @@ func TestEntriesAreSmall(t *testing.T) {
 	for i := range batches {
 		r := &queuedBatch{origin: storage.NodeID(fmt.Sprint(i)), term: 1, done: make(chan batchResult, 1)}
 		for range 3 {
-			c, err := meta.Encode(p.WithRequestID(meta.Header{}), meta.CreateAccount{ID: ids.New("acc"), Name: strings.Repeat("x", 50<<10)})
+			c, err := meta.EncodeCommand(p.WithRequestID(meta.Header{}), meta.CreateAccount{ID: ids.New("acc"), Name: strings.Repeat("x", 50<<10)})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -291,7 +291,7 @@ func TestLeaderChangeFreesBatches(t *testing.T) {
 func TestAcceptRefuses(t *testing.T) {
 	t.Parallel()
 	p, l := openProposer(t)
-	command, err := meta.Encode(meta.Header{ID: meta.RequestID{1}}, meta.Tick{})
+	command, err := meta.EncodeCommand(meta.Header{ID: meta.RequestID{1}}, meta.Tick{})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -30,7 +30,7 @@ func NewMetaAtLevel(t *testing.T, dir string, level meta.Level) *meta.FSM {
 	for i, c := range []meta.Command{
 		meta.PutNode{Node: self}, meta.RaiseLevel{Level: level, Members: []storage.NodeID{self.ID}}, meta.PutNode{Node: known},
 	} {
-		command, err := meta.Encode(meta.Header{ID: meta.RequestID{byte(i + 1)}}, c)
+		command, err := meta.EncodeCommand(meta.Header{ID: meta.RequestID{byte(i + 1)}}, c)
 		if err == nil {
 			err = cluster.ApplyOffline(fsm, uint64(i)+1, 1, table.EncodeEntry(clock.Stamp{Running: 1_700_000_000_000}, [][]byte{command}))
 		}

@@ -80,11 +80,11 @@ func (l *Log) Propose(ctx context.Context, h meta.Header, c meta.Command) (meta.
 	if h.ID == (meta.RequestID{}) {
 		h = l.WithRequestID(h)
 	}
-	b, err := meta.Encode(h, c)
+	b, err := meta.EncodeCommand(h, c)
 	if err != nil {
 		return meta.Result{}, err
 	}
-	pending := l.FSM.Expect(h.ID)
+	pending := l.FSM.ExpectResult(h.ID)
 	defer pending.Cancel()
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
@@ -149,7 +149,7 @@ func (l *Log) SetBeforeCommitHook(f func(entry int) error) {
 // CommitAhead commits a command ahead of the entry that is being proposed, as if another client had
 // been faster. It may be called only from the hook installed with [Log.SetBeforeCommitHook].
 func (l *Log) CommitAhead(c meta.Command) error {
-	b, err := meta.Encode(l.WithRequestID(meta.Header{}), c)
+	b, err := meta.EncodeCommand(l.WithRequestID(meta.Header{}), c)
 	if err == nil {
 		l.apply(table.EncodeEntry(clock.Stamp{Running: time.Now().UnixMilli()}, [][]byte{b}))
 	}

@@ -27,7 +27,7 @@ func NewEpochEntry(fsm *meta.FSM, begin meta.NewEpoch, index, term uint64) (entr
 	}
 	// Reuse the cluster's last monotonic timestamp for the entry, because only a leader may advance that clock.
 	entry = table.EncodeEntry(clock.Stamp{Running: fsm.Times().Running}, commands)
-	pending := fsm.Expect(id)
+	pending := fsm.ExpectResult(id)
 	if err := cluster.ApplyOffline(fsm, index, term, entry); err != nil {
 		return nil, e, storage.E(op, storage.KindInternal, err)
 	}

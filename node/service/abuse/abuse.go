@@ -76,7 +76,7 @@ func (s *Service) Block(ctx context.Context, c accounts.Caller, link string, blo
 		return meta.ItemDetails{}, err
 	}
 	details.Blocked = block
-	if _, waits, err := s.o.State.Applied.Reported(details.Item); err != nil || !block || !waits {
+	if _, waits, err := s.o.State.Applied.ReportsOf(details.Item); err != nil || !block || !waits {
 		return details, err
 	}
 	return details, s.o.State.RunCommand(ctx, meta.DismissReports{Items: []meta.Item{details.Item}})
@@ -150,13 +150,13 @@ func cidFromLink(link string) (storage.CID, bool) {
 // It also finds items that are private or were taken down. It returns KindInvalid (invalid_parameter)
 // if the link has no known format, and KindNotFound (not_found) if no such item exists.
 func (s *Service) findItem(ctx context.Context, op, link string) (meta.ItemDetails, error) {
-	items := candidatesForLink(link, s.o.State.Applied.Issued)
+	items := candidatesForLink(link, s.o.State.Applied.WasIDIssued)
 	if len(items) == 0 {
 		return meta.ItemDetails{}, storage.Invalid(op, "invalid_parameter", "link", "a link to a paste, a short link, a bin or content of this cluster")
 	}
 	return state.LookUpLatest(ctx, s.o.State, state.NotFoundError(op), func() (details meta.ItemDetails, found bool, err error) {
 		for _, i := range items {
-			if details, found, err = s.o.State.Applied.Show(i, s.o.State.Now()); found || err != nil {
+			if details, found, err = s.o.State.Applied.DescribeItem(i, s.o.State.Now()); found || err != nil {
 				break
 			}
 		}
@@ -251,7 +251,7 @@ func (s *Service) ReportsOf(ctx context.Context, c accounts.Caller, link string)
 	if err != nil {
 		return meta.Waiting{}, err
 	}
-	r, waits, err := s.o.State.Applied.Reported(details.Item)
+	r, waits, err := s.o.State.Applied.ReportsOf(details.Item)
 	if err == nil && !waits {
 		err = state.NotFoundError(op)
 	}

@@ -37,7 +37,7 @@ func (s *Service) History(ctx context.Context, c Caller, limit int, cursor strin
 		return state.Page[meta.HistoryEntry]{}, err
 	}
 	return state.ReadPage(ctx, s.state, limit, func(limit int) ([]meta.HistoryEntry, string, error) {
-		return s.state.Applied.History(c.Account, cursor, limit)
+		return s.state.Applied.LedgerHistory(c.Account, cursor, limit)
 	})
 }
 
@@ -65,7 +65,7 @@ func (s *Service) Months(ctx context.Context, c Caller, before, limit int) (all 
 	}
 	first := time.UnixMilli(startOfMonth(s.state.ClusterTime())).UTC().AddDate(0, -before, 0).UnixMilli()
 	for cursor := ""; ; {
-		page, next, err := s.state.Applied.History(c.Account, cursor, state.PageMax)
+		page, next, err := s.state.Applied.LedgerHistory(c.Account, cursor, state.PageMax)
 		if err != nil {
 			return nil, false, err
 		}

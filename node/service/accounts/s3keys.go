@@ -60,7 +60,7 @@ func (c Caller) Objects() meta.ObjectRights {
 func (k NewKey) checkS3Fields(op string) error {
 	invalid := func(field, want string) error { return storage.Invalid(op, "invalid_parameter", field, want) }
 	for i, scope := range k.Scopes {
-		if meta.ActionsOf(scope) == 0 || slices.Contains(k.Scopes[:i], scope) {
+		if meta.ActionsForScope(scope) == 0 || slices.Contains(k.Scopes[:i], scope) {
 			return invalid("scopes", strings.Join(meta.ScopesFor(^meta.Actions(0)), ", ")+"; each at most once")
 		}
 	}

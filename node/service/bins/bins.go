@@ -134,7 +134,7 @@ func (s *Service) binVersion(ctx context.Context, id string, version int64, xl b
 		if err != nil {
 			return BinVersion{}, false, err
 		}
-		hidden, err := s.state.Applied.Hidden(v.Item())
+		hidden, err := s.state.Applied.IsHidden(v.Item())
 		return BinVersion{Bin: v.Bin, Version: v.Version, Found: found, Hidden: hidden, cid: v.CID, blocked: v.Blocked}, v.Bin.ID != "" && v.Bin.XL == xl, err
 	})
 }

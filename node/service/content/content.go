@@ -51,8 +51,8 @@ func (s *Service) Content(ctx context.Context, cid storage.CID) (*Content, error
 	c.MaxAge = maxAgeMax
 	b, live, err := s.lookUpBlob(ctx, cid)
 	hidden := false
-	if err == nil && s.state.Applied.Counts().Hidden > 0 {
-		hidden, err = s.state.Applied.Hidden(meta.Item{Kind: meta.ItemContent, ID: cid.String()})
+	if err == nil && s.state.Applied.RecordCounts().Hidden > 0 {
+		hidden, err = s.state.Applied.IsHidden(meta.Item{Kind: meta.ItemContent, ID: cid.String()})
 	}
 	switch {
 	case err != nil:

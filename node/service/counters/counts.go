@@ -296,7 +296,7 @@ func (c *Counts) visitorSalts(ctx context.Context, t *tally) (map[int32][32]byte
 // ensureVisitorSalt returns the salt with which visitors' addresses are hashed on a day, and creates it if necessary.
 // ok is false for a day more than saltDays ago whose salt has been erased.
 func (c *Counts) ensureVisitorSalt(ctx context.Context, day int32) (salt [32]byte, ok bool, err error) {
-	salt, ok, err = c.state.Applied.Salt(day)
+	salt, ok, err = c.state.Applied.VisitorSalt(day)
 	if err != nil || ok || day < int32(c.state.Now()/state.DayMillis)-saltDays {
 		return salt, ok, err
 	}

@@ -54,7 +54,7 @@ func (s *Service) SkipCounterDelay() {
 
 // CountsFor reports whether this node is the one that tracks an API token's per-minute limit for the whole cluster.
 func (s *Service) CountsFor(token int64) bool {
-	id, _ := s.state.Applied.Counter(keyPartition(tokenWindowKey(token)))
+	id, _ := s.state.Applied.RateCounterNode(keyPartition(tokenWindowKey(token)))
 	return id == s.self()
 }
 

@@ -13,8 +13,8 @@ import (
 )
 
 // Per-minute limits are counted in fixed one-minute windows of the cluster's monotonic clock. For each rate-limited
-// key, one node, called its counter, counts the requests of the whole cluster ([meta.FSM.Counter]). The nodes that
-// serve requests ask the counter for permission (see windows.go).
+// key, one node, called its counter, counts the requests of the whole cluster ([meta.FSM.RateCounterNode]). The nodes
+// that serve requests ask the counter for permission (see windows.go).
 const (
 	windowLength = time.Minute
 	windowsMax   = 100_000 // keys in a node's memory for one window
@@ -105,7 +105,7 @@ func (s *Service) CountWindow(ctx context.Context, q peer.WindowRequest) (peer.W
 	if err := s.state.Within(ctx, counterStale); err != nil {
 		return peer.WindowReply{}, err
 	}
-	id, entry := s.state.Applied.Counter(keyPartition(q.Key)) // only after Within: older metadata may name another counter
+	id, entry := s.state.Applied.RateCounterNode(keyPartition(q.Key)) // only after Within: older metadata may name another counter
 	if id != s.self() {
 		return peer.WindowReply{}, &storage.Error{Op: op, Kind: storage.KindConflict, Code: "not_the_counter"}
 	}

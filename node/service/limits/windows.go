@@ -189,7 +189,7 @@ func keyPartition(key string) int { return storage.PartitionOf(sha512.Sum512([]b
 func (s *Service) requestGrant(ctx context.Context, key string, limit, want int64) (peer.WindowReply, error) {
 	const op = "limits.requestGrant"
 	q := peer.WindowRequest{Key: key, Limit: limit, Want: want}
-	id, _ := s.state.Applied.Counter(keyPartition(key))
+	id, _ := s.state.Applied.RateCounterNode(keyPartition(key))
 	switch {
 	case id == s.self():
 		return s.CountWindow(ctx, q)
@@ -245,7 +245,7 @@ func (s *unreachable) recordReply(id storage.NodeID, answered bool) {
 // countServingNodes returns the number of members that serve requests and are not
 // draining.
 func (s *Service) countServingNodes() int {
-	leaving := s.state.Applied.Draining()
+	leaving := s.state.Applied.DrainingNodes()
 	serving := 0
 	for _, m := range s.state.Applied.Nodes() {
 		if _, leaves := leaving[m.ID]; !leaves {

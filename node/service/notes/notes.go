@@ -267,7 +267,7 @@ func (s *Service) mayKnowOf(c accounts.Caller, n meta.Note) bool {
 	case n.Privacy == meta.PrivacyPrivate:
 		return false
 	}
-	hidden, err := s.state.Applied.Hidden(meta.Item{Kind: meta.ItemNote, ID: n.Hash})
+	hidden, err := s.state.Applied.IsHidden(meta.Item{Kind: meta.ItemNote, ID: n.Hash})
 	return err == nil && !hidden // a note stays hidden if its reports can't be read
 }
 

@@ -99,7 +99,7 @@ func compositeChecksum(algorithm string, values [][]byte) string {
 func combineCRCs(algorithm string, values [][]byte, parts []Part) string {
 	var sum uint64
 	for i, v := range values {
-		sum = joined[algorithm].Join(sum, binary.BigEndian.Uint64(append(make([]byte, 8-len(v), 8), v...)), parts[i].Size)
+		sum = joined[algorithm].Combine(sum, binary.BigEndian.Uint64(append(make([]byte, 8-len(v), 8), v...)), parts[i].Size)
 	}
 	return base64.StdEncoding.EncodeToString(binary.BigEndian.AppendUint64(nil, sum)[8-Hashes[algorithm]().Size():])
 }

@@ -287,8 +287,8 @@ func TestTenThousandParts(t *testing.T) {
 		statetest.MustRun(t, st, meta.Sweep{Limit: 1000})
 	}
 	a, _, err := st.Applied.Account("a")
-	if err != nil || a.UsedBytes != 0 || st.Applied.Counts().References != 0 {
-		t.Errorf("left of the parts: %d bytes, %d references, %v", a.UsedBytes, st.Applied.Counts().References, err)
+	if err != nil || a.UsedBytes != 0 || st.Applied.RecordCounts().References != 0 {
+		t.Errorf("left of the parts: %d bytes, %d references, %v", a.UsedBytes, st.Applied.RecordCounts().References, err)
 	}
 	if err := s.DeleteBucket(t.Context(), c, "one"); err != nil {
 		t.Error(err)

@@ -185,7 +185,7 @@ func (s *Service) OwnsPaste(c accounts.Caller, id string) bool {
 // requireVisible returns not_found for a paste or short link that is hidden from the public after an
 // abuse report.
 func (s *Service) requireVisible(op string, kind meta.ItemKind, id string) error {
-	hidden, err := s.state.Applied.Hidden(meta.Item{Kind: kind, ID: id})
+	hidden, err := s.state.Applied.IsHidden(meta.Item{Kind: kind, ID: id})
 	if err == nil && hidden {
 		err = state.NotFoundError(op)
 	}
@@ -278,7 +278,7 @@ type Stats struct {
 
 // Stats returns the numbers of pastes, links and blobs. It is cheap, because it only reads existing counters.
 func (s *Service) Stats() Stats {
-	counts, store := s.state.Applied.Counts(), s.store.Stats()
+	counts, store := s.state.Applied.RecordCounts(), s.store.Stats()
 	return Stats{Pastes: counts.Pastes, Links: counts.Links, Blobs: store.Blobs, Bytes: store.Bytes}
 }
 

@@ -157,7 +157,7 @@ func (s *Service) queryNodeLogs(ctx context.Context, nodes []meta.Node, q apilog
 		answered, results = append(answered, nodes[i]), append(results, a.Value)
 	}
 	slices.Sort(page.Missing)
-	merged, next := apilog.Merge(results, limit)
+	merged, next := apilog.MergeResults(results, limit)
 	return merged, answered, next
 }
 

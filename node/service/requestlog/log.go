@@ -198,7 +198,7 @@ func (l *requestLog) collectBatch(ctx context.Context, first apilog.Entry) []api
 // them.
 func (l *requestLog) writeBatch(entries []apilog.Entry) {
 	log := l.current()
-	if (log == nil || log.Broken()) && time.Since(l.tried) >= logOpenEvery {
+	if (log == nil || log.IsBroken()) && time.Since(l.tried) >= logOpenEvery {
 		l.open()
 		log = l.current()
 	}
@@ -257,10 +257,10 @@ func (l *requestLog) Failing() bool {
 	l.mu.Lock()
 	log, lost := l.log, l.lost
 	l.mu.Unlock()
-	if log == nil || log.Broken() || !lost.IsZero() && time.Since(lost) < logDroppedWithin {
+	if log == nil || log.IsBroken() || !lost.IsZero() && time.Since(lost) < logDroppedWithin {
 		return true
 	}
-	aside, err := apilog.Aside(l.fs, l.dir)
+	aside, err := apilog.HasQuarantinedLog(l.fs, l.dir)
 	return aside || err != nil
 }
 
@@ -270,7 +270,7 @@ func (l *requestLog) query(ctx context.Context, q apilog.Query) (apilog.QueryRes
 	if log == nil {
 		return apilog.QueryResult{}, logUnavailableError("requestlog.query")
 	}
-	return log.Browse(ctx, q)
+	return log.Query(ctx, q)
 }
 
 // Metrics registers the metrics of this node's log of API requests.

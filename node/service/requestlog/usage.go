@@ -48,7 +48,7 @@ func (s *Service) AddUse(u Use) {
 	default:
 		e.Key = u.Caller.Key
 	}
-	if !s.usage.allowEntry(u.Owner, apilog.DayOf(s.state.Now())) {
+	if !s.usage.allowEntry(u.Owner, apilog.EpochDay(s.state.Now())) {
 		s.dropped.Add(1)
 		return
 	}
@@ -76,11 +76,11 @@ func (c *usageCounts) allowEntry(owner string, day int64) bool {
 
 // oldestUsageDay returns the oldest day for which logged JSONBin requests are still kept, given the current date.
 func (s *Service) oldestUsageDay(date int64) int64 {
-	return apilog.DayOf(date) - s.state.Settings().JSONBin.LogRetentionDays
+	return apilog.EpochDay(date) - s.state.Settings().JSONBin.LogRetentionDays
 }
 
 // UsageDays returns the days on which requests on the caller's bins were logged, newest first.
-// Days are counted as in [apilog.DayOf]. Nodes that do not answer within 2 s are left out.
+// Days are counted as in [apilog.EpochDay]. Nodes that do not answer within 2 s are left out.
 func (s *Service) UsageDays(ctx context.Context, c accounts.Caller) ([]int64, error) {
 	const op = "requestlog.UsageDays"
 	if err := accounts.RequireMasterKey(op, c); err != nil {
@@ -145,7 +145,7 @@ type usageOfNode struct {
 	more    bool
 }
 
-// Usage returns the requests on the caller's bins on a day, which is counted as in [apilog.DayOf].
+// Usage returns the requests on the caller's bins on a day, which is counted as in [apilog.EpochDay].
 // It returns KindNotFound (usage_not_found) if there are none and all nodes have answered.
 func (s *Service) Usage(ctx context.Context, c accounts.Caller, day int64) (*Usage, error) {
 	const op = "requestlog.Usage"
@@ -153,7 +153,7 @@ func (s *Service) Usage(ctx context.Context, c accounts.Caller, day int64) (*Usa
 		return nil, err
 	}
 	none := &storage.Error{Op: op, Kind: storage.KindNotFound, Code: "usage_not_found"}
-	if day < max(s.oldestUsageDay(s.state.Applied.Now()), 1) || day > apilog.DayOf(s.state.ClusterTime()) {
+	if day < max(s.oldestUsageDay(s.state.Applied.Now()), 1) || day > apilog.EpochDay(s.state.ClusterTime()) {
 		return nil, none
 	}
 	u := &Usage{s: s, query: apilog.UsageQuery{Account: c.Account, Day: day}}

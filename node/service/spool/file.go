@@ -97,7 +97,7 @@ func (f *File) readBody(ctx context.Context, body io.Reader, declared int64) err
 		}
 		p := f.spool.newPiece(left)
 		var err error
-		p.filled, err = storage.Fill(body, p.Buffer())
+		p.filled, err = storage.ReadUntilFull(body, p.Buffer())
 		size += int64(p.filled)
 		ended := err == io.EOF //nolint:errorlint // an error that only wraps io.EOF means that the body was cut off
 		fits := max(size, declared) <= fileMemoryMax

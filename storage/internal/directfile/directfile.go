@@ -46,7 +46,7 @@ func New(f vfs.File, reserve int) *File {
 	size := directWrite + directAlign + reserve
 	buf, ok := directBuffers.Get().(*[]byte)
 	if !ok || len(*buf) < size {
-		b := pages(size)
+		b := allocPageAligned(size)
 		buf = &b
 	}
 	return &File{f: f, buf: *buf}
@@ -54,8 +54,8 @@ func New(f vfs.File, reserve int) *File {
 
 var directBuffers sync.Pool
 
-// pages returns memory whose start is aligned to a page.
-func pages(size int) []byte {
+// allocPageAligned returns memory whose start is aligned to a page.
+func allocPageAligned(size int) []byte {
 	b := make([]byte, size+directAlign)
 	skip := -int(uintptr(unsafe.Pointer(unsafe.SliceData(b)))) & (directAlign - 1) //nolint:gosec // the address is only used to compute the alignment
 	return b[skip : skip+size]
@@ -96,26 +96,26 @@ func (d *File) flush(n int) error {
 	whole := n &^ (directAlign - 1)
 	out := d.buf[:whole]
 	if !d.begun && whole > 0 {
-		if err := d.put(out[:directAlign]); err != nil {
+		if err := d.writeOut(out[:directAlign]); err != nil {
 			return err
 		}
 		out = out[directAlign:]
-		d.begun, d.direct = true, setDirect(d.f.Fd(), true)
+		d.begun, d.direct = true, setDirectIO(d.f.Fd(), true)
 	}
-	if err := d.put(out); err != nil {
+	if err := d.writeOut(out); err != nil {
 		return err
 	}
 	d.n = copy(d.buf, d.buf[whole:d.n])
 	return nil
 }
 
-func (d *File) put(p []byte) error {
+func (d *File) writeOut(p []byte) error {
 	if len(p) == 0 {
 		return nil
 	}
 	n, err := d.f.Write(p)
-	if err != nil && n == 0 && d.direct && isRefused(err) { // the file system accepted the flag, but not the write
-		d.direct = !setDirect(d.f.Fd(), false)
+	if err != nil && n == 0 && d.direct && isDirectIOUnsupported(err) { // the file system accepted the flag, but not the write
+		d.direct = !setDirectIO(d.f.Fd(), false)
 		_, err = d.f.Write(p)
 	}
 	if err != nil {
@@ -130,10 +130,10 @@ func (d *File) put(p []byte) error {
 func (d *File) Finish() error {
 	err := d.flush(max(0, d.n-cachedEnd))
 	if err == nil && d.n > 0 {
-		if d.direct && !setDirect(d.f.Fd(), false) {
+		if d.direct && !setDirectIO(d.f.Fd(), false) {
 			err = errors.New("direct I/O can't be turned off")
 		} else {
-			err = d.put(d.buf[:d.n])
+			err = d.writeOut(d.buf[:d.n])
 		}
 	}
 	if err == nil {

@@ -7,9 +7,9 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// setDirect turns direct I/O for a file on or off, and reports whether that succeeded. Not every
+// setDirectIO turns direct I/O for a file on or off, and reports whether that succeeded. Not every
 // file system supports direct I/O, and a file in memory has no descriptor.
-func setDirect(fd uintptr, on bool) bool {
+func setDirectIO(fd uintptr, on bool) bool {
 	if fd == vfs.InvalidFd {
 		return !on
 	}
@@ -24,6 +24,6 @@ func setDirect(fd uintptr, on bool) bool {
 	return errno == 0
 }
 
-// isRefused reports whether a write failed because the file system does not
+// isDirectIOUnsupported reports whether a write failed because the file system does not
 // support direct I/O.
-func isRefused(err error) bool { return errors.Is(err, syscall.EINVAL) }
+func isDirectIOUnsupported(err error) bool { return errors.Is(err, syscall.EINVAL) }

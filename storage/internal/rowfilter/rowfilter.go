@@ -10,7 +10,7 @@ import (
 // Filter is a Bloom filter for keys that are never removed. It is safe for concurrent use.
 //
 // Writers call Add before they write a key to the database. At startup, a scan adds the existing
-// keys and then calls Complete. Until then Excludes always returns false.
+// keys and then calls MarkComplete. Until then Excludes always returns false.
 type Filter struct {
 	lines    []line
 	complete atomic.Bool
@@ -33,7 +33,7 @@ func New(size int64) *Filter {
 
 // Add records the key with this hash.
 func (f *Filter) Add(hash [HashBytes]byte) {
-	l, bits := f.find(hash)
+	l, bits := f.locateBits(hash)
 	for range bitsPerKey {
 		word, bit := &l[bits>>6&7], uint64(1)<<(bits&63)
 		if word.Load()&bit == 0 {
@@ -43,15 +43,15 @@ func (f *Filter) Add(hash [HashBytes]byte) {
 	}
 }
 
-// Complete records that all keys of the database were added. Only then can Excludes return true.
-func (f *Filter) Complete() { f.complete.Store(true) }
+// MarkComplete records that all keys of the database were added. Only then can Excludes return true.
+func (f *Filter) MarkComplete() { f.complete.Store(true) }
 
 // Excludes reports whether the database certainly lacks the key with this hash.
 func (f *Filter) Excludes(hash [HashBytes]byte) bool {
 	if !f.complete.Load() {
 		return false
 	}
-	l, bits := f.find(hash)
+	l, bits := f.locateBits(hash)
 	for range bitsPerKey {
 		if l[bits>>6&7].Load()&(1<<(bits&63)) == 0 {
 			return true
@@ -61,9 +61,9 @@ func (f *Filter) Excludes(hash [HashBytes]byte) bool {
 	return false
 }
 
-// find returns the cache line for a key, and the positions of the key's six bits in that line. The
+// locateBits returns the cache line for a key, and the positions of the key's six bits in that line. The
 // positions are packed into the lowest 54 bits of the number, 9 bits each.
-func (f *Filter) find(hash [HashBytes]byte) (*line, uint64) {
+func (f *Filter) locateBits(hash [HashBytes]byte) (*line, uint64) {
 	i := binary.LittleEndian.Uint64(hash[:]) % uint64(len(f.lines))
 	return &f.lines[i], binary.LittleEndian.Uint64(hash[8:])
 }

@@ -29,7 +29,7 @@ func TestFilter(t *testing.T) {
 	if f.Excludes(hashOf(keys)) {
 		t.Error("an incomplete filter excludes a key")
 	}
-	f.Complete()
+	f.MarkComplete()
 	excluded := 0
 	for i := range keys {
 		if f.Excludes(hashOf(i)) {
@@ -47,7 +47,7 @@ func TestFilter(t *testing.T) {
 func TestSmallestFilter(t *testing.T) {
 	t.Parallel()
 	f := New(0)
-	f.Complete()
+	f.MarkComplete()
 	if !f.Excludes(hashOf(1)) {
 		t.Error("an empty filter does not exclude a key")
 	}

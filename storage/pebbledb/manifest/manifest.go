@@ -51,16 +51,16 @@ func Check(fs vfs.FS, dir string) error {
 	if err != nil {
 		return fmt.Errorf("read the manifest: %w", err)
 	}
-	end, ok := intactEnd(b)
-	if ok || torn(b[end:]) {
+	end, ok := endOfIntactChunks(b)
+	if ok || isTornTail(b[end:]) {
 		return nil
 	}
 	return fmt.Errorf("manifest: bad chunk at %d of %d: %w", end, len(b), ErrCorrupt)
 }
 
-// torn reports whether power loss cut off the end of a file. Its argument is the file's tail,
+// isTornTail reports whether power loss cut off the end of a file. Its argument is the file's tail,
 // starting at the first bad chunk.
-func torn(end []byte) bool {
+func isTornTail(end []byte) bool {
 	const zeros = 16 // so many zeros in a row mean that a page was not written
 	if len(end) < headerBytes || bytes.Contains(end, make([]byte, zeros)) {
 		return true
@@ -117,9 +117,9 @@ func readWhole(fs vfs.FS, path string) ([]byte, error) {
 	return b, errors.Join(err, f.Close())
 }
 
-// intactEnd checks the manifest's chunks in b in order, and returns where the intact ones end. ok is false if a bad
-// chunk begins at that position.
-func intactEnd(b []byte) (at int, ok bool) {
+// endOfIntactChunks checks the manifest's chunks in b in order, and returns where the intact ones end. ok is false if a
+// bad chunk begins at that position.
+func endOfIntactChunks(b []byte) (at int, ok bool) {
 	for at < len(b) {
 		if left := blockBytes - at%blockBytes; left < headerBytes {
 			at += left // too little room for a chunk

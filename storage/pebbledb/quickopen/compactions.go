@@ -16,7 +16,7 @@ func Open(path string, o *pebble.Options) (*pebble.DB, error) {
 	o.FS = tornFS{o.FS}
 	db, err := pebble.Open(path, o)
 	if err == nil {
-		c.begin()
+		c.enable()
 	}
 	return db, err
 }
@@ -35,8 +35,8 @@ type compactions struct {
 	running int
 }
 
-// begin allows compactions to run, and starts the goroutine that schedules the waiting ones.
-func (c *compactions) begin() {
+// enable allows compactions to run, and starts the goroutine that schedules the waiting ones.
+func (c *compactions) enable() {
 	c.mu.Lock()
 	c.opened = true
 	c.mu.Unlock()
@@ -55,22 +55,22 @@ func (c *compactions) begin() {
 
 // startWaiting starts compactions that were refused before, as many as may run now.
 func (c *compactions) startWaiting() {
-	for c.free() {
+	for c.hasFreeSlot() {
 		if waiting, _ := c.db.GetWaitingCompaction(); !waiting || !c.db.Schedule(grant{c}) {
 			return
 		}
-		c.count(1)
+		c.addRunning(1)
 	}
 }
 
-// free reports whether one more compaction may run.
-func (c *compactions) free() bool {
+// hasFreeSlot reports whether one more compaction may run.
+func (c *compactions) hasFreeSlot() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.opened && c.running < c.db.GetAllowedWithoutPermission()
 }
 
-func (c *compactions) count(n int) {
+func (c *compactions) addRunning(n int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.running += n
@@ -88,10 +88,10 @@ func (c *compactions) Unregister() {
 // TrySchedule implements pebble.CompactionScheduler. Pebble calls it with its own locks held, so no
 // other compaction can start between the check and the increment.
 func (c *compactions) TrySchedule() (bool, pebble.CompactionGrantHandle) {
-	if !c.free() {
+	if !c.hasFreeSlot() {
 		return false, nil
 	}
-	c.count(1)
+	c.addRunning(1)
 	return true, grant{c}
 }
 
@@ -118,6 +118,6 @@ func (grant) CumulativeStats(pebble.CompactionGrantHandleStats) {}
 
 // Done implements pebble.CompactionGrantHandle.
 func (g grant) Done() {
-	g.c.count(-1)
+	g.c.addRunning(-1)
 	g.c.UpdateGetAllowedWithoutPermission()
 }

@@ -58,16 +58,16 @@ func (w *tornWAL) Read(p []byte) (int, error) {
 			return 0, err // unwrapped, because Pebble checks the kind of error
 		}
 		w.rest = w.block[:n]
-		markTorn(w.rest)
+		markTornChunk(w.rest)
 	}
 	n := copy(p, w.rest)
 	w.rest = w.rest[n:]
 	return n, nil
 }
 
-// markTorn finds the block's first chunk with a wrong checksum and, unless it is short, makes its format byte
+// markTornChunk finds the block's first chunk with a wrong checksum and, unless it is short, makes its format byte
 // invalid. Pebble stops reading the block at that chunk either way, but now skips its slow search for a flipped bit.
-func markTorn(block []byte) {
+func markTornChunk(block []byte) {
 	for at := 0; at+walHeadMin <= len(block); {
 		chunk := block[at:]
 		format := int(chunk[walFormatAt])

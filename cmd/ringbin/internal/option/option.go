@@ -41,13 +41,13 @@ func (v *value[T]) Set(text string) error {
 // SizeVar adds a flag for a number of bytes.
 func SizeVar(f *pflag.FlagSet, p *int64, name string, byDefault int64, usage string) {
 	*p = byDefault
-	f.Var(&value[int64]{p, "size", quantity.ParseSize, quantity.SizeText}, name, usage)
+	f.Var(&value[int64]{p, "size", quantity.ParseSize, quantity.FormatSize}, name, usage)
 }
 
 // DurationVar adds a flag for a duration.
 func DurationVar(f *pflag.FlagSet, p *time.Duration, name string, byDefault time.Duration, usage string) {
 	*p = byDefault
-	f.Var(&value[time.Duration]{p, "duration", quantity.ParseTime, quantity.TimeText}, name, usage)
+	f.Var(&value[time.Duration]{p, "duration", quantity.ParseDuration, quantity.FormatDuration}, name, usage)
 }
 
 // DaysVar adds a flag for a number of days.
