@@ -36,7 +36,7 @@ type reader struct {
 func newReader(t *testing.T, edits ...func(*node.Config)) *reader {
 	t.Helper()
 	limit := 2 * browser.Timeout
-	if browser.AllScreens() {
+	if browser.WantsAllScreens() {
 		limit *= time.Duration(len(browser.Screens))
 	}
 	ctx, cancel := context.WithTimeout(browser.Start(t), limit)
@@ -326,11 +326,11 @@ func TestDashboardFitsScreens(t *testing.T) {
 		"/admin", "/admin/nodes/n0", "/admin/accounts", "/admin/accounts/" + r.account, "/admin/settings", "/admin/takedowns", "/admin/activity", "/admin/api_tokens", "/admin/api_logs",
 	}
 	for i, s := range browser.Screens {
-		if i%3 != 0 && !browser.AllScreens() {
+		if i%3 != 0 && !browser.WantsAllScreens() {
 			continue
 		}
 		for _, path := range pages {
-			seen, picture, err := browser.Open(r.ctx, s, r.base+path)
+			seen, picture, err := browser.OpenAndInspect(r.ctx, s, r.base+path)
 			if err != nil {
 				t.Fatalf("%s on %s: %v", path, s.Name, err)
 			}

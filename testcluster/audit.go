@@ -25,7 +25,7 @@ type Workload struct {
 // StartWorkload turns off the rate limits per address and per key. The seed determines the clients' random choices.
 func (c *Cluster) StartWorkload(spenders int, seed uint64) *Workload {
 	c.tb.Helper()
-	c.clients.Configure(c.anyRunning(), `{"rate_limit_ip_per_minute":0,"rate_limit_key_per_minute":0}`)
+	c.clients.Configure(c.anyRunningNode(), `{"rate_limit_ip_per_minute":0,"rate_limit_key_per_minute":0}`)
 	return &Workload{Clients: workload.Start(c.tb, c, c.clients, spenders, seed), c: c}
 }
 
@@ -42,7 +42,7 @@ func (w *Workload) Audit() Audit {
 	auditor.CheckLedger()
 	w.auditGarbage(&auditor.Audit)
 	w.auditDurability(auditor)
-	w.c.checkSecrets()
+	w.c.checkNoSecretLeaks()
 	return auditor.Audit
 }
 
@@ -65,21 +65,21 @@ func (w *Workload) auditMetadata() {
 // stay readable while any one node is down (invariant I17).
 func (w *Workload) auditDurability(a *workload.Auditor) {
 	w.c.tb.Helper()
-	cids := a.Durable()
+	cids := a.DurableCIDs()
 	a.Blobs = len(cids)
-	a.Lost = a.ReadAll(cids, "")
+	a.Lost = a.VerifyContent(cids, "")
 	a.CheckBuckets("")
 	if w.c.Len() < 3 {
 		return
 	}
 	for i := range w.c.nodes {
-		if w.c.gone(i) {
+		if w.c.isGone(i) {
 			continue
 		}
 		w.c.Kill(i)
 		w.c.WaitLeader()
 		without := fmt.Sprintf(" with node %d stopped", i)
-		a.LostWithout += a.ReadAll(sample(cids, withoutMax), without)
+		a.LostWithout += a.VerifyContent(sampleCIDs(cids, withoutMax), without)
 		a.CheckBuckets(without)
 		w.c.Restart(i)
 		w.c.WaitReady()
@@ -90,7 +90,7 @@ func (w *Workload) auditDurability(a *workload.Auditor) {
 // more, it reads an evenly spaced sample.
 const withoutMax = 1500
 
-func sample(cids []storage.CID, n int) []storage.CID {
+func sampleCIDs(cids []storage.CID, n int) []storage.CID {
 	if len(cids) <= n {
 		return cids
 	}
@@ -112,14 +112,14 @@ func (w *Workload) auditGarbage(a *Audit) {
 		}
 		cur, next := n.Rings()
 		live := map[storage.CID]bool{}
-		err := pages(func(after *storage.CID) ([]storage.CID, error) { return n.Catalogued(after, auditPage) }, func(cid storage.CID) {
+		err := forEachListItem(func(after *storage.CID) ([]storage.CID, error) { return n.Catalogued(after, auditPage) }, func(cid storage.CID) {
 			live[cid] = cur.Owns(n.ID(), cid) || next != nil && next.Owns(n.ID(), cid)
 		}, func(cid storage.CID) storage.CID { return cid })
 		if err != nil {
 			w.c.tb.Errorf("catalogue of node %d: %v", i, err)
 		}
 		held := map[storage.CID]bool{}
-		err = pages(func(after *storage.CID) ([]storage.BlobInfo, error) { return n.Held(after, auditPage) }, func(b storage.BlobInfo) {
+		err = forEachListItem(func(after *storage.CID) ([]storage.BlobInfo, error) { return n.Held(after, auditPage) }, func(b storage.BlobInfo) {
 			held[b.CID] = true
 			a.Copies++
 			if live[b.CID] {
@@ -145,9 +145,9 @@ func (w *Workload) auditGarbage(a *Audit) {
 
 const auditPage = 1000
 
-// pages calls the function `each` for every item of a paginated list. The function `page` returns
+// forEachListItem calls the function `each` for every item of a paginated list. The function `page` returns
 // the items that follow the given CID.
-func pages[T any](page func(after *storage.CID) ([]T, error), each func(T), cidOf func(T) storage.CID) error {
+func forEachListItem[T any](page func(after *storage.CID) ([]T, error), each func(T), cidOf func(T) storage.CID) error {
 	var after *storage.CID
 	for {
 		items, err := page(after)

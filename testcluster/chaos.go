@@ -98,14 +98,14 @@ func (c *Cluster) RunChaos(o Chaos) Report {
 		if k > 0 && k%len(deck) == 0 {
 			r.Shuffle(len(deck), func(i, j int) { deck[i], deck[j] = deck[j], deck[i] })
 		}
-		run.injectFault(deck[k%len(deck)], target(r))
+		run.injectFault(deck[k%len(deck)], randomTarget(r))
 		if c.tb.Failed() {
 			break
 		}
 	}
 	rep.Seconds = w.Elapsed().Seconds()
 	c.Finish(w, o, &rep)
-	run.reportGaps()
+	run.reportOutages()
 	return rep
 }
 
@@ -116,7 +116,7 @@ func (c *Cluster) possibleFaults(only []string) []Fault {
 	})
 }
 
-func target(r *rand.Rand) Target { return []Target{Leader, Follower, Owner}[r.IntN(3)] }
+func randomTarget(r *rand.Rand) Target { return []Target{Leader, Follower, Owner}[r.IntN(3)] }
 
 // chaosRun is the state of one test run that injects faults while clients use the cluster.
 type chaosRun struct {
@@ -147,11 +147,11 @@ func (c *Cluster) RunFaults(o Chaos, faults []Fault, targets []Target) Report {
 	rep := Report{Seed: o.Seed, Nodes: c.Len(), Faults: map[string]int{}}
 	run := &chaosRun{c: c, w: w, r: r, rep: &rep}
 	if slices.ContainsFunc(faults, func(f Fault) bool { return f.Whole }) {
-		run.waitWhole()
+		run.waitFullyReplicated()
 	}
 	sites := make([]*faultSite, len(faults))
 	for i, f := range faults {
-		sites[i] = c.site(w, f, targets[i], r) // pick all targets first: after a fault, the leader may be unknown
+		sites[i] = c.chooseFaultSite(w, f, targets[i], r) // pick all targets first: after a fault, the leader may be unknown
 	}
 	var mends []func()
 	for i, f := range faults {
@@ -174,9 +174,9 @@ func (c *Cluster) RunFaults(o Chaos, faults []Fault, targets []Target) Report {
 func (run *chaosRun) injectFault(f Fault, t Target) {
 	run.c.tb.Helper()
 	if f.Whole {
-		run.waitWhole()
+		run.waitFullyReplicated()
 	}
-	site := run.c.site(run.w, f, t, run.r)
+	site := run.c.chooseFaultSite(run.w, f, t, run.r)
 	at := run.w.Elapsed()
 	if f.Losing && (t == Leader || f.Single) {
 		run.losses = append(run.losses, loss{at, f.Name})
@@ -200,7 +200,7 @@ func (run *chaosRun) injectFault(f Fault, t Target) {
 	mend()
 	run.c.WaitReady()
 	if f.Whole {
-		run.waitWhole()
+		run.waitFullyReplicated()
 	}
 	run.w.More(10)
 	if f.All {
@@ -208,9 +208,9 @@ func (run *chaosRun) injectFault(f Fault, t Target) {
 	}
 }
 
-// waitWhole pauses the clients until each node has copies of all content that the ring assigns to
+// waitFullyReplicated pauses the clients until each node has copies of all content that the ring assigns to
 // it.
-func (run *chaosRun) waitWhole() {
+func (run *chaosRun) waitFullyReplicated() {
 	run.c.tb.Helper()
 	from := run.w.Elapsed()
 	resume := run.w.Pause()
@@ -219,9 +219,10 @@ func (run *chaosRun) waitWhole() {
 	run.pauses = append(run.pauses, workload.Span{from, run.w.Elapsed()})
 }
 
-// reportGaps adds outages to the report: the longest time without a successful write after each loss of a leader, and the
-// longest time without a successful read while nodes were up. It ignores periods in which the test paused the clients.
-func (run *chaosRun) reportGaps() {
+// reportOutages adds outages to the report: the longest time without a successful write after each loss of a leader,
+// and the longest time without a successful read while nodes were up. It ignores periods in which the test paused the
+// clients.
+func (run *chaosRun) reportOutages() {
 	gaps := make([]Gap, 0, len(run.losses))
 	for _, l := range run.losses {
 		around := workload.Span{l.at, l.at + gapAfter}
@@ -270,7 +271,7 @@ func (c *Cluster) Finish(w *Workload, o Chaos, rep *Report) {
 		c.tb.Errorf("%d operations with an unknown outcome were retried elsewhere, want %d: the run proves nothing about them", rep.Retried, o.RetriedLeast)
 	}
 	if o.RefillBytes > 0 {
-		c.refill(o, rep)
+		c.measureRefill(o, rep)
 	}
 	rep.Audit = w.Audit()
 	c.restartAndFsck(true)
@@ -308,9 +309,9 @@ func (c *Cluster) replayLog(r *rand.Rand) Replay {
 	return Replay{}
 }
 
-// refill uploads test data, deletes one node's blobs, and measures how long that node takes to
+// measureRefill uploads test data, deletes one node's blobs, and measures how long that node takes to
 // fetch them from its peers.
-func (c *Cluster) refill(o Chaos, rep *Report) {
+func (c *Cluster) measureRefill(o Chaos, rep *Report) {
 	c.tb.Helper()
 	_, key := c.Account(1_000_000)
 	r := rand.New(rand.NewPCG(o.Seed, 2))
@@ -349,7 +350,7 @@ func (c *Cluster) refill(o Chaos, rep *Report) {
 		return ""
 	})
 	rep.Refill = time.Since(start).Seconds()
-	rep.RefillBytes = c.copyBytes(i) // less than before the wipe: unreferenced blobs are not fetched
+	rep.RefillBytes = c.storedBytes(i) // less than before the wipe: unreferenced blobs are not fetched
 	if rep.RefillBytes < owned {
 		c.tb.Errorf("%d bytes came back of %d", rep.RefillBytes, owned)
 	}
@@ -357,9 +358,9 @@ func (c *Cluster) refill(o Chaos, rep *Report) {
 	c.WaitConverged()
 }
 
-// copyBytes returns the size of all copies on a node, in bytes; 0 if the node
+// storedBytes returns the size of all copies on a node, in bytes; 0 if the node
 // does not answer.
-func (c *Cluster) copyBytes(i int) int64 {
+func (c *Cluster) storedBytes(i int) int64 {
 	a, err := c.Operator(i).Do("GET", "/api/admin/cluster", nil, nil)
 	if err != nil {
 		return 0

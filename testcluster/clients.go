@@ -26,14 +26,14 @@ func (c *Cluster) AdminToken() string { return c.clients.OperatorToken() }
 // the account's id and the key.
 func (c *Cluster) Account(balanceCents int64) (account, key string) {
 	c.tb.Helper()
-	return c.clients.Account(c.anyRunning(), balanceCents)
+	return c.clients.Account(c.anyRunningNode(), balanceCents)
 }
 
 // Token creates an account with a PasteWizard token and returns the token.
 // perMinute is its rate limit; 0: not limited.
 func (c *Cluster) Token(perMinute int64, scopes ...string) string {
 	c.tb.Helper()
-	return c.clients.Token(c.anyRunning(), perMinute, scopes...)
+	return c.clients.Token(c.anyRunningNode(), perMinute, scopes...)
 }
 
 // PutUntil uploads content under one Idempotency-Key until it is acknowledged or ctx ends. It
@@ -49,7 +49,7 @@ func (c *Cluster) StartWriters(o WritersOptions) *Writers { return workload.Star
 // Acked returns the distinct CIDs of acknowledged uploads that have not expired.
 func (c *Cluster) Acked() []storage.CID { return c.clients.Journal.Readable(c.latestClock()) }
 
-func (c *Cluster) anyRunning() int {
+func (c *Cluster) anyRunningNode() int {
 	c.tb.Helper()
 	for i := range c.nodes {
 		if c.Running(i) != nil {

@@ -64,7 +64,7 @@ type Cluster struct {
 	secret      []byte
 	environment environment
 	log         io.Writer
-	logPath     string // the nodes' log file, in which checkSecrets looks for secrets; "" for none
+	logPath     string // the nodes' log file, in which checkNoSecretLeaks looks for secrets; "" for none
 	clients     *client.Factory
 
 	mu    sync.Mutex // protects nodes
@@ -115,10 +115,10 @@ func Start(tb testing.TB, n int, opts Options) *Cluster {
 	var join []string
 	if opts.Journal {
 		c.clients.Journal.CreateFile(tb)
-		c.keepLog()
+		c.copyLogsToFile()
 	}
 	for i := range n + opts.Joining + opts.Later {
-		c.nodes = append(c.nodes, c.member(i, n))
+		c.nodes = append(c.nodes, c.newMember(i, n))
 		c.nodes[i].gone = i >= n+opts.Joining
 		c.addDrives(i)
 		if i < n {
@@ -140,8 +140,8 @@ func Start(tb testing.TB, n int, opts Options) *Cluster {
 	return c
 }
 
-// keepLog makes the nodes also write their logs to a file outside the cluster.
-func (c *Cluster) keepLog() {
+// copyLogsToFile makes the nodes also write their logs to a file outside the cluster.
+func (c *Cluster) copyLogsToFile() {
 	c.tb.Helper()
 	c.logPath = filepath.Join(c.tb.TempDir(), "nodes.log")
 	f, err := os.OpenFile(c.logPath, os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o600)
@@ -166,9 +166,9 @@ func logFile(tb testing.TB) io.Writer {
 	return f
 }
 
-// member creates the configuration and, if needed, the simulated disk for node i. It does not start the node.
-func (c *Cluster) member(i, founders int) *member {
-	m := &member{cfg: c.config(i, founders), mounts: c.newMounts(i)}
+// newMember creates the configuration and, if needed, the simulated disk for node i. It does not start the node.
+func (c *Cluster) newMember(i, founders int) *member {
+	m := &member{cfg: c.nodeConfig(i, founders), mounts: c.newMounts(i)}
 	m.cfg.Clock = func() time.Time { return time.Now().Add(time.Duration(m.ahead.Load())) }
 	if c.opts.Disks {
 		m.disk = simdisk.New(m.cfg.DataDir)
@@ -177,9 +177,9 @@ func (c *Cluster) member(i, founders int) *member {
 	return m
 }
 
-// config returns the configuration of node i, with ports that are free now. The node keeps these
+// nodeConfig returns the configuration of node i, with ports that are free now. The node keeps these
 // ports across restarts.
-func (c *Cluster) config(i, founders int) node.Config {
+func (c *Cluster) nodeConfig(i, founders int) node.Config {
 	name := fmt.Sprintf("n%d", i)
 	cfg := node.Config{
 		Name: name, Secret: c.secret, FreeFloorBytes: -1, CacheBytes: 8 << 20,
@@ -329,19 +329,19 @@ func (c *Cluster) LosePower(percent int, rng *rand.Rand, nodes ...int) {
 	seeds := make(map[int]uint64, len(nodes))
 	for _, i := range nodes {
 		seeds[i] = rng.Uint64()
-		c.environment.takeDown(i, powerLost) // before the disks are copied: a node must not acknowledge writes that its disk loses
+		c.environment.crashNode(i, powerLost) // before the disks are copied: a node must not acknowledge writes that its disk loses
 	}
 	began := time.Now()
-	together(nodes, func(i int) {
+	runConcurrently(nodes, func(i int) {
 		m, r := c.nodes[i], rand.New(rand.NewPCG(seeds[i], 0))
 		m.mounts.LosePower(percent, r, func() { m.disk.LosePower(percent, r) })
 	})
 	c.copying.Add(int64(time.Since(began)))
-	together(nodes, func(i int) { c.stop(cancelledContext(), i) })
+	runConcurrently(nodes, func(i int) { c.stop(cancelledContext(), i) })
 }
 
-// together calls do for several nodes at the same time and waits for all calls.
-func together(nodes []int, do func(i int)) {
+// runConcurrently calls do for several nodes at the same time and waits for all calls.
+func runConcurrently(nodes []int, do func(i int)) {
 	var all sync.WaitGroup
 	for _, i := range nodes {
 		all.Go(func() { do(i) })
@@ -368,7 +368,7 @@ func (c *Cluster) WipeBlobs(i int) {
 // node runs or was removed.
 func (c *Cluster) Restart(i int) {
 	c.tb.Helper()
-	if c.Running(i) == nil && !c.gone(i) {
+	if c.Running(i) == nil && !c.isGone(i) {
 		c.open(i)
 	}
 }
@@ -379,7 +379,7 @@ func (c *Cluster) restartAll() {
 	c.tb.Helper()
 	var g errgroup.Group
 	for i := range c.nodes {
-		if c.Running(i) == nil && !c.gone(i) {
+		if c.Running(i) == nil && !c.isGone(i) {
 			g.Go(func() error { return c.tryOpen(i) })
 		}
 	}
@@ -402,7 +402,7 @@ func (c *Cluster) Remove(i, through int) {
 	}
 }
 
-func (c *Cluster) gone(i int) bool {
+func (c *Cluster) isGone(i int) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.nodes[i].gone
@@ -449,11 +449,11 @@ func (c *Cluster) WaitLeader() int {
 // A node with drives must also use each one that works, and have exactly the files there that its index lists.
 func (c *Cluster) WaitConverged() {
 	c.tb.Helper()
-	wait.Until(c.tb, convergeWait, "convergence", c.unconverged)
+	wait.Until(c.tb, convergeWait, "convergence", c.unconvergedReason)
 }
 
-// unconverged returns the reason why the cluster has not converged yet, or "".
-func (c *Cluster) unconverged() string {
+// unconvergedReason returns the reason why the cluster has not converged yet, or "".
+func (c *Cluster) unconvergedReason() string {
 	var index uint64
 	var hash [32]byte
 	first := true

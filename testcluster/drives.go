@@ -37,7 +37,7 @@ func (c *Cluster) addDrives(i int) {
 // The cluster must run in a simulation, or have Options.Disks or Options.Drives.
 func (c *Cluster) AddDrive(i int, size int64) int {
 	c.tb.Helper()
-	if c.Running(i) != nil || c.memoryOf(i) == nil {
+	if c.Running(i) != nil || c.memoryFS(i) == nil {
 		c.tb.Fatalf("node %d can get a drive only while it is down, and only beside a simulated disk", i)
 	}
 	m := c.nodes[i]
@@ -190,7 +190,7 @@ func (c *Cluster) withDrives(i int, disk vfs.FS) vfs.FS {
 
 // releaseDisk unblocks a node's stalled disk by cutting the machine's power.
 func (c *Cluster) releaseDisk(i int) {
-	c.environment.takeDown(i, powerLost)
+	c.environment.crashNode(i, powerLost)
 	c.nodes[i].mounts.LosePower(100, rand.New(rand.NewPCG(0, 0)), c.nodes[i].disk.Release)
 }
 
@@ -199,7 +199,7 @@ func (c *Cluster) releaseDisk(i int) {
 func (c *Cluster) takeDown(i int, how stopMode) {
 	m, sim := c.nodes[i], c.Sim()
 	if sim == nil || m.disk != nil || len(c.Drives(i)) == 0 {
-		c.environment.takeDown(i, how)
+		c.environment.crashNode(i, how)
 		m.mounts.EndProcess()
 		return
 	}
@@ -207,5 +207,5 @@ func (c *Cluster) takeDown(i int, how stopMode) {
 	if how == powerLost {
 		kept = sim.Rand(101)
 	}
-	m.mounts.LosePower(kept, rand.New(rand.NewPCG(uint64(sim.Rand(1<<30)), 4)), func() { sim.takeDown(i, how) })
+	m.mounts.LosePower(kept, rand.New(rand.NewPCG(uint64(sim.Rand(1<<30)), 4)), func() { sim.crashNode(i, how) })
 }

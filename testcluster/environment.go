@@ -18,11 +18,11 @@ type environment interface {
 	readdress(i int, c *node.Config)
 	// beforeOpen is called each time before node i is opened.
 	beforeOpen(i int, c *node.Config)
-	// takeDown crashes node i: its machine or process ends without a clean shutdown.
-	takeDown(i int, how stopMode)
-	// set defines which kinds of traffic are cut from one node to another. It replaces earlier cuts
+	// crashNode crashes node i: its machine or process ends without a clean shutdown.
+	crashNode(i int, how stopMode)
+	// setCut defines which kinds of traffic are cut from one node to another. It replaces earlier cuts
 	// in that direction.
-	set(from, to int, cut links.Cuts)
+	setCut(from, to int, cut links.Cuts)
 	// network returns the links between the nodes, with their cuts, delays and losses.
 	network() *links.Links
 	// transport returns a transport that reaches the nodes.
@@ -57,11 +57,11 @@ func (l *loopback) readdress(i int, c *node.Config) { l.configure(i, c) }
 
 func (*loopback) beforeOpen(int, *node.Config) {}
 
-// takeDown simulates a crash of node i by breaking all its connections. The node's goroutines keep
+// crashNode simulates a crash of node i by breaking all its connections. The node's goroutines keep
 // running until it is closed, but they can no longer affect other nodes.
-func (l *loopback) takeDown(i int, _ stopMode) { l.links.Sever(i) }
+func (l *loopback) crashNode(i int, _ stopMode) { l.links.Sever(i) }
 
-func (l *loopback) set(from, to int, cut links.Cuts) { l.links.Cut(from, to, cut) }
+func (l *loopback) setCut(from, to int, cut links.Cuts) { l.links.Cut(from, to, cut) }
 
 func (l *loopback) network() *links.Links { return l.links }
 

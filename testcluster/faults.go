@@ -50,7 +50,7 @@ type faultSite struct {
 	r *rand.Rand
 }
 
-func (f *faultSite) others() (others []int) {
+func (f *faultSite) otherNodes() (others []int) {
 	for j := range f.c.nodes {
 		if j != f.i {
 			others = append(others, j)
@@ -81,12 +81,12 @@ var Faults = append([]Fault{
 		return f.restart
 	}},
 	{Name: "power loss of all", Single: true, All: true, Losing: true, do: func(f *faultSite) func() {
-		all := append(f.others(), f.i)
+		all := append(f.otherNodes(), f.i)
 		f.c.LosePower(f.r.IntN(101), f.r, all...)
 		return f.c.restartAll
 	}},
 	{Name: "kill of all", Single: true, All: true, Losing: true, do: func(f *faultSite) func() {
-		together(append(f.others(), f.i), f.c.Kill)
+		runConcurrently(append(f.otherNodes(), f.i), f.c.Kill)
 		return f.c.restartAll
 	}},
 	{Name: "rolling restart", Single: true, do: func(f *faultSite) func() {
@@ -106,25 +106,25 @@ var Faults = append([]Fault{
 		return f.c.Heal
 	}},
 	{Name: "hears nobody", Losing: true, do: func(f *faultSite) func() {
-		for _, j := range f.others() {
+		for _, j := range f.otherNodes() {
 			f.c.Partition(j, f.i)
 		}
 		return f.c.Heal
 	}},
 	{Name: "heard by nobody", Losing: true, do: func(f *faultSite) func() {
-		for _, j := range f.others() {
+		for _, j := range f.otherNodes() {
 			f.c.Partition(f.i, j)
 		}
 		return f.c.Heal
 	}},
 	{Name: "one link cut", do: func(f *faultSite) func() {
-		j := f.others()[f.r.IntN(len(f.others()))]
+		j := f.otherNodes()[f.r.IntN(len(f.otherNodes()))]
 		f.c.Partition(f.i, j)
 		f.c.Partition(j, f.i)
 		return f.c.Heal
 	}},
 	{Name: "one direction cut", do: func(f *faultSite) func() {
-		f.c.Partition(f.i, f.others()[f.r.IntN(len(f.others()))])
+		f.c.Partition(f.i, f.otherNodes()[f.r.IntN(len(f.otherNodes()))])
 		return f.c.Heal
 	}},
 	{Name: "gossip dead", do: func(f *faultSite) func() {
@@ -163,10 +163,10 @@ var Faults = append([]Fault{
 		f.c.Disk(f.i).Set(Trouble{NoBlobs: true})
 		return f.healDisk
 	}},
-	{Name: "clock an hour ahead", do: func(f *faultSite) func() { return f.clock(time.Hour) }},
-	{Name: "clock an hour behind", do: func(f *faultSite) func() { return f.clock(-time.Hour) }},
-	{Name: "clock minutes ahead", do: func(f *faultSite) func() { return f.clock(3 * time.Minute) }},
-	{Name: "clock a year ahead", do: func(f *faultSite) func() { return f.clock(365 * 24 * time.Hour) }},
+	{Name: "clock an hour ahead", do: func(f *faultSite) func() { return f.skewClock(time.Hour) }},
+	{Name: "clock an hour behind", do: func(f *faultSite) func() { return f.skewClock(-time.Hour) }},
+	{Name: "clock minutes ahead", do: func(f *faultSite) func() { return f.skewClock(3 * time.Minute) }},
+	{Name: "clock a year ahead", do: func(f *faultSite) func() { return f.skewClock(365 * 24 * time.Hour) }},
 	{Name: "leadership flaps", Single: true, do: func(f *faultSite) func() {
 		for range 3 {
 			f.c.HandOver()
@@ -176,17 +176,17 @@ var Faults = append([]Fault{
 	}},
 	{Name: "uploads break off", Single: true, do: func(f *faultSite) func() {
 		for range 20 {
-			f.breakOff(f.r.IntN(f.c.Len()))
+			f.abortUploadMidway(f.r.IntN(f.c.Len()))
 		}
 		return func() {}
 	}},
-	{Name: "slow clients", do: func(f *faultSite) func() { return f.slowClients() }},
+	{Name: "slow clients", do: func(f *faultSite) func() { return f.startSlowClients() }},
 }, driveFaults...)
 
 func (f *faultSite) restart()  { f.c.Restart(f.i) }
 func (f *faultSite) healDisk() { f.c.Disk(f.i).Set(Trouble{}) }
 
-func (f *faultSite) clock(ahead time.Duration) (mend func()) {
+func (f *faultSite) skewClock(ahead time.Duration) (mend func()) {
 	f.c.SetClock(f.i, ahead)
 	return func() { f.c.SetClock(f.i, 0) }
 }
@@ -204,9 +204,9 @@ func (c *Cluster) HandOver() {
 	}
 }
 
-// breakOff starts an upload and hangs up at a random point: within the headers,
+// abortUploadMidway starts an upload and hangs up at a random point: within the headers,
 // before the body, within the body, or before its last byte.
-func (f *faultSite) breakOff(i int) {
+func (f *faultSite) abortUploadMidway(i int) {
 	d := net.Dialer{Timeout: time.Second}
 	conn, err := d.DialContext(context.Background(), "tcp", f.c.nodes[i].cfg.HTTP)
 	if err != nil {
@@ -235,7 +235,7 @@ func (f *faultSite) breakOff(i int) {
 // slowClientsMax is the number of connections that send part of a request header and then stall.
 const slowClientsMax = 64
 
-func (f *faultSite) slowClients() (mend func()) {
+func (f *faultSite) startSlowClients() (mend func()) {
 	var conns []net.Conn
 	d := net.Dialer{Timeout: time.Second}
 	for k := range slowClientsMax {
@@ -257,18 +257,18 @@ func (f *faultSite) slowClients() (mend func()) {
 	}
 }
 
-// site chooses the node that a fault hits.
-func (c *Cluster) site(w *Workload, fault Fault, target Target, r *rand.Rand) *faultSite {
+// chooseFaultSite chooses the node that a fault hits.
+func (c *Cluster) chooseFaultSite(w *Workload, fault Fault, target Target, r *rand.Rand) *faultSite {
 	c.tb.Helper()
 	f := &faultSite{c: c, w: w, r: r}
-	leader := c.leaderNow(r)
+	leader := c.leaderOrAnyNode(r)
 	switch target {
 	case Leader:
 		f.i = leader
 	case Follower:
 		f.i = (leader + 1 + r.IntN(c.Len()-1)) % c.Len()
 	case Owner:
-		f.i = c.ownerOfLast(w, leader)
+		f.i = c.ownerOfLastUpload(w, leader)
 	case Everyone:
 		f.i = r.IntN(c.Len())
 	}
@@ -278,11 +278,11 @@ func (c *Cluster) site(w *Workload, fault Fault, target Target, r *rand.Rand) *f
 	return f
 }
 
-// leaderNow returns the leader. If no node leads for a few seconds, because of
+// leaderOrAnyNode returns the leader. If no node leads for a few seconds, because of
 // another fault, it returns any running node.
-func (c *Cluster) leaderNow(r *rand.Rand) int {
+func (c *Cluster) leaderOrAnyNode(r *rand.Rand) int {
 	c.tb.Helper()
-	leader := c.anyRunning()
+	leader := c.anyRunningNode()
 	for until := time.Now().Add(startWait / 20); time.Now().Before(until); time.Sleep(wait.PollEvery) {
 		for _, i := range r.Perm(c.Len()) {
 			if n := c.Running(i); n != nil && n.IsLeader() {
@@ -293,9 +293,9 @@ func (c *Cluster) leaderNow(r *rand.Rand) int {
 	return leader
 }
 
-// ownerOfLast returns the index of the first node that the hash ring assigns to a previously uploaded blob.
+// ownerOfLastUpload returns the index of the first node that the hash ring assigns to a previously uploaded blob.
 // It reads the ring from node number `fallback`, and returns that number if it finds no running owner.
-func (c *Cluster) ownerOfLast(w *Workload, fallback int) int {
+func (c *Cluster) ownerOfLastUpload(w *Workload, fallback int) int {
 	n := c.Running(fallback)
 	if n == nil {
 		return fallback

@@ -58,7 +58,7 @@ func (f *faultSite) corruptDrive() (mend func()) {
 	const partBytes = 5 << 20 // clients delete such parts of S3 objects, and repair skips deleted content
 	d := f.usedDrive()
 	cids := slices.DeleteFunc(f.c.BlobsOnDrive(f.i, d), func(cid storage.CID) bool { return cid.Size() >= partBytes })
-	for _, cid := range f.c.CorruptDrive(f.i, d, sample(cids, damagedMax)...) {
+	for _, cid := range f.c.CorruptDrive(f.i, d, sampleCIDs(cids, damagedMax)...) {
 		if _, err := f.c.Client(f.i, "").Get(cid); err != nil && strings.HasPrefix(err.Error(), "I2") {
 			f.c.tb.Errorf("a corrupt drive of node %d: %v", f.i, err)
 		}

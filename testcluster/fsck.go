@@ -20,11 +20,11 @@ func (c *Cluster) restartAndFsck(blobs bool) {
 	c.tb.Helper()
 	var members []int
 	for i := range c.nodes {
-		if !c.gone(i) {
+		if !c.isGone(i) {
 			members = append(members, i)
 		}
 	}
-	together(members, c.Stop)
+	runConcurrently(members, c.Stop)
 	for _, i := range members {
 		report, err := c.fsck(i, blobs)
 		if err != nil || len(report.Problems) > 0 {
@@ -39,7 +39,7 @@ func (c *Cluster) restartAndFsck(blobs bool) {
 // fsck checks the data directory of a stopped node. fsck reads real files, so it gets a copy of simulated volumes.
 func (c *Cluster) fsck(i int, blobs bool) (offline.FsckReport, error) {
 	o := offline.FsckOptions{DataDir: c.DataDir(i), Blobs: blobs}
-	if mem := c.memoryOf(i); mem != nil {
+	if mem := c.memoryFS(i); mem != nil {
 		o.DataDir = c.tb.TempDir()
 		defer func() { _ = os.RemoveAll(o.DataDir) }() // the test's cleanup tries again
 		if err := copyDataDir(mem, c.DataDir(i), o.DataDir); err != nil {
@@ -55,8 +55,8 @@ func (c *Cluster) fsck(i int, blobs bool) (offline.FsckReport, error) {
 	return offline.Fsck(context.Background(), o)
 }
 
-// memoryOf returns the file system of a node whose disk is in memory, or nil.
-func (c *Cluster) memoryOf(i int) vfs.FS {
+// memoryFS returns the file system of a node whose disk is in memory, or nil.
+func (c *Cluster) memoryFS(i int) vfs.FS {
 	if disk := c.nodes[i].disk; disk != nil {
 		return disk.FS()
 	}

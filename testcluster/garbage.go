@@ -21,7 +21,7 @@ func (c *Cluster) SetGrace(d time.Duration) {
 // Configure changes settings of the cluster. They are given as JSON.
 func (c *Cluster) Configure(settings string) {
 	c.tb.Helper()
-	c.clients.Configure(c.anyRunning(), settings)
+	c.clients.Configure(c.anyRunningNode(), settings)
 }
 
 // WaitCollected waits until garbage collection is done: each running node stores only blobs from
@@ -31,12 +31,12 @@ func (c *Cluster) WaitCollected(live ...storage.CID) {
 	c.tb.Helper()
 	live = slices.Clone(live)
 	slices.SortFunc(live, storage.CID.Compare)
-	wait.Until(c.tb, convergeWait, "disks without garbage (invariant I13)", func() string { return c.garbage(live) })
+	wait.Until(c.tb, convergeWait, "disks without garbage (invariant I13)", func() string { return c.describeGarbage(live) })
 }
 
-// garbage describes each running node that still stores deleted blobs, or lacks its share of the
+// describeGarbage describes each running node that still stores deleted blobs, or lacks its share of the
 // blobs in `live`. It returns "" if there is no such node.
-func (c *Cluster) garbage(live []storage.CID) string {
+func (c *Cluster) describeGarbage(live []storage.CID) string {
 	var why []string
 	for i := range c.nodes {
 		n := c.Running(i)
@@ -72,8 +72,8 @@ func (c *Cluster) garbage(live []storage.CID) string {
 func (c *Cluster) Grow() int {
 	c.tb.Helper()
 	i := len(c.nodes)
-	cfg := c.config(i, 0)
-	cfg.Join = []string{c.nodes[c.anyRunning()].cfg.RPC}
+	cfg := c.nodeConfig(i, 0)
+	cfg.Join = []string{c.nodes[c.anyRunningNode()].cfg.RPC}
 	c.nodes = append(c.nodes, &member{cfg: cfg, mounts: c.newMounts(i)})
 	c.open(i)
 	c.WaitReady()

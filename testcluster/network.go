@@ -6,7 +6,7 @@ import "ringbin/testcluster/links"
 // that cuts both directions calls Partition twice.
 func (c *Cluster) Partition(from, to int) {
 	c.faulted.Store(true)
-	c.environment.set(from, to, links.Cuts{Streams: true, Gossip: true})
+	c.environment.setCut(from, to, links.Cuts{Streams: true, Gossip: true})
 }
 
 // Isolate cuts a node off from all others, in both directions.
@@ -23,7 +23,7 @@ func (c *Cluster) Isolate(i int) {
 func (c *Cluster) Heal() {
 	for i := range c.nodes {
 		for j := range c.nodes {
-			c.environment.set(i, j, links.Cuts{})
+			c.environment.setCut(i, j, links.Cuts{})
 			c.SetLinkFaults(i, j, LinkFaults{})
 		}
 	}
@@ -47,18 +47,18 @@ func (c *Cluster) SetLinkFaultsOf(i int, f LinkFaults) {
 
 // CutStreams cuts Raft and peer RPC between a node and all others, in both
 // directions. Gossip still works, except in a simulation.
-func (c *Cluster) CutStreams(i int) { c.cutOf(i, links.Cuts{Streams: true}) }
+func (c *Cluster) CutStreams(i int) { c.cutAllLinks(i, links.Cuts{Streams: true}) }
 
 // CutGossip cuts gossip between a node and all others, in both directions. Raft
 // and peer RPC still work. It has no effect in a simulation.
-func (c *Cluster) CutGossip(i int) { c.cutOf(i, links.Cuts{Gossip: true}) }
+func (c *Cluster) CutGossip(i int) { c.cutAllLinks(i, links.Cuts{Gossip: true}) }
 
-func (c *Cluster) cutOf(i int, cut links.Cuts) {
+func (c *Cluster) cutAllLinks(i int, cut links.Cuts) {
 	c.faulted.Store(true)
 	for j := range c.nodes {
 		if j != i {
-			c.environment.set(i, j, cut)
-			c.environment.set(j, i, cut)
+			c.environment.setCut(i, j, cut)
+			c.environment.setCut(j, i, cut)
 		}
 	}
 }

@@ -38,7 +38,7 @@ func (c *Cluster) Resurrect(i int) *node.Node {
 func (c *Cluster) JoinThrough(through int, dir string) int {
 	c.tb.Helper()
 	i := len(c.nodes)
-	m := &member{cfg: c.config(i, 0), mounts: c.newMounts(i)}
+	m := &member{cfg: c.nodeConfig(i, 0), mounts: c.newMounts(i)}
 	m.cfg.Join = []string{c.nodes[through].cfg.RPC}
 	if dir != "" {
 		m.cfg.DataDir = dir

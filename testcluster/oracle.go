@@ -35,7 +35,7 @@ func (c *Cluster) checkContent() {
 	c.tb.Helper()
 	for _, cid := range c.clients.Journal.Readable(c.latestClock()) {
 		for i := range c.nodes {
-			if c.gone(i) {
+			if c.isGone(i) {
 				continue
 			}
 			if _, err := c.Client(i, "").Get(cid); err != nil {
@@ -54,21 +54,21 @@ func (c *Cluster) checkLedger() {
 	ctx, cancel := context.WithTimeout(context.Background(), convergeWait)
 	defer cancel()
 	for i := range c.nodes {
-		if c.gone(i) {
+		if c.isGone(i) {
 			continue
 		}
 		if _, err := c.Node(i).Audit(ctx); err != nil {
 			c.tb.Errorf("I5: node %d: %v", i, err)
 		}
 	}
-	price := c.Node(c.anyRunning()).Service().Content.Quote
+	price := c.Node(c.anyRunningNode()).Service().Content.Quote
 	for _, a := range c.clients.Journal.Accounts() {
 		minimum, maximum := a.Charged, a.Charged
 		for _, u := range a.Unknown {
 			maximum += price(u.CID.Size(), u.Days)
 		}
 		for i := range c.nodes {
-			if c.gone(i) {
+			if c.isGone(i) {
 				continue
 			}
 			balance, err := c.Client(i, a.Key).Balance()

@@ -122,7 +122,7 @@ type BurnRace = workload.BurnRace
 
 // NewBurn creates a burn-after-read paste with a text of the given size in bytes.
 // The client's token needs the write scope.
-func NewBurn(c *Client, size int) (*OpenBurn, error) { return workload.NewBurn(c, size) }
+func NewBurn(c *Client, size int) (*OpenBurn, error) { return workload.CreateBurnPaste(c, size) }
 
 // Processes is a cluster of real processes. A signal such as SIGKILL ends them
 // without running any deferred call.

@@ -49,7 +49,7 @@ func (c *Cluster) RotBlobs(i int, contents ...[]byte) (places int) {
 // database, which then never opens again. The node must be down.
 func (c *Cluster) RotManifest(i int) {
 	c.tb.Helper()
-	fs, dir := cmp.Or(c.memoryOf(i), vfs.Default), filepath.Join(c.nodes[i].cfg.DataDir, "blobs", "db")
+	fs, dir := cmp.Or(c.memoryFS(i), vfs.Default), filepath.Join(c.nodes[i].cfg.DataDir, "blobs", "db")
 	names, err := fs.List(dir)
 	if err != nil {
 		c.tb.Fatal(err)

@@ -11,9 +11,9 @@ import (
 	"ringbin/testcluster/client"
 )
 
-// checkSecrets searches the logs, the metrics of running nodes, the journal and
+// checkNoSecretLeaks searches the logs, the metrics of running nodes, the journal and
 // all files of all nodes for secrets.
-func (c *Cluster) checkSecrets() {
+func (c *Cluster) checkNoSecretLeaks() {
 	c.tb.Helper()
 	found := func(where string, b []byte) {
 		for _, name := range c.clients.Secrets.In(b) {
@@ -22,19 +22,19 @@ func (c *Cluster) checkSecrets() {
 	}
 	for i := range c.nodes {
 		if n := c.Running(i); n != nil {
-			b, err := metricsOf(n.Addresses().Admin)
+			b, err := fetchMetrics(n.Addresses().Admin)
 			if err != nil {
 				c.tb.Errorf("metrics of node %d: %v", i, err)
 			}
 			found(fmt.Sprintf("a metric of node %d", i), b)
 		}
 		for _, d := range c.Drives(i) {
-			if err := walk(d.Contents(), "/", found); err != nil {
+			if err := walkFiles(d.Contents(), "/", found); err != nil {
 				c.tb.Errorf("drives of node %d: %v", i, err)
 			}
 		}
 		if disk := c.nodes[i].disk; disk != nil {
-			if err := walk(disk.FS(), c.nodes[i].cfg.DataDir, found); err != nil {
+			if err := walkFiles(disk.FS(), c.nodes[i].cfg.DataDir, found); err != nil {
 				c.tb.Errorf("files of node %d: %v", i, err)
 			}
 		}
@@ -52,7 +52,7 @@ func (c *Cluster) checkSecrets() {
 	}
 }
 
-func metricsOf(addr string) ([]byte, error) {
+func fetchMetrics(addr string) ([]byte, error) {
 	req, err := http.NewRequest(http.MethodGet, "http://"+addr+"/metrics", http.NoBody) //nolint:noctx // the client has a timeout
 	if err != nil {
 		return nil, err
@@ -66,8 +66,8 @@ func metricsOf(addr string) ([]byte, error) {
 	return io.ReadAll(resp.Body)
 }
 
-// walk calls the function `each` for every file below a directory.
-func walk(fsys vfs.FS, dir string, each func(path string, b []byte)) error {
+// walkFiles calls the function `each` for every file below a directory.
+func walkFiles(fsys vfs.FS, dir string, each func(path string, b []byte)) error {
 	names, err := fsys.List(dir)
 	if err != nil {
 		return err
@@ -79,7 +79,7 @@ func walk(fsys vfs.FS, dir string, each func(path string, b []byte)) error {
 			continue // deleted since it was listed, or not on this disk
 		}
 		if info.IsDir() {
-			if err := walk(fsys, path, each); err != nil {
+			if err := walkFiles(fsys, path, each); err != nil {
 				return err
 			}
 			continue

@@ -119,8 +119,8 @@ const (
 	simFloorBytes = 1 << 20
 )
 
-// updateFree sets the free space that the disk reports.
-func (m *machine) updateFree() {
+// updateFreeSpace sets the free space that the disk reports.
+func (m *machine) updateFreeSpace() {
 	u := vfs.DiskUsage{TotalBytes: simDiskBytes, AvailBytes: simDiskBytes}
 	if m.full.Load() {
 		u.AvailBytes = 0
@@ -190,7 +190,7 @@ func (s *Sim) FullDisk(i int, full bool) {
 	}
 	m := s.machine(i)
 	m.full.Store(full)
-	m.updateFree()
+	m.updateFreeSpace()
 }
 
 // Clock sets how far a node's wall clock is ahead. Timers are not affected.
@@ -203,7 +203,7 @@ func (s *Sim) Clock(i int, ahead time.Duration) {
 
 // GossipSyncs returns the number of connections that gossip opened to exchange
 // its complete state.
-func (s *Sim) GossipSyncs() int { return s.net.GossipSyncs() }
+func (s *Sim) GossipSyncs() int { return s.net.CountGossipSyncs() }
 
 func (s *Sim) report() SimReport {
 	requests, faults := s.history.counts()
@@ -257,7 +257,7 @@ func (s *Sim) readdress(_ int, c *node.Config) {
 func (s *Sim) beforeOpen(i int, c *node.Config) {
 	m := s.machine(i)
 	m.host = s.net.Start(i)
-	m.updateFree()
+	m.updateFreeSpace()
 	if log := filepath.Join(c.DataDir, datadir.Raft); c.RaftLog == cluster.LogBolt && exists(log) {
 		if err := m.mem.MkdirAll(log, 0o700); err != nil { // the node looks for its log on the simulated disk
 			s.tb.Error(err)
@@ -274,9 +274,9 @@ func exists(path string) bool {
 	return err == nil
 }
 
-// takeDown crashes node i. It copies the node's disk at this moment, and the node restarts from that
+// crashNode crashes node i. It copies the node's disk at this moment, and the node restarts from that
 // copy. So anything that the old instance writes later is lost, even what it writes while closing.
-func (s *Sim) takeDown(i int, how stopMode) {
+func (s *Sim) crashNode(i int, how stopMode) {
 	m := s.machine(i)
 	kept := 100
 	switch how {
@@ -299,7 +299,7 @@ func (s *Sim) takeDown(i int, how stopMode) {
 
 func (s *Sim) network() *links.Links { return s.net.Links }
 
-func (s *Sim) set(from, to int, cut links.Cuts) {
+func (s *Sim) setCut(from, to int, cut links.Cuts) {
 	if was, _ := s.net.Links.Blocked(from, to); cut.Streams && !was {
 		s.history.recordFault("cut", from)
 	}
@@ -307,7 +307,7 @@ func (s *Sim) set(from, to int, cut links.Cuts) {
 }
 
 func (s *Sim) transport() http.RoundTripper {
-	return s.history.watch(&http.Transport{DisableKeepAlives: true, DialContext: s.clients.DialContext})
+	return s.history.recordingTransport(&http.Transport{DisableKeepAlives: true, DialContext: s.clients.DialContext})
 }
 
 func (s *Sim) finish(failed bool) {
@@ -332,7 +332,7 @@ var (
 	fullDiskOps   = []errorfs.OpKind{errorfs.OpFileWrite, errorfs.OpCreate}
 )
 
-func within(path string, folders []string) bool {
+func isInFolders(path string, folders []string) bool {
 	return slices.ContainsFunc(folders, func(f string) bool { return strings.Contains(path, f) })
 }
 
@@ -340,13 +340,13 @@ func within(path string, folders []string) bool {
 func (m *machine) disk() vfs.FS {
 	return errorfs.Wrap(m.mem, errorfs.InjectorFunc(func(op errorfs.Op) error {
 		if slices.Contains(slowOps, op.Kind) {
-			if slow := m.slow.Load(); slow > 0 && within(op.Path, slowPaths) {
+			if slow := m.slow.Load(); slow > 0 && isInFolders(op.Path, slowPaths) {
 				h := fnv.New64()
 				_, _ = fmt.Fprint(h, op.Path, time.Now().UnixNano())
 				time.Sleep(time.Duration(h.Sum64() % uint64(slow)))
 			}
 		}
-		if m.full.Load() && slices.Contains(fullDiskOps, op.Kind) && within(op.Path, fullDiskPaths) {
+		if m.full.Load() && slices.Contains(fullDiskOps, op.Kind) && isInFolders(op.Path, fullDiskPaths) {
 			return syscall.ENOSPC
 		}
 		return nil

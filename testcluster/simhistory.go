@@ -93,8 +93,8 @@ func (h *simHistory) save(tb testing.TB, seed uint64) string {
 	return path
 }
 
-// watch returns a transport that records every request and its answer.
-func (h *simHistory) watch(inner http.RoundTripper) http.RoundTripper {
+// recordingTransport returns a transport that records every request and its answer.
+func (h *simHistory) recordingTransport(inner http.RoundTripper) http.RoundTripper {
 	return watched{h: h, inner: inner}
 }
 

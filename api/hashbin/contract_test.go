@@ -19,10 +19,10 @@ func TestDocument(t *testing.T) {
 		"Member.no_content", "Cluster.zones", "Cluster.capacity",
 		"Member.drives", "Member.data_dir_free_bytes", "Member.data_dir_total_bytes", "Drive.id", "Drive.reason", "Drive.unlisted", "Drive.scrubbed",
 	}
-	for member := range dialect.Contract(t).Components.Schemas["MovedItem"].Value.Properties {
+	for member := range dialect.OpenAPI(t).Components.Schemas["MovedItem"].Value.Properties {
 		optional = append(optional, "MovedItem."+member) // each kind has other members
 	}
-	dialect.CheckDocument(t, optional...)
+	dialect.CheckOpenAPI(t, optional...)
 }
 
 func TestRoutesAndDocumentAgree(t *testing.T) {

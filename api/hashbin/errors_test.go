@@ -51,10 +51,10 @@ func TestErrorsAreRenderedAsDescribed(t *testing.T) {
 			r := httptest.NewRequestWithContext(ctx, http.MethodPost, "/api/content", http.NoBody)
 			hashbin.WriteError(web.EnforceMinRate(w, r), r, tt.err)
 			a := dialogue.Response{Status: w.Code, Header: w.Header(), Body: w.Body.Bytes()}
-			if err := dialect.Check(t.Context(), dialogue.Request{Method: http.MethodPost, Target: "/api/content"}, a); err != nil {
+			if err := dialect.ValidateResponse(t.Context(), dialogue.Request{Method: http.MethodPost, Target: "/api/content"}, a); err != nil {
 				t.Error(err)
 			}
-			if w.Code != tt.status || a.Member(t, "code") != tt.code {
+			if w.Code != tt.status || a.JSONMember(t, "code") != tt.code {
 				t.Errorf("%d %s, want %d %s", w.Code, a.Body, tt.status, tt.code)
 			}
 			if got := w.Header().Get("X-Outcome"); got != tt.outcome {
@@ -107,7 +107,7 @@ func TestIdempotencyInProgress(t *testing.T) {
 	}
 	// The node has asked for the body, so the key is in use.
 	a := r.Send(t, q)
-	if a.Status != http.StatusConflict || a.Member(t, "code") != "idempotency_in_progress" || a.Header.Get("Retry-After") != "1" {
+	if a.Status != http.StatusConflict || a.JSONMember(t, "code") != "idempotency_in_progress" || a.Header.Get("Retry-After") != "1" {
 		t.Errorf("%d %s", a.Status, a.Body)
 	}
 	if _, err := io.WriteString(conn, wire); err != nil {

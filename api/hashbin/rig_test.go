@@ -74,7 +74,7 @@ func holdings(t *testing.T, r *dialogue.Fixture, q dialogue.Request, vars map[st
 		return ""
 	}
 	targets := []string{"/api/balance", "/api/balance/history?limit=100", "/api/content?limit=100"}
-	if cid, err := storage.ParseCID(q.Get("X-Content-Hash")); err == nil {
+	if cid, err := storage.ParseCID(q.HeaderValue("X-Content-Hash")); err == nil {
 		targets = append(targets, "/api/content/"+cid.String()+"/exists")
 	}
 	var b strings.Builder
@@ -105,7 +105,7 @@ func account(t *testing.T, r *dialogue.Fixture, email string, cents int) (id, ke
 	t.Helper()
 	operator := r.Node.AdminToken()
 	a := r.Call(t, http.MethodPost, "/api/admin/accounts", operator, fmt.Sprintf(`{"email":%q,"name":"John Doe","balance_cents":%d}`, email, cents))
-	id = a.Member(t, "id")
+	id = a.JSONMember(t, "id")
 	k := r.Call(t, http.MethodPost, "/api/admin/accounts/"+id+"/apikeys", operator, `{"name":"Production API Key"}`)
-	return id, k.Member(t, "key"), k.Member(t, "id")
+	return id, k.JSONMember(t, "key"), k.JSONMember(t, "id")
 }

@@ -8,7 +8,7 @@ import (
 
 func TestDocument(t *testing.T) {
 	t.Parallel()
-	dialect.CheckDocument(t,
+	dialect.CheckOpenAPI(t,
 		"BinCreatedMeta.name", "BinCreatedMeta.collectionId", "BinUpdatedMeta.version", "CollectionItem.schemaDocId", "Snippet.name",
 		"XLCreatedMeta.name")
 }

@@ -55,7 +55,7 @@ func TestUsage(t *testing.T) {
 	}
 	key := send(http.MethodPost, "/a", `{bins: {read: true, update: false, delete: false, create: false}}`,
 		"X-Master-Key: "+master, "Content-Type: application/json", "X-Key-Name: web")
-	secret, keyID := key.Member(t, "accessKey"), key.Member(t, "accessKeyId")
+	secret, keyID := key.JSONMember(t, "accessKey"), key.JSONMember(t, "accessKeyId")
 	made := send(http.MethodPost, "/b", "[1]", "X-Master-Key: "+master, "Content-Type: application/json")
 	var bin struct{ Metadata struct{ ID string } }
 	if err := json.Unmarshal(made.Body, &bin); err != nil {

@@ -11,7 +11,7 @@ import (
 
 func TestDocument(t *testing.T) {
 	t.Parallel()
-	dialect.CheckDocument(t,
+	dialect.CheckOpenAPI(t,
 		"PasteManaged.delete_url", "PasteManagedData.delete_url", "KeyRequested.api_key", "KeyRequestedData.api_key",
 		"PasteMetadata.mimeType", "PasteMetadata.content", "PasteMetadataData.mimeType", "PasteMetadataData.content")
 }

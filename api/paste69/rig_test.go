@@ -86,13 +86,13 @@ func message(a dialogue.Response) string {
 func account(t *testing.T, r *dialogue.Fixture, email string) string {
 	t.Helper()
 	a := r.Call(t, http.MethodPost, "/api/admin/accounts", r.Node.AdminToken(), fmt.Sprintf(`{"email":%q,"name":"John Doe"}`, email))
-	return a.Member(t, "id")
+	return a.JSONMember(t, "id")
 }
 
 func newKey(t *testing.T, r *dialogue.Fixture, account string) string {
 	t.Helper()
 	a := r.Call(t, http.MethodPost, "/api/admin/accounts/"+account+"/apikeys", r.Node.AdminToken(), `{"name":"Production","api":"paste69"}`)
-	return a.Member(t, "key")
+	return a.JSONMember(t, "key")
 }
 
 // rules checks what holds for all answers of Paste69.

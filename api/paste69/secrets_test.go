@@ -18,8 +18,8 @@ func TestLogHoldsNoSecrets(t *testing.T) {
 	a := r.Send(t, dialogue.Request{
 		Method: http.MethodPost, Target: "/p?api_key=" + key, Header: []string{"Content-Type: text/plain"}, Body: "BODYSECRET",
 	})
-	id := a.Member(t, "id")
-	deletion := a.Member(t, "delete_url")
+	id := a.JSONMember(t, "id")
+	deletion := a.JSONMember(t, "delete_url")
 	deleteKey := deletion[strings.LastIndexByte(deletion, '/')+1:]
 	wrong, token := strings.Repeat("w", 32), strings.Repeat("e", 64)
 	for _, way := range []string{

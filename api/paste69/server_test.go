@@ -128,7 +128,7 @@ func TestKeyByMail(t *testing.T) {
 		t.Error("the token is in the log")
 	}
 	a = r.Send(t, dialogue.Request{Method: http.MethodGet, Target: "/keys/verify?token=" + token})
-	if a.Status != http.StatusOK || a.Member(t, "email") != "your@email.com" || a.Member(t, "message") != "API key verified" {
+	if a.Status != http.StatusOK || a.JSONMember(t, "email") != "your@email.com" || a.JSONMember(t, "message") != "API key verified" {
 		t.Errorf("%d %s", a.Status, a.Body)
 	}
 }

@@ -31,7 +31,7 @@ func TestExpired(t *testing.T) {
 	}
 	create := func(privacy string) string {
 		a := ask(http.MethodPost, "paste_create.php", token, fmt.Sprintf(`{"content":"a","expiry":"10m","password":"pw","privacy":%q}`, privacy))
-		return a.Member(t, "hash")
+		return a.JSONMember(t, "hash")
 	}
 	public, private := create("public"), create("private")
 	if a := ask(http.MethodGet, "raw.php?hash="+public, token, ""); a.Status != http.StatusOK {

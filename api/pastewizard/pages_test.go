@@ -134,7 +134,7 @@ func TestPagesAreSound(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			for _, fault := range append(browser.Faults(document, base), browser.OutsidePrefix(document, strings.TrimPrefix(base, "https://paste.example"))...) {
+			for _, fault := range append(browser.FindForbiddenMarkup(document, base), browser.LinksOutsidePrefix(document, strings.TrimPrefix(base, "https://paste.example"))...) {
 				t.Errorf("%s: %s", sample.name, fault)
 			}
 			if got := w.Header().Get("Cache-Control"); got != "private, no-store" {
@@ -207,12 +207,12 @@ func TestPagesInBrowser(t *testing.T) {
 		t.Fatal(err)
 	}
 	for i, s := range browser.Screens {
-		if i%3 != 0 && !browser.AllScreens() {
+		if i%3 != 0 && !browser.WantsAllScreens() {
 			continue
 		}
 		for _, sample := range samples {
 			url := server.URL + "/" + sample.name
-			seen, picture, err := browser.Open(ctx, s, url)
+			seen, picture, err := browser.OpenAndInspect(ctx, s, url)
 			if err != nil {
 				t.Fatalf("%s on %s: %v", sample.name, s.Name, err)
 			}
@@ -231,7 +231,7 @@ func TestPagesInBrowser(t *testing.T) {
 			if !seen.Styled {
 				t.Errorf("%s on %s is not styled", sample.name, s.Name)
 			}
-			if !browser.AllScreens() {
+			if !browser.WantsAllScreens() {
 				continue
 			}
 			if err := os.MkdirAll(screensDir, 0o750); err != nil {

@@ -35,8 +35,8 @@ func TestPrivateNoteIsAnsweredLikeNone(t *testing.T) {
 		a := r.Send(t, dialogue.Request{Method: http.MethodPost, Target: "/api/v1/paste_create.php", Header: []string{
 			"Authorization: Bearer " + token, "Content-Type: application/json",
 		}, Body: `{"content":"x","privacy":"private"` + more + `}`})
-		short := a.Member(t, "short_url")
-		return ids{a.Member(t, "hash"), short[strings.LastIndexByte(short, '/')+1:]}
+		short := a.JSONMember(t, "short_url")
+		return ids{a.JSONMember(t, "hash"), short[strings.LastIndexByte(short, '/')+1:]}
 	}
 	unknown := ids{"Unknown1", "Unkno1"}
 	private := []ids{create(``), create(`,"password":"pw"`), create(`,"burn_after_read":1`)}

@@ -96,20 +96,20 @@ func message(a dialogue.Response) string {
 func newAccount(t *testing.T, r *dialogue.Fixture, email, name string) string {
 	t.Helper()
 	a := r.Call(t, http.MethodPost, "/api/admin/accounts", r.Node.AdminToken(), fmt.Sprintf(`{"email":%q,"name":%q}`, email, name))
-	return a.Member(t, "id")
+	return a.JSONMember(t, "id")
 }
 
 func newToken(t *testing.T, r *dialogue.Fixture, account, scopes string) string {
 	t.Helper()
 	a := r.Call(t, http.MethodPost, "/api/admin/accounts/"+account+"/apikeys", r.Node.AdminToken(),
 		fmt.Sprintf(`{"name":"ci","api":"pastewizard","scopes":[%s],"rate_limit_per_minute":0}`, scopes))
-	return a.Member(t, "key")
+	return a.JSONMember(t, "key")
 }
 
 func newKey(t *testing.T, r *dialogue.Fixture, account string) string {
 	t.Helper()
 	a := r.Call(t, http.MethodPost, "/api/admin/accounts/"+account+"/apikeys", r.Node.AdminToken(), `{"name":"cli"}`)
-	return a.Member(t, "key")
+	return a.JSONMember(t, "key")
 }
 
 // statuses are all that the API sends.

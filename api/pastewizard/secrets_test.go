@@ -24,14 +24,14 @@ func TestLogHoldsNoSecrets(t *testing.T) {
 	}
 	create := func(more string) (hash, code string) {
 		a := say(http.MethodPost, "/api/v1/paste_create.php", `{"content":"BODYSECRET","title":"TITLESECRET","password":"PASSWORDSECRET"`+more+`}`)
-		short := a.Member(t, "short_url")
-		return a.Member(t, "hash"), short[strings.LastIndexByte(short, '/')+1:]
+		short := a.JSONMember(t, "short_url")
+		return a.JSONMember(t, "hash"), short[strings.LastIndexByte(short, '/')+1:]
 	}
 	hash, code := create(``)
 	burned, burnedCode := create(`,"burn_after_read":1`)
 	made := r.Send(t, dialogue.Request{Method: http.MethodPost, Target: "/api/v1/token_create.php?token=" + admin, Header: []string{
 		"Content-Type: application/json",
-	}, Body: `{"name":"NAMESECRET","scopes":"read"}`}).Member(t, "token")
+	}, Body: `{"name":"NAMESECRET","scopes":"read"}`}).JSONMember(t, "token")
 	for _, target := range []string{
 		"/api/v1/paste.php?hash=" + hash, "/api/v1/raw.php?password=QUERYSECRET&hash=" + hash, "/api/v1/raw.php?hash=" + burned,
 		"/api/v1/raw.php?hash=" + burned, "/api/v1/paste.php?hash=QUERYSECRET1", "/api/v1/" + hash, "/api/v1/paste.php/" + hash,

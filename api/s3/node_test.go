@@ -19,7 +19,7 @@ func TestDialoguesWithNode(t *testing.T) {
 	operator := &dialogue.Dialect{ // only the operator's API is called with it, and tested elsewhere
 		Rules: func(dialogue.Request, dialogue.Response) error { return nil }, IsForeign: func(dialogue.Request) bool { return true },
 	}
-	archives, released := dialogue.Archives(t)
+	archives, released := dialogue.LoadArchives(t)
 	if !released { // the memory keeps no versions, so these need a node
 		files, err := filepath.Glob("testdata/nodes/*.txtar")
 		if err != nil || len(files) == 0 {
@@ -38,9 +38,9 @@ func TestDialoguesWithNode(t *testing.T) {
 		r.Call(t, http.MethodPut, "/api/admin/s3/targets/thumbs", r.Node.AdminToken(), `{"url":"http://127.0.0.1/"}`) // it gets no events
 		for _, name := range []string{"OTHER", "KEY"} {
 			made := r.Call(t, http.MethodPost, "/api/admin/accounts", r.Node.AdminToken(), `{"email":"`+name+`@example.com","name":"Test"}`)
-			server.Account = made.Member(t, "id")
+			server.Account = made.JSONMember(t, "id")
 			key := r.Call(t, http.MethodPost, "/api/admin/accounts/"+server.Account+"/apikeys", r.Node.AdminToken(), `{"name":"test","api":"s3"}`)
-			server.Keys[name] = [2]string{key.Member(t, "id"), key.Member(t, "key")}
+			server.Keys[name] = [2]string{key.JSONMember(t, "id"), key.JSONMember(t, "key")}
 		}
 		return server
 	})

@@ -40,10 +40,10 @@ func TestKeyForOneFolder(t *testing.T) {
 	ctx := t.Context()
 	operator := &dialogue.Dialect{Rules: func(dialogue.Request, dialogue.Response) error { return nil }, IsForeign: func(dialogue.Request) bool { return true }}
 	node := operator.NewFixture(t, nil)
-	account := node.Call(t, http.MethodPost, "/api/admin/accounts", node.Node.AdminToken(), `{"email":"a@example.com","name":"Test"}`).Member(t, "id")
+	account := node.Call(t, http.MethodPost, "/api/admin/accounts", node.Node.AdminToken(), `{"email":"a@example.com","name":"Test"}`).JSONMember(t, "id")
 	client := func(id, more string) *minio.Core {
 		body := `{"name":"test","api":"s3","access_key":"` + id + `","secret":"minio123"` + more + `}`
-		if got := node.Call(t, http.MethodPost, "/api/admin/accounts/"+account+"/apikeys", node.Node.AdminToken(), body).Member(t, "id"); got != id {
+		if got := node.Call(t, http.MethodPost, "/api/admin/accounts/"+account+"/apikeys", node.Node.AdminToken(), body).JSONMember(t, "id"); got != id {
 			t.Fatalf("the key has the id %s", got)
 		}
 		c, err := minio.NewCore(node.Node.Addresses().HTTP, &minio.Options{

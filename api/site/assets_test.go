@@ -19,7 +19,7 @@ func TestStyle(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, fault := range browser.FaultsOfStyle(css, []browser.Contrast{
+	for _, fault := range browser.ContrastViolations(css, []browser.Contrast{
 		{Front: "ink soft accent", Back: "ground sheet sunk wash", Min: 4.5},
 		{Front: "ink", Back: "mark warn-wash bad-wash", Min: 4.5},
 		{Front: "accent", Back: "warn-wash", Min: 4.5},

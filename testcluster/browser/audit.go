@@ -9,10 +9,10 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// barriers returns the accessibility violations that axe-core finds in the open page. The
+// accessibilityViolations returns the accessibility violations that axe-core finds in the open page. The
 // environment variable RINGBIN_AXE is the path of axe.min.js. If it is unset, nothing is checked.
 // The file is not in this repository because of its licence, MPL 2.0.
-func barriers(ctx context.Context) ([]string, error) {
+func accessibilityViolations(ctx context.Context) ([]string, error) {
 	name := os.Getenv("RINGBIN_AXE")
 	if name == "" {
 		return nil, nil

@@ -23,7 +23,7 @@ var programs = []string{"chromium", "chromium-browser", "google-chrome", "chrome
 // environment variable CHROMIUM may name the browser's executable.
 func Start(t *testing.T) context.Context {
 	t.Helper()
-	program := find()
+	program := findBrowser()
 	if program == "" {
 		t.Skip("NO BROWSER: no page was opened. Install chromium (Debian: apt-get install chromium), or name one in CHROMIUM")
 	}
@@ -46,7 +46,7 @@ func Start(t *testing.T) context.Context {
 	return ctx
 }
 
-func find() string {
+func findBrowser() string {
 	for _, name := range append([]string{os.Getenv("CHROMIUM")}, programs...) {
 		if found, err := exec.LookPath(name); name != "" && err == nil {
 			return found

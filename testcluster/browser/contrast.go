@@ -23,9 +23,9 @@ var (
 	colour = regexp.MustCompile(`--([\w-]+):\s*(#[0-9a-f]{6})`)
 )
 
-// FaultsOfStyle lists the places where a colour scheme breaks a contrast rule. It also reports a
+// ContrastViolations lists the places where a colour scheme breaks a contrast rule. It also reports a
 // style sheet that loads another resource, which is forbidden.
-func FaultsOfStyle(css []byte, rules []Contrast) (found []string) {
+func ContrastViolations(css []byte, rules []Contrast) (found []string) {
 	if loads := regexp.MustCompile(`url\(|@import|@font-face|http`).Find(css); loads != nil {
 		found = append(found, "it loads something: "+string(loads))
 	}
@@ -41,7 +41,7 @@ func FaultsOfStyle(css []byte, rules []Contrast) (found []string) {
 		for _, rule := range rules {
 			for front := range strings.FieldsSeq(rule.Front) {
 				for back := range strings.FieldsSeq(rule.Back) {
-					if ratio := contrast(colours[front], colours[back]); !(ratio >= rule.Min) {
+					if ratio := contrastRatio(colours[front], colours[back]); !(ratio >= rule.Min) {
 						found = append(found, fmt.Sprintf("scheme %d: %s on %s has a contrast of %.2f", i, front, back, ratio))
 					}
 				}
@@ -51,7 +51,7 @@ func FaultsOfStyle(css []byte, rules []Contrast) (found []string) {
 	return found
 }
 
-func contrast(one, other string) float64 {
+func contrastRatio(one, other string) float64 {
 	a, b := luminance(one), luminance(other)
 	return (max(a, b) + 0.05) / (min(a, b) + 0.05)
 }

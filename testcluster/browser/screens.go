@@ -15,9 +15,9 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// AllScreens reports whether the environment variable RINGBIN_SCREENS is set. If so, tests use
+// WantsAllScreens reports whether the environment variable RINGBIN_SCREENS is set. If so, tests use
 // every entry of [Screens] and take full-page screenshots.
-func AllScreens() bool { return os.Getenv("RINGBIN_SCREENS") != "" }
+func WantsAllScreens() bool { return os.Getenv("RINGBIN_SCREENS") != "" }
 
 // Screen is a screen size and a colour scheme in which a page is tested.
 type Screen struct {
@@ -101,8 +101,8 @@ type Layout struct {
 	Barriers []string
 }
 
-// Open loads a page on an emulated screen, inspects its layout and takes a screenshot.
-func Open(ctx context.Context, s Screen, url string) (Layout, []byte, error) {
+// OpenAndInspect loads a page on an emulated screen, inspects its layout and takes a screenshot.
+func OpenAndInspect(ctx context.Context, s Screen, url string) (Layout, []byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, Timeout)
 	defer cancel()
 	if err := chromedp.Do(ctx, Emulate(s), chromedp.Navigate(url)); err != nil {
@@ -112,11 +112,11 @@ func Open(ctx context.Context, s Screen, url string) (Layout, []byte, error) {
 	if err != nil {
 		return Layout{}, nil, err
 	}
-	if seen.Barriers, err = barriers(ctx); err != nil {
+	if seen.Barriers, err = accessibilityViolations(ctx); err != nil {
 		return Layout{}, nil, err
 	}
 	shot := chromedp.CaptureScreenshot
-	if AllScreens() {
+	if WantsAllScreens() {
 		shot = func() chromedp.Action[[]byte] { return chromedp.FullScreenshot(100) }
 	}
 	picture, err := chromedp.Run(ctx, shot())
@@ -129,11 +129,11 @@ func CollectComplaints(ctx context.Context) (*Complaints, error) {
 	if err := chromedp.Listen(ctx, said.record); err != nil {
 		return nil, err
 	}
-	return said, chromedp.Do(ctx, listening)
+	return said, chromedp.Do(ctx, enableLogEvents)
 }
 
-// listening makes the browser send its log and audit events, which report a page's errors and warnings.
-func listening(ctx context.Context, target *chromedp.Target) (nothing chromedp.Void, err error) {
+// enableLogEvents makes the browser send its log and audit events, which report a page's errors and warnings.
+func enableLogEvents(ctx context.Context, target *chromedp.Target) (nothing chromedp.Void, err error) {
 	if _, err = cdp.Call(ctx, target, log.Enable, cdp.Empty{}); err == nil {
 		_, err = cdp.Call(ctx, target, audits.Enable, cdp.Empty{})
 	}

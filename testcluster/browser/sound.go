@@ -29,19 +29,19 @@ func Attr(n *html.Node, key string) string {
 	return ""
 }
 
-// Faults lists the forbidden things that a page contains: inline scripts and styles, event
+// FindForbiddenMarkup lists the forbidden things that a page contains: inline scripts and styles, event
 // handlers, resources from other hosts, links that run scripts, duplicate ids, and references to
 // missing ids.
-func Faults(document *html.Node, base string) []string {
+func FindForbiddenMarkup(document *html.Node, base string) []string {
 	var found []string
 	ids := map[string]bool{}
 	fault := func(form string, a ...any) { found = append(found, fmt.Sprintf(form, a...)) }
 	for _, n := range Elements(document) {
-		if wrong := elementFault(n); wrong != "" {
+		if wrong := elementViolation(n); wrong != "" {
 			fault("%s", wrong)
 		}
 		for _, a := range n.Attr {
-			if wrong := attrFault(n.Data, a, base); wrong != "" {
+			if wrong := attrViolation(n.Data, a, base); wrong != "" {
 				fault("%s", wrong)
 			}
 			if a.Key == "id" && ids[a.Val] {
@@ -64,8 +64,8 @@ func Faults(document *html.Node, base string) []string {
 	return found
 }
 
-// OutsidePrefix lists a page's href, src and action attributes whose absolute path does not begin with prefix.
-func OutsidePrefix(document *html.Node, prefix string) []string {
+// LinksOutsidePrefix lists a page's href, src and action attributes whose absolute path does not begin with prefix.
+func LinksOutsidePrefix(document *html.Node, prefix string) []string {
 	var found []string
 	for _, n := range Elements(document) {
 		for _, key := range []string{"href", "src", "action"} {
@@ -77,8 +77,8 @@ func OutsidePrefix(document *html.Node, prefix string) []string {
 	return found
 }
 
-// elementFault describes what is wrong with an element itself, or returns "".
-func elementFault(n *html.Node) string {
+// elementViolation describes what is wrong with an element itself, or returns "".
+func elementViolation(n *html.Node) string {
 	switch n.Data {
 	case "style", "object", "embed", "base":
 		return "<" + n.Data + ">"
@@ -94,9 +94,9 @@ func elementFault(n *html.Node) string {
 	return ""
 }
 
-// attrFault describes what is wrong with an attribute of an element, or returns
+// attrViolation describes what is wrong with an attribute of an element, or returns
 // "".
-func attrFault(element string, a html.Attribute, base string) string {
+func attrViolation(element string, a html.Attribute, base string) string {
 	local := strings.HasPrefix(a.Val, base+"/") || strings.HasPrefix(a.Val, "/") && !strings.HasPrefix(a.Val, "//")
 	scheme, _, isAbsolute := strings.Cut(strings.ToLower(a.Val), ":")
 	switch {

@@ -17,7 +17,7 @@ func TestFaultsAreFound(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got := browser.Faults(document, "https://paste.example"); len(got) != 9 {
+	if got := browser.FindForbiddenMarkup(document, "https://paste.example"); len(got) != 9 {
 		t.Errorf("%d faults: %q", len(got), got)
 	}
 }
@@ -27,12 +27,12 @@ func TestFaultsOfStyleAreFound(t *testing.T) {
 	const css = ":root {\n --a: #000000;\n --b: #ffffff;\n}\n@media x {\n:root {\n --a: #777777;\n --b: #888888;\n}\n}\n"
 	rules := []browser.Contrast{{Front: "a", Back: "b", Min: 4.5}}
 	for sheet, want := range map[string]int{css: 1, css + "p { background: url(x) }": 2, "": 1} {
-		if got := browser.FaultsOfStyle([]byte(sheet), rules); len(got) != want {
+		if got := browser.ContrastViolations([]byte(sheet), rules); len(got) != want {
 			t.Errorf("%d faults, want %d: %q", len(got), want, got)
 		}
 	}
 	rules[0].Back = "no-such-colour"
-	if got := browser.FaultsOfStyle([]byte(css), rules); len(got) != 2 {
+	if got := browser.ContrastViolations([]byte(css), rules); len(got) != 2 {
 		t.Errorf("a colour that is not there: %q", got)
 	}
 }

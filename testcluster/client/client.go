@@ -55,7 +55,7 @@ func New(tb testing.TB, nodes Nodes, secret []byte) *Factory {
 	if err != nil {
 		tb.Fatal(err)
 	}
-	return &Factory{Journal: newJournal(), Secrets: secretsOf(secret, trust), tb: tb, nodes: nodes, operator: trust.AdminToken()}
+	return &Factory{Journal: newJournal(), Secrets: secretEncodings(secret, trust), tb: tb, nodes: nodes, operator: trust.AdminToken()}
 }
 
 // Client sends requests to one node as any HTTP client would.
@@ -141,7 +141,7 @@ func (cl *Client) Do(method, path string, header map[string]string, body io.Read
 		err = closeErr
 	}
 	a := Answer{Status: resp.StatusCode, Header: resp.Header, Body: b}
-	cl.f.Secrets.watch(cl.f.tb, method+" "+path, a)
+	cl.f.Secrets.checkResponse(cl.f.tb, method+" "+path, a)
 	return a, err
 }
 

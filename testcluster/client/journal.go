@@ -40,8 +40,8 @@ func newJournal() *Journal {
 	return &Journal{accounts: map[string]*journalAccount{}, excused: map[storage.CID]bool{}}
 }
 
-// open records a new account.
-func (j *Journal) open(id, key string, opening int64) {
+// recordAccount records a new account.
+func (j *Journal) recordAccount(id, key string, opening int64) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	j.accounts[key] = &journalAccount{id: id, opening: opening, uploads: map[string]*journalUpload{}}

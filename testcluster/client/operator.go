@@ -14,7 +14,7 @@ func (f *Factory) Account(through int, balanceCents int64) (account, key string)
 	f.tb.Helper()
 	account = f.newAccount(through, balanceCents)
 	_, key = f.newKey(through, account, `{"name":"test"}`)
-	f.Journal.open(account, key, balanceCents)
+	f.Journal.recordAccount(account, key, balanceCents)
 	return account, key
 }
 
@@ -30,13 +30,13 @@ func (f *Factory) Key(through int, request string) string {
 // token. perMinute is its rate limit; 0: not limited.
 func (f *Factory) Token(through int, perMinute int64, scopes ...string) string {
 	f.tb.Helper()
-	id, key := f.newKey(through, f.newAccount(through, 0), TokenRequest(perMinute, scopes...))
+	id, key := f.newKey(through, f.newAccount(through, 0), TokenRequestBody(perMinute, scopes...))
 	f.Secrets.Add("token "+id, []byte(key))
 	return key
 }
 
-// TokenRequest returns the request body that creates a PasteWizard token.
-func TokenRequest(perMinute int64, scopes ...string) string {
+// TokenRequestBody returns the request body that creates a PasteWizard token.
+func TokenRequestBody(perMinute int64, scopes ...string) string {
 	b, err := json.Marshal(map[string]any{"name": "test", "api": "pastewizard", "scopes": scopes, "rate_limit_per_minute": perMinute})
 	if err != nil {
 		panic(err) // strings and numbers can always be encoded
@@ -48,27 +48,27 @@ func TokenRequest(perMinute int64, scopes ...string) string {
 // a JSON object with the new values.
 func (f *Factory) Configure(through int, request string) {
 	f.tb.Helper()
-	f.do(through, http.MethodPatch, "/api/admin/settings", request, http.StatusOK, &struct{}{})
+	f.doAsOperator(through, http.MethodPatch, "/api/admin/settings", request, http.StatusOK, &struct{}{})
 }
 
 func (f *Factory) newAccount(through int, balanceCents int64) (id string) {
 	f.tb.Helper()
 	var a struct{ ID string }
 	body := fmt.Sprintf(`{"email":"%s@example.com","name":"Test","balance_cents":%d}`, rand.Text(), balanceCents)
-	f.do(through, http.MethodPost, "/api/admin/accounts", body, http.StatusCreated, &a)
+	f.doAsOperator(through, http.MethodPost, "/api/admin/accounts", body, http.StatusCreated, &a)
 	return a.ID
 }
 
 func (f *Factory) newKey(through int, account, request string) (id, key string) {
 	f.tb.Helper()
 	var k struct{ ID, Key string }
-	f.do(through, http.MethodPost, "/api/admin/accounts/"+account+"/apikeys", request, http.StatusOK, &k)
+	f.doAsOperator(through, http.MethodPost, "/api/admin/accounts/"+account+"/apikeys", request, http.StatusOK, &k)
 	return k.ID, k.Key
 }
 
-// do sends an operator's request. The test fails unless the answer has the given
+// doAsOperator sends an operator's request. The test fails unless the answer has the given
 // status.
-func (f *Factory) do(through int, method, path, body string, status int, into any) {
+func (f *Factory) doAsOperator(through int, method, path, body string, status int, into any) {
 	f.tb.Helper()
 	a, err := f.Operator(through).Do(method, path, map[string]string{"Idempotency-Key": rand.Text()}, strings.NewReader(body))
 	if err != nil {

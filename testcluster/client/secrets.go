@@ -32,9 +32,9 @@ func (s *Secrets) Add(name string, secret []byte) {
 	s.known[name] = secret
 }
 
-// secretsOf returns a cluster's secret and the keys derived from it, in every
+// secretEncodings returns a cluster's secret and the keys derived from it, in every
 // encoding in which they might be printed.
-func secretsOf(secret []byte, trust *cluster.Trust) *Secrets {
+func secretEncodings(secret []byte, trust *cluster.Trust) *Secrets {
 	s := &Secrets{known: map[string][]byte{}}
 	_, text, _ := bytes.Cut(bytes.TrimSpace(secret), []byte(":"))
 	s.Add("cluster secret", text)
@@ -90,9 +90,9 @@ func (s *Secrets) SearchFiles(tb testing.TB, dir string) {
 // bodies are content that the client uploaded itself.
 const watchedMax = 64 << 10
 
-// watch fails the test if a response contains a known secret. The response that creates an API key
+// checkResponse fails the test if a response contains a known secret. The response that creates an API key
 // must contain that key, so callers register a new key as a secret only afterwards.
-func (s *Secrets) watch(tb testing.TB, request string, a Answer) {
+func (s *Secrets) checkResponse(tb testing.TB, request string, a Answer) {
 	tb.Helper()
 	var b bytes.Buffer
 	_ = a.Header.Write(&b) // writing to memory never fails

@@ -30,22 +30,22 @@ type contract struct {
 	notes map[string]bool // names that Dialect.Note returned
 }
 
-// Contract returns the OpenAPI description of the API.
-func (d *Dialect) Contract(t *testing.T) *openapi3.T {
+// OpenAPI returns the OpenAPI description of the API.
+func (d *Dialect) OpenAPI(t *testing.T) *openapi3.T {
 	t.Helper()
-	c, err := d.load()
+	c, err := d.loadContract()
 	if err != nil {
 		t.Fatal(err)
 	}
 	return c.doc
 }
 
-// CheckDocument fails the test if the OpenAPI description is invalid or describes answers incompletely. An object
+// CheckOpenAPI fails the test if the OpenAPI description is invalid or describes answers incompletely. An object
 // schema must forbid additional properties. It must require all its properties, except those that the argument
 // `optional` lists as SCHEMA.member. Request schemas are exempt; their names contain "Wish" or end in "Patch".
-func (d *Dialect) CheckDocument(t *testing.T, optional ...string) {
+func (d *Dialect) CheckOpenAPI(t *testing.T, optional ...string) {
 	t.Helper()
-	doc := d.Contract(t)
+	doc := d.OpenAPI(t)
 	if err := doc.Validate(t.Context()); err != nil {
 		t.Error(err)
 	}
@@ -69,28 +69,28 @@ func (d *Dialect) CheckDocument(t *testing.T, optional ...string) {
 // For a GET route, the description may also have HEAD.
 func (d *Dialect) CheckRoutes(t *testing.T, routes []web.Route) {
 	t.Helper()
-	doc := d.Contract(t)
+	doc := d.OpenAPI(t)
 	registered := map[web.Route]bool{}
 	for _, r := range routes {
 		registered[r] = true
 		if r.Method == http.MethodGet {
 			registered[web.Route{Method: http.MethodHead, Pattern: r.Pattern}] = true
 		}
-		item := doc.Paths.Value(braces(r.Pattern))
+		item := doc.Paths.Value(toOpenAPIPath(r.Pattern))
 		if item == nil || item.GetOperation(r.Method) == nil {
 			t.Errorf("%s %s is not in the document", r.Method, r.Pattern)
 		}
 	}
 	for path, item := range doc.Paths.Map() {
 		for method := range item.Operations() {
-			if !registered[web.Route{Method: method, Pattern: colons(path)}] {
+			if !registered[web.Route{Method: method, Pattern: toRouterPattern(path)}] {
 				t.Errorf("%s %s is in the document only", method, path)
 			}
 		}
 	}
 }
 
-func (d *Dialect) load() (*contract, error) {
+func (d *Dialect) loadContract() (*contract, error) {
 	d.once.Do(func() {
 		doc, err := openapi3.NewLoader().LoadFromData(d.Document)
 		if err != nil {
@@ -102,13 +102,13 @@ func (d *Dialect) load() (*contract, error) {
 	return d.contract, d.loadErr
 }
 
-// route returns the path in the OpenAPI description that matches a request, or nil. Literal paths
+// findRoute returns the path in the OpenAPI description that matches a request, or nil. Literal paths
 // take precedence over parameters. A HEAD without a description of its own uses the description of
 // GET.
-func (c *contract) route(method, path string) *routers.Route {
+func (c *contract) findRoute(method, path string) *routers.Route {
 	var best *routers.Route
 	for _, pattern := range slices.Sorted(keys(c.doc.Paths.Map())) {
-		if !matches(pattern, path) {
+		if !matchesPathPattern(pattern, path) {
 			continue
 		}
 		item := c.doc.Paths.Value(pattern)
@@ -139,18 +139,18 @@ func keys[V any](m map[string]V) func(yield func(string) bool) {
 
 var parameter = regexp.MustCompile(`\\\{[^/]*?\\\}`)
 
-func matches(pattern, path string) bool {
+func matchesPathPattern(pattern, path string) bool {
 	exact := parameter.ReplaceAllString(regexp.QuoteMeta(pattern), "[^/]+")
 	return regexp.MustCompile(`\A` + exact + `\z`).MatchString(path)
 }
 
-// Check validates a response against the OpenAPI description. If the request is not in the
-// description, Check accepts only 404, 405, and 204 to OPTIONS.
-func (d *Dialect) Check(ctx context.Context, q Request, a Response) error {
+// ValidateResponse validates a response against the OpenAPI description. If the request is not in the
+// description, ValidateResponse accepts only 404, 405, and 204 to OPTIONS.
+func (d *Dialect) ValidateResponse(ctx context.Context, q Request, a Response) error {
 	if d.IsForeign != nil && d.IsForeign(q) {
 		return nil
 	}
-	c, err := d.load()
+	c, err := d.loadContract()
 	if err != nil {
 		return err
 	}
@@ -162,7 +162,7 @@ func (d *Dialect) Check(ctx context.Context, q Request, a Response) error {
 	if d.TrailingSlash && len(path) > 1 {
 		path = strings.TrimSuffix(path, "/")
 	}
-	route := c.route(q.Method, path)
+	route := c.findRoute(q.Method, path)
 	if route == nil {
 		return checkUndescribed(d, q, a)
 	}
@@ -207,7 +207,7 @@ func checkUndescribed(d *Dialect, q Request, a Response) error {
 // `notes` lists further cases, such as error codes, that [Dialect.Note] must have returned for some response.
 func (d *Dialect) CheckCoverage(t *testing.T, but, notes []string) {
 	t.Helper()
-	c, err := d.load()
+	c, err := d.loadContract()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -227,10 +227,10 @@ func (d *Dialect) CheckCoverage(t *testing.T, but, notes []string) {
 	}
 }
 
-// note records which case a response covers, such as an error code, so that
+// recordCoverage records which case a response covers, such as an error code, so that
 // [Dialect.CheckCoverage] can find untested cases.
-func (d *Dialect) note(a Response) {
-	c, err := d.load()
+func (d *Dialect) recordCoverage(a Response) {
+	c, err := d.loadContract()
 	if err != nil || d.Note == nil {
 		return
 	}
@@ -241,10 +241,12 @@ func (d *Dialect) note(a Response) {
 	}
 }
 
-// braces converts a router pattern such as /a/:id into the OpenAPI path /a/{id}.
-func braces(pattern string) string { return colon.ReplaceAllString(pattern, "{$1}") }
+// toOpenAPIPath converts a router pattern such as /a/:id into the OpenAPI path /a/{id}.
+func toOpenAPIPath(pattern string) string { return colon.ReplaceAllString(pattern, "{$1}") }
 
-// colons converts an OpenAPI path such as /a/{id} into the router pattern /a/:id.
-func colons(pattern string) string { return strings.NewReplacer("{", ":", "}", "").Replace(pattern) }
+// toRouterPattern converts an OpenAPI path such as /a/{id} into the router pattern /a/:id.
+func toRouterPattern(pattern string) string {
+	return strings.NewReplacer("{", ":", "}", "").Replace(pattern)
+}
 
 var colon = regexp.MustCompile(`:([a-z]+)`)

@@ -307,10 +307,10 @@ func parseReleased(file string) (*txtar.Archive, error) {
 		return nil, err
 	}
 	api := filepath.Base(filepath.Dir(filepath.Dir(file)))
-	return corrected(api+"/"+filepath.Base(file), b, Corrections)
+	return applyCorrections(api+"/"+filepath.Base(file), b, Corrections)
 }
 
-func corrected(name string, b []byte, all []Correction) (*txtar.Archive, error) {
+func applyCorrections(name string, b []byte, all []Correction) (*txtar.Archive, error) {
 	for _, c := range all {
 		if c.File != name {
 			continue

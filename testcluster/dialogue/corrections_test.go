@@ -19,7 +19,7 @@ func TestCorrected(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
-			ar, err := corrected("a/x.txtar", []byte(released), c.all)
+			ar, err := applyCorrections("a/x.txtar", []byte(released), c.all)
 			if (err != nil) != (c.want == "") {
 				t.Fatal(err)
 			}

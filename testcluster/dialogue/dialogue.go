@@ -127,10 +127,10 @@ const (
 	eventualPause = 20 * time.Millisecond
 )
 
-// Archives returns the dialogue archives in testdata, by name. If RINGBIN_RELEASE_SOURCE is the
+// LoadArchives returns the dialogue archives in testdata, by name. If RINGBIN_RELEASE_SOURCE is the
 // source directory of an older release, it returns that release's archives instead, with
 // [Corrections] applied. If that release lacks the API, the test is skipped.
-func Archives(t *testing.T) (all map[string]*txtar.Archive, released bool) {
+func LoadArchives(t *testing.T) (all map[string]*txtar.Archive, released bool) {
 	t.Helper()
 	folder, parse := "testdata", txtar.ParseFile
 	if source := os.Getenv("RINGBIN_RELEASE_SOURCE"); source != "" {
@@ -156,21 +156,22 @@ func Archives(t *testing.T) (all map[string]*txtar.Archive, released bool) {
 	return all, released
 }
 
-// Run runs the test files that [Archives] returns. If all pass, it calls the function `covered` to check their coverage.
+// Run runs the test files that [LoadArchives] returns. If all pass, it calls the function `covered` to check their
+// coverage.
 //
 // Test files of an older release are treated differently. They accept extra JSON members in responses of the admin
 // API, or in all responses if Grows is set. Their coverage is not checked, because they cannot cover newer features.
 func (d *Dialect) Run(t *testing.T, covered func(t *testing.T)) {
 	t.Helper()
-	archives, released := Archives(t)
-	d.compile()
+	archives, released := LoadArchives(t)
+	d.compilePlaceholders()
 	var ran atomic.Int64
 	t.Run("files", func(t *testing.T) {
 		t.Parallel()
 		for name, ar := range archives {
 			t.Run(name, func(t *testing.T) {
 				t.Parallel()
-				k := d.start(t, ar)
+				k := d.startSession(t, ar)
 				k.released = released
 				k.run(t, ar)
 				ran.Add(1)
@@ -197,7 +198,7 @@ type session struct {
 
 var definition = regexp.MustCompile(`(?m)^([A-Z][A-Z0-9_]*) = (.*)$`)
 
-func (d *Dialect) start(t *testing.T, ar *txtar.Archive) *session {
+func (d *Dialect) startSession(t *testing.T, ar *txtar.Archive) *session {
 	t.Helper()
 	raw := map[string]string{}
 	for _, m := range definition.FindAllStringSubmatch(string(ar.Comment), -1) {
@@ -208,17 +209,17 @@ func (d *Dialect) start(t *testing.T, ar *txtar.Archive) *session {
 			d.Configure(c, raw)
 		}
 	})
-	k := &session{dialect: d, rig: rig, vars: map[string]string{"OPERATOR": rig.operator()}}
+	k := &session{dialect: d, rig: rig, vars: map[string]string{"OPERATOR": rig.operatorToken()}}
 	d.Begin(t, rig, k.vars)
-	k.define(t, ar)
+	k.defineVariables(t, ar)
 	return k
 }
 
-// define sets a variable for each line "NAME = value" in the comment at the top of a txtar test file.
-func (k *session) define(t *testing.T, ar *txtar.Archive) {
+// defineVariables sets a variable for each line "NAME = value" in the comment at the top of a txtar test file.
+func (k *session) defineVariables(t *testing.T, ar *txtar.Archive) {
 	t.Helper()
 	for _, m := range definition.FindAllStringSubmatch(string(ar.Comment), -1) {
-		k.vars[m[1]] = k.expand(t, m[2])
+		k.vars[m[1]] = k.expandVariables(t, m[2])
 	}
 }
 
@@ -230,10 +231,10 @@ func (d *Dialect) RunFile(t *testing.T, r *Fixture, file string, vars map[string
 	if err != nil {
 		t.Fatal(err)
 	}
-	d.compile()
-	vars["OPERATOR"] = r.operator()
+	d.compilePlaceholders()
+	vars["OPERATOR"] = r.operatorToken()
 	k := &session{dialect: d, rig: r, vars: vars}
-	k.define(t, ar)
+	k.defineVariables(t, ar)
 	k.run(t, ar)
 }
 
@@ -266,9 +267,9 @@ func (k *session) runSection(t *testing.T, text string) {
 	}
 	for n := range times {
 		k.vars["N"] = strconv.Itoa(n)
-		q := k.request(t, strings.TrimLeft(ask, "\n"))
+		q := k.parseRequest(t, strings.TrimLeft(ask, "\n"))
 		for {
-			err := k.exchange(t, q, want)
+			err := k.sendAndCompare(t, q, want)
 			if err == nil {
 				break
 			}
@@ -281,16 +282,16 @@ func (k *session) runSection(t *testing.T, text string) {
 	}
 }
 
-func (k *session) exchange(t *testing.T, q Request, want string) error {
+func (k *session) sendAndCompare(t *testing.T, q Request, want string) error {
 	t.Helper()
 	before := k.holdings(t, q)
 	a := k.rig.Send(t, q)
-	k.dialect.note(a)
+	k.dialect.recordCoverage(a)
 	// Decide whether the response may have JSON members that the test file does not list. An older
 	// release's tests allow them in the admin API, which we define and extend. The other APIs must by
 	// default match exactly what their existing clients expect.
 	k.open = k.dialect.Open || k.released && (k.dialect.Grows || strings.HasPrefix(q.Target, "/api/admin/"))
-	err := k.compare(t, want, a)
+	err := k.compareResponse(t, want, a)
 	if after := k.holdings(t, q); a.Status >= 400 && after != before {
 		err = errors.Join(err, fmt.Errorf("after a request that failed there is\n%s\nand was\n%s", after, before))
 	}
@@ -305,18 +306,18 @@ func (k *session) holdings(t *testing.T, q Request) string {
 	return k.dialect.Holdings(t, k.rig, q, k.vars)
 }
 
-// request parses the request in a dialogue's section: the text before the "=> status" line.
-func (k *session) request(t *testing.T, text string) Request {
+// parseRequest parses the request in a dialogue's section: the text before the "=> status" line.
+func (k *session) parseRequest(t *testing.T, text string) Request {
 	t.Helper()
 	head, body, _ := strings.Cut(text, "\n\n")
 	lines := strings.Split(strings.TrimRight(head, "\n"), "\n")
-	q := Request{Body: k.expand(t, body)}
-	q.Method, q.Target, _ = strings.Cut(k.expand(t, lines[0]), " ")
+	q := Request{Body: k.expandVariables(t, body)}
+	q.Method, q.Target, _ = strings.Cut(k.expandVariables(t, lines[0]), " ")
 	var s3Key []string
 	for _, line := range lines[1:] {
 		switch {
 		case strings.HasPrefix(line, "!s3 "):
-			s3Key = strings.Fields(k.expand(t, line))[1:]
+			s3Key = strings.Fields(k.expandVariables(t, line))[1:]
 		case line == "!chunked":
 			q.Chunked = true
 		case line == "!cut":
@@ -327,10 +328,10 @@ func (k *session) request(t *testing.T, text string) Request {
 		case strings.HasPrefix(line, "!"):
 			t.Fatalf("unknown %s", line)
 		default:
-			q.Header = append(q.Header, k.expand(t, line))
+			q.Header = append(q.Header, k.expandVariables(t, line))
 		}
 	}
-	if strings.HasPrefix(q.Get("Content-Type"), "multipart/") {
+	if strings.HasPrefix(q.HeaderValue("Content-Type"), "multipart/") {
 		q.Body = strings.ReplaceAll(q.Body, "\n", "\r\n")
 	}
 	if s3Key != nil {
@@ -341,20 +342,20 @@ func (k *session) request(t *testing.T, text string) Request {
 
 var variable = regexp.MustCompile(`\$\{([a-z]+):([^}]*)\}|\$([A-Z][A-Z0-9_]*)`)
 
-// expand replaces variables such as $NAME, and function calls such as ${cid:TEXT}, with their values.
-func (k *session) expand(t *testing.T, s string) string {
+// expandVariables replaces variables such as $NAME, and function calls such as ${cid:TEXT}, with their values.
+func (k *session) expandVariables(t *testing.T, s string) string {
 	t.Helper()
 	return variable.ReplaceAllStringFunc(s, func(found string) string {
 		m := variable.FindStringSubmatch(found)
 		switch m[1] {
 		case "cid":
-			return storage.SumCID([]byte(content(t, m[2]))).String()
+			return storage.SumCID([]byte(evalContentArg(t, m[2]))).String()
 		case "repeat":
-			return repeated(t, m[2])
+			return repeatText(t, m[2])
 		case "gzip":
-			return zipped(t, content(t, m[2]))
+			return gzipText(t, evalContentArg(t, m[2]))
 		case "log":
-			return k.logged(t, m[2])
+			return k.findInLog(t, m[2])
 		case "":
 			v, ok := k.vars[m[3]]
 			if !ok {
@@ -367,7 +368,7 @@ func (k *session) expand(t *testing.T, s string) string {
 	})
 }
 
-func (k *session) logged(t *testing.T, pattern string) string {
+func (k *session) findInLog(t *testing.T, pattern string) string {
 	t.Helper()
 	found := regexp.MustCompile(pattern).FindAllStringSubmatch(k.rig.logText(), -1)
 	if len(found) == 0 || len(found[0]) < 2 {
@@ -376,17 +377,17 @@ func (k *session) logged(t *testing.T, pattern string) string {
 	return found[len(found)-1][1]
 }
 
-// content evaluates the argument of ${cid:ARG} or ${gzip:ARG} in a test file. The argument
+// evalContentArg evaluates the argument of ${cid:ARG} or ${gzip:ARG} in a test file. The argument
 // "repeat:N:TEXT" yields TEXT repeated N times. Any other argument is returned unchanged.
-func content(t *testing.T, arg string) string {
+func evalContentArg(t *testing.T, arg string) string {
 	t.Helper()
 	if rest, ok := strings.CutPrefix(arg, "repeat:"); ok {
-		return repeated(t, rest)
+		return repeatText(t, rest)
 	}
 	return arg
 }
 
-func zipped(t *testing.T, text string) string {
+func gzipText(t *testing.T, text string) string {
 	t.Helper()
 	var b strings.Builder
 	z := gzip.NewWriter(&b)
@@ -397,7 +398,7 @@ func zipped(t *testing.T, text string) string {
 	return b.String()
 }
 
-func repeated(t *testing.T, arg string) string {
+func repeatText(t *testing.T, arg string) string {
 	t.Helper()
 	times, text, _ := strings.Cut(arg, ":")
 	n, err := strconv.Atoi(times)
@@ -407,11 +408,11 @@ func repeated(t *testing.T, arg string) string {
 	return strings.Repeat(text, n)
 }
 
-// compile builds the regular expression that finds placeholders. Several tests may call it at
+// compilePlaceholders builds the regular expression that finds placeholders. Several tests may call it at
 // the same time.
-func (d *Dialect) compile() { d.compiled.Do(d.build) }
+func (d *Dialect) compilePlaceholders() { d.compiled.Do(d.mergePlaceholderKinds) }
 
-func (d *Dialect) build() {
+func (d *Dialect) mergePlaceholderKinds() {
 	all := maps.Clone(commonKinds)
 	maps.Copy(all, d.Kinds)
 	d.Kinds = all

@@ -13,8 +13,8 @@ import (
 	"time"
 )
 
-// compare checks a response against `want`, the expected status, headers and body from a dialogue.
-func (k *session) compare(t *testing.T, want string, a Response) error {
+// compareResponse checks a response against `want`, the expected status, headers and body from a dialogue.
+func (k *session) compareResponse(t *testing.T, want string, a Response) error {
 	t.Helper()
 	k.kept = map[string]string{}
 	head, body, _ := strings.Cut(want, "\n\n")
@@ -26,7 +26,7 @@ func (k *session) compare(t *testing.T, want string, a Response) error {
 	for _, line := range lines[1:] {
 		faults = append(faults, k.compareHeader(t, line, a))
 	}
-	return errors.Join(append(faults, k.compareBody(t, k.expand(t, strings.TrimRight(body, "\n")), a))...)
+	return errors.Join(append(faults, k.compareBody(t, k.expandVariables(t, strings.TrimRight(body, "\n")), a))...)
 }
 
 func (k *session) compareHeader(t *testing.T, line string, a Response) error {
@@ -47,7 +47,7 @@ func (k *session) compareHeader(t *testing.T, line string, a Response) error {
 		}
 		return nil
 	}
-	if err := k.match(t, k.expand(t, value), strings.Join(got, ", ")); err != nil {
+	if err := k.matchPlaceholders(t, k.expandVariables(t, value), strings.Join(got, ", ")); err != nil {
 		return fmt.Errorf("header %s: %w", name, err)
 	}
 	return nil
@@ -62,33 +62,33 @@ func (k *session) compareBody(t *testing.T, want string, a Response) error {
 			t.Fatal(err)
 		}
 	}
-	if !k.asJSON(a.Header.Get("Content-Type"), want) {
+	if !k.comparesAsJSON(a.Header.Get("Content-Type"), want) {
 		got := string(a.Body)
 		if strings.HasPrefix(a.Header.Get("Content-Type"), "multipart/") {
 			got = strings.TrimRight(strings.ReplaceAll(got, "\r\n", "\n"), "\n")
 		}
-		if err := k.match(t, want, got); err != nil {
+		if err := k.matchPlaceholders(t, want, got); err != nil {
 			return fmt.Errorf("body: %w", err)
 		}
 		return nil
 	}
-	wanted, got := decode(t, want), decode(t, string(a.Body))
+	wanted, got := decodeJSON(t, want), decodeJSON(t, string(a.Body))
 	if err := k.compareJSON(t, "body", wanted, got); err != nil {
 		return fmt.Errorf("%w\nin %s", err, a.Body)
 	}
 	return nil
 }
 
-// asJSON reports whether a body is compared as JSON. Otherwise it is compared as
+// comparesAsJSON reports whether a body is compared as JSON. Otherwise it is compared as
 // text, which also checks the order of members.
-func (k *session) asJSON(contentType, want string) bool {
+func (k *session) comparesAsJSON(contentType, want string) bool {
 	if k.dialect.Open {
 		return strings.HasPrefix(contentType, "application/json") && (strings.HasPrefix(want, "{") || strings.HasPrefix(want, "["))
 	}
 	return contentType == "application/json" && strings.HasPrefix(want, "{")
 }
 
-func decode(t *testing.T, s string) any {
+func decodeJSON(t *testing.T, s string) any {
 	t.Helper()
 	dec := json.NewDecoder(strings.NewReader(s))
 	dec.UseNumber()
@@ -109,7 +109,7 @@ func (k *session) compareJSON(t *testing.T, at string, want, got any) error {
 	case []any:
 		g, ok := got.([]any)
 		if len(w) > 0 && w[0] == "<unordered>" {
-			return k.compareSet(t, at, w[1:], g)
+			return k.compareUnordered(t, at, w[1:], g)
 		}
 		if !ok || len(g) != len(w) {
 			return fmt.Errorf("%s is %v, want a list of %d", at, got, len(w))
@@ -123,13 +123,13 @@ func (k *session) compareJSON(t *testing.T, at string, want, got any) error {
 	case string:
 		switch g := got.(type) {
 		case string:
-			if err := k.match(t, w, g); err != nil {
+			if err := k.matchPlaceholders(t, w, g); err != nil {
 				return fmt.Errorf("%s: %w", at, err)
 			}
 			return nil
 		case json.Number:
 			if strings.HasPrefix(w, "<int") {
-				return k.match(t, w, g.String())
+				return k.matchPlaceholders(t, w, g.String())
 			}
 		}
 		if w == "<any>" {
@@ -167,9 +167,9 @@ func (k *session) compareObject(t *testing.T, at string, want map[string]any, go
 	return nil
 }
 
-// compareSet compares lists in any order, because items created within the same
+// compareUnordered compares lists in any order, because items created within the same
 // second have no defined order.
-func (k *session) compareSet(t *testing.T, at string, want, got []any) error {
+func (k *session) compareUnordered(t *testing.T, at string, want, got []any) error {
 	t.Helper()
 	if len(want) != len(got) {
 		return fmt.Errorf("%s has %d items, want %d", at, len(got), len(want))
@@ -196,9 +196,9 @@ var commonKinds = map[string]string{
 	"any": `.*`, "text": `.+`, "int": `-?\d+`, "time": `\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ`,
 }
 
-// match compares got with want, which may contain placeholders such as <int>. A placeholder such
+// matchPlaceholders compares got with want, which may contain placeholders such as <int>. A placeholder such
 // as <time=NAME> also captures the matched text for the variable NAME.
-func (k *session) match(t *testing.T, want, got string) error {
+func (k *session) matchPlaceholders(t *testing.T, want, got string) error {
 	t.Helper()
 	if want == got && !k.dialect.pattern.MatchString(want) {
 		return nil // fast path: avoids compiling a large body into a regular expression
@@ -219,7 +219,7 @@ func (k *session) match(t *testing.T, want, got string) error {
 			keep = append(keep, name)
 			continue
 		}
-		pattern.WriteString(regexp.QuoteMeta(k.later(t, want[m[6]:m[7]], want[m[8]:m[9]], want[m[10]:m[11]])))
+		pattern.WriteString(regexp.QuoteMeta(k.evalTimeOffset(t, want[m[6]:m[7]], want[m[8]:m[9]], want[m[10]:m[11]])))
 	}
 	pattern.WriteString(regexp.QuoteMeta(want[at:]) + `\z`)
 	values := regexp.MustCompile(pattern.String()).FindStringSubmatch(got)
@@ -240,9 +240,9 @@ func (k *session) match(t *testing.T, want, got string) error {
 
 var spans = map[string]time.Duration{"d": 24 * time.Hour, "h": time.Hour, "s": time.Second}
 
-// later evaluates a placeholder such as <NAME+30d>: it adds the duration to the time stored in the
+// evalTimeOffset evaluates a placeholder such as <NAME+30d>: it adds the duration to the time stored in the
 // variable NAME. The result has the same format as the stored time.
-func (k *session) later(t *testing.T, name, count, unit string) string {
+func (k *session) evalTimeOffset(t *testing.T, name, count, unit string) string {
 	t.Helper()
 	layout := time.RFC3339
 	if !strings.Contains(k.vars[name], "T") {

@@ -47,8 +47,8 @@ type Process struct {
 // Attach returns a Fixture for a node that runs in another process.
 func (d *Dialect) Attach(p Process) *Fixture { return &Fixture{dialect: d, process: &p} }
 
-// operator returns the operator's token.
-func (r *Fixture) operator() string {
+// operatorToken returns the operator's token.
+func (r *Fixture) operatorToken() string {
 	if r.process != nil {
 		return r.process.Operator
 	}
@@ -76,9 +76,9 @@ func (r *Fixture) logText() string {
 	return r.Log.String()
 }
 
-// minuteBegan returns a clock that starts at the beginning of a minute. A rate
+// clockAtMinuteStart returns a clock that starts at the beginning of a minute. A rate
 // limit per minute then does not reset in the middle of a dialogue.
-func minuteBegan() func() time.Time {
+func clockAtMinuteStart() func() time.Time {
 	late := time.Since(time.Now().Truncate(time.Minute))
 	return func() time.Time { return time.Now().Add(-late) }
 }
@@ -91,7 +91,7 @@ func (d *Dialect) NewFixture(t *testing.T, configure func(c *node.Config)) *Fixt
 		DataDir: t.TempDir(), Name: "n0", Secret: []byte(cluster.NewSecret()),
 		HTTP: "127.0.0.1:0", RPC: "127.0.0.1:0", Gossip: "127.0.0.1:0", Admin: "127.0.0.1:0",
 		FreeFloorBytes: -1, CacheBytes: 1 << 20, Version: "test",
-		Logger: slog.New(slog.NewJSONHandler(log, nil)), Clock: minuteBegan(),
+		Logger: slog.New(slog.NewJSONHandler(log, nil)), Clock: clockAtMinuteStart(),
 	}
 	if configure != nil {
 		configure(&cfg)
@@ -144,8 +144,8 @@ type Request struct {
 	AdminPort      bool
 }
 
-// Get returns the value of the first header with that name.
-func (q *Request) Get(name string) string {
+// HeaderValue returns the value of the first header with that name.
+func (q *Request) HeaderValue(name string) string {
 	for _, line := range q.Header {
 		if k, v, _ := strings.Cut(line, ":"); strings.EqualFold(k, name) {
 			return strings.TrimSpace(v)
@@ -158,7 +158,7 @@ func (q *Request) Get(name string) string {
 func (q *Request) Encode() (head, body string) {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s %s HTTP/1.1\r\nConnection: close\r\n", q.Method, q.Target)
-	if q.Get("Host") == "" {
+	if q.HeaderValue("Host") == "" {
 		b.WriteString("Host: " + Host + "\r\n")
 	}
 	for _, line := range q.Header {
@@ -175,7 +175,7 @@ func (q *Request) Encode() (head, body string) {
 		if !q.HangUp {
 			body += "0\r\n\r\n"
 		}
-	case q.Get("Content-Length") == "" && (q.Body != "" || q.Method == http.MethodPost || q.Method == http.MethodPatch):
+	case q.HeaderValue("Content-Length") == "" && (q.Body != "" || q.Method == http.MethodPost || q.Method == http.MethodPatch):
 		fmt.Fprintf(&b, "Content-Length: %d\r\n", len(q.Body))
 	}
 	b.WriteString("\r\n")
@@ -213,7 +213,7 @@ func (r *Fixture) Dial(t *testing.T, adminPort bool) *net.TCPConn {
 // with [Fixture.CheckResponse].
 func (r *Fixture) Send(t *testing.T, q Request) Response {
 	t.Helper()
-	a, err := r.exchange(t, q)
+	a, err := r.roundTrip(t, q)
 	if err != nil {
 		t.Fatalf("%s %s: %v", q.Method, q.Target, err)
 	}
@@ -221,13 +221,13 @@ func (r *Fixture) Send(t *testing.T, q Request) Response {
 	return a
 }
 
-func (r *Fixture) exchange(t *testing.T, q Request) (Response, error) {
+func (r *Fixture) roundTrip(t *testing.T, q Request) (Response, error) {
 	t.Helper()
 	conn := r.Dial(t, q.AdminPort)
 	defer func() { _ = conn.Close() }()
 	head, wire := q.Encode()
 	in := bufio.NewReader(conn)
-	if !strings.EqualFold(q.Get("Expect"), "100-continue") {
+	if !strings.EqualFold(q.HeaderValue("Expect"), "100-continue") {
 		head, wire = head+wire, ""
 	}
 	if _, err := io.WriteString(conn, head); err != nil {
@@ -269,7 +269,7 @@ func ReadResponse(in *bufio.Reader, method string) (Response, error) {
 // that all APIs share.
 func (r *Fixture) CheckResponse(t *testing.T, q Request, a Response) {
 	t.Helper()
-	if err := errors.Join(r.dialect.Check(t.Context(), q, a), checkCommonRules(a), r.dialect.Rules(q, a)); err != nil {
+	if err := errors.Join(r.dialect.ValidateResponse(t.Context(), q, a), checkCommonRules(a), r.dialect.Rules(q, a)); err != nil {
 		t.Errorf("%s %s: %d %s: %v", q.Method, q.Target, a.Status, bytes.TrimSpace(a.Body), err)
 	}
 }
@@ -293,10 +293,10 @@ func (r *Fixture) Call(t *testing.T, method, target, token, body string) Respons
 	return a
 }
 
-// Member returns a member of a JSON answer. The test fails unless it is a string.
-func (a Response) Member(t *testing.T, name string) string {
+// JSONMember returns a member of a JSON answer. The test fails unless it is a string.
+func (a Response) JSONMember(t *testing.T, name string) string {
 	t.Helper()
-	v, _ := decode(t, string(a.Body)).(map[string]any)
+	v, _ := decodeJSON(t, string(a.Body)).(map[string]any)
 	s, ok := v[name].(string)
 	if !ok {
 		t.Fatalf("no %s in %s", name, a.Body)

@@ -15,7 +15,7 @@ import (
 func (q *Request) signS3(id, secret string) {
 	stamp := time.Now().UTC().Format("20060102T150405Z")
 	q.Header = append(q.Header, "X-Amz-Content-Sha256: UNSIGNED-PAYLOAD", "X-Amz-Date: "+stamp)
-	host := q.Get("Host")
+	host := q.HeaderValue("Host")
 	if host == "" {
 		host = Host
 	}

@@ -109,7 +109,7 @@ func (h *History) Check() Verdict {
 	}
 	v.Objects = len(byObject)
 	for object, ops := range byObject {
-		switch porcupine.CheckOperationsTimeout(models[object.Kind], porcupineOf(ops), checkTimeout) {
+		switch porcupine.CheckOperationsTimeout(models[object.Kind], toPorcupineOps(ops), checkTimeout) {
 		case porcupine.Illegal:
 			v.Violations = append(v.Violations, object.Kind+" "+object.ID)
 		case porcupine.Unknown:
@@ -120,9 +120,9 @@ func (h *History) Check() Verdict {
 	return v
 }
 
-// porcupineOf converts operations for the checker, porcupine. An unanswered operation may take
+// toPorcupineOps converts operations for the checker, porcupine. An unanswered operation may take
 // effect at any time, so it gets a return time in the far future, and its own client id.
-func porcupineOf(ops []Operation) []porcupine.Operation {
+func toPorcupineOps(ops []Operation) []porcupine.Operation {
 	const never = int64(1) << 62
 	out := make([]porcupine.Operation, 0, len(ops))
 	strangers := 1 << 20
@@ -147,15 +147,15 @@ func (h *History) Save(tb testing.TB) string {
 	if err != nil {
 		tb.Fatal(err)
 	}
-	path := filepath.Join(keepDir(tb), "history.json")
+	path := filepath.Join(makePersistentDir(tb), "history.json")
 	if err := os.WriteFile(path, b, 0o600); err != nil {
 		tb.Fatal(err)
 	}
 	return path
 }
 
-// keepDir creates a folder that remains after the test.
-func keepDir(tb testing.TB) string {
+// makePersistentDir creates a folder that remains after the test.
+func makePersistentDir(tb testing.TB) string {
 	tb.Helper()
 	base := os.Getenv("RINGBIN_CHAOS_KEEP")
 	if base != "" {
@@ -173,19 +173,19 @@ func keepDir(tb testing.TB) string {
 // models are the sequential specifications for the linearizability checker, one for each kind of
 // object. Each models the object's state as an int64, such as a balance.
 var models = map[string]porcupine.Model{
-	ObjectAccount:   nondeterministic(stepAccount),
-	ObjectKey:       nondeterministic(stepKey),
-	ObjectReference: nondeterministic(stepReference),
-	ObjectBin:       nondeterministic(stepBin),
+	ObjectAccount:   nondeterministicModel(stepAccount),
+	ObjectKey:       nondeterministicModel(stepKey),
+	ObjectReference: nondeterministicModel(stepReference),
+	ObjectBin:       nondeterministicModel(stepBin),
 }
 
 // absentState is the state of an object before its first operation.
 const absentState = int64(-1)
 
-// nondeterministic builds a model for the linearizability checker from a step function. The function
+// nondeterministicModel builds a model for the linearizability checker from a step function. The function
 // applies one operation to a state. It returns the new state, and whether the client's response fits that
 // transition. For an operation with an unknown outcome, the model allows both the old and the new state.
-func nondeterministic(step func(state int64, o Operation) (int64, bool)) porcupine.Model {
+func nondeterministicModel(step func(state int64, o Operation) (int64, bool)) porcupine.Model {
 	m := porcupine.NondeterministicModel{
 		Init: func() []any { return []any{absentState} },
 		Step: func(state, input, _ any) []any {

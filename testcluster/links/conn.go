@@ -29,13 +29,13 @@ type faultyConn struct {
 func (w *faultyConn) Read(p []byte) (int, error) {
 	n, err := w.Conn.Read(p)
 	deadline := func() time.Time { return w.readDeadline }
-	if waitErr := w.wait(w.to, w.from, deadline); waitErr != nil && n == 0 {
+	if waitErr := w.waitWhileCut(w.to, w.from, deadline); waitErr != nil && n == 0 {
 		return 0, waitErr
 	}
-	if late := w.delay(w.to, w.from, &w.in, n, deadline); late != nil && n == 0 {
+	if late := w.applyFaults(w.to, w.from, &w.in, n, deadline); late != nil && n == 0 {
 		return 0, late
 	}
-	if w.severed() {
+	if w.isSevered() {
 		return 0, syscall.ECONNRESET
 	}
 	return n, err
@@ -43,27 +43,27 @@ func (w *faultyConn) Read(p []byte) (int, error) {
 
 func (w *faultyConn) Write(p []byte) (int, error) {
 	deadline := func() time.Time { return w.writeDeadline }
-	if err := w.delay(w.from, w.to, &w.out, len(p), deadline); err != nil {
+	if err := w.applyFaults(w.from, w.to, &w.out, len(p), deadline); err != nil {
 		return 0, err
 	}
-	if err := w.wait(w.from, w.to, deadline); err != nil {
+	if err := w.waitWhileCut(w.from, w.to, deadline); err != nil {
 		return 0, err
 	}
 	return w.Conn.Write(p)
 }
 
-// severed reports whether [Links.Sever] was called for either end's node since the connection was made.
-func (w *faultyConn) severed() bool {
-	lives, _ := w.l.ends(w.from, w.to)
+// isSevered reports whether [Links.Sever] was called for either end's node since the connection was made.
+func (w *faultyConn) isSevered() bool {
+	lives, _ := w.l.severCounts(w.from, w.to)
 	return lives != w.lives
 }
 
-// wait blocks, like a stalled connection, while the direction is cut. It fails at the deadline, on
+// waitWhileCut blocks, like a stalled connection, while the direction is cut. It fails at the deadline, on
 // Close, or when [Links.Sever] is called for the node at either end.
-func (w *faultyConn) wait(from, to int, deadline func() time.Time) error {
+func (w *faultyConn) waitWhileCut(from, to int, deadline func() time.Time) error {
 	for {
 		cut, changed := w.l.Blocked(from, to)
-		if w.severed() {
+		if w.isSevered() {
 			return syscall.ECONNRESET
 		}
 		if !cut {
@@ -119,9 +119,9 @@ type burst struct {
 	last time.Time
 }
 
-// delay applies one direction's [Faults] to a transfer of n bytes. It sleeps to simulate latency
+// applyFaults applies one direction's [Faults] to a transfer of n bytes. It sleeps to simulate latency
 // and limited bandwidth, or resets the connection at random.
-func (w *faultyConn) delay(from, to int, b *burst, n int, deadline func() time.Time) error {
+func (w *faultyConn) applyFaults(from, to int, b *burst, n int, deadline func() time.Time) error {
 	now := w.l.faultsOf(from, to)
 	if now == (Faults{}) || n == 0 {
 		return nil
@@ -142,14 +142,14 @@ func (w *faultyConn) delay(from, to int, b *burst, n int, deadline func() time.T
 		}
 	}
 	b.mu.Unlock()
-	err := w.pause(pause, deadline)
+	err := w.sleep(pause, deadline)
 	b.mu.Lock()
 	b.last = time.Now()
 	b.mu.Unlock()
 	return err
 }
 
-func (w *faultyConn) pause(d time.Duration, deadline func() time.Time) error {
+func (w *faultyConn) sleep(d time.Duration, deadline func() time.Time) error {
 	if d <= 0 {
 		return nil
 	}

@@ -52,9 +52,9 @@ func New() *Links {
 	return &Links{owner: map[string]int{}, cut: map[[2]int]Cuts{}, faults: map[[2]int]Faults{}, dead: map[int]bool{}, lives: map[int]int{}, changed: make(chan struct{})}
 }
 
-// Claim records that node number `who` listens on addr. If [Links.Sever] had disconnected that
+// RegisterAddr records that node number `who` listens on addr. If [Links.Sever] had disconnected that
 // node, it may connect again.
-func (l *Links) Claim(addr string, who int) {
+func (l *Links) RegisterAddr(addr string, who int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.owner[addr] = who
@@ -96,8 +96,8 @@ func (l *Links) Sever(i int) {
 // disconnected it. A connection counts as broken once either counter differs from its value at dial time.
 type ends [2]int
 
-// ends returns how often [Links.Sever] has cut off each of two nodes. It returns false if either is cut off now.
-func (l *Links) ends(from, to int) (ends, bool) {
+// severCounts returns how often [Links.Sever] has cut off each of two nodes. It returns false if either is cut off now.
+func (l *Links) severCounts(from, to int) (ends, bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return ends{l.lives[from], l.lives[to]}, !l.dead[from] && !l.dead[to]
@@ -125,8 +125,8 @@ func (l *Links) faultsOf(from, to int) Faults {
 	return l.faults[[2]int{from, to}]
 }
 
-// losesGossip reports whether a gossip packet is lost, by a cut or at random.
-func (l *Links) losesGossip(from, to int) bool {
+// dropsGossipPacket reports whether a gossip packet is lost, by a cut or at random.
+func (l *Links) dropsGossipPacket(from, to int) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	d := [2]int{from, to}
@@ -146,7 +146,7 @@ func (s network) Listen(ctx context.Context, network, addr string) (net.Listener
 	var lc net.ListenConfig
 	ln, err := lc.Listen(ctx, network, addr)
 	if err == nil {
-		s.l.Claim(ln.Addr().String(), s.me)
+		s.l.RegisterAddr(ln.Addr().String(), s.me)
 	}
 	return ln, err
 }
@@ -162,7 +162,7 @@ func (s network) DialContext(ctx context.Context, network, addr string) (net.Con
 			return nil, err
 		}
 	}
-	lives, alive := s.l.ends(s.me, to)
+	lives, alive := s.l.severCounts(s.me, to)
 	if known && !alive {
 		return nil, &net.OpError{Op: "dial", Net: "tcp", Err: syscall.ECONNREFUSED}
 	}
@@ -201,7 +201,7 @@ func (s network) ListenGossip(_ context.Context, addr string) (node.GossipTransp
 	if err != nil {
 		return nil, "", err
 	}
-	s.l.Claim(bound, s.me)
+	s.l.RegisterAddr(bound, s.me)
 	return &gossip{NodeAwareTransport: inner, network: s}, bound, nil
 }
 
@@ -212,37 +212,37 @@ type gossip struct {
 	network network
 }
 
-func (g *gossip) lost(addr string) bool {
+func (g *gossip) dropsPacketTo(addr string) bool {
 	to, known := g.network.l.NodeAt(addr)
 	if !known {
 		return false
 	}
-	return g.network.l.losesGossip(g.network.me, to)
+	return g.network.l.dropsGossipPacket(g.network.me, to)
 }
 
 func (g *gossip) WriteTo(b []byte, addr string) (time.Time, error) {
-	if g.lost(addr) {
+	if g.dropsPacketTo(addr) {
 		return time.Now(), nil
 	}
 	return g.NodeAwareTransport.WriteTo(b, addr)
 }
 
 func (g *gossip) WriteToAddress(b []byte, addr memberlist.Address) (time.Time, error) {
-	if g.lost(addr.Addr) {
+	if g.dropsPacketTo(addr.Addr) {
 		return time.Now(), nil
 	}
 	return g.NodeAwareTransport.WriteToAddress(b, addr)
 }
 
 func (g *gossip) DialTimeout(addr string, d time.Duration) (net.Conn, error) {
-	if g.lost(addr) {
+	if g.dropsPacketTo(addr) {
 		return nil, &net.OpError{Op: "dial", Net: "tcp", Err: os.ErrDeadlineExceeded}
 	}
 	return g.NodeAwareTransport.DialTimeout(addr, d)
 }
 
 func (g *gossip) DialAddressTimeout(addr memberlist.Address, d time.Duration) (net.Conn, error) {
-	if g.lost(addr.Addr) {
+	if g.dropsPacketTo(addr.Addr) {
 		return nil, &net.OpError{Op: "dial", Net: "tcp", Err: os.ErrDeadlineExceeded}
 	}
 	return g.NodeAwareTransport.DialAddressTimeout(addr, d)

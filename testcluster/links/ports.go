@@ -40,9 +40,9 @@ func FreeAddr(tb testing.TB) string {
 	return ""
 }
 
-// AddrOn returns an address on another host, such as one in a network namespace. No other node of
-// this process gets the same port. AddrOn does not check whether the port is free.
-func AddrOn(host string) string {
+// FreeAddrOn returns an address on another host, such as one in a network namespace. No other node of
+// this process gets the same port. FreeAddrOn does not check whether the port is free.
+func FreeAddrOn(host string) string {
 	port := portsFirst + int(portsTaken.Add(1))%(portsEnd-portsFirst)
 	return net.JoinHostPort(host, strconv.Itoa(port))
 }

@@ -106,7 +106,7 @@ func (p *Cluster) LogText(i int) string {
 // not run. When the node starts again, it takes the place of its old member in the cluster.
 func (p *Cluster) Wipe(i int) {
 	p.tb.Helper()
-	if id := p.memberAt(p.Addr(i)); id != "" {
+	if id := p.memberIDAt(p.Addr(i)); id != "" {
 		p.procs[i].env = []string{"RINGBIN_REPLACE=" + id}
 	}
 	entries, err := os.ReadDir(p.procs[i].dir)
@@ -120,9 +120,9 @@ func (p *Cluster) Wipe(i int) {
 	}
 }
 
-// memberAt returns the id of the member whose public address is addr, as a running node reports it.
+// memberIDAt returns the id of the member whose public address is addr, as a running node reports it.
 // It returns "" if no node reports such a member.
-func (p *Cluster) memberAt(addr string) string {
+func (p *Cluster) memberIDAt(addr string) string {
 	for i, proc := range p.procs {
 		if proc.cmd == nil || proc.frozen {
 			continue
@@ -209,4 +209,4 @@ func (p *Cluster) Remove(via int, id string) {
 }
 
 // Converged reports whether all nodes have the same state and no copy is missing.
-func (p *Cluster) Converged() bool { return p.unconverged() == "" }
+func (p *Cluster) Converged() bool { return p.unconvergedReason() == "" }

@@ -107,7 +107,7 @@ func Start(tb testing.TB, bin string, n int, o Options) *Cluster {
 		p.rpcs = append(p.rpcs, o.addr(tb, i))
 	}
 	for i := range n {
-		p.add(bin, p.rpcs[i], o)
+		p.addNode(bin, p.rpcs[i], o)
 		p.procs[i].args = append(p.procs[i].args, "--bootstrap-expect", strconv.Itoa(n))
 		if o.Args != nil {
 			p.procs[i].args = append(p.procs[i].args, o.Args(i)...)
@@ -130,8 +130,8 @@ func Start(tb testing.TB, bin string, n int, o Options) *Cluster {
 
 func (p *Cluster) secretFile() string { return filepath.Join(p.dir, "secret") }
 
-// add adds a node without starting it.
-func (p *Cluster) add(bin, rpc string, o Options) {
+// addNode adds a node without starting it.
+func (p *Cluster) addNode(bin, rpc string, o Options) {
 	tb, i := p.tb, len(p.procs)
 	tb.Helper()
 	name, public := fmt.Sprintf("n%d", i), o.addr(tb, i)
@@ -155,7 +155,7 @@ func (o Options) addr(tb testing.TB, i int) string {
 	if o.Host == nil {
 		return links.FreeAddr(tb)
 	}
-	return links.AddrOn(o.Host(i))
+	return links.FreeAddrOn(o.Host(i))
 }
 
 // printLog prints the end of a node's log.
@@ -312,7 +312,7 @@ func (p *Cluster) WaitLeader() int {
 			}
 			for _, m := range s.Nodes {
 				if m.Leader {
-					leader = p.byHTTP(m.HTTP)
+					leader = p.indexByHTTPAddr(m.HTTP)
 				}
 			}
 			return leader >= 0 && p.procs[leader].cmd != nil && !p.procs[leader].frozen
@@ -322,7 +322,7 @@ func (p *Cluster) WaitLeader() int {
 	return leader
 }
 
-func (p *Cluster) byHTTP(addr string) int {
+func (p *Cluster) indexByHTTPAddr(addr string) int {
 	return slices.IndexFunc(p.procs, func(proc *process) bool { return proc.public == addr })
 }
 
@@ -429,11 +429,11 @@ func (p *Cluster) converge() {
 		p.Start(i)
 	}
 	p.WaitReady()
-	wait.Until(p.tb, convergeWait, "convergence", p.unconverged)
+	wait.Until(p.tb, convergeWait, "convergence", p.unconvergedReason)
 }
 
-// unconverged returns the reason why the nodes have not converged yet, or "".
-func (p *Cluster) unconverged() string {
+// unconvergedReason returns the reason why the nodes have not converged yet, or "".
+func (p *Cluster) unconvergedReason() string {
 	s, err := p.Status(0)
 	if err != nil {
 		return err.Error()
@@ -447,16 +447,16 @@ func (p *Cluster) unconverged() string {
 		}
 	}
 	for i := range p.procs {
-		if p.procs[i].cmd != nil && !p.settled(i) {
+		if p.procs[i].cmd != nil && !p.isSettled(i) {
 			return fmt.Sprintf("node %d is not settled", i)
 		}
 	}
 	return ""
 }
 
-// settled reports whether node i has finished checking that it stores its copies of all uploads
+// isSettled reports whether node i has finished checking that it stores its copies of all uploads
 // that it knows of. Until then, the node's status may report too few missing copies.
-func (p *Cluster) settled(i int) bool {
+func (p *Cluster) isSettled(i int) bool {
 	b, err := p.AdminGet(i, "/metrics")
 	return err == nil && bytes.Contains(b, []byte("\nringbin_replica_unsettled 0\n"))
 }

@@ -26,7 +26,7 @@ func (p *Cluster) SetFlags(i int, flags ...string) {
 func (p *Cluster) Join(bin string, flags ...string) int {
 	p.tb.Helper()
 	i := len(p.procs)
-	p.add(bin, links.FreeAddr(p.tb), Options{})
+	p.addNode(bin, links.FreeAddr(p.tb), Options{})
 	p.procs[i].args = append(p.procs[i].args, flags...)
 	p.Start(i)
 	return i

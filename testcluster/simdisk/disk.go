@@ -89,13 +89,13 @@ func (d *Disk) Wipe(name string) error {
 func (d *Disk) FS() vfs.FS {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return diskFS{FS: errorfs.Wrap(d.mem, errorfs.InjectorFunc(d.inject)), d: d}
+	return diskFS{FS: errorfs.Wrap(d.mem, errorfs.InjectorFunc(d.injectFault)), d: d}
 }
 
 // syncs are the operations that make data durable.
 var syncs = []errorfs.OpKind{errorfs.OpFileSync, errorfs.OpFileSyncData, errorfs.OpFileSyncTo}
 
-func (d *Disk) inject(op errorfs.Op) error {
+func (d *Disk) injectFault(op errorfs.Op) error {
 	for {
 		d.mu.Lock()
 		t, changed := d.trouble, d.changed

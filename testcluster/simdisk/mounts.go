@@ -150,7 +150,7 @@ func (m *Mounts) resolve(p *process, name string) (*volume, string) {
 // do runs one operation on the volume, subject to the drive's faults.
 func (v *volume) do(op func(Memory) error) error {
 	for {
-		hungUntil, err := v.try(op)
+		hungUntil, err := v.runUnlessHanging(op)
 		if hungUntil == nil {
 			return err
 		}
@@ -162,8 +162,9 @@ func (v *volume) do(op func(Memory) error) error {
 	}
 }
 
-// try runs an operation unless the drive hangs. In that case it returns a channel that signals the drive's next change.
-func (v *volume) try(op func(Memory) error) (hungUntil <-chan struct{}, err error) {
+// runUnlessHanging runs an operation unless the drive hangs. In that case it returns a channel that signals the drive's
+// next change.
+func (v *volume) runUnlessHanging(op func(Memory) error) (hungUntil <-chan struct{}, err error) {
 	v.mounts.mu.RLock()
 	defer v.mounts.mu.RUnlock()
 	d := v.drive

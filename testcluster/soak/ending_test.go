@@ -56,12 +56,12 @@ func (s *soak) drain() {
 			s.skipDays(1)
 		}
 		time.Sleep(pause) // a step of the clean-up may depend on the one before it
-		left, err := s.load.Retire()
+		left, err := s.load.RetireExpired()
 		if err != nil {
 			s.t.Fatal(err)
 		}
 		s.drained = s.census()
-		found := s.drained.leftovers(s.load.Permanent(), kept)
+		found := s.drained.leftovers(s.load.MaxPermanentContents(), kept)
 		if left > 0 {
 			found = append(found, fmt.Sprintf("%d items have not ended", left))
 		}

@@ -162,7 +162,7 @@ func (w *watcher) events(load *workload.Steady) map[string]int {
 	w.mu.Lock()
 	counts := maps.Clone(w.counts)
 	w.mu.Unlock()
-	for kind, n := range load.Expired() {
+	for kind, n := range load.ExpiredCounts() {
 		switch kind {
 		case workload.KindObject:
 			counts[eventLifecycle] = n

@@ -59,14 +59,14 @@ func NewAuditor(w *Clients) *Auditor {
 	return &Auditor{Audit: Audit{Journalled: len(lines)}, w: w, lines: lines}
 }
 
-// Durable returns the CIDs that must still be readable: their upload was acknowledged, they have
+// DurableCIDs returns the CIDs that must still be readable: their upload was acknowledged, they have
 // not expired, and no client tried to delete them.
-func (a *Auditor) Durable() []storage.CID {
+func (a *Auditor) DurableCIDs() []storage.CID {
 	deleted := a.w.Deleted()
 	seen := map[storage.CID]bool{}
 	var cids []storage.CID
 	for _, l := range a.lines {
-		if (l.What == "upload" || l.What == "extend") && a.w.live(l.Expires) && !deleted[l.CID] && !seen[l.CID] {
+		if (l.What == "upload" || l.What == "extend") && a.w.staysLive(l.Expires) && !deleted[l.CID] && !seen[l.CID] {
 			seen[l.CID] = true
 			cids = append(cids, l.CID)
 		}
@@ -116,7 +116,7 @@ func (a *Auditor) CheckBuckets(how string) {
 // retryUntilResponse retries the function `ask` for up to 30 seconds while it fails with ErrNoResponse. Any
 // other error is returned at once.
 func retryUntilResponse(ask func() error) (err error) {
-	_ = persist(func() error { // the outcome is in err
+	_ = retryUntilSuccess(func() error { // the outcome is in err
 		if err = ask(); errors.Is(err, ErrNoResponse) {
 			return err
 		}
@@ -125,9 +125,9 @@ func retryUntilResponse(ask func() error) (err error) {
 	return err
 }
 
-// ReadAll reads content completely through each running node and checks its hash (invariants I1,
+// VerifyContent reads content completely through each running node and checks its hash (invariants I1,
 // I2). It returns the number of CIDs that some node failed to serve.
-func (a *Auditor) ReadAll(cids []storage.CID, how string) (lost int) {
+func (a *Auditor) VerifyContent(cids []storage.CID, how string) (lost int) {
 	a.w.tb.Helper()
 	var g errgroup.Group
 	g.SetLimit(checksAtOnce)
@@ -138,7 +138,7 @@ func (a *Auditor) ReadAll(cids []storage.CID, how string) (lost int) {
 		}
 		for j, cid := range cids {
 			g.Go(func() error {
-				if err := persist(func() error { _, err := a.w.factory.Client(i, "").Get(cid); return err }); err != nil {
+				if err := retryUntilSuccess(func() error { _, err := a.w.factory.Client(i, "").Get(cid); return err }); err != nil {
 					bad[j] = true // no race: g.Wait below ends one node's reads before the next node's start
 					return fmt.Errorf("I1: acknowledged %s through node %d%s: %w", cid, i, how, err)
 				}
@@ -157,8 +157,9 @@ func (a *Auditor) ReadAll(cids []storage.CID, how string) (lost int) {
 	return lost
 }
 
-// persist retries the function `ask` until it succeeds, for up to 30 seconds, because an election may be running.
-func persist(ask func() error) error {
+// retryUntilSuccess retries the function `ask` until it succeeds, for up to 30 seconds, because an election may be
+// running.
+func retryUntilSuccess(ask func() error) error {
 	err := ask()
 	for until := time.Now().Add(persistMax); err != nil && time.Now().Before(until); err = ask() {
 		time.Sleep(wait.PollEvery)
@@ -175,8 +176,8 @@ type entry struct {
 	CID    string `json:"cid"`
 }
 
-// historyOf asks node i for all ledger entries of the account that owns the API key. The oldest comes first.
-func (w *Clients) historyOf(i int, key string) ([]entry, error) {
+// fetchLedgerHistory asks node i for all ledger entries of the account that owns the API key. The oldest comes first.
+func (w *Clients) fetchLedgerHistory(i int, key string) ([]entry, error) {
 	var all []entry
 	for cursor := ""; ; {
 		a, err := w.factory.Client(i, key).Do(http.MethodGet, "/api/balance/history?limit=100&cursor="+url.QueryEscape(cursor), nil, nil)
@@ -220,13 +221,13 @@ func (a *Auditor) CheckLedger() {
 				continue
 			}
 			var entries []entry
-			err := persist(func() (err error) { entries, err = a.w.historyOf(i, key); return err })
+			err := retryUntilSuccess(func() (err error) { entries, err = a.w.fetchLedgerHistory(i, key); return err })
 			switch {
 			case err != nil:
 				a.w.tb.Errorf("account %s through node %d: %v", id, i, err)
 			case first == nil:
 				first = entries
-				a.join(id, entries, byAccount[id], abandoned[id])
+				a.matchLedgerToJournal(id, entries, byAccount[id], abandoned[id])
 			case !slices.Equal(first, entries):
 				a.w.tb.Errorf("I10: account %s has another history through node %d", id, i)
 			}
@@ -237,8 +238,8 @@ func (a *Auditor) CheckLedger() {
 // bill is the map key for counting ledger entries: the entry's type and the CID that was paid for.
 type bill struct{ kind, cid string }
 
-// join compares one account's ledger entries with the operations that its client recorded.
-func (a *Auditor) join(id string, entries []entry, lines []client.Acknowledged, abandoned []Attempt) {
+// matchLedgerToJournal compares one account's ledger entries with the operations that its client recorded.
+func (a *Auditor) matchLedgerToJournal(id string, entries []entry, lines []client.Acknowledged, abandoned []Attempt) {
 	a.w.tb.Helper()
 	a.Entries += len(entries)
 	paid, deposits := map[bill]int{}, map[string]int64{}

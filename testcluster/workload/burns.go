@@ -39,14 +39,14 @@ func newBurnText(size int) string {
 	return mark + strings.Repeat(".", max(0, size-len(mark)))
 }
 
-// markOf returns the unique prefix of a text from newBurnText.
-func markOf(text string) []byte {
+// burnTextPrefix returns the unique prefix of a text from newBurnText.
+func burnTextPrefix(text string) []byte {
 	mark, _, _ := strings.Cut(text, ".")
 	return []byte(mark)
 }
 
-// createBurn sends the request that creates a burn-after-read paste.
-func createBurn(c *client.Client, text, expiry string) (client.Answer, error) {
+// sendCreateBurnPaste sends the request that creates a burn-after-read paste.
+func sendCreateBurnPaste(c *client.Client, text, expiry string) (client.Answer, error) {
 	b, err := json.Marshal(map[string]any{"content": text, "language": "plaintext", "burn_after_read": 1, "expiry": expiry})
 	if err != nil {
 		return client.Answer{}, err
@@ -54,8 +54,9 @@ func createBurn(c *client.Client, text, expiry string) (client.Answer, error) {
 	return c.Do(http.MethodPost, "/api/v1/paste_create.php", map[string]string{"Content-Type": "application/json"}, bytes.NewReader(b))
 }
 
-// burnOf parses the response to the request that created a burn-after-read paste, and returns a tracker for that paste.
-func burnOf(a client.Answer, token, text string) (*OpenBurn, error) {
+// parseBurnResponse parses the response to the request that created a burn-after-read paste, and returns a tracker for
+// that paste.
+func parseBurnResponse(a client.Answer, token, text string) (*OpenBurn, error) {
 	var made struct {
 		OK   bool
 		Hash string
@@ -66,15 +67,15 @@ func burnOf(a client.Answer, token, text string) (*OpenBurn, error) {
 	return &OpenBurn{Hash: made.Hash, token: token, texts: []string{text}}, nil
 }
 
-// NewBurn creates a burn-after-read paste with a text of the given size in bytes.
+// CreateBurnPaste creates a burn-after-read paste with a text of the given size in bytes.
 // The client's token needs the write scope.
-func NewBurn(c *client.Client, size int) (*OpenBurn, error) {
+func CreateBurnPaste(c *client.Client, size int) (*OpenBurn, error) {
 	text := newBurnText(size)
-	a, err := createBurn(c, text, "never")
+	a, err := sendCreateBurnPaste(c, text, "never")
 	if err != nil {
 		return nil, err
 	}
-	return burnOf(a, c.Key, text)
+	return parseBurnResponse(a, c.Key, text)
 }
 
 // postForm sends a form as POST.
@@ -132,10 +133,10 @@ func (race BurnRace) read(b *OpenBurn, k int, r *rand.Rand) error {
 		c := race.Client(i, b.token)
 		c.Patience = patience
 		if try == 0 && r.Float64() < race.HangUp {
-			c.HangUp = drawn(r, hangUpMax) + 1
+			c.HangUp = randomDuration(r, hangUpMax) + 1
 		}
 		a, err := way.read(c, b.Hash)
-		if b.record(fmt.Sprintf("reader %d through %s of node %d", k, way.name, i), a, err) {
+		if b.recordResponse(fmt.Sprintf("reader %d through %s of node %d", k, way.name, i), a, err) {
 			return nil
 		}
 		time.Sleep(tryPause) // pause before the retry
@@ -143,12 +144,12 @@ func (race BurnRace) read(b *OpenBurn, k int, r *rand.Rand) error {
 	return fmt.Errorf("a paste that burns: %w", ErrNoResponse)
 }
 
-// record records an answer to a reader. It reports whether the answer was final.
-func (b *OpenBurn) record(who string, a client.Answer, err error) (final bool) {
+// recordResponse records an answer to a reader. It reports whether the answer was final.
+func (b *OpenBurn) recordResponse(who string, a client.Answer, err error) (final bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for _, text := range b.texts {
-		if !bytes.Contains(a.Body, markOf(text)) {
+		if !bytes.Contains(a.Body, burnTextPrefix(text)) {
 			continue
 		}
 		b.got, b.shown = append(b.got, fmt.Sprintf("%s (%d)", who, a.Status)), text
@@ -158,7 +159,7 @@ func (b *OpenBurn) record(who string, a client.Answer, err error) (final bool) {
 		return true
 	}
 	switch {
-	case err != nil && neverSent(err):
+	case err != nil && wasNeverSent(err):
 	case err != nil, a.Status == http.StatusServiceUnavailable:
 		b.open++
 	case a.Status == http.StatusGone:

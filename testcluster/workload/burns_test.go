@@ -47,7 +47,7 @@ func TestBurnJudge(t *testing.T) {
 	} {
 		b := &OpenBurn{texts: []string{first, second}, edited: c.edited}
 		for _, s := range c.told {
-			b.record("somebody", client.Answer{Status: s.status, Body: []byte(s.body)}, s.err)
+			b.recordResponse("somebody", client.Answer{Status: s.status, Body: []byte(s.body)}, s.err)
 		}
 		err := b.Judge()
 		switch {

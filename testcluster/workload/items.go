@@ -71,11 +71,11 @@ type itemKind struct {
 
 var itemKinds = []itemKind{
 	{name: KindUpload, days: retentionDays, setUp: func(*owner) error { return nil }, create: (*owner).createUpload},
-	{name: KindPaste, days: itemDays, setUp: withKey(`{"name":"test","api":"paste69"}`), create: (*owner).createPaste},
-	{name: KindLink, days: itemDays, setUp: withKey(`{"name":"test","api":"paste69"}`), create: (*owner).createLink},
-	{name: KindNote, days: itemDays, setUp: withKey(client.TokenRequest(0, "read", "write")), create: (*owner).createNote},
-	{name: KindBin, days: itemDays, setUp: withKey(`{"api":"jsonbin"}`), create: (*owner).createBin, remove: (*owner).deleteBin},
-	{name: KindObject, days: itemDays, setUp: (*owner).setUpBucket, create: (*owner).createObject, remove: (*owner).versionsRemoved},
+	{name: KindPaste, days: itemDays, setUp: setUpWithKey(`{"name":"test","api":"paste69"}`), create: (*owner).createPaste},
+	{name: KindLink, days: itemDays, setUp: setUpWithKey(`{"name":"test","api":"paste69"}`), create: (*owner).createLink},
+	{name: KindNote, days: itemDays, setUp: setUpWithKey(client.TokenRequestBody(0, "read", "write")), create: (*owner).createNote},
+	{name: KindBin, days: itemDays, setUp: setUpWithKey(`{"api":"jsonbin"}`), create: (*owner).createBin, remove: (*owner).deleteBin},
+	{name: KindObject, days: itemDays, setUp: (*owner).setUpBucket, create: (*owner).createObject, remove: (*owner).allVersionsRemoved},
 }
 
 // owner is a client that stores items of one kind. It checks that each is readable during its lifetime, and
@@ -91,8 +91,8 @@ type owner struct {
 	expired   atomic.Int64
 }
 
-// turn creates an item, reads a random one, and retires the oldest ones.
-func (o *owner) turn() error {
+// step creates an item, reads a random one, and retires the oldest ones.
+func (o *owner) step() error {
 	if o.me == nil {
 		// Most of these APIs have no Idempotency-Key, so a retry leaves a second item that the client does not know.
 		o.patient = true
@@ -102,11 +102,11 @@ func (o *owner) turn() error {
 		return o.kind.setUp(o)
 	}
 	permanent := len(o.permanent) < permanentItems
-	it, err := o.kind.create(o, hex.EncodeToString(o.bytes(itemBytesMin+o.r.IntN(itemBytesMax))), permanent)
+	it, err := o.kind.create(o, hex.EncodeToString(o.randomBytes(itemBytesMin+o.r.IntN(itemBytesMax))), permanent)
 	if err != nil {
 		return fmt.Errorf("%s: %w", o.kind.name, err)
 	}
-	o.w.ack()
+	o.w.recordWriteAck()
 	if permanent {
 		o.permanent = append(o.permanent, it)
 		return nil
@@ -116,29 +116,29 @@ func (o *owner) turn() error {
 	if err := o.readRandom(); err != nil {
 		return err
 	}
-	return o.retire(retiredPerTurn)
+	return o.retireOldest(retiredPerTurn)
 }
 
 // readRandom reads a live item. It leaves the permanent ones to [Inventory.Check], because a link keeps
 // its click statistics of every day for as long as it exists.
 func (o *owner) readRandom() error {
 	it := o.items[o.r.IntN(len(o.items))]
-	if !o.w.live(it.expires) {
+	if !o.w.staysLive(it.expires) {
 		it = o.items[len(o.items)-1]
 	}
-	a, i, err := o.untilFinal(it.key, it.get)
+	a, i, err := o.retryUntilFinal(it.key, it.get)
 	if err == nil {
 		err = it.checkLive(a)
 	}
 	if err != nil {
 		return fmt.Errorf("%s through node %d: %w", o.kind.name, i, err)
 	}
-	o.w.read()
+	o.w.recordRead()
 	return nil
 }
 
-// retire checks that the oldest items are gone if their lifetime is over, and forgets up to limit of them.
-func (o *owner) retire(limit int) error {
+// retireOldest checks that the oldest items are gone if their lifetime is over, and forgets up to limit of them.
+func (o *owner) retireOldest(limit int) error {
 	for ; limit > 0 && len(o.items) > 0 && o.w.now().Sub(o.items[0].expires) > expiryRounding; limit-- {
 		it := o.items[0]
 		if o.kind.remove != nil {
@@ -146,7 +146,7 @@ func (o *owner) retire(limit int) error {
 				return err
 			}
 		}
-		a, i, err := o.untilFinal(it.key, it.get)
+		a, i, err := o.retryUntilFinal(it.key, it.get)
 		if err != nil || a.Status != http.StatusNotFound && a.Status != http.StatusGone {
 			return fmt.Errorf("I14: %s ended at %v, and at %v node %d answers: %w %d %.200s", it.path, it.expires, o.w.now(), i, err, a.Status, a.Body)
 		}
@@ -156,8 +156,8 @@ func (o *owner) retire(limit int) error {
 	return nil
 }
 
-// withKey returns a setUp function that creates an API key with the given request body.
-func withKey(request string) func(*owner) error {
+// setUpWithKey returns a setUp function that creates an API key with the given request body.
+func setUpWithKey(request string) func(*owner) error {
 	return func(o *owner) error {
 		k, err := o.makeKey(o.w.factory.OperatorToken(), "/api/admin/accounts/"+o.me.id+"/apikeys", request)
 		o.apiKey = k.Key
@@ -171,10 +171,10 @@ type created struct {
 	Hash           string
 }
 
-// write sends a JSON body with the owner's key until a node answers, and requires success.
-func (o *owner) write(method, path, body string) (made created, err error) {
+// postJSON sends a JSON body with the owner's key until a node answers, and requires success.
+func (o *owner) postJSON(method, path, body string) (made created, err error) {
 	header := map[string]string{"Content-Type": "application/json", "X-Master-Key": o.apiKey, "X-Bin-Versioning": "true"}
-	a, i, err := o.untilFinal(o.apiKey, func(c *client.Client) (client.Answer, error) {
+	a, i, err := o.retryUntilFinal(o.apiKey, func(c *client.Client) (client.Answer, error) {
 		return c.Do(method, path, header, strings.NewReader(body))
 	})
 	if err != nil || a.Status != http.StatusOK {
@@ -183,8 +183,8 @@ func (o *owner) write(method, path, body string) (made created, err error) {
 	return made, a.JSON(&made)
 }
 
-// lifetime returns `limited`, or the APIs' word for no expiry.
-func lifetime(permanent bool, limited string) string {
+// lifetimeParam returns `limited`, or the APIs' word for no expiry.
+func lifetimeParam(permanent bool, limited string) string {
 	if permanent {
 		return "never"
 	}
@@ -200,35 +200,35 @@ func (o *owner) createUpload(text string, permanent bool) (item, error) {
 }
 
 func (o *owner) createPaste(text string, permanent bool) (item, error) {
-	made, err := o.write(http.MethodPost, "/p", fmt.Sprintf(`{"content":%q,"expires_in":%q}`, text, lifetime(permanent, "7d")))
+	made, err := o.postJSON(http.MethodPost, "/p", fmt.Sprintf(`{"content":%q,"expires_in":%q}`, text, lifetimeParam(permanent, "7d")))
 	return item{path: "/raw/" + made.Data.ID, text: text}, err
 }
 
 func (o *owner) createLink(text string, permanent bool) (item, error) {
 	target := "https://example.org/" + text[:itemBytesMin]
-	made, err := o.write(http.MethodPost, "/u", fmt.Sprintf(`{"url":%q,"expires_in":%q}`, target, lifetime(permanent, "7d")))
+	made, err := o.postJSON(http.MethodPost, "/u", fmt.Sprintf(`{"url":%q,"expires_in":%q}`, target, lifetimeParam(permanent, "7d")))
 	return item{path: "/u/" + made.Data.ID, text: target}, err
 }
 
 func (o *owner) createNote(text string, permanent bool) (item, error) {
-	made, err := o.write(http.MethodPost, "/api/v1/paste_create.php", fmt.Sprintf(`{"content":%q,"language":"plaintext","expiry":%q}`, text, lifetime(permanent, "1w")))
+	made, err := o.postJSON(http.MethodPost, "/api/v1/paste_create.php", fmt.Sprintf(`{"content":%q,"language":"plaintext","expiry":%q}`, text, lifetimeParam(permanent, "1w")))
 	return item{path: "/api/v1/raw.php?hash=" + made.Hash, key: o.apiKey, text: text}, err
 }
 
 // createBin creates a bin with two versions.
 func (o *owner) createBin(text string, _ bool) (item, error) {
-	made, err := o.write(http.MethodPost, "/v3/b", fmt.Sprintf(`{"draft":%q}`, text[:itemBytesMin]))
+	made, err := o.postJSON(http.MethodPost, "/v3/b", fmt.Sprintf(`{"draft":%q}`, text[:itemBytesMin]))
 	if err != nil {
 		return item{}, err
 	}
 	path := "/v3/b/" + made.Metadata.ID
-	_, err = o.write(http.MethodPut, path, fmt.Sprintf(`{"text":%q}`, text))
+	_, err = o.postJSON(http.MethodPut, path, fmt.Sprintf(`{"text":%q}`, text))
 	return item{path: path + "/latest", header: map[string]string{"X-Master-Key": o.apiKey}, text: text}, err
 }
 
 // deleteBin deletes a bin, because JSONBin has no expiry. A retried request finds the bin gone.
 func (o *owner) deleteBin(it item) (bool, error) {
-	a, i, err := o.untilFinal("", func(c *client.Client) (client.Answer, error) {
+	a, i, err := o.retryUntilFinal("", func(c *client.Client) (client.Answer, error) {
 		return c.Do(http.MethodDelete, strings.TrimSuffix(it.path, "/latest"), it.header, nil)
 	})
 	if err != nil || a.Status != http.StatusOK && a.Status != http.StatusNotFound {
@@ -255,7 +255,7 @@ func (o *owner) setUpBucket() (err error) {
 
 func (o *owner) putS3(path, body string) error {
 	sum := md5.Sum([]byte(body))
-	a, _, err := o.send(o.bucket, http.MethodPut, path, map[string]string{"Content-MD5": base64.StdEncoding.EncodeToString(sum[:])}, []byte(body))
+	a, _, err := o.sendSigned(o.bucket, http.MethodPut, path, map[string]string{"Content-MD5": base64.StdEncoding.EncodeToString(sum[:])}, []byte(body))
 	if err != nil || a.Status != http.StatusOK {
 		return fmt.Errorf("put %s: %w %d %s", path, err, a.Status, a.Body)
 	}
@@ -271,11 +271,11 @@ func (o *owner) createObject(text string, permanent bool) (item, error) {
 	return item{path: "/" + o.bucket.Name + name, key: o.bucket.Secret, keyID: o.bucket.KeyID, text: text}, o.putS3(name, text)
 }
 
-// versionsRemoved reports whether the lifecycle rules have removed all versions and markers of an object. A
+// allVersionsRemoved reports whether the lifecycle rules have removed all versions and markers of an object. A
 // read cannot show that, because it hides an expired object even before the rules have run.
-func (o *owner) versionsRemoved(it item) (bool, error) {
+func (o *owner) allVersionsRemoved(it item) (bool, error) {
 	name := strings.TrimPrefix(it.path, "/"+o.bucket.Name+"/")
-	a, _, err := o.send(o.bucket, http.MethodGet, "?versions&prefix="+name, nil, nil)
+	a, _, err := o.sendSigned(o.bucket, http.MethodGet, "?versions&prefix="+name, nil, nil)
 	if err != nil || a.Status != http.StatusOK {
 		return false, fmt.Errorf("list the versions of %s: %w %d %s", name, err, a.Status, a.Body)
 	}

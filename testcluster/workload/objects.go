@@ -41,9 +41,9 @@ type Bucket struct {
 	used time.Time // the cluster's date at the client's last operation
 }
 
-// forgetRetries makes all names writable again if the client has been idle for an hour of the cluster's
+// expireRetryState makes all names writable again if the client has been idle for an hour of the cluster's
 // time, because a command that has not taken effect expires long before that.
-func (b *Bucket) forgetRetries(now time.Time) {
+func (b *Bucket) expireRetryState(now time.Time) {
 	if now.Sub(b.used) > time.Hour {
 		for name, o := range b.Objects {
 			o.Repeated = false
@@ -62,9 +62,9 @@ type StoredObject struct {
 	Repeated bool
 }
 
-// useBucket performs one random operation of an S3 client. Nobody else changes its bucket, so every
+// randomS3Operation performs one random operation of an S3 client. Nobody else changes its bucket, so every
 // node must answer exactly as the client expects.
-func (cl *worker) useBucket() error {
+func (cl *worker) randomS3Operation() error {
 	if err := cl.ensureAccount(); err != nil {
 		return err
 	}
@@ -72,15 +72,15 @@ func (cl *worker) useBucket() error {
 		return cl.newBucket()
 	}
 	b := cl.me.bucket
-	b.forgetRetries(cl.w.now())
+	b.expireRetryState(cl.w.now())
 	name := fmt.Sprintf("%c/%d", 'a'+rune(cl.r.IntN(bucketFolders)), cl.r.IntN(folderNames))
 	switch n := cl.r.IntN(20); {
 	case n < 2:
-		return cl.check(b, b.CheckList)
+		return cl.checkOnRandomNode(b, b.CheckList)
 	case n < 6 || b.Objects[name].Repeated:
-		return cl.check(b, func(c *client.Client) error { return b.CheckObject(c, name) })
+		return cl.checkOnRandomNode(b, func(c *client.Client) error { return b.CheckObject(c, name) })
 	case n < 8:
-		return cl.race(b, name)
+		return cl.raceConditionalPuts(b, name)
 	case n < 10:
 		return cl.putParts(b, name)
 	case n < 13 && b.Objects[name].ETag != "":
@@ -96,7 +96,7 @@ func (cl *worker) makeBucket() (*Bucket, error) {
 		return nil, err
 	}
 	b := &Bucket{Name: "b-" + strings.ToLower(cryptorand.Text()), KeyID: k.ID, Secret: k.Key, Objects: map[string]StoredObject{}}
-	if a, _, err := cl.send(b, http.MethodPut, "", nil, nil); err != nil || a.Status != http.StatusOK && !bytes.Contains(a.Body, []byte("BucketAlreadyOwnedByYou")) {
+	if a, _, err := cl.sendSigned(b, http.MethodPut, "", nil, nil); err != nil || a.Status != http.StatusOK && !bytes.Contains(a.Body, []byte("BucketAlreadyOwnedByYou")) {
 		return nil, fmt.Errorf("make a bucket: %w %d %s", err, a.Status, a.Body)
 	}
 	return b, nil
@@ -113,11 +113,11 @@ func (cl *worker) newBucket() error {
 	return nil
 }
 
-// send sends a signed request until a node gives a final answer. It reports whether it sent the request
+// sendSigned sends a signed request until a node gives a final answer. It reports whether it sent the request
 // more than once.
-func (cl *worker) send(b *Bucket, method, path string, header map[string]string, body []byte) (a client.Answer, repeated bool, err error) {
+func (cl *worker) sendSigned(b *Bucket, method, path string, header map[string]string, body []byte) (a client.Answer, repeated bool, err error) {
 	tries := 0
-	a, _, err = cl.untilFinal(b.Secret, func(c *client.Client) (client.Answer, error) {
+	a, _, err = cl.retryUntilFinal(b.Secret, func(c *client.Client) (client.Answer, error) {
 		tries++
 		c.KeyID = b.KeyID
 		return c.Do(method, "/"+b.Name+path, header, bytes.NewReader(body))
@@ -125,56 +125,56 @@ func (cl *worker) send(b *Bucket, method, path string, header map[string]string,
 	return a, tries > 1, err
 }
 
-// once returns the headers for a conditional S3 write with a random invocation id. The cluster
+// conditionalWriteHeaders returns the headers for a conditional S3 write with a random invocation id. The cluster
 // applies such a write at most once, however often the client retries it.
-func once(condition, etag string) map[string]string {
+func conditionalWriteHeaders(condition, etag string) map[string]string {
 	return map[string]string{condition: etag, "Amz-Sdk-Invocation-Id": cryptorand.Text()}
 }
 
 // putObject writes an object. Half of the writes are conditional (If-Match or If-None-Match), and must succeed too.
 func (cl *worker) putObject(b *Bucket, name string) error {
-	content := cl.bytes(1 + cl.r.IntN(objectBytesMax))
+	content := cl.randomBytes(1 + cl.r.IntN(objectBytesMax))
 	var header map[string]string
 	switch was := b.Objects[name].ETag; {
 	case cl.r.IntN(2) == 0:
 	case was == "":
-		header = once("If-None-Match", "*")
+		header = conditionalWriteHeaders("If-None-Match", "*")
 	default:
-		header = once("If-Match", was)
+		header = conditionalWriteHeaders("If-Match", was)
 	}
-	a, repeated, err := cl.send(b, http.MethodPut, "/"+name, header, content)
+	a, repeated, err := cl.sendSigned(b, http.MethodPut, "/"+name, header, content)
 	if err != nil || a.Status != http.StatusOK {
 		return fmt.Errorf("I8: put %s, with the headers %v: %w %d %s", name, header, err, a.Status, a.Body)
 	}
 	b.Objects[name] = StoredObject{CID: storage.SumCID(content), ETag: a.Header.Get("ETag"), Repeated: repeated && header == nil}
-	cl.w.ack()
+	cl.w.recordWriteAck()
 	return nil
 }
 
 func (cl *worker) deleteObject(b *Bucket, name string) error {
 	var header map[string]string
 	if cl.r.IntN(2) == 0 {
-		header = once("If-Match", b.Objects[name].ETag)
+		header = conditionalWriteHeaders("If-Match", b.Objects[name].ETag)
 	}
-	a, repeated, err := cl.send(b, http.MethodDelete, "/"+name, header, nil)
+	a, repeated, err := cl.sendSigned(b, http.MethodDelete, "/"+name, header, nil)
 	if err != nil || a.Status != http.StatusNoContent {
 		return fmt.Errorf("I8: delete %s, with the headers %v: %w %d %s", name, header, err, a.Status, a.Body)
 	}
 	b.Objects[name] = StoredObject{Repeated: repeated && header == nil}
-	cl.w.ack()
+	cl.w.recordWriteAck()
 	return nil
 }
 
 // putParts writes an object with a multipart upload.
 func (cl *worker) putParts(b *Bucket, name string) error {
-	a, _, err := cl.send(b, http.MethodPost, "/"+name+"?uploads", nil, nil)
+	a, _, err := cl.sendSigned(b, http.MethodPost, "/"+name+"?uploads", nil, nil)
 	var begun struct {
 		UploadID string `xml:"UploadId"`
 	}
 	if err = errors.Join(err, xml.Unmarshal(a.Body, &begun)); err != nil || a.Status != http.StatusOK {
 		return fmt.Errorf("begin an upload: %w %d %s", err, a.Status, a.Body)
 	}
-	parts := [][]byte{cl.bytes(1 + cl.r.IntN(objectBytesMax))}
+	parts := [][]byte{cl.randomBytes(1 + cl.r.IntN(objectBytesMax))}
 	if cl.r.IntN(firstPartsEvery) == 0 {
 		parts = [][]byte{firstPart, parts[0]}
 	}
@@ -188,7 +188,7 @@ func (cl *worker) putParts(b *Bucket, name string) error {
 	}
 	upload := "uploadId=" + begun.UploadID
 	for i, content := range parts {
-		a, _, err := cl.send(b, http.MethodPut, fmt.Sprintf("/%s?partNumber=%d&%s", name, i+1, upload), nil, content)
+		a, _, err := cl.sendSigned(b, http.MethodPut, fmt.Sprintf("/%s?partNumber=%d&%s", name, i+1, upload), nil, content)
 		if err != nil || a.Status != http.StatusOK {
 			return fmt.Errorf("put part %d of %s: %w %d %s", i+1, name, err, a.Status, a.Body)
 		}
@@ -198,26 +198,26 @@ func (cl *worker) putParts(b *Bucket, name string) error {
 	if err != nil {
 		return err
 	}
-	a, _, err = cl.send(b, http.MethodPost, "/"+name+"?"+upload, nil, body)
+	a, _, err = cl.sendSigned(b, http.MethodPost, "/"+name+"?"+upload, nil, body)
 	var done struct{ ETag string }
 	if err = errors.Join(err, xml.Unmarshal(a.Body, &done)); err != nil || a.Status != http.StatusOK || done.ETag == "" {
 		return fmt.Errorf("I8: complete the upload of %s: %w %d %s", name, err, a.Status, a.Body)
 	}
 	b.Objects[name] = StoredObject{CID: storage.SumCID(bytes.Join(parts, nil)), ETag: done.ETag}
-	cl.w.ack()
+	cl.w.recordWriteAck()
 	return nil
 }
 
-// race has several writers put the same object concurrently, with If-None-Match: *. Exactly one
+// raceConditionalPuts has several writers put the same object concurrently, with If-None-Match: *. Exactly one
 // must succeed if the object does not exist yet, and none if it does.
-func (cl *worker) race(b *Bucket, name string) error {
+func (cl *worker) raceConditionalPuts(b *Bucket, name string) error {
 	var group errgroup.Group
 	contents, won, repeated := make([][]byte, writersAtOnce), make([]string, writersAtOnce), make([]bool, writersAtOnce)
 	for i := range writersAtOnce {
 		writer := &worker{w: cl.w, id: cl.id, r: rand.New(rand.NewPCG(cl.r.Uint64(), uint64(i)))}
-		contents[i] = cl.bytes(1 + cl.r.IntN(objectBytesMax))
+		contents[i] = cl.randomBytes(1 + cl.r.IntN(objectBytesMax))
 		group.Go(func() error {
-			a, again, err := writer.send(b, http.MethodPut, "/"+name, once("If-None-Match", "*"), contents[i])
+			a, again, err := writer.sendSigned(b, http.MethodPut, "/"+name, conditionalWriteHeaders("If-None-Match", "*"), contents[i])
 			switch {
 			case err == nil && a.Status == http.StatusOK:
 				won[i] = a.Header.Get("ETag")
@@ -238,7 +238,7 @@ func (cl *worker) race(b *Bucket, name string) error {
 	}
 	for i, etag := range won {
 		if etag != "" {
-			cl.w.ack()
+			cl.w.recordWriteAck()
 			winners++
 			o = StoredObject{CID: storage.SumCID(contents[i]), ETag: etag}
 		}
@@ -251,11 +251,12 @@ func (cl *worker) race(b *Bucket, name string) error {
 	return nil
 }
 
-// check runs the function `check` with a client of a random node. If the node does not answer, the check passes.
-func (cl *worker) check(b *Bucket, check func(*client.Client) error) error {
+// checkOnRandomNode runs the function `check` with a client of a random node. If the node does not answer, the check
+// passes.
+func (cl *worker) checkOnRandomNode(b *Bucket, check func(*client.Client) error) error {
 	i := cl.r.IntN(cl.w.nodes.Len())
 	if !cl.w.nodes.Up(i) {
-		time.Sleep(time.Millisecond) // a pause between two tries, as in untilFinal
+		time.Sleep(time.Millisecond) // a pause between two tries, as in retryUntilFinal
 		return nil
 	}
 	c := b.Client(cl.w.factory, i)
@@ -276,7 +277,7 @@ func (b *Bucket) Client(f *client.Factory, i int) *client.Client {
 // get sends one request. It returns ErrNoResponse if the node gives no final answer.
 func (b *Bucket) get(c *client.Client, path string) (client.Answer, error) {
 	a, err := c.Do(http.MethodGet, "/"+b.Name+path, nil, nil)
-	if err != nil || !final(a) {
+	if err != nil || !isFinalResponse(a) {
 		return a, fmt.Errorf("%w: %w %d %s", ErrNoResponse, err, a.Status, a.Body)
 	}
 	return a, nil

@@ -40,17 +40,17 @@ func StartSteady(tb testing.TB, nodes Nodes, factory *client.Factory, now func()
 	defer s.Pause()() // each owner must know its client before its first turn
 	for _, kind := range itemKinds {
 		o := &owner{kind: kind}
-		o.worker = s.startClient(func(*worker) error { return o.turn() })
+		o.worker = s.startClient(func(*worker) error { return o.step() })
 		s.owners = append(s.owners, o)
 	}
-	for _, turn := range []func(*worker) error{(*worker).spend, (*worker).register, (*worker).burn, (*worker).useBucket, (*worker).checkRandom} {
+	for _, turn := range []func(*worker) error{(*worker).randomPaidOperation, (*worker).toggleFixedContent, (*worker).raceBurnPaste, (*worker).randomS3Operation, (*worker).checkRandom} {
 		s.startClient(turn)
 	}
 	return s
 }
 
-// Expired returns, by kind, how many items the clients have seen disappear at the end of their lifetime.
-func (s *Steady) Expired() map[string]int {
+// ExpiredCounts returns, by kind, how many items the clients have seen disappear at the end of their lifetime.
+func (s *Steady) ExpiredCounts() map[string]int {
 	expired := map[string]int{}
 	for _, o := range s.owners {
 		expired[o.kind.name] = int(o.expired.Load())
@@ -58,18 +58,18 @@ func (s *Steady) Expired() map[string]int {
 	return expired
 }
 
-// Retire deletes or checks the items whose lifetime is over, as running clients do. It returns the number
+// RetireExpired deletes or checks the items whose lifetime is over, as running clients do. It returns the number
 // of items that are left and not permanent. The clients must have stopped.
-func (s *Steady) Retire() (left int, err error) {
+func (s *Steady) RetireExpired() (left int, err error) {
 	for _, o := range s.owners {
-		err = errors.Join(err, o.retire(len(o.items)))
+		err = errors.Join(err, o.retireOldest(len(o.items)))
 		left += len(o.items)
 	}
 	return left, err
 }
 
-// Permanent returns an upper bound for the number of contents that outlive a stopped load.
-func (s *Steady) Permanent() int {
+// MaxPermanentContents returns an upper bound for the number of contents that outlive a stopped load.
+func (s *Steady) MaxPermanentContents() int {
 	const contentsEach = 2 // a bin has two versions, and an object up to two parts
 	n := registersPerAccount + contentsEach*permanentItems*len(s.owners)
 	for _, b := range s.Buckets() {
@@ -87,7 +87,7 @@ type Inventory struct {
 // Inventory returns the live content of all APIs. The clients must be paused or stopped.
 func (s *Steady) Inventory() Inventory {
 	s.tb.Helper()
-	inv := Inventory{uploads: NewAuditor(s.Clients).Durable()}
+	inv := Inventory{uploads: NewAuditor(s.Clients).DurableCIDs()}
 	// The client `register` may delete its uploads at any time.
 	for _, a := range s.accounts {
 		for _, content := range a.registers {
@@ -98,7 +98,7 @@ func (s *Steady) Inventory() Inventory {
 	for _, o := range s.owners {
 		inv.items = append(inv.items, o.permanent...)
 		for _, it := range o.items {
-			if s.live(it.expires) {
+			if s.staysLive(it.expires) {
 				inv.items = append(inv.items, it)
 			}
 		}
@@ -118,14 +118,14 @@ func (inv Inventory) Check(f *client.Factory, i int) error {
 	g.SetLimit(checksAtOnce)
 	for _, cid := range inv.uploads {
 		g.Go(func() error {
-			return persist(func() error { _, err := f.Client(i, "").Get(cid); return err })
+			return retryUntilSuccess(func() error { _, err := f.Client(i, "").Get(cid); return err })
 		})
 	}
 	for _, it := range inv.items {
 		g.Go(func() error {
 			return retryUntilResponse(func() error {
 				a, err := it.get(f.Client(i, it.key))
-				if err != nil || !final(a) {
+				if err != nil || !isFinalResponse(a) {
 					return errors.Join(ErrNoResponse, err, it.checkLive(a))
 				}
 				return it.checkLive(a)

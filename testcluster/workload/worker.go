@@ -24,7 +24,7 @@ type worker struct {
 	r  *rand.Rand
 	me *customer // the account in use
 
-	key     keyState // used only by keepKeys
+	key     keyState // used only by stepKeyLifecycle
 	patient bool     // the client never hangs up on purpose
 	late    bool     // an earlier try of the last request got no answer, and may still take effect
 }
@@ -63,10 +63,10 @@ func (w *Clients) clientOf(i int, key string) *client.Client {
 // seconds (giveUpAfter).
 var ErrNoResponse = errors.New("nobody answered")
 
-// untilFinal sends the same request to one node after another until a node gives
+// retryUntilFinal sends the same request to one node after another until a node gives
 // a final answer. It returns the answer and the node's index. The request must
 // carry an Idempotency-Key, or do no harm when it takes effect twice.
-func (cl *worker) untilFinal(key string, ask func(c *client.Client) (client.Answer, error)) (client.Answer, int, error) {
+func (cl *worker) retryUntilFinal(key string, ask func(c *client.Client) (client.Answer, error)) (client.Answer, int, error) {
 	unsure := -1 // the last node that left the outcome unknown
 	until := time.Now().Add(giveUpAfter)
 	for try := 0; time.Now().Before(until); try++ {
@@ -77,10 +77,10 @@ func (cl *worker) untilFinal(key string, ask func(c *client.Client) (client.Answ
 		c := cl.w.factory.Client(i, key)
 		c.Patience = patience
 		if try == 0 && !cl.patient && cl.r.Float64() < hangUpShare {
-			c.HangUp = drawn(cl.r, hangUpMax) + 1
+			c.HangUp = randomDuration(cl.r, hangUpMax) + 1
 		}
 		a, err := ask(c)
-		if err == nil && final(a) {
+		if err == nil && isFinalResponse(a) {
 			if unsure >= 0 && unsure != i {
 				cl.w.Retried.Add(1)
 			}
@@ -88,7 +88,7 @@ func (cl *worker) untilFinal(key string, ask func(c *client.Client) (client.Answ
 			return a, i, nil
 		}
 		cl.w.logFailure(cl.id, i, a, err)
-		if err != nil && !neverSent(err) || err == nil && a.Header.Get("X-Outcome") == "unknown" {
+		if err != nil && !wasNeverSent(err) || err == nil && a.Header.Get("X-Outcome") == "unknown" {
 			unsure = i
 			cl.w.Unknown.Add(1)
 		}
@@ -97,17 +97,19 @@ func (cl *worker) untilFinal(key string, ask func(c *client.Client) (client.Answ
 	return client.Answer{}, -1, ErrNoResponse
 }
 
-// drawn returns a random duration below d.
-func drawn(r *rand.Rand, d time.Duration) time.Duration { return time.Duration(r.Int64N(int64(d))) }
+// randomDuration returns a random duration below d.
+func randomDuration(r *rand.Rand, d time.Duration) time.Duration {
+	return time.Duration(r.Int64N(int64(d)))
+}
 
-// final reports whether an answer decides the request. Three kinds of answers do not: 5xx, 429,
+// isFinalResponse reports whether an answer decides the request. Three kinds of answers do not: 5xx, 429,
 // and a 409 because another node still handles a try with the same Idempotency-Key.
-func final(a client.Answer) bool {
+func isFinalResponse(a client.Answer) bool {
 	busy := a.Status == http.StatusConflict && bytes.Contains(a.Body, []byte("in_progress"))
 	return a.Status < http.StatusInternalServerError && !busy && a.Status != http.StatusTooManyRequests
 }
 
-func neverSent(err error) bool {
+func wasNeverSent(err error) bool {
 	op, ok := errors.AsType[*net.OpError](err)
 	return ok && op.Op == "dial"
 }
@@ -131,7 +133,7 @@ func (cl *worker) newAccount() error {
 	var made struct{ ID string }
 	idem, body := cryptorand.Text(), fmt.Sprintf(`{"email":"%s@example.com","name":"Test","balance_cents":%d}`, cryptorand.Text(), openingCents)
 	call := cl.w.History.Now()
-	a, i, err := cl.untilFinal(cl.w.factory.OperatorToken(), func(c *client.Client) (client.Answer, error) {
+	a, i, err := cl.retryUntilFinal(cl.w.factory.OperatorToken(), func(c *client.Client) (client.Answer, error) {
 		return c.Do(http.MethodPost, "/api/admin/accounts", map[string]string{"Idempotency-Key": idem}, bytes.NewReader([]byte(body)))
 	})
 	if err != nil {
@@ -148,7 +150,7 @@ func (cl *worker) newAccount() error {
 	cl.me = &customer{id: made.ID, key: k.Key}
 	cl.key = keyState{}
 	for range registersPerAccount {
-		cl.me.registers = append(cl.me.registers, cl.bytes(100+cl.r.IntN(900)))
+		cl.me.registers = append(cl.me.registers, cl.randomBytes(100+cl.r.IntN(900)))
 	}
 	cl.w.mu.Lock()
 	cl.w.accounts = append(cl.w.accounts, cl.me)
@@ -162,7 +164,7 @@ type madeKey struct{ ID, Key string }
 // key exists, but no client knows its secret.
 func (cl *worker) makeKey(key, path, body string) (madeKey, error) {
 	var k madeKey
-	a, _, err := cl.untilFinal(key, func(c *client.Client) (client.Answer, error) {
+	a, _, err := cl.retryUntilFinal(key, func(c *client.Client) (client.Answer, error) {
 		return c.Do(http.MethodPost, path, nil, strings.NewReader(body))
 	})
 	if err != nil {
@@ -176,7 +178,7 @@ func (cl *worker) makeKey(key, path, body string) (madeKey, error) {
 	return k, err
 }
 
-func (cl *worker) bytes(n int) []byte {
+func (cl *worker) randomBytes(n int) []byte {
 	b := make([]byte, n)
 	for i := 0; i < n; i += 8 {
 		v := cl.r.Uint64()
@@ -188,8 +190,9 @@ func (cl *worker) bytes(n int) []byte {
 	return b
 }
 
-// spend performs one random operation: it uploads content, extends an upload's retention, or deposits money.
-func (cl *worker) spend() error {
+// randomPaidOperation performs one random operation: it uploads content, extends an upload's retention, or deposits
+// money.
+func (cl *worker) randomPaidOperation() error {
 	if err := cl.ensureAccount(); err != nil {
 		return err
 	}
@@ -197,9 +200,9 @@ func (cl *worker) spend() error {
 	case n < 7:
 		size := cl.uploadSize()
 		cl.w.uploadedBytes.Add(int64(size))
-		return cl.upload(cl.bytes(size), retentionDays)
+		return cl.upload(cl.randomBytes(size), retentionDays)
 	case n < 9:
-		return cl.extend()
+		return cl.extendRetention()
 	}
 	return cl.deposit()
 }
@@ -221,7 +224,7 @@ func (cl *worker) upload(content []byte, days int) error {
 	charge := history.Operation{Object: history.AccountObject(cl.me.id), Client: cl.id, What: "charge", Call: call}
 	put := history.Operation{Object: history.ReferenceObject(cl.me.id, cid), Client: cl.id, What: "put", Call: call}
 	var u client.Upload
-	a, i, err := cl.untilFinal(cl.me.key, func(c *client.Client) (client.Answer, error) {
+	a, i, err := cl.retryUntilFinal(cl.me.key, func(c *client.Client) (client.Answer, error) {
 		return c.Do(http.MethodPost, "/api/content", map[string]string{
 			"X-Content-Hash": cid.String(), "X-Retention-Days": strconv.Itoa(days),
 			"Content-Type": "application/octet-stream", "Idempotency-Key": idem,
@@ -231,7 +234,7 @@ func (cl *worker) upload(content []byte, days int) error {
 		charge.Unknown, put.Unknown, charge.Cents = true, true, cl.w.price(cid.Size(), days)
 		cl.w.History.Add(charge)
 		cl.w.History.Add(put)
-		cl.abandon("upload", cid)
+		cl.recordAbandoned("upload", cid)
 		return fmt.Errorf("upload: %w", err)
 	}
 	if err := a.JSON(&u); err != nil || a.Status != http.StatusOK || u.CID != cid || u.Balance == nil {
@@ -243,18 +246,18 @@ func (cl *worker) upload(content []byte, days int) error {
 	cl.me.mu.Lock()
 	cl.me.extends = append(cl.me.extends, expiring{cid, u.Expiration})
 	cl.me.mu.Unlock()
-	return cl.recordDone(i, client.Acknowledged{
+	return cl.recordAcknowledged(i, client.Acknowledged{
 		What: "upload", Account: cl.me.id, Idem: idem, CID: cid, Size: cid.Size(), Cents: u.CostCents, Expires: u.Expiration,
 	})
 }
 
-// recordDone writes an acknowledged operation to the journal.
-func (cl *worker) recordDone(node int, a client.Acknowledged) error {
+// recordAcknowledged writes an acknowledged operation to the journal.
+func (cl *worker) recordAcknowledged(node int, a client.Acknowledged) error {
 	a.Index = cl.w.applied(node)
 	if err := cl.w.factory.Journal.Write(a); err != nil {
 		return err
 	}
-	cl.w.ack()
+	cl.w.recordWriteAck()
 	if a.What == "upload" {
 		cl.w.mu.Lock()
 		cl.w.last = a.CID
@@ -268,17 +271,17 @@ func (cl *worker) recordDone(node int, a client.Acknowledged) error {
 	return nil
 }
 
-func (cl *worker) abandon(what string, cid storage.CID) {
+func (cl *worker) recordAbandoned(what string, cid storage.CID) {
 	cl.me.mu.Lock()
 	defer cl.me.mu.Unlock()
 	cl.me.abandoned = append(cl.me.abandoned, Attempt{what, cid})
 }
 
-// extend extends the retention of an earlier upload. Each upload is extended at most one time.
-func (cl *worker) extend() error {
+// extendRetention extends the retention of an earlier upload. Each upload is extended at most one time.
+func (cl *worker) extendRetention() error {
 	cl.me.mu.Lock()
 	var cid storage.CID
-	for len(cl.me.extends) > 0 && !cl.w.live(cl.me.extends[0].expires) {
+	for len(cl.me.extends) > 0 && !cl.w.staysLive(cl.me.extends[0].expires) {
 		cl.me.extends = cl.me.extends[1:]
 	}
 	n := len(cl.me.extends)
@@ -291,14 +294,14 @@ func (cl *worker) extend() error {
 	}
 	idem := cryptorand.Text()
 	o := history.Operation{Object: history.AccountObject(cl.me.id), Client: cl.id, What: "charge", Call: cl.w.History.Now()}
-	a, i, err := cl.untilFinal(cl.me.key, func(c *client.Client) (client.Answer, error) {
+	a, i, err := cl.retryUntilFinal(cl.me.key, func(c *client.Client) (client.Answer, error) {
 		return c.Do(http.MethodPost, "/api/content/"+cid.String()+"/extend", map[string]string{"Idempotency-Key": idem},
 			bytes.NewReader([]byte(`{"days":30}`)))
 	})
 	if err != nil {
 		o.Unknown, o.Cents = true, cl.w.price(cid.Size(), retentionDays)
 		cl.w.History.Add(o)
-		cl.abandon("extend", cid)
+		cl.recordAbandoned("extend", cid)
 		return fmt.Errorf("extend: %w", err)
 	}
 	var got struct {
@@ -311,7 +314,7 @@ func (cl *worker) extend() error {
 	}
 	o.Cents, o.Got, o.Node = got.Cost, got.Balance, i
 	cl.w.History.Add(o)
-	return cl.recordDone(i, client.Acknowledged{
+	return cl.recordAcknowledged(i, client.Acknowledged{
 		What: "extend", Account: cl.me.id, Idem: idem, CID: cid, Size: cid.Size(), Cents: got.Cost, Expires: got.Expires,
 	})
 }
@@ -321,14 +324,14 @@ func (cl *worker) extend() error {
 func (cl *worker) deposit() error {
 	idem, cents := cryptorand.Text(), 1+cl.r.Int64N(50)
 	o := history.Operation{Object: history.AccountObject(cl.me.id), Client: cl.id, What: "deposit", Cents: cents, Call: cl.w.History.Now()}
-	a, i, err := cl.untilFinal(cl.w.factory.OperatorToken(), func(c *client.Client) (client.Answer, error) {
+	a, i, err := cl.retryUntilFinal(cl.w.factory.OperatorToken(), func(c *client.Client) (client.Answer, error) {
 		return c.Do(http.MethodPost, "/api/admin/accounts/"+cl.me.id+"/deposit", map[string]string{"Idempotency-Key": idem},
 			bytes.NewReader(fmt.Appendf(nil, `{"amount_cents":%d,"reference":%q}`, cents, idem)))
 	})
 	if err != nil {
 		o.Unknown = true
 		cl.w.History.Add(o)
-		cl.abandon("deposit", storage.CID{})
+		cl.recordAbandoned("deposit", storage.CID{})
 		return fmt.Errorf("deposit: %w", err)
 	}
 	var got struct {
@@ -340,12 +343,12 @@ func (cl *worker) deposit() error {
 	}
 	o.Got, o.Node = got.After, i
 	cl.w.History.Add(o)
-	return cl.recordDone(i, client.Acknowledged{What: "deposit", Account: cl.me.id, Idem: idem, Cents: cents, Entry: got.ID})
+	return cl.recordAcknowledged(i, client.Acknowledged{What: "deposit", Account: cl.me.id, Idem: idem, Cents: cents, Entry: got.ID})
 }
 
-// register uploads or deletes one of a few fixed contents, at random. The linearizability check
+// toggleFixedContent uploads or deletes one of a few fixed contents, at random. The linearizability check
 // models each content as a register (a variable) with two values, present and absent.
-func (cl *worker) register() error {
+func (cl *worker) toggleFixedContent() error {
 	if err := cl.ensureAccount(); err != nil {
 		return err
 	}
@@ -358,7 +361,7 @@ func (cl *worker) register() error {
 	cl.w.deleted[cid] = true
 	cl.w.mu.Unlock()
 	o := history.Operation{Object: history.ReferenceObject(cl.me.id, cid), Client: cl.id, What: "delete", Call: cl.w.History.Now()}
-	a, i, err := cl.untilFinal(cl.me.key, func(c *client.Client) (client.Answer, error) {
+	a, i, err := cl.retryUntilFinal(cl.me.key, func(c *client.Client) (client.Answer, error) {
 		return c.Do(http.MethodDelete, "/api/content/"+cid.String(), map[string]string{"Idempotency-Key": idem}, nil)
 	})
 	if err != nil {
@@ -379,18 +382,18 @@ func (cl *worker) register() error {
 	if o.Refused {
 		return nil
 	}
-	return cl.recordDone(i, client.Acknowledged{What: "delete", Account: cl.me.id, Idem: idem, CID: cid})
+	return cl.recordAcknowledged(i, client.Acknowledged{What: "delete", Account: cl.me.id, Idem: idem, CID: cid})
 }
 
-// keyState is the API key that worker.keepKeys is currently testing.
+// keyState is the API key that worker.stepKeyLifecycle is currently testing.
 type keyState struct {
 	madeKey
 	uses    int
 	revoked bool
 }
 
-// keepKeys performs the next step in the life of an API key: it creates, uses or revokes the key.
-func (cl *worker) keepKeys() error {
+// stepKeyLifecycle performs the next step in the life of an API key: it creates, uses or revokes the key.
+func (cl *worker) stepKeyLifecycle() error {
 	if err := cl.ensureAccount(); err != nil {
 		return err
 	}
@@ -406,7 +409,7 @@ func (cl *worker) keepKeys() error {
 		cl.w.History.Add(o)
 	case !k.revoked && k.uses > 2:
 		o := history.Operation{Object: history.KeyObject(k.ID), Client: cl.id, What: "revoke", Call: cl.w.History.Now()}
-		a, i, err := cl.untilFinal(cl.me.key, func(c *client.Client) (client.Answer, error) {
+		a, i, err := cl.retryUntilFinal(cl.me.key, func(c *client.Client) (client.Answer, error) {
 			return c.Do(http.MethodDelete, "/api/auth/apikeys/"+k.ID, nil, nil)
 		})
 		if err != nil || a.Status != http.StatusOK {
@@ -417,18 +420,18 @@ func (cl *worker) keepKeys() error {
 		k.revoked, k.uses = true, 0
 	default:
 		k.uses++
-		return cl.use()
+		return cl.probeKey()
 	}
 	return nil
 }
 
-// use checks the current key by extending the expiry of content that does not exist. The write
+// probeKey checks the current key by extending the expiry of content that does not exist. The write
 // always fails, but it goes through the Raft log, so the answer is never stale. 404 means a valid
 // key, and 401 a revoked one.
-func (cl *worker) use() error {
-	nothing := storage.SumCID(cl.bytes(200))
+func (cl *worker) probeKey() error {
+	nothing := storage.SumCID(cl.randomBytes(200))
 	o := history.Operation{Object: history.KeyObject(cl.key.ID), Client: cl.id, What: "use", Call: cl.w.History.Now()}
-	a, i, err := cl.untilFinal(cl.key.Key, func(c *client.Client) (client.Answer, error) {
+	a, i, err := cl.retryUntilFinal(cl.key.Key, func(c *client.Client) (client.Answer, error) {
 		return c.Do(http.MethodPost, "/api/content/"+nothing.String()+"/extend", nil, bytes.NewReader([]byte(`{"days":30}`)))
 	})
 	if err != nil || a.Status != http.StatusNotFound && a.Status != http.StatusUnauthorized {
@@ -439,33 +442,33 @@ func (cl *worker) use() error {
 	return nil
 }
 
-// burn creates a burn-after-read paste and has several readers request it at the same moment. After
+// raceBurnPaste creates a burn-after-read paste and has several readers request it at the same moment. After
 // the race, the paste's text must not appear anywhere again, not even on disks.
-func (cl *worker) burn() error {
+func (cl *worker) raceBurnPaste() error {
 	if err := cl.ensureAccount(); err != nil {
 		return err
 	}
 	if cl.me.token == "" {
-		k, err := cl.makeKey(cl.w.factory.OperatorToken(), "/api/admin/accounts/"+cl.me.id+"/apikeys", client.TokenRequest(0, "read", "write"))
+		k, err := cl.makeKey(cl.w.factory.OperatorToken(), "/api/admin/accounts/"+cl.me.id+"/apikeys", client.TokenRequestBody(0, "read", "write"))
 		if err != nil {
 			return err
 		}
 		cl.me.token = k.Key
 	}
 	text := newBurnText(20 + cl.r.IntN(2000)) // the shortest texts consist of only the unique prefix
-	a, _, err := cl.untilFinal(cl.me.token, func(c *client.Client) (client.Answer, error) { return createBurn(c, text, cl.w.burnExpiry) })
+	a, _, err := cl.retryUntilFinal(cl.me.token, func(c *client.Client) (client.Answer, error) { return sendCreateBurnPaste(c, text, cl.w.burnExpiry) })
 	if err != nil {
 		return fmt.Errorf("make a paste: %w", err)
 	}
-	b, err := burnOf(a, cl.me.token, text)
+	b, err := parseBurnResponse(a, cl.me.token, text)
 	if err != nil {
 		return err
 	}
-	cl.w.ack()
+	cl.w.recordWriteAck()
 	race := BurnRace{Readers: burnReaders, HangUp: hangUpShare, Nodes: cl.w.nodes.Len(), Client: cl.w.clientOf}
 	err = errors.Join(race.Run(b, cl.r), b.Judge())
 	if n := cl.w.Burned.Add(1); n <= burnedKept {
-		cl.w.factory.Secrets.Add(fmt.Sprintf("text of burned paste %d", n), markOf(text))
+		cl.w.factory.Secrets.Add(fmt.Sprintf("text of burned paste %d", n), burnTextPrefix(text))
 	}
 	switch b.Winners() {
 	case 0:
@@ -487,7 +490,7 @@ func (cl *worker) checkRandom() error {
 		who = cl.w.accounts[n-1-cl.r.IntN(min(n, int(cl.w.started.Load())))]
 	}
 	if n := len(cl.w.acked); n > 0 {
-		if u := cl.w.acked[cl.r.IntN(n)]; cl.w.live(u.expires) {
+		if u := cl.w.acked[cl.r.IntN(n)]; cl.w.staysLive(u.expires) {
 			cid = u.cid
 		}
 	}
@@ -495,14 +498,14 @@ func (cl *worker) checkRandom() error {
 	cl.w.mu.Unlock()
 	i := cl.r.IntN(cl.w.nodes.Len())
 	if who == nil || !cl.w.nodes.Up(i) {
-		time.Sleep(time.Millisecond) // a pause between two tries, as in untilFinal
+		time.Sleep(time.Millisecond) // a pause between two tries, as in retryUntilFinal
 		return nil
 	}
 	switch n := cl.r.IntN(10); {
 	case n < 3:
 		return cl.readBalance(i, who)
 	case n < 5:
-		return cl.readRegisters(i, who)
+		return cl.listUploads(i, who)
 	case cid == (storage.CID{}) || gone:
 		return nil
 	}
@@ -520,9 +523,9 @@ func (cl *worker) readBalance(i int, who *customer) error {
 	return nil
 }
 
-// readRegisters lists an account's uploads. The account's client keeps uploading and deleting a few fixed blobs. For
-// each of them, readRegisters records in the history whether it was listed, as a read for the linearizability check.
-func (cl *worker) readRegisters(i int, who *customer) error {
+// listUploads lists an account's uploads. The account's client keeps uploading and deleting a few fixed blobs. For
+// each of them, listUploads records in the history whether it was listed, as a read for the linearizability check.
+func (cl *worker) listUploads(i int, who *customer) error {
 	call := cl.w.History.Now()
 	c := cl.w.factory.Client(i, who.key)
 	c.Patience = patience
@@ -573,7 +576,7 @@ func (cl *worker) readContent(i int, cid storage.CID) error {
 		if storage.SumCID(a.Body) != cid {
 			return fmt.Errorf("I2: node %d served other bytes for %s", i, cid)
 		}
-		cl.w.read()
+		cl.w.recordRead()
 	}
 	return nil
 }

@@ -106,8 +106,8 @@ type expiring struct {
 	expires time.Time
 }
 
-// live reports whether something with the given expiry must be readable for the rest of an operation.
-func (w *Clients) live(expires time.Time) bool { return expires.Sub(w.now()) > time.Hour }
+// staysLive reports whether something with the given expiry must be readable for the rest of an operation.
+func (w *Clients) staysLive(expires time.Time) bool { return expires.Sub(w.now()) > time.Hour }
 
 // customer is an account that a simulated user has opened, with its credentials and what the user has done with it.
 type customer struct {
@@ -169,15 +169,15 @@ func Start(tb testing.TB, c Cluster, factory *client.Factory, spenders int, seed
 	}
 	w := newClients(tb, runningNodes{c}, factory, p)
 	for range spenders {
-		w.startClient((*worker).spend)
+		w.startClient((*worker).randomPaidOperation)
 	}
 	for range max(1, spenders/2) {
-		w.startClient((*worker).register)
+		w.startClient((*worker).toggleFixedContent)
 	}
-	w.startClient((*worker).keepKeys)
-	w.startClient((*worker).burn)
+	w.startClient((*worker).stepKeyLifecycle)
+	w.startClient((*worker).raceBurnPaste)
 	for range bucketClients {
-		w.startClient((*worker).useBucket)
+		w.startClient((*worker).randomS3Operation)
 	}
 	for range 2 {
 		w.startClient((*worker).checkRandom)
@@ -233,7 +233,7 @@ func (w *Clients) More(n int) {
 		if now >= until || broken != nil {
 			return ""
 		}
-		return fmt.Sprintf("%d of %d acknowledged; the last tries without an answer:\n%s", now, until, w.refusalText())
+		return fmt.Sprintf("%d of %d acknowledged; the last tries without an answer:\n%s", now, until, w.describeRecentFailures())
 	})
 }
 
@@ -256,8 +256,8 @@ func (w *Clients) logFailure(who, through int, a client.Answer, err error) {
 	w.refusals[who] = kept[max(0, len(kept)-refusalsKept):]
 }
 
-// refusalText lists each client's most recent requests that failed and had to be retried, one per line.
-func (w *Clients) refusalText() string {
+// describeRecentFailures lists each client's most recent requests that failed and had to be retried, one per line.
+func (w *Clients) describeRecentFailures() string {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return strings.Join(slices.Concat(w.refusals...), "\n")
@@ -321,13 +321,13 @@ func (w *Clients) LastUpload() storage.CID {
 	return w.last
 }
 
-func (w *Clients) ack() {
+func (w *Clients) recordWriteAck() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.acks = append(w.acks, time.Since(w.start))
 }
 
-func (w *Clients) read() {
+func (w *Clients) recordRead() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.reads = append(w.reads, time.Since(w.start))

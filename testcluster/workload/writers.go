@@ -176,15 +176,16 @@ func (w *Writers) Gaps(from, to time.Time) (all time.Duration, each []time.Durat
 	defer w.mu.Unlock()
 	var merged []time.Time
 	for _, acks := range w.acks {
-		each = append(each, gapOf(acks, from, to))
+		each = append(each, longestGapBetween(acks, from, to))
 		merged = append(merged, acks...)
 	}
 	slices.SortFunc(merged, time.Time.Compare)
-	return gapOf(merged, from, to), each
+	return longestGapBetween(merged, from, to), each
 }
 
-// gapOf returns the longest part of the interval [from, to] that contains none of the given times, which must be sorted.
-func gapOf(times []time.Time, from, to time.Time) time.Duration {
+// longestGapBetween returns the longest part of the interval [from, to] that contains none of the given times, which
+// must be sorted.
+func longestGapBetween(times []time.Time, from, to time.Time) time.Duration {
 	last, longest := from, time.Duration(0)
 	for _, t := range times {
 		if t.After(from) && t.Before(to) {

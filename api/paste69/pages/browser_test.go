@@ -71,11 +71,11 @@ func TestPagesInBrowser(t *testing.T) {
 		t.Fatal(err)
 	}
 	for i, s := range browser.Screens {
-		if i%3 != 0 && !browser.AllScreens() {
+		if i%3 != 0 && !browser.WantsAllScreens() {
 			continue
 		}
 		for _, sample := range samplePages(t) {
-			seen, picture, err := browser.Open(ctx, s, server.URL+sample.path)
+			seen, picture, err := browser.OpenAndInspect(ctx, s, server.URL+sample.path)
 			if err != nil {
 				t.Fatalf("%s on %s: %v", sample.path, s.Name, err)
 			}

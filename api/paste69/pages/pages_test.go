@@ -187,7 +187,7 @@ func TestPagesAreSound(t *testing.T) {
 				t.Fatal(err)
 			}
 			prefix := strings.TrimPrefix(strings.TrimPrefix(base, "https://paste.example"), "https://example.org")
-			for _, fault := range append(browser.Faults(document, base), browser.OutsidePrefix(document, prefix)...) {
+			for _, fault := range append(browser.FindForbiddenMarkup(document, base), browser.LinksOutsidePrefix(document, prefix)...) {
 				t.Errorf("%s: %s", page.path, fault)
 			}
 			h := w.Header()

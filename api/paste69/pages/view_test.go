@@ -77,7 +77,7 @@ func FuzzView(f *testing.F) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		for _, fault := range browser.Faults(nodes, "https://paste.example") {
+		for _, fault := range browser.FindForbiddenMarkup(nodes, "https://paste.example") {
 			t.Error(fault)
 		}
 		var shown strings.Builder

@@ -118,7 +118,7 @@ func FuzzMarkdown(f *testing.F) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		for _, fault := range browser.Faults(document, "https://paste.example") {
+		for _, fault := range browser.FindForbiddenMarkup(document, "https://paste.example") {
 			if !strings.Contains(fault, "is there twice") { // a document may repeat its own ids
 				t.Error(fault)
 			}

@@ -34,10 +34,10 @@ func Watch(tb testing.TB) {
 		before = goleak.IgnoreCurrent()
 	}
 	inUse++
-	tb.Cleanup(func() { release(tb) })
+	tb.Cleanup(func() { checkOnLastRelease(tb) })
 }
 
-func release(tb testing.TB) {
+func checkOnLastRelease(tb testing.TB) {
 	tb.Helper()
 	mu.Lock()
 	defer mu.Unlock()
@@ -46,17 +46,17 @@ func release(tb testing.TB) {
 	if inUse > 0 || failed {
 		return
 	}
-	err := find()
+	err := findLeaks()
 	for until := time.Now().Add(exitWait); err != nil && time.Now().Before(until); {
-		err = find()
+		err = findLeaks()
 	}
 	if err != nil {
 		tb.Error(err)
 	}
 }
 
-// find returns an error that lists the leaked goroutines. It first gives them about half a second to exit.
-func find() error {
+// findLeaks returns an error that lists the leaked goroutines. It first gives them about half a second to exit.
+func findLeaks() error {
 	return goleak.Find(before,
 		goleak.IgnoreAnyFunction("testing.tRunner"), // a test that is starting or ending
 		goleak.IgnoreAnyFunction("net/http.(*persistConn).readLoop"),

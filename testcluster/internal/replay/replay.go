@@ -81,7 +81,7 @@ func readLog(dir string, upTo uint64) (runLog, error) {
 		return l, err
 	}
 	defer func() { _ = bolt.Close() }()
-	if l.entries, err = unbroken(bolt, upTo); err != nil {
+	if l.entries, err = contiguousEntries(bolt, upTo); err != nil {
 		return l, err
 	}
 	first := upTo + 1 - uint64(len(l.entries))
@@ -104,9 +104,9 @@ func readLog(dir string, upTo uint64) (runLog, error) {
 	return l, fmt.Errorf("the log lacks entry %d, and no snapshot has it", first-1)
 }
 
-// unbroken returns the longest run of consecutive log entries that ends at the index upTo. A log can have a
+// contiguousEntries returns the longest run of consecutive log entries that ends at the index upTo. A log can have a
 // gap: when a node receives a snapshot, Raft keeps the older entries and continues after the snapshot's index.
-func unbroken(log raft.LogStore, upTo uint64) ([]*raft.Log, error) {
+func contiguousEntries(log raft.LogStore, upTo uint64) ([]*raft.Log, error) {
 	var entries []*raft.Log
 	for at := upTo; at > 0; at-- {
 		entry := new(raft.Log)
@@ -141,7 +141,7 @@ func (p *replayer) run(l runLog, want [32]byte) error {
 	if err := p.open(); err != nil {
 		return err
 	}
-	if err := p.begin(l); err != nil {
+	if err := p.restoreInitialSnapshot(l); err != nil {
 		return errors.Join(err, p.fsm.Close())
 	}
 	turns := 0
@@ -162,7 +162,7 @@ func (p *replayer) run(l runLog, want [32]byte) error {
 		}
 		if turns < turnsMax && p.r.IntN(1+len(l.entries)/(batchMax*4)) == 0 {
 			turns++
-			if err := p.turn(); err != nil {
+			if err := p.interruptRandomly(); err != nil {
 				return err
 			}
 		}
@@ -174,8 +174,9 @@ func (p *replayer) run(l runLog, want [32]byte) error {
 	return errors.Join(err, p.fsm.RecomputeStateHash(context.Background()), p.fsm.Close())
 }
 
-// begin restores the snapshot that the log starts from. It does nothing if the log is complete without a snapshot.
-func (p *replayer) begin(l runLog) error {
+// restoreInitialSnapshot restores the snapshot that the log starts from. It does nothing if the log is complete without
+// a snapshot.
+func (p *replayer) restoreInitialSnapshot(l runLog) error {
 	if l.id == "" {
 		return nil
 	}
@@ -186,9 +187,9 @@ func (p *replayer) begin(l runLog) error {
 	return p.fsm.Restore(from)
 }
 
-// turn interrupts the replay in one of three random ways. It closes and reopens the database,
+// interruptRandomly interrupts the replay in one of three random ways. It closes and reopens the database,
 // moves it to a new disk through a snapshot, or simulates a power loss.
-func (p *replayer) turn() error {
+func (p *replayer) interruptRandomly() error {
 	switch p.r.IntN(3) {
 	case 0:
 		if err := p.fsm.Close(); err != nil {

@@ -83,7 +83,7 @@ func (c *conn) Write(p []byte) (int, error) {
 // Close implements net.Conn. Bytes written before it still arrive.
 func (c *conn) Close() error {
 	c.in.fail(opError("read", net.ErrClosed))
-	c.out.finish()
+	c.out.closeWrite()
 	return nil
 }
 
@@ -164,9 +164,9 @@ func (s *stream) fail(err error) {
 	}
 }
 
-// finish closes the stream for writing, like a TCP FIN. The reader gets io.EOF after all bytes written earlier.
-func (s *stream) finish() {
-	delay, _, _ := s.net.draw()
+// closeWrite closes the stream for writing, like a TCP FIN. The reader gets io.EOF after all bytes written earlier.
+func (s *stream) closeWrite() {
+	delay, _, _ := s.net.drawFaults()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if !s.finished {
@@ -189,15 +189,15 @@ func (s *stream) sendLocked(b []byte, delay time.Duration) {
 func (s *stream) write(p []byte) (int, error) {
 	written := 0
 	for written < len(p) {
-		delay, lost, reset := s.net.draw()
-		if reset && !s.to.over() {
+		delay, lost, reset := s.net.drawFaults()
+		if reset && !s.to.isDown() {
 			s.fail(errReset)
 			return written, errReset
 		}
 		if lost {
 			delay += resendAfter
 		}
-		n, err := s.put(p[written:], delay)
+		n, err := s.sendSegment(p[written:], delay)
 		if err != nil {
 			return written, err
 		}
@@ -206,20 +206,20 @@ func (s *stream) write(p []byte) (int, error) {
 	return written, nil
 }
 
-// put waits until the send window has room, then sends up to segmentBytes of p as one segment. It
+// sendSegment waits until the send window has room, then sends up to segmentBytes of p as one segment. It
 // returns the number of bytes sent.
-func (s *stream) put(p []byte, delay time.Duration) (int, error) {
+func (s *stream) sendSegment(p []byte, delay time.Duration) (int, error) {
 	for {
-		dead, ended := s.to.downVisible()
+		dead, ended := s.to.isVisiblyDown()
 		s.mu.Lock()
 		switch {
-		case s.from.over() || s.finished:
+		case s.from.isDown() || s.finished:
 			s.mu.Unlock()
 			return 0, opError("write", net.ErrClosed)
 		case s.broken != nil || dead:
 			s.mu.Unlock()
 			return 0, opError("write", syscall.EPIPE)
-		case past(s.writeBy):
+		case hasPassed(s.writeBy):
 			s.mu.Unlock()
 			return 0, opError("write", os.ErrDeadlineExceeded)
 		case s.buffered < windowBytes:
@@ -236,19 +236,19 @@ func (s *stream) put(p []byte, delay time.Duration) (int, error) {
 
 func (s *stream) read(p []byte) (int, error) {
 	for {
-		dead, ended := s.from.downVisible()
+		dead, ended := s.from.isVisiblyDown()
 		cut, mended := s.net.Links.Blocked(s.from.machine, s.to.machine)
 		s.mu.Lock()
 		w := waiting{changed: s.changed, own: s.to.gone, peer: ended, until: s.readBy}
 		switch {
-		case s.to.over():
+		case s.to.isDown():
 			s.mu.Unlock()
 			return 0, opError("read", net.ErrClosed)
 		case s.broken != nil:
 			err := s.broken
 			s.mu.Unlock()
 			return 0, err
-		case past(s.readBy):
+		case hasPassed(s.readBy):
 			s.mu.Unlock()
 			return 0, opError("read", os.ErrDeadlineExceeded)
 		case dead:
@@ -256,7 +256,7 @@ func (s *stream) read(p []byte) (int, error) {
 			return 0, opError("read", syscall.ECONNRESET)
 		case cut:
 			w.mended = mended
-		case len(s.segments) > 0 && !past(s.segments[0].at):
+		case len(s.segments) > 0 && !hasPassed(s.segments[0].at):
 			if at := s.segments[0].at; w.until.IsZero() || at.Before(w.until) {
 				w.until = at
 			}
@@ -288,8 +288,8 @@ func (s *stream) takeLocked(p []byte) (int, error) {
 	return n, nil
 }
 
-// past reports whether the deadline t has passed. The zero time means no deadline.
-func past(t time.Time) bool { return !t.IsZero() && !time.Now().Before(t) }
+// hasPassed reports whether the deadline t has passed. The zero time means no deadline.
+func hasPassed(t time.Time) bool { return !t.IsZero() && !time.Now().Before(t) }
 
 // waiting is the set of events that wake a blocked read or write: the stream changes, the local or
 // the remote machine goes down, a cut is healed, or a deadline passes.

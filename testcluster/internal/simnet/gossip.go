@@ -17,7 +17,7 @@ func (h *Host) ListenGossip(_ context.Context, addr string) (node.GossipTranspor
 	n := h.net
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if h.over() {
+	if h.isDown() {
 		return nil, "", opError("listen", net.ErrClosed)
 	}
 	if n.gossips[addr] != nil {
@@ -28,7 +28,7 @@ func (h *Host) ListenGossip(_ context.Context, addr string) (node.GossipTranspor
 		streams: make(chan net.Conn, backlog), done: make(chan struct{}),
 	}
 	n.gossips[addr] = g
-	n.Links.Claim(addr, h.machine)
+	n.Links.RegisterAddr(addr, h.machine)
 	return g, addr, nil
 }
 
@@ -53,9 +53,9 @@ func (g *gossip) FinalAdvertiseAddr(ip string, port int) (net.IP, int, error) {
 func (g *gossip) WriteTo(b []byte, addr string) (time.Time, error) {
 	now := time.Now()
 	n := g.host.net
-	delay, lost, _ := n.draw()
+	delay, lost, _ := n.drawFaults()
 	to, known := n.Links.NodeAt(addr)
-	if cut, _ := n.Links.Blocked(g.host.machine, to); !known || cut || lost || g.host.over() {
+	if cut, _ := n.Links.Blocked(g.host.machine, to); !known || cut || lost || g.host.isDown() {
 		return now, nil
 	}
 	b = append([]byte(nil), b...)
@@ -87,8 +87,8 @@ func (g *gossip) DialTimeout(addr string, d time.Duration) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), d)
 	defer cancel()
 	n := g.host.net
-	there, _, _ := n.draw()
-	if err := g.host.pause(ctx, 2*there); err != nil {
+	there, _, _ := n.drawFaults()
+	if err := g.host.sleep(ctx, 2*there); err != nil {
 		return nil, err
 	}
 	to, known := n.Links.NodeAt(addr)
@@ -137,9 +137,9 @@ func (g *gossip) Shutdown() error {
 	return nil
 }
 
-// GossipSyncs returns the number of connections that gossip opened to exchange
+// CountGossipSyncs returns the number of connections that gossip opened to exchange
 // its complete state.
-func (n *Network) GossipSyncs() int {
+func (n *Network) CountGossipSyncs() int {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return n.gossiped

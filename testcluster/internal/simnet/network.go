@@ -62,9 +62,9 @@ func (n *Network) SetFaults(f links.Faults) {
 	n.faults = f
 }
 
-// draw returns random values for one segment or packet: its delay, whether the network loses it,
+// drawFaults returns random values for one segment or packet: its delay, whether the network loses it,
 // and whether it breaks the connection.
-func (n *Network) draw() (delay time.Duration, lost, reset bool) {
+func (n *Network) drawFaults() (delay time.Duration, lost, reset bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	maximum := n.faults.Delay
@@ -107,7 +107,7 @@ func (h *Host) Disconnect(mute bool) {
 	n := h.net
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if h.over() {
+	if h.isDown() {
 		return
 	}
 	h.mute = mute
@@ -124,7 +124,7 @@ func (h *Host) Disconnect(mute bool) {
 	}
 }
 
-func (h *Host) over() bool {
+func (h *Host) isDown() bool {
 	select {
 	case <-h.gone:
 		return true
@@ -133,10 +133,10 @@ func (h *Host) over() bool {
 	}
 }
 
-// downVisible reports whether this host has gone down and its peers can detect that. After a power loss they can do so
-// only once the machine has rebooted. If the result is false, the returned channel closes when it may have changed.
-func (h *Host) downVisible() (bool, <-chan struct{}) {
-	if !h.over() {
+// isVisiblyDown reports whether this host has gone down and its peers can detect that. After a power loss they can do
+// so only once the machine has rebooted. If the result is false, the returned channel closes when it may have changed.
+func (h *Host) isVisiblyDown() (bool, <-chan struct{}) {
+	if !h.isDown() {
 		return false, h.gone
 	}
 	if !h.mute {
@@ -159,7 +159,7 @@ func (h *Host) Listen(_ context.Context, _, addr string) (net.Listener, error) {
 	n := h.net
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if h.over() {
+	if h.isDown() {
 		return nil, opError("listen", net.ErrClosed)
 	}
 	if n.listeners[addr] != nil {
@@ -167,7 +167,7 @@ func (h *Host) Listen(_ context.Context, _, addr string) (net.Listener, error) {
 	}
 	ln := &listener{host: h, addr: address(addr), queue: make(chan *conn, backlog), closed: make(chan struct{})}
 	n.listeners[addr] = ln
-	n.Links.Claim(addr, h.machine)
+	n.Links.RegisterAddr(addr, h.machine)
 	return ln, nil
 }
 
@@ -176,13 +176,13 @@ func (h *Host) Listen(_ context.Context, _, addr string) (net.Listener, error) {
 func (h *Host) DialContext(ctx context.Context, _, addr string) (net.Conn, error) {
 	n := h.net
 	if host, port, err := net.SplitHostPort(addr); err == nil {
-		if i, ok := named(host); ok {
+		if i, ok := machineByHostName(host); ok {
 			addr = net.JoinHostPort(IP(i), port)
 		}
 	}
-	there, _, _ := n.draw()
-	back, _, _ := n.draw()
-	if err := h.pause(ctx, there+back); err != nil {
+	there, _, _ := n.drawFaults()
+	back, _, _ := n.drawFaults()
+	if err := h.sleep(ctx, there+back); err != nil {
 		return nil, err
 	}
 	to, known := n.Links.NodeAt(addr)
@@ -202,8 +202,8 @@ func (h *Host) DialContext(ctx context.Context, _, addr string) (net.Conn, error
 	from := address(net.JoinHostPort(IP(h.machine), strconv.Itoa(n.ports)))
 	n.mu.Unlock()
 	if ln == nil {
-		if known && other != nil && other.over() && other.mute {
-			if err := h.pause(ctx, links.DialTimeout); err != nil {
+		if known && other != nil && other.isDown() && other.mute {
+			if err := h.sleep(ctx, links.DialTimeout); err != nil {
 				return nil, err
 			}
 			return nil, opError("dial", os.ErrDeadlineExceeded)
@@ -219,7 +219,7 @@ func (h *Host) DialContext(ctx context.Context, _, addr string) (net.Conn, error
 	}
 }
 
-func (h *Host) pause(ctx context.Context, d time.Duration) error {
+func (h *Host) sleep(ctx context.Context, d time.Duration) error {
 	t := time.NewTimer(d)
 	defer t.Stop()
 	select {
