@@ -120,7 +120,7 @@ func callLeader[A any](
 	checked := make(chan struct{})
 	watch := time.AfterFunc(leaderPatience, func() {
 		defer close(checked)
-		if !r.respondsToTerm(direct, leader) && direct.Err() == nil && r.hasLeaderContact(raft) {
+		if !r.isReachable(direct, leader) && direct.Err() == nil && r.hasLeaderContact(raft) {
 			cancel(errOneWay)
 		}
 	})
@@ -146,7 +146,7 @@ func (r *relay) hasLeaderContact(raft *cluster.Raft) bool {
 	return time.Since(raft.LastContact()) < r.leaderContactWindow()
 }
 
-func (r *relay) respondsToTerm(ctx context.Context, id storage.NodeID) bool {
+func (r *relay) isReachable(ctx context.Context, id storage.NodeID) bool {
 	ctx, cancel := context.WithTimeout(ctx, termWithin)
 	defer cancel()
 	_, err := r.peers.Term(ctx, id)
@@ -185,7 +185,7 @@ func (r *relay) forwardingTarget(ctx context.Context, asked bool) (leader storag
 func (r *relay) watch(ctx context.Context, raft *cluster.Raft) {
 	periodic.Repeat(ctx, relayCheckEvery, nil, func(ctx context.Context) {
 		leader, term, led := raft.Leader()
-		if led && r.isActive(leader, term) && r.respondsToTerm(ctx, leader) {
+		if led && r.isActive(leader, term) && r.isReachable(ctx, leader) {
 			r.activate("", 0)
 		}
 		r.cutOff.Store(r.lacksLeaderContact(raft) && r.othersFollowLeader(ctx, raft.Term()))
