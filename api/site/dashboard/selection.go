@@ -38,9 +38,9 @@ func (d *Dashboard) storePlaceholder(v *forms.Visit, bucket, folder string) erro
 	return d.s.StoreFile(v.R, v.Caller, bucket, folder, &fields.Field{ContentType: "application/x-directory", Value: strings.NewReader("")}, true)
 }
 
-// keepSharedFolders stores a placeholder for each shared folder that became empty when `removed` were deleted or moved.
-// Otherwise the folder would vanish, and its share would apply to the next folder of that name.
-func (d *Dashboard) keepSharedFolders(v *forms.Visit, removed []string) error {
+// preserveEmptiedSharedFolders stores a placeholder for each shared folder that became empty when `removed` were
+// deleted or moved. Otherwise the folder would vanish, and its share would apply to the next folder of that name.
+func (d *Dashboard) preserveEmptiedSharedFolders(v *forms.Visit, removed []string) error {
 	b, err := d.s.Objects.Bucket(v.R.Context(), v.Caller, v.Params.ByName("name"))
 	if err != nil {
 		return err
@@ -97,7 +97,7 @@ func (d *Dashboard) deleteSelected(v *forms.Visit) error {
 	for deleted := 0; deleted < deletedMax; {
 		n, more, err := d.deleteBatch(v)
 		if deleted += n; err != nil || !more {
-			return cmp.Or(partialFailureError("deleted", deleted, err), d.keepSharedFolders(v, checkedNames(v)))
+			return cmp.Or(partialFailureError("deleted", deleted, err), d.preserveEmptiedSharedFolders(v, checkedNames(v)))
 		}
 	}
 	return &storage.Error{Op: "dashboard.deleteSelected", Kind: storage.KindTooLarge, Text: fmt.Sprintf("%s files were deleted, and there are more: delete again", site.FormatCount(deletedMax))}
@@ -165,7 +165,7 @@ func (d *Dashboard) moveSelected(v *forms.Visit) error {
 		return err
 	}
 	moved, err := d.s.Objects.Move(v.R.Context(), v.Caller, found, rename)
-	return cmp.Or(partialFailureError("moved", moved, err), d.keepSharedFolders(v, names))
+	return cmp.Or(partialFailureError("moved", moved, err), d.preserveEmptiedSharedFolders(v, names))
 }
 
 // planMove maps the names that a move changes to their new names. A destination `to` that is empty or ends with
