@@ -96,8 +96,8 @@ func measureListing(b *testing.B, dir string, o Options, fs *meteredFS, blobs in
 	b.ReportMetric((processCPU() - cpu).Seconds(), "open+count-cpu-s")
 	b.ReportMetric(float64(liveHeap())/(1<<20), "heap-MiB")
 
-	// A read-only store does not load the statistics of all tables meanwhile, and with a small cache it must read the index again.
-	o.ReadOnly, o.CacheBytes = true, 1
+	// A read-only store does not load the statistics of all tables meanwhile. Without drives, its cache is still empty.
+	o.ReadOnly = true
 	if err := s.Close(); err != nil {
 		b.Fatal(err)
 	}
