@@ -16,7 +16,8 @@ import (
 	"ringbin/testcluster/testenv"
 )
 
-func restartWithNoContent(c *testcluster.Cluster, i int, noContent bool) {
+func restartThirdNode(c *testcluster.Cluster, noContent bool) {
+	const i = 2
 	c.Stop(i)
 	c.Reconfigure(i, func(cfg *node.Config) { cfg.NoContent = noContent })
 	c.Restart(i)
@@ -75,7 +76,7 @@ func TestNoContentKeepsTheCopies(t *testing.T) {
 		if got := refused(t, c, 3); !strings.Contains(got, why) {
 			t.Errorf("a replacement: %s", got)
 		}
-		restartWithNoContent(c, 2, true)
+		restartThirdNode(c, true)
 		if got := refused(t, c, 2); !strings.Contains(got, why) {
 			t.Errorf("a restart: %s", got)
 		}
@@ -85,7 +86,7 @@ func TestNoContentKeepsTheCopies(t *testing.T) {
 		c.WaitFor("an empty ring share", func() bool { m, _ := row(c, 0, c.ID(2)); return m.NoContent && m.Partitions == 0 })
 		c.WaitConverged()
 		mustReadFrom(t, c, 2, contents)
-		restartWithNoContent(c, 2, false)
+		restartThirdNode(c, false)
 		c.WaitFor("a share again", func() bool { m, _ := row(c, 0, c.ID(2)); return m.Partitions > 0 })
 	})
 }
@@ -100,12 +101,12 @@ func TestNoContentWaitsForTheUpgrade(t *testing.T) {
 				cfg.Level = new(meta.Level3)
 			}
 		}})
-		restartWithNoContent(c, 2, true)
+		restartThirdNode(c, true)
 		time.Sleep(20 * time.Second)
 		if s := c.Status(0); s.R != 3 || s.Nodes[2].NoContent {
 			t.Fatalf("status %+v", s)
 		}
-		restartWithNoContent(c, 2, false)
+		restartThirdNode(c, false)
 	})
 }
 

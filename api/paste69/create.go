@@ -182,7 +182,7 @@ var (
 func rejectProtectedForm(body io.Reader) (io.Reader, error) {
 	buffered := bufio.NewReaderSize(body, smallMax)
 	head, err := buffered.Peek(smallMax)
-	if err != nil && err != io.EOF { //nolint:errorlint // never wrapped
+	if err != nil && err != io.EOF {
 		return nil, fields.ClientError(err)
 	}
 	form := "&" + string(head)

@@ -185,7 +185,7 @@ func (l layout) readChunks(f io.ReaderAt, cid storage.CID, i, end int64, buf []b
 		}
 		filled += size
 	}
-	return buf[:filled], nil
+	return buf[:filled], nil //nolint:nilerr // the next call begins at the chunk that failed, and returns its error
 }
 
 // blockOffset returns where the block of chunk i begins in a blob's table.

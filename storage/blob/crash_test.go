@@ -8,7 +8,6 @@ import (
 	"io"
 	"maps"
 	"math/rand/v2"
-	"path"
 	"slices"
 	"strings"
 	"sync"
@@ -111,7 +110,7 @@ func newCrasher(t *testing.T) *crasher {
 
 // isRepetition reports whether op scans one of a drive's many directories, other than the first.
 func (c *crasher) isRepetition(op errorfs.Op) bool {
-	name := path.Base(op.Path)
+	name := c.disk.PathBase(op.Path)
 	return len(name) == 2 && name != "00" && strings.HasPrefix(op.Path, "drive") && c.scanning.Load()
 }
 

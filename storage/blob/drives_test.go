@@ -25,7 +25,7 @@ import (
 
 const (
 	testNode    storage.NodeID = "node-a"
-	testCluster                = "cluster-a"
+	testCluster string         = "cluster-a"
 	// adoptedGeneration is what attach gives to files that the index lacks.
 	adoptedGeneration = 50
 )

@@ -63,7 +63,7 @@ type copyState struct {
 	pending bool     // the index row is pending
 }
 
-func (c copyState) mark() Mark { return Mark{Generation: c.Generation, Time: c.Time} }
+func (c *copyState) mark() Mark { return Mark{Generation: c.Generation, Time: c.Time} }
 
 func (c *copyState) raiseTo(m Mark) {
 	c.Generation, c.Time = max(c.Generation, m.Generation), max(c.Time, m.Time)
@@ -174,7 +174,7 @@ func (s *Store) lookUpChecked(cid storage.CID) (copyState, bool, error) {
 	case err == nil:
 		return c, true, nil
 	case d.Err() != nil:
-		return c, false, nil
+		return c, false, nil //nolint:nilerr // a drive that is out of service has no copies
 	case errors.Is(err, drive.ErrBadFile):
 		c.Corrupt, c.marked = true, true
 		return c, true, s.quarantineLocked(cid, err)

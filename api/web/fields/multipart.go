@@ -104,7 +104,7 @@ func (m *meteredReader) Read(p []byte) (int, error) {
 	m.left -= n
 	last := p[max(n-m.tailMax, 0):n]
 	m.tail = append(slices.Delete(m.tail, 0, max(len(m.tail)+len(last)-m.tailMax, 0)), last...)
-	if err == io.EOF { //nolint:errorlint // a wrapped one is a failure
+	if err == io.EOF { // a wrapped one is a failure
 		m.ended, err = true, io.ErrUnexpectedEOF
 	}
 	return n, err
