@@ -198,8 +198,8 @@ func rejectProtectedForm(body io.Reader) (io.Reader, error) {
 	return buffered, nil
 }
 
-const textUnknownField = "The form has an unknown or repeated field, so it would be stored as a file, without its privacy or expiry. " +
-	"Remove that field, or send a file as application/octet-stream"
+const textUnknownField = "The form has an unknown, repeated or badly escaped field, so it would be stored as a file, without its privacy or expiry. " +
+	"Correct that field, or send a file as application/octet-stream"
 
 // specifiesFilename reports whether the query or the headers specify a file name or extension. If they do,
 // a body without a Content-Type is stored as a file instead of being parsed for fields.
