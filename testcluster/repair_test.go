@@ -10,6 +10,7 @@ import (
 	"ringbin/node"
 	"ringbin/node/offline"
 	"ringbin/storage"
+	"ringbin/storage/meta"
 	"ringbin/testcluster"
 	"ringbin/testcluster/testenv"
 	"ringbin/testcluster/wait"
@@ -100,11 +101,13 @@ func reopen(t *testing.T, c *testcluster.Cluster, i int) bool {
 }
 
 // TestLoneNodeReplacesItsDatabase: a node without peers replaces a damaged database, too, and keeps
-// all copies that are good.
+// all copies that are good. It runs without the index, because only then does a listing fail at corrupt content.
 func TestLoneNodeReplacesItsDatabase(t *testing.T) {
 	testenv.Long(t)
 	testcluster.Parallel(t)
-	c := testcluster.Start(t, 1, testcluster.Options{Configure: func(_ int, cfg *node.Config) { cfg.RebuildKeep = time.Millisecond }})
+	c := testcluster.Start(t, 1, testcluster.Options{Configure: func(_ int, cfg *node.Config) {
+		cfg.RebuildKeep, cfg.Level = time.Millisecond, new(meta.Level3)
+	}})
 	_, key := c.Account(1_000_000)
 	contents := upload(t, c, key, 7)
 	tables(c, 0)
@@ -113,8 +116,13 @@ func TestLoneNodeReplacesItsDatabase(t *testing.T) {
 		t.Fatalf("%d places", n)
 	}
 	c.Restart(0)
-	if err := <-c.Node(0).Failed(); !errors.Is(err, node.ErrReopen) {
-		t.Fatal(err)
+	select {
+	case err := <-c.Node(0).Failed():
+		if !errors.Is(err, node.ErrReopen) {
+			t.Fatal(err)
+		}
+	case <-time.After(repairWait):
+		t.Fatal("the node did not replace its database")
 	}
 	c.Stop(0) // now all copies are in the old database
 	r, err := offline.Fsck(t.Context(), offline.FsckOptions{DataDir: c.DataDir(0), Blobs: true})
