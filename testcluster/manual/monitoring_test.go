@@ -129,8 +129,14 @@ func TestMonitoringOnMachines(t *testing.T) {
 	for _, m := range all[:3] {
 		m.must(`/usr/share/ringbin/setup.sh; cat /srv/shared/secret >/etc/ringbin/cluster.secret
 			sed -i '/^rpc/d; /^gossip/d' /etc/ringbin/ringbin.toml
-			printf 'admin = "` + m.addr + `:8083"\nbootstrap-expect = 3\njoin = ["10.0.0.1:8081", "10.0.0.2:8081", "10.0.0.3:8081"]\n' >>/etc/ringbin/ringbin.toml
-			systemctl start ringbin`)
+			printf 'admin = "` + m.addr + `:8083"\nbootstrap-expect = 3\njoin = ["10.0.0.1:8081", "10.0.0.2:8081", "10.0.0.3:8081"]\n' >>/etc/ringbin/ringbin.toml`)
+	}
+	// Only a node with a drive has the metrics of drives.
+	a.must(`mkdir -p /srv/ringbin/1
+		ringbin drive add /srv/ringbin/1 --same-volume --config /etc/ringbin/ringbin.toml
+		echo 'drive = ["/srv/ringbin/1"]' >>/etc/ringbin/ringbin.toml`)
+	for _, m := range all[:3] {
+		m.must("systemctl start ringbin")
 	}
 	for _, m := range all[:3] {
 		m.eventually("curl -fsS http://127.0.0.1:8080/readyz")
@@ -161,7 +167,7 @@ func TestMonitoringOnMachines(t *testing.T) {
 	}
 	for name, expr := range rules {
 		// Other programs on this machine change the trend of its disk.
-		if out := watcher.must(ask(expr)); out != "" && name != "RingbinDiskFullInFourDays" {
+		if out := watcher.must(ask(expr)); out != "" && !strings.HasSuffix(name, "FullInFourDays") {
 			t.Errorf("%s holds for a cluster that is well: %s", name, out)
 		}
 	}
