@@ -75,7 +75,7 @@ func (s *Store) moveAll(ctx context.Context, from drive.ID) error {
 	return err
 }
 
-// moveBlob moves one blob. Readers and writers go on meanwhile: the CID is locked only for the switch.
+// moveBlob moves one blob. Reads and writes continue during the move: the CID is locked only for the switch.
 func (s *Store) moveBlob(ctx context.Context, cid storage.CID, from drive.ID) (err error) {
 	held, ok, err := s.lookUp(cid)
 	switch {

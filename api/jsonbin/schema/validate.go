@@ -91,7 +91,7 @@ type applied struct {
 	previous int // the value of schema.position before this entry was pushed
 }
 
-// chargeStep counts one step and reports whether the validation may go on.
+// chargeStep counts one step and reports whether the validation may continue.
 func (c *checker) chargeStep() bool { return c.chargeBytes(stepCost) }
 
 // chargeBytes counts the given number of bytes as processed. It returns false once the validation has exceeded a limit.
