@@ -215,11 +215,13 @@ func (rt *raftTest) ids(n int) []storage.NodeID {
 	return ids
 }
 
-// bootstrap bootstraps every node, as founders do.
+// bootstrap bootstraps every node, as founders do. A node may already have
+// voted for an earlier founder, and then receives the configuration from it.
 func (rt *raftTest) bootstrap() {
 	rt.t.Helper()
-	for _, node := range rt.nodes {
-		if err := node.raft.Bootstrap(rt.ids(len(rt.nodes))); err != nil {
+	for i, node := range rt.nodes {
+		err := node.raft.Bootstrap(rt.ids(len(rt.nodes)))
+		if alreadyVoted := i > 0 && storage.KindOf(err) == storage.KindConflict; err != nil && !alreadyVoted {
 			rt.t.Fatal(err)
 		}
 	}
