@@ -7,27 +7,49 @@ import (
 	"ringbin/storage"
 )
 
-// These times decide how long a node collects commands before it sends them to the
-// leader as a batch, called a batch. A log entry costs two disk syncs on each node, and
-// some RPCs. An entry with a hundred commands costs hardly more than an entry with one.
-// Under load, fewer and fuller entries therefore leave more of the machine for other
-// work. A single command does not wait.
+// A log entry costs two disk syncs on each node and some RPCs, whether it has one command or a hundred. Clients whose
+// commands shared a batch get their responses together, and their next commands follow soon. If the node did not wait for
+// them, the clients would split into two groups that take turns, and each command would wait for two entries instead of one.
 const (
-	batchPause      = 2 * time.Millisecond  // shortest time between the starts of a node's batches
-	gatherThreshold = 2                     // after a batch with this many commands a node collects for longer
-	gatherMax       = 50 * time.Millisecond // upper limit of that longer collection
-	joinMax         = 2 * time.Millisecond  // longest wait of the leader for batches of other nodes
+	gatherMax = 50 * time.Millisecond // longest wait of a node for the commands that it expects
+	joinMax   = 2 * time.Millisecond  // longest wait of the leader for batches of other nodes
+
+	// After a wait in vain, a node with up to fewClients clients sends its next gatherBackoff batches immediately.
+	// With more clients, a wait fills the batch even if some of them are late.
+	fewClients    = 8
+	gatherBackoff = 4
 )
 
-// batchingDelay returns how long a node collects new commands after its previous batch to the leader has
-// finished. If that batch had several commands, the pause is as long as the batch took to commit, up to gatherMax.
-// This makes the next batch larger, and delays a command no more than waiting behind a batch in flight would.
-// The duration of a failed batch does not lengthen the pause, since it says nothing about the next batch.
-func batchingDelay(commands int, took time.Duration, err error) time.Duration {
-	if commands < gatherThreshold || err != nil {
-		return batchPause - took
+// gatherer decides how long a node collects commands for its next batch.
+type gatherer struct {
+	arrived <-chan struct{} // signals that a command was queued
+	queued  func() int      // returns the number of commands in the queue
+	skips   int             // batches that are sent without waiting, after a wait was in vain
+}
+
+// wait returns once `expected` commands are queued: one for each client that was waiting when the last batch was
+// committed. A single client is therefore never delayed. It gives up after the time that the last batch took,
+// which is about how long a late command then waits for the batch after the next.
+func (g *gatherer) wait(ctx context.Context, expected int, took time.Duration) {
+	if g.skips > 0 && expected <= fewClients {
+		g.skips--
+		return
 	}
-	return max(batchPause-took, min(took, gatherMax))
+	if expected <= 1 {
+		return
+	}
+	late := time.NewTimer(min(took, gatherMax))
+	defer late.Stop()
+	for g.queued() < expected {
+		select {
+		case <-g.arrived:
+		case <-late.C:
+			g.skips = gatherBackoff
+			return
+		case <-ctx.Done():
+			return
+		}
+	}
 }
 
 // expectedBatches predicts how many batches of commands (each from one node) the leader should
@@ -36,11 +58,15 @@ func batchingDelay(commands int, took time.Duration, err error) time.Duration {
 // would get an entry of its own and the rest would go into the next, which doubles the number of entries.
 type expectedBatches struct {
 	before, last map[storage.NodeID]bool // nodes whose commands were in the last two entries
+	commands     int                     // in the last entry
 }
 
 // expectedSenders returns how many nodes are likely to send commands for the next log entry: all those that had
 // commands in one of the last two entries.
 func (j *expectedBatches) expectedSenders() int {
+	if j.commands <= 1 {
+		return 0 // probably a single client that uses the nodes in turn
+	}
 	n := len(j.last)
 	for id := range j.before {
 		if !j.last[id] {
@@ -53,20 +79,9 @@ func (j *expectedBatches) expectedSenders() int {
 // recordMerged records which nodes sent the batches of commands that the leader has merged into the newest log entry.
 func (j *expectedBatches) recordMerged(batches []*queuedBatch) {
 	j.before, j.last = j.last, make(map[storage.NodeID]bool, len(batches))
+	j.commands = 0
 	for _, r := range batches {
+		j.commands += len(r.commands)
 		j.last[r.origin] = true
-	}
-}
-
-// sleep waits for d. It returns false if ctx ends first.
-func sleep(ctx context.Context, d time.Duration) bool {
-	if d <= 0 {
-		return ctx.Err() == nil
-	}
-	select {
-	case <-ctx.Done():
-		return false
-	case <-time.After(d):
-		return true
 	}
 }

@@ -87,18 +87,27 @@ func proposers(ctx context.Context, t *testing.T, wg *sync.WaitGroup) []*Propose
 	return all
 }
 
-// TestEntriesFill checks that under load an entry contains the commands of many
-// requests from all nodes, and that a single request does not wait for others.
+// TestEntriesFill checks that an entry contains the commands of concurrent clients on all nodes, and that
+// collecting them does not slow a few clients down.
 func TestEntriesFill(t *testing.T) {
 	t.Parallel()
+	const alone = appendTakes + 2*wireTakes // a command that waits for nothing
+	follower := func(int, int) int { return 1 }
+	spread := func(client, _ int) int { return client + 1 }
+	inTurn := func(_, request int) int { return request }
 	for name, c := range map[string]struct {
-		clients int
-		min     float64       // commands in an entry
-		max     time.Duration // that a command may take
+		clients   int
+		node      func(client, request int) int
+		think     time.Duration // between a client's commands
+		min       float64       // commands in an entry
+		mean, max time.Duration // that a command may take
 	}{
-		"many clients": {clientsMany, wantEntry, 8 * appendTakes},
-		"few clients":  {6, 1.5, 4 * appendTakes},
-		"one client":   {1, 1, appendTakes + 2*wireTakes},
+		"many clients":                 {clientsMany, spread, blobTakes, wantEntry, 4 * alone, 8 * alone},
+		"few clients":                  {6, spread, blobTakes, 1.5, 2 * alone, 4 * alone},
+		"four quick clients on a node": {4, follower, appendTakes / 5, 3.8, alone * 11 / 10, 3 * alone},
+		"four slow clients on a node":  {4, follower, 3 * appendTakes, 1, alone * 3 / 2, 3 * alone},
+		"one client":                   {1, follower, 0, 1, alone, alone},
+		"one client on all nodes":      {1, inTurn, 0, 1, alone, alone},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -106,31 +115,32 @@ func TestEntriesFill(t *testing.T) {
 				ctx, cancel := context.WithCancel(t.Context())
 				var nodes, clients sync.WaitGroup
 				all := proposers(ctx, t, &nodes)
-				var mu sync.Mutex // protects slowest
-				var slowest time.Duration
+				var mu sync.Mutex // protects slowest and total
+				var slowest, total time.Duration
 				end := time.Now().Add(lasts)
 				for i := range c.clients {
-					p := all[(i+1)%len(all)] // a single client uses a follower
 					clients.Go(func() {
-						for time.Now().Before(end) {
-							time.Sleep(blobTakes)
+						time.Sleep(time.Duration(i) * appendTakes / time.Duration(c.clients)) // not in step at first
+						for request := 0; time.Now().Before(end); request++ {
+							time.Sleep(c.think)
 							began := time.Now()
-							mustPropose(t, p, meta.Tick{})
+							mustPropose(t, all[c.node(i, request)%len(all)], meta.Tick{})
 							took := time.Since(began)
 							mu.Lock()
-							slowest = max(slowest, took)
+							slowest, total = max(slowest, took), total+took
 							mu.Unlock()
 						}
 					})
 				}
 				clients.Wait()
-				entries, commands := all[0].committed.entries.Load(), all[0].committed.commands.Load()
-				t.Logf("%d commands in %d entries: %.1f in each; the slowest took %v", commands, entries, float64(commands)/float64(entries), slowest)
+				entries, commands := all[0].CommitCounts()
+				mean := total / time.Duration(commands)
+				t.Logf("%d commands in %d entries took %v on average, and at most %v", commands, entries, mean, slowest)
 				if got := float64(commands) / float64(entries); got < c.min {
 					t.Errorf("%.1f commands in an entry, want %v", got, c.min)
 				}
-				if slowest > c.max {
-					t.Errorf("a command took %v, want %v at most", slowest, c.max)
+				if mean > c.mean || slowest > c.max {
+					t.Errorf("want at most %v on average, and %v", c.mean, c.max)
 				}
 				cancel()
 				nodes.Wait()

@@ -298,6 +298,7 @@ func (p *Proposer) withdraw(pr *proposal) (sent bool) {
 
 // runBatcher sends batches of commands to the leader, one at a time, until ctx ends.
 func (p *Proposer) runBatcher(ctx context.Context) {
+	next := gatherer{arrived: p.gather, queued: p.queueLength}
 	for {
 		select {
 		case <-ctx.Done():
@@ -311,14 +312,24 @@ func (p *Proposer) runBatcher(ctx context.Context) {
 			}
 			began := time.Now()
 			err := p.sendBatch(ctx, batch)
+			clients := len(batch) + p.queueLength()
 			for _, pr := range batch {
 				pr.tried <- err
 			}
-			if !sleep(ctx, batchingDelay(len(batch), time.Since(began), err)) {
+			if err == nil { // the duration of a failed batch says nothing about the next one
+				next.wait(ctx, clients, time.Since(began))
+			}
+			if ctx.Err() != nil {
 				return
 			}
 		}
 	}
+}
+
+func (p *Proposer) queueLength() int {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return len(p.waiting)
 }
 
 // takeBatch removes the commands for the next batch from the waiting ones, and returns them.
@@ -515,7 +526,7 @@ func (p *Proposer) commit(ctx context.Context, batches []*queuedBatch) {
 		p.committed.commands.Add(int64(len(commands)))
 	}
 	deliverResult(live, batchResult{index: index, err: err})
-	if err == nil && len(p.queue) == 0 {
+	if err == nil {
 		raft.AnnounceCommit(index)
 	}
 }
