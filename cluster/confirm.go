@@ -159,10 +159,7 @@ func (r *Raft) sendHeartbeat(id storage.NodeID) (uint64, error) {
 	if !r.IsLeader() || r.Term() != term || r.ctx.Err() != nil {
 		return 0, notLeaderError("cluster.sendHeartbeat", nil) // a heartbeat would falsely claim that this node leads
 	}
-	req := &raft.AppendEntriesRequest{
-		RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(r.opts.ID), Addr: []byte(r.opts.ID)},
-		Term:      term,
-	}
+	req := &raft.AppendEntriesRequest{RPCHeader: r.rpcHeader(), Term: term}
 	var resp raft.AppendEntriesResponse
 	if err := r.transport.AppendEntries(raft.ServerID(id), raft.ServerAddress(id), req, &resp); err != nil {
 		return 0, err

@@ -44,7 +44,10 @@ func newAppendDelays() *appendDelays {
 
 // ExpediteEntry makes the leader send entries to a follower without the usual batching delay, until the follower
 // knows that the entry at index is committed. Call it when a client request on that follower waits for this entry.
-func (r *Raft) ExpediteEntry(id storage.NodeID, index uint64) { r.lags.expedite(id, index) }
+func (r *Raft) ExpediteEntry(id storage.NodeID, index uint64) {
+	r.lags.expedite(id, index)
+	r.announcements.expedite(id, index)
+}
 
 // ExpediteNextEntry makes the leader send its next log entry to a follower without a batching delay. See
 // [Raft.ExpediteEntry].
@@ -119,6 +122,13 @@ func (l *appendDelays) resume(id storage.NodeID) {
 		close(p.resume)
 		delete(l.paused, id)
 	}
+}
+
+// isAwaited reports whether a request on a follower waits until it knows that the entry at index is committed.
+func (l *appendDelays) isAwaited(id storage.NodeID, index uint64) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.needed[id] >= index
 }
 
 // isDelayingEntry reports whether the leader is delaying appends to a follower that does not have the entry at index

@@ -89,7 +89,7 @@ type Raft struct {
 
 	inFlight      atomic.Int64
 	inSnapshot    atomic.Int64 // bytes that had been stored in the log when the last snapshot began
-	announcements announcements
+	announcements *announcements
 	lags          *appendDelays
 	electing      atomic.Bool
 	transfers     atomic.Int32 // calls of TransferLeadership in progress
@@ -114,7 +114,10 @@ func OpenRaft(o Options) (*Raft, error) {
 	if o.OnStuck == nil {
 		o.OnStuck = func(error) {}
 	}
-	r := &Raft{opts: o, log: o.Log, lags: newAppendDelays(), opened: make(chan struct{}), transferWatch: transferWatch{stuck: o.OnStuck}}
+	r := &Raft{
+		opts: o, log: o.Log, announcements: newAnnouncements(), lags: newAppendDelays(), opened: make(chan struct{}),
+		transferWatch: transferWatch{stuck: o.OnStuck},
+	}
 	r.ctx, r.cancel = context.WithCancel(context.Background())
 	if err := r.log.restoreIfBehind(o.FSM, o.FSMIndex); err != nil {
 		return nil, storage.E(op, storage.KindCorrupt, errors.Join(err, r.log.Close()))
@@ -131,6 +134,7 @@ func OpenRaft(o Options) (*Raft, error) {
 	r.observeStateChanges()
 	r.wg.Go(func() { r.transport.inbound.forwardRequests(r.transport.NetworkTransport.Consumer()) })
 	r.wg.Go(r.runLeadershipCheckLoop)
+	r.wg.Go(r.runAnnounceLoop)
 	r.wg.Go(r.watchLeader)
 	r.wg.Go(r.electAtStart)
 	r.wg.Go(r.runSnapshotLoop)
