@@ -15,7 +15,6 @@ const (
 	bundleWaitingMax   = 1024                   // blobs that wait for one owner
 	bundlesInFlightMax = 4                      // bundles that are being sent to one owner
 	bundlePatience     = 100 * time.Millisecond // longest wait for a reply before the next bundle is sent anyway
-	bundleGatherMax    = 10 * time.Millisecond  // longest pause between two bundles while blobs keep arriving
 	bundleTimeout      = 10 * time.Second       // a bundle without a reply fails after this time
 )
 
@@ -134,20 +133,9 @@ func (b *bundles) sendAll(l *ownerQueue) {
 			return
 		}
 		answered := b.startStallTimer(l)
-		began := time.Now()
 		b.sendBundle(l.to, parcels)
 		answered()
-		if len(parcels)+b.queueLength(l) > 1 { // under load, collect more blobs for the next call and its fsync
-			time.Sleep(min(time.Since(began), bundleGatherMax))
-		}
 	}
-}
-
-// queueLength returns the number of blobs in an owner's queue.
-func (b *bundles) queueLength(l *ownerQueue) int {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return len(l.waiting)
 }
 
 // takeBatch removes the next batch of blobs from an owner's queue and returns it. If the batch is empty,
