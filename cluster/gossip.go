@@ -22,6 +22,10 @@ import (
 
 // Intervals and timeouts of gossip.
 const (
+	// gossipEvery is longer than memberlist's 200 ms, because its timer wakes an idle node even if there is
+	// nothing to send. Failover does not depend on gossip.
+	gossipEvery = 500 * time.Millisecond
+
 	rejoinEvery    = 30 * time.Second // memberlist itself does not rejoin after a long partition
 	firstJoinEvery = time.Second      // pause between attempts until another member is found
 	deadReclaim    = 30 * time.Second // after this time, a dead node may return with another address
@@ -170,6 +174,7 @@ func (g *Gossip) memberlistConfig(meta []byte) (*memberlist.Config, error) {
 		return nil, err
 	}
 	c.AdvertiseAddr, c.AdvertisePort = host, port
+	c.GossipInterval = gossipEvery
 	c.DeadNodeReclaimTime = deadReclaim
 	c.EnableCompression = false // a packet has a few hundred bytes, and compressing it costs more than sending it
 	c.Delegate = gossipDelegate{meta: meta}
