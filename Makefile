@@ -114,8 +114,9 @@ suites: ## compares S3 with the program MINIO, and runs public test suites with 
 
 BENCH_RUNS ?= 3
 
-bench: build ## measures a cluster of its own on spare ports BENCH_RUNS times, and writes the medians into docs/reference/performance.md
-	set -e; for run in $$(seq $(BENCH_RUNS)); do ./bin/ringbin bench --self --output json; done > bin/bench.json
+bench: build ## measures one node and three nodes BENCH_RUNS times, and updates the tables and the chart of docs/reference/performance.md
+	set -e; for run in $$(seq $(BENCH_RUNS)); do for nodes in 1 3; do \
+		./bin/ringbin bench --self --nodes $$nodes --duration 3s --workloads put,get,s3,memory --output json; done; done > bin/bench.json
 	$(GO) run ./cmd/ringbin/internal/bench/figures docs/reference/performance.md < bin/bench.json
 
 fuzz: ## each fuzzer for FUZZTIME

@@ -53,6 +53,13 @@ type Row struct {
 	CommandsPerRound float64 `json:"commands_per_log_append"`
 }
 
+// RequestName returns a name such as "S3 upload" if the row measures a single kind of upload or download, and otherwise "".
+func (r *Row) RequestName() string {
+	return map[string]string{
+		workS3 + " " + workPut: "S3 upload", workS3 + " " + workGet: "S3 download", workPut: "HashBin upload", workGet: "HashBin download",
+	}[r.Kind]
+}
+
 func newRow(kind string, size int64, l load, r loadResult) Row {
 	row := Row{
 		Kind: kind, SizeBytes: size, Concurrency: l.concurrency, Rate: l.rate, Ops: r.ops, Failed: r.failed,
@@ -113,6 +120,7 @@ func (r *Row) setBackgroundCost(before, after, settled sample) {
 func (r *Report) WriteText(w io.Writer) {
 	_, _ = fmt.Fprintf(w, "nodes: %d; this machine: %d CPUs, %.0f fsyncs/s (4 KiB appends), SHA-512 %.0f MiB/s on one core\n\n",
 		r.Nodes, r.Machine.CPUs, r.Machine.FsyncsPerSecond, r.Machine.SHA512MiBPerSec)
+	r.writeSummary(w)
 	writeTable(w, "KIND\tSIZE\tAT ONCE\tOPS\tFAILED\tOPS/S\tMIB/S\tP50 MS\tP99 MS\tP99.9 MS\tSERVER CPU US/OP\tAFTER\tWRITTEN/BYTE\tCOMMANDS/APPEND", func(line func(string, ...any)) {
 		for _, x := range slices.Concat(r.Floors, r.Rows) {
 			line("%s\t%s\t%d\t%d\t%d\t%.0f\t%.1f\t%.2f\t%.2f\t%.2f\t%s\t%s\t%s\t%s", x.Kind, formatSize(x.SizeBytes), x.Concurrency, x.Ops, x.Failed,
@@ -126,7 +134,7 @@ func (r *Report) WriteText(w io.Writer) {
 		}
 	}
 	if r.IdleBytes > 0 {
-		_, _ = fmt.Fprintf(w, "while nothing is going on the largest node has %.0f MiB, and all of them keep %.3f CPUs busy\n", r.IdleBytes/mib, r.IdleCPUs)
+		_, _ = fmt.Fprintf(w, "when idle, the largest node uses %.0f MiB, and all nodes together use %.3f CPUs\n", r.IdleBytes/mib, r.IdleCPUs)
 	}
 	if len(r.Goals) == 0 {
 		return
@@ -137,6 +145,21 @@ func (r *Report) WriteText(w io.Writer) {
 			line("%s\t%s\t%s\t%s\t%s\t%s", g.Name, g.Value(), g.formatValue(g.Floor), formatIfKnown("%.1fx", g.Ratio), g.LimitText(), g.verdict())
 		}
 	})
+}
+
+// writeSummary writes the quantities that clients notice, for the workloads that have a [Row.RequestName].
+func (r *Report) writeSummary(w io.Writer) {
+	rows := slices.DeleteFunc(slices.Clone(r.Rows), func(x Row) bool { return x.RequestName() == "" })
+	if len(rows) == 0 {
+		return
+	}
+	writeTable(w, "REQUEST\tSIZE\tCLIENTS\tREQUESTS/S\tMIB/S\tP50 MS\tP99 MS\tFAILED", func(line func(string, ...any)) {
+		for _, x := range rows {
+			line("%s\t%s\t%d\t%.1f\t%.1f\t%.1f\t%.1f\t%d",
+				x.RequestName(), formatSize(x.SizeBytes), x.Concurrency, x.OpsPerSec, x.MiBPerSec, x.P50Millis, x.P99Millis, x.Failed)
+		}
+	})
+	_, _ = fmt.Fprint(w, "\nDetails, with a bare HTTP server (\"floor\") for comparison:\n")
 }
 
 // formatIfKnown formats a number; "-" if it is not known.

@@ -1,5 +1,6 @@
 // Command figures writes the medians of benchmark reports into a Markdown file, between two marker comments. It
-// reads the reports as JSON from standard input, one after the other. "make bench" calls it.
+// reads the reports as JSON from standard input, one after the other. It also draws the page's comparison
+// table as a chart. "make bench" calls it.
 package main
 
 import (
@@ -8,11 +9,14 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 
 	"github.com/dustin/go-humanize"
+	"github.com/dustin/go-humanize/english"
 
 	"ringbin/cmd/ringbin/internal/bench"
 )
@@ -48,7 +52,14 @@ func run(args []string) error {
 	if !found || !closed {
 		return fmt.Errorf("%s has no lines %q and %q", args[0], strings.TrimSpace(begin), strings.TrimSpace(end))
 	}
-	return os.WriteFile(args[0], []byte(before+begin+renderMarkdown(reports)+end+after), 0o644)
+	chart, err := drawChart(string(page))
+	if err != nil {
+		return err
+	}
+	return errors.Join(
+		os.WriteFile(args[0], []byte(before+begin+renderMarkdown(reports)+end+after), 0o644),
+		os.WriteFile(filepath.Join(filepath.Dir(args[0]), chartFile), []byte(chart), 0o644),
+	)
 }
 
 // readReports returns all reports in a stream, at least one. They must have the same workloads in the same order, and
@@ -77,26 +88,30 @@ func median[T any](all []T, of func(T) float64) float64 {
 	return of(slices.SortedFunc(slices.Values(all), func(a, b T) int { return cmp.Compare(of(a), of(b)) })[len(all)/2])
 }
 
-// requestNames maps the workloads of the throughput table to their labels.
-var requestNames = map[string]string{
-	"s3 put": "S3 upload", "s3 get": "S3 download", "put": "HashBin upload", "get": "HashBin download",
-}
-
-// renderMarkdown returns the hardware and the results of the reports as Markdown. Each number is the median of all
-// reports.
+// renderMarkdown returns the hardware and the results of the reports as Markdown. Each number is the median of the
+// reports with the same number of nodes.
 func renderMarkdown(reports []bench.Report) string {
+	byNodes := map[int][]bench.Report{}
+	for _, r := range reports {
+		byNodes[r.Nodes] = append(byNodes[r.Nodes], r)
+	}
+	sizes := slices.Sorted(maps.Keys(byNodes))
+	largest := byNodes[sizes[len(sizes)-1]]
 	var b strings.Builder
 	runs := "one run"
-	if len(reports) > 1 {
-		runs = fmt.Sprintf("the medians of %d runs", len(reports))
+	if len(largest) > 1 {
+		runs = fmt.Sprintf("the medians of %d runs", len(largest))
 	}
-	fmt.Fprintf(&b, "The tables show %s of `ringbin bench --self`. The machine had %d CPUs, and managed %.0f fsyncs per second and\n%.0f MiB/s of SHA-512 on one core.\n\n",
+	fmt.Fprintf(&b, "The tables show %s of `ringbin bench --self`. The machine had %d CPUs, and managed %.0f fsyncs per second and\n%.0f MiB/s of SHA-512 on one core.\n",
 		runs, reports[0].Machine.CPUs,
 		median(reports, func(r bench.Report) float64 { return r.Machine.FsyncsPerSecond }),
 		median(reports, func(r bench.Report) float64 { return r.Machine.SHA512MiBPerSec }))
-	writeRequestTable(&b, reports)
+	for _, n := range sizes {
+		fmt.Fprintf(&b, "\n### %s\n\n", english.Plural(n, "node", ""))
+		writeRequestTable(&b, byNodes[n])
+	}
 	b.WriteString("\n### Resource use\n\n")
-	writeResourceTable(&b, reports)
+	writeResourceTable(&b, largest)
 	return b.String()
 }
 
@@ -107,10 +122,10 @@ func rowMedian(reports []bench.Report, i int, of func(bench.Row) float64) float6
 
 // writeRequestTable writes the table of throughput, latency and CPU time.
 func writeRequestTable(b *strings.Builder, reports []bench.Report) {
-	b.WriteString("| Request | Size | Concurrency | Requests/s | MiB/s | p50 (ms) | p99 (ms) | CPU per request (ms) |\n|---|---|---|---|---|---|---|---|\n")
+	b.WriteString("| Request | Size | Clients | Requests/s | MiB/s | p50 (ms) | p99 (ms) | CPU per request (ms) |\n|---|---|---|---|---|---|---|---|\n")
 	for i, row := range reports[0].Rows {
-		name, ok := requestNames[row.Kind]
-		if !ok {
+		name := row.RequestName()
+		if name == "" {
 			continue
 		}
 		fmt.Fprintf(b, "| %s | %s | %d |", name, formatSize(float64(row.SizeBytes)), row.Concurrency)
@@ -129,7 +144,7 @@ func writeRequestTable(b *strings.Builder, reports []bench.Report) {
 
 // writeResourceTable writes the table of memory use, idle CPU time and write amplification.
 func writeResourceTable(b *strings.Builder, reports []bench.Report) {
-	b.WriteString("| Measurement | Result |\n|---|---|\n")
+	fmt.Fprintf(b, "| Measurement, with %s | Result |\n|---|---|\n", english.Plural(reports[0].Nodes, "node", ""))
 	fmt.Fprintf(b, "| Memory of an idle node | %s |\n", formatSize(median(reports, func(r bench.Report) float64 { return r.IdleBytes })))
 	fmt.Fprintf(b, "| Memory of a node during 16 concurrent uploads of 64 MiB | %s |\n",
 		formatSize(median(reports, func(r bench.Report) float64 { return r.BusyBytes })))
