@@ -120,7 +120,7 @@ func (c *logCheck) checkPebble() error {
 		_ = from.Close() // an error does not matter after reading
 		c.recordSnapshot(position{s.Index, s.Term})
 	}
-	log, err := openPebbleLog(vfs.Default, c.dir, slog.New(slog.DiscardHandler), nil, true)
+	log, err := openPebbleLog(LogOptions{FS: vfs.Default, Dir: c.dir, Logger: slog.New(slog.DiscardHandler)}, true)
 	if err != nil {
 		return err
 	}

@@ -1,14 +1,13 @@
 package cluster
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"log/slog"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2"
-	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/raft"
 
 	"ringbin/storage"
@@ -19,7 +18,7 @@ import (
 // pebbleLogFormat only when the previous release can already read the new format.
 const (
 	pebbleLogFormat   = pebble.FormatTableFormatV6
-	pebbleLogMemTable = 16 << 20
+	pebbleLogMemTable = 16 << 20 // unless LogOptions.MemTableBytes is set
 	pebbleLogCache    = 8 << 20
 
 	pebbleLogDir     = "log"
@@ -57,14 +56,15 @@ var (
 	_ raft.StableStore = (*pebbleLog)(nil)
 )
 
-// openPebbleLog opens the log in dir. It creates a missing one unless readOnly is set. When a write
-// fails, the callback `fatal` is called before the writing goroutine panics.
-func openPebbleLog(fs vfs.FS, dir string, logger *slog.Logger, fatal func(error), readOnly bool) (*pebbleLog, error) {
+// openPebbleLog opens the log in l.Dir. It creates a missing one unless readOnly is set.
+func openPebbleLog(l LogOptions, readOnly bool) (*pebbleLog, error) {
+	fs := l.FS
 	cache := pebble.NewCache(pebbleLogCache)
 	defer cache.Unref()
-	log := pebbledb.Log{Logger: logger, Fatal: fatal}
+	log := pebbledb.Log{Logger: l.Logger, Fatal: l.OnFatal}
 	o := &pebble.Options{
-		FS: pebbledb.OrderedFS(fs), Cache: cache, FormatMajorVersion: pebbleLogFormat, MemTableSize: pebbleLogMemTable, Logger: log,
+		FS: pebbledb.OrderedFS(fs), Cache: cache, FormatMajorVersion: pebbleLogFormat, Logger: log,
+		MemTableSize: cmp.Or(l.MemTableBytes, pebbleLogMemTable),
 		EventListener: &pebble.EventListener{
 			BackgroundError: log.BackgroundError,
 			DiskSlow:        log.DiskSlow,
@@ -73,7 +73,7 @@ func openPebbleLog(fs vfs.FS, dir string, logger *slog.Logger, fatal func(error)
 			DataCorruption: func(i pebble.DataCorruptionInfo) { log.BackgroundError(i.Details) },
 		},
 	}
-	path := fs.PathJoin(dir, pebbleLogDir)
+	path := fs.PathJoin(l.Dir, pebbleLogDir)
 	if !readOnly {
 		if err := pebbledb.Create(fs, path, o); err != nil {
 			return nil, err

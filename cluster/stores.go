@@ -76,6 +76,8 @@ type LogOptions struct {
 	Dir    string  // directory of log, stable store and snapshots
 	Kind   LogKind // of a new log, default: LogBolt; an existing log keeps its kind
 	Logger *slog.Logger
+	// MemTableBytes is the size of a memtable of a LogPebble; 0: 16 MiB.
+	MemTableBytes uint64
 	// CheckCommand checks the data of each command in the log. If it is nil, commands are not checked.
 	CheckCommand func(data []byte) error
 	OnFatal      func(error) // called when a write to the log failed; with LogPebble the writer then panics
@@ -155,7 +157,7 @@ func openLogBackend(o LogOptions) (raftDisk, raft.SnapshotStore, error) {
 	case LogBolt:
 		return openBolt(o)
 	case LogPebble:
-		disk, err := openPebbleLog(o.FS, o.Dir, o.Logger, o.OnFatal, false)
+		disk, err := openPebbleLog(o, false)
 		if err != nil {
 			return nil, nil, err
 		}

@@ -107,7 +107,7 @@ func checkOfflineLog(t *testing.T, node *raftNode, last uint64, want []string) {
 func TestCheckFindsMissingEntries(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	log, err := openPebbleLog(vfs.Default, dir, slog.New(slog.DiscardHandler), nil, false)
+	log, err := openPebbleLog(LogOptions{FS: vfs.Default, Dir: dir, Logger: slog.New(slog.DiscardHandler)}, false)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -75,7 +75,8 @@ type Config struct {
 
 	OIDC openid.Config // the provider that people log in with; without an issuer there is none
 
-	CacheBytes     int64           // memory of the blob store for new and often read content; 0: 64 MiB
+	MemoryBytes    int64           // memory that the node may use, which sizes its caches and buffers; 0: no limit
+	CacheBytes     int64           // memory of the blob store for new and often read content; 0: 64 MiB, or less if MemoryBytes is small
 	FreeFloorBytes int64           // with less free space uploads are refused; 0: max(5 %, 2 GiB); <0: off
 	RebalanceRate  int64           // limit in bytes per second of fetches for ring changes and repair; 0: no limit
 	BallastBytes   int64           // disk space that the node reserves, and frees when the disk is full; 0: none; <0: min(1 GiB, 1 %)
@@ -230,6 +231,8 @@ func (c Config) invalidNumberOption() (field, want string) {
 		return "rebalance-rate", fmt.Sprintf("at least %d bytes each second, or 0 for no limit", replica.RateMin)
 	case c.NoContent && c.Capacity != storage.DefaultCapacity:
 		return "capacity", "has no effect with no-content: remove one of the two"
+	case c.MemoryBytes < 0:
+		return "memory-limit-bytes", "a positive size, or 0 for no limit"
 	case c.CacheBytes < 0:
 		return "cache-bytes", "a positive size, or 0 for the default"
 	case c.RaftMultiplier < 0:

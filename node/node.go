@@ -49,8 +49,9 @@ import (
 type Node struct {
 	*localView
 
-	cfg Config
-	fs  vfs.FS
+	cfg    Config
+	memory memoryPlan
+	fs     vfs.FS
 
 	trust     *cluster.Trust
 	identity  *cluster.Identity
@@ -117,7 +118,8 @@ func Open(ctx context.Context, cfg Config, handlers func(*Service) Handlers) (*N
 		return nil, err
 	}
 	n := &Node{
-		localView: &localView{logger: cfg.Logger, opened: time.Now()}, cfg: cfg, fs: cfg.FS, registry: prometheus.NewRegistry(), faults: newFaults(cfg.Logger),
+		localView: &localView{logger: cfg.Logger, opened: time.Now()}, cfg: cfg, memory: planMemory(cfg), fs: cfg.FS,
+		registry: prometheus.NewRegistry(), faults: newFaults(cfg.Logger),
 	}
 	n.ctx, n.stop = context.WithCancelCause(context.WithoutCancel(ctx))
 	n.closing, n.beginClosing = context.WithCancel(n.ctx)
@@ -181,6 +183,9 @@ func (n *Node) open(ctx context.Context, handlers func(*Service) Handlers) error
 	n.registerMetrics()
 	n.start()
 	n.warnOfFilePermissions() // last, so that a node that can't start prints one line
+	if limit := n.cfg.MemoryBytes; limit > 0 && limit < ampleMemory {
+		n.logger.Info("caches and buffers are sized for the memory limit", "limit_bytes", limit)
+	}
 	if full := n.Full(); full != "" {
 		n.logger.Warn("the disk has no free space for content", "why", full)
 	}
@@ -225,7 +230,7 @@ func (n *Node) openDisks() error {
 func (n *Node) openRaftLog() error {
 	var err error
 	n.raftLog, err = cluster.OpenLog(cluster.LogOptions{
-		FS: n.diskFS, Dir: n.dir.Path(datadir.Raft), Kind: n.cfg.RaftLog, Logger: n.logger, CheckCommand: table.VerifyChecksum,
+		FS: n.diskFS, Dir: n.dir.Path(datadir.Raft), Kind: n.cfg.RaftLog, MemTableBytes: n.memory.memTable, Logger: n.logger, CheckCommand: table.VerifyChecksum,
 		OnFatal: func(err error) { n.faults.recordFatal("the Raft log failed", err) }, OnWrite: n.logWrites.Add,
 	})
 	if err != nil {
@@ -238,7 +243,7 @@ func (n *Node) openRaftLog() error {
 func (n *Node) openMetadata(fs vfs.FS) error {
 	var err error
 	n.fsm, err = meta.Open(n.dir.Path(datadir.Meta), meta.Options{
-		FS: fs, OnDiskSlow: n.slow.Add, Logger: n.logger, Level: n.cfg.Level,
+		FS: fs, OnDiskSlow: n.slow.Add, Logger: n.logger, Level: n.cfg.Level, CacheBytes: n.memory.metaCache, MemTableBytes: n.memory.memTable,
 		OnHalt: func(err error) {
 			n.faults.recordFatal("the metadata database failed", n.dir.ExplainDamage(err, n.hasPeers()))
 		},
@@ -304,7 +309,7 @@ func (n *Node) buildReplication() {
 func (n *Node) openService(geoIP *counters.Countries) error {
 	var bodies *spool.Spool
 	err := n.ballast.RetryWhileFull(func() (err error) { // Open creates a directory
-		bodies, err = spool.Open(n.fs, n.dir.Path(datadir.Spool), n.store, n.logger)
+		bodies, err = spool.Open(n.fs, n.dir.Path(datadir.Spool), n.store, n.memory.spool, n.logger)
 		return err
 	})
 	if err != nil {

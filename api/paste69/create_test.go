@@ -539,7 +539,7 @@ func (anyVolume) FloorBytes() int64 { return 0 }
 // keepIn returns createOptions.Keep with files in dir.
 func keepIn(tb testing.TB, dir string) func(io.Reader) *spool.TwiceRead {
 	tb.Helper()
-	s, err := spool.Open(vfs.Default, dir, anyVolume{}, slog.New(slog.DiscardHandler))
+	s, err := spool.Open(vfs.Default, dir, anyVolume{}, 32<<20, slog.New(slog.DiscardHandler))
 	if err != nil {
 		tb.Fatal(err)
 	}

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"math"
 	"os"
@@ -9,16 +10,15 @@ import (
 	"sync"
 	"time"
 
+	"github.com/KimMachineGun/automemlimit/memlimit"
 	"github.com/spf13/pflag"
 
 	"ringbin/cmd/ringbin/internal/exitcode"
 	"ringbin/cmd/ringbin/internal/option"
+	"ringbin/node"
 )
 
-// memoryOptions set the garbage collector's trade-off between memory and CPU time.
-// Options that are not given leave GOGC, GOMEMLIMIT and Go's defaults in effect. The
-// limit does not cover Pebble's block cache and memtables, which are allocated in C and
-// so invisible to Go's runtime.
+// memoryOptions limit a node's memory, and set the garbage collector's trade-off between memory and CPU time.
 type memoryOptions struct {
 	gcPercent   int
 	limitMemory int64
@@ -29,27 +29,41 @@ type memoryOptions struct {
 const memoryMin = 64 << 20
 
 func (o *memoryOptions) addFlags(f *pflag.FlagSet) {
+	option.SizeVar(f, &o.limitMemory, "memory-limit-bytes", 0,
+		"memory for the node, which sizes its caches, buffers and heap; at least 64MiB; 0: the limit of its cgroup, or the machine's memory")
 	f.IntVar(&o.gcPercent, "gc-percent", 0, "heap growth, in percent, that triggers garbage collection; 0: GOGC, or adapt to the load; -1: collect only at the memory limit")
-	option.SizeVar(f, &o.limitMemory, "memory-limit-bytes", 0, "soft memory limit, at least 64MiB, near which garbage is collected more often; 0: GOMEMLIMIT, or no limit")
 }
 
-// apply applies the options to the runtime.
-func (o *memoryOptions) apply() error {
+// apply sets cfg.MemoryBytes, and applies the options to the runtime. GOGC and GOMEMLIMIT stay in effect unless
+// the corresponding option is given.
+func (o *memoryOptions) apply(cfg *node.Config) error {
+	fromEnvironment := os.Getenv("GOMEMLIMIT") != ""
 	switch {
 	case o.gcPercent < -1:
 		return exitcode.Usagef("gc-percent: a percentage, 0 or -1")
 	case o.limitMemory != 0 && o.limitMemory < memoryMin:
 		return exitcode.Usagef("memory-limit-bytes: 64 MiB (67108864) at least, or 0")
-	case o.gcPercent == -1 && o.limitMemory == 0 && debug.SetMemoryLimit(-1) == math.MaxInt64:
+	case o.gcPercent == -1 && o.limitMemory == 0 && !fromEnvironment:
 		return exitcode.Usagef("gc-percent: -1 needs memory-limit-bytes, or nothing would be collected")
 	}
 	if o.gcPercent != 0 {
 		debug.SetGCPercent(o.gcPercent)
 	}
-	if o.limitMemory != 0 {
-		debug.SetMemoryLimit(o.limitMemory)
+	cfg.MemoryBytes = cmp.Or(o.limitMemory, lowestLimit(memlimit.FromCgroup, memlimit.FromSystem))
+	if o.limitMemory != 0 || cfg.MemoryBytes != 0 && !fromEnvironment {
+		debug.SetMemoryLimit(max(node.HeapLimit(cfg.MemoryBytes), memoryMin))
 	}
 	return nil
+}
+
+// lowestLimit returns the lowest memory limit, in bytes, that one of the sources knows, or 0 if none does.
+func lowestLimit(sources ...memlimit.Provider) (lowest int64) {
+	for _, source := range sources {
+		if n, err := source(); err == nil && n > 0 && n <= math.MaxInt64 && (lowest == 0 || int64(n) < lowest) {
+			lowest = int64(n)
+		}
+	}
+	return lowest
 }
 
 // Values by which runGCPacer paces the garbage collector.

@@ -3,6 +3,10 @@ package main
 import (
 	"strings"
 	"testing"
+
+	"github.com/KimMachineGun/automemlimit/memlimit"
+
+	"ringbin/node"
 )
 
 // TestMemoryOptionsRefused checks that options are refused that would turn
@@ -19,9 +23,27 @@ func TestMemoryOptionsRefused(t *testing.T) {
 		"never without limit": {memoryOptions{gcPercent: -1}, "memory-limit-bytes"},
 		"nothing is no fault": {memoryOptions{}, ""},
 	} {
-		err := c.o.apply()
+		err := c.o.apply(&node.Config{})
 		if c.want == "" && err != nil || c.want != "" && (err == nil || !strings.Contains(err.Error(), c.want)) {
 			t.Errorf("%s: %v, want %q", name, err, c.want)
+		}
+	}
+}
+
+func TestLowestMemoryLimit(t *testing.T) {
+	t.Parallel()
+	none := func() (uint64, error) { return 0, memlimit.ErrNoLimit }
+	for name, c := range map[string]struct {
+		cgroup, machine memlimit.Provider
+		want            int64
+	}{
+		"a container":                      {memlimit.Limit(256 << 20), memlimit.Limit(8 << 30), 256 << 20},
+		"a small machine":                  {none, memlimit.Limit(512 << 20), 512 << 20},
+		"a cgroup larger than its machine": {memlimit.Limit(1 << 63), memlimit.Limit(512 << 20), 512 << 20},
+		"nothing is known":                 {none, none, 0},
+	} {
+		if got := lowestLimit(c.cgroup, c.machine); got != c.want {
+			t.Errorf("%s: %d, want %d", name, got, c.want)
 		}
 	}
 }

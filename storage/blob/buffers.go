@@ -6,10 +6,12 @@ import "sync"
 // saves socket writes. Each write wakes the client, which costs as much as copying 100 KiB.
 const readChunks = 8
 
-// readBuffersMax limits how many readers of a Store get a large buffer, for readChunks chunks.
-// Further readers get a buffer for one chunk. The limit is needed because a reader keeps its buffer
-// while it waits for a slow client, and a node may have thousands of those.
-const readBuffersMax = 32
+// readBuffersMax returns how many readers of a Store get a large buffer, for readChunks chunks: as many as
+// take the size of the cache. Further readers get a buffer for one chunk. The limit is needed because a reader
+// keeps its buffer while it waits for a slow client, and a node may have thousands of those.
+func (s *Store) readBuffersMax() int64 {
+	return max(s.opts.CacheBytes/(readChunks*defaultLayout.chunk), 1)
+}
 
 var (
 	chunkBuffers = bufferPool{chunks: 1}

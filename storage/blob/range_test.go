@@ -141,7 +141,7 @@ func TestManyReaders(t *testing.T) {
 	cid := put(t, s, b, Mark{})
 	ctx, cancel := context.WithCancel(t.Context())
 	var readers []*Reader
-	for i := range readBuffersMax + 3 {
+	for i := range s.readBuffersMax() + 3 {
 		r, err := s.Open(ctx, cid, 0, -1)
 		if err != nil {
 			t.Fatal(err)
@@ -149,7 +149,7 @@ func TestManyReaders(t *testing.T) {
 		readers = append(readers, r)
 		part, err := r.Next()
 		want := s.lay.chunk
-		if i < readBuffersMax {
+		if i < s.readBuffersMax() {
 			want *= readChunks
 		}
 		if err != nil || !bytes.Equal(part, b[:want]) {

@@ -121,7 +121,7 @@ func (r *Reader) setContent(b []byte) {
 func (r *Reader) takeBuffer() {
 	r.pool = &chunkBuffers
 	if r.s.lay.class(r.cid.Size()) == classLarge && r.end-r.offset > r.s.lay.chunk {
-		if r.s.large.Add(1) <= readBuffersMax {
+		if r.s.large.Add(1) <= r.s.readBuffersMax() {
 			r.pool = &readBuffers
 		} else {
 			r.s.large.Add(-1)

@@ -13,12 +13,16 @@ import (
 	"ringbin/storage/meta"
 )
 
+// metaCacheBytes is small because a scheduled backup opens its snapshot inside a node that may have little memory.
+const metaCacheBytes = 16 << 20
+
 // OpenMeta opens the metadata database in a directory. Fatal errors, which would halt a running node, are only logged
 // here and returned by the database call that hit them.
 func OpenMeta(dir string, logger *slog.Logger) (*meta.FSM, error) {
-	return meta.Open(dir, meta.Options{FS: vfs.Default, Logger: logger, OnHalt: func(err error) {
-		logger.Error("metadata can't be applied", "err", err)
-	}})
+	return meta.Open(dir, meta.Options{
+		FS: vfs.Default, Logger: logger, CacheBytes: metaCacheBytes, MemTableBytes: metaCacheBytes / 4,
+		OnHalt: func(err error) { logger.Error("metadata can't be applied", "err", err) },
+	})
 }
 
 // OpenBlobs opens a node's blob store in a directory. The store also uses the drives that it

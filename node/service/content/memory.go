@@ -12,13 +12,9 @@ import (
 	"ringbin/storage/meta"
 )
 
-// A request keeps the whole body of a JSON document, schema or note (a record) in memory while it runs.
-// These limits bound the memory that all such requests use together.
 const (
-	recordBytesMax  = 512 << 20       // bytes of records in the memory of one node
-	recordBytesEach = 256 << 20       // bytes for one tenant: an account or a client address
-	recordsWait     = 5 * time.Second // longest wait for a reservation in the budget
-	confirmTimeout  = 2 * time.Second // timeout for owners to confirm that they already have a record
+	recordsWait    = 5 * time.Second // longest wait for a reservation in the budget
+	confirmTimeout = 2 * time.Second // timeout for owners to confirm that they already have a record
 )
 
 // ReserveRecordMemory reserves size bytes of the node's memory budget for a JSON document (a JSONBin

@@ -34,18 +34,23 @@ type Service struct {
 	records   *fairshare.Pool // bytes of memory for records of bins and notes
 }
 
-// Limits of simultaneous uploads through one node. If the CID is not known in advance, an
-// upload takes its slot only after its body has been read. So slow clients do not block slots.
-const (
-	uploadsMax  = 256
-	uploadsEach = 128             // slots of one tenant: an account or a client address
-	uploadsWait = 5 * time.Second // longest wait for a slot
-)
+// Limits bound the memory that requests use. One tenant, an account or a client address, gets at most half of each.
+type Limits struct {
+	// UploadSlots is the number of concurrent uploads through this node. If the CID is not known in advance, an
+	// upload takes its slot only after its body has been read, so slow clients do not block slots.
+	UploadSlots int64
+	// RecordBytes is the memory for all requests that hold a whole JSON document, schema or note (a record).
+	RecordBytes int64
+}
+
+const uploadsWait = 5 * time.Second // longest wait for an upload slot
 
 // New returns a Service.
-func New(st *state.State, a *accounts.Service, l *limits.Service, replicas *replica.Replicator, confirm Confirm, bodies *spool.Spool) *Service {
+func New(
+	st *state.State, a *accounts.Service, l *limits.Service, replicas *replica.Replicator, confirm Confirm, bodies *spool.Spool, most Limits,
+) *Service {
 	return &Service{
-		state: st, accounts: a, limits: l, replicas: replicas, confirmAt: confirm, spool: bodies,
-		uploads: fairshare.New(uploadsMax, uploadsEach), pending: pendingBytes{bytes: map[string]int64{}}, records: fairshare.New(recordBytesMax, recordBytesEach),
+		state: st, accounts: a, limits: l, replicas: replicas, confirmAt: confirm, spool: bodies, pending: pendingBytes{bytes: map[string]int64{}},
+		uploads: fairshare.New(most.UploadSlots, most.UploadSlots/2), records: fairshare.New(most.RecordBytes, most.RecordBytes/2),
 	}
 }

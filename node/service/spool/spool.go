@@ -44,8 +44,9 @@ type Spool struct {
 	held map[string]int64 // bytes on disk, by tenant and by the IPv6 networks that contain its address
 }
 
-// Open returns a Spool that uses dir. It creates the directory, and removes any files that a crash left in it.
-func Open(fs vfs.FS, dir string, volume Volume, logger *slog.Logger) (*Spool, error) {
+// Open returns a Spool that holds up to memoryBytes of bodies in memory, and the rest in dir. It creates the
+// directory, and removes any files that a crash left in it.
+func Open(fs vfs.FS, dir string, volume Volume, memoryBytes int64, logger *slog.Logger) (*Spool, error) {
 	if err := fs.RemoveAll(dir); err != nil && !errors.Is(err, iofs.ErrNotExist) {
 		return nil, storage.E(op, storage.KindInternal, err)
 	}
@@ -54,7 +55,7 @@ func Open(fs vfs.FS, dir string, volume Volume, logger *slog.Logger) (*Spool, er
 	}
 	return &Spool{
 		fs: fs, dir: dir, volume: volume, logger: logger, held: map[string]int64{},
-		memory: semaphore.NewWeighted(allMemoryMax),
+		memory: semaphore.NewWeighted(memoryBytes),
 	}, nil
 }
 

@@ -19,6 +19,8 @@ import (
 	"ringbin/testcluster/testenv"
 )
 
+const allMemoryMax = 2 * fileMemoryMax
+
 // volume has free space until full is called.
 type volume struct{ full func() bool }
 
@@ -33,7 +35,7 @@ func (volume) FloorBytes() int64 { return 10 }
 
 func open(t *testing.T, dir string, v volume) *Spool {
 	t.Helper()
-	s, err := Open(vfs.Default, dir, v, slog.New(slog.DiscardHandler))
+	s, err := Open(vfs.Default, dir, v, allMemoryMax, slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)
 	}

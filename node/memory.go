@@ -1,0 +1,42 @@
+package node
+
+import (
+	"cmp"
+
+	"ringbin/node/service/content"
+)
+
+// ampleMemory is the memory, in bytes, from which a node's caches and buffers have their full sizes.
+const ampleMemory = 2 << 30
+
+// memoryPlan divides Config.MemoryBytes among the parts of a node. All sizes are in bytes.
+//
+// Pebble allocates its caches and memtables outside Go's heap. They take less than a quarter of the memory, Go's heap gets
+// half (see [HeapLimit]), and the rest is for the program's code, the kernel's socket buffers and the page cache.
+type memoryPlan struct {
+	blobCache int64 // the blob store derives its memtables and buffers from this
+	metaCache int64
+	memTable  uint64 // of the metadata, and of a Raft log in Pebble
+	spool     int64
+	content   content.Limits
+}
+
+func planMemory(c Config) memoryPlan {
+	total := cmp.Or(c.MemoryBytes, ampleMemory)
+	share := func(divisor, least, most int64) int64 { return min(max(total/divisor, least), most) }
+	cache := share(16, 8<<20, 64<<20)
+	return memoryPlan{
+		blobCache: cmp.Or(c.CacheBytes, cache),
+		metaCache: cache,
+		memTable:  uint64(cache / 4), // Pebble charges its memtables against the cache
+		spool:     share(8, 8<<20, 128<<20),
+		content: content.Limits{
+			RecordBytes: share(4, 32<<20, 512<<20),
+			UploadSlots: share(8<<20, 16, 256), // a large upload has buffers of about 2 MiB on each of its nodes
+		},
+	}
+}
+
+// HeapLimit returns the soft limit for Go's runtime (see [debug.SetMemoryLimit]) that suits a process with one node
+// and the given Config.MemoryBytes. [Open] does not set it, because it applies to the whole process.
+func HeapLimit(memoryBytes int64) int64 { return max(memoryBytes/2, memoryBytes-ampleMemory/2) }
