@@ -64,9 +64,9 @@ type dialect struct {
 	preflights string
 }
 
-// countsByAddress reports whether root.ServeHTTP must count a request against the rate limit of its client's address.
-// No API checks the key of a CORS preflight, so a key exempts none.
-func (d dialect) countsByAddress(r *http.Request) bool {
+// needsAddressRateLimit reports whether root.ServeHTTP must count a request against the rate limit of its client's
+// address. No API checks the key of a CORS preflight, so a key exempts none.
+func (d dialect) needsAddressRateLimit(r *http.Request) bool {
 	if r.Method == http.MethodOptions {
 		return d.anonymous != "" || d.preflights != ""
 	}
@@ -140,7 +140,7 @@ func (rt *root) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		if !d.has(r) && (d.claims == nil || !d.claims(r)) {
 			continue
 		}
-		if rec := web.RecordOf(r); d.countsByAddress(r) {
+		if rec := web.RecordOf(r); d.needsAddressRateLimit(r) {
 			if err := rt.count(r); err != nil {
 				rec.Dialect, rec.Err = cmp.Or(d.anonymous, d.preflights), err
 				d.fail(w, r, err)

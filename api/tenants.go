@@ -40,7 +40,7 @@ func (c *tenants) admitRequest(r *http.Request) (with *http.Request, leave func(
 		if err != nil {
 			return r, nil, err
 		}
-		with, leave = withSlot(r, who, own)
+		with, leave = withTenantAndSlot(r, who, own)
 		return with, leave, nil
 	}
 	addr := web.ClientAddr(r, c.s.Config().TrustedProxies)
@@ -62,14 +62,14 @@ func (c *tenants) admitRequest(r *http.Request) (with *http.Request, leave func(
 			return r, nil, errOverloaded
 		}
 	}
-	with, leave = withSlot(r, who, own)
+	with, leave = withTenantAndSlot(r, who, own)
 	return with, leave, nil
 }
 
-// withSlot returns a copy of r whose context records who sent the request and which concurrency slot
+// withTenantAndSlot returns a copy of r whose context records who sent the request and which concurrency slot
 // it occupies. The argument `own` releases that slot. tenants.ChargeToAccount may later move the request
 // to another slot, so the returned function `leave` releases whichever slot is current.
-func withSlot(r *http.Request, who fairshare.Tenant, own func()) (with *http.Request, leave func()) {
+func withTenantAndSlot(r *http.Request, who fairshare.Tenant, own func()) (with *http.Request, leave func()) {
 	at := &requestSlot{leave: own}
 	return r.WithContext(context.WithValue(fairshare.WithTenant(r.Context(), who), slotKey{}, at)), func() { at.leave() }
 }

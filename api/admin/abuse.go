@@ -28,7 +28,7 @@ type detailsJSON struct {
 	Blocked bool    `json:"blocked"`
 }
 
-func renderDetails(s meta.ItemDetails) detailsJSON {
+func renderItemDetails(s meta.ItemDetails) detailsJSON {
 	out := detailsJSON{
 		Link: abuse.ItemPath(s.Item), Kind: s.Item.Kind.String(), Target: web.OrNull(s.Target), Name: web.OrNull(s.Name),
 		Account: web.OrNull(s.Account), Created: rest.FormatTimeOrNull(s.Created), Expires: rest.FormatTimeOrNull(s.Expires), Private: s.Private, Blocked: s.Blocked,
@@ -54,7 +54,7 @@ func (d *dialect) takeDown(w http.ResponseWriter, r *http.Request, _ httprouter.
 	if err != nil {
 		return err
 	}
-	return rest.RespondJSON(w, http.StatusOK, renderDetails(details))
+	return rest.RespondJSON(w, http.StatusOK, renderItemDetails(details))
 }
 
 // listReports lists the links that were reported for abuse and wait for the operator's decision.
@@ -90,7 +90,7 @@ func (d *dialect) listReports(w http.ResponseWriter, r *http.Request, _ httprout
 		Next     *string    `json:"next_cursor"`
 	}{Reported: make([]reported, 0, len(page.Items)), Next: web.OrNull(page.Next)}
 	for _, item := range page.Items {
-		one := reported{detailsJSON: renderDetails(item.Shown), Hidden: item.Hidden}
+		one := reported{detailsJSON: renderItemDetails(item.Shown), Hidden: item.Hidden}
 		for _, by := range item.Reports {
 			one.Reports = append(one.Reports, report{rest.FormatTime(by.Time), by.Reason, web.OrNull(by.Contact)})
 		}
@@ -112,7 +112,7 @@ func (d *dialect) dismissReports(w http.ResponseWriter, r *http.Request, _ httpr
 	if err != nil {
 		return err
 	}
-	return rest.RespondJSON(w, http.StatusOK, renderDetails(details))
+	return rest.RespondJSON(w, http.StatusOK, renderItemDetails(details))
 }
 
 func (d *dialect) blockContent(w http.ResponseWriter, r *http.Request, p httprouter.Params, c accounts.Caller) error {

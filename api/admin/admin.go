@@ -36,7 +36,7 @@ func (d *dialect) addRoutes(rt *web.Router) {
 	rt.Handle(http.MethodPatch, "/api/admin/accounts/:id", web.SmallBody, d.requireOperator(d.updateAccount))
 	rt.Handle(http.MethodPost, "/api/admin/accounts/:id/deposit", web.SmallBody, d.requireOperator(d.deposit))
 	rt.Handle(http.MethodPost, "/api/admin/accounts/:id/apikeys", web.SmallBody, d.requireOperator(d.createKeyFor))
-	rt.Handle(http.MethodPost, "/api/admin/accounts/:id/items", d.importLimit(), d.requireOperator(d.importItem))
+	rt.Handle(http.MethodPost, "/api/admin/accounts/:id/items", d.importBodyLimit(), d.requireOperator(d.importItem))
 	rt.Handle(http.MethodGet, "/api/admin/accounts/:id/credentials", web.NoBody, d.requireOperator(d.listCredentialsOf))
 	rt.Handle(http.MethodDelete, "/api/admin/accounts/:id/credentials/:credential", web.NoBody, d.requireOperator(d.revokeCredentialOf))
 	rt.Handle(http.MethodDelete, "/api/admin/content/:cid", web.SmallBody, d.requireOperator(d.blockContent))
@@ -57,14 +57,14 @@ func (d *dialect) addRoutes(rt *web.Router) {
 	rt.Handle(http.MethodDelete, "/api/admin/cluster/nodes/:id/leave", web.NoBody, d.requireOperator(d.abortLeave))
 	rt.Handle(http.MethodPost, "/api/admin/cluster/nodes/:id/remove-drive", web.SmallBody, d.requireOperator(d.removeDrive))
 	rt.Handle(http.MethodPost, "/api/admin/cluster/probe-drives", web.SmallBody, d.requireOperator(d.probeDrives))
-	rt.Handle(http.MethodPost, "/api/admin/cluster/moves", web.SmallBody, d.requireOperator(d.holdRebalance))
+	rt.Handle(http.MethodPost, "/api/admin/cluster/moves", web.SmallBody, d.requireOperator(d.pauseOrResumeRebalance))
 	rt.Handle(http.MethodGet, "/api/admin/backup/snapshot", web.NoBody, d.requireBackupToken(d.getSnapshot))
 	rt.Handle(http.MethodGet, "/api/admin/backup/blobs/:cid", web.NoBody, d.requireBackupToken(d.getStoredBlob))
 	rt.Handle(http.MethodPost, "/api/admin/backup/finished", web.NoBody, d.requireBackupToken(d.finishBackup))
 }
 
-// importLimit allows the description and the content of the largest kind of item.
-func (d *dialect) importLimit() web.BodyLimit {
+// importBodyLimit allows the description and the content of the largest kind of item.
+func (d *dialect) importBodyLimit() web.BodyLimit {
 	return web.BodyLimit{Framing: itemLineMax, Content: func() int64 {
 		s := d.s.Settings()
 		return max(s.Paste69.MaxUploadKey, s.PasteWizard.ContentMaxBytes, s.JSONBin.RecordMaxBytes, s.JSONBin.XLMaxBytes, s.JSONBin.SchemaMaxBytes)

@@ -124,7 +124,7 @@ func (d *dialect) removeDrive(w http.ResponseWriter, r *http.Request, p httprout
 	return rest.RespondJSON(w, http.StatusOK, status)
 }
 
-func (d *dialect) holdRebalance(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
+func (d *dialect) pauseOrResumeRebalance(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
 	in, err := web.ReadJSONObject(r)
 	if err != nil {
 		return err
@@ -134,7 +134,7 @@ func (d *dialect) holdRebalance(w http.ResponseWriter, r *http.Request, _ httpro
 		return err
 	}
 	if hold == nil {
-		return storage.Invalid("admin.holdRebalance", "invalid_parameter", "hold", "required: true or false")
+		return storage.Invalid("admin.pauseOrResumeRebalance", "invalid_parameter", "hold", "required: true or false")
 	}
 	if err := d.s.HoldMoves(r.Context(), c, *hold); err != nil {
 		return err

@@ -147,7 +147,7 @@ func (d *dialect) extendRetention(w http.ResponseWriter, r *http.Request, p http
 	if err != nil {
 		return err
 	}
-	days, err := addedDays(in)
+	days, err := requestedExtraDays(in)
 	if err != nil {
 		return err
 	}
@@ -178,9 +178,9 @@ func (d *dialect) extendRetention(w http.ResponseWriter, r *http.Request, p http
 	}{got.CID.String(), got.CID.Size(), got.CostCents, expires, expires, got.Days, got.Days / daysOfMonth, got.BalanceCents})
 }
 
-// addedDays returns the days to add to the retention. The body must have either days or
+// requestedExtraDays returns the days to add to the retention. The body must have either days or
 // additional_months, not both.
-func addedDays(in *web.Object) (int, error) {
+func requestedExtraDays(in *web.Object) (int, error) {
 	const op = "hashbin.extendRetention"
 	days, months := in.IntMember("days"), in.IntMember("additional_months")
 	if err := in.Err(); err != nil {

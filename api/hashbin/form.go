@@ -107,9 +107,9 @@ func (f *formBody) readField(part *fields.Field) error {
 	return nil
 }
 
-// uploadForm stores the content of a form. It commits the upload after the last field,
+// uploadFromForm stores the content of a form. It commits the upload after the last field,
 // since fields after the content may set its retention.
-func (d *dialect) uploadForm(r *http.Request, c accounts.Caller, u content.Upload, keep *retentionChoice) (got meta.UploadResult, again bool, err error) {
+func (d *dialect) uploadFromForm(r *http.Request, c accounts.Caller, u content.Upload, keep *retentionChoice) (got meta.UploadResult, again bool, err error) {
 	form, err := newFormReader(r, keep)
 	if err != nil {
 		return got, false, err

@@ -106,7 +106,7 @@ func setAnyOrigin(h http.Header) {
 func (d *dialect) servePreflight(w http.ResponseWriter, r *http.Request, allow []string) {
 	h := w.Header()
 	switch {
-	case isPublicRead(r.URL):
+	case isPublicURL(r.URL):
 		setAnyOrigin(h)
 		h.Set("Access-Control-Allow-Methods", "GET, HEAD, OPTIONS")
 		h.Set("Access-Control-Allow-Headers", "Range, If-Range, If-None-Match, If-Match")
@@ -120,8 +120,8 @@ func (d *dialect) servePreflight(w http.ResponseWriter, r *http.Request, allow [
 	w.WriteHeader(http.StatusNoContent)
 }
 
-// isPublicRead reports whether a URL is public. Anybody may read content and its metadata, and check whether it exists.
-func isPublicRead(u *url.URL) bool {
+// isPublicURL reports whether a URL is public. Anybody may read content and its metadata, and check whether it exists.
+func isPublicURL(u *url.URL) bool {
 	tail, ok := strings.CutPrefix(u.Path, "/api/content/")
 	if !ok {
 		return !strings.HasPrefix(u.Path, "/api/")

@@ -222,7 +222,7 @@ func (d *dialect) uploadLegacyFormat(w http.ResponseWriter, r *http.Request, c a
 	rejectCompressed(r.Header, &f)
 	form := "second " + mediaType
 	if mediaType == formType {
-		form = "second" // a retry has another multipart boundary; uploadForm adds the content's type
+		form = "second" // a retry has another multipart boundary; uploadFromForm adds the content's type
 	}
 	u.Idem = parseIdempotencyKey(r, form, &f)
 	u.CostMax = parseCostMax(r, &f)
@@ -239,7 +239,7 @@ func (d *dialect) uploadLegacyFormat(w http.ResponseWriter, r *http.Request, c a
 	var again bool
 	var err error
 	if mediaType == formType {
-		got, again, err = d.uploadForm(r, c, u, &keep)
+		got, again, err = d.uploadFromForm(r, c, u, &keep)
 	} else if u.Days, err = keep.days(); err == nil {
 		got, again, err = d.s.Content.Put(r.Context(), c, u, r.Body, declaredMediaType(r.Header.Get("Content-Type")))
 	}

@@ -93,7 +93,7 @@ func (c *call) createAccessKey() error {
 
 // findOwnAccessKey returns the access key whose id is in the URL path. The request must carry the owner's master key.
 func (c *call) findOwnAccessKey() (accounts.AccessKey, error) {
-	return findOwned(c, invalidAccessID, c.s.Accounts.AccessKey)
+	return findOwnedByPathID(c, invalidAccessID, c.s.Accounts.AccessKey)
 }
 
 func (c *call) updateAccessKey() error {

@@ -237,14 +237,14 @@ func (c *call) respondWithRecordOrMatches(b meta.Bin, record []byte, path *jsonp
 		body = jsonArrayParts(values)
 	}
 	if c.omitsMetadata() {
-		return c.respondParts(body)
+		return c.respondWithJSONChunks(body)
 	}
 	parts := []iter.Seq[[]byte]{partsSeq([]byte(`{"record":`)), body}
 	if path != nil {
 		parts = append(parts, partsSeq([]byte(`,"records":`)), body)
 	}
 	known := web.EncodeJSON(binMeta{b.ID, b.Private, formatTime(b.Created), b.Collection, b.Name})
-	return c.respondParts(append(parts, partsSeq([]byte(`,"metadata":`), known, []byte("}")))...)
+	return c.respondWithJSONChunks(append(parts, partsSeq([]byte(`,"metadata":`), known, []byte("}")))...)
 }
 
 // findPathMatches returns the matches of a path in a record. release frees the memory of the matches and is

@@ -51,9 +51,9 @@ func (c *call) parsePathID(wrong string) (string, error) {
 	return id, nil
 }
 
-// findOwned authenticates the request by its master key, parses the id in the URL path, and calls `read`
+// findOwnedByPathID authenticates the request by its master key, parses the id in the URL path, and calls `read`
 // to fetch the item with that id. The argument `wrong` is the error message for a malformed id.
-func findOwned[T any](c *call, wrong string, read func(context.Context, accounts.Caller, string) (T, error)) (T, error) {
+func findOwnedByPathID[T any](c *call, wrong string, read func(context.Context, accounts.Caller, string) (T, error)) (T, error) {
 	var none T
 	if err := c.requireMasterKey(); err != nil {
 		return none, err
@@ -170,14 +170,16 @@ func (c *call) respond(v any, err error) error {
 	return err
 }
 
-// respondText responds with status 200 and a JSON text that is given in parts. The parts are sent as
+// respondWithJSONText responds with status 200 and a JSON text that is given in parts. The parts are sent as
 // they are, which saves copying a large record.
-func (c *call) respondText(parts ...[]byte) error { return c.respondParts(partsSeq(parts...)) }
+func (c *call) respondWithJSONText(parts ...[]byte) error {
+	return c.respondWithJSONChunks(partsSeq(parts...))
+}
 
-// respondParts responds with status 200 and a JSON body, which it builds by concatenating the chunks
+// respondWithJSONChunks responds with status 200 and a JSON body, which it builds by concatenating the chunks
 // that the iterators yield.
-func (c *call) respondParts(all ...iter.Seq[[]byte]) error {
-	writeText(c.w, http.StatusOK, func(yield func([]byte) bool) {
+func (c *call) respondWithJSONChunks(all ...iter.Seq[[]byte]) error {
+	writeJSONText(c.w, http.StatusOK, func(yield func([]byte) bool) {
 		for _, parts := range all {
 			for p := range parts {
 				if !yield(p) {
@@ -193,21 +195,21 @@ func partsSeq(parts ...[]byte) iter.Seq[[]byte] { return slices.Values(parts) }
 
 // respondWithRecord responds with a record and its metadata.
 func (c *call) respondWithRecord(record []byte, metadata any) error {
-	return c.respondText([]byte(`{"record":`), record, []byte(`,"metadata":`), web.EncodeJSON(metadata), []byte("}"))
+	return c.respondWithJSONText([]byte(`{"record":`), record, []byte(`,"metadata":`), web.EncodeJSON(metadata), []byte("}"))
 }
 
 func writeJSON(w http.ResponseWriter, status int, v any) {
-	writeText(w, status, partsSeq(web.EncodeJSON(v)))
+	writeJSONText(w, status, partsSeq(web.EncodeJSON(v)))
 }
 
-// writeText sends a text that is given in parts. It iterates over the parts twice, the first time
+// writeJSONText sends a text that is given in parts. It iterates over the parts twice, the first time
 // to compute the length.
-func writeText(w http.ResponseWriter, status int, parts iter.Seq[[]byte]) {
+func writeJSONText(w http.ResponseWriter, status int, parts iter.Seq[[]byte]) {
 	size := 0
 	for p := range parts {
 		size += len(p)
 	}
-	writeHeader(w, status, int64(size))
+	writeJSONHeader(w, status, int64(size))
 	b := bufio.NewWriterSize(w, min(size, smallParts))
 	for p := range parts {
 		if _, err := b.Write(p); err != nil {
@@ -217,8 +219,8 @@ func writeText(w http.ResponseWriter, status int, parts iter.Seq[[]byte]) {
 	_ = b.Flush() // fails only if the connection is broken
 }
 
-// writeHeader begins a response whose body is a JSON text of size bytes.
-func writeHeader(w http.ResponseWriter, status int, size int64) {
+// writeJSONHeader begins a response whose body is a JSON text of size bytes.
+func writeJSONHeader(w http.ResponseWriter, status int, size int64) {
 	h := w.Header()
 	h.Set("Content-Type", "application/json; charset=utf-8")
 	h.Set("X-Content-Type-Options", "nosniff")

@@ -73,7 +73,7 @@ func (c *call) listCollections() error {
 
 // findOwnCollection returns the collection whose id is in the URL path. The request must carry the owner's master key.
 func (c *call) findOwnCollection() (meta.Collection, error) {
-	return findOwned(c, invalidCollectionID, c.s.Bins.Collection)
+	return findOwnedByPathID(c, invalidCollectionID, c.s.Bins.Collection)
 }
 
 func (c *call) readCollection() error {

@@ -30,7 +30,7 @@ func parseRights(body []byte) (rights []string, ok bool) {
 		seen["bins"] = true
 		for one := range rawjson.Children(text, outer.Span) {
 			name, value := rawjson.Unquote(one.Name), string(text[one.Start:one.End])
-			if seen[name] || !isRight(name) || value != "true" && value != "false" {
+			if seen[name] || !isAccessRightName(name) || value != "true" && value != "false" {
 				return nil, false
 			}
 			seen[name] = true
@@ -45,7 +45,7 @@ func parseRights(body []byte) (rights []string, ok bool) {
 // payloadMembers is the number of members in a valid body for an access key: "bins" and the four rights.
 const payloadMembers = 5
 
-func isRight(name string) bool {
+func isAccessRightName(name string) bool {
 	switch name {
 	case meta.ScopeRead, meta.ScopeUpdate, meta.ScopeDelete, meta.ScopeCreate:
 		return true

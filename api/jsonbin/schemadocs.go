@@ -82,7 +82,7 @@ func (c *call) createSchemaDoc() error {
 
 // findOwnSchemaDoc returns the schema doc whose id is in the URL path. The request must carry the owner's master key.
 func (c *call) findOwnSchemaDoc() (meta.SchemaDoc, error) {
-	return findOwned(c, invalidSchemaID, c.s.Bins.SchemaDoc)
+	return findOwnedByPathID(c, invalidSchemaID, c.s.Bins.SchemaDoc)
 }
 
 func (c *call) readSchemaDoc() error {

@@ -57,7 +57,7 @@ type usageDays struct {
 	Logs []string `json:"logs"`
 }
 
-func (c *call) listUsage() error {
+func (c *call) listUsageLogs() error {
 	if err := c.requireMasterKey(); err != nil {
 		return err
 	}
@@ -66,7 +66,7 @@ func (c *call) listUsage() error {
 		return err
 	}
 	if len(days) == 0 {
-		return &storage.Error{Op: "jsonbin.listUsage", Kind: storage.KindNotFound, Text: noLogs}
+		return &storage.Error{Op: "jsonbin.listUsageLogs", Kind: storage.KindNotFound, Text: noLogs}
 	}
 	list := usageDays{make([]string, len(days))}
 	for i, day := range days {
@@ -101,9 +101,9 @@ func asUsageItem(f requestlog.FoundUse) usageItem {
 	return i
 }
 
-// readUsage responds with a zip file that has the requests of one day.
-func (c *call) readUsage() error {
-	const op = "jsonbin.readUsage"
+// downloadUsageLog responds with a zip file that has the requests of one day.
+func (c *call) downloadUsageLog() error {
+	const op = "jsonbin.downloadUsageLog"
 	if err := c.requireMasterKey(); err != nil {
 		return err
 	}
@@ -131,13 +131,13 @@ func (c *call) readUsage() error {
 	if c.r.Method == http.MethodHead {
 		return nil
 	}
-	_ = c.writeUsage(usage, text+".json") // fails only if the client is gone
+	_ = c.writeUsageZip(usage, text+".json") // fails only if the client is gone
 	return nil
 }
 
-// writeUsage writes one day's request log as a zip file. If some nodes did not answer, the zip file
+// writeUsageZip writes one day's request log as a zip file. If some nodes did not answer, the zip file
 // also lists their names in missing.json.
-func (c *call) writeUsage(usage *requestlog.Usage, name string) error {
+func (c *call) writeUsageZip(usage *requestlog.Usage, name string) error {
 	file := zip.NewWriter(c.w)
 	entry, err := file.Create(name)
 	if err != nil {

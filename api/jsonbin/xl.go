@@ -163,7 +163,7 @@ func (c *call) streamXLRecord(v bins.BinVersion) error {
 		known := web.EncodeJSON(binMeta{ID: v.Bin.ID, Private: v.Bin.Private, CreatedAt: formatTime(v.Bin.Created), Name: v.Bin.Name})
 		before, after = []byte(`{"record":`), fmt.Appendf(nil, `,"metadata":%s}`, known)
 	}
-	writeHeader(c.w, http.StatusOK, int64(len(before))+record.Size()+int64(len(after)))
+	writeJSONHeader(c.w, http.StatusOK, int64(len(before))+record.Size()+int64(len(after)))
 	if c.r.Method == http.MethodHead {
 		return nil
 	}

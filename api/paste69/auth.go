@@ -21,8 +21,8 @@ func (c *call) apiKey() string {
 	return cmp.Or(strings.TrimSpace(c.r.Header.Get("X-Api-Key")), c.r.URL.Query().Get("api_key"))
 }
 
-// deleteKey returns the delete key of the request, or "" if it has none.
-func (c *call) deleteKey() string {
+// deleteKeyFromRequest returns the delete key of the request, or "" if it has none.
+func (c *call) deleteKeyFromRequest() string {
 	return cmp.Or(c.params.ByName("key"), c.r.Header.Get("X-Delete-Key"), c.r.URL.Query().Get("key"))
 }
 
@@ -100,7 +100,7 @@ func (c *call) countWrongSecret(err error) error {
 // countDeleteKeyFailure counts a failed request with a delete key against the rate limit for wrong secrets. It counts a
 // wrong key and a missing paste alike. Otherwise the rate limit would show whether a private paste exists.
 func (c *call) countDeleteKeyFailure(err error) error {
-	if c.deleteKey() == "" {
+	if c.deleteKeyFromRequest() == "" {
 		return err
 	}
 	return c.countWrongSecret(err)

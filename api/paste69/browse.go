@@ -170,7 +170,7 @@ func (c *call) setDeleteKeyCookie(p meta.Paste, deleteKey string) {
 		path, secure = strings.TrimRight(u.EscapedPath(), "/")+"/"+pasteURLSuffix(p), u.Scheme == "https"
 	}
 	http.SetCookie(c.w, &http.Cookie{ //nolint:gosec // Secure on https: on plain HTTP the browser would drop it
-		Name: cookieName, Value: c.baseURL() + deletePath(p.ID, deleteKey), Path: path, MaxAge: cookieSeconds, HttpOnly: true, Secure: secure, SameSite: http.SameSiteLaxMode,
+		Name: cookieName, Value: c.baseURL() + deletionURLPath(p.ID, deleteKey), Path: path, MaxAge: cookieSeconds, HttpOnly: true, Secure: secure, SameSite: http.SameSiteLaxMode,
 	})
 }
 
@@ -181,7 +181,7 @@ func (c *call) deleteKeyFromCookie(p meta.Paste) string {
 	if err != nil {
 		return ""
 	}
-	key, ok := strings.CutPrefix(cookie.Value, c.baseURL()+deletePath(p.ID, "")+"/")
+	key, ok := strings.CutPrefix(cookie.Value, c.baseURL()+deletionURLPath(p.ID, "")+"/")
 	if !ok || strings.Trim(key, web.Alphanumeric) != "" {
 		return ""
 	}

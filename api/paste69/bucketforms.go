@@ -17,10 +17,11 @@ func isBucketField(name string) bool {
 	return strings.EqualFold(name, "x-amz-signature") || strings.EqualFold(name, "AWSAccessKeyId")
 }
 
-func formForBucket() error { return badRequestError("form_for_bucket", textBucket, nil) }
+func bucketFormError() error { return badRequestError("form_for_bucket", textBucket, nil) }
 
-// refuseBucketForm returns a reader of the unchanged body, which fails before its end if the body is an S3 form upload.
-func refuseBucketForm(body io.ReadCloser, contentType string) io.ReadCloser {
+// newBucketFormRejecter returns a reader of the unchanged body, which fails before its end if the body is an S3 form
+// upload.
+func newBucketFormRejecter(body io.ReadCloser, contentType string) io.ReadCloser {
 	if mediaType, _ := web.MediaType(contentType); mediaType != "multipart/form-data" {
 		return body
 	}
@@ -72,7 +73,7 @@ func (s *formScanner) advance() {
 	case err != nil:
 		s.parts = nil
 	case isBucketField(f.Name):
-		s.parts, s.refusal = nil, formForBucket()
+		s.parts, s.refusal = nil, bucketFormError()
 	default:
 		s.value = f.Value
 	}

@@ -11,7 +11,7 @@ import (
 func TestFormScannerKeepsReadError(t *testing.T) {
 	t.Parallel()
 	failsOnce := iotest.TimeoutReader(strings.NewReader("--b\r\nContent-Disposition: form-data; name=file\r\n\r\ntext"))
-	if _, err := io.ReadAll(refuseBucketForm(io.NopCloser(failsOnce), "multipart/form-data; boundary=b")); !errors.Is(err, iotest.ErrTimeout) {
+	if _, err := io.ReadAll(newBucketFormRejecter(io.NopCloser(failsOnce), "multipart/form-data; boundary=b")); !errors.Is(err, iotest.ErrTimeout) {
 		t.Errorf("got %v, want the error of the body", err)
 	}
 }

@@ -31,8 +31,8 @@ var families = map[string]string{
 	useragent.Bingbot: "Bot",
 }
 
-// classifyClick returns the referrer's host, or "" if there is none, and the browser's family.
-func classifyClick(r *http.Request) (referrer, browser string) {
+// referrerAndBrowser returns the referrer's host, or "" if there is none, and the browser's family.
+func referrerAndBrowser(r *http.Request) (referrer, browser string) {
 	return referrerHost(r.Header.Get("Referer")), browserFamily(r.Header.Get("User-Agent"))
 }
 

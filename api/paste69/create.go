@@ -300,7 +300,7 @@ func (c *upload) readField(f *fields.Field) error {
 	case f.Name == apiKeyField:
 		return badRequestError("invalid_api_key_place", textAPIKey, nil)
 	case isBucketField(f.Name):
-		return formForBucket()
+		return bucketFormError()
 	case f.Name == fileField && c.isMultipart():
 		return c.readFile(f)
 	case f.Name == contentField, c.isMultipart() && slices.Contains(contentAliases, f.Name):

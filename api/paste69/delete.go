@@ -37,7 +37,7 @@ func (c *call) deletePasteOrLink() error {
 }
 
 func (c *call) deletePaste() error {
-	err := c.service().Pastes.DeletePaste(c.r.Context(), c.deleteCredentials(), c.pasteID(), c.deleteKey())
+	err := c.service().Pastes.DeletePaste(c.r.Context(), c.callerForDeletion(), c.pasteID(), c.deleteKeyFromRequest())
 	if err := c.countDeleteKeyFailure(c.withNotFoundMessage(err, noPaste)); err != nil {
 		return err
 	}
@@ -45,16 +45,16 @@ func (c *call) deletePaste() error {
 }
 
 func (c *call) deleteLink() error {
-	err := c.service().Pastes.DeleteLink(c.r.Context(), c.deleteCredentials(), c.pasteID(), c.deleteKey())
+	err := c.service().Pastes.DeleteLink(c.r.Context(), c.callerForDeletion(), c.pasteID(), c.deleteKeyFromRequest())
 	if err := c.countDeleteKeyFailure(c.withNotFoundMessage(err, noLink)); err != nil {
 		return err
 	}
 	return c.respondDeleted("URL deleted successfully", true)
 }
 
-// deleteCredentials returns the identity under which a deletion runs. If the URL path has a delete key, that
+// callerForDeletion returns the identity under which a deletion runs. If the URL path has a delete key, that
 // identity is anonymous, and any API key is ignored.
-func (c *call) deleteCredentials() accounts.Caller {
+func (c *call) callerForDeletion() accounts.Caller {
 	if c.params.ByName("key") != "" {
 		return accounts.Caller{}
 	}
@@ -79,7 +79,7 @@ func (c *call) serveDeleteConfirmation() error {
 }
 
 func (c *call) confirmPasteDeletion() error {
-	p, err := c.service().Pastes.CheckPasteKey(c.r.Context(), c.pasteID(), c.deleteKey())
+	p, err := c.service().Pastes.CheckPasteKey(c.r.Context(), c.pasteID(), c.deleteKeyFromRequest())
 	if err := c.countDeleteKeyFailure(c.withNotFoundMessage(err, noPaste)); err != nil {
 		return err
 	}
@@ -87,7 +87,7 @@ func (c *call) confirmPasteDeletion() error {
 }
 
 func (c *call) confirmLinkDeletion() error {
-	l, err := c.service().Pastes.CheckLinkKey(c.r.Context(), c.pasteID(), c.deleteKey())
+	l, err := c.service().Pastes.CheckLinkKey(c.r.Context(), c.pasteID(), c.deleteKeyFromRequest())
 	if err := c.countDeleteKeyFailure(c.withNotFoundMessage(err, noLink)); err != nil {
 		return err
 	}
@@ -96,7 +96,7 @@ func (c *call) confirmLinkDeletion() error {
 
 func (c *call) showConfirmPage(page pages.Confirm) error {
 	if isBrowser(c.r) {
-		page.Site, page.DeleteKey = c.siteData(), c.deleteKey()
+		page.Site, page.DeleteKey = c.siteData(), c.deleteKeyFromRequest()
 		return c.d.pages.Show(c.w, c.r, page)
 	}
 	c.w.Header().Set("Allow", "DELETE, POST")

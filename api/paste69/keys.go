@@ -44,13 +44,13 @@ func (c *call) requestKey() error {
 	return c.sendSuccess(u, messages[made.Delivery])
 }
 
-// verifyKey answers GET /keys/verify. With a token from an e-mail it creates the API key. Without
+// serveKeyVerification answers GET /keys/verify. With a token from an e-mail it creates the API key. Without
 // one it describes the API key of the request.
-func (c *call) verifyKey() error {
+func (c *call) serveKeyVerification() error {
 	token := c.r.URL.Query().Get("token")
 	switch {
 	case token == "":
-		return c.describeKey()
+		return c.serveKeyInfo()
 	case isBrowser(c.r) || c.r.Method == http.MethodHead:
 		return c.showRedeemPage(token) // mail scanners follow links, so this must not use up the token
 	}
@@ -96,9 +96,9 @@ func (c *call) createKeyFromToken(token string) error {
 	return c.sendSuccess(u, "API key verified")
 }
 
-func (c *call) describeKey() error {
+func (c *call) serveKeyInfo() error {
 	if c.apiKey() == "" { // a login cookie is not enough: its key may belong to another API
-		return &storage.Error{Op: "paste69.describeKey", Kind: storage.KindUnauthenticated, Code: "auth_missing"}
+		return &storage.Error{Op: "paste69.serveKeyInfo", Kind: storage.KindUnauthenticated, Code: "auth_missing"}
 	}
 	if err := c.authenticate(keyOnly); err != nil {
 		if storage.CodeOf(err) == "auth_missing" {

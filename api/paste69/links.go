@@ -19,10 +19,10 @@ import (
 func addLinkFields(u *responseBuilder, l meta.Link, deleteKey string) {
 	short := "/u/" + l.ID
 	u.add("id", l.ID)
-	u.addDiffering("url", l.Target, u.base+short)
+	u.addWithSeparateValues("url", l.Target, u.base+short)
 	addRemainingLinkFields(u, l)
 	u.addURL("stats_url", short+"/stats")
-	u.addURL("delete_url", linkDeletePath(l.ID, deleteKey))
+	u.addURL("delete_url", linkDeletionURLPath(l.ID, deleteKey))
 }
 
 func addRemainingLinkFields(u *responseBuilder, l meta.Link) {
@@ -99,7 +99,7 @@ func (c *call) updateLink() error {
 	if err != nil {
 		return err
 	}
-	l, err := c.service().Pastes.UpdateLink(c.r.Context(), c.caller, c.params.ByName("id"), c.deleteKey(), destination, title)
+	l, err := c.service().Pastes.UpdateLink(c.r.Context(), c.caller, c.params.ByName("id"), c.deleteKeyFromRequest(), destination, title)
 	if err := c.countDeleteKeyFailure(c.withNotFoundMessage(err, noLink)); err != nil {
 		return err
 	}
@@ -134,7 +134,7 @@ func (c *call) followLink() error {
 		return err
 	}
 	if c.r.Method == http.MethodGet && !isAutomaticRequest(c.r) {
-		referrer, browser := classifyClick(c.r)
+		referrer, browser := referrerAndBrowser(c.r)
 		c.service().Counts.Click(l.ID, counters.Click{
 			Addr: web.ClientAddr(c.r, c.service().Config().TrustedProxies), Referrer: referrer, Browser: browser,
 		})
@@ -152,7 +152,7 @@ func (c *call) setLinkExpiry() error {
 	if err != nil {
 		return err
 	}
-	l, err := c.service().Pastes.SetLinkExpiry(c.r.Context(), c.caller, c.params.ByName("id"), c.deleteKey(), e)
+	l, err := c.service().Pastes.SetLinkExpiry(c.r.Context(), c.caller, c.params.ByName("id"), c.deleteKeyFromRequest(), e)
 	if err := c.countDeleteKeyFailure(c.withNotFoundMessage(err, noLink)); err != nil {
 		return err
 	}
@@ -171,8 +171,8 @@ func (c *call) listLinks() error {
 		return err
 	}
 	u := c.newResponse()
-	data, flat := renderItemsTwice(u, page, addListedLinkFields)
-	return c.sendList(u, data, flat, total, order)
+	data, flat := renderDataAndFlatItems(u, page, addListedLinkFields)
+	return c.respondWithList(u, data, flat, total, order)
 }
 
 // addListedLinkFields adds the fields of a short link to one item of a list response. Unlike in the response
@@ -182,5 +182,5 @@ func addListedLinkFields(u *responseBuilder, l meta.Link) {
 	u.add("url", l.Target)
 	addRemainingLinkFields(u, l)
 	u.addURL("stats_url", "/u/"+l.ID+"/stats")
-	u.addURL("delete_url", linkDeletePath(l.ID, ""))
+	u.addURL("delete_url", linkDeletionURLPath(l.ID, ""))
 }

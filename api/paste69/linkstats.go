@@ -32,7 +32,7 @@ func (c *call) serveLinkStats() error {
 	if err := c.withNotFoundMessage(err, noLink); err != nil {
 		return err
 	}
-	k := countClicks(stats, from, to)
+	k := summarizeClicks(stats, from, to)
 	if isBrowser(c.r) {
 		return c.d.pages.Show(c.w, c.r, pages.LinkStats{
 			Site: c.siteData(), ID: k.link.ID, Target: k.link.Target, Title: k.link.Title, Clicks: k.link.Clicks, LastClick: k.link.LastClick,
@@ -45,8 +45,8 @@ func (c *call) serveLinkStats() error {
 	return c.sendSuccess(u, "")
 }
 
-// countClicks sums a link's daily statistics into totals and rankings.
-func countClicks(stats pastes.LinkStats, from, to int32) clicks {
+// summarizeClicks sums a link's daily statistics into totals and rankings.
+func summarizeClicks(stats pastes.LinkStats, from, to int32) clicks {
 	k := clicks{link: stats.Link, days: chart.Range{From: from, To: to}}
 	for _, d := range stats.Days {
 		k.days.Days = append(k.days.Days, chart.Day{Day: d.Day, Number: d.Clicks})

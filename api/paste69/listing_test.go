@@ -95,7 +95,7 @@ func TestClassify(t *testing.T) {
 	} {
 		r := httptest.NewRequest("GET", "/u/abc123", nil)
 		r.Header.Set("User-Agent", agent)
-		if _, got := classifyClick(r); got != want {
+		if _, got := referrerAndBrowser(r); got != want {
 			t.Errorf("%q is %q, want %q", agent, got, want)
 		}
 	}
@@ -105,7 +105,7 @@ func TestClassify(t *testing.T) {
 	} {
 		r := httptest.NewRequest("GET", "/u/abc123", nil)
 		r.Header.Set("Referer", referrer)
-		if got, _ := classifyClick(r); got != want {
+		if got, _ := referrerAndBrowser(r); got != want {
 			t.Errorf("%q is %q, want %q", referrer, got, want)
 		}
 	}

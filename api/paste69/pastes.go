@@ -45,7 +45,7 @@ func addPasteFields(u *responseBuilder, p meta.Paste) {
 func addOwnedPasteFields(u *responseBuilder, p meta.Paste) {
 	addPasteFields(u, p)
 	if p.Account != "" {
-		u.addURL("delete_url", deletePath(p.ID, ""))
+		u.addURL("delete_url", deletionURLPath(p.ID, ""))
 	}
 }
 
@@ -54,11 +54,11 @@ func addOwnedPasteFields(u *responseBuilder, p meta.Paste) {
 func (c *call) createPaste() error {
 	return c.createFromUpload(func(p meta.Paste, deleteKey string) error {
 		if wantsPlainLink(c.r) {
-			return c.sendLink(p, deleteKey)
+			return c.respondWithPlainURL(p, deleteKey)
 		}
 		u := c.newResponse()
 		addPasteFields(u, p)
-		u.addURL("delete_url", deletePath(p.ID, deleteKey))
+		u.addURL("delete_url", deletionURLPath(p.ID, deleteKey))
 		return c.sendSuccess(u, "")
 	})
 }
@@ -73,23 +73,23 @@ func (c *call) createAtRoot() error {
 	if !c.plain {
 		return c.createPaste()
 	}
-	return c.createFromUpload(c.sendLink)
+	return c.createFromUpload(c.respondWithPlainURL)
 }
 
-// putFile stores the body under the name in the path, as curl -T sends it, and responds with the
+// createPasteFromPut stores the body under the name in the path, as curl -T sends it, and responds with the
 // link as text.
-func (c *call) putFile() error {
+func (c *call) createPasteFromPut() error {
 	c.r.Header.Set("X-Filename", c.params.ByName("id"))
 	c.r.Header.Set("Content-Type", rawType)
-	return c.createFromUpload(c.sendLink)
+	return c.createFromUpload(c.respondWithPlainURL)
 }
 
 // createHastebinDocument handles POST /documents, the upload of the pastebin "hastebin". It stores the raw body as a
 // paste and responds with the paste's id.
 func (c *call) createHastebinDocument() error {
-	c.r.Body = refuseBucketForm(c.r.Body, c.r.Header.Get("Content-Type"))
+	c.r.Body = newBucketFormRejecter(c.r.Body, c.r.Header.Get("Content-Type"))
 	c.r.Header.Set("Content-Type", rawType)
-	return c.createFromUpload(func(p meta.Paste, _ string) error { return c.sendObject(object{{"key", p.ID}}) })
+	return c.createFromUpload(func(p meta.Paste, _ string) error { return c.respondWithJSONObject(object{{"key", p.ID}}) })
 }
 
 // rawType is the media type for raw content. A body of this type is stored unparsed, even if it looks like a form.
@@ -127,12 +127,12 @@ func (c *call) createFromUpload(respond func(p meta.Paste, deleteKey string) err
 	return respond(p, deleteKey)
 }
 
-// sendLink responds with nothing but the URL of a new paste, for people at a command line.
-func (c *call) sendLink(p meta.Paste, deleteKey string) error {
+// respondWithPlainURL responds with nothing but the URL of a new paste, for people at a command line.
+func (c *call) respondWithPlainURL(p meta.Paste, deleteKey string) error {
 	c.setPrivateHeaders()
 	h, base := c.w.Header(), c.baseURL()
 	h.Set("Content-Type", "text/plain; charset=utf-8")
-	h.Set("X-Url-Delete", base+deletePath(p.ID, deleteKey))
+	h.Set("X-Url-Delete", base+deletionURLPath(p.ID, deleteKey))
 	_, err := io.WriteString(c.w, base+"/"+pasteURLSuffix(p)+"\n")
 	return err
 }
@@ -360,7 +360,7 @@ func (c *call) setPasteExpiry() error {
 	if err != nil {
 		return err
 	}
-	p, err := c.service().Pastes.SetPasteExpiry(c.r.Context(), c.caller, c.pasteID(), c.deleteKey(), e)
+	p, err := c.service().Pastes.SetPasteExpiry(c.r.Context(), c.caller, c.pasteID(), c.deleteKeyFromRequest(), e)
 	if err := c.countDeleteKeyFailure(c.withNotFoundMessage(err, noPaste)); err != nil {
 		return err
 	}
@@ -372,7 +372,7 @@ func (c *call) setPasteExpiry() error {
 // readNewExpiry reads the new expiry from a request. If the request has neither a delete key nor
 // an API key, it returns an error before it reads the body.
 func (c *call) readNewExpiry() (pastes.Expiry, error) {
-	if c.deleteKey() == "" {
+	if c.deleteKeyFromRequest() == "" {
 		if err := c.requireKey(); err != nil {
 			return pastes.Expiry{}, err
 		}
@@ -390,15 +390,15 @@ func (c *call) listPastes() error {
 		return err
 	}
 	u := c.newResponse()
-	data, flat := renderItemsTwice(u, page, func(u *responseBuilder, p meta.Paste) {
+	data, flat := renderDataAndFlatItems(u, page, func(u *responseBuilder, p meta.Paste) {
 		addOwnedPasteFields(u, p)
 		u.add("views", p.Views)
 	})
-	return c.sendList(u, data, flat, total, order)
+	return c.respondWithList(u, data, flat, total, order)
 }
 
-func (c *call) sendList(u *responseBuilder, data, flat []object, total int, order pastes.ListOrder) error {
-	u.addDiffering("items", data, flat)
+func (c *call) respondWithList(u *responseBuilder, data, flat []object, total int, order pastes.ListOrder) error {
+	u.addWithSeparateValues("items", data, flat)
 	u.add("total", total)
 	u.add("page", order.Page)
 	u.add("limit", order.Limit)

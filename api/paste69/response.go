@@ -59,11 +59,11 @@ func (u *responseBuilder) newSibling() *responseBuilder {
 }
 
 // add adds a member to the JSON response twice, with the same value: inside its "data" object and at its top level.
-func (u *responseBuilder) add(name string, value any) { u.addDiffering(name, value, value) }
+func (u *responseBuilder) add(name string, value any) { u.addWithSeparateValues(name, value, value) }
 
-// addDiffering adds a member to the JSON response twice, with different values: the argument `data` inside
+// addWithSeparateValues adds a member to the JSON response twice, with different values: the argument `data` inside
 // the response's "data" object, and the argument `flat` at its top level.
-func (u *responseBuilder) addDiffering(name string, data, flat any) {
+func (u *responseBuilder) addWithSeparateValues(name string, data, flat any) {
 	u.data = append(u.data, member{name, data})
 	u.flat = append(u.flat, member{name, flat})
 }
@@ -71,7 +71,7 @@ func (u *responseBuilder) addDiffering(name string, data, flat any) {
 // addURL adds a member whose value is the URL of a path on this server. The copy at the top level of
 // the response is always absolute. The copy inside the "data" object may be relative; see dataURL.
 func (u *responseBuilder) addURL(name, path string) {
-	u.addDiffering(name, u.dataURL(path), u.base+path)
+	u.addWithSeparateValues(name, u.dataURL(path), u.base+path)
 }
 
 // dataURL returns the URL of path for the response's "data" object: absolute if u.absolute is set, otherwise relative.
@@ -82,9 +82,9 @@ func (u *responseBuilder) dataURL(path string) string {
 	return path
 }
 
-// renderItemsTwice renders a list twice, because a response repeats its members inside its "data" object and
+// renderDataAndFlatItems renders a list twice, because a response repeats its members inside its "data" object and
 // at its top level. It calls add once per item to fill in both renderings of that item.
-func renderItemsTwice[T any](u *responseBuilder, all []T, add func(*responseBuilder, T)) (data, flat []object) {
+func renderDataAndFlatItems[T any](u *responseBuilder, all []T, add func(*responseBuilder, T)) (data, flat []object) {
 	data, flat = []object{}, []object{}
 	for _, v := range all {
 		one := u.newSibling()
@@ -102,15 +102,15 @@ func (c *call) sendSuccess(u *responseBuilder, message string) error {
 		out = append(out, member{"message", message})
 	}
 	out = append(out, member{"data", u.data})
-	return c.sendObject(append(out, u.flat...))
+	return c.respondWithJSONObject(append(out, u.flat...))
 }
 
 // respondWithMessage responds with success and a message, but no data.
 func (c *call) respondWithMessage(message string) error {
-	return c.sendObject(object{{"success", true}, {"message", message}})
+	return c.respondWithJSONObject(object{{"success", true}, {"message", message}})
 }
 
-func (c *call) sendObject(o object) error {
+func (c *call) respondWithJSONObject(o object) error {
 	c.setPrivateHeaders()
 	return web.WriteJSON(c.w, http.StatusOK, o)
 }

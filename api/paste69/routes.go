@@ -83,7 +83,7 @@ func mainRoutes(paste web.BodyLimit) []route {
 		{method: put, pattern: "/u/:id/expiry", body: small, who: anyone, rate: writes, do: (*call).setLinkExpiry},
 		{method: del, pattern: "/u/:id", body: none, who: anyone, rate: writes, do: (*call).deleteLink},
 		{method: post, pattern: "/keys/request", body: small, who: nobody, rate: asks, do: (*call).requestKey, html: true},
-		{method: get, pattern: "/keys/verify", body: none, who: reader, rate: reads, do: (*call).verifyKey, html: true},
+		{method: get, pattern: "/keys/verify", body: none, who: reader, rate: reads, do: (*call).serveKeyVerification, html: true},
 		{method: post, pattern: "/keys/verify", body: small, who: nobody, rate: reads, do: (*call).redeemToken, html: true},
 	}
 }
@@ -95,7 +95,7 @@ func aliasRoutes(paste web.BodyLimit) []route {
 	return []route{
 		{method: post, pattern: "/", body: paste, who: anyone, rate: writes, do: (*call).createAtRoot, html: true},
 		{method: post, pattern: "/upload", body: paste, who: anyone, rate: writes, do: (*call).createPaste, html: true},
-		{method: put, pattern: "/:id", body: paste, who: anyone, rate: writes, do: (*call).putFile},
+		{method: put, pattern: "/:id", body: paste, who: anyone, rate: writes, do: (*call).createPasteFromPut},
 		{method: post, pattern: "/documents", body: paste, who: anyone, rate: writes, do: (*call).createHastebinDocument},
 		{method: get, pattern: "/share/:id", body: none, who: reader, rate: reads, do: (*call).readPaste, html: true}, // the link that hastebin's client shows
 		{method: get, pattern: "/pastes", body: none, who: keyOnly, rate: reads, do: (*call).listPastes, page: "/dashboard/files"},

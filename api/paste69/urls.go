@@ -35,19 +35,19 @@ func pasteURLSuffix(p meta.Paste) string {
 	return p.ID + "." + p.Extension
 }
 
-// linkDeletePath returns the path that deletes a short link. Paths below /delete/ tell links from pastes by the length
-// of the id. A custom link id of another length could be mistaken for a paste, so its path begins with /u/.
-func linkDeletePath(id, deleteKey string) string {
-	path := deletePath(id, deleteKey)
+// linkDeletionURLPath returns the path that deletes a short link. Paths below /delete/ tell links from pastes by the
+// length of the id. A custom link id of another length could be mistaken for a paste, so its path begins with /u/.
+func linkDeletionURLPath(id, deleteKey string) string {
+	path := deletionURLPath(id, deleteKey)
 	if len(id) == linkIDLength {
 		return path
 	}
 	return "/u/" + strings.TrimPrefix(path, "/delete/")
 }
 
-// deletePath returns the path that deletes a paste or a short link. Without a delete
+// deletionURLPath returns the path that deletes a paste or a short link. Without a delete
 // key it works for the owner only.
-func deletePath(id, deleteKey string) string {
+func deletionURLPath(id, deleteKey string) string {
 	if deleteKey == "" {
 		return "/delete/" + id
 	}

@@ -57,9 +57,9 @@ func (c *call) baseURL() string {
 	return web.BaseURL(c.r, cfg.TrustedProxies, cfg.BehindTLS)
 }
 
-// close frees the memory of the body, and adds the request to the request log if
+// releaseAndLog frees the memory of the body, and adds the request to the request log if
 // its token was valid.
-func (c *call) close() {
+func (c *call) releaseAndLog() {
 	if c.release != nil {
 		c.release()
 	}
@@ -67,7 +67,7 @@ func (c *call) close() {
 		return
 	}
 	c.service().Requests.Add(requestlog.Entry{
-		API: accounts.APIPasteWizard, Caller: c.caller, Endpoint: c.logName(), Status: c.sentStatus(),
+		API: accounts.APIPasteWizard, Caller: c.caller, Endpoint: c.endpointNameForLog(), Status: c.sentStatus(),
 		Addr: web.ClientAddr(c.r, c.service().Config().TrustedProxies),
 	})
 }
@@ -88,8 +88,8 @@ const unknownEndpoint = "unknown"
 // endpointMax is the longest name of an endpoint that is logged, in bytes.
 const endpointMax = 32
 
-// logName returns the name of the endpoint for the request log.
-func (c *call) logName() string {
+// endpointNameForLog returns the name of the endpoint for the request log.
+func (c *call) endpointNameForLog() string {
 	if name := strings.TrimPrefix(c.r.URL.Path, apiPrefix); isEndpointName(name) {
 		return name
 	}

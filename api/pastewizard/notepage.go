@@ -44,12 +44,12 @@ func (v *visit) showNote() error {
 	reader := v.readerCredentials(hash)
 	n, err := v.service().Notes.CheckNote(v.R.Context(), reader, hash)
 	switch {
-	case needsPassword(err):
+	case isPasswordError(err):
 		return v.askPassword(hash, false)
 	case err != nil:
 		return err
 	case n.Burn:
-		page, title := warningPage{Hash: hash, Expires: n.Expires, Encrypted: n.Title == encrypted.Name, Ready: v.readyCard(n)}, "Burn After Read paste"
+		page, title := warningPage{Hash: hash, Expires: n.Expires, Encrypted: n.Title == encrypted.Name, Ready: v.shareLinkCard(n)}, "Burn After Read paste"
 		if page.Ready != nil {
 			title = page.Ready.Title
 		}
@@ -96,9 +96,9 @@ func (v *visit) submitNoteForm() error {
 	return v.redirect(http.StatusSeeOther, "/p/"+hash)
 }
 
-// readyCard returns the box that shows an author the link for sharing a paste. It returns nil if the visitor is not
+// shareLinkCard returns the box that shows an author the link for sharing a paste. It returns nil if the visitor is not
 // the author, or if the paste is neither burn-after-reading nor protected by a password.
-func (v *visit) readyCard(n meta.Note) *site.Ready {
+func (v *visit) shareLinkCard(n meta.Note) *site.Ready {
 	if n.Account != v.Caller.Account || !n.Burn && n.Password == "" {
 		return nil
 	}
@@ -122,9 +122,9 @@ func (v *visit) readyCard(n meta.Note) *site.Ready {
 	return card
 }
 
-// needsPassword reports whether a note was refused because its password is missing
+// isPasswordError reports whether a note was refused because its password is missing
 // or wrong.
-func needsPassword(err error) bool {
+func isPasswordError(err error) bool {
 	code := storage.CodeOf(err)
 	return code == codeNeedsPassword || code == codeWrongPassword
 }
@@ -132,7 +132,7 @@ func needsPassword(err error) bool {
 // handleReadError handles an error from reading a note. If the password is missing or wrong, it asks
 // for the password again. It returns all other errors.
 func (v *visit) handleReadError(err error, hash string) error {
-	if !needsPassword(err) {
+	if !isPasswordError(err) {
 		return err
 	}
 	return v.askPassword(hash, storage.CodeOf(err) == codeWrongPassword)
@@ -173,7 +173,7 @@ func (v *visit) readAndShowNote(reader notes.NoteReader, n meta.Note) error {
 		Burned: view.Note.Burn, Language: view.Note.Language, Created: view.Note.Created, Expires: view.Note.Expires, Views: view.Views,
 	}
 	if !n.Burn {
-		page.Ready = v.readyCard(n)
+		page.Ready = v.shareLinkCard(n)
 	}
 	if view.Note.Privacy != meta.PrivacyPublic {
 		page.Privacy = privacyName(view.Note.Privacy)

@@ -57,8 +57,8 @@ func (c *call) noteURL(hash string) string { return c.baseURL() + "/p/" + hash }
 
 func (c *call) shortURL(code string) string { return c.baseURL() + "/s/" + code }
 
-// boolJSON returns a boolean in the form that the API's answers use: 1 or 0.
-func boolJSON(v bool) int {
+// boolToInt returns a boolean in the form that the API's answers use: 1 or 0.
+func boolToInt(v bool) int {
 	if v {
 		return 1
 	}
@@ -101,7 +101,7 @@ func (c *call) readPaste() error {
 	defer v.Close()
 	n := v.Note
 	head, tail := pasteHead{n.Hash, web.OrNull(n.Title)}, pasteTail{
-		Language: n.Language, Privacy: privacyName(n.Privacy), BurnAfterRead: boolJSON(n.Burn), ShortURL: c.shortURL(n.Code),
+		Language: n.Language, Privacy: privacyName(n.Privacy), BurnAfterRead: boolToInt(n.Burn), ShortURL: c.shortURL(n.Code),
 		CreatedAt: formatTime(n.Created), ExpireAt: formatTimeOrNull(n.Expires), ViewCount: v.Views,
 	}
 	if v.Owner != nil {

@@ -106,7 +106,7 @@ func (d *Dialect) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if c.known {
 		rec.Route = apiPrefix + c.endpoint.name
 	}
-	defer c.close()
+	defer c.releaseAndLog()
 	err := d.bodyLimit(r.Method).Enforce(r, c.dispatch)
 	if err == nil {
 		return

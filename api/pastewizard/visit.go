@@ -65,12 +65,12 @@ func (d *Dialect) newPageHandler() *forms.Handler {
 		all = append(all, forms.Page{Pattern: rt.pattern, Show: d.requireLogin(rt.access, rt.show), Post: d.requireLogin(rt.access, rt.post)})
 	}
 	return forms.New(forms.Options{
-		Name: accounts.APIPasteWizard, Pages: d.pages.frame, Address: d.siteAddress, Now: d.s.Now, Enter: d.prepareVisit, WriteError: d.WritePageError,
+		Name: accounts.APIPasteWizard, Pages: d.pages.frame, Address: d.siteAddress, Now: d.s.Now, Enter: d.fillPageFooter, WriteError: d.WritePageError,
 	}, all)
 }
 
-// prepareVisit fills in the footer of a page. The pages differ in the login that they need, so guard reads it.
-func (d *Dialect) prepareVisit(v *forms.Visit) (login string, err error) {
+// fillPageFooter fills in the footer of a page. The pages differ in the login that they need, so guard reads it.
+func (d *Dialect) fillPageFooter(v *forms.Visit) (login string, err error) {
 	v.Reports, v.Contact = d.s.Abuse.Open(), d.s.Settings().Contact
 	v.Visitor = site.Logins{Accounts: d.s.Accounts}.HeaderInfo(v.Caller)
 	return "", nil
@@ -106,8 +106,8 @@ func (d *Dialect) WritePageError(w http.ResponseWriter, r *http.Request, err err
 		web.SetRetryAfter(w.Header(), err)
 	}
 	v := &visit{Visit: d.forms.NewVisit(w, r, nil), d: d}
-	_, _ = d.prepareVisit(v.Visit) // never fails
-	_ = v.loadLogin()              // on failure, the page is shown without the user's name
+	_, _ = d.fillPageFooter(v.Visit) // never fails
+	_ = v.loadLogin()                // on failure, the page is shown without the user's name
 	if d.pages.frame.ShowError(w, r, v.Site, site.Problem{Status: status, Message: message}, err) != nil {
 		w.WriteHeader(http.StatusInternalServerError)
 	}

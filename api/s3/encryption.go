@@ -15,9 +15,9 @@ const (
 	encryption       = "AES256" // the only one: others need keys that this server does not manage
 )
 
-// checkEncryption refuses a request for server-side encryption that the nodes do not provide. If it were
+// rejectUnsupportedEncryption refuses a request for server-side encryption that the nodes do not provide. If it were
 // ignored, the client would believe that its data is encrypted.
-func (c *call) checkEncryption(wanted string) error {
+func (c *call) rejectUnsupportedEncryption(wanted string) error {
 	switch {
 	case wanted == "":
 		return nil
@@ -25,15 +25,15 @@ func (c *call) checkEncryption(wanted string) error {
 		return unsupportedError("x-amz-server-side-encryption: " + wanted)
 	case !c.s.Settings().S3.EncryptedVolumes:
 		return &storage.Error{
-			Op: "s3.checkEncryption", Kind: storage.KindInvalid, Code: codeUnsupported,
+			Op: "s3.rejectUnsupportedEncryption", Kind: storage.KindInvalid, Code: codeUnsupported,
 			Text: "This server does not encrypt objects. If the volumes of all nodes are encrypted, the operator can say so with the setting s3.encrypted_volumes",
 		}
 	}
 	return nil
 }
 
-// setEncryption sets the encryption header if the operator has declared the volumes to be encrypted.
-func (c *call) setEncryption() {
+// setEncryptionHeader sets the encryption header if the operator has declared the volumes to be encrypted.
+func (c *call) setEncryptionHeader() {
 	if c.s.Settings().S3.EncryptedVolumes {
 		c.w.Header().Set(encryptionHeader, encryption)
 	}
@@ -71,7 +71,7 @@ func (c *call) putEncryption() error {
 	if in.Rules[0].Key != "" {
 		return unsupportedError("KMSMasterKeyID")
 	}
-	if err := c.checkEncryption(in.Rules[0].Algorithm); err != nil {
+	if err := c.rejectUnsupportedEncryption(in.Rules[0].Algorithm); err != nil {
 		return err
 	}
 	if err := c.requireExists(); err != nil {

@@ -61,13 +61,13 @@ func (q queueRule) toEventRule() (out meta.EventRule, err error) {
 		}
 	}
 	if q.Filter != nil {
-		err = q.Filter.copyTo(&out)
+		err = q.Filter.applyToRule(&out)
 	}
 	return out, err
 }
 
-// copyTo copies the filter's key prefix and suffix into the notification rule `out`.
-func (f queueFilter) copyTo(out *meta.EventRule) error {
+// applyToRule copies the filter's key prefix and suffix into the notification rule `out`.
+func (f queueFilter) applyToRule(out *meta.EventRule) error {
 	if f.Key == nil {
 		return nil
 	}

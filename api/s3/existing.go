@@ -12,8 +12,8 @@ import (
 // object concurrently.
 const existingTries = 10
 
-// deleteExisting deletes an object that must exist (If-Match: *).
-func (c *call) deleteExisting() error {
+// deleteObjectIfExists deletes an object that must exist (If-Match: *).
+func (c *call) deleteObjectIfExists() error {
 	for try := 1; ; try++ {
 		etag, err := c.currentETag(c.objectName())
 		if err != nil {

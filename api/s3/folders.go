@@ -35,7 +35,7 @@ func (d *Dialect) ShareFolder(r *http.Request, c accounts.Caller, bucket, folder
 	}
 	// Changing one folder must not put into effect the grants for other folders that the dashboard does not show.
 	others := slices.DeleteFunc(slices.Clone(b.Grants), func(g meta.Grant) bool { return shared && sameAccountAndNames(g, meta.Grant{Prefix: folder}) })
-	return d.s.Objects.SetPolicy(r.Context(), c, bucket, text, makeGrantsHostIndependent(grants, others))
+	return d.s.Objects.SetPolicy(r.Context(), c, bucket, text, allowPublicGrantsOnAnyHost(grants, others))
 }
 
 // statement is the JSON of a bucket policy statement. It is used to make a folder publicly readable.

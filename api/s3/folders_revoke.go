@@ -27,7 +27,7 @@ func (d *Dialect) RevokeFolders(r *http.Request, c accounts.Caller, bucket strin
 	if err != nil {
 		return err
 	}
-	return d.s.Objects.SetPolicy(r.Context(), c, bucket, text, makeGrantsHostIndependent(grants, b.Grants))
+	return d.s.Objects.SetPolicy(r.Context(), c, bucket, text, allowPublicGrantsOnAnyHost(grants, b.Grants))
 }
 
 // isInFolders reports whether a grant is for one of the folders or for something in it. That includes the folder's
@@ -78,8 +78,8 @@ func (s oneStatement) withoutFolders(bucket string, folders []string) (oneStatem
 	if left == 0 {
 		return oneStatement{}, nil
 	}
-	members["Action"] = keepTexts(members["Action"], func(name string) bool { return policyActions[strings.ToLower(name)]&left != 0 })
-	members["Resource"] = keepTexts(members["Resource"], func(arn string) bool {
+	members["Action"] = filterPolicyStrings(members["Action"], func(name string) bool { return policyActions[strings.ToLower(name)]&left != 0 })
+	members["Resource"] = filterPolicyStrings(members["Resource"], func(arn string) bool {
 		_, key, _ := strings.Cut(arn, "/")
 		prefix, open := strings.CutSuffix(key, "*")
 		return isKept(meta.Grant{Acts: meta.ActionGet, Prefix: prefix, Exact: !open})
@@ -87,7 +87,7 @@ func (s oneStatement) withoutFolders(bucket string, folders []string) (oneStatem
 	if json.Unmarshal(members["Condition"], &condition) == nil {
 		for _, keys := range condition {
 			for key, values := range keys {
-				keys[key] = keepTexts(values, func(value string) bool { return isKept(meta.Grant{Prefix: strings.TrimSuffix(value, "*")}) })
+				keys[key] = filterPolicyStrings(values, func(value string) bool { return isKept(meta.Grant{Prefix: strings.TrimSuffix(value, "*")}) })
 			}
 		}
 		members["Condition"] = web.EncodeJSON(condition)
@@ -97,8 +97,8 @@ func (s oneStatement) withoutFolders(bucket string, folders []string) (oneStatem
 	return oneStatement{text: p.text, grants: p.grants}, err
 }
 
-// keepTexts filters a valid policy element that is a string or an array of strings.
-func keepTexts(element json.RawMessage, keep func(string) bool) json.RawMessage {
+// filterPolicyStrings filters a valid policy element that is a string or an array of strings.
+func filterPolicyStrings(element json.RawMessage, keep func(string) bool) json.RawMessage {
 	p := policyText{text: element}
 	all, _ := p.stringValues("", rawjson.Span{End: len(element)}) // it was checked when it was stored
 	return web.EncodeJSON(slices.DeleteFunc(all, func(text string) bool { return !keep(text) }))

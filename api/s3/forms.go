@@ -222,9 +222,9 @@ type formCondition struct {
 	begins       bool
 }
 
-// isPrefixOf reports whether a field's value starts with that of the condition. A Content-Type can be a list, of which
-// browsers use the last entry, so each entry must match.
-func (cond formCondition) isPrefixOf(value string) bool {
+// matchesStartsWith reports whether a field's value starts with that of the condition. A Content-Type can be a list, of
+// which browsers use the last entry, so each entry must match.
+func (cond formCondition) matchesStartsWith(value string) bool {
 	rest, ok := strings.CutPrefix(value, cond.value)
 	if !ok || cond.field != "content-type" {
 		return ok
@@ -339,7 +339,7 @@ func (p *formPolicy) checkFields(values map[string]string, now time.Time) error 
 		named[cond.field] = true
 		value := values[cond.field]
 		switch {
-		case cond.begins && !cond.isPrefixOf(value):
+		case cond.begins && !cond.matchesStartsWith(value):
 			return refusal(fmt.Sprintf("The policy of the form wants that %s begins with %q", cond.field, cond.value))
 		case !cond.begins && value != cond.value:
 			return refusal(fmt.Sprintf("The policy of the form wants that %s is %q", cond.field, cond.value))

@@ -102,7 +102,7 @@ func storedHeaders(h http.Header) (meta.ObjectHeader, error) {
 	for name, field := range storedHeaderFields(&kept) {
 		*field = strings.Join(h.Values(name), ", ")
 		if name == "Content-Encoding" {
-			*field = withoutChunked(*field)
+			*field = stripAWSChunked(*field)
 		}
 		if err := add(name, *field); err != nil {
 			return kept, err
@@ -130,9 +130,9 @@ func storedHeaderFields(h *meta.ObjectHeader) map[string]*string {
 	}
 }
 
-// withoutChunked removes "aws-chunked" from a Content-Encoding value. That token describes how the request body
+// stripAWSChunked removes "aws-chunked" from a Content-Encoding value. That token describes how the request body
 // was transferred, and must not be stored with the object.
-func withoutChunked(encoding string) string {
+func stripAWSChunked(encoding string) string {
 	var kept []string
 	for one := range strings.SplitSeq(encoding, ",") {
 		if one = strings.TrimSpace(one); one != "" && !strings.EqualFold(one, "aws-chunked") {

@@ -42,8 +42,8 @@ type lifecycleExpiration struct {
 	Markers string `xml:"ExpiredObjectDeleteMarker,omitempty"`
 }
 
-// copyTo validates an Expiration element and stores its values in the lifecycle rule `out`.
-func (e lifecycleExpiration) copyTo(out *meta.ExpiryRule) (err error) {
+// applyToRule validates an Expiration element and stores its values in the lifecycle rule `out`.
+func (e lifecycleExpiration) applyToRule(out *meta.ExpiryRule) (err error) {
 	out.Markers = e.Markers == "true"
 	if e.Markers != "" && e.Markers != "true" && e.Markers != "false" {
 		return malformedXMLError("ExpiredObjectDeleteMarker must be true or false")
@@ -58,8 +58,8 @@ func (e lifecycleExpiration) copyTo(out *meta.ExpiryRule) (err error) {
 	return err
 }
 
-// copyTo validates a NoncurrentVersionExpiration element and stores its values in the lifecycle rule `out`.
-func (e lifecycleOld) copyTo(out *meta.ExpiryRule) (err error) {
+// applyToRule validates a NoncurrentVersionExpiration element and stores its values in the lifecycle rule `out`.
+func (e lifecycleOld) applyToRule(out *meta.ExpiryRule) (err error) {
 	if out.OldDays, err = parseDays("NoncurrentVersionExpiration/NoncurrentDays", e.Days); err != nil || e.Kept == nil {
 		return err
 	}
@@ -124,12 +124,12 @@ func (r lifecycleRule) toExpiryRule() (meta.ExpiryRule, error) {
 	}
 	var err error
 	if r.Expiration != nil {
-		if err := r.Expiration.copyTo(&out); err != nil {
+		if err := r.Expiration.applyToRule(&out); err != nil {
 			return out, err
 		}
 	}
 	if r.Old != nil {
-		if err := r.Old.copyTo(&out); err != nil {
+		if err := r.Old.applyToRule(&out); err != nil {
 			return out, err
 		}
 	}

@@ -15,7 +15,7 @@ func TestEmptyCountOfKeptVersions(t *testing.T) {
 	if err := decodeXML(t.Context(), []byte(text), &old); err != nil {
 		t.Fatal(err)
 	}
-	if err := old.copyTo(&meta.ExpiryRule{}); storage.KindOf(err) != storage.KindInvalid {
+	if err := old.applyToRule(&meta.ExpiryRule{}); storage.KindOf(err) != storage.KindInvalid {
 		t.Errorf("got %v, want an invalid argument", err)
 	}
 }

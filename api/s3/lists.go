@@ -54,14 +54,14 @@ func (c *call) keyEncoder() (encoding string, text func(string) string, err erro
 	return "", nil, invalidArgumentError("encoding-type", "must be url, or be left out")
 }
 
-// listPage returns a page of the objects that the query selects.
-func (c *call) listPage(after string) (limit int, page objects.Listing, err error) {
+// fetchObjectPage returns a page of the objects that the query selects.
+func (c *call) fetchObjectPage(after string) (limit int, page objects.Listing, err error) {
 	if limit, err = c.pageLimit("max-keys"); err != nil {
 		return 0, page, err
 	}
-	prefix, _, err := c.recoverReplacedKey(c.query.Get("prefix"))
+	prefix, _, err := c.recoverXMLSanitizedKey(c.query.Get("prefix"))
 	if err == nil {
-		after, _, err = c.recoverReplacedKey(after)
+		after, _, err = c.recoverXMLSanitizedKey(after)
 	}
 	if err != nil {
 		return 0, page, err
@@ -132,7 +132,7 @@ func (c *call) listObjects() error {
 	if err != nil {
 		return err
 	}
-	limit, page, err := c.listPage(after)
+	limit, page, err := c.fetchObjectPage(after)
 	if err != nil {
 		return err
 	}
@@ -172,9 +172,9 @@ func (c *call) listObjects() error {
 // storageClass is the class of all objects.
 const storageClass = "STANDARD"
 
-// listUploads lists the uploads in a bucket that are not completed. Keys that contain the delimiter after the
+// listMultipartUploads lists the uploads in a bucket that are not completed. Keys that contain the delimiter after the
 // prefix are grouped into common prefixes, as in ListObjects.
-func (c *call) listUploads() error {
+func (c *call) listMultipartUploads() error {
 	type upload struct {
 		Key          string
 		UploadID     string `xml:"UploadId"`

@@ -107,7 +107,7 @@ type lockRule struct {
 // yearDays converts a retention period that is given in years to days.
 const yearDays = 365
 
-func (c *call) getBucketLock() error {
+func (c *call) getObjectLockConfig() error {
 	b, err := c.s.Objects.Bucket(c.r.Context(), c.caller, c.bucket)
 	if err != nil {
 		return err
@@ -128,7 +128,7 @@ func (c *call) getBucketLock() error {
 	return c.respond(out)
 }
 
-func (c *call) putBucketLock() error {
+func (c *call) putObjectLockConfig() error {
 	var in bucketLock
 	if err := c.readXML(&in, true); err != nil {
 		return err

@@ -20,9 +20,9 @@ func xmlSafeRune(r rune) rune {
 	return r
 }
 
-// matchesReplacedPrefix checks whether `key` begins with `name`, where U+FFFD in name also matches a control character
-// in key. It returns the matching prefix of key, or "".
-func matchesReplacedPrefix(name, key string) string {
+// hasPrefixAfterXMLSanitizing checks whether `key` begins with `name`, where U+FFFD in name also matches a control
+// character in key. It returns the matching prefix of key, or "".
+func hasPrefixAfterXMLSanitizing(name, key string) string {
 	at := 0
 	for _, want := range name {
 		r, size := utf8.DecodeRuneInString(key[at:])
@@ -34,10 +34,10 @@ func matchesReplacedPrefix(name, key string) string {
 	return key[:at]
 }
 
-// recoverReplacedKey recovers the real key or prefix from a name whose control characters an XML listing replaced with
-// U+FFFD. It returns the first stored match, or `name` itself if there is none. The result `only` is false if
+// recoverXMLSanitizedKey recovers the real key or prefix from a name whose control characters an XML listing replaced
+// with U+FFFD. It returns the first stored match, or `name` itself if there is none. The result `only` is false if
 // several match. It searches just one page of keys, because control characters sort before all other characters.
-func (c *call) recoverReplacedKey(name string) (key string, only bool, err error) {
+func (c *call) recoverXMLSanitizedKey(name string) (key string, only bool, err error) {
 	before, _, replaced := strings.Cut(name, string(utf8.RuneError))
 	if !replaced || c.query.Get("encoding-type") != "" {
 		return name, true, nil
@@ -51,7 +51,7 @@ func (c *call) recoverReplacedKey(name string) (key string, only bool, err error
 		return "", false, err
 	}
 	for _, o := range page.Objects {
-		switch found := matchesReplacedPrefix(name, o.Key); {
+		switch found := hasPrefixAfterXMLSanitizing(name, o.Key); {
 		case found == "" || found == key:
 		case key != "":
 			return key, false, nil
@@ -71,7 +71,7 @@ func (c *call) restoreKeyControlChars() error {
 	if c.sign == nil { // anonymous clients see no listings
 		return nil
 	}
-	key, only, err := c.recoverReplacedKey(c.key)
+	key, only, err := c.recoverXMLSanitizedKey(c.key)
 	if err == nil && only {
 		c.key = key
 	}

@@ -47,7 +47,7 @@ func (c *call) putObject() error {
 	if err != nil {
 		return err
 	}
-	b, err := c.sizedBody()
+	b, err := c.openBodyOfKnownSize()
 	if err != nil {
 		return err
 	}
@@ -64,8 +64,8 @@ func (c *call) putObject() error {
 	return c.respondEmpty(http.StatusOK)
 }
 
-// sizedBody returns the body of an upload, whose size must be known.
-func (c *call) sizedBody() (*body, error) {
+// openBodyOfKnownSize returns the body of an upload, whose size must be known.
+func (c *call) openBodyOfKnownSize() (*body, error) {
 	b, err := newBody(c.r, c.sign, true)
 	if err == nil && b.size < 0 {
 		return nil, codedError(codeNoLength)
@@ -77,7 +77,7 @@ func (c *call) sizedBody() (*body, error) {
 func (c *call) setChecksumHeaders(etag string, sum meta.ObjectChecksum) {
 	h := c.w.Header()
 	h.Set("ETag", quoteETag(etag))
-	c.setEncryption()
+	c.setEncryptionHeader()
 	if sum.Algorithm != "" {
 		h.Set(checksumHeader+sum.Algorithm, sum.Value)
 		h.Set(checksumHeader+"Type", checksumType(sum))
@@ -110,13 +110,13 @@ func (c *call) getObject() error {
 	}
 	defer func() { _ = content.Close() }() // only read, and Read has already returned all errors that matter
 	h := c.w.Header()
-	if o.Size == 0 && c.isPlainRange() {
+	if o.Size == 0 && c.isUnconditionalSingleRange() {
 		h.Set("Content-Range", "bytes */0")
 		return &storage.Error{Op: "s3.getObject", Kind: storage.KindRange, Code: web.CodeRangeNotSatisfiable, Details: map[string]any{"size": int64(0)}}
 	}
 	before := maps.Clone(h)
 	if c.query.Has(partNumber) {
-		if err := c.selectPart(o, content); err != nil {
+		if err := c.convertPartToRange(o, content); err != nil {
 			return err
 		}
 	}
@@ -124,7 +124,7 @@ func (c *call) getObject() error {
 	applyResponseOverrides(h, c.query)
 	c.setVersionHeader(o.Version)
 	setLockHeaders(h, o.Traits.Lock)
-	c.setTagCount(o)
+	c.setTagCountHeader(o)
 	c.setExpirationHeader(o)
 	if c.needsSandbox(o.Header.ContentType) {
 		h.Set("Content-Security-Policy", "default-src 'none'; sandbox")
@@ -135,7 +135,7 @@ func (c *call) getObject() error {
 		c.r = c.r.Clone(c.r.Context())
 		c.r.Header.Del("Range")
 	}
-	c.quoteETags()
+	c.quoteConditionalETags()
 	body := content
 	if c.r.Method == http.MethodHead {
 		body = unread{}
@@ -153,9 +153,9 @@ func (c *call) getObject() error {
 	return err
 }
 
-// selectPart turns a request with partNumber into a range request for that part. Clients use this to read
+// convertPartToRange turns a request with partNumber into a range request for that part. Clients use this to read
 // parts in parallel. An object that was not uploaded in parts counts as one part.
-func (c *call) selectPart(o objects.Object, content objects.Content) error {
+func (c *call) convertPartToRange(o objects.Object, content objects.Content) error {
 	_, number, err := c.parsePartQuery()
 	if err != nil {
 		return err
@@ -168,7 +168,7 @@ func (c *call) selectPart(o objects.Object, content objects.Content) error {
 		offset, length, found = parts.Part(number)
 	}
 	if !found {
-		return &storage.Error{Op: "s3.selectPart", Kind: storage.KindRange, Code: codeNoPart}
+		return &storage.Error{Op: "s3.convertPartToRange", Kind: storage.KindRange, Code: codeNoPart}
 	}
 	if o.Parts > 0 {
 		c.w.Header().Set("X-Amz-Mp-Parts-Count", strconv.Itoa(o.Parts))
@@ -181,19 +181,19 @@ func (c *call) selectPart(o objects.Object, content objects.Content) error {
 	return nil
 }
 
-// isPlainRange reports whether a request asks for a single byte range and has no conditional headers. For an empty
-// object, such a request must fail with 416 as on Amazon S3, because clients detect empty objects that way.
-func (c *call) isPlainRange() bool {
+// isUnconditionalSingleRange reports whether a request asks for a single byte range and has no conditional headers. For
+// an empty object, such a request must fail with 416 as on Amazon S3, because clients detect empty objects that way.
+func (c *call) isUnconditionalSingleRange() bool {
 	h := c.r.Header
 	bytes, ok := strings.CutPrefix(h.Get("Range"), "bytes=")
 	return ok && web.IsByteRange(h.Get("Range")) && !strings.Contains(bytes, ",") && h.Get("If-Match") == "" && h.Get("If-None-Match") == "" && h.Get("If-Range") == "" &&
 		h.Get("If-Modified-Since") == "" && h.Get("If-Unmodified-Since") == ""
 }
 
-// quoteETags puts quotes around a single unquoted ETag in If-Match, If-None-Match or If-Range. S3 accepts
+// quoteConditionalETags puts quotes around a single unquoted ETag in If-Match, If-None-Match or If-Range. S3 accepts
 // unquoted ETags and some clients send them, but http.ServeContent needs the quotes. It also removes
 // the prefix W/, which compressing proxies add, from If-Match.
-func (c *call) quoteETags() {
+func (c *call) quoteConditionalETags() {
 	if tag, weak := strings.CutPrefix(c.r.Header.Get("If-Match"), "W/"); weak {
 		c.r = c.r.Clone(c.r.Context())
 		c.r.Header.Set("If-Match", tag)
@@ -299,14 +299,14 @@ func (c *call) copyObject() error {
 	if from.Version != "" {
 		c.w.Header().Set(sourceHeader, from.Version)
 	}
-	c.setEncryption()
+	c.setEncryptionHeader()
 	c.w.Header().Set("ETag", quoteETag(o.ETag)) // as MinIO does
 	return c.respond(newCopyResult("CopyObjectResult", o.Modified, o.ETag, o.Checksum))
 }
 
 func (c *call) deleteObject() error {
 	if c.r.Header.Get("If-Match") == "*" {
-		return c.deleteExisting()
+		return c.deleteObjectIfExists()
 	}
 	cond, err := parsePrecondition(c.r.Header)
 	if err != nil {

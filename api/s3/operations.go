@@ -69,7 +69,7 @@ func operations() []operation {
 		{name: "DeleteBucket", method: del, level: bucket, needs: mayManage, body: noBody, do: (*call).deleteBucket},
 		{name: "ListObjects", method: get, level: bucket, needs: mayList, body: noBody, do: (*call).listObjects},
 		{name: "ListObjectVersions", method: get, level: bucket, subresource: "versions", needs: mayList, body: noBody, do: (*call).listVersions},
-		{name: "ListMultipartUploads", method: get, level: bucket, subresource: "uploads", needs: mayList, body: noBody, do: (*call).listUploads},
+		{name: "ListMultipartUploads", method: get, level: bucket, subresource: "uploads", needs: mayList, body: noBody, do: (*call).listMultipartUploads},
 		{name: "DeleteObjects", method: post, level: bucket, subresource: "delete", needs: mayDeleteMany, body: listBody, do: (*call).deleteObjects},
 		{name: "PutBucketAcl", method: put, level: bucket, subresource: "acl", needs: mayManage, body: settingsBody, do: (*call).putACL},
 		{name: "GetBucketAcl", method: get, level: bucket, subresource: "acl", needs: mayInspect, body: noBody, do: (*call).getACL},
@@ -81,8 +81,8 @@ func operations() []operation {
 		{name: "DeleteBucketCors", method: del, level: bucket, subresource: "cors", needs: mayManage, body: noBody, do: (*call).deleteCORS},
 		{name: "GetBucketVersioning", method: get, level: bucket, subresource: "versioning", needs: mayInspect, body: noBody, do: (*call).getVersioning},
 		{name: "PutBucketVersioning", method: put, level: bucket, subresource: "versioning", needs: mayManage, body: settingsBody, do: (*call).putVersioning},
-		{name: "GetObjectLockConfiguration", method: get, level: bucket, subresource: "object-lock", needs: mayInspect, body: noBody, do: (*call).getBucketLock},
-		{name: "PutObjectLockConfiguration", method: put, level: bucket, subresource: "object-lock", needs: mayManage, body: settingsBody, do: (*call).putBucketLock},
+		{name: "GetObjectLockConfiguration", method: get, level: bucket, subresource: "object-lock", needs: mayInspect, body: noBody, do: (*call).getObjectLockConfig},
+		{name: "PutObjectLockConfiguration", method: put, level: bucket, subresource: "object-lock", needs: mayManage, body: settingsBody, do: (*call).putObjectLockConfig},
 		{name: "GetBucketTagging", method: get, level: bucket, subresource: "tagging", needs: mayInspect, body: noBody, do: (*call).getBucketTags},
 		{name: "PutBucketTagging", method: put, level: bucket, subresource: "tagging", needs: mayManage, body: settingsBody, do: (*call).putBucketTags},
 		{name: "DeleteBucketTagging", method: del, level: bucket, subresource: "tagging", needs: mayManage, body: noBody, do: (*call).deleteBucketTags},
@@ -111,17 +111,17 @@ func operations() []operation {
 		{name: "PutObjectRetention", method: put, level: object, subresource: "retention", needs: mayUpdate, body: settingsBody, do: (*call).putRetention},
 		{name: "GetObjectLegalHold", method: get, level: object, subresource: "legal-hold", needs: mayGet, body: noBody, do: (*call).getLegalHold},
 		{name: "PutObjectLegalHold", method: put, level: object, subresource: "legal-hold", needs: mayUpdate, body: settingsBody, do: (*call).putLegalHold},
-		{name: "GetObjectTagging", method: get, level: object, subresource: "tagging", needs: mayGet, body: noBody, do: (*call).getTags},
-		{name: "PutObjectTagging", method: put, level: object, subresource: "tagging", needs: mayUpdate, body: settingsBody, do: (*call).putTags},
-		{name: "DeleteObjectTagging", method: del, level: object, subresource: "tagging", needs: mayUpdate, body: noBody, do: (*call).deleteTags},
+		{name: "GetObjectTagging", method: get, level: object, subresource: "tagging", needs: mayGet, body: noBody, do: (*call).getObjectTags},
+		{name: "PutObjectTagging", method: put, level: object, subresource: "tagging", needs: mayUpdate, body: settingsBody, do: (*call).putObjectTags},
+		{name: "DeleteObjectTagging", method: del, level: object, subresource: "tagging", needs: mayUpdate, body: noBody, do: (*call).deleteObjectTags},
 		{name: "GetObjectAttributes", method: get, level: object, subresource: "attributes", needs: mayGet, body: noBody, do: (*call).getAttributes},
 
-		{name: "CreateMultipartUpload", method: post, level: object, subresource: "uploads", needs: mayAdd, body: noBody, do: (*call).createUpload},
+		{name: "CreateMultipartUpload", method: post, level: object, subresource: "uploads", needs: mayAdd, body: noBody, do: (*call).createMultipartUpload},
 		{name: "UploadPart", method: put, level: object, subresource: "uploadId", needs: mayAdd, body: streamedBody, do: (*call).uploadPart},
 		{name: "UploadPartCopy", method: put, level: object, subresource: "uploadId", copies: true, needs: mayAdd, body: noBody, do: (*call).copyPart},
 		{name: "ListParts", method: get, level: object, subresource: "uploadId", needs: mayList, body: noBody, do: (*call).listParts},
-		{name: "CompleteMultipartUpload", method: post, level: object, subresource: "uploadId", needs: mayComplete, body: listBody, do: (*call).completeUpload},
-		{name: "AbortMultipartUpload", method: del, level: object, subresource: "uploadId", needs: mayAdd, body: noBody, do: (*call).abortUpload},
+		{name: "CompleteMultipartUpload", method: post, level: object, subresource: "uploadId", needs: mayComplete, body: listBody, do: (*call).completeMultipartUpload},
+		{name: "AbortMultipartUpload", method: del, level: object, subresource: "uploadId", needs: mayAdd, body: noBody, do: (*call).abortMultipartUpload},
 
 		// Bucket features that ringbin lacks. Clients query them routinely, and carry on if they are reported as
 		// not set.
@@ -199,7 +199,7 @@ func (c *call) findOperation() (operation, error) {
 		}
 	}
 	if known && c.r.Method == del && slices.Contains(deletable, subresource) {
-		return operation{name: "DeleteUnset", needs: mayInspect, body: noBody, do: (*call).deleteAbsentConfig}, nil
+		return operation{name: "DeleteUnset", needs: mayInspect, body: noBody, do: (*call).deleteUnsupportedConfig}, nil
 	}
 	if known && subresource == "" {
 		c.w.Header().Set("Allow", strings.Join(allow, ", "))

@@ -233,9 +233,9 @@ func sameAccountAndNames(a, b meta.Grant) bool {
 	return a.Account == b.Account && a.Prefix == b.Prefix && a.Exact == b.Exact && a.Pattern == b.Pattern
 }
 
-// makeGrantsHostIndependent makes the public grants valid at any host, except those that are among `keep` and need a
+// allowPublicGrantsOnAnyHost makes the public grants valid at any host, except those that are among `keep` and need a
 // domain there.
-func makeGrantsHostIndependent(grants, keep []meta.Grant) []meta.Grant {
+func allowPublicGrantsOnAnyHost(grants, keep []meta.Grant) []meta.Grant {
 	for i, g := range grants {
 		grants[i].AnyHost = g.Account == "" && !slices.ContainsFunc(keep, func(old meta.Grant) bool { return old.NeedsDomain() && sameAccountAndNames(old, g) })
 	}
@@ -376,7 +376,7 @@ func (c *call) putPolicy() error {
 	if err != nil {
 		return err
 	}
-	if err := c.s.Objects.SetPolicy(c.r.Context(), c.caller, c.bucket, text, makeGrantsHostIndependent(grants, nil)); err != nil {
+	if err := c.s.Objects.SetPolicy(c.r.Context(), c.caller, c.bucket, text, allowPublicGrantsOnAnyHost(grants, nil)); err != nil {
 		return err
 	}
 	return c.respondEmpty(http.StatusNoContent)

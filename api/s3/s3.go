@@ -275,7 +275,7 @@ func (c *call) rejectUnsupported() error {
 	if err := cmp.Or(rejectUnsupportedHeaders(c.r.Header), c.checkACL()); err != nil {
 		return err
 	}
-	return c.checkEncryption(c.r.Header.Get(encryptionHeader))
+	return c.rejectUnsupportedEncryption(c.r.Header.Get(encryptionHeader))
 }
 
 // checkExpectedOwner refuses a request whose X-Amz-*Expected-Bucket-Owner headers do not match the buckets' actual

@@ -90,7 +90,7 @@ func parseSignature(r *http.Request, q url.Values) (*signature, error) {
 	case q.Has("X-Amz-Signature"):
 		return parsePresignedQuery(r, q)
 	case q.Has("AWSAccessKeyId"):
-		return &signature{keyID: q.Get("AWSAccessKeyId"), given: q.Get("Signature"), payload: payloadFramingV2(r.Header), presigned: true, v2: true}, nil
+		return &signature{keyID: q.Get("AWSAccessKeyId"), given: q.Get("Signature"), payload: contentSHA256ForV2(r.Header), presigned: true, v2: true}, nil
 	}
 	return nil, authError(storage.KindForbidden, codeMalformed, "The request is not signed")
 }

@@ -36,11 +36,11 @@ func parseAuthHeaderV2(r *http.Request, credential string) (*signature, error) {
 	if id == "" || given == "" {
 		return nil, authError(storage.KindInvalid, codeMalformed, "With Signature Version 2, Authorization must have the form AWS KEY:SIGNATURE")
 	}
-	return &signature{keyID: id, given: given, payload: payloadFramingV2(r.Header), v2: true}, nil
+	return &signature{keyID: id, given: given, payload: contentSHA256ForV2(r.Header), v2: true}, nil
 }
 
-// payloadFramingV2 returns how the body of a request is framed, as a value of X-Amz-Content-Sha256.
-func payloadFramingV2(h http.Header) string {
+// contentSHA256ForV2 returns how the body of a request is framed, as a value of X-Amz-Content-Sha256.
+func contentSHA256ForV2(h http.Header) string {
 	if payload := h.Get("X-Amz-Content-Sha256"); payload != "" {
 		return payload
 	}

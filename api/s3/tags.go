@@ -78,14 +78,14 @@ func copiesSourceTags(h http.Header) (bool, error) {
 	return false, invalidArgumentError(strings.ToLower(directiveHeader), "must be COPY or REPLACE")
 }
 
-// setTagCount tells a client how many tags an object has.
-func (c *call) setTagCount(o objects.Object) {
+// setTagCountHeader tells a client how many tags an object has.
+func (c *call) setTagCountHeader(o objects.Object) {
 	if n := len(o.Traits.Tags); n > 0 {
 		c.w.Header().Set(tagCountHeader, strconv.Itoa(n))
 	}
 }
 
-func (c *call) getTags() error {
+func (c *call) getObjectTags() error {
 	o, err := c.s.Objects.Object(c.r.Context(), c.caller, c.objectName())
 	if err != nil {
 		return err
@@ -97,7 +97,7 @@ func (c *call) getTags() error {
 	return c.respond(newTagging(o.Traits.Tags))
 }
 
-func (c *call) putTags() error {
+func (c *call) putObjectTags() error {
 	var in tagging
 	if err := c.readXML(&in, true); err != nil {
 		return err
@@ -105,7 +105,7 @@ func (c *call) putTags() error {
 	return c.updateProperties(objects.Change{Tags: &in.Set.Tags})
 }
 
-func (c *call) deleteTags() error {
+func (c *call) deleteObjectTags() error {
 	version, err := c.s.Objects.Update(c.r.Context(), c.caller, c.objectName(), objects.Change{Tags: &[]meta.Tag{}})
 	if err != nil {
 		return err

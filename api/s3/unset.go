@@ -6,7 +6,7 @@ import "net/http"
 // Provisioning tools delete them without checking first, and Amazon S3 returns no error if they are not set.
 var deletable = []string{"cors", "encryption", "ownershipControls", "policy", "publicAccessBlock", "replication", "tagging", "website"}
 
-func (c *call) deleteAbsentConfig() error {
+func (c *call) deleteUnsupportedConfig() error {
 	if err := c.requireExists(); err != nil {
 		return err
 	}

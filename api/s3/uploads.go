@@ -17,7 +17,7 @@ const partNumber = "partNumber"
 // partNumberMax is the highest number of a part. So it also limits the parts of an upload.
 const partNumberMax = 10_000
 
-func (c *call) createUpload() error {
+func (c *call) createMultipartUpload() error {
 	to, err := c.parseWriteHeaders()
 	if err != nil {
 		return err
@@ -29,7 +29,7 @@ func (c *call) createUpload() error {
 	if err != nil {
 		return err
 	}
-	c.setEncryption()
+	c.setEncryptionHeader()
 	if u.Sums.Algorithm != "" {
 		c.w.Header().Set(checksumHeader+"Algorithm", strings.ToUpper(u.Sums.Algorithm))
 		c.w.Header().Set(checksumHeader+"Type", uploadChecksumType(u.Sums))
@@ -57,7 +57,7 @@ func (c *call) uploadPart() error {
 	if err != nil {
 		return err
 	}
-	b, err := c.sizedBody()
+	b, err := c.openBodyOfKnownSize()
 	if err != nil {
 		return err
 	}
@@ -94,7 +94,7 @@ func (c *call) copyPart() error {
 	if err != nil {
 		return err
 	}
-	c.setEncryption()
+	c.setEncryptionHeader()
 	return c.respond(newCopyResult("CopyPartResult", p.Modified, p.ETag, p.Checksum))
 }
 
@@ -146,7 +146,7 @@ func (all *partList) UnmarshalXML(d *xml.Decoder, start xml.StartElement) error 
 	return nil
 }
 
-func (c *call) completeUpload() error {
+func (c *call) completeMultipartUpload() error {
 	cond, err := parsePrecondition(c.r.Header)
 	if err != nil {
 		return err
@@ -195,7 +195,7 @@ func (c *call) objectURL() string {
 	return web.BaseURL(c.r, cfg.TrustedProxies, cfg.BehindTLS) + path + "/" + uriEncode(c.key, "/")
 }
 
-func (c *call) abortUpload() error {
+func (c *call) abortMultipartUpload() error {
 	if err := c.s.Objects.Abort(c.r.Context(), c.caller, c.bucket, c.key, c.query.Get("uploadId")); err != nil {
 		return err
 	}

@@ -36,7 +36,7 @@ type Content interface {
 // KindRange (416) if the content has no such range. It returns errors of c.Prepare unchanged. If a read fails later,
 // ServeContent aborts the connection, so that the client can't mistake a partial response for a complete one.
 func ServeContent(w http.ResponseWriter, r *http.Request, c Content, modified time.Time) error {
-	if isPlainGet(r) {
+	if isUnconditionalFullGet(r) {
 		return sendWhole(w, r, c, modified)
 	}
 	source := &source{content: c, size: c.Size()}
@@ -57,9 +57,9 @@ func ServeContent(w http.ResponseWriter, r *http.Request, c Content, modified ti
 // the whole content.
 var selective = []string{"Range", "If-Match", "If-Modified-Since", "If-None-Match", "If-Range", "If-Unmodified-Since"}
 
-// isPlainGet reports whether a request asks for the whole content without conditions. Most requests
+// isUnconditionalFullGet reports whether a request asks for the whole content without conditions. Most requests
 // do.
-func isPlainGet(r *http.Request) bool {
+func isUnconditionalFullGet(r *http.Request) bool {
 	return r.Method == http.MethodGet && !slices.ContainsFunc(selective, func(name string) bool { return r.Header[name] != nil })
 }
 

@@ -87,7 +87,7 @@ func (rt *Router) Handle(method, pattern string, limit BodyLimit, h Handler) {
 		rec := RecordOf(r)
 		rec.Route = pattern
 		if !secret {
-			rec.Path = withoutFragment(r.URL.Path)
+			rec.Path = cutEscapedFragment(r.URL.Path)
 		}
 		if err := limit.Enforce(r, func() error { return h(w, r, p) }); err != nil {
 			rt.writeError(w, r, err)
@@ -95,9 +95,9 @@ func (rt *Router) Handle(method, pattern string, limit BodyLimit, h Handler) {
 	})
 }
 
-// withoutFragment cuts a decoded path at a "#" that was escaped once or several times. Mail filters do that to
+// cutEscapedFragment cuts a decoded path at a "#" that was escaped once or several times. Mail filters do that to
 // links, and the fragment of an encrypted paste's link is its key.
-func withoutFragment(path string) string {
+func cutEscapedFragment(path string) string {
 	if i := strings.IndexAny(path, "#%"); i >= 0 {
 		return path[:i+1]
 	}
@@ -123,9 +123,9 @@ func (rt *Router) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	path, escaped := routingPath(r.URL)
 	path = rt.trimTrailingSlash(path)
 	trees := rt.treesFor(path)
-	h, p := lookup(trees, r.Method, path)
+	h, p := findRouteHandler(trees, r.Method, path)
 	if h == nil && r.Method == http.MethodHead {
-		h, p = lookup(trees, http.MethodGet, path)
+		h, p = findRouteHandler(trees, http.MethodGet, path)
 	}
 	if h != nil {
 		if escaped {
@@ -150,7 +150,7 @@ func (rt *Router) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 // HasRoute reports whether any route matches the method and the path.
 func (rt *Router) HasRoute(method, path string) bool {
 	path = rt.trimTrailingSlash(path)
-	h, _ := lookup(rt.treesFor(path), method, path)
+	h, _ := findRouteHandler(rt.treesFor(path), method, path)
 	return h != nil
 }
 
@@ -182,7 +182,7 @@ func (rt *Router) treesFor(path string) []*httprouter.Router {
 	return nil
 }
 
-func lookup(trees []*httprouter.Router, method, path string) (httprouter.Handle, httprouter.Params) {
+func findRouteHandler(trees []*httprouter.Router, method, path string) (httprouter.Handle, httprouter.Params) {
 	for _, t := range trees {
 		if h, p, _ := t.Lookup(method, path); h != nil && !slices.ContainsFunc(p, isEmptyParam) {
 			return h, p
@@ -199,7 +199,7 @@ func isEmptyParam(p httprouter.Param) bool { return p.Value == "" }
 func (rt *Router) allowedMethods(trees []*httprouter.Router, path string) []string {
 	var allow []string
 	for _, m := range rt.methods {
-		if h, _ := lookup(trees, m, path); h == nil {
+		if h, _ := findRouteHandler(trees, m, path); h == nil {
 			continue
 		}
 		allow = append(allow, m)

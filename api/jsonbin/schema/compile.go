@@ -101,7 +101,7 @@ func (c *compiler) addSchema(n *node, in *resource) bool {
 		return false
 	}
 	for name, member := range n.members {
-		if !c.hasShape(member, shapes[name], n.resource) {
+		if !c.checkKeywordValue(member, shapes[name], n.resource) {
 			return false
 		}
 	}
@@ -114,7 +114,7 @@ func (c *compiler) addID(n *node) bool {
 	if id == "" || n.members["$ref"] != nil {
 		return n != c.root || c.define(anchor{n.resource, ""}, n)
 	}
-	url, name, ok := c.resolve(n.resource.url, id)
+	url, name, ok := c.resolveURI(n.resource.url, id)
 	if url != "" {
 		n.resource = c.resourceAt(url)
 	}
@@ -134,8 +134,8 @@ func (c *compiler) define(a anchor, n *node) bool {
 	return true
 }
 
-// hasShape checks the value of a keyword, and adds the subschemas in it.
-func (c *compiler) hasShape(n *node, s shape, in *resource) bool {
+// checkKeywordValue checks the value of a keyword, and adds the subschemas in it.
+func (c *compiler) checkKeywordValue(n *node, s shape, in *resource) bool {
 	switch s {
 	case unknownKeyword, anyValue:
 	case anyList:
@@ -165,7 +165,7 @@ func (c *compiler) hasShape(n *node, s shape, in *resource) bool {
 	case oneSchema:
 		return c.addSchema(n, in)
 	case schemaOrList:
-		return c.hasShape(n, schemaList, in) || !n.is(rawjson.TypeArray) && c.addSchema(n, in)
+		return c.checkKeywordValue(n, schemaList, in) || !n.is(rawjson.TypeArray) && c.addSchema(n, in)
 	case schemaList:
 		return len(n.items) > 0 && !slices.ContainsFunc(n.items, func(item *node) bool { return !c.addSchema(item, in) })
 	case schemaMap, patternMap, dependencyMap:
@@ -180,7 +180,7 @@ func (c *compiler) addSchemaMap(n *node, s shape, in *resource) bool {
 		if s == dependencyMap && member.is(rawjson.TypeArray) {
 			want = nameList
 		}
-		if s == patternMap && c.patterns[name] <= 0 || !c.hasShape(member, want, in) {
+		if s == patternMap && c.patterns[name] <= 0 || !c.checkKeywordValue(member, want, in) {
 			return false
 		}
 	}
@@ -251,7 +251,7 @@ func (c *compiler) link(n *node) bool {
 }
 
 func (c *compiler) linkReference(n *node, ref string) bool {
-	url, fragment, ok := c.resolve(n.resource.url, ref)
+	url, fragment, ok := c.resolveURI(n.resource.url, ref)
 	if !ok {
 		return false
 	}
@@ -269,7 +269,7 @@ func (c *compiler) linkReference(n *node, ref string) bool {
 		return true
 	}
 	if pointer != "" {
-		n.ref = n.ref.lookup(pointer)
+		n.ref = n.ref.resolvePointer(pointer)
 	}
 	c.enqueue(n.ref)
 	return n.ref != nil

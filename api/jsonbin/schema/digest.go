@@ -20,8 +20,8 @@ func digestOfBytes(kind byte, content []byte) digest {
 	return digest{maphash.Bytes(seeds[0], content) ^ uint64(kind), maphash.Bytes(seeds[1], content)}
 }
 
-// then returns the digest of the sequence of d and next.
-func (d digest) then(next digest) digest {
+// combineWith returns the digest of the sequence of d and next.
+func (d digest) combineWith(next digest) digest {
 	pair := [2]digest{d, next}
 	return digest{maphash.Comparable(seeds[0], pair), maphash.Comparable(seeds[1], pair)}
 }
@@ -51,7 +51,7 @@ func (h *digester) digest(text []byte) (d digest, length int) {
 				length++
 			}
 			item, n := h.digest(text[length:])
-			d, length = d.then(item), length+n
+			d, length = d.combineWith(item), length+n
 		}
 		return d, length + 1
 	}
@@ -79,7 +79,7 @@ func (h *digester) digestObject(text []byte) (d digest, length int) {
 		if len(h.members) == cap(h.members) {
 			h.members = slices.Grow(h.members, len(h.members)) // doubling leaves less garbage than append's growth
 		}
-		h.members, length = append(h.members, memberDigest{name[0], length, name.then(value)}), colon+1+n
+		h.members, length = append(h.members, memberDigest{name[0], length, name.combineWith(value)}), colon+1+n
 	}
 	members := h.members[first:]
 	slices.SortFunc(members, func(a, b memberDigest) int {
@@ -91,7 +91,7 @@ func (h *digester) digestObject(text []byte) (d digest, length int) {
 	d = digest{'{'}
 	for i, m := range members {
 		if i+1 == len(members) || members[i+1].name != m.name {
-			d = d.then(m.value)
+			d = d.combineWith(m.value)
 		}
 	}
 	h.members = h.members[:first]

@@ -58,8 +58,8 @@ var (
 	rejectAll = &rule{keywords: []keyword{{"false schema", func(*checker, rawjson.Span) string { return "boolean schema is false" }}}}
 )
 
-// prepared returns the rule of a schema, which it makes on first use.
-func (n *node) prepared() *rule {
+// compiledRule returns the rule of a schema, which it makes on first use.
+func (n *node) compiledRule() *rule {
 	if n.rule == nil {
 		n.rule = newRule(n)
 	}
@@ -79,7 +79,7 @@ func newRule(n *node) *rule {
 		return r // draft-07 ignores the keywords beside $ref; released versions still apply "if"
 	}
 	r.allOf = m["allOf"].asList()
-	r.compileForAnything(m)
+	r.compileGenericKeywords(m)
 	r.compileForNumbers(m)
 	r.compileForStrings(m)
 	r.compileForArrays(m)
@@ -103,30 +103,30 @@ func (r *rule) addKeywordForType(kind, name string, holds func(c *checker, v raw
 	})
 }
 
-func (r *rule) compileForAnything(m map[string]*node) {
+func (r *rule) compileGenericKeywords(m map[string]*node) {
 	if types := m["type"].asStrings(); types != nil {
-		r.addKeyword("type", failUnless(func(c *checker, v rawjson.Span) bool {
+		r.addKeyword("type", checkFromPredicate(func(c *checker, v rawjson.Span) bool {
 			return slices.ContainsFunc(types, func(t string) bool { return isOfType(c.rawText(v), t) })
 		}, "should be "+strings.Join(types, ",")))
 	}
 	if values := m["enum"].asList(); values != nil {
-		r.addKeyword("enum", failUnless(isOneOf(values), "should be equal to one of the allowed values"))
+		r.addKeyword("enum", checkFromPredicate(enumPredicate(values), "should be equal to one of the allowed values"))
 	}
 	if constant := m["const"]; constant != nil {
-		r.addKeyword("const", failUnless(isOneOf([]*node{constant}), "should be equal to constant"))
+		r.addKeyword("const", checkFromPredicate(enumPredicate([]*node{constant}), "should be equal to constant"))
 	}
 	if not := m["not"]; not != nil {
-		r.addKeyword("not", failUnless(func(c *checker, v rawjson.Span) bool { return !c.isValid(v, not) }, "should NOT be valid"))
+		r.addKeyword("not", checkFromPredicate(func(c *checker, v rawjson.Span) bool { return !c.isValid(v, not) }, "should NOT be valid"))
 	}
 	if schemas := m["anyOf"].asList(); schemas != nil {
-		r.addKeyword("anyOf", failUnless(func(c *checker, v rawjson.Span) bool { return c.countValid(v, schemas, 1) > 0 }, "should match some schema in anyOf"))
+		r.addKeyword("anyOf", checkFromPredicate(func(c *checker, v rawjson.Span) bool { return c.countMatchingSchemas(v, schemas, 1) > 0 }, "should match some schema in anyOf"))
 	}
 	if schemas := m["oneOf"].asList(); schemas != nil {
-		r.addKeyword("oneOf", failUnless(func(c *checker, v rawjson.Span) bool { return c.countValid(v, schemas, 2) == 1 }, "should match exactly one schema in oneOf"))
+		r.addKeyword("oneOf", checkFromPredicate(func(c *checker, v rawjson.Span) bool { return c.countMatchingSchemas(v, schemas, 2) == 1 }, "should match exactly one schema in oneOf"))
 	}
 }
 
-func isOneOf(values []*node) func(c *checker, v rawjson.Span) bool {
+func enumPredicate(values []*node) func(c *checker, v rawjson.Span) bool {
 	var allowed map[digest]bool
 	return func(c *checker, v rawjson.Span) bool {
 		if allowed == nil {
@@ -137,7 +137,7 @@ func isOneOf(values []*node) func(c *checker, v rawjson.Span) bool {
 	}
 }
 
-func failUnless(holds func(c *checker, v rawjson.Span) bool, text string) func(c *checker, v rawjson.Span) string {
+func checkFromPredicate(holds func(c *checker, v rawjson.Span) bool, text string) func(c *checker, v rawjson.Span) string {
 	return func(c *checker, v rawjson.Span) string {
 		if holds(c, v) {
 			return ""
@@ -146,8 +146,8 @@ func failUnless(holds func(c *checker, v rawjson.Span) bool, text string) func(c
 	}
 }
 
-// countValid counts the schemas that accept a value, and stops at limit.
-func (c *checker) countValid(v rawjson.Span, schemas []*node, limit int) int {
+// countMatchingSchemas counts the schemas that accept a value, and stops at limit.
+func (c *checker) countMatchingSchemas(v rawjson.Span, schemas []*node, limit int) int {
 	n := 0
 	for _, s := range schemas {
 		if n < limit && c.isValid(v, s) {
@@ -186,22 +186,22 @@ func (r *rule) compileForNumbers(m map[string]*node) {
 
 func (r *rule) compileForStrings(m map[string]*node) {
 	length := func(c *checker, v rawjson.Span) int { return utf8.RuneCount(unquote(c.rawText(v))) }
-	r.addBound(rawjson.TypeString, "minLength", m["minLength"], length, "should NOT be shorter than %d characters")
-	r.addBound(rawjson.TypeString, "maxLength", m["maxLength"], length, "should NOT be longer than %d characters")
+	r.addSizeKeyword(rawjson.TypeString, "minLength", m["minLength"], length, "should NOT be shorter than %d characters")
+	r.addSizeKeyword(rawjson.TypeString, "maxLength", m["maxLength"], length, "should NOT be longer than %d characters")
 	if text, ok := m["pattern"].asString(); ok {
 		r.addKeywordForType(rawjson.TypeString, "pattern", func(c *checker, v rawjson.Span) bool { return c.matchesPattern(text, rawjson.Unquote(c.rawText(v))) },
 			`should match pattern "`+text+`"`)
 	}
 	if format, ok := m["format"].asString(); format == "regex" {
-		r.addKeywordForType(rawjson.TypeString, "format", (*checker).isPattern, `should match format "regex"`)
+		r.addKeywordForType(rawjson.TypeString, "format", (*checker).isAllowedRegexp, `should match format "regex"`)
 	} else if ok {
 		r.addKeywordForType(rawjson.TypeString, "format", func(c *checker, v rawjson.Span) bool { return hasFormat(rawjson.Unquote(c.rawText(v)), format) },
 			`should match format "`+format+`"`)
 	}
 }
 
-// isPattern reports whether a text is a regular expression that a schema may contain.
-func (c *checker) isPattern(v rawjson.Span) bool {
+// isAllowedRegexp reports whether a text is a regular expression that a schema may contain.
+func (c *checker) isAllowedRegexp(v rawjson.Span) bool {
 	text := rawjson.Unquote(c.rawText(v))
 	if len(text) > patternMax {
 		return false
@@ -213,9 +213,9 @@ func (c *checker) isPattern(v rawjson.Span) bool {
 	return err == nil && size <= patternsMax
 }
 
-// addBound adds a keyword such as minLength or maxItems, which limits a size that the function
+// addSizeKeyword adds a keyword such as minLength or maxItems, which limits a size that the function
 // `measure` computes. It does nothing if bound is nil.
-func (r *rule) addBound(kind, name string, bound *node, measure func(c *checker, v rawjson.Span) int, text string) {
+func (r *rule) addSizeKeyword(kind, name string, bound *node, measure func(c *checker, v rawjson.Span) int, text string) {
 	if bound == nil {
 		return
 	}
@@ -229,8 +229,8 @@ func (r *rule) addBound(kind, name string, bound *node, measure func(c *checker,
 
 func (r *rule) compileForArrays(m map[string]*node) {
 	const tooMany = "should NOT have more than %d items"
-	r.addBound(rawjson.TypeArray, "minItems", m["minItems"], (*checker).countChildren, "should NOT have fewer than %d items")
-	r.addBound(rawjson.TypeArray, "maxItems", m["maxItems"], (*checker).countChildren, tooMany)
+	r.addSizeKeyword(rawjson.TypeArray, "minItems", m["minItems"], (*checker).countChildren, "should NOT have fewer than %d items")
+	r.addSizeKeyword(rawjson.TypeArray, "maxItems", m["maxItems"], (*checker).countChildren, tooMany)
 	switch r.tuple = m["items"].asList(); {
 	case r.tuple == nil:
 		r.otherItems = m["items"]
@@ -244,11 +244,11 @@ func (r *rule) compileForArrays(m map[string]*node) {
 		r.addKeyword("uniqueItems", (*checker).findDuplicateItem)
 	}
 	if wanted := m["contains"]; wanted != nil {
-		r.addKeywordForType(rawjson.TypeArray, "contains", func(c *checker, v rawjson.Span) bool { return c.contains(v, wanted) }, "should contain a valid item")
+		r.addKeywordForType(rawjson.TypeArray, "contains", func(c *checker, v rawjson.Span) bool { return c.hasMatchingItem(v, wanted) }, "should contain a valid item")
 	}
 }
 
-func (c *checker) contains(v rawjson.Span, wanted *node) bool {
+func (c *checker) hasMatchingItem(v rawjson.Span, wanted *node) bool {
 	for one := range c.children(v) {
 		if c.isValid(one.Span, wanted) {
 			return true
@@ -270,7 +270,7 @@ func (c *checker) findDuplicateItem(v rawjson.Span) string {
 	for one := range c.children(v) {
 		d := c.digest(one.Span)
 		if before, ok := c.seen[d]; ok {
-			return c.message("should NOT have duplicate items (items ## ", strconv.Itoa(int(before)), " and ", strconv.Itoa(one.Index), " are identical)")
+			return c.mismatchMessage("should NOT have duplicate items (items ## ", strconv.Itoa(int(before)), " and ", strconv.Itoa(one.Index), " are identical)")
 		}
 		c.seen[d] = int32(one.Index)
 	}
@@ -278,20 +278,20 @@ func (c *checker) findDuplicateItem(v rawjson.Span) string {
 }
 
 func (r *rule) compileForObjects(m map[string]*node) {
-	r.addBound(rawjson.TypeObject, "minProperties", m["minProperties"], (*checker).countChildren, "should NOT have fewer than %d properties")
-	r.addBound(rawjson.TypeObject, "maxProperties", m["maxProperties"], (*checker).countChildren, "should NOT have more than %d properties")
+	r.addSizeKeyword(rawjson.TypeObject, "minProperties", m["minProperties"], (*checker).countChildren, "should NOT have fewer than %d properties")
+	r.addSizeKeyword(rawjson.TypeObject, "maxProperties", m["maxProperties"], (*checker).countChildren, "should NOT have more than %d properties")
 	if len(m["required"].asList()) > 0 {
 		required := newNameSet(m["required"])
 		r.addKeyword("required", func(c *checker, v rawjson.Span) string {
 			if name, ok := c.firstMissingMember(v, required); ok {
-				return c.message("should have required property '", name, "'")
+				return c.mismatchMessage("should have required property '", name, "'")
 			}
 			return ""
 		})
 	}
 	r.properties, r.patterns = m["properties"].asMap(), sortedMembers(m["patternProperties"])
 	if m["additionalProperties"].isFalse() {
-		r.addKeywordForType(rawjson.TypeObject, "additionalProperties", r.knowsAllMembers, "should NOT have additional properties")
+		r.addKeywordForType(rawjson.TypeObject, "additionalProperties", r.hasNoAdditionalProperties, "should NOT have additional properties")
 	} else {
 		r.otherProperties = m["additionalProperties"]
 	}
@@ -303,7 +303,7 @@ func (r *rule) compileForObjects(m map[string]*node) {
 		wanted := newNameSet(d.schema)
 		r.addKeyword("dependencies", func(c *checker, v rawjson.Span) string {
 			if missing, ok := c.firstMissingMember(v, wanted); ok && c.hasMember(v, d.name) {
-				return c.message("should have property ", missing, " when property ", d.name, " is present")
+				return c.mismatchMessage("should have property ", missing, " when property ", d.name, " is present")
 			}
 			return ""
 		})
@@ -321,8 +321,8 @@ func sortedMembers(object *node) (all []namedSchema) {
 	return all
 }
 
-// knowsAllMembers reports whether "properties" or "patternProperties" covers each member of an object.
-func (r *rule) knowsAllMembers(c *checker, v rawjson.Span) bool {
+// hasNoAdditionalProperties reports whether "properties" or "patternProperties" covers each member of an object.
+func (r *rule) hasNoAdditionalProperties(c *checker, v rawjson.Span) bool {
 	for one := range c.children(v) {
 		name := unquote(one.Name)
 		if r.properties[string(name)] == nil && !slices.ContainsFunc(r.patterns, func(p namedSchema) bool { return c.matchesPattern(p.name, string(name)) }) {
@@ -372,7 +372,7 @@ func (c *checker) findInvalidName(v rawjson.Span, names *node) string {
 		}
 		colon := one.Start - 1
 		if !c.isValid(rawjson.Span{Start: colon - len(one.Name), End: colon}, names) {
-			return c.message("property name '", rawjson.Unquote(one.Name), "' is invalid")
+			return c.mismatchMessage("property name '", rawjson.Unquote(one.Name), "' is invalid")
 		}
 	}
 	return ""

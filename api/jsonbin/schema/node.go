@@ -105,8 +105,9 @@ func (n *node) asCount() int {
 
 var unescapeToken = strings.NewReplacer("~1", "/", "~0", "~")
 
-// lookup returns the value that a JSON pointer, which starts with a slash, selects in n. It returns nil if there is none.
-func (n *node) lookup(pointer string) *node {
+// resolvePointer returns the value that a JSON pointer, which starts with a slash, selects in n. It returns nil if
+// there is none.
+func (n *node) resolvePointer(pointer string) *node {
 	if !isPointer(pointer) {
 		return nil
 	}

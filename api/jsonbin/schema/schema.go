@@ -53,13 +53,13 @@ type Schema struct {
 // Check vets a schema before it is stored. It returns an error if the schema is invalid or too
 // costly to use. The text must be the output of rawjson.Compact.
 func Check(text []byte) error {
-	_, err := build(text, &budget{patternMax: patternMax, divisorMax: divisorMax, work: workMax + len(text)})
+	_, err := compileWithBudget(text, &budget{patternMax: patternMax, divisorMax: divisorMax, work: workMax + len(text)})
 	return err
 }
 
 // Compile compiles a stored schema, to which the limits of new schemas don't apply.
 func Compile(text []byte) (*Schema, error) {
-	return build(text, &budget{patternMax: math.MaxInt, divisorMax: math.MaxInt, work: math.MaxInt})
+	return compileWithBudget(text, &budget{patternMax: math.MaxInt, divisorMax: math.MaxInt, work: math.MaxInt})
 }
 
 // budget is what one schema may cost.
@@ -74,7 +74,7 @@ func (b *budget) spend(work int) bool {
 	return b.work >= 0
 }
 
-func build(text []byte, b *budget) (*Schema, error) {
+func compileWithBudget(text []byte, b *budget) (*Schema, error) {
 	if text[0] != '{' || hasHugeNumber(text) {
 		return nil, ErrInvalid
 	}

@@ -109,14 +109,14 @@ func isKnownDraft(n *node) bool {
 // the schema. If the schema has a $ref, its $id is ignored.
 func (s *survey) recordIDAndRef(n *node, base string) string {
 	if ref, ok := n.members["$ref"].asString(); ok {
-		target, _, ok := s.resolve(base, ref)
+		target, _, ok := s.resolveURI(base, ref)
 		if s.wrong = s.wrong || !ok; target != "" {
 			s.references = append(s.references, target)
 		}
 		return base
 	}
 	if id, ok := n.members["$id"].asString(); ok {
-		target, _, ok := s.resolve(base, id)
+		target, _, ok := s.resolveURI(base, id)
 		if s.wrong = s.wrong || !ok; target != "" {
 			s.resources[target] = true
 			return target
@@ -125,9 +125,9 @@ func (s *survey) recordIDAndRef(n *node, base string) string {
 	return base
 }
 
-// resolve splits the value of $ref or $id into an absolute URL and a decoded fragment. The URL is "" if the
+// resolveURI splits the value of $ref or $id into an absolute URL and a decoded fragment. The URL is "" if the
 // value has only a fragment. ok is false if the value is malformed or exceeds the budget.
-func (b *budget) resolve(base, ref string) (target, fragment string, ok bool) {
+func (b *budget) resolveURI(base, ref string) (target, fragment string, ok bool) {
 	u, err := url.Parse(ref)
 	if err != nil {
 		return "", "", false

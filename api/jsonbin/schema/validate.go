@@ -57,7 +57,7 @@ func (s *Schema) Validate(ctx context.Context, record []byte) (*Mismatch, error)
 		return ctx.Err()
 	})}
 	c.push(s.root, 0)
-	text := c.check(rawjson.Span{End: len(record)}, 0)
+	text := c.validateFrame(rawjson.Span{End: len(record)}, 0)
 	switch {
 	case c.exhausted:
 		return nil, ErrTooCostly
@@ -137,9 +137,9 @@ func (c *checker) push(s *node, frame int) {
 	}
 }
 
-// check validates a value and its children against the schemas in the topmost frame, and pops that frame. It returns
-// the message for the first mismatch, or "".
-func (c *checker) check(v rawjson.Span, frame int) string {
+// validateFrame validates a value and its children against the schemas in the topmost frame, and pops that frame. It
+// returns the message for the first mismatch, or "".
+func (c *checker) validateFrame(v rawjson.Span, frame int) string {
 	c.depth++
 	c.expandSubschemas(v, frame)
 	text := c.validateValue(v, frame)
@@ -158,13 +158,13 @@ func (c *checker) isValid(v rawjson.Span, s *node) bool {
 	frame := len(c.stack)
 	c.push(s, frame)
 	c.probes++
-	text := c.check(v, frame)
+	text := c.validateFrame(v, frame)
 	c.probes--
 	return text == ""
 }
 
-// message joins the parts of the message for a mismatch, unless it would be discarded.
-func (c *checker) message(parts ...string) string {
+// mismatchMessage joins the parts of the message for a mismatch, unless it would be discarded.
+func (c *checker) mismatchMessage(parts ...string) string {
 	if c.probes > 0 {
 		return "is invalid"
 	}
@@ -176,7 +176,7 @@ func (c *checker) message(parts ...string) string {
 func (c *checker) expandSubschemas(v rawjson.Span, frame int) {
 	for i := frame; i < len(c.stack) && c.chargeStep(); i++ {
 		s := c.stack[i].schema
-		r := s.prepared()
+		r := s.compiledRule()
 		c.push(s.ref, frame)
 		c.chargeBytes(len(r.allOf) + len(r.dependencies))
 		for _, one := range r.allOf {
@@ -205,7 +205,7 @@ func (c *checker) validateValue(v rawjson.Span, frame int) (text string) {
 		cost += v.End - v.Start // the bytes of a container are counted in c.children
 	}
 	for i := frame; i < len(c.stack) && !c.exhausted; i++ {
-		for _, k := range c.stack[i].schema.prepared().keywords {
+		for _, k := range c.stack[i].schema.compiledRule().keywords {
 			if !c.chargeBytes(cost) {
 				return ""
 			}
@@ -230,7 +230,7 @@ func (c *checker) validateChildren(v rawjson.Span, frame int) string {
 			name = unquote(one.Name)
 		}
 		for i := frame; i < below && c.chargeBytes(stepCost/8+len(name)); i++ {
-			switch r := c.stack[i].schema.prepared(); {
+			switch r := c.stack[i].schema.compiledRule(); {
 			case one.Name != nil:
 				c.pushForMember(r, name, below)
 			case one.Index < len(r.tuple):
@@ -242,7 +242,7 @@ func (c *checker) validateChildren(v rawjson.Span, frame int) string {
 		if len(c.stack) == below {
 			continue
 		}
-		if text := c.check(one.Span, below); text != "" {
+		if text := c.validateFrame(one.Span, below); text != "" {
 			if c.probes == 0 {
 				c.path = append(c.path, formatPathStep(one))
 			}

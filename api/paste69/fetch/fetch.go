@@ -92,7 +92,7 @@ func (f *Fetcher) Get(ctx context.Context, rawURL string, limit int64) (body io.
 	if err != nil {
 		return nil, "", fetchFailedError(err)
 	}
-	resp, err := f.open(ctx, u, totalMax) //nolint:bodyclose // the caller closes it
+	resp, err := f.requestFinalResponse(ctx, u, totalMax) //nolint:bodyclose // the caller closes it
 	if err != nil {
 		return nil, "", fetchFailedError(err)
 	}
@@ -125,9 +125,9 @@ func (b *fetchedBody) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// open requests u, follows redirects, and returns the final 200 response. The fetch occupies one of
+// requestFinalResponse requests u, follows redirects, and returns the final 200 response. The fetch occupies one of
 // the Fetcher's concurrency slots until the caller closes the response body.
-func (f *Fetcher) open(ctx context.Context, u *url.URL, total time.Duration) (*http.Response, error) {
+func (f *Fetcher) requestFinalResponse(ctx context.Context, u *url.URL, total time.Duration) (*http.Response, error) {
 	ctx, cancel := context.WithTimeout(ctx, total)
 	release, err := f.acquireSlot(ctx)
 	if err != nil {

@@ -27,7 +27,7 @@ func (f *Fetcher) FetchTitle(ctx context.Context, rawURL string) string {
 	if err != nil {
 		return ""
 	}
-	resp, err := f.open(ctx, u, titleTotalMax)
+	resp, err := f.requestFinalResponse(ctx, u, titleTotalMax)
 	if err != nil {
 		return ""
 	}

@@ -162,8 +162,8 @@ func withErrorPosition(record []byte, err error) error {
 	return &storage.Error{Op: "dashboard.withErrorPosition", Kind: storage.KindInvalid, Text: fmt.Sprintf("This is not JSON yet. Line %d, column %d: %v", line+1, column+1, fault)}
 }
 
-// changeBin changes the name and the privacy of a bin.
-func (d *Dashboard) changeBin(v *forms.Visit) error {
+// updateBinNameAndPrivacy changes the name and the privacy of a bin.
+func (d *Dashboard) updateBinNameAndPrivacy(v *forms.Visit) error {
 	ctx, id := v.R.Context(), v.Params.ByName("id")
 	b, err := d.s.Bins.SetBinPrivacy(ctx, v.Caller, id, v.Field("private") != "", nil)
 	if name := v.Field("name"); err == nil && name != "" && name != b.Name {

@@ -10,22 +10,22 @@ import (
 	"ringbin/storage"
 )
 
-// upload stores files in a bucket. The page's script sends each file in its own request, with the object key
+// uploadToBucket stores files in a bucket. The page's script sends each file in its own request, with the object key
 // in the query. It sends large files in parts. Without the script, all files come in one form.
-func (d *Dashboard) upload(v *forms.Visit) error {
-	if err := accounts.RequirePermission("dashboard.upload", v.Caller, accounts.UseBuckets); err != nil {
+func (d *Dashboard) uploadToBucket(v *forms.Visit) error {
+	if err := accounts.RequirePermission("dashboard.uploadToBucket", v.Caller, accounts.UseBuckets); err != nil {
 		return err
 	}
 	if !v.R.URL.Query().Has("key") {
-		return d.uploadForm(v)
+		return d.storeFormFiles(v)
 	}
 	v.Next = ""
 	return explainNameError(d.s.Upload(v.W, v.R, v.Caller, v.Params.ByName("name"), v.Field("key")))
 }
 
-// uploadForm stores the files of a form in the folder that the page shows. If it can't store one of them, it
+// storeFormFiles stores the files of a form in the folder that the page shows. If it can't store one of them, it
 // goes on with the others.
-func (d *Dashboard) uploadForm(v *forms.Visit) error {
+func (d *Dashboard) storeFormFiles(v *forms.Visit) error {
 	parts, err := fields.NewMultipartReader(v.R.Body, v.R.Header.Get("Content-Type"))
 	if err != nil {
 		return fields.ClientError(err)
@@ -55,7 +55,7 @@ func (d *Dashboard) uploadForm(v *forms.Visit) error {
 	}
 	switch {
 	case stored+refused == 0:
-		return storage.Invalid("dashboard.uploadForm", "invalid_parameter", "file", "a file")
+		return storage.Invalid("dashboard.storeFormFiles", "invalid_parameter", "file", "a file")
 	case refused > 0 && stored+refused > 1:
 		return prefixError(fmt.Sprintf("%d files were stored, and %d were not", stored, refused), first)
 	}
@@ -78,5 +78,5 @@ func explainNameError(err error) error {
 	if text == "" {
 		return err
 	}
-	return &storage.Error{Op: "dashboard.upload", Kind: storage.KindOf(err), Text: text, Err: err}
+	return &storage.Error{Op: "dashboard.uploadToBucket", Kind: storage.KindOf(err), Text: text, Err: err}
 }

@@ -22,7 +22,7 @@ var composeFields = []string{"content", "filename", "extension", "expires_in", "
 func (d *Dashboard) createAnonymousPaste(w http.ResponseWriter, r *http.Request) error {
 	if forms.WantsJSON(r) { // the page's script keeps the form
 		err := d.s.CreatePaste(w, r, accounts.Caller{})
-		if needsLogin(err) {
+		if isLoginRequiredError(err) {
 			return loginExpiredError()
 		}
 		return err
@@ -30,7 +30,7 @@ func (d *Dashboard) createAnonymousPaste(w http.ResponseWriter, r *http.Request)
 	kept := d.s.Pastes.Keep(r.Context(), r.Body)
 	defer kept.Close()
 	r.Body = io.NopCloser(kept)
-	if err := d.s.CreatePaste(w, r, accounts.Caller{}); !needsLogin(err) {
+	if err := d.s.CreatePaste(w, r, accounts.Caller{}); !isLoginRequiredError(err) {
 		return err
 	}
 	release, err := d.s.Notes.ReserveMemory(r.Context(), site.DraftMax)
@@ -42,11 +42,11 @@ func (d *Dashboard) createAnonymousPaste(w http.ResponseWriter, r *http.Request)
 	if err != nil {
 		return err
 	}
-	typed := readTypedFields(web.LimitReader(again, site.DraftMax, tooLargeError(site.DraftMax)), r.Header.Get("Content-Type"))
+	typed := readFilledInFields(web.LimitReader(again, site.DraftMax, tooLargeError(site.DraftMax)), r.Header.Get("Content-Type"))
 	return d.ShowError(w, r, loginExpiredError(), site.Problem{Typed: typed, Login: "/login?to=%2F", Multipart: true})
 }
 
-func needsLogin(err error) bool {
+func isLoginRequiredError(err error) bool {
 	return errors.Is(err, fields.ErrUnsupportedProtection) || storage.KindOf(err) == storage.KindUnauthenticated
 }
 
@@ -54,9 +54,9 @@ func loginExpiredError() error {
 	return &storage.Error{Op: "dashboard.loginExpiredError", Kind: storage.KindUnauthenticated}
 }
 
-// readTypedFields returns the filled-in fields of the form for new pastes. It returns nil if an error page can't repeat
-// all of them, because the form is too large or has a file. The visitor then goes back to the original form.
-func readTypedFields(body io.Reader, contentType string) (typed []site.Typed) {
+// readFilledInFields returns the filled-in fields of the form for new pastes. It returns nil if an error page can't
+// repeat all of them, because the form is too large or has a file. The visitor then goes back to the original form.
+func readFilledInFields(body io.Reader, contentType string) (typed []site.Typed) {
 	parts, err := fields.NewMultipartReader(body, contentType)
 	if err != nil {
 		return nil

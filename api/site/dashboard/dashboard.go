@@ -98,15 +98,15 @@ func New(s *node.Service, apis APIs) *Dashboard {
 		{Pattern: site.DashboardPath + "/links/:id", Show: d.showLink, Do: map[string]func(*forms.Visit) error{"keep": d.changeLinkExpiry, "lead": d.changeDestination, "delete": d.deleteLink}},
 		{Pattern: site.DashboardPath + "/bins", Show: d.showBins, Max: record, Do: map[string]func(*forms.Visit) error{"create": d.createBin}},
 		{Pattern: site.DashboardPath + "/bins/:id", Show: d.showBin, Max: record, Do: map[string]func(*forms.Visit) error{
-			"save": d.saveBin, "change": d.changeBin, "clear": d.clearVersions, "delete": d.deleteBin,
+			"save": d.saveBin, "change": d.updateBinNameAndPrivacy, "clear": d.clearVersions, "delete": d.deleteBin,
 		}},
 		{Pattern: site.DashboardPath + "/buckets", Show: d.showBuckets, Do: map[string]func(*forms.Visit) error{"create": d.createBucket}},
-		{Pattern: site.DashboardPath + "/buckets/:name", Show: d.showBucket, Files: d.upload, FilesMax: manyFiles, Max: ticks, Do: map[string]func(*forms.Visit) error{
+		{Pattern: site.DashboardPath + "/buckets/:name", Show: d.showBucket, Files: d.uploadToBucket, FilesMax: manyFiles, Max: ticks, Do: map[string]func(*forms.Visit) error{
 			"drop": d.deleteSelected, "move": d.moveSelected, "zip": d.zipSelected, "folder": d.createFolder, "delete": d.deleteBucket, "open": d.makeBucketPublic, "close": d.makeBucketPrivate,
 			"share": d.shareFolder, "unshare": d.unshareFolder, "keep": d.enableVersioning, "replace": d.suspendVersioning, "locks": d.enableObjectLock,
 		}},
 		{Pattern: site.DashboardPath + "/buckets/:name/versions", Show: d.showVersions, Do: map[string]func(*forms.Visit) error{
-			"restore": d.restoreVersion, "undelete": d.undelete, "erase": d.eraseVersion, "lock": d.lockVersion,
+			"restore": d.restoreVersion, "undelete": d.removeDeleteMarkers, "erase": d.eraseVersion, "lock": d.lockVersion,
 		}},
 		{Pattern: site.DashboardPath + "/buckets/:name/file", Show: d.showBucketFile, Do: map[string]func(*forms.Visit) error{"link": d.createPresignedLink}},
 		{Pattern: site.DashboardPath + "/buckets/:name/object", Show: d.sendObject},

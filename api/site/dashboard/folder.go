@@ -134,7 +134,7 @@ func (d *Dashboard) showBucket(v *forms.Visit) error {
 	if err != nil {
 		return err
 	}
-	ticked := checkedNames(v)
+	ticked := selectedNames(v)
 	for _, e := range entries {
 		r := d.newFileRow(v, b, prefix, e)
 		r.Ticked = v.Wrong != "" && slices.Contains(ticked, e.Key)

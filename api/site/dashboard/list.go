@@ -80,16 +80,16 @@ func (d *Dashboard) showFiles(v *forms.Visit) error {
 		}
 		page.Items, page.Cursor = toItems(v, found.Items, uploadItem), found.Next
 	default:
-		if err := d.fillMixedPage(v, o, &page); err != nil {
+		if err := d.fillSortedPage(v, o, &page); err != nil {
 			return err
 		}
 	}
 	return v.Show("files", "Files and pastes", page)
 }
 
-// fillMixedPage fills one page of a list that must be sorted in memory, because no index provides its order. That
+// fillSortedPage fills one page of a list that must be sorted in memory, because no index provides its order. That
 // applies to the combined list of pastes, notes and uploads, and to searched or sorted lists of uploads.
-func (d *Dashboard) fillMixedPage(v *forms.Visit, o lists.Order, page *filesPage) error {
+func (d *Dashboard) fillSortedPage(v *forms.Visit, o lists.Order, page *filesPage) error {
 	o.Page = min(o.Page, mixedPagesMax)
 	uploads, more, err := d.listUploads(v)
 	if err != nil {
@@ -103,7 +103,7 @@ func (d *Dashboard) fillMixedPage(v *forms.Visit, o lists.Order, page *filesPage
 	slices.SortStableFunc(uploads, itemComparator(o.Sort))
 	kinds, total := [][]item{uploads}, len(uploads)
 	if page.Kind == kindUpload {
-		err = accounts.RequirePermission("dashboard.fillMixedPage", v.Caller, accounts.Spend)
+		err = accounts.RequirePermission("dashboard.fillSortedPage", v.Caller, accounts.Spend)
 	} else {
 		page.Kind = ""
 		kinds, total, err = d.listsToMerge(v, o, uploads)

@@ -71,8 +71,8 @@ func decodedName(encoded string) string {
 	return encoded
 }
 
-// checkedNames returns the names of the files and folders whose checkboxes are ticked.
-func checkedNames(v *forms.Visit) []string {
+// selectedNames returns the names of the files and folders whose checkboxes are ticked.
+func selectedNames(v *forms.Visit) []string {
 	names := slices.Clone(v.Fields("pick"))
 	for i, encoded := range names {
 		names[i] = decodedName(encoded)
@@ -82,7 +82,7 @@ func checkedNames(v *forms.Visit) []string {
 
 // selectedFiles returns the files that are ticked, and those in ticked folders.
 func (d *Dashboard) selectedFiles(v *forms.Visit, limit int) (all []objects.Object, more bool, err error) {
-	names := checkedNames(v)
+	names := selectedNames(v)
 	if len(names) == 0 || len(names) > pickedMax {
 		return nil, false, &storage.Error{Op: "dashboard.selectedFiles", Kind: storage.KindInvalid, Text: "Select between 1 and " + site.FormatCount(pickedMax) + " files or folders"}
 	}
@@ -91,13 +91,13 @@ func (d *Dashboard) selectedFiles(v *forms.Visit, limit int) (all []objects.Obje
 
 // deleteSelected deletes the ticked files and folders. In a bucket with versioning, it only adds delete markers.
 func (d *Dashboard) deleteSelected(v *forms.Visit) error {
-	if err := d.unshareFolders(v, checkedNames(v)); err != nil {
+	if err := d.unshareFolders(v, selectedNames(v)); err != nil {
 		return err
 	}
 	for deleted := 0; deleted < deletedMax; {
 		n, more, err := d.deleteBatch(v)
 		if deleted += n; err != nil || !more {
-			return cmp.Or(partialFailureError("deleted", deleted, err), d.preserveEmptiedSharedFolders(v, checkedNames(v)))
+			return cmp.Or(partialFailureError("deleted", deleted, err), d.preserveEmptiedSharedFolders(v, selectedNames(v)))
 		}
 	}
 	return &storage.Error{Op: "dashboard.deleteSelected", Kind: storage.KindTooLarge, Text: fmt.Sprintf("%s files were deleted, and there are more: delete again", site.FormatCount(deletedMax))}
@@ -145,7 +145,7 @@ func (d *Dashboard) moveSelected(v *forms.Visit) error {
 	if more {
 		return invalidMoveError(fmt.Sprintf("A move is limited to %s files: select fewer, or use an S3 client", site.FormatCount(objects.MovedMax)))
 	}
-	targets, err := planMove(checkedNames(v), strings.TrimPrefix(v.Field("to"), "/"))
+	targets, err := planMove(selectedNames(v), strings.TrimPrefix(v.Field("to"), "/"))
 	if err != nil {
 		return err
 	}

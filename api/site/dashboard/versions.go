@@ -128,8 +128,8 @@ func (d *Dashboard) restoreVersion(v *forms.Visit) error {
 	return err
 }
 
-// undelete removes the delete markers that hide a file. There are several if it was deleted more than once.
-func (d *Dashboard) undelete(v *forms.Visit) error {
+// removeDeleteMarkers removes the delete markers that hide a file. There are several if it was deleted more than once.
+func (d *Dashboard) removeDeleteMarkers(v *forms.Visit) error {
 	bucket, key := v.Params.ByName("name"), decodedName(v.Field("key"))
 	found, err := d.s.Objects.Versions(v.R.Context(), v.Caller, objects.VersionList{Bucket: bucket, Prefix: key, Limit: markersMax})
 	if err != nil {

@@ -51,7 +51,7 @@ func New(s *node.Service) *Pages {
 		{Pattern: site.OperatorPath + "/accounts/:id", Show: p.showAccount, Do: do{"deposit": p.deposit, "change": p.changeAccount, "key": p.createKey, "revoke": p.revokeKey}},
 		{Pattern: site.OperatorPath + "/activity", Show: p.showActivity},
 		{Pattern: site.OperatorPath + "/settings", Show: p.showSettings, Do: do{"review": p.reviewSettings, "apply": p.applySettings}},
-		{Pattern: site.OperatorPath + "/takedowns", Show: p.showTakedowns, Do: do{"block": p.blockLink, "allow": p.unblockLink, "dismiss": p.dismissReports}},
+		{Pattern: site.OperatorPath + "/takedowns", Show: p.showTakedowns, Do: do{"block": p.takeDownByURL, "allow": p.undoTakedownByURL, "dismiss": p.dismissReports}},
 	})
 	return p
 }

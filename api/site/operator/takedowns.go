@@ -36,12 +36,12 @@ func (p *Pages) showTakedowns(v *forms.Visit) error {
 	return v.Show("takedowns", "Reports", page)
 }
 
-func (p *Pages) blockLink(v *forms.Visit) error {
+func (p *Pages) takeDownByURL(v *forms.Visit) error {
 	_, err := p.s.Abuse.Block(v.R.Context(), v.Caller, v.Field("link"), true, v.Field("reason"))
 	return err
 }
 
-func (p *Pages) unblockLink(v *forms.Visit) error {
+func (p *Pages) undoTakedownByURL(v *forms.Visit) error {
 	_, err := p.s.Abuse.Block(v.R.Context(), v.Caller, v.Field("link"), false, v.Field("reason"))
 	return err
 }

@@ -23,7 +23,7 @@ const (
 	roleQualifier // changes nothing
 )
 
-var wordRoles = indexWords(map[meaning]string{
+var wordRoles = indexMeaningsByWord(map[meaning]string{
 	roleRestriction: "burn burning destruct destruction destroy once ephemeral private privacy visibility exposure " +
 		"expire expires expiry expiration ttl lifetime",
 	roleEncryption: "encrypt encrypted encryption e2e e2ee",
@@ -47,7 +47,7 @@ var otherSubjects = strings.Fields("no not never clear has show default token se
 // offValues are the values that request no protection.
 var offValues = strings.Fields("0 0.0 -1 false off no n none null never keep forever unlimited disabled public unlisted [] {}")
 
-func indexWords(lists map[meaning]string) map[string]meaning {
+func indexMeaningsByWord(lists map[meaning]string) map[string]meaning {
 	roles := map[string]meaning{}
 	for role, words := range lists {
 		for word := range strings.FieldsSeq(words) {
@@ -134,8 +134,8 @@ func (m meaning) isProtection() bool {
 	return m&(roleRestriction|roleEncryption|rolePassword|rolePublic) != 0 || m&roleLimit != 0 && m&roleLimited != 0
 }
 
-// protects reports whether an option with this meaning and the given value requests a protection.
-func (m meaning) protects(value string) bool {
+// requestsProtection reports whether an option with this meaning and the given value requests a protection.
+func (m meaning) requestsProtection(value string) bool {
 	if value == "" || !m.isProtection() {
 		return false
 	}

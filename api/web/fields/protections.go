@@ -23,7 +23,7 @@ func UnsupportedProtectionError(name string) error {
 }
 
 // RequestsProtection reports whether a field or query parameter with the given value requests a protection.
-func RequestsProtection(name, value string) bool { return fieldMeaning(name).protects(value) }
+func RequestsProtection(name, value string) bool { return fieldMeaning(name).requestsProtection(value) }
 
 // RejectProtection returns an error if a field that the caller is about to ignore requests a protection.
 func (f *Field) RejectProtection() error {
@@ -35,7 +35,7 @@ func (f *Field) RejectProtection() error {
 	if f.Kind == Other {
 		text = f.literal
 	}
-	if err == nil && m.protects(text) {
+	if err == nil && m.requestsProtection(text) {
 		return UnsupportedProtectionError(f.Name)
 	}
 	return err
@@ -62,7 +62,7 @@ func RejectFieldProtections(body Reader, applied ...string) error {
 // `applied`.
 func RejectQueryProtections(query string, applied ...string) error {
 	for name, value := range ParseQuery(query) {
-		if m := fieldMeaning(name); m.isProtection() && !slices.Contains(applied, name) && m.protects(value()) {
+		if m := fieldMeaning(name); m.isProtection() && !slices.Contains(applied, name) && m.requestsProtection(value()) {
 			return UnsupportedProtectionError(name)
 		}
 	}
@@ -76,7 +76,7 @@ func RejectProtections(r *http.Request, applied ...string) error {
 		return err
 	}
 	for name, values := range r.Header {
-		if m := headerMeaning(name); m.isProtection() && !slices.Contains(applied, name) && slices.ContainsFunc(values, m.protects) {
+		if m := headerMeaning(name); m.isProtection() && !slices.Contains(applied, name) && slices.ContainsFunc(values, m.requestsProtection) {
 			return UnsupportedProtectionError(name)
 		}
 	}

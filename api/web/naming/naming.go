@@ -55,16 +55,16 @@ func cleanFilename(name string) string {
 	if i := strings.LastIndexAny(name, `/\`); i >= 0 {
 		name = name[i+1:]
 	}
-	name = trimEnd(strings.Map(dropInvisibleRune, string(ToUTF8([]byte(name)))))
+	name = trimFilenameEnd(strings.Map(dropInvisibleRune, string(ToUTF8([]byte(name)))))
 	if len(name) > nameMax {
 		suffix := dottedExtension(name)
 		name = Truncate(name[:len(name)-len(suffix)], nameMax-len(suffix)) + suffix
-		name = trimEnd(name)
+		name = trimFilenameEnd(name)
 	}
 	if name == "-" {
 		return ""
 	}
-	return name // trimEnd has already turned "." and ".." into ""
+	return name // trimFilenameEnd has already turned "." and ".." into ""
 }
 
 // dropInvisibleRune is a mapping for strings.Map. It drops characters that are invisible or misleading: control, bidi
@@ -76,7 +76,7 @@ func dropInvisibleRune(r rune) rune {
 	return r
 }
 
-func trimEnd(name string) string {
+func trimFilenameEnd(name string) string {
 	return strings.TrimRightFunc(name, func(r rune) bool { return r == '.' || unicode.IsSpace(r) })
 }
 

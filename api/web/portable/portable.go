@@ -52,14 +52,14 @@ func New() *Names {
 	return &Names{taken: map[place]*entry{}, numbered: map[place]*entry{}, lastFile: map[place]int{}, lastFolder: map[place]int{}}
 }
 
-// foldedKey returns the same place for all names that some file system treats as equal.
-func foldedKey(parent *entry, name string) place {
+// caseInsensitiveKey returns the same place for all names that some file system treats as equal.
+func caseInsensitiveKey(parent *entry, name string) place {
 	return place{parent, strings.ToLower(norm.NFC.String(name))}
 }
 
 func (n *Names) add(parent *entry, name string, isFolder bool) *entry {
 	e := &entry{name, isFolder}
-	n.taken[foldedKey(parent, name)] = e
+	n.taken[caseInsensitiveKey(parent, name)] = e
 	if isFolder && strings.HasSuffix(name, ")") {
 		if plain := (place{parent, numberSuffix.ReplaceAllString(name, "")}); n.numbered[plain] == nil {
 			n.numbered[plain] = e
@@ -78,7 +78,7 @@ func (n *Names) ReserveFolder(folder string) { n.ensureFolderEntry(folder) }
 
 // Release frees the path of a file that was not written.
 func (n *Names) Release(file string) {
-	delete(n.taken, foldedKey(n.ensureFolderEntry(path.Dir(file)), path.Base(file)))
+	delete(n.taken, caseInsensitiveKey(n.ensureFolderEntry(path.Dir(file)), path.Base(file)))
 }
 
 // ensureFolderEntry returns the entry of a folder whose path is already decided, and adds the missing entries.
@@ -87,7 +87,7 @@ func (n *Names) ensureFolderEntry(folder string) (at *entry) {
 		return nil
 	}
 	for name := range strings.SplitSeq(folder, "/") {
-		e := n.taken[foldedKey(at, name)]
+		e := n.taken[caseInsensitiveKey(at, name)]
 		if e == nil {
 			e = n.add(at, name, true)
 		}
@@ -113,7 +113,7 @@ func (n *Names) walkFolders(wish string) (at *entry, folder string) {
 }
 
 func (n *Names) allocateSubfolder(parent *entry, plain string) *entry {
-	at := foldedKey(parent, plain)
+	at := caseInsensitiveKey(parent, plain)
 	if e := n.taken[at]; e != nil && e.isFolder && e.name == plain {
 		return e
 	}
@@ -121,7 +121,7 @@ func (n *Names) allocateSubfolder(parent *entry, plain string) *entry {
 		return e
 	}
 	name := plain
-	for n.taken[foldedKey(parent, name)] != nil {
+	for n.taken[caseInsensitiveKey(parent, name)] != nil {
 		n.lastFolder[at]++
 		name = fmt.Sprintf("%s (%d)", plain, n.lastFolder[at]+1)
 	}
@@ -137,8 +137,8 @@ func (n *Names) AllocateFile(wish string) string {
 		parent, folder = n.walkFolders(strings.TrimSuffix(folder, "/"))
 	}
 	plain = portableName(plain)
-	name, extension, at := plain, extensionOf(plain), foldedKey(parent, plain)
-	for n.taken[foldedKey(parent, name)] != nil {
+	name, extension, at := plain, extensionOf(plain), caseInsensitiveKey(parent, plain)
+	for n.taken[caseInsensitiveKey(parent, name)] != nil {
 		n.lastFile[at]++
 		name = fmt.Sprintf("%s (%d)%s", strings.TrimSuffix(plain, extension), n.lastFile[at]+1, extension)
 	}
