@@ -26,7 +26,7 @@ func (b boltFault) recordWriteError(err error) error {
 	if err == nil {
 		return nil
 	}
-	err = withErrno(err)
+	err = restoreDiskFullErrno(err)
 	full := blob.DiskError("cluster.recordWriteError", err).Kind == storage.KindFull
 	if b.report != nil && !full && !errors.Is(err, bolterrors.ErrDatabaseNotOpen) {
 		b.report(err)
@@ -34,9 +34,9 @@ func (b boltFault) recordWriteError(err error) error {
 	return err
 }
 
-// withErrno restores the error number of a full disk. When bbolt fails to grow its file, it keeps
+// restoreDiskFullErrno restores the error number of a full disk. When bbolt fails to grow its file, it keeps
 // only the text of the cause.
-func withErrno(err error) error {
+func restoreDiskFullErrno(err error) error {
 	for _, errno := range []syscall.Errno{syscall.ENOSPC, syscall.EDQUOT} {
 		if text, found := strings.CutSuffix(err.Error(), errno.Error()); found && !errors.Is(err, errno) {
 			return fmt.Errorf("%s%w", text, errno)

@@ -68,7 +68,7 @@ func (r *Raft) measureLogTail() (l logTail) {
 func (r *Raft) runSnapshotLoop() {
 	threshold := cmp.Or(r.opts.Tuning.SnapshotThreshold, snapshotThreshold)
 	interval := cmp.Or(r.opts.Tuning.SnapshotInterval, snapshotInterval)
-	turn := func() time.Duration { return r.scaleTimeout(compactPause) * time.Duration(1+r.electionTurn("")) }
+	turn := func() time.Duration { return r.scaleTimeout(compactPause) * time.Duration(1+r.electionRank("")) }
 	for wait := turn(); r.sleep(wait); {
 		wait = interval + rand.N(interval) //nolint:gosec // jitter needs no secure randomness
 		if !r.measureLogTail().isSnapshotDue(threshold) {
@@ -86,7 +86,7 @@ func (r *Raft) runSnapshotLoop() {
 func (r *Raft) Snapshot(ctx context.Context) error {
 	const op = "cluster.Snapshot"
 	stored, keep := r.log.disk.stored.Load(), r.measureLogTail().trailingEntries()
-	err := r.futures.wait(ctx, func() raft.Future { return r.raft.Snapshot() })
+	err := r.futures.submitAndWait(ctx, func() raft.Future { return r.raft.Snapshot() })
 	if err != nil && !errors.Is(err, raft.ErrNothingNewToSnapshot) {
 		return storage.E(op, storage.KindInternal, err)
 	}

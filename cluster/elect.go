@@ -81,12 +81,12 @@ func (r *Raft) watchLeader() {
 // electAfterSilence starts an election once the leader with this id has been silent for the given time. Followers
 // stagger their elections. A follower refuses to vote for another one until it, too, considers the leader lost.
 func (r *Raft) electAfterSilence(id storage.NodeID, silence time.Duration) {
-	wait := silence + r.scaleTimeout(electionStagger)*time.Duration(r.electionTurn(id)) - r.leaderSilence()
+	wait := silence + r.scaleTimeout(electionStagger)*time.Duration(r.electionRank(id)) - r.leaderSilence()
 	if !r.sleep(wait) || !r.isFollowerOf(id) || r.leaderSilence() < silence {
 		return // another node was faster, or the leader is back
 	}
 	r.opts.Logger.Info("the leader is gone: starting an election immediately", "leader", string(id), "silent", r.leaderSilence())
-	r.hastenElection()
+	r.shortenElectionTimeouts()
 }
 
 // leaderSilence returns how long the leader has been silent. It returns 0 if Raft has recorded no contact yet.
@@ -101,18 +101,18 @@ func (r *Raft) leaderSilence() time.Duration {
 
 // electAtStart starts an election if no leader contacts this node soon after its start.
 func (r *Raft) electAtStart() {
-	if !r.sleep(r.scaleTimeout(greetingMax)) || len(r.Voters()) == 0 || !r.sleep(r.scaleTimeout(electionStagger)*time.Duration(r.electionTurn(""))) {
+	if !r.sleep(r.scaleTimeout(greetingMax)) || len(r.Voters()) == 0 || !r.sleep(r.scaleTimeout(electionStagger)*time.Duration(r.electionRank(""))) {
 		return // closing, or not a member of a cluster yet
 	}
 	if _, _, ok := r.Leader(); !ok && r.electing.CompareAndSwap(false, true) {
-		r.hastenElection()
+		r.shortenElectionTimeouts()
 		r.electing.Store(false)
 	}
 }
 
-// hastenElection shortens Raft's timeouts until there is a leader. This makes Raft request votes at once,
+// shortenElectionTimeouts shortens Raft's timeouts until there is a leader. This makes Raft request votes at once,
 // and retry soon if no node wins.
-func (r *Raft) hastenElection() {
+func (r *Raft) shortenElectionTimeouts() {
 	normal := r.raft.ReloadableConfig()
 	short := normal
 	short.HeartbeatTimeout, short.ElectionTimeout = r.scaleTimeout(leaseTimeout), r.scaleTimeout(leaseTimeout)
@@ -157,9 +157,9 @@ func (r *Raft) peerHasExited(id storage.NodeID) bool {
 	return false
 }
 
-// electionTurn returns this node's zero-based position among the sorted voters, not counting the
+// electionRank returns this node's zero-based position among the sorted voters, not counting the
 // lost leader, which id names. The nodes start their elections in this order, to avoid split votes.
-func (r *Raft) electionTurn(id storage.NodeID) int {
+func (r *Raft) electionRank(id storage.NodeID) int {
 	voters := slices.DeleteFunc(r.Voters(), func(v storage.NodeID) bool { return v == id })
 	slices.Sort(voters)
 	return max(0, slices.Index(voters, r.opts.ID))

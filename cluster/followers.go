@@ -228,7 +228,7 @@ func (f *followers) AppendEntries(id raft.ServerID, target raft.ServerAddress, a
 		if n := len(part.Entries); n > 0 {
 			part.PrevLogEntry, part.PrevLogTerm = part.Entries[n-1].Index, part.Entries[n-1].Term
 		}
-		f.contacts.recordIndex(storage.NodeID(id), part.PrevLogEntry)
+		f.contacts.recordAckedIndex(storage.NodeID(id), part.PrevLogEntry)
 		if len(rest) == 0 || storage.BugEnabled(storage.BugPartAsWhole) {
 			f.lag(storage.NodeID(id), args)
 			return nil
@@ -330,8 +330,8 @@ func newContacts() *contacts {
 	}
 }
 
-// recordIndex records that a node has just acknowledged the log up to index.
-func (c *contacts) recordIndex(id storage.NodeID, index uint64) {
+// recordAckedIndex records that a node has just acknowledged the log up to index.
+func (c *contacts) recordAckedIndex(id storage.NodeID, index uint64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.lastContact[id], c.lastIndex[id] = time.Now(), index

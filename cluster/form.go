@@ -155,7 +155,7 @@ func (f *Formation) SetAddress(rpc string) {
 	f.self.RPC = rpc
 }
 
-func (f *Formation) candidate() Candidate {
+func (f *Formation) selfAsCandidate() Candidate {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.self
@@ -197,7 +197,7 @@ func (f *Formation) foundSingleNodeCluster() (FormResult, error) {
 	if err := f.makePromise([]storage.NodeID{f.o.Self.ID}); err != nil {
 		return FormResult{}, err
 	}
-	return FormResult{Bootstrap: []Candidate{f.candidate()}}, nil
+	return FormResult{Bootstrap: []Candidate{f.selfAsCandidate()}}, nil
 }
 
 // roundResult has the replies of the other nodes in one round of hellos.
@@ -335,7 +335,7 @@ func (f *Formation) sendHellos(ctx context.Context) roundResult {
 		reply HelloReply
 		err   error
 	}
-	self := f.candidate()
+	self := f.selfAsCandidate()
 	addrs := f.o.Join[:min(len(f.o.Join), candidatesMax)]
 	results := make(chan result, len(addrs))
 	var wg sync.WaitGroup

@@ -24,9 +24,9 @@ type futures struct {
 	asked   sync.WaitGroup
 }
 
-// wait sends a request to Raft and waits for the answer or for ctx. A future
+// submitAndWait sends a request to Raft and waits for the answer or for ctx. A future
 // can't be cancelled, so its goroutine may outlive the call.
-func (f *futures) wait(ctx context.Context, ask func() raft.Future) error {
+func (f *futures) submitAndWait(ctx context.Context, ask func() raft.Future) error {
 	f.mu.Lock()
 	if f.closing {
 		f.mu.Unlock()

@@ -28,7 +28,7 @@ func (in *inbound) forwardRequests(requests <-chan raft.RPC) {
 		case rpc := <-requests:
 			if a, ok := rpc.Command.(*raft.AppendEntriesRequest); ok {
 				clampCommitIndex(a)
-				in.skipCompacted(a)
+				in.trimCompactedEntries(a)
 			}
 			in.enqueue(rpc)
 		case <-in.ctx.Done():
@@ -52,10 +52,10 @@ func clampCommitIndex(a *raft.AppendEntriesRequest) {
 	}
 }
 
-// skipCompacted makes an append acceptable whose previous entry this node has only in a snapshot. Raft would reject
-// it, and the leader would send the same snapshot again and again. Applied entries are committed, so they match those
-// of every leader whose term Raft accepts, and need no comparison.
-func (in *inbound) skipCompacted(a *raft.AppendEntriesRequest) {
+// trimCompactedEntries makes an append acceptable whose previous entry this node has only in a snapshot. Raft would
+// reject it, and the leader would send the same snapshot again and again. Applied entries are committed, so they match
+// those of every leader whose term Raft accepts, and need no comparison.
+func (in *inbound) trimCompactedEntries(a *raft.AppendEntriesRequest) {
 	applied := in.r.raft.AppliedIndex()
 	if a.PrevLogEntry == 0 || a.PrevLogEntry > applied {
 		return

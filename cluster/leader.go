@@ -40,15 +40,15 @@ func (r *Raft) observeStateChanges() {
 					r.transport.leading.disconnect()
 				}
 				r.watchers.Notify()
-				r.reportRemoval()
+				r.notifyIfRemoved()
 			}
 		}
 	})
 }
 
-// reportRemoval calls OnRemoved if Raft has shut itself down. Raft does so when a committed
+// notifyIfRemoved calls OnRemoved if Raft has shut itself down. Raft does so when a committed
 // configuration no longer contains this node.
-func (r *Raft) reportRemoval() {
+func (r *Raft) notifyIfRemoved() {
 	if r.opts.OnRemoved != nil && r.raft.State() == raft.Shutdown && r.ctx.Err() == nil {
 		r.opts.OnRemoved()
 	}
@@ -112,7 +112,7 @@ func (r *Raft) runLeadershipCheckLoop() {
 // VerifyLeader makes Raft check whether this node still leads, and step down if it does not.
 // Success is not enough for a linearizable read. Use [Raft.ConfirmTerm] for that.
 func (r *Raft) VerifyLeader(ctx context.Context) error {
-	if err := r.futures.wait(ctx, r.raft.VerifyLeader); err != nil {
+	if err := r.futures.submitAndWait(ctx, r.raft.VerifyLeader); err != nil {
 		return notLeaderError("cluster.VerifyLeader", err)
 	}
 	return nil

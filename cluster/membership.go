@@ -107,7 +107,7 @@ func (r *Raft) RemoveServer(ctx context.Context, id storage.NodeID) error {
 }
 
 func (r *Raft) changeConfiguration(ctx context.Context, op string, ask func() raft.Future) error {
-	if err := r.futures.wait(ctx, ask); err != nil {
+	if err := r.futures.submitAndWait(ctx, ask); err != nil {
 		return classifyError(op, err)
 	}
 	return nil

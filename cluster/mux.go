@@ -118,7 +118,7 @@ func (m *Mux) handshake(raw *admission.Conn) {
 	m.hosts.Add(raw.RemoteAddr().String())
 	// Each protocol has its own queue, so a protocol whose server is not running does not block the others.
 	l := m.lanes[conn.ConnectionState().NegotiatedProtocol]
-	if l == nil || !l.deliver(ctx, conn) {
+	if l == nil || !l.enqueueConn(ctx, conn) {
 		_ = conn.Close()
 		return
 	}
@@ -147,7 +147,7 @@ type lane struct {
 	done  chan struct{}
 }
 
-func (l *lane) deliver(ctx context.Context, c net.Conn) bool {
+func (l *lane) enqueueConn(ctx context.Context, c net.Conn) bool {
 	select {
 	case l.conns <- c:
 		return true

@@ -63,7 +63,7 @@ func (l *OfflineLog) Replay(fsm raft.BatchingFSM, fsmIndex uint64) (LogEnd, erro
 	if err := l.log.restoreIfBehind(fsm, fsmIndex); err != nil {
 		return LogEnd{}, storage.E(op, storage.KindCorrupt, err)
 	}
-	end, first, err := l.bounds()
+	end, first, err := l.indexBounds()
 	if err != nil {
 		return LogEnd{}, storage.E(op, storage.KindInternal, err)
 	}
@@ -95,9 +95,9 @@ func (l *OfflineLog) Replay(fsm raft.BatchingFSM, fsmIndex uint64) (LogEnd, erro
 	return end, nil
 }
 
-// bounds returns the end of the log, and the index of the first entry that is not obsolete. That index is
+// indexBounds returns the end of the log, and the index of the first entry that is not obsolete. That index is
 // 0 if the log has no such entries.
-func (l *OfflineLog) bounds() (end LogEnd, first uint64, err error) {
+func (l *OfflineLog) indexBounds() (end LogEnd, first uint64, err error) {
 	snaps, err := l.log.snapshots.List()
 	if err != nil {
 		return end, 0, fmt.Errorf("list snapshots: %w", err)
@@ -128,7 +128,7 @@ func (l *OfflineLog) bounds() (end LogEnd, first uint64, err error) {
 // the log has both entries or neither.
 func (l *OfflineLog) ForceSingleVoter(id storage.NodeID, command []byte) (index uint64, err error) {
 	const op = "cluster.OfflineLog.ForceSingleVoter"
-	end, _, err := l.bounds()
+	end, _, err := l.indexBounds()
 	if err != nil {
 		return 0, storage.E(op, storage.KindInternal, err)
 	}

@@ -181,7 +181,7 @@ func (r *Raft) Apply(ctx context.Context, data []byte) (uint64, error) {
 	}
 	defer time.AfterFunc(commitPatience, r.expediteToVoters).Stop()
 	var f raft.ApplyFuture
-	err := r.futures.wait(ctx, func() raft.Future {
+	err := r.futures.submitAndWait(ctx, func() raft.Future {
 		f = r.raft.Apply(data, applyTimeout(ctx))
 		return inFlightEntry{f, &r.inFlight}
 	})
@@ -199,7 +199,7 @@ func (r *Raft) Apply(ctx context.Context, data []byte) (uint64, error) {
 // Barrier returns once the leader's FSM has applied all entries that are in its log, also those of earlier
 // terms. It returns KindUnavailable (not_leader) if this node does not lead, or stops leading meanwhile.
 func (r *Raft) Barrier(ctx context.Context) error {
-	if err := r.futures.wait(ctx, func() raft.Future { return r.raft.Barrier(applyTimeout(ctx)) }); err != nil {
+	if err := r.futures.submitAndWait(ctx, func() raft.Future { return r.raft.Barrier(applyTimeout(ctx)) }); err != nil {
 		return notLeaderError("cluster.Barrier", err)
 	}
 	return nil

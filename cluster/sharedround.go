@@ -45,7 +45,7 @@ func (s *SharedRound[T]) Get(ctx context.Context) (T, error) {
 	}
 	if !s.running {
 		s.running = true
-		s.wg.Go(s.run)
+		s.wg.Go(s.sendWhileCallersWait)
 	}
 	s.mu.Unlock()
 	select {
@@ -67,8 +67,8 @@ func (s *SharedRound[T]) Abandon() {
 	}
 }
 
-// run sends requests until no caller waits.
-func (s *SharedRound[T]) run() {
+// sendWhileCallersWait sends requests until no caller waits.
+func (s *SharedRound[T]) sendWhileCallersWait() {
 	for {
 		s.mu.Lock()
 		a := s.next

@@ -62,7 +62,7 @@ func (mm *memberManager) promoteVoters(ctx context.Context, raft *cluster.Raft, 
 		seats[i].Healthy = mm.isMember(seats[i].ID) // until it is asked
 	}
 	for layout.CountVoters(seats) < mm.voterTarget(len(seats)) {
-		next, found := layout.NextVoter(seats)
+		next, found := layout.NextVoterCandidate(seats)
 		if !found {
 			return nil // the next call tries again
 		}

@@ -42,7 +42,7 @@ func assignPartitions(nodes []storage.RingNode, z zones, quota []int, copies int
 			}
 		}
 	}
-	for g.augment(source, sink) {
+	for g.pushMinCostFlow(source, sink) {
 	}
 	owners := make([][]int, storage.Partitions)
 	for p := range owners {
@@ -91,10 +91,10 @@ func (g *flow) pushAlongPath(path []int) {
 	}
 }
 
-// augment sends as much flow as possible along paths of the lowest cost. It reports whether there
+// pushMinCostFlow sends as much flow as possible along paths of the lowest cost. It reports whether there
 // was such a path. Edges cost 0 or 1, so there are few different path costs, and few calls are
 // needed.
-func (g *flow) augment(source, sink int) bool {
+func (g *flow) pushMinCostFlow(source, sink int) bool {
 	a := augmentation{
 		flow: g, sink: sink, dist: g.shortestDistances(source),
 		arc: make([]int, len(g.out)), onPath: make([]bool, len(g.out)),

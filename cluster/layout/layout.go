@@ -194,7 +194,7 @@ func apportion(total int, weights []uint64, limits, held []int) []int {
 	slices.SortStableFunc(open, func(a, b int) int { return cmp.Compare(held[b]-out[b], held[a]-out[a]) })
 	for _, i := range open {
 		// A share that is a whole number is not rounded up.
-		if rest > 0 && out[i] < limits[i] && hasRemainder(left, weights[i], sum) {
+		if rest > 0 && out[i] < limits[i] && hasFractionalShare(left, weights[i], sum) {
 			out[i]++
 			rest--
 		}
@@ -225,7 +225,7 @@ func mulDiv(total int, weight, sum uint64) int {
 	return int(uint64(total) * weight / sum)
 }
 
-func hasRemainder(total int, weight, sum uint64) bool {
+func hasFractionalShare(total int, weight, sum uint64) bool {
 	return sum != 0 && uint64(total)*weight%sum != 0
 }
 

@@ -32,9 +32,9 @@ func CountVoters(seats []Seat) int {
 	return voters
 }
 
-// NextVoter returns the healthy non-voter whose zone has the fewest votes, or false if there is none.
+// NextVoterCandidate returns the healthy non-voter whose zone has the fewest votes, or false if there is none.
 // Among equals it returns the first.
-func NextVoter(seats []Seat) (best Seat, found bool) {
+func NextVoterCandidate(seats []Seat) (best Seat, found bool) {
 	votes := VotesByZone(seats)
 	for _, s := range seats {
 		if !s.Voter && s.Healthy && (!found || votes[s.Zone] < votes[best.Zone]) {
@@ -59,7 +59,7 @@ func NextVoteChange(seats []Seat, target int, leader storage.NodeID) (Seat, bool
 		most, allHealthy = max(most, votes[s.Zone]), allHealthy && (s.Healthy || !s.Voter)
 	}
 	if voters <= target {
-		s, found := NextVoter(seats)
+		s, found := NextVoterCandidate(seats)
 		return s, found && voters == target && allHealthy && votes[s.Zone]+2 <= most
 	}
 	if most < 2 || most == voters {

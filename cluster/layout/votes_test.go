@@ -74,7 +74,7 @@ func TestVoteChangesEnd(t *testing.T) {
 		}
 		applyVoteChanges(t, seats, target, rng)
 		votes := VotesByZone(seats)
-		next, found := NextVoter(seats)
+		next, found := NextVoterCandidate(seats)
 		uneven := slices.ContainsFunc(seats, func(s Seat) bool { return found && votes[s.Zone] >= votes[next.Zone]+2 })
 		if CountVoters(seats) != target || round%2 == 0 && uneven {
 			t.Fatalf("the end is %+v", seats)

@@ -55,21 +55,21 @@ func NewServer(b Backend, o ServerOptions) *Server {
 	mux.HandleFunc("GET "+pathBlob+"{cid}", s.wrapHandler(s.blobs, s.getBlob))
 	mux.HandleFunc("POST "+pathConfirm+"{cid}", s.wrapHandler(s.controls, blobQueryHandler(b.ConfirmBlob)))
 	mux.HandleFunc("POST "+pathBlob+"{cid}", s.wrapHandler(s.controls, blobQueryHandler(b.StatBlob)))
-	mux.HandleFunc("POST "+pathStats, s.wrapHandler(s.controls, controlHandler(statBytesMax, controlTimeout, s.statBlobs)))
-	mux.HandleFunc("POST "+pathPropose, s.wrapHandler(s.controls, controlHandler(batchBytesMax, proposeTimeout, b.Propose)))
-	mux.HandleFunc("POST "+pathReadIndex, s.wrapHandler(s.controls, controlHandler(controlBytesMax, controlTimeout, b.ReadIndex)))
+	mux.HandleFunc("POST "+pathStats, s.wrapHandler(s.controls, cborRPCHandler(statBytesMax, controlTimeout, s.statBlobs)))
+	mux.HandleFunc("POST "+pathPropose, s.wrapHandler(s.controls, cborRPCHandler(batchBytesMax, proposeTimeout, b.Propose)))
+	mux.HandleFunc("POST "+pathReadIndex, s.wrapHandler(s.controls, cborRPCHandler(controlBytesMax, controlTimeout, b.ReadIndex)))
 	mux.HandleFunc("POST "+pathTerm, s.wrapHandler(s.controls, noArgumentHandler(controlTimeout, b.Term)))
-	mux.HandleFunc("POST "+pathHello, s.wrapHandler(s.controls, controlHandler(controlBytesMax, controlTimeout, b.Hello)))
-	mux.HandleFunc("POST "+pathJoin, s.wrapHandler(s.controls, controlHandler(controlBytesMax, joinTimeout, b.Join)))
-	mux.HandleFunc("POST "+pathRemove, s.wrapHandler(s.controls, controlHandler(controlBytesMax, joinTimeout, func(ctx context.Context, id storage.NodeID) (bool, error) {
+	mux.HandleFunc("POST "+pathHello, s.wrapHandler(s.controls, cborRPCHandler(controlBytesMax, controlTimeout, b.Hello)))
+	mux.HandleFunc("POST "+pathJoin, s.wrapHandler(s.controls, cborRPCHandler(controlBytesMax, joinTimeout, b.Join)))
+	mux.HandleFunc("POST "+pathRemove, s.wrapHandler(s.controls, cborRPCHandler(controlBytesMax, joinTimeout, func(ctx context.Context, id storage.NodeID) (bool, error) {
 		return true, b.Remove(ctx, id)
 	})))
-	mux.HandleFunc("POST "+pathRemoveDrive, s.wrapHandler(s.controls, controlHandler(controlBytesMax, driveTimeout, b.RemoveDrive)))
+	mux.HandleFunc("POST "+pathRemoveDrive, s.wrapHandler(s.controls, cborRPCHandler(controlBytesMax, driveTimeout, b.RemoveDrive)))
 	mux.HandleFunc("POST "+pathProbeDrives, s.wrapHandler(s.controls, noArgumentHandler(driveTimeout, b.ProbeDrives)))
 	mux.HandleFunc("POST "+pathStatus, s.wrapHandler(s.controls, noArgumentHandler(controlTimeout, b.Status)))
 	mux.HandleFunc("POST "+pathGone, s.wrapHandler(s.controls, noArgumentHandler(controlTimeout, b.WasRemoved)))
-	mux.HandleFunc("POST "+pathLogs, s.wrapHandler(s.controls, controlHandler(controlBytesMax, controlTimeout, b.RequestLogs)))
-	mux.HandleFunc("POST "+pathWindow, s.wrapHandler(s.controls, controlHandler(controlBytesMax, windowTimeout, b.RequestRateGrant)))
+	mux.HandleFunc("POST "+pathLogs, s.wrapHandler(s.controls, cborRPCHandler(controlBytesMax, controlTimeout, b.RequestLogs)))
+	mux.HandleFunc("POST "+pathWindow, s.wrapHandler(s.controls, cborRPCHandler(controlBytesMax, windowTimeout, b.RequestRateGrant)))
 	s.http = drain.New(&http.Server{
 		Handler: mux, ReadHeaderTimeout: headerTimeout, IdleTimeout: 2 * idleTimeout, MaxHeaderBytes: headerBytesMax,
 		ConnContext: withCaller,
@@ -175,16 +175,16 @@ func writeCBOR(w http.ResponseWriter, v any) error {
 	return nil
 }
 
-// controlHandler returns the handler for an RPC whose request and response are each one CBOR value.
-func controlHandler[Q, A any](bytesMax int64, timeout time.Duration, f func(context.Context, Q) (A, error)) handler {
+// cborRPCHandler returns the handler for an RPC whose request and response are each one CBOR value.
+func cborRPCHandler[Q, A any](bytesMax int64, timeout time.Duration, f func(context.Context, Q) (A, error)) handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
 		b, err := io.ReadAll(http.MaxBytesReader(w, r.Body, bytesMax))
 		if err != nil {
-			return storage.E("peer.controlHandler", storage.KindInvalid, err)
+			return storage.E("peer.cborRPCHandler", storage.KindInvalid, err)
 		}
 		var q Q
 		if err := decMode.Unmarshal(b, &q); err != nil {
-			return storage.E("peer.controlHandler", storage.KindInvalid, err)
+			return storage.E("peer.cborRPCHandler", storage.KindInvalid, err)
 		}
 		return noArgumentHandler(timeout, func(ctx context.Context) (A, error) { return f(ctx, q) })(w, r)
 	}

@@ -154,7 +154,7 @@ func (p *slotPool) add(c *Conn) *Conn {
 	if own := p.conns[c.origin]; len(own) >= p.perOrigin {
 		displaced = own[0]
 	} else if p.taken >= p.max {
-		displaced = p.oldestOfBusiest()
+		displaced = p.oldestConnOfBusiestNetwork()
 	}
 	if displaced != nil {
 		p.remove(displaced)
@@ -164,9 +164,9 @@ func (p *slotPool) add(c *Conn) *Conn {
 	return displaced
 }
 
-// oldestOfBusiest finds the source network with the most connections, and returns its oldest
+// oldestConnOfBusiestNetwork finds the source network with the most connections, and returns its oldest
 // connection. So a flood from a few addresses does not displace connections from others.
-func (p *slotPool) oldestOfBusiest() *Conn {
+func (p *slotPool) oldestConnOfBusiestNetwork() *Conn {
 	var busiest []*Conn
 	for _, conns := range p.conns {
 		if len(conns) > len(busiest) || len(conns) == len(busiest) && conns[0].since.Before(busiest[0].since) {
