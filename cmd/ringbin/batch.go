@@ -30,8 +30,8 @@ const (
 type batchFile interface {
 	// label names the file in messages.
 	label() string
-	// runsAlone reports whether this file must not be transferred in parallel with others.
-	runsAlone() bool
+	// needsSerialTransfer reports whether this file must not be transferred in parallel with others.
+	needsSerialTransfer() bool
 }
 
 // batch works on many files, several at a time. A file that fails does not stop the others.
@@ -70,7 +70,7 @@ func (b batch[F, R]) run(c *client.Client, files []F) error {
 			continue
 		}
 		err := fmt.Errorf("%s: %w", sanitizeForTerminal(o.file.label()), o.err)
-		if len(files) == 1 || stopsBatch(b.cmd.Context(), err) {
+		if len(files) == 1 || isFatalForBatch(b.cmd.Context(), err) {
 			stopErr = cmp.Or(stopErr, err)
 			continue
 		}
@@ -113,7 +113,7 @@ func (b batch[F, R]) startWorkers(c *client.Client, files []F, stop *atomic.Bool
 		defer workers.Wait()
 		for _, f := range files {
 			weight := int64(1)
-			if f.runsAlone() {
+			if f.needsSerialTransfer() {
 				weight = int64(b.parallel)
 			}
 			if slots.Acquire(ctx, weight) != nil || stop.Load() {
@@ -123,7 +123,7 @@ func (b batch[F, R]) startWorkers(c *client.Client, files []F, stop *atomic.Bool
 			outcomes <- o
 			workers.Go(func() {
 				own := <-clients
-				if o.result, o.err = b.work(own, f); o.err != nil && stopsBatch(ctx, o.err) {
+				if o.result, o.err = b.work(own, f); o.err != nil && isFatalForBatch(ctx, o.err) {
 					stop.Store(true)
 				}
 				clients <- own
@@ -135,8 +135,8 @@ func (b batch[F, R]) startWorkers(c *client.Client, files []F, stop *atomic.Bool
 	return outcomes
 }
 
-// stopsBatch reports whether err should stop the batch, because the remaining files would fail the same way.
-func stopsBatch(ctx context.Context, err error) bool {
+// isFatalForBatch reports whether err should stop the batch, because the remaining files would fail the same way.
+func isFatalForBatch(ctx context.Context, err error) bool {
 	if e, ok := errors.AsType[*client.Error](err); ok {
 		if e.Code() == "content_unavailable" {
 			return ctx.Err() != nil
@@ -146,7 +146,7 @@ func stopsBatch(ctx context.Context, err error) bool {
 			return true
 		}
 	}
-	return ctx.Err() != nil || errors.Is(err, client.ErrTimeout) || withAdvice(err) != err //nolint:errorlint // whether it was replaced
+	return ctx.Err() != nil || errors.Is(err, client.ErrTimeout) || addAdviceToError(err) != err //nolint:errorlint // whether it was replaced
 }
 
 // formatFileCount formats a count as "1 file" or "3 files".

@@ -77,8 +77,8 @@ func nameClashError(format string, args ...any) error {
 	return exitcode.Attach(exitcode.Refused, fmt.Errorf(format, args...))
 }
 
-// rejectClashes marks the files that would clash with stored ones as failed.
-func (l *localFiles) rejectClashes(ctx context.Context, c *client.Client) error {
+// markClashingFilesFailed marks the files that would clash with stored ones as failed.
+func (l *localFiles) markClashingFilesFailed(ctx context.Context, c *client.Client) error {
 	related, err := l.listPossibleClashes(ctx, c)
 	if errors.Is(err, client.ErrTimeout) {
 		return err

@@ -91,9 +91,9 @@ func addOperatorFlags(cmd *cobra.Command) *clientOptions {
 	return o
 }
 
-// setAction sets the command's RunE to a function that calls connect to get a client, and then calls action
+// setRunWithClient sets the command's RunE to a function that calls connect to get a client, and then calls action
 // with that client. Callers pass the method o.accountClient or o.operatorClient as connect.
-func (o *clientOptions) setAction(connect func() (*client.Client, error), action func(cmd *cobra.Command, c *client.Client, args []string) error) {
+func (o *clientOptions) setRunWithClient(connect func() (*client.Client, error), action func(cmd *cobra.Command, c *client.Client, args []string) error) {
 	o.cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		c, err := connect()
 		if err != nil {
@@ -260,9 +260,9 @@ func explainSecretMismatch(cmd *cobra.Command, err error) error {
 		"give --cluster-secret-file with the file that its nodes use, or --url of the cluster that has this secret", source, e.Node))
 }
 
-// withAdvice adds the cause and the next step to an error about TLS, the wrong port or the
+// addAdviceToError adds the cause and the next step to an error about TLS, the wrong port or the
 // balance. It returns other errors unchanged.
-func withAdvice(err error) error {
+func addAdviceToError(err error) error {
 	var at string // the URL of the node without the path
 	if e, ok := errors.AsType[*url.Error](err); ok {
 		if u, parseErr := url.Parse(e.URL); parseErr == nil {

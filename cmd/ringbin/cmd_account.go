@@ -76,7 +76,7 @@ func accountCreateCommand() *cobra.Command {
 	cmd.Flags().StringVar(&in.Name, "name", "", "display name; default: the part of the email address before the @")
 	ignoreEnvironment(cmd.Flags(), "name")
 	cmd.Flags().Int64Var(&in.BalanceCents, "balance-cents", 0, "opening balance")
-	o.setAction(o.operatorClient, func(cmd *cobra.Command, c *client.Client, _ []string) error {
+	o.setRunWithClient(o.operatorClient, func(cmd *cobra.Command, c *client.Client, _ []string) error {
 		if in.Email == "" {
 			return exitcode.Usagef("email: required. It identifies the account and need not exist, for example: --email backup@example.com")
 		}
@@ -91,7 +91,7 @@ func accountCreateCommand() *cobra.Command {
 func accountListCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "list", Short: "List accounts", Args: cobra.NoArgs}
 	o := addOperatorFlags(cmd)
-	o.setAction(o.operatorClient, func(cmd *cobra.Command, c *client.Client, _ []string) error {
+	o.setRunWithClient(o.operatorClient, func(cmd *cobra.Command, c *client.Client, _ []string) error {
 		all, err := fetchAllPages[account](cmd.Context(), c, "/api/admin/accounts", "accounts")
 		if err != nil {
 			return err
@@ -117,7 +117,7 @@ func accountDepositCommand() *cobra.Command {
 	cmd.ValidArgsFunction = o.remoteCompletion(o.operatorClient, false, completeAccountNames)
 	cmd.Flags().Int64Var(&in.AmountCents, "amount-cents", 0, "cents to credit (required)")
 	cmd.Flags().StringVar(&in.Reference, "reference", "", "unique id of the payment; each can be used only once (required)")
-	o.setAction(o.operatorClient, func(cmd *cobra.Command, c *client.Client, args []string) error {
+	o.setRunWithClient(o.operatorClient, func(cmd *cobra.Command, c *client.Client, args []string) error {
 		type deposit struct {
 			ID           string    `json:"id"`
 			AccountID    string    `json:"account_id"`
@@ -143,7 +143,7 @@ func accountDisableCommand() *cobra.Command {
 	o := addOperatorFlags(cmd)
 	cmd.ValidArgsFunction = o.remoteCompletion(o.operatorClient, false, completeAccountNames)
 	cmd.Flags().BoolVar(&enable, "undo", false, "enable the account again")
-	o.setAction(o.operatorClient, func(cmd *cobra.Command, c *client.Client, args []string) error {
+	o.setRunWithClient(o.operatorClient, func(cmd *cobra.Command, c *client.Client, args []string) error {
 		var a account
 		in := map[string]bool{"disabled": !enable}
 		if err := c.Call(cmd.Context(), http.MethodPatch, "/api/admin/accounts/"+url.PathEscape(args[0]), in, &a); err != nil {
@@ -166,7 +166,7 @@ func accountRoleCommand() *cobra.Command {
 		}
 		return ids(cmd, args, typed)
 	}
-	o.setAction(o.operatorClient, func(cmd *cobra.Command, c *client.Client, args []string) error {
+	o.setRunWithClient(o.operatorClient, func(cmd *cobra.Command, c *client.Client, args []string) error {
 		var a account
 		in := map[string]string{"role": args[1]}
 		if err := c.Call(cmd.Context(), http.MethodPatch, "/api/admin/accounts/"+url.PathEscape(args[0]), in, &a); err != nil {
@@ -275,7 +275,7 @@ func keyCreateCommand() *cobra.Command {
 func balanceCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "balance", Short: "Print the account's balance", Args: cobra.NoArgs}
 	o := addClientFlags(cmd)
-	o.setAction(o.accountClient, func(cmd *cobra.Command, c *client.Client, _ []string) error {
+	o.setRunWithClient(o.accountClient, func(cmd *cobra.Command, c *client.Client, _ []string) error {
 		type balance struct {
 			Cents     int64  `json:"balance_cents"`
 			Formatted string `json:"balance_formatted"`

@@ -84,7 +84,7 @@ func accountExportCommand() *cobra.Command {
 			"A second run downloads only what is new. The exit status is 1 if something was left out.",
 	}
 	o, options := addClientFlags(cmd), addTransferFlags(cmd, 0)
-	o.setAction(o.accountClient, func(cmd *cobra.Command, c *client.Client, args []string) error {
+	o.setRunWithClient(o.accountClient, func(cmd *cobra.Command, c *client.Client, args []string) error {
 		report, err := transfer.Export(cmd.Context(), options(args[0], c))
 		return printTransferResult(cmd, report, err)
 	})
@@ -104,7 +104,7 @@ func accountImportCommand() *cobra.Command {
 	cmd.Flags().BoolVar(&in.AcceptEdits, "accept-edits", false, "import files that were edited after the export, instead of leaving them out as damaged")
 	ignoreEnvironment(cmd.Flags(), "dry-run")
 	ignoreEnvironment(cmd.Flags(), "accept-edits")
-	o.setAction(o.accountClient, func(cmd *cobra.Command, c *client.Client, args []string) (err error) {
+	o.setRunWithClient(o.accountClient, func(cmd *cobra.Command, c *client.Client, args []string) (err error) {
 		if in.OperatorToken, err = o.operatorToken(); err != nil && !errors.Is(err, errNoSecret) {
 			return err
 		}

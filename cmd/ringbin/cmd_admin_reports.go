@@ -43,7 +43,7 @@ each with "ringbin admin rm LINK" or "ringbin admin reports dismiss LINK". A rep
 also goes when its thing is deleted, expires or is taken down.`,
 	}
 	o := addOperatorFlags(cmd)
-	o.setAction(o.operatorClient, func(cmd *cobra.Command, c *client.Client, _ []string) error {
+	o.setRunWithClient(o.operatorClient, func(cmd *cobra.Command, c *client.Client, _ []string) error {
 		all, err := fetchAllPages[reported](cmd.Context(), c, reportsPath, "reported")
 		if err != nil {
 			return err
@@ -78,7 +78,7 @@ func reportsShowCommand() *cobra.Command {
 		Use: "show LINK", Short: "Show the reports about an item, and the beginning of its content", Args: cobra.ExactArgs(1),
 	}
 	o := addOperatorFlags(cmd)
-	o.setAction(o.operatorClient, func(cmd *cobra.Command, c *client.Client, args []string) error {
+	o.setRunWithClient(o.operatorClient, func(cmd *cobra.Command, c *client.Client, args []string) error {
 		var page struct {
 			Reported []reported `json:"reported"`
 		}
@@ -157,7 +157,7 @@ func reportsDismissCommand() *cobra.Command {
 		Use: "dismiss LINK...", Short: "Dismiss the reports about items, and leave the items in place", Args: cobra.MinimumNArgs(1),
 	}
 	o := addOperatorFlags(cmd)
-	o.setAction(o.operatorClient, func(cmd *cobra.Command, c *client.Client, args []string) error {
+	o.setRunWithClient(o.operatorClient, func(cmd *cobra.Command, c *client.Client, args []string) error {
 		all := make([]itemDetails, len(args))
 		for i, link := range args {
 			if err := c.Call(cmd.Context(), http.MethodPost, reportsPath+"/dismiss", map[string]string{"link": link}, &all[i]); err != nil {

@@ -19,7 +19,7 @@ func bucketCommand() *cobra.Command {
 func bucketListCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "list", Short: "List the account's buckets and the size of their current and old versions", Args: cobra.NoArgs}
 	o := addClientFlags(cmd)
-	o.setAction(o.accountClient, func(cmd *cobra.Command, c *client.Client, _ []string) error {
+	o.setRunWithClient(o.accountClient, func(cmd *cobra.Command, c *client.Client, _ []string) error {
 		type bucket struct {
 			Name       string    `json:"name"`
 			Created    time.Time `json:"created"`

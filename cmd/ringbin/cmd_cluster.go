@@ -27,7 +27,7 @@ func clusterCommand() *cobra.Command {
 func clusterStatusCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "status", Short: "Show the members and their state", Args: cobra.NoArgs}
 	o := addOperatorFlags(cmd)
-	o.setAction(o.operatorClient, func(cmd *cobra.Command, c *client.Client, _ []string) error {
+	o.setRunWithClient(o.operatorClient, func(cmd *cobra.Command, c *client.Client, _ []string) error {
 		return printResponse(cmd, c, http.MethodGet, "/api/admin/cluster", nil, func(w io.Writer, s node.ClusterStatus) { printStatus(w, s) })
 	})
 	return cmd
@@ -125,7 +125,7 @@ backups, and logins of the operator. The cluster remembers it for 90 days, and u
 to 1000 events of each kind.`,
 	}
 	o := addOperatorFlags(cmd)
-	o.setAction(o.operatorClient, func(cmd *cobra.Command, c *client.Client, _ []string) error {
+	o.setRunWithClient(o.operatorClient, func(cmd *cobra.Command, c *client.Client, _ []string) error {
 		all, err := fetchAllPages[event](cmd.Context(), c, "/api/admin/cluster/events", "events")
 		if err != nil {
 			return err

@@ -32,7 +32,7 @@ func clusterLeaveCommand() *cobra.Command {
 	cmd.Flags().BoolVar(&wait, "wait", false, "wait until the member has left")
 	o := addOperatorFlags(cmd)
 	cmd.ValidArgsFunction = o.remoteCompletion(o.operatorClient, false, completeMemberNames)
-	o.setAction(o.operatorClient, func(cmd *cobra.Command, c *client.Client, args []string) error {
+	o.setRunWithClient(o.operatorClient, func(cmd *cobra.Command, c *client.Client, args []string) error {
 		id, err := resolveMemberID(cmd, c, args)
 		if err != nil {
 			return err
@@ -144,7 +144,7 @@ func clusterAbortLeaveCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "abort-leave ID|NAME", Short: "Cancel the departure of a leaving member", Args: cobra.ExactArgs(1)}
 	o := addOperatorFlags(cmd)
 	cmd.ValidArgsFunction = o.remoteCompletion(o.operatorClient, false, completeMemberNames)
-	o.setAction(o.operatorClient, func(cmd *cobra.Command, c *client.Client, args []string) error {
+	o.setRunWithClient(o.operatorClient, func(cmd *cobra.Command, c *client.Client, args []string) error {
 		id, err := resolveMemberID(cmd, c, args)
 		if err != nil {
 			return err
@@ -165,7 +165,7 @@ func clusterHoldCommand(hold bool) *cobra.Command {
 		cmd.Use, cmd.Short, cmd.Long, said = "resume-move", "Resume rebalancing after abort-move", "", "ring changes go on"
 	}
 	o := addOperatorFlags(cmd)
-	o.setAction(o.operatorClient, func(cmd *cobra.Command, c *client.Client, _ []string) error {
+	o.setRunWithClient(o.operatorClient, func(cmd *cobra.Command, c *client.Client, _ []string) error {
 		type held struct {
 			Held bool `json:"held"`
 		}

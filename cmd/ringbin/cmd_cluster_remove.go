@@ -29,7 +29,7 @@ the command asks before it removes a member that answers.`,
 	cmd.Flags().BoolVar(&yes, "yes", false, "do not ask for confirmation, even if the member is reachable")
 	o := addOperatorFlags(cmd)
 	cmd.ValidArgsFunction = o.remoteCompletion(o.operatorClient, false, completeMemberNames)
-	o.setAction(o.operatorClient, func(cmd *cobra.Command, c *client.Client, args []string) error {
+	o.setRunWithClient(o.operatorClient, func(cmd *cobra.Command, c *client.Client, args []string) error {
 		var s node.ClusterStatus
 		if err := c.Call(cmd.Context(), http.MethodGet, "/api/admin/cluster", nil, &s); err != nil {
 			return err
@@ -53,7 +53,7 @@ the command asks before it removes a member that answers.`,
 				return err
 			}
 		}
-		why := requireQuorum(s)
+		why := checkQuorumForRemoval(s)
 		if why != nil && len(o.urls) == 1 { // with several URLs, another node may still reach a majority
 			return why
 		}
@@ -65,9 +65,9 @@ the command asks before it removes a member that answers.`,
 	return cmd
 }
 
-// requireQuorum returns an error that explains why no member can be removed, or nil if a majority of the
+// checkQuorumForRemoval returns an error that explains why no member can be removed, or nil if a majority of the
 // voters answers.
-func requireQuorum(s node.ClusterStatus) error {
+func checkQuorumForRemoval(s node.ClusterStatus) error {
 	voters, responding := 0, 0
 	var down []string
 	for _, n := range s.Nodes {

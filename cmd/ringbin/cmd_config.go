@@ -72,7 +72,7 @@ func checkConfigFile(cmd *cobra.Command, file map[string]any) (ofNode bool, err 
 		ofNode = ofNode || key == "data-dir" || len(users) == 1 && users[0].Name() == "serve"
 		var fault error
 		for _, user := range users { // commands may use one option name with different types
-			if fault = applySource(user, map[string]any{key: file[key]}, func(option string) string { return option }); fault == nil {
+			if fault = applyOptionSource(user, map[string]any{key: file[key]}, func(option string) string { return option }); fault == nil {
 				break
 			}
 		}

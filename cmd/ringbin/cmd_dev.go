@@ -80,8 +80,8 @@ type devState struct {
 	OpenKeys bool `json:"open_keys,omitempty"`
 }
 
-// keysByAPI maps each API's name to the field that holds the account's key for it. [devCluster.waitAndProvision] fills
-// the empty ones.
+// keysByAPI maps each API's name to the field that holds the account's key for it.
+// [devCluster.awaitReadyAndCreateAccount] fills the empty ones.
 func (s *devState) keysByAPI() map[string]*string {
 	return map[string]*string{
 		accounts.APIHashBin: &s.Key, accounts.APIPaste69: &s.PasteKey, accounts.APIJSONBin: &s.BinKey, accounts.APIPasteWizard: &s.WizardKey,
@@ -178,7 +178,7 @@ func (d *devCluster) startAll(ctx context.Context) error {
 			return err
 		}
 	}
-	return d.waitAndProvision(ctx)
+	return d.awaitReadyAndCreateAccount(ctx)
 }
 
 // isMember reports whether the data directory of node i belongs to a cluster. The node must not be running.
@@ -442,10 +442,10 @@ func (d *devCluster) waitAllReady(ctx context.Context) error {
 	return err
 }
 
-// waitAndProvision waits until all nodes are ready, and creates the account and its keys if they are missing.
+// awaitReadyAndCreateAccount waits until all nodes are ready, and creates the account and its keys if they are missing.
 // It lets anybody request a Paste69 key, because a development cluster has no mail server to email
 // keys.
-func (d *devCluster) waitAndProvision(ctx context.Context) error {
+func (d *devCluster) awaitReadyAndCreateAccount(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, devReady)
 	defer cancel()
 	if err := d.waitAllReady(ctx); err != nil {
@@ -604,19 +604,19 @@ Ctrl-C stops it; the next start goes on with the same data.
 // node exits for any reason, the others keep running.
 func (d *devCluster) serveControlRequests(ctx context.Context, orders <-chan devOrder) {
 	for {
-		d.reportExited()
+		d.reportExitedNodes()
 		select {
 		case <-ctx.Done():
 			return
 		case <-d.changed:
 		case o := <-orders:
-			d.reportExited()
+			d.reportExitedNodes()
 			o.done <- d.executeControlRequest(ctx, o)
 		}
 	}
 }
 
-func (d *devCluster) reportExited() {
+func (d *devCluster) reportExitedNodes() {
 	for i, p := range d.nodes {
 		if p == nil || !p.hasExited() {
 			continue

@@ -141,7 +141,7 @@ func startDevProcess(ctx context.Context, c devNode, errOut io.Writer, changed c
 		}
 		p.err = p.relayLog(log, errOut)
 		close(p.exited)
-		p.notify()
+		p.signalChange()
 	}()
 	if err := <-started; err != nil {
 		return nil, err
@@ -175,11 +175,11 @@ func (p *devProcess) relayLog(log io.Reader, errOut io.Writer) error {
 // Write receives the child's standard output. Each byte means that the child has reached its next startup stage.
 func (p *devProcess) Write(b []byte) (int, error) {
 	p.stage.Add(int64(len(b)))
-	p.notify()
+	p.signalChange()
 	return len(b), nil
 }
 
-func (p *devProcess) notify() {
+func (p *devProcess) signalChange() {
 	select {
 	case p.changed <- struct{}{}:
 	default:

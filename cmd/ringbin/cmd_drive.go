@@ -25,10 +25,10 @@ import (
 const packagedUser = "ringbin"
 
 func driveCommand() *cobra.Command {
-	return groupCommand("drive", "Manage the drives that store a node's large blobs", driveAdd(), driveList(), driveRemove())
+	return groupCommand("drive", "Manage the drives that store a node's large blobs", driveAddCommand(), driveListCommand(), driveRemoveCommand())
 }
 
-func driveAdd() *cobra.Command {
+func driveAddCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "add PATH", Short: "Prepare an empty directory as a drive, on the node's machine", Args: cobra.ExactArgs(1),
 		Long: `Write the marker file that makes a directory a drive. A node never writes to a
@@ -65,7 +65,7 @@ Run as root, the command gives the directory to the user of the node: that of
 		if args[0] == "" || strings.Contains(o.Path, ",") {
 			return exitcode.Usagef("%q: the path of a drive must not be empty or contain a comma", args[0])
 		}
-		if o.Owner == "" && needsPackagedUser(o.DataDir) {
+		if o.Owner == "" && shouldUseServiceUser(o.DataDir) {
 			o.Owner = packagedUser
 		}
 		added, err := offline.AddDrive(o)
@@ -77,9 +77,9 @@ Run as root, the command gives the directory to the user of the node: that of
 	return cmd
 }
 
-// needsPackagedUser reports whether root adds a drive for the packaged service: its
+// shouldUseServiceUser reports whether root adds a drive for the packaged service: its
 // user exists, and no data directory shows that the node runs as another one.
-func needsPackagedUser(dataDir string) bool {
+func shouldUseServiceUser(dataDir string) bool {
 	_, noDataDir := os.Stat(dataDir)
 	_, noUser := user.Lookup(packagedUser)
 	return os.Geteuid() == 0 && noDataDir != nil && noUser == nil
@@ -137,7 +137,7 @@ func fetchMembers(cmd *cobra.Command, c *client.Client, ref string) ([]node.Memb
 	return []node.MemberStatus{m}, err
 }
 
-func driveList() *cobra.Command {
+func driveListCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "list", Short: "Show the drives of all members (operator)", Args: cobra.NoArgs,
 		Long: `Test each drive, and show its state and usage. The test wakes idle drives, and makes
@@ -148,7 +148,7 @@ the nodes notice drives that were removed, exchanged or added. With --cached, an
 	o := addOperatorFlags(cmd)
 	addMemberFlag(cmd, o, &member, "show only the member with this name or id")
 	cached := cmd.Flags().Bool("cached", false, "do not test the drives, so that idle ones stay spun down")
-	o.setAction(o.operatorClient, func(cmd *cobra.Command, c *client.Client, _ []string) error {
+	o.setRunWithClient(o.operatorClient, func(cmd *cobra.Command, c *client.Client, _ []string) error {
 		members, err := fetchMembers(cmd, c, member)
 		if err == nil && !*cached && len(drivesOf(members)) > 0 {
 			if err = probeDrives(cmd, c, member); err == nil {

@@ -21,7 +21,7 @@ import (
 // drivePoll is the time between two queries while a drive is being removed.
 const drivePoll = time.Second
 
-func driveRemove() *cobra.Command {
+func driveRemoveCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "remove PATH", Short: "Move the blobs off a drive and stop using it (operator)", Args: cobra.ExactArgs(1),
 		Long: `Move a drive's blobs to the node's other drives, or to its data directory if there
@@ -38,7 +38,7 @@ needs --force while the drive has blobs that repair has not replaced.`,
 	cmd.Flags().BoolVar(&force, "force", false, "proceed even if the blobs do not fit elsewhere, or if the drive is out of service and may hold their only replicas")
 	cmd.Flags().BoolVar(&wait, "wait", false, "show the progress, and wait until the drive is removed")
 	ignoreEnvironment(cmd.Flags(), "force")
-	o.setAction(o.operatorClient, func(cmd *cobra.Command, c *client.Client, args []string) error {
+	o.setRunWithClient(o.operatorClient, func(cmd *cobra.Command, c *client.Client, args []string) error {
 		members, err := fetchMembers(cmd, c, member)
 		if err != nil {
 			return err
@@ -119,7 +119,7 @@ func waitDriveRemoved(cmd *cobra.Command, c *client.Client, d memberDrive) (stor
 		if !found { // the node has restarted without it
 			return storage.DriveStatus{Path: d.Path, ID: d.ID, State: storage.DriveRemoved, Since: time.Now()}, nil
 		}
-		moving.add(d.Bytes-now.Bytes, 0)
+		moving.addProgress(d.Bytes-now.Bytes, 0)
 		d.DriveStatus = now
 	}
 	return d.DriveStatus, nil

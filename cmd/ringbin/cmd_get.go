@@ -203,7 +203,7 @@ func downloadAtomically(ctx context.Context, c *client.Client, d download, tree 
 	}
 	written := &attempt{task: counted}
 	for try := 1; ; try++ {
-		err = downloadInto(ctx, c, d, tmp, written)
+		err = downloadOverwriting(ctx, c, d, tmp, written)
 		if _, responded := errors.AsType[*client.Error](err); err == nil || responded || ctx.Err() != nil || try == c.Nodes() {
 			break
 		}
@@ -215,8 +215,8 @@ func downloadAtomically(ctx context.Context, c *client.Client, d download, tree 
 	return tree.Rename(hidden, name)
 }
 
-// downloadInto replaces the content of a file by a download.
-func downloadInto(ctx context.Context, c *client.Client, d download, f *os.File, written *attempt) error {
+// downloadOverwriting replaces the content of a file by a download.
+func downloadOverwriting(ctx context.Context, c *client.Client, d download, f *os.File, written *attempt) error {
 	if _, err := f.Seek(0, io.SeekStart); err != nil {
 		return err
 	}

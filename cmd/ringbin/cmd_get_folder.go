@@ -109,13 +109,13 @@ func (d folderDownload) downloadIfChanged(c *client.Client, m metadata) (equal b
 		return false, fmt.Errorf("the server lists it as %q: %w", m.CID, err)
 	}
 	if d.hasIdenticalFile(name, cid) {
-		d.counted.add(0, -m.Size)
+		d.counted.addProgress(0, -m.Size)
 		return true, nil
 	}
 	if err := d.root.MkdirAll(filepath.Dir(name), 0o777); err != nil {
 		return false, err
 	}
-	return false, downloadAtomically(d.o.cmd.Context(), c, downloadForCID(cid), d.root, name, d.counted)
+	return false, downloadAtomically(d.o.cmd.Context(), c, newCIDDownload(cid), d.root, name, d.counted)
 }
 
 // hasIdenticalFile reports whether the folder has a file with this content.

@@ -64,11 +64,11 @@ func applyStoredLogin(cmd *cobra.Command) error {
 		}
 	}
 	if cmd.Flags().Lookup("admin-token") == nil {
-		stored = append(stored.withPublicPort(), stored...) // --url may name either port of a login
+		stored = append(stored.publicPortFirst(), stored...) // --url may name either port of a login
 	}
 	for _, l := range stored {
 		if !slices.ContainsFunc(urls, func(u string) bool { return !l.hasURL(u) }) {
-			return applySource(cmd, l, func(option string) string { return path + ": " + option })
+			return applyOptionSource(cmd, l, func(option string) string { return path + ": " + option })
 		}
 	}
 	return nil
@@ -117,7 +117,7 @@ func (o *clientOptions) verifyAndSaveLogin() error {
 	if ca, ok := same["ca-file"].(string); ok && o.caFile == "" {
 		o.caFile = ca
 	}
-	l, err := o.collectLogin(same != nil)
+	l, err := o.collectLoginCredentials(same != nil)
 	if err != nil {
 		return err
 	}
@@ -150,9 +150,10 @@ func (o *clientOptions) verifyAndSaveLogin() error {
 	})
 }
 
-// collectLogin collects the URLs and credentials that "ringbin login" stores. It prompts for a key if the options have
-// no credential. The user may skip the prompt if `again` is true, which means that a login is already stored.
-func (o *clientOptions) collectLogin(again bool) (login, error) {
+// collectLoginCredentials collects the URLs and credentials that "ringbin login" stores. It prompts for a key if the
+// options have no credential. The user may skip the prompt if `again` is true, which means that a login is already
+// stored.
+func (o *clientOptions) collectLoginCredentials(again bool) (login, error) {
 	l := login{AdminToken: o.adminToken}
 	for _, u := range o.urls {
 		l.URL = append(l.URL, strings.TrimRight(u, "/"))

@@ -27,8 +27,8 @@ type metadata struct {
 	More        bool      `json:"more_filenames,omitempty"`
 }
 
-func (m metadata) label() string   { return m.Filename }
-func (m metadata) runsAlone() bool { return m.Size >= largeFile }
+func (m metadata) label() string             { return m.Filename }
+func (m metadata) needsSerialTransfer() bool { return m.Size >= largeFile }
 
 func totalSize(files []metadata) (bytes int64) {
 	for _, m := range files {

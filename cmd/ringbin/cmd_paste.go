@@ -112,7 +112,7 @@ No node ever sees that part. "ringbin get" and browsers decrypt the paste.`,
 		c.Key = apiKey
 		bars := o.progress()
 		defer bars.hide()
-		in, err := readInput(cmd, append(args, stdinName)[0], bars)
+		in, err := openAndHashInput(cmd, append(args, stdinName)[0], bars)
 		if err != nil {
 			return err
 		}

@@ -72,7 +72,7 @@ terminal the command also prints a URL for each file, and only a total for folde
 			return err
 		}
 		found := findFiles(cmd, args, name)
-		if err := found.rejectClashes(cmd.Context(), c); err != nil {
+		if err := found.markClashingFilesFailed(cmd.Context(), c); err != nil {
 			return err
 		}
 		u := &uploader{cmd: cmd, days: (days + monthDays - 1) / monthDays * monthDays, progress: o.progress()}
@@ -113,7 +113,7 @@ func (u *uploader) put(c *client.Client, f localFile) (stored, error) {
 		return stored{}, err
 	}
 	defer in.removeTempFile()
-	u.sending.add(0, in.cid.Size()-f.size)
+	u.sending.addProgress(0, in.cid.Size()-f.size)
 	r := client.Request{
 		Method: http.MethodPost, Path: "/api/content", Write: true,
 		Header: map[string]string{"Content-Type": "application/octet-stream", "X-Content-Hash": in.cid.String(), "X-Retention-Days": strconv.Itoa(u.days)},

@@ -39,7 +39,7 @@ func (j removalJob) label() string {
 	return j.CID + j.Paste
 }
 
-func (removalJob) runsAlone() bool { return false }
+func (removalJob) needsSerialTransfer() bool { return false }
 
 func rmCommand() *cobra.Command {
 	var recursive bool

@@ -49,7 +49,7 @@ open to all accounts, and an existing target keeps its accounts.`,
 	cmd.Flags().StringArrayVar(&owners, "account", nil, "id of an account that may use the target; repeat it for several; replaces the previous list")
 	cmd.Flags().BoolVar(&all, "all-accounts", false, "let all accounts use the target")
 	cmd.MarkFlagsMutuallyExclusive("account", "all-accounts")
-	o.setAction(o.operatorClient, func(cmd *cobra.Command, c *client.Client, args []string) error {
+	o.setRunWithClient(o.operatorClient, func(cmd *cobra.Command, c *client.Client, args []string) error {
 		token, err := secretOrFile("", "token-file", tokenFile)
 		if err != nil {
 			return err
@@ -76,7 +76,7 @@ open to all accounts, and an existing target keeps its accounts.`,
 func webhookListCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "list", Short: "List the targets and their queued events", Args: cobra.NoArgs}
 	o := addOperatorFlags(cmd)
-	o.setAction(o.operatorClient, func(cmd *cobra.Command, c *client.Client, _ []string) error {
+	o.setRunWithClient(o.operatorClient, func(cmd *cobra.Command, c *client.Client, _ []string) error {
 		var all struct {
 			Targets []webhook `json:"targets"`
 		}
@@ -97,7 +97,7 @@ func webhookRemoveCommand() *cobra.Command {
 configuration, which has no effect until there is a target of this name again.`,
 	}
 	o := addOperatorFlags(cmd)
-	o.setAction(o.operatorClient, func(cmd *cobra.Command, c *client.Client, args []string) error {
+	o.setRunWithClient(o.operatorClient, func(cmd *cobra.Command, c *client.Client, args []string) error {
 		return printResponse(cmd, c, http.MethodDelete, webhooksPath+"/"+url.PathEscape(args[0]), nil, func(w io.Writer, t struct {
 			Name    string `json:"name"`
 			Removed bool   `json:"removed"`
@@ -117,7 +117,7 @@ queues events but posts none, because the original cluster may still be posting 
 the same targets. Run this command only if this cluster replaces the original one.`,
 	}
 	o := addOperatorFlags(cmd)
-	o.setAction(o.operatorClient, func(cmd *cobra.Command, c *client.Client, _ []string) error {
+	o.setRunWithClient(o.operatorClient, func(cmd *cobra.Command, c *client.Client, _ []string) error {
 		return printResponse(cmd, c, http.MethodPost, "/api/admin/s3/resume-events", nil, func(w io.Writer, t struct {
 			Resumed []string `json:"resumed"`
 		},

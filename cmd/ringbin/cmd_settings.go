@@ -25,7 +25,7 @@ is printed.`,
 		ValidArgsFunction: completeSettingNames("", cobra.ShellCompDirectiveNoFileComp),
 	}
 	o := addOperatorFlags(get)
-	o.setAction(o.operatorClient, func(cmd *cobra.Command, c *client.Client, args []string) error {
+	o.setRunWithClient(o.operatorClient, func(cmd *cobra.Command, c *client.Client, args []string) error {
 		return printSettings(cmd, c, args)
 	})
 	set := &cobra.Command{
@@ -36,7 +36,7 @@ deletion_grace_seconds=2d. Lists are separated by commas.`,
 		ValidArgsFunction: completeSettingNames("=", cobra.ShellCompDirectiveNoFileComp|cobra.ShellCompDirectiveNoSpace),
 	}
 	so := addOperatorFlags(set)
-	so.setAction(so.operatorClient, func(cmd *cobra.Command, c *client.Client, args []string) error {
+	so.setRunWithClient(so.operatorClient, func(cmd *cobra.Command, c *client.Client, args []string) error {
 		in, changed := map[string]any{}, []string{}
 		for _, a := range args {
 			name, value, ok := strings.Cut(a, "=")

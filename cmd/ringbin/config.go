@@ -98,13 +98,13 @@ func mergeOptions(cmd *cobra.Command) error {
 	if err := applyEnvAndConfig(cmd, file, os.LookupEnv); err != nil {
 		return err
 	}
-	// Whichever of applyStoredLogin and defaultURLFromNodeConfig runs first chooses the URL. User commands prefer the
+	// Whichever of applyStoredLogin and setDefaultURLFromNodeConfig runs first chooses the URL. User commands prefer the
 	// stored login, because a node's configuration file has no user keys. Operator commands prefer the node that the file
 	// configures, because the file's secret must be sent only to that node.
 	if acceptsAPIKey(cmd) && cmd.Flags().Lookup("admin-token") == nil {
-		return errors.Join(applyStoredLogin(cmd), defaultURLFromNodeConfig(cmd, file))
+		return errors.Join(applyStoredLogin(cmd), setDefaultURLFromNodeConfig(cmd, file))
 	}
-	return errors.Join(defaultURLFromNodeConfig(cmd, file), applyStoredLogin(cmd))
+	return errors.Join(setDefaultURLFromNodeConfig(cmd, file), applyStoredLogin(cmd))
 }
 
 // optionsMax is the size of the largest file with options, in bytes.
@@ -185,9 +185,9 @@ func acceptsAPIKey(cmd *cobra.Command) bool {
 	return cmd.Flags().Lookup("key") != nil || cmd.Flags().Lookup("paste-key") != nil
 }
 
-// defaultURLFromNodeConfig points a command at the node that the configuration file describes, unless a URL was
+// setDefaultURLFromNodeConfig points a command at the node that the configuration file describes, unless a URL was
 // given. The operator's requests go to the admin port, and those of users to the public one.
-func defaultURLFromNodeConfig(cmd *cobra.Command, file map[string]any) error {
+func setDefaultURLFromNodeConfig(cmd *cobra.Command, file map[string]any) error {
 	if file["data-dir"] == nil {
 		return nil
 	}
@@ -206,7 +206,7 @@ func defaultURLFromNodeConfig(cmd *cobra.Command, file map[string]any) error {
 	if admin != "" && !byKey {
 		url = "http://" + dialableAddress(admin)
 	}
-	return applySource(cmd, map[string]any{"url": url, "admin-url": url}, func(option string) string { return "config: " + option })
+	return applyOptionSource(cmd, map[string]any{"url": url, "admin-url": url}, func(option string) string { return "config: " + option })
 }
 
 // dialableAddress turns a listen address into one that this machine can dial: a wildcard host becomes
@@ -238,15 +238,15 @@ func applyEnvAndConfig(cmd *cobra.Command, file map[string]any, env func(string)
 			variables[option] = value
 		}
 	}
-	if err := applySource(cmd, variables, envName); err != nil {
+	if err := applyOptionSource(cmd, variables, envName); err != nil {
 		return err
 	}
-	return applySource(cmd, file, func(option string) string { return "config: " + option })
+	return applyOptionSource(cmd, file, func(option string) string { return "config: " + option })
 }
 
-// applySource sets options from one source, except those that a source of higher precedence has
+// applyOptionSource sets options from one source, except those that a source of higher precedence has
 // set. The function `named` returns an option's name in this source, for error messages.
-func applySource(cmd *cobra.Command, values map[string]any, named func(option string) string) error {
+func applyOptionSource(cmd *cobra.Command, values map[string]any, named func(option string) string) error {
 	given := map[string]bool{}
 	cmd.Flags().Visit(func(f *pflag.Flag) {
 		given[f.Name] = true

@@ -158,7 +158,7 @@ func TestApplyNode(t *testing.T) {
 		{"doctor", file + "admin = '[::]:9'", "admin-url", "[http://127.0.0.1:9]"},
 	} {
 		cmd, file := parsed(t, strings.Fields(c.args)...), decode(t, c.file)
-		if err := errors.Join(applyEnvAndConfig(cmd, file, environment(nil)), defaultURLFromNodeConfig(cmd, file)); err != nil {
+		if err := errors.Join(applyEnvAndConfig(cmd, file, environment(nil)), setDefaultURLFromNodeConfig(cmd, file)); err != nil {
 			t.Fatal(err)
 		}
 		if got := cmd.Flags().Lookup(c.option).Value.String(); got != c.want {

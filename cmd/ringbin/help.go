@@ -46,10 +46,10 @@ func finishCommandTree(root *cobra.Command) {
 			cmd.Example = "  " + strings.ReplaceAll(strings.TrimSpace(string(f.Data)), "\n", "\n  ")
 		}
 	}
-	finishCommand(root)
+	addValidationAndCompletion(root)
 }
 
-func finishCommand(cmd *cobra.Command) {
+func addValidationAndCompletion(cmd *cobra.Command) {
 	normalizeFlagValues(cmd)
 	if check := cmd.Args; check != nil {
 		cmd.Args = func(cmd *cobra.Command, args []string) error {
@@ -58,7 +58,7 @@ func finishCommand(cmd *cobra.Command) {
 	}
 	registerFlagCompletions(cmd)
 	for _, sub := range cmd.Commands() {
-		finishCommand(sub)
+		addValidationAndCompletion(sub)
 	}
 }
 

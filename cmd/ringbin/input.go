@@ -29,9 +29,9 @@ type input struct {
 	temp bool // path is a copy of a pipe or device
 }
 
-// readInput opens and hashes a file. It copies a pipe, a device or standard input to a temporary
+// openAndHashInput opens and hashes a file. It copies a pipe, a device or standard input to a temporary
 // file first. The caller must call remove.
-func readInput(cmd *cobra.Command, name string, p *progress) (*input, error) {
+func openAndHashInput(cmd *cobra.Command, name string, p *progress) (*input, error) {
 	r, regular, err := openInput(cmd, name)
 	if err != nil {
 		return nil, err

@@ -28,15 +28,15 @@ type localFile struct {
 	err      error // why it can't be uploaded
 }
 
-func (f localFile) label() string   { return f.path }
-func (f localFile) runsAlone() bool { return f.stream || f.size >= largeFile }
+func (f localFile) label() string             { return f.path }
+func (f localFile) needsSerialTransfer() bool { return f.stream || f.size >= largeFile }
 
 // read returns the content of the file.
 func (f localFile) read(cmd *cobra.Command, p *progress) (*input, error) {
 	if f.inFolder && strings.HasSuffix(f.name, "/") {
 		return &input{name: f.path, path: os.DevNull, cid: storage.SumCID(nil)}, nil
 	}
-	return readInput(cmd, f.path, p)
+	return openAndHashInput(cmd, f.path, p)
 }
 
 // localFiles are the files that the arguments of "ringbin put" refer to.

@@ -85,9 +85,9 @@ func (all logins) findByURL(urls []string) (same storedLogin, others logins) {
 	return same, others
 }
 
-// withPublicPort returns the logins for commands that need a public port: first those at public ports, then those at
+// publicPortFirst returns the logins for commands that need a public port: first those at public ports, then those at
 // admin ports, each with its public URL, and last any options without a URL.
-func (all logins) withPublicPort() logins {
+func (all logins) publicPortFirst() logins {
 	var public, admin, other logins
 	for _, l := range all {
 		switch at, isAdmin := l[publicURL].(string); {

@@ -21,7 +21,7 @@ func TestLoginsWithoutURL(t *testing.T) {
 			t.Fatal(err)
 		}
 		all, err := readLogins(path)
-		if err != nil || len(all) != want || want > 0 && !slices.Equal(all.withPublicPort()[0].urls(), []string{"http://a:8080"}) {
+		if err != nil || len(all) != want || want > 0 && !slices.Equal(all.publicPortFirst()[0].urls(), []string{"http://a:8080"}) {
 			t.Errorf("%q: %v, %v", text, all, err)
 		}
 	}

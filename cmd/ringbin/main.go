@@ -43,7 +43,7 @@ func run(s streams, args []string) int {
 	if ctx.Err() != nil && cmd.Name() != "serve" && cmd.Name() != "dev" { // these two normally end by a signal
 		err = exitcode.Attach(exitcode.Interrupted, errors.New("interrupted"))
 	}
-	err = withAdvice(explainSecretMismatch(cmd, err))
+	err = addAdviceToError(explainSecretMismatch(cmd, err))
 	line := errorLine(err)
 	_, _ = fmt.Fprintln(s.err, "ringbin: "+line) // an error here can't be reported anywhere
 	return exitcode.ForError(err)

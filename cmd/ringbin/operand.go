@@ -45,7 +45,7 @@ type download struct {
 	key string
 }
 
-func downloadForCID(cid storage.CID) download {
+func newCIDDownload(cid storage.CID) download {
 	return download{path: "/api/content/" + cid.String(), cid: cid, named: true}
 }
 
@@ -62,7 +62,7 @@ func (o *clientOptions) resolveOperand(arg string) (operand, error) {
 	}
 	cid, err := storage.ParseCID(arg)
 	if err == nil {
-		return operand{download: downloadForCID(cid), client: c}, nil
+		return operand{download: newCIDDownload(cid), client: c}, nil
 	}
 	// Refuse the URL of an encrypted paste that lacks its scheme. It would be looked up as a file name,
 	// which would send the decryption key after the # to the node.
@@ -166,11 +166,11 @@ func resolveExactName(ctx context.Context, c *client.Client, arg string) (operan
 	if name != "." && !strings.HasSuffix(arg, "/") {
 		file, err := findFile(ctx, c, name)
 		if err != nil {
-			return t, explainNoNameSupport(err, arg)
+			return t, explainUnsupportedNameLookup(err, arg)
 		}
 		if file != nil {
 			cid, err := storage.ParseCID(file[0].CID)
-			t.download, t.files = downloadForCID(cid), file
+			t.download, t.files = newCIDDownload(cid), file
 			return t, err
 		}
 	}
@@ -179,7 +179,7 @@ func resolveExactName(ctx context.Context, c *client.Client, arg string) (operan
 	}
 	var err error
 	if t.files, err = fetchAllPages[metadata](ctx, c, filesPath(t.prefix), "items"); err != nil {
-		return t, explainNoNameSupport(err, arg)
+		return t, explainUnsupportedNameLookup(err, arg)
 	}
 	if len(t.files) == 0 {
 		return t, exitcode.Attach(exitcode.NotFound, fmt.Errorf("%q is neither a CID nor a file or folder of yours: \"ringbin ls\" lists them", arg))
@@ -201,9 +201,9 @@ func findFile(ctx context.Context, c *client.Client, name string) ([]metadata, e
 
 func filesPath(prefix string) string { return "/api/files?prefix=" + url.QueryEscape(prefix) }
 
-// explainNoNameSupport replaces a 404 error with one that says that the node is too old to look up files by name.
-// It returns other errors unchanged.
-func explainNoNameSupport(err error, arg string) error {
+// explainUnsupportedNameLookup replaces a 404 error with one that says that the node is too old to look up files by
+// name. It returns other errors unchanged.
+func explainUnsupportedNameLookup(err error, arg string) error {
 	if e, ok := errors.AsType[*client.Error](err); ok && e.Status == http.StatusNotFound && !e.NoRoute() {
 		return exitcode.Attach(exitcode.NotFound, fmt.Errorf("%q is no CID, and %s runs an older version, which knows no names of files", arg, e.Node))
 	}

@@ -54,8 +54,8 @@ func (p *progress) newTask(label string, total int64) *task {
 	return &task{p: p, label: sanitizeForTerminal(label), total: total}
 }
 
-// add increases the task's counts of finished and total bytes, and updates the progress bar.
-func (t *task) add(done, total int64) {
+// addProgress increases the task's counts of finished and total bytes, and updates the progress bar.
+func (t *task) addProgress(done, total int64) {
 	p := t.p
 	if p.terminal == nil {
 		return
@@ -71,7 +71,7 @@ func (t *task) add(done, total int64) {
 		p.shown, p.bars = t, mpb.New(mpb.WithOutput(p.terminal))
 		p.bar = p.bars.AddBar(0, // a bar created with total 0 never completes, so a retry can reuse it
 			mpb.PrependDecorators(decor.Name(t.label+" "), decor.CountersKibiByte("% .1f / % .1f")),
-			mpb.AppendDecorators(decor.Any(func(s decor.Statistics) string { return t.speed.text(time.Now(), s.Current, s.Total) })),
+			mpb.AppendDecorators(decor.Any(func(s decor.Statistics) string { return t.speed.speedAndETA(time.Now(), s.Current, s.Total) })),
 		)
 	}
 	p.bar.SetTotal(t.total, false)
@@ -111,7 +111,7 @@ func (a *attempt) Write(p []byte) (int, error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.bytes += int64(len(p))
-	a.task.add(int64(len(p)), 0)
+	a.task.addProgress(int64(len(p)), 0)
 	return len(p), nil
 }
 
@@ -119,7 +119,7 @@ func (a *attempt) Write(p []byte) (int, error) {
 func (a *attempt) resetProgress() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.task.add(-a.bytes, 0)
+	a.task.addProgress(-a.bytes, 0)
 	a.bytes = 0
 }
 
@@ -135,8 +135,8 @@ type sample struct {
 	bytes int64
 }
 
-// text returns the speed and the remaining time, or "" while they are not known.
-func (s *speedometer) text(now time.Time, done, total int64) string {
+// speedAndETA returns the speed and the remaining time, or "" while they are not known.
+func (s *speedometer) speedAndETA(now time.Time, done, total int64) string {
 	if s.began.IsZero() || len(s.samples) > 0 && done < s.samples[len(s.samples)-1].bytes { // a retry
 		s.began, s.samples = now, nil
 	}

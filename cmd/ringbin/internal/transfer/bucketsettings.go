@@ -34,8 +34,8 @@ func blocksPublicAccess(all map[string]string) bool {
 	return strings.Contains(all["publicAccessBlock"], ">true<")
 }
 
-// inspectBucket reads the settings of the existing bucket that the entry b is imported into.
-func (im *importer) inspectBucket(ctx context.Context, s3 *client.Client, b entry) (d destination, err error) {
+// readExistingBucketSettings reads the settings of the existing bucket that the entry b is imported into.
+func (im *importer) readExistingBucketSettings(ctx context.Context, s3 *client.Client, b entry) (d destination, err error) {
 	d = destination{name: b.ID, want: b.Settings}
 	if d.has, err = readBucketSettings(ctx, s3, b.ID); err != nil {
 		return d, err
@@ -64,7 +64,7 @@ func (im *importer) prepareBucket(ctx context.Context, s3 *client.Client, b entr
 			return destination{}, err
 		}
 	}
-	d, err := im.inspectBucket(ctx, s3, b)
+	d, err := im.readExistingBucketSettings(ctx, s3, b)
 	if err != nil || im.listed[b.ID] > 0 { // an earlier run has prepared it, or its settings must stay
 		return d, err
 	}

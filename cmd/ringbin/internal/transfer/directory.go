@@ -89,7 +89,7 @@ type entry struct {
 	ETag       string            `json:"etag,omitempty"`
 	Headers    map[string]string `json:"headers,omitempty"`
 
-	// For a JSON file that was edited after the export; see acceptEdits.
+	// For a JSON file that was edited after the export; see reindexEditedFiles.
 	compactCID storage.CID // of the content as it is stored
 	invalid    error       // why the file can't be imported
 }

@@ -31,17 +31,17 @@ func (im *importer) predictSkip(ctx context.Context, s3 *client.Client, e entry,
 	case len(had) == 0:
 		return im.dir.verifyFile(e)
 	case e.Kind == kindFile:
-		return compareFile(e, had[0])
+		return checkFileMatches(e, had[0])
 	case e.Kind == kindObject:
-		return im.compareObject(e, had[0])
+		return im.checkObjectMatches(e, had[0])
 	case e.Kind == kindBucket:
-		d, err := im.inspectBucket(ctx, s3, e)
+		d, err := im.readExistingBucketSettings(ctx, s3, e)
 		if err != nil {
 			return err
 		}
 		return d.forEachSetting(func(string, string) error { return nil })
-	case !e.isStoredAs(had[0]):
+	case !e.matchesExistingItem(had[0]):
 		return skipItemError("the account has other content under this id")
 	}
-	return compareExpiry(e, had[0])
+	return checkExpiryNotEarlier(e, had[0])
 }

@@ -15,9 +15,9 @@ import (
 // explainedMax is the size of the largest invalid JSON file that is read into memory to find the cause.
 const explainedMax = 16 << 20
 
-// acceptEdits updates the entries whose files differ from the index, so that the import stores the files as they are
-// now. The index on disk is not changed.
-func (im *importer) acceptEdits(ctx context.Context, entries []entry) error {
+// reindexEditedFiles updates the entries whose files differ from the index, so that the import stores the files as they
+// are now. The index on disk is not changed.
+func (im *importer) reindexEditedFiles(ctx context.Context, entries []entry) error {
 	for i, e := range entries {
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
@@ -28,7 +28,7 @@ func (im *importer) acceptEdits(ctx context.Context, entries []entry) error {
 		}
 		e.CID, e.Size, e.ETag = cid, cid.Size(), ""
 		if e.Kind == transfer.Bin || e.Kind == transfer.Schema {
-			e.compactCID, e.invalid = im.dir.hashJSON(e.Path)
+			e.compactCID, e.invalid = im.dir.cidOfCompactedJSON(e.Path)
 		}
 		if e.invalid == nil {
 			im.addRemark("%s differs from the export, and is used as it is now", e.Path)
@@ -38,8 +38,8 @@ func (im *importer) acceptEdits(ctx context.Context, entries []entry) error {
 	return nil
 }
 
-// hashJSON returns the CID that a JSON file has once it is stored: in UTF-8 and without white space.
-func (d *directory) hashJSON(name string) (storage.CID, error) {
+// cidOfCompactedJSON returns the CID that a JSON file has once it is stored: in UTF-8 and without white space.
+func (d *directory) cidOfCompactedJSON(name string) (storage.CID, error) {
 	f, err := d.root.Open(name)
 	if err != nil {
 		return storage.CID{}, skipItemError("%w", err)
@@ -56,8 +56,8 @@ func (d *directory) hashJSON(name string) (storage.CID, error) {
 	return storage.CID{}, skipItemError("%s is not valid JSON: %w", name, invalid)
 }
 
-// isStoredAs reports whether `had`, an item of the account, has the content and schema that e would get.
-func (e entry) isStoredAs(had entry) bool {
+// matchesExistingItem reports whether `had`, an item of the account, has the content and schema that e would get.
+func (e entry) matchesExistingItem(had entry) bool {
 	e.CID = cmp.Or(e.compactCID, e.CID)
 	return had.Same(e.Item) && had.Schema == e.Schema
 }

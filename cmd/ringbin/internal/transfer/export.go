@@ -31,7 +31,7 @@ func Export(ctx context.Context, o Options) (Report, error) {
 	if h.BalanceCents, err = fetchBalance(ctx, c); err != nil {
 		return r.finalReport(), err
 	}
-	return r.fillExportDir(h, true, func() error {
+	return r.exportIntoDir(h, true, func() error {
 		for _, part := range []func(context.Context, *client.Client) error{r.exportLedger, r.exportFiles, r.exportItems, r.exportBuckets} {
 			if err := part(ctx, c); err != nil {
 				return err

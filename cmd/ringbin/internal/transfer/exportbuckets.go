@@ -59,7 +59,7 @@ func (r *run) exportObject(ctx context.Context, s3 *client.Client, v listedVersi
 	if v.Deleted {
 		return r.saveMetadataOnly(v.entry)
 	}
-	e, err := describeObject(ctx, s3, v)
+	e, err := fetchObjectEntry(ctx, s3, v)
 	if err != nil {
 		return r.recordUnreadable(e, err)
 	}
@@ -80,8 +80,8 @@ func (r *run) exportObject(ctx context.Context, s3 *client.Client, v listedVersi
 
 func etagOf(sum []byte) string { return fmt.Sprintf(`"%x"`, sum) }
 
-// describeObject returns the entry of a version with its headers, its tags and its privacy.
-func describeObject(ctx context.Context, s3 *client.Client, v listedVersion) (entry, error) {
+// fetchObjectEntry returns the entry of a version with its headers, its tags and its privacy.
+func fetchObjectEntry(ctx context.Context, s3 *client.Client, v listedVersion) (entry, error) {
 	e := v.entry
 	subresource := func(name string) client.Request {
 		return client.Request{Path: objectPath(e, url.Values{name: {""}, "versionId": {v.versionID}})}

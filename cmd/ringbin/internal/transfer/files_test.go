@@ -21,7 +21,7 @@ var expiry = time.Now().Add(100 * 24 * time.Hour)
 func exportOf(t *testing.T, dir string, files map[string]string) {
 	t.Helper()
 	r := newRun(Options{Dir: dir})
-	_, err := r.fillExportDir(header{}, true, func() (err error) {
+	_, err := r.exportIntoDir(header{}, true, func() (err error) {
 		for name, content := range files {
 			cid := storage.SumCID([]byte(content))
 			e := entry{Item: transfer.Item{Kind: kindFile, ID: cid.String(), Name: name, CID: cid, Expires: expiry}}

@@ -48,7 +48,7 @@ func Fetch(ctx context.Context, o Options, service string, ids []string) (Report
 	default:
 		return r.finalReport(), exitcode.Usagef("%q is not one of the services jsonbin, paste69 and pastewizard", service)
 	}
-	return r.fillExportDir(header{Service: service, URL: stripURLCredentials(o.Client.URL())}, service != PasteWizard, read)
+	return r.exportIntoDir(header{Service: service, URL: stripURLCredentials(o.Client.URL())}, service != PasteWizard, read)
 }
 
 // pasteView matches the end of a Paste69 link to the raw content, which follows the id.
@@ -118,7 +118,7 @@ func (r *run) fetchNote(ctx context.Context, c *client.Client, e entry) error {
 	anonymous := c.Clone()
 	anonymous.Key = ""
 	_, _, refused := call(ctx, anonymous, client.Request{Method: http.MethodHead, Path: "/p/" + url.PathEscape(e.ID)})
-	if status := statusOf(refused); refused != nil && (status == 0 || status == http.StatusTooManyRequests || status >= http.StatusInternalServerError) {
+	if status := httpStatusOf(refused); refused != nil && (status == 0 || status == http.StatusTooManyRequests || status >= http.StatusInternalServerError) {
 		return refused
 	}
 	response, err := getJSON[struct {
@@ -181,12 +181,12 @@ func (r *run) fetchJSONBin(ctx context.Context, xl []string) error {
 	}
 	delete(schemas, "")
 	for id := range schemas {
-		if err := r.fetchRecord(ctx, c, "/v3/s/", transfer.Item{Kind: transfer.Schema, ID: id}); err != nil {
+		if err := r.fetchSchemaOrXLBin(ctx, c, "/v3/s/", transfer.Item{Kind: transfer.Schema, ID: id}); err != nil {
 			return err
 		}
 	}
 	for _, id := range xl {
-		if err := r.fetchRecord(ctx, c, "/v3/xl/b/", transfer.Item{Kind: transfer.Bin, ID: strings.ToLower(id), XL: true}); err != nil {
+		if err := r.fetchSchemaOrXLBin(ctx, c, "/v3/xl/b/", transfer.Item{Kind: transfer.Bin, ID: strings.ToLower(id), XL: true}); err != nil {
 			return err
 		}
 	}
@@ -222,8 +222,8 @@ func listBins(ctx context.Context, c *client.Client, collection string) (all []e
 	return nil, errTooMany
 }
 
-// fetchRecord saves a schema doc or an extra-large (XL) bin. One response has both its metadata and its content.
-func (r *run) fetchRecord(ctx context.Context, c *client.Client, route string, item transfer.Item) error {
+// fetchSchemaOrXLBin saves a schema doc or an extra-large (XL) bin. One response has both its metadata and its content.
+func (r *run) fetchSchemaOrXLBin(ctx context.Context, c *client.Client, route string, item transfer.Item) error {
 	e := entry{Item: item}
 	return r.saveItem(e, r.isFromCurrentFetch, func() error {
 		response, err := getJSON[struct {

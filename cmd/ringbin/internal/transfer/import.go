@@ -80,7 +80,7 @@ func (im *importer) importAll(ctx context.Context, o ImportOptions) (err error) 
 		im.addRemark("%s lacks %d of the %d exported items: unless you removed their lines, it is damaged, so export again", indexFile, missing, im.dir.header.Items)
 	}
 	if o.AcceptEdits {
-		if err := im.acceptEdits(ctx, entries); err != nil {
+		if err := im.reindexEditedFiles(ctx, entries); err != nil {
 			return err
 		}
 	}
@@ -227,7 +227,7 @@ func (im *importer) checkQuotaAndBalance(ctx context.Context, c *client.Client, 
 			if cost > 0 {
 				load = &paid
 			}
-			free.Items += e.quotaItems() // names count as free items, even those of a paid file
+			free.Items += e.itemQuotaCost() // names count as free items, even those of a paid file
 			if e.Kind == kindFile && uploaded[e.CID] {
 				continue
 			}
@@ -261,9 +261,9 @@ func (im *importer) checkQuotaAndBalance(ctx context.Context, c *client.Client, 
 		formatDollars(cents), formatDollars(has), im.limits.Account, cents-has))
 }
 
-// quotaItems returns how much e counts against an account's limit on the number of items. Most entries count
+// itemQuotaCost returns how much e counts against an account's limit on the number of items. Most entries count
 // as one. An entry with a long file name, link target or object headers counts as one item per KiB of them.
-func (e entry) quotaItems() int64 {
+func (e entry) itemQuotaCost() int64 {
 	length := 0
 	switch e.Kind { //nolint:exhaustive // the other kinds count as one item
 	case transfer.Collection, kindBucket:
@@ -317,8 +317,8 @@ func (im *importer) importItems(ctx context.Context, c *client.Client, tasks []t
 	for _, kind := range transfer.Kinds {
 		err := forEachParallel(ctx, im.run, operator, tasksOfKind(tasks, kind), func(ctx context.Context, c *client.Client, t task) error {
 			return im.putVersions(t, func(e entry, had *entry) (bool, error) {
-				if had != nil && e.isStoredAs(*had) {
-					return false, compareExpiry(e, *had)
+				if had != nil && e.matchesExistingItem(*had) {
+					return false, checkExpiryNotEarlier(e, *had)
 				}
 				return im.putItem(ctx, c, e)
 			})
@@ -330,27 +330,27 @@ func (im *importer) importItems(ctx context.Context, c *client.Client, tasks []t
 	return forEachParallel(ctx, im.run, c, tasksOfKind(tasks, kindFile), func(ctx context.Context, c *client.Client, t task) error {
 		return im.putVersions(t, func(e entry, had *entry) (bool, error) {
 			if had != nil {
-				return false, compareFile(e, *had)
+				return false, checkFileMatches(e, *had)
 			}
 			return true, im.putFile(ctx, c, e)
 		})
 	})
 }
 
-// compareFile returns nil if `had`, a file of the account, can stand in for the exported file e.
-func compareFile(e, had entry) error {
+// checkFileMatches returns nil if `had`, a file of the account, can stand in for the exported file e.
+func checkFileMatches(e, had entry) error {
 	if had.CID != e.CID {
 		return skipItemError("the account has other content under this name, which stays")
 	}
-	if err := compareExpiry(e, had); err != nil {
+	if err := checkExpiryNotEarlier(e, had); err != nil {
 		return skipItemError(`%w. To extend it, upload it with "ringbin put --days"`, err)
 	}
 	return nil
 }
 
-// compareExpiry returns an error if `had`, an item of the account, expires at least a day before the exported item e.
-// An import does not change existing items, so the user must learn that this one will be lost earlier.
-func compareExpiry(e, had entry) error {
+// checkExpiryNotEarlier returns an error if `had`, an item of the account, expires at least a day before the exported
+// item e. An import does not change existing items, so the user must learn that this one will be lost earlier.
+func checkExpiryNotEarlier(e, had entry) error {
 	switch {
 	case had.Expires.IsZero():
 		return nil
@@ -374,7 +374,7 @@ func (im *importer) putItem(ctx context.Context, operator *client.Client, e entr
 		Method: http.MethodPost, Path: "/api/admin/accounts/" + url.PathEscape(im.limits.Account) + "/items",
 		Header: map[string]string{"Content-Type": "application/octet-stream"}, Body: im.dir.requestBody(append(line, '\n'), e, 0, e.CID.Size()),
 	})
-	if statusOf(err) == http.StatusNotFound { // every item would fail this way, so end the import
+	if httpStatusOf(err) == http.StatusNotFound { // every item would fail this way, so end the import
 		return false, exitcode.Attach(exitcode.NotFound, fmt.Errorf("%s has no operator's API: switch the setting admin_api on for the import", operator.URL()))
 	}
 	return response.Created, err

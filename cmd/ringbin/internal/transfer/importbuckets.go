@@ -84,13 +84,13 @@ func (im *importer) importBucket(ctx context.Context, s3 *client.Client, bucket 
 	var imported atomic.Int64 // versions in the bucket that equal the export's
 	err = forEachParallel(ctx, im.run, s3, objects, func(ctx context.Context, s3 *client.Client, t task) error {
 		if !strings.Contains(d.has["versioning"], "Enabled") {
-			t = im.withoutOldVersions(t)
+			t = im.adaptToUnversionedBucket(t)
 		}
 		return im.putVersions(t, func(e entry, had *entry) (bool, error) {
 			if had == nil {
 				return true, im.putObject(ctx, s3, e, d)
 			}
-			err := im.compareObject(e, *had)
+			err := im.checkObjectMatches(e, *had)
 			if err == nil {
 				imported.Add(1)
 			}
@@ -104,8 +104,9 @@ func (im *importer) importBucket(ctx context.Context, s3 *client.Client, bucket 
 	return im.recordOutcome(b, len(bucket.had) == 0, d.applySettings(ctx, s3))
 }
 
-// withoutOldVersions adapts a task to a bucket without versioning, where a later version would destroy an earlier one.
-func (im *importer) withoutOldVersions(t task) task {
+// adaptToUnversionedBucket adapts a task to a bucket without versioning, where a later version would destroy an earlier
+// one.
+func (im *importer) adaptToUnversionedBucket(t task) task {
 	if len(t.had) >= len(t.entries) {
 		return t
 	}
@@ -129,8 +130,8 @@ func putSetting(ctx context.Context, s3 *client.Client, bucket, name, text strin
 
 var errOtherObject = itemError{error: errors.New("the bucket has other content under this key, which stays")}
 
-// compareObject returns nil if `had`, a version in the bucket, has the same content as the entry e.
-func (im *importer) compareObject(e, had entry) error {
+// checkObjectMatches returns nil if `had`, a version in the bucket, has the same content as the entry e.
+func (im *importer) checkObjectMatches(e, had entry) error {
 	switch {
 	case had.Deleted != e.Deleted || had.Size != e.Size:
 		return errOtherObject
@@ -172,7 +173,7 @@ func (im *importer) putObject(ctx context.Context, s3 *client.Client, e entry, d
 	if e.Privacy != transfer.Public && (wasPublic || isPublic) {
 		header["X-Amz-Acl"] = "private"
 	}
-	if err := im.upload(ctx, s3, e, sums, header, once); err != nil || e.Privacy != transfer.Public || wasPublic {
+	if err := im.uploadObjectContent(ctx, s3, e, sums, header, once); err != nil || e.Privacy != transfer.Public || wasPublic {
 		return err
 	}
 	open := client.Request{Method: http.MethodPut, Path: objectPath(e, url.Values{"acl": {""}}), Header: map[string]string{"X-Amz-Acl": publicRead}}
@@ -182,9 +183,9 @@ func (im *importer) putObject(ctx context.Context, s3 *client.Client, e entry, d
 	return nil
 }
 
-// upload sends an object's content, in parts if it is large. The headers in `once` are added only to the
+// uploadObjectContent sends an object's content, in parts if it is large. The headers in `once` are added only to the
 // last request, which creates the object version.
-func (im *importer) upload(ctx context.Context, s3 *client.Client, e entry, sums *partSums, header, once map[string]string) error {
+func (im *importer) uploadObjectContent(ctx context.Context, s3 *client.Client, e entry, sums *partSums, header, once map[string]string) error {
 	putPart := func(n int, query url.Values, header map[string]string) error {
 		offset := int64(n) * sums.size
 		header["Content-Md5"] = base64.StdEncoding.EncodeToString(sums.sums[n].Sum(nil))

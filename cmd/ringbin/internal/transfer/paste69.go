@@ -111,7 +111,7 @@ func tryListAllPages(ctx context.Context, c *client.Client, route string) (all [
 // isListUnsupported reports whether err means that the server has no such list, or one that always fails.
 func isListUnsupported(err error) bool {
 	_, malformed := errors.AsType[itemError](err)
-	return malformed || errors.Is(err, errNoList) || statusOf(err) == http.StatusNotFound || statusOf(err) == http.StatusInternalServerError
+	return malformed || errors.Is(err, errNoList) || httpStatusOf(err) == http.StatusNotFound || httpStatusOf(err) == http.StatusInternalServerError
 }
 
 // findPastes lists the account's pastes, and returns the routes of the server's version. If no list works, it returns
@@ -164,7 +164,7 @@ func (r *run) fetchPaste69(ctx context.Context, ids []string) error {
 	if err != nil {
 		return err
 	}
-	return r.fetchUnlisted(ctx, c, routes, ids, pastes)
+	return r.fetchUnlistedPastes(ctx, c, routes, ids, pastes)
 }
 
 // reportListError reports a list that failed with err, if err is not nil. If the user has named the items to fetch,
@@ -182,8 +182,8 @@ func (r *run) reportListError(kind transfer.Kind, err error, named bool) {
 	_ = r.recordOutcome(e, false, skipItemError("the server does not list them (%v); --ids can name pastes", err)) // nil for skipItemError
 }
 
-// fetchUnlisted saves the pastes in ids that are not among the listed ones. An id may have an extension.
-func (r *run) fetchUnlisted(ctx context.Context, c *client.Client, routes routes69, ids []string, listed []listed69) error {
+// fetchUnlistedPastes saves the pastes in ids that are not among the listed ones. An id may have an extension.
+func (r *run) fetchUnlistedPastes(ctx context.Context, c *client.Client, routes routes69, ids []string, listed []listed69) error {
 	seen := map[string]bool{}
 	for _, p := range listed {
 		seen[p.ID] = true
@@ -203,7 +203,7 @@ func (r *run) fetchUnlisted(ctx context.Context, c *client.Client, routes routes
 			anonymous := c.Clone()
 			anonymous.Key, e.Privacy = "", transfer.Public
 			err := r.download(ctx, anonymous, routes.contentRequest(e.ID), e, nil)
-			if !slices.Contains([]int{http.StatusUnauthorized, http.StatusForbidden, http.StatusNotFound}, statusOf(err)) {
+			if !slices.Contains([]int{http.StatusUnauthorized, http.StatusForbidden, http.StatusNotFound}, httpStatusOf(err)) {
 				return err
 			}
 			e.Privacy = transfer.Private

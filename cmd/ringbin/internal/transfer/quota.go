@@ -49,7 +49,7 @@ type Load struct {
 // ReadLimits returns the quotas of the client's account.
 func ReadLimits(ctx context.Context, c *client.Client) (Limits, error) {
 	limits, err := getJSON[Limits](ctx, c, "/api/quota")
-	if statusOf(err) == http.StatusNotFound {
+	if httpStatusOf(err) == http.StatusNotFound {
 		err = fmt.Errorf("%w: %s is an admin port, or a node of an older version. Give a public port with --url", err, c.URL())
 	}
 	return limits, err

@@ -73,8 +73,8 @@ func skipItemError(format string, args ...any) error {
 // errWrongBytes means that a download's length or checksum is not the expected one.
 var errWrongBytes = itemError{error: errors.New("the downloaded bytes do not match the source's listing"), again: true}
 
-// statusOf returns the HTTP status code in err, or 0 if err is not an error response.
-func statusOf(err error) int {
+// httpStatusOf returns the HTTP status code in err, or 0 if err is not an error response.
+func httpStatusOf(err error) int {
 	if e, ok := errors.AsType[*client.Error](err); ok {
 		return e.Status
 	}
@@ -249,9 +249,9 @@ func (r *run) recordUnreadable(e entry, reason error) error {
 	return r.recordOutcome(e, false, reason)
 }
 
-// fillExportDir opens the export directory, and calls `read` to download the account into it. If `prune` is set, it
+// exportIntoDir opens the export directory, and calls `read` to download the account into it. If `prune` is set, it
 // then drops the index entries that `read` did not visit. So `prune` must be false if `read` covers only some items.
-func (r *run) fillExportDir(h header, prune bool, read func() error) (_ Report, err error) {
+func (r *run) exportIntoDir(h header, prune bool, read func() error) (_ Report, err error) {
 	if r.dir, err = createExportDir(r.Dir, h); err != nil {
 		return r.finalReport(), err
 	}

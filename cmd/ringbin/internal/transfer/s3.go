@@ -89,7 +89,7 @@ func readBucketSettings(ctx context.Context, s3 *client.Client, bucket string) (
 			Inside string `xml:",innerxml"`
 		}
 		switch {
-		case statusOf(err) == http.StatusNotFound:
+		case httpStatusOf(err) == http.StatusNotFound:
 		case err != nil:
 			return nil, err
 		case name == "acl" && isPublicACL(text):
