@@ -92,7 +92,7 @@ func (l *leaderLoop) recordClusterObservations(ctx context.Context) error {
 	if l.fsm.Level() < meta.Level3 || time.Since(l.observed) < observeEvery {
 		return nil
 	}
-	statuses, reasons := l.monitor.lastCheck()
+	statuses, reasons := l.monitor.lastHealthCheck()
 	if len(statuses) == 0 { // there was no check yet
 		return nil
 	}
@@ -113,7 +113,7 @@ func (l *leaderLoop) recordClusterObservations(ctx context.Context) error {
 		_, responded := statuses[m.ID]
 		// Report a member as down once it has been unreachable for awayAfter. A new leader has not measured that
 		// yet, so it also keeps an outage that is already recorded, as long as the member does not answer.
-		if l.monitor.unreachable.DeadFor(m.ID, term) >= awayAfter || !responded && knows(health.CodeNodeDown, m.ID) {
+		if l.monitor.unreachable.DowntimeInTerm(m.ID, term) >= awayAfter || !responded && knows(health.CodeNodeDown, m.ID) {
 			now.Conditions = append(now.Conditions, meta.Condition{Code: health.CodeNodeDown, Node: m.ID})
 		}
 	}

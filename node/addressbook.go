@@ -47,7 +47,7 @@ func newAddressBook(ctx context.Context, o addressBookOptions) *addressBook {
 	ab.own = newOwnAddresses(ownOptions{
 		Join: o.cfg.Join, Host: o.cfg.AdvertiseHost, Lookup: ab.lookupMemberHost, Last: func() string { return o.dir.Identity().Peers[o.selfID()] },
 	})
-	ab.advertisedNow.Store(new(ab.computeAdvertised(ctx)))
+	ab.advertisedNow.Store(new(ab.computeAdvertisedAddresses(ctx)))
 	ab.peers = peer.NewClient(peer.ClientOptions{Dial: ab.dialPeer, DialAddr: ab.dialAddr, Logger: o.logger})
 	saved := o.dir.Identity()
 	for id, addr := range saved.Peers {
@@ -69,16 +69,16 @@ func (ab *addressBook) advertisedAddresses() advertisedAddresses {
 	return advertisedAddresses{}
 }
 
-// computeAdvertised determines the addresses that others dial, from what is known now.
-func (ab *addressBook) computeAdvertised(ctx context.Context) advertisedAddresses {
-	return ab.own.computeAdvertised(ctx, ab.listeners.Addresses())
+// computeAdvertisedAddresses determines the addresses that others dial, from what is known now.
+func (ab *addressBook) computeAdvertisedAddresses(ctx context.Context) advertisedAddresses {
+	return ab.own.computeAdvertisedAddresses(ctx, ab.listeners.Addresses())
 }
 
-// refreshAdvertised updates the advertised addresses when they have changed. This
+// refreshAdvertisedAddresses updates the advertised addresses when they have changed. This
 // happens when the machine has a new address, or when a --join entry was found to
 // lead to this node.
-func (ab *addressBook) refreshAdvertised(ctx context.Context) {
-	was, is := ab.advertisedAddresses(), ab.computeAdvertised(ctx)
+func (ab *addressBook) refreshAdvertisedAddresses(ctx context.Context) {
+	was, is := ab.advertisedAddresses(), ab.computeAdvertisedAddresses(ctx)
 	if was == is || ctx.Err() != nil {
 		return
 	}

@@ -114,16 +114,16 @@ func (ab *addressBook) recordHello(addr string, r cluster.HelloReply) {
 	}
 	for _, m := range r.Alive {
 		if m.ID == ab.selfID() {
-			d.addDuplicate(m.RPC)
+			d.addDuplicateIDSuspect(m.RPC)
 		} else {
 			ab.hints.recordReported(m.ID, m.RPC)
 		}
 	}
 }
 
-// completeHello finishes the reply to a node that has introduced itself. It adds the identity of this
+// completeHelloReply finishes the reply to a node that has introduced itself. It adds the identity of this
 // process and the members that seem alive. It also records the sender's address.
-func (ab *addressBook) completeHello(ctx context.Context, q cluster.HelloRequest, reply *cluster.HelloReply) {
+func (ab *addressBook) completeHelloReply(ctx context.Context, q cluster.HelloRequest, reply *cluster.HelloReply) {
 	reply.Run = ab.discovery.processRun()
 	reply.Alive = ab.aliveMembers()
 	ab.recordLocalIPOfCall(ctx)
@@ -131,7 +131,7 @@ func (ab *addressBook) completeHello(ctx context.Context, q cluster.HelloRequest
 	switch {
 	case !ok || id != q.From.ID:
 	case id == ab.selfID() && q.Run.Nonce != ab.discovery.nonce:
-		ab.discovery.addDuplicate(q.From.RPC)
+		ab.discovery.addDuplicateIDSuspect(q.From.RPC)
 	case id != ab.selfID() && q.Run.Since != 0:
 		ab.hints.recordReported(id, q.From.RPC)
 	}
@@ -155,9 +155,9 @@ func (ab *addressBook) probeAddresses(ctx context.Context, addrs []string) {
 	wg.Wait()
 }
 
-// probeDuplicates probes the addresses at which another process is suspected of using this node's id.
-func (ab *addressBook) probeDuplicates(ctx context.Context) {
-	if addrs := ab.discovery.takeDuplicates(); len(addrs) > 0 {
+// probeDuplicateIDSuspects probes the addresses at which another process is suspected of using this node's id.
+func (ab *addressBook) probeDuplicateIDSuspects(ctx context.Context) {
+	if addrs := ab.discovery.takeDuplicateIDSuspects(); len(addrs) > 0 {
 		ab.probeAddresses(ctx, addrs)
 	}
 }
@@ -171,12 +171,12 @@ func (ab *addressBook) probeAtStart(ctx context.Context) {
 		addrs = append(addrs, last)
 	}
 	ab.probeAddresses(ctx, addrs)
-	ab.probeDuplicates(ctx)
+	ab.probeDuplicateIDSuspects(ctx)
 }
 
-// markParticipating records that this process takes part in consensus from now on. It returns an error if
+// markInConsensus records that this process takes part in consensus from now on. It returns an error if
 // [addressBook.probeAtStart] found an earlier process with the same node id, because that id would then vote twice.
-func (ab *addressBook) markParticipating(ctx context.Context) error {
+func (ab *addressBook) markInConsensus(ctx context.Context) error {
 	d := ab.discovery
 	d.mu.Lock()
 	original := d.original
@@ -185,14 +185,14 @@ func (ab *addressBook) markParticipating(ctx context.Context) error {
 		return ab.copiedDirError(original)
 	}
 	d.since.Store(time.Now().UnixMilli())
-	ab.refreshAdvertised(ctx)
-	ab.checkJoinLine(ctx)
+	ab.refreshAdvertisedAddresses(ctx)
+	ab.checkJoinList(ctx)
 	return nil
 }
 
 func (ab *addressBook) copiedDirError(original string) error {
 	return &storage.Error{
-		Op: "node.markParticipating", Kind: storage.KindConflict, Code: "data_dir_copied",
+		Op: "node.markInConsensus", Kind: storage.KindConflict, Code: "data_dir_copied",
 		Text: fmt.Sprintf("data directory %s is a copy: node %s runs already, at %s. Leave that one as it is; to make a new node of the copy, "+
 			"run \"ringbin cluster rejoin --data-dir %s --yes\", or wipe the directory", ab.cfg.DataDir, ab.selfID(), original, ab.cfg.DataDir),
 	}
@@ -208,9 +208,9 @@ func (ab *addressBook) runDiscovery(ctx context.Context) {
 		addrs := ab.own.joinAddresses(ctx, discoveryAddrsMax)
 		ab.discovery.pruneClusters(ab.own.isJoinAddress)
 		ab.probeAddresses(ctx, addrs)
-		ab.probeDuplicates(ctx)
-		ab.checkJoinLine(ctx)
-		ab.refreshAdvertised(ctx)
+		ab.probeDuplicateIDSuspects(ctx)
+		ab.checkJoinList(ctx)
+		ab.refreshAdvertisedAddresses(ctx)
 		last = time.Now()
 	})
 }
@@ -218,14 +218,14 @@ func (ab *addressBook) runDiscovery(ctx context.Context) {
 // discoveryInterval returns the pause before the --join addresses are asked again.
 func (ab *addressBook) discoveryInterval() time.Duration {
 	raft, _ := ab.raft()
-	if _, _, led := raft.Leader(); !led || ab.discovery.hasDuplicates() {
+	if _, _, led := raft.Leader(); !led || ab.discovery.hasDuplicateIDSuspects() {
 		return discoveryTick
 	}
 	var accepted string
 	if line := ab.dir.Identity().Join; line != nil {
 		accepted = *line
 	}
-	if _, wrong := ab.wrongClusterReasons(); wrong || ab.joinLine() != accepted || ab.own.awaitsJoinResponse() {
+	if _, wrong := ab.wrongClusterReasons(); wrong || ab.canonicalJoinList() != accepted || ab.own.awaitsJoinResponse() {
 		return discoveryPending
 	}
 	for _, m := range ab.fsm.Nodes() {
@@ -236,14 +236,14 @@ func (ab *addressBook) discoveryInterval() time.Duration {
 	return discoverySettled
 }
 
-// joinLine returns the --join addresses as one string, sorted and without duplicates, for comparisons.
-func (ab *addressBook) joinLine() string {
+// canonicalJoinList returns the --join addresses as one string, sorted and without duplicates, for comparisons.
+func (ab *addressBook) canonicalJoinList() string {
 	addrs := slices.Clone(ab.cfg.Join)
 	slices.Sort(addrs)
 	return strings.Join(slices.Compact(addrs), ",")
 }
 
-// checkJoinLine decides whether this node may serve with its current list of --join addresses (its
+// checkJoinList decides whether this node may serve with its current list of --join addresses (its
 // join line), and records the decision in node.json.
 //
 // A node may already belong to one cluster, for example after a trial run alone, and then be given
@@ -253,19 +253,19 @@ func (ab *addressBook) joinLine() string {
 // To distinguish these cases, node.json stores the last accepted list, and only a changed list can make
 // the node unready. A list is accepted when the node becomes a member with it, or finds a member of its
 // own cluster through it. Older versions stored no list, so the first one after an upgrade is accepted.
-func (ab *addressBook) checkJoinLine(ctx context.Context) {
-	id, line := ab.dir.Identity(), ab.joinLine()
+func (ab *addressBook) checkJoinList(ctx context.Context) {
+	id, line := ab.dir.Identity(), ab.canonicalJoinList()
 	if id.Cluster == "" {
 		return
 	}
-	same, foreign := ab.discovery.clustersInJoin(ab.clusterID())
+	same, foreign := ab.discovery.classifyJoinClusters(ab.clusterID())
 	accept := id.Join == nil || same
 	wrong := !accept && *id.Join != line && len(foreign) > 0
 	switch {
 	case accept && (id.Join == nil || *id.Join != line || id.WrongJoin != ""):
-		ab.saveJoinLine(func(r *datadir.Identity) { r.Join, r.WrongJoin = &line, "" })
+		ab.saveJoinList(func(r *datadir.Identity) { r.Join, r.WrongJoin = &line, "" })
 	case wrong && id.WrongJoin != line:
-		ab.saveJoinLine(func(r *datadir.Identity) { r.WrongJoin = line })
+		ab.saveJoinList(func(r *datadir.Identity) { r.WrongJoin = line })
 	}
 	d := ab.discovery
 	reason, unready := ab.wrongClusterReasons()
@@ -284,7 +284,7 @@ func (ab *addressBook) checkJoinLine(ctx context.Context) {
 	}
 }
 
-func (ab *addressBook) saveJoinLine(change func(*datadir.Identity)) {
+func (ab *addressBook) saveJoinList(change func(*datadir.Identity)) {
 	if err := ab.dir.UpdateIdentity(change); err != nil {
 		ab.logger.Error("--join not written down", "err", err)
 	}
@@ -294,11 +294,11 @@ func (ab *addressBook) saveJoinLine(change func(*datadir.Identity)) {
 // whether the problem makes this node unready. For an address that has stopped answering, the last
 // answer counts.
 func (ab *addressBook) wrongClusterReasons() (reason health.Reason, unready bool) {
-	id, line := ab.dir.Identity(), ab.joinLine()
+	id, line := ab.dir.Identity(), ab.canonicalJoinList()
 	if id.Cluster == "" || id.Join == nil || line == "" {
 		return health.Reason{}, false
 	}
-	same, foreign := ab.discovery.clustersInJoin(ab.clusterID())
+	same, foreign := ab.discovery.classifyJoinClusters(ab.clusterID())
 	// The node is unready if its --join list has changed and leads, or last led, only to other clusters. The old result
 	// stops counting once a node without a cluster answers, because that node was probably wiped to join this cluster.
 	unready = !same && *id.Join != line && (len(foreign) > 0 || id.WrongJoin == line && !ab.discovery.hasUnjoinedNode())
@@ -362,9 +362,9 @@ func (d *discovery) nextJoinAddress(m cluster.JoinableCluster) string {
 	return members[at%len(members)]
 }
 
-// clustersInJoin reports whether another member of this node's cluster, whose id is `own`,
+// classifyJoinClusters reports whether another member of this node's cluster, whose id is `own`,
 // answered at a --join address. It also returns the addresses at which other clusters answered.
-func (d *discovery) clustersInJoin(own string) (same bool, foreign []string) {
+func (d *discovery) classifyJoinClusters(own string) (same bool, foreign []string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for _, addr := range slices.Sorted(maps.Keys(d.clusters)) {
@@ -386,8 +386,8 @@ func (d *discovery) hasUnjoinedNode() bool {
 	return slices.Contains(slices.Collect(maps.Values(d.clusters)), "")
 }
 
-// addDuplicate records an address at which a second process may run with this node's id.
-func (d *discovery) addDuplicate(addr string) {
+// addDuplicateIDSuspect records an address at which a second process may run with this node's id.
+func (d *discovery) addDuplicateIDSuspect(addr string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if addr != "" && len(d.duplicates) < duplicatesMax {
@@ -395,15 +395,15 @@ func (d *discovery) addDuplicate(addr string) {
 	}
 }
 
-// hasDuplicates reports whether there is an address at which another process may be using this node's id.
-func (d *discovery) hasDuplicates() bool {
+// hasDuplicateIDSuspects reports whether there is an address at which another process may be using this node's id.
+func (d *discovery) hasDuplicateIDSuspects() bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return len(d.duplicates) > 0
 }
 
-// takeDuplicates returns and clears the addresses at which another process may run with this node's id.
-func (d *discovery) takeDuplicates() []string {
+// takeDuplicateIDSuspects returns and clears the addresses at which another process may run with this node's id.
+func (d *discovery) takeDuplicateIDSuspects() []string {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	addrs := slices.Sorted(maps.Keys(d.duplicates))

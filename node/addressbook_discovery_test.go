@@ -23,7 +23,7 @@ func TestNext(t *testing.T) {
 			t.Errorf("%s, want %s", m.Via, want)
 		}
 	}
-	if same, foreign := a.clustersInJoin("one"); !same || !slices.Equal(foreign, []string{"b:1"}) || !a.hasUnjoinedNode() {
+	if same, foreign := a.classifyJoinClusters("one"); !same || !slices.Equal(foreign, []string{"b:1"}) || !a.hasUnjoinedNode() {
 		t.Errorf("same %t, foreign %v, blank %t", same, foreign, a.hasUnjoinedNode())
 	}
 	a.forgetCluster("d:1")
@@ -39,7 +39,7 @@ func TestKeep(t *testing.T) {
 	a.recordCluster("10.0.0.1:1", "own")
 	a.recordCluster("10.0.0.2:1", "other")
 	a.pruneClusters(func(addr string) bool { return addr == "10.0.0.1:1" })
-	if same, foreign := a.clustersInJoin("own"); !same || len(foreign) > 0 {
+	if same, foreign := a.classifyJoinClusters("own"); !same || len(foreign) > 0 {
 		t.Errorf("same %t, foreign %v", same, foreign)
 	}
 }

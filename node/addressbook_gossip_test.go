@@ -57,11 +57,11 @@ func TestGossipIsTriedAgain(t *testing.T) {
 		Host: "node.example", Lookup: func(context.Context, string) ([]string, error) { return []string{ip}, nil },
 	})
 	ab.gossipNow.Store(gossip)
-	at := ab.computeAdvertised(t.Context())
+	at := ab.computeAdvertisedAddresses(t.Context())
 	ab.advertisedNow.Store(&at)
 	for i, next := range []string{"192.0.2.1", "192.0.2.2", "192.0.2.1"} {
 		ip = next
-		ab.refreshAdvertised(t.Context())
+		ab.refreshAdvertisedAddresses(t.Context())
 		if network.tries != i {
 			t.Errorf("at %s the port was opened %d times, want %d", ip, network.tries, i)
 		}

@@ -43,7 +43,7 @@ func TestAddressBookRefusesCopy(t *testing.T) {
 	ab.recordHello("127.0.0.1:1", cluster.HelloReply{
 		Self: cluster.Candidate{ID: ab.selfID()}, Run: cluster.ProcessRun{Nonce: ab.discovery.nonce + 1, Since: 1},
 	})
-	if err := ab.markParticipating(t.Context()); storage.CodeOf(err) != "data_dir_copied" {
+	if err := ab.markInConsensus(t.Context()); storage.CodeOf(err) != "data_dir_copied" {
 		t.Errorf("got %v, want data_dir_copied", err)
 	}
 }

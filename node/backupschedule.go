@@ -89,13 +89,13 @@ func (s *scheduledBackups) run(ctx context.Context, raft *cluster.Raft) {
 		return
 	}
 	s.Access.Owner = rand.Text() // not the node's id, which a copy of its data directory has, too
-	s.awaitRing(ctx)
-	periodic.Repeat(ctx, s.checkInterval(), raft.WatchLeadership, func(ctx context.Context) { s.tick(ctx, raft) })
+	s.awaitFirstRing(ctx)
+	periodic.Repeat(ctx, s.checkInterval(), raft.WatchLeadership, func(ctx context.Context) { s.backUpIfDue(ctx, raft) })
 }
 
-// awaitRing waits until the cluster has its first ring, which is the last step of founding it. An earlier backup would
-// lack the first settings, and could not be recorded because the cluster level is not raised yet.
-func (s *scheduledBackups) awaitRing(ctx context.Context) {
+// awaitFirstRing waits until the cluster has its first ring, which is the last step of founding it. An earlier backup
+// would lack the first settings, and could not be recorded because the cluster level is not raised yet.
+func (s *scheduledBackups) awaitFirstRing(ctx context.Context) {
 	ctx, founded := context.WithCancel(ctx)
 	defer founded()
 	periodic.Repeat(ctx, s.checkInterval(), s.fsm.Watch, func(context.Context) {
@@ -118,7 +118,7 @@ func (s *scheduledBackups) isDue() bool {
 	return s.last.Before(now.Truncate(s.Every)) || s.last.After(now.Add(s.Every))
 }
 
-func (s *scheduledBackups) tick(ctx context.Context, raft *cluster.Raft) {
+func (s *scheduledBackups) backUpIfDue(ctx context.Context, raft *cluster.Raft) {
 	if s.locked { // also on a former leader, whose lock would hold up the next one
 		s.locked = backup.RemoveLocks(ctx, s.To, s.Access) != nil
 	}
@@ -126,9 +126,9 @@ func (s *scheduledBackups) tick(ctx context.Context, raft *cluster.Raft) {
 	if !s.isDue() || leads && time.Now().Before(s.retry) {
 		return
 	}
-	err := s.readManifest(ctx)
+	err := s.loadLastBackupTime(ctx)
 	if leads && s.isDue() {
-		if err = whileLeading(ctx, raft, s.create); !raft.IsLeader() {
+		if err = runWhileLeader(ctx, raft, s.create); !raft.IsLeader() {
 			return // the next leader goes on
 		}
 	}
@@ -151,8 +151,8 @@ func (s *scheduledBackups) tick(ctx context.Context, raft *cluster.Raft) {
 	}
 }
 
-// readManifest reads the time of the newest backup from the destination, whichever node made it.
-func (s *scheduledBackups) readManifest(ctx context.Context) error {
+// loadLastBackupTime reads the time of the newest backup from the destination, whichever node made it.
+func (s *scheduledBackups) loadLastBackupTime(ctx context.Context) error {
 	m, err := backup.LatestManifest(ctx, s.To, s.Access)
 	switch {
 	case storage.KindOf(err) == storage.KindNotFound:
@@ -162,12 +162,12 @@ func (s *scheduledBackups) readManifest(ctx context.Context) error {
 	case m.Cluster != s.clusterID():
 		return backup.OtherClusterError(m.Cluster, s.clusterID())
 	}
-	return s.recordManifest(m)
+	return s.setLastBackupTime(m)
 }
 
-// recordManifest records the creation time in a backup's manifest as the time of the last backup. If the manifest lists
-// missing blobs, it records nothing and returns an error.
-func (s *scheduledBackups) recordManifest(m backup.Manifest) error {
+// setLastBackupTime records the creation time in a backup's manifest as the time of the last backup. If the manifest
+// lists missing blobs, it records nothing and returns an error.
+func (s *scheduledBackups) setLastBackupTime(m backup.Manifest) error {
 	if len(m.Missing) > 0 {
 		return fmt.Errorf("the backup at index %d lacks %d blobs, of which no replica could be read", m.Index, len(m.Missing))
 	}
@@ -179,8 +179,8 @@ func (s *scheduledBackups) recordManifest(m backup.Manifest) error {
 	return nil
 }
 
-// whileLeading calls the function `work` with a context that ends when this node stops being the leader.
-func whileLeading(ctx context.Context, raft *cluster.Raft, work func(context.Context) error) error {
+// runWhileLeader calls the function `work` with a context that ends when this node stops being the leader.
+func runWhileLeader(ctx context.Context, raft *cluster.Raft, work func(context.Context) error) error {
 	var watching sync.WaitGroup
 	defer watching.Wait()
 	ctx, cancel := context.WithCancel(ctx)
@@ -206,7 +206,7 @@ func (s *scheduledBackups) create(ctx context.Context) error {
 		WorkDir: s.dir.Path(datadir.Spool), // each start empties it
 	})
 	if err == nil {
-		err = s.recordManifest(r.Manifest)
+		err = s.setLastBackupTime(r.Manifest)
 	}
 	if err != nil {
 		return err

@@ -63,12 +63,12 @@ func (c *clusterClock) estimateTimes() clock.Times {
 	return t.After(c.counter.Now(t.Running, term, c.monotonic()) - t.Running)
 }
 
-// expiryNow returns the wall-clock time by which this node decides what has expired. Normally that is the node's own
+// nowForExpiry returns the wall-clock time by which this node decides what has expired. Normally that is the node's own
 // clock, because the cluster's replicated time reaches followers late. If the two differ by more than SkewMax,
-// expiryNow returns the cluster's time, so that one wrong clock can't change what expires. The exception is a restarted
-// node that has not caught up: it uses its own clock if that is ahead, so as not to serve what expired while it was
-// down.
-func (c *clusterClock) expiryNow() int64 {
+// nowForExpiry returns the cluster's time, so that one wrong clock can't change what expires. The exception is a
+// restarted node that has not caught up: it uses its own clock if that is ahead, so as not to serve what expired while
+// it was down.
+func (c *clusterClock) nowForExpiry() int64 {
 	date, own := c.estimateTimes().Date, c.wallMillis()
 	agrees := (time.Duration(own-date) * time.Millisecond).Abs() <= clock.SkewMax
 	if agrees || own > date && !c.reads.hasCaughtUp() {

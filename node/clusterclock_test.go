@@ -12,14 +12,14 @@ func TestClusterClockIgnoresWallClockJump(t *testing.T) {
 	p := newFoundedParts(t)
 	mustSucceed(t, p.reads.catchUp(t.Context()))
 	const jump = 24 * time.Hour
-	date, running := p.clock.expiryNow(), p.clock.monotonicMillis()
+	date, running := p.clock.nowForExpiry(), p.clock.monotonicMillis()
 
 	p.wallAhead.Store(int64(jump))
-	if d, r := p.clock.expiryNow()-date, p.clock.monotonicMillis()-running; max(d, r) >= jump.Milliseconds() {
+	if d, r := p.clock.nowForExpiry()-date, p.clock.monotonicMillis()-running; max(d, r) >= jump.Milliseconds() {
 		t.Errorf("after a jump of the wall clock, the date advanced by %d ms and the running time by %d ms", d, r)
 	}
 	p.monotonicAhead.Store(int64(jump))
-	if d, r := p.clock.expiryNow()-date, p.clock.monotonicMillis()-running; min(d, r) < (jump - time.Minute).Milliseconds() {
+	if d, r := p.clock.nowForExpiry()-date, p.clock.monotonicMillis()-running; min(d, r) < (jump - time.Minute).Milliseconds() {
 		t.Errorf("after a day has passed, the date advanced by %d ms and the running time by %d ms", d, r)
 	}
 }

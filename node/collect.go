@@ -22,11 +22,11 @@ func (n *Node) runGarbageCollection(ctx context.Context) {
 	n.replicas.RunGarbageCollection(ctx)
 }
 
-// standings returns, for each CID, the metadata that decides whether this node may erase its copy.
+// erasureStandings returns, for each CID, the metadata that decides whether this node may erase its copy.
 // If the nodes' replicated states have diverged, it returns an error, so that nothing is erased.
-func (n *Node) standings(cids []storage.CID) ([]storage.Standing, error) {
+func (n *Node) erasureStandings(cids []storage.CID) ([]storage.Standing, error) {
 	if n.proposer.IsFrozen() {
-		return nil, storage.E("node.standings", storage.KindUnavailable, propose.ErrDiverged)
+		return nil, storage.E("node.erasureStandings", storage.KindUnavailable, propose.ErrDiverged)
 	}
 	return n.fsm.Standings(n.selfID(), cids)
 }

@@ -179,7 +179,7 @@ func (c Config) validate() error {
 	if field, want := c.invalidNumberOption(); field != "" {
 		return bad(field, want)
 	}
-	if field, want := c.storeFault(); field != "" {
+	if field, want := c.invalidStoreOption(); field != "" {
 		return bad(field, want)
 	}
 	if c.Replace != "" && len(c.Join) == 0 {
@@ -241,9 +241,10 @@ func (c Config) invalidNumberOption() (field, want string) {
 	return "", ""
 }
 
-// storeFault returns the first option of the drives and the scrub that can't work and the reason, or two empty strings.
-func (c Config) storeFault() (field, want string) {
-	if fault := datadir.DrivePathsFault(c.DataDir, c.Drives); fault != "" {
+// invalidStoreOption returns the first option of the drives and the scrub that can't work and the reason, or two empty
+// strings.
+func (c Config) invalidStoreOption() (field, want string) {
+	if fault := datadir.InvalidDrivePathsReason(c.DataDir, c.Drives); fault != "" {
 		return "drive", fault
 	}
 	if _, err := replica.ParseHours(c.ScrubHours); err != nil {
@@ -269,9 +270,9 @@ func (c Config) invalidDomainReason() string {
 	return ""
 }
 
-// siteSharingDomain returns the host of ringbin's own site if it shares a registered domain (eTLD+1) with
+// siteHostSharingS3Domain returns the host of ringbin's own site if it shares a registered domain (eTLD+1) with
 // S3Domain, and otherwise "". If they share one, pages in public buckets can set cookies for the site.
-func (c Config) siteSharingDomain() string {
+func (c Config) siteHostSharingS3Domain() string {
 	buckets, err := publicsuffix.EffectiveTLDPlusOne(c.S3Domain)
 	if err != nil {
 		return ""

@@ -28,11 +28,11 @@ func newDriveManager(v *localView, store *blob.Store, replicas *replica.Replicat
 
 // run must begin after the node has become a member. It returns when ctx ends.
 func (m *driveManager) run(ctx context.Context) {
-	if !m.awaitLevel(ctx) {
+	if !m.awaitIndexLevel(ctx) {
 		return
 	}
 	for {
-		m.check(ctx)
+		m.attachNewDrives(ctx)
 		if len(m.store.DrivePaths()) == 0 && m.store.IndexStatus().Enabled {
 			return
 		}
@@ -44,11 +44,11 @@ func (m *driveManager) run(ctx context.Context) {
 	}
 }
 
-// awaitLevel waits until no member can be a version without the index. It returns false if ctx ends first.
-func (m *driveManager) awaitLevel(ctx context.Context) bool {
+// awaitIndexLevel waits until no member can be a version without the index. It returns false if ctx ends first.
+func (m *driveManager) awaitIndexLevel(ctx context.Context) bool {
 	changes, stop := m.fsm.Watch()
 	defer stop()
-	for !m.mayIndex() {
+	for !m.canUseBlobIndex() {
 		select {
 		case <-ctx.Done():
 			return false
@@ -58,13 +58,13 @@ func (m *driveManager) awaitLevel(ctx context.Context) bool {
 	return true
 }
 
-func (m *driveManager) mayIndex() bool {
+func (m *driveManager) canUseBlobIndex() bool {
 	return m.fsm.Level() >= meta.Level4 || m.store.IndexStatus().Enabled
 }
 
-// check attaches the drives that are new or have returned.
-func (m *driveManager) check(ctx context.Context) {
-	if !m.member.Load() || !m.mayIndex() {
+// attachNewDrives attaches the drives that are new or have returned.
+func (m *driveManager) attachNewDrives(ctx context.Context) {
+	if !m.member.Load() || !m.canUseBlobIndex() {
 		return
 	}
 	if err := m.store.EnableIndex(); err != nil {
@@ -74,10 +74,10 @@ func (m *driveManager) check(ctx context.Context) {
 	m.store.CheckDrives(ctx, blob.Membership{Cluster: m.clusterID(), Node: m.selfID(), WasRemoved: m.wasRemoved})
 }
 
-// probe is like check, but first tests the drives in service, which wakes them.
-func (m *driveManager) probe(ctx context.Context) {
+// probeAndAttachDrives is like check, but first tests the drives in service, which wakes them.
+func (m *driveManager) probeAndAttachDrives(ctx context.Context) {
 	m.store.ProbeDrives()
-	m.check(ctx)
+	m.attachNewDrives(ctx)
 }
 
 // statuses returns the state of each drive, without any I/O on them.
@@ -94,7 +94,7 @@ func (n *Node) Drives() []storage.DriveStatus { return n.drives.statuses() }
 
 // ProbeDrives tests all drives now, which wakes idle ones. The node then knows of drives that were
 // removed, exchanged or added while it had no reason to access them.
-func (n *Node) ProbeDrives(ctx context.Context) { n.drives.probe(ctx) }
+func (n *Node) ProbeDrives(ctx context.Context) { n.drives.probeAndAttachDrives(ctx) }
 
 // RemoveDrive starts moving the blobs off the drive at a path; [Node.Drives] shows the progress. If
 // the drive is out of service, the node stops expecting it.

@@ -19,7 +19,7 @@ func (n *Node) WaitSealed(ctx context.Context) error {
 	for {
 		applied := n.fsm.AppliedIndex()
 		stale := 0
-		for _, of := range n.keys.sealedKinds() {
+		for _, of := range n.keys.encryptedSecretKinds() {
 			sealer, err := n.keys.sealer(of.kind)
 			if err != nil {
 				return err

@@ -37,8 +37,8 @@ func newFollower(view *localView, reads *readBarrier, st *state.State) *follower
 	return &follower{localView: view, reads: reads, state: st}
 }
 
-// checkCaughtUp tests whether this node keeps up with the Raft log, and updates f.proven.
-func (f *follower) checkCaughtUp(ctx context.Context, raft *cluster.Raft) {
+// updateCaughtUp tests whether this node keeps up with the Raft log, and updates f.proven.
+func (f *follower) updateCaughtUp(ctx context.Context, raft *cluster.Raft) {
 	if f.proven.Load() {
 		if f.reads.staleness() > followEvery/2 { // otherwise a recent read has already caught up with the log
 			ctx, cancel := context.WithTimeout(ctx, followWithin)
@@ -51,7 +51,7 @@ func (f *follower) checkCaughtUp(ctx context.Context, raft *cluster.Raft) {
 		f.proven.Store(false)
 		f.logger.Warn("not ready: this node does not keep up with the log", "applied", f.fsm.AppliedIndex())
 	}
-	if f.readsWithoutLeader() {
+	if f.isSoleVoterWithFailingLog() {
 		f.proven.Store(f.reads.catchUp(ctx) == nil)
 		return
 	}

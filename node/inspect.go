@@ -115,7 +115,9 @@ func (n *Node) StoreStats() storage.StoreStats { return n.store.Stats() }
 
 // Standings returns, for each CID, the metadata that decides whether this node may erase its copy.
 // The CIDs must be sorted.
-func (n *Node) Standings(cids []storage.CID) ([]storage.Standing, error) { return n.standings(cids) }
+func (n *Node) Standings(cids []storage.CID) ([]storage.Standing, error) {
+	return n.erasureStandings(cids)
+}
 
 // Erased returns how many blobs and bytes this node has erased for the given reason since it started.
 func (n *Node) Erased(f storage.Fate) (blobs, bytes int64) {

@@ -39,8 +39,8 @@ func newJanitor(view *localView, raft *cluster.Raft, st *state.State, clock *clu
 	return &janitor{localView: view, raft: raft, state: st, clock: clock}
 }
 
-// run does the janitor's tasks until ctx ends, whenever this node is the leader.
-func (j *janitor) run(ctx context.Context) {
+// runCleanupWhileLeader does the janitor's tasks until ctx ends, whenever this node is the leader.
+func (j *janitor) runCleanupWhileLeader(ctx context.Context) {
 	periodic.Repeat(ctx, leaderLoopEvery, j.fsm.Watch, func(ctx context.Context) {
 		grace := time.Duration(j.fsm.Settings().DeletionGraceSeconds) * time.Second
 		more := time.Since(j.checked) >= min(sweepEvery, grace/10)
@@ -59,8 +59,8 @@ func (j *janitor) runTasksOnce(ctx context.Context) (more bool) {
 	}{
 		{"removing expired records failed", j.sweepExpired},
 		{"expiring objects failed", j.expireObjects},
-		{"marking dead content for erasure failed", j.condemnBlobs},
-		{"dropping the records of erased content failed", j.dropCondemned},
+		{"marking dead content for erasure failed", j.markBlobsForErasure},
+		{"dropping the records of erased content failed", j.dropErasedBlobRecords},
 		{"dropping settled abuse reports failed", j.dropStaleReports},
 	} {
 		again, err := task.turn(ctx)
@@ -100,10 +100,10 @@ func (j *janitor) expireObjects(ctx context.Context) (more bool, err error) {
 	return true, err
 }
 
-// condemnBlobs marks content for erasure on all nodes. It selects content that has been unreferenced or taken down for
-// the whole deletion grace period. The selection uses this node's estimate of the cluster's clock, so the FSM checks
-// each CID again against the timestamp of the log entry, and may find that none is due yet.
-func (j *janitor) condemnBlobs(ctx context.Context) (more bool, err error) {
+// markBlobsForErasure marks content for erasure on all nodes. It selects content that has been unreferenced or taken
+// down for the whole deletion grace period. The selection uses this node's estimate of the cluster's clock, so the FSM
+// checks each CID again against the timestamp of the log entry, and may find that none is due yet.
+func (j *janitor) markBlobsForErasure(ctx context.Context) (more bool, err error) {
 	cids, err := j.fsm.CIDsDueForErasure(j.clock.monotonicMillis(), condemnBatch)
 	if err != nil || len(cids) == 0 {
 		return false, err
@@ -112,8 +112,8 @@ func (j *janitor) condemnBlobs(ctx context.Context) (more bool, err error) {
 	return r.Condemned+r.Dropped > 0, err
 }
 
-// dropCondemned deletes the records of content that was marked for erasure long ago.
-func (j *janitor) dropCondemned(ctx context.Context) (more bool, err error) {
+// dropErasedBlobRecords deletes the records of content that was marked for erasure long ago.
+func (j *janitor) dropErasedBlobRecords(ctx context.Context) (more bool, err error) {
 	due, err := j.fsm.HasDroppableBlobs(j.clock.monotonicMillis())
 	if err != nil || !due {
 		return false, err

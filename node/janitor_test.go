@@ -11,7 +11,7 @@ import (
 func TestJanitorRemovesExpiredRecords(t *testing.T) {
 	t.Parallel()
 	p := newFoundedParts(t)
-	j, now := newJanitor(p.localView, p.group, p.state, p.clock), p.clock.expiryNow()
+	j, now := newJanitor(p.localView, p.group, p.state, p.clock), p.clock.nowForExpiry()
 	mustSucceed(t, p.state.RunCommand(t.Context(), meta.CreateAccount{ID: "a", Email: "a@example.com", Name: "A"}))
 	for id, expires := range map[string]int64{"link01": now + time.Hour.Milliseconds(), "link02": 0} {
 		mustSucceed(t, p.state.RunCommand(t.Context(), meta.CreateLink{ID: id, Account: "a", Target: "https://example.com", Created: now, Expires: expires}))

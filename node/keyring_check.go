@@ -54,7 +54,7 @@ func (kr *keyring) countUndecryptable(ctx context.Context) (health.Reason, error
 		return reason, err
 	}
 	var kinds []string
-	for _, of := range kr.sealedKinds() {
+	for _, of := range kr.encryptedSecretKinds() {
 		sealer, err := kr.sealer(of.kind)
 		if err != nil {
 			return reason, err

@@ -22,14 +22,14 @@ const (
 	resealMax   = 1000             // secrets that are collected at a time
 )
 
-// runReseal re-encrypts the secrets that are encrypted with old keys, whenever this node is the
+// runReencryption re-encrypts the secrets that are encrypted with old keys, whenever this node is the
 // leader. It returns when ctx ends.
-func (kr *keyring) runReseal(ctx context.Context, raft *cluster.Raft) {
+func (kr *keyring) runReencryption(ctx context.Context, raft *cluster.Raft) {
 	periodic.Repeat(ctx, resealEvery, raft.WatchLeadership, func(ctx context.Context) {
 		if !raft.IsLeader() {
 			return
 		}
-		if err := kr.reseal(ctx); err != nil && ctx.Err() == nil {
+		if err := kr.reencryptAllSecrets(ctx); err != nil && ctx.Err() == nil {
 			kr.logger.Warn("can't encrypt stored secrets again", "err", err)
 		}
 	})
@@ -43,18 +43,18 @@ type sealedKind struct {
 	old  func(*secrets.Sealer) (staleSecrets, error)
 }
 
-func (kr *keyring) sealedKinds() []sealedKind {
+func (kr *keyring) encryptedSecretKinds() []sealedKind {
 	return []sealedKind{
-		{"JSONBin access keys", cluster.SealAccessKeys, kr.staleAccessKeys},
-		{"S3 keys", cluster.SealS3Keys, kr.staleS3Keys},
-		{"burn-after-read pastes", cluster.SealNotes, kr.staleNotes},
-		{"tokens of event targets", cluster.SealWebhooks, kr.staleWebhookTokens},
+		{"JSONBin access keys", cluster.SealAccessKeys, kr.accessKeysToReencrypt},
+		{"S3 keys", cluster.SealS3Keys, kr.s3KeysToReencrypt},
+		{"burn-after-read pastes", cluster.SealNotes, kr.notesToReencrypt},
+		{"tokens of event targets", cluster.SealWebhooks, kr.webhookTokensToReencrypt},
 	}
 }
 
-// reseal re-encrypts all secrets that are encrypted with an old key.
-func (kr *keyring) reseal(ctx context.Context) error {
-	for _, of := range kr.sealedKinds() {
+// reencryptAllSecrets re-encrypts all secrets that are encrypted with an old key.
+func (kr *keyring) reencryptAllSecrets(ctx context.Context) error {
+	for _, of := range kr.encryptedSecretKinds() {
 		sealer, err := kr.sealer(of.kind)
 		if err != nil {
 			return err
@@ -64,7 +64,7 @@ func (kr *keyring) reseal(ctx context.Context) error {
 			if err != nil {
 				return err
 			}
-			if err := kr.resealStale(ctx, of.what, old); err != nil {
+			if err := kr.reencryptStaleSecrets(ctx, of.what, old); err != nil {
 				return err
 			}
 			more = old.more
@@ -80,7 +80,7 @@ type staleSecrets struct {
 	unopened int            // secrets that no key of this node can decrypt
 }
 
-func (kr *keyring) resealStale(ctx context.Context, what string, old staleSecrets) error {
+func (kr *keyring) reencryptStaleSecrets(ctx context.Context, what string, old staleSecrets) error {
 	for _, c := range old.again {
 		switch err := kr.state.RunCommand(ctx, c); {
 		case err == nil, storage.KindOf(err) == storage.KindNotFound, storage.KindOf(err) == storage.KindConflict:
@@ -96,19 +96,19 @@ func (kr *keyring) resealStale(ctx context.Context, what string, old staleSecret
 	return nil
 }
 
-func (kr *keyring) staleAccessKeys(sealer *secrets.Sealer) (staleSecrets, error) {
-	return kr.staleKeys(sealer, accounts.APIJSONBin, func(k meta.Key, sealed []byte) meta.Command {
+func (kr *keyring) accessKeysToReencrypt(sealer *secrets.Sealer) (staleSecrets, error) {
+	return kr.apiKeysToReencrypt(sealer, accounts.APIJSONBin, func(k meta.Key, sealed []byte) meta.Command {
 		return meta.UpdateAccessKey{Account: k.Account, ID: k.ID, Sealed: &sealed}
 	})
 }
 
-func (kr *keyring) staleS3Keys(sealer *secrets.Sealer) (staleSecrets, error) {
-	return kr.staleKeys(sealer, meta.APIS3, func(k meta.Key, sealed []byte) meta.Command { return meta.ResealS3Key{ID: k.ID, Sealed: sealed} })
+func (kr *keyring) s3KeysToReencrypt(sealer *secrets.Sealer) (staleSecrets, error) {
+	return kr.apiKeysToReencrypt(sealer, meta.APIS3, func(k meta.Key, sealed []byte) meta.Command { return meta.ResealS3Key{ID: k.ID, Sealed: sealed} })
 }
 
-// staleKeys finds the API keys, for the given API, whose secrets are encrypted with an old encryption key.
+// apiKeysToReencrypt finds the API keys, for the given API, whose secrets are encrypted with an old encryption key.
 // For each one it calls `again` to build the command that stores the re-encrypted secret.
-func (kr *keyring) staleKeys(sealer *secrets.Sealer, api string, again func(k meta.Key, sealed []byte) meta.Command) (old staleSecrets, err error) {
+func (kr *keyring) apiKeysToReencrypt(sealer *secrets.Sealer, api string, again func(k meta.Key, sealed []byte) meta.Command) (old staleSecrets, err error) {
 	err = kr.state.Applied.ForEachSealedKey(func(k meta.Key) bool {
 		if k.API != api {
 			return true
@@ -128,8 +128,8 @@ func (kr *keyring) staleKeys(sealer *secrets.Sealer, api string, again func(k me
 
 var errEnough = errors.New("enough was gathered")
 
-// staleNotes finds the burn-after-read notes whose own key is encrypted with an old encryption key.
-func (kr *keyring) staleNotes(sealer *secrets.Sealer) (old staleSecrets, err error) {
+// notesToReencrypt finds the burn-after-read notes whose own key is encrypted with an old encryption key.
+func (kr *keyring) notesToReencrypt(sealer *secrets.Sealer) (old staleSecrets, err error) {
 	err = kr.state.Applied.ForEachSealedNote(func(note meta.Note) error {
 		key, current, err := notes.DecryptNoteKey(sealer, note)
 		switch {
@@ -149,8 +149,8 @@ func (kr *keyring) staleNotes(sealer *secrets.Sealer) (old staleSecrets, err err
 	return old, err
 }
 
-// staleWebhookTokens finds the webhooks whose authorization tokens are encrypted with an old key.
-func (kr *keyring) staleWebhookTokens(sealer *secrets.Sealer) (old staleSecrets, err error) {
+// webhookTokensToReencrypt finds the webhooks whose authorization tokens are encrypted with an old key.
+func (kr *keyring) webhookTokensToReencrypt(sealer *secrets.Sealer) (old staleSecrets, err error) {
 	all, err := kr.fsm.Webhooks()
 	for _, t := range all {
 		if len(t.Sealed) == 0 {

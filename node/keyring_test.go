@@ -22,7 +22,7 @@ func TestKeyringFollowsRotation(t *testing.T) {
 	if reason, err := rotated.countUndecryptable(t.Context()); err != nil || reason.Count != 1 {
 		t.Errorf("before re-encryption: %+v, %v; want one unreadable secret", reason, err)
 	}
-	mustSucceed(t, newKeyring(p.localView, parseTrust(t, second, first), p.state).reseal(t.Context()))
+	mustSucceed(t, newKeyring(p.localView, parseTrust(t, second, first), p.state).reencryptAllSecrets(t.Context()))
 	if reason, err := rotated.countUndecryptable(t.Context()); err != nil || reason.Count != 0 {
 		t.Errorf("after re-encryption: %+v, %v; want no unreadable secret", reason, err)
 	}

@@ -49,8 +49,8 @@ type leaderLoop struct {
 
 func newLeaderLoop(o leaderLoopOptions) *leaderLoop { return &leaderLoop{leaderLoopOptions: o} }
 
-// run does the tasks until ctx ends, whenever this node is the leader.
-func (l *leaderLoop) run(ctx context.Context, raft *cluster.Raft) {
+// runTasksWhileLeader does the tasks until ctx ends, whenever this node is the leader.
+func (l *leaderLoop) runTasksWhileLeader(ctx context.Context, raft *cluster.Raft) {
 	leadership, stopLeadership := raft.WatchLeadership()
 	defer stopLeadership()
 	changes, stopChanges := l.fsm.Watch()
@@ -59,11 +59,11 @@ func (l *leaderLoop) run(ctx context.Context, raft *cluster.Raft) {
 	defer timer.Stop()
 	var cleaning sync.WaitGroup
 	defer cleaning.Wait()
-	cleaning.Go(func() { newJanitor(l.localView, raft, l.state, l.clock).run(ctx) })
+	cleaning.Go(func() { newJanitor(l.localView, raft, l.state, l.clock).runCleanupWhileLeader(ctx) })
 	for {
 		l.clock.estimateTimes() // called for its side effect: the first call after a log entry starts counting the running time
 		if raft.IsLeader() {
-			l.tick(ctx, raft)
+			l.runTasksOnce(ctx, raft)
 		}
 		select {
 		case <-ctx.Done():
@@ -75,11 +75,11 @@ func (l *leaderLoop) run(ctx context.Context, raft *cluster.Raft) {
 	}
 }
 
-func (l *leaderLoop) tick(ctx context.Context, raft *cluster.Raft) {
+func (l *leaderLoop) runTasksOnce(ctx context.Context, raft *cluster.Raft) {
 	if !l.commitTermStart(ctx, raft) {
 		return
 	}
-	warnOfFailure(l.logger, "advancing the cluster's time failed", l.advanceTime(ctx))
+	warnOfFailure(l.logger, "advancing the cluster's time failed", l.advanceClusterClock(ctx))
 	warnOfFailure(l.logger, "raising the cluster's level failed", l.raiseLevel(ctx, raft))
 	warnOfFailure(l.logger, "storing the settings failed", l.storeInitialSettings(ctx, raft))
 	warnOfFailure(l.logger, "changing the ring failed", l.proposeRing(ctx, raft))
@@ -219,9 +219,9 @@ func sameRingMembers(ring, now []storage.RingNode) bool {
 // entries, so an idle leader commits an empty command at least this often.
 const idleTick = time.Minute
 
-// advanceTime updates the cluster's replicated clock, which advances only with log entries. It commits an empty
+// advanceClusterClock updates the cluster's replicated clock, which advances only with log entries. It commits an empty
 // command (a Tick) if nothing was committed for a while, or if the voters' wall clocks have jumped.
-func (l *leaderLoop) advanceTime(ctx context.Context) error {
+func (l *leaderLoop) advanceClusterClock(ctx context.Context) error {
 	s, now := l.fsm.Settings(), l.clock.estimateTimes()
 	pause := min(idleTick.Milliseconds(), s.DeletionGraceSeconds*1000/4, s.ClockProofMillis()/4)
 	idle := now.Running-l.fsm.Times().Running >= pause

@@ -55,7 +55,7 @@ func (l *leaderLoop) raiseLevel(ctx context.Context, raft *cluster.Raft) error {
 	}
 	l.levels = time.Now()
 	term, asked := raft.Term(), l.memberIDs(raft)
-	level := l.manager.commonLevel(ctx, asked)
+	level := l.manager.highestCommonLevel(ctx, asked)
 	if level <= l.fsm.Level() {
 		return nil
 	}
@@ -89,9 +89,9 @@ func (mm *memberManager) commitLevel(ctx context.Context, raft *cluster.Raft, te
 	return nil
 }
 
-// commonLevel asks the given members for their feature levels, and returns the highest level that all of
+// highestCommonLevel asks the given members for their feature levels, and returns the highest level that all of
 // them support. If a member does not answer, it returns the lowest level, [meta.LevelReleased].
-func (mm *memberManager) commonLevel(ctx context.Context, asked []storage.NodeID) meta.Level {
+func (mm *memberManager) highestCommonLevel(ctx context.Context, asked []storage.NodeID) meta.Level {
 	others := slices.DeleteFunc(slices.Clone(asked), func(id storage.NodeID) bool { return id == mm.selfID() })
 	if len(others) == len(asked) {
 		return meta.LevelReleased // this node is not in the member list yet
@@ -108,9 +108,9 @@ func (mm *memberManager) commonLevel(ctx context.Context, asked []storage.NodeID
 	return level
 }
 
-// checkVersion returns an error for a node whose version does not support the cluster's
+// checkSupportsClusterLevel returns an error for a node whose version does not support the cluster's
 // feature level.
-func (mm *memberManager) checkVersion(ctx context.Context, q peer.JoinRequest) error {
+func (mm *memberManager) checkSupportsClusterLevel(ctx context.Context, q peer.JoinRequest) error {
 	if err := mm.reads.catchUp(ctx); err != nil { // an earlier leader may have raised the level
 		return err
 	}
@@ -119,7 +119,7 @@ func (mm *memberManager) checkVersion(ctx context.Context, q peer.JoinRequest) e
 		return nil
 	}
 	return &storage.Error{
-		Op: "node.checkVersion", Kind: storage.KindForbidden, Code: "old_version",
+		Op: "node.checkSupportsClusterLevel", Kind: storage.KindForbidden, Code: "old_version",
 		Text: fmt.Sprintf("this cluster needs ringbin %s or a later version (cluster level %d), and the node runs version %s (level %d): install the cluster's version on it and start it again",
 			cmp.Or(mm.cfg.Version, "unnamed"), level, cmp.Or(q.Version, "unnamed"), q.Level),
 	}

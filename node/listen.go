@@ -70,7 +70,7 @@ func (n *Node) serveHTTP(h Handlers) {
 	} else {
 		httpserver.RaiseHeaderLimit(n.public)
 	}
-	if site := n.cfg.siteSharingDomain(); site != "" {
+	if site := n.cfg.siteHostSharingS3Domain(); site != "" {
 		n.logger.Warn("pages in public buckets can set cookies for the site: if untrusted users have buckets, give s3-domain a registered domain of its own",
 			"s3_domain", n.cfg.S3Domain, "site", site)
 	}

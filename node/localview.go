@@ -75,17 +75,18 @@ func (v *localView) memberIDs(raft *cluster.Raft) []storage.NodeID {
 	return ids
 }
 
-// levelToRecord returns the feature level to store in a member's replicated record. Normally that is `knows`, the highest
-// level that the member supports. It returns 0 while some member may run a version whose records lack this field.
-func (v *localView) levelToRecord(knows meta.Level) meta.Level {
+// levelForMemberRecord returns the feature level to store in a member's replicated record. Normally that is `knows`,
+// the highest level that the member supports. It returns 0 while some member may run a version whose records lack this
+// field.
+func (v *localView) levelForMemberRecord(knows meta.Level) meta.Level {
 	if v.fsm.Level() >= meta.LevelMembers {
 		return knows
 	}
 	return 0
 }
 
-// voterTarget returns how many voters a cluster with this many members should have.
-func (v *localView) voterTarget(members int) int {
+// desiredVoterCount returns how many voters a cluster with this many members should have.
+func (v *localView) desiredVoterCount(members int) int {
 	if t := v.fsm.Settings().VoterTarget; t != 0 {
 		return min(t, members)
 	}
@@ -156,9 +157,9 @@ func (v *localView) isLogFailing() bool {
 	return ok && raft.IsLogFailing()
 }
 
-// readsWithoutLeader reports whether this node is the only voter and can't write its Raft log. Raft then
+// isSoleVoterWithFailingLog reports whether this node is the only voter and can't write its Raft log. Raft then
 // has no leader, but this node's own log is enough for linearizable reads.
-func (v *localView) readsWithoutLeader() bool {
+func (v *localView) isSoleVoterWithFailingLog() bool {
 	raft, ok := v.raft()
 	return ok && raft.IsLogFailing() && raft.IsSoleVoter()
 }
@@ -172,7 +173,7 @@ func (v *localView) awaitsPromotion(raft *cluster.Raft) bool {
 		voters += boolToInt(s.Voter)
 		waits = waits || s.ID == v.selfID() && !s.Voter
 	}
-	return waits && voters < v.voterTarget(len(servers))
+	return waits && voters < v.desiredVoterCount(len(servers))
 }
 
 // hasPeers reports whether this node's cluster has other members. It skips removed members, because

@@ -35,9 +35,9 @@ type memberManager struct {
 	memberManagerOptions
 
 	joinLock chan struct{} // held while a node joins, or while the cluster's feature level is raised
-	voteLock chan struct{} // held while the voters change; see lockVotes
+	voteLock chan struct{} // held while the voters change; see lockVoterChanges
 
-	spreadTried time.Time // when spreadVotes last found no safe step; used only by the leader's loop
+	spreadTried time.Time // when balanceVotersAcrossZones last found no safe step; used only by the leader's loop
 
 	mu sync.Mutex // protects orders
 	// orders maps dead members to the nodes that replace them. It has only the
@@ -62,7 +62,7 @@ func (mm *memberManager) addMember(ctx context.Context, raft *cluster.Raft, q pe
 	case <-ctx.Done():
 		return peer.JoinReply{}, storage.E(op, storage.KindUnavailable, context.Cause(ctx))
 	}
-	if err := mm.checkVersion(ctx, q); err != nil {
+	if err := mm.checkSupportsClusterLevel(ctx, q); err != nil {
 		return peer.JoinReply{}, err
 	}
 	name, err := mm.chooseJoinName(ctx, q)
@@ -71,7 +71,7 @@ func (mm *memberManager) addMember(ctx context.Context, raft *cluster.Raft, q pe
 	}
 	record := meta.Node{
 		ID: q.ID, Name: name, Incarnation: q.Incarnation, RPC: q.RPC, Gossip: q.Gossip,
-		HTTP: q.HTTP, Zone: q.Zone, Capacity: q.Capacity, Version: q.Version, Level: mm.levelToRecord(meta.Level(q.Level)),
+		HTTP: q.HTTP, Zone: q.Zone, Capacity: q.Capacity, Version: q.Version, Level: mm.levelForMemberRecord(meta.Level(q.Level)),
 	}
 	if err := mm.state.RunCommand(ctx, meta.PutNode{Node: record}); err != nil {
 		return peer.JoinReply{}, err
@@ -103,7 +103,7 @@ func (mm *memberManager) removeNode(ctx context.Context, id storage.NodeID) erro
 	case id == mm.selfID():
 		return &storage.Error{Op: op, Kind: storage.KindConflict, Text: "the leader does not remove itself: take it out with \"ringbin cluster leave\", or ask again once another node leads"}
 	}
-	unlock, err := mm.lockVotes(ctx)
+	unlock, err := mm.lockVoterChanges(ctx)
 	if err != nil {
 		return err
 	}

@@ -43,7 +43,7 @@ func (s *Service) Leave(ctx context.Context, c accounts.Caller, id storage.NodeI
 	if slices.ContainsFunc(n.fsm.Nodes(), func(m meta.Node) bool { return m.ID != id && m.Capacity == 0 }) && n.fsm.StoringWithout(id) == 0 {
 		return Leaving{}, &storage.Error{Op: op, Kind: storage.KindConflict, Text: "the last node that stores content can't leave: add another one first"}
 	}
-	warnings, grave := n.manager.leaveConsequences(id)
+	warnings, grave := n.manager.describeRedundancyLoss(id)
 	if len(grave) > 0 && !force {
 		return Leaving{}, &storage.Error{Op: op, Kind: storage.KindConflict, Text: grave[0] + ": force is needed (--force)"}
 	}
@@ -57,9 +57,9 @@ func (s *Service) Leave(ctx context.Context, c accounts.Caller, id storage.NodeI
 	return Leaving{ID: string(id), Leaving: true, Warnings: append(grave, warnings...)}, nil
 }
 
-// leaveConsequences describes the redundancy that the cluster would lose if a member left. If `grave` is
+// describeRedundancyLoss describes the redundancy that the cluster would lose if a member left. If `grave` is
 // not empty, the member may leave only with --force.
-func (mm *memberManager) leaveConsequences(id storage.NodeID) (warnings, grave []string) {
+func (mm *memberManager) describeRedundancyLoss(id storage.NodeID) (warnings, grave []string) {
 	raft, _ := mm.raft()
 	draining := mm.fsm.DrainingNodes()
 	stay := 0
@@ -75,7 +75,7 @@ func (mm *memberManager) leaveConsequences(id storage.NodeID) (warnings, grave [
 	}
 	voters := slices.DeleteFunc(raft.Voters(), func(v storage.NodeID) bool { _, leaves := draining[v]; return leaves && v != id })
 	before, after := len(voters), len(voters)
-	if slices.Contains(voters, id) && mm.voterTarget(stay) < before {
+	if slices.Contains(voters, id) && mm.desiredVoterCount(stay) < before {
 		after--
 	} else if slices.Contains(voters, id) {
 		after = min(before, stay) // another member gets its vote
@@ -169,7 +169,7 @@ func (mm *memberManager) voteReplacementPending(ctx context.Context, raft *clust
 			voters += boolToInt(sv.Voter)
 		}
 	}
-	if !goes || voters >= mm.voterTarget(stay) {
+	if !goes || voters >= mm.desiredVoterCount(stay) {
 		return false
 	}
 	for _, sv := range servers {

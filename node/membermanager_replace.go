@@ -79,19 +79,19 @@ func (mm *memberManager) chooseJoinName(ctx context.Context, q peer.JoinRequest)
 		}
 		dead = append(dead, same...)
 	}
-	if err := mm.replaceAll(ctx, dead, q); err != nil {
+	if err := mm.markMembersReplaced(ctx, dead, q); err != nil {
 		return "", err
 	}
 	mm.recordReplaceRequest(q)
 	return name, nil
 }
 
-// replaceAll marks dead members as replaced by a joining node, unless content would then have fewer copies.
-func (mm *memberManager) replaceAll(ctx context.Context, dead []meta.Node, q peer.JoinRequest) error {
+// markMembersReplaced marks dead members as replaced by a joining node, unless content would then have fewer copies.
+func (mm *memberManager) markMembersReplaced(ctx context.Context, dead []meta.Node, q peer.JoinRequest) error {
 	for _, m := range dead {
 		if q.Capacity == 0 && mm.fsm.NeededForCopies(m.ID) {
 			return &storage.Error{
-				Op: "node.replaceAll", Kind: storage.KindConflict, Code: codeNotReplaced, Field: "no-content", Text: tooFewStoringText(mm.fsm, m.ID),
+				Op: "node.markMembersReplaced", Kind: storage.KindConflict, Code: codeNotReplaced, Field: "no-content", Text: tooFewStorageNodesMessage(mm.fsm, m.ID),
 			}
 		}
 	}
@@ -156,7 +156,7 @@ func (mm *memberManager) checkNameTakeover(ctx context.Context, same []meta.Node
 	}
 	_, term := mm.leaderTerm()
 	for _, m := range same {
-		if left := replaceAfter - mm.unreachable.DeadFor(m.ID, term); left > 0 {
+		if left := replaceAfter - mm.unreachable.DowntimeInTerm(m.ID, term); left > 0 {
 			return &storage.Error{
 				Op: op, Kind: storage.KindUnavailable, Code: codeNameWaits,
 				Text: fmt.Sprintf("the member %s has this name and is unreachable: this node takes its place if that lasts another %s; start with --replace %s to take it now, or choose another --name",
@@ -254,5 +254,5 @@ func (mm *memberManager) canRemoveReplaced(old, successor storage.NodeID) bool {
 		}
 	}
 	_, term := mm.leaderTerm()
-	return mm.unreachable.DeadFor(old, term) >= replaceAfter
+	return mm.unreachable.DowntimeInTerm(old, term) >= replaceAfter
 }

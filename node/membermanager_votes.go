@@ -15,8 +15,8 @@ import (
 // spreadRetry is the pause after the leader wanted to move a vote, but a member was not healthy enough.
 const spreadRetry = 2 * time.Second
 
-// seats returns the members of Raft's configuration with their zones. None is marked as healthy.
-func (v *localView) seats() []layout.Seat {
+// raftMembersWithZones returns the members of Raft's configuration with their zones. None is marked as healthy.
+func (v *localView) raftMembersWithZones() []layout.Seat {
 	raft, ok := v.raft()
 	if !ok {
 		return nil
@@ -29,20 +29,20 @@ func (v *localView) seats() []layout.Seat {
 	return seats
 }
 
-// lockVotes waits until no other change of the voters is in progress. A change that counted the voters
+// lockVoterChanges waits until no other change of the voters is in progress. A change that counted the voters
 // halfway through another one would give or take one vote too many.
-func (mm *memberManager) lockVotes(ctx context.Context) (unlock func(), err error) {
+func (mm *memberManager) lockVoterChanges(ctx context.Context) (unlock func(), err error) {
 	select {
 	case mm.voteLock <- struct{}{}:
 		return func() { <-mm.voteLock }, nil
 	case <-ctx.Done():
-		return nil, storage.E("node.lockVotes", storage.KindUnavailable, context.Cause(ctx))
+		return nil, storage.E("node.lockVoterChanges", storage.KindUnavailable, context.Cause(ctx))
 	}
 }
 
 // adjustVoters gives the cluster enough voters, and spreads them over the zones.
 func (mm *memberManager) adjustVoters(ctx context.Context, raft *cluster.Raft) error {
-	unlock, err := mm.lockVotes(ctx)
+	unlock, err := mm.lockVoterChanges(ctx)
 	if err != nil {
 		return err
 	}
@@ -50,18 +50,18 @@ func (mm *memberManager) adjustVoters(ctx context.Context, raft *cluster.Raft) e
 	if err := mm.promoteVoters(ctx, raft, ""); err != nil {
 		return err
 	}
-	return mm.spreadVotes(ctx, raft)
+	return mm.balanceVotersAcrossZones(ctx, raft)
 }
 
 // promoteVoters promotes up-to-date non-voters until the cluster has enough voters, from the zones with the fewest
 // votes first. The count excludes members that are leaving, and the member `going`, which is about to be removed.
 // So their replacements are promoted before they are gone. The caller must hold voteLock.
 func (mm *memberManager) promoteVoters(ctx context.Context, raft *cluster.Raft, going storage.NodeID) error {
-	seats := slices.DeleteFunc(mm.seats(), func(s layout.Seat) bool { return s.ID == going || mm.isLeaving(s.ID) })
+	seats := slices.DeleteFunc(mm.raftMembersWithZones(), func(s layout.Seat) bool { return s.ID == going || mm.isLeaving(s.ID) })
 	for i := range seats {
 		seats[i].Healthy = mm.isMember(seats[i].ID) // until it is asked
 	}
-	for layout.CountVoters(seats) < mm.voterTarget(len(seats)) {
+	for layout.CountVoters(seats) < mm.desiredVoterCount(len(seats)) {
 		next, found := layout.NextVoterCandidate(seats)
 		if !found {
 			return nil // the next call tries again
@@ -86,11 +86,12 @@ func (mm *memberManager) promote(ctx context.Context, raft *cluster.Raft, s layo
 	return nil
 }
 
-// spreadVotes takes one step towards an even spread of the votes over the zones; see [layout.NextVoteChange].
-// It waits for the end of a rolling upgrade, because a leader of an older version would not finish a move. It also
-// waits while members leave, because their successors are surplus voters on purpose. The caller must hold voteLock.
-func (mm *memberManager) spreadVotes(ctx context.Context, raft *cluster.Raft) error {
-	term, seats := raft.Term(), mm.seats()
+// balanceVotersAcrossZones takes one step towards an even spread of the votes over the zones; see
+// [layout.NextVoteChange]. It waits for the end of a rolling upgrade, because a leader of an older version would not
+// finish a move. It also waits while members leave, because their successors are surplus voters on purpose. The caller
+// must hold voteLock.
+func (mm *memberManager) balanceVotersAcrossZones(ctx context.Context, raft *cluster.Raft) error {
+	term, seats := raft.Term(), mm.raftMembersWithZones()
 	unsettled := func(s layout.Seat) bool { return !mm.isMember(s.ID) || mm.isLeaving(s.ID) }
 	if mm.fsm.Level() < meta.Level4 || time.Since(mm.spreadTried) < spreadRetry || slices.ContainsFunc(seats, unsettled) {
 		return nil
@@ -100,11 +101,11 @@ func (mm *memberManager) spreadVotes(ctx context.Context, raft *cluster.Raft) er
 		_, unreachable := mm.unreachable.Since(s.ID)
 		seats[i].Healthy = !unreachable
 	}
-	target := mm.voterTarget(len(seats))
+	target := mm.desiredVoterCount(len(seats))
 	if _, ok := layout.NextVoteChange(seats, target, mm.selfID()); !ok {
 		return nil
 	}
-	mm.verifyHealthy(ctx, raft, seats)
+	mm.unmarkLaggingMembers(ctx, raft, seats)
 	s, ok := layout.NextVoteChange(seats, target, mm.selfID())
 	switch {
 	case !ok || raft.Term() != term: // another leader may have changed the voters in between
@@ -120,8 +121,8 @@ func (mm *memberManager) spreadVotes(ctx context.Context, raft *cluster.Raft) er
 	return nil
 }
 
-// verifyHealthy asks the members that are marked as healthy, and unmarks those that have not caught up.
-func (mm *memberManager) verifyHealthy(ctx context.Context, raft *cluster.Raft, seats []layout.Seat) {
+// unmarkLaggingMembers asks the members that are marked as healthy, and unmarks those that have not caught up.
+func (mm *memberManager) unmarkLaggingMembers(ctx context.Context, raft *cluster.Raft, seats []layout.Seat) {
 	var ids []storage.NodeID
 	for _, s := range seats {
 		if s.Healthy {

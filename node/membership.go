@@ -62,9 +62,9 @@ func newMembership(o membershipOptions) *membership {
 	return ms
 }
 
-// becomeMember makes this node a member, of a new cluster or of the one that it finds.
+// bootstrapOrJoin makes this node a member, of a new cluster or of the one that it finds.
 // It returns once this node's Raft log contains the membership.
-func (ms *membership) becomeMember(ctx context.Context, raft *cluster.Raft) error {
+func (ms *membership) bootstrapOrJoin(ctx context.Context, raft *cluster.Raft) error {
 	// A node that stopped halfway through joining has Raft state, but no cluster id yet. Such a node
 	// resumes the join.
 	id := ms.dir.Identity()
@@ -73,11 +73,11 @@ func (ms *membership) becomeMember(ctx context.Context, raft *cluster.Raft) erro
 		return ms.recoverClusterID()
 	}
 	if joining && len(ms.cfg.Join) == 0 {
-		return storage.Invalid("node.becomeMember", "", "join", "this node was joining a cluster: the addresses are needed once more")
+		return storage.Invalid("node.bootstrapOrJoin", "", "join", "this node was joining a cluster: the addresses are needed once more")
 	}
 	if ms.cfg.NoContent && len(ms.cfg.Join) == 0 { // checked before the node commits itself to founding a cluster
 		return &storage.Error{
-			Op: "node.becomeMember", Kind: storage.KindInvalid,
+			Op: "node.bootstrapOrJoin", Kind: storage.KindInvalid,
 			Text: "no-content: this node would be the only member, so nothing could be stored: give --join with the addresses of nodes that store content",
 		}
 	}
@@ -87,7 +87,7 @@ func (ms *membership) becomeMember(ctx context.Context, raft *cluster.Raft) erro
 	}
 	if joining && res.Member == nil {
 		return &storage.Error{
-			Op: "node.becomeMember", Kind: storage.KindConflict,
+			Op: "node.bootstrapOrJoin", Kind: storage.KindConflict,
 			Text: "this node was joining a cluster and found none: wipe its data directory to found one",
 		}
 	}
@@ -125,7 +125,7 @@ func (ms *membership) recoverClusterID() error {
 
 func (ms *membership) setClusterID(id string) error {
 	ms.addresses.former.MarkAsMember(id)
-	line := ms.addresses.joinLine() // the accepted --join line: see checkJoinLine
+	line := ms.addresses.canonicalJoinList() // the accepted --join line: see checkJoinList
 	return ms.dir.UpdateIdentity(func(r *datadir.Identity) { r.Cluster, r.Join, r.WrongJoin = id, &line, "" })
 }
 
@@ -171,14 +171,14 @@ func (ms *membership) ownMemberRecord() meta.Node {
 	return meta.Node{
 		ID: ms.selfID(), Name: ms.nodeName(), Incarnation: ms.dir.Identity().Incarnation,
 		RPC: at.RPC, Gossip: at.Gossip, HTTP: at.HTTP,
-		Zone: ms.cfg.Zone, Capacity: ms.capacity(), Version: ms.cfg.Version, Level: ms.levelToRecord(ms.fsm.KnownLevel()),
+		Zone: ms.cfg.Zone, Capacity: ms.capacity(), Version: ms.cfg.Version, Level: ms.levelForMemberRecord(ms.fsm.KnownLevel()),
 	}
 }
 
-// run runs the background tasks of a member until ctx ends. It keeps this node's entry in the replicated
+// runPeriodicTasks runs the background tasks of a member until ctx ends. It keeps this node's entry in the replicated
 // member list current, and saves the peers' addresses for the next start. It also notifies the replicator when
 // the hash ring changes, and detects whether this node was removed.
-func (ms *membership) run(ctx context.Context) {
+func (ms *membership) runPeriodicTasks(ctx context.Context) {
 	changes, stop := ms.fsm.Watch()
 	defer stop()
 	timer := time.NewTicker(announceEvery)
@@ -188,7 +188,7 @@ func (ms *membership) run(ctx context.Context) {
 		if g := ms.gossipNow.Load(); g != nil { // reopenGossip replaces it
 			peersChanged = g.Changes()
 		}
-		ms.tick(ctx)
+		ms.runTasksOnce(ctx)
 		select {
 		case <-ctx.Done():
 			return
@@ -203,7 +203,7 @@ func (ms *membership) run(ctx context.Context) {
 	}
 }
 
-func (ms *membership) tick(ctx context.Context) {
+func (ms *membership) runTasksOnce(ctx context.Context) {
 	raft, ok := ms.raft()
 	if !ok {
 		return
@@ -221,7 +221,7 @@ func (ms *membership) tick(ctx context.Context) {
 	ms.resolveNameConflict()
 	if m, ok := ms.fsm.Node(ms.selfID()); ms.inRaftConfiguration(ms.selfID()) && (!ok || m != ms.ownMemberRecord()) {
 		if err := ms.state.RunCommand(ctx, meta.PutNode{Node: ms.ownMemberRecord()}); storage.CodeOf(err) == meta.CodeNeededForCopies {
-			ms.stopNeededForCopies()
+			ms.stopBecauseReplicasNeeded()
 		} else if err != nil {
 			ms.logger.Debug("own record not written yet", "err", err)
 		}

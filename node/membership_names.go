@@ -176,9 +176,9 @@ func formatMemberIDs(members []meta.Node) string {
 	return strings.Join(ids, " or ")
 }
 
-// replaceCommand returns the shell command that starts a replacement for a dead member. If an
+// replacementShellCommand returns the shell command that starts a replacement for a dead member. If an
 // operator chose the dead member's name, the command gives the new node that name.
-func replaceCommand(dead meta.Node, members []meta.Node, join []string) string {
+func replacementShellCommand(dead meta.Node, members []meta.Node, join []string) string {
 	name := ""
 	if !hasDefaultName(dead) && len(membersNamed(members, dead.Name)) == 1 {
 		name = " --name " + health.ShellQuote(dead.Name)

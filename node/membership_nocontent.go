@@ -21,22 +21,23 @@ func (ms *membership) capacity() uint64 {
 	return 0
 }
 
-// stopNeededForCopies stops a member that was restarted with Config.NoContent although the cluster needs its copies.
-func (ms *membership) stopNeededForCopies() {
+// stopBecauseReplicasNeeded stops a member that was restarted with Config.NoContent although the cluster needs its
+// copies.
+func (ms *membership) stopBecauseReplicasNeeded() {
 	ms.faults.recordFatal("the cluster needs its replicas", &storage.Error{
-		Op: "node.stopNeededForCopies", Kind: storage.KindConflict, Field: "no-content",
-		Text: tooFewStoringText(ms.fsm, ms.selfID()),
+		Op: "node.stopBecauseReplicasNeeded", Kind: storage.KindConflict, Field: "no-content",
+		Text: tooFewStorageNodesMessage(ms.fsm, ms.selfID()),
 	})
 }
 
-// tooFewStoringText explains why a node with Config.NoContent can't take the place of the member `id`.
-func tooFewStoringText(fsm *meta.FSM, id storage.NodeID) string {
+// tooFewStorageNodesMessage explains why a node with Config.NoContent can't take the place of the member `id`.
+func tooFewStorageNodesMessage(fsm *meta.FSM, id storage.NodeID) string {
 	return fmt.Sprintf("no-content: the setting copies is %d, and the number of nodes that store content would fall to %d: "+
 		"start this node without --no-content, then add a node or lower the setting", fsm.Settings().Copies, fsm.StoringWithout(id))
 }
 
-// allLackContent reports whether there are members, and none of them stores content.
-func (v *localView) allLackContent() bool {
+// noMemberStoresContent reports whether there are members, and none of them stores content.
+func (v *localView) noMemberStoresContent() bool {
 	members := v.fsm.Nodes()
 	return len(members) > 0 && !slices.ContainsFunc(members, func(m meta.Node) bool { return m.Capacity > 0 })
 }

@@ -19,7 +19,7 @@ func TestMembershipRegistersNode(t *testing.T) {
 		t.Errorf("cluster %q, want %q", got, want)
 	}
 	wait.For(t, partsTimeout, "the node's record", func() bool {
-		p.membership.tick(t.Context())
+		p.membership.runTasksOnce(t.Context())
 		return p.isMember(p.selfID())
 	})
 	if m, _ := p.fsm.Node(p.selfID()); m.Name != "first" || m.RPC != p.addresses.advertisedAddresses().RPC || p.dir.Identity().Peers[m.ID] != m.RPC {

@@ -78,7 +78,7 @@ func newMonitor(o monitorOptions) *monitor {
 // checkHealth asks every member for its status and updates this node's health.
 func (mon *monitor) checkHealth(ctx context.Context) {
 	began := time.Now()
-	unlisted := mon.unlistedMembers()
+	unlisted := mon.serversMissingFromMetadata()
 	ids := append(mon.otherMembers(), unlisted...)
 	asking, cancel := context.WithTimeout(ctx, statusTimeout)
 	responses := mon.clock.queryStatuses(asking, ids, mon.clock.readClock())
@@ -123,7 +123,7 @@ func (mon *monitor) checkHealth(ctx context.Context) {
 			mon.logger.Warn("leadership not handed over with a clock that is off", "err", err)
 		}
 	} else if ok && ctx.Err() == nil && raft.IsLeader() {
-		mon.handOverIfDiskSlow(ctx, raft, statuses)
+		mon.transferLeadershipIfDiskSlow(ctx, raft, statuses)
 	}
 }
 
@@ -181,14 +181,14 @@ func (mon *monitor) collectHealthReasons(statuses map[storage.NodeID]peer.Status
 	add(health.CodeNoTolerance, mon.countNoFaultTolerance(statuses), "one more voter lost and nothing can be written")
 	reasons = append(reasons, health.DriveReasons(statuses)...)
 	reasons = append(reasons, mon.selfReportedReasons(statuses, size)...)
-	reasons = append(append(reasons, health.RebuildReasons(statuses)...), health.ZoneReasons(mon.seats())...)
+	reasons = append(append(reasons, health.RebuildReasons(statuses)...), health.ZoneReasons(mon.raftMembersWithZones())...)
 	reasons = append(reasons, health.ClockJumpReasons(mon.clock.estimateTimes(), time.Duration(mon.fsm.Settings().ClockProofMillis())*time.Millisecond)...)
-	reasons = append(reasons, health.CertificateReasons(statuses, time.UnixMilli(mon.clock.expiryNow()))...)
+	reasons = append(reasons, health.CertificateReasons(statuses, time.UnixMilli(mon.clock.nowForExpiry()))...)
 	reasons = append(append(reasons, health.ExposedSecretReasons(mon.cfg.worldReadableSecrets())...), health.UntrustedProxyReasons(mon.untrustedProxy.Load(), mon.cfg.TrustedProxies, time.Now())...)
 	reasons = append(reasons, health.WrongLinkReasons(mon.wrongLinks.Load(), time.Now())...)
 	reasons = append(reasons, health.AbuseReportReasons(mon.fsm.RecordCounts().Reports)...)
 	if seen, last, err := mon.fsm.LastObservation(); err == nil { // after an error the node halts
-		reasons = append(reasons, health.BackupReasons(seen.Since, last.Date, mon.clock.expiryNow())...)
+		reasons = append(reasons, health.BackupReasons(seen.Since, last.Date, mon.clock.nowForExpiry())...)
 	}
 	reasons = append(reasons, mon.backups.healthReasons(time.Now())...)
 	paused := mon.pausedWebhooks()
@@ -249,7 +249,7 @@ func (mon *monitor) selfReportedReasons(statuses map[storage.NodeID]peer.Status,
 		}
 	}
 	raft, _ := mon.raft()
-	if wanting := int64(mon.voterTarget(size) - len(raft.Voters())); wanting > 0 {
+	if wanting := int64(mon.desiredVoterCount(size) - len(raft.Voters())); wanting > 0 {
 		reasons = append(reasons, health.Reason{Code: health.CodeVoters, Count: wanting, Text: "members that should vote and do not yet"})
 	}
 	return reasons
@@ -289,8 +289,9 @@ func (mon *monitor) currentHealth() health.Health {
 	return out
 }
 
-// lastCheck returns the statuses of the members that answered the last health check, and the current health problems.
-func (mon *monitor) lastCheck() (map[storage.NodeID]peer.Status, []health.Reason) {
+// lastHealthCheck returns the statuses of the members that answered the last health check, and the current health
+// problems.
+func (mon *monitor) lastHealthCheck() (map[storage.NodeID]peer.Status, []health.Reason) {
 	reasons := mon.currentHealth().Reasons
 	return mon.lastStatuses(), reasons
 }
@@ -341,7 +342,7 @@ func (mon *monitor) downMembers(statuses map[storage.NodeID]peer.Status) []healt
 			ID: string(m.ID), Name: m.Name, RPC: m.RPC, Since: since.UTC().Truncate(time.Second), OtherSecret: mon.unreachable.HadOtherSecret(m.ID),
 		}
 		if responding > voters/2 && !is.OtherSecret {
-			is.Replace = replaceCommand(m, members, join)
+			is.Replace = replacementShellCommand(m, members, join)
 		}
 		down = append(down, is)
 	}
@@ -409,9 +410,9 @@ func (mon *monitor) notReadyReasons() []health.Reason {
 		reasons = append(reasons, r)
 	}
 	cur, _ := mon.fsm.Ring()
-	leaderless := cur == nil || time.Since(raft.LastContact()) > mon.cfg.MaxStale && !mon.readsWithoutLeader()
+	leaderless := cur == nil || time.Since(raft.LastContact()) > mon.cfg.MaxStale && !mon.isSoleVoterWithFailingLog()
 	why := "no leader, or this node cannot reach a quorum"
-	if cur == nil && mon.allLackContent() {
+	if cur == nil && mon.noMemberStoresContent() {
 		why = "every member runs with --no-content: start a node that stores content"
 	}
 	add(leaderless, health.CodeNoLeader, why)

@@ -64,10 +64,10 @@ func wasSecretReplaced(proven, marks []string) bool {
 	return len(proven) > 0 && !slices.ContainsFunc(proven, func(mark string) bool { return slices.Contains(marks, mark) })
 }
 
-// unlistedMembers returns the other servers of Raft's configuration that the metadata does not list, until
+// serversMissingFromMetadata returns the other servers of Raft's configuration that the metadata does not list, until
 // this node has reached a leader. The metadata is not synced to disk, so after a crash it may lack members,
 // and without a leader the node can't apply its log again.
-func (mon *monitor) unlistedMembers() []storage.NodeID {
+func (mon *monitor) serversMissingFromMetadata() []storage.NodeID {
 	raft, ok := mon.raft()
 	if !ok || mon.keys.secretProven.Load() {
 		return nil
@@ -84,7 +84,7 @@ func (mon *monitor) unlistedMembers() []storage.NodeID {
 // secretMismatchReasons returns a health reason if members have another cluster secret than this node.
 func (mon *monitor) secretMismatchReasons(down []health.DownMember) []health.Reason {
 	down = slices.Clone(down)
-	for _, id := range mon.unlistedMembers() {
+	for _, id := range mon.serversMissingFromMetadata() {
 		addr, _ := mon.addresses.resolve(id)
 		down = append(down, health.DownMember{ID: string(id), Name: string(id), RPC: addr, OtherSecret: mon.unreachable.HadOtherSecret(id)})
 	}

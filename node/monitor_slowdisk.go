@@ -28,9 +28,9 @@ type slowDisk struct {
 	left  time.Time  // when this node last handed leadership over because of its disk
 }
 
-// shouldHandOver reports whether to hand leadership over now. The argument `quicker` is true if another
+// shouldTransferLeadership reports whether to hand leadership over now. The argument `quicker` is true if another
 // voter's disk is much quicker.
-func (s *slowDisk) shouldHandOver(quicker bool) bool {
+func (s *slowDisk) shouldTransferLeadership(quicker bool) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	now := time.Now()
@@ -45,15 +45,16 @@ func (s *slowDisk) shouldHandOver(quicker bool) bool {
 	return false
 }
 
-// recordHandOver records that this node hands leadership over because of its disk.
-func (s *slowDisk) recordHandOver() {
+// recordLeadershipTransfer records that this node hands leadership over because of its disk.
+func (s *slowDisk) recordLeadershipTransfer() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.left, s.since = time.Now(), time.Time{}
 }
 
-// handOverIfDiskSlow hands leadership over if this leader's disk is slow and another voter's disk is much quicker.
-func (mon *monitor) handOverIfDiskSlow(ctx context.Context, raft *cluster.Raft, statuses map[storage.NodeID]peer.Status) {
+// transferLeadershipIfDiskSlow hands leadership over if this leader's disk is slow and another voter's disk is much
+// quicker.
+func (mon *monitor) transferLeadershipIfDiskSlow(ctx context.Context, raft *cluster.Raft, statuses map[storage.NodeID]peer.Status) {
 	own := mon.logWrites.MedianDuration()
 	var quick []storage.NodeID
 	for _, id := range raft.Voters() {
@@ -61,11 +62,11 @@ func (mon *monitor) handOverIfDiskSlow(ctx context.Context, raft *cluster.Raft, 
 			quick = append(quick, id)
 		}
 	}
-	if !mon.slowDisk.shouldHandOver(len(quick) > 0) {
+	if !mon.slowDisk.shouldTransferLeadership(len(quick) > 0) {
 		return
 	}
 	mon.logger.Warn("leadership goes to a node with a quicker disk", "log_write", own)
-	mon.slowDisk.recordHandOver() // a failed attempt counts too: Raft accepts no entries during it
+	mon.slowDisk.recordLeadershipTransfer() // a failed attempt counts too: Raft accepts no entries during it
 	if err := transferLeadership(ctx, raft, quick...); err != nil {
 		mon.logger.Warn("leadership not handed over with a slow disk", "err", err)
 	}

@@ -23,12 +23,12 @@ func TestLeaveSlowDisk(t *testing.T) {
 			{slowDiskPause / 2, true, true},
 		} {
 			time.Sleep(step.after)
-			leave := s.shouldHandOver(step.quicker)
+			leave := s.shouldTransferLeadership(step.quicker)
 			if leave != step.leave {
 				t.Errorf("step %d: leave %v", i, leave)
 			}
 			if leave {
-				s.recordHandOver()
+				s.recordLeadershipTransfer()
 			}
 		}
 	})

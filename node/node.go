@@ -174,14 +174,14 @@ func (n *Node) open(ctx context.Context, handlers func(*Service) Handlers) error
 	n.buildBackgroundLoops()
 	n.serveRPC()
 	<-probed
-	if err := n.addresses.markParticipating(ctx); err != nil {
+	if err := n.addresses.markInConsensus(ctx); err != nil {
 		return err
 	}
 	if err := n.openRaft(); err != nil {
 		return err
 	}
 	n.registerMetrics()
-	n.start()
+	n.startBackgroundLoops()
 	n.warnOfFilePermissions() // last, so that a node that can't start prints one line
 	if limit := n.cfg.MemoryBytes; limit > 0 && limit < ampleMemory {
 		n.logger.Info("caches and buffers are sized for the memory limit", "limit_bytes", limit)
@@ -270,7 +270,7 @@ func (n *Node) buildConsensus() {
 	n.reads = newReadBarrier(n.localView, n.peers, n.relay, &n.wg)
 	n.clock = newClusterClock(n.localView, n.peers, n.reads, n.cfg.Clock, n.cfg.Monotonic)
 	n.proposer = propose.New(propose.Options{
-		Self: n.selfID(), FSM: n.fsm, Running: n.clock.monotonicMillis, Stamp: n.clock.entryTimestamps, CutOff: n.relay.isCutOff, LogFails: n.isLogFailing,
+		Self: n.selfID(), FSM: n.fsm, Running: n.clock.monotonicMillis, Stamp: n.clock.entryTimestamps, CutOff: n.relay.isLeaderUnreachable, LogFails: n.isLogFailing,
 		Behind: func(level meta.Level) []string { return n.monitor.membersBelowLevel(level) }, // the monitor is built later
 		Logger: n.logger,
 		Raft: func() (propose.Log, bool) {
@@ -285,7 +285,7 @@ func (n *Node) buildConsensus() {
 		},
 	})
 	n.state = state.New(state.Options{
-		Applied: n.fsm, Log: n.proposer, CatchUp: n.reads.catchUp, Within: n.reads.waitFreshWithin, Leaderless: n.reads.isLeaderless, Now: n.clock.expiryNow, Running: n.clock.monotonicMillis,
+		Applied: n.fsm, Log: n.proposer, CatchUp: n.reads.catchUp, Within: n.reads.waitFreshWithin, Leaderless: n.reads.isLeaderless, Now: n.clock.nowForExpiry, Running: n.clock.monotonicMillis,
 	})
 	n.follower = newFollower(n.localView, n.reads, n.state)
 	n.keys = newKeyring(n.localView, n.trust, n.state)
@@ -293,12 +293,12 @@ func (n *Node) buildConsensus() {
 
 // buildReplication creates the parts that copy content between nodes.
 func (n *Node) buildReplication() {
-	n.owner = replica.NewOwner(n.selfID(), n.store, n.holderState)
+	n.owner = replica.NewOwner(n.selfID(), n.store, n.stateForReceipt)
 	hours, _ := replica.ParseHours(n.cfg.ScrubHours) // Config.validate has checked it
 	n.replicas = replica.New(replica.Options{
 		Owner: n.owner, Peers: n.peers, Placement: placement{n.localView}, Logger: n.logger,
 		Catalogue: n.listLiveCIDs, RingChanges: rebalancing{n.localView, n.state}, BytesPerSecond: n.cfg.RebalanceRate,
-		Standings: n.standings, CatchUp: n.reads.catchUp, CollectEvery: n.cfg.CollectEvery,
+		Standings: n.erasureStandings, CatchUp: n.reads.catchUp, CollectEvery: n.cfg.CollectEvery,
 		ScrubEvery: n.cfg.ScrubEvery, ScrubHours: hours, RebuildKeep: n.cfg.RebuildKeep,
 	})
 	n.replicasNow.Store(n.replicas)
@@ -319,7 +319,8 @@ func (n *Node) openService(geoIP *counters.Countries) error {
 	return nil
 }
 
-// buildBackgroundLoops creates the parts that manage and watch the cluster in the background. [Node.start] runs them.
+// buildBackgroundLoops creates the parts that manage and watch the cluster in the background.
+// [Node.startBackgroundLoops] runs them.
 func (n *Node) buildBackgroundLoops() {
 	n.membership = newMembership(membershipOptions{
 		localView: n.localView, cfg: n.cfg, addresses: n.addresses, peers: n.peers, state: n.state, replicas: n.replicas, keys: n.keys, faults: n.faults,
@@ -379,13 +380,13 @@ func raftStuckError(err error) error {
 	}
 }
 
-// start starts the node's own goroutines. They end with n.ctx, and Close waits for them.
-func (n *Node) start() {
+// startBackgroundLoops starts the node's own goroutines. They end with n.ctx, and Close waits for them.
+func (n *Node) startBackgroundLoops() {
 	raft, _ := n.raft()
 	n.wg.Go(func() { n.proposer.Run(n.ctx) })
-	n.wg.Go(func() { n.watchLeader(n.ctx, raft) })
+	n.wg.Go(func() { n.cancelRequestsOnLeaderChange(n.ctx, raft) })
 	n.wg.Go(func() {
-		err := n.membership.becomeMember(n.ctx, raft)
+		err := n.membership.bootstrapOrJoin(n.ctx, raft)
 		if n.ctx.Err() != nil {
 			return
 		}
@@ -398,12 +399,12 @@ func (n *Node) start() {
 		}
 		n.member.Store(true)
 		n.logger.Info("member of the cluster", "cluster", n.clusterID(), "node", string(n.selfID()))
-		n.wg.Go(func() { n.leaderLoop.run(n.ctx, raft) })
+		n.wg.Go(func() { n.leaderLoop.runTasksWhileLeader(n.ctx, raft) })
 		n.wg.Go(func() {
-			periodic.Repeat(n.ctx, followEvery, raft.WatchLeadership, func(ctx context.Context) { n.follower.checkCaughtUp(ctx, raft) })
+			periodic.Repeat(n.ctx, followEvery, raft.WatchLeadership, func(ctx context.Context) { n.follower.updateCaughtUp(ctx, raft) })
 		})
-		n.wg.Go(func() { n.relay.watch(n.ctx, raft) })
-		n.wg.Go(func() { n.membership.run(n.ctx) })
+		n.wg.Go(func() { n.relay.monitorLeaderReachability(n.ctx, raft) })
+		n.wg.Go(func() { n.membership.runPeriodicTasks(n.ctx) })
 		n.wg.Go(func() { n.addresses.runDiscovery(n.ctx) })
 		n.wg.Go(func() { n.drives.run(n.ctx) })
 		n.wg.Go(func() { n.replicas.Run(n.ctx) })
@@ -411,7 +412,7 @@ func (n *Node) start() {
 		n.wg.Go(func() { n.service.Counts.Run(n.ctx) })
 		n.wg.Go(func() { n.service.Limits.RunWindows(n.ctx) })
 		n.wg.Go(func() { n.service.Requests.RunRetention(n.ctx) })
-		n.wg.Go(func() { n.keys.runReseal(n.ctx, raft) })
+		n.wg.Go(func() { n.keys.runReencryption(n.ctx, raft) })
 		n.wg.Go(func() { n.keys.watchUndecryptable(n.ctx) })
 		n.wg.Go(func() {
 			webhook.Run(n.ctx, webhook.Options{
@@ -426,8 +427,8 @@ func (n *Node) start() {
 	n.wg.Go(func() { n.ballast.Run(n.ctx, n.store) })
 }
 
-// watchLeader cancels requests to a former leader as soon as the leader changes.
-func (n *Node) watchLeader(ctx context.Context, raft *cluster.Raft) {
+// cancelRequestsOnLeaderChange cancels requests to a former leader as soon as the leader changes.
+func (n *Node) cancelRequestsOnLeaderChange(ctx context.Context, raft *cluster.Raft) {
 	changes, stop := raft.WatchLeadership()
 	defer stop()
 	var logged uint64 // the newest term whose leader was logged
@@ -437,7 +438,7 @@ func (n *Node) watchLeader(ctx context.Context, raft *cluster.Raft) {
 			return
 		case <-changes:
 			n.proposer.OnLeaderChange()
-			n.reads.abandonRounds()
+			n.reads.cancelReadIndexRequests()
 			if id, term, ok := raft.Leader(); ok && term != logged {
 				logged = term
 				n.logger.Info("leader", "node", string(id), "term", term)
@@ -604,9 +605,9 @@ func transferLeadership(ctx context.Context, raft *cluster.Raft, to ...storage.N
 	return raft.TransferLeadership(ctx, to...)
 }
 
-// holderState returns the part of this node's state that goes into a receipt, the confirmation
+// stateForReceipt returns the part of this node's state that goes into a receipt, the confirmation
 // that this node stores a blob.
-func (n *Node) holderState() replica.HolderState {
+func (n *Node) stateForReceipt() replica.HolderState {
 	v := replica.HolderState{
 		Incarnation: n.dir.Identity().Incarnation, Generation: n.fsm.AppliedIndex(), Time: n.fsm.Times().Running,
 	}

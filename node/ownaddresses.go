@@ -55,13 +55,13 @@ func newOwnAddresses(o ownOptions) *ownAddresses {
 	return &ownAddresses{o: o, resolved: map[string][]string{}, responses: map[string]responders{}}
 }
 
-// computeAdvertised determines the addresses that others dial. It uses the first of these that
+// computeAdvertisedAddresses determines the addresses that others dial. It uses the first of these that
 // exists: the host in --advertise-host, the address that a port is bound to, the --join
 // entry that leads to this node, an address of this machine.
 //
 // It does not use the machine's host name. Others often can't resolve that, and
 // Debian resolves it to 127.0.1.1.
-func (o *ownAddresses) computeAdvertised(ctx context.Context, b httpserver.Addresses) advertisedAddresses {
+func (o *ownAddresses) computeAdvertisedAddresses(ctx context.Context, b httpserver.Addresses) advertisedAddresses {
 	a := advertisedAddresses{HTTP: b.HTTP, RPC: b.RPC, Gossip: b.Gossip}
 	if host := o.o.Host; host != "" {
 		a.HTTP, a.RPC, a.Gossip = withHost(a.HTTP, host), withHost(a.RPC, host), withHost(a.Gossip, host)

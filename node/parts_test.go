@@ -119,7 +119,7 @@ func newTestParts(t *testing.T) *testParts {
 	})
 	p.state = state.New(state.Options{
 		Applied: v.fsm, Log: p.proposer, CatchUp: p.reads.catchUp, Within: p.reads.waitFreshWithin, Leaderless: p.reads.isLeaderless,
-		Now: p.clock.expiryNow, Running: p.clock.monotonicMillis,
+		Now: p.clock.nowForExpiry, Running: p.clock.monotonicMillis,
 	})
 	p.follower = newFollower(v, p.reads, p.state)
 	p.buildLoops(t)
@@ -172,7 +172,7 @@ func (p *testParts) buildLoops(t *testing.T) {
 // elect makes the node the only voter of a new cluster, and waits until it leads.
 func (p *testParts) elect(t *testing.T) {
 	t.Helper()
-	mustSucceed(t, p.membership.becomeMember(t.Context(), p.group))
+	mustSucceed(t, p.membership.bootstrapOrJoin(t.Context(), p.group))
 	p.member.Store(true)
 	wait.For(t, partsTimeout, "leadership", p.group.IsLeader)
 }
@@ -183,8 +183,8 @@ func newFoundedParts(t *testing.T) *testParts {
 	p := newTestParts(t)
 	p.elect(t)
 	wait.For(t, partsTimeout, "the first ring", func() bool {
-		p.membership.tick(t.Context())
-		p.loop.tick(t.Context(), p.group)
+		p.membership.runTasksOnce(t.Context())
+		p.loop.runTasksOnce(t.Context(), p.group)
 		ring, _ := p.fsm.Ring()
 		return ring != nil
 	})

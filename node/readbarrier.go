@@ -46,8 +46,8 @@ func newReadBarrier(view *localView, peers *peer.Client, relay *relay, wg *sync.
 	return b
 }
 
-// abandonRounds cancels the requests for the read index that are in progress, after a change of leader.
-func (b *readBarrier) abandonRounds() {
+// cancelReadIndexRequests cancels the requests for the read index that are in progress, after a change of leader.
+func (b *readBarrier) cancelReadIndexRequests() {
 	b.followerReads.Abandon()
 	b.leaderReads.Abandon()
 }
@@ -77,7 +77,7 @@ func (b *readBarrier) catchUp(ctx context.Context) error {
 			b.recordCaughtUp(asked)
 			return nil
 		}
-		if b.relay.isCutOff() {
+		if b.relay.isLeaderUnreachable() {
 			return state.NoLeaderError(op, propose.ErrCutOff)
 		}
 		select {
@@ -107,7 +107,7 @@ func (b *readBarrier) requestReadIndex(ctx context.Context) (uint64, error) {
 	if !ok {
 		return 0, state.NoLeaderError("node.requestReadIndex", nil)
 	}
-	if b.readsWithoutLeader() {
+	if b.isSoleVoterWithFailingLog() {
 		return raft.SoleVoterReadIndex()
 	}
 	leader, _, ok := raft.Leader()
@@ -189,11 +189,11 @@ func (b *readBarrier) isLeaderless() bool {
 	if !ok {
 		return true
 	}
-	if b.readsWithoutLeader() {
+	if b.isSoleVoterWithFailingLog() {
 		return false
 	}
 	_, _, led := raft.Leader()
-	return b.relay.isCutOff() || !led && time.Since(raft.LastContact()) > propose.Timeout && time.Since(b.opened) > propose.Timeout
+	return b.relay.isLeaderUnreachable() || !led && time.Since(raft.LastContact()) > propose.Timeout && time.Since(b.opened) > propose.Timeout
 }
 
 // staleness returns the time since this node last had all committed entries.

@@ -95,7 +95,7 @@ func sendToLeader[A any](
 	term := raft.Term()
 	var direct error
 	if !r.isActive(leader, term) {
-		a, err := callLeader(ctx, r, raft, leader, call)
+		a, err := sendDirectlyToLeader(ctx, r, raft, leader, call)
 		if !errors.Is(err, errOneWay) {
 			return a, err
 		}
@@ -103,7 +103,7 @@ func sendToLeader[A any](
 		r.activate(leader, term)
 		direct = err
 	}
-	a, err := sendThroughOthers(ctx, r, leader, call)
+	a, err := relayThroughPeers(ctx, r, leader, call)
 	r.closed.Store(err != nil && ctx.Err() == nil)
 	if err != nil && storage.KindOf(direct) == storage.KindUnknown {
 		return a, direct // the leader may have received the request nevertheless
@@ -111,9 +111,9 @@ func sendToLeader[A any](
 	return a, err
 }
 
-// callLeader sends a request directly to the leader. The error wraps errOneWay if this node still
+// sendDirectlyToLeader sends a request directly to the leader. The error wraps errOneWay if this node still
 // receives the leader's messages, but its own requests do not get through.
-func callLeader[A any](
+func sendDirectlyToLeader[A any](
 	ctx context.Context, r *relay, raft *cluster.Raft, leader storage.NodeID, call func(context.Context, storage.NodeID, bool) (A, error),
 ) (A, error) {
 	direct, cancel := context.WithCancelCause(ctx)
@@ -133,7 +133,7 @@ func callLeader[A any](
 		return a, err
 	}
 	if errors.Is(context.Cause(direct), errOneWay) || storage.CodeOf(err) == "unreachable" && r.recordDialFailure(raft.LastContact(), r.leaderContactWindow()/2) {
-		return a, &storage.Error{Op: "node.callLeader", Kind: storage.KindOf(err), Code: storage.CodeOf(err), Err: errors.Join(errOneWay, err)}
+		return a, &storage.Error{Op: "node.sendDirectlyToLeader", Kind: storage.KindOf(err), Code: storage.CodeOf(err), Err: errors.Join(errOneWay, err)}
 	}
 	return a, err
 }
@@ -153,12 +153,12 @@ func (r *relay) isReachable(ctx context.Context, id storage.NodeID) bool {
 	return err == nil
 }
 
-// sendThroughOthers asks other members to forward a request to the leader. A member refuses if it runs an
+// relayThroughPeers asks other members to forward a request to the leader. A member refuses if it runs an
 // older version or is not following the leader.
-func sendThroughOthers[A any](
+func relayThroughPeers[A any](
 	ctx context.Context, r *relay, leader storage.NodeID, call func(context.Context, storage.NodeID, bool) (A, error),
 ) (a A, err error) {
-	err = state.NoLeaderError("node.sendThroughOthers", errOneWay)
+	err = state.NoLeaderError("node.relayThroughPeers", errOneWay)
 	others := slices.DeleteFunc(r.otherMembers(), func(id storage.NodeID) bool { return id == leader })
 	for _, id := range others[:min(len(others), relayTries)] {
 		if a, err = call(ctx, id, true); err == nil || storage.KindOf(err) != storage.KindUnavailable {
@@ -180,15 +180,15 @@ func (r *relay) forwardingTarget(ctx context.Context, asked bool) (leader storag
 	return leader, term, ok && leader != r.selfID() && leader != caller
 }
 
-// watch checks, until ctx ends, whether the leader can be reached directly
+// monitorLeaderReachability checks, until ctx ends, whether the leader can be reached directly
 // again, and whether this node is cut off from a leader that others follow.
-func (r *relay) watch(ctx context.Context, raft *cluster.Raft) {
+func (r *relay) monitorLeaderReachability(ctx context.Context, raft *cluster.Raft) {
 	periodic.Repeat(ctx, relayCheckEvery, nil, func(ctx context.Context) {
 		leader, term, led := raft.Leader()
 		if led && r.isActive(leader, term) && r.isReachable(ctx, leader) {
 			r.activate("", 0)
 		}
-		r.cutOff.Store(r.lacksLeaderContact(raft) && r.othersFollowLeader(ctx, raft.Term()))
+		r.cutOff.Store(r.lacksLeaderContact(raft) && r.anyPeerHasLeader(ctx, raft.Term()))
 	})
 }
 
@@ -200,8 +200,8 @@ func (r *relay) lacksLeaderContact(raft *cluster.Raft) bool {
 	return time.Since(heard) > cutOffAfter*time.Duration(r.multiplier)
 }
 
-// othersFollowLeader reports whether a member follows a leader of this term or a later one.
-func (r *relay) othersFollowLeader(ctx context.Context, term uint64) bool {
+// anyPeerHasLeader reports whether a member follows a leader of this term or a later one.
+func (r *relay) anyPeerHasLeader(ctx context.Context, term uint64) bool {
 	others := r.otherMembers()
 	ctx, cancel := context.WithTimeout(ctx, relayCheckEvery)
 	defer cancel()
@@ -213,9 +213,9 @@ func (r *relay) othersFollowLeader(ctx context.Context, term uint64) bool {
 	return false
 }
 
-// isCutOff reports whether waiting for a leader is useless: there is one, and this
+// isLeaderUnreachable reports whether waiting for a leader is useless: there is one, and this
 // node reaches it neither directly nor through other members.
-func (r *relay) isCutOff() bool {
+func (r *relay) isLeaderUnreachable() bool {
 	raft, ok := r.raft()
 	if !ok {
 		return false

@@ -111,7 +111,7 @@ func (s rpcServer) Hello(ctx context.Context, body []byte) ([]byte, error) {
 		return nil, storage.E(op, storage.KindInvalid, err)
 	}
 	response := s.n.addresses.former.ReplyToHello(q)
-	s.n.addresses.completeHello(ctx, q, &response)
+	s.n.addresses.completeHelloReply(ctx, q, &response)
 	reply, err := cbor.Marshal(response)
 	return reply, storage.Wrap(op, storage.KindInternal, err)
 }

@@ -14,7 +14,7 @@ func TestSiteSharingDomain(t *testing.T) {
 		{"", "www.example.com:443", "https://example.com", ""},
 	} {
 		cfg := Config{S3Domain: c.buckets, HTTP: c.http, PasteBaseURL: c.site}
-		if got := cfg.siteSharingDomain(); got != c.want {
+		if got := cfg.siteHostSharingS3Domain(); got != c.want {
 			t.Errorf("%+v: %q", c, got)
 		}
 	}

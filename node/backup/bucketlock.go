@@ -55,7 +55,7 @@ func (b *bucket) withLock(ctx context.Context, u use, work func(ctx context.Cont
 		defer cancel()
 		_ = b.remove(ctx, name) // if this fails, the lock expires with its lease
 	}()
-	if err := b.writeCreatingBucket(ctx, write); err != nil {
+	if err := b.writeOrCreateBucket(ctx, write); err != nil {
 		return err
 	}
 	if u == adding {
@@ -94,9 +94,9 @@ func (b *bucket) withLock(ctx context.Context, u use, work func(ctx context.Cont
 	return err
 }
 
-// checkLease returns KindUnavailable if other processes may soon consider this one's locks expired. Each change of the
-// backup asks first, because the timers of hold don't notice that the machine has slept.
-func (b *bucket) checkLease() error {
+// checkLockLease returns KindUnavailable if other processes may soon consider this one's locks expired. Each change of
+// the backup asks first, because the timers of hold don't notice that the machine has slept.
+func (b *bucket) checkLockLease() error {
 	if at := b.renewed.Load(); at != nil && time.Since(*at) > b.lease/2 {
 		return b.leaseExpiredError()
 	}
@@ -132,16 +132,16 @@ func RemoveLocks(ctx context.Context, address string, access Access) error {
 // ownLockPrefix returns how the names of this owner's locks begin.
 func (b *bucket) ownLockPrefix() string { return locksDir + "/" + b.owner + "-" }
 
-// writeCreatingBucket runs the callback `write`. If the bucket does not exist, it makes the bucket and runs `write`
+// writeOrCreateBucket runs the callback `write`. If the bucket does not exist, it makes the bucket and runs `write`
 // again.
-func (b *bucket) writeCreatingBucket(ctx context.Context, write func(context.Context) error) error {
+func (b *bucket) writeOrCreateBucket(ctx context.Context, write func(context.Context) error) error {
 	err := write(ctx)
 	if storage.KindOf(err) != storage.KindNotFound {
 		return err
 	}
 	err = b.client.MakeBucket(ctx, b.name, minio.MakeBucketOptions{})
 	if err != nil && minio.ToErrorResponse(err).Code != minio.BucketAlreadyOwnedByYou {
-		return b.wrapS3Error(ctx, "backup.writeCreatingBucket", err)
+		return b.wrapS3Error(ctx, "backup.writeOrCreateBucket", err)
 	}
 	return write(ctx)
 }

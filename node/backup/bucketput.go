@@ -25,7 +25,7 @@ const (
 // put splits files into parts itself, because the library holds a whole file in memory for Google Cloud Storage.
 func (b *bucket) put(ctx context.Context, name string, body io.Reader, size int64) error {
 	const op = "backup.put"
-	if err := b.checkLease(); err != nil {
+	if err := b.checkLockLease(); err != nil {
 		return err
 	}
 	if size > partBytes {
@@ -72,7 +72,7 @@ func (b *bucket) putParts(ctx context.Context, key string, body io.Reader, size 
 		}
 		parts = append(parts, minio.CompletePart{PartNumber: number, ETag: part.ETag})
 	}
-	if err := b.checkLease(); err != nil {
+	if err := b.checkLockLease(); err != nil {
 		return err
 	}
 	_, err = core.CompleteMultipartUpload(ctx, b.name, key, upload, parts, minio.PutObjectOptions{})

@@ -28,7 +28,7 @@ func (b *bucket) remove(ctx context.Context, name string) error {
 }
 
 func (b *bucket) removeObject(ctx context.Context, o minio.ObjectInfo) error {
-	if err := b.checkLease(); err != nil {
+	if err := b.checkLockLease(); err != nil {
 		return err
 	}
 	err := b.wrapS3Error(ctx, "backup.remove", b.client.RemoveObject(ctx, b.name, o.Key, minio.RemoveObjectOptions{VersionID: o.VersionID}))
@@ -132,7 +132,7 @@ func (b *bucket) removeListedObjects(ctx context.Context, start string, versions
 // removeBatch deletes objects with one request. If the store does not confirm all of them, for example because it
 // lacks DeleteObjects, removeBatch sends a request for each.
 func (b *bucket) removeBatch(ctx context.Context, objects []minio.ObjectInfo) error {
-	if err := b.checkLease(); err != nil {
+	if err := b.checkLockLease(); err != nil {
 		return err
 	}
 	// For Google Cloud Storage the library would send single requests one after the other.

@@ -19,13 +19,13 @@ import (
 // burnsMax is the largest number of notes that a backup burns in its copy of the metadata.
 const burnsMax = 10_000
 
-// burnNotes burns the burn-after-read notes whose content is in `deleted` in the backup's copy of the metadata, and
-// removes their blobs from `deleted`. The cluster erases such content within seconds, so under steady traffic every
-// snapshot of a large cluster is outdated before it is downloaded.
+// markDeletedNotesBurned burns the burn-after-read notes whose content is in `deleted` in the backup's copy of the
+// metadata, and removes their blobs from `deleted`. The cluster erases such content within seconds, so under steady
+// traffic every snapshot of a large cluster is outdated before it is downloaded.
 //
 // The burns form one log entry after the snapshot. The cluster needed at least two entries to erase the content, so
 // all its later snapshots have a higher index.
-func (b *backup) burnNotes(ctx context.Context, fsm *meta.FSM, deleted map[storage.CID]bool) error {
+func (b *backup) markDeletedNotesBurned(ctx context.Context, fsm *meta.FSM, deleted map[storage.CID]bool) error {
 	if len(deleted) == 0 || len(deleted) > burnsMax {
 		return nil
 	}
@@ -77,5 +77,5 @@ func (b *backup) rewriteSnapshot(ctx context.Context, fsm *meta.FSM) error {
 	if err = errors.Join(err, seekErr, f.Close()); err != nil {
 		return blob.DiskError(op, err)
 	}
-	return b.describeSnapshot(ctx, fsm, size, sum.Sum(nil))
+	return b.setManifestFromSnapshot(ctx, fsm, size, sum.Sum(nil))
 }

@@ -15,7 +15,7 @@ import (
 // A backup does not stop the cluster from erasing content, so a blob of its snapshot may be gone when its turn comes.
 // The backup then takes a newer snapshot, which no longer refers to that blob, and copies only what is new in it. Each
 // such round is shorter than the one before, and a round that is shorter than the deletion grace period finds all
-// blobs. The exception is burn-after-read content, which has no grace period: see [backup.burnNotes].
+// blobs. The exception is burn-after-read content, which has no grace period: see [backup.markDeletedNotesBurned].
 
 // Limits of copying content.
 const (
@@ -51,7 +51,7 @@ func (b *backup) copySnapshotAndBlobs(ctx context.Context) error {
 // copyUntilConsistent returns the metadata of a snapshot of which each blob is either in the backup or lost, and lists
 // the lost ones in the report. If `check` is set, it also verifies the blobs that the backup already has.
 func (b *backup) copyUntilConsistent(ctx context.Context, check bool) (*meta.FSM, error) {
-	files, err := b.takeInventory(ctx)
+	files, err := b.listBlobFiles(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -66,9 +66,9 @@ func (b *backup) copyUntilConsistent(ctx context.Context, check bool) (*meta.FSM
 		err = forEachLiveBlobParallel(ctx, fsm, r.copyAndCountBlob)
 		slices.SortFunc(r.missing, storage.CID.Compare)
 		if err == nil && number > 1 { // the first round may have taken days, and a newer snapshot is more exact
-			err = b.burnNotes(ctx, fsm, r.deleted)
+			err = b.markDeletedNotesBurned(ctx, fsm, r.deleted)
 		}
-		if err == nil && len(r.deleted) == 0 && (r.sameBlobsMissing(last) || number == roundsMax) {
+		if err == nil && len(r.deleted) == 0 && (r.hasNoNewMissingBlobs(last) || number == roundsMax) {
 			b.report.Kept, b.report.Missing = r.kept, r.missing
 			return fsm, nil
 		}
@@ -97,10 +97,10 @@ type round struct {
 	deleted map[storage.CID]bool // erased since the snapshot; it stops growing above burnsMax
 }
 
-// sameBlobsMissing reports whether all missing blobs were already missing in the round before. That proves that they
-// are lost, because a snapshot taken after the failed read still refers to them. One round is no proof: nodes up to
-// version 1.0.0 respond in the same way for deleted and for lost content.
-func (r *round) sameBlobsMissing(before *round) bool {
+// hasNoNewMissingBlobs reports whether all missing blobs were already missing in the round before. That proves that
+// they are lost, because a snapshot taken after the failed read still refers to them. One round is no proof: nodes up
+// to version 1.0.0 respond in the same way for deleted and for lost content.
+func (r *round) hasNoNewMissingBlobs(before *round) bool {
 	return !slices.ContainsFunc(r.missing, func(cid storage.CID) bool {
 		_, found := slices.BinarySearchFunc(before.missing, cid, storage.CID.Compare)
 		return !found

@@ -199,7 +199,7 @@ func (b *backup) takeSnapshot(ctx context.Context) (*meta.FSM, error) {
 		return nil, err
 	}
 	if err = b.rejectSelfHostedTarget(fsm); err == nil {
-		err = b.describeSnapshot(ctx, fsm, size, sum.Sum(nil))
+		err = b.setManifestFromSnapshot(ctx, fsm, size, sum.Sum(nil))
 	}
 	if err != nil {
 		return nil, errors.Join(err, fsm.Close())
@@ -207,9 +207,9 @@ func (b *backup) takeSnapshot(ctx context.Context) (*meta.FSM, error) {
 	return fsm, nil
 }
 
-// describeSnapshot sets the report's manifest for the metadata in fsm, whose snapshot file has the given size and
-// SHA-256.
-func (b *backup) describeSnapshot(ctx context.Context, fsm *meta.FSM, size int64, sum []byte) error {
+// setManifestFromSnapshot sets the report's manifest for the metadata in fsm, whose snapshot file has the given size
+// and SHA-256.
+func (b *backup) setManifestFromSnapshot(ctx context.Context, fsm *meta.FSM, size int64, sum []byte) error {
 	m := &b.report.Manifest
 	*m = manifestFromMetadata(fsm)
 	m.Cluster, m.Created = b.cluster, time.Now().UTC().Truncate(time.Second)

@@ -47,8 +47,8 @@ func (a *archive) newInventory() (inventory, error) {
 	return inventory{db}, nil
 }
 
-// takeInventory lists the blobs' files. The caller must close the result.
-func (a *archive) takeInventory(ctx context.Context) (inventory, error) {
+// listBlobFiles lists the blobs' files. The caller must close the result.
+func (a *archive) listBlobFiles(ctx context.Context) (inventory, error) {
 	i, err := a.newInventory()
 	if err != nil {
 		return i, err

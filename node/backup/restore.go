@@ -119,7 +119,7 @@ func (r *restore) run(ctx context.Context) error {
 	if err = errors.Join(err, fsm.Close()); err != nil {
 		return err
 	}
-	return r.commitDataDir()
+	return r.finalizeDataDir()
 }
 
 // writeDataDir writes all files of the new data directory except node.json.
@@ -196,9 +196,9 @@ func (r *restore) restoreBlob(ctx context.Context, store *blob.Store, cid storag
 	return nil
 }
 
-// commitDataDir writes node.json and gives the directory its final name.
-func (r *restore) commitDataDir() error {
-	const op = "backup.commitDataDir"
+// finalizeDataDir writes node.json and gives the directory its final name.
+func (r *restore) finalizeDataDir() error {
+	const op = "backup.finalizeDataDir"
 	id := datadir.Identity{Format: datadir.FormatForLevel(r.level), Node: r.report.Node, Incarnation: 1, Cluster: r.report.Cluster, Join: new(string)}
 	if err := datadir.WriteIdentity(vfs.Default, r.dir, id); err != nil {
 		return err

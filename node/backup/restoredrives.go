@@ -19,7 +19,7 @@ func checkDrives(o RestoreOptions) error {
 	refuse := func(kind storage.Kind, format string, args ...any) error {
 		return &storage.Error{Op: "backup.checkDrives", Kind: kind, Text: fmt.Sprintf(format, args...)}
 	}
-	if fault := datadir.DrivePathsFault(o.DataDir, o.Drives); fault != "" {
+	if fault := datadir.InvalidDrivePathsReason(o.DataDir, o.Drives); fault != "" {
 		return refuse(storage.KindInvalid, "drive: %s", fault)
 	}
 	for _, path := range o.Drives {

@@ -140,7 +140,7 @@ func (d *Dir) loadOrCreateIdentity() error {
 	if err != nil {
 		return err
 	}
-	return d.checkMissingParts()
+	return d.handleLostData()
 }
 
 // readIdentity reads node.json.
@@ -153,10 +153,10 @@ func (d *Dir) readIdentity() error {
 	return err
 }
 
-// checkMissingParts handles a cluster member that has lost part of its data directory. If the Raft log is
+// handleLostData handles a cluster member that has lost part of its data directory. If the Raft log is
 // missing, the node gets a new id. If the blob store is missing, the node increments its incarnation
 // number, so that the cluster no longer counts on the copies that the node had stored.
-func (d *Dir) checkMissingParts() error {
+func (d *Dir) handleLostData() error {
 	if d.id.Cluster == "" {
 		return nil
 	}
@@ -164,7 +164,7 @@ func (d *Dir) checkMissingParts() error {
 		// Remove the metadata too. The cluster that this node joins next may have a different history, for
 		// example if an operator has restored a backup or recovered the cluster after it lost its majority.
 		if err := d.fs.RemoveAll(d.Path(Meta)); err != nil && !isNotExist(err) {
-			return storage.E("datadir.checkMissingParts", storage.KindInternal, err)
+			return storage.E("datadir.handleLostData", storage.KindInternal, err)
 		}
 		d.id = Identity{Format: FormatReleased, Node: NewNodeID(), Incarnation: 1, Peers: d.id.Peers}
 		return d.saveIdentity()

@@ -6,14 +6,14 @@ import (
 	"unicode/utf8"
 )
 
-// DrivePathsFault explains why a node with the given data directory cannot have drives at these paths, or returns "".
-// It compares only the paths and does not follow symbolic links, because reading a failed drive may block.
-func DrivePathsFault(dataDir string, drives []string) string {
+// InvalidDrivePathsReason explains why a node with the given data directory cannot have drives at these paths, or
+// returns "". It compares only the paths and does not follow symbolic links, because reading a failed drive may block.
+func InvalidDrivePathsReason(dataDir string, drives []string) string {
 	for i, path := range drives {
 		if path == "" || !utf8.ValidString(path) {
 			return fmt.Sprintf("%q is not a path in UTF-8", path)
 		}
-		if dataDir != "" && isOwnFolder(absolute(dataDir), absolute(path)) {
+		if dataDir != "" && isNodeManagedPath(absolute(dataDir), absolute(path)) {
 			return fmt.Sprintf("%s is the data directory or one of its own folders: give a separate directory", path)
 		}
 		for _, earlier := range drives[:i] {
@@ -28,8 +28,8 @@ func DrivePathsFault(dataDir string, drives []string) string {
 	return ""
 }
 
-// isOwnFolder reports whether path is the data directory, or lies in a part of it that the node manages.
-func isOwnFolder(dataDir, path string) bool {
+// isNodeManagedPath reports whether path is the data directory, or lies in a part of it that the node manages.
+func isNodeManagedPath(dataDir, path string) bool {
 	for _, name := range []string{IdentityFile, LockFile, SecretFile, Raft, Meta, Blobs, Logs, Spool, Ballast} {
 		if isUnder(path, filepath.Join(dataDir, name)) {
 			return true

@@ -28,7 +28,7 @@ func (d *Dir) ExplainDamage(err error, hasPeers bool) error {
 	if hasPeers {
 		fault.Text = fmt.Sprintf(
 			"the metadata in %s is damaged, and the other nodes have it: run \"ringbin cluster rejoin --data-dir %s --yes\", then start this node with --join %s",
-			dir, d.Path(""), d.joinHint())
+			dir, d.Path(""), d.suggestedJoinAddresses())
 	} else {
 		fault.Text = fmt.Sprintf(
 			"the metadata in %s is damaged: move that directory away and start again, and it is built from the log in %s; should that fail, use \"ringbin backup restore\"",
@@ -37,8 +37,8 @@ func (d *Dir) ExplainDamage(err error, hasPeers bool) error {
 	return fault
 }
 
-// joinHint returns a value for --join: the addresses of the peers in the last run.
-func (d *Dir) joinHint() string {
+// suggestedJoinAddresses returns a value for --join: the addresses of the peers in the last run.
+func (d *Dir) suggestedJoinAddresses() string {
 	id := d.Identity()
 	var addrs []string
 	for peer, addr := range id.Peers {

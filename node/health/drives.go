@@ -67,18 +67,18 @@ func describeDrive(d storage.DriveStatus, node string) string {
 	return fmt.Sprintf("%s on %s (%s)", d.Path, node, d.StateText())
 }
 
-// drivesReject reports whether a node rejects large blobs because none of its drives is in service and has room.
-func drivesReject(st peer.Status) bool {
+// hasNoWritableDrive reports whether a node rejects large blobs because none of its drives is in service and has room.
+func hasNoWritableDrive(st peer.Status) bool {
 	return st.UsesDrives() && !slices.ContainsFunc(st.Drives, func(d storage.DriveStatus) bool { return d.State == storage.DriveOK && !d.Full() })
 }
 
 // drivesFull reports whether a node has working drives, and all of them are full.
 func drivesFull(st peer.Status) bool {
-	return drivesReject(st) && slices.ContainsFunc(st.Drives, storage.DriveStatus.Full)
+	return hasNoWritableDrive(st) && slices.ContainsFunc(st.Drives, storage.DriveStatus.Full)
 }
 
-// drivesFilling reports whether the free space of a node's drives is below twice the sum of their minimums.
-func drivesFilling(st peer.Status) bool {
+// areDrivesNearlyFull reports whether the free space of a node's drives is below twice the sum of their minimums.
+func areDrivesNearlyFull(st peer.Status) bool {
 	space := st.ContentSpace(0)
 	return st.UsesDrives() && space.Free < 2*space.Floor
 }

@@ -76,9 +76,9 @@ func (s *Unreachable) Since(id storage.NodeID) (time.Time, bool) {
 	return is.since, silent
 }
 
-// DeadFor returns how long a member has not answered while this node was the leader in the
+// DowntimeInTerm returns how long a member has not answered while this node was the leader in the
 // given Raft term.
-func (s *Unreachable) DeadFor(id storage.NodeID, term uint64) time.Duration {
+func (s *Unreachable) DowntimeInTerm(id storage.NodeID, term uint64) time.Duration {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if is := s.of[id]; term != 0 && is.term == term {
@@ -121,7 +121,7 @@ func FindDivergedNodes(own peer.Status, statuses map[storage.NodeID]peer.Status)
 // HasSpaceForContent reports whether a node has room for content. It needs at least `floor` bytes of free
 // space, and must not have deleted its ballast (the file that reserves disk space). If it has drives, one must have room.
 func HasSpaceForContent(st peer.Status, floor int64) bool {
-	return !st.BallastOut && !drivesReject(st) && (floor == 0 || st.TotalBytes == 0 || st.FreeBytes >= floor)
+	return !st.BallastOut && !hasNoWritableDrive(st) && (floor == 0 || st.TotalBytes == 0 || st.FreeBytes >= floor)
 }
 
 // IsDiskLow reports whether a node has less than `floor` bytes of free space for its data directory, or only full
@@ -133,7 +133,7 @@ func IsDiskLow(st peer.Status, floor int64) bool {
 // IsDiskFilling reports whether a node's free space is below twice `floor` bytes, but not yet below `floor`.
 // The same rule applies to the sum over its drives.
 func IsDiskFilling(st peer.Status, floor int64) bool {
-	return (IsDiskLow(st, 2*floor) || drivesFilling(st)) && !IsDiskLow(st, floor)
+	return (IsDiskLow(st, 2*floor) || areDrivesNearlyFull(st)) && !IsDiskLow(st, floor)
 }
 
 // AppendMemberNames appends the names of the affected members to the text of a health reason. It names at

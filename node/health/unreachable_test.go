@@ -22,7 +22,7 @@ func TestUnreachableMembers(t *testing.T) {
 	}
 	want := func(what string, id storage.NodeID, term uint64, d time.Duration) {
 		t.Helper()
-		if got := s.DeadFor(id, term); got != d {
+		if got := s.DowntimeInTerm(id, term); got != d {
 			t.Errorf("%s: dead for %v, want %v", what, got, d)
 		}
 	}

@@ -62,7 +62,7 @@ func AddDrive(o AddDriveOptions) (AddedDrive, error) {
 	added.ID = marker.ID.String()
 	if known {
 		added.Owner = userName(owner)
-		if err := giveDriveTo(o.Path, added.ID, owner); err != nil {
+		if err := chownDrive(o.Path, added.ID, owner); err != nil {
 			text := fmt.Sprintf("%s is marked as a drive, but could not be made private to user %s: run the command again as root", o.Path, added.Owner)
 			return added, &storage.Error{Op: op, Kind: storage.KindForbidden, Text: text, Err: err}
 		}
@@ -81,7 +81,7 @@ func checkNewDrive(o AddDriveOptions) error {
 	if o.MinFree < 0 {
 		return refuse("min-free: a positive size, or 0 for the default")
 	}
-	if fault := datadir.DrivePathsFault(o.DataDir, []string{o.Path}); fault != "" {
+	if fault := datadir.InvalidDrivePathsReason(o.DataDir, []string{o.Path}); fault != "" {
 		return refuse("%s", fault)
 	}
 	entries, err := os.ReadDir(o.Path)
@@ -93,11 +93,11 @@ func checkNewDrive(o AddDriveOptions) error {
 	if slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return e.Name() == drive.MarkerFile }) {
 		return nil
 	}
-	if shared := sharedVolume(o.Path, o.DataDir); shared != "" && !o.SameVolume {
+	if shared := pathOnSameVolume(o.Path, o.DataDir); shared != "" && !o.SameVolume {
 		return refuse("%s is on the same file system as %s, so no drive is mounted there: mount it first. If that is intended, use --same-volume", o.Path, shared)
 	}
 	// The directory changes its owner and mode, which must not lock other programs out of their files.
-	if i := slices.IndexFunc(entries, isUserFile); i >= 0 {
+	if i := slices.IndexFunc(entries, isForeignFile); i >= 0 {
 		return refuse("%s is not empty (it contains %q): create an empty directory on the drive, and add that", o.Path, entries[i].Name())
 	}
 	if use, err := vfs.Default.GetDiskUsage(o.Path); err == nil && use.TotalBytes > 0 && uint64(o.MinFree) >= use.TotalBytes {
@@ -106,8 +106,9 @@ func checkNewDrive(o AddDriveOptions) error {
 	return nil
 }
 
-// isUserFile reports whether a directory entry belongs neither to an empty file system nor to a drive that has lost its marker.
-func isUserFile(e fs.DirEntry) bool {
+// isForeignFile reports whether a directory entry belongs neither to an empty file system nor to a drive that has lost
+// its marker.
+func isForeignFile(e fs.DirEntry) bool {
 	system := []string{"lost+found", ".zfs", ".snapshots", ".fseventsd", ".Spotlight-V100", ".Trashes", "System Volume Information", "$RECYCLE.BIN"}
 	var id drive.ID
 	return !slices.Contains(system, e.Name()) && !isMarkerFile(e.Name()) && id.UnmarshalText([]byte(e.Name())) != nil
@@ -118,8 +119,9 @@ func isMarkerFile(name string) bool {
 	return strings.HasPrefix(name, strings.TrimSuffix(drive.MarkerFile, "json"))
 }
 
-// sharedVolume returns the root directory or dataDir if path is an ordinary directory on its volume, and otherwise "".
-func sharedVolume(path, dataDir string) string {
+// pathOnSameVolume returns the root directory or dataDir if path is an ordinary directory on its volume, and otherwise
+// "".
+func pathOnSameVolume(path, dataDir string) string {
 	resolved, err := filepath.EvalSymlinks(path)
 	if err != nil || !disk.SameVolume(resolved, filepath.Dir(resolved)) {
 		return ""
@@ -166,9 +168,9 @@ func userName(uid int) string {
 	return strconv.Itoa(uid)
 }
 
-// giveDriveTo makes a user the owner of a drive's directory, marker and blobs, and closes the directory to other
+// chownDrive makes a user the owner of a drive's directory, marker and blobs, and closes the directory to other
 // users. It works through an os.Root, so that a symbolic link on the drive cannot redirect it.
-func giveDriveTo(path, id string, uid int) error {
+func chownDrive(path, id string, uid int) error {
 	root, err := os.OpenRoot(path)
 	if err != nil {
 		return err

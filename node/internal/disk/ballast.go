@@ -67,7 +67,7 @@ func OpenBallast(fs vfs.FS, path string, wanted int64, logger *slog.Logger) (*Ba
 	}
 	st, err := fs.Stat(path)
 	switch {
-	case err == nil && st.Size() == b.bytes && b.bytes > 0 && (b.isFullyAllocated(st) || b.isFilled()):
+	case err == nil && st.Size() == b.bytes && b.bytes > 0 && (b.isFullyAllocated(st) || b.wasFilledWithData()):
 		b.left = b.bytes
 		b.in.Store(true)
 	case err == nil && st.Size() > 0 && st.Size() < b.bytes: // the disk may still be full, so the rest stays reserved
@@ -244,9 +244,9 @@ func (b *Ballast) isFullyAllocated(st vfs.FileInfo) bool {
 	return known && bytes >= b.bytes
 }
 
-// isFilled reports whether the ballast file was filled with data rather than preallocated. A marker in the
+// wasFilledWithData reports whether the ballast file was filled with data rather than preallocated. A marker in the
 // file's last byte records this. The block count is unreliable: some file systems update it late or never.
-func (b *Ballast) isFilled() bool {
+func (b *Ballast) wasFilledWithData() bool {
 	f, err := b.fs.Open(b.path)
 	if err != nil {
 		return false

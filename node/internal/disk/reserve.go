@@ -26,15 +26,15 @@ func isDiskFull(err error) bool {
 
 // RetryWhileFull calls write. While write fails because the disk is full, RetryWhileFull frees a part of the ballast
 // and calls it again. It returns the last error once the ballast is used up.
-func (b *Ballast) RetryWhileFull(write func() error) error { return b.retryKeeping(0, write) }
+func (b *Ballast) RetryWhileFull(write func() error) error { return b.retryShrinkingDownTo(0, write) }
 
 // RetryAppendWhileFull is like RetryWhileFull for new entries of the Raft log. It leaves the last part of the ballast.
 func (b *Ballast) RetryAppendWhileFull(write func() error) error {
-	return b.retryKeeping(b.bytes/appendKeepParts, write)
+	return b.retryShrinkingDownTo(b.bytes/appendKeepParts, write)
 }
 
-// retryKeeping never shrinks the ballast below keep bytes.
-func (b *Ballast) retryKeeping(keep int64, write func() error) error {
+// retryShrinkingDownTo never shrinks the ballast below keep bytes.
+func (b *Ballast) retryShrinkingDownTo(keep int64, write func() error) error {
 	err := write()
 	for step, more := int64(firstStep), true; more && isDiskFull(err); step = min(2*step, b.bytes) {
 		more = b.shrinkOneStep(step, keep)
@@ -75,7 +75,7 @@ func (fs reserveFS) ballastToKeep(name string, category vfs.DiskWriteCategory) i
 
 func (fs reserveFS) create(keep int64, open func() (vfs.File, error)) (vfs.File, error) {
 	var f vfs.File
-	err := fs.ballast.retryKeeping(keep, func() (err error) {
+	err := fs.ballast.retryShrinkingDownTo(keep, func() (err error) {
 		f, err = open()
 		return err
 	})
@@ -127,7 +127,7 @@ type reserveFile struct {
 
 // Write implements vfs.File.
 func (f reserveFile) Write(p []byte) (written int, err error) {
-	err = f.ballast.retryKeeping(f.keep, func() error {
+	err = f.ballast.retryShrinkingDownTo(f.keep, func() error {
 		n, err := f.File.Write(p[written:])
 		written += n
 		return err

@@ -61,10 +61,10 @@ func IsAlphanumeric(s string) bool {
 // malformed ids without asking the leader.
 func HasFormat(id string, n int) bool { return len(id) == n && IsAlphanumeric(id) }
 
-// CouldExist reports whether id could exist: it consists of n letters and digits, or it was imported in
+// IsPlausible reports whether id could exist: it consists of n letters and digits, or it was imported in
 // another format. Imported ids are looked up only in this node's metadata, so that requests for arbitrary
 // URL paths do not reach the leader.
-func CouldExist(applied *meta.FSM, id string, n int) bool {
+func IsPlausible(applied *meta.FSM, id string, n int) bool {
 	return HasFormat(id, n) || applied.WasIDIssued(id)
 }
 

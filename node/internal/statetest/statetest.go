@@ -131,7 +131,8 @@ func (l *Log) apply(entry []byte) {
 }
 
 // SetFaults injects faults into later proposals. If `lose` is true, a proposal fails with an unknown outcome, and
-// its entry is saved for [Log.CommitLost]. If `down` is true, a proposal fails because there is no leader.
+// its entry is saved for [Log.CommitUnknownOutcomeEntries]. If `down` is true, a proposal fails because there is no
+// leader.
 func (l *Log) SetFaults(lose, down bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -139,16 +140,16 @@ func (l *Log) SetFaults(lose, down bool) {
 }
 
 // SetBeforeCommitHook installs a hook that runs just before each log entry is committed, and gets the entry's
-// number. The hook may call [Log.CommitAhead]. If the hook returns an error, the entry is not committed.
+// number. The hook may call [Log.CommitCompetingCommand]. If the hook returns an error, the entry is not committed.
 func (l *Log) SetBeforeCommitHook(f func(entry int) error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.before = f
 }
 
-// CommitAhead commits a command ahead of the entry that is being proposed, as if another client had
+// CommitCompetingCommand commits a command ahead of the entry that is being proposed, as if another client had
 // been faster. It may be called only from the hook installed with [Log.SetBeforeCommitHook].
-func (l *Log) CommitAhead(c meta.Command) error {
+func (l *Log) CommitCompetingCommand(c meta.Command) error {
 	b, err := meta.EncodeCommand(l.WithRequestID(meta.Header{}), c)
 	if err == nil {
 		l.apply(table.EncodeEntry(clock.Stamp{Running: time.Now().UnixMilli()}, [][]byte{b}))
@@ -156,9 +157,10 @@ func (l *Log) CommitAhead(c meta.Command) error {
 	return err
 }
 
-// CommitLost commits the entries whose proposals failed with an unknown outcome because of [Log.SetFaults]. It
-// imitates a leader that received these entries and commits them, although its replies never reached the node.
-func (l *Log) CommitLost(tb testing.TB) {
+// CommitUnknownOutcomeEntries commits the entries whose proposals failed with an unknown outcome because of
+// [Log.SetFaults]. It imitates a leader that received these entries and commits them, although its replies never
+// reached the node.
+func (l *Log) CommitUnknownOutcomeEntries(tb testing.TB) {
 	tb.Helper()
 	l.mu.Lock()
 	defer l.mu.Unlock()

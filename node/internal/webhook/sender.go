@@ -34,15 +34,15 @@ func (b backoff) isDue() bool { return !time.Now().Before(b.next) }
 //
 // Receivers may detect duplicates by comparing sequencers across buckets, so deliver keeps the order of all events as
 // long as it can, also through an outage of the receiver. It gives that order up only for a bucket whose event fails
-// repeatedly while the receiver accepts an event of another bucket. Such a bucket is isolated: retryIsolated takes over
-// its queue, in a second goroutine, until the queue is empty. The order within a bucket always holds.
+// repeatedly while the receiver accepts an event of another bucket. Such a bucket is isolated: retryQueuesInBackoff
+// takes over its queue, in a second goroutine, until the queue is empty. The order within a bucket always holds.
 type sender struct {
 	*poster
 
 	name   string
 	number int64 // a later webhook of the same name has another sender
 
-	delivering, retrying sync.Mutex // held by the goroutines that run deliver and retryIsolated
+	delivering, retrying sync.Mutex // held by the goroutines that run deliver and retryQueuesInBackoff
 
 	// Only deliver uses these fields.
 	url     string
@@ -65,25 +65,25 @@ func (s *sender) startIfIdle(running *sync.Mutex, work func()) {
 	}
 }
 
-func (s *sender) isolatedQueues() map[int64]backoff {
+func (s *sender) queuesInBackoff() map[int64]backoff {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return maps.Clone(s.isolated)
 }
 
-func (s *sender) isolateQueue(queue int64, b backoff) {
+func (s *sender) backOffQueue(queue int64, b backoff) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.isolated[queue] = b
 }
 
-// isDue reports whether deliver should start a round: the pause is over, the URL has changed, or a bucket has events
-// that have not been tried.
-func (s *sender) isDue(t meta.Webhook) bool {
+// isDeliveryDue reports whether deliver should start a round: the pause is over, the URL has changed, or a bucket has
+// events that have not been tried.
+func (s *sender) isDeliveryDue(t meta.Webhook) bool {
 	if t.URL != s.url {
 		s.url = t.URL
-		for queue := range s.isolatedQueues() {
-			s.isolateQueue(queue, backoff{})
+		for queue := range s.queuesInBackoff() {
+			s.backOffQueue(queue, backoff{})
 		}
 		return true
 	}
@@ -94,7 +94,7 @@ func (s *sender) isDue(t meta.Webhook) bool {
 		return false
 	}
 	s.checked = time.Now()
-	isolated := s.isolatedQueues()
+	isolated := s.queuesInBackoff()
 	queues, _ := s.State.Applied.EventQueues(t) // after an error the node halts
 	return slices.ContainsFunc(queues, func(q meta.EventQueue) bool {
 		_, is := isolated[q.Number]
@@ -102,18 +102,19 @@ func (s *sender) isDue(t meta.Webhook) bool {
 	})
 }
 
-// deliver posts the events of all buckets that are not isolated, until none is left or the receiver accepts none.
-func (s *sender) deliver(ctx context.Context) {
+// deliverPendingEvents posts the events of all buckets that are not isolated, until none is left or the receiver
+// accepts none.
+func (s *sender) deliverPendingEvents(ctx context.Context) {
 	refused := map[int64]bool{}
 	for s.isLeader(ctx) {
-		isolated := s.isolatedQueues()
+		isolated := s.queuesInBackoff()
 		b := s.postBatch(ctx, func(queue int64) bool {
 			_, is := isolated[queue]
 			return !is && !refused[queue]
 		})
 		if b.accepted > 0 {
 			for queue := range refused {
-				s.isolateQueue(queue, s.retry.afterFailure())
+				s.backOffQueue(queue, s.retry.afterFailure())
 			}
 			clear(refused)
 			s.retry = backoff{}
@@ -142,24 +143,25 @@ func (s *sender) deliver(ctx context.Context) {
 	}
 }
 
-// retryIsolated posts one batch of each isolated bucket that is due, and repeats that while the receiver accepts them.
-func (s *sender) retryIsolated(ctx context.Context) {
+// retryQueuesInBackoff posts one batch of each isolated bucket that is due, and repeats that while the receiver accepts
+// them.
+func (s *sender) retryQueuesInBackoff(ctx context.Context) {
 	for again := true; again; {
 		again = false
-		for queue, retry := range s.isolatedQueues() {
+		for queue, retry := range s.queuesInBackoff() {
 			if !retry.isDue() || !s.isLeader(ctx) {
 				continue
 			}
 			switch b := s.postBatch(ctx, func(number int64) bool { return number == queue }); {
 			case b.err != nil:
-				s.isolateQueue(queue, retry.afterFailure())
+				s.backOffQueue(queue, retry.afterFailure())
 				s.logFailure(ctx, b, retry.afterFailure())
 			case b.empty:
 				s.mu.Lock()
 				delete(s.isolated, queue)
 				s.mu.Unlock()
 			default:
-				s.isolateQueue(queue, backoff{})
+				s.backOffQueue(queue, backoff{})
 				again = true
 			}
 		}

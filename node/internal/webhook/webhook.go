@@ -52,13 +52,13 @@ type poster struct {
 // Run posts events while this node is the leader. It returns when ctx ends.
 func Run(ctx context.Context, o Options) {
 	p := &poster{Options: o, client: newClient(o.Dial), senders: map[int64]*sender{}}
-	periodic.Repeat(ctx, eventsEvery, o.State.Applied.Watch, p.tick)
+	periodic.Repeat(ctx, eventsEvery, o.State.Applied.Watch, p.startDeliveries)
 	p.wg.Wait()
 	p.client.CloseIdleConnections()
 }
 
-// tick starts the delivery for each webhook that has pending events and is not paused.
-func (p *poster) tick(ctx context.Context) {
+// startDeliveries starts the delivery for each webhook that has pending events and is not paused.
+func (p *poster) startDeliveries(ctx context.Context) {
 	if !p.Raft.IsLeader() {
 		return
 	}
@@ -84,11 +84,11 @@ func (p *poster) tick(ctx context.Context) {
 			continue
 		}
 		s.startIfIdle(&s.delivering, func() {
-			if s.isDue(t) {
-				s.deliver(ctx)
+			if s.isDeliveryDue(t) {
+				s.deliverPendingEvents(ctx)
 			}
 		})
-		s.startIfIdle(&s.retrying, func() { s.retryIsolated(ctx) })
+		s.startIfIdle(&s.retrying, func() { s.retryQueuesInBackoff(ctx) })
 	}
 	p.senders = senders
 }

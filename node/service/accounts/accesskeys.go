@@ -196,14 +196,14 @@ type AccessKey struct {
 	Created int64
 }
 
-// accessKeyOf returns an access key without its secret.
-func accessKeyOf(k meta.Key) AccessKey {
+// accessKeyWithoutSecret returns an access key without its secret.
+func accessKeyWithoutSecret(k meta.Key) AccessKey {
 	return AccessKey{ID: k.ID, Name: k.Name, Rights: k.Scopes, Created: k.Created}
 }
 
-// decryptedKey returns an access key with its secret.
-func decryptedKey(s *secrets.Sealer, k meta.Key) (AccessKey, error) {
-	shown := accessKeyOf(k)
+// accessKeyWithSecret returns an access key with its secret.
+func accessKeyWithSecret(s *secrets.Sealer, k meta.Key) (AccessKey, error) {
+	shown := accessKeyWithoutSecret(k)
 	var err error
 	shown.Key, _, err = DecryptKey(s, k.Account, k.Hash, k.Sealed)
 	return shown, err
@@ -229,7 +229,7 @@ func (s *Service) AccessKeys(ctx context.Context, c Caller) ([]AccessKey, error)
 	}
 	shown := make([]AccessKey, len(keys))
 	for i, k := range keys {
-		if shown[i], err = decryptedKey(sealer, k); err != nil {
+		if shown[i], err = accessKeyWithSecret(sealer, k); err != nil {
 			return nil, err
 		}
 	}
@@ -240,7 +240,7 @@ func (s *Service) AccessKeys(ctx context.Context, c Caller) ([]AccessKey, error)
 // KindNotFound (key_not_found) if the account has no such key.
 func (s *Service) AccessKey(ctx context.Context, c Caller, id string) (AccessKey, error) {
 	k, err := s.findAccessKey(ctx, "accounts.AccessKey", c, id)
-	return accessKeyOf(k), err
+	return accessKeyWithoutSecret(k), err
 }
 
 func (s *Service) findAccessKey(ctx context.Context, op string, c Caller, id string) (meta.Key, error) {
@@ -278,7 +278,7 @@ func (s *Service) CreateAccessKey(ctx context.Context, c Caller, name string, ri
 	if err != nil {
 		return AccessKey{}, err
 	}
-	return decryptedKey(sealer, k)
+	return accessKeyWithSecret(sealer, k)
 }
 
 // UpdateAccessKey changes the rights of an access key, and its name unless name is nil.
@@ -303,7 +303,7 @@ func (s *Service) UpdateAccessKey(ctx context.Context, c Caller, id string, righ
 	if err != nil {
 		return AccessKey{}, err
 	}
-	return decryptedKey(sealer, k)
+	return accessKeyWithSecret(sealer, k)
 }
 
 // DeleteAccessKey deletes an access key of the caller's account and returns it as it
@@ -314,7 +314,7 @@ func (s *Service) DeleteAccessKey(ctx context.Context, c Caller, id string) (Acc
 	if err != nil {
 		return AccessKey{}, err
 	}
-	return accessKeyOf(k), nil
+	return accessKeyWithoutSecret(k), nil
 }
 
 // SubmitWithKey is [state.Submit] for callers with a key of JSONBin. If the key became

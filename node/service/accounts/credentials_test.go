@@ -40,7 +40,7 @@ func (r *rig) credentials(c Caller, account string, limit int) (all []Credential
 // works reports whether a secret is accepted.
 func (r *rig) works(secret string) bool {
 	r.t.Helper()
-	_, err := r.s.authenticateAny(r.t.Context(), secret)
+	_, err := r.s.authenticateAnyAPIKey(r.t.Context(), secret)
 	if err != nil && storage.KindOf(err) != storage.KindUnauthenticated {
 		r.t.Fatal(err)
 	}

@@ -153,7 +153,7 @@ func (s *Service) FinishLogin(ctx context.Context, c Caller, t Ticket, query url
 		cookie, err = s.newOperatorCookie()
 		return cookie, displayName(person), err
 	}
-	key, err := s.admitIdentity(ctx, c, person)
+	key, err := s.keyForOIDCIdentity(ctx, c, person)
 	if err == nil && t.Purpose == AsUser {
 		_, cookie, err = s.openSessionAs(ctx, Caller{Account: key.Account, Key: key.ID})
 	}
@@ -166,9 +166,9 @@ func (s *Service) lacksRequiredRoleData(p Purpose, failure error) bool {
 	return p == AsOperator || s.provider.UserRole != "" || s.provider.AdminRole != "" && storage.CodeOf(failure) == openid.CodeDown
 }
 
-// admitIdentity returns the key record that represents a person who logged in at the OpenID Connect
+// keyForOIDCIdentity returns the key record that represents a person who logged in at the OpenID Connect
 // provider. It also stores the person's current roles.
-func (s *Service) admitIdentity(ctx context.Context, c Caller, person openid.Person) (meta.Key, error) {
+func (s *Service) keyForOIDCIdentity(ctx context.Context, c Caller, person openid.Person) (meta.Key, error) {
 	p := s.provider
 	if p.UserRole != "" && !person.HasRole(p.UserRole) && !person.HasRole(p.AdminRole) {
 		if err := s.state.RunCommand(ctx, meta.BarIdentity{Issuer: p.Issuer, Subject: person.Subject}); err != nil {

@@ -62,7 +62,7 @@ func (r *rig) key(api string, scopes ...string) (meta.Key, string) {
 // with returns the caller of a request that carries a key.
 func (r *rig) with(secret string) Caller {
 	r.t.Helper()
-	c, err := r.s.authenticateAny(r.t.Context(), secret)
+	c, err := r.s.authenticateAnyAPIKey(r.t.Context(), secret)
 	if err != nil {
 		r.t.Fatal(err)
 	}

@@ -24,7 +24,7 @@ const (
 // of [Service.Authenticate]. OpenSession returns KindRateLimited (session_limit) if the
 // key has the maximum number of sessions.
 func (s *Service) OpenSession(ctx context.Context, secret string) (meta.Session, string, error) {
-	c, err := s.authenticateAny(ctx, secret)
+	c, err := s.authenticateAnyAPIKey(ctx, secret)
 	if err != nil {
 		return meta.Session{}, "", err
 	}
@@ -51,9 +51,9 @@ func (s *Service) isLoginValid(expires int64, life time.Duration) bool {
 	return 0 < left && left <= life+clock.SkewMax
 }
 
-// authenticateAny returns the caller that a secret identifies. The format of the secret
+// authenticateAnyAPIKey returns the caller that a secret identifies. The format of the secret
 // shows the HTTP API to which it belongs.
-func (s *Service) authenticateAny(ctx context.Context, secret string) (Caller, error) {
+func (s *Service) authenticateAnyAPIKey(ctx context.Context, secret string) (Caller, error) {
 	const op = "accounts.OpenSession"
 	if secret == "" {
 		return Caller{}, UnauthenticatedError(op, "auth_missing")

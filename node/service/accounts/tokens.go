@@ -87,9 +87,9 @@ func ScopeMissingError(op string) error {
 	return &storage.Error{Op: op, Kind: storage.KindForbidden, Code: "scope_missing"}
 }
 
-// specifyNotFound replaces the error code not_found with a code that names what is missing,
+// refineNotFoundCode replaces the error code not_found with a code that names what is missing,
 // for example user_not_found.
-func specifyNotFound(op, code string, err error) error {
+func refineNotFoundCode(op, code string, err error) error {
 	if storage.CodeOf(err) == "not_found" {
 		return &storage.Error{Op: op, Kind: storage.KindNotFound, Code: code}
 	}
@@ -127,7 +127,7 @@ func (s *Service) CreateToken(ctx context.Context, c Caller, t NewToken) (meta.K
 		ID: ids.New("key"), Account: t.Account, Name: name, Hash: sha256.Sum256([]byte(secret)), Scopes: t.Scopes, RatePerMinute: rate,
 	})
 	if err != nil {
-		return meta.Key{}, "", specifyNotFound(op, "user_not_found", err)
+		return meta.Key{}, "", refineNotFoundCode(op, "user_not_found", err)
 	}
 	return k, secret, nil
 }
@@ -175,7 +175,7 @@ func (s *Service) EditToken(ctx context.Context, c Caller, number int64, p Token
 	}
 	k, err := state.Submit[meta.Key](ctx, s.state, c, meta.UpdateToken{Number: number, Name: p.Name, Scopes: p.Scopes, RatePerMinute: p.RatePerMinute})
 	if err != nil {
-		return meta.Key{}, specifyNotFound(op, "token_not_found", err)
+		return meta.Key{}, refineNotFoundCode(op, "token_not_found", err)
 	}
 	return k, nil
 }
@@ -196,7 +196,7 @@ func (s *Service) RevokeToken(ctx context.Context, c Caller, number int64) (meta
 	}
 	k, err := state.Submit[meta.Key](ctx, s.state, c, cmd)
 	if err != nil {
-		return meta.Key{}, specifyNotFound(op, "token_not_found", err)
+		return meta.Key{}, refineNotFoundCode(op, "token_not_found", err)
 	}
 	return k, nil
 }

@@ -42,7 +42,7 @@ func Commit[T any](
 		return none, err
 	}
 	defer releaseQuota()
-	result, _, err := commitStored[T](ctx, s, c, stored, nil, func(r []storage.Receipt) meta.Command { return with(stored.CID, r) })
+	result, _, err := proposeForStoredContent[T](ctx, s, c, stored, nil, func(r []storage.Receipt) meta.Command { return with(stored.CID, r) })
 	return result, err
 }
 
@@ -91,20 +91,20 @@ func (s *Service) storeWithinQuota(
 		return nil, nil, err
 	}
 	if stored, err = send(); err != nil {
-		s.refundUnsentBytes(ctx, c, size)
+		s.refundUploadAllowance(ctx, c, size)
 		release()
 		return nil, nil, err
 	}
 	return stored, release, nil
 }
 
-// commitStored proposes the command that refers to stored content. The command contains
+// proposeForStoredContent proposes the command that refers to stored content. The command contains
 // receipts, the owners' confirmations that they store the content. Apply refuses the
 // command without effect if the receipts are no longer valid: the ring has changed, they
-// are too old, or the content was marked for erasure. commitStored then proposes the
+// are too old, or the content was marked for erasure. proposeForStoredContent then proposes the
 // command up to twice more with new receipts, under a new request id and the same
 // Idempotency-Key.
-func commitStored[T any](
+func proposeForStoredContent[T any](
 	ctx context.Context, s *Service, c accounts.Caller, content *storedContent, idem *meta.Idempotency, with func([]storage.Receipt) meta.Command,
 ) (T, bool, error) {
 	for try := 1; ; try++ {

@@ -68,9 +68,10 @@ func (s *Service) reserveQuota(ctx context.Context, c Claim, size int64) (releas
 	return release, nil
 }
 
-// refundUnsentBytes is called when content could not be sent to the nodes that store it. It credits the bytes back to
-// the client's daily upload limit, unless the client has disconnected: those nodes may then have the bytes after all.
-func (s *Service) refundUnsentBytes(ctx context.Context, c Claim, size int64) {
+// refundUploadAllowance is called when content could not be sent to the nodes that store it. It credits the bytes back
+// to the client's daily upload limit, unless the client has disconnected: those nodes may then have the bytes after
+// all.
+func (s *Service) refundUploadAllowance(ctx context.Context, c Claim, size int64) {
 	if ctx.Err() == nil {
 		s.limits.GiveBackBytes(c.tenant(ctx), size)
 	}
@@ -165,7 +166,7 @@ type order struct {
 // checkAffordable checks the account's balance and quota before an upload is sent to its owner nodes. So
 // most uploads that the state machine would refuse fail before they cost bandwidth and disk space.
 func (s *Service) checkAffordable(ctx context.Context, o order) error {
-	refusal, err := s.predictRefusal(o)
+	refusal, err := s.predictBalanceOrQuotaError(o)
 	if err != nil || refusal == nil {
 		return err
 	}
@@ -173,16 +174,16 @@ func (s *Service) checkAffordable(ctx context.Context, o order) error {
 	if err := s.state.CatchUp(ctx); err != nil {
 		return err
 	}
-	refusal, err = s.predictRefusal(o)
+	refusal, err = s.predictBalanceOrQuotaError(o)
 	if err != nil {
 		return err
 	}
 	return ExplainQuotaError(refusal)
 }
 
-// predictRefusal predicts from this node's metadata whether the state machine would refuse an upload for
+// predictBalanceOrQuotaError predicts from this node's metadata whether the state machine would refuse an upload for
 // lack of balance or quota. Its first result is that error, or nil.
-func (s *Service) predictRefusal(o order) (refusal, err error) {
+func (s *Service) predictBalanceOrQuotaError(o order) (refusal, err error) {
 	account, err := s.accounts.ByID(o.caller.Account)
 	if err != nil {
 		return nil, err
@@ -190,7 +191,7 @@ func (s *Service) predictRefusal(o order) (refusal, err error) {
 	cost := s.Quote(o.size, o.days)
 	if account.BalanceCents < cost {
 		refusal = &storage.Error{
-			Op: "content.predictRefusal", Kind: storage.KindPayment, Code: "insufficient_balance",
+			Op: "content.predictBalanceOrQuotaError", Kind: storage.KindPayment, Code: "insufficient_balance",
 			Details: map[string]any{
 				"required_cents": cost, "balance_cents": account.BalanceCents, "shortfall_cents": cost - account.BalanceCents,
 			},

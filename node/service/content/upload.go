@@ -73,14 +73,14 @@ func (s *Service) Begin(ctx context.Context, c accounts.Caller, u Upload) (*Inco
 		return nil, err
 	}
 	in := &Incoming{s: s, caller: c, u: u, close: []func(){unlock}}
-	if err := in.begin(ctx); err != nil {
+	if err := in.runPrechecks(ctx); err != nil {
 		in.Close()
 		return nil, err
 	}
 	return in, nil
 }
 
-func (in *Incoming) begin(ctx context.Context) error {
+func (in *Incoming) runPrechecks(ctx context.Context) error {
 	if in.u.CID == nil {
 		if err := in.checkDeclaredCost(ctx); err != nil {
 			return err
@@ -225,7 +225,7 @@ func (in *Incoming) Commit(ctx context.Context, days int, contentType string) (r
 		Account: in.caller.Account, CID: cid, Days: days, ContentType: storedContentType(contentType, in.head), EntryID: ids.NewLedgerEntryID(s.state.Now()),
 		Filename: s.filenameToStore(in.u.Filename),
 	}
-	return commitStored[meta.UploadResult](ctx, s, in.caller, in.stored, idem, func(r []storage.Receipt) meta.Command {
+	return proposeForStoredContent[meta.UploadResult](ctx, s, in.caller, in.stored, idem, func(r []storage.Receipt) meta.Command {
 		cmd.Receipts = r
 		return cmd
 	})

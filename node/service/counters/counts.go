@@ -234,19 +234,19 @@ func (c *Counts) flush(ctx context.Context) bool {
 		return false
 	}
 	// First commit what the previous flush left unfinished. New counts keep accumulating in c.now.
-	if !c.proposeQueued(ctx) || !c.commitTaken(ctx) {
+	if !c.proposeQueued(ctx) || !c.commitSwappedCounts(ctx) {
 		return false
 	}
 	c.flushing = c.swapTally()
 	if c.notesDue.Swap(false) {
-		c.flushingNotes = c.notes.takeUnwritten()
+		c.flushingNotes = c.notes.takeUncommittedViews()
 	}
-	return c.commitTaken(ctx)
+	return c.commitSwappedCounts(ctx)
 }
 
-// commitTaken commits the counts in c.taken and c.flushingNotes. It reports whether all of them are
+// commitSwappedCounts commits the counts in c.taken and c.flushingNotes. It reports whether all of them are
 // committed.
-func (c *Counts) commitTaken(ctx context.Context) bool {
+func (c *Counts) commitSwappedCounts(ctx context.Context) bool {
 	if c.flushing == nil {
 		return true
 	}
@@ -311,7 +311,7 @@ func (c *Counts) proposeQueued(ctx context.Context) bool {
 		if !c.proposeNext(ctx) {
 			return false
 		}
-		c.notes.markWritten(c.queue[0].Notes)
+		c.notes.markViewsCommitted(c.queue[0].Notes)
 		c.queue, c.first = c.queue[1:], sending{}
 	}
 	c.queue = nil

@@ -125,7 +125,7 @@ func TestCountsUnknownOutcome(t *testing.T) {
 			s.View("paste001") // counted while the command is in progress
 			l.SetFaults(false, false)
 			if committed {
-				l.CommitLost(t)
+				l.CommitUnknownOutcomeEntries(t)
 				if got := viewsOf(t, s); got != 3 {
 					t.Fatalf("%d views after what was lost had been committed", got)
 				}

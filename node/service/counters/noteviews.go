@@ -84,9 +84,9 @@ func (v *noteViews) addView(hash string) (views int64, kept bool, err error) {
 	return e.shown, true, nil
 }
 
-// takeUnwritten returns the views that must be written. It also removes entries that are no
+// takeUncommittedViews returns the views that must be written. It also removes entries that are no
 // longer needed.
-func (v *noteViews) takeUnwritten() []meta.ViewCount {
+func (v *noteViews) takeUncommittedViews() []meta.ViewCount {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	var taken []meta.ViewCount
@@ -101,9 +101,9 @@ func (v *noteViews) takeUnwritten() []meta.ViewCount {
 	return taken
 }
 
-// markWritten subtracts the views in a finished Raft command from each note's count of views in flight. It is
+// markViewsCommitted subtracts the views in a finished Raft command from each note's count of views in flight. It is
 // called once this node has applied or dropped the command.
-func (v *noteViews) markWritten(done []meta.ViewCount) {
+func (v *noteViews) markViewsCommitted(done []meta.ViewCount) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	for _, c := range done {

@@ -42,7 +42,7 @@ func TestNoteViewsModel(t *testing.T) {
 			c.pending, c.written = nil, append(c.written, c.pending...)
 		}
 		settle := func(c *counter) {
-			c.views.markWritten(c.written)
+			c.views.markViewsCommitted(c.written)
 			c.written = nil
 		}
 		of := func(do func(*counter)) func(*rapid.T) {
@@ -50,13 +50,13 @@ func TestNoteViewsModel(t *testing.T) {
 		}
 		rt.Repeat(map[string]func(*rapid.T){
 			"view": of(view), "write": of(write), "settle": of(settle),
-			"take": of(func(c *counter) { c.pending = append(c.pending, c.views.takeUnwritten()...) }),
+			"take": of(func(c *counter) { c.pending = append(c.pending, c.views.takeUncommittedViews()...) }),
 		})
 		for _, c := range nodes {
-			c.pending = append(c.pending, c.views.takeUnwritten()...)
+			c.pending = append(c.pending, c.views.takeUncommittedViews()...)
 			write(c)
 			settle(c)
-			c.views.takeUnwritten() // removes entries that settle had to keep
+			c.views.takeUncommittedViews() // removes entries that settle had to keep
 			if len(c.views.all) != 0 {
 				rt.Fatalf("%d entries are left", len(c.views.all))
 			}
@@ -84,13 +84,13 @@ func TestNoteViewsGivenUp(t *testing.T) {
 			t.Fatalf("shown %d, want %d", got, want)
 		}
 	}
-	v.markWritten(v.takeUnwritten())
+	v.markViewsCommitted(v.takeUncommittedViews())
 	if got, _, _ := v.addView("n"); got != 11 {
 		t.Errorf("shown %d after 10", got)
 	}
-	v.markWritten(v.takeUnwritten())
+	v.markViewsCommitted(v.takeUncommittedViews())
 	open = false
-	v.takeUnwritten()
+	v.takeUncommittedViews()
 	if len(v.all) != 0 {
 		t.Error("the entry of a note that has ended stays")
 	}

@@ -98,9 +98,9 @@ func (t *tally) addClick(at clickDay, now int64, visitor string, k Click) bool {
 	c.clicks++
 	c.last = max(c.last, now)
 	t.addVisitor(c, visitor)
-	t.countName(&c.referrers, k.Referrer)
-	t.countName(&c.countries, k.Country)
-	t.countName(&c.browsers, k.Browser)
+	t.incrementBreakdown(&c.referrers, k.Referrer)
+	t.incrementBreakdown(&c.countries, k.Country)
+	t.incrementBreakdown(&c.browsers, k.Browser)
 	return true
 }
 
@@ -123,7 +123,7 @@ func (t *tally) addVisitor(c *clicked, visitor string) {
 	t.visitors++
 }
 
-func (t *tally) countName(names *map[string]int64, name string) {
+func (t *tally) incrementBreakdown(names *map[string]int64, name string) {
 	if name == "" || len(name) > nameBytesMax || !utf8.ValidString(name) {
 		return
 	}

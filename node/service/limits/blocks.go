@@ -29,16 +29,16 @@ func (b *block) lock(ctx context.Context) error {
 	case b.turn <- struct{}{}:
 		return nil
 	case <-ctx.Done():
-		return state.NoLeaderError("limits.admit", ctx.Err())
+		return state.NoLeaderError("limits.admitClusterWide", ctx.Err())
 	}
 }
 
 func (b *block) unlock() { <-b.turn }
 
-// takeRequest uses up one of the reserved requests. If none is left, it calls the argument `reserve`,
+// consumeReservedRequest uses up one of the reserved requests. If none is left, it calls the argument `reserve`,
 // which must set b.left and b.until. If that yields no requests, the limit is used up. Later calls
 // then return false until the minute or month ends or the limit changes.
-func (b *block) takeRequest(now time.Time, limit int64, reserve func() error) (admitted bool, err error) {
+func (b *block) consumeReservedRequest(now time.Time, limit int64, reserve func() error) (admitted bool, err error) {
 	if !b.until.After(now) {
 		b.left, b.spent = 0, 0
 	}
@@ -70,19 +70,19 @@ type requestBlocks = fairshare.Recent[*block]
 func (s *Service) AdmitBins(ctx context.Context, c accounts.Caller) error {
 	limits := s.state.Settings().JSONBin
 	if limits.RequestsPerMinute > 0 {
-		if err := s.windows.admit(ctx, "jsonbin/"+c.Account, limits.RequestsPerMinute); err != nil {
+		if err := s.windows.admitClusterWide(ctx, "jsonbin/"+c.Account, limits.RequestsPerMinute); err != nil {
 			return err
 		}
 	}
 	if limits.RequestsPerMonth == 0 {
 		return nil
 	}
-	return s.takeMonthlyRequest(ctx, c, limits.RequestsPerMonth)
+	return s.chargeMonthlyRequestQuota(ctx, c, limits.RequestsPerMonth)
 }
 
-// takeMonthlyRequest uses one of the requests that this node has reserved from the account's
+// chargeMonthlyRequestQuota uses one of the requests that this node has reserved from the account's
 // monthly quota. If none is left, it reserves more.
-func (s *Service) takeMonthlyRequest(ctx context.Context, c accounts.Caller, quota int64) error {
+func (s *Service) chargeMonthlyRequestQuota(ctx context.Context, c accounts.Caller, quota int64) error {
 	b := s.blocks.GetOrCreate(c.Account, func() *block { return new(newBlock()) })
 	if err := b.lock(ctx); err != nil {
 		return err
@@ -92,7 +92,7 @@ func (s *Service) takeMonthlyRequest(ctx context.Context, c accounts.Caller, quo
 	if startOfNextMonth(now).Before(b.until) { // the date has gone back
 		b.until = time.Time{}
 	}
-	admitted, err := b.takeRequest(now, quota, func() error {
+	admitted, err := b.consumeReservedRequest(now, quota, func() error {
 		wanted := reservationSize(quota, len(s.state.Applied.Nodes()))
 		got, err := accounts.SubmitWithKey[meta.RequestBlock](ctx, s.state, c, meta.ReserveRequests{Account: c.Account, Requests: wanted})
 		if storage.CodeOf(err) == "quota_exhausted" {

@@ -17,15 +17,15 @@ const contentBytesMin = 1 << 10
 // limit. A client that has used none of its allowance may make one upload of any size.
 func (s *Service) TakeBytes(tenant fairshare.Tenant, size int64) error {
 	size = max(size, contentBytesMin)
-	return s.countDailyBytes(tenant, size, size)
+	return s.chargeDailyUploadBytes(tenant, size, size)
 }
 
 // CheckBytes returns the error that TakeBytes would return, without charging the client's upload allowance.
 func (s *Service) CheckBytes(tenant fairshare.Tenant, size int64) error {
-	return s.countDailyBytes(tenant, max(size, contentBytesMin), 0)
+	return s.chargeDailyUploadBytes(tenant, max(size, contentBytesMin), 0)
 }
 
-func (s *Service) countDailyBytes(tenant fairshare.Tenant, need, take int64) error {
+func (s *Service) chargeDailyUploadBytes(tenant fairshare.Tenant, need, take int64) error {
 	daily := s.state.Settings().AnonymousDailyBytes
 	if tenant == (fairshare.Tenant{}) {
 		return nil

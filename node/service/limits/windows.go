@@ -65,10 +65,10 @@ type keyState struct {
 
 var errUnanswered = errors.New("the rate limit counter is unreachable")
 
-// admit counts one request against a key's cluster-wide per-minute limit. Above the limit it returns KindRateLimited
-// (rate_limited) with RetryAfter and the detail limit_per_minute. Concurrent calls for one key share a single request
-// to the node that tracks the limit.
-func (w *windows) admit(ctx context.Context, key string, limit int64) error {
+// admitClusterWide counts one request against a key's cluster-wide per-minute limit. Above the limit it returns
+// KindRateLimited (rate_limited) with RetryAfter and the detail limit_per_minute. Concurrent calls for one key share a
+// single request to the node that tracks the limit.
+func (w *windows) admitClusterWide(ctx context.Context, key string, limit int64) error {
 	k, err := w.beginRequest(key)
 	if err != nil {
 		return err
@@ -80,7 +80,7 @@ func (w *windows) admit(ctx context.Context, key string, limit int64) error {
 	}
 	defer k.unlock()
 	now := time.Now()
-	admitted, err := k.takeRequest(now, limit, func() error {
+	admitted, err := k.consumeReservedRequest(now, limit, func() error {
 		if k.unanswered.After(came) {
 			return errUnanswered // the call that just failed was also made for this request
 		}
@@ -108,7 +108,7 @@ func (w *windows) admit(ctx context.Context, key string, limit int64) error {
 func (w *windows) admitLocally(k *keyState, limit int64) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.rollOver()
+	w.advanceWindow()
 	if k.window < w.window {
 		k.window, k.alone = w.window, 0
 	}
@@ -125,10 +125,10 @@ func (w *windows) admitLocally(k *keyState, limit int64) error {
 func (w *windows) beginRequest(key string) (*keyState, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.rollOver()
+	w.advanceWindow()
 	k := w.keys[key]
 	if k == nil && len(w.keys) >= windowsMax {
-		return nil, &storage.Error{Op: "limits.admit", Kind: storage.KindUnavailable, Code: "overloaded"}
+		return nil, &storage.Error{Op: "limits.admitClusterWide", Kind: storage.KindUnavailable, Code: "overloaded"}
 	}
 	if k == nil {
 		k = &keyState{block: newBlock()}
@@ -151,9 +151,9 @@ func (w *windows) countWaiting(k *keyState) int64 {
 	return k.requests
 }
 
-// rollOver moves to the next window when a new minute has begun, and deletes the state of idle keys. Deleting that
+// advanceWindow moves to the next window when a new minute has begun, and deletes the state of idle keys. Deleting that
 // state within a minute would reset its count, so this node could admit too many requests. The caller holds mu.
-func (w *windows) rollOver() {
+func (w *windows) advanceWindow() {
 	now := windowNumber(w.wall())
 	if now <= w.window {
 		return
@@ -165,7 +165,7 @@ func (w *windows) rollOver() {
 
 func rateLimitedError(limit int64, wait time.Duration) error {
 	return &storage.Error{
-		Op: "limits.admit", Kind: storage.KindRateLimited, Code: "rate_limited",
+		Op: "limits.admitClusterWide", Kind: storage.KindRateLimited, Code: "rate_limited",
 		Details: map[string]any{"limit_per_minute": limit}, RetryAfter: max(wait, time.Millisecond),
 	}
 }
@@ -177,7 +177,7 @@ func (s *Service) AdmitToken(ctx context.Context, c accounts.Caller) error {
 	if c.Rate == 0 {
 		return nil
 	}
-	return s.windows.admit(ctx, tokenWindowKey(c.Token), c.Rate)
+	return s.windows.admitClusterWide(ctx, tokenWindowKey(c.Token), c.Rate)
 }
 
 // tokenWindowKey returns the key under which a token's requests are counted.
@@ -193,7 +193,7 @@ func (s *Service) requestGrant(ctx context.Context, key string, limit, want int6
 	switch {
 	case id == s.self():
 		return s.CountWindow(ctx, q)
-	case id == "" || !s.silent.mayAsk(id):
+	case id == "" || !s.silent.mayQueryMember(id):
 		return peer.WindowReply{}, &storage.Error{Op: op, Kind: storage.KindUnavailable, Code: "unreachable"}
 	}
 	reply, err := s.peers.RequestRateGrant(ctx, id, q)
@@ -213,8 +213,8 @@ type noAnswers struct {
 	next   time.Time // when the member may be asked again
 }
 
-// mayAsk reports whether a member may be asked now.
-func (s *unreachable) mayAsk(id storage.NodeID) bool {
+// mayQueryMember reports whether a member may be asked now.
+func (s *unreachable) mayQueryMember(id storage.NodeID) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	now, member := time.Now(), s.all[id]

@@ -125,7 +125,7 @@ func (n *windowNode) request(t errorer) bool {
 		n.r.allowed[w] = max(n.r.allowed[w], n.r.limit)
 	}
 	n.asked, n.failed = false, false
-	err := n.windows.admit(context.Background(), "k", n.r.limit)
+	err := n.windows.admitClusterWide(context.Background(), "k", n.r.limit)
 	if err != nil {
 		e, ok := errors.AsType[*storage.Error](err)
 		if !ok || e.Kind != storage.KindRateLimited || e.Details["limit_per_minute"] != n.r.limit {
@@ -271,7 +271,7 @@ func TestQuestionsAreShared(t *testing.T) {
 		var wg sync.WaitGroup
 		for range requests {
 			wg.Go(func() {
-				if w.admit(t.Context(), "k", limit) == nil {
+				if w.admitClusterWide(t.Context(), "k", limit) == nil {
 					admitted.Add(1)
 				}
 			})
@@ -288,7 +288,7 @@ func TestQuestionsAreShared(t *testing.T) {
 		}
 		began := time.Now()
 		for range requests {
-			wg.Go(func() { _ = w.admit(t.Context(), "k", limit) })
+			wg.Go(func() { _ = w.admitClusterWide(t.Context(), "k", limit) })
 		}
 		wg.Wait()
 		if took := time.Since(began); took != counterTimeout {
@@ -403,7 +403,7 @@ func TestRefusalIsRemembered(t *testing.T) {
 			}
 		}
 		time.Sleep(windowLength - time.Second)
-		err := n.windows.admit(t.Context(), "k", 2)
+		err := n.windows.admitClusterWide(t.Context(), "k", 2)
 		if e, ok := errors.AsType[*storage.Error](err); !ok || e.RetryAfter > time.Second {
 			t.Errorf("a second before the end: %v", err)
 		}
@@ -452,18 +452,18 @@ func TestWindowsMemory(t *testing.T) {
 		n := r.nodes[0]
 		settle(counterLag)
 		for i := range windowsMax {
-			if err := n.windows.admit(t.Context(), fmt.Sprint(i), 1); err != nil {
+			if err := n.windows.admitClusterWide(t.Context(), fmt.Sprint(i), 1); err != nil {
 				t.Fatal(err)
 			}
 		}
-		if err := n.windows.admit(t.Context(), "one more", 1); storage.CodeOf(err) != "overloaded" {
+		if err := n.windows.admitClusterWide(t.Context(), "one more", 1); storage.CodeOf(err) != "overloaded" {
 			t.Errorf("one more: %v", err)
 		}
-		if err := n.windows.admit(t.Context(), "0", 1); storage.CodeOf(err) != "rate_limited" {
+		if err := n.windows.admitClusterWide(t.Context(), "0", 1); storage.CodeOf(err) != "rate_limited" {
 			t.Errorf("the first one again: %v", err)
 		}
 		settle(0)
-		if err := n.windows.admit(t.Context(), "one more", 1); err != nil || len(n.windows.keys) != 1 || len(n.count.granted) != 1 {
+		if err := n.windows.admitClusterWide(t.Context(), "one more", 1); err != nil || len(n.windows.keys) != 1 || len(n.count.granted) != 1 {
 			t.Errorf("in the next window: %v, of %d keys something is known", err, len(n.windows.keys))
 		}
 	})
@@ -476,7 +476,7 @@ func TestSilences(t *testing.T) {
 		s := &unreachable{all: map[storage.NodeID]noAnswers{}}
 		asked := 0
 		for range 100 {
-			if s.mayAsk("a") {
+			if s.mayQueryMember("a") {
 				asked++
 				s.recordReply("a", false)
 			}
@@ -484,15 +484,15 @@ func TestSilences(t *testing.T) {
 		if asked != unansweredMax {
 			t.Errorf("asked %d times in a row", asked)
 		}
-		if !s.mayAsk("b") {
+		if !s.mayQueryMember("b") {
 			t.Error("another member is not asked")
 		}
 		time.Sleep(counterPause)
-		if !s.mayAsk("a") || s.mayAsk("a") {
+		if !s.mayQueryMember("a") || s.mayQueryMember("a") {
 			t.Error("after the pause it is not asked once")
 		}
 		s.recordReply("a", true)
-		if !s.mayAsk("a") || len(s.all) != 0 {
+		if !s.mayQueryMember("a") || len(s.all) != 0 {
 			t.Error("it answered, and is not asked")
 		}
 	})

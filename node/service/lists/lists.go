@@ -29,16 +29,16 @@ type SortKey func(meta.Listed) (number int64, text []byte)
 // Pastes, Links and Objects map each value of Order.Sort to its sort key, for one type of list each. Lists of notes use
 // Pastes, too. The maps have no entry for the default order.
 var (
-	Pastes  = map[string]SortKey{"expires_at": byExpiry, "size": bySize, "filename": byFilename, "views": byUses}
-	Links   = map[string]SortKey{"expires_at": byExpiry, "clicks": byUses}
-	Objects = map[string]SortKey{"size": bySize, "modified": byModified}
+	Pastes  = map[string]SortKey{"expires_at": expirySortKey, "size": sizeSortKey, "filename": filenameSortKey, "views": usesSortKey}
+	Links   = map[string]SortKey{"expires_at": expirySortKey, "clicks": usesSortKey}
+	Objects = map[string]SortKey{"size": sizeSortKey, "modified": modifiedSortKey}
 )
 
-func byExpiry(l meta.Listed) (int64, []byte)   { return l.Expires, nil }
-func bySize(l meta.Listed) (int64, []byte)     { return l.Size, nil }
-func byModified(l meta.Listed) (int64, []byte) { return l.Modified, nil }
-func byUses(l meta.Listed) (int64, []byte)     { return l.Uses, nil }
-func byFilename(l meta.Listed) (int64, []byte) { return 0, l.Filename }
+func expirySortKey(l meta.Listed) (int64, []byte)   { return l.Expires, nil }
+func sizeSortKey(l meta.Listed) (int64, []byte)     { return l.Size, nil }
+func modifiedSortKey(l meta.Listed) (int64, []byte) { return l.Modified, nil }
+func usesSortKey(l meta.Listed) (int64, []byte)     { return l.Uses, nil }
+func filenameSortKey(l meta.Listed) (int64, []byte) { return 0, l.Filename }
 
 // selection finds one page of a sorted list without keeping the whole list in memory. It receives all entries, newest
 // first, and drops those that sort after the page.

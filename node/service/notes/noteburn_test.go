@@ -170,7 +170,7 @@ func TestBurnUnknownOutcome(t *testing.T) {
 				wg.Go(func() {
 					if c.commitAt != 0 {
 						time.Sleep(c.commitAt)
-						l.CommitLost(t)
+						l.CommitUnknownOutcomeEntries(t)
 					}
 				})
 				wg.Go(func() {
@@ -246,7 +246,7 @@ func TestBurnOfEdited(t *testing.T) {
 				if err != nil {
 					return err
 				}
-				return l.CommitAhead(meta.EditNote{
+				return l.CommitCompetingCommand(meta.EditNote{
 					Hash: n.Hash, Account: "a", Admin: true, Content: &meta.NoteContent{CID: storage.SumCID(sealed), Sealed: wrapped},
 				})
 			})
@@ -328,7 +328,7 @@ func TestBurnChecksAgain(t *testing.T) {
 					return nil
 				}
 				once = true
-				return l.CommitAhead(c.do(n.Hash))
+				return l.CommitCompetingCommand(c.do(n.Hash))
 			})
 			_, err := s.ReadNote(t.Context(), NoteReader{}, n.Hash)
 			wantRefusal(t, c.name, err, c.kind, c.code)

@@ -193,7 +193,7 @@ func (s *Service) checkPassword(ctx context.Context, op string, r NoteReader, n 
 // token instead of the password for ten minutes. The token is empty if the reader needs no
 // password. It returns the same errors as CheckNote.
 func (s *Service) UnlockNote(ctx context.Context, r NoteReader, hash string) (unlock string, err error) {
-	r = r.withReadScope()
+	r = r.anonymousUnlessReadScope()
 	r.Unlock = "" // a token can't be renewed without the password
 	n, err := s.findReadableNote(ctx, "notes.UnlockNote", r, hash)
 	if err != nil || n.Password == "" || mayManage(r.Caller, n) {

@@ -73,8 +73,8 @@ type NoteReader struct {
 	Unlock   string // token from UnlockNote
 }
 
-// withReadScope returns r, with an anonymous Caller if its key lacks the read scope.
-func (r NoteReader) withReadScope() NoteReader {
+// anonymousUnlessReadScope returns r, with an anonymous Caller if its key lacks the read scope.
+func (r NoteReader) anonymousUnlessReadScope() NoteReader {
 	if !r.Caller.Can(meta.TokenRead) {
 		r.Caller = accounts.Caller{}
 	}
@@ -236,7 +236,7 @@ func (k preparedContent) sealedKey(sealers secrets.Source, hash string) ([]byte,
 
 // findNote returns an up-to-date note, even a burned or expired one.
 func (s *Service) findNote(ctx context.Context, op, hash string) (meta.Note, error) {
-	if !ids.CouldExist(s.state.Applied, hash, noteHashSymbols) {
+	if !ids.IsPlausible(s.state.Applied, hash, noteHashSymbols) {
 		return meta.Note{}, state.NotFoundError(op)
 	}
 	return state.LookUpLatest(ctx, s.state, state.NotFoundError(op), func() (meta.Note, bool, error) {
@@ -258,9 +258,9 @@ func mayManage(c accounts.Caller, n meta.Note) bool {
 	return c.Account != "" && c.Account == n.Account || c.Can(meta.TokenAdmin)
 }
 
-// mayKnowOf reports whether the caller may know that a note exists. Strangers must not
+// isVisibleTo reports whether the caller may know that a note exists. Strangers must not
 // learn of private notes, nor of notes that are hidden because they were reported.
-func (s *Service) mayKnowOf(c accounts.Caller, n meta.Note) bool {
+func (s *Service) isVisibleTo(c accounts.Caller, n meta.Note) bool {
 	switch {
 	case mayManage(c, n):
 		return true
@@ -273,7 +273,7 @@ func (s *Service) mayKnowOf(c accounts.Caller, n meta.Note) bool {
 
 // checkVisible returns not_found if the caller must not learn that a note exists.
 func (s *Service) checkVisible(op string, c accounts.Caller, n meta.Note) error {
-	if !s.mayKnowOf(c, n) {
+	if !s.isVisibleTo(c, n) {
 		return state.NotFoundError(op)
 	}
 	return nil
@@ -303,7 +303,7 @@ func (s *Service) CheckNote(ctx context.Context, r NoteReader, hash string) (met
 }
 
 func (s *Service) findReadableNote(ctx context.Context, op string, r NoteReader, hash string) (meta.Note, error) {
-	r = r.withReadScope()
+	r = r.anonymousUnlessReadScope()
 	n, err := s.findNote(ctx, op, hash)
 	if err == nil {
 		err = s.checkVisible(op, r.Caller, n)
@@ -335,7 +335,7 @@ func (s *Service) ReadNote(ctx context.Context, r NoteReader, hash string) (*Not
 		if err != nil {
 			return nil, err
 		}
-		v, err := s.viewNote(ctx, op, r.Caller, n)
+		v, err := s.loadNoteView(ctx, op, r.Caller, n)
 		if !errors.Is(err, errNoteChanged) {
 			return v, err
 		}
@@ -343,15 +343,15 @@ func (s *Service) ReadNote(ctx context.Context, r NoteReader, hash string) (*Not
 	return nil, &storage.Error{Op: op, Kind: storage.KindUnavailable, Code: "note_changing"}
 }
 
-// viewNote returns a note with its content. The caller has checked that the reader
+// loadNoteView returns a note with its content. The caller has checked that the reader
 // may have it.
-func (s *Service) viewNote(ctx context.Context, op string, c accounts.Caller, n meta.Note) (*NoteView, error) {
+func (s *Service) loadNoteView(ctx context.Context, op string, c accounts.Caller, n meta.Note) (*NoteView, error) {
 	release, err := s.ReserveMemory(ctx, n.CID.Size())
 	if err != nil {
 		return nil, err
 	}
 	v := &NoteView{Note: n, release: release}
-	if err := s.fillView(ctx, op, c, v); err != nil {
+	if err := s.addContentAndViews(ctx, op, c, v); err != nil {
 		release()
 		return nil, err
 	}
@@ -361,9 +361,9 @@ func (s *Service) viewNote(ctx context.Context, op string, c accounts.Caller, n 
 	return v, nil
 }
 
-// fillView adds the content and the number of views. It reads and checks the whole
+// addContentAndViews adds the content and the number of views. It reads and checks the whole
 // content before it burns the note or counts the view.
-func (s *Service) fillView(ctx context.Context, op string, c accounts.Caller, v *NoteView) error {
+func (s *Service) addContentAndViews(ctx context.Context, op string, c accounts.Caller, v *NoteView) error {
 	var err error
 	if v.Content, err = s.readNoteContent(ctx, op, v.Note); err != nil {
 		return err
@@ -411,12 +411,12 @@ func (s *Service) decrypt(n meta.Note, sealed []byte) ([]byte, error) {
 // KindNotFound (not_found) if there is no such note, or if it is somebody else's private note.
 func (s *Service) NoteByCode(ctx context.Context, r NoteReader, code string) (meta.Note, error) {
 	const op = "notes.NoteByCode"
-	if !ids.HasFormat(code, noteCodeSymbols) && !ids.CouldExist(s.state.Applied, code, longCodeSymbols) {
+	if !ids.HasFormat(code, noteCodeSymbols) && !ids.IsPlausible(s.state.Applied, code, longCodeSymbols) {
 		return meta.Note{}, state.NotFoundError(op)
 	}
 	return state.LookUpLatest(ctx, s.state, state.NotFoundError(op), func() (meta.Note, bool, error) {
 		n, found, err := s.state.Applied.NoteByCode(code)
-		return n, found && s.mayKnowOf(r.withReadScope().Caller, n) && !s.isPastRetention(n), err
+		return n, found && s.isVisibleTo(r.anonymousUnlessReadScope().Caller, n) && !s.isPastRetention(n), err
 	})
 }
 
@@ -438,13 +438,13 @@ const (
 // the response time does not reveal that the note exists. Private pastes are treated like unknown
 // ids too, even for their owners, because Find does not check the paste API's keys.
 func (s *Service) Find(ctx context.Context, r NoteReader, id string) (Found, error) {
-	if !ids.CouldExist(s.state.Applied, id, noteHashSymbols) {
+	if !ids.IsPlausible(s.state.Applied, id, noteHashSymbols) {
 		return FoundNothing, nil
 	}
-	r = r.withReadScope()
+	r = r.anonymousUnlessReadScope()
 	what, found, err := state.LookUp(ctx, s.state, func() (Found, bool, error) {
 		n, found, err := s.state.Applied.Note(id)
-		if err != nil || found && s.mayKnowOf(r.Caller, n) {
+		if err != nil || found && s.isVisibleTo(r.Caller, n) {
 			return FoundNote, err == nil, err
 		}
 		p, found, err := s.state.Applied.Paste(id, s.state.Now())

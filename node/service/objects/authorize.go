@@ -36,17 +36,17 @@ func (s *Service) Authorize(ctx context.Context, c accounts.Caller, p Permission
 	case !r.Enter(bucket), p.On != OnSomeObjects && !r.Reach(bucket, key):
 		return restrictedKeyError(op, r)
 	}
-	if s.checkBucket(op, c, p.On, bucket) == nil {
+	if s.checkBucketAccess(op, c, p.On, bucket) == nil {
 		return nil
 	}
 	// Only a rejection must be based on the latest state: another node may just have created the bucket.
 	if err := s.state.CatchUp(ctx); err != nil {
 		return err
 	}
-	return s.checkBucket(op, c, p.On, bucket)
+	return s.checkBucketAccess(op, c, p.On, bucket)
 }
 
-func (s *Service) checkBucket(op string, c accounts.Caller, on Resource, bucket string) error {
+func (s *Service) checkBucketAccess(op string, c accounts.Caller, on Resource, bucket string) error {
 	b, found, err := s.state.Applied.Bucket(bucket)
 	if err != nil || found && on != OnBucket && b.IsSharedWith(c.Account) {
 		return err

@@ -7,9 +7,9 @@ import (
 	"ringbin/storage/meta"
 )
 
-// checkNewVersion returns KindForbidden if writing an object or a delete marker would hide or erase a version that
+// checkMayOverwrite returns KindForbidden if writing an object or a delete marker would hide or erase a version that
 // the caller may not delete. From Level4 on it leaves the check to Apply, where no other write can intervene.
-func (s *Service) checkNewVersion(ctx context.Context, c accounts.Caller, bucket, key string, marker bool) error {
+func (s *Service) checkMayOverwrite(ctx context.Context, c accounts.Caller, bucket, key string, marker bool) error {
 	if s.state.Applied.Level() >= meta.Level4 {
 		return nil
 	}
@@ -31,5 +31,5 @@ func (s *Service) checkDeletion(ctx context.Context, op string, c accounts.Calle
 	if err := checkObjectKey(op, n.Key); err != nil || n.Version != "" {
 		return err
 	}
-	return s.checkNewVersion(ctx, c, n.Bucket, n.Key, true)
+	return s.checkMayOverwrite(ctx, c, n.Bucket, n.Key, true)
 }

@@ -85,10 +85,10 @@ func forEachListed(page meta.ObjectPage, folder string, each func(meta.Listed)) 
 }
 
 // Selected returns the objects with the given names. A name that ends with a slash selects all objects below that
-// folder. Selected returns at most limit objects, each once and [withoutBulkyFields]. The result `more` reports whether
-// there are further ones.
+// folder. Selected returns at most limit objects, each once and [withoutTagsAndHeaders]. The result `more` reports
+// whether there are further ones.
 func (s *Service) Selected(ctx context.Context, c accounts.Caller, bucket string, names []string, limit int) (all []Object, more bool, err error) {
-	for _, name := range outermostNames(names) {
+	for _, name := range withoutNestedNames(names) {
 		if !strings.HasSuffix(name, "/") {
 			o, err := s.Object(ctx, c, Name{Bucket: bucket, Key: name})
 			if storage.KindOf(err) == storage.KindNotFound { // it was deleted in the meantime
@@ -100,7 +100,7 @@ func (s *Service) Selected(ctx context.Context, c accounts.Caller, bucket string
 			if len(all) == limit {
 				return all, true, nil
 			}
-			all = append(all, withoutBulkyFields(o))
+			all = append(all, withoutTagsAndHeaders(o))
 			continue
 		}
 		if all, err = s.appendFolderObjects(ctx, c, all, List{Bucket: bucket, Prefix: name}, limit+1); err != nil {
@@ -122,15 +122,16 @@ func (s *Service) appendFolderObjects(ctx context.Context, c accounts.Caller, al
 			return nil, err
 		}
 		for _, o := range page.Objects {
-			all = append(all, withoutBulkyFields(o))
+			all = append(all, withoutTagsAndHeaders(o))
 		}
 		l.After, more = page.Last, page.More
 	}
 	return all, nil
 }
 
-// outermostNames returns the names in order, without duplicates and without those inside a folder that is also named.
-func outermostNames(names []string) []string {
+// withoutNestedNames returns the names in order, without duplicates and without those inside a folder that is also
+// named.
+func withoutNestedNames(names []string) []string {
 	var kept []string
 	for _, name := range slices.Compact(slices.Sorted(slices.Values(names))) {
 		if n := len(kept); n == 0 || !strings.HasSuffix(kept[n-1], "/") || !strings.HasPrefix(name, kept[n-1]) {
@@ -140,9 +141,9 @@ func outermostNames(names []string) []string {
 	return kept
 }
 
-// withoutBulkyFields returns o without its tags and with only the start of one header, Content-Encoding. The rest can
-// take kilobytes per object.
-func withoutBulkyFields(o Object) Object {
+// withoutTagsAndHeaders returns o without its tags and with only the start of one header, Content-Encoding. The rest
+// can take kilobytes per object.
+func withoutTagsAndHeaders(o Object) Object {
 	const encodingMax = 64
 	encoding := o.Header.ContentEncoding
 	o.Header = meta.ObjectHeader{ContentEncoding: strings.Clone(encoding[:min(len(encoding), encodingMax)])}

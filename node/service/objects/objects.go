@@ -79,7 +79,7 @@ func (s *Service) findReadableObject(ctx context.Context, op string, c accounts.
 		err = missingError(op, "no_such_bucket")
 	case !found.Found && n.Version == "" && s.bucketWithEffectiveGrants(c.Account, found.Bucket).Allows(c.Account, meta.ActionList, n.Key): // a list shows that too
 		err = notFoundError(op, n, found)
-	case !s.isVisible(c.Account, found.Bucket, wanted, s.versionForCommand(found.Bucket, n.Version)): // strangers get the same answer if there is no bucket
+	case !s.isObjectReadable(c.Account, found.Bucket, wanted, s.versionForCommand(found.Bucket, n.Version)): // strangers get the same answer if there is no bucket
 		err = accessDeniedError(op)
 	case !found.Found:
 		err = notFoundError(op, n, found)
@@ -140,8 +140,9 @@ func (s *Service) openContent(ctx context.Context, o meta.ObjectState) Content {
 	return s.content.OpenParts(ctx, o.Parts, "")
 }
 
-// retryID returns the id under which the result of a conditional write is stored, so that a retry gets the same result.
-func (c Condition) retryID(of ...string) meta.Call {
+// idempotencyID returns the id under which the result of a conditional write is stored, so that a retry gets the same
+// result.
+func (c Condition) idempotencyID(of ...string) meta.Call {
 	if c.Invocation == "" || !c.Absent && c.ETag == "" {
 		return meta.Call{}
 	}
@@ -157,8 +158,8 @@ func (c Condition) toPrecondition() meta.ObjectMatch {
 	return meta.ObjectMatch{Absent: c.Absent, ETag: c.ETag}
 }
 
-// retryID returns the id under which the result of w is stored for retries. It is zero unless w is conditional.
-func (w Write) retryID() meta.Call { return w.Condition.retryID("write", w.Bucket, w.Key) }
+// idempotencyID returns the id under which the result of w is stored for retries. It is zero unless w is conditional.
+func (w Write) idempotencyID() meta.Call { return w.Condition.idempotencyID("write", w.Bucket, w.Key) }
 
 // checkWrite makes the checks of a write that need no metadata.
 func (s *Service) checkWrite(op string, c accounts.Caller, w Write) error {
@@ -199,7 +200,7 @@ func (s *Service) Check(ctx context.Context, c accounts.Caller, w Write, size in
 }
 
 // localCheckMax is the size in bytes up to which Check accepts a write on this node's metadata alone. It does so
-// only from Level3 on: below it, [Service.propertiesFor] needs the bucket's current settings.
+// only from Level3 on: below it, [Service.newObjectProperties] needs the bucket's current settings.
 const localCheckMax = 1 << 20
 
 // precheckWrite checks a write against this node's metadata, which may be outdated.
@@ -215,7 +216,7 @@ func (s *Service) precheckWrite(ctx context.Context, c accounts.Caller, w Write,
 	if err != nil {
 		return err
 	}
-	known, err := s.state.Applied.HasCallResult(w.retryID())
+	known, err := s.state.Applied.HasCallResult(w.idempotencyID())
 	if err == nil && !known {
 		err = w.Condition.toPrecondition().Check(found)
 	}
@@ -254,7 +255,7 @@ func (s *Service) Put(
 		return Object{}, err
 	}
 	defer in.Close()
-	if err := s.checkNewVersion(ctx, c, w.Bucket, w.Key, false); err != nil {
+	if err := s.checkMayOverwrite(ctx, c, w.Bucket, w.Key, false); err != nil {
 		return Object{}, err
 	}
 	old, err := s.state.Applied.Object(w.Bucket, w.Key, "", s.state.ClusterTime()) // may be outdated: Apply checks everything again
@@ -268,7 +269,7 @@ func (s *Service) Put(
 			o, err = s.commitObject(ctx, c, w, now, in)
 		}
 	}
-	return o, denyTakenDown(op, err)
+	return o, takenDownAsAccessDenied(op, err)
 }
 
 // commitObject stores a received body as an object, in place of the object `old` if there is one.
@@ -276,7 +277,7 @@ func (s *Service) commitObject(ctx context.Context, c accounts.Caller, w Write, 
 	written, err := content.Commit[meta.ObjectWritten](ctx, s.content, c, quotaClaimFor(c, old), in.Received, func(_ storage.CID, r []storage.Receipt) meta.Command {
 		return meta.PutObject{
 			Bucket: w.Bucket, Key: w.Key, CID: in.CID, ETag: in.etag, Header: w.Header, Checksum: in.sum,
-			Match: w.Condition.toPrecondition(), Call: w.retryID(), Receipts: r, Traits: s.propertiesFor(w, old.Bucket),
+			Match: w.Condition.toPrecondition(), Call: w.idempotencyID(), Receipts: r, Traits: s.newObjectProperties(w, old.Bucket),
 		}
 	})
 	if err != nil {
@@ -337,7 +338,7 @@ func (s *Service) Copy(ctx context.Context, c accounts.Caller, from Source, to W
 			err = from.checkPreconditions(op, source)
 		}
 		if err == nil {
-			err = s.checkNewVersion(ctx, c, to.Bucket, to.Key, false)
+			err = s.checkMayOverwrite(ctx, c, to.Bucket, to.Key, false)
 		}
 		if err != nil {
 			return Object{}, err
@@ -355,7 +356,7 @@ func (s *Service) Copy(ctx context.Context, c accounts.Caller, from Source, to W
 			return objectFromResult(to.Bucket, to.Key, header, written), nil
 		}
 		if storage.CodeOf(err) != "source_changed" || try == copyTries {
-			return Object{}, denyTakenDown(op, content.ExplainQuotaError(err))
+			return Object{}, takenDownAsAccessDenied(op, content.ExplainQuotaError(err))
 		}
 	}
 }
@@ -368,7 +369,7 @@ func (s *Service) copyCommand(ctx context.Context, from Name, found meta.ObjectS
 	}
 	cmd := meta.CopyObject{
 		FromBucket: from.Bucket, FromKey: from.Key, FromETag: found.Object.ETag, FromModified: found.Object.Modified,
-		Bucket: to.Bucket, Key: to.Key, Match: to.Condition.toPrecondition(), Call: to.retryID(), Traits: s.propertiesFor(to, b),
+		Bucket: to.Bucket, Key: to.Key, Match: to.Condition.toPrecondition(), Call: to.idempotencyID(), Traits: s.newObjectProperties(to, b),
 		FromVersion: s.versionForCommand(found.Bucket, from.Version),
 	}
 	if to.KeepTags {
@@ -415,7 +416,7 @@ func (s *Service) Delete(ctx context.Context, c accounts.Caller, n Name, cond Co
 	}
 	res, err := state.Submit[meta.ObjectsDeleted](ctx, s.state, c, meta.DeleteObjects{
 		Bucket: n.Bucket, Objects: []meta.ObjectDeletion{{Key: n.Key, ETag: cond.ETag, Version: s.versionForCommand(b, n.Version)}},
-		Call: cond.retryID("delete", n.Bucket, n.Key, n.Version), Bypass: cond.Bypass,
+		Call: cond.idempotencyID("delete", n.Bucket, n.Key, n.Version), Bypass: cond.Bypass,
 	})
 	if err != nil {
 		return Deleted{}, err

@@ -30,8 +30,8 @@ func (s *Service) bucketWithEffectiveGrants(account string, b meta.Bucket) meta.
 	return s.Effective(b)
 }
 
-// isVisible is [meta.Bucket.Shows] with the permissions that apply on this node.
-func (s *Service) isVisible(account string, b meta.Bucket, o meta.Object, version string) bool {
+// isObjectReadable is [meta.Bucket.Shows] with the permissions that apply on this node.
+func (s *Service) isObjectReadable(account string, b meta.Bucket, o meta.Object, version string) bool {
 	if account == "" && !s.hasDomain {
 		o.Traits = o.Traits.WithoutDomain()
 	}
@@ -40,7 +40,7 @@ func (s *Service) isVisible(account string, b meta.Bucket, o meta.Object, versio
 
 // IsOpen reports whether anonymous clients can read an object of a bucket.
 func (s *Service) IsOpen(b meta.Bucket, o Object) bool {
-	return s.isVisible("", b, meta.Object{Key: o.Key, Traits: o.Traits}, "")
+	return s.isObjectReadable("", b, meta.Object{Key: o.Key, Traits: o.Traits}, "")
 }
 
 // Knows reports whether this node's copy of the metadata has a bucket. It does not wait for the leader.

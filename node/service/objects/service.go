@@ -102,8 +102,8 @@ func missingError(op, code string) error {
 	return &storage.Error{Op: op, Kind: storage.KindNotFound, Code: code}
 }
 
-// denyTakenDown replaces the error for blocked content by access_denied.
-func denyTakenDown(op string, err error) error {
+// takenDownAsAccessDenied replaces the error for blocked content by access_denied.
+func takenDownAsAccessDenied(op string, err error) error {
 	if storage.CodeOf(err) == "content_blocked" {
 		return accessDeniedError(op)
 	}

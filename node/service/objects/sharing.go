@@ -29,10 +29,10 @@ func checkBucketPermission(op string, c accounts.Caller, b meta.Bucket, actions 
 	return nil
 }
 
-// propertiesFor returns the lock, tags and ACL to store with an object that is written to b. Nodes of older releases
-// (below Level3) can't store these. While the cluster has such nodes, an ACL that equals the bucket's is
+// newObjectProperties returns the lock, tags and ACL to store with an object that is written to b. Nodes of older
+// releases (below Level3) can't store these. While the cluster has such nodes, an ACL that equals the bucket's is
 // left out, since it is redundant.
-func (s *Service) propertiesFor(w Write, b meta.Bucket) meta.ObjectProperties {
+func (s *Service) newObjectProperties(w Write, b meta.Bucket) meta.ObjectProperties {
 	t := w.Traits
 	if s.state.Applied.Level() < meta.Level3 && (t.Access == meta.AccessPublic) == b.Public {
 		t.Access = meta.AccessAsBucket

@@ -44,7 +44,7 @@ func (s *Service) Begin(ctx context.Context, c accounts.Caller, w Write) (meta.U
 	if err != nil {
 		return meta.Upload{}, err
 	}
-	cmd := meta.BeginUpload{ID: ids.Random(uploadIDSymbols), Bucket: w.Bucket, Key: w.Key, Header: w.Header, Traits: s.propertiesFor(w, b)}
+	cmd := meta.BeginUpload{ID: ids.Random(uploadIDSymbols), Bucket: w.Bucket, Key: w.Key, Header: w.Header, Traits: s.newObjectProperties(w, b)}
 	if s.state.Applied.Level() >= meta.Level3 {
 		cmd.Sums = w.Sums
 	}
@@ -142,7 +142,7 @@ func (s *Service) PutPart(
 		return meta.PutPart{Upload: upload, Number: int64(number), CID: in.CID, ETag: in.etag, Checksum: in.sum, Receipts: r}
 	})
 	if err != nil {
-		return Part{}, denyTakenDown(op, err)
+		return Part{}, takenDownAsAccessDenied(op, err)
 	}
 	return partFromResult(number, written), nil
 }
@@ -177,7 +177,7 @@ func (s *Service) CopyPart(ctx context.Context, c accounts.Caller, bucket, key, 
 		return Part{}, err
 	}
 	open := func(ctx context.Context) (io.ReadCloser, error) { return s.openRange(ctx, found, from.Offset, length) }
-	known, err := s.findWholeBlob(found, from.Offset, length)
+	known, err := s.findBlobMatchingRange(found, from.Offset, length)
 	if known.sum.Algorithm != sums.Algorithm {
 		known.sum = meta.ObjectChecksum{}
 	}
@@ -195,7 +195,7 @@ func (s *Service) CopyPart(ctx context.Context, c accounts.Caller, bucket, key, 
 		return meta.PutPart{Upload: upload, Number: int64(number), CID: known.cid, ETag: known.etag, Checksum: known.sum, Receipts: r}
 	})
 	if err != nil {
-		return Part{}, denyTakenDown(op, err)
+		return Part{}, takenDownAsAccessDenied(op, err)
 	}
 	return partFromResult(number, written), nil
 }
@@ -207,9 +207,9 @@ type summed struct {
 	sum  meta.ObjectChecksum
 }
 
-// findWholeBlob returns the CID, ETag and checksum of a byte range that is exactly one stored
+// findBlobMatchingRange returns the CID, ETag and checksum of a byte range that is exactly one stored
 // blob: the whole object or one part. Otherwise it returns the zero value.
-func (s *Service) findWholeBlob(o meta.ObjectState, offset, length int64) (summed, error) {
+func (s *Service) findBlobMatchingRange(o meta.ObjectState, offset, length int64) (summed, error) {
 	if o.Object.Upload == "" {
 		if length == o.Object.Size {
 			return summed{o.Object.CID, o.Object.ETag, o.Object.Checksum}, nil
@@ -368,7 +368,7 @@ func (s *Service) Complete(ctx context.Context, c accounts.Caller, bucket, key, 
 // the object's size and checksum against cond. It then fills in cmd: the size, the checksum and the
 // parts to drop.
 func (s *Service) prepareCompletion(ctx context.Context, c accounts.Caller, u meta.UploadState, parts []Part, cond Condition, cmd *meta.CompleteUpload) error {
-	if err := s.checkNewVersion(ctx, c, u.Upload.Bucket, u.Upload.Key, false); err != nil {
+	if err := s.checkMayOverwrite(ctx, c, u.Upload.Bucket, u.Upload.Key, false); err != nil {
 		return err
 	}
 	const op = "objects.prepareCompletion"

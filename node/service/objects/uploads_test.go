@@ -191,7 +191,7 @@ func TestCopyPart(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if known, err := s.findWholeBlob(found, from.Offset, int64(len(from.bytes))); err != nil || (known.etag == "") != from.read {
+		if known, err := s.findBlobMatchingRange(found, from.Offset, int64(len(from.bytes))); err != nil || (known.etag == "") != from.read {
 			t.Errorf("%+v has the ETag %q, %v", from, known.etag, err)
 		}
 		p, err := s.CopyPart(t.Context(), c, "one", "copy", u.ID, i+1, from.Source)

@@ -98,7 +98,7 @@ func createWithCustomID(op string, l NewLink, create func(id string) (meta.Link,
 // reported.
 func (s *Service) Link(ctx context.Context, id string) (meta.Link, error) {
 	const op = "pastes.Link"
-	return s.findLink(ctx, op, id, func(owned) error { return s.requireVisible(op, meta.ItemLink, id) })
+	return s.findLink(ctx, op, id, func(owned) error { return s.requireNotHidden(op, meta.ItemLink, id) })
 }
 
 func (s *Service) findLink(ctx context.Context, op, id string, allowed func(owned) error) (meta.Link, error) {

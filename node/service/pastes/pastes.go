@@ -169,7 +169,7 @@ func findUnexpired[T any](ctx context.Context, s *Service, op, id string, lookup
 }
 
 func (s *Service) findPaste(ctx context.Context, op, id string, allowed func(owned) error) (meta.Paste, error) {
-	if !ids.CouldExist(s.state.Applied, id, pasteIDSymbols) {
+	if !ids.IsPlausible(s.state.Applied, id, pasteIDSymbols) {
 		return meta.Paste{}, state.NotFoundError(op)
 	}
 	return findUnexpired(ctx, s, op, id, s.state.Applied.Paste, func(p meta.Paste) error { return allowed(pasteOwnership(p)) })
@@ -182,9 +182,9 @@ func (s *Service) OwnsPaste(c accounts.Caller, id string) bool {
 	return err == nil && found && pasteOwnership(p).ownedBy(c)
 }
 
-// requireVisible returns not_found for a paste or short link that is hidden from the public after an
+// requireNotHidden returns not_found for a paste or short link that is hidden from the public after an
 // abuse report.
-func (s *Service) requireVisible(op string, kind meta.ItemKind, id string) error {
+func (s *Service) requireNotHidden(op string, kind meta.ItemKind, id string) error {
 	hidden, err := s.state.Applied.IsHidden(meta.Item{Kind: kind, ID: id})
 	if err == nil && hidden {
 		err = state.NotFoundError(op)
@@ -208,7 +208,7 @@ func (s *Service) Paste(ctx context.Context, c accounts.Caller, id string) (meta
 		case p.private:
 			return state.NotFoundError(op)
 		}
-		return s.requireVisible(op, meta.ItemPaste, id)
+		return s.requireNotHidden(op, meta.ItemPaste, id)
 	})
 }
 
