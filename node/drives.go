@@ -71,7 +71,7 @@ func (m *driveManager) attachNewDrives(ctx context.Context) {
 		m.logger.Error("cannot enable the index of blobs", "err", err)
 		return
 	}
-	m.store.CheckDrives(ctx, blob.Membership{Cluster: m.clusterID(), Node: m.selfID(), WasRemoved: m.wasRemoved})
+	m.store.AttachAndRefreshDrives(ctx, blob.Membership{Cluster: m.clusterID(), Node: m.selfID(), WasRemoved: m.wasRemoved})
 }
 
 // probeAndAttachDrives is like check, but first tests the drives in service, which wakes them.
@@ -84,7 +84,7 @@ func (m *driveManager) probeAndAttachDrives(ctx context.Context) {
 func (m *driveManager) statuses() []storage.DriveStatus {
 	drives := m.store.Drives()
 	for i := range drives {
-		drives[i].Scrubbed = m.replicas.ScrubOf(drives[i].Path).Finished
+		drives[i].Scrubbed = m.replicas.ScrubStatusOfDrive(drives[i].Path).Finished
 	}
 	return drives
 }

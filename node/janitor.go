@@ -114,7 +114,7 @@ func (j *janitor) markBlobsForErasure(ctx context.Context) (more bool, err error
 
 // dropErasedBlobRecords deletes the records of content that was marked for erasure long ago.
 func (j *janitor) dropErasedBlobRecords(ctx context.Context) (more bool, err error) {
-	due, err := j.fsm.HasDroppableBlobs(j.clock.monotonicMillis())
+	due, err := j.fsm.HasExpiredErasureRecords(j.clock.monotonicMillis())
 	if err != nil || !due {
 		return false, err
 	}

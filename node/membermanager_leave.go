@@ -40,7 +40,7 @@ func (s *Service) Leave(ctx context.Context, c accounts.Caller, id storage.NodeI
 		return Leaving{}, err
 	}
 	n := s.n
-	if slices.ContainsFunc(n.fsm.Nodes(), func(m meta.Node) bool { return m.ID != id && m.Capacity == 0 }) && n.fsm.StoringWithout(id) == 0 {
+	if slices.ContainsFunc(n.fsm.Nodes(), func(m meta.Node) bool { return m.ID != id && m.Capacity == 0 }) && n.fsm.CountOtherStorageNodes(id) == 0 {
 		return Leaving{}, &storage.Error{Op: op, Kind: storage.KindConflict, Text: "the last node that stores content can't leave: add another one first"}
 	}
 	warnings, grave := n.manager.describeRedundancyLoss(id)
@@ -69,7 +69,7 @@ func (mm *memberManager) describeRedundancyLoss(id storage.NodeID) (warnings, gr
 		}
 	}
 	if cur, _ := mm.fsm.Ring(); cur != nil {
-		if after := min(mm.fsm.Settings().Copies, mm.fsm.StoringWithout(id)); after < cur.R {
+		if after := min(mm.fsm.Settings().Copies, mm.fsm.CountOtherStorageNodes(id)); after < cur.R {
 			grave = append(grave, fmt.Sprintf("the replication factor will fall to %d from %d", after, cur.R))
 		}
 	}

@@ -89,7 +89,7 @@ func (mm *memberManager) chooseJoinName(ctx context.Context, q peer.JoinRequest)
 // markMembersReplaced marks dead members as replaced by a joining node, unless content would then have fewer copies.
 func (mm *memberManager) markMembersReplaced(ctx context.Context, dead []meta.Node, q peer.JoinRequest) error {
 	for _, m := range dead {
-		if q.Capacity == 0 && mm.fsm.NeededForCopies(m.ID) {
+		if q.Capacity == 0 && mm.fsm.IsNeededForReplicas(m.ID) {
 			return &storage.Error{
 				Op: "node.markMembersReplaced", Kind: storage.KindConflict, Code: codeNotReplaced, Field: "no-content", Text: tooFewStorageNodesMessage(mm.fsm, m.ID),
 			}

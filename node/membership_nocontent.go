@@ -33,7 +33,7 @@ func (ms *membership) stopBecauseReplicasNeeded() {
 // tooFewStorageNodesMessage explains why a node with Config.NoContent can't take the place of the member `id`.
 func tooFewStorageNodesMessage(fsm *meta.FSM, id storage.NodeID) string {
 	return fmt.Sprintf("no-content: the setting copies is %d, and the number of nodes that store content would fall to %d: "+
-		"start this node without --no-content, then add a node or lower the setting", fsm.Settings().Copies, fsm.StoringWithout(id))
+		"start this node without --no-content, then add a node or lower the setting", fsm.Settings().Copies, fsm.CountOtherStorageNodes(id))
 }
 
 // noMemberStoresContent reports whether there are members, and none of them stores content.

@@ -18,7 +18,7 @@ type rebalancing struct {
 }
 
 func (m rebalancing) PartitionsToFetch() (version uint64, partitions []int, err error) {
-	return m.fsm.PartitionsToReport(m.selfID(), m.dir.Identity().Incarnation)
+	return m.fsm.UnsyncedPartitions(m.selfID(), m.dir.Identity().Incarnation)
 }
 
 func (m rebalancing) ReportComplete(ctx context.Context, version uint64, partitions []int) error {

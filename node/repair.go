@@ -46,7 +46,7 @@ func (n *Node) openStore(fs vfs.FS) (*blob.Store, error) {
 		if err := n.dir.UpdateIdentity(func(r *datadir.Identity) { r.Incarnation++ }); err != nil {
 			return nil, err
 		}
-		if err := blob.SetAside(fs, corrupt); err != nil {
+		if err := blob.QuarantineDatabase(fs, corrupt); err != nil {
 			return nil, err
 		}
 	}

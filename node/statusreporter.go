@@ -61,7 +61,7 @@ func (sr *statusReporter) status() peer.Status {
 		st.LogEntries = raft.LogEntryCount()
 	}
 	st.LogFailing = sr.requestLogFails()
-	mustSucceed := sr.fsm.Checkpoint()
+	mustSucceed := sr.fsm.LastHashCheckpoint()
 	st.CheckIndex, st.CheckHash = mustSucceed.Index, mustSucceed.Hash
 	left, pulled := sr.replicas.RebalanceLeft(), sr.replicas.FetchedTotals()
 	st.MoveBlobs, st.MoveBytes, st.PulledBlobs, st.PulledBytes = left.Blobs, left.Bytes, pulled.Blobs, pulled.Bytes

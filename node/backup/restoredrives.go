@@ -48,7 +48,7 @@ func (r *restore) claimDrives(ctx context.Context, store *blob.Store) error {
 	if err := store.EnableIndex(); err != nil {
 		return err
 	}
-	store.CheckDrives(ctx, blob.Membership{Cluster: r.report.Cluster, Node: r.report.Node, WasRemoved: func(storage.NodeID) bool { return false }})
+	store.AttachAndRefreshDrives(ctx, blob.Membership{Cluster: r.report.Cluster, Node: r.report.Node, WasRemoved: func(storage.NodeID) bool { return false }})
 	for _, d := range store.Drives() {
 		if d.State != storage.DriveOK {
 			return &storage.Error{Op: "backup.claimDrives", Kind: storage.KindUnavailable, Text: fmt.Sprintf("drive %s is %s", d.Path, d.StateText())}

@@ -14,6 +14,6 @@ func absentDrives(store *blob.Store) []storage.DriveStatus {
 
 // isOnAbsentDrive reports whether the store's index places a blob on a drive that is out of service.
 func isOnAbsentDrive(store *blob.Store, cid storage.CID) bool {
-	id := store.PlaceOf(cid).String()
+	id := store.DriveIDOf(cid).String()
 	return slices.ContainsFunc(absentDrives(store), func(d storage.DriveStatus) bool { return d.ID == id })
 }

@@ -78,7 +78,7 @@ func Open(dir string, o Options) (*Log, error) {
 	err := l.open(o)
 	if rot, rotten := errors.AsType[*pebbledb.CorruptError](err); rotten {
 		l.logger.Error("the log of requests can't be opened: it is moved aside, and an empty one takes its place", "path", rot.Path, "err", rot.Err)
-		if err = blob.MoveAside(l.fs, l.dir, l.dir+asideMark); err == nil {
+		if err = blob.QuarantineDir(l.fs, l.dir, l.dir+asideMark); err == nil {
 			err = l.open(o)
 		}
 	}
@@ -261,6 +261,6 @@ func (l *Log) Close() error {
 
 // HasQuarantinedLog reports whether there is a corrupt log that Open has moved aside from dir.
 func HasQuarantinedLog(fs vfs.FS, dir string) (bool, error) {
-	paths, err := blob.ListAside(fs, dir+asideMark)
+	paths, err := blob.ListQuarantinedDirs(fs, dir+asideMark)
 	return len(paths) > 0, storage.Wrap("apilog.HasQuarantinedLog", storage.KindInternal, err)
 }

@@ -55,15 +55,15 @@ func (s *Store) openDrives() error {
 		addSlot(k.Path, false)
 	}
 	s.attachDrives(context.Background(), nil)
-	if err := s.recordScanned(nil); err != nil || len(ds.handles(anySlot)) == 0 || s.opts.ReadOnly {
+	if err := s.saveScannedDrives(nil); err != nil || len(ds.activeDrivesMatching(anySlot)) == 0 || s.opts.ReadOnly {
 		return err
 	}
 	return s.EnableIndex() // the database is new, but the node has claimed a drive before
 }
 
-// recordScanned records that the given drives, and no others, need no scan at the next start.
-func (s *Store) recordScanned(drives []*drive.Drive) error {
-	return s.editKnown(func(known []knownDrive) []knownDrive {
+// saveScannedDrives records that the given drives, and no others, need no scan at the next start.
+func (s *Store) saveScannedDrives(drives []*drive.Drive) error {
+	return s.editKnownDrives(func(known []knownDrive) []knownDrive {
 		for i := range known {
 			known[i].Scanned = slices.ContainsFunc(drives, func(d *drive.Drive) bool { return d.ID() == known[i].ID })
 		}
@@ -74,7 +74,7 @@ func (s *Store) recordScanned(drives []*drive.Drive) error {
 // ProbeDrives tests every drive in service, which wakes it, and takes it out of service if it is gone.
 func (s *Store) ProbeDrives() {
 	var wg sync.WaitGroup
-	for _, d := range s.drives.handles(anySlot) {
+	for _, d := range s.drives.activeDrivesMatching(anySlot) {
 		wg.Go(func() {
 			if d.Probe() == nil {
 				d.MeasureUsage()
@@ -84,16 +84,16 @@ func (s *Store) ProbeDrives() {
 	wg.Wait()
 }
 
-// CheckDrives looks at each path whose drive is out of service. It claims new drives, and takes back
+// AttachAndRefreshDrives looks at each path whose drive is out of service. It claims new drives, and takes back
 // those that have returned. It measures the free space of the others only if a blob was written since the
 // last call, so idle drives get no I/O. The index must be enabled.
-func (s *Store) CheckDrives(ctx context.Context, m Membership) {
+func (s *Store) AttachAndRefreshDrives(ctx context.Context, m Membership) {
 	if !s.index.enabled.Load() {
 		return
 	}
 	s.attachDrives(ctx, &m)
 	written := s.drives.written.Swap(false)
-	for _, d := range s.drives.handles(anySlot) {
+	for _, d := range s.drives.activeDrivesMatching(anySlot) {
 		if written {
 			d.RefreshUsage()
 		}
@@ -102,7 +102,7 @@ func (s *Store) CheckDrives(ctx context.Context, m Membership) {
 		}
 		err := d.UpdateMarker(func(marker *drive.Marker) { marker.Cluster, marker.Node = m.Cluster, m.Node })
 		if err == nil {
-			err = s.editKnown(func(known []knownDrive) []knownDrive {
+			err = s.editKnownDrives(func(known []knownDrive) []knownDrive {
 				if i := slices.IndexFunc(known, func(k knownDrive) bool { return k.ID == d.ID() }); i >= 0 {
 					known[i].Node = m.Node
 				}
@@ -123,16 +123,16 @@ func (s *Store) attachDrives(ctx context.Context, m *Membership) {
 	s.drives.mu.Lock()
 	defer s.drives.mu.Unlock()
 	for _, slot := range s.drives.slots {
-		if slot.state.InService() || slot.checking || slot.handle != nil && (m == nil || slot.handle.Busy()) {
+		if slot.state.InService() || slot.checking || slot.handle != nil && (m == nil || slot.handle.HasPendingSyscall()) {
 			continue
 		}
-		d := drive.New(slot.path, drive.Options{FS: s.opts.DriveFS, Timeout: s.opts.DriveTimeout, ReadOnly: s.opts.ReadOnly, OnFail: s.takeOut})
+		d := drive.New(slot.path, drive.Options{FS: s.opts.DriveFS, Timeout: s.opts.DriveTimeout, ReadOnly: s.opts.ReadOnly, OnFail: s.disableFailedDrive})
 		slot.handle, slot.checking = d, true
 		wg.Go(func() {
 			stop := context.AfterFunc(ctx, d.Close)
 			state, err := s.prepareDrive(slot, d, m)
 			if stop() {
-				s.recordAttempt(slot, d, state, err)
+				s.recordAttachResult(slot, d, state, err)
 				return
 			}
 			s.drives.mu.Lock()
@@ -145,7 +145,7 @@ func (s *Store) attachDrives(ctx context.Context, m *Membership) {
 // prepareDrive finds out what is at a slot's path, and prepares the drive if the store may use it. If the
 // resulting state is out of service, the error is the reason.
 func (s *Store) prepareDrive(slot *driveSlot, d *drive.Drive, m *Membership) (storage.DriveState, error) {
-	err := d.Load()
+	err := d.LoadMarker()
 	if isNotExist(err) {
 		return storage.DriveMissing, fmt.Errorf("the path has no %s", drive.MarkerFile)
 	}
@@ -153,7 +153,7 @@ func (s *Store) prepareDrive(slot *driveSlot, d *drive.Drive, m *Membership) (st
 		return storage.DriveFailed, err
 	}
 	marker := d.Marker()
-	if other := s.drives.inService(marker.ID); other != nil {
+	if other := s.drives.activeDrive(marker.ID); other != nil {
 		_ = other.Probe() // if the drive has moved here, this takes it out of service at its old path
 	}
 	known, _ := s.drives.lookUpKnown(marker.ID)
@@ -161,7 +161,7 @@ func (s *Store) prepareDrive(slot *driveSlot, d *drive.Drive, m *Membership) (st
 	switch {
 	case marker.Removal == drive.RemovalFinished:
 		return storage.DriveRemoved, nil
-	case s.drives.isBusyElsewhere(slot, marker.ID):
+	case s.drives.isInUseAtOtherPath(slot, marker.ID):
 		return storage.DriveFailed, fmt.Errorf("drive %s is still in use at another path", marker.ID)
 	case ours:
 	case m == nil && (marker.Node == "" || !s.opts.ReadOnly):
@@ -187,8 +187,8 @@ func (s *Store) prepareOwnDrive(slot *driveSlot, d *drive.Drive) (storage.DriveS
 	}
 	switch {
 	case err != nil:
-		if !d.Busy() { // otherwise it hangs, and so would reads
-			s.openSalvage(slot, d.ID())
+		if !d.HasPendingSyscall() { // otherwise it hangs, and so would reads
+			s.openFailedDriveReadOnly(slot, d.ID())
 		}
 		return storage.DriveFailed, err
 	case d.Marker().Removal == drive.RemovalStarted:
@@ -197,29 +197,30 @@ func (s *Store) prepareOwnDrive(slot *driveSlot, d *drive.Drive) (storage.DriveS
 	return storage.DriveOK, nil
 }
 
-// isBusyElsewhere reports whether a drive is in service, or has a hanging operation, at another path than this slot's.
-func (ds *driveSet) isBusyElsewhere(slot *driveSlot, id drive.ID) bool {
+// isInUseAtOtherPath reports whether a drive is in service, or has a hanging operation, at another path than this
+// slot's.
+func (ds *driveSet) isInUseAtOtherPath(slot *driveSlot, id drive.ID) bool {
 	ds.mu.Lock()
 	defer ds.mu.Unlock()
 	return slices.ContainsFunc(ds.slots, func(other *driveSlot) bool {
-		return other != slot && !other.checking && other.handle != nil && other.handle.ID() == id && (other.state.InService() || other.handle.Busy())
+		return other != slot && !other.checking && other.handle != nil && other.handle.ID() == id && (other.state.InService() || other.handle.HasPendingSyscall())
 	})
 }
 
-// recordAttempt stores the result of prepareDrive. A drive enters service only after the database knows it.
-func (s *Store) recordAttempt(slot *driveSlot, d *drive.Drive, state storage.DriveState, cause error) {
+// recordAttachResult stores the result of prepareDrive. A drive enters service only after the database knows it.
+func (s *Store) recordAttachResult(slot *driveSlot, d *drive.Drive, state storage.DriveState, cause error) {
 	ds := &s.drives
 	ds.changing.Lock()
 	defer ds.changing.Unlock()
-	if state.InService() && ds.inService(d.ID()) != nil {
+	if state.InService() && ds.activeDrive(d.ID()) != nil {
 		state, cause = storage.DriveFailed, fmt.Errorf("drive %s is in use at another path", d.ID())
 	}
-	scanned, err := s.recordKnown(slot, d, state)
+	scanned, err := s.updateKnownDriveAfterAttach(slot, d, state)
 	if err != nil {
 		state, cause = storage.DriveFailed, err
 	}
 	ds.mu.Lock()
-	if state.InService() && d.Err() != nil { // takeOut has ignored the failure
+	if state.InService() && d.Err() != nil { // disableFailedDrive has ignored the failure
 		state, cause = storage.DriveFailed, d.Err()
 	}
 	slot.checking = false
@@ -237,13 +238,13 @@ func (s *Store) recordAttempt(slot *driveSlot, d *drive.Drive, state storage.Dri
 	}
 	ds.mu.Unlock()
 	if changed {
-		s.announceDrive(slot.path, state, reason)
+		s.onDriveStateChange(slot.path, state, reason)
 	}
 }
 
-// recordKnown updates the known drives after an attempt to attach one, and reports whether the drive
+// updateKnownDriveAfterAttach updates the known drives after an attempt to attach one, and reports whether the drive
 // needs no scan. The caller holds s.drives.changing.
-func (s *Store) recordKnown(slot *driveSlot, d *drive.Drive, state storage.DriveState) (scanned bool, err error) {
+func (s *Store) updateKnownDriveAfterAttach(slot *driveSlot, d *drive.Drive, state storage.DriveState) (scanned bool, err error) {
 	s.drives.mu.Lock()
 	known := slices.Clone(s.drives.known)
 	wasOut := slot.state != ""
@@ -258,11 +259,11 @@ func (s *Store) recordKnown(slot *driveSlot, d *drive.Drive, state storage.Drive
 	case state == storage.DriveRemoved:
 		known = slices.DeleteFunc(known, func(k knownDrive) bool { return k.ID == d.ID() })
 	}
-	return scanned, s.saveKnown(known)
+	return scanned, s.saveKnownDrives(known)
 }
 
-// saveKnown replaces the list of known drives durably. The caller holds s.drives.changing.
-func (s *Store) saveKnown(known []knownDrive) error {
+// saveKnownDrives replaces the list of known drives durably. The caller holds s.drives.changing.
+func (s *Store) saveKnownDrives(known []knownDrive) error {
 	slices.SortFunc(known, func(a, b knownDrive) int { return cmp.Compare(a.ID, b.ID) })
 	s.drives.mu.Lock()
 	same := slices.Equal(known, s.drives.known)
@@ -270,7 +271,7 @@ func (s *Store) saveKnown(known []knownDrive) error {
 	if !same && !s.opts.ReadOnly {
 		b, err := json.Marshal(known)
 		if err == nil {
-			err = s.writeSaved(savedDrives, b, s.sync)
+			err = s.writeSavedValue(savedDrives, b, s.sync)
 		}
 		if err != nil {
 			return err
@@ -282,18 +283,18 @@ func (s *Store) saveKnown(known []knownDrive) error {
 	return nil
 }
 
-// editKnown changes the list of known drives durably.
-func (s *Store) editKnown(edit func([]knownDrive) []knownDrive) error {
+// editKnownDrives changes the list of known drives durably.
+func (s *Store) editKnownDrives(edit func([]knownDrive) []knownDrive) error {
 	s.drives.changing.Lock()
 	defer s.drives.changing.Unlock()
 	s.drives.mu.Lock()
 	known := slices.Clone(s.drives.known)
 	s.drives.mu.Unlock()
-	return s.saveKnown(edit(known))
+	return s.saveKnownDrives(edit(known))
 }
 
-// takeOut takes a drive that has failed out of service. Its blobs then count as missing.
-func (s *Store) takeOut(d *drive.Drive) {
+// disableFailedDrive takes a drive that has failed out of service. Its blobs then count as missing.
+func (s *Store) disableFailedDrive(d *drive.Drive) {
 	state := storage.DriveFailed
 	if isNotExist(d.Err()) {
 		state = storage.DriveMissing
@@ -305,12 +306,12 @@ func (s *Store) takeOut(d *drive.Drive) {
 	}
 	s.drives.mu.Unlock()
 	if i >= 0 {
-		s.announceDrive(d.Path(), state, d.Err().Error())
+		s.onDriveStateChange(d.Path(), state, d.Err().Error())
 	}
 }
 
-// announceDrive logs a drive's new state, and starts the work that may follow from it.
-func (s *Store) announceDrive(path string, state storage.DriveState, reason string) {
+// onDriveStateChange logs a drive's new state, and starts the work that may follow from it.
+func (s *Store) onDriveStateChange(path string, state storage.DriveState, reason string) {
 	if reason == "" {
 		s.logger.Info("drive", "drive", path, "state", string(state))
 	} else {
@@ -339,15 +340,15 @@ func (s *Store) RemoveDrive(path string) error {
 	ds.mu.Unlock()
 	var err error
 	if state.InService() {
-		err = s.advanceRemoval(d, drive.RemovalStarted, storage.DriveRemoving)
+		err = s.setDriveRemovalStage(d, drive.RemovalStarted, storage.DriveRemoving)
 	} else {
 		err = s.forgetDrive(slot)
 	}
 	return storage.Wrap(op, storage.KindInternal, err)
 }
 
-// advanceRemoval records a stage of a removal in the drive's marker, and then in its slot.
-func (s *Store) advanceRemoval(d *drive.Drive, stage drive.Removal, state storage.DriveState) error {
+// setDriveRemovalStage records a stage of a removal in the drive's marker, and then in its slot.
+func (s *Store) setDriveRemovalStage(d *drive.Drive, stage drive.Removal, state storage.DriveState) error {
 	if err := d.UpdateMarker(func(m *drive.Marker) { m.Removal = stage }); err != nil {
 		return err
 	}
@@ -356,7 +357,7 @@ func (s *Store) advanceRemoval(d *drive.Drive, stage drive.Removal, state storag
 	changed := slot != nil && slot.handle == d && slot.setState(state, "")
 	s.drives.mu.Unlock()
 	if changed {
-		s.announceDrive(d.Path(), state, "")
+		s.onDriveStateChange(d.Path(), state, "")
 	}
 	return nil
 }
@@ -364,7 +365,7 @@ func (s *Store) advanceRemoval(d *drive.Drive, stage drive.Removal, state storag
 // forgetDrive removes a drive that is out of service.
 func (s *Store) forgetDrive(slot *driveSlot) error {
 	var returned bool
-	err := s.editKnown(func(known []knownDrive) []knownDrive {
+	err := s.editKnownDrives(func(known []knownDrive) []knownDrive {
 		s.drives.mu.Lock()
 		defer s.drives.mu.Unlock()
 		if returned = slot.state.InService(); returned {
@@ -381,14 +382,14 @@ func (s *Store) forgetDrive(slot *driveSlot) error {
 	if returned {
 		return errors.New("the drive has just returned to service: repeat the command")
 	}
-	s.announceDrive(slot.path, storage.DriveRemoved, "")
+	s.onDriveStateChange(slot.path, storage.DriveRemoved, "")
 	return err
 }
 
 // CloseDrives makes all operations on drives fail, including those in progress. A node calls it
 // before it waits for its goroutines, so that a hanging drive cannot delay the shutdown.
 func (s *Store) CloseDrives() {
-	for _, d := range append(s.drives.handles(anySlot), s.drives.salvageHandles()...) {
+	for _, d := range append(s.drives.activeDrivesMatching(anySlot), s.drives.readableFailedDrives()...) {
 		d.Close()
 	}
 }

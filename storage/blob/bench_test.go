@@ -17,11 +17,11 @@ import (
 func BenchmarkChunkCRC(b *testing.B) {
 	size := int(defaultLayout.chunk)
 	cid := storage.SumCID(content(1, size))
-	key := defaultLayout.key(cid, 0)
-	framed := frame(key, content(1, size))
+	key := defaultLayout.chunkKey(cid, 0)
+	framed := appendChecksum(key, content(1, size))
 	b.SetBytes(int64(size))
 	for b.Loop() {
-		if _, err := unframe(key, framed); err != nil {
+		if _, err := verifyAndStripChecksum(key, framed); err != nil {
 			b.Fatal(err)
 		}
 	}

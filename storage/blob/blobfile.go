@@ -68,7 +68,7 @@ func (fs blobFS) Open(name string, o ...vfs.OpenOption) (vfs.File, error) {
 func (fs blobFS) Unwrap() vfs.FS { return fs.FS }
 
 // register records f as the open table of a large blob, if it is one. Such a table begins with a
-// row without content (see leadKey). register returns the file that Pebble must use. The bool is
+// row without content (see firstTableKey). register returns the file that Pebble must use. The bool is
 // false for any other table.
 func (b *blobFiles) register(f vfs.File, path string) (vfs.File, bool) {
 	const keyBytes = blobKeyBytes - chunkNumberBytes
@@ -82,7 +82,7 @@ func (b *blobFiles) register(f vfs.File, path string) (vfs.File, bool) {
 	if key[0] != classLarge || !bytes.Equal(row[:at], head[:at]) {
 		return f, false
 	}
-	if _, err := unframe(key, row[len(head):len(head)+checksumBytes]); err != nil {
+	if _, err := verifyAndStripChecksum(key, row[len(head):len(head)+checksumBytes]); err != nil {
 		return f, false
 	}
 	cid, err := cidOfKey(key)
@@ -109,17 +109,17 @@ func (f *blobFile) Close() error {
 	return f.File.Close() // unwrapped, because Pebble checks the kind of error
 }
 
-// has reports whether a blob's table is open.
-func (b *blobFiles) has(cid storage.CID) bool {
+// isTableOpen reports whether a blob's table is open.
+func (b *blobFiles) isTableOpen(cid storage.CID) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.open[cid] != nil
 }
 
-// openTable makes Pebble open the table that begins with a large blob, and returns its path. The bool is
+// openLargeBlobTable makes Pebble open the table that begins with a large blob, and returns its path. The bool is
 // false if there is no such table.
-func (s *Store) openTable(cid storage.CID) (string, bool) {
-	if s.get(cid, s.lay.leadKey(cid), func([]byte) error { return nil }) != nil {
+func (s *Store) openLargeBlobTable(cid storage.CID) (string, bool) {
+	if s.readRow(cid, s.lay.firstTableKey(cid), func([]byte) error { return nil }) != nil {
 		return "", false
 	}
 	return s.files.pathOf(cid)
@@ -135,16 +135,16 @@ func (b *blobFiles) pathOf(cid storage.CID) (string, bool) {
 	return "", false
 }
 
-// drop unregisters a blob's open table file, so that readers go through Pebble.
-func (b *blobFiles) drop(cid storage.CID) {
+// unregister unregisters a blob's open table file, so that readers go through Pebble.
+func (b *blobFiles) unregister(cid storage.CID) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	delete(b.open, cid)
 }
 
-// read reads chunks from a blob's open table, as [layout.readChunks] does. If the bool is false, it
+// readChunks reads chunks from a blob's open table, as [layout.readChunks] does. If the bool is false, it
 // read nothing, and the caller must read chunk i through Pebble.
-func (b *blobFiles) read(cid storage.CID, i, end int64, buf []byte) ([]byte, bool) {
+func (b *blobFiles) readChunks(cid storage.CID, i, end int64, buf []byte) ([]byte, bool) {
 	b.mu.Lock()
 	f := b.open[cid]
 	b.mu.Unlock()
@@ -172,10 +172,10 @@ func (l layout) readChunks(f io.ReaderAt, cid storage.CID, i, end int64, buf []b
 		}
 		// The next chunk overwrites this chunk's checksum in buf, so that the content is contiguous.
 		framed := buf[filled : filled+size+checksumBytes]
-		key := l.key(cid, uint32(at/l.chunk))
+		key := l.chunkKey(cid, uint32(at/l.chunk))
 		_, err := f.ReadAt(framed, l.blockOffset(at/l.chunk)+int64(len(appendRowHead(nil, key, size))))
 		if err == nil {
-			_, err = unframe(key, framed)
+			_, err = verifyAndStripChecksum(key, framed)
 		}
 		if err != nil && filled == 0 {
 			return nil, err

@@ -28,19 +28,19 @@ func TestBlobFiles(t *testing.T) {
 			b := content(1, n)
 			cid := put(t, s, b, Mark{Generation: 1, Time: 1})
 			mustHold(t, s, b)
-			chunks := int64(s.lay.chunks(cid.Size()))
+			chunks := int64(s.lay.chunkCount(cid.Size()))
 			for i := range chunks {
 				for _, pool := range []*bufferPool{&chunkBuffers, &readBuffers} {
-					got, ok := s.files.read(cid, i, cid.Size(), pool.get(s.lay))
+					got, ok := s.files.readChunks(cid, i, cid.Size(), pool.get(s.lay))
 					if want := b[i*s.lay.chunk : min(int64(n), (i+pool.chunks)*s.lay.chunk)]; !ok || !bytes.Equal(got, want) {
 						t.Fatalf("%d chunks from %d on of %d bytes: read %t, %d bytes", pool.chunks, i, n, ok, len(got))
 					}
 				}
 			}
-			if got, ok := s.files.read(cid, 1, 2*s.lay.chunk, readBuffers.get(s.lay)); !ok || int64(len(got)) != s.lay.chunk {
+			if got, ok := s.files.readChunks(cid, 1, 2*s.lay.chunk, readBuffers.get(s.lay)); !ok || int64(len(got)) != s.lay.chunk {
 				t.Fatalf("a range of one chunk: read %t, %d bytes", ok, len(got))
 			}
-			if _, ok := s.files.read(cid, chunks, cid.Size(), readBuffers.get(s.lay)); ok {
+			if _, ok := s.files.readChunks(cid, chunks, cid.Size(), readBuffers.get(s.lay)); ok {
 				t.Fatal("a chunk past the end is read")
 			}
 		}
@@ -48,7 +48,7 @@ func TestBlobFiles(t *testing.T) {
 		if err := s.db.Flush(); err != nil {
 			t.Fatal(err)
 		}
-		if _, ok := s.files.read(small, 0, small.Size(), chunkBuffers.get(s.lay)); ok {
+		if _, ok := s.files.readChunks(small, 0, small.Size(), chunkBuffers.get(s.lay)); ok {
 			t.Fatal("a small blob is read from a file")
 		}
 		if err := s.Close(); err != nil {
@@ -72,7 +72,7 @@ func TestBlobFileOfAnother(t *testing.T) {
 	s.files.mu.Lock()
 	s.files.open[a], s.files.open[b] = s.files.open[b], s.files.open[a]
 	s.files.mu.Unlock()
-	if _, ok := s.files.read(a, 0, a.Size(), chunkBuffers.get(s.lay)); ok {
+	if _, ok := s.files.readChunks(a, 0, a.Size(), chunkBuffers.get(s.lay)); ok {
 		t.Fatal("a chunk of another blob is taken for one")
 	}
 	mustHold(t, s, one)
@@ -89,7 +89,7 @@ func TestBlobFileCloses(t *testing.T) {
 	f := s.files.open[cid]
 	s.files.mu.Unlock()
 	closed := blobFiles{lay: s.lay, open: map[storage.CID]*blobFile{cid: {File: f.File, cid: cid, closed: true}}}
-	if _, ok := closed.read(cid, 0, cid.Size(), chunkBuffers.get(s.lay)); ok {
+	if _, ok := closed.readChunks(cid, 0, cid.Size(), chunkBuffers.get(s.lay)); ok {
 		t.Fatal("a closed file is read")
 	}
 	if erased, err := s.Erase(cid, 2); err != nil || !erased {

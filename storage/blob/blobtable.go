@@ -89,14 +89,14 @@ func (v *tableValue) finish(sum uint32) {
 	block = binary.LittleEndian.AppendUint32(block, storage.CombineCRC(crc32.Checksum(v.key, crcTable), sum, len(v.bytes)))
 	block = append(block, 0, 0, 0, 0, 1, 0, 0, 0)
 	begun := storage.CombineCRC(crc32.Checksum(v.head, crcTable), sum, len(v.bytes))
-	block = finishBlock(block, begun, len(v.head)+len(v.bytes))
-	t.index.add(append(bytes.Clone(v.key), keyTrailer[:]...), t.handle(len(block)))
+	block = appendBlockTrailerFromCRC(block, begun, len(v.head)+len(v.bytes))
+	t.index.add(append(bytes.Clone(v.key), keyTrailer[:]...), t.nextBlockHandle(len(block)))
 	t.out.Advance(len(block))
 	t.values, t.keyed, t.valued = t.values+1, t.keyed+uint64(len(v.key)+trailerBytes), t.valued+uint64(n)
 }
 
-// set writes a value that is already in memory.
-func (t *blobTable) set(key, value []byte) error {
+// writeValue writes a value that is already in memory.
+func (t *blobTable) writeValue(key, value []byte) error {
 	v, err := t.reserveValue(key, len(value))
 	if err != nil {
 		return err
@@ -106,21 +106,21 @@ func (t *blobTable) set(key, value []byte) error {
 	return nil
 }
 
-// handle returns the offset and size of the next block as varints, for the index and the footer. It
+// nextBlockHandle returns the offset and size of the next block as varints, for the index and the footer. It
 // then moves t.off past that block. n is the block's size including its compression byte and
 // checksum.
-func (t *blobTable) handle(n int) []byte {
+func (t *blobTable) nextBlockHandle(n int) []byte {
 	h := binary.AppendUvarint(binary.AppendUvarint(nil, t.off), uint64(n-blockEnd))
 	t.off += uint64(n)
 	return h
 }
 
-// appendBlockEnd appends the compression byte and the checksum that follow each block.
-func appendBlockEnd(b []byte) []byte { return finishBlock(b, 0, 0) }
+// appendBlockTrailer appends the compression byte and the checksum that follow each block.
+func appendBlockTrailer(b []byte) []byte { return appendBlockTrailerFromCRC(b, 0, 0) }
 
-// finishBlock is like appendBlockEnd, but continues from `begun`, the CRC of the block's first n
+// appendBlockTrailerFromCRC is like appendBlockTrailer, but continues from `begun`, the CRC of the block's first n
 // bytes. That saves a second pass over a large value.
-func finishBlock(b []byte, begun uint32, n int) []byte {
+func appendBlockTrailerFromCRC(b []byte, begun uint32, n int) []byte {
 	b = append(b, noCompress)
 	crc := crc32.Update(begun, crcTable, b[n:])
 	return binary.LittleEndian.AppendUint32(b, (crc>>15|crc<<17)+0xa282ead8) // Pebble's mask
@@ -130,8 +130,8 @@ func finishBlock(b []byte, begun uint32, n int) []byte {
 // if it fails.
 func (t *blobTable) finish() error {
 	data := t.off
-	index := t.index.block()
-	indexAt := t.handle(len(index))
+	index := t.index.encodeBlock()
+	indexAt := t.nextBlockHandle(len(index))
 
 	var props rowBlock                                                         // sorted by name
 	props.add([]byte("rocksdb.block.based.table.index.type"), make([]byte, 4)) // an index with a single level
@@ -154,13 +154,13 @@ func (t *blobTable) finish() error {
 	} {
 		props.add([]byte(p.name), binary.AppendUvarint(nil, p.n))
 	}
-	properties := props.block()
-	propsAt := t.handle(len(properties))
+	properties := props.encodeBlock()
+	propsAt := t.nextBlockHandle(len(properties))
 
 	var meta rowBlock
 	meta.add([]byte("rocksdb.properties"), propsAt)
-	metaindex := meta.block()
-	metaAt := t.handle(len(metaindex))
+	metaindex := meta.encodeBlock()
+	metaAt := t.nextBlockHandle(len(metaindex))
 
 	footer := append(make([]byte, 0, footerBytes), crcOfBlocks)
 	footer = append(append(footer, metaAt...), indexAt...)
@@ -200,10 +200,10 @@ func (b *rowBlock) add(key, value []byte) {
 	b.count++
 }
 
-// block returns the finished block with its restart points and checksum.
-func (b *rowBlock) block() []byte {
+// encodeBlock returns the finished block with its restart points and checksum.
+func (b *rowBlock) encodeBlock() []byte {
 	for _, at := range b.restarts {
 		b.rows = binary.LittleEndian.AppendUint32(b.rows, at)
 	}
-	return appendBlockEnd(binary.LittleEndian.AppendUint32(b.rows, uint32(len(b.restarts))))
+	return appendBlockTrailer(binary.LittleEndian.AppendUint32(b.rows, uint32(len(b.restarts))))
 }

@@ -25,7 +25,7 @@ func writeBlobTable(t *testing.T, s *Store, path string, values [][]byte) {
 	}
 	table := blobTable{out: f}
 	for i, v := range values {
-		if err := table.set(fmt.Appendf(nil, "key %06d", i), v); err != nil {
+		if err := table.writeValue(fmt.Appendf(nil, "key %06d", i), v); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -93,7 +93,7 @@ func TestFullDiskAtTheEndOfATable(t *testing.T) {
 		t.Fatal(err)
 	}
 	table := blobTable{out: f}
-	if err := table.set([]byte("key"), make([]byte, buffered)); err != nil {
+	if err := table.writeValue([]byte("key"), make([]byte, buffered)); err != nil {
 		t.Fatal(err)
 	}
 	if err := table.finish(); !errors.Is(err, syscall.ENOSPC) || fs.open != 0 {
@@ -133,7 +133,7 @@ func checkBlobTable(t *testing.T, fs vfs.FS, path string, values [][]byte, sum u
 	defer func() { _ = it.Close() }()
 	i := 0
 	for kv := it.First(); kv != nil; kv = it.Next() {
-		got, err := unframe(kv.K.UserKey, kv.InPlaceValue())
+		got, err := verifyAndStripChecksum(kv.K.UserKey, kv.InPlaceValue())
 		if err != nil || i == len(values) || !bytes.Equal(got, values[i]) || string(kv.K.UserKey) != fmt.Sprintf("key %06d", i) {
 			t.Fatalf("value %d of %d: %q, %v", i, len(values), kv.K.UserKey, err)
 		}
@@ -160,12 +160,12 @@ func TestTableWithoutLead(t *testing.T) {
 		t.Fatal(err)
 	}
 	table := blobTable{out: f}
-	for i := range s.lay.chunks(cid.Size()) {
-		if err := table.set(s.lay.key(cid, i), after[int64(i)*s.lay.chunk:min(cid.Size(), int64(i+1)*s.lay.chunk)]); err != nil {
+	for i := range s.lay.chunkCount(cid.Size()) {
+		if err := table.writeValue(s.lay.chunkKey(cid, i), after[int64(i)*s.lay.chunk:min(cid.Size(), int64(i+1)*s.lay.chunk)]); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if err := table.set(s.header(cid, Mark{Generation: 1, Time: 1})); err != nil {
+	if err := table.writeValue(s.encodeHeaderRow(cid, Mark{Generation: 1, Time: 1})); err != nil {
 		t.Fatal(err)
 	}
 	if err := table.finish(); err != nil {
@@ -190,13 +190,13 @@ func TestBlobLeads(t *testing.T) {
 	s := openTest(t, testOptions(vfs.NewMem()))
 	b := content(1, 100<<10)
 	cid := put(t, s, b, Mark{Generation: 1, Time: 1})
-	start, end := s.lay.span(cid)
+	start, end := s.lay.keyRange(cid)
 	it, err := s.db.NewIter(&pebble.IterOptions{LowerBound: start, UpperBound: end})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer func() { _ = it.Close() }()
-	if !it.First() || len(it.Key()) != len(s.lay.leadKey(cid)) || len(it.Value()) != checksumBytes {
+	if !it.First() || len(it.Key()) != len(s.lay.firstTableKey(cid)) || len(it.Value()) != checksumBytes {
 		t.Fatalf("the first key of a blob is %x", it.Key())
 	}
 	if err := s.db.Compact(t.Context(), start, end, false); err != nil { // Pebble rewrites it in its own format

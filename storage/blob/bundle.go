@@ -44,14 +44,14 @@ func (s *Store) putAll(ctx context.Context, blobs []bundledBlob, m Mark) []PutRe
 		switch {
 		case p.cid.Inline():
 			r.Info = b.newInfo(p.cid)
-		case s.lay.class(p.cid.Size()) == classSmall:
+		case s.lay.sizeClass(p.cid.Size()) == classSmall:
 			b.order = append(b.order, i)
 		default:
 			r.Info, r.Err = s.Put(ctx, p.cid, bytes.NewReader(p.content), m)
 		}
 	}
 	if len(b.order) > 0 {
-		b.put()
+		b.storeSmallBlobs()
 	}
 	return b.results
 }
@@ -71,7 +71,7 @@ type bundle struct {
 type bundleWrite struct {
 	i       int
 	whole   bool
-	newMark bool // write the mark, too; see Store.addSmall
+	newMark bool // write the mark, too; see Store.addSmallBlobToBatch
 	held    bool // the store has a copy already, which the new one replaces
 }
 
@@ -79,9 +79,9 @@ func (b *bundle) newInfo(cid storage.CID) storage.BlobInfo {
 	return storage.BlobInfo{CID: cid, Generation: b.m.Generation, Time: b.m.Time}
 }
 
-// put stores the small blobs of the bundle. It locks their CIDs in ascending order, so that two
+// storeSmallBlobs stores the small blobs of the bundle. It locks their CIDs in ascending order, so that two
 // bundles can't deadlock. No other caller holds more than one of these locks.
-func (b *bundle) put() {
+func (b *bundle) storeSmallBlobs() {
 	slices.SortFunc(b.order, func(i, j int) int { return b.blobs[i].cid.Compare(b.blobs[j].cid) })
 	same := func(i, j int) bool { return b.blobs[i].cid == b.blobs[j].cid }
 	once := slices.CompactFunc(slices.Clone(b.order), same)
@@ -90,10 +90,10 @@ func (b *bundle) put() {
 		unlocks[k] = b.s.locks.lock(b.blobs[i].cid)
 	}
 	for _, i := range once {
-		b.decide(i)
+		b.planWrite(i)
 	}
 	if len(b.writes) > 0 {
-		b.finish(b.commit())
+		b.recordResults(b.commit())
 	}
 	for _, unlock := range unlocks {
 		unlock()
@@ -105,12 +105,12 @@ func (b *bundle) put() {
 	}
 }
 
-// decide determines what to write for one verified blob. If the store has a good copy, at most the
+// planWrite determines what to write for one verified blob. If the store has a good copy, at most the
 // copy's mark (its generation and time) is written. The whole blob is written if the copy is
 // missing or corrupt.
-func (b *bundle) decide(i int) {
+func (b *bundle) planWrite(i int) {
 	cid, r := b.blobs[i].cid, &b.results[i]
-	held, ok, err := b.s.lookUp(cid)
+	held, ok, err := b.s.readCopyState(cid)
 	switch {
 	case err != nil:
 		r.Err = err
@@ -121,7 +121,7 @@ func (b *bundle) decide(i int) {
 			b.writes = append(b.writes, bundleWrite{i: i})
 		}
 	default:
-		if r.Err = b.s.space.admit(cid.Size()); r.Err != nil {
+		if r.Err = b.s.space.checkSpaceFor(cid.Size()); r.Err != nil {
 			return
 		}
 		r.Info = b.newInfo(cid)
@@ -140,7 +140,7 @@ func (b *bundle) commit() error {
 	indexed, done := b.s.index.beginWrite()
 	defer done()
 	for _, w := range b.writes {
-		if err := b.add(batch, w, indexed); err != nil {
+		if err := b.addToBatch(batch, w, indexed); err != nil {
 			return err
 		}
 	}
@@ -150,28 +150,28 @@ func (b *bundle) commit() error {
 	return nil
 }
 
-func (b *bundle) add(batch *pebble.Batch, w bundleWrite, indexed bool) error {
+func (b *bundle) addToBatch(batch *pebble.Batch, w bundleWrite, indexed bool) error {
 	if w.whole && indexed {
 		if err := b.s.addIndexRow(batch, b.blobs[w.i].cid, indexRow{Mark: b.m}); err != nil {
 			return err
 		}
 	}
 	if w.whole {
-		return b.s.addSmall(batch, b.blobs[w.i].cid, b.blobs[w.i].content, b.m, w.newMark)
+		return b.s.addSmallBlobToBatch(batch, b.blobs[w.i].cid, b.blobs[w.i].content, b.m, w.newMark)
 	}
-	key, value := b.s.markOf(b.results[w.i].Info)
+	key, value := b.s.encodeMarkRow(b.results[w.i].Info)
 	return batch.Set(key, value, nil)
 }
 
-// finish updates each blob's result and the store's counters after the batch commit. err is the commit's error.
-func (b *bundle) finish(err error) {
+// recordResults updates each blob's result and the store's counters after the batch commit. err is the commit's error.
+func (b *bundle) recordResults(err error) {
 	for _, w := range b.writes {
 		cid, r := b.blobs[w.i].cid, &b.results[w.i]
 		switch {
 		case err != nil:
 			r.Info, r.Err = storage.BlobInfo{}, DiskError("blob.PutAll", err)
 		case w.whole:
-			b.s.damage.forget(cid)
+			b.s.damage.dropCachedErrors(cid)
 			if !w.held {
 				b.s.counts.add(cid, inDatabase, 1)
 			}

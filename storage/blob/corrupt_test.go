@@ -200,7 +200,7 @@ func rotsLoudly(t *testing.T, fs vfs.FS) bool {
 				}
 				// Readers do not need the blocks around a large blob's chunks,
 				// but the scrub reads them.
-				if _, err := s.Verify(t.Context(), cid); s.lay.class(cid.Size()) != classLarge || storage.KindOf(err) != storage.KindCorrupt {
+				if _, err := s.Verify(t.Context(), cid); s.lay.sizeClass(cid.Size()) != classLarge || storage.KindOf(err) != storage.KindCorrupt {
 					t.Errorf("a blob of %d bytes that is read well is told to be corrupt: %v", len(b), err)
 				}
 			}
@@ -233,9 +233,9 @@ func rotsLoudly(t *testing.T, fs vfs.FS) bool {
 // firstKey returns the key under which a blob's first bytes lie.
 func firstKey(s *Store, cid storage.CID) []byte {
 	if cid.Size() <= s.lay.tinyMax {
-		return s.lay.key(cid, headerChunk)
+		return s.lay.chunkKey(cid, headerChunk)
 	}
-	return s.lay.key(cid, 0)
+	return s.lay.chunkKey(cid, 0)
 }
 
 // rewrite changes a value without the store's knowledge.
@@ -253,7 +253,7 @@ func rewrite(s *Store, key []byte, change func([]byte) []byte) error {
 
 // setMarkRow writes any value as a blob's mark.
 func setMarkRow(s *Store, cid storage.CID, value []byte) error {
-	s.rows.Add(markRow(cid))
+	s.rows.Add(markRowHash(cid))
 	return s.db.Set(markKey(cid), value, pebble.Sync)
 }
 
@@ -285,24 +285,24 @@ var damages = map[string]func(s *Store, cid storage.CID) error{
 	},
 	"first value sealed, but short": func(s *Store, cid storage.CID) error {
 		key := firstKey(s, cid)
-		return rewrite(s, key, func(v []byte) []byte { return frame(key, v[:len(v)-checksumBytes-1]) })
+		return rewrite(s, key, func(v []byte) []byte { return appendChecksum(key, v[:len(v)-checksumBytes-1]) })
 	},
 	"header cut": func(s *Store, cid storage.CID) error {
-		return rewrite(s, s.lay.key(cid, headerChunk), func(v []byte) []byte { return v[:headerBytes-1] })
+		return rewrite(s, s.lay.chunkKey(cid, headerChunk), func(v []byte) []byte { return v[:headerBytes-1] })
 	},
 	"header of another version": func(s *Store, cid storage.CID) error {
-		key := s.lay.key(cid, headerChunk)
-		return rewrite(s, key, func(v []byte) []byte { v[0]++; return frame(key, v[:len(v)-checksumBytes]) })
+		key := s.lay.chunkKey(cid, headerChunk)
+		return rewrite(s, key, func(v []byte) []byte { v[0]++; return appendChecksum(key, v[:len(v)-checksumBytes]) })
 	},
 	"header of another size": func(s *Store, cid storage.CID) error {
-		key := s.lay.key(cid, headerChunk)
-		return rewrite(s, key, func(v []byte) []byte { v[8]++; return frame(key, v[:len(v)-checksumBytes]) })
+		key := s.lay.chunkKey(cid, headerChunk)
+		return rewrite(s, key, func(v []byte) []byte { v[8]++; return appendChecksum(key, v[:len(v)-checksumBytes]) })
 	},
 	"mark with another CRC": func(s *Store, cid storage.CID) error {
 		return setMarkRow(s, cid, make([]byte, framedMarkBytes))
 	},
 	"mark sealed, but short": func(s *Store, cid storage.CID) error {
-		return setMarkRow(s, cid, frame(markKey(cid), []byte{1}))
+		return setMarkRow(s, cid, appendChecksum(markKey(cid), []byte{1}))
 	},
 }
 
@@ -317,7 +317,7 @@ func TestDamagedValues(t *testing.T) {
 	}
 	for _, size := range []int{300, 950} {
 		checkDamage(t, "second chunk missing", content(1, size), func(s *Store, cid storage.CID) error {
-			return s.db.Delete(s.lay.key(cid, 1), pebble.Sync)
+			return s.db.Delete(s.lay.chunkKey(cid, 1), pebble.Sync)
 		})
 	}
 }
@@ -339,7 +339,7 @@ func checkDamage(t *testing.T, name string, b []byte, damage func(*Store, storag
 	if err := damage(s, cid); err != nil {
 		t.Fatal(err)
 	}
-	s.files.drop(cid) // the damage lies in newer rows than its table
+	s.files.unregister(cid) // the damage lies in newer rows than its table
 	got, err := readAll(s, cid)
 	if storage.KindOf(err) != storage.KindCorrupt || !bytes.HasPrefix(b, got) {
 		t.Errorf("%s, %d bytes: %d bytes are read, %v", name, len(b), len(got), err)
@@ -435,7 +435,7 @@ func TestEraseOfACorruptCopy(t *testing.T) {
 		if err := damages["flipped byte in the first chunk"](s, cid); err != nil {
 			t.Fatal(err)
 		}
-		s.files.drop(cid) // the damage lies in newer rows than its table
+		s.files.unregister(cid) // the damage lies in newer rows than its table
 		if _, err := readAll(s, cid); storage.KindOf(err) != storage.KindCorrupt {
 			t.Errorf("read: %v", err)
 		}

@@ -14,7 +14,7 @@ import (
 // tally is the number and size of some blobs.
 type tally struct{ blobs, bytes int64 }
 
-// counts has the counters that Stats reports. countHeld adds the blobs that existed at startup, and
+// counts has the counters that Stats reports. countBlobsAtStartup adds the blobs that existed at startup, and
 // every later write keeps them up to date.
 type counts struct {
 	lay     layout
@@ -32,8 +32,8 @@ func (c *counts) add(cid storage.CID, place drive.ID, n int64) {
 	c.addLocked(cid, place, n)
 }
 
-// move changes the place of a blob in one step, so that the sum is always right.
-func (c *counts) move(cid storage.CID, from, to drive.ID) {
+// moveBetweenDrives changes the place of a blob in one step, so that the sum is always right.
+func (c *counts) moveBetweenDrives(cid storage.CID, from, to drive.ID) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.addLocked(cid, from, -1)
@@ -41,7 +41,7 @@ func (c *counts) move(cid storage.CID, from, to drive.ID) {
 }
 
 func (c *counts) addLocked(cid storage.CID, place drive.ID, n int64) {
-	if c.lay.class(cid.Size()) == classSmall {
+	if c.lay.sizeClass(cid.Size()) == classSmall {
 		c.small = tally{c.small.blobs + n, c.small.bytes + n*cid.Size()}
 		return
 	}
@@ -51,14 +51,14 @@ func (c *counts) addLocked(cid storage.CID, place drive.ID, n int64) {
 	}
 }
 
-func (c *counts) largeAt(place drive.ID) tally {
+func (c *counts) largeBlobTally(place drive.ID) tally {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.large[place]
 }
 
-// read returns a copy of all counters.
-func (c *counts) read() (small tally, large map[drive.ID]tally) {
+// copyOfCounters returns a copy of all counters.
+func (c *counts) copyOfCounters() (small tally, large map[drive.ID]tally) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.small, maps.Clone(c.large)
@@ -68,19 +68,19 @@ func (c *counts) read() (small tally, large map[drive.ID]tally) {
 // service. It only reads counters.
 func (s *Store) Stats() storage.StoreStats {
 	counted := s.counts.counted.Load()
-	sum, large := s.counts.read()
+	sum, large := s.counts.copyOfCounters()
 	for place, t := range large {
-		if s.drives.serves(place) {
+		if s.drives.isPlaceInService(place) {
 			sum = tally{sum.blobs + t.blobs, sum.bytes + t.bytes}
 		}
 	}
 	return storage.StoreStats{Blobs: sum.blobs, Bytes: sum.bytes, Counted: counted}
 }
 
-// StatsOn is like Stats for the drive with this id, or for the data directory if id is 0.
-func (s *Store) StatsOn(id drive.ID) storage.StoreStats {
+// StatsOfDrive is like Stats for the drive with this id, or for the data directory if id is 0.
+func (s *Store) StatsOfDrive(id drive.ID) storage.StoreStats {
 	counted := s.counts.counted.Load()
-	small, large := s.counts.read()
+	small, large := s.counts.copyOfCounters()
 	sum := large[id]
 	if id == inDatabase {
 		sum = tally{sum.blobs + small.blobs, sum.bytes + small.bytes}
@@ -88,21 +88,21 @@ func (s *Store) StatsOn(id drive.ID) storage.StoreStats {
 	return storage.StoreStats{Blobs: sum.blobs, Bytes: sum.bytes, Counted: counted}
 }
 
-// countHeld counts the blobs that exist at startup, and returns those whose index rows are pending.
+// countBlobsAtStartup counts the blobs that exist at startup, and returns those whose index rows are pending.
 // It also adds their metadata rows to s.rows, the filter that lets look-ups skip rows that do not
 // exist. A blob that is written just as the count starts may be counted twice, or not at all. The
 // next start corrects that.
-func (s *Store) countHeld(ctx context.Context, v view) (pending []storage.CID, err error) {
+func (s *Store) countBlobsAtStartup(ctx context.Context, v view) (pending []storage.CID, err error) {
 	defer v.close()
 	var after *storage.CID
 	for {
-		page, err := s.listIn(v, after, s.opts.pageSize, func(listed) bool { return true })
+		page, err := s.listInView(v, after, s.opts.pageSize, func(listed) bool { return true })
 		if err != nil {
 			return nil, err
 		}
 		for i := range page {
 			l := &page[i]
-			s.rows.Add(blobRow(l.CID))
+			s.rows.Add(blobRowHash(l.CID))
 			if l.pending {
 				pending = append(pending, l.CID)
 			}
@@ -124,7 +124,7 @@ func (s *Store) countHeld(ctx context.Context, v view) (pending []storage.CID, e
 	}
 	for ; marks.ok && ctx.Err() == nil; marks.ok = marks.it.Next() {
 		if cid, err := cidOfKey(marks.it.Key()); err == nil {
-			s.rows.Add(markRow(cid))
+			s.rows.Add(markRowHash(cid))
 		}
 	}
 	if err := errors.Join(marks.it.Close(), ctx.Err()); err != nil {

@@ -331,7 +331,7 @@ func (c crashed) check(t *testing.T) (lost int) {
 		p := c.promises[cid]
 		if p.held && s.Rebuilding() { // a pass copies what is left in the old database
 			if _, ok, err := s.Stat(cid); !ok && err == nil {
-				_ = s.Adopt(t.Context(), cid) // the next lines notice if the copy is missing
+				_ = s.SalvageBlob(t.Context(), cid) // the next lines notice if the copy is missing
 			}
 		}
 		info, ok, err := s.Stat(cid)

@@ -22,7 +22,7 @@ const (
 // damage tracks the corrupt blocks that were found in a store's database.
 type damage struct {
 	full   chan struct{} // has an element if the database must be replaced
-	healed atomic.Int64  // counts the calls of damage.forget that dropped cached errors
+	healed atomic.Int64  // counts the calls of damage.dropCachedErrors that dropped cached errors
 
 	mu         sync.Mutex // protects the fields below
 	tables     map[string]bool
@@ -32,24 +32,24 @@ type damage struct {
 	suppressed int // messages that were suppressed since the last one was logged
 }
 
-// backgroundError is called by Pebble when a flush or a compaction has failed. Pebble retries both
+// onBackgroundError is called by Pebble when a flush or a compaction has failed. Pebble retries both
 // without limit.
-func (s *Store) backgroundError(err error) {
+func (s *Store) onBackgroundError(err error) {
 	if n, ok := s.damage.mayLog(); ok {
 		s.logger.Error("database background work failed", "path", s.path, "err", err, "not_logged", n)
 	}
 	if pebble.IsCorruptionError(err) {
-		s.damage.count(1)
+		s.damage.addFailedCompactions(1)
 	}
 }
 
-// blockCorrupt is called by Pebble when the checksum of a block is wrong.
-func (s *Store) blockCorrupt(info pebble.DataCorruptionInfo) {
+// onCorruptBlock is called by Pebble when the checksum of a block is wrong.
+func (s *Store) onCorruptBlock(info pebble.DataCorruptionInfo) {
 	if n, ok := s.damage.mayLog(); ok {
 		s.logger.Error("a database block is corrupt", "path", info.Path, "err", info.Details, "not_logged", n)
 	}
-	cid, sole := soleCID(&info)
-	if !sole && !s.damage.countTable(info.Path) {
+	cid, sole := cidOfCorruptTable(&info)
+	if !sole && !s.damage.recordCorruptTable(info.Path) {
 		return // already reported, or limit reached; each retry of a compaction would report the table again
 	}
 	if s.opts.OnCorrupt != nil {
@@ -57,9 +57,9 @@ func (s *Store) blockCorrupt(info pebble.DataCorruptionInfo) {
 	}
 }
 
-// soleCID returns the CID of a large blob if the corrupt block is in that blob's own table. The CID
+// cidOfCorruptTable returns the CID of a large blob if the corrupt block is in that blob's own table. The CID
 // comes from the table's bounds. The bool is false for a table of several blobs.
-func soleCID(info *pebble.DataCorruptionInfo) (storage.CID, bool) {
+func cidOfCorruptTable(info *pebble.DataCorruptionInfo) (storage.CID, bool) {
 	if info == nil {
 		return storage.CID{}, false
 	}
@@ -71,19 +71,19 @@ func soleCID(info *pebble.DataCorruptionInfo) (storage.CID, bool) {
 	return first, true
 }
 
-// count adds to the number of compactions that failed on a corrupt block. At damagedJobsMax, it requests
+// addFailedCompactions adds to the number of compactions that failed on a corrupt block. At damagedJobsMax, it requests
 // the replacement of the database.
-func (d *damage) count(failures int) {
+func (d *damage) addFailedCompactions(failures int) {
 	d.mu.Lock()
 	d.failures += failures
 	d.mu.Unlock()
-	d.check()
+	d.requestRebuildIfOverLimit()
 }
 
-// countTable records a corrupt SSTable that holds several blobs. It returns true if the caller should report
+// recordCorruptTable records a corrupt SSTable that holds several blobs. It returns true if the caller should report
 // the table: it was not recorded before, and fewer than damagedTablesMax tables were.
-func (d *damage) countTable(path string) (first bool) {
-	defer d.check()
+func (d *damage) recordCorruptTable(path string) (first bool) {
+	defer d.requestRebuildIfOverLimit()
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.tables[path] || len(d.tables) >= damagedTablesMax {
@@ -93,8 +93,8 @@ func (d *damage) countTable(path string) (first bool) {
 	return true
 }
 
-// check requests the replacement of the database if it has reached a limit. It does not block.
-func (d *damage) check() {
+// requestRebuildIfOverLimit requests the replacement of the database if it has reached a limit. It does not block.
+func (d *damage) requestRebuildIfOverLimit() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.failures < damagedJobsMax && len(d.tables) < damagedTablesMax {
@@ -106,16 +106,16 @@ func (d *damage) check() {
 	}
 }
 
-// get reads a row that belongs to cid, and passes its value to the callback `use`. The value is
+// readRow reads a row that belongs to cid, and passes its value to the callback `use`. The value is
 // valid only during that call. The error is pebble.ErrNotFound if there is no such row. It is
 // KindCorrupt if the row can't be read or the callback returns an error.
 //
 // get remembers the errors of corrupt blocks, because a second read of such a block is expensive:
 // Pebble searches for the flipped bit for a second or more.
-func (s *Store) get(cid storage.CID, key []byte, use func([]byte) error) error {
-	const op = "blob.get"
+func (s *Store) readRow(cid storage.CID, key []byte, use func([]byte) error) error {
+	const op = "blob.readRow"
 	healed := s.damage.healed.Load()
-	if err := s.damage.of(cid, key); err != nil {
+	if err := s.damage.cachedRowError(cid, key); err != nil {
 		return storage.E(op, storage.KindCorrupt, err)
 	}
 	v, closer, err := s.db.Get(key)
@@ -131,7 +131,7 @@ func (s *Store) get(cid storage.CID, key []byte, use func([]byte) error) error {
 	case errors.Is(err, pebble.ErrNotFound):
 		return err
 	case err != nil && pebble.IsCorruptionError(err):
-		s.damage.remember(cid, key, err)
+		s.damage.cacheRowError(cid, key, err)
 		return storage.E(op, storage.KindCorrupt, err)
 	case err != nil:
 		return storage.E(op, storage.KindInternal, err)
@@ -143,14 +143,14 @@ func (s *Store) get(cid storage.CID, key []byte, use func([]byte) error) error {
 	return nil
 }
 
-// of returns the remembered error of a row, or nil.
-func (d *damage) of(cid storage.CID, key []byte) error {
+// cachedRowError returns the remembered error of a row, or nil.
+func (d *damage) cachedRowError(cid storage.CID, key []byte) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.rows[cid][string(key)]
 }
 
-func (d *damage) remember(cid storage.CID, key []byte, err error) {
+func (d *damage) cacheRowError(cid storage.CID, key []byte, err error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if len(d.rows) >= damagedRowsMax || d.rows[cid][string(key)] != nil {
@@ -162,9 +162,9 @@ func (d *damage) remember(cid storage.CID, key []byte, err error) {
 	d.rows[cid][string(key)] = err
 }
 
-// forget drops the remembered errors of a CID. It is called after the CID's keys were written again
+// dropCachedErrors drops the remembered errors of a CID. It is called after the CID's keys were written again
 // or erased.
-func (d *damage) forget(cid storage.CID) {
+func (d *damage) dropCachedErrors(cid storage.CID) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if _, known := d.rows[cid]; known {

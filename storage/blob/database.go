@@ -51,7 +51,7 @@ func dbNumbers(names []string) []int {
 
 // makeDatabase creates an empty database. After a crash the database is complete or missing.
 func (s *Store) makeDatabase(number int) error {
-	return pebbledb.Create(s.fs, s.fs.PathJoin(s.dir, dbName(number)), s.options())
+	return pebbledb.Create(s.fs, s.fs.PathJoin(s.dir, dbName(number)), s.pebbleOptions())
 }
 
 func (s *Store) removeAll(path string) error {
@@ -61,9 +61,9 @@ func (s *Store) removeAll(path string) error {
 	return nil
 }
 
-// options returns Pebble options that were chosen by measurement. With Pebble's defaults, small
+// pebbleOptions returns Pebble options that were chosen by measurement. With Pebble's defaults, small
 // blobs cost several times the CPU time, and each byte is written several times.
-func (s *Store) options() *pebble.Options {
+func (s *Store) pebbleOptions() *pebble.Options {
 	const (
 		fileBytes  = 64 << 20
 		blockBytes = 32 << 10
@@ -90,8 +90,8 @@ func (s *Store) options() *pebble.Options {
 	log := pebbledb.Log{Logger: s.logger, Fatal: s.opts.OnFatal, Slow: s.opts.OnDiskSlow}
 	o.Logger = log
 	o.EventListener = &pebble.EventListener{
-		BackgroundError: s.backgroundError,
-		DataCorruption:  s.blockCorrupt,
+		BackgroundError: s.onBackgroundError,
+		DataCorruption:  s.onCorruptBlock,
 		DiskSlow:        log.DiskSlow,
 	}
 	return o

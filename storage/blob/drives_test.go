@@ -52,9 +52,9 @@ func addDrives(t tester, fs vfs.FS, paths ...string) {
 func attach(t tester, s *Store) {
 	t.Helper()
 	err := s.EnableIndex()
-	s.CheckDrives(context.Background(), testMembership)
+	s.AttachAndRefreshDrives(context.Background(), testMembership)
 	if err == nil {
-		err = s.AdoptFiles(context.Background(), Mark{Generation: adoptedGeneration})
+		err = s.IndexDriveFiles(context.Background(), Mark{Generation: adoptedGeneration})
 	}
 	if err != nil {
 		t.Fatalf("attaching the drives: %v", err)
@@ -97,7 +97,7 @@ func mustAgreeWithFiles(t tester, s *Store, fs vfs.FS) {
 	waitFor(t, "agreement of the index and the files", func() bool {
 		snapshot := s.db.NewSnapshot()
 		defer func() { _ = snapshot.Close() }()
-		tables, err := s.listClass(snapshot, classLarge, span{}, 1000)
+		tables, err := s.listSizeClass(snapshot, classLarge, span{}, 1000)
 		return err == nil && s.Stats().Counted && int64(len(tables)) == s.IndexStatus().LargeBlobs &&
 			!slices.ContainsFunc(s.Drives(), func(d storage.DriveStatus) bool {
 				return d.State.InService() && int64(len(filesOn(fs, d.Path))) != d.Blobs
@@ -220,7 +220,7 @@ func startWithDrives(t *testing.T) (m *machine, s *Store, stop func(), blobs [][
 // blobsAt returns those of the blobs that are on the drive at a path.
 func blobsAt(s *Store, p string, blobs [][]byte) [][]byte {
 	id, _ := s.DriveAt(p)
-	return slices.DeleteFunc(slices.Clone(blobs), func(b []byte) bool { return s.PlaceOf(storage.SumCID(b)) != id })
+	return slices.DeleteFunc(slices.Clone(blobs), func(b []byte) bool { return s.DriveIDOf(storage.SumCID(b)) != id })
 }
 
 func mustHoldAll(t *testing.T, s *Store, blobs [][]byte) {
@@ -236,7 +236,7 @@ func mustHoldAll(t *testing.T, s *Store, blobs [][]byte) {
 
 func fileOf(s *Store, b []byte) string {
 	cid := storage.SumCID(b)
-	return s.drives.inService(s.PlaceOf(cid)).BlobPath(cid)
+	return s.drives.activeDrive(s.DriveIDOf(cid)).BlobPath(cid)
 }
 
 // TestPulledDriveCostsOnlyItsBlobs: the blobs of an unmounted drive count as missing, repair stores
@@ -249,7 +249,7 @@ func TestPulledDriveCostsOnlyItsBlobs(t *testing.T) {
 	if _, err := readAll(s, storage.SumCID(gone[0])); storage.KindOf(err) != storage.KindNotFound {
 		t.Fatalf("reading from an unmounted drive: %v", err)
 	}
-	s.CheckDrives(t.Context(), testMembership)
+	s.AttachAndRefreshDrives(t.Context(), testMembership)
 	if st := statusAt(s, testDrives[0]); st.State != storage.DriveMissing || st.Blobs != int64(len(gone)) {
 		t.Fatalf("status: %+v", st)
 	}
@@ -267,7 +267,7 @@ func TestPulledDriveCostsOnlyItsBlobs(t *testing.T) {
 
 	m.mount(t, shelf, testDrives[0])
 	attach(t, s)
-	waitFor(t, "the search for duplicates", func() bool { return len(s.drives.handles(needsScan)) == 1 })
+	waitFor(t, "the search for duplicates", func() bool { return len(s.drives.activeDrivesMatching(needsScan)) == 1 })
 	attach(t, s)
 	mustAgreeWithFiles(t, s, m.mem)
 	mustHoldAll(t, s, blobs)
@@ -296,7 +296,7 @@ func TestReadOnlyDriveIsSalvaged(t *testing.T) {
 		if got, err := readAll(s, cid); (err != nil) != bad || !bad && !bytes.Equal(got, b) {
 			t.Errorf("reading blob %d: %v", i, err)
 		}
-		if err := s.Adopt(t.Context(), cid); (err != nil) != bad {
+		if err := s.SalvageBlob(t.Context(), cid); (err != nil) != bad {
 			t.Errorf("adopting blob %d: %v", i, err)
 		}
 		if status, err := s.CopyStatus(cid); err != nil || (status == storage.CopyGood) == bad {
@@ -410,7 +410,7 @@ func hangOperation(t *testing.T, kind errorfs.OpKind) {
 		b := content(uint64(i), 901)
 		_, _ = s.Put(t.Context(), storage.SumCID(b), bytes.NewReader(b), Mark{})
 	}
-	s.CheckDrives(t.Context(), testMembership)
+	s.AttachAndRefreshDrives(t.Context(), testMembership)
 	if st := statusAt(s, testDrives[0]); st.State != storage.DriveFailed || !strings.Contains(st.Reason, "did not return") {
 		t.Errorf("status: %+v", st)
 	}
@@ -472,8 +472,8 @@ func TestDrivesAreKnownByTheirMarkers(t *testing.T) {
 			for _, b := range blobs {
 				mustHold(t, s, b)
 			}
-			if drives := s.Drives(); len(drives) != 2 || drives[0].Unlisted != (o.Drives == nil) || s.HasFilesToAdopt() && name != "swapped paths" {
-				t.Errorf("drives: %+v; a scan is needed: %t", drives, s.HasFilesToAdopt())
+			if drives := s.Drives(); len(drives) != 2 || drives[0].Unlisted != (o.Drives == nil) || s.HasUnscannedDrives() && name != "swapped paths" {
+				t.Errorf("drives: %+v; a scan is needed: %t", drives, s.HasUnscannedDrives())
 			}
 		})
 	}
@@ -504,7 +504,7 @@ func TestLostDatabase(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			m, s, stop, blobs := startWithDrives(t)
-			s.CheckDrives(t.Context(), Membership{Cluster: tt.cluster, Node: tt.node})
+			s.AttachAndRefreshDrives(t.Context(), Membership{Cluster: tt.cluster, Node: tt.node})
 			stop()
 			if err := m.mem.RemoveAll(testDir); err != nil {
 				t.Fatal(err)
@@ -580,7 +580,7 @@ func TestReplacedDriveLeavesNoRows(t *testing.T) {
 	if st := statusAt(s, testDrives[0]); st.State != storage.DriveOK || st.Blobs != 0 {
 		t.Errorf("status: %+v", st)
 	}
-	waitFor(t, "the deletion of the old rows", func() bool { return s.StatsOn(old).Blobs == 0 })
+	waitFor(t, "the deletion of the old rows", func() bool { return s.StatsOfDrive(old).Blobs == 0 })
 	mustHoldAll(t, s, kept)
 }
 
@@ -624,7 +624,7 @@ func TestMoveToDrives(t *testing.T) {
 			defer func() { _ = r.Close() }()
 			var copies atomic.Int64
 			m.setFault(testDrives[0], func(op errorfs.Op) error {
-				if op.Kind == errorfs.OpFileWrite && s.drives.handles(takesBlobs) != nil {
+				if op.Kind == errorfs.OpFileWrite && s.drives.activeDrivesMatching(acceptsNewBlobs) != nil {
 					copies.Add(1)
 				}
 				return nil
@@ -679,9 +679,9 @@ func TestDrivesFillEvenly(t *testing.T) {
 func TestListingReadsNoBlob(t *testing.T) {
 	t.Parallel()
 	m, s, _, blobs := startWithDrives(t)
-	s.CheckDrives(t.Context(), testMembership)
+	s.AttachAndRefreshDrives(t.Context(), testMembership)
 	before := m.ops.Load()
-	s.CheckDrives(t.Context(), testMembership)
+	s.AttachAndRefreshDrives(t.Context(), testMembership)
 	infos, err := s.List(nil, 1000)
 	if _, ok, _ := s.Stat(storage.SumCID(blobs[0])); !ok || err != nil || len(infos) != len(blobs) || len(s.Drives()) != 2 || m.ops.Load() != before {
 		t.Errorf("%d operations on drives for a list of %d: %v", m.ops.Load()-before, len(infos), err)

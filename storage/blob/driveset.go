@@ -17,7 +17,7 @@ type driveSet struct {
 	// never held during I/O on a drive.
 	changing sync.Mutex
 
-	written atomic.Bool // a blob was written since the last CheckDrives
+	written atomic.Bool // a blob was written since the last AttachAndRefreshDrives
 
 	mu    sync.Mutex // protects the fields below, and those of the slots
 	slots []*driveSlot
@@ -59,8 +59,8 @@ func (slot *driveSlot) setState(state storage.DriveState, reason string) bool {
 	return changed
 }
 
-// configured reports whether the store has, or expects, any drive.
-func (ds *driveSet) configured() bool {
+// hasDrives reports whether the store has, or expects, any drive.
+func (ds *driveSet) hasDrives() bool {
 	ds.mu.Lock()
 	defer ds.mu.Unlock()
 	return len(ds.slots) > 0
@@ -76,8 +76,8 @@ func (ds *driveSet) slotOf(id drive.ID) *driveSlot {
 	return nil
 }
 
-// inService returns the drive with this id, or nil if it is out of service.
-func (ds *driveSet) inService(id drive.ID) *drive.Drive {
+// activeDrive returns the drive with this id, or nil if it is out of service.
+func (ds *driveSet) activeDrive(id drive.ID) *drive.Drive {
 	ds.mu.Lock()
 	defer ds.mu.Unlock()
 	if slot := ds.slotOf(id); slot != nil {
@@ -86,13 +86,13 @@ func (ds *driveSet) inService(id drive.ID) *drive.Drive {
 	return nil
 }
 
-// serves reports whether the blobs at a place count as copies.
-func (ds *driveSet) serves(place drive.ID) bool {
-	return place == inDatabase || ds.inService(place) != nil
+// isPlaceInService reports whether the blobs at a place count as copies.
+func (ds *driveSet) isPlaceInService(place drive.ID) bool {
+	return place == inDatabase || ds.activeDrive(place) != nil
 }
 
-// handles returns the drives in service whose slots `match` accepts.
-func (ds *driveSet) handles(match func(*driveSlot) bool) []*drive.Drive {
+// activeDrivesMatching returns the drives in service whose slots `match` accepts.
+func (ds *driveSet) activeDrivesMatching(match func(*driveSlot) bool) []*drive.Drive {
 	ds.mu.Lock()
 	defer ds.mu.Unlock()
 	var found []*drive.Drive
@@ -106,7 +106,7 @@ func (ds *driveSet) handles(match func(*driveSlot) bool) []*drive.Drive {
 
 func anySlot(*driveSlot) bool { return true }
 
-func takesBlobs(slot *driveSlot) bool { return slot.state == storage.DriveOK }
+func acceptsNewBlobs(slot *driveSlot) bool { return slot.state == storage.DriveOK }
 
 func isRemoving(slot *driveSlot) bool { return slot.state == storage.DriveRemoving }
 
@@ -130,14 +130,14 @@ func (s *Store) usesDrives() bool {
 	})
 }
 
-// reserve chooses a drive for a new file and reserves the space. It returns nil if no drive has
+// chooseDriveAndReserve chooses a drive for a new file and reserves the space. It returns nil if no drive has
 // room. It measures only the chosen drive, unless all seem full, so that one hanging drive does not
 // delay every write.
-func (ds *driveSet) reserve(size int64) *drive.Drive {
+func (ds *driveSet) chooseDriveAndReserve(size int64) *drive.Drive {
 	ds.written.Store(true)
 	var rejected []*drive.Drive
 	weigh := func(d *drive.Drive) int64 {
-		if room := d.Room(); room >= size && !slices.Contains(rejected, d) {
+		if room := d.AvailableBytes(); room >= size && !slices.Contains(rejected, d) {
 			return room
 		}
 		return 0
@@ -146,7 +146,7 @@ func (ds *driveSet) reserve(size int64) *drive.Drive {
 		d := ds.reserveByWeight(size, weigh)
 		switch {
 		case d != nil:
-			if d.RefreshUsage(); d.Room() >= 0 {
+			if d.RefreshUsage(); d.AvailableBytes() >= 0 {
 				return d
 			}
 			d.Release(size)
@@ -154,7 +154,7 @@ func (ds *driveSet) reserve(size int64) *drive.Drive {
 		case measuredAll:
 			return nil
 		default:
-			for _, d := range ds.handles(takesBlobs) {
+			for _, d := range ds.activeDrivesMatching(acceptsNewBlobs) {
 				d.RefreshUsage()
 			}
 			measuredAll = true
@@ -170,7 +170,7 @@ func (ds *driveSet) reserveByWeight(size int64, weigh func(*drive.Drive) int64) 
 	var chosen *drive.Drive
 	var sum int64
 	for _, slot := range ds.slots {
-		if !takesBlobs(slot) || slot.handle.Err() != nil {
+		if !acceptsNewBlobs(slot) || slot.handle.Err() != nil {
 			continue
 		}
 		if weight := weigh(slot.handle); weight > 0 {
@@ -196,7 +196,7 @@ func (s *Store) Drives() []storage.DriveStatus {
 		switch {
 		case i >= 0:
 			id := s.drives.known[i].ID
-			t := s.counts.largeAt(id)
+			t := s.counts.largeBlobTally(id)
 			st.ID, st.Blobs, st.Bytes = id.String(), t.blobs, t.bytes
 		case !slot.listed && slot.state != storage.DriveRemoved:
 			continue // its drive is now at another path
@@ -223,7 +223,7 @@ func (s *Store) DrivePaths() []string {
 
 // DriveAt returns the id of the drive at a path. The bool is false if none is in service there.
 func (s *Store) DriveAt(path string) (drive.ID, bool) {
-	found := s.drives.handles(func(slot *driveSlot) bool { return slot.path == path })
+	found := s.drives.activeDrivesMatching(func(slot *driveSlot) bool { return slot.path == path })
 	if len(found) == 0 {
 		return 0, false
 	}

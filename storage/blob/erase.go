@@ -30,20 +30,20 @@ func (s *Store) Erase(cid storage.CID, below uint64) (bool, error) {
 func (s *Store) EraseIf(ctx context.Context, cid storage.CID, may func(held storage.BlobInfo) (bool, error)) (bool, error) {
 	unlock := s.locks.lock(cid)
 	defer unlock()
-	held, ok, err := s.lookUp(cid)
+	held, ok, err := s.readCopyState(cid)
 	if err != nil || !ok {
 		return false, err
 	}
 	if ok, err := may(held.BlobInfo); err != nil || !ok {
 		return false, err
 	}
-	small := s.lay.class(cid.Size()) == classSmall
+	small := s.lay.sizeClass(cid.Size()) == classSmall
 	indexed, done := s.index.beginWrite()
 	defer done()
 	if small {
 		err = s.eraseSmall(cid, indexed)
 	} else {
-		s.uploadCache.drop(cid)
+		s.uploadCache.evictByCID(cid)
 		err = s.eraseLarge(ctx, held, indexed)
 	}
 	if err != nil {
@@ -52,7 +52,7 @@ func (s *Store) EraseIf(ctx context.Context, cid storage.CID, may func(held stor
 	if small {
 		s.garbage.Add(cid.Size())
 	}
-	s.damage.forget(cid)
+	s.damage.dropCachedErrors(cid)
 	s.counts.add(cid, held.place, -1)
 	return true, nil
 }
@@ -64,10 +64,10 @@ func (s *Store) eraseSmall(cid storage.CID, indexed bool) error {
 	if indexed {
 		err = errors.Join(err, b.Delete(indexKey(cid), nil))
 	}
-	if s.lay.chunks(cid.Size()) == 0 { // only one key: a range deletion would cost more than it frees
-		err = errors.Join(err, b.Delete(s.lay.key(cid, headerChunk), nil))
+	if s.lay.chunkCount(cid.Size()) == 0 { // only one key: a range deletion would cost more than it frees
+		err = errors.Join(err, b.Delete(s.lay.chunkKey(cid, headerChunk), nil))
 	} else {
-		start, end := s.lay.span(cid)
+		start, end := s.lay.keyRange(cid)
 		err = errors.Join(err, b.DeleteRange(start, end, nil))
 	}
 	if err != nil {
@@ -81,7 +81,7 @@ func (s *Store) eraseSmall(cid storage.CID, indexed bool) error {
 // behind, and the next Put overwrites it.
 func (s *Store) eraseLarge(ctx context.Context, c copyState, indexed bool) error {
 	if c.place != inDatabase {
-		err := s.settle(ctx, c.CID)
+		err := s.resolvePendingIndexRow(ctx, c.CID)
 		if err == nil {
 			err = s.deleteIndexRow(c.CID, s.sync)
 		}
@@ -107,11 +107,11 @@ func (s *Store) eraseLarge(ctx context.Context, c copyState, indexed bool) error
 // removeTable removes a large blob's SSTable with Pebble's Excise, which frees the disk space immediately. A range
 // deletion would instead make a compaction rewrite the neighboring large blobs.
 func (s *Store) removeTable(ctx context.Context, cid storage.CID) error {
-	s.files.drop(cid) // readers now go through Pebble, and find no blob
-	start, end := s.lay.span(cid)
+	s.files.unregister(cid) // readers now go through Pebble, and find no blob
+	start, end := s.lay.keyRange(cid)
 	var err error
-	// Do not excise while countHeld is still counting the blobs at startup. An excise would also
-	// remove the table from the snapshot that countHeld reads.
+	// Do not excise while countBlobsAtStartup is still counting the blobs at startup. An excise would also
+	// remove the table from the snapshot that countBlobsAtStartup reads.
 	counted := s.counts.counted.Load()
 	if counted {
 		err = s.db.Excise(ctx, pebble.KeyRange{Start: start, End: end})
@@ -137,7 +137,7 @@ const (
 // other calls.
 func (s *Store) Reclaim(ctx context.Context) (bool, error) {
 	garbage := s.garbage.Load()
-	if small, _ := s.counts.read(); garbage < max(garbageMin, small.bytes/garbageShare) {
+	if small, _ := s.counts.copyOfCounters(); garbage < max(garbageMin, small.bytes/garbageShare) {
 		return false, nil
 	}
 	err := s.db.Flush()

@@ -20,7 +20,7 @@ import (
 // A small blob and its row are written in one batch. The table of a large blob can't be added or
 // removed atomically with a row, so the row is first flagged as pending, durably. A pending row
 // without a drive means that the blob exists if its table does. A pending row with a drive means
-// that any table is a leftover. [Store.settle] removes the flag.
+// that any table is a leftover. [Store.resolvePendingIndexRow] removes the flag.
 
 // inDatabase is the place of a blob that is on no drive.
 const inDatabase drive.ID = 0
@@ -43,7 +43,7 @@ func indexKey(cid storage.CID) []byte { return classKey(classIndex, cid) }
 
 // addIndexRow adds a blob's index row to a batch.
 func (s *Store) addIndexRow(b *pebble.Batch, cid storage.CID, row indexRow) error {
-	s.rows.Add(blobRow(cid))
+	s.rows.Add(blobRowHash(cid))
 	value := append(make([]byte, 0, indexRowBytes+checksumBytes), indexVersion)
 	value = binary.BigEndian.AppendUint64(value, row.Generation)
 	value = binary.BigEndian.AppendUint64(value, uint64(row.Time))
@@ -53,11 +53,11 @@ func (s *Store) addIndexRow(b *pebble.Batch, cid storage.CID, row indexRow) erro
 		flags = flagPending
 	}
 	key := indexKey(cid)
-	return b.Set(key, frame(key, append(value, flags)), nil)
+	return b.Set(key, appendChecksum(key, append(value, flags)), nil)
 }
 
 func parseIndexRow(key, framed []byte) (indexRow, error) {
-	b, err := unframe(key, framed)
+	b, err := verifyAndStripChecksum(key, framed)
 	if err != nil {
 		return indexRow{}, err
 	}
@@ -73,7 +73,7 @@ func parseIndexRow(key, framed []byte) (indexRow, error) {
 // readIndexRow returns a blob's index row. The error is pebble.ErrNotFound if there is none.
 func (s *Store) readIndexRow(cid storage.CID) (row indexRow, err error) {
 	key := indexKey(cid)
-	err = s.get(cid, key, func(v []byte) (err error) {
+	err = s.readRow(cid, key, func(v []byte) (err error) {
 		row, err = parseIndexRow(key, v)
 		return err
 	})
@@ -87,7 +87,7 @@ func (s *Store) writeIndexRow(cid storage.CID, row indexRow, newMark bool, o *pe
 	defer func() { _ = b.Close() }()
 	err := s.addIndexRow(b, cid, row)
 	if err == nil && newMark {
-		key, value := s.markOf(storage.BlobInfo{CID: cid, Generation: row.Generation, Time: row.Time})
+		key, value := s.encodeMarkRow(storage.BlobInfo{CID: cid, Generation: row.Generation, Time: row.Time})
 		err = b.Set(key, value, nil)
 	}
 	if err != nil {
@@ -106,10 +106,10 @@ func (s *Store) deleteIndexRow(cid storage.CID, o *pebble.WriteOptions) error {
 	return b.Commit(o)
 }
 
-// settle resolves a blob's index row if it is pending. It needs no fsync, because a row that is
+// resolvePendingIndexRow resolves a blob's index row if it is pending. It needs no fsync, because a row that is
 // pending again after power loss means the same. The caller holds the CID's lock.
-func (s *Store) settle(ctx context.Context, cid storage.CID) error {
-	c, ok, err := s.lookUp(cid)
+func (s *Store) resolvePendingIndexRow(ctx context.Context, cid storage.CID) error {
+	c, ok, err := s.readCopyState(cid)
 	switch {
 	case err != nil || !c.pending:
 		return err
@@ -157,7 +157,7 @@ const savedIndex = "index"
 // If the value is corrupt, the index counts as enabled and is checked from its start.
 func (s *Store) readIndexProgress() (indexProgress, bool, error) {
 	var p indexProgress
-	err := s.readSaved(savedIndex, func(b []byte) error { return json.Unmarshal(b, &p) })
+	err := s.readSavedValue(savedIndex, func(b []byte) error { return json.Unmarshal(b, &p) })
 	switch {
 	case errors.Is(err, pebble.ErrNotFound):
 		return p, false, nil
@@ -172,7 +172,7 @@ func (s *Store) saveIndexProgress(p indexProgress, o *pebble.WriteOptions) error
 	if err != nil {
 		return err
 	}
-	return s.writeSaved(savedIndex, b, o)
+	return s.writeSavedValue(savedIndex, b, o)
 }
 
 func (s *Store) loadIndexState() error {
@@ -210,7 +210,7 @@ type IndexStatus struct {
 
 // IndexStatus returns the state of the index. It only reads counters.
 func (s *Store) IndexStatus() IndexStatus {
-	large := s.counts.largeAt(inDatabase)
+	large := s.counts.largeBlobTally(inDatabase)
 	return IndexStatus{Enabled: s.index.enabled.Load(), Complete: s.index.complete.Load(), LargeBlobs: large.blobs, LargeBytes: large.bytes}
 }
 
@@ -256,7 +256,7 @@ func (s *Store) indexBlob(cid storage.CID) error {
 	default:
 		return nil
 	}
-	c, ok, err := s.lookUp(cid)
+	c, ok, err := s.readCopyState(cid)
 	if err == nil && ok && c.fault != nil { // listings will no longer read the corrupt header
 		err = s.writeMark(c.BlobInfo)
 	}

@@ -22,9 +22,9 @@ type ingested struct {
 	err   error
 }
 
-// do ingests the SSTable at path, grouped with the tables of concurrent calls, and returns when that is done.
-// One call in each group runs its callback `take` on all of the group's paths; the others wait for it.
-func (q *ingests) do(path string, take func(paths []string) error) error {
+// ingestGrouped ingests the SSTable at path, grouped with the tables of concurrent calls, and returns when that is
+// done. One call in each group runs its callback `take` on all of the group's paths; the others wait for it.
+func (q *ingests) ingestGrouped(path string, take func(paths []string) error) error {
 	t := &ingested{path: path, ready: make(chan struct{})}
 	q.mu.Lock()
 	q.waiting = append(q.waiting, t)
@@ -42,7 +42,7 @@ func (q *ingests) do(path string, take func(paths []string) error) error {
 	q.waiting = q.waiting[n:]
 	q.mu.Unlock()
 
-	takeAll(group, take)
+	ingestGroup(group, take)
 
 	q.mu.Lock()
 	if q.busy = len(q.waiting) > 0; q.busy {
@@ -56,9 +56,9 @@ func (q *ingests) do(path string, take func(paths []string) error) error {
 	return t.err
 }
 
-// takeAll ingests a group of tables. If Pebble refuses the group, takeAll ingests each table alone,
+// ingestGroup ingests a group of tables. If Pebble refuses the group, ingestGroup ingests each table alone,
 // so that one bad table does not fail the others.
-func takeAll(group []*ingested, take func(paths []string) error) {
+func ingestGroup(group []*ingested, take func(paths []string) error) {
 	paths := make([]string, len(group))
 	for i, t := range group {
 		paths[i] = t.path

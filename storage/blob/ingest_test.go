@@ -49,7 +49,7 @@ func TestIngests(t *testing.T) {
 				}
 				var wg sync.WaitGroup
 				wg.Go(func() {
-					if err := q.do("first", take); err != nil {
+					if err := q.ingestGrouped("first", take); err != nil {
 						t.Error(err)
 					}
 				})
@@ -60,7 +60,7 @@ func TestIngests(t *testing.T) {
 						path, want = "rotten", errRotten
 					}
 					wg.Go(func() {
-						if err := q.do(path, take); !errors.Is(err, want) {
+						if err := q.ingestGrouped(path, take); !errors.Is(err, want) {
 							t.Errorf("table %d: %v", i, err)
 						}
 					})

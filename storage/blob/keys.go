@@ -17,7 +17,7 @@ import (
 //	0x40 CID          marks: what has changed about a copy since its header was written
 //	0x50 name         saved values
 //	0x60 CID          the index, see indexRow
-//	0xff CID          the empty first row of a large blob, see leadKey
+//	0xff CID          the empty first row of a large blob, see firstTableKey
 //	0xff CID chunk    large blobs, in tables of their own
 //
 // CID is the binary form, and chunk is a big-endian number. The header of a blob is stored as its
@@ -46,41 +46,41 @@ type layout struct {
 
 var defaultLayout = layout{chunk: 256 << 10, tinyMax: 16 << 10, smallMax: 512 << 10}
 
-func (l layout) class(size int64) byte {
+func (l layout) sizeClass(size int64) byte {
 	if size < l.smallMax {
 		return classSmall
 	}
 	return classLarge
 }
 
-// chunks returns how many chunk rows a blob of this size has. A tiny blob has none: its content is in its header.
-func (l layout) chunks(size int64) uint32 {
+// chunkCount returns how many chunk rows a blob of this size has. A tiny blob has none: its content is in its header.
+func (l layout) chunkCount(size int64) uint32 {
 	if size <= l.tinyMax {
 		return 0
 	}
 	return uint32((size + l.chunk - 1) / l.chunk)
 }
 
-// key returns the key of a chunk.
-func (l layout) key(cid storage.CID, chunk uint32) []byte {
-	b := append(make([]byte, 0, blobKeyBytes), l.class(cid.Size()))
+// chunkKey returns the key of a chunk.
+func (l layout) chunkKey(cid storage.CID, chunk uint32) []byte {
+	b := append(make([]byte, 0, blobKeyBytes), l.sizeClass(cid.Size()))
 	b, _ = cid.AppendBinary(b) // never fails
 	return binary.BigEndian.AppendUint32(b, chunk)
 }
 
-// leadKey returns the first key in a large blob's SSTable. Its row (the "lead") has an empty value, and exists
+// firstTableKey returns the first key in a large blob's SSTable. Its row (the "lead") has an empty value, and exists
 // only to keep the table's first block small. That block is read often: by Pebble when it ingests the
 // table, and by Store.List for every large blob. Tables written by older versions have no such row.
-func (l layout) leadKey(cid storage.CID) []byte {
-	key := l.key(cid, 0)
+func (l layout) firstTableKey(cid storage.CID) []byte {
+	key := l.chunkKey(cid, 0)
 	return key[:len(key)-chunkNumberBytes]
 }
 
-// span returns the range of all keys of a blob. It starts with the first key and ends just after
+// keyRange returns the range of all keys of a blob. It starts with the first key and ends just after
 // the header's key.
-func (l layout) span(cid storage.CID) (start, end []byte) {
-	end = l.key(cid, headerChunk)
-	return l.leadKey(cid), append(end, 0)
+func (l layout) keyRange(cid storage.CID) (start, end []byte) {
+	end = l.chunkKey(cid, headerChunk)
+	return l.firstTableKey(cid), append(end, 0)
 }
 
 func markKey(cid storage.CID) []byte { return classKey(classMark, cid) }
@@ -92,15 +92,15 @@ func classKey(class byte, cid storage.CID) []byte {
 	return b
 }
 
-// blobRow and markRow return the hashes under which Store.rows, a filter of the rows that may exist, records
+// blobRowHash and markRowHash return the hashes under which Store.rows, a filter of the rows that may exist, records
 // a blob's two metadata rows: its header or index row, and its mark (later updates to the header). A writer must add the
 // hash to the filter before it writes the row.
-func blobRow(cid storage.CID) [rowfilter.HashBytes]byte {
+func blobRowHash(cid storage.CID) [rowfilter.HashBytes]byte {
 	digest := cid.Digest()
 	return [rowfilter.HashBytes]byte(digest[:])
 }
 
-func markRow(cid storage.CID) [rowfilter.HashBytes]byte {
+func markRowHash(cid storage.CID) [rowfilter.HashBytes]byte {
 	digest := cid.Digest()
 	return [rowfilter.HashBytes]byte(digest[rowfilter.HashBytes:])
 }
@@ -117,8 +117,8 @@ func cidOfKey(key []byte) (storage.CID, error) {
 // as the value, so it also detects a value that is stored under the wrong key.
 const checksumBytes = 4
 
-// frame appends the checksum of key and value to the value.
-func frame(key, value []byte) []byte {
+// appendChecksum appends the checksum of key and value to the value.
+func appendChecksum(key, value []byte) []byte {
 	return binary.LittleEndian.AppendUint32(value, checksumOf(key, value))
 }
 
@@ -130,8 +130,8 @@ var crcTable = crc32.MakeTable(crc32.Castagnoli)
 
 var errBadCRC = errors.New("checksum does not match")
 
-// unframe checks a framed value and returns it without its checksum.
-func unframe(key, framed []byte) ([]byte, error) {
+// verifyAndStripChecksum checks a framed value and returns it without its checksum.
+func verifyAndStripChecksum(key, framed []byte) ([]byte, error) {
 	n := len(framed) - checksumBytes
 	if n < 0 || checksumOf(key, framed[:n]) != binary.LittleEndian.Uint32(framed[n:]) {
 		return nil, errBadCRC
@@ -175,15 +175,15 @@ const (
 	framedMarkBytes = markBytes + checksumBytes
 )
 
-func framedMark(key []byte, m Mark, flags byte) []byte {
+func encodeMarkWithChecksum(key []byte, m Mark, flags byte) []byte {
 	b := make([]byte, 0, framedMarkBytes)
 	b = binary.BigEndian.AppendUint64(b, m.Generation)
 	b = binary.BigEndian.AppendUint64(b, uint64(m.Time))
-	return frame(key, append(b, flags))
+	return appendChecksum(key, append(b, flags))
 }
 
 func parseMark(key, framed []byte) (m Mark, flags byte, err error) {
-	b, err := unframe(key, framed)
+	b, err := verifyAndStripChecksum(key, framed)
 	if err != nil {
 		return Mark{}, 0, err
 	}

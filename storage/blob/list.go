@@ -17,18 +17,18 @@ const defaultPageSize = 1000
 // with the first blob for nil. It omits the blobs on drives that are out of service. A KindCorrupt
 // error means that some blobs can't be listed any more, and that the database is going to be replaced.
 func (s *Store) List(after *storage.CID, limit int) ([]storage.BlobInfo, error) {
-	return s.listPlaces(after, limit, s.drives.serves)
+	return s.listOnDrivesMatching(after, limit, s.drives.isPlaceInService)
 }
 
-// ListOn is like List for the drive with this id, or for the data directory if id is 0.
-func (s *Store) ListOn(id drive.ID, after *storage.CID, limit int) ([]storage.BlobInfo, error) {
-	return s.listPlaces(after, limit, func(place drive.ID) bool { return place == id })
+// ListOnDrive is like List for the drive with this id, or for the data directory if id is 0.
+func (s *Store) ListOnDrive(id drive.ID, after *storage.CID, limit int) ([]storage.BlobInfo, error) {
+	return s.listOnDrivesMatching(after, limit, func(place drive.ID) bool { return place == id })
 }
 
-func (s *Store) listPlaces(after *storage.CID, limit int, include func(place drive.ID) bool) ([]storage.BlobInfo, error) {
+func (s *Store) listOnDrivesMatching(after *storage.CID, limit int, include func(place drive.ID) bool) ([]storage.BlobInfo, error) {
 	v := s.newView()
 	defer v.close()
-	page, err := s.listIn(v, after, limit, func(l listed) bool { return !l.absent && include(l.place) })
+	page, err := s.listInView(v, after, limit, func(l listed) bool { return !l.absent && include(l.place) })
 	if len(page) == 0 {
 		return nil, err
 	}
@@ -39,13 +39,13 @@ func (s *Store) listPlaces(after *storage.CID, limit int, include func(place dri
 	return infos, err
 }
 
-// forEachAt calls `each` for every large blob whose place `include` accepts, until it returns an error.
+// forEachLargeBlobOnDrives calls `each` for every large blob whose place `include` accepts, until it returns an error.
 // Until the index is complete, `include` must reject inDatabase.
-func (s *Store) forEachAt(ctx context.Context, include func(place drive.ID) bool, each func(listed) error) error {
+func (s *Store) forEachLargeBlobOnDrives(ctx context.Context, include func(place drive.ID) bool, each func(listed) error) error {
 	for after := (*storage.CID)(nil); ; {
 		v := s.newView()
-		page, err := s.listIn(v, after, s.opts.pageSize, func(l listed) bool {
-			return !l.absent && s.lay.class(l.CID.Size()) == classLarge && include(l.place)
+		page, err := s.listInView(v, after, s.opts.pageSize, func(l listed) bool {
+			return !l.absent && s.lay.sizeClass(l.CID.Size()) == classLarge && include(l.place)
 		})
 		v.close()
 		for i := 0; err == nil && i < len(page); i++ {
@@ -82,14 +82,14 @@ func (s *Store) newView() view {
 
 func (v view) close() { _ = v.snapshot.Close() }
 
-// listIn returns up to limit entries that `keep` accepts. Until the index is complete, it also
+// listInView returns up to limit entries that `keep` accepts. Until the index is complete, it also
 // reads the headers of the blobs in the database, of which `keep` must accept all or none.
-func (s *Store) listIn(v view, after *storage.CID, limit int, keep func(listed) bool) ([]listed, error) {
+func (s *Store) listInView(v view, after *storage.CID, limit int, keep func(listed) bool) ([]listed, error) {
 	var page []listed
 	var err error
 	if v.enabled {
 		if page, err = s.listIndex(v.snapshot, after, limit, keep); err != nil || v.complete {
-			return page, s.noteListError(err)
+			return page, s.requestRebuildIfCorrupt(err)
 		}
 	}
 	infos, err := s.listHeaders(v.snapshot, after, limit)
@@ -106,11 +106,11 @@ func (s *Store) listIn(v view, after *storage.CID, limit int, keep func(listed) 
 	return page[:min(len(page), limit)], nil
 }
 
-// noteListError requests the replacement of the database if err means corruption, because every later
+// requestRebuildIfCorrupt requests the replacement of the database if err means corruption, because every later
 // listing would fail, too. Storing a good copy again does not help: iterators still read the corrupt block.
-func (s *Store) noteListError(err error) error {
+func (s *Store) requestRebuildIfCorrupt(err error) error {
 	if err != nil && storage.KindOf(err) == storage.KindCorrupt {
-		s.damage.count(damagedJobsMax)
+		s.damage.addFailedCompactions(damagedJobsMax)
 	}
 	return err
 }
@@ -134,7 +134,7 @@ func (s *Store) listIndex(snapshot *pebble.Snapshot, after *storage.CID, limit i
 	defer func() { _ = it.Close() }()
 	page := make([]listed, 0, min(limit, defaultPageSize))
 	for ok := it.First(); ok && len(page) < limit; ok = it.Next() {
-		l, err := s.listedAt(it, &marks)
+		l, err := s.entryFromIndexRow(it, &marks)
 		if err != nil {
 			return nil, err
 		}
@@ -145,8 +145,8 @@ func (s *Store) listIndex(snapshot *pebble.Snapshot, after *storage.CID, limit i
 	return page, iteratorError(op, it)
 }
 
-// listedAt returns the entry for the index row at the iterator's position.
-func (s *Store) listedAt(it *pebble.Iterator, marks *marks) (listed, error) {
+// entryFromIndexRow returns the entry for the index row at the iterator's position.
+func (s *Store) entryFromIndexRow(it *pebble.Iterator, marks *marks) (listed, error) {
 	cid, err := cidOfKey(it.Key())
 	if err != nil {
 		return listed{}, storage.E("blob.List", storage.KindCorrupt, err)
@@ -156,9 +156,9 @@ func (s *Store) listedAt(it *pebble.Iterator, marks *marks) (listed, error) {
 	if err == nil {
 		row, err = parseIndexRow(it.Key(), value)
 	}
-	newer, flags, markErr := marks.of(cid)
-	if err != nil || markErr != nil || row.pending { // lookUp finds out which row is corrupt, or whether the table exists
-		c, ok, err := s.lookUp(cid)
+	newer, flags, markErr := marks.readMarkOf(cid)
+	if err != nil || markErr != nil || row.pending { // readCopyState finds out which row is corrupt, or whether the table exists
+		c, ok, err := s.readCopyState(cid)
 		c.CID = cid
 		return listed{BlobInfo: c.BlobInfo, place: c.place, pending: row.pending, absent: !ok && c.place == inDatabase}, err
 	}

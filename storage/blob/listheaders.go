@@ -14,9 +14,9 @@ func (s *Store) listHeaders(snapshot *pebble.Snapshot, after *storage.CID, limit
 		if len(infos) == limit {
 			break
 		}
-		more, err := s.listClass(snapshot, class, span{after: after}, limit-len(infos))
+		more, err := s.listSizeClass(snapshot, class, span{after: after}, limit-len(infos))
 		if err != nil {
-			return nil, s.noteListError(err)
+			return nil, s.requestRebuildIfCorrupt(err)
 		}
 		infos = append(infos, more...)
 	}
@@ -26,18 +26,18 @@ func (s *Store) listHeaders(snapshot *pebble.Snapshot, after *storage.CID, limit
 // span is a range of CIDs that excludes its bounds; nil means no bound.
 type span struct{ after, before *storage.CID }
 
-// listClass lists the blobs of one class (small or large) in a range of CIDs. If a large blob's own
-// table is corrupt, listClass takes the CID from the table's bounds, and continues after it.
-func (s *Store) listClass(snapshot *pebble.Snapshot, class byte, in span, limit int) ([]storage.BlobInfo, error) {
-	infos, err := s.listSound(snapshot, class, in, limit)
+// listSizeClass lists the blobs of one class (small or large) in a range of CIDs. If a large blob's own
+// table is corrupt, listSizeClass takes the CID from the table's bounds, and continues after it.
+func (s *Store) listSizeClass(snapshot *pebble.Snapshot, class byte, in span, limit int) ([]storage.BlobInfo, error) {
+	infos, err := s.listIntactRange(snapshot, class, in, limit)
 	if err == nil || storage.KindOf(err) != storage.KindCorrupt {
 		return infos, err
 	}
-	bad, ok := soleCID(pebble.ExtractDataCorruptionInfo(err))
-	if !ok || s.lay.class(bad.Size()) != class || in.after != nil && bad.Compare(*in.after) <= 0 || in.before != nil && bad.Compare(*in.before) >= 0 {
+	bad, ok := cidOfCorruptTable(pebble.ExtractDataCorruptionInfo(err))
+	if !ok || s.lay.sizeClass(bad.Size()) != class || in.after != nil && bad.Compare(*in.after) <= 0 || in.before != nil && bad.Compare(*in.before) >= 0 {
 		return nil, err
 	}
-	infos, err = s.listClass(snapshot, class, span{in.after, &bad}, limit)
+	infos, err = s.listSizeClass(snapshot, class, span{in.after, &bad}, limit)
 	if err != nil || len(infos) == limit {
 		return infos, err
 	}
@@ -51,13 +51,13 @@ func (s *Store) listClass(snapshot *pebble.Snapshot, class byte, in span, limit 
 	if len(infos) == limit {
 		return infos, nil
 	}
-	rest, err := s.listClass(snapshot, class, span{&bad, in.before}, limit-len(infos))
+	rest, err := s.listSizeClass(snapshot, class, span{&bad, in.before}, limit-len(infos))
 	return append(infos, rest...), err
 }
 
-// listSound lists the small or the large blobs in a range that has no corrupt tables. It reads their header
+// listIntactRange lists the small or the large blobs in a range that has no corrupt tables. It reads their header
 // rows and mark rows (later updates to a header) in one pass. That is much faster than two look-ups per blob.
-func (s *Store) listSound(snapshot *pebble.Snapshot, class byte, in span, limit int) ([]storage.BlobInfo, error) {
+func (s *Store) listIntactRange(snapshot *pebble.Snapshot, class byte, in span, limit int) ([]storage.BlobInfo, error) {
 	marks, err := newMarks(snapshot, in.after)
 	if err != nil {
 		return nil, err
@@ -65,7 +65,7 @@ func (s *Store) listSound(snapshot *pebble.Snapshot, class byte, in span, limit 
 	defer func() { _ = marks.it.Close() }()
 	var infos []storage.BlobInfo
 	err = s.scanHeaders(snapshot, class, in, func(cid storage.CID, it *pebble.Iterator) (bool, error) {
-		info, err := soundInfo(cid, it, &marks)
+		info, err := blobInfoFromHeader(cid, it, &marks)
 		if err != nil { // Stat finds out which row is corrupt
 			var held bool
 			if info, held, err = s.Stat(cid); err != nil || !held {
@@ -88,15 +88,15 @@ func (s *Store) scanHeaders(db pebble.Reader, class byte, in span, each func(sto
 		bounds.UpperBound = nil
 	}
 	if in.after != nil {
-		if s.lay.class(in.after.Size()) > class {
+		if s.lay.sizeClass(in.after.Size()) > class {
 			return nil // all blobs of this class sort before in.after
 		}
-		if s.lay.class(in.after.Size()) == class {
-			_, bounds.LowerBound = s.lay.span(*in.after)
+		if s.lay.sizeClass(in.after.Size()) == class {
+			_, bounds.LowerBound = s.lay.keyRange(*in.after)
 		}
 	}
 	if in.before != nil { // in.before has the same class
-		bounds.UpperBound, _ = s.lay.span(*in.before)
+		bounds.UpperBound, _ = s.lay.keyRange(*in.before)
 	}
 	it, err := db.NewIter(bounds)
 	if err != nil {
@@ -108,7 +108,7 @@ func (s *Store) scanHeaders(db pebble.Reader, class byte, in span, each func(sto
 		if err != nil {
 			return storage.E(op, storage.KindCorrupt, err)
 		}
-		_, past := s.lay.span(cid)
+		_, past := s.lay.keyRange(cid)
 		header := past[:len(past)-1]
 		there := string(it.Key()) == string(header) // true for tiny blobs, which have no other row
 		if !there {
@@ -127,14 +127,14 @@ func (s *Store) scanHeaders(db pebble.Reader, class byte, in span, each func(sto
 	return iteratorError(op, it)
 }
 
-// soundInfo returns the information about a blob. It reads the header at the iterator's position,
+// blobInfoFromHeader returns the information about a blob. It reads the header at the iterator's position,
 // and merges in the blob's mark row, which holds later updates to the header.
-func soundInfo(cid storage.CID, header *pebble.Iterator, marks *marks) (storage.BlobInfo, error) {
+func blobInfoFromHeader(cid storage.CID, header *pebble.Iterator, marks *marks) (storage.BlobInfo, error) {
 	value, err := header.ValueAndErr()
 	if err != nil {
 		return storage.BlobInfo{}, err
 	}
-	b, err := unframe(header.Key(), value)
+	b, err := verifyAndStripChecksum(header.Key(), value)
 	if err != nil {
 		return storage.BlobInfo{}, err
 	}
@@ -142,7 +142,7 @@ func soundInfo(cid storage.CID, header *pebble.Iterator, marks *marks) (storage.
 	if err != nil {
 		return storage.BlobInfo{}, err
 	}
-	newer, flags, err := marks.of(cid)
+	newer, flags, err := marks.readMarkOf(cid)
 	return storage.BlobInfo{
 		CID: cid, Generation: max(m.Generation, newer.Generation), Time: max(m.Time, newer.Time), Corrupt: flags&flagCorrupt != 0,
 	}, err
@@ -167,9 +167,9 @@ func newMarks(db pebble.Reader, after *storage.CID) (marks, error) {
 	return marks{it: it, ok: it.First()}, nil
 }
 
-// of returns the generation, time and flags from a blob's mark row, which holds later updates to its header.
+// readMarkOf returns the generation, time and flags from a blob's mark row, which holds later updates to its header.
 // They are zero if the blob has no mark. Callers must ask for the blobs in ascending order.
-func (m *marks) of(cid storage.CID) (Mark, byte, error) {
+func (m *marks) readMarkOf(cid storage.CID) (Mark, byte, error) {
 	if !m.ok {
 		return Mark{}, 0, m.it.Error()
 	}

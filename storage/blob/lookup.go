@@ -13,17 +13,17 @@ import (
 // Stat returns what is known of a blob's copy without reading its bytes or touching a drive. The
 // bool is false if there is no copy, or its drive is out of service. Inline content never has a copy.
 func (s *Store) Stat(cid storage.CID) (storage.BlobInfo, bool, error) {
-	c, ok, err := s.lookUp(cid)
+	c, ok, err := s.readCopyState(cid)
 	return c.BlobInfo, ok, err
 }
 
 // CheckCopy is like Stat, but also checks that a blob on a drive still has its file. Other nodes
 // erase their copies on this answer, so an index row alone is not enough (invariant I13).
 func (s *Store) CheckCopy(cid storage.CID) (storage.BlobInfo, bool, error) {
-	c, ok, err := s.lookUp(cid)
+	c, ok, err := s.readCopyState(cid)
 	if err == nil && ok && c.place != inDatabase {
 		defer s.locks.lock(cid)()
-		c, ok, err = s.lookUpChecked(cid)
+		c, ok, err = s.readCopyStateAndCheckFile(cid)
 	}
 	return c.BlobInfo, ok, err
 }
@@ -38,10 +38,10 @@ func (s *Store) CopyStatus(cid storage.CID) (storage.CopyStatus, error) {
 	if ok && !info.Corrupt {
 		return storage.CopyGood, nil
 	}
-	if d, _ := s.findSalvage(cid); d != nil {
+	if d, _ := s.findFailedDriveWithBlob(cid); d != nil {
 		return storage.CopyGood, nil
 	}
-	if old, done := s.useOld(); old != nil {
+	if old, done := s.acquireReplacedStore(); old != nil {
 		defer done()
 		if status, err := old.CopyStatus(cid); err == nil && status == storage.CopyGood {
 			return storage.CopyGood, nil
@@ -53,7 +53,7 @@ func (s *Store) CopyStatus(cid storage.CID) (storage.CopyStatus, error) {
 	return storage.CopyMissing, nil
 }
 
-// copyState is the result of lookUp.
+// copyState is the result of readCopyState.
 type copyState struct {
 	storage.BlobInfo
 	fault   error    // corruption that this look-up found; nil if none, or if quarantined earlier
@@ -65,12 +65,12 @@ type copyState struct {
 
 func (c *copyState) mark() Mark { return Mark{Generation: c.Generation, Time: c.Time} }
 
-func (c *copyState) raiseTo(m Mark) {
+func (c *copyState) raiseMarkTo(m Mark) {
 	c.Generation, c.Time = max(c.Generation, m.Generation), max(c.Time, m.Time)
 }
 
-// noteCorruption records err as the copy's fault if it means corruption, and otherwise returns it.
-func (c *copyState) noteCorruption(err error) error {
+// recordIfCorrupt records err as the copy's fault if it means corruption, and otherwise returns it.
+func (c *copyState) recordIfCorrupt(err error) error {
 	if err != nil && storage.KindOf(err) == storage.KindCorrupt {
 		c.Corrupt, c.fault = true, err
 		return nil
@@ -78,10 +78,10 @@ func (c *copyState) noteCorruption(err error) error {
 	return err
 }
 
-// lookUp reads a copy's mark row, which holds later changes of generation, time and flags, and its
+// readCopyState reads a copy's mark row, which holds later changes of generation, time and flags, and its
 // index row or header. The bool is false if there is no copy, or its drive is out of service.
-func (s *Store) lookUp(cid storage.CID) (copyState, bool, error) {
-	if cid.Inline() || s.rows.Excludes(blobRow(cid)) && s.rows.Excludes(markRow(cid)) {
+func (s *Store) readCopyState(cid storage.CID) (copyState, bool, error) {
+	if cid.Inline() || s.rows.IsDefinitelyAbsent(blobRowHash(cid)) && s.rows.IsDefinitelyAbsent(markRowHash(cid)) {
 		return copyState{}, false, nil
 	}
 	c, err := s.readMark(cid)
@@ -89,7 +89,7 @@ func (s *Store) lookUp(cid storage.CID) (copyState, bool, error) {
 		return c, false, err
 	}
 	quarantined := c.Corrupt && c.fault == nil
-	if s.lay.class(cid.Size()) == classLarge && s.index.enabled.Load() {
+	if s.lay.sizeClass(cid.Size()) == classLarge && s.index.enabled.Load() {
 		complete := s.index.complete.Load()
 		row, err := s.readIndexRow(cid)
 		switch {
@@ -99,14 +99,14 @@ func (s *Store) lookUp(cid storage.CID) (copyState, bool, error) {
 			}
 		case err != nil && quarantined:
 		case err != nil:
-			err = c.noteCorruption(err)
+			err = c.recordIfCorrupt(err)
 			return c, err == nil, err
 		case row.pending && row.place == inDatabase:
 			c.pending = true
 		default:
 			c.place, c.pending = row.place, row.pending
-			c.raiseTo(row.Mark)
-			return c, s.drives.serves(row.place), nil
+			c.raiseMarkTo(row.Mark)
+			return c, s.drives.isPlaceInService(row.place), nil
 		}
 	}
 	if quarantined { // the header need not be read again
@@ -116,20 +116,20 @@ func (s *Store) lookUp(cid storage.CID) (copyState, bool, error) {
 	if errors.Is(err, pebble.ErrNotFound) {
 		return c, false, nil
 	}
-	err = c.noteCorruption(err)
+	err = c.recordIfCorrupt(err)
 	return c, err == nil, err
 }
 
 // readHeader merges the header of a blob in the database into c.
 func (s *Store) readHeader(c *copyState) error {
-	key := s.lay.key(c.CID, headerChunk)
-	return s.get(c.CID, key, func(v []byte) error {
-		b, err := unframe(key, v)
+	key := s.lay.chunkKey(c.CID, headerChunk)
+	return s.readRow(c.CID, key, func(v []byte) error {
+		b, err := verifyAndStripChecksum(key, v)
 		if err != nil {
 			return err
 		}
 		m, tiny, err := parseHeader(c.CID, b)
-		c.raiseTo(m)
+		c.raiseMarkTo(m)
 		c.tiny = bytes.Clone(tiny)
 		return err
 	})
@@ -139,11 +139,11 @@ func (s *Store) readHeader(c *copyState) error {
 // row is corrupt, the copy's generation is lost, so the copy counts as corrupt.
 func (s *Store) readMark(cid storage.CID) (copyState, error) {
 	c := copyState{BlobInfo: storage.BlobInfo{CID: cid}}
-	if s.rows.Excludes(markRow(cid)) {
+	if s.rows.IsDefinitelyAbsent(markRowHash(cid)) {
 		return c, nil
 	}
 	key := markKey(cid)
-	err := s.get(cid, key, func(v []byte) error {
+	err := s.readRow(cid, key, func(v []byte) error {
 		m, flags, err := parseMark(key, v)
 		c.Generation, c.Time, c.Corrupt = m.Generation, m.Time, flags&flagCorrupt != 0
 		return err
@@ -151,25 +151,25 @@ func (s *Store) readMark(cid storage.CID) (copyState, error) {
 	if errors.Is(err, pebble.ErrNotFound) {
 		return c, nil
 	}
-	if err := c.noteCorruption(err); err != nil {
+	if err := c.recordIfCorrupt(err); err != nil {
 		return c, err
 	}
 	c.marked = true
 	return c, nil
 }
 
-// lookUpChecked is like lookUp, but quarantines a blob whose file is missing or too short. The
+// readCopyStateAndCheckFile is like readCopyState, but quarantines a blob whose file is missing or too short. The
 // caller holds the CID's lock.
-func (s *Store) lookUpChecked(cid storage.CID) (copyState, bool, error) {
-	c, ok, err := s.lookUp(cid)
+func (s *Store) readCopyStateAndCheckFile(cid storage.CID) (copyState, bool, error) {
+	c, ok, err := s.readCopyState(cid)
 	if err != nil || !ok || c.Corrupt || c.place == inDatabase || storage.BugEnabled(storage.BugReceiptWithoutFile) {
 		return c, ok, err
 	}
-	d := s.drives.inService(c.place)
+	d := s.drives.activeDrive(c.place)
 	if d == nil {
 		return c, false, nil
 	}
-	err = d.CheckSize(cid, s.lay.chunksEnd(cid.Size()))
+	err = d.CheckBlobFileSize(cid, s.lay.chunksEnd(cid.Size()))
 	switch {
 	case err == nil:
 		return c, true, nil
@@ -182,9 +182,9 @@ func (s *Store) lookUpChecked(cid storage.CID) (copyState, bool, error) {
 	return c, false, storage.E("blob.CheckCopy", storage.KindInternal, err)
 }
 
-// PlaceOf returns the id of the drive that has a blob, or 0 if it is on no drive.
-func (s *Store) PlaceOf(cid storage.CID) drive.ID {
-	if s.lay.class(cid.Size()) == classSmall || !s.drives.configured() {
+// DriveIDOf returns the id of the drive that has a blob, or 0 if it is on no drive.
+func (s *Store) DriveIDOf(cid storage.CID) drive.ID {
+	if s.lay.sizeClass(cid.Size()) == classSmall || !s.drives.hasDrives() {
 		return inDatabase
 	}
 	row, _ := s.readIndexRow(cid) // without a readable row, the caller's read fails and finds the cause

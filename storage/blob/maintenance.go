@@ -23,7 +23,7 @@ func (s *Store) scheduleMaintenance() {
 // runMaintenance does the store's background work until ctx ends. It first counts the blobs in v, the
 // view at startup. Afterwards it has no timer, unless work is left over.
 func (s *Store) runMaintenance(ctx context.Context, v view) {
-	pending, err := s.countHeld(ctx, v)
+	pending, err := s.countBlobsAtStartup(ctx, v)
 	if err != nil {
 		if ctx.Err() == nil {
 			s.logger.Error("blobs can't be counted", "err", err)
@@ -33,14 +33,14 @@ func (s *Store) runMaintenance(ctx context.Context, v view) {
 	}
 	for _, cid := range pending {
 		unlock := s.locks.lock(cid)
-		if err := s.settle(ctx, cid); err != nil {
+		if err := s.resolvePendingIndexRow(ctx, cid); err != nil {
 			s.logger.Warn("an index row stays pending", "blob", cid, "err", err)
 		}
 		unlock()
 	}
 	for ctx.Err() == nil {
 		var retry <-chan time.Time
-		switch err := s.maintain(ctx); {
+		switch err := s.runDueMaintenance(ctx); {
 		case err == nil || ctx.Err() != nil:
 		case errors.Is(err, errBusy):
 			retry = time.After(maintenanceBusyRetry)
@@ -56,8 +56,8 @@ func (s *Store) runMaintenance(ctx context.Context, v view) {
 	}
 }
 
-// maintain does all background work that is due. A step that fails does not keep the others from running.
-func (s *Store) maintain(ctx context.Context) error {
+// runDueMaintenance does all background work that is due. A step that fails does not keep the others from running.
+func (s *Store) runDueMaintenance(ctx context.Context) error {
 	if !s.index.enabled.Load() {
 		return nil
 	}
@@ -67,11 +67,11 @@ func (s *Store) maintain(ctx context.Context) error {
 		}
 	}
 	errs := []error{s.dropRowsOfForgottenDrives(ctx)}
-	for _, d := range s.drives.handles(func(slot *driveSlot) bool { return slot.scan == scanDuplicates }) {
+	for _, d := range s.drives.activeDrivesMatching(func(slot *driveSlot) bool { return slot.scan == scanDuplicates }) {
 		errs = append(errs, s.removeDuplicates(ctx, d))
 	}
 	busy := false
-	for _, d := range s.drives.handles(isRemoving) {
+	for _, d := range s.drives.activeDrivesMatching(isRemoving) {
 		if err := s.drainDrive(ctx, d); errors.Is(err, errBusy) {
 			busy = true
 		} else {

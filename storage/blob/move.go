@@ -16,17 +16,17 @@ import (
 
 // moveToDrives moves the large blobs in the database to the drives.
 func (s *Store) moveToDrives(ctx context.Context) error {
-	if s.counts.largeAt(inDatabase).blobs == 0 || len(s.drives.handles(takesBlobs)) == 0 {
+	if s.counts.largeBlobTally(inDatabase).blobs == 0 || len(s.drives.activeDrivesMatching(acceptsNewBlobs)) == 0 {
 		return nil
 	}
-	return s.moveAll(ctx, inDatabase)
+	return s.moveBlobsFrom(ctx, inDatabase)
 }
 
 // drainDrive moves all blobs off a drive that is being removed, and finishes the removal if none is left.
 func (s *Store) drainDrive(ctx context.Context, d *drive.Drive) error {
 	// Without writers and unadopted files, no blob can arrive behind the listing.
-	quiet := !d.HasWriters() && slices.Contains(s.drives.handles(isScanned), d)
-	err := s.moveAll(ctx, d.ID())
+	quiet := !d.HasReservations() && slices.Contains(s.drives.activeDrivesMatching(isScanned), d)
+	err := s.moveBlobsFrom(ctx, d.ID())
 	s.drives.mu.Lock()
 	if slot := s.drives.slotOf(d.ID()); slot != nil && err != nil && ctx.Err() == nil {
 		slot.reason = err.Error()
@@ -39,10 +39,10 @@ func (s *Store) drainDrive(ctx context.Context, d *drive.Drive) error {
 		return errBusy
 	}
 	// The marker comes first: a drive that is unknown but not marked as removed would be adopted again.
-	if err := s.advanceRemoval(d, drive.RemovalFinished, storage.DriveRemoved); err != nil {
+	if err := s.setDriveRemovalStage(d, drive.RemovalFinished, storage.DriveRemoved); err != nil {
 		return err
 	}
-	return s.editKnown(func(known []knownDrive) []knownDrive {
+	return s.editKnownDrives(func(known []knownDrive) []knownDrive {
 		return slices.DeleteFunc(known, func(k knownDrive) bool { return k.ID == d.ID() })
 	})
 }
@@ -50,11 +50,11 @@ func (s *Store) drainDrive(ctx context.Context, d *drive.Drive) error {
 // errBusy means that maintenance must wait for other work, and should be repeated soon.
 var errBusy = errors.New("other work is in progress")
 
-// moveAll moves the large blobs at a place to where new blobs go. It skips those that are corrupt or do
+// moveBlobsFrom moves the large blobs at a place to where new blobs go. It skips those that are corrupt or do
 // not fit, and then returns an error.
-func (s *Store) moveAll(ctx context.Context, from drive.ID) error {
+func (s *Store) moveBlobsFrom(ctx context.Context, from drive.ID) error {
 	corrupt := 0
-	err := s.forEachAt(ctx, func(place drive.ID) bool { return place == from }, func(l listed) error {
+	err := s.forEachLargeBlobOnDrives(ctx, func(place drive.ID) bool { return place == from }, func(l listed) error {
 		if from == inDatabase && !s.usesDrives() {
 			return nil // the last drive is being removed
 		}
@@ -64,7 +64,7 @@ func (s *Store) moveAll(ctx context.Context, from drive.ID) error {
 		case storage.KindOf(err) == storage.KindCorrupt:
 			corrupt++
 			return nil
-		case storage.KindOf(err) == storage.KindNotFound && s.drives.serves(from): // erased
+		case storage.KindOf(err) == storage.KindNotFound && s.drives.isPlaceInService(from): // erased
 			return nil
 		}
 		return err // listings are sorted by size, so if this blob does not fit, no later one does
@@ -77,7 +77,7 @@ func (s *Store) moveAll(ctx context.Context, from drive.ID) error {
 
 // moveBlob moves one blob. Reads and writes continue during the move: the CID is locked only for the switch.
 func (s *Store) moveBlob(ctx context.Context, cid storage.CID, from drive.ID) (err error) {
-	held, ok, err := s.lookUp(cid)
+	held, ok, err := s.readCopyState(cid)
 	switch {
 	case err != nil:
 		return err
@@ -90,7 +90,7 @@ func (s *Store) moveBlob(ctx context.Context, cid storage.CID, from drive.ID) (e
 	}
 	var t *stagedTable
 	if from == inDatabase {
-		t = s.linkTable(ctx, cid)
+		t = s.stageHardLink(ctx, cid)
 	}
 	linked := t != nil
 	if !linked {
@@ -98,24 +98,24 @@ func (s *Store) moveBlob(ctx context.Context, cid storage.CID, from drive.ID) (e
 			return err
 		}
 	}
-	defer func() { err = errors.Join(err, s.unstage(t)) }()
+	defer func() { err = errors.Join(err, s.releaseStagedTable(t)) }()
 	if !linked {
-		if err := s.copyInto(ctx, t, held.mark()); err != nil {
+		if err := s.copyToStagedTable(ctx, t, held.mark()); err != nil {
 			return err
 		}
 	}
 	defer s.locks.lock(cid)()
-	if held, ok, err = s.lookUp(cid); err != nil || held.place != from {
+	if held, ok, err = s.readCopyState(cid); err != nil || held.place != from {
 		return err
 	}
 	if !ok {
 		return storage.E("blob.moveBlob", storage.KindNotFound, nil)
 	}
-	return s.install(ctx, t, held.mark(), held, true)
+	return s.commitStagedTable(ctx, t, held.mark(), held, true)
 }
 
-// copyInto copies a blob into a staged table, and hashes it on the way.
-func (s *Store) copyInto(ctx context.Context, t *stagedTable, m Mark) error {
+// copyToStagedTable copies a blob into a staged table, and hashes it on the way.
+func (s *Store) copyToStagedTable(ctx context.Context, t *stagedTable, m Mark) error {
 	r, err := s.openCopy(ctx, t.cid, 0, -1)
 	if err != nil {
 		return err
@@ -128,22 +128,22 @@ func (s *Store) copyInto(ctx context.Context, t *stagedTable, m Mark) error {
 	return err
 }
 
-// linkTable stages a hard link to a blob's table, which needs no space. It returns nil if no drive is on
+// stageHardLink stages a hard link to a blob's table, which needs no space. It returns nil if no drive is on
 // the data directory's volume, or if the table is not as blobTable writes it: a compaction may have
 // rewritten it. So it checks every chunk through the link.
-func (s *Store) linkTable(ctx context.Context, cid storage.CID) *stagedTable {
+func (s *Store) stageHardLink(ctx context.Context, cid storage.CID) *stagedTable {
 	for {
 		d := s.drives.reserveByWeight(0, func(d *drive.Drive) int64 {
 			if !d.MayLink() {
 				return 0
 			}
-			return max(d.Room(), 1)
+			return max(d.AvailableBytes(), 1)
 		})
 		if d == nil {
 			return nil
 		}
 		t := &stagedTable{cid: cid, drive: d}
-		table, ok := s.openTable(cid)
+		table, ok := s.openLargeBlobTable(cid)
 		var err error
 		if ok {
 			t.path, err = d.LinkStaged(table)
@@ -155,15 +155,15 @@ func (s *Store) linkTable(ctx context.Context, cid storage.CID) *stagedTable {
 			}
 			continue
 		}
-		if s.checkChunks(ctx, t) != nil {
-			_ = s.unstage(t) // never fails on a drive
+		if s.verifyStagedChunks(ctx, t) != nil {
+			_ = s.releaseStagedTable(t) // never fails on a drive
 			return nil
 		}
 		return t
 	}
 }
 
-func (s *Store) checkChunks(ctx context.Context, t *stagedTable) error {
+func (s *Store) verifyStagedChunks(ctx context.Context, t *stagedTable) error {
 	buf := readBuffers.get(s.lay)
 	for at := int64(0); at < t.cid.Size(); {
 		i := at / s.lay.chunk
@@ -184,17 +184,17 @@ func (s *Store) dropRowsOfForgottenDrives(ctx context.Context) error {
 		_, known := s.drives.lookUpKnown(place)
 		return place != inDatabase && !known
 	}
-	_, large := s.counts.read()
+	_, large := s.counts.copyOfCounters()
 	if !slices.ContainsFunc(slices.Collect(maps.Keys(large)), forgotten) {
 		return nil
 	}
-	return s.forEachAt(ctx, forgotten, func(l listed) error {
+	return s.forEachLargeBlobOnDrives(ctx, forgotten, func(l listed) error {
 		defer s.locks.lock(l.CID)()
-		c, _, err := s.lookUp(l.CID)
+		c, _, err := s.readCopyState(l.CID)
 		if err != nil || !forgotten(c.place) {
 			return err
 		}
-		if err := errors.Join(s.settle(ctx, l.CID), s.deleteIndexRow(l.CID, pebble.NoSync)); err != nil {
+		if err := errors.Join(s.resolvePendingIndexRow(ctx, l.CID), s.deleteIndexRow(l.CID, pebble.NoSync)); err != nil {
 			return err
 		}
 		s.counts.add(l.CID, c.place, -1)

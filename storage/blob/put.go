@@ -20,17 +20,17 @@ import (
 // the write would leave less than the minimum of free disk space.
 func (s *Store) Put(ctx context.Context, cid storage.CID, body io.Reader, m Mark) (storage.BlobInfo, error) {
 	if cid.Inline() {
-		return storage.BlobInfo{CID: cid, Generation: m.Generation, Time: m.Time}, s.discard(ctx, cid, body)
+		return storage.BlobInfo{CID: cid, Generation: m.Generation, Time: m.Time}, s.verifyAndDiscardBody(ctx, cid, body)
 	}
 	held, ok, err := s.CheckCopy(cid)
 	if err != nil {
 		return storage.BlobInfo{}, err
 	}
 	if ok && !held.Corrupt {
-		return s.putAgain(ctx, cid, body, m)
+		return s.putExistingBlob(ctx, cid, body, m)
 	}
-	if s.lay.class(cid.Size()) == classSmall {
-		if err := s.space.admit(cid.Size()); err != nil {
+	if s.lay.sizeClass(cid.Size()) == classSmall {
+		if err := s.space.checkSpaceFor(cid.Size()); err != nil {
 			return storage.BlobInfo{}, err
 		}
 		return s.putSmall(ctx, cid, body, m)
@@ -49,10 +49,10 @@ func (s *Store) PutVerified(ctx context.Context, cid storage.CID, body io.Reader
 	return s.Put(ctx, cid, verifiedBody{body}, m)
 }
 
-// putAgain handles a Put of a blob that is stored already. It verifies and discards the body. Then it records
+// putExistingBlob handles a Put of a blob that is stored already. It verifies and discards the body. Then it records
 // m as the Raft index and time at which the existing copy was last confirmed.
-func (s *Store) putAgain(ctx context.Context, cid storage.CID, body io.Reader, m Mark) (storage.BlobInfo, error) {
-	if err := s.discard(ctx, cid, body); err != nil {
+func (s *Store) putExistingBlob(ctx context.Context, cid storage.CID, body io.Reader, m Mark) (storage.BlobInfo, error) {
+	if err := s.verifyAndDiscardBody(ctx, cid, body); err != nil {
 		return storage.BlobInfo{}, err
 	}
 	info, ok, err := s.Confirm(cid, m)
@@ -62,18 +62,18 @@ func (s *Store) putAgain(ctx context.Context, cid storage.CID, body io.Reader, m
 	return info, err
 }
 
-// discard reads and verifies a body without storing it.
-func (s *Store) discard(ctx context.Context, cid storage.CID, body io.Reader) error {
+// verifyAndDiscardBody reads and verifies a body without storing it.
+func (s *Store) verifyAndDiscardBody(ctx context.Context, cid storage.CID, body io.Reader) error {
 	v := newVerifier(cid, body)
 	buf := chunkBuffers.get(s.lay)
 	defer chunkBuffers.put(buf)
 	for {
-		n, err := v.fill(ctx, buf[:s.lay.chunk])
+		n, err := v.readFull(ctx, buf[:s.lay.chunk])
 		if err != nil {
 			return err
 		}
 		if n == 0 {
-			return v.verdict()
+			return v.checkMatchesCID()
 		}
 	}
 }
@@ -82,13 +82,13 @@ func (s *Store) discard(ctx context.Context, cid storage.CID, body io.Reader) er
 func (s *Store) putSmall(ctx context.Context, cid storage.CID, body io.Reader, m Mark) (storage.BlobInfo, error) {
 	v := newVerifier(cid, body)
 	content := make([]byte, cid.Size())
-	if _, err := v.fill(ctx, content); err != nil {
+	if _, err := v.readFull(ctx, content); err != nil {
 		return storage.BlobInfo{}, err
 	}
-	if _, err := v.fill(ctx, nil); err != nil {
+	if _, err := v.readFull(ctx, nil); err != nil {
 		return storage.BlobInfo{}, err
 	}
-	if err := v.verdict(); err != nil {
+	if err := v.checkMatchesCID(); err != nil {
 		return storage.BlobInfo{}, err
 	}
 	r := s.putAll(ctx, []bundledBlob{{cid: cid, content: content}}, m)[0]
@@ -100,49 +100,49 @@ func smallBatchBytes(content []byte) int {
 	return len(content) + 5*blobKeyBytes + headerBytes + indexRowBytes
 }
 
-// addSmall adds all rows of a small blob to a batch. It builds each value and its checksum directly
+// addSmallBlobToBatch adds all rows of a small blob to a batch. It builds each value and its checksum directly
 // in the batch's memory, which saves a copy.
 //
-// If newMark is true, addSmall also writes the blob's mark, the row that holds updates to its header. The caller
-// sets newMark if an earlier copy or mark exists, even a corrupt one. Deleting the old mark would not be enough:
+// If newMark is true, addSmallBlobToBatch also writes the blob's mark, the row that holds updates to its header. The
+// caller sets newMark if an earlier copy or mark exists, even a corrupt one. Deleting the old mark would not be enough:
 // Pebble reads past a deleted key into older tables, and would hit the corrupt block again.
-func (s *Store) addSmall(b *pebble.Batch, cid storage.CID, content []byte, m Mark, newMark bool) error {
+func (s *Store) addSmallBlobToBatch(b *pebble.Batch, cid storage.CID, content []byte, m Mark, newMark bool) error {
 	if newMark { // replaces a corrupt copy, or an older mark
-		start, end := s.lay.span(cid)
-		key, value := s.markOf(storage.BlobInfo{CID: cid, Generation: m.Generation, Time: m.Time})
+		start, end := s.lay.keyRange(cid)
+		key, value := s.encodeMarkRow(storage.BlobInfo{CID: cid, Generation: m.Generation, Time: m.Time})
 		if err := errors.Join(b.DeleteRange(start, end, nil), b.Set(key, value, nil)); err != nil {
 			return err
 		}
 	}
-	for i := range s.lay.chunks(cid.Size()) {
-		key := s.lay.key(cid, i)
+	for i := range s.lay.chunkCount(cid.Size()) {
+		key := s.lay.chunkKey(cid, i)
 		chunk := content[int64(i)*s.lay.chunk : min(cid.Size(), int64(i+1)*s.lay.chunk)]
 		set := b.SetDeferred(len(key), len(chunk)+checksumBytes)
 		copy(set.Key, key)
-		frame(key, append(set.Value[:0], chunk...))
+		appendChecksum(key, append(set.Value[:0], chunk...))
 		if err := set.Finish(); err != nil {
 			return fmt.Errorf("write chunk: %w", err)
 		}
 	}
-	s.rows.Add(blobRow(cid))
-	key := s.lay.key(cid, headerChunk)
+	s.rows.Add(blobRowHash(cid))
+	key := s.lay.chunkKey(cid, headerChunk)
 	if cid.Size() > s.lay.tinyMax {
 		content = nil
 	}
 	set := b.SetDeferred(len(key), headerBytes+len(content)+checksumBytes)
 	copy(set.Key, key)
-	frame(key, append(appendHeader(set.Value[:0], cid, m), content...))
+	appendChecksum(key, append(appendHeader(set.Value[:0], cid, m), content...))
 	if err := set.Finish(); err != nil {
 		return fmt.Errorf("write header: %w", err)
 	}
 	return nil
 }
 
-// header returns the key and value of a blob's header row, without the checksum. It is only for
+// encodeHeaderRow returns the key and value of a blob's header row, without the checksum. It is only for
 // blobs whose content is stored in separate chunk rows, not in the header.
-func (s *Store) header(cid storage.CID, m Mark) (key, value []byte) {
-	s.rows.Add(blobRow(cid))
-	return s.lay.key(cid, headerChunk), appendHeader(nil, cid, m)
+func (s *Store) encodeHeaderRow(cid storage.CID, m Mark) (key, value []byte) {
+	s.rows.Add(blobRowHash(cid))
+	return s.lay.chunkKey(cid, headerChunk), appendHeader(nil, cid, m)
 }
 
 // Confirm raises the generation and time of a good copy to those of m, and returns after the fsync.
@@ -151,7 +151,7 @@ func (s *Store) header(cid storage.CID, m Mark) (key, value []byte) {
 func (s *Store) Confirm(cid storage.CID, m Mark) (storage.BlobInfo, bool, error) {
 	unlock := s.locks.lock(cid)
 	defer unlock()
-	held, ok, err := s.lookUpChecked(cid)
+	held, ok, err := s.readCopyStateAndCheckFile(cid)
 	if err != nil || !ok || held.Corrupt {
 		return storage.BlobInfo{}, false, err
 	}
@@ -173,17 +173,17 @@ func (s *Store) raiseMark(held storage.BlobInfo, m Mark) (storage.BlobInfo, erro
 }
 
 func (s *Store) writeMark(info storage.BlobInfo) error {
-	key, value := s.markOf(info)
+	key, value := s.encodeMarkRow(info)
 	return storage.Wrap("blob.Put", storage.KindInternal, s.db.Set(key, value, s.sync))
 }
 
-// markOf returns the key and value of a blob's mark, the row that stores info's Generation, Time and Corrupt.
-func (s *Store) markOf(info storage.BlobInfo) (key, value []byte) {
-	s.rows.Add(markRow(info.CID))
+// encodeMarkRow returns the key and value of a blob's mark, the row that stores info's Generation, Time and Corrupt.
+func (s *Store) encodeMarkRow(info storage.BlobInfo) (key, value []byte) {
+	s.rows.Add(markRowHash(info.CID))
 	key = markKey(info.CID)
 	var flags byte
 	if info.Corrupt {
 		flags = flagCorrupt
 	}
-	return key, framedMark(key, Mark{Generation: info.Generation, Time: info.Time}, flags)
+	return key, encodeMarkWithChecksum(key, Mark{Generation: info.Generation, Time: info.Time}, flags)
 }

@@ -21,17 +21,17 @@ func (s *Store) putLarge(ctx context.Context, cid storage.CID, body io.Reader, m
 	if err != nil {
 		return storage.BlobInfo{}, err
 	}
-	defer func() { err = errors.Join(err, s.unstage(t)) }()
+	defer func() { err = errors.Join(err, s.releaseStagedTable(t)) }()
 	var cached *cachedUpload
 	if _, upload := body.(verifiedBody); upload { // nobody waits to read the copies that repair makes
-		cached = s.uploadCache.begin(cid)
+		cached = s.uploadCache.allocateEntry(cid)
 		defer s.uploadCache.release(cached)
 	}
 	if err := s.writeChunks(ctx, t, newVerifier(cid, body), m, cached); err != nil {
 		return storage.BlobInfo{}, err
 	}
 	defer s.locks.lock(cid)()
-	held, ok, err := s.lookUpChecked(cid)
+	held, ok, err := s.readCopyStateAndCheckFile(cid)
 	if err != nil {
 		return storage.BlobInfo{}, err
 	}
@@ -39,10 +39,10 @@ func (s *Store) putLarge(ctx context.Context, cid storage.CID, body io.Reader, m
 		return s.raiseMark(held.BlobInfo, m)
 	}
 	if !ok && held.place != inDatabase { // receipts for the copy on the absent drive are still valid
-		held.raiseTo(m)
+		held.raiseMarkTo(m)
 		m = held.mark()
 	}
-	if err := s.install(ctx, t, m, held, ok); err != nil {
+	if err := s.commitStagedTable(ctx, t, m, held, ok); err != nil {
 		return storage.BlobInfo{}, DiskError("blob.Put", err)
 	}
 	if !ok {
@@ -77,7 +77,7 @@ func (s *Store) stageTable(cid storage.CID) (*stagedTable, error) {
 	const op = "blob.Put"
 	bufferBytes := valueOverhead + int(s.lay.chunk)
 	if !s.usesDrives() {
-		if err := s.space.admit(cid.Size()); err != nil {
+		if err := s.space.checkSpaceFor(cid.Size()); err != nil {
 			return nil, err
 		}
 		path := s.fs.PathJoin(s.staging, fmt.Sprintf("%d.sst", s.staged.Add(1)))
@@ -88,7 +88,7 @@ func (s *Store) stageTable(cid storage.CID) (*stagedTable, error) {
 		return &stagedTable{cid: cid, path: path, writer: &blobTable{out: f}}, nil
 	}
 	for {
-		d := s.drives.reserve(cid.Size())
+		d := s.drives.chooseDriveAndReserve(cid.Size())
 		if d == nil {
 			return nil, &storage.Error{Op: op, Kind: storage.KindFull, Code: "insufficient_storage", Err: errNoDrive}
 		}
@@ -105,8 +105,8 @@ func (s *Store) stageTable(cid storage.CID) (*stagedTable, error) {
 
 var errNoDrive = errors.New("no drive in service has enough free space")
 
-// unstage releases everything that a staged table still holds.
-func (s *Store) unstage(t *stagedTable) error {
+// releaseStagedTable releases everything that a staged table still holds.
+func (s *Store) releaseStagedTable(t *stagedTable) error {
 	if t.writer != nil {
 		_ = t.writer.out.Close() // the file is discarded
 	}
@@ -127,63 +127,63 @@ func (s *Store) unstage(t *stagedTable) error {
 // writeChunks reads the body directly into the table's write buffer. It also copies the body to `cached`, unless that is nil.
 func (s *Store) writeChunks(ctx context.Context, staged *stagedTable, v *verifier, m Mark, cached *cachedUpload) error {
 	cid, t := v.cid, staged.writer
-	if err := t.set(s.lay.leadKey(cid), nil); err != nil {
+	if err := t.writeValue(s.lay.firstTableKey(cid), nil); err != nil {
 		return DiskError("blob.Put", err)
 	}
-	for i := range s.lay.chunks(cid.Size()) {
+	for i := range s.lay.chunkCount(cid.Size()) {
 		if staged.drive == nil {
 			if err := s.CheckFreeSpace(); err != nil { // other writers have taken the space that Put found free
 				return err
 			}
 		}
-		value, err := t.reserveValue(s.lay.key(cid, i), int(min(s.lay.chunk, cid.Size()-int64(i)*s.lay.chunk)))
+		value, err := t.reserveValue(s.lay.chunkKey(cid, i), int(min(s.lay.chunk, cid.Size()-int64(i)*s.lay.chunk)))
 		if err != nil {
 			return DiskError("blob.Put", err)
 		}
-		n, err := v.fill(ctx, value.bytes)
+		n, err := v.readFull(ctx, value.bytes)
 		if err != nil {
 			return err
 		}
 		if n < len(value.bytes) {
-			return v.verdict() // the body ended early
+			return v.checkMatchesCID() // the body ended early
 		}
-		sum := v.sum(value.bytes)
-		cached.add(value.bytes, sum)
+		sum := v.crcOfLastRead(value.bytes)
+		cached.appendChunk(value.bytes, sum)
 		value.finish(sum)
 	}
-	if _, err := v.fill(ctx, nil); err != nil {
+	if _, err := v.readFull(ctx, nil); err != nil {
 		return err
 	}
-	if err := v.verdict(); err != nil {
+	if err := v.checkMatchesCID(); err != nil {
 		return err
 	}
-	if err := t.set(s.header(cid, m)); err != nil {
+	if err := t.writeValue(s.encodeHeaderRow(cid, m)); err != nil {
 		return DiskError("blob.Put", err)
 	}
 	return nil
 }
 
-// install makes a staged table the blob's copy, with the generation and time of m, and returns after
-// the fsync. Then it deletes the previous copy. `old` and `held` are the results of lookUp. The caller
+// commitStagedTable makes a staged table the blob's copy, with the generation and time of m, and returns after
+// the fsync. Then it deletes the previous copy. `old` and `held` are the results of readCopyState. The caller
 // holds the CID's lock.
-func (s *Store) install(ctx context.Context, t *stagedTable, m Mark, old copyState, held bool) error {
+func (s *Store) commitStagedTable(ctx context.Context, t *stagedTable, m Mark, old copyState, held bool) error {
 	old.CID = t.cid
 	if t.drive == nil {
-		return s.installInDatabase(ctx, t, m, old, held)
+		return s.ingestStagedTable(ctx, t, m, old, held)
 	}
 	if err := t.finish(); err != nil {
 		return err
 	}
-	if err := t.drive.Commit(t.path, t.cid); err != nil {
+	if err := t.drive.CommitStagedFile(t.path, t.cid); err != nil {
 		return err
 	}
 	t.renamed = true
-	return s.pointAtFile(ctx, t.drive.ID(), m, old, held, s.sync)
+	return s.indexDriveFile(ctx, t.drive.ID(), m, old, held, s.sync)
 }
 
-// pointAtFile makes a durable file on a drive the blob's copy, and deletes the previous copy. The
+// indexDriveFile makes a durable file on a drive the blob's copy, and deletes the previous copy. The
 // caller holds the CID's lock.
-func (s *Store) pointAtFile(ctx context.Context, id drive.ID, m Mark, old copyState, held bool, o *pebble.WriteOptions) error {
+func (s *Store) indexDriveFile(ctx context.Context, id drive.ID, m Mark, old copyState, held bool, o *pebble.WriteOptions) error {
 	hasTable := old.pending || held && old.place == inDatabase
 	if held || old.pending { // the row must be durable before the previous copy is deleted
 		o = s.sync
@@ -191,25 +191,25 @@ func (s *Store) pointAtFile(ctx context.Context, id drive.ID, m Mark, old copySt
 	if err := s.writeIndexRow(old.CID, indexRow{Mark: m, place: id, pending: hasTable}, old.marked, o); err != nil {
 		return err
 	}
-	s.replaceCopy(old, held, id)
+	s.recountAndRemoveOldCopy(old, held, id)
 	if hasTable {
-		return s.settle(ctx, old.CID)
+		return s.resolvePendingIndexRow(ctx, old.CID)
 	}
 	return nil
 }
 
-// installInDatabase ingests a staged table. The pending row keeps naming the previous place until the table is durable.
-func (s *Store) installInDatabase(ctx context.Context, t *stagedTable, m Mark, old copyState, held bool) error {
+// ingestStagedTable ingests a staged table. The pending row keeps naming the previous place until the table is durable.
+func (s *Store) ingestStagedTable(ctx context.Context, t *stagedTable, m Mark, old copyState, held bool) error {
 	indexed, done := s.index.beginWrite()
 	defer done()
 	newMark := held || old.marked
-	err := s.finishAndAnnounce(t, old, indexed)
+	err := s.syncAndMarkPending(t, old, indexed)
 	if err == nil {
 		err = s.ingest(ctx, t, newMark)
 	}
 	switch {
 	case err != nil && indexed:
-		return errors.Join(err, s.settle(ctx, t.cid))
+		return errors.Join(err, s.resolvePendingIndexRow(ctx, t.cid))
 	case err != nil:
 	case indexed && (newMark || old.place != inDatabase):
 		err = s.writeIndexRow(t.cid, indexRow{Mark: m}, newMark, s.sync)
@@ -221,16 +221,16 @@ func (s *Store) installInDatabase(ctx context.Context, t *stagedTable, m Mark, o
 	if err != nil {
 		return err
 	}
-	s.replaceCopy(old, held, inDatabase)
+	s.recountAndRemoveOldCopy(old, held, inDatabase)
 	if s.usesDrives() { // a drive was attached during the upload
 		s.scheduleMaintenance()
 	}
 	return nil
 }
 
-// finishAndAnnounce syncs a staged table and, if the store is indexed, flags the blob's row as
+// syncAndMarkPending syncs a staged table and, if the store is indexed, flags the blob's row as
 // pending. The two fsyncs run concurrently, so the index adds no latency.
-func (s *Store) finishAndAnnounce(t *stagedTable, old copyState, indexed bool) (err error) {
+func (s *Store) syncAndMarkPending(t *stagedTable, old copyState, indexed bool) (err error) {
 	if !indexed {
 		return t.finish()
 	}
@@ -247,21 +247,21 @@ func (s *Store) finishAndAnnounce(t *stagedTable, old copyState, indexed bool) (
 // ingest adds a large blob's SSTable to the database, and syncs the directory and the manifest.
 //
 // If `replace` is true, the same step removes (excises) the table of an earlier, corrupt copy. Otherwise every
-// compaction would still read that table. The removal is skipped while countHeld is counting the
-// blobs at startup, because the table would also vanish from countHeld's snapshot.
+// compaction would still read that table. The removal is skipped while countBlobsAtStartup is counting the
+// blobs at startup, because the table would also vanish from countBlobsAtStartup's snapshot.
 func (s *Store) ingest(ctx context.Context, t *stagedTable, replace bool) error {
-	if start, end := s.lay.span(t.cid); replace && s.counts.counted.Load() {
+	if start, end := s.lay.keyRange(t.cid); replace && s.counts.counted.Load() {
 		_, err := s.db.IngestAndExcise(ctx, []string{t.path}, nil, nil, pebble.KeyRange{Start: start, End: end})
 		return err
 	}
-	return s.ingests.do(t.path, func(paths []string) error { return s.db.Ingest(context.WithoutCancel(ctx), paths) })
+	return s.ingests.ingestGrouped(t.path, func(paths []string) error { return s.db.Ingest(context.WithoutCancel(ctx), paths) })
 }
 
-// replaceCopy accounts for a new copy at a place, and deletes the file of the previous one.
-func (s *Store) replaceCopy(old copyState, held bool, place drive.ID) {
-	s.damage.forget(old.CID)
+// recountAndRemoveOldCopy accounts for a new copy at a place, and deletes the file of the previous one.
+func (s *Store) recountAndRemoveOldCopy(old copyState, held bool, place drive.ID) {
+	s.damage.dropCachedErrors(old.CID)
 	if held || old.place != inDatabase {
-		s.counts.move(old.CID, old.place, place)
+		s.counts.moveBetweenDrives(old.CID, old.place, place)
 	} else {
 		s.counts.add(old.CID, place, 1)
 	}
@@ -273,7 +273,7 @@ func (s *Store) replaceCopy(old copyState, held bool, place drive.ID) {
 // removeFile deletes a blob's file, if the place is a drive in service. A file that stays behind is
 // found by the drive's next scan.
 func (s *Store) removeFile(cid storage.CID, place drive.ID) {
-	if d := s.drives.inService(place); d != nil && d.Remove(d.BlobPath(cid)) == nil {
+	if d := s.drives.activeDrive(place); d != nil && d.Remove(d.BlobPath(cid)) == nil {
 		d.MeasureUsage()
 	}
 }

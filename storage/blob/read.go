@@ -22,10 +22,10 @@ func (s *Store) Open(ctx context.Context, cid storage.CID, offset, length int64)
 	if err == nil {
 		return r, nil
 	}
-	if r, _, salvageErr := s.openSalvaged(ctx, cid, offset, length); salvageErr == nil {
+	if r, _, salvageErr := s.openBlobOnFailedDrive(ctx, cid, offset, length); salvageErr == nil {
 		return r, nil
 	}
-	old, done := s.useOld()
+	old, done := s.acquireReplacedStore()
 	if old == nil {
 		return nil, err
 	}
@@ -41,14 +41,14 @@ func (s *Store) Open(ctx context.Context, cid storage.CID, offset, length int64)
 // openCopy opens a range of a blob in the current database. Unlike Open, it does not fall back to a
 // corrupt database that is being replaced.
 func (s *Store) openCopy(ctx context.Context, cid storage.CID, offset, length int64) (*Reader, error) {
-	r, err := s.reader(ctx, cid, offset, length)
+	r, err := s.newReader(ctx, cid, offset, length)
 	if err != nil {
 		return nil, err
 	}
-	if s.lay.class(cid.Size()) == classLarge {
-		r.cached = s.uploadCache.open(cid)
+	if s.lay.sizeClass(cid.Size()) == classLarge {
+		r.cached = s.uploadCache.acquireEntry(cid)
 	}
-	direct := r.offset < r.end && (s.lay.chunks(cid.Size()) == 1 || s.files.has(cid))
+	direct := r.offset < r.end && (s.lay.chunkCount(cid.Size()) == 1 || s.files.isTableOpen(cid))
 	if direct {
 		c, err := s.readMark(cid)
 		direct = err == nil && !c.Corrupt
@@ -59,7 +59,7 @@ func (s *Store) openCopy(ctx context.Context, cid storage.CID, offset, length in
 		r.takeBuffer()
 		err = r.LoadIfEmpty()
 	} else {
-		err = r.find()
+		err = r.locateCopy()
 	}
 	if err != nil {
 		_ = r.Close() // never fails
@@ -68,8 +68,8 @@ func (s *Store) openCopy(ctx context.Context, cid storage.CID, offset, length in
 	return r, nil
 }
 
-// reader checks the range and returns a Reader for it, without looking the copy up yet.
-func (s *Store) reader(ctx context.Context, cid storage.CID, offset, length int64) (*Reader, error) {
+// newReader checks the range and returns a Reader for it, without looking the copy up yet.
+func (s *Store) newReader(ctx context.Context, cid storage.CID, offset, length int64) (*Reader, error) {
 	if offset < 0 || offset > cid.Size() || length > cid.Size()-offset {
 		return nil, storage.E("blob.Open", storage.KindRange, fmt.Errorf("%d bytes from %d of %d", length, offset, cid.Size()))
 	}
@@ -81,15 +81,15 @@ func (s *Store) reader(ctx context.Context, cid storage.CID, offset, length int6
 	return r, nil
 }
 
-// find checks that the store has a good copy of the blob, and prepares r for reading. If the content is
+// locateCopy checks that the store has a good copy of the blob, and prepares r for reading. If the content is
 // small enough to be embedded in the CID or in the header row, find loads it at once.
-func (r *Reader) find() error {
+func (r *Reader) locateCopy() error {
 	const op = "blob.Open"
 	if r.cid.Inline() {
 		r.setContent(r.cid.Content())
 		return nil
 	}
-	held, ok, err := r.s.lookUp(r.cid)
+	held, ok, err := r.s.readCopyState(r.cid)
 	switch {
 	case err != nil:
 		return err
@@ -120,7 +120,7 @@ func (r *Reader) setContent(b []byte) {
 // takeBuffer takes a buffer for the rest of the range from one of the pools.
 func (r *Reader) takeBuffer() {
 	r.pool = &chunkBuffers
-	if r.s.lay.class(r.cid.Size()) == classLarge && r.end-r.offset > r.s.lay.chunk {
+	if r.s.lay.sizeClass(r.cid.Size()) == classLarge && r.end-r.offset > r.s.lay.chunk {
 		if r.s.large.Add(1) <= r.s.readBuffersMax() {
 			r.pool = &readBuffers
 		} else {
@@ -187,7 +187,7 @@ func (r *Reader) readPiece() ([]byte, error) {
 	if err := r.ctx.Err(); err != nil {
 		return nil, fmt.Errorf("blob.Read: %w", context.Cause(r.ctx))
 	}
-	if piece := r.s.uploadCache.piece(r.cached, r.offset, r.end); piece != nil {
+	if piece := r.s.uploadCache.cachedRange(r.cached, r.offset, r.end); piece != nil {
 		r.offset += int64(len(piece))
 		return piece, nil
 	}
@@ -201,7 +201,7 @@ func (r *Reader) readPiece() ([]byte, error) {
 	}
 	done := make(chan loaded, 1)
 	r.s.wg.Go(func() {
-		chunks, err := r.fetch(i, end, buf)
+		chunks, err := r.readChunk(i, end, buf)
 		done <- loaded{chunks, err}
 	})
 	select {
@@ -227,33 +227,33 @@ const readAttempts = 3
 
 var errDriveOut = errors.New("its drive is out of service")
 
-// fetch reads chunk i into buf. If it can bypass Pebble, it also reads further chunks that begin before the offset
+// readChunk reads chunk i into buf. If it can bypass Pebble, it also reads further chunks that begin before the offset
 // `end`. It follows a blob that is moved during the read. It must not use the Reader's mutable fields, because its
 // caller, Reader.readPiece, may have returned already.
-func (r *Reader) fetch(i, end int64, buf []byte) (chunks []byte, err error) {
+func (r *Reader) readChunk(i, end int64, buf []byte) (chunks []byte, err error) {
 	if r.salvage != nil {
-		return r.fetchFromDrive(r.salvage, i, end, buf)
+		return r.readChunkFromDrive(r.salvage, i, end, buf)
 	}
-	place := r.s.PlaceOf(r.cid)
+	place := r.s.DriveIDOf(r.cid)
 	for range readAttempts {
 		if place == inDatabase {
-			chunks, err = r.fetchFromDatabase(i, end, buf)
+			chunks, err = r.readChunkFromDatabase(i, end, buf)
 		} else {
-			chunks, err = r.fetchFromDrive(r.s.drives.inService(place), i, end, buf)
+			chunks, err = r.readChunkFromDrive(r.s.drives.activeDrive(place), i, end, buf)
 		}
 		if err == nil || !errors.Is(err, pebble.ErrNotFound) && storage.KindOf(err) != storage.KindCorrupt {
 			return chunks, err
 		}
 		before := place
-		if place = r.s.PlaceOf(r.cid); place == inDatabase && before == inDatabase {
+		if place = r.s.DriveIDOf(r.cid); place == inDatabase && before == inDatabase {
 			break
 		}
 	}
-	return nil, r.lost(err)
+	return nil, r.missingChunkError(err)
 }
 
-// fetchFromDrive is fetch for a blob on d, which is nil if the drive is out of service.
-func (r *Reader) fetchFromDrive(d *drive.Drive, i, end int64, buf []byte) ([]byte, error) {
+// readChunkFromDrive is fetch for a blob on d, which is nil if the drive is out of service.
+func (r *Reader) readChunkFromDrive(d *drive.Drive, i, end int64, buf []byte) ([]byte, error) {
 	const op = "blob.Open"
 	if d == nil {
 		return nil, storage.E(op, storage.KindNotFound, errDriveOut)
@@ -273,20 +273,20 @@ func (r *Reader) fetchFromDrive(d *drive.Drive, i, end int64, buf []byte) ([]byt
 	return nil, storage.E(op, storage.KindInternal, err)
 }
 
-func (r *Reader) fetchFromDatabase(i, end int64, buf []byte) ([]byte, error) {
+func (r *Reader) readChunkFromDatabase(i, end int64, buf []byte) ([]byte, error) {
 	if !r.scrub {
-		if r.s.lay.class(r.cid.Size()) == classLarge && !r.s.files.has(r.cid) {
-			_, _ = r.s.openTable(r.cid) // if that fails, Pebble reads the chunk and classifies the error
+		if r.s.lay.sizeClass(r.cid.Size()) == classLarge && !r.s.files.isTableOpen(r.cid) {
+			_, _ = r.s.openLargeBlobTable(r.cid) // if that fails, Pebble reads the chunk and classifies the error
 		}
-		if chunks, ok := r.s.files.read(r.cid, i, end, buf); ok {
+		if chunks, ok := r.s.files.readChunks(r.cid, i, end, buf); ok {
 			return chunks, nil
 		}
 	}
 	lay := r.s.lay
-	key := lay.key(r.cid, uint32(i))
+	key := lay.chunkKey(r.cid, uint32(i))
 	var chunk []byte
-	err := r.s.get(r.cid, key, func(v []byte) error {
-		b, err := unframe(key, v)
+	err := r.s.readRow(r.cid, key, func(v []byte) error {
+		b, err := verifyAndStripChecksum(key, v)
 		if err == nil && int64(len(b)) != min(lay.chunk, r.cid.Size()-i*lay.chunk) {
 			err = errors.New("chunk has another size")
 		}
@@ -296,11 +296,11 @@ func (r *Reader) fetchFromDatabase(i, end int64, buf []byte) ([]byte, error) {
 	return chunk, err
 }
 
-// lost returns the error for a missing or corrupt chunk: KindNotFound if the blob was erased during
+// missingChunkError returns the error for a missing or corrupt chunk: KindNotFound if the blob was erased during
 // the read, otherwise KindCorrupt.
-func (r *Reader) lost(err error) error {
+func (r *Reader) missingChunkError(err error) error {
 	if _, held, statErr := r.s.Stat(r.cid); statErr == nil && !held {
-		return storage.E("blob.lost", storage.KindNotFound, err)
+		return storage.E("blob.missingChunkError", storage.KindNotFound, err)
 	}
 	return r.s.quarantineCorrupt(r.cid, err)
 }
@@ -315,12 +315,12 @@ func (s *Store) quarantineCorrupt(cid storage.CID, cause error) error {
 
 // quarantineLocked quarantines a copy whose CID the caller has locked. It returns only its own errors.
 func (s *Store) quarantineLocked(cid storage.CID, cause error) error {
-	s.uploadCache.drop(cid)
+	s.uploadCache.evictByCID(cid)
 	info, ok, err := s.Stat(cid)
 	switch {
 	case err != nil || !ok:
 	case s.opts.ReadOnly:
-		s.damage.remember(cid, markKey(cid), cause)
+		s.damage.cacheRowError(cid, markKey(cid), cause)
 	default:
 		info.Corrupt = true
 		err = s.writeMark(info)

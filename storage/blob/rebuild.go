@@ -22,17 +22,17 @@ import (
 // Stat, List and Confirm see only the new database. So the node never gives a receipt (its
 // confirmation of a stored copy) for a copy in the old database.
 
-// awaitDamage waits until the database must be replaced. It then creates the next database, which
+// waitUntilRebuildNeeded waits until the database must be replaced. It then creates the next database, which
 // the next Open uses. The switch takes effect when the new database is renamed to its final
 // name. If power is lost before that, the store opens with only the old database.
-func (s *Store) awaitDamage(ctx context.Context) {
+func (s *Store) waitUntilRebuildNeeded(ctx context.Context) {
 	for {
 		select {
 		case <-ctx.Done():
 			return
 		case <-s.damage.full:
 		}
-		if old, done := s.useOld(); old != nil {
+		if old, done := s.acquireReplacedStore(); old != nil {
 			done()
 			continue // FinishRebuild checks again whether the current database must be replaced
 		}
@@ -48,10 +48,11 @@ func (s *Store) awaitDamage(ctx context.Context) {
 	}
 }
 
-// openOld opens the corrupt database that is being replaced, read-only. `numbers` holds its number, or is empty
-// if there is none. openOld sets s.rebuilding if that database exists, or one that SetAside has renamed.
-func (s *Store) openOld(numbers []int) error {
-	aside, err := ListAside(s.fs, s.fs.PathJoin(s.dir, storeAsideDBDir))
+// openReplacedDatabase opens the corrupt database that is being replaced, read-only. `numbers` holds its number, or is
+// empty if there is none. openReplacedDatabase sets s.rebuilding if that database exists, or one that
+// QuarantineDatabase has renamed.
+func (s *Store) openReplacedDatabase(numbers []int) error {
+	aside, err := ListQuarantinedDirs(s.fs, s.fs.PathJoin(s.dir, storeAsideDBDir))
 	if err != nil {
 		return err
 	}
@@ -68,9 +69,9 @@ func (s *Store) openOld(numbers []int) error {
 	return nil
 }
 
-// useOld returns the store of the database that is being replaced, or nil. If there is one, the
+// acquireReplacedStore returns the store of the database that is being replaced, or nil. If there is one, the
 // caller must call done when it does not use the store any more.
-func (s *Store) useOld() (old *Store, done func()) {
+func (s *Store) acquireReplacedStore() (old *Store, done func()) {
 	if !s.oldUse.TryRLock() {
 		return nil, nil // FinishRebuild is removing it, since nobody needs it any more
 	}
@@ -85,12 +86,12 @@ func (s *Store) useOld() (old *Store, done func()) {
 // that could not be opened and was set aside.
 func (s *Store) Rebuilding() bool { return s.rebuilding.Load() }
 
-// Adopt copies a blob from the database that is being replaced, or else from a failed drive. The
+// SalvageBlob copies a blob from the database that is being replaced, or else from a failed drive. The
 // error is KindNotFound if there is no such copy, and KindCorrupt if the copy failed a check.
-func (s *Store) Adopt(ctx context.Context, cid storage.CID) error {
-	old, done := s.useOld()
+func (s *Store) SalvageBlob(ctx context.Context, cid storage.CID) error {
+	old, done := s.acquireReplacedStore()
 	if old == nil {
-		return s.adoptSalvaged(ctx, cid)
+		return s.copyFromFailedDrive(ctx, cid)
 	}
 	defer done()
 	info, _, err := old.Stat(cid)
@@ -109,25 +110,25 @@ func (s *Store) Adopt(ctx context.Context, cid storage.CID) error {
 	return err
 }
 
-// FinishRebuild removes the corrupt database that was replaced, and any database that SetAside has renamed. The
-// caller must have made sure that the current database has every copy that is still needed. While somebody
+// FinishRebuild removes the corrupt database that was replaced, and any database that QuarantineDatabase has renamed.
+// The caller must have made sure that the current database has every copy that is still needed. While somebody
 // still reads from the old database, FinishRebuild does nothing, and Rebuilding stays true.
 func (s *Store) FinishRebuild() error {
 	if !s.oldUse.TryLock() {
 		return nil
 	}
 	defer s.oldUse.Unlock()
-	if err := s.removeOld(); err != nil {
+	if err := s.removeReplacedDatabase(); err != nil {
 		return storage.E("blob.FinishRebuild", storage.KindInternal, err)
 	}
 	s.rebuilding.Store(false)
-	s.damage.check() // the current database may have to be replaced, too
+	s.damage.requestRebuildIfOverLimit() // the current database may have to be replaced, too
 	return nil
 }
 
-// removeOld deletes the corrupt database that was replaced. It renames the directory before closing the
+// removeReplacedDatabase deletes the corrupt database that was replaced. It renames the directory before closing the
 // database, so that a later Open finds neither the database nor half-deleted remains of it.
-func (s *Store) removeOld() error {
+func (s *Store) removeReplacedDatabase() error {
 	if s.old != nil {
 		erased := s.fs.PathJoin(s.dir, storeErasedDir)
 		if err := s.removeAll(erased); err != nil {
@@ -145,7 +146,7 @@ func (s *Store) removeOld() error {
 		}
 		s.logger.Info("the corrupt database is replaced", "path", s.path)
 	}
-	return removeAside(s.fs, s.fs.PathJoin(s.dir, storeAsideDBDir))
+	return removeQuarantinedDirs(s.fs, s.fs.PathJoin(s.dir, storeAsideDBDir))
 }
 
 // HasStore reports whether a directory has the database of a store. If not, Open creates an
@@ -161,27 +162,27 @@ func HasStore(fs vfs.FS, dir string) (bool, error) {
 	return len(dbNumbers(names)) > 0, nil
 }
 
-// SetAside renames a database that can't be opened, so that the next Open creates an empty
+// QuarantineDatabase renames a database that can't be opened, so that the next Open creates an empty
 // one. [Store.FinishRebuild] removes the renamed database. A database that was set aside earlier is
 // removed at once.
 //
 // The caller must first increment the node's incarnation number. That invalidates the node's earlier
 // confirmations (see [storage.Receipt]) that it stores the blobs in this database.
-func SetAside(fs vfs.FS, corrupt *pebbledb.CorruptError) error {
-	return storage.Wrap("blob.SetAside", storage.KindInternal, MoveAside(fs, corrupt.Path, fs.PathJoin(fs.PathDir(corrupt.Path), storeAsideDBDir)))
+func QuarantineDatabase(fs vfs.FS, corrupt *pebbledb.CorruptError) error {
+	return storage.Wrap("blob.QuarantineDatabase", storage.KindInternal, QuarantineDir(fs, corrupt.Path, fs.PathJoin(fs.PathDir(corrupt.Path), storeAsideDBDir)))
 }
 
-// MoveAside renames a directory with corrupt files. The new path begins with prefix. MoveAside first
+// QuarantineDir renames a directory with corrupt files. The new path begins with prefix. QuarantineDir first
 // removes what it renamed earlier with the same prefix.
-func MoveAside(fs vfs.FS, path, prefix string) error {
-	if err := removeAside(fs, prefix); err != nil {
+func QuarantineDir(fs vfs.FS, path, prefix string) error {
+	if err := removeQuarantinedDirs(fs, prefix); err != nil {
 		return err
 	}
 	return durable.Rename(fs, path, prefix+"1")
 }
 
-func removeAside(fs vfs.FS, prefix string) error {
-	before, err := ListAside(fs, prefix)
+func removeQuarantinedDirs(fs vfs.FS, prefix string) error {
+	before, err := ListQuarantinedDirs(fs, prefix)
 	if err != nil {
 		return err
 	}
@@ -193,8 +194,8 @@ func removeAside(fs vfs.FS, prefix string) error {
 	return nil
 }
 
-// ListAside returns the paths of the existing directories that MoveAside has renamed with this prefix.
-func ListAside(fs vfs.FS, prefix string) ([]string, error) {
+// ListQuarantinedDirs returns the paths of the existing directories that QuarantineDir has renamed with this prefix.
+func ListQuarantinedDirs(fs vfs.FS, prefix string) ([]string, error) {
 	names, err := fs.List(fs.PathDir(prefix))
 	if err != nil {
 		return nil, fmt.Errorf("look for %s*: %w", prefix, err)

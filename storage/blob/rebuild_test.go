@@ -52,7 +52,7 @@ func replaced(t *testing.T, fs vfs.FS, contents ...[]byte) *Store {
 	for _, b := range contents {
 		put(t, s, b, Mark{Generation: 1})
 	}
-	s.damage.count(damagedJobsMax)
+	s.damage.addFailedCompactions(damagedJobsMax)
 	return reopen(t, s, damaged)
 }
 
@@ -104,7 +104,7 @@ func TestRottenDatabaseIsReplaced(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		adopted := s.Adopt(t.Context(), cid)
+		adopted := s.SalvageBlob(t.Context(), cid)
 		switch {
 		case readErr == nil && bytes.Equal(got, b) && status == storage.CopyGood && adopted == nil:
 			good++
@@ -152,7 +152,7 @@ func TestOldDatabaseOutlivesItsReaders(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := s.Adopt(t.Context(), storage.SumCID(b)); err != nil {
+	if err := s.SalvageBlob(t.Context(), storage.SumCID(b)); err != nil {
 		t.Fatal(err)
 	}
 	if err := s.FinishRebuild(); err != nil || !s.Rebuilding() {
@@ -189,7 +189,7 @@ func TestReplacementOfReleasedVersions(t *testing.T) {
 		s := replaced(t, vfs.NewMem(), contents...)
 		for _, b := range contents {
 			cid := storage.SumCID(b)
-			if err := setMarkRow(s, cid, framedMark(markKey(cid), Mark{}, flags)); err != nil {
+			if err := setMarkRow(s, cid, encodeMarkWithChecksum(markKey(cid), Mark{}, flags)); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -200,7 +200,7 @@ func TestReplacementOfReleasedVersions(t *testing.T) {
 			if got, err := readAll(s, storage.SumCID(b)); err != nil || !bytes.Equal(got, b) {
 				t.Errorf("flags %d: %d bytes of %d, %v", flags, len(got), len(b), err)
 			}
-			if err := s.Adopt(t.Context(), storage.SumCID(b)); err != nil {
+			if err := s.SalvageBlob(t.Context(), storage.SumCID(b)); err != nil {
 				t.Error(err)
 			}
 			mustHold(t, s, b)
@@ -242,7 +242,7 @@ func TestPowerLossWhileReplacing(t *testing.T) {
 	c.put(s, small[0], 1)
 	c.put(s, large[0], 1)
 	c.confirm(s, small[0], 2)
-	s.damage.count(damagedJobsMax)
+	s.damage.addFailedCompactions(damagedJobsMax)
 	waitFor(t, "a new database", func() bool {
 		_, err := c.disk.Stat(c.disk.PathJoin(testDir, dbName(2)))
 		return err == nil
@@ -253,7 +253,7 @@ func TestPowerLossWhileReplacing(t *testing.T) {
 	c.put(s, small[1], 3)
 	c.put(s, tiny[0], 4) // written again, since copies in the old database are not confirmed
 	for _, b := range [][]byte{small[0], large[0], large[1]} {
-		if err := s.Adopt(t.Context(), storage.SumCID(b)); err != nil {
+		if err := s.SalvageBlob(t.Context(), storage.SumCID(b)); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -358,7 +358,7 @@ func opensWhole(t *testing.T, fs vfs.FS, contents [][]byte, what string) bool {
 		t.Errorf("%s: %v", what, err)
 		return false
 	}
-	if err := SetAside(fs, rot); err != nil {
+	if err := QuarantineDatabase(fs, rot); err != nil {
 		t.Fatal(err)
 	}
 	if has, err := HasStore(fs, testDir); has || err != nil {
@@ -396,7 +396,7 @@ func TestVerify(t *testing.T) {
 		key := firstKey(s, cid)
 		if err := rewrite(s, key, func(v []byte) []byte {
 			v[len(v)-checksumBytes-1] ^= 1
-			return frame(key, v[:len(v)-checksumBytes])
+			return appendChecksum(key, v[:len(v)-checksumBytes])
 		}); err != nil {
 			t.Fatal(err)
 		}

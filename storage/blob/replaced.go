@@ -10,15 +10,15 @@ type Replaced struct {
 	Bytes int64
 }
 
-// MeasureReplaced returns the directories of the replaced databases and their total size. It calls stat
+// MeasureReplacedDatabases returns the directories of the replaced databases and their total size. It calls stat
 // for each of their files.
-func (s *Store) MeasureReplaced() (Replaced, error) {
-	const op = "blob.MeasureReplaced"
-	paths, err := ListAside(s.fs, s.fs.PathJoin(s.dir, storeAsideDBDir))
+func (s *Store) MeasureReplacedDatabases() (Replaced, error) {
+	const op = "blob.MeasureReplacedDatabases"
+	paths, err := ListQuarantinedDirs(s.fs, s.fs.PathJoin(s.dir, storeAsideDBDir))
 	if err != nil {
 		return Replaced{}, storage.E(op, storage.KindInternal, err)
 	}
-	if old, done := s.useOld(); old != nil {
+	if old, done := s.acquireReplacedStore(); old != nil {
 		defer done()
 		paths = append(paths, old.path)
 	}

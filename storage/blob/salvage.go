@@ -10,18 +10,18 @@ import (
 
 // A drive that rejects writes can often still be read, for example after the kernel has remounted it
 // read-only. It stays out of service and its blobs count as missing. But like a database that is being
-// replaced, it serves reads and is a source for [Store.Adopt], because it may have the only copies.
+// replaced, it serves reads and is a source for [Store.SalvageBlob], because it may have the only copies.
 
-// openSalvage gives a slot a read-only handle for its own drive, which has failed to enter service.
-func (s *Store) openSalvage(slot *driveSlot, id drive.ID) {
+// openFailedDriveReadOnly gives a slot a read-only handle for its own drive, which has failed to enter service.
+func (s *Store) openFailedDriveReadOnly(slot *driveSlot, id drive.ID) {
 	s.drives.mu.Lock()
 	old := slot.salvage
 	s.drives.mu.Unlock()
-	if old != nil && (old.Busy() || old.Err() == nil && old.ID() == id) {
+	if old != nil && (old.HasPendingSyscall() || old.Err() == nil && old.ID() == id) {
 		return
 	}
 	d := drive.New(slot.path, drive.Options{FS: s.opts.DriveFS, Timeout: s.opts.DriveTimeout, ReadOnly: true})
-	if d.Load() != nil || d.ID() != id {
+	if d.LoadMarker() != nil || d.ID() != id {
 		return
 	}
 	s.drives.mu.Lock()
@@ -29,8 +29,8 @@ func (s *Store) openSalvage(slot *driveSlot, id drive.ID) {
 	slot.salvage = d
 }
 
-// salvageHandles returns the usable read-only handles of the drives that have failed.
-func (ds *driveSet) salvageHandles() []*drive.Drive {
+// readableFailedDrives returns the usable read-only handles of the drives that have failed.
+func (ds *driveSet) readableFailedDrives() []*drive.Drive {
 	ds.mu.Lock()
 	defer ds.mu.Unlock()
 	var found []*drive.Drive
@@ -42,24 +42,24 @@ func (ds *driveSet) salvageHandles() []*drive.Drive {
 	return found
 }
 
-// findSalvage returns the failed drive that still has a blob's file, or nil.
-func (s *Store) findSalvage(cid storage.CID) (*drive.Drive, Mark) {
-	for _, d := range s.drives.salvageHandles() {
-		c, _, err := s.lookUp(cid)
-		if err == nil && c.place == d.ID() && !c.Corrupt && d.CheckSize(cid, s.lay.chunksEnd(cid.Size())) == nil {
+// findFailedDriveWithBlob returns the failed drive that still has a blob's file, or nil.
+func (s *Store) findFailedDriveWithBlob(cid storage.CID) (*drive.Drive, Mark) {
+	for _, d := range s.drives.readableFailedDrives() {
+		c, _, err := s.readCopyState(cid)
+		if err == nil && c.place == d.ID() && !c.Corrupt && d.CheckBlobFileSize(cid, s.lay.chunksEnd(cid.Size())) == nil {
 			return d, c.mark()
 		}
 	}
 	return nil, Mark{}
 }
 
-// openSalvaged opens a range of a blob on a failed drive. The error is KindNotFound if none has it.
-func (s *Store) openSalvaged(ctx context.Context, cid storage.CID, offset, length int64) (*Reader, Mark, error) {
-	d, m := s.findSalvage(cid)
+// openBlobOnFailedDrive opens a range of a blob on a failed drive. The error is KindNotFound if none has it.
+func (s *Store) openBlobOnFailedDrive(ctx context.Context, cid storage.CID, offset, length int64) (*Reader, Mark, error) {
+	d, m := s.findFailedDriveWithBlob(cid)
 	if d == nil {
 		return nil, m, storage.E("blob.Open", storage.KindNotFound, nil)
 	}
-	r, err := s.reader(ctx, cid, offset, length)
+	r, err := s.newReader(ctx, cid, offset, length)
 	if err != nil {
 		return nil, m, err
 	}
@@ -68,9 +68,10 @@ func (s *Store) openSalvaged(ctx context.Context, cid storage.CID, offset, lengt
 	return r, m, nil
 }
 
-// adoptSalvaged copies a blob from a failed drive to where new blobs go. It quarantines a file that fails a check.
-func (s *Store) adoptSalvaged(ctx context.Context, cid storage.CID) error {
-	r, m, err := s.openSalvaged(ctx, cid, 0, -1)
+// copyFromFailedDrive copies a blob from a failed drive to where new blobs go. It quarantines a file that fails a
+// check.
+func (s *Store) copyFromFailedDrive(ctx context.Context, cid storage.CID) error {
+	r, m, err := s.openBlobOnFailedDrive(ctx, cid, 0, -1)
 	if err != nil {
 		return err
 	}
@@ -80,10 +81,10 @@ func (s *Store) adoptSalvaged(ctx context.Context, cid storage.CID) error {
 		return err
 	}
 	defer s.locks.lock(cid)()
-	c, _, lookErr := s.lookUp(cid)
+	c, _, lookErr := s.readCopyState(cid)
 	if lookErr == nil && c.place == r.salvage.ID() {
 		c.Corrupt = true
 		lookErr = s.writeMark(c.BlobInfo)
 	}
-	return storage.E("blob.Adopt", storage.KindCorrupt, errors.Join(err, lookErr))
+	return storage.E("blob.SalvageBlob", storage.KindCorrupt, errors.Join(err, lookErr))
 }

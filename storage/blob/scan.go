@@ -21,7 +21,7 @@ type scanStage uint8
 
 const (
 	scanDone       scanStage = iota
-	scanNeeded               // waits for AdoptFiles
+	scanNeeded               // waits for IndexDriveFiles
 	scanDuplicates           // waits for removeDuplicates, which is slow and therefore runs in the background
 )
 
@@ -31,7 +31,7 @@ func isScanned(slot *driveSlot) bool { return slot.scan == scanDone }
 
 // RequestScan asks for a scan of a drive, which finds files that have no index row.
 func (s *Store) RequestScan(id drive.ID) {
-	if d := s.drives.inService(id); d != nil {
+	if d := s.drives.activeDrive(id); d != nil {
 		s.setScanStage(d, scanNeeded)
 	}
 }
@@ -49,33 +49,33 @@ func (s *Store) setScanStage(d *drive.Drive, stage scanStage) {
 	}
 }
 
-// HasFilesToAdopt reports whether a drive waits for AdoptFiles.
-func (s *Store) HasFilesToAdopt() bool { return len(s.drives.handles(needsScan)) > 0 }
+// HasUnscannedDrives reports whether a drive waits for IndexDriveFiles.
+func (s *Store) HasUnscannedDrives() bool { return len(s.drives.activeDrivesMatching(needsScan)) > 0 }
 
-// AdoptFiles scans the drives that are new to the database or have returned. Adopted files get the
+// IndexDriveFiles scans the drives that are new to the database or have returned. Adopted files get the
 // generation and time of m, which must be at least those of every receipt that the node has given.
-// Callers that look for missing copies call AdoptFiles first, so that they fetch nothing that a drive has.
-func (s *Store) AdoptFiles(ctx context.Context, m Mark) error {
+// Callers that look for missing copies call IndexDriveFiles first, so that they fetch nothing that a drive has.
+func (s *Store) IndexDriveFiles(ctx context.Context, m Mark) error {
 	select {
 	case s.adopting <- struct{}{}:
 		defer func() { <-s.adopting }()
 	case <-ctx.Done():
 		return context.Cause(ctx)
 	}
-	for _, d := range s.drives.handles(needsScan) {
-		if err := s.adoptFilesOf(ctx, d, m); err != nil && d.Err() == nil { // a drive that fails is scanned when it returns
-			return storage.E("blob.AdoptFiles", storage.KindInternal, err)
+	for _, d := range s.drives.activeDrivesMatching(needsScan) {
+		if err := s.indexFilesOnDrive(ctx, d, m); err != nil && d.Err() == nil { // a drive that fails is scanned when it returns
+			return storage.E("blob.IndexDriveFiles", storage.KindInternal, err)
 		}
 	}
 	return nil
 }
 
-func (s *Store) adoptFilesOf(ctx context.Context, d *drive.Drive, m Mark) error {
+func (s *Store) indexFilesOnDrive(ctx context.Context, d *drive.Drive, m Mark) error {
 	var files []uint64
 	next := scanDone
 	err := s.forEachFile(ctx, d, func(cid storage.CID) error {
 		files = append(files, fingerprint(cid))
-		duplicate, err := s.adoptFile(ctx, d, cid, m)
+		duplicate, err := s.indexFoundFile(ctx, d, cid, m)
 		if duplicate {
 			next = scanDuplicates
 		}
@@ -85,7 +85,7 @@ func (s *Store) adoptFilesOf(ctx context.Context, d *drive.Drive, m Mark) error 
 		return err
 	}
 	slices.Sort(files)
-	err = s.forEachAt(ctx, func(place drive.ID) bool { return place == d.ID() }, func(l listed) error {
+	err = s.forEachLargeBlobOnDrives(ctx, func(place drive.ID) bool { return place == d.ID() }, func(l listed) error {
 		if _, found := slices.BinarySearch(files, fingerprint(l.CID)); found {
 			return nil
 		}
@@ -109,7 +109,7 @@ func (s *Store) forEachFile(ctx context.Context, d *drive.Drive, each func(stora
 	for shard := range drive.Shards {
 		cids, err := d.ListShard(shard)
 		for i := 0; err == nil && i < len(cids); i++ {
-			if err = ctx.Err(); err == nil && s.lay.class(cids[i].Size()) == classLarge {
+			if err = ctx.Err(); err == nil && s.lay.sizeClass(cids[i].Size()) == classLarge {
 				err = each(cids[i])
 			}
 		}
@@ -120,19 +120,19 @@ func (s *Store) forEachFile(ctx context.Context, d *drive.Drive, each func(stora
 	return nil
 }
 
-// adoptFile makes a file its blob's copy, unless the index names that file or a good copy elsewhere.
+// indexFoundFile makes a file its blob's copy, unless the index names that file or a good copy elsewhere.
 // In the second case it reports a duplicate. The row needs no fsync, because every drive is scanned
 // again after a crash.
-func (s *Store) adoptFile(ctx context.Context, d *drive.Drive, cid storage.CID, m Mark) (duplicate bool, err error) {
+func (s *Store) indexFoundFile(ctx context.Context, d *drive.Drive, cid storage.CID, m Mark) (duplicate bool, err error) {
 	defer s.locks.lock(cid)()
-	old, held, err := s.lookUp(cid)
+	old, held, err := s.readCopyState(cid)
 	if err != nil || old.place == d.ID() {
 		return false, err
 	}
 	if held && !old.Corrupt {
 		return true, nil
 	}
-	fault := d.CheckSize(cid, s.lay.chunksEnd(cid.Size()))
+	fault := d.CheckBlobFileSize(cid, s.lay.chunksEnd(cid.Size()))
 	switch {
 	case fault != nil && !errors.Is(fault, drive.ErrBadFile):
 		return false, fault
@@ -140,8 +140,8 @@ func (s *Store) adoptFile(ctx context.Context, d *drive.Drive, cid storage.CID, 
 		return false, nil
 	}
 	old.CID = cid
-	old.raiseTo(m)
-	if err := s.pointAtFile(ctx, d.ID(), old.mark(), old, held, pebble.NoSync); err != nil || fault == nil {
+	old.raiseMarkTo(m)
+	if err := s.indexDriveFile(ctx, d.ID(), old.mark(), old, held, pebble.NoSync); err != nil || fault == nil {
 		return false, err
 	}
 	return false, s.quarantineLocked(cid, fault)
@@ -166,7 +166,7 @@ func (s *Store) removeDuplicates(ctx context.Context, d *drive.Drive) error {
 
 // removeDuplicate deletes a file unless the index names it. It reports false if the file must be adopted instead.
 func (s *Store) removeDuplicate(ctx context.Context, d *drive.Drive, cid storage.CID) (resolved bool, err error) {
-	place := s.PlaceOf(cid)
+	place := s.DriveIDOf(cid)
 	if place == d.ID() {
 		return true, nil
 	}
@@ -178,7 +178,7 @@ func (s *Store) removeDuplicate(ctx context.Context, d *drive.Drive, cid storage
 		return false, nil
 	}
 	defer s.locks.lock(cid)()
-	c, held, err := s.lookUp(cid)
+	c, held, err := s.readCopyState(cid)
 	if err != nil || !held || c.Corrupt || c.place != place {
 		return false, err
 	}

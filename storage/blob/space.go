@@ -47,8 +47,8 @@ func (w *spaceWatch) usage() (free, total int64, known bool, err error) {
 	return int64(w.use.AvailBytes), int64(w.use.TotalBytes), !w.none, w.err
 }
 
-// bytes returns how many bytes must stay free on a volume with the given total size.
-func (w *spaceWatch) bytes(total int64) int64 {
+// minFreeBytes returns how many bytes must stay free on a volume with the given total size.
+func (w *spaceWatch) minFreeBytes(total int64) int64 {
 	switch {
 	case w.floor < 0:
 		return 0
@@ -79,8 +79,8 @@ func (w *spaceWatch) checkNotFull() error {
 	return nil
 }
 
-// admit returns KindFull if writing `size` bytes would leave less than the minimum of free disk space.
-func (w *spaceWatch) admit(size int64) error {
+// checkSpaceFor returns KindFull if writing `size` bytes would leave less than the minimum of free disk space.
+func (w *spaceWatch) checkSpaceFor(size int64) error {
 	const op = "blob.Put"
 	if err := w.checkNotFull(); err != nil || w.floor < 0 {
 		return err
@@ -89,7 +89,7 @@ func (w *spaceWatch) admit(size int64) error {
 	if err != nil {
 		return storage.E(op, storage.KindInternal, err)
 	}
-	if !known || free-size >= w.bytes(total) {
+	if !known || free-size >= w.minFreeBytes(total) {
 		return nil
 	}
 	return &storage.Error{Op: op, Kind: storage.KindFull, Code: "insufficient_storage"}
@@ -107,7 +107,7 @@ func (s *Store) FreeBytes() (free, total int64, err error) {
 
 // CheckFreeSpace returns KindFull if the free disk space is below FloorBytes, or while SetFull(true) is in effect.
 // Code that writes its own files to the store's volume calls CheckFreeSpace first.
-func (s *Store) CheckFreeSpace() error { return s.space.admit(0) }
+func (s *Store) CheckFreeSpace() error { return s.space.checkSpaceFor(0) }
 
 // SetFull makes the store refuse all writes, until it is called with false. The remaining space is
 // then left to other writers on the volume.
@@ -120,5 +120,5 @@ func (s *Store) FloorBytes() int64 {
 	if err != nil || !known {
 		return 0
 	}
-	return s.space.bytes(total)
+	return s.space.minFreeBytes(total)
 }

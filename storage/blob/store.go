@@ -66,7 +66,7 @@ type Options struct {
 	DriveTimeout time.Duration // an operation that takes longer takes its drive out of service; 0: 30 s
 	// Node is the id of the store's node. With it, a new database recognizes the node's drives.
 	Node storage.NodeID
-	// OnDriveChange is called when copies may have gone missing, or a drive waits for AdoptFiles. It
+	// OnDriveChange is called when copies may have gone missing, or a drive waits for IndexDriveFiles. It
 	// must not block. It may be nil.
 	OnDriveChange func()
 
@@ -115,12 +115,12 @@ type Store struct {
 	space   spaceWatch
 	counts  counts
 	garbage atomic.Int64      // bytes of erased small blobs that still occupy disk space
-	rows    *rowfilter.Filter // which headers and marks the database may have; see blobRow
+	rows    *rowfilter.Filter // which headers and marks the database may have; see blobRowHash
 	large   atomic.Int64      // readers that hold one of readBuffers; at most readBuffersMax
 	index   indexState
 	drives  driveSet
 
-	adopting       chan struct{} // has an element while AdoptFiles runs
+	adopting       chan struct{} // has an element while IndexDriveFiles runs
 	maintenanceDue chan struct{}
 
 	cancel context.CancelFunc
@@ -129,18 +129,18 @@ type Store struct {
 
 // Open opens the store in dir, or creates one. Power loss during the first open does no harm:
 // the next Open works. If a database's files are corrupt or missing, the error wraps a
-// [*pebbledb.CorruptError], which the caller can pass to [SetAside].
+// [*pebbledb.CorruptError], which the caller can pass to [QuarantineDatabase].
 func Open(dir string, o Options) (*Store, error) {
 	const op = "blob.Open"
 	s := newStore(dir, o.withDefaults())
-	numbers, err := s.prepare()
+	numbers, err := s.prepareDirAndListDatabases()
 	if err == nil {
 		err = s.open(numbers[len(numbers)-1])
 	}
 	if err != nil {
 		return nil, storage.E(op, storage.KindInternal, err)
 	}
-	err = s.openOld(numbers[:len(numbers)-1])
+	err = s.openReplacedDatabase(numbers[:len(numbers)-1])
 	if err == nil {
 		err = s.loadIndexState()
 	}
@@ -150,15 +150,15 @@ func Open(dir string, o Options) (*Store, error) {
 	if err != nil {
 		return nil, errors.Join(storage.E(op, storage.KindInternal, err), s.Close())
 	}
-	if o.ReadOnly && s.drives.configured() {
-		_, _ = s.countHeld(context.Background(), s.newView()) // for Drives; a listing returns the same error
+	if o.ReadOnly && s.drives.hasDrives() {
+		_, _ = s.countBlobsAtStartup(context.Background(), s.newView()) // for Drives; a listing returns the same error
 	}
 	if !o.ReadOnly {
 		ctx, cancel := context.WithCancel(context.Background())
 		s.cancel = cancel
 		v := s.newView()
 		s.wg.Go(func() { s.runMaintenance(ctx, v) })
-		s.wg.Go(func() { s.awaitDamage(ctx) })
+		s.wg.Go(func() { s.waitUntilRebuildNeeded(ctx) })
 	}
 	return s, nil
 }
@@ -185,7 +185,7 @@ func newStore(dir string, o Options) *Store {
 func (s *Store) open(number int) error {
 	s.number, s.path = number, s.fs.PathJoin(s.dir, dbName(number))
 	s.cache = pebble.NewCache(s.opts.CacheBytes)
-	o := s.options()
+	o := s.pebbleOptions()
 	o.ReadOnly = s.opts.ReadOnly
 	var err error
 	if s.db, err = pebbledb.Open(s.fs, s.path, o); err != nil {
@@ -210,9 +210,9 @@ func (o Options) withDefaults() Options {
 	return o
 }
 
-// prepare returns the numbers of the databases, ascending. Before that it creates the directories,
+// prepareDirAndListDatabases returns the numbers of the databases, ascending. Before that it creates the directories,
 // removes files that were left incomplete, and creates an empty database if there is none.
-func (s *Store) prepare() ([]int, error) {
+func (s *Store) prepareDirAndListDatabases() ([]int, error) {
 	if !s.opts.ReadOnly {
 		if err := durable.MkdirAll(s.fs, s.dir); err != nil {
 			return nil, err
@@ -255,7 +255,7 @@ func (s *Store) Close() error {
 	s.CloseDrives()
 	s.wg.Wait()
 	s.uploadCache.clear()
-	err := s.recordScanned(slices.DeleteFunc(s.drives.handles(isScanned), func(d *drive.Drive) bool { return !d.ClosedCleanly() }))
+	err := s.saveScannedDrives(slices.DeleteFunc(s.drives.activeDrivesMatching(isScanned), func(d *drive.Drive) bool { return !d.ClosedCleanly() }))
 	err = errors.Join(err, s.db.Close())
 	if s.old != nil {
 		err = errors.Join(err, s.old.Close())

@@ -531,7 +531,7 @@ func TestFullVolumeStillServes(t *testing.T) {
 		}{{5000, 0, false}, {10, spaceCacheTTL / 2, false}, {10, spaceCacheTTL, true}, {5000, spaceCacheTTL / 2, true}, {5000, spaceCacheTTL, false}} {
 			fs.TestingSetDiskUsage(vfs.DiskUsage{AvailBytes: step.free, TotalBytes: 1 << 40})
 			time.Sleep(step.wait)
-			if err := w.admit(100); (err != nil) != step.full {
+			if err := w.checkSpaceFor(100); (err != nil) != step.full {
 				t.Errorf("%d bytes free: %v", step.free, err)
 			}
 		}

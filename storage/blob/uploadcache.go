@@ -37,8 +37,8 @@ type cachedUpload struct {
 	read  bool // a Reader has opened it
 }
 
-// begin returns empty memory for a blob, or nil if there is no room. The caller must release it.
-func (f *uploadCache) begin(cid storage.CID) *cachedUpload {
+// allocateEntry returns empty memory for a blob, or nil if there is no room. The caller must release it.
+func (f *uploadCache) allocateEntry(cid storage.CID) *cachedUpload {
 	size := cid.Size()
 	if size > f.bytesMax {
 		return nil
@@ -63,8 +63,8 @@ func (f *uploadCache) begin(cid storage.CID) *cachedUpload {
 	return b
 }
 
-// add appends a chunk with its CRC. It does nothing if b is nil.
-func (b *cachedUpload) add(chunk []byte, sum uint32) {
+// appendChunk appends a chunk with its CRC. It does nothing if b is nil.
+func (b *cachedUpload) appendChunk(chunk []byte, sum uint32) {
 	if b == nil {
 		return
 	}
@@ -93,8 +93,8 @@ func (f *uploadCache) publish(b *cachedUpload) {
 	})
 }
 
-// open returns the blob if it is in memory, or else nil. The caller must release it.
-func (f *uploadCache) open(cid storage.CID) *cachedUpload {
+// acquireEntry returns the blob if it is in memory, or else nil. The caller must release it.
+func (f *uploadCache) acquireEntry(cid storage.CID) *cachedUpload {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	b := f.blobs[cid]
@@ -111,12 +111,12 @@ func (f *uploadCache) release(b *cachedUpload) {
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.leave(b)
+	f.releaseLocked(b)
 }
 
-// leave ends one use of b. The memory counts against the limit until the last use ends, so slow
+// releaseLocked ends one use of b. The memory counts against the limit until the last use ends, so slow
 // readers can't pin more than the limit. The caller holds f.mu.
-func (f *uploadCache) leave(b *cachedUpload) {
+func (f *uploadCache) releaseLocked(b *cachedUpload) {
 	if b.users--; b.users == 0 {
 		f.bytes -= b.cid.Size()
 	}
@@ -127,12 +127,12 @@ func (f *uploadCache) evict(b *cachedUpload) {
 	if f.blobs[b.cid] == b {
 		b.expiry.Stop()
 		delete(f.blobs, b.cid)
-		f.leave(b)
+		f.releaseLocked(b)
 	}
 }
 
-// drop evicts a blob whose copy on disk is erased or corrupt.
-func (f *uploadCache) drop(cid storage.CID) {
+// evictByCID evicts a blob whose copy on disk is erased or corrupt.
+func (f *uploadCache) evictByCID(cid storage.CID) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if b := f.blobs[cid]; b != nil {
@@ -149,9 +149,9 @@ func (f *uploadCache) clear() {
 	}
 }
 
-// piece returns the cached bytes of b in the range [offset, end), but at most readChunks chunks of them. It
+// cachedRange returns the cached bytes of b in the range [offset, end), but at most readChunks chunks of them. It
 // returns nil if b is nil or the first chunk fails its CRC. The caller then reads from the disk.
-func (f *uploadCache) piece(b *cachedUpload, offset, end int64) []byte {
+func (f *uploadCache) cachedRange(b *cachedUpload, offset, end int64) []byte {
 	if b == nil {
 		return nil
 	}

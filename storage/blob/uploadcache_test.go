@@ -94,7 +94,7 @@ func TestUploadCacheRanges(t *testing.T) {
 	s := openWithUploadCache(t)
 	b := upload(t, s, 1)
 	cid := storage.SumCID(b)
-	kept := s.uploadCache.open(cid)
+	kept := s.uploadCache.acquireEntry(cid)
 	defer s.uploadCache.release(kept)
 	for _, flip := range []byte{0, 1} {
 		kept.content[250] ^= flip

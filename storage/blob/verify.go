@@ -15,9 +15,9 @@ import (
 // verifiedBody is a body whose hash is checked by its sender. It returns io.EOF only if the hash matched.
 type verifiedBody struct{ io.Reader }
 
-// lastSum returns the CRC of the n bytes that the last read returned. The bool is false if the body
+// lastReadCRC returns the CRC of the n bytes that the last read returned. The bool is false if the body
 // has no CRC of exactly these bytes.
-func (b verifiedBody) lastSum(n int) (uint32, bool) {
+func (b verifiedBody) lastReadCRC(n int) (uint32, bool) {
 	u, ok := b.Reader.(*storage.Unframer)
 	if !ok {
 		return 0, false
@@ -42,9 +42,9 @@ func newVerifier(cid storage.CID, body io.Reader) *verifier {
 	return v
 }
 
-// fill reads up to len(p) bytes; 0 means that the body has ended. It fails at the first byte beyond
+// readFull reads up to len(p) bytes; 0 means that the body has ended. It fails at the first byte beyond
 // the CID's size, so that it does not read an endless body.
-func (v *verifier) fill(ctx context.Context, p []byte) (int, error) {
+func (v *verifier) readFull(ctx context.Context, p []byte) (int, error) {
 	left := v.cid.Size() - v.read
 	if left == 0 || len(p) == 0 {
 		return 0, v.checkEOF(ctx)
@@ -70,11 +70,11 @@ func (v *verifier) fill(ctx context.Context, p []byte) (int, error) {
 	return n, nil
 }
 
-// sum returns the CRC of p, the bytes that v.fill has just read. If they came from another node with a CRC
-// over exactly these bytes, sum reuses that CRC instead of computing it.
-func (v *verifier) sum(p []byte) uint32 {
+// crcOfLastRead returns the CRC of p, the bytes that v.readFull has just read. If they came from another node with a
+// CRC over exactly these bytes, sum reuses that CRC instead of computing it.
+func (v *verifier) crcOfLastRead(p []byte) uint32 {
 	if b, ok := v.body.(verifiedBody); ok {
-		if sum, ok := b.lastSum(len(p)); ok {
+		if sum, ok := b.lastReadCRC(len(p)); ok {
 			return sum
 		}
 	}
@@ -101,8 +101,8 @@ func (v *verifier) checkEOF(ctx context.Context) error {
 	return nil
 }
 
-// verdict returns nil if the body matches the CID.
-func (v *verifier) verdict() error {
+// checkMatchesCID returns nil if the body matches the CID.
+func (v *verifier) checkMatchesCID() error {
 	if v.read != v.cid.Size() {
 		return storage.LengthMismatchError(v.cid.Size(), v.read)
 	}
@@ -121,9 +121,9 @@ func (v *verifier) verdict() error {
 //
 // Blocks that are in the block cache are not read from the disk.
 func (s *Store) Verify(ctx context.Context, cid storage.CID) (bool, error) {
-	r, err := s.reader(ctx, cid, 0, -1)
+	r, err := s.newReader(ctx, cid, 0, -1)
 	if err == nil {
-		err = r.find()
+		err = r.locateCopy()
 	}
 	switch {
 	case err != nil && storage.KindOf(err) == storage.KindNotFound:
@@ -140,21 +140,21 @@ func (s *Store) Verify(ctx context.Context, cid storage.CID) (bool, error) {
 	if err := hash.Err(); err != nil {
 		return false, s.quarantineCorrupt(cid, err)
 	}
-	if err := s.verifyLeadAndHeader(cid); err != nil {
+	if err := s.verifyFirstAndLastRow(cid); err != nil {
 		return false, err
 	}
 	return true, nil
 }
 
-// verifyLeadAndHeader checks the first and the last row of a large blob's table in the database.
+// verifyFirstAndLastRow checks the first and the last row of a large blob's table in the database.
 // Compactions read them, but reading the content does not. Older tables have no lead.
-func (s *Store) verifyLeadAndHeader(cid storage.CID) error {
-	if s.lay.class(cid.Size()) != classLarge || s.PlaceOf(cid) != inDatabase {
+func (s *Store) verifyFirstAndLastRow(cid storage.CID) error {
+	if s.lay.sizeClass(cid.Size()) != classLarge || s.DriveIDOf(cid) != inDatabase {
 		return nil
 	}
-	key := s.lay.leadKey(cid)
-	err := s.get(cid, key, func(v []byte) error {
-		_, err := unframe(key, v)
+	key := s.lay.firstTableKey(cid)
+	err := s.readRow(cid, key, func(v []byte) error {
+		_, err := verifyAndStripChecksum(key, v)
 		return err
 	})
 	if err == nil || errors.Is(err, pebble.ErrNotFound) {

@@ -86,9 +86,9 @@ func (d *Drive) Marker() Marker {
 	return d.marker
 }
 
-// Load reads the marker. If the path has none, the error is fs.ErrNotExist.
-func (d *Drive) Load() error {
-	m, err := call(d, func() (Marker, error) { return ReadMarker(d.fs, d.path) })
+// LoadMarker reads the marker. If the path has none, the error is fs.ErrNotExist.
+func (d *Drive) LoadMarker() error {
+	m, err := runWithTimeout(d, func() (Marker, error) { return ReadMarker(d.fs, d.path) })
 	if err != nil {
 		return err
 	}
@@ -111,7 +111,7 @@ func (d *Drive) UpdateMarker(change func(*Marker)) error {
 		}
 		return err
 	}
-	err := d.write(func() error {
+	err := d.runWriteOperation(func() error {
 		if err := unchanged(); err != nil { // before the lock, which creates a file
 			return err
 		}
@@ -136,15 +136,15 @@ func (d *Drive) UpdateMarker(change func(*Marker)) error {
 // Prepare makes the drive ready for use. Unless it is read-only, Prepare deletes unfinished files,
 // recreates directories that were lost, and tests a write.
 func (d *Drive) Prepare() error {
-	_, err := call(d, func() (vfs.FileInfo, error) { return d.fs.Stat(d.root()) })
+	_, err := runWithTimeout(d, func() (vfs.FileInfo, error) { return d.fs.Stat(d.blobDir()) })
 	if errors.Is(err, iofs.ErrNotExist) {
-		return fmt.Errorf("%s is missing: the marker or the file system is damaged", d.root())
+		return fmt.Errorf("%s is missing: the marker or the file system is damaged", d.blobDir())
 	}
 	if err == nil && !d.opts.ReadOnly {
-		err = d.write(func() error { return errors.Join(createDirectories(d.fs, d.root()), d.emptyStaging()) })
+		err = d.runWriteOperation(func() error { return errors.Join(createDirectories(d.fs, d.blobDir()), d.emptyStaging()) })
 	}
 	if err == nil {
-		err = d.run(d.probe)
+		err = d.runOperation(d.probe)
 	}
 	if err != nil {
 		return err
@@ -175,7 +175,7 @@ func createDirectories(fs vfs.FS, root string) error {
 }
 
 func (d *Drive) emptyStaging() error {
-	staging := d.fs.PathJoin(d.root(), stagingDir)
+	staging := d.fs.PathJoin(d.blobDir(), stagingDir)
 	names, err := d.fs.List(staging)
 	for _, name := range names {
 		err = errors.Join(err, d.fs.Remove(d.fs.PathJoin(staging, name)))
@@ -208,7 +208,7 @@ func (d *Drive) probe() error {
 }
 
 // Probe checks that the drive is still at its path and works, and fails it otherwise.
-func (d *Drive) Probe() error { return d.write(d.probe) }
+func (d *Drive) Probe() error { return d.runWriteOperation(d.probe) }
 
 // ClosedCleanly reports whether the drive was closed without failing or interrupting any operation.
 func (d *Drive) ClosedCleanly() bool { return errors.Is(d.Err(), errClosed) && !d.cutOff.Load() }
@@ -223,11 +223,11 @@ func (d *Drive) Err() error {
 	}
 }
 
-// Busy reports whether a system call on the drive is still in progress. If the Drive has failed,
+// HasPendingSyscall reports whether a system call on the drive is still in progress. If the Drive has failed,
 // that call may yet rename or delete a file, so the drive must not be used again until it returns.
-func (d *Drive) Busy() bool { return d.running.Load() > 0 }
+func (d *Drive) HasPendingSyscall() bool { return d.running.Load() > 0 }
 
-func (d *Drive) fail(err error) {
+func (d *Drive) markFailed(err error) {
 	first := false
 	d.failOnce.Do(func() {
 		d.failure, first = err, true
@@ -242,16 +242,16 @@ func (d *Drive) fail(err error) {
 // system calls, because nothing can interrupt a call on a hanging device.
 func (d *Drive) Close() {
 	hanging := d.Err() != nil
-	d.fail(errClosed)
-	for waited := time.Duration(0); !hanging && d.Busy() && waited < closeWait; waited += closePoll {
+	d.markFailed(errClosed)
+	for waited := time.Duration(0); !hanging && d.HasPendingSyscall() && waited < closeWait; waited += closePoll {
 		time.Sleep(closePoll)
 	}
 }
 
-// call runs op in its own goroutine, and returns when op does or the drive fails. If op takes longer
+// runWithTimeout runs op in its own goroutine, and returns when op does or the drive fails. If op takes longer
 // than the timeout, that fails the drive. After a failure op may still be running, so the caller
 // must not reuse memory that op uses.
-func call[T any](d *Drive, op func() (T, error)) (T, error) {
+func runWithTimeout[T any](d *Drive, op func() (T, error)) (T, error) {
 	type result struct {
 		value T
 		err   error
@@ -275,26 +275,28 @@ func call[T any](d *Drive, op func() (T, error)) (T, error) {
 	case r := <-done:
 		return r.value, r.err
 	case <-timer.C:
-		d.fail(fmt.Errorf("an operation did not return within %s", d.opts.Timeout))
+		d.markFailed(fmt.Errorf("an operation did not return within %s", d.opts.Timeout))
 	case <-d.failed:
 	}
 	d.cutOff.Store(true)
 	return zero, d.failure
 }
 
-// run is call for an operation without a result.
-func (d *Drive) run(op func() error) error {
-	_, err := call(d, func() (struct{}, error) { return struct{}{}, op() })
+// runOperation is call for an operation without a result.
+func (d *Drive) runOperation(op func() error) error {
+	_, err := runWithTimeout(d, func() (struct{}, error) { return struct{}{}, op() })
 	return err
 }
 
-// write runs an operation that changes the drive.
-func (d *Drive) write(op func() error) error { return d.judgeWrite(d.run(op)) }
+// runWriteOperation runs an operation that changes the drive.
+func (d *Drive) runWriteOperation(op func() error) error {
+	return d.failOnWriteError(d.runOperation(op))
+}
 
-// judgeWrite fails the drive if err, the result of a write, is the drive's fault. It returns err.
-func (d *Drive) judgeWrite(err error) error {
-	if err != nil && !isFull(err) && !isExhausted(err) {
-		d.fail(err)
+// failOnWriteError fails the drive if err, the result of a write, is the drive's fault. It returns err.
+func (d *Drive) failOnWriteError(err error) error {
+	if err != nil && !isFull(err) && !isOutOfResources(err) {
+		d.markFailed(err)
 	}
 	return err
 }
@@ -302,10 +304,10 @@ func (d *Drive) judgeWrite(err error) error {
 // ErrBadFile is wrapped by the error for a file that is missing or unreadable on a drive that works.
 var ErrBadFile = errors.New("the file is missing or damaged")
 
-// judgeRead finds out whether err, the result of reading a file, is the fault of the drive or of
+// classifyReadError finds out whether err, the result of reading a file, is the fault of the drive or of
 // that file. In the first case it fails the drive; in the second it wraps ErrBadFile.
-func (d *Drive) judgeRead(err error) error {
-	if err == nil || isExhausted(err) {
+func (d *Drive) classifyReadError(err error) error {
+	if err == nil || isOutOfResources(err) {
 		return err
 	}
 	if err := d.Probe(); err != nil {
@@ -319,7 +321,7 @@ func (d *Drive) judgeRead(err error) error {
 
 func isFull(err error) bool { return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) }
 
-// isExhausted reports whether err means that the process lacks descriptors or memory.
-func isExhausted(err error) bool {
+// isOutOfResources reports whether err means that the process lacks descriptors or memory.
+func isOutOfResources(err error) bool {
 	return errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE) || errors.Is(err, syscall.ENOMEM)
 }

@@ -17,7 +17,7 @@ const testPath = "drive"
 func load(t *testing.T, mem vfs.FS) *Drive {
 	t.Helper()
 	d := New(testPath, Options{FS: mem})
-	if err := d.Load(); err != nil {
+	if err := d.LoadMarker(); err != nil {
 		t.Fatal(err)
 	}
 	return d
@@ -43,7 +43,7 @@ func TestAddKeepsTheDriveAndItsOwner(t *testing.T) {
 	update := func(change func(*Marker)) func(vfs.FS) error {
 		return func(mem vfs.FS) error {
 			d := New(testPath, Options{FS: mem})
-			return errors.Join(d.Load(), d.UpdateMarker(change))
+			return errors.Join(d.LoadMarker(), d.UpdateMarker(change))
 		}
 	}
 	claim := update(func(m *Marker) { m.Node = "n1" })
@@ -113,7 +113,7 @@ func TestEmptyMountPointIsNeverWritten(t *testing.T) {
 	for name, op := range map[string]func(*Drive) error{
 		"create": func(d *Drive) error { _, _, err := d.CreateStaged(); return err },
 		"marker": func(d *Drive) error { return d.UpdateMarker(func(m *Marker) { m.Node = "n1" }) },
-		"check":  func(d *Drive) error { return d.CheckSize(cid, 1) },
+		"check":  func(d *Drive) error { return d.CheckBlobFileSize(cid, 1) },
 		"remove": func(d *Drive) error { return d.Remove(d.BlobPath(cid)) },
 		"probe":  (*Drive).Probe,
 	} {
@@ -122,7 +122,7 @@ func TestEmptyMountPointIsNeverWritten(t *testing.T) {
 			path := t.TempDir()
 			_, err := Add(vfs.Default, path, AddOptions{})
 			d := New(path, Options{FS: vfs.Default})
-			if err := errors.Join(err, d.Load(), vfs.Default.RemoveAll(path), vfs.Default.MkdirAll(path, dirMode)); err != nil {
+			if err := errors.Join(err, d.LoadMarker(), vfs.Default.RemoveAll(path), vfs.Default.MkdirAll(path, dirMode)); err != nil {
 				t.Fatal(err)
 			}
 			err = op(d)

@@ -21,13 +21,13 @@ const (
 	dirMode    = 0o700
 )
 
-func (d *Drive) root() string { return d.fs.PathJoin(d.path, d.id.String()) }
+func (d *Drive) blobDir() string { return d.fs.PathJoin(d.path, d.id.String()) }
 
 func shardName(shard int) string { return fmt.Sprintf("%02x", shard) }
 
 func shardOf(cid storage.CID) int { return int(cid.Digest()[0]) }
 
-func (d *Drive) shardPath(shard int) string { return d.fs.PathJoin(d.root(), shardName(shard)) }
+func (d *Drive) shardPath(shard int) string { return d.fs.PathJoin(d.blobDir(), shardName(shard)) }
 
 // BlobPath returns the path of a blob's file.
 func (d *Drive) BlobPath(cid storage.CID) string {
@@ -35,16 +35,16 @@ func (d *Drive) BlobPath(cid storage.CID) string {
 }
 
 func (d *Drive) newStagingPath() string {
-	return d.fs.PathJoin(d.root(), stagingDir, newID().String()+".sst")
+	return d.fs.PathJoin(d.blobDir(), stagingDir, newID().String()+".sst")
 }
 
 // CreateStaged creates a file in the staging directory. The caller syncs and closes it, and passes
 // its path to Commit or Remove. After a failed write, the caller must not reuse the buffer.
 func (d *Drive) CreateStaged() (vfs.File, string, error) {
 	path := d.newStagingPath()
-	f, err := call(d, func() (vfs.File, error) { return d.fs.Create(path, vfs.WriteCategoryUnspecified) })
+	f, err := runWithTimeout(d, func() (vfs.File, error) { return d.fs.Create(path, vfs.WriteCategoryUnspecified) })
 	if err != nil {
-		return nil, "", d.judgeWrite(err)
+		return nil, "", d.failOnWriteError(err)
 	}
 	return &stagedFile{File: f, drive: d, inUse: make(chan struct{}, 1)}, path, nil
 }
@@ -58,15 +58,15 @@ type stagedFile struct {
 	closed bool // protected by inUse
 }
 
-func (f *stagedFile) use() (done func()) {
+func (f *stagedFile) beginOperation() (done func()) {
 	f.inUse <- struct{}{}
 	return func() { <-f.inUse }
 }
 
 // Write implements vfs.File.
 func (f *stagedFile) Write(p []byte) (int, error) {
-	n, err := call(f.drive, func() (int, error) {
-		defer f.use()()
+	n, err := runWithTimeout(f.drive, func() (int, error) {
+		defer f.beginOperation()()
 		if f.closed {
 			return 0, iofs.ErrClosed
 		}
@@ -75,13 +75,13 @@ func (f *stagedFile) Write(p []byte) (int, error) {
 	if errors.Is(err, syscall.EINVAL) { // the file system has no direct I/O, and the caller retries without it
 		return n, err
 	}
-	return n, f.drive.judgeWrite(err)
+	return n, f.drive.failOnWriteError(err)
 }
 
 // Sync implements vfs.File.
 func (f *stagedFile) Sync() error {
-	return f.drive.write(func() error {
-		defer f.use()()
+	return f.drive.runWriteOperation(func() error {
+		defer f.beginOperation()()
 		if f.closed {
 			return iofs.ErrClosed
 		}
@@ -92,7 +92,7 @@ func (f *stagedFile) Sync() error {
 // Close implements vfs.File. It releases the descriptor even if the drive has failed, so that the
 // drive can be unmounted.
 func (f *stagedFile) Close() error {
-	err := f.drive.write(f.closeOnce)
+	err := f.drive.runWriteOperation(f.closeOnce)
 	if err != nil {
 		f.drive.running.Add(1)
 		go func() {
@@ -104,7 +104,7 @@ func (f *stagedFile) Close() error {
 }
 
 func (f *stagedFile) closeOnce() error {
-	defer f.use()()
+	defer f.beginOperation()()
 	if f.closed {
 		return nil
 	}
@@ -119,16 +119,16 @@ func (d *Drive) MayLink() bool { return !d.noLinks.Load() }
 // its path. It fails if the file is on another volume.
 func (d *Drive) LinkStaged(from string) (string, error) {
 	path := d.newStagingPath()
-	err := d.run(func() error { return d.fs.Link(from, path) })
+	err := d.runOperation(func() error { return d.fs.Link(from, path) })
 	if err != nil && !errors.Is(err, iofs.ErrNotExist) {
 		d.noLinks.Store(true)
 	}
 	return path, err
 }
 
-// Commit gives a staged file the name of its blob, and returns once that name survives power loss.
-func (d *Drive) Commit(staged string, cid storage.CID) error {
-	return d.write(func() error {
+// CommitStagedFile gives a staged file the name of its blob, and returns once that name survives power loss.
+func (d *Drive) CommitStagedFile(staged string, cid storage.CID) error {
+	return d.runWriteOperation(func() error {
 		if err := d.fs.Rename(staged, d.BlobPath(cid)); err != nil || storage.BugEnabled(storage.BugDriveDirUnsynced) {
 			return err
 		}
@@ -138,17 +138,17 @@ func (d *Drive) Commit(staged string, cid storage.CID) error {
 
 // Remove deletes a file, if it exists. Power loss may bring the file back.
 func (d *Drive) Remove(path string) error {
-	err := d.run(func() error { return d.fs.Remove(path) })
+	err := d.runOperation(func() error { return d.fs.Remove(path) })
 	if errors.Is(err, iofs.ErrNotExist) {
-		err = d.run(d.probe)
+		err = d.runOperation(d.probe)
 	}
-	return d.judgeWrite(err)
+	return d.failOnWriteError(err)
 }
 
 // Read opens a file and returns the result of `read` for it. The error wraps ErrBadFile if the file
 // is at fault. If the drive has failed, `read` may still be running.
 func (d *Drive) Read(path string, read func(io.ReaderAt) ([]byte, error)) ([]byte, error) {
-	b, err := call(d, func() ([]byte, error) {
+	b, err := runWithTimeout(d, func() ([]byte, error) {
 		f, err := d.fs.Open(path, vfs.SequentialReadsOption)
 		if err != nil {
 			return nil, err
@@ -156,13 +156,13 @@ func (d *Drive) Read(path string, read func(io.ReaderAt) ([]byte, error)) ([]byt
 		defer func() { _ = f.Close() }()
 		return read(f)
 	})
-	return b, d.judgeRead(err)
+	return b, d.classifyReadError(err)
 }
 
-// CheckSize checks that a blob's file exists and has at least `size` bytes. The error wraps
+// CheckBlobFileSize checks that a blob's file exists and has at least `size` bytes. The error wraps
 // ErrBadFile if the file is at fault.
-func (d *Drive) CheckSize(cid storage.CID, size int64) error {
-	return d.judgeRead(d.run(func() error {
+func (d *Drive) CheckBlobFileSize(cid storage.CID, size int64) error {
+	return d.classifyReadError(d.runOperation(func() error {
 		info, err := d.fs.Stat(d.BlobPath(cid))
 		if err == nil && info.Size() < size {
 			return fmt.Errorf("%s has %d bytes, and needs %d", d.BlobPath(cid), info.Size(), size)
@@ -174,14 +174,14 @@ func (d *Drive) CheckSize(cid storage.CID, size int64) error {
 // ListShard returns the CIDs of the files in one shard, and ignores files with other names. It
 // first syncs the directory, because a process that crashed may have left a name that is not durable.
 func (d *Drive) ListShard(shard int) ([]storage.CID, error) {
-	names, err := call(d, func() ([]string, error) {
+	names, err := runWithTimeout(d, func() ([]string, error) {
 		if err := durable.SyncDir(d.fs, d.shardPath(shard)); err != nil {
 			return nil, err
 		}
 		return d.fs.List(d.shardPath(shard))
 	})
 	if err != nil {
-		return nil, d.judgeWrite(err)
+		return nil, d.failOnWriteError(err)
 	}
 	cids := make([]storage.CID, 0, len(names))
 	for _, name := range names {

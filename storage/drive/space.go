@@ -19,9 +19,9 @@ const (
 
 // MeasureUsage asks the file system for the drive's free space.
 func (d *Drive) MeasureUsage() {
-	usage, err := call(d, func() (vfs.DiskUsage, error) { return d.fs.GetDiskUsage(d.root()) })
+	usage, err := runWithTimeout(d, func() (vfs.DiskUsage, error) { return d.fs.GetDiskUsage(d.blobDir()) })
 	if err != nil && !errors.Is(err, vfs.ErrUnsupported) {
-		_ = d.judgeWrite(err) // the next operation returns the failure
+		_ = d.failOnWriteError(err) // the next operation returns the failure
 		return
 	}
 	d.mu.Lock()
@@ -43,25 +43,25 @@ func (d *Drive) RefreshUsage() {
 func (d *Drive) Usage() (free, total, floor int64) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return int64(d.usage.AvailBytes), int64(d.usage.TotalBytes), d.floor()
+	return int64(d.usage.AvailBytes), int64(d.usage.TotalBytes), d.minFreeBytes()
 }
 
-// floor returns the bytes that must stay free. The caller holds d.mu.
-func (d *Drive) floor() int64 {
+// minFreeBytes returns the bytes that must stay free. The caller holds d.mu.
+func (d *Drive) minFreeBytes() int64 {
 	if d.marker.MinFree > 0 {
 		return d.marker.MinFree
 	}
 	return int64(d.usage.TotalBytes) / 100 * DefaultMinFreePercent
 }
 
-// Room returns how many more bytes may be reserved. It is negative below the minimum free space.
-func (d *Drive) Room() int64 {
+// AvailableBytes returns how many more bytes may be reserved. It is negative below the minimum free space.
+func (d *Drive) AvailableBytes() int64 {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.usage.TotalBytes == 0 {
 		return unlimitedRoom
 	}
-	return int64(d.usage.AvailBytes) - d.floor() - d.reserved
+	return int64(d.usage.AvailBytes) - d.minFreeBytes() - d.reserved
 }
 
 // Reserve sets space aside for a file, until Release is called with the same size.
@@ -80,8 +80,8 @@ func (d *Drive) Release(size int64) {
 	d.writers--
 }
 
-// HasWriters reports whether any reservation has not been released.
-func (d *Drive) HasWriters() bool {
+// HasReservations reports whether any reservation has not been released.
+func (d *Drive) HasReservations() bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.writers > 0

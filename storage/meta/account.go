@@ -27,9 +27,9 @@ func (t *tx) putAccount(a Account) { table.Put(t, key(tableAccounts).str(a.ID), 
 // and no balance exist for it. Only the count and total size of its uploads are stored.
 const anonymous = ""
 
-// quotaAccount returns an account for quota accounting. Unlike t.getAccount, it also accepts the anonymous account.
+// accountForQuota returns an account for quota accounting. Unlike t.getAccount, it also accepts the anonymous account.
 // That account has no record, so the result then contains only its usage counters.
-func (t *tx) quotaAccount(id string) (Account, bool) {
+func (t *tx) accountForQuota(id string) (Account, bool) {
 	if id != anonymous {
 		return t.getAccount(id)
 	}
@@ -65,7 +65,7 @@ func (t *tx) requireEmailFree(email, by string) {
 
 func (t *tx) createAccount(_ Header, c CreateAccount) Account {
 	t.requireEmailFree(c.Email, "")
-	t.requireAccountFree(c.ID)
+	t.requireAccountIDUnused(c.ID)
 	refuseInvalidIf(c.BalanceCents < 0 || c.BalanceCents > balanceMax, "balance_cents", "0 to 2^53-1")
 	a := Account{ID: c.ID, Email: c.Email, Name: c.Name, Created: t.now.Date}
 	if c.BalanceCents > 0 {
@@ -82,8 +82,8 @@ func (t *tx) createAccount(_ Header, c CreateAccount) Account {
 	return a
 }
 
-// requireAccountFree refuses an account id that is taken or malformed.
-func (t *tx) requireAccountFree(id string) {
+// requireAccountIDUnused refuses an account id that is taken or malformed.
+func (t *tx) requireAccountIDUnused(id string) {
 	if _, taken := t.getAccount(id); taken || id == "" || strings.ContainsRune(id, 0) {
 		refuse(storage.KindConflict, "id_taken", nil)
 	}
@@ -156,7 +156,7 @@ func (t *tx) createKey(h Header, c CreateKey) Key {
 	if c.Days > 0 {
 		k.Expires = k.Created + int64(c.Days)*dayMillis
 	}
-	t.requireKeyFree(k)
+	t.requireKeyUniqueAndWithinLimit(k)
 	t.addKey(k)
 	return k
 }
@@ -170,11 +170,11 @@ func (t *tx) newKeyIndex() uint64 {
 	return t.index
 }
 
-// requireKeyFree refuses a new key if another key has the same id or hash, or if the account
+// requireKeyUniqueAndWithinLimit refuses a new key if another key has the same id or hash, or if the account
 // already has keysMax valid keys in this API.
-func (t *tx) requireKeyFree(k Key) {
-	t.requireIDUnused(key(tableKeyHashes).raw(k.Hash[:]))
-	t.requireIDUnused(apiKeyRowKey(k.ID))
+func (t *tx) requireKeyUniqueAndWithinLimit(k Key) {
+	t.requireRowAbsent(key(tableKeyHashes).raw(k.Hash[:]))
+	t.requireRowAbsent(apiKeyRowKey(k.ID))
 	active := t.countActiveKeys(k.Account, k.API)
 	if active >= keysMax {
 		refuse(storage.KindInvalid, "key_limit_reached", map[string]any{"limit": int64(keysMax), "active": active})

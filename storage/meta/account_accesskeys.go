@@ -92,8 +92,8 @@ func (t *tx) assignBinKeyID(k Key, random RandomID) (Key, binAccount) {
 	has := t.binAccount(k.Account)
 	k.API = APIJSONBin
 	k.ID, k.Created = has.newID(t.now.Date, random)
-	t.requireIDUnused(key(tableKeyHashes).raw(k.Hash[:]))
-	t.requireIDUnused(apiKeyRowKey(k.ID))
+	t.requireRowAbsent(key(tableKeyHashes).raw(k.Hash[:]))
+	t.requireRowAbsent(apiKeyRowKey(k.ID))
 	return k, has
 }
 

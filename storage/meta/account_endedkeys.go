@@ -25,16 +25,18 @@ func (t *tx) addKey(k Key) {
 	a.NewKeys = (a.NewKeys + 1) % keysPerCleanup
 	t.putAccount(a)
 	if a.NewKeys == 0 {
-		t.pruneEndedKeys(a.ID)
+		t.pruneRevokedAndExpiredKeys(a.ID)
 	}
 }
 
-// endTime returns when the key was revoked or expires, or `never`.
-func (k Key) endTime() int64 { return min(cmp.Or(k.Revoked, never), cmp.Or(k.Expires, never)) }
+// revokedOrExpiresAt returns when the key was revoked or expires, or `never`.
+func (k Key) revokedOrExpiresAt() int64 {
+	return min(cmp.Or(k.Revoked, never), cmp.Or(k.Expires, never))
+}
 
-// pruneEndedKeys removes revoked and expired keys of an account that has more than keyRecordsKept records. An account
-// from before Level4 can have any number, and reaches the cap only over several cleanups.
-func (t *tx) pruneEndedKeys(account string) {
+// pruneRevokedAndExpiredKeys removes revoked and expired keys of an account that has more than keyRecordsKept records.
+// An account from before Level4 can have any number, and reaches the cap only over several cleanups.
+func (t *tx) pruneRevokedAndExpiredKeys(account string) {
 	prefix := key(tableKeysOf).str(account)
 	rows := table.Keys(t, prefix, table.PrefixEnd(prefix), keyRecordsKept+2*keysPerCleanup)
 	if len(rows) <= keyRecordsKept {
@@ -45,11 +47,11 @@ func (t *tx) pruneEndedKeys(account string) {
 	for _, row := range rows {
 		_, id, _ := strings.Cut(string(row[len(prefix):len(row)-1]), "\x00") // after the API
 		k := keys.MustGet(t, id)
-		if k.endTime() <= t.now.Date && !slices.ContainsFunc(linked, func(i Identity) bool { return i.Key == k.ID }) {
+		if k.revokedOrExpiresAt() <= t.now.Date && !slices.ContainsFunc(linked, func(i Identity) bool { return i.Key == k.ID }) {
 			ended = append(ended, k)
 		}
 	}
-	slices.SortStableFunc(ended, func(a, b Key) int { return cmp.Compare(a.endTime(), b.endTime()) })
+	slices.SortStableFunc(ended, func(a, b Key) int { return cmp.Compare(a.revokedOrExpiresAt(), b.revokedOrExpiresAt()) })
 	ended = ended[:min(len(ended), len(rows)-keyRecordsKept)]
 	// Creators go first, so that removeKeyRecord does not pass the same keys up a chain many times.
 	slices.SortStableFunc(ended, func(a, b Key) int { return cmp.Or(cmp.Compare(a.Created, b.Created), cmp.Compare(a.Index, b.Index)) })

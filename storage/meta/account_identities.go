@@ -131,7 +131,7 @@ func (t *tx) accountForIdentity(c AdmitIdentity) string {
 		return a.ID
 	}
 	refuseIf(c.NewAccount == "", storage.KindForbidden, CodeIdentityUnknown)
-	t.requireAccountFree(c.NewAccount)
+	t.requireAccountIDUnused(c.NewAccount)
 	a := Account{ID: c.NewAccount, Email: c.Email, UnverifiedEmail: c.UnverifiedEmail, Name: c.Name, Created: t.now.Date}
 	t.assignAccountNumber(&a)
 	t.addAccount(a)
@@ -147,7 +147,7 @@ func (t *tx) connectIdentity(h Header, c AdmitIdentity, account string) Key {
 		ID: c.KeyID, Account: account, API: APIIdentity, Name: c.KeyName, Hash: c.KeyHash, Created: t.nowInWholeSeconds(),
 		Scopes: []string{TokenRead, TokenWrite}, CreatedWith: t.creatorKeyID(h), Index: t.newKeyIndex(),
 	}
-	t.requireKeyFree(k)
+	t.requireKeyUniqueAndWithinLimit(k)
 	t.addKey(k)
 	identities.put(t, Identity{Issuer: c.Issuer, Subject: c.Subject, Account: account, Key: k.ID})
 	return k

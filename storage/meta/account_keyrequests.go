@@ -98,11 +98,11 @@ func (t *tx) redeemToken(_ Header, c RedeemToken) Redeemed {
 	case a.Disabled:
 		refuse(storage.KindUnauthenticated, "account_disabled", nil)
 	case !joins:
-		t.requireAccountFree(c.Account)
+		t.requireAccountIDUnused(c.Account)
 		a = Account{ID: c.Account, Email: r.Email, Name: r.Name, Created: t.now.Date}
 	}
 	k := Key{ID: c.KeyID, Account: a.ID, API: c.API, Name: r.Name, Hash: c.KeyHash, Created: t.nowInWholeSeconds(), Index: t.newKeyIndex()}
-	t.requireKeyFree(k)
+	t.requireKeyUniqueAndWithinLimit(k)
 	if !joins {
 		t.addAccount(a)
 	}
@@ -121,9 +121,9 @@ func (t *tx) accountByEmail(email string) (a Account, found bool) {
 }
 
 func (t *tx) openKey(_ Header, c OpenKey) Key {
-	t.requireAccountFree(c.Account)
+	t.requireAccountIDUnused(c.Account)
 	k := Key{ID: c.KeyID, Account: c.Account, API: c.API, Name: c.Name, Hash: c.KeyHash, Created: t.nowInWholeSeconds(), Index: t.newKeyIndex()}
-	t.requireKeyFree(k)
+	t.requireKeyUniqueAndWithinLimit(k)
 	a := Account{ID: c.Account, Name: c.Name, UnverifiedEmail: c.Email, Created: t.now.Date}
 	t.addAccount(a)
 	keys.put(t, k)

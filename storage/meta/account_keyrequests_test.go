@@ -138,7 +138,7 @@ func TestKeyRequestsRefuse(t *testing.T) {
 
 	w.poke(func(x *tx) {
 		x.counts.KeyRequests = pendingMax
-		x.finishEntry()
+		x.storeClockAndCounts()
 	})
 	w.refused(none, w.request("carol@example.org", 3), storage.KindRateLimited, "rate_limited")
 	w.must(w.request("ann@example.org", 3)) // it replaces a request, so it needs no more room

@@ -18,12 +18,12 @@ func liveKeyRow(k Key) []byte {
 	if k.Revoked != 0 && !k.isMaster() {
 		return nil
 	}
-	return listKey(tableKeys, k.Account).str(k.API).time(cmp.Or(k.Expires, never)).str(k.ID)
+	return listIndexPrefix(tableKeys, k.Account).str(k.API).time(cmp.Or(k.Expires, never)).str(k.ID)
 }
 
 // liveKeys returns the keys of an account for one API that have a row in the local index and expire after `now`.
 func liveKeys(r table.Reader, account, api string, now int64) (live []Key) {
-	prefix := listKey(tableKeys, account).str(api)
+	prefix := listIndexPrefix(tableKeys, account).str(api)
 	table.ScanRange(r, prefix.time(now+1), table.PrefixEnd(prefix), func(row, _ []byte) bool {
 		live = append(live, keys.MustGet(r, string(row[len(prefix)+8:len(row)-1])))
 		return true

@@ -112,9 +112,9 @@ func (u Usage) plus(o Usage) Usage {
 	}
 }
 
-// chargeReferences charges metadata to an account's quota for unpaid storage. It adds n, which may be negative, to
+// chargeMetadataQuota charges metadata to an account's quota for unpaid storage. It adds n, which may be negative, to
 // Free.References and leaves the byte counters unchanged.
-func (t *tx) chargeReferences(account string, n int64) {
+func (t *tx) chargeMetadataQuota(account string, n int64) {
 	if n == 0 {
 		return
 	}
@@ -123,10 +123,10 @@ func (t *tx) chargeReferences(account string, n int64) {
 	t.putAccount(a)
 }
 
-// usageClasses returns the usage class (such as free or paid) of a reference before and after a change that costs
-// `cents`. `held` is true if the reference exists already. A new one starts in the class `first`, by default classFree.
-// A payment turns a free reference into a paid one.
-func (t *tx) usageClasses(id refID, b blobRecord, held bool, first usageClass, cents int64) (was, now usageClass) {
+// usageClassBeforeAndAfter returns the usage class (such as free or paid) of a reference before and after a change that
+// costs `cents`. `held` is true if the reference exists already. A new one starts in the class `first`, by default
+// classFree. A payment turns a free reference into a paid one.
+func (t *tx) usageClassBeforeAndAfter(id refID, b blobRecord, held bool, first usageClass, cents int64) (was, now usageClass) {
 	switch {
 	case held:
 		r, _ := b.findReference(t, id)
@@ -153,7 +153,7 @@ func (t *tx) releaseDeletedQuota(cid storage.CID, b *blobRecord, a *Account) {
 		a.usageOfClass(by.Class).countDeleted(cid, -1)
 		return
 	}
-	other, ok := t.quotaAccount(by.Account)
+	other, ok := t.accountForQuota(by.Account)
 	abortDamagedIf(!ok, "deleted content of an account that is not there")
 	other.usageOfClass(by.Class).countDeleted(cid, -1)
 	t.putQuotaAccount(other)
@@ -172,7 +172,7 @@ func (t *tx) requireWithinQuota(a Account, cid storage.CID, free bool, old *refI
 // requireWithinQuotas refuses the command if the given additional bytes and references would exceed a
 // quota of the account.
 func (t *tx) requireWithinQuotas(a Account, size, references int64, free bool) {
-	if refused := t.cache.settings.quotaRefusal(t.level(), a, size, references, free); refused != nil {
+	if refused := t.cache.settings.quotaExceededError(t.level(), a, size, references, free); refused != nil {
 		table.AbortOnError(refused)
 	}
 }
@@ -184,7 +184,7 @@ func (t *tx) checkIdempotencyQuota(h Header) {
 	if h.Idem == nil || t.level() < Level3 {
 		return
 	}
-	a, ok := t.quotaAccount(h.Idem.Scope)
+	a, ok := t.accountForQuota(h.Idem.Scope)
 	if !ok {
 		return // the Idempotency-Key belongs to the operator, who has no account and no quota
 	}
@@ -202,10 +202,11 @@ func (t *tx) requireStoredResultQuota(a Account) {
 	}
 }
 
-// countStoredResult adds n (1 or -1) to an account's count of responses stored under Idempotency-Keys. `scope` is the
-// id of the account. countStoredResult returns false if there is no such account, as for the operator's requests.
-func (t *tx) countStoredResult(scope string, n int64) bool {
-	a, ok := t.quotaAccount(scope)
+// adjustStoredResultCount adds n (1 or -1) to an account's count of responses stored under Idempotency-Keys. `scope` is
+// the id of the account. adjustStoredResultCount returns false if there is no such account, as for the operator's
+// requests.
+func (t *tx) adjustStoredResultCount(scope string, n int64) bool {
+	a, ok := t.accountForQuota(scope)
 	if !ok {
 		return false
 	}
@@ -214,10 +215,10 @@ func (t *tx) countStoredResult(scope string, n int64) bool {
 	return true
 }
 
-// forAnonymousWrite returns a copy of the account to use in the quota check when a client without an API key updates a
-// public bin. The copy counts only the deleted content that such clients wrote. They thus get their own allowance for
-// deleted content, as large as the owner's.
-func (a Account) forAnonymousWrite() Account {
+// quotaViewForAnonymousWrite returns a copy of the account to use in the quota check when a client without an API key
+// updates a public bin. The copy counts only the deleted content that such clients wrote. They thus get their own
+// allowance for deleted content, as large as the owner's.
+func (a Account) quotaViewForAnonymousWrite() Account {
 	a.Paid.Deleted, a.Paid.DeletedBytes = 0, 0
 	a.Free.Deleted, a.Free.DeletedBytes = a.Strangers.Deleted, a.Strangers.DeletedBytes
 	return a
@@ -270,9 +271,9 @@ func (s Settings) quotas(a Account, free bool) []quota {
 	return []quota{all, unpaid}
 }
 
-// quotaRefusal returns an error if the given additional bytes and references would exceed a quota
+// quotaExceededError returns an error if the given additional bytes and references would exceed a quota
 // of the account. Otherwise it returns nil.
-func (s Settings) quotaRefusal(level Level, a Account, size, references int64, free bool) *storage.Error {
+func (s Settings) quotaExceededError(level Level, a Account, size, references int64, free bool) *storage.Error {
 	for _, q := range s.quotas(a, free) {
 		if level < Level2 {
 			return q.checkBytes(size)
@@ -341,7 +342,7 @@ func (f *FSM) CheckQuota(c Claim) error {
 	}
 	s := f.state.Load()
 	if c.AnonymousWriter && s.level >= Level3 {
-		a = a.forAnonymousWrite()
+		a = a.quotaViewForAnonymousWrite()
 	}
 	a.UsedBytes += c.Pending - c.Freed
 	a.Free.Bytes += c.Pending - c.Freed
@@ -349,7 +350,7 @@ func (f *FSM) CheckQuota(c Claim) error {
 	if size <= storage.InlineMax {
 		size = 0
 	}
-	if refusal := s.settings.quotaRefusal(s.level, a, size, 1, c.Free); refusal != nil {
+	if refusal := s.settings.quotaExceededError(s.level, a, size, 1, c.Free); refusal != nil {
 		return refusal
 	}
 	return nil
@@ -371,37 +372,37 @@ func readAnonymousAccount(r table.Reader) (a Account) {
 	return a
 }
 
-// countUsage lets the callback `by` update the usage counters that the audit recomputes for an
+// updateRecomputedUsage lets the callback `by` update the usage counters that the audit recomputes for an
 // account. The audit later compares them with the stored counters.
-func (a *audit) countUsage(account string, by func(*Account)) {
+func (a *audit) updateRecomputedUsage(account string, by func(*Account)) {
 	u := a.usage[account]
 	by(&u)
 	a.usage[account] = u
 }
 
-// countDeleted counts, for each account, the deleted content that nodes must not erase yet.
-func (a *audit) countDeleted(r table.Reader) {
+// countDeletedContent counts, for each account, the deleted content that nodes must not erase yet.
+func (a *audit) countDeletedContent(r table.Reader) {
 	table.Scan(r, []byte{tableUnreferenced}, func(k, _ []byte) bool {
-		cid := splitQueueKey(k)
+		cid := cidFromErasureQueueKey(k)
 		b, _ := readBlobRecord(r, cid)
 		if by := b.Deleted; by.Class != classNone {
-			a.countUsage(by.Account, func(u *Account) { u.usageOfClass(by.Class).countDeleted(cid, 1) })
+			a.updateRecomputedUsage(by.Account, func(u *Account) { u.usageOfClass(by.Class).countDeleted(cid, 1) })
 		}
 		return true
 	})
 }
 
-// countResults counts the responses that are stored under each account's Idempotency-Keys.
-func (a *audit) countResults(r table.Reader) {
+// countIdempotentResults counts the responses that are stored under each account's Idempotency-Keys.
+func (a *audit) countIdempotentResults(r table.Reader) {
 	table.Scan(r, []byte{tableCalls}, func(k, v []byte) bool {
 		if account := table.Decode[callRecord](k, v).Account; account != "" {
-			a.countUsage(account, func(u *Account) { u.Free.Answers++ })
+			a.updateRecomputedUsage(account, func(u *Account) { u.Free.Answers++ })
 		}
 		return true
 	})
 	table.Scan(r, []byte{tableIdemAge}, func(k, v []byte) bool {
 		if len(v) > 0 {
-			a.countUsage(scopeFromAgeKey(k), func(u *Account) { u.Free.Answers++ })
+			a.updateRecomputedUsage(scopeFromIdempotencyExpiryKey(k), func(u *Account) { u.Free.Answers++ })
 		}
 		return true
 	})

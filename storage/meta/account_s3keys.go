@@ -93,7 +93,7 @@ func (t *tx) createS3Key(h Header, c CreateS3Key) Key {
 	if old, _ := keys.Get(t, c.ID); c.Reassign && old.API == APIS3 && old.Revoked != 0 {
 		t.removeKeyRecord(old.ID)
 	}
-	t.requireKeyFree(k)
+	t.requireKeyUniqueAndWithinLimit(k)
 	t.addKey(k)
 	return k
 }

@@ -84,7 +84,7 @@ func (t *tx) createToken(h Header, c CreateToken) Key {
 	if admin || h.Actor.Account != c.Account {
 		t.requireAdmin(h)
 	}
-	t.requireKeyFree(k)
+	t.requireKeyUniqueAndWithinLimit(k)
 	k.Number = t.nextPublicNumber(singleTokenNumber)
 	t.assignAccountNumber(&a)
 	if admin && t.level() >= Level2 {

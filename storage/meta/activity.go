@@ -149,7 +149,7 @@ func (t *tx) observeCluster(_ Header, c ObserveCluster) none {
 	}
 	now := Observed{Since: was.Since, Leader: c.Leader}
 	for _, is := range c.Conditions {
-		if i := slices.IndexFunc(was.Conditions, is.equal); i >= 0 {
+		if i := slices.IndexFunc(was.Conditions, is.hasSameCodeAndNode); i >= 0 {
 			now.Conditions = append(now.Conditions, was.Conditions[i])
 			continue
 		}
@@ -164,7 +164,7 @@ func (t *tx) observeCluster(_ Header, c ObserveCluster) none {
 		member, there := t.cache.nodes[before.Node]
 		lasted := max(0, t.now.Date-before.Since)
 		switch {
-		case slices.ContainsFunc(now.Conditions, before.equal):
+		case slices.ContainsFunc(now.Conditions, before.hasSameCodeAndNode):
 		case before.Node == "":
 			t.appendActivity(Activity{Kind: ActivitySolved, Subject: before.Code, Amount: lasted})
 		case there: // for a removed member, the removal has its own entry
@@ -175,7 +175,9 @@ func (t *tx) observeCluster(_ Header, c ObserveCluster) none {
 	return none{}
 }
 
-func (c Condition) equal(other Condition) bool { return c.Code == other.Code && c.Node == other.Node }
+func (c Condition) hasSameCodeAndNode(other Condition) bool {
+	return c.Code == other.Code && c.Node == other.Node
+}
 
 // logSettingsChange logs an event with the names of the changed settings. It omits the values, which may be secret.
 func (t *tx) logSettingsChange(was, now *Settings) {

@@ -184,7 +184,7 @@ func (t *tx) createBin(h Header, c CreateBin) Bin {
 	has := t.binAccount(c.Account)
 	requireBelowLimit(has.Bins, binsMax)
 	id, created := t.assignIDAndTime(h, c.Account, &has, c.Random, c.Imported)
-	t.requireIDUnused(binKey(id))
+	t.requireRowAbsent(binKey(id))
 	has.Bins++
 	b := Bin{
 		ID: id, Account: c.Account, Name: c.Name, Private: c.Private, Collection: c.Collection, Revision: 1, Created: created, Base: c.CID,
@@ -200,7 +200,7 @@ func (t *tx) updateBin(h Header, c UpdateBin) BinUpdate {
 	b := t.requireBin(h, c.ID)
 	t.requireUpdateAllowed(b, c)
 	a := t.mustGetOwner(b.Account)
-	versioned, class := t.createsVersion(b, c), classNone
+	versioned, class := t.updateCreatesVersion(b, c), classNone
 	if c.Keyless && t.level() >= Level3 {
 		class = classAnonymousWrite
 		if versioned && !t.cache.settings.fitsAnonymousQuota(a, c.CID) {
@@ -209,7 +209,7 @@ func (t *tx) updateBin(h Header, c UpdateBin) BinUpdate {
 			replaces := t.wasWrittenAnonymously(b)
 			versioned = !replaces
 		}
-		a = a.forAnonymousWrite()
+		a = a.quotaViewForAnonymousWrite()
 	}
 	n := b.Versions
 	if versioned {
@@ -239,9 +239,9 @@ func (t *tx) requireUpdateAllowed(b Bin, c UpdateBin) {
 	c.IfMatch.requireRevision(b)
 }
 
-// createsVersion reports whether an update makes a new version. Otherwise the update
+// updateCreatesVersion reports whether an update makes a new version. Otherwise the update
 // replaces the latest content.
-func (t *tx) createsVersion(b Bin, c UpdateBin) bool {
+func (t *tx) updateCreatesVersion(b Bin, c UpdateBin) bool {
 	s := t.cache.settings.JSONBin
 	if !s.Versioning || b.Versions >= s.VersionsMax {
 		return false
@@ -258,7 +258,7 @@ func (t *tx) deleteBin(h Header, c DeleteBin) Bin {
 	has := t.binAccount(b.Account)
 	has.Bins--
 	t.dropContentRef(b.baseContent())
-	t.detachVersions(b)
+	t.scheduleVersionRemoval(b)
 	t.putBinAccount(b.Account, has)
 	bins.remove(t, b.ID)
 	t.retireBinID(b.ID)
@@ -300,7 +300,7 @@ func (c *check) checkBin(b Bin) {
 		c.reportProblem("bin %s has not %d versions", b.ID, b.Versions)
 	}
 	_, there := collections.Get(c.r, b.Collection)
-	if b.Collection != "" && !there && !c.isRemovalScheduled(dueCollection, dissolveJobID(b.Account, b.Collection)) {
+	if b.Collection != "" && !there && !c.isRemovalScheduled(dueCollection, collectionCleanupJobID(b.Account, b.Collection)) {
 		c.reportProblem("bin %s is in collection %s, which is not there", b.ID, b.Collection)
 	}
 }

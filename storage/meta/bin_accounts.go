@@ -72,10 +72,10 @@ func (a *binAccount) newID(now int64, random RandomID) (id string, created int64
 	return fmt.Sprintf("%012x%x", a.Created, random[:]), a.Created
 }
 
-// requireIDUnused refuses a new record if its key in the database is taken. This is very
+// requireRowAbsent refuses a new record if its key in the database is taken. This is very
 // unlikely: two accounts get the same id only in the same millisecond and with the same
 // random part.
-func (t *tx) requireIDUnused(k []byte) {
+func (t *tx) requireRowAbsent(k []byte) {
 	refuseIf(table.Has(t, k), storage.KindConflict, "id_taken")
 }
 
@@ -173,7 +173,7 @@ func (c *check) checkBinAccounts() {
 			if there {
 				c.reportProblem("collection %s of account %s is there, and is noted as gone", collection, id)
 			}
-			if !c.isRemovalScheduled(dueCollection, dissolveJobID(id, collection)) {
+			if !c.isRemovalScheduled(dueCollection, collectionCleanupJobID(id, collection)) {
 				c.reportProblem("the move of the bins of collection %s of account %s, which was deleted, is not scheduled", collection, id)
 			}
 		}

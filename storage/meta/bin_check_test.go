@@ -129,10 +129,10 @@ func TestCheckFindsWrongBins(t *testing.T) {
 			x.putBinAccount("ann", a)
 		}, "is noted as gone"},
 		"the end of versions that are there": {func(x *tx, b, _ Bin) {
-			x.scheduleRemoval(1, dueVersions, clearJobID(b.ID, b.Clearings))
+			x.scheduleRemoval(1, dueVersions, versionCleanupJobID(b.ID, b.Clearings))
 		}, "schedules the removal of a record that does not exist"},
 		"the end of a collection that is there": {func(x *tx, b, _ Bin) {
-			x.scheduleRemoval(1, dueCollection, dissolveJobID("ann", b.Collection))
+			x.scheduleRemoval(1, dueCollection, collectionCleanupJobID("ann", b.Collection))
 		}, "schedules the removal of a record that does not exist"},
 		"a schema doc of none": {func(x *tx, b, _ Bin) {
 			modifyRecord(x, collectionKey(b.Collection), func(c *Collection) { c.SchemaDoc = "x" })

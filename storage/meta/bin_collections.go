@@ -105,7 +105,7 @@ func (t *tx) createCollection(h Header, c CreateCollection) Collection {
 	has := t.binAccount(c.Account)
 	requireBelowLimit(has.Collections, collectionsMax)
 	id, created := t.assignIDAndTime(h, c.Account, &has, c.Random, c.Imported)
-	t.requireIDUnused(collectionKey(id))
+	t.requireRowAbsent(collectionKey(id))
 	has.Collections++
 	n := Collection{ID: id, Account: c.Account, Name: c.Name, Created: created}
 	t.putBinAccount(c.Account, has)
@@ -128,7 +128,7 @@ func (t *tx) deleteCollection(h Header, c DeleteCollection) Collection {
 	if len(bins) > 0 {
 		refuseIf(len(has.Leaving) >= leavingMax, storage.KindUnavailable, "busy")
 		has.Leaving = append(has.Leaving, n.ID)
-		t.scheduleRemoval(t.now.Settled, dueCollection, dissolveJobID(n.Account, n.ID))
+		t.scheduleRemoval(t.now.Settled, dueCollection, collectionCleanupJobID(n.Account, n.ID))
 	}
 	has.Collections--
 	t.putBinAccount(n.Account, has)
@@ -136,8 +136,8 @@ func (t *tx) deleteCollection(h Header, c DeleteCollection) Collection {
 	return n
 }
 
-// dissolveJobID returns the id of the scheduled job that moves the bins out of a deleted collection.
-func dissolveJobID(account, collection string) []byte {
+// collectionCleanupJobID returns the id of the scheduled job that moves the bins out of a deleted collection.
+func collectionCleanupJobID(account, collection string) []byte {
 	return keyBuilder(nil).str(account).raw([]byte(collection))
 }
 
@@ -192,9 +192,9 @@ func (f *FSM) CollectionsOf(account string) (all []Collection, err error) {
 	return all, err
 }
 
-// isDissolveJobValid reports whether a scheduled job that moves the bins out of a deleted collection is valid. The
-// collection must be listed in its account's binAccount.Leaving.
-func (c *check) isDissolveJobValid(id []byte) bool {
+// isCollectionCleanupJobValid reports whether a scheduled job that moves the bins out of a deleted collection is valid.
+// The collection must be listed in its account's binAccount.Leaving.
+func (c *check) isCollectionCleanupJobValid(id []byte) bool {
 	account, collection, _ := strings.Cut(string(id), "\x00")
 	a, _ := table.Get[binAccount](c.r, binAccountKey(account))
 	return slices.Contains(a.Leaving, collection)

@@ -30,15 +30,15 @@ const (
 	holderSchema  = 's'
 )
 
-func baseHolder(bin string) string { return string(holderBase) + bin }
+func binBaseHolderID(bin string) string { return string(holderBase) + bin }
 
-func schemaHolder(doc string) string { return string(holderSchema) + doc }
+func schemaHolderID(doc string) string { return string(holderSchema) + doc }
 
-func versionHolder(v versionID) string {
+func versionHolderID(v versionID) string {
 	return fmt.Sprintf("%c%s.%d.%d", holderVersion, v.bin, v.clearing, v.n)
 }
 
-func splitVersionHolder(holder string) (v versionID) {
+func parseVersionHolderID(holder string) (v versionID) {
 	parts := strings.Split(holder[1:], ".")
 	if len(parts) != 3 {
 		table.AbortDamaged("holder %q", holder)
@@ -52,11 +52,11 @@ func splitVersionHolder(holder string) (v versionID) {
 }
 
 func (b Bin) baseContent() heldContent {
-	return heldContent{kind: refBin, holder: baseHolder(b.ID), account: b.Account, cid: b.Base, takenDown: b.BaseTaken}
+	return heldContent{kind: refBin, holder: binBaseHolderID(b.ID), account: b.Account, cid: b.Base, takenDown: b.BaseTaken}
 }
 
 func (d SchemaDoc) content() heldContent {
-	return heldContent{kind: refBin, holder: schemaHolder(d.ID), account: d.Account, cid: d.CID, takenDown: d.Taken}
+	return heldContent{kind: refBin, holder: schemaHolderID(d.ID), account: d.Account, cid: d.CID, takenDown: d.Taken}
 }
 
 func (h heldContent) refID() refID { return refID{cid: h.cid, kind: h.kind, holder: h.holder} }
@@ -109,7 +109,7 @@ func (t *tx) markTakenDown(holder string) {
 	case holderSchema:
 		modifyRecord(t, schemaDocKey(id), func(d *SchemaDoc) { d.Taken = true })
 	case holderVersion:
-		modifyRecord(t, splitVersionHolder(holder).key(), func(r *versionRecord) { r.TakenDown = true })
+		modifyRecord(t, parseVersionHolderID(holder).key(), func(r *versionRecord) { r.TakenDown = true })
 	default:
 		table.AbortDamaged("holder %q", holder)
 	}
@@ -138,7 +138,7 @@ func contentOfHolder(r table.Reader, holder string) (h heldContent, found bool) 
 		d, ok := table.Get[SchemaDoc](r, schemaDocKey(id))
 		return d.content(), ok
 	case holderVersion:
-		rec, ok := table.Get[versionRecord](r, splitVersionHolder(holder).key())
+		rec, ok := table.Get[versionRecord](r, parseVersionHolderID(holder).key())
 		return heldContent{kind: refBin, holder: holder, cid: rec.CID, takenDown: rec.TakenDown}, ok
 	}
 	return h, false

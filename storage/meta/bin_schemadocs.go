@@ -72,7 +72,7 @@ func (t *tx) createSchemaDoc(h Header, c CreateSchemaDoc) SchemaDoc {
 	has := t.binAccount(c.Account)
 	requireBelowLimit(has.SchemaDocs, schemaDocsMax)
 	id, created := t.assignIDAndTime(h, c.Account, &has, c.Random, c.Imported)
-	t.requireIDUnused(schemaDocKey(id))
+	t.requireRowAbsent(schemaDocKey(id))
 	has.SchemaDocs++
 	d := SchemaDoc{ID: id, Account: c.Account, Name: c.Name, Created: created, CID: c.CID, Revision: 1}
 	t.addContentRef(d.content(), content, known, nil)

@@ -62,7 +62,7 @@ func (b Bin) versionContent(n int64, r versionRecord) heldContent {
 	if n == 0 {
 		return b.baseContent()
 	}
-	return heldContent{kind: refBin, holder: versionHolder(b.versionID(n)), account: b.Account, cid: r.CID, takenDown: r.TakenDown}
+	return heldContent{kind: refBin, holder: versionHolderID(b.versionID(n)), account: b.Account, cid: r.CID, takenDown: r.TakenDown}
 }
 
 // readVersionContent reads version n of a bin from the database and returns its content. Version 0 is the base.
@@ -120,7 +120,7 @@ func (t *tx) clearVersions(h Header, c ClearVersions) Cleared {
 		res.Deleted--
 		t.makeLatestVersionBase(&b)
 	}
-	t.detachVersions(b)
+	t.scheduleVersionRemoval(b)
 	b.Revision = nextCounterValue(t, b.Revision)
 	b.Clearings++
 	b.Versions = 0
@@ -138,20 +138,22 @@ func (t *tx) makeLatestVersionBase(b *Bin) {
 	t.setVersionContent(b, 0, latest.cid, latest.takenDown, classNone, content, known, &base)
 }
 
-// detachVersions schedules the removal of all versions of a bin. Later [Sweep] commands
+// scheduleVersionRemoval schedules the removal of all versions of a bin. Later [Sweep] commands
 // remove them, because there may be too many for one command.
-func (t *tx) detachVersions(b Bin) {
+func (t *tx) scheduleVersionRemoval(b Bin) {
 	if b.Versions == 0 {
 		return
 	}
-	t.scheduleRemoval(t.now.Settled, dueVersions, clearJobID(b.ID, b.Clearings))
+	t.scheduleRemoval(t.now.Settled, dueVersions, versionCleanupJobID(b.ID, b.Clearings))
 }
 
-// clearJobID returns the id of the scheduled job (a row of tableDue) that removes a bin's deleted versions. `clearing`
-// is the value that Bin.Clearings had when those versions were created.
-func clearJobID(bin string, clearing uint64) []byte { return keyBuilder(nil).str(bin).u64(clearing) }
+// versionCleanupJobID returns the id of the scheduled job (a row of tableDue) that removes a bin's deleted versions.
+// `clearing` is the value that Bin.Clearings had when those versions were created.
+func versionCleanupJobID(bin string, clearing uint64) []byte {
+	return keyBuilder(nil).str(bin).u64(clearing)
+}
 
-func splitClearJobID(id []byte) (bin string, clearing uint64) {
+func splitVersionCleanupJobID(id []byte) (bin string, clearing uint64) {
 	if len(id) < 1+8 || id[len(id)-9] != 0 {
 		table.AbortDamaged("versions %x", id)
 	}
@@ -162,7 +164,7 @@ func splitClearJobID(id []byte) (bin string, clearing uint64) {
 // number of removed records. After the last version it also deletes `row`, the key in tableDue that
 // scheduled the removal.
 func (t *tx) removeDetachedVersions(row, id []byte, limit int) int {
-	bin, clearing := splitClearJobID(id)
+	bin, clearing := splitVersionCleanupJobID(id)
 	prefix := binVersionsPrefix(bin, clearing)
 	keys := table.Keys(t, prefix, table.PrefixEnd(prefix), limit)
 	for _, k := range keys {
@@ -180,7 +182,7 @@ func (t *tx) removeDetachedVersion(k []byte) {
 	r, ok := table.Get[versionRecord](t, k)
 	abortDamagedIf(!ok, "version that is not there")
 	if !r.TakenDown {
-		id := refID{cid: r.CID, kind: refBin, holder: versionHolder(v)}
+		id := refID{cid: r.CID, kind: refBin, holder: versionHolderID(v)}
 		ref, ok := t.findReference(id)
 		abortDamagedIf(!ok, "version without its reference")
 		t.dropRef(id, ref)
@@ -241,21 +243,21 @@ func (c *check) checkVersions() {
 	forEachRecord(c, tableBinVersions, func(k []byte, r versionRecord) {
 		v := splitVersionKey(k)
 		if !r.TakenDown {
-			id := refID{cid: r.CID, kind: refBin, holder: versionHolder(v)}
+			id := refID{cid: r.CID, kind: refBin, holder: versionHolderID(v)}
 			c.expectReference(id, nil, "the reference of %q to %s", id.holder, id.cid)
 		}
 		b, ok := bins.Get(c.r, v.bin)
-		if ok && b.Clearings == v.clearing && v.n >= 1 && v.n <= b.Versions || c.isRemovalScheduled(dueVersions, clearJobID(v.bin, v.clearing)) {
+		if ok && b.Clearings == v.clearing && v.n >= 1 && v.n <= b.Versions || c.isRemovalScheduled(dueVersions, versionCleanupJobID(v.bin, v.clearing)) {
 			return
 		}
 		c.reportProblem("version %d of bin %s does not belong to the bin, and its removal is not scheduled", v.n, v.bin)
 	})
 }
 
-// isClearJobValid reports whether a scheduled job that removes bin versions is valid. Either the bin was deleted, or a
-// ClearVersions command has deleted these versions.
-func (c *check) isClearJobValid(id []byte) bool {
-	bin, clearing := splitClearJobID(id)
+// isVersionCleanupJobValid reports whether a scheduled job that removes bin versions is valid. Either the bin was
+// deleted, or a ClearVersions command has deleted these versions.
+func (c *check) isVersionCleanupJobValid(id []byte) bool {
+	bin, clearing := splitVersionCleanupJobID(id)
 	b, ok := bins.Get(c.r, bin)
 	return !ok || b.Clearings > clearing
 }

@@ -229,7 +229,7 @@ func TestBinTakedown(t *testing.T) {
 	u.Versioning = new(true)
 	w.must(u)
 	w.sound(t)
-	w.now += ReleasedSettings().graceMillis()
+	w.now += ReleasedSettings().deletionGraceMillis()
 	equal(t, "condemned", mustBe[CondemnResult](w, Condemn{CIDs: []storage.CID{record(1)}}).Condemned, 1)
 	w.sound(t)
 	equal(t, "for good", blocked(), []bool{true, false, true})
@@ -265,7 +265,7 @@ func TestPreserveTakenDown(t *testing.T) {
 	u.Versioning = new(true)
 	w.must(u)
 	w.must(BlockContent{CID: record(2), Block: true})
-	w.now += ReleasedSettings().graceMillis()
+	w.now += ReleasedSettings().deletionGraceMillis()
 	w.must(Condemn{CIDs: []storage.CID{record(2)}})
 	b := mustBe[Cleared](w, ClearVersions{ID: id, PreserveLatest: true}).Bin
 	equal(t, "base", []any{b.Base, b.BaseTaken}, []any{record(2), true})

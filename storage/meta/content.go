@@ -32,7 +32,7 @@ func (t *tx) uploadTime(a Account) int64 {
 func (t *tx) commitUpload(h Header, c CommitUpload) UploadResult {
 	requireOwnAccount(h, c.Account)
 	refuseInvalidIf(c.Days < 1 || c.Days > daysAheadMax, "days", "1 to 36500")
-	a, ok := t.quotaAccount(c.Account)
+	a, ok := t.accountForQuota(c.Account)
 	refuseMissingIf(!ok)
 	b, known := t.requireContentAllowed(c.CID, c.Receipts)
 	old, held := t.findUploadRef(c.CID, c.Account)
@@ -72,7 +72,7 @@ func (t *tx) commitUpload(h Header, c CommitUpload) UploadResult {
 	if !live && t.level() >= Level2 {
 		a.LastUpload = next.Uploaded
 	}
-	t.addReference(&a, uploadRef(c.CID, c.Account), b, known, refIfHeld(held, old), next, entry)
+	t.addReference(&a, uploadRef(c.CID, c.Account), b, known, refOrNil(held, old), next, entry)
 	if !live {
 		t.dropFilenames(c.Account, old.Filenames)
 	}

@@ -27,22 +27,23 @@ const (
 	dropCondemnedMax = 2000 // records that one DropCondemned drops
 )
 
-// graceMillis returns how long content is kept after it was deleted, in milliseconds.
-func (s Settings) graceMillis() int64 { return s.DeletionGraceSeconds * 1000 }
+// deletionGraceMillis returns how long content is kept after it was deleted, in milliseconds.
+func (s Settings) deletionGraceMillis() int64 { return s.DeletionGraceSeconds * 1000 }
 
 // receiptValidityMillis returns for how long a receipt is valid, in milliseconds. A receipt is
 // a node's confirmation that it has stored a copy.
-func (s Settings) receiptValidityMillis() int64 { return min(receiptMaxAge, s.graceMillis()/2) }
+func (s Settings) receiptValidityMillis() int64 { return min(receiptMaxAge, s.deletionGraceMillis()/2) }
 
 // UnclaimedMillis returns how long a node keeps an unreferenced blob after it last issued a receipt for it. A receipt
 // proves that the node has a copy, and an upload needs unexpired receipts to commit. The blob outlives its receipt by a
 // third, so that a slow upload has time to renew the receipt.
 func (s Settings) UnclaimedMillis() int64 { return s.receiptValidityMillis() * 4 / 3 }
 
-// condemnedMillis returns how long a blob's record is kept after a Condemn command has allowed nodes to erase the blob.
-// A node that comes back online within this time learns from the record that it may erase its copy. The record also makes
-// Apply refuse receipts (confirmations of a stored copy) from before the Condemn. When it is dropped, those have expired.
-func (s Settings) condemnedMillis() int64 { return 2 * s.graceMillis() }
+// erasedRecordRetentionMillis returns how long a blob's record is kept after a Condemn command has allowed nodes to
+// erase the blob. A node that comes back online within this time learns from the record that it may erase its copy. The
+// record also makes Apply refuse receipts (confirmations of a stored copy) from before the Condemn. When it is dropped,
+// those have expired.
+func (s Settings) erasedRecordRetentionMillis() int64 { return 2 * s.deletionGraceMillis() }
 
 // oldestValidReceiptTime returns the earliest issue time of a receipt (a node's confirmation of a stored copy) that is
 // still valid, on the cluster's monotonic clock. Receipts expire with age, and also whenever DeletionGraceSeconds
@@ -79,8 +80,8 @@ func (t *tx) updateErasureQueues(cid storage.CID, old, now blobRecord) {
 	}
 }
 
-// splitQueueKey returns the CID in a key of tableUnreferenced or tableCondemned.
-func splitQueueKey(k []byte) storage.CID {
+// cidFromErasureQueueKey returns the CID in a key of tableUnreferenced or tableCondemned.
+func cidFromErasureQueueKey(k []byte) storage.CID {
 	if len(k) < 1+8 {
 		table.AbortDamaged("key %x", k)
 	}
@@ -99,7 +100,7 @@ func oldestQueuedCIDs(r table.Reader, letter byte, until int64, limit int) (cids
 			more = true
 			return false
 		}
-		cid := splitQueueKey(k)
+		cid := cidFromErasureQueueKey(k)
 		cids = append(cids, cid)
 		return true
 	})
@@ -111,7 +112,7 @@ func (t *tx) condemn(_ Header, c Condemn) CondemnResult {
 	var res CondemnResult
 	for _, cid := range c.CIDs {
 		b, known := readBlobRecord(t, cid)
-		if !known || b.Unreferenced == 0 || t.now.Running-b.Unreferenced < t.cache.settings.graceMillis() {
+		if !known || b.Unreferenced == 0 || t.now.Running-b.Unreferenced < t.cache.settings.deletionGraceMillis() {
 			continue // it has a reference again, was condemned already, or was deleted too recently
 		}
 		if b.References > 0 { // only content that was taken down can still have references here
@@ -196,13 +197,13 @@ func (t *tx) markHolderTakenDown(id refID) {
 	}
 }
 
-// dropCondemned removes the records of blobs that a Condemn command marked for erasure at least condemnedMillis ago.
-// Apply used each record to refuse receipts (confirmations of a stored copy) issued before that Condemn. Such receipts
-// must still be refused, so the highest log index of these Condemn commands is kept in singleFloor. From then on, Apply
-// refuses receipts older than that index for every blob.
+// dropCondemned removes the records of blobs that a Condemn command marked for erasure at least
+// erasedRecordRetentionMillis ago. Apply used each record to refuse receipts (confirmations of a stored copy) issued
+// before that Condemn. Such receipts must still be refused, so the highest log index of these Condemn commands is kept
+// in singleFloor. From then on, Apply refuses receipts older than that index for every blob.
 func (t *tx) dropCondemned(_ Header, c DropCondemned) DropResult {
 	limit := min(max(c.Limit, 1), dropCondemnedMax)
-	cids, more := oldestQueuedCIDs(t, tableCondemned, t.now.Running-t.cache.settings.condemnedMillis(), limit)
+	cids, more := oldestQueuedCIDs(t, tableCondemned, t.now.Running-t.cache.settings.erasedRecordRetentionMillis(), limit)
 	if len(cids) == 0 {
 		return DropResult{}
 	}
@@ -222,18 +223,18 @@ func (t *tx) dropCondemned(_ Header, c DropCondemned) DropResult {
 // CIDsDueForErasure returns up to limit CIDs of deleted content whose grace period is over. The leader passes them to a
 // Condemn command, which lets nodes erase the content. `now` is the cluster's monotonic time in Unix milliseconds.
 func (f *FSM) CIDsDueForErasure(now int64, limit int) (cids []storage.CID, err error) {
-	until := now - f.Settings().graceMillis()
+	until := now - f.Settings().deletionGraceMillis()
 	err = f.view("CIDsDueForErasure", func(r table.Reader) {
 		cids, _ = oldestQueuedCIDs(r, tableUnreferenced, until, min(limit, condemnMax))
 	})
 	return cids, err
 }
 
-// HasDroppableBlobs reports whether any record of erased content is old enough for a DropCondemned command to remove
-// it. `now` is the cluster's monotonic time in Unix milliseconds.
-func (f *FSM) HasDroppableBlobs(now int64) (found bool, err error) {
-	until := now - f.Settings().condemnedMillis()
-	err = f.view("HasDroppableBlobs", func(r table.Reader) {
+// HasExpiredErasureRecords reports whether any record of erased content is old enough for a DropCondemned command to
+// remove it. `now` is the cluster's monotonic time in Unix milliseconds.
+func (f *FSM) HasExpiredErasureRecords(now int64) (found bool, err error) {
+	until := now - f.Settings().erasedRecordRetentionMillis()
+	err = f.view("HasExpiredErasureRecords", func(r table.Reader) {
 		cids, _ := oldestQueuedCIDs(r, tableCondemned, until, 1)
 		found = len(cids) > 0
 	})
@@ -251,7 +252,7 @@ func (f *FSM) Standings(self storage.NodeID, cids []storage.CID) ([]storage.Stan
 		it := table.Iterate(r, []byte{tableBlobs}, []byte{tableBlobs + 1})
 		defer table.Close(it)
 		for i, cid := range cids {
-			all[i] = s.standing(self, cid)
+			all[i] = s.erasureStanding(self, cid)
 			if k := key(tableBlobs).cid(cid); it.SeekGE(k) && string(it.Key()) == string(k) {
 				table.Decode[blobRecord](k, it.Value()).fillStanding(&all[i])
 			}
@@ -260,10 +261,10 @@ func (f *FSM) Standings(self storage.NodeID, cids []storage.CID) ([]storage.Stan
 	return all, err
 }
 
-// standing collects the facts that decide whether the node `self` may erase its copy of cid. It fills in those that
-// come from the clock, the settings and the placement rings; [blobRecord.fillStanding] adds the rest.
-func (s *state) standing(self storage.NodeID, cid storage.CID) storage.Standing {
-	st := storage.Standing{Now: s.now.Running, Grace: s.settings.graceMillis(), Unclaimed: s.settings.UnclaimedMillis(), Epoch: s.epoch.Time}
+// erasureStanding collects the facts that decide whether the node `self` may erase its copy of cid. It fills in those
+// that come from the clock, the settings and the placement rings; [blobRecord.fillStanding] adds the rest.
+func (s *state) erasureStanding(self storage.NodeID, cid storage.CID) storage.Standing {
+	st := storage.Standing{Now: s.now.Running, Grace: s.settings.deletionGraceMillis(), Unclaimed: s.settings.UnclaimedMillis(), Epoch: s.epoch.Time}
 	if s.ring == nil {
 		return st
 	}
@@ -284,7 +285,7 @@ func (b blobRecord) fillStanding(st *storage.Standing) {
 // must have a record, with the same time as in the queue.
 func checkErasureQueue(r table.Reader, letter byte) {
 	table.Scan(r, []byte{letter}, func(k, _ []byte) bool {
-		cid := splitQueueKey(k)
+		cid := cidFromErasureQueueKey(k)
 		b, found := readBlobRecord(r, cid)
 		at := int64(binary.BigEndian.Uint64(k[1:]))
 		switch {

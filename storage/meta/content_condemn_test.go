@@ -66,7 +66,7 @@ func TestCondemn(t *testing.T) {
 	w.wait(2*dayMillis - 1)
 	equal(t, "too early", w.must(DropCondemned{Limit: 10}), DropResult{})
 	w.wait(1)
-	if due, err := w.f.HasDroppableBlobs(w.now); err != nil || !due {
+	if due, err := w.f.HasExpiredErasureRecords(w.now); err != nil || !due {
 		t.Errorf("records to drop: %t, %v", due, err)
 	}
 	blobs := w.f.RecordCounts().Blobs

@@ -114,7 +114,7 @@ func (t *tx) putFilename(account, name string, f filenameRecord, first bool) (fo
 	if first {
 		table.Put(t, singletonKey(singleFilenameSet), f.Set)
 	}
-	t.chargeReferences(account, f.References)
+	t.chargeMetadataQuota(account, f.References)
 	table.Put(t, filenameKey(account, name), f)
 	t.Add(filenameSetPrefix(f.Set).str(name), nil)
 	return former
@@ -126,7 +126,7 @@ func (t *tx) dropFilename(account, name string) {
 	abortDamagedIf(!ok, "filename of a set without its record")
 	t.Del(filenameKey(account, name))
 	t.Del(filenameSetPrefix(f.Set).str(name))
-	t.chargeReferences(account, -f.References)
+	t.chargeMetadataQuota(account, -f.References)
 }
 
 // removeUploadFilename removes one filename of an upload. It reports whether the upload has others.
@@ -199,7 +199,7 @@ func splitFilenameKey(k []byte) (account, name string) {
 func (a *audit) countFilenames(r table.Reader) {
 	table.Scan(r, []byte{tableFilenames}, func(k, v []byte) bool {
 		account, _ := splitFilenameKey(k)
-		a.countUsage(account, func(u *Account) { u.Free.References += table.Decode[filenameRecord](k, v).References })
+		a.updateRecomputedUsage(account, func(u *Account) { u.Free.References += table.Decode[filenameRecord](k, v).References })
 		return true
 	})
 }

@@ -185,7 +185,7 @@ func (t *tx) checkReceipts(cid storage.CID, receipts []storage.Receipt, b blobRe
 	}
 }
 
-func refIfHeld(held bool, r refRecord) *refRecord {
+func refOrNil(held bool, r refRecord) *refRecord {
 	if !held {
 		return nil
 	}
@@ -205,7 +205,7 @@ func (t *tx) addReference(a *Account, id refID, b blobRecord, known bool, old *r
 	if !known {
 		t.counts.Blobs++
 	}
-	was, now := t.usageClasses(id, b, old != nil, next.Class, e.AmountCents)
+	was, now := t.usageClassBeforeAndAfter(id, b, old != nil, next.Class, e.AmountCents)
 	next.Class = now
 	t.releaseDeletedQuota(id.cid, &b, a)
 	t.putRef(&b, id, next, old)
@@ -288,7 +288,7 @@ func (t *tx) unchargeReference(id refID, r refRecord, last bool) deletedBy {
 		p := t.dropPaste(id.holder)
 		account = p.Account
 	}
-	a, ok := t.quotaAccount(account)
+	a, ok := t.accountForQuota(account)
 	if !ok {
 		return deletedBy{}
 	}

@@ -31,7 +31,9 @@ const (
 // sweepMax is the largest number of records that one Sweep removes.
 const sweepMax = 2000
 
-func dueKey(at int64, kind byte, id []byte) []byte { return key(tableDue).time(at).byte(kind).raw(id) }
+func scheduledRemovalKey(at int64, kind byte, id []byte) []byte {
+	return key(tableDue).time(at).byte(kind).raw(id)
+}
 
 // scheduleRemoval schedules the removal of a record, and cancelRemoval cancels it. Time 0 means
 // never.
@@ -39,14 +41,14 @@ func (t *tx) scheduleRemoval(at int64, kind byte, id []byte) {
 	if at == 0 {
 		return
 	}
-	t.Set(dueKey(at, kind, id), nil)
+	t.Set(scheduledRemovalKey(at, kind, id), nil)
 }
 
 func (t *tx) cancelRemoval(at int64, kind byte, id []byte) {
 	if at == 0 {
 		return
 	}
-	t.Del(dueKey(at, kind, id))
+	t.Del(scheduledRemovalKey(at, kind, id))
 }
 
 // expiryMax is the last second of the year 9999, the latest time that API responses can
@@ -61,8 +63,8 @@ func (t *tx) requireFutureExpiry(at int64) {
 	}
 }
 
-// splitDueKey splits a key of tableDue.
-func splitDueKey(k []byte) (at int64, kind byte, id []byte) {
+// splitScheduledRemovalKey splits a key of tableDue.
+func splitScheduledRemovalKey(k []byte) (at int64, kind byte, id []byte) {
 	if len(k) <= 1+8+1 {
 		table.AbortDamaged("key %x", k)
 	}
@@ -101,18 +103,18 @@ func (t *tx) sweepScheduledRemovals(limit int) (removed int) {
 		if removed >= limit {
 			break
 		}
-		n := t.removeDue(k, limit-removed)
+		n := t.runScheduledRemoval(k, limit-removed)
 		removed += n
 	}
 	return removed
 }
 
-// removeDue carries out the removal that a row of tableDue has scheduled. It removes up to
+// runScheduledRemoval carries out the removal that a row of tableDue has scheduled. It removes up to
 // limit records and returns their number. After the last record it also removes the row
 // itself.
-func (t *tx) removeDue(row []byte, limit int) int {
-	_, kind, id := splitDueKey(row)
-	if d := recordsOfDueKind(kind); d != nil {
+func (t *tx) runScheduledRemoval(row []byte, limit int) int {
+	_, kind, id := splitScheduledRemovalKey(row)
+	if d := recordTypeForRemovalKind(kind); d != nil {
 		d.remove(t, string(id))
 		return 1
 	}
@@ -138,7 +140,7 @@ func (t *tx) removeDue(row []byte, limit int) int {
 		return t.removeRows(row, limit, key(tableEvents).raw(id))
 	case dueCall:
 		abortDamagedIf(len(id) != len(Call{}), "removal of a result with a wrong id")
-		t.takeCallResult(Call(id))
+		t.takeStoredS3Result(Call(id))
 		t.Del(row)
 		return 1
 	}
@@ -180,19 +182,19 @@ func (f *FSM) IsSweepDue(now int64) bool {
 	return err == nil && due
 }
 
-// requireRemoval reports a problem if the removal of a record is not scheduled in tableDue.
-func (c *check) requireRemoval(at int64, kind byte, id []byte, what string) {
+// expectScheduledRemoval reports a problem if the removal of a record is not scheduled in tableDue.
+func (c *check) expectScheduledRemoval(at int64, kind byte, id []byte, what string) {
 	if at == 0 {
 		return
 	}
-	c.expectRow(dueKey(at, kind, id), nil, "the end of %s", what)
+	c.expectRow(scheduledRemovalKey(at, kind, id), nil, "the end of %s", what)
 }
 
 // checkRemovals checks that each removal in tableDue is for an existing record. For the counters
 // of a deleted short link, it checks that the link is gone.
 func (c *check) checkRemovals() {
 	c.scanTable(tableDue, func(k, _ []byte) {
-		if at, kind, id := splitDueKey(k); !c.isRemovalValid(at, kind, id) {
+		if at, kind, id := splitScheduledRemovalKey(k); !c.isRemovalValid(at, kind, id) {
 			c.reportProblem("key %x schedules the removal of a record that does not exist", k)
 		}
 	})
@@ -201,8 +203,8 @@ func (c *check) checkRemovals() {
 // isRemovalValid reports whether a removal in tableDue is valid: the record that it names must exist, and
 // must be due for removal at the time `at`.
 func (c *check) isRemovalValid(at int64, kind byte, id []byte) bool {
-	if d := recordsOfDueKind(kind); d != nil {
-		return d.expiresAt(c.r, at, string(id))
+	if d := recordTypeForRemovalKind(kind); d != nil {
+		return d.existsWithExpiry(c.r, at, string(id))
 	}
 	switch kind {
 	case dueClicks:
@@ -210,9 +212,9 @@ func (c *check) isRemovalValid(at int64, kind byte, id []byte) bool {
 	case dueDay:
 		return len(id) == 4 && at == visitorErasureTime(int32(binary.BigEndian.Uint32(id)))
 	case dueVersions:
-		return c.isClearJobValid(id)
+		return c.isVersionCleanupJobValid(id)
 	case dueCollection:
-		return c.isDissolveJobValid(id)
+		return c.isCollectionCleanupJobValid(id)
 	case dueNote:
 		n, ok := table.Get[Note](c.r, noteKey(string(id)))
 		return ok && n.Ends == at

@@ -320,7 +320,7 @@ func (w *world) unpaidBytes() int64 {
 	w.t.Helper()
 	x := w.f.newTx(w.f.state.Load())
 	defer func() { _ = x.Close() }()
-	a, _ := x.quotaAccount(anonymous)
+	a, _ := x.accountForQuota(anonymous)
 	return a.UsedBytes
 }
 

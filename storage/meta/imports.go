@@ -41,7 +41,7 @@ func (t *tx) assignIDAndTime(h Header, account string, has *binAccount, random R
 	}
 	requireOperatorImport(h, account, true)
 	refuseInvalidIf(len(from.ID) != binIDDigits || strings.Trim(from.ID, "0123456789abcdef") != "", "id", "24 hexadecimal digits in lower case")
-	t.requireIDFree(retiredBinName(from.ID))
+	t.requireIDNeverIssued(retiredBinName(from.ID))
 	has.Imported = true
 	return from.ID, from.Created
 }

@@ -21,7 +21,7 @@ func (t *tx) applyEntry(index uint64, data []byte) []applied {
 	}
 	t.expireStoredResults(forgetMin + 2*len(commands))
 	t.putResults()
-	t.finishEntry()
+	t.storeClockAndCounts()
 	return results
 }
 
@@ -31,10 +31,10 @@ type applied struct {
 	result Result
 }
 
-// finishEntry stores the cluster's running time and the record counts, which many commands change. It
+// storeClockAndCounts stores the cluster's running time and the record counts, which many commands change. It
 // runs once for each log entry, not once for each database batch. So the state after an entry does not
 // depend on how entries were batched.
-func (t *tx) finishEntry() {
+func (t *tx) storeClockAndCounts() {
 	table.Put(t, singletonKey(singleTime), t.now.Running)
 	if t.counts != t.stored {
 		t.stored = t.counts

@@ -78,21 +78,23 @@ func (t *tx) storeCommandResult(d decoded, r Result) {
 	table.Put(t, idempotencyRowKey(idem.Scope, idem.Key), s)
 	t.queues.idem.RecordAdded(s.Forget)
 	var counted []byte
-	if t.level() >= Level3 && t.countStoredResult(idem.Scope, 1) {
+	if t.level() >= Level3 && t.adjustStoredResultCount(idem.Scope, 1) {
 		counted = []byte{1}
 	}
 	t.Add(key(tableIdemAge).time(s.Forget).str(idem.Scope).raw(idem.Key[:]), counted)
 }
 
-// scopeFromAgeKey extracts the scope of an Idempotency-Key (an account id, or "operator") from a key of
+// scopeFromIdempotencyExpiryKey extracts the scope of an Idempotency-Key (an account id, or "operator") from a key of
 // tableIdemAge.
-func scopeFromAgeKey(k []byte) string { return string(k[1+8 : len(k)-1-len(Idempotency{}.Key)]) }
+func scopeFromIdempotencyExpiryKey(k []byte) string {
+	return string(k[1+8 : len(k)-1-len(Idempotency{}.Key)])
+}
 
 // uncountResult subtracts a stored result from its account's counters. k and v are the result's row
 // in tableIdemAge. v is empty if the result was never counted.
 func (t *tx) uncountResult(k, v []byte) {
 	if len(v) > 0 {
-		t.countStoredResult(scopeFromAgeKey(k), -1)
+		t.adjustStoredResultCount(scopeFromIdempotencyExpiryKey(k), -1)
 	}
 }
 

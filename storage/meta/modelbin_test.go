@@ -464,7 +464,7 @@ func (s *binScript) aside() {
 		}
 		w.must(Condemn{CIDs: []storage.CID{cid}})
 		since, blocked := m.blocked[cid]
-		if !blocked || w.now-since < w.f.Settings().graceMillis() {
+		if !blocked || w.now-since < w.f.Settings().deletionGraceMillis() {
 			return
 		}
 		for _, h := range m.held() {

@@ -283,7 +283,7 @@ func (m *objectModel) put(h Header, c PutObject) (any, string) {
 	}
 	if old != nil && appends(h, c.Key) {
 		if old.upload == nil && old.CID == c.CID && !old.Taken {
-			return Bucket{}.writeResult(old.Object), ""
+			return Bucket{}.objectWrittenResult(old.Object), ""
 		}
 		return nil, "append_only"
 	}
@@ -303,9 +303,9 @@ func (m *objectModel) further(o Object) int64 {
 func (m *objectModel) write(b *bucketInModel, o *objectInModel, call Call) (any, string) {
 	b.objects[o.Key] = o
 	if call != (Call{}) {
-		m.calls[call] = callInModel{value: Bucket{}.writeResult(o.Object), until: m.time + 10*minute}
+		m.calls[call] = callInModel{value: Bucket{}.objectWrittenResult(o.Object), until: m.time + 10*minute}
 	}
-	return Bucket{}.writeResult(o.Object), ""
+	return Bucket{}.objectWrittenResult(o.Object), ""
 }
 
 func (m *objectModel) copy(h Header, c CopyObject) (any, string) {
@@ -385,7 +385,7 @@ func (m *objectModel) complete(h Header, c CompleteUpload) (any, string) {
 		if old == nil || old.upload != u || old.ETag != c.ETag {
 			return nil, "no_such_upload"
 		}
-		return Bucket{}.writeResult(old.Object), ""
+		return Bucket{}.objectWrittenResult(old.Object), ""
 	}
 	if u.rev != c.Revision {
 		return nil, "upload_changed"
@@ -555,7 +555,7 @@ func (s *objectScript) aside() {
 	case 3:
 		cid := s.cid()
 		w.must(Condemn{CIDs: []storage.CID{cid}})
-		if since, blocked := m.blocked[cid]; blocked && w.now-since >= w.f.Settings().graceMillis() {
+		if since, blocked := m.blocked[cid]; blocked && w.now-since >= w.f.Settings().deletionGraceMillis() {
 			m.take(cid)
 		}
 	}

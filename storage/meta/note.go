@@ -56,10 +56,10 @@ func (n Note) Expired(now int64) bool { return n.Expires != 0 && n.Expires <= no
 // Forgotten reports whether a note expired so long ago that it is treated as unknown, even if its record still exists.
 // It is never true for a burned note (one that was deleted when it was first read).
 func (n Note) Forgotten(now, keepDays int64) bool {
-	return n.Burned == 0 && n.Expired(now) && n.purgeTime(keepDays) <= now
+	return n.Burned == 0 && n.Expired(now) && n.recordRemovalTime(keepDays) <= now
 }
 
-func (n Note) purgeTime(keepDays int64) int64 { return n.Expires + keepDays*dayMillis }
+func (n Note) recordRemovalTime(keepDays int64) int64 { return n.Expires + keepDays*dayMillis }
 
 // redacted returns the note without title, password, CID and content key. Commands return only this form: their
 // results are stored for retries, and would keep these fields after a burn-after-read note has been erased.
@@ -137,12 +137,12 @@ func (t *tx) createNote(h Header, c CreateNote) Note {
 		n.PasswordRevision = 1
 	}
 	n.validate()
-	t.requireNoteIDsFree(n)
+	t.requireNoteIDsNeverIssued(n)
 	t.requireFutureExpiry(n.Expires)
 	a, ok := t.getAccount(n.Account)
 	refuseMissingIf(!ok)
 	b, known := t.requireContentAllowed(n.CID, c.Receipts)
-	requireBelowOwnedLimit(a.Notes)
+	requireBelowItemLimit(a.Notes)
 	t.requireWithinQuota(a, n.CID, true, nil)
 	t.counts.Notes++
 	t.putNote(a, n, nil, b, known)
@@ -152,10 +152,10 @@ func (t *tx) createNote(h Header, c CreateNote) Note {
 	return n.redacted()
 }
 
-// requireNoteIDsFree refuses a note whose hash or code was ever used as a hash or a code.
-func (t *tx) requireNoteIDsFree(n Note) {
+// requireNoteIDsNeverIssued refuses a note whose hash or code was ever used as a hash or a code.
+func (t *tx) requireNoteIDsNeverIssued(n Note) {
 	for _, id := range []string{n.Hash, n.Code} {
-		t.requireIDFree(id)
+		t.requireIDNeverIssued(id)
 	}
 	refuseIf(n.Hash == n.Code, storage.KindConflict, "id_taken")
 }

@@ -40,7 +40,7 @@ func (c *check) checkNoteState(n Note) {
 		c.reportProblem("note %s has no content, and neither was burned nor has expired", n.Hash)
 		return
 	}
-	c.requireRemoval(n.Ends, dueNote, []byte(n.Hash), "note "+n.Hash)
+	c.expectScheduledRemoval(n.Ends, dueNote, []byte(n.Hash), "note "+n.Hash)
 }
 
 // checkNoteHolder checks that the note which holds the reference `id` exists and has the referenced content.

@@ -108,7 +108,7 @@ func TestCheckFindsWrongNotes(t *testing.T) {
 		"all notes counted": {func(x *tx) {
 			x.counts.Notes--
 			table.Put(x, singletonKey(singleCounts), x.counts)
-			x.finishEntry()
+			x.storeClockAndCounts()
 		}, "3 notes are counted and 4 there"},
 		"a number not given yet": {func(x *tx) { table.Put(x, singletonKey(singleTokenNumber), int64(1)) }, "token token2 has number 2, the last one given is 1"},
 		"an account's number not given yet": {

@@ -34,7 +34,7 @@ func (t *tx) clearExpiredNote(hash string) {
 
 // storeExpiredNote writes the record of an expired note, and schedules its removal.
 func (t *tx) storeExpiredNote(n Note) {
-	n.Ends = n.purgeTime(t.cache.settings.PasteWizard.ExpiredKeepDays)
+	n.Ends = n.recordRemovalTime(t.cache.settings.PasteWizard.ExpiredKeepDays)
 	t.scheduleRemoval(n.Ends, dueNote, []byte(n.Hash))
 	table.Put(t, noteKey(n.Hash), n)
 }

@@ -190,8 +190,8 @@ func bucketObjectsPrefix(bucket int64) keyBuilder { return key(tableObjects).u64
 
 func (b Bucket) objectKey(name string) []byte { return bucketObjectsPrefix(b.Number).str(name) }
 
-// writeResult returns the result of the command that has written o.
-func (b Bucket) writeResult(o Object) ObjectWritten {
+// objectWrittenResult returns the result of the command that has written o.
+func (b Bucket) objectWrittenResult(o Object) ObjectWritten {
 	return ObjectWritten{Size: o.Size, ETag: o.ETag, Modified: o.Modified, Parts: o.Parts, Checksum: o.Checksum, Version: b.VersionID(o)}
 }
 
@@ -207,9 +207,9 @@ const (
 // latter must be text, because records store it as a string.
 const numberBase = 36
 
-// objectContent describes the reference from a single-part object to its content. The reference identifies the object
-// by the bucket's number, the version's Sequence if any, and the object's name.
-func (b Bucket) objectContent(name string, o Object) heldContent {
+// objectContentRef describes the reference from a single-part object to its content. The reference identifies the
+// object by the bucket's number, the version's Sequence if any, and the object's name.
+func (b Bucket) objectContentRef(name string, o Object) heldContent {
 	holder := string(holderObject) + strconv.FormatInt(b.Number, numberBase)
 	if o.Sequence != 0 {
 		holder = string(holderNumbered) + strconv.FormatInt(b.Number, numberBase) + "." + strconv.FormatInt(o.Sequence, numberBase)
@@ -217,9 +217,9 @@ func (b Bucket) objectContent(name string, o Object) heldContent {
 	return heldContent{kind: refObject, holder: holder + "/" + name, account: b.Account, cid: o.CID, takenDown: o.Taken}
 }
 
-// splitObjectHolder returns the database key of the object version or upload part that `holder`, the refID.holder of an
-// S3 reference, names. A version's key depends on whether it is current; `holder` does not.
-func splitObjectHolder(r table.Reader, holder string) (row []byte) {
+// rowKeyFromObjectHolder returns the database key of the object version or upload part that `holder`, the refID.holder
+// of an S3 reference, names. A version's key depends on whether it is current; `holder` does not.
+func rowKeyFromObjectHolder(r table.Reader, holder string) (row []byte) {
 	id, err := holder[min(len(holder), 1):], errors.New("no such holder")
 	var number int64
 	switch {
@@ -275,7 +275,7 @@ func (m ObjectMatch) Check(s ObjectState) error {
 
 func (t *tx) putObject(h Header, c PutObject) ObjectWritten {
 	b := t.requireBucketAccess(h, ActionAdd, c.Bucket, c.Key)
-	if known, ok := t.callResult(c.Call); ok {
+	if known, ok := t.storedS3Result(c.Call); ok {
 		return known
 	}
 	checkObjectKey(c.Key)
@@ -283,25 +283,25 @@ func (t *tx) putObject(h Header, c PutObject) ObjectWritten {
 	table.AbortOnError(b.CheckTraits(h.Actor, c.Traits))
 	t.checkProperties(h, b, c.Traits)
 	old := currentVersion(t, b, c.Key)
-	seen := t.unlessExpired(b, old)
+	seen := t.objectUnlessExpired(b, old)
 	if !storage.BugEnabled(storage.BugMatchEarly) {
 		c.Match.check(seen)
 	}
 	content, known := t.requireContentAllowed(c.CID, c.Receipts)
-	if t.isProtectedFromClient(h, seen) {
+	if t.clientMayNotReplace(h, seen) {
 		refuseIf(old.Upload != "" || old.CID != c.CID || old.Taken, storage.KindForbidden, codeAppendOnly)
-		return b.writeResult(*old) // same content: succeed, since this may be a retry after a lost answer
+		return b.objectWrittenResult(*old) // same content: succeed, since this may be a retry after a lost answer
 	}
 	o := Object{
 		Key: c.Key, Size: c.CID.Size(), ETag: c.ETag, Modified: t.now.Date, CID: c.CID, Header: c.Header, Checksum: c.Checksum, Traits: c.Traits,
 	}
-	t.checkNewVersion(h, b, o.Key, false)
+	t.checkMayOverwrite(h, b, o.Key, false)
 	t.checkNewVersionLock(b, &o)
 	replaced := t.assignVersionSequence(b, old, &o)
 	t.checkObjectQuota(b, storedBytes(c.CID), &o, replaced)
 	t.queueObjectEvents(b, o, EventPut)
 	return t.writeObject(b, old, replaced, o, c.Call, func(was *heldContent) {
-		t.addContentRef(b.objectContent(o.Key, o), content, known, was)
+		t.addContentRef(b.objectContentRef(o.Key, o), content, known, was)
 	})
 }
 
@@ -311,7 +311,7 @@ func (t *tx) putObject(h Header, c PutObject) ObjectWritten {
 func (t *tx) writeObject(b Bucket, old, replaced *Object, o Object, call Call, refer func(was *heldContent)) ObjectWritten {
 	var was *heldContent
 	if replaced != nil && replaced.Upload == "" && !replaced.Marker {
-		was = new(b.objectContent(replaced.Key, *replaced))
+		was = new(b.objectContentRef(replaced.Key, *replaced))
 	}
 	refer(was)
 	if replaced != nil && replaced.Upload != "" {
@@ -321,12 +321,12 @@ func (t *tx) writeObject(b Bucket, old, replaced *Object, o Object, call Call, r
 	if replaced != nil {
 		more -= replaced.References
 	}
-	t.chargeReferences(b.Account, more)
-	t.displaceCurrentVersion(&b, old, replaced)
+	t.chargeMetadataQuota(b.Account, more)
+	t.archiveOrDropCurrentVersion(&b, old, replaced)
 	t.putCurrentVersion(&b, o)
 	t.putBucket(b)
-	t.storeCallResult(b.Account, call, b.writeResult(o))
-	return b.writeResult(o)
+	t.storeS3Result(b.Account, call, b.objectWrittenResult(o))
+	return b.objectWrittenResult(o)
 }
 
 func (t *tx) copyObject(h Header, c CopyObject) ObjectWritten {
@@ -335,14 +335,14 @@ func (t *tx) copyObject(h Header, c CopyObject) ObjectWritten {
 	t.requireObjectReadable(h, from, c.FromKey, c.FromVersion, source)
 	b := t.requireBucketAccess(h, ActionAdd, c.Bucket, c.Key)
 	refuseIf(b.Account != from.Account && h.Actor == (Actor{}), storage.KindForbidden, codeDenied)
-	if known, ok := t.callResult(c.Call); ok {
+	if known, ok := t.storedS3Result(c.Call); ok {
 		return known
 	}
 	checkObjectKey(c.Key)
 	table.AbortOnError(b.CheckTraits(h.Actor, c.Traits))
 	t.checkProperties(h, b, c.Traits)
 	if c.FromVersion == "" {
-		source = t.unlessExpired(from, source)
+		source = t.objectUnlessExpired(from, source)
 	}
 	refuseIf(source == nil || source.Marker, storage.KindNotFound, "no_such_key")
 	// Every copy of a multipart object is charged to the account that uploaded the parts. So it can't be copied into
@@ -350,7 +350,7 @@ func (t *tx) copyObject(h Header, c CopyObject) ObjectWritten {
 	refuseIf(b.Account != from.Account && source.Upload != "", storage.KindInvalid, "other_owner")
 	refuseIf(source.ETag != c.FromETag || source.Modified != c.FromModified, storage.KindConflict, "source_changed")
 	old := currentVersion(t, b, c.Key)
-	seen := t.unlessExpired(b, old)
+	seen := t.objectUnlessExpired(b, old)
 	c.Match.check(seen)
 	t.requireMayReplace(h, seen)
 	o := *source
@@ -362,7 +362,7 @@ func (t *tx) copyObject(h Header, c CopyObject) ObjectWritten {
 		o.Checksum = *c.Checksum
 	}
 	checkObject(o.ETag, o.Header, o.Checksum)
-	t.checkNewVersion(h, b, o.Key, false)
+	t.checkMayOverwrite(h, b, o.Key, false)
 	t.checkNewVersionLock(b, &o)
 	replaced := t.assignVersionSequence(b, old, &o)
 	t.queueObjectEvents(b, o, EventCopy)
@@ -374,7 +374,7 @@ func (t *tx) copyObject(h Header, c CopyObject) ObjectWritten {
 	refuseIf(content.Blocked || o.Taken, storage.KindForbidden, "content_blocked")
 	t.checkObjectQuota(b, storedBytes(o.CID), &o, replaced)
 	return t.writeObject(b, old, replaced, o, c.Call, func(was *heldContent) {
-		t.addContentRef(b.objectContent(o.Key, o), content, known, was)
+		t.addContentRef(b.objectContentRef(o.Key, o), content, known, was)
 	})
 }
 
@@ -382,7 +382,7 @@ func (t *tx) deleteObjects(h Header, c DeleteObjects) ObjectsDeleted {
 	refuseInvalidIf(len(c.Objects) > deletionsMax, "objects", "at most 1000")
 	b := t.requireBucketAccess(h, ActionDelete|ActionLocks, c.Bucket)
 	t.requireKeyScope(h, ActionDelete|ActionLocks, c.Bucket, c.names()...)
-	if _, ok := t.callResult(c.Call); ok {
+	if _, ok := t.storedS3Result(c.Call); ok {
 		return ObjectsDeleted{}
 	}
 	var refused map[int64]string
@@ -417,7 +417,7 @@ func (t *tx) deleteObjects(h Header, c DeleteObjects) ObjectsDeleted {
 	if len(refused) > 0 {
 		return ObjectsDeleted{Refused: refused, Versions: versions}
 	}
-	t.storeCallResult(b.Account, c.Call, ObjectWritten{})
+	t.storeS3Result(b.Account, c.Call, ObjectWritten{})
 	return ObjectsDeleted{Versions: versions}
 }
 
@@ -425,7 +425,7 @@ func (t *tx) deleteObjects(h Header, c DeleteObjects) ObjectsDeleted {
 func (t *tx) checkDeletion(h Header, b Bucket, d ObjectDeletion, o *Object, bypass bool) {
 	seen := o
 	if d.Version == "" {
-		seen = t.unlessExpired(b, o)
+		seen = t.objectUnlessExpired(b, o)
 	}
 	h.requireActions(b, d.requiredAction(), d.Key)
 	ObjectMatch{ETag: d.ETag}.check(seen)
@@ -436,7 +436,7 @@ func (t *tx) checkDeletion(h Header, b Bucket, d ObjectDeletion, o *Object, bypa
 	if d.Version != "" || b.Versioning == VersionsNever {
 		return
 	}
-	t.checkNewVersion(h, b, d.Key, true)
+	t.checkMayOverwrite(h, b, d.Key, true)
 	if o == nil { // such a delete marker hides nothing and stays for ever
 		t.requireWithinQuotas(t.mustGetOwner(b.Account), 0, quotaCostOfText(len(d.Key)), true)
 	}
@@ -463,9 +463,9 @@ func (t *tx) checkObjectQuota(b Bucket, size int64, o, old *Object) {
 	case old == nil || old.Taken || old.Marker:
 	case old.Upload != "":
 		u := t.completedUpload(old.Upload)
-		a.countCopies(u, -1)
+		a.chargeMultipartCopies(u, -1)
 	default:
-		t.subtractReference(&a, b.objectContent(old.Key, *old).refID())
+		t.subtractReference(&a, b.objectContentRef(old.Key, *old).refID())
 	}
 	t.requireWithinQuotas(a, size, 1+o.References, true)
 }

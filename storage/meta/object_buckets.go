@@ -198,7 +198,7 @@ func (t *tx) createBucket(h Header, c CreateBucket) Bucket {
 		b.Versioning, b.Lock.On = VersionsEnabled, true
 	}
 	t.putBucketText(BucketText{Number: b.Number, Kind: TextTags, Text: c.Tags})
-	t.chargeConfiguration(&b, len(c.Tags))
+	t.chargeBucketConfigQuota(&b, len(c.Tags))
 	buckets.put(t, b)
 	return b
 }
@@ -217,7 +217,7 @@ func (t *tx) updateBucket(h Header, c UpdateBucket) none {
 		checkLifecycleRules(*c.Rules)
 		growth := lifecycleRulesSize(*c.Rules) - lifecycleRulesSize(b.Rules)
 		b.Rules = *c.Rules
-		t.chargeConfiguration(&b, growth)
+		t.chargeBucketConfigQuota(&b, growth)
 		b.Search = 0
 		if slices.ContainsFunc(b.Rules, func(r ExpiryRule) bool { return !r.Disabled }) {
 			b.Search = t.now.Settled

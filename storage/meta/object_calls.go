@@ -17,55 +17,56 @@ type callRecord struct {
 	Account string        `cbor:"3,keyasint,omitempty"` // whose Usage.Answers counts the record; empty before Level4
 }
 
-func callKey(c Call) []byte { return key(tableCalls).raw(c[:]) }
+func s3ResultKey(c Call) []byte { return key(tableCalls).raw(c[:]) }
 
-// callResult returns the result that was stored for an earlier attempt of the same S3 request, unless it has expired.
-func (t *tx) callResult(c Call) (w ObjectWritten, found bool) {
+// storedS3Result returns the result that was stored for an earlier attempt of the same S3 request, unless it has
+// expired.
+func (t *tx) storedS3Result(c Call) (w ObjectWritten, found bool) {
 	if c == (Call{}) {
 		return w, false
 	}
-	r, ok := table.Get[callRecord](t, callKey(c))
+	r, ok := table.Get[callRecord](t, s3ResultKey(c))
 	return r.Written, ok && r.Expires > t.now.Settled
 }
 
-// storeCallResult stores the result to an S3 request, so that a retry of the request gets the same result. It
+// storeS3Result stores the result to an S3 request, so that a retry of the request gets the same result. It
 // refuses the request if the account's quota allows no more results.
-func (t *tx) storeCallResult(account string, c Call, w ObjectWritten) {
+func (t *tx) storeS3Result(account string, c Call, w ObjectWritten) {
 	if c == (Call{}) {
 		return
 	}
-	old := t.takeCallResult(c)
+	old := t.takeStoredS3Result(c)
 	r := callRecord{Written: w, Expires: t.now.Settled + callKept}
 	if t.level() >= Level4 {
 		t.requireStoredResultQuota(t.mustGetOwner(account))
-		t.countStoredResult(account, 1)
+		t.adjustStoredResultCount(account, 1)
 		r.Account = account
 	}
 	t.cancelRemoval(old.Expires, dueCall, c[:])
 	t.scheduleRemoval(r.Expires, dueCall, c[:])
-	table.Put(t, callKey(c), r)
+	table.Put(t, s3ResultKey(c), r)
 }
 
-// takeCallResult removes the stored result of a request, if there is one, and returns it. The caller cancels its
+// takeStoredS3Result removes the stored result of a request, if there is one, and returns it. The caller cancels its
 // scheduled removal.
-func (t *tx) takeCallResult(c Call) callRecord {
-	r, found := table.Get[callRecord](t, callKey(c))
+func (t *tx) takeStoredS3Result(c Call) callRecord {
+	r, found := table.Get[callRecord](t, s3ResultKey(c))
 	if found {
-		t.Del(callKey(c))
+		t.Del(s3ResultKey(c))
 	}
 	if r.Account != "" {
-		t.countStoredResult(r.Account, -1)
+		t.adjustStoredResultCount(r.Account, -1)
 	}
 	return r
 }
 
-// HasCallResult reports whether an earlier attempt of the S3 request c has a stored result that has not expired.
-func (f *FSM) HasCallResult(c Call) (found bool, err error) {
+// HasStoredS3Result reports whether an earlier attempt of the S3 request c has a stored result that has not expired.
+func (f *FSM) HasStoredS3Result(c Call) (found bool, err error) {
 	if c == (Call{}) {
 		return false, nil
 	}
 	err = f.view("AnsweredCall", func(r table.Reader) {
-		rec, ok := table.Get[callRecord](r, callKey(c))
+		rec, ok := table.Get[callRecord](r, s3ResultKey(c))
 		found = ok && rec.Expires > f.Times().Settled
 	})
 	return found, err

@@ -70,7 +70,7 @@ func (c *check) checkObjectContent(b *bucketCheck, name string, o Object) {
 		c.objects.users[o.Upload]++
 		return
 	}
-	c.checkReferenceExists(b.objectContent(name, o))
+	c.checkReferenceExists(b.objectContentRef(name, o))
 }
 
 // checkObjectVersions checks tableVersions, which holds old object versions and delete markers. An object's newest version
@@ -125,7 +125,7 @@ func (c *check) checkUploads() {
 		if u.Ends > now.Settled {
 			c.expectRow(u.listKey(), nil, "upload %s in the list of its bucket", u.ID)
 		}
-		c.requireRemoval(u.Ends, dueUpload, []byte(u.ID), "upload "+u.ID)
+		c.expectScheduledRemoval(u.Ends, dueUpload, []byte(u.ID), "upload "+u.ID)
 	})
 	for id := range c.objects.users {
 		c.reportProblem("an object has the parts of upload %s, which is not there", id)
@@ -138,19 +138,21 @@ func (c *check) checkUploads() {
 			return
 		}
 		p.Number = int64(binary.BigEndian.Uint64(k[len(k)-8:]))
-		c.checkReferenceExists(u.partContent(p))
+		c.checkReferenceExists(u.partContentRef(p))
 	})
 }
 
-// checkCallResults checks that each result stored for retries of an S3 request is scheduled for removal.
-func (c *check) checkCallResults() {
-	forEachRecord(c, tableCalls, func(k []byte, r callRecord) { c.requireRemoval(r.Expires, dueCall, k[1:], "an answer to a call") })
+// checkStoredS3Results checks that each result stored for retries of an S3 request is scheduled for removal.
+func (c *check) checkStoredS3Results() {
+	forEachRecord(c, tableCalls, func(k []byte, r callRecord) {
+		c.expectScheduledRemoval(r.Expires, dueCall, k[1:], "an answer to a call")
+	})
 }
 
 // checkObjectHolder reports a problem if the object or part to which a reference belongs
 // does not exist or has other content.
 func (c *check) checkObjectHolder(id refID) {
-	row := splitObjectHolder(c.r, id.holder)
+	row := rowKeyFromObjectHolder(c.r, id.holder)
 	var held bool
 	if id.holder[0] == holderPart {
 		var p Part
@@ -172,14 +174,14 @@ func (a *audit) countObjects(r table.Reader) {
 	table.Scan(r, []byte{tableBuckets}, func(k, v []byte) bool {
 		b := table.Decode[Bucket](k, v)
 		owners[b.Number] = b.Account
-		a.countUsage(b.Account, func(u *Account) { u.Free.References += b.References })
+		a.updateRecomputedUsage(b.Account, func(u *Account) { u.Free.References += b.References })
 		return true
 	})
 	for _, letter := range []byte{tableObjects, tableVersions} {
 		table.Scan(r, []byte{letter}, func(k, v []byte) bool {
 			o := table.Decode[Object](k, v)
 			if o.References != 0 {
-				a.countUsage(owners[int64(binary.BigEndian.Uint64(k[1:]))], func(u *Account) { u.Free.References += o.References })
+				a.updateRecomputedUsage(owners[int64(binary.BigEndian.Uint64(k[1:]))], func(u *Account) { u.Free.References += o.References })
 			}
 			return true
 		})
@@ -192,13 +194,13 @@ func (a *audit) countUploads(r table.Reader) {
 	table.Scan(r, []byte{tableUploads}, func(k, v []byte) bool {
 		u := table.Decode[Upload](k, v)
 		if u.References != 0 {
-			a.countUsage(u.Account, func(to *Account) {
+			a.updateRecomputedUsage(u.Account, func(to *Account) {
 				to.Free.References, to.Free.Uploads = to.Free.References+u.References, to.Free.Uploads+1
 			})
 		}
 		if copies := u.Objects - 1; copies > 0 {
 			a.used[u.Account] += copies * u.Size
-			a.countUsage(u.Account, func(to *Account) {
+			a.updateRecomputedUsage(u.Account, func(to *Account) {
 				to.Free.References, to.Free.Bytes = to.Free.References+copies, to.Free.Bytes+copies*u.Size
 			})
 		}

@@ -73,17 +73,17 @@ func (v NewVersion) check(r table.Reader, b Bucket) {
 	}
 }
 
-// checkNewVersion refuses a command that writes an object or a delete marker if [NewVersion.check] does.
-func (t *tx) checkNewVersion(h Header, b Bucket, name string, marker bool) {
+// checkMayOverwrite refuses a command that writes an object or a delete marker if [NewVersion.check] does.
+func (t *tx) checkMayOverwrite(h Header, b Bucket, name string, marker bool) {
 	if t.level() >= Level4 && b.Versioning != VersionsNever {
 		NewVersion{Actor: h.Actor, Rights: t.objectRights(h), Key: name, Marker: marker}.check(t, b)
 	}
 }
 
-// CheckNewVersion returns KindForbidden if the write would hide an object or erase an old version, and its client
+// CheckMayOverwrite returns KindForbidden if the write would hide an object or erase an old version, and its client
 // may not delete. It returns nil if there is no such bucket.
-func (f *FSM) CheckNewVersion(bucket string, v NewVersion) error {
-	return f.viewSnapshot("CheckNewVersion", func(r table.Reader) {
+func (f *FSM) CheckMayOverwrite(bucket string, v NewVersion) error {
+	return f.viewSnapshot("CheckMayOverwrite", func(r table.Reader) {
 		if b, ok := buckets.Get(r, bucket); ok {
 			v.check(r, b)
 		}

@@ -55,9 +55,9 @@ func queuedEventKey(webhook, queue int64, p EventPosition) []byte {
 	return queueEventsPrefix(webhook, queue).raw(table.ResultPosition(p).Bytes())
 }
 
-// queueLimit returns how many events one bucket of an account may queue for a webhook. All its buckets together may
-// queue twice as many, so one failing bucket leaves room for the others.
-func (t *tx) queueLimit(account string) int64 {
+// eventQueueLimit returns how many events one bucket of an account may queue for a webhook. All its buckets together
+// may queue twice as many, so one failing bucket leaves room for the others.
+func (t *tx) eventQueueLimit(account string) int64 {
 	limit := int64(EventsMax)
 	for _, q := range t.cache.settings.quotas(t.mustGetOwner(account), true) {
 		if q.bytes != 0 {
@@ -70,7 +70,7 @@ func (t *tx) queueLimit(account string) int64 {
 // enqueueEvent appends e to its bucket's queue; the caller must store v. A full queue drops its oldest event. If only
 // the account's limit is reached, e itself is dropped, so that a bucket never displaces the events of another.
 func (t *tx) enqueueEvent(v *Webhook, e Event) {
-	limit := t.queueLimit(e.Account)
+	limit := t.eventQueueLimit(e.Account)
 	if q, _ := table.Get[EventQueue](t, queueKey(v.Number, e.Queue)); q.Waiting >= limit {
 		v.Lost += t.dequeueEvents(v, e.Queue, q.First)
 	} else if used, _ := table.Get[int64](t, accountEventsKey(v.Number, e.Account)); used >= 2*limit {
@@ -162,15 +162,15 @@ func (f *FSM) Events(name string, limit int, wanted func(queue int64) bool) (v W
 				return
 			}
 			if wanted(q.Number) {
-				waiting = mergeQueue(r, v, q, waiting, limit)
+				waiting = mergeOldestEvents(r, v, q, waiting, limit)
 			}
 		}
 	})
 	return v, waiting, err
 }
 
-// mergeQueue merges the events of q into the sorted list `oldest`, and keeps the first limit events.
-func mergeQueue(r table.Reader, v Webhook, q EventQueue, oldest []Event, limit int) []Event {
+// mergeOldestEvents merges the events of q into the sorted list `oldest`, and keeps the first limit events.
+func mergeOldestEvents(r table.Reader, v Webhook, q EventQueue, oldest []Event, limit int) []Event {
 	from, to := queuedEventKey(v.Number, q.Number, q.First), table.PrefixEnd(queueEventsPrefix(v.Number, q.Number))
 	if q.Number == SharedQueue {
 		from, to = table.PrefixEnd(eventKey(v.Number, v.Passed)), webhookEventsPrefix(v.Number).byte(rowAccountEvents)

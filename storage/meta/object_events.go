@@ -269,7 +269,7 @@ func (t *tx) passEvents(_ Header, c PassEvents) none {
 	}
 	var n int64
 	if len(c.Queues) == 0 {
-		n = t.dropEvents(&v, c.Through)
+		n = t.dequeueSharedEvents(&v, c.Through)
 	}
 	for _, queue := range c.Queues {
 		n += t.dequeueEvents(&v, queue, c.Through)
@@ -282,10 +282,10 @@ func (t *tx) passEvents(_ Header, c PassEvents) none {
 	return none{}
 }
 
-// dropEvents removes the oldest events of the shared queue of v and returns their number; the caller must store v. It
-// stops after the position `through`, or after EventsPassedMax events. The scan starts after v.Passed, the last event
-// removed before, to skip the tombstones that would slow it down until the next compaction.
-func (t *tx) dropEvents(v *Webhook, through EventPosition) int64 {
+// dequeueSharedEvents removes the oldest events of the shared queue of v and returns their number; the caller must
+// store v. It stops after the position `through`, or after EventsPassedMax events. The scan starts after v.Passed, the
+// last event removed before, to skip the tombstones that would slow it down until the next compaction.
+func (t *tx) dequeueSharedEvents(v *Webhook, through EventPosition) int64 {
 	from, to := table.PrefixEnd(eventKey(v.Number, v.Passed)), table.PrefixEnd(eventKey(v.Number, through))
 	if bytes.Compare(from, to) >= 0 {
 		return 0
@@ -315,7 +315,7 @@ func (t *tx) queueObjectEvents(b Bucket, o Object, c EventChange) {
 		if t.level() >= Level4 {
 			t.enqueueEvent(&v, e)
 		} else {
-			t.enqueueShared(&v, e)
+			t.enqueueInSharedQueue(&v, e)
 		}
 		t.events++
 		webhooks.put(t, v)
@@ -340,10 +340,10 @@ func (t *tx) newEvent(b Bucket, o Object, c EventChange) Event {
 	return e
 }
 
-// enqueueShared queues an event by the rule of Level3; the caller must store v.
-func (t *tx) enqueueShared(v *Webhook, e Event) {
+// enqueueInSharedQueue queues an event by the rule of Level3; the caller must store v.
+func (t *tx) enqueueInSharedQueue(v *Webhook, e Event) {
 	if v.Waiting >= EventsMax {
-		v.Lost += t.dropEvents(v, EventPosition{Index: t.index})
+		v.Lost += t.dequeueSharedEvents(v, EventPosition{Index: t.index})
 	}
 	e.Guest, e.Meta = "", nil
 	table.Put(t, eventKey(v.Number, e.Position), e)

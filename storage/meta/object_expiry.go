@@ -116,9 +116,9 @@ func (b Bucket) isUploadExpired(u Upload, now int64) bool {
 	return at != 0 && at <= now
 }
 
-// unlessExpired returns o, or nil if the object has expired. A command can still overwrite or delete an expired object,
-// but its preconditions must treat the object as absent.
-func (t *tx) unlessExpired(b Bucket, o *Object) *Object {
+// objectUnlessExpired returns o, or nil if the object has expired. A command can still overwrite or delete an expired
+// object, but its preconditions must treat the object as absent.
+func (t *tx) objectUnlessExpired(b Bucket, o *Object) *Object {
 	if o == nil || b.isObjectExpired(*o, t.now.Date) {
 		return nil
 	}
@@ -173,16 +173,16 @@ type versionPosition struct {
 	alone bool    // the name has no other version
 }
 
-// following returns the place of the row that follows o, whose place is p.
-func (p versionPosition) following(o *Object) versionPosition {
+// nextPosition returns the place of the row that follows o, whose place is p.
+func (p versionPosition) nextPosition(o *Object) versionPosition {
 	if p.next == nil { // o is the marker that hides the name, and not an old version
 		return versionPosition{next: o}
 	}
 	return versionPosition{next: o, newer: p.newer + 1}
 }
 
-// positionOf locates o among the versions of its name. It reads at most [OldKeptMax] rows.
-func (b Bucket) positionOf(r table.Reader, o Object) (p versionPosition) {
+// locateVersion locates o among the versions of its name. It reads at most [OldKeptMax] rows.
+func (b Bucket) locateVersion(r table.Reader, o Object) (p versionPosition) {
 	limit := int64(1)
 	for _, rule := range b.Rules {
 		limit = max(limit, rule.OldKept)
@@ -228,7 +228,7 @@ func (t *tx) expireObjects(_ Header, c ExpireObjects) none {
 	for _, v := range c.Versions {
 		o, ok := table.Get[Object](t, versionKey(b.Number, v.Key, v.Sequence))
 		o.Key = v.Key
-		if ok && b.isNoncurrentExpired(o, t.now.Settled, func() versionPosition { return b.positionOf(t, o) }) {
+		if ok && b.isNoncurrentExpired(o, t.now.Settled, func() versionPosition { return b.locateVersion(t, o) }) {
 			t.eraseVersion(&b, o)
 		}
 	}

@@ -163,11 +163,11 @@ func (s *bucketScan) addVersions(p *expiryPage) (more bool) {
 		s.old = string(k)
 		o := decodeNoncurrentVersion(k, v)
 		if located != nil && located.Key == o.Key {
-			position, located = position.following(located), o
+			position, located = position.nextPosition(located), o
 		}
 		locate := func() versionPosition {
 			if located != o {
-				position, located = p.bucket.positionOf(p.r, *o), o
+				position, located = p.bucket.locateVersion(p.r, *o), o
 			}
 			return position
 		}

@@ -93,7 +93,7 @@ func (t *tx) isProtectedByLock(id refID) bool {
 	if id.kind != refObject {
 		return false
 	}
-	row := splitObjectHolder(t, id.holder)
+	row := rowKeyFromObjectHolder(t, id.holder)
 	if id.holder[0] != holderPart {
 		o, _ := table.Get[Object](t, row)
 		return o.Traits.Lock.isInForce(t.now.Settled)
@@ -122,7 +122,7 @@ func (t *tx) updateObject(h Header, c UpdateObject) ObjectWritten {
 	h.requireBucketOwner(b)
 	o := readObjectVersion(t, b, c.Key, c.Version)
 	if c.Version == "" {
-		o = t.unlessExpired(b, o)
+		o = t.objectUnlessExpired(b, o)
 	}
 	refuseIf(o == nil && c.Version != "", storage.KindNotFound, "no_such_version")
 	refuseIf(o == nil, storage.KindNotFound, "no_such_key")
@@ -152,10 +152,10 @@ func (t *tx) updateObject(h Header, c UpdateObject) ObjectWritten {
 	if more > 0 {
 		t.requireWithinQuotas(t.mustGetOwner(b.Account), 0, more, true)
 	}
-	t.chargeReferences(b.Account, more)
+	t.chargeMetadataQuota(b.Account, more)
 	o.References += more
 	table.Put(t, versionRowKey(t, b.Number, o.Key, o.Sequence), *o)
-	return b.writeResult(*o)
+	return b.objectWrittenResult(*o)
 }
 
 // setRetention changes the mode and end date of an object version's lock. Any client that may lock can extend an active lock.

@@ -175,15 +175,15 @@ func isLockFile(name string) bool {
 	return folder == "locks/" || strings.HasSuffix(folder, "/locks/")
 }
 
-// isProtectedFromClient reports whether the object o exists and the client's API key lacks the right to replace it.
+// clientMayNotReplace reports whether the object o exists and the client's API key lacks the right to replace it.
 // o is nil if there is no such object.
-func (t *tx) isProtectedFromClient(h Header, o *Object) bool {
+func (t *tx) clientMayNotReplace(h Header, o *Object) bool {
 	return o != nil && !t.objectRights(h).mayChange(ActionReplace, o.Key)
 }
 
 // requireMayReplace refuses a command that replaces an object, if the client's key may not do so.
 func (t *tx) requireMayReplace(h Header, o *Object) {
-	refuseIf(t.isProtectedFromClient(h, o), storage.KindForbidden, codeAppendOnly)
+	refuseIf(t.clientMayNotReplace(h, o), storage.KindForbidden, codeAppendOnly)
 }
 
 // requireMayDelete refuses a command that deletes an object, if the client's key may not do so.

@@ -76,7 +76,7 @@ func (t *tx) setBucketText(h Header, c SetBucketText) none {
 	}
 	growth := len(c.Text) - t.bucketTextSize(b, c.Kind)
 	t.putBucketText(BucketText{Number: b.Number, Kind: c.Kind, Text: c.Text})
-	t.chargeConfiguration(&b, growth)
+	t.chargeBucketConfigQuota(&b, growth)
 	t.putBucket(b)
 	return none{}
 }
@@ -94,10 +94,10 @@ func lifecycleRulesSize(rules []ExpiryRule) (n int) {
 	return n
 }
 
-// chargeConfiguration counts a bucket's texts and lifecycle rules toward its account's quota, after a change that made
-// them `growth` bytes longer. The first KiB is free. Only growth can be refused, so that a full account can still
+// chargeBucketConfigQuota counts a bucket's texts and lifecycle rules toward its account's quota, after a change that
+// made them `growth` bytes longer. The first KiB is free. Only growth can be refused, so that a full account can still
 // remove a policy. The caller must store b.
-func (t *tx) chargeConfiguration(b *Bucket, growth int) {
+func (t *tx) chargeBucketConfigQuota(b *Bucket, growth int) {
 	if t.level() < Level4 {
 		return
 	}
@@ -109,7 +109,7 @@ func (t *tx) chargeConfiguration(b *Bucket, growth int) {
 	if more > 0 && growth > 0 {
 		t.requireWithinQuotas(t.mustGetOwner(b.Account), 0, more, true)
 	}
-	t.chargeReferences(b.Account, more)
+	t.chargeMetadataQuota(b.Account, more)
 	b.References += more
 }
 
@@ -125,7 +125,7 @@ func (t *tx) putBucketText(v BucketText) {
 
 // removeBucketTexts removes all configurations of a deleted bucket, and frees their quota.
 func (t *tx) removeBucketTexts(b Bucket) {
-	t.chargeReferences(b.Account, -b.References)
+	t.chargeMetadataQuota(b.Account, -b.References)
 	for _, kind := range textKinds {
 		t.putBucketText(BucketText{Number: b.Number, Kind: kind})
 	}

@@ -154,9 +154,9 @@ func uploadIDFromListKey(k []byte) string {
 	return string(k[bytes.LastIndexByte(k, 0)+1:])
 }
 
-// partContent describes the reference from an upload part to its content. The reference identifies the part by the
+// partContentRef describes the reference from an upload part to its content. The reference identifies the part by the
 // upload's id and the part's number.
-func (u Upload) partContent(p Part) heldContent {
+func (u Upload) partContentRef(p Part) heldContent {
 	return heldContent{kind: refObject, holder: fmt.Sprintf("%c%s.%d", holderPart, u.ID, p.Number), account: u.Account, cid: p.CID, takenDown: p.TakenDown}
 }
 
@@ -207,7 +207,7 @@ func (t *tx) beginUpload(h Header, c BeginUpload) Upload {
 	t.checkLock(b, c.Traits.Lock)
 	refuseInvalidIf(len(c.Sums.Algorithm) > objectFieldMax, "sums", "at most 100 bytes")
 	requireBelowLimit(b.Uploads, uploadsMax)
-	t.requireIDUnused(uploadKey(c.ID))
+	t.requireRowAbsent(uploadKey(c.ID))
 	u := Upload{
 		ID: c.ID, Bucket: b.Name, Number: b.Number, Account: b.Account, Key: c.Key, Begun: t.now.Date, Header: c.Header, Traits: c.Traits, Sums: c.Sums,
 		Ends: t.now.Date + t.cache.settings.UploadDays()*dayMillis,
@@ -259,14 +259,14 @@ func (t *tx) putPart(h Header, c PutPart) ObjectWritten {
 	var was *heldContent
 	if old, ok := table.Get[Part](t, partKey(u.ID, c.Number)); ok {
 		old.Number = c.Number
-		was = new(u.partContent(old))
+		was = new(u.partContentRef(old))
 	}
 	a := t.mustGetOwner(u.Account)
 	t.checkContentQuota(a, c.CID, was)
 	p := Part{Number: c.Number, CID: c.CID, ETag: c.ETag, Modified: t.now.Date, Checksum: c.Checksum}
 	u.Revision++
 	written := ObjectWritten{Size: p.CID.Size(), ETag: p.ETag, Modified: p.Modified, Checksum: p.Checksum}
-	t.addContentRef(u.partContent(p), content, known, was)
+	t.addContentRef(u.partContentRef(p), content, known, was)
 	table.Put(t, partKey(u.ID, p.Number), p)
 	t.putUpload(u)
 	return written
@@ -290,24 +290,24 @@ func (t *tx) dropPart(u Upload, number int64) {
 		return
 	}
 	p.Number = number
-	t.dropContentRef(u.partContent(p))
+	t.dropContentRef(u.partContentRef(p))
 	t.Del(partKey(u.ID, number))
 }
 
 func (t *tx) completeUpload(h Header, c CompleteUpload) ObjectWritten {
 	u, b := t.requireUpload(h, c.Upload, ActionAdd)
 	old := currentVersion(t, b, u.Key)
-	seen := t.unlessExpired(b, old)
+	seen := t.objectUnlessExpired(b, old)
 	if u.Ends == 0 {
 		refuseIf(seen == nil || seen.Upload != u.ID || seen.ETag != c.ETag, storage.KindNotFound, "no_such_upload")
-		return b.writeResult(*seen)
+		return b.objectWrittenResult(*seen)
 	}
 	refuseIf(u.Revision != c.Revision, storage.KindConflict, "upload_changed")
 	refuseInvalidIf(c.Parts < 1 || c.Parts > PartsMax || len(c.Drop) >= PartsMax || c.Size < 0, "parts", "1 to 10000")
 	checkObject(c.ETag, ObjectHeader{}, c.Checksum)
 	c.Match.check(seen)
 	t.requireMayReplace(h, seen)
-	t.checkNewVersion(h, b, u.Key, false)
+	t.checkMayOverwrite(h, b, u.Key, false)
 	o := Object{
 		Key: u.Key, Size: c.Size, ETag: c.ETag, Modified: t.now.Date, Upload: u.ID, Parts: c.Parts, Header: u.Header, Checksum: c.Checksum, Traits: u.Traits,
 	}
@@ -353,20 +353,20 @@ func (t *tx) abortUploadNow(u Upload) {
 	t.putUpload(u)
 }
 
-// countCopies charges n copies of a multipart object to the account's quota. Each copy counts as one reference with the
-// object's full size. The original object is not charged here, because its parts already are.
-func (a *Account) countCopies(u Upload, n int64) {
+// chargeMultipartCopies charges n copies of a multipart object to the account's quota. Each copy counts as one
+// reference with the object's full size. The original object is not charged here, because its parts already are.
+func (a *Account) chargeMultipartCopies(u Upload, n int64) {
 	a.UsedBytes += n * u.Size
 	a.Free.References += n
 	a.Free.Bytes += n * u.Size
 }
 
-// countUploadUse adds n, which is 1 or -1, to the number of objects that use an upload's parts, and updates
+// adjustUploadRefCount adds n, which is 1 or -1, to the number of objects that use an upload's parts, and updates
 // the account. At least one such object must be left.
-func (t *tx) countUploadUse(u Upload, n int64) {
+func (t *tx) adjustUploadRefCount(u Upload, n int64) {
 	a := t.mustGetOwner(u.Account)
 	u.Objects += n
-	a.countCopies(u, n)
+	a.chargeMultipartCopies(u, n)
 	t.putAccount(a)
 	t.putUpload(u)
 }
@@ -375,7 +375,7 @@ func (t *tx) countUploadUse(u Upload, n int64) {
 // that the new object overwrites, and retainUpload removes the reference to it.
 func (t *tx) retainUpload(id string, was *heldContent) {
 	u := t.completedUpload(id)
-	t.countUploadUse(u, 1)
+	t.adjustUploadRefCount(u, 1)
 	if was == nil {
 		return
 	}
@@ -387,7 +387,7 @@ func (t *tx) retainUpload(id string, was *heldContent) {
 func (t *tx) releaseUpload(id string) {
 	u := t.completedUpload(id)
 	if u.Objects > 1 {
-		t.countUploadUse(u, -1)
+		t.adjustUploadRefCount(u, -1)
 		return
 	}
 	u.Objects, u.Ends = 0, t.now.Settled
@@ -432,7 +432,7 @@ func (t *tx) unlistExpiredUpload(u Upload) {
 // markObjectTakenDown records in an object or a part that its content was taken down for
 // good. The record stays, without content. The caller removes the reference.
 func (t *tx) markObjectTakenDown(holder string) {
-	row := splitObjectHolder(t, holder)
+	row := rowKeyFromObjectHolder(t, holder)
 	if holder[0] == holderPart {
 		modifyRecord(t, row, func(p *Part) { p.TakenDown = true })
 		return

@@ -211,10 +211,10 @@ func (t *tx) removeNoncurrentVersion(b *Bucket, o Object) {
 	}
 }
 
-// displaceCurrentVersion prepares an object's existing versions for the write of a new one. It keeps `current`, the
-// current version, as an old version, unless it is the one being overwritten. It discards `replaced`, the version being
-// overwritten. Either may be nil. The caller must overwrite or delete the object's row in tableObjects.
-func (t *tx) displaceCurrentVersion(b *Bucket, current, replaced *Object) {
+// archiveOrDropCurrentVersion prepares an object's existing versions for the write of a new one. It keeps `current`,
+// the current version, as an old version, unless it is the one being overwritten. It discards `replaced`, the version
+// being overwritten. Either may be nil. The caller must overwrite or delete the object's row in tableObjects.
+func (t *tx) archiveOrDropCurrentVersion(b *Bucket, current, replaced *Object) {
 	if current != nil {
 		t.uncountCurrentVersion(b, *current)
 		if current != replaced {
@@ -231,7 +231,7 @@ func (t *tx) displaceCurrentVersion(b *Bucket, current, replaced *Object) {
 func (t *tx) addDeleteMarker(b *Bucket, name string, current *Object) Object {
 	m := Object{Key: name, Modified: t.now.Date, Marker: true, References: quotaCostOfText(len(name))}
 	replaced := t.assignVersionSequence(*b, current, &m)
-	t.displaceCurrentVersion(b, current, replaced)
+	t.archiveOrDropCurrentVersion(b, current, replaced)
 	if current != nil {
 		t.Del(b.objectKey(name))
 	}
@@ -239,7 +239,7 @@ func (t *tx) addDeleteMarker(b *Bucket, name string, current *Object) Object {
 		t.releaseVersionContent(*b, *replaced)
 	}
 	t.putNoncurrentVersion(b, m)
-	t.chargeReferences(b.Account, m.References) // no quota check: a full account must still be able to delete
+	t.chargeMetadataQuota(b.Account, m.References) // no quota check: a full account must still be able to delete
 	t.queueObjectEvents(*b, m, EventMarker)
 	return m
 }
@@ -269,13 +269,13 @@ func (t *tx) eraseVersion(b *Bucket, o Object) {
 // releaseVersionContent frees what a deleted object version used: its quota, and its reference to its content or upload
 // parts.
 func (t *tx) releaseVersionContent(b Bucket, o Object) {
-	t.chargeReferences(b.Account, -o.References)
+	t.chargeMetadataQuota(b.Account, -o.References)
 	switch {
 	case o.Marker:
 	case o.Upload != "":
 		t.releaseUpload(o.Upload)
 	default:
-		t.dropContentRef(b.objectContent(o.Key, o))
+		t.dropContentRef(b.objectContentRef(o.Key, o))
 	}
 }
 

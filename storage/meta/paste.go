@@ -77,16 +77,16 @@ func (p Paste) isLive(now int64) bool { return p.Expires == 0 || p.Expires > now
 func (t *tx) createPaste(h Header, c CreatePaste) Paste {
 	requireOwnAccount(h, c.Account)
 	requireOperatorImport(h, c.Account, c.Imported)
-	t.requireIDFree(c.ID)
+	t.requireIDNeverIssued(c.ID)
 	t.requireFutureExpiry(c.Expires)
-	a, ok := t.quotaAccount(c.Account)
+	a, ok := t.accountForQuota(c.Account)
 	refuseMissingIf(!ok)
 	b, known := t.requireContentAllowed(c.CID, c.Receipts)
-	requireBelowOwnedLimit(a.Pastes)
+	requireBelowItemLimit(a.Pastes)
 	t.requireWithinQuota(a, c.CID, true, nil)
 	p := Paste{
 		ID: c.ID, Filename: c.Filename, Extension: c.Extension, MediaType: c.MediaType, CID: c.CID, Account: c.Account,
-		UTF8: c.UTF8, Private: c.Private, Created: c.Created, Expires: c.Expires, DeleteKey: c.DeleteKey, Index: t.creationIndex(),
+		UTF8: c.UTF8, Private: c.Private, Created: c.Created, Expires: c.Expires, DeleteKey: c.DeleteKey, Index: t.logIndexForNewRecord(),
 	}
 	a.Pastes++ // not stored for the anonymous account
 	t.counts.Pastes++
@@ -127,7 +127,7 @@ func (t *tx) setPasteExpiry(_ Header, c SetPasteExpiry) Paste {
 	b, known := readBlobRecord(t, p.CID)
 	refuseMissingIf(!known || b.Blocked)
 	t.requireFutureExpiry(c.Expires)
-	a, ok := t.quotaAccount(p.Account)
+	a, ok := t.accountForQuota(p.Account)
 	abortDamagedIf(!ok, "paste of an account that is not there")
 	old := p.toRefRecord()
 	p.Expires = c.Expires

@@ -195,10 +195,10 @@ type LinkDay struct {
 	Browsers  map[string]int64
 }
 
-// LinkDays returns the days on which a short link had clicks, between from and to, both
+// DailyLinkClicks returns the days on which a short link had clicks, between from and to, both
 // included.
-func (f *FSM) LinkDays(id string, from, to int32) (days []LinkDay, err error) {
-	err = f.view("LinkDays", func(r table.Reader) {
+func (f *FSM) DailyLinkClicks(id string, from, to int32) (days []LinkDay, err error) {
+	err = f.view("DailyLinkClicks", func(r table.Reader) {
 		if _, there := links.Get(r, id); !there {
 			return // the days of a deleted link are removed later
 		}

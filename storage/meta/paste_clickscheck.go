@@ -19,7 +19,7 @@ func (c *check) checkClicks() {
 	})
 	// Also count the rows of deleted links, whose removal is scheduled.
 	table.Scan(c.r, []byte{tableDue}, func(k, _ []byte) bool {
-		_, kind, id := splitDueKey(k)
+		_, kind, id := splitScheduledRemovalKey(k)
 		if kind != dueClicks {
 			return true // not a removal of clicks; check.checkRemovals checks the row
 		}
@@ -87,7 +87,7 @@ func (c *check) checkVisitors() {
 		}
 		last = append(last[:0], k[:1+4+n+1]...)
 		day, link := int32(binary.BigEndian.Uint32(k[1:])), string(k[1+4:1+4+n])
-		c.requireRemoval(visitorErasureTime(day), dueDay, dayID(day), "a day with visitors")
+		c.expectScheduledRemoval(visitorErasureTime(day), dueDay, dayID(day), "a day with visitors")
 		if _, there := links.Get(c.r, link); there {
 			c.expectRow(linkDayKey(link, day), nil, "day %d of short link %s, which has visitors", day, link)
 		}
@@ -98,6 +98,6 @@ func (c *check) checkVisitors() {
 // checkSalts checks that each daily salt, which is used to hash the visitors of short links, is scheduled for erasure.
 func (c *check) checkSalts() {
 	forEachRecord(c, tableSalts, func(_ []byte, s Salt) {
-		c.requireRemoval(visitorErasureTime(s.Day), dueDay, dayID(s.Day), "a day with a salt")
+		c.expectScheduledRemoval(visitorErasureTime(s.Day), dueDay, dayID(s.Day), "a day with a salt")
 	})
 }

@@ -13,8 +13,8 @@ const (
 	ownedMax  = 100_000 // pastes of one account; also its short links, and its notes. Includes expired ones that are not removed yet
 )
 
-// requireIDFree refuses an id that a paste, short link or note has or ever had.
-func (t *tx) requireIDFree(id string) {
+// requireIDNeverIssued refuses an id that a paste, short link or note has or ever had.
+func (t *tx) requireIDNeverIssued(id string) {
 	refuseInvalidIf(id == "" || len(id) > issuedMax || strings.ContainsRune(id, 0), "id", "1 to 64 bytes without a zero")
 	refuseIf(table.Has(t, key(tableIssued).str(id)), storage.KindConflict, "id_taken")
 }
@@ -22,16 +22,16 @@ func (t *tx) requireIDFree(id string) {
 // markIDIssued marks an id as used, for ever.
 func (t *tx) markIDIssued(id string) { t.Set(key(tableIssued).str(id), nil) }
 
-func requireBelowOwnedLimit(owned int64) {
+func requireBelowItemLimit(owned int64) {
 	if owned < ownedMax {
 		return
 	}
 	refuse(storage.KindInvalid, "owned_limit_reached", map[string]any{"limit": int64(ownedMax)})
 }
 
-// creationIndex returns the log index to store in a new paste or short link. Lists use it to order items
+// logIndexForNewRecord returns the log index to store in a new paste or short link. Lists use it to order items
 // that were created in the same second.
-func (t *tx) creationIndex() uint64 {
+func (t *tx) logIndexForNewRecord() uint64 {
 	if t.level() < Level2 {
 		return 0
 	}

@@ -70,7 +70,7 @@ var links = declareTable(records[Link]{
 	count:   func(c *Counts) *int64 { return &c.Links },
 	removal: dueLink, expiry: func(l Link) int64 { return l.Expires },
 	removed: func(t *tx, l Link) {
-		t.countLink(l, -1)
+		t.adjustLinkCount(l, -1)
 		// The click counters can have too many rows for one command, so [Sweep] commands remove them later.
 		if l.Clicks != 0 {
 			t.scheduleRemoval(t.now.Settled, dueClicks, []byte(l.ID))
@@ -82,8 +82,8 @@ var links = declareTable(records[Link]{
 	},
 })
 
-// countLink adds a link to its account's counters if n is 1, and subtracts it if n is -1.
-func (t *tx) countLink(l Link, n int64) {
+// adjustLinkCount adds a link to its account's counters if n is 1, and subtracts it if n is -1.
+func (t *tx) adjustLinkCount(l Link, n int64) {
 	a := t.mustGetOwner(l.Account)
 	a.Links += n
 	a.Free.References += n * l.References
@@ -96,20 +96,20 @@ func (l Link) isLive(now int64) bool { return l.Expires == 0 || l.Expires > now 
 func (t *tx) createLink(h Header, c CreateLink) Link {
 	requireOwnAccount(h, c.Account)
 	requireOperatorImport(h, c.Account, c.Imported)
-	t.requireIDFree(c.ID)
+	t.requireIDNeverIssued(c.ID)
 	t.requireFutureExpiry(c.Expires)
 	a, ok := t.getAccount(c.Account)
 	refuseMissingIf(!ok)
 	refuseIf(isDestinationBlocked(t, c.Target), storage.KindForbidden, "content_blocked")
-	requireBelowOwnedLimit(a.Links)
+	requireBelowItemLimit(a.Links)
 	l := Link{
-		ID: c.ID, Target: c.Target, Title: c.Title, Account: c.Account, Created: c.Created, Expires: c.Expires, DeleteKey: c.DeleteKey, Index: t.creationIndex(),
+		ID: c.ID, Target: c.Target, Title: c.Title, Account: c.Account, Created: c.Created, Expires: c.Expires, DeleteKey: c.DeleteKey, Index: t.logIndexForNewRecord(),
 	}
 	if t.level() >= Level3 {
 		l.References = quotaCostOfText(len(l.Target) + len(l.Title))
 		t.requireWithinQuotas(a, 0, l.References, true)
 	}
-	t.countLink(l, 1)
+	t.adjustLinkCount(l, 1)
 	t.markIDIssued(l.ID)
 	links.put(t, l)
 	return l
@@ -131,7 +131,7 @@ func (t *tx) deleteLink(_ Header, c DeleteLink) Link {
 func (t *tx) updateLink(_ Header, c UpdateLink) Link {
 	l, ok := t.findLiveLink(c.ID)
 	refuseMissingIf(!ok || isDestinationBlocked(t, l.Target))
-	t.countLink(l, -1)
+	t.adjustLinkCount(l, -1)
 	if c.Target != nil && *c.Target != l.Target {
 		refuseIf(isDestinationBlocked(t, *c.Target), storage.KindForbidden, "content_blocked")
 		// The target can't change while abuse reports are pending. If the operator dismissed earlier reports, forget
@@ -150,7 +150,7 @@ func (t *tx) updateLink(_ Header, c UpdateLink) Link {
 	a := t.mustGetOwner(l.Account)
 	l.References = quotaCostOfText(len(l.Target) + len(l.Title))
 	t.requireWithinQuotas(a, 0, l.References, true)
-	t.countLink(l, 1)
+	t.adjustLinkCount(l, 1)
 	links.put(t, l)
 	return l
 }

@@ -19,7 +19,7 @@ import (
 // lists declares the local index that is used to list pastes, notes and short links, and by [liveKeys].
 var lists = &table.Derived{
 	What: "the index for lists of pastes, notes, short links and keys", Format: 3, // format 2 added notes, 3 added keys
-	Tables: []byte{tablePastes, tableNotes, tableLinks, tableKeys}, Row: listRow,
+	Tables: []byte{tablePastes, tableNotes, tableLinks, tableKeys}, Row: listIndexRow,
 }
 
 // listedBytes is the size of a value in the index that lists pastes, notes and links, not counting the file name.
@@ -36,28 +36,28 @@ type Listed struct {
 	Modified int64  // of an object, in Unix milliseconds
 }
 
-func listKey(letter byte, account string) keyBuilder {
+func listIndexPrefix(letter byte, account string) keyBuilder {
 	return append(make(keyBuilder, 0, 128), table.DerivedPrefix...).byte(letter).str(account)
 }
 
-// listRow returns the row of the index for a record of one of the tables in lists.Tables. The key is
+// listIndexRow returns the row of the index for a record of one of the tables in lists.Tables. The key is
 // nil for records that are in no list: pastes without an owner, and notes without content.
-func listRow(letter byte, record []byte) (k, v []byte) {
+func listIndexRow(letter byte, record []byte) (k, v []byte) {
 	switch letter {
 	case tableKeys:
 		return liveKeyRow(table.Decode[Key](nil, record)), nil
 	case tableLinks:
 		l := table.Decode[Link](nil, record)
-		k = listKey(letter, l.Account).timeDesc(l.Created).u64(^l.Index).str(l.ID)
+		k = listIndexPrefix(letter, l.Account).timeDesc(l.Created).u64(^l.Index).str(l.ID)
 		return k, encodeListValue(l.Expires, 0, l.Clicks, destinationKey(l.Target)[1:], l.Title+" "+l.Target)
 	case tableNotes:
 		if n := table.Decode[Note](nil, record); n.HasContent() {
-			k = listKey(letter, n.Account).timeDesc(n.Created).u64(0).str(n.Hash)
+			k = listIndexPrefix(letter, n.Account).timeDesc(n.Created).u64(0).str(n.Hash)
 			return k, encodeListValue(n.Expires, n.CID.Size(), n.Views, key(tableBlobs).cid(n.CID)[1:], n.Title)
 		}
 	case tablePastes:
 		if p := table.Decode[Paste](nil, record); p.Account != anonymous {
-			k = listKey(letter, p.Account).timeDesc(p.Created).u64(^p.Index).str(p.ID)
+			k = listIndexPrefix(letter, p.Account).timeDesc(p.Created).u64(^p.Index).str(p.ID)
 			return k, encodeListValue(p.Expires, p.CID.Size(), p.Views, key(tableBlobs).cid(p.CID)[1:], p.Filename)
 		}
 	}
@@ -69,7 +69,7 @@ func listRow(letter byte, record []byte) (k, v []byte) {
 func encodeListValue(expires, size, uses int64, content []byte, filename string) []byte {
 	expires = cmp.Or(expires, never)
 	v := make([]byte, 0, listedBytes+len(filename))
-	for _, n := range []uint64{uint64(expires), uint64(size), uint64(uses), takedownTag(content)} {
+	for _, n := range []uint64{uint64(expires), uint64(size), uint64(uses), takedownChecksum(content)} {
 		v = binary.BigEndian.AppendUint64(v, n)
 	}
 	return append(v, filename...)
@@ -77,14 +77,14 @@ func encodeListValue(expires, size, uses int64, content []byte, filename string)
 
 var takedownTable = crc64.MakeTable(crc64.ECMA)
 
-// takedownTag returns a 64-bit checksum of a CID, or of the hash of a link's destination. Listings compare these checksums
-// to find the entries that may have been taken down.
-func takedownTag(content []byte) uint64 { return crc64.Checksum(content, takedownTable) }
+// takedownChecksum returns a 64-bit checksum of a CID, or of the hash of a link's destination. Listings compare these
+// checksums to find the entries that may have been taken down.
+func takedownChecksum(content []byte) uint64 { return crc64.Checksum(content, takedownTable) }
 
 // ListPastes calls each for every paste of an account, newest first. It leaves out pastes that have
 // expired at the time now, in Unix milliseconds, or are taken down.
 func (f *FSM) ListPastes(account string, now int64, each func(Listed)) error {
-	return f.scanList("ListPastes", listKey(tablePastes, account), now, each, func(r table.Reader, id string) bool {
+	return f.scanList("ListPastes", listIndexPrefix(tablePastes, account), now, each, func(r table.Reader, id string) bool {
 		_, found := readPaste(r, id, now)
 		return found
 	})
@@ -92,7 +92,7 @@ func (f *FSM) ListPastes(account string, now int64, each func(Listed)) error {
 
 // ListLinks is like ListPastes, for short links.
 func (f *FSM) ListLinks(account string, now int64, each func(Listed)) error {
-	return f.scanList("ListLinks", listKey(tableLinks, account), now, each, func(r table.Reader, id string) bool {
+	return f.scanList("ListLinks", listIndexPrefix(tableLinks, account), now, each, func(r table.Reader, id string) bool {
 		_, found := readLink(r, id, now)
 		return found
 	})
@@ -100,7 +100,7 @@ func (f *FSM) ListLinks(account string, now int64, each func(Listed)) error {
 
 // ListNotes is like ListPastes, for notes with content.
 func (f *FSM) ListNotes(account string, now int64, each func(Listed)) error {
-	return f.scanList("ListNotes", listKey(tableNotes, account), now, each, func(r table.Reader, id string) bool {
+	return f.scanList("ListNotes", listIndexPrefix(tableNotes, account), now, each, func(r table.Reader, id string) bool {
 		n, found := readNote(r, id)
 		return found && n.HasContent()
 	})
@@ -108,7 +108,7 @@ func (f *FSM) ListNotes(account string, now int64, each func(Listed)) error {
 
 func (f *FSM) scanList(op string, prefix []byte, now int64, each func(Listed), find func(r table.Reader, id string) bool) error {
 	return f.viewSnapshot(op, func(r table.Reader) {
-		takenDown := takedownTags(r)
+		takenDown := takedownChecksums(r)
 		table.Scan(r, prefix, func(k, v []byte) bool {
 			if len(k) <= len(prefix)+2*8 || len(v) < listedBytes {
 				table.AbortDamaged("key %x", k)
@@ -132,29 +132,29 @@ func (f *FSM) scanList(op string, prefix []byte, now int64, each func(Listed), f
 	})
 }
 
-// takedownTags returns a map with one key, a checksum from takedownTag, for each CID or link target that was ever taken
-// down. The values are nil; the caller uses them to cache whether the takedown was lifted.
-func takedownTags(r table.Reader) map[uint64]*bool {
+// takedownChecksums returns a map with one key, a checksum from takedownChecksum, for each CID or link target that was
+// ever taken down. The values are nil; the caller uses them to cache whether the takedown was lifted.
+func takedownChecksums(r table.Reader) map[uint64]*bool {
 	tags := map[uint64]*bool{}
 	table.Scan(r, []byte{tableTakedowns}, func(k, _ []byte) bool {
 		if len(k) < 1+8 {
 			table.AbortDamaged("key %x", k)
 		}
-		tags[takedownTag(k[1+8:])] = nil
+		tags[takedownChecksum(k[1+8:])] = nil
 		return true
 	})
 	return tags
 }
 
-// checkLists checks that the local list index matches the records.
-func (c *check) checkLists() {
+// checkListIndex checks that the local list index matches the records.
+func (c *check) checkListIndex() {
 	if !lists.IsUpToDate(c.r) {
 		return // the node will build it
 	}
 	want := 0
 	for _, letter := range lists.Tables {
 		c.scanTable(letter, func(k, record []byte) {
-			if at, v := listRow(letter, record); at != nil {
+			if at, v := listIndexRow(letter, record); at != nil {
 				want++
 				c.expectRow(at, v, "entry of %s in the index for lists", bytes.TrimSuffix(k[1:], []byte{0}))
 			}

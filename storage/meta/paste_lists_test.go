@@ -47,10 +47,10 @@ func TestListsAreBuilt(t *testing.T) {
 			b := db.NewBatch()
 			err := b.Set(table.DerivedPrefix, append([]byte{lists.Format}, make([]byte, 16)...), nil)
 			if err == nil {
-				err = b.Delete(listKey(tablePastes, "ann").timeDesc(testStart).u64(^uint64(0)).str("p1"), nil)
+				err = b.Delete(listIndexPrefix(tablePastes, "ann").timeDesc(testStart).u64(^uint64(0)).str("p1"), nil)
 			}
 			if err == nil {
-				err = b.Set(listKey(tablePastes, "ann").timeDesc(testStart).u64(^uint64(0)).str("gone"), encodeListValue(0, 1, 2, nil, ""), nil)
+				err = b.Set(listIndexPrefix(tablePastes, "ann").timeDesc(testStart).u64(^uint64(0)).str("gone"), encodeListValue(0, 1, 2, nil, ""), nil)
 			}
 			if err == nil {
 				err = b.Commit(pebble.Sync)
@@ -113,7 +113,7 @@ func TestCheckFindsFalseLists(t *testing.T) {
 	t.Parallel()
 	w := newCluster(t)
 	w.must(w.paste("p1", "ann", sized(5, 1)))
-	k := listKey(tablePastes, "ann").timeDesc(testStart).u64(^uint64(0))
+	k := listIndexPrefix(tablePastes, "ann").timeDesc(testStart).u64(^uint64(0))
 	for _, c := range []struct{ id, want string }{
 		{"p1", "metadata: entry of p1 in the index for lists names another one"},
 		{"p2", "metadata: the index for lists has 2 entries, want 1"},

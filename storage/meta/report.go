@@ -84,7 +84,7 @@ func (t *tx) addReport(_ Header, c AddReport) none {
 	s, ok := readItemDetails(t, c.Item, t.now.Date)
 	refuseMissingIf(!ok || s.Item != c.Item || s.Private || s.Blocked)
 	r, _ := table.Get[Reported](t, c.Item.reportKey())
-	refuseMissingIf(t.cache.settings.hidesReported(r))
+	refuseMissingIf(t.cache.settings.shouldHideReportedItem(r))
 	if len(r.Reports) == 0 {
 		refuseIf(t.counts.Reports >= ReportedMax, storage.KindUnavailable, "reports_full")
 		t.counts.Reports++
@@ -103,8 +103,8 @@ func (t *tx) addReport(_ Header, c AddReport) none {
 	return none{}
 }
 
-// hidesReported reports whether a reported item is hidden from visitors.
-func (s Settings) hidesReported(r Reported) bool { return r.Hidden && s.HideAfterReports > 0 }
+// shouldHideReportedItem reports whether a reported item is hidden from visitors.
+func (s Settings) shouldHideReportedItem(r Reported) bool { return r.Hidden && s.HideAfterReports > 0 }
 
 func (t *tx) dismissReports(_ Header, c DismissReports) int64 {
 	refuseInvalidIf(len(c.Items) > DismissMax, "items", "at most 200")
@@ -176,7 +176,7 @@ func (f *FSM) IsHidden(i Item) (bool, error) {
 		return false, nil
 	}
 	r, _, err := f.ReportsOf(i)
-	return s.settings.hidesReported(r), err
+	return s.settings.shouldHideReportedItem(r), err
 }
 
 // StaleReports returns up to [DismissMax] reported items that are deleted, expired or taken down at the

@@ -90,9 +90,9 @@ type partitionsRecord struct {
 	Partitions  PartitionSet `cbor:"3,keyasint"`
 }
 
-// putRingStatus records the current time as the time of the last ring change. The callback `change`,
+// recordRingChangeTime records the current time as the time of the last ring change. The callback `change`,
 // if not nil, edits the other fields of the status.
-func (t *tx) putRingStatus(change func(*ringStatus)) {
+func (t *tx) recordRingChangeTime(change func(*ringStatus)) {
 	n := t.cache.ringStatus
 	n.Since = t.now.Running
 	if change != nil {
@@ -128,7 +128,7 @@ func (t *tx) setRing(_ Header, c SetRing) none {
 		name = singleRing
 	}
 	table.Put(t, singletonKey(name), c.Ring)
-	t.putRingStatus(nil)
+	t.recordRingChangeTime(nil)
 	t.reloadCache()
 	return none{}
 }
@@ -170,7 +170,7 @@ func (t *tx) recordPartitionsSynced(_ Header, c PartitionsSynced) Handover {
 	if len(c.Partitions) > 0 {
 		t.addSyncedPartitions(c)
 	}
-	reports := partitionReports(t, next.Version)
+	reports := syncedPartitionsByNode(t, next.Version)
 	h := Handover{}
 	flip := NewPartitionSet()
 	for p := range storage.Partitions {
@@ -189,7 +189,7 @@ func (t *tx) recordPartitionsSynced(_ Header, c PartitionsSynced) Handover {
 		t.finishRingChange(next)
 	case h.Flipped > 0:
 		table.Put(t, singletonKey(singleRing), mergeRings(t.cache.ring, next, flip))
-		t.putRingStatus(func(n *ringStatus) { n.Mixed = true })
+		t.recordRingChangeTime(func(n *ringStatus) { n.Mixed = true })
 	default:
 		return h
 	}
@@ -211,8 +211,8 @@ func (t *tx) addSyncedPartitions(c PartitionsSynced) {
 	table.Put(t, at, report)
 }
 
-// partitionReports returns the partitions that each node has finished copying for the ring with this version.
-func partitionReports(r table.Reader, version uint64) map[storage.NodeID]partitionsRecord {
+// syncedPartitionsByNode returns the partitions that each node has finished copying for the ring with this version.
+func syncedPartitionsByNode(r table.Reader, version uint64) map[storage.NodeID]partitionsRecord {
 	reports := map[storage.NodeID]partitionsRecord{}
 	table.Scan(r, []byte{tableSynced}, func(k, v []byte) bool {
 		rec := table.Decode[partitionsRecord](k, v)
@@ -277,7 +277,7 @@ func mergeRings(cur, next *storage.Ring, flip PartitionSet) storage.Ring {
 func (t *tx) finishRingChange(next *storage.Ring) {
 	t.dropNextRing()
 	table.Put(t, singletonKey(singleRing), *next)
-	t.putRingStatus(func(n *ringStatus) { n.Mixed = false })
+	t.recordRingChangeTime(func(n *ringStatus) { n.Mixed = false })
 }
 
 // dropNextRing removes the pending placement ring, and the nodes' reports of what they have copied for it.
@@ -298,7 +298,7 @@ func (t *tx) abortRing(_ Header, c AbortRing) none {
 	next := t.cache.next
 	refuseIf(next == nil || next.Version != c.Version, storage.KindConflict, "ring_changed")
 	t.abortNextRing()
-	t.putRingStatus(nil)
+	t.recordRingChangeTime(nil)
 	t.reloadCache()
 	return none{}
 }
@@ -318,7 +318,7 @@ func (t *tx) holdRing(_ Header, c HoldRing) none {
 	if c.Hold == t.cache.ringStatus.Held && t.cache.next == nil {
 		return none{}
 	}
-	t.putRingStatus(func(n *ringStatus) { n.Held = c.Hold })
+	t.recordRingChangeTime(func(n *ringStatus) { n.Held = c.Hold })
 	t.reloadCache()
 	return none{}
 }
@@ -354,18 +354,18 @@ func (f *FSM) RingChange() RingChange {
 	return c
 }
 
-// PartitionsToReport returns the version of the next placement ring, and the partitions that a node must still copy and
+// UnsyncedPartitions returns the version of the next placement ring, and the partitions that a node must still copy and
 // report for it. It omits partitions that the node has reported, or whose owners are the same in both rings.
 // `incarnation` is the number that changes when the node's disk is replaced. If no ring change is in progress, the
 // result is version 0 and no partitions.
-func (f *FSM) PartitionsToReport(id storage.NodeID, incarnation uint64) (version uint64, partitions []int, err error) {
+func (f *FSM) UnsyncedPartitions(id storage.NodeID, incarnation uint64) (version uint64, partitions []int, err error) {
 	s := f.state.Load()
 	if s.next == nil {
 		return 0, nil, nil
 	}
 	var reports map[storage.NodeID]partitionsRecord
 	err = f.view("ToSync", func(r table.Reader) {
-		reports = partitionReports(r, s.next.Version)
+		reports = syncedPartitionsByNode(r, s.next.Version)
 	})
 	if err != nil {
 		return 0, nil, err

@@ -81,11 +81,11 @@ func TestHandOverByPartition(t *testing.T) {
 		}
 	}
 	equal(t, "said again", w.synced("n4", 2, partitionSet(5)), Handover{Left: storage.Partitions - 2})
-	version, left, err := w.f.PartitionsToReport("n4", 1)
+	version, left, err := w.f.UnsyncedPartitions("n4", 1)
 	if err != nil || version != 2 || len(left) != storage.Partitions-2 || slices.Contains(left, 5) {
 		t.Fatalf("n4 still has to say %d partitions of ring %d: %v", len(left), version, err)
 	}
-	if _, all, err := w.f.PartitionsToReport("n4", 2); err != nil || len(all) != 0 {
+	if _, all, err := w.f.UnsyncedPartitions("n4", 2); err != nil || len(all) != 0 {
 		t.Errorf("a blank n4 still has to say %d partitions: the ring does not name it", len(all))
 	}
 	if err := restore(w.f, snapshotOf(t, w.f)); err != nil {
@@ -147,7 +147,7 @@ func TestBlankNodeIsAnother(t *testing.T) {
 	if cur.SameOwners(&next, 3) {
 		t.Error("a blank node counts as the owner that it was")
 	}
-	if v, left, err := w.f.PartitionsToReport("n4", 2); err != nil || v != 4 || len(left) != storage.Partitions {
+	if v, left, err := w.f.UnsyncedPartitions("n4", 2); err != nil || v != 4 || len(left) != storage.Partitions {
 		t.Errorf("the blank node has to say %d partitions of ring %d: %v", len(left), v, err)
 	}
 	w.must(PartitionsSynced{Node: "n4", Incarnation: 2, Version: 4, Partitions: partitionSet(100)})
@@ -344,7 +344,7 @@ func (m *ringModel) ring(*rapid.T) {
 // and report them.
 func (m *ringModel) report(rt *rapid.T) {
 	id := rapid.SampledFrom(m.nodes).Draw(rt, "node")
-	version, left, err := m.f.PartitionsToReport(id, 1)
+	version, left, err := m.f.UnsyncedPartitions(id, 1)
 	if err != nil {
 		rt.Fatal(err)
 	}

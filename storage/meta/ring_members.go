@@ -72,7 +72,7 @@ func (t *tx) putNode(_ Header, c PutNode) Node {
 		return n
 	}
 	if t.level() >= Level4 && known && n.Capacity == 0 {
-		refuseIf(t.cache.neededForCopies(n.ID), storage.KindConflict, CodeNeededForCopies)
+		refuseIf(t.cache.isNeededForReplicas(n.ID), storage.KindConflict, CodeNeededForCopies)
 	}
 	table.Put(t, nodeKey(n.ID), n)
 	if !known {
@@ -89,8 +89,8 @@ func (t *tx) putNode(_ Header, c PutNode) Node {
 // content would then have fewer copies.
 const CodeNeededForCopies = "needed_for_copies"
 
-// storingWithout returns how many members other than `id` store content and are to stay.
-func (c *cached) storingWithout(id storage.NodeID) int {
+// countOtherStorageNodes returns how many members other than `id` store content and are to stay.
+func (c *cached) countOtherStorageNodes(id storage.NodeID) int {
 	storing := 0
 	for _, n := range c.nodes {
 		_, leaves := c.draining[n.ID]
@@ -102,15 +102,19 @@ func (c *cached) storingWithout(id storage.NodeID) int {
 	return storing
 }
 
-func (c *cached) neededForCopies(id storage.NodeID) bool {
-	return c.nodes[id].Capacity > 0 && c.storingWithout(id) < c.settings.Copies
+func (c *cached) isNeededForReplicas(id storage.NodeID) bool {
+	return c.nodes[id].Capacity > 0 && c.countOtherStorageNodes(id) < c.settings.Copies
 }
 
-// StoringWithout returns how many members other than `id` store content and are to stay.
-func (f *FSM) StoringWithout(id storage.NodeID) int { return f.state.Load().storingWithout(id) }
+// CountOtherStorageNodes returns how many members other than `id` store content and are to stay.
+func (f *FSM) CountOtherStorageNodes(id storage.NodeID) int {
+	return f.state.Load().countOtherStorageNodes(id)
+}
 
-// NeededForCopies reports whether content would have fewer copies if a member stopped storing any.
-func (f *FSM) NeededForCopies(id storage.NodeID) bool { return f.state.Load().neededForCopies(id) }
+// IsNeededForReplicas reports whether content would have fewer copies if a member stopped storing any.
+func (f *FSM) IsNeededForReplicas(id storage.NodeID) bool {
+	return f.state.Load().isNeededForReplicas(id)
+}
 
 func (t *tx) removeNode(_ Header, c RemoveNode) none {
 	n, known := t.cache.nodes[c.ID]

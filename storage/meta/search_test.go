@@ -193,7 +193,7 @@ func (s *search) intern(x *tx) *searchState {
 	at := &state{cached: *st.cache, now: clock.Times{}.After(st.time * 1000)}
 	for n, id := range searchIDs {
 		for c, cid := range s.cids {
-			st.stands[n][c] = at.standing(id, cid)
+			st.stands[n][c] = at.erasureStanding(id, cid)
 			if v, ok := st.kv[string(key(tableBlobs).cid(cid))]; ok {
 				var b blobRecord
 				if err := table.Unmarshal([]byte(v), &b); err != nil {

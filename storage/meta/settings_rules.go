@@ -55,7 +55,7 @@ var settingRules = []settingRule{
 	{name: "admin_api", text: "Whether the public port serves the admin API. The admin port always does."},
 	{name: "unlimited_ok", level: Level2, text: "Whether to suppress the health warning about missing limits."},
 	{name: "hide_after_reports", wrong: func(s *Settings) string {
-		return wantUnless(s.HideAfterReports != 1, "0, or 2 to 10: one person alone must not hide anything")
+		return requirementIfViolated(s.HideAfterReports != 1, "0, or 2 to 10: one person alone must not hide anything")
 	}},
 
 	{name: "hashbin.plain_uploads", level: Level2, text: "Whether uploads with neither X-Content-Hash nor X-Retention-Days are accepted, and kept for a month."},
@@ -126,7 +126,7 @@ var settingRules = []settingRule{
 		// Check only the length. The proposing node has parsed the IP prefixes; Apply must not depend on a
 		// library's parser.
 		bad := slices.ContainsFunc(s.Paste69.FetchDeny, func(p string) bool { return p == "" || len(p) > prefixMax })
-		return wantUnless(!bad, "prefixes of addresses, as 192.0.2.0/24")
+		return requirementIfViolated(!bad, "prefixes of addresses, as 192.0.2.0/24")
 	}},
 	{name: "paste69.enabled", text: "Whether the Paste69 API and its pages are served."},
 	{name: "paste69.anonymous_uploads", text: "Whether pastes can be created without a key."},
@@ -167,7 +167,7 @@ const (
 // process notes in memory.
 const noteBytesMax = 64 << 20
 
-func wantUnless(ok bool, want string) string {
+func requirementIfViolated(ok bool, want string) string {
 	if ok {
 		return ""
 	}
@@ -175,7 +175,7 @@ func wantUnless(ok bool, want string) string {
 }
 
 func checkRange(v, minimum, maximum int64) string {
-	return wantUnless(minimum <= v && v <= maximum, fmt.Sprintf("%d to %d", minimum, maximum))
+	return requirementIfViolated(minimum <= v && v <= maximum, fmt.Sprintf("%d to %d", minimum, maximum))
 }
 
 func formatAlternatives(all []string) string {
@@ -234,7 +234,7 @@ func checkSettings(s *Settings) error {
 		case r.wrong != nil:
 			want = r.wrong(s)
 		case r.choices != nil:
-			want = wantUnless(slices.Contains(r.choices, v.String()), formatAlternatives(r.choices))
+			want = requirementIfViolated(slices.Contains(r.choices, v.String()), formatAlternatives(r.choices))
 		case r.maximum == 0:
 		case v.CanInt():
 			want = checkRange(v.Int(), r.lowerBound(s), r.maximum)

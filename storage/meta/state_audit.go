@@ -71,10 +71,10 @@ func (f *FSM) Audit(ctx context.Context) (AuditReport, error) {
 }
 
 func (a *audit) steps() []func(table.Reader) {
-	return []func(table.Reader){a.checkEntries, a.countReferences, a.countDeleted, a.countObjects, a.countUploads, a.countLinks, a.countFilenames, a.countResults, a.checkAccounts, a.checkAnonymous, a.checkBins}
+	return []func(table.Reader){a.checkLedgerEntries, a.countReferences, a.countDeletedContent, a.countObjects, a.countUploads, a.countLinks, a.countFilenames, a.countIdempotentResults, a.checkAccounts, a.checkAnonymousUsage, a.checkBins}
 }
 
-func (a *audit) checkEntries(r table.Reader) {
+func (a *audit) checkLedgerEntries(r table.Reader) {
 	table.Scan(r, []byte{tableEntries}, func(k, v []byte) bool {
 		e := table.Decode[Entry](k, v)
 		if e.AmountCents <= 0 || e.Debit == e.Credit {
@@ -125,7 +125,7 @@ func (a *audit) countReferences(r table.Reader) {
 		}
 		a.used[account] += storedBytes(id.cid)
 		if ref.Class != classNone {
-			a.countUsage(account, func(u *Account) { u.usageOfClass(ref.Class).addReferences(id.cid, 1) })
+			a.updateRecomputedUsage(account, func(u *Account) { u.usageOfClass(ref.Class).addReferences(id.cid, 1) })
 		}
 		b, ok := readBlobRecord(r, id.cid)
 		if !ok || b.References < 1 {
@@ -138,7 +138,7 @@ func (a *audit) countLinks(r table.Reader) {
 	table.Scan(r, []byte{tableLinks}, func(k, v []byte) bool {
 		l := table.Decode[Link](k, v)
 		a.linked[l.Account]++
-		a.countUsage(l.Account, func(u *Account) { u.Free.References += l.References })
+		a.updateRecomputedUsage(l.Account, func(u *Account) { u.Free.References += l.References })
 		return true
 	})
 }
@@ -169,8 +169,8 @@ func (a *audit) checkAccounts(r table.Reader) {
 	})
 }
 
-// checkAnonymous checks the counters of content that was uploaded without an account.
-func (a *audit) checkAnonymous(r table.Reader) {
+// checkAnonymousUsage checks the counters of content that was uploaded without an account.
+func (a *audit) checkAnonymousUsage(r table.Reader) {
 	all := readAnonymousAccount(r)
 	if all.UsedBytes != a.used[anonymous] {
 		table.AbortOnError(fmt.Errorf("anonymous references use %d bytes, they say %d", all.UsedBytes, a.used[anonymous]))

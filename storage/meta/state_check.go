@@ -57,12 +57,12 @@ func (f *FSM) Check(ctx context.Context, problem func(string)) error {
 	err := f.db.ViewSnapshot(func(r table.Reader) {
 		c := &check{r: r, problem: problem, refs: map[storage.CID]int64{}}
 		for _, step := range []func(){
-			c.checkHashes, c.loadScheduledRemovals, c.checkAccounts, c.checkReferences, c.checkBlobs, c.checkEntries, c.checkStoredResults, c.checkMembers, c.checkCounts,
-			c.checkPastes, c.checkLists, c.checkClicks, c.checkRemovals, c.checkBucketObjects, c.checkDeclaredTables, c.checkVersions, c.checkBinAccounts,
-			c.checkNotes, c.checkTokens, c.checkAccountNumbers, c.checkReports, c.checkUploads, c.checkCallResults, c.checkEvents, c.checkFilenames,
+			c.checkHashes, c.loadScheduledRemovals, c.checkAccounts, c.checkReferences, c.checkBlobs, c.checkLedger, c.checkStoredResults, c.checkMembers, c.checkCounts,
+			c.checkPastes, c.checkListIndex, c.checkClicks, c.checkRemovals, c.checkBucketObjects, c.checkDeclaredTables, c.checkVersions, c.checkBinAccounts,
+			c.checkNotes, c.checkTokens, c.checkAccountNumbers, c.checkReports, c.checkUploads, c.checkStoredS3Results, c.checkEvents, c.checkFilenames,
 		} {
 			table.AbortOnError(ctx.Err())
-			c.tryOrReport(step)
+			c.runAndReportDamage(step)
 		}
 	})
 	switch {
@@ -83,8 +83,9 @@ func (c *check) reportProblem(format string, args ...any) {
 	c.problem("metadata: " + fmt.Sprintf(format, args...))
 }
 
-// tryOrReport calls `visit`. If that finds damaged data, tryOrReport reports the problem and the check continues.
-func (c *check) tryOrReport(visit func()) {
+// runAndReportDamage calls `visit`. If that finds damaged data, runAndReportDamage reports the problem and the check
+// continues.
+func (c *check) runAndReportDamage(visit func()) {
 	if err := table.Try(visit); errors.Is(err, table.ErrDamaged) {
 		c.reportProblem("%v", err)
 	} else {
@@ -124,7 +125,7 @@ func (c *check) checkHashes() {
 // scanTable calls `visit` for each row of a table. It reports and skips a damaged row.
 func (c *check) scanTable(letter byte, visit func(k, v []byte)) {
 	table.Scan(c.r, []byte{letter}, func(k, v []byte) bool {
-		c.tryOrReport(func() { visit(k, v) })
+		c.runAndReportDamage(func() { visit(k, v) })
 		return true
 	})
 }
@@ -266,9 +267,9 @@ func (c *check) checkBlobs() {
 	c.expectRowCount(tableCondemned, condemned, "the queue of condemned blobs")
 }
 
-// checkEntries checks the ledger's indexes, and runs the steps of [FSM.Audit]: balances and counters must
+// checkLedger checks the ledger's indexes, and runs the steps of [FSM.Audit]: balances and counters must
 // match their records, and debits must equal credits.
-func (c *check) checkEntries() {
+func (c *check) checkLedger() {
 	var sides, deposits int64
 	forEachRecord(c, tableEntries, func(_ []byte, e Entry) {
 		if e.isDeposit() {

@@ -142,7 +142,7 @@ func TestCheckFindsWhatDisagrees(t *testing.T) {
 		"0 pastes are counted and 1 there": func(x *tx) {
 			x.counts.Pastes--
 			table.Put(x, singletonKey(singleCounts), x.counts)
-			x.finishEntry()
+			x.storeClockAndCounts()
 		},
 		"account ann counts 2 pastes and 1 short links, and has 1 and 1": func(x *tx) {
 			a, _ := x.getAccount("ann")

@@ -27,16 +27,16 @@ type records[T any] struct {
 type declared interface {
 	dueKind() byte
 	remove(t *tx, id string)
-	expiresAt(r table.Reader, at int64, id string) bool
+	existsWithExpiry(r table.Reader, at int64, id string) bool
 	check(c *check)
 }
 
 // declaredRecords lists every record type that is described by a records[T] value.
 var declaredRecords = []declared{keys, keyRequests, sessions, identities, links, bins, collections, schemaDocs, buckets, bucketTexts, webhooks, activities}
 
-// recordsOfDueKind returns the record type whose scheduled removals are of the kind `kind`, an due constant. It
+// recordTypeForRemovalKind returns the record type whose scheduled removals are of the kind `kind`, an due constant. It
 // returns nil if there is none.
-func recordsOfDueKind(kind byte) declared {
+func recordTypeForRemovalKind(kind byte) declared {
 	for _, d := range declaredRecords {
 		if d.dueKind() == kind {
 			return d
@@ -49,7 +49,7 @@ func declareTable[T any](d records[T]) *records[T] {
 	if rows := d.Rows; d.removal != 0 {
 		d.Rows = func(v T) []table.Row {
 			if at := d.expiry(v); at != 0 {
-				return append(rows(v), table.Row{Key: dueKey(at, d.removal, []byte(d.ID(v)))})
+				return append(rows(v), table.Row{Key: scheduledRemovalKey(at, d.removal, []byte(d.ID(v)))})
 			}
 			return rows(v)
 		}
@@ -77,8 +77,8 @@ func (d *records[T]) remove(t *tx, id string) {
 	}
 }
 
-// expiresAt reports whether the record with this id exists and expires exactly at the time `at`.
-func (d *records[T]) expiresAt(r table.Reader, at int64, id string) bool {
+// existsWithExpiry reports whether the record with this id exists and expires exactly at the time `at`.
+func (d *records[T]) existsWithExpiry(r table.Reader, at int64, id string) bool {
 	v, ok := d.Get(r, id)
 	return ok && d.expiry(v) == at
 }

@@ -191,7 +191,7 @@ func (f *FSM) applyBatch(logs []*raft.Log) error {
 			}
 			results = append(results, t.applyEntry(l.Index, l.Data)...)
 			if l.Index%hashEvery == 0 {
-				check = Checkpoint{Index: l.Index, Hash: t.Checkpoint(l.Index)}
+				check = Checkpoint{Index: l.Index, Hash: t.RecordHashCheckpoint(l.Index)}
 			}
 		}
 	})
@@ -370,9 +370,9 @@ func (f *FSM) StateHash() (index uint64, hash [32]byte, err error) {
 	return s.at.Index, s.hash, nil
 }
 
-// Checkpoint returns the newest periodic hash of the state, with its log index, that this node has
+// LastHashCheckpoint returns the newest periodic hash of the state, with its log index, that this node has
 // recorded since it started.
-func (f *FSM) Checkpoint() Checkpoint { return f.state.Load().check }
+func (f *FSM) LastHashCheckpoint() Checkpoint { return f.state.Load().check }
 
 // RecomputeStateHash reads the whole state and compares its hash with the stored one.
 // If they differ, it returns an error of KindCorrupt: a fault of this node's disk or

@@ -40,7 +40,7 @@ type outcome struct {
 // changes and returns the error.
 func (t *tx) runWithRollback(do func()) error {
 	was := t.outcome
-	err := t.Attempt(do)
+	err := t.RunWithRollback(do)
 	if err != nil {
 		t.outcome = was
 	}

@@ -29,9 +29,9 @@ func (r *Replicator) OnCommit(cids []storage.CID) {
 	}
 }
 
-// checkCommitted checks that this node has its copies of a batch of newly committed blobs. It queues the missing ones
-// in r.lacking, to be fetched later.
-func (r *Replicator) checkCommitted(_ context.Context, batch []queued) {
+// checkNewlyCommittedBlobs checks that this node has its copies of a batch of newly committed blobs. It queues the
+// missing ones in r.lacking, to be fetched later.
+func (r *Replicator) checkNewlyCommittedBlobs(_ context.Context, batch []queued) {
 	var missing []storage.CID
 	for _, c := range batch {
 		if !r.canSkipFetch(c.cid) {

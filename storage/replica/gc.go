@@ -98,7 +98,7 @@ func (r *Replicator) RunGarbageCollection(ctx context.Context) {
 	every := cmp.Or(r.o.CollectEvery, collectEvery)
 	var wg sync.WaitGroup
 	defer wg.Wait()
-	wg.Go(func() { r.collector.condemned.run(ctx, r.collectCondemned) })
+	wg.Go(func() { r.collector.condemned.run(ctx, r.eraseCondemnedBlobs) })
 	timer := time.NewTimer(min(collectFirst, every))
 	defer timer.Stop()
 	for {
@@ -111,13 +111,13 @@ func (r *Replicator) RunGarbageCollection(ctx context.Context) {
 		if err := r.CollectGarbage(ctx); err != nil && ctx.Err() == nil {
 			r.o.Logger.Warn("garbage collection failed", "err", err)
 		}
-		timer.Reset(r.collector.listing.pause(every))
+		timer.Reset(r.collector.listing.delayUntilNextPass(every))
 	}
 }
 
-// collectCondemned handles a batch of CIDs that a Condemn command has marked for erasure. It erases
+// eraseCondemnedBlobs handles a batch of CIDs that a Condemn command has marked for erasure. It erases
 // this node's copies, unless the metadata shows that they are still needed.
-func (r *Replicator) collectCondemned(ctx context.Context, batch []queued) {
+func (r *Replicator) eraseCondemnedBlobs(ctx context.Context, batch []queued) {
 	if len(batch) == 0 {
 		r.reclaimSpace(ctx)
 		return
@@ -149,11 +149,11 @@ func (r *Replicator) CollectGarbage(ctx context.Context) error {
 	var errs []error
 	r.collector.listing.reset()
 	for after := (*storage.CID)(nil); ctx.Err() == nil; {
-		page, err := r.collector.listing.list(r.o.Owner.store, after)
+		page, err := r.collector.listing.listPageTimed(r.o.Owner.store, after)
 		if err != nil {
 			return errors.Join(append(errs, err)...)
 		}
-		if err := r.collectPage(ctx, page); err != nil && len(errs) == 0 {
+		if err := r.garbageCollectPage(ctx, page); err != nil && len(errs) == 0 {
 			errs = append(errs, err)
 		}
 		if len(page) < pageSize {
@@ -165,7 +165,7 @@ func (r *Replicator) CollectGarbage(ctx context.Context) error {
 	return errors.Join(append(errs, ctx.Err())...)
 }
 
-func (r *Replicator) collectPage(ctx context.Context, page []storage.BlobInfo) error {
+func (r *Replicator) garbageCollectPage(ctx context.Context, page []storage.BlobInfo) error {
 	cids := make([]storage.CID, len(page))
 	for i := range page {
 		cids[i] = page[i].CID
@@ -184,8 +184,8 @@ func (r *Replicator) collectPage(ctx context.Context, page []storage.BlobInfo) e
 	return g.Wait()
 }
 
-// standing returns the current metadata that decides whether this node must keep its copy of a CID.
-func (r *Replicator) standing(cid storage.CID) (storage.Standing, error) {
+// erasureStanding returns the current metadata that decides whether this node must keep its copy of a CID.
+func (r *Replicator) erasureStanding(cid storage.CID) (storage.Standing, error) {
 	s, err := r.o.Standings([]storage.CID{cid})
 	if err != nil {
 		return storage.Standing{}, err
@@ -199,7 +199,7 @@ func (r *Replicator) eraseIfUnneeded(ctx context.Context, cid storage.CID) error
 	if err != nil || !ok {
 		return err
 	}
-	before, err := r.standing(cid)
+	before, err := r.erasureStanding(cid)
 	if err != nil {
 		return err
 	}
@@ -216,7 +216,7 @@ func (r *Replicator) eraseIfUnneeded(ctx context.Context, cid storage.CID) error
 	defer r.collector.running.Release(1)
 	erased, err := r.o.Owner.store.EraseIf(ctx, cid, func(held storage.BlobInfo) (bool, error) {
 		r.o.Owner.unmarkRecentlyStored(cid)
-		now, err := r.standing(cid)
+		now, err := r.erasureStanding(cid)
 		if err != nil {
 			return false, err
 		}
@@ -264,6 +264,6 @@ func (r *Replicator) isReferenced(cid storage.CID) bool {
 	if r.o.Standings == nil {
 		return true
 	}
-	s, err := r.standing(cid)
+	s, err := r.erasureStanding(cid)
 	return err != nil || s.Referenced
 }

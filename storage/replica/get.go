@@ -51,14 +51,14 @@ func (r *Replicator) Open(ctx context.Context, cid storage.CID, offset, length i
 	return g, nil
 }
 
-// readCandidates returns the nodes to ask for a blob, in this order: this node, then the others.
-func (r *Replicator) readCandidates(cid storage.CID) []storage.NodeID {
-	return append([]storage.NodeID{r.o.Owner.id}, r.otherCandidates(cid)...)
+// nodesToReadFrom returns the nodes to ask for a blob, in this order: this node, then the others.
+func (r *Replicator) nodesToReadFrom(cid storage.CID) []storage.NodeID {
+	return append([]storage.NodeID{r.o.Owner.id}, r.peersToReadFrom(cid)...)
 }
 
-// otherCandidates returns the other nodes to ask for a blob. Owners that seem alive come first, then the other
+// peersToReadFrom returns the other nodes to ask for a blob. Owners that seem alive come first, then the other
 // owners. Nodes that timed out recently (within lateAgain) come last.
-func (r *Replicator) otherCandidates(cid storage.CID) []storage.NodeID {
+func (r *Replicator) peersToReadFrom(cid storage.CID) []storage.NodeID {
 	cur, next := r.o.Placement.Rings()
 	var ids []storage.NodeID
 	seen := map[storage.NodeID]bool{r.o.Owner.id: true}
@@ -121,7 +121,7 @@ func (g *get) chooseNextNode() bool {
 		g.from = self
 		return true
 	case self:
-		g.holders = g.r.otherCandidates(g.cid)
+		g.holders = g.r.peersToReadFrom(g.cid)
 	}
 	if len(g.holders) == 0 {
 		g.holders, g.skipped = g.skipped, nil

@@ -47,8 +47,8 @@ func (h Hours) String() string {
 	return midnight.Add(h.From).Format("15:04") + "-" + midnight.Add(h.To).Format("15:04")
 }
 
-// waitFrom returns the time from t until the period next begins, or 0 if t is within it.
-func (h Hours) waitFrom(t time.Time) time.Duration {
+// timeUntilStart returns the time from t until the period next begins, or 0 if t is within it.
+func (h Hours) timeUntilStart(t time.Time) time.Duration {
 	elapsed := (timeOfDay(t) - h.From + day) % day
 	if h.From == h.To || elapsed < (h.To-h.From+day)%day {
 		return 0

@@ -21,8 +21,8 @@ func TestHours(t *testing.T) {
 	} {
 		h, err := ParseHours(tt.text)
 		at, _ := time.Parse("15:04", tt.at)
-		if err != nil || h.String() != tt.printed || h.waitFrom(at) != tt.wait {
-			t.Errorf("%q at %s: %q, wait %s, %v", tt.text, tt.at, h, h.waitFrom(at), err)
+		if err != nil || h.String() != tt.printed || h.timeUntilStart(at) != tt.wait {
+			t.Errorf("%q at %s: %q, wait %s, %v", tt.text, tt.at, h, h.timeUntilStart(at), err)
 		}
 	}
 	for _, text := range []string{"1-6", "01:00", "01:00-01:00", "01:00-25:00", "01:00-02:00,03:00-04:00"} {
@@ -36,8 +36,8 @@ func TestPauseFollowsTheListingTime(t *testing.T) {
 	t.Parallel()
 	for took, want := range map[time.Duration]time.Duration{time.Second: reconcileEvery, time.Minute: 50 * time.Minute, time.Hour: listingPauseMax} {
 		var l listingTime
-		if l.nanoseconds.Store(int64(took)); l.pause(reconcileEvery) != want {
-			t.Errorf("after a listing of %s: %s, want %s", took, l.pause(reconcileEvery), want)
+		if l.nanoseconds.Store(int64(took)); l.delayUntilNextPass(reconcileEvery) != want {
+			t.Errorf("after a listing of %s: %s, want %s", took, l.delayUntilNextPass(reconcileEvery), want)
 		}
 	}
 }

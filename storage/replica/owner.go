@@ -78,8 +78,8 @@ func (o *Owner) receive(
 	put func(context.Context, storage.CID, io.Reader, blob.Mark) (storage.BlobInfo, error),
 ) (storage.Receipt, error) {
 	v := o.vouch()
-	o.addInbound(cid, 1)
-	defer o.addInbound(cid, -1)
+	o.adjustInboundCount(cid, 1)
+	defer o.adjustInboundCount(cid, -1)
 	info, err := put(ctx, cid, body, blob.Mark{Generation: v.Generation, Time: v.Time})
 	if err != nil {
 		return storage.Receipt{}, err
@@ -93,8 +93,8 @@ func (o *Owner) receive(
 	return o.newReceipt(v, info), nil
 }
 
-// addInbound adds n to the number of transfers of this blob that the node is receiving.
-func (o *Owner) addInbound(cid storage.CID, n int) {
+// adjustInboundCount adds n to the number of transfers of this blob that the node is receiving.
+func (o *Owner) adjustInboundCount(cid storage.CID, n int) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if o.receiving[cid] += n; o.receiving[cid] == 0 {

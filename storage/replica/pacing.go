@@ -23,15 +23,15 @@ func (l *listingTime) reset() { l.nanoseconds.Store(0) }
 
 func (l *listingTime) total() time.Duration { return time.Duration(l.nanoseconds.Load()) }
 
-// list returns the next page of the store's copies, and adds the time that this took.
-func (l *listingTime) list(store *blob.Store, after *storage.CID) ([]storage.BlobInfo, error) {
+// listPageTimed returns the next page of the store's copies, and adds the time that this took.
+func (l *listingTime) listPageTimed(store *blob.Store, after *storage.CID) ([]storage.BlobInfo, error) {
 	start := time.Now()
 	page, err := store.List(after, pageSize)
 	l.nanoseconds.Add(int64(time.Since(start)))
 	return page, err
 }
 
-// pause returns the time until the next pass, which is at least `least`.
-func (l *listingTime) pause(least time.Duration) time.Duration {
+// delayUntilNextPass returns the time until the next pass, which is at least `least`.
+func (l *listingTime) delayUntilNextPass(least time.Duration) time.Duration {
 	return max(least, min(listingPauseFactor*l.total(), listingPauseMax))
 }

@@ -101,7 +101,7 @@ func (r *Replicator) rebalance(ctx context.Context) error {
 		if err != nil || len(partitions) == 0 {
 			return err
 		}
-		if err := r.adoptFiles(ctx); err != nil {
+		if err := r.indexDriveFiles(ctx); err != nil {
 			return err
 		}
 		r.awaitErasures() // so that copies found now are not erased before the report
@@ -209,7 +209,7 @@ func (r *Replicator) fetchMissing(ctx context.Context, version uint64, missing [
 		}
 		fetched <- g.Wait()
 	}()
-	reportErr := r.reportComplete(ctx, version, complete)
+	reportErr := r.reportSyncedPartitions(ctx, version, complete)
 	if err := <-fetched; err != nil {
 		return err
 	}
@@ -227,7 +227,7 @@ func (r *Replicator) fetchPartition(ctx context.Context, version uint64, cids []
 		for i, cid := range some {
 			window[i] = &missingCopy{cid: cid}
 		}
-		if err := r.surveyCopies(ctx, window); err != nil {
+		if err := r.locateGoodReplicas(ctx, window); err != nil {
 			return err
 		}
 		// The owners may have erased a blob because of a deletion that this node has not applied yet.
@@ -270,9 +270,9 @@ func (r *Replicator) isRebalancing(version uint64) bool {
 	return next != nil && next.Version == version
 }
 
-// reportComplete reports complete partitions, several at a time, until the channel is closed. It
+// reportSyncedPartitions reports complete partitions, several at a time, until the channel is closed. It
 // reads the channel to its end even if a report fails.
-func (r *Replicator) reportComplete(ctx context.Context, version uint64, complete <-chan int) error {
+func (r *Replicator) reportSyncedPartitions(ctx context.Context, version uint64, complete <-chan int) error {
 	var reportErr error
 	var batch []int
 	report := func() {

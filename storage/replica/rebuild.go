@@ -53,16 +53,16 @@ func (p *pass) recordFailedFetch(l *missingCopy, err error) {
 	if storage.KindOf(err) == storage.KindFull {
 		p.noRoom.Store(true)
 	}
-	if p.keptLongEnough && p.isSafeElsewhere(l) {
+	if p.keptLongEnough && p.hasQuorumOnOtherNodes(l) {
 		p.safeElsewhere.Add(1)
 	}
 	p.missing.Add(1)
 }
 
-// isSafeElsewhere reports whether all other owners of a blob respond, and a write quorum of other nodes has
+// hasQuorumOnOtherNodes reports whether all other owners of a blob respond, and a write quorum of other nodes has
 // a good copy. It asks these nodes again, because a survey also counts copies in their own replaced databases:
 // two nodes must not each remove one in reliance on the other.
-func (p *pass) isSafeElsewhere(l *missingCopy) bool {
+func (p *pass) hasQuorumOnOtherNodes(l *missingCopy) bool {
 	if l.unanswered > 0 {
 		return false
 	}
@@ -98,7 +98,7 @@ func (p *pass) finishRebuild(st Status) error {
 	case !r.IsRebuilding() || st.Missing == 0:
 		r.blockedBy.Store(nil)
 	case noRoom && r.blockedBy.Load() == nil:
-		replaced, err := store.MeasureReplaced()
+		replaced, err := store.MeasureReplacedDatabases()
 		r.blockedBy.Store(&replaced)
 		return err
 	}

@@ -14,7 +14,7 @@ import (
 // setDatabaseAside treats this node's database as one that can't be opened.
 func (c *testCluster) setDatabaseAside() {
 	c.t.Helper()
-	if err := errors.Join(c.self.store.Close(), blob.SetAside(c.self.fs, &pebbledb.CorruptError{Path: "blobs/db"})); err != nil {
+	if err := errors.Join(c.self.store.Close(), blob.QuarantineDatabase(c.self.fs, &pebbledb.CorruptError{Path: "blobs/db"})); err != nil {
 		c.t.Fatal(err)
 	}
 	c.openStore(c.self)

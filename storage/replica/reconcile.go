@@ -69,18 +69,18 @@ func (r *Replicator) ScheduleReconcile() { notify(r.kick) }
 func (r *Replicator) Run(ctx context.Context) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
-	wg.Go(func() { r.commits.run(ctx, r.checkCommitted) })
+	wg.Go(func() { r.commits.run(ctx, r.checkNewlyCommittedBlobs) })
 	wg.Go(func() { r.lacking.run(ctx, r.queueMissing) })
 	wg.Go(func() { r.runRebalancer(ctx) })
 	wg.Go(func() { r.runScrub(ctx) })
 	for range wantsWork {
 		wg.Go(func() { r.runRepairQueue(ctx) })
 	}
-	r.awaitStart(ctx)
+	r.awaitFreshMetadata(ctx)
 	retry := retryFirst
 	for {
 		st, err := r.Reconcile(ctx)
-		wait := r.listing.pause(reconcileEvery)
+		wait := r.listing.delayUntilNextPass(reconcileEvery)
 		if err != nil && ctx.Err() == nil {
 			r.o.Logger.Warn("reconciling failed", "err", err)
 		}
@@ -113,9 +113,9 @@ func (r *Replicator) Run(ctx context.Context) {
 	}
 }
 
-// awaitStart returns once the node's metadata is current, or after startMax. It postpones the first
+// awaitFreshMetadata returns once the node's metadata is current, or after startMax. It postpones the first
 // Reconcile pass, which looks up nearly every copy and would slow the node's start.
-func (r *Replicator) awaitStart(ctx context.Context) {
+func (r *Replicator) awaitFreshMetadata(ctx context.Context) {
 	if r.o.CatchUp == nil {
 		return
 	}
@@ -187,7 +187,7 @@ type pass struct {
 }
 
 func (p *pass) run() error {
-	if err := p.r.adoptFiles(p.ctx); err != nil || p.cur == nil {
+	if err := p.r.indexDriveFiles(p.ctx); err != nil || p.cur == nil {
 		return err
 	}
 	var after *storage.CID
@@ -260,7 +260,7 @@ func (p *pass) findLocalCopy(cid storage.CID) (storage.BlobInfo, bool, error) {
 		if p.heldEnd {
 			return storage.BlobInfo{}, false, nil
 		}
-		page, err := p.r.listing.list(p.r.o.Owner.store, p.lastOf)
+		page, err := p.r.listing.listPageTimed(p.r.o.Owner.store, p.lastOf)
 		if err != nil && storage.KindOf(err) == storage.KindCorrupt {
 			p.byStat = true
 			continue
@@ -279,7 +279,7 @@ func (p *pass) findLocalCopy(cid storage.CID) (storage.BlobInfo, bool, error) {
 // pullFromOwners fetches a blob from its other owners. It tries them in turn, until the local store has
 // accepted and verified a copy.
 func (r *Replicator) pullFromOwners(ctx context.Context, cid storage.CID) error {
-	return r.pullFromAny(ctx, cid, r.readCandidates(cid))
+	return r.pullFromAny(ctx, cid, r.nodesToReadFrom(cid))
 }
 
 func (r *Replicator) pullFrom(ctx context.Context, id storage.NodeID, cid storage.CID) error {

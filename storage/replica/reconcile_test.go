@@ -20,7 +20,7 @@ func (c *testCluster) mustReconcile(want Status) {
 		c.t.Fatal(err)
 	}
 	for len(c.r.wants.queue) > 0 { // without Run nothing empties the queue
-		c.r.wants.release(<-c.r.wants.queue, true)
+		c.r.wants.allowRequeue(<-c.r.wants.queue, true)
 	}
 	if st.Finished.IsZero() || c.r.Status() != st {
 		c.t.Errorf("status %+v after %+v", c.r.Status(), st)

@@ -227,7 +227,7 @@ func TestWantPauses(t *testing.T) {
 		t.Errorf("%d in the queue", len(w.queue))
 	}
 	<-w.queue
-	w.release(cid, false)
+	w.allowRequeue(cid, false)
 	if !w.add(cid) || len(w.queue) != 0 {
 		t.Error("tried again at once")
 	}

@@ -55,9 +55,9 @@ func (w *repairQueue) add(cid storage.CID) bool {
 	}
 }
 
-// release allows a copy to be requested again: at once if it was restored, otherwise
+// allowRequeue allows a copy to be requested again: at once if it was restored, otherwise
 // after wantPause.
-func (w *repairQueue) release(cid storage.CID, restored bool) {
+func (w *repairQueue) allowRequeue(cid storage.CID, restored bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if restored {
@@ -111,9 +111,9 @@ func (r *Replicator) runRepairQueue(ctx context.Context) {
 				r.clearLost(cid)
 			} else {
 				r.o.Logger.Warn("requested replica not restored yet", "blob", cid, "err", err)
-				r.recordFetchFailure() // before repairQueue.release, so that Status never omits the missing copy
+				r.recordFetchFailure() // before repairQueue.allowRequeue, so that Status never omits the missing copy
 			}
-			r.wants.release(cid, err == nil)
+			r.wants.allowRequeue(cid, err == nil)
 		}
 	}
 }
@@ -132,7 +132,7 @@ func (r *Replicator) verifyOrRepair(ctx context.Context, cid storage.CID) error 
 		return err
 	}
 	l := &missingCopy{cid: cid}
-	if err := r.surveyCopies(ctx, []*missingCopy{l}); err != nil {
+	if err := r.locateGoodReplicas(ctx, []*missingCopy{l}); err != nil {
 		return err
 	}
 	return r.pullFromAny(ctx, cid, l.good)

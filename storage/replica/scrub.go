@@ -63,8 +63,9 @@ func (r *Replicator) ScrubStatus() ScrubStatus {
 	return all
 }
 
-// ScrubOf returns the progress of the scrub of the drive at a path. It is zero if the drive is out of service.
-func (r *Replicator) ScrubOf(path string) ScrubStatus {
+// ScrubStatusOfDrive returns the progress of the scrub of the drive at a path. It is zero if the drive is out of
+// service.
+func (r *Replicator) ScrubStatusOfDrive(path string) ScrubStatus {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.scrubs[path]
@@ -134,28 +135,28 @@ func (r *Replicator) scrubDriveAt(ctx context.Context, path string) {
 
 func (s *scrubber) run(ctx context.Context) {
 	s.loadPosition()
-	for s.active(ctx) {
+	for s.shouldContinue(ctx) {
 		s.scrubNextPage(ctx)
 	}
 	s.savePosition()
 }
 
-// active reports whether the scrub should go on: ctx has not ended, and its drive is in service.
-func (s *scrubber) active(ctx context.Context) bool {
+// shouldContinue reports whether the scrub should go on: ctx has not ended, and its drive is in service.
+func (s *scrubber) shouldContinue(ctx context.Context) bool {
 	id, _ := s.r.o.Owner.store.DriveAt(s.path)
 	return ctx.Err() == nil && id == s.drive
 }
 
-// waitWhile sleeps while `remaining` returns a positive time, and reports whether the scrub is still active.
-func (s *scrubber) waitWhile(ctx context.Context, remaining func() time.Duration) bool {
-	for wait := remaining(); wait > 0 && s.active(ctx); wait = remaining() {
+// sleepWhileRemaining sleeps while `remaining` returns a positive time, and reports whether the scrub is still active.
+func (s *scrubber) sleepWhileRemaining(ctx context.Context, remaining func() time.Duration) bool {
+	for wait := remaining(); wait > 0 && s.shouldContinue(ctx); wait = remaining() {
 		sleep(ctx, min(wait, scrubPoll))
 	}
-	return s.active(ctx)
+	return s.shouldContinue(ctx)
 }
 
-// savedName returns the name under which the store keeps the scrub's position.
-func (s *scrubber) savedName() string {
+// positionKey returns the name under which the store keeps the scrub's position.
+func (s *scrubber) positionKey() string {
 	if s.drive == 0 {
 		return scrubNote
 	}
@@ -164,7 +165,7 @@ func (s *scrubber) savedName() string {
 
 func (s *scrubber) loadPosition() {
 	now := time.Now()
-	b, err := s.r.o.Owner.store.SavedValue(s.savedName())
+	b, err := s.r.o.Owner.store.SavedValue(s.positionKey())
 	if err == nil && b != nil {
 		err = json.Unmarshal(b, &s.at)
 	}
@@ -192,7 +193,7 @@ func (s *scrubber) savePosition() {
 	s.saved = time.Now()
 	b, err := json.Marshal(s.at)
 	if err == nil {
-		err = s.r.o.Owner.store.SaveValue(s.savedName(), b)
+		err = s.r.o.Owner.store.SaveValue(s.positionKey(), b)
 	}
 	if err != nil {
 		s.r.o.Logger.Warn("scrub position not saved", "err", err)
@@ -208,7 +209,7 @@ func (s *scrubber) scrubNextPage(ctx context.Context) {
 			after = &cid
 		}
 	}
-	infos, err := store.ListOn(s.drive, after, scrubPage)
+	infos, err := store.ListOnDrive(s.drive, after, scrubPage)
 	if err != nil {
 		s.r.o.Logger.Error("scrub cannot list replicas", "err", err)
 		sleep(ctx, scrubRetry)
@@ -219,9 +220,9 @@ func (s *scrubber) scrubNextPage(ctx context.Context) {
 		return
 	}
 	for _, info := range infos {
-		s.waitWhile(ctx, func() time.Duration { return max(s.pacingDelay(info.CID), s.r.o.ScrubHours.waitFrom(time.Now())) })
+		s.sleepWhileRemaining(ctx, func() time.Duration { return max(s.pacingDelay(info.CID), s.r.o.ScrubHours.timeUntilStart(time.Now())) })
 		sleep(ctx, time.Duration(float64(scrubCost(info.CID))/scrubBytesMax*float64(time.Second)))
-		if !s.active(ctx) {
+		if !s.shouldContinue(ctx) {
 			return
 		}
 		s.verifyCopy(ctx, info)
@@ -237,11 +238,11 @@ func (s *scrubber) scrubNextPage(ctx context.Context) {
 func (s *scrubber) verifyCopy(ctx context.Context, info storage.BlobInfo) {
 	held := false
 	// A copy known to be corrupt is left to Reconcile, and one that has moved to the scrub of its new drive.
-	if !info.Corrupt && s.r.o.Owner.store.PlaceOf(info.CID) == s.drive {
+	if !info.Corrupt && s.r.o.Owner.store.DriveIDOf(info.CID) == s.drive {
 		var err error
 		held, err = s.r.o.Owner.store.Verify(ctx, info.CID)
 		switch {
-		case !s.active(ctx):
+		case !s.shouldContinue(ctx):
 			return
 		case err != nil && storage.KindOf(err) == storage.KindCorrupt:
 			s.at.Found++
@@ -262,7 +263,7 @@ func scrubCost(cid storage.CID) int64 { return cid.Size() + scrubBlobCost }
 // Callers must ask again after a short time: the total amount to read changes, and is not known
 // immediately after a start.
 func (s *scrubber) pacingDelay(cid storage.CID) time.Duration {
-	stats := s.r.o.Owner.store.StatsOn(s.drive)
+	stats := s.r.o.Owner.store.StatsOfDrive(s.drive)
 	done := s.at.Done + scrubCost(cid)
 	share := float64(done) / float64(max(done, stats.Bytes+stats.Blobs*scrubBlobCost))
 	planned := s.every / 100 * scrubAheadPercent
@@ -277,7 +278,7 @@ func (s *scrubber) pacingDelay(cid storage.CID) time.Duration {
 func (s *scrubber) finishRound(ctx context.Context) {
 	if s.at.Done == 0 {
 		rested := time.Now().Add(min(s.every/100*scrubAheadPercent, scrubRestMax))
-		if !s.waitWhile(ctx, func() time.Duration { return time.Until(rested) }) {
+		if !s.sleepWhileRemaining(ctx, func() time.Duration { return time.Until(rested) }) {
 			return
 		}
 	} else if s.drive != 0 {

@@ -33,14 +33,14 @@ type missingCopy struct {
 // the copy is missing, but not known to be lost.
 func (l *missingCopy) isLost() bool { return len(l.good) == 0 && l.unanswered == 0 }
 
-// surveyCopies finds out which nodes have good copies of the blobs in the batch `window`. It asks their
+// locateGoodReplicas finds out which nodes have good copies of the blobs in the batch `window`. It asks their
 // other owners, in the current and the next ring. For blobs that none of them has, it asks the
 // remaining ring members, because a former owner may still have its copy.
-func (r *Replicator) surveyCopies(ctx context.Context, window []*missingCopy) error {
+func (r *Replicator) locateGoodReplicas(ctx context.Context, window []*missingCopy) error {
 	cur, next := r.o.Placement.Rings()
 	owners := map[storage.NodeID][]*missingCopy{}
 	for _, l := range window {
-		for _, id := range r.readCandidates(l.cid) {
+		for _, id := range r.nodesToReadFrom(l.cid) {
 			if id != r.o.Owner.id {
 				owners[id] = append(owners[id], l)
 			}
@@ -145,7 +145,7 @@ func (p *pass) restoreMissing(end bool) error {
 			p.corrupt.Add(1)
 		}
 	}
-	if err := p.r.surveyCopies(p.ctx, window); err != nil {
+	if err := p.r.locateGoodReplicas(p.ctx, window); err != nil {
 		p.missing.Add(int64(len(window)))
 		return err
 	}
@@ -153,7 +153,7 @@ func (p *pass) restoreMissing(end bool) error {
 	current := p.isMetadataFresh(window)
 	for _, l := range window {
 		switch {
-		case l.isLost() && p.r.o.Owner.store.Adopt(p.ctx, l.cid) == nil:
+		case l.isLost() && p.r.o.Owner.store.SalvageBlob(p.ctx, l.cid) == nil:
 			// No other node has a good copy, but Adopt has recovered the bytes from this node's old, corrupt
 			// database, although that database's metadata about the blob was incomplete.
 		case l.isLost() && current:
@@ -164,7 +164,7 @@ func (p *pass) restoreMissing(end bool) error {
 			p.slots <- struct{}{}
 			p.wg.Go(func() {
 				defer func() { <-p.slots }()
-				p.fetch(l)
+				p.restoreCopy(l)
 			})
 		}
 	}
@@ -199,7 +199,7 @@ func (p *pass) declareLostIfReferenced(l *missingCopy) {
 	}
 }
 
-func (p *pass) fetch(l *missingCopy) {
+func (p *pass) restoreCopy(l *missingCopy) {
 	if err := p.r.pullFromAny(p.ctx, l.cid, l.good); err != nil {
 		p.recordFailedFetch(l, err)
 		p.r.o.Logger.Debug("replica not restored yet", "blob", l.cid, "err", err)
@@ -221,14 +221,14 @@ func (r *Replicator) pullFromAny(ctx context.Context, cid storage.CID, ids []sto
 		return err
 	}
 	defer done()
-	if err := r.adoptFiles(ctx); err != nil {
+	if err := r.indexDriveFiles(ctx); err != nil {
 		return err
 	}
 	// The copy may have arrived in the meantime, with a put, another pull or a drive.
 	if info, held, err := r.o.Owner.store.Stat(cid); err == nil && held && !info.Corrupt {
 		return nil
 	}
-	if r.o.Owner.store.Adopt(ctx, cid) == nil {
+	if r.o.Owner.store.SalvageBlob(ctx, cid) == nil {
 		return nil
 	}
 	var errs []error

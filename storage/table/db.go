@@ -195,7 +195,7 @@ func (d *DB) View(read func(Reader)) error {
 func (d *DB) ViewSnapshot(read func(Reader)) error {
 	defer d.HoldOpen()()
 	var snap *pebble.Snapshot
-	known := d.gaps.openWith(func() { snap = d.db.NewSnapshot() })
+	known := d.gaps.openAndGetGaps(func() { snap = d.db.NewSnapshot() })
 	return errors.Join(Try(func() { read(view{Reader: snap, cache: d.gaps, fixed: &known}) }), snap.Close())
 }
 
@@ -208,8 +208,8 @@ func (d *DB) Begin() *Tx {
 	}
 }
 
-// Checkpoint records the hash of the state after the entry at index, and returns it.
-func (t *Tx) Checkpoint(index uint64) (hash [32]byte) {
+// RecordHashCheckpoint records the hash of the state after the entry at index, and returns it.
+func (t *Tx) RecordHashCheckpoint(index uint64) (hash [32]byte) {
 	t.flushRows()
 	hash = t.hashes.combine()
 	abortIfUnreadable(t.b.Set(binary.BigEndian.AppendUint64(slices.Clip(historyKey), index), hash[:], nil))

@@ -49,7 +49,7 @@ func TestCommandsOnRows(t *testing.T) {
 			for range rapid.IntRange(0, 5).Draw(rt, "commands") {
 				next := maps.Clone(model)
 				fails := rapid.Bool().Draw(rt, "fails")
-				err := x.Attempt(func() {
+				err := x.RunWithRollback(func() {
 					for range rapid.IntRange(0, 5).Draw(rt, "steps") {
 						step(rt, x, next)
 					}
@@ -191,7 +191,7 @@ func openTest(t *testing.T) *DB {
 func TestFiltersMissNoKey(t *testing.T) {
 	t.Parallel()
 	m := &openTest(t).memtables
-	if !m.isComplete() {
+	if !m.coversUnflushedBatches() {
 		t.Fatal("not complete after the start")
 	}
 	mistaken := 0

@@ -1,7 +1,7 @@
 // Package table keeps records in the tables of a Pebble database. It is the engine below the
 // replicated metadata, and knows nothing of accounts, pastes or prices.
 //
-//   - A [Tx] is the state while a batch of log entries is applied. [Tx.Attempt] runs a
+//   - A [Tx] is the state while a batch of log entries is applied. [Tx.RunWithRollback] runs a
 //     command, and rolls back its writes if it fails.
 //   - A [Reader] is any state that can be read. So the same read-only code serves log commands and
 //     requests alike.

@@ -123,8 +123,8 @@ func (c *gapCache) load() gaps {
 	return nil
 }
 
-// openWith calls `open`, which must open an iterator or a snapshot, and returns the gaps that are valid for it.
-func (c *gapCache) openWith(open func()) knownGaps {
+// openAndGetGaps calls `open`, which must open an iterator or a snapshot, and returns the gaps that are valid for it.
+func (c *gapCache) openAndGetGaps(open func()) knownGaps {
 	known, before := knownGaps{visible: c.visible.Load()}, c.all.Load()
 	open()
 	if before != nil && before == c.all.Load() { // otherwise the opened state may have rows in them

@@ -114,7 +114,7 @@ func TestGapsHideNoRow(t *testing.T) {
 			next := maps.Clone(model)
 			g.apply(func(x *Tx) {
 				command(x, next)
-				_ = x.Attempt(func() {
+				_ = x.RunWithRollback(func() {
 					command(x, maps.Clone(next))
 					AbortOnError(errors.New("refused"))
 				})

@@ -119,7 +119,7 @@ func (i *Iterator) seekForward(origin []byte, adjacent bool) bool {
 		at, adjacent = []byte(ahead[0].to), false
 		jumps++
 	}
-	if i.wasSlow(steps, jumps) {
+	if i.isWorthRecordingGap(steps, jumps) {
 		end := i.to
 		if i.Valid() {
 			end = i.Key()
@@ -151,7 +151,7 @@ func (i *Iterator) seekBackward(origin []byte, adjacent bool) bool {
 		at, adjacent = []byte(i.gaps[n-1].from), false
 		jumps++
 	}
-	if i.wasSlow(steps, jumps) {
+	if i.isWorthRecordingGap(steps, jumps) {
 		start := string(i.from)
 		if i.Valid() {
 			start = string(i.Key()) + "\x00"
@@ -169,9 +169,9 @@ func (i *Iterator) stepCount() int {
 	return s.ForwardSeekCount[internal] + s.ReverseSeekCount[internal] + s.ForwardStepCount[internal] + s.ReverseStepCount[internal]
 }
 
-// wasSlow reports whether the range that a move has crossed is worth recording as one gap. `steps` is the value of
-// i.stepCount before the move, and `jumps` is the number of gaps that the move has skipped.
-func (i *Iterator) wasSlow(steps, jumps int) bool {
+// isWorthRecordingGap reports whether the range that a move has crossed is worth recording as one gap. `steps` is the
+// value of i.stepCount before the move, and `jumps` is the number of gaps that the move has skipped.
+func (i *Iterator) isWorthRecordingGap(steps, jumps int) bool {
 	return i.cache != nil && (jumps > 1 || i.stepCount()-steps >= i.cache.minSteps) && i.it.Error() == nil
 }
 

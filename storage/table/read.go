@@ -35,7 +35,7 @@ func (v view) openIterator(i *Iterator) {
 		i.openOn(v.Reader)
 		known = *v.fixed
 	default:
-		known = v.cache.openWith(func() { i.openOn(v.Reader) })
+		known = v.cache.openAndGetGaps(func() { i.openOn(v.Reader) })
 	}
 	i.cache, i.gaps, i.record = v.cache, known.gaps, func(g gap) { v.cache.add(g, known.visible) }
 }

@@ -106,7 +106,7 @@ func (d *DB) removeInactiveDBs(name string) error {
 		return fmt.Errorf("list %s: %w", d.dir, err)
 	}
 	for _, n := range names {
-		if strings.HasPrefix(n, dbPrefix) && n != name && !slices.Contains(d.snapshots.inUse(), n) {
+		if strings.HasPrefix(n, dbPrefix) && n != name && !slices.Contains(d.snapshots.replacedDBsInUse(), n) {
 			if err := d.opts.FS.RemoveAll(d.opts.FS.PathJoin(d.dir, n)); err != nil {
 				return fmt.Errorf("remove %s: %w", n, err)
 			}
@@ -141,9 +141,9 @@ func (o *openSnapshots) add(db *pebble.DB) {
 	o.count[db]++
 }
 
-// retire records that a database was replaced. It returns true if the database has no open
+// markDBReplaced records that a database was replaced. It returns true if the database has no open
 // snapshot, so that the caller can close it now.
-func (o *openSnapshots) retire(db *pebble.DB, name string) (free bool) {
+func (o *openSnapshots) markDBReplaced(db *pebble.DB, name string) (free bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if o.count[db] == 0 {
@@ -168,8 +168,8 @@ func (o *openSnapshots) release(db *pebble.DB) string {
 	return name
 }
 
-// inUse returns the names of replaced databases that are still read.
-func (o *openSnapshots) inUse() []string {
+// replacedDBsInUse returns the names of replaced databases that are still read.
+func (o *openSnapshots) replacedDBsInUse() []string {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	return slices.Collect(maps.Values(o.retired))
@@ -316,7 +316,7 @@ func (d *DB) switchToDB(name string) error {
 	if err := d.load(); err != nil {
 		return err
 	}
-	if d.snapshots.retire(old, oldName) {
+	if d.snapshots.markDBReplaced(old, oldName) {
 		if err := old.Close(); err != nil {
 			return fmt.Errorf("close replaced metadata: %w", err)
 		}

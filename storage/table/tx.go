@@ -69,9 +69,9 @@ const (
 
 func (t *Tx) tx() *Tx { return t }
 
-// Attempt runs one command, the function `do`. If [AbortOnError] aborts it, Attempt rolls back its writes
+// RunWithRollback runs one command, the function `do`. If [AbortOnError] aborts it, Attempt rolls back its writes
 // and returns the error.
-func (t *Tx) Attempt(do func()) error {
+func (t *Tx) RunWithRollback(do func()) error {
 	t.undo, t.read = t.undoBuffer[:0], 0
 	err := Try(do)
 	if err != nil && !storage.BugEnabled(storage.BugChargeFirst) {
@@ -176,11 +176,11 @@ func (t *Tx) lookupIterator(key []byte) *pebble.Iterator {
 		var err error
 		t.tables, err = t.db.NewIter(&pebble.IterOptions{UseL6Filters: true, OnlyReadGuaranteedDurable: true})
 		abortIfUnreadable(err)
-		if t.memtables.needsUpdate() {
+		if t.memtables.needsFlushedIndexRefresh() {
 			t.memtables.setFlushedIndex(t.tables)
 		}
 	}
-	if !t.memtables.isComplete() {
+	if !t.memtables.coversUnflushedBatches() {
 		return t.baseIterator()
 	}
 	return t.tables

@@ -77,11 +77,12 @@ func (m *memtableFilter) mayContain(key []byte) bool {
 		return true
 	}
 	h := m.hash(key)
-	return !m.young.Excludes(h) || !m.old.Excludes(h)
+	return !m.young.IsDefinitelyAbsent(h) || !m.old.IsDefinitelyAbsent(h)
 }
 
-// needsUpdate reports whether the caller should refresh m.flushed with m.setFlushedIndex, which costs a database read.
-func (m *memtableFilter) needsUpdate() bool {
+// needsFlushedIndexRefresh reports whether the caller should refresh m.flushed with m.setFlushedIndex, which costs a
+// database read.
+func (m *memtableFilter) needsFlushedIndexRefresh() bool {
 	return m.ready && (m.flushed < m.floor || m.young.keys >= m.youngMax)
 }
 
@@ -97,9 +98,9 @@ func (m *memtableFilter) setFlushedIndex(it *pebble.Iterator) {
 	abortIfUnreadable(it.Error())
 }
 
-// isComplete reports whether the filter contains the keys of every batch that may be
+// coversUnflushedBatches reports whether the filter contains the keys of every batch that may be
 // missing in sstables.
-func (m *memtableFilter) isComplete() bool { return m.ready && m.flushed >= m.floor }
+func (m *memtableFilter) coversUnflushedBatches() bool { return m.ready && m.flushed >= m.floor }
 
 // onCommit must be called after the commit of each batch. It rotates the filters once m.young is full and
 // all keys in m.old are flushed to sstables. Then m.young replaces m.old, and a new m.young starts empty.

@@ -23,7 +23,7 @@ func (s *Service) checkMayOverwrite(ctx context.Context, c accounts.Caller, buck
 	if b, _, err = s.state.Applied.Bucket(bucket); err != nil || !b.Allows(c.Account, meta.ActionAdd|meta.ActionDelete, key) {
 		return err // Apply rejects the write, with a message that reveals nothing about the bucket
 	}
-	return s.state.Applied.CheckNewVersion(bucket, meta.NewVersion{Actor: c.Actor(), Rights: c.Objects(), Key: key, Marker: marker})
+	return s.state.Applied.CheckMayOverwrite(bucket, meta.NewVersion{Actor: c.Actor(), Rights: c.Objects(), Key: key, Marker: marker})
 }
 
 // checkDeletion checks the object name of a deletion, and the effects of the delete marker that it may write.

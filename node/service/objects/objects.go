@@ -216,7 +216,7 @@ func (s *Service) precheckWrite(ctx context.Context, c accounts.Caller, w Write,
 	if err != nil {
 		return err
 	}
-	known, err := s.state.Applied.HasCallResult(w.idempotencyID())
+	known, err := s.state.Applied.HasStoredS3Result(w.idempotencyID())
 	if err == nil && !known {
 		err = w.Condition.toPrecondition().Check(found)
 	}

@@ -193,6 +193,6 @@ func (s *Service) LinkStats(ctx context.Context, c accounts.Caller, id string, f
 	if err != nil {
 		return LinkStats{}, err
 	}
-	days, err := s.state.Applied.LinkDays(id, from, to)
+	days, err := s.state.Applied.DailyLinkClicks(id, from, to)
 	return LinkStats{Link: l, Days: days}, err
 }

@@ -46,8 +46,8 @@ func (f *Filter) Add(hash [HashBytes]byte) {
 // MarkComplete records that all keys of the database were added. Only then can Excludes return true.
 func (f *Filter) MarkComplete() { f.complete.Store(true) }
 
-// Excludes reports whether the database certainly lacks the key with this hash.
-func (f *Filter) Excludes(hash [HashBytes]byte) bool {
+// IsDefinitelyAbsent reports whether the database certainly lacks the key with this hash.
+func (f *Filter) IsDefinitelyAbsent(hash [HashBytes]byte) bool {
 	if !f.complete.Load() {
 		return false
 	}

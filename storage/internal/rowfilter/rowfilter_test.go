@@ -26,16 +26,16 @@ func TestFilter(t *testing.T) {
 		})
 	}
 	wg.Wait()
-	if f.Excludes(hashOf(keys)) {
+	if f.IsDefinitelyAbsent(hashOf(keys)) {
 		t.Error("an incomplete filter excludes a key")
 	}
 	f.MarkComplete()
 	excluded := 0
 	for i := range keys {
-		if f.Excludes(hashOf(i)) {
+		if f.IsDefinitelyAbsent(hashOf(i)) {
 			t.Fatalf("key %d was added and is excluded", i)
 		}
-		if f.Excludes(hashOf(keys + i)) {
+		if f.IsDefinitelyAbsent(hashOf(keys + i)) {
 			excluded++
 		}
 	}
@@ -48,10 +48,10 @@ func TestSmallestFilter(t *testing.T) {
 	t.Parallel()
 	f := New(0)
 	f.MarkComplete()
-	if !f.Excludes(hashOf(1)) {
+	if !f.IsDefinitelyAbsent(hashOf(1)) {
 		t.Error("an empty filter does not exclude a key")
 	}
-	if f.Add(hashOf(1)); f.Excludes(hashOf(1)) {
+	if f.Add(hashOf(1)); f.IsDefinitelyAbsent(hashOf(1)) {
 		t.Error("the filter excludes a key that was added")
 	}
 }
