@@ -271,7 +271,7 @@ func (c *Cluster) Finish(w *Workload, o Chaos, rep *Report) {
 		c.tb.Errorf("%d operations with an unknown outcome were retried elsewhere, want %d: the run proves nothing about them", rep.Retried, o.RetriedLeast)
 	}
 	if o.RefillBytes > 0 {
-		c.measureRefill(o, rep)
+		c.measureRecoveryAfterWipe(o, rep)
 	}
 	rep.Audit = w.Audit()
 	c.restartAndFsck(true)
@@ -309,9 +309,9 @@ func (c *Cluster) replayLog(r *rand.Rand) Replay {
 	return Replay{}
 }
 
-// measureRefill uploads test data, deletes one node's blobs, and measures how long that node takes to
+// measureRecoveryAfterWipe uploads test data, deletes one node's blobs, and measures how long that node takes to
 // fetch them from its peers.
-func (c *Cluster) measureRefill(o Chaos, rep *Report) {
+func (c *Cluster) measureRecoveryAfterWipe(o Chaos, rep *Report) {
 	c.tb.Helper()
 	_, key := c.Account(1_000_000)
 	r := rand.New(rand.NewPCG(o.Seed, 2))

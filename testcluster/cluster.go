@@ -135,7 +135,7 @@ func Start(tb testing.TB, n int, opts Options) *Cluster {
 	c.openAll(n, n+opts.Joining)
 	c.WaitReady()
 	for i := range n + opts.Joining {
-		wait.Until(tb, startWait, "drives in service", func() string { return c.unsettledDrive(i) })
+		wait.Until(tb, startWait, "drives in service", func() string { return c.describeUnsettledDrive(i) })
 	}
 	return c
 }
@@ -210,19 +210,20 @@ func (c *Cluster) open(i int) {
 	}
 }
 
-// boot prepares the machine of node i for a start, and returns the configuration with its network and file system.
-func (c *Cluster) boot(i int) node.Config {
+// prepareMachine prepares the machine of node i for a start, and returns the configuration with its network and file
+// system.
+func (c *Cluster) prepareMachine(i int) node.Config {
 	c.environment.beforeOpen(i, &c.nodes[i].cfg)
 	cfg := c.nodes[i].cfg
 	if disk := c.nodes[i].disk; disk != nil {
 		cfg.FS = disk.FS()
 	}
-	cfg.FS = c.withDrives(i, cfg.FS)
+	cfg.FS = c.fsWithDrives(i, cfg.FS)
 	return cfg
 }
 
 func (c *Cluster) tryOpen(i int) error {
-	n, err := node.Open(context.Background(), c.boot(i), api.New)
+	n, err := node.Open(context.Background(), c.prepareMachine(i), api.New)
 	if err != nil {
 		return fmt.Errorf("node %d: %w", i, err)
 	}
@@ -265,7 +266,7 @@ func (c *Cluster) crash(i int, how stopMode) {
 	if c.Running(i) == nil {
 		return
 	}
-	c.takeDown(i, how)
+	c.crashProcessOrMachine(i, how)
 	c.stop(cancelledContext(), i)
 }
 
@@ -288,7 +289,7 @@ func (c *Cluster) stop(ctx context.Context, i int) {
 	}
 	c.faulted.Store(true)
 	if disk := c.nodes[i].disk; disk != nil && disk.Stalled() {
-		c.releaseDisk(i)
+		c.unblockStalledDisk(i)
 	}
 	defer c.nodes[i].mounts.EndProcess()
 	if c.Sim() != nil && ctx.Err() == nil && !gone {
@@ -471,7 +472,7 @@ func (c *Cluster) unconvergedReason() string {
 		case !n.Placed():
 			return fmt.Sprintf("node %d is not placed", i)
 		}
-		if why := c.unsettledDrive(i); why != "" {
+		if why := c.describeUnsettledDrive(i); why != "" {
 			return why
 		}
 		if first {

@@ -180,23 +180,23 @@ func (c *Cluster) WaitDrive(i, d int, states ...storage.DriveState) {
 	})
 }
 
-// withDrives returns the file system of node i, given that of its disk.
-func (c *Cluster) withDrives(i int, disk vfs.FS) vfs.FS {
+// fsWithDrives returns the file system of node i, given that of its disk.
+func (c *Cluster) fsWithDrives(i int, disk vfs.FS) vfs.FS {
 	if len(c.Drives(i)) == 0 {
 		return disk
 	}
 	return c.nodes[i].mounts.FS(disk)
 }
 
-// releaseDisk unblocks a node's stalled disk by cutting the machine's power.
-func (c *Cluster) releaseDisk(i int) {
+// unblockStalledDisk unblocks a node's stalled disk by cutting the machine's power.
+func (c *Cluster) unblockStalledDisk(i int) {
 	c.environment.crashNode(i, powerLost)
 	c.nodes[i].mounts.LosePower(100, rand.New(rand.NewPCG(0, 0)), c.nodes[i].disk.Release)
 }
 
-// takeDown crashes the process or the machine of node i. The drives share the fate of the disk: a simulation
-// restarts the node from a copy of its own disk, whereas a [Disk] changes only in [Cluster.LosePower].
-func (c *Cluster) takeDown(i int, how stopMode) {
+// crashProcessOrMachine crashes the process or the machine of node i. The drives share the fate of the disk: a
+// simulation restarts the node from a copy of its own disk, whereas a [Disk] changes only in [Cluster.LosePower].
+func (c *Cluster) crashProcessOrMachine(i int, how stopMode) {
 	m, sim := c.nodes[i], c.Sim()
 	if sim == nil || m.disk != nil || len(c.Drives(i)) == 0 {
 		c.environment.crashNode(i, how)

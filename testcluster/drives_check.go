@@ -8,9 +8,9 @@ import (
 	"ringbin/storage"
 )
 
-// unsettledDrive describes a working drive that a running node does not use yet, or whose files differ from the node's
-// index. It returns "" if there is none.
-func (c *Cluster) unsettledDrive(i int) string {
+// describeUnsettledDrive describes a working drive that a running node does not use yet, or whose files differ from the
+// node's index. It returns "" if there is none.
+func (c *Cluster) describeUnsettledDrive(i int) string {
 	for d, volume := range c.Drives(i) {
 		faults, listed := volume.Faults(), slices.Contains(c.Config(i).Drives, c.DrivePath(i, d))
 		if faults.Pulled || faults.Broken || faults.Hung || !listed {
@@ -19,7 +19,7 @@ func (c *Cluster) unsettledDrive(i int) string {
 		status, why := c.DriveStatus(i, d), ""
 		switch status.State {
 		case storage.DriveOK, storage.DriveRemoved:
-			why = compareWithIndex(volume, status)
+			why = describeIndexMismatch(volume, status)
 		case storage.DriveForeign:
 		case storage.DriveWaiting:
 			if c.Config(i).Level == nil { // otherwise the test may keep the cluster level too low for drives
@@ -28,7 +28,7 @@ func (c *Cluster) unsettledDrive(i int) string {
 		case storage.DriveMissing, storage.DriveFailed, storage.DriveRemoving:
 			why = fmt.Sprintf("%+v", status)
 		default:
-			if !c.servesFrom(i, c.DrivePath(i, d)) { // otherwise the node has not noticed that it was exchanged
+			if !c.isDriveInService(i, c.DrivePath(i, d)) { // otherwise the node has not noticed that it was exchanged
 				why = fmt.Sprintf("it is not among %+v", c.Node(i).Drives())
 			}
 		}
@@ -39,14 +39,14 @@ func (c *Cluster) unsettledDrive(i int) string {
 	return ""
 }
 
-// servesFrom reports whether a node counts on a drive at a path.
-func (c *Cluster) servesFrom(i int, dir string) bool {
+// isDriveInService reports whether a node counts on a drive at a path.
+func (c *Cluster) isDriveInService(i int, dir string) bool {
 	return slices.ContainsFunc(c.Node(i).Drives(), func(s storage.DriveStatus) bool { return s.Path == dir && s.State.InService() })
 }
 
-// compareWithIndex describes how the files of a drive differ from what the index places there, or returns "".
+// describeIndexMismatch describes how the files of a drive differ from what the index places there, or returns "".
 // A missing file is a copy that the node wrongly counts on (invariant I17). Any other file is leaked (invariant I13).
-func compareWithIndex(volume *Drive, status storage.DriveStatus) string {
+func describeIndexMismatch(volume *Drive, status storage.DriveStatus) string {
 	var blobs, bytes int64
 	for name := range volume.Files() {
 		cid, isBlob := cidOfFile(name)

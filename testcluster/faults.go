@@ -273,7 +273,7 @@ func (c *Cluster) chooseFaultSite(w *Workload, fault Fault, target Target, r *ra
 		f.i = r.IntN(c.Len())
 	}
 	if fault.Drive {
-		f.i = c.nextWithDrives(f.i)
+		f.i = c.nextNodeWithDrives(f.i)
 	}
 	return f
 }

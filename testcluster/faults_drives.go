@@ -38,8 +38,8 @@ func driveFault(name string, inject func(c *Cluster, i, d int)) Fault {
 
 func (f *faultSite) anyDrive() int { return f.r.IntN(len(f.c.Drives(f.i))) }
 
-// usedDrive returns a random drive once it has a blob.
-func (f *faultSite) usedDrive() int {
+// awaitDriveWithBlob returns a random drive once it has a blob.
+func (f *faultSite) awaitDriveWithBlob() int {
 	d := f.anyDrive()
 	f.c.WaitFor("blob on a drive", func() bool {
 		used := len(f.c.BlobsOnDrive(f.i, d)) > 0
@@ -56,7 +56,7 @@ func (f *faultSite) usedDrive() int {
 func (f *faultSite) corruptDrive() (mend func()) {
 	const damagedMax = 8
 	const partBytes = 5 << 20 // clients delete such parts of S3 objects, and repair skips deleted content
-	d := f.usedDrive()
+	d := f.awaitDriveWithBlob()
 	cids := slices.DeleteFunc(f.c.BlobsOnDrive(f.i, d), func(cid storage.CID) bool { return cid.Size() >= partBytes })
 	for _, cid := range f.c.CorruptDrive(f.i, d, sampleCIDs(cids, damagedMax)...) {
 		if _, err := f.c.Client(f.i, "").Get(cid); err != nil && strings.HasPrefix(err.Error(), "I2") {
@@ -68,14 +68,14 @@ func (f *faultSite) corruptDrive() (mend func()) {
 
 // replaceDrive destroys a drive. Healing uploads large blobs until the node has noticed that, and uses the new drive.
 func (f *faultSite) replaceDrive() (mend func()) {
-	d := f.usedDrive()
+	d := f.awaitDriveWithBlob()
 	f.c.ReplaceDrive(f.i, d)
 	return func() {
 		wait.Until(f.c.tb, convergeWait, "use of a new drive", func() string {
 			if f.c.DriveStatus(f.i, d).State == storage.DriveOK {
 				return ""
 			}
-			if f.c.servesFrom(f.i, f.c.DrivePath(f.i, d)) {
+			if f.c.isDriveInService(f.i, f.c.DrivePath(f.i, d)) {
 				f.w.UploadLarge(1)
 			}
 			return fmt.Sprintf("%+v", f.c.Node(f.i).Drives())
@@ -88,8 +88,8 @@ func (c *Cluster) hasDrives() bool {
 	return slices.ContainsFunc(c.nodes, func(m *member) bool { return len(m.mounts.Drives()) > 0 })
 }
 
-// nextWithDrives returns i if node i has drives, and otherwise the next node that has some.
-func (c *Cluster) nextWithDrives(i int) int {
+// nextNodeWithDrives returns i if node i has drives, and otherwise the next node that has some.
+func (c *Cluster) nextNodeWithDrives(i int) int {
 	c.tb.Helper()
 	if !c.hasDrives() {
 		c.tb.Fatal("a fault of a drive needs Options.Drives")

@@ -26,7 +26,7 @@ func (c *Cluster) Lose(i int) {
 // Resurrect starts a node that [Cluster.Lose] killed, on its old disk. The caller must close the node.
 func (c *Cluster) Resurrect(i int) *node.Node {
 	c.tb.Helper()
-	n, err := node.Open(context.Background(), c.boot(i), api.New)
+	n, err := node.Open(context.Background(), c.prepareMachine(i), api.New)
 	if err != nil {
 		c.tb.Fatalf("node %d: %v", i, err)
 	}

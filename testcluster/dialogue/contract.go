@@ -164,7 +164,7 @@ func (d *Dialect) ValidateResponse(ctx context.Context, q Request, a Response) e
 	}
 	route := c.findRoute(q.Method, path)
 	if route == nil {
-		return checkUndescribed(d, q, a)
+		return checkUndocumentedRoute(d, q, a)
 	}
 	if route.Operation.Responses.Status(a.Status) == nil {
 		return fmt.Errorf("%s does not describe status %d", route.Operation.OperationID, a.Status)
@@ -189,9 +189,9 @@ func (d *Dialect) ValidateResponse(ctx context.Context, q Request, a Response) e
 	return openapi3filter.ValidateResponse(ctx, in)
 }
 
-// checkUndescribed checks the response to a request whose method or path is not in the OpenAPI
+// checkUndocumentedRoute checks the response to a request whose method or path is not in the OpenAPI
 // description.
-func checkUndescribed(d *Dialect, q Request, a Response) error {
+func checkUndocumentedRoute(d *Dialect, q Request, a Response) error {
 	switch {
 	case a.Status == http.StatusNotFound && (q.Method == http.MethodHead || d.IsUnknown(a)):
 	case a.Status == http.StatusMethodNotAllowed && a.Header.Get("Allow") != "":

@@ -22,7 +22,7 @@ func onVolume[T any](f mountFS, name string, op func(fs vfs.FS, name string) (T,
 	if v == nil {
 		return op(f.FS, name)
 	}
-	err = v.do(func(mem Memory) (err error) {
+	err = v.runWithFaults(func(mem Memory) (err error) {
 		result, err = op(mem, within)
 		return err
 	})
@@ -36,7 +36,7 @@ func (f mountFS) open(name string, op func(fs vfs.FS, name string) (vfs.File, er
 		return op(f.FS, name)
 	}
 	var file vfs.File
-	err := v.do(func(mem Memory) (err error) {
+	err := v.runWithFaults(func(mem Memory) (err error) {
 		file, err = op(mem.MemFS, within) // mem itself would sync a table when it is closed, and so hide a missing sync
 		return err
 	})
@@ -46,14 +46,14 @@ func (f mountFS) open(name string, op func(fs vfs.FS, name string) (vfs.File, er
 	return driveFile{file, v}, nil
 }
 
-// change runs an operation without a result.
-func (f mountFS) change(name string, op func(fs vfs.FS, name string) error) error {
+// runOnPath runs an operation without a result.
+func (f mountFS) runOnPath(name string, op func(fs vfs.FS, name string) error) error {
 	_, err := onVolume(f, name, func(fs vfs.FS, name string) (struct{}, error) { return struct{}{}, op(fs, name) })
 	return err
 }
 
-// changeTwo runs an operation on two paths, which must be on one volume.
-func (f mountFS) changeTwo(what, from, to string, op func(fs vfs.FS, from, to string) error) error {
+// runOnTwoPaths runs an operation on two paths, which must be on one volume.
+func (f mountFS) runOnTwoPaths(what, from, to string, op func(fs vfs.FS, from, to string) error) error {
 	a, withinA := f.mounts.resolve(f.process, from)
 	b, withinB := f.mounts.resolve(f.process, to)
 	switch {
@@ -62,7 +62,7 @@ func (f mountFS) changeTwo(what, from, to string, op func(fs vfs.FS, from, to st
 	case a == nil || b == nil || a.drive != b.drive:
 		return &os.LinkError{Op: what, Old: from, New: to, Err: syscall.EXDEV}
 	}
-	return a.do(func(mem Memory) error { return op(mem, withinA, withinB) })
+	return a.runWithFaults(func(mem Memory) error { return op(mem, withinA, withinB) })
 }
 
 // Create implements vfs.FS.
@@ -84,20 +84,22 @@ func (f mountFS) OpenReadWrite(name string, c vfs.DiskWriteCategory, o ...vfs.Op
 func (f mountFS) OpenDir(name string) (vfs.File, error) { return f.open(name, vfs.FS.OpenDir) }
 
 // Link implements vfs.FS.
-func (f mountFS) Link(from, to string) error { return f.changeTwo("link", from, to, vfs.FS.Link) }
+func (f mountFS) Link(from, to string) error { return f.runOnTwoPaths("link", from, to, vfs.FS.Link) }
 
 // Rename implements vfs.FS.
-func (f mountFS) Rename(from, to string) error { return f.changeTwo("rename", from, to, vfs.FS.Rename) }
+func (f mountFS) Rename(from, to string) error {
+	return f.runOnTwoPaths("rename", from, to, vfs.FS.Rename)
+}
 
 // Remove implements vfs.FS.
-func (f mountFS) Remove(name string) error { return f.change(name, vfs.FS.Remove) }
+func (f mountFS) Remove(name string) error { return f.runOnPath(name, vfs.FS.Remove) }
 
 // RemoveAll implements vfs.FS.
-func (f mountFS) RemoveAll(name string) error { return f.change(name, vfs.FS.RemoveAll) }
+func (f mountFS) RemoveAll(name string) error { return f.runOnPath(name, vfs.FS.RemoveAll) }
 
 // MkdirAll implements vfs.FS.
 func (f mountFS) MkdirAll(dir string, perm os.FileMode) error {
-	return f.change(dir, func(fs vfs.FS, dir string) error { return fs.MkdirAll(dir, perm) })
+	return f.runOnPath(dir, func(fs vfs.FS, dir string) error { return fs.MkdirAll(dir, perm) })
 }
 
 // Lock implements vfs.FS.
@@ -115,7 +117,7 @@ func (f mountFS) GetDiskUsage(name string) (usage vfs.DiskUsage, err error) {
 	if v == nil {
 		return f.FS.GetDiskUsage(name)
 	}
-	err = v.do(func(mem Memory) error {
+	err = v.runWithFaults(func(mem Memory) error {
 		usage = v.drive.Usage()
 		_, err := mem.Stat(within)
 		return err
@@ -133,9 +135,9 @@ type driveFile struct {
 	volume *volume
 }
 
-// transfer runs a read or a write, for which the drive must have the given space in bytes.
-func (f driveFile) transfer(space int, op func() (int, error)) (n int, err error) {
-	err = f.volume.do(func(Memory) (err error) {
+// runReadOrWrite runs a read or a write, for which the drive must have the given space in bytes.
+func (f driveFile) runReadOrWrite(space int, op func() (int, error)) (n int, err error) {
+	err = f.volume.runWithFaults(func(Memory) (err error) {
 		if space > 0 {
 			err = f.volume.drive.allocate(space)
 		}
@@ -149,26 +151,28 @@ func (f driveFile) transfer(space int, op func() (int, error)) (n int, err error
 
 // Read implements vfs.File.
 func (f driveFile) Read(p []byte) (int, error) {
-	return f.transfer(0, func() (int, error) { return f.File.Read(p) })
+	return f.runReadOrWrite(0, func() (int, error) { return f.File.Read(p) })
 }
 
 // ReadAt implements vfs.File.
 func (f driveFile) ReadAt(p []byte, at int64) (int, error) {
-	return f.transfer(0, func() (int, error) { return f.File.ReadAt(p, at) })
+	return f.runReadOrWrite(0, func() (int, error) { return f.File.ReadAt(p, at) })
 }
 
 // Write implements vfs.File.
 func (f driveFile) Write(p []byte) (int, error) {
-	return f.transfer(len(p), func() (int, error) { return f.File.Write(p) })
+	return f.runReadOrWrite(len(p), func() (int, error) { return f.File.Write(p) })
 }
 
 // WriteAt implements vfs.File.
 func (f driveFile) WriteAt(p []byte, at int64) (int, error) {
-	return f.transfer(len(p), func() (int, error) { return f.File.WriteAt(p, at) })
+	return f.runReadOrWrite(len(p), func() (int, error) { return f.File.WriteAt(p, at) })
 }
 
 // Sync implements vfs.File.
-func (f driveFile) Sync() error { return f.volume.do(func(Memory) error { return f.File.Sync() }) }
+func (f driveFile) Sync() error {
+	return f.volume.runWithFaults(func(Memory) error { return f.File.Sync() })
+}
 
 // SyncData implements vfs.File.
 func (f driveFile) SyncData() error { return f.Sync() }

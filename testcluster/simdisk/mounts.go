@@ -147,8 +147,8 @@ func (m *Mounts) resolve(p *process, name string) (*volume, string) {
 	return &volume{m, p, m.bare, 0}, filepath.Join("/", below)
 }
 
-// do runs one operation on the volume, subject to the drive's faults.
-func (v *volume) do(op func(Memory) error) error {
+// runWithFaults runs one operation on the volume, subject to the drive's faults.
+func (v *volume) runWithFaults(op func(Memory) error) error {
 	for {
 		hungUntil, err := v.runUnlessHanging(op)
 		if hungUntil == nil {

@@ -66,7 +66,7 @@ func (a *Auditor) DurableCIDs() []storage.CID {
 	seen := map[storage.CID]bool{}
 	var cids []storage.CID
 	for _, l := range a.lines {
-		if (l.What == "upload" || l.What == "extend") && a.w.staysLive(l.Expires) && !deleted[l.CID] && !seen[l.CID] {
+		if (l.What == "upload" || l.What == "extend") && a.w.outlivesOperation(l.Expires) && !deleted[l.CID] && !seen[l.CID] {
 			seen[l.CID] = true
 			cids = append(cids, l.CID)
 		}

@@ -91,8 +91,8 @@ type owner struct {
 	expired   atomic.Int64
 }
 
-// step creates an item, reads a random one, and retires the oldest ones.
-func (o *owner) step() error {
+// createReadAndRetire creates an item, reads a random one, and retires the oldest ones.
+func (o *owner) createReadAndRetire() error {
 	if o.me == nil {
 		// Most of these APIs have no Idempotency-Key, so a retry leaves a second item that the client does not know.
 		o.patient = true
@@ -116,14 +116,14 @@ func (o *owner) step() error {
 	if err := o.readRandom(); err != nil {
 		return err
 	}
-	return o.retireOldest(retiredPerTurn)
+	return o.verifyOldestExpired(retiredPerTurn)
 }
 
 // readRandom reads a live item. It leaves the permanent ones to [Inventory.Check], because a link keeps
 // its click statistics of every day for as long as it exists.
 func (o *owner) readRandom() error {
 	it := o.items[o.r.IntN(len(o.items))]
-	if !o.w.staysLive(it.expires) {
+	if !o.w.outlivesOperation(it.expires) {
 		it = o.items[len(o.items)-1]
 	}
 	a, i, err := o.retryUntilFinal(it.key, it.get)
@@ -137,8 +137,8 @@ func (o *owner) readRandom() error {
 	return nil
 }
 
-// retireOldest checks that the oldest items are gone if their lifetime is over, and forgets up to limit of them.
-func (o *owner) retireOldest(limit int) error {
+// verifyOldestExpired checks that the oldest items are gone if their lifetime is over, and forgets up to limit of them.
+func (o *owner) verifyOldestExpired(limit int) error {
 	for ; limit > 0 && len(o.items) > 0 && o.w.now().Sub(o.items[0].expires) > expiryRounding; limit-- {
 		it := o.items[0]
 		if o.kind.remove != nil {

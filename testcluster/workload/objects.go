@@ -82,7 +82,7 @@ func (cl *worker) randomS3Operation() error {
 	case n < 8:
 		return cl.raceConditionalPuts(b, name)
 	case n < 10:
-		return cl.putParts(b, name)
+		return cl.putMultipartObject(b, name)
 	case n < 13 && b.Objects[name].ETag != "":
 		return cl.deleteObject(b, name)
 	}
@@ -165,8 +165,8 @@ func (cl *worker) deleteObject(b *Bucket, name string) error {
 	return nil
 }
 
-// putParts writes an object with a multipart upload.
-func (cl *worker) putParts(b *Bucket, name string) error {
+// putMultipartObject writes an object with a multipart upload.
+func (cl *worker) putMultipartObject(b *Bucket, name string) error {
 	a, _, err := cl.sendSigned(b, http.MethodPost, "/"+name+"?uploads", nil, nil)
 	var begun struct {
 		UploadID string `xml:"UploadId"`

@@ -40,10 +40,10 @@ func StartSteady(tb testing.TB, nodes Nodes, factory *client.Factory, now func()
 	defer s.Pause()() // each owner must know its client before its first turn
 	for _, kind := range itemKinds {
 		o := &owner{kind: kind}
-		o.worker = s.startClient(func(*worker) error { return o.step() })
+		o.worker = s.startClient(func(*worker) error { return o.createReadAndRetire() })
 		s.owners = append(s.owners, o)
 	}
-	for _, turn := range []func(*worker) error{(*worker).randomPaidOperation, (*worker).toggleFixedContent, (*worker).raceBurnPaste, (*worker).randomS3Operation, (*worker).checkRandom} {
+	for _, turn := range []func(*worker) error{(*worker).randomPaidOperation, (*worker).uploadOrDeleteFixedContent, (*worker).raceBurnPaste, (*worker).randomS3Operation, (*worker).performRandomRead} {
 		s.startClient(turn)
 	}
 	return s
@@ -62,7 +62,7 @@ func (s *Steady) ExpiredCounts() map[string]int {
 // of items that are left and not permanent. The clients must have stopped.
 func (s *Steady) RetireExpired() (left int, err error) {
 	for _, o := range s.owners {
-		err = errors.Join(err, o.retireOldest(len(o.items)))
+		err = errors.Join(err, o.verifyOldestExpired(len(o.items)))
 		left += len(o.items)
 	}
 	return left, err
@@ -98,7 +98,7 @@ func (s *Steady) Inventory() Inventory {
 	for _, o := range s.owners {
 		inv.items = append(inv.items, o.permanent...)
 		for _, it := range o.items {
-			if s.staysLive(it.expires) {
+			if s.outlivesOperation(it.expires) {
 				inv.items = append(inv.items, it)
 			}
 		}

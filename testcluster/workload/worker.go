@@ -281,7 +281,7 @@ func (cl *worker) recordAbandoned(what string, cid storage.CID) {
 func (cl *worker) extendRetention() error {
 	cl.me.mu.Lock()
 	var cid storage.CID
-	for len(cl.me.extends) > 0 && !cl.w.staysLive(cl.me.extends[0].expires) {
+	for len(cl.me.extends) > 0 && !cl.w.outlivesOperation(cl.me.extends[0].expires) {
 		cl.me.extends = cl.me.extends[1:]
 	}
 	n := len(cl.me.extends)
@@ -346,9 +346,9 @@ func (cl *worker) deposit() error {
 	return cl.recordAcknowledged(i, client.Acknowledged{What: "deposit", Account: cl.me.id, Idem: idem, Cents: cents, Entry: got.ID})
 }
 
-// toggleFixedContent uploads or deletes one of a few fixed contents, at random. The linearizability check
+// uploadOrDeleteFixedContent uploads or deletes one of a few fixed contents, at random. The linearizability check
 // models each content as a register (a variable) with two values, present and absent.
-func (cl *worker) toggleFixedContent() error {
+func (cl *worker) uploadOrDeleteFixedContent() error {
 	if err := cl.ensureAccount(); err != nil {
 		return err
 	}
@@ -480,8 +480,8 @@ func (cl *worker) raceBurnPaste() error {
 	return err
 }
 
-// checkRandom makes one random read: of a balance, of an account's list of uploads, or of content.
-func (cl *worker) checkRandom() error {
+// performRandomRead makes one random read: of a balance, of an account's list of uploads, or of content.
+func (cl *worker) performRandomRead() error {
 	cl.w.mu.Lock()
 	var who *customer
 	var cid storage.CID
@@ -490,7 +490,7 @@ func (cl *worker) checkRandom() error {
 		who = cl.w.accounts[n-1-cl.r.IntN(min(n, int(cl.w.started.Load())))]
 	}
 	if n := len(cl.w.acked); n > 0 {
-		if u := cl.w.acked[cl.r.IntN(n)]; cl.w.staysLive(u.expires) {
+		if u := cl.w.acked[cl.r.IntN(n)]; cl.w.outlivesOperation(u.expires) {
 			cid = u.cid
 		}
 	}

@@ -106,8 +106,8 @@ type expiring struct {
 	expires time.Time
 }
 
-// staysLive reports whether something with the given expiry must be readable for the rest of an operation.
-func (w *Clients) staysLive(expires time.Time) bool { return expires.Sub(w.now()) > time.Hour }
+// outlivesOperation reports whether something with the given expiry must be readable for the rest of an operation.
+func (w *Clients) outlivesOperation(expires time.Time) bool { return expires.Sub(w.now()) > time.Hour }
 
 // customer is an account that a simulated user has opened, with its credentials and what the user has done with it.
 type customer struct {
@@ -172,7 +172,7 @@ func Start(tb testing.TB, c Cluster, factory *client.Factory, spenders int, seed
 		w.startClient((*worker).randomPaidOperation)
 	}
 	for range max(1, spenders/2) {
-		w.startClient((*worker).toggleFixedContent)
+		w.startClient((*worker).uploadOrDeleteFixedContent)
 	}
 	w.startClient((*worker).stepKeyLifecycle)
 	w.startClient((*worker).raceBurnPaste)
@@ -180,7 +180,7 @@ func Start(tb testing.TB, c Cluster, factory *client.Factory, spenders int, seed
 		w.startClient((*worker).randomS3Operation)
 	}
 	for range 2 {
-		w.startClient((*worker).checkRandom)
+		w.startClient((*worker).performRandomRead)
 	}
 	return w
 }

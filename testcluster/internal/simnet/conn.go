@@ -166,7 +166,7 @@ func (s *stream) fail(err error) {
 
 // closeWrite closes the stream for writing, like a TCP FIN. The reader gets io.EOF after all bytes written earlier.
 func (s *stream) closeWrite() {
-	delay, _, _ := s.net.drawFaults()
+	delay, _, _ := s.net.randomPacketFaults()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if !s.finished {
@@ -189,7 +189,7 @@ func (s *stream) sendLocked(b []byte, delay time.Duration) {
 func (s *stream) write(p []byte) (int, error) {
 	written := 0
 	for written < len(p) {
-		delay, lost, reset := s.net.drawFaults()
+		delay, lost, reset := s.net.randomPacketFaults()
 		if reset && !s.to.isDown() {
 			s.fail(errReset)
 			return written, errReset

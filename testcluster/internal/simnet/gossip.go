@@ -53,7 +53,7 @@ func (g *gossip) FinalAdvertiseAddr(ip string, port int) (net.IP, int, error) {
 func (g *gossip) WriteTo(b []byte, addr string) (time.Time, error) {
 	now := time.Now()
 	n := g.host.net
-	delay, lost, _ := n.drawFaults()
+	delay, lost, _ := n.randomPacketFaults()
 	to, known := n.Links.NodeAt(addr)
 	if cut, _ := n.Links.Blocked(g.host.machine, to); !known || cut || lost || g.host.isDown() {
 		return now, nil
@@ -87,7 +87,7 @@ func (g *gossip) DialTimeout(addr string, d time.Duration) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), d)
 	defer cancel()
 	n := g.host.net
-	there, _, _ := n.drawFaults()
+	there, _, _ := n.randomPacketFaults()
 	if err := g.host.sleep(ctx, 2*there); err != nil {
 		return nil, err
 	}

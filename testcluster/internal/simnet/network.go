@@ -62,9 +62,9 @@ func (n *Network) SetFaults(f links.Faults) {
 	n.faults = f
 }
 
-// drawFaults returns random values for one segment or packet: its delay, whether the network loses it,
+// randomPacketFaults returns random values for one segment or packet: its delay, whether the network loses it,
 // and whether it breaks the connection.
-func (n *Network) drawFaults() (delay time.Duration, lost, reset bool) {
+func (n *Network) randomPacketFaults() (delay time.Duration, lost, reset bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	maximum := n.faults.Delay
@@ -180,8 +180,8 @@ func (h *Host) DialContext(ctx context.Context, _, addr string) (net.Conn, error
 			addr = net.JoinHostPort(IP(i), port)
 		}
 	}
-	there, _, _ := n.drawFaults()
-	back, _, _ := n.drawFaults()
+	there, _, _ := n.randomPacketFaults()
+	back, _, _ := n.randomPacketFaults()
 	if err := h.sleep(ctx, there+back); err != nil {
 		return nil, err
 	}
