@@ -74,7 +74,7 @@ func (m *driveManager) attachNewDrives(ctx context.Context) {
 	m.store.AttachAndRefreshDrives(ctx, blob.Membership{Cluster: m.clusterID(), Node: m.selfID(), WasRemoved: m.wasRemoved})
 }
 
-// probeAndAttachDrives is like check, but first tests the drives in service, which wakes them.
+// probeAndAttachDrives is like attachNewDrives, but first tests the drives in service, which wakes them.
 func (m *driveManager) probeAndAttachDrives(ctx context.Context) {
 	m.store.ProbeDrives()
 	m.attachNewDrives(ctx)

@@ -110,7 +110,7 @@ func (d *damage) requestRebuildIfOverLimit() {
 // valid only during that call. The error is pebble.ErrNotFound if there is no such row. It is
 // KindCorrupt if the row can't be read or the callback returns an error.
 //
-// get remembers the errors of corrupt blocks, because a second read of such a block is expensive:
+// readRow remembers the errors of corrupt blocks, because a second read of such a block is expensive:
 // Pebble searches for the flipped bit for a second or more.
 func (s *Store) readRow(cid storage.CID, key []byte, use func([]byte) error) error {
 	const op = "blob.readRow"

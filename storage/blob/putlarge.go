@@ -72,7 +72,7 @@ func (t *stagedTable) finish() error {
 }
 
 // stageTable chooses the place of a large blob and creates its file there. If the store has drives, it
-// fails rather than fill the data directory. The caller must call unstage.
+// fails rather than fill the data directory. The caller must call releaseStagedTable.
 func (s *Store) stageTable(cid storage.CID) (*stagedTable, error) {
 	const op = "blob.Put"
 	bufferBytes := valueOverhead + int(s.lay.chunk)

@@ -82,7 +82,7 @@ func (s *Store) newReader(ctx context.Context, cid storage.CID, offset, length i
 }
 
 // locateCopy checks that the store has a good copy of the blob, and prepares r for reading. If the content is
-// small enough to be embedded in the CID or in the header row, find loads it at once.
+// small enough to be embedded in the CID or in the header row, locateCopy loads it at once.
 func (r *Reader) locateCopy() error {
 	const op = "blob.Open"
 	if r.cid.Inline() {
@@ -178,7 +178,7 @@ func (r *Reader) dropBuffer() {
 }
 
 // readPiece reads the chunk at the current offset, and as many following chunks as fit into the buffer. If the
-// context ends, piece returns without waiting for the read, so that the caller can try another copy. This
+// context ends, it returns without waiting for the read, so that the caller can try another copy. This
 // matters for a corrupt block, where Pebble spends seconds searching for the flipped bit.
 func (r *Reader) readPiece() ([]byte, error) {
 	if r.offset >= r.end {

@@ -71,7 +71,7 @@ func (v *verifier) readFull(ctx context.Context, p []byte) (int, error) {
 }
 
 // crcOfLastRead returns the CRC of p, the bytes that v.readFull has just read. If they came from another node with a
-// CRC over exactly these bytes, sum reuses that CRC instead of computing it.
+// CRC over exactly these bytes, crcOfLastRead reuses that CRC instead of computing it.
 func (v *verifier) crcOfLastRead(p []byte) uint32 {
 	if b, ok := v.body.(verifiedBody); ok {
 		if sum, ok := b.lastReadCRC(len(p)); ok {

@@ -49,7 +49,7 @@ type Drive struct {
 	opts Options
 	fs   vfs.FS
 	path string
-	id   ID // set by Load, before the Drive is shared
+	id   ID // set by LoadMarker, before the Drive is shared
 
 	running atomic.Int64 // operations whose system calls have not returned
 	cutOff  atomic.Bool  // an operation was refused or abandoned
@@ -67,13 +67,13 @@ type Drive struct {
 	writers  int
 }
 
-// New returns a Drive for a path, without any I/O. The caller must call Load next.
+// New returns a Drive for a path, without any I/O. The caller must call LoadMarker next.
 func New(path string, o Options) *Drive {
 	o.Timeout = cmp.Or(o.Timeout, defaultTimeout)
 	return &Drive{opts: o, fs: o.FS, path: path, failed: make(chan struct{})}
 }
 
-// ID returns the id that Load has read.
+// ID returns the id that LoadMarker has read.
 func (d *Drive) ID() ID { return d.id }
 
 // Path returns the drive's directory.
@@ -98,7 +98,7 @@ func (d *Drive) LoadMarker() error {
 	return nil
 }
 
-// UpdateMarker changes the marker durably. It fails if the marker has changed since Load, so of two
+// UpdateMarker changes the marker durably. It fails if the marker has changed since LoadMarker, so of two
 // nodes that claim a drive concurrently, only one succeeds.
 func (d *Drive) UpdateMarker(change func(*Marker)) error {
 	old := d.Marker()
@@ -257,7 +257,7 @@ func runWithTimeout[T any](d *Drive, op func() (T, error)) (T, error) {
 		err   error
 	}
 	var zero T
-	d.running.Add(1) // before the check, so that Busy sees every operation that passes it
+	d.running.Add(1) // before the check, so that HasPendingSyscall sees every operation that passes it
 	if err := d.Err(); err != nil {
 		d.running.Add(-1)
 		d.cutOff.Store(true)

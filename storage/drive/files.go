@@ -39,7 +39,7 @@ func (d *Drive) newStagingPath() string {
 }
 
 // CreateStaged creates a file in the staging directory. The caller syncs and closes it, and passes
-// its path to Commit or Remove. After a failed write, the caller must not reuse the buffer.
+// its path to CommitStagedFile or Remove. After a failed write, the caller must not reuse the buffer.
 func (d *Drive) CreateStaged() (vfs.File, string, error) {
 	path := d.newStagingPath()
 	f, err := runWithTimeout(d, func() (vfs.File, error) { return d.fs.Create(path, vfs.WriteCategoryUnspecified) })

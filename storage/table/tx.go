@@ -69,7 +69,7 @@ const (
 
 func (t *Tx) tx() *Tx { return t }
 
-// RunWithRollback runs one command, the function `do`. If [AbortOnError] aborts it, Attempt rolls back its writes
+// RunWithRollback runs one command, the function `do`. If [AbortOnError] aborts it, RunWithRollback rolls back its writes
 // and returns the error.
 func (t *Tx) RunWithRollback(do func()) error {
 	t.undo, t.read = t.undoBuffer[:0], 0

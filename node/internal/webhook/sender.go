@@ -32,7 +32,7 @@ func (b backoff) isDue() bool { return !time.Now().Before(b.next) }
 
 // sender delivers the events of one webhook.
 //
-// Receivers may detect duplicates by comparing sequencers across buckets, so deliver keeps the order of all events as
+// Receivers may detect duplicates by comparing sequencers across buckets, so deliverPendingEvents keeps the order of all events as
 // long as it can, also through an outage of the receiver. It gives that order up only for a bucket whose event fails
 // repeatedly while the receiver accepts an event of another bucket. Such a bucket is isolated: retryQueuesInBackoff
 // takes over its queue, in a second goroutine, until the queue is empty. The order within a bucket always holds.

@@ -27,7 +27,7 @@ func TestBucket(t *testing.T) {
 			}
 		}
 		_, err := takeToken(r.keys, fairshare.AccountTenant("k"), allowancePer(time.Minute, 6), "key")
-		e, ok := err.(*storage.Error) //nolint:errorlint // admit does not wrap it
+		e, ok := err.(*storage.Error) //nolint:errorlint // admitClusterWide does not wrap it
 		if !ok || e.Kind != storage.KindRateLimited || e.RetryAfter.Round(time.Second) != 10*time.Second || e.Details["scope"] != "key" {
 			t.Fatalf("the seventh of six: %v", err)
 		}

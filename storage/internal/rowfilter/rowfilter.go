@@ -10,7 +10,7 @@ import (
 // Filter is a Bloom filter for keys that are never removed. It is safe for concurrent use.
 //
 // Writers call Add before they write a key to the database. At startup, a scan adds the existing
-// keys and then calls MarkComplete. Until then Excludes always returns false.
+// keys and then calls MarkComplete. Until then IsDefinitelyAbsent always returns false.
 type Filter struct {
 	lines    []line
 	complete atomic.Bool
@@ -43,7 +43,7 @@ func (f *Filter) Add(hash [HashBytes]byte) {
 	}
 }
 
-// MarkComplete records that all keys of the database were added. Only then can Excludes return true.
+// MarkComplete records that all keys of the database were added. Only then can IsDefinitelyAbsent return true.
 func (f *Filter) MarkComplete() { f.complete.Store(true) }
 
 // IsDefinitelyAbsent reports whether the database certainly lacks the key with this hash.
