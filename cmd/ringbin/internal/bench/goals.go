@@ -58,7 +58,7 @@ func evaluateGoals(r *Report) []Goal {
 		add(g)
 	}
 	// Goal.Times is the CPU limit as a multiple of what a bare HTTP server needs. Its first factor is the
-	// multiple measured for SeaweedFS, a comparable store, with three copies and fsync; see docs/reference/performance.md.
+	// multiple measured for SeaweedFS, a comparable store, with three replicas and fsync.
 	// Its second factor is ringbin's target relative to SeaweedFS: 0.8 means 20 % less CPU.
 	cpu(workPut, kib, Goal{Floor: putKiB, Times: 24 * 0.8})
 	cpu(workGet, kib, Goal{Floor: getKiB, Times: 2.6 * 0.9})
