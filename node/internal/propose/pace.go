@@ -2,6 +2,7 @@ package propose
 
 import (
 	"context"
+	"sync"
 	"time"
 
 	"ringbin/storage"
@@ -20,6 +21,32 @@ const (
 	gatherBackoff = 4
 )
 
+// callerCount counts the clients that are waiting for a command. The commands themselves would overcount them,
+// because a client can get its result and queue its next command before the leader's response to its batch arrives.
+type callerCount struct {
+	mu        sync.Mutex // protects the fields below
+	now, peak int
+}
+
+func (c *callerCount) add(n int) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.now += n
+	c.peak = max(c.peak, c.now)
+}
+
+func (c *callerCount) resetPeak() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.peak = c.now
+}
+
+func (c *callerCount) peakSinceReset() int {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.peak
+}
+
 // gatherer decides how long a node collects commands for its next batch.
 type gatherer struct {
 	arrived <-chan struct{} // signals that a command was queued
@@ -27,8 +54,8 @@ type gatherer struct {
 	skips   int             // batches that are sent without waiting, after a wait was in vain
 }
 
-// wait returns once `expected` commands are queued: one for each client that was waiting when the last batch was
-// committed. A single client is therefore never delayed. It gives up after the time that the last batch took,
+// wait returns once `expected` commands are queued: one for each client that was waiting during the last
+// batch. A single client is therefore never delayed. It gives up after the time that the last batch took,
 // which is about how long a late command then waits for the batch after the next.
 func (g *gatherer) wait(ctx context.Context, expected int, took time.Duration) {
 	if g.skips > 0 && expected <= fewClients {

@@ -115,8 +115,9 @@ func TestEntriesFill(t *testing.T) {
 				ctx, cancel := context.WithCancel(t.Context())
 				var nodes, clients sync.WaitGroup
 				all := proposers(ctx, t, &nodes)
-				var mu sync.Mutex // protects slowest and total
+				var mu sync.Mutex // protects the variables below
 				var slowest, total time.Duration
+				requests := 0
 				end := time.Now().Add(lasts)
 				for i := range c.clients {
 					clients.Go(func() {
@@ -127,14 +128,14 @@ func TestEntriesFill(t *testing.T) {
 							mustPropose(t, all[c.node(i, request)%len(all)], meta.Tick{})
 							took := time.Since(began)
 							mu.Lock()
-							slowest, total = max(slowest, took), total+took
+							slowest, total, requests = max(slowest, took), total+took, requests+1
 							mu.Unlock()
 						}
 					})
 				}
 				clients.Wait()
 				entries, commands := all[0].CommitCounts()
-				mean := total / time.Duration(commands)
+				mean := total / time.Duration(requests)
 				t.Logf("%d commands in %d entries took %v on average, and at most %v", commands, entries, mean, slowest)
 				if got := float64(commands) / float64(entries); got < c.min {
 					t.Errorf("%.1f commands in an entry, want %v", got, c.min)

@@ -89,6 +89,8 @@ type Proposer struct {
 	seq     uint64
 	abandon context.CancelFunc // cancels the request with the current batch of commands; nil: there is none
 
+	callers callerCount // calls of propose in progress
+
 	gather chan struct{}     // signals that a proposal waits
 	queue  chan *queuedBatch // batches of commands that wait on this node as the leader
 
@@ -192,6 +194,8 @@ func (p *Proposer) propose(ctx context.Context, h meta.Header, c meta.Command) (
 	}
 	pending := p.FSM.ExpectResult(h.ID)
 	defer pending.Cancel()
+	p.callers.add(1)
+	defer p.callers.add(-1)
 
 	// All attempts have the same request id, and the FSM carries out an id only once (invariant
 	// I8). So an attempt with an unknown outcome can simply be repeated.
@@ -310,9 +314,10 @@ func (p *Proposer) runBatcher(ctx context.Context) {
 			if len(batch) == 0 {
 				break
 			}
+			p.callers.resetPeak()
 			began := time.Now()
 			err := p.sendBatch(ctx, batch)
-			clients := len(batch) + p.queueLength()
+			clients := p.callers.peakSinceReset()
 			for _, pr := range batch {
 				pr.tried <- err
 			}

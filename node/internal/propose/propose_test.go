@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"runtime"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -139,6 +140,14 @@ func TestProposalsShareEntries(t *testing.T) {
 	p, l := openProposer(t)
 	mustPropose(t, p, meta.CreateAccount{ID: "a", Email: "a@example.com", Name: "A"})
 	const callers = 200
+	l.mu.Lock()
+	l.before = func(entry int) error {
+		for entry == 2 && p.callers.peakSinceReset() < callers { // a slow entry, during which all callers arrive
+			runtime.Gosched()
+		}
+		return nil
+	}
+	l.mu.Unlock()
 	var wg sync.WaitGroup
 	for i := range callers {
 		wg.Go(func() {
