@@ -1,10 +1,6 @@
 package node
 
-import (
-	"cmp"
-
-	"ringbin/node/service/content"
-)
+import "cmp"
 
 // ampleMemory is the memory, in bytes, from which a node's caches and buffers have their full sizes.
 const ampleMemory = 2 << 30
@@ -14,11 +10,12 @@ const ampleMemory = 2 << 30
 // Pebble allocates its caches and memtables outside Go's heap. They take less than a quarter of the memory, Go's heap gets
 // half (see [HeapLimit]), and the rest is for the program's code, the kernel's socket buffers and the page cache.
 type memoryPlan struct {
-	blobCache int64 // the blob store derives its memtables and buffers from this
-	metaCache int64
-	memTable  uint64 // of the metadata, and of a Raft log in Pebble
-	spool     int64
-	content   content.Limits
+	blobCache   int64 // the blob store derives its memtables and buffers from this
+	metaCache   int64
+	memTable    uint64 // of the metadata, and of a Raft log in Pebble
+	spool       int64
+	records     int64
+	uploadSlots int64 // a count
 }
 
 func planMemory(c Config) memoryPlan {
@@ -26,14 +23,12 @@ func planMemory(c Config) memoryPlan {
 	share := func(divisor, least, most int64) int64 { return min(max(total/divisor, least), most) }
 	cache := share(16, 8<<20, 64<<20)
 	return memoryPlan{
-		blobCache: cmp.Or(c.CacheBytes, cache),
-		metaCache: cache,
-		memTable:  uint64(cache / 4), // Pebble charges its memtables against the cache
-		spool:     share(8, 8<<20, 128<<20),
-		content: content.Limits{
-			RecordBytes: share(4, 32<<20, 512<<20),
-			UploadSlots: share(8<<20, 16, 256), // a large upload has buffers of about 2 MiB on each of its nodes
-		},
+		blobCache:   cmp.Or(c.CacheBytes, cache),
+		metaCache:   cache,
+		memTable:    uint64(cache / 4), // Pebble charges its memtables against the cache
+		spool:       share(8, 8<<20, 128<<20),
+		records:     share(4, 32<<20, 512<<20),
+		uploadSlots: share(8<<20, 16, 256), // a large upload has buffers of about 2 MiB on each of its nodes
 	}
 }
 

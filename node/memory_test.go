@@ -1,10 +1,6 @@
 package node
 
-import (
-	"testing"
-
-	"ringbin/node/service/content"
-)
+import "testing"
 
 // TestMemoryPlanFitsLimit checks that Pebble's caches and Go's heap leave a quarter of the limit free, and that
 // the buffers fit into the heap.
@@ -15,7 +11,7 @@ func TestMemoryPlanFitsLimit(t *testing.T) {
 		if pebble := p.blobCache + p.metaCache + 2*int64(p.memTable); pebble+heap > limit*3/4 {
 			t.Errorf("limit %d MiB: Pebble gets %d MiB and the heap %d MiB", limit>>20, pebble>>20, heap>>20)
 		}
-		if buffers := p.spool + p.content.RecordBytes + p.blobCache; buffers > heap {
+		if buffers := p.spool + p.records + p.blobCache; buffers > heap {
 			t.Errorf("limit %d MiB: %d MiB of buffers in a heap of %d MiB", limit>>20, buffers>>20, heap>>20)
 		}
 	}
@@ -25,7 +21,7 @@ func TestMemoryPlanDefaults(t *testing.T) {
 	t.Parallel()
 	want := memoryPlan{
 		blobCache: 64 << 20, metaCache: 64 << 20, memTable: 16 << 20, spool: 128 << 20,
-		content: content.Limits{UploadSlots: 256, RecordBytes: 512 << 20},
+		records: 512 << 20, uploadSlots: 256,
 	}
 	for _, limit := range []int64{0, ampleMemory, 1 << 40} {
 		if got := planMemory(Config{MemoryBytes: limit}); got != want {

@@ -34,8 +34,10 @@ type Service struct {
 	records   *fairshare.Pool // bytes of memory for records of bins and notes
 }
 
-// Limits bound the memory that requests use. One tenant, an account or a client address, gets at most half of each.
-type Limits struct {
+// Resources hold the bodies of requests. One tenant, an account or a client address, gets at most half of the
+// upload slots and of the memory for records.
+type Resources struct {
+	Spool *spool.Spool
 	// UploadSlots is the number of concurrent uploads through this node. If the CID is not known in advance, an
 	// upload takes its slot only after its body has been read, so slow clients do not block slots.
 	UploadSlots int64
@@ -46,11 +48,9 @@ type Limits struct {
 const uploadsWait = 5 * time.Second // longest wait for an upload slot
 
 // New returns a Service.
-func New(
-	st *state.State, a *accounts.Service, l *limits.Service, replicas *replica.Replicator, confirm Confirm, bodies *spool.Spool, most Limits,
-) *Service {
+func New(st *state.State, a *accounts.Service, l *limits.Service, replicas *replica.Replicator, confirm Confirm, r Resources) *Service {
 	return &Service{
-		state: st, accounts: a, limits: l, replicas: replicas, confirmAt: confirm, spool: bodies, pending: pendingBytes{bytes: map[string]int64{}},
-		uploads: fairshare.New(most.UploadSlots, most.UploadSlots/2), records: fairshare.New(most.RecordBytes, most.RecordBytes/2),
+		state: st, accounts: a, limits: l, replicas: replicas, confirmAt: confirm, spool: r.Spool, pending: pendingBytes{bytes: map[string]int64{}},
+		uploads: fairshare.New(r.UploadSlots, r.UploadSlots/2), records: fairshare.New(r.RecordBytes, r.RecordBytes/2),
 	}
 }

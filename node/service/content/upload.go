@@ -286,7 +286,7 @@ func (s *Service) CheckLeader() error {
 	return nil
 }
 
-// acquireUploadSlot takes one of this node's upload slots (see [Limits]). It returns KindUnavailable if no slot
+// acquireUploadSlot takes one of this node's upload slots (see [Resources]). It returns KindUnavailable if no slot
 // became free within 5 s (overloaded), or there is no leader (no_leader).
 func (s *Service) acquireUploadSlot(ctx context.Context) (release func(), err error) {
 	if err := s.CheckLeader(); err != nil {

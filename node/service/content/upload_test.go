@@ -35,7 +35,7 @@ func TestCommitWaitsForLaggingOwner(t *testing.T) {
 					r.Generation = st.Applied.AppliedIndex()
 				}
 				return r, true, nil
-			}, nil, Limits{UploadSlots: 256, RecordBytes: 64 << 20})
+			}, Resources{UploadSlots: 256, RecordBytes: 64 << 20})
 			stored := &storedContent{CID: storage.SumCID(make([]byte, 1000))}
 			_, _, err := proposeForStoredContent[meta.UploadResult](t.Context(), s, accounts.Caller{Operator: true}, stored, nil, func(r []storage.Receipt) meta.Command {
 				return meta.CommitUpload{Account: "a", CID: stored.CID, Days: 30, ContentType: "text/plain", EntryID: "upload", Receipts: r}

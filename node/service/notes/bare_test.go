@@ -18,5 +18,5 @@ func bareService(t *testing.T) (*Service, *statetest.Log) {
 	st, l := statetest.New(t)
 	statetest.MustRun(t, st, meta.CreateAccount{ID: "a", Email: "a@example.com", Name: "A"})
 	c := counters.New(st, &counters.Countries{}, slog.New(slog.DiscardHandler))
-	return New(st, accounts.New(accounts.Options{State: st, Counts: c}), content.New(st, nil, limits.New(st, nil, nil), nil, nil, nil, content.Limits{UploadSlots: 256, RecordBytes: 64 << 20}), c, nil, nil), l
+	return New(st, accounts.New(accounts.Options{State: st, Counts: c}), content.New(st, nil, limits.New(st, nil, nil), nil, nil, content.Resources{UploadSlots: 256, RecordBytes: 64 << 20}), c, nil, nil), l
 }

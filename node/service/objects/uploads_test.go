@@ -67,7 +67,7 @@ func newServiceAt(t *testing.T, level meta.Level, domain string) (*Service, *sta
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := New(st, owners, content.New(st, owners, limits.New(st, nil, nil), nil, nil, bodies, content.Limits{UploadSlots: 256, RecordBytes: 64 << 20}), domain)
+	s := New(st, owners, content.New(st, owners, limits.New(st, nil, nil), nil, nil, content.Resources{Spool: bodies, UploadSlots: 256, RecordBytes: 64 << 20}), domain)
 	if _, err := s.CreateBucket(t.Context(), c, NewBucket{Name: "one"}); err != nil {
 		t.Fatal(err)
 	}
