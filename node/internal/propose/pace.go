@@ -15,7 +15,7 @@ const (
 	gatherMax = 50 * time.Millisecond // longest wait of a node for the commands that it expects
 	joinMax   = 2 * time.Millisecond  // longest wait of the leader for batches of other nodes
 
-	// After a wait in vain, a node with up to fewClients clients sends its next gatherBackoff batches immediately.
+	// After a wait has timed out, a node with up to fewClients clients sends its next gatherBackoff batches immediately.
 	// With more clients, a wait fills the batch even if some of them are late.
 	fewClients    = 8
 	gatherBackoff = 4
@@ -51,7 +51,7 @@ func (c *callerCount) peakSinceReset() int {
 type gatherer struct {
 	arrived <-chan struct{} // signals that a command was queued
 	queued  func() int      // returns the number of commands in the queue
-	skips   int             // batches that are sent without waiting, after a wait was in vain
+	skips   int             // batches that are sent without waiting, after a wait has timed out
 }
 
 // wait returns once `expected` commands are queued: one for each client that was waiting during the last
