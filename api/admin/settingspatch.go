@@ -43,6 +43,9 @@ func (r *patchReader) readGroup(prefix string, members map[string]json.RawMessag
 		switch {
 		case string(members[key]) == "null":
 		case !strings.Contains(key, ".") && r.readMember(name, members[key]):
+		case prefix == "" && slices.ContainsFunc(r.settings, func(info meta.SettingInfo) bool { return info.Name == key }):
+			nested := `{"` + strings.ReplaceAll(key, ".", `": {"`) + `": VALUE` + strings.Repeat("}", 1+strings.Count(key, "."))
+			r.addFault(web.CodeInvalidParameter, key, "must be nested, as in "+nested)
 		case prefix == "":
 			r.addFault(web.CodeInvalidParameter, cmp.Or(key, `""`), "is not a setting")
 		default:
