@@ -13,7 +13,6 @@ import (
 	"net/http/httptest"
 	"regexp"
 	"runtime"
-	"runtime/debug"
 	"slices"
 	"strconv"
 	"strings"
@@ -291,12 +290,6 @@ func processCPUTime() time.Duration {
 	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
 }
 
-// hasRaceDetector reports whether the test was built with -race, which multiplies CPU time.
-func hasRaceDetector() bool {
-	info, ok := debug.ReadBuildInfo()
-	return !ok || slices.Contains(info.Settings, debug.BuildSetting{Key: "-race", Value: "true"})
-}
-
 // measure sends a body of `times` the size. A multiple has no Content-Length, so that the
 // limit must be enforced while it is read.
 func (b *budgetDesk) measure(route budgetRoute, s shape, size int64, times int) cost {
@@ -350,9 +343,10 @@ func (b *budgetDesk) wantWithinBudget(route budgetRoute, c cost) {
 		b.t.Errorf("%s: its declared limit is %d bytes", c, limit)
 	case c.read > limit && c.status/100 != 4:
 		b.t.Errorf("%s: want 4xx above the limit", c)
+	case testenv.HasRaceDetector(): // the remaining costs are not those of production
 	case c.allocated > allocatedMax+payloadCopies*c.read:
 		b.t.Errorf("%s: too much memory", c)
-	case c.cpu > cpuMargin*cpuMax && !hasRaceDetector():
+	case c.cpu > cpuMargin*cpuMax:
 		b.t.Errorf("%s: too much CPU time", c)
 	}
 }

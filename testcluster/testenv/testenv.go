@@ -7,6 +7,8 @@ package testenv
 
 import (
 	"os"
+	"runtime/debug"
+	"slices"
 	"testing"
 )
 
@@ -20,4 +22,11 @@ func Long(tb testing.TB) {
 	if !IsLong() {
 		tb.Skip("long test: set RINGBIN_TEST_LONG=1 or run make check")
 	}
+}
+
+// HasRaceDetector reports whether the test was built with -race. Limits on CPU time and allocations do not hold
+// then, because the detector multiplies CPU time and makes sync.Pool drop a quarter of its items.
+func HasRaceDetector() bool {
+	info, ok := debug.ReadBuildInfo()
+	return ok && slices.Contains(info.Settings, debug.BuildSetting{Key: "-race", Value: "true"})
 }

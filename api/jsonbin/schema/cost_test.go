@@ -19,8 +19,12 @@ func fill(size int, unit string) string {
 	return b.String()[1:]
 }
 
-// allocatedBy returns how many bytes f allocates, garbage included.
+// allocatedBy returns how many bytes f allocates, garbage included, or 0 under the race detector.
 func allocatedBy(f func()) uint64 {
+	if testenv.HasRaceDetector() {
+		f()
+		return 0
+	}
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
 	f()

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"runtime"
 	"strconv"
 	"strings"
 	"testing"
@@ -288,11 +287,10 @@ func TestPatternsInValuesAreOnlyParsed(t *testing.T) { //nolint:paralleltest // 
 		strings.Repeat("a?", patternMax/2):             true,
 		strings.Repeat("a", patternMax+1):              false,
 	} {
-		var before, after runtime.MemStats
-		runtime.ReadMemStats(&before)
-		m, err := s.Validate(t.Context(), []byte(`["`+value+`"]`))
-		runtime.ReadMemStats(&after)
-		if taken := after.TotalAlloc - before.TotalAlloc; err != nil || (m == nil) != want || taken > 4<<20 {
+		var m *Mismatch
+		var err error
+		taken := allocatedBy(func() { m, err = s.Validate(t.Context(), []byte(`["`+value+`"]`)) })
+		if err != nil || (m == nil) != want || taken > 4<<20 {
 			t.Errorf("%.20s...: %v %v, with %d bytes of memory", value, m, err, taken)
 		}
 	}
