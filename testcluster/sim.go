@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strconv"
 	"strings"
@@ -28,6 +29,7 @@ import (
 	"ringbin/node/datadir"
 	"ringbin/testcluster/internal/simnet"
 	"ringbin/testcluster/links"
+	"ringbin/testcluster/testenv"
 )
 
 // Simulate runs a test in virtual time. Clusters that the test starts consist of
@@ -40,6 +42,9 @@ import (
 // history to a file.
 func Simulate(t *testing.T, seed uint64, test func(t *testing.T)) SimReport {
 	t.Helper()
+	if testenv.HasRaceDetector() {
+		defer useOneThread()()
+	}
 	var report SimReport
 	synctest.Test(t, func(t *testing.T) {
 		s := newSim(t, seed)
@@ -52,6 +57,30 @@ func Simulate(t *testing.T, seed uint64, test func(t *testing.T)) SimReport {
 		test(t)
 	})
 	return report
+}
+
+// oneThread counts the simulations that need GOMAXPROCS to be 1.
+var oneThread struct {
+	mu       sync.Mutex
+	users    int
+	previous int // GOMAXPROCS before the first of them started
+}
+
+// useOneThread sets GOMAXPROCS to 1 until every caller has called release. Go 1.26 runs all timers of a synctest
+// bubble with one race detector context, and crashes if two threads use that context concurrently.
+func useOneThread() (release func()) {
+	oneThread.mu.Lock()
+	defer oneThread.mu.Unlock()
+	if oneThread.users++; oneThread.users == 1 {
+		oneThread.previous = runtime.GOMAXPROCS(1)
+	}
+	return func() {
+		oneThread.mu.Lock()
+		defer oneThread.mu.Unlock()
+		if oneThread.users--; oneThread.users == 0 {
+			runtime.GOMAXPROCS(oneThread.previous)
+		}
+	}
 }
 
 // simDrainTime is how much virtual time a test sleeps at its end, so that goroutines that wait for a
