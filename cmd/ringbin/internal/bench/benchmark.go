@@ -147,7 +147,7 @@ func (o *Options) check() error {
 	case o.Duration <= 0:
 		return errors.New("duration: give more than 0")
 	case !puts && (slices.Contains(o.Workloads, workGet) || slices.Contains(o.Workloads, workMixed)):
-		return errors.New("workloads: get and mixed read what put has put")
+		return errors.New("workloads: get and mixed download what put uploads, so add put")
 	case !o.Self && o.Key == "":
 		return errors.New("key: required")
 	case !o.Self && len(o.AdminURLs) > 0 && len(o.AdminURLs) != len(o.URLs):
@@ -254,7 +254,10 @@ func (b *bench) measureWorkload(ctx context.Context, kind string, size int64, l 
 	if err = errors.Join(err, stop()); err != nil {
 		return Row{}, err
 	}
-	if result.ops == 0 {
+	switch {
+	case result.ops == 0 && result.firstErr == nil:
+		return Row{}, fmt.Errorf("duration: %s elapsed before the first %s of %s started; use a longer duration", l.duration, kind, formatSize(size))
+	case result.ops == 0:
 		return Row{}, fmt.Errorf("no %s of %s worked: %w", kind, formatSize(size), result.firstErr)
 	}
 	row := newRow(kind, size, l, result)
@@ -313,7 +316,7 @@ func parseSizes(list []string) ([]int64, error) {
 			return nil, fmt.Errorf("sizes: %w", err)
 		}
 		if n <= storage.InlineMax || n > sizeMax {
-			return nil, fmt.Errorf("sizes: %q is not 65 bytes to 1GiB: less is not stored, since it is its own CID", s)
+			return nil, fmt.Errorf("sizes: %q is not between 65 bytes and 1GiB (smaller content is embedded in its CID, so nodes do not store it)", s)
 		}
 		sizes = append(sizes, n)
 	}

@@ -279,15 +279,15 @@ func TestGoals(t *testing.T) {
 		got[g.Name] = g.LimitText() + ": " + g.verdict()
 	}
 	want := map[string]string{
-		"CPU of put 1 KiB":             "<= 19.2x = 576 us: short: 1.04x of it",
-		"CPU of get 1 KiB":             "<= 2.34x = 58 us: short: 1.71x of it",
+		"CPU of put 1 KiB":             "<= 19.2x = 576 us: missed: 1.04 times the goal",
+		"CPU of get 1 KiB":             "<= 2.34x = 58 us: missed: 1.71 times the goal",
 		"CPU of put 16 MiB":            "<= 11.5x = 92000 us: met",
-		"written per byte, 1 KiB":      "<= 3.00 B/B: short: 1.17x of it",
+		"written per byte, 1 KiB":      "<= 3.00 B/B: missed: 1.17 times the goal",
 		"written per byte, 16 MiB":     "<= 1.10 B/B: met",
-		"commands in a log append":     ">= 24 : short: 0.83 of it",
-		"memory, idle":                 "<= 60 MiB: short: 1.02x of it",
+		"commands in a log append":     ">= 24 : missed: 0.83 times the goal",
+		"memory, idle":                 "<= 60 MiB: missed: 1.02 times the goal",
 		"CPU of an idle node":          "<= 5.00 ms/s: met",
-		"memory, 16 uploads of 64 MiB": "<= 300 MiB: short: 1.00x of it",
+		"memory, 16 uploads of 64 MiB": "<= 300 MiB: missed: 1.00 times the goal",
 	}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Error(diff)

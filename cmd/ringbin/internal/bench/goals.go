@@ -126,11 +126,8 @@ func (g Goal) LimitText() string {
 
 // verdict describes whether a goal is met, or by how much it is missed.
 func (g Goal) verdict() string {
-	switch {
-	case g.Met:
+	if g.Met {
 		return "met"
-	case g.Least:
-		return fmt.Sprintf("short: %.2f of it", g.Figure/g.Limit)
 	}
-	return fmt.Sprintf("short: %.2fx of it", g.Figure/g.Limit)
+	return fmt.Sprintf("missed: %.2f times the goal", g.Figure/g.Limit)
 }

@@ -152,7 +152,7 @@ func writeResourceTable(b *strings.Builder, reports []bench.Report) {
 		formatNumber(median(reports, func(r bench.Report) float64 { return 100 * r.IdleCPUs / float64(r.Nodes) })))
 	for i, row := range reports[0].Rows {
 		if row.Kind == "put" {
-			fmt.Fprintf(b, "| Bytes written to disk per stored byte, for %s uploads | %s |\n",
+			fmt.Fprintf(b, "| Bytes written to disk per byte of each replica, for %s uploads | %s |\n",
 				formatSize(float64(row.SizeBytes)), formatNumber(rowMedian(reports, i, func(x bench.Row) float64 { return x.WrittenPerByte })))
 		}
 	}
