@@ -119,7 +119,7 @@ func (t *Trust) hasEpoch(number uint64) bool {
 func parseEpoch(line string) (epoch, error) {
 	number, secret, ok := strings.Cut(line, ":")
 	if !ok {
-		return epoch{}, errors.New("want epoch:secret")
+		return epoch{}, errors.New(`want epoch:secret; copy the file from another node, or run "ringbin secret" for a new cluster`)
 	}
 	n, err := strconv.ParseUint(number, 10, 32)
 	if err != nil {

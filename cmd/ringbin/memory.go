@@ -42,7 +42,8 @@ func (o *memoryOptions) apply(cfg *node.Config) error {
 	case o.gcPercent < -1:
 		return exitcode.Usagef("gc-percent: a percentage, 0 or -1")
 	case o.limitMemory != 0 && o.limitMemory < memoryMin:
-		return exitcode.Usagef("memory-limit-bytes: 64 MiB (67108864) at least, or 0")
+		return exitcode.Usagef("memory-limit-bytes: %d bytes is below the minimum of 64MiB (%d bytes); use a size such as 256MiB, or 0 to detect the limit",
+			o.limitMemory, memoryMin)
 	case o.gcPercent == -1 && o.limitMemory == 0 && !fromEnvironment:
 		return exitcode.Usagef("gc-percent: -1 needs memory-limit-bytes, or nothing would be collected")
 	}

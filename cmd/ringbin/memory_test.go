@@ -18,7 +18,7 @@ func TestMemoryOptionsRefused(t *testing.T) {
 		want string
 	}{
 		"percentage below -1": {memoryOptions{gcPercent: -2}, "gc-percent"},
-		"limit too small":     {memoryOptions{limitMemory: memoryMin - 1}, "memory-limit-bytes"},
+		"limit too small":     {memoryOptions{limitMemory: memoryMin - 1}, "memory-limit-bytes: 67108863 bytes is below"},
 		"negative limit":      {memoryOptions{limitMemory: -1}, "memory-limit-bytes"},
 		"never without limit": {memoryOptions{gcPercent: -1}, "memory-limit-bytes"},
 		"nothing is no fault": {memoryOptions{}, ""},
