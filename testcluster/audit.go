@@ -2,9 +2,12 @@ package testcluster
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"slices"
 	"time"
 
+	"ringbin/node"
 	"ringbin/storage"
 	"ringbin/testcluster/workload"
 )
@@ -102,7 +105,7 @@ func sampleCIDs(cids []storage.CID, n int) []storage.CID {
 }
 
 // auditGarbage checks that each node's disk holds the right blobs. A node must have every live blob that the
-// hash ring assigns to it (invariant I17). It may keep any other blob for at most graceMax (invariant I13).
+// hash ring assigns to it (invariant I17). Garbage collection must erase any other blob that is overdue (invariant I13).
 func (w *Workload) auditGarbage(a *Audit) {
 	w.c.tb.Helper()
 	for i := range w.c.nodes {
@@ -119,7 +122,8 @@ func (w *Workload) auditGarbage(a *Audit) {
 			w.c.tb.Errorf("catalogue of node %d: %v", i, err)
 		}
 		held := map[storage.CID]bool{}
-		err = forEachListItem(func(after *storage.CID) ([]storage.BlobInfo, error) { return n.Held(after, auditPage) }, func(b storage.BlobInfo) {
+		var overdue []storage.CID
+		err = forEachReplica(n, func(b storage.BlobInfo) {
 			held[b.CID] = true
 			a.Copies++
 			if live[b.CID] {
@@ -127,11 +131,10 @@ func (w *Workload) auditGarbage(a *Audit) {
 			}
 			a.Garbage++
 			a.GarbageBytes += b.CID.Size()
-			if n.Times().Running-b.Time > graceMax.Milliseconds() {
-				a.GarbageLate++
-				w.c.tb.Errorf("I13: node %d keeps %s, which nothing refers to, since %v", i, b.CID, time.UnixMilli(b.Time))
+			if w.isOverdue(n, b) {
+				overdue = append(overdue, b.CID)
 			}
-		}, func(b storage.BlobInfo) storage.CID { return b.CID })
+		})
 		if err != nil {
 			w.c.tb.Errorf("blobs of node %d: %v", i, err)
 		}
@@ -140,7 +143,52 @@ func (w *Workload) auditGarbage(a *Audit) {
 				w.c.tb.Errorf("I17: node %d owns %s and does not hold it", i, cid)
 			}
 		}
+		a.GarbageLate += w.auditErasure(i, overdue)
 	}
+}
+
+// isOverdue reports whether a replica is older than graceMax, and its node's metadata gives no reason to keep it.
+//
+// Age alone proves nothing. A grace period starts with the deletion or the ring change, not with the upload. A replica
+// also carries the time of the last log entry that its node had applied, which is far in the past while a restarted
+// node catches up, and 0 if a crash has cost it all of its unsynced metadata.
+func (w *Workload) isOverdue(n *node.Node, b storage.BlobInfo) bool {
+	w.c.tb.Helper()
+	standings, err := n.Standings([]storage.CID{b.CID})
+	if err != nil {
+		w.c.tb.Errorf("metadata of %s: %v", b.CID, err)
+		return false
+	}
+	s := standings[0]
+	needed := s.Waiting || s.Referenced && (s.Owned || !s.Settled)
+	return !needed && s.Now-b.Time > graceMax.Milliseconds()
+}
+
+// auditErasure runs a pass of garbage collection on node i, and returns how many of its overdue replicas remain.
+// The node's own next pass may be minutes away.
+func (w *Workload) auditErasure(i int, overdue []storage.CID) (remaining int) {
+	w.c.tb.Helper()
+	if len(overdue) == 0 {
+		return 0
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), convergeWait)
+	defer cancel()
+	n := w.c.Node(i)
+	err := errors.Join(n.Collect(ctx), forEachReplica(n, func(b storage.BlobInfo) {
+		if slices.Contains(overdue, b.CID) {
+			remaining++
+			w.c.tb.Errorf("I13: node %d keeps %s, which nothing refers to, since %v", i, b.CID, time.UnixMilli(b.Time))
+		}
+	}))
+	if err != nil {
+		w.c.tb.Errorf("garbage collection on node %d: %v", i, err)
+	}
+	return remaining
+}
+
+func forEachReplica(n *node.Node, each func(storage.BlobInfo)) error {
+	page := func(after *storage.CID) ([]storage.BlobInfo, error) { return n.Held(after, auditPage) }
+	return forEachListItem(page, each, func(b storage.BlobInfo) storage.CID { return b.CID })
 }
 
 const auditPage = 1000

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -136,19 +137,24 @@ func TestOrphansGo(t *testing.T) {
 	testcluster.Parallel(t)
 	c, key := startCollecting(t)
 	kept := putAll(t, c, key, 1)
-	b := content(99, 100_000)
+	uploadWithoutCommit(t, c, 0, key, content(99, 100_000))
+	c.WaitCollected(kept...)
+	if erased(c, storage.FateOrphan) == 0 {
+		t.Error("the upload has left no orphan")
+	}
+}
+
+// uploadWithoutCommit sends node i an upload that it rejects only after the owners have stored the content.
+func uploadWithoutCommit(t *testing.T, c *testcluster.Cluster, i int, key string, b []byte) {
+	t.Helper()
 	cid := storage.SumCID(b)
 	// The field after the content has a wrong value, which is found too late.
 	header := map[string]string{"Content-Type": "multipart/form-data; boundary=x"}
 	body := "--x\r\nContent-Disposition: form-data; name=\"content\"; filename=\"f\"\r\n\r\n" + string(b) +
 		"\r\n--x\r\nContent-Disposition: form-data; name=\"retention_months\"\r\n\r\n0\r\n--x--\r\n"
 	header["X-Content-Hash"] = cid.String()
-	if a, err := c.Client(0, key).Do(http.MethodPost, "/api/content", header, bytes.NewReader([]byte(body))); err != nil || a.Status < 400 {
+	if a, err := c.Client(i, key).Do(http.MethodPost, "/api/content", header, bytes.NewReader([]byte(body))); err != nil || a.Status < 400 {
 		t.Fatalf("an upload for no time: %d %s, %v", a.Status, a.Body, err)
-	}
-	c.WaitCollected(kept...)
-	if erased(c, storage.FateOrphan) == 0 {
-		t.Error("the upload has left no orphan")
 	}
 }
 
@@ -282,4 +288,48 @@ func TestSlowFieldsKeepTheContent(t *testing.T) {
 	}
 	c.WaitCollected(cid)
 	c.ForgetAccount(key) // the journal does not have this upload
+}
+
+// TestReplicasStoredBeforeReplay uploads to a node that has lost its unsynced metadata and has not replayed its log,
+// so its new replicas have the time 0. They look expired, but the node must erase only the one that was never committed.
+func TestReplicasStoredBeforeReplay(t *testing.T) {
+	testenv.Long(t)
+	testcluster.Simulate(t, 1, func(t *testing.T) {
+		t.Helper()
+		c := testcluster.Start(t, 3, testcluster.Options{Journal: true})
+		w := c.StartWorkload(1, 1)
+		if err := w.Stop(); err != nil {
+			t.Fatal(err)
+		}
+		_, key := c.Account(100_000)
+		leader := c.WaitLeader()
+		through, behind := (leader+1)%3, (leader+2)%3
+		c.PowerLoss(behind)
+		c.Partition(leader, behind)
+		c.Restart(behind)
+
+		kept, deleted, orphan := content(1, 1000), content(2, 1000), content(3, 100_000)
+		for _, b := range [][]byte{kept, deleted} {
+			if _, err := c.PutUntil(t.Context(), through, key, b, 30); err != nil {
+				t.Fatal(err)
+			}
+		}
+		uploadWithoutCommit(t, c, through, key, orphan)
+		hasUndated := func(b []byte) bool {
+			held, err := c.Node(behind).Held(nil, 10_000)
+			return err == nil && slices.Contains(held, storage.BlobInfo{CID: storage.SumCID(b)})
+		}
+		c.WaitFor("replicas with the time 0", func() bool { return hasUndated(kept) && hasUndated(deleted) && hasUndated(orphan) })
+		deleteAll(t, c, key, []storage.CID{storage.SumCID(deleted)}, through)
+		c.Forget(key, storage.SumCID(deleted))
+		c.Heal()
+		c.WaitReady()
+		c.WaitConverged()
+
+		w.Audit()
+		if !hasUndated(kept) || !hasUndated(deleted) || hasUndated(orphan) {
+			t.Errorf("the node has the live replica: %v, the one in its grace period: %v, the orphan: %v; want only the first two",
+				hasUndated(kept), hasUndated(deleted), hasUndated(orphan))
+		}
+	})
 }

@@ -22,7 +22,7 @@ func (c *Cluster) checkNoSecretLeaks() {
 	}
 	for i := range c.nodes {
 		if n := c.Running(i); n != nil {
-			b, err := fetchMetrics(n.Addresses().Admin)
+			b, err := c.fetchMetrics(n.Addresses().Admin)
 			if err != nil {
 				c.tb.Errorf("metrics of node %d: %v", i, err)
 			}
@@ -52,12 +52,12 @@ func (c *Cluster) checkNoSecretLeaks() {
 	}
 }
 
-func fetchMetrics(addr string) ([]byte, error) {
+func (c *Cluster) fetchMetrics(addr string) ([]byte, error) {
 	req, err := http.NewRequest(http.MethodGet, "http://"+addr+"/metrics", http.NoBody) //nolint:noctx // the client has a timeout
 	if err != nil {
 		return nil, err
 	}
-	cl := &http.Client{Timeout: client.RequestTimeout, Transport: &http.Transport{DisableKeepAlives: true}}
+	cl := &http.Client{Timeout: client.RequestTimeout, Transport: c.Transport()}
 	resp, err := cl.Do(req)
 	if err != nil {
 		return nil, err
