@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"context"
+	"log/slog"
 	"math"
 	"os"
 	"runtime/debug"
@@ -50,11 +51,21 @@ func (o *memoryOptions) apply(cfg *node.Config) error {
 	if o.gcPercent != 0 {
 		debug.SetGCPercent(o.gcPercent)
 	}
-	cfg.MemoryBytes = cmp.Or(o.limitMemory, lowestLimit(memlimit.FromCgroup, memlimit.FromSystem))
+	cfg.MemoryBytes = o.chooseLimit(lowestLimit(memlimit.FromCgroup, memlimit.FromSystem), cfg.Logger)
 	if o.limitMemory != 0 || cfg.MemoryBytes != 0 && !fromEnvironment {
 		debug.SetMemoryLimit(max(node.HeapLimit(cfg.MemoryBytes), memoryMin))
 	}
 	return nil
+}
+
+// chooseLimit returns the node's memory limit, given the bytes that are available to the process, or 0 if that is
+// unknown. A higher option is only a warning, because swap can cover the difference.
+func (o *memoryOptions) chooseLimit(available int64, logger *slog.Logger) int64 {
+	if available > 0 && o.limitMemory > available {
+		logger.Warn("--memory-limit-bytes exceeds the memory of the cgroup or machine, so the kernel may kill this node: lower the option, or omit it to detect the limit",
+			"limit_bytes", o.limitMemory, "available_bytes", available)
+	}
+	return cmp.Or(o.limitMemory, available)
 }
 
 // lowestLimit returns the lowest memory limit, in bytes, that one of the sources knows, or 0 if none does.

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"log/slog"
 	"strings"
 	"testing"
 
@@ -26,6 +27,27 @@ func TestMemoryOptionsRefused(t *testing.T) {
 		err := c.o.apply(&node.Config{})
 		if c.want == "" && err != nil || c.want != "" && (err == nil || !strings.Contains(err.Error(), c.want)) {
 			t.Errorf("%s: %v, want %q", name, err, c.want)
+		}
+	}
+}
+
+func TestMemoryLimitAboveAvailable(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		option, available, want int64
+		warns                   bool
+	}{
+		"detected":          {0, 1 << 30, 1 << 30, false},
+		"below":             {256 << 20, 1 << 30, 256 << 20, false},
+		"equal":             {1 << 30, 1 << 30, 1 << 30, false},
+		"above":             {2 << 30, 1 << 30, 2 << 30, true},
+		"available unknown": {2 << 30, 0, 2 << 30, false},
+	} {
+		var log strings.Builder
+		o := memoryOptions{limitMemory: c.option}
+		got := o.chooseLimit(c.available, slog.New(slog.NewTextHandler(&log, nil)))
+		if got != c.want || strings.Contains(log.String(), "--memory-limit-bytes exceeds") != c.warns {
+			t.Errorf("%s: limit %d and log %q, want %d and a warning: %v", name, got, log.String(), c.want, c.warns)
 		}
 	}
 }
