@@ -199,6 +199,9 @@ func TestFiveNodes(t *testing.T) {
 // A balance that is read on any node must still show the upload before it (invariant I4).
 func TestLaggingMembersReadStrongly(t *testing.T) {
 	testenv.Long(t)
+	if testenv.HasRaceDetector() && testcluster.SimOf(t) == nil {
+		t.Skip("under the race detector, seven nodes miss the timeouts of their handshakes; TestSimScenarios runs this test in virtual time")
+	}
 	testcluster.Parallel(t)
 	const nodes, cents = 7, 1000
 	c := testcluster.Start(t, nodes, testcluster.Options{})
