@@ -14,6 +14,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"ringbin/storage/clock"
 	"ringbin/testcluster"
 	"ringbin/testcluster/testenv"
 )
@@ -26,6 +27,10 @@ const (
 	rateSlow      = 8                // requests per second in virtual time, while nodes are restarted
 	rateSettle    = 15 * time.Second // distance of the first window from the start of the test
 	rateAwayFor   = 30 * time.Second
+
+	// rateLagMax is how long after the test's window the cluster's window may begin once nodes have failed. The cluster
+	// counts in running time, which falls behind with each failover.
+	rateLagMax = clock.SkewMax
 )
 
 // rateHits sends requests with one token through all nodes in turn.
@@ -119,7 +124,8 @@ type rateWindows struct {
 }
 
 // run lets two windows pass without faults. Then it restarts one node per window,
-// and ends with another window without faults.
+// and ends with another window without faults. After the first fault, it sends nothing in the first
+// rateLagMax of a window, because the cluster could count such a request in the previous one.
 func (w rateWindows) run(t *testing.T) {
 	t.Helper()
 	h, share := w.hits, (rateLimit+4*w.hits.nodes-1)/(4*w.hits.nodes)
@@ -140,6 +146,7 @@ func (w rateWindows) run(t *testing.T) {
 		h.until(start.Add(rateAwayFor), w.slow)
 		w.restart(i)
 		h.until(at(len(kinds)), w.slow)
+		time.Sleep(rateLagMax)
 	}
 	kinds = append(kinds, peace)
 	h.until(at(len(kinds)), w.slow)
