@@ -26,6 +26,7 @@ import (
 	"testing"
 	"time"
 
+	"ringbin/testcluster/testenv"
 	"ringbin/testcluster/wait"
 )
 
@@ -145,7 +146,7 @@ func (m *machines) command(i int, line string) *exec.Cmd {
 	short, _, _ := strings.Cut(m.names[i], ".")
 	setUp := `mount --bind "$1/etc" /etc && mount --bind "$1/var" /var/lib && hostname "$2" && cd "$1/home" && eval "$3"`
 	cmd := exec.CommandContext(context.Background(), "ip", "netns", "exec", m.ns(i), "unshare", "-u", "sh", "-ec", setUp, "sh", filepath.Dir(m.path(i, "etc")), short, line)
-	cmd.Env = []string{"PATH=" + m.path(i, "home") + ":" + os.Getenv("PATH"), "HOME=" + m.path(i, "home")}
+	cmd.Env = append(testenv.SmallDiskReserves(), "PATH="+m.path(i, "home")+":"+os.Getenv("PATH"), "HOME="+m.path(i, "home"))
 	return cmd
 }
 

@@ -53,6 +53,10 @@ func TestScripts(t *testing.T) {
 	testscript.Run(t, testscript.Params{
 		Dir:       "testdata/script",
 		Condition: condition,
+		Setup: func(env *testscript.Env) error {
+			env.Vars = append(env.Vars, testenv.SmallDiskReserves()...)
+			return nil
+		},
 		Cmds: map[string]func(ts *testscript.TestScript, neg bool, args []string){
 			"freeports":  freePorts,
 			"freeblock":  freeBlock,

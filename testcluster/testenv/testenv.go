@@ -24,6 +24,12 @@ func Long(tb testing.TB) {
 	}
 }
 
+// SmallDiskReserves returns the environment variables that scale down the disk space that a node's process reserves.
+// The defaults grow with the volume, so on a large disk that is nearly full, the node would reject all uploads.
+func SmallDiskReserves() []string {
+	return []string{"RINGBIN_FREE_FLOOR_BYTES=16MiB", "RINGBIN_BALLAST_BYTES=1MiB"}
+}
+
 // HasRaceDetector reports whether the test was built with -race. Limits on CPU time and allocations do not hold
 // then, because the detector multiplies CPU time and makes sync.Pool drop a quarter of its items.
 func HasRaceDetector() bool {
