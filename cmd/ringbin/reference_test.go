@@ -30,7 +30,8 @@ import (
 
 // TestReferenceIsCurrent compares the pages in docs/reference with the program. With RINGBIN_DOCS
 // set, which "make docs" does, it writes them.
-func TestReferenceIsCurrent(t *testing.T) { //nolint:paralleltest // a whole node, which looks for leaked goroutines
+func TestReferenceIsCurrent(t *testing.T) {
+	t.Setenv("TMPDIR", "") // the pages show defaults, and that of bench --dir is the temporary directory
 	for name, page := range map[string]string{
 		"cli.md":      cliPage(),
 		"options.md":  optionsPage(t),
