@@ -34,6 +34,7 @@ type membershipOptions struct {
 	addresses *addressBook
 	peers     *peer.Client
 	state     *state.State
+	reads     *readBarrier
 	replicas  *replica.Replicator
 	keys      *keyring
 	faults    *faults
@@ -218,17 +219,30 @@ func (ms *membership) runTasksOnce(ctx context.Context) {
 	}
 	ms.keys.saveSecretFingerprints()
 	ms.resendReplaceRequest(ctx, leader, term)
-	ms.resolveNameConflict()
-	if m, ok := ms.fsm.Node(ms.selfID()); ms.inRaftConfiguration(ms.selfID()) && (!ok || m != ms.ownMemberRecord()) {
-		if err := ms.state.RunCommand(ctx, meta.PutNode{Node: ms.ownMemberRecord()}); storage.CodeOf(err) == meta.CodeNeededForCopies {
-			ms.stopBecauseReplicasNeeded()
-		} else if err != nil {
-			ms.logger.Debug("own record not written yet", "err", err)
-		}
+	if err := ms.updateOwnRecord(ctx); storage.CodeOf(err) == meta.CodeNeededForCopies {
+		ms.stopBecauseReplicasNeeded()
+	} else if err != nil {
+		ms.logger.Debug("own record not written yet", "err", err)
 	}
 	if err := ms.addresses.savePeerAddresses(); err != nil {
 		ms.logger.Error("addresses not written down", "err", err)
 	}
+}
+
+// updateOwnRecord writes this node's entry in the replicated member list, unless that entry is current.
+func (ms *membership) updateOwnRecord(ctx context.Context) error {
+	// Only the member list stores the number of a generated name. After a crash, this node's copy of the list can be
+	// empty, and an entry based on it would drop the number and take another member's name.
+	if ms.cfg.Name == "" && !ms.reads.hasCaughtUp() {
+		if err := ms.reads.catchUp(ctx); err != nil {
+			return err
+		}
+	}
+	ms.resolveNameConflict()
+	if m, ok := ms.fsm.Node(ms.selfID()); !ms.inRaftConfiguration(ms.selfID()) || ok && m == ms.ownMemberRecord() {
+		return nil
+	}
+	return ms.state.RunCommand(ctx, meta.PutNode{Node: ms.ownMemberRecord()})
 }
 
 // ClusterHosts returns the names and addresses of all nodes' hosts, sorted. Requests

@@ -323,7 +323,8 @@ func (n *Node) openService(geoIP *counters.Countries) error {
 // [Node.startBackgroundLoops] runs them.
 func (n *Node) buildBackgroundLoops() {
 	n.membership = newMembership(membershipOptions{
-		localView: n.localView, cfg: n.cfg, addresses: n.addresses, peers: n.peers, state: n.state, replicas: n.replicas, keys: n.keys, faults: n.faults,
+		localView: n.localView, cfg: n.cfg, addresses: n.addresses, peers: n.peers, state: n.state, reads: n.reads,
+		replicas: n.replicas, keys: n.keys, faults: n.faults,
 	})
 	n.backups = newScheduledBackups(n.localView, n.cfg.Backup, n.service, n.Full)
 	n.reporter = &statusReporter{

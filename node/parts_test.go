@@ -150,7 +150,7 @@ func (p *testParts) buildLoops(t *testing.T) {
 	t.Cleanup(replicas.Close)
 	keys := newKeyring(v, ab.trust, p.state)
 	p.membership = newMembership(membershipOptions{
-		localView: v, cfg: ab.cfg, addresses: ab, peers: ab.peers, state: p.state, replicas: replicas, keys: keys, faults: p.faults,
+		localView: v, cfg: ab.cfg, addresses: ab, peers: ab.peers, state: p.state, reads: p.reads, replicas: replicas, keys: keys, faults: p.faults,
 	})
 	reporter := &statusReporter{
 		localView: v, membership: p.membership, clock: p.clock, store: store, replicas: replicas,

@@ -227,6 +227,41 @@ func TestReplacedCloneLeavesItsName(t *testing.T) {
 	})
 }
 
+// TestNumberedNameSurvivesCrash kills a node whose default name has a number, after the name without a number has
+// become free. Its slow disk makes it hear of the leader before it has replayed its log. It must keep its name.
+func TestNumberedNameSurvivesCrash(t *testing.T) {
+	testenv.Long(t)
+	inVirtualTime(t, func(t *testing.T) {
+		t.Helper()
+		c := testcluster.Start(t, 3, testcluster.Options{Configure: named("", "", "c")})
+		name := func(i int) string { m, _ := row(c, 2, c.ID(i)); return m.Name }
+		c.WaitFor("distinct names", func() bool { return name(0) != name(1) })
+		plain, numbered := 0, 1
+		if len(name(plain)) > len(name(numbered)) {
+			plain, numbered = numbered, plain
+		}
+		want := name(numbered)
+		c.Stop(plain)
+		c.Reconfigure(plain, func(cfg *node.Config) { cfg.Name = "a" })
+		c.Restart(plain)
+		c.WaitFor("the new name", func() bool { return name(plain) == "a" })
+
+		for range 3 {
+			c.Kill(numbered)
+			c.WaitLeader()
+			c.Account(1) // an entry that the node must sync before it replays its log
+			c.Sim().SlowDisk(numbered, 5*time.Second)
+			c.Restart(numbered)
+			time.Sleep(20 * time.Second) // in which it could take another name
+			c.Sim().SlowDisk(numbered, 0)
+			c.WaitReady()
+			if got := name(numbered); got != want {
+				t.Fatalf("the node was called %s, and after a crash %s", want, got)
+			}
+		}
+	})
+}
+
 // TestReplacementDies kills a new node before it has taken over a dead member's place.
 // The dead member must keep the place.
 func TestReplacementDies(t *testing.T) {
