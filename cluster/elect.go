@@ -9,6 +9,8 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/hashicorp/raft"
+
 	"ringbin/storage"
 )
 
@@ -23,6 +25,9 @@ const (
 	electionStagger  = 60 * time.Millisecond  // between followers, to avoid split votes
 	probeTimeout     = 250 * time.Millisecond // ends a probe of a machine that is down
 	earlyElectionMax = 3 * time.Second        // after this time Raft's normal timeouts apply again
+	// preVoteRetriesMax is how often a candidate repeats a refused pre-vote request. One retry is too few if
+	// Raft's own timer started the election, because it may fire before any follower's turn.
+	preVoteRetriesMax = 2
 	// greetingMax is how long a node waits for a leader after it has opened its Raft log. If no
 	// leader contacts it in that time, it starts an election. That matters when all nodes start
 	// together, for example after a power cut.
@@ -133,7 +138,7 @@ func (r *Raft) isFollowerOf(id storage.NodeID) bool {
 
 // peerHasExited reports whether the process of a node has ended, which is the case if its address
 // refuses connections. A process that is ending closes its ports one after the other, so peerHasExited
-// tries several times.
+// tries several times. The kernel resets a probe that is still in the listen queue when the port closes.
 func (r *Raft) peerHasExited(id storage.NodeID) bool {
 	for range probesMax {
 		addr, ok := r.opts.Resolve(id)
@@ -143,12 +148,13 @@ func (r *Raft) peerHasExited(id storage.NodeID) bool {
 		ctx, cancel := context.WithTimeout(r.ctx, probeTimeout)
 		conn, err := r.opts.Dial.DialContext(ctx, "tcp", addr)
 		cancel()
-		if err == nil {
+		switch {
+		case err == nil:
 			_ = conn.Close() // the connection was only a probe
-		} else if !errors.Is(err, syscall.ECONNREFUSED) {
-			return false
-		} else {
+		case errors.Is(err, syscall.ECONNREFUSED):
 			return true
+		case !errors.Is(err, syscall.ECONNRESET):
+			return false
 		}
 		if !r.sleep(probePause) {
 			return false
@@ -163,6 +169,14 @@ func (r *Raft) electionRank(id storage.NodeID) int {
 	voters := slices.DeleteFunc(r.Voters(), func(v storage.NodeID) bool { return v == id })
 	slices.Sort(voters)
 	return max(0, slices.Index(voters, r.opts.ID))
+}
+
+// awaitNextTurn waits until all other followers have had their turn to start an election. It reports whether this
+// node is still seeking pre-votes for the given term, which means that none of them has won its pre-vote.
+func (r *Raft) awaitNextTurn(term uint64) bool {
+	<-r.opened
+	round := r.scaleTimeout(electionStagger) * time.Duration(len(r.Voters())-1)
+	return r.sleep(round) && r.raft.State() == raft.Candidate && r.Term() < term
 }
 
 // awaitLeader returns once this node leads or is in contact with a leader, or

@@ -57,12 +57,13 @@ type followers struct {
 	sends    func(id storage.NodeID, term uint64) bool
 	watch    func() (ticks <-chan struct{}, stop func())
 	lag      func(id storage.NodeID, sent *raft.AppendEntriesRequest) // delays the next append; see [Raft.delayNextAppend]
+	nextTurn func(term uint64) bool                                   // see [Raft.awaitNextTurn]
 	contacts *contacts
 	inbound  *inbound
 }
 
 func newFollowers(r *Raft, log hclog.Logger) *followers {
-	f := &followers{sends: r.replicatesTo, watch: r.WatchLeadership, lag: r.delayNextAppend, contacts: newContacts()}
+	f := &followers{sends: r.replicatesTo, watch: r.WatchLeadership, lag: r.delayNextAppend, nextTurn: r.awaitNextTurn, contacts: newContacts()}
 	f.ctx, f.cancel = context.WithCancel(context.Background())
 	f.inbound = &inbound{r: r, ctx: f.ctx, mainLoop: make(chan raft.RPC)}
 	stream := &streamLayer{Listener: r.opts.Listener, o: r.opts, ctx: f.ctx, onOpen: f.contacts.recordContact, onClose: r.onPeerDisconnect}
@@ -191,8 +192,17 @@ func (f *followers) CloseStreams() {
 // RequestPreVote implements raft.WithPreVote. If the pre-vote is granted, it also opens the connections that
 // this node will need as leader. A new leader must reach a majority within leaseTimeout. On a slow network
 // the TLS handshake alone takes half of that, so without early dialing each new leader would step down.
+//
+// A refused request is repeated, because a follower refuses until its own turn to start an election. If its log
+// is shorter, it can't win that election, and the cluster would have no leader until Raft's randomized timer fires.
 func (f *followers) RequestPreVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse) error {
 	err := f.NetworkTransport.RequestPreVote(id, target, args, resp)
+	for range preVoteRetriesMax {
+		if err != nil || resp.Granted || resp.Term > args.Term || !f.nextTurn(args.Term) {
+			break
+		}
+		err = f.NetworkTransport.RequestPreVote(id, target, args, resp)
+	}
 	if err == nil && resp.Granted {
 		f.leading.predialFollowers(target)
 	}
