@@ -282,10 +282,11 @@ func (mon *monitor) currentHealth() health.Health {
 	switch {
 	case !out.Ready:
 		out.Status = "unavailable"
-	case slices.ContainsFunc(reasons, func(r health.Reason) bool { return !slices.Contains(health.Advisory, r.Code) }):
+	case slices.ContainsFunc(reasons, health.Reason.Degrades):
 		out.Status = "degraded"
 	}
 	out.Reasons = append([]health.Reason{}, reasons...) // never null in JSON
+	health.SortReasons(out.Reasons)
 	return out
 }
 
@@ -329,6 +330,7 @@ func (mon *monitor) downMembers(statuses map[storage.NodeID]peer.Status) []healt
 		}
 	}
 	voters, responding := mon.respondingVoters(statuses)
+	removable := mon.remainingMembers(statuses).Suffices(mon.fsm.Settings().Copies)
 	var down []health.DownMember
 	for _, m := range members {
 		if _, responded := statuses[m.ID]; responded {
@@ -342,12 +344,23 @@ func (mon *monitor) downMembers(statuses map[storage.NodeID]peer.Status) []healt
 			ID: string(m.ID), Name: m.Name, RPC: m.RPC, Since: since.UTC().Truncate(time.Second), OtherSecret: mon.unreachable.HadOtherSecret(m.ID),
 		}
 		if responding > voters/2 && !is.OtherSecret {
-			is.Replace = replacementShellCommand(m, members, join)
+			is.Replace, is.Removable = replacementShellCommand(m, members, join), removable
 		}
 		down = append(down, is)
 	}
 	slices.SortFunc(down, func(a, b health.DownMember) int { return strings.Compare(a.Name+a.ID, b.Name+b.ID) })
 	return down
+}
+
+// remainingMembers counts the members that answered the last health check and are not leaving.
+func (mon *monitor) remainingMembers(statuses map[storage.NodeID]peer.Status) health.Remainder {
+	staying, withContent := 0, 0
+	for _, m := range mon.fsm.Nodes() {
+		if _, responded := statuses[m.ID]; responded && !mon.isLeaving(m.ID) {
+			staying, withContent = staying+1, withContent+boolToInt(m.Capacity > 0)
+		}
+	}
+	return health.Remainder{Voters: mon.desiredVoterCount(staying), WithContent: withContent}
 }
 
 // compareStateHashes compares the hash of this node's replicated state with the hashes of other nodes at

@@ -34,6 +34,9 @@ type ClusterStatus struct {
 
 	Zones    []ZoneStatus    `json:"zones,omitempty"`
 	Capacity *CapacityStatus `json:"capacity,omitempty"` // nil: the free space of a member is unknown
+
+	// Findings are the answering node's health reasons with their advice, the most severe first.
+	Findings []health.Finding `json:"findings,omitempty"`
 }
 
 // LastBackup is the last backup of the cluster that was finished.
@@ -107,6 +110,7 @@ func (s *Service) ClusterStatus(ctx context.Context, c accounts.Caller) (Cluster
 	n.monitor.checkHealth(ctx)
 	out := ClusterStatus{ClusterID: n.clusterID(), Node: string(n.selfID()), Applied: n.fsm.AppliedIndex(), Nodes: []MemberStatus{}, Behind: []string{}}
 	out.Level, out.Newest = uint64(n.fsm.Level()), uint64(n.fsm.KnownLevel())
+	out.Findings = health.Diagnose(n.monitor.currentHealth().Reasons)
 	_, last, err := n.fsm.LastObservation()
 	if err != nil {
 		return out, err

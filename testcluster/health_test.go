@@ -70,7 +70,7 @@ func TestHealthNamesWhatIsLost(t *testing.T) {
 				t.Errorf("%s since %s, and a look later since %s", r.Code, r.Since, l.Since)
 			}
 		}
-		if nodehealth.AdviceFor(r.Code) == (nodehealth.Advice{}) {
+		if !slices.Contains(nodehealth.ReasonCodes(), r.Code) {
 			t.Errorf("no advice for %s", r.Code)
 		}
 	}

@@ -17,6 +17,7 @@ func TestDocument(t *testing.T) {
 		"Item.filename", "Item.more_filenames", "Upload.filename", "Upload.former_cid", "UploadSecondForm.filename", "UploadSecondForm.former_cid",
 		"EventTarget.paused", "EventTarget.accounts",
 		"Member.no_content", "Cluster.zones", "Cluster.capacity",
+		"Cluster.findings", "Finding.count", "Finding.since", "Finding.members", "DownMember.removable", "DownMember.secret_differs",
 		"Member.drives", "Member.data_dir_free_bytes", "Member.data_dir_total_bytes", "Drive.id", "Drive.reason", "Drive.unlisted", "Drive.scrubbed",
 	}
 	for member := range dialect.OpenAPI(t).Components.Schemas["MovedItem"].Value.Properties {

@@ -2738,6 +2738,32 @@ components:
         nodes: {type: array, items: {$ref: '#/components/schemas/Member'}}
         zones: {type: array, items: {$ref: '#/components/schemas/Zone'}, description: "Absent if no member has a zone"}
         capacity: {$ref: '#/components/schemas/Capacity'}
+        findings: {type: array, items: {$ref: '#/components/schemas/Finding'}, description: "The health reasons of the answering node, the most severe first. Absent if there are none"}
+    Finding:
+      type: object
+      required: [code, severity, text, meaning, do]
+      additionalProperties: false
+      properties:
+        code: {type: string}
+        severity: {type: string, enum: [data_loss, outage, failure, warning, info]}
+        text: {type: string, description: "Names the affected nodes or drives"}
+        count: {type: integer, format: int64}
+        since: {type: string, format: date-time}
+        members: {type: array, items: {$ref: '#/components/schemas/DownMember'}, description: "Only for node_down"}
+        meaning: {type: string}
+        do: {type: string, description: "What the operator should do in this situation"}
+    DownMember:
+      type: object
+      required: [id, name, rpc, since, replace]
+      additionalProperties: false
+      properties:
+        id: {type: string}
+        name: {type: string}
+        rpc: {type: string}
+        since: {type: string, format: date-time}
+        replace: {type: string, description: "The command that starts a new node in its place; empty if no node can join now"}
+        removable: {type: boolean, description: "Present if the other members can store all replicas and survive another failure"}
+        secret_differs: {type: boolean, description: "Present if it had another cluster secret when it was last reached"}
     Zone:
       type: object
       required: [name, nodes, alive, voters]

@@ -25,10 +25,28 @@ func clusterCommand() *cobra.Command {
 }
 
 func clusterStatusCommand() *cobra.Command {
-	cmd := &cobra.Command{Use: "status", Short: "Show the members and their state", Args: cobra.NoArgs}
+	cmd := &cobra.Command{
+		Use: "status", Short: "Show the members and their state", Args: cobra.NoArgs,
+		Long: `List the members with their state, and the cluster's capacity, drives and last
+backup. Problems follow on standard error, the most severe first and with the
+same advice as "ringbin doctor" gives; --quiet omits them.`,
+	}
 	o := addOperatorFlags(cmd)
 	o.setRunWithClient(o.operatorClient, func(cmd *cobra.Command, c *client.Client, _ []string) error {
-		return printResponse(cmd, c, http.MethodGet, "/api/admin/cluster", nil, func(w io.Writer, s node.ClusterStatus) { printStatus(w, s) })
+		return printResponse(cmd, c, http.MethodGet, "/api/admin/cluster", nil, func(w io.Writer, s node.ClusterStatus) {
+			printStatus(w, s)
+			// Scripts search standard output for words such as "down" and "leader", which advice also contains.
+			if !isFlagTrue(cmd, "quiet") {
+				for _, f := range s.Findings {
+					printFinding(cmd.ErrOrStderr(), f)
+				}
+			}
+			for _, n := range s.Nodes { // older versions send no findings
+				if n.SilentSince != nil {
+					printReplacementAdvice(w, health.DownMember{ID: n.ID, Name: n.Name, Since: *n.SilentSince, Replace: n.Replace})
+				}
+			}
+		})
 	})
 	return cmd
 }
@@ -53,11 +71,6 @@ func printStatus(w io.Writer, s node.ClusterStatus) {
 	}
 	if s.LastBackup != nil {
 		_, _ = fmt.Fprintf(w, "last backup %s, through %s\n", s.LastBackup.At.Format(time.RFC3339), s.LastBackup.Node)
-	}
-	for _, n := range s.Nodes {
-		if n.SilentSince != nil {
-			printReplacementAdvice(w, health.DownMember{ID: n.ID, Name: n.Name, Since: *n.SilentSince, Replace: n.Replace})
-		}
 	}
 }
 
@@ -134,13 +147,4 @@ to 1000 events of each kind.`,
 		return printList(cmd, all, "TIME\tWHAT\tMORE", func(e event) []any { return []any{e.At.Format(time.RFC3339), escapeCell(e.What), escapeCell(e.More)} })
 	})
 	return cmd
-}
-
-// printReplacementAdvice prints how to replace a member that does not answer, if that is possible now.
-func printReplacementAdvice(w io.Writer, m health.DownMember) {
-	if m.Replace == "" {
-		return
-	}
-	_, _ = fmt.Fprintf(w, "\n%s (%s) has not answered since %s. Should it never come back, start a new node in its place:\n  %s\n",
-		m.Name, m.ID, m.Since.UTC().Format(time.RFC3339), m.Replace)
 }

@@ -16,6 +16,7 @@ import (
 	"ringbin/api/client"
 	"ringbin/cmd/ringbin/internal/exitcode"
 	"ringbin/node"
+	"ringbin/node/health"
 )
 
 func clusterRemoveCommand() *cobra.Command {
@@ -84,8 +85,8 @@ func checkQuorumForRemoval(s node.ClusterStatus) error {
 		return nil
 	}
 	return exitcode.Attach(exitcode.Unavailable, fmt.Errorf(
-		"%d of %d voters are reachable, and without a quorum no member can be removed: start %s. If the quorum is permanently lost, run \"ringbin cluster recover\" on a survivor",
-		responding, voters, strings.Join(down, ", ")))
+		"%d of %d voters are reachable, and without a quorum no member can be removed: start %s. %s",
+		responding, voters, strings.Join(down, ", "), strings.TrimSuffix(health.AdviceQuorumLost, ".")))
 }
 
 func removeMember(cmd *cobra.Command, c *client.Client, id string) error {

@@ -28,32 +28,20 @@ const (
 
 // examined is the result of "ringbin doctor" for one node or for this machine.
 type examined struct {
-	Where    string      `json:"where"`
-	Status   string      `json:"status"` // ok, degraded, unavailable, unreachable
-	Findings []diagnosis `json:"findings"`
-}
-
-// diagnosis is one problem, with advice.
-type diagnosis struct {
-	Code  string     `json:"code"`
-	Text  string     `json:"text"`
-	Count int64      `json:"count,omitempty"`
-	Since *time.Time `json:"since,omitempty"`
-	// Members lists the cluster nodes that are down, if that is the problem.
-	Members []health.DownMember `json:"members,omitempty"`
-
-	health.Advice
+	Where    string           `json:"where"`
+	Status   string           `json:"status"` // ok, degraded, unavailable, unreachable
+	Findings []health.Finding `json:"findings"`
 }
 
 func doctorCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "doctor", Short: "Diagnose problems and suggest fixes", Args: cobra.NoArgs,
-		Long: `Ask nodes how they are, and explain each reason for which they are not well, and
-what to do. The admin ports tell numbers and times; a public URL tells the reasons,
-and shows whether links lead back to it through a proxy.
+		Long: `Report the problems of nodes, the most severe first, with what each means and
+what to do. An admin port gives details, counts and times. A public URL gives
+only the reason codes, but also shows whether links lead back to it through a proxy.
 After "ringbin login" at an admin port, that port is the default.
-With --data-dir, this machine is looked at, too. The exit code is 0 when
-nothing was found.`,
+With --data-dir, the command also checks this machine. The exit code is 0 if
+there are no findings.`,
 	}
 	var admins []string
 	var dir string
@@ -100,20 +88,13 @@ func findingsError(all []examined, found int) error {
 	return errors.New(english.Plural(found, "finding", ""))
 }
 
-func isSingleCopy(f diagnosis) bool { return f.Code == health.CodeSingleCopy }
+func isSingleCopy(f health.Finding) bool { return f.Code == health.CodeSingleCopy }
 
 func printDiagnoses(w io.Writer, all []examined) {
 	for _, e := range all {
 		_, _ = fmt.Fprintf(w, "%s: %s\n", e.Where, e.Status)
 		for _, f := range e.Findings {
-			_, _ = fmt.Fprintf(w, "\n  %s", f.Code)
-			if f.Count > 0 {
-				_, _ = fmt.Fprintf(w, " (%d)", f.Count)
-			}
-			if f.Since != nil {
-				_, _ = fmt.Fprintf(w, " since %s", f.Since.UTC().Format(time.RFC3339))
-			}
-			_, _ = fmt.Fprintf(w, ": %s\n    What it means: %s\n    What to do:    %s\n", f.Text, f.Meaning, f.Do)
+			printFinding(w, f)
 			for _, m := range f.Members {
 				printReplacementAdvice(w, m)
 			}
@@ -124,45 +105,45 @@ func printDiagnoses(w io.Writer, all []examined) {
 	}
 }
 
+func printFinding(w io.Writer, f health.Finding) {
+	_, _ = fmt.Fprintf(w, "\n  %s", f.Code)
+	if f.Count > 0 {
+		_, _ = fmt.Fprintf(w, " (%d)", f.Count)
+	}
+	if f.Since != nil {
+		_, _ = fmt.Fprintf(w, " since %s", f.Since.UTC().Format(time.RFC3339))
+	}
+	_, _ = fmt.Fprintf(w, ": %s\n    What it means: %s\n    What to do:    %s\n", f.Text, f.Meaning, f.Do)
+}
+
+// printReplacementAdvice prints how to replace a member that does not answer, if that is possible now.
+func printReplacementAdvice(w io.Writer, m health.DownMember) {
+	if advice := m.ReplacementAdvice(); advice != "" {
+		_, _ = fmt.Fprintf(w, "\n%s\n", advice)
+	}
+}
+
 // diagnoseNode queries the health of one node. If `single` is set, a single replica is not a problem.
 func diagnoseNode(ctx context.Context, u string, single bool) examined {
-	e := examined{Where: u, Findings: []diagnosis{}}
 	ctx, cancel := context.WithTimeout(ctx, examineWithin)
 	defer cancel()
 	found, err := fetchHealth(ctx, u)
 	if err != nil {
-		e.Status = "unreachable"
-		e.Findings = append(e.Findings, diagnosis{Code: "unreachable", Text: err.Error(), Advice: health.Advice{
-			Meaning: "No ringbin node responds at this address.",
-			Do:      "Start the node. If it exits again, its log has the reason. If it is running, give its address with --admin-url; the admin port listens on loopback by default.",
-		}})
-		return e
+		return examined{Where: u, Status: "unreachable", Findings: []health.Finding{health.UnreachableFinding(err)}}
 	}
-	e.Status = found.Status
-	for _, r := range found.Reasons {
-		a, known := found.Advise(r.Code)
-		if !known {
-			a = health.Advice{Meaning: "This binary does not know this reason, because the node runs a newer version.", Do: "Use that version's doctor."}
-		}
-		f := diagnosis{Code: r.Code, Text: r.Text, Count: r.Count, Members: r.Members, Advice: a}
-		if !r.Since.IsZero() {
-			f.Since = &r.Since
-		}
-		e.Findings = append(e.Findings, f)
+	if text := checkLinkOrigin(u, found.link); text != "" {
+		found.Reasons = slices.DeleteFunc(found.Reasons, func(r health.Reason) bool { return r.Code == health.CodeLinks }) // this one has details
+		found.Reasons = append(found.Reasons, health.Reason{Code: health.CodeLinks, Text: text})
 	}
+	e := examined{Where: u, Status: found.Status, Findings: health.Diagnose(found.Reasons)}
 	if single && slices.ContainsFunc(e.Findings, isSingleCopy) {
 		if e.Findings = slices.DeleteFunc(e.Findings, isSingleCopy); len(e.Findings) == 0 && e.Status == "degraded" {
 			e.Status = "ok"
 		}
 	}
-	if text := checkLinkOrigin(u, found.link); text != "" {
-		e.Findings = slices.DeleteFunc(e.Findings, func(f diagnosis) bool { return f.Code == health.CodeLinks }) // this one has details
-		e.Findings = append(e.Findings, diagnosis{Code: health.CodeLinks, Text: text, Advice: health.AdviceFor(health.CodeLinks)})
-	}
-	if off := found.off; off != 0 {
-		e.Findings = append(e.Findings, diagnosis{Code: "clock_differs", Text: fmt.Sprintf("this machine's clock is off from the node's by %s", off), Advice: health.Advice{
-			Meaning: "One of the two clocks is wrong. A node with a wrong clock does not serve requests.", Do: "Fix the time synchronisation on both machines.",
-		}})
+	if found.off != 0 {
+		e.Findings = append(e.Findings, health.ClockFinding(found.off))
+		health.SortFindings(e.Findings)
 	}
 	return e
 }
@@ -250,10 +231,9 @@ func parseHealth(b []byte) (node.Health, error) {
 }
 
 func diagnoseDataDir(dir string) examined {
-	e := examined{Where: "this machine, " + dir, Status: "ok", Findings: []diagnosis{}}
-	for _, f := range health.CheckDataDir(dir) {
-		e.Status = "degraded"
-		e.Findings = append(e.Findings, diagnosis{Code: f.Code, Text: f.Text, Advice: f.Advice})
+	e := examined{Where: "this machine, " + dir, Status: "ok", Findings: []health.Finding{}}
+	if found := health.CheckDataDir(dir); len(found) > 0 {
+		e.Status, e.Findings = "degraded", found
 	}
 	return e
 }

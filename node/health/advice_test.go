@@ -4,14 +4,14 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
 	"ringbin/node/datadir"
 )
 
-// TestEveryReasonHasAdvice checks that each Code constant in this package has an
-// advice.
+// TestEveryReasonHasAdvice checks that each Code constant in this package has advice and a severity.
 func TestEveryReasonHasAdvice(t *testing.T) {
 	t.Parallel()
 	files, err := filepath.Glob("*.go")
@@ -27,13 +27,13 @@ func TestEveryReasonHasAdvice(t *testing.T) {
 		}
 		for _, m := range constant.FindAllStringSubmatch(string(b), -1) {
 			found++
-			if a := AdviceFor(m[1]); a.Meaning == "" || a.Do == "" {
-				t.Errorf("reason %s of %s has no advice", m[1], f)
+			if info, _ := lookUp(m[1]); !slices.Contains(ReasonCodes(), m[1]) || info.meaning == "" || info.do == "" || info.severity.rank() < 0 {
+				t.Errorf("reason %s of %s has no advice or no severity", m[1], f)
 			}
 		}
 	}
-	if found < 16 {
-		t.Errorf("only %d reasons were found in the source", found)
+	if found != len(catalog) {
+		t.Errorf("the source has %d reasons, and the catalog %d", found, len(catalog))
 	}
 }
 

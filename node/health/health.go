@@ -17,7 +17,7 @@ import (
 type Health struct {
 	Status  string   `json:"status"` // ok, degraded, unavailable
 	Ready   bool     `json:"ready"`
-	Reasons []Reason `json:"reasons"`
+	Reasons []Reason `json:"reasons"` // the most severe first
 	// Lost lists blobs that this node should store, but of which no node has an intact copy. The list may be truncated.
 	Lost []string `json:"lost,omitempty"`
 }
@@ -86,21 +86,6 @@ const (
 	CodeDiskSoon      = "disk_filling"      // a disk will soon reach its minimum of free space
 )
 
-// Advisory lists the reason codes that do not degrade the health status. CodeClockJump is among
-// them, because a cluster that is switched off every night always reports it.
-var Advisory = []string{CodeUnlimited, CodeClockJump, CodeReports, CodeBackup, CodeNotPruned, CodeDiskSoon, CodeDriveFull, CodeDriveUnlisted, CodeDriveAdvised, CodeLinks, CodeZoneMajority}
-
-// byItself lists the reason codes that need no action of the operator. They clear by themselves, or are only a
-// consequence of a member being down.
-var byItself = []string{
-	CodeNotMember, CodeClosing, CodeBehind, CodeNoTolerance, CodeVoters, CodeCopies, CodeCorrupt, CodeRingChange, CodeRebuild, CodeDiskSlow,
-}
-
-// Waiting returns the reasons that require the operator to act.
-func (h Health) Waiting() []Reason {
-	return slices.DeleteFunc(slices.Clone(h.Reasons), func(r Reason) bool { return slices.Contains(byItself, r.Code) })
-}
-
 // LogEntriesMax is the length at which a Raft log counts as too long. Normally
 // snapshots keep the log far shorter.
 const LogEntriesMax = 200_000
@@ -115,6 +100,8 @@ type DownMember struct {
 	// FILE are placeholders for paths on the new machine. Without a majority of the voters no node
 	// can join, and Replace is empty.
 	Replace string `json:"replace"`
+	// Removable is set if the member can be removed now, and the remaining members suffice; see [Remainder.Suffices].
+	Removable bool `json:"removable,omitempty"`
 	// OtherSecret is set if the member had another cluster secret when it was last reached.
 	OtherSecret bool `json:"secret_differs,omitempty"`
 }

@@ -35,7 +35,7 @@ func TestBackupReasons(t *testing.T) {
 func TestWaiting(t *testing.T) {
 	t.Parallel()
 	h := Health{Reasons: []Reason{{Code: CodeCopies}, {Code: CodeReports}, {Code: CodeNoTolerance}, {Code: CodeNodeDown}}}
-	if got := h.Waiting(); len(got) != 2 || got[0].Code != CodeReports || got[1].Code != CodeNodeDown || len(h.Reasons) != 4 {
+	if got := h.Waiting(); len(got) != 2 || got[0].Code != CodeNodeDown || got[1].Code != CodeReports || len(h.Reasons) != 4 {
 		t.Errorf("%+v waits, of %+v", got, h.Reasons)
 	}
 }

@@ -2,8 +2,6 @@ package operator
 
 import (
 	"errors"
-	"fmt"
-	"slices"
 	"strings"
 
 	"ringbin/api/site"
@@ -14,21 +12,13 @@ import (
 	"ringbin/storage"
 )
 
-// verdict is a notice on the cluster page: the state or a problem of the cluster, and its consequences.
-type verdict struct {
-	Class   string // CSS class of the notice: "", "warn" or "bad"
-	What    string // one sentence
-	Meaning string
-	Do      string // what to do; may be empty
-}
-
 type clusterPage struct {
 	node.ClusterStatus
 
-	Verdict verdict
-	Waiting []waiting // what the operator has to do, besides the Verdict
-	Others  []verdict // further health problems, which resolve by themselves
-	Events  []event   // of the last 24 hours
+	Verdict notice   // the most severe problem, or that there is none
+	Waiting []notice // what the operator has to do, besides the Verdict
+	Others  []notice // further health problems, which resolve by themselves
+	Events  []event  // of the last 24 hours
 	Up      int
 	Need    int   // voters that must answer for anything to be written
 	Away    int64 // copies on nodes that do not answer
@@ -40,19 +30,6 @@ type clusterPage struct {
 
 	Certificate certificate
 	Drives      []driveRow
-}
-
-// waiting is a task for the operator, shown on the cluster page.
-type waiting struct {
-	verdict
-
-	Path, Button string // link and button text of the page for this task; may be empty
-}
-
-// pagesFor maps a health code to the page where the operator can act on it: its path and the text of its button.
-var pagesFor = map[string][2]string{
-	health.CodeReports:   {site.OperatorPath + "/takedowns", "Look at it"},
-	health.CodeUnlimited: {site.OperatorPath + "/settings", "Settings"},
 }
 
 // certificate describes the public TLS certificate that expires first among the nodes.
@@ -67,10 +44,10 @@ func (c clusterPage) Need64() int64     { return int64(c.Need) }
 func (c clusterPage) Left64() int64     { return int64(c.Move.Left) }
 func (c clusterPage) Applied64() int64  { return int64(c.Applied) }
 
-// newClusterPage builds the cluster page from the members' status reports and this node's health.
-func newClusterPage(s node.ClusterStatus, h node.Health, now int64) clusterPage {
+// newClusterPage builds the cluster page from the members' status reports and this node's findings.
+func newClusterPage(s node.ClusterStatus, now int64) clusterPage {
 	page := clusterPage{ClusterStatus: s, Drives: driveRows(s.Nodes)}
-	voters, there := 0, 0
+	voters := 0
 	for _, m := range s.Nodes {
 		if m.Voter {
 			voters++
@@ -82,32 +59,24 @@ func newClusterPage(s node.ClusterStatus, h node.Health, now int64) clusterPage 
 		if at := m.CertificateEnds; at != nil && (page.Certificate.Expires == 0 || at.UnixMilli() < page.Certificate.Expires) {
 			page.Certificate = certificate{at.UnixMilli(), m.Name}
 		}
-		if m.Voter {
-			there++
-		}
 		page.Missing, page.Lost, page.Corrupt = page.Missing+m.Missing, page.Lost+m.Lost, page.Corrupt+m.Corrupt
 		page.Blobs, page.Bytes = max(page.Blobs, m.Blobs), max(page.Bytes, m.Bytes)
 	}
 	page.Need, page.Away = voters/2+1, estimateOfflineReplicas(s.Nodes)
-	page.Verdict = verdict{What: "All is well.", Meaning: "All nodes are reachable, and every file has all its replicas."}
-	down := page.Up < len(s.Nodes)
-	if down {
-		page.Verdict = downNodesNotice(page, there, now)
-	}
-	todo, said := h.Waiting(), down
-	for _, r := range h.Reasons {
-		switch v := describeReason(r); {
-		case down && (r.Code == health.CodeNodeDown || r.Code == health.CodeNoTolerance): // in the verdict already
-		case !said && !slices.Contains(health.Advisory, r.Code):
-			page.Verdict, said = v, true
-		case slices.ContainsFunc(todo, func(w health.Reason) bool { return w.Code == r.Code }):
-			v.Meaning = toSentence(r.Text) // unlike the general advice, r.Text has the node's name or a number
-			page.Waiting = append(page.Waiting, waiting{v, pagesFor[r.Code][0], pagesFor[r.Code][1]})
-		default:
-			page.Others = append(page.Others, v)
+	page.Verdict, page.Waiting, page.Others = arrangeNotices(s.Findings, now)
+	return page
+}
+
+// Down returns what health reports about a member that is down.
+func (c clusterPage) Down(id string) health.DownMember {
+	for _, f := range c.Findings {
+		for _, m := range f.Members {
+			if m.ID == id {
+				return m
+			}
 		}
 	}
-	return page
+	return health.DownMember{}
 }
 
 // estimateOfflineReplicas estimates how many blob replicas are on nodes that are down. It multiplies the number of
@@ -127,67 +96,12 @@ func estimateOfflineReplicas(nodes []node.MemberStatus) int64 {
 	return (away*copies + partitions - 1) / partitions
 }
 
-func describeReason(r health.Reason) verdict {
-	advice := health.AdviceFor(r.Code)
-	what, meaning, _ := strings.Cut(advice.Meaning, ". ")
-	v := verdict{Class: "warn", What: strings.TrimSuffix(what, ".") + ".", Meaning: meaning, Do: advice.Do}
-	if advice.Meaning == "" {
-		v.What = toSentence(r.Text)
-	}
-	if r.Code == health.CodeNoLeader || r.Code == health.CodeDiverged {
-		v.Class = "bad"
-	}
-	return v
-}
-
-func toSentence(text string) string {
-	if text == "" {
-		return ""
-	}
-	return strings.ToUpper(text[:1]) + strings.TrimSuffix(text[1:], ".") + "."
-}
-
-// downNodesNotice returns a notice that names the nodes that are down and explains the effect on reads and
-// writes. The argument `there` is the number of Raft voters that are up.
-func downNodesNotice(page clusterPage, there int, now int64) verdict {
-	var names []string
-	since := now
-	for _, m := range page.Nodes {
-		if !m.Alive {
-			names = append(names, m.Name)
-			if m.SilentSince != nil {
-				since = min(since, m.SilentSince.UnixMilli())
-			}
-		}
-	}
-	v := verdict{Class: "warn", Do: "Start it again. If it is permanently lost, remove it, and the other nodes create new replicas."}
-	verb := "has"
-	if len(names) > 1 {
-		verb = "have"
-	}
-	v.What = fmt.Sprintf("%s %s been unreachable for %s.", strings.Join(names, ", "), verb, site.FormatDuration(now-since))
-	spare := there - page.Need
-	switch {
-	case spare < 0:
-		v.Class = "bad"
-		v.Meaning = fmt.Sprintf("Writes are stopped, and only known content can be read: %d voters are reachable, and %d are needed.", there, page.Need)
-	case spare == 0:
-		v.Meaning = "Everything can be read and written. One more node lost, and nothing can be written."
-	default:
-		v.Meaning = fmt.Sprintf("Everything can be read and written, even if %s more %s lost.", site.Pluralize(int64(spare), "voter", "voters"), map[bool]string{true: "is", false: "are"}[spare == 1])
-	}
-	if page.Missing > 0 {
-		v.Meaning += " " + site.Pluralize(page.Missing, "copy is", "copies are") + " missing."
-	}
-	return v
-}
-
 func (p *Pages) showCluster(v *forms.Visit) error {
 	s, err := p.s.ClusterStatus(v.R.Context(), v.Caller)
 	if err != nil {
 		return err
 	}
-	page := newClusterPage(s, p.s.Health(), v.Now)
+	page := newClusterPage(s, v.Now)
 	recent, err := p.s.Events(v.R.Context(), v.Caller, eventsShown, "")
 	if err != nil {
 		return err
@@ -247,7 +161,7 @@ func (p *Pages) findMember(v *forms.Visit) (m node.MemberStatus, page clusterPag
 	}
 	for _, m := range s.Nodes {
 		if m.ID == string(id) {
-			return m, newClusterPage(s, node.Health{}, v.Now), nil
+			return m, newClusterPage(s, v.Now), nil
 		}
 	}
 	return m, page, &storage.Error{Op: "operator.findMember", Kind: storage.KindNotFound}
