@@ -8,9 +8,10 @@ SEED     ?= $(shell date +%s)
 
 export GO PREFIX DESTDIR VERSION TARGETS
 
-# Without the paths of this clone in them, compiled packages serve `make build` and other clones, too.
-# The tag only saves time: Pebble then does not compile zstd from C, which ringbin never uses.
-export GOFLAGS := -trimpath -tags=pebblegozstd $(GOFLAGS)
+# Every go command below gets the flags of `make build`, also those that scripts and tests run, so all of them share
+# compiled packages. Without the paths of this clone in them, the packages serve other clones, too.
+TAGS := $(shell GO='$(GO)' sh cmd/ringbin/package/tags.sh)
+export GOFLAGS := $(strip -trimpath -tags=$(TAGS) $(GOFLAGS))
 
 .PHONY: docs dev build install dist try-install try-cluster test check race lint chaos soak matrix mutants chaos-teeth sim screens fixtures upgrade suites bench fuzz clean
 
@@ -85,7 +86,7 @@ docs: ## the pages in docs/reference, from the program
 	RINGBIN_DOCS=1 $(GO) test -count=1 -run TestReferenceIsCurrent ./cmd/ringbin
 
 mutants: ## deliberate bugs, enabled one by one: a test must catch each
-	$(GO) test -tags mutants -count=1 -v -timeout 180m -run TestMutants ./testcluster
+	$(GO) test -tags=$(TAGS),mutants -count=1 -v -timeout 180m -run TestMutants ./testcluster
 
 chaos-teeth: mutants ## deprecated name of make mutants
 

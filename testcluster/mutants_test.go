@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"ringbin/storage"
+	"ringbin/testcluster/processes"
 )
 
 // mutant is a bug that is built in on purpose, with the test that must catch it.
@@ -117,7 +118,7 @@ func binOf(t *testing.T, bins map[string]string, pkg string) string {
 	}
 	if bins[pkg] == "" {
 		bins[pkg] = filepath.Join(t.TempDir(), filepath.Base(pkg)+".test")
-		cmd := exec.CommandContext(t.Context(), "go", "test", "-c", "-tags", "mutants", "-o", bins[pkg], "ringbin/"+pkg)
+		cmd := exec.CommandContext(t.Context(), "go", "test", "-c", processes.TagsFlag(t), "-o", bins[pkg], "ringbin/"+pkg)
 		if b, err := cmd.CombinedOutput(); err != nil {
 			t.Fatalf("%v\n%s", err, b)
 		}

@@ -12,6 +12,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime/debug"
 	"slices"
 	"strconv"
 	"strings"
@@ -90,6 +91,23 @@ func BuildWith(tb testing.TB, flags ...string) string {
 		tb.Fatalf("build: %v\n%s", err, out)
 	}
 	return bin
+}
+
+// TagsFlag returns the go command's flag for the build tags of the running test, plus the given ones. A -tags flag
+// replaces that of GOFLAGS, so a flag with only the additional tags would drop those that the Makefile chose.
+func TagsFlag(tb testing.TB, more ...string) string {
+	tb.Helper()
+	info, ok := debug.ReadBuildInfo()
+	if !ok {
+		tb.Fatal("the test binary has no build information")
+	}
+	var tags []string
+	for _, s := range info.Settings {
+		if s.Key == "-tags" {
+			tags = append(tags, s.Value)
+		}
+	}
+	return "-tags=" + strings.Join(append(tags, more...), ",")
 }
 
 // Start starts a cluster of n processes and returns once all of them are ready.

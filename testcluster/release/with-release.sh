@@ -22,6 +22,7 @@ export RINGBIN_RELEASE_SOURCE="$dir/source" RINGBIN_RELEASE_BIN="$dir/ringbin"
 mkdir "$RINGBIN_RELEASE_SOURCE"
 git archive --output="$dir/source.tar" "$RINGBIN_RELEASE"
 tar -xf "$dir/source.tar" -C "$RINGBIN_RELEASE_SOURCE"
-(cd "$RINGBIN_RELEASE_SOURCE" && "${GO:-go}" build \
+tags=$(sh cmd/ringbin/package/tags.sh)
+(cd "$RINGBIN_RELEASE_SOURCE" && "${GO:-go}" build -tags "$tags" \
 	-ldflags "-X main.version=$RINGBIN_RELEASE" -o "$RINGBIN_RELEASE_BIN" ./cmd/ringbin)
 "$@"

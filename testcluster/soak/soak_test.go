@@ -96,7 +96,7 @@ func start(t *testing.T, length time.Duration, seed uint64) *soak {
 	t.Helper()
 	s := &soak{
 		summary: summary{seed: seed, length: length}, t: t, r: rand.New(rand.NewPCG(seed, 0)),
-		bin: processes.BuildWith(t, "-tags=pebblegozstd,soak"), backups: filepath.Join(t.TempDir(), "backups"), calendar: newCalendar(t),
+		bin: processes.BuildWith(t, processes.TagsFlag(t, "soak")), backups: filepath.Join(t.TempDir(), "backups"), calendar: newCalendar(t),
 		drives: addDrives(t),
 	}
 	s.p = processes.Start(t, s.bin, nodes, processes.Options{Command: s.calendar.command, Args: func(i int) []string {

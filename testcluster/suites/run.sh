@@ -19,14 +19,15 @@ if [ -z "${SUITES_WORK:-}" ]; then
 		exit 2
 	fi
 	go=${GO:-go}
+	tags=-tags=$(sh cmd/ringbin/package/tags.sh)
 	[ -z "$minio" ] || minio=$(realpath -e "$(command -v "$minio" || echo "$minio")")
 	[ -z "$dir" ] || dir=$(cd "$dir" && pwd)
 	SUITES_WORK=$(mktemp -d)
 	export SUITES_WORK
 	trap 'rm -rf "$SUITES_WORK"' EXIT
-	$go build -o "$SUITES_WORK/ringbin" ./cmd/ringbin
-	[ -z "$minio" ] || $go test -c -o "$SUITES_WORK/differential" ./testcluster/suites
-	[ -z "$dir" ] || $go build -o "$SUITES_WORK/minio-go" "$($go list -m -f '{{.Dir}}' github.com/minio/minio-go/v7)/functional_tests.go"
+	$go build "$tags" -o "$SUITES_WORK/ringbin" ./cmd/ringbin
+	[ -z "$minio" ] || $go test "$tags" -c -o "$SUITES_WORK/differential" ./testcluster/suites
+	[ -z "$dir" ] || $go build "$tags" -o "$SUITES_WORK/minio-go" "$($go list -m -f '{{.Dir}}' github.com/minio/minio-go/v7)/functional_tests.go"
 	# The servers exit with the shell.
 	unshare --map-root-user --net --mount --pid --fork --kill-child --mount-proc sh "$0" "$minio" "$dir" "$subject"
 	exit

@@ -5,14 +5,12 @@
 # the program needs the same C library as the machine that built it.
 set -eu
 go=${GO:-go}
-tags=pebblegozstd # ringbin never uses zstd, and its C sources take a quarter of the build
+tags=$(sh "$(dirname "$0")/tags.sh")
 flags="-s -w"
 if [ -n "${VERSION:-}" ]; then
 	flags="$flags -X main.version=$VERSION"
 fi
-if [ "$($go env GOOS) $($go env CGO_ENABLED)" = "linux 1" ] &&
-	echo 'int main(void) { return 0; }' | $($go env CC) -static -x c -o /dev/null - 2>/dev/null; then
-	tags=$tags,netgo,osusergo # Go's own look-ups: those of the C library load files at run time
-	flags="$flags -linkmode external -extldflags -static"
-fi
+case $tags in
+*netgo*) flags="$flags -linkmode external -extldflags -static" ;; # tags.sh has found the static C library
+esac
 exec $go build -buildvcs=auto -trimpath -tags "$tags" -ldflags "$flags" -o "$1" ./cmd/ringbin
