@@ -84,3 +84,42 @@ func TestIdentitiesAreCapped(t *testing.T) {
 	}
 	w.sound(t)
 }
+
+// TestExpiredKeysAreForgotten has fewer than keptMax entries, so the logs of a release include a cleanup.
+func TestExpiredKeysAreForgotten(t *testing.T) {
+	testenv.Long(t)
+	t.Parallel()
+	w := newCluster(t)
+	w.must(w.raise(Level4))
+	w.must(numberedKey(0))
+	token := numberedKey(1)
+	w.must(CreateToken{ID: token.ID, Account: "ann", Name: "k", Hash: token.Hash, Scopes: []string{TokenRead}})
+	w.must(RevokeKey{Account: "ann", ID: token.ID})
+	creator := numberedKey(0).ID
+	for n := 2; n < keyRecordsKept+keysPerCleanup; n++ {
+		w.now += dayMillis / 4
+		k := numberedKey(n)
+		k.Days = 1
+		w.mustAs(Header{Actor: Actor{Account: "ann", Key: creator}}, k)
+		creator = k.ID
+	}
+	equal(t, "keys", w.rows(tableKeys), keyRecordsKept)
+	equal(t, "tokens", w.rows(tableTokens), 0)
+	if len(w.log) > keptMax {
+		t.Errorf("the log has %d entries, so the fixtures of the next release would lack it", len(w.log))
+	}
+	w.sound(t)
+}
+
+// TestOnlyRevokedKeyIDsAreReassigned checks the other way in which the record of a key is removed.
+func TestOnlyRevokedKeyIDsAreReassigned(t *testing.T) {
+	t.Parallel()
+	w := newKeyStore(t)
+	w.s3Key("nas", []string{S3Get}, nil)
+	again := CreateS3Key{ID: "nas", Account: "ann", Name: "again", Hash: [32]byte{1}, Sealed: []byte{1}, Scopes: []string{S3Get}, Chosen: true, Reassign: true}
+	w.refused(Header{}, again, storage.KindConflict, "id_taken")
+	w.must(RevokeKey{Account: "ann", ID: "nas"})
+	w.must(again)
+	equal(t, "keys", w.rows(tableKeys), 1)
+	w.sound(t)
+}

@@ -187,7 +187,7 @@ func knownIn(t *testing.T, logs []releasedLog) known {
 					k.level = max(k.level, raise.Level)
 				}
 				k.types[d.spec.typ] = true
-				k.addFields(reflect.TypeOf(d.body).Name(), reflect.ValueOf(d.body))
+				k.addFields(string(d.spec.name), reflect.ValueOf(d.body))
 			}
 		}
 	}

@@ -143,3 +143,22 @@ func TestSettings(t *testing.T) {
 	equal(t, "settings", w.f.Settings(), want)
 	equal(t, "price", w.mustUpload(w.upload("ann", sized(gib, 1), 30)).CostCents, int64(6))
 }
+
+// TestMemberKeepsNeededContent checks that from Level4 on, a member can give up its content only if enough others store it.
+func TestMemberKeepsNeededContent(t *testing.T) {
+	t.Parallel()
+	empty := PutNode{Node: testNode("n1", 1)}
+	empty.Node.Capacity = 0
+	old := newCluster(t)
+	old.must(old.raise(Level3))
+	old.must(empty)
+
+	w := newCluster(t)
+	w.must(w.raise(Level4))
+	w.must(Tick{}) // the first entry at this level stores the clocks, even if its command is refused
+	w.refused(Header{}, empty, storage.KindConflict, CodeNeededForCopies)
+	fourth := testNode("n4", 1)
+	fourth.Level = Level4
+	w.must(PutNode{Node: fourth})
+	w.must(empty)
+}

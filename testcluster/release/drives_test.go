@@ -3,6 +3,8 @@ package release_test
 import (
 	"fmt"
 	"maps"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -12,6 +14,7 @@ import (
 	"ringbin/node"
 	"ringbin/storage"
 	"ringbin/storage/drive"
+	"ringbin/storage/meta"
 	"ringbin/testcluster/testenv"
 	"ringbin/testcluster/wait"
 )
@@ -51,13 +54,71 @@ func TestUpgradeMovesFixturesToDrives(t *testing.T) {
 			fsck(t, dir)
 			t.Run("read", func(t *testing.T) {
 				r, _ := f.open(t, dir, f.Time, withDrives)
-				vars := maps.Clone(f.Vars)
-				data.RunFile(t, r, f.script("read"), vars)
-				data.RunFile(t, r, f.script("write"), vars)
+				f.play(t, r, f.reads(f.script("write"))...)
 			})
 			fsck(t, dir)
 		})
 	}
+}
+
+// driveStages names the archives of a node with two drives, with the state in which the first drive must end up.
+var driveStages = map[string]storage.DriveState{
+	"moving":   storage.DriveOK,      // killed while it moved blobs from the data directory to both drives
+	"drives":   storage.DriveOK,      // stopped after that move
+	"removing": storage.DriveRemoved, // killed while it moved blobs from the first drive to the second
+}
+
+// machinePaths returns the data directory and the drives in the folder that an archive of [driveStages] contains.
+func machinePaths(machine string) (dir string, drives []string) {
+	return filepath.Join(machine, "data"), []string{filepath.Join(machine, "drive-1"), filepath.Join(machine, "drive-2")}
+}
+
+// TestFixtureDrives opens the data directories and drives of each release at other paths than those that the release
+// remembered. The drives must be recognized, an interrupted move must finish, and all content must be there.
+func TestFixtureDrives(t *testing.T) {
+	t.Parallel()
+	for name, f := range fixtures(t) {
+		if f.Level < meta.Level4 {
+			continue
+		}
+		for stage, first := range driveStages {
+			t.Run(name+"-"+stage, func(t *testing.T) {
+				if stage != "removing" {
+					testenv.Long(t)
+				}
+				t.Parallel()
+				f.checkDrives(t, stage, first)
+			})
+		}
+	}
+}
+
+func (f *fixture) checkDrives(t *testing.T, stage string, first storage.DriveState) {
+	t.Helper()
+	dir, drives := machinePaths(extractArchive(t, f.archive(stage)))
+	withDrives := func(c *node.Config) { c.Drives, c.DriveCheckEvery = drives, 100*time.Millisecond }
+	t.Run("open", func(t *testing.T) {
+		r, _ := f.open(t, dir, f.Time, withDrives)
+		f.play(t, r, f.reads()...) // the other members are absent, so no repair hides a lost blob
+		wait.Until(t, time.Minute, "end of the move", func() string {
+			if d, _ := node.DriveAt(r.Node.Drives(), drives[0]); d.State != first {
+				return fmt.Sprintf("the first drive is %+v, want %s", d, first)
+			}
+			return unmoved(t, r.Node)
+		})
+	})
+	fsck(t, dir)
+	if first == storage.DriveRemoved { // as the manual says, the operator now takes it away
+		if err := os.RemoveAll(drives[0]); err != nil {
+			t.Fatal(err)
+		}
+		drives = drives[1:]
+	}
+	t.Run("restart", func(t *testing.T) {
+		r, _ := f.open(t, dir, f.Time.Add(time.Minute), withDrives)
+		f.play(t, r, f.script("read-large"), f.script("members"), f.script("write"))
+	})
+	fsck(t, dir)
 }
 
 // unmoved describes the large blobs of a node that are not on its drives, or returns "".

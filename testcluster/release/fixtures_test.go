@@ -15,6 +15,7 @@ import (
 	"ringbin/node/backup"
 	"ringbin/node/offline"
 	"ringbin/node/openid"
+	"ringbin/storage/meta"
 	"ringbin/testcluster/dialogue"
 	"ringbin/testcluster/testenv"
 )
@@ -23,7 +24,7 @@ import (
 // and has no document.
 var data = &dialogue.Dialect{
 	Open:      true,
-	Kinds:     map[string]string{"word": `[^/"<>;\s]+`},
+	Kinds:     map[string]string{"word": `[^/"<>;\s]+`, "fenced": `\d{16}`},
 	Begin:     func(*testing.T, *dialogue.Fixture, map[string]string) {},
 	Rules:     func(dialogue.Request, dialogue.Response) error { return nil },
 	IsForeign: func(dialogue.Request) bool { return true },
@@ -39,13 +40,15 @@ const s3Domain = "s3.example"
 //   - NAME-restored, a directory as "backup restore" creates it, with only a snapshot and blobs
 //   - NAME-encrypted, an encrypted backup (since 1.0.0)
 //   - NAME-export, the directory that "account export" writes (since 1.0.0)
+//   - NAME-moving, NAME-drives and NAME-removing, the member's data directory with two drives (since 1.1.0); see [driveStages]
 type fixture struct {
 	Time   time.Time         // time at which its nodes stopped; tests set their clocks to it
 	Secret string            // the cluster's secret
 	Vars   map[string]string // values from answers to clients
 	Rows   map[string]int    // number of rows in each table of the metadata
 
-	BackupKey string // key of the encrypted backup; "": the fixture has none
+	Level     meta.Level // the cluster level; 0: the release is older than 1.1.0
+	BackupKey string     // key of the encrypted backup; "": the fixture has none
 
 	path string // common beginning of the archives' paths
 }
@@ -80,6 +83,15 @@ func (f *fixture) script(name string) string {
 	return filepath.Join(filepath.Dir(f.path), name+".txtar")
 }
 
+// reads returns the paths of the dialogues that read all data, followed by `then`. Since 1.1.0, the large blobs have a
+// dialogue of their own, because the encrypted backup lacks them.
+func (f *fixture) reads(then ...string) []string {
+	if f.Level < meta.Level4 {
+		return append([]string{f.script("read")}, then...)
+	}
+	return append([]string{f.script("read"), f.script("read-large")}, then...)
+}
+
 // TestFixtures opens the data of released programs. It must have everything that
 // clients were told, and accept writes.
 func TestFixtures(t *testing.T) {
@@ -92,15 +104,19 @@ func TestFixtures(t *testing.T) {
 				t.Parallel()
 				dir := extractArchive(t, f.archive("data"))
 				fsck(t, dir)
-				f.check(t, dir, f.script("read"), f.script("members"), f.script("write"))
+				f.check(t, dir, f.reads(f.script("members"), f.script("write"))...)
 			})
 			t.Run("restored", func(t *testing.T) {
 				t.Parallel()
-				f.check(t, extractArchive(t, f.archive("restored")), f.script("read"), f.script("write"))
+				write := f.script("write")
+				if f.Level >= meta.Level4 {
+					write = f.writeAfterRestore(t)
+				}
+				f.check(t, extractArchive(t, f.archive("restored")), f.reads(write)...)
 			})
 			t.Run("backup", func(t *testing.T) {
 				t.Parallel()
-				f.check(t, f.restore(t, "backup", backup.Access{}), f.script("read"), f.writeAfterRestore(t))
+				f.check(t, f.restore(t, "backup", backup.Access{}), f.reads(f.writeAfterRestore(t))...)
 			})
 			if f.BackupKey == "" {
 				return
@@ -116,8 +132,8 @@ func TestFixtures(t *testing.T) {
 // nextNumber matches the numbers that the dialogue "write" expects to follow the stored ones: a bin's ETag and a token's id.
 var nextNumber = regexp.MustCompile(`(?m)^(ETag: |\{"token_id": )"?\d+"?`)
 
-// writeAfterRestore returns the path of the dialogue "write" for a backup that this version has restored. The releases
-// continued at the next number, which the original cluster may have issued after the backup. A restore now skips ahead.
+// writeAfterRestore returns the path of the dialogue "write" for a backup that 1.1.0 or a later version has restored.
+// Earlier ones continued at the next number, which the original cluster may have issued after the backup. A restore now skips ahead.
 func (f *fixture) writeAfterRestore(t *testing.T) string {
 	t.Helper()
 	text, err := os.ReadFile(f.script("write"))
@@ -134,12 +150,18 @@ func (f *fixture) check(t *testing.T, dir string, scripts ...string) {
 	t.Helper()
 	t.Run("open", func(t *testing.T) {
 		r, _ := f.open(t, dir, f.Time)
-		vars := maps.Clone(f.Vars)
-		for _, script := range scripts {
-			t.Run(strings.TrimSuffix(filepath.Base(script), ".txtar"), func(t *testing.T) { data.RunFile(t, r, script, vars) })
-		}
+		f.play(t, r, scripts...)
 	})
 	fsck(t, dir)
+}
+
+// play runs dialogues in order. Each sees the variables of the fixture and of the earlier dialogues.
+func (f *fixture) play(t *testing.T, r *dialogue.Fixture, scripts ...string) {
+	t.Helper()
+	vars := maps.Clone(f.Vars)
+	for _, script := range scripts {
+		t.Run(strings.TrimSuffix(filepath.Base(script), ".txtar"), func(t *testing.T) { data.RunFile(t, r, script, vars) })
+	}
 }
 
 // open starts a node on a directory with the fixture's data, with a clock that starts at the given time. It also
@@ -223,13 +245,43 @@ func TestFixtureEvents(t *testing.T) {
 		}
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			r, events := f.open(t, extractArchive(t, f.archive("data")), f.Time)
-			events.accept()
-			data.RunFile(t, r, f.script("events"), maps.Clone(f.Vars))
-			want := []string{"Bearer test-token s3:ObjectCreated:Put uploads/a.jpg", "Bearer test-token s3:ObjectRemoved:Delete uploads/a.jpg"}
-			if got := slices.Compact(events.accepted()); !slices.Equal(got, want) { // delivery is at least once
-				t.Errorf("the target got %q, want %q", got, want)
-			}
+			f.checkEvents(t, "data", f.script("events"))
+		})
+		if f.Level >= meta.Level4 {
+			t.Run(name+"-restored", func(t *testing.T) {
+				t.Parallel()
+				f.checkEvents(t, "restored", f.script("resume"), f.script("events"))
+			})
+		}
+	}
+}
+
+// checkEvents opens one of the fixture's archives, and checks the events that arrive while the dialogues run.
+func (f *fixture) checkEvents(t *testing.T, archive string, scripts ...string) {
+	t.Helper()
+	r, events := f.open(t, extractArchive(t, f.archive(archive)), f.Time)
+	events.accept()
+	f.play(t, r, scripts...)
+	want := []string{"Bearer test-token s3:ObjectCreated:Put uploads/a.jpg", "Bearer test-token s3:ObjectRemoved:Delete uploads/a.jpg"}
+	if f.Level >= meta.Level4 {
+		want[0] += " by " + f.Vars["FAY"] + " at beach"
+	}
+	if got := slices.Compact(events.accepted()); !slices.Equal(got, want) { // delivery is at least once
+		t.Errorf("the target got %q, want %q", got, want)
+	}
+}
+
+// TestFixtureWithoutDomain checks that what a release published at every host stays public on a node without an S3 domain.
+func TestFixtureWithoutDomain(t *testing.T) {
+	t.Parallel()
+	for name, f := range fixtures(t) {
+		if f.Level < meta.Level4 {
+			continue
+		}
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			r, _ := f.open(t, extractArchive(t, f.archive("restored")), f.Time, func(c *node.Config) { c.S3Domain = "" })
+			f.play(t, r, f.script("public"))
 		})
 	}
 }

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/http"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -374,13 +373,7 @@ func (l *load) audit() (lost, wrong int) {
 func (l *load) waitOnDrive(t *testing.T, path string) {
 	t.Helper()
 	l.p.WaitFor("all large blobs on a drive", func() bool {
-		files, err := filepath.Glob(filepath.Join(path, "*", "??", "*"))
-		if err != nil {
-			t.Fatal(err)
-		}
-		for i := range files {
-			files[i] = filepath.Base(files[i])
-		}
+		files := blobFiles(t, path)
 		return !slices.ContainsFunc(l.kept, func(k kept) bool {
 			return k.s3 == (s3Key{}) && k.cid.Size() >= driveBlobBytes && !slices.Contains(files, k.cid.String())
 		})

@@ -3,7 +3,6 @@ package release_test
 import (
 	"encoding/json"
 	"log/slog"
-	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -17,6 +16,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 
 	"ringbin/storage"
+	"ringbin/storage/meta"
 	"ringbin/storage/pebbledb"
 	"ringbin/testcluster"
 	"ringbin/testcluster/dialogue"
@@ -64,7 +64,10 @@ func keepLogs(t *testing.T) {
 func (f *fixture) make(t *testing.T, raftLog string) {
 	t.Helper()
 	f.Vars["ISSUER"], f.Vars["RECEIVER"] = startProvider(t, "").URL, startReceiver(t).URL
+	machine := t.TempDir()
+	dir, _ := machinePaths(machine)
 	p := testcluster.StartProcessesWith(t, releasedBin, 1, testcluster.ProcessOptions{
+		DataDir: func(int) string { return dir },
 		Args: func(int) []string {
 			return []string{
 				"--raft-log", raftLog, "--ballast-bytes", "0", "--s3-domain", s3Domain, "--trusted-proxies", "127.0.0.0/8",
@@ -84,25 +87,30 @@ func (f *fixture) make(t *testing.T, raftLog string) {
 	p.Stop(0) // stopping writes its usage counters to the log
 	p.Start(0)
 	p.WaitReady()
-	f.members(t, p)
+	f.Level = meta.Level(level(p, 0))
 
 	work := t.TempDir()
 	backup, encrypted, restored := filepath.Join(work, "backup"), filepath.Join(work, "encrypted"), filepath.Join(work, "restored")
 	url, secret := "http://"+p.Addr(0), tempFile(t, f.Secret)
-	run(t, releasedBin, "backup", "create", backup, "--url", url, "--cluster-secret-file", secret)
 	if raftLog == "bolt" { // one is enough: it does not compress, and no backup depends on the kind of log
 		f.BackupKey = run(t, releasedBin, "backup", "key")
 		run(t, releasedBin, "backup", "create", encrypted, "--url", url, "--cluster-secret-file", secret, "--backup-key-file", tempFile(t, f.BackupKey))
 		writeArchive(t, encrypted, f.archive("encrypted"))
 	}
+	data.RunFile(t, r, f.script("fill-large"), f.Vars)
+	delete(f.Vars, "OPERATOR") // derived from the secret
+	delete(f.Vars, "N")
+	f.members(t, p)
+	run(t, releasedBin, "backup", "create", backup, "--url", url, "--cluster-secret-file", secret)
 	run(t, releasedBin, "backup", "restore", backup, "--data-dir", restored)
 	p.Stop(0)
-	f.Time = time.Now().UTC().Truncate(time.Second)
-	f.Vars["FILLED"] = f.Time.Add(-time.Second).Format("2006-01-02+15:04:05") // later log entries come from tests
-	f.countRows(t, p.Dir(0))
-	writeArchive(t, p.Dir(0), f.archive("data"))
+	f.countRows(t, dir)
+	writeArchive(t, dir, f.archive("data"))
 	writeArchive(t, backup, f.archive("backup"))
 	writeArchive(t, restored, f.archive("restored"))
+	f.keepDrives(t, p, machine)
+	f.Time = time.Now().UTC().Truncate(time.Second)
+	f.Vars["FILLED"] = f.Time.Add(-time.Second).Format("2006-01-02+15:04:05") // later log entries come from tests
 	b, err := json.MarshalIndent(f, "", "\t")
 	if err == nil {
 		err = os.WriteFile(f.path+".json", append(b, '\n'), 0o600)
@@ -115,10 +123,7 @@ func (f *fixture) make(t *testing.T, raftLog string) {
 	// later versions are tested with.
 	p.Start(0)
 	p.WaitFor("node 0 ready", func() bool { return p.Ready(0) })
-	vars := maps.Clone(f.Vars)
-	for _, script := range []string{"read", "members", "write"} {
-		t.Run(script, func(t *testing.T) { data.RunFile(t, attach(p, 0), f.script(script), vars) })
-	}
+	f.play(t, r, f.reads(f.script("members"), f.script("write"))...)
 	t.Run("import", func(t *testing.T) {
 		empty := testcluster.StartProcessesWith(t, releasedBin, 1, testcluster.ProcessOptions{
 			Args: func(int) []string { return []string{"--s3-domain", s3Domain} },
@@ -167,15 +172,13 @@ func (f *fixture) keepResponses(t *testing.T, p *testcluster.Processes) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	delete(f.Vars, "OPERATOR") // derived from the secret
-	delete(f.Vars, "N")
 	f.Vars["LESS"] = strconv.Itoa(balance - 1) // the balance after one more upload
 }
 
 func repeat(s string, n int) string { return string(slices.Repeat([]byte(s), n)) }
 
-// members adds three members without a vote to the node's cluster. One was
-// removed, one is leaving, and one is dead and about to be replaced.
+// members adds four members without a vote to the node's cluster. One was removed, one stores
+// no content, one is leaving, and one is dead and about to be replaced.
 func (f *fixture) members(t *testing.T, p *testcluster.Processes) {
 	t.Helper()
 	removed := p.Join(releasedBin)
@@ -188,11 +191,13 @@ func (f *fixture) members(t *testing.T, p *testcluster.Processes) {
 		return err == nil && len(s.Nodes) == 1
 	})
 	leaving, dead := p.Join(releasedBin, "--name", "n1"), p.Join(releasedBin, "--name", "n2")
+	witness := p.Join(releasedBin, "--name", "n3", "--no-content", "--zone", "attic")
 	p.WaitFor("three nodes with all copies", func() bool {
 		s, err := p.Status(0)
-		return err == nil && s.R == 3 && s.NextRing == 0 && p.Ready(leaving) && p.Ready(dead)
+		return err == nil && s.R == 3 && s.NextRing == 0 && p.Ready(leaving) && p.Ready(dead) && p.Ready(witness)
 	})
 	f.Vars["LEAVING"], f.Vars["DEAD"] = f.member(t, p, "n1", ""), f.member(t, p, "n2", "")
+	f.Vars["WITNESS"] = f.member(t, p, "n3", "")
 	p.Kill(dead)
 	replacement := p.Join(releasedBin, "--name", "n2", "--replace", "n2", "--advertise-host", "127.0.0.2") // where it does not answer, so it can't take over
 	f.Vars["HEIR"] = f.member(t, p, "n2", f.Vars["DEAD"])
@@ -201,7 +206,7 @@ func (f *fixture) members(t *testing.T, p *testcluster.Processes) {
 	if err != nil || a.Status != 200 {
 		t.Fatalf("leave: %v %d %s", err, a.Status, a.Body)
 	}
-	p.Kill(leaving)
+	p.KillAll(leaving, witness)
 }
 
 // member waits for a member with the given name and an id other than but. It

@@ -36,7 +36,11 @@ var (
 // released program gave it.
 func metricsStay(t *testing.T, old, now string) {
 	t.Helper()
-	p := testcluster.StartProcesses(t, old, 1)
+	var flags []string
+	if releaseHasDrives() { // some metrics exist only for a drive
+		flags = []string{"--drive", addReleasedDrive(t, t.TempDir())}
+	}
+	p := testcluster.StartProcessesWith(t, old, 1, testcluster.ProcessOptions{Args: func(int) []string { return flags }})
 	before := scrape(t, p)
 	p.Replace(0, now)
 	p.WaitReady()
@@ -80,7 +84,7 @@ func metricsStay(t *testing.T, old, now string) {
 func releasedManual(t *testing.T) string {
 	t.Helper()
 	var all []byte
-	for _, file := range []string{"reference/metrics.md", "monitoring.md", "monitoring/alerts.yml", "monitoring/dashboard.json"} {
+	for _, file := range []string{"reference/metrics.md", "monitoring.md", "operate/monitoring.md", "monitoring/alerts.yml", "monitoring/dashboard.json"} {
 		b, err := os.ReadFile(filepath.Join(releasedSource, "docs", file))
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			t.Fatal(err)

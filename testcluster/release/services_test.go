@@ -78,7 +78,7 @@ type receiver struct {
 
 	mu     sync.Mutex // protects the fields below
 	open   bool
-	events []string // Authorization header, event name and object of each accepted event
+	events []string // Authorization header, event name and object of each accepted event; also its writer, if the object names a place
 }
 
 func startReceiver(t *testing.T) *receiver {
@@ -90,7 +90,15 @@ func startReceiver(t *testing.T) *receiver {
 }
 
 func (r *receiver) ServeHTTP(w http.ResponseWriter, req *http.Request) {
-	var event struct{ EventName, Key string }
+	var event struct {
+		EventName, Key string
+		Records        [1]struct {
+			UserIdentity struct{ PrincipalID string }
+			S3           struct {
+				Object struct{ UserMetadata map[string]string }
+			}
+		}
+	}
 	err := json.NewDecoder(req.Body).Decode(&event)
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -98,7 +106,11 @@ func (r *receiver) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 		w.WriteHeader(http.StatusServiceUnavailable)
 		return
 	}
-	r.events = append(r.events, req.Header.Get("Authorization")+" "+event.EventName+" "+event.Key)
+	text, record := req.Header.Get("Authorization")+" "+event.EventName+" "+event.Key, event.Records[0]
+	if place := record.S3.Object.UserMetadata["X-Amz-Meta-Place"]; place != "" {
+		text += " by " + record.UserIdentity.PrincipalID + " at " + place
+	}
+	r.events = append(r.events, text)
 }
 
 func (r *receiver) accept() {

@@ -1,9 +1,11 @@
 package release_test
 
 import (
+	"slices"
 	"testing"
 	"time"
 
+	"ringbin/node"
 	"ringbin/storage/meta"
 	"ringbin/testcluster"
 )
@@ -33,34 +35,40 @@ func TestUpgrade(t *testing.T) {
 
 // nodeByNode replaces three released nodes by this version, one at a time and
 // under load. Leaders of each version replicate to followers of the other.
-// The nodes alternate between the kinds of Raft log. Two of them get a drive with the new version.
+// The nodes alternate between the kinds of Raft log. Two of them have a drive, which they get with the new
+// version if the release has no drives.
 func nodeByNode(t *testing.T, old, now string) {
 	t.Helper()
-	p := testcluster.StartProcessesWith(t, old, 3, testcluster.ProcessOptions{
-		Args: func(i int) []string { return []string{"--raft-log", raftLogs[i%len(raftLogs)]} },
-	})
+	p, drives := startReleased(t, old)
 	l := startLoad(p)
 	l.more()
+	if releaseHasDrives() {
+		for _, path := range drives {
+			p.WaitFor("a blob that the release stored on a drive", func() bool { return len(blobFiles(t, path)) > 0 })
+		}
+	}
 	began := time.Now()
 	status, err := p.Status(0)
 	if err != nil {
 		t.Fatal(err)
 	}
 	releasedLevel := status.Newest
-	drives := []string{newDrive(t), newDrive(t)}
 	replace := func(i int) {
 		t.Helper()
-		if i < len(drives) {
+		if i < len(drives) && !releaseHasDrives() {
 			p.SetFlags(i, "--drive", drives[i])
 		}
 		p.Replace(i, now)
 		p.WaitFor("the new node is ready", func() bool { return p.Ready(i) })
 	}
 
-	leader := p.WaitLeader()
-	first := (leader + 1) % p.Len()
+	first := (p.WaitLeader() + 1) % len(drives) // a follower with a drive
 	replace(first)
 	l.more() // an old leader with a new follower
+	if releaseHasDrives() {
+		rollBack(t, l, first, old)
+		replace(first)
+	}
 
 	restarts := 0
 	for ; p.WaitLeader() != first; restarts++ {
@@ -109,6 +117,43 @@ func nodeByNode(t *testing.T, old, now string) {
 	if refused >= refusedMax {
 		t.Errorf("writes were refused for %s in all, %s is allowed", refused, refusedMax)
 	}
+}
+
+// startReleased starts three released nodes, and returns the drives of the first two. If the release has no drives, its
+// nodes do not list them.
+func startReleased(t *testing.T, old string) (*testcluster.Processes, []string) {
+	t.Helper()
+	var drives []string
+	for range 2 {
+		if releaseHasDrives() {
+			drives = append(drives, addReleasedDrive(t, t.TempDir()))
+		} else {
+			drives = append(drives, newDrive(t))
+		}
+	}
+	return testcluster.StartProcessesWith(t, old, 3, testcluster.ProcessOptions{
+		Args: func(i int) []string {
+			args := []string{"--raft-log", raftLogs[i%len(raftLogs)]}
+			if i < len(drives) && releaseHasDrives() {
+				args = append(args, "--drive", drives[i])
+			}
+			return args
+		},
+	}), drives
+}
+
+// rollBack returns an upgraded node to the release, as an operator may while the cluster level has not risen. The release
+// must accept the drive as this version left it.
+func rollBack(t *testing.T, l *load, i int, old string) {
+	t.Helper()
+	l.p.Replace(i, old)
+	l.p.WaitFor("the drive in service after a rollback", func() bool {
+		s, _ := l.p.Status(i) // a node that does not respond yet has no members
+		return l.p.Ready(i) && slices.ContainsFunc(s.Nodes, func(m node.MemberStatus) bool {
+			return m.HTTP == l.p.Addr(i) && blobsOn(m.Drives) > 0
+		})
+	})
+	l.more()
 }
 
 // level returns the cluster level that a node reports, or 0 if the node does not respond.

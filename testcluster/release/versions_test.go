@@ -1,7 +1,6 @@
 package release_test
 
 import (
-	"maps"
 	"testing"
 
 	"ringbin/testcluster/testenv"
@@ -21,9 +20,7 @@ func TestVersionsOfReleasedObjects(t *testing.T) {
 			dir := extractArchive(t, f.archive("restored")) // all members in it take part, so its level rises
 			t.Run("open", func(t *testing.T) {
 				r, _ := f.open(t, dir, f.Time)
-				vars := maps.Clone(f.Vars)
-				data.RunFile(t, r, "versions.txtar", vars)
-				data.RunFile(t, r, f.script("read"), vars)
+				f.play(t, r, append([]string{"versions.txtar"}, f.reads()...)...)
 			})
 			fsck(t, dir)
 		})
