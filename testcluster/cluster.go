@@ -82,6 +82,7 @@ type member struct {
 	gone   bool           // removed from the cluster, or not in it yet; Restart skips it
 	disk   *simdisk.Disk  // nil: the machine's own disk
 	mounts *simdisk.Mounts
+	second *SecondProcess // nil unless one is running on the node's machine
 
 	ahead atomic.Int64 // how far the node's clock is ahead, in nanoseconds
 }

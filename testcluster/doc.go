@@ -6,6 +6,11 @@
 // [Simulate] runs the same tests in virtual time, with network and disks in
 // memory, where power can be lost. [StartProcesses] starts real processes.
 //
+// The mistakes of operators are faults too. In a simulation, [Cluster.CopyDataDir],
+// [Cluster.MoveDataDir] and [Cluster.StartSecondProcess] start a node with the wrong
+// data directory, and verbs such as [Cluster.CopyDrivePartly] and [Cluster.ReownDrive]
+// mishandle its drives.
+//
 // The checks, also called oracles, run when the test ends. They heal the network,
 // restart the nodes that are down, and then verify the cluster's invariants:
 //

@@ -90,10 +90,12 @@ func (c *Cluster) FillDrive(i, d int) {
 	c.Drives(i)[d].ChangeFaults(func(f *simdisk.DriveFaults) { f.Full = true })
 }
 
-// HealDrives returns a node's pulled drives, and ends the effects of BreakDrive, HangDrive and FillDrive.
+// HealDrives returns a node's pulled drives, and ends the effects of BreakDrive, HangDrive, FillDrive,
+// RemountDriveReadOnly, ExhaustInodes and ReownDrive.
 func (c *Cluster) HealDrives(i int) {
 	for _, d := range c.Drives(i) {
 		d.ChangeFaults(func(f *simdisk.DriveFaults) { *f = simdisk.DriveFaults{} })
+		d.RestoreOwner()
 	}
 }
 
@@ -198,6 +200,7 @@ func (c *Cluster) unblockStalledDisk(i int) {
 // simulation restarts the node from a copy of its own disk, whereas a [Disk] changes only in [Cluster.LosePower].
 func (c *Cluster) crashProcessOrMachine(i int, how stopMode) {
 	m, sim := c.nodes[i], c.Sim()
+	defer c.crashSecondProcess(i, how)()
 	if sim == nil || m.disk != nil || len(c.Drives(i)) == 0 {
 		c.environment.crashNode(i, how)
 		m.mounts.EndProcess()

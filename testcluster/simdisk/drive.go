@@ -26,6 +26,7 @@ type Drive struct {
 	changed  chan struct{}   // closed and replaced at each change of faults or unmounts
 	accesses int64           // operations that have reached the drive
 	flipped  map[string]byte // by path: the damaged byte that FlipBit has left
+	reowned  map[string]bool // the files and directories that belong to another user
 }
 
 // DriveFaults is the set of faults of a drive.
@@ -34,11 +35,14 @@ type DriveFaults struct {
 	Broken bool // every operation fails with EIO
 	Hung   bool // every operation blocks
 	Full   bool // other files take all free space
+
+	ReadOnly bool // every change fails with EROFS
+	NoInodes bool // creating a file or directory fails with ENOSPC, although there is free space
 }
 
 // NewDrive returns an empty drive with a size in bytes.
 func NewDrive(size int64) *Drive {
-	return &Drive{size: size, mem: NewMemory(), changed: make(chan struct{}), flipped: map[string]byte{}}
+	return &Drive{size: size, mem: NewMemory(), changed: make(chan struct{}), flipped: map[string]byte{}, reowned: map[string]bool{}}
 }
 
 // Clone returns a drive with the same size and files, and without faults.
@@ -158,10 +162,13 @@ func (d *Drive) recount() {
 	}
 }
 
-// allocate takes space for a write, or returns ENOSPC.
+// allocate takes space for a write, or returns ENOSPC or EROFS.
 func (d *Drive) allocate(bytes int) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
+	if d.faults.ReadOnly {
+		return syscall.EROFS
+	}
 	if d.used+int64(bytes) > d.size {
 		d.recount()
 	}

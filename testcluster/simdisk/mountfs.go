@@ -17,12 +17,12 @@ type mountFS struct {
 }
 
 // onVolume runs an operation on the volume that has a path.
-func onVolume[T any](f mountFS, name string, op func(fs vfs.FS, name string) (T, error)) (result T, err error) {
+func onVolume[T any](f mountFS, needs access, name string, op func(fs vfs.FS, name string) (T, error)) (result T, err error) {
 	v, within := f.mounts.resolve(f.process, name)
 	if v == nil {
 		return op(f.FS, name)
 	}
-	err = v.runWithFaults(func(mem Memory) (err error) {
+	err = v.runOnPath(needs, within, func(mem Memory) (err error) {
 		result, err = op(mem, within)
 		return err
 	})
@@ -30,13 +30,13 @@ func onVolume[T any](f mountFS, name string, op func(fs vfs.FS, name string) (T,
 }
 
 // open runs an operation that opens a file.
-func (f mountFS) open(name string, op func(fs vfs.FS, name string) (vfs.File, error)) (vfs.File, error) {
+func (f mountFS) open(needs access, name string, op func(fs vfs.FS, name string) (vfs.File, error)) (vfs.File, error) {
 	v, within := f.mounts.resolve(f.process, name)
 	if v == nil {
 		return op(f.FS, name)
 	}
 	var file vfs.File
-	err := v.runWithFaults(func(mem Memory) (err error) {
+	err := v.runOnPath(needs, within, func(mem Memory) (err error) {
 		file, err = op(mem.MemFS, within) // mem itself would sync a table when it is closed, and so hide a missing sync
 		return err
 	})
@@ -47,8 +47,8 @@ func (f mountFS) open(name string, op func(fs vfs.FS, name string) (vfs.File, er
 }
 
 // runOnPath runs an operation without a result.
-func (f mountFS) runOnPath(name string, op func(fs vfs.FS, name string) error) error {
-	_, err := onVolume(f, name, func(fs vfs.FS, name string) (struct{}, error) { return struct{}{}, op(fs, name) })
+func (f mountFS) runOnPath(needs access, name string, op func(fs vfs.FS, name string) error) error {
+	_, err := onVolume(f, needs, name, func(fs vfs.FS, name string) (struct{}, error) { return struct{}{}, op(fs, name) })
 	return err
 }
 
@@ -62,26 +62,37 @@ func (f mountFS) runOnTwoPaths(what, from, to string, op func(fs vfs.FS, from, t
 	case a == nil || b == nil || a.drive != b.drive:
 		return &os.LinkError{Op: what, Old: from, New: to, Err: syscall.EXDEV}
 	}
-	return a.runWithFaults(func(mem Memory) error { return op(mem, withinA, withinB) })
+	return a.runOnPath(accessUnlink, withinA, func(mem Memory) error {
+		err := a.drive.checkAccess(mem, accessUnlink, withinB)
+		if err == nil {
+			err = op(mem, withinA, withinB)
+		}
+		if err == nil {
+			a.drive.forgetOwner(withinB)
+		}
+		return err
+	})
 }
 
 // Create implements vfs.FS.
 func (f mountFS) Create(name string, c vfs.DiskWriteCategory) (vfs.File, error) {
-	return f.open(name, func(fs vfs.FS, name string) (vfs.File, error) { return fs.Create(name, c) })
+	return f.open(accessWrite, name, func(fs vfs.FS, name string) (vfs.File, error) { return fs.Create(name, c) })
 }
 
 // Open implements vfs.FS.
 func (f mountFS) Open(name string, o ...vfs.OpenOption) (vfs.File, error) {
-	return f.open(name, func(fs vfs.FS, name string) (vfs.File, error) { return fs.Open(name, o...) })
+	return f.open(accessRead, name, func(fs vfs.FS, name string) (vfs.File, error) { return fs.Open(name, o...) })
 }
 
 // OpenReadWrite implements vfs.FS.
 func (f mountFS) OpenReadWrite(name string, c vfs.DiskWriteCategory, o ...vfs.OpenOption) (vfs.File, error) {
-	return f.open(name, func(fs vfs.FS, name string) (vfs.File, error) { return fs.OpenReadWrite(name, c, o...) })
+	return f.open(accessWrite, name, func(fs vfs.FS, name string) (vfs.File, error) { return fs.OpenReadWrite(name, c, o...) })
 }
 
 // OpenDir implements vfs.FS.
-func (f mountFS) OpenDir(name string) (vfs.File, error) { return f.open(name, vfs.FS.OpenDir) }
+func (f mountFS) OpenDir(name string) (vfs.File, error) {
+	return f.open(accessRead, name, vfs.FS.OpenDir)
+}
 
 // Link implements vfs.FS.
 func (f mountFS) Link(from, to string) error { return f.runOnTwoPaths("link", from, to, vfs.FS.Link) }
@@ -92,24 +103,30 @@ func (f mountFS) Rename(from, to string) error {
 }
 
 // Remove implements vfs.FS.
-func (f mountFS) Remove(name string) error { return f.runOnPath(name, vfs.FS.Remove) }
+func (f mountFS) Remove(name string) error { return f.runOnPath(accessUnlink, name, vfs.FS.Remove) }
 
 // RemoveAll implements vfs.FS.
-func (f mountFS) RemoveAll(name string) error { return f.runOnPath(name, vfs.FS.RemoveAll) }
+func (f mountFS) RemoveAll(name string) error {
+	return f.runOnPath(accessUnlink, name, vfs.FS.RemoveAll)
+}
 
 // MkdirAll implements vfs.FS.
 func (f mountFS) MkdirAll(dir string, perm os.FileMode) error {
-	return f.runOnPath(dir, func(fs vfs.FS, dir string) error { return fs.MkdirAll(dir, perm) })
+	return f.runOnPath(accessMkdir, dir, func(fs vfs.FS, dir string) error { return fs.MkdirAll(dir, perm) })
 }
 
 // Lock implements vfs.FS.
-func (f mountFS) Lock(name string) (io.Closer, error) { return onVolume(f, name, vfs.FS.Lock) }
+func (f mountFS) Lock(name string) (io.Closer, error) {
+	return onVolume(f, accessWrite, name, vfs.FS.Lock)
+}
 
 // List implements vfs.FS.
-func (f mountFS) List(dir string) ([]string, error) { return onVolume(f, dir, vfs.FS.List) }
+func (f mountFS) List(dir string) ([]string, error) { return onVolume(f, accessRead, dir, vfs.FS.List) }
 
 // Stat implements vfs.FS.
-func (f mountFS) Stat(name string) (vfs.FileInfo, error) { return onVolume(f, name, vfs.FS.Stat) }
+func (f mountFS) Stat(name string) (vfs.FileInfo, error) {
+	return onVolume(f, accessStat, name, vfs.FS.Stat)
+}
 
 // GetDiskUsage implements vfs.FS.
 func (f mountFS) GetDiskUsage(name string) (usage vfs.DiskUsage, err error) {
@@ -117,7 +134,7 @@ func (f mountFS) GetDiskUsage(name string) (usage vfs.DiskUsage, err error) {
 	if v == nil {
 		return f.FS.GetDiskUsage(name)
 	}
-	err = v.runWithFaults(func(mem Memory) error {
+	err = v.runOnPath(accessStat, within, func(mem Memory) error {
 		usage = v.drive.Usage()
 		_, err := mem.Stat(within)
 		return err
@@ -171,6 +188,7 @@ func (f driveFile) WriteAt(p []byte, at int64) (int, error) {
 
 // Sync implements vfs.File.
 func (f driveFile) Sync() error {
+	f.volume.countWrite()
 	return f.volume.runWithFaults(func(Memory) error { return f.File.Sync() })
 }
 

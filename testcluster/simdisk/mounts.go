@@ -21,12 +21,14 @@ type Mounts struct {
 	mu      sync.RWMutex // protects the fields below; read-locked during each operation on a drive, but not while it hangs
 	drives  []*Drive
 	process *process
+	boots   int   // power losses so far
+	trap    *trap // nil: none is set
 }
 
 // process is one run of a node, from its start to its end.
 type process struct {
-	ended     chan struct{}
-	powerLost bool // protected by Mounts.mu
+	ended chan struct{}
+	boot  int // Mounts.boots at its start; after a power loss, its operations fail
 }
 
 // NewMounts returns a machine without drives, whose mount points will be in the directory root.
@@ -94,7 +96,11 @@ func (m *Mounts) LosePower(percent int, rng *rand.Rand, cutDisk func()) {
 	for _, d := range m.drives {
 		d.losePower(percent, rng)
 	}
-	m.process.powerLost = true
+	m.boots++
+	if m.trap != nil {
+		close(m.trap.released)
+		m.trap = nil
+	}
 	m.endProcess()
 }
 
@@ -108,7 +114,7 @@ func (m *Mounts) EndProcess() {
 
 func (m *Mounts) endProcess() {
 	close(m.process.ended)
-	m.process = &process{ended: make(chan struct{})}
+	m.process = &process{ended: make(chan struct{}), boot: m.boots}
 }
 
 // FS returns the machine's file system: the drives at their mount points, and disk everywhere else.
@@ -147,6 +153,19 @@ func (m *Mounts) resolve(p *process, name string) (*volume, string) {
 	return &volume{m, p, m.bare, 0}, filepath.Join("/", below)
 }
 
+// runOnPath runs one operation on a path of the volume, unless the drive refuses that kind of access.
+func (v *volume) runOnPath(needs access, name string, op func(Memory) error) error {
+	if needs.changesDrive() {
+		v.countWrite()
+	}
+	return v.runWithFaults(func(mem Memory) error {
+		if err := v.drive.checkAccess(mem, needs, name); err != nil {
+			return err
+		}
+		return op(mem)
+	})
+}
+
 // runWithFaults runs one operation on the volume, subject to the drive's faults.
 func (v *volume) runWithFaults(op func(Memory) error) error {
 	for {
@@ -173,7 +192,7 @@ func (v *volume) runUnlessHanging(op func(Memory) error) (hungUntil <-chan struc
 	mem, faults, changed, unmounted := d.mem, d.faults, d.changed, d.unmounts != v.unmounts
 	d.mu.Unlock()
 	switch {
-	case v.process.powerLost || unmounted || faults.Broken:
+	case v.process.boot != v.mounts.boots || unmounted || faults.Broken:
 		return nil, syscall.EIO
 	case faults.Hung:
 		return changed, nil
