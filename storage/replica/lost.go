@@ -1,6 +1,8 @@
 package replica
 
 import (
+	"context"
+	"io"
 	"slices"
 	"time"
 
@@ -71,4 +73,73 @@ func (r *Replicator) LostBlobs() []storage.CID {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return slices.Clone(r.lost)
+}
+
+// FindLost asks the cluster which of up to storage.CopyStatusMax blobs have no good copy now. It does not depend on a
+// repair pass. The result has an entry for each such blob that is still referenced: the sorted nodes that could have a
+// copy but did not answer. A blob is known to be lost only if there are none.
+func (r *Replicator) FindLost(ctx context.Context, cids []storage.CID) (map[storage.CID][]storage.NodeID, error) {
+	window, err := r.findWithoutLocalCopy(ctx, cids)
+	if err != nil {
+		return nil, err
+	}
+	// One good copy is enough, so ask the most promising owner first. That spares the other owners' drives, and
+	// usually the wait for a node that is down.
+	first := map[storage.NodeID][]*missingCopy{}
+	for _, l := range window {
+		if ids := r.peersToReadFrom(l.cid); len(ids) > 1 {
+			first[ids[0]] = append(first[ids[0]], l)
+		}
+	}
+	r.queryCopyStatus(ctx, first, false)
+	hasGoodCopy := func(l *missingCopy) bool { return len(l.good) > 0 }
+	window = slices.DeleteFunc(window, hasGoodCopy)
+	for _, l := range window {
+		l.silent = nil // they are asked again
+	}
+	if err := r.locateGoodReplicas(ctx, window); err != nil {
+		return nil, err
+	}
+	window = slices.DeleteFunc(window, hasGoodCopy)
+	if len(window) > 0 && r.o.CatchUp != nil { // see pass.isMetadataFresh
+		if err := r.o.CatchUp(ctx); err != nil {
+			return nil, err
+		}
+	}
+	lost := map[storage.CID][]storage.NodeID{}
+	for _, l := range window {
+		if r.isReferenced(l.cid) {
+			slices.Sort(l.silent)
+			lost[l.cid] = l.silent
+		}
+	}
+	return lost, nil
+}
+
+// findWithoutLocalCopy returns each of the blobs once, unless this node has a good copy of it.
+func (r *Replicator) findWithoutLocalCopy(ctx context.Context, cids []storage.CID) ([]*missingCopy, error) {
+	if err := r.indexDriveFiles(ctx); err != nil {
+		return nil, err
+	}
+	var window []*missingCopy
+	for _, cid := range slices.Compact(slices.SortedFunc(slices.Values(cids), storage.CID.Compare)) {
+		if ctx.Err() != nil {
+			return nil, context.Cause(ctx)
+		}
+		status, err := r.o.Owner.store.CopyStatus(cid)
+		if err != nil {
+			return nil, err
+		}
+		if status != storage.CopyGood {
+			window = append(window, &missingCopy{cid: cid})
+		}
+	}
+	return window, nil
+}
+
+// Refill is like Put for a lost blob that is already referenced. It sends the body to all owners, but needs only one of
+// them in each ring: any copy is better than none, and repair makes the others.
+func (r *Replicator) Refill(ctx context.Context, cid storage.CID, body io.Reader) error {
+	_, err := r.put(ctx, storage.NewHashCheck(cid), body, func(*storage.Ring, storage.CID) int { return 1 })
+	return err
 }

@@ -47,23 +47,26 @@ var errDropped = errors.New("dropped: this owner is too slow")
 // completely before any owner receives it. If the caller cancels while a bundle is being sent,
 // owners may keep the blob, but no reference names it.
 func (r *Replicator) Put(ctx context.Context, cid storage.CID, body io.Reader) ([]storage.Receipt, error) {
-	return r.put(ctx, storage.NewHashCheck(cid), body)
+	return r.put(ctx, storage.NewHashCheck(cid), body, (*storage.Ring).WriteQuorum)
 }
 
 // PutHashed is like Put for a body that this node has hashed already, and does not hash it again. It
 // returns KindCorrupt if the bytes have changed since then.
 func (r *Replicator) PutHashed(ctx context.Context, d storage.Digest, body io.Reader) ([]storage.Receipt, error) {
-	return r.put(ctx, storage.NewCRCCheck(d), body)
+	return r.put(ctx, storage.NewCRCCheck(d), body, (*storage.Ring).WriteQuorum)
 }
 
-func (r *Replicator) put(ctx context.Context, check *storage.Check, body io.Reader) ([]storage.Receipt, error) {
+// quorumRule returns how many of a blob's owners in a ring must store it.
+type quorumRule func(*storage.Ring, storage.CID) int
+
+func (r *Replicator) put(ctx context.Context, check *storage.Check, body io.Reader, quorum quorumRule) ([]storage.Receipt, error) {
 	cid := check.CID()
 	rings, err := r.rings()
 	if err != nil {
 		return nil, err
 	}
 	p := newPut(cid, rings)
-	p.late, p.check = &r.late, check
+	p.late, p.check, p.quorum = &r.late, check, quorum
 	if cid.Size() <= storage.BundledMax {
 		return r.putBundled(ctx, p, body)
 	}
@@ -130,6 +133,7 @@ type put struct {
 	got    map[storage.NodeID]storage.Receipt
 	failed map[storage.NodeID]error
 
+	quorum quorumRule
 	late   *lateOwners
 	check  *storage.Check
 	framer *storage.Framer // nil unless the body is streamed
@@ -321,7 +325,7 @@ func (p *put) hasQuorum() bool {
 func (p *put) formsQuorum(counts func(storage.NodeID) bool) bool {
 	for _, ring := range p.rings {
 		n := ring.CountOwners(p.cid, func(o storage.RingNode) bool { return counts(o.ID) })
-		if n < ring.WriteQuorum(p.cid) {
+		if n < p.quorum(ring, p.cid) {
 			return false
 		}
 	}
@@ -366,7 +370,7 @@ func (p *put) noQuorumError() error {
 		}
 		reasons = append(reasons, fmt.Errorf("%s: %w", id, err))
 	}
-	details := map[string]any{"wanted": int64(p.rings[len(p.rings)-1].WriteQuorum(p.cid)), "got": int64(len(p.got))}
+	details := map[string]any{"wanted": int64(p.quorum(p.rings[len(p.rings)-1], p.cid)), "got": int64(len(p.got))}
 	if full > 0 && full == len(p.failed) {
 		return &storage.Error{Op: "replica.Put", Kind: storage.KindFull, Code: "insufficient_storage", Details: details, Err: errors.Join(reasons...)}
 	}

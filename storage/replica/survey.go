@@ -27,6 +27,7 @@ type missingCopy struct {
 	corrupt    bool             // a corrupt copy is here
 	good       []storage.NodeID // nodes that report a good copy, in the order in which to ask them
 	unanswered int              // owners that did not answer
+	silent     []storage.NodeID // all nodes that did not answer, including those that are not owners
 }
 
 // isLost reports whether every owner has replied that it has no good copy. If an owner did not reply,
@@ -94,9 +95,12 @@ func (r *Replicator) queryCopyStatus(ctx context.Context, of map[storage.NodeID]
 			defer mu.Unlock()
 			for i, l := range copies {
 				switch {
-				case err != nil && owners:
-					l.unanswered++
-				case err == nil && holdings[i] == storage.CopyGood:
+				case err != nil:
+					l.silent = append(l.silent, id)
+					if owners {
+						l.unanswered++
+					}
+				case holdings[i] == storage.CopyGood:
 					l.good = append(l.good, id)
 				}
 			}
