@@ -16,6 +16,7 @@ func TestDocument(t *testing.T) {
 		"Entry.cid", "Cluster.last_backup", "Credential.buckets", "Member.silent_since", "Member.replace", "Member.certificate_ends", "Member.backup_read",
 		"Item.filename", "Item.more_filenames", "Upload.filename", "Upload.former_cid", "UploadSecondForm.filename", "UploadSecondForm.former_cid",
 		"EventTarget.paused", "EventTarget.accounts",
+		"LostContent.id", "LostContent.bucket", "LostContent.key", "LostContent.version", "LostContent.account", "LostContent.email", "LostContent.part",
 		"Member.no_content", "Cluster.zones", "Cluster.capacity",
 		"Cluster.findings", "Finding.count", "Finding.since", "Finding.members", "DownMember.removable", "DownMember.secret_differs",
 		"Member.drives", "Member.data_dir_free_bytes", "Member.data_dir_total_bytes", "Drive.id", "Drive.reason", "Drive.unlisted", "Drive.scrubbed",

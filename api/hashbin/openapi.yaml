@@ -1596,6 +1596,97 @@ paths:
           $ref: '#/components/responses/Internal'
         "503":
           $ref: '#/components/responses/Unavailable'
+  /api/admin/cluster/lost:
+    get:
+      operationId: listLost
+      tags: [operator]
+      summary: Search for records whose content has no good replica
+      description: >-
+        The members test their drives before the first page, and are asked about every blob during the request. A page
+        has up to 256 entries, one for each affected blob of a record, and the parts of an object are adjacent. Any page
+        may be empty: the search is complete only when next_cursor is null.
+      security: [{operator: []}, {operatorHeader: []}]
+      parameters:
+        - $ref: '#/components/parameters/cursor'
+      responses:
+        "200":
+          description: A page of the search
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/LostPage'}
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthenticated'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "429":
+          $ref: '#/components/responses/RateLimited'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+  /api/admin/cluster/lost/{cid}:
+    put:
+      operationId: refill
+      tags: [operator]
+      summary: Store the bytes of a lost blob again
+      description: >-
+        The node verifies the body against the CID and sends it to the blob's owners. No metadata, balance or quota
+        changes, and the request can be repeated. The status is 404 if nothing refers to the blob, and 409 or 507 if no
+        owner could store it.
+      security: [{operator: []}, {operatorHeader: []}]
+      parameters:
+        - $ref: '#/components/parameters/cid'
+      requestBody:
+        required: true
+        content:
+          application/octet-stream:
+            schema: {type: string, format: binary}
+      responses:
+        "200":
+          description: At least one owner has stored the blob
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Refilled'}
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthenticated'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "429":
+          $ref: '#/components/responses/RateLimited'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "507":
+          $ref: '#/components/responses/NoRoom'
+  /api/admin/cluster/repair:
+    post:
+      operationId: scheduleRepair
+      tags: [operator]
+      summary: Make every member start a repair pass, which spreads refilled content and updates the health report
+      security: [{operator: []}, {operatorHeader: []}]
+      responses:
+        "200":
+          description: The passes are scheduled
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/RepairScheduled'}
+        "401":
+          $ref: '#/components/responses/Unauthenticated'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "429":
+          $ref: '#/components/responses/RateLimited'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
   /api/admin/cluster/moves:
     post:
       operationId: holdMoves
@@ -2652,6 +2743,44 @@ components:
       additionalProperties: false
       properties:
         unfinished: {type: array, items: {type: string}, description: "Names of the members that did not finish the test"}
+    LostPage:
+      type: object
+      required: [lost, next_cursor]
+      additionalProperties: false
+      properties:
+        lost: {type: array, items: {$ref: '#/components/schemas/LostContent'}}
+        next_cursor: {type: string, nullable: true}
+    LostContent:
+      type: object
+      required: [kind, size, cid, unanswered]
+      additionalProperties: false
+      properties:
+        kind:
+          type: string
+          enum: [content, paste, note, bin, schema, object, noncurrent, multipart]
+          description: "content: a HashBin upload; noncurrent: an older version of an object; multipart: an unfinished multipart upload"
+        id: {type: string, description: "The record's id in its own API; absent for objects"}
+        bucket: {type: string}
+        key: {type: string}
+        version: {type: string, description: "Of a bin, or of an object in a bucket with versioning"}
+        account: {type: string, description: "The owner; absent if anonymous"}
+        email: {type: string, description: "The owner's address"}
+        size: {type: integer, format: int64, minimum: 0, description: "Of the record's whole content; 0 for multipart"}
+        cid: {type: string, description: "The blob that has no good replica"}
+        part: {type: integer, minimum: 1, description: "The number of the part that the blob is; absent if it is the whole content"}
+        unanswered: {type: array, items: {type: string}, description: "Names of the members that could have a replica but did not answer. The blob is known to be lost only if there are none"}
+    Refilled:
+      type: object
+      required: [cid]
+      additionalProperties: false
+      properties:
+        cid: {type: string}
+    RepairScheduled:
+      type: object
+      required: [unanswered]
+      additionalProperties: false
+      properties:
+        unanswered: {type: array, items: {type: string}, description: "Names of the members that did not accept the request"}
     DriveRemovalWish:
       type: object
       required: [path]

@@ -117,6 +117,8 @@ func (s *stub) WasRemoved(ctx context.Context) (bool, error) {
 
 func (s *stub) ProbeDrives(context.Context) (bool, error) { return true, s.err }
 
+func (s *stub) ScheduleRepair(context.Context) (bool, error) { return true, s.err }
+
 func (s *stub) RemoveDrive(_ context.Context, q RemoveDriveRequest) (storage.DriveStatus, error) {
 	return storage.DriveStatus{Path: q.Path, State: storage.DriveRemoving}, s.err
 }

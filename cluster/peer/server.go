@@ -66,6 +66,7 @@ func NewServer(b Backend, o ServerOptions) *Server {
 	})))
 	mux.HandleFunc("POST "+pathRemoveDrive, s.wrapHandler(s.controls, cborRPCHandler(controlBytesMax, driveTimeout, b.RemoveDrive)))
 	mux.HandleFunc("POST "+pathProbeDrives, s.wrapHandler(s.controls, noArgumentHandler(driveTimeout, b.ProbeDrives)))
+	mux.HandleFunc("POST "+pathScheduleRepair, s.wrapHandler(s.controls, noArgumentHandler(controlTimeout, b.ScheduleRepair)))
 	mux.HandleFunc("POST "+pathStatus, s.wrapHandler(s.controls, noArgumentHandler(controlTimeout, b.Status)))
 	mux.HandleFunc("POST "+pathGone, s.wrapHandler(s.controls, noArgumentHandler(controlTimeout, b.WasRemoved)))
 	mux.HandleFunc("POST "+pathLogs, s.wrapHandler(s.controls, cborRPCHandler(controlBytesMax, controlTimeout, b.RequestLogs)))

@@ -80,6 +80,8 @@ type Backend interface {
 	RemoveDrive(ctx context.Context, q RemoveDriveRequest) (storage.DriveStatus, error)
 	// ProbeDrives tests the node's drives, and returns true when it has done so.
 	ProbeDrives(ctx context.Context) (bool, error)
+	// ScheduleRepair makes the node start a repair pass, and returns true without waiting for it.
+	ScheduleRepair(ctx context.Context) (bool, error)
 	Status(ctx context.Context) (Status, error)
 	// WasRemoved reports whether the calling node was permanently removed from the cluster.
 	WasRemoved(ctx context.Context) (bool, error)

@@ -1,0 +1,14 @@
+package peer
+
+import (
+	"context"
+
+	"ringbin/storage"
+)
+
+const pathScheduleRepair = "/schedule-repair"
+
+// ScheduleRepair asks a node to start a repair pass. Nodes up to version 1.1.0 do not know this call.
+func (c *Client) ScheduleRepair(ctx context.Context, to storage.NodeID) (bool, error) {
+	return callControlRPC[bool](ctx, c.byID, string(to), pathScheduleRepair, controlTimeout, nil)
+}
