@@ -27,7 +27,7 @@ func backupCommand() *cobra.Command {
 	token := tokenCommand("Print a token that can only read backups", (*cluster.Trust).BackupToken)
 	token.Long = `Print the token that only reads backups. "ringbin backup create" takes it with
 --admin-token-file, and needs neither the cluster secret nor the operator's token.`
-	return groupCommand("backup", "Back up and restore the cluster (operator)", backupCreateCommand(), backupListCommand(), backupVerifyCommand(), backupRestoreCommand(), backupKeyCommand(), token)
+	return groupCommand("backup", "Back up and restore the cluster (operator)", backupCreateCommand(), backupListCommand(), backupVerifyCommand(), backupRestoreCommand(), backupRefillCommand(), backupKeyCommand(), token)
 }
 
 // addBackupAccessFlags adds the options for accessing a backup: encryption key, credentials, region and CA. The
@@ -310,7 +310,10 @@ func backupRestoreCommand() *cobra.Command {
 backup in DIR holds. Start that node as any other, and let others join it: they
 fill up by themselves. The new cluster has an id of its own; keep the old secret
 file for it, if there is one, and clients' keys, balances and content are as
-they were.` + aboutLocations,
+they were.
+
+Intact files that are already on the drives are reused. To put lost content back
+into a cluster that still runs, use "ringbin backup refill" instead.` + aboutLocations,
 	}
 	var o backup.RestoreOptions
 	addBackupAccessFlags(cmd.Flags(), &o.Access)
@@ -328,6 +331,9 @@ they were.` + aboutLocations,
 			_, _ = fmt.Fprintf(w, "node      %s, the first of cluster %s\nfrom      cluster %s at index %d\n", r.Node, r.Cluster, r.From, r.Index)
 			_, _ = fmt.Fprintf(w, "holds     %d accounts, %d keys, %d references, %d ledger entries\n", r.Counts.Accounts, r.Counts.Keys, r.Counts.References, r.Counts.Entries)
 			_, _ = fmt.Fprintf(w, "content   %d blobs (%d bytes)\n", r.Blobs, r.BlobBytes)
+			if r.Reused > 0 {
+				_, _ = fmt.Fprintf(w, "reused    %d of these blobs (%d bytes) were intact on the drives\n", r.Reused, r.ReusedBytes)
+			}
 			if len(o.Drives) > 0 {
 				_, _ = fmt.Fprintf(w, "drives    start the node with --drive %s\n", strings.Join(o.Drives, ","))
 			}

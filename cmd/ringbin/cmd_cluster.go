@@ -20,7 +20,7 @@ import (
 )
 
 func clusterCommand() *cobra.Command {
-	return groupCommand("cluster", "Manage cluster membership (operator)", clusterStatusCommand(), clusterEventsCommand(), clusterRemoveCommand(), clusterLeaveCommand(), clusterAbortLeaveCommand(),
+	return groupCommand("cluster", "Manage cluster membership (operator)", clusterStatusCommand(), clusterEventsCommand(), clusterLostCommand(), clusterRemoveCommand(), clusterLeaveCommand(), clusterAbortLeaveCommand(),
 		clusterHoldCommand(true), clusterHoldCommand(false), clusterRecoverCommand(), clusterRejoinCommand())
 }
 

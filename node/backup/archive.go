@@ -255,32 +255,55 @@ func (a *archive) readFile(ctx context.Context, name string, take func(io.Reader
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
-		body, err := a.files.open(ctx, a.storedName(name))
+		f, err := a.openFile(ctx, name)
 		if err != nil {
 			return err
 		}
-		raw := &sourceErrors{r: body}
-		plain := &sourceErrors{r: raw}
-		if a.key != nil {
-			plain.r, plain.err = a.key.decrypt(raw)
+		if f.plain.err == nil {
+			err = take(f.plain)
 		}
-		if plain.err == nil {
-			err = take(plain)
-		}
-		_ = body.Close() // it was only read, so an error does no harm
-		switch {
+		_ = f.body.Close() // it was only read, so an error does no harm
+		switch fault := f.fault(); {
 		case ctx.Err() != nil:
 			return context.Cause(ctx)
-		case storage.KindOf(raw.err) == storage.KindUnavailable:
-			if try == fetchTriesMax {
-				return raw.err
-			}
-		case plain.err != nil:
-			return storage.E("backup.readFile", storage.KindCorrupt, fmt.Errorf("%s: %w", a.storedName(name), plain.err))
-		default:
+		case fault == nil:
 			return err
+		case storage.KindOf(fault) != storage.KindUnavailable || try == fetchTriesMax:
+			return fault
 		}
 	}
+}
+
+// openedFile is a file of a backup that is being read.
+type openedFile struct {
+	name       string
+	body       io.ReadCloser
+	raw, plain *sourceErrors // before and after decryption
+}
+
+// openFile opens a file. The caller reads f.plain unless that has failed already, and closes f.body.
+func (a *archive) openFile(ctx context.Context, name string) (f *openedFile, err error) {
+	f = &openedFile{name: a.storedName(name)}
+	if f.body, err = a.files.open(ctx, f.name); err != nil {
+		return nil, err
+	}
+	f.raw = &sourceErrors{r: f.body}
+	f.plain = &sourceErrors{r: f.raw}
+	if a.key != nil {
+		f.plain.r, f.plain.err = a.key.decrypt(f.raw)
+	}
+	return f, nil
+}
+
+// fault returns why reading has failed, or nil. It is KindUnavailable if the transfer broke off, and otherwise KindCorrupt.
+func (f *openedFile) fault() error {
+	switch {
+	case storage.KindOf(f.raw.err) == storage.KindUnavailable:
+		return f.raw.err
+	case f.plain.err != nil:
+		return storage.E("backup.readFile", storage.KindCorrupt, fmt.Errorf("%s: %w", f.name, f.plain.err))
+	}
+	return nil
 }
 
 // isMissingOrCorrupt reports whether an error of read means that the file is missing or damaged.

@@ -191,7 +191,7 @@ func (b *backup) copyBlob(ctx context.Context, cid storage.CID) (result outcome,
 		if err != nil {
 			return 0, err
 		}
-		checked := &blobReader{r: body, cid: cid, left: cid.Size(), hash: storage.NewHasher()}
+		checked := newBlobReader(body, cid)
 		err = b.writeFile(ctx, b.blobName(cid), checked, cid.Size())
 		_ = body.Close() // it was only read, so an error does no harm
 		if checked.err == nil {
@@ -214,6 +214,10 @@ type blobReader struct {
 	left int64
 	hash *storage.Hasher
 	err  error // why the source gave no intact copy
+}
+
+func newBlobReader(r io.Reader, cid storage.CID) *blobReader {
+	return &blobReader{r: r, cid: cid, left: cid.Size(), hash: storage.NewHasher()}
 }
 
 var errOtherBytes = errors.New("has other bytes than its CID")

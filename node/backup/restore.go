@@ -18,6 +18,7 @@ import (
 	"ringbin/node/internal/stores"
 	"ringbin/storage"
 	"ringbin/storage/blob"
+	"ringbin/storage/drive"
 	"ringbin/storage/durable"
 	"ringbin/storage/meta"
 )
@@ -29,7 +30,8 @@ type RestoreOptions struct {
 	Name    string // of the backup to restore; without Name and Index, the newest complete one is restored
 	Index   uint64 // selects the backup by its Raft index
 	DataDir string // of the new node; it must be empty or not exist
-	// Drives receive the large blobs. Each must have a marker that no node has claimed.
+	// Drives receive the large blobs. Each must have a marker that no node has claimed. Intact files that
+	// they already have are reused.
 	Drives []string
 	// AllowLost continues if blobs of the backup are missing or damaged. Their
 	// references are restored, but reading them fails.
@@ -47,8 +49,11 @@ type RestoreReport struct {
 	Counts    meta.Counts    `json:"counts"`
 	Blobs     int64          `json:"blobs"`
 	BlobBytes int64          `json:"blob_bytes"`
-	Lost      []storage.CID  `json:"lost"`
-	Skipped   []string       `json:"skipped,omitempty"` // as in [VerifyReport]
+	// Reused counts the part of Blobs that was intact on the drives, and was not read from the backup.
+	Reused      int64         `json:"reused_blobs"`
+	ReusedBytes int64         `json:"reused_bytes"`
+	Lost        []storage.CID `json:"lost"`
+	Skipped     []string      `json:"skipped,omitempty"` // as in [VerifyReport]
 	// PausedWebhooks are the S3 event targets to which the new cluster posts nothing until the operator resumes them.
 	PausedWebhooks []string `json:"paused_targets"`
 }
@@ -68,11 +73,12 @@ func Restore(ctx context.Context, o RestoreOptions) (RestoreReport, error) {
 	if entries, err := os.ReadDir(o.DataDir); err == nil && len(entries) > 0 {
 		return RestoreReport{}, &storage.Error{Op: op, Kind: storage.KindConflict, Text: fmt.Sprintf("%s is not empty: a backup is restored into a new directory", o.DataDir)}
 	}
-	if err := checkDrives(o); err != nil {
+	markers, err := readUnclaimedMarkers(o)
+	if err != nil {
 		return RestoreReport{}, err
 	}
-	r := &restore{o: o, dir: filepath.Clean(o.DataDir) + restoring}
-	err := withArchiveForReading(ctx, o.Dir, o.Access, o.Logger, func(ctx context.Context, a *archive) error {
+	r := &restore{o: o, dir: filepath.Clean(o.DataDir) + restoring, markers: markers}
+	err = withArchiveForReading(ctx, o.Dir, o.Access, o.Logger, func(ctx context.Context, a *archive) error {
 		r.archive = a
 		if err := r.run(ctx); err != nil {
 			return errors.Join(err, os.RemoveAll(r.dir), r.releaseDrives())
@@ -86,11 +92,13 @@ func Restore(ctx context.Context, o RestoreOptions) (RestoreReport, error) {
 type restore struct {
 	*archive
 
-	o      RestoreOptions
-	dir    string
-	level  meta.Level // of the new cluster
-	report RestoreReport
-	mu     sync.Mutex // protects report while blobs are read
+	o       RestoreOptions
+	dir     string
+	markers []drive.Marker // of o.Drives, before the restore
+	missing []storage.CID  // the blobs that the backup is known to lack, sorted
+	level   meta.Level     // of the new cluster
+	report  RestoreReport
+	mu      sync.Mutex // protects report while blobs are read
 }
 
 func (r *restore) run(ctx context.Context) error {
@@ -115,6 +123,7 @@ func (r *restore) run(ctx context.Context) error {
 		Node: self.ID, Cluster: cluster.DeriveID([]storage.NodeID{self.ID}), From: v.Cluster, Index: v.Index, Counts: v.Counts, Lost: []storage.CID{},
 		Skipped: v.Skipped, PausedWebhooks: []string{},
 	}
+	r.missing = v.Missing
 	err = r.writeDataDir(ctx, fsm, self)
 	if err = errors.Join(err, fsm.Close()); err != nil {
 		return err
@@ -164,16 +173,22 @@ func (r *restore) restoreBlobs(ctx context.Context, fsm *meta.FSM) error {
 	if err != nil {
 		return err
 	}
-	if err := r.claimDrives(ctx, store); err != nil {
+	mark := blob.Mark{Generation: r.report.Index + 1, Time: fsm.Times().Running}
+	if err := r.prepareDrives(ctx, store, fsm, mark); err != nil {
 		return errors.Join(err, store.Close())
 	}
-	mark := blob.Mark{Generation: r.report.Index + 1, Time: fsm.Times().Running}
 	err = forEachLiveBlobParallel(ctx, fsm, func(ctx context.Context, cid storage.CID) error { return r.restoreBlob(ctx, store, cid, mark) })
 	slices.SortFunc(r.report.Lost, storage.CID.Compare)
+	if err == nil {
+		err = requireDrivesOK(store)
+	}
 	return errors.Join(err, store.Close())
 }
 
 func (r *restore) restoreBlob(ctx context.Context, store *blob.Store, cid storage.CID, mark blob.Mark) error {
+	if info, held, err := store.Stat(cid); err != nil || held && !info.Corrupt {
+		return err // prepareDrives has hashed and counted the file
+	}
 	err := r.readFile(ctx, r.blobName(cid), func(content io.Reader) error {
 		_, err := store.Put(ctx, cid, content, mark) // Put checks the bytes against the CID
 		if kind := storage.KindOf(err); err == nil || kind == storage.KindFull || kind == storage.KindInternal {

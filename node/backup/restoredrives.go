@@ -5,43 +5,48 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"slices"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/dustin/go-humanize"
 
 	"ringbin/node/datadir"
 	"ringbin/storage"
 	"ringbin/storage/blob"
 	"ringbin/storage/drive"
+	"ringbin/storage/meta"
 )
 
-// checkDrives returns an error unless a new node can claim each drive of a restore.
-func checkDrives(o RestoreOptions) error {
+// readUnclaimedMarkers returns the markers of the drives of a restore, or an error unless a new node can claim each drive.
+func readUnclaimedMarkers(o RestoreOptions) (markers []drive.Marker, err error) {
 	refuse := func(kind storage.Kind, format string, args ...any) error {
-		return &storage.Error{Op: "backup.checkDrives", Kind: kind, Text: fmt.Sprintf(format, args...)}
+		return &storage.Error{Op: "backup.readUnclaimedMarkers", Kind: kind, Text: fmt.Sprintf(format, args...)}
 	}
 	if fault := datadir.InvalidDrivePathsReason(o.DataDir, o.Drives); fault != "" {
-		return refuse(storage.KindInvalid, "drive: %s", fault)
+		return nil, refuse(storage.KindInvalid, "drive: %s", fault)
 	}
 	for _, path := range o.Drives {
 		marker, err := drive.ReadMarker(vfs.Default, path)
 		switch {
 		case errors.Is(err, fs.ErrNotExist):
-			return refuse(storage.KindInvalid, `%s is not a drive: mount it, and run "ringbin drive add %[1]s"`, path)
+			return nil, refuse(storage.KindInvalid, `%s is not a drive: mount it, and run "ringbin drive add %[1]s"`, path)
 		case err != nil:
-			return err
+			return nil, err
 		case marker.Removal == drive.RemovalFinished:
-			return refuse(storage.KindConflict, `drive %s was removed from its node: run "ringbin drive add %[1]s" to use it again`, path)
+			return nil, refuse(storage.KindConflict, `drive %s was removed from its node: run "ringbin drive add %[1]s" to use it again`, path)
 		case marker.Node != "":
-			return refuse(storage.KindConflict, `drive %s belongs to node %s of cluster %s. If that node is gone, run "ringbin drive add --take-over %[1]s"; `+
-				"the restored node then erases the blobs on it that the backup does not reference", path, marker.Node, marker.Cluster)
+			return nil, refuse(storage.KindConflict, `drive %s belongs to node %s of cluster %s. If that node is gone, run "ringbin drive add --take-over %[1]s"; `+
+				"the restore then reuses the intact files on it", path, marker.Node, marker.Cluster)
 		}
+		markers = append(markers, marker)
 	}
-	return nil
+	return markers, nil
 }
 
-// claimDrives puts the drives of a restore into service. They need the index, which
-// is allowed because a restored cluster starts at the newest level.
-func (r *restore) claimDrives(ctx context.Context, store *blob.Store) error {
+// prepareDrives puts the drives of a restore into service, and hashes those of their files that the backup needs. It
+// fails if the other large blobs do not fit. Drives need the index, which is allowed because a restored cluster starts
+// at the newest level.
+func (r *restore) prepareDrives(ctx context.Context, store *blob.Store, fsm *meta.FSM, mark blob.Mark) error {
 	if len(r.o.Drives) == 0 {
 		return nil
 	}
@@ -49,22 +54,79 @@ func (r *restore) claimDrives(ctx context.Context, store *blob.Store) error {
 		return err
 	}
 	store.AttachAndRefreshDrives(ctx, blob.Membership{Cluster: r.report.Cluster, Node: r.report.Node, WasRemoved: func(storage.NodeID) bool { return false }})
+	if err := requireDrivesOK(store); err != nil {
+		return err
+	}
+	if err := store.IndexDriveFiles(ctx, mark); err != nil {
+		return err
+	}
+	absent, err := r.verifyDriveFiles(ctx, store, fsm)
+	if err != nil {
+		return err
+	}
+	if err := requireDrivesOK(store); err != nil { // the files of a drive that has failed seem absent
+		return err
+	}
+	var room int64
+	for _, d := range store.Drives() {
+		room += max(d.FreeBytes-d.FloorBytes, 0)
+	}
+	if absent <= room {
+		return nil
+	}
+	return &storage.Error{
+		Op: "backup.prepareDrives", Kind: storage.KindFull,
+		Text: fmt.Sprintf("the drives lack %s of the backup's content, and have room for %s: free some space, or add another --drive",
+			humanize.IBytes(uint64(absent)), humanize.IBytes(uint64(room))),
+	}
+}
+
+// verifyDriveFiles hashes the files of live blobs, counts the intact ones, and quarantines the others. It returns the
+// total size of the large blobs that must be read from the backup.
+func (r *restore) verifyDriveFiles(ctx context.Context, store *blob.Store, fsm *meta.FSM) (absent int64, err error) {
+	err = forEachLiveBlobParallel(ctx, fsm, func(ctx context.Context, cid storage.CID) error {
+		if !store.IsLarge(cid) {
+			return nil
+		}
+		intact, err := store.Verify(ctx, cid)
+		if err != nil && storage.KindOf(err) != storage.KindCorrupt {
+			return err
+		}
+		_, notInBackup := slices.BinarySearchFunc(r.missing, cid, storage.CID.Compare)
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		switch {
+		case intact:
+			r.report.Reused++
+			r.report.ReusedBytes += cid.Size()
+		case !notInBackup:
+			absent += cid.Size()
+		}
+		return nil
+	})
+	r.report.Blobs, r.report.BlobBytes = r.report.Reused, r.report.ReusedBytes
+	return absent, err
+}
+
+func requireDrivesOK(store *blob.Store) error {
 	for _, d := range store.Drives() {
 		if d.State != storage.DriveOK {
-			return &storage.Error{Op: "backup.claimDrives", Kind: storage.KindUnavailable, Text: fmt.Sprintf("drive %s is %s", d.Path, d.StateText())}
+			return &storage.Error{Op: "backup.requireDrivesOK", Kind: storage.KindUnavailable, Text: fmt.Sprintf("drive %s is %s", d.Path, d.StateText())}
 		}
 	}
 	return nil
 }
 
-// releaseDrives gives up the drives that a failed restore has claimed, so that the restore can be repeated.
+// releaseDrives undoes the claims of a failed restore, so that it can be repeated. The files that it has
+// written stay, and the next attempt reuses them.
 func (r *restore) releaseDrives() error {
 	var errs []error
-	for _, path := range r.o.Drives {
-		if marker, err := drive.ReadMarker(vfs.Default, path); err == nil && marker.Node != "" && marker.Node == r.report.Node {
-			_, err = drive.Add(vfs.Default, path, drive.AddOptions{TakeOver: true})
-			errs = append(errs, err)
+	for i, path := range r.o.Drives {
+		d := drive.New(path, drive.Options{FS: vfs.Default})
+		if d.LoadMarker() == nil && d.ID() == r.markers[i].ID && d.Marker().Node != "" && d.Marker().Node == r.report.Node {
+			errs = append(errs, d.UpdateMarker(func(m *drive.Marker) { *m = r.markers[i] }))
 		}
+		d.Close()
 	}
 	return errors.Join(errs...)
 }

@@ -199,16 +199,25 @@ func (a *archive) checkBlob(ctx context.Context, cid storage.CID) error {
 
 // forEachLiveBlobParallel calls the callback concurrently for every blob with a live reference. It stops at the first error.
 func forEachLiveBlobParallel(ctx context.Context, fsm *meta.FSM, each func(context.Context, storage.CID) error) error {
+	return forEachBlobParallel(ctx, func(ctx context.Context, start func(storage.CID) error) error {
+		return stores.ForEachLiveBlob(ctx, fsm, func(b meta.Blob) error { return start(b.CID) })
+	}, each)
+}
+
+// forEachBlobParallel calls `each` concurrently for every blob that `list` passes to `start`. It stops at the first error.
+func forEachBlobParallel(
+	ctx context.Context, list func(ctx context.Context, start func(storage.CID) error) error, each func(context.Context, storage.CID) error,
+) error {
 	g, ctx := errgroup.WithContext(ctx)
 	slots := semaphore.NewWeighted(fetchersMax)
-	err := stores.ForEachLiveBlob(ctx, fsm, func(b meta.Blob) error {
-		taken := min(b.CID.Size()/slotBytes+1, slotsPerBlob)
+	err := list(ctx, func(cid storage.CID) error {
+		taken := min(cid.Size()/slotBytes+1, slotsPerBlob)
 		if slots.Acquire(ctx, taken) != nil {
 			return ctx.Err()
 		}
 		g.Go(func() error {
 			defer slots.Release(taken)
-			return each(ctx, b.CID)
+			return each(ctx, cid)
 		})
 		return nil
 	})

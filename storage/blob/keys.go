@@ -44,6 +44,9 @@ type layout struct {
 	smallMax int64 // smaller blobs are written as one batch, others as a table
 }
 
+// IsLarge reports whether a blob is large enough to be stored on a drive.
+func (s *Store) IsLarge(cid storage.CID) bool { return s.lay.sizeClass(cid.Size()) == classLarge }
+
 var defaultLayout = layout{chunk: 256 << 10, tinyMax: 16 << 10, smallMax: 512 << 10}
 
 func (l layout) sizeClass(size int64) byte {

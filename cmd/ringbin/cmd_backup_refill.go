@@ -1,0 +1,135 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"ringbin/api/client"
+	"ringbin/node"
+	"ringbin/node/backup"
+	"ringbin/storage"
+)
+
+func backupRefillCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "refill DIR", Short: "Copy lost content from a backup into the running cluster", Args: cobra.ExactArgs(1),
+		Long: `Copy the content that "ringbin cluster lost" lists from a backup into the running
+cluster. It uses all backups in DIR. Metadata, newer writes, balances and quotas
+do not change, and the node verifies each blob against its CID.
+
+The command lists what is still lost and why, and exits with status 0 only if
+nothing is. You can repeat it, for example after an interruption or with another
+DIR.` + aboutLocations,
+	}
+	o := addOperatorFlags(cmd)
+	var access backup.Access
+	addBackupAccessFlags(cmd.Flags(), &access)
+	o.setRunWithClient(o.operatorClient, func(cmd *cobra.Command, c *client.Client, args []string) error {
+		source, err := backup.OpenRefiller(cmd.Context(), args[0], access, offlineLogger(cmd))
+		if err != nil {
+			return err
+		}
+		defer source.Close()
+		r := &refill{source: source, cluster: c, left: newLostList(cmd, `{"lost": `)}
+		return r.run(cmd)
+	})
+	return cmd
+}
+
+// refill is one run of "ringbin backup refill".
+type refill struct {
+	source  *backup.Refiller
+	cluster *client.Client
+
+	blobs, bytes int64     // refilled so far
+	left         *lostList // what could not be refilled
+}
+
+func (r *refill) run(cmd *cobra.Command) error {
+	ctx := cmd.Context()
+	err := forEachLostPage(ctx, r.cluster, func(page []node.LostContent) error { return r.refillPage(ctx, page) })
+	counts := fmt.Sprintf(`, "refilled_blobs": %d, "refilled_bytes": %d}`, r.blobs, r.bytes)
+	if err = r.left.finish(err, counts); err != nil {
+		if r.blobs > 0 {
+			warn(cmd, "refilled %d blobs (%d bytes) so far: run the command again to continue", r.blobs, r.bytes)
+		}
+		return err
+	}
+	r.scheduleRepair(cmd) // even if nothing was refilled, because an interrupted run has not done it
+	if !r.left.json {
+		_, _ = fmt.Fprintf(r.left.out, "refilled  %d blobs (%d bytes)\nleft      %d items\n", r.blobs, r.bytes, r.left.lost+r.left.unknown)
+	}
+	return r.left.result("Remove the cause that is listed and run the command again, try another backup, or ask the owners to upload or delete the items")
+}
+
+// refillPage refills the blobs of one page, and lists those that are still lost.
+func (r *refill) refillPage(ctx context.Context, page []node.LostContent) error {
+	cids := make([]storage.CID, len(page))
+	for i, l := range page {
+		cids[i] = l.CID
+	}
+	slices.SortFunc(cids, storage.CID.Compare)
+	outcomes, err := r.source.Refill(ctx, slices.Compact(cids), r.upload)
+	for cid, outcome := range outcomes {
+		if outcome == backup.Refilled {
+			r.blobs++
+			r.bytes += cid.Size()
+		}
+	}
+	if err != nil {
+		return err
+	}
+	for _, l := range page {
+		if outcome := outcomes[l.CID]; outcome != backup.Refilled && outcome != backup.Deleted {
+			r.left.add(l, outcome)
+		}
+	}
+	return r.left.out.err
+}
+
+// upload implements backup.Upload.
+func (r *refill) upload(ctx context.Context, cid storage.CID, open func() (io.ReadCloser, error)) (backup.Outcome, error) {
+	resp, err := r.cluster.Clone().Do(ctx, client.Request{
+		Method: http.MethodPut, Path: "/api/admin/cluster/lost/" + cid.String(),
+		Header: map[string]string{"Content-Type": "application/octet-stream"},
+		Body: func() (io.ReadCloser, int64, error) {
+			body, err := open()
+			return body, cid.Size(), err
+		},
+	})
+	if err == nil {
+		_, _ = io.Copy(io.Discard, io.LimitReader(resp.Body, responseMax)) // keeps the connection usable
+		_ = resp.Body.Close()                                              // the status is the whole result
+		return backup.Refilled, nil
+	}
+	switch e, ok := errors.AsType[*client.Error](err); {
+	case !ok:
+	case e.Code() == "content_not_found":
+		return backup.Deleted, nil
+	case e.Code() == "insufficient_storage":
+		return backup.NoRoom, nil
+	case e.Code() == "conflict":
+		return backup.NoOwner, nil
+	}
+	return "", err
+}
+
+// scheduleRepair makes the members notice the refilled content. A failure only delays that until their next pass.
+func (r *refill) scheduleRepair(cmd *cobra.Command) {
+	var response struct {
+		Unanswered []string `json:"unanswered"`
+	}
+	const late = "may report refilled content as lost until the next repair pass"
+	if err := r.cluster.Call(cmd.Context(), http.MethodPost, "/api/admin/cluster/repair", nil, &response); err != nil {
+		warn(cmd, "the cluster %s: %v", late, err)
+	} else if len(response.Unanswered) > 0 {
+		warn(cmd, "%s %s", sanitizeForTerminal(strings.Join(response.Unanswered, ", ")), late)
+	}
+}
