@@ -13,9 +13,9 @@ var (
 	flagLine    = regexp.MustCompile(`(?m)^ +(?:-\w, )?--([a-z][a-z0-9-]*)(?: ([a-z]\w*))? {2,}\S`)
 )
 
-// anyValue maps the type of a flag, as the help names it, to a valid value.
+// anyValue maps the type of a flag, as the help names it, to a valid value. Some lists take only absolute paths.
 var anyValue = map[string]string{
-	"string": "x", "strings": "x", "stringArray": "x", "int": "1", "uint": "1", "uint32": "1", "float": "1", "duration": "1s", "size": "1", "days": "30",
+	"string": "x", "strings": "/x", "stringArray": "/x", "int": "1", "uint": "1", "uint32": "1", "float": "1", "duration": "1s", "size": "1", "days": "30",
 }
 
 // commandsStay checks that this version accepts every command and flag of a
