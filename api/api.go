@@ -7,6 +7,7 @@ import (
 	"cmp"
 	"net/http"
 	"net/http/pprof"
+	"net/url"
 	"slices"
 	"strings"
 
@@ -25,13 +26,16 @@ import (
 	"ringbin/api/site/operator"
 	"ringbin/api/web"
 	"ringbin/node"
+	"ringbin/node/service/abuse"
 	"ringbin/node/service/accounts"
 	"ringbin/storage"
+	"ringbin/storage/meta"
 )
 
 // New returns the HTTP handlers of a node: one for the public port and the S3 port, and one for the admin port.
 func New(s *node.Service) node.Handlers {
 	rt := newPublicHandler(s)
+	s.Abuse.SetLinkReader(linkReader{s: s, rt: rt}.read)
 	public := newFront(s, setSecurityHeaders(s, rt, rt.writeError), rt.writeError)
 	public.isQuick, public.enter = isServedFromMemory(s), rt.tenants.admitRequest
 	byAPI := hashbin.NewRouter(s)
@@ -53,6 +57,9 @@ type dialect struct {
 	claims func(r *http.Request) bool // like has, but may read the metadata or the start of the body; may be nil
 	serve  func(w http.ResponseWriter, r *http.Request)
 	fail   func(w http.ResponseWriter, r *http.Request, err error)
+	// names returns the items that a GET request names, and whether its path is a route. If it is nil, all paths of
+	// this dialect are pages that name no item.
+	names func(r *http.Request) (named abuse.Names, routed bool)
 	// anonymous, if not empty, makes root.ServeHTTP rate-limit this API's requests by client address. Its value
 	// is the API name that is logged for a refused request. It is empty for APIs that apply the limit themselves.
 	anonymous string
@@ -113,20 +120,22 @@ func newPublicHandler(s *node.Service) *root {
 	provider := logins.New(s, pastewizard.PathAfterLogin, operator.PathAfterLogin)
 	count := func(r *http.Request) error { return web.RateLimitAnonymous(r, s.Limits, s.Config().TrustedProxies) }
 	shared := sharedPaths{objects: s.Objects, pastes: pastes}
+	object, note := namesObject(domain), namesItems(pastewizard.ItemsAt)
+	content := namesItems(func(u *url.URL) ([]meta.Item, bool) { return hashbin.ItemsAt(rt, u) })
 	return &root{count: count, tenants: open, dialects: []dialect{
 		{has: isMinIOHealth, serve: minioHealthHandler(s), fail: buckets.WriteError},
-		{has: func(r *http.Request) bool { return isS3Request(r, domain) }, claims: isSignedForm, serve: buckets.ServeHTTP, fail: buckets.WriteError}, // early, because buckets may have any name
+		{has: func(r *http.Request) bool { return isS3Request(r, domain) }, claims: isSignedForm, serve: buckets.ServeHTTP, fail: buckets.WriteError, names: object}, // early, because buckets may have any name
 		{has: matchByPath(site.IsAsset), serve: site.ServeAsset, fail: pastes.WriteError},
 		{has: matchByPath(operator.IsPage), serve: operators.ServeHTTP, fail: operators.WriteError, anonymous: "operator"},
 		{has: matchByPath(logins.IsPage), serve: provider.ServeHTTP, fail: provider.WriteError, anonymous: "logins"},
 		{has: matchByPath(dashboard.IsPage), serve: desk.ServeHTTP, fail: desk.WriteError, anonymous: "dashboard"},
 		{has: dashboard.IsNewPasteForm, serve: desk.ServeNewPasteForm, fail: desk.WriteError},
-		{has: matchByPath(isJSONBinPath), serve: bins.ServeHTTP, fail: bins.WriteError, anonymous: accounts.APIJSONBin, keys: true},
-		{has: matchByPath(pastewizard.IsAPIPath), serve: wizard.ServeHTTP, fail: wizard.WriteError, anonymous: accounts.APIPasteWizard, keys: true},
-		{has: matchByPath(pastewizard.IsPage), claims: wizard.HandlesPastePath, serve: wizard.ServePage, fail: wizard.WritePageError, anonymous: accounts.APIPasteWizard},
-		{has: func(r *http.Request) bool { return s3.IsFormUpload(r) && !pastes.AcceptsPost(r.URL.Path) }, claims: shared.isInBucket, serve: buckets.ServeHTTP, fail: buckets.WriteError},
-		{has: matchByPath(isPaste69Path), serve: pastes.ServeHTTP, fail: pastes.WriteError, preflights: accounts.APIPaste69},
-		{has: func(*http.Request) bool { return true }, serve: rt.ServeHTTP, fail: hashbin.WriteError, preflights: accounts.APIHashBin},
+		{has: matchByPath(isJSONBinPath), serve: bins.ServeHTTP, fail: bins.WriteError, names: namesItems(bins.ItemsAt), anonymous: accounts.APIJSONBin, keys: true},
+		{has: matchByPath(pastewizard.IsAPIPath), serve: wizard.ServeHTTP, fail: wizard.WriteError, names: note, anonymous: accounts.APIPasteWizard, keys: true},
+		{has: matchByPath(pastewizard.IsPage), claims: wizard.HandlesPastePath, serve: wizard.ServePage, fail: wizard.WritePageError, names: note, anonymous: accounts.APIPasteWizard},
+		{has: func(r *http.Request) bool { return s3.IsFormUpload(r) && !pastes.AcceptsPost(r.URL.Path) }, claims: shared.isInBucket, serve: buckets.ServeHTTP, fail: buckets.WriteError, names: shared.names},
+		{has: matchByPath(isPaste69Path), serve: pastes.ServeHTTP, fail: pastes.WriteError, names: namesItems(pastes.ItemsAt), preflights: accounts.APIPaste69},
+		{has: func(*http.Request) bool { return true }, serve: rt.ServeHTTP, fail: hashbin.WriteError, names: content, preflights: accounts.APIHashBin},
 	}}
 }
 
@@ -134,22 +143,29 @@ func matchByPath(has func(path string) bool) func(*http.Request) bool {
 	return func(r *http.Request) bool { return has(r.URL.Path) }
 }
 
-// ServeHTTP passes a request to the first API that recognizes its path, its paste id or its S3 signature.
-func (rt *root) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	for _, d := range rt.dialects {
-		if !d.has(r) && (d.claims == nil || !d.claims(r)) {
-			continue
+// dialectFor returns the first API that recognizes a request's path, its paste id or its S3 signature. The last one
+// accepts every request.
+func (rt *root) dialectFor(r *http.Request) *dialect {
+	last := len(rt.dialects) - 1
+	for i := range last {
+		if d := &rt.dialects[i]; d.has(r) || d.claims != nil && d.claims(r) {
+			return d
 		}
-		if rec := web.RecordOf(r); d.needsAddressRateLimit(r) {
-			if err := rt.count(r); err != nil {
-				rec.Dialect, rec.Err = cmp.Or(d.anonymous, d.preflights), err
-				d.fail(w, r, err)
-				return
-			}
-		}
-		d.serve(w, r)
-		return
 	}
+	return &rt.dialects[last]
+}
+
+// ServeHTTP passes a request to its API.
+func (rt *root) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	d := rt.dialectFor(r)
+	if rec := web.RecordOf(r); d.needsAddressRateLimit(r) {
+		if err := rt.count(r); err != nil {
+			rec.Dialect, rec.Err = cmp.Or(d.anonymous, d.preflights), err
+			d.fail(w, r, err)
+			return
+		}
+	}
+	d.serve(w, r)
 }
 
 // writeError answers a request that failed before any API handled it, in the error format of the

@@ -9,6 +9,7 @@ import (
 	"ringbin/api/web"
 	"ringbin/node"
 	"ringbin/node/httpserver"
+	"ringbin/node/service/abuse"
 	"ringbin/node/service/objects"
 )
 
@@ -37,6 +38,16 @@ func (p sharedPaths) isInBucket(r *http.Request) bool {
 		return isGetOrHead(r) && p.objects.Knows(bucket) && isPaste69Path(r.URL.Path) && !p.pastes.IsRouteOrPaste(bucket)
 	}
 	return isPaste69Path(r.URL.Path) && !p.pastes.HasPath(r.URL) && p.objects.Exists(r.Context(), bucket)
+}
+
+// names implements [dialect.names] for the requests that isInBucket accepts. /NAME names no object. It may name a paste
+// that was taken down, which hides no bucket, and the operator must be able to undo that.
+func (p sharedPaths) names(r *http.Request) (abuse.Names, bool) {
+	if named, _ := namesObject("")(r); len(named.Objects) > 0 {
+		return named, true
+	}
+	items, _ := p.pastes.ItemsAt(r.URL)
+	return abuse.Names{Items: items}, true
 }
 
 func isGetOrHead(r *http.Request) bool {

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"ringbin/api"
 	"ringbin/node"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/objects"
@@ -615,6 +616,7 @@ func TestPublicObjectTakedown(t *testing.T) {
 	t.Parallel()
 	r := binRigOf(t, openEdited(t, 1, func(c *node.Config) { c.S3Domain = "s3.test" }))
 	s := r.s(0)
+	api.New(s) // its router reads the links
 	k := newObjectKey(t, r)
 	k.fill(t, s)
 	if err := k.put(t, s, objects.Write{Bucket: "one", Key: "a/index.html"}, "text"); err != nil {

@@ -71,7 +71,7 @@ func newService(n *Node, geoIP *counters.Countries, bodies *spool.Spool) *Servic
 		FS: n.diskFS, Dir: n.dir.Path(datadir.Logs), CheckFreeSpace: n.store.CheckFreeSpace, RetireEvery: n.cfg.MaintenanceEvery,
 		Log: apilog.Options{Logger: n.logger, OnDiskSlow: n.slow.Add},
 	})
-	s.Abuse = abuse.New(abuse.Options{State: st, Content: s.Content, Limits: s.Limits, ReporterKey: n.keys.reporterHashKey, S3Domain: n.cfg.S3Domain})
+	s.Abuse = abuse.New(abuse.Options{State: st, Content: s.Content, Limits: s.Limits, ReporterKey: n.keys.reporterHashKey})
 	return s
 }
 
@@ -83,6 +83,11 @@ func (s *Service) Config() Config {
 	c := s.n.cfg
 	c.Secret, c.SMTP.Password = nil, ""
 	return c
+}
+
+// Endpoints returns the URL of this node's public port, and the address of its S3 port or "".
+func (s *Service) Endpoints() (publicURL, s3Address string) {
+	return s.n.addresses.ownURL(), s.n.Addresses().S3
 }
 
 // Logger returns the logger for the code that serves this node.

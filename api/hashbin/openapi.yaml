@@ -1153,8 +1153,9 @@ paths:
       tags: [operator]
       summary: Take down what a link shows, or allow it again
       description: >-
-        The link may be any that the cluster hands out: of a paste, a short link, a bin or content, with or without
+        The link may be any that the cluster hands out: of a paste, a short link, a bin, content or an S3 object, with or without
         host and extension. From then on no node shows or accepts the same bytes or, for a short link, the same target.
+        A link that names several items gets 400, with an unambiguous link to each in `details.link`.
       security: [{operator: []}, {operatorHeader: []}]
       requestBody:
         required: true

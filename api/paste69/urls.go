@@ -2,6 +2,7 @@ package paste69
 
 import (
 	"net/http"
+	"net/url"
 	"strings"
 
 	"ringbin/api/web"
@@ -26,6 +27,26 @@ func ownOrigin(r *http.Request, cfg node.Config) string {
 
 // baseURL returns the start of absolute URLs for this request.
 func (c *call) baseURL() string { return c.d.baseURL(c.r) }
+
+// ItemsAt returns the paste or short link that a URL names, whether or not it exists. `routed` is false if the path is
+// no route of this API.
+func (d *Dialect) ItemsAt(u *url.URL) (items []meta.Item, routed bool) {
+	params, routed := d.router.Params(u)
+	id := (&call{params: params}).pasteID()
+	paste, link := meta.Item{Kind: meta.ItemPaste, ID: id}, meta.Item{Kind: meta.ItemLink, ID: id}
+	switch first, _, _ := strings.Cut(strings.TrimPrefix(u.Path, "/"), "/"); {
+	case id == "":
+		return nil, routed
+	case first == "u" || first == "url":
+		return []meta.Item{link}, true
+	case first == "delete" && len(id) == linkIDLength:
+		return []meta.Item{paste, link}, true
+	case first == "p" && len(params) == 1 && strings.Count(u.Path, "/") == 2:
+		// The router also sends this API the PasteWizard pastes that are private or taken down.
+		return []meta.Item{paste, {Kind: meta.ItemNote, ID: id}}, true
+	}
+	return []meta.Item{paste}, true
+}
 
 // pasteURLSuffix returns the end of a paste's URLs: its id, and its extension if it has one.
 func pasteURLSuffix(p meta.Paste) string {

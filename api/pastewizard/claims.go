@@ -2,11 +2,13 @@ package pastewizard
 
 import (
 	"net/http"
+	"net/url"
 	"strings"
 
 	"ringbin/api/site"
 	"ringbin/api/web"
 	"ringbin/node/service/notes"
+	"ringbin/storage/meta"
 )
 
 // apiPrefix is the prefix of all paths of the API.
@@ -72,6 +74,25 @@ func (d *Dialect) HandlesPastePath(r *http.Request) bool {
 		return err != nil || found != notes.FoundPaste
 	}
 	return false
+}
+
+// ItemsAt returns the paste that the URL of a page or an endpoint of this package names, whether or not it exists.
+// `routed` is false if the path is neither.
+func ItemsAt(u *url.URL) (items []meta.Item, routed bool) {
+	var id string
+	switch {
+	case IsAPIPath(u.Path):
+		if !isEndpointName(strings.TrimPrefix(u.Path, apiPrefix)) {
+			return nil, false
+		}
+		id = u.Query().Get("hash")
+	case strings.HasPrefix(u.Path, "/p/"), strings.HasPrefix(u.Path, "/s/"):
+		id = u.Path[len("/p/"):]
+	}
+	if id == "" {
+		return nil, true
+	}
+	return []meta.Item{{Kind: meta.ItemNote, ID: id}}, true
 }
 
 // classifyID reports whether an id names a note (a paste of this API), a paste of package paste69, or nothing that the

@@ -69,14 +69,31 @@ func (c *call) serveAnonymous() error {
 	if c.query.Has("versionId") && !meta.IsVersionID(c.query.Get("versionId")) {
 		return unsigned
 	}
-	if c.key == "" || strings.HasSuffix(c.key, "/") {
-		c.key += objects.IndexName
-	}
+	c.key = withIndex(c.key)
 	if err := c.getObject(); err != nil {
 		return c.redirectToFolder(err)
 	}
 	web.RecordOf(c.r).Path = "/" + c.bucket // never log the object's key, which may be confidential
 	return nil
+}
+
+// withIndex returns the key that an anonymous request reads: for a folder, that of its index page.
+func withIndex(key string) string {
+	if key == "" || strings.HasSuffix(key, "/") {
+		return key + objects.IndexName
+	}
+	return key
+}
+
+// ObjectAt returns the object version that a GET request reads, whether or not it exists. Its key is "" if the request
+// names a bucket or the service. `domain` is that of the API, or "".
+func ObjectAt(r *http.Request, domain string) objects.Name {
+	bucket, key, ownHost := splitAddress(r, domain)
+	query := r.URL.Query()
+	if !IsSigned(r) && (key != "" || ownHost && !query.Has("list-type")) {
+		key = withIndex(key)
+	}
+	return objects.Name{Bucket: bucket, Key: key, Version: query.Get("versionId")}
 }
 
 // redirectToFolder redirects an anonymous request for a missing key, such as /2026, to /2026/ if that folder has an

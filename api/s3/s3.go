@@ -153,11 +153,7 @@ func (d *Dialect) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	setRequestID(w.Header())
 	c := &call{s: d.s, w: w, r: r}
-	if c.bucket, _ = objects.BucketFromHost(r.Host, d.s.Config().S3Domain); c.bucket != "" {
-		c.key, c.ownHost = strings.TrimPrefix(r.URL.Path, "/"), true
-	} else {
-		c.bucket, c.key, _ = strings.Cut(strings.TrimPrefix(r.URL.Path, "/"), "/")
-	}
+	c.bucket, c.key, c.ownHost = splitAddress(r, d.s.Config().S3Domain)
 	var err error
 	if r.Method == http.MethodOptions {
 		rec.Route = "Preflight"
@@ -170,6 +166,16 @@ func (d *Dialect) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		rec.Err = err
 		d.WriteError(c.w, r, err)
 	}
+}
+
+// splitAddress returns the bucket and the key that a request names. ownHost is true if its host is BUCKET.DOMAIN.
+func splitAddress(r *http.Request, domain string) (bucket, key string, ownHost bool) {
+	path := strings.TrimPrefix(r.URL.Path, "/")
+	if bucket, _ = objects.BucketFromHost(r.Host, domain); bucket != "" {
+		return bucket, path, true
+	}
+	bucket, key, _ = strings.Cut(path, "/")
+	return bucket, key, false
 }
 
 // serve checks the signature of a request, then the limits and permissions of its key, and carries it out.

@@ -161,6 +161,23 @@ func (rt *Router) HasPath(u *url.URL) bool {
 	return len(rt.allowedMethods(rt.treesFor(path), path)) > 0
 }
 
+// Params returns the path parameters of the route that serves a GET of the URL, or else of a route with another
+// method. `found` is false if no route matches the path.
+func (rt *Router) Params(u *url.URL) (p httprouter.Params, found bool) {
+	path, escaped := routingPath(u)
+	path = rt.trimTrailingSlash(path)
+	trees := rt.treesFor(path)
+	for _, method := range append([]string{http.MethodGet}, rt.methods...) {
+		if h, p := findRouteHandler(trees, method, path); h != nil {
+			if escaped {
+				unescapeParams(p)
+			}
+			return p, true
+		}
+	}
+	return nil, false
+}
+
 // trimTrailingSlash removes a single slash from the end of a path, if Router.TrailingSlash is set.
 func (rt *Router) trimTrailingSlash(path string) string {
 	if rt.TrailingSlash && len(path) > 1 && !strings.HasSuffix(path, "//") {

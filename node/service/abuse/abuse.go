@@ -9,14 +9,12 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"net/netip"
-	"net/url"
 	"strings"
 	"unicode/utf8"
 
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/content"
 	"ringbin/node/service/limits"
-	"ringbin/node/service/objects"
 	"ringbin/node/service/state"
 	"ringbin/storage"
 	"ringbin/storage/meta"
@@ -38,34 +36,37 @@ type Options struct {
 	// nodes have the same key, so any node recognizes a second report by the same
 	// person.
 	ReporterKey func() ([]byte, error)
-	S3Domain    string // host of links to objects of S3; "": none
 }
 
 // Service stores abuse reports, and lets the operator take down pastes, short links, bins and content.
-type Service struct{ o Options }
+type Service struct {
+	o        Options
+	readLink func(ctx context.Context, link string) Names
+}
 
 // New returns a Service.
-func New(o Options) *Service { return &Service{o: o} }
+func New(o Options) *Service {
+	return &Service{o: o, readLink: func(context.Context, string) Names { return Names{} }}
+}
 
 // Block takes down the item that a link points to, or allows it again if `block` is false. While the item is
 // blocked, no node serves or accepts its bytes or, for a short link, its destination. Taking an item down requires
 // a reason and closes its abuse reports. Only the operator may call Block. It returns KindNotFound
-// (not_found) if the link points to nothing. A CID can be blocked even if no such content is stored.
+// (not_found) if the link points to nothing, and KindInvalid if it points to several things. A CID can be blocked
+// even if no such content is stored.
 func (s *Service) Block(ctx context.Context, c accounts.Caller, link string, block bool, reason string) (meta.ItemDetails, error) {
 	const op = "abuse.Block"
 	if err := accounts.RequireOperator(op, c); err != nil {
 		return meta.ItemDetails{}, err
 	}
-	details, isObject, err := s.resolveLink(ctx, op, link)
-	if cid, isCID := cidFromLink(link); isCID && !isObject && storage.KindOf(err) == storage.KindNotFound {
-		details, err = meta.ItemDetails{Item: meta.Item{Kind: meta.ItemContent, ID: cid.String()}, CID: cid}, nil
-	}
+	t, err := s.resolveLink(ctx, op, link, true)
 	if err != nil {
 		return meta.ItemDetails{}, err
 	}
+	details := t.ItemDetails
 	if details.Target == "" {
 		name := details.Title()
-		if isObject {
+		if t.bucket != "" {
 			name = details.Name
 		}
 		_, err = s.o.Content.BlockContent(ctx, c, details.CID, name, block, reason)
@@ -82,49 +83,6 @@ func (s *Service) Block(ctx context.Context, c accounts.Caller, link string, blo
 	return details, s.o.State.RunCommand(ctx, meta.DismissReports{Items: []meta.Item{details.Item}})
 }
 
-// resolveLink returns the item or S3 object that a link points to. At hosts other than the S3 domain, the other APIs
-// take precedence over a path-style URL, as they do when a request is routed.
-func (s *Service) resolveLink(ctx context.Context, op, link string) (details meta.ItemDetails, isObject bool, err error) {
-	u, err := url.Parse(strings.TrimSpace(link))
-	if err != nil {
-		u = &url.URL{} // it may be a link without a host
-	}
-	if bucket, at := objects.BucketFromHost(u.Host, s.o.S3Domain); at {
-		details, err = s.findObject(ctx, op, bucket, u.Path)
-		return details, true, err
-	}
-	details, err = s.findItem(ctx, op, link)
-	if kind := storage.KindOf(err); err != nil && (kind == storage.KindNotFound || kind == storage.KindInvalid) {
-		if object, missing := s.findObject(ctx, op, "", u.Path); missing == nil {
-			return object, true, nil
-		}
-	}
-	return details, false, err
-}
-
-// findObject returns the content of the S3 object at a URL path. If bucket is "", the path begins with the bucket. For
-// a multipart object it returns the first part: blocking that part blocks the whole object.
-func (s *Service) findObject(ctx context.Context, op, bucket, path string) (meta.ItemDetails, error) {
-	key := strings.TrimPrefix(path, "/")
-	if bucket == "" {
-		bucket, key, _ = strings.Cut(key, "/")
-	}
-	if key == "" || strings.HasSuffix(key, "/") {
-		key += objects.IndexName
-	}
-	return state.LookUpLatest(ctx, s.o.State, state.NotFoundError(op), func() (meta.ItemDetails, bool, error) {
-		o, err := s.o.State.Applied.ObjectParts(bucket, key, "", s.o.State.ClusterTime())
-		cid := o.Object.CID
-		if len(o.Parts) > 0 {
-			cid = o.Parts[0]
-		}
-		return meta.ItemDetails{
-			Item: meta.Item{Kind: meta.ItemContent, ID: cid.String()}, CID: cid, Name: key, Account: o.Bucket.Account, Created: o.Object.Modified,
-			Private: !o.Bucket.Shows("", o.Object, ""),
-		}, o.Found, err
-	})
-}
-
 func (s *Service) blockDestination(ctx context.Context, op, destination string, block bool, reason string) error {
 	if block || reason != "" {
 		var err error
@@ -135,33 +93,14 @@ func (s *Service) blockDestination(ctx context.Context, op, destination string, 
 	return s.o.State.RunCommand(ctx, meta.BlockDestination{Target: destination, Block: block, Reason: reason})
 }
 
-// cidFromLink returns the CID that a link names.
-func cidFromLink(link string) (storage.CID, bool) {
-	for _, i := range candidatesForLink(link, noneIssued) {
-		if i.Kind == meta.ItemContent {
-			cid, err := storage.ParseCID(i.ID)
-			return cid, err == nil
-		}
+// findReportable is like resolveLink, but returns KindNotFound for what can have no reports: an S3 object, or a CID
+// without content.
+func (s *Service) findReportable(ctx context.Context, op, link string, operator bool) (meta.ItemDetails, error) {
+	t, err := s.resolveLink(ctx, op, link, operator)
+	if err == nil && (t.absent || t.bucket != "") {
+		return meta.ItemDetails{}, state.NotFoundError(op)
 	}
-	return storage.CID{}, false
-}
-
-// findItem returns the paste, short link, bin or content that a link points to, from up-to-date metadata.
-// It also finds items that are private or were taken down. It returns KindInvalid (invalid_parameter)
-// if the link has no known format, and KindNotFound (not_found) if no such item exists.
-func (s *Service) findItem(ctx context.Context, op, link string) (meta.ItemDetails, error) {
-	items := candidatesForLink(link, s.o.State.Applied.WasIDIssued)
-	if len(items) == 0 {
-		return meta.ItemDetails{}, storage.Invalid(op, "invalid_parameter", "link", "a link to a paste, a short link, a bin or content of this cluster")
-	}
-	return state.LookUpLatest(ctx, s.o.State, state.NotFoundError(op), func() (details meta.ItemDetails, found bool, err error) {
-		for _, i := range items {
-			if details, found, err = s.o.State.Applied.DescribeItem(i, s.o.State.Now()); found || err != nil {
-				break
-			}
-		}
-		return details, found, err
-	})
+	return t.ItemDetails, err
 }
 
 // Open reports whether abuse reports are accepted. That needs a cluster feature level of at least Level2.
@@ -193,7 +132,7 @@ func (s *Service) Report(ctx context.Context, from netip.Addr, r NewReport) erro
 	if err != nil {
 		return err
 	}
-	details, err := s.findItem(ctx, op, r.Link)
+	details, err := s.findReportable(ctx, op, r.Link, false)
 	if err != nil {
 		return err
 	}
@@ -247,7 +186,7 @@ func (s *Service) ReportsOf(ctx context.Context, c accounts.Caller, link string)
 	if err := accounts.RequireOperator(op, c); err != nil {
 		return meta.Waiting{}, err
 	}
-	details, err := s.findItem(ctx, op, link)
+	details, err := s.findReportable(ctx, op, link, true)
 	if err != nil {
 		return meta.Waiting{}, err
 	}
@@ -265,7 +204,7 @@ func (s *Service) Dismiss(ctx context.Context, c accounts.Caller, link string) (
 	if err := accounts.RequireOperator(op, c); err != nil {
 		return meta.ItemDetails{}, err
 	}
-	details, err := s.findItem(ctx, op, link)
+	details, err := s.findReportable(ctx, op, link, true)
 	if err != nil {
 		return meta.ItemDetails{}, err
 	}

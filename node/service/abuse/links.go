@@ -1,12 +1,15 @@
 package abuse
 
 import (
-	"net/url"
-	"strconv"
+	"context"
+	"fmt"
+	"slices"
 	"strings"
 
 	"ringbin/node/internal/ids"
+	"ringbin/node/service/objects"
 	"ringbin/node/service/pastes"
+	"ringbin/node/service/state"
 	"ringbin/storage"
 	"ringbin/storage/meta"
 )
@@ -19,85 +22,149 @@ const (
 	binID   = 24 // in hexadecimal
 )
 
-// candidatesForLink returns the items that a link may point to, the likeliest first. A link is a URL, its
-// path, or an id alone. The host does not matter, nor does the path prefix of a reverse proxy.
-// candidatesForLink drops parts of the link from the front until it recognizes the rest. The function
-// `issued` reports whether an id exists; it is needed because imported ids may have any length.
-func candidatesForLink(link string, issued func(id string) bool) (items []meta.Item) {
-	link = strings.TrimSpace(link)
-	if len(link) > LinkMax {
-		return nil
-	}
-	if _, rest, ok := strings.Cut(link, "://"); ok {
-		link = rest
-	}
-	link, _, _ = strings.Cut(link, "#")
-	path, query, _ := strings.Cut(link, "?")
-	if values, err := url.ParseQuery(query); err == nil && strings.HasSuffix(path, ".php") { // PasteWizard's API
-		return candidateForID(meta.ItemNote, values.Get("hash"), longID, issued)
-	}
-	for parts := strings.Split(path, "/"); len(parts) > 0; parts = parts[1:] {
-		items = append(items, candidatesForPath(parts, issued)...)
-	}
-	return items
+// Names are the items and S3 objects that a link may name. They need not exist.
+type Names struct {
+	Items   []meta.Item
+	Objects []objects.Name
 }
 
-// candidatesForPath returns the items that a path may point to. `parts` is the path, split at its slashes.
-func candidatesForPath(parts []string, issued func(id string) bool) []meta.Item {
-	if len(parts) == 0 {
-		return nil
+// With returns the names of both n and other.
+func (n Names) With(other Names) Names {
+	return Names{slices.Concat(n.Items, other.Items), slices.Concat(n.Objects, other.Objects)}
+}
+
+// NamesOfID returns the items that an id without a path may name. The id may have a file extension.
+func NamesOfID(id string) Names {
+	id, _, _ = strings.Cut(id, ".")
+	if _, err := storage.ParseCID(id); err == nil {
+		return Names{Items: []meta.Item{{Kind: meta.ItemContent, ID: id}}}
 	}
-	id, next := withoutExtension(parts[0]), ""
-	if len(parts) > 1 {
-		next = withoutExtension(parts[1])
+	return Names{Items: []meta.Item{
+		meta.BinItem(strings.ToLower(id), 0), {Kind: meta.ItemPaste, ID: id}, {Kind: meta.ItemNote, ID: id}, {Kind: meta.ItemLink, ID: id},
+	}}
+}
+
+// SetLinkReader sets the function that returns what a link names, which only the HTTP router knows. Call SetLinkReader
+// before the first request.
+func (s *Service) SetLinkReader(read func(ctx context.Context, link string) Names) { s.readLink = read }
+
+// target is what a link points to.
+type target struct {
+	meta.ItemDetails
+
+	bucket string // of an S3 object, whose item is its content and whose name is its key; "" for other items
+	absent bool   // it is a CID under which no content is served
+}
+
+// String describes t, and begins with a link that names nothing else.
+func (t target) String() string {
+	if t.bucket != "" {
+		return fmt.Sprintf("%s (the object %q)", t.CID, t.bucket+"/"+t.Name)
 	}
-	switch id {
-	case "p", "raw", "download", "delete", "content":
-		return candidatesForPath(parts[1:min(2, len(parts))], issued)
-	case "u", "url":
-		if pastes.IsCustomID(next) {
-			return []meta.Item{{Kind: meta.ItemLink, ID: next}}
+	return fmt.Sprintf("%s (%s)", ItemPath(t.Item), t.Item.Kind)
+}
+
+// resolveLink returns the one item or S3 object that a link points to, from up-to-date metadata. For the operator, it
+// also finds what is private or was taken down. It returns KindInvalid (invalid_parameter) if the link has no known
+// format or points to several things, and KindNotFound (not_found) if it points to nothing.
+func (s *Service) resolveLink(ctx context.Context, op, link string, operator bool) (target, error) {
+	if err := s.o.State.CatchUp(ctx); err != nil { // first, because the meaning of a link depends on which buckets exist
+		return target{}, err
+	}
+	var named Names
+	if link = strings.TrimSpace(link); len(link) <= LinkMax {
+		named = s.readLink(ctx, link)
+	}
+	named.Items = slices.DeleteFunc(named.Items, func(i meta.Item) bool { return !s.isPlausible(i) })
+	if len(named.Items)+len(named.Objects) == 0 {
+		return target{}, storage.Invalid(op, "invalid_parameter", "link", "a link to a paste, a short link, a bin or content of this cluster")
+	}
+	found, err := s.findTargets(named)
+	if err != nil {
+		return target{}, err
+	}
+	found = slices.DeleteFunc(found, func(t target) bool { return !operator && (t.Private || t.Blocked) })
+	if slices.ContainsFunc(found, func(t target) bool { return !t.absent }) {
+		found = slices.DeleteFunc(found, func(t target) bool { return t.absent })
+	}
+	switch len(found) {
+	case 0:
+		return target{}, state.NotFoundError(op)
+	case 1:
+		return found[0], nil
+	}
+	choices := make([]string, len(found))
+	for i, t := range found {
+		choices[i] = t.String()
+	}
+	return target{}, storage.Invalid(op, "invalid_parameter", "link", "a link to only one item; use "+strings.Join(choices, " or "))
+}
+
+// isPlausible reports whether an item's id has the format of its kind. Imported ids may have any length.
+func (s *Service) isPlausible(i meta.Item) bool {
+	switch i.Kind {
+	case meta.ItemContent:
+		_, err := storage.ParseCID(i.ID)
+		return err == nil
+	case meta.ItemBin, meta.ItemXLBin:
+		bin, _, _ := strings.Cut(i.ID, "/")
+		return len(bin) == binID && strings.Trim(bin, "0123456789abcdef") == ""
+	case meta.ItemLink:
+		return pastes.IsCustomID(i.ID) || ids.IsPlausible(s.o.State.Applied, i.ID, shortID)
+	case meta.ItemNote:
+		if ids.HasFormat(i.ID, shortID) || ids.HasFormat(i.ID, codeID) {
+			return true
 		}
-		return nil
-	case "s":
-		return append(candidateForID(meta.ItemNote, next, shortID, issued), candidateForID(meta.ItemNote, next, codeID, issued)...)
+	case meta.ItemPaste:
 	}
-	if cid, err := storage.ParseCID(id); err == nil {
-		return []meta.Item{{Kind: meta.ItemContent, ID: cid.String()}}
-	}
-	if bin := strings.ToLower(id); len(bin) == binID && strings.Trim(bin, "0123456789abcdef") == "" {
-		return []meta.Item{meta.BinItem(bin, parseBinVersion(next))}
-	}
-	items := append(candidateForID(meta.ItemPaste, id, longID, issued), candidateForID(meta.ItemNote, id, longID, issued)...)
-	return append(items, candidateForID(meta.ItemLink, id, shortID, issued)...)
+	return ids.IsPlausible(s.o.State.Applied, i.ID, longID)
 }
 
-// noneIssued is an id lookup that never finds an id. Passing it makes candidatesForLink recognize ids by their format
-// alone.
-func noneIssued(string) bool { return false }
-
-func withoutExtension(part string) string {
-	part, _, _ = strings.Cut(part, ".")
-	return part
+// findTargets returns the named items and objects that exist, each once. It also returns a CID without content.
+func (s *Service) findTargets(named Names) (found []target, err error) {
+	add := func(t target) {
+		if !slices.ContainsFunc(found, func(other target) bool { return other.Item == t.Item && other.absent == t.absent }) {
+			found = append(found, t)
+		}
+	}
+	for _, i := range named.Items {
+		details, exists, err := s.o.State.Applied.DescribeItem(i, s.o.State.Now())
+		if err != nil {
+			return nil, err
+		}
+		if exists {
+			add(target{ItemDetails: details})
+		} else if cid, err := storage.ParseCID(i.ID); err == nil && i.Kind == meta.ItemContent {
+			add(target{ItemDetails: meta.ItemDetails{Item: i, CID: cid}, absent: true})
+		}
+	}
+	for _, n := range named.Objects {
+		t, exists, err := s.findObject(n)
+		if err != nil {
+			return nil, err
+		}
+		if exists {
+			add(t)
+		}
+	}
+	return found, nil
 }
 
-func candidateForID(kind meta.ItemKind, id string, length int, issued func(id string) bool) []meta.Item {
-	if !ids.HasFormat(id, length) && !issued(id) {
-		return nil
+// findObject returns the content of an S3 object. For a multipart object it returns the first part: blocking that part
+// blocks the whole object.
+func (s *Service) findObject(n objects.Name) (t target, found bool, err error) {
+	if !meta.IsBucketName(n.Bucket) || n.Version != "" && !meta.IsVersionID(n.Version) {
+		return t, false, nil
 	}
-	return []meta.Item{{Kind: kind, ID: id}}
-}
-
-// parseBinVersion parses the path segment that follows a bin's id as a version number.
-func parseBinVersion(part string) int64 {
-	if part == "latest" {
-		return meta.Latest
+	o, err := s.o.State.Applied.ObjectParts(n.Bucket, n.Key, n.Version, s.o.State.ClusterTime())
+	cid := o.Object.CID
+	if len(o.Parts) > 0 {
+		cid = o.Parts[0]
 	}
-	n, err := strconv.ParseInt(part, 10, 64)
-	if err != nil || n < 0 {
-		return 0 // the bin itself, which shows its base version
-	}
-	return n
+	return target{bucket: n.Bucket, ItemDetails: meta.ItemDetails{
+		Item: meta.Item{Kind: meta.ItemContent, ID: cid.String()}, CID: cid, Name: n.Key, Account: o.Bucket.Account, Created: o.Object.Modified,
+		Private: !o.Bucket.Shows("", o.Object, n.Version), Blocked: o.Blocked,
+	}}, o.Found, err
 }
 
 // ItemPath returns the path under which an item is shown.
