@@ -110,6 +110,7 @@ type Error struct {
 	Path    string // of the request
 	foreign bool
 	noRoute bool
+	fromS3  bool
 	message string
 	code    string
 	details map[string]any // the fault of each parameter, by its name
@@ -129,6 +130,12 @@ func (e *Error) Foreign() bool { return e.foreign }
 
 // NoRoute reports whether the server serves no API at the request's path, as a node's admin port does not serve content.
 func (e *Error) NoRoute() bool { return e.noRoute }
+
+// FromS3 reports whether the S3 API sent the response.
+func (e *Error) FromS3() bool { return e.fromS3 }
+
+// IsFromS3 reports whether the S3 API sent a response with these headers.
+func IsFromS3(h http.Header) bool { return h.Get("X-Amz-Request-Id") != "" }
 
 // Unwrap returns the underlying error if the failure was on the client side, and nil otherwise.
 func (e *Error) Unwrap() error { return e.err }
@@ -420,7 +427,7 @@ var httpsOnly = []string{"HTTP request to an HTTPS server", "HTTP request was se
 
 // ReadError turns a response with a status of 300 or more into an Error. The caller must close the body.
 func ReadError(resp *http.Response) *Error {
-	e := &Error{Status: resp.StatusCode, message: resp.Status}
+	e := &Error{Status: resp.StatusCode, message: resp.Status, fromS3: IsFromS3(resp.Header)}
 	var b struct {
 		Error string `json:"error"`
 		Code  string `json:"code"`

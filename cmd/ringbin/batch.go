@@ -44,17 +44,22 @@ type batch[F batchFile, R any] struct {
 	done func(f F, result R) error              // is called in the order of the files
 }
 
-// addParallelFlag adds the option --parallel: how many files are transferred concurrently.
+// addParallelFlag adds the option --parallel: how many files are transferred concurrently. The command checks it
+// before it runs.
 func addParallelFlag(cmd *cobra.Command) *int {
-	return cmd.Flags().Int("parallel", parallelDefault, fmt.Sprintf("number of small files to transfer concurrently, 1 to %d", parallelMax))
+	parallel := cmd.Flags().Int("parallel", parallelDefault, fmt.Sprintf("number of small files to transfer concurrently, 1 to %d", parallelMax))
+	cmd.PreRunE = func(*cobra.Command, []string) error {
+		if *parallel < 1 || *parallel > parallelMax {
+			return exitcode.Usagef("parallel: %d is not from 1 to %d", *parallel, parallelMax)
+		}
+		return nil
+	}
+	return parallel
 }
 
 // run works on all files. It prints each failure. It then returns an error that counts the failures and has
 // the exit code of the first one. If there is only one file, it returns that file's error instead.
 func (b batch[F, R]) run(c *client.Client, files []F) error {
-	if b.parallel < 1 || b.parallel > parallelMax {
-		return exitcode.Usagef("parallel: %d is not from 1 to %d", b.parallel, parallelMax)
-	}
 	defer b.progress.hide()
 	var stop atomic.Bool
 	var first, stopErr error

@@ -77,7 +77,8 @@ func nameClashError(format string, args ...any) error {
 	return exitcode.Attach(exitcode.Refused, fmt.Errorf(format, args...))
 }
 
-// markClashingFilesFailed marks the files that would clash with stored ones as failed.
+// markClashingFilesFailed marks the files inside folders that would clash with stored ones as failed. It returns an
+// error if an argument itself would clash.
 func (l *localFiles) markClashingFilesFailed(ctx context.Context, c *client.Client) error {
 	related, err := l.listPossibleClashes(ctx, c)
 	if errors.Is(err, client.ErrTimeout) {
@@ -85,6 +86,11 @@ func (l *localFiles) markClashingFilesFailed(ctx context.Context, c *client.Clie
 	}
 	// Other errors must not prevent the upload: the key may be write-only, or the node too old to list names.
 	x := indexNames(related)
+	for _, f := range l.named {
+		if err := x.checkNewNameClash(f.name); err != nil {
+			return fmt.Errorf("%s: %w", sanitizeForTerminal(f.path), err)
+		}
+	}
 	for i, f := range l.files {
 		if f.err == nil {
 			l.files[i].err = x.checkNewNameClash(f.name)

@@ -2,6 +2,7 @@ package main
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"io"
 	"net/http"
@@ -79,16 +80,10 @@ func reportsShowCommand() *cobra.Command {
 	}
 	o := addOperatorFlags(cmd)
 	o.setRunWithClient(o.operatorClient, func(cmd *cobra.Command, c *client.Client, args []string) error {
-		var page struct {
-			Reported []reported `json:"reported"`
-		}
-		if err := c.Call(cmd.Context(), http.MethodGet, reportsPath+"?link="+url.QueryEscape(args[0]), nil, &page); err != nil {
+		r, err := fetchReported(cmd.Context(), c, args[0])
+		if err != nil {
 			return err
 		}
-		if len(page.Reported) == 0 {
-			return exitcode.Attach(exitcode.NotFound, fmt.Errorf("%s: there are no reports about it", args[0]))
-		}
-		r := page.Reported[0]
 		begins, err := fetchTextPreview(cmd, c, r.CID)
 		if err != nil {
 			return err
@@ -96,6 +91,23 @@ func reportsShowCommand() *cobra.Command {
 		return printResult(cmd, r, func(w io.Writer) { printReportedItem(w, r, begins) })
 	})
 	return cmd
+}
+
+// fetchReported returns the item that a link points to, with its open reports.
+func fetchReported(ctx context.Context, c *client.Client, link string) (reported, error) {
+	if link == "" { // the node would list all reported items
+		return reported{}, exitcode.Usagef("the link is empty")
+	}
+	var page struct {
+		Reported []reported `json:"reported"`
+	}
+	if err := c.Call(ctx, http.MethodGet, reportsPath+"?link="+url.QueryEscape(link), nil, &page); err != nil {
+		return reported{}, fmt.Errorf("%s: %w", link, err)
+	}
+	if len(page.Reported) == 0 {
+		return reported{}, exitcode.Attach(exitcode.NotFound, fmt.Errorf("%s: there are no reports about it", link))
+	}
+	return page.Reported[0], nil
 }
 
 func printReportedItem(w io.Writer, r reported, begins string) {
@@ -158,8 +170,18 @@ func reportsDismissCommand() *cobra.Command {
 	}
 	o := addOperatorFlags(cmd)
 	o.setRunWithClient(o.operatorClient, func(cmd *cobra.Command, c *client.Client, args []string) error {
-		all := make([]itemDetails, len(args))
-		for i, link := range args {
+		var links []string // one for each item
+		for _, arg := range args {
+			r, err := fetchReported(cmd.Context(), c, arg)
+			if err != nil {
+				return err
+			}
+			if !slices.Contains(links, r.Link) {
+				links = append(links, r.Link)
+			}
+		}
+		all := make([]itemDetails, len(links))
+		for i, link := range links {
 			if err := c.Call(cmd.Context(), http.MethodPost, reportsPath+"/dismiss", map[string]string{"link": link}, &all[i]); err != nil {
 				return fmt.Errorf("%s: %w", link, err)
 			}

@@ -60,7 +60,8 @@ func adminRemoveCommand() *cobra.Command {
 out: to a paste, a short link, a bin or a file, with or without host. From now on
 no node serves these bytes or takes them in again. Of a short link, the target is
 refused, so that all short links to it are gone. Of a bin, only the version that the
-link shows is taken down.
+link shows is taken down. The URL of an S3 object takes down its content. If a link
+names two items, the command changes nothing and prints both.
 
 After the grace (setting deletion_grace_seconds) references to the bytes go, without
 a refund, and the bytes are erased. With --undo all is allowed again: within the

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"math"
 	"net"
 	"net/http"
 	"net/url"
@@ -24,6 +25,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringbin/api/client"
+	"ringbin/api/web"
 	"ringbin/cluster"
 	"ringbin/cmd/ringbin/internal/exitcode"
 	"ringbin/node"
@@ -97,6 +99,21 @@ type devOptions struct {
 	level    string
 }
 
+// check rejects addresses that a node would only refuse after the cluster's directory was created.
+func (o devOptions) check() error {
+	if last := math.MaxUint16 - adminOffset - portsPerNode*(min(o.nodes, devNodesMax)-1); o.httpPort < 0 || o.httpPort > last {
+		return exitcode.Usagef("http-base-port: %d is not 1 to %d", o.httpPort, last)
+	}
+	if o.s3 == "" {
+		return nil
+	}
+	_, port, _ := net.SplitHostPort(o.s3) // the port is "" after an error
+	if _, err := strconv.ParseUint(port, 10, 16); err != nil || !web.IsLoopbackHost(o.s3) {
+		return exitcode.Usagef("s3: %q is not a loopback address such as 127.0.0.1:9000", o.s3)
+	}
+	return nil
+}
+
 func devCommand() *cobra.Command {
 	var o devOptions
 	cmd := &cobra.Command{
@@ -125,6 +142,9 @@ directory was deleted, is a new node at the next start.`,
 
 func runDev(ctx context.Context, o devOptions, out, errOut io.Writer) error {
 	if _, err := newLogger(errOut, "text", o.level); err != nil {
+		return err
+	}
+	if err := o.check(); err != nil {
 		return err
 	}
 	d := &devCluster{o: o, errOut: errOut, changed: make(chan struct{}, 1)}

@@ -27,7 +27,7 @@ import (
 func getCommand() *cobra.Command {
 	var to string
 	cmd := &cobra.Command{
-		Use: "get WHAT", Short: "Download and verify a file, folder or paste", Args: cobra.ExactArgs(1),
+		Use: "get WHAT", Short: "Download and verify a file, folder or paste", Args: withS3Advice(cobra.ExactArgs(1)),
 		Long: operandHelp + `
 
 A link is fetched from the host that it names. Every byte is checked against the CID:
@@ -45,6 +45,9 @@ download that broke off.`,
 	cmd.ValidArgsFunction = o.remoteCompletion(o.accountClient, false, completeContentNames)
 	cmd.Flags().StringVarP(&to, "file", "o", "", "write to this file, or into this folder; default or -: standard output")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if err := rejectS3Destination(to); err != nil {
+			return err
+		}
 		t, err := o.resolveOperand(args[0])
 		switch {
 		case err != nil:
@@ -84,6 +87,9 @@ func downloadVerified(ctx context.Context, c *client.Client, d download, w io.Wr
 	defer func() { _ = resp.Body.Close() }()
 	if !d.named {
 		if d.cid, err = storage.ParseCID(strings.Trim(strings.TrimPrefix(resp.Header.Get("ETag"), "W/"), `"`)); err != nil {
+			if client.IsFromS3(resp.Header) {
+				return exitcode.Attach(exitcode.NotFound, errLinkToObject)
+			}
 			return exitcode.Attach(exitcode.NotFound, errors.New("the link leads to a page, and not to content or to a paste of Paste69"))
 		}
 	}
@@ -137,12 +143,7 @@ func downloadToPath(ctx context.Context, t operand, name string, counted *task) 
 	old, err := os.Stat(name)
 	switch {
 	case err == nil && old.IsDir(), name != "" && os.IsPathSeparator(name[len(name)-1]):
-		root, err := openOrCreateFolder(name)
-		if err != nil {
-			return err
-		}
-		defer func() { _ = root.Close() }() // it only holds the folder open
-		return downloadAtomically(ctx, t.client, t.download, root, t.baseName(), counted)
+		return downloadIntoFolder(ctx, t, name, counted)
 	case err == nil && !old.Mode().IsRegular():
 		return downloadToDevice(ctx, t.client, t.download, name)
 	}
@@ -150,6 +151,27 @@ func downloadToPath(ctx context.Context, t operand, name string, counted *task) 
 		return err
 	}
 	return downloadAtomically(ctx, t.client, t.download, anywhere{}, name, counted)
+}
+
+// downloadIntoFolder downloads one file into a folder. If that fails, it removes the folders that it has created.
+func downloadIntoFolder(ctx context.Context, t operand, dir string, counted *task) error {
+	var created []string // innermost first
+	for at := filepath.Clean(dir); at != filepath.Dir(at); at = filepath.Dir(at) {
+		if _, err := os.Lstat(at); !errors.Is(err, fs.ErrNotExist) {
+			break
+		}
+		created = append(created, at)
+	}
+	root, err := openOrCreateFolder(dir)
+	if err == nil {
+		err = errors.Join(downloadAtomically(ctx, t.client, t.download, root, t.baseName(), counted), root.Close())
+	}
+	if err != nil {
+		for _, at := range created {
+			_ = os.Remove(at) // it stays if another program has put something into it
+		}
+	}
+	return err
 }
 
 // downloadToDevice downloads directly into an existing pipe or device, such as /dev/null. Renaming a

@@ -98,6 +98,9 @@ a public port, or else the public port of the same node.`,
 		if len(args) > 0 {
 			o.urls = strings.Split(strings.Join(args, ","), ",")
 		}
+		if _, err := o.client(); err != nil { // a login without a new key sends no request, which would check the URLs
+			return err
+		}
 		return o.verifyAndSaveLogin()
 	}
 	return cmd

@@ -6,6 +6,7 @@ import (
 	"io"
 	"net/http"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/dustin/go-humanize"
@@ -40,7 +41,7 @@ func totalSize(files []metadata) (bytes int64) {
 func lsCommand() *cobra.Command {
 	var pastes, names bool
 	cmd := &cobra.Command{
-		Use: "ls [NAME]", Short: "List your files, or your pastes", Args: cobra.MaximumNArgs(1),
+		Use: "ls [NAME]", Short: "List your files, or your pastes", Args: withS3Advice(cobra.MaximumNArgs(1)),
 		Long: `List what the account of the key has uploaded, newest first. With NAME, list that file,
 or all below that folder in the order of their names. A dot lists all files that have
 a name. Equal files have one CID, and a line for each of their names.
@@ -64,7 +65,7 @@ one line for each upload, without its name. --names adds the names there, too.`,
 		}
 		c, err := o.accountClient()
 		if err != nil {
-			return err
+			return explainS3Address(strings.Join(args, ""), err)
 		}
 		names = names || len(args) > 0 || isTerminal(cmd.OutOrStdout())
 		all, err := listUploads(cmd.Context(), c, args, names)
@@ -144,6 +145,17 @@ func listPastes(o *clientOptions) error {
 	if c.Key == "" {
 		return errNoPasteKey
 	}
+	all, err := fetchPastes(o.cmd.Context(), c)
+	if err != nil {
+		return err
+	}
+	return printList(o.cmd, all, "CREATED\tEXPIRES\tSIZE\tLINK\tNAME", func(p pasteInfo) []any {
+		return []any{p.Created.Format(time.DateOnly), p.formatExpiry(time.DateOnly), humanize.IBytes(uint64(p.Size)), p.URL, p.Filename}
+	})
+}
+
+// fetchPastes returns the pastes of the account whose Paste69 key c has.
+func fetchPastes(ctx context.Context, c *client.Client) ([]pasteInfo, error) {
 	all, seen := []pasteInfo{}, map[string]bool{}
 	for number, more := 1, true; more; number++ {
 		var page struct {
@@ -151,8 +163,8 @@ func listPastes(o *clientOptions) error {
 			Total int         `json:"total"`
 			Limit int         `json:"limit"`
 		}
-		if err := c.Call(o.cmd.Context(), http.MethodGet, fmt.Sprintf("/p/list?limit=100&page=%d", number), nil, &page); err != nil {
-			return err
+		if err := c.Call(ctx, http.MethodGet, fmt.Sprintf("/p/list?limit=100&page=%d", number), nil, &page); err != nil {
+			return nil, err
 		}
 		for _, p := range page.Items {
 			if !seen[p.ID] { // a paste created during paging makes others appear twice
@@ -161,9 +173,7 @@ func listPastes(o *clientOptions) error {
 		}
 		more = len(page.Items) > 0 && number*page.Limit < page.Total
 	}
-	return printList(o.cmd, all, "CREATED\tEXPIRES\tSIZE\tLINK\tNAME", func(p pasteInfo) []any {
-		return []any{p.Created.Format(time.DateOnly), p.formatExpiry(time.DateOnly), humanize.IBytes(uint64(p.Size)), p.URL, p.Filename}
-	})
+	return all, nil
 }
 
 func statCommand() *cobra.Command {
@@ -181,6 +191,9 @@ func statCommand() *cobra.Command {
 		case t.files != nil:
 			return printResult(cmd, t.files[0], func(w io.Writer) { printMetadata(w, t.files[0]) })
 		case t.named:
+			if err := t.checkLinkNamesContent(cmd.Context()); err != nil {
+				return err
+			}
 			return printResponse(cmd, t.client, http.MethodGet, "/api/content/"+t.cid.String()+"/metadata", nil, printMetadata)
 		}
 		return statPaste(cmd, t)
@@ -209,11 +222,11 @@ func statFolder(cmd *cobra.Command, t operand) error {
 }
 
 func statPaste(cmd *cobra.Command, t operand) error {
-	id, _, err := t.parsePasteLink()
+	link, err := t.parsePasteLink()
 	if err != nil {
 		return err
 	}
-	return printResponse(cmd, t.client, http.MethodGet, "/p/"+id, nil, func(w io.Writer, p pasteInfo) {
+	return printResponse(cmd, t.client, http.MethodGet, "/p/"+link.id, nil, func(w io.Writer, p pasteInfo) {
 		_, _ = fmt.Fprintf(w, "link      %s\nsize      %d\ntype      %s\ncreated   %s\nexpires   %s\nprivate   %t\nviews     %d\nname      %s\n",
 			sanitizeForTerminal(p.URL), p.Size, sanitizeForTerminal(p.Type), p.Created.Format(time.RFC3339), p.formatExpiry(time.RFC3339), p.Private, p.Views, sanitizeForTerminal(p.Filename))
 	})

@@ -83,7 +83,7 @@ func pasteCommand() *cobra.Command {
 	var name, expires string
 	var private, encrypt bool
 	cmd := &cobra.Command{
-		Use: "paste [FILE|-]", Short: "Create a paste from a file or standard input, and print its link", Args: cobra.MaximumNArgs(1),
+		Use: "paste [FILE|-]", Short: "Create a paste from a file or standard input, and print its link", Args: withS3Advice(cobra.MaximumNArgs(1)),
 		Long: `Make a paste of a file or of standard input, and print its link. A paste needs no
 key, unless the cluster wants one. With a key for pastes (--paste-key-file,
 RINGBIN_PASTE_KEY or "ringbin login") it belongs to your account, may be private, and

@@ -45,7 +45,10 @@ func putCommand() *cobra.Command {
 		Long: `Upload files and folders, and print their CIDs. Each file keeps its name, which only
 your account sees: the path as you gave it, or from its last part on if it begins
 with / or "..". Permissions and times are not kept. Symbolic links inside a folder are
-left out. If a file fails, the others are still uploaded.
+left out. Nothing is uploaded if an operand is missing or unreadable. If a file inside
+a folder fails, or an upload does, the other files are still uploaded.
+
+Every operand is a source. To upload into a bucket, use an S3 client.
 
 FILE may be a pipe, and - is standard input: they are copied to the directory for
 temporary files ($TMPDIR) first, since an upload may have to be sent again. On a
@@ -69,9 +72,12 @@ terminal the command also prints a URL for each file, and only a total for folde
 		}
 		c, err := o.accountClient()
 		if err != nil {
+			return explainS3Address(args[len(args)-1], err)
+		}
+		found, err := findFiles(cmd, args, name)
+		if err != nil {
 			return err
 		}
-		found := findFiles(cmd, args, name)
 		if err := found.markClashingFilesFailed(cmd.Context(), c); err != nil {
 			return err
 		}

@@ -28,8 +28,8 @@ type removal struct {
 type removalJob struct {
 	removal
 
-	host      *client.Client // the host in a paste's link; nil for content
-	deleteKey string
+	host *client.Client // the host in a paste's link; nil for content
+	link pasteLink
 }
 
 func (j removalJob) label() string {
@@ -49,7 +49,8 @@ func rmCommand() *cobra.Command {
 
 A name removes that name, and the content only if it has no other name. A CID removes
 your content with all its names. Nothing is refunded. A paste needs your key for pastes,
-or the link that deletes it.`,
+or the link that deletes it. Nothing is removed if an operand does not exist or is not
+yours.`,
 	}
 	o := addClientFlags(cmd)
 	o.addPasteKeyFlags()
@@ -69,6 +70,11 @@ or the link that deletes it.`,
 		c, err := connect()
 		if err != nil {
 			return err
+		}
+		if len(args) > 1 { // the node's response to a single removal is its check
+			if err := checkRemovals(cmd.Context(), c, jobs); err != nil {
+				return err
+			}
 		}
 		return batch[removalJob, removal]{
 			cmd: cmd, progress: o.progress(), parallel: *parallel,
@@ -111,20 +117,28 @@ func (o *clientOptions) planRemovals(args []string, recursive bool) (jobs []remo
 			for _, m := range t.files {
 				add(removalJob{removal: removal{CID: m.CID, Filename: m.Filename}})
 			}
-		case t.named: // a link's host is not used here: it may serve content only
-			add(removalJob{removal: removal{CID: t.cid.String()}})
-		default:
-			j := removalJob{host: t.client}
-			if j.Paste, j.deleteKey, err = t.parsePasteLink(); err != nil {
+		case t.named: // the removal does not go to a link's host, which may serve content only
+			if err := t.checkLinkNamesContent(o.cmd.Context()); err != nil {
 				return nil, err
 			}
-			if j.deleteKey+t.client.Key == "" {
-				return nil, errNoDeleteKey
+			add(removalJob{removal: removal{CID: t.cid.String()}})
+		default:
+			j, err := newPasteRemoval(t)
+			if err != nil {
+				return nil, err
 			}
 			add(j)
 		}
 	}
 	return jobs, nil
+}
+
+func newPasteRemoval(t operand) (removalJob, error) {
+	link, err := t.parsePasteLink()
+	if err == nil && link.deleteKey+t.client.Key == "" {
+		err = errNoDeleteKey
+	}
+	return removalJob{removal: removal{Paste: link.id}, host: t.client, link: link}, err
 }
 
 // checkRemovable rejects a path that stands for more than it seems to. "./$DIR" with an empty variable must not
@@ -153,15 +167,24 @@ func (j removalJob) send(cmd *cobra.Command, c *client.Client) (removal, error) 
 		err := c.Call(cmd.Context(), http.MethodDelete, route, nil, &r)
 		return r, err
 	}
-	request := client.Request{Method: http.MethodDelete, Path: "/delete/" + j.Paste, Once: true}
-	if j.deleteKey != "" {
-		request.Header = map[string]string{"X-Delete-Key": j.deleteKey} // errors would print it if it were in the URL
+	request := client.Request{Method: http.MethodDelete, Path: j.link.deletionPath(), Once: true}
+	if j.link.deleteKey != "" {
+		request.Header = map[string]string{"X-Delete-Key": j.link.deleteKey} // errors would print it if it were in the URL
 	}
 	resp, err := j.host.Do(cmd.Context(), request)
 	if err != nil {
 		return r, err
 	}
 	return r, resp.Body.Close()
+}
+
+// deletionPath returns the path that deletes what the link names. Below /delete/, the node may take the id for that of
+// a short link.
+func (l pasteLink) deletionPath() string {
+	if l.deletes {
+		return "/delete/" + l.id
+	}
+	return "/p/" + l.id
 }
 
 func (r removal) print(w io.Writer) {

@@ -130,7 +130,7 @@ func openInput(cmd *cobra.Command, name string) (r io.ReadCloser, regular bool, 
 	}
 	fi, err := os.Stat(name)
 	if err != nil {
-		return nil, false, err
+		return nil, false, explainS3Address(name, err)
 	}
 	var f *os.File
 	err = readInterruptibly(cmd.Context(), func() error { // opening a pipe waits for its writer

@@ -3,10 +3,12 @@ package main
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"path"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -46,24 +48,30 @@ type localFiles struct {
 	bytes   int64
 	folders bool              // an argument is a folder
 	roots   []string          // the names of the arguments in the cluster
+	named   []localFile       // the arguments that have a name in the cluster; that of a folder ends in a slash
 	paths   map[string]string // local paths, by name in the cluster
 }
 
 // findFiles collects the files that args refer to, in order. If `name` is not empty, a file or
-// folder is stored under that name instead of its local one.
-func findFiles(cmd *cobra.Command, args []string, name string) *localFiles {
+// folder is stored under that name instead of its local one. It fails if one of args can't be read. A file inside a
+// folder that can't be uploaded is only marked.
+func findFiles(cmd *cobra.Command, args []string, name string) (*localFiles, error) {
 	l := &localFiles{cmd: cmd, paths: map[string]string{}}
 	name = strings.TrimSuffix(name, "/")
-	for _, arg := range args {
+	for i, arg := range args {
 		if arg == stdinName {
+			if slices.Contains(args[:i], stdinName) {
+				return nil, exitcode.Usagef("-: standard input can be read only once")
+			}
 			l.add(localFile{path: arg, name: name, stream: true})
 			continue
 		}
-		switch info, err := os.Stat(arg); {
+		switch info, err := statReadable(arg); {
 		case err != nil:
-			l.add(localFile{path: arg, err: err})
+			return nil, explainS3Address(arg, fmt.Errorf("%s: %w", sanitizeForTerminal(arg), err))
 		case info.IsDir():
 			l.folders, l.roots = true, append(l.roots, cmp.Or(name, remoteName(arg)))
+			l.named = append(l.named, localFile{path: arg, name: cmp.Or(name, remoteName(arg)) + "/"})
 			l.addFolder(arg, cmp.Or(name, remoteName(arg)))
 		case !info.Mode().IsRegular():
 			l.add(localFile{path: arg, name: name, stream: true})
@@ -74,7 +82,21 @@ func findFiles(cmd *cobra.Command, args []string, name string) *localFiles {
 			l.add(localFile{path: arg, name: cmp.Or(name, remoteName(arg)), size: info.Size()})
 		}
 	}
-	return l
+	return l, nil
+}
+
+// statReadable is like [os.Stat], but also fails for a file or folder that can't be opened. It opens no pipe or
+// device, because that may block or consume its content.
+func statReadable(name string) (fs.FileInfo, error) {
+	info, err := os.Stat(name)
+	if err != nil || !info.IsDir() && !info.Mode().IsRegular() {
+		return info, err
+	}
+	f, err := os.Open(name)
+	if err != nil {
+		return nil, err
+	}
+	return info, f.Close()
 }
 
 // remoteName returns the name under which the local path arg is stored in the cluster. A relative path below the
@@ -106,7 +128,7 @@ func (l *localFiles) add(f localFile) {
 		f.name = ""
 	}
 	if f.name != "" && !f.inFolder {
-		l.roots = append(l.roots, f.name)
+		l.roots, l.named = append(l.roots, f.name), append(l.named, f)
 	}
 	l.files, l.bytes = append(l.files, f), l.bytes+f.size
 }

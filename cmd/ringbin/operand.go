@@ -8,7 +8,6 @@ import (
 	"net/url"
 	"path"
 	"regexp"
-	"slices"
 	"strings"
 
 	"golang.org/x/text/unicode/norm"
@@ -29,7 +28,8 @@ type operand struct {
 	download // of the content, the paste or the one file
 
 	client *client.Client
-	link   *url.URL   // nil: the argument is no link
+	link   *url.URL   // nil: the argument is no link; its path lacks the prefix of the matching --url
+	known  bool       // the link is below one of --url
 	files  []metadata // the named files; nil for a CID or a link
 	folder bool
 	prefix string // common prefix of the file names in the folder
@@ -70,7 +70,7 @@ func (o *clientOptions) resolveOperand(arg string) (operand, error) {
 		return operand{}, exitcode.Usagef("%q: a link begins with https:// or http://, and a file with such a name with ./", link)
 	}
 	if c.Key == "" {
-		return operand{}, exitcode.Usagef("%q is neither a CID nor a link that begins with http. The name of a file needs your key: see \"ringbin login\"", arg)
+		return operand{}, explainS3Address(arg, exitcode.Usagef("%q is neither a CID nor a link that begins with http, and %w", arg, errNameNeedsKey))
 	}
 	t, missing := resolveName(o.cmd.Context(), c, arg)
 	if exitcode.ForError(missing) == exitcode.NotFound && likeCID.MatchString(arg) { // scripts must not conclude that the content is gone
@@ -78,6 +78,8 @@ func (o *clientOptions) resolveOperand(arg string) (operand, error) {
 	}
 	return t, missing
 }
+
+var errNameNeedsKey = errors.New(`the name of a file needs your key: see "ringbin login"`)
 
 // likeCID matches text that was probably meant as a CID. CIDs of content below 1 GiB begin with AAA.
 var likeCID = regexp.MustCompile(`^AAA[A-Za-z0-9_-]*$`)
@@ -108,7 +110,17 @@ func (o *clientOptions) resolveURL(link, key string) (operand, error) {
 	if err != nil || u.Host == "" {
 		return operand{}, exitcode.Usagef("%q is no URL", link)
 	}
-	t := operand{download: download{path: u.EscapedPath(), key: key}, link: u}
+	origin := u.Scheme + "://" + u.Host
+	t, at := operand{download: download{path: u.EscapedPath(), key: key}, link: u}, origin
+	for _, node := range o.urls {
+		node = strings.TrimRight(node, "/")
+		if rest, below := strings.CutPrefix(origin+u.EscapedPath(), node+"/"); below && len(node) >= len(at) {
+			t.path, t.known, at = "/"+rest, true, node
+		}
+	}
+	if u.Path, err = url.PathUnescape(t.path); err != nil {
+		return t, err
+	}
 	if u.RawQuery != "" {
 		t.path += "?" + u.RawQuery
 	}
@@ -116,46 +128,90 @@ func (o *clientOptions) resolveURL(link, key string) (operand, error) {
 	if cid, err := storage.ParseCID(name); err == nil {
 		t.cid, t.named = cid, true
 	}
-	at := u.Scheme + "://" + u.Host
 	if t.client, err = o.clientForURLs([]string{at}); err != nil {
 		return t, err
 	}
-	known := slices.ContainsFunc(o.urls, func(s string) bool { return strings.TrimRight(s, "/") == at })
-	if t.client.Key = ""; known && !t.named { // send the key only to the configured nodes
+	if t.client.Key = ""; t.known && !t.named { // send the key only to the configured nodes
 		t.client.Key, err = o.pasteAPIKey()
 	}
 	return t, err
 }
 
-// parsePasteLink returns the paste id in the target's link. For a deletion link it also returns the delete key.
-func (t operand) parsePasteLink() (id, deleteKey string, err error) {
-	parts := strings.Split(strings.Trim(t.link.Path, "/"), "/")
-	if len(parts) > 1 && slices.Contains([]string{"p", "raw", "download", "share", "delete"}, parts[0]) {
-		parts = parts[1:]
+var errLinkToObject = errors.New("the link leads to a bucket or an object, and " + s3Advice)
+
+// checkLinkNamesContent checks that a link which ends in a CID leads to that content, because the key of an S3 object
+// may end in a CID too. Unless the link is a content route of a configured node, only its host can tell. A host for
+// content may be out of reach, so a content route needs no confirmation.
+func (t operand) checkLinkNamesContent(ctx context.Context) error {
+	if t.link == nil {
+		return nil
 	}
-	id, _, _ = strings.Cut(parts[0], ".")
-	if id == "" || len(parts) > 2 {
-		return "", "", exitcode.Usagef("the link leads neither to content nor to a paste of Paste69")
+	folder := path.Dir(t.link.Path)
+	isRoute := folder == "/" || folder == "/api/content"
+	if isRoute && t.known {
+		return nil
 	}
-	if len(parts) == 2 {
-		if form, _, _ := strings.Cut(parts[1], "."); form != "raw" && form != "download" {
-			deleteKey = parts[1]
-		}
+	c := t.client.Clone()
+	c.Timeout, c.Waiting = min(c.Timeout, connectWithin), nil
+	resp, err := c.Do(ctx, client.Request{Method: http.MethodHead, Path: t.path})
+	if err == nil {
+		_ = resp.Body.Close() // it is empty
 	}
-	return url.PathEscape(id), deleteKey, nil
+	switch refused, responded := errors.AsType[*client.Error](err); {
+	case responded && refused.FromS3(), err == nil && client.IsFromS3(resp.Header):
+		return exitcode.Attach(exitcode.Usage, errLinkToObject)
+	case isRoute:
+		return nil
+	case err != nil:
+		return fmt.Errorf("cannot check that the link leads to %s, so give the CID instead: %w", t.cid, err)
+	case !strings.Contains(resp.Header.Get("ETag"), t.cid.String()):
+		return exitcode.Usagef("the link does not lead to %s: give the CID if you mean that content", t.cid)
+	}
+	return nil
+}
+
+// pasteLink is what a link to a paste contains.
+type pasteLink struct {
+	id        string // escaped for a path
+	deleteKey string
+	// deletes is true for a link below /delete/, which may also be that of a short link.
+	deletes bool
+}
+
+// pasteRoutes matches the paths of Paste69 that name a paste. Others may be objects, whose bucket is no paste id.
+var pasteRoutes = regexp.MustCompile(`^/(?:(?:(?:raw|download|share)/)?([^/]+)|(p|delete)/([^/]+)(?:/([^/]+))?)/?$`)
+
+// parsePasteLink returns the parts of a link to a paste.
+func (t operand) parsePasteLink() (pasteLink, error) {
+	m := pasteRoutes.FindStringSubmatch(t.link.Path)
+	if m == nil {
+		return pasteLink{}, exitcode.Usagef("the link leads neither to content nor to a paste of Paste69. If it is that of an object, note that %s", s3Advice)
+	}
+	id, _, _ := strings.Cut(m[1]+m[3], ".")
+	if id == "" {
+		return pasteLink{}, exitcode.Usagef("the link has no id of a paste")
+	}
+	link := pasteLink{id: url.PathEscape(id), deletes: m[2] == "delete"}
+	if form, _, _ := strings.Cut(m[4], "."); form != "raw" && form != "download" {
+		link.deleteKey = m[4]
+	}
+	return link, nil
 }
 
 // resolveName resolves a name to one of the account's files, or else to the files in the folder with
 // that name. A name that ends in a slash always means the folder. If nothing has the name, resolveName tries its
 // other Unicode spellings, because macOS stores accents decomposed and keyboards compose them.
 func resolveName(ctx context.Context, c *client.Client, arg string) (operand, error) {
+	if s3URL.MatchString(arg) { // no stored name has two slashes in a row
+		return operand{}, exitcode.Attach(exitcode.NotFound, s3AddressError(arg))
+	}
 	t, err := resolveExactName(ctx, c, arg)
 	for _, other := range []string{norm.NFC.String(arg), norm.NFD.String(arg)} {
 		if other != arg && exitcode.ForError(err) == exitcode.NotFound {
 			t, err = resolveExactName(ctx, c, other)
 		}
 	}
-	return t, err
+	return t, explainS3Address(arg, err)
 }
 
 func resolveExactName(ctx context.Context, c *client.Client, arg string) (operand, error) {

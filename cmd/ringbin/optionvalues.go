@@ -42,10 +42,13 @@ func normalizeFlagValues(cmd *cobra.Command) {
 				return errors.New(`"-": DIR is a directory, and can't be standard input or output`)
 			}
 			// The DIR of a backup may be a URL with a secret, so the backup commands check it themselves.
-			if err := option.CheckPath(dir); err != nil && cmd.Parent().Name() != "backup" {
+			if cmd.Parent().Name() == "backup" {
+				return nil
+			}
+			if err := option.CheckPath(dir); err != nil {
 				return fmt.Errorf("%q %w", dir, err)
 			}
-			return nil
+			return rejectS3Destination(dir)
 		}
 	}
 }
