@@ -40,7 +40,7 @@ func TestOperatorsMorning(t *testing.T) {
 		})
 	}
 	reported := "&lt;b&gt;guard.go was reported as abuse"
-	shows("/admin", "<title>(", "1 reported item is waiting for your decision", `href="/admin/takedowns">Look at it</a>`, `Reports <span class="chip warn">1</span>`, reported, "The operator logged in")
+	shows("/admin", "<title>(", "1 reported item is waiting for your decision", `href="/admin/takedowns">Review</a>`, `Reports <span class="chip warn">1</span>`, reported, "The operator logged in")
 
 	if a := d.post("/admin/takedowns", "do=block&reason=reported&link="+made.Data.URL, cookie); a.status != http.StatusSeeOther {
 		t.Fatalf("a takedown: %d %s", a.status, a.body)
@@ -48,7 +48,7 @@ func TestOperatorsMorning(t *testing.T) {
 	shows("/admin/takedowns", "No reports wait for you", "&lt;b&gt;guard.go <span class=\"chip bad\">taken down</span>", ">Allow again</button>")
 	shows("/admin/activity", reported, "&lt;b&gt;guard.go was taken down")
 	shows("/admin", "was taken down")
-	if a := d.get("/admin", cookie); strings.Contains(a.body, "Look at it") {
+	if a := d.get("/admin", cookie); strings.Contains(a.body, `href="/admin/takedowns">Review</a>`) {
 		t.Errorf("the report still waits: %s", a.body)
 	}
 	if a := d.get("/admin/activity?cursor=x", cookie); a.status != http.StatusBadRequest {
