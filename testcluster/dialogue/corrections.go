@@ -35,7 +35,7 @@ var Corrections = []Correction{
 		Reason: "an object that its owner had made public was denied at every host except the S3 domain",
 	},
 	{"paste69/links.txtar", `{"url": "https://example.com/", "private": "on"}`, `{"url": "https://example.com/", "private": "off"}`, "a short link that was requested as private was created, and everybody could follow it"},
-	{"jsonbin/bins.txtar", `If-Match: "1", W/"2"`, `If-Match: "1", W/"3"`, "behind a compressing proxy, which weakens ETags, an unchanged bin was reported as changed"},
+	{"jsonbin/bins.txtar", "If-Match: \"1\", W/\"2\"\n\n[2]\n=> 412", "If-Match: \"1\", W/\"3\"\n\n[2]\n=> 412", "behind a compressing proxy, which weakens ETags, an unchanged bin was reported as changed"},
 	{"pastewizard/tokens.txtar", "revoked=yes", "revoked=perhaps", "yes is a word for a flag, as forms send it"},
 	{"pastewizard/read.txtar", "\"password\": 1}", "\"password\": [1]}", "a number stands for its text: clients write passwords of digits without quotes"},
 	{"pastewizard/pages.txtar", "confirm=yes", "confirm=perhaps", "yes is a word for a flag"},
