@@ -52,12 +52,13 @@ func AdviceFor(code string) Advice {
 	return Advice{info.meaning, info.do}
 }
 
-// AdviceQuorumLost is the last resort for a cluster without a quorum.
+// AdviceQuorumLost is the last resort for a cluster without a quorum. The command itself asks for --yes.
 const AdviceQuorumLost = "Only if the quorum is permanently lost, stop a survivor and run \"ringbin cluster recover --data-dir DIR\" on it, which shows what a recovery would lose."
 
 // adviceFreeSpace is the advice for all reasons that mean too little disk space.
-const adviceFreeSpace = "Free space on the volume, enlarge it, or add drives or nodes. Deleted content keeps its space for deletion_grace_seconds (24 hours by default). " +
-	"To get it back sooner, run \"ringbin settings set deletion_grace_seconds=60\", and restore the old value afterwards."
+const adviceFreeSpace = "Free space on the volume, enlarge it, or add drives; more nodes help only once there are more nodes than replicas. Do not delete ringbin's files. " +
+	"Deleted content keeps its space for deletion_grace_seconds (24 hours by default). To erase it now, run \"ringbin settings set deletion_grace_seconds=60\", " +
+	"and restore the old value when the space is free. Earlier takedowns can then no longer be undone."
 
 // clusterAdvice has the reasons that are not about drives. Within a severity, causes come before their consequences.
 var clusterAdvice = []reasonInfo{
@@ -70,13 +71,16 @@ var clusterAdvice = []reasonInfo{
 	{
 		code: CodeDiverged, severity: SeverityOutage,
 		meaning: "Nodes at the same log index disagree about the state, and no state has a quorum. Writes have stopped.",
-		do:      "Stop all nodes and run \"ringbin fsck\" on each. Restart those that pass; wipe the others and let them join again. Keep copies of the directories and report the problem: it is a bug or faulty memory.",
+		do: "Stop all nodes and copy their data directories. Run \"ringbin fsck --data-dir DIR\" on each, and choose one that passes and was not rolled back to a snapshot; changes that only the others have will be lost. " +
+			"Run \"ringbin cluster recover --data-dir DIR --yes\" on it and start it. Run \"ringbin cluster rejoin --data-dir DIR --yes\" on the others, and start them with --join. " +
+			"Unless a snapshot explains it, report the problem: it is a bug or faulty memory.",
 	},
 	{
 		code: CodeWrongCluster, severity: SeverityOutage,
 		meaning: "The nodes in --join belong to a different cluster than this node's data directory. The two clusters would accept different content and accounts, so this node is not ready.",
-		do: "Decide which cluster you want. To add this node to the other one, stop it and wipe its data directory, or run \"ringbin cluster rejoin --data-dir DIR --yes\", which keeps its replicas; " +
-			"data that only its own cluster has will be lost, so create a backup first. To keep its own cluster, do the same with the other nodes, or remove their addresses from --join.",
+		do: "To keep both clusters, remove the named addresses from --join and restart the node. " +
+			"To give up this node's own cluster instead, stop the node, copy its data directory, run \"ringbin cluster rejoin --data-dir DIR --yes\" and start it. " +
+			"That discards the accounts, buckets and other items of its own cluster, and their content is erased later.",
 	},
 	{
 		code: CodeOtherSecret, severity: SeverityOutage,
@@ -111,7 +115,7 @@ var clusterAdvice = []reasonInfo{
 	{
 		code: CodeNotMember, severity: SeverityOutage, byItself: true,
 		meaning: "The node is not a member yet: it is waiting for the other initial nodes, or for the cluster that it is joining.",
-		do:      "Its log lists the nodes that it cannot reach. Check --join, --bootstrap-expect, the secret file and the RPC ports of all initial nodes.",
+		do:      "Start the nodes that it is waiting for; its log lists those that it cannot reach. If they are running, check the RPC ports and the secret file, correct --join or --bootstrap-expect, and restart the node.",
 	},
 	{
 		code: CodeBehind, severity: SeverityOutage, byItself: true,
@@ -121,7 +125,7 @@ var clusterAdvice = []reasonInfo{
 	{
 		code: CodeClosing, severity: SeverityOutage, byItself: true,
 		meaning: "The node is shutting down.",
-		do:      "Nothing, if the shutdown was intended.",
+		do:      "Nothing, if the shutdown was intended. Otherwise start the node again once it has exited.",
 	},
 	{
 		code: CodeNodeDown, severity: SeverityFailure,
@@ -155,8 +159,8 @@ var clusterAdvice = []reasonInfo{
 	},
 	{
 		code: CodeCorrupt, severity: SeverityFailure, byItself: true,
-		meaning: "Replicas failed verification. They are not served, and are being replaced from healthy ones.",
-		do:      "Nothing, if the number falls to zero. If it comes back on the same node, its disk or memory is failing: replace it.",
+		meaning: "Replicas failed verification and have not been replaced yet. They are not served, and the nodes retry automatically.",
+		do:      "Start the members that are down, and free space on the named nodes if they are full. Then wait for the number to fall to zero. If it comes back on the same node, its disk or memory is failing: replace it.",
 	},
 	{
 		code: CodeRebuild, severity: SeverityFailure, byItself: true,
@@ -171,12 +175,12 @@ var clusterAdvice = []reasonInfo{
 	{
 		code: CodeSecretOpen, severity: SeverityWarning,
 		meaning: "Every user of this node's machine can read a file with one of its secrets. Anyone who has the cluster secret controls the cluster.",
-		do:      "Run the command that the node's log and its admin port show. Rotate the secret if another user may have read it.",
+		do:      "On that machine, run the command in the details, which the admin port and the node's log show. Rotate the secret if another user may have read it.",
 	},
 	{
 		code: CodeLogLong, severity: SeverityWarning,
 		meaning: "A node's Raft log keeps growing, because it cannot take snapshots.",
-		do:      "Search its log for \"snapshot\", and check its free disk space.",
+		do:      "Search its log for \"snapshot\", and correct the cause, which is usually a full disk or a directory that it cannot write to. Do not delete the Raft log. The node retries automatically.",
 	},
 	{
 		code: CodeBackupMissed, severity: SeverityWarning,
@@ -191,7 +195,7 @@ var clusterAdvice = []reasonInfo{
 	{
 		code: CodeScrub, severity: SeverityWarning,
 		meaning: "A node has not finished scrubbing in time, so corrupt replicas may be undetected.",
-		do:      "Check whether its disk is slow or busy, or whether the node was down for a long time. If it stores more than the disk can read in that time, raise --scrub-every.",
+		do:      "If the node was down for a long time, wait for the scrub to finish. Otherwise check whether its disk is slow or busy. If the disk cannot read everything in time, widen --scrub-hours or raise --scrub-every, and restart the node.",
 	},
 	{
 		code: CodeDiskSlow, severity: SeverityWarning, byItself: true,
@@ -200,23 +204,23 @@ var clusterAdvice = []reasonInfo{
 	},
 	{
 		code: CodeCopies, severity: SeverityWarning, byItself: true,
-		meaning: "Some replicas are missing, because a node was down or the cluster is rebalancing. The nodes fetch them automatically.",
-		do:      "Wait, and check that the number falls. If it does not, find the affected node in \"ringbin cluster status\", and check its log and its disk.",
+		meaning: "Nodes could not fetch some of their replicas yet. They retry automatically.",
+		do:      "Start the members that are down, and free space on the named nodes if they are full. Then wait, and check that the number falls. If it does not, check the logs and disks of those nodes.",
 	},
 	{
 		code: CodeVoters, severity: SeverityWarning, byItself: true,
-		meaning: "There are fewer voters than configured, because a new member is catching up or one was removed.",
-		do:      "Wait a minute. If it persists, add a node, or check the log and disk of the member that is not catching up.",
+		meaning: "There are fewer voters than configured, because the members that should get a vote are catching up or down.",
+		do:      "Wait a minute. If it persists, start the members that are down, and check the log and disk of any member that does not catch up.",
 	},
 	{
 		code: CodeRingChange, severity: SeverityWarning, byItself: true,
 		meaning: "The cluster is rebalancing, because members were added, removed or changed.",
-		do:      "Wait for it to finish; \"ringbin cluster status\" shows the progress.",
+		do:      "Wait for it to finish; \"ringbin cluster status\" shows the progress. If it stalls, start the members that are down, and check the free space of the others.",
 	},
 	{
 		code: CodeForeignJoin, severity: SeverityWarning,
 		meaning: "The node serves, but some addresses in its --join belong to nodes of another cluster. If its data directory were wiped, it could end up there.",
-		do:      "Remove these addresses from --join, or wipe the nodes of the unwanted cluster (\"ringbin cluster rejoin\" keeps their replicas).",
+		do:      "Remove the named addresses from --join, and restart the node.",
 	},
 	{
 		code: CodeUpgrade, severity: SeverityWarning,
@@ -226,7 +230,7 @@ var clusterAdvice = []reasonInfo{
 	{
 		code: CodeProxy, severity: SeverityWarning,
 		meaning: "A host that is not a trusted proxy sends X-Forwarded-For. The node ignores the header, so all clients behind that host share one address and one rate limit.",
-		do:      "If the host is your proxy, add it to --trusted-proxies. If it is not, allow only the proxy to reach the public port.",
+		do:      "If the host is your proxy, add it to --trusted-proxies and restart the node. If it is not, allow only the proxy to reach the public port; the reason clears 10 minutes after the host's last request.",
 	},
 	{
 		code: CodeRequestLog, severity: SeverityWarning,
@@ -241,7 +245,7 @@ var clusterAdvice = []reasonInfo{
 	{
 		code: CodeClockJump, severity: SeverityInfo,
 		meaning: "The nodes' clocks have jumped ahead, or all nodes were off. Content that has expired by the new date is hidden, and is removed only after the clocks have agreed on that date for several days (clock_proof_seconds).",
-		do:      "Nothing, if the machines were off for that long. Otherwise correct the clocks, and the hidden content reappears.",
+		do:      "Nothing, if the machines were off for that long. Otherwise correct the clocks before that time has passed, and the hidden content reappears.",
 	},
 	{
 		code: CodeDiskSoon, severity: SeverityInfo,
@@ -251,7 +255,7 @@ var clusterAdvice = []reasonInfo{
 	{
 		code: CodeBackup, severity: SeverityInfo,
 		meaning: "There has been no backup for a week. Replication does not protect against accidental deletion.",
-		do:      "Give the nodes --backup-to, or run \"ringbin backup create DIR\" on another machine every day.",
+		do:      "Restart the nodes with --backup-to, one at a time, or run \"ringbin backup create DIR\" on another machine every day.",
 	},
 	{
 		code: CodeNotPruned, severity: SeverityInfo,
@@ -261,7 +265,7 @@ var clusterAdvice = []reasonInfo{
 	{
 		code: CodeReports, severity: SeverityInfo,
 		meaning: "There are open abuse reports.",
-		do:      "Review them on the operator's \"Reports\" page, or with \"ringbin admin reports\".",
+		do:      "Review them on the operator's Reports page, or with \"ringbin admin reports\". Take an item down with \"ringbin admin rm LINK --reason TEXT\", or keep it with \"ringbin admin reports dismiss LINK\".",
 	},
 	{
 		code: CodeZoneMajority, severity: SeverityInfo,
@@ -271,11 +275,11 @@ var clusterAdvice = []reasonInfo{
 	{
 		code: CodeLinks, severity: SeverityInfo,
 		meaning: "Requests come through a proxy, and the links that the node generates do not point to it.",
-		do:      "Set behind-tls = true, and let the proxy pass on Host and set X-Forwarded-Proto. See docs/start/single-node.md#reverse-proxy for Caddy, nginx and Traefik.",
+		do:      "Restart the node with --behind-tls, and let the proxy pass on Host and set X-Forwarded-Proto. The reason clears 10 minutes after the last wrong link. See docs/start/single-node.md#reverse-proxy for Caddy, nginx and Traefik.",
 	},
 	{
 		code: CodeUnlimited, severity: SeverityInfo,
 		meaning: "Some limits are not set, so clients can fill the disks without paying or use up all connections. Clusters created before these limits existed have none.",
-		do:      "Run the command that this reason shows on a node's admin port; it sets the defaults of a new cluster. Use higher values if more than that is already stored. To run without limits, run \"ringbin settings set unlimited_ok=true\".",
+		do:      "Run the command in the details, which the admin port shows; it sets the defaults of a new cluster. Use higher values if more than that is already stored. To run without limits, run \"ringbin settings set unlimited_ok=true\".",
 	},
 }

@@ -76,6 +76,11 @@ func adaptAdvice(f *Finding, s situation) {
 		if s.has(CodeNodeDown) && s.has(CodeNoLeader) {
 			f.Meaning = "The cluster has no voter to spare."
 		}
+	case CodeDiverged:
+		if s.has(CodeNodeDown) {
+			f.Do = "Copy the data directories of the members that are down, and start them, because they may give one state a quorum. " +
+				"A node with another state then exits: run \"ringbin cluster rejoin --data-dir DIR --yes\" on it, and start it with --join and --replace."
+		}
 	case CodeUpgrade:
 		if s.has(CodeNodeDown) {
 			f.Do = "First bring back the members that are down, see " + CodeNodeDown + ". " + f.Do
