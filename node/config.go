@@ -111,6 +111,7 @@ type Config struct {
 	NoLibraryMetrics bool
 	Level            *meta.Level   // the highest feature level that the node supports; nil: the highest of this version
 	RebuildKeep      time.Duration // how long a replaced database is kept; 0: 16 minutes, longer than an owner's confirmation of a copy is valid
+	LongLogEntries   uint64        // length from which health reports a Raft log as too long; 0: health.LogEntriesMax
 	DriveTimeout     time.Duration // an operation that takes longer takes its drive out of service; 0: 30 s
 	DriveCheckEvery  time.Duration // between two looks at the drives that are out of service; 0: 10 s
 }

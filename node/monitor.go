@@ -220,7 +220,7 @@ func (mon *monitor) selfReportedReasons(statuses map[storage.NodeID]peer.Status,
 	}
 	ids := slices.SortedFunc(maps.Keys(statuses), func(a, b storage.NodeID) int { return strings.Compare(names[a], names[b]) })
 	one := func(holds bool) int64 { return int64(boolToInt(holds)) }
-	floor := mon.store.FloorBytes()
+	floor, longLog := mon.store.FloorBytes(), cmp.Or(mon.cfg.LongLogEntries, health.LogEntriesMax)
 	for _, r := range []struct {
 		code  string
 		count func(peer.Status) int64 // 0: the reason is not about this member
@@ -235,7 +235,7 @@ func (mon *monitor) selfReportedReasons(statuses map[storage.NodeID]peer.Status,
 		{health.CodeDiskSoon, func(st peer.Status) int64 { return one(health.IsDiskFilling(st, st.FloorOr(floor))) }, "nodes that will soon reach their minimum free space"},
 		{health.CodeBallast, func(st peer.Status) int64 { return one(st.BallastOut) }, "nodes whose disk was full reject content until space is freed"},
 		{health.CodeDiskSlow, func(st peer.Status) int64 { return st.DiskSlow }, "operations of disks took very long, in the last minute"},
-		{health.CodeLogLong, func(st peer.Status) int64 { return one(st.LogEntries > health.LogEntriesMax) }, "nodes whose Raft log is not shortened by snapshots"},
+		{health.CodeLogLong, func(st peer.Status) int64 { return one(st.LogEntries > longLog) }, "nodes whose Raft log is not shortened by snapshots"},
 		{health.CodeRequestLog, func(st peer.Status) int64 { return one(st.LogFailing) }, "nodes whose log of API requests is not whole"},
 	} {
 		total, where := int64(0), []string{}

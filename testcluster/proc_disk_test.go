@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"ringbin/testcluster"
+	"ringbin/testcluster/testenv"
 )
 
 // Sizes of the tests with full disks.
@@ -19,22 +20,6 @@ const (
 	smallFloor     = 64 << 20 // free space that uploads must leave for consensus
 	fillStep       = 1 << 20
 )
-
-// smallDisk mounts a file system of the given size. It skips the test if that is not
-// allowed.
-func smallDisk(t *testing.T, bytes int64) (dir string) {
-	t.Helper()
-	dir = t.TempDir()
-	if err := syscall.Mount("ringbin-test", dir, "tmpfs", 0, fmt.Sprintf("size=%d,mode=700", bytes)); err != nil {
-		t.Skipf("no small file system on this machine (mount needs root): %v", err)
-	}
-	t.Cleanup(func() {
-		if err := syscall.Unmount(dir, syscall.MNT_DETACH); err != nil {
-			t.Errorf("unmount %s: %v", dir, err)
-		}
-	})
-	return dir
-}
 
 // fill writes a file into dir until only leave bytes are free. It stands for
 // other programs that use the volume. free deletes the file.
@@ -76,7 +61,7 @@ func freeBytes(t *testing.T, dir string) int64 {
 func smallDisksCluster(t *testing.T, bin string, small int) (p *testcluster.Processes, disks []string) {
 	t.Helper()
 	for range small {
-		disks = append(disks, smallDisk(t, smallDiskBytes))
+		disks = append(disks, testenv.SmallDisk(t, smallDiskBytes))
 	}
 	p = testcluster.StartProcessesWith(t, bin, 3, testcluster.ProcessOptions{
 		DataDir: func(i int) string {

@@ -35,7 +35,7 @@ func TestCompletelyFullDisk(t *testing.T) {
 func startOnTinyDisks(t *testing.T, bin string, n int, flags ...string) (p *testcluster.Processes, disks []string) {
 	t.Helper()
 	for range n {
-		disks = append(disks, smallDisk(t, tinyDiskBytes))
+		disks = append(disks, testenv.SmallDisk(t, tinyDiskBytes))
 	}
 	return testcluster.StartProcessesWith(t, bin, n, testcluster.ProcessOptions{
 		DataDir: func(i int) string { return filepath.Join(disks[i], "data") },

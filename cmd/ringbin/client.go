@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
@@ -133,6 +134,7 @@ func (o *clientOptions) clientForURLs(urls []string) (*client.Client, error) {
 			return nil, exitcode.Usagef("ca-file %s: %w", o.caFile, err)
 		}
 	}
+	c = c.Through(func(own http.RoundTripper) http.RoundTripper { return transportFor(o.cmd.Context(), own) })
 	p := o.progress()
 	if !isFlagTrue(o.cmd, "quiet") {
 		c.Waiting = func(last error, left time.Duration) {
@@ -145,6 +147,17 @@ func (o *clientOptions) clientForURLs(urls []string) (*client.Client, error) {
 		}
 	}
 	return c, nil
+}
+
+// transportKey is the context key of an http.RoundTripper with which a test lets commands reach a simulated network.
+type transportKey struct{}
+
+// transportFor returns the transport of a command's context, or `own` if it has none.
+func transportFor(ctx context.Context, own http.RoundTripper) http.RoundTripper {
+	if t, ok := ctx.Value(transportKey{}).(http.RoundTripper); ok {
+		return t
+	}
+	return own
 }
 
 // printRetryReason prints why a command keeps retrying, and what the user can do.

@@ -182,9 +182,9 @@ func fetchHealth(ctx context.Context, u string) (h healthResponse, err error) {
 	if err != nil {
 		return h, err
 	}
-	c := &http.Client{Transport: &http.Transport{
+	c := &http.Client{Transport: transportFor(ctx, &http.Transport{
 		Proxy: http.ProxyFromEnvironment, DialContext: (&net.Dialer{Timeout: connectWithin}).DialContext, DisableKeepAlives: true,
-	}}
+	})}
 	before := time.Now()
 	resp, err := c.Do(req)
 	if err != nil {

@@ -1,0 +1,143 @@
+package main
+
+import (
+	"slices"
+	"time"
+
+	"ringbin/node"
+	"ringbin/node/health"
+	"ringbin/storage"
+	"ringbin/testcluster"
+)
+
+// driveAdviceCases are the cases about drives.
+var driveAdviceCases = []adviceCase{
+	{
+		code: health.CodeDriveOut, name: "that returns", options: withDrives(2),
+		provoke: func(o *operator) { o.pullDrive(0) },
+		follow: func(o *operator) {
+			o.named(o.DrivePath(0, 0))
+			o.told("mounted")
+			o.ReturnDrive(0, 0)
+		},
+	},
+	{
+		code: health.CodeDriveOut, name: "that is replaced", nodes: 3, options: withDrives(1),
+		provoke: func(o *operator) { o.pullDrive(0) },
+		follow: func(o *operator) {
+			o.quoted("drive add")
+			o.ReplaceDrive(0, 0) // it does to a simulated drive what that command does
+			o.run("drive list")
+		},
+	},
+	{
+		code: health.CodeDriveOut, name: "that is given up", nodes: 3, options: withDrives(2),
+		provoke: func(o *operator) { o.pullDrive(0) },
+		follow: func(o *operator) {
+			o.WaitFor("the end of the repair", func() bool { return o.DriveStatus(0, 0).Blobs == 0 })
+			o.run("drive remove", "PATH", o.DrivePath(0, 0))
+			o.told("--drive")
+			o.unlistDrive(0)
+		},
+	},
+	{
+		code: health.CodeDriveForeign, nodes: 3, options: withDrives(1),
+		provoke: func(o *operator) { o.exchangeDrives(0, 1) },
+		follow: func(o *operator) {
+			o.named(o.DrivePath(0, 0))
+			o.told("right drive is mounted")
+			o.exchangeDrives(0, 1)
+		},
+	},
+	{
+		code: health.CodeDriveFull, options: withDrives(1), configure: quickCollection,
+		provoke: (*operator).overfillDrive,
+		follow: func(o *operator) {
+			o.run("drive list")
+			o.told("delete content")
+			o.SetGrace(time.Minute) // the content is deleted already, and this stands for the wait
+			o.waitCleared()
+			o.WaitCollected(o.cids()...)
+		},
+	},
+	{
+		code: health.CodeDriveUnlisted, name: "by mistake", options: withDrives(1),
+		provoke: func(o *operator) { o.unlistDrive(0) },
+		follow: func(o *operator) {
+			o.told("Add the path to --drive again")
+			o.restartWith(0, func(c *node.Config) { c.Drives = []string{o.DrivePath(0, 0)} })
+		},
+	},
+	{
+		code: health.CodeDriveUnlisted, name: "on purpose", options: withDrives(1),
+		provoke: func(o *operator) { o.unlistDrive(0) },
+		follow:  func(o *operator) { o.run("drive remove", "PATH", o.DrivePath(0, 0)) },
+	},
+	{
+		code: health.CodeDriveStuck, options: withDrives(2),
+		provoke: func(o *operator) {
+			from := o.fullestDrive()
+			o.FillDrive(0, 1-from)
+			o.cli("drive", "list")
+			o.cli("drive", "remove", "--force", o.DrivePath(0, from))
+		},
+		follow: func(o *operator) {
+			o.run("drive list")
+			o.told("adding a drive")
+			o.addDrive()
+		},
+	},
+	{
+		code:       health.CodeDriveAdvised,
+		unprovoked: "it takes 80,000 large blobs, which are 39 GiB",
+	},
+}
+
+// adviceDriveBytes is so small that a case can fill a drive.
+const adviceDriveBytes = 32 << 20
+
+func withDrives(n int) testcluster.Options {
+	return testcluster.Options{Drives: func(int) []int64 { return slices.Repeat([]int64{adviceDriveBytes}, n) }}
+}
+
+// The functions below act on the drives of the first node.
+
+// pullDrive unplugs a drive, and makes the node notice.
+func (o *operator) pullDrive(d int) {
+	o.t.Helper()
+	o.PullDrive(0, d)
+	o.cli("drive", "list")
+}
+
+func (o *operator) addDrive() {
+	o.t.Helper()
+	o.Stop(0)
+	d := o.AddDrive(0, adviceDriveBytes)
+	o.Restart(0)
+	o.WaitDrive(0, d, storage.DriveOK)
+}
+
+func (o *operator) unlistDrive(d int) {
+	o.t.Helper()
+	o.restartWith(0, func(c *node.Config) {
+		c.Drives = slices.DeleteFunc(slices.Clone(c.Drives), func(path string) bool { return path == o.DrivePath(0, d) })
+	})
+}
+
+// fullestDrive returns the one of two drives that has more blobs.
+func (o *operator) fullestDrive() int {
+	if len(o.BlobsOnDrive(0, 1)) > len(o.BlobsOnDrive(0, 0)) {
+		return 1
+	}
+	return 0
+}
+
+// exchangeDrives stops two nodes, exchanges their first drives and starts them.
+func (o *operator) exchangeDrives(i, j int) {
+	o.t.Helper()
+	o.Stop(i)
+	o.Stop(j)
+	o.MountDrive(j, 0, o.MountDrive(i, 0, o.Drives(j)[0]))
+	o.Restart(i)
+	o.Restart(j)
+}
