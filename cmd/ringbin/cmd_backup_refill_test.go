@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"context"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -16,11 +17,13 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
 
 	"ringbin/cmd/ringbin/internal/exitcode"
+	"ringbin/node"
 	"ringbin/node/backup"
 	"ringbin/node/health"
 	"ringbin/storage"
@@ -42,7 +45,14 @@ type objectRig struct {
 func newObjectRig(t *testing.T, nodes int) *objectRig {
 	t.Helper()
 	testenv.Long(t)
-	c := testcluster.Start(t, nodes, testcluster.Options{Drives: func(int) []int64 { return []int64{1 << 30, 1 << 30} }})
+	c := testcluster.Start(t, nodes, testcluster.Options{
+		Drives:    func(int) []int64 { return []int64{1 << 30, 1 << 30} },
+		Configure: func(_ int, c *node.Config) { c.DriveCheckEvery = time.Hour }, // only the commands look for drives
+	})
+	t.Cleanup(func() { // the cluster's final check expects pulled drives to return
+		c.HealDrives(0)
+		c.Node(0).ProbeDrives(context.Background()) //nolint:usetesting // t.Context has ended
+	})
 	r := &objectRig{Cluster: c, t: t, objects: map[string]storage.CID{}}
 	id, secret, _ := strings.Cut(r.must("key", "create", "--account="+r.must("account", "create", "--email=ann@example.com"), "--name=k", "--api=s3"), " ")
 	var err error
@@ -187,6 +197,10 @@ func TestSingleNodeRecoversFromBackup(t *testing.T) { //nolint:paralleltest // a
 	older, newer := r.keysOnDrive(0, "old"), r.keysOnDrive(0, "new")
 	r.must("settings", "set", "free_quota_bytes=1") // a refill needs neither quota nor balance
 
+	r.PullDrive(0, 0)
+	r.wantLost(stateLost, slices.Concat(newer, older))
+	r.ReturnDrive(0, 0)
+	r.wantLost("", nil)
 	r.PullDrive(0, 0)
 	r.wantLost(stateLost, slices.Concat(newer, older))
 	r.waitHealthLost(true)

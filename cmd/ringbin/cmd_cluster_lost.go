@@ -102,7 +102,7 @@ func (i *lostItem) name() string {
 	return i.ID
 }
 
-// lostList prints lost items while the search goes on, because there may be too many for memory. For the same reason,
+// lostList prints lost items during the search, because there may be too many for memory. For the same reason,
 // its table has fixed columns. The JSON of an incomplete search is not closed, so that no script takes it for the whole.
 type lostList struct {
 	out    *resultWriter
@@ -169,7 +169,7 @@ func (l *lostList) printJSON(item *lostItem) {
 }
 
 func (l *lostList) printRow(item *lostItem) {
-	line := func(reason, state, kind, size, owner, version, name string) { //nolint:revive // the columns of the table
+	line := func(reason, state, kind, size, owner, version, name string) {
 		if item.Reason != "" {
 			_, _ = fmt.Fprintf(l.out, "%-13s  ", reason)
 		}
