@@ -43,6 +43,10 @@ func DescribeEvent(e node.Event) EventWords {
 		return EventWords{about("%s joined the cluster"), "", ""}
 	case "node_removed":
 		return EventWords{about("%s was removed from the cluster"), "", "warn"}
+	case "drive_out":
+		return EventWords{about("A drive of %s is out of service"), e.Text, "bad"}
+	case "drive_back":
+		return EventWords{about("A drive of %s is in service again"), e.Text, ""}
 	case "leader":
 		return EventWords{about("%s leads the cluster now"), "", ""}
 	case "problem":

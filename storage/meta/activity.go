@@ -3,6 +3,7 @@ package meta
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"reflect"
 	"slices"
 	"strings"
@@ -43,6 +44,8 @@ const (
 	ActivitySettings  = "settings"         // Text: names of the settings that were changed
 	ActivityBackup    = "backup"           // Subject: name of the member through which it was made
 	ActivityLogin     = "operator_login"   // Subject: name of the member on which the operator logged in
+	ActivityDriveOut  = "drive_out"        // Subject: name of the member; Text: the drive's path, " is ", and its state
+	ActivityDriveBack = "drive_back"       // Subject: name of the member; Text: the drive's path
 )
 
 // Limits of the event log.
@@ -55,13 +58,22 @@ const (
 	conditionsMax   = 1000
 )
 
-// RecordActivity adds an entry to the cluster's event log: a node has finished a backup, or the operator has logged in
-// on a node. Applying it returns nothing.
+// RecordActivity adds an entry to the cluster's event log: a node has finished a backup, the operator has logged in
+// on a node, or one of a node's drives has left or entered service. Applying it returns nothing.
 type RecordActivity struct {
-	Kind string         `cbor:"1,keyasint"` // ActivityBackup or ActivityLogin
+	Kind string         `cbor:"1,keyasint"` // ActivityBackup or ActivityLogin; with Drive, ActivityDriveOut or ActivityDriveBack
 	Node storage.NodeID `cbor:"2,keyasint"`
 	// Who is the user who logged in through OpenID Connect, if any. It becomes the Text of the event log entry.
 	Who string `cbor:"7,keyasint,omitempty"`
+	// Drive is the Text of an entry about a drive. From Level5 on.
+	Drive string `cbor:"8,keyasint,omitempty"`
+}
+
+func (c RecordActivity) requiredLevel() Level {
+	if c.Drive != "" {
+		return Level5
+	}
+	return LevelReleased
 }
 
 // ObserveCluster is the leader's report of its own id and of the health problems that it sees. Apply adds an entry to
@@ -128,10 +140,14 @@ func truncateActivityText(text string) string {
 }
 
 func (t *tx) recordActivity(_ Header, c RecordActivity) none {
-	refuseInvalidIf(c.Kind != ActivityBackup && c.Kind != ActivityLogin, "kind", "backup or operator_login")
+	if c.Drive != "" {
+		refuseInvalidIf(c.Kind != ActivityDriveOut && c.Kind != ActivityDriveBack, "kind", "drive_out or drive_back")
+	} else {
+		refuseInvalidIf(c.Kind != ActivityBackup && c.Kind != ActivityLogin, "kind", "backup or operator_login")
+	}
 	n, known := t.cache.nodes[c.Node]
 	refuseMissingIf(!known)
-	t.appendActivity(Activity{Kind: c.Kind, Subject: n.Name, Text: c.Who})
+	t.appendActivity(Activity{Kind: c.Kind, Subject: n.Name, Text: cmp.Or(c.Drive, c.Who)})
 	if c.Kind == ActivityBackup {
 		table.Put(t, singletonKey(singleBackup), Backup{Date: t.now.Date, Node: n.Name})
 	}
@@ -213,6 +229,12 @@ func (f *FSM) Activities(before int64, limit int, now int64) (page []Activity, m
 		page = page[:limit]
 	}
 	return page, more, err
+}
+
+// DriveActivities returns the unexpired entries about drives, newest first.
+func (f *FSM) DriveActivities(now int64) ([]Activity, error) {
+	all, _, err := f.Activities(0, math.MaxInt, now)
+	return slices.DeleteFunc(all, func(a Activity) bool { return a.Kind != ActivityDriveOut && a.Kind != ActivityDriveBack }), err
 }
 
 // LastObservation returns the cluster's leader and problems as last reported, and the last backup.

@@ -254,6 +254,7 @@ var laterFields = map[string]Command{
 	"SetSettings.Patch.Contact":              SetSettings{Patch: SettingsPatch{Contact: new("ann@example.org")}},
 	"BlockContent.Name":                      BlockContent{CID: sized(5, 'x'), Block: true, Reason: "reported", Name: "guard.go"},
 	"RecordActivity.Who":                     RecordActivity{Kind: ActivityLogin, Node: "n1", Who: "ann@example.org"},
+	"RecordActivity.Drive":                   RecordActivity{Kind: ActivityDriveOut, Node: "n1", Drive: "/srv/1 is missing"},
 	"CommitUpload.Filename":                  CommitUpload{Account: "acc_1", CID: sized(5, 'x'), Days: 30, EntryID: "txn_3", Filename: "trip/Änn.txt"},
 	"DeleteReference.Filename":               DeleteReference{Account: "acc_1", CID: sized(5, 'x'), Filename: "trip/Änn.txt"},
 	"CreateAccount.Numbered":                 CreateAccount{ID: "acc_1", Email: "ann@example.org", Name: "Ann", Numbered: true},
