@@ -1,5 +1,7 @@
 package storage
 
+import "fmt"
+
 // A drive rejects a blob that would take it below its minimum free space, so it never quite reaches
 // that minimum. It counts as full when its room is below both of these margins.
 const (
@@ -7,9 +9,12 @@ const (
 	driveFullParts = 100 // of the volume's size
 )
 
-// Room returns how many more bytes of blobs the drive accepts. It is 0 unless the state is DriveOK.
+// Writable reports whether the node may put new blobs on the drive, if it has room.
+func (d DriveStatus) Writable() bool { return d.State == DriveOK && !d.Unlisted }
+
+// Room returns how many more bytes of blobs the drive accepts. It is 0 unless the drive is writable.
 func (d DriveStatus) Room() int64 {
-	if d.State != DriveOK {
+	if !d.Writable() {
 		return 0
 	}
 	return max(0, d.FreeBytes-d.FloorBytes)
@@ -17,12 +22,17 @@ func (d DriveStatus) Room() int64 {
 
 // Full reports whether the drive works, but has practically reached its minimum free space.
 func (d DriveStatus) Full() bool {
-	return d.State == DriveOK && d.Room() < min(driveFullBytes, d.TotalBytes/driveFullParts)
+	return d.Writable() && d.Room() < min(driveFullBytes, d.TotalBytes/driveFullParts)
 }
 
 // Out reports whether the node needs the drive and cannot use it.
 func (d DriveStatus) Out() bool {
 	return d.State == DriveMissing || d.State == DriveFailed || d.State == DriveForeign
+}
+
+// TakesLargeBlobs reports whether the node's large blobs belong on this drive, now or once it is back in service.
+func (d DriveStatus) TakesLargeBlobs() bool {
+	return !d.Unlisted && !d.Displaced && (d.State == DriveOK || d.Out())
 }
 
 // StateText returns the drive's state, followed by its reason if there is one.
@@ -31,4 +41,18 @@ func (d DriveStatus) StateText() string {
 		return string(d.State)
 	}
 	return string(d.State) + ": " + d.Reason
+}
+
+// Notes describes what is unusual about the drive. Each note continues the sentence "The drive is".
+func (d DriveStatus) Notes() (notes []string) {
+	if d.State != DriveOK || d.Reason != "" {
+		notes = append(notes, d.StateText())
+	}
+	if d.Unreadable > 0 {
+		notes = append(notes, fmt.Sprintf("unreadable in %d places, such as %s", d.Unreadable, d.UnreadableCause))
+	}
+	if d.ProtectedFor != "" {
+		notes = append(notes, "protected for "+d.ProtectedFor)
+	}
+	return notes
 }

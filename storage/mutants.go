@@ -30,4 +30,8 @@ const (
 
 	BugDriveDirUnsynced   Bug = "drive-dir-unsynced"   // a blob on a drive is acknowledged before its directory is synced
 	BugReceiptWithoutFile Bug = "receipt-without-file" // a node confirms a blob on a drive from its index row alone
+
+	BugFinalVerdict      Bug = "final-verdict"       // a quarantined file is never hashed again
+	BugCopyOwnsDrives    Bug = "copy-owns-drives"    // every copy of a data directory changes the drives that it remembers
+	BugFoundBesideDrives Bug = "found-beside-drives" // a node founds a cluster beside another's drives, and erases them after a takeover
 )

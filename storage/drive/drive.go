@@ -32,7 +32,12 @@ const (
 	closePoll = 5 * time.Millisecond
 )
 
-var errClosed = errors.New("the drive is closed")
+var (
+	errClosed        = errors.New("the drive is closed")
+	errHanging       = errors.New("an operation did not return")
+	errMarkerChanged = errors.New("another process has changed the marker")
+	errReadOnly      = errors.New("the drive is open only for reading")
+)
 
 // Options configure a Drive.
 type Options struct {
@@ -51,9 +56,14 @@ type Drive struct {
 	path string
 	id   ID // set by LoadMarker, before the Drive is shared
 
+	token ID // of the stamps in this period of use
+
 	running atomic.Int64 // operations whose system calls have not returned
 	cutOff  atomic.Bool  // an operation was refused or abandoned
 	noLinks atomic.Bool  // hard links from the data directory are impossible
+	written atomic.Bool  // a blob was added since the last call of TakeWritten
+
+	markerInUse chan struct{} // has an element while the marker's file is compared or written
 
 	failOnce sync.Once
 	failed   chan struct{}
@@ -61,17 +71,33 @@ type Drive struct {
 
 	mu       sync.Mutex // protects the fields below
 	marker   Marker
+	device   vfs.DeviceID
 	usage    vfs.DiskUsage // zero if the file system does not report it
 	measured time.Time
 	reserved int64
 	writers  int
+	refused  time.Time        // when a write last found no space, or no inode; zero if one has succeeded since
+	faults   map[string]fault // by the path of a file or directory
 }
 
 // New returns a Drive for a path, without any I/O. The caller must call LoadMarker next.
 func New(path string, o Options) *Drive {
 	o.Timeout = cmp.Or(o.Timeout, defaultTimeout)
-	return &Drive{opts: o, fs: o.FS, path: path, failed: make(chan struct{})}
+	return &Drive{
+		opts: o, fs: o.FS, path: path, token: newID(),
+		failed: make(chan struct{}), markerInUse: make(chan struct{}, 1), faults: map[string]fault{},
+	}
 }
+
+// Reopen returns a new Drive for the marker that d has loaded, without any I/O. It does not share d's failure.
+func (d *Drive) Reopen(o Options) *Drive {
+	other := New(d.path, o)
+	other.id, other.marker = d.id, d.Marker()
+	return other
+}
+
+// ReadOnly reports whether the drive is open only for reading.
+func (d *Drive) ReadOnly() bool { return d.opts.ReadOnly }
 
 // ID returns the id that LoadMarker has read.
 func (d *Drive) ID() ID { return d.id }
@@ -98,57 +124,92 @@ func (d *Drive) LoadMarker() error {
 	return nil
 }
 
-// UpdateMarker changes the marker durably. It fails if the marker has changed since LoadMarker, so of two
+// UpdateMarker changes the marker durably. It fails if another process has changed it since LoadMarker, so of two
 // nodes that claim a drive concurrently, only one succeeds.
 func (d *Drive) UpdateMarker(change func(*Marker)) error {
-	old := d.Marker()
-	m := old
-	change(&m)
-	unchanged := func() error {
-		now, err := ReadMarker(d.fs, d.path)
-		if err == nil && now != old {
-			return errors.New("another process has changed the marker")
-		}
+	if err := d.confirmOwner(); err != nil { // before the lock, which creates a file
 		return err
 	}
-	err := d.runWriteOperation(func() error {
-		if err := unchanged(); err != nil { // before the lock, which creates a file
-			return err
-		}
-		lock, err := d.fs.Lock(d.fs.PathJoin(d.path, claimLockFile))
-		if err != nil {
-			return fmt.Errorf("lock the marker: %w", err)
-		}
-		if err = unchanged(); err == nil {
-			err = writeMarker(d.fs, d.path, m)
-		}
-		return errors.Join(err, lock.Close())
+	return d.runWriteOperation(func() error {
+		defer d.useMarker()()
+		return withMarkerLock(d.fs, d.path, func() error {
+			if err := d.compareMarker(); err != nil {
+				return err
+			}
+			m := d.Marker()
+			change(&m)
+			if err := writeMarker(d.fs, d.path, m); err != nil {
+				return err
+			}
+			d.setMarker(m)
+			return nil
+		})
 	})
-	if err != nil {
-		return err
-	}
+}
+
+func (d *Drive) setMarker(m Marker) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.marker = m
+}
+
+// useMarker keeps the Drive's own change of the marker from looking like another process's.
+func (d *Drive) useMarker() (done func()) {
+	d.markerInUse <- struct{}{}
+	return func() { <-d.markerInUse }
+}
+
+// compareMarker checks that the path still has this drive and, unless the Drive only reads, that no other
+// process has taken it. The caller has called useMarker.
+func (d *Drive) compareMarker() error {
+	m, err := ReadMarker(d.fs, d.path)
+	switch {
+	case err != nil:
+		return err
+	case m.ID != d.id:
+		return fmt.Errorf("the path now has drive %s", m.ID)
+	case d.opts.ReadOnly:
+		return nil
+	case !m.sameOwner(d.Marker()):
+		return errMarkerChanged
+	}
+	d.setMarker(m)
 	return nil
+}
+
+func (d *Drive) checkMarker() error {
+	defer d.useMarker()()
+	return d.compareMarker()
+}
+
+// confirmOwner must succeed before each change to a drive. The Drive keeps no lock, which would prevent
+// unmounting, so another process may have taken the drive since the last operation.
+func (d *Drive) confirmOwner() error {
+	if d.opts.ReadOnly {
+		return errReadOnly
+	}
+	return d.runWriteOperation(d.checkMarker)
 }
 
 // Prepare makes the drive ready for use. Unless it is read-only, Prepare deletes unfinished files,
 // recreates directories that were lost, and tests a write.
 func (d *Drive) Prepare() error {
-	_, err := runWithTimeout(d, func() (vfs.FileInfo, error) { return d.fs.Stat(d.blobDir()) })
+	info, err := runWithTimeout(d, func() (vfs.FileInfo, error) { return d.fs.Stat(d.blobDir()) })
 	if errors.Is(err, iofs.ErrNotExist) {
 		return fmt.Errorf("%s is missing: the marker or the file system is damaged", d.blobDir())
 	}
 	if err == nil && !d.opts.ReadOnly {
-		err = d.runWriteOperation(func() error { return errors.Join(createDirectories(d.fs, d.blobDir()), d.emptyStaging()) })
+		err = d.runWriteOperation(func() error { return errors.Join(d.emptyStaging(), createDirectories(d.fs, d.blobDir())) })
 	}
-	if err == nil {
-		err = d.runOperation(d.probe)
+	if err == nil || IsFull(err) { // a full drive still serves and erases blobs
+		err = d.Probe()
 	}
 	if err != nil {
 		return err
 	}
+	d.mu.Lock()
+	d.device = info.DeviceID()
+	d.mu.Unlock()
 	d.MeasureUsage()
 	return d.Err()
 }
@@ -186,14 +247,8 @@ func (d *Drive) emptyStaging() error {
 // probe checks that the drive is still at its path and works. It syncs a write, because the page
 // cache still answers reads for a device that is gone.
 func (d *Drive) probe() error {
-	m, err := ReadMarker(d.fs, d.path)
-	switch {
-	case err != nil:
+	if err := d.checkMarker(); err != nil || d.opts.ReadOnly {
 		return err
-	case m.ID != d.id:
-		return fmt.Errorf("the path now has drive %s", m.ID)
-	case d.opts.ReadOnly:
-		return nil
 	}
 	name := d.newStagingPath()
 	f, err := d.fs.Create(name, vfs.WriteCategoryUnspecified)
@@ -201,10 +256,11 @@ func (d *Drive) probe() error {
 		_, err = f.Write([]byte{1})
 		err = errors.Join(err, f.Sync(), f.Close(), d.fs.Remove(name))
 	}
-	if isFull(err) {
-		return nil
+	if err != nil && !IsFull(err) {
+		return err
 	}
-	return err
+	d.setRefusing(err != nil)
+	return nil
 }
 
 // Probe checks that the drive is still at its path and works, and fails it otherwise.
@@ -223,6 +279,12 @@ func (d *Drive) Err() error {
 	}
 }
 
+// MayBeReadable reports whether reads could work after the drive's failure, without blocking and
+// without reading a drive that another process has taken.
+func (d *Drive) MayBeReadable() bool {
+	return !errors.Is(d.Err(), errHanging) && !errors.Is(d.Err(), errMarkerChanged)
+}
+
 // HasPendingSyscall reports whether a system call on the drive is still in progress. If the Drive has failed,
 // that call may yet rename or delete a file, so the drive must not be used again until it returns.
 func (d *Drive) HasPendingSyscall() bool { return d.running.Load() > 0 }
@@ -238,11 +300,14 @@ func (d *Drive) markFailed(err error) {
 	}
 }
 
+// Abort makes all operations fail, including those in progress, and does not wait.
+func (d *Drive) Abort() { d.markFailed(errClosed) }
+
 // Close makes all operations fail, including those in progress. It waits only briefly for their
 // system calls, because nothing can interrupt a call on a hanging device.
 func (d *Drive) Close() {
 	hanging := d.Err() != nil
-	d.markFailed(errClosed)
+	d.Abort()
 	for waited := time.Duration(0); !hanging && d.HasPendingSyscall() && waited < closeWait; waited += closePoll {
 		time.Sleep(closePoll)
 	}
@@ -275,14 +340,14 @@ func runWithTimeout[T any](d *Drive, op func() (T, error)) (T, error) {
 	case r := <-done:
 		return r.value, r.err
 	case <-timer.C:
-		d.markFailed(fmt.Errorf("an operation did not return within %s", d.opts.Timeout))
+		d.markFailed(fmt.Errorf("%w within %s", errHanging, d.opts.Timeout))
 	case <-d.failed:
 	}
 	d.cutOff.Store(true)
 	return zero, d.failure
 }
 
-// runOperation is call for an operation without a result.
+// runOperation is runWithTimeout for an operation without a result.
 func (d *Drive) runOperation(op func() error) error {
 	_, err := runWithTimeout(d, func() (struct{}, error) { return struct{}{}, op() })
 	return err
@@ -295,31 +360,17 @@ func (d *Drive) runWriteOperation(op func() error) error {
 
 // failOnWriteError fails the drive if err, the result of a write, is the drive's fault. It returns err.
 func (d *Drive) failOnWriteError(err error) error {
-	if err != nil && !isFull(err) && !isOutOfResources(err) {
+	switch {
+	case IsFull(err):
+		d.setRefusing(true)
+	case err != nil && !isOutOfResources(err):
 		d.markFailed(err)
 	}
 	return err
 }
 
-// ErrBadFile is wrapped by the error for a file that is missing or unreadable on a drive that works.
-var ErrBadFile = errors.New("the file is missing or damaged")
-
-// classifyReadError finds out whether err, the result of reading a file, is the fault of the drive or of
-// that file. In the first case it fails the drive; in the second it wraps ErrBadFile.
-func (d *Drive) classifyReadError(err error) error {
-	if err == nil || isOutOfResources(err) {
-		return err
-	}
-	if err := d.Probe(); err != nil {
-		return err
-	}
-	if errors.Is(err, iofs.ErrPermission) { // the content is intact, and chown makes it readable
-		return err
-	}
-	return fmt.Errorf("%w: %w", ErrBadFile, err)
-}
-
-func isFull(err error) bool { return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) }
+// IsFull reports whether err means that a volume has no space or no inode left, or that a quota is used up.
+func IsFull(err error) bool { return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) }
 
 // isOutOfResources reports whether err means that the process lacks descriptors or memory.
 func isOutOfResources(err error) bool {

@@ -132,3 +132,78 @@ func TestEmptyMountPointIsNeverWritten(t *testing.T) {
 		})
 	}
 }
+
+// TestExchangedDriveIsNoticed: another drive at the path must fail the Drive. Otherwise all blobs would be
+// quarantined as missing files.
+func TestExchangedDriveIsNoticed(t *testing.T) {
+	t.Parallel()
+	for _, readOnly := range []bool{false, true} {
+		mem, m := newDrive(t)
+		d := load(t, mem).Reopen(Options{FS: mem, ReadOnly: readOnly})
+		m.ID ^= 1 << 20
+		if err := writeMarker(mem, testPath, m); err != nil {
+			t.Fatal(err)
+		}
+		err := d.CheckBlobFileSize(storage.SumCID(make([]byte, 100)), 1)
+		if errors.Is(err, ErrBadFile) || d.Err() == nil || !strings.Contains(d.Err().Error(), "the path now has drive") {
+			t.Errorf("read-only %t: got %v; the drive's error is %v", readOnly, err, d.Err())
+		}
+	}
+}
+
+// TestTakenDriveIsNotChanged: after another process has stamped or taken over the drive, each change fails.
+func TestTakenDriveIsNotChanged(t *testing.T) {
+	t.Parallel()
+	cid := storage.SumCID(make([]byte, 100))
+	for name, op := range map[string]func(*Drive) error{
+		"create": func(d *Drive) error { _, _, err := d.CreateStaged(); return err },
+		"commit": func(d *Drive) error { return d.CommitStagedFile(d.BlobPath(cid), storage.SumCID(make([]byte, 101))) },
+		"remove": func(d *Drive) error { return d.Remove(d.BlobPath(cid)) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			mem, _ := newDrive(t)
+			d := load(t, mem)
+			stamps, err := LoadStamps(mem, "")
+			if err := errors.Join(err, durable.WriteFile(mem, d.BlobPath(cid), nil), stamps.Apply(load(t, mem), nil)); err != nil {
+				t.Fatal(err)
+			}
+			err = op(d)
+			if _, gone := mem.Stat(d.BlobPath(cid)); !errors.Is(err, errMarkerChanged) || gone != nil {
+				t.Errorf("got %v; the file: %v", err, gone)
+			}
+		})
+	}
+}
+
+func TestMinFreeChangesWhileInUse(t *testing.T) {
+	t.Parallel()
+	mem, _ := newDrive(t)
+	d := load(t, mem)
+	err := errors.Join(d.UpdateMarker(func(m *Marker) { m.Node = "n1" }), SetMinFree(mem, testPath, 77), d.Probe())
+	if _, _, floor := d.Usage(); err != nil || floor != 77 {
+		t.Errorf("the minimum is %d: %v", floor, err)
+	}
+	if err := d.UpdateMarker(func(m *Marker) { m.Removal = RemovalStarted }); err != nil || load(t, mem).Marker().MinFree != 77 {
+		t.Errorf("the next change of the marker: %v", err)
+	}
+}
+
+// TestStampOfTheMarkerIsKept: stamps that never reach the marker, as in a crash loop, do not push out the one that it has.
+func TestStampOfTheMarkerIsKept(t *testing.T) {
+	t.Parallel()
+	mem, _ := newDrive(t)
+	stamps, err := LoadStamps(mem, "")
+	if err := errors.Join(err, stamps.Apply(load(t, mem), nil)); err != nil {
+		t.Fatal(err)
+	}
+	for range 2 * stampsKept {
+		if _, err := stamps.issue(load(t, mem)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	m := load(t, mem).Marker()
+	if _, issued := stamps.AgeOf(m); !issued || len(stamps.issued[m.ID]) > stampsKept+1 {
+		t.Errorf("issued: %t, with %d stamps", issued, len(stamps.issued[m.ID]))
+	}
+}

@@ -41,6 +41,9 @@ func (d *Drive) newStagingPath() string {
 // CreateStaged creates a file in the staging directory. The caller syncs and closes it, and passes
 // its path to CommitStagedFile or Remove. After a failed write, the caller must not reuse the buffer.
 func (d *Drive) CreateStaged() (vfs.File, string, error) {
+	if err := d.confirmOwner(); err != nil {
+		return nil, "", err
+	}
 	path := d.newStagingPath()
 	f, err := runWithTimeout(d, func() (vfs.File, error) { return d.fs.Create(path, vfs.WriteCategoryUnspecified) })
 	if err != nil {
@@ -118,6 +121,9 @@ func (d *Drive) MayLink() bool { return !d.noLinks.Load() }
 // LinkStaged creates a hard link to a complete, synced file in the staging directory, and returns
 // its path. It fails if the file is on another volume.
 func (d *Drive) LinkStaged(from string) (string, error) {
+	if err := d.confirmOwner(); err != nil {
+		return "", err
+	}
 	path := d.newStagingPath()
 	err := d.runOperation(func() error { return d.fs.Link(from, path) })
 	if err != nil && !errors.Is(err, iofs.ErrNotExist) {
@@ -128,21 +134,35 @@ func (d *Drive) LinkStaged(from string) (string, error) {
 
 // CommitStagedFile gives a staged file the name of its blob, and returns once that name survives power loss.
 func (d *Drive) CommitStagedFile(staged string, cid storage.CID) error {
-	return d.runWriteOperation(func() error {
+	if err := d.confirmOwner(); err != nil {
+		return err
+	}
+	d.written.Store(true)
+	err := d.runOperation(func() error {
 		if err := d.fs.Rename(staged, d.BlobPath(cid)); err != nil || storage.BugEnabled(storage.BugDriveDirUnsynced) {
 			return err
 		}
 		return durable.SyncDir(d.fs, d.shardPath(shardOf(cid)))
 	})
+	if err == nil {
+		d.ForgetBadFile(cid)
+	}
+	return d.classifyShardError(shardOf(cid), err)
 }
+
+// TakeWritten reports whether a blob was added since the last call.
+func (d *Drive) TakeWritten() bool { return d.written.Swap(false) }
 
 // Remove deletes a file, if it exists. Power loss may bring the file back.
 func (d *Drive) Remove(path string) error {
+	if err := d.confirmOwner(); err != nil {
+		return err
+	}
 	err := d.runOperation(func() error { return d.fs.Remove(path) })
 	if errors.Is(err, iofs.ErrNotExist) {
-		err = d.runOperation(d.probe)
+		return d.Probe()
 	}
-	return d.failOnWriteError(err)
+	return d.classifyFileError(err)
 }
 
 // Read opens a file and returns the result of `read` for it. The error wraps ErrBadFile if the file
@@ -156,13 +176,13 @@ func (d *Drive) Read(path string, read func(io.ReaderAt) ([]byte, error)) ([]byt
 		defer func() { _ = f.Close() }()
 		return read(f)
 	})
-	return b, d.classifyReadError(err)
+	return b, d.classifyFileError(err)
 }
 
 // CheckBlobFileSize checks that a blob's file exists and has at least `size` bytes. The error wraps
 // ErrBadFile if the file is at fault.
 func (d *Drive) CheckBlobFileSize(cid storage.CID, size int64) error {
-	return d.classifyReadError(d.runOperation(func() error {
+	return d.classifyFileError(d.runOperation(func() error {
 		info, err := d.fs.Stat(d.BlobPath(cid))
 		if err == nil && info.Size() < size {
 			return fmt.Errorf("%s has %d bytes, and needs %d", d.BlobPath(cid), info.Size(), size)
@@ -173,21 +193,59 @@ func (d *Drive) CheckBlobFileSize(cid storage.CID, size int64) error {
 
 // ListShard returns the CIDs of the files in one shard, and ignores files with other names. It
 // first syncs the directory, because a process that crashed may have left a name that is not durable.
+// The error wraps ErrBadFile if only this directory is at fault.
 func (d *Drive) ListShard(shard int) ([]storage.CID, error) {
 	names, err := runWithTimeout(d, func() ([]string, error) {
-		if err := durable.SyncDir(d.fs, d.shardPath(shard)); err != nil {
-			return nil, err
+		if !d.opts.ReadOnly {
+			if err := durable.SyncDir(d.fs, d.shardPath(shard)); err != nil {
+				return nil, err
+			}
 		}
 		return d.fs.List(d.shardPath(shard))
 	})
 	if err != nil {
-		return nil, d.failOnWriteError(err)
+		return nil, d.classifyShardError(shard, err)
 	}
+	return blobsOfShard(shard, names), nil
+}
+
+func blobsOfShard(shard int, names []string) []storage.CID {
 	cids := make([]storage.CID, 0, len(names))
 	for _, name := range names {
 		if cid, err := storage.ParseCID(name); err == nil && !cid.Inline() && shardOf(cid) == shard {
 			cids = append(cids, cid)
 		}
 	}
-	return cids, nil
+	return cids
+}
+
+// Contents is the number and size of the blobs on a drive.
+type Contents struct {
+	Blobs, Bytes int64
+	Incomplete   bool // a directory could not be listed, so there may be more
+}
+
+// MeasureContents counts a drive's blobs by the names of their files. It changes nothing.
+func (d *Drive) MeasureContents() (c Contents) {
+	for shard := range Shards {
+		d.addShard(&c, shard)
+	}
+	return c
+}
+
+// IsEmpty reports whether the drive is known to have no blob. It changes nothing.
+func (d *Drive) IsEmpty() bool {
+	var c Contents
+	for shard := 0; shard < Shards && c == (Contents{}); shard++ {
+		d.addShard(&c, shard)
+	}
+	return c == Contents{}
+}
+
+func (d *Drive) addShard(c *Contents, shard int) {
+	names, err := runWithTimeout(d, func() ([]string, error) { return d.fs.List(d.shardPath(shard)) })
+	c.Incomplete = c.Incomplete || err != nil && !errors.Is(err, iofs.ErrNotExist)
+	for _, cid := range blobsOfShard(shard, names) {
+		c.Blobs, c.Bytes = c.Blobs+1, c.Bytes+cid.Size()
+	}
 }

@@ -1,6 +1,7 @@
 package drive
 
 import (
+	"cmp"
 	"crypto/rand"
 	"encoding/binary"
 	"encoding/json"
@@ -64,11 +65,35 @@ const (
 type Marker struct {
 	Format int `json:"format"`
 	ID     ID  `json:"id"`
-	// Cluster and Node are empty until a node claims the drive.
-	Cluster string         `json:"cluster_id,omitempty"`
-	Node    storage.NodeID `json:"node_id,omitempty"`
-	MinFree int64          `json:"min_free_bytes,omitempty"` // 0: DefaultMinFreePercent of the volume
-	Removal Removal        `json:"removal,omitempty"`
+	// Node is empty until a node claims the drive. After a takeover, Cluster and FormerNode name the previous owner.
+	Cluster    string         `json:"cluster_id,omitempty"`
+	Node       storage.NodeID `json:"node_id,omitempty"`
+	FormerNode storage.NodeID `json:"former_node_id,omitempty"`
+	MinFree    int64          `json:"min_free_bytes,omitempty"` // 0: DefaultMinFreePercent of the volume
+	Removal    Removal        `json:"removal,omitempty"`
+	// Stamp and DataDir identify the data directory that used the drive last. Version 1.1.0 wrote neither.
+	Stamp   Stamp  `json:"stamp,omitzero"`
+	DataDir string `json:"data_dir,omitempty"`
+	// ProtectedFor names a former owner whose blobs may be on the drive. While it is set, no blob is deleted.
+	ProtectedFor string `json:"protected_for,omitempty"`
+}
+
+// Claimed reports whether a node counts on the drive.
+func (m Marker) Claimed() bool { return m.Node != "" && m.Removal != RemovalFinished }
+
+// DescribeOwner names the node that has claimed the drive, for a message.
+func (m Marker) DescribeOwner() string {
+	owner := fmt.Sprintf("node %s of cluster %s", m.Node, m.Cluster)
+	if m.DataDir != "" {
+		owner += ", whose data directory was " + m.DataDir
+	}
+	return owner
+}
+
+// sameOwner reports whether two markers differ at most in MinFree, which the operator may change while a node runs.
+func (m Marker) sameOwner(other Marker) bool {
+	other.MinFree = m.MinFree
+	return m == other
 }
 
 // errBadMarker is wrapped by the error for a marker that was read but can't be understood.
@@ -100,11 +125,32 @@ func writeMarker(fs vfs.FS, path string, m Marker) error {
 	return durable.WriteFile(fs, fs.PathJoin(path, MarkerFile), append(b, '\n'))
 }
 
+// withMarkerLock runs op, which reads and writes the marker, while no other process does.
+func withMarkerLock(fs vfs.FS, path string, op func() error) error {
+	lock, err := fs.Lock(fs.PathJoin(path, claimLockFile))
+	if err != nil {
+		return fmt.Errorf("lock the marker: %w", err)
+	}
+	return errors.Join(op(), lock.Close())
+}
+
+// SetMinFree changes a drive's minimum free space and nothing else, so its node may be running.
+func SetMinFree(fs vfs.FS, path string, bytes int64) error {
+	return storage.Wrap("drive.SetMinFree", storage.KindInternal, withMarkerLock(fs, path, func() error {
+		m, err := ReadMarker(fs, path)
+		if err != nil {
+			return err
+		}
+		m.MinFree = bytes
+		return writeMarker(fs, path, m)
+	}))
+}
+
 // AddOptions are the options of [Add].
 type AddOptions struct {
 	MinFree int64 // bytes that must stay free; 0: unchanged, or the default for a new drive
 	// TakeOver releases a drive from the node that has claimed it, and replaces a damaged marker.
-	// The next node that lists the path adopts its blobs.
+	// The next node that lists the path adopts its blobs, and protects them if they may be another cluster's.
 	TakeOver bool
 }
 
@@ -130,13 +176,14 @@ func Add(fs vfs.FS, path string, o AddOptions) (Marker, error) {
 		}
 	case err != nil:
 		return Marker{}, storage.E(op, storage.KindInternal, err)
-	case old.Node != "" && old.Removal != RemovalFinished && !o.TakeOver:
+	case old.Claimed() && !o.TakeOver:
 		return Marker{}, &storage.Error{
 			Op: op, Kind: storage.KindConflict,
 			Text: fmt.Sprintf("%s is already a drive of node %s: use --take-over only if that node will never use it again", path, old.Node),
 		}
 	}
-	m := Marker{Format: markerFormat, ID: old.ID, MinFree: old.MinFree}
+	m := old
+	m.Format, m.Node, m.FormerNode, m.Removal = markerFormat, "", cmp.Or(old.Node, old.FormerNode), ""
 	if o.MinFree > 0 {
 		m.MinFree = o.MinFree
 	}

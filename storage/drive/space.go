@@ -2,6 +2,7 @@ package drive
 
 import (
 	"errors"
+	"fmt"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -13,12 +14,16 @@ const DefaultMinFreePercent = 2
 
 const (
 	usageTTL = time.Second
+	// refusalTTL is how long a drive counts as full after a write has found no space. The free bytes do
+	// not show a lack of inodes or a quota, so only another write can tell that there is room again.
+	refusalTTL = time.Minute
 	// unlimitedRoom is the room on a file system that does not report its usage.
 	unlimitedRoom = 1 << 50
 )
 
 // MeasureUsage asks the file system for the drive's free space.
 func (d *Drive) MeasureUsage() {
+	d.RetestIfRefusing(refusalTTL)
 	usage, err := runWithTimeout(d, func() (vfs.DiskUsage, error) { return d.fs.GetDiskUsage(d.blobDir()) })
 	if err != nil && !errors.Is(err, vfs.ErrUnsupported) {
 		_ = d.failOnWriteError(err) // the next operation returns the failure
@@ -27,6 +32,32 @@ func (d *Drive) MeasureUsage() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.usage, d.measured = usage, time.Now()
+}
+
+func (d *Drive) setRefusing(refusing bool) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.refused = (time.Time{}); refusing {
+		d.refused = time.Now()
+	}
+}
+
+// RetestIfRefusing tests a write if the last one found no space, at least the given time ago.
+func (d *Drive) RetestIfRefusing(after time.Duration) {
+	d.mu.Lock()
+	due := !d.refused.IsZero() && time.Since(d.refused) >= after
+	d.mu.Unlock()
+	if due {
+		_ = d.Probe() // the next operation returns a failure
+	}
+}
+
+// Volume describes the drive's file system as of Prepare. If it differs from that of an earlier period
+// of use, the files may have been copied to another volume.
+func (d *Drive) Volume() string {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return fmt.Sprintf("%s/%d", d.device, d.usage.TotalBytes)
 }
 
 // RefreshUsage calls MeasureUsage unless the last measurement is recent.
@@ -40,10 +71,14 @@ func (d *Drive) RefreshUsage() {
 }
 
 // Usage returns the free and total bytes of the last measurement, and the bytes that must stay free.
+// A drive that refuses writes for lack of space has no free bytes.
 func (d *Drive) Usage() (free, total, floor int64) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return int64(d.usage.AvailBytes), int64(d.usage.TotalBytes), d.minFreeBytes()
+	if d.refused.IsZero() {
+		free = int64(d.usage.AvailBytes)
+	}
+	return free, int64(d.usage.TotalBytes), d.minFreeBytes()
 }
 
 // minFreeBytes returns the bytes that must stay free. The caller holds d.mu.
@@ -58,6 +93,9 @@ func (d *Drive) minFreeBytes() int64 {
 func (d *Drive) AvailableBytes() int64 {
 	d.mu.Lock()
 	defer d.mu.Unlock()
+	if !d.refused.IsZero() {
+		return -1
+	}
 	if d.usage.TotalBytes == 0 {
 		return unlimitedRoom
 	}
