@@ -3,76 +3,325 @@ package blob
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
 	"sync"
+	"time"
 
 	"ringbin/storage"
 	"ringbin/storage/drive"
 )
 
-// savedDrives is the name of the saved value that lists the known drives.
-const savedDrives = "drives"
-
-// Membership is what a store must know about its node to claim drives.
-type Membership struct {
-	Cluster    string
-	Node       storage.NodeID
-	WasRemoved func(storage.NodeID) bool // whether the cluster has removed a node for good
+// attempt is one look at a path whose drive is out of service.
+type attempt struct {
+	slot    *driveSlot
+	drive   *drive.Drive
+	verdict verdict
+	age     drive.Age
+	atHome  bool // the database has this path for the drive
+	// readable is true if the drive may serve reads although it stays out of service.
+	readable bool
+	stop     func() bool // reports false if the context has ended, and has closed the drive
 }
 
 // openDrives attaches the drives that already belong to the store. It also looks for known drives at
 // their last paths, so that a forgotten option does not lose their blobs.
 func (s *Store) openDrives() error {
-	saved, err := s.SavedValue(savedDrives)
-	if err == nil && saved == nil && s.old != nil {
-		saved, _ = s.old.SavedValue(savedDrives) // the replaced database may have lost the list
-	}
-	if err != nil {
+	var err error
+	if s.stamps, err = drive.LoadStamps(s.opts.DriveFS, s.opts.DataDir); err != nil {
 		return err
 	}
-	ds := &s.drives
-	if json.Unmarshal(saved, &ds.known) != nil {
-		ds.known = nil // the drives are recognized by their markers, and scanned again
-	}
-	for i := range ds.known {
-		ds.known[i].Scanned = ds.known[i].Scanned && s.old == nil
-	}
-	addSlot := func(path string, listed bool) {
-		ds.mu.Lock()
-		defer ds.mu.Unlock()
-		if !slices.ContainsFunc(ds.slots, func(slot *driveSlot) bool { return slot.path == path }) {
-			ds.slots = append(ds.slots, &driveSlot{path: path, listed: listed})
-		}
+	if err := s.loadKnownDrives(); err != nil {
+		return err
 	}
 	for _, path := range s.opts.Drives {
-		addSlot(path, true)
+		s.drives.addSlot(path, true)
 	}
 	s.attachDrives(context.Background(), nil)
-	for _, k := range ds.known {
-		addSlot(k.Path, false)
+	for _, k := range s.drives.copyOfKnown() {
+		if k.Removal != drive.RemovalFinished {
+			s.drives.addSlot(k.Path, false)
+		}
 	}
 	s.attachDrives(context.Background(), nil)
-	if err := s.saveScannedDrives(nil); err != nil || len(ds.activeDrivesMatching(anySlot)) == 0 || s.opts.ReadOnly {
+	if err := s.saveScannedDrives(nil); err != nil || len(s.drives.activeDrivesMatching(anySlot)) == 0 || s.opts.ReadOnly {
 		return err
 	}
 	return s.EnableIndex() // the database is new, but the node has claimed a drive before
 }
 
-// saveScannedDrives records that the given drives, and no others, need no scan at the next start.
-func (s *Store) saveScannedDrives(drives []*drive.Drive) error {
-	return s.editKnownDrives(func(known []knownDrive) []knownDrive {
-		for i := range known {
-			known[i].Scanned = slices.ContainsFunc(drives, func(d *drive.Drive) bool { return d.ID() == known[i].ID })
-		}
-		return known
+// attachDrives tries all paths that are out of service, concurrently. If m is nil, it claims no
+// drive, and tries each path only once.
+func (s *Store) attachDrives(ctx context.Context, m *Membership) {
+	attempts := s.beginAttempts(ctx, m)
+	var wg sync.WaitGroup
+	for _, a := range attempts {
+		wg.Go(func() { s.inspectDrive(a, m) })
+	}
+	wg.Wait()
+	// Of a drive and its clones, the one that the node has written last comes first, and is used.
+	slices.SortStableFunc(attempts, func(a, b *attempt) int {
+		return cmp.Or(cmp.Compare(a.age.Periods, b.age.Periods), cmp.Compare(a.age.Counts, b.age.Counts), compareBools(b.atHome, a.atHome))
 	})
+	byID := map[drive.ID][]*attempt{}
+	for _, a := range attempts {
+		byID[a.drive.ID()] = append(byID[a.drive.ID()], a)
+	}
+	for _, clones := range byID {
+		wg.Go(func() {
+			for _, a := range clones {
+				if a.verdict.state.InService() {
+					s.takeDrive(a, m)
+				}
+				s.recordAttempt(a)
+			}
+		})
+	}
+	wg.Wait()
+}
+
+func compareBools(a, b bool) int {
+	switch {
+	case a == b:
+		return 0
+	case a:
+		return 1
+	}
+	return -1
+}
+
+func (s *Store) driveOptions(readOnly bool) drive.Options {
+	return drive.Options{FS: s.opts.DriveFS, Timeout: s.opts.DriveTimeout, ReadOnly: readOnly, OnFail: s.disableFailedDrive}
+}
+
+// beginAttempts reserves the slots that are due for an attempt.
+func (s *Store) beginAttempts(ctx context.Context, m *Membership) []*attempt {
+	s.drives.mu.Lock()
+	defer s.drives.mu.Unlock()
+	var attempts []*attempt
+	for _, slot := range s.drives.slots {
+		if slot.state.InService() || slot.checking || slot.handle != nil && (m == nil || slot.handle.HasPendingSyscall() || time.Now().Before(slot.retryAt)) {
+			continue
+		}
+		d := drive.New(slot.path, s.driveOptions(s.opts.ReadOnly))
+		slot.handle, slot.checking = d, true
+		attempts = append(attempts, &attempt{slot: slot, drive: d, stop: context.AfterFunc(ctx, d.Close)})
+	}
+	return attempts
+}
+
+// inspectDrive finds out what is at a path and judges it. It changes nothing there.
+func (s *Store) inspectDrive(a *attempt, m *Membership) {
+	d := a.drive
+	if err := d.LoadMarker(); isNotExist(err) {
+		a.verdict = verdict{state: storage.DriveMissing, reason: "the path has no " + drive.MarkerFile}
+		return
+	} else if err != nil {
+		a.fail(err)
+		return
+	}
+	if other := s.drives.activeDrive(d.ID()); other != nil && !s.drives.isClone(a.slot) {
+		_ = other.Probe() // if the drive has moved here, this takes it out of service at its old path
+	}
+	e := encounter{marker: d.Marker(), listed: a.slot.listed, self: s.opts.Node, member: m, offline: s.opts.ReadOnly}
+	e.known, _ = s.drives.lookUpKnown(d.ID())
+	a.age, e.issued = s.stamps.AgeOf(e.marker)
+	a.atHome = e.known.Path == a.slot.path
+	if e.namesSelf() && !e.offline {
+		var err error
+		if e.other, err = d.FindOtherOwner(s.opts.DataDir); err != nil {
+			a.fail(fmt.Errorf("look at the data directory %s, which its marker names: %w", e.marker.DataDir, err))
+			return
+		}
+	}
+	a.verdict = e.judge()
+	if a.verdict.state == storage.DriveWaiting {
+		d.MeasureUsage()
+	}
+}
+
+func (a *attempt) fail(err error) {
+	a.verdict.state, a.verdict.reason = storage.DriveFailed, err.Error()
+}
+
+// takeDrive prepares a drive that the store may use. If that fails, it changes the verdict.
+func (s *Store) takeDrive(a *attempt, m *Membership) {
+	a.readable = true
+	if inUseAt := s.drives.releaseOrFindRival(a.slot, a.drive.ID()); inUseAt != "" {
+		a.verdict = cloneVerdict(inUseAt)
+		return
+	}
+	var err error
+	if a.verdict.writable {
+		err = s.stampAtAttach(a, m)
+	} else if !a.drive.ReadOnly() {
+		a.drive = a.drive.Reopen(s.driveOptions(true))
+		s.drives.setHandle(a.slot, a.drive)
+	}
+	if err == nil {
+		err = a.drive.Prepare()
+	}
+	if err != nil {
+		a.readable = a.drive.MayBeReadable()
+		a.fail(err)
+	}
+}
+
+// stampAtAttach begins a period of use. From then on, other copies of the data directory leave the drive alone.
+func (s *Store) stampAtAttach(a *attempt, m *Membership) error {
+	d, v := a.drive, &a.verdict
+	if err := d.Probe(); err != nil { // so that the attempts on a read-only drive issue no stamps
+		return err
+	}
+	if v.protectFor != "" && (d.IsEmpty() || storage.BugEnabled(storage.BugFoundBesideDrives)) {
+		v.protectFor = ""
+	}
+	if s.drives.wasForgotten(a.slot, d.ID()) { // it has recovered, so its blobs can be moved after all
+		v.state = storage.DriveRemoving
+	}
+	err := s.stamps.Apply(d, func(marker *drive.Marker) {
+		if v.claim {
+			marker.Cluster, marker.Node, marker.FormerNode, marker.Removal = m.Cluster, m.Node, "", ""
+		}
+		if v.state == storage.DriveRemoving {
+			marker.Removal = drive.RemovalStarted
+		}
+		marker.ProtectedFor = cmp.Or(marker.ProtectedFor, v.protectFor)
+	})
+	if drive.IsFull(err) && !v.claim && v.protectFor == "" {
+		return nil // the drive must serve and erase blobs to get room; it is stamped after its next write
+	}
+	return err
+}
+
+// recordAttempt stores the result of an attempt. A drive enters service only after the database knows it.
+func (s *Store) recordAttempt(a *attempt) {
+	ds, slot, d := &s.drives, a.slot, a.drive
+	if !a.stop() {
+		ds.mu.Lock()
+		defer ds.mu.Unlock()
+		slot.checking = false
+		return
+	}
+	ds.changing.Lock()
+	defer ds.changing.Unlock()
+	if other := ds.activeDrive(d.ID()); other != nil && a.verdict.state.InService() { // a concurrent attempt has won
+		a.verdict = cloneVerdict(other.Path())
+	}
+	scanned, err := s.updateKnownDrives(a)
+	if err != nil {
+		a.fail(err)
+	}
+	ds.mu.Lock()
+	if a.verdict.state.InService() && d.Err() != nil { // disableFailedDrive has ignored the failure
+		a.fail(d.Err())
+	}
+	v := a.verdict
+	slot.checking = false
+	if slot.state == storage.DriveRemoved && (v.state == storage.DriveMissing || v.state == storage.DriveFailed || v.conflict == storage.ConflictClone) {
+		ds.mu.Unlock()
+		return
+	}
+	changed := slot.setState(v.state, v.reason) || slot.conflict != v.conflict
+	if slot.conflict, slot.scan = v.conflict, scanNeeded; scanned {
+		slot.scan = scanDone
+	}
+	newReader := slot.updateReader(a, s.driveOptions(true))
+	ds.mu.Unlock()
+	if changed {
+		s.onDriveStateChange(slot.path, v.state, v.reason)
+	} else if newReader {
+		s.notifyDriveChange() // it may have the only copies
+	}
+}
+
+// isOwn reports whether the path has one of the store's drives, even if that only serves reads.
+func (a *attempt) isOwn() bool { return a.readable && a.verdict.conflict == "" && !a.verdict.claim }
+
+// updateReader gives a slot a read-only handle for the drive of an attempt, or takes it away. It reports
+// whether the handle is new. The caller holds the set's mutex.
+func (slot *driveSlot) updateReader(a *attempt, o drive.Options) bool {
+	old := slot.reader
+	switch {
+	case old != nil && old.Err() != nil && old.HasPendingSyscall() && !a.verdict.state.InService(): // reads would hang again
+		return false
+	case old != nil && old.Err() == nil && a.readable && old.ID() == a.drive.ID():
+		if a.verdict.state.InService() {
+			old.ForgetFaults()
+		}
+		return false
+	case old != nil:
+		old.Abort()
+	}
+	if slot.reader = nil; a.readable {
+		slot.reader = a.drive.Reopen(o)
+	}
+	return a.readable
+}
+
+// A drive that fails soon after it has entered service is tried less and less often, because each return costs a scan.
+const (
+	quickFailure    = 10 * time.Second
+	failureRetryMin = 10 * time.Second
+	failureRetryMax = 5 * time.Minute
+)
+
+// disableFailedDrive takes a drive that has failed out of service. Its blobs then count as missing.
+func (s *Store) disableFailedDrive(d *drive.Drive) {
+	state := storage.DriveFailed
+	if isNotExist(d.Err()) {
+		state = storage.DriveMissing
+	}
+	s.drives.mu.Lock()
+	i := slices.IndexFunc(s.drives.slots, func(slot *driveSlot) bool { return slot.handle == d && slot.state.InService() })
+	if i >= 0 {
+		slot := s.drives.slots[i]
+		if state == storage.DriveFailed && time.Since(slot.since) < quickFailure {
+			slot.retryAt = time.Now().Add(slot.retryPause)
+			slot.retryPause = min(max(2*slot.retryPause, failureRetryMin), failureRetryMax)
+		} else {
+			slot.retryPause = 0
+		}
+		slot.setState(state, d.Err().Error())
+		if !d.MayBeReadable() {
+			slot.reader.Abort()
+		}
+	}
+	s.drives.mu.Unlock()
+	if i >= 0 {
+		s.onDriveStateChange(d.Path(), state, d.Err().Error())
+	}
+}
+
+// onDriveStateChange logs a drive's new state, and starts the work that may follow from it.
+func (s *Store) onDriveStateChange(path string, state storage.DriveState, reason string) {
+	switch {
+	case reason == "":
+		s.logger.Info("drive", "drive", path, "state", string(state))
+	case state.InService():
+		s.logger.Warn("a drive is only read", "drive", path, "state", string(state), "reason", reason)
+	default:
+		s.logger.Error("a drive is out of service", "drive", path, "state", string(state), "reason", reason)
+	}
+	s.scheduleMaintenance()
+	s.notifyDriveChange()
+}
+
+func (s *Store) notifyDriveChange() {
+	if s.opts.OnDriveChange != nil {
+		s.opts.OnDriveChange()
+	}
 }
 
 // ProbeDrives tests every drive in service, which wakes it, and takes it out of service if it is gone.
+// The next AttachAndRefreshDrives tries all others, even those that keep failing.
 func (s *Store) ProbeDrives() {
+	s.drives.mu.Lock()
+	for _, slot := range s.drives.slots {
+		slot.retryAt = time.Time{}
+	}
+	s.drives.mu.Unlock()
 	var wg sync.WaitGroup
 	for _, d := range s.drives.activeDrivesMatching(anySlot) {
 		wg.Go(func() {
@@ -85,7 +334,7 @@ func (s *Store) ProbeDrives() {
 }
 
 // AttachAndRefreshDrives looks at each path whose drive is out of service. It claims new drives, and takes back
-// those that have returned. It measures the free space of the others only if a blob was written since the
+// those that have returned. It measures and stamps the others only if a blob was written since the
 // last call, so idle drives get no I/O. The index must be enabled.
 func (s *Store) AttachAndRefreshDrives(ctx context.Context, m Membership) {
 	if !s.index.enabled.Load() {
@@ -93,303 +342,65 @@ func (s *Store) AttachAndRefreshDrives(ctx context.Context, m Membership) {
 	}
 	s.attachDrives(ctx, &m)
 	written := s.drives.written.Swap(false)
-	for _, d := range s.drives.activeDrivesMatching(anySlot) {
-		if written {
-			d.RefreshUsage()
-		}
-		if marker := d.Marker(); marker.Node == m.Node && marker.Cluster == m.Cluster {
-			continue
-		}
-		err := d.UpdateMarker(func(marker *drive.Marker) { marker.Cluster, marker.Node = m.Cluster, m.Node })
-		if err == nil {
-			err = s.editKnownDrives(func(known []knownDrive) []knownDrive {
-				if i := slices.IndexFunc(known, func(k knownDrive) bool { return k.ID == d.ID() }); i >= 0 {
-					known[i].Node = m.Node
-				}
-				return known
-			})
-		}
-		if err != nil {
-			s.logger.Warn("cannot record the node's new id on a drive", "drive", d.Path(), "err", err)
-		}
-	}
-}
-
-// attachDrives tries all paths that are out of service, concurrently. If m is nil, it claims no
-// drive, and tries each path only once.
-func (s *Store) attachDrives(ctx context.Context, m *Membership) {
 	var wg sync.WaitGroup
-	defer wg.Wait()
-	s.drives.mu.Lock()
-	defer s.drives.mu.Unlock()
-	for _, slot := range s.drives.slots {
-		if slot.state.InService() || slot.checking || slot.handle != nil && (m == nil || slot.handle.HasPendingSyscall()) {
-			continue
-		}
-		d := drive.New(slot.path, drive.Options{FS: s.opts.DriveFS, Timeout: s.opts.DriveTimeout, ReadOnly: s.opts.ReadOnly, OnFail: s.disableFailedDrive})
-		slot.handle, slot.checking = d, true
+	for _, d := range s.drives.activeDrivesMatching(isWritable) {
 		wg.Go(func() {
-			stop := context.AfterFunc(ctx, d.Close)
-			state, err := s.prepareDrive(slot, d, m)
-			if stop() {
-				s.recordAttachResult(slot, d, state, err)
-				return
+			if written {
+				d.RefreshUsage()
 			}
-			s.drives.mu.Lock()
-			defer s.drives.mu.Unlock()
-			slot.checking = false
+			if err := errors.Join(s.recordNewIdentity(d, m), s.stampIfWritten(d)); err != nil {
+				s.logger.Warn("cannot update the marker of a drive", "drive", d.Path(), "err", err)
+			}
 		})
 	}
+	wg.Wait()
 }
 
-// prepareDrive finds out what is at a slot's path, and prepares the drive if the store may use it. If the
-// resulting state is out of service, the error is the reason.
-func (s *Store) prepareDrive(slot *driveSlot, d *drive.Drive, m *Membership) (storage.DriveState, error) {
-	err := d.LoadMarker()
-	if isNotExist(err) {
-		return storage.DriveMissing, fmt.Errorf("the path has no %s", drive.MarkerFile)
+// recordNewIdentity writes the node's id and cluster into a drive's marker, if a rejoin has changed them.
+func (s *Store) recordNewIdentity(d *drive.Drive, m Membership) error {
+	old := d.Marker()
+	if old.Node == m.Node && old.Cluster == m.Cluster {
+		return nil
 	}
-	if err != nil {
-		return storage.DriveFailed, err
-	}
-	marker := d.Marker()
-	if other := s.drives.activeDrive(marker.ID); other != nil {
-		_ = other.Probe() // if the drive has moved here, this takes it out of service at its old path
-	}
-	known, _ := s.drives.lookUpKnown(marker.ID)
-	ours := marker.Node != "" && (marker.Node == s.opts.Node || marker.Node == known.Node)
-	switch {
-	case marker.Removal == drive.RemovalFinished:
-		return storage.DriveRemoved, nil
-	case s.drives.isInUseAtOtherPath(slot, marker.ID):
-		return storage.DriveFailed, fmt.Errorf("drive %s is still in use at another path", marker.ID)
-	case ours:
-	case m == nil && (marker.Node == "" || !s.opts.ReadOnly):
-		d.MeasureUsage()
-		return storage.DriveWaiting, nil
-	case m == nil, marker.Node != "" && (marker.Cluster != m.Cluster || !m.WasRemoved(marker.Node)):
-		return storage.DriveForeign, fmt.Errorf("it belongs to node %s of cluster %s", marker.Node, marker.Cluster)
-	default:
-		if err := d.UpdateMarker(func(marker *drive.Marker) { marker.Cluster, marker.Node = m.Cluster, m.Node }); err != nil {
-			return storage.DriveFailed, err
+	protect := old.Cluster != m.Cluster && !d.IsEmpty()
+	err := s.stamps.Apply(d, func(marker *drive.Marker) {
+		if marker.Cluster, marker.Node = m.Cluster, m.Node; protect {
+			marker.ProtectedFor = cmp.Or(marker.ProtectedFor, "cluster "+old.Cluster)
 		}
-	}
-	return s.prepareOwnDrive(slot, d)
-}
-
-func (s *Store) prepareOwnDrive(slot *driveSlot, d *drive.Drive) (storage.DriveState, error) {
-	err := d.Prepare()
-	s.drives.mu.Lock()
-	forgotten := slot.forgotten == d.ID()
-	s.drives.mu.Unlock()
-	if err == nil && forgotten { // it has recovered, so its blobs can be moved after all
-		err = d.UpdateMarker(func(marker *drive.Marker) { marker.Removal = drive.RemovalStarted })
-	}
-	switch {
-	case err != nil:
-		if !d.HasPendingSyscall() { // otherwise it hangs, and so would reads
-			s.openFailedDriveReadOnly(slot, d.ID())
-		}
-		return storage.DriveFailed, err
-	case d.Marker().Removal == drive.RemovalStarted:
-		return storage.DriveRemoving, nil
-	}
-	return storage.DriveOK, nil
-}
-
-// isInUseAtOtherPath reports whether a drive is in service, or has a hanging operation, at another path than this
-// slot's.
-func (ds *driveSet) isInUseAtOtherPath(slot *driveSlot, id drive.ID) bool {
-	ds.mu.Lock()
-	defer ds.mu.Unlock()
-	return slices.ContainsFunc(ds.slots, func(other *driveSlot) bool {
-		return other != slot && !other.checking && other.handle != nil && other.handle.ID() == id && (other.state.InService() || other.handle.HasPendingSyscall())
 	})
-}
-
-// recordAttachResult stores the result of prepareDrive. A drive enters service only after the database knows it.
-func (s *Store) recordAttachResult(slot *driveSlot, d *drive.Drive, state storage.DriveState, cause error) {
-	ds := &s.drives
-	ds.changing.Lock()
-	defer ds.changing.Unlock()
-	if state.InService() && ds.activeDrive(d.ID()) != nil {
-		state, cause = storage.DriveFailed, fmt.Errorf("drive %s is in use at another path", d.ID())
-	}
-	scanned, err := s.updateKnownDriveAfterAttach(slot, d, state)
 	if err != nil {
-		state, cause = storage.DriveFailed, err
-	}
-	ds.mu.Lock()
-	if state.InService() && d.Err() != nil { // disableFailedDrive has ignored the failure
-		state, cause = storage.DriveFailed, d.Err()
-	}
-	slot.checking = false
-	if slot.state == storage.DriveRemoved && (state == storage.DriveMissing || state == storage.DriveFailed) {
-		ds.mu.Unlock()
-		return
-	}
-	reason := ""
-	if cause != nil {
-		reason = cause.Error()
-	}
-	changed := slot.setState(state, reason)
-	if slot.scan = scanNeeded; scanned {
-		slot.scan = scanDone
-	}
-	ds.mu.Unlock()
-	if changed {
-		s.onDriveStateChange(slot.path, state, reason)
-	}
-}
-
-// updateKnownDriveAfterAttach updates the known drives after an attempt to attach one, and reports whether the drive
-// needs no scan. The caller holds s.drives.changing.
-func (s *Store) updateKnownDriveAfterAttach(slot *driveSlot, d *drive.Drive, state storage.DriveState) (scanned bool, err error) {
-	s.drives.mu.Lock()
-	known := slices.Clone(s.drives.known)
-	wasOut := slot.state != ""
-	s.drives.mu.Unlock()
-	switch {
-	case state.InService():
-		k, _ := s.drives.lookUpKnown(d.ID())
-		scanned = k.Scanned && !wasOut
-		// The drive that was at this path before is replaced. If it returns, its files are adopted.
-		known = slices.DeleteFunc(known, func(k knownDrive) bool { return k.ID == d.ID() || k.Path == slot.path })
-		known = append(known, knownDrive{ID: d.ID(), Path: slot.path, Node: d.Marker().Node})
-	case state == storage.DriveRemoved:
-		known = slices.DeleteFunc(known, func(k knownDrive) bool { return k.ID == d.ID() })
-	}
-	return scanned, s.saveKnownDrives(known)
-}
-
-// saveKnownDrives replaces the list of known drives durably. The caller holds s.drives.changing.
-func (s *Store) saveKnownDrives(known []knownDrive) error {
-	slices.SortFunc(known, func(a, b knownDrive) int { return cmp.Compare(a.ID, b.ID) })
-	s.drives.mu.Lock()
-	same := slices.Equal(known, s.drives.known)
-	s.drives.mu.Unlock()
-	if !same && !s.opts.ReadOnly {
-		b, err := json.Marshal(known)
-		if err == nil {
-			err = s.writeSavedValue(savedDrives, b, s.sync)
-		}
-		if err != nil {
-			return err
-		}
-	}
-	s.drives.mu.Lock()
-	defer s.drives.mu.Unlock()
-	s.drives.known = known
-	return nil
-}
-
-// editKnownDrives changes the list of known drives durably.
-func (s *Store) editKnownDrives(edit func([]knownDrive) []knownDrive) error {
-	s.drives.changing.Lock()
-	defer s.drives.changing.Unlock()
-	s.drives.mu.Lock()
-	known := slices.Clone(s.drives.known)
-	s.drives.mu.Unlock()
-	return s.saveKnownDrives(edit(known))
-}
-
-// disableFailedDrive takes a drive that has failed out of service. Its blobs then count as missing.
-func (s *Store) disableFailedDrive(d *drive.Drive) {
-	state := storage.DriveFailed
-	if isNotExist(d.Err()) {
-		state = storage.DriveMissing
-	}
-	s.drives.mu.Lock()
-	i := slices.IndexFunc(s.drives.slots, func(slot *driveSlot) bool { return slot.handle == d && slot.state.InService() })
-	if i >= 0 {
-		s.drives.slots[i].setState(state, d.Err().Error())
-	}
-	s.drives.mu.Unlock()
-	if i >= 0 {
-		s.onDriveStateChange(d.Path(), state, d.Err().Error())
-	}
-}
-
-// onDriveStateChange logs a drive's new state, and starts the work that may follow from it.
-func (s *Store) onDriveStateChange(path string, state storage.DriveState, reason string) {
-	if reason == "" {
-		s.logger.Info("drive", "drive", path, "state", string(state))
-	} else {
-		s.logger.Error("a drive is out of service", "drive", path, "state", string(state), "reason", reason)
-	}
-	s.scheduleMaintenance()
-	if s.opts.OnDriveChange != nil {
-		s.opts.OnDriveChange()
-	}
-}
-
-// RemoveDrive starts moving all blobs off the drive at a path, to the other drives or, if there are
-// none, to the data directory. [Store.Drives] shows the progress. If the drive is out of service, the
-// store stops expecting it, and relies on repair for its blobs. The error is KindNotFound for an unknown path.
-func (s *Store) RemoveDrive(path string) error {
-	const op = "blob.RemoveDrive"
-	ds := &s.drives
-	ds.mu.Lock()
-	i := slices.IndexFunc(ds.slots, func(slot *driveSlot) bool { return slot.path == path })
-	if i < 0 {
-		ds.mu.Unlock()
-		return &storage.Error{Op: op, Kind: storage.KindNotFound, Text: fmt.Sprintf("the node has no drive at %s: see \"ringbin drive list\"", path)}
-	}
-	slot := ds.slots[i]
-	d, state := slot.handle, slot.state
-	ds.mu.Unlock()
-	var err error
-	if state.InService() {
-		err = s.setDriveRemovalStage(d, drive.RemovalStarted, storage.DriveRemoving)
-	} else {
-		err = s.forgetDrive(slot)
-	}
-	return storage.Wrap(op, storage.KindInternal, err)
-}
-
-// setDriveRemovalStage records a stage of a removal in the drive's marker, and then in its slot.
-func (s *Store) setDriveRemovalStage(d *drive.Drive, stage drive.Removal, state storage.DriveState) error {
-	if err := d.UpdateMarker(func(m *drive.Marker) { m.Removal = stage }); err != nil {
 		return err
 	}
-	s.drives.mu.Lock()
-	slot := s.drives.slotOf(d.ID())
-	changed := slot != nil && slot.handle == d && slot.setState(state, "")
-	s.drives.mu.Unlock()
-	if changed {
-		s.onDriveStateChange(d.Path(), state, "")
-	}
-	return nil
+	s.setScanStage(d, scanNeeded) // for the files that could not be deleted until now
+	return s.editKnownDrive(d.ID(), func(k *knownDrive) { k.Node = m.Node })
 }
 
-// forgetDrive removes a drive that is out of service.
-func (s *Store) forgetDrive(slot *driveSlot) error {
-	var returned bool
-	err := s.editKnownDrives(func(known []knownDrive) []knownDrive {
-		s.drives.mu.Lock()
-		defer s.drives.mu.Unlock()
-		if returned = slot.state.InService(); returned {
-			return known
-		}
-		slot.setState(storage.DriveRemoved, "")
-		i := slices.IndexFunc(known, func(k knownDrive) bool { return k.Path == slot.path })
-		if i < 0 {
-			return known
-		}
-		slot.forgotten = known[i].ID
-		return slices.Delete(known, i, i+1)
-	})
-	if returned {
-		return errors.New("the drive has just returned to service: repeat the command")
+// stampIfWritten stamps a drive that has new blobs, so that a copy of the data directory from before
+// these blobs does not take them for garbage.
+func (s *Store) stampIfWritten(d *drive.Drive) error {
+	if !d.TakeWritten() {
+		return nil
 	}
-	s.onDriveStateChange(slot.path, storage.DriveRemoved, "")
-	return err
+	return s.stamps.Apply(d, nil)
 }
+
+// lastStampWait is how long a shutdown waits for the stamps of drives that have new blobs.
+const lastStampWait = time.Second
 
 // CloseDrives makes all operations on drives fail, including those in progress. A node calls it
 // before it waits for its goroutines, so that a hanging drive cannot delay the shutdown.
 func (s *Store) CloseDrives() {
-	for _, d := range append(s.drives.activeDrivesMatching(anySlot), s.drives.readableFailedDrives()...) {
-		d.Close()
+	var wg sync.WaitGroup
+	for _, d := range s.drives.activeDrivesMatching(anySlot) {
+		wg.Go(func() {
+			giveUp := time.AfterFunc(lastStampWait, d.Abort)
+			_ = s.stampIfWritten(d) // like a crash, a failure only leaves the previous stamp
+			giveUp.Stop()
+			d.Close()
+		})
 	}
+	for _, d := range s.drives.readers() {
+		wg.Go(d.Close)
+	}
+	wg.Wait()
 }

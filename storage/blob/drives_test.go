@@ -63,7 +63,7 @@ func attach(t tester, s *Store) {
 
 func statusAt(s *Store, p string) storage.DriveStatus {
 	for _, d := range s.Drives() {
-		if d.Path == p {
+		if d.Name() == p {
 			return d
 		}
 	}
@@ -182,7 +182,7 @@ func (m *machine) mount(t *testing.T, shelf, p string) {
 
 func (m *machine) options(paths ...string) Options {
 	o := testOptions(m)
-	o.Node, o.Drives = testNode, paths
+	o.Node, o.Drives, o.DataDir = testNode, paths, path.Dir(testDir)
 	return o
 }
 
@@ -239,6 +239,38 @@ func fileOf(s *Store, b []byte) string {
 	return s.drives.activeDrive(s.DriveIDOf(cid)).BlobPath(cid)
 }
 
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func isWrite(op errorfs.Op) bool {
+	return op.Kind.ReadOrWrite() == errorfs.OpIsWrite && op.Kind != errorfs.OpFileClose
+}
+
+// rejectWrites is the fault of a volume that is mounted read-only.
+func rejectWrites(op errorfs.Op) error {
+	if isWrite(op) {
+		return syscall.EROFS
+	}
+	return nil
+}
+
+// forbidWrites fails the test if anything is written to the given volumes.
+func (m *machine) forbidWrites(t *testing.T, volumes ...string) {
+	t.Helper()
+	for _, volume := range volumes {
+		m.setFault(volume, func(op errorfs.Op) error {
+			if isWrite(op) {
+				t.Errorf("operation %d on %s, which is not the store's own", op.Kind, op.Path)
+			}
+			return nil
+		})
+	}
+}
+
 // TestPulledDriveCostsOnlyItsBlobs: the blobs of an unmounted drive count as missing, repair stores
 // them on the other drive, and the duplicates are deleted when the drive returns.
 func TestPulledDriveCostsOnlyItsBlobs(t *testing.T) {
@@ -279,14 +311,8 @@ func TestReadOnlyDriveIsSalvaged(t *testing.T) {
 	m, s, _, blobs := startWithDrives(t)
 	there := blobsAt(s, testDrives[0], blobs)
 	flip(t, m.mem, fileOf(s, there[0]), 200)
-	m.setFault(testDrives[0], func(op errorfs.Op) error {
-		if op.Kind.ReadOrWrite() == errorfs.OpIsWrite && op.Kind != errorfs.OpFileClose {
-			return syscall.EROFS
-		}
-		return nil
-	})
-	s.ProbeDrives()
-	attach(t, s)
+	m.setFault(testDrives[0], rejectWrites)
+	s.ProbeDrives() // reads must work from this instant, not only after the next attempt to attach the drive
 	waitState(t, s, testDrives[0], storage.DriveFailed)
 	for i, b := range there {
 		cid, bad := storage.SumCID(b), i == 0
@@ -317,7 +343,7 @@ func TestWriteMovesOnToTheNextDrive(t *testing.T) {
 	m.setFault(testDrives[1], func(errorfs.Op) error { return syscall.EIO })
 	b := content(1, 902)
 	_, err := s.Put(t.Context(), storage.SumCID(b), bytes.NewReader(b), Mark{})
-	if storage.KindOf(err) != storage.KindFull || s.IndexStatus().LargeBlobs != 0 {
+	if storage.KindOf(err) != storage.KindUnavailable || s.IndexStatus().LargeBlobs != 0 {
 		t.Errorf("without a drive in service: %v, and %d large blobs in the database", err, s.IndexStatus().LargeBlobs)
 	}
 	if st := statusAt(s, testDrives[1]); st.State != storage.DriveFailed || !strings.Contains(st.Reason, "input/output") {
@@ -472,7 +498,8 @@ func TestDrivesAreKnownByTheirMarkers(t *testing.T) {
 			for _, b := range blobs {
 				mustHold(t, s, b)
 			}
-			if drives := s.Drives(); len(drives) != 2 || drives[0].Unlisted != (o.Drives == nil) || s.HasUnscannedDrives() && name != "swapped paths" {
+			moved := name == "swapped paths" || name == "new mount point" // another path may be an incomplete copy
+			if drives := s.Drives(); len(drives) != 2 || drives[0].Unlisted != (o.Drives == nil) || s.HasUnscannedDrives() != moved {
 				t.Errorf("drives: %+v; a scan is needed: %t", drives, s.HasUnscannedDrives())
 			}
 		})
@@ -510,14 +537,7 @@ func TestLostDatabase(t *testing.T) {
 				t.Fatal(err)
 			}
 			if tt.want == storage.DriveForeign {
-				for _, p := range testDrives {
-					m.setFault(p, func(op errorfs.Op) error {
-						if op.Kind.ReadOrWrite() == errorfs.OpIsWrite && op.Kind != errorfs.OpFileClose {
-							t.Errorf("operation %d on %s of a foreign drive", op.Kind, op.Path)
-						}
-						return nil
-					})
-				}
+				m.forbidWrites(t, testDrives...)
 			}
 			s, _ = m.start(t, m.options(testDrives...))
 			attach(t, s)
@@ -568,20 +588,47 @@ func TestScanQuarantinesBadFiles(t *testing.T) {
 	}
 }
 
-func TestReplacedDriveLeavesNoRows(t *testing.T) {
+// TestDisplacedDriveIsRemembered: a drive whose path has a new one is listed until its blobs are replaced or given up.
+func TestDisplacedDriveIsRemembered(t *testing.T) {
 	t.Parallel()
-	m, s, _, blobs := startWithDrives(t)
-	old, _ := s.DriveAt(testDrives[0])
-	kept := blobsAt(s, testDrives[1], blobs)
-	m.unmount(t, testDrives[0])
-	addDrives(t, m, testDrives[0])
-	s.ProbeDrives()
-	attach(t, s)
-	if st := statusAt(s, testDrives[0]); st.State != storage.DriveOK || st.Blobs != 0 {
-		t.Errorf("status: %+v", st)
+	for name, end := range map[string]func(t *testing.T, s *Store, id drive.ID, lost [][]byte){
+		"repaired": func(t *testing.T, s *Store, _ drive.ID, lost [][]byte) {
+			t.Helper()
+			for _, b := range lost {
+				put(t, s, b, Mark{})
+			}
+		},
+		"deleted": func(t *testing.T, s *Store, _ drive.ID, lost [][]byte) {
+			t.Helper()
+			for _, b := range lost {
+				must(t, s.ForgetAbsentCopy(t.Context(), storage.SumCID(b)))
+			}
+		},
+		"removed": func(t *testing.T, s *Store, id drive.ID, _ [][]byte) { t.Helper(); must(t, s.RemoveDrive(id.String())) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			m, s, stop, blobs := startWithDrives(t)
+			old, _ := s.DriveAt(testDrives[0])
+			lost := blobsAt(s, testDrives[0], blobs)
+			m.unmount(t, testDrives[0])
+			addDrives(t, m, testDrives[0])
+			s.ProbeDrives()
+			attach(t, s)
+			stop()
+			s, _ = m.start(t, m.options(testDrives...))
+			waitCounted(t, s)
+			drives := s.Drives()
+			if len(drives) != 3 || drives[0].State != storage.DriveOK || drives[0].Blobs != 0 || drives[2].Name() != old.String() || drives[2].Blobs != int64(len(lost)) {
+				t.Fatalf("drives: %+v", drives)
+			}
+			end(t, s, old, lost)
+			waitFor(t, "the end of the old drive", func() bool { return s.StatsOfDrive(old).Blobs == 0 && len(s.Drives()) == 2 })
+			if st := statusAt(s, testDrives[0]); st.State != storage.DriveOK {
+				t.Errorf("the new drive: %+v", st)
+			}
+		})
 	}
-	waitFor(t, "the deletion of the old rows", func() bool { return s.StatsOfDrive(old).Blobs == 0 })
-	mustHoldAll(t, s, kept)
 }
 
 func TestRemovingAnAbsentDrive(t *testing.T) {

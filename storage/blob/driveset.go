@@ -1,6 +1,8 @@
 package blob
 
 import (
+	"errors"
+	"fmt"
 	"math/rand/v2"
 	"slices"
 	"sync"
@@ -26,27 +28,22 @@ type driveSet struct {
 
 // driveSlot is one path.
 type driveSlot struct {
-	path    string
-	listed  bool         // the path is in Options.Drives
-	handle  *drive.Drive // the most recent one for the path; nil before the first
-	salvage *drive.Drive // reads a drive that has failed; may be nil
-	state   storage.DriveState
-	reason  string
-	since   time.Time
+	path   string
+	listed bool         // the path is in Options.Drives
+	handle *drive.Drive // the most recent one for the path; nil before the first
+	// reader only reads, and does not share the handle's failure. It is nil unless the path has one of the
+	// store's drives or a clone of one.
+	reader   *drive.Drive
+	state    storage.DriveState
+	conflict storage.DriveConflict
+	reason   string
+	since    time.Time
 
-	checking  bool      // an attempt to attach the drive is in progress
-	forgotten drive.ID  // the drive that was removed from this path while it was out of service
-	scan      scanStage // of the drive in service
-}
-
-// knownDrive is a drive on which the index may place blobs. The database stores the list of them.
-type knownDrive struct {
-	ID   drive.ID       `json:"id"`
-	Path string         `json:"path"`
-	Node storage.NodeID `json:"node"` // as in the marker; the store keeps its drives if the node's id changes
-	// Scanned is true only while the store is closed, if the drive's files and the index agreed then.
-	// After a crash it is false, so the drive is scanned.
-	Scanned bool `json:"scanned"`
+	checking   bool      // an attempt to attach the drive is in progress
+	forgotten  drive.ID  // the drive that was removed from this path while it was out of service
+	scan       scanStage // of the drive in service
+	retryAt    time.Time // no attempt begins before then
+	retryPause time.Duration
 }
 
 // setState changes the slot's state, and reports whether it differs. The caller holds the set's mutex.
@@ -57,6 +54,73 @@ func (slot *driveSlot) setState(state storage.DriveState, reason string) bool {
 	}
 	slot.state, slot.reason = state, reason
 	return changed
+}
+
+// addSlot adds a path, unless the set has it.
+func (ds *driveSet) addSlot(path string, listed bool) {
+	ds.mu.Lock()
+	defer ds.mu.Unlock()
+	if ds.slotAt(path) == nil {
+		ds.slots = append(ds.slots, &driveSlot{path: path, listed: listed})
+	}
+}
+
+// slotAt returns the slot of a path, or nil. The caller holds ds.mu.
+func (ds *driveSet) slotAt(path string) *driveSlot {
+	if i := slices.IndexFunc(ds.slots, func(slot *driveSlot) bool { return slot.path == path }); i >= 0 {
+		return ds.slots[i]
+	}
+	return nil
+}
+
+func (ds *driveSet) setHandle(slot *driveSlot, d *drive.Drive) {
+	ds.mu.Lock()
+	defer ds.mu.Unlock()
+	slot.handle = d
+}
+
+func (ds *driveSet) isClone(slot *driveSlot) bool {
+	ds.mu.Lock()
+	defer ds.mu.Unlock()
+	return slot.conflict == storage.ConflictClone
+}
+
+func (ds *driveSet) wasForgotten(slot *driveSlot, id drive.ID) bool {
+	ds.mu.Lock()
+	defer ds.mu.Unlock()
+	return slot.forgotten == id
+}
+
+// detach takes a drive that is only read out of service, so that the next attempt looks at its path.
+func (ds *driveSet) detach(d *drive.Drive) {
+	ds.mu.Lock()
+	defer ds.mu.Unlock()
+	if slot := ds.slotOf(d.ID()); slot != nil && slot.handle == d {
+		slot.detach()
+	}
+}
+
+func (slot *driveSlot) detach() {
+	slot.handle.Abort() // reads continue through slot.reader
+	slot.setState(storage.DriveWaiting, "")
+	slot.handle = nil
+}
+
+// releaseOrFindRival returns the other path at which a drive is in service or has a hanging operation, or "".
+// A path that is only read gives the drive up to a listed one.
+func (ds *driveSet) releaseOrFindRival(slot *driveSlot, id drive.ID) string {
+	ds.mu.Lock()
+	defer ds.mu.Unlock()
+	for _, other := range ds.slots {
+		switch {
+		case other == slot || other.checking || other.handle == nil || other.handle.ID() != id:
+		case other.state.InService() && slot.listed && !other.listed && other.handle.ReadOnly():
+			other.detach()
+		case other.state.InService() || other.handle.HasPendingSyscall():
+			return other.path
+		}
+	}
+	return ""
 }
 
 // hasDrives reports whether the store has, or expects, any drive.
@@ -86,6 +150,59 @@ func (ds *driveSet) activeDrive(id drive.ID) *drive.Drive {
 	return nil
 }
 
+// spare returns the handle that reads a slot's drive while the drive gives no receipts, or nil. The caller
+// holds the set's mutex.
+func (slot *driveSlot) spare() *drive.Drive {
+	switch {
+	case slot.reader == nil || slot.reader.Err() != nil || slot.state == storage.DriveRemoved:
+	case slot.state.InService() && slot.handle.Err() == nil:
+	case slot.handle == nil || slot.checking || slot.handle.MayBeReadable():
+		return slot.reader
+	}
+	return nil
+}
+
+// spareDrives returns the drives that are out of service and can be read.
+func (ds *driveSet) spareDrives() []*drive.Drive {
+	ds.mu.Lock()
+	defer ds.mu.Unlock()
+	var found []*drive.Drive
+	for _, slot := range ds.slots {
+		if d := slot.spare(); d != nil {
+			found = append(found, d)
+		}
+	}
+	return found
+}
+
+// readers returns the read-only handles of all slots.
+func (ds *driveSet) readers() []*drive.Drive {
+	ds.mu.Lock()
+	defer ds.mu.Unlock()
+	var found []*drive.Drive
+	for _, slot := range ds.slots {
+		if slot.reader != nil {
+			found = append(found, slot.reader)
+		}
+	}
+	return found
+}
+
+// readableDrive returns a handle that reads the drive with this id, even if it is out of service, or nil.
+func (ds *driveSet) readableDrive(id drive.ID) *drive.Drive {
+	ds.mu.Lock()
+	defer ds.mu.Unlock()
+	if slot := ds.slotOf(id); slot != nil && slot.handle.Err() == nil {
+		return slot.handle
+	}
+	for _, slot := range ds.slots {
+		if d := slot.spare(); d != nil && d.ID() == id && slot.conflict == "" {
+			return d
+		}
+	}
+	return nil
+}
+
 // isPlaceInService reports whether the blobs at a place count as copies.
 func (ds *driveSet) isPlaceInService(place drive.ID) bool {
 	return place == inDatabase || ds.activeDrive(place) != nil
@@ -106,38 +223,47 @@ func (ds *driveSet) activeDrivesMatching(match func(*driveSlot) bool) []*drive.D
 
 func anySlot(*driveSlot) bool { return true }
 
-func acceptsNewBlobs(slot *driveSlot) bool { return slot.state == storage.DriveOK }
+func isWritable(slot *driveSlot) bool { return !slot.handle.ReadOnly() }
+
+func acceptsNewBlobs(slot *driveSlot) bool { return slot.state == storage.DriveOK && isWritable(slot) }
 
 func isRemoving(slot *driveSlot) bool { return slot.state == storage.DriveRemoving }
 
-// lookUpKnown returns what the database records about a drive.
-func (ds *driveSet) lookUpKnown(id drive.ID) (knownDrive, bool) {
-	ds.mu.Lock()
-	defer ds.mu.Unlock()
-	if i := slices.IndexFunc(ds.known, func(k knownDrive) bool { return k.ID == id }); i >= 0 {
-		return ds.known[i], true
-	}
-	return knownDrive{}, false
-}
-
-// usesDrives reports whether new large blobs belong on drives. That includes drives that are out of
+// usesDrives reports whether new large blobs belong on drives. That includes listed drives that are out of
 // service, because their blobs would fill the data directory.
 func (s *Store) usesDrives() bool {
 	s.drives.mu.Lock()
 	defer s.drives.mu.Unlock()
 	return s.index.enabled.Load() && slices.ContainsFunc(s.drives.slots, func(slot *driveSlot) bool {
-		return slot.state != storage.DriveWaiting && slot.state != storage.DriveRemoving && slot.state != storage.DriveRemoved
+		return slot.listed && slot.state != storage.DriveWaiting && slot.state != storage.DriveRemoving && slot.state != storage.DriveRemoved
 	})
+}
+
+// noDriveError returns the error for a blob that no drive accepts. It is KindFull only if all listed drives work.
+func (s *Store) noDriveError(cid storage.CID) error {
+	const op = "blob.Put"
+	unavailable := func(err error) error { return storage.E(op, storage.KindUnavailable, err) }
+	for _, d := range s.Drives() {
+		if d.Out() && d.TakesLargeBlobs() && d.Conflict != storage.ConflictClone {
+			return unavailable(fmt.Errorf("drive %s is %s", d.Path, d.StateText()))
+		}
+	}
+	for _, d := range s.drives.activeDrivesMatching(acceptsNewBlobs) {
+		if d.HasBadDirectory(cid) {
+			return unavailable(fmt.Errorf("the directory of %s cannot be used", d.BlobPath(cid)))
+		}
+	}
+	return &storage.Error{Op: op, Kind: storage.KindFull, Code: "insufficient_storage", Err: errors.New("no drive has enough free space")}
 }
 
 // chooseDriveAndReserve chooses a drive for a new file and reserves the space. It returns nil if no drive has
 // room. It measures only the chosen drive, unless all seem full, so that one hanging drive does not
-// delay every write.
-func (ds *driveSet) chooseDriveAndReserve(size int64) *drive.Drive {
+// delay every write. It skips the drives in `rejected`.
+func (ds *driveSet) chooseDriveAndReserve(cid storage.CID, rejected []*drive.Drive) *drive.Drive {
 	ds.written.Store(true)
-	var rejected []*drive.Drive
+	size := cid.Size()
 	weigh := func(d *drive.Drive) int64 {
-		if room := d.AvailableBytes(); room >= size && !slices.Contains(rejected, d) {
+		if room := d.AvailableBytes(); room >= size && !slices.Contains(rejected, d) && !d.HasBadDirectory(cid) {
 			return room
 		}
 		return 0
@@ -155,6 +281,7 @@ func (ds *driveSet) chooseDriveAndReserve(size int64) *drive.Drive {
 			return nil
 		default:
 			for _, d := range ds.activeDrivesMatching(acceptsNewBlobs) {
+				d.RetestIfRefusing(time.Second)
 				d.RefreshUsage()
 			}
 			measuredAll = true
@@ -185,29 +312,50 @@ func (ds *driveSet) reserveByWeight(size int64, weigh func(*drive.Drive) int64) 
 	return chosen
 }
 
-// Drives returns the state of the store's drives. It causes no I/O.
+// Drives returns the state of the store's drives: one entry for each path, followed by the displaced
+// drives that still have blobs. It causes no I/O.
 func (s *Store) Drives() []storage.DriveStatus {
-	s.drives.mu.Lock()
-	defer s.drives.mu.Unlock()
+	ds := &s.drives
+	ds.mu.Lock()
+	defer ds.mu.Unlock()
+	unplaced := slices.DeleteFunc(slices.Clone(ds.known), func(k knownDrive) bool { return k.Removal == drive.RemovalFinished })
 	var statuses []storage.DriveStatus
-	for _, slot := range s.drives.slots {
-		st := storage.DriveStatus{Path: slot.path, State: slot.state, Reason: slot.reason, Since: slot.since, Unlisted: !slot.listed}
-		i := slices.IndexFunc(s.drives.known, func(k knownDrive) bool { return k.Path == slot.path })
-		switch {
-		case i >= 0:
-			id := s.drives.known[i].ID
-			t := s.counts.largeBlobTally(id)
-			st.ID, st.Blobs, st.Bytes = id.String(), t.blobs, t.bytes
-		case !slot.listed && slot.state != storage.DriveRemoved:
-			continue // its drive is now at another path
-		}
-		if slot.state.InService() || slot.state == storage.DriveWaiting && !slot.checking {
-			st.ID = slot.handle.ID().String()
-			st.FreeBytes, st.TotalBytes, st.FloorBytes = slot.handle.Usage()
-		}
+	add := func(st storage.DriveStatus, k knownDrive) {
+		t := s.counts.largeBlobTally(k.ID)
+		st.ID, st.Blobs, st.Bytes = k.ID.String(), t.blobs, t.bytes
 		statuses = append(statuses, st)
 	}
+	for _, slot := range ds.slots {
+		st := slot.status()
+		if i := slices.IndexFunc(unplaced, func(k knownDrive) bool { return k.Path == slot.path && !k.Displaced }); i >= 0 {
+			add(st, unplaced[i])
+			unplaced = slices.Delete(unplaced, i, i+1)
+		} else if slot.listed || slot.state == storage.DriveRemoved { // otherwise its drive is now at another path
+			statuses = append(statuses, st)
+		}
+	}
+	for _, k := range unplaced {
+		if slot := ds.slotAt(k.Path); slot != nil && s.counts.largeBlobTally(k.ID).blobs > 0 {
+			reason := fmt.Sprintf("its path now has another drive, so commands call it %s", k.ID)
+			add(storage.DriveStatus{Path: k.Path, State: storage.DriveMissing, Reason: reason, Since: slot.since, Displaced: true}, k)
+		}
+	}
 	return statuses
+}
+
+// status returns a slot's status without the count of its blobs. The caller holds the set's mutex.
+func (slot *driveSlot) status() storage.DriveStatus {
+	st := storage.DriveStatus{Path: slot.path, State: slot.state, Conflict: slot.conflict, Reason: slot.reason, Since: slot.since, Unlisted: !slot.listed}
+	d := slot.handle
+	if slot.state.InService() || slot.state == storage.DriveWaiting && !slot.checking && d != nil {
+		st.ID = d.ID().String()
+		st.FreeBytes, st.TotalBytes, st.FloorBytes = d.Usage()
+	}
+	if slot.state.InService() {
+		st.ProtectedFor = d.Marker().ProtectedFor
+		st.Unreadable, st.UnreadableCause = d.Unreadable()
+	}
+	return st
 }
 
 // DrivePaths returns the paths at which the store has or expects drives. They never change.

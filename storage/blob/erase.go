@@ -26,7 +26,7 @@ func (s *Store) Erase(cid storage.CID, below uint64) (bool, error) {
 //
 // EraseIf returns after the fsync. Safety does not need the fsync, since a blob that reappears
 // after a crash is erased again. EraseIf waits for it nevertheless, because callers count the blob
-// as erased.
+// as erased. On a drive whose files must stay, it only forgets the blob, and reports false.
 func (s *Store) EraseIf(ctx context.Context, cid storage.CID, may func(held storage.BlobInfo) (bool, error)) (bool, error) {
 	unlock := s.locks.lock(cid)
 	defer unlock()
@@ -54,7 +54,8 @@ func (s *Store) EraseIf(ctx context.Context, cid storage.CID, may func(held stor
 	}
 	s.damage.dropCachedErrors(cid)
 	s.counts.add(cid, held.place, -1)
-	return true, nil
+	d := s.drives.activeDrive(held.place)
+	return d == nil || s.mayDeleteFilesOn(d), nil
 }
 
 func (s *Store) eraseSmall(cid storage.CID, indexed bool) error {

@@ -2,6 +2,7 @@ package blob
 
 import (
 	"bytes"
+	"context"
 	"errors"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -30,15 +31,16 @@ func (s *Store) CheckCopy(cid storage.CID) (storage.BlobInfo, bool, error) {
 
 // CopyStatus returns the state of a copy as CheckCopy finds it. A copy in a database that is being
 // replaced, or on a failed drive that can be read, counts as CopyGood, because other nodes can fetch it.
+// A quarantined file is hashed again first.
 func (s *Store) CopyStatus(cid storage.CID) (storage.CopyStatus, error) {
 	info, ok, err := s.CheckCopy(cid)
 	if err != nil {
 		return storage.CopyMissing, err
 	}
-	if ok && !info.Corrupt {
+	if ok && !info.Corrupt || info.Corrupt && s.Recheck(context.Background(), cid) { // CloseDrives ends the hash
 		return storage.CopyGood, nil
 	}
-	if d, _ := s.findFailedDriveWithBlob(cid); d != nil {
+	if d, _ := s.findSpareFile(cid); d != nil {
 		return storage.CopyGood, nil
 	}
 	if old, done := s.acquireReplacedStore(); old != nil {

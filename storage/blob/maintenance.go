@@ -66,7 +66,7 @@ func (s *Store) runDueMaintenance(ctx context.Context) error {
 			return err
 		}
 	}
-	errs := []error{s.dropRowsOfForgottenDrives(ctx)}
+	errs := []error{s.dropRowsOfForgottenDrives(ctx), s.forgetEmptyDisplacedDrives()}
 	for _, d := range s.drives.activeDrivesMatching(func(slot *driveSlot) bool { return slot.scan == scanDuplicates }) {
 		errs = append(errs, s.removeDuplicates(ctx, d))
 	}

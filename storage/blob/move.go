@@ -1,14 +1,13 @@
 package blob
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"maps"
 	"slices"
-
-	"github.com/cockroachdb/pebble/v2"
 
 	"ringbin/storage"
 	"ringbin/storage/drive"
@@ -22,41 +21,27 @@ func (s *Store) moveToDrives(ctx context.Context) error {
 	return s.moveBlobsFrom(ctx, inDatabase)
 }
 
-// drainDrive moves all blobs off a drive that is being removed, and finishes the removal if none is left.
-func (s *Store) drainDrive(ctx context.Context, d *drive.Drive) error {
-	// Without writers and unadopted files, no blob can arrive behind the listing.
-	quiet := !d.HasReservations() && slices.Contains(s.drives.activeDrivesMatching(isScanned), d)
-	err := s.moveBlobsFrom(ctx, d.ID())
-	s.drives.mu.Lock()
-	if slot := s.drives.slotOf(d.ID()); slot != nil && err != nil && ctx.Err() == nil {
-		slot.reason = err.Error()
-	}
-	s.drives.mu.Unlock()
-	if err != nil {
-		return err
-	}
-	if !quiet {
-		return errBusy
-	}
-	// The marker comes first: a drive that is unknown but not marked as removed would be adopted again.
-	if err := s.setDriveRemovalStage(d, drive.RemovalFinished, storage.DriveRemoved); err != nil {
-		return err
-	}
-	return s.editKnownDrives(func(known []knownDrive) []knownDrive {
-		return slices.DeleteFunc(known, func(k knownDrive) bool { return k.ID == d.ID() })
-	})
-}
-
 // errBusy means that maintenance must wait for other work, and should be repeated soon.
 var errBusy = errors.New("other work is in progress")
+
+// corruptBlobsError is the number of blobs that could not be moved because they fail their checks. All others were moved.
+type corruptBlobsError int
+
+func (n corruptBlobsError) Error() string {
+	return fmt.Sprintf("%d corrupt blobs cannot be moved until repair replaces them", int(n))
+}
 
 // moveBlobsFrom moves the large blobs at a place to where new blobs go. It skips those that are corrupt or do
 // not fit, and then returns an error.
 func (s *Store) moveBlobsFrom(ctx context.Context, from drive.ID) error {
 	corrupt := 0
+	var skipped error
 	err := s.forEachLargeBlobOnDrives(ctx, func(place drive.ID) bool { return place == from }, func(l listed) error {
 		if from == inDatabase && !s.usesDrives() {
 			return nil // the last drive is being removed
+		}
+		if l.Corrupt {
+			s.Recheck(ctx, l.CID)
 		}
 		err := s.moveBlob(ctx, l.CID, from)
 		switch {
@@ -64,13 +49,16 @@ func (s *Store) moveBlobsFrom(ctx context.Context, from drive.ID) error {
 		case storage.KindOf(err) == storage.KindCorrupt:
 			corrupt++
 			return nil
+		case storage.KindOf(err) == storage.KindUnavailable: // only this blob's directory may be unusable
+			skipped = err
+			return nil
 		case storage.KindOf(err) == storage.KindNotFound && s.drives.isPlaceInService(from): // erased
 			return nil
 		}
 		return err // listings are sorted by size, so if this blob does not fit, no later one does
 	})
-	if err == nil && corrupt > 0 {
-		return fmt.Errorf("%d corrupt blobs cannot be moved until repair replaces them", corrupt)
+	if err = cmp.Or(err, skipped); err == nil && corrupt > 0 {
+		return corruptBlobsError(corrupt)
 	}
 	return err
 }
@@ -134,7 +122,7 @@ func (s *Store) copyToStagedTable(ctx context.Context, t *stagedTable, m Mark) e
 func (s *Store) stageHardLink(ctx context.Context, cid storage.CID) *stagedTable {
 	for {
 		d := s.drives.reserveByWeight(0, func(d *drive.Drive) int64 {
-			if !d.MayLink() {
+			if !d.MayLink() || d.HasBadDirectory(cid) {
 				return 0
 			}
 			return max(d.AvailableBytes(), 1)
@@ -177,27 +165,16 @@ func (s *Store) verifyStagedChunks(ctx context.Context, t *stagedTable) error {
 	return nil
 }
 
-// dropRowsOfForgottenDrives deletes the index rows that name a drive which was replaced or removed. If
+// dropRowsOfForgottenDrives deletes the index rows that name a drive which was removed. If
 // such a drive returns, its files are adopted.
 func (s *Store) dropRowsOfForgottenDrives(ctx context.Context) error {
 	forgotten := func(place drive.ID) bool {
-		_, known := s.drives.lookUpKnown(place)
-		return place != inDatabase && !known
+		k, known := s.drives.lookUpKnown(place)
+		return place != inDatabase && (!known || k.Removal == drive.RemovalFinished)
 	}
 	_, large := s.counts.copyOfCounters()
 	if !slices.ContainsFunc(slices.Collect(maps.Keys(large)), forgotten) {
 		return nil
 	}
-	return s.forEachLargeBlobOnDrives(ctx, forgotten, func(l listed) error {
-		defer s.locks.lock(l.CID)()
-		c, _, err := s.readCopyState(l.CID)
-		if err != nil || !forgotten(c.place) {
-			return err
-		}
-		if err := errors.Join(s.resolvePendingIndexRow(ctx, l.CID), s.deleteIndexRow(l.CID, pebble.NoSync)); err != nil {
-			return err
-		}
-		s.counts.add(l.CID, c.place, -1)
-		return nil
-	})
+	return s.forEachLargeBlobOnDrives(ctx, forgotten, func(l listed) error { return s.ForgetAbsentCopy(ctx, l.CID) })
 }

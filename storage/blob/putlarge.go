@@ -87,23 +87,23 @@ func (s *Store) stageTable(cid storage.CID) (*stagedTable, error) {
 		}
 		return &stagedTable{cid: cid, path: path, writer: &blobTable{out: f}}, nil
 	}
+	var rejected []*drive.Drive
 	for {
-		d := s.drives.chooseDriveAndReserve(cid.Size())
+		d := s.drives.chooseDriveAndReserve(cid, rejected)
 		if d == nil {
-			return nil, &storage.Error{Op: op, Kind: storage.KindFull, Code: "insufficient_storage", Err: errNoDrive}
+			return nil, s.noDriveError(cid)
 		}
 		f, path, err := d.CreateStaged()
 		if err == nil {
 			return &stagedTable{cid: cid, path: path, drive: d, reserved: cid.Size(), writer: &blobTable{out: directfile.New(f, bufferBytes)}}, nil
 		}
 		d.Release(cid.Size())
-		if d.Err() == nil { // otherwise the drive is out of service now, and another one is chosen
+		if d.Err() == nil && !drive.IsFull(err) {
 			return nil, DiskError(op, err)
 		}
+		rejected = append(rejected, d)
 	}
 }
-
-var errNoDrive = errors.New("no drive in service has enough free space")
 
 // releaseStagedTable releases everything that a staged table still holds.
 func (s *Store) releaseStagedTable(t *stagedTable) error {
@@ -270,10 +270,15 @@ func (s *Store) recountAndRemoveOldCopy(old copyState, held bool, place drive.ID
 	}
 }
 
-// removeFile deletes a blob's file, if the place is a drive in service. A file that stays behind is
-// found by the drive's next scan.
+// removeFile deletes a blob's file, if the place is a drive in service whose files may be deleted. No other code
+// deletes such a file. One that stays behind is found by the drive's next scan.
 func (s *Store) removeFile(cid storage.CID, place drive.ID) {
-	if d := s.drives.activeDrive(place); d != nil && d.Remove(d.BlobPath(cid)) == nil {
+	d := s.drives.activeDrive(place)
+	if d == nil {
+		return
+	}
+	d.ForgetBadFile(cid)
+	if s.mayDeleteFilesOn(d) && d.Remove(d.BlobPath(cid)) == nil {
 		d.MeasureUsage()
 	}
 }

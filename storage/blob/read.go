@@ -22,7 +22,7 @@ func (s *Store) Open(ctx context.Context, cid storage.CID, offset, length int64)
 	if err == nil {
 		return r, nil
 	}
-	if r, _, salvageErr := s.openBlobOnFailedDrive(ctx, cid, offset, length); salvageErr == nil {
+	if r, _, salvageErr := s.openSpareFile(ctx, cid, offset, length); salvageErr == nil {
 		return r, nil
 	}
 	old, done := s.acquireReplacedStore()
@@ -139,17 +139,17 @@ func (r *Reader) InMemory() bool { return r.offset >= r.end }
 type Reader struct {
 	storage.Pieces // up to readChunks chunks each
 
-	s       *Store
-	ctx     context.Context // io.Reader has no context parameter
-	cid     storage.CID
-	offset  int64 // of the next byte to load
-	end     int64
-	buf     []byte // memory for chunks; nil for inline and tiny blobs
-	pool    *bufferPool
-	cached  *cachedUpload // the content, if it is still in memory from its upload; otherwise nil
-	salvage *drive.Drive  // the failed drive to read from; usually nil
-	scrub   bool          // read through Pebble, which also checks the blocks around the chunks
-	done    func()        // called by Close; may be nil
+	s      *Store
+	ctx    context.Context // io.Reader has no context parameter
+	cid    storage.CID
+	offset int64 // of the next byte to load
+	end    int64
+	buf    []byte // memory for chunks; nil for inline and tiny blobs
+	pool   *bufferPool
+	cached *cachedUpload // the content, if it is still in memory from its upload; otherwise nil
+	from   *drive.Drive  // the drive to read from, whatever the index says; usually nil
+	scrub  bool          // read through Pebble, which also checks the blocks around the chunks
+	done   func()        // called by Close; may be nil
 }
 
 // Close releases the reader's memory.
@@ -208,7 +208,7 @@ func (r *Reader) readPiece() ([]byte, error) {
 	case l := <-done:
 		if l.err != nil {
 			if errors.Is(l.err, errDriveOut) {
-				r.dropBuffer() // a hanging read may still write into it
+				return r.continueAfterDriveFailure(l.err)
 			}
 			return nil, l.err
 		}
@@ -222,6 +222,19 @@ func (r *Reader) readPiece() ([]byte, error) {
 	}
 }
 
+// continueAfterDriveFailure repeats a read through the handle that a failed drive keeps for reading. If there is
+// none, it returns the failure.
+func (r *Reader) continueAfterDriveFailure(failure error) ([]byte, error) {
+	r.dropBuffer() // a hanging read may still write into it
+	if r.from != nil || r.scrub {
+		return nil, failure
+	}
+	if r.from = r.s.drives.readableDrive(r.s.DriveIDOf(r.cid)); r.from == nil {
+		return nil, failure
+	}
+	return r.readPiece()
+}
+
 // readAttempts is how often a chunk is read from a blob that has moved, or whose drive gave an error.
 const readAttempts = 3
 
@@ -231,8 +244,11 @@ var errDriveOut = errors.New("its drive is out of service")
 // `end`. It follows a blob that is moved during the read. It must not use the Reader's mutable fields, because its
 // caller, Reader.readPiece, may have returned already.
 func (r *Reader) readChunk(i, end int64, buf []byte) (chunks []byte, err error) {
-	if r.salvage != nil {
-		return r.readChunkFromDrive(r.salvage, i, end, buf)
+	if r.from != nil {
+		if chunks, err = r.readChunkFromDrive(r.from, i, end, buf); err != nil && storage.KindOf(err) == storage.KindCorrupt {
+			r.from.RecordBadFile(r.cid, err, 0)
+		}
+		return chunks, err
 	}
 	place := r.s.DriveIDOf(r.cid)
 	for range readAttempts {
@@ -252,7 +268,7 @@ func (r *Reader) readChunk(i, end int64, buf []byte) (chunks []byte, err error) 
 	return nil, r.missingChunkError(err)
 }
 
-// readChunkFromDrive is fetch for a blob on d, which is nil if the drive is out of service.
+// readChunkFromDrive is readChunk for a blob on d, which is nil if the drive is out of service.
 func (r *Reader) readChunkFromDrive(d *drive.Drive, i, end int64, buf []byte) ([]byte, error) {
 	const op = "blob.Open"
 	if d == nil {
@@ -306,7 +322,7 @@ func (r *Reader) missingChunkError(err error) error {
 }
 
 // quarantineCorrupt quarantines a copy and returns a KindCorrupt error. A quarantined copy stays on disk, but
-// is no longer served. The next Put replaces it. A read-only store forgets the quarantine when it is
+// is no longer served, until a Put replaces it or [Store.Recheck] finds it intact. A read-only store forgets the quarantine when it is
 // closed.
 func (s *Store) quarantineCorrupt(cid storage.CID, cause error) error {
 	defer s.locks.lock(cid)()
@@ -316,8 +332,11 @@ func (s *Store) quarantineCorrupt(cid storage.CID, cause error) error {
 // quarantineLocked quarantines a copy whose CID the caller has locked. It returns only its own errors.
 func (s *Store) quarantineLocked(cid storage.CID, cause error) error {
 	s.uploadCache.evictByCID(cid)
-	info, ok, err := s.Stat(cid)
-	switch {
+	c, ok, err := s.readCopyState(cid)
+	if d := s.drives.activeDrive(c.place); d != nil {
+		d.RecordBadFile(cid, cause, 0)
+	}
+	switch info := c.BlobInfo; {
 	case err != nil || !ok:
 	case s.opts.ReadOnly:
 		s.damage.cacheRowError(cid, markKey(cid), cause)

@@ -86,12 +86,12 @@ func (s *Store) acquireReplacedStore() (old *Store, done func()) {
 // that could not be opened and was set aside.
 func (s *Store) Rebuilding() bool { return s.rebuilding.Load() }
 
-// SalvageBlob copies a blob from the database that is being replaced, or else from a failed drive. The
+// SalvageBlob copies a blob from the database that is being replaced, or else from a drive that is out of service. The
 // error is KindNotFound if there is no such copy, and KindCorrupt if the copy failed a check.
 func (s *Store) SalvageBlob(ctx context.Context, cid storage.CID) error {
 	old, done := s.acquireReplacedStore()
 	if old == nil {
-		return s.copyFromFailedDrive(ctx, cid)
+		return s.copySpareFile(ctx, cid)
 	}
 	defer done()
 	info, _, err := old.Stat(cid)

@@ -44,8 +44,15 @@ func (s *Store) setScanStage(d *drive.Drive, stage scanStage) {
 	}
 	s.drives.mu.Unlock()
 	s.scheduleMaintenance()
-	if stage == scanNeeded && s.opts.OnDriveChange != nil {
-		s.opts.OnDriveChange()
+	if stage == scanNeeded {
+		s.notifyDriveChange()
+	}
+}
+
+// RequestScans asks for a scan of all drives in service.
+func (s *Store) RequestScans() {
+	for _, d := range s.drives.activeDrivesMatching(anySlot) {
+		s.setScanStage(d, scanNeeded)
 	}
 }
 
@@ -73,10 +80,11 @@ func (s *Store) IndexDriveFiles(ctx context.Context, m Mark) error {
 func (s *Store) indexFilesOnDrive(ctx context.Context, d *drive.Drive, m Mark) error {
 	var files []uint64
 	next := scanDone
+	d.ForgetFaults()
 	err := s.forEachFile(ctx, d, func(cid storage.CID) error {
 		files = append(files, fingerprint(cid))
-		duplicate, err := s.indexFoundFile(ctx, d, cid, m)
-		if duplicate {
+		found, err := s.indexFoundFile(ctx, d, cid, m)
+		if found == fileDuplicate && s.mayDeleteFilesOn(d) {
 			next = scanDuplicates
 		}
 		return err
@@ -104,10 +112,14 @@ func fingerprint(cid storage.CID) uint64 {
 	return binary.BigEndian.Uint64(digest[:])
 }
 
-// forEachFile calls `each` for every file of a large blob on a drive, until it returns an error.
+// forEachFile calls `each` for every file of a large blob on a drive, until it returns an error. It
+// skips directories that cannot be read, which the drive reports.
 func (s *Store) forEachFile(ctx context.Context, d *drive.Drive, each func(storage.CID) error) error {
 	for shard := range drive.Shards {
 		cids, err := d.ListShard(shard)
+		if errors.Is(err, drive.ErrBadFile) {
+			continue
+		}
 		for i := 0; err == nil && i < len(cids); i++ {
 			if err = ctx.Err(); err == nil && s.lay.sizeClass(cids[i].Size()) == classLarge {
 				err = each(cids[i])
@@ -120,31 +132,60 @@ func (s *Store) forEachFile(ctx context.Context, d *drive.Drive, each func(stora
 	return nil
 }
 
-// indexFoundFile makes a file its blob's copy, unless the index names that file or a good copy elsewhere.
-// In the second case it reports a duplicate. The row needs no fsync, because every drive is scanned
-// again after a crash.
-func (s *Store) indexFoundFile(ctx context.Context, d *drive.Drive, cid storage.CID, m Mark) (duplicate bool, err error) {
+// foundFile is what became of a file that was found on a drive.
+type foundFile uint8
+
+const (
+	fileUnchanged foundFile = iota // the index names it already, or it is no better than the copy that the index names
+	fileAdopted
+	fileDuplicate // the index names a good copy elsewhere
+)
+
+// indexFoundFile makes a file its blob's copy, unless the index names a good one. If the index names a quarantined
+// or absent copy, which may be this very file, the file replaces it only if its hash matches: that copy could
+// still be the good one. The row needs no fsync, because every drive is scanned again after a crash.
+func (s *Store) indexFoundFile(ctx context.Context, d *drive.Drive, cid storage.CID, m Mark) (foundFile, error) {
+	found, needsHash, err := s.adoptFile(ctx, d, cid, m, false)
+	if !needsHash {
+		return found, err
+	}
+	if s.hashFile(ctx, d, cid) != nil {
+		return fileUnchanged, ctx.Err()
+	}
+	if found, _, err = s.adoptFile(ctx, d, cid, m, true); found == fileAdopted {
+		s.notifyDriveChange() // the blob may count as lost
+	}
+	return found, err
+}
+
+// adoptFile is the part of indexFoundFile that holds the CID's lock, which must not be held during a hash.
+func (s *Store) adoptFile(ctx context.Context, d *drive.Drive, cid storage.CID, m Mark, hashed bool) (found foundFile, needsHash bool, err error) {
 	defer s.locks.lock(cid)()
 	old, held, err := s.readCopyState(cid)
-	if err != nil || old.place == d.ID() {
-		return false, err
-	}
-	if held && !old.Corrupt {
-		return true, nil
+	switch {
+	case err != nil, old.place == d.ID() && (!old.Corrupt || storage.BugEnabled(storage.BugFinalVerdict)):
+		return fileUnchanged, false, err
+	case held && !old.Corrupt:
+		return fileDuplicate, false, nil
+	case !hashed && (held || old.place != inDatabase):
+		return fileUnchanged, true, nil
 	}
 	fault := d.CheckBlobFileSize(cid, s.lay.chunksEnd(cid.Size()))
 	switch {
 	case fault != nil && !errors.Is(fault, drive.ErrBadFile):
-		return false, fault
-	case isNotExist(fault): // erased since it was listed
-		return false, nil
+		return fileUnchanged, false, fault
+	case isNotExist(fault), fault != nil && hashed: // erased or changed in the meantime
+		return fileUnchanged, false, nil
 	}
 	old.CID = cid
 	old.raiseMarkTo(m)
-	if err := s.indexDriveFile(ctx, d.ID(), old.mark(), old, held, pebble.NoSync); err != nil || fault == nil {
-		return false, err
+	if err := s.indexDriveFile(ctx, d.ID(), old.mark(), old, held, pebble.NoSync); err != nil {
+		return fileUnchanged, false, err
 	}
-	return false, s.quarantineLocked(cid, fault)
+	if fault != nil {
+		return fileUnchanged, false, s.quarantineLocked(cid, fault)
+	}
+	return fileAdopted, false, nil
 }
 
 // removeDuplicates deletes the files on a drive whose blobs have a copy elsewhere. It first hashes that
@@ -167,8 +208,13 @@ func (s *Store) removeDuplicates(ctx context.Context, d *drive.Drive) error {
 // removeDuplicate deletes a file unless the index names it. It reports false if the file must be adopted instead.
 func (s *Store) removeDuplicate(ctx context.Context, d *drive.Drive, cid storage.CID) (resolved bool, err error) {
 	place := s.DriveIDOf(cid)
-	if place == d.ID() {
-		return true, nil
+	if other := s.drives.activeDrive(place); place == d.ID() || other != nil && other.ReadOnly() {
+		return true, nil // a copy on an unlisted drive may be another node's, which can erase it at any time
+	}
+	if c, held, err := s.readCopyState(cid); err == nil && (held && c.Corrupt || !held && c.place != inDatabase) {
+		if bad, _ := d.BadFile(cid); bad {
+			return true, nil // neither copy is good, so both stay
+		}
 	}
 	good, err := s.Verify(ctx, cid)
 	if !good {

@@ -4,12 +4,12 @@ import (
 	"errors"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"ringbin/storage"
+	"ringbin/storage/drive"
 )
 
 // Limits for the free space of a volume, and the time for which its usage is cached.
@@ -65,7 +65,7 @@ func DefaultFloor(total int64) int64 { return max(total/100*floorPercent, floorB
 // DiskError returns the error for a failed write to disk: KindFull if the volume
 // or its quota is full, otherwise KindInternal.
 func DiskError(op string, err error) *storage.Error {
-	if errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
+	if drive.IsFull(err) {
 		return &storage.Error{Op: op, Kind: storage.KindFull, Code: "insufficient_storage", Err: err}
 	}
 	return storage.E(op, storage.KindInternal, err)

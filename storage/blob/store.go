@@ -14,6 +14,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
+	"golang.org/x/sync/singleflight"
 
 	"ringbin/storage"
 	"ringbin/storage/drive"
@@ -60,13 +61,16 @@ type Options struct {
 	// quarantined, and Stats returns zeros unless the store has drives.
 	ReadOnly bool
 
-	// Drives are the paths of the drives for large blobs. The store also keeps using the drives that it had before.
+	// Drives are the paths of the drives for large blobs. The store also keeps reading the drives that it had before.
 	Drives       []string
 	DriveFS      vfs.FS        // default: FS
 	DriveTimeout time.Duration // an operation that takes longer takes its drive out of service; 0: 30 s
 	// Node is the id of the store's node. With it, a new database recognizes the node's drives.
 	Node storage.NodeID
-	// OnDriveChange is called when copies may have gone missing, or a drive waits for IndexDriveFiles. It
+	// DataDir is the node's data directory, on DriveFS. It has the stamps that prove which drives are the node's
+	// own, so that they outlive the databases. Markers record this path. Default: the store's directory.
+	DataDir string
+	// OnDriveChange is called when copies may have gone missing or come back, or a drive waits for IndexDriveFiles. It
 	// must not block. It may be nil.
 	OnDriveChange func()
 
@@ -119,6 +123,8 @@ type Store struct {
 	large   atomic.Int64      // readers that hold one of readBuffers; at most readBuffersMax
 	index   indexState
 	drives  driveSet
+	stamps  *drive.Stamps
+	hashing singleflight.Group // by the path of a file; see hashFile
 
 	adopting       chan struct{} // has an element while IndexDriveFiles runs
 	maintenanceDue chan struct{}
@@ -132,6 +138,7 @@ type Store struct {
 // [*pebbledb.CorruptError], which the caller can pass to [QuarantineDatabase].
 func Open(dir string, o Options) (*Store, error) {
 	const op = "blob.Open"
+	o.DataDir = cmp.Or(o.DataDir, dir)
 	s := newStore(dir, o.withDefaults())
 	numbers, err := s.prepareDirAndListDatabases()
 	if err == nil {
@@ -255,7 +262,11 @@ func (s *Store) Close() error {
 	s.CloseDrives()
 	s.wg.Wait()
 	s.uploadCache.clear()
-	err := s.saveScannedDrives(slices.DeleteFunc(s.drives.activeDrivesMatching(isScanned), func(d *drive.Drive) bool { return !d.ClosedCleanly() }))
+	mayDiffer := func(d *drive.Drive) bool {
+		unreadable, _ := d.Unreadable()
+		return !d.ClosedCleanly() || !s.mayDeleteFilesOn(d) || unreadable > 0
+	}
+	err := s.saveScannedDrives(slices.DeleteFunc(s.drives.activeDrivesMatching(isScanned), mayDiffer))
 	err = errors.Join(err, s.db.Close())
 	if s.old != nil {
 		err = errors.Join(err, s.old.Close())

@@ -117,10 +117,13 @@ func (v *verifier) checkMatchesCID() error {
 
 // Verify reads a whole copy and checks its digest against the CID, not only its checksums. The bool
 // is false if there is no good copy. If the copy is corrupt, Verify quarantines it and returns
-// KindCorrupt.
+// KindCorrupt. If a quarantined file matches again, Verify ends its quarantine.
 //
 // Blocks that are in the block cache are not read from the disk.
 func (s *Store) Verify(ctx context.Context, cid storage.CID) (bool, error) {
+	if info, held, _ := s.Stat(cid); held && info.Corrupt && s.Recheck(ctx, cid) { // locateCopy returns an error again
+		return true, nil
+	}
 	r, err := s.newReader(ctx, cid, 0, -1)
 	if err == nil {
 		err = r.locateCopy()

@@ -1,0 +1,149 @@
+package blob
+
+import (
+	"cmp"
+	"encoding/json"
+	"slices"
+
+	"ringbin/storage"
+	"ringbin/storage/drive"
+)
+
+// savedDrives is the name of the saved value that lists the known drives.
+const savedDrives = "drives"
+
+// knownDrive is a drive on which the index may place blobs. The database stores the list of them.
+type knownDrive struct {
+	ID   drive.ID       `json:"id"`
+	Path string         `json:"path"` // where the store saw it last
+	Node storage.NodeID `json:"node"` // as in the marker; the store keeps its drives if the node's id changes
+	// Scanned is true only while the store is closed, if the drive's files and the index agreed then.
+	// After a crash it is false, so the drive is scanned. So it is if its path or its Volume has changed.
+	Scanned bool   `json:"scanned"`
+	Volume  string `json:"volume,omitempty"`
+	// Displaced is true if another drive has entered service at Path. The store remembers a displaced
+	// drive for as long as the index places blobs on it.
+	Displaced bool `json:"displaced,omitempty"`
+	// Removal repeats the marker's, which a full drive cannot change.
+	Removal drive.Removal `json:"removal,omitempty"`
+	// Forced is true if the removal may leave damaged files behind.
+	Forced bool `json:"forced,omitempty"`
+}
+
+func (s *Store) loadKnownDrives() error {
+	saved, err := s.SavedValue(savedDrives)
+	if err == nil && saved == nil && s.old != nil {
+		saved, _ = s.old.SavedValue(savedDrives) // the replaced database may have lost the list
+	}
+	var known []knownDrive
+	if json.Unmarshal(saved, &known) != nil {
+		known = nil // the drives are recognized by their markers, and scanned again
+	}
+	for i := range known {
+		known[i].Scanned = known[i].Scanned && s.old == nil
+	}
+	s.drives.known = known
+	return err
+}
+
+// lookUpKnown returns what the database records about a drive.
+func (ds *driveSet) lookUpKnown(id drive.ID) (knownDrive, bool) {
+	ds.mu.Lock()
+	defer ds.mu.Unlock()
+	if i := slices.IndexFunc(ds.known, func(k knownDrive) bool { return k.ID == id }); i >= 0 {
+		return ds.known[i], true
+	}
+	return knownDrive{}, false
+}
+
+func (ds *driveSet) copyOfKnown() []knownDrive {
+	ds.mu.Lock()
+	defer ds.mu.Unlock()
+	return slices.Clone(ds.known)
+}
+
+func withoutDrive(known []knownDrive, id drive.ID) []knownDrive {
+	return slices.DeleteFunc(known, func(k knownDrive) bool { return k.ID == id })
+}
+
+// saveScannedDrives records that the given drives, and no others, need no scan at the next start.
+func (s *Store) saveScannedDrives(drives []*drive.Drive) error {
+	return s.editKnownDrives(func(known []knownDrive) []knownDrive {
+		for i := range known {
+			known[i].Scanned = slices.ContainsFunc(drives, func(d *drive.Drive) bool { return d.ID() == known[i].ID })
+		}
+		return known
+	})
+}
+
+// updateKnownDrives records what an attempt has found, and reports whether the drive needs no scan.
+// The caller holds s.drives.changing.
+func (s *Store) updateKnownDrives(a *attempt) (scanned bool, err error) {
+	d, path, v := a.drive, a.slot.path, a.verdict
+	s.drives.mu.Lock()
+	wasOut, wasRemoved := a.slot.state != "", a.slot.state == storage.DriveRemoved
+	s.drives.mu.Unlock()
+	known := s.drives.copyOfKnown()
+	k, _ := s.drives.lookUpKnown(d.ID())
+	elsewhere := s.drives.readableDrive(d.ID()) // not nil for a clone
+	switch {
+	case v.state.InService(), a.isOwn() && !wasRemoved && (elsewhere == nil || elsewhere.Path() == path):
+		scanned = k.Scanned && !wasOut && k.Path == path && k.Volume == d.Volume() && a.age == drive.Age{}
+		now := knownDrive{ID: d.ID(), Path: path, Node: d.Marker().Node, Volume: d.Volume()}
+		if !v.claim {
+			now.Removal, now.Forced = k.Removal, k.Forced
+		}
+		known = withoutDrive(known, d.ID())
+		for i := range known {
+			known[i].Displaced = known[i].Displaced || known[i].Path == path
+		}
+		known = append(known, now)
+	case v.state == storage.DriveRemoved && d.Marker().Removal == drive.RemovalFinished && a.atHome:
+		known = withoutDrive(known, d.ID())
+	}
+	return scanned, s.saveKnownDrives(known)
+}
+
+// saveKnownDrives replaces the list of known drives durably. The caller holds s.drives.changing.
+func (s *Store) saveKnownDrives(known []knownDrive) error {
+	slices.SortFunc(known, func(a, b knownDrive) int { return cmp.Compare(a.ID, b.ID) })
+	if !slices.Equal(known, s.drives.copyOfKnown()) && !s.opts.ReadOnly {
+		b, err := json.Marshal(known)
+		if err == nil {
+			err = s.writeSavedValue(savedDrives, b, s.sync)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	s.drives.mu.Lock()
+	defer s.drives.mu.Unlock()
+	s.drives.known = known
+	return nil
+}
+
+// editKnownDrives changes the list of known drives durably.
+func (s *Store) editKnownDrives(edit func([]knownDrive) []knownDrive) error {
+	s.drives.changing.Lock()
+	defer s.drives.changing.Unlock()
+	return s.saveKnownDrives(edit(s.drives.copyOfKnown()))
+}
+
+// editKnownDrive changes the entry of one drive durably, if there is one.
+func (s *Store) editKnownDrive(id drive.ID, edit func(*knownDrive)) error {
+	return s.editKnownDrives(func(known []knownDrive) []knownDrive {
+		if i := slices.IndexFunc(known, func(k knownDrive) bool { return k.ID == id }); i >= 0 {
+			edit(&known[i])
+		}
+		return known
+	})
+}
+
+// forgetEmptyDisplacedDrives forgets the displaced drives on which the index places nothing.
+func (s *Store) forgetEmptyDisplacedDrives() error {
+	return s.editKnownDrives(func(known []knownDrive) []knownDrive {
+		return slices.DeleteFunc(known, func(k knownDrive) bool {
+			return k.Displaced && k.Removal != drive.RemovalFinished && s.counts.counted.Load() && s.counts.largeBlobTally(k.ID).blobs == 0
+		})
+	})
+}

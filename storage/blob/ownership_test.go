@@ -1,0 +1,312 @@
+package blob
+
+import (
+	"math/rand/v2"
+	"path"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
+
+	"ringbin/storage"
+	"ringbin/storage/drive"
+)
+
+func TestJudge(t *testing.T) {
+	t.Parallel()
+	takenFrom := func(cluster string, node storage.NodeID) func(*encounter) {
+		return func(e *encounter) { e.marker, e.issued = drive.Marker{Cluster: cluster, FormerNode: node}, false }
+	}
+	// Each case changes the encounter of a member with its own, listed drive.
+	for name, tt := range map[string]struct {
+		change func(*encounter)
+		want   string
+	}{
+		"own":                          {func(*encounter) {}, "ok writable"},
+		"own, after a rejoin":          {func(e *encounter) { e.self, e.known.Node = "new", testNode }, "ok writable"},
+		"own, in fsck":                 {func(e *encounter) { e.member, e.offline = nil, true }, "ok"},
+		"unlisted":                     {func(e *encounter) { e.listed = false }, "ok"},
+		"unlisted, being removed":      {func(e *encounter) { e.listed, e.known.Removal = false, drive.RemovalStarted }, "removing writable"},
+		"removed, with an old marker":  {func(e *encounter) { e.known.Removal = drive.RemovalFinished }, "removed"},
+		"older data directory":         {func(e *encounter) { e.issued = false }, "foreign data_dir_copy"},
+		"emptied by a copy":            {func(e *encounter) { e.issued, e.marker.Removal = false, drive.RemovalFinished }, "foreign data_dir_copy"},
+		"original is running":          {func(e *encounter) { e.other = drive.OwnerRunning }, "foreign in_use"},
+		"original is stopped":          {func(e *encounter) { e.other = drive.OwnerStopped }, "ok writable protected"},
+		"another member's":             {func(e *encounter) { e.marker.Node = "running" }, "foreign"},
+		"a removed member's":           {func(e *encounter) { e.marker.Node = "removed" }, "ok writable claim"},
+		"a removed member's, unlisted": {func(e *encounter) { e.marker.Node, e.listed = "removed", false }, "foreign"},
+		"another cluster's":            {func(e *encounter) { e.marker.Cluster, e.marker.Node = "b", "removed" }, "foreign"},
+		"new, while starting":          {func(e *encounter) { e.marker, e.member = drive.Marker{}, nil }, "waiting"},
+		"new, unlisted":                {func(e *encounter) { e.marker, e.listed = drive.Marker{}, false }, "missing"},
+		"without its first marker":     {takenFrom("", ""), "ok writable claim protected"},
+		"taken from another cluster":   {takenFrom("b", "other"), "ok writable claim protected"},
+		"taken from a member":          {takenFrom(testCluster, "other"), "ok writable claim"},
+		"taken from a newer copy":      {takenFrom(testCluster, testNode), "ok writable claim protected"},
+		"taken from itself":            {func(e *encounter) { e.marker.Node, e.marker.FormerNode = "", testNode }, "ok writable claim"},
+	} {
+		e := encounter{marker: drive.Marker{Cluster: testCluster, Node: testNode}, issued: true, listed: true, self: testNode, member: &testMembership}
+		tt.change(&e)
+		v := e.judge()
+		got := strings.TrimSpace(string(v.state) + " " + string(v.conflict))
+		for i, set := range []bool{v.writable, v.claim, v.protectFor != ""} {
+			if set {
+				got += []string{" writable", " claim", " protected"}[i]
+			}
+		}
+		if got != tt.want {
+			t.Errorf("%s: %s, want %s", name, got, tt.want)
+		}
+	}
+}
+
+// copyTree copies a directory as cp -a does.
+func (m *machine) copyTree(t *testing.T, from, to string) {
+	t.Helper()
+	_, err := vfs.Clone(m.mem, m.mem, from, to)
+	must(t, err)
+}
+
+// startCopy opens the store in the data directory "copy".
+func (m *machine) startCopy(t *testing.T, paths ...string) (*Store, func()) {
+	t.Helper()
+	o := m.options(paths...)
+	o.DataDir = "copy"
+	s, err := Open(path.Join(o.DataDir, path.Base(testDir)), o)
+	must(t, err)
+	stop := sync.OnceFunc(func() { must(t, s.Close()) })
+	t.Cleanup(stop)
+	attach(t, s)
+	return s, stop
+}
+
+func eraseAll(t *testing.T, s *Store, blobs [][]byte) {
+	t.Helper()
+	for _, b := range blobs {
+		_, err := s.Erase(storage.SumCID(b), 1<<40)
+		must(t, err)
+	}
+}
+
+func countFiles(m *machine) (n int) {
+	for _, p := range testDrives {
+		n += len(filesOn(m.mem, p))
+	}
+	return n
+}
+
+func TestUnlistedDriveIsOnlyRead(t *testing.T) {
+	t.Parallel()
+	m, _, stop, blobs := startWithDrives(t)
+	stop()
+	m.copyTree(t, "data", "copy")
+	m.forbidWrites(t, testDrives...)
+	s, stop := m.startCopy(t)
+	mustHoldAll(t, s, blobs)
+	if st := statusAt(s, testDrives[0]); !st.Unlisted || !strings.Contains(st.Reason, "of which this one is a copy") {
+		t.Errorf("status: %+v", st)
+	}
+	eraseAll(t, s, blobs)
+	put(t, s, content(99, 900), Mark{}) // into the data directory
+	mustHoldAll(t, s, [][]byte{content(99, 900)})
+	stop()
+	for _, p := range testDrives {
+		m.setFault(p, nil)
+	}
+	s, _ = m.start(t, m.options(testDrives...))
+	mustHoldAll(t, s, blobs)
+}
+
+func TestUnlistedDriveCanBeRemoved(t *testing.T) {
+	t.Parallel()
+	m, _, stop, blobs := startWithDrives(t)
+	stop()
+	s, _ := m.start(t, m.options(testDrives[1]))
+	must(t, s.RemoveDrive(testDrives[0]))
+	attach(t, s)
+	waitState(t, s, testDrives[0], storage.DriveRemoved)
+	mustHoldAll(t, s, blobs)
+	if left := filesOn(m.mem, testDrives[0]); len(left) > 0 {
+		t.Errorf("left: %q", left)
+	}
+}
+
+// TestCopyOfDataDirectory starts a copy with the original's drives, and then the original again.
+func TestCopyOfDataDirectory(t *testing.T) {
+	t.Parallel()
+	m, _, stop, blobs := startWithDrives(t)
+	stop()
+	m.copyTree(t, "data", "copy")
+	s, stop := m.startCopy(t, testDrives...)
+	eraseAll(t, s, blobs)
+	newer := content(99, 900)
+	put(t, s, newer, Mark{})
+	if st := statusAt(s, testDrives[0]); !strings.Contains(st.ProtectedFor, "data directory data") || countFiles(m) != len(blobs)+1 {
+		t.Errorf("%d files are left: %+v", countFiles(m), st)
+	}
+	stop()
+
+	m.forbidWrites(t, testDrives...)
+	s, _ = m.start(t, m.options(testDrives...))
+	attach(t, s)
+	for _, p := range testDrives {
+		if st := statusAt(s, p); st.Conflict != storage.ConflictDataDirCopy {
+			t.Errorf("status: %+v", st)
+		}
+		m.setFault(p, nil)
+		_, err := drive.Add(m, p, drive.AddOptions{TakeOver: true})
+		must(t, err)
+	}
+	attach(t, s)
+	mustHoldAll(t, s, append(slices.Clone(blobs), newer))
+	eraseAll(t, s, [][]byte{newer})
+	if countFiles(m) != len(blobs)+1 {
+		t.Fatal("the copy's blob was erased without a confirmation")
+	}
+	for _, p := range testDrives {
+		must(t, s.EndProtection(p))
+	}
+	attach(t, s)
+	eraseAll(t, s, [][]byte{newer})
+	mustHoldAll(t, s, blobs)
+	mustAgreeWithFiles(t, s, m.mem)
+}
+
+// TestCopyOfRunningNode: the copy is refused while the original runs, and afterwards because it lacks the last writes.
+func TestCopyOfRunningNode(t *testing.T) {
+	t.Parallel()
+	m, original, stopOriginal, blobs := startWithDrives(t)
+	lock, err := m.Lock(path.Join("data", drive.LockFile))
+	must(t, err)
+	original.AttachAndRefreshDrives(t.Context(), testMembership)
+	must(t, m.mem.MkdirAll("copy", 0o700))
+	m.copyTree(t, path.Join("data", drive.StampsFile), path.Join("copy", drive.StampsFile))
+	s, stop := m.startCopy(t, testDrives...)
+	if st := statusAt(s, testDrives[0]); st.Conflict != storage.ConflictInUse {
+		t.Errorf("beside the original: %+v", st)
+	}
+	stop()
+	for before := statusAt(original, testDrives[0]).Blobs; statusAt(original, testDrives[0]).Blobs == before; {
+		blobs = append(blobs, content(uint64(len(blobs)), 901))
+		put(t, original, blobs[len(blobs)-1], Mark{})
+	}
+	mustHoldAll(t, original, blobs)
+	stopOriginal()
+	must(t, lock.Close())
+	s, _ = m.startCopy(t, testDrives...)
+	if st := statusAt(s, testDrives[0]); st.Conflict != storage.ConflictDataDirCopy {
+		t.Errorf("after the original has stopped: %+v", st)
+	}
+}
+
+func TestMovedDataDirectoryKeepsItsDrives(t *testing.T) {
+	t.Parallel()
+	m, _, stop, blobs := startWithDrives(t)
+	stop()
+	m.rename(t, "data", "copy")
+	s, _ := m.startCopy(t, testDrives...)
+	mustHoldAll(t, s, blobs)
+	if eraseAll(t, s, blobs); countFiles(m) > 0 {
+		t.Errorf("%d files are left: %+v", countFiles(m), s.Drives())
+	}
+}
+
+// TestCloneNeverWins lists a drive and its clone in both orders.
+func TestCloneNeverWins(t *testing.T) {
+	t.Parallel()
+	m, _, stop, blobs := startWithDrives(t)
+	stop()
+	m.copyTree(t, testDrives[0], "drive-3")
+	m.forbidWrites(t, "drive-3")
+	paths := []string{"drive-3", testDrives[0], testDrives[1]}
+	for i := range 4 {
+		s, stop := m.start(t, m.options(paths...))
+		attach(t, s)
+		if st := statusAt(s, "drive-3"); st.Conflict != storage.ConflictClone || st.Reason != "it is a copy of "+testDrives[0] || st.Blobs != 0 {
+			t.Errorf("the clone: %+v", st)
+		}
+		blobs = append(blobs, content(uint64(i), 901))
+		put(t, s, blobs[len(blobs)-1], Mark{})
+		mustHoldAll(t, s, blobs)
+		stop()
+		slices.Reverse(paths)
+	}
+}
+
+// TestIncompleteCloneIsFilledFromTheOriginal: the node has used a clone that lacks a file, and then gets both.
+func TestIncompleteCloneIsFilledFromTheOriginal(t *testing.T) {
+	t.Parallel()
+	m, s, stop, blobs := startWithDrives(t)
+	b := blobsAt(s, testDrives[0], blobs)[0]
+	file := fileOf(s, b)
+	stop()
+	m.copyTree(t, testDrives[0], "drive-3")
+	must(t, m.mem.Remove("drive-3"+strings.TrimPrefix(file, testDrives[0])))
+	_, stop = m.start(t, m.options("drive-3", testDrives[1]))
+	stop()
+	s, _ = m.start(t, m.options(testDrives[0], "drive-3", testDrives[1]))
+	attach(t, s)
+	if _, err := readAll(s, storage.SumCID(b)); err != nil || statusAt(s, testDrives[0]).Conflict != storage.ConflictClone {
+		t.Errorf("reading: %v; drives: %+v", err, s.Drives())
+	}
+	must(t, s.SalvageBlob(t.Context(), storage.SumCID(b)))
+	mustHoldAll(t, s, blobs)
+}
+
+// TestPowerLossWhileStamping cuts the power before each write of a start, a stamp after a write, and a stop. The
+// data directory always keeps its drive. A copy from before the start never gets a drive that has a new blob.
+func TestPowerLossWhileStamping(t *testing.T) {
+	t.Parallel()
+	disk, rng := newCrashDisk(), rand.New(rand.NewPCG(5, 6))
+	addDrives(t, disk, testDrives[0])
+	open := func(fs vfs.FS, dataDir string) *Store {
+		o := testOptions(fs)
+		o.Node, o.Drives, o.DataDir = testNode, testDrives[:1], dataDir
+		s, err := Open(path.Join(dataDir, "blobs"), o)
+		must(t, err)
+		return s
+	}
+	s := open(disk, "data")
+	attach(t, s)
+	put(t, s, content(0, 900), Mark{})
+	must(t, s.Close())
+	_, err := vfs.Clone(disk, disk, "data", "copy", vfs.CloneSync)
+	must(t, err)
+	var mu sync.Mutex // protects crashes and rng
+	var crashes []*crashDisk
+	s = open(errorfs.Wrap(disk, errorfs.InjectorFunc(func(op errorfs.Op) error {
+		mu.Lock()
+		defer mu.Unlock()
+		if isWrite(op) && !strings.HasPrefix(op.Path, testDir) {
+			crashes = append(crashes, disk.losePower(0, rng), disk.losePower(50, rng))
+		}
+		return nil
+	})), "data")
+	put(t, s, content(1, 900), Mark{})
+	s.AttachAndRefreshDrives(t.Context(), testMembership)
+	put(t, s, content(2, 900), Mark{})
+	must(t, s.Close())
+	refused := 0
+	for i, crash := range crashes {
+		hasNewBlob := slices.ContainsFunc(filesOn(crash, testDrives[0]), func(name string) bool { return path.Base(name) == storage.SumCID(content(1, 900)).String() })
+		stale := open(crash.losePower(100, rng), "copy")
+		st := statusAt(stale, testDrives[0])
+		if st.Conflict == storage.ConflictDataDirCopy {
+			refused++
+		} else if hasNewBlob || st.ProtectedFor == "" {
+			t.Errorf("power loss %d: the copy has %+v", i, st)
+		}
+		must(t, stale.Close())
+		s := open(crash, "data")
+		if st := statusAt(s, testDrives[0]); st.State != storage.DriveOK || st.ProtectedFor != "" {
+			t.Errorf("power loss %d: the original has %+v", i, st)
+		}
+		mustHold(t, s, content(0, 900))
+		must(t, s.Close())
+	}
+	if refused == 0 || refused == len(crashes) {
+		t.Errorf("the copy was refused after %d of %d power losses, so they do not span the first stamp", refused, len(crashes))
+	}
+}

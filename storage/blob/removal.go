@@ -1,0 +1,142 @@
+package blob
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"ringbin/storage"
+	"ringbin/storage/drive"
+)
+
+// RemoveDrive starts moving all blobs off a drive, to the other drives or, if there are none, to the data
+// directory. [Store.Drives] shows the progress. If the drive is out of service, the store stops expecting it,
+// and relies on repair for its blobs. The name is [storage.DriveStatus.Name]; an unknown one is KindNotFound.
+func (s *Store) RemoveDrive(name string) error { return s.removeDrive(name, false) }
+
+// ForceRemoveDrive is like RemoveDrive, but the removal finishes even if files fail their checks. They
+// stay on the drive.
+func (s *Store) ForceRemoveDrive(name string) error { return s.removeDrive(name, true) }
+
+func (s *Store) removeDrive(name string, force bool) error {
+	const op = "blob.RemoveDrive"
+	drives := s.Drives()
+	i := slices.IndexFunc(drives, func(d storage.DriveStatus) bool { return d.Name() == name })
+	if i < 0 {
+		return &storage.Error{Op: op, Kind: storage.KindNotFound, Text: fmt.Sprintf("the node has no drive at %s: see \"ringbin drive list\"", name)}
+	}
+	var id drive.ID
+	_ = id.UnmarshalText([]byte(drives[i].ID)) // a path may never have had a drive
+	if d := s.drives.activeDrive(id); d != nil && drives[i].State.InService() {
+		return storage.Wrap(op, storage.KindInternal, s.startRemoval(d, force))
+	}
+	return storage.Wrap(op, storage.KindInternal, s.forgetDrive(id, drives[i]))
+}
+
+// startRemoval begins the removal of a drive in service.
+func (s *Store) startRemoval(d *drive.Drive, force bool) error {
+	record := func(stage drive.Removal) error {
+		return s.editKnownDrive(d.ID(), func(k *knownDrive) { k.Removal, k.Forced = stage, stage != "" && (k.Forced || force) })
+	}
+	if !d.ReadOnly() {
+		if _, err := markRemoval(d, drive.RemovalStarted); err != nil {
+			return err
+		}
+		err := record(drive.RemovalStarted)
+		s.setRemovalState(d, storage.DriveRemoving)
+		return err
+	}
+	// An unlisted drive is attached again, which checks once more that it is the node's own, now for writing.
+	if err := record(drive.RemovalStarted); err != nil {
+		return err
+	}
+	s.drives.detach(d)
+	s.attachDrives(context.Background(), nil)
+	if now := s.drives.activeDrive(d.ID()); now == nil {
+		return errors.Join(errors.New("the drive cannot be opened for writing"), record(""))
+	}
+	return nil
+}
+
+// markRemoval records a stage of a removal in a drive's marker. It reports false if the drive has no room for that.
+func markRemoval(d *drive.Drive, stage drive.Removal) (marked bool, err error) {
+	err = d.UpdateMarker(func(m *drive.Marker) { m.Removal = stage })
+	if drive.IsFull(err) {
+		return false, nil
+	}
+	return err == nil, err
+}
+
+// setRemovalState sets the state of a drive in service, and makes maintenance look at it again.
+func (s *Store) setRemovalState(d *drive.Drive, state storage.DriveState) {
+	s.drives.mu.Lock()
+	slot := s.drives.slotOf(d.ID())
+	changed := slot != nil && slot.handle == d && slot.setState(state, "")
+	s.drives.mu.Unlock()
+	if changed {
+		s.onDriveStateChange(d.Path(), state, "")
+	}
+	s.scheduleMaintenance()
+}
+
+// forgetDrive removes a drive that is out of service. Its id is 0 if the store never had a drive at its path.
+func (s *Store) forgetDrive(id drive.ID, status storage.DriveStatus) error {
+	var returned bool
+	err := s.editKnownDrives(func(known []knownDrive) []knownDrive {
+		s.drives.mu.Lock()
+		defer s.drives.mu.Unlock()
+		slot := s.drives.slotAt(status.Path)
+		if returned = s.drives.slotOf(id) != nil || !status.Displaced && slot.state.InService(); returned {
+			return known
+		}
+		if !status.Displaced {
+			slot.setState(storage.DriveRemoved, "")
+			slot.forgotten, slot.conflict = id, ""
+		}
+		return withoutDrive(known, id)
+	})
+	if returned {
+		return errors.New("the drive has just returned to service: repeat the command")
+	}
+	s.onDriveStateChange(status.Name(), storage.DriveRemoved, "")
+	return err
+}
+
+// drainDrive moves all blobs off a drive that is being removed, and finishes the removal if none is left.
+func (s *Store) drainDrive(ctx context.Context, d *drive.Drive) error {
+	// Without writers and unadopted files, no blob can arrive behind the listing.
+	quiet := !d.HasReservations() && slices.Contains(s.drives.activeDrivesMatching(isScanned), d)
+	err := s.moveBlobsFrom(ctx, d.ID())
+	known, _ := s.drives.lookUpKnown(d.ID())
+	if _, damaged := errors.AsType[corruptBlobsError](err); damaged && known.Forced {
+		s.logger.Warn("damaged files stay on a drive that is being removed", "drive", d.Path(), "err", err)
+		err = nil
+	} else if damaged {
+		err = fmt.Errorf("%w. To leave them on the drive, repeat \"ringbin drive remove\" with --force", err)
+	}
+	s.drives.mu.Lock()
+	if slot := s.drives.slotOf(d.ID()); slot != nil && err != nil && ctx.Err() == nil {
+		slot.reason = err.Error()
+	}
+	s.drives.mu.Unlock()
+	if err != nil {
+		return err
+	}
+	if !quiet {
+		return errBusy
+	}
+	// The marker comes first: a drive that is unknown but not marked as removed would be adopted again.
+	marked, err := markRemoval(d, drive.RemovalFinished)
+	if err == nil {
+		err = s.editKnownDrive(d.ID(), func(k *knownDrive) { k.Removal = drive.RemovalFinished })
+	}
+	if err != nil {
+		return err
+	}
+	s.setRemovalState(d, storage.DriveRemoved)
+	if !marked {
+		return nil
+	}
+	return s.editKnownDrives(func(known []knownDrive) []knownDrive { return withoutDrive(known, d.ID()) })
+}
