@@ -2,7 +2,9 @@ package replica
 
 import (
 	"context"
+	"errors"
 
+	"ringbin/storage"
 	"ringbin/storage/blob"
 )
 
@@ -20,6 +22,54 @@ func (r *Replicator) indexDriveFiles(ctx context.Context) error {
 			return err
 		}
 	}
+	return r.o.Owner.store.IndexDriveFiles(ctx, r.currentMark())
+}
+
+// currentMark returns the mark for a file that is adopted now. The node must have caught up; see indexDriveFiles.
+func (r *Replicator) currentMark() blob.Mark {
 	v := r.o.Owner.vouch()
-	return r.o.Owner.store.IndexDriveFiles(ctx, blob.Mark{Generation: v.Generation, Time: v.Time})
+	return blob.Mark{Generation: v.Generation, Time: v.Time}
+}
+
+// checkDrives makes the index true before other nodes give up their copies on this node's word. Without it,
+// the index still lists the blobs of a drive that has died, or lost files, while it was idle.
+func (r *Replicator) checkDrives(ctx context.Context, scan bool) error {
+	r.o.Owner.store.ProbeDrives()
+	if scan {
+		r.o.Owner.store.RequestScans()
+	}
+	return r.indexDriveFiles(ctx)
+}
+
+// ForgetUnneededAbsentCopies forgets the copies on drives that are out of service which repair will never replace:
+// those of deleted content, and those that the ring has moved to other nodes. What remains on such a drive is what
+// the node still needs. No file is erased, and a drive that returns gets its copies back.
+func (r *Replicator) ForgetUnneededAbsentCopies(ctx context.Context) error {
+	store := r.o.Owner.store
+	if r.o.Standings == nil || !store.HasAbsentCopies() {
+		return nil
+	}
+	if r.o.CatchUp != nil {
+		if err := r.o.CatchUp(ctx); err != nil {
+			return err
+		}
+	}
+	for after := (*storage.CID)(nil); ; {
+		page, err := store.ListAbsentCopies(after, pageSize)
+		for i := 0; err == nil && i < len(page); i++ {
+			err = r.forgetIfUnneeded(ctx, page[i].CID)
+		}
+		if err != nil || len(page) < pageSize {
+			return err
+		}
+		after = &page[len(page)-1].CID
+	}
+}
+
+func (r *Replicator) forgetIfUnneeded(ctx context.Context, cid storage.CID) error {
+	s, err := r.erasureStanding(cid)
+	if err != nil || s.Referenced && (s.Owned || !r.ownersHaveCopies(ctx, cid, s.Owners)) {
+		return errors.Join(err, ctx.Err())
+	}
+	return r.o.Owner.store.ForgetAbsentCopy(ctx, cid)
 }

@@ -45,7 +45,13 @@ func (r *Replicator) Open(ctx context.Context, cid storage.CID, offset, length i
 	if length == 0 {
 		return g, nil
 	}
-	if err := g.openNextSource(nil); err != nil {
+	// Reading the first piece finds an unreadable copy while the caller can still respond with an error.
+	err := g.openNextSource(nil)
+	if err == nil {
+		err = g.LoadIfEmpty()
+	}
+	if err != nil {
+		g.closeSource(nil)
 		return nil, err
 	}
 	return g, nil
@@ -81,17 +87,18 @@ func (r *Replicator) peersToReadFrom(cid storage.CID) []storage.NodeID {
 type get struct {
 	*storage.Pieces
 
-	r        *Replicator
-	ctx      context.Context // io.Reader has no context parameter
-	cid      storage.CID
-	offset   int64 // of the next byte
-	end      int64
-	holders  []storage.NodeID // other nodes that were not asked yet
-	skipped  []storage.NodeID // other nodes that were skipped after othersAfter
-	askedAll bool             // every holder was asked one time: now firstByteTimeout applies
-	from     storage.NodeID   // "": no node was asked yet
-	reader   storage.PieceReader
-	errs     []error
+	r         *Replicator
+	ctx       context.Context // io.Reader has no context parameter
+	cid       storage.CID
+	offset    int64 // of the next byte
+	end       int64
+	holders   []storage.NodeID // other nodes that were not asked yet
+	skipped   []storage.NodeID // other nodes that were skipped after othersAfter
+	askedAll  bool             // every holder was asked one time: now firstByteTimeout applies
+	rechecked bool             // this node has hashed its quarantined file again
+	from      storage.NodeID   // "": no node was asked yet
+	reader    storage.PieceReader
+	errs      []error
 }
 
 // openNextSource moves the read on to the next node that has a copy, and opens that copy. `why` is the error
@@ -109,6 +116,12 @@ func (g *get) openNextSource(why error) error {
 			return nil
 		}
 		g.errs = append(g.errs, fmt.Errorf("%s: %w", g.from, err))
+	}
+	if !g.rechecked { // as a last resort, because hashing a large file takes long
+		if g.rechecked = true; g.r.o.Owner.store.Recheck(g.ctx, g.cid) {
+			g.from, g.askedAll = "", false
+			return g.openNextSource(nil)
+		}
 	}
 	return &storage.Error{Op: op, Kind: storage.KindUnavailable, Code: "content_unavailable", Err: errors.Join(g.errs...)}
 }

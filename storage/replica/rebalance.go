@@ -101,7 +101,7 @@ func (r *Replicator) rebalance(ctx context.Context) error {
 		if err != nil || len(partitions) == 0 {
 			return err
 		}
-		if err := r.indexDriveFiles(ctx); err != nil {
+		if err := r.checkDrives(ctx, r.scannedFor.Swap(version) != version); err != nil {
 			return err
 		}
 		r.awaitErasures() // so that copies found now are not erased before the report

@@ -2,6 +2,7 @@ package replica
 
 import (
 	"context"
+	"errors"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -154,7 +155,7 @@ func (r *Replicator) Reconcile(ctx context.Context) (Status, error) {
 	if st.Missing == 0 {
 		r.synced.Store(cur.Version)
 	}
-	return st, pass.finishRebuild(st)
+	return st, errors.Join(pass.finishRebuild(st), r.ForgetUnneededAbsentCopies(ctx))
 }
 
 // pass is one run of Reconcile.

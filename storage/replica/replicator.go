@@ -66,6 +66,7 @@ type Replicator struct {
 
 	ringChanged chan struct{}
 	left        rebalanceLeft
+	scannedFor  atomic.Uint64 // version of the newest ring for which the drives were scanned
 
 	mu     sync.Mutex // protects the fields below
 	status Status

@@ -234,16 +234,16 @@ func (s *scrubber) scrubNextPage(ctx context.Context) {
 }
 
 // verifyCopy verifies one copy. If the copy is corrupt, the store quarantines it and calls OnCorrupt,
-// which requests another copy.
+// which requests another copy. A quarantined file is hashed again, and served if it matches.
 func (s *scrubber) verifyCopy(ctx context.Context, info storage.BlobInfo) {
 	held := false
-	// A copy known to be corrupt is left to Reconcile, and one that has moved to the scrub of its new drive.
-	if !info.Corrupt && s.r.o.Owner.store.DriveIDOf(info.CID) == s.drive {
+	if s.r.o.Owner.store.DriveIDOf(info.CID) == s.drive { // otherwise it is left to the scrub of its new drive
 		var err error
 		held, err = s.r.o.Owner.store.Verify(ctx, info.CID)
 		switch {
 		case !s.shouldContinue(ctx):
 			return
+		case info.Corrupt: // it was counted when it was found
 		case err != nil && storage.KindOf(err) == storage.KindCorrupt:
 			s.at.Found++
 			s.r.o.Logger.Error("scrub found a corrupt replica", "blob", info.CID, "err", err)

@@ -156,6 +156,9 @@ func (p *pass) restoreMissing(end bool) error {
 	slices.SortStableFunc(window, func(a, b *missingCopy) int { return cmp.Compare(len(a.good), len(b.good)) })
 	current := p.isMetadataFresh(window)
 	for _, l := range window {
+		if l.isLost() && current && p.r.o.Owner.store.Rediscover(p.ctx, l.cid, p.r.currentMark()) {
+			l.good = []storage.NodeID{p.r.o.Owner.id}
+		}
 		switch {
 		case l.isLost() && p.r.o.Owner.store.SalvageBlob(p.ctx, l.cid) == nil:
 			// No other node has a good copy, but Adopt has recovered the bytes from this node's old, corrupt
