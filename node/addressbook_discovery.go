@@ -174,9 +174,8 @@ func (ab *addressBook) probeAtStart(ctx context.Context) {
 	ab.probeDuplicateIDSuspects(ctx)
 }
 
-// markInConsensus records that this process takes part in consensus from now on. It returns an error if
-// [addressBook.probeAtStart] found an earlier process with the same node id, because that id would then vote twice.
-func (ab *addressBook) markInConsensus(ctx context.Context) error {
+// checkNotACopy returns an error if [addressBook.probeAtStart] found an earlier process with the same node id.
+func (ab *addressBook) checkNotACopy() error {
 	d := ab.discovery
 	d.mu.Lock()
 	original := d.original
@@ -184,7 +183,16 @@ func (ab *addressBook) markInConsensus(ctx context.Context) error {
 	if original != "" {
 		return ab.copiedDirError(original)
 	}
-	d.since.Store(time.Now().UnixMilli())
+	return nil
+}
+
+// markInConsensus records that this process takes part in consensus from now on. It returns an error if
+// the data directory is a copy of a running node's, because that node's id would then vote twice.
+func (ab *addressBook) markInConsensus(ctx context.Context) error {
+	if err := ab.checkNotACopy(); err != nil {
+		return err
+	}
+	ab.discovery.since.Store(time.Now().UnixMilli())
 	ab.refreshAdvertisedAddresses(ctx)
 	ab.checkJoinList(ctx)
 	return nil
@@ -192,7 +200,7 @@ func (ab *addressBook) markInConsensus(ctx context.Context) error {
 
 func (ab *addressBook) copiedDirError(original string) error {
 	return &storage.Error{
-		Op: "node.markInConsensus", Kind: storage.KindConflict, Code: "data_dir_copied",
+		Op: "node.checkNotACopy", Kind: storage.KindConflict, Code: "data_dir_copied",
 		Text: fmt.Sprintf("data directory %s is a copy: node %s runs already, at %s. Leave that one as it is; to make a new node of the copy, "+
 			"run \"ringbin cluster rejoin --data-dir %s --yes\", or wipe the directory", ab.cfg.DataDir, ab.selfID(), original, ab.cfg.DataDir),
 	}

@@ -27,7 +27,7 @@ func newDriveMetrics(drives func() []storage.DriveStatus) *driveMetrics {
 		m.gauges = append(m.gauges, driveGauge{desc, needsSpace, read})
 	}
 	add("out_of_service", "1 while the drive is missing, failed or foreign.", false, func(d storage.DriveStatus) int64 { return int64(boolToInt(d.Out())) })
-	add("blobs", "Blobs on the drive. For a drive that is out of service, those that repair has not replaced yet.", false,
+	add("blobs", "Blobs on the drive. For a drive that is out of service, the needed ones that repair has not replaced yet.", false,
 		func(d storage.DriveStatus) int64 { return d.Blobs })
 	add("bytes", "Bytes of the blobs on the drive.", false, func(d storage.DriveStatus) int64 { return d.Bytes })
 	add("free_bytes", "Free bytes on the drive's volume, as of the node's last write or erasure there.", true,
@@ -54,7 +54,7 @@ func (m *driveMetrics) Collect(out chan<- prometheus.Metric) {
 		}
 		for _, g := range m.gauges {
 			if !g.needsSpace || d.State == storage.DriveOK {
-				out <- prometheus.MustNewConstMetric(g.desc, prometheus.GaugeValue, float64(g.read(d)), d.Path)
+				out <- prometheus.MustNewConstMetric(g.desc, prometheus.GaugeValue, float64(g.read(d)), d.Name())
 			}
 		}
 	}

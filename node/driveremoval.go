@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/dustin/go-humanize"
 
@@ -21,7 +22,7 @@ func (s *Service) RemoveDrive(ctx context.Context, c accounts.Caller, id storage
 	}
 	q := peer.RemoveDriveRequest{Path: path, Force: force}
 	if id == s.n.selfID() {
-		return s.n.startDriveRemoval(q)
+		return s.n.startDriveRemoval(ctx, q)
 	}
 	return s.n.peers.RemoveDrive(ctx, id, q)
 }
@@ -31,16 +32,24 @@ func (s rpcServer) RemoveDrive(ctx context.Context, q peer.RemoveDriveRequest) (
 	if err := s.n.requireMember(ctx); err != nil {
 		return storage.DriveStatus{}, err
 	}
-	return s.n.startDriveRemoval(q)
+	return s.n.startDriveRemoval(ctx, q)
 }
 
 // startDriveRemoval checks that one of this node's drives can be removed, and starts its removal.
-func (n *Node) startDriveRemoval(q peer.RemoveDriveRequest) (storage.DriveStatus, error) {
+func (n *Node) startDriveRemoval(ctx context.Context, q peer.RemoveDriveRequest) (storage.DriveStatus, error) {
 	const op = "node.startDriveRemoval"
+	if d, _ := DriveAt(n.Drives(), q.Path); d.Out() && !q.Force {
+		if err := n.replicas.ForgetUnneededAbsentCopies(ctx); err != nil { // the count then stays too high, which is safe
+			n.logger.Warn("cannot tell which blobs of a drive are still needed", "path", d.Path, "err", err)
+		}
+		if _, found := DriveAt(n.Drives(), q.Path); !found { // it was displaced, and had no needed blob
+			return removedStatus(d), nil
+		}
+	}
 	drives := n.Drives()
 	d, found := DriveAt(drives, q.Path)
 	if !found {
-		return d, &storage.Error{Op: op, Kind: storage.KindNotFound, Text: fmt.Sprintf(`the node has no drive at %s: see "ringbin drive list"`, q.Path)}
+		return d, noSuchDriveError(op, q.Path)
 	}
 	if d.State == storage.DriveRemoved {
 		return d, nil
@@ -52,7 +61,11 @@ func (n *Node) startDriveRemoval(q peer.RemoveDriveRequest) (storage.DriveStatus
 	if risk := driveRemovalRisk(d, drives, free-n.store.FloorBytes()); risk != "" && !q.Force {
 		return d, &storage.Error{Op: op, Kind: storage.KindConflict, Text: risk}
 	}
-	if err := n.RemoveDrive(q.Path); err != nil {
+	remove := n.store.RemoveDrive
+	if q.Force {
+		remove = n.store.ForceRemoveDrive
+	}
+	if err := remove(q.Path); err != nil {
 		if now, _ := DriveAt(n.Drives(), q.Path); now.Out() { // the loss of an idle drive shows only when it is used
 			text := fmt.Sprintf("drive %s has just gone out of service (%s), so nothing was removed", now.Path, now.StateText())
 			return now, &storage.Error{Op: op, Kind: storage.KindConflict, Text: text, Err: err}
@@ -60,13 +73,24 @@ func (n *Node) startDriveRemoval(q peer.RemoveDriveRequest) (storage.DriveStatus
 		return d, err
 	}
 	n.logger.Info("the operator removes a drive", "path", d.Path, "state", d.State, "blobs", d.Blobs, "force", q.Force)
-	d, _ = DriveAt(n.Drives(), q.Path)
-	return d, nil
+	if now, found := DriveAt(n.Drives(), q.Path); found {
+		return now, nil
+	}
+	return removedStatus(d), nil
 }
 
-// DriveAt returns the status of the drive at a path, and whether there is one.
-func DriveAt(drives []storage.DriveStatus, path string) (storage.DriveStatus, bool) {
-	if i := slices.IndexFunc(drives, func(d storage.DriveStatus) bool { return d.Path == path }); i >= 0 {
+// removedStatus returns the status of a drive that its node has forgotten.
+func removedStatus(d storage.DriveStatus) storage.DriveStatus {
+	return storage.DriveStatus{Path: d.Path, ID: d.ID, State: storage.DriveRemoved, Since: time.Now(), Displaced: d.Displaced}
+}
+
+func noSuchDriveError(op, name string) error {
+	return &storage.Error{Op: op, Kind: storage.KindNotFound, Text: fmt.Sprintf(`the node has no drive at %s: see "ringbin drive list"`, name)}
+}
+
+// DriveAt returns the status of the drive at a path, or of the displaced drive with an id, and whether there is one.
+func DriveAt(drives []storage.DriveStatus, name string) (storage.DriveStatus, bool) {
+	if i := slices.IndexFunc(drives, func(d storage.DriveStatus) bool { return d.Name() == name }); i >= 0 {
 		return drives[i], true
 	}
 	return storage.DriveStatus{}, false
@@ -81,7 +105,7 @@ func driveRemovalRisk(d storage.DriveStatus, drives []storage.DriveStatus, dataR
 	size := humanize.IBytes(uint64(d.Bytes))
 	if !d.State.InService() {
 		return fmt.Sprintf("drive %s is %s, and repair has not replaced %d of its blobs (%s), so it may hold their only replicas: "+
-			`bring it back, or wait until "ringbin drive list" shows 0 blobs. To give them up, use --force`, d.Path, d.State, d.Blobs, size)
+			`bring it back, or wait until "ringbin drive list" shows 0 blobs. To give them up, use --force`, d.Name(), d.State, d.Blobs, size)
 	}
 	room, last := int64(0), true
 	for _, other := range drives {
@@ -89,7 +113,7 @@ func driveRemovalRisk(d storage.DriveStatus, drives []storage.DriveStatus, dataR
 		case other.Path == d.Path:
 		case other.State == storage.DriveRemoving:
 			room -= other.Bytes
-		case other.State == storage.DriveOK || other.Out():
+		case other.TakesLargeBlobs():
 			room, last = room+other.Room(), false
 		}
 	}

@@ -3,8 +3,10 @@ package node
 import (
 	"cmp"
 	"context"
+	"slices"
 	"time"
 
+	"ringbin/node/internal/periodic"
 	"ringbin/storage"
 	"ringbin/storage/blob"
 	"ringbin/storage/meta"
@@ -74,19 +76,37 @@ func (m *driveManager) attachNewDrives(ctx context.Context) {
 	m.store.AttachAndRefreshDrives(ctx, blob.Membership{Cluster: m.clusterID(), Node: m.selfID(), WasRemoved: m.wasRemoved})
 }
 
-// probeAndAttachDrives is like attachNewDrives, but first tests the drives in service, which wakes them.
+// probeAndAttachDrives is like attachNewDrives, but first tests the drives in service, which wakes them. If
+// any file is missing or bad, it also has the drives scanned, because the operator may just have put it back.
 func (m *driveManager) probeAndAttachDrives(ctx context.Context) {
 	m.store.ProbeDrives()
 	m.attachNewDrives(ctx)
+	st := m.replicas.Status()
+	if st.Lost+st.Corrupt+st.Missing > 0 || slices.ContainsFunc(m.store.Drives(), func(d storage.DriveStatus) bool { return d.Unreadable > 0 }) {
+		m.store.RequestScans()
+	}
+	if st.Lost > 0 || m.store.HasAbsentCopies() { // the operator may have deleted the items
+		m.replicas.ScheduleReconcile()
+	}
 }
 
 // statuses returns the state of each drive, without any I/O on them.
 func (m *driveManager) statuses() []storage.DriveStatus {
 	drives := m.store.Drives()
 	for i := range drives {
-		drives[i].Scrubbed = m.replicas.ScrubStatusOfDrive(drives[i].Path).Finished
+		if !drives[i].Displaced {
+			drives[i].Scrubbed = m.replicas.ScrubStatusOfDrive(drives[i].Path).Finished
+		}
 	}
 	return drives
+}
+
+// recordDriveEvents keeps the cluster's event log in step with this node's drives until ctx ends.
+func (n *Node) recordDriveEvents(ctx context.Context) {
+	if len(n.store.DrivePaths()) > 0 {
+		events := &driveEvents{localView: n.localView, state: n.state, catchUp: n.reads.catchUp, drives: n.store.Drives}
+		periodic.Repeat(ctx, n.drives.every, n.driveChanges.Watch, events.recordChanges)
+	}
 }
 
 // Drives returns the state of the node's drives. It causes no I/O on them.

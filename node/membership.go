@@ -82,6 +82,11 @@ func (ms *membership) bootstrapOrJoin(ctx context.Context, raft *cluster.Raft) e
 			Text: "no-content: this node would be the only member, so nothing could be stored: give --join with the addresses of nodes that store content",
 		}
 	}
+	if len(ms.cfg.Join) == 0 { // likewise
+		if err := checkMayFoundCluster(ms.cfg); err != nil {
+			return err
+		}
+	}
 	res, err := ms.addresses.former.Run(ctx)
 	if err != nil {
 		return err
@@ -94,6 +99,16 @@ func (ms *membership) bootstrapOrJoin(ctx context.Context, raft *cluster.Raft) e
 	}
 	if res.Member != nil {
 		return ms.join(ctx, raft, *res.Member)
+	}
+	return ms.bootstrap(raft, res)
+}
+
+// bootstrap founds a cluster with the nodes that have agreed to do so.
+func (ms *membership) bootstrap(raft *cluster.Raft, res cluster.FormResult) error {
+	if len(ms.cfg.Join) > 0 { // only now is it known that there is no cluster to join
+		if err := checkMayFoundCluster(ms.cfg); err != nil {
+			return err
+		}
 	}
 	ids := make([]storage.NodeID, 0, len(res.Bootstrap))
 	for _, c := range res.Bootstrap {

@@ -15,6 +15,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	iofs "io/fs"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -42,6 +43,7 @@ import (
 	"ringbin/storage/pebbledb"
 	"ringbin/storage/replica"
 	"ringbin/storage/table"
+	"ringbin/storage/watch"
 )
 
 // Node is one running member of a cluster. It opens, connects and closes the parts that do the work.
@@ -65,6 +67,9 @@ type Node struct {
 	owner     *replica.Owner
 	replicas  *replica.Replicator
 	drives    *driveManager
+
+	driveChanges watch.List // notified when the state of a drive may have changed
+
 	// replicasNow holds the same pointer as the field `replicas`, for atomic access. Database
 	// callbacks use it, because they may run before that field is set.
 	replicasNow atomic.Pointer[replica.Replicator]
@@ -134,7 +139,12 @@ func Open(ctx context.Context, cfg Config, handlers func(*Service) Handlers) (*N
 
 // open starts the parts from the bottom up: disk, trust, ports, consensus, HTTP.
 func (n *Node) open(ctx context.Context, handlers func(*Service) Handlers) error {
-	var err error
+	_, err := n.fs.Stat(n.fs.PathJoin(n.cfg.DataDir, datadir.IdentityFile))
+	if errors.Is(err, iofs.ErrNotExist) && len(n.cfg.Join) == 0 { // before anything is written to what may be a mount point
+		if err := checkMayFoundCluster(n.cfg); err != nil {
+			return err
+		}
+	}
 	if n.dir, err = datadir.Open(n.fs, n.cfg.DataDir); err != nil {
 		return err
 	}
@@ -163,7 +173,7 @@ func (n *Node) open(ctx context.Context, handlers func(*Service) Handlers) error
 		defer close(probed)
 		n.addresses.probeAtStart(probing)
 	})
-	if err := n.openDisks(); err != nil { // a store outlives the call that opens it
+	if err := n.openDisks(probed); err != nil { // a store outlives the call that opens it
 		return err
 	}
 	n.buildConsensus()
@@ -205,7 +215,8 @@ func (n *Node) openTrust() error {
 	return err
 }
 
-func (n *Node) openDisks() error {
+// openDisks opens the databases. The channel `probed` is closed when the search for a running original has ended.
+func (n *Node) openDisks(probed <-chan struct{}) error {
 	var err error
 	if n.ballast, err = disk.OpenBallast(n.fs, n.dir.Path(datadir.Ballast), n.cfg.BallastBytes, n.logger); err != nil {
 		return err
@@ -214,6 +225,12 @@ func (n *Node) openDisks() error {
 	fs := n.diskFS
 	var all errgroup.Group
 	all.Go(func() error {
+		if len(n.cfg.Drives) > 0 { // a copy of a running node's data directory must not take its drives
+			<-probed
+			if err := n.addresses.checkNotACopy(); err != nil {
+				return err
+			}
+		}
 		var err error
 		n.store, err = n.openStore(fs)
 		return err
@@ -408,6 +425,7 @@ func (n *Node) startBackgroundLoops() {
 		n.wg.Go(func() { n.membership.runPeriodicTasks(n.ctx) })
 		n.wg.Go(func() { n.addresses.runDiscovery(n.ctx) })
 		n.wg.Go(func() { n.drives.run(n.ctx) })
+		n.wg.Go(func() { n.recordDriveEvents(n.ctx) })
 		n.wg.Go(func() { n.replicas.Run(n.ctx) })
 		n.wg.Go(func() { n.runGarbageCollection(n.ctx) })
 		n.wg.Go(func() { n.service.Counts.Run(n.ctx) })

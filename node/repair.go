@@ -63,8 +63,9 @@ func (n *Node) tryOpenStore(fs vfs.FS, dir string) (*blob.Store, error) {
 			}
 		},
 		// A full drive must not consume the ballast, so the drives bypass fs.
-		Drives: n.cfg.Drives, DriveFS: n.fs, DriveTimeout: n.cfg.DriveTimeout, Node: n.selfID(),
+		Drives: n.cfg.Drives, DriveFS: n.fs, DriveTimeout: n.cfg.DriveTimeout, Node: n.selfID(), DataDir: datadir.PathForMarkers(n.fs, n.cfg.DataDir),
 		OnDriveChange: func() {
+			n.driveChanges.Notify()
 			if r := n.replicasNow.Load(); r != nil {
 				r.ScheduleReconcile()
 				r.OnRingChange() // a rebalance may be waiting for a drive

@@ -101,27 +101,52 @@ func (d *dialect) probeDrives(w http.ResponseWriter, r *http.Request, _ httprout
 	}{unfinished})
 }
 
-func (d *dialect) removeDrive(w http.ResponseWriter, r *http.Request, p httprouter.Params, c accounts.Caller) error {
+// driveRequest names one drive of one member.
+type driveRequest struct {
+	member storage.NodeID
+	path   string
+	sure   bool // the operator accepts the loss of data
+}
+
+// readDriveRequest reads a request about a drive, whose boolean member `sure` has the given name.
+func (d *dialect) readDriveRequest(r *http.Request, p httprouter.Params, c accounts.Caller, sure string) (q driveRequest, err error) {
 	in, err := web.ReadJSONObject(r)
 	if err != nil {
-		return err
+		return q, err
 	}
-	path, force := rest.ValueOr(in.StringMember("path"), ""), rest.ValueOr(in.BoolMember("force"), false)
+	q.path, q.sure = rest.ValueOr(in.StringMember("path"), ""), rest.ValueOr(in.BoolMember(sure), false)
 	if err := in.Err(); err != nil {
-		return err
+		return q, err
 	}
-	if path == "" {
-		return storage.Invalid("admin.removeDrive", "invalid_parameter", "path", "required: the path of one of the member's drives")
+	if q.path == "" {
+		return q, storage.Invalid("admin.readDriveRequest", "invalid_parameter", "path", "required: the path of one of the member's drives")
 	}
-	id, err := d.s.MemberID(r.Context(), c, p.ByName("id"))
+	q.member, err = d.s.MemberID(r.Context(), c, p.ByName("id"))
+	return q, err
+}
+
+func (d *dialect) removeDrive(w http.ResponseWriter, r *http.Request, p httprouter.Params, c accounts.Caller) error {
+	q, err := d.readDriveRequest(r, p, c, "force")
 	if err != nil {
 		return err
 	}
-	status, err := d.s.RemoveDrive(r.Context(), c, id, path, force)
+	status, err := d.s.RemoveDrive(r.Context(), c, q.member, q.path, q.sure)
 	if err != nil {
 		return err
 	}
 	return rest.RespondJSON(w, http.StatusOK, status)
+}
+
+func (d *dialect) reclaimDrive(w http.ResponseWriter, r *http.Request, p httprouter.Params, c accounts.Caller) error {
+	q, err := d.readDriveRequest(r, p, c, "confirm")
+	if err != nil {
+		return err
+	}
+	result, err := d.s.ReclaimDrive(r.Context(), c, q.member, q.path, q.sure)
+	if err != nil {
+		return err
+	}
+	return rest.RespondJSON(w, http.StatusOK, result)
 }
 
 func (d *dialect) pauseOrResumeRebalance(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {

@@ -1564,6 +1564,41 @@ paths:
           $ref: '#/components/responses/Internal'
         "503":
           $ref: '#/components/responses/Unavailable'
+  /api/admin/cluster/nodes/{id}/reclaim-drive:
+    post:
+      operationId: reclaimDrive
+      tags: [operator]
+      summary: Count the blobs on a protected drive that the cluster does not need, and optionally let the member erase them
+      security: [{operator: []}, {operatorHeader: []}]
+      parameters:
+        - $ref: '#/components/parameters/member'
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/DriveReclaimWish'}
+      responses:
+        "200":
+          description: What the drive holds
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/DriveReclaim'}
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthenticated'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "413":
+          $ref: '#/components/responses/TooLarge'
+        "429":
+          $ref: '#/components/responses/RateLimited'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
   /api/admin/cluster/probe-drives:
     post:
       operationId: probeDrives
@@ -2787,7 +2822,25 @@ components:
       required: [path]
       properties:
         path: {type: string, minLength: 1}
-        force: {type: boolean, description: "Proceed even if the blobs do not fit elsewhere, or if the drive is out of service and may hold their only replicas"}
+        force: {type: boolean, description: "Proceed even if the blobs do not fit elsewhere or are damaged, or if the drive is out of service and may hold their only replicas"}
+    DriveReclaimWish:
+      type: object
+      required: [path]
+      properties:
+        path: {type: string, minLength: 1}
+        confirm: {type: boolean, description: "End the protection; otherwise nothing is changed"}
+    DriveReclaim:
+      type: object
+      required: [path, protected_for, blobs, bytes, unneeded_blobs, unneeded_bytes, reclaimed]
+      additionalProperties: false
+      properties:
+        path: {type: string}
+        protected_for: {type: string, description: "Empty if the drive was not protected"}
+        blobs: {type: integer, format: int64, minimum: 0}
+        bytes: {type: integer, format: int64, minimum: 0}
+        unneeded_blobs: {type: integer, format: int64, minimum: 0, description: "Blobs that the cluster's metadata does not refer to"}
+        unneeded_bytes: {type: integer, format: int64, minimum: 0}
+        reclaimed: {type: boolean, description: "This request has ended the protection"}
     Drive:
       type: object
       required: [path, state, since, blobs, bytes, free_bytes, total_bytes, floor_bytes]
@@ -2798,7 +2851,12 @@ components:
         state: {type: string, enum: [ok, waiting, missing, failed, foreign, removing, removed]}
         reason: {type: string, description: "Why the drive is out of service, or why its removal is stuck"}
         since: {type: string, format: date-time}
-        unlisted: {type: boolean, description: "The path is not among the node's options"}
+        unlisted: {type: boolean, description: "The path is not among the node's options, so the node only reads the drive"}
+        conflict: {type: string, enum: [clone, in_use, data_dir_copy], description: "Why a drive whose marker names the node is foreign"}
+        displaced: {type: boolean, description: "Another drive is at the path, so requests name this one by its id"}
+        protected_for: {type: string, description: "A former owner whose blobs may be on the drive. No file on it is deleted until it is reclaimed"}
+        unreadable: {type: integer, format: int64, minimum: 0, description: "Files and directories that exist but cannot be read"}
+        unreadable_cause: {type: string}
         blobs: {type: integer, format: int64, minimum: 0}
         bytes: {type: integer, format: int64, minimum: 0}
         free_bytes: {type: integer, format: int64, minimum: 0}

@@ -226,6 +226,11 @@ func (c *Client) RemoveDrive(ctx context.Context, to storage.NodeID, q RemoveDri
 	return callControlRPC[storage.DriveStatus](ctx, c.byID, string(to), pathRemoveDrive, driveTimeout, q)
 }
 
+// ReclaimDrive asks a node to measure one of its drives and, if confirmed, to end its protection.
+func (c *Client) ReclaimDrive(ctx context.Context, to storage.NodeID, q ReclaimDriveRequest) (storage.DriveReclaim, error) {
+	return callControlRPC[storage.DriveReclaim](ctx, c.byID, string(to), pathReclaimDrive, reclaimTimeout, q)
+}
+
 // ProbeDrives asks a node to test its drives, and returns true when it has done so.
 func (c *Client) ProbeDrives(ctx context.Context, to storage.NodeID) (bool, error) {
 	return callControlRPC[bool](ctx, c.byID, string(to), pathProbeDrives, driveTimeout, nil)

@@ -119,6 +119,10 @@ func (s *stub) ProbeDrives(context.Context) (bool, error) { return true, s.err }
 
 func (s *stub) ScheduleRepair(context.Context) (bool, error) { return true, s.err }
 
+func (s *stub) ReclaimDrive(_ context.Context, q ReclaimDriveRequest) (storage.DriveReclaim, error) {
+	return storage.DriveReclaim{Path: q.Path, Reclaimed: q.Confirm}, s.err
+}
+
 func (s *stub) RemoveDrive(_ context.Context, q RemoveDriveRequest) (storage.DriveStatus, error) {
 	return storage.DriveStatus{Path: q.Path, State: storage.DriveRemoving}, s.err
 }

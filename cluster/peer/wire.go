@@ -78,6 +78,8 @@ type Backend interface {
 	Remove(ctx context.Context, id storage.NodeID) error
 	// RemoveDrive starts to remove one of the node's drives, and returns the drive's status.
 	RemoveDrive(ctx context.Context, q RemoveDriveRequest) (storage.DriveStatus, error)
+	// ReclaimDrive measures one of the node's drives and, if confirmed, ends its protection.
+	ReclaimDrive(ctx context.Context, q ReclaimDriveRequest) (storage.DriveReclaim, error)
 	// ProbeDrives tests the node's drives, and returns true when it has done so.
 	ProbeDrives(ctx context.Context) (bool, error)
 	// ScheduleRepair makes the node start a repair pass, and returns true without waiting for it.

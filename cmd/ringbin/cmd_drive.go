@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"net/http"
@@ -25,7 +26,7 @@ import (
 const packagedUser = "ringbin"
 
 func driveCommand() *cobra.Command {
-	return groupCommand("drive", "Manage the drives that store a node's large blobs", driveAddCommand(), driveListCommand(), driveRemoveCommand())
+	return groupCommand("drive", "Manage the drives that store a node's large blobs", driveAddCommand(), driveListCommand(), driveReclaimCommand(), driveRemoveCommand())
 }
 
 func driveAddCommand() *cobra.Command {
@@ -39,6 +40,12 @@ If the node has PATH in --drive, run "ringbin drive list" afterwards, which make
 it notice the drive even if an idle one was there before. For a new path, add it
 to the node's options and restart the node.
 
+With --min-free, the command also changes the minimum free space of a drive in use.
+
+With --take-over, it releases a drive from its node. The next node that lists the
+drive uses its blobs. If they may belong to another cluster, that node erases none
+of them until you run "ringbin drive reclaim".
+
 Run as root, the command gives the directory to the user of the node: that of
 --owner, or else the owner of --data-dir, or else the user "ringbin" if it exists.`,
 	}
@@ -46,7 +53,7 @@ Run as root, the command gives the directory to the user of the node: that of
 	var listed []string
 	f := cmd.Flags()
 	option.SizeVar(f, &o.MinFree, "min-free", 0, "minimum free space on this drive; 0: 2 % of its volume")
-	f.BoolVar(&o.TakeOver, "take-over", false, "accept a drive of another node; the new node erases the blobs that its cluster does not need")
+	f.BoolVar(&o.TakeOver, "take-over", false, "accept a drive of another node; blobs of another cluster are kept until \"ringbin drive reclaim\"")
 	f.BoolVar(&o.SameVolume, "same-volume", false, "accept a directory on the system volume or on that of the data directory")
 	f.StringVar(&o.Owner, "owner", "", "name or id of the user that runs the node")
 	f.StringVar(&o.DataDir, "data-dir", "", "the node's data directory")
@@ -65,24 +72,20 @@ Run as root, the command gives the directory to the user of the node: that of
 		if args[0] == "" || strings.Contains(o.Path, ",") {
 			return exitcode.Usagef("%q: the path of a drive must not be empty or contain a comma", args[0])
 		}
-		if o.Owner == "" && shouldUseServiceUser(o.DataDir) {
-			o.Owner = packagedUser
+		if _, err := user.Lookup(packagedUser); err == nil && os.Geteuid() == 0 {
+			o.DefaultOwner = packagedUser
 		}
 		added, err := offline.AddDrive(o)
 		if err != nil {
 			return err
 		}
+		if added.MountPoint != "" {
+			warn(cmd, "%s is not a mount point, but a directory on the volume at %s. If a drive should be mounted there, mount it and repeat this command",
+				sanitizeForTerminal(added.Path), sanitizeForTerminal(added.MountPoint))
+		}
 		return printResult(cmd, added, func(w io.Writer) { printAddedDrive(w, added, slices.Contains(listed, o.Path)) })
 	}
 	return cmd
-}
-
-// shouldUseServiceUser reports whether root adds a drive for the packaged service: its
-// user exists, and no data directory shows that the node runs as another one.
-func shouldUseServiceUser(dataDir string) bool {
-	_, noDataDir := os.Stat(dataDir)
-	_, noUser := user.Lookup(packagedUser)
-	return os.Geteuid() == 0 && noDataDir != nil && noUser == nil
 }
 
 // printAddedDrive prints a new drive and the next step. `listed` is whether the node's options are known to have its path.
@@ -92,6 +95,14 @@ func printAddedDrive(w io.Writer, d offline.AddedDrive, listed bool) {
 	line("space  %s free of %s", humanize.IBytes(uint64(d.FreeBytes)), humanize.IBytes(uint64(d.TotalBytes)))
 	if d.Owner != "" {
 		line("owner  %s (if the node runs as another user, repeat the command with --owner)", d.Owner)
+	}
+	if d.InUse {
+		line(`next   run "ringbin drive list", which makes the node apply the new minimum free space`)
+		return
+	}
+	if d.Blobs > 0 {
+		line("holds  %d blobs (%s) of cluster %s", d.Blobs, humanize.IBytes(uint64(d.Bytes)), sanitizeForTerminal(cmp.Or(d.FormerCluster, "unknown")))
+		line(`       a node of another cluster will erase none of them until you run "ringbin drive reclaim"`)
 	}
 	if listed {
 		line(`next   restart the node, unless it already runs with this path; then run "ringbin drive list"`)
@@ -141,8 +152,9 @@ func driveListCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "list", Short: "Show the drives of all members (operator)", Args: cobra.NoArgs,
 		Long: `Test each drive, and show its state and usage. The test wakes idle drives, and makes
-the nodes notice drives that were removed, exchanged or added. With --cached, and in
-"ringbin cluster status", the figures are those of each node's last access.`,
+the nodes notice drives that were removed, exchanged or added, and try missing or
+unreadable files again. With --cached, and in "ringbin cluster status", the figures
+are those of each node's last access.`,
 	}
 	var member string
 	o := addOperatorFlags(cmd)
@@ -200,17 +212,22 @@ func printDrives(w io.Writer, drives []memberDrive) {
 		if d.Unlisted {
 			state += ", unlisted"
 		}
+		if d.ProtectedFor != "" {
+			state += ", protected"
+		}
 		if d.TotalBytes > 0 {
 			free, size = humanize.IBytes(uint64(d.FreeBytes)), humanize.IBytes(uint64(d.TotalBytes))
 		}
 		if !d.Scrubbed.IsZero() {
 			scrubbed = d.Scrubbed.UTC().Format("2006-01-02")
 		}
-		return []any{d.Node, d.Path, state, d.Blobs, humanize.IBytes(uint64(d.Bytes)), free, size, scrubbed}
+		return []any{d.Node, d.Name(), state, d.Blobs, humanize.IBytes(uint64(d.Bytes)), free, size, scrubbed}
 	})
 	for _, d := range drives {
-		if d.Reason != "" {
-			_, _ = fmt.Fprintln(w, sanitizeForTerminal(fmt.Sprintf("%s on %s is %s", d.Path, d.Node, d.StateText())))
+		for _, note := range d.Notes() {
+			if note != string(d.State) {
+				_, _ = fmt.Fprintln(w, sanitizeForTerminal(fmt.Sprintf("%s on %s is %s", d.Path, d.Node, note)))
+			}
 		}
 	}
 }

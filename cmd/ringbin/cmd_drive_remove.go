@@ -29,13 +29,14 @@ is no other. The node keeps serving, and continues the removal after a restart.
 When the state is "removed", delete PATH from the node's options and unmount it.
 
 A drive that is out of service cannot be read, so the node only forgets it. That
-needs --force while the drive has blobs that repair has not replaced.`,
+needs --force while the drive has blobs that repair has not replaced. If another
+drive has taken its path, give its id from "ringbin drive list" instead of PATH.`,
 	}
 	var member string
 	var force, wait bool
 	o := addOperatorFlags(cmd)
 	addMemberFlag(cmd, o, &member, "name or id of the drive's member; required if several may have a drive at PATH")
-	cmd.Flags().BoolVar(&force, "force", false, "proceed even if the blobs do not fit elsewhere, or if the drive is out of service and may hold their only replicas")
+	cmd.Flags().BoolVar(&force, "force", false, "proceed even if the blobs do not fit elsewhere or are damaged, or if the drive is out of service and may hold their only replicas")
 	cmd.Flags().BoolVar(&wait, "wait", false, "show the progress, and wait until the drive is removed")
 	ignoreEnvironment(cmd.Flags(), "force")
 	o.setRunWithClient(o.operatorClient, func(cmd *cobra.Command, c *client.Client, args []string) error {
@@ -50,7 +51,7 @@ needs --force while the drive has blobs that repair has not replaced.`,
 		request := struct {
 			Path  string `json:"path"`
 			Force bool   `json:"force"`
-		}{d.Path, force}
+		}{d.Name(), force}
 		d.DriveStatus = storage.DriveStatus{} // the response omits empty fields
 		if err := c.Call(cmd.Context(), http.MethodPost, "/api/admin/cluster/nodes/"+url.PathEscape(d.NodeID)+"/remove-drive", request, &d.DriveStatus); err != nil {
 			return err
@@ -127,6 +128,10 @@ func waitDriveRemoved(cmd *cobra.Command, c *client.Client, d memberDrive) (stor
 
 func printDriveRemoval(w io.Writer, d memberDrive) {
 	name := sanitizeForTerminal(d.Path + " on " + d.Node)
+	if d.Displaced {
+		_, _ = fmt.Fprintf(w, "drive %s, which was at %s, is removed\n", sanitizeForTerminal(d.ID), name)
+		return
+	}
 	if d.State == storage.DriveRemoved {
 		_, _ = fmt.Fprintf(w, "%s is removed: delete it from the node's --drive option, and unmount it\n", name)
 		return

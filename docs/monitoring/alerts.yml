@@ -89,7 +89,7 @@ groups:
         labels: {severity: warning}
         annotations: {summary: "The scrub has found corrupt replicas on {{ $labels.instance }}."}
       - alert: RingbinDrives
-        expr: max by (job, code) (ringbin_health_reason{code=~"drive_(removal_stuck|unlisted|recommended)"}) > 0
+        expr: max by (job, code) (ringbin_health_reason{code=~"drive_(removal_stuck|unlisted|recommended|unreadable|protected)"}) > 0
         for: 1h
         labels: {severity: warning}
         annotations: {summary: "The drives of {{ $labels.job }} need attention: {{ $labels.code }}."}

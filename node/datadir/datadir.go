@@ -22,6 +22,7 @@ import (
 
 	"ringbin/storage"
 	"ringbin/storage/blob"
+	"ringbin/storage/drive"
 	"ringbin/storage/durable"
 	"ringbin/storage/meta"
 )
@@ -29,7 +30,8 @@ import (
 // Names inside the data directory.
 const (
 	IdentityFile = "node.json"
-	LockFile     = "LOCK"
+	LockFile     = drive.LockFile
+	DriveStamps  = drive.StampsFile
 	SecretFile   = "cluster.secret"
 	Raft         = "raft"
 	Meta         = "meta"

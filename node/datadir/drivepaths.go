@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"path/filepath"
 	"unicode/utf8"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
 // InvalidDrivePathsReason explains why a node with the given data directory cannot have drives at these paths, or
@@ -30,12 +32,21 @@ func InvalidDrivePathsReason(dataDir string, drives []string) string {
 
 // isNodeManagedPath reports whether path is the data directory, or lies in a part of it that the node manages.
 func isNodeManagedPath(dataDir, path string) bool {
-	for _, name := range []string{IdentityFile, LockFile, SecretFile, Raft, Meta, Blobs, Logs, Spool, Ballast} {
+	for _, name := range []string{IdentityFile, LockFile, DriveStamps, SecretFile, Raft, Meta, Blobs, Logs, Spool, Ballast} {
 		if isUnder(path, filepath.Join(dataDir, name)) {
 			return true
 		}
 	}
 	return path == dataDir
+}
+
+// PathForMarkers returns the path by which the markers of drives name a data directory. It does not depend on
+// the working directory.
+func PathForMarkers(fs vfs.FS, dataDir string) string {
+	if vfs.Root(fs) != vfs.Default {
+		return dataDir // a file system in memory has no working directory
+	}
+	return absolute(dataDir)
 }
 
 // absolute returns the absolute form of a path, or its clean form if the working directory is unknown.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"ringbin/cluster/peer"
 	"ringbin/storage"
@@ -21,10 +22,19 @@ var driveChecks = []struct {
 	text    string
 }{
 	{CodeDriveOut, func(d storage.DriveStatus) bool { return d.Out() && d.State != storage.DriveForeign }, "drives are out of service"},
-	{CodeDriveForeign, func(d storage.DriveStatus) bool { return d.State == storage.DriveForeign }, "drives belong to another node or cluster"},
+	{CodeDriveForeign, isForeign(""), "drives belong to another node or cluster"},
+	{CodeDataDirCopy, isForeign(storage.ConflictDataDirCopy), "drives are newer than their node's data directory"},
+	{CodeDriveInUse, isForeign(storage.ConflictInUse), "drives are in use by a second process of their node"},
+	{CodeDriveClone, isForeign(storage.ConflictClone), "drives are clones of other drives"},
+	{CodeDriveUnreadable, func(d storage.DriveStatus) bool { return d.Unreadable > 0 }, "drives have files or directories that cannot be read"},
+	{CodeDriveProtected, func(d storage.DriveStatus) bool { return d.ProtectedFor != "" && d.Writable() }, "drives may hold a former owner's blobs, so nothing on them is erased"},
 	{CodeDriveStuck, func(d storage.DriveStatus) bool { return d.State == storage.DriveRemoving && d.Reason != "" }, "the removal of drives is stuck"},
 	{CodeDriveFull, storage.DriveStatus.Full, "drives have reached their minimum free space"},
 	{CodeDriveUnlisted, func(d storage.DriveStatus) bool { return d.Unlisted && d.State == storage.DriveOK }, "drives are in use but not listed in --drive"},
+}
+
+func isForeign(conflict storage.DriveConflict) func(storage.DriveStatus) bool {
+	return func(d storage.DriveStatus) bool { return d.State == storage.DriveForeign && d.Conflict == conflict }
 }
 
 // DriveReasons returns the health reasons for the drives that the members report. It also
@@ -59,22 +69,19 @@ func DriveReasons(statuses map[storage.NodeID]peer.Status) []Reason {
 	return reasons
 }
 
-// describeDrive names a drive and its node, and adds the drive's state unless that is ok.
+// describeDrive names a drive and its node, and adds what is unusual about the drive.
 func describeDrive(d storage.DriveStatus, node string) string {
-	if d.State == storage.DriveOK {
-		return d.Path + " on " + node
+	if notes := d.Notes(); len(notes) > 0 {
+		return fmt.Sprintf("%s on %s (%s)", d.Path, node, strings.Join(notes, "; "))
 	}
-	return fmt.Sprintf("%s on %s (%s)", d.Path, node, d.StateText())
+	return d.Path + " on " + node
 }
 
-// hasNoWritableDrive reports whether a node rejects large blobs because none of its drives is in service and has room.
-func hasNoWritableDrive(st peer.Status) bool {
-	return st.UsesDrives() && !slices.ContainsFunc(st.Drives, func(d storage.DriveStatus) bool { return d.State == storage.DriveOK && !d.Full() })
-}
-
-// drivesFull reports whether a node has working drives, and all of them are full.
+// drivesFull reports whether a node has working drives, and all of them are full. A drive that is out of
+// service is not a lack of space.
 func drivesFull(st peer.Status) bool {
-	return hasNoWritableDrive(st) && slices.ContainsFunc(st.Drives, storage.DriveStatus.Full)
+	hasRoom := func(d storage.DriveStatus) bool { return d.Writable() && !d.Full() }
+	return !slices.ContainsFunc(st.Drives, hasRoom) && slices.ContainsFunc(st.Drives, storage.DriveStatus.Full)
 }
 
 // areDrivesNearlyFull reports whether the free space of a node's drives is below twice the sum of their minimums.

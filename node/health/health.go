@@ -84,6 +84,12 @@ const (
 	CodeDriveStuck    = "drive_removal_stuck"
 	CodeDriveAdvised  = "drive_recommended" // a node without drives stores many large blobs
 	CodeDiskSoon      = "disk_filling"      // a disk will soon reach its minimum of free space
+
+	CodeDataDirCopy     = "data_dir_copy" // a drive was used by a newer copy of its node's data directory
+	CodeDriveInUse      = "drive_in_use"  // another process of the same node uses a drive
+	CodeDriveClone      = "drive_clone"
+	CodeDriveProtected  = "drive_protected" // nothing on a drive is erased until the operator reclaims it
+	CodeDriveUnreadable = "drive_unreadable"
 )
 
 // LogEntriesMax is the length at which a Raft log counts as too long. Normally

@@ -119,9 +119,9 @@ func FindDivergedNodes(own peer.Status, statuses map[storage.NodeID]peer.Status)
 }
 
 // HasSpaceForContent reports whether a node has room for content. It needs at least `floor` bytes of free
-// space, and must not have deleted its ballast (the file that reserves disk space). If it has drives, one must have room.
+// space, and must not have deleted its ballast (the file that reserves disk space). If it has working drives, one must have room.
 func HasSpaceForContent(st peer.Status, floor int64) bool {
-	return !st.BallastOut && !hasNoWritableDrive(st) && (floor == 0 || st.TotalBytes == 0 || st.FreeBytes >= floor)
+	return !st.BallastOut && !drivesFull(st) && (floor == 0 || st.TotalBytes == 0 || st.FreeBytes >= floor)
 }
 
 // IsDiskLow reports whether a node has less than `floor` bytes of free space for its data directory, or only full

@@ -1,6 +1,7 @@
 package offline
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -29,8 +30,8 @@ type AddDriveOptions struct {
 	// a mount point on which nothing is mounted.
 	SameVolume bool
 	// Owner is the name or id of the user that runs the node. By default it is the owner of
-	// DataDir or, if that does not exist, of Path.
-	Owner string
+	// DataDir or, if that does not exist, DefaultOwner or the owner of Path.
+	Owner, DefaultOwner string
 }
 
 // AddedDrive describes a drive that is ready for a node to claim.
@@ -40,20 +41,43 @@ type AddedDrive struct {
 	Owner      string `json:"owner,omitempty"` // empty on systems without user ids
 	FreeBytes  int64  `json:"free_bytes"`
 	TotalBytes int64  `json:"total_bytes"`
+	// Blobs and Bytes count what the drive holds from earlier use, and FormerCluster is whose they are, if known.
+	Blobs         int64  `json:"blobs,omitempty"`
+	Bytes         int64  `json:"bytes,omitempty"`
+	FormerCluster string `json:"former_cluster_id,omitempty"`
+	// InUse is true if the drive belongs to a node, and only its minimum free space was changed.
+	InUse bool `json:"in_use,omitempty"`
+	// MountPoint is where the drive's volume is mounted, unless that is Path or SameVolume was set.
+	MountPoint string `json:"mount_point,omitempty"`
 }
 
 // AddDrive prepares an empty directory as a drive, and makes it private to the node's user. The node may be running.
+// If the drive belongs to a node and o.MinFree is set, it changes only that, unless o.TakeOver is set.
 func AddDrive(o AddDriveOptions) (AddedDrive, error) {
 	const op = "offline.AddDrive"
 	added := AddedDrive{Path: o.Path}
 	if err := checkNewDrive(o); err != nil {
 		return added, err
 	}
+	before := drive.New(o.Path, drive.Options{FS: vfs.Default, ReadOnly: true})
+	claimed := before.LoadMarker() == nil && before.Marker().Claimed()
+	if added.InUse = claimed && o.MinFree > 0 && !o.TakeOver; added.InUse {
+		o.DataDir, o.DefaultOwner = o.Path, "" // it keeps its user
+	} else if claimed && o.TakeOver {
+		if err := checkOwnerIsStopped(before, o.DataDir); err != nil {
+			return added, err
+		}
+	}
 	owner, known, err := driveOwner(o)
 	if err != nil {
 		return added, err
 	}
-	marker, err := drive.Add(vfs.Default, o.Path, drive.AddOptions{MinFree: o.MinFree, TakeOver: o.TakeOver})
+	marker := before.Marker()
+	if added.InUse {
+		err = drive.SetMinFree(vfs.Default, o.Path, o.MinFree)
+	} else {
+		marker, err = drive.Add(vfs.Default, o.Path, drive.AddOptions{MinFree: o.MinFree, TakeOver: o.TakeOver})
+	}
 	if errors.Is(err, fs.ErrPermission) {
 		return added, &storage.Error{Op: op, Kind: storage.KindForbidden, Text: "this user cannot write to " + o.Path + ": run the command as root"}
 	} else if err != nil {
@@ -67,10 +91,41 @@ func AddDrive(o AddDriveOptions) (AddedDrive, error) {
 			return added, &storage.Error{Op: op, Kind: storage.KindForbidden, Text: text, Err: err}
 		}
 	}
-	if use, err := vfs.Default.GetDiskUsage(o.Path); err == nil {
+	added.measure(marker, o.SameVolume)
+	return added, nil
+}
+
+// measure fills in what is on the drive and its volume.
+func (added *AddedDrive) measure(marker drive.Marker, sameVolume bool) {
+	if use, err := vfs.Default.GetDiskUsage(added.Path); err == nil {
 		added.FreeBytes, added.TotalBytes = int64(use.AvailBytes), int64(use.TotalBytes)
 	}
-	return added, nil
+	if added.InUse {
+		return
+	}
+	if d := drive.New(added.Path, drive.Options{FS: vfs.Default, ReadOnly: true}); d.LoadMarker() == nil {
+		c := d.MeasureContents()
+		added.Blobs, added.Bytes, added.FormerCluster = c.Blobs, c.Bytes, marker.Cluster
+	}
+	resolved, _ := filepath.EvalSymlinks(added.Path) // it exists
+	if point := mountPointOf(added.Path); point != resolved && !sameVolume {
+		added.MountPoint = point
+	}
+}
+
+// checkOwnerIsStopped returns an error if a process on this machine is using a drive, unless that is the node in dataDir.
+func checkOwnerIsStopped(d *drive.Drive, dataDir string) error {
+	if dataDir != "" {
+		dataDir = datadir.PathForMarkers(vfs.Default, dataDir)
+	}
+	owner, err := d.FindOtherOwner(dataDir)
+	if err != nil || owner != drive.OwnerRunning {
+		return err
+	}
+	return &storage.Error{
+		Op: "offline.checkOwnerIsStopped", Kind: storage.KindConflict,
+		Text: fmt.Sprintf("%s is in use by the running node with the data directory %s: stop that node before you take over its drive", d.Path(), d.Marker().DataDir),
+	}
 }
 
 // checkNewDrive returns an error unless the path is a drive already, or an empty directory on a volume of its own.
@@ -90,8 +145,14 @@ func checkNewDrive(o AddDriveOptions) error {
 	} else if err != nil {
 		return refuse("cannot use %s as a drive: %v", o.Path, err)
 	}
+	if use, err := vfs.Default.GetDiskUsage(o.Path); err == nil && use.TotalBytes > 0 && uint64(o.MinFree) >= use.TotalBytes {
+		return refuse("min-free: %d bytes leave no room on %s, whose volume has %d", o.MinFree, o.Path, use.TotalBytes)
+	}
 	if slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return e.Name() == drive.MarkerFile }) {
 		return nil
+	}
+	if point := unmountedParent(fstabPath, o.Path); point != "" && !o.SameVolume {
+		return refuse("%s lists %s, but nothing is mounted there: mount it first. If that is intended, use --same-volume", fstabPath, point)
 	}
 	if shared := pathOnSameVolume(o.Path, o.DataDir); shared != "" && !o.SameVolume {
 		return refuse("%s is on the same file system as %s, so no drive is mounted there: mount it first. If that is intended, use --same-volume", o.Path, shared)
@@ -99,9 +160,6 @@ func checkNewDrive(o AddDriveOptions) error {
 	// The directory changes its owner and mode, which must not lock other programs out of their files.
 	if i := slices.IndexFunc(entries, isForeignFile); i >= 0 {
 		return refuse("%s is not empty (it contains %q): create an empty directory on the drive, and add that", o.Path, entries[i].Name())
-	}
-	if use, err := vfs.Default.GetDiskUsage(o.Path); err == nil && use.TotalBytes > 0 && uint64(o.MinFree) >= use.TotalBytes {
-		return refuse("min-free: %d bytes leave no room on %s, whose volume has %d", o.MinFree, o.Path, use.TotalBytes)
 	}
 	return nil
 }
@@ -137,6 +195,9 @@ func pathOnSameVolume(path, dataDir string) string {
 // driveOwner returns the id of the user that must own the drive; known is false on systems without user ids.
 func driveOwner(o AddDriveOptions) (uid int, known bool, err error) {
 	const op = "offline.driveOwner"
+	if _, err := os.Stat(o.DataDir); err != nil {
+		o.Owner = cmp.Or(o.Owner, o.DefaultOwner)
+	}
 	if o.Owner != "" {
 		id := o.Owner
 		if u, err := user.Lookup(o.Owner); err == nil {

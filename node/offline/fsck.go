@@ -40,7 +40,7 @@ type FsckReport struct {
 	Blobs       int64              `json:"blobs"` // copies that the store lists
 	Hashed      int64              `json:"hashed_blobs"`
 	HashedBytes int64              `json:"hashed_bytes"`
-	Quarantined int64              `json:"quarantined"` // copies that failed an earlier check; also in Problems
+	Quarantined int64              `json:"quarantined"` // copies that failed an earlier check and are still bad; also in Problems
 	// Orphans are copies without a live reference. They will be deleted and are no
 	// problem.
 	Orphans int64 `json:"orphans"`
@@ -168,7 +168,7 @@ func (f *fsck) checkBlobs(ctx context.Context, fsm *meta.FSM) error {
 		return nil
 	}
 	store, err := blob.Open(f.d.Path(datadir.Blobs), blob.Options{ // a store outlives the call that opens it
-		FS: vfs.Default, Logger: f.o.Logger, ReadOnly: true, FreeFloorBytes: -1, Node: f.report.Node,
+		FS: vfs.Default, Logger: f.o.Logger, ReadOnly: true, FreeFloorBytes: -1, Node: f.report.Node, DataDir: f.o.DataDir,
 		OnFatal: func(err error) { f.addProblem("blob store: %v", err) },
 	})
 	if err != nil {
@@ -220,10 +220,15 @@ func (f *fsck) checkListedBlobs(ctx context.Context, store *blob.Store, fsm *met
 // verifyBlob reads a stored blob and checks it against its CID. Damage goes into the report; verifyBlob returns an
 // error only if ctx was cancelled.
 func (f *fsck) verifyBlob(ctx context.Context, store *blob.Store, info storage.BlobInfo) error {
+	if info.Corrupt && store.Recheck(ctx, info.CID) { // the node ends the quarantine when it next looks at the file
+		f.report.Hashed++
+		f.report.HashedBytes += info.CID.Size()
+		return nil
+	}
 	if info.Corrupt {
 		f.report.Quarantined++
 		f.addProblem("blob %s: it is in quarantine, or its mark can't be read", info.CID)
-		return nil
+		return ctx.Err()
 	}
 	r, err := store.Open(ctx, info.CID, 0, -1)
 	if err == nil {

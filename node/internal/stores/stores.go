@@ -5,9 +5,11 @@ package stores
 import (
 	"context"
 	"log/slog"
+	"path/filepath"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"ringbin/node/datadir"
 	"ringbin/storage"
 	"ringbin/storage/blob"
 	"ringbin/storage/meta"
@@ -25,10 +27,12 @@ func OpenMeta(dir string, logger *slog.Logger) (*meta.FSM, error) {
 	})
 }
 
-// OpenBlobs opens a node's blob store in a directory. The store also uses the drives that it
-// remembers, so `drives` is needed only for new ones.
+// OpenBlobs opens the blob store in dir, which is in a node's data directory. The store also reads the
+// drives that it remembers, so `drives` is needed only to write to them.
 func OpenBlobs(dir string, node storage.NodeID, drives []string, logger *slog.Logger) (*blob.Store, error) {
-	return blob.Open(dir, blob.Options{FS: vfs.Default, Logger: logger, FreeFloorBytes: -1, Node: node, Drives: drives})
+	return blob.Open(dir, blob.Options{
+		FS: vfs.Default, Logger: logger, FreeFloorBytes: -1, Node: node, Drives: drives, DataDir: datadir.PathForMarkers(vfs.Default, filepath.Dir(dir)),
+	})
 }
 
 // blobsPage is the number of blob records that ForEachLiveBlob reads at a time.

@@ -1,0 +1,79 @@
+package main
+
+import (
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"time"
+
+	"github.com/dustin/go-humanize"
+	"github.com/spf13/cobra"
+
+	"ringbin/api/client"
+	"ringbin/storage"
+)
+
+// reclaimWait lets a node list millions of files on a hard drive.
+const reclaimWait = 10 * time.Minute
+
+func driveReclaimCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "reclaim PATH", Short: "Erase a former owner's blobs on a protected drive (operator)", Args: cobra.ExactArgs(1),
+		Long: `A node protects a drive that may hold the content of another cluster, or of another
+copy of its data directory: it uses the drive, but deletes no file on it.
+
+This command shows how many blobs on the drive the cluster does not need. With
+--yes it ends the protection, and the node erases those blobs within about half an
+hour. That cannot be undone, so first make sure that the former owner is gone or
+that its content is no longer wanted.`,
+	}
+	var member string
+	o := addOperatorFlags(cmd)
+	addMemberFlag(cmd, o, &member, "name or id of the drive's member; required if several may have a drive at PATH")
+	confirm := cmd.Flags().Bool("yes", false, "erase the blobs; without it, only count them")
+	ignoreEnvironment(cmd.Flags(), "yes")
+	o.setRunWithClient(o.operatorClient, func(cmd *cobra.Command, c *client.Client, args []string) error {
+		members, err := fetchMembers(cmd, c, member)
+		if err != nil {
+			return err
+		}
+		d, err := findDrive(members, args[0])
+		if err != nil {
+			return err
+		}
+		request := struct {
+			Path    string `json:"path"`
+			Confirm bool   `json:"confirm"`
+		}{d.Name(), *confirm}
+		if !cmd.Flags().Changed("timeout") {
+			c.Timeout = reclaimWait
+		}
+		var r storage.DriveReclaim
+		if err := c.Call(cmd.Context(), http.MethodPost, "/api/admin/cluster/nodes/"+url.PathEscape(d.NodeID)+"/reclaim-drive", request, &r); err != nil {
+			return err
+		}
+		if err := printResult(cmd, r, func(w io.Writer) { printDriveReclaim(w, r, d.Node) }); err != nil || r.Reclaimed || r.ProtectedFor == "" {
+			return err
+		}
+		return errNotSure
+	})
+	return cmd
+}
+
+func printDriveReclaim(w io.Writer, r storage.DriveReclaim, member string) {
+	line := func(format string, args ...any) {
+		_, _ = fmt.Fprintln(w, sanitizeForTerminal(fmt.Sprintf(format, args...)))
+	}
+	if r.ProtectedFor == "" {
+		line("%s on %s is not protected, so there is nothing to reclaim", r.Path, member)
+		return
+	}
+	line("drive          %s on %s", r.Path, member)
+	line("protected for  %s", r.ProtectedFor)
+	line("holds          %d blobs (%s)", r.Blobs, humanize.IBytes(uint64(r.Bytes)))
+	line("to be erased   %d blobs (%s) that this cluster does not refer to", r.UnneededBlobs, humanize.IBytes(uint64(r.UnneededBytes)))
+	if r.Reclaimed {
+		line("the protection has ended, and the node erases these blobs in the background")
+	}
+}
