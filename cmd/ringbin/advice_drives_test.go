@@ -1,7 +1,9 @@
 package main
 
 import (
+	"errors"
 	"slices"
+	"strings"
 	"time"
 
 	"ringbin/node"
@@ -45,7 +47,7 @@ var driveAdviceCases = []adviceCase{
 		provoke: func(o *operator) { o.exchangeDrives(0, 1) },
 		follow: func(o *operator) {
 			o.named(o.DrivePath(0, 0))
-			o.told("right drive is mounted")
+			o.told("Check that the right drive")
 			o.exchangeDrives(0, 1)
 		},
 	},
@@ -88,6 +90,88 @@ var driveAdviceCases = []adviceCase{
 		},
 	},
 	{
+		code: health.CodeDriveInUse, options: withDrives(1),
+		provoke: func(o *operator) {
+			o.Stop(0)
+			o.CopyDataDir(0, "/copy")
+			o.Readdress() // a copy that finds the original at its last address refuses to start
+			o.Restart(0)
+			o.WaitReady()
+			o.WaitDrive(0, 0, storage.DriveOK)
+			second, err := o.StartSecondProcess(0, func(c *node.Config) { c.DataDir = "/copy" })
+			o.must(err)
+			defer second.Stop() // as the advice says
+			o.readAdviceAt(second.Node().Addresses().Admin, health.CodeDriveInUse)
+		},
+		follow: func(o *operator) { o.told("Stop the process that runs on the copy") },
+	},
+	{
+		code: health.CodeDataDirCopy, name: "with the newer directory at hand", options: withDrives(1),
+		provoke: func(o *operator) { o.startOlderCopy((*operator).storeContent) },
+		follow: func(o *operator) {
+			o.told("start it with the newer data directory")
+			o.Stop(0)
+			o.MoveDataDir(0, o.DataDir(0), "/older")
+			o.MoveDataDir(0, "/newer", o.DataDir(0))
+			o.Restart(0)
+		},
+	},
+	{
+		code: health.CodeDataDirCopy, name: "after a trial", options: withDrives(1),
+		provoke: func(o *operator) { o.startOlderCopy(func(*operator) {}) },
+		follow:  (*operator).takeOverDrive,
+	},
+	{
+		code: health.CodeDriveProtected, options: withDrives(1),
+		provoke: func(o *operator) {
+			o.startOlderCopy(func(*operator) {})
+			o.readAdvice(health.CodeDataDirCopy)
+			o.takeOverDrive()
+			o.followed = false
+		},
+		follow: func(o *operator) {
+			command := o.quoted("drive reclaim", "PATH", o.DrivePath(0, 0))
+			if out, err := o.try(command...); !errors.Is(err, errNotSure) {
+				o.t.Fatalf("the command does not ask for --yes: %v\n%s", err, out)
+			}
+			o.cli(append(command, "--yes")...)
+		},
+	},
+	{
+		code: health.CodeDriveUnreadable, options: withDrives(1),
+		provoke: func(o *operator) {
+			o.Stop(0)
+			cid := o.BlobsOnDrive(0, 0)[0]
+			for name := range o.Drives(0)[0].Files() {
+				if strings.HasSuffix(name, cid.String()) {
+					o.ReownDrive(0, 0, name)
+				}
+			}
+			o.Restart(0)
+			o.WaitReady()
+			o.WaitDrive(0, 0, storage.DriveOK)
+			_, _ = o.Client(0, "").Get(cid) // it fails, and the node notices
+		},
+		follow: func(o *operator) {
+			o.told("chown -R")
+			o.Drives(0)[0].RestoreOwner()
+			o.run("drive list")
+		},
+	},
+	{
+		code: health.CodeDriveClone, options: withDrives(1),
+		provoke: func(o *operator) {
+			o.Stop(0)
+			o.ListDrive(0, o.MountAnotherDrive(0, o.Drives(0)[0].Clone()))
+			o.Restart(0)
+		},
+		follow: func(o *operator) {
+			o.named(o.DrivePath(0, 1))
+			o.told("delete the path of the clone from --drive and restart the node")
+			o.unlistDrive(1)
+		},
+	},
+	{
 		code:       health.CodeDriveAdvised,
 		unprovoked: "it takes 80,000 large blobs, which are 39 GiB",
 	},
@@ -122,6 +206,29 @@ func (o *operator) unlistDrive(d int) {
 	o.restartWith(0, func(c *node.Config) {
 		c.Drives = slices.DeleteFunc(slices.Clone(c.Drives), func(path string) bool { return path == o.DrivePath(0, d) })
 	})
+}
+
+// startOlderCopy copies the data directory, runs the node once more, and then starts it on the copy. The directory that
+// it has used last is at /newer.
+func (o *operator) startOlderCopy(meanwhile func(*operator)) {
+	o.t.Helper()
+	o.Stop(0)
+	o.CopyDataDir(0, "/older")
+	o.Restart(0)
+	o.WaitReady()
+	o.WaitDrive(0, 0, storage.DriveOK)
+	meanwhile(o)
+	o.Stop(0)
+	o.MoveDataDir(0, o.DataDir(0), "/newer")
+	o.MoveDataDir(0, "/older", o.DataDir(0))
+	o.Restart(0)
+}
+
+func (o *operator) takeOverDrive() {
+	o.t.Helper()
+	o.quoted("drive add PATH --take-over")
+	o.must(o.TakeOverDrive(0, 0)) // it does to a simulated drive what that command does
+	o.run("drive list")
 }
 
 // fullestDrive returns the one of two drives that has more blobs.
