@@ -20,6 +20,8 @@ type attempt struct {
 	verdict verdict
 	age     drive.Age
 	atHome  bool // the database has this path for the drive
+	// otherCopy is true if the drive proves that another copy of the data directory has been in use.
+	otherCopy bool
 	// readable is true if the drive may serve reads although it stays out of service.
 	readable bool
 	stop     func() bool // reports false if the context has ended, and has closed the drive
@@ -60,6 +62,13 @@ func (s *Store) attachDrives(ctx context.Context, m *Membership) {
 		wg.Go(func() { s.inspectDrive(a, m) })
 	}
 	wg.Wait()
+	if slices.ContainsFunc(attempts, func(a *attempt) bool { return a.otherCopy }) {
+		if err := s.protectKnownDrives(); err != nil {
+			for _, a := range attempts {
+				a.fail(err)
+			}
+		}
+	}
 	// Of a drive and its clones, the one that the node has written last comes first, and is used.
 	slices.SortStableFunc(attempts, func(a, b *attempt) int {
 		return cmp.Or(cmp.Compare(a.age.Periods, b.age.Periods), cmp.Compare(a.age.Counts, b.age.Counts), compareBools(b.atHome, a.atHome))
@@ -127,7 +136,7 @@ func (s *Store) inspectDrive(a *attempt, m *Membership) {
 	e := encounter{marker: d.Marker(), listed: a.slot.listed, self: s.opts.Node, member: m, offline: s.opts.ReadOnly}
 	e.known, _ = s.drives.lookUpKnown(d.ID())
 	a.age, e.issued = s.stamps.AgeOf(e.marker)
-	a.atHome = e.known.Path == a.slot.path
+	a.atHome, a.otherCopy = e.known.Path == a.slot.path, e.showsOtherCopy()
 	if e.namesSelf() && !e.offline {
 		var err error
 		if e.other, err = d.FindOtherOwner(s.opts.DataDir); err != nil {

@@ -327,6 +327,9 @@ func (s *Store) Drives() []storage.DriveStatus {
 	}
 	for _, slot := range ds.slots {
 		st := slot.status()
+		if slot.state.InService() {
+			st.ProtectedFor = ds.protectedFor(slot.handle)
+		}
 		if i := slices.IndexFunc(unplaced, func(k knownDrive) bool { return k.Path == slot.path && !k.Displaced }); i >= 0 {
 			add(st, unplaced[i])
 			unplaced = slices.Delete(unplaced, i, i+1)
@@ -352,7 +355,6 @@ func (slot *driveSlot) status() storage.DriveStatus {
 		st.FreeBytes, st.TotalBytes, st.FloorBytes = d.Usage()
 	}
 	if slot.state.InService() {
-		st.ProtectedFor = d.Marker().ProtectedFor
 		st.Unreadable, st.UnreadableCause = d.Unreadable()
 	}
 	return st

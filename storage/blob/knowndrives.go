@@ -28,6 +28,8 @@ type knownDrive struct {
 	Removal drive.Removal `json:"removal,omitempty"`
 	// Forced is true if the removal may leave damaged files behind.
 	Forced bool `json:"forced,omitempty"`
+	// Protected is true if another copy of the data directory may need the drive's blobs; see protectKnownDrives.
+	Protected bool `json:"protected,omitempty"`
 }
 
 func (s *Store) loadKnownDrives() error {
@@ -50,6 +52,10 @@ func (s *Store) loadKnownDrives() error {
 func (ds *driveSet) lookUpKnown(id drive.ID) (knownDrive, bool) {
 	ds.mu.Lock()
 	defer ds.mu.Unlock()
+	return ds.lookUpKnownLocked(id)
+}
+
+func (ds *driveSet) lookUpKnownLocked(id drive.ID) (knownDrive, bool) {
 	if i := slices.IndexFunc(ds.known, func(k knownDrive) bool { return k.ID == id }); i >= 0 {
 		return ds.known[i], true
 	}
@@ -89,7 +95,7 @@ func (s *Store) updateKnownDrives(a *attempt) (scanned bool, err error) {
 	switch {
 	case v.state.InService(), a.isOwn() && !wasRemoved && (elsewhere == nil || elsewhere.Path() == path):
 		scanned = k.Scanned && !wasOut && k.Path == path && k.Volume == d.Volume() && a.age == drive.Age{}
-		now := knownDrive{ID: d.ID(), Path: path, Node: d.Marker().Node, Volume: d.Volume()}
+		now := knownDrive{ID: d.ID(), Path: path, Node: d.Marker().Node, Volume: d.Volume(), Protected: k.Protected}
 		if !v.claim {
 			now.Removal, now.Forced = k.Removal, k.Forced
 		}

@@ -44,6 +44,12 @@ func (e encounter) namesSelf() bool {
 	return e.marker.Node != "" && (e.marker.Node == e.self || e.marker.Node == e.known.Node)
 }
 
+// showsOtherCopy reports whether the drive proves that another copy of this data directory has been in use.
+func (e encounter) showsOtherCopy() bool {
+	released := e.marker.Node == "" && e.marker.FormerNode == e.self
+	return !e.issued && (e.namesSelf() || released) && !storage.BugEnabled(storage.BugCopyOwnsDrives)
+}
+
 // judge is the complete rule for the ownership of drives. A node writes to a drive only if the operator
 // has listed it or is removing it, and if it is free or this very data directory has used it last.
 func (e encounter) judge() verdict {
@@ -67,7 +73,7 @@ func (e encounter) judge() verdict {
 	case m.Cluster != e.member.Cluster:
 		v.protectFor = "cluster " + m.Cluster
 	case m.FormerNode == e.member.Node && !e.issued:
-		v.protectFor = "another copy of this data directory"
+		v.protectFor = otherCopy
 	}
 	return v
 }

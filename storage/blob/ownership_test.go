@@ -201,6 +201,45 @@ func TestCopyOfRunningNode(t *testing.T) {
 	}
 }
 
+// TestOlderCopyProtectsAllDrives restores a copy at the original's path. The original has since stamped only the
+// first drive, but it needs its blobs on the second one too.
+func TestOlderCopyProtectsAllDrives(t *testing.T) {
+	t.Parallel()
+	for name, takeOver := range map[string]bool{"foreign": false, "taken over": true} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			m, _, stop, blobs := startWithDrives(t)
+			stop()
+			m.copyTree(t, "data", "copy")
+			_, stop = m.start(t, m.options(testDrives[0]))
+			stop()
+			m.rename(t, "data", "original")
+			m.rename(t, "copy", "data")
+			if takeOver {
+				_, err := drive.Add(m, testDrives[0], drive.AddOptions{TakeOver: true})
+				must(t, err)
+			}
+			_, stop = m.start(t, m.options(testDrives...))
+			stop()
+
+			m.rename(t, testDrives[0], "drive-unmounted") // the protection outlasts the evidence
+			s, _ := m.start(t, m.options(testDrives[1]))
+			attach(t, s)
+			had := len(filesOn(m.mem, testDrives[1]))
+			eraseAll(t, s, blobs)
+			if st := statusAt(s, testDrives[1]); st.ProtectedFor == "" || had == 0 || len(filesOn(m.mem, testDrives[1])) != had {
+				t.Fatalf("%d of %d files are left: %+v", len(filesOn(m.mem, testDrives[1])), had, st)
+			}
+			must(t, s.EndProtection(testDrives[1]))
+			attach(t, s)
+			eraseAll(t, s, blobs)
+			if left := filesOn(m.mem, testDrives[1]); len(left) > 0 {
+				t.Errorf("left after the confirmation: %q", left)
+			}
+		})
+	}
+}
+
 func TestMovedDataDirectoryKeepsItsDrives(t *testing.T) {
 	t.Parallel()
 	m, _, stop, blobs := startWithDrives(t)

@@ -1,6 +1,7 @@
 package blob
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -16,8 +17,32 @@ import (
 // mayDeleteFilesOn reports whether the store may delete blobs' files on a drive in service. After a rejoin the
 // marker has the node's former id, until it is known whether the node is still in the same cluster.
 func (s *Store) mayDeleteFilesOn(d *drive.Drive) bool {
-	m := d.Marker()
-	return !d.ReadOnly() && m.ProtectedFor == "" && m.Node == s.opts.Node
+	s.drives.mu.Lock()
+	defer s.drives.mu.Unlock()
+	return !d.ReadOnly() && s.drives.protectedFor(d) == "" && d.Marker().Node == s.opts.Node
+}
+
+// otherCopy names the former owner of a drive that another copy of the data directory may need.
+const otherCopy = "another copy of this data directory"
+
+// protectedFor names the former owner that may need blobs on a drive, or returns "". The caller holds ds.mu.
+func (ds *driveSet) protectedFor(d *drive.Drive) string {
+	if k, _ := ds.lookUpKnownLocked(d.ID()); k.Protected {
+		return cmp.Or(d.Marker().ProtectedFor, otherCopy)
+	}
+	return d.Marker().ProtectedFor
+}
+
+// protectKnownDrives is called when one drive proves that another copy of the data directory has been in use. That
+// copy also needs its blobs on the drives that it has not stamped since, because they were idle, absent or read-only.
+// The database records their protection, because their markers may still be out of reach.
+func (s *Store) protectKnownDrives() error {
+	return s.editKnownDrives(func(known []knownDrive) []knownDrive {
+		for i := range known {
+			known[i].Protected = true
+		}
+		return known
+	})
 }
 
 // writableDriveAt returns the drive at a path, or an error that says why the store cannot change it.
@@ -55,6 +80,9 @@ func (s *Store) EndProtection(path string) error {
 		return err
 	}
 	if err := s.stamps.Apply(d, func(m *drive.Marker) { m.ProtectedFor = "" }); err != nil {
+		return DiskError(op, err)
+	}
+	if err := s.editKnownDrive(d.ID(), func(k *knownDrive) { k.Protected = false }); err != nil {
 		return DiskError(op, err)
 	}
 	s.setScanStage(d, scanNeeded)
