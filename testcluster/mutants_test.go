@@ -66,6 +66,9 @@ var mutants = []mutant{
 	{storage.BugRulesUnlock, "storage/meta", "TestRulesSpareLocks", `a rule has deleted a locked version`, formFSM},
 	{storage.BugLogGap, "", "TestLifecycle", `raft log: entry \d+: log not found`, formCluster},
 	{storage.BugSplitCommit, "cluster", "TestSplitAppendCommitsOnlyItsEntries", `have applied different commands`, formRaft},
+	{storage.BugFinalVerdict, "testcluster/mistakes", "TestOperatorMistakes", `invariant 2: b\d+ is not served`, formSim},
+	{storage.BugCopyOwnsDrives, "testcluster/mistakes", "TestOperatorMistakes", `invariant 1: after "start a copy`, formSim},
+	{storage.BugFoundBesideDrives, "testcluster/mistakes", "TestOperatorMistakes", `invariant 1: after "(boot without|start an empty)`, formSim},
 }
 
 // TestMutants enables each bug and checks that a test catches it. The same test
