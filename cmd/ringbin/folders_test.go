@@ -310,11 +310,15 @@ func TestRemoveAPasteOnTwoHosts(t *testing.T) {
 	t.Parallel()
 	var removed atomic.Int32
 	link := func() string {
-		return strings.TrimPrefix(serverOf(t, func(http.ResponseWriter, *http.Request) { removed.Add(1) }), "--url=") + "/delete/abc/key"
+		return strings.TrimPrefix(serverOf(t, func(_ http.ResponseWriter, r *http.Request) {
+			if r.Method == http.MethodDelete { // the other requests check the operands
+				removed.Add(1)
+			}
+		}), "--url=") + "/delete/abc/key"
 	}
 	old := link()
 	if ringbin(t, "", "rm", old, link(), old); removed.Load() != 2 {
-		t.Errorf("%d requests, want one for each host", removed.Load())
+		t.Errorf("%d removals, want one for each host", removed.Load())
 	}
 }
 

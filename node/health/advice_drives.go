@@ -30,7 +30,7 @@ var driveAdvice = []reasonInfo{
 		code: CodeDriveForeign, severity: SeverityFailure,
 		meaning: "A drive belongs to another node or cluster. The node does not read, write or erase it.",
 		do: "Check that the right drive and the right data directory are mounted: a node that started without its data directory has created an empty cluster. " +
-			"If the drive's former node is permanently gone, remove that member, or run \"ringbin drive add PATH --take-over\". A takeover erases nothing that belongs to another cluster.",
+			"If the drive's former node is permanently gone, replace or remove that member as node_down advises, or run \"ringbin drive add PATH --take-over\". A takeover erases nothing that belongs to another cluster.",
 	},
 	{
 		code: CodeDriveClone, severity: SeverityWarning,
