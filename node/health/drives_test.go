@@ -65,7 +65,7 @@ func TestSpaceWithDrives(t *testing.T) {
 		"all are full":        {5 * gib, drives{full, full}, 200, false, true, false},
 		"nearly full":         {5 * gib, drives{driveWith("/a", 3*gib), full}, 200, true, false, true},
 		"full data directory": {gib / 2, drives{roomy}, 100, false, true, false},
-		"all have failed":     {5 * gib, drives{{State: storage.DriveFailed}}, 0, false, false, false},
+		"all have failed":     {5 * gib, drives{{State: storage.DriveFailed}}, 0, true, false, false}, // an outage is not a lack of space
 		"the last is leaving": {5 * gib, drives{{State: storage.DriveRemoving, TotalBytes: 100 * gib}}, 10, true, false, false},
 		"not claimed yet":     {5 * gib, drives{{State: storage.DriveWaiting, TotalBytes: 100 * gib}}, 100, true, false, false},
 	} {

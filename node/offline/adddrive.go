@@ -47,7 +47,7 @@ type AddedDrive struct {
 	FormerCluster string `json:"former_cluster_id,omitempty"`
 	// InUse is true if the drive belongs to a node, and only its minimum free space was changed.
 	InUse bool `json:"in_use,omitempty"`
-	// MountPoint is where the drive's volume is mounted, unless that is Path or SameVolume was set.
+	// MountPoint is where the drive's volume is mounted, unless that is Path, SameVolume was set, or it was a drive before.
 	MountPoint string `json:"mount_point,omitempty"`
 }
 
@@ -91,12 +91,12 @@ func AddDrive(o AddDriveOptions) (AddedDrive, error) {
 			return added, &storage.Error{Op: op, Kind: storage.KindForbidden, Text: text, Err: err}
 		}
 	}
-	added.measure(marker, o.SameVolume)
+	added.measure(marker, o.SameVolume || before.ID() != 0)
 	return added, nil
 }
 
-// measure fills in what is on the drive and its volume.
-func (added *AddedDrive) measure(marker drive.Marker, sameVolume bool) {
+// measure fills in what is on the drive and its volume. `intended` is true if the operator has accepted that volume.
+func (added *AddedDrive) measure(marker drive.Marker, intended bool) {
 	if use, err := vfs.Default.GetDiskUsage(added.Path); err == nil {
 		added.FreeBytes, added.TotalBytes = int64(use.AvailBytes), int64(use.TotalBytes)
 	}
@@ -108,7 +108,7 @@ func (added *AddedDrive) measure(marker drive.Marker, sameVolume bool) {
 		added.Blobs, added.Bytes, added.FormerCluster = c.Blobs, c.Bytes, marker.Cluster
 	}
 	resolved, _ := filepath.EvalSymlinks(added.Path) // it exists
-	if point := mountPointOf(added.Path); point != resolved && !sameVolume {
+	if point := mountPointOf(added.Path); point != resolved && !intended {
 		added.MountPoint = point
 	}
 }

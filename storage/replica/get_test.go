@@ -214,8 +214,11 @@ func TestGetNeverEndsCleanlyWithoutTheBytes(t *testing.T) {
 				cluster.set("n3", c.b)
 				cid := cluster.keep(b, "n2", "n3")
 				r, err := cluster.r.Open(t.Context(), cid, 0, -1)
-				if err != nil {
-					t.Fatal(err)
+				if err != nil { // no holder has a good first piece
+					if storage.KindOf(err) != c.kind {
+						t.Error(err)
+					}
+					return
 				}
 				got, err := io.ReadAll(r)
 				if storage.KindOf(err) != c.kind || len(got) >= size || !bytes.Equal(got, b[:len(got)]) {
