@@ -20,6 +20,7 @@ func TestDocument(t *testing.T) {
 		"Member.no_content", "Cluster.zones", "Cluster.capacity",
 		"Cluster.findings", "Finding.count", "Finding.since", "Finding.members", "DownMember.removable", "DownMember.secret_differs",
 		"Member.drives", "Member.data_dir_free_bytes", "Member.data_dir_total_bytes", "Drive.id", "Drive.reason", "Drive.unlisted", "Drive.scrubbed",
+		"Drive.conflict", "Drive.displaced", "Drive.protected_for", "Drive.unreadable", "Drive.unreadable_cause",
 	}
 	for member := range dialect.OpenAPI(t).Components.Schemas["MovedItem"].Value.Properties {
 		optional = append(optional, "MovedItem."+member) // each kind has other members

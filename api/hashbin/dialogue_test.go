@@ -17,6 +17,6 @@ func TestDialogues(t *testing.T) {
 	dialect.Run(t, func(t *testing.T) {
 		t.Helper()
 		// The only member of a cluster can't be removed and can't leave. It has no drive either; the script drives.txtar removes one.
-		dialect.CheckCoverage(t, []string{"removeNode", "leave", "removeDrive"}, codesOfOneNode)
+		dialect.CheckCoverage(t, []string{"removeNode", "leave", "removeDrive", "reclaimDrive"}, codesOfOneNode)
 	})
 }

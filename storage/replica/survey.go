@@ -34,6 +34,14 @@ type missingCopy struct {
 // the copy is missing, but not known to be lost.
 func (l *missingCopy) isLost() bool { return len(l.good) == 0 && l.unanswered == 0 }
 
+// recordSilence records that a node did not answer.
+func (l *missingCopy) recordSilence(id storage.NodeID, owner bool) {
+	l.silent = append(l.silent, id)
+	if owner {
+		l.unanswered++
+	}
+}
+
 // locateGoodReplicas finds out which nodes have good copies of the blobs in the batch `window`. It asks their
 // other owners, in the current and the next ring. For blobs that none of them has, it asks the
 // remaining ring members, because a former owner may still have its copy.
@@ -96,10 +104,7 @@ func (r *Replicator) queryCopyStatus(ctx context.Context, of map[storage.NodeID]
 			for i, l := range copies {
 				switch {
 				case err != nil:
-					l.silent = append(l.silent, id)
-					if owners {
-						l.unanswered++
-					}
+					l.recordSilence(id, owners)
 				case holdings[i] == storage.CopyGood:
 					l.good = append(l.good, id)
 				}
