@@ -61,7 +61,7 @@ var diskAdviceCases = []adviceCase{
 		provoke: func(o *operator) {
 			other, err := os.Create(filepath.Join(o.DataDir(0), "..", "other"))
 			o.must(err)
-			defer other.Close()
+			defer func() { o.must(other.Close()) }()
 			writes := 0
 			o.until("full Raft log", func() string {
 				for err = nil; err == nil; {

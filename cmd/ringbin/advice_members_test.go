@@ -239,7 +239,7 @@ var memberAdviceCases = []adviceCase{
 			admin := o.Node(0).Addresses().Admin
 			var running sync.WaitGroup
 			defer running.Wait()
-			defer unfinished.Close()
+			defer func() { _ = unfinished.Close() }()
 			running.Go(func() { _, _ = o.Operator(0).Do(http.MethodPatch, "/api/admin/settings", nil, body) })
 			_, err := unfinished.Write([]byte("{"))
 			o.must(err)

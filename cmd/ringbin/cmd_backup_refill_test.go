@@ -51,7 +51,7 @@ func newObjectRig(t *testing.T, nodes int) *objectRig {
 	})
 	t.Cleanup(func() { // the cluster's final check expects pulled drives to return
 		c.HealDrives(0)
-		c.Node(0).ProbeDrives(context.Background()) //nolint:usetesting // t.Context has ended
+		c.Node(0).ProbeDrives(context.Background()) // t.Context has ended
 	})
 	r := &objectRig{Cluster: c, t: t, objects: map[string]storage.CID{}}
 	id, secret, _ := strings.Cut(r.must("key", "create", "--account="+r.must("account", "create", "--email=ann@example.com"), "--name=k", "--api=s3"), " ")

@@ -145,7 +145,7 @@ var badLastOperand = []struct {
 }
 
 // TestBadLastOperandHasNoEffect checks that a command checks all operands before it acts on the first.
-func TestBadLastOperandHasNoEffect(t *testing.T) { //nolint:paralleltest // it changes the directory and the environment
+func TestBadLastOperandHasNoEffect(t *testing.T) {
 	testenv.Long(t)
 	r := newEffectsRig(t)
 	before := r.state()

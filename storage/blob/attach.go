@@ -271,9 +271,9 @@ func (slot *driveSlot) updateReader(a *attempt, o drive.Options) bool {
 
 // A drive that fails soon after it has entered service is tried less and less often, because each return costs a scan.
 const (
-	quickFailure    = 10 * time.Second
-	failureRetryMin = 10 * time.Second
-	failureRetryMax = 5 * time.Minute
+	quickFailure        = 10 * time.Second
+	failureRetryFirst   = 10 * time.Second
+	failureRetryLongest = 5 * time.Minute
 )
 
 // disableFailedDrive takes a drive that has failed out of service. Its blobs then count as missing.
@@ -288,7 +288,7 @@ func (s *Store) disableFailedDrive(d *drive.Drive) {
 		slot := s.drives.slots[i]
 		if state == storage.DriveFailed && time.Since(slot.since) < quickFailure {
 			slot.retryAt = time.Now().Add(slot.retryPause)
-			slot.retryPause = min(max(2*slot.retryPause, failureRetryMin), failureRetryMax)
+			slot.retryPause = min(max(2*slot.retryPause, failureRetryFirst), failureRetryLongest)
 		} else {
 			slot.retryPause = 0
 		}
