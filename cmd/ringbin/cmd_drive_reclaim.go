@@ -25,8 +25,9 @@ copy of its data directory: it uses the drive, but deletes no file on it.
 
 This command shows how many blobs on the drive the cluster does not need. With
 --yes it ends the protection, and the node erases those blobs within about half an
-hour. That cannot be undone, so first make sure that the former owner is gone or
-that its content is no longer wanted.`,
+hour, or within the deletion grace period after a restore. That cannot be undone,
+so first make sure that the former owner is gone or that its content is no longer
+wanted.`,
 	}
 	var member string
 	o := addOperatorFlags(cmd)

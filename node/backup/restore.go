@@ -173,6 +173,7 @@ func (r *restore) restoreBlobs(ctx context.Context, fsm *meta.FSM) error {
 	if err != nil {
 		return err
 	}
+	store.ExpectRename(datadir.PathForMarkers(vfs.Default, r.o.DataDir))
 	mark := blob.Mark{Generation: r.report.Index + 1, Time: fsm.Times().Running}
 	if err := r.prepareDrives(ctx, store, fsm, mark); err != nil {
 		return errors.Join(err, store.Close())

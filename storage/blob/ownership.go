@@ -57,7 +57,7 @@ func (e encounter) judge() verdict {
 	switch {
 	case e.namesSelf():
 		return e.judgeOwn()
-	case m.Removal == drive.RemovalFinished:
+	case m.Removal == drive.RemovalFinished && e.known.ID == 0: // another node's removal says nothing about this one's blobs
 		return verdict{state: storage.DriveRemoved}
 	case m.Node == "" && !e.listed:
 		return verdict{state: storage.DriveMissing, reason: "the drive at this path has no owner, and the path is not listed in --drive"}
@@ -102,7 +102,9 @@ func (e encounter) judgeOwn() verdict {
 	switch {
 	case e.other == drive.NoOtherOwner:
 	case v.writable:
-		v.protectFor = "the data directory " + m.DataDir + ", of which this one is a copy"
+		v.protectFor = "the data directory " + m.DataDir + " or a copy of it"
+	case e.other == drive.OwnerAbsent:
+		v.reason = "it belongs to the data directory " + m.DataDir + ", from which this one was copied or moved"
 	default:
 		v.reason = "it belongs to the data directory " + m.DataDir + ", of which this one is a copy"
 	}

@@ -35,6 +35,8 @@ func TestJudge(t *testing.T) {
 		"emptied by a copy":            {func(e *encounter) { e.issued, e.marker.Removal = false, drive.RemovalFinished }, "foreign data_dir_copy"},
 		"original is running":          {func(e *encounter) { e.other = drive.OwnerRunning }, "foreign in_use"},
 		"original is stopped":          {func(e *encounter) { e.other = drive.OwnerStopped }, "ok writable protected"},
+		"original is absent":           {func(e *encounter) { e.other = drive.OwnerAbsent }, "ok writable protected"},
+		"removed by another node":      {func(e *encounter) { e.marker.Node, e.marker.Removal, e.known.ID = "other", drive.RemovalFinished, 1 }, "foreign"},
 		"another member's":             {func(e *encounter) { e.marker.Node = "running" }, "foreign"},
 		"a removed member's":           {func(e *encounter) { e.marker.Node = "removed" }, "ok writable claim"},
 		"a removed member's, unlisted": {func(e *encounter) { e.marker.Node, e.listed = "removed", false }, "foreign"},
@@ -240,13 +242,21 @@ func TestOlderCopyProtectsAllDrives(t *testing.T) {
 	}
 }
 
-func TestMovedDataDirectoryKeepsItsDrives(t *testing.T) {
+// TestMovedDataDirectoryProtectsItsDrives: a move looks like a copy whose original is renamed or unmounted.
+func TestMovedDataDirectoryProtectsItsDrives(t *testing.T) {
 	t.Parallel()
 	m, _, stop, blobs := startWithDrives(t)
 	stop()
 	m.rename(t, "data", "copy")
 	s, _ := m.startCopy(t, testDrives...)
 	mustHoldAll(t, s, blobs)
+	if eraseAll(t, s, blobs); countFiles(m) != len(blobs) {
+		t.Fatalf("%d of %d files are left: %+v", countFiles(m), len(blobs), s.Drives())
+	}
+	for _, p := range testDrives {
+		must(t, s.EndProtection(p))
+	}
+	attach(t, s)
 	if eraseAll(t, s, blobs); countFiles(m) > 0 {
 		t.Errorf("%d files are left: %+v", countFiles(m), s.Drives())
 	}

@@ -88,3 +88,7 @@ func (s *Store) EndProtection(path string) error {
 	s.setScanStage(d, scanNeeded)
 	return nil
 }
+
+// ExpectRename makes the drives' markers name the path that the data directory will get. At any other
+// path it could be a copy, and its drives would be protected. Call it before a drive is claimed.
+func (s *Store) ExpectRename(dataDir string) { s.stamps.FuturePath = dataDir }

@@ -1,6 +1,7 @@
 package drive
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -44,6 +45,8 @@ type Stamp struct {
 type Stamps struct {
 	fs      vfs.FS
 	dataDir string
+	// FuturePath, if set, is the path that markers name, because the directory is being built under a temporary one.
+	FuturePath string
 
 	inUse  chan struct{}  // has an element while `issued` is used; not a mutex, because it is held during I/O
 	issued map[ID][]Stamp // the last stamp of each period of use, the most recent last
@@ -109,7 +112,7 @@ func (s *Stamps) Apply(d *Drive, change func(*Marker)) error {
 		return err
 	}
 	return d.UpdateMarker(func(m *Marker) {
-		if m.Stamp, m.DataDir = stamp, s.dataDir; change != nil {
+		if m.Stamp, m.DataDir = stamp, cmp.Or(s.FuturePath, s.dataDir); change != nil {
 			change(m)
 		}
 	})
@@ -146,7 +149,8 @@ type Owner uint8
 
 // The values of Owner.
 const (
-	NoOtherOwner Owner = iota // there is none, or it is not on this machine
+	NoOtherOwner Owner = iota
+	OwnerAbsent        // it was moved here, or else renamed, unmounted or left on another machine
 	OwnerStopped
 	OwnerRunning
 )
@@ -172,7 +176,7 @@ func inspectOwner(fs vfs.FS, m Marker) Owner {
 		return OwnerStopped // something is there, and it may need the drive
 	}
 	if _, issued := stamps.AgeOf(m); !issued {
-		return NoOtherOwner
+		return OwnerAbsent
 	}
 	name := fs.PathJoin(m.DataDir, LockFile)
 	if _, err := fs.Stat(name); err != nil { // Lock would create it
