@@ -54,6 +54,11 @@ func (n *Node) startDriveRemoval(ctx context.Context, q peer.RemoveDriveRequest)
 	if d.State == storage.DriveRemoved {
 		return d, nil
 	}
+	if d.Conflict == storage.ConflictClone && !q.Force {
+		if risk := n.cloneRemovalRisk(ctx, d.Path); risk != "" {
+			return d, &storage.Error{Op: op, Kind: storage.KindConflict, Text: risk}
+		}
+	}
 	free, _, err := n.store.FreeBytes()
 	if err != nil {
 		return d, err
@@ -77,6 +82,18 @@ func (n *Node) startDriveRemoval(ctx context.Context, q peer.RemoveDriveRequest)
 		return now, nil
 	}
 	return removedStatus(d), nil
+}
+
+// cloneRemovalRisk is like driveRemovalRisk for the clone of a drive.
+func (n *Node) cloneRemovalRisk(ctx context.Context, path string) string {
+	switch only, err := n.store.CountBlobsOnlyOnClone(ctx, path); {
+	case err != nil:
+		return fmt.Sprintf("the clone %s may hold the only replicas of some blobs, and could not be checked (%v). To give them up, use --force", path, err)
+	case only > 0:
+		return fmt.Sprintf("the clone %s has %d blobs that the node's other drives lack, so it may hold their only replicas: "+
+			"wait until the node has copied them, and add a drive if the others are full. To give them up, use --force", path, only)
+	}
+	return ""
 }
 
 // removedStatus returns the status of a drive that its node has forgotten.
@@ -105,7 +122,7 @@ func driveRemovalRisk(d storage.DriveStatus, drives []storage.DriveStatus, dataR
 	size := humanize.IBytes(uint64(d.Bytes))
 	if !d.State.InService() {
 		return fmt.Sprintf("drive %s is %s, and repair has not replaced %d of its blobs (%s), so it may hold their only replicas: "+
-			`bring it back, or wait until "ringbin drive list" shows 0 blobs. To give them up, use --force`, d.Name(), d.State, d.Blobs, size)
+			`bring it back, or wait until "ringbin drive list" shows 0 blobs, which needs another drive with room. To give them up, use --force`, d.Name(), d.State, d.Blobs, size)
 	}
 	room, last := int64(0), true
 	for _, other := range drives {

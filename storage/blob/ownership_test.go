@@ -300,7 +300,13 @@ func TestIncompleteCloneIsFilledFromTheOriginal(t *testing.T) {
 	if _, err := readAll(s, storage.SumCID(b)); err != nil || statusAt(s, testDrives[0]).Conflict != storage.ConflictClone {
 		t.Errorf("reading: %v; drives: %+v", err, s.Drives())
 	}
+	if n, err := s.CountBlobsOnlyOnClone(t.Context(), testDrives[0]); n != 1 || err != nil {
+		t.Errorf("%d blobs only on the clone: %v", n, err)
+	}
 	must(t, s.SalvageBlob(t.Context(), storage.SumCID(b)))
+	if n, err := s.CountBlobsOnlyOnClone(t.Context(), testDrives[0]); n != 0 || err != nil {
+		t.Errorf("%d blobs only on the clone after the copy: %v", n, err)
+	}
 	mustHoldAll(t, s, blobs)
 }
 

@@ -140,3 +140,22 @@ func (s *Store) drainDrive(ctx context.Context, d *drive.Drive) error {
 	}
 	return s.editKnownDrives(func(known []knownDrive) []knownDrive { return withoutDrive(known, d.ID()) })
 }
+
+// CountBlobsOnlyOnClone returns for how many of the store's blobs the clone at a path has a file, while the store
+// has no good copy. The index places nothing on a clone, so [Store.Drives] cannot tell.
+func (s *Store) CountBlobsOnlyOnClone(ctx context.Context, path string) (n int, err error) {
+	spares := s.drives.spareDrives()
+	i := slices.IndexFunc(spares, func(d *drive.Drive) bool { return d.Path() == path })
+	if i < 0 {
+		return 0, errors.New("it cannot be read")
+	}
+	err = s.forEachFile(ctx, spares[i], func(cid storage.CID) error {
+		defer s.locks.lock(cid)()
+		c, held, err := s.readCopyStateAndCheckFile(cid)
+		if c.Corrupt || !held && c.place != inDatabase {
+			n++
+		}
+		return err
+	})
+	return n, err
+}
