@@ -83,7 +83,9 @@ func (s *Store) attachDrives(ctx context.Context, m *Membership) {
 				if a.verdict.state.InService() {
 					s.takeDrive(a, m)
 				}
-				s.recordAttempt(a)
+				if s.recordAttempt(a); a.verdict.state.InService() {
+					s.findGuests(a.drive)
+				}
 			}
 		})
 	}
@@ -180,6 +182,7 @@ func (s *Store) takeDrive(a *attempt, m *Membership) {
 // stampAtAttach begins a period of use. From then on, other copies of the data directory leave the drive alone.
 func (s *Store) stampAtAttach(a *attempt, m *Membership) error {
 	d, v := a.drive, &a.verdict
+	d.RestoreStaging()
 	if err := d.Probe(); err != nil { // so that the attempts on a read-only drive issue no stamps
 		return err
 	}
@@ -336,6 +339,7 @@ func (s *Store) ProbeDrives() {
 		wg.Go(func() {
 			if d.Probe() == nil {
 				d.MeasureUsage()
+				s.findGuests(d)
 			}
 		})
 	}

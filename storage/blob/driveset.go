@@ -34,6 +34,7 @@ type driveSlot struct {
 	// reader only reads, and does not share the handle's failure. It is nil unless the path has one of the
 	// store's drives or a clone of one.
 	reader   *drive.Drive
+	guests   []*drive.Drive // see findGuests
 	state    storage.DriveState
 	conflict storage.DriveConflict
 	reason   string
@@ -162,7 +163,7 @@ func (slot *driveSlot) spare() *drive.Drive {
 	return nil
 }
 
-// spareDrives returns the drives that are out of service and can be read.
+// spareDrives returns the drives that are out of service and can be read, and the guests of the others.
 func (ds *driveSet) spareDrives() []*drive.Drive {
 	ds.mu.Lock()
 	defer ds.mu.Unlock()
@@ -170,6 +171,11 @@ func (ds *driveSet) spareDrives() []*drive.Drive {
 	for _, slot := range ds.slots {
 		if d := slot.spare(); d != nil {
 			found = append(found, d)
+		}
+		for _, guest := range slot.guests {
+			if slot.state.InService() && guest.Err() == nil {
+				found = append(found, guest)
+			}
 		}
 	}
 	return found
@@ -184,6 +190,7 @@ func (ds *driveSet) readers() []*drive.Drive {
 		if slot.reader != nil {
 			found = append(found, slot.reader)
 		}
+		found = append(found, slot.guests...)
 	}
 	return found
 }

@@ -310,6 +310,41 @@ func TestIncompleteCloneIsFilledFromTheOriginal(t *testing.T) {
 	mustHoldAll(t, s, blobs)
 }
 
+// TestDriveCopiedOntoAnother: the second drive is gone, but its directory is on the first.
+func TestDriveCopiedOntoAnother(t *testing.T) {
+	t.Parallel()
+	m, s, stop, blobs := startWithDrives(t)
+	id, guests := statusAt(s, testDrives[1]).ID, blobsAt(s, testDrives[1], blobs)
+	stop()
+	m.copyTree(t, path.Join(testDrives[1], id), path.Join(testDrives[0], id))
+	m.rename(t, testDrives[1], "drive-unmounted")
+	s, _ = m.start(t, m.options(testDrives...))
+	attach(t, s)
+	for _, b := range guests {
+		_, err := readAll(s, storage.SumCID(b))
+		must(t, err)
+		must(t, s.SalvageBlob(t.Context(), storage.SumCID(b)))
+	}
+	mustHoldAll(t, s, blobs)
+}
+
+func TestCopyWithoutEmptyDirectories(t *testing.T) {
+	t.Parallel()
+	m, s, stop, blobs := startWithDrives(t)
+	root := path.Join(testDrives[0], statusAt(s, testDrives[0]).ID)
+	stop()
+	names, err := m.mem.List(root)
+	must(t, err)
+	for _, name := range names {
+		_ = m.mem.Remove(path.Join(root, name)) // fails unless it is empty
+	}
+	s, _ = m.start(t, m.options(testDrives...))
+	if st := statusAt(s, testDrives[0]); st.State != storage.DriveOK {
+		t.Fatalf("status: %+v", st)
+	}
+	mustHoldAll(t, s, blobs)
+}
+
 // TestPowerLossWhileStamping cuts the power before each write of a start, a stamp after a write, and a stop. The
 // data directory always keeps its drive. A copy from before the start never gets a drive that has a new blob.
 func TestPowerLossWhileStamping(t *testing.T) {

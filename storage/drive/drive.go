@@ -56,6 +56,7 @@ type Drive struct {
 	path string
 	id   ID // set by LoadMarker, before the Drive is shared
 
+	guest ID // if not 0, the blobs are in the directory of this other drive
 	token ID // of the stamps in this period of use
 
 	running atomic.Int64 // operations whose system calls have not returned
@@ -94,6 +95,23 @@ func (d *Drive) Reopen(o Options) *Drive {
 	other := New(d.path, o)
 	other.id, other.marker = d.id, d.Marker()
 	return other
+}
+
+// ReopenGuest is like Reopen, but the result only reads, from the directory of another drive that was copied onto d.
+func (d *Drive) ReopenGuest(guest ID, o Options) *Drive {
+	o.ReadOnly = true
+	other := d.Reopen(o)
+	other.guest = guest
+	return other
+}
+
+// Guest returns the id that was passed to ReopenGuest, or 0.
+func (d *Drive) Guest() ID { return d.guest }
+
+// HasDirectoryOf reports whether the drive has the directory in which the drive with an id keeps its blobs.
+func (d *Drive) HasDirectoryOf(id ID) bool {
+	_, err := runWithTimeout(d, func() (vfs.FileInfo, error) { return d.fs.Stat(d.fs.PathJoin(d.path, id.String())) })
+	return err == nil
 }
 
 // ReadOnly reports whether the drive is open only for reading.
@@ -212,6 +230,15 @@ func (d *Drive) Prepare() error {
 	d.mu.Unlock()
 	d.MeasureUsage()
 	return d.Err()
+}
+
+// RestoreStaging recreates the directory that Probe writes to. It is normally empty, so some tools do not copy it.
+func (d *Drive) RestoreStaging() {
+	staging := d.fs.PathJoin(d.blobDir(), stagingDir)
+	_, err := runWithTimeout(d, func() (vfs.FileInfo, error) { return d.fs.Stat(staging) })
+	if errors.Is(err, iofs.ErrNotExist) && d.confirmOwner() == nil && d.HasDirectoryOf(d.id) {
+		_ = d.runWriteOperation(func() error { return d.fs.MkdirAll(staging, dirMode) }) // Probe reports a failure
+	}
 }
 
 // createDirectories creates the directories below root that are missing.

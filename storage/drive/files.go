@@ -1,6 +1,7 @@
 package drive
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -21,7 +22,7 @@ const (
 	dirMode    = 0o700
 )
 
-func (d *Drive) blobDir() string { return d.fs.PathJoin(d.path, d.id.String()) }
+func (d *Drive) blobDir() string { return d.fs.PathJoin(d.path, cmp.Or(d.guest, d.id).String()) }
 
 func shardName(shard int) string { return fmt.Sprintf("%02x", shard) }
 
