@@ -95,7 +95,9 @@ func (l linkReader) readURL(ctx context.Context, link string) abuse.Names {
 	if len(onS3Port.Objects) > 0 && l.s.Objects.Knows(onS3Port.Objects[0].Bucket) {
 		atOtherHost = atOtherHost.With(onS3Port)
 	}
-	if knownPrefix {
+	own, _ := l.s.Endpoints()
+	direct := u.Host == "" || u.Hostname() == "localhost" && strings.HasSuffix(own, ":"+u.Port()) // no proxy is involved
+	if knownPrefix || direct {
 		return l.route(ctx, u, 0).With(atOtherHost)
 	}
 	return l.route(ctx, u, prefixSegmentsMax).With(atOtherHost)

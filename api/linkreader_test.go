@@ -124,7 +124,8 @@ func TestLinksLeadToTheirItems(t *testing.T) {
 	r.expect("/CID", "CID")
 	r.expect("/v3/b/BIN/0", "BIN")
 	r.expect(noLink, "/", "https://bin.example/", "/docs", "/p/", "/u/a", "/v3/b/x", "/v3/b/BIN/x", "/v3/c/BIN", "%", "::",
-		"/dashboard/buckets/photos/PASTE", "s3://photos/PASTE", strings.Repeat("/a", prefixSegmentsMax+1)+"/PASTE")
+		"/dashboard/buckets/photos/PASTE", "s3://photos/PASTE", "https://bin.example"+strings.Repeat("/a", prefixSegmentsMax+1)+"/PASTE",
+		"/gone/PASTE", "gone/x/PASTE.html", strings.Replace(r.base, "127.0.0.1", "localhost", 1)+"/gone/PASTE")
 }
 
 // TestLinksToObjects checks that an id in the key of an object never selects the item that has this id.
