@@ -30,7 +30,7 @@ func checkMayFoundCluster(cfg Config) error {
 		return &storage.Error{
 			Op: "node.checkMayFoundCluster", Kind: storage.KindConflict, Code: "drives_of_other_cluster",
 			Text: fmt.Sprintf("no new cluster was created: the data directory %s has no cluster, but the drive %s belongs to %s. Is the data directory mounted? "+
-				"If it is lost, add --join to replace the node in its cluster, or restore a backup (docs/operate/hardware.md#replace-a-failed-ssd). "+
+				"If it is lost, replace the node by naming a running member in --join, or restore a backup (docs/operate/hardware.md#replace-a-failed-ssd). "+
 				"To create an empty cluster anyway, first run \"ringbin drive add %s --take-over\"", cfg.DataDir, cfg.Drives[i], m.DescribeOwner(), health.ShellQuote(cfg.Drives[i])),
 		}
 	}

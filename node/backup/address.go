@@ -7,6 +7,7 @@ import (
 
 	"ringbin/node/datadir"
 	"ringbin/node/optionfile"
+	"ringbin/storage/drive"
 )
 
 const (
@@ -62,6 +63,16 @@ func InvalidTargetReason(address, dataDir string) (want string) {
 			return ""
 		}
 	}
+}
+
+// driveContaining returns the node's drive on which a backup at an address would be, or "".
+func driveContaining(address string) string {
+	for dir := realPath(address); isDirectory(address) && dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
+		if _, err := os.Lstat(filepath.Join(dir, drive.MarkerFile)); err == nil {
+			return dir
+		}
+	}
+	return ""
 }
 
 func isDataDir(dir string) bool {

@@ -79,6 +79,9 @@ func Create(ctx context.Context, o CreateOptions) (CreateReport, error) {
 		return CreateReport{}, err
 	}
 	defer a.files.close()
+	if path := driveContaining(o.Dir); path != "" { // released versions accept such a target
+		a.logger.Error("the backup is on a node's drive and would be lost with it: choose a target on another disk", "drive", path)
+	}
 	b := &backup{archive: a, o: o}
 	err = a.withLockAndWorkDir(ctx, adding, o.WorkDir, b.run)
 	return b.report, err

@@ -115,7 +115,7 @@ var clusterAdvice = []reasonInfo{
 	{
 		code: CodeNotMember, severity: SeverityOutage, byItself: true,
 		meaning: "The node is not a member yet: it is waiting for the other initial nodes, or for the cluster that it is joining.",
-		do:      "Start the nodes that it is waiting for; its log lists those that it cannot reach. If they are running, check the RPC ports and the secret file, correct --join or --bootstrap-expect, and restart the node.",
+		do:      "If the node has been a member before, stop it and check that its data directory is mounted. Otherwise start the nodes that it is waiting for; its log lists those that it cannot reach. If they are running, check the RPC ports and the secret file, correct --join or --bootstrap-expect, and restart the node.",
 	},
 	{
 		code: CodeBehind, severity: SeverityOutage, byItself: true,
@@ -159,7 +159,7 @@ var clusterAdvice = []reasonInfo{
 	},
 	{
 		code: CodeCorrupt, severity: SeverityFailure, byItself: true,
-		meaning: "Replicas failed verification and have not been replaced yet. They are not served, and the nodes retry automatically.",
+		meaning: "Replicas failed verification, or their files are missing, and they have not been replaced yet. They are not served, and the nodes retry automatically.",
 		do:      "Start the members that are down, and free space on the named nodes if they are full. Then wait for the number to fall to zero. If it comes back on the same node, its disk or memory is failing: replace it.",
 	},
 	{
