@@ -206,7 +206,7 @@ func TestSingleNodeRecoversFromBackup(t *testing.T) { //nolint:paralleltest // a
 	r.waitHealthLost(true)
 
 	r.FillDrive(0, 1)
-	want := withOutcome(backup.NoRoom, older...)
+	want := withOutcome(backup.NoOwner, older...) // a node with a missing drive does not count as full
 	maps.Copy(want, withOutcome(backup.NotInBackup, newer...))
 	if refilled, left := r.refill(dir, key); refilled != 0 || !maps.Equal(left, want) {
 		t.Errorf("without room, %d blobs were refilled, and these are left: %v", refilled, left)
@@ -250,6 +250,16 @@ func TestClusterRecoversFromBackup(t *testing.T) { //nolint:paralleltest // a wh
 	r.wantLost(stateLost, large)
 	r.waitHealthLost(true)
 
+	for i := range 3 {
+		r.FillDrive(i, 0)
+		r.FillDrive(i, 1)
+	}
+	if refilled, left := r.refill(dir); refilled != 0 || !maps.Equal(left, withOutcome(backup.NoRoom, large...)) {
+		t.Errorf("without room, %d blobs were refilled, and these are left: %v", refilled, left)
+	}
+	for i := range 3 {
+		r.HealDrives(i)
+	}
 	if refilled, left := r.refill(dir); refilled != len(large) || len(left) > 0 {
 		t.Errorf("%d blobs were refilled; left: %v", refilled, left)
 	}
