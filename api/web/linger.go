@@ -99,6 +99,8 @@ func (b *Body) hasTooMuchUnread(status int) bool {
 		return false
 	case b.read.Load() == 0 && b.expects && time.Since(b.start) < continueWithin:
 		return false // the client waits for 100-continue: it has sent nothing
+	case b.length >= 0 && b.closes:
+		return b.length > b.read.Load() // net/http drains only connections that it reuses
 	case b.length >= 0:
 		return b.length-b.read.Load() > restMax
 	case status < http.StatusMultipleChoices:

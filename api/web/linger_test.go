@@ -118,6 +118,22 @@ func TestEarlyResponseArrives(t *testing.T) {
 	}
 }
 
+// TestSmallBodyIsDrainedBeforeClose uses a connection without buffers, on which an unread body fails the client's write.
+func TestSmallBodyIsDrainedBeforeClose(t *testing.T) {
+	t.Parallel()
+	ln := &pipes{conns: make(chan net.Conn), done: make(chan struct{})}
+	s := &http.Server{Handler: lingering(NewLinger(t.Context()), refuse), ReadHeaderTimeout: time.Minute}
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	defer func() { _ = s.Close() }()
+	wg.Go(func() { _ = s.Serve(ln) })
+	conn := ln.dial()
+	wg.Go(func() { _, _ = io.Copy(io.Discard, conn) })
+	if _, err := io.WriteString(conn, "POST / HTTP/1.1\r\nHost: a\r\nConnection: close\r\nContent-Length: 200000\r\n\r\n"+strings.Repeat("x", 200_000)); err != nil {
+		t.Errorf("the server does not take the request: %v", err)
+	}
+}
+
 func readStatus(t *testing.T, in *bufio.Reader) int {
 	t.Helper()
 	resp, err := http.ReadResponse(in, nil)

@@ -55,6 +55,7 @@ type Body struct {
 	start   time.Time
 	proto   int   // 1 or 2
 	length  int64 // declared; -1: unknown
+	closes  bool  // the client wants the connection closed after the response
 	expects bool  // the client may wait for 100-continue
 }
 
@@ -78,7 +79,7 @@ func EnforceMinRate(w http.ResponseWriter, r *http.Request) *Response {
 	t := &Response{ResponseWriter: w, ctl: http.NewResponseController(w), record: RecordOf(r)}
 	if r.Body != nil && r.Body != http.NoBody {
 		t.body = &Body{
-			body: r.Body, ctl: t.ctl, start: time.Now(), proto: r.ProtoMajor, length: r.ContentLength, expects: expectsContinue(r),
+			body: r.Body, ctl: t.ctl, start: time.Now(), proto: r.ProtoMajor, length: r.ContentLength, closes: r.Close, expects: expectsContinue(r),
 		}
 		r.Body = t.body
 		_ = t.ctl.SetReadDeadline(time.Now().Add(rateGrace)) // if deadlines are not supported, reads don't block either
