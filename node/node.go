@@ -80,21 +80,22 @@ type Node struct {
 	raftLog *cluster.Log // nil after openRaft has passed it to Raft
 
 	// The parts of the node. Each depends only on those above it, except where buildConsensus says otherwise.
-	faults     *faults
-	addresses  *addressBook
-	relay      *relay
-	reads      *readBarrier
-	clock      *clusterClock
-	proposer   *propose.Proposer
-	state      *state.State // gives the services access to the replicated metadata
-	follower   *follower
-	keys       *keyring
-	membership *membership
-	backups    *scheduledBackups
-	reporter   *statusReporter
-	monitor    *monitor
-	manager    *memberManager
-	leaderLoop *leaderLoop
+	faults      *faults
+	addresses   *addressBook
+	relay       *relay
+	reads       *readBarrier
+	withdrawals *withdrawals
+	clock       *clusterClock
+	proposer    *propose.Proposer
+	state       *state.State // gives the services access to the replicated metadata
+	follower    *follower
+	keys        *keyring
+	membership  *membership
+	backups     *scheduledBackups
+	reporter    *statusReporter
+	monitor     *monitor
+	manager     *memberManager
+	leaderLoop  *leaderLoop
 
 	registry *prometheus.Registry
 	service  *Service
@@ -301,8 +302,10 @@ func (n *Node) buildConsensus() {
 			})
 		},
 	})
+	n.withdrawals = newWithdrawals(n.ctx, n.proposer, n.reads, n.cfg.RaftMultiplier, &n.wg)
 	n.state = state.New(state.Options{
-		Applied: n.fsm, Log: n.proposer, CatchUp: n.reads.catchUp, Within: n.reads.waitFreshWithin, Leaderless: n.reads.isLeaderless, Now: n.clock.nowForExpiry, Running: n.clock.monotonicMillis,
+		Applied: n.fsm, Log: n.withdrawals, CatchUp: n.reads.catchUp, Within: n.reads.waitFreshWithin, AwaitWithdrawals: n.withdrawals.await,
+		Leaderless: n.reads.isLeaderless, Now: n.clock.nowForExpiry, Running: n.clock.monotonicMillis,
 	})
 	n.follower = newFollower(n.localView, n.reads, n.state)
 	n.keys = newKeyring(n.localView, n.trust, n.state)

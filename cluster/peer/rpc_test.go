@@ -117,6 +117,8 @@ func (s *stub) WasRemoved(ctx context.Context) (bool, error) {
 
 func (s *stub) ProbeDrives(context.Context) (bool, error) { return true, s.err }
 
+func (s *stub) RecordWithdrawal(context.Context, uint64) (bool, error) { return true, s.err }
+
 func (s *stub) ScheduleRepair(context.Context) (bool, error) { return true, s.err }
 
 func (s *stub) ReclaimDrive(_ context.Context, q ReclaimDriveRequest) (storage.DriveReclaim, error) {

@@ -58,6 +58,7 @@ func NewServer(b Backend, o ServerOptions) *Server {
 	mux.HandleFunc("POST "+pathStats, s.wrapHandler(s.controls, cborRPCHandler(statBytesMax, controlTimeout, s.statBlobs)))
 	mux.HandleFunc("POST "+pathPropose, s.wrapHandler(s.controls, cborRPCHandler(batchBytesMax, proposeTimeout, b.Propose)))
 	mux.HandleFunc("POST "+pathReadIndex, s.wrapHandler(s.controls, cborRPCHandler(controlBytesMax, controlTimeout, b.ReadIndex)))
+	mux.HandleFunc("POST "+pathWithdrawal, s.wrapHandler(s.controls, cborRPCHandler(controlBytesMax, controlTimeout, b.RecordWithdrawal)))
 	mux.HandleFunc("POST "+pathTerm, s.wrapHandler(s.controls, noArgumentHandler(controlTimeout, b.Term)))
 	mux.HandleFunc("POST "+pathHello, s.wrapHandler(s.controls, cborRPCHandler(controlBytesMax, controlTimeout, b.Hello)))
 	mux.HandleFunc("POST "+pathJoin, s.wrapHandler(s.controls, cborRPCHandler(controlBytesMax, joinTimeout, b.Join)))

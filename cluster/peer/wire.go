@@ -72,6 +72,8 @@ type Backend interface {
 	StatBlobs(ctx context.Context, cids []storage.CID) ([]storage.CopyStatus, error)
 	Propose(ctx context.Context, p ProposalBatch) (ProposalReply, error)
 	ReadIndex(ctx context.Context, q ReadIndexRequest) (ReadIndexReply, error)
+	// RecordWithdrawal makes the node's local reads wait for a log index, and returns true without waiting itself.
+	RecordWithdrawal(ctx context.Context, index uint64) (bool, error)
 	Term(ctx context.Context) (uint64, error)
 	Hello(ctx context.Context, body []byte) ([]byte, error)
 	Join(ctx context.Context, q JoinRequest) (JoinReply, error)

@@ -122,6 +122,9 @@ func (r *inlineReader) Close() error { return nil }
 // looks again. It skips that wait for inline content, whose bytes are in the CID. Inline content can be
 // served without a record, which would only add its content type or a takedown.
 func (s *Service) lookUpBlob(ctx context.Context, cid storage.CID) (b meta.Blob, live bool, err error) {
+	if err := s.state.AwaitWithdrawals(ctx); err != nil {
+		return b, false, err
+	}
 	b, live, err = s.localBlobRecord(cid, s.state.Now())
 	if err != nil || cid.Inline() {
 		return b, live, err

@@ -148,6 +148,9 @@ func (in *Incoming) Close() {
 // same work as for an unknown id. So the response time does not reveal that the record exists.
 func findUnexpired[T any](ctx context.Context, s *Service, op, id string, lookup func(id string, now int64) (T, bool, error), allowed func(T) error) (T, error) {
 	var none T
+	if err := s.state.AwaitWithdrawals(ctx); err != nil {
+		return none, err
+	}
 	var refused error
 	v, found, err := state.LookUp(ctx, s.state, func() (T, bool, error) {
 		v, found, err := lookup(id, s.state.Now())

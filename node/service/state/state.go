@@ -35,6 +35,9 @@ type Options struct {
 	CatchUp func(ctx context.Context) error
 	// Within returns once this node's state lags behind the committed log by at most the duration `age`.
 	Within func(ctx context.Context, age time.Duration) error
+	// AwaitWithdrawals returns once this node has applied the acknowledged deletes and takedowns, which it normally
+	// has. Call it before serving an item from local state. Nil means that there are no other nodes.
+	AwaitWithdrawals func(ctx context.Context) error
 	// Leaderless reports whether there has been no leader for so long that requests should
 	// fail at once.
 	Leaderless func() bool
@@ -54,6 +57,9 @@ type State struct {
 func New(o Options) *State {
 	if o.Running == nil {
 		o.Running = o.Now
+	}
+	if o.AwaitWithdrawals == nil {
+		o.AwaitWithdrawals = func(context.Context) error { return nil }
 	}
 	return &State{Options: o, inFlight: map[requestKey]struct{}{}}
 }
