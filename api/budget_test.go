@@ -193,10 +193,10 @@ type budgetDesk struct {
 }
 
 // open starts a node, and keeps its handlers.
-func (b *budgetDesk) open(t *testing.T) *node.Node {
+func (b *budgetDesk) open(t *testing.T, memory int64) *node.Node {
 	t.Helper()
 	n, err := node.Open(t.Context(), node.Config{
-		DataDir: t.TempDir(), Name: "n0", Secret: []byte(cluster.NewSecret()), FreeFloorBytes: -1, Version: "test",
+		DataDir: t.TempDir(), Name: "n0", Secret: []byte(cluster.NewSecret()), FreeFloorBytes: -1, Version: "test", MemoryBytes: memory,
 		HTTP: "127.0.0.1:0", RPC: "127.0.0.1:0", Gossip: "127.0.0.1:0", Admin: "127.0.0.1:0", Logger: slog.New(slog.DiscardHandler),
 	}, func(s *node.Service) node.Handlers {
 		b.handlers = New(s)
@@ -216,14 +216,28 @@ func (b *budgetDesk) open(t *testing.T) *node.Node {
 	return n
 }
 
+// Settings of a budgetDesk.
+const (
+	defaultSizes = `{"rate_limit_ip_per_minute":0,"paste69":{"rates":{"write_key":{"per_second":0},"read_key":{"per_second":0}}}}`
+	smallSizes   = `{"max_upload_bytes":MAX,"rate_limit_key_per_minute":0,"pastewizard":{"content_max_bytes":MAX},
+		"jsonbin":{"record_max_bytes":MAX,"xl_max_bytes":MAX,"requests_per_minute":0},
+		"paste69":{"max_upload":MAX,"max_upload_key":MAX,"rates":{"write_key":{"per_second":0},"read_key":{"per_second":0}}}}`
+)
+
+// smallestNode is the memory limit, in bytes, with which every route must work.
+const smallestNode = 256 << 20
+
 func newBudgetDesk(t *testing.T) *budgetDesk {
 	t.Helper()
+	return newBudgetDeskWith(t, smallestNode, smallSizes)
+}
+
+func newBudgetDeskWith(t *testing.T, memory int64, settings string) *budgetDesk {
+	t.Helper()
 	b := &budgetDesk{units: map[string]string{}}
-	n := b.open(t)
+	n := b.open(t, memory)
 	b.desk = deskAt(t, n)
-	settings := strings.ReplaceAll(`{"max_upload_bytes":MAX,"rate_limit_key_per_minute":0,"pastewizard":{"content_max_bytes":MAX},
-		"jsonbin":{"record_max_bytes":MAX,"xl_max_bytes":MAX,"requests_per_minute":0},
-		"paste69":{"max_upload":MAX,"max_upload_key":MAX,"rates":{"write_key":{"per_second":0},"read_key":{"per_second":0}}}}`, "MAX", strconv.Itoa(contentMax))
+	settings = strings.ReplaceAll(settings, "MAX", strconv.Itoa(contentMax))
 	if a := request(t, http.MethodPatch, b.base+"/api/admin/settings", settings, "X-Admin-Token", n.AdminToken()); a.status != http.StatusOK {
 		t.Fatal(a.body)
 	}

@@ -40,7 +40,7 @@ func (c *tenants) admitRequest(r *http.Request) (with *http.Request, leave func(
 		if err != nil {
 			return r, nil, err
 		}
-		with, leave = withTenantAndSlot(r, who, own)
+		with, leave = c.withTenantAndSlot(r, who, own)
 		return with, leave, nil
 	}
 	addr := web.ClientAddr(r, c.s.Config().TrustedProxies)
@@ -62,16 +62,19 @@ func (c *tenants) admitRequest(r *http.Request) (with *http.Request, leave func(
 			return r, nil, errOverloaded
 		}
 	}
-	with, leave = withTenantAndSlot(r, who, own)
+	with, leave = c.withTenantAndSlot(r, who, own)
 	return with, leave, nil
 }
 
 // withTenantAndSlot returns a copy of r whose context records who sent the request and which concurrency slot
 // it occupies. The argument `own` releases that slot. tenants.ChargeToAccount may later move the request
-// to another slot, so the returned function `leave` releases whichever slot is current.
-func withTenantAndSlot(r *http.Request, who fairshare.Tenant, own func()) (with *http.Request, leave func()) {
+// to another slot, so the returned function `leave` releases whichever slot is current. The context also has
+// the request's memory reservation, which `leave` frees.
+func (c *tenants) withTenantAndSlot(r *http.Request, who fairshare.Tenant, own func()) (with *http.Request, leave func()) {
 	at := &requestSlot{leave: own}
-	return r.WithContext(context.WithValue(fairshare.WithTenant(r.Context(), who), slotKey{}, at)), func() { at.leave() }
+	ctx, release := c.s.Content.RequestMemory().WithReservation(fairshare.WithTenant(r.Context(), who))
+	web.RecordOf(r).BeforeResponse = func() { fairshare.Trim(ctx) }
+	return r.WithContext(context.WithValue(ctx, slotKey{}, at)), func() { release(); at.leave() }
 }
 
 // findKnownKey looks for the first known secret in a request's headers. For a key it returns the key's

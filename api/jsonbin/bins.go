@@ -11,6 +11,7 @@ import (
 	"ringbin/api/jsonbin/jsonpath"
 	"ringbin/api/web"
 	"ringbin/api/web/fields"
+	"ringbin/node/fairshare"
 	"ringbin/node/service/bins"
 	"ringbin/storage"
 	"ringbin/storage/meta"
@@ -229,8 +230,7 @@ const pathTimeMax = time.Second
 func (c *call) respondWithRecordOrMatches(b meta.Bin, record []byte, path *jsonpath.Path) error {
 	body := partsSeq(record)
 	if path != nil {
-		values, release, err := c.findPathMatches(path, record)
-		defer release()
+		values, err := c.findPathMatches(path, record)
 		if err != nil {
 			return err
 		}
@@ -247,28 +247,22 @@ func (c *call) respondWithRecordOrMatches(b meta.Bin, record []byte, path *jsonp
 	return c.respondWithJSONChunks(append(parts, partsSeq([]byte(`,"metadata":`), known, []byte("}")))...)
 }
 
-// findPathMatches returns the matches of a path in a record. release frees the memory of the matches and is
-// never nil.
-func (c *call) findPathMatches(path *jsonpath.Path, record []byte) (values [][]byte, release func(), err error) {
-	var releases []func()
-	release = func() {
-		for _, free := range releases {
-			free()
-		}
-	}
-	ctx, cancel := context.WithTimeout(c.r.Context(), pathTimeMax)
-	defer cancel()
-	values, err = path.Find(ctx, record, func(size int64) error {
-		free, err := c.s.Content.ReserveRecordMemory(ctx, size)
-		if err == nil {
-			releases = append(releases, free)
-		}
-		return err
+// findPathMatches returns the matches of a path in a record, and reserves their memory.
+func (c *call) findPathMatches(path *jsonpath.Path, record []byte) ([][]byte, error) {
+	values, err := fairshare.Load(c.r.Context(), "jsonbin.findPathMatches", func(m *fairshare.Meter) ([][]byte, error) {
+		ctx, cancel := context.WithTimeout(c.r.Context(), pathTimeMax)
+		defer cancel()
+		return path.Find(ctx, record, func(size int64) error {
+			if !m.Add(size) {
+				return jsonpath.ErrPath // Load discards it
+			}
+			return nil
+		})
 	})
 	if errors.Is(err, jsonpath.ErrPath) {
 		err = badRequestError(invalidPath)
 	}
-	return values, release, err
+	return values, err
 }
 
 // jsonArrayParts yields the parts of a JSON list that has values as its items.

@@ -6,6 +6,7 @@ import (
 	"net/http"
 
 	"ringbin/api/web"
+	"ringbin/node/fairshare"
 	"ringbin/storage"
 )
 
@@ -73,7 +74,9 @@ func (d *Dialect) errorResponse(err error) (status int, message string) {
 	case http.StatusTooManyRequests:
 		return status, tooMany
 	case http.StatusRequestEntityTooLarge:
-		return status, fmt.Sprintf("%s cannot be larger than %v bytes", e.Field, e.Details["max_bytes"])
+		if e.Code != fairshare.CodeExceedsMemory {
+			return status, fmt.Sprintf("%s cannot be larger than %v bytes", e.Field, e.Details["max_bytes"])
+		}
 	}
 	if e.Text != "" {
 		return status, e.Text

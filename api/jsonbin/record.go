@@ -11,7 +11,7 @@ import (
 // readBody reads the whole request body, of at most limit bytes, as UTF-8 text. The argument `name` is the noun, such
 // as "Record", in the error message for a larger body. release frees the memory of the body and is never nil.
 func (c *call) readBody(name string, limit int64) (body []byte, release func(), err error) {
-	body, release, err = web.ReadJSON(c.r, limit, func(size int64) (func(), error) { return c.s.Content.ReserveRecordMemory(c.r.Context(), size) })
+	body, release, err = web.ReadJSON(c.r, limit, web.OneCopy)
 	return body, release, rewordBodyError(err, name)
 }
 

@@ -9,22 +9,26 @@ import (
 
 	"ringbin/api/web"
 	formfields "ringbin/api/web/fields"
+	"ringbin/node/fairshare"
 	"ringbin/storage"
 )
 
-// parsedCopies is how many copies of a body may be in memory while it is parsed, in addition to the
-// body.
+// parsedCopies is how many copies of a paste's text are in memory in addition to the body. A burn-after-read paste
+// reserves one more when it is encrypted.
 const parsedCopies = 2
 
-// readBody reads a body of at most limit bytes, and reserves memory for it and for
-// parsing it. release is never nil and frees all of it.
-func readBody(r *http.Request, limit int64, reserve web.Reserve) ([]byte, func(), error) {
+// readBody reads a body of at most limit bytes, and reserves memory for it and for parsing a text
+// of at most contentMax bytes. release is never nil and frees all of it.
+func readBody(r *http.Request, limit, contentMax int64) ([]byte, func(), error) {
 	read := web.ReadBody
 	if t, _ := web.MediaType(r.Header.Get("Content-Type")); t == typeJSON {
 		read = web.ReadJSON
 	}
-	body, freeBody, err := read(r, limit, reserve)
+	fairshare.Expect(r.Context(), (1+parsedCopies+1)*min(r.ContentLength, limit))
+	body, freeBody, err := read(r, limit, func(size int64) int64 { return max(size, parsedCopies*min(size, contentMax)) })
 	switch {
+	case storage.CodeOf(err) == fairshare.CodeExceedsMemory:
+		return nil, freeBody, err
 	case storage.KindOf(err) == storage.KindTooLarge:
 		return nil, freeBody, clientError(storage.KindTooLarge, tooLarge)
 	case storage.CodeOf(err) == web.CodeIncompleteBody:
@@ -35,11 +39,7 @@ func readBody(r *http.Request, limit int64, reserve web.Reserve) ([]byte, func()
 	if hasTooManyFields(r.Header.Get("Content-Type"), body) {
 		return nil, freeBody, clientError(storage.KindTooLarge, tooLarge)
 	}
-	free, err := reserve(parsedCopies * int64(len(body)))
-	if err != nil {
-		return nil, freeBody, err
-	}
-	return formfields.StripBOM(body), func() { freeBody(); free() }, nil
+	return formfields.StripBOM(body), freeBody, nil
 }
 
 // Types of bodies that are accepted.

@@ -3,7 +3,6 @@ package pastewizard
 import (
 	"bytes"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -18,6 +17,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"ringbin/node/fairshare"
 	"ringbin/storage"
 )
 
@@ -127,37 +127,36 @@ func TestUnknownNamesAreForgotten(t *testing.T) {
 	}
 }
 
-func reserveAny(int64) (func(), error) { return func() {}, nil }
-
 // TestReadBody: errors of a body have the messages of the contract.
 func TestReadBody(t *testing.T) {
 	t.Parallel()
 	post := func(body io.Reader) *http.Request {
 		return httptest.NewRequestWithContext(t.Context(), http.MethodPost, "/", body)
 	}
-	_, release, err := readBody(post(strings.NewReader("aa")), 1, reserveAny)
+	_, release, err := readBody(post(strings.NewReader("aa")), 1, 100)
 	release()
 	if _, message := errorResponse(err); storage.KindOf(err) != storage.KindTooLarge || message != tooLarge {
 		t.Error(err)
 	}
 	broken := post(iotest.TimeoutReader(strings.NewReader("{}")))
 	broken.Header.Set("Content-Type", "application/json")
-	if _, _, err := readBody(broken, 100, reserveAny); err == nil {
+	if _, _, err := readBody(broken, 100, 100); err == nil {
 		t.Error("a body that broke off was read")
 	} else if _, message := errorResponse(err); message != invalidJSON {
 		t.Error(message)
 	}
 	latin := post(strings.NewReader("{\"title\":\"\xe9\"}"))
 	latin.Header.Set("Content-Type", "application/json")
-	if _, _, err := readBody(latin, 100, reserveAny); err == nil {
+	if _, _, err := readBody(latin, 100, 100); err == nil {
 		t.Error("Latin-1 was taken for UTF-8")
 	} else if _, message := errorResponse(err); !strings.Contains(message, "charset=windows-1252") {
 		t.Error(message)
 	}
-	full := errors.New("full")
-	_, release, err = readBody(post(strings.NewReader("a")), 100, func(int64) (func(), error) { return nil, full })
+	const size = 1 << 20
+	ctx, _ := fairshare.New(2*size, 2*size).WithReservation(t.Context())
+	_, release, err = readBody(post(strings.NewReader(strings.Repeat("a", size))).WithContext(ctx), size, size)
 	release()
-	if !errors.Is(err, full) {
+	if storage.CodeOf(err) != fairshare.CodeExceedsMemory {
 		t.Error("memory for parsing was not reserved:", err)
 	}
 }

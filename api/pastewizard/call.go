@@ -41,8 +41,7 @@ func (c *call) bodyFields() (fields, error) {
 		return c.parsed, c.bodyErr
 	}
 	c.read = true
-	reserve := func(size int64) (func(), error) { return c.service().Notes.ReserveMemory(c.r.Context(), size) }
-	if c.raw, c.release, c.bodyErr = readBody(c.r, c.service().Notes.NoteBodyLimit(), reserve); c.bodyErr == nil {
+	if c.raw, c.release, c.bodyErr = readBody(c.r, c.service().Notes.NoteBodyLimit(), c.settings.ContentMaxBytes); c.bodyErr == nil {
 		c.parsed, c.bodyErr = parseBody(c.r.Header.Get("Content-Type"), c.raw)
 	}
 	return c.parsed, c.bodyErr

@@ -194,7 +194,7 @@ const pageFormMax = 64 << 10
 
 // readForm reads the fields of a form in the body.
 func (v *visit) readForm() (fields, error) {
-	body, _, err := readBody(v.R, pageFormMax, func(int64) (func(), error) { return func() {}, nil })
+	body, _, err := readBody(v.R, pageFormMax, pageFormMax)
 	if err != nil {
 		return nil, err
 	}

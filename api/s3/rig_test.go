@@ -43,7 +43,7 @@ const TestDomain = "s3.test"
 func newRig(t *testing.T) *rig {
 	t.Helper()
 	r := &rig{memory: newMemory(), domain: TestDomain}
-	d := New(Services{Keys: r, Objects: r.memory, Limits: r, Memory: r, Tenants: r, Node: r})
+	d := New(Services{Keys: r, Objects: r.memory, Limits: r, Tenants: r, Node: r})
 	r.handler = http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
 		ctx, rec := web.WithRecord(q.Context())
 		w.Header().Set("X-Request-Id", rand.Text())
@@ -84,10 +84,6 @@ func (r *rig) AdmitCaller(accounts.Caller) (limits.Rate, error) {
 }
 
 func (r *rig) AdmitAddr(netip.Addr) (limits.Rate, error) { return r.AdmitCaller(accounts.Caller{}) }
-
-func (*rig) ReserveMemory(context.Context, string, int64, int64) (func(), error) {
-	return func() {}, nil
-}
 
 func (*rig) ChargeToAccount(r *http.Request, _ string) (*http.Request, error) { return r, nil }
 func (r *rig) Settings() meta.Settings                                        { return r.settings }

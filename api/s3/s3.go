@@ -31,7 +31,6 @@ type Services struct {
 	Keys    Keys
 	Objects Objects
 	Limits  Limits
-	Memory  Memory
 	Tenants Tenants
 	Node
 }
@@ -100,11 +99,6 @@ type Finish = func() (etag string, sum meta.ObjectChecksum, err error)
 type Limits interface {
 	AdmitCaller(c accounts.Caller) (limits.Rate, error)
 	AdmitAddr(a netip.Addr) (limits.Rate, error)
-}
-
-// Memory reserves memory for bodies.
-type Memory interface {
-	ReserveMemory(ctx context.Context, op string, size, sizeMax int64) (release func(), err error)
 }
 
 // Tenants limits the number of concurrent requests per account.

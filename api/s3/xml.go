@@ -61,9 +61,7 @@ func (c *call) readVerifiedBody(ofBody bool) (text []byte, release func(), err e
 	}
 	plain, limit := &http.Request{Body: readCloser{b}, ContentLength: b.size}, max(int64(c.op.body), 0)
 	plain.Header = http.Header{"Expect": c.r.Header["Expect"]} // a client that waits is not asked for an oversized body
-	text, release, err = web.ReadBody(plain, limit, func(size int64) (func(), error) {
-		return c.s.Memory.ReserveMemory(c.r.Context(), "s3.readVerifiedBody", size, int64(listBody))
-	})
+	text, release, err = web.ReadBody(plain.WithContext(c.r.Context()), limit, web.OneCopy)
 	if storage.KindOf(err) == storage.KindTooLarge {
 		return nil, release, &storage.Error{
 			Op: "s3.readVerifiedBody", Kind: storage.KindTooLarge, Code: "payload_too_large", Text: fmt.Sprintf("The body of %s must have at most %d KiB", c.op.name, limit>>10),

@@ -121,23 +121,31 @@ func (w *Response) BytesWritten() int64 { return w.pace.bytes }
 // they have in common, such as "Connection: close" and X-Outcome.
 func (w *Response) WriteHeader(status int) {
 	if status >= http.StatusOK && w.status == 0 {
-		w.status, w.began = status, time.Now()
-		if w.body != nil && !w.body.done.Load() {
-			_ = w.ctl.SetReadDeadline(time.Now().Add(drainMax))
-			// In full-duplex mode, net/http sends the response without first reading the rest of the
-			// request.
-			w.early = w.body.hasTooMuchUnread(status) && w.ctl.EnableFullDuplex() == nil
-			if w.early {
-				w.Header().Set("Connection", "close")
-			}
-		}
-		if w.record.Crowded && !w.record.Known {
-			w.Header().Set("Connection", "close")
-		}
-		setOutcomeHeader(w.Header(), status, w.record.Err)
-		_ = w.ctl.SetWriteDeadline(time.Now().Add(drainMax + rateGrace))
+		w.begin(status)
 	}
 	w.ResponseWriter.WriteHeader(status)
+}
+
+// begin prepares the final response.
+func (w *Response) begin(status int) {
+	w.status, w.began = status, time.Now()
+	if w.record.BeforeResponse != nil {
+		w.record.BeforeResponse()
+	}
+	if w.body != nil && !w.body.done.Load() {
+		_ = w.ctl.SetReadDeadline(time.Now().Add(drainMax))
+		// In full-duplex mode, net/http sends the response without first reading the rest of the
+		// request.
+		w.early = w.body.hasTooMuchUnread(status) && w.ctl.EnableFullDuplex() == nil
+		if w.early {
+			w.Header().Set("Connection", "close")
+		}
+	}
+	if w.record.Crowded && !w.record.Known {
+		w.Header().Set("Connection", "close")
+	}
+	setOutcomeHeader(w.Header(), status, w.record.Err)
+	_ = w.ctl.SetWriteDeadline(time.Now().Add(drainMax + rateGrace))
 }
 
 // Write sends a part of the body. It fails if the client was too slow.

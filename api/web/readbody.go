@@ -4,52 +4,52 @@ import (
 	"bufio"
 	"compress/flate"
 	"compress/gzip"
+	"context"
 	"errors"
 	"io"
 	"net/http"
 	"strings"
 
 	"ringbin/api/web/fields"
+	"ringbin/node/fairshare"
 	"ringbin/storage"
 )
 
 // Limits of ReadBody.
 const (
-	BodyStep          = 64 << 10 // bytes of a body that are read before any memory must be reserved
-	bodyDrainMax      = 16 << 20 // most bytes to read and discard from a body that is refused as too large
-	compressedOverMax = 64 << 10 // bytes by which a compressed body may exceed its content, plus 1/1024 of the content
+	BodyStep          = fairshare.Allowance // bytes of a body that are read before any memory must be reserved
+	bodyDrainMax      = 16 << 20            // most bytes to read and discard from a body that is refused as too large
+	compressedOverMax = 64 << 10            // bytes by which a compressed body may exceed its content, plus 1/1024 of the content
 )
 
-// Reserve reserves memory, in bytes, and returns a function that frees it.
-type Reserve func(size int64) (release func(), err error)
+// ParseCost returns the memory that a handler needs to process a body of the given size, in addition to the body.
+type ParseCost func(size int64) int64
+
+// OneCopy is the [ParseCost] of a handler that decodes or compacts the body once.
+func OneCopy(size int64) int64 { return size }
 
 // ReadBody reads the whole body of a request, of at most limit bytes. It decompresses a body with
-// Content-Encoding gzip. The limit then applies to the decompressed bytes. ReadBody calls `reserve`
+// Content-Encoding gzip. The limit then applies to the decompressed bytes. ReadBody reserves memory
 // only as bytes arrive, so that a client can't tie up memory by declaring a large Content-Length.
 // The result `release` is never nil and frees all reserved memory.
 //
 // ReadBody returns KindTooLarge (payload_too_large) if the body exceeds the limit, and KindInvalid
 // (incomplete_body) if the body ended early. It returns KindInvalid (invalid_encoding), with a
-// message for the client, if the body has another encoding or is not valid gzip.
-func ReadBody(r *http.Request, limit int64, reserve Reserve) (body []byte, release func(), err error) {
-	return readBody(r, limit, reserve, func(body io.Reader) io.Reader { return body })
+// message for the client, if the body has another encoding or is not valid gzip. It also has the errors of [fairshare.Require].
+func ReadBody(r *http.Request, limit int64, parse ParseCost) (body []byte, release func(), err error) {
+	return readBody(r, limit, parse, func(body io.Reader) io.Reader { return body })
 }
 
 // ReadJSON is like [ReadBody], but converts a JSON body to UTF-8. The limit also applies to the converted text.
 // If the body is not valid in its declared or default encoding, ReadJSON returns KindInvalid (invalid_json),
 // with a message for the client.
-func ReadJSON(r *http.Request, limit int64, reserve Reserve) (body []byte, release func(), err error) {
-	return readBody(r, limit, reserve, func(body io.Reader) io.Reader { return fields.JSONToUTF8(body, r.Header.Get("Content-Type")) })
+func ReadJSON(r *http.Request, limit int64, parse ParseCost) (body []byte, release func(), err error) {
+	return readBody(r, limit, parse, func(body io.Reader) io.Reader { return fields.JSONToUTF8(body, r.Header.Get("Content-Type")) })
 }
 
-func readBody(r *http.Request, limit int64, reserve Reserve, decode func(io.Reader) io.Reader) (body []byte, release func(), err error) {
+func readBody(r *http.Request, limit int64, parse ParseCost, decode func(io.Reader) io.Reader) (body []byte, release func(), err error) {
 	const op = "web.ReadBody"
-	var releases []func()
-	release = func() {
-		for _, free := range releases {
-			free()
-		}
-	}
+	release = fairshare.Mark(r.Context())
 	if r.Body == nil {
 		return nil, release, nil
 	}
@@ -66,34 +66,54 @@ func readBody(r *http.Request, limit int64, reserve Reserve, decode func(io.Read
 		drainBody(r)
 		return nil, release, large
 	}
-	from = decode(from)
-	first := int64(BodyStep)
-	if r.ContentLength >= 0 && !compressed {
-		first = min(r.ContentLength+1, BodyStep)
+	declared := r.ContentLength
+	if compressed {
+		declared = -1
 	}
-	body = make([]byte, 0, first)
+	body, err = readReserved(r.Context(), decode(from), declared, limit, parse)
+	if err != nil {
+		body = nil
+		release() // before the rest is drained, which takes as long as the client likes
+	}
+	if storage.KindOf(err) == storage.KindTooLarge {
+		drainBody(r)
+	}
+	return body, release, err
+}
+
+// readReserved reads up to limit bytes, and reserves memory for them and for parsing them. The argument `declared` is
+// their probable number, or -1. It can be wrong, because conversion to UTF-8 changes the size.
+func readReserved(ctx context.Context, from io.Reader, declared, limit int64, parse ParseCost) ([]byte, error) {
+	const op = "web.readReserved"
+	var body []byte
 	for {
-		if len(body) == cap(body) {
-			grown := int(min(int64(max(2*cap(body), BodyStep)), limit+1)) // one more byte shows that the body is too large
-			free, err := reserve(int64(grown - cap(body)))
-			if err != nil {
-				return nil, release, err
+		if size := int64(len(body)); len(body) == cap(body) {
+			// One more byte shows the end of the body, or that it is too large.
+			grown, later := min(max(2*size, BodyStep), limit+1), int64(0)
+			if size <= declared {
+				grown = min(grown, declared+1)
+				later = declared + 1 - grown + parse(declared)
 			}
-			releases = append(releases, free)
+			if grown > BodyStep {
+				if err := fairshare.Require(ctx, op, grown-max(size, BodyStep), later); err != nil {
+					return nil, err
+				}
+			}
 			body = append(make([]byte, 0, grown), body...)
 		}
 		n, err := from.Read(body[len(body):cap(body)])
 		body = body[:len(body)+n]
 		switch {
 		case int64(len(body)) > limit, storage.KindOf(err) == storage.KindTooLarge:
-			drainBody(r)
-			return nil, release, large
+			return nil, tooLargeError(op, limit, -1)
+		case errors.Is(err, io.EOF) && len(body) < BodyStep:
+			return body, nil
 		case errors.Is(err, io.EOF):
-			return body, release, nil
+			return body, fairshare.Require(ctx, op, parse(int64(len(body))), 0)
 		case storage.CodeOf(err) == CodeInvalidEncoding, storage.CodeOf(err) == CodeInvalidJSON:
-			return nil, release, err
+			return nil, err
 		case err != nil:
-			return nil, release, &storage.Error{Op: op, Kind: storage.KindInvalid, Code: CodeIncompleteBody, Err: err}
+			return nil, &storage.Error{Op: op, Kind: storage.KindInvalid, Code: CodeIncompleteBody, Err: err}
 		}
 	}
 }

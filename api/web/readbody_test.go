@@ -3,6 +3,7 @@ package web
 import (
 	"bytes"
 	"compress/gzip"
+	"context"
 	"errors"
 	"io"
 	"net/http"
@@ -11,18 +12,14 @@ import (
 	"testing"
 	"testing/iotest"
 
+	"ringbin/node/fairshare"
 	"ringbin/storage"
 )
 
-// budget has a limited number of free bytes that ReadBody can reserve.
-type budget struct{ free int64 }
-
-func (m *budget) reserve(size int64) (func(), error) {
-	if size > m.free {
-		return nil, &storage.Error{Kind: storage.KindUnavailable}
-	}
-	m.free -= size
-	return func() { m.free += size }, nil
+// reserving gives a request a reservation in a pool.
+func reserving(r *http.Request, p *fairshare.Pool) *http.Request {
+	ctx, _ := p.WithReservation(r.Context())
+	return r.WithContext(ctx)
 }
 
 func zip(t *testing.T, content []byte) []byte {
@@ -50,31 +47,43 @@ func post(t *testing.T, body io.Reader, encoding string) *http.Request {
 func TestReadBody(t *testing.T) {
 	t.Parallel()
 	const limit = 3 * BodyStep
-	m := &budget{8 * BodyStep}
+	m := fairshare.New(8*BodyStep, 8*BodyStep)
 	for _, size := range []int{0, 1, BodyStep - 1, BodyStep, BodyStep + 1, limit - 1, limit, limit + 1, 2 * limit} {
 		want := bytes.Repeat([]byte("x"), size)
 		for name, r := range map[string]*http.Request{
 			"declared": post(t, bytes.NewReader(want), ""), "in pieces": post(t, iotest.HalfReader(bytes.NewReader(want)), "identity"),
 			"packed": post(t, bytes.NewReader(zip(t, want)), "gzip"),
 		} {
-			got, release, err := ReadBody(r, limit, m.reserve)
+			got, release, err := ReadBody(reserving(r, m), limit, OneCopy)
 			switch {
 			case size > limit && storage.KindOf(err) != storage.KindTooLarge:
 				t.Errorf("%d bytes, %s: %v", size, name, err)
 			case size <= limit && (err != nil || !bytes.Equal(got, want)):
 				t.Errorf("%d bytes, %s: %d, %v", size, name, len(got), err)
-			case size <= limit && 8*BodyStep-m.free < int64(size-BodyStep):
-				t.Errorf("%d bytes, %s: only %d were reserved", size, name, 8*BodyStep-m.free)
+			case size >= BodyStep && size <= limit && m.Used() < int64(2*size-BodyStep):
+				t.Errorf("%d bytes, %s: only %d were reserved", size, name, m.Used())
 			}
-			if release(); m.free != 8*BodyStep {
+			if release(); !m.IsIdle() {
 				t.Fatalf("%d bytes, %s: release did not free all memory", size, name)
 			}
 		}
 	}
-	if _, _, err := ReadBody(post(t, bytes.NewReader(make([]byte, limit)), ""), limit, (&budget{}).reserve); storage.KindOf(err) != storage.KindUnavailable {
+	read := func(size int, p *fairshare.Pool) error {
+		ctx, cancel := context.WithCancel(t.Context())
+		cancel() // so that it does not wait
+		_, _, err := ReadBody(reserving(post(t, bytes.NewReader(make([]byte, size)), "").WithContext(ctx), p), limit, OneCopy)
+		return err
+	}
+	if err := read(limit, fairshare.New(limit, limit)); storage.CodeOf(err) != fairshare.CodeExceedsMemory {
+		t.Error("a body that can never fit:", err)
+	}
+	if _, err := m.Acquire(t.Context(), "test", 8*BodyStep, 0); err != nil {
+		t.Fatal(err)
+	}
+	if err := read(limit, m); storage.KindOf(err) != storage.KindUnavailable {
 		t.Error(err)
 	}
-	if _, _, err := ReadBody(post(t, bytes.NewReader(make([]byte, BodyStep-1)), ""), limit, (&budget{}).reserve); err != nil {
+	if err := read(BodyStep-1, m); err != nil {
 		t.Error("a small body reserves memory:", err)
 	}
 }
@@ -83,7 +92,6 @@ func TestReadBody(t *testing.T) {
 func TestUnreadableBodies(t *testing.T) {
 	t.Parallel()
 	const limit = 1 << 10
-	enough := (&budget{1 << 30}).reserve
 	nothing := zip(t, nil)
 	for name, tt := range map[string]struct {
 		r    *http.Request
@@ -99,7 +107,7 @@ func TestUnreadableBodies(t *testing.T) {
 		"nothing for ever":   {post(t, io.MultiReader(endless(nothing)), "gzip"), CodeIncompleteBody},
 		"broken off":         {post(t, iotest.ErrReader(errors.New("gone")), ""), CodeIncompleteBody},
 	} {
-		if _, _, err := ReadBody(tt.r, limit, enough); storage.CodeOf(err) != tt.code {
+		if _, _, err := ReadBody(tt.r, limit, OneCopy); storage.CodeOf(err) != tt.code {
 			t.Errorf("%s: %v, want %s", name, err, tt.code)
 		}
 	}

@@ -17,6 +17,8 @@ type Record struct {
 	Err     error     // the error of the handler
 	Render  ErrorFunc // how the API writes errors; nil until a router has the request
 
+	BeforeResponse func() // runs when the status is written; may be nil
+
 	Known   bool // the request has a known key, of any API, or the operator's token
 	Crowded bool // the client has many connections; unless Known is set, this one closes after the response
 	Counted bool // the request was counted against the rate limit of its key or of its IP address

@@ -7,121 +7,170 @@
 package fairshare
 
 import (
+	"cmp"
 	"context"
+	"errors"
+	"slices"
 	"sync"
 	"time"
-
-	"golang.org/x/sync/semaphore"
-
-	"ringbin/storage"
 )
 
 // Pool shares a limited resource, for example memory, among tenants. Each tenant may use at most a fixed part of
 // it. Clients in the same IPv6 network also have a common limit.
 type Pool struct {
-	all         *semaphore.Weighted
 	total, each int64
 
-	mu    sync.Mutex       // protects parts
-	parts map[string]*part // of tenants and networks that hold something or wait for it
+	mu      sync.Mutex // protects the fields below, and those of all reservations
+	parts   usage
+	waiting []*growth // in the order of compareGrowth
+	serial  uint64    // of the newest reservation
 }
 
-type part struct {
-	held  *semaphore.Weighted
-	users int // callers of Acquire that hold units or wait for them
+// limit is a part of a pool: that of a tenant, of a group of tenants, or the whole pool.
+type limit struct {
+	name string
+	size int64
+}
+
+// Names of limits that no tenant has.
+const (
+	wholePool    = "\x00all"
+	allAddresses = "\x00addresses"
+)
+
+// usage has the units that are held within each limit, by its name.
+type usage map[string]int64
+
+func (u usage) add(limits []limit, n int64) {
+	for _, l := range limits {
+		if u[l.name] += n; u[l.name] == 0 {
+			delete(u, l.name)
+		}
+	}
+}
+
+// findObstacle returns the first limit that has no room for g or is `closed`, or "". A reservation may exceed
+// a limit in which it is alone, so it never waits for itself.
+func (u usage) findObstacle(g *growth, closed map[string]bool) string {
+	for _, l := range g.of.limits {
+		if used := u[l.name]; closed[l.name] || used > g.of.held && used+g.room > l.size {
+			return l.name
+		}
+	}
+	return ""
+}
+
+// growth is a reservation's demand for more units.
+type growth struct {
+	of    *reservation
+	units int64
+	// room is how many units must be free, including those that the reservation will need later. So the
+	// reservation that grew last can always finish, and those that announce their needs never block each other.
+	room   int64
+	isNew  bool       // the reservation held nothing when it asked
+	result chan error // receives one value when the growth leaves the queue
+}
+
+// compareGrowth puts reservations that hold units first, because they free them when they finish, and then the oldest.
+func compareGrowth(a, b *growth) int {
+	switch {
+	case a.isNew == b.isNew:
+		return cmp.Compare(a.of.serial, b.of.serial)
+	case a.isNew:
+		return 1
+	}
+	return -1
 }
 
 // New returns a Pool whose size in units is `total`. The argument `each` is the limit for one tenant.
 func New(total, each int64) *Pool {
-	return &Pool{all: semaphore.NewWeighted(total), total: total, each: min(each, total), parts: map[string]*part{}}
+	return &Pool{total: total, each: min(each, total), parts: usage{}}
 }
 
 // Acquire reserves n units of the pool for the tenant in ctx. If they do not become free within the duration `wait`, it
 // returns KindUnavailable (overloaded). If n exceeds the per-tenant limit, Acquire does not fail, but uses up that
 // whole limit. Without a tenant in ctx, only the pool's total size applies.
+//
+// If ctx has a reservation in this pool (see [Pool.WithReservation]), Acquire grows it, and the limit applies to the sum.
 func (p *Pool) Acquire(ctx context.Context, op string, n int64, wait time.Duration) (release func(), err error) {
-	ctx, cancel := context.WithTimeout(ctx, wait)
-	defer cancel()
-	leave, err := p.acquireTenantShare(ctx, n)
-	if err == nil {
-		if err = acquire(ctx, p.all, min(n, p.total)); err == nil {
-			return sync.OnceFunc(func() {
-				p.all.Release(min(n, p.total))
-				leave()
-			}), nil
-		}
-		leave()
+	r := reservationOf(ctx)
+	if r == nil || r.pool != p {
+		r = &reservation{pool: p}
 	}
-	return nil, &storage.Error{Op: op, Kind: storage.KindUnavailable, Code: "overloaded", Err: err}
+	n = max(0, min(n, p.shareOf(ctx)-r.size()))
+	if err := r.grow(ctx, op, n, wait); err != nil {
+		return nil, err
+	}
+	return sync.OnceFunc(func() { r.shrink(n) }), nil
+}
+
+// shareOf returns the limit of the tenant in ctx.
+func (p *Pool) shareOf(ctx context.Context) int64 {
+	if TenantFromContext(ctx) == (Tenant{}) {
+		return p.total
+	}
+	return p.each
+}
+
+// Used returns the number of units that are reserved.
+func (p *Pool) Used() int64 {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.parts[wholePool]
 }
 
 // IsIdle reports whether all units are free.
-func (p *Pool) IsIdle() bool {
-	if !p.all.TryAcquire(p.total) {
-		return false
-	}
-	p.all.Release(p.total)
-	return true
+func (p *Pool) IsIdle() bool { return p.Used() == 0 }
+
+// grantWaiting grants every growth that has room. A new reservation does not overtake a growth that
+// waits for the same limit, or small demands would starve large ones. The caller holds p.mu.
+func (p *Pool) grantWaiting() {
+	awaited := map[string]bool{}
+	p.waiting = slices.DeleteFunc(p.waiting, func(g *growth) bool {
+		var closed map[string]bool
+		if g.isNew {
+			closed = awaited
+		}
+		if name := p.parts.findObstacle(g, closed); name != "" {
+			if g.of.held+g.room > p.each { // a demand beyond the share delays only its own tenant
+				name = g.of.limits[0].name
+			}
+			awaited[name] = true
+			return false
+		}
+		g.of.add(g.units)
+		g.result <- nil
+		return true
+	})
 }
 
-// acquire takes n units from s. If they are available, it succeeds even when ctx has ended. So Acquire
-// with a timeout of 0 still gets available units.
-func acquire(ctx context.Context, s *semaphore.Weighted, n int64) error {
-	if s.TryAcquire(n) {
-		return nil
+var errDeadlock = errors.New("older requests wait for the memory that this one holds")
+
+// breakDeadlocks rejects growths that could not be granted even if all running work finished. It begins with the
+// youngest, so that the oldest always makes progress. The caller holds p.mu.
+func (p *Pool) breakDeadlocks() {
+	stuck := slices.DeleteFunc(slices.Clone(p.waiting), func(g *growth) bool { return g.isNew })
+	held := usage{}
+	for _, g := range stuck {
+		held.add(g.of.limits, g.of.held)
 	}
-	return s.Acquire(ctx, n)
+	for len(stuck) > 0 {
+		i := slices.IndexFunc(stuck, func(g *growth) bool { return held.findObstacle(g, nil) == "" })
+		if i < 0 {
+			i = len(stuck) - 1
+			p.reject(stuck[i], errDeadlock)
+		}
+		held.add(stuck[i].of.limits, -stuck[i].of.held)
+		stuck = slices.Delete(stuck, i, i+1)
+	}
 }
 
-// acquireTenantShare counts n units against the tenant's own limit, and against the limits of the IPv6
-// networks that contain its address.
-func (p *Pool) acquireTenantShare(ctx context.Context, n int64) (leave func(), err error) {
-	n = min(n, p.each)
-	tenant := TenantFromContext(ctx)
-	if tenant == (Tenant{}) {
-		return func() {}, nil
+// reject removes g from the queue with an error, unless it has a result already. The caller holds p.mu.
+func (p *Pool) reject(g *growth, err error) {
+	if i := slices.Index(p.waiting, g); i >= 0 {
+		p.waiting = slices.Delete(p.waiting, i, i+1)
+		g.result <- err
 	}
-	var taken []func()
-	leave = func() {
-		for _, give := range taken {
-			give()
-		}
-	}
-	for name := range tenant.Counted {
-		give, err := p.acquireNamedShare(ctx, name, n)
-		if err != nil {
-			leave()
-			return nil, err
-		}
-		taken = append(taken, give)
-	}
-	return leave, nil
-}
-
-func (p *Pool) acquireNamedShare(ctx context.Context, name string, n int64) (give func(), err error) {
-	p.mu.Lock()
-	own := p.parts[name]
-	if own == nil {
-		own = &part{held: semaphore.NewWeighted(p.each)}
-		p.parts[name] = own
-	}
-	own.users++
-	p.mu.Unlock()
-	gone := func() {
-		p.mu.Lock()
-		defer p.mu.Unlock()
-		if own.users--; own.users == 0 {
-			delete(p.parts, name)
-		}
-	}
-	if err := acquire(ctx, own.held, n); err != nil {
-		gone()
-		return nil, err
-	}
-	return func() {
-		own.held.Release(n)
-		gone()
-	}, nil
 }
 
 // Counter counts how many things, for example connections, each tenant has open.

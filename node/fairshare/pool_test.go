@@ -156,7 +156,7 @@ func TestNetworkLeavesRoom(t *testing.T) {
 	if err := take("2001:db8:1::1"); err != nil {
 		t.Error("nothing was left for others:", err)
 	}
-	if len(p.parts) != 8 { // 3 of /64, 3 of /56 and 2 of /48
+	if len(p.parts) != 9 { // 3 of /64, 3 of /56, 2 of /48 and the whole pool
 		t.Errorf("%d customers and networks are counted", len(p.parts))
 	}
 }

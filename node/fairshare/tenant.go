@@ -12,7 +12,8 @@ type Tenant struct {
 	// addresses in a /64 usually belong to one subscriber.
 	ID string
 
-	around [len(networks)]string // the /56 and /48 networks that contain an IPv6 address; otherwise ""
+	around    [len(networks)]string // the /56 and /48 networks that contain an IPv6 address; otherwise ""
+	isAddress bool
 }
 
 // Customer is the former name of [Tenant].
@@ -40,9 +41,9 @@ func AccountTenant(id string) Tenant { return Tenant{ID: id} }
 func ClientTenant(a netip.Addr) Tenant {
 	a = a.Unmap().WithZone("")
 	if !a.Is6() {
-		return Tenant{ID: a.String()}
+		return Tenant{ID: a.String(), isAddress: true}
 	}
-	c := Tenant{ID: networkPrefix(a, tenantBits)}
+	c := Tenant{ID: networkPrefix(a, tenantBits), isAddress: true}
 	for i, n := range networks {
 		c.around[i] = networkPrefix(a, n.bits)
 	}

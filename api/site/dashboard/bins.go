@@ -152,8 +152,11 @@ func (d *Dashboard) saveBin(v *forms.Visit) error {
 // withErrorPosition improves the error of a failed save. If err is not nil and record is malformed JSON, it
 // returns an error that gives the line and column of the syntax error. Otherwise it returns err.
 func withErrorPosition(record []byte, err error) error {
+	if err == nil {
+		return nil
+	}
 	fault, bad := errors.AsType[*json.SyntaxError](json.Unmarshal(record, new(json.RawMessage)))
-	if err == nil || !bad {
+	if !bad {
 		return err
 	}
 	before := record[:max(0, fault.Offset-1)]

@@ -1,10 +1,10 @@
 package dashboard
 
 import (
+	"bytes"
 	"errors"
 	"io"
 	"net/http"
-	"strings"
 	"time"
 	"unicode/utf8"
 
@@ -14,6 +14,7 @@ import (
 	"ringbin/api/web"
 	"ringbin/api/web/expiry"
 	"ringbin/api/web/fields"
+	"ringbin/node/fairshare"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/limits"
 	"ringbin/node/service/notes"
@@ -78,7 +79,12 @@ func (d *Dashboard) createPasteFromForm(w http.ResponseWriter, r *http.Request) 
 		r.Body = io.NopCloser(again)
 		return d.s.CreatePaste(w, r, user)
 	}
-	release, err := d.s.Notes.ReserveMemory(r.Context(), d.s.Settings().PasteWizard.ContentMaxBytes)
+	size := d.s.Settings().PasteWizard.ContentMaxBytes
+	if r.ContentLength >= 0 {
+		size = min(size, r.ContentLength)
+	}
+	fairshare.Expect(r.Context(), 3*size) // the text before and after its line ends are converted, and an encrypted copy
+	release, err := d.s.Notes.ReserveMemory(r.Context(), 2*size)
 	if err != nil {
 		return err
 	}
@@ -180,7 +186,7 @@ func (d *Dashboard) readNoteText(f *fields.Field, n *notes.NewNote) error {
 	case !utf8.Valid(text):
 		return storage.Invalid("dashboard.readNoteText", "invalid_parameter", "file", "text: only text can have a password or burn")
 	case !f.IsFile:
-		text = []byte(strings.ReplaceAll(string(text), "\r\n", "\n"))
+		text = bytes.ReplaceAll(text, []byte("\r\n"), []byte("\n"))
 	case n.Title == "":
 		n.Title = f.Filename
 	}

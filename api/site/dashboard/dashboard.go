@@ -86,9 +86,6 @@ func New(s *node.Service, apis APIs) *Dashboard {
 	manyFiles := func() int64 { return fields.PartsMax * oneFile() }
 	d.Handler = forms.New(forms.Options{
 		Name: "dashboard", Pages: parsed, Address: d.siteAddress, Now: s.Now, Enter: d.authenticate,
-		Reserve: func(r *http.Request, size int64) (func(), error) {
-			return s.Content.ReserveRecordMemory(r.Context(), size)
-		},
 	}, []forms.Page{
 		{Pattern: site.DashboardPath, Show: d.showOverview},
 		{Pattern: site.DashboardPath + "/files", Show: d.showFiles},

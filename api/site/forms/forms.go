@@ -64,8 +64,6 @@ type Options struct {
 	// Enter identifies the logged-in user and fills in the Visit. It returns the path of the login page if the
 	// visitor has to log in first, and "" otherwise.
 	Enter func(*Visit) (login string, err error)
-	// Reserve reserves memory for a large form.
-	Reserve func(r *http.Request, size int64) (release func(), err error)
 	// WriteError replaces [Handler.WriteError] for pages with released error messages. It may be nil.
 	WriteError func(http.ResponseWriter, *http.Request, error)
 }
@@ -172,24 +170,27 @@ func (h *Handler) handleSubmit(v *Visit, p Page) error {
 // readForm reads the fields of a form. If the sender is not logged in (`anonymous`), the limit is always formMax.
 func (h *Handler) readForm(v *Visit, p Page, anonymous bool) (release func(), err error) {
 	limit := int64(formMax)
-	reserve := func(int64) (func(), error) { return func() {}, nil }
 	if p.Max != nil && !anonymous {
 		limit = p.Max()
-		reserve = func(size int64) (func(), error) { return h.o.Reserve(v.R, size) }
 	}
-	body, release, err := web.ReadBody(v.R, limit, reserve)
+	body, release, err := web.ReadBody(v.R, limit, web.OneCopy)
 	if err != nil {
 		return release, err
 	}
-	fields, err := url.ParseQuery(string(body))
+	form := string(body)
+	fields, err := url.ParseQuery(form)
 	if err != nil {
 		return release, storage.Invalid("forms.readForm", "invalid_body", "form", "a form as browsers send it")
 	}
 	maps.Copy(v.fields, fields)
-	for pair := range strings.SplitSeq(string(body), "&") { // in the order of the page
-		name, text, _ := strings.Cut(pair, "=")
+	for pair := range strings.SplitSeq(form, "&") { // in the order of the page
+		if pair == "" {
+			continue
+		}
+		name, _, _ := strings.Cut(pair, "=")
 		name, _ = url.QueryUnescape(name)
-		text, _ = url.QueryUnescape(text)
+		text := fields[name][0] // not decoded again, because it can be large
+		fields[name] = fields[name][1:]
 		if text != "" {
 			v.typed = append(v.typed, site.Typed{Name: name, Text: text})
 		}

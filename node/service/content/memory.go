@@ -7,15 +7,16 @@ import (
 	"io"
 	"time"
 
+	"ringbin/node/fairshare"
 	"ringbin/node/service/accounts"
 	"ringbin/storage"
 	"ringbin/storage/meta"
 )
 
-const (
-	recordsWait    = 5 * time.Second // longest wait for a reservation in the budget
-	confirmTimeout = 2 * time.Second // timeout for owners to confirm that they already have a record
-)
+const confirmTimeout = 2 * time.Second // timeout for owners to confirm that they already have a record
+
+// RequestMemory returns the pool in which each request has its memory reservation.
+func (s *Service) RequestMemory() *fairshare.Pool { return s.records }
 
 // ReserveRecordMemory reserves size bytes of the node's memory budget for a JSON document (a JSONBin
 // record). If size is negative, it reserves the largest allowed record size. The caller must call
@@ -33,7 +34,7 @@ func (s *Service) ReserveMemory(ctx context.Context, op string, size, sizeMax in
 	if size < 0 || size > sizeMax {
 		size = sizeMax
 	}
-	return s.records.Acquire(ctx, op, size, recordsWait)
+	return s.records.Acquire(ctx, op, size, fairshare.MemoryWait)
 }
 
 // CommitRecord is like [Commit] for content in memory, and for callers that authenticate with a key of the JSONBin API. If the key became

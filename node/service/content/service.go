@@ -31,7 +31,7 @@ type Service struct {
 	spool     *spool.Spool
 	uploads   *fairshare.Pool // slots for uploads whose bytes are being sent to their owners
 	pending   pendingBytes
-	records   *fairshare.Pool // bytes of memory for records of bins and notes
+	records   *fairshare.Pool // bytes of memory for requests and responses
 }
 
 // Resources hold the bodies of requests. One tenant, an account or a client address, gets at most half of the
@@ -41,7 +41,7 @@ type Resources struct {
 	// UploadSlots is the number of concurrent uploads through this node. If the CID is not known in advance, an
 	// upload takes its slot only after its body has been read, so slow clients do not block slots.
 	UploadSlots int64
-	// RecordBytes is the memory for all requests that hold a whole JSON document, schema or note (a record).
+	// RecordBytes is the memory for all requests that hold a whole JSON document, schema, note, listing or page.
 	RecordBytes int64
 }
 
