@@ -8,6 +8,7 @@ import (
 
 	"ringbin/api/jsonbin/schema"
 	"ringbin/api/web/rawjson"
+	"ringbin/node/fairshare"
 	"ringbin/node/service/bins"
 	"ringbin/storage"
 	"ringbin/storage/meta"
@@ -90,6 +91,9 @@ func (c *call) readSchemaDoc() error {
 	if err != nil {
 		return err
 	}
+	if _, err := fairshare.Reserve(c.r.Context(), "jsonbin.readSchemaDoc", d.CID.Size()); err != nil {
+		return err
+	}
 	text, err := c.s.Bins.Schema(c.r.Context(), d)
 	return c.respondWithSchemaDoc(d, text, err)
 }
@@ -134,6 +138,9 @@ func isEmptySchema(body []byte) bool {
 }
 
 func (c *call) renameOnly(d meta.SchemaDoc, name string) error {
+	if _, err := fairshare.Reserve(c.r.Context(), "jsonbin.renameOnly", d.CID.Size()); err != nil {
+		return err
+	}
 	d, err := c.s.Bins.RenameSchemaDoc(c.r.Context(), c.caller, d.ID, name)
 	if err != nil {
 		return err

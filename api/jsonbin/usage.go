@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"ringbin/api/web"
+	"ringbin/node/fairshare"
 	"ringbin/node/service/requestlog"
 	"ringbin/node/service/state"
 	"ringbin/storage"
@@ -115,6 +116,10 @@ func (c *call) downloadUsageLog() error {
 	day, err := time.Parse(dayForm, text)
 	if err != nil {
 		return none
+	}
+	const memory = 2 << 20 // bytes for the compressor and the entries that are read ahead
+	if _, err := fairshare.Reserve(c.r.Context(), op, memory); err != nil {
+		return err
 	}
 	usage, err := c.s.Requests.Usage(c.r.Context(), c.caller, day.UnixMilli()/state.DayMillis)
 	if storage.KindOf(err) == storage.KindNotFound {

@@ -8,6 +8,7 @@ import (
 
 	"ringbin/api/web"
 	"ringbin/node/service/objects"
+	"ringbin/node/service/state"
 )
 
 // pageMax is the largest number of entries in a page of any list.
@@ -59,6 +60,7 @@ func (c *call) fetchObjectPage(after string) (limit int, page objects.Listing, e
 	if limit, err = c.pageLimit("max-keys"); err != nil {
 		return 0, page, err
 	}
+	c.r = c.r.WithContext(state.WithOneBarrier(c.r.Context()))
 	prefix, _, err := c.recoverXMLSanitizedKey(c.query.Get("prefix"))
 	if err == nil {
 		after, _, err = c.recoverXMLSanitizedKey(after)
@@ -67,7 +69,7 @@ func (c *call) fetchObjectPage(after string) (limit int, page objects.Listing, e
 		return 0, page, err
 	}
 	page, err = c.s.Objects.List(c.r.Context(), c.caller, objects.List{
-		Bucket: c.bucket, Prefix: prefix, Delimiter: c.query.Get("delimiter"), After: after, Limit: limit,
+		Bucket: c.bucket, Prefix: prefix, Delimiter: c.query.Get("delimiter"), After: after, Limit: limit, Brief: !c.listsMetadata(),
 	})
 	return limit, page, err
 }
@@ -141,11 +143,7 @@ func (c *call) listObjects() error {
 		EncodingType: encoding, IsTruncated: page.More, CommonPrefixes: listedPrefixes(page.Prefixes, text),
 	}
 	for _, o := range page.Objects {
-		metadata, err := c.listedMetadata(o.Key, "")
-		if err != nil {
-			return err
-		}
-		one := listedObject{text(o.Key), formatTime(o.Modified), quoteETag(o.ETag), o.Size, storageClass, nil, metadata}
+		one := listedObject{text(o.Key), formatTime(o.Modified), quoteETag(o.ETag), o.Size, storageClass, nil, c.listedMetadata(o)}
 		if c.caller.Account != "" && (!second || q.Get("fetch-owner") == "true") { // not for anonymous callers
 			one.Owner = &owner{page.Owner, page.Owner}
 		}

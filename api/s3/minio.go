@@ -116,18 +116,15 @@ type listedHeader struct {
 // elementName matches the header names that are also valid as names of XML elements.
 var elementName = regexp.MustCompile(`^[A-Za-z][\w.-]*$`)
 
-// listedMetadata returns the headers and tags of a listed object, if the request asks for them. Permission to list does
-// not include them, so it looks the object up and returns nothing if the caller may not read it.
-func (c *call) listedMetadata(key, version string) (listedMetadata, error) {
-	if c.query.Get("metadata") != "true" || c.caller.Account == "" {
-		return listedMetadata{}, nil
-	}
-	o, err := c.s.Objects.Object(c.r.Context(), c.caller, objects.Name{Bucket: c.bucket, Key: key, Version: version})
-	if kind := storage.KindOf(err); kind == storage.KindForbidden || kind == storage.KindNotFound {
-		return listedMetadata{}, nil
-	}
-	if err != nil {
-		return listedMetadata{}, err
+// listsMetadata reports whether a listing includes headers and tags.
+func (c *call) listsMetadata() bool {
+	return c.query.Get("metadata") == "true" && c.caller.Account != ""
+}
+
+// listedMetadata returns the headers and tags of a listed object, if the request asks for them and may read them.
+func (c *call) listedMetadata(o objects.Object) listedMetadata {
+	if !c.listsMetadata() || o.MetadataHidden {
+		return listedMetadata{}
 	}
 	h, headers, tags := http.Header{}, &listedHeaders{}, url.Values{}
 	setStoredHeaders(h, o.Header)
@@ -143,5 +140,5 @@ func (c *call) listedMetadata(key, version string) (listedMetadata, error) {
 	for _, tag := range o.Traits.Tags {
 		tags.Set(tag.Key, tag.Value)
 	}
-	return listedMetadata{UserMetadata: headers, UserTags: strings.ReplaceAll(tags.Encode(), "+", "%20")}, nil
+	return listedMetadata{UserMetadata: headers, UserTags: strings.ReplaceAll(tags.Encode(), "+", "%20")}
 }

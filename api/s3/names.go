@@ -4,6 +4,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"ringbin/node/fairshare"
 	"ringbin/node/service/objects"
 )
 
@@ -42,11 +43,12 @@ func (c *call) recoverXMLSanitizedKey(name string) (key string, only bool, err e
 	if !replaced || c.query.Get("encoding-type") != "" {
 		return name, true, nil
 	}
-	literal, err := c.s.Objects.List(c.r.Context(), c.caller, objects.List{Bucket: c.bucket, Prefix: name, Limit: 1})
+	defer fairshare.Mark(c.r.Context())()
+	literal, err := c.s.Objects.List(c.r.Context(), c.caller, objects.List{Bucket: c.bucket, Prefix: name, Limit: 1, Brief: true})
 	if err != nil || len(literal.Objects) > 0 {
 		return name, true, err
 	}
-	page, err := c.s.Objects.List(c.r.Context(), c.caller, objects.List{Bucket: c.bucket, Prefix: before, Limit: pageMax})
+	page, err := c.s.Objects.List(c.r.Context(), c.caller, objects.List{Bucket: c.bucket, Prefix: before, Limit: pageMax, Brief: true})
 	if err != nil {
 		return "", false, err
 	}

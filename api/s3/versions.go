@@ -137,7 +137,7 @@ func (c *call) listVersions() error {
 	q := c.query
 	l := objects.VersionList{
 		Bucket: c.bucket, Prefix: q.Get("prefix"), Delimiter: q.Get("delimiter"),
-		AfterKey: q.Get("key-marker"), AfterVersion: q.Get("version-id-marker"), Limit: limit,
+		AfterKey: q.Get("key-marker"), AfterVersion: q.Get("version-id-marker"), Limit: limit, Brief: !c.listsMetadata(),
 	}
 	if l.AfterVersion != "" && (l.AfterKey == "" || !meta.IsVersionID(l.AfterVersion)) {
 		return invalidArgumentError("version-id-marker", "must come with the key-marker of the same answer")
@@ -171,9 +171,7 @@ func (c *call) listVersions() error {
 		}
 		if !v.Marker {
 			one.XMLName.Local, one.ETag, one.Size, one.StorageClass = "Version", quoteETag(v.ETag), new(v.Size), storageClass
-			if one.listedMetadata, err = c.listedMetadata(v.Key, v.Version); err != nil {
-				return err
-			}
+			one.listedMetadata = c.listedMetadata(v.Object)
 		}
 		out.Versions = append(out.Versions, one)
 	}

@@ -3,6 +3,7 @@ package s3
 import (
 	"encoding/xml"
 	"fmt"
+	"io"
 	"net/http"
 	"strconv"
 	"time"
@@ -21,22 +22,30 @@ func quoteETag(etag string) string { return `"` + etag + `"` }
 
 // writeXML responds with v as XML. Characters that XML can't represent become U+FFFD.
 func writeXML(w http.ResponseWriter, status int, v any) {
-	text, err := xml.Marshal(v)
+	body, err := web.Render(func(out io.Writer) error { return xml.NewEncoder(out).Encode(v) })
 	if err != nil {
 		panic("s3: an answer can't be written as XML: " + err.Error())
 	}
-	sendXML(w, status, text)
+	if beginXML(w, status, body.Size) == nil {
+		_ = body.Send(w) // fails only if the connection is broken
+	}
 }
 
 // sendXML responds with XML that is already encoded, preceded by the XML declaration.
 func sendXML(w http.ResponseWriter, status int, text []byte) {
-	h := w.Header()
-	h.Set("Content-Type", "application/xml")
-	h.Set("Content-Length", strconv.Itoa(len(xml.Header)+len(text)))
-	w.WriteHeader(status)
-	if _, err := w.Write([]byte(xml.Header)); err == nil {
+	if beginXML(w, status, int64(len(text))) == nil {
 		_, _ = w.Write(text) // fails only if the connection is broken
 	}
+}
+
+// beginXML sends the headers and the XML declaration for a document of size bytes.
+func beginXML(w http.ResponseWriter, status int, size int64) error {
+	h := w.Header()
+	h.Set("Content-Type", "application/xml")
+	h.Set("Content-Length", strconv.FormatInt(int64(len(xml.Header))+size, 10))
+	w.WriteHeader(status)
+	_, err := w.Write([]byte(xml.Header))
+	return err
 }
 
 // respond responds with status 200 and v as XML.

@@ -14,6 +14,8 @@ type ObjectList struct {
 	After          string // begin after this name or common prefix
 	Limit          int    // number of names and common prefixes together
 	Now            int64  // in Unix milliseconds; objects that have expired by then are left out
+	Detail         ListDetail
+	Budget         Budget
 }
 
 // ObjectPage is one page of a bucket's object listing, sorted bytewise by name.
@@ -37,13 +39,13 @@ func (f *FSM) Objects(l ObjectList) (page ObjectPage, err error) {
 		names := bucketObjectsPrefix(b.Number).raw([]byte(l.Prefix))
 		it := table.Iterate(r, names, table.PrefixEnd(names))
 		defer table.Close(it)
-		page.fill(it, l)
+		page.fill(it, l, f.objectFilter(r, l.Detail, l.Budget))
 	})
 	return page, err
 }
 
 // fill reads the page with an iterator over the names that begin with l.Prefix.
-func (p *ObjectPage) fill(it *table.Iterator, l ObjectList) {
+func (p *ObjectPage) fill(it *table.Iterator, l ObjectList, accept func(*Object) bool) {
 	rows := slices.Clip(bucketObjectsPrefix(p.Bucket.Number)) // so that appending makes a copy
 	from := rows.raw([]byte(l.Prefix))
 	if l.After != "" {
@@ -62,7 +64,7 @@ func (p *ObjectPage) fill(it *table.Iterator, l ObjectList) {
 		case p.Bucket.isObjectExpired(o, l.Now):
 			ok = it.Next()
 			continue
-		case len(p.Objects)+len(p.Prefixes) == l.Limit:
+		case len(p.Objects)+len(p.Prefixes) == l.Limit, folded == "" && !accept(&o), folded != "" && !l.Budget.accepts(len(folded)):
 			p.More = true
 			return
 		case folded != "":
@@ -95,6 +97,8 @@ type UploadList struct {
 	AfterKey       string // begin after all uploads with this key, or after AfterID if that is set
 	AfterID        string
 	Limit          int
+	Detail         ListDetail
+	Budget         Budget
 }
 
 // Uploads returns the unfinished uploads of a bucket, sorted by key and id. more reports
@@ -122,7 +126,10 @@ func (f *FSM) Uploads(l UploadList) (b Bucket, uploads []Upload, more bool, err 
 			if u.Ends <= now {
 				return true
 			}
-			if more = len(uploads) == l.Limit; !more {
+			if l.Detail == DetailBrief {
+				u.Header, u.Traits.Tags = ObjectHeader{}, nil
+			}
+			if more = len(uploads) == l.Limit || !l.Budget.accepts(len(u.Key)+metadataBytes(u.Header, u.Traits.Tags)); !more {
 				uploads = append(uploads, u)
 			}
 			return !more

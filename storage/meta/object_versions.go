@@ -287,6 +287,8 @@ type VersionList struct {
 	AfterVersion   string
 	Limit          int   // number of versions and common prefixes together
 	Now            int64 // in Unix milliseconds; as in [ObjectList]
+	Detail         ListDetail
+	Budget         Budget
 }
 
 // VersionPage is one page of a bucket's listing of object versions, sorted by object name and then newest first.
@@ -323,7 +325,7 @@ func (f *FSM) ObjectVersions(l VersionList) (page VersionPage, err error) {
 			defer table.Close(w.its[i])
 		}
 		w.start(r, l)
-		page.fill(&w, l)
+		page.fill(&w, l, f.objectFilter(r, l.Detail, l.Budget))
 	})
 	return page, err
 }
@@ -394,7 +396,7 @@ func (w *versionWalk) skipPrefix(prefix string) {
 	w.its[1].SeekGE(table.PrefixEnd(noncurrentVersionsPrefix(w.bucket.Number).raw([]byte(prefix))))
 }
 
-func (p *VersionPage) fill(w *versionWalk, l VersionList) {
+func (p *VersionPage) fill(w *versionWalk, l VersionList, accept func(*Object) bool) {
 	for l.Limit > 0 {
 		o, latest, step := w.next()
 		if o == nil {
@@ -409,7 +411,8 @@ func (p *VersionPage) fill(w *versionWalk, l VersionList) {
 			step()
 			continue
 		}
-		if p.More = len(p.Versions)+len(p.Prefixes) == l.Limit; p.More {
+		p.More = len(p.Versions)+len(p.Prefixes) == l.Limit || folded == "" && !accept(o) || folded != "" && !l.Budget.accepts(len(folded))
+		if p.More {
 			return
 		}
 		if folded != "" {

@@ -198,11 +198,16 @@ type LinkDay struct {
 // DailyLinkClicks returns the days on which a short link had clicks, between from and to, both
 // included.
 func (f *FSM) DailyLinkClicks(id string, from, to int32) (days []LinkDay, err error) {
-	err = f.view("DailyLinkClicks", func(r table.Reader) {
+	return f.LinkClicksWithin(id, from, to, nil)
+}
+
+// LinkClicksWithin is like [FSM.DailyLinkClicks], within a budget. Each day and each of its names is an entry.
+func (f *FSM) LinkClicksWithin(id string, from, to int32, budget Budget) (days []LinkDay, err error) {
+	err = f.view("LinkClicksWithin", func(r table.Reader) {
 		if _, there := links.Get(r, id); !there {
 			return // the days of a deleted link are removed later
 		}
-		counted := readLinkDays(r, id, from, to)
+		counted := readLinkDays(r, id, from, to, budget)
 		for _, d := range counted {
 			days = append(days, LinkDay{
 				Day: d.day, Clicks: d.Clicks, Visitors: d.Visitors, Referrers: d.names[0], Countries: d.names[1], Browsers: d.names[2],
@@ -220,12 +225,15 @@ type countedDay struct {
 	names [len(nameSorts)]map[string]int64
 }
 
-func readLinkDays(r table.Reader, link string, from, to int32) (days []countedDay) {
+func readLinkDays(r table.Reader, link string, from, to int32, budget Budget) (days []countedDay) {
 	if from = max(from, 0); to < from {
 		return nil
 	}
 	table.ScanRange(r, linkDayKey(link, from), table.PrefixEnd(linkDayKey(link, to)), func(k, v []byte) bool {
 		day, sort, name := splitClickKey(link, k)
+		if !budget.accepts(len(name)) {
+			return false
+		}
 		if sort < 0 {
 			d := countedDay{day: day, dayRecord: table.Decode[dayRecord](k, v)}
 			for i := range d.names {

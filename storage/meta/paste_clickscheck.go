@@ -35,7 +35,7 @@ func (c *check) checkClicks() {
 // checkLinkDays checks the daily click counters of a short link, and returns how many rows they take in tableClicks.
 func (c *check) checkLinkDays(l Link, now int64) (rows int64) {
 	var days []countedDay
-	if err := table.Try(func() { days = readLinkDays(c.r, l.ID, 0, math.MaxInt32) }); err != nil {
+	if err := table.Try(func() { days = readLinkDays(c.r, l.ID, 0, math.MaxInt32, nil) }); err != nil {
 		c.reportProblem("short link %s: %v", l.ID, err)
 		return 0
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/julienschmidt/httprouter"
 
 	"ringbin/api/web"
+	"ringbin/node/fairshare"
 	"ringbin/node/service/state"
 	"ringbin/storage"
 )
@@ -27,20 +28,28 @@ func RespondJSON(w http.ResponseWriter, status int, v any) error {
 
 // ReadPage returns one page of a list, and the cursor of the next page. It calls the function `read`
 // with the limit and the cursor from the query, and converts each item with the function `show`.
+// It reserves memory for the response.
 func ReadPage[T, J any](r *http.Request, read func(limit int, cursor string) (state.Page[T], error), show func(T) J) (items []J, next *string, err error) {
 	limit, at, err := web.ParsePaging(r.URL.Query(), PageDefault, PageMax)
 	if err != nil {
 		return nil, nil, err
 	}
-	page, err := read(limit, at)
-	if err != nil {
-		return nil, nil, err
-	}
-	items = make([]J, 0, len(page.Items))
-	for _, item := range page.Items {
-		items = append(items, show(item))
-	}
-	return items, web.OrNull(page.Next), nil
+	const copies = 3 // the items, the encoder's buffer and the response
+	items, err = fairshare.Load(r.Context(), "rest.ReadPage", func(m *fairshare.Meter) ([]J, error) {
+		page, err := read(limit, at)
+		if err != nil {
+			return nil, err
+		}
+		shown := make([]J, len(page.Items))
+		for i, item := range page.Items {
+			if shown[i] = show(item); !m.Add(int64(copies * len(web.EncodeJSON(shown[i])))) {
+				break
+			}
+		}
+		next = web.OrNull(page.Next)
+		return shown, nil
+	})
+	return items, next, err
 }
 
 // FormatTime formats Unix milliseconds as RFC 3339, in UTC and whole seconds.

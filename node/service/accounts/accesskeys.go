@@ -10,6 +10,7 @@ import (
 	"ringbin/cluster"
 	"ringbin/node/internal/ids"
 	"ringbin/node/internal/secrets"
+	"ringbin/node/service/lists"
 	"ringbin/node/service/state"
 	"ringbin/storage"
 	"ringbin/storage/meta"
@@ -219,7 +220,7 @@ func (s *Service) AccessKeys(ctx context.Context, c Caller) ([]AccessKey, error)
 	if err := s.state.CatchUp(ctx); err != nil {
 		return nil, err
 	}
-	keys, err := s.state.Applied.AccessKeys(c.Account)
+	keys, err := lists.Read(ctx, func() ([]meta.Key, error) { return s.state.Applied.AccessKeys(c.Account) }, func(k meta.Key) int { return len(k.Name) })
 	if err != nil {
 		return nil, err
 	}

@@ -7,6 +7,7 @@ import (
 	"strconv"
 
 	"ringbin/node/internal/ids"
+	"ringbin/node/service/lists"
 	"ringbin/node/service/state"
 	"ringbin/storage"
 	"ringbin/storage/meta"
@@ -245,7 +246,11 @@ func (s *Service) Tokens(ctx context.Context, c Caller, q TokenQuery) (state.Pag
 	if err != nil {
 		return state.Page[meta.Key]{}, err
 	}
-	tokens, more, err := s.state.Applied.Tokens(q.Account, q.Revoked, after, max(1, min(q.Limit, tokensPageMax)))
+	var more bool
+	tokens, err := lists.Read(ctx, func() (tokens []meta.Key, err error) {
+		tokens, more, err = s.state.Applied.Tokens(q.Account, q.Revoked, after, max(1, min(q.Limit, tokensPageMax)))
+		return tokens, err
+	}, func(k meta.Key) int { return len(k.Name) })
 	if err != nil {
 		return state.Page[meta.Key]{}, err
 	}

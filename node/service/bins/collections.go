@@ -3,9 +3,11 @@ package bins
 import (
 	"context"
 
+	"ringbin/node/fairshare"
 	"ringbin/node/internal/ids"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/content"
+	"ringbin/node/service/lists"
 	"ringbin/node/service/state"
 	"ringbin/storage"
 	"ringbin/storage/meta"
@@ -37,7 +39,9 @@ func (s *Service) Collections(ctx context.Context, c accounts.Caller) ([]meta.Co
 	if err := s.state.CatchUp(ctx); err != nil {
 		return nil, err
 	}
-	return s.state.Applied.CollectionsOf(c.Account)
+	return fairshare.Load(ctx, "bins.Collections", func(m *fairshare.Meter) ([]meta.Collection, error) {
+		return s.state.Applied.CollectionsWithin(c.Account, lists.Budget(m))
+	})
 }
 
 // Collection returns a collection of the caller's account. It returns KindNotFound
@@ -85,10 +89,12 @@ func (s *Service) BinsOfCollection(ctx context.Context, c accounts.Caller, w Col
 		return nil, err
 	}
 	size := int(s.state.Settings().JSONBin.PageSize)
-	return s.state.Applied.BinsOf(meta.BinList{
-		Account: c.Account, Collection: w.Collection, Ascending: w.Ascending, After: w.After,
-		Skip: size * max(0, w.Page-1), Limit: size,
-	})
+	return lists.Read(ctx, func() ([]meta.Bin, error) {
+		return s.state.Applied.BinsOf(meta.BinList{
+			Account: c.Account, Collection: w.Collection, Ascending: w.Ascending, After: w.After,
+			Skip: size * max(0, w.Page-1), Limit: size,
+		})
+	}, func(b meta.Bin) int { return len(b.Name) })
 }
 
 // checkCollection brings this node up to date before a list of bins is read. It returns an

@@ -5,8 +5,10 @@ package lists
 import (
 	"bytes"
 	"cmp"
+	"context"
 	"slices"
 
+	"ringbin/node/fairshare"
 	"ringbin/storage/meta"
 )
 
@@ -51,6 +53,9 @@ type selection struct {
 	total       int
 	best        []listed // sorted up to the last call of sort
 	full        bool     // best has `last` entries, so entries that sort after them can be dropped
+
+	meter        *fairshare.Meter
+	memory, peak int64 // bytes in best: now, and the most that were counted in meter
 }
 
 // listed is an entry with its sort key. The field `at` is its position in newest-first order.
@@ -61,10 +66,12 @@ type listed struct {
 	at     int
 }
 
-func newSelection(o Order, sorts map[string]SortKey) *selection {
+func (e listed) memory() int64 { return int64(selectedMemory + len(e.id) + len(e.text)) }
+
+func newSelection(o Order, sorts map[string]SortKey, m *fairshare.Meter) *selection {
 	limit := int64(max(o.Limit, 1))
 	first := int64(min(max(o.Page, 1), pageMax)-1) * limit
-	s := &selection{key: sorts[o.Sort], search: bytes.ToLower([]byte(o.Search)), reverse: o.Reverse, first: first, last: first + limit}
+	s := &selection{key: sorts[o.Sort], search: bytes.ToLower([]byte(o.Search)), reverse: o.Reverse, first: first, last: first + limit, meter: m}
 	if s.key == nil && !s.reverse {
 		s.skip, s.first, s.last = first, 0, limit
 	}
@@ -102,6 +109,10 @@ func (s *selection) add(l meta.Listed) {
 		return
 	}
 	e.id = string(l.ID)
+	if s.memory += e.memory(); !s.meter.Add(max(0, s.memory-s.peak)) {
+		return
+	}
+	s.peak = max(s.peak, s.memory)
 	s.best = append(s.best, e)
 	if int64(len(s.best)) >= 2*s.last {
 		s.sort()
@@ -112,6 +123,9 @@ func (s *selection) add(l meta.Listed) {
 func (s *selection) sort() {
 	slices.SortFunc(s.best, s.compare)
 	if int64(len(s.best)) >= s.last {
+		for _, e := range s.best[s.last:] {
+			s.memory -= e.memory()
+		}
 		s.best, s.full = s.best[:s.last], true
 	}
 }
@@ -119,21 +133,37 @@ func (s *selection) sort() {
 // SelectPage returns a page of a list, and the number of entries on all pages. The argument `scan` must
 // call its callback for every entry, newest first. The argument `fetch` returns the record of an
 // entry. SelectPage leaves out entries that have expired or were deleted since the list was read.
-func SelectPage[T any](o Order, sorts map[string]SortKey, scan func(each func(meta.Listed)) error, fetch func(id string) (T, bool, error)) (page []T, total int, err error) {
-	s := newSelection(o, sorts)
-	if err := scan(s.add); err != nil {
-		return nil, 0, err
-	}
-	s.sort()
-	page = []T{}
-	for _, l := range s.best[min(s.first, int64(len(s.best))):] {
-		v, found, err := fetch(l.id)
-		if err != nil {
-			return nil, 0, err
+// It reserves memory like [Read], also for the entries that sort before the page.
+func SelectPage[T any](
+	ctx context.Context, o Order, sorts map[string]SortKey,
+	scan func(each func(meta.Listed)) error, fetch func(id string) (T, bool, error), textBytes func(T) int,
+) (page []T, total int, err error) {
+	page, err = fairshare.Load(ctx, "lists.SelectPage", func(m *fairshare.Meter) ([]T, error) {
+		s := newSelection(o, sorts, m)
+		if err := scan(s.add); err != nil {
+			return nil, err
 		}
-		if found {
+		s.sort()
+		total = s.total
+		page := []T{}
+		for _, l := range s.best[min(s.first, int64(len(s.best))):] {
+			v, found, err := fetch(l.id)
+			if err != nil {
+				return nil, err
+			}
+			if !found {
+				continue
+			}
+			size := entryMemory + textBytes(v)
+			if len(page) < shownMax {
+				size = 2 * (entryMemory + textCopies*textBytes(v)) // Paste69 sends each entry twice
+			}
+			if !m.Add(int64(size)) {
+				break
+			}
 			page = append(page, v)
 		}
-	}
-	return page, s.total, nil
+		return page, nil
+	})
+	return page, total, err
 }

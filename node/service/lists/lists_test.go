@@ -48,7 +48,7 @@ func TestPagesAreWhole(t *testing.T) {
 			for _, limit := range []int{1, 7, 50, 100} {
 				for page := 1; page <= 102/limit+1; page++ {
 					o := Order{Page: page, Limit: limit, Sort: sort, Reverse: reverse}
-					got, total, err := SelectPage(o, Pastes, scan, func(id string) (string, bool, error) { return id, true, nil })
+					got, total, err := SelectPage(t.Context(), o, Pastes, scan, func(id string) (string, bool, error) { return id, true, nil }, func(string) int { return 0 })
 					if err != nil || total != len(all) {
 						t.Fatalf("%+v: %d in all, %v", o, total, err)
 					}
@@ -78,7 +78,7 @@ func TestSearch(t *testing.T) {
 	for search, want := range map[string][]string{
 		"note": {"Notes.txt", "footnotes.md", "NOTE"}, "NOTES": {"Notes.txt", "footnotes.md"}, "x.y": {}, ".": {"Notes.txt", "ring.go", "footnotes.md"},
 	} {
-		page, total, err := SelectPage(Order{Limit: 10, Search: search}, Pastes, scan, fetch)
+		page, total, err := SelectPage(t.Context(), Order{Limit: 10, Search: search}, Pastes, scan, fetch, func(string) int { return 0 })
 		if err != nil || !slices.Equal(page, want) || total != len(want) {
 			t.Errorf("%q: %v, %d, %v", search, page, total, err)
 		}

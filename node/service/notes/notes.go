@@ -175,13 +175,13 @@ func (s *Service) List(ctx context.Context, c accounts.Caller, o lists.Order) (p
 	if err := s.state.CatchUp(ctx); err != nil {
 		return nil, 0, err
 	}
-	return lists.SelectPage(o, lists.Pastes, func(each func(meta.Listed)) error {
+	return lists.SelectPage(ctx, o, lists.Pastes, func(each func(meta.Listed)) error {
 		return s.state.Applied.ListNotes(c.Account, s.state.ClusterTime(), each)
 	},
 		func(hash string) (meta.Note, bool, error) {
 			n, found, err := s.state.Applied.Note(hash)
 			return n, found && n.HasContent(), err
-		})
+		}, func(n meta.Note) int { return len(n.Title) })
 }
 
 // expiresAt returns the expiry time of a note whose lifetime begins at `now`, or 0 if it never expires.

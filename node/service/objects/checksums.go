@@ -14,6 +14,7 @@ import (
 	"io"
 	"strings"
 
+	"ringbin/node/fairshare"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/content"
 	"ringbin/node/service/state"
@@ -153,7 +154,11 @@ func (s *Service) ObjectParts(ctx context.Context, c accounts.Caller, n Name, af
 	if err != nil || found.Object.Upload == "" {
 		return objectFromState(found), nil, false, err
 	}
-	u, err := s.state.Applied.Upload(found.Object.Upload, 0, after+min(limit, listMax))
+	count := after + min(limit, listMax)
+	if _, err := fairshare.Reserve(ctx, "objects.ObjectParts", min(int64(count), found.Object.Parts)*entryMemory); err != nil {
+		return Object{}, nil, false, err
+	}
+	u, err := s.state.Applied.Upload(found.Object.Upload, 0, count)
 	parts = partsOf(u.Parts)
 	for i := range parts {
 		parts[i].Number = i + 1

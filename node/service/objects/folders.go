@@ -9,8 +9,10 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"ringbin/node/fairshare"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/lists"
+	"ringbin/node/service/state"
 	"ringbin/storage"
 	"ringbin/storage/meta"
 )
@@ -38,13 +40,17 @@ func (s *Service) Search(ctx context.Context, c accounts.Caller, bucket, folder 
 	if err := s.authorizeRead(ctx, op, c, meta.ActionList, bucket, folder); err != nil {
 		return nil, 0, false, err
 	}
+	access := listAccess{meta.ActionList, bucket, folder}
+	if err := s.authorizeListing(op, c, access); err != nil {
+		return nil, 0, false, err
+	}
 	now := s.state.ClusterTime()
 	scan := func(each func(meta.Listed)) error {
-		l := meta.ObjectList{Bucket: bucket, Prefix: folder, Delimiter: "/", Limit: listMax, Now: now}
+		l := meta.ObjectList{Bucket: bucket, Prefix: folder, Delimiter: "/", Limit: listMax, Now: now, Detail: meta.DetailBrief}
 		for range SearchedMax / listMax {
 			found, err := s.state.Applied.Objects(l)
 			if err == nil {
-				err = checkBucketPermission(op, c, found.Bucket, meta.ActionList, folder)
+				err = s.checkListing(op, c, access, found.Bucket)
 			}
 			if err != nil {
 				return err
@@ -57,13 +63,13 @@ func (s *Service) Search(ctx context.Context, c accounts.Caller, bucket, folder 
 		}
 		return nil
 	}
-	page, total, err = lists.SelectPage(o, lists.Objects, scan, func(key string) (Entry, bool, error) {
+	page, total, err = lists.SelectPage(ctx, o, lists.Objects, scan, func(key string) (Entry, bool, error) {
 		if strings.HasSuffix(key, "/") {
 			return Entry{Object{Bucket: bucket, Key: key}}, true, nil
 		}
 		found, err := s.state.Applied.Object(bucket, key, "", now)
-		return Entry{objectFromRecord(found.Bucket, found.Object)}, found.Found, err
-	})
+		return Entry{withoutTagsAndHeaders(objectFromRecord(found.Bucket, found.Object))}, found.Found, err
+	}, func(e Entry) int { return len(e.Key) })
 	return page, total, more, err
 }
 
@@ -88,6 +94,7 @@ func forEachListed(page meta.ObjectPage, folder string, each func(meta.Listed)) 
 // folder. Selected returns at most limit objects, each once and [withoutTagsAndHeaders]. The result `more` reports
 // whether there are further ones.
 func (s *Service) Selected(ctx context.Context, c accounts.Caller, bucket string, names []string, limit int) (all []Object, more bool, err error) {
+	ctx = state.WithOneBarrier(ctx)
 	for _, name := range withoutNestedNames(names) {
 		if !strings.HasSuffix(name, "/") {
 			o, err := s.Object(ctx, c, Name{Bucket: bucket, Key: name})
@@ -117,6 +124,7 @@ func (s *Service) Selected(ctx context.Context, c accounts.Caller, bucket string
 func (s *Service) appendFolderObjects(ctx context.Context, c accounts.Caller, all []Object, l List, limit int) ([]Object, error) {
 	for more := true; more && len(all) < limit; {
 		l.Limit = min(listMax, limit-len(all))
+		release := fairshare.Mark(ctx)
 		page, err := s.List(ctx, c, l)
 		if err != nil {
 			return nil, err
@@ -124,6 +132,7 @@ func (s *Service) appendFolderObjects(ctx context.Context, c accounts.Caller, al
 		for _, o := range page.Objects {
 			all = append(all, withoutTagsAndHeaders(o))
 		}
+		release()
 		l.After, more = page.Last, page.More
 	}
 	return all, nil

@@ -42,12 +42,14 @@ func (s *Service) List(ctx context.Context, c accounts.Caller, l List) (Listing,
 	if err := s.authorizeAnonymousRead(ctx, op, c, meta.ActionList, l.Bucket, l.Prefix); err != nil {
 		return Listing{}, err
 	}
-	page, err := s.state.Applied.Objects(meta.ObjectList{
-		Bucket: l.Bucket, Prefix: l.Prefix, Delimiter: l.Delimiter, After: l.After, Limit: min(l.Limit, listMax), Now: s.state.ClusterTime(),
+	access := listAccess{meta.ActionList, l.Bucket, l.Prefix}
+	page, err := readListing(ctx, s, op, c, access, func(budget meta.Budget) (meta.ObjectPage, meta.Bucket, error) {
+		page, err := s.state.Applied.Objects(meta.ObjectList{
+			Bucket: l.Bucket, Prefix: l.Prefix, Delimiter: l.Delimiter, After: l.After, Limit: min(l.Limit, listMax), Now: s.state.ClusterTime(),
+			Detail: listDetail(l.Brief), Budget: budget,
+		})
+		return page, page.Bucket, err
 	})
-	if err == nil {
-		err = checkBucketPermission(op, c, s.bucketWithEffectiveGrants(c.Account, page.Bucket), meta.ActionList, l.Prefix)
-	}
 	if err != nil {
 		return Listing{}, err
 	}
@@ -55,7 +57,7 @@ func (s *Service) List(ctx context.Context, c accounts.Caller, l List) (Listing,
 		Objects: make([]Object, len(page.Objects)), Prefixes: page.Prefixes, More: page.More, Last: page.Last, Owner: page.Bucket.Account,
 	}
 	for i, o := range page.Objects {
-		listing.Objects[i] = objectFromRecord(page.Bucket, o)
+		listing.Objects[i] = s.listedObject(c, page.Bucket, o, "", l.Brief)
 	}
 	return listing, nil
 }

@@ -26,6 +26,8 @@ type Object struct {
 	Traits  meta.ObjectProperties
 	// TagsHidden is true if the caller may read the object but not its tags. Only [Service.Object] sets it.
 	TagsHidden bool
+	// MetadataHidden is true if a listing omits the headers and tags, because it is brief or the caller may not read them.
+	MetadataHidden bool
 }
 
 // Condition is a precondition of a write or deletion. It is checked atomically when the Raft command is applied, so
@@ -63,6 +65,7 @@ type List struct {
 	Delimiter      string // names that contain it after Prefix are folded into a common prefix; "": none
 	After          string // begin after this name or common prefix
 	Limit          int    // names and common prefixes together, at most 1000
+	Brief          bool   // omit headers and tags; with them, a page can end before Limit
 }
 
 // Listing is one page of a bucket's objects, sorted bytewise by name.

@@ -32,6 +32,7 @@ import (
 	"ringbin/node/fairshare"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/content"
+	"ringbin/node/service/lists"
 	"ringbin/node/service/state"
 	"ringbin/storage"
 	"ringbin/storage/meta"
@@ -183,7 +184,7 @@ func checkBucketOwner(op string, c accounts.Caller, b meta.Bucket) error {
 }
 
 // Buckets returns the buckets of the caller's account in which the caller's key has access to
-// at least some names. There are at most 1000, sorted by name.
+// at least some names. There are at most 1000, sorted by name. They have no rules and grants; see [Service.Bucket].
 func (s *Service) Buckets(ctx context.Context, c accounts.Caller) ([]meta.Bucket, error) {
 	if err := s.requireActions("objects.Buckets", c, meta.ActionList); err != nil {
 		return nil, err
@@ -191,7 +192,9 @@ func (s *Service) Buckets(ctx context.Context, c accounts.Caller) ([]meta.Bucket
 	if err := s.state.CatchUp(ctx); err != nil {
 		return nil, err
 	}
-	all, err := s.state.Applied.Buckets(c.Account)
+	all, err := fairshare.Load(ctx, "objects.Buckets", func(m *fairshare.Meter) ([]meta.Bucket, error) {
+		return s.state.Applied.BucketSummaries(c.Account, lists.Budget(m))
+	})
 	return slices.DeleteFunc(all, func(b meta.Bucket) bool { return !c.Objects().Enter(b.Name) }), err
 }
 

@@ -12,6 +12,7 @@ import (
 	"slices"
 	"time"
 
+	"ringbin/node/fairshare"
 	"ringbin/node/internal/ids"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/content"
@@ -290,10 +291,21 @@ func (s *Service) Parts(ctx context.Context, c accounts.Caller, bucket, key, upl
 	if err := s.authorizeRead(ctx, op, c, meta.ActionList, bucket, key); err != nil {
 		return meta.Upload{}, nil, false, err
 	}
-	found, err := s.state.Applied.Upload(upload, int64(after), min(limit, listMax))
-	if err == nil {
-		err = s.checkUnfinished(op, c, found, bucket, key, meta.ActionListParts)
+	read := func(limit int) (meta.UploadState, error) {
+		found, err := s.state.Applied.Upload(upload, int64(after), limit)
+		if err == nil {
+			err = s.checkUnfinished(op, c, found, bucket, key, meta.ActionListParts)
+		}
+		return found, err
 	}
+	if _, err := read(0); err != nil { // check the permission before any part is read
+		return meta.Upload{}, nil, false, err
+	}
+	found, err := fairshare.Load(ctx, op, func(m *fairshare.Meter) (meta.UploadState, error) {
+		found, err := read(min(limit, listMax))
+		m.Add(int64(len(found.Parts)) * entryMemory)
+		return found, err
+	})
 	if err != nil {
 		return meta.Upload{}, nil, false, err
 	}
@@ -302,7 +314,7 @@ func (s *Service) Parts(ctx context.Context, c accounts.Caller, bucket, key, upl
 
 // Uploads returns up to limit unfinished uploads of a bucket whose keys begin with prefix, sorted
 // by key and id. The page begins after all uploads to the object key afterKey. If afterID is set,
-// it begins after the upload with that key and id instead.
+// it begins after the upload with that key and id instead. The uploads have no headers and tags.
 //
 //nolint:revive // the arguments are those of one request; a struct of them would have no other use
 func (s *Service) Uploads(
@@ -312,16 +324,15 @@ func (s *Service) Uploads(
 	if err := s.authorizeRead(ctx, op, c, meta.ActionList, bucket, prefix); err != nil {
 		return nil, false, err
 	}
-	b, uploads, more, err := s.state.Applied.Uploads(meta.UploadList{
-		Bucket: bucket, Prefix: prefix, AfterKey: afterKey, AfterID: afterID, Limit: min(limit, listMax),
+	var more bool
+	access := listAccess{meta.ActionListUploads, bucket, prefix}
+	uploads, err := readListing(ctx, s, op, c, access, func(budget meta.Budget) (uploads []meta.Upload, b meta.Bucket, err error) {
+		b, uploads, more, err = s.state.Applied.Uploads(meta.UploadList{
+			Bucket: bucket, Prefix: prefix, AfterKey: afterKey, AfterID: afterID, Limit: min(limit, listMax), Detail: meta.DetailBrief, Budget: budget,
+		})
+		return uploads, b, err
 	})
-	if err == nil {
-		err = checkBucketPermission(op, c, b, meta.ActionListUploads, prefix)
-	}
-	if err != nil {
-		return nil, false, err
-	}
-	return uploads, more, nil
+	return uploads, more && err == nil, err
 }
 
 // Complete joins the listed parts of a multipart upload into an object, in the given order. On success it deletes the

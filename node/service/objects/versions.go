@@ -14,7 +14,8 @@ type VersionList struct {
 	Delimiter      string // as in [List]
 	AfterKey       string // begin after all versions of this name, or after AfterVersion if that is set
 	AfterVersion   string
-	Limit          int // versions and common prefixes together, at most 1000
+	Limit          int  // versions and common prefixes together, at most 1000
+	Brief          bool // as in [List]
 }
 
 // VersionListing is one page of object versions, sorted by object name and then from newest to oldest.
@@ -41,13 +42,14 @@ func (s *Service) Versions(ctx context.Context, c accounts.Caller, l VersionList
 	if err := s.authorizeRead(ctx, op, c, meta.ActionList, l.Bucket, l.Prefix); err != nil {
 		return VersionListing{}, err
 	}
-	page, err := s.state.Applied.ObjectVersions(meta.VersionList{
-		Bucket: l.Bucket, Prefix: l.Prefix, Delimiter: l.Delimiter, AfterKey: l.AfterKey, AfterVersion: l.AfterVersion,
-		Limit: min(l.Limit, listMax), Now: s.state.ClusterTime(),
+	access := listAccess{meta.ActionListVersions, l.Bucket, l.Prefix}
+	page, err := readListing(ctx, s, op, c, access, func(budget meta.Budget) (meta.VersionPage, meta.Bucket, error) {
+		page, err := s.state.Applied.ObjectVersions(meta.VersionList{
+			Bucket: l.Bucket, Prefix: l.Prefix, Delimiter: l.Delimiter, AfterKey: l.AfterKey, AfterVersion: l.AfterVersion,
+			Limit: min(l.Limit, listMax), Now: s.state.ClusterTime(), Detail: listDetail(l.Brief), Budget: budget,
+		})
+		return page, page.Bucket, err
 	})
-	if err == nil {
-		err = checkBucketPermission(op, c, page.Bucket, meta.ActionListVersions, l.Prefix)
-	}
 	if err != nil {
 		return VersionListing{}, err
 	}
@@ -56,7 +58,7 @@ func (s *Service) Versions(ctx context.Context, c accounts.Caller, l VersionList
 		Owner: page.Bucket.Account,
 	}
 	for i, v := range page.Versions {
-		listing.Versions[i] = Version{Object: objectFromRecord(page.Bucket, v.Object), Latest: v.Latest, Marker: v.Marker}
+		listing.Versions[i] = Version{Object: s.listedObject(c, page.Bucket, v.Object, v.ID, l.Brief), Latest: v.Latest, Marker: v.Marker}
 		listing.Versions[i].Version = v.ID
 	}
 	return listing, nil

@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"strings"
 
+	"ringbin/node/fairshare"
 	"ringbin/node/internal/ids"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/content"
@@ -176,8 +177,8 @@ func (s *Service) Links(ctx context.Context, c accounts.Caller, o ListOrder) (pa
 		return nil, 0, err
 	}
 	now := s.state.Now()
-	return lists.SelectPage(o, lists.Links, func(each func(meta.Listed)) error { return s.state.Applied.ListLinks(c.Account, now, each) },
-		func(id string) (meta.Link, bool, error) { return s.state.Applied.Link(id, now) })
+	return lists.SelectPage(ctx, o, lists.Links, func(each func(meta.Listed)) error { return s.state.Applied.ListLinks(c.Account, now, each) },
+		func(id string) (meta.Link, bool, error) { return s.state.Applied.Link(id, now) }, func(l meta.Link) int { return len(l.Target) + len(l.Title) })
 }
 
 // LinkStats is a short link with the numbers of its clicks.
@@ -193,6 +194,9 @@ func (s *Service) LinkStats(ctx context.Context, c accounts.Caller, id string, f
 	if err != nil {
 		return LinkStats{}, err
 	}
-	days, err := s.state.Applied.DailyLinkClicks(id, from, to)
+	const countMemory = 128 // bytes of a name's count in its day and in a ranking
+	days, err := fairshare.Load(ctx, "pastes.LinkStats", func(m *fairshare.Meter) ([]meta.LinkDay, error) {
+		return s.state.Applied.LinkClicksWithin(id, from, to, func(nameBytes int) bool { return m.Add(int64(countMemory + nameBytes)) })
+	})
 	return LinkStats{Link: l, Days: days}, err
 }

@@ -269,8 +269,8 @@ func (s *Service) List(ctx context.Context, c accounts.Caller, o ListOrder) (pag
 		return nil, 0, err
 	}
 	now := s.state.Now()
-	return lists.SelectPage(o, lists.Pastes, func(each func(meta.Listed)) error { return s.state.Applied.ListPastes(c.Account, now, each) },
-		func(id string) (meta.Paste, bool, error) { return s.state.Applied.Paste(id, now) })
+	return lists.SelectPage(ctx, o, lists.Pastes, func(each func(meta.Listed)) error { return s.state.Applied.ListPastes(c.Account, now, each) },
+		func(id string) (meta.Paste, bool, error) { return s.state.Applied.Paste(id, now) }, func(p meta.Paste) int { return len(p.Filename) })
 }
 
 // Stats are the numbers on the statistics page.

@@ -10,6 +10,7 @@ import (
 	"github.com/oklog/ulid/v2"
 
 	"ringbin/cluster/peer"
+	"ringbin/node/fairshare"
 	"ringbin/node/service/accounts"
 	"ringbin/storage"
 	"ringbin/storage/apilog"
@@ -81,6 +82,10 @@ func (s *Service) Browse(ctx context.Context, c accounts.Caller, q Query) (Page,
 		return page, err
 	}
 	nodes, began := s.state.Applied.Nodes(), time.Now()
+	const entryMemory = 512 // bytes in the reply of each node, and in the response
+	if _, err := fairshare.Reserve(ctx, op, int64((len(nodes)+1)*query.Limit*entryMemory)); err != nil {
+		return page, err
+	}
 	for {
 		var merged []apilog.Merged
 		var next ulid.ULID

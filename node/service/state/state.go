@@ -61,6 +61,7 @@ func New(o Options) *State {
 	if o.AwaitWithdrawals == nil {
 		o.AwaitWithdrawals = func(context.Context) error { return nil }
 	}
+	o.CatchUp = shareBarrier(o.CatchUp)
 	return &State{Options: o, inFlight: map[requestKey]struct{}{}}
 }
 

@@ -10,8 +10,10 @@ import (
 	"encoding/hex"
 	"slices"
 
+	"ringbin/node/fairshare"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/content"
+	"ringbin/node/service/lists"
 	"ringbin/node/service/notes"
 	"ringbin/node/service/state"
 	"ringbin/storage"
@@ -39,6 +41,9 @@ func (s *Service) SetReserved(reserved func(id string) bool) { s.reserved = rese
 // PageMax is the usual number of items in a page of an export. Each version of a JSON bin is one item. A bin's versions
 // are never split across pages, so a page can be longer.
 const PageMax = 500
+
+// pageBytesMax is the size of the names and URLs after which a page ends early.
+const pageBytesMax = 1 << 20
 
 // The reasons why content can't be exported, as reported in Item.Withheld.
 const (
@@ -92,18 +97,27 @@ func (s *Service) Items(ctx context.Context, c accounts.Caller, kind Kind, curso
 		return page, err
 	}
 	cut()
+	return fairshare.Load(ctx, "transfer.Items", func(m *fairshare.Meter) (state.Page[Item], error) {
+		return s.readItems(c.Account, kind, first, lists.Budget(m))
+	})
+}
+
+// readItems returns the page that begins with the ids in `first`.
+func (s *Service) readItems(account string, kind Kind, first []string, budget meta.Budget) (page state.Page[Item], err error) {
+	pageBytes := 0
 	for n, id := range first {
-		if n == PageMax || len(page.Items) >= PageMax {
+		if n == PageMax || len(page.Items) >= PageMax || pageBytes >= pageBytesMax {
 			page.Next = first[n-1]
 			break
 		}
 		for version, more := int64(0), true; more; version++ {
-			item, found, err := s.findItem(c.Account, kind, id, version)
-			if err != nil {
+			item, found, err := s.findItem(account, kind, id, version)
+			textBytes := len(item.Name) + len(item.Target)
+			if err != nil || found && !budget(textBytes) {
 				return page, err
 			}
 			if more = found; found {
-				page.Items = append(page.Items, item)
+				page.Items, pageBytes = append(page.Items, item), pageBytes+textBytes
 			}
 		}
 	}
@@ -127,11 +141,7 @@ func (s *Service) forEachID(account string, kind Kind, each func(id string)) err
 		return applied.ListBins(account, each)
 	case Collection:
 	}
-	all, err := applied.CollectionsOf(account)
-	for _, c := range all {
-		each(c.ID)
-	}
-	return err
+	return applied.ListCollections(account, each)
 }
 
 // findItem looks up one item of an account. Items of other accounts are reported as not found.

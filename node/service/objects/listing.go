@@ -1,0 +1,91 @@
+package objects
+
+import (
+	"context"
+
+	"ringbin/node/fairshare"
+	"ringbin/node/service/accounts"
+	"ringbin/storage/meta"
+)
+
+// pageBytesMax is how many bytes of keys, headers and tags a page has at most. It exceeds listMax of the longest keys,
+// so only a page with metadata can end early.
+const pageBytesMax = 1 << 20
+
+// The memory of a listed entry until its response is sent. The response is a stream, so XML escapes take none.
+const (
+	entryMemory = 1 << 10
+	textCopies  = 4 // the text, and its percent-encoded form
+)
+
+// pageBudget returns the budget for one page, which counts the page's memory in m.
+func pageBudget(m *fairshare.Meter) meta.Budget {
+	left := pageBytesMax
+	return func(textBytes int) bool {
+		left -= textBytes
+		return left >= 0 && m.Add(int64(entryMemory+textCopies*textBytes))
+	}
+}
+
+// listAccess is the permission that a listing needs.
+type listAccess struct {
+	action         meta.Actions
+	bucket, prefix string
+}
+
+// checkListing returns an error unless b allows a listing.
+func (s *Service) checkListing(op string, c accounts.Caller, a listAccess, b meta.Bucket) error {
+	return checkBucketPermission(op, c, s.bucketWithEffectiveGrants(c.Account, b), a.action, a.prefix)
+}
+
+// authorizeListing checks a listing before its scan, so that the cost of a rejection does not depend on the objects.
+func (s *Service) authorizeListing(op string, c accounts.Caller, a listAccess) error {
+	b, _, err := s.state.Applied.Bucket(a.bucket)
+	if err != nil {
+		return err
+	}
+	return s.checkListing(op, c, a, b)
+}
+
+// readListing authorizes a listing, scans one page and reserves its memory. It checks the permission again on the
+// bucket in the scan's snapshot, because the name may belong to another account by then.
+func readListing[T any](
+	ctx context.Context, s *Service, op string, c accounts.Caller, a listAccess, scan func(meta.Budget) (T, meta.Bucket, error),
+) (T, error) {
+	var none T
+	if err := s.authorizeListing(op, c, a); err != nil {
+		return none, err
+	}
+	return fairshare.Load(ctx, op, func(m *fairshare.Meter) (T, error) {
+		page, b, err := scan(pageBudget(m))
+		if err == nil {
+			err = s.checkListing(op, c, a, b)
+		}
+		if err != nil {
+			return none, err
+		}
+		return page, nil
+	})
+}
+
+func listDetail(brief bool) meta.ListDetail {
+	if brief {
+		return meta.DetailBrief
+	}
+	return meta.DetailChecked
+}
+
+// listedObject returns an entry of a listing. Permission to list does not include headers and tags, so it has only
+// those that [Service.Object] would return for `version`.
+func (s *Service) listedObject(c accounts.Caller, b meta.Bucket, stored meta.Object, version string, brief bool) Object {
+	o := objectFromRecord(b, stored)
+	o.MetadataHidden = brief || stored.Taken || c.Account != "" && !c.Objects().Allow(meta.ActionGet) ||
+		!s.isObjectReadable(c.Account, b, stored, s.versionForCommand(b, version))
+	if o.MetadataHidden {
+		o.Header = meta.ObjectHeader{}
+	}
+	if o.MetadataHidden || !b.ShowsTags(c.Account, o.Key) {
+		o.Traits.Tags = nil
+	}
+	return o
+}

@@ -1,0 +1,93 @@
+package meta
+
+import (
+	"bytes"
+
+	"ringbin/storage/table"
+)
+
+// Budget limits the memory of a list. It is called for each entry with the size of its text in bytes, and must not
+// block. If it returns false, the list ends before that entry. A nil Budget accepts all entries.
+type Budget func(textBytes int) bool
+
+func (b Budget) accepts(textBytes int) bool { return b == nil || b(textBytes) }
+
+// listWithin is like ListByIndex, within a budget. The function `keep` may reduce a record, and returns the size of its text.
+func listWithin[T any](r table.Reader, of *records[T], prefix []byte, budget Budget, keep func(*T) int) (all []T) {
+	table.Scan(r, prefix, func(k, _ []byte) bool {
+		v := of.MustGet(r, string(bytes.TrimSuffix(k[len(prefix):], []byte{0})))
+		if !budget.accepts(keep(&v)) {
+			return false
+		}
+		all = append(all, v)
+		return true
+	})
+	return all
+}
+
+// BucketSummaries is like [FSM.Buckets], but omits the rules and grants, which can take many kilobytes per bucket.
+func (f *FSM) BucketSummaries(account string, budget Budget) (all []Bucket, err error) {
+	err = f.viewSnapshot("BucketSummaries", func(r table.Reader) {
+		all = listWithin(r, buckets, accountBucketsPrefix(account), budget, func(b *Bucket) int {
+			b.Rules, b.Grants, b.Events = nil, nil, nil
+			return len(b.Name)
+		})
+	})
+	return all, err
+}
+
+// CollectionsWithin is like [FSM.CollectionsOf], within a budget.
+func (f *FSM) CollectionsWithin(account string, budget Budget) (all []Collection, err error) {
+	err = f.viewSnapshot("CollectionsWithin", func(r table.Reader) {
+		all = listWithin(r, collections, key(tableCollectionsOf).str(account), budget, func(c *Collection) int { return len(c.Name) })
+	})
+	return all, err
+}
+
+// ListCollections calls `each` with the id of every collection of an account.
+func (f *FSM) ListCollections(account string, each func(id string)) error {
+	return f.view("ListCollections", func(r table.Reader) {
+		prefix := key(tableCollectionsOf).str(account)
+		table.Scan(r, prefix, func(k, _ []byte) bool {
+			each(string(k[len(prefix) : len(k)-1]))
+			return true
+		})
+	})
+}
+
+// ListDetail selects what a listing keeps of each object.
+type ListDetail uint8
+
+// The values of ListDetail.
+const (
+	DetailStored  ListDetail = iota // the stored record
+	DetailBrief                     // no headers and tags
+	DetailChecked                   // the stored record, with Taken set if any of its content was taken down
+)
+
+// objectFilter returns a function that reduces an object to the wanted detail, and reports whether the budget accepts it.
+func (f *FSM) objectFilter(r table.Reader, detail ListDetail, budget Budget) func(*Object) bool {
+	check := detail == DetailChecked && lastTakedownIndex(r) != 0
+	return func(o *Object) bool {
+		switch {
+		case detail == DetailBrief:
+			o.Header, o.Traits.Tags = ObjectHeader{}, nil
+		case !check, o.Marker, o.Taken:
+		case o.Upload != "":
+			o.Taken = f.completedParts(r, o.Upload).blocked
+		default:
+			o.Taken = isTakenDown(r, o.CID)
+		}
+		return budget.accepts(len(o.Key) + metadataBytes(o.Header, o.Traits.Tags))
+	}
+}
+
+// metadataBytes returns the size of headers and tags in memory.
+func metadataBytes(h ObjectHeader, tags []Tag) int {
+	const pairBytes = 48 // an object can have hundreds of empty headers
+	n := h.Bytes() + pairBytes*(len(h.Meta)+len(tags))
+	for _, t := range tags {
+		n += len(t.Key) + len(t.Value)
+	}
+	return n
+}
