@@ -28,13 +28,12 @@ var OpenAPI []byte
 
 // Dialect answers Paste69's requests on one node.
 type Dialect struct {
-	s            *node.Service
-	router       *web.Router
-	pages        *pages.Pages
-	fetcher      *fetch.Fetcher
-	renderBudget *highlight.Budget
-	htmlForm     map[string]bool // patterns of routes that answer browsers with pages
-	reserved     map[string]bool // first path segments, which are never used as ids
+	s        *node.Service
+	router   *web.Router
+	pages    *pages.Pages
+	fetcher  *fetch.Fetcher
+	htmlForm map[string]bool // patterns of routes that answer browsers with pages
+	reserved map[string]bool // first path segments, which are never used as ids
 }
 
 // New returns the handler of the Paste69 API. Pastes are served at /<id>, so a paste id must never equal the first
@@ -44,7 +43,7 @@ func New(s *node.Service, others []web.Route) *Dialect {
 	if err != nil {
 		panic(err) // the templates are in the program
 	}
-	d := &Dialect{s: s, pages: rendered, renderBudget: highlight.NewBudget(), htmlForm: map[string]bool{}}
+	d := &Dialect{s: s, pages: rendered, htmlForm: map[string]bool{}}
 	d.fetcher = fetch.New(fetch.Options{Rules: d.fetchRules})
 	d.router = web.NewRouter(accounts.APIPaste69, d.WriteError, d.servePreflight)
 	d.router.TrailingSlash, d.router.LiteralsOnly = true, true

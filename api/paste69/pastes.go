@@ -194,7 +194,7 @@ func (c *call) readPaste() error {
 	addPasteFields(u, p)
 	u.add("views", p.Views)
 	if wanted == formContent {
-		release, err := c.reserveMemory(p, contentMax)
+		release, err := c.reserveJSONMemory(p)
 		if err != nil {
 			return err
 		}

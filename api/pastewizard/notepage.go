@@ -10,6 +10,7 @@ import (
 	"ringbin/api/site"
 	"ringbin/api/site/highlight"
 	"ringbin/api/web/encrypted"
+	"ringbin/node/fairshare"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/limits"
 	"ringbin/node/service/notes"
@@ -154,7 +155,8 @@ func (v *visit) setUnlockCookie(hash, unlock string) {
 func (v *visit) readAndShowNote(reader notes.NoteReader, n meta.Note) error {
 	ctx := v.R.Context()
 	if size := n.CID.Size(); size <= highlight.BytesMax {
-		release, err := v.d.renderBudget.Reserve(ctx, size)
+		fairshare.Expect(ctx, highlight.Memory(size)+size) // ReadNote reserves the content
+		release, err := highlight.Reserve(ctx, size)
 		if err != nil {
 			return err
 		}

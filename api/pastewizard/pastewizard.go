@@ -22,10 +22,9 @@ var OpenAPI []byte
 
 // Dialect answers PasteWizard's requests on one node.
 type Dialect struct {
-	s            *node.Service
-	forms        *forms.Handler
-	pages        *pages
-	renderBudget *highlight.Budget // memory for notes that are being shown
+	s     *node.Service
+	forms *forms.Handler
+	pages *pages
 }
 
 // New returns the handler of PasteWizard's requests on a node. It also sets the function with which
@@ -36,7 +35,7 @@ func New(s *node.Service) *Dialect {
 	if err != nil {
 		panic(err) // the templates are part of the program
 	}
-	d := &Dialect{s: s, pages: pages, renderBudget: highlight.NewBudget()}
+	d := &Dialect{s: s, pages: pages}
 	d.forms = d.newPageHandler()
 	return d
 }

@@ -6,7 +6,7 @@
 package site
 
 import (
-	"bytes"
+	"bufio"
 	"compress/gzip"
 	"embed"
 	"fmt"
@@ -165,14 +165,14 @@ func ParseTemplates(own fs.FS, shared string, more template.FuncMap) (*Pages, er
 // Show renders a page and sends it. It sets all headers except cookies, which the caller sets. It executes the
 // template before it sends the first byte, so after an error the caller can still send an error page.
 func (p *Pages) Show(w http.ResponseWriter, r *http.Request, page Page) error {
-	var text bytes.Buffer
+	var text *web.Rendered
 	in := struct {
 		Page
 		Route string
 	}{page, r.URL.Path}
 	sheet, err := p.sheets[page.Name]()
 	if err == nil {
-		err = sheet.ExecuteTemplate(&text, "layout", in)
+		text, err = web.Render(func(out io.Writer) error { return sheet.ExecuteTemplate(out, "layout", in) })
 	}
 	if err != nil {
 		return &storage.Error{Op: "site.Show", Kind: storage.KindInternal, Err: err}
@@ -187,7 +187,7 @@ func (p *Pages) Show(w http.ResponseWriter, r *http.Request, page Page) error {
 	if page.Index {
 		h.Del("X-Robots-Tag")
 	}
-	return sendPage(w, r, page, text.Bytes())
+	return sendPage(w, r, page, text)
 }
 
 // SetPageHeaders sets the content type and security headers of a page, and forbids caching it.
@@ -215,13 +215,13 @@ func cacheControl(page Page) string {
 const compressedMin = 1200
 
 // sendPage sends a rendered page. Errors of writing mean that the client is gone.
-func sendPage(w http.ResponseWriter, r *http.Request, page Page, text []byte) error {
+func sendPage(w http.ResponseWriter, r *http.Request, page Page, text *web.Rendered) error {
 	h := w.Header()
 	status := max(page.Status, http.StatusOK)
-	if page.Text == nil && (page.Secret || len(text) < compressedMin) {
-		h.Set("Content-Length", strconv.Itoa(len(text)))
+	if page.Text == nil && (page.Secret || text.Size < compressedMin) {
+		h.Set("Content-Length", strconv.FormatInt(text.Size, 10))
 		w.WriteHeader(status)
-		_, _ = w.Write(text)
+		_ = text.Send(w)
 		return nil
 	}
 	var out io.Writer = w
@@ -238,12 +238,9 @@ func sendPage(w http.ResponseWriter, r *http.Request, page Page, text []byte) er
 	if r.Method == http.MethodHead {
 		return nil
 	}
-	before, after, _ := bytes.Cut(text, []byte(Mark))
-	_, _ = out.Write(before)
-	if page.Text != nil {
-		_ = page.Text(out)
-	}
-	_, _ = out.Write(after)
+	buffered := bufio.NewWriterSize(out, pieceBytes) // it also spares Page.Text a copy of the strings that it writes
+	_ = text.Send(markWriter{buffered, page.Text})
+	_ = buffered.Flush()
 	return nil
 }
 

@@ -11,13 +11,15 @@ import (
 // templateFuncs returns the functions that all templates can call. Most of them format sizes, dates, money or counts.
 func templateFuncs() template.FuncMap {
 	return template.FuncMap{
-		"asset":     assetPath,
-		"integrity": func(name string) string { return assets()[name].integrity },
-		"size":      FormatSize,
-		"count":     FormatCount,
-		"plural":    Pluralize,
-		"money":     FormatMoney,
-		"iso":       func(ms int64) string { return time.UnixMilli(ms).UTC().Format(time.RFC3339) },
+		"pieces":     splitText[string],
+		"htmlPieces": splitText[template.HTML],
+		"asset":      assetPath,
+		"integrity":  func(name string) string { return assets()[name].integrity },
+		"size":       FormatSize,
+		"count":      FormatCount,
+		"plural":     Pluralize,
+		"money":      FormatMoney,
+		"iso":        func(ms int64) string { return time.UnixMilli(ms).UTC().Format(time.RFC3339) },
 		"date": func(ms int64) template.HTML { // in an attribute, only the text stays
 			return template.HTML(`<time datetime="` + time.UnixMilli(ms).UTC().Format(time.RFC3339) + `">` + FormatDate(ms) + `</time>`) //nolint:gosec // digits and letters only
 		},

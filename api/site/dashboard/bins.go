@@ -10,6 +10,7 @@ import (
 
 	"ringbin/api/site/forms"
 	"ringbin/api/web/rawjson"
+	"ringbin/node/fairshare"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/bins"
 	"ringbin/storage"
@@ -93,7 +94,7 @@ func (d *Dashboard) showBin(v *forms.Visit) error {
 	if err != nil {
 		return err
 	}
-	release, err := d.s.Content.ReserveRecordMemory(ctx, 4*version.Size()) // room for indentation and HTML escaping
+	release, err := fairshare.Reserve(ctx, "dashboard.showBin", editorMemory(version.Size()))
 	if err != nil {
 		return err
 	}
@@ -111,6 +112,9 @@ func (d *Dashboard) showBin(v *forms.Visit) error {
 
 // indentationMax is how many bytes of indentation the editor may add to a record.
 const indentationMax = 4 << 20
+
+// editorMemory returns the memory for a record of size bytes, and for two copies with indentation.
+func editorMemory(size int64) int64 { return 3*size + 2*min(size*size/2, indentationMax) }
 
 // formatRecord indents a record, unless that would add more than indentationMax. Indentation can make a deeply
 // nested record a thousand times as large.

@@ -66,6 +66,9 @@ func (d *Dashboard) showFilePreview(v *forms.Visit, signed, life string) error {
 			return storage.E("dashboard.showFilePreview", storage.KindUnavailable, err)
 		}
 		if isText(text) {
+			if _, err := highlight.Reserve(ctx, int64(len(text))); err != nil {
+				return err
+			}
 			page.Kind, page.Truncated = "text", o.Size > previewMax
 			page.Listing = d.code.RenderListing(ctx, highlight.NormalizeText(text), highlight.Hint{Filename: name, MediaType: o.Header.ContentType})
 		}

@@ -9,6 +9,7 @@ import (
 
 	"ringbin/api/site"
 	"ringbin/api/site/forms"
+	"ringbin/node/fairshare"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/objects"
 	"ringbin/storage"
@@ -126,7 +127,8 @@ const exposedScanMax = 1000
 // countPublicObjects counts the public objects in and below a folder that is not public itself. An object's own ACL
 // overrides that of its bucket, so the bucket's settings alone don't tell whether the folder is private.
 func (d *Dashboard) countPublicObjects(v *forms.Visit, b meta.Bucket, p *folderPage) error {
-	found, err := d.s.Objects.List(v.R.Context(), v.Caller, objects.List{Bucket: b.Name, Prefix: p.Folder, Limit: exposedScanMax})
+	defer fairshare.Mark(v.R.Context())()
+	found, err := d.s.Objects.List(v.R.Context(), v.Caller, objects.List{Bucket: b.Name, Prefix: p.Folder, Limit: exposedScanMax, Brief: true})
 	for _, o := range found.Objects {
 		if d.s.Objects.IsOpen(b, o) {
 			p.Exposed++

@@ -19,6 +19,7 @@ import (
 	"ringbin/node"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/objects"
+	"ringbin/node/service/state"
 	"ringbin/storage/meta"
 )
 
@@ -127,6 +128,9 @@ func (d *Dashboard) siteAddress(r *http.Request) site.Address {
 // authenticate finds out who is logged in. For an anonymous visitor it returns the URL of the login page,
 // which leads back to this page.
 func (d *Dashboard) authenticate(v *forms.Visit) (login string, err error) {
+	if v.R.Method == http.MethodGet { // a page can consist of hundreds of reads
+		v.R = v.R.WithContext(state.WithOneBarrier(v.R.Context()))
+	}
 	v.Reports, v.Contact = d.s.Abuse.Open(), d.s.Settings().Contact
 	if v.Caller, err = d.logins.CurrentUser(v.R.Context(), v.R); err != nil {
 		return "", err

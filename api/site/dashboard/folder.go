@@ -169,7 +169,7 @@ func (d *Dashboard) listFolderPage(v *forms.Visit, bucket, prefix string, o list
 		}
 		return all, err
 	}
-	found, err := d.s.Objects.List(v.R.Context(), v.Caller, objects.List{Bucket: bucket, Prefix: prefix, Delimiter: "/", After: v.Field("after"), Limit: o.Limit})
+	found, err := d.s.Objects.List(v.R.Context(), v.Caller, objects.List{Bucket: bucket, Prefix: prefix, Delimiter: "/", After: v.Field("after"), Limit: o.Limit, Brief: true})
 	if err != nil {
 		return nil, err
 	}

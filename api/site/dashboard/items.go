@@ -168,6 +168,14 @@ func (d *Dashboard) listUploads(v *forms.Visit) (all []item, more bool, err erro
 	if !v.Caller.May(accounts.Spend) {
 		return nil, false, nil
 	}
+	all, err = lists.Read(v.R.Context(), func() (all []item, err error) {
+		all, more, err = d.readUploads(v)
+		return all, err
+	}, func(i item) int { return len(i.Name) })
+	return all, more, err
+}
+
+func (d *Dashboard) readUploads(v *forms.Visit) (all []item, more bool, err error) {
 	for cursor := ""; len(all) < uploadsMax; {
 		page, err := d.s.Content.References(v.R.Context(), v.Caller, state.PageMax, cursor)
 		if err != nil {

@@ -10,6 +10,7 @@ import (
 	"ringbin/api/site"
 	"ringbin/api/site/forms"
 	"ringbin/node/service/accounts"
+	"ringbin/node/service/lists"
 	"ringbin/node/service/state"
 	"ringbin/storage"
 	"ringbin/storage/meta"
@@ -19,7 +20,12 @@ import (
 const credentialsMax = 1000
 
 // listCredentials lists the caller's keys of all APIs, each followed by the web logins that were opened with it.
-func (d *Dashboard) listCredentials(v *forms.Visit) (all []accounts.Credential, err error) {
+func (d *Dashboard) listCredentials(v *forms.Visit) ([]accounts.Credential, error) {
+	read := func() ([]accounts.Credential, error) { return d.readCredentials(v) }
+	return lists.Read(v.R.Context(), read, func(c accounts.Credential) int { return len(c.Name) + len(describeKey(c)) })
+}
+
+func (d *Dashboard) readCredentials(v *forms.Visit) (all []accounts.Credential, err error) {
 	for cursor := ""; len(all) < credentialsMax; {
 		page, err := d.s.Accounts.Credentials(v.R.Context(), v.Caller, v.Caller.Account, state.PageMax, cursor)
 		if err != nil {

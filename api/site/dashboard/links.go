@@ -6,6 +6,7 @@ import (
 	"ringbin/api/site"
 	"ringbin/api/site/chart"
 	"ringbin/api/site/forms"
+	"ringbin/node/fairshare"
 	"ringbin/storage/meta"
 )
 
@@ -61,6 +62,7 @@ func (d *Dashboard) dailyClicks(v *forms.Visit, l meta.Link, r chart.Range) (day
 	if l.LastClick < int64(r.From)*dayMillis {
 		return nil, nil
 	}
+	defer fairshare.Mark(v.R.Context())()
 	stats, err := d.s.Pastes.LinkStats(v.R.Context(), v.Caller, l.ID, r.From, r.To)
 	for _, day := range stats.Days {
 		days = append(days, chart.Day{Day: day.Day, Number: day.Clicks})

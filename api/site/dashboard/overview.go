@@ -8,6 +8,7 @@ import (
 	"ringbin/api/site"
 	"ringbin/api/site/chart"
 	"ringbin/api/site/forms"
+	"ringbin/node/fairshare"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/lists"
 )
@@ -118,6 +119,7 @@ func (d *Dashboard) oldVersionBytes(v *forms.Visit) (n int64, err error) {
 	if !v.Caller.May(accounts.UseBuckets) {
 		return 0, nil
 	}
+	defer fairshare.Mark(v.R.Context())()
 	buckets, err := d.s.Objects.Buckets(v.R.Context(), v.Caller)
 	for _, b := range buckets {
 		n += b.OldBytes

@@ -11,6 +11,7 @@ import (
 	"ringbin/api/site"
 	"ringbin/api/site/forms"
 	"ringbin/api/web/fields"
+	"ringbin/node/fairshare"
 	"ringbin/node/service/objects"
 	"ringbin/storage"
 	"ringbin/storage/meta"
@@ -86,6 +87,9 @@ func (d *Dashboard) selectedFiles(v *forms.Visit, limit int) (all []objects.Obje
 	if len(names) == 0 || len(names) > pickedMax {
 		return nil, false, &storage.Error{Op: "dashboard.selectedFiles", Kind: storage.KindInvalid, Text: "Select between 1 and " + site.FormatCount(pickedMax) + " files or folders"}
 	}
+	if _, err := fairshare.Reserve(v.R.Context(), "dashboard.selectedFiles", objects.SelectedMemory(limit)); err != nil {
+		return nil, false, err
+	}
 	return d.s.Objects.Selected(v.R.Context(), v.Caller, v.Params.ByName("name"), names, limit)
 }
 
@@ -106,6 +110,7 @@ func (d *Dashboard) deleteSelected(v *forms.Visit) error {
 // deleteBatch deletes the first of the selected files. It returns how many it deleted, also after an error.
 func (d *Dashboard) deleteBatch(v *forms.Visit) (deleted int, more bool, err error) {
 	const batchSize = 1000
+	defer fairshare.Mark(v.R.Context())()
 	found, more, err := d.selectedFiles(v, batchSize)
 	if err != nil {
 		return 0, false, err

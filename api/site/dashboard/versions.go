@@ -58,7 +58,7 @@ func (d *Dashboard) showVersions(v *forms.Visit) error {
 		return err
 	}
 	page := versionsPage{bucket: bucket{b}, File: v.Field("file")}
-	list := objects.VersionList{Bucket: b.Name, Prefix: page.File, AfterKey: v.Field("after"), AfterVersion: v.Field("after_version"), Limit: perPage}
+	list := objects.VersionList{Bucket: b.Name, Prefix: page.File, AfterKey: v.Field("after"), AfterVersion: v.Field("after_version"), Limit: perPage, Brief: true}
 	if page.File == "" {
 		list.Prefix, list.Delimiter = v.Field("folder"), "/"
 	}
@@ -131,7 +131,7 @@ func (d *Dashboard) restoreVersion(v *forms.Visit) error {
 // removeDeleteMarkers removes the delete markers that hide a file. There are several if it was deleted more than once.
 func (d *Dashboard) removeDeleteMarkers(v *forms.Visit) error {
 	bucket, key := v.Params.ByName("name"), decodedName(v.Field("key"))
-	found, err := d.s.Objects.Versions(v.R.Context(), v.Caller, objects.VersionList{Bucket: bucket, Prefix: key, Limit: markersMax})
+	found, err := d.s.Objects.Versions(v.R.Context(), v.Caller, objects.VersionList{Bucket: bucket, Prefix: key, Limit: markersMax, Brief: true})
 	if err != nil {
 		return err
 	}

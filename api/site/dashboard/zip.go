@@ -15,6 +15,7 @@ import (
 	"ringbin/api/site/forms"
 	"ringbin/api/web"
 	"ringbin/api/web/portable"
+	"ringbin/node/fairshare"
 	"ringbin/node/service/objects"
 	"ringbin/storage"
 )
@@ -67,11 +68,12 @@ func (d *Dashboard) zipSelected(v *forms.Visit) error {
 // planZip lists the selected objects, checks the limits, and gives each object a portable path.
 func (d *Dashboard) planZip(v *forms.Visit) ([]zipEntry, error) {
 	const op = "dashboard.planZip"
-	release, err := d.s.Content.ReserveMemory(v.R.Context(), op, zipPlanMemory, zipPlanMemory)
-	if err != nil {
+	ctx := v.R.Context()
+	defer fairshare.Mark(ctx)()
+	fairshare.Expect(ctx, zipPlanMemory)
+	if _, err := fairshare.Reserve(ctx, op, zipPlanMemory-objects.SelectedMemory(zipFilesMax)); err != nil {
 		return nil, err
 	}
-	defer release()
 	found, more, err := d.selectedFiles(v, zipFilesMax)
 	if err != nil {
 		return nil, err

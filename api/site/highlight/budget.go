@@ -2,31 +2,26 @@ package highlight
 
 import (
 	"context"
-	"time"
 
 	"ringbin/node/fairshare"
 )
 
-// Memory limits for rendering texts as HTML. The HTML stays in memory until the response is sent. The
-// limits count source bytes; the HTML can be about twenty times larger if every character needs escaping.
+// The memory for showing a text as HTML, in bytes. The HTML stays in memory until the response is sent.
 const (
-	budgetMax  = 16 << 20        // total original size of the texts being rendered or sent
-	budgetEach = 8 << 20         // bytes for one account or client address
-	budgetFree = 64 << 10        // texts up to this size need no reservation
-	budgetWait = 5 * time.Second // how long Reserve waits for memory
+	budgetFree   = 4 << 10 // texts up to this size need no reservation
+	textCopies   = 10      // the text, its normalized form, and the HTML if every character needs escaping
+	markupMemory = 128     // of a numbered line or two coloured tokens, which can be as short as one byte
 )
 
-// Budget is the memory budget for texts that are being rendered as HTML and sent.
-type Budget struct{ bytes *fairshare.Pool }
-
-// NewBudget returns a Budget with all of its memory free.
-func NewBudget() *Budget { return &Budget{fairshare.New(budgetMax, budgetEach)} }
-
-// Reserve reserves memory for a text of size bytes. The caller must call release when the response is
-// sent. If no memory becomes free within 5 s, the error is KindUnavailable (overloaded).
-func (r *Budget) Reserve(ctx context.Context, size int64) (release func(), err error) {
+// Memory returns how many bytes it can take to show a text of size bytes.
+func Memory(size int64) int64 {
 	if size <= budgetFree {
-		return func() {}, nil
+		return 0
 	}
-	return r.bytes.Acquire(ctx, "highlight.Reserve", size, budgetWait)
+	return textCopies*size + markupMemory*min(size, LinesMax)
+}
+
+// Reserve adds the [Memory] of a text to the request's reservation, like [fairshare.Reserve].
+func Reserve(ctx context.Context, size int64) (release func(), err error) {
+	return fairshare.Reserve(ctx, "highlight.Reserve", Memory(size))
 }

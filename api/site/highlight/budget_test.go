@@ -1,35 +1,19 @@
 package highlight
 
 import (
-	"context"
+	"strings"
 	"testing"
-
-	"ringbin/storage"
 )
 
-// Large texts are shown while there is room for them, small ones always.
-func TestBudget(t *testing.T) {
+func TestMemoryCoversListing(t *testing.T) {
 	t.Parallel()
-	const large = budgetMax / 4
-	budget := NewBudget()
-	var held []func()
-	for range budgetMax / large {
-		release, err := budget.Reserve(t.Context(), large)
-		if err != nil {
-			t.Fatal(err)
+	for _, text := range []string{strings.Repeat("\n", LinesMax), strings.Repeat("&", BytesMax), strings.Repeat("1<1<1<1<\n", 1000)} {
+		code := New(TimeMax).RenderListing(t.Context(), text, Hint{Language: "go"}).Code
+		if reserved := Memory(int64(len(text))); reserved < int64(2*len(text)+len(code)) {
+			t.Errorf("%.10q: %d bytes are reserved for %d bytes of HTML", text, reserved, len(code))
 		}
-		held = append(held, release)
 	}
-	gone, cancel := context.WithCancel(t.Context())
-	cancel() // Take does not wait
-	if _, err := budget.Reserve(gone, large); storage.KindOf(err) != storage.KindUnavailable || storage.CodeOf(err) != "overloaded" {
-		t.Errorf("one more large text: %v", err)
-	}
-	if _, err := budget.Reserve(gone, budgetFree); err != nil {
-		t.Errorf("a small text: %v", err)
-	}
-	held[0]()
-	if _, err := budget.Reserve(t.Context(), large); err != nil {
-		t.Errorf("a large text once there is room: %v", err)
+	if Memory(budgetFree) != 0 {
+		t.Error("a short text needs a reservation")
 	}
 }

@@ -90,11 +90,14 @@ func forEachListed(page meta.ObjectPage, folder string, each func(meta.Listed)) 
 	}
 }
 
+// SelectedMemory returns how many bytes [Service.Selected] needs for `limit` objects and the page that it reads.
+func SelectedMemory(limit int) int64 { return int64(limit+listMax) * (entryMemory + meta.ObjectKeyMax) }
+
 // Selected returns the objects with the given names. A name that ends with a slash selects all objects below that
 // folder. Selected returns at most limit objects, each once and [withoutTagsAndHeaders]. The result `more` reports
-// whether there are further ones.
+// whether there are further ones. The caller reserves the memory, see [SelectedMemory].
 func (s *Service) Selected(ctx context.Context, c accounts.Caller, bucket string, names []string, limit int) (all []Object, more bool, err error) {
-	ctx = state.WithOneBarrier(ctx)
+	ctx = state.WithOneBarrier(fairshare.WithoutReservation(ctx))
 	for _, name := range withoutNestedNames(names) {
 		if !strings.HasSuffix(name, "/") {
 			o, err := s.Object(ctx, c, Name{Bucket: bucket, Key: name})
@@ -124,7 +127,6 @@ func (s *Service) Selected(ctx context.Context, c accounts.Caller, bucket string
 func (s *Service) appendFolderObjects(ctx context.Context, c accounts.Caller, all []Object, l List, limit int) ([]Object, error) {
 	for more := true; more && len(all) < limit; {
 		l.Limit = min(listMax, limit-len(all))
-		release := fairshare.Mark(ctx)
 		page, err := s.List(ctx, c, l)
 		if err != nil {
 			return nil, err
@@ -132,7 +134,6 @@ func (s *Service) appendFolderObjects(ctx context.Context, c accounts.Caller, al
 		for _, o := range page.Objects {
 			all = append(all, withoutTagsAndHeaders(o))
 		}
-		release()
 		l.After, more = page.Last, page.More
 	}
 	return all, nil
