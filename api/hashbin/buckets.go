@@ -22,7 +22,7 @@ type bucketJSON struct {
 }
 
 func (d *dialect) listBuckets(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
-	all, err := d.s.Objects.Buckets(r.Context(), c)
+	all, err := d.s.Objects.BucketSummaries(r.Context(), c)
 	if err != nil {
 		return err
 	}

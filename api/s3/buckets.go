@@ -24,7 +24,7 @@ func (c *call) listBuckets() error {
 	if err != nil {
 		return err
 	}
-	all, err := c.s.Objects.Buckets(c.r.Context(), c.caller)
+	all, err := c.s.Objects.BucketSummaries(c.r.Context(), c.caller)
 	if err != nil {
 		return err
 	}

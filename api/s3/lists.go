@@ -9,6 +9,7 @@ import (
 	"ringbin/api/web"
 	"ringbin/node/service/objects"
 	"ringbin/node/service/state"
+	"ringbin/storage/meta"
 )
 
 // pageMax is the largest number of entries in a page of any list.
@@ -192,7 +193,9 @@ func (c *call) listMultipartUploads() error {
 	}
 	q := c.query
 	prefix, delimiter, after := q.Get("prefix"), q.Get("delimiter"), q.Get("key-marker")
-	all, more, err := c.s.Objects.Uploads(c.r.Context(), c.caller, c.bucket, prefix, after, q.Get("upload-id-marker"), max(limit, 1))
+	all, more, err := c.s.Objects.ListUploads(c.r.Context(), c.caller, meta.UploadList{
+		Bucket: c.bucket, Prefix: prefix, AfterKey: after, AfterID: q.Get("upload-id-marker"), Limit: max(limit, 1), Detail: meta.DetailBrief,
+	})
 	if err != nil {
 		return err
 	}

@@ -145,7 +145,7 @@ func (m *memory) SetPublicBlock(_ context.Context, c accounts.Caller, name strin
 	return err
 }
 
-func (m *memory) Buckets(_ context.Context, c accounts.Caller) ([]meta.Bucket, error) {
+func (m *memory) BucketSummaries(_ context.Context, c accounts.Caller) ([]meta.Bucket, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	var all []meta.Bucket
@@ -620,10 +620,8 @@ func (m *memory) Parts(
 	return u.Upload, page, false, nil
 }
 
-//nolint:revive // the arguments are those of package objects
-func (m *memory) Uploads(
-	_ context.Context, c accounts.Caller, bucket, prefix, afterKey, afterID string, limit int,
-) (page []meta.Upload, more bool, err error) {
+func (m *memory) ListUploads(_ context.Context, c accounts.Caller, l meta.UploadList) (page []meta.Upload, more bool, err error) {
+	bucket, prefix, afterKey, afterID, limit := l.Bucket, l.Prefix, l.AfterKey, l.AfterID, l.Limit
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if _, err := m.shared(c, bucket, meta.ActionListUploads, prefix); err != nil {

@@ -45,7 +45,7 @@ type Keys interface {
 // Objects keeps buckets and objects. *objects.Service implements it, and defines the errors.
 type Objects interface {
 	Authorize(ctx context.Context, c accounts.Caller, p objects.Permission, bucket, key string) error
-	Buckets(ctx context.Context, c accounts.Caller) ([]meta.Bucket, error)
+	BucketSummaries(ctx context.Context, c accounts.Caller) ([]meta.Bucket, error)
 	HasBucket(ctx context.Context, c accounts.Caller, name string) error
 	Bucket(ctx context.Context, c accounts.Caller, name string) (meta.Bucket, error)
 	CreateBucket(ctx context.Context, c accounts.Caller, b objects.NewBucket) (meta.Bucket, error)
@@ -79,7 +79,7 @@ type Objects interface {
 	PutPart(ctx context.Context, c accounts.Caller, bucket, key, upload string, number int, size int64, body io.Reader, finish Finish) (objects.Part, error)
 	CopyPart(ctx context.Context, c accounts.Caller, bucket, key, upload string, number int, from objects.Source) (objects.Part, error)
 	Parts(ctx context.Context, c accounts.Caller, bucket, key, upload string, after, limit int) (u meta.Upload, parts []objects.Part, more bool, err error)
-	Uploads(ctx context.Context, c accounts.Caller, bucket, prefix, afterKey, afterID string, limit int) (uploads []meta.Upload, more bool, err error)
+	ListUploads(ctx context.Context, c accounts.Caller, l meta.UploadList) (uploads []meta.Upload, more bool, err error)
 	Complete(ctx context.Context, c accounts.Caller, bucket, key, upload string, parts []objects.Part, cond objects.Condition) (objects.Object, error)
 	Abort(ctx context.Context, c accounts.Caller, bucket, key, upload string) error
 }

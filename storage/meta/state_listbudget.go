@@ -78,12 +78,12 @@ func (f *FSM) objectFilter(r table.Reader, detail ListDetail, budget Budget) fun
 		default:
 			o.Taken = isTakenDown(r, o.CID)
 		}
-		return budget.accepts(len(o.Key) + metadataBytes(o.Header, o.Traits.Tags))
+		return budget.accepts(len(o.Key) + MetadataBytes(o.Header, o.Traits.Tags))
 	}
 }
 
-// metadataBytes returns the size of headers and tags in memory.
-func metadataBytes(h ObjectHeader, tags []Tag) int {
+// MetadataBytes returns the size of headers and tags in memory.
+func MetadataBytes(h ObjectHeader, tags []Tag) int {
 	const pairBytes = 48 // an object can have hundreds of empty headers
 	n := h.Bytes() + pairBytes*(len(h.Meta)+len(tags))
 	for _, t := range tags {

@@ -26,7 +26,7 @@ func (d *Dashboard) showBuckets(v *forms.Visit) error {
 	if err := accounts.RequirePermission("dashboard.showBuckets", v.Caller, accounts.UseBuckets); err != nil {
 		return err
 	}
-	found, err := d.s.Objects.Buckets(v.R.Context(), v.Caller)
+	found, err := d.s.Objects.BucketSummaries(v.R.Context(), v.Caller)
 	if err != nil {
 		return err
 	}

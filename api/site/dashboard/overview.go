@@ -120,7 +120,7 @@ func (d *Dashboard) oldVersionBytes(v *forms.Visit) (n int64, err error) {
 		return 0, nil
 	}
 	defer fairshare.Mark(v.R.Context())()
-	buckets, err := d.s.Objects.Buckets(v.R.Context(), v.Caller)
+	buckets, err := d.s.Objects.BucketSummaries(v.R.Context(), v.Caller)
 	for _, b := range buckets {
 		n += b.OldBytes
 	}

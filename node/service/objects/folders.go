@@ -68,8 +68,8 @@ func (s *Service) Search(ctx context.Context, c accounts.Caller, bucket, folder 
 			return Entry{Object{Bucket: bucket, Key: key}}, true, nil
 		}
 		found, err := s.state.Applied.Object(bucket, key, "", now)
-		return Entry{withoutTagsAndHeaders(objectFromRecord(found.Bucket, found.Object))}, found.Found, err
-	}, func(e Entry) int { return len(e.Key) })
+		return Entry{objectFromRecord(found.Bucket, found.Object)}, found.Found, err
+	}, func(e Entry) int { return len(e.Key) + meta.MetadataBytes(e.Header, e.Traits.Tags) })
 	return page, total, more, err
 }
 

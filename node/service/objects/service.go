@@ -184,8 +184,17 @@ func checkBucketOwner(op string, c accounts.Caller, b meta.Bucket) error {
 }
 
 // Buckets returns the buckets of the caller's account in which the caller's key has access to
-// at least some names. There are at most 1000, sorted by name. They have no rules and grants; see [Service.Bucket].
+// at least some names. There are at most 1000, sorted by name.
 func (s *Service) Buckets(ctx context.Context, c accounts.Caller) ([]meta.Bucket, error) {
+	return s.listBuckets(ctx, c, func(account string, _ meta.Budget) ([]meta.Bucket, error) { return s.state.Applied.Buckets(account) })
+}
+
+// BucketSummaries is like [Service.Buckets], but omits rules and grants, and stays within the request's memory.
+func (s *Service) BucketSummaries(ctx context.Context, c accounts.Caller) ([]meta.Bucket, error) {
+	return s.listBuckets(ctx, c, s.state.Applied.BucketSummaries)
+}
+
+func (s *Service) listBuckets(ctx context.Context, c accounts.Caller, read func(string, meta.Budget) ([]meta.Bucket, error)) ([]meta.Bucket, error) {
 	if err := s.requireActions("objects.Buckets", c, meta.ActionList); err != nil {
 		return nil, err
 	}
@@ -193,7 +202,7 @@ func (s *Service) Buckets(ctx context.Context, c accounts.Caller) ([]meta.Bucket
 		return nil, err
 	}
 	all, err := fairshare.Load(ctx, "objects.Buckets", func(m *fairshare.Meter) ([]meta.Bucket, error) {
-		return s.state.Applied.BucketSummaries(c.Account, lists.Budget(m))
+		return read(c.Account, lists.Budget(m))
 	})
 	return slices.DeleteFunc(all, func(b meta.Bucket) bool { return !c.Objects().Enter(b.Name) }), err
 }

@@ -314,22 +314,26 @@ func (s *Service) Parts(ctx context.Context, c accounts.Caller, bucket, key, upl
 
 // Uploads returns up to limit unfinished uploads of a bucket whose keys begin with prefix, sorted
 // by key and id. The page begins after all uploads to the object key afterKey. If afterID is set,
-// it begins after the upload with that key and id instead. The uploads have no headers and tags.
+// it begins after the upload with that key and id instead. It ends early if the uploads have large headers.
 //
 //nolint:revive // the arguments are those of one request; a struct of them would have no other use
 func (s *Service) Uploads(
 	ctx context.Context, c accounts.Caller, bucket, prefix, afterKey, afterID string, limit int,
 ) ([]meta.Upload, bool, error) {
-	const op = "objects.Uploads"
-	if err := s.authorizeRead(ctx, op, c, meta.ActionList, bucket, prefix); err != nil {
+	return s.ListUploads(ctx, c, meta.UploadList{Bucket: bucket, Prefix: prefix, AfterKey: afterKey, AfterID: afterID, Limit: limit})
+}
+
+// ListUploads is like [Service.Uploads], with a choice of detail. It ignores l.Budget.
+func (s *Service) ListUploads(ctx context.Context, c accounts.Caller, l meta.UploadList) ([]meta.Upload, bool, error) {
+	const op = "objects.ListUploads"
+	if err := s.authorizeRead(ctx, op, c, meta.ActionList, l.Bucket, l.Prefix); err != nil {
 		return nil, false, err
 	}
 	var more bool
-	access := listAccess{meta.ActionListUploads, bucket, prefix}
+	access := listAccess{meta.ActionListUploads, l.Bucket, l.Prefix}
 	uploads, err := readListing(ctx, s, op, c, access, func(budget meta.Budget) (uploads []meta.Upload, b meta.Bucket, err error) {
-		b, uploads, more, err = s.state.Applied.Uploads(meta.UploadList{
-			Bucket: bucket, Prefix: prefix, AfterKey: afterKey, AfterID: afterID, Limit: min(limit, listMax), Detail: meta.DetailBrief, Budget: budget,
-		})
+		l.Limit, l.Budget = min(l.Limit, listMax), budget
+		b, uploads, more, err = s.state.Applied.Uploads(l)
 		return uploads, b, err
 	})
 	return uploads, more && err == nil, err
