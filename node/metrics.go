@@ -116,6 +116,7 @@ func (n *Node) registerRaftMetrics(gauge gaugeFunc) {
 func (n *Node) registerStoreMetrics(gauge gaugeFunc) {
 	gauge("store_blobs", "Blobs that this node holds.", func() float64 { return float64(n.store.Stats().Blobs) })
 	gauge("store_bytes", "Bytes of blobs that this node holds.", func() float64 { return float64(n.store.Stats().Bytes) })
+	gauge("store_garbage_bytes", "Estimated disk space that erased small blobs occupy until they are compacted.", func() float64 { return float64(n.store.GarbageBytes()) })
 	gauge("store_large_blobs", "Large blobs in the data directory. On a node with drives, they are still to be moved.", func() float64 { return float64(n.store.IndexStatus().LargeBlobs) })
 	gauge("store_free_bytes", "Free bytes on the volume of the data directory's blob store. Drives have their own metrics.", func() float64 {
 		free, _, err := n.store.FreeBytes()

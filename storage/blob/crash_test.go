@@ -236,9 +236,8 @@ func (c *crasher) run() {
 	c.put(s, large[0], 4)
 	c.put(s, large[0], 5)
 	c.erase(s, tiny[0])
-	s.garbage.Add(garbageMin)
-	if did, err := s.Reclaim(context.Background()); !did || err != nil {
-		c.t.Fatal(did, err)
+	if err := s.compactSmallBlobs(context.Background()); err != nil {
+		c.t.Fatal(err)
 	}
 	c.put(s, tiny[1], 1)
 	if err := s.db.Compact(context.Background(), []byte{0}, []byte{0xff, 0xff}, false); err != nil {

@@ -49,11 +49,11 @@ func (s *Store) EraseIf(ctx context.Context, cid storage.CID, may func(held stor
 	if err != nil {
 		return false, storage.E("blob.EraseIf", storage.KindInternal, err)
 	}
-	if small {
-		s.garbage.Add(cid.Size())
-	}
 	s.damage.dropCachedErrors(cid)
 	s.counts.add(cid, held.place, -1)
+	if small {
+		s.garbage.erased.Store(true)
+	}
 	d := s.drives.activeDrive(held.place)
 	return d == nil || s.mayDeleteFilesOn(d), nil
 }
@@ -123,31 +123,4 @@ func (s *Store) removeTable(ctx context.Context, cid storage.CID) error {
 		err = s.db.DeleteRange(start, end, s.sync)
 	}
 	return err
-}
-
-// Thresholds for the compaction that frees the space of erased small blobs. It runs only once the erased
-// bytes reach both thresholds, which bounds write amplification.
-const (
-	garbageShare = 4 // 1/4 of the small blobs' bytes
-	garbageMin   = 64 << 20
-)
-
-// Reclaim frees the disk space of erased small blobs if there is enough to free. The bool reports
-// whether there was enough. Erasing only marks rows as deleted. Without Reclaim, Pebble frees the
-// space only after about as much new content was written. Reclaim takes long, but does not block
-// other calls.
-func (s *Store) Reclaim(ctx context.Context) (bool, error) {
-	garbage := s.garbage.Load()
-	if small, _ := s.counts.copyOfCounters(); garbage < max(garbageMin, small.bytes/garbageShare) {
-		return false, nil
-	}
-	err := s.db.Flush()
-	if err == nil {
-		err = s.db.Compact(ctx, []byte{classSmall}, []byte{classSmall + 1}, true)
-	}
-	if err != nil {
-		return true, storage.E("blob.Reclaim", storage.KindInternal, err)
-	}
-	s.garbage.Add(-garbage)
-	return true, nil
 }

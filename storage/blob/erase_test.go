@@ -70,7 +70,7 @@ func TestReclaim(t *testing.T) {
 	s := openTest(t, o)
 	tables := func() int64 { return s.db.Metrics().Total().TablesSize }
 	var small, large []storage.CID
-	for i := range uint64(100) {
+	for i := range uint64(200) {
 		small = append(small, put(t, s, content(i, 100_000), Mark{}))
 	}
 	for i := range uint64(10) {
@@ -99,7 +99,6 @@ func TestReclaim(t *testing.T) {
 		t.Errorf("nothing to reclaim: %t, %v", did, err)
 	}
 	erase(small)
-	s.garbage.Add(garbageMin)
 	if did, err := s.Reclaim(t.Context()); !did || err != nil {
 		t.Errorf("reclaimed: %t, %v", did, err)
 	}

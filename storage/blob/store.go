@@ -118,7 +118,7 @@ type Store struct {
 	ingests ingests // groups the ingests of large blobs' tables
 	space   spaceWatch
 	counts  counts
-	garbage atomic.Int64      // bytes of erased small blobs that still occupy disk space
+	garbage garbage
 	rows    *rowfilter.Filter // which headers and marks the database may have; see blobRowHash
 	large   atomic.Int64      // readers that hold one of readBuffers; at most readBuffersMax
 	index   indexState

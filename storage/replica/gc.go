@@ -25,6 +25,10 @@ const (
 	asksPerSecond   = 500             // requests to owners about copies that have moved
 	askTimeout      = 5 * time.Second
 	erasuresAll     = 1 << 20 // units of collector.running
+
+	reclaimEvery       = 5 * time.Second
+	reclaimRetry       = time.Minute
+	reclaimPauseFactor = 20 // measuring the garbage of a large store takes about 1/20 of the time
 )
 
 // Erased counts the copies that a node has erased for one reason since it started.
@@ -99,6 +103,7 @@ func (r *Replicator) RunGarbageCollection(ctx context.Context) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	wg.Go(func() { r.collector.condemned.run(ctx, r.eraseCondemnedBlobs) })
+	wg.Go(func() { r.reclaimSpace(ctx) })
 	timer := time.NewTimer(min(collectFirst, every))
 	defer timer.Stop()
 	for {
@@ -118,10 +123,6 @@ func (r *Replicator) RunGarbageCollection(ctx context.Context) {
 // eraseCondemnedBlobs handles a batch of CIDs that a Condemn command has marked for erasure. It erases
 // this node's copies, unless the metadata shows that they are still needed.
 func (r *Replicator) eraseCondemnedBlobs(ctx context.Context, batch []queued) {
-	if len(batch) == 0 {
-		r.reclaimSpace(ctx)
-		return
-	}
 	var g errgroup.Group
 	g.SetLimit(erasersMax)
 	for _, c := range batch {
@@ -133,11 +134,28 @@ func (r *Replicator) eraseCondemnedBlobs(ctx context.Context, batch []queued) {
 	}
 }
 
+// reclaimSpace frees the space of erased small blobs until ctx ends. It polls, because the volume can fill up without
+// any erasure, and it runs beside the erasures, so that a long compaction does not delay them.
 func (r *Replicator) reclaimSpace(ctx context.Context) {
-	if did, err := r.o.Owner.store.Reclaim(ctx); err != nil && ctx.Err() == nil {
-		r.o.Logger.Warn("disk space of erased blobs not freed yet", "err", err)
-	} else if did {
-		r.o.Logger.Info("disk space of erased blobs freed")
+	for pause := reclaimEvery; ; {
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(pause):
+		}
+		began := time.Now()
+		did, err := r.o.Owner.store.Reclaim(ctx)
+		switch took := time.Since(began); {
+		case ctx.Err() != nil:
+		case err != nil:
+			r.o.Logger.Warn("disk space of erased blobs not freed yet", "err", err)
+			pause = max(reclaimRetry, took)
+		case did:
+			r.o.Logger.Info("disk space of erased blobs freed")
+			pause = max(reclaimEvery, took)
+		default:
+			pause = max(reclaimEvery, min(reclaimPauseFactor*took, reclaimRetry))
+		}
 	}
 }
 
@@ -161,7 +179,6 @@ func (r *Replicator) CollectGarbage(ctx context.Context) error {
 		}
 		after = &page[len(page)-1].CID
 	}
-	r.reclaimSpace(ctx)
 	return errors.Join(append(errs, ctx.Err())...)
 }
 
