@@ -121,6 +121,12 @@ func (e *Error) Error() string {
 // Unwrap returns the cause.
 func (e *Error) Unwrap() error { return e.Err }
 
+// IsQuotaFull reports whether err is due to a full quota, so that a retry would fail again.
+func IsQuotaFull(err error) bool {
+	e, ok := errors.AsType[*Error](err)
+	return ok && e.Kind == KindFull && e.Details["reason"] != nil && e.RetryAfter == 0
+}
+
 // KindOf returns the Kind of the outermost *Error in the chain of err. It returns KindInternal if
 // the chain has no *Error.
 func KindOf(err error) Kind {

@@ -1963,7 +1963,7 @@ components:
         application/json:
           schema: {$ref: '#/components/schemas/ErrorUnavailable'}
     NoRoom:
-      description: No room for the bytes; nothing was charged or kept
+      description: No room for the bytes; nothing was charged or kept. Without Retry-After, the quota is full and a retry fails again
       headers:
         Retry-After: {$ref: '#/components/headers/Retry-After'}
         X-Outcome: {description: Whether the request had an effect, schema: {type: string, enum: [none, unknown]}}

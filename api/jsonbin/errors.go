@@ -65,6 +65,8 @@ func (d *Dialect) errorResponse(err error) (status int, message string) {
 		return http.StatusNotFound, noRoute
 	case !ok:
 		return http.StatusInternalServerError, internal
+	case storage.IsQuotaFull(e):
+		return http.StatusForbidden, e.Text
 	}
 	switch status = web.StatusForKind(e.Kind); status {
 	case http.StatusInternalServerError:

@@ -112,6 +112,8 @@ func errorResponse(err error) (status int, message string) {
 	switch {
 	case !ok || status == http.StatusInternalServerError:
 		return http.StatusInternalServerError, "Internal Server Error"
+	case storage.IsQuotaFull(e):
+		status = http.StatusForbidden
 	case e.Kind == storage.KindFull, e.Kind == storage.KindConflict && e.Text == "":
 		status = http.StatusServiceUnavailable // a retry may succeed
 	}

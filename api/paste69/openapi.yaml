@@ -1617,7 +1617,7 @@ components:
         application/json: {schema: {$ref: '#/components/schemas/Error'}}
         text/html: {schema: {type: string}}
     Forbidden:
-      description: "Somebody else's, or switched off"
+      description: "Owned by another account, disabled, or the quota is full"
       content:
         application/json: {schema: {$ref: '#/components/schemas/Error'}}
         text/html: {schema: {type: string}}

@@ -111,6 +111,9 @@ func errorResponse(err error) (status int, message string) {
 	if !ok {
 		return http.StatusInternalServerError, internalError
 	}
+	if storage.IsQuotaFull(e) {
+		return http.StatusForbidden, e.Text
+	}
 	if e.Code == codeContentBlocked {
 		return http.StatusBadRequest, "Invalid content"
 	}

@@ -330,7 +330,7 @@ components:
       content:
         application/json: {schema: {$ref: '#/components/schemas/Error'}}
     Forbidden:
-      description: "The token may not, or the paste has a password"
+      description: "The token lacks the permission, the paste has a password, or the quota is full"
       content:
         application/json: {schema: {$ref: '#/components/schemas/ErrorForbidden'}}
     NotFound:

@@ -158,6 +158,9 @@ func errorResponseFor(err error) errorResponse {
 	}
 	if _, quota := e.Details["reason"]; quota && e.Kind == storage.KindFull {
 		r = quotaResponse
+		if !storage.IsQuotaFull(e) { // only uploads in progress take up the room
+			r = errorResponsesByKind[storage.KindRateLimited]
+		}
 	}
 	if code, ok := e.Details[detailCode].(string); ok && e.Code == codeNotConfigured {
 		r.code = code

@@ -86,7 +86,7 @@ func setOutcomeHeader(h http.Header, status int, err error) {
 // Values of the Retry-After header, in seconds.
 const (
 	retryAfterMin  = 1   // the smallest value, which errors that state no time use as well
-	retryAfterFull = 120 // default for a full disk or quota, which does not clear by itself
+	retryAfterFull = 120 // default for a full disk, which does not clear by itself
 )
 
 // RetryAfterSeconds returns how many whole seconds a client should wait before it retries.
@@ -101,8 +101,11 @@ func RetryAfterSeconds(err error) int64 {
 	return max(retryAfterMin, int64(math.Ceil(e.RetryAfter.Seconds())))
 }
 
-// SetRetryAfter sets the Retry-After header for an error.
+// SetRetryAfter sets the Retry-After header for an error, unless that is a full quota.
 func SetRetryAfter(h http.Header, err error) {
+	if storage.IsQuotaFull(err) {
+		return
+	}
 	h.Set("Retry-After", strconv.FormatInt(RetryAfterSeconds(err), 10))
 }
 

@@ -2,8 +2,6 @@ package content
 
 import (
 	"context"
-	"errors"
-	"maps"
 	"sync"
 
 	"ringbin/node/fairshare"
@@ -88,32 +86,7 @@ func (s *Service) checkQuota(ctx context.Context, c meta.Claim) error {
 	if err := s.state.CatchUp(ctx); err != nil {
 		return err
 	}
-	return ExplainQuotaError(s.state.Applied.CheckQuota(c))
-}
-
-// quotaTexts explain to clients why the quota has no room, by the reason in the error.
-var quotaTexts = map[string]string{
-	"quota":                 "The quota is used up: delete something, or ask the operator for more",
-	"quota_references":      "There are as many items as the quota allows: delete some, or ask the operator for more",
-	"quota_deleted":         "What was deleted lately still takes up the quota: try again in some hours",
-	"quota_answers":         "Too many results are stored for retries (7 days for an Idempotency-Key, 10 minutes for a conditional S3 write): wait, or send the request without the key or condition",
-	"free_quota":            "The quota for free content is used up: delete something, or ask the operator for more",
-	"free_quota_references": "There are as many free items as the quota allows: delete some, or ask the operator for more",
-	"free_quota_deleted":    "What was deleted lately still takes up the quota for free content: try again in some hours",
-	"free_quota_answers":    "Too many results are stored for retries (7 days for an Idempotency-Key, 10 minutes for a conditional S3 write): wait, or send the request without the key or condition",
-}
-
-// ExplainQuotaError adds a message for the client to an out-of-quota error. The state machine's errors
-// have no message, because they are part of the replicated state.
-func ExplainQuotaError(err error) error {
-	e, ok := errors.AsType[*storage.Error](err)
-	if !ok || e.Kind != storage.KindFull || e.Text != "" {
-		return err
-	}
-	reason, _ := e.Details["reason"].(string)
-	explained := *e
-	explained.Text, explained.Details = quotaTexts[reason], maps.Clone(e.Details)
-	return &explained
+	return s.predictQuotaError(c)
 }
 
 // pendingBytes counts, for each account, the bytes of the uploads in progress on this node. Quota
@@ -178,7 +151,7 @@ func (s *Service) checkAffordable(ctx context.Context, o order) error {
 	if err != nil {
 		return err
 	}
-	return ExplainQuotaError(refusal)
+	return refusal
 }
 
 // predictBalanceOrQuotaError predicts from this node's metadata whether the state machine would refuse an upload for
@@ -196,7 +169,7 @@ func (s *Service) predictBalanceOrQuotaError(o order) (refusal, err error) {
 				"required_cents": cost, "balance_cents": account.BalanceCents, "shortfall_cents": cost - account.BalanceCents,
 			},
 		}
-	} else if refusal = s.state.Applied.CheckQuota(meta.Claim{Account: account.ID, Size: o.size, Free: cost == 0, Pending: o.pending}); refusal == nil {
+	} else if refusal = s.predictQuotaError(meta.Claim{Account: account.ID, Size: o.size, Free: cost == 0, Pending: o.pending}); refusal == nil {
 		return nil, nil
 	}
 	if has, err := o.held(account); err != nil || has {

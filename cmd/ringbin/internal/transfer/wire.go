@@ -110,7 +110,7 @@ func translateErrorResponse(resp *http.Response) {
 	case resp.StatusCode != http.StatusForbidden:
 	case strings.HasPrefix(other.Message, "Requests exhausted"):
 		resp.StatusCode = http.StatusPaymentRequired
-	case other.Code == "AccessDenied" && strings.Contains(other.Message, "quota"):
+	case (other.Code == "AccessDenied" || other.Code == "") && strings.Contains(other.Message, "quota"):
 		resp.StatusCode = http.StatusInsufficientStorage
 	}
 	if other.Message != "" {
