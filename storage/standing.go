@@ -53,7 +53,8 @@ func (f Fate) String() string {
 //     the copy. An earlier commit would be visible in s. A later commit refuses receipts below the index
 //     of that command. It finds the index in the content's record. If the record was dropped, it uses a
 //     cluster-wide minimum index, which was raised to at least that index at the time. The node can't issue
-//     a new receipt either: that needs the CID's lock, and by then the copy is gone.
+//     a new receipt either: that needs the CID's lock, and by then the copy is gone. None of this depends
+//     on time, so it also holds for content that is condemned before its grace period is over.
 //   - FateOrphan: the content has no reference, and the copy is at least Unclaimed old. A later commit
 //     happens at s.Now or after, and accepts only receipts younger than three quarters of Unclaimed. If the
 //     grace period is raised in between, commits accept only receipts issued since that change.

@@ -65,6 +65,7 @@ const (
 type deletedBy struct {
 	Account string     `cbor:"1,keyasint,omitempty"`
 	Class   usageClass `cbor:"2,keyasint,omitempty"`
+	Index   uint64     `cbor:"3,keyasint,omitempty"` // log index of the deletion; 0 below Level5
 }
 
 // storedBytes returns how many bytes the content takes on the disk of each node that stores it.
@@ -172,9 +173,26 @@ func (t *tx) requireWithinQuota(a Account, cid storage.CID, free bool, old *refI
 // requireWithinQuotas refuses the command if the given additional bytes and references would exceed a
 // quota of the account.
 func (t *tx) requireWithinQuotas(a Account, size, references int64, free bool) {
-	if refused := t.cache.settings.quotaExceededError(t.level(), a, size, references, free); refused != nil {
+	if refused := t.cache.settings.quotaExceededError(t.level(), a.lastingUsage(t.level()), size, references, free); refused != nil {
 		table.AbortOnError(refused)
 	}
+	if t.level() < Level5 {
+		return
+	}
+	// Deleted content is checked last, so that none is erased early for a write that would not fit anyway.
+	if refused := t.cache.settings.quotaExceededError(t.level(), a, size, references, free); refused != nil {
+		refused.Details[DetailExcessAccount] = a.ID
+		table.AbortOnError(refused)
+	}
+}
+
+// lastingUsage returns the account with only the usage that can make a client's write fail. From Level5 on, that
+// excludes deleted content, which a [CondemnEarly] command can release.
+func (a Account) lastingUsage(level Level) Account {
+	if level < Level5 {
+		return a
+	}
+	return a.withoutDeleted()
 }
 
 // checkIdempotencyQuota refuses a request with an Idempotency-Key if its account has too many stored responses. A
@@ -350,7 +368,7 @@ func (f *FSM) CheckQuota(c Claim) error {
 	if size <= storage.InlineMax {
 		size = 0
 	}
-	if refusal := s.settings.quotaExceededError(s.level, a, size, 1, c.Free); refusal != nil {
+	if refusal := s.settings.quotaExceededError(s.level, a.lastingUsage(s.level), size, 1, c.Free); refusal != nil {
 		return refusal
 	}
 	return nil

@@ -17,6 +17,8 @@ import (
 //   3. After two more grace periods, a DropCondemned command removes the record. The Condemn's log index is kept
 //      in singleFloor, one maximum for all removed records.
 //
+// A [CondemnEarly] command shortens both waits for an account that has too much deleted content.
+//
 // A new reference cancels the deletion at any step. It is accepted only with copies that nodes have confirmed after the
 // last Condemn. The record of content that was taken down is never removed.
 
@@ -58,6 +60,7 @@ func (t *tx) oldestValidReceiptTime() int64 {
 func (t *tx) putBlob(cid storage.CID, b blobRecord) {
 	old, _ := readBlobRecord(t, cid)
 	t.updateErasureQueues(cid, old, b)
+	t.updateDeletedIndex(cid, old.Deleted, b.Deleted)
 	table.Put(t, key(tableBlobs).cid(cid), b)
 }
 
@@ -130,18 +133,23 @@ func (t *tx) condemn(_ Header, c Condemn) CondemnResult {
 			res.More = true
 			continue
 		}
-		t.releaseDeletedQuota(cid, &b, nil)
-		b.Unreferenced, b.Condemned = 0, t.index
-		if !b.Blocked {
-			b.CondemnedAt = t.now.Running
-		}
-		t.putBlob(cid, b)
+		t.markCondemned(cid, b, t.now.Running)
 		res.Condemned++
-		if !cid.Inline() {
-			t.condemned = append(t.condemned, cid)
-		}
 	}
 	return res
+}
+
+// markCondemned allows all nodes to erase content that has no references. The retention of its record starts at `at`.
+func (t *tx) markCondemned(cid storage.CID, b blobRecord, at int64) {
+	t.releaseDeletedQuota(cid, &b, nil)
+	b.Unreferenced, b.Condemned = 0, t.index
+	if !b.Blocked {
+		b.CondemnedAt = at
+	}
+	t.putBlob(cid, b)
+	if !cid.Inline() {
+		t.condemned = append(t.condemned, cid)
+	}
 }
 
 // dropReferences removes up to `limit` references to a CID, and updates the pastes, bins and notes

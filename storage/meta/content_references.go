@@ -303,6 +303,9 @@ func (t *tx) unchargeReference(id refID, r refRecord, last bool) deletedBy {
 	usage.addReferences(id.cid, -1)
 	if last && r.Class != classNone {
 		by = deletedBy{Account: account, Class: r.Class}
+		if t.level() >= Level5 {
+			by.Index = t.index
+		}
 		usage.countDeleted(id.cid, 1)
 	}
 	t.putQuotaAccount(a)

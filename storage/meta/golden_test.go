@@ -124,6 +124,7 @@ func goldenCommands() []Command {
 		ReplaceNode{Old: "n1", New: "n4", Cancel: true},
 		Condemn{CIDs: []storage.CID{sized(5, 'x'), cid}},
 		DropCondemned{Limit: 500},
+		CondemnEarly{Account: "acc_1", CIDs: []storage.CID{sized(1000, 1)}},
 		NewEpoch{Node: testNode("n1", 3), Ring: ring, Reason: "two of three were lost", Others: []storage.NodeID{"n2", "n3"}},
 		FenceEpoch{Floor: testStart * 1000, PauseEvents: true},
 		ResumeEvents{},

@@ -61,7 +61,7 @@ const (
 	// host, wildcards in policies, permissions by effect, caps on an account's records, and event queues per bucket.
 	Level4 Level = 4
 
-	// Level5 adds the outages of drives to the event log. It also keeps out version 1.1.0, which would
+	// Level5 adds the outages of drives to the event log, and [CondemnEarly]. It also keeps out version 1.1.0, which would
 	// erase blobs on protected drives.
 	Level5 Level = 5
 

@@ -438,7 +438,7 @@ func (t *tx) checkDeletion(h Header, b Bucket, d ObjectDeletion, o *Object, bypa
 	}
 	t.checkMayOverwrite(h, b, d.Key, true)
 	if o == nil { // such a delete marker hides nothing and stays for ever
-		t.requireWithinQuotas(t.mustGetOwner(b.Account), 0, quotaCostOfText(len(d.Key)), true)
+		t.requireWithinQuotas(t.mustGetOwner(b.Account).lastingUsage(t.level()), 0, quotaCostOfText(len(d.Key)), true)
 	}
 }
 

@@ -20,6 +20,9 @@ var (
 		"upload", "delete 0", "tick", "tick", "put 0 on a", "put 0 on b", "condemn 0", "erase 0 on a", "tick", "tick", "tick",
 	} // content 0 was condemned between receipts and commit; its record may be dropped a second later
 	startOrphan = []string{"put 0 on a", "put 0 on b", "tick"} // receipts of the greatest age that counts
+
+	startDeleted = []string{"upload", "delete 0"}                                                // the grace of content 0 has just begun
+	startEarly   = []string{"upload", "delete 0", "put 0 on a", "put 0 on b", "condemn 0 early"} // condemned while its receipts are fresh
 )
 
 // TestNothingReferencedIsErased checks I1, I12 and I13: after any few steps of
@@ -35,6 +38,7 @@ func TestNothingReferencedIsErased(t *testing.T) {
 		deep  int
 		bug   mutant
 		grace bool
+		early bool
 	}{
 		{name: "fresh", start: startFresh},
 		{name: "live", start: startLive},
@@ -45,6 +49,8 @@ func TestNothingReferencedIsErased(t *testing.T) {
 		{name: "a ring on its way", start: startRinging},
 		{name: "forgotten", start: startForgotten},
 		{name: "orphan", start: startOrphan, grace: true},
+		{name: "deleted above the quota", start: startDeleted, early: true},
+		{name: "condemned early", start: startEarly, early: true, grace: true},
 		// Generations alone are enough, too: here neither receipts nor copies have an
 		// age.
 		{name: "by generations alone", start: startForgotten, bug: mutant{noAge: true, noOrphans: true}},
@@ -52,7 +58,7 @@ func TestNothingReferencedIsErased(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
 			s := newSearch(t, c.bug)
-			s.grace = c.grace
+			s.grace, s.early = c.grace, c.early
 			steps := depth
 			if testenv.IsLong() {
 				steps += c.deep
@@ -77,12 +83,15 @@ func TestSearchCatchesMutants(t *testing.T) {
 		steps int
 		bug   mutant
 		grace bool
+		early bool
 	}{
 		{name: "erased without the lock", start: startCondemned, steps: 5, bug: mutant{noLock: true}},
 		{name: "erased while a ring makes it an owner again", start: startBack, steps: 7, bug: mutant{noLock: true}},
 		{name: "erased by what was known before a crash", start: startBack, steps: 7, bug: mutant{noCatchUp: true}},
 		{name: "erased whatever its generation", start: startCondemned, steps: 4, bug: mutant{genIgnored: true}},
 		{name: "committed without a look at the Condemn", start: startDying, steps: 7, bug: mutant{noCondemn: true}},
+		{name: "committed without a look at the early Condemn", start: startDeleted, steps: 6, bug: mutant{noCondemn: true}, early: true},
+		{name: "early records dropped, the floor not raised", start: startEarly, steps: 5, bug: mutant{noAge: true, noOrphans: true, noFloor: true}, early: true},
 		{name: "committed with old receipts", start: startOrphan, steps: 5, bug: mutant{noAge: true}},
 		{name: "condemned records dropped, the floor not raised", start: startForgotten, steps: 3, bug: mutant{noAge: true, noOrphans: true, noFloor: true}},
 		{name: "receipts of before a longer grace", start: startOrphan, steps: 5, bug: mutant{noChange: true}, grace: true},
@@ -90,7 +99,7 @@ func TestSearchCatchesMutants(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
 			s := newSearch(t, c.bug)
-			s.grace = c.grace
+			s.grace, s.early = c.grace, c.early
 			bad, worlds := s.run(s.start(c.start...), c.steps)
 			if bad == nil {
 				t.Fatalf("not found in %d worlds", worlds)

@@ -86,6 +86,7 @@ type search struct {
 	cids   [searchCIDs]storage.CID
 	rings  [2][]storage.NodeID
 	grace  bool // also try to raise the grace
+	early  bool // also try CondemnEarly, at Level5
 }
 
 func newSearch(t *testing.T, bug mutant) *search {
@@ -123,6 +124,12 @@ func (s *search) blank() *searchState {
 	st = s.must(st, "ring", func(t *tx) {
 		t.setRing(Header{}, SetRing{Ring: testRing(1, 2, s.rings[0]...)})
 	})
+	if s.early {
+		st = s.must(st, "level", func(t *tx) {
+			t.newest = Level5
+			t.raiseLevel(Header{}, RaiseLevel{Level: Level5, Members: searchIDs[:]})
+		})
+	}
 	return s.must(st, "grace", s.setGrace(searchGrace))
 }
 
@@ -338,6 +345,10 @@ func (s *search) step(w searchWorld, each func(what string, next searchWorld)) {
 			})
 			try(fmt.Sprintf("condemn %d", c), next, ok)
 		}
+		if s.early { // in any state, because the proposer's selection may be outdated
+			next, ok = s.propose(w, fmt.Sprintf("condemn %d early", c), 0, s.condemnEarly(c))
+			try(fmt.Sprintf("condemn %d early", c), next, ok)
+		}
 		for n := range searchNodes {
 			try(fmt.Sprintf("put %d on %s", c, searchIDs[n]), s.put(w, n, c), true)
 			if !w.nodes[n].copies[c].held {
@@ -356,6 +367,18 @@ func (s *search) step(w searchWorld, each func(what string, next searchWorld)) {
 		}
 	}
 	s.stepCluster(w, try)
+}
+
+// condemnEarly applies the command under a quota that any deleted content exceeds, but that refuses no upload.
+func (s *search) condemnEarly(c int) func(*tx) {
+	return func(t *tx) {
+		usual, tight := t.cache, *t.cache
+		tight.settings.AnonymousQuotaBytes = 1
+		t.cache = &tight
+		res := t.condemnEarly(Header{}, CondemnEarly{CIDs: s.cids[c : c+1]})
+		t.cache = usual
+		refuseIf(res.Condemned == 0, storage.KindConflict, "none")
+	}
 }
 
 // stepCluster tries the steps that are not about one CID.

@@ -223,7 +223,7 @@ var refIndexNames = map[byte]string{
 }
 
 func (c *check) checkBlobs() {
-	var unreferenced, condemned int64
+	var unreferenced, condemned, deleted int64
 	forEachRecord(c, tableBlobs, func(k []byte, b blobRecord) {
 		cid, err := storage.CIDFromBinary(k[1:])
 		if err != nil {
@@ -247,6 +247,10 @@ func (c *check) checkBlobs() {
 			c.reportProblem("%s counts as deleted by account %q, and does not wait for its Condemn", cid, b.Deleted.Account)
 			return
 		}
+		if b.Deleted.Index != 0 {
+			deleted++
+			c.expectRow(b.Deleted.indexKey(cid), nil, "row of deleted blobs by account for %s", cid)
+		}
 		for _, q := range []struct {
 			table byte
 			since int64
@@ -265,6 +269,7 @@ func (c *check) checkBlobs() {
 	}
 	c.expectRowCount(tableUnreferenced, unreferenced, "the queue of unreferenced blobs")
 	c.expectRowCount(tableCondemned, condemned, "the queue of condemned blobs")
+	c.expectRowCount(tableDeletedOf, deleted, "the index of deleted blobs by account")
 }
 
 // checkLedger checks the ledger's indexes, and runs the steps of [FSM.Audit]: balances and counters must

@@ -41,6 +41,7 @@ const (
 	tableReplacing    byte = 0x22 // id of a dead member -> id of its replacement
 	tableUnreferenced byte = 0x24 // time of deletion, cid: deleted content that nodes must not erase yet
 	tableCondemned    byte = 0x25 // time of its Condemn, cid: content that nodes may erase; its record is dropped later
+	tableDeletedOf    byte = 0x26 // account, log index of the deletion, cid: deleted content that is charged to the account
 
 	tablePastes    byte = 0x30 // id -> Paste
 	tablePastesOf  byte = 0x31 // account, newest first, id

@@ -195,6 +195,9 @@ func (d *DB) Snapshot() (*Snapshot, error) {
 // Index returns the index of the last entry in the state; 0 if nothing was applied.
 func (s *Snapshot) Index() uint64 { return s.index }
 
+// View is like [DB.View] for the snapshot's state.
+func (s *Snapshot) View(read func(Reader)) error { return Try(func() { read(NewReader(s.pebble)) }) }
+
 // Close releases the state.
 func (s *Snapshot) Close() {
 	_ = s.pebble.Close() // it was only read
