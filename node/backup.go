@@ -18,6 +18,7 @@ import (
 type Snapshot struct {
 	Cluster string
 	stream  *meta.Stream
+	release func()
 	sent    func() // is called when the whole snapshot was streamed
 }
 
@@ -35,7 +36,7 @@ func (s *Snapshot) Write(w io.Writer) error {
 }
 
 // Close releases the database snapshot from which Write reads.
-func (s *Snapshot) Close() { s.stream.Close() }
+func (s *Snapshot) Close() { s.release() }
 
 // Snapshot returns the metadata. It includes every write that was acknowledged before
 // the call.
@@ -50,7 +51,10 @@ func (s *Service) Snapshot(ctx context.Context, c accounts.Caller) (*Snapshot, e
 	if err != nil {
 		return nil, err
 	}
-	return &Snapshot{Cluster: s.n.clusterID(), stream: stream, sent: func() { s.n.reporter.backupRead.Store(s.n.clock.wallMillis()) }}, nil
+	return &Snapshot{Cluster: s.n.clusterID(), stream: stream, release: s.snapshots.keep(stream), sent: func() {
+		s.snapshots.recordRead()
+		s.n.reporter.backupRead.Store(s.n.clock.wallMillis())
+	}}, nil
 }
 
 // StoredBlob returns stored content for a backup, including content that was taken
@@ -63,6 +67,7 @@ func (s *Service) StoredBlob(ctx context.Context, c accounts.Caller, cid storage
 	if err := accounts.RequireBackupAccess(op, c); err != nil {
 		return nil, err
 	}
+	s.snapshots.recordRead()
 	stored := s.Content.Open(ctx, cid, "")
 	unreadable := stored.Prepare()
 	if unreadable == nil {

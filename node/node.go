@@ -34,6 +34,7 @@ import (
 	"ringbin/node/internal/periodic"
 	"ringbin/node/internal/propose"
 	"ringbin/node/internal/webhook"
+	"ringbin/node/service/content"
 	"ringbin/node/service/counters"
 	"ringbin/node/service/spool"
 	"ringbin/node/service/state"
@@ -307,6 +308,7 @@ func (n *Node) buildConsensus() {
 		Applied: n.fsm, Log: n.withdrawals, CatchUp: n.reads.catchUp, Within: n.reads.waitFreshWithin, AwaitWithdrawals: n.withdrawals.await,
 		Leaderless: n.reads.isLeaderless, Now: n.clock.nowForExpiry, Running: n.clock.monotonicMillis,
 	})
+	n.state.Log = &content.QuotaLog{Log: n.state.Log, Applied: n.fsm, Uses: n.clusterBlobUses}
 	n.follower = newFollower(n.localView, n.reads, n.state)
 	n.keys = newKeyring(n.localView, n.trust, n.state)
 }
@@ -446,6 +448,7 @@ func (n *Node) startBackgroundLoops() {
 	})
 	n.wg.Go(func() { n.service.Requests.Run(n.ctx) })
 	n.wg.Go(func() { periodic.Repeat(n.ctx, healthCheckEvery, n.fsm.Watch, n.monitor.checkHealth) })
+	n.wg.Go(func() { n.service.snapshots.run(n.ctx) })
 	n.wg.Go(func() { n.ballast.Run(n.ctx, n.store) })
 }
 

@@ -37,6 +37,8 @@ type Service struct {
 	state  *state.State
 	logger *slog.Logger
 
+	snapshots *backupSnapshots
+
 	Accounts *accounts.Service
 	Limits   *limits.Service
 	Counts   *counters.Counts
@@ -53,6 +55,7 @@ type Service struct {
 func newService(n *Node, geoIP *counters.Countries, bodies *spool.Spool) *Service {
 	st := n.state
 	s := &Service{n: n, state: st, logger: n.logger, Limits: limits.New(st, n.selfID, n.peers), Counts: counters.New(st, geoIP, n.logger)}
+	s.snapshots = &backupSnapshots{}
 	s.Accounts = accounts.New(accounts.Options{
 		State: st, Counts: s.Counts, Trust: n.trust, Sealers: n.keys.sealer, AdmitEmail: s.Limits.AdmitEmail,
 		SMTP: n.cfg.SMTP, Dial: n.cfg.Network.DialContext, MaxStale: n.cfg.MaxStale, PasteBaseURL: cmp.Or(n.cfg.PasteBaseURL, n.addresses.ownURL()), Logger: n.logger,

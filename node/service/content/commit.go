@@ -107,6 +107,7 @@ func (s *Service) storeWithinQuota(
 func proposeForStoredContent[T any](
 	ctx context.Context, s *Service, c accounts.Caller, content *storedContent, idem *meta.Idempotency, with func([]storage.Receipt) meta.Command,
 ) (T, bool, error) {
+	defer s.inUse.add(content.CID)() // if it was deleted before, making room for it must not erase it
 	for try := 1; ; try++ {
 		r, replayed, err := state.SubmitIdempotent[T](ctx, s.state, c, with(content.receipts), idem)
 		if err == nil || try == commitTries || storage.CodeOf(err) != "not_enough_replicas" {

@@ -37,6 +37,9 @@ type Content struct {
 	offset int64
 	reader storage.PieceReader // of one part; nil before the first Read, and after a Seek to another offset
 	end    int64               // offset at which that part ends
+
+	inUse   *blobsInUse
+	release func() // removes the parts from inUse; nil before the first Read, and after Close
 }
 
 // Content looks up content by its CID. The content must have an unexpired upload, unless it is inline (its bytes
@@ -80,7 +83,7 @@ func (s *Service) Open(ctx context.Context, cid storage.CID, mediaType string) *
 
 // OpenParts is like [Service.Open], but reads several parts one after the other as one content.
 func (s *Service) OpenParts(ctx context.Context, parts []storage.CID, mediaType string) *Content {
-	c := &Content{ContentType: mediaType, ctx: ctx, open: s.openPart, parts: parts}
+	c := &Content{ContentType: mediaType, ctx: ctx, open: s.openPart, parts: parts, inUse: &s.inUse}
 	for _, cid := range parts {
 		c.size += cid.Size()
 	}
@@ -245,7 +248,7 @@ func (c *Content) openPart() error {
 	if c.reader != nil && c.offset < c.end {
 		return nil
 	}
-	if err := c.Close(); err != nil {
+	if err := c.closePart(); err != nil {
 		return err
 	}
 	begin, at := int64(0), 0
@@ -253,8 +256,12 @@ func (c *Content) openPart() error {
 		begin += c.parts[at].Size()
 		at++
 	}
+	if c.release == nil {
+		c.release = c.inUse.add(c.parts...)
+	}
 	r, err := c.open(c.ctx, c.parts[at], c.offset-begin)
 	if err != nil {
+		_ = c.Close() // callers need not close content that they could not open
 		return err
 	}
 	c.reader, c.end = r, begin+c.parts[at].Size()
@@ -283,7 +290,7 @@ func (c *Content) Seek(offset int64, whence int) (int64, error) {
 		return 0, errors.New("content.Seek: seek before the start")
 	}
 	if offset != c.offset {
-		if err := c.Close(); err != nil {
+		if err := c.closePart(); err != nil {
 			return 0, err
 		}
 	}
@@ -293,6 +300,14 @@ func (c *Content) Seek(offset int64, whence int) (int64, error) {
 
 // Close closes the underlying blob reader, if one is open.
 func (c *Content) Close() error {
+	if c.release != nil {
+		c.release()
+		c.release = nil
+	}
+	return c.closePart()
+}
+
+func (c *Content) closePart() error {
 	if c.reader == nil {
 		return nil
 	}

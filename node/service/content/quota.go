@@ -86,6 +86,7 @@ func (s *Service) checkQuota(ctx context.Context, c meta.Claim) error {
 	if err := s.state.CatchUp(ctx); err != nil {
 		return err
 	}
+	sweepDue(ctx, s.state.Log, s.state.Applied)
 	return s.predictQuotaError(c)
 }
 
@@ -147,6 +148,7 @@ func (s *Service) checkAffordable(ctx context.Context, o order) error {
 	if err := s.state.CatchUp(ctx); err != nil {
 		return err
 	}
+	sweepDue(ctx, s.state.Log, s.state.Applied)
 	refusal, err = s.predictBalanceOrQuotaError(o)
 	if err != nil {
 		return err

@@ -28,6 +28,7 @@ type Service struct {
 	limits    *limits.Service
 	replicas  *replica.Replicator
 	confirmAt Confirm
+	inUse     blobsInUse
 	spool     *spool.Spool
 	uploads   *fairshare.Pool // slots for uploads whose bytes are being sent to their owners
 	pending   pendingBytes
