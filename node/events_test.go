@@ -214,25 +214,66 @@ func (h *pickyHook) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 // TestFailingBucketDelaysNoOther checks that a brief failure keeps the order of all events, and that a bucket whose
-// events keep failing is overtaken and catches up later.
+// events keep failing is overtaken if the target allows that, and catches up later.
 func TestFailingBucketDelaysNoOther(t *testing.T) {
 	testenv.Long(t)
 	t.Parallel()
-	r, h := newBinRig(t, 1), &pickyHook{rejects: "/"}
+	h := &pickyHook{rejects: "/"}
+	var first sync.Once
+	setOvertaking, put := startTwoBuckets(t, func(w http.ResponseWriter, r *http.Request) {
+		serve := h.ServeHTTP
+		first.Do(func() { serve = http.NotFound })
+		serve(w, r)
+	})
+	setOvertaking(new(true))
+	for _, step := range []struct{ rejects, puts, want string }{
+		{"/", "one/a two/b one/c", "one/a two/b one/c"},
+		{"one/", "one/d two/e one/f two/g", "two/e two/g"},
+		{"one/", "two/h", "two/h"},
+		{"/", "one/i", "one/d one/f one/i"},
+	} {
+		h.has(func() bool { h.rejects, h.got = step.rejects, nil; return true })()
+		put(step.puts)
+		waitUntil(t, "the events "+step.want, h.has(func() bool { return strings.Join(h.got, " ") == step.want }))
+	}
+}
+
+// TestEventsKeepStrictOrder checks that no event overtakes a failing one, by default and once overtaking is switched off.
+func TestEventsKeepStrictOrder(t *testing.T) {
+	testenv.Long(t)
+	t.Parallel()
+	h := &pickyHook{rejects: "one/"}
+	setOvertaking, put := startTwoBuckets(t, h.ServeHTTP)
+	got := func(want string) func() bool { return h.has(func() bool { return strings.Join(h.got, " ") == want }) }
+	put("one/a two/b")
+	waitUntil(t, "four failed deliveries", h.has(func() bool { return h.refused >= 4 }))
+	if !got("")() {
+		t.Fatal("an event has overtaken the failing one")
+	}
+	setOvertaking(new(true))
+	waitUntil(t, "the event of the other bucket", got("two/b"))
+	setOvertaking(new(false))
+	put("two/c one/d")
+	h.has(func() bool { h.rejects = "/"; return true })()
+	waitUntil(t, "the remaining events in order", got("two/b one/a two/c one/d"))
+}
+
+// startTwoBuckets starts a node whose buckets "one" and "two" send their events to a receiver. The result `put` stores
+// objects, given as a list such as "one/a two/b".
+func startTwoBuckets(t *testing.T, receiver http.HandlerFunc) (setOvertaking func(*bool), put func(names string)) {
+	t.Helper()
+	r, server := newBinRig(t, 1), httptest.NewServer(receiver)
+	t.Cleanup(server.Close)
 	waitUntil(t, "newest cluster level", func() bool {
 		level, knows := r.nodes[0].Levels()
 		return level == knows
 	})
-	var first sync.Once
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		serve := h.ServeHTTP
-		first.Do(func() { serve = http.NotFound })
-		serve(w, r)
-	}))
-	t.Cleanup(server.Close)
-	if err := r.s(0).SetEventTarget(t.Context(), r.op, "thumbs", server.URL, ""); err != nil {
-		t.Fatal(err)
+	setOvertaking = func(on *bool) {
+		if err := r.s(0).SetEventTargetWith(t.Context(), r.op, "thumbs", server.URL, "", node.EventTargetOptions{Overtaking: on}); err != nil {
+			t.Fatal(err)
+		}
 	}
+	setOvertaking(nil)
 	k := newObjectKey(t, r)
 	c := k.caller(t, r.s(0))
 	for _, bucket := range []string{"one", "two"} {
@@ -241,19 +282,12 @@ func TestFailingBucketDelaysNoOther(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	for _, step := range []struct{ rejects, puts, want string }{
-		{"/", "one/a two/b one/c", "one/a two/b one/c"},
-		{"one/", "one/d two/e one/f two/g", "two/e two/g"},
-		{"one/", "two/h", "two/h"},
-		{"/", "one/i", "one/d one/f one/i"},
-	} {
-		h.has(func() bool { h.rejects, h.got = step.rejects, nil; return true })()
-		for name := range strings.FieldsSeq(step.puts) {
+	return setOvertaking, func(names string) {
+		for name := range strings.FieldsSeq(names) {
 			bucket, key, _ := strings.Cut(name, "/")
 			if err := k.put(t, r.s(0), objects.Write{Bucket: bucket, Key: key}, "x"); err != nil {
 				t.Fatal(err)
 			}
 		}
-		waitUntil(t, "the events "+step.want, h.has(func() bool { return strings.Join(h.got, " ") == step.want }))
 	}
 }

@@ -22,11 +22,21 @@ func (s *Service) SetEventTarget(ctx context.Context, c accounts.Caller, name, t
 	return s.SetEventTargetFor(ctx, c, name, to, token, nil)
 }
 
-// SetEventTargetFor creates or changes a named webhook target, which bucket owners can choose for their events. If
-// `token` is empty, requests to it have no Authorization header. `owners` lists the ids of the accounts that may use
-// the target: an empty list means all accounts, and nil changes nothing. Only the operator may call it.
+// SetEventTargetFor is like [Service.SetEventTargetWith], with `owners` as the only option.
 func (s *Service) SetEventTargetFor(ctx context.Context, c accounts.Caller, name, to, token string, owners *[]string) error {
-	const op = "node.SetEventTargetFor"
+	return s.SetEventTargetWith(ctx, c, name, to, token, EventTargetOptions{Accounts: owners})
+}
+
+// EventTargetOptions are the optional properties of a webhook target. A nil field changes nothing.
+type EventTargetOptions struct {
+	Accounts   *[]string // ids of the accounts that may use the target; empty: all
+	Overtaking *bool     // see [meta.Webhook].Overtaking
+}
+
+// SetEventTargetWith creates or changes a named webhook target, which bucket owners can choose for their events. If
+// `token` is empty, requests to it have no Authorization header. Only the operator may call it.
+func (s *Service) SetEventTargetWith(ctx context.Context, c accounts.Caller, name, to, token string, o EventTargetOptions) error {
+	const op = "node.SetEventTargetWith"
 	if err := accounts.RequireOperator(op, c); err != nil {
 		return err
 	}
@@ -40,8 +50,8 @@ func (s *Service) SetEventTargetFor(ctx context.Context, c accounts.Caller, name
 	case len(token) > webhookTokenMax || strings.ContainsFunc(token, unprintable):
 		return storage.Invalid(op, "invalid_parameter", "token", "at most 512 printable ASCII characters")
 	}
-	set := meta.SetWebhook{Name: name, URL: to}
-	if owners != nil {
+	set := meta.SetWebhook{Name: name, URL: to, Overtaking: o.Overtaking}
+	if owners := o.Accounts; owners != nil {
 		set.Accounts, set.AllAccounts = slices.Compact(slices.Sorted(slices.Values(*owners))), len(*owners) == 0
 	}
 	if token != "" {

@@ -7,18 +7,20 @@ import (
 
 	"ringbin/api/internal/rest"
 	"ringbin/api/web"
+	"ringbin/node"
 	"ringbin/node/service/accounts"
 )
 
 // webhookJSON describes a webhook to which the cluster posts S3 event notifications. Its token is never shown.
 type webhookJSON struct {
-	Name     string   `json:"name"`
-	URL      string   `json:"url"`
-	Token    bool     `json:"token"`              // whether the target has a token
-	Waiting  int64    `json:"waiting"`            // events that it has not accepted yet
-	Lost     int64    `json:"lost"`               // events that it never got
-	Paused   bool     `json:"paused,omitempty"`   // since a restore
-	Accounts []string `json:"accounts,omitempty"` // that may use it; empty: all
+	Name       string   `json:"name"`
+	URL        string   `json:"url"`
+	Token      bool     `json:"token"`              // whether the target has a token
+	Waiting    int64    `json:"waiting"`            // events that it has not accepted yet
+	Lost       int64    `json:"lost"`               // events that it never got
+	Paused     bool     `json:"paused,omitempty"`   // since a restore
+	Accounts   []string `json:"accounts,omitempty"` // that may use it; empty: all
+	Overtaking bool     `json:"overtaking,omitempty"`
 }
 
 func (d *dialect) listWebhooks(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
@@ -28,7 +30,7 @@ func (d *dialect) listWebhooks(w http.ResponseWriter, r *http.Request, _ httprou
 	}
 	webhooks := make([]webhookJSON, len(all))
 	for i, t := range all {
-		webhooks[i] = webhookJSON{t.Name, t.URL, len(t.Sealed) > 0, t.Waiting, t.Lost, t.Paused, t.Accounts}
+		webhooks[i] = webhookJSON{t.Name, t.URL, len(t.Sealed) > 0, t.Waiting, t.Lost, t.Paused, t.Accounts, t.Overtaking}
 	}
 	return rest.RespondJSON(w, http.StatusOK, map[string]any{"targets": webhooks})
 }
@@ -38,12 +40,13 @@ func (d *dialect) setWebhook(w http.ResponseWriter, r *http.Request, p httproute
 	if err != nil {
 		return err
 	}
-	to, token, owners := in.StringMember("url"), in.StringMember("token"), in.StringListMember("accounts")
+	to, token := in.StringMember("url"), in.StringMember("token")
+	options := node.EventTargetOptions{Accounts: in.StringListMember("accounts"), Overtaking: in.BoolMember("overtaking")}
 	address, err := requiredMember("admin.setWebhook", in, to, "url")
 	if err != nil {
 		return err
 	}
-	if err := d.s.SetEventTargetFor(r.Context(), c, p.ByName("name"), address, rest.ValueOr(token, ""), owners); err != nil {
+	if err := d.s.SetEventTargetWith(r.Context(), c, p.ByName("name"), address, rest.ValueOr(token, ""), options); err != nil {
 		return err
 	}
 	return rest.RespondJSON(w, http.StatusOK, map[string]string{"name": p.ByName("name"), "url": address})

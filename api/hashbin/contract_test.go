@@ -15,7 +15,7 @@ func TestDocument(t *testing.T) {
 	optional := []string{
 		"Entry.cid", "Cluster.last_backup", "Credential.buckets", "Member.silent_since", "Member.replace", "Member.certificate_ends", "Member.backup_read",
 		"Item.filename", "Item.more_filenames", "Upload.filename", "Upload.former_cid", "UploadSecondForm.filename", "UploadSecondForm.former_cid",
-		"EventTarget.paused", "EventTarget.accounts",
+		"EventTarget.paused", "EventTarget.accounts", "EventTarget.overtaking",
 		"LostContent.id", "LostContent.bucket", "LostContent.key", "LostContent.version", "LostContent.account", "LostContent.email", "LostContent.part",
 		"Member.no_content", "Cluster.zones", "Cluster.capacity",
 		"Cluster.findings", "Finding.count", "Finding.since", "Finding.members", "DownMember.removable", "DownMember.secret_differs",

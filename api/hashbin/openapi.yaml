@@ -3125,6 +3125,9 @@ components:
           maxItems: 100
           items: {type: string}
           description: IDs of the accounts that may use the target. An empty list allows all accounts. If omitted, an existing target keeps its list and a new target allows all accounts
+        overtaking:
+          type: boolean
+          description: Lets the events of other buckets overtake one that keeps failing. If omitted, an existing target keeps its choice and a new target delivers in strict order
     EventTargetSet:
       type: object
       additionalProperties: false
@@ -3159,6 +3162,7 @@ components:
         lost: {type: integer, format: int64, description: 'Events that it never got, because too many waited or for too long'}
         paused: {type: boolean, description: 'Present if a restore has paused the delivery'}
         accounts: {type: array, items: {type: string}, description: 'IDs of the accounts that may use the target; omitted if all accounts may'}
+        overtaking: {type: boolean, description: 'Present if the events of other buckets may overtake one that keeps failing'}
     EventsResumed:
       type: object
       additionalProperties: false

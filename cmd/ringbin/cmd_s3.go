@@ -17,13 +17,14 @@ const webhooksPath = "/api/admin/s3/targets"
 
 // webhook is an address to which the cluster posts events of buckets, as the API returns it.
 type webhook struct {
-	Name     string   `json:"name"`
-	URL      string   `json:"url"`
-	Token    bool     `json:"token"`
-	Waiting  int64    `json:"waiting"`
-	Lost     int64    `json:"lost"`
-	Paused   bool     `json:"paused"`
-	Accounts []string `json:"accounts,omitempty"`
+	Name       string   `json:"name"`
+	URL        string   `json:"url"`
+	Token      bool     `json:"token"`
+	Waiting    int64    `json:"waiting"`
+	Lost       int64    `json:"lost"`
+	Paused     bool     `json:"paused"`
+	Accounts   []string `json:"accounts,omitempty"`
+	Overtaking bool     `json:"overtaking,omitempty"`
 }
 
 func s3Command() *cobra.Command {
@@ -34,7 +35,7 @@ func s3Command() *cobra.Command {
 func webhookAddCommand() *cobra.Command {
 	var tokenFile string
 	var owners []string
-	var all bool
+	var all, overtaking bool
 	cmd := &cobra.Command{
 		Use: "add NAME URL", Short: "Add or change a webhook target for S3 events", Args: cobra.ExactArgs(2),
 		Long: `Add a target for events of buckets, or change the one of this name. Users name it in
@@ -42,12 +43,18 @@ the configuration of their buckets, as arn:minio:sqs::NAME:webhook. They can't g
 an address of their own. Events that wait for a target stay when it is changed.
 
 Name the accounts that may use the target with --account. Without it, a new target is
-open to all accounts, and an existing target keeps its accounts.`,
+open to all accounts, and an existing target keeps its accounts.
+
+Events are delivered in strict order, so one that the receiver keeps rejecting delays
+all later ones. With --overtaking it delays only its own bucket, but the receiver must
+then deduplicate by bucket. An existing target keeps this choice until you pass
+--overtaking=false.`,
 	}
 	o := addOperatorFlags(cmd)
 	cmd.Flags().StringVar(&tokenFile, "token-file", "", "file with the token that the target expects (Authorization: Bearer TOKEN)")
 	cmd.Flags().StringArrayVar(&owners, "account", nil, "id of an account that may use the target; repeat it for several; replaces the previous list")
 	cmd.Flags().BoolVar(&all, "all-accounts", false, "let all accounts use the target")
+	cmd.Flags().BoolVar(&overtaking, "overtaking", false, "let the events of other buckets overtake one that keeps failing")
 	cmd.MarkFlagsMutuallyExclusive("account", "all-accounts")
 	o.setRunWithClient(o.operatorClient, func(cmd *cobra.Command, c *client.Client, args []string) error {
 		token, err := secretOrFile("", "token-file", tokenFile)
@@ -55,10 +62,14 @@ open to all accounts, and an existing target keeps its accounts.`,
 			return err
 		}
 		in := struct {
-			URL      string   `json:"url"`
-			Token    string   `json:"token"`
-			Accounts []string `json:"accounts,omitzero"`
-		}{args[1], token, owners}
+			URL        string   `json:"url"`
+			Token      string   `json:"token"`
+			Accounts   []string `json:"accounts,omitzero"`
+			Overtaking *bool    `json:"overtaking,omitempty"`
+		}{URL: args[1], Token: token, Accounts: owners}
+		if cmd.Flags().Changed("overtaking") {
+			in.Overtaking = &overtaking
+		}
 		if all {
 			in.Accounts = []string{}
 		}

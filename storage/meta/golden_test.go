@@ -293,6 +293,7 @@ var laterFields = map[string]Command{
 	"SetBucketText.Events":                   SetBucketText{Bucket: "photos", Kind: TextEvents, Text: []byte("<a/>"), Events: []EventRule{{Target: "thumbs", Created: true, Removed: true, Prefix: "2026/", Suffix: ".jpg"}}},
 	"SetEventTarget.Accounts":                SetWebhook{Name: "thumbs", URL: "u", Accounts: []string{"acc_1"}},
 	"SetEventTarget.AllAccounts":             SetWebhook{Name: "thumbs", URL: "u", AllAccounts: true},
+	"SetEventTarget.Overtaking":              SetWebhook{Name: "thumbs", URL: "u", Overtaking: new(true)},
 	"PassEvents.Queues":                      PassEvents{Target: "thumbs", Number: 300, Through: EventPosition{Index: 70_000}, Queues: []int64{1, 300}},
 	"CreateBucket.AnyHost":                   CreateBucket{Name: "photos", Account: "acc_1", Public: true, AnyHost: true},
 	"UpdateBucket.AnyHost":                   UpdateBucket{Name: "photos", Public: new(true), AnyHost: true},

@@ -10,7 +10,7 @@ import (
 )
 
 // From [Level4] on, a webhook has one queue of events per bucket, so that a bucket whose events the receiver rejects
-// does not block the others. All rows of a webhook are in tableEvents, under its number, and are removed with it:
+// need not block the others. All rows of a webhook are in tableEvents, under its number, and are removed with it:
 //
 //	position                              -> Event, queued below Level4 in the shared queue
 //	rowAccountEvents, account             -> number of events in the queues of the account's buckets

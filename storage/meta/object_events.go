@@ -14,7 +14,7 @@ import (
 // the operator has configured:
 //
 //   1. Apply queues an event in tableEvents for each webhook whose rule matches the change.
-//   2. The leader posts each bucket's events in order.
+//   2. The leader posts each webhook's events in order.
 //   3. A PassEvents command removes the events that the webhook has accepted.
 //
 // So a write never waits for a webhook.
@@ -37,6 +37,9 @@ type Webhook struct {
 	Accounts []string `cbor:"10,keyasint,omitempty"`
 	// InQueues is the part of Waiting that is in the queues of buckets. The rest is in [SharedQueue].
 	InQueues int64 `cbor:"11,keyasint,omitempty"`
+	// Overtaking lets the events of other buckets overtake one that keeps failing. It must be chosen, from Level5 on: a
+	// receiver that compares sequencers across buckets would drop the overtaken events as duplicates.
+	Overtaking bool `cbor:"12,keyasint,omitempty"`
 }
 
 func (v Webhook) allowsAccount(account string) bool {
@@ -153,9 +156,14 @@ type SetWebhook struct {
 	// Accounts replaces [Webhook].Accounts, unless it is empty. AllAccounts clears that list.
 	Accounts    []string `cbor:"5,keyasint,omitempty"`
 	AllAccounts bool     `cbor:"6,keyasint,omitempty"`
+	// Overtaking replaces [Webhook].Overtaking, unless it is nil.
+	Overtaking *bool `cbor:"7,keyasint,omitempty"`
 }
 
 func (c SetWebhook) requiredLevel() Level {
+	if c.Overtaking != nil {
+		return Level5
+	}
 	if len(c.Accounts) > 0 || c.AllAccounts {
 		return Level4
 	}
@@ -232,6 +240,9 @@ func (t *tx) setWebhook(_ Header, c SetWebhook) none {
 	}
 	if len(c.Accounts) > 0 || c.AllAccounts {
 		v.Accounts = c.Accounts
+	}
+	if c.Overtaking != nil {
+		v.Overtaking = *c.Overtaking
 	}
 	v.URL, v.Sealed = c.URL, c.Sealed
 	webhooks.put(t, v)

@@ -32,10 +32,10 @@ func (b backoff) isDue() bool { return !time.Now().Before(b.next) }
 
 // sender delivers the events of one webhook.
 //
-// Receivers may detect duplicates by comparing sequencers across buckets, so deliverPendingEvents keeps the order of all events as
-// long as it can, also through an outage of the receiver. It gives that order up only for a bucket whose event fails
-// repeatedly while the receiver accepts an event of another bucket. Such a bucket is isolated: retryQueuesInBackoff
-// takes over its queue, in a second goroutine, until the queue is empty. The order within a bucket always holds.
+// Receivers may detect duplicates by comparing sequencers across buckets, so deliverPendingEvents keeps the order of all
+// events. Only a webhook with [meta.Webhook].Overtaking gives that order up, for a bucket whose event has failed
+// repeatedly when the receiver accepts an event of another bucket. Such a bucket is isolated: retryQueuesInBackoff takes
+// over its queue, in a second goroutine, until the queue is empty. The order within a bucket always holds.
 type sender struct {
 	*poster
 
@@ -45,10 +45,11 @@ type sender struct {
 	delivering, retrying sync.Mutex // held by the goroutines that run deliver and retryQueuesInBackoff
 
 	// Only deliver uses these fields.
-	url     string
-	retry   backoff
-	refused map[int64]bool // queues whose first event has failed in the last round; nil: no other queue needs a try
-	checked time.Time      // when due last searched for such another queue
+	url        string
+	overtaking bool
+	retry      backoff
+	refused    map[int64]bool // queues whose first event has failed in the last round; nil: no other queue needs a try
+	checked    time.Time      // when due last searched for such another queue
 
 	mu       sync.Mutex        // protects the fields below
 	isolated map[int64]backoff // by the number of the queue
@@ -77,11 +78,23 @@ func (s *sender) backOffQueue(queue int64, b backoff) {
 	s.isolated[queue] = b
 }
 
-// isDeliveryDue reports whether deliver should start a round: the pause is over, the URL has changed, or a bucket has
-// events that have not been tried.
+// releaseQueue returns an isolated queue to deliverPendingEvents.
+func (s *sender) releaseQueue(queue int64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	delete(s.isolated, queue)
+}
+
+func (s *sender) allowsOvertaking() bool {
+	t, _, err := s.State.Applied.Webhook(s.name, 0)
+	return err == nil && t.Overtaking
+}
+
+// isDeliveryDue reports whether deliver should start a round: the pause is over, the webhook has changed, or a bucket
+// has events that have not been tried.
 func (s *sender) isDeliveryDue(t meta.Webhook) bool {
-	if t.URL != s.url {
-		s.url = t.URL
+	if t.URL != s.url || t.Overtaking != s.overtaking {
+		s.url, s.overtaking, s.retry = t.URL, t.Overtaking, backoff{}
 		for queue := range s.queuesInBackoff() {
 			s.backOffQueue(queue, backoff{})
 		}
@@ -108,6 +121,9 @@ func (s *sender) deliverPendingEvents(ctx context.Context) {
 	refused := map[int64]bool{}
 	for s.isLeader(ctx) {
 		isolated := s.queuesInBackoff()
+		if len(isolated)+len(refused) > 0 && !s.allowsOvertaking() {
+			return // the option was switched off: retryQueuesInBackoff first returns its queues
+		}
 		b := s.postBatch(ctx, func(queue int64) bool {
 			_, is := isolated[queue]
 			return !is && !refused[queue]
@@ -130,7 +146,7 @@ func (s *sender) deliverPendingEvents(ctx context.Context) {
 			}
 			return
 		case b.err == nil:
-		case !b.rejected || s.retry.failures+1 < triesInOrder:
+		case !b.rejected || s.retry.failures+1 < triesInOrder || !s.allowsOvertaking():
 			s.retry, s.refused = s.retry.afterFailure(), nil
 			s.logFailure(ctx, b, s.retry)
 			return
@@ -149,6 +165,10 @@ func (s *sender) retryQueuesInBackoff(ctx context.Context) {
 	for again := true; again; {
 		again = false
 		for queue, retry := range s.queuesInBackoff() {
+			if !s.allowsOvertaking() {
+				s.releaseQueue(queue)
+				continue
+			}
 			if !retry.isDue() || !s.isLeader(ctx) {
 				continue
 			}
@@ -157,9 +177,7 @@ func (s *sender) retryQueuesInBackoff(ctx context.Context) {
 				s.backOffQueue(queue, retry.afterFailure())
 				s.logFailure(ctx, b, retry.afterFailure())
 			case b.empty:
-				s.mu.Lock()
-				delete(s.isolated, queue)
-				s.mu.Unlock()
+				s.releaseQueue(queue)
 			default:
 				s.backOffQueue(queue, backoff{})
 				again = true
