@@ -191,6 +191,8 @@ func (mon *monitor) collectHealthReasons(statuses map[storage.NodeID]peer.Status
 		reasons = append(reasons, health.BackupReasons(seen.Since, last.Date, mon.clock.nowForExpiry())...)
 	}
 	reasons = append(reasons, mon.backups.healthReasons(time.Now())...)
+	refused, _ := mon.fsm.ScopeRefusals(mon.clock.nowForExpiry()) // after an error the node halts
+	reasons = append(reasons, health.RefusedKeyReasons(refused)...)
 	paused := mon.pausedWebhooks()
 	add(health.CodeEventsPaused, int64(len(paused)), "S3 event delivery is paused since a restore for these targets: "+strings.Join(paused, ", "))
 	if mon.isUpgradeOverdue() {

@@ -163,3 +163,7 @@ func (d *dialect) listCredentialsOf(w http.ResponseWriter, r *http.Request, p ht
 func (d *dialect) revokeCredentialOf(w http.ResponseWriter, r *http.Request, p httprouter.Params, c accounts.Caller) error {
 	return rest.RevokeCredential(d.s, w, r, c, p.ByName("id"), p.ByName("credential"))
 }
+
+func (d *dialect) grantScopesOf(w http.ResponseWriter, r *http.Request, p httprouter.Params, c accounts.Caller) error {
+	return rest.GrantScopes(d.s, w, r, c, p.ByName("id"), p.ByName("credential"))
+}

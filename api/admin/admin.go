@@ -39,6 +39,7 @@ func (d *dialect) addRoutes(rt *web.Router) {
 	rt.Handle(http.MethodPost, "/api/admin/accounts/:id/items", d.importBodyLimit(), d.requireOperator(d.importItem))
 	rt.Handle(http.MethodGet, "/api/admin/accounts/:id/credentials", web.NoBody, d.requireOperator(d.listCredentialsOf))
 	rt.Handle(http.MethodDelete, "/api/admin/accounts/:id/credentials/:credential", web.NoBody, d.requireOperator(d.revokeCredentialOf))
+	rt.Handle(http.MethodPost, "/api/admin/accounts/:id/credentials/:credential/scopes", web.SmallBody, d.requireOperator(d.grantScopesOf))
 	rt.Handle(http.MethodDelete, "/api/admin/content/:cid", web.SmallBody, d.requireOperator(d.blockContent))
 	rt.Handle(http.MethodGet, "/api/admin/takedowns", web.NoBody, d.requireOperator(d.listTakedowns))
 	rt.Handle(http.MethodPost, "/api/admin/takedowns", web.SmallBody, d.requireOperator(d.takeDown))

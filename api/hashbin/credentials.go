@@ -35,3 +35,7 @@ func (d *dialect) createOwnS3Key(w http.ResponseWriter, r *http.Request, _ httpr
 	}
 	return rest.RespondJSON(w, http.StatusOK, made)
 }
+
+func (d *dialect) grantOwnScopes(w http.ResponseWriter, r *http.Request, p httprouter.Params, c accounts.Caller) error {
+	return rest.GrantScopes(d.s, w, r, c, c.Account, p.ByName("id"))
+}

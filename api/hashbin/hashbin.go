@@ -49,6 +49,7 @@ func (d *dialect) addAccountRoutes(rt *web.Router) {
 	rt.Handle(http.MethodDelete, "/api/auth/apikeys/:id", web.NoBody, d.requireKey(d.revokeKey))
 	rt.Handle(http.MethodGet, "/api/auth/credentials", web.NoBody, d.requireKey(d.listOwnCredentials))
 	rt.Handle(http.MethodDelete, "/api/auth/credentials/:id", web.NoBody, d.requireKey(d.revokeOwnCredential))
+	rt.Handle(http.MethodPost, "/api/auth/credentials/:id/scopes", web.SmallBody, d.requireKey(d.grantOwnScopes))
 	rt.Handle(http.MethodPost, "/api/auth/s3keys", web.SmallBody, d.requireKey(d.createOwnS3Key))
 	rt.Handle(http.MethodGet, "/api/quota", web.NoBody, d.requireKey(d.getQuota))
 	rt.Handle(http.MethodGet, "/api/items/:kind", web.NoBody, d.requireKey(d.listItems))

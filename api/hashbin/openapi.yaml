@@ -140,6 +140,39 @@ paths:
           $ref: '#/components/responses/Internal'
         "503":
           $ref: '#/components/responses/Unavailable'
+  /api/auth/credentials/{id}/scopes:
+    post:
+      operationId: grantScopes
+      tags: [keys]
+      summary: Add the scope lock or publish to an S3 key, which keeps its secret
+      security: [{bearer: []}, {apiKey: []}]
+      parameters:
+        - $ref: '#/components/parameters/credential'
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/ScopesWish'}
+      responses:
+        "200":
+          description: The key with all of its scopes
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Credential'}
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthenticated'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "413":
+          $ref: '#/components/responses/TooLarge'
+        "429":
+          $ref: '#/components/responses/RateLimited'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
   /api/auth/credentials/{id}:
     delete:
       operationId: revokeCredential
@@ -1052,6 +1085,40 @@ paths:
           $ref: '#/components/responses/Unauthenticated'
         "404":
           $ref: '#/components/responses/NotFound'
+        "429":
+          $ref: '#/components/responses/RateLimited'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+  /api/admin/accounts/{id}/credentials/{credential}/scopes:
+    post:
+      operationId: grantScopesOf
+      tags: [operator]
+      summary: Add the scope lock or publish to an S3 key, which keeps its secret
+      security: [{operator: []}, {operatorHeader: []}]
+      parameters:
+        - $ref: '#/components/parameters/id'
+        - $ref: '#/components/parameters/credentialOfAccount'
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/ScopesWish'}
+      responses:
+        "200":
+          description: The key with all of its scopes
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Credential'}
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthenticated'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "413":
+          $ref: '#/components/responses/TooLarge'
         "429":
           $ref: '#/components/responses/RateLimited'
         "500":
@@ -2194,6 +2261,11 @@ components:
           description: >-
             Id of the key that created this one, directly or in a login, or that opened this login. Null if the
             operator created it, and for keys from before the cluster had level 2
+    ScopesWish:
+      type: object
+      required: [scopes]
+      properties:
+        scopes: {type: array, minItems: 1, uniqueItems: true, items: {type: string, enum: [lock, publish]}}
     Credentials:
       type: object
       required: [credentials, next_cursor]
@@ -3069,7 +3141,7 @@ components:
         name: {type: string, description: "Required but for jsonbin and pastewizard"}
         expiresInDays: {type: integer, minimum: 1, maximum: 1825, nullable: true, description: "Without it 365 for hashbin; keys of paste69 and s3 do not expire, those of jsonbin and pastewizard may not"}
         api: {type: string, enum: [hashbin, paste69, jsonbin, pastewizard, s3], default: hashbin, description: "Of jsonbin it is the account's master key, in the place of the one that it had. Of s3 the id is the access key id"}
-        scopes: {type: array, items: {type: string}, description: "Of pastewizard: read, write, admin. Of s3: read, write, append, which adds objects but does not replace or delete any, get, list, put, delete, and bypass, which ends locks. Without it read and write"}
+        scopes: {type: array, items: {type: string}, description: "Of pastewizard: read, write, admin. Of s3: read, write, append, which adds objects but does not replace or delete any, get, list, put, delete, lock, publish, and bypass, which ends locks. Without it read and write"}
         access_key: {type: string, pattern: '^[A-Za-z0-9._@][A-Za-z0-9._@-]{2,127}$', description: "Only of s3: the access key id. 409 if a key has it that is not revoked. It cannot begin with a hyphen. Without it a random one"}
         secret: {type: string, minLength: 8, maxLength: 128, description: "Only of s3: printable characters without spaces. Without it a random one"}
         buckets: {type: array, maxItems: 20, items: {type: string}, description: "Only of s3: the places that the key is for, each BUCKET or BUCKET/PREFIX. Without it all buckets of the account"}

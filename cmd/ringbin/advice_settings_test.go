@@ -14,10 +14,12 @@ import (
 	"ringbin/cluster"
 	"ringbin/node"
 	"ringbin/node/health"
+	"ringbin/storage/meta"
 )
 
 // settingAdviceCases are the cases about secrets, certificates, proxies and settings.
 var settingAdviceCases = []adviceCase{
+	refusedKeyAdviceCase(),
 	{
 		code: health.CodeUnreadable,
 		provoke: func(o *operator) {
@@ -181,4 +183,40 @@ func (o *operator) firstReportedLink() string {
 	_, rows, _ := strings.Cut(o.run("admin reports"), "\n")
 	link, _, _ := strings.Cut(rows, " ")
 	return link
+}
+
+// refusedKeyAdviceCase has a key refused by one node, and asks another.
+func refusedKeyAdviceCase() adviceCase {
+	var account, id, secret string
+	put := func(o *operator, path, acl string, want int) {
+		c := o.Client(1, secret)
+		c.KeyID = id
+		if a, err := c.Do(http.MethodPut, path, map[string]string{"X-Amz-Acl": acl}, http.NoBody); err != nil || a.Status != want {
+			o.t.Fatalf("PUT %s: %d %s, %v; want %d", path, a.Status, a.Body, err, want)
+		}
+	}
+	return adviceCase{
+		code: health.CodeKeysRefused, nodes: 3,
+		configure: func(_ *operator, i int, c *node.Config) {
+			if i == 2 {
+				c.Level = new(meta.Level4)
+			}
+		},
+		provoke: func(o *operator) {
+			account, _ = o.Account(0)
+			key := strings.Fields(o.cli("key", "create", "--account", account, "--api", "s3", "--name", "app", "--scopes", "put"))
+			id, secret = key[0], key[1]
+			put(o, "/media", "private", http.StatusOK)
+			put(o, "/media/a", "public-read", http.StatusForbidden)
+			o.restartWith(2, func(c *node.Config) { c.Level = nil })
+			o.WaitFor("the newest level", func() bool { s := o.Status(1); return s.Level == s.Newest })
+			put(o, "/media/a", "public-read", http.StatusForbidden)
+		},
+		follow: func(o *operator) {
+			o.told("as given in the details")
+			o.cli(strings.Fields(quotedCommand.FindStringSubmatch(o.finding.Text)[1])...)
+			put(o, "/media/a", "public-read", http.StatusOK)
+			put(o, "/media/a?acl", "public-read", http.StatusForbidden) // the key cannot read
+		},
+	}
 }

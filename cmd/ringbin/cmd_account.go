@@ -189,7 +189,7 @@ type apiKey struct {
 }
 
 func keyCommand() *cobra.Command {
-	return groupCommand("key", "API keys", keyCreateCommand(), keyListCommand(), keyRevokeCommand())
+	return groupCommand("key", "API keys", keyCreateCommand(), keyListCommand(), keyGrantCommand(), keyRevokeCommand())
 }
 
 // secretGood is the recommended minimum length of an S3 secret, in characters. keyCreateCommand warns of shorter ones.
@@ -220,7 +220,7 @@ func keyCreateCommand() *cobra.Command {
 	ignoreEnvironment(f, "name")
 	option.DaysVar(f, &days, "days", 0, "days until it expires; 0: 365 for hashbin, never for the others")
 	f.StringVar(&in.API, "api", "hashbin", "API that the key is for: hashbin, paste69, jsonbin (replaces the account's master key), pastewizard or s3; requires the admin token")
-	f.StringSliceVar(&in.Scopes, "scopes", nil, "permissions of the key; for pastewizard: read, write, admin; for s3: read, write, append (adds objects but cannot replace or delete them), get, list, put, delete, bypass; default: read and write")
+	f.StringSliceVar(&in.Scopes, "scopes", nil, "permissions of the key; for pastewizard: read, write, admin; for s3: read, write, append (adds objects but cannot replace or delete them), get, list, put, delete, lock, publish, bypass; default: read and write")
 	f.StringVar(&in.AccessKey, "access-key", "", "S3 access key id, 3 to 128 letters, digits and ._@-; default: random")
 	f.StringVar(&secretFile, "secret-file", "", "file with the S3 secret key, 8 to 128 characters; default: random")
 	f.StringSliceVar(&in.Buckets, "bucket", nil, "restrict an S3 key to BUCKET or BUCKET/PREFIX; can be given up to 20 times; default: all of the account's buckets")

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringbin/api/client"
+	"ringbin/cmd/ringbin/internal/exitcode"
 )
 
 // credential is a key, token or login as the API returns it.
@@ -107,6 +108,31 @@ func stringOr(text *string, missing string) string {
 		return missing
 	}
 	return *text
+}
+
+func keyGrantCommand() *cobra.Command {
+	var scopes []string
+	cmd := &cobra.Command{
+		Use: "grant [ACCOUNT] ID", Short: "Allow an S3 key to lock or publish objects", Args: cobra.RangeArgs(1, 2),
+		Long: "Add the scope lock, publish or both to an S3 key. The key keeps its secret, so its clients need no change. " +
+			"To take a scope away, revoke the key. With the admin token, also give the ACCOUNT.",
+	}
+	o := addKeyAndTokenFlags(cmd)
+	cmd.Flags().StringSliceVar(&scopes, "scopes", nil, "scopes to add: lock, publish or both")
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if len(scopes) == 0 {
+			return exitcode.Usagef("scopes: required; pass lock, publish or both")
+		}
+		c, path, err := o.credentialsEndpoint(strings.Join(args[:len(args)-1], ""))
+		if err != nil {
+			return err
+		}
+		path += "/" + url.PathEscape(args[len(args)-1]) + "/scopes"
+		return printResponse(cmd, c, http.MethodPost, path, map[string][]string{"scopes": scopes}, func(w io.Writer, k credential) {
+			_, _ = fmt.Fprintln(w, k.ID, "has the scopes", strings.Join(k.Scopes, ","))
+		})
+	}
+	return cmd
 }
 
 // revocation is the API's response to revoking a key.

@@ -31,7 +31,7 @@ var flagValues = map[string][]string{
 	"raft-log":   {"bolt", "pebble"},
 	"smtp-tls":   {"starttls", "tls", "none"},
 	"api":        apis,
-	"scopes":     {"read", "write", "admin", "append", "get", "list", "put", "delete", "bypass"},
+	"scopes":     {"read", "write", "admin", "append", "get", "list", "put", "delete", "lock", "publish", "bypass"},
 	"keys":       {"uniform", "zipf"},
 	"workloads":  bench.WorkloadNames(),
 }

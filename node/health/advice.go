@@ -263,6 +263,11 @@ var clusterAdvice = []reasonInfo{
 		do:      "Correct the cause that the leader's health and log name. The leader tries again after each backup.",
 	},
 	{
+		code: CodeKeysRefused, severity: SeverityInfo,
+		meaning: "S3 keys tried to lock or publish objects, and were refused. Keys created by ringbin 1.0.0 were allowed to, but this cluster has run 1.1.0 and cannot tell which keys are that old.",
+		do:      "For each key that should have the permission, run \"ringbin key grant ACCOUNT ID --scopes SCOPES\" as given in the details, which the admin port shows. The key keeps its secret. Other keys leave the list when they are revoked, or within a week of their last refusal.",
+	},
+	{
 		code: CodeReports, severity: SeverityInfo,
 		meaning: "There are open abuse reports.",
 		do:      "Review them on the operator's Reports page, or with \"ringbin admin reports\". Take an item down with \"ringbin admin rm LINK --reason TEXT\", or keep it with \"ringbin admin reports dismiss LINK\".",

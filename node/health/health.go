@@ -77,6 +77,7 @@ const (
 	CodeBackupMissed  = "backup_missed"        // a backup of the schedule is late, or fails
 	CodeNotPruned     = "backup_not_pruned"    // the leader could not remove expired backups
 	CodeEventsPaused  = "events_paused"        // S3 events are not delivered since a restore
+	CodeKeysRefused   = "keys_refused"         // S3 keys of unknown age were refused for lack of the scope lock or publish
 	CodeDriveOut      = "drive_out"            // a drive is missing or has failed
 	CodeDriveForeign  = "drive_foreign"        // a listed drive belongs to another node or cluster
 	CodeDriveFull     = "drive_full"

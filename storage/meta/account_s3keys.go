@@ -27,6 +27,11 @@ const (
 	S3Put    = "put"    // add and replace objects
 	S3Delete = "delete" // delete objects
 	S3Bypass = "bypass" // shorten or remove object locks, except in compliance mode
+
+	// The scopes below need Level5. They apply to the objects that the key's other scopes let it write.
+
+	S3Lock    = "lock"    // set and extend retention periods, and set legal holds
+	S3Publish = "publish" // make uploads public, and existing objects that the key can read
 )
 
 // Limits of [Key].Buckets, the buckets and prefixes to which an S3 key is restricted.
@@ -53,6 +58,9 @@ type CreateS3Key struct {
 }
 
 func (c CreateS3Key) requiredLevel() Level {
+	if slices.ContainsFunc(c.Scopes, isGrantable) {
+		return Level5
+	}
 	if c.Reassign {
 		return Level4
 	}

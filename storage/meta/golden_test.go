@@ -128,6 +128,8 @@ func goldenCommands() []Command {
 		NewEpoch{Node: testNode("n1", 3), Ring: ring, Reason: "two of three were lost", Others: []storage.NodeID{"n2", "n3"}},
 		FenceEpoch{Floor: testStart * 1000, PauseEvents: true},
 		ResumeEvents{},
+		GrantScopes{Account: "acc_1", ID: "minio-nas", Scopes: []string{S3Lock}},
+		RecordScopeRefusal{ID: "minio-nas", Scopes: []string{S3Lock}},
 		RaiseLevel{Level: 300, Members: []storage.NodeID{"n1", "n2"}},
 		CreatePaste{
 			ID: "abc12345", Account: "acc_1", CID: cid, Filename: "Änn.txt", Extension: "txt", MediaType: "text/plain", UTF8: true,

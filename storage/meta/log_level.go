@@ -94,6 +94,7 @@ func (t *tx) raiseLevel(_ Header, c RaiseLevel) Level {
 		t.backfillAdminRoles()
 		t.backfillDepositTotals()
 	}
+	t.recordScopeUpgrade(c.Level)
 	table.Put(t, singletonKey(singleLevel), c.Level)
 	t.reloadCache()
 	return c.Level

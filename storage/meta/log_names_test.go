@@ -33,7 +33,8 @@ func TestStoredCommandNames(t *testing.T) {
 		126: "UpdateLink", 145: "SetEventTarget", 146: "RemoveEventTarget", 147: "PassEvents", 150: "RecordActivity",
 		151: "ObserveCluster", 175: "AdmitIdentity", 176: "BarIdentity",
 		32: "FenceEpoch", 148: "ResumeEvents",
-		27: "CondemnEarly",
+		27:  "CondemnEarly",
+		127: "GrantScopes", 128: "RecordScopeRefusal",
 	}
 	for typ, s := range specs {
 		var got storedOp

@@ -102,6 +102,8 @@ var specs = indexSpecsByType(
 	defineCommand(124, "SetBucketText", (*tx).setBucketText).withMinLevel(Level3),
 	defineCommand(125, "UpdateObject", (*tx).updateObject).withMinLevel(Level3),
 	defineCommand(126, "UpdateLink", (*tx).updateLink).withMinLevel(Level3),
+	defineCommand(127, "GrantScopes", (*tx).grantScopes).withMinLevel(Level5),
+	defineCommand(128, "RecordScopeRefusal", (*tx).recordScopeRefusal).withMinLevel(Level5),
 
 	defineCommand(145, "SetEventTarget", (*tx).setWebhook).withMinLevel(Level3),
 	defineCommand(146, "RemoveEventTarget", (*tx).removeWebhook).withMinLevel(Level3),

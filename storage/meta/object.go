@@ -281,7 +281,7 @@ func (t *tx) putObject(h Header, c PutObject) ObjectWritten {
 	checkObjectKey(c.Key)
 	checkObject(c.ETag, c.Header, c.Checksum)
 	table.AbortOnError(b.CheckTraits(h.Actor, c.Traits))
-	t.checkProperties(h, b, c.Traits)
+	t.checkProperties(h, b, c.Traits, false)
 	old := currentVersion(t, b, c.Key)
 	seen := t.objectUnlessExpired(b, old)
 	if !storage.BugEnabled(storage.BugMatchEarly) {
@@ -340,7 +340,7 @@ func (t *tx) copyObject(h Header, c CopyObject) ObjectWritten {
 	}
 	checkObjectKey(c.Key)
 	table.AbortOnError(b.CheckTraits(h.Actor, c.Traits))
-	t.checkProperties(h, b, c.Traits)
+	t.checkProperties(h, b, c.Traits, false)
 	if c.FromVersion == "" {
 		source = t.objectUnlessExpired(from, source)
 	}

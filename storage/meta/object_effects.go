@@ -9,26 +9,28 @@ import (
 // lock an object, and in a bucket with suspended versioning it can erase an old version. Apply checks these effects
 // from Level4 on. The service makes the same checks, so that they also hold during a rolling upgrade.
 
-// CheckProperties returns KindForbidden (access_denied) if p publishes or locks an object in a bucket, and the rights
-// do not allow that. Both need ActionManage. A key that is restricted to a prefix cannot publish the bucket, so it
-// may publish only objects that it can read.
-func (r ObjectRights) CheckProperties(bucket string, p ObjectProperties) error {
-	public := p.Access == AccessPublic
-	var text string
-	switch {
-	case public && !r.Allow(ActionManage):
-		text = "Making an object public requires a key with the scope write"
-	case public && !r.Allow(ActionGet) && !r.Reach(bucket, ""):
-		text = "A key that is restricted to a prefix requires the scopes read and write to make an object public"
-	case p.Lock != (ObjectLock{}) && !r.Allow(ActionManage):
-		text = "Setting a retention period or a legal hold requires a key with the scope write"
-	default:
-		return nil
+// MissingScopes returns the scopes that the rights lack to give an object in a bucket the ACL and lock in p. `existing`
+// is true if the request does not write the object's content.
+//
+// Publishing must not let a key read what it otherwise cannot. So ActionPublish covers an existing object only with
+// ActionGet, and ActionManage needs ActionGet unless the key could publish the whole bucket anyway.
+func (r ObjectRights) MissingScopes(bucket string, p ObjectProperties, existing bool) (missing []string) {
+	manages := r.Allow(ActionManage) && (r.Allow(ActionGet) || r.Reach(bucket, ""))
+	if p.Access == AccessPublic && !manages {
+		if !r.Allow(ActionPublish) && (!existing || !r.Allow(ActionManage)) {
+			missing = append(missing, S3Publish)
+		}
+		if existing && !r.Allow(ActionGet) {
+			missing = append(missing, S3Get)
+		}
 	}
-	return setRefusalOp(opCheckProperties, &storage.Error{Kind: storage.KindForbidden, Code: codeDenied, Text: text})
+	if p.Lock != (ObjectLock{}) && !r.Allow(ActionManage|ActionRetain) {
+		missing = append(missing, S3Lock)
+	}
+	return missing
 }
 
-// RequestedProperties returns the lock and ACL that the command asks for, for [ObjectRights.CheckProperties]. Removing
+// RequestedProperties returns the lock and ACL that the command asks for, for [ObjectRights.MissingScopes]. Removing
 // an object's own ACL counts as publishing it, because the bucket can be public.
 func (c UpdateObject) RequestedProperties() (p ObjectProperties) {
 	if c.Retention != nil {
@@ -41,11 +43,25 @@ func (c UpdateObject) RequestedProperties() (p ObjectProperties) {
 	return p
 }
 
-// checkProperties refuses a command whose key may not give an object the lock or ACL in p.
-func (t *tx) checkProperties(h Header, b Bucket, p ObjectProperties) {
-	if t.level() >= Level4 {
-		table.AbortOnError(t.objectRights(h).CheckProperties(b.Name, p))
+// checkProperties refuses a command whose key may not give an object the lock or ACL in p. The texts are stored, and so
+// remain those of Level4. Clients get the service's, which checks first.
+func (t *tx) checkProperties(h Header, b Bucket, p ObjectProperties, existing bool) {
+	if t.level() < Level4 {
+		return
 	}
+	r := t.objectRights(h)
+	var text string
+	switch missing := r.MissingScopes(b.Name, p, existing); {
+	case len(missing) == 0:
+		return
+	case missing[0] == S3Lock:
+		text = "Setting a retention period or a legal hold requires a key with the scope write"
+	case r.Allow(ActionManage):
+		text = "A key that is restricted to a prefix requires the scopes read and write to make an object public"
+	default:
+		text = "Making an object public requires a key with the scope write"
+	}
+	table.AbortOnError(setRefusalOp(opCheckProperties, &storage.Error{Kind: storage.KindForbidden, Code: codeDenied, Text: text}))
 }
 
 // NewVersion describes a client's write of an object or a delete marker.

@@ -128,7 +128,7 @@ func (t *tx) updateObject(h Header, c UpdateObject) ObjectWritten {
 	refuseIf(o == nil, storage.KindNotFound, "no_such_key")
 	refuseIf(o.Marker, storage.KindConflict, "is_marker")
 	t.requireMayReplace(h, o)
-	t.checkProperties(h, b, c.RequestedProperties())
+	t.checkProperties(h, b, c.RequestedProperties(), true)
 	was := o.Traits.Lock
 	if c.Retention != nil {
 		b.requireObjectLock()

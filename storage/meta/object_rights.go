@@ -8,7 +8,7 @@ import (
 )
 
 // Actions is a bit set of the actions of an S3 client. Its values are stored in each [Grant].
-type Actions uint16
+type Actions uint32
 
 // ObjectActs is the former name of [Actions].
 //
@@ -37,6 +37,11 @@ const (
 	ActionAbort          // abort uploads that another API key began
 	ActionLocate         // ask whether the bucket exists. Every other grant includes it
 
+	// The actions below are parts of ActionManage that a key can have without it; see [ObjectRights.MissingScopes].
+
+	ActionRetain  // set retention periods and legal holds
+	ActionPublish // make objects public
+
 	// ActionsOnObjects are the actions that a bucket policy can allow on a single object. All other actions
 	// of a policy apply to the bucket as a whole.
 	ActionsOnObjects = ActionGet | ActionAdd | ActionReplace | ActionDelete | ActionGetVersions | ActionDeleteVersions | ActionListParts | ActionAbort
@@ -55,6 +60,8 @@ var s3Scopes = []struct {
 	{S3Put, ActionAdd | ActionReplace},
 	{S3Delete, ActionDelete},
 	{S3Bypass, ActionBypass},
+	{S3Lock, ActionRetain},
+	{S3Publish, ActionPublish},
 }
 
 // ActionsForScope returns the actions that a scope of an S3 API key allows, or 0 if the scope is unknown.
@@ -87,7 +94,8 @@ type ObjectRights struct {
 // which only a key can have.
 var OwnerRights = ObjectRights{Acts: ActionGet | ActionList | ActionAdd | ActionReplace | ActionDelete | ActionLocks | ActionManage}
 
-// ObjectRights returns the actions that an S3 API key allows, and the buckets to which it is restricted.
+// ObjectRights returns the actions that an S3 key's scopes allow, and the buckets to which it is restricted. An old key
+// can have more; see [FSM.KeyRights].
 func (k Key) ObjectRights() ObjectRights {
 	r := ObjectRights{Buckets: k.Buckets}
 	for _, s := range k.Scopes {
@@ -130,7 +138,7 @@ func (t *tx) objectRights(h Header) ObjectRights {
 	if k.API != APIS3 {
 		return OwnerRights
 	}
-	return k.ObjectRights()
+	return t.cache.scopeUpgrade.keyRights(k, t.level())
 }
 
 // requireBucketAccess returns the bucket in which a command acts on the objects in `names`. It refuses the

@@ -200,7 +200,7 @@ func (t *tx) beginUpload(h Header, c BeginUpload) Upload {
 	b := t.requireBucketAccess(h, ActionAdd, c.Bucket, c.Key)
 	checkObjectKey(c.Key)
 	table.AbortOnError(b.CheckTraits(h.Actor, c.Traits))
-	t.checkProperties(h, b, c.Traits)
+	t.checkProperties(h, b, c.Traits, false)
 	refuseInvalidIf(c.ID == "" || len(c.ID) > uploadIDMax || bytes.ContainsAny([]byte(c.ID), "\x00."), "id", "1 to 64 bytes without NUL and dots")
 	refuseInvalidIf(c.Header.Bytes() > ObjectHeaderMax, "header", "at most 8192 bytes")
 	c.Traits.checkTags()

@@ -27,13 +27,14 @@ const floorMax = 8_000_000_000_000_000
 // EpochCommands returns the encoded commands of the log entry that begins an epoch at the time `now`. The command
 // `begin` gets the random request id `id`, and the others get the ids after it.
 //
-// The entry also raises the cluster to [Level4], which is safe because the only remaining member runs this program.
-// Waiting for the leader to do that would let the first writes reuse numbers.
+// The entry also raises the cluster to [Level5], which is safe because the only remaining member runs this program.
+// Waiting for the leader to do that would let the first writes reuse numbers, and stopping at Level4 would lose the
+// age of the S3 keys (see [scopeUpgrade]).
 func EpochCommands(id RequestID, begin NewEpoch, now time.Time) ([][]byte, error) {
 	var encoded [][]byte
 	for _, c := range []Command{
 		begin,
-		RaiseLevel{Level: Level4, Members: []storage.NodeID{begin.Node.ID}},
+		RaiseLevel{Level: Level5, Members: []storage.NodeID{begin.Node.ID}},
 		FenceEpoch{Floor: now.UnixMicro(), PauseEvents: begin.Former != ""},
 	} {
 		b, err := EncodeCommand(Header{ID: id}, c)

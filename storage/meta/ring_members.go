@@ -21,6 +21,8 @@ type cached struct {
 
 	graceSince int64 // running time when the deletion grace last changed
 	epoch      Epoch // zero in the first epoch
+
+	scopeUpgrade scopeUpgrade
 }
 
 // reloadCache replaces the cache after one of the cached records was written.
@@ -40,6 +42,7 @@ func readCachedRecords(r table.Reader, was *counters, index uint64) *cached {
 	c.settings, c.whole = withDefaults(settings, ok)
 	c.level, _ = table.Get[Level](r, singletonKey(singleLevel))
 	c.graceSince, _ = table.Get[int64](r, singletonKey(singleGraceSince))
+	c.scopeUpgrade, _ = table.Get[scopeUpgrade](r, singletonKey(singleScopeUpgrade))
 	c.epoch, _ = table.Get[Epoch](r, singletonKey(singleEpoch))
 	c.ringStatus, _ = table.Get[ringStatus](r, singletonKey(singleRingStatus))
 	table.Scan(r, []byte{tableNodes}, func(k, v []byte) bool {

@@ -69,7 +69,7 @@ type Key struct {
 	// is empty if the operator created this key, or if the key predates the upgrade to feature level Level2.
 	CreatedWith string `cbor:"14,keyasint,omitempty"`
 	// Index is the Raft log index at which the key was created. It orders keys created within the same second. It is
-	// set only for keys of the HashBin and Paste69 APIs that were created at feature level Level2 or later.
+	// set only for keys of the HashBin, Paste69 and S3 APIs that were created at feature level Level2 or later.
 	Index uint64 `cbor:"15,keyasint,omitempty"`
 	// Buckets restricts an S3 key. Each entry is BUCKET, or BUCKET/PREFIX for the names that begin with
 	// PREFIX. If it is empty, the key works for all buckets of the account.

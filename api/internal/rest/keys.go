@@ -107,6 +107,23 @@ func ListCredentials(s *node.Service, w http.ResponseWriter, r *http.Request, c 
 	}{all, next})
 }
 
+// GrantScopes adds the scopes in the request's body to an S3 key of an account, and responds with the key.
+func GrantScopes(s *node.Service, w http.ResponseWriter, r *http.Request, c accounts.Caller, account, id string) error {
+	in, err := web.ReadJSONObject(r)
+	if err != nil {
+		return err
+	}
+	scopes := ValueOr(in.StringListMember("scopes"), nil)
+	if err := in.Err(); err != nil {
+		return err
+	}
+	k, err := s.Accounts.GrantScopes(r.Context(), c, account, id, scopes)
+	if err != nil {
+		return err
+	}
+	return RespondJSON(w, http.StatusOK, renderCredential(k))
+}
+
 // createdKeyJSON appears in the response to revoking a key. It describes another key that was
 // created using the revoked one. Such keys stay valid unless the request asks to revoke them, too.
 type createdKeyJSON struct {

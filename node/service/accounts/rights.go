@@ -156,7 +156,7 @@ func (s *Service) callerForKey(k meta.Key, a meta.Account, login bool) Caller {
 		c.Master, c.rights = isMaster(k), rightsFromScopes(k.Scopes)
 	}
 	if k.API == meta.APIS3 {
-		c.objects = new(k.ObjectRights())
+		c.objects = new(s.state.Applied.KeyRights(k))
 	}
 	return c
 }

@@ -133,6 +133,22 @@ func (s *Service) createS3Key(ctx context.Context, c Caller, account string, k N
 	return key, secret, err
 }
 
+// GrantScopes adds the scope lock, publish or both to an S3 key of an account. The key keeps its secret.
+func (s *Service) GrantScopes(ctx context.Context, c Caller, account, id string, scopes []string) (Credential, error) {
+	const op = "accounts.GrantScopes"
+	if err := requireKeyManager(op, c, account); err != nil {
+		return Credential{}, err
+	}
+	if err := meta.CheckGrantable(scopes); err != nil {
+		return Credential{}, err
+	}
+	k, err := state.Submit[meta.Key](ctx, s.state, c, meta.GrantScopes{Account: account, ID: id, Scopes: scopes})
+	if err != nil {
+		return Credential{}, err
+	}
+	return s.credentialOf(k), nil
+}
+
 // linkKeyName is the name of the S3 key that signs an account's download links. The key appears under this name
 // in the user's list of keys. Revoking it invalidates all those links.
 const linkKeyName = "Links to files"

@@ -29,6 +29,9 @@ func TestS3Key(t *testing.T) {
 		if err != nil || got != secret || c.Account != r.account || c.Key != k.ID {
 			t.Fatalf("%+v, another secret, or %v", c, err)
 		}
+		if want&meta.ActionAdd != 0 { // as for every key from before Level4
+			want |= meta.ActionRetain | meta.ActionPublish
+		}
 		if got := c.Objects().Acts; got != want {
 			t.Errorf("scopes %q allow %b, want %b", scopes, got, want)
 		}

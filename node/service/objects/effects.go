@@ -2,10 +2,52 @@ package objects
 
 import (
 	"context"
+	"fmt"
+	"slices"
+	"strings"
 
 	"ringbin/node/service/accounts"
+	"ringbin/node/service/state"
+	"ringbin/storage"
 	"ringbin/storage/meta"
 )
+
+// checkProperties returns KindForbidden (access_denied) if the caller's key may not give an object the lock or ACL in
+// p; see [meta.ObjectRights.MissingScopes].
+func (s *Service) checkProperties(ctx context.Context, c accounts.Caller, bucket string, p meta.ObjectProperties, existing bool) error {
+	const op = "objects.checkProperties"
+	if len(c.Objects().MissingScopes(bucket, p, existing)) == 0 {
+		return nil
+	}
+	// Another node may just have granted the scope.
+	k, err := state.LookUpLatest(ctx, s.state, accessDeniedError(op), func() (meta.Key, bool, error) { return s.state.Applied.Key(c.Key) })
+	if err != nil {
+		return err
+	}
+	missing := s.state.Applied.KeyRights(k).MissingScopes(bucket, p, existing)
+	if len(missing) == 0 {
+		return nil
+	}
+	b, _, err := s.state.Applied.Bucket(bucket)
+	if err != nil {
+		return err
+	}
+	denied := &storage.Error{Op: op, Kind: storage.KindForbidden, Code: "access_denied"}
+	switch {
+	case b.Account != c.Account:
+		denied.Text = "Only the bucket's owner can lock objects or make them public"
+	case slices.Contains(missing, meta.S3Get):
+		denied.Text = "Making an existing object public requires a key that can read it. This key lacks these scopes: " + strings.Join(missing, ", ")
+	default:
+		denied.Text = fmt.Sprintf("This key lacks the scope to %s objects. To add it, run: ringbin key grant %s --scopes %s",
+			strings.Join(missing, " and "), k.ID, strings.Join(missing, ","))
+		refusal := meta.RecordScopeRefusal{ID: k.ID, Scopes: missing}
+		if isNew, err := s.state.Applied.IsNewScopeRefusal(refusal, s.state.Now()); err == nil && isNew {
+			_ = s.state.RunCommand(ctx, refusal) // the response is the same, and the next refusal tries again
+		}
+	}
+	return denied
+}
 
 // checkMayOverwrite returns KindForbidden if writing an object or a delete marker would hide or erase a version that
 // the caller may not delete. From Level4 on it leaves the check to Apply, where no other write can intervene.

@@ -181,7 +181,10 @@ func (s *Service) CheckMove(c accounts.Caller, all []Object, rename func(key str
 		if err := s.requireActionsOnPrefix(op, c, meta.ActionDelete, o.Bucket, o.Key); err != nil {
 			return err
 		}
-		if err := s.checkWrite(op, c, Write{Bucket: o.Bucket, Key: key}); err != nil {
+		if err := s.requireActionsOnPrefix(op, c, meta.ActionAdd, o.Bucket, key); err != nil {
+			return err
+		}
+		if err := checkObjectKey(op, key); err != nil {
 			return err
 		}
 		if _, err := s.isAlreadyCopied(o, key); err != nil {

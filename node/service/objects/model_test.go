@@ -166,7 +166,7 @@ func (m *model) compare(after snapshot) {
 			overwritten = true
 			m.require(p.has(v.Key, "write", "put", "append") && before.granted(p.caller.Account, meta.ActionAdd, v.Key), "adds", v.Key)
 		}
-		m.compareProperties(v.Key, old.Traits, v.Traits)
+		m.compareProperties(v.Key, old.Traits, v.Traits, existed)
 	}
 	for id, v := range before.versions {
 		if _, kept := after.versions[id]; !kept {
@@ -175,13 +175,20 @@ func (m *model) compare(after snapshot) {
 	}
 }
 
-func (m *model) compareProperties(name string, was, now meta.ObjectProperties) {
+// hasScope reports whether the client is the owner, with the scope lock or publish, or with a key that predates both.
+func (m *model) hasScope(name, scope string) bool {
+	old := m.s.state.Applied.Level() < meta.Level4
+	return m.who.caller.Account == "a" && m.who.has(name, "write", "put", "append") && (old || m.who.has(name, scope))
+}
+
+func (m *model) compareProperties(name string, was, now meta.ObjectProperties, existed bool) {
 	p := m.who
 	if now.Access == meta.AccessPublic && was.Access != meta.AccessPublic {
-		m.require(p.manages("") || p.manages(name) && p.has(name, "read"), "publishes", name)
+		m.require(p.manages("") || p.manages(name) && p.has(name, "read") ||
+			m.hasScope(name, "publish") && (!existed || p.has(name, "read", "get", "append")), "publishes", name)
 	}
 	if now.Lock.Until > was.Lock.Until || now.Lock.Hold && !was.Lock.Hold {
-		m.require(p.manages(name), "locks", name)
+		m.require(p.manages(name) || m.hasScope(name, "lock"), "locks", name)
 	}
 	if now.Lock.Until < was.Lock.Until || was.Lock.Hold && !now.Lock.Hold {
 		m.require(p.has(name, "bypass"), "unlocks", name)
@@ -341,7 +348,11 @@ func newPrincipals(t *testing.T, s *Service, buckets []string) (all []principal)
 		}
 		all = append(all, principal{caller: c, scopes: scopes, prefix: prefix})
 	}
-	for _, scopes := range append([]string{"read,write,bypass", "get,put", "put,delete,bypass"}, meta.ScopesFor(^meta.Actions(0))...) {
+	combined := []string{"read,write,bypass", "get,put", "put,delete,bypass"}
+	if s.state.Applied.Level() >= meta.Level5 {
+		combined = append(combined, "put,lock,publish")
+	}
+	for _, scopes := range append(combined, meta.ScopesFor(^(meta.ActionRetain | meta.ActionPublish))...) {
 		add("a", scopes, "")
 		add("a", scopes, "in/")
 	}

@@ -163,15 +163,15 @@ func (c Condition) toPrecondition() meta.ObjectMatch {
 // idempotencyID returns the id under which the result of w is stored for retries. It is zero unless w is conditional.
 func (w Write) idempotencyID() meta.Call { return w.Condition.idempotencyID("write", w.Bucket, w.Key) }
 
-// checkWrite makes the checks of a write that need no metadata.
-func (s *Service) checkWrite(op string, c accounts.Caller, w Write) error {
+// checkWrite makes the checks of a write that do not depend on the bucket.
+func (s *Service) checkWrite(ctx context.Context, op string, c accounts.Caller, w Write) error {
 	if err := s.requireActionsOnPrefix(op, c, meta.ActionAdd, w.Bucket, w.Key); err != nil {
 		return err
 	}
 	if err := checkObjectKey(op, w.Key); err != nil {
 		return err
 	}
-	if err := c.Objects().CheckProperties(w.Bucket, w.Traits); err != nil {
+	if err := s.checkProperties(ctx, c, w.Bucket, w.Traits, false); err != nil {
 		return err
 	}
 	if err := CheckTags(op, w.Traits.Tags, ObjectTagsMax); err != nil {
@@ -185,7 +185,7 @@ func (s *Service) checkWrite(op string, c accounts.Caller, w Write) error {
 // saves the transfer of bodies that would be refused.
 func (s *Service) Check(ctx context.Context, c accounts.Caller, w Write, size int64) error {
 	const op = "objects.Check"
-	if err := s.checkWrite(op, c, w); err != nil {
+	if err := s.checkWrite(ctx, op, c, w); err != nil {
 		return err
 	}
 	if err := content.CheckSize(op, s.state.Settings().MaxUploadBytes, size); err != nil {
@@ -249,7 +249,7 @@ func (s *Service) Put(
 	ctx context.Context, c accounts.Caller, w Write, size int64, body io.Reader, finish func() (etag string, sum meta.ObjectChecksum, err error),
 ) (Object, error) {
 	const op = "objects.Put"
-	if err := s.checkWrite(op, c, w); err != nil {
+	if err := s.checkWrite(ctx, op, c, w); err != nil {
 		return Object{}, err
 	}
 	in, err := s.spoolBody(ctx, size, body, finish)
@@ -327,7 +327,7 @@ const copyTries = 5
 // then returns the error code other_owner.
 func (s *Service) Copy(ctx context.Context, c accounts.Caller, from Source, to Write, replaceHeader bool) (Object, error) {
 	const op = "objects.Copy"
-	if err := s.checkWrite(op, c, to); err != nil {
+	if err := s.checkWrite(ctx, op, c, to); err != nil {
 		return Object{}, err
 	}
 	if from.Bucket == to.Bucket && from.Key == to.Key && from.Version == "" && !replaceHeader && !to.Renew {

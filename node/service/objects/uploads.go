@@ -38,7 +38,7 @@ const (
 // Begin starts a multipart upload. It ignores w.Condition: pass the condition to [Service.Complete]
 // instead.
 func (s *Service) Begin(ctx context.Context, c accounts.Caller, w Write) (meta.Upload, error) {
-	if err := s.checkWrite("objects.Begin", c, w); err != nil {
+	if err := s.checkWrite(ctx, "objects.Begin", c, w); err != nil {
 		return meta.Upload{}, err
 	}
 	b, _, err := s.state.Applied.Bucket(w.Bucket)

@@ -113,7 +113,7 @@ func (s *Service) Update(ctx context.Context, c accounts.Caller, n Name, change 
 		Bucket: n.Bucket, Key: n.Key, Version: n.Version, Retention: change.Retention, Hold: change.Hold, Tags: change.Tags,
 		Access: change.Access, AnyHost: change.Access != nil && *change.Access == meta.AccessPublic && s.anyHostFlag(), Bypass: change.Bypass,
 	}
-	if err := c.Objects().CheckProperties(n.Bucket, cmd.RequestedProperties()); err != nil {
+	if err := s.checkProperties(ctx, c, n.Bucket, cmd.RequestedProperties(), true); err != nil {
 		return "", err
 	}
 	written, err := state.Submit[meta.ObjectWritten](ctx, s.state, c, cmd)

@@ -1,0 +1,164 @@
+package meta
+
+import (
+	"slices"
+	"time"
+
+	"ringbin/storage"
+	"ringbin/storage/table"
+)
+
+// Below Level4, every S3 key that can add objects may also lock and publish them. Level4 reserves both for the scope
+// write, and Level5 adds the scopes lock and publish. Keys from before Level4 keep their permissions, without a change
+// to the scopes that they report.
+//
+// The state does not record when Level4 began. So the age of the existing keys is known only if the cluster skips that
+// level. Otherwise they gain nothing, and their refusals are recorded so that the operator can grant the scopes.
+
+// scopeUpgrade records how the cluster reached Level5. It is zero if the cluster had no S3 API before.
+type scopeUpgrade struct {
+	Index uint64 `cbor:"1,keyasint"` // of the log entry; see [Key].Index
+	From  Level  `cbor:"2,keyasint"`
+}
+
+const (
+	singleScopeUpgrade  = "scope-upgrade"
+	singleScopeRefusals = "scope-refusals"
+)
+
+// recordScopeUpgrade must be called before the cluster's level rises to `to`.
+func (t *tx) recordScopeUpgrade(to Level) {
+	if from := t.level(); from >= Level2 && from < Level5 && to >= Level5 {
+		table.Put(t, singletonKey(singleScopeUpgrade), scopeUpgrade{Index: t.index, From: from})
+	}
+}
+
+// keyRights returns the rights of an S3 key at a cluster level.
+func (u scopeUpgrade) keyRights(k Key, level Level) ObjectRights {
+	r := k.ObjectRights()
+	if r.Allow(ActionAdd) && (level < Level4 || k.Index <= u.Index && u.From < Level4) {
+		r.Acts |= ActionRetain | ActionPublish
+	}
+	return r
+}
+
+// isAgeUnknown reports whether k may or may not be from before Level4.
+func (u scopeUpgrade) isAgeUnknown(k Key) bool { return k.Index <= u.Index && u.From == Level4 }
+
+// KeyRights returns the rights of an S3 key: those of its scopes, and those that it keeps from before Level4.
+func (f *FSM) KeyRights(k Key) ObjectRights {
+	c := f.state.Load()
+	return c.scopeUpgrade.keyRights(k, c.level)
+}
+
+// isGrantable reports whether a scope can be added to an existing key.
+func isGrantable(scope string) bool { return scope == S3Lock || scope == S3Publish }
+
+// CheckGrantable returns KindInvalid (invalid_parameter) unless the scopes can be added to an existing key.
+func CheckGrantable(scopes []string) error {
+	if len(scopes) == 1 && isGrantable(scopes[0]) || len(scopes) == 2 && slices.Contains(scopes, S3Lock) && slices.Contains(scopes, S3Publish) {
+		return nil
+	}
+	return storage.Invalid("", "invalid_parameter", "scopes", "lock, publish or both")
+}
+
+func withScopes(scopes, more []string) []string {
+	return slices.Concat(scopes, withoutScopes(more, scopes))
+}
+
+// withoutScopes returns those of `scopes` that are not in `others`.
+func withoutScopes(scopes, others []string) []string {
+	return slices.DeleteFunc(slices.Clone(scopes), func(s string) bool { return slices.Contains(others, s) })
+}
+
+// GrantScopes adds the scope lock, publish or both to an S3 key. Applying it returns the [Key].
+type GrantScopes struct {
+	Account string   `cbor:"1,keyasint"`
+	ID      string   `cbor:"2,keyasint"`
+	Scopes  []string `cbor:"3,keyasint"`
+}
+
+func (t *tx) grantScopes(_ Header, c GrantScopes) Key {
+	k, ok := keys.Get(t, c.ID)
+	refuseMissingIf(!ok || k.Account != c.Account || k.Revoked != 0 || k.revokedOrExpiresAt() <= t.now.Date)
+	refuseInvalidIf(k.API != APIS3, "id", "the access key id of an S3 key")
+	table.AbortOnError(CheckGrantable(c.Scopes))
+	k.Scopes = withScopes(k.Scopes, c.Scopes)
+	keys.put(t, k)
+	return k
+}
+
+// ScopeRefusal says that a key of unknown age was refused for lack of scopes that it would have if it were known to be
+// from before Level4.
+type ScopeRefusal struct {
+	Account string   `cbor:"1,keyasint"`
+	ID      string   `cbor:"2,keyasint"`
+	Scopes  []string `cbor:"3,keyasint"`
+	Date    int64    `cbor:"4,keyasint"`
+}
+
+// Limits of the list of refusals. A key that finds it full is listed when it is refused again later.
+const (
+	scopeRefusalsMax  = 100
+	scopeRefusalKept  = 7 * 24 * time.Hour
+	scopeRefusalRenew = 24 * time.Hour // how often a client that keeps trying causes a command
+)
+
+// RecordScopeRefusal adds or renews a [ScopeRefusal]. Applying it returns nothing.
+type RecordScopeRefusal struct {
+	ID     string   `cbor:"1,keyasint"`
+	Scopes []string `cbor:"2,keyasint"`
+}
+
+// openRefusals returns the unexpired refusals of valid keys, each with the scopes that its key still lacks.
+func (u scopeUpgrade) openRefusals(r table.Reader, now int64) (open []ScopeRefusal) {
+	all, _ := table.Get[[]ScopeRefusal](r, singletonKey(singleScopeRefusals))
+	for _, v := range all {
+		k, ok := keys.Get(r, v.ID)
+		valid := ok && u.isAgeUnknown(k) && k.Revoked == 0 && k.revokedOrExpiresAt() > now
+		if v.Scopes = withoutScopes(v.Scopes, k.Scopes); valid && len(v.Scopes) > 0 && v.Date+scopeRefusalKept.Milliseconds() > now {
+			open = append(open, v)
+		}
+	}
+	return open
+}
+
+// addRefusal returns the open refusals including c, or nil if c changes nothing.
+func (u scopeUpgrade) addRefusal(r table.Reader, c RecordScopeRefusal, now int64) []ScopeRefusal {
+	k, ok := keys.Get(r, c.ID)
+	if !ok || !u.isAgeUnknown(k) || CheckGrantable(c.Scopes) != nil {
+		return nil
+	}
+	open := u.openRefusals(r, now)
+	i := slices.IndexFunc(open, func(v ScopeRefusal) bool { return v.ID == c.ID })
+	if i < 0 {
+		i, open = len(open), append(open, ScopeRefusal{Account: k.Account, ID: k.ID})
+	}
+	v := &open[i]
+	if i >= scopeRefusalsMax || len(withoutScopes(c.Scopes, v.Scopes)) == 0 && v.Date+scopeRefusalRenew.Milliseconds() > now {
+		return nil
+	}
+	v.Scopes, v.Date = withScopes(v.Scopes, c.Scopes), now
+	return open
+}
+
+func (t *tx) recordScopeRefusal(_ Header, c RecordScopeRefusal) none {
+	if open := t.cache.scopeUpgrade.addRefusal(t, c, t.now.Date); open != nil {
+		table.Put(t, singletonKey(singleScopeRefusals), open)
+	}
+	return none{}
+}
+
+// IsNewScopeRefusal reports whether applying c at `now` would change the state. Below Level5 it never does.
+func (f *FSM) IsNewScopeRefusal(c RecordScopeRefusal, now int64) (isNew bool, err error) {
+	u := f.state.Load().scopeUpgrade
+	err = f.view("IsNewScopeRefusal", func(r table.Reader) { isNew = u.addRefusal(r, c, now) != nil })
+	return isNew, err
+}
+
+// ScopeRefusals returns the refusals of the last week that a grant or a revocation has not settled.
+func (f *FSM) ScopeRefusals(now int64) (open []ScopeRefusal, err error) {
+	u := f.state.Load().scopeUpgrade
+	err = f.view("ScopeRefusals", func(r table.Reader) { open = u.openRefusals(r, now) })
+	return open, err
+}
