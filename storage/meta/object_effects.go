@@ -73,11 +73,15 @@ type NewVersion struct {
 }
 
 // check refuses the write if it hides an object or erases an old version without the permission to delete.
-// Replacing the current version is checked separately, because it needs only ActionReplace.
-func (v NewVersion) check(r table.Reader, b Bucket) {
+// Replacing the current version is checked separately. Except at Level4, a client that may overwrite an object may
+// also overwrite its version null when that is not the current one.
+func (v NewVersion) check(r table.Reader, b Bucket, level Level) {
 	deletes := v.Rights.mayChange(ActionDelete, v.Key)
 	refuseIf(v.Marker && b.Versioning != VersionsNever && !deletes, storage.KindForbidden, codeAppendOnly)
 	if b.Versioning != VersionsSuspended || deletes && (v.Actor == Actor{} || b.Allows(v.Actor.Account, ActionDeleteVersions, v.Key)) {
+		return
+	}
+	if level != Level4 && !v.Marker && v.Rights.mayChange(ActionReplace, v.Key) && b.Allows(v.Actor.Account, ActionReplace, v.Key) {
 		return
 	}
 	current := currentVersion(r, b, v.Key)
@@ -92,16 +96,16 @@ func (v NewVersion) check(r table.Reader, b Bucket) {
 // checkMayOverwrite refuses a command that writes an object or a delete marker if [NewVersion.check] does.
 func (t *tx) checkMayOverwrite(h Header, b Bucket, name string, marker bool) {
 	if t.level() >= Level4 && b.Versioning != VersionsNever {
-		NewVersion{Actor: h.Actor, Rights: t.objectRights(h), Key: name, Marker: marker}.check(t, b)
+		NewVersion{Actor: h.Actor, Rights: t.objectRights(h), Key: name, Marker: marker}.check(t, b, t.level())
 	}
 }
 
 // CheckMayOverwrite returns KindForbidden if the write would hide an object or erase an old version, and its client
-// may not delete. It returns nil if there is no such bucket.
+// lacks the permission. It returns nil if there is no such bucket.
 func (f *FSM) CheckMayOverwrite(bucket string, v NewVersion) error {
 	return f.viewSnapshot("CheckMayOverwrite", func(r table.Reader) {
 		if b, ok := buckets.Get(r, bucket); ok {
-			v.check(r, b)
+			v.check(r, b, f.Level())
 		}
 	})
 }

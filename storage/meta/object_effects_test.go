@@ -36,6 +36,18 @@ func TestEffectsOfCommands(t *testing.T) {
 	}
 }
 
+func TestOverwritingAHiddenNullVersion(t *testing.T) {
+	t.Parallel()
+	w := newKeyStore(t)
+	w.must(w.object("hidden", 100))
+	w.must(UpdateBucket{Name: "one", Versioning: new(VersionsEnabled)})
+	w.must(DeleteObjects{Bucket: "one", Objects: []ObjectDeletion{{Key: "hidden"}}})
+	w.must(UpdateBucket{Name: "one", Versioning: new(VersionsSuspended)})
+	equal(t, "append", w.refusal(w.s3Key("a", []string{S3Append}, nil), w.object("hidden", 100)), codeDenied)
+	equal(t, "put", w.refusal(w.s3Key("p", []string{S3Put}, nil), w.object("hidden", 100)), "")
+	w.sound(t)
+}
+
 func TestConfigurationCountsTowardQuota(t *testing.T) {
 	t.Parallel()
 	w := newStore(t)

@@ -91,7 +91,7 @@ func (s snapshot) mayErase(p principal, v meta.ListedVersion, overwritten bool) 
 	case v.Marker: // it has no content, and gives way to the next version "null"
 		return overwritten || s.mayDelete(p, meta.ActionDelete, v.Key)
 	case overwritten:
-		return v.Latest && p.changes(v.Key, "write", "put") && s.granted(p.caller.Account, meta.ActionReplace, v.Key)
+		return p.changes(v.Key, "write", "put") && s.granted(p.caller.Account, meta.ActionReplace, v.Key)
 	}
 	return v.Latest && s.mayDelete(p, meta.ActionDelete, v.Key)
 }
