@@ -29,7 +29,6 @@ const schemaInstance = "http://www.w3.org/2001/XMLSchema-instance"
 // unsupportedElements lists, by parent, the elements that S3 defines and this server does not implement. They get
 // 501, whereas an element that S3 does not define either is a mistake and gets 400.
 var unsupportedElements = map[string][]string{
-	"CreateBucketConfiguration":   {"Bucket", "Location"},
 	"Expiration":                  {"Date", "ExpiredObjectAllVersions"},
 	"Filter":                      {"And", "ObjectSizeGreaterThan", "ObjectSizeLessThan", "Tag"},
 	"LifecycleConfiguration":      {"ExpiryUpdatedAt"},
@@ -39,9 +38,34 @@ var unsupportedElements = map[string][]string{
 	"VersioningConfiguration":     {"ExcludeFolders", "ExcludedPrefixes"},
 }
 
+// ignoredElements lists, by parent, elements that clients send and that cannot change what a request deletes or grants.
+// Each has the type of its content.
+var ignoredElements = map[string]*schema{
+	// Where and how Amazon would store the bucket.
+	"CreateBucketConfiguration": xmlSchemaForType(reflect.TypeFor[struct {
+		Bucket       struct{ DataRedundancy, Type string }
+		Location     struct{ Name, Type string }
+		StorageClass string
+	}]()),
+	// The rest of a listing's entry, sent back to DeleteObjects. The conditions are ETag, LastModifiedTime and Size.
+	"Object": xmlSchemaForType(reflect.TypeFor[struct {
+		ChecksumType, IsLatest, LastModified, StorageClass string
+
+		ChecksumAlgorithm []string
+		Owner             owner
+		RestoreStatus     struct{ IsRestoreInProgress, RestoreExpiryDate string }
+	}]()),
+	// Checksums that this server does not store. The part's ETag, which is its MD5, is verified.
+	"Part": xmlSchemaForType(reflect.TypeFor[struct {
+		ChecksumMD5, ChecksumXXHASH3, ChecksumXXHASH64, ChecksumXXHASH128 string
+	}]()),
+}
+
 // decodeXML decodes a client's document into the struct that v points to. Unlike xml.Unmarshal it rejects
-// whatever the struct has no field for, because an ignored element or text could widen what a document deletes
-// or grants. It stops when ctx is cancelled. For a document without any element, the error wraps io.EOF.
+// whatever the struct has no field for, except ignoredElements, because an ignored element or text could widen what
+// a document deletes or grants. It stops when ctx is cancelled.
+//
+// For a document without any element, the error wraps io.EOF.
 func decodeXML(ctx context.Context, text []byte, v any) error {
 	source := &xmlSource{Reader: bytes.NewReader(bytes.TrimPrefix(text, []byte("\uFEFF")))}
 	tokens := &strictTokens{cancelled: ctx.Err, source: source, decoder: xml.NewDecoder(source), root: xmlSchemaForType(reflect.TypeOf(v))}
@@ -174,6 +198,9 @@ func (s *strictTokens) enterElement(name string) error {
 	}
 	parent := &s.open[len(s.open)-1]
 	child := parent.schema.children[name]
+	if ignored := ignoredElements[parent.name]; child == nil && ignored != nil {
+		child = ignored.children[name]
+	}
 	switch {
 	case child == nil && slices.Contains(unsupportedElements[parent.name], name):
 		return unsupportedError(name + " in " + parent.name)

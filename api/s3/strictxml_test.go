@@ -27,6 +27,26 @@ func TestOperationsDeclarePermissionAndLimit(t *testing.T) {
 	}
 }
 
+func TestDecodeXMLIgnoresHarmlessElements(t *testing.T) {
+	t.Parallel()
+	for text, valid := range map[string]bool{
+		"<D><Object><Key>a</Key><LastModified>x</LastModified><Owner><ID>x</ID></Owner></Object></D>":        true,
+		"<D><Part><ChecksumMD5>x</ChecksumMD5><ChecksumXXHASH3>x</ChecksumXXHASH3></Part></D>":               true,
+		"<CreateBucketConfiguration><StorageClass/><Location><Name/></Location></CreateBucketConfiguration>": true,
+		"<D><Object><Key>a</Key><Owner><VersionId>1</VersionId></Owner></Object></D>":                        false,
+		"<D><Object><Key>a</Key><VersionID>1</VersionID></Object></D>":                                       false,
+		"<D><LastModified>x</LastModified></D>":                                                              false,
+	} {
+		var in struct {
+			Object deletions
+			Part   partList
+		}
+		if err := decodeXML(t.Context(), []byte(text), &in); (err == nil) != valid {
+			t.Errorf("%s: %v", text, err)
+		}
+	}
+}
+
 func TestDecodeXMLLimits(t *testing.T) {
 	testenv.Long(t)
 	t.Parallel()
