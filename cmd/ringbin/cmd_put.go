@@ -37,6 +37,9 @@ type stored struct {
 // monthDays is the unit of an upload's retention.
 const monthDays = 30
 
+// yearDays is the length of the unit y in --days.
+const yearDays = 365
+
 func putCommand() *cobra.Command {
 	var days int
 	var name string
@@ -84,6 +87,11 @@ terminal the command also prints a URL for each file, and only a total for folde
 		u := &uploader{cmd: cmd, days: (days + monthDays - 1) / monthDays * monthDays, progress: o.progress()}
 		if u.days != days {
 			printNotice(cmd, "--days %d is rounded up to %d, because retention is a multiple of %d days", days, u.days, monthDays)
+		}
+		if years := days / yearDays; years > 0 && days%yearDays%monthDays == 0 { // as from 1y or 1y6mo
+			months := 12*years + days%yearDays/monthDays
+			printNotice(cmd, "warning: this pays for %d months, because a year has 365 days (360 in ringbin 1.0.0); to pay for %d, pass --days %dmo",
+				u.days/monthDays, months, months)
 		}
 		u.sending = u.progress.newTask(found.label(), found.bytes)
 		err = batch[localFile, stored]{cmd: cmd, progress: u.progress, parallel: *parallel, work: u.put, done: u.reportUploaded}.run(c, found.files)

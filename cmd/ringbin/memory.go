@@ -29,6 +29,9 @@ type memoryOptions struct {
 // would run all the time.
 const memoryMin = 64 << 20
 
+// memoryAdvised is the smallest memory limit, in bytes, at which a node accepts requests of the default maximum sizes.
+const memoryAdvised = 256 << 20
+
 func (o *memoryOptions) addFlags(f *pflag.FlagSet) {
 	option.SizeVar(f, &o.limitMemory, "memory-limit-bytes", 0,
 		"memory for the node, which sizes its caches, buffers and heap; at least 64MiB; 0: the limit of its cgroup, or the machine's memory")
@@ -65,7 +68,13 @@ func (o *memoryOptions) chooseLimit(available int64, logger *slog.Logger) int64 
 		logger.Warn("--memory-limit-bytes exceeds the memory of the cgroup or machine, so the kernel may kill this node: lower the option, or omit it to detect the limit",
 			"limit_bytes", o.limitMemory, "available_bytes", available)
 	}
-	return cmp.Or(o.limitMemory, available)
+	limit := cmp.Or(o.limitMemory, available)
+	if limit > 0 && limit < memoryAdvised {
+		logger.Warn("the memory limit is below 256MiB, so large pastes and records may be rejected. Since 1.1.0, --memory-limit-bytes covers the whole node "+
+			"instead of only the heap, and defaults to the cgroup's limit: raise it to at least 256MiB, and to twice a value that you chose for the heap",
+			"limit_bytes", limit)
+	}
+	return limit
 }
 
 // lowestLimit returns the lowest memory limit, in bytes, that one of the sources knows, or 0 if none does.

@@ -52,6 +52,21 @@ func TestMemoryLimitAboveAvailable(t *testing.T) {
 	}
 }
 
+func TestLowMemoryLimitWarns(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		option, available int64
+		warns             bool
+	}{{128 << 20, 1 << 30, true}, {0, 128 << 20, true}, {256 << 20, 1 << 30, false}, {0, 0, false}} {
+		var log strings.Builder
+		o := memoryOptions{limitMemory: c.option}
+		o.chooseLimit(c.available, slog.New(slog.NewTextHandler(&log, nil)))
+		if strings.Contains(log.String(), "covers the whole node") != c.warns {
+			t.Errorf("%+v: log %q", c, log.String())
+		}
+	}
+}
+
 func TestLowestMemoryLimit(t *testing.T) {
 	t.Parallel()
 	none := func() (uint64, error) { return 0, memlimit.ErrNoLimit }
