@@ -314,13 +314,16 @@ func (c *call) getACL() error {
 	}
 	b, err := c.s.Objects.Bucket(c.r.Context(), c.caller, c.bucket)
 	public := b.Public
+	var o objects.Object
 	if err == nil && c.key != "" {
-		var o objects.Object
 		o, err = c.s.Objects.Object(c.r.Context(), c.caller, c.objectName())
 		public = o.Public
 	}
 	if err != nil {
 		return err
+	}
+	if c.omitsDormant(public && !b.WithoutDomain().IsPublic(meta.Object{Traits: o.Traits.WithoutDomain()})) {
+		public = false
 	}
 	own := c.owner()
 	grants := []grant{{grantee{Namespace: schemaInstance, Type: "CanonicalUser", ID: own.ID, DisplayName: own.DisplayName}, "FULL_CONTROL"}}

@@ -391,6 +391,9 @@ func (c *call) deletePolicy() error {
 
 func (c *call) getPolicy() error {
 	text, err := c.s.Objects.Text(c.r.Context(), c.caller, c.bucket, meta.TextPolicy)
+	if err == nil {
+		text, err = c.policyAsRequested(text)
+	}
 	if err != nil {
 		return err
 	}

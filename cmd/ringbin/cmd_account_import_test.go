@@ -11,6 +11,9 @@ import (
 	"testing"
 
 	"ringbin/cmd/ringbin/internal/exitcode"
+	"ringbin/node"
+	"ringbin/storage/meta"
+	"ringbin/testcluster"
 	"ringbin/testcluster/testenv"
 )
 
@@ -61,14 +64,14 @@ func TestInterruptedImport(t *testing.T) { //nolint:paralleltest // whole cluste
 	from.must("s3", "PUT /blocked?publicAccessBlock", blockAll)
 	runTransfer(t, exitcode.OK, from.user, "export", dir)
 
-	node := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: strings.TrimPrefix(to.url, "http://")})
-	node.Transport = &http.Transport{DisableKeepAlives: true}
+	proxy := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: strings.TrimPrefix(to.url, "http://")})
+	proxy.Transport = &http.Transport{DisableKeepAlives: true}
 	failsLate := serverOf(t, func(w http.ResponseWriter, r *http.Request) {
 		if r.Method == http.MethodPut && r.URL.Query().Has("lifecycle") {
 			w.WriteHeader(http.StatusPaymentRequired)
 			return
 		}
-		node.ServeHTTP(w, r)
+		proxy.ServeHTTP(w, r)
 	})
 	runTransfer(t, exitcode.Refused, []string{failsLate, to.user[1]}, "import", dir)
 	same(t, "the object", to.ask("s3", "GET /blocked/a", "").Body, "text")
@@ -121,4 +124,64 @@ func TestImportOfEditedFiles(t *testing.T) { //nolint:paralleltest // whole clus
 	edit("items.jsonl", "")
 	report, _ = to.imports(exitcode.OK, dir)
 	contains(t, fmt.Sprint(report.Remarks), "items.jsonl lacks 3 of the 3 exported items")
+}
+
+// TestImportPublishesOnlyWhatWasPublic moves an account from a node on which the public access of 1.0.0 has no effect.
+func TestImportPublishesOnlyWhatWasPublic(t *testing.T) { //nolint:paralleltest // whole clusters, which look for leaked goroutines
+	testenv.Long(t)
+	c := testcluster.Start(t, 1, testcluster.Options{Configure: func(_ int, c *node.Config) { c.S3Domain, c.Level = "s3.example.net", new(meta.Level3) }})
+	from, to, dir := hostOf(t, c, 100), startHost(t, 100), t.TempDir()
+	publish := func(age string) {
+		from.must("s3", "PUT /"+age+"-bucket", "", "X-Amz-Acl", "public-read")
+		from.must("s3", "PUT /"+age+"-bucket/a", "a")
+		from.must("s3", "PUT /"+age+"-object", "")
+		from.must("s3", "PUT /"+age+"-object/a", "a", "X-Amz-Acl", "public-read")
+		from.must("s3", "PUT /"+age+"-policy", "")
+		from.must("s3", "PUT /"+age+"-policy/a", "a")
+		from.must("s3", "PUT /"+age+"-policy?policy",
+			`{"Statement": {"Effect": "Allow", "Principal": "*", "Action": "s3:GetObject", "Resource": "arn:aws:s3:::`+age+`-policy/*"}}`)
+	}
+	publish("old")
+	c.Stop(0)
+	c.Reconfigure(0, func(c *node.Config) { c.S3Domain, c.Level = "", nil })
+	c.Restart(0)
+	c.WaitFor("the newest level", func() bool { s := c.Status(0); return s.Level == s.Newest })
+	publish("new")
+	from.must("s3", "PUT /old-bucket/new", "a", "X-Amz-Acl", "public-read")
+	report, _ := runTransfer(t, exitcode.OK, from.user, "export", dir)
+	same(t, "remarks of the export", strings.Count(fmt.Sprint(report.Remarks), "no effect at the source"), 3)
+	report, _ = to.imports(exitcode.OK, dir)
+	same(t, "remarks of the import", strings.Count(fmt.Sprint(report.Remarks), "public"), 0)
+	for path := range strings.FieldsSeq("old-bucket/a old-object/a old-policy/a old-bucket/new new-bucket/a new-object/a new-policy/a") {
+		for _, h := range []*host{from, to} {
+			same(t, path+" is public", h.ask("", "GET /"+path, "").Status == http.StatusOK, strings.Contains(path, "new"))
+		}
+	}
+
+	asBefore := strings.ReplaceAll(tree(t, dir)["items.jsonl"], `,"effective_access":true`, "")
+	if err := os.WriteFile(filepath.Join(dir, "items.jsonl"), []byte(asBefore), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	report, _ = to.imports(exitcode.OK, dir, "--dry-run")
+	same(t, "remarks about an older export", strings.Count(fmt.Sprint(report.Remarks), "which an import applies"), 4)
+}
+
+// TestImportExposesNoOldVersion checks that an old version gets its public ACL only once a later version hides it.
+func TestImportExposesNoOldVersion(t *testing.T) { //nolint:paralleltest // whole clusters, which look for leaked goroutines
+	testenv.Long(t)
+	from, to, dir := startHost(t, 100), startHost(t, 100), t.TempDir()
+	from.must("s3", "PUT /files", "")
+	from.must("s3", "PUT /files?versioning", `<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>`)
+	for _, key := range []string{"damaged", "intact"} {
+		from.must("s3", "PUT /files/"+key, "withdrawn", "X-Amz-Acl", "public-read")
+		from.must("s3", "PUT /files/"+key, key)
+	}
+	runTransfer(t, exitcode.OK, from.user, "export", dir)
+	if err := os.Remove(filepath.Join(dir, "buckets", "files", "damaged")); err != nil {
+		t.Fatal(err)
+	}
+	to.imports(exitcode.Failed, dir)
+	same(t, "status without the later version", to.ask("", "GET /files/damaged", "").Status, http.StatusForbidden)
+	to.must("s3", "DELETE /files/intact?versionId="+to.ask("s3", "HEAD /files/intact", "").Header.Get("X-Amz-Version-Id"), "")
+	same(t, "the restored version", to.ask("", "GET /files/intact", "").Body, "withdrawn")
 }

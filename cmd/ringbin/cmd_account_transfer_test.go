@@ -38,6 +38,12 @@ type host struct {
 func startHost(t *testing.T, cents int64) *host {
 	t.Helper()
 	c := testcluster.Start(t, 1, testcluster.Options{Configure: func(_ int, c *node.Config) { c.S3Domain = "s3.example.net" }})
+	return hostOf(t, c, cents)
+}
+
+// hostOf returns a running cluster with a new account.
+func hostOf(t *testing.T, c *testcluster.Cluster, cents int64) *host {
+	t.Helper()
 	h := &host{t: t, url: "http://" + c.Addr(0), token: c.AdminToken()}
 	h.asOperator = []string{"--url=" + h.url, "--admin-token=" + h.token}
 	h.operate("settings", "set", "rate_limit_ip_per_minute=0", "paste69.rates.write_key.per_second=0", "paste69.rates.read_key.per_second=0", "paste69.rates.read_addr.per_second=0")

@@ -82,6 +82,8 @@ type entry struct {
 	ContentType string `json:"content_type,omitempty"` // of a file
 
 	Settings map[string]string `json:"settings,omitempty"` // a bucket's S3 configuration documents, by subresource name
+	// Effective is true for a bucket whose export omits public access that had no effect; see effectiveHeader.
+	Effective bool `json:"effective_access,omitempty"`
 
 	Bucket     string            `json:"bucket,omitempty"`
 	OldVersion string            `json:"old_version_id,omitempty"` // S3's id of a version that is not the newest

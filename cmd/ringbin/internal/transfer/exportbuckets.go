@@ -37,6 +37,9 @@ func (r *run) exportBuckets(ctx context.Context, c *client.Client) error {
 			if b.Settings, err = readBucketSettings(ctx, s3, b.ID); err != nil {
 				return fmt.Errorf("bucket %s: %w", b.ID, err)
 			}
+			if err := r.dropDormantAccess(ctx, s3, &b); err != nil {
+				return fmt.Errorf("bucket %s: %w", b.ID, err)
+			}
 			if strings.Contains(b.Settings["tagging"], unfinishedKey) {
 				delete(b.Settings, "tagging")
 			}
@@ -59,7 +62,7 @@ func (r *run) exportObject(ctx context.Context, s3 *client.Client, v listedVersi
 	if v.Deleted {
 		return r.saveMetadataOnly(v.entry)
 	}
-	e, err := fetchObjectEntry(ctx, s3, v)
+	e, err := r.fetchObjectEntry(ctx, s3, v)
 	if err != nil {
 		return r.recordUnreadable(e, err)
 	}
@@ -81,7 +84,7 @@ func (r *run) exportObject(ctx context.Context, s3 *client.Client, v listedVersi
 func etagOf(sum []byte) string { return fmt.Sprintf(`"%x"`, sum) }
 
 // fetchObjectEntry returns the entry of a version with its headers, its tags and its privacy.
-func fetchObjectEntry(ctx context.Context, s3 *client.Client, v listedVersion) (entry, error) {
+func (r *run) fetchObjectEntry(ctx context.Context, s3 *client.Client, v listedVersion) (entry, error) {
 	e := v.entry
 	subresource := func(name string) client.Request {
 		return client.Request{Path: objectPath(e, url.Values{name: {""}, "versionId": {v.versionID}})}
@@ -110,7 +113,10 @@ func fetchObjectEntry(ctx context.Context, s3 *client.Client, v listedVersion) (
 		}
 		e.Headers["X-Amz-Tagging"] = tags.Encode()
 	}
-	acl, _, err := call(ctx, s3, subresource("acl"))
+	acl, h, err := call(ctx, s3, onlyEffective(subresource("acl")))
+	if h.Get(effectiveHeader) == "reduced" {
+		r.remarkDormantAccess(e.Bucket)
+	}
 	e.Privacy = transfer.PrivacyOf(!isPublicACL(acl))
 	return e, err
 }

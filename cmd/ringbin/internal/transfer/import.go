@@ -79,6 +79,7 @@ func (im *importer) importAll(ctx context.Context, o ImportOptions) (err error) 
 	if missing := im.dir.header.Items - len(entries); missing > 0 {
 		im.addRemark("%s lacks %d of the %d exported items: unless you removed their lines, it is damaged, so export again", indexFile, missing, im.dir.header.Items)
 	}
+	im.remarkUnverifiedAccess(entries)
 	if o.AcceptEdits {
 		if err := im.reindexEditedFiles(ctx, entries); err != nil {
 			return err

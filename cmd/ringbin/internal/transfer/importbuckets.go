@@ -97,6 +97,9 @@ func (im *importer) importBucket(ctx context.Context, s3 *client.Client, bucket 
 			return false, err
 		})
 	})
+	if err == nil {
+		err = im.publishOldVersions(ctx, s3, d, objects)
+	}
 	if err != nil {
 		return err
 	}
@@ -173,14 +176,11 @@ func (im *importer) putObject(ctx context.Context, s3 *client.Client, e entry, d
 	if e.Privacy != transfer.Public && (wasPublic || isPublic) {
 		header["X-Amz-Acl"] = "private"
 	}
-	if err := im.uploadObjectContent(ctx, s3, e, sums, header, once); err != nil || e.Privacy != transfer.Public || wasPublic {
-		return err
+	err := im.uploadObjectContent(ctx, s3, e, sums, header, once)
+	if err == nil && e.OldVersion == "" && d.needsPublicACL(e) {
+		im.publishVersion(ctx, s3, e, "")
 	}
-	open := client.Request{Method: http.MethodPut, Path: objectPath(e, url.Values{"acl": {""}}), Header: map[string]string{"X-Amz-Acl": publicRead}}
-	if _, _, err := call(ctx, s3, open); err != nil {
-		im.addRemark("object %s was public, and is private now: %v", e.label(), err)
-	}
-	return nil
+	return err
 }
 
 // uploadObjectContent sends an object's content, in parts if it is large. The headers in `once` are added only to the
