@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
+	"slices"
 	"strings"
 
 	"golang.org/x/tools/txtar"
@@ -299,6 +301,52 @@ const unnamedCondition = "clients such as fsspec need the element Condition to t
 // pastDate explains why a hard-coded expiry date in an older release's test file is replaced. The
 // date was in the future when that release was made.
 const pastDate = "an expiry must lie ahead"
+
+// PermissionCorrection accepts that some cells of the upgrade matrix differ from a release, whose result was wrong.
+type PermissionCorrection struct {
+	Cells   string // regular expression for the whole of "OPERATION in BUCKET by KEY"
+	Allowed bool   // the release denied the request and this version allows it; otherwise the reverse
+	Reason  string // why the old result was wrong; required
+}
+
+// PermissionCorrections lists the only changes to what an existing S3 key may do.
+var PermissionCorrections = []PermissionCorrection{
+	{
+		Cells:  `PutObjectAcl in plain by (put|put,delete,bypass|(put|write) for a prefix)`,
+		Reason: "a key that cannot read could read any object by making it public",
+	},
+	{
+		Cells:  `\w+ again in suspended by append.*`,
+		Reason: "an append key erased an old version, although it must not replace or delete anything",
+	},
+	{
+		Cells:  `DeleteObject (that is missing in versioned|in suspended) by append.*`,
+		Reason: "an append key added delete markers, which erase the old version null while versioning is suspended",
+	},
+	{
+		Cells:  `DeleteObject in suspended by (read,)?write of a guest`,
+		Reason: "another account deleted an old version, although the policy did not allow it to delete versions",
+	},
+	{
+		Cells:  `(Put|Delete)BucketEncryption in scratch by (read|get|list|append|get,list,put,delete|.* for a prefix)`,
+		Reason: "a key that cannot change a bucket's settings was told that it had changed one",
+	},
+	{
+		Cells: `\w+ again in suspended by (put|put for a prefix|(put|write|read,write) of a guest)`, Allowed: true,
+		Reason: "1.1.0 refused to overwrite the version null for keys that may overwrite objects, which 1.0.0 had documented",
+	},
+	{
+		Cells: `GetObject in public by (append|read,write) of a guest`, Allowed: true,
+		Reason: "0.2.0 denied a public object to other accounts, although anonymous clients could read it",
+	},
+}
+
+// IsPermissionCorrected reports whether [PermissionCorrections] explains that a cell is now allowed, or now denied.
+func IsPermissionCorrected(cell string, allowed bool) bool {
+	return slices.ContainsFunc(PermissionCorrections, func(c PermissionCorrection) bool {
+		return c.Allowed == allowed && c.Reason != "" && regexp.MustCompile("^(?:"+c.Cells+")$").MatchString(cell)
+	})
+}
 
 // parseReleased reads a txtar test file of an older release, and applies the patches that [Corrections] has for it.
 func parseReleased(file string) (*txtar.Archive, error) {

@@ -17,9 +17,14 @@ type s3Key struct{ ID, Key string }
 // objectBucket is the path of the bucket for all objects of a load.
 const objectBucket = "/load"
 
+func releaseHasBuckets() bool {
+	_, err := os.Stat(filepath.Join(releasedSource, "api", "s3"))
+	return err == nil
+}
+
 // startObjects starts a client that stores objects, if the released version has buckets.
 func (l *load) startObjects() {
-	if _, err := os.Stat(filepath.Join(releasedSource, "api", "s3")); err != nil {
+	if !releaseHasBuckets() {
 		return
 	}
 	l.repeat(func() error {
