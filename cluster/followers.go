@@ -49,6 +49,9 @@ type followers struct {
 	// heartbeats is the transport for heartbeats. Its timeout is short, so a follower that is back is noticed soon.
 	heartbeats *raft.NetworkTransport
 	leading    *leaderStream // dials for entries and heartbeats
+	// linkTests dials for each request, through testing. A test on the connections for heartbeats could stall them.
+	linkTests *raft.NetworkTransport
+	testing   *leaderStream
 
 	ctx    context.Context // ends all waiting and all connections
 	cancel context.CancelFunc
@@ -58,12 +61,18 @@ type followers struct {
 	watch    func() (ticks <-chan struct{}, stop func())
 	lag      func(id storage.NodeID, sent *raft.AppendEntriesRequest) // delays the next append; see [Raft.delayNextAppend]
 	nextTurn func(term uint64) bool                                   // see [Raft.awaitNextTurn]
+	resigned func(term uint64) bool                                   // see [Raft.hasResigned]
+	abstains func() bool                                              // see [Raft.isAbstaining]
+	stalls   *stalls
 	contacts *contacts
 	inbound  *inbound
 }
 
 func newFollowers(r *Raft, log hclog.Logger) *followers {
-	f := &followers{sends: r.replicatesTo, watch: r.WatchLeadership, lag: r.delayNextAppend, nextTurn: r.awaitNextTurn, contacts: newContacts()}
+	f := &followers{
+		sends: r.replicatesTo, watch: r.WatchLeadership, lag: r.delayNextAppend, nextTurn: r.awaitNextTurn, contacts: newContacts(),
+		resigned: r.hasResigned, abstains: r.isAbstaining, stalls: &r.stalls,
+	}
 	f.ctx, f.cancel = context.WithCancel(context.Background())
 	f.inbound = &inbound{r: r, ctx: f.ctx, mainLoop: make(chan raft.RPC)}
 	stream := &streamLayer{Listener: r.opts.Listener, o: r.opts, ctx: f.ctx, onOpen: f.contacts.recordContact, onClose: r.onPeerDisconnect}
@@ -77,6 +86,9 @@ func newFollowers(r *Raft, log hclog.Logger) *followers {
 	f.leading.disconnect()
 	f.entries = transport(f.leading, 1, rpcTimeout)
 	f.heartbeats = transport(f.leading, heartbeatsPool, r.scaleTimeout(heartbeatRPCTimeout))
+	f.testing = &leaderStream{streamLayer: stream}
+	f.testing.disconnect()
+	f.linkTests = transport(f.testing, 0, r.scaleTimeout(linkTestTimeout))
 	return f
 }
 
@@ -179,7 +191,7 @@ func (f *followers) Close() error {
 	f.abortRequests()
 	f.leading.disconnect()
 	f.leading.opening.Wait()
-	return errors.Join(f.heartbeats.Close(), f.entries.Close(), f.NetworkTransport.Close())
+	return errors.Join(f.linkTests.Close(), f.heartbeats.Close(), f.entries.Close(), f.NetworkTransport.Close())
 }
 
 // CloseStreams implements raft's interface for transports that pool connections.
@@ -196,6 +208,10 @@ func (f *followers) CloseStreams() {
 // A refused request is repeated, because a follower refuses until its own turn to start an election. If its log
 // is shorter, it can't win that election, and the cluster would have no leader until Raft's randomized timer fires.
 func (f *followers) RequestPreVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse) error {
+	if f.abstains() {
+		*resp = raft.RequestPreVoteResponse{Term: args.Term}
+		return nil
+	}
 	err := f.NetworkTransport.RequestPreVote(id, target, args, resp)
 	for range preVoteRetriesMax {
 		if err != nil || resp.Granted || resp.Term > args.Term || !f.nextTurn(args.Term) {
@@ -213,11 +229,15 @@ func (f *followers) RequestPreVote(id raft.ServerID, target raft.ServerAddress, 
 // means that the follower has all entries of args, because Raft then counts all of them. If a later
 // request fails, AppendEntries resends that request only, so the follower gets each part once.
 func (f *followers) AppendEntries(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+	if f.resigned(args.Term) {
+		return errResigned
+	}
 	if isHeartbeat(args) {
 		err := f.heartbeats.AppendEntries(id, target, args, resp)
 		if err == nil {
 			f.contacts.recordContact(storage.NodeID(id))
 		}
+		f.stalls.recordReport(storage.NodeID(id), err == nil && *overdueFlagOf(resp))
 		return err
 	}
 	part, rest := *args, args.Entries

@@ -71,14 +71,25 @@ func (in *inbound) trimCompactedEntries(a *raft.AppendEntriesRequest) {
 // deposed leader could append an entry under its successor's term, and apply it (hashicorp/raft issue 695).
 func (in *inbound) handleHeartbeat(rpc raft.RPC, handle func(raft.RPC)) {
 	<-in.r.opened
-	if a, ok := rpc.Command.(*raft.AppendEntriesRequest); ok && (a.Term > in.r.Term() || in.r.raft.State() != raft.Follower) {
+	a, ok := rpc.Command.(*raft.AppendEntriesRequest)
+	if !ok || a.Term > in.r.Term() || in.r.raft.State() != raft.Follower {
 		in.enqueue(rpc)
 		return
 	}
 	in.handling.RLock()
 	defer in.handling.RUnlock()
-	if !in.closed {
-		handle(rpc)
+	if in.closed {
+		return
+	}
+	handled := make(chan raft.RPCResponse, 1)
+	handle(raft.RPC{Command: a, RespChan: handled})
+	select {
+	case result := <-handled:
+		if resp, ok := result.Response.(*raft.AppendEntriesResponse); ok {
+			in.r.extendHeartbeatResponse(a, resp)
+		}
+		rpc.RespChan <- result
+	default: // Raft has shut down
 	}
 }
 

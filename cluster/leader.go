@@ -39,6 +39,7 @@ func (r *Raft) observeStateChanges() {
 				if state, ok := o.Data.(raft.RaftState); ok && state != raft.Leader {
 					r.transport.leading.disconnect()
 				}
+				r.stopAbstainingIfReplaced()
 				r.watchers.Notify()
 				r.notifyIfRemoved()
 			}

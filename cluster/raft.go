@@ -95,7 +95,9 @@ type Raft struct {
 	transfers     atomic.Int32 // calls of TransferLeadership in progress
 	demotions     atomic.Int32 // calls of DemoteVoter in progress
 	transferWatch transferWatch
-	verified      atomic.Pointer[time.Time] // when the last successful check by runLeadershipCheckLoop began
+	stalls        stalls
+	resigned      atomic.Pointer[resignation] // the last one; nil: none
+	verified      atomic.Pointer[time.Time]   // when the last successful check by runLeadershipCheckLoop began
 	observer      *raft.Observer
 	watchers      watch.List
 	futures       futures
@@ -116,7 +118,7 @@ func OpenRaft(o Options) (*Raft, error) {
 	}
 	r := &Raft{
 		opts: o, log: o.Log, announcements: newAnnouncements(), lags: newAppendDelays(), opened: make(chan struct{}),
-		transferWatch: transferWatch{stuck: o.OnStuck},
+		transferWatch: transferWatch{stuck: o.OnStuck}, stalls: stalls{reported: map[storage.NodeID]time.Time{}},
 	}
 	r.ctx, r.cancel = context.WithCancel(context.Background())
 	if err := r.log.restoreIfBehind(o.FSM, o.FSMIndex); err != nil {
@@ -136,6 +138,8 @@ func OpenRaft(o Options) (*Raft, error) {
 	r.wg.Go(r.runLeadershipCheckLoop)
 	r.wg.Go(r.runAnnounceLoop)
 	r.wg.Go(r.watchLeader)
+	r.wg.Go(r.watchOwnDisk)
+	r.wg.Go(r.watchOwnLinks)
 	r.wg.Go(r.electAtStart)
 	r.wg.Go(r.runSnapshotLoop)
 	return r, nil

@@ -297,7 +297,7 @@ func (n *Node) buildConsensus() {
 			return r, ok
 		},
 		Send: func(ctx context.Context, leader storage.NodeID, p peer.ProposalBatch) (peer.ProposalReply, error) {
-			return sendToLeader(ctx, n.relay, leader, func(ctx context.Context, to storage.NodeID, forward bool) (peer.ProposalReply, error) {
+			return sendToLeader(ctx, n.relay, leader, cluster.WriteRequest, func(ctx context.Context, to storage.NodeID, forward bool) (peer.ProposalReply, error) {
 				p.Forward = forward
 				return n.peers.Propose(ctx, to, p)
 			})

@@ -117,7 +117,7 @@ func (b *readBarrier) requestReadIndex(ctx context.Context) (uint64, error) {
 	case leader == b.selfID():
 		return b.leaderReads.Get(ctx)
 	}
-	r, err := sendToLeader(ctx, b.relay, leader, func(ctx context.Context, to storage.NodeID, forward bool) (peer.ReadIndexReply, error) {
+	r, err := sendToLeader(ctx, b.relay, leader, cluster.ReadRequest, func(ctx context.Context, to storage.NodeID, forward bool) (peer.ReadIndexReply, error) {
 		return b.peers.ReadIndex(ctx, to, peer.ReadIndexRequest{Term: raft.Term(), Forward: forward})
 	})
 	return r.Index, err

@@ -85,17 +85,19 @@ func (r *relay) isActive(leader storage.NodeID, term uint64) bool {
 
 // sendToLeader sends a request to the leader, or has another member forward it.
 func sendToLeader[A any](
-	ctx context.Context, r *relay, leader storage.NodeID, call func(ctx context.Context, to storage.NodeID, forward bool) (A, error),
-) (A, error) {
+	ctx context.Context, r *relay, leader storage.NodeID, kind cluster.RequestKind,
+	call func(ctx context.Context, to storage.NodeID, forward bool) (A, error),
+) (a A, err error) {
 	raft, ok := r.raft()
 	if !ok {
-		var none A
-		return none, state.NoLeaderError("node.sendToLeader", nil)
+		return a, state.NoLeaderError("node.sendToLeader", nil)
 	}
+	done := raft.TrackRequest(kind)
+	defer func() { done(err) }()
 	term := raft.Term()
 	var direct error
 	if !r.isActive(leader, term) {
-		a, err := sendDirectlyToLeader(ctx, r, raft, leader, call)
+		a, err = sendDirectlyToLeader(ctx, r, raft, leader, call)
 		if !errors.Is(err, errOneWay) {
 			return a, err
 		}
@@ -103,7 +105,7 @@ func sendToLeader[A any](
 		r.activate(leader, term)
 		direct = err
 	}
-	a, err := relayThroughPeers(ctx, r, leader, call)
+	a, err = relayThroughPeers(ctx, r, leader, call)
 	r.closed.Store(err != nil && ctx.Err() == nil)
 	if err != nil && storage.KindOf(direct) == storage.KindUnknown {
 		return a, direct // the leader may have received the request nevertheless

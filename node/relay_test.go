@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"testing"
 
+	"ringbin/cluster"
 	"ringbin/storage"
 	"ringbin/storage/meta"
 )
@@ -22,7 +23,7 @@ func TestRelayAsksOtherMembers(t *testing.T) {
 	}
 	for term, want := range map[uint64]string{p.group.Term(): "other true", p.group.Term() - 1: "leader false"} {
 		p.relay.activate("leader", term)
-		if got, err := sendToLeader(t.Context(), p.relay, "leader", route); err != nil || got != want {
+		if got, err := sendToLeader(t.Context(), p.relay, "leader", cluster.ReadRequest, route); err != nil || got != want {
 			t.Errorf("after a failure in term %d: %q, %v; want %q", term, got, err, want)
 		}
 	}
