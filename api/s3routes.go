@@ -66,17 +66,16 @@ func isMinIOHealth(r *http.Request) bool {
 	return false
 }
 
-// minioHealthHandler returns the handler of MinIO's health checks. "live" corresponds to /livez, and the others to
-// /readyz.
+// minioHealthHandler returns the handler of MinIO's health checks. "live" corresponds to /livez, and "ready" to /readyz.
 func minioHealthHandler(s *node.Service) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		rec := web.RecordOf(r)
 		rec.Dialect, rec.Route, rec.Path = s3.Name, r.URL.Path, r.URL.Path
 		w.Header().Set("Cache-Control", "no-store")
-		switch {
+		switch check := strings.TrimPrefix(r.URL.Path, minioHealthPath); {
 		case r.URL.Query().Get("maintenance") == "true": // 200 would promise that the cluster keeps its quorum without this node
 			http.Error(w, `The maintenance check is not implemented: run "ringbin cluster status" to see whether all nodes are up`, http.StatusNotImplemented)
-		case r.URL.Path == minioHealthPath+"live" || s.Ready():
+		case check == "live", check == "ready" && s.Ready(), check == "cluster" && s.CanWrite(), check == "cluster/read" && s.CanRead():
 			w.WriteHeader(http.StatusOK)
 		default:
 			w.WriteHeader(http.StatusServiceUnavailable)

@@ -40,6 +40,12 @@ func newFollower(view *localView, reads *readBarrier, st *state.State) *follower
 // updateCaughtUp tests whether this node keeps up with the Raft log, and updates f.proven.
 func (f *follower) updateCaughtUp(ctx context.Context, raft *cluster.Raft) {
 	if f.proven.Load() {
+		if raft.WriteStall() > behindMax {
+			// A node that is not ready gets no requests, so only its own writes can show whether the stall continues.
+			ctx, cancel := context.WithTimeout(ctx, followEvery)
+			_ = f.state.RunCommand(ctx, meta.Tick{}) // WriteStall gives the result
+			cancel()
+		}
 		if f.reads.staleness() > followEvery/2 { // otherwise a recent read has already caught up with the log
 			ctx, cancel := context.WithTimeout(ctx, followWithin)
 			_ = f.reads.catchUp(ctx) // staleness below gives the result

@@ -58,6 +58,9 @@ type monitor struct {
 	skew        atomic.Int64 // milliseconds by which this node's clock is off; 0 while that is tolerable
 	noFreeSpace atomic.Bool  // whether the disk was too full at the last check
 
+	noWriteQuorum atomic.Bool // at the last check, a partition had too few owners for an upload
+	noReadOwner   atomic.Bool // at the last check, no owner of a partition responded
+
 	mu       sync.Mutex                     // protects the fields below
 	margins  []health.Reason                // reasons that do not make the node unready, as of the last check
 	since    map[string]time.Time           // when each current reason was first seen, by its code
@@ -105,12 +108,14 @@ func (mon *monitor) checkHealth(ctx context.Context) {
 			return responded
 		}, mon.isAliveInGossip, func(id storage.NodeID) bool { return otherSecret[id] })
 		mon.stopIfWrongSecret(began, ids, len(statuses)-1)
+		mon.reactToSilentMembers(statuses)
 	}
 	for _, id := range unlisted {
 		delete(statuses, id) // the checks below count members by the metadata
 	}
 	mon.compareStateHashes(statuses)
 	mon.updateReadiness(statuses)
+	mon.updateOwnerAvailability(statuses)
 	margins := mon.collectHealthReasons(statuses, len(mon.fsm.Nodes()))
 	mon.mu.Lock()
 	mon.margins, mon.statuses = margins, statuses
@@ -124,6 +129,20 @@ func (mon *monitor) checkHealth(ctx context.Context) {
 		}
 	} else if ok && ctx.Err() == nil && raft.IsLeader() {
 		mon.transferLeadershipIfDiskSlow(ctx, raft, statuses)
+	}
+}
+
+// reactToSilentMembers tells Raft whether a quorum has responded, and closes the idle connections when a member has
+// stopped responding. If a firewall has silently dropped them, each would otherwise cost a request its full timeout.
+func (mon *monitor) reactToSilentMembers(statuses map[storage.NodeID]peer.Status) {
+	if raft, ok := mon.raft(); ok {
+		voters, responding := mon.respondingVoters(statuses)
+		raft.ReportQuorumResponds(responding > voters/2)
+	}
+	for id := range mon.lastStatuses() {
+		if _, responded := statuses[id]; !responded {
+			mon.addresses.peers.CloseIdleByID(id)
+		}
 	}
 }
 
@@ -405,6 +424,15 @@ func boolToInt(holds bool) int {
 // other node, so load balancers may call it often. A full disk is no reason: the node
 // still serves reads, and deletions that make room.
 func (mon *monitor) notReadyReasons() []health.Reason {
+	reasons := mon.notServingReasons()
+	if raft, ok := mon.raft(); ok && len(reasons) == 0 && raft.WriteStall() > behindMax {
+		return []health.Reason{{Code: health.CodeBehind, Count: 1, Text: "this node's writes are not being committed: check the disks of the voters and the network between them"}}
+	}
+	return reasons
+}
+
+// notServingReasons returns the reasons why this node should get neither reads nor writes.
+func (mon *monitor) notServingReasons() []health.Reason {
 	var reasons []health.Reason
 	add := func(holds bool, code, text string) {
 		if holds {
@@ -441,7 +469,7 @@ func (mon *monitor) notReadyReasons() []health.Reason {
 }
 
 // Ready reports whether the node should get requests now: it has all committed
-// entries and can take a write, unless its disk is full.
+// entries and can commit new ones. See also [Service.CanWrite].
 func (s *Service) Ready() bool { return len(s.n.monitor.notReadyReasons()) == 0 }
 
 // membersBelowLevel returns the names of the members that did not report support for the given feature level

@@ -119,8 +119,8 @@ var clusterAdvice = []reasonInfo{
 	},
 	{
 		code: CodeBehind, severity: SeverityOutage, byItself: true,
-		meaning: "This node has not applied everything that is committed: it has just started, was down, or cannot keep up. It is not ready until it has caught up.",
-		do:      "Wait, and do not restart another node until it is ready. If it persists, check its log, its disk, and whether the leader can reach its RPC port.",
+		meaning: "This node has not applied everything that is committed: it has just started, was down, or cannot keep up. Or its own writes are not being committed. It is not ready until it has caught up.",
+		do:      "Wait, and do not restart another node until it is ready. If it persists, check its log, the disks of all voters, and whether the leader can reach its RPC port, also with large packets (MTU).",
 	},
 	{
 		code: CodeClosing, severity: SeverityOutage, byItself: true,
