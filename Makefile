@@ -66,7 +66,7 @@ lint:
 	$(GO) run $(LINT) run ./...
 
 CHAOS_TIME ?= 60s
-CHAOS_TESTS := TestChaos$$|TestStrongReads|TestRetries|TestExpiry|TestGossip|TestBridge|TestBurnRaces|TestLeaderAmong|TestClocksJump|TestRemovedNodeComes|TestUnknownNodeIsIgnored|TestEachPutIsOneVersion|TestWrongClockExpiresNoLock
+CHAOS_TESTS := TestChaos$$|TestPartialFailures|TestNoElectionWithoutFault|TestStrongReads|TestRetries|TestExpiry|TestGossip|TestBridge|TestBurnRaces|TestLeaderAmong|TestClocksJump|TestRemovedNodeComes|TestUnknownNodeIsIgnored|TestEachPutIsOneVersion|TestWrongClockExpiresNoLock
 
 chaos: ## faults under load for CHAOS_TIME, all checks, and a summary; the seed is printed and may be given
 	@echo "seed $(SEED)"

@@ -62,6 +62,8 @@ type Report struct {
 	Refill       float64        `json:"refill_seconds"`
 	RefillPerGiB float64        `json:"refill_seconds_per_gib"`
 	Replayed     Replay         `json:"replay"`
+	// Pauses has the longest write pause of the healthy nodes for each partial failure and target.
+	Pauses map[string]float64 `json:"partial_failure_pause_seconds,omitempty"`
 }
 
 // Gap is the write outage after the loss of one leader: the longest time without an acknowledged
@@ -126,6 +128,7 @@ type chaosRun struct {
 	rep       *Report
 	losses    []loss
 	pauses    []workload.Span // periods in which clients were paused
+	partial   []workload.Span // periods with a partial failure, whose write pauses are reported separately
 	outages   []workload.Span // periods in which no node was up
 	copyTimes []workload.Span // periods spent copying disks, which only a simulated power loss needs
 	off       []workload.Span // periods in which the test kept all machines off, including copyTimes
@@ -156,7 +159,11 @@ func (c *Cluster) RunFaults(o Chaos, faults []Fault, targets []Target) Report {
 	var mends []func()
 	for i, f := range faults {
 		rep.Faults[f.Name]++
-		mends = append(mends, f.do(sites[i]))
+		if len(faults) == 1 {
+			mends = append(mends, run.injectAlone(f, sites[i], targets[i]))
+		} else { // two faults may leave no healthy majority
+			mends = append(mends, f.do(sites[i]))
+		}
 		sites[i].pause()
 	}
 	time.Sleep(time.Duration(500+r.IntN(1500)) * time.Millisecond) // random, so that some faults outlast an election
@@ -184,7 +191,7 @@ func (run *chaosRun) injectFault(f Fault, t Target) {
 	run.rep.Faults[f.Name]++
 	run.c.tb.Logf("%6.2f s: %s, node %d, %s", at.Seconds(), f.Name, site.i, t)
 	copied := run.c.copying.Load()
-	mend := f.do(site)
+	mend := run.injectAlone(f, site, t)
 	if d := time.Duration(run.c.copying.Load() - copied); d > 0 {
 		run.copyTimes = append(run.copyTimes, workload.Span{at, at + d})
 		if !f.All {
@@ -224,11 +231,12 @@ func (run *chaosRun) waitFullyReplicated() {
 // clients.
 func (run *chaosRun) reportOutages() {
 	gaps := make([]Gap, 0, len(run.losses))
+	except := slices.Concat(run.pauses, run.partial)
 	for _, l := range run.losses {
 		around := workload.Span{l.at, l.at + gapAfter}
 		gaps = append(gaps, Gap{
-			Fault: l.fault, Seconds: run.w.WriteGap(around, run.pauses, run.off).Seconds(),
-			WithOff: run.w.WriteGap(around, run.pauses, run.copyTimes).Seconds(),
+			Fault: l.fault, Seconds: run.w.WriteGap(around, except, run.off).Seconds(),
+			WithOff: run.w.WriteGap(around, except, run.copyTimes).Seconds(),
 		})
 	}
 	slices.SortFunc(gaps, func(a, b Gap) int { return cmp.Compare(b.Seconds, a.Seconds) })
@@ -403,6 +411,9 @@ func (rep Report) Print(to io.Writer) {
 	line("write gap around a lost leader, p50/p99/max", fmt.Sprintf("%.2f/%.2f/%.2f s of %d", rep.GapP50, rep.GapP99, rep.GapMax, rep.Losses))
 	for _, g := range rep.Gaps[:min(len(rep.Gaps), gapsShown)] {
 		line("  among the longest", fmt.Sprintf("%.2f s, %s; %.2f s with machines off", g.Seconds, g.Fault, g.WithOff))
+	}
+	for _, name := range slices.Sorted(maps.Keys(rep.Pauses)) {
+		line("write pause: "+name, fmt.Sprintf("%.2f s", rep.Pauses[name]))
 	}
 	line("read gap, max", fmt.Sprintf("%.2f s in %d reads", rep.ReadGapMax, rep.Reads))
 	if rep.RefillBytes > 0 {

@@ -6,6 +6,7 @@ import (
 	"io"
 	"math/rand/v2"
 	"net"
+	"slices"
 	"strings"
 	"time"
 
@@ -39,7 +40,9 @@ type Fault struct {
 	Whole bool
 	// Drive is set for faults that need Options.Drives. If the [Target] has no drives, they hit the next node that has.
 	Drive bool
-	do    func(f *faultSite) (mend func())
+	// partial is set for faults during which the other nodes must acknowledge writes.
+	partial bool
+	do      func(f *faultSite) (mend func())
 }
 
 // faultSite is what a fault acts on: the cluster, its workload and the node that is hit.
@@ -67,7 +70,7 @@ func (f *faultSite) pause() {
 
 // Faults are the faults that work with all nodes in one process. Faults that need a signal, a small
 // file system or a damaged database are tested with real processes.
-var Faults = append([]Fault{
+var Faults = slices.Concat([]Fault{
 	{Name: "kill", Losing: true, do: func(f *faultSite) func() {
 		f.c.Kill(f.i)
 		return f.restart
@@ -181,7 +184,7 @@ var Faults = append([]Fault{
 		return func() {}
 	}},
 	{Name: "slow clients", do: func(f *faultSite) func() { return f.startSlowClients() }},
-}, driveFaults...)
+}, driveFaults, partialFaults)
 
 func (f *faultSite) restart()  { f.c.Restart(f.i) }
 func (f *faultSite) healDisk() { f.c.Disk(f.i).Set(Trouble{}) }

@@ -19,8 +19,9 @@ func (c *Cluster) Isolate(i int) {
 	}
 }
 
-// Heal ends every cut and every effect of [Cluster.SetLinkFaults].
+// Heal ends every cut, every partial failure and every effect of [Cluster.SetLinkFaults].
 func (c *Cluster) Heal() {
+	c.environment.network().HealImpairments()
 	for i := range c.nodes {
 		for j := range c.nodes {
 			c.environment.setCut(i, j, links.Cuts{})

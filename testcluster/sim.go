@@ -137,6 +137,7 @@ type machine struct {
 	host  *simnet.Host // the machine's network endpoint since its last boot
 	mem   *vfs.MemFS
 	slow  atomic.Int64 // upper bound of a sync's duration, in nanoseconds
+	stall atomic.Bool  // syncs do not finish
 	full  atomic.Bool
 	clock atomic.Int64 // how far the machine's clock is ahead, in nanoseconds
 }
@@ -369,6 +370,9 @@ func isInFolders(path string, folders []string) bool {
 func (m *machine) disk() vfs.FS {
 	return errorfs.Wrap(m.mem, errorfs.InjectorFunc(func(op errorfs.Op) error {
 		if slices.Contains(slowOps, op.Kind) {
+			for m.stall.Load() && isInFolders(op.Path, slowPaths) {
+				time.Sleep(time.Second)
+			}
 			if slow := m.slow.Load(); slow > 0 && isInFolders(op.Path, slowPaths) {
 				h := fnv.New64()
 				_, _ = fmt.Fprint(h, op.Path, time.Now().UnixNano())

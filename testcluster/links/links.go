@@ -27,6 +27,8 @@ type Links struct {
 	dead    map[int]bool
 	lives   map[int]int   // number of Sever calls for each node
 	changed chan struct{} // closed and replaced at each change
+
+	impaired []*impairment // elements are never overwritten, so readers need no copy
 }
 
 // Cuts selects the traffic to drop from one node to another. Streams stands for Raft and peer RPC
@@ -171,7 +173,7 @@ func (s network) DialContext(ctx context.Context, network, addr string) (net.Con
 	if err != nil || !known {
 		return c, err
 	}
-	return &faultyConn{Conn: c, l: s.l, from: s.me, to: to, lives: lives, closed: make(chan struct{})}, nil
+	return &faultyConn{Conn: s.l.WithImpairments(c, s.me, to), l: s.l, from: s.me, to: to, lives: lives, closed: make(chan struct{})}, nil
 }
 
 // DialTimeout is how long a dial over a cut link blocks before it fails.

@@ -35,6 +35,7 @@ type Writers struct {
 	acks    [][]time.Time
 	refused map[string]int
 	lost    int // requests without an answer
+	longest time.Duration
 }
 
 // WritersOptions configure [Writers].
@@ -101,7 +102,8 @@ func (w *Writers) run(i int) error {
 // node for the next upload. Every 50 uploads, the writer returns to its preferred node.
 func (w *Writers) upload(clients []*client.Client, i, at int, content []byte) (next int, err error) {
 	idem := rand.Text()
-	until := time.Now().Add(client.RequestTimeout * 2)
+	began := time.Now()
+	until := began.Add(client.RequestTimeout * 2)
 	for try := 0; ; try++ {
 		_, a, err := clients[at].PutAs(idem, content, 30)
 		w.mu.Lock()
@@ -113,6 +115,7 @@ func (w *Writers) upload(clients []*client.Client, i, at int, content []byte) (n
 		default:
 			w.refused[strconv.Itoa(a.Status)+" "+a.Header.Get("X-Outcome")+" "+string(a.Body)]++
 		}
+		w.longest = max(w.longest, time.Since(began))
 		done := len(w.acks[i])
 		w.mu.Unlock()
 		if err == nil {
@@ -167,6 +170,13 @@ func (w *Writers) Lost() int {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.lost
+}
+
+// LongestUpload returns the longest time that one upload has taken, including its retries.
+func (w *Writers) LongestUpload() time.Duration {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.longest
 }
 
 // Gaps returns the longest period in the interval [from, to] without an acknowledged upload. The

@@ -213,7 +213,10 @@ func (h *Host) DialContext(ctx context.Context, _, addr string) (net.Conn, error
 	mine, theirs := n.connect(h, ln.host, from, ln.addr)
 	select {
 	case ln.queue <- theirs:
-		return mine, nil
+		if h.machine == ClientMachine {
+			return mine, nil
+		}
+		return n.Links.WithImpairments(mine, h.machine, to), nil
 	default:
 		return nil, opError("dial", syscall.ECONNREFUSED)
 	}
