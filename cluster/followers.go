@@ -237,7 +237,9 @@ func (f *followers) AppendEntries(id raft.ServerID, target raft.ServerAddress, a
 		if err == nil {
 			f.contacts.recordContact(storage.NodeID(id))
 		}
-		f.stalls.recordReport(storage.NodeID(id), err == nil && *overdueFlagOf(resp))
+		if err == nil && *overdueFlagOf(resp) {
+			f.stalls.recordOverdue()
+		}
 		return err
 	}
 	part, rest := *args, args.Entries

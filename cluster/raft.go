@@ -118,7 +118,7 @@ func OpenRaft(o Options) (*Raft, error) {
 	}
 	r := &Raft{
 		opts: o, log: o.Log, announcements: newAnnouncements(), lags: newAppendDelays(), opened: make(chan struct{}),
-		transferWatch: transferWatch{stuck: o.OnStuck}, stalls: stalls{reported: map[storage.NodeID]time.Time{}},
+		transferWatch: transferWatch{stuck: o.OnStuck},
 	}
 	r.ctx, r.cancel = context.WithCancel(context.Background())
 	if err := r.log.restoreIfBehind(o.FSM, o.FSMIndex); err != nil {

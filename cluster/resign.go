@@ -77,16 +77,16 @@ func (r *Raft) watchOwnDisk() {
 	}
 }
 
-// watchOwnLinks resigns whenever work stays overdue throughout a failed test of this leader's links. It returns when r closes.
+// watchOwnLinks resigns whenever work is overdue before and after a failed test of this leader's links. It returns when r closes.
 func (r *Raft) watchOwnLinks() {
 	for r.sleep(progressCheckEvery) {
-		term, began := r.Term(), time.Now()
-		if !r.canResign(term) || !r.isOverdueSince(began) {
+		term := r.Term()
+		if !r.canResign(term) || !r.isWorkOverdue() {
 			continue
 		}
 		voters := r.Voters()
 		failed := r.testLinks(term, voters)
-		if len(voters)-len(failed) <= len(voters)/2 && r.ctx.Err() == nil && r.isOverdueSince(began) && r.canResign(term) {
+		if len(voters)-len(failed) <= len(voters)/2 && r.ctx.Err() == nil && r.isWorkOverdue() && r.canResign(term) {
 			r.resign(term, fmt.Sprintf("the links to voters %v drop large packets or are very slow: check the MTU and bandwidth of this node's network", failed))
 		}
 	}

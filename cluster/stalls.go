@@ -2,14 +2,15 @@ package cluster
 
 import (
 	"sync"
+	"sync/atomic"
 	"time"
-
-	"ringbin/storage"
 )
 
 const (
 	// overdueAfter is how long a commit or a request to the leader may take before the leader tests its links.
 	overdueAfter = time.Second
+	// overdueLasts is how long overdue work still counts after it is done, so that a series of slow steps is one stall.
+	overdueLasts = 2 * overdueAfter
 	// retriedWithin is how long a failed request to the leader still counts as waiting. It covers the pause before a retry.
 	retriedWithin = 3 * time.Second
 )
@@ -26,11 +27,13 @@ const (
 
 // stalls records which work is waiting without progress, and since when.
 type stalls struct {
-	mu       sync.Mutex // protects the fields below
-	entry    pendingEntry
-	entryAt  time.Time // when entry was first seen
-	requests [WriteRequest + 1]pendingRequest
-	reported map[storage.NodeID]time.Time // since when each member has reported overdue requests without interruption
+	quorumSilent atomic.Bool // see [Raft.ReportQuorumResponds]
+
+	mu        sync.Mutex // protects the fields below
+	entry     pendingEntry
+	entryAt   time.Time // when entry was first seen
+	requests  [WriteRequest + 1]pendingRequest
+	overdueAt time.Time // when an entry or a member's request was last seen overdue
 }
 
 // pendingEntry identifies what a leader is waiting for. The zero value means nothing.
@@ -98,7 +101,11 @@ func (r *Raft) entryStall() (pendingEntry, time.Duration) {
 	if e != s.entry {
 		s.entry, s.entryAt = e, time.Now()
 	}
-	return e, time.Since(s.entryAt)
+	stall := time.Since(s.entryAt)
+	if e.replicating && stall >= overdueAfter {
+		s.overdueAt = time.Now()
+	}
+	return e, stall
 }
 
 // WriteStall returns how long this node's writes have made no progress, or 0 if none is waiting.
@@ -109,30 +116,19 @@ func (r *Raft) WriteStall() time.Duration {
 
 // ReportQuorumResponds records whether a quorum of voters responds to this node's peer RPCs. Uploads need those
 // before they reach the log, so they can all fail while no entry is overdue.
-func (r *Raft) ReportQuorumResponds(responds bool) { r.stalls.recordReport(r.opts.ID, !responds) }
+func (r *Raft) ReportQuorumResponds(responds bool) { r.stalls.quorumSilent.Store(!responds) }
 
-func (s *stalls) recordReport(id storage.NodeID, overdue bool) {
+// recordOverdue records that a member has reported an overdue request.
+func (s *stalls) recordOverdue() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if _, known := s.reported[id]; !overdue {
-		delete(s.reported, id)
-	} else if !known {
-		s.reported[id] = time.Now()
-	}
+	s.overdueAt = time.Now()
 }
 
-// isOverdueSince reports whether an entry of this leader, or the requests of one member, have been overdue from t until now.
-func (r *Raft) isOverdueSince(t time.Time) bool {
-	if e, stall := r.entryStall(); e.replicating && stall >= overdueAfter+time.Since(t) {
-		return true
-	}
-	members := r.Servers()
+// isWorkOverdue reports whether this leader's entries or RPCs, or a member's requests, have recently been overdue.
+func (r *Raft) isWorkOverdue() bool {
+	r.entryStall() // updates overdueAt
 	r.stalls.mu.Lock()
 	defer r.stalls.mu.Unlock()
-	for _, m := range members {
-		if since, ok := r.stalls.reported[m.ID]; ok && !since.After(t) {
-			return true
-		}
-	}
-	return false
+	return r.stalls.quorumSilent.Load() || time.Since(r.stalls.overdueAt) < overdueLasts
 }
