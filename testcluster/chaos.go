@@ -91,6 +91,7 @@ func (c *Cluster) RunChaos(o Chaos) Report {
 	rep := Report{Seed: o.Seed, Nodes: c.Len(), Faults: map[string]int{}}
 	run := &chaosRun{c: c, w: w, r: r, rep: &rep}
 	deck := c.possibleFaults(o.Only)
+	run.key = c.createProgressKey(deck)
 	kinds := o.Kinds
 	if kinds == 0 {
 		kinds = len(deck)
@@ -126,6 +127,7 @@ type chaosRun struct {
 	w         *Workload
 	r         *rand.Rand
 	rep       *Report
+	key       string // for the uploads that check progress
 	losses    []loss
 	pauses    []workload.Span // periods in which clients were paused
 	partial   []workload.Span // periods with a partial failure, whose write pauses are reported separately
@@ -148,7 +150,7 @@ func (c *Cluster) RunFaults(o Chaos, faults []Fault, targets []Target) Report {
 	w := c.StartWorkload(o.Spenders, o.Seed)
 	w.More(10)
 	rep := Report{Seed: o.Seed, Nodes: c.Len(), Faults: map[string]int{}}
-	run := &chaosRun{c: c, w: w, r: r, rep: &rep}
+	run := &chaosRun{c: c, w: w, r: r, rep: &rep, key: c.createProgressKey(faults)}
 	if slices.ContainsFunc(faults, func(f Fault) bool { return f.Whole }) {
 		run.waitFullyReplicated()
 	}

@@ -15,7 +15,7 @@ func (c *Cluster) Impair(i int, kind links.Partial) { c.impair(i, kind) }
 // WritePauseDuring injects a fault on node i, uploads through the other nodes for d, and returns the longest write pause.
 func (c *Cluster) WritePauseDuring(f Fault, i int, d time.Duration) time.Duration {
 	c.tb.Helper()
-	pause, _ := (&faultSite{c: c, i: i}).injectAndCheckProgress(f, d)
+	pause, _ := (&faultSite{c: c, i: i}).injectAndCheckProgress(f, c.createProgressKey([]Fault{f}), d)
 	return pause
 }
 

@@ -1,6 +1,7 @@
 package testcluster
 
 import (
+	"slices"
 	"time"
 
 	"ringbin/testcluster/links"
@@ -35,12 +36,21 @@ const (
 	progressPause   = time.Second
 )
 
+// createProgressKey returns an API key for the uploads that check progress, or "" if none of the faults needs one. Call it
+// before the first fault, because it does not retry.
+func (c *Cluster) createProgressKey(faults []Fault) (key string) {
+	c.tb.Helper()
+	if slices.ContainsFunc(faults, func(f Fault) bool { return f.partial }) {
+		_, key = c.Account(100_000_000)
+	}
+	return key
+}
+
 // injectAndCheckProgress injects a fault, and requires every other node to acknowledge uploads while it lasts. It
 // returns the longest time that an upload took, including its retries. A slow machine only lengthens that time: the
 // test fails if an upload is still not acknowledged after a minute of retries.
-func (f *faultSite) injectAndCheckProgress(fault Fault, atLeast time.Duration) (pause time.Duration, mend func()) {
+func (f *faultSite) injectAndCheckProgress(fault Fault, key string, atLeast time.Duration) (pause time.Duration, mend func()) {
 	f.c.tb.Helper()
-	_, key := f.c.Account(1_000_000)
 	mend = fault.do(f)
 	writers := map[int]*Writers{}
 	for _, i := range f.otherNodes() {
@@ -66,7 +76,7 @@ func (run *chaosRun) injectAlone(f Fault, site *faultSite, t Target) (mend func(
 		return f.do(site)
 	}
 	from := run.w.Elapsed()
-	pause, mend := site.injectAndCheckProgress(f, progressTime)
+	pause, mend := site.injectAndCheckProgress(f, run.key, progressTime)
 	run.partial = append(run.partial, workload.Span{from, run.w.Elapsed()})
 	name := f.Name + ", " + string(t)
 	run.c.tb.Logf("%s: longest write pause %.2f s", name, pause.Seconds())
