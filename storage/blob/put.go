@@ -23,6 +23,11 @@ func (s *Store) Put(ctx context.Context, cid storage.CID, body io.Reader, m Mark
 		return storage.BlobInfo{CID: cid, Generation: m.Generation, Time: m.Time}, s.verifyAndDiscardBody(ctx, cid, body)
 	}
 	held, ok, err := s.CheckCopy(cid)
+	if err == nil && ok { // wait for an erasure in progress, because the body cannot be read again
+		unlock := s.locks.lock(cid)
+		held, ok, err = s.Stat(cid)
+		unlock()
+	}
 	if err != nil {
 		return storage.BlobInfo{}, err
 	}

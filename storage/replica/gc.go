@@ -241,13 +241,11 @@ func (r *Replicator) eraseIfUnneeded(ctx context.Context, cid storage.CID) error
 		switch fate {
 		case storage.FateKeep:
 			return false, nil
-		case storage.FateOrphan:
-			return !r.o.Owner.isReceiving(cid), nil
 		case storage.FateMoved: // erase only if the owners that ownersHaveCopies asked are still the owners
 			return slices.Equal(now.Owners, before.Owners), nil
-		case storage.FateCondemned:
+		case storage.FateOrphan, storage.FateCondemned:
 		}
-		return true, nil
+		return !r.o.Owner.isReceiving(cid), nil // an upload of the same content relies on this copy
 	})
 	if err != nil || !erased {
 		return err

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"io"
 	"runtime"
 	"slices"
 	"sync"
@@ -227,6 +228,30 @@ func TestCollectChecksAgainUnderTheLock(t *testing.T) {
 			})
 		})
 	}
+}
+
+// TestUploadKeepsCondemnedCopy: the store discards the body of a blob that it has, so the copy must outlast the upload.
+func TestUploadKeepsCondemnedCopy(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c, l := newCollecting(t)
+		b := content(1, 1000)
+		cid := c.holdAt(b, blob.Mark{Generation: 1})
+		body, sender := io.Pipe()
+		var upload sync.WaitGroup
+		upload.Go(func() {
+			if _, err := c.r.o.Owner.Receive(t.Context(), cid, body); err != nil {
+				t.Error(err)
+			}
+		})
+		synctest.Wait()
+		l.set(cid, storage.Standing{Now: testNow, Grace: testGrace, Unclaimed: testUnclaimed, Condemned: 5})
+		c.mustCollect()
+		_, err := sender.Write(b)
+		sender.CloseWithError(err)
+		upload.Wait()
+		c.mustHold(cid, "n1")
+	})
 }
 
 // TestCondemnedGoesAtOnce: condemned copies are erased without a full collection.
