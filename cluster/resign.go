@@ -45,6 +45,14 @@ func (r *Raft) resign(term uint64, cause string) {
 	r.opts.Logger.Warn("giving up leadership because writes make no progress", "term", term, "likely_cause", cause)
 }
 
+// ResignedTerm returns the last term in which this node has resigned as the leader, or 0.
+func (r *Raft) ResignedTerm() uint64 {
+	if last := r.resigned.Load(); last != nil {
+		return last.term
+	}
+	return 0
+}
+
 func (r *Raft) hasResigned(term uint64) bool {
 	last := r.resigned.Load()
 	return last != nil && last.term == term

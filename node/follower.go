@@ -31,15 +31,22 @@ type follower struct {
 	// proven is set once a log entry that this node proposed has been committed and applied here.
 	// It is reset when the node lacks committed entries for longer than behindMax.
 	proven atomic.Bool
+	// provenAfter is the last term in which this node had resigned as the leader when it began that proof.
+	provenAfter atomic.Uint64
 }
 
 func newFollower(view *localView, reads *readBarrier, st *state.State) *follower {
 	return &follower{localView: view, reads: reads, state: st}
 }
 
+// isProven reports whether the proof still holds. A leader that resigns knows that it cannot write.
+func (f *follower) isProven(raft *cluster.Raft) bool {
+	return f.proven.Load() && f.provenAfter.Load() == raft.ResignedTerm()
+}
+
 // updateCaughtUp tests whether this node keeps up with the Raft log, and updates f.proven.
 func (f *follower) updateCaughtUp(ctx context.Context, raft *cluster.Raft) {
-	if f.proven.Load() {
+	if f.isProven(raft) {
 		if raft.WriteStall() > behindMax {
 			// A node that is not ready gets no requests, so only its own writes can show whether the stall continues.
 			ctx, cancel := context.WithTimeout(ctx, followEvery)
@@ -54,9 +61,10 @@ func (f *follower) updateCaughtUp(ctx context.Context, raft *cluster.Raft) {
 		if f.reads.staleness() <= behindMax {
 			return
 		}
-		f.proven.Store(false)
 		f.logger.Warn("not ready: this node does not keep up with the log", "applied", f.fsm.AppliedIndex())
 	}
+	f.proven.Store(false)
+	f.provenAfter.Store(raft.ResignedTerm())
 	if f.isSoleVoterWithFailingLog() {
 		f.proven.Store(f.reads.catchUp(ctx) == nil)
 		return

@@ -459,7 +459,7 @@ func (mon *monitor) notServingReasons() []health.Reason {
 		why = "every member runs with --no-content: start a node that stores content"
 	}
 	add(leaderless, health.CodeNoLeader, why)
-	behind := !mon.follower.proven.Load() || mon.reads.staleness() > behindMax
+	behind := !mon.follower.isProven(raft) || mon.reads.staleness() > behindMax
 	add(behind && !leaderless && !storage.BugEnabled(storage.BugReadyEarly), health.CodeBehind, "this node does not have all that is committed yet")
 	if skew := mon.skew.Load(); skew != 0 {
 		reasons = append(reasons, health.Reason{Code: health.CodeSkew, Text: "this node's clock is off from the others'", Count: skew})

@@ -87,6 +87,10 @@ func TestUploadsOnlyThroughFaultyLeader(t *testing.T) {
 		leader := c.WaitLeader()
 		c.Impair(leader, links.SmallPacketsOnly)
 		w := c.StartWriters(testcluster.WritersOptions{N: 4, Size: 4000, Key: key, Pause: time.Second, Nodes: []int{leader}})
+		c.WaitFor("the resignation", func() bool { return !c.Node(leader).Service().Ready() || !c.Node(leader).IsLeader() })
+		if c.Node(leader).Service().Ready() {
+			t.Error("the node is ready although it has resigned")
+		}
 		waitStatuses(t, c, leader, 503, 503, 503)
 		waitStatuses(t, c, (leader+1)%3, 200, 200, 200)
 		c.Heal()
