@@ -139,7 +139,7 @@ func (s *Store) inspectDrive(a *attempt, m *Membership) {
 	e.known, _ = s.drives.lookUpKnown(d.ID())
 	a.age, e.issued = s.stamps.AgeOf(e.marker)
 	a.atHome, a.otherCopy = e.known.Path == a.slot.path, e.showsOtherCopy()
-	if e.namesSelf() && !e.offline {
+	if (e.namesSelf() || e.wasTakenFromSelf()) && !e.offline {
 		var err error
 		if e.other, err = d.FindOtherOwner(s.opts.DataDir); err != nil {
 			a.fail(fmt.Errorf("look at the data directory %s, which its marker names: %w", e.marker.DataDir, err))

@@ -44,10 +44,14 @@ func (e encounter) namesSelf() bool {
 	return e.marker.Node != "" && (e.marker.Node == e.self || e.marker.Node == e.known.Node)
 }
 
+// wasTakenFromSelf reports whether a takeover has released the drive from this node, or from a copy of it.
+func (e encounter) wasTakenFromSelf() bool {
+	return e.marker.Node == "" && e.marker.FormerNode == e.self
+}
+
 // showsOtherCopy reports whether the drive proves that another copy of this data directory has been in use.
 func (e encounter) showsOtherCopy() bool {
-	released := e.marker.Node == "" && e.marker.FormerNode == e.self
-	return !e.issued && (e.namesSelf() || released) && !storage.BugEnabled(storage.BugCopyOwnsDrives)
+	return !e.issued && (e.namesSelf() || e.wasTakenFromSelf()) && !storage.BugEnabled(storage.BugCopyOwnsDrives)
 }
 
 // judge is the complete rule for the ownership of drives. A node writes to a drive only if the operator
@@ -72,7 +76,7 @@ func (e encounter) judge() verdict {
 		v.protectFor = "an unknown former owner"
 	case m.Cluster != e.member.Cluster:
 		v.protectFor = "cluster " + m.Cluster
-	case m.FormerNode == e.member.Node && !e.issued:
+	case m.FormerNode == e.member.Node && (!e.issued || e.other != drive.NoOtherOwner):
 		v.protectFor = otherCopy
 	}
 	return v

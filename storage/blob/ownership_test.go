@@ -176,6 +176,23 @@ func TestCopyOfDataDirectory(t *testing.T) {
 	mustAgreeWithFiles(t, s, m.mem)
 }
 
+// TestCopyClaimsReleasedDrives: the original has not claimed its drives again after a takeover, but it still needs them.
+func TestCopyClaimsReleasedDrives(t *testing.T) {
+	t.Parallel()
+	m, _, stop, blobs := startWithDrives(t)
+	stop()
+	m.copyTree(t, "data", "copy")
+	for _, p := range testDrives {
+		_, err := drive.Add(m, p, drive.AddOptions{TakeOver: true})
+		must(t, err)
+	}
+	s, _ := m.startCopy(t, testDrives...)
+	mustHoldAll(t, s, blobs)
+	if eraseAll(t, s, blobs); countFiles(m) != len(blobs) {
+		t.Errorf("%d of %d files are left: %+v", countFiles(m), len(blobs), s.Drives())
+	}
+}
+
 // TestCopyOfRunningNode: the copy is refused while the original runs, and afterwards because it lacks the last writes.
 func TestCopyOfRunningNode(t *testing.T) {
 	t.Parallel()
