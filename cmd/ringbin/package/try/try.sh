@@ -39,6 +39,8 @@ run() {
 }
 run dist Package "Upgrade and removal"
 run dist Archive
+# A plain "go install" has no build tags, so it needs modules that no make target has downloaded.
+GOFLAGS= ${GO:-go} list -deps ./cmd/ringbin >/dev/null
 run ringbin Source Container
 if [ "$(wc -l <"$work/all")" != "$(grep -c '^    ' $page)" ]; then
 	echo "$page has commands in a section that $here/try.sh does not run" >&2
