@@ -20,6 +20,7 @@ import (
 	"golang.org/x/net/publicsuffix"
 
 	"ringbin/cluster"
+	"ringbin/node/audit"
 	"ringbin/node/datadir"
 	"ringbin/node/health"
 	"ringbin/node/httpserver"
@@ -93,6 +94,8 @@ type Config struct {
 
 	Logger  *slog.Logger
 	Version string
+
+	AuditLog *audit.Log // receives every request with its client address and objects; the caller opens and closes it; nil: off
 
 	// The fields below are for tests. With their zero values a node runs as in production.
 	FS      vfs.FS

@@ -29,6 +29,7 @@ import (
 	"ringbin/cmd/ringbin/internal/loglines"
 	"ringbin/cmd/ringbin/internal/option"
 	"ringbin/node"
+	"ringbin/node/audit"
 	"ringbin/node/datadir"
 	"ringbin/node/optionfile"
 	"ringbin/node/service/accounts"
@@ -47,7 +48,7 @@ func serveCommand() *cobra.Command { return commandWithNodeFlags(serve) }
 // commandWithNodeFlags returns a command that reads a node's options and passes them to the function `use`.
 func commandWithNodeFlags(use func(ctx context.Context, w io.Writer, cfg node.Config) error) *cobra.Command {
 	var cfg node.Config
-	var format, level, raftLog, secret string
+	var format, level, raftLog, secret, auditPath string
 	var memory memoryOptions
 	var proxies []string
 	var waits bool
@@ -86,6 +87,7 @@ func commandWithNodeFlags(use func(ctx context.Context, w io.Writer, cfg node.Co
 	addFlagGroup(f, "Logs", func(f *pflag.FlagSet) {
 		f.StringVar(&format, "log-format", "text", "text or json")
 		f.StringVar(&level, "log-level", "info", "debug, info, warn or error")
+		f.StringVar(&auditPath, "audit-log", "", "file that receives every request as JSON lines, with the client address and the objects; -: standard output; default: off")
 		f.BoolVar(&waits, "profile-waits", false, "record mutex and block profiles for pprof on the admin port, at a small cost")
 	})
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
@@ -111,6 +113,8 @@ func commandWithNodeFlags(use func(ctx context.Context, w io.Writer, cfg node.Co
 		if cfg.Logger, err = newBufferedLogger(lines, format, logLevel(cmd, level)); err != nil {
 			return err
 		}
+		cfg.AuditLog = audit.New(auditPath, cmd.OutOrStdout(), cfg.Logger)
+		defer cfg.AuditLog.Close()
 		warnOfZeroCapacity(&cfg)
 		if cfg.RaftLog, err = cluster.ParseLogKind(raftLog); err != nil {
 			return exitcode.Usagef("raft-log: %q is neither bolt nor pebble", raftLog)
@@ -273,6 +277,9 @@ func serve(ctx context.Context, w io.Writer, cfg node.Config) error {
 	hup := make(chan os.Signal, 1)
 	signal.Notify(hup, syscall.SIGHUP)
 	defer signal.Stop(hup)
+	if err := cfg.AuditLog.Open(); err != nil {
+		return err
+	}
 	n, err := node.Open(ctx, cfg, api.New)
 	if err != nil {
 		return err
