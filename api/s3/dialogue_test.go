@@ -192,7 +192,7 @@ func (d *dialogue) match(want, got string) error {
 // TestOperationsAreDocumented checks that the manual names exactly the operations of the API.
 func TestOperationsAreDocumented(t *testing.T) {
 	t.Parallel()
-	manual, err := os.ReadFile("../../docs/use/s3.md")
+	manual, err := os.ReadFile("../../docs/use/s3-compatibility.md")
 	if err != nil {
 		t.Fatal(err)
 	}
