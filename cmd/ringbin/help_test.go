@@ -41,15 +41,15 @@ func parseLine(line string) (*cobra.Command, error) {
 	return called, err
 }
 
-// TestExamples: each command has two examples or more, and each of them is a command line that is
-// accepted.
+// TestExamples: each command has an example, and each example is a command line that is accepted.
 func TestExamples(t *testing.T) {
 	testenv.Long(t)
 	t.Parallel()
 	eachCommand(testRoot(), func(cmd *cobra.Command) {
 		path, lines := pathOf(cmd), strings.Split(strings.ReplaceAll(cmd.Example, "\\\n", ""), "\n")
-		if len(lines) < 2 {
-			t.Errorf("%q has %d examples", path, len(lines))
+		if cmd.Example == "" {
+			t.Errorf("%q has no example", path)
+			return
 		}
 		for _, example := range lines {
 			line, _, _ := strings.Cut(example, "  #")

@@ -18,11 +18,14 @@ import (
 	"ringbin/cmd/ringbin/internal/exitcode"
 )
 
+// annotationOnlySubcommands marks the commands that groupCommand returns. The manual has no sections for them.
+const annotationOnlySubcommands = "ringbin_only_subcommands"
+
 // groupCommand returns a command that only has subcommands. Without a subcommand it prints its
 // help. An unknown subcommand is an error, as it is for the root command.
 func groupCommand(use, short string, subs ...*cobra.Command) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: use, Short: short, Args: rejectUnknownCommand,
+		Use: use, Short: short, Args: rejectUnknownCommand, Annotations: map[string]string{annotationOnlySubcommands: "true"},
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	cmd.AddCommand(subs...)

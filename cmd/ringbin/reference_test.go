@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"io"
 	"maps"
@@ -97,6 +98,19 @@ func flagRows(flags, except *pflag.FlagSet) string {
 	return b.String()
 }
 
+// helpAsMarkdown returns a help text as Markdown. A paragraph with indented lines keeps its layout.
+func helpAsMarkdown(help string) string {
+	var paragraphs []string
+	for p := range strings.SplitSeq(strings.TrimSpace(help), "\n\n") {
+		if strings.Contains("\n"+p, "\n  ") {
+			paragraphs = append(paragraphs, "```\n"+p+"\n```\n")
+		} else {
+			paragraphs = append(paragraphs, tableCell(p)+"\n")
+		}
+	}
+	return strings.Join(paragraphs, "\n")
+}
+
 func cliPage() string {
 	root := testRoot()
 	var b strings.Builder
@@ -110,11 +124,10 @@ func cliPage() string {
 	b.WriteString("\n## Options of all commands\n\n" + head + flagRows(root.PersistentFlags(), nil))
 	b.WriteString("\n## Options of commands that connect to a cluster\n\nOnly operator commands have the options for the admin token and the cluster secret.\n\n" + head + flagRows(shared, nil))
 	eachCommand(root, func(cmd *cobra.Command) {
-		if !cmd.Runnable() || cmd.Name() == "ringbin" {
+		if !cmd.Runnable() || cmd.Annotations[annotationOnlySubcommands] != "" {
 			return
 		}
-		fmt.Fprintf(&b, "\n## %s\n\n%s.\n\n", cmd.CommandPath(), tableCell(strings.TrimSuffix(cmd.Short, ".")))
-		fmt.Fprintf(&b, "    %s\n", cmd.UseLine())
+		fmt.Fprintf(&b, "\n## %s\n\n    %s\n\n%s", cmd.CommandPath(), cmd.UseLine(), helpAsMarkdown(cmp.Or(cmd.Long, cmd.Short+".")))
 		if cmd.Example != "" {
 			b.WriteString("\nExamples:\n\n")
 			for line := range strings.SplitSeq(cmd.Example, "\n") {
