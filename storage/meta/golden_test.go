@@ -130,6 +130,7 @@ func goldenCommands() []Command {
 		ResumeEvents{},
 		GrantScopes{Account: "acc_1", ID: "minio-nas", Scopes: []string{S3Lock}},
 		RecordScopeRefusal{ID: "minio-nas", Scopes: []string{S3Lock}},
+		testInit("1", 7),
 		RaiseLevel{Level: 300, Members: []storage.NodeID{"n1", "n2"}},
 		CreatePaste{
 			ID: "abc12345", Account: "acc_1", CID: cid, Filename: "Änn.txt", Extension: "txt", MediaType: "text/plain", UTF8: true,
@@ -318,7 +319,8 @@ var laterInValues = map[string]bool{
 	"Redeemed.Key.Sealed": true, "Redeemed.Key.Number": true, "Key.Number": true,
 	"Redeemed.Account.Number": true, "Redeemed.Account.Admin": true, "Redeemed.Account.Notes": true,
 	"Bin.XL": true, "BinUpdate.Bin.XL": true, "Cleared.Bin.XL": true, // in TestGoldenXLBin
-	"Key.CreatedWith": true, "Redeemed.Key.CreatedWith": true, "Session.LastUsed": true,
+	"InitCluster.Settings": true, // in the files of SetSettings
+	"Key.CreatedWith":      true, "Redeemed.Key.CreatedWith": true, "Session.LastUsed": true,
 	"Bucket.Grants": true, "Bucket.Block": true, "Bucket.AnyHost": true, "Bucket.Events": true, "Bucket.References": true,
 	"Upload.By": true, "Upload.Sums": true, "Upload.Traits": true, "Upload.LockedUntil": true, "Upload.Holds": true,
 	"Upload.References": true, "Link.References": true, "Account.Strangers": true, "Redeemed.Account.Strangers": true,

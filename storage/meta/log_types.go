@@ -38,6 +38,7 @@ var specs = indexSpecsByType(
 	defineCommand(30, "NewEpoch", (*tx).newEpoch),
 	defineCommand(31, "RaiseLevel", (*tx).raiseLevel),
 	defineCommand(32, "FenceEpoch", (*tx).fenceEpoch).withMinLevel(Level4),
+	defineCommand(33, "InitCluster", (*tx).initCluster).withMinLevel(Level5),
 
 	defineCommand(40, "CreatePaste", (*tx).createPaste),
 	defineCommand(41, "DeletePaste", (*tx).deletePaste),
