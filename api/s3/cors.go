@@ -35,12 +35,12 @@ const preflightHeadersMax = 100
 type corsRules struct {
 	XMLName   xml.Name   `xml:"CORSConfiguration"`
 	Namespace string     `xml:"xmlns,attr,omitempty"`
-	Rules     []corsRule `xml:"CORSRule"`
+	Rules     []CORSRule `xml:"CORSRule"`
 }
 
-// corsRule defines which origins may send which cross-origin requests. Each origin and header may contain one
+// CORSRule defines which origins may send which cross-origin requests. Each origin and header may contain one
 // wildcard (*), which matches any text.
-type corsRule struct {
+type CORSRule struct {
 	ID      string   `xml:",omitempty"`
 	Origins []string `xml:"AllowedOrigin"`
 	Methods []string `xml:"AllowedMethod"`
@@ -49,10 +49,10 @@ type corsRule struct {
 	MaxAge  string   `xml:"MaxAgeSeconds,omitempty"`
 }
 
-// corsMethods are the methods that a rule can allow.
-var corsMethods = []string{get, put, post, del, head}
+// CORSMethods are the methods that a rule can allow.
+var CORSMethods = []string{get, put, post, del, head}
 
-func (r *corsRule) validate() error {
+func (r *CORSRule) validate() error {
 	twice := func(pattern string) bool { return strings.Count(pattern, "*") > 1 }
 	_, badAge := strconv.ParseUint(r.MaxAge, 10, 31)
 	switch {
@@ -60,7 +60,7 @@ func (r *corsRule) validate() error {
 		return invalidArgumentError("ID", "must have at most 255 bytes")
 	case len(r.Origins) == 0 || slices.Contains(r.Origins, "") || slices.ContainsFunc(r.Origins, twice):
 		return invalidArgumentError("AllowedOrigin", "must be there, as https://app.example, with at most one *")
-	case len(r.Methods) == 0 || slices.ContainsFunc(r.Methods, func(m string) bool { return !slices.Contains(corsMethods, m) }):
+	case len(r.Methods) == 0 || slices.ContainsFunc(r.Methods, func(m string) bool { return !slices.Contains(CORSMethods, m) }):
 		return invalidArgumentError("AllowedMethod", "must be there, and be GET, PUT, POST, DELETE or HEAD")
 	case slices.ContainsFunc(r.Headers, twice):
 		return invalidArgumentError("AllowedHeader", "must have at most one *")
@@ -72,19 +72,40 @@ func (r *corsRule) validate() error {
 	return nil
 }
 
+// EncodeCORS validates a bucket's CORS rules, and returns the document that stores them.
+func EncodeCORS(rules []CORSRule) ([]byte, error) {
+	for _, r := range rules {
+		if err := r.validate(); err != nil {
+			return nil, err
+		}
+	}
+	text, err := xml.Marshal(corsRules{Namespace: namespace, Rules: rules})
+	if err != nil || len(rules) == 0 || len(rules) > corsRulesMax || len(text) > corsBytesMax {
+		return nil, &storage.Error{Op: "s3.EncodeCORS", Kind: storage.KindInvalid, Code: codeInvalidXML, Text: "A bucket has 1 to 100 CORS rules, with at most 16 KiB", Err: err}
+	}
+	return text, nil
+}
+
+// DecodeCORS returns the rules in a document from [EncodeCORS]. An empty document has none.
+func DecodeCORS(text []byte) ([]CORSRule, error) {
+	if len(text) == 0 {
+		return nil, nil
+	}
+	var all corsRules
+	if err := xml.Unmarshal(text, &all); err != nil { //nolint:gosec // EncodeCORS wrote it, and it fills only this type
+		return nil, storage.E("s3.DecodeCORS", storage.KindInternal, err)
+	}
+	return all.Rules, nil
+}
+
 func (c *call) putCORS() error {
 	var in corsRules
 	if err := c.readXML(&in, true); err != nil {
 		return err
 	}
-	for _, r := range in.Rules {
-		if err := r.validate(); err != nil {
-			return err
-		}
-	}
-	text, err := xml.Marshal(corsRules{Namespace: namespace, Rules: in.Rules})
-	if err != nil || len(in.Rules) == 0 || len(in.Rules) > corsRulesMax || len(text) > corsBytesMax {
-		return &storage.Error{Op: "s3.putCORS", Kind: storage.KindInvalid, Code: codeInvalidXML, Text: "A bucket has 1 to 100 CORS rules, with at most 16 KiB", Err: err}
+	text, err := EncodeCORS(in.Rules)
+	if err != nil {
+		return err
 	}
 	if err := c.s.Objects.SetText(c.r.Context(), c.caller, c.bucket, meta.TextCORS, text); err != nil {
 		return err
@@ -113,12 +134,9 @@ func (c *call) deleteCORS() error {
 
 // findCORSRule returns the first rule that allows a request, or nil. `text` is the bucket's CORS configuration,
 // and `headers` are the request headers that the page sets itself.
-func findCORSRule(text []byte, origin, method string, headers []string) *corsRule {
-	var all corsRules
-	if xml.Unmarshal(text, &all) != nil { //nolint:gosec // never: putCORS wrote it, and it fills only this type
-		return nil
-	}
-	for _, r := range all.Rules {
+func findCORSRule(text []byte, origin, method string, headers []string) *CORSRule {
+	rules, _ := DecodeCORS(text) // a damaged document allows nothing
+	for _, r := range rules {
 		allowed := slices.ContainsFunc(r.Origins, func(pattern string) bool { return matchesWildcard(pattern, origin) }) && slices.Contains(r.Methods, method)
 		for i, pattern := range r.Headers {
 			r.Headers[i] = strings.ToLower(pattern)
@@ -144,7 +162,7 @@ func matchesWildcard(pattern, text string) bool {
 
 // setHeaders sets the CORS headers that let a web page from `origin` read the response. It never allows credentials
 // that browsers add themselves, such as cookies.
-func (r *corsRule) setHeaders(h http.Header, origin string) {
+func (r *CORSRule) setHeaders(h http.Header, origin string) {
 	if slices.Contains(r.Origins, "*") {
 		origin = "*"
 	}

@@ -83,21 +83,63 @@ func (c *call) putLifecycle() error {
 	if len(in.Rules) == 0 {
 		return codedError(codeInvalidXML)
 	}
-	rules, ids := make([]meta.ExpiryRule, len(in.Rules)), map[string]bool{}
+	rules := make([]meta.ExpiryRule, len(in.Rules))
 	for i, r := range in.Rules {
 		var err error
 		if rules[i], err = r.toExpiryRule(); err != nil {
 			return err
 		}
-		if ids[rules[i].ID] {
-			return invalidArgumentError("ID", "must differ between rules")
-		}
-		ids[rules[i].ID] = true
+	}
+	if err := CheckRuleIDs(rules); err != nil {
+		return err
 	}
 	if err := c.s.Objects.SetRules(c.r.Context(), c.caller, c.bucket, rules); err != nil {
 		return err
 	}
 	return c.respondEmpty(http.StatusOK)
+}
+
+// CheckRuleIDs returns an error if two lifecycle rules of a bucket have the same id.
+func CheckRuleIDs(rules []meta.ExpiryRule) error {
+	ids := map[string]bool{}
+	for _, r := range rules {
+		if ids[r.ID] {
+			return invalidArgumentError("ID", "must differ between rules")
+		}
+		ids[r.ID] = true
+	}
+	return nil
+}
+
+// LifecycleFields is a lifecycle rule as entered in a form. An empty number leaves its action out of the rule.
+type LifecycleFields struct {
+	ID, Prefix                         string
+	Days, OldDays, OldKept, UploadDays string // as in [meta.ExpiryRule]
+	Markers, Disabled                  bool
+}
+
+// Parse validates the fields as PutBucketLifecycleConfiguration does, so its errors name the XML elements.
+func (f LifecycleFields) Parse() (meta.ExpiryRule, error) {
+	r := lifecycleRule{ID: f.ID, Filter: &lifecycleFilter{Prefix: &f.Prefix}, Status: "Enabled"}
+	if f.Disabled {
+		r.Status = "Disabled"
+	}
+	if f.Days != "" || f.Markers {
+		r.Expiration = &lifecycleExpiration{Days: f.Days}
+	}
+	if f.Markers {
+		r.Expiration.Markers = "true"
+	}
+	if f.OldDays != "" || f.OldKept != "" {
+		r.Old = &lifecycleOld{Days: f.OldDays}
+	}
+	if f.OldKept != "" {
+		r.Old.Kept = &f.OldKept
+	}
+	if f.UploadDays != "" {
+		r.Abort = &lifecycleAbort{Days: f.UploadDays}
+	}
+	return r.toExpiryRule()
 }
 
 func (r lifecycleRule) toExpiryRule() (meta.ExpiryRule, error) {
