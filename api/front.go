@@ -1,7 +1,6 @@
 package api
 
 import (
-	"cmp"
 	"crypto/rand"
 	"errors"
 	"log/slog"
@@ -12,6 +11,7 @@ import (
 
 	"ringbin/api/web"
 	"ringbin/node"
+	"ringbin/node/audit"
 	"ringbin/node/httpserver"
 	"ringbin/storage"
 )
@@ -35,6 +35,7 @@ type front struct {
 	next    http.Handler
 	render  web.ErrorFunc // for requests that fail before any API handles them
 	logger  *slog.Logger
+	audit   *auditLines // nil without an audit log
 	numbers *requestMetrics
 	slots   chan struct{}
 	// isQuick reports whether a request is answered at once from memory, like a health check. Such requests
@@ -50,7 +51,7 @@ type front struct {
 func newFront(s *node.Service, next http.Handler, render web.ErrorFunc) *front {
 	return &front{
 		next: next, render: render, logger: httpserver.SanitizingLogger(s.Logger()), numbers: newRequestMetrics(s.Metrics()), slots: make(chan struct{}, requestsMax),
-		linger: web.NewLinger(s.Closing()), onPanic: s.Recovered,
+		linger: web.NewLinger(s.Closing()), onPanic: s.Recovered, audit: newAuditLines(s),
 	}
 }
 
@@ -71,6 +72,7 @@ func (f *front) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	h["X-Request-Id"] = []string{id}
 	h["X-Content-Type-Options"] = noSniff
 	ctx, rec := web.WithRecord(r.Context())
+	ctx, _ = audit.WithTrail(ctx, f.audit != nil)
 	rec.Crowded = httpserver.AreConnectionsScarce(ctx)
 	r = r.WithContext(ctx) // a copy, which web.EnforceMinRate requires
 	sent := web.EnforceMinRate(w, r)
@@ -152,45 +154,4 @@ func (f *front) recoverPanic(panicked any, sent *web.Response, r *http.Request, 
 	}
 	render(sent, r, rec.Err)
 	return false
-}
-
-// RequestLine is the slog message of each entry in the access log.
-const RequestLine = "request"
-
-// logRequest writes one line for a request to the node's own log. It logs a path only if the route
-// declares that its paths hold no secret. It never logs queries and headers.
-func (f *front) logRequest(r *http.Request, rec *web.Record, sent *web.Response, id string, took time.Duration) {
-	level := slog.LevelInfo
-	attrs := []slog.Attr{
-		slog.String("id", id), slog.String("method", r.Method), slog.String("dialect", rec.Dialect), slog.String("route", rec.Route),
-		slog.Int("status", sent.Status()), slog.Int64("bytes", sent.BytesWritten()), slog.Duration("took", took),
-	}
-	if rec.Path != "" {
-		attrs = append(attrs, slog.String("path", rec.Path))
-	}
-	if rec.Err != nil {
-		attrs = append(attrs, slog.String("err", errorForLog(rec, sent.Status())))
-		if sent.Status() >= http.StatusInternalServerError && sent.Status() != http.StatusNotImplemented { // 501 is the client's mistake
-			level = slog.LevelWarn
-		}
-	}
-	f.logger.LogAttrs(r.Context(), level, RequestLine, attrs...)
-}
-
-// errorForLog describes a request's error without the names of objects and files, which may be confidential. Such names
-// occur in the texts for clients, and in the causes of a client's mistakes. The cause of a failed OpenID Connect login
-// is kept, because it is often the operator's mistake.
-func errorForLog(rec *web.Record, status int) string {
-	mistake := status >= http.StatusBadRequest && status < http.StatusInternalServerError || status == http.StatusNotImplemented
-	e, ok := errors.AsType[*storage.Error](rec.Err)
-	if ok && mistake && rec.Dialect != "logins" {
-		return (&storage.Error{Op: e.Op, Kind: e.Kind, Code: cmp.Or(e.Code, storage.CodeOf(e.Err)), Field: e.Field}).Error()
-	}
-	text := rec.Err.Error()
-	for ; ok; e, ok = errors.AsType[*storage.Error](e.Err) {
-		if e.Text != "" {
-			text = strings.Replace(text, ": "+e.Text, "", 1)
-		}
-	}
-	return text
 }

@@ -81,7 +81,7 @@ func (c *tenants) withTenantAndSlot(r *http.Request, who fairshare.Tenant, own f
 // account. For the operator's token or the backup token it sets isOperator.
 func (c *tenants) findKnownKey(r *http.Request) (account string, isOperator bool) {
 	for _, secret := range credentialHeaders(r.Header) {
-		if account := c.s.Accounts.AccountOf(secret); account != "" {
+		if account := c.s.Accounts.AccountOf(r.Context(), secret); account != "" {
 			return account, false
 		}
 		if _, err := c.s.Accounts.AuthenticateBackup(r.Context(), secret); err == nil {

@@ -93,6 +93,9 @@ func (s *Service) Endpoints() (publicURL, s3Address string) {
 	return s.n.addresses.ownURL(), s.n.Addresses().S3
 }
 
+// NodeID returns the id of this node.
+func (s *Service) NodeID() storage.NodeID { return s.n.selfID() }
+
 // Logger returns the logger for the code that serves this node.
 func (s *Service) Logger() *slog.Logger { return s.logger }
 

@@ -25,6 +25,7 @@ var uploading = []string{"PutObject", "CreateMultipartUpload", "UploadPart", "Co
 // amz-sdk-invocation-id, because requests with that header are routed to the S3 API, which demands a signature.
 func (d *Dialect) ServeDashboardUpload(w http.ResponseWriter, r *http.Request, caller accounts.Caller, bucket, key string) error {
 	c := d.newCallForUser(w, r, caller, bucket, key)
+	defer c.recordTarget()
 	op, err := c.findOperation()
 	if err != nil {
 		return err

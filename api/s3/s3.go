@@ -13,6 +13,7 @@ import (
 
 	"ringbin/api/web"
 	"ringbin/node"
+	"ringbin/node/audit"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/limits"
 	"ringbin/node/service/objects"
@@ -148,6 +149,7 @@ func (d *Dialect) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	setRequestID(w.Header())
 	c := &call{s: d.s, w: w, r: r}
 	c.bucket, c.key, c.ownHost = splitAddress(r, d.s.Config().S3Domain)
+	defer c.recordTarget()
 	var err error
 	if r.Method == http.MethodOptions {
 		rec.Route = "Preflight"
@@ -249,8 +251,46 @@ func (c *call) authenticate(ctx context.Context, now time.Time) error {
 	return nil
 }
 
-// checkRateLimits counts a request against the limits of its key and of its account.
+// recordSigner names the key in the request's log line, once its signature is verified.
+func (c *call) recordSigner() {
+	who := audit.Identity{Account: c.caller.Account, Key: c.caller.Key}
+	switch {
+	case c.sign.keyID == "": // a login of the dashboard, which is recorded already
+		return
+	case c.sign.presigned:
+		who.Via = audit.ViaPresigned
+	case !IsSigned(c.r):
+		who.Via = audit.ViaForm
+	}
+	audit.From(c.r.Context()).Identify(who)
+}
+
+// recordTarget adds the bucket or object that a request names to the audit log, unless a service has recorded what
+// happened to it. Without a known key the path may be anything, such as another API's link with its secret.
+func (c *call) recordTarget() {
+	trail := audit.From(c.r.Context())
+	if !trail.WantsTargets() || trail.Identity().Key == "" || !isBucketName(c.bucket) {
+		return
+	}
+	target := audit.Target{Kind: audit.Object, Name: audit.Name{Bucket: c.bucket, Key: c.key}}
+	if c.key == "" {
+		if !trail.HasTargets() {
+			trail.Add(audit.Target{Kind: audit.Bucket, Name: target.Name})
+		}
+		return
+	}
+	if version := c.query.Get("versionId"); meta.IsVersionID(version) {
+		target.Version = version
+	}
+	if from, err := parseCopySource(c.r.Header); err == nil {
+		target.Source = audit.Name{Bucket: from.Bucket, Key: from.Key, Version: from.Version}
+	}
+	trail.Add(target)
+}
+
+// checkRateLimits counts an authenticated request against the limits of its key and of its account.
 func (c *call) checkRateLimits() error {
+	c.recordSigner()
 	if isBucketName(c.bucket) {
 		web.RecordOf(c.r).Path = "/" + c.bucket // never log the object's key, which may be confidential
 	}

@@ -23,24 +23,27 @@ const Stdout = "-"
 
 // Limits of a Log.
 const (
-	queueMax    = 16 << 20               // bytes that wait to be written; further lines are dropped
-	bufferKept  = 1 << 20                // a larger buffer is freed after its lines were written
-	writePause  = 100 * time.Millisecond // between two writes, so that many lines share one
-	reportEvery = time.Minute            // between two messages about the same problem
-	closeWithin = 3 * time.Second        // for the last write
+	queueMax     = 16 << 20               // bytes that wait to be written; further lines are dropped
+	bufferKept   = 1 << 20                // a larger buffer is freed after its lines were written
+	writePause   = 100 * time.Millisecond // between two writes, so that many lines share one
+	reportEvery  = time.Minute            // between two messages about the same problem
+	stalledAfter = time.Second            // how long a request waits for space in the queue
+	closeWithin  = 3 * time.Second        // for the last write
 )
 
-// Log appends lines to a file or to standard output. Requests never wait for it: while the file fails or hangs, lines
-// stay in a bounded queue. It reopens the file when the path names another one, so rotation needs no signal.
+// Log appends lines to a file or to standard output. While the file fails or hangs, lines stay in a bounded
+// queue and requests continue. It reopens the file when the path names another one, so rotation needs no signal.
 type Log struct {
 	path   string
 	logger *slog.Logger
 
 	mu         sync.Mutex
 	queue      []byte
-	writing    int       // bytes that the writer has taken from the queue, but not yet written
-	waiting    int       // lines in the queue or with the writer
-	dropLogged time.Time // when dropped lines were last reported
+	writing    int           // bytes that the writer has taken from the queue, but not yet written
+	waiting    int           // lines in the queue or with the writer
+	stalled    bool          // the last write failed, or the current one hangs
+	written    chan struct{} // closed and replaced after each write
+	dropLogged time.Time     // when dropped lines were last reported
 
 	dropped, failures atomic.Uint64
 
@@ -59,7 +62,7 @@ func New(path string, stdout io.Writer, logger *slog.Logger) *Log {
 	if path == "" {
 		return nil
 	}
-	return &Log{path: path, out: stdout, logger: logger, wake: make(chan struct{}, 1), stop: make(chan struct{})}
+	return &Log{path: path, out: stdout, logger: logger, wake: make(chan struct{}, 1), stop: make(chan struct{}), written: make(chan struct{})}
 }
 
 // Open opens the file and starts writing. It does nothing if l is nil or already open.
@@ -72,9 +75,13 @@ func (l *Log) Open() error {
 	} else if err := l.openFile(); err != nil {
 		return fmt.Errorf("audit-log: %w: name a file in a directory that the node can write to, or - for standard output", err)
 	}
+	l.start()
+	return nil
+}
+
+func (l *Log) start() {
 	l.done = make(chan struct{})
 	go l.run()
-	return nil
 }
 
 // Close writes the queued lines, and reports those that it could not write. It does nothing if l is nil or not open.
@@ -94,24 +101,40 @@ func (l *Log) Close() {
 	}
 }
 
-// Append queues complete lines. If the queue is full, it drops and counts them.
-func (l *Log) Append(lines []byte) {
-	n := bytes.Count(lines, []byte{'\n'})
+// Append queues one line. If the queue is full, it waits for a writer that is merely behind. If the writer has failed
+// or hangs, Append drops the line and counts it.
+func (l *Log) Append(line []byte) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.writing+len(l.queue)+len(lines) > queueMax {
-		total := l.dropped.Add(uint64(n))
+	for l.writing+len(l.queue)+len(line) > queueMax {
+		if !l.stalled {
+			l.awaitWriteLocked()
+			continue
+		}
+		total := l.dropped.Add(1)
 		if time.Since(l.dropLogged) >= reportEvery {
 			l.dropLogged = time.Now()
 			l.logger.Error("dropping audit log lines, because the file fails or is too slow", "file", l.path, "dropped_total", total)
 		}
 		return
 	}
-	l.queue, l.waiting = append(l.queue, lines...), l.waiting+n
+	l.queue, l.waiting = append(l.queue, line...), l.waiting+1
 	select {
 	case l.wake <- struct{}{}:
 	default:
 	}
+}
+
+// awaitWriteLocked releases l.mu until the next write has ended. If that takes too long, the writer counts as stalled.
+func (l *Log) awaitWriteLocked() {
+	written := l.written
+	l.mu.Unlock()
+	select {
+	case <-written:
+	case <-time.After(stalledAfter):
+	}
+	l.mu.Lock()
+	l.stalled = l.stalled || l.written == written
 }
 
 // Dropped returns the number of lines that did not fit into the queue.
@@ -157,6 +180,8 @@ func (l *Log) flush(batch []byte) []byte {
 	l.report(err)
 	l.mu.Lock()
 	l.writing, l.waiting = len(batch)-n, l.waiting-bytes.Count(batch[:n], []byte{'\n'})
+	close(l.written)
+	l.stalled, l.written = err != nil, make(chan struct{})
 	l.mu.Unlock()
 	switch {
 	case n < len(batch):

@@ -17,6 +17,13 @@ const loggedMax = 200
 // so it is not truncated.
 const StackKey = "stack"
 
+// Attribute keys of the ids of a key and a login. The ids come from records and are never masked, or a user could
+// choose an S3 access key id that no search of the log finds.
+const (
+	KeyIDKey   = "key_id"
+	SessionKey = "session"
+)
+
 // SanitizingLogger returns a logger for lines that contain client input. It truncates each string to 200
 // bytes, and masks anything that looks like an API key.
 func SanitizingLogger(l *slog.Logger) *slog.Logger { return slog.New(clientLog{l.Handler()}) }
@@ -27,7 +34,7 @@ type clientLog struct{ slog.Handler }
 func (h clientLog) Handle(ctx context.Context, line slog.Record) error {
 	safe := slog.NewRecord(line.Time, line.Level, sanitizeForLog(line.Message), line.PC)
 	line.Attrs(func(a slog.Attr) bool {
-		safe.AddAttrs(sanitizeAttr(a))
+		safe.AddAttrs(SanitizeAttr(a))
 		return true
 	})
 	return h.Handler.Handle(ctx, safe)
@@ -37,7 +44,7 @@ func (h clientLog) Handle(ctx context.Context, line slog.Record) error {
 func (h clientLog) WithAttrs(all []slog.Attr) slog.Handler {
 	safe := make([]slog.Attr, len(all))
 	for i, a := range all {
-		safe[i] = sanitizeAttr(a)
+		safe[i] = SanitizeAttr(a)
 	}
 	return clientLog{h.Handler.WithAttrs(safe)}
 }
@@ -45,10 +52,11 @@ func (h clientLog) WithAttrs(all []slog.Attr) slog.Handler {
 // WithGroup implements slog.Handler.
 func (h clientLog) WithGroup(name string) slog.Handler { return clientLog{h.Handler.WithGroup(name)} }
 
-func sanitizeAttr(a slog.Attr) slog.Attr {
+// SanitizeAttr truncates and masks one attribute, as a [SanitizingLogger] does.
+func SanitizeAttr(a slog.Attr) slog.Attr {
 	a.Value = a.Value.Resolve()
 	switch kind := a.Value.Kind(); {
-	case kind == slog.KindString && a.Key != StackKey:
+	case kind == slog.KindString && a.Key != StackKey && a.Key != KeyIDKey && a.Key != SessionKey:
 		a.Value = slog.StringValue(sanitizeForLog(a.Value.String()))
 	case kind == slog.KindAny || kind == slog.KindGroup:
 		a.Value = slog.StringValue(sanitizeForLog(fmt.Sprint(a.Value.Any())))

@@ -115,7 +115,7 @@ func (s *Service) AuthenticateBin(ctx context.Context, masterKey, accessKey stri
 	if !found {
 		return Caller{}, UnauthenticatedError(op, wrong)
 	}
-	account, err := s.accountOfUsableKey(op, key)
+	account, err := s.admitKey(ctx, op, key, "")
 	if err != nil {
 		return Caller{}, Caller{Master: isMaster(key)}.KeyError(err)
 	}

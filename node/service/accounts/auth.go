@@ -3,9 +3,11 @@ package accounts
 import (
 	"context"
 	"crypto/sha256"
+	"strconv"
 	"strings"
 
 	"ringbin/cluster"
+	"ringbin/node/audit"
 	"ringbin/node/internal/ids"
 	"ringbin/node/service/state"
 	"ringbin/storage"
@@ -86,6 +88,9 @@ const maskedFrom = 16
 // MaskSecrets replaces everything in a text that looks like a key of one of the HTTP APIs, or
 // like the operator's token.
 func MaskSecrets(text string) string {
+	if !strings.ContainsAny(text, "_$") { // every prefix has one of these, and most texts have neither
+		return text
+	}
 	text = maskPrefixed(text, cluster.AdminTokenPrefix, ids.IsAlphanumeric)
 	text = maskPrefixed(text, cluster.BackupTokenPrefix, ids.IsAlphanumeric)
 	text = maskPrefixed(text, binKeyPrefix, func(s string) bool { return strings.Trim(s, binKeySymbols) == "" })
@@ -96,6 +101,9 @@ func MaskSecrets(text string) string {
 }
 
 func maskPrefixed(text, prefix string, isSymbol func(string) bool) string {
+	if !strings.Contains(text, prefix) {
+		return text
+	}
 	var masked strings.Builder
 	for {
 		before, after, found := strings.Cut(text, prefix)
@@ -146,7 +154,7 @@ func (s *Service) Authenticate(ctx context.Context, api, secret string) (Caller,
 	if !found || key.API != api {
 		return Caller{}, UnauthenticatedError(op, "auth_invalid")
 	}
-	account, err := s.accountOfUsableKey(op, key)
+	account, err := s.admitKey(ctx, op, key, "")
 	if err != nil {
 		return Caller{}, err
 	}
@@ -156,15 +164,37 @@ func (s *Service) Authenticate(ctx context.Context, api, secret string) (Caller,
 
 // AccountOf returns the account that a valid key of any HTTP API belongs to, or "". It uses only this node's metadata,
 // which may be outdated. So callers use the result only to apply limits by account, and never to grant access.
-func (s *Service) AccountOf(secret string) string {
+// It names the key in the request's log line, in case the request is rejected before an API checks the key.
+func (s *Service) AccountOf(ctx context.Context, secret string) string {
 	key, found, err := s.state.Applied.KeyByHash(sha256.Sum256([]byte(secret)))
 	if err != nil || !found {
 		return ""
 	}
-	if _, err := s.accountOfUsableKey("accounts.AccountOf", key); err != nil {
+	_, err = s.accountOfUsableKey("accounts.AccountOf", key)
+	audit.From(ctx).Presume(keyIdentity(key, err))
+	if err != nil {
 		return ""
 	}
 	return key.Account
+}
+
+// admitKey is [Service.accountOfUsableKey] for a key whose secret, or whose login `session`, came with the request.
+// It names the key in the request's log line, also if the key is no longer valid.
+func (s *Service) admitKey(ctx context.Context, op string, key meta.Key, session string) (meta.Account, error) {
+	account, err := s.accountOfUsableKey(op, key)
+	who := keyIdentity(key, err)
+	who.Session = session
+	audit.From(ctx).Identify(who)
+	return account, err
+}
+
+func keyIdentity(key meta.Key, rejection error) audit.Identity {
+	return audit.Identity{Account: key.Account, Key: key.ID, Failure: audit.ErrorCode(rejection)}
+}
+
+// OperatorIdentity names the operator's login in logs. The login has no record, so its expiry identifies it.
+func OperatorIdentity(expires int64) audit.Identity {
+	return audit.Identity{Account: audit.Operator, Key: audit.AdminSession, Session: "admin_" + strconv.FormatInt(expires, 10)}
 }
 
 // accountOfUsableKey returns the account of a key. It returns KindUnauthenticated if the key was
@@ -199,16 +229,18 @@ func (s *Service) waitFresh(ctx context.Context, op string) error {
 
 // AuthenticateOperator checks the operator's token in constant time. It returns KindUnauthenticated if
 // the token is missing (auth_missing), is the backup token (backups_only), or is wrong (auth_invalid).
-func (s *Service) AuthenticateOperator(_ context.Context, token string) (Caller, error) {
+func (s *Service) AuthenticateOperator(ctx context.Context, token string) (Caller, error) {
 	const op = "accounts.AuthenticateOperator"
 	switch {
 	case token == "":
 		return Caller{}, UnauthenticatedError(op, "auth_missing")
 	case s.trust.CheckBackupToken(token):
+		audit.From(ctx).Identify(audit.Identity{Account: audit.Operator, Key: audit.BackupToken, Failure: "backups_only"})
 		return Caller{}, UnauthenticatedError(op, "backups_only")
 	case !s.trust.CheckAdminToken(token):
 		return Caller{}, UnauthenticatedError(op, "auth_invalid")
 	}
+	audit.From(ctx).Identify(audit.Identity{Account: audit.Operator, Key: audit.AdminToken})
 	return Caller{Operator: true}, nil
 }
 
@@ -216,6 +248,7 @@ func (s *Service) AuthenticateOperator(_ context.Context, token string) (Caller,
 // operator's. The errors are those of AuthenticateOperator.
 func (s *Service) AuthenticateBackup(ctx context.Context, token string) (Caller, error) {
 	if s.trust.CheckBackupToken(token) {
+		audit.From(ctx).Identify(audit.Identity{Account: audit.Operator, Key: audit.BackupToken})
 		return Caller{Backups: true}, nil
 	}
 	return s.AuthenticateOperator(ctx, token)

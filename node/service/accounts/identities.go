@@ -12,6 +12,7 @@ import (
 	"unicode"
 
 	"ringbin/cluster"
+	"ringbin/node/audit"
 	"ringbin/node/internal/ids"
 	"ringbin/node/openid"
 	"ringbin/node/service/state"
@@ -151,10 +152,16 @@ func (s *Service) FinishLogin(ctx context.Context, c Caller, t Ticket, query url
 			return "", "", s.roleMissingError(person, s.provider.OperatorRole)
 		}
 		cookie, err = s.newOperatorCookie()
+		if _, expires, invalid := s.OperatorLogin(cookie); invalid == nil {
+			operator := OperatorIdentity(expires)
+			operator.Person = displayName(person)
+			audit.From(ctx).Identify(operator)
+		}
 		return cookie, displayName(person), err
 	}
 	key, err := s.keyForOIDCIdentity(ctx, c, person)
 	if err == nil && t.Purpose == AsUser {
+		audit.From(ctx).Identify(keyIdentity(key, nil))
 		_, cookie, err = s.openSessionAs(ctx, Caller{Account: key.Account, Key: key.ID})
 	}
 	return cookie, displayName(person), err

@@ -12,6 +12,7 @@ import (
 	"unicode/utf8"
 
 	"ringbin/cluster"
+	"ringbin/node/audit"
 	"ringbin/node/internal/ids"
 	"ringbin/node/service/state"
 	"ringbin/storage"
@@ -191,6 +192,9 @@ func (s *Service) Key(ctx context.Context, id string) (c Caller, secret string, 
 		return Caller{}, "", invalid
 	}
 	account, err := s.accountOfUsableKey(op, key)
+	who := keyIdentity(key, err)
+	who.Failure = cmp.Or(who.Failure, audit.Unverified) // until the S3 API has verified the signature
+	audit.From(ctx).Presume(who)
 	if storage.KindOf(err) == storage.KindUnauthenticated {
 		return Caller{}, "", invalid
 	}

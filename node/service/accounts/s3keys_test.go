@@ -82,7 +82,7 @@ func TestAccessKeyIDIsNoPassword(t *testing.T) {
 			t.Errorf("the %s is a session: %+v, %v", what, c, err)
 		}
 	}
-	if account := r.s.AccountOf(k.ID); account != "" {
+	if account := r.s.AccountOf(t.Context(), k.ID); account != "" {
 		t.Errorf("the id counts for account %s", account)
 	}
 	if _, _, err := r.s.Key(t.Context(), secret); storage.CodeOf(err) != "invalid_access_key" {

@@ -108,7 +108,7 @@ func (s *Service) Session(ctx context.Context, cookie string) (Caller, error) {
 	if !found {
 		return Caller{}, invalid
 	}
-	account, err := s.accountOfUsableKey(op, key)
+	account, err := s.admitKey(ctx, op, key, session.ID())
 	if storage.KindOf(err) == storage.KindUnauthenticated {
 		return Caller{}, invalid
 	}

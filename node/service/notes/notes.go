@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"ringbin/cluster"
+	"ringbin/node/audit"
 	"ringbin/node/internal/ids"
 	"ringbin/node/internal/secrets"
 	"ringbin/node/service/accounts"
@@ -314,6 +315,7 @@ func (s *Service) findReadableNote(ctx context.Context, op string, r NoteReader,
 	if err == nil {
 		err = s.checkPassword(ctx, op, r, n)
 	}
+	audit.From(ctx).Add(audit.Target{Action: audit.Read, Kind: audit.Note, ID: hash, Error: audit.ErrorCode(err)})
 	if err != nil {
 		return meta.Note{}, err
 	}

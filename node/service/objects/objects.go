@@ -7,6 +7,7 @@ import (
 	"encoding/binary"
 	"io"
 
+	"ringbin/node/audit"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/content"
 	"ringbin/node/service/state"
@@ -90,7 +91,18 @@ func (s *Service) findReadableObject(ctx context.Context, op string, c accounts.
 	case !found.Bucket.ShowsTags(c.Account, n.Key):
 		found.Object.Traits.Tags = nil
 	}
+	// A name that an anonymous client got wrong may be a mangled link, with its signature or delete key.
+	if trail := audit.From(ctx); trail.WantsTargets() && (found.Found || c.Account != "") {
+		if found.Found {
+			n.Version = found.Bucket.VersionID(found.Object)
+		}
+		trail.Add(audit.Target{Action: audit.Read, Kind: audit.Object, Name: n.forAudit(), Error: audit.ErrorCode(err)})
+	}
 	return found, err
+}
+
+func (n Name) forAudit() audit.Name {
+	return audit.Name{Bucket: n.Bucket, Key: n.Key, Version: n.Version}
 }
 
 // Keys in the Details of an error about a delete marker, the version that records an object's deletion.
@@ -479,11 +491,14 @@ func (s *Service) DeleteMany(ctx context.Context, c accounts.Caller, bucket stri
 	for i, d := range all {
 		results[i].Key = d.Key
 		d.Version = s.versionForCommand(b, d.Version)
+		name := Name{Bucket: bucket, Key: d.Key, Version: d.Version}
 		if r := c.Objects(); !r.Reach(bucket, d.Key) {
 			results[i].Err = restrictedKeyError(op, r)
-			continue
+		} else {
+			results[i].Err = s.checkDeletion(ctx, op, c, name)
 		}
-		if results[i].Err = s.checkDeletion(ctx, op, c, Name{Bucket: bucket, Key: d.Key, Version: d.Version}); results[i].Err != nil {
+		if err := results[i].Err; err != nil {
+			audit.From(ctx).Add(audit.Target{Action: audit.Delete, Kind: audit.Object, Name: name.forAudit(), Error: audit.ErrorCode(err)})
 			continue
 		}
 		if size+len(d.Key)+len(d.ETag) > deletionBytes || len(at) == deletionsMax {

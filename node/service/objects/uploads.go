@@ -12,6 +12,7 @@ import (
 	"slices"
 	"time"
 
+	"ringbin/node/audit"
 	"ringbin/node/fairshare"
 	"ringbin/node/internal/ids"
 	"ringbin/node/service/accounts"
@@ -370,6 +371,9 @@ func (s *Service) Complete(ctx context.Context, c accounts.Caller, bucket, key, 
 			}
 		}
 		written, err := state.Submit[meta.ObjectWritten](ctx, s.state, c, cmd)
+		audit.From(ctx).Add(audit.Target{ // the command names only the upload
+			Action: audit.Write, Kind: audit.Object, Name: audit.Name{Bucket: bucket, Key: key, Version: written.Version}, Error: audit.ErrorCode(err),
+		})
 		if err == nil {
 			return objectFromResult(bucket, key, u.Upload.Header, written), nil
 		}

@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"ringbin/node/audit"
 	"ringbin/storage"
 	"ringbin/storage/meta"
 )
@@ -84,6 +85,7 @@ func (s *State) RunCommandFor(ctx context.Context, a Actor, c meta.Command) erro
 	if err == nil && res.Err != nil {
 		err = res.Err
 	}
+	audit.From(ctx).AddCommand(c, res, err)
 	return err
 }
 

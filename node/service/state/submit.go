@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"fmt"
 
+	"ringbin/node/audit"
 	"ringbin/storage"
 	"ringbin/storage/meta"
 )
@@ -52,6 +53,7 @@ func SubmitIdempotent[T any](ctx context.Context, s *State, c Actor, cmd meta.Co
 	if err == nil && res.Err != nil {
 		err = res.Err
 	}
+	audit.From(ctx).AddCommand(cmd, res, err)
 	if err != nil {
 		return v, false, err
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"ringbin/api"
+	"ringbin/node/audit"
 )
 
 // Buffered log lines are flushed after linesPause, or as soon as they reach linesMax.
@@ -37,7 +38,7 @@ func (l *Lines) FlushingHandler(h slog.Handler) slog.Handler { return promptLine
 func (l *Lines) Write(p []byte) (int, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.lines = append(l.lines, p...)
+	l.lines = audit.AppendPrintable(l.lines, p)
 	switch {
 	case len(l.lines) >= linesMax:
 		l.flush()
