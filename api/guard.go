@@ -55,7 +55,7 @@ func setSecurityHeaders(s *node.Service, next http.Handler, render web.ErrorFunc
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if !headerFitsLimit(r) {
 			web.RecordOf(r).Err = storage.Invalid("api.setSecurityHeaders", web.CodeInvalidHeader, "headers", "smaller")
-			http.Error(w, "The headers of the request are too large", http.StatusRequestHeaderFieldsTooLarge)
+			http.Error(w, "The request headers are too large", http.StatusRequestHeaderFieldsTooLarge)
 			return
 		}
 		proxied := web.IsFromTrustedProxy(r, cfg.TrustedProxies)
@@ -68,7 +68,7 @@ func setSecurityHeaders(s *node.Service, next http.Handler, render web.ErrorFunc
 		}
 		if r.Header.Get("Service-Worker") == "script" {
 			err := storage.Invalid("api.setSecurityHeaders", web.CodeInvalidHeader, "Service-Worker", "absent")
-			err.Text = "Nothing on this host can be installed as a service worker"
+			err.Text = "Service workers are not allowed on this host"
 			web.RecordOf(r).Err = err
 			render(w, r, err)
 			return

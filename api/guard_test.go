@@ -30,7 +30,7 @@ func TestNoServiceWorkers(t *testing.T) {
 	_, rest, _ := strings.Cut(a.body, `"id":"`)
 	id, _, _ := strings.Cut(rest, `"`)
 	for path, want := range map[string]string{
-		"/raw/" + id: `{"success":false,"error":"Nothing on this host can be installed as a service worker"}`,
+		"/raw/" + id: `{"success":false,"error":"Service workers are not allowed on this host"}`,
 		"/AAAAAAAA":  `"code":"invalid_header"`, "/v3/b/x": `"message":`, "/api/v1/raw.php": `{"ok":false,`, "/assets/page.js": `"success":false`,
 	} {
 		a := request(t, http.MethodGet, public+path, "", "Service-Worker", "script")

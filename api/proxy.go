@@ -36,10 +36,10 @@ func checkForwardedURLs(r *http.Request, cfg node.Config) string {
 	scheme, host := web.RequestOrigin(r, cfg.TrustedProxies, cfg.BehindTLS)
 	switch {
 	case scheme == "http" && !web.IsFromTrustedProxy(r, cfg.TrustedProxies) && strings.EqualFold(r.Header.Get("X-Forwarded-Proto"), "https"):
-		return "visitors come by https, and get links with http: the node does not trust the proxy"
+		return "clients connect over https but get http links, because the node does not trust the proxy"
 	case web.IsLoopbackHost(r.Header.Get("X-Forwarded-Host")): // no fault: the visitor itself asked for a loopback host
 	case web.IsLoopbackHost(host) && (!forwarded || isForwardedFromRemote(r)):
-		return "visitors get links to their own machine, such as 127.0.0.1: the proxy does not pass on the header Host"
+		return "clients get links to a loopback address such as 127.0.0.1, because the proxy does not forward the Host header"
 	}
 	return ""
 }

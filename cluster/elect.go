@@ -127,7 +127,7 @@ func (r *Raft) shortenElectionTimeouts() {
 	}
 	r.awaitLeader()
 	if err := r.raft.ReloadConfig(normal); err != nil {
-		r.opts.Logger.Error("timeouts not set back", "err", err)
+		r.opts.Logger.Error("failed to reset timeouts", "err", err)
 	}
 }
 

@@ -192,7 +192,7 @@ func (f *Formation) Run(ctx context.Context) (FormResult, error) {
 // foundSingleNodeCluster founds a cluster of one node.
 func (f *Formation) foundSingleNodeCluster() (FormResult, error) {
 	if f.o.Expect > 1 {
-		return FormResult{}, storage.Invalid("cluster.Formation.Run", "", "bootstrap-expect", "needs join with the addresses of the founders")
+		return FormResult{}, storage.Invalid("cluster.Formation.Run", "", "bootstrap-expect", "requires --join with the addresses of the initial nodes")
 	}
 	if err := f.makePromise([]storage.NodeID{f.o.Self.ID}); err != nil {
 		return FormResult{}, err
@@ -258,13 +258,13 @@ func (f *Formation) handleExistingCluster(found roundResult, promise []storage.N
 		}
 		return FormResult{}, false, &storage.Error{
 			Op: "cluster.Formation.Run", Kind: storage.KindConflict,
-			Text: "this node promised to found another cluster than the one it meets: wipe its data directory to join",
+			Text: "this node has already agreed to form a different cluster: wipe its data directory to join this one",
 			Err:  fmt.Errorf("promised %s, met %s through %s", DeriveID(promise), m.ClusterID, m.Via),
 		}
 	}
 	if len(found.members) > 1 {
 		// Join none of the clusters: any could be the wrong one, and a node can't switch clusters later.
-		f.logProgress("the join addresses belong to different clusters: this node joins none of them. Wipe the nodes that were not meant, or take them out of --join",
+		f.logProgress("the join addresses belong to different clusters: this node will not join any of them. Wipe the unintended nodes, or remove them from --join",
 			"clusters", formatMemberships(found.members))
 		return FormResult{}, false, nil
 	}
@@ -288,7 +288,7 @@ func (f *Formation) allAgreeOnFounders(m roundResult, ids []storage.NodeID) bool
 			continue
 		}
 		if r.Expect != f.o.Expect {
-			f.logProgress("founders expect different numbers", "expected", f.o.Expect, "other", string(id), "other_expects", r.Expect)
+			f.logProgress("founders have different values for --bootstrap-expect", "expected", f.o.Expect, "other", string(id), "other_expects", r.Expect)
 			return false
 		}
 		if !slices.Equal(r.Seen, ids) || len(r.Promise) > 0 && !slices.Equal(r.Promise, ids) {

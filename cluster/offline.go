@@ -20,7 +20,7 @@ var (
 	keyCurrentTerm = []byte("CurrentTerm") // as raft names it in its stable store
 
 	errNoLog     = errors.New("there is no raft log")
-	errNoEntries = errors.New("the log is empty and there is no snapshot: this node never was a member")
+	errNoEntries = errors.New("the log is empty and there is no snapshot: this node has never been a member")
 )
 
 // OfflineLog is the Raft log of a stopped node.
@@ -171,7 +171,7 @@ func BootstrapFromState(dir string, id storage.NodeID, index, term uint64, state
 func (l *Log) writeInitialSnapshot(id storage.NodeID, index, term uint64, state raft.FSMSnapshot) error {
 	defer state.Release()
 	if l.hasState {
-		return errors.New("the directory is not blank")
+		return errors.New("the directory is not empty")
 	}
 	if err := l.stable.SetUint64(keyCurrentTerm, term); err != nil {
 		return fmt.Errorf("write term: %w", err)

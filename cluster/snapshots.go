@@ -155,7 +155,7 @@ func (r *snapshotReader) Close() error {
 	return r.err
 }
 
-var errSnapshotCorrupt = errors.New("the file is not a whole snapshot")
+var errSnapshotCorrupt = errors.New("the snapshot file is incomplete")
 
 func readSnapshotMeta(f vfs.File) (*raft.SnapshotMeta, uint32, error) {
 	info, err := f.Stat()

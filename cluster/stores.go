@@ -167,7 +167,7 @@ func openLogBackend(o LogOptions) (raftDisk, raft.SnapshotStore, error) {
 		}
 		return disk, snaps, nil
 	}
-	return nil, nil, fmt.Errorf("no raft log is called %q", o.Kind)
+	return nil, nil, fmt.Errorf("unknown raft log engine %q", o.Kind)
 }
 
 // restoreIfBehind restores an FSM from the newest snapshot if the FSM is older than the snapshot.

@@ -342,7 +342,7 @@ func ProbeNodeID(ctx context.Context, addr string) (storage.NodeID, error) {
 	}
 	id, ok := PeerID(conn.ConnectionState())
 	if !ok {
-		return "", storage.E(op, storage.KindInvalid, errors.New("the certificate is not that of a node"))
+		return "", storage.E(op, storage.KindInvalid, errors.New("the certificate is not a node certificate"))
 	}
 	return id, nil
 }
@@ -352,7 +352,7 @@ func ProbeNodeID(ctx context.Context, addr string) (storage.NodeID, error) {
 func WrongSecretError(op string, addrs []string) error {
 	return &storage.Error{
 		Op: op, Kind: storage.KindInvalid, Field: "cluster-secret-file",
-		Text: "the cluster secret is not that of the nodes at " + strings.Join(addrs, ", ") + ": copy the secret file of one of them to this machine, and start this node again",
+		Text: "the cluster secret does not match that of the nodes at " + strings.Join(addrs, ", ") + ": copy the secret file of one of them to this machine, and restart this node",
 	}
 }
 

@@ -45,7 +45,7 @@ func (s *Service) Events(_ context.Context, c accounts.Caller, limit int, cursor
 	}
 	before, wrong := strconv.ParseInt(cmp.Or(cursor, "0"), 10, 64)
 	if wrong != nil {
-		return page, storage.Invalid(op, "invalid_parameter", "cursor", "what the page before has returned")
+		return page, storage.Invalid(op, "invalid_parameter", "cursor", "the cursor from the previous page")
 	}
 	all, more, err := s.n.fsm.Activities(before, min(limit, state.PageMax), s.Now())
 	if err != nil {
@@ -83,7 +83,7 @@ func (s *Service) RecordLogin(ctx context.Context, who string) {
 	ctx, cancel := context.WithTimeout(ctx, loginRecorded)
 	defer cancel()
 	err := s.state.RunCommand(ctx, meta.RecordActivity{Kind: meta.ActivityLogin, Node: s.n.selfID(), Who: who})
-	s.logger.Info("the operator has logged in", "who", cmp.Or(who, "token"), "recorded", err == nil)
+	s.logger.Info("operator logged in", "who", cmp.Or(who, "token"), "recorded", err == nil)
 }
 
 // recordClusterObservations records in the metadata who leads, which members are down, and which health problems

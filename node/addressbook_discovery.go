@@ -201,7 +201,7 @@ func (ab *addressBook) markInConsensus(ctx context.Context) error {
 func (ab *addressBook) copiedDirError(original string) error {
 	return &storage.Error{
 		Op: "node.checkNotACopy", Kind: storage.KindConflict, Code: "data_dir_copied",
-		Text: fmt.Sprintf("data directory %s is a copy: node %s runs already, at %s. Leave that one as it is; to make a new node of the copy, "+
+		Text: fmt.Sprintf("data directory %s is a copy: node %s is already running at %s. Leave that node running. To turn the copy into a new node, "+
 			"run \"ringbin cluster rejoin --data-dir %s --yes\", or wipe the directory", ab.cfg.DataDir, ab.selfID(), original, ab.cfg.DataDir),
 	}
 }
@@ -294,7 +294,7 @@ func (ab *addressBook) checkJoinList(ctx context.Context) {
 
 func (ab *addressBook) saveJoinList(change func(*datadir.Identity)) {
 	if err := ab.dir.UpdateIdentity(change); err != nil {
-		ab.logger.Error("--join not written down", "err", err)
+		ab.logger.Error("failed to save --join", "err", err)
 	}
 }
 
@@ -312,9 +312,9 @@ func (ab *addressBook) wrongClusterReasons() (reason health.Reason, unready bool
 	unready = !same && *id.Join != line && (len(foreign) > 0 || id.WrongJoin == line && !ab.discovery.hasUnjoinedNode())
 	switch {
 	case unready && len(foreign) == 0:
-		return health.Reason{Code: health.CodeWrongCluster, Count: 1, Text: "the addresses in --join belonged to another cluster when they last answered"}, true
+		return health.Reason{Code: health.CodeWrongCluster, Count: 1, Text: "the addresses in --join belonged to another cluster when they last responded"}, true
 	case unready:
-		return health.Reason{Code: health.CodeWrongCluster, Count: int64(len(foreign)), Text: "this node's data directory belongs to another cluster than " + strings.Join(foreign, ", ")}, true
+		return health.Reason{Code: health.CodeWrongCluster, Count: int64(len(foreign)), Text: "this node's data directory belongs to a different cluster than " + strings.Join(foreign, ", ")}, true
 	case len(foreign) > 0:
 		return health.Reason{Code: health.CodeForeignJoin, Count: int64(len(foreign)), Text: "--join names nodes of another cluster: " + strings.Join(foreign, ", ")}, false
 	}

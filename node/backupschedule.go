@@ -214,7 +214,7 @@ func (s *scheduledBackups) create(ctx context.Context) error {
 	s.logger.Info("backup finished", "to", s.To, "name", r.Name, "index", r.Index, "fetched_blobs", r.Fetched, "fetched_bytes", r.FetchedBytes,
 		"kept_blobs", r.Kept, "damaged_blobs", r.Damaged, "verified_blobs", r.Verified, "pruned_files", r.Pruned)
 	if r.NotPruned != "" {
-		s.logger.Warn("older backups not removed", "err", r.NotPruned)
+		s.logger.Warn("failed to remove older backups", "err", r.NotPruned)
 	}
 	if r.VersionsKept != "" {
 		s.logger.Warn("pruning frees no space", "err", r.VersionsKept)

@@ -113,7 +113,7 @@ func (c *clusterClock) dateForEntry(ctx context.Context, now clock.Times) int64 
 		c.logger.Error("this node's clock differs from the cluster's date, and no quorum of voters confirms it",
 			"ahead", time.Duration(r.now-now.Clocks)*time.Millisecond)
 	case asked && date > now.Clocks && !c.reads.hasCaughtUp(): // the first entry after a start of all nodes
-		c.logger.Info("the cluster's date catches up with the time in which it was off", "by", time.Duration(date-now.Clocks)*time.Millisecond)
+		c.logger.Info("the cluster's date is catching up after downtime", "by", time.Duration(date-now.Clocks)*time.Millisecond)
 	case asked:
 		c.logger.Warn("the clocks of a quorum of voters have moved, and the cluster's date follows them", "by", time.Duration(date-now.Clocks)*time.Millisecond)
 	}

@@ -62,7 +62,7 @@ func (n *Node) reclaimDrive(ctx context.Context, q peer.ReclaimDriveRequest) (st
 	if err := n.store.EndProtection(q.Path); err != nil {
 		return r, err
 	}
-	n.logger.Info("the operator reclaims a drive", "path", d.Path, "protected_for", r.ProtectedFor, "unneeded_blobs", r.UnneededBlobs)
+	n.logger.Info("reclaiming a drive at the operator's request", "path", d.Path, "protected_for", r.ProtectedFor, "unneeded_blobs", r.UnneededBlobs)
 	r.Reclaimed = true
 	return r, nil
 }

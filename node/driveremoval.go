@@ -77,7 +77,7 @@ func (n *Node) startDriveRemoval(ctx context.Context, q peer.RemoveDriveRequest)
 		}
 		return d, err
 	}
-	n.logger.Info("the operator removes a drive", "path", d.Path, "state", d.State, "blobs", d.Blobs, "force", q.Force)
+	n.logger.Info("removing a drive at the operator's request", "path", d.Path, "state", d.State, "blobs", d.Blobs, "force", q.Force)
 	if now, found := DriveAt(n.Drives(), q.Path); found {
 		return now, nil
 	}
@@ -88,10 +88,10 @@ func (n *Node) startDriveRemoval(ctx context.Context, q peer.RemoveDriveRequest)
 func (n *Node) cloneRemovalRisk(ctx context.Context, path string) string {
 	switch only, err := n.store.CountBlobsOnlyOnClone(ctx, path); {
 	case err != nil:
-		return fmt.Sprintf("the clone %s may hold the only replicas of some blobs, and could not be checked (%v). To give them up, use --force", path, err)
+		return fmt.Sprintf("the clone %s may hold the only replicas of some blobs, and could not be checked (%v). To discard them, use --force", path, err)
 	case only > 0:
 		return fmt.Sprintf("the clone %s has %d blobs that the node's other drives lack, so it may hold their only replicas: "+
-			"wait until the node has copied them, and add a drive if the others are full. To give them up, use --force", path, only)
+			"wait until the node has copied them, and add a drive if the others are full. To discard them, use --force", path, only)
 	}
 	return ""
 }
@@ -122,7 +122,7 @@ func driveRemovalRisk(d storage.DriveStatus, drives []storage.DriveStatus, dataR
 	size := humanize.IBytes(uint64(d.Bytes))
 	if !d.State.InService() {
 		return fmt.Sprintf("drive %s is %s, and repair has not replaced %d of its blobs (%s), so it may hold their only replicas: "+
-			`bring it back, or wait until "ringbin drive list" shows 0 blobs, which needs another drive with room. To give them up, use --force`, d.Name(), d.State, d.Blobs, size)
+			`bring it back, or wait until "ringbin drive list" shows 0 blobs, which requires another drive with free space. To discard them, use --force`, d.Name(), d.State, d.Blobs, size)
 	}
 	room, last := int64(0), true
 	for _, other := range drives {
@@ -141,6 +141,6 @@ func driveRemovalRisk(d storage.DriveStatus, drives []storage.DriveStatus, dataR
 	if d.Bytes <= room {
 		return ""
 	}
-	return fmt.Sprintf("drive %s holds %s, but %s room for only %s: add a drive first. To move what fits now and the rest later, use --force",
+	return fmt.Sprintf("drive %s holds %s, but %s only %s free: add a drive first. To move what fits now and the rest later, use --force",
 		d.Path, size, target, humanize.IBytes(uint64(max(room, 0))))
 }

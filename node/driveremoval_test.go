@@ -23,11 +23,11 @@ func TestDriveRemovalRisk(t *testing.T) {
 		want     string
 	}{
 		"fits on another drive":       {drives{full, withRoom(100)}, 0, ""},
-		"does not fit":                {drives{full, withRoom(99)}, 1000, "other drives have room for only 99 B"},
-		"another removal needs room":  {drives{full, withRoom(100), holding("b", storage.DriveRemoving, 30)}, 0, "room for only 70 B"},
-		"the other has failed":        {drives{full, holding("b", storage.DriveFailed, 0)}, 1000, "room for only 0 B"},
+		"does not fit":                {drives{full, withRoom(99)}, 1000, "other drives have only 99 B free"},
+		"another removal needs room":  {drives{full, withRoom(100), holding("b", storage.DriveRemoving, 30)}, 0, "only 70 B free"},
+		"the other has failed":        {drives{full, holding("b", storage.DriveFailed, 0)}, 1000, "only 0 B free"},
 		"the last drive fits":         {drives{full}, 100, ""},
-		"the last drive does not fit": {drives{full}, 99, "the data directory has room for only 99 B"},
+		"the last drive does not fit": {drives{full}, 99, "the data directory has only 99 B free"},
 		"out of service":              {drives{holding("a", storage.DriveMissing, 100), withRoom(1000)}, 0, "10 of its blobs (100 B), so it may hold their only replicas"},
 		"out of service and replaced": {drives{holding("a", storage.DriveFailed, 0)}, 0, ""},
 	} {

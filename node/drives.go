@@ -70,7 +70,7 @@ func (m *driveManager) attachNewDrives(ctx context.Context) {
 		return
 	}
 	if err := m.store.EnableIndex(); err != nil {
-		m.logger.Error("cannot enable the index of blobs", "err", err)
+		m.logger.Error("cannot enable the blob index", "err", err)
 		return
 	}
 	m.store.AttachAndRefreshDrives(ctx, blob.Membership{Cluster: m.clusterID(), Node: m.selfID(), WasRemoved: m.wasRemoved})

@@ -37,7 +37,7 @@ func (n *Node) runAudits(ctx context.Context) {
 			return
 		case <-timer.C:
 			if _, err := n.Audit(ctx); storage.KindOf(err) == storage.KindCorrupt && err != nil {
-				n.faults.recordFatal("audit of the metadata failed", err)
+				n.faults.recordFatal("metadata audit failed", err)
 			} else if err != nil && ctx.Err() == nil {
 				n.logger.Warn("metadata not audited", "err", err)
 			}

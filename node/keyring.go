@@ -84,11 +84,11 @@ func (kr *keyring) saveSecretFingerprints() {
 		return
 	}
 	if wasSecretReplaced(kr.dir.Identity().SecretMarks, marks) {
-		kr.logger.Warn("the cluster secret is not the one of the last run: the admin and backup tokens have changed, and stored secrets that the old one encrypted are unreadable",
+		kr.logger.Warn("the cluster secret has changed since the last run: the admin and backup tokens have changed, and stored secrets that the old one encrypted are unreadable",
 			"do", "if this was not intended, restore the previous secret file and restart the node")
 	}
 	if err := kr.dir.UpdateIdentity(func(r *datadir.Identity) { r.SecretMarks = marks }); err != nil {
-		kr.logger.Error("marks of the cluster secret not written down", "err", err)
+		kr.logger.Error("failed to save the cluster secret's fingerprints", "err", err)
 	}
 }
 

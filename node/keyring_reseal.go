@@ -30,7 +30,7 @@ func (kr *keyring) runReencryption(ctx context.Context, raft *cluster.Raft) {
 			return
 		}
 		if err := kr.reencryptAllSecrets(ctx); err != nil && ctx.Err() == nil {
-			kr.logger.Warn("can't encrypt stored secrets again", "err", err)
+			kr.logger.Warn("failed to re-encrypt stored secrets", "err", err)
 		}
 	})
 }

@@ -86,7 +86,7 @@ func (l *leaderLoop) runTasksOnce(ctx context.Context, raft *cluster.Raft) {
 	warnOfFailure(l.logger, "changing the voters failed", l.manager.adjustVoters(ctx, raft))
 	warnOfFailure(l.logger, "removing replaced members failed", l.manager.removeReplacedMembers(ctx, raft))
 	warnOfFailure(l.logger, "removing leaving members failed", l.manager.removeDrainedMembers(ctx, raft))
-	warnOfFailure(l.logger, "recording what happened failed", l.recordClusterObservations(ctx))
+	warnOfFailure(l.logger, "updating the activity log failed", l.recordClusterObservations(ctx))
 }
 
 // warnOfFailure logs the error of a background task, if there is one.

@@ -84,7 +84,7 @@ func (mm *memberManager) commitLevel(ctx context.Context, raft *cluster.Raft, te
 		return err
 	}
 	if mm.fsm.Level() >= level {
-		mm.logger.Info("cluster level raised: every member knows it", "level", uint64(level))
+		mm.logger.Info("cluster level raised: all members support it", "level", uint64(level))
 	}
 	return nil
 }

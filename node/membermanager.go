@@ -101,7 +101,7 @@ func (mm *memberManager) removeNode(ctx context.Context, id storage.NodeID) erro
 	case leader != mm.selfID():
 		return mm.peers.RemoveMember(ctx, leader, id)
 	case id == mm.selfID():
-		return &storage.Error{Op: op, Kind: storage.KindConflict, Text: "the leader does not remove itself: take it out with \"ringbin cluster leave\", or ask again once another node leads"}
+		return &storage.Error{Op: op, Kind: storage.KindConflict, Text: "the leader cannot remove itself: use \"ringbin cluster leave\", or try again when another node is the leader"}
 	}
 	unlock, err := mm.lockVoterChanges(ctx)
 	if err != nil {
@@ -118,7 +118,7 @@ func (mm *memberManager) removeNode(ctx context.Context, id storage.NodeID) erro
 		return err
 	}
 	if voters := raft.Voters(); slices.Contains(voters, id) {
-		mm.logger.Info("a voter is taken out", "node", string(id), "voters_left", len(voters)-1)
+		mm.logger.Info("removing a voter", "node", string(id), "voters_left", len(voters)-1)
 	}
 	if err := raft.RemoveServer(ctx, id); err != nil {
 		return err

@@ -45,7 +45,7 @@ func (s *Service) Leave(ctx context.Context, c accounts.Caller, id storage.NodeI
 	}
 	warnings, grave := n.manager.describeRedundancyLoss(id)
 	if len(grave) > 0 && !force {
-		return Leaving{}, &storage.Error{Op: op, Kind: storage.KindConflict, Text: grave[0] + ": force is needed (--force)"}
+		return Leaving{}, &storage.Error{Op: op, Kind: storage.KindConflict, Text: grave[0] + ": use --force to continue"}
 	}
 	if err := n.state.RunCommand(ctx, meta.DrainNode{ID: id, Drain: true, Force: force}); err != nil {
 		if storage.CodeOf(err) == "last_node" {
@@ -53,7 +53,7 @@ func (s *Service) Leave(ctx context.Context, c accounts.Caller, id storage.NodeI
 		}
 		return Leaving{}, err
 	}
-	n.logger.Info("node is to leave", "node", string(id), "warnings", append(grave, warnings...))
+	n.logger.Info("node is leaving", "node", string(id), "warnings", append(grave, warnings...))
 	return Leaving{ID: string(id), Leaving: true, Warnings: append(grave, warnings...)}, nil
 }
 
@@ -125,7 +125,7 @@ func (mm *memberManager) removeDrainedMembers(ctx context.Context, raft *cluster
 			if len(raft.Voters()) < 2 {
 				continue // no other node could lead; checked again when another one votes
 			}
-			mm.logger.Info("leadership is handed over: this node leaves")
+			mm.logger.Info("transferring leadership because this node is leaving")
 			return transferLeadership(ctx, raft)
 		}
 		if err := mm.removeNode(ctx, id); err != nil {

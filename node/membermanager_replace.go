@@ -122,7 +122,7 @@ func (mm *memberManager) memberToReplace(ctx context.Context, others []meta.Node
 	}
 	successor, taken := mm.fsm.Replacements()[m.ID]
 	if taken && successor != q.ID && mm.isResponsive(ctx, successor) {
-		return m, refuse("%s already comes in the place of %s", successor, describeMember(m))
+		return m, refuse("%s is already replacing %s", successor, describeMember(m))
 	}
 	if mm.isAliveInGossip(m.ID) {
 		return m, &storage.Error{
@@ -149,7 +149,7 @@ func (mm *memberManager) checkNameTakeover(ctx context.Context, same []meta.Node
 	replaced := mm.fsm.Replacements()
 	owners := slices.DeleteFunc(slices.Clone(same), func(m meta.Node) bool { _, marked := replaced[m.ID]; return marked })
 	if len(owners) > 1 {
-		return refuse("%d members have the name %q and none of them is reachable: give the id of one with --replace, %s", len(owners), name, formatMemberIDs(owners))
+		return refuse("%d members have the name %q and none of them is reachable: specify the id of one with --replace, %s", len(owners), name, formatMemberIDs(owners))
 	}
 	if m := same[0]; hasDefaultName(m) {
 		return refuse("the unreachable member %s has this name: start with --replace %s to take its place, or choose another --name", describeMember(m), m.ID)
@@ -184,7 +184,7 @@ func (mm *memberManager) markReplaced(ctx context.Context, dead meta.Node, succe
 	if err := mm.state.RunCommand(ctx, meta.ReplaceNode{Old: dead.ID, New: successor}); err != nil {
 		return err
 	}
-	mm.logger.Info("a node comes in the place of a dead one", "node", string(successor), "dead", string(dead.ID), "name", dead.Name)
+	mm.logger.Info("replacing a dead node", "node", string(successor), "dead", string(dead.ID), "name", dead.Name)
 	return nil
 }
 

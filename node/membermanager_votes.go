@@ -82,7 +82,7 @@ func (mm *memberManager) promote(ctx context.Context, raft *cluster.Raft, s layo
 	if err := raft.AddVoter(ctx, s.ID); err != nil {
 		return err
 	}
-	mm.logger.Info("node votes now", "node", string(s.ID), "zone", s.Zone)
+	mm.logger.Info("node promoted to voter", "node", string(s.ID), "zone", s.Zone)
 	return nil
 }
 

@@ -74,12 +74,12 @@ func (ms *membership) bootstrapOrJoin(ctx context.Context, raft *cluster.Raft) e
 		return ms.recoverClusterID()
 	}
 	if joining && len(ms.cfg.Join) == 0 {
-		return storage.Invalid("node.bootstrapOrJoin", "", "join", "this node was joining a cluster: the addresses are needed once more")
+		return storage.Invalid("node.bootstrapOrJoin", "", "join", "this node was joining a cluster: specify the addresses again")
 	}
 	if ms.cfg.NoContent && len(ms.cfg.Join) == 0 { // checked before the node commits itself to founding a cluster
 		return &storage.Error{
 			Op: "node.bootstrapOrJoin", Kind: storage.KindInvalid,
-			Text: "no-content: this node would be the only member, so nothing could be stored: give --join with the addresses of nodes that store content",
+			Text: "no-content: this node would be the only member, so nothing could be stored: use --join with the addresses of nodes that store content",
 		}
 	}
 	if len(ms.cfg.Join) == 0 { // likewise
@@ -94,7 +94,7 @@ func (ms *membership) bootstrapOrJoin(ctx context.Context, raft *cluster.Raft) e
 	if joining && res.Member == nil {
 		return &storage.Error{
 			Op: "node.bootstrapOrJoin", Kind: storage.KindConflict,
-			Text: "this node was joining a cluster and found none: wipe its data directory to found one",
+			Text: "this node was joining a cluster and found none: wipe its data directory to create a new one",
 		}
 	}
 	if res.Member != nil {
@@ -237,10 +237,10 @@ func (ms *membership) runTasksOnce(ctx context.Context) {
 	if err := ms.updateOwnRecord(ctx); storage.CodeOf(err) == meta.CodeNeededForCopies {
 		ms.stopBecauseReplicasNeeded()
 	} else if err != nil {
-		ms.logger.Debug("own record not written yet", "err", err)
+		ms.logger.Debug("this node's member record is not written yet", "err", err)
 	}
 	if err := ms.addresses.savePeerAddresses(); err != nil {
-		ms.logger.Error("addresses not written down", "err", err)
+		ms.logger.Error("failed to save addresses", "err", err)
 	}
 }
 
@@ -304,7 +304,7 @@ func (ms *membership) recordJoinWaitReason(via string, err error) {
 		text = e.Text
 	}
 	if was := ms.joinProblem.Swap(&text); was == nil || *was != text {
-		ms.logger.Warn("joining is not done yet", "via", via, "why", text, "err", err)
+		ms.logger.Warn("still joining the cluster", "via", via, "why", text, "err", err)
 	}
 }
 
@@ -314,7 +314,7 @@ func (ms *membership) adoptName(reply peer.JoinReply) {
 	case reply.Name != "" && ms.cfg.Name == "":
 		ms.setName(reply.Name)
 	case reply.Name == "" && ms.cfg.Replace != "":
-		ms.logger.Warn("the cluster has nodes of an older version, which do not know --replace: take the dead member out with \"ringbin cluster remove\"", "replace", ms.cfg.Replace)
+		ms.logger.Warn("the cluster has nodes of an older version, which do not support --replace: remove the dead member with \"ringbin cluster remove\"", "replace", ms.cfg.Replace)
 	}
 }
 
@@ -329,7 +329,7 @@ func (ms *membership) resendReplaceRequest(ctx context.Context, leader storage.N
 			continue
 		}
 		if _, err := ms.peers.ForwardJoin(ctx, leader, ms.joinRequest()); err != nil {
-			ms.logger.Debug("the leader does not know yet whom this node replaces", "err", err)
+			ms.logger.Debug("the leader has not recorded yet which member this node replaces", "err", err)
 			return
 		}
 		ms.orderTerm = term
@@ -344,7 +344,7 @@ func (ms *membership) upgradeDataFormat() {
 		return
 	}
 	if err := ms.dir.UpdateIdentity(func(id *datadir.Identity) { id.Format = format }); err != nil {
-		ms.logger.Error("format of the data directory not written down", "err", err)
+		ms.logger.Error("failed to save the data directory's format", "err", err)
 	}
 }
 

@@ -57,9 +57,9 @@ func (ms *membership) stopAfterRemoval() {
 		return
 	}
 	if err := recordRemoval(ms.dir, true); err != nil {
-		ms.logger.Warn("removal not written down", "err", err)
+		ms.logger.Warn("failed to save the removal", "err", err)
 	}
-	err := fmt.Errorf("%w from cluster %s, which never takes its id back. To bring this machine back as a new member, %s",
+	err := fmt.Errorf("%w from cluster %s, and cannot rejoin under its old id. To bring this machine back as a new member, %s",
 		ErrRemoved, ms.clusterID(), datadir.RejoinInstructions(ms.cfg.DataDir))
 	ms.logger.Error("removed from the cluster", "err", err)
 	ms.faults.signalFailed(err)

@@ -125,7 +125,7 @@ func (mon *monitor) checkHealth(ctx context.Context) {
 		// Only a leader whose clock agrees with the others may write times into log
 		// entries.
 		if err := transferLeadership(ctx, raft); err != nil {
-			mon.logger.Warn("leadership not handed over with a clock that is off", "err", err)
+			mon.logger.Warn("failed to transfer leadership away from a node with a wrong clock", "err", err)
 		}
 	} else if ok && ctx.Err() == nil && raft.IsLeader() {
 		mon.transferLeadershipIfDiskSlow(ctx, raft, statuses)
@@ -197,7 +197,7 @@ func (mon *monitor) collectHealthReasons(statuses map[storage.NodeID]peer.Status
 	if len(down) > 0 {
 		reasons = append(reasons, health.Reason{Code: health.CodeNodeDown, Count: int64(len(down)), Text: health.DescribeDownMembers(down, size), Members: down})
 	}
-	add(health.CodeNoTolerance, mon.countNoFaultTolerance(statuses), "one more voter lost and nothing can be written")
+	add(health.CodeNoTolerance, mon.countNoFaultTolerance(statuses), "writes will stop if one more voter fails")
 	reasons = append(reasons, health.DriveReasons(statuses)...)
 	reasons = append(reasons, mon.selfReportedReasons(statuses, size)...)
 	reasons = append(append(reasons, health.RebuildReasons(statuses)...), health.ZoneReasons(mon.raftMembersWithZones())...)
@@ -216,7 +216,7 @@ func (mon *monitor) collectHealthReasons(statuses map[storage.NodeID]peer.Status
 	add(health.CodeEventsPaused, int64(len(paused)), "S3 event delivery is paused since a restore for these targets: "+strings.Join(paused, ", "))
 	if mon.isUpgradeOverdue() {
 		behind := membersBelowLevel(mon.fsm.Nodes(), statuses, mon.fsm.KnownLevel())
-		add(health.CodeUpgrade, int64(len(behind)), "members that keep the cluster from using what its new version can do: "+strings.Join(behind, ", "))
+		add(health.CodeUpgrade, int64(len(behind)), "new features are disabled until these members are upgraded: "+strings.Join(behind, ", "))
 	}
 	add(health.CodeNoRoom, int64(boolToInt(mon.noFreeSpace.Load())), "too few nodes have free space for content: uploads are rejected")
 	if mon.fsm.Level() >= meta.Level2 {
@@ -225,7 +225,7 @@ func (mon *monitor) collectHealthReasons(statuses map[storage.NodeID]peer.Status
 	}
 	if next != nil {
 		left := int64(mon.fsm.RingChange().Left)
-		add(health.CodeRingChange, max(left, 1), fmt.Sprintf("ring %d is being filled: %d of %d partitions are still to be handed over", next.Version, left, storage.Partitions))
+		add(health.CodeRingChange, max(left, 1), fmt.Sprintf("rebalancing to ring %d: %d of %d partitions remain", next.Version, left, storage.Partitions))
 	}
 	return reasons
 }
@@ -250,14 +250,14 @@ func (mon *monitor) selfReportedReasons(statuses map[storage.NodeID]peer.Status,
 		{health.CodeCopies, func(st peer.Status) int64 { return st.Missing }, "replicas that their owners do not store yet"},
 		{health.CodeCorrupt, func(st peer.Status) int64 { return st.Corrupt }, "replicas that failed verification and are being replaced"},
 		{health.CodeLost, func(st peer.Status) int64 { return st.Lost }, "blobs of which no owner has a good replica; damaged replicas are kept"},
-		{health.CodeRebuild, func(st peer.Status) int64 { return one(st.Rebuilding) }, "nodes that replace a corrupt database of blobs"},
+		{health.CodeRebuild, func(st peer.Status) int64 { return one(st.Rebuilding) }, "nodes that are replacing a corrupt blob database"},
 		{health.CodeScrub, func(st peer.Status) int64 { return one(st.ScrubLate) }, "nodes that have not finished scrubbing in time"},
 		{health.CodeDisk, func(st peer.Status) int64 { return one(health.IsDiskLow(st, st.FloorOr(floor))) }, "nodes below their minimum free space reject uploads"},
 		{health.CodeDiskSoon, func(st peer.Status) int64 { return one(health.IsDiskFilling(st, st.FloorOr(floor))) }, "nodes that will soon reach their minimum free space"},
 		{health.CodeBallast, func(st peer.Status) int64 { return one(st.BallastOut) }, "nodes whose disk was full reject content until space is freed"},
-		{health.CodeDiskSlow, func(st peer.Status) int64 { return st.DiskSlow }, "operations of disks took very long, in the last minute"},
-		{health.CodeLogLong, func(st peer.Status) int64 { return one(st.LogEntries > longLog) }, "nodes whose Raft log is not shortened by snapshots"},
-		{health.CodeRequestLog, func(st peer.Status) int64 { return one(st.LogFailing) }, "nodes whose log of API requests is not whole"},
+		{health.CodeDiskSlow, func(st peer.Status) int64 { return st.DiskSlow }, "very slow disk operations in the last minute"},
+		{health.CodeLogLong, func(st peer.Status) int64 { return one(st.LogEntries > longLog) }, "nodes whose Raft log is not being truncated by snapshots"},
+		{health.CodeRequestLog, func(st peer.Status) int64 { return one(st.LogFailing) }, "nodes whose API request log is incomplete"},
 	} {
 		total, where := int64(0), []string{}
 		for _, id := range ids {
@@ -271,7 +271,7 @@ func (mon *monitor) selfReportedReasons(statuses map[storage.NodeID]peer.Status,
 	}
 	raft, _ := mon.raft()
 	if wanting := int64(mon.desiredVoterCount(size) - len(raft.Voters())); wanting > 0 {
-		reasons = append(reasons, health.Reason{Code: health.CodeVoters, Count: wanting, Text: "members that should vote and do not yet"})
+		reasons = append(reasons, health.Reason{Code: health.CodeVoters, Count: wanting, Text: "members that have not been promoted to voters yet"})
 	}
 	return reasons
 }
@@ -460,9 +460,9 @@ func (mon *monitor) notServingReasons() []health.Reason {
 	}
 	add(leaderless, health.CodeNoLeader, why)
 	behind := !mon.follower.isProven(raft) || mon.reads.staleness() > behindMax
-	add(behind && !leaderless && !storage.BugEnabled(storage.BugReadyEarly), health.CodeBehind, "this node does not have all that is committed yet")
+	add(behind && !leaderless && !storage.BugEnabled(storage.BugReadyEarly), health.CodeBehind, "this node has not applied all committed entries yet")
 	if skew := mon.skew.Load(); skew != 0 {
-		reasons = append(reasons, health.Reason{Code: health.CodeSkew, Text: "this node's clock is off from the others'", Count: skew})
+		reasons = append(reasons, health.Reason{Code: health.CodeSkew, Text: "this node's clock differs from those of the other nodes", Count: skew})
 	}
 	add(mon.proposer.IsFrozen(), health.CodeDiverged, "nodes disagree about the state and no state has a quorum: writes are stopped")
 	return reasons

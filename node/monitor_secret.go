@@ -35,7 +35,7 @@ func (mon *monitor) stopIfWrongSecret(began time.Time, members []storage.NodeID,
 	slices.Sort(otherSecret)
 	mon.mu.Lock()
 	if len(otherSecret) > 0 && !slices.Equal(otherSecret, mon.otherSecretAddrs) {
-		mon.logger.Warn("members have another cluster secret than this node", "members", strings.Join(otherSecret, ", "), "do", health.AdviceFor(health.CodeOtherSecret).Do)
+		mon.logger.Warn("members have a different cluster secret than this node", "members", strings.Join(otherSecret, ", "), "do", health.AdviceFor(health.CodeOtherSecret).Do)
 	}
 	mon.otherSecretAddrs = otherSecret
 	switch {

@@ -65,9 +65,9 @@ func (mon *monitor) transferLeadershipIfDiskSlow(ctx context.Context, raft *clus
 	if !mon.slowDisk.shouldTransferLeadership(len(quick) > 0) {
 		return
 	}
-	mon.logger.Warn("leadership goes to a node with a quicker disk", "log_write", own)
+	mon.logger.Warn("transferring leadership to a node with a faster disk", "log_write", own)
 	mon.slowDisk.recordLeadershipTransfer() // a failed attempt counts too: Raft accepts no entries during it
 	if err := transferLeadership(ctx, raft, quick...); err != nil {
-		mon.logger.Warn("leadership not handed over with a slow disk", "err", err)
+		mon.logger.Warn("failed to transfer leadership away from a slow disk", "err", err)
 	}
 }

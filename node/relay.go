@@ -35,7 +35,7 @@ const (
 	cutOffAfter = 2 * time.Second
 )
 
-var errOneWay = errors.New("this node gets messages of the leader and can't connect to it")
+var errOneWay = errors.New("this node receives messages from the leader but cannot connect to it")
 
 // relay routes requests through other members when this node can't connect to the leader. It
 // records that leader and its term. A relay begins only after a direct connection has failed.

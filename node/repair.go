@@ -19,7 +19,7 @@ const (
 
 // ErrReopen means that the node has failed, but can continue if the caller closes it and opens it again.
 // The error that [Node.Failed] delivers then wraps ErrReopen.
-var ErrReopen = errors.New("it must start again, with a new database: it then copies what is good, and fetches the rest from other nodes")
+var ErrReopen = errors.New("it must restart with a new database: it then copies the intact blobs, and fetches the rest from other nodes")
 
 // openStore opens the blob store. If the database is corrupt, openStore renames it and starts with an
 // empty one. The node then fetches the content from its peers.
@@ -41,7 +41,7 @@ func (n *Node) openStore(fs vfs.FS) (*blob.Store, error) {
 					" from a backup, or move it away to start without its content",
 			}
 		}
-		n.logger.Error("a database of blobs can't be opened: it is set aside, and filled again by other nodes",
+		n.logger.Error("cannot open a blob database: moving it aside and refilling it from other nodes",
 			"path", corrupt.Path, "err", corrupt.Err)
 		if err := n.dir.UpdateIdentity(func(r *datadir.Identity) { r.Incarnation++ }); err != nil {
 			return nil, err
@@ -72,7 +72,7 @@ func (n *Node) tryOpenStore(fs vfs.FS, dir string) (*blob.Store, error) {
 			}
 		},
 		OnFatal:   func(err error) { n.faults.recordFatal("the blob store failed", err) },
-		OnDamaged: func() { n.faults.recordFatal("a database of blobs is damaged", ErrReopen) },
+		OnDamaged: func() { n.faults.recordFatal("a blob database is damaged", ErrReopen) },
 	})
 }
 

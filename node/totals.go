@@ -81,7 +81,7 @@ func (t *totals) Collect(out chan<- prometheus.Metric) {
 	if began := time.Now(); !began.Before(t.next) {
 		var err error
 		if t.sums, err = t.computeTotals(); err != nil {
-			t.logger.Warn("the metrics lack the sums of money and of buckets", "err", err)
+			t.logger.Warn("cannot compute the billing and bucket totals for the metrics", "err", err)
 		}
 		t.next = time.Now().Add(totalsRest * time.Since(began))
 	}

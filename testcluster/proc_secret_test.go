@@ -56,12 +56,12 @@ func memberWithAnotherSecret(t *testing.T, bin string, stop func(*testcluster.Pr
 	if ended, err := p.EndedWithin(changed, time.Minute); !ended || err == nil {
 		t.Fatalf("a node with the wrong secret: ended %v, %v", ended, err)
 	}
-	if log := p.LogText(changed); !strings.Contains(log, "ringbin: the cluster secret is not that of the nodes at ") {
+	if log := p.LogText(changed); !strings.Contains(log, "ringbin: the cluster secret does not match that of the nodes at ") {
 		t.Errorf("the cause is not named:\n%s", tail(log))
 	}
 	put(2)
 	out, err := exec.CommandContext(t.Context(), bin, "cluster", "recover", "--data-dir", p.Dir(changed), "--yes").CombinedOutput()
-	if err == nil || !strings.Contains(string(out), "other members run: ") {
+	if err == nil || !strings.Contains(string(out), "other members are running: ") {
 		t.Errorf("recover while the others run: %v\n%s", err, out)
 	}
 	p.SetFlags(changed, "--cluster-secret-file", filepath.Join(dir, "right"))

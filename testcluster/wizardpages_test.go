@@ -183,7 +183,7 @@ func TestKeysPage(t *testing.T) {
 	private, _ := w.paste(`{"content":"mine alone","privacy":"private"}`)
 	w.wantPage("private", 404, "Paste not found")(w.open(0, private))
 	w.wantPage("wrong key", 403, "not known")(w.login(0, "/api_keys.php", "hb_live_"+strings.Repeat("x", 32)))
-	w.wantPage("my keys", 200, "My API Keys", "test", "!Requests with tokens")(w.fill("#key", w.key))
+	w.wantPage("my keys", 200, "My API Keys", "test", "!API request log")(w.fill("#key", w.key))
 	w.wantPage("private, logged in", 200, "mine alone", "private")(w.open(1, private))
 	w.wantPage("admins only", 403, "administrators")(w.open(1, "/admin/api_tokens"))
 
@@ -229,7 +229,7 @@ func TestAdminPages(t *testing.T) {
 		_, text := w.open(1, "/admin/api_logs?endpoint=paste_create.php&status=403")
 		return strings.Contains(text, "paste_create.php\t403") && strings.Contains(text, "Test (1)") && !strings.Contains(text, "\t200")
 	})
-	w.wantPage("logs", 200, "Requests with tokens", "paste_create.php\t200", "!Not complete")(w.open(0, "/admin/api_logs"))
+	w.wantPage("logs", 200, "API request log", "paste_create.php\t200", "!Not complete")(w.open(0, "/admin/api_logs"))
 	w.wantPage("bad filter", 400, "Invalid from")(w.open(0, "/admin/api_logs?from=yesterday"))
 	w.c.Kill(1)
 	w.c.WaitLeader()

@@ -49,7 +49,7 @@ func startZoned(t *testing.T, zones string, joined int, configure func(int, *nod
 
 // Write implements io.Writer for the nodes' logs.
 func (z *zoned) Write(line []byte) (int, error) {
-	promoted := bytes.Contains(line, []byte("node votes now"))
+	promoted := bytes.Contains(line, []byte("node promoted to voter"))
 	if promoted || bytes.Contains(line, []byte("node no longer votes")) {
 		z.voteChanges.Add(1)
 	}

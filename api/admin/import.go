@@ -121,7 +121,7 @@ func (d *dialect) receiveItemContent(ctx context.Context, in *transfer.Incoming,
 		return release, err
 	}
 	if cid, err := sent.CID(); err != nil || cid != in.CID {
-		return release, &storage.Error{Op: opImport, Kind: storage.KindInvalid, Code: "hash_mismatch", Text: "The content is not the one that cid names"}
+		return release, &storage.Error{Op: opImport, Kind: storage.KindInvalid, Code: "hash_mismatch", Text: "The content does not match the cid"}
 	}
 	return release, deriveContentFields(in, &text)
 }

@@ -67,7 +67,7 @@ func (d *dialect) createKey(w http.ResponseWriter, r *http.Request, _ httprouter
 	// that asks for one must not get a key with all rights.
 	for _, limit := range []string{"scopes", "caveats"} {
 		if in.Has(limit) {
-			return storage.Invalid("hashbin.createKey", web.CodeInvalidParameter, limit, "not available: a key has all rights of its account; ask again without it")
+			return storage.Invalid("hashbin.createKey", web.CodeInvalidParameter, limit, "not supported, because a key has all permissions of its account; omit this field")
 		}
 	}
 	made, err := rest.CreateKey(d.s, r, c, c.Account, in, accounts.NewKey{API: accounts.APIHashBin})
@@ -204,7 +204,7 @@ const (
 func retentionDays(op string, q priceQuery) (int, error) {
 	switch {
 	case q.months != nil && q.days != nil:
-		return 0, storage.Invalid(op, "invalid_parameter", "retention_days", "instead of retention_months, not beside it")
+		return 0, storage.Invalid(op, "invalid_parameter", "retention_days", "cannot be combined with retention_months")
 	case q.days != nil:
 		if *q.days < 1 || *q.days%daysOfMonth != 0 || *q.days > monthsMax*daysOfMonth {
 			return 0, storage.Invalid(op, "invalid_parameter", "retention_days", "a positive multiple of 30, at most 36480")

@@ -114,7 +114,7 @@ func (d *dialect) uploadPageReader(r *http.Request, c accounts.Caller) func(limi
 // also reports the numbers of uploads and downloads, which ringbin does not count.
 func (d *dialect) listUploads(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
 	if sort := r.URL.Query().Get("sort"); sort != "" && sort != "uploaded_at_desc" {
-		return storage.Invalid("hashbin.listUploads", "invalid_parameter", "sort", "uploaded_at_desc, the only order")
+		return storage.Invalid("hashbin.listUploads", "invalid_parameter", "sort", "uploaded_at_desc (the only supported order)")
 	}
 	type upload struct {
 		CID        string `json:"cid"`

@@ -65,7 +65,7 @@ func (f *formBody) advanceToContent() error {
 		case err != nil:
 			return err
 		case part == nil:
-			return missingContentError("required: one part of that name")
+			return missingContentError("required: one part with this name")
 		case part.Name == "content":
 			f.content = part
 			return nil
@@ -140,7 +140,7 @@ func (d *dialect) uploadFromForm(r *http.Request, c accounts.Caller, u content.U
 // readTrailingFields reads the fields after the content. A second part named content is an error.
 func (f *formBody) readTrailingFields() error {
 	if f.content == nil || !f.ended {
-		return missingContentError("required: one part of that name")
+		return missingContentError("required: one part with this name")
 	}
 	for {
 		part, err := f.nextPart()
@@ -148,7 +148,7 @@ func (f *formBody) readTrailingFields() error {
 			return err
 		}
 		if part.Name == "content" {
-			return missingContentError("one part of that name only")
+			return missingContentError("only one part with this name is allowed")
 		}
 		if err := f.readField(part); err != nil {
 			return err

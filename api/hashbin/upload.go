@@ -173,7 +173,7 @@ func parseCostMax(r *http.Request, f *headerFaults) *int64 {
 	}
 	cents, ok := web.ParseUint(query.Get(name), math.MaxInt64)
 	if !ok || len(query[name]) > 1 {
-		f.add(web.CodeInvalidParameter, name, "one integer from 0: the most that this upload may cost")
+		f.add(web.CodeInvalidParameter, name, "a non-negative integer: the maximum cost of this upload")
 		return nil
 	}
 	return &cents
@@ -193,7 +193,7 @@ func parseFilename(r *http.Request, f *headerFaults) string {
 func rejectCompressed(h http.Header, f *headerFaults) {
 	for _, v := range h.Values("Content-Encoding") {
 		if !strings.EqualFold(v, "identity") {
-			f.add("invalid_header", "Content-Encoding", "must be absent or identity: the CID names the bytes as sent")
+			f.add("invalid_header", "Content-Encoding", "must be absent or identity, because the CID is computed from the bytes as sent")
 			return
 		}
 	}
@@ -323,7 +323,7 @@ func (k *retentionChoice) addMonths(text string) error {
 func (k *retentionChoice) days() (int, error) {
 	switch {
 	case k.differs:
-		return 0, storage.Invalid("hashbin.upload", "invalid_parameter", "retention_months", "given more than once, and not the same")
+		return 0, storage.Invalid("hashbin.upload", "invalid_parameter", "retention_months", "repeated with different values")
 	case k.chosen == 0:
 		return daysOfMonth, nil
 	}

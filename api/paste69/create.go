@@ -25,7 +25,7 @@ const framingMax = 1 << 20
 // is a JSON request. A larger body is always stored as a file.
 const jsonTestMax = 1 << 20
 
-var errNoForm = errors.New("too large for the test whether it is JSON")
+var errNoForm = errors.New("too large to check whether it is JSON")
 
 // createFields are the fields of an upload. The two that supply the content come first.
 var createFields = []string{
@@ -107,7 +107,7 @@ func openUpload(r *http.Request, o createOptions) (*upload, error) {
 		c.close()
 		if e, ok := errors.AsType[*storage.Error](err); ok && compressed && e.Code == "invalid_body" {
 			explained := *e // the compressed body may not have the declared type
-			explained.Text += ": unpacked as its Content-Encoding says, it does not fit its Content-Type"
+			explained.Text += ": after decompression, it does not match its Content-Type"
 			return nil, &explained
 		}
 		return nil, err

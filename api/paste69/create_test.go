@@ -198,7 +198,7 @@ var createTests = []struct {
 	{"raw, past", sent{contentType: "text/plain", body: "x", query: "expires_at=2026-03-04"}, fault("Expiration time must be in the future")},
 	{"gzip", sent{contentType: "text/plain", body: compressed("hello"), headers: gzipped}, text("hello")},
 	{"gzip, json", sent{contentType: jsonType, body: compressed(`{"content":"Hello World"}`), headers: gzipped}, text("Hello World")},
-	{"gzip, text that is called json", sent{contentType: jsonType, body: compressed("some text"), headers: gzipped}, fault("Invalid request body: unpacked as its Content-Encoding says, it does not fit its Content-Type")},
+	{"gzip, text that is called json", sent{contentType: jsonType, body: compressed("some text"), headers: gzipped}, fault("Invalid request body: after decompression, it does not match its Content-Type")},
 	{"gzip, parts", sent{contentType: partsType, body: compressed(parts("content: x")), headers: gzipped}, text("x")},
 	{"gzip, a form or a file", sent{contentType: urlencoded, body: compressed("no form"), headers: gzipped}, text("no form")},
 	{"gzip, empty", sent{contentType: "text/plain", headers: gzipped}, fault("Empty file")},

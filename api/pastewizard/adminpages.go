@@ -78,7 +78,7 @@ func (v *visit) editToken(form fields, back string) error {
 func logFilters(asked fields) []filter {
 	all := []filter{
 		{"from", "From (UTC)", "", "2026-11-22 09:00:00"},
-		{"to", "To, not in it", "", "2026-11-22 10:00:00"},
+		{"to", "To (exclusive)", "", "2026-11-22 10:00:00"},
 		{"token_id", "Token", "", "7"},
 		{"user_id", "User", "", "123"},
 		{"endpoint", "Endpoint", "", "paste.php"},
@@ -104,7 +104,7 @@ func (v *visit) showLogs() error {
 	if storage.KindOf(err) == storage.KindInvalid { // show the form again, with the filters as typed
 		var status int
 		status, page.Wrong = errorResponse(err)
-		return v.renderWithStatus(status, "logs", "Requests with tokens", page)
+		return v.renderWithStatus(status, "logs", "API request log", page)
 	}
 	if err != nil {
 		return err
@@ -119,5 +119,5 @@ func (v *visit) showLogs() error {
 		}
 		page.Next = logsPath + "?" + next.Encode()
 	}
-	return v.render("logs", "Requests with tokens", page)
+	return v.render("logs", "API request log", page)
 }

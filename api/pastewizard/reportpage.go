@@ -30,7 +30,7 @@ func newReportPage(r abuse.NewReport) reportPage {
 // Error messages of the page for reporting abuse.
 const (
 	noReports    = "Page not found"
-	nothingThere = "There is nothing under this link. It may be gone already"
+	nothingThere = "There is nothing under this link. It may already have been removed"
 )
 
 // requireReportSupport returns a not-found error until every node in the cluster runs a version that supports abuse

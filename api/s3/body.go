@@ -186,13 +186,13 @@ func (b *body) Read(p []byte) (int, error) {
 	_, _ = b.hashes.Write(p[:n]) // hashes never fail
 	switch {
 	case b.size >= 0 && b.read > b.size:
-		b.failed = incompleteBodyError("The body has more bytes than announced")
+		b.failed = incompleteBodyError("The body is longer than its declared length")
 	case errors.Is(err, io.EOF):
 		b.ended = true
 		if b.size < 0 || b.read == b.size {
 			return n, io.EOF
 		}
-		b.failed = incompleteBodyError("The body has fewer bytes than announced")
+		b.failed = incompleteBodyError("The body is shorter than its declared length")
 	case err != nil:
 		b.failed = err
 		if _, ours := errors.AsType[*storage.Error](err); !ours {
@@ -216,7 +216,7 @@ func (b *body) verify() (etag string, sum meta.ObjectChecksum, err error) {
 		return "", sum, b.failed
 	}
 	if !b.ended {
-		return "", sum, incompleteBodyError("The body has more bytes than announced")
+		return "", sum, incompleteBodyError("The body is longer than its declared length")
 	}
 	digest := b.md5.Sum(nil)
 	if b.contentMD5 != nil && !bytes.Equal(digest, b.contentMD5) {
@@ -239,7 +239,7 @@ func (b *body) verifyChecksum() (meta.ObjectChecksum, error) {
 	for name, values := range b.trailer {
 		algorithm, ok := strings.CutPrefix(name, checksumHeader)
 		if algorithm = strings.ToLower(algorithm); ok && (algorithm != b.algorithm || b.own || len(values) > 1) {
-			return meta.ObjectChecksum{}, badDigestError(strings.ToLower(name) + ", which x-amz-trailer does not announce")
+			return meta.ObjectChecksum{}, badDigestError(strings.ToLower(name) + ", which is not declared in x-amz-trailer")
 		}
 	}
 	if b.checksum == nil {

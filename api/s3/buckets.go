@@ -18,7 +18,7 @@ func (c *call) listBuckets() error {
 		return err
 	}
 	if limit == 0 {
-		return invalidArgumentError("max-buckets", "must be a number from 1")
+		return invalidArgumentError("max-buckets", "must be a positive integer")
 	}
 	after, err := c.parseContinuation()
 	if err != nil {

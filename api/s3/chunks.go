@@ -92,7 +92,7 @@ func (c *chunkReader) nextChunk() error {
 			return err
 		}
 		if line != "" {
-			return malformedChunksError("A chunk of the body is longer than its size says")
+			return malformedChunksError("A chunk of the body is longer than its declared size")
 		}
 		if err := c.verifyChunk(); err != nil {
 			return err

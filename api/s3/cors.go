@@ -57,7 +57,7 @@ func (r *CORSRule) validate() error {
 	_, badAge := strconv.ParseUint(r.MaxAge, 10, 31)
 	switch {
 	case len(r.ID) > ruleIDMax:
-		return invalidArgumentError("ID", "must have at most 255 bytes")
+		return invalidArgumentError("ID", "must not exceed 255 bytes")
 	case len(r.Origins) == 0 || slices.Contains(r.Origins, "") || slices.ContainsFunc(r.Origins, twice):
 		return invalidArgumentError("AllowedOrigin", "must be there, as https://app.example, with at most one *")
 	case len(r.Methods) == 0 || slices.ContainsFunc(r.Methods, func(m string) bool { return !slices.Contains(CORSMethods, m) }):
@@ -196,7 +196,7 @@ func (c *call) servePreflight() error {
 	}
 	origin := c.r.Header.Get("Origin")
 	if origin == "" {
-		return invalidArgumentError("Origin", "must name the site of the page that asks")
+		return invalidArgumentError("Origin", "must be the origin of the requesting page")
 	}
 	var text []byte
 	if isBucketName(c.bucket) {

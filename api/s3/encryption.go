@@ -26,7 +26,7 @@ func (c *call) rejectUnsupportedEncryption(wanted string) error {
 	case !c.s.Settings().S3.EncryptedVolumes:
 		return &storage.Error{
 			Op: "s3.rejectUnsupportedEncryption", Kind: storage.KindInvalid, Code: codeUnsupported,
-			Text: "This server does not encrypt objects. If the volumes of all nodes are encrypted, the operator can say so with the setting s3.encrypted_volumes",
+			Text: "This server does not encrypt objects. If the volumes of all nodes are encrypted, the operator can declare this with the setting s3.encrypted_volumes",
 		}
 	}
 	return nil

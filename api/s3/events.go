@@ -46,7 +46,7 @@ func (q queueRule) toEventRule() (out meta.EventRule, err error) {
 	case !is || out.Target == name:
 		return out, &storage.Error{Op: "s3.putNotification", Kind: storage.KindInvalid, Code: codeUnknownWebhook}
 	case len(q.ID) > ruleIDMax:
-		return out, invalidArgumentError("Id", "must have at most 255 bytes")
+		return out, invalidArgumentError("Id", "must not exceed 255 bytes")
 	case len(q.Events) == 0:
 		return out, invalidArgumentError("Event", "must be there, as "+eventsCreated+" or "+eventsRemoved)
 	}

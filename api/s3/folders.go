@@ -73,7 +73,7 @@ func setFolderInPolicy(text []byte, bucket, folder string, shared bool) ([]byte,
 	text, grants, err := encodePolicy(id, all, bucket)
 	if err == nil && !shared && slices.ContainsFunc(grants, func(g meta.Grant) bool { return g.Account == "" && g.Prefix == folder && g.Acts&meta.ActionGet != 0 }) {
 		err = &storage.Error{
-			Op: "s3.setFolderInPolicy", Kind: storage.KindConflict, Text: "A statement in the policy of the bucket shares this together with something else: change the policy with an S3 client",
+			Op: "s3.setFolderInPolicy", Kind: storage.KindConflict, Text: "This folder is shared by a bucket policy statement that also covers other resources: edit the policy with an S3 client",
 		}
 	}
 	return text, grants, err
@@ -97,7 +97,7 @@ func encodePolicy(id json.RawMessage, all []oneStatement, bucket string) ([]byte
 		return nil, nil, err
 	}
 	if len(text) > policyMax {
-		return nil, nil, malformedPolicyError("Policy", "must have at most 20 KiB")
+		return nil, nil, malformedPolicyError("Policy", "must not exceed 20 KiB")
 	}
 	grants, err := parsePolicyGrants(text, bucket)
 	return text, grants, err

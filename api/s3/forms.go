@@ -95,7 +95,7 @@ func (c *call) postObject(now time.Time) error {
 	c.r.ContentLength = -1
 	c.r.Body = io.NopCloser(web.LimitReader(file.Value, policy.maximum, &storage.Error{
 		Op: "s3.postObject", Kind: storage.KindTooLarge, Code: "payload_too_large",
-		Text: fmt.Sprintf("The policy of the form allows files of up to %d bytes", policy.maximum),
+		Text: fmt.Sprintf("The POST policy allows files of up to %d bytes", policy.maximum),
 	}))
 	if err := c.rejectUnsupported(); err != nil {
 		return err
@@ -137,7 +137,7 @@ func readForm(r *http.Request) (values map[string]string, file *fields.Field, er
 			return nil, nil, codedError(codeFormTooLarge)
 		}
 		if _, twice := values[name]; twice {
-			return nil, nil, invalidArgumentError(f.Name, "must be in the form only once")
+			return nil, nil, invalidArgumentError(f.Name, "must appear only once in the form")
 		}
 		values[name] = string(text)
 	}
@@ -255,11 +255,11 @@ func parseFormPolicy(text string) (formPolicy, error) {
 		return p, invalidPolicyError("", err)
 	}
 	if p.expires, err = time.Parse(time.RFC3339, expiration); err != nil {
-		return p, invalidPolicyError("The expiration in the policy of the form must be a time, as 2026-12-31T12:00:00Z", err)
+		return p, invalidPolicyError("The expiration in the POST policy must be a time such as 2026-12-31T12:00:00Z", err)
 	}
 	for _, one := range conditions {
 		if err := p.addCondition(one); err != nil {
-			return p, invalidPolicyError(fmt.Sprintf("The policy of the form has a condition that is not known: %.200s", one), err)
+			return p, invalidPolicyError(fmt.Sprintf("The POST policy has an unknown condition: %.200s", one), err)
 		}
 	}
 	return p, nil
@@ -332,7 +332,7 @@ func (p *formPolicy) checkFields(values map[string]string, now time.Time) error 
 		return &storage.Error{Op: "s3.checkFields", Kind: storage.KindForbidden, Code: codeFormRefused, Text: text}
 	}
 	if !now.Before(p.expires) {
-		return refusal("The policy of the form has expired")
+		return refusal("The POST policy has expired")
 	}
 	named := map[string]bool{}
 	for _, cond := range p.conditions {
@@ -340,14 +340,14 @@ func (p *formPolicy) checkFields(values map[string]string, now time.Time) error 
 		value := values[cond.field]
 		switch {
 		case cond.begins && !cond.matchesStartsWith(value):
-			return refusal(fmt.Sprintf("The policy of the form wants that %s begins with %q", cond.field, cond.value))
+			return refusal(fmt.Sprintf("The POST policy requires %s to begin with %q", cond.field, cond.value))
 		case !cond.begins && value != cond.value:
-			return refusal(fmt.Sprintf("The policy of the form wants that %s is %q", cond.field, cond.value))
+			return refusal(fmt.Sprintf("The POST policy requires %s to be %q", cond.field, cond.value))
 		}
 	}
 	for _, field := range slices.Sorted(maps.Keys(values)) {
 		if !named[field] && !slices.Contains(freeFields, field) && !hasAnyPrefix(field, freePrefixes) {
-			return refusal("The policy of the form has no condition for the field " + field)
+			return refusal("The POST policy has no condition for the field " + field)
 		}
 	}
 	return nil

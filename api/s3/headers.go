@@ -203,7 +203,7 @@ func failedPreconditionHeader(r *http.Request) string {
 
 // wantETag is the error text for an empty quoted ETag (""), which a client sends if it has lost the real one.
 // Such a request is refused, because ignoring the ETag would run it without its precondition.
-const wantETag = "must be an ETag, not an empty one"
+const wantETag = "must be a non-empty ETag"
 
 // unquoteETag returns an ETag without its quotes, and without the prefix W/ that compressing proxies add.
 func unquoteETag(etag string) string {

@@ -49,7 +49,7 @@ func (e lifecycleExpiration) applyToRule(out *meta.ExpiryRule) (err error) {
 		return malformedXMLError("ExpiredObjectDeleteMarker must be true or false")
 	}
 	if e.Markers != "" && e.Days != "" {
-		return malformedXMLError("Expiration can't have both Days and ExpiredObjectDeleteMarker: with Days, markers go as well")
+		return malformedXMLError("Expiration can't have both Days and ExpiredObjectDeleteMarker: Days also removes expired delete markers")
 	}
 	if e.Markers != "" {
 		return nil
@@ -146,7 +146,7 @@ func (r lifecycleRule) toExpiryRule() (meta.ExpiryRule, error) {
 	out := meta.ExpiryRule{ID: r.ID, Disabled: r.Status == "Disabled", Filter: r.Filter != nil}
 	switch {
 	case len(r.ID) > ruleIDMax:
-		return out, invalidArgumentError("ID", "must have at most 255 bytes")
+		return out, invalidArgumentError("ID", "must not exceed 255 bytes")
 	case r.Status != "Enabled" && r.Status != "Disabled":
 		return out, invalidArgumentError("Status", "must be Enabled or Disabled")
 	case (r.Prefix == nil) == (r.Filter == nil):

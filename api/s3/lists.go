@@ -34,7 +34,7 @@ func (c *call) parseContinuation() (last string, err error) {
 	const name = "continuation-token"
 	b, err := base64.RawURLEncoding.DecodeString(c.query.Get(name))
 	if err != nil {
-		return "", invalidArgumentError(name, "must be the one of an earlier answer")
+		return "", invalidArgumentError(name, "must be a value from a previous response")
 	}
 	return string(b), nil
 }
@@ -53,7 +53,7 @@ func (c *call) keyEncoder() (encoding string, text func(string) string, err erro
 	case "url":
 		return encoding, func(s string) string { return uriEncode(s, "/") }, nil
 	}
-	return "", nil, invalidArgumentError("encoding-type", "must be url, or be left out")
+	return "", nil, invalidArgumentError("encoding-type", "must be url, or omitted")
 }
 
 // fetchObjectPage returns a page of the objects that the query selects.
@@ -118,7 +118,7 @@ type objectList struct {
 func (c *call) listObjects() error {
 	q := c.query
 	if kind := q.Get("list-type"); kind != "" && kind != "2" {
-		return invalidArgumentError("list-type", "must be 2, or be left out")
+		return invalidArgumentError("list-type", "must be 2, or omitted")
 	}
 	second := q.Get("list-type") == "2"
 	after := q.Get("marker")

@@ -187,7 +187,7 @@ func (p *policyText) parseStatement(at rawjson.Span) error {
 	if lists == nil {
 		lists = []meta.Grant{{}}
 	} else if actions&(meta.ActionsOnObjects|meta.ActionLocate) != 0 {
-		return unsupportedError("Condition in a Statement with other actions than lists")
+		return unsupportedError("Condition in a Statement with actions other than listing")
 	}
 	for _, account := range deduplicate(who) {
 		if err := cmp.Or(p.addGrants(account, actions&meta.ActionsOnObjects, keys), p.addGrants(account, actions&^meta.ActionsOnObjects, lists)); err != nil {
@@ -314,7 +314,7 @@ func (p *policyText) parseActions(at rawjson.Span, public, ofObjects, ofBucket b
 		case !known:
 			return 0, unsupportedError("Action " + name + " in a policy")
 		case public && !slices.Contains(publicActions, strings.ToLower(name)):
-			return 0, unsupportedError("Action " + name + ` for everybody. Anonymous clients can only read and list, as after "mc anonymous set download"`)
+			return 0, unsupportedError("Action " + name + ` for the public. Anonymous clients can only read and list, as with "mc anonymous set download"`)
 		}
 		if !ofObjects {
 			found &^= meta.ActionsOnObjects
@@ -323,7 +323,7 @@ func (p *policyText) parseActions(at rawjson.Span, public, ofObjects, ofBucket b
 			found &= meta.ActionsOnObjects
 		}
 		if found == 0 {
-			return 0, malformedPolicyError("Action", name+" is about no Resource of its Statement: add arn:aws:s3:::"+p.bucket+" for the bucket, or arn:aws:s3:::"+p.bucket+"/* for its objects")
+			return 0, malformedPolicyError("Action", name+" does not apply to any Resource in its Statement: add arn:aws:s3:::"+p.bucket+" for the bucket, or arn:aws:s3:::"+p.bucket+"/* for its objects")
 		}
 		actions |= found
 	}
@@ -338,11 +338,11 @@ func (p *policyText) parseCondition(at rawjson.Span) (lists []meta.Grant, err er
 	}
 	operator, one := p.singleMember(at)
 	if !one {
-		return nil, unsupportedError("Condition with more or less than one operator")
+		return nil, unsupportedError("Condition without exactly one operator")
 	}
 	key, one := p.singleMember(operator.Span)
 	if !one {
-		return nil, unsupportedError("Condition with more or less than one key")
+		return nil, unsupportedError("Condition without exactly one key")
 	}
 	kind, name := rawjson.Unquote(operator.Name), rawjson.Unquote(key.Name)
 	if kind != "StringEquals" && kind != "StringLike" || !strings.EqualFold(name, "s3:prefix") {
@@ -367,7 +367,7 @@ func (c *call) putPolicy() error {
 	text, release, err := c.readVerifiedBody(true)
 	defer release()
 	if storage.KindOf(err) == storage.KindTooLarge {
-		return malformedPolicyError("Policy", "must have at most 20 KiB")
+		return malformedPolicyError("Policy", "must not exceed 20 KiB")
 	}
 	if err != nil {
 		return err

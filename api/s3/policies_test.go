@@ -89,8 +89,8 @@ func TestPolicies(t *testing.T) {
 		"all buckets":                {text: statementOf(map[string]string{"Resource": `"arn:aws:s3:::*"`}), code: malformed, says: "Resource"},
 		"a bucket with this start":   {text: statementOf(map[string]string{"Resource": `"arn:aws:s3:::b*"`}), code: malformed, says: "Resource"},
 		"a number":                   {text: statementOf(map[string]string{"Action": "1"}), code: malformed, says: "Action"},
-		"objects of the bucket":      {text: statementOf(map[string]string{"Resource": bucketB}), code: malformed, says: "s3:GetObject is about no Resource"},
-		"a list of objects":          {text: statementOf(map[string]string{"Action": `"s3:ListBucket"`}), code: malformed, says: "s3:ListBucket is about no Resource"},
+		"objects of the bucket":      {text: statementOf(map[string]string{"Resource": bucketB}), code: malformed, says: "s3:GetObject does not apply to any Resource"},
+		"a list of objects":          {text: statementOf(map[string]string{"Action": `"s3:ListBucket"`}), code: malformed, says: "s3:ListBucket does not apply to any Resource"},
 		"deny":                       {text: statementOf(map[string]string{"Effect": `"Deny"`}), code: "NotImplemented", says: "Deny"},
 		"everything but":             {text: strings.Replace(statementOf(nil), `"Action"`, `"NotAction"`, 1), code: "NotImplemented", says: "NotAction"},
 		"strangers write":            {text: statementOf(map[string]string{"Action": `"s3:PutObject"`}), code: "NotImplemented", says: "mc anonymous set download"},
@@ -170,7 +170,7 @@ func TestAnonymousFolders(t *testing.T) {
 	read("object elsewhere", "http://photos.s3.test/a", 403)
 	read("list of the bucket", "http://s3.test/photos", 403)
 	for _, access := range []policy.BucketPolicy{policy.BucketPolicyWriteOnly, policy.BucketPolicyReadWrite} {
-		if err := set(access, ""); err == nil || !strings.Contains(err.Error(), "for everybody") {
+		if err := set(access, ""); err == nil || !strings.Contains(err.Error(), "for the public") {
 			t.Errorf("%s: %v", access, err)
 		}
 	}

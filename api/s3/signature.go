@@ -219,7 +219,7 @@ func (s *signature) matches(text string) bool {
 func (s *signature) checkTime(q url.Values, now time.Time) error {
 	signed, err := time.Parse(stampFormat, s.date)
 	if err != nil || !strings.HasPrefix(s.scope, s.date[:len("20060102")]+"/") {
-		return authError(storage.KindForbidden, codeMalformed, "X-Amz-Date must be a time such as "+stampFormat+", on the day that the Credential names")
+		return authError(storage.KindForbidden, codeMalformed, "X-Amz-Date must be a time such as "+stampFormat+", on the same day as the Credential")
 	}
 	age := now.Sub(signed)
 	if !s.presigned {

@@ -32,7 +32,7 @@ func (c *call) checkVersionID(op operation) error {
 	case !meta.IsVersionID(id):
 		return codedError(codeInvalidVersion)
 	case op.level != object, op.subresource == "" && op.method == put, op.method == post:
-		return invalidArgumentError("versionId", "can't be given here: a write makes a new version")
+		return invalidArgumentError("versionId", "is not allowed here, because a write creates a new version")
 	}
 	return nil
 }
@@ -140,7 +140,7 @@ func (c *call) listVersions() error {
 		AfterKey: q.Get("key-marker"), AfterVersion: q.Get("version-id-marker"), Limit: limit, Brief: !c.listsMetadata(),
 	}
 	if l.AfterVersion != "" && (l.AfterKey == "" || !meta.IsVersionID(l.AfterVersion)) {
-		return invalidArgumentError("version-id-marker", "must come with the key-marker of the same answer")
+		return invalidArgumentError("version-id-marker", "requires the key-marker from the same response")
 	}
 	page, err := c.s.Objects.Versions(c.r.Context(), c.caller, l)
 	if err != nil {

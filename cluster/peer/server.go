@@ -294,7 +294,7 @@ func (s *Server) getBlob(w http.ResponseWriter, r *http.Request) error {
 	w.Header().Set("Content-Type", "application/octet-stream")
 	out := &progressWriter{w: w, c: http.NewResponseController(w)}
 	if n, err := io.Copy(out, body); err != nil || n != size {
-		s.o.Logger.Debug("blob not sent whole", "blob", cid, "sent", n, "err", err)
+		s.o.Logger.Debug("blob transfer incomplete", "blob", cid, "sent", n, "err", err)
 		panic(http.ErrAbortHandler)
 	}
 	return nil

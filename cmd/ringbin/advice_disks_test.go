@@ -129,8 +129,8 @@ var diskAdviceCases = []adviceCase{
 			o.Restart(0)
 		},
 		follow: func(o *operator) {
-			o.told(`Search its log for "log of requests"`)
-			o.WaitFor("the cause in the log", func() bool { return o.log.has("log of requests") })
+			o.told(`Search its log for "request log"`)
+			o.WaitFor("the cause in the log", func() bool { return o.log.has("request log") })
 			o.told("logs.bad-N in the data directory; delete it")
 			o.must(os.RemoveAll(filepath.Join(o.DataDir(0), "logs.bad-1")))
 		},

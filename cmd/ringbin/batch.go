@@ -50,7 +50,7 @@ func addParallelFlag(cmd *cobra.Command) *int {
 	parallel := cmd.Flags().Int("parallel", parallelDefault, fmt.Sprintf("number of small files to transfer concurrently, 1 to %d", parallelMax))
 	cmd.PreRunE = func(*cobra.Command, []string) error {
 		if *parallel < 1 || *parallel > parallelMax {
-			return exitcode.Usagef("parallel: %d is not from 1 to %d", *parallel, parallelMax)
+			return exitcode.Usagef("parallel: %d is not between 1 and %d", *parallel, parallelMax)
 		}
 		return nil
 	}
@@ -87,7 +87,7 @@ func (b batch[F, R]) run(c *client.Client, files []F) error {
 	case len(files) == 1 && stopErr != nil, left == 0:
 		return stopErr
 	case stopErr != nil:
-		return fmt.Errorf("%w. %d of %d files are not done", stopErr, left, len(files))
+		return fmt.Errorf("%w. %d of %d files were not transferred", stopErr, left, len(files))
 	case first != nil:
 		return exitcode.Attach(exitcode.ForError(first), fmt.Errorf("%d of %d files failed, see above", left, len(files)))
 	}

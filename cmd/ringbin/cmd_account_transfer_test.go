@@ -338,7 +338,7 @@ func TestExportAndImport(t *testing.T) { //nolint:paralleltest // whole clusters
 	deleteURL := from.must("paste69", "POST /p", "to be deleted", "Content-Type", "text/plain")("delete_url")
 
 	exported, _ := runTransfer(t, exitcode.Failed, from.user, "export", dir)
-	same(t, "left out", exported.LeftOut, []transfer.LeftOut{{Kind: "note", ID: burns, Reason: "only its one reader gets a note that burns"}})
+	same(t, "left out", exported.LeftOut, []transfer.LeftOut{{Kind: "note", ID: burns, Reason: "burn-after-read notes cannot be exported"}})
 	same(t, "the note that burns", from.ask("pastewizard", "GET /api/v1/raw.php?hash="+burns, "").Body, "once")
 	files[unnamed] = long("no name")
 	same(t, "files", tree(t, filepath.Join(dir, "files")), files)
@@ -394,9 +394,9 @@ func TestImportChecksFirst(t *testing.T) { //nolint:paralleltest // whole cluste
 
 	to.operate("settings", "set", "free_quota_bytes=2KiB")
 	_, message := to.imports(exitcode.Refused, dir)
-	contains(t, message, `free_quota_bytes has room for 2 items, and the move has 4. The operator gives more with "ringbin account quota `+to.account+` --set 1GiB"`)
+	contains(t, message, `free_quota_bytes has 2 items left, but the migration needs 4. The operator can raise it with "ringbin account quota `+to.account+` --set 1GiB"`)
 	_, message = runTransfer(t, exitcode.Refused, to.user, "quota", "--bytes=1MiB")
-	contains(t, message, "free_quota_bytes has room for 2.0 KiB, and the move has 1.0 MiB")
+	contains(t, message, "free_quota_bytes has 2.0 KiB left, but the migration needs 1.0 MiB")
 	to.operate("account", "quota", to.account, "--set=1GiB")
 	_, message = to.imports(exitcode.Refused, dir)
 	contains(t, message, "the files cost $0.02, and the balance is $0.00")
@@ -412,15 +412,15 @@ func TestImportChecksFirst(t *testing.T) { //nolint:paralleltest // whole cluste
 	report, _ = runTransfer(t, exitcode.Failed, to.user, "import", dir)
 	same(t, "import of a user", totals(report), [3]int{1, 0, 5})
 	contains(t, report.LeftOut[0].Reason, "files/b.txt has changed since the export")
-	contains(t, report.LeftOut[1].Reason, "only the operator can keep its id")
+	contains(t, report.LeftOut[1].Reason, "keeping its id requires the admin token")
 	runTransfer(t, exitcode.OK, from.user, "export", dir)
 	report, _ = to.imports(exitcode.OK, dir)
 	same(t, "import after another export", totals(report), [3]int{5, 1, 0})
 
 	_, message = runTransfer(t, exitcode.Usage, to.user, "export", dir)
-	contains(t, message, "has another account")
+	contains(t, message, "contains an export of another account")
 	_, message = runTransfer(t, exitcode.Usage, to.user, "export", filepath.Join(dir, "files"))
-	contains(t, message, "it is no export")
+	contains(t, message, "it is not an export")
 }
 
 // TestFetchFromRingbin reads a cluster through the APIs of the hosted services.

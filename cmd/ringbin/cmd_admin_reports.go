@@ -39,9 +39,11 @@ const reportsPath = "/api/admin/reports"
 func adminReportsCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "reports", Short: "List abuse reports (operator)", Args: cobra.NoArgs,
-		Long: `List what strangers have reported as abuse, the most reported first. Decide about
-each with "ringbin admin rm LINK" or "ringbin admin reports dismiss LINK". A report
-also goes when its thing is deleted, expires or is taken down.`,
+		Long: `List open abuse reports, starting with the most reported item.
+
+To resolve a report, either take the item down with "ringbin admin rm LINK" or
+keep it with "ringbin admin reports dismiss LINK". A report also closes when
+its item is deleted or expires.`,
 	}
 	o := addOperatorFlags(cmd)
 	o.setRunWithClient(o.operatorClient, func(cmd *cobra.Command, c *client.Client, _ []string) error {
@@ -76,7 +78,7 @@ func firstLine(text string) string {
 // reportsShowCommand returns the command that prints an item's abuse reports and the beginning of its content.
 func reportsShowCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "show LINK", Short: "Show the reports about an item, and the beginning of its content", Args: cobra.ExactArgs(1),
+		Use: "show LINK", Short: "Show an item's reports and a preview of its content", Args: cobra.ExactArgs(1),
 	}
 	o := addOperatorFlags(cmd)
 	o.setRunWithClient(o.operatorClient, func(cmd *cobra.Command, c *client.Client, args []string) error {
@@ -105,7 +107,7 @@ func fetchReported(ctx context.Context, c *client.Client, link string) (reported
 		return reported{}, fmt.Errorf("%s: %w", link, err)
 	}
 	if len(page.Reported) == 0 {
-		return reported{}, exitcode.Attach(exitcode.NotFound, fmt.Errorf("%s: there are no reports about it", link))
+		return reported{}, exitcode.Attach(exitcode.NotFound, fmt.Errorf("%s: no open reports", link))
 	}
 	return page.Reported[0], nil
 }
@@ -166,7 +168,7 @@ func fetchTextPreview(cmd *cobra.Command, c *client.Client, cid string) (string,
 
 func reportsDismissCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "dismiss LINK...", Short: "Dismiss the reports about items, and leave the items in place", Args: cobra.MinimumNArgs(1),
+		Use: "dismiss LINK...", Short: "Dismiss abuse reports and keep the reported items", Args: cobra.MinimumNArgs(1),
 	}
 	o := addOperatorFlags(cmd)
 	o.setRunWithClient(o.operatorClient, func(cmd *cobra.Command, c *client.Client, args []string) error {

@@ -55,28 +55,31 @@ func adminRemoveCommand() *cobra.Command {
 	var reason string
 	cmd := &cobra.Command{
 		Use:   "rm LINK --reason TEXT | rm LINK --undo | rm --list",
-		Short: "Take down the content behind a link for all users (operator)",
-		Long: `Take down what a link shows. LINK is a CID, or any link that the cluster hands
-out: to a paste, a short link, a bin or a file, with or without host. From now on
-no node serves these bytes or takes them in again. Of a short link, the target is
-refused, so that all short links to it are gone. Of a bin, only the version that the
-link shows is taken down. The URL of an S3 object takes down its content. If a link
-names two items, the command changes nothing and prints both.
+		Short: "Take down content for all users (operator)",
+		Long: `Take down content for all users. Nodes immediately stop serving it and reject
+new uploads of the same content.
 
-After the grace (setting deletion_grace_seconds) references to the bytes go, without
-a refund, and the bytes are erased. With --undo all is allowed again: within the
-grace it is as it was, later it can be uploaded afresh. Short links come back at any
-time. Both are written into a record that --list prints.`,
+LINK is a CID or the URL of a paste, short link, bin, file or S3 object. The
+host is optional. For a short link, the destination is blocked, which disables
+every short link to it. For a bin, only the linked version is taken down. If
+LINK matches two items, the command prints both and changes nothing.
+
+After the grace period (the setting deletion_grace_seconds), the content is
+erased and its owners are not refunded. Use --undo within that period to restore
+it. After that, --undo only allows it to be uploaded again. Short links can be
+restored at any time.
+
+Every takedown and undo is recorded. Use --list to show the history.`,
 		Args: cobra.MaximumNArgs(1),
 	}
 	o := addOperatorFlags(cmd)
 	cmd.Flags().StringVar(&reason, "reason", "", "reason to record (required for a takedown)")
 	cmd.Flags().BoolVar(&undo, "undo", false, "undo the takedown")
-	cmd.Flags().BoolVar(&list, "list", false, "list all takedowns and undone takedowns")
+	cmd.Flags().BoolVar(&list, "list", false, "show the history of takedowns")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		switch {
 		case list && (len(args) > 0 || undo):
-			return exitcode.Usagef("list: takes neither a link nor --undo")
+			return exitcode.Usagef("list: cannot be combined with a link or --undo")
 		case !list && len(args) == 0:
 			return exitcode.Usagef("a link or a CID is required")
 		case !list && !undo && strings.TrimSpace(reason) == "":

@@ -24,9 +24,11 @@ import (
 )
 
 func backupCommand() *cobra.Command {
-	token := tokenCommand("Print a token that can only read backups", (*cluster.Trust).BackupToken)
-	token.Long = `Print the token that only reads backups. "ringbin backup create" takes it with
---admin-token-file, and needs neither the cluster secret nor the operator's token.`
+	token := tokenCommand("Print a read-only token for creating backups", (*cluster.Trust).BackupToken)
+	token.Long = `Print a token that grants read-only access for backups.
+
+Pass it to "ringbin backup create" with --admin-token-file, so that the backup
+machine needs neither the cluster secret nor the admin token.`
 	return groupCommand("backup", "Back up and restore the cluster (operator)", backupCreateCommand(), backupListCommand(), backupVerifyCommand(), backupRestoreCommand(), backupRefillCommand(), backupKeyCommand(), token)
 }
 
@@ -34,30 +36,32 @@ func backupCommand() *cobra.Command {
 // server and the backup commands share these options, so a node's configuration file works for both.
 func addBackupAccessFlags(f *pflag.FlagSet, a *backup.Access) {
 	f.StringVar(&a.KeyFile, "backup-key-file", "", "file with the encryption key from \"ringbin backup key\"; default: no encryption")
-	f.StringVar(&a.CredentialsFile, "backup-credentials-file", "", "file with the access key id, a space and the secret for the backup's bucket; default: AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY")
+	f.StringVar(&a.CredentialsFile, "backup-credentials-file", "", "file with the access key ID and secret for the backup's bucket, separated by a space; default: AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY")
 	f.StringVar(&a.Region, "backup-region", "", "region of the backup's bucket; default: detected automatically")
 	f.StringVar(&a.CAFile, "backup-ca-file", "", "additional certificate (PEM) to trust for the backup's S3 endpoint")
 }
 
 // addBackupScheduleFlags adds the options for a node's scheduled backups.
 func addBackupScheduleFlags(f *pflag.FlagSet, s *node.BackupSchedule) {
-	f.StringVar(&s.To, "backup-to", "", "where the leader writes scheduled backups: a directory or s3:https://HOST/BUCKET/PREFIX")
+	f.StringVar(&s.To, "backup-to", "", "destination for scheduled backups: a directory or s3:https://HOST/BUCKET/PREFIX")
 	option.DurationVar(f, &s.Every, "backup-every", 0, "interval between scheduled backups; 0: daily (1d), at midnight UTC")
-	option.DurationVar(f, &s.Keep, "backup-keep", 0, "remove backups that are older than this, and their content; 0: keep all")
+	option.DurationVar(f, &s.Keep, "backup-keep", 0, "remove backups older than this duration; 0: keep all")
 	addBackupAccessFlags(f, &s.Access)
 }
 
 // aboutLocations is the last paragraph in the help of commands that take a backup location.
 const aboutLocations = `
 
-DIR is a directory, or s3:https://HOST/BUCKET/PREFIX for a store that speaks S3.`
+DIR is a local directory or an S3 location (s3:https://HOST/BUCKET/PREFIX).`
 
 func backupKeyCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "key", Short: "Generate a key for encrypted backups", Args: cobra.NoArgs,
-		Long: `Make a key for encrypted backups, and print it or write it to a file that only
-this user can read. Keep a copy outside the cluster: without it nobody can read
-the backup.`,
+		Long: `Generate a key for encrypted backups. The key is printed to standard output, or
+written with -o to a file that only you can read.
+
+Keep a copy outside the cluster. If you lose the key, the backup cannot be
+restored.`,
 	}
 	var file string
 	cmd.Flags().StringVarP(&file, "file", "o", "", "write to this new file, with mode 0600; default or -: standard output")
@@ -70,7 +74,7 @@ the backup.`,
 			return printResult(cmd, map[string]string{"key": key}, func(w io.Writer) { _, _ = fmt.Fprintln(w, key) })
 		}
 		if _, err := os.Lstat(file); err == nil {
-			return fmt.Errorf("%s exists, and may hold the key of a backup: name another file", file)
+			return fmt.Errorf("%s already exists and may contain a backup key: choose another file", file)
 		}
 		return writeSecretFile(file, key, false)
 	}
@@ -83,7 +87,7 @@ const blobTimeout = 15 * time.Second
 
 // errBackupIncomplete makes the command exit with a failure status when a backup lacks
 // some content.
-var errBackupIncomplete = errors.New("the backup is not complete: some content has no readable replica; the manifest lists it")
+var errBackupIncomplete = errors.New("the backup is incomplete, because some content has no readable replica: see the manifest for a list")
 
 // nodeSource fetches the data of a backup from the cluster's API, at any node that
 // answers.
@@ -155,17 +159,18 @@ func (s *nodeSource) Blob(ctx context.Context, cid storage.CID) (io.ReadCloser, 
 func backupCreateCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "create DIR", Short: "Create or update a backup", Args: cobra.ExactArgs(1),
-		Long: `Make a backup of all metadata and all content, or bring the one in DIR up to
-date: only content that is not there yet is fetched. The backup in DIR stays
-what it was until the new one is complete, and a sample of it was read back. A
-run that was interrupted goes on with the content that it lacks.` + aboutLocations,
+		Long: `Back up the cluster's metadata and content to DIR.
+
+Backups are incremental: only content that is missing from DIR is copied, so an
+interrupted run resumes where it stopped. The previous backup remains valid
+until the new one is complete and a sample of it has been verified.` + aboutLocations,
 	}
 	o := addOperatorFlags(cmd)
 	cmd.Flags().Lookup("admin-token-file").Usage = "file with the token from \"ringbin backup token\", or with the admin token"
 	var b backup.CreateOptions
 	addBackupAccessFlags(cmd.Flags(), &b.Access)
-	cmd.Flags().BoolVar(&b.Check, "check", false, "also hash the content that is already in the backup, and replace damaged files")
-	cmd.Flags().BoolVar(&b.Prune, "prune", false, "remove older snapshots and the content that only they refer to")
+	cmd.Flags().BoolVar(&b.Check, "check", false, "also verify the content already in the backup, and replace damaged files")
+	cmd.Flags().BoolVar(&b.Prune, "prune", false, "remove older backups and any content that is no longer referenced")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		source := &nodeSource{o: o}
 		c, err := source.acquireClient() // reports wrong options before any file is created
@@ -181,7 +186,7 @@ run that was interrupted goes on with the content that it lacks.` + aboutLocatio
 			// Report the finished backup to the cluster. A failure does not harm the backup; older
 			// nodes refuse the call.
 			if err := c.Call(cmd.Context(), http.MethodPost, "/api/admin/backup/finished", nil, nil); err != nil {
-				b.Logger.Error("the cluster does not know of this backup", "err", err)
+				b.Logger.Error("failed to record the backup in the cluster's activity log", "err", err)
 			}
 		}
 		if err := printResult(cmd, r, func(w io.Writer) {
@@ -224,8 +229,8 @@ func printManifest(w io.Writer, m backup.Manifest) {
 
 // addBackupSelectionFlags adds the options that select one of the backups at a target.
 func addBackupSelectionFlags(f *pflag.FlagSet, name *string, index *uint64) {
-	f.StringVar(name, "backup-name", "", "the backup with this name in \"ringbin backup list\", instead of the newest complete one")
-	f.Uint64Var(index, "index", 0, "the backup at this Raft index, instead of the newest complete one")
+	f.StringVar(name, "backup-name", "", "select a backup by its name in \"ringbin backup list\"; default: the newest complete backup")
+	f.Uint64Var(index, "index", 0, "select a backup by its Raft index; default: the newest complete backup")
 }
 
 // printSkippedBackups prints the newer backups that a command has passed over.
@@ -237,9 +242,11 @@ func printSkippedBackups(w io.Writer, skipped []string) {
 
 func backupListCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "list DIR", Short: "List the backups at a target, oldest first", Args: cobra.ExactArgs(1),
-		Long: `List the backups at a target, oldest first. "verify" and "restore" use the one
-that is marked as the default, unless --backup-name or --index selects another.` + aboutLocations,
+		Use: "list DIR", Short: "List the backups in a directory or bucket", Args: cobra.ExactArgs(1),
+		Long: `List the backups in DIR, oldest first.
+
+The "verify" and "restore" commands use the backup marked as the default, unless
+you select another one with --backup-name or --index.` + aboutLocations,
 	}
 	var access backup.Access
 	addBackupAccessFlags(cmd.Flags(), &access)
@@ -269,8 +276,10 @@ that is marked as the default, unless --backup-name or --index selects another.`
 
 func backupVerifyCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "verify DIR", Short: "Verify a backup by hashing its contents", Args: cobra.ExactArgs(1),
-		Long: "Read the metadata of a backup and all its content, or a sample, and hash them." + aboutLocations,
+		Use: "verify DIR", Short: "Check the integrity of a backup", Args: cobra.ExactArgs(1),
+		Long: `Check the integrity of a backup by reading its metadata and content and
+verifying their hashes. Use --sample to check only a random subset of the
+content.` + aboutLocations,
 	}
 	var o backup.VerifyOptions
 	addBackupAccessFlags(cmd.Flags(), &o.Access)
@@ -306,21 +315,22 @@ func backupVerifyCommand() *cobra.Command {
 func backupRestoreCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "restore DIR", Short: "Restore a backup as the first node of a new cluster", Args: cobra.ExactArgs(1),
-		Long: `Make the data directory of a cluster of one node, with everything that the
-backup in DIR holds. Start that node as any other, and let others join it: they
-fill up by themselves. The new cluster has an id of its own; keep the old secret
-file for it, if there is one, and clients' keys, balances and content are as
-they were.
+		Long: `Restore the backup in DIR to a new data directory.
 
-Intact files that are already on the drives are reused. To put lost content back
-into a cluster that still runs, use "ringbin backup refill" instead.` + aboutLocations,
+The result is a single-node cluster with a new cluster ID, and with the same
+accounts, keys, balances and content as the backup. Start it with "ringbin
+serve" and the original cluster secret, then add more nodes. Content is
+replicated to them automatically.
+
+Intact files that already exist on the drives are reused. To recover lost
+content in a running cluster, use "ringbin backup refill" instead.` + aboutLocations,
 	}
 	var o backup.RestoreOptions
 	addBackupAccessFlags(cmd.Flags(), &o.Access)
 	cmd.Flags().StringVar(&o.DataDir, "data-dir", "", "data directory to create (required)")
 	option.AbsolutePathsVar(cmd.Flags(), &o.Drives, "drive", "restore large blobs to this drive, prepared with \"ringbin drive add\"; repeat for several")
 	addBackupSelectionFlags(cmd.Flags(), &o.Name, &o.Index)
-	cmd.Flags().BoolVar(&o.AllowLost, "allow-lost", false, "restore the rest even if some content is missing or damaged")
+	cmd.Flags().BoolVar(&o.AllowLost, "allow-lost", false, "continue even if some content is missing or damaged")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		o.Dir, o.Logger = args[0], offlineLogger(cmd)
 		r, err := backup.Restore(cmd.Context(), o)

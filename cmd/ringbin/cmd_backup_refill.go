@@ -20,13 +20,15 @@ import (
 func backupRefillCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "refill DIR", Short: "Copy lost content from a backup into the running cluster", Args: cobra.ExactArgs(1),
-		Long: `Copy the content that "ringbin cluster lost" lists from a backup into the running
-cluster. It uses all backups in DIR. Metadata, newer writes, balances and quotas
-do not change, and the node verifies each blob against its CID.
+		Long: `Copy lost content from a backup into the running cluster.
 
-The command lists what is still lost and why, and exits with status 0 only if
-nothing is. You can repeat it, for example after an interruption or with another
-DIR.` + aboutLocations,
+The command searches all backups in DIR for the content that "ringbin cluster
+lost" reports. Each blob is verified against its CID. Metadata, newer writes,
+balances and quotas are not affected.
+
+Any content that could not be recovered is listed with the reason. The exit
+status is 0 only if everything was recovered. It is safe to run the command
+again, for example after an interruption or with a different DIR.` + aboutLocations,
 	}
 	o := addOperatorFlags(cmd)
 	var access backup.Access
@@ -66,7 +68,7 @@ func (r *refill) run(cmd *cobra.Command) error {
 	if !r.left.json {
 		_, _ = fmt.Fprintf(r.left.out, "refilled  %d blobs (%d bytes)\nleft      %d items\n", r.blobs, r.bytes, r.left.lost+r.left.unknown)
 	}
-	return r.left.result("Remove the cause that is listed and run the command again, try another backup, or ask the owners to upload or delete the items")
+	return r.left.result("Fix the listed cause and run the command again, try another backup, or ask the owners to upload or delete the items")
 }
 
 // refillPage refills the blobs of one page, and lists those that are still lost.

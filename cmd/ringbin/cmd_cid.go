@@ -12,7 +12,9 @@ import (
 
 func cidCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "cid FILE...", Short: "Print the CID of files; - is standard input", Args: cobra.MinimumNArgs(1),
+		Use: "cid FILE...", Short: "Compute the CID of files or standard input", Args: cobra.MinimumNArgs(1),
+		Long: `Compute the content identifier (CID) of each FILE and print it. Use - to read
+from standard input. The CID is computed locally, and nothing is uploaded.`,
 		RunE: func(cmd *cobra.Command, files []string) error {
 			for _, f := range files {
 				cid, err := computeFileCID(cmd, f)

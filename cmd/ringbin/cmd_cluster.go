@@ -27,9 +27,11 @@ func clusterCommand() *cobra.Command {
 func clusterStatusCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "status", Short: "Show the members and their state", Args: cobra.NoArgs,
-		Long: `List the members with their state, and the cluster's capacity, drives and last
-backup. Problems follow on standard error, the most severe first and with the
-same advice as "ringbin doctor" gives; --quiet omits them.`,
+		Long: `Show the state of each member, along with the cluster's capacity, its drives and
+the time of the last backup.
+
+Problems are printed to standard error in order of severity, with the same
+advice that "ringbin doctor" gives. Use --quiet to hide them.`,
 	}
 	o := addOperatorFlags(cmd)
 	o.setRunWithClient(o.operatorClient, func(cmd *cobra.Command, c *client.Client, _ []string) error {
@@ -132,10 +134,11 @@ type event struct {
 func clusterEventsCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "events", Short: "Show the cluster's activity log", Args: cobra.NoArgs,
-		Long: `Print what happened in the cluster, the newest last: nodes that were away,
-leaders, missing copies, reports of abuse, takedowns, deposits, changed settings,
-backups, and logins of the operator. The cluster remembers it for 90 days, and up
-to 1000 events of each kind.`,
+		Long: `Show the cluster's activity log in chronological order.
+
+The log records node outages, leader changes, missing replicas, abuse reports,
+takedowns, deposits, changes to settings, backups and operator logins. Events
+are kept for 90 days, up to 1000 of each kind.`,
 	}
 	o := addOperatorFlags(cmd)
 	o.setRunWithClient(o.operatorClient, func(cmd *cobra.Command, c *client.Client, _ []string) error {

@@ -25,10 +25,14 @@ func clusterLeaveCommand() *cobra.Command {
 	var force, wait bool
 	cmd := &cobra.Command{
 		Use: "leave [ID|NAME]", Short: "Drain a running member and remove it from the cluster", Args: cobra.MaximumNArgs(1),
-		Long: "Drain a running member, by default the node that receives the request. It hands over its partitions, its vote and\n" +
-			"its leadership, and then exits. The other members do the work, which continues across restarts and leader changes.",
+		Long: `Decommission a running member. Its content is moved to the other nodes, its vote
+and leadership are transferred, and then it exits. If you do not specify a
+member, the node that receives the request leaves.
+
+The process runs in the background and survives restarts and leader changes. Use
+--wait to wait for it, or "ringbin cluster abort-leave" to cancel it.`,
 	}
-	cmd.Flags().BoolVar(&force, "force", false, "proceed even if this reduces the number of replicas or leaves no fault tolerance")
+	cmd.Flags().BoolVar(&force, "force", false, "continue even if this reduces the number of replicas or leaves no fault tolerance")
 	cmd.Flags().BoolVar(&wait, "wait", false, "wait until the member has left")
 	o := addOperatorFlags(cmd)
 	cmd.ValidArgsFunction = o.remoteCompletion(o.operatorClient, false, completeMemberNames)
@@ -81,7 +85,7 @@ type noMemberError string
 
 // Error implements error.
 func (e noMemberError) Error() string {
-	return fmt.Sprintf("no member has the id or the name %q", string(e))
+	return fmt.Sprintf("no member has the ID or name %q", string(e))
 }
 
 // findMember returns the member with an id or a name.
@@ -105,7 +109,7 @@ func findMember(s node.ClusterStatus, ref string) (node.MemberStatus, error) {
 	for i, n := range found {
 		ids[i] = n.ID
 	}
-	return node.MemberStatus{}, fmt.Errorf("several members have the name %q: give an id of %s", ref, strings.Join(ids, ", "))
+	return node.MemberStatus{}, fmt.Errorf("several members have the name %q: use one of the IDs %s", ref, strings.Join(ids, ", "))
 }
 
 // waitUntilLeft polls the cluster's status until the member with this id has left. A member that has left stops
@@ -141,7 +145,7 @@ func waitUntilLeft(cmd *cobra.Command, c *client.Client, id string) error {
 }
 
 func clusterAbortLeaveCommand() *cobra.Command {
-	cmd := &cobra.Command{Use: "abort-leave ID|NAME", Short: "Cancel the departure of a leaving member", Args: cobra.ExactArgs(1)}
+	cmd := &cobra.Command{Use: "abort-leave ID|NAME", Short: "Stop draining a member and keep it in the cluster", Args: cobra.ExactArgs(1)}
 	o := addOperatorFlags(cmd)
 	cmd.ValidArgsFunction = o.remoteCompletion(o.operatorClient, false, completeMemberNames)
 	o.setRunWithClient(o.operatorClient, func(cmd *cobra.Command, c *client.Client, args []string) error {
@@ -157,12 +161,15 @@ func clusterAbortLeaveCommand() *cobra.Command {
 func clusterHoldCommand(hold bool) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "abort-move", Short: "Cancel the current rebalance and pause rebalancing", Args: cobra.NoArgs,
-		Long: "Cancel the current rebalance, and start no other until resume-move is run or the membership changes.\n" +
-			"Partitions that were handed over stay with their new owners, and all content keeps its replicas.",
+		Long: `Cancel the current rebalance. Rebalancing stays paused until you run "ringbin
+cluster resume-move" or the membership changes.
+
+Partitions that have already moved stay on their new nodes, and no replicas are
+lost.`,
 	}
-	said := "ring changes are held"
+	said := "rebalancing is paused"
 	if !hold {
-		cmd.Use, cmd.Short, cmd.Long, said = "resume-move", "Resume rebalancing after abort-move", "", "ring changes go on"
+		cmd.Use, cmd.Short, cmd.Long, said = "resume-move", "Resume rebalancing after abort-move", "", "rebalancing is enabled"
 	}
 	o := addOperatorFlags(cmd)
 	o.setRunWithClient(o.operatorClient, func(cmd *cobra.Command, c *client.Client, _ []string) error {

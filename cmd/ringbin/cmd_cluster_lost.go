@@ -27,13 +27,16 @@ import (
 func clusterLostCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "lost", Short: "List the objects, pastes and bins whose content is lost", Args: cobra.NoArgs,
-		Long: `List everything whose content has no good replica: S3 objects and their versions,
-unfinished multipart uploads, pastes, notes, bins, schemas and HashBin uploads.
-The nodes first test their drives, and then look up every blob without reading it.
+		Long: `List all items whose content has no intact replica. This covers S3 objects and
+their versions, incomplete multipart uploads, pastes, notes, bins, schemas and
+HashBin uploads. The nodes test their drives and then check that each blob
+exists, without reading its data.
 
-The state is "lost" if all members answered, and "unknown" if a member that could
-have a replica did not. The exit status is 0 only if the search was complete and
-found nothing. "ringbin backup refill" copies lost content back from a backup.`,
+An item is reported as "lost" if all members responded, or as "unknown" if a
+member that might have a replica is unreachable. The exit status is 0 only if
+the search completed and found nothing.
+
+Use "ringbin backup refill" to recover lost content from a backup.`,
 	}
 	o := addOperatorFlags(cmd)
 	o.setRunWithClient(o.operatorClient, func(cmd *cobra.Command, c *client.Client, _ []string) error {
@@ -213,7 +216,7 @@ func (l *lostList) result(advice string) error {
 		sentences = append(sentences, "the content of "+english.Plural(l.lost, "item", "")+" is lost", advice)
 	}
 	if l.unknown > 0 {
-		sentences = append(sentences, fmt.Sprintf("%s may have replicas on members that did not answer: %s. Start them, and run the command again",
+		sentences = append(sentences, fmt.Sprintf("%s may have replicas on unreachable members: %s. Start them, and run the command again",
 			english.Plural(l.unknown, "item", ""), sanitizeForTerminal(strings.Join(l.unanswered, ", "))))
 	}
 	if len(sentences) == 0 {

@@ -23,29 +23,28 @@ func offlineLogger(cmd *cobra.Command) *slog.Logger {
 	return slog.New(slog.NewTextHandler(cmd.ErrOrStderr(), &slog.HandlerOptions{Level: slog.LevelError}))
 }
 
-var errNotSure = exitcode.Usagef("nothing was changed: give --yes to do it")
+var errNotSure = exitcode.Usagef("nothing was changed: run the command again with --yes to proceed")
 
 func clusterRecoverCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "recover", Short: "Rebuild a cluster from one node after the others are permanently lost", Args: cobra.NoArgs,
-		Long: `Rebuild a cluster from the node that survived, when so many others are lost for
-ever that no majority can come back. Run it on the survivor's directory while no
-node runs; without --yes it only says what it would do.
+		Long: `Rebuild a cluster from a surviving node after quorum has been permanently lost.
 
-Of several survivors take the one with the highest last index and term, and run
-"ringbin cluster rejoin" on the others: they come back as new members, with
-their blobs at hand.
+Stop the node and run this command on its data directory. Without --yes, the
+command only shows what it would do. If several nodes survived, choose the one
+with the highest last index and term, and run "ringbin cluster rejoin" on the
+others. They keep their blobs and join as new members.
 
-All other members are removed for ever: their disks are refused, should they
-come back. Never do this while a majority may still come back: two clusters
-would go on from one history. The command asks the other members first, and
-changes nothing while one of them runs.`,
+All other members are permanently removed and cannot rejoin under their old IDs.
+Do not use this command if a quorum might still come back, because the result
+would be two diverging clusters. As a safeguard, it contacts the other members
+first and refuses to continue if any of them is running.`,
 	}
 	var o offline.RecoverOptions
 	addDataDirFlag(cmd, &o.DataDir)
-	cmd.Flags().BoolVar(&o.Do, "yes", false, "do it")
-	cmd.Flags().BoolVar(&o.Force, "force", false, "proceed even though other members are running")
-	cmd.Flags().StringVar(&o.LostFile, "lost-file", "", "file for the list of blobs without a replica on this node; default: lost-blobs.txt in the data directory")
+	cmd.Flags().BoolVar(&o.Do, "yes", false, "perform the recovery instead of a dry run")
+	cmd.Flags().BoolVar(&o.Force, "force", false, "continue even if other members are running")
+	cmd.Flags().StringVar(&o.LostFile, "lost-file", "", "write the list of blobs that this node lacks to this file; default: lost-blobs.txt in the data directory")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		o.Logger = offlineLogger(cmd)
 		r, err := offline.Recover(cmd.Context(), o)
@@ -74,9 +73,9 @@ func printRecovery(w io.Writer, r offline.RecoverReport) {
 	if !r.Appended.IsZero() {
 		line("            appended by a leader at %s", r.Appended.UTC().Format(time.RFC3339))
 	}
-	line("            changes that came later are lost, and nothing on this node shows which they were")
+	line("            any later changes are lost, and this node has no record of them")
 	if r.Unapplied > 0 {
-		line("            the last %d entries were not known here to be committed; they count now", r.Unapplied)
+		line("            the last %d entries were not known to be committed, and are now treated as committed", r.Unapplied)
 	}
 	line("keeps       %d accounts, %d references, %d blobs (%d bytes)", r.Accounts, r.References, r.Blobs-r.Lost, r.BlobBytes-r.LostBytes)
 	line("lost        %d blobs (%d bytes) have no good copy on this node; listed in %s", r.Lost, r.LostBytes, r.LostFile)
@@ -88,7 +87,7 @@ func printRecovery(w io.Writer, r offline.RecoverReport) {
 		line("            its %d blobs (%d bytes) are not counted as lost, but cannot be read until it is mounted again", d.Blobs, d.Bytes)
 	}
 	if !r.Voter {
-		line("            this node did not vote: it may be behind by more than another survivor")
+		line("            this node was not a voter, so it may be further behind than other survivors")
 	}
 	for _, g := range r.Removed {
 		line("removes     %s  %s  %s", g.ID, g.Name, g.RPC)
@@ -97,26 +96,29 @@ func printRecovery(w io.Writer, r offline.RecoverReport) {
 		line("runs        %s  %s  %s", g.ID, g.Name, g.RPC)
 	}
 	if len(r.Removed) < r.Majority {
-		line("            the other %d members were no majority: if this node is well, \"ringbin cluster remove\" may be enough", len(r.Removed))
+		line("            the other %d members are not a majority: if this node is healthy, \"ringbin cluster remove\" may be enough", len(r.Removed))
 	}
 	if r.Done {
-		line("done        epoch %d begins at index %d: start this node as usual, then let new nodes join it", r.Epoch, r.Index)
+		line("done        epoch %d begins at index %d: start this node, then add new nodes", r.Epoch, r.Index)
 	}
 }
 
 func clusterRejoinCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "rejoin", Short: "Turn an old data directory into a new node that keeps its blobs", Args: cobra.NoArgs,
-		Long: `Make a node forget that it was a member: it loses its id, its log and its
-metadata, and keeps its blobs. Started with --join it becomes a new member that
-need not fetch what it has. For what is left beside the survivor that a cluster
-was recovered from, and for removed nodes whose disks are still good.
-The new node also keeps the drives.`,
+		Use: "rejoin", Short: "Reset a node so that it can join as a new member, keeping its blobs", Args: cobra.NoArgs,
+		Long: `Reset a stopped node so that it can join a cluster as a new member.
+
+The node's ID, Raft log and metadata are deleted. Its blobs and drives are kept,
+so it does not have to download that content again. Afterwards, start the node
+with --join.
+
+Use this command for the remaining nodes after "ringbin cluster recover", or to
+reuse a removed node whose disks are still intact.`,
 	}
 	var dir string
 	var yes bool
 	addDataDirFlag(cmd, &dir)
-	cmd.Flags().BoolVar(&yes, "yes", false, "do it")
+	cmd.Flags().BoolVar(&yes, "yes", false, "confirm that the node should be reset")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if !yes {
 			return errNotSure

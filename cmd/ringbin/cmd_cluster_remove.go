@@ -21,10 +21,13 @@ import (
 
 func clusterRemoveCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "remove ID|NAME", Short: "Remove a dead member permanently", Args: cobra.ExactArgs(1),
-		Long: `Take a member out for ever: its disk is refused, should it come back. It is for
-the dead; "ringbin cluster leave" empties a living member first. On a terminal
-the command asks before it removes a member that answers.`,
+		Use: "remove ID|NAME", Short: "Permanently remove a failed member", Args: cobra.ExactArgs(1),
+		Long: `Permanently remove a failed member from the cluster. The member cannot rejoin
+under its old ID, even if it comes back online.
+
+To decommission a running member, use "ringbin cluster leave" instead, which
+moves its content to other nodes first. When run in a terminal, this command
+asks for confirmation if the member is still reachable.`,
 	}
 	var yes bool
 	cmd.Flags().BoolVar(&yes, "yes", false, "do not ask for confirmation, even if the member is reachable")
@@ -42,7 +45,7 @@ the command asks before it removes a member that answers.`,
 			return err
 		}
 		if m.Alive && !yes && isInteractive(cmd) {
-			_, _ = fmt.Fprintf(cmd.ErrOrStderr(), "%s (%s, %s) answers. Removed, it never comes back with this disk;\n\"ringbin cluster leave %s\" lets it hand over its content first.\nRemove it all the same? [y/N] ",
+			_, _ = fmt.Fprintf(cmd.ErrOrStderr(), "%s (%s, %s) is still running, and cannot rejoin once it is removed.\nTo move its content to other nodes first, use \"ringbin cluster leave %s\".\nRemove it anyway? [y/N] ",
 				m.Name, m.ID, m.RPC, m.ID)
 			err := readInterruptibly(cmd.Context(), func() error {
 				if !readConfirmation(cmd.InOrStdin()) {

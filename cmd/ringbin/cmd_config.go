@@ -22,12 +22,15 @@ const packagedConfig = "/etc/ringbin/ringbin.toml"
 func configCommand() *cobra.Command {
 	check := &cobra.Command{
 		Use: "check [FILE]", Short: "Check a configuration file without starting a node", Args: cobra.MaximumNArgs(1),
-		Long: `Check the names and values of all options in a configuration file. If it has options of
-a node, also check what "ringbin serve" would with this file and the present variables:
-that the options fit together, and that the secret, the certificate and other files can
-be read. The command opens no port and no data directory, so the node may be running.
+		Long: `Check a configuration file for unknown options and invalid values.
 
-FILE is that of --config if you leave it out, or else ` + packagedConfig + `.`,
+If the file contains node options, the command also runs the startup checks of
+"ringbin serve", using the current environment variables. It verifies that the
+options are consistent and that the secret, certificate and other files are
+readable. It does not open any ports or the data directory, so it is safe to use
+while the node is running.
+
+FILE defaults to the value of --config, or to ` + packagedConfig + `.`,
 		// Do not load this command's own options from the file that it checks.
 		PersistentPreRunE: func(cmd *cobra.Command, _ []string) error {
 			return exitcode.Attach(exitcode.Usage, errors.Join(applyEnvAndConfig(cmd, nil, os.LookupEnv), checkOutputFormat(cmd)))
@@ -42,7 +45,7 @@ FILE is that of --config if you leave it out, or else ` + packagedConfig + `.`,
 				return exitcode.Usagef("config %s: %w", path, err)
 			}
 			if len(file) == 0 {
-				return exitcode.Usagef("%s sets no option: a node needs data-dir at least", path)
+				return exitcode.Usagef("%s sets no option: a node requires at least data-dir", path)
 			}
 			ofNode, err := checkConfigFile(cmd, file)
 			if err != nil {
@@ -57,7 +60,7 @@ FILE is that of --config if you leave it out, or else ` + packagedConfig + `.`,
 			})
 		},
 	}
-	return groupCommand("config", "The configuration file", check)
+	return groupCommand("config", "Work with configuration files", check)
 }
 
 // checkConfigFile validates a configuration file. The result ofNode reports whether the file configures a node.

@@ -31,30 +31,31 @@ func driveCommand() *cobra.Command {
 
 func driveAddCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "add PATH", Short: "Prepare an empty directory as a drive, on the node's machine", Args: cobra.ExactArgs(1),
-		Long: `Write the marker file that makes a directory a drive. A node never writes to a
-path without a marker, so a drive that is not mounted cannot fill the system disk.
-The command runs on the node's machine, and the node may be running.
+		Use: "add PATH", Short: "Prepare a local directory for use as a drive", Args: cobra.ExactArgs(1),
+		Long: `Prepare a directory for use as a drive by writing a marker file to it. Nodes
+never write to a path without a marker, so an unmounted drive cannot fill up the
+system disk. Run this command on the node's machine. The node can keep running.
 
-If the node has PATH in --drive, run "ringbin drive list" afterwards, which makes
-it notice the drive even if an idle one was there before. For a new path, add it
-to the node's options and restart the node.
+If PATH is already in the node's --drive option, run "ringbin drive list"
+afterwards so that the node detects the new drive. Otherwise, add PATH to
+--drive and restart the node.
 
-With --min-free, the command also changes the minimum free space of a drive in use.
+Use --min-free to set the minimum free space, even on a drive that is in use.
 
-With --take-over, it releases a drive from its node. The next node that lists the
-drive uses its blobs. If they may belong to another cluster, that node erases none
-of them until you run "ringbin drive reclaim".
+Use --take-over to release a drive from its current node. The next node to use
+the drive adopts its blobs. If they might belong to another cluster, they are
+not erased until you run "ringbin drive reclaim".
 
-Run as root, the command gives the directory to the user of the node: that of
---owner, or else the owner of --data-dir, or else the user "ringbin" if it exists.`,
+When run as root, the command also changes the directory's owner to the user
+given by --owner. The default is the owner of --data-dir, or otherwise the user
+"ringbin" if it exists.`,
 	}
 	var o offline.AddDriveOptions
 	var listed []string
 	f := cmd.Flags()
 	option.SizeVar(f, &o.MinFree, "min-free", 0, "minimum free space on this drive; 0: 2 % of its volume")
-	f.BoolVar(&o.TakeOver, "take-over", false, "accept a drive of another node; blobs of another cluster are kept until \"ringbin drive reclaim\"")
-	f.BoolVar(&o.SameVolume, "same-volume", false, "accept a directory on the system volume or on that of the data directory")
+	f.BoolVar(&o.TakeOver, "take-over", false, "take over another node's drive; blobs from another cluster are kept until \"ringbin drive reclaim\"")
+	f.BoolVar(&o.SameVolume, "same-volume", false, "allow a directory on the same volume as the system or the data directory")
 	f.StringVar(&o.Owner, "owner", "", "name or id of the user that runs the node")
 	f.StringVar(&o.DataDir, "data-dir", "", "the node's data directory")
 	option.AbsolutePathsVar(f, &listed, "drive", "the node's drives")
@@ -151,10 +152,11 @@ func fetchMembers(cmd *cobra.Command, c *client.Client, ref string) ([]node.Memb
 func driveListCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "list", Short: "Show the drives of all members (operator)", Args: cobra.NoArgs,
-		Long: `Test each drive, and show its state and usage. The test wakes idle drives, and makes
-the nodes notice drives that were removed, exchanged or added, and try missing or
-unreadable files again. With --cached, and in "ringbin cluster status", the figures
-are those of each node's last access.`,
+		Long: `Test the drives of all members and show their state and usage.
+
+The test spins up idle drives, detects drives that were added, removed or
+swapped, and retries files that were missing or unreadable. Use --cached to skip
+the test and show the last known values, as "ringbin cluster status" does.`,
 	}
 	var member string
 	o := addOperatorFlags(cmd)

@@ -19,20 +19,22 @@ const reclaimWait = 10 * time.Minute
 
 func driveReclaimCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "reclaim PATH", Short: "Erase a former owner's blobs on a protected drive (operator)", Args: cobra.ExactArgs(1),
-		Long: `A node protects a drive that may hold the content of another cluster, or of another
-copy of its data directory: it uses the drive, but deletes no file on it.
+		Use: "reclaim PATH", Short: "Erase a previous owner's blobs from a protected drive (operator)", Args: cobra.ExactArgs(1),
+		Long: `Erase the blobs that a previous owner left on a protected drive.
 
-This command shows how many blobs on the drive the cluster does not need. With
---yes it ends the protection, and the node erases those blobs within about half an
-hour, or within the deletion grace period after a restore. That cannot be undone,
-so first make sure that the former owner is gone or that its content is no longer
-wanted.`,
+A drive is protected if it might hold content from another cluster or from
+another copy of the node's data directory. The node uses a protected drive, but
+never deletes files from it.
+
+By default, this command only shows how many blobs the cluster does not need.
+With --yes, it lifts the protection, and the node erases those blobs within
+about half an hour (or within the deletion grace period after a restore). This
+cannot be undone, so make sure that the previous owner no longer needs them.`,
 	}
 	var member string
 	o := addOperatorFlags(cmd)
-	addMemberFlag(cmd, o, &member, "name or id of the drive's member; required if several may have a drive at PATH")
-	confirm := cmd.Flags().Bool("yes", false, "erase the blobs; without it, only count them")
+	addMemberFlag(cmd, o, &member, "name or ID of the member; required if several members could have a drive at PATH")
+	confirm := cmd.Flags().Bool("yes", false, "erase the blobs instead of only counting them")
 	ignoreEnvironment(cmd.Flags(), "yes")
 	o.setRunWithClient(o.operatorClient, func(cmd *cobra.Command, c *client.Client, args []string) error {
 		members, err := fetchMembers(cmd, c, member)
@@ -75,6 +77,6 @@ func printDriveReclaim(w io.Writer, r storage.DriveReclaim, member string) {
 	line("holds          %d blobs (%s)", r.Blobs, humanize.IBytes(uint64(r.Bytes)))
 	line("to be erased   %d blobs (%s) that this cluster does not refer to", r.UnneededBlobs, humanize.IBytes(uint64(r.UnneededBytes)))
 	if r.Reclaimed {
-		line("the protection has ended, and the node erases these blobs in the background")
+		line("the drive is no longer protected, and the node is erasing these blobs in the background")
 	}
 }

@@ -23,20 +23,22 @@ const drivePoll = time.Second
 
 func driveRemoveCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "remove PATH", Short: "Move the blobs off a drive and stop using it (operator)", Args: cobra.ExactArgs(1),
-		Long: `Move a drive's blobs to the node's other drives, or to its data directory if there
-is no other. The node keeps serving, and continues the removal after a restart.
-When the state is "removed", delete PATH from the node's options and unmount it.
+		Use: "remove PATH", Short: "Drain a drive and remove it from its node (operator)", Args: cobra.ExactArgs(1),
+		Long: `Move all blobs from a drive to the node's other drives, or to its data directory
+if it has no others. The node keeps serving requests, and resumes the removal if
+it is restarted. Once the drive's state is "removed", delete PATH from the
+node's options and unmount the drive.
 
-A drive that is out of service cannot be read, so the node only forgets it. That
-needs --force while the drive has blobs that repair has not replaced. If another
-drive has taken its path, give its id from "ringbin drive list" instead of PATH.`,
+If the drive is out of service, its blobs cannot be moved and the node only
+stops tracking it. This requires --force until repair has replaced all of those
+blobs. If another drive is now mounted at the same path, specify the old drive
+by its ID from "ringbin drive list".`,
 	}
 	var member string
 	var force, wait bool
 	o := addOperatorFlags(cmd)
-	addMemberFlag(cmd, o, &member, "name or id of the drive's member; required if several may have a drive at PATH")
-	cmd.Flags().BoolVar(&force, "force", false, "proceed even if the blobs do not fit elsewhere or are damaged, or if the drive is out of service and may hold their only replicas")
+	addMemberFlag(cmd, o, &member, "name or ID of the member; required if several members could have a drive at PATH")
+	cmd.Flags().BoolVar(&force, "force", false, "continue even if the blobs do not fit elsewhere or are damaged, or if the drive is out of service and may hold their only replicas")
 	cmd.Flags().BoolVar(&wait, "wait", false, "show the progress, and wait until the drive is removed")
 	ignoreEnvironment(cmd.Flags(), "force")
 	o.setRunWithClient(o.operatorClient, func(cmd *cobra.Command, c *client.Client, args []string) error {

@@ -13,10 +13,11 @@ import (
 func fsckCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "fsck", Short: "Check the data directory of a stopped node", Args: cobra.NoArgs,
-		Long: `Check a node's data directory while no node runs on it, and change nothing:
-the Raft log entry by entry, the metadata table by table with the ledger, and
-every copy of content against its name, also on the node's drives. Each problem
-is one line; the exit code is 0 when there is none.`,
+		Long: `Check the data directory of a stopped node for corruption. Nothing is modified.
+
+The command verifies the Raft log, the metadata and the ledger, and checks every
+replica against its CID, including those on the node's drives. It prints one
+line for each problem. The exit status is 0 if no problems were found.`,
 	}
 	var o offline.FsckOptions
 	addDataDirFlag(cmd, &o.DataDir)

@@ -37,24 +37,25 @@ func webhookAddCommand() *cobra.Command {
 	var owners []string
 	var all, overtaking bool
 	cmd := &cobra.Command{
-		Use: "add NAME URL", Short: "Add or change a webhook target for S3 events", Args: cobra.ExactArgs(2),
-		Long: `Add a target for events of buckets, or change the one of this name. Users name it in
-the configuration of their buckets, as arn:minio:sqs::NAME:webhook. They can't give
-an address of their own. Events that wait for a target stay when it is changed.
+		Use: "add NAME URL", Short: "Add or update a webhook target for S3 events", Args: cobra.ExactArgs(2),
+		Long: `Register a webhook as a target for S3 event notifications, or update an existing
+target. Users refer to it as arn:minio:sqs::NAME:webhook in their bucket
+configuration, and cannot specify URLs of their own. Updating a target keeps its
+queued events.
 
-Name the accounts that may use the target with --account. Without it, a new target is
-open to all accounts, and an existing target keeps its accounts.
+Use --account to restrict the target to specific accounts. If you omit it, a new
+target is available to all accounts and an existing one keeps its current list.
 
-Events are delivered in strict order, so one that the receiver keeps rejecting delays
-all later ones. With --overtaking it delays only its own bucket, but the receiver must
-then deduplicate by bucket. An existing target keeps this choice until you pass
---overtaking=false.`,
+Events are delivered in order, so an event that the receiver keeps rejecting
+delays all later ones. With --overtaking, it only delays events from the same
+bucket, but the receiver must then deduplicate events per bucket. To turn this
+off again, pass --overtaking=false.`,
 	}
 	o := addOperatorFlags(cmd)
-	cmd.Flags().StringVar(&tokenFile, "token-file", "", "file with the token that the target expects (Authorization: Bearer TOKEN)")
-	cmd.Flags().StringArrayVar(&owners, "account", nil, "id of an account that may use the target; repeat it for several; replaces the previous list")
-	cmd.Flags().BoolVar(&all, "all-accounts", false, "let all accounts use the target")
-	cmd.Flags().BoolVar(&overtaking, "overtaking", false, "let the events of other buckets overtake one that keeps failing")
+	cmd.Flags().StringVar(&tokenFile, "token-file", "", "file with a bearer token to send in the Authorization header")
+	cmd.Flags().StringArrayVar(&owners, "account", nil, "allow this account to use the target (can be repeated); replaces the current list")
+	cmd.Flags().BoolVar(&all, "all-accounts", false, "allow all accounts to use the target")
+	cmd.Flags().BoolVar(&overtaking, "overtaking", false, "keep delivering other buckets' events when one event fails repeatedly")
 	cmd.MarkFlagsMutuallyExclusive("account", "all-accounts")
 	o.setRunWithClient(o.operatorClient, func(cmd *cobra.Command, c *client.Client, args []string) error {
 		token, err := secretOrFile("", "token-file", tokenFile)
@@ -104,8 +105,10 @@ func webhookListCommand() *cobra.Command {
 func webhookRemoveCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "remove NAME", Short: "Remove a target and its queued events", Args: cobra.ExactArgs(1),
-		Long: `Remove a target, and the events that wait for it. Buckets that name it keep their
-configuration, which has no effect until there is a target of this name again.`,
+		Long: `Remove a target and discard its queued events.
+
+Buckets that refer to the target keep their notification configuration, but it
+has no effect until you add a target with the same name.`,
 	}
 	o := addOperatorFlags(cmd)
 	o.setRunWithClient(o.operatorClient, func(cmd *cobra.Command, c *client.Client, args []string) error {
@@ -123,9 +126,11 @@ configuration, which has no effect until there is a target of this name again.`,
 func webhookResumeCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "resume", Short: "Resume event delivery after a restore", Args: cobra.NoArgs,
-		Long: `Resume event delivery after a restore. A cluster that was restored from a backup
-queues events but posts none, because the original cluster may still be posting to
-the same targets. Run this command only if this cluster replaces the original one.`,
+		Long: `Resume the delivery of S3 events after a restore.
+
+A restored cluster queues events without sending them, because the original
+cluster might still be using the same targets. Run this command only if the
+restored cluster replaces the original.`,
 	}
 	o := addOperatorFlags(cmd)
 	o.setRunWithClient(o.operatorClient, func(cmd *cobra.Command, c *client.Client, _ []string) error {

@@ -19,8 +19,11 @@ func secretCommand() *cobra.Command {
 	var force bool
 	cmd := &cobra.Command{
 		Use: "secret", Short: "Generate a cluster secret", Args: cobra.NoArgs,
-		Long: "Generate a cluster secret, and print it or write it to a file that only this user can read.\n" +
-			"Anyone who has the secret controls the cluster.",
+		Long: `Generate a secret for a new cluster. The secret is printed to standard output,
+or written with -o to a file that only you can read.
+
+All nodes of a cluster need the same secret. Keep it safe, because anyone who
+has it controls the cluster.`,
 	}
 	cmd.Flags().StringVarP(&file, "file", "o", "", "write to this new file, with mode 0600; default or -: standard output")
 	cmd.Flags().BoolVar(&force, "force", false, "replace the file if it exists")
@@ -46,7 +49,7 @@ func writeSecretFile(path, secret string, force bool) (err error) {
 	}
 	f, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if errors.Is(err, fs.ErrExist) {
-		return fmt.Errorf("%s exists, and may hold the secret of a cluster: name another file, or replace it with --force", path)
+		return fmt.Errorf("%s already exists and may contain a cluster secret: choose another file, or overwrite it with --force", path)
 	}
 	if err != nil {
 		return err

@@ -25,7 +25,7 @@ func manualLocationHint() string {
 	if dir := findManualDir(program); err == nil && dir != "" {
 		return "The manual is in " + dir
 	}
-	return "The manual is in the folder docs of the source, and in /usr/share/doc/ringbin/docs with a package"
+	return "The manual is in the docs directory of the source, or in /usr/share/doc/ringbin/docs if you installed a package"
 }
 
 // findManualDir returns the folder of the manual for the executable at the path `program`, or "".

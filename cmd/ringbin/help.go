@@ -65,7 +65,7 @@ func addValidationAndCompletion(cmd *cobra.Command) {
 // exitCodesTopic returns the help topic that explains the exit codes.
 func exitCodesTopic() *cobra.Command {
 	var b strings.Builder
-	b.WriteString("The exit code shows the kind of error:\n\n")
+	b.WriteString("ringbin exits with one of the following codes:\n\n")
 	tw := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
 	for _, r := range exitcode.Table {
 		_, _ = fmt.Fprintf(tw, "  %d\t%s\n", r.Code, r.Meaning)
@@ -74,28 +74,34 @@ func exitCodesTopic() *cobra.Command {
 		}
 	}
 	_ = tw.Flush() // a strings.Builder never fails
-	return &cobra.Command{Use: "exit-codes", Short: "What the exit codes mean", Long: b.String()}
+	return &cobra.Command{Use: "exit-codes", Short: "Exit codes and their meanings", Long: b.String()}
 }
 
 func configurationTopic() *cobra.Command {
-	return &cobra.Command{Use: "configuration", Short: "Where options come from", Long: `Each option has the same name everywhere. Its value comes from the first source that sets it:
+	return &cobra.Command{Use: "configuration", Short: "Flags, environment variables and configuration files", Long: `Every option can be set with a flag, an environment variable or a configuration
+file. The sources take precedence in this order:
 
-  1. the flag                              --data-dir /var/lib/ringbin
-  2. the environment variable              RINGBIN_DATA_DIR=/var/lib/ringbin
-  3. the file of --config or RINGBIN_CONFIG, in TOML
-                                           data-dir = "/var/lib/ringbin"
-  4. for client commands, what "ringbin login" saved. Its keys are sent only
-     to the URLs that were stored with them
+  1. Flag                  --data-dir /var/lib/ringbin
+  2. Environment variable  RINGBIN_DATA_DIR=/var/lib/ringbin
+  3. Configuration file    data-dir = "/var/lib/ringbin"
+  4. Saved login           (client commands only)
 
-Secrets can come from files (--key-file, --admin-token-file, --cluster-secret-file,
---paste-key-file, --smtp-password-file) or from the environment (RINGBIN_KEY,
-RINGBIN_ADMIN_TOKEN, RINGBIN_CLUSTER_SECRET, RINGBIN_PASTE_KEY, RINGBIN_SMTP_PASSWORD).
+Work with configuration files is in TOML format. Specify it with --config or
+RINGBIN_CONFIG. Keys saved by "ringbin login" are only sent to the URLs that
+they were saved for.
 
-An empty environment variable counts as unset, except that RINGBIN_ADMIN= turns the admin
-port off. Paths are taken literally: ~ and $HOME are rejected unless a shell expands them.
+Secrets can be read from files (--key-file, --admin-token-file,
+--cluster-secret-file, --paste-key-file, --smtp-password-file) or from the
+environment (RINGBIN_KEY, RINGBIN_ADMIN_TOKEN, RINGBIN_CLUSTER_SECRET,
+RINGBIN_PASTE_KEY, RINGBIN_SMTP_PASSWORD).
 
-Numbers are decimal and have no commas. Sizes may have a unit: 64MiB is 64 x 2^20 bytes,
-64MB is 64 x 10^6. Durations need one: 90s, 12h, 7d, "2 weeks", 6mo (180 days), 1y (365).`}
+An empty environment variable is treated as unset, except for RINGBIN_ADMIN=,
+which disables the admin port. ringbin does not expand ~ or $HOME in paths, and
+rejects paths in which the shell has left them unexpanded.
+
+Numbers are decimal, without thousands separators. Sizes accept a unit: 64MiB is
+64 x 2^20 bytes and 64MB is 64 x 10^6 bytes. Durations require a unit, such as
+90s, 12h, 7d, "2 weeks", 6mo (180 days) or 1y (365 days).`}
 }
 
 // annotationGroup names the heading that a flag has in the help.

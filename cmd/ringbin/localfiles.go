@@ -122,9 +122,9 @@ func (l *localFiles) add(f localFile) {
 		l.paths[f.name] = f.path
 	case sameFile(first, f.path):
 	case f.inFolder:
-		f.err = exitcode.Usagef("%s has the same name: upload this folder by itself with --name", sanitizeForTerminal(first))
+		f.err = exitcode.Usagef("%s has the same name: upload this folder separately with --name", sanitizeForTerminal(first))
 	default:
-		warn(l.cmd, "%s is stored without its name, which %s has: --name gives it another", sanitizeForTerminal(f.path), sanitizeForTerminal(first))
+		warn(l.cmd, "%s is stored without its name, because %s has the same one: choose another with --name", sanitizeForTerminal(f.path), sanitizeForTerminal(first))
 		f.name = ""
 	}
 	if f.name != "" && !f.inFolder {

@@ -44,7 +44,7 @@ func (o *memoryOptions) apply(cfg *node.Config) error {
 	fromEnvironment := os.Getenv("GOMEMLIMIT") != ""
 	switch {
 	case o.gcPercent < -1:
-		return exitcode.Usagef("gc-percent: a percentage, 0 or -1")
+		return exitcode.Usagef("gc-percent: expected a percentage, 0 or -1")
 	case o.limitMemory != 0 && o.limitMemory < memoryMin:
 		return exitcode.Usagef("memory-limit-bytes: %d bytes is below the minimum of 64MiB (%d bytes); use a size such as 256MiB, or 0 to detect the limit",
 			o.limitMemory, memoryMin)

@@ -71,7 +71,7 @@ func setOption(flags *pflag.FlagSet, f *pflag.Flag, value any) error {
 
 func setListOption(flags *pflag.FlagSet, f *pflag.Flag, items []any) error {
 	if kind := f.Value.Type(); len(items) > 1 && kind != "stringSlice" && kind != "stringArray" {
-		return fmt.Errorf("takes one value, not a list of %d", len(items))
+		return fmt.Errorf("expected a single value, not a list of %d", len(items))
 	}
 	if len(items) == 0 {
 		return flags.Set(f.Name, "")

@@ -52,7 +52,7 @@ func checkOutputFormat(cmd *cobra.Command) error {
 	case err != nil || o == "text" || o == "json":
 		return nil //nolint:nilerr // a command without the option prints text
 	case cmd.Flags().ShorthandLookup("o") != nil:
-		return exitcode.Usagef("output: %q is neither text nor json. To write to that file, give -o %s", o, o)
+		return exitcode.Usagef("output: %q is neither text nor json. To write to that file, use -o %s", o, o)
 	}
 	return exitcode.Usagef("output: %q is neither text nor json", o)
 }

@@ -58,7 +58,7 @@ func addArgumentHints(cmd *cobra.Command) {
 		case len(args) == 1 && cmd.Flags().Lookup("data-dir") != nil:
 			return exitcode.Usagef("%s takes no arguments. Did you mean this? %s --data-dir %s", cmd.Name(), cmd.CommandPath(), args[0])
 		}
-		return exitcode.Usagef("%s takes no arguments, and got %q; for example: %s", cmd.Name(), args[0], example)
+		return exitcode.Usagef("%s takes no arguments, but got %q; for example: %s", cmd.Name(), args[0], example)
 	}
 }
 

@@ -9,8 +9,8 @@ import (
 // addVerbosityFlags adds -q and -v to all commands. They change only what goes to standard error.
 func addVerbosityFlags(root *cobra.Command) {
 	f := root.PersistentFlags()
-	f.BoolP("quiet", "q", false, "print only results, warnings and errors: no progress and no notices")
-	f.BoolP("verbose", "v", false, "print each request and its response; a node logs at debug level")
+	f.BoolP("quiet", "q", false, "suppress progress output and notices")
+	f.BoolP("verbose", "v", false, "log each HTTP request and response; for a node, enable debug logging")
 }
 
 // isFlagTrue reports whether a boolean option exists and is true.

@@ -76,8 +76,8 @@ func TestAddresses(t *testing.T) {
 		"s3:s3.example/backups":      "a directory, or",
 		"https://s3.example/backups": "a directory, or",
 		"s3:https://s3.example":      "name of a bucket",
-		"s3:https://id:hunter2/x@s3.example/backups": "Credentials",
-		"s3:https://s3.example/backups?key=hunter2":  "Credentials",
+		"s3:https://id:hunter2/x@s3.example/backups": "Pass credentials",
+		"s3:https://s3.example/backups?key=hunter2":  "Pass credentials",
 	} {
 		if got := InvalidTargetReason(address, ""); !strings.Contains(got, want) || (got == "") != (want == "") || strings.Contains(got, "hunter2") {
 			t.Errorf("%s: %q", address, got)

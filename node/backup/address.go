@@ -12,7 +12,7 @@ import (
 
 const (
 	bucketScheme = "s3:"                       // begins the address of a backup in S3
-	theAddress   = "the address of the backup" // names the address in error messages
+	theAddress   = "the backup's location" // names the address in error messages
 	linksMax     = 40                          // symbolic links without an existing target that are followed in a path
 )
 

@@ -181,15 +181,15 @@ func (a *archive) checkEncryptionKey(ctx context.Context) (covered bool, err err
 	case err != nil:
 		return false, err
 	case c.Encryption == "" && a.key != nil:
-		return false, badOptionError("backup-key-file", "%s is not encrypted: leave the option out, or begin an encrypted backup in another place", a.address)
+		return false, badOptionError("backup-key-file", "%s is not encrypted: omit the option, or start an encrypted backup in a new location", a.address)
 	case c.Encryption == "":
 		return false, nil
 	case c.Encryption != encryptionAge:
-		return false, &storage.Error{Op: op, Kind: storage.KindConflict, Text: a.address + " has an encryption that this version does not support: use a newer version"}
+		return false, &storage.Error{Op: op, Kind: storage.KindConflict, Text: a.address + " uses an encryption format that this version does not support: use a newer version"}
 	case a.key == nil:
-		return false, &storage.Error{Op: op, Kind: storage.KindUnauthenticated, Text: a.address + " is encrypted: give its key with --backup-key-file"}
+		return false, &storage.Error{Op: op, Kind: storage.KindUnauthenticated, Text: a.address + " is encrypted: specify its key with --backup-key-file"}
 	case c.KeyID != a.key.fingerprint():
-		return false, &storage.Error{Op: op, Kind: storage.KindUnauthenticated, Text: "backup-key-file: " + a.address + " is encrypted with another key"}
+		return false, &storage.Error{Op: op, Kind: storage.KindUnauthenticated, Text: "backup-key-file: " + a.address + " is encrypted with a different key"}
 	}
 	return true, nil
 }

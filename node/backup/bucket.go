@@ -48,7 +48,7 @@ type bucketAddress struct {
 func parseBucketAddress(address string) (b bucketAddress, want string) {
 	rest, isS3 := strings.CutPrefix(address, bucketScheme)
 	if strings.ContainsAny(rest, "@?#") {
-		return b, bucketForm + " without @, ? and #. Credentials go into the file of --backup-credentials-file"
+		return b, bucketForm + " without @, ? and #. Pass credentials with --backup-credentials-file"
 	}
 	u, err := url.Parse(rest)
 	if !isS3 || err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" {
@@ -121,7 +121,7 @@ func readCredentials(file string) (*credentials.Credentials, error) {
 	words := strings.Fields(text)
 	// The access key id is sent in clear text. So refuse a first word like NAME=SECRET, which would leak the secret.
 	if len(words) != 2 || strings.ContainsAny(words[0], "=:") {
-		return nil, badOptionError(option, "%s must have the access key id, a space and the secret, and nothing else", file)
+		return nil, badOptionError(option, "%s must contain only the access key id and the secret, separated by a space", file)
 	}
 	return credentials.NewStaticV4(words[0], words[1], ""), nil
 }
@@ -188,7 +188,7 @@ func (b *bucket) wrapS3Error(ctx context.Context, op string, err error) error {
 		e.Kind = storage.KindForbidden
 		e.Text = fmt.Sprintf("the store at %s rejects the request (%s: %v): check the credentials, their permissions and the quota for bucket %s", b.host, response.Code, err, b.name)
 	case untrusted:
-		e.Text += ": give its certificate with --backup-ca-file"
+		e.Text += ": specify its certificate with --backup-ca-file"
 	}
 	return e
 }

@@ -172,7 +172,7 @@ func (b *bucket) checkLocks(ctx context.Context, own string, u use) error {
 		case u == pruning || strings.HasSuffix(name, pruneSuffix):
 			return &storage.Error{
 				Op: op, Kind: storage.KindConflict,
-				Text: fmt.Sprintf("another process uses the backup: try again later. If it has died, its lock %s expires in %s", name, left.Round(time.Second)),
+				Text: fmt.Sprintf("another process is using the backup: try again later. If it has crashed, its lock %s expires in %s", name, left.Round(time.Second)),
 			}
 		}
 	}

@@ -97,7 +97,7 @@ func (a *archive) readManifest(ctx context.Context, file string) (Listed, error)
 	if m.Format > datadir.FormatLeveled {
 		return Listed{}, &storage.Error{
 			Op: op, Kind: storage.KindConflict,
-			Text: fmt.Sprintf("%s of %s has format %d, this program knows %d: use a newer version", file, a.address, m.Format, datadir.FormatLeveled),
+			Text: fmt.Sprintf("%s of %s has format %d, but this version supports only %d: use a newer version", file, a.address, m.Format, datadir.FormatLeveled),
 		}
 	}
 	m.Name = cmp.Or(m.Name, strconv.FormatUint(m.Index, 10))
@@ -249,7 +249,7 @@ type selection struct {
 func (a *archive) selectManifest(ctx context.Context, s selection) (m Manifest, skipped []string, err error) {
 	const op = "backup.selectManifest"
 	if _, err := strconv.ParseUint(s.name, 10, 64); s.name != "" && (err != nil || s.index != 0) {
-		return m, nil, badOptionError("backup-name", "give a name that \"ringbin backup list\" prints, and no --index")
+		return m, nil, badOptionError("backup-name", "use a name from \"ringbin backup list\", without --index")
 	}
 	c, err := a.readCatalog(ctx)
 	if storage.KindOf(err) == storage.KindForbidden { // the credentials may allow reading but not listing

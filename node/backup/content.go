@@ -220,7 +220,7 @@ func newBlobReader(r io.Reader, cid storage.CID) *blobReader {
 	return &blobReader{r: r, cid: cid, left: cid.Size(), hash: storage.NewHasher()}
 }
 
-var errOtherBytes = errors.New("has other bytes than its CID")
+var errOtherBytes = errors.New("does not match its CID")
 
 func (r *blobReader) Read(p []byte) (int, error) {
 	if r.err != nil {
@@ -236,7 +236,7 @@ func (r *blobReader) Read(p []byte) (int, error) {
 			r.err = errOtherBytes
 		}
 	} else if err != nil {
-		r.err = errors.New("the body broke off: " + err.Error()) // not wrapped, so that it never matches io.EOF
+		r.err = errors.New("the transfer was interrupted: " + err.Error()) // not wrapped, so that it never matches io.EOF
 	}
 	if r.err != nil {
 		return 0, r.err

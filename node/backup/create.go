@@ -152,14 +152,14 @@ func (b *backup) prepareEncryption(ctx context.Context) error {
 	if b.key != nil && storage.KindOf(err) == storage.KindCorrupt { // without a cover, only this manifest shows the key
 		return &storage.Error{
 			Op: "backup.prepareEncryption", Kind: storage.KindUnauthenticated,
-			Text: "backup-key-file: this key does not open the backup in " + b.address + ": give its key, or use another place",
+			Text: "backup-key-file: this key does not open the backup in " + b.address + ": specify its key, or use another location",
 		}
 	}
 	// No manifest shows whether the backup is encrypted. But an interrupted run may have left blobs, so check that they
 	// are encrypted if and only if this run has a key.
 	err = b.files.list(ctx, archiveBlobs, func(name string, _ int64) error {
 		if isBlob, encrypted := classifyBlobFile(name); isBlob && encrypted != (b.key != nil) {
-			return badOptionError("backup-key-file", "%s has an unfinished backup that was begun with another setting of this option: use that, or another place", b.address)
+			return badOptionError("backup-key-file", "%s has an unfinished backup that was started with a different value for this option: use that value, or another location", b.address)
 		}
 		return nil
 	})
@@ -191,7 +191,7 @@ func (b *backup) takeSnapshot(ctx context.Context) (*meta.FSM, error) {
 	sum := sha256.New()
 	size, err := writeFile(b.localSnapshotPath(), io.TeeReader(body, sum))
 	if err = errors.Join(err, body.Close()); err != nil {
-		return nil, storage.E(op, storage.KindUnavailable, fmt.Errorf("the snapshot broke off: %w", err))
+		return nil, storage.E(op, storage.KindUnavailable, fmt.Errorf("the snapshot transfer was interrupted: %w", err))
 	}
 	if b.cluster != "" && b.cluster != clusterID {
 		return nil, OtherClusterError(b.cluster, clusterID)
@@ -230,7 +230,7 @@ func (b *backup) setManifestFromSnapshot(ctx context.Context, fsm *meta.FSM, siz
 func OtherClusterError(was, is string) error {
 	return &storage.Error{
 		Op: "backup.OtherClusterError", Kind: storage.KindConflict,
-		Text: fmt.Sprintf("this backup is of cluster %s, the node is of %s: give this cluster a place of its own", was, is),
+		Text: fmt.Sprintf("this backup belongs to cluster %s, but the node belongs to %s: use a separate location for each cluster", was, is),
 	}
 }
 

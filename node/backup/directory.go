@@ -102,7 +102,7 @@ func (d *directory) list(ctx context.Context, folder string, each func(name stri
 		return each(name, info.Size())
 	})
 	if err != nil {
-		return fmt.Errorf("go through %s: %w", d.localPath(folder), err)
+		return fmt.Errorf("scan %s: %w", d.localPath(folder), err)
 	}
 	return nil
 }

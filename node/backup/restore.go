@@ -71,7 +71,7 @@ func Restore(ctx context.Context, o RestoreOptions) (RestoreReport, error) {
 		return RestoreReport{}, storage.Invalid(op, "", "data-dir", "required")
 	}
 	if entries, err := os.ReadDir(o.DataDir); err == nil && len(entries) > 0 {
-		return RestoreReport{}, &storage.Error{Op: op, Kind: storage.KindConflict, Text: fmt.Sprintf("%s is not empty: a backup is restored into a new directory", o.DataDir)}
+		return RestoreReport{}, &storage.Error{Op: op, Kind: storage.KindConflict, Text: fmt.Sprintf("%s is not empty: restore the backup to a new directory", o.DataDir)}
 	}
 	markers, err := readUnclaimedMarkers(o)
 	if err != nil {
@@ -140,7 +140,7 @@ func (r *restore) writeDataDir(ctx context.Context, fsm *meta.FSM, self meta.Nod
 	if len(r.report.Lost) > 0 && !r.o.AllowLost {
 		return &storage.Error{
 			Op: op, Kind: storage.KindCorrupt,
-			Text: fmt.Sprintf("%d blobs of the backup are missing or bad, the first one is %s: --allow-lost restores all others", len(r.report.Lost), r.report.Lost[0]),
+			Text: fmt.Sprintf("%d blobs of the backup are missing or corrupt, starting with %s: use --allow-lost to restore the rest", len(r.report.Lost), r.report.Lost[0]),
 		}
 	}
 	reason := fmt.Sprintf("restored from a backup of cluster %s at index %d", r.report.From, r.report.Index)
@@ -203,7 +203,7 @@ func (r *restore) restoreBlob(ctx context.Context, store *blob.Store, cid storag
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if err != nil {
-		r.logger.Warn("content is not in the backup as it should be", "blob", cid, "err", err)
+		r.logger.Warn("content is missing or corrupt in the backup", "blob", cid, "err", err)
 		r.report.Lost = append(r.report.Lost, cid)
 		return nil
 	}

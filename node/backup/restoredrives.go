@@ -76,7 +76,7 @@ func (r *restore) prepareDrives(ctx context.Context, store *blob.Store, fsm *met
 	}
 	return &storage.Error{
 		Op: "backup.prepareDrives", Kind: storage.KindFull,
-		Text: fmt.Sprintf("the drives lack %s of the backup's content, and have room for %s: free some space, or add another --drive",
+		Text: fmt.Sprintf("the drives need %s for the backup's content, but have only %s free: free some space, or add another --drive",
 			humanize.IBytes(uint64(absent)), humanize.IBytes(uint64(room))),
 	}
 }

@@ -56,7 +56,7 @@ func (r *VerifyReport) addProblem(format string, args ...any) {
 func Verify(ctx context.Context, o VerifyOptions) (VerifyReport, error) {
 	var r VerifyReport
 	if o.Sample < 0 || o.Sample > SampleMax {
-		return r, badOptionError("sample", "%d is not 0 to %d", o.Sample, SampleMax)
+		return r, badOptionError("sample", "%d is not between 0 and %d", o.Sample, SampleMax)
 	}
 	err := withArchiveForReading(ctx, o.Dir, o.Access, o.Logger, func(ctx context.Context, a *archive) error {
 		fsm, err := a.openMetadata(ctx, selection{o.Name, o.Index}, &r)

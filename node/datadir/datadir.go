@@ -402,11 +402,11 @@ func decodeIdentity(b []byte, path string) (Identity, error) {
 	if err != nil {
 		return id, &storage.Error{
 			Op: op, Kind: storage.KindCorrupt, Code: "identity_damaged", Err: err,
-			Text: path + " is damaged, and says who this node is: put a good copy of the file back, or move the data directory away and join as a new node",
+			Text: path + " is damaged, and contains this node's identity: restore a good copy of the file, or move the data directory away and join as a new node",
 		}
 	}
 	if id.Format < FormatReleased || id.Format > FormatLeveled {
-		return id, storage.E(op, storage.KindConflict, fmt.Errorf("%s has format %d, this program knows %d", path, id.Format, FormatLeveled))
+		return id, storage.E(op, storage.KindConflict, fmt.Errorf("%s has format %d, but this version supports only %d", path, id.Format, FormatLeveled))
 	}
 	return id, nil
 }

@@ -31,7 +31,7 @@ func (d *Dir) ExplainDamage(err error, hasPeers bool) error {
 			dir, d.Path(""), d.suggestedJoinAddresses())
 	} else {
 		fault.Text = fmt.Sprintf(
-			"the metadata in %s is damaged: move that directory away and start again, and it is built from the log in %s; should that fail, use \"ringbin backup restore\"",
+			"the metadata in %s is damaged: move that directory away and restart the node to rebuild it from the log in %s. If that fails, use \"ringbin backup restore\"",
 			dir, d.Path(Raft))
 	}
 	return fault
@@ -69,14 +69,14 @@ func ExplainAccessError(path string, err error) error {
 	var text string
 	switch {
 	case errors.Is(at.Err, syscall.EROFS):
-		text = fmt.Sprintf("data directory %s is on a read-only file system: mount it writable, or name another one with --data-dir", path)
+		text = fmt.Sprintf("data directory %s is on a read-only file system: mount it writable, or choose another one with --data-dir", path)
 	case !errors.Is(at.Err, iofs.ErrPermission):
 		return err
 	case missing:
-		text = fmt.Sprintf("data directory %s can't be made by this user: make it as root with \"install -d -m 700 -o %d %s\"", path, os.Getuid(), path)
+		text = fmt.Sprintf("data directory %s cannot be created by this user: create it as root with \"install -d -m 700 -o %d %s\"", path, os.Getuid(), path)
 	default:
 		text = fmt.Sprintf(
-			"data directory %s belongs to another user: run ringbin as that user, or hand the directory over with \"chown -R %d %s\"", path, os.Getuid(), path)
+			"data directory %s belongs to another user: run ringbin as that user, or change its owner with \"chown -R %d %s\"", path, os.Getuid(), path)
 	}
 	return &storage.Error{Op: "datadir.ExplainAccessError", Kind: storage.KindForbidden, Code: code, Text: text, Err: err}
 }

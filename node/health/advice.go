@@ -33,7 +33,7 @@ func lookUp(code string) (info reasonInfo, position int) {
 	}
 	return reasonInfo{
 		code: code, severity: SeverityWarning,
-		meaning: "This binary does not know this reason, because the node runs a newer version.", do: "Run \"ringbin doctor\" of that version.",
+		meaning: "This binary does not recognize the reason, because the node runs a newer version.", do: "Run \"ringbin doctor\" of that version.",
 	}, slices.IndexFunc(catalog, func(r reasonInfo) bool { return r.severity == SeverityWarning })
 }
 
@@ -235,7 +235,7 @@ var clusterAdvice = []reasonInfo{
 	{
 		code: CodeRequestLog, severity: SeverityWarning,
 		meaning: "A node's API request log could not be written, or an earlier one was corrupt and was moved aside. Requests are still served, but not all of them are logged.",
-		do:      "Search its log for \"log of requests\", and check its disk's space and health. A corrupt log is kept as logs.bad-N in the data directory; delete it after you have inspected it.",
+		do:      "Search its log for \"request log\", and check its disk's space and health. A corrupt log is kept as logs.bad-N in the data directory; delete it after you have inspected it.",
 	},
 	{
 		code: CodeSingleCopy, severity: SeverityWarning,
@@ -280,7 +280,7 @@ var clusterAdvice = []reasonInfo{
 	{
 		code: CodeLinks, severity: SeverityInfo,
 		meaning: "Requests come through a proxy, and the links that the node generates do not point to it.",
-		do:      "Restart the node with --behind-tls, and let the proxy pass on Host and set X-Forwarded-Proto. The reason clears 10 minutes after the last wrong link. See docs/start/single-node.md#reverse-proxy for Caddy, nginx and Traefik.",
+		do:      "Restart the node with --behind-tls, and configure the proxy to forward Host and set X-Forwarded-Proto. The reason clears 10 minutes after the last wrong link. See docs/start/single-node.md#reverse-proxy for Caddy, nginx and Traefik.",
 	},
 	{
 		code: CodeUnlimited, severity: SeverityInfo,

@@ -9,7 +9,7 @@ var driveAdvice = []reasonInfo{
 	},
 	{
 		code: CodeDataDirCopy, severity: SeverityFailure,
-		meaning: "The node's data directory is a copy or was rolled back, and another copy has used the drive since. The drive may hold content of which this one knows nothing, so the node does not read, write or erase it.",
+		meaning: "The node's data directory is a copy or was rolled back, and another copy has used the drive since. The drive may hold content that this copy has no record of, so the node does not read, write or erase it.",
 		do: "Stop the node, and start it with the newer data directory. If that is lost, or was only a trial, run \"ringbin drive add PATH --take-over\" and \"ringbin drive list\". " +
 			"The node then uses the drive and erases nothing on it.",
 	},

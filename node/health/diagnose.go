@@ -125,7 +125,7 @@ func (m DownMember) ReplacementAdvice() string {
 	if m.Replace == "" {
 		return ""
 	}
-	return fmt.Sprintf("%s (%s) has not answered since %s. Should it never come back, start a new node in its place:\n  %s",
+	return fmt.Sprintf("%s (%s) has been unreachable since %s. If it is permanently lost, start a new node in its place:\n  %s",
 		m.Name, m.ID, m.Since.UTC().Format(time.RFC3339), m.Replace)
 }
 

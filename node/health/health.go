@@ -138,7 +138,7 @@ func SecretMismatchReasons(down []DownMember) []Reason {
 	}
 	return []Reason{{
 		Code: CodeOtherSecret, Count: int64(len(named)),
-		Text: AppendMemberNames("members have another cluster secret than this node", named),
+		Text: AppendMemberNames("members have a different cluster secret than this node", named),
 	}}
 }
 

@@ -11,7 +11,7 @@ import (
 // TestMissingLimits checks which limits health reports, and the command that sets them.
 func TestMissingLimits(t *testing.T) {
 	t.Parallel()
-	const command = "limits that a new cluster has are not set: ringbin settings set"
+	const command = "some default limits of new clusters are not set: ringbin settings set"
 	statuses := map[storage.NodeID]peer.Status{"a": {TotalBytes: 200 << 30}, "b": {TotalBytes: 100 << 30}, "c": {}}
 	bounded := func(s *meta.Settings) { s.ConcurrentKey, s.ConcurrentIP = 1, 1 }
 	for name, c := range map[string]struct {

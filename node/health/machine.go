@@ -39,7 +39,7 @@ func CheckDataDir(dir string) []Finding {
 	}
 	st, err := os.Stat(dir)
 	if err != nil || !st.IsDir() {
-		add(findNoDir, SeverityOutage, fmt.Sprintf("%s: %v", dir, err), "There is no such directory.", "Give the node's data directory.")
+		add(findNoDir, SeverityOutage, fmt.Sprintf("%s: %v", dir, err), "There is no such directory.", "Specify the node's data directory.")
 		return all
 	}
 	if cluster, removed := datadir.RemovalStatus(dir); removed {

@@ -78,7 +78,7 @@ func BackupReasons(since, last, now int64) []Reason {
 	days := int64(age / (24 * time.Hour))
 	text := fmt.Sprintf("the last backup was finished %d days ago", days)
 	if last == 0 {
-		text = fmt.Sprintf("no backup is known, in %d days", days)
+		text = fmt.Sprintf("no backup has been recorded in %d days", days)
 	}
 	return []Reason{{Code: CodeBackup, Count: days, Text: text}}
 }
@@ -122,7 +122,7 @@ func CountMissingLimits(s meta.Settings, statuses map[storage.NodeID]peer.Status
 			fmt.Fprintf(&set, " %s=%d", l.name, l.advised)
 		}
 	}
-	return missing, "limits that a new cluster has are not set: ringbin settings set" + set.String()
+	return missing, "some default limits of new clusters are not set: ringbin settings set" + set.String()
 }
 
 // PrivateNetworks are the loopback and private networks (RFC 1918, RFC 4193). By default, a node
@@ -157,7 +157,7 @@ func UntrustedProxyReasons(f *Forwarder, trusts []netip.Prefix, now time.Time) [
 	}
 	trusted = append(trusted, netip.PrefixFrom(f.Addr, f.Addr.BitLen()).String())
 	return []Reason{{Code: CodeProxy, Count: 1, Text: fmt.Sprintf(
-		"%s sends X-Forwarded-For and is no trusted proxy, so all its clients share one address and one rate limit; if it is your proxy: --trusted-proxies %s",
+		"%s sends X-Forwarded-For but is not a trusted proxy, so all its clients share one address and one rate limit; if it is your proxy: --trusted-proxies %s",
 		f.Addr, strings.Join(trusted, ","))}}
 }
 

@@ -23,5 +23,5 @@ func RebuildReasons(statuses map[storage.NodeID]peer.Status) []Reason {
 		return nil
 	}
 	slices.Sort(named)
-	return []Reason{{Code: CodeRebuildFull, Count: int64(len(named)), Text: AppendMemberNames("corrupt databases leave no room for the missing replicas", named)}}
+	return []Reason{{Code: CodeRebuildFull, Count: int64(len(named)), Text: AppendMemberNames("corrupt databases occupy the space that the missing replicas need", named)}}
 }

@@ -17,7 +17,7 @@ func TestBackupReasons(t *testing.T) {
 	}{
 		"a cluster that records none yet": {0, 0, 100 * day, ""},
 		"a new cluster":                   {10 * day, 0, 17*day - 1, ""},
-		"none for a week":                 {10 * day, 0, 17 * day, "no backup is known, in 7 days"},
+		"none for a week":                 {10 * day, 0, 17 * day, "no backup has been recorded in 7 days"},
 		"a recent one":                    {10 * day, 94 * day, 100 * day, ""},
 		"an old one":                      {10 * day, 91 * day, 100 * day, "the last backup was finished 9 days ago"},
 	} {

@@ -134,7 +134,7 @@ func checkNewDrive(o AddDriveOptions) error {
 		return &storage.Error{Op: "offline.checkNewDrive", Kind: storage.KindInvalid, Text: fmt.Sprintf(format, args...)}
 	}
 	if o.MinFree < 0 {
-		return refuse("min-free: a positive size, or 0 for the default")
+		return refuse("min-free: expected a positive size, or 0 for the default")
 	}
 	if fault := datadir.InvalidDrivePathsReason(o.DataDir, []string{o.Path}); fault != "" {
 		return refuse("%s", fault)
@@ -146,7 +146,7 @@ func checkNewDrive(o AddDriveOptions) error {
 		return refuse("cannot use %s as a drive: %v", o.Path, err)
 	}
 	if use, err := vfs.Default.GetDiskUsage(o.Path); err == nil && use.TotalBytes > 0 && uint64(o.MinFree) >= use.TotalBytes {
-		return refuse("min-free: %d bytes leave no room on %s, whose volume has %d", o.MinFree, o.Path, use.TotalBytes)
+		return refuse("min-free: %d bytes leave no usable space on %s, whose volume has %d", o.MinFree, o.Path, use.TotalBytes)
 	}
 	if slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return e.Name() == drive.MarkerFile }) {
 		return nil

@@ -191,7 +191,7 @@ func (f *fsck) checkListedBlobs(ctx context.Context, store *blob.Store, fsm *met
 	for {
 		infos, err := store.List(after, listedAtOnce)
 		if err != nil {
-			f.addProblem("blob store: it can't be listed to its end: %v", err)
+			f.addProblem("blob store: it cannot be listed completely: %v", err)
 			f.cutShort = true
 			return nil
 		}
@@ -237,7 +237,7 @@ func (f *fsck) verifyBlob(ctx context.Context, store *blob.Store, info storage.B
 		_ = r.Close() // it was only read, so an error does no harm
 		got, hashErr := h.CID()
 		if err = errors.Join(err, hashErr); err == nil && got != info.CID {
-			err = errors.New("its bytes have another CID")
+			err = errors.New("its content does not match its CID")
 		}
 	}
 	if ctx.Err() != nil {

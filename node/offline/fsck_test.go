@@ -28,7 +28,7 @@ func TestFsckReportsOtherBytes(t *testing.T) {
 	if err := f.verifyBlob(t.Context(), store, info); err != nil {
 		t.Error(err)
 	}
-	if want := []string{"blob " + cid.String() + ": its bytes have another CID"}; !slices.Equal(f.report.Problems, want) {
+	if want := []string{"blob " + cid.String() + ": its content does not match its CID"}; !slices.Equal(f.report.Problems, want) {
 		t.Errorf("got %q, want %q", f.report.Problems, want)
 	}
 	if err := store.Close(); err != nil {

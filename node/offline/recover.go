@@ -135,10 +135,10 @@ func (r *recovery) run(ctx context.Context) error {
 	const op = "offline.Recover"
 	id := r.d.Identity()
 	if id.Cluster == "" {
-		return &storage.Error{Op: op, Kind: storage.KindConflict, Text: "this node never was a member of a cluster: there is nothing to recover"}
+		return &storage.Error{Op: op, Kind: storage.KindConflict, Text: "this node has never been a member of a cluster: there is nothing to recover"}
 	}
 	if !r.d.Exists(datadir.Raft) || !r.d.Exists(datadir.Meta) {
-		return &storage.Error{Op: op, Kind: storage.KindCorrupt, Text: "this node has lost its Raft log or its metadata: it can't be the one that a cluster is rebuilt from"}
+		return &storage.Error{Op: op, Kind: storage.KindCorrupt, Text: "this node has lost its Raft log or its metadata, so the cluster cannot be rebuilt from it"}
 	}
 	r.report.Node, r.report.Cluster = id.Node, id.Cluster
 	if err := r.replayLogOnCopy(); err != nil {
@@ -276,8 +276,8 @@ func (rep RecoverReport) Refusal(o RecoverOptions) error {
 	}
 	return &storage.Error{
 		Op: "offline.Refusal", Kind: storage.KindConflict,
-		Text: "nothing was changed, because other members run: " + strings.Join(named, ", ") + ". A recovery now would create a second cluster. " +
-			"Find out why this node does not reach them: the network, or a cluster secret that is not theirs. To give them up all the same, stop them first",
+		Text: "nothing was changed, because other members are running: " + strings.Join(named, ", ") + ". A recovery now would create a second cluster. " +
+			"Check the network and the cluster secret to find out why this node cannot reach them. To recover without them anyway, stop them first",
 	}
 }
 

@@ -66,9 +66,9 @@ func (c Config) Fault() (field, want string) {
 	case strings.Contains(c.Issuer, "/.well-known/"):
 		return "oidc-issuer", "the URL without /.well-known/openid-configuration"
 	case c.ClientID == "":
-		return "oidc-client-id", "required with oidc-issuer: the id that ringbin has at the provider"
+		return "oidc-client-id", "required with oidc-issuer: ringbin's client id at the provider"
 	case c.ClientSecretFile == "":
-		return "oidc-client-secret-file", "required with oidc-issuer: a file with the secret that ringbin has at the provider"
+		return "oidc-client-secret-file", "required with oidc-issuer: a file with ringbin's client secret"
 	case !slices.Contains([]string{"", FirstRefuse, FirstMatch, FirstCreate}, c.FirstLogin):
 		return "oidc-first-login", "refuse, match or create"
 	}
@@ -94,7 +94,7 @@ func (c Config) readSecret() (string, error) {
 	}
 	secret := strings.TrimSpace(text)
 	if secret == "" || len(secret) > secretMax || strings.ContainsAny(secret, "\r\n\x00") {
-		return "", errors.New(c.ClientSecretFile + " must have one line, with the client secret alone")
+		return "", errors.New(c.ClientSecretFile + " must contain only the client secret, on one line")
 	}
 	return secret, nil
 }

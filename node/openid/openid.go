@@ -77,7 +77,7 @@ func (p *Provider) BeginLogin(ctx context.Context, callback string) (a Attempt, 
 	a = Attempt{State: rand.Text(), Nonce: rand.Text(), Verifier: oauth2.GenerateVerifier(), Callback: callback}
 	err = p.withDiscovery(ctx, "openid.BeginLogin", func(_ context.Context, found *oidc.Provider, _ *watched) error {
 		if u, err := url.Parse(found.Endpoint().AuthURL); err != nil || !isSecureURL(u) {
-			return errors.New("the authorization endpoint is no https URL")
+			return errors.New("the authorization endpoint is not an https URL")
 		}
 		location = p.oauthConfig(found, callback).AuthCodeURL(a.State, oidc.Nonce(a.Nonce), oauth2.S256ChallengeOption(a.Verifier))
 		return nil
@@ -97,7 +97,7 @@ func (p *Provider) FinishLogin(ctx context.Context, a Attempt, query url.Values)
 	const op = "openid.FinishLogin"
 	switch refusal := query.Get("error"); {
 	case !a.Answers(query):
-		return who, loginError(op, CodeStale, errors.New("the state is that of another login"))
+		return who, loginError(op, CodeStale, errors.New("the state parameter belongs to another login"))
 	case query.Has("iss") && query.Get("iss") != p.Issuer:
 		return who, loginError(op, CodeUnusable, fmt.Errorf("the response comes from the issuer %q", query.Get("iss")))
 	case refusal != "":
@@ -153,7 +153,7 @@ func (p *Provider) withDiscovery(ctx context.Context, op string, do func(context
 	defer cancel()
 	release, err := p.steps.Acquire(ctx, op, 1, stepTimeout)
 	if err != nil {
-		return loginError(op, CodeDown, errors.New("too many logins wait for the provider"))
+		return loginError(op, CodeDown, errors.New("too many logins are waiting for the provider"))
 	}
 	defer release()
 	requests := &watched{step: ctx, next: p.transport}

@@ -47,7 +47,7 @@ func (p *Provider) personFromTokens(ctx context.Context, found *oidc.Provider, r
 	lacksMail := signed["email"] == nil || signed.emailVerified() == nil
 	if (lacksRoles || lacksMail) && found.UserInfoEndpoint() != "" {
 		if asked, failed = fetchUserInfo(ctx, found, requests, tokens); failed == nil && asked.stringClaim("sub") != subject {
-			return Person{}, errors.New("the UserInfo endpoint describes another subject than the ID token")
+			return Person{}, errors.New("the UserInfo endpoint returned a different subject than the ID token")
 		}
 	}
 	who := Person{

@@ -21,7 +21,7 @@ type watched struct {
 // RoundTrip implements http.RoundTripper.
 func (w *watched) RoundTrip(r *http.Request) (*http.Response, error) {
 	if !isSecureURL(r.URL) {
-		return nil, errors.New("the endpoint is no https URL")
+		return nil, errors.New("the endpoint is not an https URL")
 	}
 	resp, err := w.next.RoundTrip(r.WithContext(w.step))
 	if err != nil || resp.StatusCode >= http.StatusInternalServerError || resp.StatusCode == http.StatusTooManyRequests {

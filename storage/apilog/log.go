@@ -77,7 +77,7 @@ func Open(dir string, o Options) (*Log, error) {
 	l := &Log{fs: o.FS, dir: dir, logger: o.Logger}
 	err := l.open(o)
 	if rot, rotten := errors.AsType[*pebbledb.CorruptError](err); rotten {
-		l.logger.Error("the log of requests can't be opened: it is moved aside, and an empty one takes its place", "path", rot.Path, "err", rot.Err)
+		l.logger.Error("cannot open the request log: moving it aside and starting an empty one", "path", rot.Path, "err", rot.Err)
 		if err = blob.QuarantineDir(l.fs, l.dir, l.dir+asideMark); err == nil {
 			err = l.open(o)
 		}
@@ -135,7 +135,7 @@ func (l *Log) checkVersion() error {
 		return fmt.Errorf("read the log's version: %w", err)
 	}
 	if !known {
-		return errors.New("this binary does not support the version of the log of requests")
+		return errors.New("this binary does not support the request log's version")
 	}
 	return nil
 }
@@ -152,7 +152,7 @@ type logger struct {
 // check Log.fatalError after each write.
 func (g logger) Fatalf(format string, args ...any) {
 	err := fmt.Errorf("pebble: "+format, args...)
-	g.Logger.Error("the log of requests failed", "err", err)
+	g.Logger.Error("the request log failed", "err", err)
 	g.l.broken.CompareAndSwap(nil, &err)
 }
 

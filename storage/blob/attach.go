@@ -312,7 +312,7 @@ func (s *Store) onDriveStateChange(path string, state storage.DriveState, reason
 	case reason == "":
 		s.logger.Info("drive", "drive", path, "state", string(state))
 	case state.InService():
-		s.logger.Warn("a drive is only read", "drive", path, "state", string(state), "reason", reason)
+		s.logger.Warn("a drive is in read-only use", "drive", path, "state", string(state), "reason", reason)
 	default:
 		s.logger.Error("a drive is out of service", "drive", path, "state", string(state), "reason", reason)
 	}

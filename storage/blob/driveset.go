@@ -346,7 +346,7 @@ func (s *Store) Drives() []storage.DriveStatus {
 	}
 	for _, k := range unplaced {
 		if slot := ds.slotAt(k.Path); slot != nil && s.counts.largeBlobTally(k.ID).blobs > 0 {
-			reason := fmt.Sprintf("its path now has another drive, so commands call it %s", k.ID)
+			reason := fmt.Sprintf("another drive now has its path, so refer to it as %s", k.ID)
 			add(storage.DriveStatus{Path: k.Path, State: storage.DriveMissing, Reason: reason, Since: slot.since, Displaced: true}, k)
 		}
 	}

@@ -163,7 +163,7 @@ func parseHeader(cid storage.CID, b []byte) (m Mark, tiny []byte, err error) {
 		return Mark{}, nil, errors.New("header is malformed")
 	}
 	if int64(binary.BigEndian.Uint64(b[1:])) != cid.Size() {
-		return Mark{}, nil, errors.New("header has another size than its CID")
+		return Mark{}, nil, errors.New("header size does not match its CID")
 	}
 	m.Generation = binary.BigEndian.Uint64(b[9:])
 	m.Time = int64(binary.BigEndian.Uint64(b[17:]))

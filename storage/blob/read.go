@@ -304,7 +304,7 @@ func (r *Reader) readChunkFromDatabase(i, end int64, buf []byte) ([]byte, error)
 	err := r.s.readRow(r.cid, key, func(v []byte) error {
 		b, err := verifyAndStripChecksum(key, v)
 		if err == nil && int64(len(b)) != min(lay.chunk, r.cid.Size()-i*lay.chunk) {
-			err = errors.New("chunk has another size")
+			err = errors.New("chunk has the wrong size")
 		}
 		chunk = append(buf[:0], b...)
 		return err

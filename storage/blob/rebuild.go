@@ -138,7 +138,7 @@ func (s *Store) removeReplacedDatabase() error {
 			return err
 		}
 		if err := s.old.Close(); err != nil {
-			s.logger.Warn("the old database did not close well", "err", err)
+			s.logger.Warn("failed to close the old database", "err", err)
 		}
 		s.old = nil
 		if err := s.removeAll(erased); err != nil {

@@ -247,7 +247,7 @@ func (s *Store) prepareDirAndListDatabases() ([]int, error) {
 		}
 	}
 	if err := s.fs.MkdirAll(s.staging, 0o700); err != nil {
-		return nil, fmt.Errorf("make staging: %w", err)
+		return nil, fmt.Errorf("create staging directory: %w", err)
 	}
 	if len(numbers) == 0 {
 		return []int{1}, s.makeDatabase(1)

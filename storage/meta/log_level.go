@@ -88,7 +88,7 @@ func (t *tx) raiseLevel(_ Header, c RaiseLevel) Level {
 		refuseIf(!slices.Contains(c.Members, id), storage.KindConflict, "members_changed")
 	}
 	if c.Level > t.newest {
-		table.AbortOnError(fmt.Errorf("cluster level %d, and this program knows levels up to %d: install the version that the other members run", c.Level, t.newest))
+		table.AbortOnError(fmt.Errorf("cluster level %d, but this version supports levels up to %d: install the version that the other members run", c.Level, t.newest))
 	}
 	if t.level() < Level2 && c.Level >= Level2 {
 		t.backfillAdminRoles()
@@ -158,7 +158,7 @@ func (f *FSM) checkLevelSupported(r table.Reader) error {
 		}
 		table.AbortOnError(&storage.Error{
 			Op: "meta.checkLevelSupported", Kind: storage.KindConflict, Code: CodeNewerLevel,
-			Text: fmt.Sprintf("this state is at cluster level %d, and this program knows levels up to %d: use %s", level, f.KnownLevel(), versionForLevel(r, level)),
+			Text: fmt.Sprintf("this state is at cluster level %d, but this version supports levels up to %d: use %s", level, f.KnownLevel(), versionForLevel(r, level)),
 		})
 	})
 }

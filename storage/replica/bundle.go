@@ -18,7 +18,7 @@ const (
 	bundleTimeout      = 10 * time.Second       // a bundle without a reply fails after this time
 )
 
-var errWaiting = errors.New("too many blobs wait for this owner")
+var errWaiting = errors.New("too many blobs are queued for this owner")
 
 // putBundled reads and verifies a small body. It then sends the blob to each owner, together with
 // other blobs in a bundle.

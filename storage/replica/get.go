@@ -240,7 +240,7 @@ func (g *get) closeSource(why error) {
 	}
 	if why != nil {
 		g.errs = append(g.errs, fmt.Errorf("%s: %w", g.from, why))
-		g.r.o.Logger.Warn("left a holder in the middle of a read", "node", string(g.from), "blob", g.cid, "offset", g.offset, "err", why)
+		g.r.o.Logger.Warn("switched to another replica during a read", "node", string(g.from), "blob", g.cid, "offset", g.offset, "err", why)
 	}
 	_ = g.reader.Close() // the reader is not used any more
 	g.reader = nil
@@ -281,7 +281,7 @@ func (g *get) Close() error {
 	return nil
 }
 
-var errStalled = errors.New("no byte came in time")
+var errStalled = errors.New("timed out waiting for data")
 
 // stallReader cancels a read if no byte arrives within nextByteTimeout.
 type stallReader struct {

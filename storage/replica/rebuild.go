@@ -88,7 +88,7 @@ func (p *pass) finishRebuild(st Status) error {
 	noRoom := p.noRoom.Load()
 	if p.keptLongEnough && st.Lost == 0 && (st.Missing == 0 || noRoom && st.Missing == p.safeElsewhere.Load()) {
 		if st.Missing > 0 {
-			r.o.Logger.Warn("removing the corrupt database to make room: other nodes have a write quorum of each missing replica", "missing", st.Missing)
+			r.o.Logger.Warn("removing the corrupt database to free space: other nodes have a write quorum of each missing replica", "missing", st.Missing)
 		}
 		if err := store.FinishRebuild(); err != nil {
 			return err

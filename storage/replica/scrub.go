@@ -170,7 +170,7 @@ func (s *scrubber) loadPosition() {
 		err = json.Unmarshal(b, &s.at)
 	}
 	if err != nil {
-		s.r.o.Logger.Warn("the scrub starts at the first copy: its position can't be read", "err", err)
+		s.r.o.Logger.Warn("cannot read the scrub position: starting from the beginning", "err", err)
 		s.at = scrubCursor{}
 	}
 	if s.at.Since.IsZero() || s.at.Since.After(now) {

@@ -94,7 +94,7 @@ func (r *Replicator) queryCopyStatus(ctx context.Context, of map[storage.NodeID]
 			}
 			holdings, err := r.o.Peers.StatBlobs(ctx, id, cids)
 			if err == nil && len(holdings) != len(cids) {
-				err = errors.New("the reply has another number of blobs")
+				err = errors.New("the reply has the wrong number of blobs")
 			}
 			if err != nil {
 				r.o.Logger.Debug("node did not report its replicas", "node", string(id), "blobs", len(cids), "err", err)

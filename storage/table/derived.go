@@ -99,7 +99,7 @@ func (d *Derived) rebuildIfStale(db *pebble.DB, logger *slog.Logger) error {
 		return fmt.Errorf("build index: %w", err)
 	}
 	if rows > 0 {
-		logger.Info("an index of the metadata is built", "index", d.What, "entries", rows)
+		logger.Info("metadata index built", "index", d.What, "entries", rows)
 	}
 	return nil
 }

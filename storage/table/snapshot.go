@@ -344,7 +344,7 @@ func (s sumReader) ReadByte() (byte, error) {
 
 func (s sumReader) readBytes(n uint64, limit int) ([]byte, error) {
 	if n > uint64(limit) {
-		return nil, fmt.Errorf("%d bytes where %d are the most", n, limit)
+		return nil, fmt.Errorf("%d bytes exceed the limit of %d", n, limit)
 	}
 	b := make([]byte, n)
 	if _, err := io.ReadFull(s.r, b); err != nil {
@@ -377,7 +377,7 @@ func readSnapshot(db *pebble.DB, from io.Reader) error {
 		return fmt.Errorf("read snapshot: %w", err)
 	}
 	if string(head) != snapshotHead {
-		return fmt.Errorf("snapshot has another head %q", head)
+		return fmt.Errorf("snapshot has an unexpected header %q", head)
 	}
 	batch := db.NewBatch()
 	defer func() { _ = batch.Close() }()
@@ -436,7 +436,7 @@ func (s sumReader) readTrailer(db *pebble.DB, count uint64) error {
 	}
 	defer func() { _ = closer.Close() }()
 	if !bytes.Equal(at[:8], b[8:]) {
-		return errors.New("snapshot is of another index than its trailer says")
+		return errors.New("snapshot index does not match its trailer")
 	}
 	return nil
 }

@@ -31,7 +31,7 @@ const (
 
 // ErrPath is the error for a path that is malformed or uses unsupported syntax. It also means
 // that the evaluation exceeded a limit or its time.
-var ErrPath = errors.New("not a JSONPath that is evaluated here")
+var ErrPath = errors.New("unsupported JSONPath expression")
 
 // Path is a parsed JSONPath.
 type Path struct{ steps []step }

@@ -17,7 +17,7 @@ type formFields struct {
 // NewFormReader reads the fields of an urlencoded body.
 func NewFormReader(r io.Reader) Reader { return &formFields{scanner: newScanner(r)} }
 
-var errForm = malformedError("form", "a piece without =, or a bad escape")
+var errForm = malformedError("form", "a field without =, or an invalid escape sequence")
 
 // Next returns the next field.
 func (f *formFields) Next() (*Field, error) {

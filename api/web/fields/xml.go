@@ -111,12 +111,12 @@ func (x *xmlFields) Next() (*Field, error) {
 			x.root = token.Name.Local
 		case xml.EndElement:
 			if x.ended || token.Name.Local != x.root {
-				return nil, malformedError("XML", "another end tag than the root's")
+				return nil, malformedError("XML", "a mismatched end tag for the root element")
 			}
 			x.ended = true
 		case xml.CharData:
 			if strings.Trim(string(token), " \t\r\n") != "" {
-				return nil, malformedError("XML", "text beside the fields")
+				return nil, malformedError("XML", "text outside the fields")
 			}
 		}
 	}
@@ -140,7 +140,7 @@ func (x *xmlFields) Read(p []byte) (int, error) {
 			return 0, malformedError("XML", "an element inside a field")
 		case xml.EndElement:
 			if token.Name.Local != x.child {
-				return 0, malformedError("XML", "another end tag than the field's")
+				return 0, malformedError("XML", "a mismatched end tag for a field")
 			}
 			x.child = ""
 		case xml.CharData:

@@ -560,7 +560,7 @@ var ErrDiverged = errors.New("the replicated states of nodes differ")
 var ErrCutOff = errors.New("other members follow a leader that this node can't reach")
 
 // ErrLogFails is the reason why a node gives up on a command when its disk is too full for Raft log entries.
-var ErrLogFails = errors.New("this node's disk takes no log entries")
+var ErrLogFails = errors.New("this node cannot write log entries to its disk")
 
 // checkLevel returns an error if a command needs a feature level that the cluster has not reached, because
 // some member still runs an older version. The error is KindUnavailable (meta.CodeUpgradeUnfinished).
@@ -574,7 +574,7 @@ func (p *Proposer) checkLevel(op string, need meta.Level) error {
 	}
 	return &storage.Error{
 		Op: op, Kind: storage.KindUnavailable, Code: meta.CodeUpgradeUnfinished,
-		Text: "This works once every member of the cluster runs the new version: \"ringbin cluster status\" shows which ones do not",
+		Text: "This feature is unavailable until all members of the cluster are upgraded: \"ringbin cluster status\" shows the remaining ones",
 		Err:  errors.New("cluster level " + fmt.Sprint(need) + " is needed; held back by " + strings.Join(behind, ", ")),
 	}
 }

@@ -24,7 +24,7 @@ const (
 	headSize  = 1 + epochSize
 )
 
-var errNotOpened = errors.New("a sealed secret does not open")
+var errNotOpened = errors.New("cannot decrypt a stored secret")
 
 // Sealer encrypts secrets of one kind with the first of its keys. It decrypts secrets
 // that were encrypted with any of them.
@@ -80,7 +80,7 @@ func (s *Sealer) Seal(secret, record []byte) []byte {
 // the caller can then re-encrypt it. Errors contain no part of the secret.
 func (s *Sealer) Open(sealed, record []byte) (secret []byte, current bool, err error) {
 	if len(sealed) < headSize || sealed[0] != version {
-		return nil, false, UndecryptableError("it is of no known form")
+		return nil, false, UndecryptableError("its format is unknown")
 	}
 	epoch := binary.BigEndian.Uint32(sealed[1:])
 	err = UndecryptableError(fmt.Sprintf("it was encrypted under cluster secret number %d, which this node's secret file lacks", epoch))

@@ -249,7 +249,7 @@ func (s *sender) logLostEvents(t meta.Webhook) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if n := t.Lost - max(t.Told, s.lost); n > 0 {
-		s.Logger.Warn("events were dropped, because too many waited for their target or for too long", "target", t.Name, "events", n)
+		s.Logger.Warn("events were dropped, because their target's queue was full or they were too old", "target", t.Name, "events", n)
 		s.lost = t.Lost
 	}
 }

@@ -104,14 +104,14 @@ func (m *mailer) sendKeyLink(ctx context.Context, to, link string) error {
 	select {
 	case m.queue <- struct{}{}:
 	default:
-		return failed(fmt.Errorf("%d mails are on their way", mailsMax))
+		return failed(fmt.Errorf("%d emails are already being sent", mailsMax))
 	}
 	sent := make(chan error, 1)
 	go func() { // the mail outlives the request; close waits for it
 		defer func() { <-m.queue }()
 		err := m.send(msg)
 		if err != nil {
-			m.logger.Warn("the link to a new key was not mailed", "email", to, "err", err)
+			m.logger.Warn("failed to email the link to a new key", "email", to, "err", err)
 		}
 		sent <- err
 	}()
@@ -219,13 +219,13 @@ func (m *mailer) newMessage(to, link string) (*mail.Msg, error) {
 	if u, err := url.Parse(link); err == nil {
 		host = u.Host
 	}
-	msg.SetBodyString(mail.TypeTextPlain, fmt.Sprintf(`Somebody, hopefully you, has asked %s for an API key for this address.
+	msg.SetBodyString(mail.TypeTextPlain, fmt.Sprintf(`An API key for this email address was requested at %s.
 
-Open this link to get it. It works once, within 24 hours:
+Open this link to get it. The link works once and expires in 24 hours:
 
 %s
 
-If it was not you, there is nothing to do: without the link no key is made.
+If you did not request a key, you can ignore this email.
 `, host, link))
 	return msg, nil
 }

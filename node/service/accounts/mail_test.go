@@ -60,7 +60,7 @@ func TestMail(t *testing.T) {
 			plain := strings.NewReplacer("=\r\n", "", "=3D", "=").Replace(got)
 			for _, want := range []string{
 				"MAIL FROM:<ringbin@p.example>", "RCPT TO:<you@example.com>", "Subject: Your API key", "Content-Type: text/plain",
-				link + "\r\n", "asked p.example for",
+				link + "\r\n", "requested at p.example",
 			} {
 				if !strings.Contains(plain, want) {
 					t.Errorf("%q is not in the mail:\n%s", want, got)
@@ -97,7 +97,7 @@ func TestSlowMailServer(t *testing.T) {
 		m.close(closing)
 		giveUp()
 		server.ReleaseHeldMail()
-		if failed := strings.Contains(log.String(), "not mailed"); failed == patient {
+		if failed := strings.Contains(log.String(), "failed to email"); failed == patient {
 			t.Errorf("closing waits: %t, log: %s", patient, log.String())
 		}
 		if err := m.sendKeyLink(t.Context(), "you@example.com", "https://p.example/"); storage.CodeOf(err) != "mail_failed" {

@@ -86,7 +86,7 @@ func (s *Service) ReadAll(ctx context.Context, cid storage.CID) ([]byte, error) 
 	}
 	if storage.SumCID(b) != cid {
 		_ = content.Close() // the caller gets KindCorrupt instead
-		return nil, storage.E("content.ReadAll", storage.KindCorrupt, errors.New("content is not what its name says"))
+		return nil, storage.E("content.ReadAll", storage.KindCorrupt, errors.New("content does not match its CID"))
 	}
 	return b, content.Close()
 }

@@ -252,7 +252,7 @@ func (c *Counts) commitSwappedCounts(ctx context.Context) bool {
 	}
 	salts, err := c.visitorSalts(ctx, c.flushing)
 	if err != nil {
-		c.logger.Debug("counts not written", "err", err)
+		c.logger.Debug("failed to write counts", "err", err)
 		return false
 	}
 	cmd := c.flushing.toCommand(salts)
@@ -333,7 +333,7 @@ func (c *Counts) proposeNext(ctx context.Context) bool {
 		if !f.unknown {
 			*f = sending{} // certainly not carried out, so the next attempt gets a new id
 		}
-		c.logger.Debug("counts not written", "err", err)
+		c.logger.Debug("failed to write counts", "err", err)
 		return false
 	case err != nil: // it can never be written
 	case res.Err == nil:
@@ -374,7 +374,7 @@ func (c *Counts) Metrics(register func(name, help string, read func() float64)) 
 	counter("pastes_made_total", "Paste69 pastes created through this node.", &c.PastesMade)
 	counter("links_made_total", "Short links created through this node.", &c.LinksMade)
 	counter("notes_made_total", "PasteWizard pastes created through this node.", &c.NotesMade)
-	counter("notes_burned_total", "Pastes of PasteWizard that a reader at this node has burned.", &c.NotesBurned)
+	counter("notes_burned_total", "PasteWizard pastes burned by a read through this node.", &c.NotesBurned)
 	counter("counts_gathered_total", "Views and clicks that this node has counted.", &c.gathered)
 	counter("counts_flushed_total", "Views and clicks that this node has committed to the metadata.", &c.flushed)
 	counter("counts_dropped_total", "Views and clicks that were dropped because they could not be committed and the buffer was full.", &c.dropped)

@@ -32,7 +32,7 @@ func (s *Service) chargeDailyUploadBytes(tenant fairshare.Tenant, need, take int
 	}
 	_, err := takeTokens(s.rates.stored, tenant, allowancePer(24*time.Hour, daily), "ip", need, take)
 	if e, ok := errors.AsType[*storage.Error](err); ok {
-		e.Op, e.Text, e.Details["limit"] = "limits.TakeBytes", "Your address has stored as much as it may in a day without an API key", daily
+		e.Op, e.Text, e.Details["limit"] = "limits.TakeBytes", "Your IP address has reached the daily upload limit for requests without an API key", daily
 	}
 	return err
 }

@@ -67,7 +67,7 @@ func MultipartChecksum(sums meta.UploadSums, given meta.ObjectChecksum, parts []
 		}
 		return meta.ObjectChecksum{}, &storage.Error{
 			Op: op, Kind: storage.KindInvalid, Code: "checksum_missing", Err: err,
-			Text: fmt.Sprintf("The %s checksum of the object can't be compared, because part %d was uploaded without one: choose the algorithm when the upload begins", given.Algorithm, p.Number),
+			Text: fmt.Sprintf("The %s checksum of the object can't be compared, because part %d was uploaded without one: specify the algorithm when you start the upload", given.Algorithm, p.Number),
 		}
 	}
 	sum := meta.ObjectChecksum{Algorithm: sums.Algorithm, Value: compositeChecksum(sums.Algorithm, values)}

@@ -65,7 +65,7 @@ const metaMax = 2 << 10
 func checkBucketName(op, name string) error {
 	if !meta.IsBucketName(name) {
 		return storage.Invalid(op, "invalid_bucket_name", "bucket",
-			"3 to 63 of a-z, 0-9, dots and hyphens; a letter or digit at both ends; no two dots in a row; no IP address")
+			"3 to 63 lowercase letters, digits, dots and hyphens; must begin and end with a letter or digit, and cannot contain two dots in a row or be an IP address")
 	}
 	return nil
 }
@@ -89,7 +89,7 @@ func checkHeaderSize(op string, h meta.ObjectHeader) error {
 		size += len(name) + len(value)
 	}
 	if size > metaMax || h.Bytes() > meta.ObjectHeaderMax {
-		return storage.Invalid(op, "metadata_too_large", "header", "at most 2048 bytes in x-amz-meta- headers, and 8192 in all that are stored")
+		return storage.Invalid(op, "metadata_too_large", "header", "at most 2048 bytes in x-amz-meta- headers, and 8192 in all stored headers")
 	}
 	return nil
 }
@@ -116,7 +116,7 @@ func takenDownAsAccessDenied(op string, err error) error {
 func restrictedKeyError(op string, r meta.ObjectRights) error {
 	return &storage.Error{
 		Op: op, Kind: storage.KindForbidden, Code: "access_denied",
-		Text: "This key is only for " + strings.Join(r.Buckets, ", ") + ". A list needs a prefix within these places",
+		Text: "This key is restricted to " + strings.Join(r.Buckets, ", ") + ". A listing requires a prefix within these locations",
 	}
 }
 
@@ -134,7 +134,7 @@ func (s *Service) requireActions(op string, c accounts.Caller, actions meta.Acti
 		return &storage.Error{Op: op, Kind: storage.KindForbidden, Code: "append_only"}
 	}
 	return &storage.Error{
-		Op: op, Kind: storage.KindForbidden, Code: "access_denied", Text: "This key lacks the scope for that: " + strings.Join(meta.ScopesFor(actions), " or "),
+		Op: op, Kind: storage.KindForbidden, Code: "access_denied", Text: "This key lacks the required scope: " + strings.Join(meta.ScopesFor(actions), " or "),
 	}
 }
 
@@ -284,7 +284,7 @@ func (s *Service) SetRules(ctx context.Context, c accounts.Caller, bucket string
 	days := s.state.Settings().UploadDays()
 	for _, r := range rules {
 		if r.UploadDays > days {
-			return storage.Invalid(op, "upload_days", "UploadDays", fmt.Sprintf("at most %d, because no unfinished upload is kept for longer", days))
+			return storage.Invalid(op, "upload_days", "UploadDays", fmt.Sprintf("at most %d, the maximum lifetime of an incomplete multipart upload", days))
 		}
 	}
 	rules = append([]meta.ExpiryRule{}, rules...) // not nil, which would leave the bucket's rules unchanged

@@ -30,11 +30,11 @@ func CheckTags(op string, tags []meta.Tag, maximum int) error {
 		text := t.Key + t.Value
 		switch {
 		case t.Key == "" || utf8.RuneCountInString(t.Key) > tagKeyMax || utf8.RuneCountInString(t.Value) > tagValueMax:
-			return refuse("The key of a tag has 1 to 128 characters, and its value at most 256")
+			return refuse("A tag's key must be 1 to 128 characters long, and its value at most 256")
 		case !utf8.ValidString(text) || strings.ContainsFunc(text, func(r rune) bool { return r < ' ' || r == 0x7f }):
 			return refuse("Tags must be UTF-8 without control characters")
 		case strings.HasPrefix(t.Key, "aws:"):
-			return refuse("The key of a tag can't begin with aws:")
+			return refuse("A tag's key must not begin with aws:")
 		case seen[t.Key]:
 			return refuse(fmt.Sprintf("The tag %q is there twice", t.Key))
 		}

@@ -470,7 +470,7 @@ func checkParts(op string, minimum int64, named []Part, has []meta.Part) (kept [
 		if named = named[1:]; len(named) > 0 && p.Size < minimum {
 			return nil, nil, &storage.Error{
 				Op: op, Kind: storage.KindInvalid, Code: "part_too_small", Field: "parts", Details: map[string]any{"part": int64(p.Number), "size_bytes": p.Size},
-				Text: fmt.Sprintf("Part %d is below 5 MiB, which only the last part may be", p.Number),
+				Text: fmt.Sprintf("Part %d is too small: every part except the last must be at least 5 MiB", p.Number),
 			}
 		}
 		kept = append(kept, p)

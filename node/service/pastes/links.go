@@ -154,7 +154,7 @@ func (s *Service) UpdateLink(ctx context.Context, c accounts.Caller, id, deleteK
 	}
 	l, err := state.Submit[meta.Link](ctx, s.state, c, meta.UpdateLink{ID: id, Target: destination, Title: title})
 	if storage.CodeOf(err) == "link_reported" {
-		err = &storage.Error{Op: op, Kind: storage.KindConflict, Code: "link_reported", Text: "This link was reported: it can change once the operator has decided"}
+		err = &storage.Error{Op: op, Kind: storage.KindConflict, Code: "link_reported", Text: "This link has been reported and cannot be changed until the operator has reviewed it"}
 	}
 	return l, content.ExplainQuotaError(err)
 }

@@ -155,7 +155,7 @@ func (s *Service) queryNodeLogs(ctx context.Context, nodes []meta.Node, q apilog
 		return s.queryNodeLog(ctx, id, q)
 	}) {
 		if a.Err != nil {
-			s.logger.Debug("a node's log of requests is missing", "node", string(a.ID), "err", a.Err)
+			s.logger.Debug("a node's request log is unavailable", "node", string(a.ID), "err", a.Err)
 			page.Missing = append(page.Missing, nodes[i].Name)
 			continue
 		}

@@ -106,7 +106,7 @@ func (l *requestLog) open() {
 	l.tried = time.Now()
 	log, err := apilog.Open(l.dir, l.opts)
 	if err != nil {
-		l.logger.Error("the log of requests can't be opened", "err", err)
+		l.logger.Error("cannot open the request log", "err", err)
 		return
 	}
 	l.mu.Lock()
@@ -124,7 +124,7 @@ func (l *requestLog) Close() {
 		return
 	}
 	if err := log.Close(); err != nil {
-		l.logger.Warn("the log of requests was not closed well", "err", err)
+		l.logger.Warn("failed to close the request log", "err", err)
 	}
 }
 
@@ -239,7 +239,7 @@ func (l *requestLog) runRetention(ctx context.Context, oldest func() (millis, us
 		}
 		millis, usageDay := oldest()
 		if err := errors.Join(log.DropBefore(ctx, millis), log.DropUsageBefore(ctx, usageDay)); err != nil && ctx.Err() == nil {
-			l.logger.Warn("old entries of the log of requests are still there", "err", err)
+			l.logger.Warn("failed to remove old entries from the request log", "err", err)
 		}
 	})
 }

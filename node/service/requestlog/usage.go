@@ -107,7 +107,7 @@ func (s *Service) queryUsage(ctx context.Context, nodes []meta.Node, q apilog.Us
 		defer cancel()
 		found, err := s.queryNodeLog(ctx, id, apilog.Query{API: accounts.APIJSONBin, Limit: 1, Usage: &q})
 		if err != nil {
-			s.logger.Debug("a node's log of requests on bins is missing", "node", string(id), "err", err)
+			s.logger.Debug("a node's request log for bins is unavailable", "node", string(id), "err", err)
 		}
 		if err != nil || found.Usage == nil { // a node of an older version logs no such requests
 			return apilog.UsageResult{}, err

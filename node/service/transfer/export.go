@@ -47,7 +47,7 @@ const pageBytesMax = 1 << 20
 
 // The reasons why content can't be exported, as reported in Item.Withheld.
 const (
-	withheldBurn      = "only its one reader gets a note that burns"
+	withheldBurn      = "burn-after-read notes cannot be exported"
 	withheldTakenDown = "the operator took it down"
 )
 

@@ -112,7 +112,7 @@ func (s *Service) Import(ctx context.Context, c accounts.Caller, in Incoming) (c
 	case !found:
 		err = s.createItem(ctx, c, in)
 	case !had.Same(in.Item):
-		return false, conflictError("The account has this id with other content, which stays")
+		return false, conflictError("The account already has different content under this id, which was kept")
 	}
 	if err == nil && in.Kind == Collection && in.Schema != "" && had.Schema == "" {
 		err = s.state.RunCommandFor(ctx, c, meta.AttachSchema{Account: in.Account, Collection: in.ID, SchemaDoc: in.Schema})
@@ -129,7 +129,7 @@ func conflictError(text string) error {
 func explainImportError(err error) error {
 	switch storage.CodeOf(err) {
 	case "id_taken":
-		return conflictError("This id is taken on this cluster, or was: ids are never given out again")
+		return conflictError("This id is or was in use on this cluster, and ids are never reused")
 	case "revision_mismatch", "schema_changed":
 		return conflictError("The bin or its collection changed during the import: repeat it")
 	case "collection_not_found":
@@ -137,7 +137,7 @@ func explainImportError(err error) error {
 	case "schema_not_found":
 		return invalidParameterError(opImport, "schema", "a schema doc of the account: import it first")
 	case "owned_limit_reached":
-		return invalidParameterError(opImport, "kind", "the account has as many of this kind as it may have")
+		return invalidParameterError(opImport, "kind", "the account has reached its limit for this kind of item")
 	}
 	return content.ExplainQuotaError(err)
 }

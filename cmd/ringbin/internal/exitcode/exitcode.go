@@ -39,11 +39,11 @@ type Row struct {
 // Table has all codes in ascending order. The help and the manual show it.
 var Table = []Row{
 	{OK, "done", ""},
-	{Failed, "any other error, or problems that doctor, fsck or backup found", "read the message"},
-	{Usage, "the command line, the configuration or an input is wrong", "correct what the message names"},
-	{Denied, "a key, secret or certificate is missing or not accepted (401, 403)", `"ringbin login" stores a key`},
-	{NotFound, "there is no such content, file, account or member (404, 410)", "check the name"},
-	{Refused, "insufficient balance, a full quota or disk, or a conflict (402, 409, 412, 413, 507)", "change what the message names"},
+	{Failed, "general error, or problems found by doctor, fsck or backup", "read the message"},
+	{Usage, "invalid arguments, configuration or input", "correct the value named in the message"},
+	{Denied, "a key, secret or certificate is missing or was rejected (401, 403)", `save a key with "ringbin login"`},
+	{NotFound, "the content, file, account or member was not found (404, 410)", "check the name"},
+	{Refused, "insufficient balance, a full quota or disk, or a conflict (402, 409, 412, 413, 507)", "resolve the cause named in the message"},
 	{Unavailable, "no node completed the request within --timeout (429, 503, no response)", "try again later"},
 	{Corrupt, "the downloaded bytes do not match the CID", "try another node"},
 	{Removed, "this node has been permanently removed from the cluster", "run \"ringbin cluster rejoin\" to turn it into a new node"},

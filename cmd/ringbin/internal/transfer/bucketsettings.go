@@ -110,7 +110,7 @@ func (d destination) forEachSetting(put func(name, text string) error) error {
 		switch text := d.want[name]; {
 		case text == "" || text == d.has[name]:
 		case d.has[name] != "" && !prepared:
-			err = skipItemError("the bucket has another one, which stays")
+			err = skipItemError("the bucket already has a different one, which was kept")
 		case !d.configurable:
 			err = skipItemError("not applied, because it would also affect the objects that the bucket already had")
 		case blocksPublicAccess(d.want) && (name == "acl" || name == "policy" && !blocksPublicAccess(d.has)):

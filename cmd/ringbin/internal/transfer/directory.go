@@ -143,7 +143,7 @@ func openExportDir(dir string) (*directory, error) {
 func (d *directory) loadHeaderAndIndex() error {
 	text, err := d.root.ReadFile(headerFile)
 	if errors.Is(err, fs.ErrNotExist) {
-		return errors.New(`it has no ` + headerFile + `, so it is no export. "ringbin account export" and "fetch" make one in a new or empty directory`)
+		return errors.New(`it has no ` + headerFile + `, so it is not an export. "ringbin account export" and "fetch" require a new or empty directory`)
 	}
 	if err == nil {
 		err = json.Unmarshal(fields.StripBOM(text), &d.header)
@@ -185,7 +185,7 @@ func (d *directory) readIndex(index io.Reader) error {
 		case err != nil:
 			return fmt.Errorf("%s, line %d: %w", indexFile, n, err)
 		case !slices.Contains(kinds, e.Kind):
-			return fmt.Errorf("%s, line %d: this version does not know the kind %q", indexFile, n, e.Kind)
+			return fmt.Errorf("%s, line %d: this version does not support the kind %q", indexFile, n, e.Kind)
 		case len(d.entries) == entriesMax:
 			return errTooMany
 		}
@@ -237,7 +237,7 @@ func reopenExportDir(dir string, h *header) (*directory, error) {
 	other := was.Service != h.Service || was.Account != h.Account || h.Account == "" && was.URL != h.URL
 	if other && len(d.entries) > 0 {
 		d.close()
-		return nil, exitcode.Usagef("%s has another account, of %s at %s: choose a new directory", dir, was.Service, was.URL)
+		return nil, exitcode.Usagef("%s contains an export of another account (%s at %s): choose a new directory", dir, was.Service, was.URL)
 	}
 	if h.Pass = was.Pass; !was.Finished.IsZero() {
 		h.Pass++

@@ -41,7 +41,7 @@ func (im *importer) predictSkip(ctx context.Context, s3 *client.Client, e entry,
 		}
 		return d.forEachSetting(func(string, string) error { return nil })
 	case !e.matchesExistingItem(had[0]):
-		return skipItemError("the account has other content under this id")
+		return skipItemError("the account already has different content under this id")
 	}
 	return checkExpiryNotEarlier(e, had[0])
 }

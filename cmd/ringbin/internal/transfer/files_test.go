@@ -127,7 +127,7 @@ func TestImportCountsNamesAsFree(t *testing.T) {
 	t.Parallel()
 	h := &newHost{quota: `{"setting":"free_quota_bytes","free_only":true,"bytes":1024,"items":1}`}
 	_, err := h.imports(t, map[string]string{"a": paidFor, "b": paidFor, "c": paidFor})
-	if err == nil || !strings.Contains(err.Error(), "room for 1 items, and the move has 2") || h.months != nil {
+	if err == nil || !strings.Contains(err.Error(), "1 items left, but the migration needs 2") || h.months != nil {
 		t.Errorf("after %d uploads: %v", len(h.months), err)
 	}
 }

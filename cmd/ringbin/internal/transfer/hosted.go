@@ -44,7 +44,7 @@ func Fetch(ctx context.Context, o Options, service string, ids []string) (Report
 	case service == PasteWizard && len(ids) > 0:
 		read = func() error { return r.fetchNotes(ctx, ids) }
 	case service == PasteWizard:
-		return r.finalReport(), exitcode.Usagef("ids: required, because PasteWizard's API has no list. Give a file with one link or hash on each line")
+		return r.finalReport(), exitcode.Usagef("ids: required, because PasteWizard's API cannot list pastes. Specify a file with one link or hash per line")
 	default:
 		return r.finalReport(), exitcode.Usagef("%q is not one of the services jsonbin, paste69 and pastewizard", service)
 	}
@@ -67,7 +67,7 @@ func ParseIDs(text []byte) ([]string, error) {
 		}
 		folder, id := path.Split(pasteView.ReplaceAllString(strings.TrimSuffix(u.Path, "/"), "$1$3"))
 		if strings.HasSuffix(folder, "/s/") {
-			return nil, fmt.Errorf("line %d is a short link: give the link with /p/ that it leads to", n+1)
+			return nil, fmt.Errorf("line %d is a short link: use the /p/ link that it redirects to", n+1)
 		}
 		found[cmp.Or(u.Query().Get("hash"), id)] = true
 	}
@@ -146,7 +146,7 @@ func (r *run) fetchNote(ctx context.Context, c *client.Client, e entry) error {
 		r.addRemark("note %s becomes private: it is password-protected on the old host, and its password can't be fetched", e.ID)
 	}
 	if e.Burn {
-		r.addRemark("note %s has burned on the old host: the directory has its only copy", e.ID)
+		r.addRemark("note %s was burned on the old host, so the directory has its only copy", e.ID)
 	}
 	return r.dir.saveContent(e, strings.NewReader(p.Content), nil)
 }

@@ -69,7 +69,7 @@ func (im *importer) importAll(ctx context.Context, o ImportOptions) (err error) 
 	}
 	defer im.dir.close()
 	if im.dir.header.Finished.IsZero() {
-		return exitcode.Usagef("%s is unfinished: repeat the export or fetch that fills it", im.Dir)
+		return exitcode.Usagef("%s is unfinished: run the export or fetch again to complete it", im.Dir)
 	}
 	c := im.rateLimitedClient(im.Client, nil)
 	if im.limits, err = ReadLimits(ctx, c); err != nil {
@@ -139,7 +139,7 @@ func (im *importer) planTasks(ctx context.Context, c, s3 *client.Client, entries
 		case !e.Expires.IsZero() && !e.Expires.After(im.began):
 			im.reportSkipped([]entry{e}, "it has expired")
 		case im.token == "" && slices.Contains(transfer.Kinds, e.Kind):
-			im.reportSkipped([]entry{e}, "only the operator can keep its id: repeat the import with the operator's token, too")
+			im.reportSkipped([]entry{e}, "keeping its id requires the admin token: repeat the import with the admin token as well")
 		case last >= 0 && itemOf(tasks[last].entries[0]) == itemOf(e):
 			tasks[last].entries = append(tasks[last].entries, e)
 		case e.Kind == kindFile && e.Name == "" && im.isRetainedLongEnough(e): // even if the account's copy has a name
@@ -258,7 +258,7 @@ func (im *importer) checkQuotaAndBalance(ctx context.Context, c *client.Client, 
 		return err
 	}
 	return exitcode.Attach(exitcode.Refused, fmt.Errorf(
-		`the files cost %s, and the balance is %s. An import moves no money: the operator credits it with "ringbin account deposit %s --amount-cents %d --reference TEXT"`,
+		`the files cost %s, and the balance is %s. Balances are not imported, but the operator can credit the account with "ringbin account deposit %s --amount-cents %d --reference TEXT"`,
 		formatDollars(cents), formatDollars(has), im.limits.Account, cents-has))
 }
 
@@ -341,7 +341,7 @@ func (im *importer) importItems(ctx context.Context, c *client.Client, tasks []t
 // checkFileMatches returns nil if `had`, a file of the account, can stand in for the exported file e.
 func checkFileMatches(e, had entry) error {
 	if had.CID != e.CID {
-		return skipItemError("the account has other content under this name, which stays")
+		return skipItemError("the account already has different content under this name, which was kept")
 	}
 	if err := checkExpiryNotEarlier(e, had); err != nil {
 		return skipItemError(`%w. To extend it, upload it with "ringbin put --days"`, err)
@@ -376,7 +376,7 @@ func (im *importer) putItem(ctx context.Context, operator *client.Client, e entr
 		Header: map[string]string{"Content-Type": "application/octet-stream"}, Body: im.dir.requestBody(append(line, '\n'), e, 0, e.CID.Size()),
 	})
 	if httpStatusOf(err) == http.StatusNotFound { // every item would fail this way, so end the import
-		return false, exitcode.Attach(exitcode.NotFound, fmt.Errorf("%s has no operator's API: switch the setting admin_api on for the import", operator.URL()))
+		return false, exitcode.Attach(exitcode.NotFound, fmt.Errorf("%s does not serve the admin API: enable the setting admin_api for the import", operator.URL()))
 	}
 	return response.Created, err
 }

@@ -131,7 +131,7 @@ func putSetting(ctx context.Context, s3 *client.Client, bucket, name, text strin
 	return err
 }
 
-var errOtherObject = itemError{error: errors.New("the bucket has other content under this key, which stays")}
+var errOtherObject = itemError{error: errors.New("the bucket already has different content under this key, which was kept")}
 
 // checkObjectMatches returns nil if `had`, a version in the bucket, has the same content as the entry e.
 func (im *importer) checkObjectMatches(e, had entry) error {
@@ -222,7 +222,7 @@ func (im *importer) uploadObjectContent(ctx context.Context, s3 *client.Client, 
 		var response struct{ ETag, Message string }
 		response, err = callXML[struct{ ETag, Message string }](ctx, s3, client.Request{Method: http.MethodPost, Path: path, Header: once, Body: bodyOpener(text)})
 		if err == nil && response.ETag != sums.etag() { // S3 can report an error with status 200
-			err = skipItemError("%s", cmp.Or(response.Message, "the upload has ended with another ETag"))
+			err = skipItemError("%s", cmp.Or(response.Message, "the upload completed with a different ETag"))
 		}
 	}
 	if err != nil {

@@ -59,7 +59,7 @@ type page69 struct {
 // unknownTotal stands for the length of a list if the server does not report it.
 const unknownTotal = -1
 
-var errNoList = errors.New("the response is not a list of Paste69")
+var errNoList = errors.New("the response is not a Paste69 listing")
 
 // items returns the items of a page and the length of the whole list.
 func (p page69) items() (items []listed69, total int, err error) {
@@ -82,7 +82,7 @@ func listPaste69(ctx context.Context, c *client.Client, route string) ([]listed6
 			return all, err
 		}
 	}
-	return nil, fmt.Errorf("the list %s changed each of %d times that it was read: stop the programs that write to it", route, listingsMax)
+	return nil, fmt.Errorf("the list %s changed during each of %d attempts to read it: stop the programs that write to it", route, listingsMax)
 }
 
 func tryListAllPages(ctx context.Context, c *client.Client, route string) (all []listed69, complete bool, err error) {

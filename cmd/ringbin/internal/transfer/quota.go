@@ -71,15 +71,15 @@ func (l Limits) Check(free, paid Load) error {
 			name = "the account's own quota"
 		}
 		if left := max(0, q.Bytes-q.UsedBytes); more.Bytes > left {
-			full = append(full, fmt.Sprintf("%s has room for %s, and the move has %s", name, humanize.IBytes(uint64(left)), humanize.IBytes(uint64(more.Bytes))))
+			full = append(full, fmt.Sprintf("%s has %s left, but the migration needs %s", name, humanize.IBytes(uint64(left)), humanize.IBytes(uint64(more.Bytes))))
 		} else if left := max(0, q.Items-q.UsedItems); more.Items > left {
-			full = append(full, fmt.Sprintf("%s has room for %d items, and the move has %d", name, left, more.Items))
+			full = append(full, fmt.Sprintf("%s has %d items left, but the migration needs %d", name, left, more.Items))
 		}
 	}
 	if full == nil {
 		return nil
 	}
 	enough := max(used.Bytes+free.Bytes+paid.Bytes, (used.Items+free.Items+paid.Items)*itemBytes)
-	return exitcode.Attach(exitcode.Refused, fmt.Errorf(`%s. The operator gives more with "ringbin account quota %s --set %dGiB"`,
+	return exitcode.Attach(exitcode.Refused, fmt.Errorf(`%s. The operator can raise it with "ringbin account quota %s --set %dGiB"`,
 		strings.Join(full, "; "), l.Account, enough>>30+1))
 }

@@ -43,7 +43,7 @@ func (r *run) withS3Client(ctx context.Context, c *client.Client, scopes []strin
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), revokeWithin+r.pace.gap)
 		defer cancel()
 		if err := c.Call(ctx, http.MethodDelete, "/api/auth/credentials/"+key.ID, nil, nil); err != nil {
-			r.addRemark(`the key that this run made for the buckets still works: end it with "ringbin key revoke %s"`, key.ID)
+			r.addRemark(`the temporary S3 key of this run is still valid: revoke it with "ringbin key revoke %s"`, key.ID)
 		}
 	}()
 	keyless := r.Client.Clone()

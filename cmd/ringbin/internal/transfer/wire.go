@@ -101,7 +101,7 @@ func translateErrorResponse(resp *http.Response) {
 		_ = xml.Unmarshal(text, &other) // else the error has no message
 	}
 	if to, err := resp.Location(); err == nil && resp.StatusCode < http.StatusBadRequest {
-		other.Message = fmt.Sprintf("it redirects to %s://%s, and a move follows no redirect: give that URL", to.Scheme, to.Host)
+		other.Message = fmt.Sprintf("it redirects to %s://%s, and redirects are not followed: use that URL instead", to.Scheme, to.Host)
 		resp.Header.Del("Location")
 	}
 	// S3 and JSONBin answer 403 when a quota is used up. Callers skip one item after a 403 and go on,
@@ -156,7 +156,7 @@ func (d download) Read(p []byte) (int, error) {
 	n, err := d.body.Read(p)
 	d.progress()
 	if err != nil && err != io.EOF {
-		err = itemError{error: fmt.Errorf("the download broke off: %w", err), again: true}
+		err = itemError{error: fmt.Errorf("the download was interrupted: %w", err), again: true}
 	}
 	return n, err
 }
