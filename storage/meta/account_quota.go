@@ -15,6 +15,8 @@ import (
 //   - free_quota_bytes: what an account does not pay for, unless it has a quota of
 //     its own
 //
+// A bucket can also have a quota, which limits only its bytes; see [Bucket.UsedBytes].
+//
 // Once the cluster's feature level is Level2, each quota limits three things. The
 // first is the bytes of stored content. The second is the number of references. Each
 // reference takes room in the metadata of every node, even if its content is so small
@@ -342,6 +344,7 @@ type Claim struct {
 	Replaces        *storage.CID // content that loses its reference in the same step; nil: none
 	Freed           int64        // bytes of other content that the new content replaces
 	Pending         int64        // bytes of other uploads of the account that are under way
+	Bucket          string       // the bucket that it is written to, if any
 	AnonymousWriter bool         // a request without a key writes it to a public bin of the account
 }
 
@@ -353,6 +356,9 @@ func (f *FSM) CheckQuota(c Claim) error {
 	a, ok, err := f.quotaAccount(c.Account)
 	if err != nil || !ok {
 		return err // Apply refuses an unknown account
+	}
+	if err := f.checkBucketQuota(c); err != nil {
+		return err
 	}
 	if c.Replaces != nil {
 		a.UsedBytes -= storedBytes(*c.Replaces)
@@ -369,6 +375,24 @@ func (f *FSM) CheckQuota(c Claim) error {
 		size = 0
 	}
 	if refusal := s.settings.quotaExceededError(s.level, a.lastingUsage(s.level), size, 1, c.Free); refusal != nil {
+		return refusal
+	}
+	return nil
+}
+
+func (f *FSM) checkBucketQuota(c Claim) error {
+	if c.Bucket == "" {
+		return nil
+	}
+	b, _, err := f.Bucket(c.Bucket)
+	if err != nil {
+		return err
+	}
+	freed := c.Freed
+	if c.Replaces != nil {
+		freed += c.Replaces.Size()
+	}
+	if refusal := b.quotaExceededError(c.Size, freed); refusal != nil {
 		return refusal
 	}
 	return nil

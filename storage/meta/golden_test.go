@@ -131,6 +131,7 @@ func goldenCommands() []Command {
 		GrantScopes{Account: "acc_1", ID: "minio-nas", Scopes: []string{S3Lock}},
 		RecordScopeRefusal{ID: "minio-nas", Scopes: []string{S3Lock}},
 		testInit("1", 7),
+		SetBucketQuota{Name: "photos", Bytes: 1 << 40},
 		RaiseLevel{Level: 300, Members: []storage.NodeID{"n1", "n2"}},
 		CreatePaste{
 			ID: "abc12345", Account: "acc_1", CID: cid, Filename: "Änn.txt", Extension: "txt", MediaType: "text/plain", UTF8: true,
@@ -322,6 +323,7 @@ var laterInValues = map[string]bool{
 	"InitCluster.Settings": true, // in the files of SetSettings
 	"Key.CreatedWith":      true, "Redeemed.Key.CreatedWith": true, "Session.LastUsed": true,
 	"Bucket.Grants": true, "Bucket.Block": true, "Bucket.AnyHost": true, "Bucket.Events": true, "Bucket.References": true,
+	"Bucket.QuotaBytes": true, "Bucket.QuotaByOperator": true, "Bucket.PartBytes": true, "Upload.PartBytes": true, // in TestGoldenBucketQuota
 	"Upload.By": true, "Upload.Sums": true, "Upload.Traits": true, "Upload.LockedUntil": true, "Upload.Holds": true,
 	"Upload.References": true, "Link.References": true, "Account.Strangers": true, "Redeemed.Account.Strangers": true,
 	"Account.Paid.Answers": true, "Account.Paid.Uploads": true, "Account.Free.Answers": true, "Account.Free.Uploads": true,

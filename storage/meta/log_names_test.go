@@ -34,7 +34,7 @@ func TestStoredCommandNames(t *testing.T) {
 		151: "ObserveCluster", 175: "AdmitIdentity", 176: "BarIdentity",
 		32: "FenceEpoch", 148: "ResumeEvents",
 		27:  "CondemnEarly",
-		127: "GrantScopes", 128: "RecordScopeRefusal",
+		127: "GrantScopes", 128: "RecordScopeRefusal", 129: "SetBucketQuota",
 	}
 	for typ, s := range specs {
 		var got storedOp

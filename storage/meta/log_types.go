@@ -105,6 +105,7 @@ var specs = indexSpecsByType(
 	defineCommand(126, "UpdateLink", (*tx).updateLink).withMinLevel(Level3),
 	defineCommand(127, "GrantScopes", (*tx).grantScopes).withMinLevel(Level5),
 	defineCommand(128, "RecordScopeRefusal", (*tx).recordScopeRefusal).withMinLevel(Level5),
+	defineCommand(129, "SetBucketQuota", (*tx).setBucketQuota).withMinLevel(Level5),
 
 	defineCommand(145, "SetEventTarget", (*tx).setWebhook).withMinLevel(Level3),
 	defineCommand(146, "RemoveEventTarget", (*tx).removeWebhook).withMinLevel(Level3),

@@ -451,9 +451,10 @@ func (t *tx) metadataQuotaCost(o Object) int64 {
 	return quotaCostOfText(len(o.Key)+o.Header.Bytes()+o.Traits.tagBytes()) - 1
 }
 
-// checkObjectQuota refuses an object of `size` stored bytes if it would exceed a quota of the bucket's
+// checkObjectQuota refuses an object of `size` stored bytes if it would exceed the quota of the bucket or of its
 // account. It also sets o.References. `old` is the object that o replaces, or nil.
 func (t *tx) checkObjectQuota(b Bucket, size int64, o, old *Object) {
+	b.requireWithinQuota(o.Size, sizeOf(old))
 	a := t.mustGetOwner(b.Account)
 	o.References = t.metadataQuotaCost(*o)
 	if old != nil {

@@ -11,7 +11,7 @@ import (
 )
 
 // Bucket is an S3 bucket: a namespace for objects. One account owns it.
-type Bucket struct {
+type Bucket struct { //nolint:recvcheck // readers get copies, counters are changed in place
 	Name    string `cbor:"1,keyasint"`
 	Account string `cbor:"2,keyasint"`
 	Created int64  `cbor:"3,keyasint"`
@@ -44,6 +44,12 @@ type Bucket struct {
 	// References is what the bucket's configuration adds to the account's Usage.References, which quotas limit. It is 0
 	// if the configuration has not changed since the cluster reached Level4.
 	References int64 `cbor:"16,keyasint,omitempty"`
+
+	// The fields below are set from Level5 on.
+
+	QuotaBytes      int64 `cbor:"17,keyasint,omitempty"` // limit of [Bucket.UsedBytes]; 0: none
+	QuotaByOperator bool  `cbor:"18,keyasint,omitempty"` // the operator set QuotaBytes, so the owner cannot change it
+	PartBytes       int64 `cbor:"19,keyasint,omitempty"` // sum of [Upload].PartBytes of its unfinished uploads
 }
 
 // Plain marks the type as safe to cache: changing a copy never changes the cached record. See [table.Plain].

@@ -15,7 +15,7 @@ type objectCheck struct {
 type bucketCheck struct {
 	Bucket
 
-	objects, bytes, uploads, versions, oldBytes, sequence int64
+	objects, bytes, uploads, versions, oldBytes, partBytes, sequence int64
 }
 
 // checkBucketObjects checks each bucket's counters of objects and uploads, and that the content of each
@@ -43,7 +43,9 @@ func (c *check) checkBucketObjects() {
 	table.Scan(c.r, []byte{tableUploadsOf}, func(k, _ []byte) bool {
 		id := k[1 : 1+8]
 		if b := c.objects.buckets[int64(binary.BigEndian.Uint64(id))]; b != nil {
+			u, _ := table.Get[Upload](c.r, uploadKey(uploadIDFromListKey(k)))
 			b.uploads++
+			b.partBytes += u.PartBytes
 		} else if !c.isRemovalScheduled(dueBucket, id) {
 			c.reportProblem("the removal of upload %s of a deleted bucket is not scheduled", uploadIDFromListKey(k))
 			return true
@@ -55,6 +57,9 @@ func (c *check) checkBucketObjects() {
 		if b.versions != b.Versions || b.oldBytes != b.OldBytes || b.sequence > b.Sequence {
 			c.reportProblem("bucket %s counts %d old versions with %d bytes up to %d, and has %d with %d up to %d",
 				b.Name, b.Versions, b.OldBytes, b.Sequence, b.versions, b.oldBytes, b.sequence)
+		}
+		if b.partBytes != b.PartBytes {
+			c.reportProblem("bucket %s counts %d bytes in unfinished uploads, and has %d", b.Name, b.PartBytes, b.partBytes)
 		}
 		if b.objects != b.Objects || b.bytes != b.Bytes || b.uploads != b.Uploads {
 			c.reportProblem("bucket %s counts %d objects, %d bytes and %d uploads, and has %d, %d and %d",

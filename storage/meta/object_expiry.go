@@ -1,6 +1,7 @@
 package meta
 
 import (
+	"slices"
 	"strings"
 
 	"ringbin/storage"
@@ -104,6 +105,11 @@ func (b Bucket) lifecycleExpiry(key string, since int64, days func(ExpiryRule) i
 // that expires it. It returns 0 if the object never expires.
 func (b Bucket) Expiry(key string, modified int64) (at int64, rule string) {
 	return b.lifecycleExpiry(key, modified, func(r ExpiryRule) int64 { return r.Days })
+}
+
+// HasExpiry reports whether an enabled lifecycle rule deletes objects or their old versions.
+func (b Bucket) HasExpiry() bool {
+	return slices.ContainsFunc(b.Rules, func(r ExpiryRule) bool { return !r.Disabled && r.Days+r.OldDays > 0 })
 }
 
 func (b Bucket) isObjectExpired(o Object, now int64) bool {
@@ -235,7 +241,7 @@ func (t *tx) expireObjects(_ Header, c ExpireObjects) none {
 	for _, id := range c.Uploads {
 		u, ok := table.Get[Upload](t, uploadKey(id))
 		if ok && u.Number == b.Number && u.Ends > t.now.Settled && b.isUploadExpired(u, t.now.Settled) {
-			b.Uploads--
+			b.uncountUpload(u)
 			t.abortUploadNow(u)
 		}
 	}

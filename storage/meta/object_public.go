@@ -16,6 +16,14 @@ func (b Bucket) WithoutDomain() Bucket {
 	return b
 }
 
+// HasPublicAccess reports whether the bucket's ACL or policy allows anonymous clients anything. Single objects can be
+// public in any bucket without a public access block.
+func (b Bucket) HasPublicAccess() bool {
+	return b.Block != BlockPublic && (b.Public || slices.ContainsFunc(b.Grants, Grant.isPublic))
+}
+
+func (g Grant) isPublic() bool { return g.Account == "" }
+
 // WithoutDomain returns s without a public ACL that needs an S3 domain.
 func (s ObjectProperties) WithoutDomain() ObjectProperties {
 	if s.Access == AccessPublic && !s.AnyHost {

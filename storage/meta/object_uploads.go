@@ -43,6 +43,9 @@ type Upload struct {
 	LockedUntil int64 `cbor:"15,keyasint,omitempty"`
 	Holds       int64 `cbor:"16,keyasint,omitempty"`
 
+	// PartBytes is the size of the parts that count toward [Bucket].PartBytes while the upload is unfinished.
+	PartBytes int64 `cbor:"17,keyasint,omitempty"`
+
 	Sums UploadSums `cbor:"30,keyasint,omitzero"`
 }
 
@@ -252,17 +255,19 @@ func (t *tx) unlistAndUncountUpload(u *Upload) {
 }
 
 func (t *tx) putPart(h Header, c PutPart) ObjectWritten {
-	u, _ := t.requireUnfinishedUpload(h, c.Upload, ActionAdd)
+	u, b := t.requireUnfinishedUpload(h, c.Upload, ActionAdd)
 	refuseInvalidIf(c.Number < 1 || c.Number > PartsMax, "number", "1 to 10000")
 	checkObject(c.ETag, ObjectHeader{}, c.Checksum)
 	content, known := t.requireContentAllowed(c.CID, c.Receipts)
 	var was *heldContent
+	var freed int64
 	if old, ok := table.Get[Part](t, partKey(u.ID, c.Number)); ok {
 		old.Number = c.Number
-		was = new(u.partContentRef(old))
+		was, freed = new(u.partContentRef(old)), old.CID.Size()
 	}
-	a := t.mustGetOwner(u.Account)
-	t.checkContentQuota(a, c.CID, was)
+	b.requireWithinQuota(c.CID.Size(), freed)
+	t.checkContentQuota(t.mustGetOwner(u.Account), c.CID, was)
+	t.countPartBytes(b, &u, c.CID.Size()-freed)
 	p := Part{Number: c.Number, CID: c.CID, ETag: c.ETag, Modified: t.now.Date, Checksum: c.Checksum}
 	u.Revision++
 	written := ObjectWritten{Size: p.CID.Size(), ETag: p.ETag, Modified: p.Modified, Checksum: p.Checksum}
@@ -273,25 +278,28 @@ func (t *tx) putPart(h Header, c PutPart) ObjectWritten {
 }
 
 func (t *tx) dropParts(h Header, c DropParts) none {
-	u, _ := t.requireUnfinishedUpload(h, c.Upload, ActionAdd)
+	u, b := t.requireUnfinishedUpload(h, c.Upload, ActionAdd)
 	refuseInvalidIf(len(c.Numbers) > DropPartsMax, "numbers", "at most 1000")
+	var freed int64
 	for _, n := range c.Numbers {
-		t.dropPart(u, n)
+		freed += t.dropPart(u, n)
 	}
+	t.countPartBytes(b, &u, -freed)
 	u.Revision++
 	t.putUpload(u)
 	return none{}
 }
 
-// dropPart removes a part with its reference. It does nothing if there is no such part.
-func (t *tx) dropPart(u Upload, number int64) {
+// dropPart removes a part with its reference, and returns its size. It does nothing if there is no such part.
+func (t *tx) dropPart(u Upload, number int64) (size int64) {
 	p, ok := table.Get[Part](t, partKey(u.ID, number))
 	if !ok {
-		return
+		return 0
 	}
 	p.Number = number
 	t.dropContentRef(u.partContentRef(p))
 	t.Del(partKey(u.ID, number))
+	return p.CID.Size()
 }
 
 func (t *tx) completeUpload(h Header, c CompleteUpload) ObjectWritten {
@@ -313,13 +321,15 @@ func (t *tx) completeUpload(h Header, c CompleteUpload) ObjectWritten {
 	}
 	o.References = t.metadataQuotaCost(o) // no quota check: the unfinished upload already cost more than this
 	replaced := t.assignVersionSequence(b, old, &o)
+	b.requireWithinQuota(c.Size, u.PartBytes+sizeOf(replaced)) // only parts from before Level5 can be refused here
 	for _, n := range c.Drop {
 		t.dropPart(u, n)
 	}
 	t.cancelRemoval(u.Ends, dueUpload, []byte(u.ID))
 	t.unlistAndUncountUpload(&u)
-	b.Uploads--
+	b.uncountUpload(u)
 	u.Ends, u.Header, u.Traits, u.Size, u.Objects, u.By = 0, ObjectHeader{}, ObjectProperties{}, c.Size, 1, ""
+	u.PartBytes = 0
 	t.putUpload(u)
 	t.applyDefaultLock(b, &o)
 	t.queueObjectEvents(b, o, EventComplete)
@@ -333,7 +343,7 @@ func (t *tx) completeUpload(h Header, c CompleteUpload) ObjectWritten {
 
 func (t *tx) abortUpload(h Header, c AbortUpload) none {
 	u, b := t.requireUnfinishedUpload(h, c.Upload, ActionAbort)
-	b.Uploads--
+	b.uncountUpload(u)
 	t.putBucket(b)
 	t.abortUploadNow(u)
 	return none{}
@@ -423,7 +433,7 @@ func (t *tx) unlistExpiredUpload(u Upload) {
 	}
 	b, ok := buckets.Get(t, u.Bucket)
 	if ok && b.Number == u.Number {
-		b.Uploads--
+		b.uncountUpload(u)
 		t.putBucket(b)
 	}
 	t.unlistAndUncountUpload(&u)

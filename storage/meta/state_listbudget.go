@@ -2,6 +2,7 @@ package meta
 
 import (
 	"bytes"
+	"slices"
 
 	"ringbin/storage/table"
 )
@@ -25,11 +26,36 @@ func listWithin[T any](r table.Reader, of *records[T], prefix []byte, budget Bud
 	return all
 }
 
-// BucketSummaries is like [FSM.Buckets], but omits the rules and grants, which can take many kilobytes per bucket.
+// summary returns b without its rules and grants, which can take many kilobytes. It keeps only placeholders, so that
+// [Bucket.HasExpiry] and [Bucket.HasPublicAccess] return the same as for b.
+func (b Bucket) summary() Bucket {
+	s := b
+	s.Rules, s.Grants, s.Events = nil, nil, nil
+	if b.HasExpiry() {
+		s.Rules = []ExpiryRule{{OldDays: daysAheadMax}}
+	}
+	if slices.ContainsFunc(b.Grants, Grant.isPublic) {
+		s.Grants = []Grant{{AnyHost: slices.ContainsFunc(b.WithoutDomain().Grants, Grant.isPublic)}}
+	}
+	return s
+}
+
+// AllBucketSummaries returns a page of the buckets of all accounts, sorted by name, in the form of [FSM.BucketSummaries].
+func (f *FSM) AllBucketSummaries(cursor string, limit int) (page []Bucket, next string, err error) {
+	err = f.viewSnapshot("AllBucketSummaries", func(r table.Reader) {
+		wellFormed := func(row []byte) bool { return row[len(row)-1] == 0 } // the bucket may have been deleted
+		page, next = readPage(r, []byte{tableBuckets}, cursor, limit, wellFormed, func(k, v []byte) (Bucket, bool) {
+			return table.Decode[Bucket](k, v).summary(), true
+		})
+	})
+	return page, next, err
+}
+
+// BucketSummaries is like [FSM.Buckets], but replaces the rules and grants by placeholders.
 func (f *FSM) BucketSummaries(account string, budget Budget) (all []Bucket, err error) {
 	err = f.viewSnapshot("BucketSummaries", func(r table.Reader) {
 		all = listWithin(r, buckets, accountBucketsPrefix(account), budget, func(b *Bucket) int {
-			b.Rules, b.Grants, b.Events = nil, nil, nil
+			*b = b.summary()
 			return len(b.Name)
 		})
 	})

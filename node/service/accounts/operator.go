@@ -6,6 +6,7 @@ import (
 	"crypto/sha256"
 	"encoding/base64"
 	"encoding/binary"
+	"fmt"
 	"strings"
 	"time"
 
@@ -85,6 +86,24 @@ func (s *Service) Accounts(ctx context.Context, c Caller, email string, limit in
 		}
 		return []meta.Account{a}, "", nil
 	})
+}
+
+// Find returns the account with an id or an email address, for the operator. It also finds the record that remains of
+// a deleted account, by its id.
+func (s *Service) Find(ctx context.Context, c Caller, idOrEmail string) (meta.Account, error) {
+	const op = "accounts.Find"
+	if err := RequireOperator(op, c); err != nil {
+		return meta.Account{}, err
+	}
+	lookUp, what := s.state.Applied.Account, "id"
+	if strings.Contains(idOrEmail, "@") {
+		lookUp, what = s.state.Applied.AccountByEmail, "email address"
+	}
+	missing := &storage.Error{
+		Op: op, Kind: storage.KindNotFound, Code: "not_found",
+		Text: fmt.Sprintf(`There is no account with the %s %.254q. "ringbin account list" shows all accounts`, what, idOrEmail),
+	}
+	return state.LookUpLatest(ctx, s.state, missing, func() (meta.Account, bool, error) { return lookUp(idOrEmail) })
 }
 
 // UpdateAccount changes an account on behalf of the operator. It returns KindNotFound

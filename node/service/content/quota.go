@@ -15,6 +15,7 @@ type Claim struct {
 	Account  string       // empty: the content is anonymous
 	Replaces *storage.CID // old content that the same command releases; nil: none
 	Freed    int64        // bytes of other content that the new content replaces
+	Bucket   string       // the bucket whose quota it also counts toward, if any
 	// Anonymous is set if the client has no API key. The content then counts against the daily upload
 	// limit of the client's IP address.
 	Anonymous bool
@@ -33,7 +34,7 @@ func (c Claim) tenant(ctx context.Context) fairshare.Tenant {
 // total size of the account's other uploads in progress.
 func (c Claim) toMetaClaim(size, pending int64) meta.Claim {
 	return meta.Claim{
-		Account: c.Account, Size: size, Free: true, Replaces: c.Replaces, Freed: c.Freed, Pending: pending, AnonymousWriter: c.Anonymous && c.Account != "",
+		Account: c.Account, Bucket: c.Bucket, Size: size, Free: true, Replaces: c.Replaces, Freed: c.Freed, Pending: pending, AnonymousWriter: c.Anonymous && c.Account != "",
 	}
 }
 

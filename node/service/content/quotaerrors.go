@@ -52,15 +52,17 @@ func explainQuota(e *storage.Error) *storage.Error {
 	if free {
 		quota, items = "quota for free content", "free items"
 	}
+	figures := fmt.Sprintf("%d of %d bytes are in use, and this request needs %d", d["used_bytes"], d["quota_bytes"], d["size_bytes"])
 	switch reason {
+	case "bucket_quota":
+		explained.Text = fmt.Sprintf("The bucket's quota is used up: delete objects, old versions or incomplete uploads, or raise the quota (%s)", figures)
 	case "quota":
-		explained.Text = fmt.Sprintf("The %s is used up: delete something, or ask the operator for more (%d of %d bytes are in use, and this request needs %d)",
-			quota, d["used_bytes"], d["quota_bytes"], d["size_bytes"])
+		explained.Text = fmt.Sprintf("The %s is used up: delete something, or ask the operator for more (%s)", quota, figures)
 	case "quota_references":
 		explained.Text = fmt.Sprintf("There are as many %s as the quota allows: delete some, or ask the operator for more (%d of %d items are in use)",
 			items, d["used_references"], d["quota_references"])
 	case "quota_deleted": // only below cluster level 5
-		explained.Text = fmt.Sprintf("What was deleted lately still takes up the %s: try again in some hours (%d deleted items have %d bytes, and the quota is %d bytes)",
+		explained.Text = fmt.Sprintf("Recently deleted content still fills the %s: try again in a few hours (%d deleted items have %d bytes, and the quota is %d bytes)",
 			quota, d["deleted_contents"], d["deleted_bytes"], d["quota_bytes"])
 	case "quota_answers":
 		explained.Text = fmt.Sprintf("Too many results are stored for retries (7 days for an Idempotency-Key, 10 minutes for a conditional S3 write): "+

@@ -243,7 +243,7 @@ func (s *Service) precheckWrite(ctx context.Context, c accounts.Caller, w Write,
 // quotaClaimFor describes how a write that replaces the object `old` affects the storage quota. The bucket's owner is
 // charged, and is credited with any space that the old object frees.
 func quotaClaimFor(c accounts.Caller, old meta.ObjectState) content.Claim {
-	claim := content.Claim{Account: cmp.Or(old.Bucket.Account, c.Account)}
+	claim := content.Claim{Account: cmp.Or(old.Bucket.Account, c.Account), Bucket: old.Bucket.Name}
 	switch {
 	case !old.Found || old.Object.Taken || old.Bucket.Versioning == meta.VersionsEnabled:
 	case old.Object.Upload != "":

@@ -21,6 +21,9 @@ func (s *Service) Effective(b meta.Bucket) meta.Bucket {
 	return b.WithoutDomain()
 }
 
+// IsPublic reports whether this node allows anonymous clients anything in a bucket, by its ACL or its policy.
+func (s *Service) IsPublic(b meta.Bucket) bool { return s.Effective(b).HasPublicAccess() }
+
 // bucketWithEffectiveGrants returns b with the permissions that apply to an account, which is "" for an anonymous
 // client.
 func (s *Service) bucketWithEffectiveGrants(account string, b meta.Bucket) meta.Bucket {

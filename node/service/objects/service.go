@@ -189,7 +189,7 @@ func (s *Service) Buckets(ctx context.Context, c accounts.Caller) ([]meta.Bucket
 	return s.listBuckets(ctx, c, func(account string, _ meta.Budget) ([]meta.Bucket, error) { return s.state.Applied.Buckets(account) })
 }
 
-// BucketSummaries is like [Service.Buckets], but omits rules and grants, and stays within the request's memory.
+// BucketSummaries is like [Service.Buckets], but has only placeholders for rules and grants, and stays within the request's memory.
 func (s *Service) BucketSummaries(ctx context.Context, c accounts.Caller) ([]meta.Bucket, error) {
 	return s.listBuckets(ctx, c, s.state.Applied.BucketSummaries)
 }
@@ -263,6 +263,25 @@ func (s *Service) DeleteBucket(ctx context.Context, c accounts.Caller, name stri
 		return err
 	}
 	return s.state.RunCommandFor(ctx, c, meta.DeleteBucket{Name: name})
+}
+
+// SetQuota limits the bytes in a bucket, or removes the limit if bytes is 0. The caller is the bucket's owner or the
+// operator. The owner gets KindConflict (operator_quota) if the operator has set the quota.
+func (s *Service) SetQuota(ctx context.Context, c accounts.Caller, bucket string, bytes int64) (meta.Bucket, error) {
+	const op = "objects.SetQuota"
+	if !c.Operator {
+		if err := s.requireActionsOnPrefix(op, c, meta.ActionManage, bucket, ""); err != nil {
+			return meta.Bucket{}, err
+		}
+	}
+	if bytes < 0 {
+		return meta.Bucket{}, storage.Invalid(op, "invalid_parameter", "quota_bytes", "a number of bytes, or 0 for no quota")
+	}
+	b, err := state.Submit[meta.Bucket](ctx, s.state, c, meta.SetBucketQuota{Name: bucket, Bytes: bytes})
+	if storage.CodeOf(err) == meta.CodeOperatorQuota {
+		err = &storage.Error{Op: op, Kind: storage.KindConflict, Code: meta.CodeOperatorQuota, Text: "The operator has set this bucket's quota. Ask the operator to change it"}
+	}
+	return b, err
 }
 
 // SetPublic lets everybody read the objects of a bucket, or only its owner.

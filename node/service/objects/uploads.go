@@ -112,7 +112,7 @@ func (s *Service) checkPart(
 	if err != nil {
 		return content.Claim{}, meta.UploadSums{}, err
 	}
-	claim := content.Claim{Account: u.Upload.Account}
+	claim := content.Claim{Account: u.Upload.Account, Bucket: bucket}
 	if len(u.Parts) == 1 && u.Parts[0].Number == int64(number) && !u.Parts[0].TakenDown {
 		claim.Replaces = &u.Parts[0].CID
 	}

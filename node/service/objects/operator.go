@@ -1,0 +1,68 @@
+package objects
+
+import (
+	"context"
+
+	"ringbin/node/fairshare"
+	"ringbin/node/service/accounts"
+	"ringbin/node/service/lists"
+	"ringbin/node/service/state"
+	"ringbin/storage/meta"
+)
+
+// OwnedBucket is a bucket with the account that owns it.
+type OwnedBucket struct {
+	meta.Bucket
+
+	Owner meta.Account
+}
+
+// AllBuckets returns a page of the cluster's buckets for the operator, in the form of [Service.BucketSummaries]. If
+// account is not empty, the page has all buckets of the account with that id or email address.
+func (s *Service) AllBuckets(ctx context.Context, c accounts.Caller, account string, limit int, cursor string) (state.Page[OwnedBucket], error) {
+	const op = "objects.AllBuckets"
+	if err := accounts.RequireOperator(op, c); err != nil {
+		return state.Page[OwnedBucket]{}, err
+	}
+	read := func(limit int) ([]meta.Bucket, string, error) {
+		return s.state.Applied.AllBucketSummaries(cursor, limit)
+	}
+	if account != "" {
+		a, err := s.accounts.Find(ctx, c, account)
+		if err != nil {
+			return state.Page[OwnedBucket]{}, err
+		}
+		read = func(int) ([]meta.Bucket, string, error) {
+			all, err := fairshare.Load(ctx, op, func(m *fairshare.Meter) ([]meta.Bucket, error) {
+				return s.state.Applied.BucketSummaries(a.ID, lists.Budget(m))
+			})
+			return all, "", err
+		}
+	}
+	return state.ReadPage(ctx, s.state, limit, func(limit int) ([]OwnedBucket, string, error) {
+		found, next, err := read(limit)
+		page := make([]OwnedBucket, len(found))
+		for i := 0; i < len(found) && err == nil; i++ {
+			page[i], err = s.withOwner(found[i])
+		}
+		return page, next, err
+	})
+}
+
+// AnyBucket returns a bucket of any account for the operator.
+func (s *Service) AnyBucket(ctx context.Context, c accounts.Caller, name string) (OwnedBucket, error) {
+	const op = "objects.AnyBucket"
+	if err := accounts.RequireOperator(op, c); err != nil {
+		return OwnedBucket{}, err
+	}
+	b, err := state.LookUpLatest(ctx, s.state, missingError(op, "no_such_bucket"), func() (meta.Bucket, bool, error) { return s.state.Applied.Bucket(name) })
+	if err != nil {
+		return OwnedBucket{}, err
+	}
+	return s.withOwner(b)
+}
+
+func (s *Service) withOwner(b meta.Bucket) (OwnedBucket, error) {
+	owner, _, err := s.state.Applied.Account(b.Account)
+	return OwnedBucket{b, owner}, err
+}
