@@ -21,6 +21,15 @@ func (t *tx) mustGetOwner(id string) Account {
 	return a
 }
 
+// requireLiveAccount returns the account that a command adds something to. It refuses the command if there is no such
+// account, or if it is being deleted.
+func (t *tx) requireLiveAccount(id string) Account {
+	a, ok := t.getAccount(id)
+	refuseMissingIf(!ok)
+	a.requireNotDeleted()
+	return a
+}
+
 func (t *tx) putAccount(a Account) { table.Put(t, key(tableAccounts).str(a.ID), a) }
 
 // anonymous is the account id of content that was uploaded without an account. No [Account] record
@@ -102,6 +111,9 @@ func (t *tx) addAccount(a Account) {
 func (t *tx) updateAccount(_ Header, c UpdateAccount) Account {
 	a, ok := t.getAccount(c.ID)
 	refuseMissingIf(!ok)
+	if c.Disabled != nil || a.IsDeleted() {
+		a.requireNotDeleted()
+	}
 	if c.Email != nil {
 		t.requireEmailFree(*c.Email, c.ID)
 		t.Del(emailKey(a.Email))
@@ -146,8 +158,7 @@ var keys = declareTable(records[Key]{
 
 func (t *tx) createKey(h Header, c CreateKey) Key {
 	refuseInvalidIf(c.Days < 0 || c.Days > daysAheadMax, "days", "0 to 36500")
-	_, ok := t.getAccount(c.Account)
-	refuseMissingIf(!ok)
+	t.requireLiveAccount(c.Account)
 	k := Key{
 		ID: c.ID, Account: c.Account, API: c.API, Name: c.Name, Hash: c.Hash,
 		Created: t.nowInWholeSeconds(), // API responses show whole seconds; Expires is computed from the same time

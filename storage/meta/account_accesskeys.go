@@ -87,8 +87,7 @@ func binKeys(r table.Reader, account string) []Key {
 // id or secret. It also returns the account's updated JSONBin record, which holds the timestamp of
 // the newest id. The caller must store that record, so that the next id differs.
 func (t *tx) assignBinKeyID(k Key, random RandomID) (Key, binAccount) {
-	_, ok := t.getAccount(k.Account)
-	refuseMissingIf(!ok)
+	t.requireLiveAccount(k.Account)
 	has := t.binAccount(k.Account)
 	k.API = APIJSONBin
 	k.ID, k.Created = has.newID(t.now.Date, random)

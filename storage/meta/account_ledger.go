@@ -96,8 +96,7 @@ func (t *tx) deposit(_ Header, c Deposit) DepositResult {
 	if id, used := table.Value(t, depositKey(kindDeposit, c.Reference)); used {
 		return t.handleDuplicateDeposit(c, string(id))
 	}
-	a, ok := t.getAccount(c.Account)
-	refuseMissingIf(!ok)
+	a := t.requireLiveAccount(c.Account)
 	refuseInvalidIf(c.AmountCents > balanceMax-a.BalanceCents, "amount_cents", "a balance is at most 2^53-1 cents")
 	e := Entry{ID: c.EntryID, Debit: ledgerCash, Credit: customerLedgerAccount(a.ID), Kind: kindDeposit, AmountCents: c.AmountCents, Reference: c.Reference}
 	t.postLedgerEntry(&a, e)

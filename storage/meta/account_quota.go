@@ -175,6 +175,7 @@ func (t *tx) requireWithinQuota(a Account, cid storage.CID, free bool, old *refI
 // requireWithinQuotas refuses the command if the given additional bytes and references would exceed a
 // quota of the account.
 func (t *tx) requireWithinQuotas(a Account, size, references int64, free bool) {
+	a.requireNotDeleted() // other accounts and anonymous clients can write to its buckets and bins
 	if refused := t.cache.settings.quotaExceededError(t.level(), a.lastingUsage(t.level()), size, references, free); refused != nil {
 		table.AbortOnError(refused)
 	}

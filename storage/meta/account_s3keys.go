@@ -89,8 +89,7 @@ func (t *tx) createS3Key(h Header, c CreateS3Key) Key {
 		length += len(bucketScope)
 	}
 	refuseInvalidIf(len(c.Buckets) > S3BucketScopesMax || length > s3BucketScopesLength, "buckets", "at most 20, with 4096 bytes")
-	_, ok := t.getAccount(c.Account)
-	refuseMissingIf(!ok)
+	t.requireLiveAccount(c.Account)
 	k := Key{
 		ID: c.ID, Account: c.Account, API: APIS3, Name: c.Name, Hash: c.Hash, Created: t.nowInWholeSeconds(), Scopes: c.Scopes, Sealed: c.Sealed,
 		CreatedWith: t.creatorKeyID(h), Index: t.newKeyIndex(), Buckets: c.Buckets,

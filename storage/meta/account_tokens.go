@@ -73,8 +73,7 @@ func (k Key) checkToken() {
 }
 
 func (t *tx) createToken(h Header, c CreateToken) Key {
-	a, ok := t.getAccount(c.Account)
-	refuseMissingIf(!ok)
+	a := t.requireLiveAccount(c.Account)
 	k := Key{
 		ID: c.ID, Account: c.Account, API: APIPasteWizard, Name: c.Name, Hash: c.Hash, Created: t.nowInWholeSeconds(),
 		Scopes: c.Scopes, RatePerMinute: c.RatePerMinute, CreatedWith: t.creatorKeyID(h),

@@ -46,6 +46,12 @@ const (
 	ActivityLogin     = "operator_login"   // Subject: name of the member on which the operator logged in
 	ActivityDriveOut  = "drive_out"        // Subject: name of the member; Text: the drive's path, " is ", and its state
 	ActivityDriveBack = "drive_back"       // Subject: name of the member; Text: the drive's path
+
+	// In these kinds, Subject is the id of the account, Text its email address or name, and Amount its balance in cents.
+
+	ActivityAccountDeleting = "account_deleting"
+	ActivityAccountRestored = "account_restored"
+	ActivityAccountDeleted  = "account_deleted"
 )
 
 // Limits of the event log.

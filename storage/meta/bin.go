@@ -172,8 +172,7 @@ func (m *Match) requireRevision(b Bin) {
 
 func (t *tx) createBin(h Header, c CreateBin) Bin {
 	requireOwnAccount(h, c.Account)
-	a, ok := t.getAccount(c.Account)
-	refuseMissingIf(!ok)
+	a := t.requireLiveAccount(c.Account)
 	refuseInvalidIf(c.XL && c.Collection != "", "collection", "none for an XL bin")
 	if c.Collection != "" {
 		t.requireCollection(c.Account, c.Collection)
@@ -255,6 +254,11 @@ func (t *tx) updateCreatesVersion(b Bin, c UpdateBin) bool {
 func (t *tx) deleteBin(h Header, c DeleteBin) Bin {
 	b := t.requireBin(h, c.ID)
 	c.IfMatch.requireRevision(b)
+	t.removeBin(b)
+	return b
+}
+
+func (t *tx) removeBin(b Bin) {
 	has := t.binAccount(b.Account)
 	has.Bins--
 	t.dropContentRef(b.baseContent())
@@ -262,7 +266,6 @@ func (t *tx) deleteBin(h Header, c DeleteBin) Bin {
 	t.putBinAccount(b.Account, has)
 	bins.remove(t, b.ID)
 	t.retireBinID(b.ID)
-	return b
 }
 
 func (t *tx) setBinPrivacy(h Header, c SetBinPrivacy) Bin {

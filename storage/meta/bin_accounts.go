@@ -91,8 +91,7 @@ func requireBelowLimit(has, limit int64) {
 func (t *tx) reserveRequests(h Header, c ReserveRequests) RequestBlock {
 	requireOwnAccount(h, c.Account)
 	refuseInvalidIf(c.Requests < 1 || c.Requests > RequestsMax, "requests", "1 to 1000000000")
-	_, ok := t.getAccount(c.Account)
-	refuseMissingIf(!ok)
+	t.requireLiveAccount(c.Account)
 	a := t.binAccount(c.Account)
 	month, end := monthBounds(t.now.Date)
 	quota := t.cache.settings.JSONBin.RequestsPerMonth

@@ -100,8 +100,7 @@ func (t *tx) requireSchemaValidated(collection, doc string, revision uint64) {
 
 func (t *tx) createCollection(h Header, c CreateCollection) Collection {
 	requireOwnAccount(h, c.Account)
-	_, ok := t.getAccount(c.Account)
-	refuseMissingIf(!ok)
+	t.requireLiveAccount(c.Account)
 	has := t.binAccount(c.Account)
 	requireBelowLimit(has.Collections, collectionsMax)
 	id, created := t.assignIDAndTime(h, c.Account, &has, c.Random, c.Imported)

@@ -65,8 +65,7 @@ func (t *tx) requireSchemaDoc(account, id string) SchemaDoc {
 
 func (t *tx) createSchemaDoc(h Header, c CreateSchemaDoc) SchemaDoc {
 	requireOwnAccount(h, c.Account)
-	a, ok := t.getAccount(c.Account)
-	refuseMissingIf(!ok)
+	a := t.requireLiveAccount(c.Account)
 	content, known := t.requireContentAllowed(c.CID, c.Receipts)
 	t.checkContentQuota(a, c.CID, nil)
 	has := t.binAccount(c.Account)

@@ -34,6 +34,7 @@ func (t *tx) commitUpload(h Header, c CommitUpload) UploadResult {
 	refuseInvalidIf(c.Days < 1 || c.Days > daysAheadMax, "days", "1 to 36500")
 	a, ok := t.accountForQuota(c.Account)
 	refuseMissingIf(!ok)
+	a.requireNotDeleted()
 	b, known := t.requireContentAllowed(c.CID, c.Receipts)
 	old, held := t.findUploadRef(c.CID, c.Account)
 	live := held && old.Expires > t.now.Date
@@ -109,8 +110,7 @@ func (t *tx) extend(h Header, c Extend) ExtendResult {
 	refuseMissingIf(b.Blocked)
 	next := old.extendedByDays(c.Days)
 	refuseInvalidIf(c.Days < 1 || c.Days > daysAheadMax || next.Expires > t.now.Date+daysAheadMax*dayMillis, "days", "an expiry is at most 36500 days ahead")
-	a, ok := t.getAccount(c.Account)
-	refuseMissingIf(!ok)
+	a := t.requireLiveAccount(c.Account)
 	cost := t.priceCents(a, c.CID, c.Days)
 	requireAffordable(a, cost)
 	entry := Entry{ID: c.EntryID, Kind: kindExtension, AmountCents: cost, CID: &c.CID, Days: int64(c.Days)}

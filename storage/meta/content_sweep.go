@@ -26,6 +26,7 @@ const (
 	dueEvents     byte = 'e' // the events of a removed event target are removed
 	dueActivity   byte = 'a' // an entry of the cluster's activity log is removed
 	dueFilenames  byte = 'f' // the filenames of an upload that is gone are removed
+	duePurge      byte = 'z' // the next records of a deleted account are removed
 )
 
 // sweepMax is the largest number of records that one Sweep removes.
@@ -136,6 +137,9 @@ func (t *tx) runScheduledRemoval(row []byte, limit int) int {
 		return t.removeUploadParts(row, string(id), limit)
 	case dueBucket:
 		return t.abortBucketUploads(row, id, limit)
+	case duePurge:
+		t.continuePurge(string(id), limit)
+		return limit // ends the sweep, whose other rows may be for records that are gone now
 	case dueEvents:
 		return t.removeRows(row, limit, key(tableEvents).raw(id))
 	case dueCall:
@@ -221,6 +225,9 @@ func (c *check) isRemovalValid(at int64, kind byte, id []byte) bool {
 	case dueUpload:
 		u, ok := table.Get[Upload](c.r, uploadKey(string(id)))
 		return ok && u.Ends == at
+	case duePurge:
+		p, ok := purges.Get(c.r, string(id))
+		return ok && p.Due == at
 	case dueFilenames:
 		return len(id) > 8
 	case dueBucket, dueEvents:

@@ -132,6 +132,8 @@ func goldenCommands() []Command {
 		RecordScopeRefusal{ID: "minio-nas", Scopes: []string{S3Lock}},
 		testInit("1", 7),
 		SetBucketQuota{Name: "photos", Bytes: 1 << 40},
+		DeleteAccount{ID: "acc_1"},
+		RestoreAccount{ID: "acc_1", Partly: true},
 		RaiseLevel{Level: 300, Members: []storage.NodeID{"n1", "n2"}},
 		CreatePaste{
 			ID: "abc12345", Account: "acc_1", CID: cid, Filename: "Änn.txt", Extension: "txt", MediaType: "text/plain", UTF8: true,
@@ -324,6 +326,7 @@ var laterInValues = map[string]bool{
 	"Key.CreatedWith":      true, "Redeemed.Key.CreatedWith": true, "Session.LastUsed": true,
 	"Bucket.Grants": true, "Bucket.Block": true, "Bucket.AnyHost": true, "Bucket.Events": true, "Bucket.References": true,
 	"Bucket.QuotaBytes": true, "Bucket.QuotaByOperator": true, "Bucket.PartBytes": true, "Upload.PartBytes": true, // in TestGoldenBucketQuota
+	"Account.Deletion": true, "Redeemed.Account.Deletion": true, // in TestGoldenAccountDeletion
 	"Upload.By": true, "Upload.Sums": true, "Upload.Traits": true, "Upload.LockedUntil": true, "Upload.Holds": true,
 	"Upload.References": true, "Link.References": true, "Account.Strangers": true, "Redeemed.Account.Strangers": true,
 	"Account.Paid.Answers": true, "Account.Paid.Uploads": true, "Account.Free.Answers": true, "Account.Free.Uploads": true,

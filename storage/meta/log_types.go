@@ -115,6 +115,9 @@ var specs = indexSpecsByType(
 	defineCommand(150, "RecordActivity", (*tx).recordActivity).withMinLevel(Level3),
 	defineCommand(151, "ObserveCluster", (*tx).observeCluster).withMinLevel(Level3),
 
+	defineCommand(160, "DeleteAccount", (*tx).deleteAccount).withMinLevel(Level5),
+	defineCommand(161, "RestoreAccount", (*tx).restoreAccount).withMinLevel(Level5),
+
 	defineCommand(175, "AdmitIdentity", (*tx).admitIdentity).withMinLevel(Level3),
 	defineCommand(176, "BarIdentity", (*tx).barIdentity).withMinLevel(Level3),
 )

@@ -186,8 +186,7 @@ func (t *tx) createBucket(h Header, c CreateBucket) Bucket {
 	requireOwnAccount(h, c.Account)
 	refuseIf(!t.objectRights(h).Enter(c.Name), storage.KindForbidden, codeDenied)
 	refuseInvalidIf(c.Name == "" || len(c.Name) > bucketNameMax || strings.IndexByte(c.Name, 0) >= 0, "name", "1 to 63 bytes without NUL")
-	_, ok := t.getAccount(c.Account)
-	refuseMissingIf(!ok)
+	t.requireLiveAccount(c.Account)
 	old, taken := buckets.Get(t, c.Name)
 	if taken {
 		refuseIf(old.Account == c.Account, storage.KindConflict, "bucket_owned")

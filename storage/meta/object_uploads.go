@@ -152,10 +152,7 @@ func (u Upload) listKey() []byte {
 func uploadIDFromPartKey(k []byte) string { return string(k[1 : len(k)-8-1]) }
 
 // uploadIDFromListKey returns the id of the upload to which a row of tableUploadsOf belongs.
-func uploadIDFromListKey(k []byte) string {
-	k = k[:len(k)-1]
-	return string(k[bytes.LastIndexByte(k, 0)+1:])
-}
+func uploadIDFromListKey(k []byte) string { return lastKeyString(k) }
 
 // partContentRef describes the reference from an upload part to its content. The reference identifies the part by the
 // upload's id and the part's number.
@@ -310,6 +307,7 @@ func (t *tx) completeUpload(h Header, c CompleteUpload) ObjectWritten {
 		refuseIf(seen == nil || seen.Upload != u.ID || seen.ETag != c.ETag, storage.KindNotFound, "no_such_upload")
 		return b.objectWrittenResult(*seen)
 	}
+	t.requireLiveAccount(u.Account)
 	refuseIf(u.Revision != c.Revision, storage.KindConflict, "upload_changed")
 	refuseInvalidIf(c.Parts < 1 || c.Parts > PartsMax || len(c.Drop) >= PartsMax || c.Size < 0, "parts", "1 to 10000")
 	checkObject(c.ETag, ObjectHeader{}, c.Checksum)

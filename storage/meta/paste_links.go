@@ -98,8 +98,7 @@ func (t *tx) createLink(h Header, c CreateLink) Link {
 	requireOperatorImport(h, c.Account, c.Imported)
 	t.requireIDNeverIssued(c.ID)
 	t.requireFutureExpiry(c.Expires)
-	a, ok := t.getAccount(c.Account)
-	refuseMissingIf(!ok)
+	a := t.requireLiveAccount(c.Account)
 	refuseIf(isDestinationBlocked(t, c.Target), storage.KindForbidden, "content_blocked")
 	requireBelowItemLimit(a.Links)
 	l := Link{

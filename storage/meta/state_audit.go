@@ -147,7 +147,9 @@ func (a *audit) checkAccounts(r table.Reader) {
 	level, _ := table.Get[Level](r, singletonKey(singleLevel))
 	table.Scan(r, []byte{tableAccounts}, func(k, v []byte) bool {
 		acc := table.Decode[Account](k, v)
-		a.report.Accounts++
+		if !acc.IsDeleted() {
+			a.report.Accounts++
+		}
 		a.report.BalanceCents += acc.BalanceCents
 		switch {
 		case acc.BalanceCents != a.sums[acc.ID]:

@@ -46,6 +46,8 @@ type check struct {
 
 	waiting map[string]bool // rows of tableDue, without their times
 	objects objectCheck
+
+	deletedAccounts int64 // rows of tableAccounts that Counts omits
 }
 
 // Check compares each table with its hash, each index with its records, and the ledger with the
@@ -144,6 +146,7 @@ func (c *check) checkDeclaredTables() {
 func (c *check) checkAccounts() {
 	var n int64
 	forEachRecord(c, tableAccounts, func(_ []byte, a Account) {
+		c.checkDeletion(a)
 		if a.Email == "" {
 			return
 		}
@@ -354,7 +357,7 @@ func (c *check) checkCounts() {
 		count int64
 		table byte
 	}{
-		{"accounts", counts.Accounts, tableAccounts},
+		{"accounts", counts.Accounts + c.deletedAccounts, tableAccounts},
 		{"references", counts.References, tableRefs},
 		{"ledger entries", counts.Entries, tableEntries},
 		{"blobs", counts.Blobs, tableBlobs},

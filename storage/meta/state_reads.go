@@ -70,13 +70,13 @@ func (f *FSM) AccountByEmail(email string) (a Account, found bool, err error) {
 	return a, found, err
 }
 
-// Accounts returns one page of accounts, sorted by id. Pass "" as cursor for the first page, and
+// Accounts returns one page of accounts, without deleted ones, sorted by id. Pass "" as cursor for the first page, and
 // the returned next for the following page. After the last page, next is "".
 func (f *FSM) Accounts(cursor string, limit int) (page []Account, next string, err error) {
 	err = f.view("Accounts", func(r table.Reader) {
 		page, next = readPage(r, []byte{tableAccounts}, cursor, limit, rowExistsFunc(r), func(_, v []byte) (a Account, ok bool) {
 			table.AbortOnError(table.Unmarshal(v, &a))
-			return a, true
+			return a, !a.IsDeleted()
 		})
 	})
 	return page, next, err

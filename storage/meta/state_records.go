@@ -42,6 +42,8 @@ type Account struct { //nolint:recvcheck // readers get copies, counters are cha
 	Strangers Usage `cbor:"19,keyasint,omitzero"`
 	// NewKeys counts the keys created since the last cleanup of the account's revoked and expired keys, from Level4 on.
 	NewKeys int64 `cbor:"20,keyasint,omitempty"`
+	// Deletion is zero unless the operator has deleted the account. From Level5 on.
+	Deletion AccountDeletion `cbor:"21,keyasint,omitzero"`
 }
 
 // Key authenticates requests. The state contains the SHA-256 of its secret, and

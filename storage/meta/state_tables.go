@@ -1,6 +1,7 @@
 package meta
 
 import (
+	"bytes"
 	"encoding/binary"
 
 	"ringbin/storage"
@@ -70,6 +71,8 @@ const (
 	tableSessions       byte = 0x54 // SHA-256 of the secret -> Session
 	tableSessionsOf     byte = 0x55 // key id, SHA-256 of the secret
 	tableKeysCreated    byte = 0x56 // key id, id of a key that it created
+
+	tablePurges byte = 0x58 // account -> purge
 
 	tableIdentities   byte = 0x5c // issuer, subject -> Identity
 	tableIdentitiesOf byte = 0x5d // account, issuer, subject
@@ -152,6 +155,12 @@ func (k keyBuilder) day(d int32) keyBuilder { return binary.BigEndian.AppendUint
 func (k keyBuilder) timeDesc(ms int64) keyBuilder { return k.u64(^uint64(ms)) }
 
 func singletonKey(name string) []byte { return key(tableSingles).str(name) }
+
+// lastKeyString returns the string at the end of a key. What precedes it, if anything, must be a string too.
+func lastKeyString(k []byte) string {
+	k = k[:len(k)-1]
+	return string(k[bytes.LastIndexByte(k, 0)+1:])
+}
 
 // cidFromKey decodes b, a slice of a database key, as a CID.
 func cidFromKey(b []byte) storage.CID {
