@@ -2,6 +2,7 @@ package admin
 
 import (
 	"net/http"
+	"strings"
 
 	"github.com/julienschmidt/httprouter"
 
@@ -22,6 +23,10 @@ type accountJSON struct {
 	Role         string `json:"role"`   // in PasteWizard
 	Number       *int64 `json:"number"` // in PasteWizard; null: none is assigned yet
 	Created      string `json:"created"`
+
+	UsedBytes int64            `json:"used_bytes"`
+	Quotas    []rest.QuotaJSON `json:"quotas"`   // those in effect
+	Deletion  *deletionJSON    `json:"deletion"` // null: not deleted
 }
 
 // Roles that an account can have in the PasteWizard API.
@@ -30,15 +35,37 @@ const (
 	roleAdmin = "admin"
 )
 
-func renderAccount(a meta.Account) accountJSON {
+func (d *dialect) renderAccount(a meta.Account) accountJSON {
 	shown := accountJSON{
 		ID: a.ID, Email: a.Email, Name: a.Name, BalanceCents: a.BalanceCents, Disabled: a.Disabled, Role: roleUser, Created: rest.FormatTime(a.Created),
-		Number: web.OrNull(a.Number),
+		Number: web.OrNull(a.Number), UsedBytes: a.UsedBytes, Quotas: rest.RenderQuotas(d.s.Settings().Rooms(a)), Deletion: renderDeletion(a.Deletion),
 	}
 	if a.Admin {
 		shown.Role = roleAdmin
 	}
 	return shown
+}
+
+// forAccount requires the operator's token, and lets the path name an account by its email address: the handler gets
+// the account's id in the parameter "id".
+func (d *dialect) forAccount(h rest.CallerHandler) web.Handler {
+	return d.requireOperator(func(w http.ResponseWriter, r *http.Request, p httprouter.Params, c accounts.Caller) error {
+		name := p.ByName("id")
+		if strings.Contains(name, "@") {
+			a, err := d.s.Accounts.Find(r.Context(), c, name)
+			if err != nil {
+				return err
+			}
+			return h(w, r, append(httprouter.Params{{Key: "id", Value: a.ID}}, p...), c)
+		}
+		err := h(w, r, p, c)
+		if storage.KindOf(err) == storage.KindNotFound { // say so if it is the account that is missing
+			if _, missing := d.s.Accounts.Find(r.Context(), c, name); storage.KindOf(missing) == storage.KindNotFound {
+				return missing
+			}
+		}
+		return err
+	})
 }
 
 func (d *dialect) createAccount(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
@@ -65,13 +92,13 @@ func (d *dialect) createAccount(w http.ResponseWriter, r *http.Request, _ httpro
 		return err
 	}
 	rest.MarkReplayed(w, again)
-	return rest.RespondJSON(w, http.StatusCreated, renderAccount(made))
+	return rest.RespondJSON(w, http.StatusCreated, d.renderAccount(made))
 }
 
 func (d *dialect) listAccounts(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
 	all, next, err := rest.ReadPage(r, func(limit int, at string) (state.Page[meta.Account], error) {
 		return d.s.Accounts.Accounts(r.Context(), c, r.URL.Query().Get("email"), limit, at)
-	}, renderAccount)
+	}, d.renderAccount)
 	if err != nil {
 		return err
 	}
@@ -105,7 +132,7 @@ func (d *dialect) updateAccount(w http.ResponseWriter, r *http.Request, p httpro
 	if err != nil {
 		return err
 	}
-	return rest.RespondJSON(w, http.StatusOK, renderAccount(a))
+	return rest.RespondJSON(w, http.StatusOK, d.renderAccount(a))
 }
 
 func (d *dialect) deposit(w http.ResponseWriter, r *http.Request, p httprouter.Params, c accounts.Caller) error {

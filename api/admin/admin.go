@@ -1,4 +1,4 @@
-// Package admin is the admin API under /api/admin: accounts, takedowns, webhooks, settings, cluster
+// Package admin is the admin API under /api/admin: accounts, buckets, takedowns, webhooks, settings, cluster
 // members and backups. It uses the router and the error format of package hashbin, whose OpenAPI
 // description and dialogues cover these routes too.
 package admin
@@ -33,13 +33,20 @@ func AddRoutes(rt *web.Router, s *node.Service) { (&dialect{s: s, adminPort: tru
 func (d *dialect) addRoutes(rt *web.Router) {
 	rt.Handle(http.MethodPost, "/api/admin/accounts", web.SmallBody, d.requireOperator(d.createAccount))
 	rt.Handle(http.MethodGet, "/api/admin/accounts", web.NoBody, d.requireOperator(d.listAccounts))
-	rt.Handle(http.MethodPatch, "/api/admin/accounts/:id", web.SmallBody, d.requireOperator(d.updateAccount))
-	rt.Handle(http.MethodPost, "/api/admin/accounts/:id/deposit", web.SmallBody, d.requireOperator(d.deposit))
-	rt.Handle(http.MethodPost, "/api/admin/accounts/:id/apikeys", web.SmallBody, d.requireOperator(d.createKeyFor))
-	rt.Handle(http.MethodPost, "/api/admin/accounts/:id/items", d.importBodyLimit(), d.requireOperator(d.importItem))
-	rt.Handle(http.MethodGet, "/api/admin/accounts/:id/credentials", web.NoBody, d.requireOperator(d.listCredentialsOf))
-	rt.Handle(http.MethodDelete, "/api/admin/accounts/:id/credentials/:credential", web.NoBody, d.requireOperator(d.revokeCredentialOf))
-	rt.Handle(http.MethodPost, "/api/admin/accounts/:id/credentials/:credential/scopes", web.SmallBody, d.requireOperator(d.grantScopesOf))
+	rt.Handle(http.MethodPatch, "/api/admin/accounts/:id", web.SmallBody, d.forAccount(d.updateAccount))
+	rt.Handle(http.MethodGet, "/api/admin/accounts/:id", web.NoBody, d.requireOperator(d.getAccount))
+	rt.Handle(http.MethodDelete, "/api/admin/accounts/:id", web.NoBody, d.forAccount(d.deleteAccount))
+	rt.Handle(http.MethodPost, "/api/admin/accounts/:id/restore", web.SmallBody, d.forAccount(d.restoreAccount))
+	rt.Handle(http.MethodPost, "/api/admin/accounts/:id/deposit", web.SmallBody, d.forAccount(d.deposit))
+	rt.Handle(http.MethodPost, "/api/admin/accounts/:id/apikeys", web.SmallBody, d.forAccount(d.createKeyFor))
+	rt.Handle(http.MethodPost, "/api/admin/accounts/:id/items", d.importBodyLimit(), d.forAccount(d.importItem))
+	rt.Handle(http.MethodGet, "/api/admin/accounts/:id/credentials", web.NoBody, d.forAccount(d.listCredentialsOf))
+	rt.Handle(http.MethodDelete, "/api/admin/accounts/:id/credentials/:credential", web.NoBody, d.forAccount(d.revokeCredentialOf))
+	rt.Handle(http.MethodPost, "/api/admin/accounts/:id/credentials/:credential/scopes", web.SmallBody, d.forAccount(d.grantScopesOf))
+	rt.Handle(http.MethodGet, "/api/admin/buckets", web.NoBody, d.requireOperator(d.listBuckets))
+	rt.Handle(http.MethodGet, "/api/admin/buckets/:name", web.NoBody, d.requireOperator(d.getBucket))
+	rt.Handle(http.MethodPatch, "/api/admin/buckets/:name", web.SmallBody, d.requireOperator(d.setBucketQuota))
+	rt.Handle(http.MethodDelete, "/api/admin/buckets/:name", web.NoBody, d.requireOperator(d.deleteBucket))
 	rt.Handle(http.MethodDelete, "/api/admin/content/:cid", web.SmallBody, d.requireOperator(d.blockContent))
 	rt.Handle(http.MethodGet, "/api/admin/takedowns", web.NoBody, d.requireOperator(d.listTakedowns))
 	rt.Handle(http.MethodPost, "/api/admin/takedowns", web.SmallBody, d.requireOperator(d.takeDown))

@@ -14,31 +14,17 @@ import (
 	"ringbin/storage"
 )
 
-// quotaJSON is one quota of an account.
-type quotaJSON struct {
-	Setting   *string `json:"setting"` // null: the account has a quota of its own
-	FreeOnly  bool    `json:"free_only"`
-	Bytes     int64   `json:"bytes"`
-	UsedBytes int64   `json:"used_bytes"`
-	Items     int64   `json:"items"`
-	UsedItems int64   `json:"used_items"`
-}
-
 // getQuota responds with the account's quotas and the price. A client uses them to check whether an import will fit.
 func (d *dialect) getQuota(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
 	rooms, err := d.s.Moving.Rooms(r.Context(), c)
 	if err != nil {
 		return err
 	}
-	quotas := make([]quotaJSON, len(rooms))
-	for i, q := range rooms {
-		quotas[i] = quotaJSON{web.OrNull(q.Setting), q.FreeOnly, q.Bytes, q.UsedBytes, q.Items, q.UsedItems}
-	}
 	return rest.RespondJSON(w, http.StatusOK, struct {
-		Account string      `json:"account_id"`
-		Quotas  []quotaJSON `json:"quotas"`
-		Price   int64       `json:"price_cents_per_gib_month"`
-	}{c.Account, quotas, d.s.Settings().PriceCentsPerGiB})
+		Account string           `json:"account_id"`
+		Quotas  []rest.QuotaJSON `json:"quotas"`
+		Price   int64            `json:"price_cents_per_gib_month"`
+	}{c.Account, rest.RenderQuotas(rooms), d.s.Settings().PriceCentsPerGiB})
 }
 
 func (d *dialect) listItems(w http.ResponseWriter, r *http.Request, p httprouter.Params, c accounts.Caller) error {

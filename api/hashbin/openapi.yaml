@@ -311,16 +311,135 @@ paths:
     get:
       operationId: listBuckets
       tags: [buckets]
-      summary: The buckets of the S3 API, with their sizes (extension)
+      summary: List the account's S3 buckets with their sizes (extension)
       security: [{bearer: []}, {apiKey: []}]
+      parameters:
+        - {name: details, in: query, description: "true: include the quota and state of each bucket", schema: {type: boolean, default: false}}
       responses:
         "200":
-          description: All buckets of the account, by name
+          description: All buckets of the account, sorted by name
           content:
             application/json:
               schema: {$ref: '#/components/schemas/ObjectBuckets'}
+        "400":
+          $ref: '#/components/responses/BadRequest'
         "401":
           $ref: '#/components/responses/Unauthenticated'
+        "429":
+          $ref: '#/components/responses/RateLimited'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+    post:
+      operationId: createBucket
+      tags: [buckets]
+      summary: Create a private S3 bucket (extension)
+      security: [{bearer: []}, {apiKey: []}]
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/NewBucket'}
+      responses:
+        "201":
+          description: The bucket
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/BucketDetails'}
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthenticated'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "413":
+          $ref: '#/components/responses/TooLarge'
+        "429":
+          $ref: '#/components/responses/RateLimited'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+  /api/buckets/{name}:
+    get:
+      operationId: getBucket
+      tags: [buckets]
+      summary: Show a bucket with its quota and state (extension)
+      security: [{bearer: []}, {apiKey: []}]
+      parameters:
+        - $ref: '#/components/parameters/bucket'
+      responses:
+        "200":
+          description: The bucket
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/BucketDetails'}
+        "401":
+          $ref: '#/components/responses/Unauthenticated'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "429":
+          $ref: '#/components/responses/RateLimited'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+    patch:
+      operationId: setBucketQuota
+      tags: [buckets]
+      summary: Set the quota of a bucket, unless the operator has set it (extension)
+      security: [{bearer: []}, {apiKey: []}]
+      parameters:
+        - $ref: '#/components/parameters/bucket'
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/BucketPatch'}
+      responses:
+        "200":
+          description: The bucket
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/BucketDetails'}
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthenticated'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "413":
+          $ref: '#/components/responses/TooLarge'
+        "429":
+          $ref: '#/components/responses/RateLimited'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+    delete:
+      operationId: deleteBucket
+      tags: [buckets]
+      summary: Delete an empty bucket (extension)
+      security: [{bearer: []}, {apiKey: []}]
+      parameters:
+        - $ref: '#/components/parameters/bucket'
+      responses:
+        "200":
+          description: The bucket is deleted
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/DeletedBucket'}
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthenticated'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
         "429":
           $ref: '#/components/responses/RateLimited'
         "500":
@@ -917,12 +1036,95 @@ paths:
       summary: Change an account
       security: [{operator: []}, {operatorHeader: []}]
       parameters:
-        - $ref: '#/components/parameters/id'
+        - $ref: '#/components/parameters/account'
       requestBody:
         required: true
         content:
           application/json:
             schema: {$ref: '#/components/schemas/AccountPatch'}
+      responses:
+        "200":
+          description: The account
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Account'}
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthenticated'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "413":
+          $ref: '#/components/responses/TooLarge'
+        "429":
+          $ref: '#/components/responses/RateLimited'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+    get:
+      operationId: getAccount
+      tags: [operator]
+      summary: Show an account and count what it contains
+      security: [{operator: []}, {operatorHeader: []}]
+      parameters:
+        - $ref: '#/components/parameters/account'
+      responses:
+        "200":
+          description: The account, or the record that remains of a deleted one
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Account'}
+        "401":
+          $ref: '#/components/responses/Unauthenticated'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "429":
+          $ref: '#/components/responses/RateLimited'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+    delete:
+      operationId: deleteAccount
+      tags: [operator]
+      summary: Disable an account, and remove its data after the deletion grace period
+      security: [{operator: []}, {operatorHeader: []}]
+      parameters:
+        - $ref: '#/components/parameters/account'
+      responses:
+        "200":
+          description: The account, with the state of its deletion
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Account'}
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthenticated'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "429":
+          $ref: '#/components/responses/RateLimited'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+  /api/admin/accounts/{id}/restore:
+    post:
+      operationId: restoreAccount
+      tags: [operator]
+      summary: Undo the deletion of an account
+      security: [{operator: []}, {operatorHeader: []}]
+      parameters:
+        - $ref: '#/components/parameters/account'
+      requestBody:
+        required: false
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/AccountRestore'}
       responses:
         "200":
           description: The account
@@ -952,7 +1154,7 @@ paths:
       summary: Credit an account, once per payment reference
       security: [{operator: []}, {operatorHeader: []}]
       parameters:
-        - $ref: '#/components/parameters/id'
+        - $ref: '#/components/parameters/account'
         - $ref: '#/components/parameters/idempotencyKey'
       requestBody:
         required: true
@@ -992,7 +1194,7 @@ paths:
       summary: Make a key for an account
       security: [{operator: []}, {operatorHeader: []}]
       parameters:
-        - $ref: '#/components/parameters/id'
+        - $ref: '#/components/parameters/account'
       requestBody:
         required: true
         content:
@@ -1031,7 +1233,7 @@ paths:
         id belongs to something else on this cluster, or did.
       security: [{operator: []}, {operatorHeader: []}]
       parameters:
-        - $ref: '#/components/parameters/id'
+        - $ref: '#/components/parameters/account'
       requestBody:
         required: true
         content:
@@ -1070,7 +1272,7 @@ paths:
         Keys and tokens of all APIs, each followed by its open logins. Revoked and expired ones are left out.
       security: [{operator: []}, {operatorHeader: []}]
       parameters:
-        - $ref: '#/components/parameters/id'
+        - $ref: '#/components/parameters/account'
         - $ref: '#/components/parameters/limit'
         - $ref: '#/components/parameters/cursor'
       responses:
@@ -1098,7 +1300,7 @@ paths:
       summary: Add the scope lock or publish to an S3 key, which keeps its secret
       security: [{operator: []}, {operatorHeader: []}]
       parameters:
-        - $ref: '#/components/parameters/id'
+        - $ref: '#/components/parameters/account'
         - $ref: '#/components/parameters/credentialOfAccount'
       requestBody:
         required: true
@@ -1134,7 +1336,7 @@ paths:
         Keys and tokens that were created with it go on, unless with_created is true. The answer lists them.
       security: [{operator: []}, {operatorHeader: []}]
       parameters:
-        - $ref: '#/components/parameters/id'
+        - $ref: '#/components/parameters/account'
         - $ref: '#/components/parameters/credentialOfAccount'
         - $ref: '#/components/parameters/withCreated'
       responses:
@@ -1149,6 +1351,119 @@ paths:
           $ref: '#/components/responses/Unauthenticated'
         "404":
           $ref: '#/components/responses/NotFound'
+        "429":
+          $ref: '#/components/responses/RateLimited'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+  /api/admin/buckets:
+    get:
+      operationId: listAllBuckets
+      tags: [operator]
+      summary: List the buckets of all accounts
+      security: [{operator: []}, {operatorHeader: []}]
+      parameters:
+        - $ref: '#/components/parameters/limit'
+        - $ref: '#/components/parameters/cursor'
+        - {name: account, in: query, description: "The id or email address of an account, to list all of its buckets on one page", schema: {type: string}}
+      responses:
+        "200":
+          description: A page of buckets, sorted by name
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/AllBuckets'}
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthenticated'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "429":
+          $ref: '#/components/responses/RateLimited'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+  /api/admin/buckets/{name}:
+    get:
+      operationId: getAnyBucket
+      tags: [operator]
+      summary: Show a bucket with its quota and state
+      security: [{operator: []}, {operatorHeader: []}]
+      parameters:
+        - $ref: '#/components/parameters/bucket'
+      responses:
+        "200":
+          description: The bucket
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/BucketDetails'}
+        "401":
+          $ref: '#/components/responses/Unauthenticated'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "429":
+          $ref: '#/components/responses/RateLimited'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+    patch:
+      operationId: setAnyBucketQuota
+      tags: [operator]
+      summary: Set the quota of a bucket, which its owner then cannot change
+      security: [{operator: []}, {operatorHeader: []}]
+      parameters:
+        - $ref: '#/components/parameters/bucket'
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/BucketPatch'}
+      responses:
+        "200":
+          description: The bucket
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/BucketDetails'}
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthenticated'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "413":
+          $ref: '#/components/responses/TooLarge'
+        "429":
+          $ref: '#/components/responses/RateLimited'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+    delete:
+      operationId: deleteAnyBucket
+      tags: [operator]
+      summary: Delete an empty bucket
+      security: [{operator: []}, {operatorHeader: []}]
+      parameters:
+        - $ref: '#/components/parameters/bucket'
+      responses:
+        "200":
+          description: The bucket is deleted
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/DeletedBucket'}
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthenticated'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
         "429":
           $ref: '#/components/responses/RateLimited'
         "500":
@@ -1931,6 +2246,8 @@ components:
     Content-Range: {required: true, schema: {type: string}}
   parameters:
     id: {name: id, in: path, required: true, schema: {type: string}}
+    account: {name: id, in: path, required: true, description: "The account's id or email address", schema: {type: string}}
+    bucket: {name: name, in: path, required: true, schema: {type: string}}
     credential: {name: id, in: path, required: true, description: An id from the list of credentials, schema: {type: string}}
     credentialOfAccount: {name: credential, in: path, required: true, description: An id from the list of credentials, schema: {type: string}}
     withCreated: {name: with_created, in: query, description: "true: also revoke the keys and tokens that were created with it", schema: {type: boolean, default: false}}
@@ -2336,7 +2653,7 @@ components:
       required: [buckets]
       additionalProperties: false
       properties:
-        buckets: {type: array, items: {$ref: '#/components/schemas/ObjectBucket'}}
+        buckets: {type: array, items: {oneOf: [{$ref: '#/components/schemas/ObjectBucket'}, {$ref: '#/components/schemas/BucketDetails'}]}}
     ObjectBucket:
       type: object
       required: [name, created, versioning, objects, bytes, old_bytes]
@@ -2348,6 +2665,53 @@ components:
         objects: {type: integer, format: int64, minimum: 0}
         bytes: {type: integer, format: int64, minimum: 0, description: Of all current objects}
         old_bytes: {type: integer, format: int64, minimum: 0, description: "Of all other versions, which count for the quota, too"}
+    BucketDetails:
+      type: object
+      required: [name, created, versioning, objects, bytes, old_bytes, account_id, old_versions, incomplete_uploads, used_bytes, quota_bytes, quota_set_by_operator, public, object_lock, expiring]
+      additionalProperties: false
+      properties:
+        name: {type: string}
+        created: {type: string, format: date-time}
+        versioning: {type: string, enum: [never, enabled, suspended]}
+        objects: {type: integer, format: int64, minimum: 0}
+        bytes: {type: integer, format: int64, minimum: 0, description: Size of the current objects}
+        old_bytes: {type: integer, format: int64, minimum: 0, description: Size of the old versions}
+        account_id: {type: string, description: The owner}
+        account_email: {type: string, description: Only when the operator lists or shows buckets}
+        old_versions: {type: integer, format: int64, minimum: 0, description: Including delete markers}
+        incomplete_uploads: {type: integer, format: int64, minimum: 0}
+        used_bytes: {type: integer, format: int64, minimum: 0, description: "What counts toward the quota: objects, old versions and the parts of incomplete uploads"}
+        quota_bytes: {type: integer, format: int64, minimum: 1, nullable: true}
+        quota_set_by_operator: {type: boolean}
+        public: {type: boolean, description: The bucket's ACL or policy allows anonymous access}
+        object_lock: {type: boolean}
+        expiring: {type: boolean, description: A lifecycle rule deletes objects or old versions}
+    AllBuckets:
+      type: object
+      required: [buckets, next_cursor]
+      additionalProperties: false
+      properties:
+        buckets: {type: array, items: {$ref: '#/components/schemas/BucketDetails'}}
+        next_cursor: {type: string, nullable: true}
+    NewBucket:
+      type: object
+      required: [name]
+      additionalProperties: false
+      properties:
+        name: {type: string, minLength: 3, maxLength: 63}
+    BucketPatch:
+      type: object
+      required: [quota_bytes]
+      additionalProperties: false
+      properties:
+        quota_bytes: {type: integer, format: int64, minimum: 0, description: 0 removes the quota}
+    DeletedBucket:
+      type: object
+      required: [name, deleted]
+      additionalProperties: false
+      properties:
+        name: {type: string}
+        deleted: {type: boolean}
     CreatedKey:
       type: object
       required: [id, account_id, kind, name, revoked]
@@ -2507,7 +2871,7 @@ components:
         exists: {type: boolean}
     Account:
       type: object
-      required: [id, email, name, balance_cents, disabled, role, number, created]
+      required: [id, email, name, balance_cents, disabled, role, number, created, used_bytes, quotas, deletion]
       additionalProperties: false
       properties:
         id: {type: string, maxLength: 64, pattern: '^user_'}
@@ -2518,6 +2882,50 @@ components:
         role: {type: string, enum: [user, admin], description: In PasteWizard}
         number: {type: integer, format: int64, minimum: 1, nullable: true, description: "What PasteWizard calls it; null: it has none yet"}
         created: {type: string, pattern: '^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}Z$'}
+        used_bytes: {type: integer, format: int64, minimum: 0}
+        quotas: {type: array, description: The quotas in effect, items: {$ref: '#/components/schemas/Quota'}}
+        deletion:
+          type: object
+          nullable: true
+          required: [state, requested, undo_until, finished, locked]
+          additionalProperties: false
+          properties:
+            state: {type: string, enum: [scheduled, removing, locked, finished], description: "locked: only locked versions remain"}
+            requested: {type: string, format: date-time}
+            undo_until: {type: string, format: date-time, description: Nothing is removed before this time}
+            finished: {type: string, format: date-time, nullable: true}
+            locked: {$ref: '#/components/schemas/Locks'}
+        deletion_grace_seconds: {type: integer, format: int64, minimum: 0, description: Only when one account is shown}
+        contents:
+          type: object
+          description: Only when one account is shown
+          additionalProperties: false
+          properties:
+            buckets: {type: integer, format: int64, minimum: 0}
+            objects: {type: integer, format: int64, minimum: 0}
+            old_versions: {type: integer, format: int64, minimum: 0}
+            files: {type: integer, format: int64, minimum: 0}
+            pastes: {type: integer, format: int64, minimum: 0}
+            links: {type: integer, format: int64, minimum: 0}
+            pastewizard_pastes: {type: integer, format: int64, minimum: 0}
+            bins: {type: integer, format: int64, minimum: 0}
+            collections: {type: integer, format: int64, minimum: 0}
+            schemas: {type: integer, format: int64, minimum: 0}
+            keys: {type: integer, format: int64, minimum: 0}
+            locked: {$ref: '#/components/schemas/Locks'}
+    Locks:
+      type: object
+      required: [versions, legal_holds, retained_until]
+      additionalProperties: false
+      properties:
+        versions: {type: integer, format: int64, minimum: 0, description: Object versions whose lock is in force}
+        legal_holds: {type: integer, format: int64, minimum: 0}
+        retained_until: {type: string, format: date-time, nullable: true, description: The latest retention date}
+    AccountRestore:
+      type: object
+      additionalProperties: false
+      properties:
+        keep_remaining: {type: boolean, description: "Also after the grace period, when a part of the data is gone"}
     Accounts:
       type: object
       required: [accounts, next_cursor]

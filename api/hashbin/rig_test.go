@@ -46,9 +46,9 @@ var dialect = &dialogue.Dialect{
 	Note: code,
 }
 
-// isForeign reports whether a request is for a page, or makes a paste.
+// isForeign reports whether a request is for a page or an object, or makes a paste.
 func isForeign(q dialogue.Request) bool {
-	return slices.Contains([]string{"/login", "/dashboard/buckets", "/api_keys.php", "/report", "/p"}, q.Target)
+	return slices.Contains([]string{"/login", "/dashboard/buckets", "/api_keys.php", "/report", "/p"}, q.Target) || strings.HasPrefix(q.Target, "/photos/")
 }
 
 // code returns the code of an error, and "" for other answers.

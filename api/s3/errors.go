@@ -71,6 +71,7 @@ var errorResponses = map[string]errorResponse{
 
 	// About buckets, objects and uploads.
 	"access_denied":       {403, "AccessDenied", "This is private, or the key does not allow it"},
+	"account_deleted":     {403, "AccessDenied", "The account that owns this bucket is being deleted"},
 	"append_only":         {403, "AccessDenied", "This key can only add objects"},
 	"bucket_exists":       {409, "BucketAlreadyExists", "Another account has a bucket of this name: choose another name"},
 	"bucket_not_empty":    {409, "BucketNotEmpty", "Delete the objects in the bucket first"},

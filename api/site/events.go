@@ -1,6 +1,7 @@
 package site
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 
@@ -63,6 +64,12 @@ func DescribeEvent(e node.Event) EventWords {
 		return EventWords{about("%s was allowed again"), e.Text, ""}
 	case "deposit":
 		return EventWords{FormatMoney(e.Amount) + " deposited for " + e.Account, e.Text, ""}
+	case "account_deleting":
+		return EventWords{"The account " + cmp.Or(e.Text, e.Subject) + " was scheduled for deletion", e.Subject, "warn"}
+	case "account_restored":
+		return EventWords{"The deletion of the account " + cmp.Or(e.Text, e.Subject) + " was undone", e.Subject, ""}
+	case "account_deleted":
+		return EventWords{"The account " + cmp.Or(e.Text, e.Subject) + " was deleted", e.Subject + ", with a balance of " + FormatMoney(e.Amount), ""}
 	case "settings":
 		return EventWords{"Settings were changed", e.Text, ""}
 	case "backup":

@@ -40,6 +40,15 @@ func ExplainQuotaError(err error) error {
 	return err
 }
 
+func explainDeletedAccount(e *storage.Error) *storage.Error {
+	if e.Code != meta.CodeAccountDeleted {
+		return e
+	}
+	explained := *e
+	explained.Text = `The account has been deleted or is scheduled for deletion. The operator can check with "ringbin account show"`
+	return &explained
+}
+
 func explainQuota(e *storage.Error) *storage.Error {
 	if !storage.IsQuotaFull(e) || e.Text != "" {
 		return e

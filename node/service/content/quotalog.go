@@ -21,7 +21,8 @@ const (
 )
 
 // QuotaLog is a [state.Log] that handles the quota refusals of all commands. If an account has too much deleted
-// content, it condemns the oldest early and proposes the command again. It explains any other quota refusal.
+// content, it condemns the oldest early and proposes the command again. It explains any other quota refusal, and the
+// refusal to add to a deleted account.
 type QuotaLog struct {
 	state.Log
 
@@ -49,7 +50,7 @@ func (l *QuotaLog) Propose(ctx context.Context, h meta.Header, c meta.Command) (
 			continue
 		}
 		if !excess {
-			res.Err = explainQuota(res.Err)
+			res.Err = explainDeletedAccount(explainQuota(res.Err))
 			return res, nil
 		}
 		// Only the caller that does the work takes its failure, which may be due to that caller's context.

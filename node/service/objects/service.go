@@ -256,10 +256,17 @@ func (s *Service) CreateBucket(ctx context.Context, c accounts.Caller, b NewBuck
 	})
 }
 
-// DeleteBucket removes a bucket without objects. Its unfinished uploads end with it.
+// requireManagerOrOperator checks that the caller is the operator, or has a key that may manage the bucket.
+func (s *Service) requireManagerOrOperator(op string, c accounts.Caller, bucket string) error {
+	if c.Operator {
+		return nil
+	}
+	return s.requireActionsOnPrefix(op, c, meta.ActionManage, bucket, "")
+}
+
+// DeleteBucket removes a bucket without objects, for its owner or the operator. Its unfinished uploads end with it.
 func (s *Service) DeleteBucket(ctx context.Context, c accounts.Caller, name string) error {
-	const op = "objects.DeleteBucket"
-	if err := s.requireActionsOnPrefix(op, c, meta.ActionManage, name, ""); err != nil {
+	if err := s.requireManagerOrOperator("objects.DeleteBucket", c, name); err != nil {
 		return err
 	}
 	return s.state.RunCommandFor(ctx, c, meta.DeleteBucket{Name: name})
@@ -269,10 +276,8 @@ func (s *Service) DeleteBucket(ctx context.Context, c accounts.Caller, name stri
 // operator. The owner gets KindConflict (operator_quota) if the operator has set the quota.
 func (s *Service) SetQuota(ctx context.Context, c accounts.Caller, bucket string, bytes int64) (meta.Bucket, error) {
 	const op = "objects.SetQuota"
-	if !c.Operator {
-		if err := s.requireActionsOnPrefix(op, c, meta.ActionManage, bucket, ""); err != nil {
-			return meta.Bucket{}, err
-		}
+	if err := s.requireManagerOrOperator(op, c, bucket); err != nil {
+		return meta.Bucket{}, err
 	}
 	if bytes < 0 {
 		return meta.Bucket{}, storage.Invalid(op, "invalid_parameter", "quota_bytes", "a number of bytes, or 0 for no quota")

@@ -1,0 +1,137 @@
+package rest
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+
+	"ringbin/api/web"
+	"ringbin/node"
+	"ringbin/node/service/accounts"
+	"ringbin/storage"
+	"ringbin/storage/meta"
+)
+
+// BucketJSON is a bucket of the S3 API, with its sizes. Through S3, a client would have to list all
+// objects to get these sizes.
+type BucketJSON struct {
+	Name       string `json:"name"`
+	Created    string `json:"created"`
+	Versioning string `json:"versioning"`
+	Objects    int64  `json:"objects"`
+	Bytes      int64  `json:"bytes"`
+	OldBytes   int64  `json:"old_bytes"` // of versions that are not current
+}
+
+// BucketDetailsJSON adds a bucket's quota and state to [BucketJSON].
+type BucketDetailsJSON struct {
+	BucketJSON
+
+	AccountID       string `json:"account_id"`
+	OldVersions     int64  `json:"old_versions"`
+	Uploads         int64  `json:"incomplete_uploads"`
+	UsedBytes       int64  `json:"used_bytes"`
+	QuotaBytes      *int64 `json:"quota_bytes"` // null: none
+	QuotaByOperator bool   `json:"quota_set_by_operator"`
+	Public          bool   `json:"public"`
+	ObjectLock      bool   `json:"object_lock"`
+	Expiring        bool   `json:"expiring"`
+}
+
+// RenderBucket returns a bucket with its sizes.
+func RenderBucket(b meta.Bucket) BucketJSON {
+	return BucketJSON{b.Name, FormatTime(b.Created), versioningName(b.Versioning), b.Objects, b.Bytes, b.OldBytes}
+}
+
+// RenderBucketDetails returns a bucket with its quota, and with its state on this node.
+func RenderBucketDetails(s *node.Service, b meta.Bucket) BucketDetailsJSON {
+	return BucketDetailsJSON{
+		BucketJSON: RenderBucket(b), AccountID: b.Account, OldVersions: b.Versions, Uploads: b.Uploads, UsedBytes: b.UsedBytes(),
+		QuotaBytes: web.OrNull(b.QuotaBytes), QuotaByOperator: b.QuotaByOperator, Public: s.Objects.IsPublic(b), ObjectLock: b.Lock.On, Expiring: b.HasExpiry(),
+	}
+}
+
+func versioningName(v meta.Versioning) string {
+	switch v {
+	case meta.VersionsEnabled:
+		return "enabled"
+	case meta.VersionsSuspended:
+		return "suspended"
+	case meta.VersionsNever:
+	}
+	return "never"
+}
+
+// SetBucketQuota sets a bucket's quota to the value in the request's body, and responds with the bucket.
+func SetBucketQuota(s *node.Service, w http.ResponseWriter, r *http.Request, c accounts.Caller, name string) error {
+	const op, field = "rest.SetBucketQuota", "quota_bytes"
+	in, err := web.ReadJSONObject(r)
+	if err != nil {
+		return err
+	}
+	bytes := in.IntMember(field)
+	if err := OnlyMembers(op, in, field); err != nil {
+		return err
+	}
+	if bytes == nil {
+		return storage.Invalid(op, web.CodeInvalidParameter, field, "required: a number of bytes, or 0 for no quota")
+	}
+	b, err := s.Objects.SetQuota(r.Context(), c, name, *bytes)
+	if err != nil {
+		return ExplainBucketError(name, err)
+	}
+	return RespondJSON(w, http.StatusOK, RenderBucketDetails(s, b))
+}
+
+// DeleteBucket removes an empty bucket.
+func DeleteBucket(s *node.Service, w http.ResponseWriter, r *http.Request, c accounts.Caller, name string) error {
+	if err := s.Objects.DeleteBucket(r.Context(), c, name); err != nil {
+		return ExplainBucketError(name, err)
+	}
+	return RespondJSON(w, http.StatusOK, struct {
+		Name    string `json:"name"`
+		Deleted bool   `json:"deleted"`
+	}{name, true})
+}
+
+// bucketErrors has the kind and the message of each error about a bucket. HashBin's API never uses status 403.
+var bucketErrors = map[string]struct {
+	kind   storage.Kind
+	format string
+}{
+	"no_such_bucket":   {storage.KindNotFound, "There is no bucket named %.63q"},
+	"access_denied":    {storage.KindNotFound, "The bucket %.63q belongs to another account"},
+	"bucket_exists":    {storage.KindConflict, "Another account has a bucket named %.63q. Bucket names are unique in the cluster, so choose another"},
+	"bucket_owned":     {storage.KindConflict, "You already have a bucket named %.63q"},
+	"too_many_buckets": {storage.KindConflict, "Cannot create %.63q, because the account has the maximum of 1000 buckets. Remove one first"},
+	"bucket_not_empty": {storage.KindConflict, "The bucket %.63q is not empty. Delete its objects, old versions and delete markers first, with an S3 client or in the dashboard"},
+}
+
+// ExplainBucketError gives an error about a bucket a message that names it. The original code becomes the detail "reason".
+func ExplainBucketError(name string, err error) error {
+	e, ok := errors.AsType[*storage.Error](err)
+	if !ok {
+		return err
+	}
+	known, ok := bucketErrors[e.Code]
+	if !ok {
+		return err
+	}
+	return &storage.Error{Op: e.Op, Kind: known.kind, Text: fmt.Sprintf(known.format, name), Details: map[string]any{"reason": e.Code}}
+}
+
+// OnlyMembers returns the first error in a JSON object, or an error for a member that is not among `known`.
+func OnlyMembers(op string, in *web.Object, known ...string) error {
+	if err := in.Err(); err != nil {
+		return err
+	}
+	for _, name := range slices.Sorted(maps.Keys(in.Members())) {
+		if !slices.Contains(known, name) {
+			return storage.Invalid(op, web.CodeInvalidParameter, name, "unknown field; this request takes only "+strings.Join(known, ", "))
+		}
+	}
+	return nil
+}
