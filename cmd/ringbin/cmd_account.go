@@ -13,6 +13,7 @@ import (
 	"ringbin/api/client"
 	"ringbin/cluster"
 	"ringbin/cmd/ringbin/internal/exitcode"
+	"ringbin/cmd/ringbin/internal/transfer"
 )
 
 func adminCommand() *cobra.Command {
@@ -52,13 +53,32 @@ type account struct {
 	Role         string    `json:"role"`
 	Number       int64     `json:"number"` // the owner's number in PasteWizard; 0: none yet
 	Created      time.Time `json:"created"`
+
+	UsedBytes int64            `json:"used_bytes"`
+	Quotas    []transfer.Quota `json:"quotas"` // nil: the node runs a version that does not report usage
+	Deletion  *deletion        `json:"deletion"`
 }
+
+func (a account) state() string {
+	switch {
+	case a.Deletion != nil:
+		return "deleting"
+	case a.Disabled:
+		return "disabled"
+	}
+	return "active"
+}
+
+// accountPath returns the path in the admin API of the account with an id or an email address.
+func accountPath(name string) string { return "/api/admin/accounts/" + url.PathEscape(name) }
 
 func formatDollars(cents int64) string { return fmt.Sprintf("$%d.%02d", cents/100, cents%100) }
 
 func accountCommand() *cobra.Command {
-	return groupCommand("account", "Manage, export and import accounts", accountCreateCommand(), accountListCommand(), accountDepositCommand(), accountDisableCommand(), accountRoleCommand(),
-		accountQuotaCommand(), accountExportCommand(), accountFetchCommand(), accountImportCommand())
+	cmd := groupCommand("account", "Manage, export and import accounts", accountCreateCommand(), accountListCommand(), accountShowCommand(), accountDepositCommand(),
+		accountDisableCommand(), accountDeleteCommand(), accountRoleCommand(), accountQuotaCommand(), accountExportCommand(), accountFetchCommand(), accountImportCommand())
+	cmd.Long = "Manage, export and import accounts. Wherever a command takes an ACCOUNT, give its id or its email address."
+	return cmd
 }
 
 func accountCreateCommand() *cobra.Command {
@@ -88,17 +108,22 @@ func accountCreateCommand() *cobra.Command {
 func accountListCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "list", Short: "List accounts", Args: cobra.NoArgs}
 	o := addOperatorFlags(cmd)
+	isLong := addLongFlag(cmd, "each account's stored data and quotas")
 	o.setRunWithClient(o.operatorClient, func(cmd *cobra.Command, c *client.Client, _ []string) error {
 		all, err := fetchAllPages[account](cmd.Context(), c, "/api/admin/accounts", "accounts")
 		if err != nil {
 			return err
 		}
-		return printList(cmd, all, "ID\tEMAIL\tNAME\tBALANCE\tROLE\tSTATE", func(a account) []any {
-			state := "active"
-			if a.Disabled {
-				state = "disabled"
+		head, long := "ID\tEMAIL\tNAME\tBALANCE\tROLE\tSTATE", isLong()
+		if long {
+			head += "\tUSED\tQUOTA"
+		}
+		return printList(cmd, all, head, func(a account) []any {
+			row := []any{a.ID, a.Email, a.Name, formatDollars(a.BalanceCents), a.Role, a.state()}
+			if long && a.Quotas != nil {
+				row = append(row, formatBytes(a.UsedBytes), a.describeQuotas())
 			}
-			return []any{a.ID, a.Email, a.Name, formatDollars(a.BalanceCents), a.Role, state}
+			return row
 		})
 	})
 	return cmd
@@ -109,7 +134,7 @@ func accountDepositCommand() *cobra.Command {
 		AmountCents int64  `json:"amount_cents"`
 		Reference   string `json:"reference"`
 	}
-	cmd := &cobra.Command{Use: "deposit ACCOUNT", Short: "Credit an account, once per payment reference", Args: cobra.ExactArgs(1)}
+	cmd := &cobra.Command{Use: "deposit ACCOUNT", Short: "Add credit to an account, once per payment reference", Args: cobra.ExactArgs(1)}
 	o := addOperatorFlags(cmd)
 	cmd.ValidArgsFunction = o.remoteCompletion(o.operatorClient, false, completeAccountNames)
 	cmd.Flags().Int64Var(&in.AmountCents, "amount-cents", 0, "cents to credit (required)")
@@ -123,7 +148,7 @@ func accountDepositCommand() *cobra.Command {
 			Reference    string    `json:"reference"`
 			CreatedAt    time.Time `json:"created_at"`
 		}
-		return printResponse(cmd, c, http.MethodPost, "/api/admin/accounts/"+url.PathEscape(args[0])+"/deposit", in, func(w io.Writer, d deposit) {
+		return printResponse(cmd, c, http.MethodPost, accountPath(args[0])+"/deposit", in, func(w io.Writer, d deposit) {
 			credited := "credited"
 			if c.Replayed() {
 				credited = "was credited before:"
@@ -136,14 +161,14 @@ func accountDepositCommand() *cobra.Command {
 
 func accountDisableCommand() *cobra.Command {
 	var enable bool
-	cmd := &cobra.Command{Use: "disable ACCOUNT", Short: "Disable an account's keys immediately", Args: cobra.ExactArgs(1)}
+	cmd := &cobra.Command{Use: "disable ACCOUNT", Short: "Disable an account, so that its keys stop working", Args: cobra.ExactArgs(1)}
 	o := addOperatorFlags(cmd)
 	cmd.ValidArgsFunction = o.remoteCompletion(o.operatorClient, false, completeAccountNames)
 	cmd.Flags().BoolVar(&enable, "undo", false, "enable the account again")
 	o.setRunWithClient(o.operatorClient, func(cmd *cobra.Command, c *client.Client, args []string) error {
 		var a account
 		in := map[string]bool{"disabled": !enable}
-		if err := c.Call(cmd.Context(), http.MethodPatch, "/api/admin/accounts/"+url.PathEscape(args[0]), in, &a); err != nil {
+		if err := c.Call(cmd.Context(), http.MethodPatch, accountPath(args[0]), in, &a); err != nil {
 			return err
 		}
 		return printResult(cmd, a, func(w io.Writer) { _, _ = fmt.Fprintf(w, "%s disabled: %t\n", a.ID, a.Disabled) })
@@ -166,7 +191,7 @@ func accountRoleCommand() *cobra.Command {
 	o.setRunWithClient(o.operatorClient, func(cmd *cobra.Command, c *client.Client, args []string) error {
 		var a account
 		in := map[string]string{"role": args[1]}
-		if err := c.Call(cmd.Context(), http.MethodPatch, "/api/admin/accounts/"+url.PathEscape(args[0]), in, &a); err != nil {
+		if err := c.Call(cmd.Context(), http.MethodPatch, accountPath(args[0]), in, &a); err != nil {
 			return err
 		}
 		return printResult(cmd, a, func(w io.Writer) { _, _ = fmt.Fprintf(w, "%s role: %s\n", a.ID, a.Role) })

@@ -196,8 +196,8 @@ func accountQuotaCommand() *cobra.Command {
 	var own int64
 	cmd := &cobra.Command{
 		Use: "quota [ACCOUNT]", Short: "Show or set an account's quotas, or check whether a migration fits", Args: cobra.MaximumNArgs(1),
-		Long: "Show the quotas of the key's account. With --bytes or --items, exit with status 5 if that many objects, pastes or bins do " +
-			"not fit. The operator names an ACCOUNT and gives it a quota of its own with --set.",
+		Long: "Show your account's quotas and how much of them is used. With --bytes or --items, exit with status 5 if that much more data " +
+			"would not fit. With the admin token, name an ACCOUNT to see its quotas, or add --set to give it a quota of its own.",
 	}
 	o, f := addKeyAndTokenFlags(cmd), cmd.Flags()
 	cmd.ValidArgsFunction = o.remoteCompletion(o.operatorClient, false, completeAccountNames)
@@ -208,23 +208,42 @@ func accountQuotaCommand() *cobra.Command {
 		ignoreEnvironment(f, name)
 	}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		if f.Changed("set") != (len(args) == 1) {
-			return exitcode.Usagef("ACCOUNT and --set must be given together. Without them, the command shows the quotas of the key's account")
-		}
-		if len(args) == 1 {
+		switch set := f.Changed("set"); {
+		case set && len(args) == 0:
+			return exitcode.Usagef("set: requires an ACCOUNT, and the admin token")
+		case set:
 			return setQuota(cmd, o, args[0], own)
 		}
-		c, err := o.accountClient()
-		if err != nil {
-			return err
-		}
-		limits, err := transfer.ReadLimits(cmd.Context(), c)
+		limits, err := readLimits(cmd, o, args)
 		if err != nil {
 			return err
 		}
 		return cmp.Or(printResult(cmd, limits, func(w io.Writer) { printQuotas(w, limits.Quotas) }), limits.Check(more, transfer.Load{}))
 	}
 	return cmd
+}
+
+// readLimits returns the limits of the account in args, or else those of the API key's account.
+func readLimits(cmd *cobra.Command, o *clientOptions, args []string) (limits transfer.Limits, err error) {
+	if len(args) == 0 {
+		c, err := o.accountClient()
+		if err != nil {
+			return limits, err
+		}
+		return transfer.ReadLimits(cmd.Context(), c)
+	}
+	c, err := o.operatorClient()
+	if err != nil {
+		return limits, err
+	}
+	var a account
+	var settings struct {
+		Price int64 `json:"price_cents_per_gib_month"`
+	}
+	if err = c.Call(cmd.Context(), http.MethodGet, accountPath(args[0]), nil, &a); err == nil {
+		err = c.Call(cmd.Context(), http.MethodGet, "/api/admin/settings", nil, &settings)
+	}
+	return transfer.Limits{Account: a.ID, Quotas: a.Quotas, Price: settings.Price}, err
 }
 
 func printQuotas(w io.Writer, all []transfer.Quota) {
@@ -242,7 +261,7 @@ func setQuota(cmd *cobra.Command, o *clientOptions, id string, size int64) error
 	if err != nil {
 		return err
 	}
-	return printResponse(cmd, c, http.MethodPatch, "/api/admin/accounts/"+url.PathEscape(id), map[string]int64{"quota_bytes": size}, func(w io.Writer, a account) {
+	return printResponse(cmd, c, http.MethodPatch, accountPath(id), map[string]int64{"quota_bytes": size}, func(w io.Writer, a account) {
 		quota := "as in the settings"
 		if size != 0 {
 			quota = quantity.FormatSize(size)

@@ -119,6 +119,9 @@ func completeAccountNames(ctx context.Context, c *client.Client) ([]cobra.Comple
 	all := make([]cobra.Completion, 0, len(found))
 	for _, a := range found {
 		all = append(all, cobra.CompletionWithDesc(a.ID, a.Email))
+		if a.Email != "" && a.Email == sanitizeForTerminal(a.Email) {
+			all = append(all, cobra.CompletionWithDesc(a.Email, a.ID))
+		}
 	}
 	return all, err
 }

@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 	"text/tabwriter"
+	"time"
 	"unicode"
 
 	"github.com/spf13/cobra"
@@ -125,6 +126,22 @@ func printTable[T any](w io.Writer, head string, all []T, row func(T) []any) {
 		_, _ = fmt.Fprintln(w, strings.TrimRight(line, " \n")) // show reports an error of w
 	}
 }
+
+// printFields prints names and their values in two columns. It omits empty values.
+func printFields(w io.Writer, fields [][2]string) {
+	width := 0
+	for _, f := range fields {
+		width = max(width, len(f[0]))
+	}
+	for _, f := range fields {
+		if f[1] != "" {
+			_, _ = fmt.Fprintf(w, "%-*s  %s\n", width, f[0], sanitizeForTerminal(f[1]))
+		}
+	}
+}
+
+// formatMoment formats a time for people, in UTC.
+func formatMoment(t time.Time) string { return t.UTC().Format(time.DateTime) + " UTC" }
 
 // printList prints a list as a table, or as JSON with --output json.
 func printList[T any](cmd *cobra.Command, all []T, head string, row func(T) []any) error {

@@ -1,0 +1,128 @@
+package main
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"time"
+
+	"github.com/dustin/go-humanize"
+	"github.com/spf13/cobra"
+
+	"ringbin/api/client"
+	"ringbin/cmd/ringbin/internal/exitcode"
+	"ringbin/storage/quantity"
+)
+
+// deletion is the state of an account's deletion, as the API returns it.
+type deletion struct {
+	State     string     `json:"state"`
+	Requested time.Time  `json:"requested"`
+	UndoUntil time.Time  `json:"undo_until"`
+	Finished  *time.Time `json:"finished"`
+	Locked    locks      `json:"locked"`
+}
+
+type locks struct {
+	Versions int64      `json:"versions"`
+	Holds    int64      `json:"legal_holds"`
+	Until    *time.Time `json:"retained_until"`
+}
+
+func (l locks) String() string {
+	text := humanize.Comma(l.Versions)
+	if l.Until != nil {
+		text += ", retained until " + formatMoment(*l.Until) + " at the latest"
+	}
+	if l.Holds > 0 {
+		text += fmt.Sprintf(", %s with a legal hold", humanize.Comma(l.Holds))
+	}
+	return text
+}
+
+func (d deletion) String() string {
+	switch {
+	case d.Finished != nil:
+		return "deleted on " + formatMoment(*d.Finished)
+	case d.State == "scheduled":
+		return "scheduled for deletion; this can be undone until " + formatMoment(d.UndoUntil)
+	case d.State == "locked":
+		return "being deleted, and waiting for the locks of its remaining versions to expire"
+	}
+	return "being deleted"
+}
+
+func accountDeleteCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "delete ACCOUNT", Aliases: []string{"remove", "rm"}, Short: "Delete an account and all of its data", Args: cobra.ExactArgs(1),
+		Long: `Delete an account with its buckets, files, pastes, links, bins and keys. The command shows what will be deleted and asks for confirmation.
+
+The account is disabled immediately, but its data is removed only after the grace period (the setting deletion_grace_seconds). Until then, --undo restores the account completely.
+
+Locked object versions and their buckets are kept until the locks expire. To access them, cancel the rest of the deletion with --undo --keep-remaining. The balance is not refunded; it stays in the ledger under the account's id.`,
+	}
+	o, f := addOperatorFlags(cmd), cmd.Flags()
+	cmd.ValidArgsFunction = o.remoteCompletion(o.operatorClient, false, completeAccountNames)
+	yes := f.Bool("yes", false, "do not ask for confirmation")
+	undo := f.Bool("undo", false, "cancel the deletion and restore the account")
+	keep := f.Bool("keep-remaining", false, "with --undo: cancel the deletion even if the grace period is over and some data is gone")
+	for _, name := range []string{"yes", "undo", "keep-remaining"} {
+		ignoreEnvironment(f, name)
+	}
+	o.setRunWithClient(o.operatorClient, func(cmd *cobra.Command, c *client.Client, args []string) error {
+		switch {
+		case *undo:
+			return printResponse(cmd, c, http.MethodPost, accountPath(args[0])+"/restore", map[string]bool{"keep_remaining": *keep}, func(w io.Writer, a account) {
+				_, _ = fmt.Fprintf(w, "%s is no longer being deleted, and is %s\n", a.ID, a.state())
+			})
+		case *keep:
+			return exitcode.Usagef("keep-remaining: requires --undo")
+		}
+		var a accountDetails
+		if err := c.Call(cmd.Context(), http.MethodGet, accountPath(args[0]), nil, &a); err != nil {
+			return err
+		}
+		if a.Deletion == nil {
+			if err := confirmDeletion(cmd, a, *yes); err != nil {
+				return err
+			}
+		}
+		// By id, because the email address may pass to another account while the operator reads.
+		return printResponse(cmd, c, http.MethodDelete, accountPath(a.ID), nil, func(w io.Writer, a account) {
+			_, _ = fmt.Fprintf(w, "%s is %s\n", a.ID, a.Deletion)
+			if a.Deletion != nil && a.Deletion.State == "scheduled" {
+				_, _ = fmt.Fprintf(w, "To undo: ringbin account delete --undo %s\n", a.ID)
+			}
+		})
+	})
+	return cmd
+}
+
+// confirmDeletion shows what deleting an account removes, and returns an error unless the operator agrees.
+func confirmDeletion(cmd *cobra.Command, a accountDetails, yes bool) error {
+	w, name := cmd.ErrOrStderr(), sanitizeForTerminal(cmp.Or(a.Email, a.Name))
+	_, _ = fmt.Fprintf(w, "This disables %s (%s) now, and after %s permanently deletes:\n\n", name, a.ID, quantity.FormatDuration(time.Duration(a.GraceSeconds)*time.Second))
+	printFields(w, a.contentFields())
+	_, _ = fmt.Fprintln(w)
+	if l := a.Contents.Locked; l.Versions > 0 {
+		_, _ = fmt.Fprintf(w, "Locked versions are kept, with their buckets, until their locks expire: %s.\n", l)
+	}
+	if a.BalanceCents > 0 {
+		_, _ = fmt.Fprintf(w, "The balance of %s is not refunded. It stays in the ledger under the account's id.\n", formatDollars(a.BalanceCents))
+	}
+	switch {
+	case yes:
+		return nil
+	case !isTerminal(cmd.InOrStdin()):
+		return exitcode.Usagef("nothing was deleted: add --yes to confirm")
+	}
+	_, _ = fmt.Fprintf(w, "Delete %s? [y/N] ", name)
+	return readInterruptibly(cmd.Context(), func() error {
+		if !readConfirmation(cmd.InOrStdin()) {
+			return errors.New("nothing was deleted")
+		}
+		return nil
+	})
+}
