@@ -3,42 +3,73 @@ package main
 import (
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"ringbin/cmd/ringbin/internal/bench"
+	"ringbin/cmd/ringbin/internal/exitcode"
 	"ringbin/cmd/ringbin/internal/option"
 )
+
+const benchHelp = `Measure throughput, latency and resource use. With --self, the command starts a
+temporary cluster, whose nodes inherit GOGC, GOMEMLIMIT, GODEBUG and GOMAXPROCS.
+To measure an existing cluster, pass --url and --key, and --admin-url for the
+nodes' resource use. Uploads are random content that is kept and charged for 30
+days, so the login stored by "ringbin login" is never used.
+
+Workloads:
+  put, get  HashBin uploads and downloads
+  mixed     both together; see --reads and --keys
+  reread    one upload, followed by ten downloads of it
+  s3        S3 uploads and downloads; requires --self
+  balance   linearizable reads through a follower
+  memory    memory use when idle and during large uploads
+
+The report starts with a summary of put, get and s3. The detailed table adds the
+other workloads and a baseline, labelled "floor", from a bare HTTP server that
+serves from memory and discards uploads. It has these additional columns:
+
+  SERVER CPU US/OP  microseconds of CPU time per request, on all nodes together
+  AFTER             the same for replication and compaction after the load
+  WRITTEN/BYTE      bytes written to disk per byte of each replica
+  COMMANDS/APPEND   metadata writes that shared one append to the Raft log
+
+The figures exclude this command's own CPU time, but it competes with any nodes
+on the same machine. To read the results of --profile, run:
+
+  go tool pprof -top ringbin DIR/put-1KiB-n*-cpu.pb.gz`
 
 func benchCommand() *cobra.Command {
 	o := bench.DefaultOptions()
 	cmd := &cobra.Command{
-		Use: "bench", Short: "Benchmark a running cluster and compare it with this machine's limits", Args: cobra.NoArgs,
-		Long: "Measure puts and gets of several sizes, strong reads, memory and bytes written, beside a bare HTTP server, the fsync rate\n" +
-			"and the SHA-512 speed of this machine in the same run. Every put is of new random content, for 30 days, and is charged.\n" +
-			"What the nodes use is read from their admin URLs: CPU time of this command is in no figure, but it takes part of the machine.\n" +
-			"It does not use what \"ringbin login\" stored, since it sends load and spends money.",
+		Use: "bench", Short: "Benchmark an existing or temporary cluster", Args: cobra.NoArgs,
+		Long: benchHelp,
 	}
 	target := addClientFlags(cmd)
 	cmd.Annotations = nil // ignore the stored login: others may use that cluster
 	f := cmd.Flags()
-	f.StringSliceVar(&o.AdminURLs, "admin-url", o.AdminURLs, "admin URLs of all nodes, in the order of url")
+	f.StringSliceVar(&o.AdminURLs, "admin-url", o.AdminURLs, "admin URLs of all nodes, in the same order as --url")
 	option.DurationVar(f, &o.Duration, "duration", o.Duration, "duration of each workload and size")
-	f.Float64Var(&o.Rate, "rate", o.Rate, "requests to start per second, regardless of responses; 0: start the next when one completes")
+	f.Float64Var(&o.Rate, "rate", o.Rate, "requests to start per second, regardless of responses, so that queueing counts as latency; 0: start each when the previous one completes")
 	f.IntVar(&o.Concurrency, "concurrency", o.Concurrency, "concurrent requests; 0: 64, or 16 above 1 KiB, 8 above 64 KiB, and 4 above 1 MiB")
 	f.StringSliceVar(&o.Sizes, "sizes", o.Sizes, "content sizes")
-	f.StringSliceVar(&o.Workloads, "workloads", o.Workloads, "what to measure, of "+strings.Join(bench.WorkloadNames(), ", "))
-	f.IntVar(&o.Reads, "reads", o.Reads, "percentage of reads in the mixed workload")
-	f.StringVar(&o.Keys, "keys", o.Keys, "distribution of reads: uniform or zipf")
+	f.StringSliceVar(&o.Workloads, "workloads", o.Workloads, "workloads to run: "+strings.Join(bench.WorkloadNames(), ", "))
+	f.IntVar(&o.Reads, "reads", o.Reads, "percentage of downloads in the mixed workload")
+	f.StringVar(&o.Keys, "keys", o.Keys, "distribution of downloads: uniform, or zipf to favor popular content")
 	f.BoolVar(&o.IdempotencyKeys, "idempotency-keys", o.IdempotencyKeys, "send an Idempotency-Key with each upload, as the client commands do")
 	f.StringVar(&o.Dir, "dir", o.Dir, "directory on the disk to measure, for the fsync test and the nodes of --self")
-	f.StringVar(&o.Profile, "profile", o.Profile, "directory for CPU, allocs, mutex and block profiles of each node in each workload")
+	f.StringVar(&o.Profile, "profile", o.Profile, "directory for CPU, allocs, mutex and block profiles of each node and workload; the last two need nodes with --profile-waits")
 	f.BoolVar(&o.Self, "self", o.Self, "start a temporary cluster of separate processes on free ports")
-	f.IntVar(&o.Nodes, "nodes", o.Nodes, fmt.Sprintf("how many nodes self starts, %d at most; the goals are of %d", bench.NodesMax, o.Nodes))
+	f.IntVar(&o.Nodes, "nodes", o.Nodes, fmt.Sprintf("number of nodes for --self, from 1 to %d", bench.NodesMax))
 	f.StringArrayVar(&o.NodeArgs, "node-arg", o.NodeArgs, "additional flag for the nodes of --self")
+	goals := f.Bool("goals", false, "also compare the results with the developers' performance goals for three nodes; a missed goal is not a fault")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		if *goals && o.Nodes != bench.DefaultOptions().Nodes {
+			return exitcode.Usagef("goals: they apply only to three nodes; remove --goals or --nodes")
+		}
 		var err error
 		if o.Program, err = os.Executable(); err != nil {
 			return err
@@ -54,7 +85,12 @@ func benchCommand() *cobra.Command {
 		if report == nil {
 			return err
 		}
-		return errors.Join(err, printResult(cmd, report, report.WriteText)) // after an error, the report is partial
+		return errors.Join(err, printResult(cmd, report, func(w io.Writer) { // after an error, the report is partial
+			report.WriteText(w)
+			if *goals {
+				report.WriteGoals(w)
+			}
+		}))
 	}
 	cmd.AddCommand(&cobra.Command{
 		Use: "floor-server", Short: "Run the in-memory baseline server", Args: cobra.NoArgs, Hidden: true,

@@ -127,7 +127,7 @@ func Run(ctx context.Context, o Options) (*Report, error) {
 func (o *Options) check() error {
 	for _, w := range o.Workloads {
 		if !slices.Contains(WorkloadNames(), w) {
-			return fmt.Errorf("workloads: %q is none of %s", w, strings.Join(WorkloadNames(), ", "))
+			return fmt.Errorf("workloads: %q is not one of %s", w, strings.Join(WorkloadNames(), ", "))
 		}
 	}
 	puts := slices.Contains(o.Workloads, workPut)
@@ -135,23 +135,23 @@ func (o *Options) check() error {
 	case o.Keys != keysUniform && o.Keys != keysZipf:
 		return fmt.Errorf("keys: %q is neither uniform nor zipf", o.Keys)
 	case o.Reads < 0 || o.Reads > 100:
-		return fmt.Errorf("reads: %d is not 0 to 100", o.Reads)
+		return fmt.Errorf("reads: %d is not a percentage from 0 to 100", o.Reads)
 	case o.Concurrency < 0 || o.Concurrency > concurrencyMax:
-		return fmt.Errorf("concurrency: %d is not 0 to %d", o.Concurrency, concurrencyMax)
+		return fmt.Errorf("concurrency: %d is not between 0 and %d", o.Concurrency, concurrencyMax)
 	case o.Rate < 0 || o.Rate > rateMax:
-		return fmt.Errorf("rate: %g is not 0 to %g", o.Rate, float64(rateMax))
+		return fmt.Errorf("rate: %g is not between 0 and %g", o.Rate, float64(rateMax))
 	case o.Nodes < 1 || o.Nodes > NodesMax:
-		return fmt.Errorf("nodes: %d is not 1 to %d", o.Nodes, NodesMax)
+		return fmt.Errorf("nodes: %d is not between 1 and %d", o.Nodes, NodesMax)
 	case o.Nodes != goalNodes && !o.Self:
-		return errors.New("nodes: only for --self")
+		return errors.New("nodes: requires --self")
 	case o.Duration <= 0:
-		return errors.New("duration: give more than 0")
+		return errors.New("duration: must be greater than 0")
 	case !puts && (slices.Contains(o.Workloads, workGet) || slices.Contains(o.Workloads, workMixed)):
 		return errors.New("workloads: get and mixed download what put uploads, so add put")
 	case !o.Self && o.Key == "":
-		return errors.New("key: required")
+		return errors.New("key: required for an existing cluster; use --self to start a temporary one")
 	case !o.Self && len(o.AdminURLs) > 0 && len(o.AdminURLs) != len(o.URLs):
-		return errors.New("admin-url: give one for each url")
+		return errors.New("admin-url: expected one for each --url")
 	case o.Profile != "" && !o.Self && len(o.AdminURLs) == 0:
 		return errors.New("profile: admin-url is required")
 	}
@@ -258,7 +258,7 @@ func (b *bench) measureWorkload(ctx context.Context, kind string, size int64, l 
 	case result.ops == 0 && result.firstErr == nil:
 		return Row{}, fmt.Errorf("duration: %s elapsed before the first %s of %s started; use a longer duration", l.duration, kind, formatSize(size))
 	case result.ops == 0:
-		return Row{}, fmt.Errorf("no %s of %s worked: %w", kind, formatSize(size), result.firstErr)
+		return Row{}, fmt.Errorf("every %s of %s failed: %w", kind, formatSize(size), result.firstErr)
 	}
 	row := newRow(kind, size, l, result)
 	row.setCPUUsage(before, after)

@@ -121,7 +121,7 @@ func (r *Report) WriteText(w io.Writer) {
 	_, _ = fmt.Fprintf(w, "nodes: %d; this machine: %d CPUs, %.0f fsyncs/s (4 KiB appends), SHA-512 %.0f MiB/s on one core\n\n",
 		r.Nodes, r.Machine.CPUs, r.Machine.FsyncsPerSecond, r.Machine.SHA512MiBPerSec)
 	r.writeSummary(w)
-	writeTable(w, "KIND\tSIZE\tAT ONCE\tOPS\tFAILED\tOPS/S\tMIB/S\tP50 MS\tP99 MS\tP99.9 MS\tSERVER CPU US/OP\tAFTER\tWRITTEN/BYTE\tCOMMANDS/APPEND", func(line func(string, ...any)) {
+	writeTable(w, "KIND\tSIZE\tCLIENTS\tOPS\tFAILED\tOPS/S\tMIB/S\tP50 MS\tP99 MS\tP99.9 MS\tSERVER CPU US/OP\tAFTER\tWRITTEN/BYTE\tCOMMANDS/APPEND", func(line func(string, ...any)) {
 		for _, x := range slices.Concat(r.Floors, r.Rows) {
 			line("%s\t%s\t%d\t%d\t%d\t%.0f\t%.1f\t%.2f\t%.2f\t%.2f\t%s\t%s\t%s\t%s", x.Kind, formatSize(x.SizeBytes), x.Concurrency, x.Ops, x.Failed,
 				x.OpsPerSec, x.MiBPerSec, x.P50Millis, x.P99Millis, x.P999Millis,
@@ -130,12 +130,16 @@ func (r *Report) WriteText(w io.Writer) {
 	})
 	for _, x := range slices.Concat(r.Floors, r.Rows) {
 		if x.Failed > 0 {
-			_, _ = fmt.Fprintf(w, "%s %s: %d failed, the first one: %s\n", x.Kind, formatSize(x.SizeBytes), x.Failed, x.FirstError)
+			_, _ = fmt.Fprintf(w, "%s %s: %d failed, first error: %s\n", x.Kind, formatSize(x.SizeBytes), x.Failed, x.FirstError)
 		}
 	}
 	if r.IdleBytes > 0 {
 		_, _ = fmt.Fprintf(w, "when idle, the largest node uses %.0f MiB, and all nodes together use %.3f CPUs\n", r.IdleBytes/mib, r.IdleCPUs)
 	}
+}
+
+// WriteGoals writes the table that compares the report with the performance goals.
+func (r *Report) WriteGoals(w io.Writer) {
 	if len(r.Goals) == 0 {
 		return
 	}

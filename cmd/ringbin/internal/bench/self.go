@@ -192,7 +192,7 @@ func (c *ownCluster) waitReady(ctx context.Context) error {
 		for !isReady(ready, u) {
 			select {
 			case <-c.procs[i].exited:
-				return fmt.Errorf("node %d ended", i+1)
+				return fmt.Errorf("node %d exited", i+1)
 			default:
 			}
 			if !sleep(ready, selfPoll) {
@@ -281,7 +281,7 @@ func (c *ownCluster) logTails() error {
 	var errs []error
 	for i, p := range c.procs {
 		if b, err := os.ReadFile(p.log); err == nil && len(b) > 0 {
-			errs = append(errs, fmt.Errorf("the log of node %d ends: %s", i+1, b[max(0, len(b)-selfLogTail):]))
+			errs = append(errs, fmt.Errorf("last log lines of node %d: %s", i+1, b[max(0, len(b)-selfLogTail):]))
 		}
 	}
 	return errors.Join(errs...)
