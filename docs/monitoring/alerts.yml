@@ -141,6 +141,10 @@ groups:
         for: 1h
         labels: {severity: warning}
         annotations: {summary: "{{ $labels.job }} was restored from a backup and delivers no S3 events."}
+      - alert: RingbinAuditLog
+        expr: increase(ringbin_audit_log_write_errors_total[15m]) + increase(ringbin_audit_log_dropped_total[15m]) > 0
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.instance }} cannot write its audit log."}
       - alert: RingbinAbuseReports
         expr: max by (job) (ringbin_abuse_reports_open) > 0
         for: 1d

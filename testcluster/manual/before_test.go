@@ -6,6 +6,8 @@ var before = map[string]string{
 	"docs/operate/security.md": `
     $ OLD=$(ringbin key create --account $ACCOUNT --name laptop)
     $ ringbin key create --name ci --key "$OLD"
+`,
+	"docs/operate/takedowns.md": `
     $ curl -sS -H "Authorization: Bearer $P69" -d url=https://evil.example/login http://127.0.0.1:8080/u
     {"success":true,"data":{"id":"fp7CSh", ...}, ...}
     $ curl -sS -H "Authorization: Bearer $P69" -d url=https://bank.example/ http://127.0.0.1:8080/u

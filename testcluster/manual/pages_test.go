@@ -41,6 +41,7 @@ var leftOut = []struct{ page, begins, why string }{
 	{"docs/use/s3.md", "aws", "the client may not be installed"},
 	{"docs/use/s3.md", "mc", "the client may not be installed"},
 	{"docs/use/migration.md", "", "TestMigrationPage runs them with a second cluster"},
+	{"docs/operate/audit-log.md", "", "TestAuditLogPage runs them on nodes with audit logs"},
 	{"docs/operate/hardware.md", "", "they need spare disks; the script drives.txtar runs the commands of ringbin"},
 	{"docs/use/go.md", "go mod", "it needs a module of the reader's"},
 	{"docs/internals/development.md", "make build", "processes.Build does the same"},

@@ -26,6 +26,8 @@ tests:
       - {values: 100x1500, series: 'process_max_fds{job="ringbin"}'}
       - {values: 2x1500, series: 'ringbin_cluster_level{job="ringbin"}'}
       - {values: 3x1500, series: 'ringbin_known_level{job="ringbin"}'}
+      - {values: 0+1x1500, series: 'ringbin_audit_log_write_errors_total{job="ringbin"}'}
+      - {values: 0x1500, series: 'ringbin_audit_log_dropped_total{job="ringbin"}'}
       - {values: 1x1500, series: 'ringbin_abuse_reports_open{job="ringbin"}'}
       - {values: 0x1500, series: 'ringbin_ready{job="ringbin"}'}
       - {values: 1x1500, series: 'ringbin_health_reason{job="ringbin", code="state_diverged"}'}
@@ -54,6 +56,7 @@ tests:
           - {value: 1, labels: '{alertname="RingbinUpgradeUnfinished"}'}
           - {value: 1, labels: '{alertname="RingbinCertificate"}'}
           - {value: 1, labels: '{alertname="RingbinBackup"}'}
+          - {value: 1, labels: '{alertname="RingbinAuditLog"}'}
           - {value: 1, labels: '{alertname="RingbinAbuseReports"}'}
           - {value: 1, labels: '{alertname="RingbinNodeNotReady"}'}
           - {value: 1, labels: '{alertname="RingbinStateDiverged"}'}
