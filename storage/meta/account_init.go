@@ -34,8 +34,7 @@ const CodeAlreadyInitialized = "already_initialized"
 // singleInit is the key of the initRecord in tableSingles.
 const singleInit = "init"
 
-// initRecord shows that a cluster is not new, even after all its accounts were deleted. It is stored from Level5 on.
-// Its fields are zero if InitCluster did not create the first account.
+// initRecord identifies the InitCluster command that took effect.
 type initRecord struct {
 	Account     string   `cbor:"1,keyasint"`
 	Fingerprint [32]byte `cbor:"2,keyasint"`
@@ -47,11 +46,10 @@ func (c InitCluster) requiredLevel() Level {
 
 func (t *tx) initCluster(h Header, c InitCluster) InitResult {
 	first, recorded := table.Get[initRecord](t, singletonKey(singleInit))
-	if first.Account != "" && first.Fingerprint == c.Fingerprint {
+	if recorded && first.Fingerprint == c.Fingerprint {
 		return InitResult{Account: first.Account, Repeated: true}
 	}
-	// t.stored still counts an account that an earlier command of this log entry has deleted.
-	refuseIf(recorded || t.counts.Accounts > 0 || t.stored.Accounts > 0, storage.KindConflict, CodeAlreadyInitialized)
+	refuseIf(hadAccounts(t), storage.KindConflict, CodeAlreadyInitialized)
 	refuseInvalidIf(len(c.Buckets) > InitBucketsMax, "buckets", "at most 100")
 	t.setSettings(h, SetSettings{Patch: c.Settings})
 	a := t.createAccount(h, c.Account)
@@ -66,15 +64,10 @@ func (t *tx) initCluster(h Header, c InitCluster) InitResult {
 	return InitResult{Account: a.ID}
 }
 
-// recordFormerAccounts keeps a cluster from looking new when the current log entry has deleted its last account.
-// No account is deleted below Level5.
-func (t *tx) recordFormerAccounts() {
-	if t.counts.Accounts > 0 || t.stored.Accounts == 0 {
-		return
-	}
-	if _, recorded := table.Value(t, singletonKey(singleInit)); !recorded {
-		table.Put(t, singletonKey(singleInit), initRecord{})
-	}
+// hadAccounts reports whether the cluster has or ever had an account. A deleted account keeps its row for the ledger.
+func hadAccounts(r table.Reader) bool {
+	all := key(tableAccounts)
+	return len(table.Keys(r, all, table.PrefixEnd(all), 1)) > 0
 }
 
 // InitState describes whether a cluster is new.
@@ -89,9 +82,8 @@ type InitState struct {
 // InitState reports whether the cluster is new, and how it got its first account.
 func (f *FSM) InitState() (s InitState, err error) {
 	err = f.viewSnapshot("InitState", func(r table.Reader) {
-		first, recorded := table.Get[initRecord](r, singletonKey(singleInit))
-		counts, _ := table.Get[Counts](r, singletonKey(singleCounts))
-		s = InitState{New: !recorded && counts.Accounts == 0, Account: first.Account, Fingerprint: first.Fingerprint}
+		first, _ := table.Get[initRecord](r, singletonKey(singleInit))
+		s = InitState{New: !hadAccounts(r), Account: first.Account, Fingerprint: first.Fingerprint}
 	})
 	return s, err
 }

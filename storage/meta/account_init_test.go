@@ -1,7 +1,6 @@
 package meta
 
 import (
-	"fmt"
 	"testing"
 
 	"ringbin/storage"
@@ -76,6 +75,24 @@ func TestRefusedInitChangesNothing(t *testing.T) {
 	w.refused(Header{}, testInit("1", 0), storage.KindConflict, CodeAlreadyInitialized)
 }
 
+func TestClusterStaysInitializedWithoutAccounts(t *testing.T) {
+	t.Parallel()
+	for _, first := range []Command{testInit("1", 7), CreateAccount{ID: "acc_1", Email: "ann@example.org"}} {
+		w := newEmptyCluster(t, Level5)
+		w.must(first)
+		w.must(DeleteAccount{ID: "acc_1"})
+		w.wait(2 * dayMillis)
+		w.sweep(sweepMax)
+		equal(t, "accounts", w.f.RecordCounts().Accounts, int64(0))
+		equal(t, "new", w.initState().New, false)
+		w.refused(Header{}, testInit("2", 8), storage.KindConflict, CodeAlreadyInitialized)
+		if _, byInit := first.(InitCluster); byInit {
+			equal(t, "repetition", w.must(testInit("3", 7)), InitResult{Account: "acc_1", Repeated: true})
+			equal(t, "counts after it", []int64{w.f.RecordCounts().Accounts, w.f.RecordCounts().Buckets}, []int64{0, 0})
+		}
+	}
+}
+
 func TestGoldenInitRecords(t *testing.T) {
 	t.Parallel()
 	for name, v := range map[string]any{
@@ -86,6 +103,6 @@ func TestGoldenInitRecords(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		golden(t, fmt.Sprint("value-", name), b)
+		golden(t, "value-"+name, b)
 	}
 }

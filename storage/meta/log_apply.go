@@ -37,7 +37,6 @@ type applied struct {
 func (t *tx) storeClockAndCounts() {
 	table.Put(t, singletonKey(singleTime), t.now.Running)
 	if t.counts != t.stored {
-		t.recordFormerAccounts()
 		t.stored = t.counts
 		table.Put(t, singletonKey(singleCounts), t.counts)
 	}
