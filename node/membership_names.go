@@ -69,7 +69,9 @@ func (ms *membership) resolveNameConflict() {
 		name = unusedName(base, others)
 	}
 	if name != ms.nodeName() {
-		ms.logger.Info("node has a name of its own now", "name", name, "default", base)
+		if name != self.Name { // after a restart, the node only returns to its registered name
+			ms.logger.Info("node renamed to a unique name", "name", name, "default", base)
+		}
 		ms.setName(name)
 	}
 }
