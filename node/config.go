@@ -91,6 +91,7 @@ type Config struct {
 	ScrubHours string   // daily period in local time to which the scrub is confined, such as "01:00-06:00"; "": always
 
 	Backup BackupSchedule
+	Init   InitConfig
 
 	Logger  *slog.Logger
 	Version string
@@ -199,6 +200,9 @@ func (c Config) validate() error {
 		return bad(field, want)
 	}
 	if field, want := c.Backup.invalidOption(c.DataDir); field != "" {
+		return bad(field, want)
+	}
+	if field, want := c.Init.invalidOption(); field != "" {
 		return bad(field, want)
 	}
 	if c.PasteBaseURL == "" && c.SMTP.Host != "" {
@@ -364,7 +368,7 @@ func isLoopback(addr string) bool {
 
 // worldReadableSecrets returns the configured secret files that every user of this machine can read.
 func (c Config) worldReadableSecrets() []health.OpenSecret {
-	files := []string{c.TLSKey, c.SMTP.PasswordFile, c.OIDC.ClientSecretFile, c.Backup.Access.KeyFile, c.Backup.Access.CredentialsFile}
+	files := []string{c.TLSKey, c.SMTP.PasswordFile, c.OIDC.ClientSecretFile, c.Backup.Access.KeyFile, c.Backup.Access.CredentialsFile, c.Init.SecretFile}
 	if len(c.Secret) == 0 {
 		files = append(files, c.SecretFile)
 	}

@@ -33,6 +33,8 @@ type follower struct {
 	proven atomic.Bool
 	// provenAfter is the last term in which this node had resigned as the leader when it began that proof.
 	provenAfter atomic.Uint64
+	// awaitsInit delays the first proof until the cluster has accepted or refused Config.Init.
+	awaitsInit atomic.Bool
 }
 
 func newFollower(view *localView, reads *readBarrier, st *state.State) *follower {
@@ -77,7 +79,7 @@ func (f *follower) updateCaughtUp(ctx context.Context, raft *cluster.Raft) {
 		return
 	}
 	f.reads.recordCaughtUp(asked)
-	if f.awaitsPromotion(raft) {
+	if f.awaitsPromotion(raft) || f.awaitsInit.Load() {
 		return
 	}
 	f.proven.Store(true)

@@ -310,6 +310,7 @@ func (n *Node) buildConsensus() {
 	})
 	n.state.Log = &content.QuotaLog{Log: n.state.Log, Applied: n.fsm, Uses: n.clusterBlobUses}
 	n.follower = newFollower(n.localView, n.reads, n.state)
+	n.follower.awaitsInit.Store(n.cfg.Init.isSet())
 	n.keys = newKeyring(n.localView, n.trust, n.state)
 }
 
@@ -426,6 +427,9 @@ func (n *Node) startBackgroundLoops() {
 		n.wg.Go(func() {
 			periodic.Repeat(n.ctx, followEvery, raft.WatchLeadership, func(ctx context.Context) { n.follower.updateCaughtUp(ctx, raft) })
 		})
+		if n.cfg.Init.isSet() {
+			n.wg.Go(func() { n.initFromOptions(n.ctx) })
+		}
 		n.wg.Go(func() { n.relay.monitorLeaderReachability(n.ctx, raft) })
 		n.wg.Go(func() { n.membership.runPeriodicTasks(n.ctx) })
 		n.wg.Go(func() { n.addresses.runDiscovery(n.ctx) })

@@ -84,7 +84,7 @@ func (s *Service) Settings() meta.Settings { return s.state.Settings() }
 // Config returns the node's own configuration, without secrets.
 func (s *Service) Config() Config {
 	c := s.n.cfg
-	c.Secret, c.SMTP.Password = nil, ""
+	c.Secret, c.SMTP.Password, c.Init.Secret = nil, "", ""
 	return c
 }
 

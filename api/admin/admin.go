@@ -31,6 +31,7 @@ func AddPublicRoutes(rt *web.Router, s *node.Service) { (&dialect{s: s}).addRout
 func AddRoutes(rt *web.Router, s *node.Service) { (&dialect{s: s, adminPort: true}).addRoutes(rt) }
 
 func (d *dialect) addRoutes(rt *web.Router) {
+	rt.Handle(http.MethodPost, "/api/admin/init", web.SmallBody, d.requireOperator(d.initCluster))
 	rt.Handle(http.MethodPost, "/api/admin/accounts", web.SmallBody, d.requireOperator(d.createAccount))
 	rt.Handle(http.MethodGet, "/api/admin/accounts", web.NoBody, d.requireOperator(d.listAccounts))
 	rt.Handle(http.MethodPatch, "/api/admin/accounts/:id", web.SmallBody, d.forAccount(d.updateAccount))

@@ -17,6 +17,7 @@ func TestDialogues(t *testing.T) {
 	dialect.Run(t, func(t *testing.T) {
 		t.Helper()
 		// The only member of a cluster can't be removed and can't leave. It has no drive either; the script drives.txtar removes one.
-		dialect.CheckCoverage(t, []string{"removeNode", "leave", "removeDrive", "reclaimDrive"}, codesOfOneNode)
+		// The cluster of a dialogue already has an account, so the script init.txtar tests initCluster.
+		dialect.CheckCoverage(t, []string{"initCluster", "removeNode", "leave", "removeDrive", "reclaimDrive"}, codesOfOneNode)
 	})
 }

@@ -34,6 +34,7 @@ var messages = map[string]string{
 	"method_not_allowed":      "The endpoint does not have this method",
 	"idempotency_in_progress": "A request with this Idempotency-Key is being executed",
 	"email_taken":             "Another account has this address",
+	"already_initialized":     "The cluster already has or had accounts, so nothing was changed",
 	"max_cost_exceeded":       "The upload would cost more than max_cost_cents",
 	"conflict":                "The present state does not allow this",
 	"precondition_failed":     "A condition of the request does not hold",

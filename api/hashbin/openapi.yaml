@@ -963,6 +963,64 @@ paths:
           $ref: '#/components/responses/Internal'
         "503":
           $ref: '#/components/responses/Unavailable'
+  /api/admin/init:
+    post:
+      operationId: initCluster
+      tags: [operator]
+      summary: Create the first account of a new cluster
+      description: >-
+        Creates the account, its keys and its buckets and, unless `public` is true, applies the settings of a private
+        server, all atomically. The client generates the keys. Repeating a successful request changes nothing. Any other
+        request fails with `already_initialized` if the cluster has or ever had an account.
+      security: [{operator: []}, {operatorHeader: []}]
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [access_key, secret]
+              properties:
+                email: {type: string, maxLength: 254, default: admin@localhost}
+                key: {type: string, pattern: '^hb_live_[0-9A-Za-z]{32}$', description: A random full-access key; omit it to create none}
+                access_key: {type: string, minLength: 3, maxLength: 128, description: The S3 access key id}
+                secret: {type: string, minLength: 8, maxLength: 128, description: The S3 secret key}
+                buckets: {type: array, maxItems: 100, items: {type: string}}
+                public: {type: boolean, default: false}
+      responses:
+        "201":
+          description: The account, and the addresses for its clients
+          headers:
+            Idempotency-Replayed: {$ref: '#/components/headers/Idempotency-Replayed'}
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [account, email, buckets, url, s3_endpoint, warnings]
+                additionalProperties: false
+                properties:
+                  account: {type: string, maxLength: 64, pattern: '^user_'}
+                  email: {type: string}
+                  buckets: {type: array, items: {type: string}}
+                  url: {type: string}
+                  s3_endpoint: {type: string}
+                  warnings: {type: array, items: {type: string}, description: Options of the node with which people can still sign up}
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthenticated'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "413":
+          $ref: '#/components/responses/TooLarge'
+        "429":
+          $ref: '#/components/responses/RateLimited'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
   /api/admin/accounts:
     post:
       operationId: createAccount
@@ -2402,7 +2460,7 @@ components:
       additionalProperties: false
       properties:
         error: {type: string, minLength: 1, description: One sentence for people}
-        code: {type: string, enum: [idempotency_in_progress, email_taken, max_cost_exceeded, conflict]}
+        code: {type: string, enum: [idempotency_in_progress, email_taken, already_initialized, max_cost_exceeded, conflict]}
         details:
           type: object
     ErrorPreconditionFailed:

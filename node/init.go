@@ -1,0 +1,135 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"ringbin/node/openid"
+	"ringbin/node/service/accounts"
+	"ringbin/storage"
+	"ringbin/storage/meta"
+)
+
+// InitConfig describes the first account, which a node creates if its cluster has never had one. The cluster then
+// becomes a private server, as with "ringbin init". The zero value does nothing.
+type InitConfig struct {
+	AccessKey, Secret string // the account's S3 key
+	SecretFile        string // the file that Secret was read from, if any
+	Buckets           []string
+}
+
+func (c InitConfig) isSet() bool { return c.AccessKey != "" || c.Secret != "" || len(c.Buckets) > 0 }
+
+func (c InitConfig) account() accounts.FirstAccount {
+	return accounts.FirstAccount{AccessKey: c.AccessKey, Secret: c.Secret, Buckets: c.Buckets}
+}
+
+// invalidOption returns the first option that is not valid and its requirement, or two empty strings.
+func (c InitConfig) invalidOption() (field, want string) {
+	switch {
+	case !c.isSet():
+		return "", ""
+	case c.AccessKey == "":
+		return "init-access-key", "required with init-secret, init-secret-file or init-buckets"
+	case c.Secret == "":
+		return "init-secret-file", "required with init-access-key, unless RINGBIN_INIT_SECRET holds the secret"
+	}
+	if e, ok := errors.AsType[*storage.Error](c.account().Validate()); ok {
+		return "init-" + strings.ReplaceAll(e.Field, "_", "-"), fmt.Sprint(e.Details[e.Field])
+	}
+	return "", ""
+}
+
+// Initialized is the result of [Service.Init].
+type Initialized struct {
+	meta.InitResult
+
+	Warnings []string // ways in which strangers can still get an account on a private server
+}
+
+// Init creates the first account of a new cluster, as [accounts.Service.Init] describes. Unless a.Public is set, it
+// also changes the settings to those of a private server.
+func (s *Service) Init(ctx context.Context, c accounts.Caller, a accounts.FirstAccount) (done Initialized, err error) {
+	var settings meta.SettingsPatch
+	if !a.Public {
+		done.Warnings = s.n.cfg.signUpWarnings()
+		settings = privateSettings()
+		// The health warning about the missing quota stays on while strangers can sign up.
+		settings.UnlimitedOK = new(len(done.Warnings) == 0)
+	}
+	done.InitResult, err = s.Accounts.Init(ctx, c, a, settings)
+	return done, err
+}
+
+// privateSettings returns the changes that make a cluster a private server. The limits for clients without a key stay,
+// because anybody who can reach the server can still send requests.
+func privateSettings() meta.SettingsPatch {
+	return meta.SettingsPatch{
+		PriceCentsPerGiB: new(int64(0)),
+		FreeQuotaBytes:   new(int64(0)),
+		Paste69:          &meta.Paste69Patch{AnonymousUploads: new(false), KeysMode: new("closed")},
+		JSONBin:          &meta.JSONBinPatch{PublicUpdate: new(false)},
+		PasteWizard:      &meta.PasteWizardPatch{RateLimitDefault: new(int64(0))},
+	}
+}
+
+// signUpWarnings describes the options of this node with which people can create their own accounts. No setting
+// overrides them.
+func (c Config) signUpWarnings() (warnings []string) {
+	const limit = `, and accounts have no quota. Remove that option, or run "ringbin settings set free_quota_bytes=SIZE"`
+	if c.SMTP.Host != "" {
+		warnings = append(warnings, "smtp-host is set, so anyone can request an account by email"+limit)
+	}
+	if c.OIDC.Issuer != "" && c.OIDC.FirstLogin == openid.FirstCreate {
+		warnings = append(warnings, "oidc-first-login is create, so users of the identity provider get an account when they log in"+limit)
+	}
+	return warnings
+}
+
+// IsClusterNew reports whether the cluster has never had an account. Call it once the node is ready, because a node
+// that is still joining has no metadata.
+func (n *Node) IsClusterNew() (bool, error) {
+	s, err := n.fsm.InitState()
+	return s.New, err
+}
+
+// initRetryPause is the time between two attempts to apply Config.Init.
+const initRetryPause = 200 * time.Millisecond
+
+// initFromOptions applies Config.Init, and retries until the cluster has accepted or refused it. Until then the node is
+// not ready, so a client that waits for readiness can use the key and the buckets immediately.
+func (n *Node) initFromOptions(ctx context.Context) {
+	defer n.follower.awaitsInit.Store(false)
+	for {
+		done, err := n.service.Init(ctx, accounts.Caller{Operator: true}, n.cfg.Init.account())
+		switch code := storage.CodeOf(err); {
+		case err == nil && done.Repeated:
+			n.logger.Info("the init options were already applied")
+			return
+		case err == nil:
+			n.logger.Info("initialized a private server from the init options", "account", done.Account, "email", accounts.FirstEmail, "buckets", n.cfg.Init.Buckets)
+			for _, warning := range done.Warnings {
+				n.logger.Warn("the server is not completely private", "why", warning)
+			}
+			return
+		case code == meta.CodeAlreadyInitialized:
+			n.logger.Warn("the init options are ignored, because the cluster was initialized with other values or has had accounts: " +
+				`use "ringbin key create" and "ringbin bucket create" instead`)
+			return
+		case code == meta.CodeUpgradeUnfinished:
+			if n.follower.awaitsInit.Swap(false) { // a rolling upgrade continues only once this node is ready
+				n.logger.Warn("the init options will be applied once all members are upgraded")
+			}
+		default:
+			n.logger.Debug("the init options are not applied yet", "err", err)
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(initRetryPause):
+		}
+	}
+}
