@@ -278,7 +278,7 @@ func TestOperatorLogin(t *testing.T) {
 	if a := d.get("/admin/accounts/"+d.account, good); !strings.Contains(a.body, "$24.98") {
 		t.Errorf("a deposit with one reference counts once: %s", a.body)
 	}
-	if a := d.post("/admin/settings", "do=review&set.hide_after_reports=5&set.paste69.fetch_ports=80,+8443", good); a.status != http.StatusOK || !strings.Contains(a.body, "80, 443") || !strings.Contains(a.body, "Change them") {
+	if a := d.post("/admin/settings", "do=review&set.hide_after_reports=5&set.paste69.fetch_ports=80,+8443", good); a.status != http.StatusOK || !strings.Contains(a.body, "80, 443") || !strings.Contains(a.body, "Apply changes") {
 		t.Errorf("review: %d %s", a.status, a.body)
 	}
 	if a := d.post("/admin/settings", "do=apply&set.hide_after_reports=5&set.paste69.fetch_ports=80,+8443", good); a.status != http.StatusSeeOther {
@@ -533,7 +533,7 @@ func TestPagesNameTheOperator(t *testing.T) {
 			t.Errorf("%s names somebody", path)
 		}
 	}
-	if a := d.post("/admin/settings", "do=apply&set.contact=call+Ann", operator); a.status != http.StatusBadRequest || !strings.Contains(a.body, "contact must be a mail address") {
+	if a := d.post("/admin/settings", "do=apply&set.contact=call+Ann", operator); a.status != http.StatusBadRequest || !strings.Contains(a.body, "contact must be an email address") {
 		t.Errorf("a wrong contact: %d %s", a.status, a.body)
 	}
 	if a := d.post("/admin/settings", "do=apply&set.contact=ann@example.org", operator); a.status != http.StatusSeeOther {

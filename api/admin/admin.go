@@ -59,6 +59,8 @@ func (d *dialect) addRoutes(rt *web.Router) {
 	rt.Handle(http.MethodPost, "/api/admin/s3/resume-events", web.NoBody, d.requireOperator(d.resumeWebhooks))
 	rt.Handle(http.MethodGet, "/api/admin/settings", web.NoBody, d.requireOperator(d.getSettings))
 	rt.Handle(http.MethodPatch, "/api/admin/settings", web.SmallBody, d.requireOperator(d.setSettings))
+	rt.Handle(http.MethodGet, "/api/admin/settings/defaults", web.NoBody, d.requireOperator(d.getDefaultSettings))
+	rt.Handle(http.MethodPost, "/api/admin/settings/reset", web.SmallBody, d.requireOperator(d.resetSettings))
 	rt.Handle(http.MethodGet, "/api/admin/cluster", web.NoBody, d.requireOperator(d.getClusterStatus))
 	rt.Handle(http.MethodGet, "/api/admin/cluster/events", web.NoBody, d.requireOperator(d.listClusterEvents))
 	rt.Handle(http.MethodDelete, "/api/admin/cluster/nodes/:id", web.NoBody, d.requireOperator(d.removeNode))

@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"encoding/json"
 	"net/http"
 
 	"github.com/julienschmidt/httprouter"
@@ -8,6 +9,7 @@ import (
 	"ringbin/api/internal/rest"
 	"ringbin/api/web"
 	"ringbin/node/service/accounts"
+	"ringbin/storage"
 	"ringbin/storage/meta"
 )
 
@@ -32,6 +34,26 @@ func (d *dialect) setSettings(w http.ResponseWriter, r *http.Request, _ httprout
 		return err
 	}
 	s, err := d.s.SetSettings(r.Context(), c, patch)
+	if err != nil {
+		return err
+	}
+	return d.writeSettings(w, s)
+}
+
+func (d *dialect) getDefaultSettings(w http.ResponseWriter, _ *http.Request, _ httprouter.Params, _ accounts.Caller) error {
+	return d.writeSettings(w, d.s.DefaultSettings())
+}
+
+func (d *dialect) resetSettings(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
+	in, err := web.ReadJSONObject(r)
+	if err != nil {
+		return err
+	}
+	var names []string
+	if members := in.Members(); json.Unmarshal(members["names"], &names) != nil || len(names) == 0 || len(members) > 1 {
+		return storage.Invalid("admin.resetSettings", web.CodeInvalidParameter, "names", `must be the only member, and list the settings to reset, such as ["quota_bytes"]`)
+	}
+	s, err := d.s.ResetSettings(r.Context(), c, names)
 	if err != nil {
 		return err
 	}

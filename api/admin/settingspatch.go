@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/json"
 	"errors"
@@ -18,14 +19,15 @@ type patchReader struct {
 	settings []meta.SettingInfo
 	current  meta.Settings
 	patch    meta.SettingsPatch
-	faults   map[string][]web.Fault // by error code
+	given    map[string]json.RawMessage // by the setting's name
+	faults   map[string][]web.Fault     // by error code
 }
 
 // readSettingsPatch returns the patch that a request asks for. Unknown members are errors, so that a misspelt
 // setting is not silently ignored. The error lists the members of the wrong type, if there are any.
 func readSettingsPatch(in *web.Object, current meta.Settings) (meta.SettingsPatch, error) {
 	const op = "admin.readSettingsPatch"
-	r := patchReader{settings: meta.DescribeSettings(), current: current, faults: map[string][]web.Fault{}}
+	r := patchReader{settings: meta.DescribeSettings(), current: current, given: map[string]json.RawMessage{}, faults: map[string][]web.Fault{}}
 	r.readGroup("", in.Members())
 	return r.patch, cmp.Or(
 		web.InvalidFieldsError(op, web.CodeInvalidJSON, r.faults[web.CodeInvalidJSON]...),
@@ -33,7 +35,8 @@ func readSettingsPatch(in *web.Object, current meta.Settings) (meta.SettingsPatc
 	)
 }
 
-// readGroup reads the members of a group of settings. The prefix is "" or the group's name with a dot.
+// readGroup reads the members of a group of settings. The prefix is "" or the group's name with a dot. A member's
+// name may have dots too, as on the command line.
 func (r *patchReader) readGroup(prefix string, members map[string]json.RawMessage) {
 	for _, key := range slices.Sorted(maps.Keys(members)) {
 		name := key
@@ -42,10 +45,7 @@ func (r *patchReader) readGroup(prefix string, members map[string]json.RawMessag
 		}
 		switch {
 		case string(members[key]) == "null":
-		case !strings.Contains(key, ".") && r.readMember(name, members[key]):
-		case prefix == "" && slices.ContainsFunc(r.settings, func(info meta.SettingInfo) bool { return info.Name == key }):
-			nested := `{"` + strings.ReplaceAll(key, ".", `": {"`) + `": VALUE` + strings.Repeat("}", 1+strings.Count(key, "."))
-			r.addFault(web.CodeInvalidParameter, key, "must be nested, as in "+nested)
+		case r.readMember(name, members[key]):
 		case prefix == "":
 			r.addFault(web.CodeInvalidParameter, cmp.Or(key, `""`), "is not a setting")
 		default:
@@ -60,6 +60,10 @@ func (r *patchReader) readMember(name string, value json.RawMessage) (known bool
 	for _, info := range r.settings {
 		switch {
 		case info.Name == name:
+			if earlier, given := r.given[name]; given && !bytes.Equal(earlier, value) {
+				r.addFault(web.CodeInvalidParameter, name, "is given twice, with different values")
+			}
+			r.given[name] = value
 			if e, ok := errors.AsType[*storage.Error](info.Set(&r.patch, r.current, value)); ok {
 				want, _ := e.Details[name].(string)
 				r.addFault(e.Code, name, want)

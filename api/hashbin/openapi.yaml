@@ -1807,13 +1807,73 @@ paths:
       operationId: setSettings
       tags: [operator]
       summary: Change settings
-      description: A size or a duration may also be a string with a unit, such as "5GiB" or "2d".
+      description: >-
+        A size or a duration may also be a string with a unit, such as "5GiB" or "2d". A nested setting may also be
+        given by its dotted name, such as "paste69.max_upload".
       security: [{operator: []}, {operatorHeader: []}]
       requestBody:
         required: true
         content:
           application/json:
             schema: {$ref: '#/components/schemas/SettingsPatch'}
+      responses:
+        "200":
+          description: All settings
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Settings'}
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthenticated'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "413":
+          $ref: '#/components/responses/TooLarge'
+        "429":
+          $ref: '#/components/responses/RateLimited'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+  /api/admin/settings/defaults:
+    get:
+      operationId: getDefaultSettings
+      tags: [operator]
+      summary: The settings that a new cluster would get on the same disks
+      security: [{operator: []}, {operatorHeader: []}]
+      responses:
+        "200":
+          description: All defaults
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Settings'}
+        "401":
+          $ref: '#/components/responses/Unauthenticated'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "429":
+          $ref: '#/components/responses/RateLimited'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+  /api/admin/settings/reset:
+    post:
+      operationId: resetSettings
+      tags: [operator]
+      summary: Reset settings to their defaults
+      security: [{operator: []}, {operatorHeader: []}]
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [names]
+              additionalProperties: false
+              properties:
+                names: {type: array, minItems: 1, items: {type: string}, description: Dotted names such as paste69.max_upload}
       responses:
         "200":
           description: All settings
@@ -3109,7 +3169,7 @@ components:
         pastewizard: {$ref: '#/components/schemas/PasteWizardSettings'}
     SettingsPatch:
       type: object
-      additionalProperties: false
+      additionalProperties: {description: A nested setting or group of settings under its dotted name}
       properties:
         max_upload_bytes: {type: integer, format: int64}
         price_cents_per_gib_month: {type: integer, format: int64}

@@ -55,6 +55,8 @@ func bucketTarget(cmd meta.Command, res meta.Result) Target {
 		return Target{Action: Create, Kind: Bucket, Name: Name{Bucket: c.Name}}
 	case meta.UpdateBucket:
 		return Target{Action: Update, Kind: Bucket, Name: Name{Bucket: c.Name}}
+	case meta.SetBucketQuota:
+		return Target{Action: Update, Kind: Bucket, Name: Name{Bucket: c.Name}}
 	case meta.SetBucketText:
 		return Target{Action: Update, Kind: Bucket, Name: Name{Bucket: c.Bucket}}
 	case meta.DeleteBucket:
@@ -144,6 +146,12 @@ func accountTarget(cmd meta.Command) Target {
 	case meta.CreateAccount:
 		return Target{Action: Create, Kind: Account}
 	case meta.UpdateAccount:
+		return Target{Action: Update, Kind: Account, ID: c.ID}
+	case meta.InitCluster:
+		return Target{Action: Create, Kind: Account, ID: c.Account.ID}
+	case meta.DeleteAccount:
+		return Target{Action: Delete, Kind: Account, ID: c.ID}
+	case meta.RestoreAccount:
 		return Target{Action: Update, Kind: Account, ID: c.ID}
 	case meta.Deposit:
 		return Target{Action: Update, Kind: Account, ID: c.Account}

@@ -68,9 +68,32 @@ func (u settingUnit) format(n int64) string {
 		return quantity.FormatDuration(time.Duration(n) * time.Second)
 	case unitMillis:
 		return quantity.FormatDuration(time.Duration(n) * time.Millisecond)
-	case unitNone, unitDays:
+	case unitDays:
+		if n != 0 {
+			return strconv.FormatInt(n, 10) + "d"
+		}
+	case unitNone:
 	}
 	return strconv.FormatInt(n, 10)
+}
+
+// shortSize formats a size with few digits. It rounds only if no binary or decimal unit fits.
+func shortSize(n int64) (text string, exact bool) {
+	const digitsMax = 4
+	decimal, unit := n, 0
+	for ; decimal != 0 && decimal%1000 == 0; unit++ {
+		decimal /= 1000
+	}
+	for _, text := range []string{quantity.FormatSize(n), strconv.FormatInt(decimal, 10) + []string{"", "kB", "MB", "GB", "TB", "PB", "EB"}[unit]} {
+		if n < 0 || len(strings.TrimRight(text, "kKMGTPEiB")) <= digitsMax {
+			return text, true
+		}
+	}
+	value := float64(n)
+	for unit = -1; value >= 1<<10; unit++ {
+		value /= 1 << 10
+	}
+	return fmt.Sprintf("%.1f%ciB", value, "KMGTPE"[unit]), false
 }
 
 // SettingInfo describes one setting, and parses and prints its values.
@@ -80,19 +103,26 @@ type SettingInfo struct {
 	Range   string // the values that it accepts, in words
 	Default string // in a new cluster; "": empty
 
-	unit settingUnit
-	typ  reflect.Type
+	unit     settingUnit
+	typ      reflect.Type
+	level    Level
+	expected string // the valid values with their unit, as the end of an error message
 }
 
 // DescribeSettings describes all settings, in the order of their fields.
-func DescribeSettings() (all []SettingInfo) {
-	s := NewClusterSettings(LevelNewest, 0)
+func DescribeSettings() []SettingInfo { return describeSettings(NewClusterSettings(LevelNewest, 0)) }
+
+// describeSettings describes all settings, with the defaults and the ranges that follow from s.
+func describeSettings(s Settings) (all []SettingInfo) {
 	forEachSetting("", reflect.ValueOf(&s).Elem(), func(name string, v reflect.Value) {
 		var rule settingRule
 		if i := slices.IndexFunc(settingRules, func(r settingRule) bool { return r.name == name }); i >= 0 {
 			rule = settingRules[i]
 		}
-		info := SettingInfo{Name: name, Text: rule.text, Range: rule.describeRange(&s, v), unit: rule.unit, typ: v.Type()}
+		info := SettingInfo{
+			Name: name, Text: rule.text, Range: cmp.Or(rule.expected, rule.describeRange(&s, v)),
+			unit: rule.unit, typ: v.Type(), level: rule.level, expected: rule.describeExpected(&s, v),
+		}
 		info.Default = cmp.Or(volumeDefaults[name], info.format(v))
 		all = append(all, info)
 	})
@@ -111,9 +141,9 @@ func FindSetting(name string) (info SettingInfo, found bool) {
 
 // volumeDefaults are the defaults that depend on the size of the disks.
 var volumeDefaults = map[string]string{
-	"anonymous_quota_bytes": "a tenth of the smallest node's volume",
-	"free_quota_bytes":      "a tenth of that volume, at most 10 GiB",
-	"anonymous_daily_bytes": "a hundredth of that volume, at most 1 GiB",
+	"anonymous_quota_bytes": "10% of the smallest node's volume",
+	"free_quota_bytes":      "10% of the smallest node's volume, at most 10 GiB",
+	"anonymous_daily_bytes": "1% of the smallest node's volume, at most 1 GiB",
 }
 
 // describeRange describes the valid values of the setting v, given the other settings in s.
@@ -135,19 +165,79 @@ func (r settingRule) describeRange(s *Settings, v reflect.Value) string {
 	return r.unit.format(r.lowerBound(s)) + " to " + upper
 }
 
+// describeExpected is like describeRange, but also names the unit.
+func (r settingRule) describeExpected(s *Settings, v reflect.Value) string {
+	bounds := r.describeRange(s, v)
+	switch {
+	case r.expected != "":
+		return r.expected
+	case v.Kind() == reflect.Slice:
+		return fmt.Sprintf("a list of at most %d entries", r.maximum)
+	case v.Kind() == reflect.String && r.choices == nil:
+		return fmt.Sprintf("text of at most %d bytes", r.maximum)
+	case !v.CanInt():
+		return bounds
+	}
+	return [...]string{
+		unitNone: "a number of " + r.counts, unitBytes: "a size in bytes or with a unit,", unitDays: "a number of days",
+		unitSeconds: "a duration in seconds or with a unit,", unitMillis: "a duration in milliseconds or with a unit,",
+	}[r.unit] + " from " + bounds
+}
+
+// InvalidSettingError returns the error for a setting whose value is invalid after s is patched with p. It names the
+// unit and the range. Apply cannot return this text itself, because its refusals are frozen.
+func InvalidSettingError(s Settings, p SettingsPatch, name string) error {
+	want := "a valid value"
+	for _, info := range describeSettings(s.patched(p)) {
+		if info.Name == name {
+			want = info.expected
+		}
+	}
+	return storage.Invalid("meta.InvalidSettingError", "invalid_parameter", name, "must be "+want)
+}
+
+// ResetSettings returns the patch that gives the named settings their values in `defaults`. It skips settings that a
+// cluster at the given level cannot store, because those still have their defaults.
+func ResetSettings(names []string, current, defaults Settings, level Level) (p SettingsPatch, err error) {
+	for _, name := range names {
+		info, found := FindSetting(name)
+		if !found {
+			return p, storage.Invalid("meta.ResetSettings", "invalid_parameter", "names", strconv.Quote(name)+" is not a setting")
+		}
+		if info.level <= level {
+			err = errors.Join(err, info.Set(&p, current, info.Value(defaults)))
+		}
+	}
+	return p, err
+}
+
 // IsFlag reports whether the setting is either true or false.
 func (i SettingInfo) IsFlag() bool { return i.typ.Kind() == reflect.Bool }
 
-// IsSize reports whether the setting is a number of bytes.
-func (i SettingInfo) IsSize() bool { return i.unit == unitBytes }
-
-// Format returns the setting's value in s as text that [SettingInfo.Parse] reads: 5GiB, 1d, or "80, 443".
-func (i SettingInfo) Format(s Settings) string {
+// Value returns the setting's value in s as JSON.
+func (i SettingInfo) Value(s Settings) json.RawMessage {
 	v := reflect.ValueOf(s)
 	for name := range strings.SplitSeq(i.Name, ".") {
 		v = fieldByJSONName(v, name)
 	}
-	return i.format(v)
+	if v.Kind() == reflect.Slice && v.IsNil() {
+		return json.RawMessage("[]")
+	}
+	value, _ := json.Marshal(v.Interface()) // numbers, texts and lists cannot fail
+	return value
+}
+
+// Format converts a JSON value to text that [SettingInfo.Parse] reads: 5GiB, 1d, or "80, 443". The result `exact` is
+// false for a size that was rounded.
+func (i SettingInfo) Format(value json.RawMessage) (text string, exact bool) {
+	v, err := i.decode(value)
+	switch {
+	case err != nil: // from a node of another version
+		return string(value), true
+	case i.unit == unitBytes:
+		return shortSize(v.Int())
+	}
+	return i.format(v), true
 }
 
 func (i SettingInfo) format(v reflect.Value) string {
@@ -169,9 +259,17 @@ func (i SettingInfo) format(v reflect.Value) string {
 func (i SettingInfo) Parse(text string) (json.RawMessage, error) {
 	v, err := i.parse(i.typ, text)
 	if err != nil {
-		return nil, err
+		return nil, i.withExpected(err)
 	}
 	return json.Marshal(v.Interface())
+}
+
+// withExpected adds the unit and the range to an error of [SettingInfo.parse].
+func (i SettingInfo) withExpected(err error) error {
+	if i.IsFlag() {
+		return err
+	}
+	return fmt.Errorf("%w; expected %s", err, i.expected)
 }
 
 func (i SettingInfo) parse(typ reflect.Type, text string) (reflect.Value, error) {
@@ -239,7 +337,7 @@ func (i SettingInfo) decode(value json.RawMessage) (reflect.Value, error) {
 	if i.unit != unitNone && json.Unmarshal(value, &text) == nil {
 		v, err := i.parse(i.typ, text)
 		if err != nil {
-			return v, storage.Invalid(op, "invalid_json", i.Name, err.Error())
+			return v, storage.Invalid(op, "invalid_parameter", i.Name, i.withExpected(err).Error())
 		}
 		return v, nil
 	}
@@ -248,9 +346,13 @@ func (i SettingInfo) decode(value json.RawMessage) (reflect.Value, error) {
 		return v, nil
 	}
 	if _, err := strconv.ParseInt(string(value), 10, strconv.IntSize); v.CanInt() && errors.Is(err, strconv.ErrRange) {
-		return v, storage.Invalid(op, "invalid_parameter", i.Name, "out of range")
+		return v, storage.Invalid(op, "invalid_parameter", i.Name, "must be "+i.expected)
 	}
-	return v, storage.Invalid(op, "invalid_json", i.Name, "must be "+describeType(i.typ))
+	want := describeType(i.typ)
+	if !i.IsFlag() {
+		want += ": " + i.expected
+	}
+	return v, storage.Invalid(op, "invalid_json", i.Name, "must be "+want)
 }
 
 // hasNullItem reports whether a JSON value is a list that contains null, which would be decoded as "" or 0.

@@ -13,11 +13,15 @@ import (
 func TestSettingsReadBack(t *testing.T) {
 	t.Parallel()
 	want := NewClusterSettings(LevelNewest, 1<<40)
-	want.CORSOrigins, want.MaxUploadBytes = []string{"https://a.example", "https://b.example"}, 5<<30+1
+	want.CORSOrigins, want.MaxUploadBytes = []string{"https://a.example", "https://b.example"}, 1500_000_000
 	want.Paste69.FetchDeny = []string{"192.0.2.0/24"}
 	var p SettingsPatch
 	for _, info := range DescribeSettings() {
-		value, err := info.Parse(info.Format(want))
+		text, exact := info.Format(info.Value(want))
+		if !exact {
+			text = string(info.Value(want))
+		}
+		value, err := info.Parse(text)
 		if err == nil {
 			err = info.Set(&p, Settings{}, value)
 		}
@@ -42,6 +46,49 @@ func TestSettingNamesMatchUnits(t *testing.T) {
 	}
 }
 
+func TestFormatSetting(t *testing.T) {
+	t.Parallel()
+	for input, want := range map[string]string{
+		"quota_bytes=0": "0", "quota_bytes=1500": "1500", "quota_bytes=10737418240": "10GiB", "quota_bytes=10000000000": "10GB",
+		"quota_bytes=27055317401": "~25.2GiB", "quota_bytes=10001": "~9.8KiB", "quota_bytes=4611686018427387903": "~4.0EiB",
+		"s3.upload_days=7": "7d", "deletion_grace_seconds=5400": "1h30m", "paste69.fetch_ports=[80,443]": "80, 443", "copies=3": "3",
+	} {
+		name, value, _ := strings.Cut(input, "=")
+		info, _ := FindSetting(name)
+		text, exact := info.Format(json.RawMessage(value))
+		equal(t, input, map[bool]string{false: "~"}[exact]+text, want)
+	}
+}
+
+// TestEveryNumberHasUnit catches a new setting whose error message would not say what it counts.
+func TestEveryNumberHasUnit(t *testing.T) {
+	t.Parallel()
+	for _, info := range DescribeSettings() {
+		if strings.Contains(info.expected, "of  from") {
+			t.Errorf("%s: %s", info.Name, info.expected)
+		}
+	}
+}
+
+func TestResetSettings(t *testing.T) {
+	t.Parallel()
+	defaults := NewClusterSettings(LevelNewest, 1<<40)
+	changed := defaults.patched(SettingsPatch{})
+	changed.CORSOrigins, changed.Contact, changed.FreeQuotaBytes, changed.S3.EncryptedVolumes = []string{"*"}, "ann@example.org", 0, true
+	changed.Paste69.Rates.ReadKey = Rate{PerSecond: 1, Burst: 2}
+	var names []string
+	for _, info := range DescribeSettings() {
+		names = append(names, info.Name)
+	}
+	p, err := ResetSettings(names, changed, defaults, LevelNewest)
+	equal(t, "error", err, nil)
+	for _, info := range DescribeSettings() {
+		equal(t, info.Name, string(info.Value(changed.patched(p))), string(info.Value(defaults)))
+	}
+	p, _ = ResetSettings(names, changed, ReleasedSettings(), Level(1))
+	equal(t, "level of a reset in an old cluster", p.requiredLevel() <= Level(1), true)
+}
+
 func TestParseSetting(t *testing.T) {
 	t.Parallel()
 	for input, want := range map[string]string{
@@ -64,7 +111,7 @@ func TestParseSetting(t *testing.T) {
 func TestSetChecksTypes(t *testing.T) {
 	t.Parallel()
 	for input, want := range map[string]string{
-		`quota_bytes="5GiB"`: "", `quota_bytes="much"`: "invalid_json", "quota_bytes=1.5": "invalid_json", "quota_bytes=9223372036854775808": "invalid_parameter",
+		`quota_bytes="5GiB"`: "", `quota_bytes="much"`: "invalid_parameter", "quota_bytes=1.5": "invalid_json", "quota_bytes=9223372036854775808": "invalid_parameter",
 		`copies="3"`: "invalid_json", "admin_api=1": "invalid_json", "contact=1": "invalid_json", `cors_origins=["a", null]`: "invalid_json",
 	} {
 		name, value, _ := strings.Cut(input, "=")

@@ -29,8 +29,8 @@ func TestSettingsAreDescribed(t *testing.T) {
 		"admin_api":                           "true or false",
 		"paste69.keys_mode":                   "closed, log or open",
 		"paste69.rates.write_addr.per_second": "0 to 1000000000",
-		"pastewizard.base_url":                "text",
-		"s3.upload_days":                      "0 to 36500",
+		"jsonbin.pricing_url":                 "text",
+		"s3.upload_days":                      "0 to 36500d",
 	} {
 		if known[name].Range != want {
 			t.Errorf("%s accepts %q, want %q", name, known[name].Range, want)

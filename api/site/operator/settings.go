@@ -1,13 +1,12 @@
 package operator
 
 import (
+	"bytes"
 	"cmp"
 	"errors"
 	"slices"
-	"strconv"
 	"strings"
 
-	"ringbin/api/site"
 	"ringbin/api/site/forms"
 	"ringbin/storage"
 	"ringbin/storage/meta"
@@ -17,18 +16,22 @@ import (
 type setting struct {
 	meta.SettingInfo
 
-	Value string // the current value, such as 5GiB
-	Typed string // the text in the input field; equals Value until the visitor edits it
+	Current string // the current value, such as 5GiB; a size may be rounded
+	Initial string // the default value in this cluster, in the same form
+	Changed bool   // the current value is not the default
+	Reset   bool   // the visitor asked for the default
+	Typed   string // the text in the input field; equals Current until the visitor edits it
 }
 
-// RoundedSize returns a rounded size to show next to a setting whose value appears as a raw byte count. It returns ""
-// for all other settings.
-func (s setting) RoundedSize() string {
-	n, err := strconv.ParseInt(s.Value, 10, 64)
-	if err != nil || !s.IsSize() || n < 1<<10 {
-		return ""
+// isEdited reports whether the form changes the setting. A rounded size that was not edited keeps its exact value.
+func (s setting) isEdited() bool { return s.Reset || strings.TrimSpace(s.Typed) != s.Current }
+
+// Label returns one of the setting's values as the page shows it outside an input field.
+func (s setting) Label(value string) string {
+	if s.IsFlag() {
+		return cmp.Or(map[string]string{"true": "on", "false": "off"}[value], value)
 	}
-	return site.FormatSize(n)
+	return cmp.Or(value, "empty")
 }
 
 // group is a section of the settings page: the settings of one API, or of the whole cluster.
@@ -41,18 +44,31 @@ type group struct {
 // Title returns the heading of the group on the settings page.
 func (g group) Title() string {
 	return cmp.Or(map[string]string{
-		"cluster": "Cluster", "hashbin": "Uploads", "paste69": "Pastes and links", "jsonbin": "JSON", "pastewizard": "Secret pastes", "s3": "Buckets",
+		"cluster": "Cluster", "hashbin": "Uploads", "paste69": "Pastes and links", "jsonbin": "JSON bins", "pastewizard": "Secret pastes", "s3": "Buckets",
 	}[g.Name], g.Name)
+}
+
+// CountChanged returns the number of settings that differ from their defaults.
+func (g group) CountChanged() (n int) {
+	for _, s := range g.Settings {
+		if s.Changed {
+			n++
+		}
+	}
+	return n
 }
 
 // Count returns the number of settings.
 func (g group) Count() int64 { return int64(len(g.Settings)) }
 
 // allSettings returns every setting with the form's input for it, in the order of the reference documentation.
-func allSettings(v *forms.Visit, current meta.Settings) (all []setting) {
+func allSettings(v *forms.Visit, current, defaults meta.Settings) (all []setting) {
 	for _, info := range meta.DescribeSettings() {
-		row := setting{SettingInfo: info, Value: info.Format(current)}
-		row.Typed = row.Value
+		value, initial := info.Value(current), info.Value(defaults)
+		row := setting{SettingInfo: info, Changed: !bytes.Equal(value, initial), Reset: v.Field("reset."+info.Name) != ""}
+		row.Current, _ = info.Format(value)
+		row.Initial, _ = info.Format(initial)
+		row.Typed = row.Current
 		if sent := v.Fields("set." + info.Name); len(sent) > 0 {
 			row.Typed = sent[0]
 		}
@@ -68,7 +84,7 @@ type settingsPage struct {
 
 func (p *Pages) showSettings(v *forms.Visit) error {
 	page, search := settingsPage{}, strings.ToLower(strings.TrimSpace(v.Field("q")))
-	for _, s := range allSettings(v, p.s.Settings()) {
+	for _, s := range allSettings(v, p.s.Settings(), p.s.DefaultSettings()) {
 		if !strings.Contains(strings.ToLower(s.Name+" "+s.Text), search) {
 			continue
 		}
@@ -81,7 +97,7 @@ func (p *Pages) showSettings(v *forms.Visit) error {
 			i = len(page.Groups)
 			page.Groups = append(page.Groups, group{Name: name, Open: name == "cluster" || search != ""})
 		}
-		page.Groups[i].Open = page.Groups[i].Open || s.Typed != s.Value // after an error, keep edited groups expanded
+		page.Groups[i].Open = page.Groups[i].Open || s.isEdited() // after an error, keep edited groups expanded
 		page.Groups[i].Settings = append(page.Groups[i].Settings, s)
 	}
 	return v.Show("settings", "Settings", page)
@@ -90,13 +106,19 @@ func (p *Pages) showSettings(v *forms.Visit) error {
 // changedSettings returns the settings that the form changes.
 func (p *Pages) changedSettings(v *forms.Visit) (changed []setting, patch meta.SettingsPatch, err error) {
 	const op = "operator.changedSettings"
-	current := p.s.Settings()
-	changed = slices.DeleteFunc(allSettings(v, current), func(s setting) bool { return strings.TrimSpace(s.Typed) == s.Value })
+	current, defaults := p.s.Settings(), p.s.DefaultSettings()
+	changed = slices.DeleteFunc(allSettings(v, current, defaults), func(s setting) bool { return !s.isEdited() })
 	if len(changed) == 0 {
 		return nil, patch, &storage.Error{Op: op, Kind: storage.KindInvalid, Text: "No setting was changed"}
 	}
 	for _, s := range changed {
 		value, err := s.Parse(s.Typed)
+		if s.Reset {
+			value, err = s.Value(defaults), nil
+			if typed := strings.TrimSpace(s.Typed); typed != s.Current && typed != s.Initial {
+				err = errors.New("either enter a new value or reset it to the default")
+			}
+		}
 		if err == nil {
 			err = s.Set(&patch, current, value)
 		}
@@ -125,7 +147,7 @@ func (p *Pages) applySettings(v *forms.Visit) error {
 	if e, ok := errors.AsType[*storage.Error](err); ok && e.Kind == storage.KindInvalid && e.Text == "" {
 		if want, _ := e.Details[e.Field].(string); want != "" {
 			explained := *e
-			explained.Text = e.Field + " must be " + want
+			explained.Text = e.Field + " " + want
 			return &explained
 		}
 	}
