@@ -72,7 +72,7 @@ func TestPreviewsOfFiles(t *testing.T) {
 		{"a.pdf", "application/pdf", "%PDF", `<iframe src="`, "application/pdf"},
 		{"a.html", "text/html", "<script>alert(1)</script>", "&lt;", "application/octet-stream"},
 		{"a.txt", "", "Grüße", "Grüße", "application/octet-stream"},
-		{"a.heic", "image/heic", "\x00\x01", "There is no preview", "application/octet-stream"},
+		{"a.heic", "image/heic", "\x00\x01", "No preview is available", "application/octet-stream"},
 		{"long", "text/plain", strings.Repeat("ü", 40_000), "Only the first 64\u00a0KiB are shown", "application/octet-stream"},
 	} {
 		b.putObject(b.cookie, objects.Write{Bucket: "photos", Key: tt.name, Header: meta.ObjectHeader{ContentType: tt.mediaType}}, tt.text)

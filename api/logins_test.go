@@ -306,7 +306,7 @@ func TestAccountIsConnectedWithProvider(t *testing.T) {
 	if row == nil {
 		t.Fatal("the page Keys lacks the identity")
 	}
-	if a := o.get(row[1], full); !strings.Contains(a.body, "log in through the provider any more") {
+	if a := o.get(row[1], full); !strings.Contains(a.body, "no longer be able to log in through the provider") {
 		t.Errorf("the page of the identity: %d %s", a.status, a.body)
 	}
 	o.post(row[1], "do=revoke", full)

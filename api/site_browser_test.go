@@ -13,8 +13,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/chromedp/cdproto/cdp"
-	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/chromedp"
 
 	"ringbin/node"
@@ -134,7 +132,7 @@ func TestPeopleUseTheSite(t *testing.T) {
 	r.do("rename", chromedp.Click(`[aria-label="Edit backup script"]`), chromedp.SetValue("#name", "nightly backup"), chromedp.Click(`button[value="rename"]`))
 	r.until("the new name", `location.pathname === "/dashboard/keys" && document.body.textContent.includes("nightly backup") && !document.body.textContent.includes("backup script")`)
 	r.do("revoke", chromedp.Click(`[aria-label="Edit nightly backup"]`))
-	r.until("the question", `document.body.textContent.includes("Revoke it?")`)
+	r.until("the question", `document.body.textContent.includes("Revoke “nightly backup”?")`)
 	r.do("answer it", chromedp.Click(`button[value="revoke"]`))
 	r.until("it is gone", `location.pathname === "/dashboard/keys" && !document.body.textContent.includes("nightly backup")`)
 	for _, complaint := range r.complaints.Take() {
@@ -235,17 +233,11 @@ func TestTextSurvivesErrors(t *testing.T) {
 		t.Errorf("after the node's error the text is %q", got)
 	}
 
-	scripts := func(off bool) chromedp.Action[chromedp.Void] {
-		return chromedp.Func(func(ctx context.Context, target *chromedp.Target) error {
-			_, err := cdp.Call(ctx, target, emulation.SetScriptExecutionDisabled, emulation.SetScriptExecutionDisabledParams{Value: off})
-			return err
-		})
-	}
-	r.do("without scripts", scripts(true), chromedp.Navigate(r.base+"/"), chromedp.SendKeys("#content", text), chromedp.Click(`#compose button[type="submit"]`), chromedp.WaitVisible(".problem"))
+	r.do("without scripts", disableScripts(true), chromedp.Navigate(r.base+"/"), chromedp.SendKeys("#content", text), chromedp.Click(`#compose button[type="submit"]`), chromedp.WaitVisible(".problem"))
 	if got := r.eval(`/10\sbytes/.test(document.querySelector(".problem").textContent)`); got != "true" {
 		t.Error("the error does not name the limit")
 	}
-	r.do("scripts again", scripts(false))
+	r.do("scripts again", disableScripts(false))
 	r.eval(`history.back()`)
 	r.until("the text", fmt.Sprintf(`document.getElementById("content").value === %q`, text))
 }
@@ -322,7 +314,7 @@ func TestDashboardFitsScreens(t *testing.T) {
 	r.until("the cluster", `location.pathname === "/admin"`)
 	pages := []string{
 		"/", "/?from=" + strings.TrimSuffix(own[1:], ".txt"), own, "/docs", strings.TrimPrefix(note, r.base), r.post("/dashboard/links", "do=shorten&target=https://example.com/short", cookie).header.Get("Location"), "/dashboard", "/dashboard/upload", "/dashboard/files", "/dashboard/files?kind=note", "/dashboard/files?kind=upload", "/dashboard/files/upload/" + cid, "/dashboard/links",
-		"/dashboard/bins", bin, "/dashboard/buckets", "/dashboard/buckets/photos?folder=2026/", "/dashboard/buckets/photos/file?key=2026/a+long+name+of+a+photo+from+the+garden.jpg", "/dashboard/buckets/photos/versions?folder=2026/", "/dashboard/keys", keyPage.FindString(r.get("/dashboard/keys", cookie).body), "/dashboard/money", "/dashboard/account", "/api_keys.php",
+		"/dashboard/bins", bin, "/dashboard/buckets", "/dashboard/buckets/photos/settings", "/dashboard/buckets/photos?folder=2026/", "/dashboard/buckets/photos/file?key=2026/a+long+name+of+a+photo+from+the+garden.jpg", "/dashboard/buckets/photos/versions?folder=2026/", "/dashboard/keys", keyPage.FindString(r.get("/dashboard/keys", cookie).body), "/dashboard/money", "/dashboard/account", "/api_keys.php",
 		"/admin", "/admin/nodes/n0", "/admin/accounts", "/admin/accounts/" + r.account, "/admin/settings", "/admin/takedowns", "/admin/activity", "/admin/api_tokens", "/admin/api_logs",
 	}
 	for i, s := range browser.Screens {

@@ -84,7 +84,7 @@ func TestKeptAsItIs(t *testing.T) {
 	}
 	page := links[at : at+len("/dashboard/links/abcdef")]
 	before := d.get(page, cookie).body
-	if !strings.Contains(before, ">in 89") && !strings.Contains(before, ">in 90") || !strings.Contains(before, `<option value="">as it is now</option>`) || !strings.Contains(before, "end=1") {
+	if !strings.Contains(before, ">in 89") && !strings.Contains(before, ">in 90") || !strings.Contains(before, `<option value="">No change</option>`) || !strings.Contains(before, "end=1") {
 		t.Errorf("%s: %s", page, before)
 	}
 	if a := d.post(page, "do=keep&expires_in=", cookie); a.status != http.StatusSeeOther || d.get(page, cookie).body != before {

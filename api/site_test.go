@@ -368,7 +368,7 @@ func TestFormsKeepWhatWasTyped(t *testing.T) {
 		t.Fatalf("save: %d %s", a.status, a.body)
 	}
 	lost := d.post(page, `do=save&revision=1&record={"mine":3}`, cookie)
-	for _, want := range []string{"Somebody else has changed", "&#34;a&#34;: 2", "{&#34;mine&#34;:3}", `name="revision" value="2"`} {
+	for _, want := range []string{"changed while you were editing", "&#34;a&#34;: 2", "{&#34;mine&#34;:3}", `name="revision" value="2"`} {
 		if !strings.Contains(lost.body, want) {
 			t.Errorf("after a lost race, the page (%d) lacks %q", lost.status, want)
 		}
@@ -376,7 +376,7 @@ func TestFormsKeepWhatWasTyped(t *testing.T) {
 	if a := d.post(page, `do=save&revision=2&record={"mine":3}`, cookie); a.status != http.StatusSeeOther {
 		t.Errorf("the second time: %d %s", a.status, a.body)
 	}
-	if a := d.post(page, `do=save&revision=3&record={broken`, cookie); a.status != http.StatusBadRequest || !strings.Contains(a.body, "{broken") || strings.Contains(a.body, "Somebody else") {
+	if a := d.post(page, `do=save&revision=3&record={broken`, cookie); a.status != http.StatusBadRequest || !strings.Contains(a.body, "{broken") || strings.Contains(a.body, "changed while you were editing") {
 		t.Errorf("wrong JSON: %d", a.status)
 	}
 }
@@ -446,7 +446,7 @@ func TestMoneyOfAMonth(t *testing.T) {
 	}
 	for _, page := range []string{"/dashboard/money", nextPage.FindString(d.get("/dashboard/money", cookie).body)} {
 		a := d.get(page, cookie)
-		_, sums, _ := strings.Cut(a.body, "Spent by month")
+		_, sums, _ := strings.Cut(a.body, "Monthly spending")
 		if !strings.Contains(sums, ">"+spent+"<") {
 			t.Errorf("%q: the sum of the month is not %s: %d %s", page, spent, a.status, sums)
 		}

@@ -55,7 +55,7 @@ func TestUploadsWithoutScripts(t *testing.T) {
 	}
 	b.put("taken", "first")
 	long := strings.Repeat("x", 1025)
-	if a := b.upload(b.page, false, "taken", "new", long); a.status != http.StatusPreconditionFailed || !strings.Contains(a.body, "1 files were stored, and 2 were not: taken: There is a file of this name") {
+	if a := b.upload(b.page, false, "taken", "new", long); a.status != http.StatusPreconditionFailed || !strings.Contains(a.body, "Only 1 of 3 files were uploaded: taken: A file with this name already exists") {
 		t.Errorf("a name that is taken: %d %s", a.status, a.body)
 	}
 	b.has("taken", "first")
@@ -89,8 +89,8 @@ func TestUploadsByScript(t *testing.T) {
 		{http.MethodPut, at("a/b", ""), b.cookie, nil, http.StatusOK, ""},
 		{http.MethodPut, at("again", "&call=1"), b.cookie, []string{"If-None-Match", "*"}, http.StatusOK, ""},
 		{http.MethodPut, at("again", "&call=1"), b.cookie, []string{"If-None-Match", "*"}, http.StatusOK, ""}, // its response was lost
-		{http.MethodPut, at("old", "&call=2"), b.cookie, []string{"If-None-Match", "*"}, http.StatusPreconditionFailed, "There is a file of this name"},
-		{http.MethodPost, at("old", "&uploads="), b.cookie, []string{"If-None-Match", "*"}, http.StatusPreconditionFailed, "There is a file of this name"},
+		{http.MethodPut, at("old", "&call=2"), b.cookie, []string{"If-None-Match", "*"}, http.StatusPreconditionFailed, "A file with this name already exists"},
+		{http.MethodPost, at("old", "&uploads="), b.cookie, []string{"If-None-Match", "*"}, http.StatusPreconditionFailed, "A file with this name already exists"},
 		{http.MethodPost, at("new", "&uploads="), b.cookie, []string{"If-None-Match", "*"}, http.StatusOK, "<UploadId>"},
 		{http.MethodDelete, at("old", ""), b.cookie, nil, http.StatusBadRequest, ""},
 		{http.MethodPut, at("old", "&tagging="), b.cookie, nil, http.StatusBadRequest, ""},
@@ -118,7 +118,7 @@ func TestUploadAboveQuota(t *testing.T) {
 	if a := request(t, http.MethodPatch, b.base+"/api/admin/accounts/"+b.account, `{"quota_bytes":1048576}`, "X-Admin-Token", b.n.AdminToken()); a.status != http.StatusOK {
 		t.Fatal(a.status, a.body)
 	}
-	if a := b.get(b.page, b.cookie); !strings.Contains(a.body, "1\u00a0MiB of your 1\u00a0MiB are free") {
+	if a := b.get(b.page, b.cookie); !strings.Contains(a.body, "1\u00a0MiB available of your account’s 1\u00a0MiB quota") {
 		t.Errorf("the page of the bucket: %s", a.body)
 	}
 	a := b.send(http.MethodPut, b.page+"?key=large", "text/plain", strings.Repeat("x", 2<<20), b.cookie, "Accept", "application/json")

@@ -70,7 +70,7 @@ func TestProcessPlainWords(t *testing.T) {
 	base := "http://" + p.Addr(0)
 	u.logIn(base, p.Account(100))
 	var keys []string
-	for _, use := range []string{"ShareX", "master key", "to be read once", "spend your balance"} {
+	for _, use := range []string{"ShareX", "master key", "burn-after-read", "create other keys"} {
 		u.do("open the keys", chromedp.Navigate(base+"/dashboard/keys"))
 		u.eval(fmt.Sprintf(`[...document.querySelectorAll(".kinds label")].find((label) => label.textContent.includes(%q)).click()`, use))
 		u.do("make a key for "+use, chromedp.SendKeys("#name", use+"\r"), chromedp.WaitVisible("#token"))

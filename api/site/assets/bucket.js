@@ -33,7 +33,7 @@ function uploads(form) {
   const waiting = [];
   let running = 0, stored = 0, total = 0;
 
-  const tell = (text) => { sum.textContent = text || stored + " of " + total + (total === 1 ? " file is stored" : " files are stored"); };
+  const tell = (text) => { sum.textContent = text || stored + " of " + total + (total === 1 ? " file uploaded" : " files uploaded"); };
 
   function once(item, method, query, body) {
     return new Promise((done) => {
@@ -59,16 +59,16 @@ function uploads(form) {
     for (let n = 1; ; n++) {
       const answer = await once(item, method, query, body);
       if (answer.status >= 200 && answer.status < 300) return answer;
-      if (item.stopped) throw new Error("Cancelled");
+      if (item.stopped) throw new Error("Canceled");
       const unread = answer.status === 0 && await unreadable(item.file);
       if (unread) throw new Error(unread);
       if (n === tries || ![0, 429, 502, 503, 504].includes(answer.status)) {
-        let text = answer.status ? "Error " + answer.status : "The node can't be reached";
+        let text = answer.status ? "Error " + answer.status : "Cannot connect to the server";
         try { text = JSON.parse(answer.responseText).error || text; } catch { /* a proxy may answer with anything */ }
         if (answer.status === 404) item.upload = null;
         throw new Error(text);
       }
-      item.state.textContent = "waiting for the node";
+      item.state.textContent = "Waiting to retry";
       await pause(Math.max(Number(answer.getResponseHeader("Retry-After")), 2 ** (n - 1)));
     }
   }
@@ -143,7 +143,7 @@ function uploads(form) {
     if (--running > 0) return;
     if (stored === total) location.reload();
     else if (stored > 0) {
-      const link = make("a", "", "Show them");
+      const link = make("a", "", "Refresh the list");
       link.href = location.href;
       sum.append(". ", link);
     }
@@ -160,13 +160,13 @@ function uploads(form) {
 
   async function addEntries(entries) {
     const all = [];
-    tell("Reading the names");
+    tell("Scanning folders");
     for (const entry of entries) {
       try {
         if (entry instanceof File) all.push({name: entry.name, file: entry});
         else await filesOf(entry, "", all);
       } catch {
-        tell(entry.name + " can't be read");
+        tell("Cannot read " + entry.name);
         return;
       }
     }

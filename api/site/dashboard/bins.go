@@ -166,7 +166,7 @@ func withErrorPosition(record []byte, err error) error {
 	before := record[:max(0, fault.Offset-1)]
 	line := bytes.Count(before, []byte("\n"))
 	column := utf8.RuneCount(before[bytes.LastIndexByte(before, '\n')+1:])
-	return &storage.Error{Op: "dashboard.withErrorPosition", Kind: storage.KindInvalid, Text: fmt.Sprintf("This is not JSON yet. Line %d, column %d: %v", line+1, column+1, fault)}
+	return &storage.Error{Op: "dashboard.withErrorPosition", Kind: storage.KindInvalid, Text: fmt.Sprintf("Invalid JSON at line %d, column %d: %v", line+1, column+1, fault)}
 }
 
 // updateBinNameAndPrivacy changes the name and the privacy of a bin.

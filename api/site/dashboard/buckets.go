@@ -18,7 +18,7 @@ import (
 
 // bucketsPage lists the buckets of an account.
 type bucketsPage struct {
-	Buckets []meta.Bucket
+	Buckets []bucket
 	Site    string // URL that S3 clients are given
 }
 
@@ -26,11 +26,20 @@ func (d *Dashboard) showBuckets(v *forms.Visit) error {
 	if err := accounts.RequirePermission("dashboard.showBuckets", v.Caller, accounts.UseBuckets); err != nil {
 		return err
 	}
-	found, err := d.s.Objects.BucketSummaries(v.R.Context(), v.Caller)
+	found, err := d.listBuckets(v)
 	if err != nil {
 		return err
 	}
 	return v.Show("buckets", "Buckets", bucketsPage{found, v.URL("")})
+}
+
+func (d *Dashboard) listBuckets(v *forms.Visit) ([]bucket, error) {
+	found, err := d.s.Objects.BucketSummaries(v.R.Context(), v.Caller)
+	all := make([]bucket, len(found))
+	for i, b := range found {
+		all[i] = d.describeBucket(b)
+	}
+	return all, err
 }
 
 func (d *Dashboard) createBucket(v *forms.Visit) error {
@@ -42,7 +51,19 @@ func (d *Dashboard) createBucket(v *forms.Visit) error {
 func bucketPath(name string) string { return site.DashboardPath + "/buckets/" + url.PathEscape(name) }
 
 // bucket wraps an S3 bucket to add methods for the page templates.
-type bucket struct{ meta.Bucket }
+type bucket struct {
+	meta.Bucket
+
+	IsPublic bool // its ACL or policy gives anonymous clients access
+}
+
+// describeBucket returns b with only the public permissions that are in effect.
+func (d *Dashboard) describeBucket(b meta.Bucket) bucket {
+	return bucket{d.s.Objects.Effective(b), d.s.Objects.IsPublic(b)}
+}
+
+// IsSuspended reports whether versioning was enabled and then suspended.
+func (b bucket) IsSuspended() bool { return b.Versioning == meta.VersionsSuspended }
 
 // KeepsVersions reports whether the bucket keeps the old versions of files.
 func (b bucket) KeepsVersions() bool { return b.Versioning == meta.VersionsEnabled }

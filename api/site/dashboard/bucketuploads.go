@@ -57,7 +57,7 @@ func (d *Dashboard) storeFormFiles(v *forms.Visit) error {
 	case stored+refused == 0:
 		return storage.Invalid("dashboard.storeFormFiles", "invalid_parameter", "file", "a file")
 	case refused > 0 && stored+refused > 1:
-		return prefixError(fmt.Sprintf("%d files were stored, and %d were not", stored, refused), first)
+		return prefixError(fmt.Sprintf("Only %d of %d files were uploaded", stored, stored+refused), first)
 	}
 	return first
 }
@@ -71,9 +71,9 @@ func prefixError(name string, err error) error {
 // explainNameError adds a message for users to an error about a file's name. It returns other errors unchanged.
 func explainNameError(err error) error {
 	text := map[string]string{
-		"precondition_failed": "There is a file of this name. Tick “Replace files of the same name” to replace it",
-		"key_too_long":        "The name is too long: with its folders it can have 1,024 bytes",
-		"invalid_key":         "No file can have this name",
+		"precondition_failed": "A file with this name already exists. To overwrite it, select “Overwrite existing files”",
+		"key_too_long":        "The name is too long: the limit is 1,024 bytes, including its folders",
+		"invalid_key":         "Invalid file name: use UTF-8 without NUL characters",
 	}[storage.CodeOf(err)]
 	if text == "" {
 		return err

@@ -70,7 +70,7 @@ type Dashboard struct {
 // New returns the handler of the pages.
 func New(s *node.Service, apis APIs) *Dashboard {
 	parsed, err := site.ParseTemplates(files, "shared.html", template.FuncMap{
-		"clicks": chart.DrawClicks, "spark": chart.DrawSparkline, "short": withoutScheme,
+		"clicks": chart.DrawClicks, "spark": chart.DrawSparkline, "short": withoutScheme, "join": strings.Join,
 		"quoted": func(word string) string { return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'" }, // for a shell
 		"month":  func(ms int64) string { return time.UnixMilli(ms).UTC().Format("January 2006") },
 		"rows":   func(v *forms.Visit, all []item) rows { return rows{v, all} },
@@ -103,6 +103,11 @@ func New(s *node.Service, apis APIs) *Dashboard {
 			"drop": d.deleteSelected, "move": d.moveSelected, "zip": d.zipSelected, "folder": d.createFolder, "delete": d.deleteBucket, "open": d.makeBucketPublic, "close": d.makeBucketPrivate,
 			"share": d.shareFolder, "unshare": d.unshareFolder, "keep": d.enableVersioning, "replace": d.suspendVersioning, "locks": d.enableObjectLock,
 		}},
+		{Pattern: site.DashboardPath + "/buckets/:name/settings", Show: d.showSettings, Do: map[string]func(*forms.Visit) error{
+			"keep": d.enableVersioning, "replace": d.suspendVersioning, "locks": d.enableObjectLock, "quota": d.setBucketQuota,
+		}},
+		{Pattern: site.DashboardPath + "/buckets/:name/lifecycle", Show: d.showLifecycleRule, Do: map[string]func(*forms.Visit) error{"save": d.saveLifecycleRule, "delete": d.deleteLifecycleRule}},
+		{Pattern: site.DashboardPath + "/buckets/:name/cors", Show: d.showCORSRule, Do: map[string]func(*forms.Visit) error{"save": d.saveCORSRule, "delete": d.deleteCORSRule}},
 		{Pattern: site.DashboardPath + "/buckets/:name/versions", Show: d.showVersions, Do: map[string]func(*forms.Visit) error{
 			"restore": d.restoreVersion, "undelete": d.removeDeleteMarkers, "erase": d.eraseVersion, "lock": d.lockVersion,
 		}},
@@ -140,5 +145,5 @@ func (d *Dashboard) authenticate(v *forms.Visit) (login string, err error) {
 		return "/login?" + url.Values{"to": {v.R.URL.Path}}.Encode(), nil
 	}
 	v.Tabs = site.UserTabs(v.Caller)
-	return "", nil
+	return "", d.hideUnusedBilling(v)
 }

@@ -17,6 +17,7 @@ type filePage struct {
 	item
 
 	Extensions []extension // options, with prices, for keeping an upload longer
+	Billing    bool        // billing is on
 	Ready      site.Ready  // the card with the link to share; only for uploads
 }
 
@@ -58,7 +59,7 @@ func (d *Dashboard) showItem(v *forms.Visit) error {
 		if err != nil {
 			return err
 		}
-		page := filePage{item: uploadItem(v, r)}
+		page := filePage{item: uploadItem(v, r), Billing: d.isBillingOn()}
 		page.Ready = site.Ready{Link: page.Link, Facts: []string{"Anyone with the link can read it"}, Expires: r.Expires}
 		for _, days := range extensionDays {
 			page.Extensions = append(page.Extensions, extension{days, d.s.Content.Quote(cid.Size(), days)})
@@ -140,7 +141,7 @@ func chosenExpiry(v *forms.Visit, present func() (int64, error)) (*pastes.Expiry
 	v.Asks = true
 	return nil, &storage.Error{
 		Op: "dashboard.chosenExpiry", Kind: storage.KindConflict,
-		Text: "It would be erased sooner: on " + site.FormatDate(end) + ", instead of " + was + ". Nothing has changed yet",
+		Text: "This item would expire sooner: on " + site.FormatDate(end) + " instead of " + was + ". Nothing has been changed yet",
 	}
 }
 
@@ -150,8 +151,11 @@ func toNoteExpiry(e pastes.Expiry) notes.NoteExpiry {
 	return notes.NoteExpiry{Never: e.Never, Span: time.Duration(e.Months)*month + time.Duration(e.Seconds)*time.Second}
 }
 
-// deleted is the URL fragment that makes a list page show a notice that something was deleted.
-const deleted = "#deleted"
+// URL fragments that make a page show a notice about the form that led to it.
+const (
+	saved   = "#saved"
+	deleted = "#deleted"
+)
 
 func (d *Dashboard) deleteFile(v *forms.Visit) (err error) {
 	ctx, id, kind := v.R.Context(), v.Params.ByName("id"), v.Params.ByName("kind")

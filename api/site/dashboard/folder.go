@@ -1,7 +1,6 @@
 package dashboard
 
 import (
-	"cmp"
 	"net/url"
 	"slices"
 	"strconv"
@@ -28,7 +27,7 @@ type folderPage struct {
 	Total   int64  // number of entries that match; set only for a search or a custom order
 	Cut     bool   // the search stopped before it had read all names
 
-	Quota, Free int64 // the account's quota and what is left of it, in bytes; 0: it has no quota
+	Space freeSpace
 
 	Open          string   // the folder's URL if it is public; "": this node can't make objects public
 	Website       bool     // the bucket has its own host, where scripts run
@@ -49,6 +48,13 @@ func (p *folderPage) IsReadableByAll() bool {
 	return p.Open != "" && !p.Blocked && (p.Public || p.IsShared)
 }
 
+// ExpiryRules returns the enabled lifecycle rules that expire files in or below the folder.
+func (p *folderPage) ExpiryRules() []meta.ExpiryRule {
+	return slices.DeleteFunc(slices.Clone(p.Rules), func(r meta.ExpiryRule) bool {
+		return r.Disabled || r.Days == 0 || !strings.HasPrefix(p.Folder, r.Prefix) && !strings.HasPrefix(r.Prefix, p.Folder)
+	})
+}
+
 // SearchLimit returns the largest number of object names that a search reads.
 func (*folderPage) SearchLimit() int64 { return objects.SearchedMax }
 
@@ -61,6 +67,8 @@ type row struct {
 	Bytes  string // path of a file's bytes
 	Link   string // public URL of the file; "": it has none
 	Ticked bool
+	// ExpiresAt is when a lifecycle rule expires a file, or 0. Listings do not set Entry.Expires.
+	ExpiresAt int64
 }
 
 // FormValue returns the object key, encoded as the value of the row's checkbox.
@@ -79,7 +87,7 @@ type column struct{ Name, Path, Sorted string } // Sorted is ascending, descendi
 
 // sortableColumns returns the column headers of the list. A second click on a header reverses the order.
 func sortableColumns(v *forms.Visit, o lists.Order) []column {
-	all := []column{{Name: "Name"}, {Name: "Size"}, {Name: "Changed"}}
+	all := []column{{Name: "Name"}, {Name: "Size"}, {Name: "Modified"}}
 	for i, sort := range []string{"", "size", "modified"} {
 		query := url.Values{"folder": {v.Field("folder")}}
 		if o.Search != "" {
@@ -127,7 +135,7 @@ func (d *Dashboard) showBucket(v *forms.Visit) error {
 	}
 	o.Reverse = (o.Sort != "") != (v.Field("turn") != "") // the largest and the newest first
 	page := folderPage{
-		bucket: bucket{d.s.Objects.Effective(b)}, folderView: newFolderView(v, bucketPath(b.Name), b.Name, prefix, nil), Columns: sortableColumns(v, o), Search: o.Search,
+		bucket: d.describeBucket(b), folderView: newFolderView(v, bucketPath(b.Name), b.Name, prefix, nil), Columns: sortableColumns(v, o), Search: o.Search,
 		Blocked: b.Block == meta.BlockPublic, Open: d.publicURL(v, b.Name, prefix), Website: d.s.Config().S3Domain != "",
 	}
 	entries, err := d.listFolderPage(v, b.Name, prefix, o, &page)
@@ -140,12 +148,9 @@ func (d *Dashboard) showBucket(v *forms.Visit) error {
 		r.Ticked = v.Wrong != "" && slices.Contains(ticked, e.Key)
 		page.Rows = append(page.Rows, r)
 	}
-	a, err := d.s.Accounts.Account(ctx, v.Caller)
-	if err != nil {
+	if page.Space, err = d.bucketFreeSpace(v, b); err != nil {
 		return err
 	}
-	page.Quota = cmp.Or(a.QuotaBytes, d.s.Settings().QuotaBytes)
-	page.Free = max(0, page.Quota-a.UsedBytes)
 	if page.Open != "" {
 		page.markSharedFolders(v)
 	}
@@ -204,6 +209,7 @@ func (d *Dashboard) newFileRow(v *forms.Visit, b meta.Bucket, prefix string, e o
 	}
 	query := url.Values{"key": {e.Key}}.Encode()
 	r.Path, r.Bytes = own+"/file?"+query, own+"/object?"+query
+	r.ExpiresAt, _ = b.Expiry(e.Key, e.Modified)
 	if d.s.Objects.IsOpen(b, e.Object) {
 		r.Link = d.publicURL(v, b.Name, e.Key)
 	}

@@ -62,6 +62,7 @@ const (
 	kindUpload = "upload"
 	kindLink   = "link"
 	kindBin    = "bin"
+	kindObject = "object"
 )
 
 func pasteItem(v *forms.Visit, p meta.Paste) item {
@@ -78,10 +79,10 @@ func pasteItem(v *forms.Visit, p meta.Paste) item {
 func noteItem(v *forms.Visit, n meta.Note) item {
 	what, uses := "paste", site.Pluralize(n.Views, "view", "views")
 	if n.Password != "" {
-		what = "secret with a password"
+		what = "password-protected secret"
 	}
 	if n.Burn {
-		what, uses = "secret", "burns when read"
+		what, uses = "secret", "burn after reading"
 	}
 	return item{
 		Kind: kindNote, What: what, Name: cmp.Or(n.Title, "Paste "+n.Hash), Link: v.URL("/p/" + n.Hash), More: "/dashboard/files/note/" + n.Hash, Size: n.CID.Size(),

@@ -57,16 +57,16 @@ func describeKey(c accounts.Credential) string {
 }
 
 // keyChoice is a kind of key that the form offers.
-type keyChoice struct{ API, Name, Uses string }
+type keyChoice struct{ API, Name, Uses, Term string } // Term is its name in the API's documentation
 
 // keyChoices are the kinds of keys that the form offers. The first is preselected unless the URL names another.
 var keyChoices = []keyChoice{
-	{accounts.APIPaste69, "Pastes and links", "for screenshot tools such as ShareX, and for curl"},
-	{meta.APIS3, "Buckets", "for backup programs such as restic and rclone, and all other S3 clients"},
-	{"access", "JSON", "for programs that read and change your JSON bins"},
-	{accounts.APIJSONBin, "All JSON", "the one master key, which also creates and deletes bins"},
-	{accounts.APIPasteWizard, "Secret pastes", "for programs that send texts with a password, or to be read once"},
-	{accounts.APIHashBin, "Full access", "for the ringbin command: it can spend your balance and create keys"},
+	{accounts.APIPaste69, "Pastes and links", "for curl and screenshot tools such as ShareX", "Paste69 key"},
+	{meta.APIS3, "Buckets", "for restic, rclone and other S3 clients", "S3 access key"},
+	{"access", "JSON", "to read and update your bins", "JSONBin access key"},
+	{accounts.APIJSONBin, "All JSON", "to create and delete bins as well", "JSONBin master key"},
+	{accounts.APIPasteWizard, "Secret pastes", "for password-protected and burn-after-read pastes", "PasteWizard token"},
+	{accounts.APIHashBin, "Full access", "for the ringbin command and this dashboard; can create other keys", "HashBin key"},
 }
 
 type keysPage struct {
@@ -108,6 +108,14 @@ func (k keyRow) Badge() string {
 	}[k.Kind], "KEY")
 }
 
+// IDLabel returns what the key's id is called.
+func (k keyRow) IDLabel() string {
+	if k.Kind == accounts.KindS3Key {
+		return "Access key ID"
+	}
+	return "Key ID"
+}
+
 // Purpose returns what the key is for.
 func (k keyRow) Purpose() string { return describeKey(k.Credential) }
 
@@ -134,6 +142,9 @@ func (d *Dashboard) showKeys(v *forms.Visit) error {
 // createKey makes a key, which the next page shows once.
 func (d *Dashboard) createKey(v *forms.Visit) error {
 	ctx, name := v.R.Context(), v.Field("name")
+	if err := checkKeyOptions(v); err != nil {
+		return err
+	}
 	var secret string
 	var err error
 	switch api := v.Field("api"); api {
@@ -170,6 +181,19 @@ func (d *Dashboard) createKey(v *forms.Visit) error {
 	return err
 }
 
+// checkKeyOptions rejects restrictions that the chosen kind of key does not support, so that none is dropped silently.
+func checkKeyOptions(v *forms.Visit) error {
+	api := v.Field("api")
+	s3Only := strings.TrimSpace(v.Field("buckets")+v.Field("access_key")+v.Field("secret")) != "" || cmp.Or(v.Field("scopes"), "read,write") != "read,write"
+	switch {
+	case api != meta.APIS3 && s3Only:
+		return invalidFormError("The S3 options apply only to keys for buckets: choose “Buckets”, or reset these options", nil)
+	case v.Field("days") != "" && (api == accounts.APIPasteWizard || api == accounts.APIJSONBin || api == "access"):
+		return invalidFormError("Keys for JSON and secret pastes cannot expire: set “Expires after” to “Default”", nil)
+	}
+	return nil
+}
+
 // redirectWithNewKey redirects to the page of keys, which shows the new key's secret once, with an example of its use.
 func redirectWithNewKey(v *forms.Visit, api, secret string) {
 	v.Next = "/dashboard/keys?" + url.Values{"api": {api}}.Encode()
@@ -180,7 +204,7 @@ func redirectWithNewKey(v *forms.Visit, api, secret string) {
 func (d *Dashboard) createMasterKey(v *forms.Visit) (secret string, err error) {
 	if has, err := d.s.Accounts.HasMasterKey(v.Caller.Account); err != nil || has {
 		return "", cmp.Or(err, error(&storage.Error{
-			Op: "dashboard.createMasterKey", Kind: storage.KindConflict, Text: "The account has a master key, and can have one. To replace it, open its page",
+			Op: "dashboard.createMasterKey", Kind: storage.KindConflict, Text: "This account already has a master key. To replace it, open it in the list of keys",
 		}))
 	}
 	return d.s.Accounts.RotateMasterKey(v.R.Context(), v.Caller, v.Field("name"))
@@ -248,5 +272,5 @@ func (d *Dashboard) revokeKey(v *forms.Visit) error {
 	for _, c := range r.Created {
 		page.Left = append(page.Left, keyRow{Credential: c})
 	}
-	return v.Show("revoked", "The key is revoked", page)
+	return v.Show("revoked", "Key revoked", page)
 }

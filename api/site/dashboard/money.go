@@ -23,7 +23,7 @@ type moneyPage struct {
 	Cursor  string // of the next page; "": there is none
 	Months  []accounts.Month
 	Cut     int64   // if Months omits ledger entries, the number that it includes; else 0
-	Prices  []price // nil: nothing costs anything here
+	Prices  []price // nil: billing is off
 }
 
 type price struct {
@@ -33,7 +33,7 @@ type price struct {
 
 // EntryLabel returns the label for a kind of ledger entry.
 func (moneyPage) EntryLabel(kind string) string {
-	return map[string]string{"deposit": "Deposit", "upload_payment": "Upload", "cid_extension": "Kept longer"}[kind]
+	return map[string]string{"deposit": "Deposit", "upload_payment": "Upload", "cid_extension": "Extension"}[kind]
 }
 
 func (d *Dashboard) showBalance(v *forms.Visit) error {
@@ -57,9 +57,29 @@ func (d *Dashboard) showBalance(v *forms.Visit) error {
 	return v.Show("money", "Billing", page)
 }
 
+// isBillingOn reports whether uploads cost money.
+func (d *Dashboard) isBillingOn() bool { return d.s.Settings().PriceCentsPerGiB != 0 }
+
+// hideUnusedBilling removes the balance and the tab "Billing" from the page's frame if billing is off. The balance
+// stays while the account has money, and the tab if it ever had any.
+func (d *Dashboard) hideUnusedBilling(v *forms.Visit) error {
+	if d.isBillingOn() {
+		return nil
+	}
+	a, err := d.s.Accounts.ByID(v.Caller.Account)
+	if err != nil || a.BalanceCents != 0 {
+		return err
+	}
+	v.Visitor.Note = ""
+	if a.DepositedCents == 0 {
+		v.Tabs = slices.DeleteFunc(v.Tabs, func(t site.Tab) bool { return t.Path == site.DashboardPath+"/money" })
+	}
+	return nil
+}
+
 // samplePrices returns what uploads of some sizes cost. It returns nil if they are free.
 func (d *Dashboard) samplePrices() (all []price) {
-	if d.s.Settings().PriceCentsPerGiB == 0 {
+	if !d.isBillingOn() {
 		return nil
 	}
 	for _, size := range []int64{100 << 20, 1 << 30, 10 << 30, 100 << 30} {

@@ -11,6 +11,7 @@ import (
 	"ringbin/node/fairshare"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/lists"
+	"ringbin/storage/meta"
 )
 
 const (
@@ -22,77 +23,56 @@ const (
 	weekMillis      = 7 * dayMillis
 	clickDays       = 30
 	// clickedMax is how many short links the overview's click chart includes. It takes the most clicked ones.
-	clickedMax = 100
-	keysShown  = 5
+	clickedMax   = 100
+	keysShown    = 5
+	bucketsShown = 5
 )
 
 type overviewPage struct {
-	Money         bool // the visitor may see the balance
+	Billing       bool // billing is on
+	Money         bool // the page shows the balance
 	Balance       int64
 	Spent         int64 // this month
 	SpentMore     bool  // Spent covers only some of the month's ledger entries
 	Stored        int64
 	Old           int64 // bytes of Stored that are old versions of files in buckets
-	Quota         int64 // 0: none
+	Quotas        []meta.Quota
+	UsesBuckets   bool
+	Buckets       []bucket // the largest ones
+	BucketCount   int64
+	Objects       int64 // in all buckets
 	Count         int64
 	CountMore     bool   // Count is too low, because not all uploads were read
 	Kept          string // the number of items of each kind, such as "3 pastes, 1 link"
 	Latest        []item
 	Expiring      []item
-	ExpiringTotal int
+	ExpiringTotal int64
 	ExpiringMore  bool // ExpiringTotal may be too low: more items may expire soon
 	Clicks        chart.Range
 	ClickSum      int64
 	Links         int
-	Keys          []accounts.Credential
+	Keys          []keyRow
 	ManagesKeys   bool
 }
 
 func (d *Dashboard) showOverview(v *forms.Visit) error {
-	ctx := v.R.Context()
-	a, err := d.s.Accounts.Account(ctx, v.Caller)
+	a, err := d.s.Accounts.Account(v.R.Context(), v.Caller)
 	if err != nil {
 		return err
 	}
-	page := overviewPage{Stored: a.UsedBytes, Quota: a.QuotaBytes, Money: v.Caller.May(accounts.Spend), ManagesKeys: v.Caller.ManagesKeys(a.ID)}
-	page.Quota = cmp.Or(page.Quota, d.s.Settings().QuotaBytes)
-	if page.Old, err = d.oldVersionBytes(v); err != nil {
-		return err
+	page := overviewPage{
+		Billing: d.isBillingOn(), Stored: a.UsedBytes, Quotas: d.s.Settings().Rooms(a),
+		UsesBuckets: v.Caller.May(accounts.UseBuckets), ManagesKeys: v.Caller.ManagesKeys(a.ID),
 	}
-	fresh, err := d.listPastesAndLinks(v, lists.Order{Limit: latestMax})
-	if err != nil {
-		return err
-	}
-	soon, err := d.listPastesAndLinks(v, lists.Order{Limit: expiringCounted, Sort: "expires_at"})
-	if err != nil {
-		return err
-	}
-	uploads, more, err := d.listUploads(v)
-	if err != nil {
-		return err
-	}
-	fresh.items, fresh.totals[kindUpload] = append(fresh.items, uploads...), len(uploads)
-	soon.items = append(soon.items, uploads...)
-	if v.Caller.May(accounts.UseBins) {
-		found, err := d.allBins(v)
-		if err != nil {
+	if page.UsesBuckets {
+		if err := d.addBuckets(v, &page); err != nil {
 			return err
 		}
-		fresh.items, fresh.totals[kindBin] = append(fresh.items, found...), len(found)
 	}
-	page.Latest = newestItems(fresh.items, latestMax)
-	page.Expiring = itemsExpiringBy(soon.items, v.Now+weekMillis)
-	page.ExpiringTotal, page.CountMore, page.ExpiringMore = len(page.Expiring), more, more
-	byKind := map[string]int{}
-	for _, t := range page.Expiring {
-		byKind[t.Kind]++
+	if err := d.addItems(v, &page); err != nil {
+		return err
 	}
-	for kind, n := range byKind {
-		page.ExpiringMore = page.ExpiringMore || n == expiringCounted && soon.totals[kind] > n
-	}
-	page.Expiring = page.Expiring[:min(expiringMax, len(page.Expiring))]
-	page.Count, page.Kept, page.Links = summarizeCounts(fresh.totals)
-	if page.Money {
+	if page.Money = v.Caller.May(accounts.Spend) && (page.Billing || a.BalanceCents != 0); page.Money {
 		page.Balance = a.BalanceCents
 		if page.Spent, page.SpentMore, err = d.spentThisMonth(v); err != nil {
 			return err
@@ -109,22 +89,72 @@ func (d *Dashboard) showOverview(v *forms.Visit) error {
 			return err
 		}
 		keys = slices.DeleteFunc(keys, isLogin)
-		page.Keys = keys[:min(keysShown, len(keys))]
+		for _, c := range keys[:min(keysShown, len(keys))] {
+			page.Keys = append(page.Keys, keyRow{Credential: c})
+		}
 	}
 	return v.Show("overview", "Dashboard", page)
 }
 
-// oldVersionBytes returns the size of all old versions in the account's buckets.
-func (d *Dashboard) oldVersionBytes(v *forms.Visit) (n int64, err error) {
-	if !v.Caller.May(accounts.UseBuckets) {
-		return 0, nil
-	}
+// addBuckets adds the account's buckets to the overview, and their objects that expire within a week.
+func (d *Dashboard) addBuckets(v *forms.Visit, page *overviewPage) error {
 	defer fairshare.Mark(v.R.Context())()
-	buckets, err := d.s.Objects.BucketSummaries(v.R.Context(), v.Caller)
-	for _, b := range buckets {
-		n += b.OldBytes
+	all, err := d.listBuckets(v)
+	if err != nil {
+		return err
 	}
-	return n, err
+	var expiring []string
+	for _, b := range all {
+		page.Old, page.Objects = page.Old+b.OldBytes, page.Objects+b.Objects
+		if b.HasExpiry() && b.Objects > 0 {
+			expiring = append(expiring, b.Name)
+		}
+	}
+	slices.SortStableFunc(all, func(a, b bucket) int { return cmp.Compare(b.UsedBytes(), a.UsedBytes()) })
+	page.BucketCount, page.Buckets = int64(len(all)), slices.Clone(all[:min(bucketsShown, len(all))])
+	found, err := d.findExpiringObjects(v, expiring, v.Now+weekMillis)
+	page.Expiring, page.ExpiringTotal, page.ExpiringMore = found.first, int64(found.total), found.incomplete
+	return err
+}
+
+// addItems adds the account's pastes, links, uploads and bins to the overview.
+func (d *Dashboard) addItems(v *forms.Visit, page *overviewPage) error {
+	fresh, err := d.listPastesAndLinks(v, lists.Order{Limit: latestMax})
+	if err != nil {
+		return err
+	}
+	soon, err := d.listPastesAndLinks(v, lists.Order{Limit: expiringCounted, Sort: "expires_at"})
+	if err != nil {
+		return err
+	}
+	uploads, more, err := d.listUploads(v)
+	if err != nil {
+		return err
+	}
+	fresh.items, fresh.totals[kindUpload] = append(fresh.items, uploads...), len(uploads)
+	if v.Caller.May(accounts.UseBins) {
+		found, err := d.allBins(v)
+		if err != nil {
+			return err
+		}
+		fresh.items, fresh.totals[kindBin] = append(fresh.items, found...), len(found)
+	}
+	page.Latest = newestItems(fresh.items, latestMax)
+	page.Count, page.Kept, page.Links = summarizeCounts(fresh.totals)
+
+	expiring := itemsExpiringBy(append(soon.items, uploads...), v.Now+weekMillis)
+	page.ExpiringTotal += int64(len(expiring))
+	page.CountMore, page.ExpiringMore = more, page.ExpiringMore || more
+	byKind := map[string]int{}
+	for _, t := range expiring {
+		byKind[t.Kind]++
+	}
+	for kind, n := range byKind {
+		page.ExpiringMore = page.ExpiringMore || n == expiringCounted && soon.totals[kind] > n
+	}
+	expiring = itemsExpiringBy(append(expiring, page.Expiring...), v.Now+weekMillis)
+	page.Expiring = expiring[:min(expiringMax, len(expiring))]
+	return nil
 }
 
 // spentThisMonth returns what the account has spent this month, in cents. The result `more` is true if the

@@ -28,7 +28,7 @@ const pickedMax = 1000
 func (d *Dashboard) createFolder(v *forms.Visit) error {
 	name := strings.Trim(v.Field("name"), "/")
 	if name == "" {
-		return storage.Invalid("dashboard.createFolder", "invalid_parameter", "name", "a name without a slash at its end")
+		return storage.Invalid("dashboard.createFolder", "invalid_parameter", "name", "a folder name, such as photos")
 	}
 	bucket, key := v.Params.ByName("name"), requestedFolder(v)+name+"/"
 	v.Next = folderPath(bucketPath(bucket), key)
@@ -104,7 +104,7 @@ func (d *Dashboard) deleteSelected(v *forms.Visit) error {
 			return cmp.Or(partialFailureError("deleted", deleted, err), d.preserveEmptiedSharedFolders(v, selectedNames(v)))
 		}
 	}
-	return &storage.Error{Op: "dashboard.deleteSelected", Kind: storage.KindTooLarge, Text: fmt.Sprintf("%s files were deleted, and there are more: delete again", site.FormatCount(deletedMax))}
+	return &storage.Error{Op: "dashboard.deleteSelected", Kind: storage.KindTooLarge, Text: fmt.Sprintf("%s files were deleted, which is the limit for one request. Repeat it to delete the rest", site.FormatCount(deletedMax))}
 }
 
 // deleteBatch deletes the first of the selected files. It returns how many it deleted, also after an error.
@@ -195,7 +195,7 @@ func planMove(names []string, to string) (map[string]string, error) {
 			continue
 		}
 		if isFolder && strings.HasPrefix(target, name) {
-			return nil, invalidMoveError("A folder can't be moved into itself")
+			return nil, invalidMoveError("A folder cannot be moved into itself")
 		}
 		targets[name] = target
 	}

@@ -19,7 +19,7 @@ import (
 type uploadPage struct {
 	Max    int64 // bytes
 	Days   []int
-	Prices []price // nil: nothing costs anything here
+	Prices []price // nil: billing is off
 }
 
 func (d *Dashboard) showUploadForm(v *forms.Visit) error {
@@ -102,7 +102,7 @@ func readUploadOption(f *fields.Field, u *content.Upload) error {
 		}
 	case "cents":
 		if u.CostMax = &n; wrong != nil || n < 0 {
-			return storage.Invalid(op, "invalid_parameter", "cents", "a whole number from 0")
+			return storage.Invalid(op, "invalid_parameter", "cents", "a whole number, 0 or greater")
 		}
 	case "call":
 		u.Idem = &state.Idempotency{Key: text, Request: op}

@@ -57,7 +57,7 @@ func (d *Dashboard) showVersions(v *forms.Visit) error {
 	if err != nil {
 		return err
 	}
-	page := versionsPage{bucket: bucket{b}, File: v.Field("file")}
+	page := versionsPage{bucket: d.describeBucket(b), File: v.Field("file")}
 	list := objects.VersionList{Bucket: b.Name, Prefix: page.File, AfterKey: v.Field("after"), AfterVersion: v.Field("after_version"), Limit: perPage, Brief: true}
 	if page.File == "" {
 		list.Prefix, list.Delimiter = v.Field("folder"), "/"
@@ -96,7 +96,7 @@ func (d *Dashboard) showVersions(v *forms.Visit) error {
 func versionFromForm(v *forms.Visit) (objects.Name, error) {
 	n := objects.Name{Bucket: v.Params.ByName("name"), Key: decodedName(v.Field("key")), Version: v.Field("version")}
 	if !meta.IsVersionID(n.Version) {
-		return n, storage.Invalid("dashboard.versionFromForm", "invalid_parameter", "version", "the id of a version")
+		return n, storage.Invalid("dashboard.versionFromForm", "invalid_parameter", "version", "a version ID")
 	}
 	return n, nil
 }
@@ -115,7 +115,7 @@ func (d *Dashboard) restoreVersion(v *forms.Visit) error {
 	}
 	if b.Versioning != meta.VersionsEnabled {
 		return &storage.Error{
-			Op: "dashboard.restoreVersion", Kind: storage.KindConflict, Text: "This would replace the newest version permanently: enable versioning for the bucket first",
+			Op: "dashboard.restoreVersion", Kind: storage.KindConflict, Text: "Restoring would permanently overwrite the current version. Enable versioning in the bucket's settings first",
 		}
 	}
 	old, err := d.s.Objects.Object(ctx, v.Caller, n)

@@ -1,0 +1,121 @@
+package dashboard
+
+import (
+	"slices"
+	"strings"
+	"unicode"
+
+	"ringbin/api/s3"
+	"ringbin/api/site/forms"
+	"ringbin/storage/meta"
+)
+
+var corsFields = []formField{
+	{"id", "ID", "Name"},
+	{"origins", "AllowedOrigin", "Allowed origins"},
+	{"methods", "AllowedMethod", "Allowed methods"},
+	{"headers", "AllowedHeader", "Allowed request headers"},
+	{"exposed", "ExposeHeader", "Exposed response headers"},
+	{"max_age", "MaxAgeSeconds", "Preflight cache time"},
+}
+
+// corsPage is the form for one CORS rule.
+type corsPage struct {
+	Bucket string
+	Rule   s3.CORSRule
+}
+
+// MethodOptions returns a checkbox for each method that a rule can allow.
+func (p corsPage) MethodOptions() (all []forms.Option) {
+	for _, m := range s3.CORSMethods {
+		all = append(all, forms.Option{Value: m, Label: m, Chosen: slices.Contains(p.Rule.Methods, m)})
+	}
+	return all
+}
+
+func (d *Dashboard) readCORSRules(v *forms.Visit) ([]s3.CORSRule, error) {
+	text, err := d.s.Objects.Text(v.R.Context(), v.Caller, v.Params.ByName("name"), meta.TextCORS)
+	if err != nil {
+		return nil, err
+	}
+	return s3.DecodeCORS(text)
+}
+
+func (d *Dashboard) writeCORSRules(v *forms.Visit, rules []s3.CORSRule) (err error) {
+	var text []byte
+	if len(rules) > 0 {
+		if text, err = s3.EncodeCORS(rules); err != nil {
+			return labelFieldError(err, corsFields)
+		}
+	}
+	name := v.Params.ByName("name")
+	v.Next = settingsPath(name) + saved
+	return d.s.Objects.SetText(v.R.Context(), v.Caller, name, meta.TextCORS, text)
+}
+
+func (d *Dashboard) showCORSRule(v *forms.Visit) error {
+	rules, err := d.readCORSRules(v)
+	if err != nil {
+		return err
+	}
+	rule, _, err := findRule(v, rules)
+	switch {
+	case v.Wrong != "" && v.Field("do") == "save":
+		rule = editedCORSRule(v, rule)
+	case v.Wrong == "" && err != nil:
+		return err
+	}
+	return v.Show("cors", "CORS rule", corsPage{v.Params.ByName("name"), rule})
+}
+
+func (d *Dashboard) saveCORSRule(v *forms.Visit) error {
+	if err := checkXMLText(v, corsFields); err != nil {
+		return err
+	}
+	rules, err := d.readCORSRules(v)
+	if err != nil {
+		return err
+	}
+	old, at, err := findRule(v, rules)
+	if err != nil {
+		return err
+	}
+	return d.writeCORSRules(v, withRule(rules, at, editedCORSRule(v, old)))
+}
+
+func (d *Dashboard) deleteCORSRule(v *forms.Visit) error {
+	rules, err := d.readCORSRules(v)
+	if err != nil {
+		return err
+	}
+	_, at, err := findRule(v, rules)
+	if err != nil {
+		return err
+	}
+	return d.writeCORSRules(v, withoutRule(rules, at))
+}
+
+// editedCORSRule returns the rule in the form. The fields that the user has not edited are exactly those of `old`.
+func editedCORSRule(v *forms.Visit, old s3.CORSRule) s3.CORSRule {
+	r := s3.CORSRule{
+		ID: editedText(v, "id", old.ID), Origins: editedList(v, "origins", old.Origins), Methods: v.Fields("methods"),
+		Headers: editedList(v, "headers", old.Headers), Exposed: editedList(v, "exposed", old.Exposed), MaxAge: strings.TrimSpace(v.Field("max_age")),
+	}
+	set := func(methods []string) []string { return slices.Compact(slices.Sorted(slices.Values(methods))) }
+	if slices.Equal(set(r.Methods), set(old.Methods)) {
+		r.Methods = old.Methods
+	}
+	return r
+}
+
+// editedList returns the entries of a text area that was prefilled with `stored`, which it returns if nothing was edited.
+func editedList(v *forms.Visit, name string, stored []string) []string {
+	split := func(text string) []string {
+		return strings.FieldsFunc(text, func(r rune) bool { return r == ',' || unicode.IsSpace(r) })
+	}
+	entered := split(v.Field(name))
+	if slices.Equal(entered, split(strings.Join(stored, "\n"))) {
+		return stored
+	}
+	return entered
+}
