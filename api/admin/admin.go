@@ -110,7 +110,7 @@ func (d *dialect) requireToken(authenticate func(ctx context.Context, token stri
 		}
 		c, err := authenticate(r.Context(), token)
 		if err != nil {
-			return rest.CountFailedAuth(d.s, w, r, err)
+			return rest.CountFailedAuth(d.s, w, r, rest.ExplainAdminToken(err, token))
 		}
 		return h(w, r, p, c)
 	}

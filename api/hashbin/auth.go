@@ -18,7 +18,7 @@ func (d *dialect) requireKey(h rest.CallerHandler) web.Handler {
 		rest.AllowListedOrigin(d.s, w, r)
 		c, err := d.s.Accounts.Authenticate(r.Context(), accounts.APIHashBin, requestAPIKey(r))
 		if err != nil {
-			return rest.CountFailedAuth(d.s, w, r, err)
+			return rest.CountFailedAuth(d.s, w, r, accounts.ExplainWrongKind(err, "Invalid API key", accounts.KindHashBinKey, requestAPIKey(r)))
 		}
 		rate, err := d.s.Limits.AdmitCaller(c)
 		web.SetRateLimitHeaders(w.Header(), rate)

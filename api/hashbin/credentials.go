@@ -19,6 +19,23 @@ func (d *dialect) revokeOwnCredential(w http.ResponseWriter, r *http.Request, p 
 	return rest.RevokeCredential(d.s, w, r, c, c.Account, p.ByName("id"))
 }
 
+// createOwnCredential creates a key of any kind for the caller's account, with the rights that the dashboard offers.
+func (d *dialect) createOwnCredential(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
+	in, err := web.ReadJSONObject(r)
+	if err != nil {
+		return err
+	}
+	made, err := rest.CreateKey(d.s, r, c, c.Account, in, accounts.NewKey{
+		API: rest.ValueOr(in.StringMember("api"), accounts.APIHashBin), Scopes: rest.ValueOr(in.StringListMember("scopes"), nil),
+		RatePerMinute: in.IntMember("rate_limit_per_minute"), Replace: rest.ValueOr(in.BoolMember("replace"), false),
+		AccessKey: rest.ValueOr(in.StringMember("access_key"), ""), Secret: rest.ValueOr(in.StringMember("secret"), ""), Buckets: rest.ValueOr(in.StringListMember("buckets"), nil),
+	})
+	if err != nil {
+		return err
+	}
+	return rest.RespondJSON(w, http.StatusOK, made)
+}
+
 // createOwnS3Key makes an S3 key for the caller's account, as the dashboard does.
 func (d *dialect) createOwnS3Key(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
 	in, err := web.ReadJSONObject(r)

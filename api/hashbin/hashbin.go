@@ -48,6 +48,7 @@ func (d *dialect) addAccountRoutes(rt *web.Router) {
 	rt.Handle(http.MethodPost, "/api/auth/apikeys", web.SmallBody, d.requireKey(d.createKey))
 	rt.Handle(http.MethodDelete, "/api/auth/apikeys/:id", web.NoBody, d.requireKey(d.revokeKey))
 	rt.Handle(http.MethodGet, "/api/auth/credentials", web.NoBody, d.requireKey(d.listOwnCredentials))
+	rt.Handle(http.MethodPost, "/api/auth/credentials", web.SmallBody, d.requireKey(d.createOwnCredential))
 	rt.Handle(http.MethodDelete, "/api/auth/credentials/:id", web.NoBody, d.requireKey(d.revokeOwnCredential))
 	rt.Handle(http.MethodPost, "/api/auth/credentials/:id/scopes", web.SmallBody, d.requireKey(d.grantOwnScopes))
 	rt.Handle(http.MethodPost, "/api/auth/s3keys", web.SmallBody, d.requireKey(d.createOwnS3Key))

@@ -140,6 +140,36 @@ paths:
           $ref: '#/components/responses/Internal'
         "503":
           $ref: '#/components/responses/Unavailable'
+    post:
+      operationId: createCredential
+      tags: [keys]
+      summary: Create a key of any kind for the account (extension)
+      security: [{bearer: []}, {apiKey: []}]
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/CredentialWish'}
+      responses:
+        "200":
+          description: The key, which is shown only once
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/NewKeyOfAnyAPI'}
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthenticated'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "413":
+          $ref: '#/components/responses/TooLarge'
+        "429":
+          $ref: '#/components/responses/RateLimited'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
   /api/auth/credentials/{id}/scopes:
     post:
       operationId: grantScopes
@@ -3651,6 +3681,17 @@ components:
         name: {type: string, minLength: 1}
         expiresInDays: {type: integer, minimum: 1, maximum: 1825, default: 365, nullable: true}
         expires_at: {type: string, format: date-time, nullable: true, description: "Instead of expiresInDays. The key lasts for the whole days until then"}
+    CredentialWish:
+      type: object
+      properties:
+        api: {type: string, enum: [hashbin, paste69, jsonbin, jsonbin-access, pastewizard, s3], default: hashbin, description: jsonbin is the master key}
+        name: {type: string, description: Required except for jsonbin and pastewizard}
+        expiresInDays: {type: integer, minimum: 1, maximum: 1825, nullable: true, description: "For hashbin (default 365), paste69 and s3 (default never)"}
+        scopes: {type: array, items: {type: string}, description: "For s3, as in KeyWishOfOperator. For pastewizard: read, write. For jsonbin-access: create, read, update, delete"}
+        replace: {type: boolean, description: "For jsonbin: revoke the existing master key instead of failing with 409"}
+        access_key: {type: string, description: As in S3KeyWish}
+        secret: {type: string, description: As in S3KeyWish}
+        buckets: {type: array, maxItems: 20, items: {type: string}, description: As in S3KeyWish}
     S3KeyWish:
       type: object
       required: [name]

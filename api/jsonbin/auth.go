@@ -91,7 +91,18 @@ func (c *call) rewordAuthError(err error) error {
 	if storage.KindOf(err) != storage.KindUnauthenticated || err == nil {
 		return err
 	}
-	return &storage.Error{Op: "jsonbin.rewordAuthError", Kind: storage.KindUnauthenticated, Text: c.keys.messageFor(storage.CodeOf(err)), Err: err}
+	code := storage.CodeOf(err)
+	text, advice := c.keys.messageFor(code), ""
+	switch code {
+	case codeMaster:
+		advice = accounts.WrongKindAdvice(accounts.KindMasterKey, c.header("X-Master-Key"))
+	case codeAccess:
+		advice = accounts.WrongKindAdvice(accounts.KindAccessKey, c.header("X-Access-Key"))
+	}
+	if advice != "" {
+		text += ": " + advice
+	}
+	return &storage.Error{Op: "jsonbin.rewordAuthError", Kind: storage.KindUnauthenticated, Text: text, Err: err}
 }
 
 // notOwnerError returns the authentication error for a request whose key is valid but is not a key of the bin's owner.

@@ -18,7 +18,7 @@ func (c *call) apiKey() string {
 			return key
 		}
 	}
-	return cmp.Or(strings.TrimSpace(c.r.Header.Get("X-Api-Key")), c.r.URL.Query().Get("api_key"))
+	return cmp.Or(web.AccountKey(c.r), strings.TrimSpace(c.r.Header.Get("X-Api-Key")), c.r.URL.Query().Get("api_key"))
 }
 
 // deleteKeyFromRequest returns the delete key of the request, or "" if it has none.
@@ -58,7 +58,7 @@ func (c *call) authenticate(w who) error {
 	if key == "" && w != keyOnly {
 		return nil
 	}
-	caller, err := c.service().Accounts.Authenticate(c.r.Context(), accounts.APIPaste69, key)
+	caller, err := c.checkKey(key)
 	if err != nil && w == reader {
 		if storage.KindOf(err) != storage.KindUnauthenticated {
 			c.unsure = err
@@ -67,6 +67,18 @@ func (c *call) authenticate(w who) error {
 	}
 	c.caller = caller
 	return err
+}
+
+// checkKey returns the caller that the request's API key identifies.
+func (c *call) checkKey(key string) (caller accounts.Caller, err error) {
+	want := accounts.KindPaste69Key
+	if web.AccountKey(c.r) != "" {
+		want = accounts.KindHashBinKey
+		caller, err = c.service().Accounts.AuthenticateOwner(c.r.Context(), key)
+	} else {
+		caller, err = c.service().Accounts.Authenticate(c.r.Context(), accounts.APIPaste69, key)
+	}
+	return caller, accounts.ExplainWrongKind(err, errorTexts.Codes["auth_invalid"], want, key)
 }
 
 // requireKey returns an error if the request is anonymous.

@@ -4,6 +4,7 @@ import (
 	"net/http"
 
 	"ringbin/api/paste69/pages"
+	"ringbin/api/web"
 	"ringbin/node"
 	"ringbin/storage"
 	"ringbin/storage/meta"
@@ -97,7 +98,7 @@ func (c *call) createKeyFromToken(token string) error {
 }
 
 func (c *call) serveKeyInfo() error {
-	if c.apiKey() == "" { // a login cookie is not enough: its key may belong to another API
+	if c.apiKey() == "" || web.AccountKey(c.r) != "" { // only a Paste69 key can be described, so a login is not enough
 		return &storage.Error{Op: "paste69.serveKeyInfo", Kind: storage.KindUnauthenticated, Code: "auth_missing"}
 	}
 	if err := c.authenticate(keyOnly); err != nil {

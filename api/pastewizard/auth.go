@@ -10,22 +10,36 @@ import (
 	"ringbin/api/web"
 	formfields "ringbin/api/web/fields"
 	"ringbin/node/service/accounts"
+	"ringbin/node/service/limits"
 	"ringbin/storage"
 )
 
 // authenticate sets c.caller from the token, and counts the request against the
 // token's rate limit.
 func (c *call) authenticate() error {
+	if key := web.AccountKey(c.r); key != "" {
+		return c.authenticateOwner(key)
+	}
 	token, err := c.token()
 	if err != nil {
 		return err
 	}
 	if c.caller, err = c.service().Accounts.Authenticate(c.r.Context(), accounts.APIPasteWizard, token); err != nil {
 		c.caller = accounts.Caller{}
-		return err
+		return accounts.ExplainWrongKind(err, invalidToken, accounts.KindToken, token)
 	}
 	web.RecordOf(c.r).Counted = true
 	return c.service().Limits.AdmitToken(c.r.Context(), c.caller)
+}
+
+// authenticateOwner sets c.caller from a full-access key. The request is rate-limited like the dashboard's form for
+// new pastes, because the key has no token's limit.
+func (c *call) authenticateOwner(key string) (err error) {
+	if c.caller, err = c.service().Accounts.AuthenticateOwner(c.r.Context(), key); err != nil {
+		return accounts.ExplainWrongKind(err, invalidToken, accounts.KindHashBinKey, key)
+	}
+	web.RecordOf(c.r).Counted = true
+	return c.service().Limits.Admit(limits.RateWrites, c.caller, web.ClientAddr(c.r, c.service().Config().TrustedProxies))
 }
 
 // token returns the first token that is not empty: from the Authorization header, the query, or the

@@ -62,7 +62,7 @@ func (c *call) releaseAndLog() {
 	if c.release != nil {
 		c.release()
 	}
-	if c.caller.Key == "" {
+	if c.caller.Key == "" || web.AccountKey(c.r) != "" { // the log lists requests by token
 		return
 	}
 	c.service().Requests.Add(requestlog.Entry{

@@ -80,8 +80,13 @@ func invalidFieldError(field string) error {
 
 // WriteError writes an error in the API's format.
 func (d *Dialect) WriteError(w http.ResponseWriter, _ *http.Request, err error) {
+	d.setHeaders(w.Header())
+	writeErrorBody(w, err)
+}
+
+// writeErrorBody is WriteError without the API's CORS headers.
+func writeErrorBody(w http.ResponseWriter, err error) {
 	h := w.Header()
-	d.setHeaders(h)
 	status, message := errorResponse(err)
 	body := errorBody{Error: message}
 	e, _ := errors.AsType[*storage.Error](err)

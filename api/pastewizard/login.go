@@ -40,9 +40,22 @@ func (v *visit) showLogin() error {
 
 // Messages of the login page for keys that are refused.
 const (
-	keyRefused    = "This key is not known, or is not valid any more"
-	loginsRefused = "This key has as many logins as it may have: log out of one first"
+	keyRefused    = "This key is not known. It may have expired or been revoked"
+	loginsRefused = "This key has reached its limit of sessions. Log out of one first"
 )
+
+// explainRefusedKey returns the message for a key that opened no session. It depends only on the form of the key.
+func explainRefusedKey(key string) string {
+	kind := accounts.KindOfSecret(key)
+	if !slices.Contains([]accounts.KeyKind{accounts.KindS3Key, accounts.KindAdminToken, accounts.KindBackupToken}, kind) {
+		return keyRefused
+	}
+	lead := "Cannot log in: "
+	if kind == accounts.KindAdminToken {
+		lead = "Operators log in at " + site.OperatorPath + ". Cannot log in here: "
+	}
+	return lead + accounts.WrongKindAdvice(accounts.KindHashBinKey, key)
+}
 
 // login opens a session with the API key from the form.
 func (v *visit) login() error {
@@ -65,7 +78,7 @@ func (v *visit) login() error {
 		if err := v.service().Limits.Admit(limits.RateWrongSecrets, accounts.Caller{}, v.clientAddr()); err != nil {
 			return err
 		}
-		page.Wrong = keyRefused
+		page.Wrong = explainRefusedKey(key)
 	case storage.CodeOf(err) == "session_limit":
 		page.Wrong = loginsRefused
 	default:

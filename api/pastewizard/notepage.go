@@ -71,6 +71,10 @@ func (v *visit) submitNoteForm() error {
 	if err != nil {
 		return err
 	}
+	if form.hasValue("reply") {
+		v.replyToProgram(hash, form.newParser())
+		return nil
+	}
 	reader, in := v.readerCredentials(hash), form.newParser()
 	reader.Password = in.parsePassword()
 	confirmed := in.parseBool("confirm", false)

@@ -20,7 +20,7 @@ var fieldNames = []string{
 	"token", "hash", "title", "content", "language", "privacy", "expiry", "password", "clear_password", "highlight", "burn_after_read",
 	"user_id", "token_id", "name", "scopes", "rate_limit_per_minute", "revoked", "limit", "cursor",
 	"from", "to", "endpoint", "status", "ip",
-	"confirm", "key", "action", "back", "scope_read", "scope_write", "scope_admin", "link", "reason", "contact", "created_at",
+	"confirm", "reply", "key", "action", "back", "scope_read", "scope_write", "scope_admin", "link", "reason", "contact", "created_at",
 }
 
 // UnmarshalText sets n to the name if that is in fieldNames, and to "" otherwise.

@@ -278,7 +278,30 @@ var Corrections = []Correction{
 	{"s3/objects.txtar", "X-Amz-Tagging: a=b", "X-Amz-Grant-Read: a=b", "objects can have tags now"},
 	{"s3/uploads.txtar", "Content-Type: video/quicktime\nX-Amz-Checksum-Algorithm: CRC32\n", "Content-Type: video/quicktime\n", "lists left out the checksum that the client had chosen"},
 	{"s3/uploads.txtar", "\nX-Amz-Checksum-Crc32: AAAAAA==\nX-Amz-Mp-Object-Size: 5242885\n", "\nX-Amz-Mp-Object-Size: 5242885\n", "a wrong checksum of the whole object was accepted"},
+	{
+		File: "paste69/content_ids.txtar", Old: "Bearer $HASHKEY\n\n=> 401\n\nerror Invalid API key",
+		New:    "Bearer $HASHKEY\n\n=> 401\n\nerror Invalid API key: this looks like a full-access (HashBin) key, but a Paste69 key is required. Get it with: ringbin key create --api paste69 --name NAME",
+		Reason: wrongKind,
+	},
+	{
+		File: "paste69/keys_log.txtar", Old: "hb_live_00000000000000000000000000000000\n\n=> 401\n\nerror Invalid API key",
+		New:    "hb_live_00000000000000000000000000000000\n\n=> 401\n\nerror Invalid API key: this looks like a full-access (HashBin) key, but a Paste69 key is required. Get it with: ringbin key create --api paste69 --name NAME",
+		Reason: wrongKind,
+	},
+	{
+		File: "pastewizard/apart.txtar", Old: "Bearer $TOKEN\n\n=> 401\n\n{\"success\": false, \"error\": \"Invalid API key",
+		New:    "Bearer $TOKEN\n\n=> 401\n\n{\"success\": false, \"error\": \"Invalid API key: this looks like a PasteWizard token, but a Paste69 key is required. Get it with: ringbin key create --api paste69 --name NAME",
+		Reason: wrongKind,
+	},
+	{
+		File: "pastewizard/auth.txtar", Old: "Bearer $KEY\n\n=> 401\n\nerror Invalid API token",
+		New:    "Bearer $KEY\n\n=> 401\n\nerror Invalid API token: this looks like a Paste69 key, but a PasteWizard token is required. Get it with: ringbin key create --api pastewizard",
+		Reason: wrongKind,
+	},
 }
+
+// wrongKind explains why the message for a key of another API is longer than in older releases.
+const wrongKind = "a valid key of another API was only called invalid, so its holder could not tell what to do"
 
 // noRange explains why the response to a malformed or non-byte Range header differs from that of older releases.
 const noRange = "RFC 9110 has servers ignore a Range that they do not understand"

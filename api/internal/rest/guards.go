@@ -39,6 +39,14 @@ func CountFailedAuth(s *node.Service, w http.ResponseWriter, r *http.Request, er
 	return err
 }
 
+// ExplainAdminToken adds advice to the error for an API key that was sent in place of the admin token.
+func ExplainAdminToken(err error, token string) error {
+	if accounts.KindOfSecret(token) == accounts.KindBackupToken { // some routes accept it, and the others have a message for it
+		return err
+	}
+	return accounts.ExplainWrongKind(err, "Invalid admin token", accounts.KindAdminToken, token)
+}
+
 // RateLimitAddr counts a request against the rate limit of its client's address.
 func RateLimitAddr(s *node.Service, w http.ResponseWriter, r *http.Request) error {
 	rate, err := s.Limits.AdmitAddr(web.ClientAddr(r, s.Config().TrustedProxies))

@@ -154,12 +154,19 @@ func (s *Service) HasMasterKey(account string) (bool, error) {
 	return found, err
 }
 
-// createMasterKey gives an account a master key on behalf of the operator, for
-// example when the old one was lost.
+// createMasterKey gives an account a master key. That revokes the existing one, which the owner must confirm.
 func (s *Service) createMasterKey(ctx context.Context, c Caller, account string, k NewKey) (meta.Key, string, error) {
 	const op = "accounts.createMasterKey"
-	if err := RequireOperator(op, c); err != nil {
-		return meta.Key{}, "", err
+	if !c.Operator && !k.Replace {
+		if err := s.state.CatchUp(ctx); err != nil {
+			return meta.Key{}, "", err
+		}
+		if has, err := s.HasMasterKey(account); err != nil || has {
+			return meta.Key{}, "", cmp.Or(err, error(&storage.Error{
+				Op: op, Kind: storage.KindConflict, Code: "conflict",
+				Text: "The account already has a JSONBin master key. To revoke it and create a new one, set replace (--replace on the command line)",
+			}))
+		}
 	}
 	if k.ExpiresInDays != nil {
 		return meta.Key{}, "", storage.Invalid(op, "invalid_parameter", "expiresInDays", "none: a master key does not expire")
@@ -280,6 +287,32 @@ func (s *Service) CreateAccessKey(ctx context.Context, c Caller, name string, ri
 		return AccessKey{}, err
 	}
 	return accessKeyWithSecret(sealer, k)
+}
+
+// createOwnAccessKey creates an access key for [Service.CreateKey]. By default it can read and update bins.
+func (s *Service) createOwnAccessKey(ctx context.Context, c Caller, k NewKey) (meta.Key, string, error) {
+	const op = "accounts.createOwnAccessKey"
+	name, err := ValidateText(op, "name", k.Name, keyNameMax)
+	switch {
+	case c.Operator:
+		err = storage.Invalid(op, "invalid_parameter", "api", "only the account's owner can create a JSONBin access key")
+	case k.ExpiresInDays != nil:
+		err = storage.Invalid(op, "invalid_parameter", "expiresInDays", "none: an access key does not expire")
+	case slices.ContainsFunc(k.Scopes, func(scope string) bool { return !slices.Contains(allRights, scope) }):
+		err = storage.Invalid(op, "invalid_parameter", "scopes", "any of create, read, update, delete")
+	}
+	if err != nil {
+		return meta.Key{}, "", err
+	}
+	rights := []string{meta.ScopeRead, meta.ScopeUpdate}
+	if len(k.Scopes) > 0 {
+		rights = slices.DeleteFunc(slices.Clone(allRights), func(right string) bool { return !slices.Contains(k.Scopes, right) })
+	}
+	made, err := s.CreateAccessKey(ctx, c, name, rights)
+	if storage.CodeOf(err) == "access_key_limit" { // CreateKey has one code for all limits
+		err = &storage.Error{Op: op, Kind: storage.KindInvalid, Code: "key_limit_reached", Text: "The account has reached its limit of JSONBin access keys. Revoke one first"}
+	}
+	return meta.Key{ID: made.ID, Name: made.Name, Created: made.Created}, made.Key, err
 }
 
 // UpdateAccessKey changes the rights of an access key, and its name unless name is nil.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"fmt"
+	"slices"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -22,6 +23,9 @@ const (
 	keyExpiredKept = 90 * state.DayMillis // milliseconds for which an expired key is still listed
 )
 
+// APIJSONBinAccess is the value of [NewKey.API] for a JSONBin access key. APIJSONBin stands for the master key.
+const APIJSONBinAccess = "jsonbin-access"
+
 // NewKey describes a key to be made.
 type NewKey struct {
 	API           string
@@ -29,6 +33,7 @@ type NewKey struct {
 	ExpiresInDays *int // nil: the API's default, which is 365 for HashBin, and never for Paste69 and S3
 	Scopes        []string
 	RatePerMinute *int64 // nil: the API's default
+	Replace       bool   // the owner confirms that a JSONBin master key replaces the existing one
 
 	// The fields below are only for keys of S3.
 
@@ -94,11 +99,18 @@ func (s *Service) CreateKey(ctx context.Context, c Caller, account string, k New
 	if k.API != meta.APIS3 && (k.AccessKey != "" || k.Secret != "" || len(k.Buckets) > 0) {
 		return meta.Key{}, "", storage.Invalid(op, "invalid_parameter", "api", "s3, for a key with access_key, secret or buckets")
 	}
+	if !c.Operator {
+		if err := k.checkOwnerOptions(op); err != nil {
+			return meta.Key{}, "", err
+		}
+	}
 	switch k.API {
 	case APIJSONBin:
 		return s.createMasterKey(ctx, c, account, k)
+	case APIJSONBinAccess:
+		return s.createOwnAccessKey(ctx, c.asLogin(), k)
 	case APIPasteWizard:
-		return s.createTokenKey(ctx, c, account, k)
+		return s.createTokenKey(ctx, c.asLogin(), account, k)
 	case meta.APIS3:
 		return s.createS3Key(ctx, c, account, k)
 	}
@@ -112,7 +124,7 @@ func (s *Service) CreateKey(ctx context.Context, c Caller, account string, k New
 	}
 	form, ok := secretForms[k.API]
 	if !ok {
-		return meta.Key{}, "", storage.Invalid(op, "invalid_parameter", "api", "one of: hashbin, paste69, jsonbin, pastewizard, s3")
+		return meta.Key{}, "", storage.Invalid(op, "invalid_parameter", "api", "one of: hashbin, paste69, jsonbin, jsonbin-access, pastewizard, s3")
 	}
 	var rate int64
 	if k.RatePerMinute != nil {
@@ -127,6 +139,22 @@ func (s *Service) CreateKey(ctx context.Context, c Caller, account string, k New
 		return meta.Key{}, "", err
 	}
 	return v, secret, nil
+}
+
+// checkOwnerOptions rejects the options that only the operator may set, and scopes that would not restrict the key.
+func (k NewKey) checkOwnerOptions(op string) error {
+	invalid := func(field, want string) error { return storage.Invalid(op, "invalid_parameter", field, want) }
+	switch {
+	case k.RatePerMinute != nil:
+		return invalid("rate_limit_per_minute", "only the operator can set a key's rate limit")
+	case k.Replace && k.API != APIJSONBin:
+		return invalid("replace", "applies only to the JSONBin master key")
+	case k.API == APIPasteWizard && slices.ContainsFunc(k.Scopes, func(s string) bool { return s != meta.TokenRead && s != meta.TokenWrite }):
+		return invalid("scopes", "read, write or both; only the operator can grant admin")
+	case len(k.Scopes) > 0 && k.API != APIPasteWizard && k.API != APIJSONBinAccess && k.API != meta.APIS3:
+		return invalid("scopes", "only keys for s3, pastewizard and jsonbin-access have scopes")
+	}
+	return nil
 }
 
 // RenameKey gives a key or token of an account another name. It returns KindUnauthenticated

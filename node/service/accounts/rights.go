@@ -1,6 +1,10 @@
 package accounts
 
-import "ringbin/storage/meta"
+import (
+	"context"
+
+	"ringbin/storage/meta"
+)
 
 // KeyKind is the type of an account's credential, such as a HashBin key or a JSONBin master key.
 type KeyKind string
@@ -159,6 +163,24 @@ func (s *Service) callerForKey(k meta.Key, a meta.Account, login bool) Caller {
 		c.objects = new(s.state.Applied.KeyRights(k))
 	}
 	return c
+}
+
+// asLogin returns the caller with the rights that its holder has in the dashboard. It changes only a caller with a
+// HashBin key, whose holder can open such a login at any time.
+func (c Caller) asLogin() Caller {
+	if !c.keys || c.session {
+		return c
+	}
+	allowed := grants[KindHashBinKey].login
+	c.Scopes, c.money, c.Master, c.session = allowed.scopes, allowed.money, allowed.bins, true
+	return c
+}
+
+// AuthenticateOwner checks a HashBin key for a request to another API, and returns a caller with the rights of a login
+// with that key. The errors are those of [Service.Authenticate].
+func (s *Service) AuthenticateOwner(ctx context.Context, secret string) (Caller, error) {
+	c, err := s.Authenticate(ctx, APIHashBin, secret)
+	return c.asLogin(), err
 }
 
 // ManagesKeys reports whether the caller may list, create and revoke the keys of an

@@ -179,7 +179,7 @@ func (s *Service) Key(ctx context.Context, id string) (c Caller, secret string, 
 	const op = "accounts.Key"
 	invalid := UnauthenticatedError(op, "invalid_access_key")
 	if !isAccessKeyID(id) {
-		return Caller{}, "", invalid
+		return Caller{}, "", ExplainWrongKind(invalid, "Invalid access key ID", KindS3Key, id)
 	}
 	if err := s.waitFresh(ctx, op); err != nil {
 		return Caller{}, "", err

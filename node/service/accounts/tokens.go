@@ -133,13 +133,10 @@ func (s *Service) CreateToken(ctx context.Context, c Caller, t NewToken) (meta.K
 	return k, secret, nil
 }
 
-// createTokenKey creates a PasteWizard token on behalf of the operator. If k has no name or no scopes,
+// createTokenKey creates a PasteWizard token for [Service.CreateKey]. If k has no name or no scopes,
 // it uses a default name and the scopes read and write.
 func (s *Service) createTokenKey(ctx context.Context, c Caller, account string, k NewKey) (meta.Key, string, error) {
 	const op = "accounts.createTokenKey"
-	if err := RequireOperator(op, c); err != nil {
-		return meta.Key{}, "", err
-	}
 	if k.ExpiresInDays != nil {
 		return meta.Key{}, "", storage.Invalid(op, "invalid_parameter", "expiresInDays", "none: a token does not expire")
 	}

@@ -1,0 +1,77 @@
+package accounts
+
+import (
+	"fmt"
+	"regexp"
+	"strings"
+
+	"ringbin/cluster"
+	"ringbin/storage"
+)
+
+// Kinds of secrets that belong to no account.
+const (
+	KindAdminToken  KeyKind = "admin_token"
+	KindBackupToken KeyKind = "backup_token"
+)
+
+// s3KeyForm matches a generated S3 access key id, a generated secret, or both as "ringbin key create" prints them.
+var s3KeyForm = regexp.MustCompile(fmt.Sprintf(`^(?:%s[A-Z2-7]{%d}(?:[ :]\S+)?|[A-Za-z0-9]{%d})$`, s3IDPrefix, s3IDSymbols, s3SecretSymbols))
+
+// KindOfSecret returns the kind of key that a secret looks like, or "". It does no lookup, so the result does not
+// reveal whether the key exists. Both kinds of JSONBin key have the same form, and are reported as KindMasterKey.
+func KindOfSecret(secret string) KeyKind {
+	for prefix, kind := range map[string]KeyKind{
+		secretForms[APIHashBin].prefix: KindHashBinKey, secretForms[APIPaste69].prefix: KindPaste69Key,
+		secretForms[APIPasteWizard].prefix: KindToken, binKeyPrefix: KindMasterKey,
+		cluster.AdminTokenPrefix: KindAdminToken, cluster.BackupTokenPrefix: KindBackupToken,
+	} {
+		if strings.HasPrefix(secret, prefix) {
+			return kind
+		}
+	}
+	if s3KeyForm.MatchString(secret) {
+		return KindS3Key
+	}
+	return ""
+}
+
+// kindHelp has the name of each kind of secret in messages, and the command that creates it.
+var kindHelp = map[KeyKind]struct{ name, command string }{
+	KindHashBinKey:  {"a full-access (HashBin) key", "ringbin key create --api hashbin --name NAME"},
+	KindPaste69Key:  {"a Paste69 key", "ringbin key create --api paste69 --name NAME"},
+	KindMasterKey:   {"a JSONBin key", "ringbin key create --api jsonbin"},
+	KindAccessKey:   {"a JSONBin access key", "ringbin key create --api " + APIJSONBinAccess + " --name NAME"},
+	KindToken:       {"a PasteWizard token", "ringbin key create --api pastewizard"},
+	KindS3Key:       {"an S3 access key", "ringbin key create --api s3 --name NAME"},
+	KindAdminToken:  {"the admin token", "ringbin admin token --cluster-secret-file FILE"},
+	KindBackupToken: {"the backup token", "ringbin backup token --cluster-secret-file FILE"},
+}
+
+// WrongKindAdvice tells the sender of a secret that looks like another kind than `want` how to get the right one. It
+// returns "" if the secret has the right form, or no known form.
+func WrongKindAdvice(want KeyKind, secret string) string {
+	got := KindOfSecret(secret)
+	if got == "" || got == want || got == KindMasterKey && want == KindAccessKey {
+		return ""
+	}
+	need := kindHelp[want]
+	advice := fmt.Sprintf("this looks like %s, but %s is required. Get it with: %s", kindHelp[got].name, need.name, need.command)
+	if got == KindAdminToken {
+		advice += " --account EMAIL"
+	}
+	return advice
+}
+
+// ExplainWrongKind adds [WrongKindAdvice] to the error with which a secret was refused. The message begins with
+// `refusal`, the API's usual text for an invalid key. Other errors are returned unchanged.
+func ExplainWrongKind(err error, refusal string, want KeyKind, secret string) error {
+	if err == nil || storage.KindOf(err) != storage.KindUnauthenticated {
+		return err
+	}
+	advice := WrongKindAdvice(want, secret)
+	if advice == "" {
+		return err
+	}
+	return &storage.Error{Op: "accounts.ExplainWrongKind", Kind: storage.KindUnauthenticated, Code: storage.CodeOf(err), Text: refusal + ": " + advice}
+}
