@@ -4,6 +4,7 @@ package client
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/rand"
 	"crypto/tls"
@@ -33,15 +34,18 @@ const (
 	connectWithin  = 5 * time.Second
 	responseWithin = 20 * time.Second // from the end of a request to its response
 	silentMax      = 2 * time.Second  // how long the client retries before it calls Client.Waiting
+	startingMax    = 3 * time.Second  // the same if no node responds, because a node may be starting
+	redirectsMax   = 10
 )
 
 // Client sends requests to the nodes. It must not be used by several goroutines at the same time.
 type Client struct {
 	Key     string        // API key or operator token
+	Scheme  string        // of the Authorization header; "": Bearer
 	Timeout time.Duration // for all attempts of a call, until the response begins
-	// Waiting, if not nil, reports that the client is still retrying. It is called at once if no node
-	// could be reached, and after two seconds if nodes answer with errors. It gets the last error and
-	// the time that is left. It is called at most once for each API call.
+	// Waiting, if not nil, reports that the client is still retrying. It is called after three seconds, or
+	// before the last pause, if no node could be reached, and after two seconds if nodes respond with errors.
+	// It gets the last error and the time that is left. It is called at most once for each API call.
 	Waiting func(last error, left time.Duration)
 	// Tried, if not nil, is called after each HTTP attempt. The parameter `at` is the URL. The
 	// parameter `outcome` is the response status, or the error text if there was no response.
@@ -59,7 +63,7 @@ func New(urls []string, key string, timeout time.Duration) (*Client, error) {
 	// Connecting and waiting for a response have timeouts of their own, which are shorter than the
 	// timeout of the whole call. So a node that hangs leaves time to try the next one.
 	dialer := &net.Dialer{Timeout: connectWithin}
-	c := &Client{Key: key, Timeout: timeout, http: &http.Client{Transport: &http.Transport{
+	c := &Client{Key: key, Timeout: timeout, http: &http.Client{CheckRedirect: keepKeyAtHost, Transport: &http.Transport{
 		Proxy: http.ProxyFromEnvironment, DialContext: dialer.DialContext, ResponseHeaderTimeout: responseWithin, ExpectContinueTimeout: time.Second,
 		TLSHandshakeTimeout: connectWithin, MaxIdleConnsPerHost: 64, IdleConnTimeout: time.Minute, DisableCompression: true,
 	}}}
@@ -76,10 +80,29 @@ func New(urls []string, key string, timeout time.Duration) (*Client, error) {
 	return c, nil
 }
 
+// keepKeyAtHost follows a redirect, but sends the key only to the host and port that were asked. net/http would also send
+// it to subdomains and other ports, to which anyone's short link can lead.
+func keepKeyAtHost(next *http.Request, via []*http.Request) error {
+	if len(via) >= redirectsMax {
+		return fmt.Errorf("stopped after %d redirects", redirectsMax)
+	}
+	if first := via[0].URL; next.URL.Host != first.Host || first.Scheme == "https" && next.URL.Scheme != "https" {
+		next.Header.Del("Authorization")
+	}
+	return nil
+}
+
 // Clone returns a client for another goroutine. The two share their connections.
 func (c *Client) Clone() *Client {
 	clone := *c
 	return &clone
+}
+
+// Below returns a copy of c for the current node only, which puts `prefix` before the path of every request.
+func (c *Client) Below(prefix string) *Client {
+	clone := c.Clone()
+	clone.urls = []string{c.URL() + prefix}
+	return clone
 }
 
 // TrustCA makes the client accept certificates that are signed by one of the authorities in pem,
@@ -110,6 +133,7 @@ type Error struct {
 	Path    string // of the request
 	foreign bool
 	noRoute bool
+	locked  bool // by a paste's password
 	fromS3  bool
 	message string
 	code    string
@@ -130,6 +154,9 @@ func (e *Error) Foreign() bool { return e.foreign }
 
 // NoRoute reports whether the server serves no API at the request's path, as a node's admin port does not serve content.
 func (e *Error) NoRoute() bool { return e.noRoute }
+
+// NeedsPassword reports whether the password of a paste was missing or wrong.
+func (e *Error) NeedsPassword() bool { return e.locked }
 
 // FromS3 reports whether the S3 API sent the response.
 func (e *Error) FromS3() bool { return e.fromS3 }
@@ -188,15 +215,16 @@ func (c *Client) Do(ctx context.Context, r Request) (*http.Response, error) {
 	if r.Write {
 		idem = rand.Text()
 	}
-	p := pauses{c: c, began: time.Now(), next: minRetryPause, silent: true, told: c.Waiting == nil}
-	var last error // the last failure; an attempt that is cut off by the timeout does not overwrite it
+	p := pauses{c: c, began: time.Now(), next: minRetryPause, told: c.Waiting == nil}
+	var last error // the failure to report; an attempt that is cut off by the timeout does not overwrite it
 	for try := 1; ; try++ {
 		resp, err := c.sendOnce(ctx, r, idem, limit)
 		if err == nil {
 			c.replayed = c.replayed && try == 1 // after a retry, the replay may be of this call's own write
 			return resp, nil
 		}
-		if last == nil || ctx.Err() == nil {
+		// A node's response, such as a lost quorum, explains more than the refused connection of another node.
+		if last == nil || ctx.Err() == nil && (isResponse(err) || !isResponse(last)) {
 			last = err
 		}
 		asks, again := r.shouldRetry(err)
@@ -207,9 +235,12 @@ func (c *Client) Do(ctx context.Context, r Request) (*http.Response, error) {
 			return nil, fmt.Errorf("%w; the last response was: %w", ErrTimeout, last)
 		}
 		c.next++
-		wait, useless := p.nextDelay(ctx, try, err, asks)
+		wait, useless := p.nextDelay(try, err, asks)
 		if useless {
 			return nil, err
+		}
+		if wait > 0 && ctx.Err() == nil {
+			p.reportWaiting(last, wait)
 		}
 		select {
 		case <-ctx.Done():
@@ -221,19 +252,16 @@ func (c *Client) Do(ctx context.Context, r Request) (*http.Response, error) {
 
 // pauses is the backoff state of one request. It decides how long to wait between attempts.
 type pauses struct {
-	c      *Client
-	began  time.Time
-	next   time.Duration // the least pause after all nodes have failed
-	asked  time.Duration // the shortest pause that a node asked for in this round
-	silent bool          // no node has answered yet
-	told   bool          // Client.Waiting was called already, or is nil
+	c     *Client
+	began time.Time
+	next  time.Duration // the least pause after all nodes have failed
+	asked time.Duration // the shortest pause that a node asked for in this round
+	told  bool          // Client.Waiting was called already, or is nil
 }
 
 // nextDelay returns how long to wait after a failed attempt. The argument `asks` is the node's Retry-After, or 0. It
 // sets `useless` if retrying is pointless: the error is permanent, or every node's Retry-After exceeds the timeout.
-func (p *pauses) nextDelay(ctx context.Context, try int, err error, asks time.Duration) (wait time.Duration, useless bool) {
-	_, refused := errors.AsType[*Error](err)
-	p.silent = p.silent && !refused
+func (p *pauses) nextDelay(try int, err error, asks time.Duration) (wait time.Duration, useless bool) {
 	if (try-1)%len(p.c.urls) == 0 || asks < p.asked {
 		p.asked = asks
 	}
@@ -245,11 +273,36 @@ func (p *pauses) nextDelay(ctx context.Context, try int, err error, asks time.Du
 	}
 	wait = max(min(p.asked, maxRetryPause), p.next)
 	p.next = min(2*p.next, maxRetryPause)
-	if late := time.Since(p.began)+wait >= silentMax; !p.told && (p.silent || late) && ctx.Err() == nil {
-		p.told = true
-		p.c.Waiting(err, (p.c.Timeout - time.Since(p.began)).Round(time.Second))
-	}
 	return wait, false
+}
+
+// reportWaiting calls Client.Waiting before a pause of the length `wait`, if it is time to.
+func (p *pauses) reportWaiting(last error, wait time.Duration) {
+	elapsed := time.Since(p.began)
+	due := elapsed >= startingMax || elapsed+wait >= p.c.Timeout
+	if isResponse(last) {
+		due = elapsed+wait >= silentMax
+	}
+	if due && !p.told {
+		p.told = true
+		p.c.Waiting(last, (p.c.Timeout - elapsed).Round(time.Second))
+	}
+}
+
+// isResponse reports whether an error is a server's response.
+func isResponse(err error) bool {
+	e, ok := errors.AsType[*Error](err)
+	return ok && e.Status != 0
+}
+
+// Probe sends one request without a key or a body, and returns the response whatever its status.
+func (c *Client) Probe(ctx context.Context, method, path string) (*http.Response, error) {
+	req, err := http.NewRequestWithContext(ctx, method, c.URL()+path, http.NoBody)
+	if err != nil {
+		return nil, err
+	}
+	req.Close = true
+	return c.roundTrip(req)
 }
 
 // shouldRetry reports whether the request may be sent again after an error, and how long the node wants
@@ -346,7 +399,7 @@ func (c *Client) sendOnce(ctx context.Context, r Request, idem string, limit *wa
 		if !httpguts.ValidHeaderFieldValue(c.Key) { // the transport's own error would look like a network error
 			return nil, &Error{message: "the key has line breaks or control characters"}
 		}
-		req.Header.Set("Authorization", "Bearer "+c.Key)
+		req.Header.Set("Authorization", cmp.Or(c.Scheme, "Bearer")+" "+c.Key)
 	}
 	if idem != "" {
 		req.Header.Set("Idempotency-Key", idem)
@@ -432,15 +485,16 @@ func ReadError(resp *http.Response) *Error {
 		Error string `json:"error"`
 		Code  string `json:"code"`
 		// Details may be any JSON value. In errors about invalid parameters it is an object.
-		Details any `json:"details"`
+		Details any  `json:"details"`
+		Locked  bool `json:"password_required"`
 	}
 	text, _ := io.ReadAll(io.LimitReader(resp.Body, responseMax)) // a part of the body is better than none
 	switch {
 	case json.Unmarshal(text, &b) == nil && b.Error != "":
-		e.message, e.code = b.Error, b.Code
+		e.message, e.code, e.locked = b.Error, b.Code, b.Locked
 		e.details, _ = b.Details.(map[string]any)
 	case resp.StatusCode == http.StatusBadRequest && slices.ContainsFunc(httpsOnly, func(s string) bool { return strings.Contains(string(text), s) }):
-		e.message, e.code = "the port speaks HTTPS, and was asked in plain HTTP", CodeHTTPSOnly
+		e.message, e.code = "the port requires HTTPS, but the request was plain HTTP", CodeHTTPSOnly
 	}
 	e.foreign = len(text) == 0 || bytes.HasPrefix(text, []byte("<"))
 	e.noRoute = resp.StatusCode == http.StatusNotFound && string(text) == "404 page not found\n" // from net/http

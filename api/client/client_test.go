@@ -85,8 +85,8 @@ func TestFaultsOfTheClientAreFinal(t *testing.T) {
 	}
 }
 
-// TestWaiting: a client that goes on trying reports why, one time: at once if no node can be reached,
-// and else after two seconds. It does not go on if all nodes ask for a longer pause than its timeout.
+// TestWaiting: a client that goes on trying reports why, one time: after three seconds if no node can be reached,
+// and else after two. A response is reported in preference to a refused connection. It does not go on if all nodes ask for a longer pause than its timeout.
 func TestWaiting(t *testing.T) {
 	t.Parallel()
 	const dead, busy, full = "http://dead.example", "http://busy.example", "http://full.example"
@@ -97,8 +97,9 @@ func TestWaiting(t *testing.T) {
 		ends time.Duration
 		last string
 	}{
-		{"no node", []string{dead, dead}, 0, patience, "refused"},
+		{"no node", []string{dead, dead}, startingMax, patience, "refused"},
 		{"one that is busy", []string{dead, busy}, silentMax, patience, "503"},
+		{"a busy one before dead ones", []string{busy, dead, dead}, silentMax, patience, "503"},
 		{"a full one and a busy one", []string{busy, full}, silentMax, patience, "503"},
 		{"full ones", []string{full, full}, -1, 0, "503"},
 	} {

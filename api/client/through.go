@@ -6,6 +6,6 @@ import "net/http"
 // function wrap gets the transport of c. Call TrustCA first, because TrustCA does not work on the copy.
 func (c *Client) Through(wrap func(http.RoundTripper) http.RoundTripper) *Client {
 	clone := c.Clone()
-	clone.http = &http.Client{Transport: wrap(c.http.Transport)}
+	clone.http = &http.Client{CheckRedirect: keepKeyAtHost, Transport: wrap(c.http.Transport)}
 	return clone
 }
