@@ -15,12 +15,15 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"ringbin/api/client"
+	"ringbin/api/web"
 	"ringbin/cluster"
 	"ringbin/cmd/ringbin/internal/exitcode"
 	"ringbin/cmd/ringbin/internal/option"
 	"ringbin/node/optionfile"
+	"ringbin/node/service/accounts"
 	"ringbin/storage/quantity"
 )
 
@@ -39,6 +42,8 @@ type clientOptions struct {
 	once sync.Once // prints the notice about retrying only once
 	bars *progress // created by the first call of the method progress
 
+	onCommandLine map[string]bool // the flags that were typed; see withTypedFlags
+
 	urls    []string
 	caFile  string
 	timeout time.Duration
@@ -49,29 +54,41 @@ type clientOptions struct {
 	secret, secretFile         string // the cluster secret
 }
 
+const caFileUsage = "additional certificate (PEM) to trust: a node's, or that of the CA that signed it"
+
 // addConnectionFlags adds the options that every command needs to reach a cluster: --url, --ca-file and --timeout.
 func addConnectionFlags(cmd *cobra.Command) *clientOptions {
 	o := &clientOptions{cmd: cmd}
 	f := cmd.Flags()
 	f.StringSliceVar(&o.urls, "url", []string{"http://" + defaultHTTP}, "node URLs; if one is unreachable, the next is tried")
-	f.StringVar(&o.caFile, "ca-file", "", "additional certificate (PEM) to trust: a node's, or that of the CA that signed it")
+	f.StringVar(&o.caFile, "ca-file", "", caFileUsage)
 	option.DurationVar(f, &o.timeout, "timeout", time.Minute, "how long to keep retrying")
 	cmd.Annotations = map[string]string{annotationLogin: "yes"}
 	return o
 }
 
+// withTypedFlags returns a check of the operands that also fills o.onCommandLine. Cobra runs it before the environment
+// and the files are merged into the flags, after which the sources cannot be told apart.
+func (o *clientOptions) withTypedFlags(check cobra.PositionalArgs) cobra.PositionalArgs {
+	return func(cmd *cobra.Command, args []string) error {
+		o.onCommandLine = map[string]bool{}
+		cmd.Flags().Visit(func(f *pflag.Flag) { o.onCommandLine[f.Name] = !isSetToEmpty(f) })
+		return check(cmd, args)
+	}
+}
+
 // addKeyFlags adds the options for an API key.
 func (o *clientOptions) addKeyFlags() {
 	f := o.cmd.Flags()
-	f.StringVar(&o.key, "key", "", "API key; other users of this machine can see command lines, so prefer a file, RINGBIN_KEY or \"ringbin login\"")
-	f.StringVar(&o.keyFile, "key-file", "", "file with the API key")
+	f.StringVar(&o.key, "key", "", "full-access API key; other users of this machine can see command lines, so prefer a file, RINGBIN_KEY or \"ringbin login\"")
+	f.StringVar(&o.keyFile, "key-file", "", "file with the full-access API key")
 }
 
 // addPasteKeyFlags adds the options for a key of Paste69's API.
 func (o *clientOptions) addPasteKeyFlags() {
 	f := o.cmd.Flags()
 	addSecretOption(f, &o.pasteKey, "paste-key", "paste-key-file", "API key for pastes")
-	f.StringVar(&o.pasteKeyFile, "paste-key-file", "", "file with an API key for pastes; RINGBIN_PASTE_KEY can hold the key itself")
+	f.StringVar(&o.pasteKeyFile, "paste-key-file", "", "file with a Paste69 key to use instead of the full-access key; RINGBIN_PASTE_KEY can hold the key itself")
 }
 
 // addClientFlags adds the options of commands that use an API key.
@@ -121,6 +138,11 @@ func (o *clientOptions) clientForURLs(urls []string) (*client.Client, error) {
 	if err != nil {
 		return nil, err
 	}
+	return o.clientWithKey(urls, key)
+}
+
+// clientWithKey returns a client for the given URLs and key, which may be empty.
+func (o *clientOptions) clientWithKey(urls []string, key string) (*client.Client, error) {
 	c, err := client.New(urls, key, o.timeout)
 	if err != nil {
 		return nil, exitcode.Attach(exitcode.Usage, err)
@@ -171,7 +193,7 @@ func printRetryReason(w io.Writer, urls []string, last error, left time.Duration
 }
 
 var errNoKey = exitcode.Attach(exitcode.Denied,
-	errors.New(`key: required. Store one with "ringbin login", or give --key-file. The operator makes one with "ringbin key create --account ACCOUNT --name NAME"`))
+	errors.New(`key: required. Store one with "ringbin login", or pass --key-file. The operator creates one with "ringbin key create --account EMAIL --name NAME"`))
 
 // accountClient returns a client with an API key. It returns errNoKey if there is none.
 func (o *clientOptions) accountClient() (*client.Client, error) {
@@ -188,6 +210,31 @@ func (o *clientOptions) apiKey() (string, error) { return secretOrFile(o.key, "k
 // pasteAPIKey returns the key of Paste69's API, or "".
 func (o *clientOptions) pasteAPIKey() (string, error) {
 	return secretOrFile(o.pasteKey, "paste-key-file", o.pasteKeyFile)
+}
+
+func isFullAccessKey(key string) bool { return accounts.KindOfSecret(key) == accounts.KindHashBinKey }
+
+// setPasteCredentials gives c the key for pastes and short links: the Paste69 key if there is one, or else the API key.
+func (o *clientOptions) setPasteCredentials(c *client.Client) (err error) {
+	if c.Key, err = o.pasteAPIKey(); err == nil && c.Key == "" {
+		c.Key, err = o.apiKey()
+	}
+	if isFullAccessKey(c.Key) {
+		c.Scheme = web.AccountScheme
+	}
+	return err
+}
+
+// pasteClient returns a client for the account's pastes and short links. It returns errNoKey if there is no key.
+func (o *clientOptions) pasteClient() (*client.Client, error) {
+	c, err := o.client()
+	if err == nil {
+		err = o.setPasteCredentials(c)
+	}
+	if err == nil && c.Key == "" {
+		err = errNoKey
+	}
+	return c, err
 }
 
 // secretOrFile returns the argument `secret` if it is not empty, otherwise the trimmed content of the

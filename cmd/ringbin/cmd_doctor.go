@@ -1,12 +1,14 @@
 package main
 
 import (
+	"bytes"
+	"cmp"
 	"context"
+	"crypto/tls"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"net/url"
 	"slices"
@@ -16,6 +18,7 @@ import (
 	"github.com/dustin/go-humanize/english"
 	"github.com/spf13/cobra"
 
+	"ringbin/api/client"
 	"ringbin/node"
 	"ringbin/node/health"
 )
@@ -36,17 +39,19 @@ type examined struct {
 func doctorCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "doctor", Short: "Diagnose problems and suggest fixes", Args: cobra.NoArgs,
-		Long: `Report the problems of nodes, the most severe first, with what each means and
-what to do. An admin port gives details, counts and times. A public URL gives
-only the reason codes, but also shows whether links lead back to it through a proxy.
-After "ringbin login" at an admin port, that port is the default.
-With --data-dir, the command also checks this machine. The exit code is 0 if
-there are no findings.`,
+		Long: `Check nodes and report their problems, most severe first, each with its meaning and a
+suggested fix. The exit code is 0 if there are no findings.
+
+An admin port provides details, counts and times. A public URL provides only the reason
+codes, but also shows whether links work through a proxy. After "ringbin login" at an
+admin port, that port is the default. With --data-dir, the command also checks this
+machine.`,
 	}
 	var admins []string
-	var dir string
+	var dir, caFile string
 	var ready, single bool
 	cmd.Flags().StringSliceVar(&admins, "admin-url", []string{"http://" + defaultAdmin}, "URLs of nodes' admin ports, or public ports")
+	cmd.Flags().StringVar(&caFile, "ca-file", "", caFileUsage+"; default: the one that \"ringbin login\" stored for the URL")
 	cmd.Flags().StringVar(&dir, "data-dir", "", "a local data directory to inspect")
 	cmd.Flags().BoolVar(&ready, "ready", false, "fail only if a node is not ready; for container health checks")
 	cmd.Flags().BoolVar(&single, "single-node", false, "accept that content has only one replica, and do not report single_copy")
@@ -58,7 +63,13 @@ there are no findings.`,
 		}
 		var all []examined
 		for _, u := range admins {
-			all = append(all, diagnoseNode(cmd.Context(), strings.TrimRight(u, "/"), single))
+			u = strings.TrimRight(u, "/")
+			o := &clientOptions{cmd: cmd, caFile: cmp.Or(caFile, savedCAFile(u)), timeout: examineWithin}
+			c, err := o.clientWithKey([]string{u}, "")
+			if err != nil {
+				return err
+			}
+			all = append(all, diagnoseNode(cmd.Context(), c, single))
 		}
 		if dir != "" {
 			all = append(all, diagnoseDataDir(dir))
@@ -124,12 +135,13 @@ func printReplacementAdvice(w io.Writer, m health.DownMember) {
 }
 
 // diagnoseNode queries the health of one node. If `single` is set, a single replica is not a problem.
-func diagnoseNode(ctx context.Context, u string, single bool) examined {
+func diagnoseNode(ctx context.Context, c *client.Client, single bool) examined {
+	u := c.URL()
 	ctx, cancel := context.WithTimeout(ctx, examineWithin)
 	defer cancel()
-	found, err := fetchHealth(ctx, u)
+	found, err := fetchHealth(ctx, c)
 	if err != nil {
-		return examined{Where: u, Status: "unreachable", Findings: []health.Finding{health.UnreachableFinding(err)}}
+		return examined{Where: u, Status: "unreachable", Findings: []health.Finding{connectionFinding(err)}}
 	}
 	if text := checkLinkOrigin(u, found.link); text != "" {
 		found.Reasons = slices.DeleteFunc(found.Reasons, func(r health.Reason) bool { return r.Code == health.CodeLinks }) // this one has details
@@ -146,6 +158,21 @@ func diagnoseNode(ctx context.Context, u string, single bool) examined {
 		health.SortFindings(e.Findings)
 	}
 	return e
+}
+
+// connectionFinding returns the finding for a node whose health could not be fetched. A node that fails the TLS
+// handshake is running, so the advice must not be to start it.
+func connectionFinding(err error) health.Finding {
+	f := health.UnreachableFinding(err)
+	refused, responded := errors.AsType[*client.Error](err)
+	if _, distrusted := errors.AsType[*tls.CertificateVerificationError](err); distrusted {
+		f.Meaning = "A server responds at this address, but this machine does not trust its TLS certificate."
+		f.Do = "Pass a self-signed certificate, or that of its authority, with --ca-file. Use a host name that the certificate lists, and renew it if it has expired."
+	} else if errors.Is(err, http.ErrSchemeMismatch) || responded && refused.Code() == client.CodeHTTPSOnly {
+		f.Meaning = "A server responds at this address, but the URL has the wrong scheme."
+		f.Do = "Correct the scheme in --admin-url. The public port uses https:// if the node has a certificate, and the admin port uses http://."
+	}
+	return f
 }
 
 // checkLinkOrigin compares the scheme and host of a link that a node returned with those of the requested URL.
@@ -176,27 +203,24 @@ type healthResponse struct {
 	link string        // the Content-Location header; empty from admin ports and older versions
 }
 
-// fetchHealth asks the node at a URL for its health.
-func fetchHealth(ctx context.Context, u string) (h healthResponse, err error) {
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, u+"/healthz", http.NoBody)
-	if err != nil {
-		return h, err
-	}
-	c := &http.Client{Transport: transportFor(ctx, &http.Transport{
-		Proxy: http.ProxyFromEnvironment, DialContext: (&net.Dialer{Timeout: connectWithin}).DialContext, DisableKeepAlives: true,
-	})}
+// fetchHealth asks a node for its health, without retrying.
+func fetchHealth(ctx context.Context, c *client.Client) (h healthResponse, err error) {
 	before := time.Now()
-	resp, err := c.Do(req)
+	resp, err := c.Probe(ctx, http.MethodGet, "/healthz")
 	if err != nil {
 		return h, err
 	}
 	took := time.Since(before)
-	defer func() { _ = resp.Body.Close() }() // opened for reading only
 	b, err := io.ReadAll(io.LimitReader(resp.Body, responseMax))
+	_ = resp.Body.Close() // it was only read
 	if err != nil {
 		return h, err
 	}
 	if h.Health, err = parseHealth(b); err != nil {
+		resp.Body = io.NopCloser(bytes.NewReader(b))
+		if refused := client.ReadError(resp); refused.Code() == client.CodeHTTPSOnly {
+			return h, refused
+		}
 		return h, err
 	}
 	if at, err := http.ParseTime(resp.Header.Get("Date")); err == nil {

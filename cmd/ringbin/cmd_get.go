@@ -30,18 +30,22 @@ func getCommand() *cobra.Command {
 		Use: "get WHAT", Short: "Download and verify a file, folder or paste", Args: withS3Advice(cobra.ExactArgs(1)),
 		Long: operandHelp + `
 
-A link is fetched from the host that it names. Every byte is checked against the CID:
-with -o, a wrong or incomplete file is never left behind. An encrypted paste is
-decrypted with the key in its link, the part after the #. With such a key, content
-that does not decrypt is an error.
+A URL is fetched from the host that it names. The download is verified against its CID,
+and -o never leaves a corrupt or incomplete file behind. An encrypted paste is decrypted
+with the key after the # in its URL; content that does not decrypt is an error.
 
-The files of a folder are written into the folder of -o, which is made if it is missing.
-Files that differ are replaced. Equal ones are skipped, so the same command continues a
-download that broke off.`,
+For a password-protected paste, the command prompts for the password unless you pass
+--password-file or set RINGBIN_PASTE_PASSWORD. Reading a burn-after-read paste deletes
+it, so the password and the destination are checked first. If writing still fails, the
+content is saved to a temporary file. "ringbin stat" shows a paste without burning it.
+
+A folder is written to the directory given with -o, which is created if necessary.
+Files that differ are replaced and identical ones are skipped, so repeating the command
+resumes an interrupted download.`,
 	}
 	o := addClientFlags(cmd)
 	o.addPasteKeyFlags()
-	parallel := addParallelFlag(cmd)
+	parallel, password := addParallelFlag(cmd), addPastePasswordFlags(cmd)
 	cmd.ValidArgsFunction = o.remoteCompletion(o.accountClient, false, completeContentNames)
 	cmd.Flags().StringVarP(&to, "file", "o", "", "write to this file, or into this folder; default or -: standard output")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -49,11 +53,14 @@ download that broke off.`,
 			return err
 		}
 		t, err := o.resolveOperand(args[0])
+		if err == nil {
+			t.note, err = o.openNote(t, password)
+		}
 		switch {
 		case err != nil:
 			return err
 		case t.folder && to == "":
-			return exitcode.Usagef("%q is a folder with %s: give -o FOLDER, into which they are written", args[0], formatFileCount(len(t.files)))
+			return exitcode.Usagef("%q is a folder with %s: pass -o FOLDER to choose where to write them", args[0], formatFileCount(len(t.files)))
 		case t.folder:
 			return downloadFolder(o, t, to, *parallel)
 		case to == "":
@@ -80,6 +87,9 @@ func (t operand) baseName() string {
 
 // downloadVerified downloads content to w. It fails unless the bytes match the CID.
 func downloadVerified(ctx context.Context, c *client.Client, d download, w io.Writer) error {
+	if d.note != nil {
+		return d.note.download(ctx, d.key, w)
+	}
 	resp, err := c.Do(ctx, client.Request{Method: http.MethodGet, Path: d.path})
 	if err != nil {
 		return err
@@ -100,7 +110,7 @@ func downloadVerified(ctx context.Context, c *client.Client, d download, w io.Wr
 	}
 	h := storage.NewHasher()
 	if _, err := io.Copy(io.MultiWriter(w, h), body); err != nil {
-		return exitcode.Attach(exitcode.Unavailable, fmt.Errorf("the download broke off: %w", err))
+		return exitcode.Attach(exitcode.Unavailable, fmt.Errorf("the download was interrupted: %w", err))
 	}
 	got, err := h.CID()
 	if err != nil {
@@ -112,17 +122,19 @@ func downloadVerified(ctx context.Context, c *client.Client, d download, w io.Wr
 	return nil
 }
 
+var errLinkLacksKey = exitcode.Attach(exitcode.Denied, errors.New("this paste is encrypted, and the link lacks its key: pass the whole link in quotes, including the part after the #"))
+
 // decrypt writes the content of an encrypted paste to w.
 func (d download) decrypt(body io.Reader, w io.Writer) error {
 	switch {
 	case d.key == "":
-		return exitcode.Attach(exitcode.Denied, errors.New("this paste is encrypted, and the link lacks its key: give the whole link with the part after the #, in quotes"))
+		return errLinkLacksKey
 	case d.cid.Size() > encryptMax:
 		return exitcode.Attach(exitcode.Refused, fmt.Errorf("the encrypted paste is larger than %s", humanize.IBytes(encryptMax)))
 	}
 	text, err := io.ReadAll(body)
 	if err != nil {
-		return exitcode.Attach(exitcode.Unavailable, fmt.Errorf("the download broke off: %w", err))
+		return exitcode.Attach(exitcode.Unavailable, fmt.Errorf("the download was interrupted: %w", err))
 	}
 	if got := storage.SumCID(text); got != d.cid {
 		return exitcode.Attach(exitcode.Corrupt, fmt.Errorf("the bytes received are %s, not %s", got, d.cid))
@@ -213,15 +225,25 @@ func downloadAtomically(ctx context.Context, c *client.Client, d download, tree 
 	if err != nil {
 		return err
 	}
+	onlyCopy := false // of a burn-after-read paste
 	defer func() {
-		if err != nil {
+		switch {
+		case err != nil && onlyCopy:
+			err = fmt.Errorf("%w. The server has deleted the paste, so it remains in %s", err, tmp.Name())
+		case err != nil:
 			err = errors.Join(err, tree.Remove(hidden))
 		}
 	}()
-	if old, missing := tree.Lstat(name); missing == nil && old.Mode().IsRegular() {
-		if err = tmp.Chmod(old.Mode().Perm()); err != nil {
-			return errors.Join(err, tmp.Close())
-		}
+	switch old, statErr := tree.Lstat(name); {
+	case statErr == nil && old.Mode().IsRegular():
+		err = tmp.Chmod(old.Mode().Perm())
+	case statErr == nil && old.IsDir():
+		err = fmt.Errorf("%s is a directory", name)
+	case !errors.Is(statErr, fs.ErrNotExist):
+		err = statErr // such as a name that is too long
+	}
+	if err != nil {
+		return errors.Join(err, tmp.Close())
 	}
 	written := &attempt{task: counted}
 	for try := 1; ; try++ {
@@ -231,6 +253,7 @@ func downloadAtomically(ctx context.Context, c *client.Client, d download, tree 
 		}
 		c.Skip()
 	}
+	onlyCopy = err == nil && d.note != nil && d.note.Burn
 	if err = errors.Join(err, tmp.Sync(), tmp.Close()); err != nil {
 		return err
 	}
@@ -246,6 +269,9 @@ func downloadOverwriting(ctx context.Context, c *client.Client, d download, f *o
 		return err
 	}
 	written.resetProgress()
+	if d.note != nil { // its error names the file that has the content
+		return d.note.download(ctx, d.key, f)
+	}
 	out := &resultWriter{Writer: f}
 	err := downloadVerified(ctx, c, d, io.MultiWriter(out, written))
 	return cmp.Or(out.err, err) // report a write error, such as a full disk, first

@@ -6,6 +6,8 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -13,6 +15,7 @@ import (
 
 	"ringbin/api/client"
 	"ringbin/cmd/ringbin/internal/exitcode"
+	"ringbin/node/service/accounts"
 )
 
 // credential is a key, token or login as the API returns it.
@@ -37,6 +40,31 @@ func addKeyAndTokenFlags(cmd *cobra.Command) *clientOptions {
 	return o
 }
 
+// Annotations of a command that acts on the API key's account unless the operator names another: by passing more
+// operands than the user would, or by one of the listed flags.
+const (
+	annotationOwnOperands   = "ringbin_own_operands"
+	annotationOperatorFlags = "ringbin_operator_flags"
+)
+
+// addOwnOrOperatorFlags is addKeyAndTokenFlags for a command with these annotations.
+func addOwnOrOperatorFlags(cmd *cobra.Command, ownOperands int, operatorFlags ...string) *clientOptions {
+	o := addKeyAndTokenFlags(cmd)
+	cmd.Annotations[annotationOwnOperands] = strconv.Itoa(ownOperands)
+	cmd.Annotations[annotationOperatorFlags] = strings.Join(operatorFlags, " ")
+	return o
+}
+
+// actsAsUser reports whether a command uses the login of user commands, at a public port, rather than the operator's.
+func actsAsUser(cmd *cobra.Command) bool {
+	f := cmd.Flags()
+	if f.Lookup("admin-token") == nil {
+		return true
+	}
+	own, err := strconv.Atoi(cmd.Annotations[annotationOwnOperands])
+	return err == nil && f.NArg() <= own && !slices.ContainsFunc(strings.Fields(cmd.Annotations[annotationOperatorFlags]), f.Changed) && hasSavedKey()
+}
+
 // credentialsEndpoint returns a client and the path of an account's credentials. If account is
 // empty, the path is for the account of the API key.
 func (o *clientOptions) credentialsEndpoint(account string) (c *client.Client, path string, err error) {
@@ -52,10 +80,13 @@ func keyListCommand() *cobra.Command {
 	var all bool
 	cmd := &cobra.Command{
 		Use: "list [ACCOUNT]", Short: "List the account's keys", Args: cobra.MaximumNArgs(1),
-		Long: "List the account's HashBin keys. With --all, list all of its credentials: the keys and tokens " +
-			"of all APIs, and open sessions. With the admin token, give an ACCOUNT to get that list.",
+		Long: `List your keys for all APIs with their kinds. The ID of an S3 key is its access key ID.
+--all also lists browser sessions. When the output is piped or JSON, the command lists
+only full-access (HashBin) keys unless you pass --all.
+
+The operator passes an ACCOUNT, by ID or email address, to list its keys and sessions.`,
 	}
-	o := addKeyAndTokenFlags(cmd)
+	o := addOwnOrOperatorFlags(cmd, 0)
 	cmd.ValidArgsFunction = o.remoteCompletion(o.operatorClient, false, completeAccountNames)
 	cmd.Flags().BoolVar(&all, "all", false, "list the keys and tokens of all APIs, and open sessions")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -63,12 +94,17 @@ func keyListCommand() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		if !all && len(args) == 0 {
+		keysOnly := !all && len(args) == 0
+		if keysOnly && (wantsJSON(cmd) || !isTerminal(cmd.OutOrStdout())) { // scripts parse this list
+			printNotice(cmd, "listing only full-access keys; --all includes S3 access key IDs and all other kinds")
 			return listHashBinKeys(cmd, c)
 		}
 		found, err := fetchAllPages[credential](cmd.Context(), c, path, "credentials")
 		if err != nil {
 			return err
+		}
+		if keysOnly {
+			found = slices.DeleteFunc(found, func(f credential) bool { return f.Kind == string(accounts.KindLogin) })
 		}
 		return printList(cmd, found, "ID\tKIND\tNAME\tEXPIRES\tLAST USED\tCREATED WITH", func(f credential) []any {
 			return []any{f.ID, f.Kind, escapeCell(f.Name), dateOrNever(f.Expires), stringOr(f.LastUsed, "never"), stringOr(f.CreatedWith, "-")}
@@ -115,9 +151,9 @@ func keyGrantCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "grant [ACCOUNT] ID", Short: "Allow an S3 key to lock or publish objects", Args: cobra.RangeArgs(1, 2),
 		Long: "Add the scope lock, publish or both to an S3 key. The key keeps its secret, so its clients need no change. " +
-			"To take a scope away, revoke the key. With the admin token, also give the ACCOUNT.",
+			"To remove a scope, revoke the key. The operator also passes the ACCOUNT, by ID or email address.",
 	}
-	o := addKeyAndTokenFlags(cmd)
+	o := addOwnOrOperatorFlags(cmd, 1)
 	cmd.Flags().StringSliceVar(&scopes, "scopes", nil, "scopes to add: lock, publish or both")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if len(scopes) == 0 {
@@ -153,10 +189,10 @@ func keyRevokeCommand() *cobra.Command {
 	var withCreated bool
 	cmd := &cobra.Command{
 		Use: "revoke [ACCOUNT] ID", Short: "Revoke a key of the account", Args: cobra.RangeArgs(1, 2),
-		Long: "Revoke a key or token of any API, or a session. Keys and tokens that were created with it stay valid, unless " +
-			"--with-created is given. The command lists them. With the admin token, also give the ACCOUNT.",
+		Long: "Revoke a key, token or session. The command lists the keys that were created with it, which stay valid unless " +
+			"you pass --with-created. The operator also passes the ACCOUNT, by ID or email address.",
 	}
-	o := addKeyAndTokenFlags(cmd)
+	o := addOwnOrOperatorFlags(cmd, 1)
 	cmd.Flags().BoolVar(&withCreated, "with-created", false, "also revoke the keys and tokens that were created with it")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		account, id := strings.Join(args[:len(args)-1], ""), args[len(args)-1]

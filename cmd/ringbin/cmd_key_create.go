@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -13,6 +14,7 @@ import (
 	"ringbin/api/client"
 	"ringbin/cmd/ringbin/internal/exitcode"
 	"ringbin/cmd/ringbin/internal/option"
+	"ringbin/node/service/accounts"
 	"ringbin/storage/meta"
 )
 
@@ -28,62 +30,79 @@ type apiKey struct {
 }
 
 func keyCommand() *cobra.Command {
-	return groupCommand("key", "API keys", keyCreateCommand(), keyListCommand(), keyGrantCommand(), keyRevokeCommand())
+	return groupCommand("key", "Create, list and revoke API keys", keyCreateCommand(), keyListCommand(), keyGrantCommand(), keyRevokeCommand())
 }
 
 // secretGood is the recommended minimum length of an S3 secret, in characters. keyCreateCommand warns of shorter ones.
 const secretGood = 20
 
-// keyCreateCommand returns the command that creates an API key. The request needs another key
-// of the same account, or the operator's token.
-func keyCreateCommand() *cobra.Command {
-	var in struct {
-		Name   string   `json:"name"`
-		Days   *int     `json:"expiresInDays,omitempty"`
-		API    string   `json:"api,omitempty"`
-		Scopes []string `json:"scopes,omitempty"`
-		Rate   *int64   `json:"rate_limit_per_minute,omitempty"`
+// keyRequest is the body of a request that creates a key.
+type keyRequest struct {
+	Name    string   `json:"name"`
+	Days    *int     `json:"expiresInDays,omitempty"`
+	API     string   `json:"api,omitempty"`
+	Scopes  []string `json:"scopes,omitempty"`
+	Rate    *int64   `json:"rate_limit_per_minute,omitempty"`
+	Replace bool     `json:"replace,omitempty"`
 
-		AccessKey string   `json:"access_key,omitempty"`
-		Secret    string   `json:"secret,omitempty"`
-		Buckets   []string `json:"buckets,omitempty"`
+	AccessKey string   `json:"access_key,omitempty"`
+	Secret    string   `json:"secret,omitempty"`
+	Buckets   []string `json:"buckets,omitempty"`
+}
+
+// ownPath returns the route that creates the key for the caller's own account. It prefers those that older nodes have,
+// unless they would ignore an option.
+func (r keyRequest) ownPath() string {
+	switch {
+	case r.Rate != nil || r.Replace:
+	case r.API == meta.APIS3:
+		return "/api/auth/s3keys"
+	case r.API == accounts.APIHashBin && r.Scopes == nil && r.Buckets == nil && r.AccessKey+r.Secret == "":
+		return "/api/auth/apikeys"
 	}
-	var accountID, secretFile string
+	return "/api/auth/credentials"
+}
+
+func keyCreateCommand() *cobra.Command {
+	var in keyRequest
+	var account, secretFile string
 	var days int
 	var rate int64
-	cmd := &cobra.Command{Use: "create", Short: "Create a key and print it once; for S3, print its id and secret", Args: cobra.NoArgs}
-	o := addKeyAndTokenFlags(cmd)
+	cmd := &cobra.Command{
+		Use: "create", Short: "Create a key and print it once; for S3, print its id and secret", Args: cobra.NoArgs,
+		Long: `Create a key for your account and print it. It cannot be shown again. For S3, the
+output is the access key ID and the secret key, separated by a space.
+
+A full-access key can create every kind that --api selects:
+
+  hashbin         full access: this command line, the dashboard and the HashBin API
+  s3              buckets, for S3 clients such as restic and rclone
+  paste69         pastes and short links
+  pastewizard     password-protected and burn-after-read pastes
+  jsonbin         the account's single JSONBin master key
+  jsonbin-access  a JSONBin key with limited permissions
+
+The operator creates a key for any account with --account and the admin token. Only the
+operator can set --rate-limit or grant the PasteWizard scope admin.`,
+	}
+	o := addOwnOrOperatorFlags(cmd, 0, "account")
 	f := cmd.Flags()
-	f.StringVar(&accountID, "account", "", "account id; requires the admin token")
-	f.StringVar(&in.Name, "name", "", "name (required for hashbin, paste69 and s3)")
-	ignoreEnvironment(f, "name")
+	f.StringVar(&account, "account", "", "ID or email address of the account; requires the admin token")
+	_ = cmd.RegisterFlagCompletionFunc("account", o.remoteCompletion(o.operatorClient, false, completeAccountNames)) // the flag exists
+	f.StringVar(&in.Name, "name", "", "name of the key (required, except for jsonbin and pastewizard)")
 	option.DaysVar(f, &days, "days", 0, "days until it expires; 0: 365 for hashbin, never for the others")
-	f.StringVar(&in.API, "api", "hashbin", "API that the key is for: hashbin, paste69, jsonbin (replaces the account's master key), pastewizard or s3; requires the admin token")
-	f.StringSliceVar(&in.Scopes, "scopes", nil, "permissions of the key; for pastewizard: read, write, admin; for s3: read, write, append (adds objects but cannot replace or delete them), get, list, put, delete, lock, publish, bypass; default: read and write")
+	f.StringVar(&in.API, "api", accounts.APIHashBin, "kind of key: hashbin, s3, paste69, pastewizard, jsonbin or jsonbin-access")
+	f.StringSliceVar(&in.Scopes, "scopes", nil, "permissions; for s3: read, write, append (cannot replace or delete), get, list, put, delete, lock, publish, bypass; "+
+		"for pastewizard: read, write, admin; for jsonbin-access: create, read, update, delete; default: read, and write or update")
 	f.StringVar(&in.AccessKey, "access-key", "", "S3 access key id, 3 to 128 letters, digits and ._@-; default: random")
 	f.StringVar(&secretFile, "secret-file", "", "file with the S3 secret key, 8 to 128 characters; default: random")
 	f.StringSliceVar(&in.Buckets, "bucket", nil, "restrict an S3 key to BUCKET or BUCKET/PREFIX; can be given up to 20 times; default: all of the account's buckets")
 	f.Int64Var(&rate, "rate-limit", 0, "requests per minute for a PasteWizard token; 0: unlimited; default: the cluster setting")
-	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		path := "/api/auth/apikeys"
-		c, err := o.client()
-		if err == nil {
-			in.Secret, err = secretOrFile("", "secret-file", secretFile)
-		}
-		switch {
-		case err != nil:
-			return err
-		case accountID != "": // --account takes precedence, even if RINGBIN_KEY is set
-			path = "/api/admin/accounts/" + url.PathEscape(accountID) + "/apikeys"
-			c, err = o.operatorClient()
-		case c.Key == "":
-			return exitcode.Usagef("account: required with the admin token")
-		case in.API != "hashbin" || in.Scopes != nil || cmd.Flags().Changed("rate-limit") || in.AccessKey != "" || in.Secret != "" || in.Buckets != nil:
-			return exitcode.Usagef("account: required, together with the admin token, for a key of another API or a key with scopes or a limit")
-		default:
-			in.API = ""
-		}
-		if err != nil {
+	f.BoolVar(&in.Replace, "replace", false, "revoke and replace an existing JSONBin master key; --account always replaces it")
+	ignoreEnvironment(f, "name")
+	ignoreEnvironment(f, "replace")
+	cmd.RunE = func(cmd *cobra.Command, _ []string) (err error) {
+		if in.Secret, err = secretOrFile("", "secret-file", secretFile); err != nil {
 			return err
 		}
 		if days != 0 {
@@ -92,21 +111,54 @@ func keyCreateCommand() *cobra.Command {
 		if cmd.Flags().Changed("rate-limit") {
 			in.Rate = &rate
 		}
-		if n := utf8.RuneCountInString(in.Secret); n > 0 && n < secretGood {
-			_, _ = fmt.Fprintf(cmd.ErrOrStderr(), "ringbin: the secret has %d characters. Anyone who sees a presigned URL can guess a short secret offline: use %d random characters or more\n", n, secretGood)
-		}
-		var k apiKey
-		if err := c.CallOnce(cmd.Context(), http.MethodPost, path, in, &k); client.Unclear(err) {
-			return fmt.Errorf("%w. The key may have been created: see \"ringbin key list\"", err)
-		} else if err != nil {
-			return err
-		}
-		return printResult(cmd, k, func(w io.Writer) {
-			if in.API == meta.APIS3 { // clients need the id as well
-				_, _ = fmt.Fprint(w, k.ID, " ")
-			}
-			_, _ = fmt.Fprintln(w, k.Key)
-		})
+		return o.createKey(account, in)
 	}
 	return cmd
+}
+
+// createKey creates a key and prints it. If an account is named, it uses the admin token even if there is an API key.
+func (o *clientOptions) createKey(account string, in keyRequest) error {
+	connect, path := o.accountClient, in.ownPath()
+	if account != "" {
+		connect, path = o.operatorClient, "/api/admin/accounts/"+url.PathEscape(account)+"/apikeys"
+	}
+	c, err := connect()
+	switch {
+	case errors.Is(err, errNoKey):
+		return exitcode.Usagef(`account: required with the admin token. To create a key for your own account instead, store a full-access key with "ringbin login"`)
+	case err != nil:
+		return err
+	case in.Replace && in.API != accounts.APIJSONBin:
+		return exitcode.Usagef("replace: applies only to --api jsonbin")
+	}
+	if n := utf8.RuneCountInString(in.Secret); n > 0 && n < secretGood {
+		warn(o.cmd, "the secret has %d characters. Anyone who sees a presigned URL can guess a short secret offline: use %d random characters or more", n, secretGood)
+	}
+	var k apiKey
+	switch err := c.CallOnce(o.cmd.Context(), http.MethodPost, path, in, &k); {
+	case client.Unclear(err):
+		return fmt.Errorf("%w. The key may have been created: see \"ringbin key list --all\"", err)
+	case hasStatus(err, http.StatusMethodNotAllowed):
+		return fmt.Errorf("%s runs an older version, in which only the operator or the dashboard can create this key: %w", c.URL(), err)
+	case err != nil:
+		return err
+	}
+	return printNewKey(o.cmd, in.API, k)
+}
+
+// printNewKey prints a key. Scripts parse standard output, so the explanations go to standard error.
+func printNewKey(cmd *cobra.Command, api string, k apiKey) error {
+	line, what := k.Key, "the key"
+	if api == meta.APIS3 {
+		line, what = k.ID+" "+k.Key, "the access key ID is "+k.ID+", followed by the secret key, which"
+	}
+	if err := printResult(cmd, k, func(w io.Writer) { _, _ = fmt.Fprintln(w, line) }); err != nil {
+		return err
+	}
+	expiry := "does not expire"
+	if k.Expires != nil {
+		expiry = "expires on " + k.Expires.Format(time.DateOnly) + " (see --days)"
+	}
+	printNotice(cmd, "%s is shown only once and %s", what, expiry)
+	return nil
 }

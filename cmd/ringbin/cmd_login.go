@@ -2,6 +2,7 @@ package main
 
 import (
 	"bufio"
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -13,13 +14,15 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
-	"golang.org/x/term"
 
 	"ringbin/api/client"
+	"ringbin/api/web/fields"
 	"ringbin/cmd/ringbin/internal/exitcode"
 	"ringbin/node"
+	"ringbin/node/service/accounts"
 )
 
 // loginFile is the name of the file of "ringbin login" in the user's configuration directory.
@@ -63,7 +66,7 @@ func applyStoredLogin(cmd *cobra.Command) error {
 			return err
 		}
 	}
-	if cmd.Flags().Lookup("admin-token") == nil {
+	if actsAsUser(cmd) {
 		stored = append(stored.publicPortFirst(), stored...) // --url may name either port of a login
 	}
 	for _, l := range stored {
@@ -77,22 +80,23 @@ func applyStoredLogin(cmd *cobra.Command) error {
 func loginCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "login [URL...]", Short: "Save the URL and keys for other commands",
-		Long: `Store URLs of nodes and the keys for them, so that other commands need neither. The
-file is ` + loginFile + ` in your configuration directory ($XDG_CONFIG_HOME or
+		Long: `Check a key and store it with the cluster's URLs, so that other commands need neither.
+The file is ` + loginFile + ` in your configuration directory ($XDG_CONFIG_HOME or
 ~/.config on Linux), and only you can read it.
 
-A new login for the same URL keeps the kinds of keys that it does not give. Logins for
-other URLs stay, too: --url selects them, and a login without a key returns to them.
+Unless a flag supplies a credential, the command prompts for a key or reads it from
+standard input. A full-access key is enough for all user commands. Operators pass
+--cluster-secret-file or --admin-token-file, with or without --key-file.
 
-Without a key on the command line, in a file or in a variable, the command asks for
-one, or reads it from standard input. The key is checked before it is stored.
-Operators give --cluster-secret-file or --admin-token-file, with or without a key.
-After a login at an admin port, commands such as put and paste use the latest login at
-a public port, or else the public port of the same node.`,
+Logging in again keeps the credentials that you do not supply, and moves a replaced key
+to "replaced-keys" in the file. Logins for other URLs are kept too: select one with
+--url, or log in to it without a key to make it the default. After a login at an admin
+port, user commands use the latest login at a public port, or that node's public port.`,
 	}
 	o := addOperatorFlags(cmd)
 	o.addKeyFlags()
 	o.addPasteKeyFlags()
+	cmd.Args = o.withTypedFlags(cobra.ArbitraryArgs)
 	cmd.Annotations = nil // do not take options from the stored login
 	cmd.RunE = func(_ *cobra.Command, args []string) error {
 		if len(args) > 0 {
@@ -112,10 +116,7 @@ func (o *clientOptions) verifyAndSaveLogin() error {
 	if err != nil {
 		return err
 	}
-	stored, err := readLogins(path)
-	if err != nil {
-		warn(o.cmd, "%v; the new login replaces this file", errorLine(err))
-	}
+	stored, damaged := readLogins(path)
 	same, others := stored.findByURL(o.urls)
 	if ca, ok := same["ca-file"].(string); ok && o.caFile == "" {
 		o.caFile = ca
@@ -128,9 +129,19 @@ func (o *clientOptions) verifyAndSaveLogin() error {
 	if err != nil {
 		return err
 	}
+	if damaged != nil {
+		aside, err := setAsideLogins(path)
+		if err != nil {
+			return errors.Join(damaged, err)
+		}
+		warn(o.cmd, "%v; the file was renamed to %s", errorLine(damaged), aside)
+	}
 	merged, kept, replaced := same.mergedWith(l)
 	if err := append(logins{merged}, others...).write(path); err != nil {
 		return err
+	}
+	if len(replaced) > 0 && merged[replacedKeys] != nil {
+		printNotice(o.cmd, "replaced keys stay valid, and are listed under %q in that file", replacedKeys)
 	}
 	v := struct {
 		File     string   `json:"file"`
@@ -153,11 +164,15 @@ func (o *clientOptions) verifyAndSaveLogin() error {
 	})
 }
 
-// collectLoginCredentials collects the URLs and credentials that "ringbin login" stores. It prompts for a key if the
-// options have no credential. The user may skip the prompt if `again` is true, which means that a login is already
-// stored.
+// collectLoginCredentials collects the URLs and credentials that "ringbin login" stores. A key is optional if `again`
+// is true, which means that a login is already stored.
 func (o *clientOptions) collectLoginCredentials(again bool) (login, error) {
 	l := login{AdminToken: o.adminToken}
+	for _, option := range []string{"key", "admin-token"} {
+		if o.onCommandLine[option] && o.onCommandLine[option+"-file"] {
+			return l, exitcode.Usagef("%s: cannot be combined with --%[1]s-file, because a login stores only one", option)
+		}
+	}
 	for _, u := range o.urls {
 		l.URL = append(l.URL, strings.TrimRight(u, "/"))
 	}
@@ -181,59 +196,127 @@ func (o *clientOptions) collectLoginCredentials(again bool) (login, error) {
 			return l, err
 		}
 	}
-	if l.Key+l.PasteKey+l.AdminToken+l.SecretFile == "" {
-		if l.Key, err = promptForKey(o.cmd, again); err != nil {
-			return l, err
-		}
-		if l.Key == "" && !again {
-			return l, errNoKey
-		}
+	if err := o.addKeysFromInput(&l, again); err != nil {
+		return l, err
+	}
+	if !l.hasCredentials() && !again {
+		return l, errNoKey
 	}
 	return l, nil
 }
 
-// promptForKey reads a key from the terminal, without echo, or from standard input.
-func promptForKey(cmd *cobra.Command, optional bool) (string, error) {
+func (l *login) hasCredentials() bool { return l.Key+l.PasteKey+l.AdminToken+l.SecretFile != "" }
+
+// addKeysFromInput adds the keys that the user types or pipes in. They take precedence over the environment and the
+// configuration file. Only a credential in a flag suppresses them, because standard input may then be a script.
+func (o *clientOptions) addKeysFromInput(l *login, again bool) error {
+	flags := []string{"key", "key-file", "paste-key-file", "admin-token", "admin-token-file", "cluster-secret-file"}
+	terminal := terminalOf(o.cmd.InOrStdin())
 	var text string
-	read := func() error {
-		line, err := bufio.NewReader(io.LimitReader(cmd.InOrStdin(), secretMax)).ReadString('\n')
-		if text = line; errors.Is(err, io.EOF) {
-			return nil
+	var err error
+	switch {
+	case slices.ContainsFunc(flags, func(name string) bool { return o.onCommandLine[name] }):
+		if l.Key == "" && isRedirected(o.cmd.InOrStdin()) {
+			printNotice(o.cmd, "standard input is not read if a flag supplies a credential. To store an API key too, add --key-file FILE or --key-file /dev/stdin")
 		}
+	case terminal == nil:
+		text, err = readPipedKeys(o.cmd, l.hasCredentials())
+	case l.Key == "":
+		prompt := "API key: "
+		if again || l.hasCredentials() {
+			prompt = "API key (press Enter to skip): "
+		}
+		text, err = promptHidden(o.cmd.Context(), terminal, o.cmd.ErrOrStderr(), prompt)
+	}
+	if err != nil {
 		return err
 	}
-	if f, ok := cmd.InOrStdin().(*os.File); ok && term.IsTerminal(int(f.Fd())) {
-		prompt := "API key: "
-		if optional {
-			prompt = "API key, or Enter for the stored login: "
-		}
-		_, _ = fmt.Fprint(cmd.ErrOrStderr(), prompt)
-		defer func() { _, _ = fmt.Fprintln(cmd.ErrOrStderr()) }()
-		shown, err := term.GetState(int(f.Fd()))
-		if err != nil {
-			return "", err
-		}
-		defer func() { _ = term.Restore(int(f.Fd()), shown) }() // an interrupt would leave echo off
-		read = func() error {
-			b, err := term.ReadPassword(int(f.Fd()))
-			text = string(b)
-			return err
-		}
+	return l.addKeys(text)
+}
+
+// isRedirected reports whether a stream is a pipe or a file, and not a terminal or the null device.
+func isRedirected(stream io.Reader) bool {
+	f, ok := stream.(*os.File)
+	if !ok {
+		return false
 	}
-	if err := readInterruptibly(cmd.Context(), read); err != nil {
+	info, err := f.Stat()
+	return err == nil && info.Mode()&fs.ModeCharDevice == 0
+}
+
+// pipedKeyWithin is how long "ringbin login" waits for a piped key if it has other credentials. Scripts often inherit a
+// pipe that stays open and empty.
+const pipedKeyWithin = 5 * time.Second
+
+// readPipedKeys returns the first line of standard input that is not blank, and whatever arrived with it.
+func readPipedKeys(cmd *cobra.Command, optional bool) (string, error) {
+	ctx := cmd.Context()
+	if optional {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, pipedKeyWithin)
+		defer cancel()
+	}
+	var text []byte
+	err := readInterruptibly(ctx, func() (err error) {
+		r := bufio.NewReaderSize(io.LimitReader(cmd.InOrStdin(), secretMax), secretMax)
+		for err == nil && len(bytes.TrimSpace(text)) == 0 {
+			text, err = r.ReadBytes('\n')
+		}
+		rest, _ := r.Peek(r.Buffered()) // cannot fail
+		text = append(text, rest...)
+		return err
+	})
+	switch {
+	case errors.Is(err, context.DeadlineExceeded):
+		warn(cmd, "no key arrived on standard input within %s, so only the credentials from the environment or the configuration file are stored", pipedKeyWithin)
+		return "", nil
+	case err != nil && !errors.Is(err, io.EOF):
 		return "", err
 	}
-	return strings.TrimSpace(text), nil
+	return string(fields.StripBOM(text)), nil
+}
+
+// addKeys stores each line of a text in the field for its kind of key. Later lines that are not keys are ignored,
+// because password managers print notes there.
+func (l *login) addKeys(text string) error {
+	filled := map[*string]bool{}
+	for line := range strings.Lines(strings.TrimSpace(text)) {
+		key := strings.TrimSpace(line)
+		kind := accounts.KindOfSecret(key)
+		field := map[accounts.KeyKind]*string{
+			accounts.KindHashBinKey: &l.Key, accounts.KindPaste69Key: &l.PasteKey, accounts.KindAdminToken: &l.AdminToken, accounts.KindBackupToken: &l.AdminToken,
+		}[kind]
+		switch {
+		case kind == "" && len(filled) > 0:
+			continue
+		case kind == "":
+			field = &l.Key // the node decides
+		case field == nil:
+			return exitcode.Attach(exitcode.Denied, errors.New("nothing was stored: "+accounts.WrongKindAdvice(accounts.KindHashBinKey, key)))
+		}
+		if filled[field] && *field != key {
+			return exitcode.Usagef("nothing was stored: standard input has two keys of the same kind, and a login holds only one")
+		}
+		*field, filled[field] = key, true
+	}
+	return nil
 }
 
 // checkLogin asks a node whether the keys are valid, and returns whose they are.
 func (o *clientOptions) checkLogin(l *login) (who []string, err error) {
+	operator, err := o.checkOperatorLogin(l)
+	if err != nil {
+		return nil, err
+	}
+	urls := o.urls
+	if l.PublicURL != "" { // an admin port does not accept API keys
+		urls = []string{l.PublicURL}
+	}
 	try := func(key, path string, answer any) error {
-		c, err := o.client()
+		c, err := o.clientWithKey(urls, key)
 		if err != nil {
 			return err
 		}
-		c.Key = key
 		return c.Call(o.cmd.Context(), http.MethodGet, path, nil, answer)
 	}
 	if l.Key != "" {
@@ -253,22 +336,32 @@ func (o *clientOptions) checkLogin(l *login) (who []string, err error) {
 		}
 		who = append(who, "a key for pastes")
 	}
-	if l.AdminToken != "" || l.SecretFile != "" {
-		c, err := o.operatorClient()
-		if err != nil {
-			return nil, err
-		}
-		var status node.ClusterStatus
-		err = c.Call(o.cmd.Context(), http.MethodGet, "/api/admin/cluster", nil, &status)
-		if refused, ok := errors.AsType[*client.Error](err); ok && refused.Code() == "backups_only" {
-			return append(who, "a token that only reads backups"), nil
-		}
-		if err != nil {
-			return nil, err
-		}
-		who, l.PublicURL = append(who, "the operator"), findPublicURL(o.cmd.Context(), c, status)
+	if operator != "" {
+		who = append(who, operator)
 	}
 	return who, nil
+}
+
+// checkOperatorLogin checks the admin credentials of a login, if it has any, and describes them. It sets l.PublicURL.
+func (o *clientOptions) checkOperatorLogin(l *login) (who string, err error) {
+	if l.AdminToken+l.SecretFile == "" {
+		return "", nil
+	}
+	o.adminToken = l.AdminToken
+	c, err := o.operatorClient()
+	if err != nil {
+		return "", err
+	}
+	var status node.ClusterStatus
+	err = c.Call(o.cmd.Context(), http.MethodGet, "/api/admin/cluster", nil, &status)
+	if refused, ok := errors.AsType[*client.Error](err); ok && refused.Code() == "backups_only" {
+		return "a token that only reads backups", nil
+	}
+	if err != nil {
+		return "", err
+	}
+	l.PublicURL = findPublicURL(o.cmd.Context(), c, status)
+	return "the operator", nil
 }
 
 // findPublicURL returns the URL of the public port of the node that c talks to. It returns "" unless c talks to the
@@ -309,7 +402,7 @@ func logoutCommand() *cobra.Command {
 				err = os.Remove(path)
 			}
 			if errors.Is(err, fs.ErrNotExist) {
-				return exitcode.Attach(exitcode.NotFound, errors.New("nobody is logged in"))
+				return exitcode.Attach(exitcode.NotFound, errors.New("no login is stored"))
 			}
 			if err != nil {
 				return err

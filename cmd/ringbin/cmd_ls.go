@@ -42,12 +42,12 @@ func lsCommand() *cobra.Command {
 	var pastes, names bool
 	cmd := &cobra.Command{
 		Use: "ls [NAME]", Short: "List your files, or your pastes", Args: withS3Advice(cobra.MaximumNArgs(1)),
-		Long: `List what the account of the key has uploaded, newest first. With NAME, list that file,
-or all below that folder in the order of their names. A dot lists all files that have
-a name. Equal files have one CID, and a line for each of their names.
+		Long: `List your uploads, newest first. With NAME, list that file, or the files in that folder
+sorted by name. A dot lists all named files. Identical files share one CID, and each of
+their names has its own line.
 
-Scripts read the CID from the end of each line. So in a pipe, plain "ringbin ls" prints
-one line for each upload, without its name. --names adds the names there, too.`,
+When the output is piped, "ringbin ls" prints one line per upload, ending with the CID.
+Add --names to include the names. To list objects in a bucket, use an S3 client.`,
 	}
 	o := addClientFlags(cmd)
 	o.addPasteKeyFlags()
@@ -58,7 +58,7 @@ one line for each upload, without its name. --names adds the names there, too.`,
 	ignoreEnvironment(cmd.Flags(), "names")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if pastes && len(args) > 0 {
-			return exitcode.Usagef("pastes: they are in no folder, so leave out %q", args[0])
+			return exitcode.Usagef("pastes: this option takes no operand, so omit %q", args[0])
 		}
 		if pastes {
 			return listPastes(o)
@@ -135,26 +135,20 @@ func (p pasteInfo) formatExpiry(layout string) string {
 }
 
 func listPastes(o *clientOptions) error {
-	c, err := o.client()
-	if err == nil {
-		c.Key, err = o.pasteAPIKey()
-	}
+	c, err := o.pasteClient()
 	if err != nil {
 		return err
-	}
-	if c.Key == "" {
-		return errNoPasteKey
 	}
 	all, err := fetchPastes(o.cmd.Context(), c)
 	if err != nil {
-		return err
+		return explainPasteError(err, c)
 	}
 	return printList(o.cmd, all, "CREATED\tEXPIRES\tSIZE\tLINK\tNAME", func(p pasteInfo) []any {
 		return []any{p.Created.Format(time.DateOnly), p.formatExpiry(time.DateOnly), humanize.IBytes(uint64(p.Size)), p.URL, p.Filename}
 	})
 }
 
-// fetchPastes returns the pastes of the account whose Paste69 key c has.
+// fetchPastes returns the pastes of the account whose key c has.
 func fetchPastes(ctx context.Context, c *client.Client) ([]pasteInfo, error) {
 	all, seen := []pasteInfo{}, map[string]bool{}
 	for number, more := 1, true; more; number++ {
@@ -177,15 +171,20 @@ func fetchPastes(ctx context.Context, c *client.Client) ([]pasteInfo, error) {
 }
 
 func statCommand() *cobra.Command {
-	cmd := &cobra.Command{Use: "stat WHAT", Short: "Print size, type and expiry of a file, a folder or a paste", Long: operandHelp, Args: cobra.ExactArgs(1)}
-	o := addClientFlags(cmd)
+	cmd := &cobra.Command{Use: "stat WHAT", Short: "Print size, type and expiry of a file, a folder or a paste", Long: operandHelp, Args: withS3Advice(cobra.ExactArgs(1))}
+	o, password := addClientFlags(cmd), addPastePasswordFlags(cmd)
 	o.addPasteKeyFlags()
 	cmd.ValidArgsFunction = o.remoteCompletion(o.accountClient, false, completeContentNames)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		t, err := o.resolveOperand(args[0])
+		if err == nil {
+			t.note, err = o.openNote(t, password)
+		}
 		switch {
 		case err != nil:
 			return err
+		case t.note != nil:
+			return printResult(cmd, t.note.noteInfo, t.note.printInfo)
 		case t.folder:
 			return statFolder(cmd, t)
 		case t.files != nil:

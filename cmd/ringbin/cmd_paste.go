@@ -3,18 +3,21 @@ package main
 import (
 	"cmp"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
 	"net/url"
+	"os"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/spf13/cobra"
 
 	"ringbin/api/client"
+	"ringbin/api/web"
 	"ringbin/api/web/encrypted"
 	"ringbin/cmd/ringbin/internal/exitcode"
+	"ringbin/node/service/accounts"
 )
 
 // pastedMax is the maximum size, in bytes, of the response to a request that creates a paste.
@@ -50,17 +53,25 @@ func parsePasteResponse(resp *http.Response, node string) (pasted, error) {
 	return old.Data, nil
 }
 
-var errNoPasteKey = exitcode.Attach(exitcode.Denied, errors.New("a key for pastes is required: give --paste-key-file, or store one with \"ringbin login\". "+
-	"The operator creates one with \"ringbin key create --account ACCOUNT --api paste69 --name NAME\""))
+// print prints the link, and on a terminal also how to delete it.
+func (p pasted) print(cmd *cobra.Command) error {
+	return printResult(cmd, p, func(w io.Writer) {
+		_, _ = fmt.Fprintln(w, p.URL)
+		if isTerminal(w) && p.Delete != "" {
+			_, _ = fmt.Fprintln(w, "to delete it:", p.Delete)
+		}
+	})
+}
 
-// explainPasteError adds advice for the user to the error of a paste that lacks a key or is too large.
-func explainPasteError(err error, key string) error {
-	e, _ := errors.AsType[*client.Error](err)
-	switch {
-	case e != nil && e.Status == http.StatusUnauthorized && key == "":
-		return errNoPasteKey
-	case e != nil && e.Status == http.StatusRequestEntityTooLarge:
-		return fmt.Errorf("%w. \"ringbin put\" takes larger files, usually up to 5 GiB; it needs an API key", err)
+// explainPasteError adds the next step to the error of a request for pastes or short links that was sent with c.
+func explainPasteError(err error, c *client.Client) error {
+	switch refused := hasStatus(err, http.StatusUnauthorized); {
+	case refused && c.Key == "":
+		return errNoKey
+	case refused && c.Scheme != "" && !strings.Contains(err.Error(), "Invalid API"): // the node did not see the key
+		return fmt.Errorf("%w. The node may run an older version, which does not accept a full-access key here: create a key for this API in the dashboard", err)
+	case hasStatus(err, http.StatusRequestEntityTooLarge):
+		return fmt.Errorf("%w. \"ringbin put\" accepts larger files, by default up to 5 GiB", err)
 	}
 	return err
 }
@@ -79,74 +90,192 @@ func pasteQuery(name, expires string, private bool) string {
 	return wishes.Encode()
 }
 
-func pasteCommand() *cobra.Command {
-	var name, expires string
-	var private, encrypt bool
-	cmd := &cobra.Command{
-		Use: "paste [FILE|-]", Short: "Create a paste from a file or standard input, and print its link", Args: withS3Advice(cobra.MaximumNArgs(1)),
-		Long: `Make a paste of a file or of standard input, and print its link. A paste needs no
-key, unless the cluster wants one. With a key for pastes (--paste-key-file,
-RINGBIN_PASTE_KEY or "ringbin login") it belongs to your account, may be private, and
-may be kept for ever. On a terminal the command also prints the link that deletes it.
+// newPaste holds the options of "ringbin paste".
+type newPaste struct {
+	*clientOptions
 
-With --encrypt, nobody can read the paste without the part of the link after the #.
-No node ever sees that part. "ringbin get" and browsers decrypt the paste.`,
+	name, expires, password             string
+	private, encrypt, burn, askPassword bool
+}
+
+func pasteCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "paste [FILE|-]", Short: "Create a paste from a file or standard input, and print its link",
+		Long: `Create a paste from a file or standard input, and print its link. On a terminal, the
+command also prints the link that deletes it.
+
+A paste is anonymous unless it needs your account: because of an option such as
+--private, or because the cluster refuses it without a key. The command then uses your
+full-access key. With --key-file or a Paste69 key, the paste always belongs to you.
+
+--burn deletes the paste when it is first read. To set a password, pass --ask-password
+or --password-file, or set RINGBIN_PASTE_PASSWORD. Both kinds of paste must be text
+(or use --encrypt), and --expires must be 10m, 1h, 1d, 7d, 30d or never, the default.
+
+With --encrypt, the paste can be read only with the key after the # in its link, which
+is never sent to a node. "ringbin get" and browsers can read all of these pastes.`,
 	}
-	o := addConnectionFlags(cmd)
-	o.addPasteKeyFlags()
-	f := cmd.Flags()
-	f.StringVar(&name, "name", "", "name of the paste, whose extension selects the syntax highlighting; default: the file's name")
+	p := &newPaste{clientOptions: addClientFlags(cmd)}
+	cmd.Args = p.withTypedFlags(withS3Advice(cobra.MaximumNArgs(1)))
+	p.addPasteKeyFlags()
+	password, f := addPastePasswordFlags(cmd), cmd.Flags()
+	f.StringVar(&p.name, "name", "", "name of the paste, whose extension selects the syntax highlighting; default: the file's name")
+	f.StringVar(&p.expires, "expires", "", "retention period, such as 1h, 7d or never; default: depends on the size")
+	f.BoolVar(&p.encrypt, "encrypt", false, "encrypt the name and content with a key that is only in the link")
+	f.BoolVar(&p.private, "private", false, "allow only your account to read it; requires a key")
+	f.BoolVar(&p.burn, "burn", false, "delete the paste when it is first read; requires a key")
+	f.BoolVar(&p.askPassword, "ask-password", false, "prompt for a password that readers must enter; requires a key")
 	ignoreEnvironment(f, "name")
-	f.StringVar(&expires, "expires", "", "retention period, such as 1h, 7d or never; default: depends on the size")
-	f.BoolVar(&encrypt, "encrypt", false, "encrypt the name and content with a key that is only in the link")
-	f.BoolVar(&private, "private", false, "allow only your account to read it; requires a key")
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		apiKey, err := o.pasteAPIKey()
-		if err != nil {
+	cmd.RunE = func(_ *cobra.Command, args []string) (err error) {
+		if p.askPassword && password.file != "" {
+			return exitcode.Usagef("ask-password: cannot be combined with --password-file")
+		}
+		if p.password, err = password.given(); err != nil {
 			return err
 		}
-		c, err := o.client()
-		if err != nil {
-			return err
-		}
-		c.Key = apiKey
-		bars := o.progress()
-		defer bars.hide()
-		in, err := openAndHashInput(cmd, append(args, stdinName)[0], bars)
-		if err != nil {
+		return p.create(append(args, stdinName)[0], password)
+	}
+	return cmd
+}
+
+func (p *newPaste) isNote() bool { return p.burn || p.askPassword || p.password != "" }
+
+// create creates the paste from a file, and prints its link.
+func (p *newPaste) create(file string, password *pastePassword) error {
+	c, err := p.connect()
+	if err != nil {
+		return err
+	}
+	bars := p.progress()
+	defer bars.hide()
+	in, err := openAndHashInput(p.cmd, file, bars)
+	if err != nil {
+		return err
+	}
+	defer in.removeTempFile()
+	p.name = cmp.Or(p.name, in.baseName())
+	fragment := ""
+	if p.encrypt {
+		if in, fragment, err = in.encrypt(p.cmd.Context(), p.name); err != nil {
 			return err
 		}
 		defer in.removeTempFile()
-		name, key := cmp.Or(name, in.baseName()), ""
-		if encrypt {
-			if in, key, err = in.encrypt(cmd.Context(), name); err != nil {
-				return err
-			}
-			defer in.removeTempFile()
-			name = encrypted.Name
-		}
-		resp, err := sendWithBody(cmd, c, in, client.Request{
-			Method: http.MethodPost, Path: "/p?" + pasteQuery(name, expires, private), Once: true,
-			Header: map[string]string{"Accept": "text/plain", "Content-Type": "application/octet-stream"},
-		}, bars.newTask(inputLabel(in.name), in.cid.Size()))
-		bars.hide()
-		if err != nil {
-			return explainPasteError(err, apiKey)
-		}
-		defer func() { _ = resp.Body.Close() }()
-		p, err := parsePasteResponse(resp, c.URL())
-		if err != nil {
-			return err
-		}
-		if encrypt {
-			p.URL += "#" + key
-		}
-		return printResult(cmd, p, func(w io.Writer) {
-			_, _ = fmt.Fprintln(w, p.URL)
-			if isTerminal(w) {
-				_, _ = fmt.Fprintln(w, "to delete it:", p.Delete)
-			}
-		})
+		p.name, fragment = encrypted.Name, "#"+fragment
 	}
-	return cmd
+	var link pasted
+	if p.isNote() {
+		link, err = p.sendNote(c, in, password)
+	} else {
+		link, err = p.send(c, in)
+	}
+	bars.hide()
+	if err != nil {
+		return err
+	}
+	link.URL += fragment
+	return link.print(p.cmd)
+}
+
+// connect checks the options, and returns a client with the key that the paste may need.
+func (p *newPaste) connect() (*client.Client, error) {
+	if !p.isNote() {
+		// An unreadable key file must not prevent an anonymous paste, so send reads the key only when it is needed.
+		return p.clientWithKey(p.urls, "")
+	}
+	if _, ok := noteExpiries[p.expires]; !ok {
+		return nil, exitcode.Usagef("expires: with a password or --burn, it must be 10m, 1h, 1d, 7d, 30d or never, not %q", p.expires)
+	}
+	c, err := p.accountClient()
+	if err == nil && accounts.KindOfSecret(c.Key) != accounts.KindToken {
+		c.Scheme = web.AccountScheme
+	}
+	return c, err
+}
+
+// send creates a Paste69 paste. A stored full-access key is used only if the paste is refused without it, because a
+// paste that could be anonymous must not be tied to the account or count toward its quota.
+func (p *newPaste) send(c *client.Client, in *input) (pasted, error) {
+	r := client.Request{
+		Method: http.MethodPost, Path: "/p?" + pasteQuery(p.name, p.expires, p.private), Once: true,
+		Header: map[string]string{"Accept": "text/plain", "Content-Type": "application/octet-stream"},
+	}
+	if in.cid.Size() >= expectFrom {
+		r.Header["Expect"] = "100-continue"
+	}
+	if p.private || p.pasteKey+p.pasteKeyFile != "" || p.onCommandLine["key"] || p.onCommandLine["key-file"] {
+		if err := p.setPasteCredentials(c); err != nil {
+			return pasted{}, err
+		}
+	}
+	sending := p.progress().newTask(inputLabel(in.name), in.cid.Size())
+	resp, err := sendWithBody(p.cmd, c, in, r, sending)
+	if c.Key == "" && p.key+p.keyFile != "" && isRefusedAsAnonymous(err) {
+		if err := p.setPasteCredentials(c); err != nil {
+			return pasted{}, err
+		}
+		anonymous := err
+		if resp, err = sendWithBody(p.cmd, c, in, r, sending); hasStatus(err, http.StatusUnauthorized) && !hasStatus(anonymous, http.StatusUnauthorized) {
+			err = anonymous // the invalid key is not why the paste was refused
+		}
+	}
+	if err != nil {
+		return pasted{}, explainPasteError(err, c)
+	}
+	defer func() { _ = resp.Body.Close() }()
+	return parsePasteResponse(resp, c.URL())
+}
+
+// isRefusedAsAnonymous reports whether a paste was refused, without any effect, for a reason that a key may remove:
+// anonymous pastes are off, or have a lower limit for their size or retention.
+func isRefusedAsAnonymous(err error) bool {
+	code := exitcode.ForError(err)
+	return code == exitcode.Denied || code == exitcode.Refused || code == exitcode.Usage
+}
+
+// noteExpiries maps the values of --expires to those of PasteWizard, which offers no others.
+var noteExpiries = map[string]string{
+	"": "never", "never": "never", "10m": "10m", "1h": "1h", "24h": "1d", "1d": "1d", "7d": "1w", "1w": "1w", "30d": "1m", "1mo": "1m",
+}
+
+// noteMax limits the size of a note that the command holds in memory. Nodes accept 10 MiB by default.
+const noteMax = 256 << 20
+
+// sendNote creates a PasteWizard paste, which can have a password or burn after reading.
+func (p *newPaste) sendNote(c *client.Client, in *input, password *pastePassword) (pasted, error) {
+	if in.cid.Size() > noteMax {
+		return pasted{}, exitcode.Usagef("%s is too large for a paste with a password or --burn", inputLabel(in.name))
+	}
+	text, err := os.ReadFile(in.path)
+	if err != nil {
+		return pasted{}, err
+	}
+	if !utf8.Valid(text) {
+		return pasted{}, exitcode.Usagef("%s is not UTF-8 text, which a password or --burn requires: add --encrypt to send any file", inputLabel(in.name))
+	}
+	if p.askPassword {
+		p.progress().hide()
+		if p.password, err = password.askTwice(); err != nil {
+			return pasted{}, err
+		}
+	}
+	if !utf8.ValidString(p.password) { // JSON would silently replace the invalid bytes
+		return pasted{}, exitcode.Usagef("the password is not valid UTF-8")
+	}
+	body := struct {
+		Title    string `json:"title"`
+		Content  string `json:"content"`
+		Privacy  string `json:"privacy"`
+		Expiry   string `json:"expiry"`
+		Password string `json:"password,omitempty"`
+		Burn     bool   `json:"burn_after_read"`
+	}{p.name, string(text), "unlisted", noteExpiries[p.expires], p.password, p.burn}
+	if p.private {
+		body.Privacy = "private"
+	}
+	var link pasted
+	err = c.CallOnce(p.cmd.Context(), http.MethodPost, "/api/v1/paste_create.php", body, &link)
+	if client.Unclear(err) {
+		return link, fmt.Errorf("%w. The paste may have been created: check the dashboard", err)
+	}
+	return link, explainPasteError(err, c)
 }

@@ -37,6 +37,9 @@ type stored struct {
 // monthDays is the unit of an upload's retention.
 const monthDays = 30
 
+// retentionDaysMax is the longest retention that nodes accept: the last whole month within 100 years.
+const retentionDaysMax = 100 * yearDays / monthDays * monthDays
+
 // yearDays is the length of the unit y in --days.
 const yearDays = 365
 
@@ -45,17 +48,18 @@ func putCommand() *cobra.Command {
 	var name string
 	cmd := &cobra.Command{
 		Use: "put FILE|FOLDER...", Short: "Upload files and folders, and print their CIDs; - is standard input", Args: cobra.MinimumNArgs(1),
-		Long: `Upload files and folders, and print their CIDs. Each file keeps its name, which only
-your account sees: the path as you gave it, or from its last part on if it begins
-with / or "..". Permissions and times are not kept. Symbolic links inside a folder are
-left out. Nothing is uploaded if an operand is missing or unreadable. If a file inside
-a folder fails, or an upload does, the other files are still uploaded.
+		Long: `Upload files and folders, and print their CIDs. Every operand is a source; to upload to
+a bucket, use an S3 client such as aws, mc or rclone.
 
-Every operand is a source. To upload into a bucket, use an S3 client.
+Each file is stored under the path that you typed, or under its last component if the
+path starts with / or "..". Only your account sees these names. Permissions and
+timestamps are not preserved, and symbolic links inside a folder are skipped.
 
-FILE may be a pipe, and - is standard input: they are copied to the directory for
-temporary files ($TMPDIR) first, since an upload may have to be sent again. On a
-terminal the command also prints a URL for each file, and only a total for folders.`,
+If an operand is missing or unreadable, nothing is uploaded. If a file inside a folder
+cannot be read, or an upload fails, the command continues with the other files.
+
+Pipes and standard input (-) are first copied to $TMPDIR, so that the upload can be
+retried. On a terminal, the command also prints each file's URL, or a folder's total.`,
 	}
 	o := addClientFlags(cmd)
 	parallel := addParallelFlag(cmd)
@@ -68,8 +72,10 @@ terminal the command also prints a URL for each file, and only a total for folde
 		switch {
 		case days < 1:
 			return exitcode.Usagef("days: must be at least 1, not %d", days)
+		case days > retentionDaysMax:
+			return exitcode.Usagef("days: %d is more than the maximum retention of %d days (just under 100 years)", days, retentionDaysMax)
 		case name != "" && len(args) > 1:
-			return exitcode.Usagef("name: it is for one file or folder, and there are %d", len(args))
+			return exitcode.Usagef("name: applies to a single file or folder, but %d were given", len(args))
 		case name != "" && !meta.ValidFilename(name):
 			return exitcode.Usagef("name: %w", errBadName)
 		}

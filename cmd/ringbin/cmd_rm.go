@@ -7,12 +7,14 @@ import (
 	"net/http"
 	"net/url"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"ringbin/api/client"
+	"ringbin/api/web"
 	"ringbin/cmd/ringbin/internal/exitcode"
 )
 
@@ -44,13 +46,13 @@ func (removalJob) needsSerialTransfer() bool { return false }
 func rmCommand() *cobra.Command {
 	var recursive bool
 	cmd := &cobra.Command{
-		Use: "rm WHAT...", Short: "Remove your files, folders or pastes", Args: cobra.MinimumNArgs(1),
+		Use: "rm WHAT...", Short: "Remove your files, folders, pastes or short links", Args: cobra.MinimumNArgs(1),
 		Long: operandHelp + `
 
-A name removes that name, and the content only if it has no other name. A CID removes
-your content with all its names. Nothing is refunded. A paste needs your key for pastes,
-or the link that deletes it. Nothing is removed if an operand does not exist or is not
-yours.`,
+Removing a name deletes the content only if it has no other name. Removing a CID deletes
+your upload with all its names. Nothing is refunded. To delete a paste or a short link,
+pass its delete URL, or its ordinary URL if it belongs to your account. If any operand
+does not exist or is not yours, nothing is removed.`,
 	}
 	o := addClientFlags(cmd)
 	o.addPasteKeyFlags()
@@ -91,11 +93,12 @@ func (o *clientOptions) planRemovals(args []string, recursive bool) (jobs []remo
 	type removable struct {
 		removal
 
-		host string // a paste that was moved has the same id on two hosts
+		host  string // a paste that was moved has the same id on two hosts
+		short bool
 	}
 	seen := map[removable]bool{}
 	add := func(j removalJob) {
-		it := removable{removal: j.removal}
+		it := removable{removal: j.removal, short: j.link.short}
 		if j.host != nil {
 			it.host = j.host.URL()
 		}
@@ -123,7 +126,7 @@ func (o *clientOptions) planRemovals(args []string, recursive bool) (jobs []remo
 			}
 			add(removalJob{removal: removal{CID: t.cid.String()}})
 		default:
-			j, err := newPasteRemoval(t)
+			j, err := o.newPasteRemoval(t)
 			if err != nil {
 				return nil, err
 			}
@@ -133,13 +136,55 @@ func (o *clientOptions) planRemovals(args []string, recursive bool) (jobs []remo
 	return jobs, nil
 }
 
-func newPasteRemoval(t operand) (removalJob, error) {
-	link, err := t.parsePasteLink()
+// shortLinkPath matches the path of a short link.
+var shortLinkPath = regexp.MustCompile(`^/u/([^/]+)$`)
+
+func (o *clientOptions) newPasteRemoval(t operand) (removalJob, error) {
+	n, err := o.findOwnNote(t)
+	if err != nil {
+		return removalJob{}, err
+	}
+	if n != nil {
+		return removalJob{removal: removal{Paste: n.id}, host: n.client, link: pasteLink{id: n.id, note: true}}, nil
+	}
+	var link pasteLink
+	if m := shortLinkPath.FindStringSubmatch(t.link.Path); m != nil {
+		link = pasteLink{id: url.PathEscape(m[1]), short: true}
+	} else {
+		link, err = t.parsePasteLink()
+	}
+	if link.deleteKey != "" && o.pasteKey+o.pasteKeyFile == "" {
+		t.client.Key = "" // the link is enough, and an expired API key would get the request refused
+	}
 	if err == nil && link.deleteKey+t.client.Key == "" {
 		err = errNoDeleteKey
 	}
 	return removalJob{removal: removal{Paste: link.id}, host: t.client, link: link}, err
 }
+
+// findOwnNote returns the account's note that a link names. It returns nil if the link names no note, or if there is no
+// full-access key for its host.
+func (o *clientOptions) findOwnNote(t operand) (*note, error) {
+	key, err := o.apiKey()
+	if err != nil || !t.known || !isFullAccessKey(key) {
+		return nil, err
+	}
+	n, err := noteAt(o.cmd, t)
+	if n == nil {
+		return nil, err
+	}
+	n.client.Key, n.client.Scheme = key, web.AccountScheme
+	switch err := n.describe(); {
+	case isNoNote(err), hasStatus(err, http.StatusUnauthorized): // a Paste69 key may still delete a paste with this id
+		return nil, nil //nolint:nilnil // Paste69 has paths of the same form
+	case hasStatus(err, http.StatusForbidden), err == nil && !n.Own:
+		return nil, errForeignPaste
+	default:
+		return n, err
+	}
+}
+
+var errForeignPaste = exitcode.Attach(exitcode.Denied, errors.New("the paste does not belong to your account"))
 
 // checkRemovable rejects a path that stands for more than it seems to. "./$DIR" with an empty variable must not
 // remove every file, and neither must "old/..".
@@ -155,7 +200,7 @@ func checkRemovable(arg string) error {
 }
 
 var errNoDeleteKey = exitcode.Attach(exitcode.Denied, errors.New(`to remove a paste, give the link that deletes it, which "ringbin paste" showed. `+
-	`For a paste of your account, store a key for pastes for this host with "ringbin login"`))
+	`If it belongs to your account, store your key for this host with "ringbin login"`))
 
 func (j removalJob) send(cmd *cobra.Command, c *client.Client) (removal, error) {
 	r := j.removal
@@ -167,11 +212,17 @@ func (j removalJob) send(cmd *cobra.Command, c *client.Client) (removal, error) 
 		err := c.Call(cmd.Context(), http.MethodDelete, route, nil, &r)
 		return r, err
 	}
+	if j.link.note {
+		return r, j.host.CallOnce(cmd.Context(), http.MethodPost, "/api/v1/paste_delete.php", map[string]string{"hash": j.link.id}, nil)
+	}
 	request := client.Request{Method: http.MethodDelete, Path: j.link.deletionPath(), Once: true}
 	if j.link.deleteKey != "" {
 		request.Header = map[string]string{"X-Delete-Key": j.link.deleteKey} // errors would print it if it were in the URL
 	}
 	resp, err := j.host.Do(cmd.Context(), request)
+	if hasStatus(err, http.StatusForbidden) && j.link.deleteKey == "" {
+		return r, fmt.Errorf("%w, so give the link that deletes it", errForeignPaste)
+	}
 	if err != nil {
 		return r, err
 	}
@@ -181,8 +232,11 @@ func (j removalJob) send(cmd *cobra.Command, c *client.Client) (removal, error) 
 // deletionPath returns the path that deletes what the link names. Below /delete/, the node may take the id for that of
 // a short link.
 func (l pasteLink) deletionPath() string {
-	if l.deletes {
+	switch {
+	case l.deletes:
 		return "/delete/" + l.id
+	case l.short:
+		return "/u/" + l.id
 	}
 	return "/p/" + l.id
 }

@@ -27,6 +27,9 @@ func checkRemovals(ctx context.Context, c *client.Client, jobs []removalJob) err
 		var err error
 		switch {
 		case j.Filename != "": // it comes from the account's list of files
+		case j.link.note: // findOwnNote has checked it
+		case j.link.short:
+			err = j.host.Call(ctx, http.MethodGet, "/u/"+j.Paste+"/stats", nil, nil)
 		case j.host == nil:
 			err = check.ownsUpload(ctx, c, j.CID)
 		case j.link.deleteKey != "":
@@ -75,7 +78,7 @@ func (r *removalCheck) ownsPaste(ctx context.Context, j removalJob) (err error) 
 	if err := j.host.Call(ctx, http.MethodGet, "/p/"+j.Paste, nil, nil); err != nil {
 		return err
 	}
-	return exitcode.Attach(exitcode.Denied, errors.New("the paste does not belong to your account"))
+	return errForeignPaste
 }
 
 // checkDeleteKey opens a deletion link. A node never deletes on GET: for a valid link it responds with 405, or with 200

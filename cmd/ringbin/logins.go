@@ -1,6 +1,7 @@
 package main
 
 import (
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -25,6 +26,10 @@ const formerLogins = "former"
 // publicURL is the key under which a login at an admin port stores the URL of the same node's public port.
 const publicURL = "public-url"
 
+// replacedKeys is the key under which a login keeps the secrets that later logins replaced. Commands do not use them,
+// but the file may have the only copy of a key that is still valid.
+const replacedKeys = "replaced-keys"
+
 // readLogins reads the file of logins. A missing or empty file has none.
 func readLogins(path string) (logins, error) {
 	latest, err := readConfigFile(path)
@@ -43,17 +48,40 @@ func readLogins(path string) (logins, error) {
 	return slices.DeleteFunc(all, func(l storedLogin) bool { return len(l) == 0 }), nil
 }
 
-// savedAdminURLs returns the URLs of the most recent login if that was at an admin port, and nil otherwise.
-func savedAdminURLs() []string {
+// savedLogins returns the user's logins, or none if the file cannot be read.
+func savedLogins() logins {
 	path, err := loginFilePath()
 	if err != nil {
 		return nil
 	}
-	all, err := readLogins(path)
-	if err != nil || len(all) == 0 || all[0][publicURL] == nil {
+	all, _ := readLogins(path) // commands that depend on the file report the error
+	return all
+}
+
+// savedAdminURLs returns the URLs of the most recent login if that was at an admin port, and nil otherwise.
+func savedAdminURLs() []string {
+	all := savedLogins()
+	if len(all) == 0 || all[0][publicURL] == nil {
 		return nil
 	}
 	return all[0].urls()
+}
+
+// hasSavedKey reports whether the login that user commands use by default has an API key.
+func hasSavedKey() bool {
+	all := savedLogins().publicPortFirst()
+	return len(all) > 0 && all[0]["key"] != nil
+}
+
+// savedCAFile returns the certificate file that a login has for a URL, or "".
+func savedCAFile(url string) string {
+	all := savedLogins()
+	for _, l := range slices.Concat(all, all.publicPortFirst()) {
+		if ca, ok := l["ca-file"].(string); ok && l.hasURL(url) {
+			return ca
+		}
+	}
+	return ""
 }
 
 // write saves the logins to the file at path, replacing it. Only this user can read the file.
@@ -66,7 +94,7 @@ func (all logins) write(path string) error {
 		file[formerLogins] = all[1:]
 	}
 	b := strings.Builder{}
-	b.WriteString("# Written by \"ringbin login\". Options of the client's commands; keep it to yourself.\n")
+	b.WriteString("# Written by \"ringbin login\". It contains secret keys, so keep it private.\n")
 	if err := toml.NewEncoder(&b).Encode(file); err != nil {
 		return err
 	}
@@ -117,7 +145,7 @@ func (l storedLogin) hasURL(url string) bool {
 }
 
 // mergedWith returns l updated with the values of a new login. It also lists which kinds of stored keys were kept and
-// which were replaced. The user needs to know, because the server can't show a replaced key again.
+// which were replaced.
 func (l storedLogin) mergedWith(given login) (merged storedLogin, kept, replaced []string) {
 	merged = storedLogin{}
 	maps.Copy(merged, l)
@@ -149,12 +177,32 @@ func (l storedLogin) mergedWith(given login) (merged storedLogin, kept, replaced
 		case len(before) > 0 && !maps.Equal(before, kind.options):
 			replaced = append(replaced, kind.name)
 		}
-		for option := range before {
+		for option, old := range before {
 			delete(merged, option)
+			if option != "cluster-secret-file" && old != kind.options[option] {
+				merged.keepReplaced(old)
+			}
 		}
 		for option, value := range kind.options {
 			merged[option] = value
 		}
 	}
 	return merged, kept, replaced
+}
+
+// keepReplaced adds a secret to the login's replaced keys.
+func (l storedLogin) keepReplaced(secret string) {
+	if all, _ := l[replacedKeys].([]any); !slices.Contains(all, any(secret)) {
+		l[replacedKeys] = append(slices.Clone(all), secret)
+	}
+}
+
+// setAsideLogins renames a login file that cannot be read, because it may still contain keys. It returns the new name.
+func setAsideLogins(path string) (string, error) {
+	path, err := resolveSymlinkTarget(path)
+	if err != nil {
+		return "", err
+	}
+	aside := path + ".damaged-" + rand.Text()[:8]
+	return aside, os.Rename(path, aside)
 }

@@ -20,8 +20,9 @@ import (
 )
 
 // operandHelp explains the arguments that get, stat and rm have in common.
-const operandHelp = `WHAT is a CID, a link to content or to a paste, or the name of a file or folder as
-"ringbin ls" shows it. A dot stands for all files that have a name.`
+const operandHelp = `WHAT is a CID, the URL of an upload or a paste, or the name of a file or folder as
+"ringbin ls" shows it. A dot means all named files. For objects in buckets, use an
+S3 client such as aws, mc or rclone.`
 
 // operand is what an argument of get, stat or rm names: content, a paste, or files of the account.
 type operand struct {
@@ -43,6 +44,8 @@ type download struct {
 	named bool
 	// key is the decryption key from the fragment of a paste's URL, or "" if there is none.
 	key string
+	// note is set if the link names a paste of PasteWizard, which is fetched with its own client.
+	note *note
 }
 
 func newCIDDownload(cid storage.CID) download {
@@ -74,7 +77,7 @@ func (o *clientOptions) resolveOperand(arg string) (operand, error) {
 	}
 	t, missing := resolveName(o.cmd.Context(), c, arg)
 	if exitcode.ForError(missing) == exitcode.NotFound && likeCID.MatchString(arg) { // scripts must not conclude that the content is gone
-		return t, exitcode.Usagef("%q is no CID: %w", arg, err)
+		return t, exitcode.Usagef("%q is not a valid CID: %w", arg, err)
 	}
 	return t, missing
 }
@@ -108,7 +111,7 @@ func cutDecryptionKey(arg string) (link, key string) {
 func (o *clientOptions) resolveURL(link, key string) (operand, error) {
 	u, err := url.Parse(link)
 	if err != nil || u.Host == "" {
-		return operand{}, exitcode.Usagef("%q is no URL", link)
+		return operand{}, exitcode.Usagef("%q is not a valid URL", link)
 	}
 	origin := u.Scheme + "://" + u.Host
 	t, at := operand{download: download{path: u.EscapedPath(), key: key}, link: u}, origin
@@ -132,7 +135,7 @@ func (o *clientOptions) resolveURL(link, key string) (operand, error) {
 		return t, err
 	}
 	if t.client.Key = ""; t.known && !t.named { // send the key only to the configured nodes
-		t.client.Key, err = o.pasteAPIKey()
+		err = o.setPasteCredentials(t.client)
 	}
 	return t, err
 }
@@ -176,6 +179,8 @@ type pasteLink struct {
 	deleteKey string
 	// deletes is true for a link below /delete/, which may also be that of a short link.
 	deletes bool
+	short   bool // the link is a short link, /u/ID
+	note    bool // the paste belongs to PasteWizard; see findOwnNote
 }
 
 // pasteRoutes matches the paths of Paste69 that name a paste. Others may be objects, whose bucket is no paste id.
@@ -189,7 +194,7 @@ func (t operand) parsePasteLink() (pasteLink, error) {
 	}
 	id, _, _ := strings.Cut(m[1]+m[3], ".")
 	if id == "" {
-		return pasteLink{}, exitcode.Usagef("the link has no id of a paste")
+		return pasteLink{}, exitcode.Usagef("the link contains no paste id")
 	}
 	link := pasteLink{id: url.PathEscape(id), deletes: m[2] == "delete"}
 	if form, _, _ := strings.Cut(m[4], "."); form != "raw" && form != "download" {
@@ -261,7 +266,7 @@ func filesPath(prefix string) string { return "/api/files?prefix=" + url.QueryEs
 // name. It returns other errors unchanged.
 func explainUnsupportedNameLookup(err error, arg string) error {
 	if e, ok := errors.AsType[*client.Error](err); ok && e.Status == http.StatusNotFound && !e.NoRoute() {
-		return exitcode.Attach(exitcode.NotFound, fmt.Errorf("%q is no CID, and %s runs an older version, which knows no names of files", arg, e.Node))
+		return exitcode.Attach(exitcode.NotFound, fmt.Errorf("%q is not a CID, and %s runs an older version that cannot look up file names", arg, e.Node))
 	}
 	return err
 }

@@ -1,0 +1,44 @@
+package main
+
+import (
+	"fmt"
+	"net/http"
+
+	"github.com/spf13/cobra"
+
+	"ringbin/api/client"
+)
+
+func shortenCommand() *cobra.Command {
+	var in struct {
+		URL     string `json:"url"`
+		Title   string `json:"title,omitempty"`
+		ID      string `json:"ending,omitempty"`
+		Expires string `json:"expires_in,omitempty"`
+	}
+	cmd := &cobra.Command{
+		Use: "shorten URL", Short: "Create a short link and print it", Args: cobra.ExactArgs(1),
+		Long: `Create a short link that redirects to URL, and print it. This requires a full-access
+key or a Paste69 key. Anyone can follow the link, and "ringbin rm LINK" deletes it.`,
+	}
+	o := addClientFlags(cmd)
+	o.addPasteKeyFlags()
+	f := cmd.Flags()
+	f.StringVar(&in.ID, "id", "", "last part of the short link; default: random")
+	f.StringVar(&in.Title, "title", "", "title to show in the dashboard")
+	f.StringVar(&in.Expires, "expires", "", "lifetime, such as 1h or 7d; default: never")
+	for _, option := range []string{"id", "title", "expires"} {
+		ignoreEnvironment(f, option)
+	}
+	o.setRunWithClient(o.pasteClient, func(cmd *cobra.Command, c *client.Client, args []string) error {
+		in.URL = args[0]
+		var link pasted
+		if err := c.CallOnce(cmd.Context(), http.MethodPost, "/u", in, &link); client.Unclear(err) {
+			return fmt.Errorf("%w. The link may have been created: check the dashboard", err)
+		} else if err != nil {
+			return explainPasteError(err, c)
+		}
+		return link.print(cmd)
+	})
+	return cmd
+}

@@ -1,0 +1,39 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"os"
+
+	"golang.org/x/term"
+)
+
+// promptHidden prints a prompt to w and reads a line from a terminal, without echo.
+func promptHidden(ctx context.Context, terminal *os.File, w io.Writer, prompt string) (string, error) {
+	fd := int(terminal.Fd())
+	before, err := term.GetState(fd)
+	if err != nil {
+		return "", err
+	}
+	defer func() { _ = term.Restore(fd, before) }() // an interrupt would leave echo off
+	_, _ = fmt.Fprint(w, prompt)
+	defer func() { _, _ = fmt.Fprintln(w) }()
+	var line []byte
+	err = readInterruptibly(ctx, func() (err error) {
+		line, err = term.ReadPassword(fd)
+		return err
+	})
+	if err != nil {
+		return "", err
+	}
+	return string(line), nil
+}
+
+// terminalOf returns a stream as a file if it is a terminal, and nil otherwise.
+func terminalOf(stream io.Reader) *os.File {
+	if f, ok := stream.(*os.File); ok && term.IsTerminal(int(f.Fd())) {
+		return f
+	}
+	return nil
+}
