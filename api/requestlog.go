@@ -143,10 +143,10 @@ func (a *auditLines) write(r *http.Request, attrs []slog.Attr, trail *audit.Trai
 
 func appendTarget(line []byte, t audit.Target) []byte {
 	id := t.ID
-	switch t.Kind { //nolint:exhaustive // the other ids come from clients
-	case audit.Note:
+	switch {
+	case t.Kind == audit.Note:
 		id = audit.Fingerprint(id)
-	case audit.Key, audit.Login: // from a record, and must match key_id or session
+	case (t.Kind == audit.Key || t.Kind == audit.Login) && t.Error == "": // the id of a record, which must match key_id or session
 	default:
 		id = nameForLog(audit.MaskInlineCIDs(id))
 	}
