@@ -25,6 +25,13 @@ type Correction struct {
 // rely on released behaviour, so a response may change only if it was wrong, not merely to improve it.
 var Corrections = []Correction{
 	{
+		File: "hashbin/operator.txtar",
+		Old: `{"paste69.rates.write_addr.burst": 5}` + "\n=> 400\n\n" + `error invalid_parameter {"field": "paste69.rates.write_addr.burst",` + "\n" +
+			`  "paste69.rates.write_addr.burst": "must be nested, as in {\"paste69\": {\"rates\": {\"write_addr\": {\"burst\": VALUE}}}}"}`,
+		New:    `{"paste69.rates.write_addr.burst": -5}` + "\n=> 400\n\n" + `error invalid_parameter {"field": "paste69.rates.write_addr.burst", "paste69.rates.write_addr.burst": "<text>"}`,
+		Reason: "the API rejected the dotted names that the command line and the manual use",
+	},
+	{
 		File:   "hashbin/items.txtar",
 		Old:    "\"access_key\": \"minio-nas\"}\n=> 400\n\nerror invalid_parameter {\"field\": \"access_key\", \"access_key\": \"<text>\"}\n",
 		New:    "\"access_key\": \"my-nas\"}\n=> 200\n\n{\"id\": \"my-nas\", \"key\": \"<text>\", \"name\": \"mine\", \"created\": \"<time>\", \"expires\": null}\n",
