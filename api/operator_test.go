@@ -45,7 +45,7 @@ func TestOperatorsMorning(t *testing.T) {
 	if a := d.post("/admin/takedowns", "do=block&reason=reported&link="+made.Data.URL, cookie); a.status != http.StatusSeeOther {
 		t.Fatalf("a takedown: %d %s", a.status, a.body)
 	}
-	shows("/admin/takedowns", "No reports wait for you", "&lt;b&gt;guard.go <span class=\"chip bad\">taken down</span>", ">Allow again</button>")
+	shows("/admin/takedowns", "No open reports", "&lt;b&gt;guard.go <span class=\"chip bad\">taken down</span>", ">Undo</button>")
 	shows("/admin/activity", reported, "&lt;b&gt;guard.go was taken down")
 	shows("/admin", "was taken down")
 	if a := d.get("/admin", cookie); strings.Contains(a.body, `href="/admin/takedowns">Review</a>`) {

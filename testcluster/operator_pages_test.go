@@ -2,6 +2,8 @@ package testcluster_test
 
 import (
 	"context"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -48,8 +50,21 @@ func TestOperatorDrainsInBrowser(t *testing.T) {
 	c.Kill(2)
 	until(lost + " has been unreachable for")
 	until(lost + " stopped answering")
-	do("drain", chromedp.Click(`[aria-label="Drain `+name+`"]`), chromedp.WaitVisible(`button[value="drain"]`), chromedp.Click(`button[value="drain"]`), chromedp.WaitVisible(`[aria-label="Keep `+name+`"]`))
-	do("keep", chromedp.Click(`[aria-label="Keep `+name+`"]`), chromedp.WaitVisible(`button[value="stay"]`), chromedp.Click(`button[value="stay"]`), chromedp.WaitVisible(`[aria-label="Drain `+name+`"]`))
+	_, picture, err := browser.OpenAndInspect(ctx, browser.Screens[2], base+"/admin")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if dir := os.Getenv("RINGBIN_SCREENS"); filepath.IsAbs(dir) {
+		if err := os.WriteFile(filepath.Join(dir, "admin-node-down_phone-light.png"), picture, 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	below, err := chromedp.Run(ctx, chromedp.Evaluate[float64](`document.querySelector(".dot.down").closest("tr").getBoundingClientRect().bottom + scrollY - innerHeight`))
+	if err != nil || below > 0 {
+		t.Errorf("on a phone, the row of the lost node ends %.0f pixels below the first screen: %v", below, err)
+	}
+	do("drain", chromedp.Click(`[aria-label="Drain `+name+`"]`), chromedp.WaitVisible(`button[value="drain"]`), chromedp.Click(`button[value="drain"]`), chromedp.WaitVisible(`[aria-label="Cancel drain `+name+`"]`))
+	do("keep", chromedp.Click(`[aria-label="Cancel drain `+name+`"]`), chromedp.WaitVisible(`button[value="stay"]`), chromedp.Click(`button[value="stay"]`), chromedp.WaitVisible(`[aria-label="Drain `+name+`"]`))
 	do("remove", chromedp.Click(`[aria-label="Remove `+lost+`"]`), chromedp.SendKeys("#typed", "another\r"), chromedp.WaitVisible(".wrong"))
 	do("its name", chromedp.SetValue("#typed", lost), chromedp.Click(`button[value="remove"]`), chromedp.WaitVisible("#nodes"))
 	until(lost + " was removed from the cluster")

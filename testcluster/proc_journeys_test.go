@@ -110,19 +110,19 @@ func TestProcessOperatorsMorning(t *testing.T) {
 
 	killed, near, far := killLeader(p)
 	u.logInAsOperator(near, p.OperatorToken())
-	u.reloads(near+"/admin", "has been unreachable for", "If one more voter fails, writes stop", "Waiting for you", "1 reported item is waiting for your decision",
-		"What happened", "stopped answering", "leads the cluster now", "spam.txt was reported as abuse", "$12.50 deposited")
+	u.reloads(near+"/admin", "has been unreachable for", "If one more voter fails, writes stop", "Action needed", "1 reported item is waiting for your decision",
+		"Recent activity", "stopped answering", "leads the cluster now", "spam.txt was reported as abuse", "$12.50 deposited")
 	if title := u.eval("document.title"); !strings.HasPrefix(title, "(") {
 		t.Errorf("the title %q has no number", title)
 	}
 	u.do("take it down", chromedp.Click(`.todo a[href$="/takedowns"]`), chromedp.Click(`section button[value="block"]`))
-	u.sees("the decision", "No reports wait for you", "taken down")
+	u.sees("the decision", "No open reports", "taken down")
 	u.do("look at the paste", chromedp.Navigate(far+paste), chromedp.WaitVisible(".problem"))
 
 	p.Start(killed)
 	p.WaitReady()
 	u.reloads("http://"+p.Addr(killed)+"/admin/activity", "stopped answering", "is back", "spam.txt was taken down", "The operator logged in")
-	u.reloads(far+"/admin", "All is well")
+	u.reloads(far+"/admin", "The cluster is healthy")
 }
 
 // TestProcessShortLinkRows makes a short link with its own ending, and kills the leader. At other nodes the ending is

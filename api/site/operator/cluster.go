@@ -47,6 +47,7 @@ func (c clusterPage) Applied64() int64  { return int64(c.Applied) }
 // newClusterPage builds the cluster page from the members' status reports and this node's findings.
 func newClusterPage(s node.ClusterStatus, now int64) clusterPage {
 	page := clusterPage{ClusterStatus: s, Drives: driveRows(s.Nodes)}
+	page.Nodes = unreachableFirst(s.Nodes)
 	voters := 0
 	for _, m := range s.Nodes {
 		if m.Voter {
@@ -65,6 +66,19 @@ func newClusterPage(s node.ClusterStatus, now int64) clusterPage {
 	page.Need, page.Away = voters/2+1, estimateOfflineReplicas(s.Nodes)
 	page.Verdict, page.Waiting, page.Others = arrangeNotices(s.Findings, now)
 	return page
+}
+
+// unreachableFirst orders the members so that a phone shows those that are down without scrolling.
+func unreachableFirst(members []node.MemberStatus) []node.MemberStatus {
+	var down, up []node.MemberStatus
+	for _, m := range members {
+		if m.Alive {
+			up = append(up, m)
+		} else {
+			down = append(down, m)
+		}
+	}
+	return append(down, up...)
 }
 
 // Down returns what health reports about a member that is down.
@@ -188,7 +202,7 @@ func (p *Pages) drainMember(v *forms.Visit) error {
 	}
 	if e, ok := errors.AsType[*storage.Error](err); ok {
 		if cost, found := strings.CutSuffix(e.Text, ": force is needed (--force)"); found {
-			return &storage.Error{Op: "operator.drainMember", Kind: e.Kind, Text: toSentence(cost) + " To drain it all the same, tick the box below", Err: err}
+			return &storage.Error{Op: "operator.drainMember", Kind: e.Kind, Text: toSentence(cost) + " To drain it anyway, select the checkbox below", Err: err}
 		}
 	}
 	v.Next = site.OperatorPath

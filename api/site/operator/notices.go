@@ -29,7 +29,7 @@ var taskPages = map[string]taskPage{
 // arrangeNotices puts each finding into one of three places, and keeps their order. The verdict is the most severe
 // one, unless that is only informational.
 func arrangeNotices(findings []health.Finding, now int64) (verdict notice, waiting, others []notice) {
-	verdict = notice{What: "All is well.", Meaning: "All nodes are reachable, and every file has all its replicas."}
+	verdict = notice{What: "The cluster is healthy.", Meaning: "All nodes are reachable, and no replicas are missing."}
 	for i, f := range findings {
 		switch n := newNotice(f, now); {
 		case i == 0 && f.Severity != health.SeverityInfo:

@@ -98,7 +98,7 @@ func PathAfterLogin(to string) string {
 }
 
 // tokenRefused is the message for a wrong token.
-const tokenRefused = "This is not the admin token"
+const tokenRefused = "Invalid admin token"
 
 func (p *Pages) login(v *forms.Visit) error {
 	cookie, err := p.s.Accounts.OpenOperatorLogin(v.R.Context(), strings.TrimSpace(v.Field("token")))

@@ -31,8 +31,8 @@ func TestNotices(t *testing.T) {
 		waiting string // the details and pages of the tasks
 		others  int
 	}{
-		"nothing is wrong": {nil, "", "All is well.", "", 0},
-		"only information": {[]health.Reason{reports}, "", "All is well.", "2 reported items are waiting for your decision/admin/takedowns", 0},
+		"nothing is wrong": {nil, "", "The cluster is healthy.", "", 0},
+		"only information": {[]health.Reason{reports}, "", "The cluster is healthy.", "2 reported items are waiting for your decision/admin/takedowns", 0},
 		"clears by itself": {[]health.Reason{{Code: health.CodeRingChange}}, "warn", "The cluster is rebalancing", "", 0},
 		"a failed drive":   {[]health.Reason{single, drive}, "warn", "/srv/1 on a", "degraded: single copy", 0},
 		"lost content": {
