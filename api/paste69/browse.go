@@ -59,6 +59,7 @@ func (c *call) serveFrontPage() error {
 	page := pages.Front{
 		Site: c.siteData(), Retention: c.d.retentionLimits(), MaxUpload: p.MaxUpload, MaxUploadKey: p.MaxUploadKey, Anonymous: p.AnonymousUploads,
 		User: may, Never: p.RetentionNever == "anyone" || p.RetentionNever == "key" && may, Copies: int64(settings.Copies),
+		Billing: settings.PriceCentsPerGiB > 0,
 	}
 	if may && user.May(accounts.Spend) && settings.MaxUploadBytes > p.MaxUploadKey {
 		a, err := c.service().Accounts.ByID(user.Account)
@@ -81,7 +82,7 @@ func (c *call) serveDuplicateForm(page pages.Front, user accounts.Caller, id str
 	}
 	refused := &storage.Error{
 		Op: "paste69.serveDuplicateForm", Kind: storage.KindInvalid,
-		Text: "Only text of up to " + site.FormatSize(site.DraftMax) + " that is not encrypted can be duplicated. Download this paste, and upload it again",
+		Text: "Only unencrypted text of up to " + site.FormatSize(site.DraftMax) + " can be duplicated. Download this paste and upload it again",
 	}
 	if p.CID.Size() > site.DraftMax {
 		return refused
@@ -102,25 +103,28 @@ func (c *call) serveDuplicateForm(page pages.Front, user accounts.Caller, id str
 	return c.d.pages.Show(c.w, c.r, page)
 }
 
-func (c *call) serveDocsPage() error {
+func (c *call) serveDocsPage() error { return c.d.pages.Show(c.w, c.r, c.docsPage()) }
+
+func (c *call) docsPage() pages.Docs {
 	settings := c.service().Settings()
 	p := settings.Paste69
-	return c.d.pages.Show(c.w, c.r, pages.Docs{
+	return pages.Docs{
 		Site: c.siteData(), Retention: c.d.retentionLimits(), MaxUpload: p.MaxUpload, MaxUploadKey: p.MaxUploadKey, Anonymous: p.AnonymousUploads,
-		KeysMode: keyDeliveryMode(c.service().Config(), settings), FetchUploads: p.FetchUploads,
-	})
+		KeysMode: site.KeyDeliveryMode(c.service().Config(), settings), FetchUploads: p.FetchUploads,
+		Never: p.RetentionNever == "anyone" || p.RetentionNever == "key", Billing: settings.PriceCentsPerGiB > 0,
+	}
 }
 
 func (c *call) serveStatsPage() error {
 	p, n := c.service().Settings().Paste69, c.service().Pastes.Stats()
 	return c.d.pages.Show(c.w, c.r, pages.Stats{
 		Site: c.siteData(), Pastes: n.Pastes, Links: n.Links,
-		Retention: c.d.retentionLimits(), MaxUpload: p.MaxUpload, MaxUploadKey: p.MaxUploadKey,
+		Retention: c.d.retentionLimits(), MaxUpload: p.MaxUpload, MaxUploadKey: p.MaxUploadKey, Anonymous: p.AnonymousUploads,
 	})
 }
 
 func (c *call) serveToolConfig() error {
-	return pages.ServeToolConfig(c.w, c.siteData(), c.params.ByName("name"))
+	return pages.ServeToolConfig(c.w, c.docsPage(), c.params.ByName("name"))
 }
 
 // serveAsset answers 404 for assets that do not exist. Package api serves the existing ones.
@@ -134,7 +138,7 @@ func (c *call) serveKeyForm() error {
 		c.w.Header().Set("Allow", "POST, OPTIONS")
 		return web.ErrMethodNotAllowed
 	}
-	return c.d.pages.Show(c.w, c.r, pages.KeyRequest{Site: c.siteData(), Mode: keyDeliveryMode(c.service().Config(), c.service().Settings())})
+	return c.d.pages.Show(c.w, c.r, pages.KeyRequest{Site: c.siteData(), Mode: site.KeyDeliveryMode(c.service().Config(), c.service().Settings())})
 }
 
 // isFormPost reports whether the Content-Type is one that browsers use for forms.

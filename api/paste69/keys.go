@@ -5,9 +5,7 @@ import (
 
 	"ringbin/api/paste69/pages"
 	"ringbin/api/web"
-	"ringbin/node"
 	"ringbin/storage"
-	"ringbin/storage/meta"
 )
 
 // messages are the responses to a request for an API key, by the delivery mode that the operator has configured.
@@ -120,12 +118,4 @@ func (c *call) serveKeyInfo() error {
 	u.add("max_upload_size", k.MaxUpload)
 	u.add("retention_days", object{{"min", k.MinDays}, {"max", k.MaxDays}})
 	return c.sendSuccess(u, "")
-}
-
-// keyDeliveryMode returns how new API keys are delivered, for the docs page.
-func keyDeliveryMode(cfg node.Config, settings meta.Settings) string {
-	if cfg.SMTP.Host != "" {
-		return "email"
-	}
-	return settings.Paste69.KeysMode
 }

@@ -35,7 +35,12 @@ func PathAfterLogin(to string) string {
 
 func (v *visit) showLogin() error {
 	to := v.queryFields().newParser().text("to") // "" if it is not valid text
-	return v.render("login", "Log in", loginPage{To: PathAfterLogin(to), Lost: v.At.Untrusted})
+	return v.render("login", "Log in", v.newLoginPage(to))
+}
+
+func (v *visit) newLoginPage(to string) loginPage {
+	mode := site.KeyDeliveryMode(v.service().Config(), v.service().Settings())
+	return loginPage{To: PathAfterLogin(to), Lost: v.At.Untrusted, KeyRequests: mode != "closed"}
 }
 
 // Messages of the login page for keys that are refused.
@@ -72,7 +77,7 @@ func (v *visit) login() error {
 		site.SetLoginCookie(v.W, cookie)
 		return v.redirect(http.StatusSeeOther, PathAfterLogin(to))
 	}
-	page := loginPage{To: PathAfterLogin(to), Lost: v.At.Untrusted}
+	page := v.newLoginPage(to)
 	switch {
 	case storage.KindOf(err) == storage.KindUnauthenticated:
 		if err := v.service().Limits.Admit(limits.RateWrongSecrets, accounts.Caller{}, v.clientAddr()); err != nil {

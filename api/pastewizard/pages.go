@@ -66,6 +66,8 @@ type loginPage struct {
 	To    string // route of the page that follows
 	Wrong string // why the last key was refused; "" at first
 	Lost  bool   // the site is on plain HTTP, where browsers drop the cookie
+
+	KeyRequests bool // visitors may request a key
 }
 
 // scopeBoxes are checkboxes, one for each scope in All.

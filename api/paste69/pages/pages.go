@@ -42,6 +42,7 @@ type Front struct {
 	Anonymous               bool // uploads without a key are allowed
 	User                    bool // somebody is logged in who may make pastes
 	Never                   bool // the visitor may make pastes that never expire
+	Billing                 bool // the server charges for HashBin uploads, so the page points out what is free
 	Copies                  int64
 	Paid                    *Paid  // nil: the visitor can't pay for uploads
 	Draft                   *Draft // nil: the form is empty
@@ -194,15 +195,18 @@ type Stats struct {
 	Nodes                   int64 // of the cluster; 0 if unknown
 	Retention               Retention
 	MaxUpload, MaxUploadKey int64
+	Anonymous               bool // uploads without a key are allowed
 }
 
-// Docs is the page for GET /docs. It shows the API by example, with recipes for ShareX and
+// Docs is the page for GET /docs. It shows the five APIs by example, with recipes for ShareX and
 // Flameshot.
 type Docs struct {
 	Site
 	Retention               Retention
 	MaxUpload, MaxUploadKey int64
-	Anonymous               bool
+	Anonymous               bool   // uploads without a key are allowed
+	Never                   bool   // pastes with a key may be permanent
+	Billing                 bool   // HashBin uploads are charged
 	KeysMode                string // "email", "closed", "log" or "open"
 	FetchUploads            bool
 }
@@ -295,7 +299,7 @@ func (page LinkStats) sitePage() site.Page {
 }
 
 func (page Stats) sitePage() site.Page {
-	return site.Page{Name: "stats", Title: "Stats", Open: true, Index: true, Site: page.Site, Body: page}
+	return site.Page{Name: "stats", Title: "Statistics", Open: true, Index: true, Site: page.Site, Body: page}
 }
 
 func (page Docs) sitePage() site.Page {

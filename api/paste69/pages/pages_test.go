@@ -107,7 +107,7 @@ func samplePages(tb testing.TB) []samplePage {
 		}},
 		{"/stats", func(p *Pages, w http.ResponseWriter, r *http.Request, at Site) error {
 			return p.Show(w, r, Stats{
-				Site: at, Pastes: 12_345, Links: 678, Nodes: 5,
+				Site: at, Pastes: 12_345, Links: 678, Nodes: 5, Anonymous: true,
 				Retention: sampleRetention, MaxUpload: 64 << 20, MaxUploadKey: 256 << 20,
 			})
 		}},

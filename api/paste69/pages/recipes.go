@@ -13,12 +13,12 @@ import (
 
 // recipes holds the generators of config files for upload tools such as ShareX. The map's keys are the file
 // names that the docs page offers for download.
-var recipes = map[string]func(Site) string{
+var recipes = map[string]func(Docs) string{
 	"ringbin.sxcu": shareXUploader, "ringbin-links.sxcu": shareXShortener, "flameshot.sh": flameshotScript,
 }
 
 // ServeToolConfig answers GET /docs/:name with the named config file or script for an upload tool, such as ShareX.
-func ServeToolConfig(w http.ResponseWriter, s Site, name string) error {
+func ServeToolConfig(w http.ResponseWriter, s Docs, name string) error {
 	write, found := recipes[name]
 	if !found {
 		return &storage.Error{Op: "pages.ServeToolConfig", Kind: storage.KindNotFound, Code: "not_found", Text: "Not found"}
@@ -56,7 +56,7 @@ func newShareXConfig(kind string) shareXConfig {
 		Name:            siteName,
 		DestinationType: kind,
 		RequestMethod:   http.MethodPost,
-		Headers:         map[string]string{"Accept": "application/json", "Authorization": "Bearer YOUR_API_KEY"},
+		Headers:         map[string]string{"Accept": "application/json", "Authorization": "Bearer YOUR_PASTE69_KEY"},
 		URL:             "{json:url}",
 		DeletionURL:     "{json:delete_url}",
 		ErrorMessage:    "{json:error}",
@@ -65,16 +65,18 @@ func newShareXConfig(kind string) shareXConfig {
 
 // shareXUploader returns the ShareX config for uploading images, text and files. The config takes
 // URLs from the top level of the JSON response, because those are absolute, as ShareX requires. It
-// has no API key: uploads work without one, and the server would reject a placeholder key.
-func shareXUploader(s Site) string {
+// has a placeholder for the API key only if uploads need one, because the server rejects the placeholder itself.
+func shareXUploader(s Docs) string {
 	c := newShareXConfig("ImageUploader, TextUploader, FileUploader")
-	delete(c.Headers, "Authorization")
+	if s.Anonymous {
+		delete(c.Headers, "Authorization")
+	}
 	c.RequestURL, c.Body, c.FileFormName = s.URL("/p"), "MultipartFormData", "file"
 	return indentJSON(c)
 }
 
 // shareXShortener returns the ShareX config for shortening URLs. Users have to fill in their API key.
-func shareXShortener(s Site) string {
+func shareXShortener(s Docs) string {
 	c := newShareXConfig("URLShortener")
 	c.Name += " links"
 	c.RequestURL, c.Body, c.Arguments = s.URL("/u"), "FormURLEncoded", map[string]string{"url": "{input}"}
@@ -93,15 +95,16 @@ func indentJSON(c shareXConfig) string {
 }
 
 // flameshotScript returns a shell script that takes a screenshot, uploads it and copies the link to the clipboard.
-func flameshotScript(s Site) string {
+func flameshotScript(s Docs) string {
 	return strings.ReplaceAll(flameshotText, "SERVER", "'"+strings.ReplaceAll(s.Base, "'", `'\''`)+"'")
 }
 
 const flameshotText = `#!/bin/sh
-# Screenshot to link. Bind it to a key; needs flameshot, curl, jq, and xclip or wl-copy.
+# Uploads a screenshot and copies its link. Requires flameshot, curl, jq, and xclip or wl-copy.
 set -eu
 server=SERVER
-key=${RINGBIN_KEY:-}
+key=${RINGBIN_PASTE_KEY:-}
+case ${RINGBIN_KEY:-} in p69_*) key=${key:-$RINGBIN_KEY} ;; esac # only if it is a Paste69 key
 
 shot=$(mktemp)
 trap 'rm -f "$shot"' EXIT

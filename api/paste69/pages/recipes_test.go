@@ -20,10 +20,10 @@ import (
 func TestDocsShowTheRecipes(t *testing.T) {
 	t.Parallel()
 	p := openPages(t)
-	at := Site{Base: "https://example.org/it's/<here>&there", Now: sampleNow}
+	at := Docs{Site: Site{Base: "https://example.org/it's/<here>&there", Now: sampleNow}, Retention: sampleRetention, KeysMode: "log"}
 	w := httptest.NewRecorder()
 	r := httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/docs", nil)
-	if err := p.Show(w, r, Docs{Site: at, Retention: sampleRetention, KeysMode: "log"}); err != nil {
+	if err := p.Show(w, r, at); err != nil {
 		t.Fatal(err)
 	}
 	document, err := html.Parse(w.Body)
@@ -51,7 +51,7 @@ func TestDocsShowTheRecipes(t *testing.T) {
 
 func TestShareX(t *testing.T) {
 	t.Parallel()
-	at := Site{Base: "https://paste.example/x"}
+	at := Docs{Site: Site{Base: "https://paste.example/x"}, Anonymous: true}
 	for text, want := range map[string]shareXConfig{
 		shareXUploader(at):  {RequestURL: "https://paste.example/x/p", Body: "MultipartFormData", FileFormName: "file", URL: "{json:url}"},
 		shareXShortener(at): {RequestURL: "https://paste.example/x/u", Body: "FormURLEncoded", URL: "{json:url}"},
@@ -63,6 +63,11 @@ func TestShareX(t *testing.T) {
 		if got.RequestMethod != http.MethodPost || got.RequestURL != want.RequestURL || got.Body != want.Body ||
 			got.FileFormName != want.FileFormName || got.URL != want.URL || got.DeletionURL != "{json:delete_url}" {
 			t.Errorf("%s", text)
+		}
+	}
+	for _, at.Anonymous = range []bool{true, false} {
+		if text := shareXUploader(at); strings.Contains(text, "Authorization") == at.Anonymous {
+			t.Errorf("with anonymous uploads %t: %s", at.Anonymous, text)
 		}
 	}
 }
@@ -102,7 +107,7 @@ func TestFlameshot(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		c := exec.CommandContext(t.Context(), "sh", "-c", flameshotScript(Site{Base: base}))
+		c := exec.CommandContext(t.Context(), "sh", "-c", flameshotScript(Docs{Site: Site{Base: base}}))
 		c.Env = append([]string{"PATH=" + dir + ":" + os.Getenv("PATH"), "SHOT=" + shot}, env...)
 		out, err := c.CombinedOutput()
 		if err != nil {
@@ -117,8 +122,15 @@ func TestFlameshot(t *testing.T) {
 	if link, err := run(server.URL+"/x", shot); err != nil || link != "https://H/abc12345.png" || got != shot || key != "" {
 		t.Errorf("link %q, bytes %q, key %q, %v", link, got, key, err)
 	}
-	if _, err := run(server.URL+"/x", shot, "RINGBIN_KEY=p69_x"); err != nil || key != "Bearer p69_x" {
-		t.Errorf("key %q, %v", key, err)
+	for env, want := range map[string]string{
+		"RINGBIN_KEY=hb_live_x RINGBIN_PASTE_KEY=p69_y": "Bearer p69_y",
+		"RINGBIN_KEY=p69_x RINGBIN_PASTE_KEY=p69_y":     "Bearer p69_y",
+		"RINGBIN_KEY=p69_x":                             "Bearer p69_x",
+		"RINGBIN_KEY=hb_live_x":                         "",
+	} {
+		if _, err := run(server.URL+"/x", shot, strings.Fields(env)...); err != nil || key != want {
+			t.Errorf("%s: key %q, %v", env, key, err)
+		}
 	}
 	got = ""
 	if link, err := run(server.URL+"/x", "screenshot aborted"); err != nil || link != "" || got != "" {

@@ -151,7 +151,7 @@ func (page Paste) ReadyCard() site.Ready {
 		card.Link += "?view=rendered"
 	}
 	if page.Private {
-		card.Facts[0] = "Only you can read it, after a login"
+		card.Facts[0] = "Only you can read it, when you are logged in"
 	}
 	if page.Owned {
 		card.Files = page.Path(site.DashboardPath + "/files")

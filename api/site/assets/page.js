@@ -127,7 +127,7 @@ if (byID("code")) {
 // Somebody may have stopped a form that hung, which scripts can't see. So a later click asks, and the next one sends.
 const doubleClick = 1500; // milliseconds
 document.querySelectorAll("form[method=post]:not(#compose)").forEach((form) => {
-  const notice = make("p", "wrong", ""), say = (text) => { notice.textContent = text; form.before(notice); };
+  const notice = make("p", "wrong", ""), say = (text) => { notice.textContent = text; (form.hidden ? byID("compose") : form).before(notice); };
   let probe; // the icon, while it loads
   notice.setAttribute("role", "alert");
   form.addEventListener("submit", (event) => {
@@ -139,7 +139,7 @@ document.querySelectorAll("form[method=post]:not(#compose)").forEach((form) => {
     if (Date.now() - form.dataset.sent < doubleClick) return;
     if (form.dataset.sent && !probe && !notice.isConnected) {
       form.dataset.sent = Date.now();
-      say("This was sent, but no answer has come, so it may have been done. Press the button again to send it once more");
+      say("The form was submitted but the server has not responded, so the change may have been applied. Press the button again to resubmit it");
       return;
     }
     form.dataset.sent = Date.now();
@@ -154,7 +154,7 @@ document.querySelectorAll("form[method=post]:not(#compose)").forEach((form) => {
         if (form.dataset.sent === "now") delete form.dataset.sent; // a field has become invalid
       } else {
         delete form.dataset.sent;
-        say("The node can't be reached, and nothing was sent. What you typed is still here: try again soon");
+        say("The server cannot be reached, so nothing was submitted. Your input has been kept. Try again in a moment");
       }
     };
     icon.src = document.querySelector("link[rel=icon]").href.split("?")[0] + "?" + Date.now();
@@ -202,8 +202,8 @@ async function reveal(box) {
   const say = (message) => { box.firstElementChild.textContent = message; };
   const key = keyOf(location.href), kept = box.querySelector(".snippet");
   box.querySelectorAll(".choices, .code").forEach((old) => old.remove()); // of another key
-  if (!key) return say("This link lacks its key, the part after the #. Ask its author for the whole link.");
-  if (!window.isSecureContext) return say("Browsers decrypt on https only. Open the link by https.");
+  if (!key) return say("This link is missing its decryption key, the part after the #. Ask the sender for the complete link.");
+  if (!window.isSecureContext) return say("Decryption in the browser requires HTTPS. Open the link with https://.");
   let text;
   try {
     const answer = box.dataset.raw ? await fetch(box.dataset.raw) : null;
@@ -216,15 +216,15 @@ async function reveal(box) {
   try {
     paste = await decrypt(text, key);
   } catch (fault) {
-    if (fault.message === "version") return say("A newer version of ringbin has encrypted this paste.");
-    return say("The key of this link is wrong, or the paste was changed. Ask its author for the whole link.");
+    if (fault.message === "version") return say("This paste was encrypted by a newer version of ringbin.");
+    return say("Decryption failed: the key in this link is wrong, or the paste was modified. Ask the sender for the complete link.");
   }
   const name = paste.name || "Encrypted paste", buttons = make("p", "choices", ""), save = make("a", "button", "Download");
   document.querySelector(".head h1").firstChild.textContent = name + " ";
   save.href = URL.createObjectURL(new Blob([paste.content]));
   save.download = name;
   buttons.append(save);
-  say("Decrypted in your browser. The key did not leave it.");
+  say("Decrypted in your browser. The key was not sent to the server.");
   if (kept) kept.hidden = true;
   box.append(buttons);
   try {
@@ -300,6 +300,7 @@ function compose(form) {
   byID("drop").hidden = false;
 
   const isNote = () => Boolean(field.password.value || field.burn.checked);
+  const isProtected = () => isNote() || field.encrypt.checked || field.private.value === "true";
   const fault = (message) => { wrong.textContent = message; wrong.hidden = !message; };
 
   byID("encryption").hidden = !window.isSecureContext;
@@ -320,22 +321,36 @@ function compose(form) {
     const chosen = field.expires_in.value.match(/^(\d+)([hdy])$/);
     const hours = chosen ? chosen[1] * spans[chosen[2]] : 24 * (low + (high - low) * (1 - Math.min(1, largest / reference)));
     const never = field.expires_in.value === "never" || !chosen && isNote();
-    const line = (some, many, end, cost) => some.length === 0 ? [] : [(some.length > 1 ? some.length + many : "") + sizeText(total(some)), end, sum.dataset.copies, cost].join(" · ");
+    const line = (some, many, end, cost) => some.length === 0 ? [] : [(some.length > 1 ? some.length + many : "") + sizeText(total(some)), end, sum.dataset.copies, cost].filter(Boolean).join(" · ");
     sum.textContent = [].concat(
-      line(sizes, " pastes, ", never ? "never expires" : until(hours), "free"),
-      paid ? line(large, " uploads, ", until(24 * byID("days").value), cents ? money(cents) : "free") : []).join("\n") || terms;
+      line(sizes, " pastes, ", never ? "never expires" : until(hours), sum.dataset.free),
+      paid ? line(large, " uploads, ", until(24 * byID("days").value), cents ? money(cents) : sum.dataset.free) : []).join("\n") || terms;
     send.textContent = cents ? "Upload and pay " + money(cents) : large.length ? "Upload" : "Create paste";
     if (paid) paid.hidden = large.length === 0;
+    offerShortLink(files.length > 0);
     const tooLarge = (size, limit) => "Too large: " + sizeText(size) + ", and " + sizeText(Number(limit)) + " is the limit";
     let why = "";
     if (largest > max) why = tooLarge(largest, max) + (form.dataset.more ? ". " + form.dataset.more : "");
     else if (large.length === 0) why = "";
     else if (Math.max(...large) > paid.dataset.max) why = tooLarge(Math.max(...large), paid.dataset.max);
-    else if (isNote() || field.encrypt.checked || field.private.value === "true") why = "A file above " + sizeText(max) + " can't be private or encrypted, have a password or burn. A bucket keeps large files private";
+    else if (isProtected()) why = "A file above " + sizeText(max) + " cannot be private, encrypted, password-protected or burned after reading. To keep it private, upload it to a bucket";
     else if (cents > paid.dataset.balance) why = "This costs " + money(cents) + ", and your balance is " + money(paid.dataset.balance);
     fault(why);
     return why;
   }
+
+  // A text that is only a URL can become a short link instead, unless it is to be protected, which a link can't be.
+  function offerShortLink(hasFiles) {
+    if (byID("shorten")) byID("shorten").hidden = hasFiles || isProtected() || !/^\s*https?:\/\/\S+\s*$/i.test(text.value);
+  }
+
+  byID("shorten")?.addEventListener("click", () => {
+    const link = byID("short-link");
+    link.elements.target.value = text.value.trim();
+    link.elements.title.value = field.filename.value;
+    link.elements.expires_in.value = field.expires_in.value;
+    link.requestSubmit();
+  });
 
   function add(files) {
     for (const file of files) {
@@ -380,7 +395,7 @@ function compose(form) {
     }
     body.append("filename", encrypts ? "encrypted.txt" : name);
     body.append(item && !encrypts ? "file" : "content", content);
-    const answer = await transmit(form.action + "?note=" + Number(!isList && isNote()), body, item, "If the first try arrived, there will be two pastes");
+    const answer = await transmit(form.action + "?note=" + Number(!isList && isNote()), body, item, "If the first attempt succeeded, this creates a duplicate");
     if (answer.url) answer.url += key;
     return answer;
   }
@@ -392,7 +407,7 @@ function compose(form) {
     body.append("cents", cents);
     body.append("call", item.call + "-" + days);
     body.append("file", item.file, name);
-    const answer = await transmit(paid.dataset.to, body, item, "You pay only once");
+    const answer = await transmit(paid.dataset.to, body, item, paid.dataset.price > 0 ? "You will be charged only once" : "");
     if (answer.url) paid.dataset.balance = answer.balance;
     return answer;
   }
@@ -409,7 +424,7 @@ function compose(form) {
         if (request.status >= 300) answer = {error: answer.error || "Error " + request.status};
         resolve(answer);
       };
-      request.onerror = async () => resolve({error: item && await unreadable(item.file) || "The connection was lost. What you typed is still here: try again. " + again});
+      request.onerror = async () => resolve({error: item && await unreadable(item.file) || "The connection was lost. Your input has been kept, so you can try again. " + again});
       request.onabort = () => resolve({error: "Cancelled"});
       if (item) {
         const bar = make("progress", "", "");
@@ -453,7 +468,7 @@ function compose(form) {
     if (made.length < 2) return;
     together.replaceChildren();
     list.after(together);
-    const all = make("button", "button", "Copy all links"), one = make("button", "button", "Make one link for all");
+    const all = make("button", "button", "Copy all links"), one = make("button", "button", "Create one link for all");
     all.dataset.copy = made.map((item) => item.url).join("\n");
     arm(all);
     together.append(all);
@@ -476,7 +491,7 @@ function compose(form) {
     const waiting = queue.filter((item) => !item.done);
     const days = paid && byID("days").value, prices = waiting.map((item) => isLarge(item.file.size) && price(item.file.size)); // as shown at the click
     if (!text.value && waiting.length === 0) {
-      fault("There is nothing to send yet");
+      fault("Enter some text or choose a file first");
       return;
     }
     busy = true;
@@ -518,7 +533,7 @@ function compose(form) {
   onDrop((data) => {
     const folders = Array.from(data.items, (item) => item.webkitGetAsEntry?.()).filter((entry) => entry?.isDirectory).map((entry) => entry.name);
     add(Array.from(data.files).filter((file) => !folders.includes(file.name)));
-    if (folders.length > 0) fault("A folder can't be a paste: " + folders.join(", ") + ". Drop the files in it, or upload it to a bucket");
+    if (folders.length > 0) fault("Folders cannot be uploaded as pastes: " + folders.join(", ") + ". Drop the files themselves, or upload the folder to a bucket");
   });
   // Office programs copy a picture of the text along with the text.
   document.addEventListener("paste", (event) => { if (!event.clipboardData.getData("text/plain")) add(event.clipboardData.files); });

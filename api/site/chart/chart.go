@@ -112,23 +112,28 @@ func (r Retention) daysForSize(withKey bool, size float64) float64 {
 }
 
 // DrawRetention draws a chart of a paste's lifetime in days against its size, with one curve for uploads with an API
-// key and one for those without. The curves are flat above r.Reference bytes, and end at 1.25 times that size.
-func DrawRetention(r Retention) template.HTML {
+// key and, if the server accepts `anonymous` ones, another for those. The curves are flat above r.Reference bytes, and
+// end at 1.25 times that size.
+func DrawRetention(r Retention, anonymous bool) template.HTML {
 	scale := axisTicks(float64(max(r.KeyMaxDays, r.AnonymousMaxDays, r.KeyMinDays, r.AnonymousMinDays)), 4)
 	reference := float64(max(1, r.Reference))
 	c := &canvas{xMax: reference * 1.25, yMax: scale[len(scale)-1]}
-	c.openFigure("retention", "", "How long a paste stays, by its size", fmt.Sprintf(
-		"With an API key from %d days for the smallest down to %d days from %s on; without one from %d down to %d days.",
-		r.KeyMaxDays, r.KeyMinDays, site.FormatSize(r.Reference), r.AnonymousMaxDays, r.AnonymousMinDays), scale)
-	c.drawCurve(r, false)
+	summary := fmt.Sprintf("With an API key, from %d days for the smallest pastes to %d days at %s or more.", r.KeyMaxDays, r.KeyMinDays, site.FormatSize(r.Reference))
+	legend := fmt.Sprintf(`<span class="keyed">with a key: %d to %d days</span>`, r.KeyMaxDays, r.KeyMinDays)
+	if anonymous {
+		summary += fmt.Sprintf(" Without one, from %d to %d days.", r.AnonymousMaxDays, r.AnonymousMinDays)
+		legend += fmt.Sprintf(` <span class="anonymous">without: %d to %d days</span>`, r.AnonymousMaxDays, r.AnonymousMinDays)
+	}
+	c.openFigure("retention", "", "Paste retention by size", summary, scale)
+	if anonymous {
+		c.drawCurve(r, false)
+	}
 	c.drawCurve(r, true)
 	below := []string{"0"}
 	for i := range int64(4) {
 		below = append(below, site.FormatSize(r.Reference*(i+1)/4))
 	}
-	return c.closeFigure("even", append(below, ""), fmt.Sprintf(
-		`<figcaption class="legend"><span class="keyed">with a key: %d to %d days</span> <span class="anonymous">without: %d to %d days</span></figcaption>`,
-		r.KeyMaxDays, r.KeyMinDays, r.AnonymousMaxDays, r.AnonymousMinDays))
+	return c.closeFigure("even", append(below, ""), `<figcaption class="legend">`+legend+`</figcaption>`)
 }
 
 func (c *canvas) drawCurve(r Retention, withKey bool) {

@@ -66,9 +66,9 @@ func TestChartsSayWhatTheyShow(t *testing.T) {
 		words []string
 		paths int
 	}{
-		"retention": {string(DrawRetention(Retention{7, 128, 30, 730, 64 << 20})), []string{"from 730 days", "down to 30 days", "from 64\u00a0MiB on", "128 down to 7"}, 9},
-		"flat":      {string(DrawRetention(Retention{1, 1, 1, 1, 1})), []string{"from 1 days"}, 6},
-		"none":      {string(DrawRetention(Retention{})), []string{"from 0 days"}, 6},
+		"retention": {string(DrawRetention(Retention{7, 128, 30, 730, 64 << 20}, true)), []string{"from 730 days", "to 30 days", "at 64\u00a0MiB or more", "from 128 to 7"}, 9},
+		"flat":      {string(DrawRetention(Retention{1, 1, 1, 1, 1}, true)), []string{"from 1 days"}, 6},
+		"none":      {string(DrawRetention(Retention{}, true)), []string{"from 0 days"}, 6},
 		"clicks":    {string(DrawClicks(Range{From: 0, To: 1, Days: []Day{{1, 3}}}, false)), []string{"3\u00a0clicks from 1970-01-01 to 1970-01-02", "1970-01-02: 3\u00a0clicks", "1970-01-01: 0\u00a0clicks"}, 7},
 	} {
 		document, err := html.Parse(strings.NewReader(c.chart))
