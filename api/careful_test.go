@@ -79,7 +79,7 @@ func TestStoppedFormInBrowser(t *testing.T) {
 	const click = `document.querySelector("[value=create]").click()`
 	r.eval("(" + click + ", " + click + ")")
 	wait.Until(t, browser.Timeout, "the first form", func() string { return map[bool]string{true: "none has arrived"}[sent.Load() == 0] })
-	r.until("the warning", `(document.querySelector("[role=alert]") || (`+click+`, null)).textContent.includes("it may have been done")`)
+	r.until("the warning", `(document.querySelector("[role=alert]") || (`+click+`, null)).textContent.includes("may have been applied")`)
 	if sent.Load() != 1 {
 		t.Errorf("the form was sent %d times before the warning", sent.Load())
 	}

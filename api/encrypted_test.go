@@ -120,10 +120,10 @@ func TestEncryptedInBrowser(t *testing.T) {
 		wrong = "B" + key[1:]
 	}
 	r.eval(`location.hash = "` + wrong + `"`)
-	r.until("the wrong key", `document.querySelector("#encrypted").textContent.includes("The key of this link is wrong") && !document.querySelector("#encrypted code")`)
+	r.until("the wrong key", `document.querySelector("#encrypted").textContent.includes("the key in this link is wrong") && !document.querySelector("#encrypted code")`)
 	r.open("/stats")
 	r.do("without the key", chromedp.Navigate(at))
-	r.until("the missing key", `document.querySelector("#encrypted").textContent.includes("This link lacks its key") && !document.getElementById("keyless").hidden`)
+	r.until("the missing key", `document.querySelector("#encrypted").textContent.includes("This link is missing its decryption key") && !document.getElementById("keyless").hidden`)
 	r.eval(`location.hash = "` + key + `"`)
 	r.until("the text after all", shown)
 

@@ -120,11 +120,11 @@ func ann() claims { return claims{"sub": "ann", "email": "ann@example.com", "ema
 
 // Parts of messages.
 const (
-	stale     = "Begin it again"
+	stale     = "Please log in again"
 	unusable  = "The response from Acme is not valid"
 	noAccount = "No account is connected"
-	noRole    = "does not give you the role"
-	down      = "Acme can't be reached. Try again later. Keys work as usual"
+	noRole    = "does not have the required role"
+	down      = "Acme cannot be reached. Try again later. You can still log in with an API key"
 )
 
 // Each case differs in one point from the login at the end, which succeeds.
@@ -145,7 +145,7 @@ func TestProviderLoginsThatAreRefused(t *testing.T) {
 		{name: "wrong state", query: url.Values{"state": {"other"}}, status: forbidden, message: stale},
 		{name: "no state", query: url.Values{"state": nil}, status: forbidden, message: stale},
 		{name: "unknown code", query: url.Values{"code": {"other"}}, status: forbidden, message: stale},
-		{name: "cancelled", query: url.Values{"error": {"access_denied"}}, status: forbidden, message: "Acme has declined"},
+		{name: "cancelled", query: url.Values{"error": {"access_denied"}}, status: forbidden, message: "Acme denied it"},
 		{name: "unknown scope", query: url.Values{"error": {"invalid_scope"}}, status: unavailable, message: unusable, logged: "invalid_scope"},
 		{name: "answer of another issuer", query: url.Values{"iss": {"https://other.example"}}, status: unavailable, message: unusable, logged: "comes from the issuer"},
 		{name: "wrong nonce", grant: grant{token: claims{"nonce": "other"}}, status: unavailable, message: unusable, logged: "nonce of another login"},
@@ -171,7 +171,7 @@ func TestProviderLoginsThatAreRefused(t *testing.T) {
 	for _, code := range []string{openid.CodeStale, openid.CodeUnusable, meta.CodeIdentityUnknown} { // the manual names them
 		o.logs(code)
 	}
-	o.refused("the operator without a role for it", o.get(asOperator, ""), http.StatusNotFound, "not set up here")
+	o.refused("the operator without a role for it", o.get(asOperator, ""), http.StatusNotFound, "is not configured")
 
 	o.patch("/api/admin/accounts/"+o.account, `{"disabled":true}`)
 	o.refused("disabled account", o.through(asUser, ann()), forbidden, "This account is disabled")
@@ -191,7 +191,7 @@ func TestProviderLoginsThatAreRefused(t *testing.T) {
 		t.Errorf("the login is for %s, and leads to %s", got.ID, a.header.Get("Location"))
 	}
 	o.refused("replayed callback", o.callback(ticket, query), forbidden, stale)
-	o.refused("another person with the address", o.through(asUser, with(ann(), claims{"sub": "new ann"})), http.StatusConflict, "belongs to another login")
+	o.refused("another person with the address", o.through(asUser, with(ann(), claims{"sub": "new ann"})), http.StatusConflict, "is connected to another identity")
 	for _, secret := range []string{clientSecret, query.Get("code"), query.Get("state"), ticket[len(ticketCookie)+1:], cookieIn(a, userCookie)[len(userCookie)+1:]} {
 		if strings.Contains(o.log.String(), secret) {
 			t.Errorf("the log has %s", secret)
@@ -272,7 +272,7 @@ func TestProviderMakesAccountsAndGivesRoles(t *testing.T) {
 	})
 	ticket, query := o.begin(asOperator, grant{token: has(bob, "ops")})
 	o.patch("/api/admin/settings", `{"admin_api":false}`)
-	o.refused("the operator's pages are off", o.callback(ticket, query), http.StatusNotFound, "not set up here")
+	o.refused("the operator's pages are off", o.callback(ticket, query), http.StatusNotFound, "is not configured")
 }
 
 func TestAccountIsConnectedWithProvider(t *testing.T) {
@@ -282,7 +282,7 @@ func TestAccountIsConnectedWithProvider(t *testing.T) {
 	full := o.login("hashbin")
 	o.refused("a verified address alone", o.through(asUser, ann()), http.StatusForbidden, noAccount)
 	o.refused("nobody connects", o.post("/login/oidc/connect", "", ""), http.StatusForbidden, "log in again")
-	o.refused("a key for pastes connects", o.post("/login/oidc/connect", "", o.login("paste69")), http.StatusForbidden, "key for full access")
+	o.refused("a key for pastes connects", o.post("/login/oidc/connect", "", o.login("paste69")), http.StatusForbidden, "full-access key")
 	o.refused("another site connects", o.send(http.MethodPost, "/login/oidc/connect", "", "", full, "Sec-Fetch-Site", "cross-site"), http.StatusForbidden, site.CrossSite)
 
 	bob := o.operator("/api/admin/accounts", `{"email":"bob@example.com","name":"Bob"}`)["id"]
@@ -292,7 +292,7 @@ func TestAccountIsConnectedWithProvider(t *testing.T) {
 	if a := o.connect(full, full, person); a.status != http.StatusSeeOther || cookieIn(a, userCookie) != "" {
 		t.Fatalf("connect: %d %s", a.status, a.body)
 	}
-	o.refused("a second account", o.connect(o.login("bob"), o.login("bob"), person), http.StatusConflict, "connected with another account")
+	o.refused("a second account", o.connect(o.login("bob"), o.login("bob"), person), http.StatusConflict, "connected to another account")
 	a := o.through(asUser, person)
 	login := cookieIn(a, userCookie)
 	if got := o.accountOf(a); got.ID != o.account || !got.Admin {
@@ -366,7 +366,7 @@ func TestProviderIsDownOrOdd(t *testing.T) {
 	login := cookieIn(o.through(asUser, ann()), userCookie)
 	o.p.Close()
 	o.refused("a user", o.get(asUser, ""), http.StatusServiceUnavailable, down)
-	o.refused("the operator", o.get(asOperator, ""), http.StatusServiceUnavailable, "The admin token works as usual")
+	o.refused("the operator", o.get(asOperator, ""), http.StatusServiceUnavailable, "still log in with the admin token")
 	for path, cookie := range map[string]string{"/dashboard": login, "/dashboard/keys": o.login("hashbin"), "/admin": o.asOperator()} {
 		if a := o.get(path, cookie); a.status != http.StatusOK {
 			t.Errorf("%s without the provider: %d", path, a.status)

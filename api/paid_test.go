@@ -65,14 +65,14 @@ func TestPaidUploadByForm(t *testing.T) {
 		cents              int64
 	}{
 		{"nobody", "", file, []string{"days", "30"}, 403, "log in again", 0},
-		{"a login that can't pay", d.login("paste69"), file, []string{"days", "30"}, 403, "log in with another key", 0},
+		{"a login that can't pay", d.login("paste69"), file, []string{"days", "30"}, 403, "does not have permission", 0},
 		{"no file", ann, "", []string{"days", "30"}, 400, "file must be a file", 0},
 		{"no days", ann, file, nil, 400, "days must be sent before the file", 0},
 		{"other days", ann, file, []string{"days", "7"}, 400, "days must be 30, 90 or 360", 0},
 		{"no price", ann, file, []string{"days", "30", "cents", "-1"}, 400, "cents must be", 0},
 		{"too large", ann, strings.Repeat("f", 500_001), []string{"days", "30"}, 413, "Too large", 0},
 		{"too dear", ann, strings.Repeat("f", 400<<10), []string{"days", "360"}, 402, "balance is too low", 0},
-		{"the price has risen", ann, file, []string{"days", "90", "cents", "29"}, 409, "The price has risen", 0},
+		{"the price has risen", ann, file, []string{"days", "90", "cents", "29"}, 409, "The price has increased", 0},
 		{"as shown", ann, file, []string{"days", "90", "cents", "30", "call", "one"}, 303, "", 30},
 		{"a second try", ann, file, []string{"days", "90", "cents", "30", "call", "one"}, 303, "", 0},
 		{"without scripts", ann, file + file, []string{"days", "30"}, 303, "", 20},
@@ -132,7 +132,7 @@ func TestLargeFilesInBrowser(t *testing.T) {
 	shows("#wrong", "This costs $48.00, and your balance is $12.48")
 	drop(10_000)
 	r.do("ask for a secret", chromedp.Click("[name=burn]"), chromedp.Click(send))
-	shows("#wrong", "can't be private or encrypted")
+	shows("#wrong", "cannot be private, encrypted")
 	r.do("do without", chromedp.Click("[name=burn]"))
 	keep(90)
 	shows(send, "Upload and pay $0.30")

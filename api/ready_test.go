@@ -25,10 +25,10 @@ func TestAuthorsGetTheirLink(t *testing.T) {
 		status       int // of the page for others
 		has, lacks   []string
 	}{
-		{"a paste", "", nil, 200, []string{"Your paste is ready", "Anyone with the link can read it", "Erased on ", "keep its delete link", shows}, []string{"Files and pastes"}},
-		{"a paste of a user", ann, []string{"expires_in", "never"}, 200, []string{"Your paste is ready", "Kept until you delete it", "Files and pastes", shows}, []string{"keep its delete link"}},
+		{"a paste", "", nil, 200, []string{"Your paste is ready", "Anyone with the link can read it", "Expires on ", "save this delete link", shows}, []string{"Files and pastes"}},
+		{"a paste of a user", ann, []string{"expires_in", "never"}, 200, []string{"Your paste is ready", "Kept until you delete it", "Files and pastes", shows}, []string{"save this delete link"}},
 		{"a private paste", ann, []string{"private", "true"}, 404, []string{"Your paste is ready", "Only you can read it", shows}, []string{"Everybody"}},
-		{"a secret that burns", ann, []string{"burn", "1", "expires_in", "7d"}, 200, []string{"Your secret link is ready", "Send it to one person", burns, "If nobody reads it, it is erased on"}, []string{asks, shows}},
+		{"a secret that burns", ann, []string{"burn", "1", "expires_in", "7d"}, 200, []string{"Your secret link is ready", "Send it to one person", burns, "unless it is read first"}, []string{asks, shows}},
 		{"a secret with a password", ann, []string{"password", "open sesame"}, 403, []string{"Your secret link is ready", asks, "Kept until you delete it", shows}, []string{burns}},
 		{"both", ann, []string{"password", "open sesame", "burn", "1"}, 403, []string{burns, asks}, []string{shows}},
 		{"a secret for oneself", ann, []string{"burn", "1", "private", "true"}, 404, []string{burns, "Only you can read it"}, []string{"Send it to one person"}},
@@ -39,7 +39,7 @@ func TestAuthorsGetTheirLink(t *testing.T) {
 		path := strings.TrimPrefix(link, d.base)
 		for range 2 { // the second time is a reload
 			a := d.get(path, strings.Trim(tt.cookie+"; "+key, "; "))
-			for _, want := range append(tt.has, ">"+link+"</code>", `aria-label="QR code of the link"`, "Delete it now") {
+			for _, want := range append(tt.has, ">"+link+"</code>", `aria-label="QR code of the link"`, "Delete permanently") {
 				if !strings.Contains(a.body, want) {
 					t.Errorf("%s: %d, without %q: %s", tt.name, a.status, want, a.body)
 				}

@@ -45,7 +45,7 @@ func TestRefusedFormLeavesOthers(t *testing.T) {
 		t.Fatalf("%d %s", a.status, a.body)
 	}
 	a := d.post(page, "do=deposit&amount=13&reference=invoice+17", cookie)
-	for _, want := range []string{"This reference was booked already", `value="13"`, `value="invoice 17"`, `value="Ann"`, `value="ann@example.com"`} {
+	for _, want := range []string{"This reference was already used", `value="13"`, `value="invoice 17"`, `value="Ann"`, `value="ann@example.com"`} {
 		if !strings.Contains(a.body, want) {
 			t.Errorf("%d, without %s: %s", a.status, want, a.body)
 		}

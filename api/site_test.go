@@ -390,7 +390,7 @@ func TestFormsSurviveTheirLogin(t *testing.T) {
 		t.Errorf("%d %s", a.status, a.body)
 	}
 	for _, want := range []string{
-		"Your login is over", `href="/login?to=%2Fdashboard%2Flinks"`, `name="do" value="shorten"`, `name="target" value="https://example.com/?a=1&amp;b"`, "\n&lt;b&gt;two\nlines</textarea>", "Send it again",
+		"Your session has expired", `href="/login?to=%2Fdashboard%2Flinks"`, `name="do" value="shorten"`, `name="target" value="https://example.com/?a=1&amp;b"`, "\n&lt;b&gt;two\nlines</textarea>", "Submit again",
 	} {
 		if !strings.Contains(a.body, want) {
 			t.Errorf("the page lacks %q: %s", want, a.body)
@@ -513,7 +513,7 @@ func TestAdminShowsDates(t *testing.T) {
 	if a := d.send(http.MethodPost, "/api/admin/backup/finished", "", "", "", "X-Admin-Token", n.AdminToken()); a.status != http.StatusOK {
 		t.Fatalf("backup: %d %s", a.status, a.body)
 	}
-	if page := d.get("/admin", operator).body; !strings.Contains(page, "through n0") {
+	if page := d.get("/admin", operator).body; !strings.Contains(page, "from n0") {
 		t.Errorf("the page shows no backup: %s", page)
 	}
 }
@@ -544,7 +544,7 @@ func TestPagesNameTheOperator(t *testing.T) {
 		if !strings.Contains(a.body, link+"Contact</a>") {
 			t.Errorf("the foot of %s names nobody: %d", path, a.status)
 		}
-		if a.status >= http.StatusBadRequest && !strings.Contains(a.body, link+"ann@example.org</a> and name the request") {
+		if a.status >= http.StatusBadRequest && !strings.Contains(a.body, link+"ann@example.org</a> and include this ID") {
 			t.Errorf("the error of %s names nobody: %d %s", path, a.status, a.body)
 		}
 	}

@@ -94,8 +94,8 @@ func TestUploadsByScript(t *testing.T) {
 		{http.MethodPost, at("new", "&uploads="), b.cookie, []string{"If-None-Match", "*"}, http.StatusOK, "<UploadId>"},
 		{http.MethodDelete, at("old", ""), b.cookie, nil, http.StatusBadRequest, ""},
 		{http.MethodPut, at("old", "&tagging="), b.cookie, nil, http.StatusBadRequest, ""},
-		{http.MethodPut, at("old", ""), b.login("paste69"), nil, http.StatusForbidden, "Your login does not allow this"},
-		{http.MethodPut, at("old", ""), "", nil, http.StatusForbidden, "Your login is over"},
+		{http.MethodPut, at("old", ""), b.login("paste69"), nil, http.StatusForbidden, "does not have permission"},
+		{http.MethodPut, at("old", ""), "", nil, http.StatusForbidden, "Your session has expired"},
 		{http.MethodPut, at("old", ""), b.cookie, []string{"Sec-Fetch-Site", "same-site"}, http.StatusForbidden, site.CrossSite},
 		{http.MethodPut, at("old", ""), b.cookie, []string{"Sec-Fetch-Site", "", "Origin", "https://evil.example"}, http.StatusForbidden, site.CrossSite},
 	} {

@@ -152,7 +152,7 @@ func TestLoginThroughRealProvider(t *testing.T) {
 		open("/login")
 		u.do("log in with a key", chromedp.SendKeys("#key", key+"\r"))
 	}
-	const down = "Acme can't be reached. Try again later. Keys work as usual"
+	const down = "Acme cannot be reached. Try again later. You can still log in with an API key"
 
 	open("/login")
 	u.presses("#provider")

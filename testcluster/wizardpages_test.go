@@ -229,9 +229,9 @@ func TestAdminPages(t *testing.T) {
 		_, text := w.open(1, "/admin/api_logs?endpoint=paste_create.php&status=403")
 		return strings.Contains(text, "paste_create.php\t403") && strings.Contains(text, "Test (1)") && !strings.Contains(text, "\t200")
 	})
-	w.wantPage("logs", 200, "API request log", "paste_create.php\t200", "!Not complete")(w.open(0, "/admin/api_logs"))
+	w.wantPage("logs", 200, "API request log", "paste_create.php\t200", "!Incomplete results")(w.open(0, "/admin/api_logs"))
 	w.wantPage("bad filter", 400, "Invalid from")(w.open(0, "/admin/api_logs?from=yesterday"))
 	w.c.Kill(1)
 	w.c.WaitLeader()
-	w.wantPage("a node is away", 200, "Not complete")(w.open(0, "/admin/api_logs"))
+	w.wantPage("a node is away", 200, "Incomplete results")(w.open(0, "/admin/api_logs"))
 }

@@ -76,19 +76,19 @@ func (p *Pages) ShowError(w http.ResponseWriter, r *http.Request, at Site, probl
 func errorTitle(status int) string {
 	switch {
 	case status == http.StatusNotFound:
-		return "Nothing here"
+		return "Not found"
 	case status == http.StatusUnauthorized || status == http.StatusForbidden:
-		return "Not allowed"
+		return "Access denied"
 	case status == http.StatusGone:
-		return "It is gone"
+		return "No longer available"
 	case status == http.StatusRequestEntityTooLarge:
 		return "Too large"
 	case status == http.StatusTooManyRequests:
-		return "Slow down a little"
+		return "Too many requests"
 	case status == http.StatusServiceUnavailable:
-		return "Not right now"
+		return "Temporarily unavailable"
 	case status >= http.StatusInternalServerError:
-		return "Something broke"
+		return "Internal error"
 	}
-	return "That did not work"
+	return "Request failed"
 }

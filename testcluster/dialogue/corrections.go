@@ -282,6 +282,8 @@ var Corrections = []Correction{
 		New:    "\nX-Amz-Copy-Source-If-None-Match: 5d41402abc4b2a76b9719d911017c592\n\n=> 412\n\n<Error><Code>PreconditionFailed</Code><Message><any></Message><Condition>x-amz-copy-source-If-None-Match</Condition><Resource>",
 		Reason: unnamedCondition,
 	},
+	{"paste69/routes.txtar", "gives no keys on request", "Key requests are disabled", unclearPage},
+	{"pastewizard/pages.txtar", "keep no login by plain HTTP", "does not work over plain HTTP", unclearPage},
 	{"s3/objects.txtar", "X-Amz-Tagging: a=b", "X-Amz-Grant-Read: a=b", "objects can have tags now"},
 	{"s3/uploads.txtar", "Content-Type: video/quicktime\nX-Amz-Checksum-Algorithm: CRC32\n", "Content-Type: video/quicktime\n", "lists left out the checksum that the client had chosen"},
 	{"s3/uploads.txtar", "\nX-Amz-Checksum-Crc32: AAAAAA==\nX-Amz-Mp-Object-Size: 5242885\n", "\nX-Amz-Mp-Object-Size: 5242885\n", "a wrong checksum of the whole object was accepted"},
@@ -309,6 +311,9 @@ var Corrections = []Correction{
 
 // wrongKind explains why the message for a key of another API is longer than in older releases.
 const wrongKind = "a valid key of another API was only called invalid, so its holder could not tell what to do"
+
+// unclearPage explains why a sentence on a web page differs from that of older releases.
+const unclearPage = "the page did not say plainly what is unavailable; its status, forms and links are unchanged"
 
 // noRange explains why the response to a malformed or non-byte Range header differs from that of older releases.
 const noRange = "RFC 9110 has servers ignore a Range that they do not understand"

@@ -180,7 +180,7 @@ func (h *Handler) readForm(v *Visit, p Page, anonymous bool) (release func(), er
 	form := string(body)
 	fields, err := url.ParseQuery(form)
 	if err != nil {
-		return release, storage.Invalid("forms.readForm", "invalid_body", "form", "a form as browsers send it")
+		return release, storage.Invalid("forms.readForm", "invalid_body", "form", "URL-encoded")
 	}
 	maps.Copy(v.fields, fields)
 	for pair := range strings.SplitSeq(form, "&") { // in the order of the page
@@ -213,7 +213,7 @@ func WantsJSON(r *http.Request) bool {
 // the handler rejects the form, runAction shows the page again with the error.
 func (h *Handler) runAction(v *Visit, p Page, do func(*Visit) error) error {
 	if do == nil {
-		return storage.Invalid("forms.runAction", "invalid_parameter", "do", "a form of this page")
+		return storage.Invalid("forms.runAction", "invalid_parameter", "do", "one of the actions of this page")
 	}
 	here := v.R.URL.Path
 	if v.R.URL.RawQuery != "" {
@@ -278,7 +278,7 @@ func (h *Handler) showError(v *Visit, err error, p site.Problem) error {
 	case v.R.Method == http.MethodPost:
 		p.Status, p.Message = ExplainFormError(err)
 	case storage.KindOf(err) == storage.KindUnavailable:
-		p.Message += ". Try again soon"
+		p.Message += ". Try again in a moment"
 	}
 	if p.Login != "" {
 		p.Login = v.Path(p.Login)
@@ -429,42 +429,42 @@ func (v *Visit) NewPage(name, title string, body any) site.Page {
 
 // messages are the error texts that pages show to users, for errors that carry no text of their own.
 var messages = web.Messages{Codes: map[string]string{
-	"scope_missing":        "Your login does not allow this: log in with another key",
-	"auth_missing":         "Your login does not allow this: log in with another key",
+	"scope_missing":        "The key that you logged in with does not have permission for this. Log in with a full-access key",
+	"auth_missing":         "The key that you logged in with does not have permission for this. Log in with a full-access key",
 	"not_authorized":       "This belongs to another account",
-	"insufficient_balance": "The balance is too low for this",
-	"expiry_invalid":       "This time can't be read: write it as 7 days or 12h",
-	"expiry_not_future":    "This time is over already",
-	"never_needs_key":      "Permanent storage is not allowed here",
-	"email_taken":          "Another account has this email address",
-	"key_limit_reached":    "The account has as many keys as it may have: revoke one first",
-	"owned_limit_reached":  "The account has as many pastes or links as it may have",
-	"idempotency_conflict": "This reference was booked already, for another amount or account",
-	"max_cost_exceeded":    "The price has risen, and nothing was charged: load the page again to see it",
+	"insufficient_balance": "Your balance is too low",
+	"expiry_invalid":       "Invalid expiry: enter a duration such as 7 days or 12h",
+	"expiry_not_future":    "The expiry must be in the future",
+	"never_needs_key":      "This server requires an expiry",
+	"email_taken":          "Another account already uses this email address",
+	"key_limit_reached":    "The account has reached its limit of keys. Revoke one first",
+	"owned_limit_reached":  "The account has reached its limit of pastes or links. Delete some first",
+	"idempotency_conflict": "This reference was already used for a different amount or account",
+	"max_cost_exceeded":    "The price has increased, so nothing was charged. Reload the page to see the new price",
 	"content_blocked":      "This content was taken down",
-	"bucket_exists":        "Another account has a bucket of this name: choose another one",
-	"bucket_owned":         "You have this bucket already",
-	"bucket_not_empty":     "Delete the files in the bucket first, and their old versions",
-	"bucket_state":         "A bucket with locks always keeps old versions, and only such a bucket can have locks",
-	"object_locked":        "This version is locked. It cannot be deleted before its retention date, and you can only choose a later date",
-	"public_blocked":       "The public access block of the bucket is on",
-	"retain_until":         "This date is over, or later than a lock can last here",
-	"upgrade_unfinished":   "This works once every node of the cluster runs the new version",
+	"bucket_exists":        "This bucket name is taken by another account. Choose a different name",
+	"bucket_owned":         "You already own a bucket with this name",
+	"bucket_not_empty":     "The bucket is not empty. Delete its objects and their old versions first",
+	"bucket_state":         "Object lock requires versioning: enable versioning first, and do not suspend it afterwards",
+	"object_locked":        "This version is locked. It cannot be deleted before its retention date, and that date can only be extended",
+	"public_blocked":       "The bucket's public access block does not allow this",
+	"retain_until":         "The retention date must be in the future, and within the longest lock period that this server allows",
+	"upgrade_unfinished":   "This feature is not available until all nodes have been upgraded",
 	"no_leader":            "The cluster has no quorum",
 }, Kinds: map[storage.Kind]string{
-	storage.KindInvalid:         "Something in the form is wrong",
-	storage.KindUnauthenticated: "Your login is over: log in again",
-	storage.KindPayment:         "The balance is too low for this",
-	storage.KindForbidden:       "This is not allowed",
-	storage.KindNotFound:        "There is nothing here, or not any more",
-	storage.KindGone:            "This is gone",
-	storage.KindConflict:        "Another user changed this at the same time: check it, and try again",
-	storage.KindPrecondition:    "Another user changed this at the same time: check it, and try again",
-	storage.KindTooLarge:        "This is too large",
+	storage.KindInvalid:         "The form contains an invalid value",
+	storage.KindUnauthenticated: "Your session has expired. Please log in again",
+	storage.KindPayment:         "Your balance is too low",
+	storage.KindForbidden:       "You do not have permission to do this",
+	storage.KindNotFound:        "This page or item does not exist. It may have expired or been deleted",
+	storage.KindGone:            "This item has expired or been deleted",
+	storage.KindConflict:        "This item was changed by another request. Review it and try again",
+	storage.KindPrecondition:    "This item was changed by another request. Review it and try again",
+	storage.KindTooLarge:        "The content is too large",
 	storage.KindRateLimited:     "Too many requests",
-	storage.KindUnavailable:     "The node can't do this now",
-	storage.KindUnknown:         "This may have been done: look before you try again",
-	storage.KindFull:            "There is not enough space for this",
+	storage.KindUnavailable:     "The node is temporarily unavailable",
+	storage.KindUnknown:         "The change may have been applied. Check before you try again",
+	storage.KindFull:            "There is not enough storage space",
 }}
 
 // ExplainFormError returns the HTTP status and the user-facing message for a form that failed with err. After a
@@ -472,7 +472,7 @@ var messages = web.Messages{Codes: map[string]string{
 func ExplainFormError(err error) (status int, message string) {
 	status, message = ExplainError(err)
 	if storage.KindOf(err) == storage.KindUnavailable {
-		message += ". Nothing was changed: try again soon"
+		message += ". Nothing was changed. Try again in a moment"
 	}
 	return status, message
 }
@@ -481,11 +481,11 @@ func ExplainFormError(err error) (status int, message string) {
 // errors.
 func ExplainError(err error) (status int, message string) {
 	if errors.Is(err, web.ErrMethodNotAllowed) {
-		return http.StatusMethodNotAllowed, "This page has no such form"
+		return http.StatusMethodNotAllowed, "This page does not accept this request method"
 	}
 	e, ok := errors.AsType[*storage.Error](err)
 	if status = web.StatusForError(err); !ok || status == http.StatusInternalServerError {
-		return http.StatusInternalServerError, "The node has written the cause to its log"
+		return http.StatusInternalServerError, "The request failed. The node's log has the details"
 	}
 	if status == http.StatusUnauthorized {
 		status = http.StatusForbidden // 401 needs WWW-Authenticate, but pages take credentials from a form

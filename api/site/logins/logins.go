@@ -110,7 +110,7 @@ func (p *Pages) startLinkingIdentity(w http.ResponseWriter, r *http.Request, _ h
 	if err != nil {
 		return p.showLoginError(w, r, accounts.Ticket{Purpose: accounts.ToConnect}, err)
 	}
-	return p.redirectWithRefresh(w, r, p.logins.HeaderInfo(c), "On to "+p.s.Accounts.ProviderName(accounts.ToConnect), location)
+	return p.redirectWithRefresh(w, r, p.logins.HeaderInfo(c), "Redirecting to "+p.s.Accounts.ProviderName(accounts.ToConnect), location)
 }
 
 // beginLogin stores the state of a new login (its ticket) in a cookie, and returns the provider's login URL.
@@ -191,7 +191,7 @@ type refusedPage struct {
 func (p *Pages) showLoginError(w http.ResponseWriter, r *http.Request, t accounts.Ticket, err error) error {
 	web.RecordOf(r).Err = err
 	frame := p.siteData(r, p.logins.HeaderInfo(accounts.Caller{}))
-	back, backFor := "/login", "Back to the login"
+	back, backFor := "/login", "Back to login"
 	switch t.Purpose {
 	case accounts.AsOperator:
 		back = site.OperatorPath + "/login"
@@ -206,7 +206,7 @@ func (p *Pages) showLoginError(w http.ResponseWriter, r *http.Request, t account
 	if status == http.StatusTooManyRequests || status == http.StatusServiceUnavailable {
 		web.SetRetryAfter(w.Header(), err)
 	}
-	return p.pages.Show(w, r, site.Page{Site: frame, Name: "refused", Title: "The login did not work", Status: status, Body: refusedPage{
+	return p.pages.Show(w, r, site.Page{Site: frame, Name: "refused", Title: "Login failed", Status: status, Body: refusedPage{
 		Message: message, Back: frame.Path(back), BackFor: backFor, RequestID: w.Header().Get("X-Request-Id"),
 	}})
 }

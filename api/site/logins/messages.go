@@ -16,22 +16,22 @@ const codePlainHTTP = "plain_http"
 // messages maps login error codes to the texts that users see. The placeholder PROVIDER is replaced
 // by the identity provider's name, and OTHERWISE by a sentence on how to log in without the provider.
 var messages = map[string]string{
-	openid.CodeDown:     "PROVIDER can't be reached. Try again later. OTHERWISE",
+	openid.CodeDown:     "PROVIDER cannot be reached. Try again later. OTHERWISE",
 	openid.CodeUnusable: "The response from PROVIDER is not valid. The operator can find the cause in the node's log. OTHERWISE",
-	openid.CodeDenied:   "PROVIDER has declined the login, or you have cancelled it",
-	openid.CodeStale:    "This login was used already, took too long, or began in another browser or tab. Begin it again",
+	openid.CodeDenied:   "The login was cancelled, or PROVIDER denied it",
+	openid.CodeStale:    "This login attempt has expired, was already used, or was started in another browser or tab. Please log in again",
 
-	accounts.CodeNoProvider:  "This login is not set up here. OTHERWISE",
-	accounts.CodeRoleMissing: "PROVIDER does not give you the role that this login needs. Ask the people who manage PROVIDER",
-	meta.CodeIdentityUnknown: "No account is connected with your login at PROVIDER. Log in with a key for full access and connect it on the page Account, or ask the operator. A mail address counts only if PROVIDER has verified it",
-	meta.CodeIdentityRevoked: "Your login at PROVIDER was disconnected from its account. Log in with a key for full access and connect it on the page Account",
-	meta.CodeIdentityOther:   "The account with your mail address belongs to another login at PROVIDER. If the account is yours, log in with a key for full access and connect this login on the page Account",
-	meta.CodeIdentityTaken:   "Your login at PROVIDER is connected with another account. Revoke it there first, on the page Keys",
+	accounts.CodeNoProvider:  "Single sign-on is not configured for this login. OTHERWISE",
+	accounts.CodeRoleMissing: "Your identity at PROVIDER does not have the required role. Contact its administrator",
+	meta.CodeIdentityUnknown: "No account is connected to your identity at PROVIDER. Log in with a full-access key and connect it on the Account page, or ask the operator. Accounts are matched by email address only if PROVIDER has verified the address",
+	meta.CodeIdentityRevoked: "Your identity at PROVIDER was disconnected from its account. Log in with a full-access key and connect it on the Account page",
+	meta.CodeIdentityOther:   "The account with your email address is connected to another identity at PROVIDER. If the account is yours, log in with a full-access key and connect this identity on the Account page",
+	meta.CodeIdentityTaken:   "Your identity at PROVIDER is connected to another account. Revoke it there first, on the Keys page",
 
-	"account_disabled": "This account is disabled. Ask the operator",
-	"session_limit":    "You have as many logins as you may have: log out of one first",
-	"scope_missing":    "Only a login with a key for full access can connect PROVIDER",
-	codePlainHTTP:      "Browsers keep no login by plain HTTP. Open this site by HTTPS, or on the machine that it runs on",
+	"account_disabled": "This account is disabled. Contact the operator",
+	"session_limit":    "You have reached the session limit. Log out of another session first",
+	"scope_missing":    "To connect PROVIDER, log in with a full-access key",
+	codePlainHTTP:      "Logging in does not work over plain HTTP, because browsers reject the session cookie. Use HTTPS, or open the site at localhost",
 }
 
 // explainLoginError returns the status and the message for an error of a login.
@@ -41,9 +41,9 @@ func explainLoginError(err error, purpose accounts.Purpose, provider string) (st
 	if !known {
 		return status, message
 	}
-	otherwise := "Keys work as usual, also to log in"
+	otherwise := "You can still log in with an API key"
 	if purpose == accounts.AsOperator {
-		otherwise = "The admin token works as usual"
+		otherwise = "You can still log in with the admin token"
 	}
 	return status, strings.NewReplacer("PROVIDER", provider, "OTHERWISE", otherwise).Replace(own)
 }
