@@ -261,7 +261,7 @@ func newBudgetDeskWith(t *testing.T, memory int64, settings string) *budgetDesk 
 	bin := create("/v3/b", `{"a":1}`, "jsonbin")
 	b.ids = map[string]string{
 		"/v3/b/": bin, "/dashboard/bins/": bin, "/v3/s/": create("/v3/s", `{"type":"object"}`, "jsonbin"), "/v3/c/": create("/v3/c", "", "jsonbin"),
-		"/p/": create("/p", `{"content":"a"}`, "paste69"), "/api/admin/accounts/": b.account, "/admin/accounts/": b.account, "/dashboard/buckets/": "photos",
+		"/p/": create("/p", `{"content":"a"}`, "paste69"), "/api/admin/accounts/": b.account, "/admin/accounts/": b.account, "/dashboard/buckets/": "photos", "/admin/buckets/": "photos",
 	}
 	return b
 }

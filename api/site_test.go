@@ -323,7 +323,7 @@ func TestNewKeyIsShownOnce(t *testing.T) {
 	}
 }
 
-// The form shows an account's quota in whole MiB. Saving it unchanged keeps the bytes beyond them.
+// The form takes a quota with a unit, or in MiB without one. Saving it unchanged keeps every byte.
 func TestAccountFormKeepsQuota(t *testing.T) {
 	t.Parallel()
 	d := newDesk(t)
@@ -336,19 +336,25 @@ func TestAccountFormKeepsQuota(t *testing.T) {
 		status int
 		bytes  int64
 	}{
-		{"0", http.StatusSeeOther, 500_000},
+		{quotaField.FindStringSubmatch(d.get(page, cookie).body)[1], http.StatusSeeOther, 500_000},
+		{"1,5GB", http.StatusBadRequest, 500_000},
+		{"lots", http.StatusBadRequest, 500_000},
 		{"-1", http.StatusBadRequest, 500_000},
 		{"17592186044417", http.StatusBadRequest, 500_000}, // as bytes, it would wrap round to 1 MiB
 		{"3", http.StatusSeeOther, 3 << 20},
 		{"0", http.StatusSeeOther, 0},
+		{"+200+GiB+", http.StatusSeeOther, 200 << 30},
+		{"", http.StatusSeeOther, 0},
 	} {
 		a := d.post(page, "do=change&name=Ann&quota="+tt.typed, cookie)
 		found, err := d.n.Service().Accounts.ByID(d.account)
 		if err != nil || a.status != tt.status || found.QuotaBytes != tt.bytes {
-			t.Errorf("%s MiB: %d, quota %d, %v", tt.typed, a.status, found.QuotaBytes, err)
+			t.Errorf("%q: %d, quota %d, %v", tt.typed, a.status, found.QuotaBytes, err)
 		}
 	}
 }
+
+var quotaField = regexp.MustCompile(`name="quota"[^>]* value="([^"]*)"`)
 
 // What somebody typed comes back with an error, and a lost race shows both records.
 func TestFormsKeepWhatWasTyped(t *testing.T) {

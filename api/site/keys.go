@@ -19,7 +19,7 @@ func KeyDeliveryMode(cfg node.Config, settings meta.Settings) string {
 func DescribeKeyKind(kind accounts.KeyKind) (use, api string) {
 	words := map[accounts.KeyKind][2]string{
 		accounts.KindHashBinKey: {"full access", "HashBin"}, accounts.KindPaste69Key: {"pastes and links", "Paste69"},
-		accounts.KindMasterKey: {"all JSON", "JSONBin"}, accounts.KindAccessKey: {"JSON", "JSONBin"},
+		accounts.KindMasterKey: {"JSON master key", "JSONBin"}, accounts.KindAccessKey: {"JSON access key", "JSONBin"},
 		accounts.KindToken: {"secret pastes", "PasteWizard"}, accounts.KindS3Key: {"buckets", "S3"}, accounts.KindLogin: {"login", ""},
 		accounts.KindIdentity: {"login with full access", "OpenID Connect"},
 	}[kind]

@@ -450,6 +450,7 @@ var messages = web.Messages{Codes: map[string]string{
 	"public_blocked":       "The bucket's public access block does not allow this",
 	"retain_until":         "The retention date must be in the future, and within the longest lock period that this server allows",
 	"upgrade_unfinished":   "This feature is not available until all nodes have been upgraded",
+	"account_deleted":      "This account is being deleted, or has been deleted",
 	"no_leader":            "The cluster has no quorum",
 }, Kinds: map[storage.Kind]string{
 	storage.KindInvalid:         "The form contains an invalid value",

@@ -2,8 +2,8 @@ package operator
 
 import (
 	"cmp"
+	"net/http"
 	"slices"
-	"strconv"
 	"strings"
 
 	"ringbin/api/site"
@@ -17,76 +17,128 @@ import (
 // accountsMax is how many accounts one search request scans at most.
 const accountsMax = 10_000
 
-// quotaMiBMax is the largest quota in MiB: 4 EiB.
-const quotaMiBMax = 1 << 42
+// accountRow is an account with the quotas that are in effect for it.
+type accountRow struct {
+	meta.Account
+
+	Quotas []meta.Quota
+}
+
+func accountPath(a meta.Account) string { return site.OperatorPath + "/accounts/" + a.ID }
+
+func accountName(a meta.Account) string { return cmp.Or(a.Name, a.ID) }
+
+// findAccount returns the account whose id or email address is in the URL path.
+func (p *Pages) findAccount(v *forms.Visit) (meta.Account, error) {
+	return p.s.Accounts.Find(v.R.Context(), v.Caller, v.Params.ByName("id"))
+}
 
 type accountsPage struct {
-	Accounts []meta.Account
+	Accounts []accountRow
+	Billing  bool
 	Balances int64
 	Cursor   string // of the next page; "": there is none
-	Search   string
 }
 
 func (p *Pages) showAccounts(v *forms.Visit) error {
-	page := accountsPage{Search: strings.ToLower(strings.TrimSpace(v.Field("q"))), Cursor: v.Field("cursor")}
-	for scanned := 0; scanned < accountsMax; {
-		found, err := p.s.Accounts.Accounts(v.R.Context(), v.Caller, "", state.PageMax, page.Cursor)
-		if err != nil {
-			return err
-		}
-		scanned += len(found.Items)
-		for _, a := range found.Items {
-			if strings.Contains(strings.ToLower(a.Name+" "+a.Email+" "+a.UnverifiedEmail+" "+a.ID), page.Search) {
-				page.Accounts = append(page.Accounts, a)
-				page.Balances += a.BalanceCents
-			}
-		}
-		if page.Cursor = found.Next; page.Cursor == "" || page.Search == "" || len(page.Accounts) >= state.PageMax {
-			break
-		}
+	found, err := p.searchAccounts(v, strings.ToLower(strings.TrimSpace(v.Field("q"))), v.Field("cursor"))
+	if err != nil {
+		return err
+	}
+	settings := p.s.Settings()
+	page := accountsPage{Billing: settings.PriceCentsPerGiB > 0, Cursor: found.Next}
+	for _, a := range found.Items {
+		page.Accounts = append(page.Accounts, accountRow{a, settings.Rooms(a)})
+		page.Balances += a.BalanceCents
 	}
 	return v.Show("accounts", "Accounts", page)
 }
 
+// searchAccounts returns the account whose email address is `search`, or else a page of those that contain that text.
+func (p *Pages) searchAccounts(v *forms.Visit, search, cursor string) (matches state.Page[meta.Account], err error) {
+	if strings.Contains(search, "@") { // the index finds it among any number of accounts
+		if exact, err := p.s.Accounts.Accounts(v.R.Context(), v.Caller, search, 1, ""); err != nil || len(exact.Items) > 0 {
+			return exact, err
+		}
+	}
+	matches.Next = cursor
+	for scanned := 0; scanned < accountsMax; {
+		found, err := p.s.Accounts.Accounts(v.R.Context(), v.Caller, "", state.PageMax, matches.Next)
+		if err != nil {
+			return matches, err
+		}
+		scanned += state.PageMax
+		for _, a := range found.Items {
+			if strings.Contains(strings.ToLower(a.Name+" "+a.Email+" "+a.UnverifiedEmail+" "+a.ID), search) {
+				matches.Items = append(matches.Items, a)
+			}
+		}
+		if matches.Next = found.Next; matches.Next == "" || search == "" || len(matches.Items) >= state.PageMax {
+			break
+		}
+	}
+	return matches, nil
+}
+
 func (p *Pages) createAccount(v *forms.Visit) error {
 	a, _, err := p.s.Accounts.CreateAccount(v.R.Context(), v.Caller, accounts.NewAccount{Email: strings.TrimSpace(v.Field("email")), Name: v.Field("name")}, nil)
-	v.Next = "/admin/accounts/" + a.ID
+	v.Next = accountPath(a)
 	return err
 }
 
 type accountPage struct {
-	meta.Account
+	accountRow
 
-	NewSecret string // a key that was just created; no other page ever shows it
-	Keys      []accounts.Credential
-	More      bool // the account has further keys
+	Billing   bool
+	Defaults  []meta.Quota // what applies if the account has no quota of its own
+	Buckets   []bucketRow
+	Remaining contents // only while the account is being deleted
+
+	NewID, NewSecret string // a key that was just created; no other page ever shows it. Only S3 keys have NewID
+	Keys             []accounts.Credential
+	Cursor           string // of the next page of keys; "": there is none
 }
-
-// QuotaText returns the account's own quota in MiB.
-func (a accountPage) QuotaText() string { return strconv.FormatInt(a.QuotaBytes>>20, 10) }
 
 func (p *Pages) showAccount(v *forms.Visit) error {
-	id := v.Params.ByName("id")
-	found, err := p.s.Accounts.Credentials(v.R.Context(), v.Caller, id, state.PageMax, "")
+	a, err := p.findAccount(v)
+	switch {
+	case err != nil:
+		return err
+	case v.Wrong == "" && a.ID != v.Params.ByName("id"): // forms must name the id, because an address can pass to another account
+		return site.Redirect(v.W, http.StatusSeeOther, v.Path(accountPath(a)))
+	case a.IsDeleted():
+		return v.Show("deleted", "Deleted account", a)
+	}
+	settings := p.s.Settings()
+	page := accountPage{accountRow: accountRow{a, settings.Rooms(a)}, Billing: settings.PriceCentsPerGiB > 0, Defaults: settings.Rooms(meta.Account{ID: a.ID})}
+	keys, err := p.s.Accounts.Credentials(v.R.Context(), v.Caller, a.ID, state.PageMax, v.Field("cursor"))
 	if err != nil {
 		return err
 	}
-	a, err := p.s.Accounts.ByID(id)
+	page.Keys, page.Cursor = slices.DeleteFunc(keys.Items, func(c accounts.Credential) bool { return c.Kind == accounts.KindLogin }), keys.Next
+	buckets, err := p.listBuckets(v, a.ID, "")
 	if err != nil {
 		return err
 	}
-	page := accountPage{Account: a, More: found.Next != "", NewSecret: site.TakeNewKeyCookie(v.W, v.R)}
-	page.Keys = slices.DeleteFunc(found.Items, func(c accounts.Credential) bool { return c.Kind == accounts.KindLogin })
-	if page.NewSecret != "" {
-		return v.ShowSecret("account", a.Name, page)
+	page.Buckets = buckets.Buckets
+	if a.IsBeingDeleted() {
+		if page.Remaining, err = p.countContents(v, a); err != nil {
+			return err
+		}
 	}
-	return v.Show("account", a.Name, page)
+	if page.NewSecret = site.TakeNewKeyCookie(v.W, v.R); page.NewSecret == "" {
+		return v.Show("account", accountName(a), page)
+	}
+	if id, secret, isS3 := strings.Cut(page.NewSecret, " "); isS3 {
+		page.NewID, page.NewSecret = id, secret
+	}
+	return v.ShowSecret("account", accountName(a), page)
 }
 
-// keyPurpose returns what a kind of key is for.
+// keyPurpose returns what a kind of key is for, with the name of its API.
 func keyPurpose(kind accounts.KeyKind) string {
-	use, _ := site.DescribeKeyKind(kind)
-	return use
+	use, api := site.DescribeKeyKind(kind)
+	return api + ": " + use
 }
 
 // deposit credits the account. The field "reference" makes it idempotent, so a form that is sent twice counts once.
@@ -99,27 +151,16 @@ func (p *Pages) deposit(v *forms.Visit) error {
 }
 
 func (p *Pages) changeAccount(v *forms.Visit) error {
-	quota, err := v.IntField("quota", 0)
-	if err != nil {
-		return err
-	}
-	if quota < 0 || quota > quotaMiBMax {
-		return storage.Invalid("operator.changeAccount", "invalid_parameter", "quota", "0 to "+strconv.FormatInt(quotaMiBMax, 10))
-	}
-	id := v.Params.ByName("id")
-	a, err := p.s.Accounts.ByID(id)
+	quota, err := parseQuota(v.Field("quota"))
 	if err != nil {
 		return err
 	}
 	name, email := v.Field("name"), strings.TrimSpace(v.Field("email"))
-	patch := accounts.AccountPatch{Name: &name, Disabled: new(v.Field("disabled") != ""), Admin: new(v.Field("admin") != "")}
-	if quota != a.QuotaBytes>>20 { // the form shows whole MiB, so an unchanged field must not round the quota
-		patch.QuotaBytes = new(quota << 20)
-	}
+	patch := accounts.AccountPatch{Name: &name, QuotaBytes: &quota, Disabled: new(v.Field("disabled") != ""), Admin: new(v.Field("admin") != "")}
 	if email != "" {
 		patch.Email = &email
 	}
-	_, err = p.s.Accounts.UpdateAccount(v.R.Context(), v.Caller, id, patch)
+	_, err = p.s.Accounts.UpdateAccount(v.R.Context(), v.Caller, v.Params.ByName("id"), patch)
 	return err
 }
 
@@ -128,7 +169,7 @@ func (p *Pages) createKey(v *forms.Visit) error {
 	if k.API == accounts.APIJSONBin {
 		if has, err := p.s.Accounts.HasMasterKey(v.Params.ByName("id")); err != nil || has {
 			return cmp.Or(err, error(&storage.Error{
-				Op: "operator.createKey", Kind: storage.KindConflict, Text: "The account has a master key, and can have one. To replace it, revoke it first",
+				Op: "operator.createKey", Kind: storage.KindConflict, Text: "The account already has a master key. To replace it, revoke it first",
 			}))
 		}
 	}
@@ -144,7 +185,7 @@ func (p *Pages) createKey(v *forms.Visit) error {
 
 func (p *Pages) revokeKey(v *forms.Visit) error {
 	if v.Field("sure") == "" {
-		return &storage.Error{Op: "operator.revokeKey", Kind: storage.KindInvalid, Text: "Tick the box to revoke the key"}
+		return &storage.Error{Op: "operator.revokeKey", Kind: storage.KindInvalid, Text: "Nothing was revoked. Confirm the revocation first"}
 	}
 	_, err := p.s.Accounts.RevokeCredential(v.R.Context(), v.Caller, v.Params.ByName("id"), v.Field("key"), false)
 	return err

@@ -1,5 +1,5 @@
-// Package operator is the web pages of the cluster's operator: nodes, accounts, reports, activity and settings. They
-// have their own short-lived login, with the operator's token or through OpenID Connect (package logins).
+// Package operator is the web pages of the cluster's operator: nodes, accounts, buckets, reports, activity and settings.
+// They have their own short-lived login, with the operator's token or through OpenID Connect (package logins).
 package operator
 
 import (
@@ -7,6 +7,7 @@ import (
 	"html/template"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 
 	"ringbin/api/site"
@@ -29,11 +30,16 @@ type Pages struct {
 	logins site.Logins
 }
 
-const loginPath = site.OperatorPath + "/login"
+const (
+	loginPath   = site.OperatorPath + "/login"
+	bucketsPath = site.OperatorPath + "/buckets"
+)
 
 // New returns the handler of the pages.
 func New(s *node.Service) *Pages {
-	parsed, err := site.ParseTemplates(files, "shared.html", template.FuncMap{"api": keyPurpose})
+	parsed, err := site.ParseTemplates(files, "shared.html", template.FuncMap{
+		"api": keyPurpose, "accountPath": accountPath, "accountName": accountName, "exactSize": formatQuota,
+	})
 	if err != nil {
 		panic(err) // the templates are part of the program
 	}
@@ -48,7 +54,12 @@ func New(s *node.Service) *Pages {
 		{Pattern: loginPath, Show: p.showLogin, Do: do{"": p.login}},
 		{Pattern: site.OperatorPath + "/logout", Show: p.showCluster, Do: do{"": p.logout}},
 		{Pattern: site.OperatorPath + "/accounts", Show: p.showAccounts, Do: do{"create": p.createAccount}},
-		{Pattern: site.OperatorPath + "/accounts/:id", Show: p.showAccount, Do: do{"deposit": p.deposit, "change": p.changeAccount, "key": p.createKey, "revoke": p.revokeKey}},
+		{Pattern: site.OperatorPath + "/accounts/:id", Show: p.showAccount, Do: do{
+			"deposit": p.deposit, "change": p.changeAccount, "key": p.createKey, "revoke": p.revokeKey, "undo": p.undoDeletion, "stop": p.stopDeletion,
+		}},
+		{Pattern: site.OperatorPath + "/accounts/:id/delete", Show: p.showDeletion, Do: do{"delete": p.deleteAccount}},
+		{Pattern: bucketsPath, Show: p.showBuckets},
+		{Pattern: bucketsPath + "/:name", Show: p.showBucket, Do: do{"quota": p.setBucketQuota}},
 		{Pattern: site.OperatorPath + "/activity", Show: p.showActivity},
 		{Pattern: site.OperatorPath + "/settings", Show: p.showSettings, Do: do{"review": p.reviewSettings, "apply": p.applySettings}},
 		{Pattern: site.OperatorPath + "/takedowns", Show: p.showTakedowns, Do: do{"block": p.takeDownByURL, "allow": p.undoTakedownByURL, "dismiss": p.dismissReports}},
@@ -80,6 +91,7 @@ func (p *Pages) authenticate(v *forms.Visit) (login string, err error) {
 	h := p.s.Health()
 	v.Caller, v.Visitor, v.Waiting = c, site.OperatorHeaderInfo(v.Now, expires), int64(len(h.Waiting()))
 	v.Tabs, v.Numbers = site.OperatorTabs(h)
+	v.Tabs = slices.Insert(v.Tabs, 2, site.Tab{Path: bucketsPath, Name: "Buckets"}) // after Accounts
 	return "", nil
 }
 

@@ -1,0 +1,99 @@
+package operator
+
+import (
+	"cmp"
+	"net/http"
+	"slices"
+	"strings"
+
+	"ringbin/api/site"
+	"ringbin/api/site/forms"
+	"ringbin/storage"
+	"ringbin/storage/meta"
+)
+
+// contents is what an account still has, and therefore what its deletion removes.
+type contents struct {
+	Bytes  int64
+	Items  []itemCount // without the kinds of which it has none
+	Locked meta.Locks
+}
+
+type itemCount struct {
+	Kind  string
+	Count int64
+}
+
+func (p *Pages) countContents(v *forms.Visit, a meta.Account) (contents, error) {
+	n, err := p.s.Accounts.Contents(v.R.Context(), v.Caller, a.ID)
+	items := []itemCount{
+		{"Buckets", n.Buckets},
+		{"Objects", n.Objects},
+		{"Old versions", n.OldVersions},
+		{"Uploads", n.Uploads},
+		{"Pastes", n.Pastes + n.Notes},
+		{"Short links", n.Links},
+		{"JSON bins", n.Bins},
+		{"Collections", n.Collections},
+		{"Schemas", n.SchemaDocs},
+		{"Keys", n.Keys},
+	}
+	return contents{a.UsedBytes, slices.DeleteFunc(items, func(c itemCount) bool { return c.Count == 0 }), n.Locked}, err
+}
+
+type deletionPage struct {
+	meta.Account
+
+	Contents     contents
+	Grace        string // the grace period, in words
+	Confirmation string
+}
+
+// confirmationFor returns what the operator must type to delete an account. Names would not do, because they are not unique.
+func confirmationFor(a meta.Account) string { return cmp.Or(a.Email, a.ID) }
+
+// showDeletion shows what deleting an account would remove, and asks for confirmation.
+func (p *Pages) showDeletion(v *forms.Visit) error {
+	a, err := p.findAccount(v)
+	switch {
+	case err != nil:
+		return err
+	case a.Deletion.Requested != 0:
+		return site.Redirect(v.W, http.StatusSeeOther, v.Path(accountPath(a)))
+	}
+	page := deletionPage{Account: a, Grace: site.FormatDuration(1000 * p.s.Settings().DeletionGraceSeconds), Confirmation: confirmationFor(a)}
+	if page.Contents, err = p.countContents(v, a); err != nil {
+		return err
+	}
+	return v.Show("delete", "Delete "+accountName(a), page)
+}
+
+func (p *Pages) deleteAccount(v *forms.Visit) error {
+	a, err := p.findAccount(v)
+	if err != nil {
+		return err
+	}
+	if want := confirmationFor(a); !strings.EqualFold(strings.TrimSpace(v.Field("typed")), want) {
+		return &storage.Error{Op: "operator.deleteAccount", Kind: storage.KindInvalid, Text: "Nothing was deleted. Type " + want + " to confirm"}
+	}
+	v.Next = accountPath(a)
+	_, err = p.s.Accounts.Delete(v.R.Context(), v.Caller, a.ID)
+	return err
+}
+
+// undoDeletion restores an account completely, and fails if its grace period has run out since the page was shown.
+func (p *Pages) undoDeletion(v *forms.Visit) error {
+	_, err := p.s.Accounts.Restore(v.R.Context(), v.Caller, v.Params.ByName("id"), false)
+	if storage.CodeOf(err) == meta.CodeRemovalStarted { // the service's text names a command
+		return &storage.Error{
+			Op: "operator.undoDeletion", Kind: storage.KindConflict, Err: err,
+			Text: "The grace period is over, so the account cannot be restored completely. You can still stop the deletion and keep what remains",
+		}
+	}
+	return err
+}
+
+func (p *Pages) stopDeletion(v *forms.Visit) error {
+	_, err := p.s.Accounts.Restore(v.R.Context(), v.Caller, v.Params.ByName("id"), true)
+	return err
+}
