@@ -15,7 +15,7 @@ import (
 )
 
 // TestOperatorDrainsInBrowser drains a node on the operator's page and changes its mind, and reads there
-// what a lost node means.
+// what a lost node and a lost quorum mean.
 func TestOperatorDrainsInBrowser(t *testing.T) {
 	testenv.Long(t)
 	ctx, cancel := context.WithTimeout(browser.Start(t), browser.Timeout)
@@ -70,4 +70,11 @@ func TestOperatorDrainsInBrowser(t *testing.T) {
 	until(lost + " was removed from the cluster")
 	do("without it", chromedp.WaitNotPresent(`[aria-label="Remove `+lost+`"]`))
 	c.Gone(2) // a removed node never comes back
+
+	c.Kill(1)
+	c.Kill(3)
+	until("cannot reach a quorum")
+	do("a node's page without a quorum", chromedp.Click(`[aria-label$=" `+name+`"]`), chromedp.WaitVisible("main.member"))
+	c.Restart(1)
+	c.Restart(3)
 }

@@ -2,6 +2,8 @@ package operator
 
 import (
 	"errors"
+	"net/http"
+	"slices"
 	"strings"
 
 	"ringbin/api/site"
@@ -163,13 +165,18 @@ func (p *Pages) resumeRebalance(v *forms.Visit) error {
 	return p.s.HoldMoves(v.R.Context(), v.Caller, false)
 }
 
-// findMember returns the cluster member that the URL path names, and the data of the cluster page.
+// findMember returns the cluster member that the URL path names, and the data of the cluster page. Only a form needs
+// the leader to confirm the name, so a member's page opens without a quorum.
 func (p *Pages) findMember(v *forms.Visit) (m node.MemberStatus, page clusterPage, err error) {
-	id, err := p.s.MemberID(v.R.Context(), v.Caller, v.Params.ByName("name"))
+	s, err := p.s.ClusterStatus(v.R.Context(), v.Caller)
 	if err != nil {
 		return m, page, err
 	}
-	s, err := p.s.ClusterStatus(v.R.Context(), v.Caller)
+	name := v.Params.ByName("name")
+	if i := slices.IndexFunc(s.Nodes, func(m node.MemberStatus) bool { return m.Name == name }); i >= 0 && v.R.Method != http.MethodPost {
+		return s.Nodes[i], newClusterPage(s, v.Now), nil
+	}
+	id, err := p.s.MemberID(v.R.Context(), v.Caller, name)
 	if err != nil {
 		return m, page, err
 	}

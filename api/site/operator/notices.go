@@ -3,6 +3,7 @@ package operator
 import (
 	"fmt"
 	"strings"
+	"time"
 
 	"ringbin/api/site"
 	"ringbin/node/health"
@@ -65,7 +66,11 @@ func describeOutage(down []health.DownMember, now int64) string {
 	if len(names) > 1 {
 		verb = "have"
 	}
-	return fmt.Sprintf("%s %s been unreachable for %s.", strings.Join(names, ", "), verb, site.FormatDuration(now-since))
+	length := "less than a minute"
+	if now-since >= time.Minute.Milliseconds() {
+		length = site.FormatDuration(now - since)
+	}
+	return fmt.Sprintf("%s %s been unreachable for %s.", strings.Join(names, ", "), verb, length)
 }
 
 func toSentence(text string) string {
