@@ -18,13 +18,13 @@ import (
 	"ringbin/testcluster/wait"
 )
 
-// bucketKey is an S3 key of an account.
-type bucketKey struct{ Account, ID, Secret string }
+// bucketKey is an S3 key of an account, with the account's HashBin key.
+type bucketKey struct{ Account, ID, Secret, APIKey string }
 
 func newBucketKey(t *testing.T, c *testcluster.Cluster) bucketKey {
 	t.Helper()
 	k := bucketKey{}
-	k.Account, _ = c.Account(0)
+	k.Account, k.APIKey = c.Account(0)
 	var made struct{ ID, Key string }
 	call(t, c.Operator(0), http.MethodPost, "/api/admin/accounts/"+k.Account+"/apikeys", `{"name":"test","api":"s3"}`, &made)
 	k.ID, k.Secret = made.ID, made.Key
