@@ -13,6 +13,7 @@ import (
 	"ringbin/api/client"
 	"ringbin/node/service/transfer"
 	"ringbin/storage"
+	"ringbin/storage/quantity"
 )
 
 // The headers of an object's lock.
@@ -30,6 +31,9 @@ var keptHeaders = []string{
 func (r *run) exportBuckets(ctx context.Context, c *client.Client) error {
 	buckets, err := listBuckets(ctx, c)
 	if err != nil || len(buckets) == 0 {
+		return err
+	}
+	if err := r.remarkBucketQuotas(ctx, c); err != nil {
 		return err
 	}
 	return r.withS3Client(ctx, c, []string{"read"}, func(s3 *client.Client) error {
@@ -56,6 +60,22 @@ func (r *run) exportBuckets(ctx context.Context, c *client.Client) error {
 		}
 		return nil
 	})
+}
+
+// remarkBucketQuotas names the quotas of buckets, which an export omits like those of the account.
+func (r *run) remarkBucketQuotas(ctx context.Context, c *client.Client) error {
+	response, err := getJSON[struct {
+		Buckets []struct {
+			Name  string `json:"name"`
+			Quota int64  `json:"quota_bytes"`
+		} `json:"buckets"`
+	}](ctx, c, "/api/buckets?details=true")
+	for _, b := range response.Buckets {
+		if b.Quota != 0 {
+			r.addRemarkOnce(fmt.Sprintf(`the quota of bucket %s is not exported: after the import, run "ringbin bucket quota %[1]s --set %s"`, b.Name, quantity.FormatSize(b.Quota)))
+		}
+	}
+	return err
 }
 
 func (r *run) exportObject(ctx context.Context, s3 *client.Client, v listedVersion) error {
