@@ -16,6 +16,7 @@ import (
 	"maps"
 	"net"
 	"net/http"
+	"net/http/httptrace"
 	"net/url"
 	"slices"
 	"strconv"
@@ -117,7 +118,7 @@ func (c *Client) TrustCA(pem []byte) error {
 	}
 	t, ok := c.http.Transport.(*http.Transport)
 	if !ok {
-		return errors.New("the transport of the client can't trust further authorities")
+		return errors.New("the client's transport does not support additional certificates")
 	}
 	t.TLSClientConfig = &tls.Config{RootCAs: roots, MinVersion: tls.VersionTLS12}
 	return nil
@@ -218,7 +219,9 @@ func (c *Client) Do(ctx context.Context, r Request) (*http.Response, error) {
 	p := pauses{c: c, began: time.Now(), next: minRetryPause, told: c.Waiting == nil}
 	var last error // the failure to report; an attempt that is cut off by the timeout does not overwrite it
 	for try := 1; ; try++ {
-		resp, err := c.sendOnce(ctx, r, idem, limit)
+		var connected atomic.Bool
+		trace := &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { connected.Store(true) }}
+		resp, err := c.sendOnce(httptrace.WithClientTrace(ctx, trace), r, idem, limit)
 		if err == nil {
 			c.replayed = c.replayed && try == 1 // after a retry, the replay may be of this call's own write
 			return resp, nil
@@ -230,6 +233,9 @@ func (c *Client) Do(ctx context.Context, r Request) (*http.Response, error) {
 		asks, again := r.shouldRetry(err)
 		if !again {
 			return nil, err
+		}
+		if connected.Load() && !isResponse(last) && errors.Is(context.Cause(ctx), ErrTimeout) { // a node without a leader waits before it refuses
+			return nil, fmt.Errorf("%w; %s accepted the connection but has not responded. It may be overloaded or waiting for a quorum", ErrTimeout, c.URL())
 		}
 		if time.Since(p.began) >= c.Timeout {
 			return nil, fmt.Errorf("%w; the last response was: %w", ErrTimeout, last)

@@ -266,3 +266,17 @@ func TestSlowUpload(t *testing.T) {
 		})
 	}
 }
+
+// TestTimeoutNamesTheSilentNode: a node that holds the request explains a timeout better than one that is down.
+func TestTimeoutNamesTheSilentNode(t *testing.T) {
+	t.Parallel()
+	dead := httptest.NewServer(nil)
+	silent := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }))
+	defer silent.Close()
+	dead.Close()
+	c := newClient(t, dead.URL, silent.URL)
+	c.Timeout = time.Second
+	if err := c.Call(t.Context(), http.MethodGet, "/", nil, nil); !errors.Is(err, ErrTimeout) || !strings.Contains(err.Error(), silent.URL+" accepted") {
+		t.Errorf("got %v", err)
+	}
+}
