@@ -176,7 +176,7 @@ func (l Logins) HeaderInfo(c accounts.Caller) Visitor {
 	if c.Account == "" {
 		return v
 	}
-	v.Name, v.Own, v.Out = "somebody", DashboardPath+"/account", "/logout"
+	v.Name, v.Own, v.Out = "Account", DashboardPath+"/account", "/logout"
 	if a, err := l.Accounts.ByID(c.Account); err == nil {
 		if name := strings.TrimSpace(a.Name); name != "" {
 			v.Name = name

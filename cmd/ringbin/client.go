@@ -204,12 +204,20 @@ func (o *clientOptions) accountClient() (*client.Client, error) {
 	return c, err
 }
 
-// apiKey returns the API key, or "".
-func (o *clientOptions) apiKey() (string, error) { return secretOrFile(o.key, "key-file", o.keyFile) }
+// apiKey returns the API key, or "". It reads the file only once, because that may be a pipe.
+func (o *clientOptions) apiKey() (key string, err error) {
+	if key, err = secretOrFile(o.key, "key-file", o.keyFile); key != o.key {
+		o.key = key
+	}
+	return key, err
+}
 
 // pasteAPIKey returns the key of Paste69's API, or "".
-func (o *clientOptions) pasteAPIKey() (string, error) {
-	return secretOrFile(o.pasteKey, "paste-key-file", o.pasteKeyFile)
+func (o *clientOptions) pasteAPIKey() (key string, err error) {
+	if key, err = secretOrFile(o.pasteKey, "paste-key-file", o.pasteKeyFile); key != o.pasteKey {
+		o.pasteKey = key
+	}
+	return key, err
 }
 
 func isFullAccessKey(key string) bool { return accounts.KindOfSecret(key) == accounts.KindHashBinKey }

@@ -41,7 +41,7 @@ const annotationLogin = "ringbin_login"
 func loginFilePath() (string, error) {
 	dir, err := os.UserConfigDir()
 	if err != nil {
-		return "", fmt.Errorf("there is no directory for the login: %w", err)
+		return "", fmt.Errorf("cannot locate the configuration directory for the login: %w", err)
 	}
 	return filepath.Join(dir, filepath.FromSlash(loginFile)), nil
 }

@@ -246,11 +246,11 @@ func sendWithBody(cmd *cobra.Command, c *client.Client, in *input, r client.Requ
 // explainTooLarge explains a response with the status 413.
 func explainTooLarge(e *client.Error, size int64) error {
 	if limit, ok := e.Detail("max_bytes").(float64); ok {
-		return fmt.Errorf("it has %s, and this cluster takes up to %s (413): split it, or ask the operator to raise max_upload_bytes",
+		return fmt.Errorf("the file is %s, but this cluster accepts at most %s (413): split it, or ask the operator to raise max_upload_bytes",
 			humanize.IBytes(uint64(size)), humanize.IBytes(uint64(limit)))
 	}
 	if e.Foreign() {
-		return fmt.Errorf("a proxy in front of the node refuses %s (413): its operator has to raise its limit, client_max_body_size in nginx",
+		return fmt.Errorf("a proxy in front of the node refuses %s (413): ask its operator to raise the limit (client_max_body_size in nginx)",
 			humanize.IBytes(uint64(size)))
 	}
 	return e

@@ -261,7 +261,7 @@ func TestPutIsRefused(t *testing.T) {
 		requests   int32
 	}{
 		{402, `{"error":"Insufficient balance","code":"insufficient_balance","details":{"required_cents":2000000000}}`, "required_cents: 2000000000. 3 of 3 files were not transferred", 1},
-		{413, `{"error":"Too large","code":"payload_too_large","details":{"max_bytes":5368709120}}`, "this cluster takes up to 5.0 GiB", 3},
+		{413, `{"error":"Too large","code":"payload_too_large","details":{"max_bytes":5368709120}}`, "this cluster accepts at most 5.0 GiB", 3},
 		{413, `<html>413 Request Entity Too Large</html>`, "a proxy in front of the node refuses 1 B", 3},
 	} {
 		var requests atomic.Int32
