@@ -3,9 +3,9 @@ info:
   title: The HashBin API, as ringbin serves it
   version: "1.0.0"
   description: >-
-    Content by its 256t content identifier (CID), API keys and a prepaid balance. Any node answers any
-    request. A 2xx to a write means committed by a majority, with the bytes durable on the write quorum.
-    Clients ignore members that they do not know.
+    Content by its 256t content identifier (CID), API keys and a prepaid balance. Any node serves any
+    request. A 2xx response to a write means that a quorum has committed it and stored its content durably.
+    Clients must ignore unknown fields.
   license:
     name: Apache-2.0
     url: https://www.apache.org/licenses/LICENSE-2.0
@@ -23,7 +23,7 @@ paths:
     get:
       operationId: getSession
       tags: [keys]
-      summary: Who the caller is
+      summary: "Identify the caller"
       security: [{bearer: []}, {apiKey: []}]
       responses:
         "200":
@@ -62,7 +62,7 @@ paths:
     post:
       operationId: createKey
       tags: [keys]
-      summary: Make an API key
+      summary: "Create an API key"
       security: [{bearer: []}, {apiKey: []}]
       requestBody:
         required: true
@@ -71,7 +71,7 @@ paths:
             schema: {$ref: '#/components/schemas/KeyWish'}
       responses:
         "200":
-          description: The key; its secret is shown this once
+          description: "The new key. Its secret is returned only once"
           content:
             application/json:
               schema: {$ref: '#/components/schemas/NewKey'}
@@ -97,7 +97,7 @@ paths:
         - $ref: '#/components/parameters/id'
       responses:
         "200":
-          description: Revoked, again as often as asked
+          description: "The key is revoked. The request is idempotent"
           content:
             application/json:
               schema: {$ref: '#/components/schemas/RevokedKey'}
@@ -115,9 +115,9 @@ paths:
     get:
       operationId: listCredentials
       tags: [keys]
-      summary: Everything that works for the account
+      summary: "List the account's active credentials"
       description: >-
-        Keys and tokens of all APIs, each followed by its open logins. Revoked and expired ones are left out.
+        Keys and tokens of all APIs, each followed by its open sessions. Revoked and expired ones are omitted.
       security: [{bearer: []}, {apiKey: []}]
       parameters:
         - $ref: '#/components/parameters/limit'
@@ -207,16 +207,16 @@ paths:
     delete:
       operationId: revokeCredential
       tags: [keys]
-      summary: Revoke a key or token of any API, or end a login
+      summary: "Revoke a key, token or session of any API"
       description: >-
-        Keys and tokens that were created with it go on, unless with_created is true. The answer lists them.
+        Keys and tokens that were created with it stay valid, unless with_created is true. The response lists them.
       security: [{bearer: []}, {apiKey: []}]
       parameters:
         - $ref: '#/components/parameters/credential'
         - $ref: '#/components/parameters/withCreated'
       responses:
         "200":
-          description: Revoked, again as often as asked
+          description: "The key is revoked. The request is idempotent"
           content:
             application/json:
               schema: {$ref: '#/components/schemas/Revocation'}
@@ -236,7 +236,7 @@ paths:
     post:
       operationId: createS3Key
       tags: [keys]
-      summary: Make a key of S3 for the account (extension)
+      summary: "Create an S3 access key for the account (extension)"
       security: [{bearer: []}, {apiKey: []}]
       requestBody:
         required: true
@@ -245,7 +245,7 @@ paths:
             schema: {$ref: '#/components/schemas/S3KeyWish'}
       responses:
         "200":
-          description: The access key id, and the secret, which is shown this once
+          description: "The access key id and the secret, which is returned only once"
           content:
             application/json:
               schema: {$ref: '#/components/schemas/NewKeyOfAnyAPI'}
@@ -267,7 +267,7 @@ paths:
     get:
       operationId: getQuota
       tags: [moving]
-      summary: The quotas of the account, and how much of them is used (extension)
+      summary: "The account's quotas and usage (extension)"
       security: [{bearer: []}, {apiKey: []}]
       responses:
         "200":
@@ -313,12 +313,12 @@ paths:
     get:
       operationId: readItem
       tags: [moving]
-      summary: The content of an item of the account; counts no view (extension)
+      summary: "Download one of the account's items without counting a view (extension)"
       security: [{bearer: []}, {apiKey: []}]
       parameters:
         - $ref: '#/components/parameters/kind'
         - $ref: '#/components/parameters/id'
-        - {name: version, in: query, description: Of a bin; 0 is its base, schema: {type: integer, minimum: 0, default: 0}}
+        - {name: version, in: query, description: "The version of a bin; 0 is its base record", schema: {type: integer, minimum: 0, default: 0}}
       responses:
         "200":
           description: The bytes
@@ -611,7 +611,7 @@ paths:
                   - {$ref: '#/components/schemas/Upload'}
                   - {$ref: '#/components/schemas/UploadSecondForm'}
         "201":
-          description: Stored and charged; second form, a reference that is new
+          description: "Stored and charged as a new reference (second form only)"
           headers:
             Idempotency-Replayed: {$ref: '#/components/headers/Idempotency-Replayed'}
           content:
@@ -748,7 +748,7 @@ paths:
             "*/*":
               schema: {type: string, format: binary}
         "304":
-          description: The client has it
+          description: "Not modified"
         "400":
           $ref: '#/components/responses/BadRequest'
         "404":
@@ -781,7 +781,7 @@ paths:
         "206":
           description: The headers of a part
         "304":
-          description: The client has it
+          description: "Not modified"
         "400":
           $ref: '#/components/responses/BadRequest'
         "404":
@@ -833,7 +833,7 @@ paths:
     get:
       operationId: getMetadata
       tags: [content]
-      summary: What is known of the content
+      summary: "Get the content's metadata"
       security: []
       parameters:
         - $ref: '#/components/parameters/cid'
@@ -877,7 +877,7 @@ paths:
     post:
       operationId: extend
       tags: [content]
-      summary: Lengthen the caller's own reference (extension)
+      summary: "Extend the retention of the caller's upload (extension)"
       security: [{bearer: []}, {apiKey: []}]
       parameters:
         - $ref: '#/components/parameters/cid'
@@ -889,7 +889,7 @@ paths:
             schema: {$ref: '#/components/schemas/ExtendWish'}
       responses:
         "200":
-          description: Lengthened and charged
+          description: "Extended and charged"
           headers:
             Idempotency-Replayed: {$ref: '#/components/headers/Idempotency-Replayed'}
           content:
@@ -920,7 +920,7 @@ paths:
       operationId: getContentAtRoot
       tags: [content]
       summary: The content, as {cid} or {cid}.{ext}
-      description: The extension picks the Content-Type and nothing else.
+      description: "The extension only determines the Content-Type."
       security: []
       parameters:
         - $ref: '#/components/parameters/file'
@@ -949,7 +949,7 @@ paths:
             "*/*":
               schema: {type: string, format: binary}
         "304":
-          description: The client has it
+          description: "Not modified"
         "404":
           $ref: '#/components/responses/NotFound'
         "412":
@@ -980,7 +980,7 @@ paths:
         "206":
           description: The headers of a part
         "304":
-          description: The client has it
+          description: "Not modified"
         "404":
           $ref: '#/components/responses/NotFound'
         "412":
@@ -1055,7 +1055,7 @@ paths:
     post:
       operationId: createAccount
       tags: [operator]
-      summary: Make an account
+      summary: "Create an account"
       security: [{operator: []}, {operatorHeader: []}]
       parameters:
         - $ref: '#/components/parameters/idempotencyKey'
@@ -1121,7 +1121,7 @@ paths:
     patch:
       operationId: updateAccount
       tags: [operator]
-      summary: Change an account
+      summary: "Update an account"
       security: [{operator: []}, {operatorHeader: []}]
       parameters:
         - $ref: '#/components/parameters/account'
@@ -1279,7 +1279,7 @@ paths:
     post:
       operationId: createKeyFor
       tags: [operator]
-      summary: Make a key for an account
+      summary: "Create a key for an account"
       security: [{operator: []}, {operatorHeader: []}]
       parameters:
         - $ref: '#/components/parameters/account'
@@ -1290,7 +1290,7 @@ paths:
             schema: {$ref: '#/components/schemas/KeyWishOfOperator'}
       responses:
         "200":
-          description: The key; its secret is shown this once
+          description: "The new key. Its secret is returned only once"
           content:
             application/json:
               schema: {$ref: '#/components/schemas/NewKeyOfAnyAPI'}
@@ -1355,9 +1355,9 @@ paths:
     get:
       operationId: listCredentialsOf
       tags: [operator]
-      summary: Everything that works for an account
+      summary: "List an account's active credentials"
       description: >-
-        Keys and tokens of all APIs, each followed by its open logins. Revoked and expired ones are left out.
+        Keys and tokens of all APIs, each followed by its open sessions. Revoked and expired ones are omitted.
       security: [{operator: []}, {operatorHeader: []}]
       parameters:
         - $ref: '#/components/parameters/account'
@@ -1419,9 +1419,9 @@ paths:
     delete:
       operationId: revokeCredentialOf
       tags: [operator]
-      summary: Revoke a key or token of an account, or end a login
+      summary: "Revoke an account's key, token or session"
       description: >-
-        Keys and tokens that were created with it go on, unless with_created is true. The answer lists them.
+        Keys and tokens that were created with it stay valid, unless with_created is true. The response lists them.
       security: [{operator: []}, {operatorHeader: []}]
       parameters:
         - $ref: '#/components/parameters/account'
@@ -1429,7 +1429,7 @@ paths:
         - $ref: '#/components/parameters/withCreated'
       responses:
         "200":
-          description: Revoked, again as often as asked
+          description: "The key is revoked. The request is idempotent"
           content:
             application/json:
               schema: {$ref: '#/components/schemas/Revocation'}
@@ -1562,7 +1562,7 @@ paths:
     delete:
       operationId: blockContent
       tags: [operator]
-      summary: Take content down, or allow it again
+      summary: "Take content down, or undo a takedown"
       security: [{operator: []}, {operatorHeader: []}]
       parameters:
         - $ref: '#/components/parameters/cid'
@@ -1573,7 +1573,7 @@ paths:
             schema: {$ref: '#/components/schemas/BlockWish'}
       responses:
         "200":
-          description: Whether it is refused now
+          description: "Whether the content is now blocked"
           content:
             application/json:
               schema: {$ref: '#/components/schemas/Blocked'}
@@ -1595,14 +1595,14 @@ paths:
     get:
       operationId: listTakedowns
       tags: [operator]
-      summary: The record of what was taken down and of what was allowed again, from its beginning
+      summary: "List the history of takedowns, oldest first"
       security: [{operator: []}, {operatorHeader: []}]
       parameters:
         - $ref: '#/components/parameters/limit'
         - $ref: '#/components/parameters/cursor'
       responses:
         "200":
-          description: A page of the record
+          description: "A page of the history"
           content:
             application/json:
               schema: {$ref: '#/components/schemas/Takedowns'}
@@ -1621,9 +1621,9 @@ paths:
     post:
       operationId: takeDown
       tags: [operator]
-      summary: Take down what a link shows, or allow it again
+      summary: "Take down the item behind a link, or undo a takedown"
       description: >-
-        The link may be any that the cluster hands out: of a paste, a short link, a bin, content or an S3 object, with or without
+        The link may be any that the cluster generates: for a paste, a short link, a bin, content or an S3 object, with or without
         host and extension. From then on no node shows or accepts the same bytes or, for a short link, the same target.
         A link that names several items gets 400, with an unambiguous link to each in `details.link`.
       security: [{operator: []}, {operatorHeader: []}]
@@ -1634,7 +1634,7 @@ paths:
             schema: {$ref: '#/components/schemas/TakedownWish'}
       responses:
         "200":
-          description: What the link shows, and whether it is refused now
+          description: "The item, and whether it is now blocked"
           content:
             application/json:
               schema: {$ref: '#/components/schemas/Shown'}
@@ -1656,15 +1656,15 @@ paths:
     get:
       operationId: listReports
       tags: [operator]
-      summary: What strangers have reported as abuse, and the operator has not decided about
+      summary: "List open abuse reports"
       security: [{operator: []}, {operatorHeader: []}]
       parameters:
-        - {name: link, in: query, schema: {type: string}, description: Only the thing under this link}
+        - {name: link, in: query, schema: {type: string}, description: "Return only the item behind this link"}
         - $ref: '#/components/parameters/limit'
         - $ref: '#/components/parameters/cursor'
       responses:
         "200":
-          description: A page of reported things
+          description: "A page of reported items"
           content:
             application/json:
               schema: {$ref: '#/components/schemas/Reports'}
@@ -1684,7 +1684,7 @@ paths:
     post:
       operationId: dismissReports
       tags: [operator]
-      summary: Drop the reports of a thing and leave it as it is
+      summary: "Dismiss an item's reports and keep the item"
       security: [{operator: []}, {operatorHeader: []}]
       requestBody:
         required: true
@@ -1693,7 +1693,7 @@ paths:
             schema: {$ref: '#/components/schemas/DismissWish'}
       responses:
         "200":
-          description: What the link shows
+          description: "The item behind the link"
           content:
             application/json:
               schema: {$ref: '#/components/schemas/Shown'}
@@ -1715,11 +1715,11 @@ paths:
     get:
       operationId: listEventTargets
       tags: [operator]
-      summary: The addresses to which the cluster posts events of buckets
+      summary: "List the webhook targets for S3 events"
       security: [{operator: []}, {operatorHeader: []}]
       responses:
         "200":
-          description: All of them, by name
+          description: "All targets, sorted by name"
           content:
             application/json:
               schema: {$ref: '#/components/schemas/EventTargets'}
@@ -1759,7 +1759,7 @@ paths:
     put:
       operationId: setEventTarget
       tags: [operator]
-      summary: Add an address for events, or change the one of this name
+      summary: "Add or update a webhook target"
       security: [{operator: []}, {operatorHeader: []}]
       parameters:
         - $ref: '#/components/parameters/target'
@@ -1791,13 +1791,13 @@ paths:
     delete:
       operationId: removeEventTarget
       tags: [operator]
-      summary: Remove an address, and the events that wait for it
+      summary: "Remove a webhook target and its queued events"
       security: [{operator: []}, {operatorHeader: []}]
       parameters:
         - $ref: '#/components/parameters/target'
       responses:
         "200":
-          description: It is removed
+          description: "Removed"
           content:
             application/json:
               schema: {$ref: '#/components/schemas/EventTargetRemoved'}
@@ -1928,7 +1928,7 @@ paths:
     get:
       operationId: getCluster
       tags: [operator]
-      summary: The cluster as the answering node sees it
+      summary: "The cluster's status, as seen by the responding node"
       security: [{operator: []}, {operatorHeader: []}]
       responses:
         "200":
@@ -1950,14 +1950,14 @@ paths:
     get:
       operationId: listEvents
       tags: [operator]
-      summary: What happened in the cluster in the last 90 days, the newest first
+      summary: "The activity log of the last 90 days, newest first"
       security: [{operator: []}, {operatorHeader: []}]
       parameters:
         - $ref: '#/components/parameters/limit'
         - $ref: '#/components/parameters/cursor'
       responses:
         "200":
-          description: A page of the record
+          description: "A page of the history"
           content:
             application/json:
               schema: {$ref: '#/components/schemas/Events'}
@@ -2003,7 +2003,7 @@ paths:
     post:
       operationId: leave
       tags: [operator]
-      summary: Drain a member; once it owns nothing it is taken out and ends
+      summary: "Drain a member, which is then removed and exits"
       security: [{operator: []}, {operatorHeader: []}]
       parameters:
         - $ref: '#/components/parameters/member'
@@ -2142,7 +2142,7 @@ paths:
             schema: {$ref: '#/components/schemas/DriveProbeWish'}
       responses:
         "200":
-          description: The test is over
+          description: "The test has finished"
           content:
             application/json:
               schema: {$ref: '#/components/schemas/DriveProbeResult'}
@@ -2257,7 +2257,7 @@ paths:
     post:
       operationId: holdMoves
       tags: [operator]
-      summary: Drop the ring change under way and have no other one begun; or take that back. A change of the members takes it back, too
+      summary: "Cancel and pause rebalancing, or resume it. A membership change also resumes it"
       security: [{operator: []}, {operatorHeader: []}]
       requestBody:
         required: true
@@ -2290,9 +2290,9 @@ paths:
     get:
       operationId: getSnapshot
       tags: [operator]
-      summary: All metadata at one point of the log, for a backup
+      summary: "Download a snapshot of the metadata, for a backup"
       description: >-
-        A stream of the node's own form, which ends in its checksum; a stream without it is not whole.
+        A stream in ringbin's snapshot format. It ends with a checksum, and is incomplete without one.
         It holds everything that was acknowledged before the request.
       security: [{operator: []}, {operatorHeader: []}, {backup: []}, {backupHeader: []}]
       responses:
@@ -2300,7 +2300,7 @@ paths:
           description: The snapshot
           headers:
             X-Cluster-Id: {required: true, schema: {type: string}}
-            X-Index: {required: true, description: The last log entry in it, schema: {type: integer, minimum: 1}}
+            X-Index: {required: true, description: "The index of the snapshot's last log entry", schema: {type: integer, minimum: 1}}
           content:
             application/octet-stream:
               schema: {type: string, format: binary}
@@ -2355,7 +2355,7 @@ paths:
             application/octet-stream:
               schema: {type: string, format: binary}
         "206":
-          description: The range that was asked for
+          description: "The requested range"
           content:
             application/octet-stream:
               schema: {type: string, format: binary}
@@ -2377,7 +2377,7 @@ paths:
           $ref: '#/components/responses/Unavailable'
 components:
   securitySchemes:
-    bearer: {type: http, scheme: bearer, description: An API key; the scheme ApiKey is taken for Bearer}
+    bearer: {type: http, scheme: bearer, description: "An API key. The scheme ApiKey is accepted as an alias of Bearer"}
     apiKey: {type: apiKey, in: header, name: X-API-Key}
     operator: {type: http, scheme: bearer, description: The operator token}
     operatorHeader: {type: apiKey, in: header, name: X-Admin-Token}
@@ -2386,7 +2386,7 @@ components:
   headers:
     X-Request-Id: {schema: {type: string}}
     Retry-After: {description: Whole seconds, schema: {type: integer, minimum: 0}}
-    Idempotency-Replayed: {description: "An earlier request with the same Idempotency-Key did the work", schema: {type: string, enum: ["true"]}}
+    Idempotency-Replayed: {description: "The response is replayed from an earlier request with the same Idempotency-Key", schema: {type: string, enum: ["true"]}}
     ETag: {description: "The CID in quotes, strong", required: true, schema: {type: string}}
     Accept-Ranges: {required: true, schema: {type: string, enum: [bytes]}}
     Cache-Control: {required: true, schema: {type: string}}
@@ -2405,33 +2405,33 @@ components:
     cid: {name: cid, in: path, required: true, description: A 256t CID, schema: {type: string}}
     file: {name: file, in: path, required: true, description: "A 256t CID, with or without an extension", schema: {type: string}}
     limit: {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 100, default: 50}}
-    cursor: {name: cursor, in: query, description: "The last answer's next_cursor, or its cursor in the list of uploads", schema: {type: string}}
+    cursor: {name: cursor, in: query, description: "The next_cursor of the previous response, or its cursor in the list of uploads", schema: {type: string}}
     sort: {name: sort, in: query, schema: {type: string, enum: [uploaded_at_desc], default: uploaded_at_desc}}
     email: {name: email, in: query, schema: {type: string}}
     size_bytes: {name: size_bytes, in: query, required: true, schema: {type: integer, format: int64, minimum: 0, maximum: 281474976710655}}
     retention_months: {name: retention_months, in: query, schema: {type: integer, minimum: 1, maximum: 1216}}
     retention_days: {name: retention_days, in: query, description: Instead of retention_months, schema: {type: integer, minimum: 30, maximum: 36480, multipleOf: 30}}
-    costMaxQuery: {name: max_cost_cents, in: query, description: The most cents that the upload may cost; above it the answer is 409 max_cost_exceeded, schema: {type: integer, format: int64, minimum: 0}}
+    costMaxQuery: {name: max_cost_cents, in: query, description: "The maximum cost of the upload in cents. A more expensive upload fails with 409 max_cost_exceeded", schema: {type: integer, format: int64, minimum: 0}}
     filename: {name: filename, in: query, description: "A relative path of at most 1024 bytes, which only the account sees (extension)", schema: {type: string}}
-    filenameRemoved: {name: filename, in: query, description: Removes this filename only. The reference goes with its last filename unless it was also uploaded without one, schema: {type: string}}
-    filenamePrefix: {name: prefix, in: query, description: Only filenames that begin with it, schema: {type: string}}
+    filenameRemoved: {name: filename, in: query, description: "Removes only this filename. The reference is removed with its last filename, unless it was also uploaded without one", schema: {type: string}}
+    filenamePrefix: {name: prefix, in: query, description: "Return only filenames with this prefix", schema: {type: string}}
     retentionMonthsQuery: {name: retention_months, in: query, description: Makes the request one of the second form, schema: {type: integer, minimum: 1, maximum: 1216}}
     contentHash: {name: X-Content-Hash, in: header, description: "The CID of the body; required in the documented form", schema: {type: string}}
     retentionDays: {name: X-Retention-Days, in: header, description: "Required in the documented form", schema: {type: integer, minimum: 30, maximum: 36480, multipleOf: 30}}
     idempotencyKey: {name: Idempotency-Key, in: header, description: "The same key and request are executed and charged once, for 7 days", schema: {type: string, minLength: 1, maxLength: 255}}
-    download: {name: download, in: query, description: "true: answer with Content-Disposition attachment", schema: {type: string}}
+    download: {name: download, in: query, description: "true: respond with Content-Disposition attachment", schema: {type: string}}
     range: {name: Range, in: header, schema: {type: string}}
     ifNoneMatch: {name: If-None-Match, in: header, schema: {type: string}}
     ifMatch: {name: If-Match, in: header, schema: {type: string}}
     ifRange: {name: If-Range, in: header, schema: {type: string}}
   responses:
     BadRequest:
-      description: An input is wrong; details name it
+      description: "Invalid input; details names the field"
       content:
         application/json:
           schema: {$ref: '#/components/schemas/ErrorBadRequest'}
     Unauthenticated:
-      description: No credentials that count now
+      description: "Missing or invalid credentials"
       headers:
         WWW-Authenticate: {$ref: '#/components/headers/WWW-Authenticate'}
       content:
@@ -2443,27 +2443,27 @@ components:
         application/json:
           schema: {$ref: '#/components/schemas/ErrorPaymentRequired'}
     NotFound:
-      description: No such thing, or not any more
+      description: "The resource does not exist"
       content:
         application/json:
           schema: {$ref: '#/components/schemas/ErrorNotFound'}
     Conflict:
-      description: The present state does not allow it
+      description: "The request conflicts with the current state"
       content:
         application/json:
           schema: {$ref: '#/components/schemas/ErrorConflict'}
     PreconditionFailed:
-      description: If-Match does not hold
+      description: "The If-Match precondition failed"
       content:
         application/json:
           schema: {$ref: '#/components/schemas/ErrorPreconditionFailed'}
     TooLarge:
-      description: Above a limit on size
+      description: "The request exceeds a size limit"
       content:
         application/json:
           schema: {$ref: '#/components/schemas/ErrorTooLarge'}
     RangeNotSatisfiable:
-      description: The content does not have this range
+      description: "The requested range is outside the content"
       headers:
         Content-Range: {$ref: '#/components/headers/Content-Range'}
       content:
@@ -2482,12 +2482,12 @@ components:
         application/json:
           schema: {$ref: '#/components/schemas/ErrorRateLimited'}
     Internal:
-      description: A fault of the server
+      description: "Internal server error"
       content:
         application/json:
           schema: {$ref: '#/components/schemas/ErrorInternal'}
     Unavailable:
-      description: Not now; details.outcome says whether anything was done
+      description: "Temporarily unavailable; details.outcome says whether the request may have had an effect"
       headers:
         Retry-After: {$ref: '#/components/headers/Retry-After'}
         X-Outcome: {description: Whether the request had an effect, schema: {type: string, enum: [none, unknown]}}
@@ -2495,7 +2495,7 @@ components:
         application/json:
           schema: {$ref: '#/components/schemas/ErrorUnavailable'}
     NoRoom:
-      description: No room for the bytes; nothing was charged or kept. Without Retry-After, the quota is full and a retry fails again
+      description: "Insufficient storage; nothing was charged or stored. Without Retry-After, the quota is full and a retry will also fail"
       headers:
         Retry-After: {$ref: '#/components/headers/Retry-After'}
         X-Outcome: {description: Whether the request had an effect, schema: {type: string, enum: [none, unknown]}}
@@ -2508,7 +2508,7 @@ components:
       required: [error, code, details]
       additionalProperties: false
       properties:
-        error: {type: string, minLength: 1, description: One sentence for people}
+        error: {type: string, minLength: 1, description: "A human-readable message"}
         code: {type: string, enum: [invalid_json, invalid_parameter, missing_header, invalid_header, invalid_cid, hash_mismatch, incomplete_body, missing_content, key_limit_reached]}
         details:
           type: object
@@ -2517,7 +2517,7 @@ components:
       required: [error, code, details]
       additionalProperties: false
       properties:
-        error: {type: string, minLength: 1, description: One sentence for people}
+        error: {type: string, minLength: 1, description: "A human-readable message"}
         code: {type: string, enum: [auth_missing, auth_invalid, auth_expired, auth_revoked, account_disabled, backups_only]}
         details:
           type: object
@@ -2526,7 +2526,7 @@ components:
       required: [error, code, details]
       additionalProperties: false
       properties:
-        error: {type: string, minLength: 1, description: One sentence for people}
+        error: {type: string, minLength: 1, description: "A human-readable message"}
         code: {type: string, enum: [insufficient_balance]}
         details:
           type: object
@@ -2540,7 +2540,7 @@ components:
       required: [error, code, details]
       additionalProperties: false
       properties:
-        error: {type: string, minLength: 1, description: One sentence for people}
+        error: {type: string, minLength: 1, description: "A human-readable message"}
         code: {type: string, enum: [content_not_found, not_found, endpoint_not_found]}
         details:
           type: object
@@ -2549,7 +2549,7 @@ components:
       required: [error, code, details]
       additionalProperties: false
       properties:
-        error: {type: string, minLength: 1, description: One sentence for people}
+        error: {type: string, minLength: 1, description: "A human-readable message"}
         code: {type: string, enum: [idempotency_in_progress, email_taken, already_initialized, max_cost_exceeded, conflict]}
         details:
           type: object
@@ -2558,7 +2558,7 @@ components:
       required: [error, code, details]
       additionalProperties: false
       properties:
-        error: {type: string, minLength: 1, description: One sentence for people}
+        error: {type: string, minLength: 1, description: "A human-readable message"}
         code: {type: string, enum: [precondition_failed]}
         details:
           type: object
@@ -2567,7 +2567,7 @@ components:
       required: [error, code, details]
       additionalProperties: false
       properties:
-        error: {type: string, minLength: 1, description: One sentence for people}
+        error: {type: string, minLength: 1, description: "A human-readable message"}
         code: {type: string, enum: [payload_too_large]}
         details:
           type: object
@@ -2579,7 +2579,7 @@ components:
       required: [error, code, details]
       additionalProperties: false
       properties:
-        error: {type: string, minLength: 1, description: One sentence for people}
+        error: {type: string, minLength: 1, description: "A human-readable message"}
         code: {type: string, enum: [range_not_satisfiable]}
         details:
           type: object
@@ -2591,7 +2591,7 @@ components:
       required: [error, code, details]
       additionalProperties: false
       properties:
-        error: {type: string, minLength: 1, description: One sentence for people}
+        error: {type: string, minLength: 1, description: "A human-readable message"}
         code: {type: string, enum: [idempotency_conflict]}
         details:
           type: object
@@ -2600,7 +2600,7 @@ components:
       required: [error, code, details]
       additionalProperties: false
       properties:
-        error: {type: string, minLength: 1, description: One sentence for people}
+        error: {type: string, minLength: 1, description: "A human-readable message"}
         code: {type: string, enum: [rate_limited]}
         details:
           type: object
@@ -2614,7 +2614,7 @@ components:
       required: [error, code, details]
       additionalProperties: false
       properties:
-        error: {type: string, minLength: 1, description: One sentence for people}
+        error: {type: string, minLength: 1, description: "A human-readable message"}
         code: {type: string, enum: [internal_error]}
         details:
           type: object
@@ -2623,7 +2623,7 @@ components:
       required: [error, code, details]
       additionalProperties: false
       properties:
-        error: {type: string, minLength: 1, description: One sentence for people}
+        error: {type: string, minLength: 1, description: "A human-readable message"}
         code: {type: string, enum: [no_leader, outcome_unknown, not_enough_replicas, content_unavailable, overloaded, shutting_down, upgrade_unfinished]}
         details:
           type: object
@@ -2635,7 +2635,7 @@ components:
       required: [error, code, details]
       additionalProperties: false
       properties:
-        error: {type: string, minLength: 1, description: One sentence for people}
+        error: {type: string, minLength: 1, description: "A human-readable message"}
         code: {type: string, enum: [insufficient_storage]}
         details:
           type: object
@@ -2668,7 +2668,7 @@ components:
         name: {type: string}
         created: {type: string, pattern: '^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}Z$'}
         expires: {type: string, pattern: '^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}Z$'}
-        lastUsed: {type: string, nullable: true, description: "The day in UTC is right; the time may be that of an earlier use on it", pattern: '^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}Z$'}
+        lastUsed: {type: string, nullable: true, description: "Accurate to the day (UTC); the time may be that of an earlier use on the same day", pattern: '^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}Z$'}
     Keys:
       type: object
       required: [keys]
@@ -2714,8 +2714,8 @@ components:
         id: {type: string, pattern: '^[A-Za-z0-9._@][A-Za-z0-9._@-]{2,127}$'}
         kind: {type: string, enum: [hashbin_key, paste69_key, jsonbin_master_key, jsonbin_access_key, pastewizard_token, s3_key, identity, login]}
         name: {type: string, description: Empty for logins}
-        scopes: {type: array, items: {type: string}, description: "Of PasteWizard's tokens, JSONBin's access keys and keys of S3"}
-        buckets: {type: array, maxItems: 20, items: {type: string}, description: "Of keys of S3 that are for some places only: BUCKET or BUCKET/PREFIX"}
+        scopes: {type: array, items: {type: string}, description: "For PasteWizard tokens, JSONBin access keys and S3 keys"}
+        buckets: {type: array, maxItems: 20, items: {type: string}, description: "For restricted S3 keys: BUCKET or BUCKET/PREFIX"}
         token_id: {type: integer, format: int64, minimum: 1, nullable: true, description: What PasteWizard and its logs call a token}
         created: {type: string, pattern: '^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}Z$'}
         expires: {type: string, nullable: true, description: "Null: never", pattern: '^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}Z$'}
@@ -2766,28 +2766,28 @@ components:
         next_cursor: {type: string, nullable: true}
     MovedItem:
       type: object
-      description: Members without a value are left out
+      description: "Fields without a value are omitted"
       required: [kind, id]
       additionalProperties: false
       properties:
         kind: {type: string, enum: [paste, link, note, schema, collection, bin]}
         id: {type: string}
-        version: {type: integer, minimum: 1, description: Of a bin; without it the base}
+        version: {type: integer, minimum: 1, description: "The version of a bin; defaults to the base record"}
         name: {type: string, description: "A file name, a title, or the name in JSONBin"}
         created: {type: string, format: date-time}
         expires: {type: string, format: date-time}
-        privacy: {type: string, enum: [public, unlisted, private], description: An import without it is private}
-        cid: {type: string, description: Of the content}
+        privacy: {type: string, enum: [public, unlisted, private], description: "Defaults to private in an import"}
+        cid: {type: string, description: "Describes the content"}
         uses: {type: integer, format: int64, description: Views or clicks; an import does not keep them}
-        extension: {type: string, description: Of a paste}
-        target: {type: string, description: Of a link}
-        delete_key_sha256: {type: string, description: Of a paste or link}
+        extension: {type: string, description: "Pastes only"}
+        target: {type: string, description: "Short links only"}
+        delete_key_sha256: {type: string, description: "Pastes and short links only"}
         code: {type: string, description: The short code of a note}
         language: {type: string}
         burn_after_read: {type: boolean}
         password_argon2id: {type: string}
-        collection: {type: string, description: Of a bin}
-        schema: {type: string, description: Of a collection}
+        collection: {type: string, description: "Bins only"}
+        schema: {type: string, description: "Collections only"}
         xl: {type: boolean}
         withheld: {type: string, description: Why the content can't be exported}
     ImportedItem:
@@ -2795,7 +2795,7 @@ components:
       required: [created]
       additionalProperties: false
       properties:
-        created: {type: boolean, description: "false: the account had it already"}
+        created: {type: boolean, description: "false: the item already existed"}
     ObjectBuckets:
       type: object
       required: [buckets]
@@ -2811,8 +2811,8 @@ components:
         created: {type: string, format: date-time}
         versioning: {type: string, enum: [never, enabled, suspended], description: Whether the bucket keeps old versions of its objects}
         objects: {type: integer, format: int64, minimum: 0}
-        bytes: {type: integer, format: int64, minimum: 0, description: Of all current objects}
-        old_bytes: {type: integer, format: int64, minimum: 0, description: "Of all other versions, which count for the quota, too"}
+        bytes: {type: integer, format: int64, minimum: 0, description: "Total for all current objects"}
+        old_bytes: {type: integer, format: int64, minimum: 0, description: "Total for noncurrent versions, which also count toward the quota"}
     BucketDetails:
       type: object
       required: [name, created, versioning, objects, bytes, old_bytes, account_id, old_versions, incomplete_uploads, used_bytes, quota_bytes, quota_set_by_operator, public, object_lock, expiring]
@@ -2869,7 +2869,7 @@ components:
         account_id: {type: string, maxLength: 64, pattern: '^user_', description: "Another account's, if a token with the scope admin created it"}
         kind: {type: string, enum: [hashbin_key, paste69_key, jsonbin_master_key, jsonbin_access_key, pastewizard_token, s3_key, identity, login]}
         name: {type: string}
-        revoked: {type: boolean, description: "false: it still works"}
+        revoked: {type: boolean, description: "false: it is still valid"}
     Revocation:
       type: object
       required: [id, revoked, created_keys, more_created_keys]
@@ -2881,8 +2881,8 @@ components:
           type: array
           maxItems: 100
           items: {$ref: '#/components/schemas/CreatedKey'}
-          description: Keys and tokens that were created with it, or with one of them, and worked until now
-        more_created_keys: {type: boolean, description: "There are others that still work; the same request continues with them"}
+          description: "Keys and tokens that were created with it, directly or indirectly, and were valid until now"
+        more_created_keys: {type: boolean, description: "More valid keys remain; repeat the request to continue"}
     Balance:
       type: object
       required: [balance_cents, balance_formatted, total_deposited_cents, total_spent_cents]
@@ -3028,7 +3028,7 @@ components:
         balance_cents: {type: integer, format: int64, minimum: 0}
         disabled: {type: boolean}
         role: {type: string, enum: [user, admin], description: In PasteWizard}
-        number: {type: integer, format: int64, minimum: 1, nullable: true, description: "What PasteWizard calls it; null: it has none yet"}
+        number: {type: integer, format: int64, minimum: 1, nullable: true, description: "Its id in PasteWizard; null if it has none yet"}
         created: {type: string, pattern: '^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}Z$'}
         used_bytes: {type: integer, format: int64, minimum: 0}
         quotas: {type: array, description: The quotas in effect, items: {$ref: '#/components/schemas/Quota'}}
@@ -3123,10 +3123,10 @@ components:
       required: [link, kind, cid, target, name, account_id, created, expires, private, blocked]
       additionalProperties: false
       properties:
-        link: {type: string, description: Path under which the thing is shown}
+        link: {type: string, description: "The path at which the item is served"}
         kind: {type: string, enum: [content, paste, link, note, bin], description: 'note: a paste of PasteWizard'}
         cid: {type: string, nullable: true, pattern: '^[A-Za-z0-9_-]{8,94}$', description: 'null for a short link'}
-        target: {type: string, nullable: true, description: What a short link leads to}
+        target: {type: string, nullable: true, description: "The destination of a short link"}
         name: {type: string, nullable: true}
         account_id: {type: string, nullable: true}
         created: {type: string, format: date-time, nullable: true}
@@ -3145,20 +3145,20 @@ components:
             required: [link, kind, cid, target, name, account_id, created, expires, private, blocked, hidden, reports]
             additionalProperties: false
             properties:
-              link: {type: string, description: Path under which the thing is shown}
+              link: {type: string, description: "The path at which the item is served"}
               kind: {type: string, enum: [content, paste, link, note, bin], description: 'note: a paste of PasteWizard'}
               cid: {type: string, nullable: true, pattern: '^[A-Za-z0-9_-]{8,94}$', description: 'null for a short link'}
-              target: {type: string, nullable: true, description: What a short link leads to}
+              target: {type: string, nullable: true, description: "The destination of a short link"}
               name: {type: string, nullable: true}
               account_id: {type: string, nullable: true}
               created: {type: string, format: date-time, nullable: true}
               expires: {type: string, format: date-time, nullable: true}
               private: {type: boolean}
               blocked: {type: boolean}
-              hidden: {type: boolean, description: Strangers do not see it until the operator decides}
+              hidden: {type: boolean, description: "Hidden from the public until the operator decides"}
               reports:
                 type: array
-                description: The latest of up to ten people, the oldest first
+                description: "The latest reports, from up to ten reporters, oldest first"
                 items:
                   type: object
                   required: [at, reason, contact]
@@ -3189,9 +3189,9 @@ components:
         concurrent_requests_key: {type: integer, format: int64, description: "Requests that the keys of one account may have open on a node at a time; 0: no limit."}
         concurrent_requests_ip: {type: integer, format: int64, description: "Requests without a key that one address may have open on a node at a time; 0: no limit."}
         deletion_grace_seconds: {type: integer, format: int64, minimum: 1}
-        clock_proof_seconds: {type: integer, format: int64, minimum: 0, description: How long the clocks must agree on a date before anything that ended by it is removed}
-        hide_after_reports: {type: integer, format: int64, minimum: 0, maximum: 10, description: "How many people's reports hide a thing from strangers until the operator decides; 0 for none"}
-        contact: {type: string, maxLength: 2048, description: "How people reach the operator: a mail address or a URL, or empty"}
+        clock_proof_seconds: {type: integer, format: int64, minimum: 0, description: "How long the clocks must agree on a date before content that expired by then is removed"}
+        hide_after_reports: {type: integer, format: int64, minimum: 0, maximum: 10, description: "Number of reporters after which an item is hidden from the public until the operator decides; 0 to disable"}
+        contact: {type: string, maxLength: 2048, description: "The operator's contact: an email address, a URL, or empty"}
         hashbin: {$ref: '#/components/schemas/HashBinSettings'}
         s3: {$ref: '#/components/schemas/S3Settings'}
         paste69: {$ref: '#/components/schemas/Paste69Settings'}
@@ -3217,9 +3217,9 @@ components:
         concurrent_requests_key: {type: integer, format: int64}
         concurrent_requests_ip: {type: integer, format: int64}
         deletion_grace_seconds: {type: integer, format: int64, minimum: 1}
-        clock_proof_seconds: {type: integer, format: int64, minimum: 0, description: How long the clocks must agree on a date before anything that ended by it is removed}
+        clock_proof_seconds: {type: integer, format: int64, minimum: 0, description: "How long the clocks must agree on a date before content that expired by then is removed"}
         hide_after_reports: {type: integer, format: int64, minimum: 0, maximum: 10, description: Not 1}
-        contact: {type: string, maxLength: 2048, description: "How people reach the operator: a mail address or a URL, or empty"}
+        contact: {type: string, maxLength: 2048, description: "The operator's contact: an email address, a URL, or empty"}
         hashbin: {$ref: '#/components/schemas/HashBinPatch'}
         s3: {$ref: '#/components/schemas/S3Patch'}
         paste69: {$ref: '#/components/schemas/Paste69Patch'}
@@ -3241,17 +3241,17 @@ components:
       required: [upload_days, lock_days, encrypted_volumes, require_signature_v4]
       additionalProperties: false
       properties:
-        upload_days: {type: integer, format: int64, minimum: 0, maximum: 36500, description: "Days after which an upload in parts ends that was not completed; 0: 7 days"}
-        lock_days: {type: integer, format: int64, minimum: 0, maximum: 36500, description: "Days for which a version of an object can be locked at most; 0: 3650 days"}
-        encrypted_volumes: {type: boolean, description: "The volumes of all nodes are encrypted, by the operator's word"}
+        upload_days: {type: integer, format: int64, minimum: 0, maximum: 36500, description: "Days after which an incomplete multipart upload is aborted; 0: 7 days"}
+        lock_days: {type: integer, format: int64, minimum: 0, maximum: 36500, description: "Maximum retention period of an object lock, in days; 0: 3650 days"}
+        encrypted_volumes: {type: boolean, description: "The operator declares that the volumes of all nodes are encrypted"}
         require_signature_v4: {type: boolean, description: "S3 rejects AWS Signature Version 2"}
     S3Patch:
       type: object
       additionalProperties: false
       properties:
-        upload_days: {type: integer, format: int64, minimum: 0, maximum: 36500, description: "Days after which an upload in parts ends that was not completed; 0: 7 days"}
-        lock_days: {type: integer, format: int64, minimum: 0, maximum: 36500, description: "Days for which a version of an object can be locked at most; 0: 3650 days"}
-        encrypted_volumes: {type: boolean, description: "The volumes of all nodes are encrypted, by the operator's word"}
+        upload_days: {type: integer, format: int64, minimum: 0, maximum: 36500, description: "Days after which an incomplete multipart upload is aborted; 0: 7 days"}
+        lock_days: {type: integer, format: int64, minimum: 0, maximum: 36500, description: "Maximum retention period of an object lock, in days; 0: 3650 days"}
+        encrypted_volumes: {type: boolean, description: "The operator declares that the volumes of all nodes are encrypted"}
         require_signature_v4: {type: boolean, description: "S3 rejects AWS Signature Version 2"}
     JSONBinSettings:
       type: object
@@ -3259,18 +3259,18 @@ components:
       additionalProperties: false
       properties:
         access_keys_max: {type: integer, format: int64, minimum: 0, description: "Access keys of an account; 0 for no limit"}
-        name_max: {type: integer, format: int64, minimum: 1, description: "Characters of the name of a key, a collection, a schema doc"}
+        name_max: {type: integer, format: int64, minimum: 1, description: "Maximum length of the name of a key, collection or schema doc"}
         bin_name_max: {type: integer, format: int64, minimum: 1}
-        versions_max: {type: integer, format: int64, minimum: 0, description: Versions of a bin above its base}
+        versions_max: {type: integer, format: int64, minimum: 0, description: "Maximum versions of a bin, excluding its base record"}
         record_max_bytes: {type: integer, format: int64, minimum: 1}
         xl_max_bytes: {type: integer, format: int64, minimum: 1}
         schema_max_bytes: {type: integer, format: int64, minimum: 1}
         page_size: {type: integer, format: int64, minimum: 1}
         versioning: {type: boolean}
-        public_update: {type: boolean, description: A public bin takes a new record from who has no key}
+        public_update: {type: boolean, description: "Public bins can be updated without a key"}
         allow_blank: {type: boolean}
-        requests_per_month: {type: integer, format: int64, minimum: 0, description: "Of an account; 0 for no limit"}
-        requests_per_minute: {type: integer, format: int64, minimum: 0, description: "Of an account; 0 for no limit"}
+        requests_per_month: {type: integer, format: int64, minimum: 0, description: "Per account; 0 for no limit"}
+        requests_per_minute: {type: integer, format: int64, minimum: 0, description: "Per account; 0 for no limit"}
         pricing_url: {type: string}
         upgrade_url: {type: string}
         log_retention_days: {type: integer, format: int64, minimum: 1}
@@ -3279,18 +3279,18 @@ components:
       additionalProperties: false
       properties:
         access_keys_max: {type: integer, format: int64, minimum: 0, description: "Access keys of an account; 0 for no limit"}
-        name_max: {type: integer, format: int64, minimum: 1, description: "Characters of the name of a key, a collection, a schema doc"}
+        name_max: {type: integer, format: int64, minimum: 1, description: "Maximum length of the name of a key, collection or schema doc"}
         bin_name_max: {type: integer, format: int64, minimum: 1}
-        versions_max: {type: integer, format: int64, minimum: 0, description: Versions of a bin above its base}
+        versions_max: {type: integer, format: int64, minimum: 0, description: "Maximum versions of a bin, excluding its base record"}
         record_max_bytes: {type: integer, format: int64, minimum: 1}
         xl_max_bytes: {type: integer, format: int64, minimum: 1}
         schema_max_bytes: {type: integer, format: int64, minimum: 1}
         page_size: {type: integer, format: int64, minimum: 1}
         versioning: {type: boolean}
-        public_update: {type: boolean, description: A public bin takes a new record from who has no key}
+        public_update: {type: boolean, description: "Public bins can be updated without a key"}
         allow_blank: {type: boolean}
-        requests_per_month: {type: integer, format: int64, minimum: 0, description: "Of an account; 0 for no limit"}
-        requests_per_minute: {type: integer, format: int64, minimum: 0, description: "Of an account; 0 for no limit"}
+        requests_per_month: {type: integer, format: int64, minimum: 0, description: "Per account; 0 for no limit"}
+        requests_per_minute: {type: integer, format: int64, minimum: 0, description: "Per account; 0 for no limit"}
         pricing_url: {type: string}
         upgrade_url: {type: string}
         log_retention_days: {type: integer, format: int64, minimum: 1}
@@ -3300,20 +3300,20 @@ components:
       additionalProperties: false
       properties:
         content_max_bytes: {type: integer, format: int64, minimum: 1, maximum: 67108864}
-        rate_limit_default: {type: integer, format: int64, minimum: 0, maximum: 1000000, description: "Requests a minute of a token that is made without a limit; 0 for no limit"}
-        expired_keep_days: {type: integer, format: int64, minimum: 0, description: For which it is told that a paste has expired}
+        rate_limit_default: {type: integer, format: int64, minimum: 0, maximum: 1000000, description: "Default requests per minute for a new token; 0 for no limit"}
+        expired_keep_days: {type: integer, format: int64, minimum: 0, description: "How long an expired paste is reported as expired"}
         log_retention_days: {type: integer, format: int64, minimum: 1}
-        base_url: {type: string, description: "That URLs begin with; empty for what the request was sent to"}
+        base_url: {type: string, description: "Base of generated URLs; if empty, the request's host is used"}
         cors: {type: boolean}
     PasteWizardPatch:
       type: object
       additionalProperties: false
       properties:
         content_max_bytes: {type: integer, format: int64, minimum: 1, maximum: 67108864}
-        rate_limit_default: {type: integer, format: int64, minimum: 0, maximum: 1000000, description: "Requests a minute of a token that is made without a limit; 0 for no limit"}
-        expired_keep_days: {type: integer, format: int64, minimum: 0, description: For which it is told that a paste has expired}
+        rate_limit_default: {type: integer, format: int64, minimum: 0, maximum: 1000000, description: "Default requests per minute for a new token; 0 for no limit"}
+        expired_keep_days: {type: integer, format: int64, minimum: 0, description: "How long an expired paste is reported as expired"}
         log_retention_days: {type: integer, format: int64, minimum: 1}
-        base_url: {type: string, description: "That URLs begin with; empty for what the request was sent to"}
+        base_url: {type: string, description: "Base of generated URLs; if empty, the request's host is used"}
         cors: {type: boolean}
     Paste69Settings:
       type: object
@@ -3322,53 +3322,53 @@ components:
       properties:
         enabled: {type: boolean}
         anonymous_uploads: {type: boolean}
-        max_upload: {type: integer, format: int64, minimum: 1, description: Bytes of an anonymous paste}
-        max_upload_key: {type: integer, format: int64, minimum: 1, description: Bytes of a paste made with a key}
+        max_upload: {type: integer, format: int64, minimum: 1, description: "Maximum size of an anonymous paste, in bytes"}
+        max_upload_key: {type: integer, format: int64, minimum: 1, description: "Maximum size of a paste created with a key, in bytes"}
         anonymous_min_days: {type: integer, format: int64, minimum: 1}
         anonymous_max_days: {type: integer, format: int64, minimum: 1}
         key_min_days: {type: integer, format: int64, minimum: 1}
         key_max_days: {type: integer, format: int64, minimum: 1}
-        retention_reference: {type: integer, format: int64, minimum: 1, description: The size in bytes from which the least days hold}
-        retention_never: {type: string, enum: [key, nobody, anyone], description: Who may keep pastes for ever}
-        keys_mode: {type: string, enum: [closed, log, open], description: How keys are given out without a mail server}
+        retention_reference: {type: integer, format: int64, minimum: 1, description: "The size in bytes at which the minimum retention applies"}
+        retention_never: {type: string, enum: [key, nobody, anyone], description: "Who may create permanent pastes"}
+        keys_mode: {type: string, enum: [closed, log, open], description: "How keys are issued without a mail server"}
         fetch_uploads: {type: boolean}
         fetch_titles: {type: boolean}
         fetch_ports: {type: array, items: {type: integer, format: int64, minimum: 1, maximum: 65535}}
-        fetch_deny: {type: array, items: {type: string}, description: Networks that nothing is fetched from}
+        fetch_deny: {type: array, items: {type: string}, description: "Networks from which URLs are never fetched"}
         serve_html: {type: boolean}
         cors_origins: {type: array, items: {type: string}}
-        flush_millis: {type: integer, format: int64, minimum: 1, description: How long views and clicks gather in memory}
-        flush_count: {type: integer, format: int64, minimum: 1, description: How many of them do}
+        flush_millis: {type: integer, format: int64, minimum: 1, description: "How long views and clicks are buffered in memory"}
+        flush_count: {type: integer, format: int64, minimum: 1, description: "How many views and clicks are buffered"}
         rates: {$ref: '#/components/schemas/Paste69Rates'}
-        plain_links: {type: boolean, description: "POST / answers multipart uploads with the link alone, as 0x0.st does"}
+        plain_links: {type: boolean, description: "POST / responds to multipart uploads with only the link, as 0x0.st does"}
     Paste69Patch:
       type: object
       additionalProperties: false
       properties:
         enabled: {type: boolean}
         anonymous_uploads: {type: boolean}
-        max_upload: {type: integer, format: int64, minimum: 1, description: Bytes of an anonymous paste}
-        max_upload_key: {type: integer, format: int64, minimum: 1, description: Bytes of a paste made with a key}
+        max_upload: {type: integer, format: int64, minimum: 1, description: "Maximum size of an anonymous paste, in bytes"}
+        max_upload_key: {type: integer, format: int64, minimum: 1, description: "Maximum size of a paste created with a key, in bytes"}
         anonymous_min_days: {type: integer, format: int64, minimum: 1}
         anonymous_max_days: {type: integer, format: int64, minimum: 1}
         key_min_days: {type: integer, format: int64, minimum: 1}
         key_max_days: {type: integer, format: int64, minimum: 1}
-        retention_reference: {type: integer, format: int64, minimum: 1, description: The size in bytes from which the least days hold}
-        retention_never: {type: string, enum: [key, nobody, anyone], description: Who may keep pastes for ever}
-        keys_mode: {type: string, enum: [closed, log, open], description: How keys are given out without a mail server}
+        retention_reference: {type: integer, format: int64, minimum: 1, description: "The size in bytes at which the minimum retention applies"}
+        retention_never: {type: string, enum: [key, nobody, anyone], description: "Who may create permanent pastes"}
+        keys_mode: {type: string, enum: [closed, log, open], description: "How keys are issued without a mail server"}
         fetch_uploads: {type: boolean}
         fetch_titles: {type: boolean}
         fetch_ports: {type: array, items: {type: integer, format: int64, minimum: 1, maximum: 65535}}
-        fetch_deny: {type: array, items: {type: string}, description: Networks that nothing is fetched from}
+        fetch_deny: {type: array, items: {type: string}, description: "Networks from which URLs are never fetched"}
         serve_html: {type: boolean}
         cors_origins: {type: array, items: {type: string}}
-        flush_millis: {type: integer, format: int64, minimum: 1, description: How long views and clicks gather in memory}
-        flush_count: {type: integer, format: int64, minimum: 1, description: How many of them do}
+        flush_millis: {type: integer, format: int64, minimum: 1, description: "How long views and clicks are buffered in memory"}
+        flush_count: {type: integer, format: int64, minimum: 1, description: "How many views and clicks are buffered"}
         rates: {$ref: '#/components/schemas/Paste69RatesPatch'}
-        plain_links: {type: boolean, description: "POST / answers multipart uploads with the link alone, as 0x0.st does"}
+        plain_links: {type: boolean, description: "POST / responds to multipart uploads with only the link, as 0x0.st does"}
     Paste69Rates:
       type: object
-      description: Each node's own limits; 0 is none
+      description: "Limits per node; 0 for no limit"
       required: [write_addr, write_key, read_addr, read_key, key_requests_per_hour, key_requests_per_day_email, wrong_secrets_per_minute]
       additionalProperties: false
       properties:
@@ -3426,10 +3426,10 @@ components:
         id: {type: string, description: "The record's id in its own API; absent for objects"}
         bucket: {type: string}
         key: {type: string}
-        version: {type: string, description: "Of a bin, or of an object in a bucket with versioning"}
+        version: {type: string, description: "The version of a bin, or of an object in a versioned bucket"}
         account: {type: string, description: "The owner; absent if anonymous"}
         email: {type: string, description: "The owner's address"}
-        size: {type: integer, format: int64, minimum: 0, description: "Of the record's whole content; 0 for multipart"}
+        size: {type: integer, format: int64, minimum: 0, description: "Size of the record's entire content; 0 for multipart"}
         cid: {type: string, description: "The blob that has no good replica"}
         part: {type: integer, minimum: 1, description: "The number of the part that the blob is; absent if it is the whole content"}
         unanswered: {type: array, items: {type: string}, description: "Names of the members that could have a replica but did not answer. The blob is known to be lost only if there are none"}
@@ -3513,25 +3513,25 @@ components:
         free_bytes: {type: integer, format: int64, minimum: 0}
         total_bytes: {type: integer, format: int64, minimum: 0, description: "Size of the volume with its content, or the sum over its drives; 0 if it is not known"}
         drives: {type: array, items: {$ref: '#/components/schemas/Drive'}}
-        data_dir_free_bytes: {type: integer, format: int64, minimum: 0, description: "Only of a member with drives: free bytes on its data directory's volume"}
-        data_dir_total_bytes: {type: integer, format: int64, minimum: 0, description: "Only of a member with drives: size of its data directory's volume"}
+        data_dir_free_bytes: {type: integer, format: int64, minimum: 0, description: "For a member with drives: free bytes on its data directory's volume"}
+        data_dir_total_bytes: {type: integer, format: int64, minimum: 0, description: "For a member with drives: size of its data directory's volume"}
         missing_copies: {type: integer, format: int64, minimum: 0}
         corrupt_copies: {type: integer, format: int64, minimum: 0}
-        lost_blobs: {type: integer, format: int64, minimum: 0, description: "Of which no good copy is anywhere, by their first owner"}
-        store_rebuild: {type: boolean, description: "A corrupt database of its blobs is being replaced"}
+        lost_blobs: {type: integer, format: int64, minimum: 0, description: "Blobs without any good replica, counted by their first owner"}
+        store_rebuild: {type: boolean, description: "Its corrupt blob database is being replaced"}
         leaving: {type: boolean}
-        next_partitions: {type: integer, format: int64, minimum: 0, description: In the ring that is being filled}
+        next_partitions: {type: integer, format: int64, minimum: 0, description: "In the target ring of the current rebalance"}
         move_blobs_left: {type: integer, format: int64, minimum: 0}
         move_bytes_left: {type: integer, format: int64, minimum: 0}
         pulled_blobs: {type: integer, format: int64, minimum: 0, description: "Fetched for ring changes and repair, since its start"}
         pulled_bytes: {type: integer, format: int64, minimum: 0}
         state_hash: {type: string}
         state_index: {type: integer, format: int64, minimum: 0}
-        level: {type: integer, format: int64, minimum: 0, description: "The highest cluster level that its program knows; 0 while it does not answer"}
-        silent_since: {type: string, format: date-time, description: "Only of a member that does not answer: when the answering node noticed"}
-        certificate_ends: {type: string, format: date-time, description: "The end of the public port's certificate, if it has one"}
-        backup_read: {type: string, format: date-time, description: "When a backup last read all metadata through the member, since its program started"}
-        replace: {type: string, description: "Only of a member that does not answer: the command that starts a new node in its place; DIR and FILE stand for its data directory and secret file"}
+        level: {type: integer, format: int64, minimum: 0, description: "The highest cluster level that its version supports; 0 while it is unreachable"}
+        silent_since: {type: string, format: date-time, description: "For an unreachable member: when the responding node noticed"}
+        certificate_ends: {type: string, format: date-time, description: "When the public port's certificate expires, if it has one"}
+        backup_read: {type: string, format: date-time, description: "When a backup last read all metadata through the member, since it started"}
+        replace: {type: string, description: "For an unreachable member: the command that starts a replacement; DIR and FILE stand for its data directory and secret file"}
     Cluster:
       type: object
       required: [cluster_id, node, leader, term, applied_index, ring_version, next_ring_version, r, w, level, newest_level, behind, move, nodes]
@@ -3546,15 +3546,15 @@ components:
         next_ring_version: {type: integer, format: int64, minimum: 0}
         r: {type: integer, format: int64, minimum: 0}
         w: {type: integer, format: int64, minimum: 0}
-        level: {type: integer, format: int64, minimum: 0, description: "Of the features that all members know and the cluster uses"}
-        newest_level: {type: integer, format: int64, minimum: 0, description: "The highest level that the program of the answering node knows"}
+        level: {type: integer, format: int64, minimum: 0, description: "The feature level that all members support and the cluster uses"}
+        newest_level: {type: integer, format: int64, minimum: 0, description: "The highest level that the responding node supports"}
         behind: {type: array, items: {type: string}, description: "The members that hold the cluster below newest_level, and why"}
         last_backup: {$ref: '#/components/schemas/LastBackup'}
         move: {$ref: '#/components/schemas/Move'}
         nodes: {type: array, items: {$ref: '#/components/schemas/Member'}}
         zones: {type: array, items: {$ref: '#/components/schemas/Zone'}, description: "Absent if no member has a zone"}
         capacity: {$ref: '#/components/schemas/Capacity'}
-        findings: {type: array, items: {$ref: '#/components/schemas/Finding'}, description: "The health reasons of the answering node, the most severe first. Absent if there are none"}
+        findings: {type: array, items: {$ref: '#/components/schemas/Finding'}, description: "The responding node's health reasons, most severe first. Absent if there are none"}
     Finding:
       type: object
       required: [code, severity, text, meaning, do]
@@ -3604,7 +3604,7 @@ components:
       additionalProperties: false
       properties:
         at: {type: string, format: date-time}
-        node: {type: string, description: "The member through which it was made"}
+        node: {type: string, description: "The member through which it was created"}
     Events:
       type: object
       required: [events, next_cursor]
@@ -3621,9 +3621,9 @@ components:
               kind: {type: string, description: "Such as node_away, node_back, leader, takedown, deposit, settings, backup; new ones may come"}
               what: {type: string, description: "What happened, as a sentence"}
               more: {type: string, description: "Such as the reason; may be empty"}
-              subject: {type: string, description: "Name of the node or thing, id of the account, or code of health"}
+              subject: {type: string, description: "The name of a node or item, an account id, or a health code"}
               text: {type: string, description: "Reason, reference of a deposit, or names of settings"}
-              amount: {type: integer, format: int64, description: "Cents of a deposit, or for how long in milliseconds"}
+              amount: {type: integer, format: int64, description: "A deposit in cents, or a duration in milliseconds"}
         next_cursor: {type: string, nullable: true}
     Recorded:
       type: object
@@ -3633,14 +3633,14 @@ components:
         recorded: {type: boolean, enum: [true]}
     Move:
       type: object
-      description: How far the change of the ring is
+      description: "Progress of the current rebalance"
       required: [from_version, to_version, partitions_left, since_ms, held, blobs_left, bytes_left]
       additionalProperties: false
       properties:
         from_version: {type: integer, format: int64, minimum: 0}
-        to_version: {type: integer, format: int64, minimum: 0, description: "0: none under way"}
+        to_version: {type: integer, format: int64, minimum: 0, description: "0 if there is no rebalance"}
         partitions_left: {type: integer, format: int64, minimum: 0}
-        since_ms: {type: integer, format: int64, minimum: 0, description: "Of the ring's last change, Unix milliseconds"}
+        since_ms: {type: integer, format: int64, minimum: 0, description: "Time of the ring's last change, in Unix milliseconds"}
         held: {type: boolean}
         blobs_left: {type: integer, format: int64, minimum: 0}
         bytes_left: {type: integer, format: int64, minimum: 0}
@@ -3661,7 +3661,7 @@ components:
     LeaveWish:
       type: object
       properties:
-        force: {type: boolean, default: false, description: "Even if there will be fewer copies, or voters of whom none may be lost"}
+        force: {type: boolean, default: false, description: "Proceed even if this reduces the number of replicas or leaves no fault tolerance"}
     HoldWish:
       type: object
       required: [hold]
@@ -3697,7 +3697,7 @@ components:
       required: [name]
       properties:
         name: {type: string, minLength: 1}
-        expiresInDays: {type: integer, minimum: 1, maximum: 1825, nullable: true, description: Without it the key does not expire}
+        expiresInDays: {type: integer, minimum: 1, maximum: 1825, nullable: true, description: "If omitted, the key does not expire"}
         scopes: {type: array, items: {type: string}, description: As in KeyWishOfOperator}
         access_key: {type: string, description: "As in KeyWishOfOperator, but also 409 for the id of a revoked key"}
         secret: {type: string, description: As in KeyWishOfOperator}
@@ -3705,14 +3705,14 @@ components:
     KeyWishOfOperator:
       type: object
       properties:
-        name: {type: string, description: "Required but for jsonbin and pastewizard"}
-        expiresInDays: {type: integer, minimum: 1, maximum: 1825, nullable: true, description: "Without it 365 for hashbin; keys of paste69 and s3 do not expire, those of jsonbin and pastewizard may not"}
-        api: {type: string, enum: [hashbin, paste69, jsonbin, pastewizard, s3], default: hashbin, description: "Of jsonbin it is the account's master key, in the place of the one that it had. Of s3 the id is the access key id"}
-        scopes: {type: array, items: {type: string}, description: "Of pastewizard: read, write, admin. Of s3: read, write, append, which adds objects but does not replace or delete any, get, list, put, delete, lock, publish, and bypass, which ends locks. Without it read and write"}
-        access_key: {type: string, pattern: '^[A-Za-z0-9._@][A-Za-z0-9._@-]{2,127}$', description: "Only of s3: the access key id. 409 if a key has it that is not revoked. It cannot begin with a hyphen. Without it a random one"}
-        secret: {type: string, minLength: 8, maxLength: 128, description: "Only of s3: printable characters without spaces. Without it a random one"}
-        buckets: {type: array, maxItems: 20, items: {type: string}, description: "Only of s3: the places that the key is for, each BUCKET or BUCKET/PREFIX. Without it all buckets of the account"}
-        rate_limit_per_minute: {type: integer, format: int64, description: "0 for the default; of pastewizard 0 for no limit, and without it the setting's default"}
+        name: {type: string, description: "Required except for jsonbin and pastewizard"}
+        expiresInDays: {type: integer, minimum: 1, maximum: 1825, nullable: true, description: "Defaults to 365 for hashbin. Keys for paste69 and s3 do not expire by default, and those for jsonbin and pastewizard cannot expire"}
+        api: {type: string, enum: [hashbin, paste69, jsonbin, pastewizard, s3], default: hashbin, description: "For jsonbin, the key replaces the account's master key. For s3, the id is the access key id"}
+        scopes: {type: array, items: {type: string}, description: "For pastewizard: read, write, admin. For s3: read, write, append (adds objects but cannot replace or delete them), get, list, put, delete, lock, publish, and bypass (removes locks). Defaults to read and write"}
+        access_key: {type: string, pattern: '^[A-Za-z0-9._@][A-Za-z0-9._@-]{2,127}$', description: "For s3: the access key id, which cannot begin with a hyphen. 409 if an unrevoked key has it. Random by default"}
+        secret: {type: string, minLength: 8, maxLength: 128, description: "For s3: printable characters without spaces. Random by default"}
+        buckets: {type: array, maxItems: 20, items: {type: string}, description: "For s3: restricts the key to these locations, each BUCKET or BUCKET/PREFIX. Defaults to all of the account's buckets"}
+        rate_limit_per_minute: {type: integer, format: int64, description: "0 for the default. For pastewizard, 0 means no limit, and the setting's default applies if it is omitted"}
     PriceWish:
       type: object
       required: [size_bytes]
@@ -3796,7 +3796,7 @@ components:
       properties:
         name: {type: string}
         url: {type: string}
-        token: {type: boolean, description: It has one}
+        token: {type: boolean, description: "The target has a token"}
         waiting: {type: integer, format: int64, description: Events that it has not accepted yet}
         lost: {type: integer, format: int64, description: 'Events that it never got, because too many waited or for too long'}
         paused: {type: boolean, description: 'Present if a restore has paused the delivery'}

@@ -3,10 +3,8 @@ info:
   title: The JSONBin v3 API, as ringbin serves it
   version: "3.0.0"
   description: >-
-    Bins of JSON with versions, collections, schema docs and access keys. Any node of the cluster answers any
-    request alike. Words of paths are matched in any letter case, and one slash at the end says nothing. A success is 200,
-    also where something was made. Every error is an object with a message. Records are stored and sent as they
-    were spelled, without insignificant white space.
+    Bins of JSON with versions, collections, schema docs and access keys. Any node of the cluster serves any request. Paths are case-insensitive, and a trailing slash is ignored. A success is always 200, even
+    if it creates something. Every error is an object with a message. Records are stored and sent as they were written, without insignificant white space.
   license:
     name: Apache-2.0
     url: https://www.apache.org/licenses/LICENSE-2.0
@@ -37,7 +35,7 @@ paths:
     post:
       operationId: createAccessKey
       tags: [access keys]
-      summary: "Make an access key"
+      summary: "Create an access key"
       security: [{master: []}]
       parameters:
         - {name: X-Key-Name, in: header, description: "Its name", schema: {type: string}}
@@ -53,7 +51,7 @@ paths:
     delete:
       operationId: deleteNoAccessKey
       tags: [access keys]
-      summary: "Always refused: the id is missing"
+      summary: "Always fails, because the id is missing"
       security: [{master: []}]
       responses:
         "400": {$ref: '#/components/responses/Invalid'}
@@ -68,7 +66,7 @@ paths:
     put:
       operationId: updateAccessKey
       tags: [access keys]
-      summary: "Change what an access key may do; the key itself stays"
+      summary: "Change an access key's permissions without changing the key"
       security: [{master: []}]
       parameters:
         - {name: X-Key-Name, in: header, description: "A new name", schema: {type: string}}
@@ -100,12 +98,12 @@ paths:
     post:
       operationId: createBin
       tags: [bins]
-      summary: "Make a bin"
+      summary: "Create a bin"
       security: [{master: []}, {access: []}]
       parameters:
         - {name: X-Bin-Private, in: header, description: "false makes it public", schema: {type: string}}
         - {name: X-Bin-Name, in: header, description: "Its name", schema: {type: string}}
-        - {name: X-Collection-Id, in: header, description: "The collection that it is in", schema: {type: string}}
+        - {name: X-Collection-Id, in: header, description: "The bin's collection", schema: {type: string}}
       requestBody: {$ref: '#/components/requestBodies/Record'}
       responses:
         "200": {$ref: '#/components/responses/BinCreated'}
@@ -125,8 +123,8 @@ paths:
       summary: "Read the base record"
       security: [{}, {master: []}, {access: []}]
       parameters:
-        - {name: X-Bin-Meta, in: header, description: "false leaves out what is known of the bin", schema: {type: string}}
-        - {name: X-JSON-Path, in: header, description: "What is wanted of the record", schema: {type: string}}
+        - {name: X-Bin-Meta, in: header, description: "false omits the bin's metadata", schema: {type: string}}
+        - {name: X-JSON-Path, in: header, description: "A JSONPath expression that selects parts of the record", schema: {type: string}}
         - {name: If-None-Match, in: header, description: "The ETag that the client has", schema: {type: string}}
         - {name: meta, in: query, description: "Like X-Bin-Meta", schema: {type: string}}
       responses:
@@ -142,10 +140,10 @@ paths:
     put:
       operationId: updateBin
       tags: [bins]
-      summary: "Give a bin a new record"
+      summary: "Update a bin's record"
       security: [{}, {master: []}, {access: []}]
       parameters:
-        - {name: X-Bin-Versioning, in: header, description: "Whether it is to be a version of its own", schema: {type: string}}
+        - {name: X-Bin-Versioning, in: header, description: "Whether to store the record as a new version", schema: {type: string}}
         - {name: If-Match, in: header, description: "ETags, or *", schema: {type: string}}
       requestBody: {$ref: '#/components/requestBodies/Record'}
       responses:
@@ -185,8 +183,8 @@ paths:
       summary: "Read the latest version"
       security: [{}, {master: []}, {access: []}]
       parameters:
-        - {name: X-Bin-Meta, in: header, description: "false leaves out what is known of the bin", schema: {type: string}}
-        - {name: X-JSON-Path, in: header, description: "What is wanted of the record", schema: {type: string}}
+        - {name: X-Bin-Meta, in: header, description: "false omits the bin's metadata", schema: {type: string}}
+        - {name: X-JSON-Path, in: header, description: "A JSONPath expression that selects parts of the record", schema: {type: string}}
         - {name: If-None-Match, in: header, description: "The ETag that the client has", schema: {type: string}}
         - {name: meta, in: query, description: "Like X-Bin-Meta", schema: {type: string}}
       responses:
@@ -208,8 +206,8 @@ paths:
       summary: "Read the latest version, under another path that clients use"
       security: [{}, {master: []}, {access: []}]
       parameters:
-        - {name: X-Bin-Meta, in: header, description: "false leaves out what is known of the bin", schema: {type: string}}
-        - {name: X-JSON-Path, in: header, description: "What is wanted of the record", schema: {type: string}}
+        - {name: X-Bin-Meta, in: header, description: "false omits the bin's metadata", schema: {type: string}}
+        - {name: X-JSON-Path, in: header, description: "A JSONPath expression that selects parts of the record", schema: {type: string}}
         - {name: If-None-Match, in: header, description: "The ETag that the client has", schema: {type: string}}
         - {name: meta, in: query, description: "Like X-Bin-Meta", schema: {type: string}}
       responses:
@@ -232,8 +230,8 @@ paths:
       summary: "Read a version"
       security: [{}, {master: []}, {access: []}]
       parameters:
-        - {name: X-Bin-Meta, in: header, description: "false leaves out what is known of the bin", schema: {type: string}}
-        - {name: X-JSON-Path, in: header, description: "What is wanted of the record", schema: {type: string}}
+        - {name: X-Bin-Meta, in: header, description: "false omits the bin's metadata", schema: {type: string}}
+        - {name: X-JSON-Path, in: header, description: "A JSONPath expression that selects parts of the record", schema: {type: string}}
         - {name: If-None-Match, in: header, description: "The ETag that the client has", schema: {type: string}}
         - {name: meta, in: query, description: "Like X-Bin-Meta", schema: {type: string}}
       responses:
@@ -273,7 +271,7 @@ paths:
       summary: "Delete the versions"
       security: [{master: []}]
       parameters:
-        - {name: X-Preserve-Latest, in: header, description: "true makes the latest version the base before", schema: {type: string}}
+        - {name: X-Preserve-Latest, in: header, description: "true keeps the latest version as the base record", schema: {type: string}}
         - {name: If-Match, in: header, description: "ETags, or *", schema: {type: string}}
       responses:
         "200": {$ref: '#/components/responses/VersionsGone'}
@@ -312,7 +310,7 @@ paths:
     put:
       operationId: renameBin
       tags: [bins]
-      summary: "Name a bin"
+      summary: "Rename a bin"
       security: [{master: []}]
       parameters:
         - {name: X-Bin-Name, in: header, description: "The name", schema: {type: string}}
@@ -331,7 +329,7 @@ paths:
     post:
       operationId: createCollection
       tags: [collections]
-      summary: "Make a collection"
+      summary: "Create a collection"
       security: [{master: []}]
       parameters:
         - {name: X-Collection-Name, in: header, description: "The name", schema: {type: string}}
@@ -375,7 +373,7 @@ paths:
     delete:
       operationId: deleteCollection
       tags: [collections]
-      summary: "Delete a collection; its bins are in none from then on"
+      summary: "Delete a collection; its bins become uncategorized"
       security: [{master: []}]
       responses:
         "200": {$ref: '#/components/responses/NamedGone'}
@@ -411,7 +409,7 @@ paths:
     put:
       operationId: attachSchema
       tags: [collections]
-      summary: "Put a collection under a schema doc"
+      summary: "Attach a schema doc to a collection"
       security: [{master: []}]
       parameters:
         - {name: X-Schema-Doc-Id, in: header, description: "The schema doc", schema: {type: string}}
@@ -430,7 +428,7 @@ paths:
     put:
       operationId: detachSchema
       tags: [collections]
-      summary: "Take a collection from under its schema doc"
+      summary: "Detach the schema doc from a collection"
       security: [{master: []}]
       responses:
         "200": {$ref: '#/components/responses/Attached'}
@@ -447,7 +445,7 @@ paths:
     get:
       operationId: listBins
       tags: [collections]
-      summary: "List the bins of a collection, or with uncategorized for its id of those in none, a page"
+      summary: "List the first page of a collection's bins; the id uncategorized lists bins without a collection"
       security: [{master: []}]
       parameters:
         - {name: X-Sort-Order, in: header, description: "ascending for the oldest first", schema: {type: string}}
@@ -463,11 +461,11 @@ paths:
   /v3/c/{id}/bins/{last}:
     parameters:
       - {name: id, in: path, required: true, description: "The id, 24 hex characters", schema: {type: string}}
-      - {name: last, in: path, required: true, description: "The last id of the page before, or the number of a page", schema: {type: string}}
+      - {name: last, in: path, required: true, description: "The last id of the previous page, or a page number", schema: {type: string}}
     get:
       operationId: listMoreBins
       tags: [collections]
-      summary: "List the bins of a collection, or with uncategorized for its id of those in none, from somewhere on"
+      summary: "List a later page of a collection's bins; the id uncategorized lists bins without a collection"
       security: [{master: []}]
       parameters:
         - {name: X-Sort-Order, in: header, description: "ascending for the oldest first", schema: {type: string}}
@@ -484,7 +482,7 @@ paths:
     post:
       operationId: createSchemaDoc
       tags: [schema docs]
-      summary: "Make a schema doc"
+      summary: "Create a schema doc"
       security: [{master: []}]
       parameters:
         - {name: X-Schema-Doc-Name, in: header, description: "The name", schema: {type: string}}
@@ -586,7 +584,7 @@ paths:
     post:
       operationId: createXLBin
       tags: [XL bins]
-      summary: "Make an XL bin, whose record may be larger than that of a bin"
+      summary: "Create an XL bin, which allows larger records"
       security: [{master: []}]
       parameters:
         - {name: X-Bin-Private, in: header, description: "false makes it public", schema: {type: string}}
@@ -610,7 +608,7 @@ paths:
       summary: "Read the record of an XL bin"
       security: [{}, {master: []}]
       parameters:
-        - {name: X-Bin-Meta, in: header, description: "false leaves out the metadata", schema: {type: string}}
+        - {name: X-Bin-Meta, in: header, description: "false omits the metadata", schema: {type: string}}
         - {name: If-None-Match, in: header, description: "The ETag that the client has", schema: {type: string}}
         - {name: meta, in: query, description: "Like X-Bin-Meta", schema: {type: string}}
       responses:
@@ -650,8 +648,8 @@ paths:
         "503": {$ref: '#/components/responses/Unavailable'}
 components:
   securitySchemes:
-    master: {type: apiKey, in: header, name: X-Master-Key, description: "May do everything; decides alone where it is sent"}
-    access: {type: apiKey, in: header, name: X-Access-Key, description: "May do with bins what its permissions say"}
+    master: {type: apiKey, in: header, name: X-Master-Key, description: "Grants full access, and takes precedence over an access key"}
+    access: {type: apiKey, in: header, name: X-Access-Key, description: "Grants access to bins according to its permissions"}
   requestBodies:
     Record:
       description: "A JSON object or array"
@@ -664,7 +662,7 @@ components:
           schema: {type: object, properties: {xlbin: {type: string, format: binary, description: "A JSON object or array"}}}
     Permissions:
       required: true
-      description: "What the key may do; names without quotes and a comma after the last member are taken as well"
+      description: "The key's permissions. Unquoted names and a trailing comma are accepted"
       content: {application/json: {schema: {$ref: '#/components/schemas/Permissions'}}}
   headers:
     ETag: {description: "The revision of the bin", schema: {type: string}}
@@ -677,18 +675,18 @@ components:
       description: "The access key"
       content: {application/json: {schema: {$ref: '#/components/schemas/AccessKey'}}}
     NamedGone:
-      description: "It is deleted"
+      description: "Deleted"
       content: {application/json: {schema: {$ref: '#/components/schemas/NamedGone'}}}
     BinCreated:
-      description: "The bin is made"
+      description: "The bin was created"
       headers: {ETag: {$ref: '#/components/headers/ETag'}}
       content: {application/json: {schema: {$ref: '#/components/schemas/BinCreated'}}}
     BinRead:
-      description: "The record, or what was found in it; bare, or with what is known of the bin"
+      description: "The record or the JSONPath matches, with or without the bin's metadata"
       headers: {ETag: {$ref: '#/components/headers/ETag'}}
       content: {application/json: {schema: {}}}
     Unchanged:
-      description: "The client has the present state"
+      description: "Not modified"
       headers: {ETag: {$ref: '#/components/headers/ETag'}}
     BinUpdated:
       description: "The record is stored"
@@ -706,11 +704,11 @@ components:
       headers: {ETag: {$ref: '#/components/headers/ETag'}}
       content: {application/json: {schema: {anyOf: [{$ref: '#/components/schemas/VersionsGone'}, {$ref: '#/components/schemas/Message'}]}}}
     PrivacySet:
-      description: "It is so"
+      description: "The privacy was changed"
       headers: {ETag: {$ref: '#/components/headers/ETag'}}
       content: {application/json: {schema: {$ref: '#/components/schemas/PrivacySet'}}}
     Renamed:
-      description: "It is named so"
+      description: "The name was changed"
       content: {application/json: {schema: {$ref: '#/components/schemas/Renamed'}}}
     Collection:
       description: "The collection"
@@ -728,10 +726,10 @@ components:
       description: "The schema doc"
       content: {application/json: {schema: {$ref: '#/components/schemas/SchemaDoc'}}}
     SchemaDocRenamed:
-      description: "It is named so"
+      description: "The name was changed"
       content: {application/json: {schema: {$ref: '#/components/schemas/SchemaDocRenamed'}}}
     XLCreated:
-      description: "The XL bin is made"
+      description: "The XL bin was created"
       headers: {ETag: {$ref: '#/components/headers/ETag'}}
       content: {application/json: {schema: {$ref: '#/components/schemas/XLCreated'}}}
     XLGone:
@@ -742,7 +740,7 @@ components:
       content: {application/json: {schema: {$ref: '#/components/schemas/UsageDays'}}}
     UsageFile:
       description: >-
-        A zip file. DD-MM-YYYY.json in it is a list of UsageItem, oldest first. If nodes did not answer, missing.json
+        A zip file. DD-MM-YYYY.json in it is a list of UsageItem, oldest first. If nodes were unreachable, missing.json
         has their names, as MissingNodes
       headers:
         Content-Disposition: {description: "The name of the file, DD-MM-YYYY.zip", schema: {type: string}}
@@ -751,22 +749,22 @@ components:
       description: "The new master key, which is not shown again"
       content: {application/json: {schema: {$ref: '#/components/schemas/MasterKey'}}}
     Invalid:
-      description: "The request is wrong"
+      description: "Invalid request"
       content: {application/json: {schema: {$ref: '#/components/schemas/Message'}}}
     InvalidOrMismatch:
-      description: "The request is wrong, or the record does not match the schema doc of its collection"
+      description: "Invalid request, or the record does not match its collection's schema doc"
       content: {application/json: {schema: {anyOf: [{$ref: '#/components/schemas/Message'}, {$ref: '#/components/schemas/Mismatch'}]}}}
     Unauthenticated:
-      description: "A key is missing or no good"
+      description: "Missing or invalid key"
       content: {application/json: {schema: {$ref: '#/components/schemas/Message'}}}
     Forbidden:
-      description: "The key may not do this, or a limit is reached"
+      description: "The key lacks the permission, or a limit was reached"
       content: {application/json: {schema: {$ref: '#/components/schemas/Message'}}}
     NotFound:
-      description: "There is no such thing"
+      description: "Not found"
       content: {application/json: {schema: {$ref: '#/components/schemas/Message'}}}
     Changed:
-      description: "If-Match names another revision"
+      description: "If-Match does not match the current revision"
       headers: {ETag: {$ref: '#/components/headers/ETag'}}
       content: {application/json: {schema: {$ref: '#/components/schemas/Message'}}}
     TooLarge:
@@ -777,7 +775,7 @@ components:
       headers: {Retry-After: {$ref: '#/components/headers/RetryAfter'}}
       content: {application/json: {schema: {$ref: '#/components/schemas/Message'}}}
     Internal:
-      description: "A fault of the server"
+      description: "Internal server error"
       content: {application/json: {schema: {$ref: '#/components/schemas/Message'}}}
     Unavailable:
       description: "Not now"

@@ -3,10 +3,9 @@ info:
   title: The Paste69 API, as ringbin serves it
   version: "1.0.0"
   description: >-
-    Pastes, short links and API keys. Any node of the cluster answers any request alike. A success is 200
-    and carries success, the envelope data, and the members of data once more flat beside it. Flat URLs are
-    absolute; URLs in data are relative on the main routes and absolute on the aliases. Clients ignore members
-    that they do not know.
+    Pastes, short links and API keys. Any node of the cluster serves any request. A success is 200
+    and contains success, the envelope data, and a flat copy of the fields of data. Flat URLs are
+    absolute; URLs in data are relative on the main routes and absolute on the aliases. Clients must ignore unknown fields.
   license:
     name: Apache-2.0
     url: https://www.apache.org/licenses/LICENSE-2.0
@@ -30,8 +29,8 @@ paths:
         - {name: ext, in: query, description: "Same as extension", schema: {type: string}}
         - {name: expires_in, in: query, description: "A duration, such as 24h or 7 days 2 hours and 45 minutes, or never", schema: {type: string}}
         - {name: expires, in: query, description: "Same as expires_in", schema: {type: string}}
-        - {name: expires_at, in: query, description: "YYYY-MM-DD, or a time as in RFC 3339; without an offset in UTC", schema: {type: string}}
-        - {name: private, in: query, description: "Readable with the key only", schema: {type: string}}
+        - {name: expires_at, in: query, description: "YYYY-MM-DD or an RFC 3339 time; UTC if it has no offset", schema: {type: string}}
+        - {name: private, in: query, description: "Readable only with the key", schema: {type: string}}
       requestBody:
         $ref: '#/components/requestBodies/Create'
       responses:
@@ -43,7 +42,7 @@ paths:
             text/html: {schema: {type: string}}
             text/plain: {schema: {type: string, description: "The URL of the paste, if Accept names text/plain and not JSON"}}
         "303":
-          description: "For browsers: to the view"
+          description: "For browsers: a redirect to the paste's page"
         "400":
           $ref: '#/components/responses/Invalid'
         "401":
@@ -62,7 +61,7 @@ paths:
     post:
       operationId: createPasteAtRoot
       tags: [pastes]
-      summary: "Create a paste (alias of /p). With the setting plain_links a multipart body is answered with the link alone, as 0x0.st does"
+      summary: "Create a paste (alias of /p). With the setting plain_links, the response to a multipart body is only the link, as with 0x0.st"
       security: [{}, {bearer: []}, {apiKey: []}, {queryKey: []}]
       parameters:
         - {name: filename, in: query, description: "Name of the file", schema: {type: string}}
@@ -70,8 +69,8 @@ paths:
         - {name: ext, in: query, description: "Same as extension", schema: {type: string}}
         - {name: expires_in, in: query, description: "A duration, such as 24h or 7 days 2 hours and 45 minutes, or never", schema: {type: string}}
         - {name: expires, in: query, description: "Same as expires_in; with plain_links and a multipart body also a number of hours, or the end in Unix milliseconds", schema: {type: string}}
-        - {name: expires_at, in: query, description: "YYYY-MM-DD, or a time as in RFC 3339; without an offset in UTC", schema: {type: string}}
-        - {name: private, in: query, description: "Readable with the key only", schema: {type: string}}
+        - {name: expires_at, in: query, description: "YYYY-MM-DD or an RFC 3339 time; UTC if it has no offset", schema: {type: string}}
+        - {name: private, in: query, description: "Readable only with the key", schema: {type: string}}
       requestBody:
         $ref: '#/components/requestBodies/Create'
       responses:
@@ -83,7 +82,7 @@ paths:
             text/html: {schema: {type: string}}
             text/plain: {schema: {type: string, description: "The URL of the paste, if Accept names text/plain and not JSON, or with plain_links"}}
         "303":
-          description: "For browsers: to the view"
+          description: "For browsers: a redirect to the paste's page"
         "400":
           $ref: '#/components/responses/Invalid'
         "401":
@@ -126,8 +125,8 @@ paths:
         - {name: ext, in: query, description: "Same as extension", schema: {type: string}}
         - {name: expires_in, in: query, description: "A duration, such as 24h or 7 days 2 hours and 45 minutes, or never", schema: {type: string}}
         - {name: expires, in: query, description: "Same as expires_in", schema: {type: string}}
-        - {name: expires_at, in: query, description: "YYYY-MM-DD, or a time as in RFC 3339; without an offset in UTC", schema: {type: string}}
-        - {name: private, in: query, description: "Readable with the key only", schema: {type: string}}
+        - {name: expires_at, in: query, description: "YYYY-MM-DD or an RFC 3339 time; UTC if it has no offset", schema: {type: string}}
+        - {name: private, in: query, description: "Readable only with the key", schema: {type: string}}
       requestBody:
         $ref: '#/components/requestBodies/Create'
       responses:
@@ -139,7 +138,7 @@ paths:
             text/html: {schema: {type: string}}
             text/plain: {schema: {type: string, description: "The URL of the paste, if Accept names text/plain and not JSON"}}
         "303":
-          description: "For browsers: to the view"
+          description: "For browsers: a redirect to the paste's page"
         "400":
           $ref: '#/components/responses/Invalid'
         "401":
@@ -158,7 +157,7 @@ paths:
     post:
       operationId: createDocument
       tags: [pastes]
-      summary: "Create a paste of the whole body, as clients of hastebin do"
+      summary: "Create a paste from the raw body, for hastebin clients"
       security: [{}, {bearer: []}, {apiKey: []}, {queryKey: []}]
       requestBody:
         required: true
@@ -195,10 +194,10 @@ paths:
     get:
       operationId: readSharedPaste
       tags: [pastes]
-      summary: "The same as /{id}, for links that clients of hastebin show"
+      summary: "Alias of /{id}, for hastebin clients"
       security: [{}, {bearer: []}, {apiKey: []}, {queryKey: []}]
       parameters:
-        - {name: raw, in: query, description: "The bytes, whatever Accept says", schema: {type: string}}
+        - {name: raw, in: query, description: "The raw content, regardless of Accept", schema: {type: string}}
       responses:
         "200":
           description: "Done"
@@ -208,7 +207,7 @@ paths:
               schema: {$ref: '#/components/schemas/PasteMetadata'}
             text/html: {schema: {type: string}}
         "206":
-          description: "A part of the bytes"
+          description: "The requested range"
           content:
             '*/*': {}
             text/html: {schema: {type: string}}
@@ -230,7 +229,7 @@ paths:
     get:
       operationId: listPastes
       tags: [pastes]
-      summary: "Own pastes"
+      summary: "List your pastes"
       security: [{bearer: []}, {apiKey: []}, {queryKey: []}]
       parameters:
         - {name: page, in: query, description: "From 1", schema: {type: string}}
@@ -256,7 +255,7 @@ paths:
     get:
       operationId: listPastesAlias
       tags: [pastes]
-      summary: "Own pastes (alias of /p/list)"
+      summary: "List your pastes (alias of /p/list)"
       security: [{bearer: []}, {apiKey: []}, {queryKey: []}]
       parameters:
         - {name: page, in: query, description: "From 1", schema: {type: string}}
@@ -285,10 +284,10 @@ paths:
     get:
       operationId: readPaste
       tags: [pastes]
-      summary: "A paste: its view, its bytes or its metadata, as Accept asks"
+      summary: "Get a paste's page, raw content or metadata, depending on Accept"
       security: [{}, {bearer: []}, {apiKey: []}, {queryKey: []}]
       parameters:
-        - {name: raw, in: query, description: "The bytes, whatever Accept says", schema: {type: string}}
+        - {name: raw, in: query, description: "The raw content, regardless of Accept", schema: {type: string}}
       responses:
         "200":
           description: "Done"
@@ -298,7 +297,7 @@ paths:
               schema: {$ref: '#/components/schemas/PasteMetadata'}
             text/html: {schema: {type: string}}
         "206":
-          description: "A part of the bytes"
+          description: "The requested range"
           content:
             '*/*': {}
             text/html: {schema: {type: string}}
@@ -345,10 +344,10 @@ paths:
     get:
       operationId: readPasteAtRoot
       tags: [pastes]
-      summary: "A paste: its view, its bytes or its metadata, as Accept asks"
+      summary: "Get a paste's page, raw content or metadata, depending on Accept"
       security: [{}, {bearer: []}, {apiKey: []}, {queryKey: []}]
       parameters:
-        - {name: raw, in: query, description: "The bytes, whatever Accept says", schema: {type: string}}
+        - {name: raw, in: query, description: "The raw content, regardless of Accept", schema: {type: string}}
       responses:
         "200":
           description: "Done"
@@ -358,7 +357,7 @@ paths:
               schema: {$ref: '#/components/schemas/PasteMetadata'}
             text/html: {schema: {type: string}}
         "206":
-          description: "A part of the bytes"
+          description: "The requested range"
           content:
             '*/*': {}
             text/html: {schema: {type: string}}
@@ -379,7 +378,7 @@ paths:
     put:
       operationId: putFile
       tags: [pastes]
-      summary: "Create a paste of the whole body, under the name in the path, as curl -T does"
+      summary: "Create a paste from the raw body, named after the path, for curl -T"
       security: [{}, {bearer: []}, {apiKey: []}, {queryKey: []}]
       requestBody:
         required: true
@@ -433,7 +432,7 @@ paths:
     get:
       operationId: rawPaste
       tags: [pastes]
-      summary: "The bytes of a paste"
+      summary: "Get a paste's raw content"
       security: [{}, {bearer: []}, {apiKey: []}, {queryKey: []}]
       responses:
         "200":
@@ -441,7 +440,7 @@ paths:
           content:
             '*/*': {}
         "206":
-          description: "A part of the bytes"
+          description: "The requested range"
           content:
             '*/*': {}
         "304":
@@ -465,7 +464,7 @@ paths:
     get:
       operationId: rawPasteNamed
       tags: [pastes]
-      summary: "The bytes of a paste"
+      summary: "Get a paste's raw content"
       security: [{}, {bearer: []}, {apiKey: []}, {queryKey: []}]
       responses:
         "200":
@@ -473,7 +472,7 @@ paths:
           content:
             '*/*': {}
         "206":
-          description: "A part of the bytes"
+          description: "The requested range"
           content:
             '*/*': {}
         "304":
@@ -496,7 +495,7 @@ paths:
     get:
       operationId: raw
       tags: [pastes]
-      summary: "The bytes of a paste"
+      summary: "Get a paste's raw content"
       security: [{}, {bearer: []}, {apiKey: []}, {queryKey: []}]
       responses:
         "200":
@@ -504,7 +503,7 @@ paths:
           content:
             '*/*': {}
         "206":
-          description: "A part of the bytes"
+          description: "The requested range"
           content:
             '*/*': {}
         "304":
@@ -527,7 +526,7 @@ paths:
     get:
       operationId: downloadPaste
       tags: [pastes]
-      summary: "The bytes of a paste as attachment"
+      summary: "Download a paste as an attachment"
       security: [{}, {bearer: []}, {apiKey: []}, {queryKey: []}]
       responses:
         "200":
@@ -535,7 +534,7 @@ paths:
           content:
             '*/*': {}
         "206":
-          description: "A part of the bytes"
+          description: "The requested range"
           content:
             '*/*': {}
         "304":
@@ -559,7 +558,7 @@ paths:
     get:
       operationId: downloadPasteNamed
       tags: [pastes]
-      summary: "The bytes of a paste as attachment"
+      summary: "Download a paste as an attachment"
       security: [{}, {bearer: []}, {apiKey: []}, {queryKey: []}]
       responses:
         "200":
@@ -567,7 +566,7 @@ paths:
           content:
             '*/*': {}
         "206":
-          description: "A part of the bytes"
+          description: "The requested range"
           content:
             '*/*': {}
         "304":
@@ -590,7 +589,7 @@ paths:
     get:
       operationId: download
       tags: [pastes]
-      summary: "The bytes of a paste as attachment"
+      summary: "Download a paste as an attachment"
       security: [{}, {bearer: []}, {apiKey: []}, {queryKey: []}]
       responses:
         "200":
@@ -598,7 +597,7 @@ paths:
           content:
             '*/*': {}
         "206":
-          description: "A part of the bytes"
+          description: "The requested range"
           content:
             '*/*': {}
         "304":
@@ -621,12 +620,12 @@ paths:
     put:
       operationId: setPasteExpiry
       tags: [pastes]
-      summary: "Change when a paste ends"
+      summary: "Change a paste's expiry"
       security: [{bearer: []}, {apiKey: []}, {queryKey: []}, {deleteKey: []}, {queryDeleteKey: []}]
       parameters:
         - {name: expires_in, in: query, description: "A duration, such as 24h or 7 days 2 hours and 45 minutes, or never", schema: {type: string}}
         - {name: expires, in: query, description: "Same as expires_in", schema: {type: string}}
-        - {name: expires_at, in: query, description: "YYYY-MM-DD, or a time as in RFC 3339; without an offset in UTC", schema: {type: string}}
+        - {name: expires_at, in: query, description: "YYYY-MM-DD or an RFC 3339 time; UTC if it has no offset", schema: {type: string}}
       requestBody:
         $ref: '#/components/requestBodies/Expiry'
       responses:
@@ -657,12 +656,12 @@ paths:
     put:
       operationId: setPasteExpiryAlias
       tags: [pastes]
-      summary: "Change when a paste ends"
+      summary: "Change a paste's expiry"
       security: [{bearer: []}, {apiKey: []}, {queryKey: []}, {deleteKey: []}, {queryDeleteKey: []}]
       parameters:
         - {name: expires_in, in: query, description: "A duration, such as 24h or 7 days 2 hours and 45 minutes, or never", schema: {type: string}}
         - {name: expires, in: query, description: "Same as expires_in", schema: {type: string}}
-        - {name: expires_at, in: query, description: "YYYY-MM-DD, or a time as in RFC 3339; without an offset in UTC", schema: {type: string}}
+        - {name: expires_at, in: query, description: "YYYY-MM-DD or an RFC 3339 time; UTC if it has no offset", schema: {type: string}}
       requestBody:
         $ref: '#/components/requestBodies/Expiry'
       responses:
@@ -694,7 +693,7 @@ paths:
     get:
       operationId: confirmPaste
       tags: [pastes]
-      summary: "What a delete URL would delete; only browsers get an answer, and it never deletes"
+      summary: "Show a confirmation page for a delete URL, for browsers only. Deletes nothing"
       security: []
       responses:
         "200":
@@ -763,7 +762,7 @@ paths:
     get:
       operationId: confirm
       tags: [pastes]
-      summary: "What a delete URL would delete; only browsers get an answer, and it never deletes"
+      summary: "Show a confirmation page for a delete URL, for browsers only. Deletes nothing"
       security: []
       responses:
         "200":
@@ -832,7 +831,7 @@ paths:
     get:
       operationId: confirmLink
       tags: [pastes]
-      summary: "What a delete URL would delete; only browsers get an answer, and it never deletes"
+      summary: "Show a confirmation page for a delete URL, for browsers only. Deletes nothing"
       security: []
       responses:
         "200":
@@ -948,7 +947,7 @@ paths:
     post:
       operationId: shorten
       tags: [links]
-      summary: "Make a short link"
+      summary: "Create a short link"
       security: [{bearer: []}, {apiKey: []}, {queryKey: []}]
       requestBody:
         $ref: '#/components/requestBodies/Shorten'
@@ -978,7 +977,7 @@ paths:
     post:
       operationId: shortenUrl
       tags: [links]
-      summary: "Make a short link"
+      summary: "Create a short link"
       security: [{bearer: []}, {apiKey: []}, {queryKey: []}]
       requestBody:
         $ref: '#/components/requestBodies/Shorten'
@@ -1008,7 +1007,7 @@ paths:
     post:
       operationId: shortenAlias
       tags: [links]
-      summary: "Make a short link"
+      summary: "Create a short link"
       security: [{bearer: []}, {apiKey: []}, {queryKey: []}]
       requestBody:
         $ref: '#/components/requestBodies/Shorten'
@@ -1038,7 +1037,7 @@ paths:
     get:
       operationId: listLinks
       tags: [links]
-      summary: "Own short links"
+      summary: "List your short links"
       security: [{bearer: []}, {apiKey: []}, {queryKey: []}]
       parameters:
         - {name: page, in: query, description: "From 1", schema: {type: string}}
@@ -1064,7 +1063,7 @@ paths:
     get:
       operationId: listLinksAlias
       tags: [links]
-      summary: "Own short links (alias of /u/list)"
+      summary: "List your short links (alias of /u/list)"
       security: [{bearer: []}, {apiKey: []}, {queryKey: []}]
       parameters:
         - {name: page, in: query, description: "From 1", schema: {type: string}}
@@ -1097,7 +1096,7 @@ paths:
       security: []
       responses:
         "307":
-          description: "To the target"
+          description: "A redirect to the target"
         "404":
           $ref: '#/components/responses/NotFound'
         "429":
@@ -1166,7 +1165,7 @@ paths:
     get:
       operationId: linkStats
       tags: [links]
-      summary: "Clicks on a short link"
+      summary: "Get a short link's click statistics"
       security: [{bearer: []}, {apiKey: []}, {queryKey: []}]
       parameters:
         - {name: start_date, in: query, description: "YYYY-MM-DD, in UTC", schema: {type: string}}
@@ -1198,7 +1197,7 @@ paths:
     get:
       operationId: linkStatsAlias
       tags: [links]
-      summary: "Clicks on a short link"
+      summary: "Get a short link's click statistics"
       security: [{bearer: []}, {apiKey: []}, {queryKey: []}]
       parameters:
         - {name: start_date, in: query, description: "YYYY-MM-DD, in UTC", schema: {type: string}}
@@ -1230,12 +1229,12 @@ paths:
     put:
       operationId: setLinkExpiry
       tags: [links]
-      summary: "Change when a short link ends"
+      summary: "Change a short link's expiry"
       security: [{bearer: []}, {apiKey: []}, {queryKey: []}, {deleteKey: []}, {queryDeleteKey: []}]
       parameters:
         - {name: expires_in, in: query, description: "A duration, such as 24h or 7 days 2 hours and 45 minutes, or never", schema: {type: string}}
         - {name: expires, in: query, description: "Same as expires_in", schema: {type: string}}
-        - {name: expires_at, in: query, description: "YYYY-MM-DD, or a time as in RFC 3339; without an offset in UTC", schema: {type: string}}
+        - {name: expires_at, in: query, description: "YYYY-MM-DD or an RFC 3339 time; UTC if it has no offset", schema: {type: string}}
       requestBody:
         $ref: '#/components/requestBodies/Expiry'
       responses:
@@ -1266,12 +1265,12 @@ paths:
     put:
       operationId: setLinkExpiryAlias
       tags: [links]
-      summary: "Change when a short link ends"
+      summary: "Change a short link's expiry"
       security: [{bearer: []}, {apiKey: []}, {queryKey: []}, {deleteKey: []}, {queryDeleteKey: []}]
       parameters:
         - {name: expires_in, in: query, description: "A duration, such as 24h or 7 days 2 hours and 45 minutes, or never", schema: {type: string}}
         - {name: expires, in: query, description: "Same as expires_in", schema: {type: string}}
-        - {name: expires_at, in: query, description: "YYYY-MM-DD, or a time as in RFC 3339; without an offset in UTC", schema: {type: string}}
+        - {name: expires_at, in: query, description: "YYYY-MM-DD or an RFC 3339 time; UTC if it has no offset", schema: {type: string}}
       requestBody:
         $ref: '#/components/requestBodies/Expiry'
       responses:
@@ -1302,12 +1301,12 @@ paths:
     put:
       operationId: setUrlExpiry
       tags: [links]
-      summary: "Change when a short link ends"
+      summary: "Change a short link's expiry"
       security: [{bearer: []}, {apiKey: []}, {queryKey: []}, {deleteKey: []}, {queryDeleteKey: []}]
       parameters:
         - {name: expires_in, in: query, description: "A duration, such as 24h or 7 days 2 hours and 45 minutes, or never", schema: {type: string}}
         - {name: expires, in: query, description: "Same as expires_in", schema: {type: string}}
-        - {name: expires_at, in: query, description: "YYYY-MM-DD, or a time as in RFC 3339; without an offset in UTC", schema: {type: string}}
+        - {name: expires_at, in: query, description: "YYYY-MM-DD or an RFC 3339 time; UTC if it has no offset", schema: {type: string}}
       requestBody:
         $ref: '#/components/requestBodies/Expiry'
       responses:
@@ -1336,7 +1335,7 @@ paths:
     get:
       operationId: keyRequestPage
       tags: [pages]
-      summary: "Form for people that asks for an API key"
+      summary: "Web form for requesting an API key"
       security: []
       responses:
         "200":
@@ -1354,7 +1353,7 @@ paths:
     post:
       operationId: requestKey
       tags: [keys]
-      summary: "Ask for an API key"
+      summary: "Request an API key"
       security: []
       requestBody:
         $ref: '#/components/requestBodies/KeyRequest'
@@ -1378,7 +1377,7 @@ paths:
     post:
       operationId: requestKeyAlias
       tags: [keys]
-      summary: "Ask for an API key"
+      summary: "Request an API key"
       security: []
       requestBody:
         $ref: '#/components/requestBodies/KeyRequest'
@@ -1402,10 +1401,10 @@ paths:
     get:
       operationId: verifyKey
       tags: [keys]
-      summary: "The link of the mail, with token; else what a key is"
+      summary: "The emailed verification link; without a token, a page that explains API keys"
       security: [{}, {bearer: []}, {apiKey: []}, {queryKey: []}]
       parameters:
-        - {name: token, in: query, description: "Of the mail", schema: {type: string}}
+        - {name: token, in: query, description: "The token from the email", schema: {type: string}}
       responses:
         "200":
           description: "Done"
@@ -1429,7 +1428,7 @@ paths:
     post:
       operationId: redeemToken
       tags: [keys]
-      summary: "Issue the key that a token stands for"
+      summary: "Exchange a verification token for an API key"
       security: []
       requestBody:
         $ref: '#/components/requestBodies/Token'
@@ -1473,7 +1472,7 @@ paths:
     get:
       operationId: docsPage
       tags: [pages]
-      summary: "This API by example"
+      summary: "API documentation with examples"
       security: []
       responses:
         "200":
@@ -1492,7 +1491,7 @@ paths:
     get:
       operationId: recipe
       tags: [pages]
-      summary: "A file that sets up another program: ringbin.sxcu, ringbin-links.sxcu or flameshot.sh"
+      summary: "Configuration for a screenshot tool: ringbin.sxcu, ringbin-links.sxcu or flameshot.sh"
       security: []
       responses:
         "200":
@@ -1511,7 +1510,7 @@ paths:
     get:
       operationId: statsPage
       tags: [pages]
-      summary: "Numbers of the cluster"
+      summary: "Cluster statistics"
       security: []
       responses:
         "200":
@@ -1530,7 +1529,7 @@ paths:
     get:
       operationId: asset
       tags: [pages]
-      summary: "A file that pages load"
+      summary: "A static asset"
       security: []
       responses:
         "200":
@@ -1564,7 +1563,7 @@ components:
         '*/*': {schema: {type: string, format: binary}}
     Shorten:
       description: >-
-        The fields, or a lone URL as text. With an empty body all fields may stand in the query.
+        The fields, or a lone URL as text. With an empty body all fields may be in the query.
       content:
         application/json: {schema: {$ref: '#/components/schemas/ShortenWish'}}
         application/x-www-form-urlencoded: {schema: {$ref: '#/components/schemas/ShortenWish'}}
@@ -1573,7 +1572,7 @@ components:
         '*/*': {schema: {type: string, format: binary}}
     Link:
       description: >-
-        What to change.
+        The fields to update.
       content:
         application/json: {schema: {$ref: '#/components/schemas/LinkWish'}}
         application/x-www-form-urlencoded: {schema: {$ref: '#/components/schemas/LinkWish'}}
@@ -1581,7 +1580,7 @@ components:
         application/xml: {schema: {$ref: '#/components/schemas/LinkWish'}}
     Expiry:
       description: >-
-        One of both. With an empty body they may stand in the query.
+        Exactly one of the two. With an empty body, it may be in the query.
       content:
         application/json: {schema: {$ref: '#/components/schemas/ExpiryWish'}}
         application/x-www-form-urlencoded: {schema: {$ref: '#/components/schemas/ExpiryWish'}}
@@ -1589,7 +1588,7 @@ components:
         application/xml: {schema: {$ref: '#/components/schemas/ExpiryWish'}}
     KeyRequest:
       description: >-
-        Who asks.
+        The requester.
       content:
         application/json: {schema: {$ref: '#/components/schemas/KeyRequestWish'}}
         application/x-www-form-urlencoded: {schema: {$ref: '#/components/schemas/KeyRequestWish'}}
@@ -1605,12 +1604,12 @@ components:
         application/xml: {schema: {$ref: '#/components/schemas/TokenWish'}}
   responses:
     Invalid:
-      description: "The request is wrong"
+      description: "Invalid request"
       content:
         application/json: {schema: {$ref: '#/components/schemas/Error'}}
         text/html: {schema: {type: string}}
     Unauthenticated:
-      description: "No, a bad or a wrong credential"
+      description: "Missing or invalid credentials"
       headers:
         WWW-Authenticate: {required: true, schema: {type: string}}
       content:
@@ -1622,7 +1621,7 @@ components:
         application/json: {schema: {$ref: '#/components/schemas/Error'}}
         text/html: {schema: {type: string}}
     NotFound:
-      description: "Not there, or private to somebody else"
+      description: "Not found, or private to another account"
       content:
         application/json: {schema: {$ref: '#/components/schemas/Error'}}
         text/html: {schema: {type: string}}
@@ -1632,7 +1631,7 @@ components:
         application/json: {schema: {$ref: '#/components/schemas/Error'}}
         text/html: {schema: {type: string}}
     Precondition:
-      description: "A condition of the request does not hold"
+      description: "A precondition of the request failed"
       content:
         application/json: {schema: {$ref: '#/components/schemas/Error'}}
         text/html: {schema: {type: string}}
@@ -1642,7 +1641,7 @@ components:
         application/json: {schema: {$ref: '#/components/schemas/Error'}}
         text/html: {schema: {type: string}}
     Range:
-      description: "There is no such range"
+      description: "The requested range is outside the content"
       content:
         application/json: {schema: {$ref: '#/components/schemas/Error'}}
         text/html: {schema: {type: string}}
@@ -1654,7 +1653,7 @@ components:
         application/json: {schema: {$ref: '#/components/schemas/Error'}}
         text/html: {schema: {type: string}}
     Internal:
-      description: "A fault of the node"
+      description: "Internal server error"
       content:
         application/json: {schema: {$ref: '#/components/schemas/Error'}}
         text/html: {schema: {type: string}}

@@ -3,11 +3,10 @@ info:
   title: The PasteWizard API, as ringbin serves it
   version: "1.0.0"
   description: >-
-    Pastes with passwords that may burn once they are read, by tokens with scopes. Any node of the cluster answers
-    any request alike. A success is 200 and an object whose ok is true; an error is an object whose ok is false, with a
-    sentence. Every request needs a token: in the Authorization header, else in the query, else as a field of the body. Bodies
+    Password-protected and burn-after-read pastes, accessed with scoped tokens. Any node of the cluster serves any request. A success is 200 and an object whose ok is true; an error is an object whose ok is false, with a
+    message. Every request needs a token: in the Authorization header, else in the query, else as a field of the body. Bodies
     are JSON, urlencoded forms or multipart forms, with the same fields. Flags are 0 and 1. Times are UTC.
-    HEAD is answered like GET, but burns nothing and counts nothing. The scope admin passes every check.
+    HEAD works like GET, but burns nothing and counts nothing. The scope admin passes every check.
   license:
     name: Apache-2.0
     url: https://www.apache.org/licenses/LICENSE-2.0
@@ -21,11 +20,11 @@ paths:
     get:
       operationId: readPaste
       tags: [pastes]
-      summary: "Read a paste; one that burns is read once, by whoever comes first"
+      summary: "Read a paste. A burn-after-read paste is returned only to the first reader"
       security: [{bearer: []}, {query: []}]
       parameters:
         - {name: hash, in: query, required: true, description: "Which paste", schema: {type: string}}
-        - {name: password, in: query, description: "The password, better in the header", schema: {type: string}}
+        - {name: password, in: query, description: "The password; prefer the header", schema: {type: string}}
         - {name: X-Paste-Password, in: header, description: "The password, if the paste has one", schema: {type: string}}
       responses:
         "200": {$ref: '#/components/responses/Paste'}
@@ -40,7 +39,7 @@ paths:
     post:
       operationId: readPasteByBody
       tags: [pastes]
-      summary: "The same, with the fields in the body"
+      summary: "Read a paste, with the fields in the body"
       security: [{bearer: []}, {query: []}]
       parameters:
         - {name: X-Paste-Password, in: header, description: "The password, if the paste has one", schema: {type: string}}
@@ -60,11 +59,11 @@ paths:
     get:
       operationId: rawPaste
       tags: [pastes]
-      summary: "Read the content alone, byte for byte"
+      summary: "Read a paste's raw content"
       security: [{bearer: []}, {query: []}]
       parameters:
         - {name: hash, in: query, required: true, description: "Which paste", schema: {type: string}}
-        - {name: password, in: query, description: "The password, better in the header", schema: {type: string}}
+        - {name: password, in: query, description: "The password; prefer the header", schema: {type: string}}
         - {name: X-Paste-Password, in: header, description: "The password, if the paste has one", schema: {type: string}}
       responses:
         "200": {$ref: '#/components/responses/Content'}
@@ -79,7 +78,7 @@ paths:
     post:
       operationId: rawPasteByBody
       tags: [pastes]
-      summary: "The same, with the fields in the body"
+      summary: "Read a paste, with the fields in the body"
       security: [{bearer: []}, {query: []}]
       parameters:
         - {name: X-Paste-Password, in: header, description: "The password, if the paste has one", schema: {type: string}}
@@ -99,7 +98,7 @@ paths:
     post:
       operationId: createPaste
       tags: [pastes]
-      summary: "Make a paste"
+      summary: "Create a paste"
       security: [{bearer: []}, {query: []}]
       requestBody: {$ref: '#/components/requestBodies/Create'}
       responses:
@@ -115,7 +114,7 @@ paths:
     post:
       operationId: editPaste
       tags: [pastes]
-      summary: "Change a paste of one's own"
+      summary: "Update one of your pastes"
       security: [{bearer: []}, {query: []}]
       requestBody: {$ref: '#/components/requestBodies/Edit'}
       responses:
@@ -133,7 +132,7 @@ paths:
     post:
       operationId: deletePaste
       tags: [pastes]
-      summary: "Delete a paste of one's own, also one that was burned or has expired"
+      summary: "Delete one of your pastes, even if it was burned or has expired"
       security: [{bearer: []}, {query: []}]
       requestBody: {$ref: '#/components/requestBodies/Delete'}
       responses:
@@ -153,10 +152,10 @@ paths:
       summary: "List tokens by their id"
       security: [{bearer: []}, {query: []}]
       parameters:
-        - {name: user_id, in: query, description: "Of one account only", schema: {type: integer}}
-        - {name: revoked, in: query, description: "1: those that were revoked, too", schema: {type: integer, enum: [0, 1], default: 0}}
-        - {name: limit, in: query, description: "How many, at most", schema: {type: integer, minimum: 1, maximum: 500, default: 50}}
-        - {name: cursor, in: query, description: "The next_cursor of the page before", schema: {type: string}}
+        - {name: user_id, in: query, description: "Filter by account", schema: {type: integer}}
+        - {name: revoked, in: query, description: "1: include revoked tokens", schema: {type: integer, enum: [0, 1], default: 0}}
+        - {name: limit, in: query, description: "Maximum number of results", schema: {type: integer, minimum: 1, maximum: 500, default: 50}}
+        - {name: cursor, in: query, description: "The next_cursor of the previous page", schema: {type: string}}
       responses:
         "200": {$ref: '#/components/responses/TokenList'}
         "400": {$ref: '#/components/responses/Invalid'}
@@ -170,7 +169,7 @@ paths:
     post:
       operationId: createToken
       tags: [administration]
-      summary: "Make a token; its text is shown this once"
+      summary: "Create a token. Its secret is returned only once"
       security: [{bearer: []}, {query: []}]
       requestBody: {$ref: '#/components/requestBodies/TokenCreate'}
       responses:
@@ -187,7 +186,7 @@ paths:
     post:
       operationId: editToken
       tags: [administration]
-      summary: "Change a token"
+      summary: "Update a token"
       security: [{bearer: []}, {query: []}]
       requestBody: {$ref: '#/components/requestBodies/TokenEdit'}
       responses:
@@ -204,7 +203,7 @@ paths:
     post:
       operationId: revokeToken
       tags: [administration]
-      summary: "Revoke a token, as often as asked"
+      summary: "Revoke a token (idempotent)"
       security: [{bearer: []}, {query: []}]
       requestBody: {$ref: '#/components/requestBodies/TokenRevoke'}
       responses:
@@ -226,13 +225,13 @@ paths:
       parameters:
         - {name: from, in: query, description: "From this time on: 2027-01-20 10:00:00 in UTC, or RFC 3339 with any offset", schema: {type: string}}
         - {name: to, in: query, description: "Before this time, in the same forms", schema: {type: string}}
-        - {name: token_id, in: query, description: "Of one token", schema: {type: integer}}
-        - {name: user_id, in: query, description: "Of one account", schema: {type: integer}}
-        - {name: endpoint, in: query, description: "Of one endpoint: paste.php", schema: {type: string}}
-        - {name: status, in: query, description: "With one status", schema: {type: integer}}
-        - {name: ip, in: query, description: "From one address", schema: {type: string}}
-        - {name: limit, in: query, description: "How many, at most", schema: {type: integer, minimum: 1, maximum: 500, default: 50}}
-        - {name: cursor, in: query, description: "The next_cursor of the page before", schema: {type: string}}
+        - {name: token_id, in: query, description: "Filter by token", schema: {type: integer}}
+        - {name: user_id, in: query, description: "Filter by account", schema: {type: integer}}
+        - {name: endpoint, in: query, description: "Filter by endpoint, such as paste.php", schema: {type: string}}
+        - {name: status, in: query, description: "Filter by status", schema: {type: integer}}
+        - {name: ip, in: query, description: "Filter by client address", schema: {type: string}}
+        - {name: limit, in: query, description: "Maximum number of results", schema: {type: integer, minimum: 1, maximum: 500, default: 50}}
+        - {name: cursor, in: query, description: "The next_cursor of the previous page", schema: {type: string}}
       responses:
         "200": {$ref: '#/components/responses/LogList'}
         "400": {$ref: '#/components/responses/Invalid'}
@@ -294,15 +293,15 @@ components:
       content:
         application/json: {schema: {$ref: '#/components/schemas/PasteRead'}}
     PasteCreated:
-      description: "It is made"
+      description: "Created"
       content:
         application/json: {schema: {$ref: '#/components/schemas/PasteCreated'}}
     PasteEdited:
-      description: "It is changed"
+      description: "Updated"
       content:
         application/json: {schema: {$ref: '#/components/schemas/PasteEdited'}}
     PasteDeleted:
-      description: "It is gone"
+      description: "Deleted"
       content:
         application/json: {schema: {$ref: '#/components/schemas/PasteDeleted'}}
     TokenList:
@@ -310,23 +309,23 @@ components:
       content:
         application/json: {schema: {$ref: '#/components/schemas/TokenList'}}
     TokenCreated:
-      description: "It is made"
+      description: "Created"
       content:
         application/json: {schema: {$ref: '#/components/schemas/TokenCreated'}}
     TokenEdited:
-      description: "It is changed"
+      description: "Updated"
       content:
         application/json: {schema: {$ref: '#/components/schemas/TokenEdited'}}
     TokenRevoked:
-      description: "It is revoked"
+      description: "Revoked"
       content:
         application/json: {schema: {$ref: '#/components/schemas/TokenRevoked'}}
     LogList:
-      description: "The requests, and which nodes could not be asked"
+      description: "The requests, and the nodes that were unreachable"
       content:
         application/json: {schema: {$ref: '#/components/schemas/LogList'}}
     Invalid:
-      description: "A field is wrong or missing"
+      description: "A field is invalid or missing"
       content:
         application/json: {schema: {$ref: '#/components/schemas/Error'}}
     Forbidden:
@@ -334,7 +333,7 @@ components:
       content:
         application/json: {schema: {$ref: '#/components/schemas/ErrorForbidden'}}
     NotFound:
-      description: "There is no such thing, or none for this token"
+      description: "Not found, or not visible to this token"
       content:
         application/json: {schema: {$ref: '#/components/schemas/Error'}}
     Gone:
@@ -346,27 +345,27 @@ components:
       content:
         application/json: {schema: {$ref: '#/components/schemas/Error'}}
     Internal:
-      description: "A fault of the server"
+      description: "Internal server error"
       content:
         application/json: {schema: {$ref: '#/components/schemas/Error'}}
     Content:
-      description: "The content alone"
+      description: "The raw content"
       content:
         text/plain: {schema: {type: string}}
     Unauthenticated:
-      description: "There is no token, or it does not count"
+      description: "Missing or invalid token"
       headers:
         WWW-Authenticate: {required: true, schema: {type: string, enum: [Bearer]}}
       content:
         application/json: {schema: {$ref: '#/components/schemas/Error'}}
     RateLimited:
-      description: "The token has used up its minute, or tried too many passwords"
+      description: "The token exceeded its rate limit, or tried too many passwords"
       headers:
         Retry-After: {required: true, schema: {type: integer, minimum: 1}}
       content:
         application/json: {schema: {$ref: '#/components/schemas/ErrorLimited'}}
     Unavailable:
-      description: "Not now: what was asked for may be done or not done"
+      description: "Temporarily unavailable; the request may or may not have taken effect"
       headers:
         Retry-After: {required: true, schema: {type: integer, minimum: 1}}
         X-Outcome: {description: Whether the request had an effect, schema: {type: string, enum: [none, unknown]}}
