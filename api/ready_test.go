@@ -18,7 +18,7 @@ func TestAuthorsGetTheirLink(t *testing.T) {
 	t.Parallel()
 	d := newDesk(t)
 	ann := d.login("hashbin")
-	const burns, asks, shows = "Burns after the first reader", "Asks for the password you set", "the text"
+	const burns, asks, shows = "Deleted after the first view", "Requires the password that you set", "the text"
 	for _, tt := range []struct {
 		name, cookie string
 		fields       []string

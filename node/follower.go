@@ -75,7 +75,7 @@ func (f *follower) updateCaughtUp(ctx context.Context, raft *cluster.Raft) {
 	// it, and this node receives it with all entries before it.
 	asked := time.Now()
 	if err := f.state.RunCommand(ctx, meta.Tick{}); err != nil {
-		f.logger.Debug("not ready: no entry of this node's was committed and applied here", "err", err)
+		f.logger.Debug("not ready: this node has not committed and applied an entry of its own yet", "err", err)
 		return
 	}
 	f.reads.recordCaughtUp(asked)

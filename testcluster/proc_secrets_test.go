@@ -49,7 +49,7 @@ func TestProcessSecrets(t *testing.T) {
 	p.WaitFor("a leader beside the killed node", func() bool { return p.Ready(1) && p.Ready(2) })
 	path := strings.TrimPrefix(secret, at(0))
 	u.do("the author looks again", chromedp.Navigate(at(1)+path))
-	u.sees("the card", "Your secret link is ready", "Burns after the first reader", at(1)+path)
+	u.sees("the card", "Your secret link is ready", "Deleted after the first view", at(1)+path)
 	for _, reader := range []struct{ node, status int }{{1, http.StatusOK}, {2, http.StatusGone}, {1, http.StatusGone}} {
 		a, err := p.Client(reader.node, "").Do(http.MethodPost, path, map[string]string{"Content-Type": "application/x-www-form-urlencoded"}, strings.NewReader("confirm=1"))
 		if err != nil || a.Status != reader.status || strings.Contains(string(a.Body), "burn after reading") != (a.Status == http.StatusOK) {

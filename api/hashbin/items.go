@@ -42,7 +42,7 @@ func (d *dialect) readItem(w http.ResponseWriter, r *http.Request, p httprouter.
 	text := r.URL.Query().Get("version")
 	version, ok := web.ParseUint(text, math.MaxInt32)
 	if text != "" && !ok {
-		return storage.Invalid("hashbin.readItem", web.CodeInvalidParameter, "version", "an integer from 0")
+		return storage.Invalid("hashbin.readItem", web.CodeInvalidParameter, "version", "a non-negative integer")
 	}
 	content, err := d.s.Moving.Content(r.Context(), c, transfer.Kind(p.ByName("kind")), p.ByName("id"), version)
 	if err != nil {

@@ -26,8 +26,8 @@ var errorTexts = web.Messages{Codes: map[string]string{
 	"never_needs_key":        "Permanent pastes require an API key",
 	"expiry_not_future":      "Expiration time must be in the future",
 	"expiry_invalid":         "Invalid expiration format",
-	"owned_limit_reached":    "The account has as many pastes or short links as it may have",
-	"key_limit_reached":      "The account has as many API keys as it may have",
+	"owned_limit_reached":    "The account has reached its limit of pastes or short links",
+	"key_limit_reached":      "The account has reached its limit of API keys",
 	"content_blocked":        "This content is refused",
 	"key_requests_closed":    "API key requests are closed on this server. Ask its operator for a key",
 	"mail_failed":            "Failed to send verification email",
@@ -45,7 +45,7 @@ var errorTexts = web.Messages{Codes: map[string]string{
 	storage.KindRange:           "Requested Range Not Satisfiable",
 	storage.KindRateLimited:     "Rate limit exceeded, please try again later",
 	storage.KindUnavailable:     "The service is temporarily unavailable, please try again later",
-	storage.KindUnknown:         "The outcome is not known, please look before trying again",
+	storage.KindUnknown:         "The outcome of the request is unknown, please check before trying again",
 	storage.KindFull:            "There is not enough free space for the content",
 }}
 

@@ -27,7 +27,7 @@ func TestErrorsInWords(t *testing.T) {
 		{fault(storage.KindUnauthenticated, "auth_expired"), 401, "Invalid API key"},
 		{fault(storage.KindUnauthenticated, "account_disabled"), 401, "Invalid API key"},
 		{fault(storage.KindForbidden, "content_blocked"), 403, "This content is refused"},
-		{fault(storage.KindInvalid, "owned_limit_reached"), 400, "The account has as many pastes or short links as it may have"},
+		{fault(storage.KindInvalid, "owned_limit_reached"), 400, "The account has reached its limit of pastes or short links"},
 		{fault(storage.KindInvalid, "incomplete_body"), 400, "Invalid request body"},
 		{fault(storage.KindInvalid, "of no name"), 400, "Invalid request"},
 		{fault(storage.KindNotFound, "not_found"), 404, "Not found"},
@@ -35,7 +35,7 @@ func TestErrorsInWords(t *testing.T) {
 		{fault(storage.KindFull, "insufficient_storage"), 503, "There is not enough free space for the content"},
 		{fault(storage.KindUnavailable, "no_leader"), 503, "The service is temporarily unavailable, please try again later"},
 		{fault(storage.KindUnavailable, "mail_failed"), 503, "Failed to send verification email"},
-		{fault(storage.KindUnknown, ""), 503, "The outcome is not known, please look before trying again"},
+		{fault(storage.KindUnknown, ""), 503, "The outcome of the request is unknown, please check before trying again"},
 		{badRequestError("x", "Words of a parser", nil), 400, "Words of a parser"},
 	} {
 		if status, message := errorResponse(tt.err); status != tt.status || message != tt.message {

@@ -30,7 +30,7 @@ func (c *call) requestKey() error {
 		}
 		sent := messages[made.Delivery]
 		if made.Delivery == "email" {
-			sent += ". The mail can take some minutes. Only the link of your latest request works"
+			sent += ". The email may take a few minutes to arrive. Only the most recent link is valid"
 		}
 		return c.d.pages.Show(c.w, c.r, pages.KeyRequest{Site: c.siteData(), Sent: sent})
 	}

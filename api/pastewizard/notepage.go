@@ -115,14 +115,14 @@ func (v *visit) shareLinkCard(n meta.Note) *site.Ready {
 	}
 	if n.Burn {
 		card.Advice = "Send it to one person. The text is shown once, then erased."
-		card.Facts = append(card.Facts, "Burns after the first reader")
+		card.Facts = append(card.Facts, "Deleted after the first view")
 	}
 	if n.Password != "" {
-		card.Facts = append(card.Facts, "Asks for the password you set. Send that another way")
+		card.Facts = append(card.Facts, "Requires the password that you set. Share it separately")
 	}
 	if n.Privacy == meta.PrivacyPrivate {
 		card.Advice = ""
-		card.Facts = append(card.Facts, "Only you can read it, after a login")
+		card.Facts = append(card.Facts, "Only you can read it, when logged in")
 	}
 	return card
 }

@@ -41,7 +41,7 @@ func sampleTokens() []tokenRow {
 }
 
 // sampleReady has no paths: those depend on the site.
-var sampleReady = &site.Ready{Title: "Your secret link is ready", Advice: evil, Link: "https://paste.example/p/Ab3Xy9Qk", Facts: []string{"Burns after the first reader", evil}}
+var sampleReady = &site.Ready{Title: "Your secret link is ready", Advice: evil, Link: "https://paste.example/p/Ab3Xy9Qk", Facts: []string{"Deleted after the first view", evil}}
 
 func samplePages(tb testing.TB) []samplePage {
 	tb.Helper()

@@ -167,9 +167,9 @@ cluster resume-move" or the membership changes.
 Partitions that have already moved stay on their new nodes, and no replicas are
 lost.`,
 	}
-	said := "rebalancing is paused"
+	said := "ring changes are held"
 	if !hold {
-		cmd.Use, cmd.Short, cmd.Long, said = "resume-move", "Resume rebalancing after abort-move", "", "rebalancing is enabled"
+		cmd.Use, cmd.Short, cmd.Long, said = "resume-move", "Resume rebalancing after abort-move", "", "ring changes go on"
 	}
 	o := addOperatorFlags(cmd)
 	o.setRunWithClient(o.operatorClient, func(cmd *cobra.Command, c *client.Client, _ []string) error {

@@ -11,9 +11,9 @@ import (
 )
 
 const (
-	bucketScheme = "s3:"                       // begins the address of a backup in S3
+	bucketScheme = "s3:"                   // begins the address of a backup in S3
 	theAddress   = "the backup's location" // names the address in error messages
-	linksMax     = 40                          // symbolic links without an existing target that are followed in a path
+	linksMax     = 40                      // symbolic links without an existing target that are followed in a path
 )
 
 // isDirectory reports whether the address of a backup is a local path. Anything that looks like a URL is not. Otherwise

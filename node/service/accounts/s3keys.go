@@ -66,7 +66,7 @@ func (k NewKey) checkS3Fields(op string) error {
 		}
 	}
 	if k.RatePerMinute != nil && *k.RatePerMinute != 0 {
-		return invalid("rate_limit_per_minute", "none for a key of S3")
+		return invalid("rate_limit_per_minute", "none: an S3 key has no rate limit of its own")
 	}
 	if k.AccessKey != "" && (!isAccessKeyID(k.AccessKey) || k.AccessKey[0] == '-') { // commands would take it for a flag
 		return invalid("access_key", "3 to 128 letters, digits, dots, hyphens and the characters _ and @; not beginning with a hyphen or "+strings.Join(reservedPrefixes, ", "))
@@ -82,7 +82,7 @@ func (k NewKey) checkS3Fields(op string) error {
 	for _, bucketScope := range k.Buckets {
 		bucket, prefix, _ := strings.Cut(bucketScope, "/")
 		if !meta.IsBucketName(bucket) || !utf8.ValidString(prefix) || strings.Contains(prefix, "\x00") {
-			return invalid("buckets", strconv.Quote(bucketScope)+" is no BUCKET or BUCKET/PREFIX")
+			return invalid("buckets", strconv.Quote(bucketScope)+" is not of the form BUCKET or BUCKET/PREFIX")
 		}
 	}
 	return nil
