@@ -1,13 +1,16 @@
 package main
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"io"
 	"maps"
 	"net/http"
+	"reflect"
 	"slices"
 	"strings"
+	"text/tabwriter"
 
 	"github.com/spf13/cobra"
 
@@ -17,26 +20,41 @@ import (
 )
 
 func settingsCommand() *cobra.Command {
-	get := &cobra.Command{
-		Use: "get [NAME...]", Short: "Print all settings, or some", Args: cobra.ArbitraryArgs,
-		Long: `Print all settings, or those that are named. NAME may also be the beginning of
-several names, such as paste69.rates. With one NAME of a single setting only its value
-is printed.`,
+	return groupCommand("settings", "Show, change and reset cluster settings (operator)", settingsGetCommand(), settingsSetCommand(), settingsResetCommand())
+}
+
+func settingsGetCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "get [NAME...]", Short: "Print cluster settings", Args: cobra.ArbitraryArgs,
+		Long: `Print all settings, or only the named ones. NAME can also be a group, such as
+paste69.rates. If you name a single setting, only its value is printed.
+
+On a terminal, sizes and durations have units. In a pipe or a file, they are plain
+numbers.`,
 		ValidArgsFunction: completeSettingNames("", cobra.ShellCompDirectiveNoFileComp),
 	}
-	o := addOperatorFlags(get)
+	changed := cmd.Flags().Bool("changed", false, "print only the settings that differ from their defaults")
+	ignoreEnvironment(cmd.Flags(), "changed")
+	o := addOperatorFlags(cmd)
 	o.setRunWithClient(o.operatorClient, func(cmd *cobra.Command, c *client.Client, args []string) error {
-		return printSettings(cmd, c, args)
+		return printSettings(cmd, c, args, *changed)
 	})
-	set := &cobra.Command{
-		Use: "set NAME=VALUE...", Short: "Change settings for all nodes", Args: cobra.MinimumNArgs(1),
-		Long: `Change settings for all nodes, and print their new values. With --output json the
-command prints all settings. Sizes and times may have a unit: quota_bytes=10GiB,
-deletion_grace_seconds=2d. Lists are separated by commas.`,
+	return cmd
+}
+
+func settingsSetCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "set NAME=VALUE...", Short: "Change settings on all nodes", Args: cobra.MinimumNArgs(1),
+		Long: `Change settings on all nodes and print their new values. If any value is invalid,
+nothing is changed.
+
+Sizes and durations accept units, as in quota_bytes=10GiB or
+deletion_grace_seconds=2d. Separate the items of a list with commas. With
+--output json, the command prints all settings.`,
 		ValidArgsFunction: completeSettingNames("=", cobra.ShellCompDirectiveNoFileComp|cobra.ShellCompDirectiveNoSpace),
 	}
-	so := addOperatorFlags(set)
-	so.setRunWithClient(so.operatorClient, func(cmd *cobra.Command, c *client.Client, args []string) error {
+	o := addOperatorFlags(cmd)
+	o.setRunWithClient(o.operatorClient, func(cmd *cobra.Command, c *client.Client, args []string) error {
 		in, changed := map[string]any{}, []string{}
 		for _, a := range args {
 			name, value, ok := strings.Cut(a, "=")
@@ -46,21 +64,43 @@ deletion_grace_seconds=2d. Lists are separated by commas.`,
 			changed = append(changed, name)
 			v, err := settingToJSON(name, value)
 			if err == nil {
-				err = setNested(in, name, v)
+				err = setNested(in, name, v) // nodes before 1.2.0 accept no dotted names
 			}
 			if err != nil {
 				return err
 			}
 		}
-		return printResponse(cmd, c, http.MethodPatch, "/api/admin/settings", in, func(w io.Writer, all map[string]any) {
-			now := map[string]any{}
-			for _, name := range changed {
-				now[name], _ = lookupSetting(all, name)
-			}
-			printSettingLines(w, "", now)
-		})
+		return printResponse(cmd, c, http.MethodPatch, "/api/admin/settings", in, newValuesPrinter(cmd, changed))
 	})
-	return groupCommand("settings", "Show and change cluster settings (operator)", get, set)
+	return cmd
+}
+
+func settingsResetCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "reset NAME...", Short: "Reset settings to their defaults", Args: cobra.MinimumNArgs(1),
+		Long: `Reset settings to their defaults on all nodes and print their new values.
+
+The defaults are those of a new public cluster. Resetting a setting that
+"ringbin init" changed can therefore turn billing, anonymous uploads or the free
+quota back on. To see the defaults first, run "ringbin settings get --changed".`,
+		ValidArgsFunction: completeSettingNames("", cobra.ShellCompDirectiveNoFileComp),
+	}
+	o := addOperatorFlags(cmd)
+	o.setRunWithClient(o.operatorClient, func(cmd *cobra.Command, c *client.Client, names []string) error {
+		return printResponse(cmd, c, http.MethodPost, "/api/admin/settings/reset", map[string][]string{"names": names}, newValuesPrinter(cmd, names))
+	})
+	return cmd
+}
+
+// newValuesPrinter returns a function that prints the named settings out of a response with all settings.
+func newValuesPrinter(cmd *cobra.Command, names []string) func(io.Writer, map[string]any) {
+	return func(w io.Writer, all map[string]any) {
+		now := map[string]any{}
+		for _, name := range names {
+			now[name], _ = lookupSetting(all, name)
+		}
+		printSettingLines(cmd, w, now, nil)
+	}
 }
 
 // setNested sets a member of a nested object by its dotted name: a.b is member b of
@@ -100,31 +140,54 @@ func settingToJSON(name, text string) (json.RawMessage, error) {
 	return json.Marshal(text)
 }
 
-// printSettings prints all settings, or those with the given names.
-func printSettings(cmd *cobra.Command, c *client.Client, names []string) error {
-	v := map[string]any{}
-	if err := c.Call(cmd.Context(), http.MethodGet, "/api/admin/settings", nil, &v); err != nil {
+// printSettings prints all settings, or those with the given names. With onlyChanged, it omits those that have their
+// default values.
+func printSettings(cmd *cobra.Command, c *client.Client, names []string, onlyChanged bool) error {
+	all := map[string]any{}
+	if err := c.Call(cmd.Context(), http.MethodGet, "/api/admin/settings", nil, &all); err != nil {
 		return err
-	}
-	if len(names) == 0 {
-		return printResult(cmd, v, func(w io.Writer) { printSettingLines(w, "", v) })
 	}
 	found := map[string]any{}
 	for _, name := range names {
-		value, ok := lookupSetting(v, name)
+		value, ok := lookupSetting(all, name)
 		if !ok {
 			return exitcode.Attach(exitcode.NotFound, fmt.Errorf("there is no setting %q: \"ringbin settings get\" lists them", name))
 		}
 		found[name] = value
 	}
+	if len(names) == 0 {
+		found = all
+	}
+	if onlyChanged {
+		return printChangedSettings(cmd, c, found)
+	}
 	return printResult(cmd, found, func(w io.Writer) {
-		value := found[names[0]]
-		if _, several := value.(map[string]any); len(names) > 1 || several {
-			printSettingLines(w, "", found)
-			return
+		if len(names) == 1 {
+			if _, group := found[names[0]].(map[string]any); !group {
+				_, _ = fmt.Fprintln(w, formatSingleSetting(cmd, names[0], found[names[0]]))
+				return
+			}
 		}
-		_, _ = fmt.Fprintln(w, formatSetting(value))
+		printSettingLines(cmd, w, found, nil)
 	})
+}
+
+// printChangedSettings prints those of the given settings that differ from the cluster's defaults.
+func printChangedSettings(cmd *cobra.Command, c *client.Client, settings map[string]any) error {
+	defaults := map[string]any{}
+	if err := c.Call(cmd.Context(), http.MethodGet, "/api/admin/settings/defaults", nil, &defaults); err != nil {
+		return fmt.Errorf("read the default settings: %w", err)
+	}
+	changed := map[string]any{}
+	forEachSetting("", settings, func(name string, value any) {
+		if initial, _ := lookupSetting(defaults, name); !reflect.DeepEqual(value, initial) {
+			changed[name] = value
+		}
+	})
+	if len(changed) == 0 {
+		printNotice(cmd, "no settings differ from their defaults")
+	}
+	return printResult(cmd, changed, func(w io.Writer) { printSettingLines(cmd, w, changed, defaults) })
 }
 
 // lookupSetting looks up a dotted name, such as a.b, in nested objects.
@@ -141,23 +204,56 @@ func lookupSetting(v map[string]any, name string) (any, bool) {
 	return lookupSetting(inner, rest)
 }
 
-// formatSetting returns a value for scripts: strings without quotes, all else as JSON.
-func formatSetting(value any) string {
-	if s, ok := value.(string); ok {
+// formatSingleSetting is like formatSetting, but prints a string for scripts without quotes.
+func formatSingleSetting(cmd *cobra.Command, name string, value any) string {
+	if s, ok := value.(string); ok && !isTerminal(cmd.OutOrStdout()) {
 		return s
 	}
-	b, _ := json.Marshal(value) // the value was decoded from JSON
-	return string(b)
+	return formatSetting(cmd, name, value)
 }
 
-// printSettingLines prints one line per setting. Members of objects have dotted names.
-func printSettingLines(w io.Writer, prefix string, v map[string]any) {
+// formatSetting returns a value with its unit on a terminal, and otherwise as JSON.
+func formatSetting(cmd *cobra.Command, name string, value any) string {
+	raw, _ := json.Marshal(value) // the value was decoded from JSON
+	if !isTerminal(cmd.OutOrStdout()) {
+		return string(raw)
+	}
+	text, exact := string(raw), true
+	if info, known := meta.FindSetting(name); known {
+		text, exact = info.Format(raw)
+	}
+	if !exact {
+		text += fmt.Sprintf(" (%s bytes)", raw)
+	}
+	return cmp.Or(sanitizeForTerminal(text), `""`)
+}
+
+// printSettingLines prints one line per setting. On a terminal it adds the values in `defaults`, which may be nil.
+func printSettingLines(cmd *cobra.Command, w io.Writer, settings, defaults map[string]any) {
+	if !isTerminal(cmd.OutOrStdout()) {
+		forEachSetting("", settings, func(name string, value any) {
+			_, _ = fmt.Fprintf(w, "%-28s %s\n", name, formatSetting(cmd, name, value))
+		})
+		return
+	}
+	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
+	forEachSetting("", settings, func(name string, value any) {
+		line := name + "\t" + formatSetting(cmd, name, value)
+		if initial, known := lookupSetting(defaults, name); known {
+			line += "\tdefault: " + formatSetting(cmd, name, initial)
+		}
+		_, _ = fmt.Fprintln(table, line)
+	})
+	_ = table.Flush() // printResult reports the errors of w
+}
+
+// forEachSetting calls `each` for the settings in nested objects, in the order of their dotted names.
+func forEachSetting(prefix string, v map[string]any, each func(name string, value any)) {
 	for _, name := range slices.Sorted(maps.Keys(v)) {
 		if inner, ok := v[name].(map[string]any); ok {
-			printSettingLines(w, prefix+name+".", inner)
-			continue
+			forEachSetting(prefix+name+".", inner, each)
+		} else {
+			each(prefix+name, v[name])
 		}
-		b, _ := json.Marshal(v[name]) // the value was decoded from JSON
-		_, _ = fmt.Fprintf(w, "%-28s %s\n", prefix+name, b)
 	}
 }
