@@ -17,6 +17,7 @@ import (
 	"runtime/debug"
 	"slices"
 	"strings"
+	"sync"
 	"syscall"
 	"time"
 
@@ -54,13 +55,17 @@ func commandWithNodeFlags(use func(ctx context.Context, w io.Writer, cfg node.Co
 	var waits bool
 	cmd := &cobra.Command{
 		Use: "serve", Short: "Run a node", Args: cobra.NoArgs,
-		Long: "Run a node. By default it forms a cluster of one. With the same --join and --bootstrap-expect on every node,\n" +
-			"exactly that many nodes form one cluster; nodes added later need only --join.",
+		Long: `Run a node until it receives SIGTERM or Ctrl-C. By default, it forms a single-node cluster
+that listens on localhost. Once it is running, "ringbin init" creates the first account.
+
+To form a larger cluster, start each node with the same cluster secret, --join and
+--bootstrap-expect. Nodes that you add later need only the secret and --join.`,
 	}
 	f := cmd.Flags()
 	f.SortFlags = false
 	addFlagGroup(f, "This node", func(f *pflag.FlagSet) { addNodeFlags(f, &cfg) })
 	addFlagGroup(f, "Cluster", func(f *pflag.FlagSet) { addClusterFlags(f, &cfg, &secret) })
+	addFlagGroup(f, "First start", func(f *pflag.FlagSet) { addInitFlags(f, &cfg.Init) })
 	addFlagGroup(f, "Addresses", func(f *pflag.FlagSet) { addAddressFlags(f, &cfg) })
 	addFlagGroup(f, "HTTPS and proxies", func(f *pflag.FlagSet) {
 		addCertificateFlags(f, &cfg)
@@ -107,6 +112,9 @@ func commandWithNodeFlags(use func(ctx context.Context, w io.Writer, cfg node.Co
 			if cfg.SMTP.Password, err = readPasswordFile(cfg.SMTP.PasswordFile); err != nil {
 				return err
 			}
+		}
+		if err := loadInitOptions(&cfg.Init); err != nil {
+			return err
 		}
 		lines := loglines.New(cmd.ErrOrStderr())
 		defer lines.Flush()
@@ -286,8 +294,18 @@ func serve(ctx context.Context, w io.Writer, cfg node.Config) error {
 	}
 	printBanner(w, n, cfg)
 	debug.FreeOSMemory() // returns memory used during the start, which an idle node would otherwise keep for minutes
+	nextStep := make(chan string, 1)
+	waiting, stopWaiting := context.WithCancel(ctx)
+	var waiter sync.WaitGroup
+	waiter.Go(func() { nextStep <- awaitNextStep(waiting, n, cfg) })
+	endWaiter := func() { // before the node closes
+		stopWaiting()
+		waiter.Wait()
+	}
 	for {
 		select {
+		case text := <-nextStep:
+			_, _ = io.WriteString(w, text) // an error of standard error can't be reported anywhere
 		case <-hup:
 			if err := n.ReloadTLS(); err != nil {
 				cfg.Logger.Error("could not reload the certificate; keeping the old one", "err", err)
@@ -296,8 +314,10 @@ func serve(ctx context.Context, w io.Writer, cfg node.Config) error {
 			}
 		case <-ctx.Done():
 			cfg.Logger.Info("stopping")
+			endWaiter()
 			return closeNode(n, closeWithin-closeRest) // ctx has ended, and closing has its own timeout
 		case err := <-n.Failed():
+			endWaiter()
 			if !errors.Is(err, node.ErrReopen) {
 				return closeStoppedNode(n, cfg.Logger, err)
 			}
@@ -352,7 +372,7 @@ func printBanner(w io.Writer, n *node.Node, cfg node.Config) {
 	case cfg.TLSCert != "":
 		public = "TLS; API keys and the admin token"
 	case cfg.BehindTLS:
-		public = "plain HTTP: the TLS terminator in front has to protect it"
+		public = "plain HTTP; the reverse proxy must terminate TLS"
 	}
 	admin := "metrics, pprof; no authentication: keep it on loopback or a private network"
 	if a.Admin == "" {
@@ -362,10 +382,11 @@ func printBanner(w io.Writer, n *node.Node, cfg node.Config) {
 	}
 	rpc := "mutual TLS; certificates are derived from the cluster secret"
 	if host, _, err := net.SplitHostPort(a.RPC); err == nil && isLoopback(host) {
-		rpc = "mutual TLS; on loopback only, so other machines can't join"
+		rpc = "mutual TLS; on loopback only, so other machines cannot join"
 	}
 	_, _ = fmt.Fprintf(w, "ringbin %s, node %s\n", programVersion(), n.ID())
 	for _, row := range [][3]string{
+		{"web", n.Service().SiteURL(), "dashboard at /login, admin pages at /admin"},
 		{"public API", a.HTTP, public},
 		{"S3", a.S3, "only S3; TLS as on the public port"},
 		{"node RPC", a.RPC, rpc},

@@ -36,6 +36,7 @@ var alternatives = [][]string{
 	{"admin-token", "admin-token-file", "cluster-secret", "cluster-secret-file"},
 	{"from-key", "from-key-file"},
 	{"smtp-password", "smtp-password-file"},
+	{"init-secret", "init-secret-file"},
 	{"quiet", "verbose"},
 }
 
@@ -70,7 +71,7 @@ func rejectSecretFlags(cmd *cobra.Command) error {
 	var err error
 	cmd.Flags().Visit(func(f *pflag.Flag) {
 		if file := f.Annotations[annotationSecret]; file != nil && err == nil {
-			err = fmt.Errorf("%s: other users of this machine can see command lines: set %s, or give --%s", f.Name, envName(f.Name), file[0])
+			err = fmt.Errorf("%s: not allowed on the command line, where other users of this machine can see it. Set %s or use --%s", f.Name, envName(f.Name), file[0])
 		}
 	})
 	return err
@@ -122,12 +123,12 @@ func readConfigFile(path string) (map[string]any, error) {
 		return nil, err
 	}
 	if len(b) > optionsMax {
-		return nil, errors.New("it has more than 1 MiB, so it is no file with options")
+		return nil, errors.New("the file is larger than 1 MiB, so it is probably not a configuration file")
 	}
 	file := map[string]any{}
 	err = toml.Unmarshal(fields.StripBOM(b), &file)
 	if err != nil && strings.Contains(err.Error(), `\u00a0`) {
-		err = fmt.Errorf("%w: that is a no-break space, as web pages have them; replace it by a plain one", err)
+		err = fmt.Errorf("%w: this is a no-break space, probably copied from a web page; replace it with a normal space", err)
 	}
 	return file, err
 }

@@ -1,0 +1,221 @@
+package main
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"net/http"
+	"net/url"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"ringbin/api/client"
+	"ringbin/api/web"
+	"ringbin/cmd/ringbin/internal/exitcode"
+	"ringbin/node/datadir"
+	"ringbin/node/health"
+	"ringbin/node/service/accounts"
+	"ringbin/storage/meta"
+	"ringbin/storage/quantity"
+)
+
+// trialDataDir is the data directory in the examples of "ringbin serve".
+const trialDataDir = "data"
+
+// initResult is what "ringbin init" prints: the node's response, and the keys that the command generated.
+type initResult struct {
+	Account    string   `json:"account"`
+	Email      string   `json:"email"`
+	Public     bool     `json:"public"`
+	URL        string   `json:"url"`
+	S3Endpoint string   `json:"s3_endpoint"`
+	Buckets    []string `json:"buckets"`
+	Key        string   `json:"key"`
+	AccessKey  string   `json:"access_key"`
+	Secret     string   `json:"secret"`
+	Warnings   []string `json:"warnings"`
+}
+
+func initCommand() *cobra.Command {
+	var first accounts.FirstAccount
+	var dataDir string
+	cmd := &cobra.Command{
+		Use: "init", Short: "Set up a new node or cluster as a private server", Args: cobra.NoArgs,
+		Long: `Create the first account with a full-access key, an S3 key and a bucket, and turn off
+billing, anonymous writes and the free quota. The keys are printed only once.
+
+Run it once per cluster, after starting the nodes. It waits until the cluster is ready,
+and changes nothing if the cluster has or ever had an account.
+
+Without options, it connects to the node on this machine. It reads the cluster secret
+that ` + packagedConfig + ` names, which requires sudo, or else
+./` + trialDataDir + `/cluster.secret. For containers, see the --init options of "ringbin serve".`,
+	}
+	o := addOperatorFlags(cmd)
+	f := cmd.Flags()
+	f.BoolVar(&first.Public, "public", false, "keep the settings of a public service: billing, anonymous pastes and the free quota")
+	f.StringVar(&first.Email, "email", accounts.FirstEmail, "email address that identifies the account; it does not have to exist")
+	f.StringSliceVar(&first.Buckets, "bucket", []string{"files"}, "buckets to create, separated by commas; --bucket= creates none")
+	f.StringVar(&dataDir, "data-dir", "", "data directory of a node that generated its own cluster secret")
+	ignoreEnvironment(f, "public")
+	ignoreEnvironment(f, "bucket")
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		first = first.WithRandomKeys()
+		if err := first.Validate(); err != nil {
+			return exitcode.Attach(exitcode.Usage, err)
+		}
+		if err := o.findLocalSecret(packagedConfig, &dataDir); err != nil {
+			return err
+		}
+		return runInit(cmd, o, first)
+	}
+	return cmd
+}
+
+// findLocalSecret makes the command use the secret of the node on this machine, unless it already has a credential. It
+// loads the configuration file `packaged` if no option describes the node, which may set *dataDir.
+func (o *clientOptions) findLocalSecret(packaged string, dataDir *string) error {
+	hasCredential := func() bool { return o.adminToken+o.adminTokenFile+o.secret+o.secretFile != "" }
+	if !hasCredential() && *dataDir == "" {
+		// A URL may come from a login to another cluster, which must not get this machine's secret.
+		if i := slices.IndexFunc(o.urls, func(u string) bool { return !isLoopbackURL(u) }); i >= 0 {
+			return exitcode.Attach(exitcode.Denied, fmt.Errorf("cluster-secret-file: required to initialize %s. Give the file that its nodes use", o.urls[i]))
+		}
+		file, err := readConfigFile(packaged)
+		if err == nil {
+			err = cmp.Or(applyEnvAndConfig(o.cmd, file, os.LookupEnv), setDefaultURLFromNodeConfig(o.cmd, file))
+		}
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return cmp.Or(adviseSudo(err), exitcode.Usagef("config %s: %w", packaged, err))
+		}
+	}
+	if !hasCredential() {
+		o.secretFile = filepath.Join(cmp.Or(*dataDir, trialDataDir), datadir.SecretFile)
+		if _, err := os.Stat(o.secretFile); errors.Is(err, fs.ErrNotExist) {
+			return exitcode.Attach(exitcode.Denied, fmt.Errorf("found no cluster secret in %s. Start a node first, and run the \"ringbin init\" "+
+				"command that it prints, or give --cluster-secret-file", o.secretFile))
+		}
+	}
+	_, err := os.ReadFile(o.secretFile) // other errors are reported when the secret is loaded
+	return adviseSudo(err)
+}
+
+func isLoopbackURL(text string) bool {
+	u, err := url.Parse(text)
+	return err == nil && web.IsLoopbackHost(u.Host)
+}
+
+// adviseSudo returns an error that tells the user to use sudo if err is a missing file permission, and otherwise nil.
+func adviseSudo(err error) error {
+	if e, ok := errors.AsType[*fs.PathError](err); ok && errors.Is(err, fs.ErrPermission) {
+		return exitcode.Attach(exitcode.Denied, fmt.Errorf("you do not have permission to read %s. Run the command with sudo, as in \"sudo ringbin init\"", e.Path))
+	}
+	return nil
+}
+
+// runInit sends the request and prints the result. The client retries with the same keys, which the cluster recognizes.
+func runInit(cmd *cobra.Command, o *clientOptions, first accounts.FirstAccount) error {
+	c, err := o.operatorClient()
+	if err != nil {
+		return err
+	}
+	if report := c.Waiting; report != nil {
+		c.Waiting = func(last error, left time.Duration) {
+			if e, ok := errors.AsType[*client.Error](last); ok && e.Code() == "no_leader" { // normal while the nodes start
+				warn(cmd, "waiting up to %s for the nodes to form the cluster", quantity.FormatDuration(left))
+				return
+			}
+			report(last, left)
+		}
+	}
+	in := struct {
+		Email     string   `json:"email"`
+		Key       string   `json:"key"`
+		AccessKey string   `json:"access_key"`
+		Secret    string   `json:"secret"`
+		Buckets   []string `json:"buckets,omitempty"`
+		Public    bool     `json:"public"`
+	}(first)
+	r := initResult{Public: first.Public, Key: first.Key, AccessKey: first.AccessKey, Secret: first.Secret}
+	newKey := o.operatorCommandLine("key create --account "+health.ShellQuote(first.Normalized().Email)+" --name new", true)
+	err = c.Call(cmd.Context(), http.MethodPost, "/api/admin/init", in, &r)
+	refused, responded := errors.AsType[*client.Error](err)
+	switch {
+	case responded && refused.Code() == meta.CodeAlreadyInitialized:
+		return exitcode.Attach(exitcode.Refused, fmt.Errorf("nothing was changed, because this cluster already has or had accounts. "+
+			"\"%s\" lists them. If the keys from init are lost, run \"%s\"", o.operatorCommandLine("account list", true), newKey))
+	case responded && refused.Status == http.StatusNotFound:
+		return fmt.Errorf("%s does not support init: upgrade it to version 1.2.0 or later or, if admin_api is off, give its admin port with --url: %w", refused.Node, err)
+	case client.Unclear(err):
+		return fmt.Errorf("%w. Run init again. If it then reports existing accounts, this attempt succeeded, and \"%s\" creates a key", err, newKey)
+	case err != nil:
+		return err
+	}
+	for _, warning := range r.Warnings {
+		warn(cmd, "%s", warning)
+	}
+	if err := printResult(cmd, r, func(w io.Writer) { r.print(w, o.operatorCommandLine("admin token", false)) }); err != nil {
+		return fmt.Errorf("%w. The cluster is initialized, and \"%s\" creates another key", err, newKey)
+	}
+	return nil
+}
+
+// operatorCommandLine returns a command line that uses the same secret file as this command and, if withURL is set, the
+// same nodes. It never contains a secret.
+func (o *clientOptions) operatorCommandLine(command string, withURL bool) string {
+	line := "ringbin " + command
+	if os.Getenv("SUDO_USER") != "" {
+		line = "sudo " + line
+	}
+	if o.secretFile != "" {
+		line += " --cluster-secret-file " + health.ShellQuote(o.secretFile)
+	}
+	if urls := strings.Join(o.urls, ","); withURL && urls != "http://"+defaultHTTP {
+		line += " --url " + health.ShellQuote(urls)
+	}
+	return line
+}
+
+// s3Region is the region in the printed export lines. Nodes accept any region, but some clients require one.
+const s3Region = "ringbin"
+
+// print writes the addresses and the lines to paste. tokenCommand is the command that prints the admin token.
+func (r initResult) print(w io.Writer, tokenCommand string) {
+	line := func(format string, args ...any) { _, _ = fmt.Fprintf(w, format+"\n", args...) } // printResult reports an error of w
+	if r.Public {
+		line("Initialized a public server with the default billing and quotas.\n")
+	} else {
+		line("Initialized a private server: no billing, no anonymous uploads, no quota.\n")
+	}
+	line("  Account      %s", r.Email)
+	line("  Dashboard    %s/login (log in with the RINGBIN_KEY below)", r.URL)
+	line("  Admin pages  %s/admin (log in with the admin token)", r.URL)
+	line("  Admin token  %s", tokenCommand)
+	line("  S3 endpoint  %s", r.S3Endpoint)
+	line("  Buckets      %s", cmp.Or(strings.Join(r.Buckets, ", "), "none"))
+	line("\nSave these lines and paste them into your shell. The keys are shown only once.\n")
+	for _, v := range [][2]string{
+		{"RINGBIN_URL", r.URL},
+		{"RINGBIN_KEY", r.Key},
+		{"AWS_ENDPOINT_URL", r.S3Endpoint},
+		{"AWS_ACCESS_KEY_ID", r.AccessKey},
+		{"AWS_SECRET_ACCESS_KEY", r.Secret},
+	} {
+		line("  export %s=%s", v[0], health.ShellQuote(v[1]))
+	}
+	line("  export AWS_REGION=%s AWS_DEFAULT_REGION=%[1]s", s3Region)
+	if len(r.Buckets) == 0 {
+		line("\nThen create a bucket with \"ringbin bucket create NAME\".")
+		return
+	}
+	line("\nThen store a file with restic, rclone, any other S3 client, or curl:\n")
+	line(`  curl -fsS --aws-sigv4 aws:amz:%s:s3 -H x-amz-content-sha256:UNSIGNED-PAYLOAD \`, s3Region)
+	line(`    -u "$AWS_ACCESS_KEY_ID:$AWS_SECRET_ACCESS_KEY" -T FILE $AWS_ENDPOINT_URL/%s/`, r.Buckets[0])
+}
