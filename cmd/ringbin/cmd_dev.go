@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
@@ -14,7 +13,6 @@ import (
 	"net/http"
 	"net/url"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -32,7 +30,6 @@ import (
 	"ringbin/node/datadir"
 	"ringbin/node/offline"
 	"ringbin/node/service/accounts"
-	"ringbin/storage"
 	"ringbin/storage/meta"
 )
 
@@ -53,10 +50,6 @@ const (
 	devPortsStep = 100  // between two blocks of ports that are tried
 	devPortsEnd  = 30_000
 )
-
-// hello is the text that the printed curl commands upload. It has more than 64 bytes, because
-// shorter content is embedded in its content identifier (CID), and no node would store it.
-const hello = "Hello, ring of nodes! This text is long enough to lie on three disks."
 
 // devState is the state that the next run of "ringbin dev" needs to resume the same cluster. It is
 // stored in a file beside the nodes' data.
@@ -118,13 +111,13 @@ func devCommand() *cobra.Command {
 	var o devOptions
 	cmd := &cobra.Command{
 		Use: "dev", Short: "Run a local cluster for development and experiments", Args: rejectUnknownCommand,
-		Long: `Run N nodes, each in a process of its own, with an account and keys. It prints export
-lines for the shell in which you try things. There "ringbin dev stop n2" kills a node,
-and "ringbin dev start n2" brings it back.
+		Long: `Run a cluster on localhost, with one process per node and a demo account. Paste the
+printed export lines into another shell to use it. There, "ringbin dev stop n2" kills
+a node and "ringbin dev start n2" restarts it.
 
-Ctrl-C stops all nodes; the next start goes on with the same data, also when other
-programs have taken its ports and it finds new ones. A node that was removed, or whose
-directory was deleted, is a new node at the next start.`,
+Ctrl-C stops all nodes. The next run reuses their data, and picks other ports if the
+previous ones are in use. If you remove a node or delete its directory, the next run
+replaces it with a new one.`,
 	}
 	cmd.AddCommand(devStopCommand(), devStartCommand(), devServeCommand())
 	f := cmd.Flags()
@@ -161,7 +154,7 @@ func runDev(ctx context.Context, o devOptions, out, errOut io.Writer) error {
 		return errors.Join(err, lock.Close())
 	}
 	if err = d.startAll(ctx); err == nil {
-		d.printUsageHints(out)
+		d.printUsageHints(out, isTerminal(out))
 		d.serveControlRequests(ctx, orders)
 	}
 	stop()
@@ -228,7 +221,7 @@ func (d *devCluster) initialMembers() ([]int, error) {
 		return all, nil
 	}
 	if len(members) == 0 {
-		d.logf("no node has its data any more: a new cluster begins, with a new account")
+		d.logf("all data directories are empty; creating a new cluster with a new account")
 		d.state = devState{Nodes: d.state.Nodes, Secret: d.state.Secret}
 		return all, d.saveState()
 	}
@@ -277,7 +270,7 @@ func (d *devCluster) awaitStage(ctx context.Context, stage int64, nodes []int) e
 		select {
 		case <-d.changed:
 		case <-ctx.Done():
-			return exitcode.Attach(exitcode.Unavailable, fmt.Errorf("%s did not get ready: %w", strings.Join(late, ", "), ctx.Err()))
+			return exitcode.Attach(exitcode.Unavailable, fmt.Errorf("%s did not become ready: %w", strings.Join(late, ", "), ctx.Err()))
 		}
 	}
 }
@@ -289,7 +282,7 @@ func (d *devCluster) cleanUpExited(i int) (gone bool, err error) {
 	p := d.nodes[i]
 	d.nodes[i] = nil
 	if exitcode.ForError(p.err) != exitcode.Removed {
-		return false, cmp.Or(p.err, errors.New("a signal stopped it"))
+		return false, cmp.Or(p.err, errors.New("terminated by a signal"))
 	}
 	_, _, err = offline.ResetMembership(d.nodeDir(i))
 	return true, err
@@ -299,7 +292,7 @@ func (d *devCluster) cleanUpExited(i int) (gone bool, err error) {
 // was deleted, the cluster still lists a member with its name. That member is removed first.
 func (d *devCluster) rejoinAsNewNode(ctx context.Context, i int) error {
 	if len(d.runningNodes()) == 0 {
-		return fmt.Errorf("%s has no data, and no member runs that it could join: start the others first, or \"ringbin dev\" again", nodeName(i))
+		return fmt.Errorf("%s has no data and cannot join, because no other node is running: start the others first, or restart \"ringbin dev\"", nodeName(i))
 	}
 	c, err := d.operatorClient()
 	if err != nil {
@@ -314,9 +307,9 @@ func (d *devCluster) rejoinAsNewNode(ctx context.Context, i int) error {
 		if m.Name != nodeName(i) {
 			continue
 		}
-		why = "has no data any more"
+		why = "has lost its data"
 		if err := c.Call(ctx, http.MethodDelete, "/api/admin/cluster/nodes/"+url.PathEscape(m.ID), nil, nil); err != nil {
-			return fmt.Errorf("%s %s, and the member of this name can't be removed: %w", nodeName(i), why, err)
+			return fmt.Errorf("%s %s, and removing the old member failed: %w", nodeName(i), why, err)
 		}
 	}
 	if err := d.startNode(ctx, i, 0); err != nil {
@@ -326,7 +319,7 @@ func (d *devCluster) rejoinAsNewNode(ctx context.Context, i int) error {
 	if err := d.awaitStage(ctx, stageReady, []int{i}); err != nil || d.nodes[i] != nil {
 		return err
 	}
-	return fmt.Errorf("%s was removed while it joined", nodeName(i))
+	return fmt.Errorf("%s was removed while it was joining", nodeName(i))
 }
 
 // operatorClient returns a client of the running nodes with the operator's token. It uses their admin ports, which
@@ -421,7 +414,7 @@ func (d *devCluster) choosePorts(ctx context.Context) error {
 			return nil
 		}
 	}
-	return fmt.Errorf("no free ports from %d on: stop another program, or give --http-base-port", devHTTPPort)
+	return fmt.Errorf("no free ports at or above %d: stop another program, or set --http-base-port", devHTTPPort)
 }
 
 // portsFree reports whether all ports of the nodes are free.
@@ -542,84 +535,6 @@ func (d *devCluster) createKey(ctx context.Context, c *client.Client, dialect st
 	return nil
 }
 
-// devUses is the printed table that suggests an API for each use case.
-const devUses = `
-Which API is for what:
-
-  a log for a colleague     Paste69      ringbin paste build.log
-  a backup, a folder        S3           restic, rclone or aws, with the AWS_ variables
-  JSON of an app            JSONBin      POST /v3/b, with $MASTER
-  a file for years          HashBin      ringbin put report.pdf --days 1800
-  a secret for one reader   PasteWizard  POST /api/v1/paste_create.php, with $T
-`
-
-// printUsageHints prints the nodes' addresses, shell export lines for the API keys, and commands to try. The exported
-// variables have the same names as in the manual.
-func (d *devCluster) printUsageHints(out io.Writer) {
-	var b bytes.Buffer
-	fmt.Fprintf(&b, "\nringbin %s: %d nodes on loopback, data in %s\n\n", programVersion(), len(d.nodes), d.o.dir)
-	urls, pids := make([]string, len(d.nodes)), make([]string, len(d.nodes))
-	for i, p := range d.nodes {
-		urls[i], pids[i] = "http://"+d.addr(i, 0), strconv.Itoa(p.cmd.Process.Pid)
-		fmt.Fprintf(&b, "  n%d  %s   admin http://%s\n", i+1, urls[i], d.addr(i, adminOffset))
-	}
-	endpoint := urls[0]
-	if d.o.s3 != "" {
-		endpoint = "http://" + d.o.s3
-		fmt.Fprintf(&b, "  S3  %s   on n1\n", endpoint)
-	}
-	dir, err := filepath.Abs(d.o.dir)
-	if err != nil {
-		dir = d.o.dir
-	}
-	fmt.Fprintf(&b, "\n  account         %s (balance $%d.%02d to begin with)\n", d.state.Account, devBalance/100, devBalance%100)
-	fmt.Fprintf(&b, "  API key         %s\n  of Paste69      %s\n  of JSONBin      %s\n  of PasteWizard  %s\n  of S3           %s, secret %s\n"+
-		"  pages           %s/\n  processes       %s\n%s\nIn another shell:\n\n",
-		d.state.Key, d.state.PasteKey, d.state.BinKey, d.state.WizardKey, d.state.S3ID, d.state.S3Secret, urls[0], strings.Join(pids, " "), devUses)
-	if _, err := exec.LookPath("ringbin"); err != nil {
-		if program, err := os.Executable(); err == nil {
-			fmt.Fprintf(&b, "  export PATH=\"$PATH:%s\"\n", filepath.Dir(program))
-		}
-	}
-	for _, v := range []struct{ name, value, comment string }{
-		{"KEY", d.state.Key, "the README and the manual use these names"},
-		{"P69", d.state.PasteKey, ""},
-		{"MASTER", d.state.BinKey, ""},
-		{"T", d.state.WizardKey, ""},
-		{"ACCOUNT", d.state.Account, ""},
-		{"AWS_ACCESS_KEY_ID", d.state.S3ID, "for S3 clients"},
-		{"AWS_SECRET_ACCESS_KEY", d.state.S3Secret, ""},
-		{"AWS_ENDPOINT_URL", endpoint, ""},
-		{"AWS_REGION", "ringbin", ""},
-		{"AWS_DEFAULT_REGION", "ringbin", ""},
-		{"RINGBIN_URL", strings.Join(urls, ","), "for the ringbin command"},
-		{"RINGBIN_KEY", d.state.Key, ""},
-		{"RINGBIN_PASTE_KEY", d.state.PasteKey, ""},
-		{"RINGBIN_ADMIN_TOKEN", d.token, ""},
-		{"RINGBIN_DEV_DIR", dir, ""},
-	} {
-		if v.comment != "" {
-			fmt.Fprintf(&b, "  # %s\n", v.comment)
-		}
-		fmt.Fprintf(&b, "  export %s='%s'\n", v.name, strings.ReplaceAll(v.value, "'", `'\''`))
-	}
-	at := func(i int) string { return urls[i%len(urls)] } // spreads the commands over up to three nodes
-	fmt.Fprintf(&b, `
-Then try:
-
-  curl -sS -w '\n' -H "Authorization: Bearer $KEY" -H 'Content-Type: text/plain' --data-binary '%s' '%s/api/content?retention_months=1'
-  curl -sS -w '\n' -H "Authorization: Bearer $KEY" %s/api/balance
-  curl -sS -w '\n' %s/%s.txt
-  rclone config create rb s3 provider=Other access_key_id=%s secret_access_key=%s endpoint=%s region=ringbin
-  ringbin dev stop %[9]s
-  ringbin cluster status
-  ringbin dev start %[9]s
-
-Ctrl-C stops it; the next start goes on with the same data.
-`, hello, at(0), at(1), at(2), storage.SumCID([]byte(hello)), d.state.S3ID, d.state.S3Secret, endpoint, nodeName(1%len(urls)))
-	_, _ = out.Write(b.Bytes()) // an error of standard output can't be reported anywhere
-}
-
 // serveControlRequests handles the requests of "ringbin dev stop" and "ringbin dev start" until ctx ends. If a
 // node exits for any reason, the others keep running.
 func (d *devCluster) serveControlRequests(ctx context.Context, orders <-chan devOrder) {
@@ -643,9 +558,9 @@ func (d *devCluster) reportExitedNodes() {
 		}
 		name := nodeName(i)
 		if gone, err := d.cleanUpExited(i); err != nil {
-			d.logf("%s has ended: %s. \"ringbin dev start %s\" starts it again", name, errorLine(err), name)
+			d.logf("%s exited: %s. Restart it with \"ringbin dev start %s\"", name, errorLine(err), name)
 		} else if gone {
-			d.logf("%s is no member any more and has ended; the others go on. \"ringbin dev start %s\" makes a new node of it", name, name)
+			d.logf("%s was removed from the cluster and has exited. \"ringbin dev start %s\" adds it as a new node", name, name)
 		}
 	}
 }

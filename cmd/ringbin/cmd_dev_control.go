@@ -56,7 +56,7 @@ type devResult struct {
 func devStopCommand() *cobra.Command {
 	return devControlCommand(false, &cobra.Command{
 		Use: "stop NODE...", Short: "Kill nodes of the \"ringbin dev\" cluster",
-		Long: "Kill nodes of the \"ringbin dev\" cluster with SIGKILL, so that they cannot save or hand over\nanything. The other nodes keep running.",
+		Long: "Kill nodes of the \"ringbin dev\" cluster with SIGKILL to simulate a crash. The other nodes keep running.",
 	})
 }
 
@@ -101,7 +101,7 @@ func devControlCommand(start bool, cmd *cobra.Command) *cobra.Command {
 // result.
 func sendControlRequest(ctx context.Context, dir string, o devOrder) (r devResult, err error) {
 	notRunning := exitcode.Attach(exitcode.Unavailable,
-		fmt.Errorf("no \"ringbin dev\" runs on %s: start it, paste its export lines, or name its directory with --data-dir", dir))
+		fmt.Errorf("\"ringbin dev\" is not running in %s: start it and paste its export lines, or set --data-dir", dir))
 	var c devControl
 	text, err := os.ReadFile(filepath.Join(dir, devControlFile))
 	if errors.Is(err, os.ErrPermission) {

@@ -1,6 +1,40 @@
 package main
 
-import "testing"
+import (
+	"os"
+	"os/exec"
+	"strings"
+	"testing"
+)
+
+// TestDevOutputFitsOneScreen also checks that both forms of the export lines set the same variables.
+func TestDevOutputFitsOneScreen(t *testing.T) {
+	t.Parallel()
+	d := &devCluster{o: devOptions{dir: "dev", httpPort: devHTTPPort}, token: "secret-admin", state: devState{
+		Key: "secret-hashbin", PasteKey: "secret-paste69", BinKey: "$2b$secret-jsonbin", WizardKey: "secret-wizard", S3Secret: "secret-s3",
+	}}
+	for range 3 {
+		d.nodes = append(d.nodes, &devProcess{cmd: &exec.Cmd{Process: &os.Process{Pid: 1}}})
+	}
+	environments := map[bool]string{}
+	for terminal, secrets := range map[bool]int{true: 6, false: 8} {
+		var out strings.Builder
+		d.printUsageHints(&out, terminal)
+		if text := out.String(); strings.Count(text, "\n") > 24 || strings.Count(text, "secret-") != secrets {
+			t.Errorf("want at most 24 lines with %d secrets:\n%s", secrets, text)
+		}
+		sh := exec.CommandContext(t.Context(), "sh", "-c", `eval "$(grep '^  export')"; env | sort`)
+		sh.Stdin = strings.NewReader(out.String())
+		env, err := sh.Output()
+		if err != nil {
+			t.Fatal(err)
+		}
+		environments[terminal] = string(env)
+	}
+	if environments[true] != environments[false] || !strings.Contains(environments[true], "\nP69=secret-paste69\n") {
+		t.Error("the export lines on a terminal set other values")
+	}
+}
 
 // TestFirstChoiceOfPorts checks that a cluster returns to the ports of the manual, unless the user chose others.
 func TestFirstChoiceOfPorts(t *testing.T) {
