@@ -1,5 +1,16 @@
-# A ring of three nodes on one machine, to try it out: `docker compose up --build`.
-# One machine is one failure domain, so this is no substitute for three of them.
+# A private three-node cluster on one machine, for evaluation and CI. One machine is one
+# failure domain, so this does not replace three machines.
+#
+#   docker compose up --build --detach
+#
+# The S3 endpoint is http://127.0.0.1:8080, with the access key id "ringbin" and the bucket
+# "files". These commands print the S3 secret key, and create a key for the dashboard:
+#
+#   docker compose exec n1 cat /secret/s3.secret
+#   docker compose exec n1 ringbin key create --account admin@localhost --name browser
+#
+# To choose the values, set RINGBIN_INIT_ACCESS_KEY, RINGBIN_INIT_SECRET and
+# RINGBIN_INIT_BUCKETS before the first start. Later changes have no effect.
 
 x-image: &image
   image: ringbin:local
@@ -14,8 +25,14 @@ x-node: &node
     secret:
       condition: service_completed_successfully
   restart: unless-stopped
-  # After SIGTERM a node finishes its requests and hands over leadership. It ends
-  # by itself within 30 s.
+  environment:
+    RINGBIN_CLUSTER_SECRET_FILE: /secret/cluster.secret # for commands in "docker compose exec"
+    RINGBIN_INIT_ACCESS_KEY: ${RINGBIN_INIT_ACCESS_KEY:-ringbin}
+    RINGBIN_INIT_SECRET: ${RINGBIN_INIT_SECRET:-} # if it is empty, the file is used
+    RINGBIN_INIT_SECRET_FILE: /secret/s3.secret
+    RINGBIN_INIT_BUCKETS: ${RINGBIN_INIT_BUCKETS:-files}
+  # After SIGTERM a node finishes its requests and transfers leadership. It exits
+  # within 30 s.
   stop_grace_period: 40s
   # Healthy means ready for requests. "docker inspect" shows the reasons if it is not.
   healthcheck:
@@ -25,9 +42,8 @@ x-node: &node
     start_period: 60s
 
 services:
-  # All nodes derive their trust in each other from one secret, so it is made
-  # once, before any of them starts, and never replaced: a half-written file
-  # must not count as made, hence the rename.
+  # Generates the cluster secret and the S3 secret key before any node starts, and never
+  # replaces them. The rename keeps a partly written file from counting as complete.
   secret:
     <<: *image
     # Only this service builds the image, because concurrent builds of one tag can fail.
@@ -40,9 +56,9 @@ services:
     command:
       - |
         umask 077
-        [ -s /secret/cluster.secret ] && exit 0
-        ringbin secret > /secret/cluster.secret.new
-        mv /secret/cluster.secret.new /secret/cluster.secret
+        cd /secret
+        [ -s cluster.secret ] || { ringbin secret >new; mv new cluster.secret; }
+        [ -s s3.secret ] || { od -An -N20 -tx1 /dev/urandom | tr -d ' ' >new; mv new s3.secret; }
     volumes: ["secret:/secret"]
     # Covers the image's VOLUME, which would leave an anonymous one behind.
     tmpfs: [/data]

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"io"
 	"net"
@@ -8,6 +9,7 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -23,13 +25,17 @@ import (
 
 // composeNode is a node in compose.yaml.
 type composeNode struct {
-	Command []string `yaml:"command"`
-	Ports   []string `yaml:"ports"`
-	Grace   string   `yaml:"stop_grace_period"`
+	Command []string          `yaml:"command"`
+	Ports   []string          `yaml:"ports"`
+	Env     map[string]string `yaml:"environment"`
+	Grace   string            `yaml:"stop_grace_period"`
 	Health  struct {
 		Test []string
 	} `yaml:"healthcheck"`
 }
+
+// composeDefault matches a variable of Compose with its default value.
+var composeDefault = regexp.MustCompile(`^\$\{\w+:-(.*)\}$`)
 
 // readSource returns a file by its path from the root of the repository.
 func readSource(t *testing.T, path string) []byte {
@@ -112,6 +118,10 @@ func TestComposeLinksOpen(t *testing.T) {
 	if err := os.WriteFile(secret, []byte(cluster.NewSecret()+"\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
+	s3Secret := filepath.Join(dir, "s3.secret")
+	if err := os.WriteFile(s3Secret, []byte("the-secret-of-this-test\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
 	nodes := composeNodes(t)
 	if len(nodes) != 3 {
 		t.Fatalf("%d nodes, want 3", len(nodes))
@@ -128,13 +138,19 @@ func TestComposeLinksOpen(t *testing.T) {
 		args := []string{"--free-floor-bytes=-1", "--ballast-bytes=0"}
 		here := map[string]string{
 			"--data-dir": filepath.Join(dir, name), "--cluster-secret-file": secret, "--http": public[name], "--rpc": rpc[name],
-			"--gossip": links.FreeAddr(t), "--admin": admin[name], "--advertise-host": "127.0.0.1",
+			"--gossip": links.FreeAddr(t), "--admin": admin[name], "--advertise-host": "127.0.0.1", "--init-secret-file": s3Secret,
 		}
 		for _, arg := range n.Command {
 			if flag, _, _ := strings.Cut(arg, "="); here[flag] != "" {
 				arg = flag + "=" + here[flag]
 			}
 			args = append(args, strings.NewReplacer(names...).Replace(arg))
+		}
+		for variable, value := range n.Env { // the nodes share this process's environment, so they get flags instead
+			flag := "--" + strings.ToLower(strings.ReplaceAll(strings.TrimPrefix(variable, envPrefix), "_", "-"))
+			if value = cmp.Or(here[flag], composeDefault.ReplaceAllString(value, "$1")); value != "" {
+				args = append(args, flag+"="+value)
+			}
 		}
 		root := newRootCommand(streams{in: strings.NewReader(""), out: io.Discard, err: io.Discard})
 		root.SetArgs(args)
@@ -151,6 +167,17 @@ func TestComposeLinksOpen(t *testing.T) {
 			}
 		}
 	})
+	operator := func(args ...string) {
+		t.Helper()
+		root := testRoot()
+		root.SetArgs(append(args, "--url", "http://"+admin["n1"], "--cluster-secret-file", secret))
+		if err := root.ExecuteContext(t.Context()); err != nil {
+			t.Fatalf("%s: %v", args, err)
+		}
+	}
+	wait.For(t, scriptWait, "n1 healthy", func() bool { return healthy(t, nodes["n1"], admin["n1"]) })
+	operator("key", "create", "--account", "admin@localhost", "--name", "browser") // as the comment in the file says
+	operator("settings", "set", "paste69.anonymous_uploads=true")
 	for name, n := range nodes {
 		published, ok := strings.CutSuffix(n.Ports[0], ":8080")
 		if host, _, err := net.SplitHostPort(published); !ok || err != nil || host != "127.0.0.1" {
@@ -194,9 +221,9 @@ func sendAndFollow(t *testing.T, node, published string) {
 		if body != "" {
 			req.Header.Set("Content-Type", "application/x-www-form-urlencoded")
 		}
-		for deadline := time.Now().Add(scriptWait); ; time.Sleep(scriptPollEvery) { // until the cluster is ready
+		for deadline := time.Now().Add(scriptWait); ; time.Sleep(scriptPollEvery) { // until this node is ready and has the setting
 			resp, err := c.Do(req)
-			if err == nil && resp.Body.Close() == nil && resp.StatusCode != http.StatusServiceUnavailable {
+			if err == nil && resp.Body.Close() == nil && resp.StatusCode != http.StatusServiceUnavailable && resp.StatusCode != http.StatusUnauthorized {
 				return resp
 			}
 			if time.Now().After(deadline) {

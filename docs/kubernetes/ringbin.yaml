@@ -1,4 +1,4 @@
-# A three-node ringbin cluster. Create the secret "ringbin" first: see ../operate/kubernetes.md.
+# A three-node ringbin cluster. Create its secrets first: see ../operate/kubernetes.md.
 
 # Gives each pod a name. Nodes must find each other before any of them is ready.
 apiVersion: v1
@@ -14,7 +14,7 @@ spec:
     - {name: rpc, port: 8081, targetPort: rpc}
     - {name: admin, port: 8083, targetPort: admin}
 ---
-# For clients, and for the ingress that ends TLS.
+# For clients, and for the ingress that terminates TLS.
 apiVersion: v1
 kind: Service
 metadata:
@@ -40,7 +40,7 @@ spec:
     metadata:
       labels: {app.kubernetes.io/name: ringbin}
     spec:
-      terminationGracePeriodSeconds: 45 # preStop, and the 30 s within which a node ends by itself
+      terminationGracePeriodSeconds: 45 # preStop, and the 30 s within which a node exits
       enableServiceLinks: false # they would be variables RINGBIN_*, as options are
       automountServiceAccountToken: false
       affinity:
@@ -76,6 +76,8 @@ spec:
                 fieldRef: {fieldPath: metadata.name}
             - name: RINGBIN_CLUSTER_SECRET_FILE # also for commands in "kubectl exec"
               value: /secret/cluster.secret
+          envFrom: # the RINGBIN_INIT_* variables, with which a new cluster creates its first account
+            - secretRef: {name: ringbin-init, optional: true}
           ports:
             - {name: http, containerPort: 8080}
             - {name: rpc, containerPort: 8081}
@@ -87,7 +89,7 @@ spec:
             periodSeconds: 2
             timeoutSeconds: 2
             failureThreshold: 300
-          livenessProbe: # a node that is not ready mends itself, and a restart only delays it
+          livenessProbe: # a node that is not ready recovers automatically, and a restart only delays it
             httpGet: {path: /livez, port: http}
             periodSeconds: 10
             timeoutSeconds: 5
@@ -135,7 +137,7 @@ spec:
   selector:
     matchLabels: {app.kubernetes.io/name: ringbin}
 ---
-# The admin port asks for no key, so only the namespace "monitoring" reaches it.
+# The admin port serves metrics without authentication, so only the namespace "monitoring" can reach it.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:

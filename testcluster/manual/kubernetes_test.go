@@ -93,8 +93,11 @@ type podSpec struct {
 		Group int `yaml:"fsGroup"`
 	} `yaml:"securityContext"`
 	Containers []struct {
-		Args  []string
-		Env   []struct{ Name, Value string }
+		Args    []string
+		Env     []struct{ Name, Value string }
+		EnvFrom []struct {
+			Secret struct{ Name string } `yaml:"secretRef"`
+		} `yaml:"envFrom"`
 		Ports []struct {
 			Name   string
 			Number int `yaml:"containerPort"`
@@ -180,6 +183,9 @@ func (p *pods) in(i int, command string) string {
 		p.spec.Security.User, p.spec.Security.Group)
 	for _, v := range p.spec.Containers[0].Env {
 		line += " " + v.Name + "=" + v.Value
+	}
+	if from := p.spec.Containers[0].EnvFrom; len(from) == 1 && from[0].Secret.Name == "ringbin-init" { // as the page creates it
+		line += " RINGBIN_INIT_ACCESS_KEY=ringbin RINGBIN_INIT_SECRET=the-secret-of-this-test RINGBIN_INIT_BUCKETS=files,backups"
 	}
 	return line + " " + strings.ReplaceAll(command, "$(POD_NAME)", fmt.Sprintf("ringbin-%d", i))
 }
