@@ -28,6 +28,8 @@ import (
 // leftOut are the blocks that TestPages does not run: those that begin with a text, or all of a
 // page.
 var leftOut = []struct{ page, begins, why string }{
+	{"README.md", "sudo systemctl", "make try-install runs them"},
+	{"README.md", "curl -fsS --aws-sigv4", "make try-install runs it"},
 	{"README.md", "make dev", "startDev stands for it"},
 	{"README.md", "ringbin secret -o /etc/ringbin.secret", "TestProcessFaults runs them on machines with names"},
 	{"docs/start/install.md", "", "make try-install runs them, and fails if it leaves one out"},
@@ -113,7 +115,11 @@ func TestPages(t *testing.T) {
 	used := map[int]bool{}
 	for _, page := range pages(t) {
 		var steps []step
-		for _, b := range blocks(t, page) {
+		typed := blocks(t, page)
+		if page == "README.md" { // its readers continue with the quick start, on the same cluster
+			typed = append(typed, blocks(t, "docs/start/quickstart.md")...)
+		}
+		for _, b := range typed {
 			if !onMachines(t, b) && left(b, used) == "" {
 				steps = append(steps, b.steps()...)
 			}

@@ -8,7 +8,7 @@ import (
 	"ringbin/testcluster/processes"
 )
 
-const proxyPage = "docs/start/single-node.md"
+const proxyPage = "docs/start/reverse-proxy.md"
 
 // proxy is a program with a section on the page.
 type proxy struct {
@@ -53,6 +53,7 @@ func TestProxiesOnMachines(t *testing.T) {
 			if p.bare != "" {
 				findWrongLinks(t, p, server, user)
 			}
+			server.must("ringbin init") // readers come from the page about a single node
 			typePage(t, proxyPage, all, func(text string) bool {
 				return !slices.ContainsFunc(proxies, func(other proxy) bool { return other != p && strings.Contains(text, other.name) })
 			})

@@ -2,7 +2,6 @@
 # commands.sh DIRECTORY runs the lines of /srv/try/commands, and checks what they leave behind.
 set -eu
 cd "$1"
-link=
 
 fail() {
 	echo "$1" >&2
@@ -13,24 +12,27 @@ fail() {
 # mode FILE WANT checks the owner and the mode of a file.
 mode() { [ "$(stat -c '%U %a' "$1")" = "$2" ] || fail "$1 is $(stat -c '%U %a' "$1"), want $2"; }
 
-# open_link checks that the link of the first paste still leads to it.
-open_link() {
-	got=$(curl --silent --show-error --fail --location --retry 15 --retry-delay 1 --retry-connrefused "$link") || fail "$link does not open"
-	[ "$got" = hello ] || fail "$link has $got"
-	echo "# $link has $got"
+# s3 sends a signed request, and retries while the service starts.
+s3() {
+	curl --silent --show-error --fail --retry 15 --retry-delay 1 --retry-connrefused --aws-sigv4 aws:amz:ringbin:s3 \
+		-u "$AWS_ACCESS_KEY_ID:$AWS_SECRET_ACCESS_KEY" -H x-amz-content-sha256:UNSIGNED-PAYLOAD "$@"
+}
+
+# check_object checks that the key from init can read an object that is a copy of /etc/os-release.
+check_object() {
+	s3 "$AWS_ENDPOINT_URL/files/$1" | cmp - /etc/os-release || fail "the object $1 is missing or differs"
+	echo "# the object $1 is intact"
 }
 
 while IFS= read -r line; do
 	echo "\$ $line"
 	case "$line" in
-	"echo hello |"*)
-		until curl --silent --fail --output /dev/null http://127.0.0.1:8080/readyz; do
-			[ -e "/proc/$(cat /run/ringbin.unit/pid)" ] || fail "the service has ended"
-			sleep 0.2
-		done
-		link=$(sh -ec "$line")
-		case "$link" in http://127.0.0.1:*) ;; *) fail "no link: $link" ;; esac
-		open_link
+	"sudo ringbin init")
+		printed=$(sh -ec "$line" </dev/null) || fail "this command has failed"
+		eval "$(echo "$printed" | grep '^  export')" # the reader pastes these lines
+		echo "$printed" | sed 's/KEY=.*/KEY=.../'
+		s3 -T /etc/os-release "$AWS_ENDPOINT_URL/files/first"
+		check_object first
 		manual=$(ringbin --help | sed -n 's/^The manual is in //p')
 		[ -s "$manual/operate/troubleshooting.md" ] && [ -s "$manual/monitoring/alerts.yml" ] || fail "ringbin --help names no manual: $manual"
 		echo "# $(ringbin --version), with its manual in $manual"
@@ -39,9 +41,14 @@ while IFS= read -r line; do
 		[ -z "$(find /var/lib/ringbin -perm /077)" ] || fail "others can read $(find /var/lib/ringbin -perm /077)"
 		continue
 		;;
+	"curl "*)
+		sh -ec "$line" </dev/null || fail "this command has failed"
+		check_object os-release
+		continue
+		;;
 	"sudo dpkg -r"*) # an upgrade first
 		sh -ec "dpkg -i ringbin_*_amd64.deb"
-		open_link
+		check_object first
 		;;
 	"sudo rm -r /var/lib/ringbin"*)
 		[ ! -e /usr/bin/ringbin ] || fail "the program was not removed"

@@ -1,6 +1,6 @@
 #!/bin/sh
-# try.sh runs the commands of docs/start/install.md. They run as root, in root directories that have this
-# machine's programs, nothing of the project, and no network but loopback. A command that can't run
+# try.sh runs the commands of docs/start/install.md, and the first ones of README.md. They run as root, in root directories
+# that have this machine's programs, nothing of the project, and no network but loopback. A command that can't run
 # there is named with the reason.
 set -eu
 page=docs/start/install.md
@@ -46,3 +46,11 @@ if [ "$(wc -l <"$work/all")" != "$(grep -c '^    ' $page)" ]; then
 	echo "$page has commands in a section that $here/try.sh does not run" >&2
 	exit 1
 fi
+
+# The README begins with an installed package. sed joins its continued lines.
+page=README.md
+{
+	echo 'sudo dpkg -i ringbin_*_amd64.deb'
+	commands "Run a private server" | sed -e :a -e '/\\$/N; s/\\\n *//; ta'
+} >"$work/commands"
+unshare --mount --net --pid --fork sh $here/root.sh "$work" dist
