@@ -1,9 +1,11 @@
 package hashbin
 
 import (
+	"cmp"
 	"errors"
 	"maps"
 	"net/http"
+	"regexp"
 
 	"ringbin/api/web"
 	"ringbin/storage"
@@ -12,15 +14,15 @@ import (
 // messages has the default message of each error code that clients can get. Codes may be added, but
 // never removed, because clients rely on them.
 var messages = map[string]string{
-	"invalid_json":            "The request body is not a JSON object of the right form",
-	"invalid_parameter":       "A parameter is missing or out of range",
+	"invalid_json":            "The request body is not a valid JSON object for this endpoint",
+	"invalid_parameter":       "Missing or invalid parameter",
 	"missing_header":          "Required headers are missing",
-	"invalid_header":          "A header is not as it must be",
-	"invalid_cid":             "The CID in the path is not one",
-	"hash_mismatch":           "The body is not the content that X-Content-Hash names",
-	"incomplete_body":         "The request body ended too early",
+	"invalid_header":          "Invalid header",
+	"invalid_cid":             "Invalid CID in the path",
+	"hash_mismatch":           "The request body does not match X-Content-Hash",
+	"incomplete_body":         "The request body is incomplete",
 	"missing_content":         "The form must have exactly one part named content",
-	"key_limit_reached":       "The account has as many active keys as it may have",
+	"key_limit_reached":       "The account has reached its limit of active keys: revoke one first",
 	"auth_missing":            "Authentication is required",
 	"auth_invalid":            "The credentials are not valid",
 	"auth_expired":            "The API key has expired",
@@ -29,28 +31,45 @@ var messages = map[string]string{
 	"backups_only":            "This token only reads backups: use the admin token",
 	"insufficient_balance":    "Insufficient balance",
 	"content_not_found":       "Content not found",
-	"not_found":               "Not found",
-	"endpoint_not_found":      "There is no such endpoint",
-	"method_not_allowed":      "The endpoint does not have this method",
-	"idempotency_in_progress": "A request with this Idempotency-Key is being executed",
-	"email_taken":             "Another account has this address",
+	"not_found":               "The requested resource was not found",
+	"endpoint_not_found":      "Endpoint not found",
+	"method_not_allowed":      "Method not allowed for this endpoint",
+	"idempotency_in_progress": "A request with this Idempotency-Key is still in progress",
+	"email_taken":             "Another account already uses this email address",
 	"already_initialized":     "The cluster already has or had accounts, so nothing was changed",
 	"max_cost_exceeded":       "The upload would cost more than max_cost_cents",
-	"conflict":                "The present state does not allow this",
-	"precondition_failed":     "A condition of the request does not hold",
+	"conflict":                "The request conflicts with the current state",
+	"precondition_failed":     "A precondition of the request failed",
 	"payload_too_large":       "The request body is too large",
-	"range_not_satisfiable":   "The content does not have this range",
-	"idempotency_conflict":    "The Idempotency-Key or reference was used for another request",
+	"range_not_satisfiable":   "The requested range is outside the content",
+	"idempotency_conflict":    "The Idempotency-Key or reference was already used for a different request",
 	"rate_limited":            "Too many requests",
 	"internal_error":          "Internal server error",
 	"no_leader":               "This node cannot reach a quorum of the cluster",
-	"outcome_unknown":         "The outcome is not known: retry with the same Idempotency-Key",
-	"not_enough_replicas":     "Too few nodes could take the content",
+	"outcome_unknown":         "The outcome of the request is unknown: retry with the same Idempotency-Key",
+	"not_enough_replicas":     "Too few nodes are available to store the content",
 	"content_unavailable":     "No replica of the content can be read at the moment",
 	"overloaded":              "The node is busy",
 	"shutting_down":           "The node is shutting down",
-	"upgrade_unfinished":      "This works once every member of the cluster runs the new version",
+	"upgrade_unfinished":      "This feature is unavailable until all members of the cluster are upgraded",
 	"insufficient_storage":    "There is not enough free space for the content",
+}
+
+// notFoundMessages names the object that a route looks up; the first match applies. The replicated state reports only
+// the code not_found, and that result must stay the same in all versions, so the path has to supply the name.
+var notFoundMessages = []struct {
+	path *regexp.Regexp
+	text string
+}{
+	{regexp.MustCompile(`^/api/admin/accounts/[^/]+/credentials/`), "Key not found"},
+	{regexp.MustCompile(`^/api/admin/accounts/`), "Account not found"},
+	{regexp.MustCompile(`^/api/admin/cluster/nodes/`), "Member not found"},
+	{regexp.MustCompile(`^/api/admin/s3/targets/`), "Event target not found"},
+	{regexp.MustCompile(`^/api/admin/reports`), "Item not found, or it has no open reports"},
+	{regexp.MustCompile(`^/api/admin/takedowns`), "No paste, short link, bin or file was found at this link"},
+	{regexp.MustCompile(`^/api/auth/(apikeys|credentials)/`), "Key not found"},
+	{regexp.MustCompile(`^/api/items/`), "Item not found"},
+	{regexp.MustCompile(`^/api/content/`), "Upload not found in this account"},
 }
 
 // ErrorTexts returns the default message of each error code that clients can get.
@@ -85,8 +104,8 @@ type errorBody struct {
 }
 
 // WriteError renders an error in HashBin's format.
-func WriteError(w http.ResponseWriter, _ *http.Request, err error) {
-	status, body := errorResponse(err)
+func WriteError(w http.ResponseWriter, r *http.Request, err error) {
+	status, body := errorResponse(r.URL.Path, err)
 	h := w.Header()
 	h.Set("Cache-Control", "no-store")
 	switch status {
@@ -108,7 +127,7 @@ func WriteError(w http.ResponseWriter, _ *http.Request, err error) {
 
 // errorResponse returns the status and the body for an error. Internal errors give clients
 // no details.
-func errorResponse(err error) (int, errorBody) {
+func errorResponse(path string, err error) (int, errorBody) {
 	if errors.Is(err, web.ErrMethodNotAllowed) {
 		return http.StatusMethodNotAllowed, newErrorBody("method_not_allowed", "", nil)
 	}
@@ -138,7 +157,23 @@ func errorResponse(err error) (int, errorBody) {
 	if e.Field != "" {
 		details["field"] = e.Field
 	}
-	return status, newErrorBody(code, e.Text, details)
+	return status, newErrorBody(code, cmp.Or(e.Text, specificMessage(code, e.Field, path)), details)
+}
+
+// specificMessage returns a message that names the invalid input or the kind of object that is missing. It returns ""
+// if it has nothing to add to the code's default message.
+func specificMessage(code, field, path string) string {
+	switch {
+	case field != "" && (code == web.CodeInvalidHeader || code == web.CodeInvalidParameter):
+		return messages[code] + ": " + field
+	case code == "not_found":
+		for _, m := range notFoundMessages {
+			if m.path.MatchString(path) {
+				return m.text
+			}
+		}
+	}
+	return ""
 }
 
 // newErrorBody returns the body of an error. If text is "", the message is the default one for the code.

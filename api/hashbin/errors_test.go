@@ -80,6 +80,32 @@ func TestErrorsAreRenderedAsDescribed(t *testing.T) {
 	}
 }
 
+func TestMessagesNameTheirSubject(t *testing.T) {
+	t.Parallel()
+	missing := &storage.Error{Kind: storage.KindNotFound, Code: "not_found"}
+	for _, tt := range []struct {
+		path string
+		err  error
+		want string
+	}{
+		{"/api/admin/accounts/user_1/deposit", missing, "Account not found"},
+		{"/api/admin/accounts/user_1/credentials/key_1", missing, "Key not found"},
+		{"/api/admin/cluster/nodes/n1/leave", missing, "Member not found"},
+		{"/api/auth/apikeys/key_1", missing, "Key not found"},
+		{"/api/balance", missing, "The requested resource was not found"},
+		{"/api/admin/accounts/user_1", &storage.Error{Kind: storage.KindNotFound, Text: "Its own text"}, "Its own text"},
+		{"/api/admin/accounts/user_1/x", &storage.Error{Kind: storage.KindNotFound, Code: web.CodeEndpointNotFound}, "Endpoint not found"},
+		{"/api/content", storage.Invalid("", web.CodeInvalidHeader, "X-Retention-Days", "30"), "Invalid header: X-Retention-Days"},
+		{"/api/content", storage.Invalid("", web.CodeInvalidParameter, "limit", "1"), "Missing or invalid parameter: limit"},
+	} {
+		w := httptest.NewRecorder()
+		hashbin.WriteError(w, httptest.NewRequestWithContext(t.Context(), http.MethodPost, tt.path, http.NoBody), tt.err)
+		if got := (dialogue.Response{Body: w.Body.Bytes()}).JSONMember(t, "error"); got != tt.want {
+			t.Errorf("%s, %v: message %q, want %q", tt.path, tt.err, got, tt.want)
+		}
+	}
+}
+
 // While a request runs, a second one with the same Idempotency-Key is refused. The
 // first one still succeeds.
 func TestIdempotencyInProgress(t *testing.T) {

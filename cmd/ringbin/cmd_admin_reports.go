@@ -169,6 +169,9 @@ func fetchTextPreview(cmd *cobra.Command, c *client.Client, cid string) (string,
 func reportsDismissCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "dismiss LINK...", Short: "Dismiss abuse reports and keep the reported items", Args: cobra.MinimumNArgs(1),
+		Long: `Close the abuse reports for one or more items without taking the items down.
+
+Use "ringbin admin reports" to list the links of all reported items.`,
 	}
 	o := addOperatorFlags(cmd)
 	o.setRunWithClient(o.operatorClient, func(cmd *cobra.Command, c *client.Client, args []string) error {

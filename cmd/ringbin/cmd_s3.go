@@ -86,7 +86,13 @@ off again, pass --overtaking=false.`,
 }
 
 func webhookListCommand() *cobra.Command {
-	cmd := &cobra.Command{Use: "list", Short: "List the targets and their queued events", Args: cobra.NoArgs}
+	cmd := &cobra.Command{
+		Use: "list", Short: "List the targets and their queued events", Args: cobra.NoArgs,
+		Long: `List the webhook targets for S3 event notifications.
+
+For each target, the output shows how many events are queued (WAITING) or were
+dropped (LOST), whether delivery is paused, and which accounts may use it.`,
+	}
 	o := addOperatorFlags(cmd)
 	o.setRunWithClient(o.operatorClient, func(cmd *cobra.Command, c *client.Client, _ []string) error {
 		var all struct {

@@ -31,7 +31,7 @@ func newRootCommand(s streams) *cobra.Command {
 	root.SetIn(s.in)
 	root.SetOut(s.out)
 	root.SetErr(s.err)
-	root.PersistentFlags().String("config", "", "TOML configuration file; flags and RINGBIN_* environment variables override it. Given a node's file, commands connect to that node")
+	root.PersistentFlags().String("config", "", "TOML configuration file, overridden by flags and RINGBIN_* environment variables; with a node's file, commands connect to that node")
 	root.PersistentFlags().String("output", "text", "output format: text or json")
 	addVerbosityFlags(root)
 	root.PersistentPreRunE = func(cmd *cobra.Command, _ []string) error {
