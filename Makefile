@@ -13,7 +13,7 @@ export GO PREFIX DESTDIR VERSION TARGETS
 TAGS := $(shell GO='$(GO)' sh cmd/ringbin/package/tags.sh)
 export GOFLAGS := $(strip -trimpath -tags=$(TAGS) $(GOFLAGS))
 
-.PHONY: docs dev build install dist try-install try-cluster test check race lint chaos soak matrix mutants chaos-teeth sim screens fixtures upgrade suites bench fuzz clean
+.PHONY: docs dev build install dist try-install try-cluster test check race lint chaos soak matrix mutants chaos-teeth sim screens images fixtures upgrade suites bench fuzz clean
 
 dev: build ## three nodes on loopback, with an account, a key and curl lines
 	./bin/ringbin dev --data-dir ./dev
@@ -96,6 +96,9 @@ sim: ## whole nodes in virtual time, with power losses, for CHAOS_TIME
 
 screens: ## every page in a real browser, in all sizes and schemes; pictures in testdata/screens of api/paste69/pages and api/pastewizard
 	RINGBIN_SCREENS=1 $(GO) test -count=1 -v -timeout 60m -run 'InBrowser|FitsScreens' ./api ./api/paste69/pages ./api/pastewizard
+
+images: ## the screenshots in docs/images
+	RINGBIN_IMAGES=1 $(GO) test -count=1 -v -run TestManualScreenshots ./api
 
 # The released versions that data and clients are held to: those with test data, or the one in RELEASE.
 RELEASES := $(or $(RELEASE),$(notdir $(wildcard testcluster/release/testdata/*)))
