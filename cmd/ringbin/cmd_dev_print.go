@@ -18,7 +18,8 @@ type devExport struct {
 	joins       bool   // on a terminal, it shares the line of the previous variable
 }
 
-// exports returns the variables for the client, for S3 clients and for the examples in the manual.
+// exports returns the variables for the client, for S3 clients and for the examples in the manual. They are paired so
+// that shared lines fit in 80 columns.
 func (d *devCluster) exports(urls []string, endpoint string) []devExport {
 	dir, err := filepath.Abs(d.o.dir)
 	if err != nil {
@@ -31,15 +32,15 @@ func (d *devCluster) exports(urls []string, endpoint string) []devExport {
 		{name: "RINGBIN_KEY", value: d.state.Key},
 		{name: "RINGBIN_PASTE_KEY", value: d.state.PasteKey},
 		{name: "ACCOUNT", value: d.state.Account},
-		{name: "KEY", value: d.state.Key, sameAs: "RINGBIN_KEY", joins: true},
 		{name: "P69", value: d.state.PasteKey, sameAs: "RINGBIN_PASTE_KEY", joins: true},
-		{name: "MASTER", value: d.state.BinKey},
 		{name: "T", value: d.state.WizardKey},
+		{name: "KEY", value: d.state.Key, sameAs: "RINGBIN_KEY", joins: true},
+		{name: "MASTER", value: d.state.BinKey},
 		{name: "AWS_ENDPOINT_URL", value: endpoint},
+		{name: "AWS_REGION", value: s3Region, joins: true},
 		{name: "AWS_ACCESS_KEY_ID", value: d.state.S3ID},
-		{name: "AWS_SECRET_ACCESS_KEY", value: d.state.S3Secret},
-		{name: "AWS_REGION", value: s3Region},
 		{name: "AWS_DEFAULT_REGION", value: s3Region, joins: true},
+		{name: "AWS_SECRET_ACCESS_KEY", value: d.state.S3Secret},
 	}
 }
 
