@@ -106,5 +106,5 @@ func TestDashboardWithoutLeader(t *testing.T) {
 	p.Start(leader)
 	p.WaitReady()
 	u.do("shorten it once more", chromedp.Click(`button[value="shorten"]`))
-	u.sees("the other link", "Typed again", "It leads to https://example.com/other")
+	u.sees("the other link", "Typed again", "Redirects to https://example.com/other")
 }

@@ -147,7 +147,7 @@ func TestProcessShortLinkRows(t *testing.T) {
 		}
 	}
 	shorten(base, "example.org/slides")
-	u.sees("the card", base+"/u/my-talk", "It leads to https://example.org/slides")
+	u.sees("the card", base+"/u/my-talk", "Redirects to https://example.org/slides")
 	follow(base, "https://example.org/slides")
 	u.reloads(base+"/dashboard/links", "1\nclick")
 
@@ -156,7 +156,7 @@ func TestProcessShortLinkRows(t *testing.T) {
 	u.do("the refusal", chromedp.WaitVisible(".wrong"))
 	u.sees("what was typed", "target=example.org/other", "ending=my-talk")
 	u.do("change the target", chromedp.Click(`[aria-label^="Edit "]`), chromedp.SetValue("#target", "example.org/video"), chromedp.Click(`button[value="lead"]`))
-	u.sees("the new target", "It leads to https://example.org/video")
+	u.sees("the new target", "Redirects to https://example.org/video")
 	follow(far, "https://example.org/video")
 	u.reloads(near+"/dashboard/links", strings.TrimPrefix(near, "http://")+"/u/my-talk", "example.org/video", "2\nclicks", "never expires")
 	if rows := u.eval(`document.querySelectorAll("tbody tr .spark").length`); rows != "1" {
