@@ -33,12 +33,12 @@ type tally struct{ Count, Bytes int64 }
 func (t *tally) add(size int64) { t.Count, t.Bytes = t.Count+1, t.Bytes+size }
 
 // DeletesData reports whether the rule would, or might, delete anything that exists.
-func (e ruleEffect) DeletesData() bool {
+func (e *ruleEffect) DeletesData() bool {
 	return e.Incomplete || e.Now.Count+e.Later.Count+e.Old.Count > 0
 }
 
 // ScanLimit returns how many objects and versions are checked at most.
-func (ruleEffect) ScanLimit() int64 { return expiryScanMax }
+func (*ruleEffect) ScanLimit() int64 { return expiryScanMax }
 
 // predictRuleEffect returns what saving a rule would delete from b.
 func (d *Dashboard) predictRuleEffect(v *forms.Visit, b meta.Bucket, rule meta.ExpiryRule) (e ruleEffect, err error) {
