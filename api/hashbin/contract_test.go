@@ -17,6 +17,7 @@ func TestDocument(t *testing.T) {
 		"Item.filename", "Item.more_filenames", "Upload.filename", "Upload.former_cid", "UploadSecondForm.filename", "UploadSecondForm.former_cid",
 		"EventTarget.paused", "EventTarget.accounts", "EventTarget.overtaking",
 		"LostContent.id", "LostContent.bucket", "LostContent.key", "LostContent.version", "LostContent.account", "LostContent.email", "LostContent.part",
+		"Account.contents", "Account.deletion_grace_seconds", "AccountRestore.keep_remaining", "BucketDetails.account_email",
 		"Member.no_content", "Cluster.zones", "Cluster.capacity",
 		"Cluster.findings", "Finding.count", "Finding.since", "Finding.members", "DownMember.removable", "DownMember.secret_differs",
 		"Member.drives", "Member.data_dir_free_bytes", "Member.data_dir_total_bytes", "Drive.id", "Drive.reason", "Drive.unlisted", "Drive.scrubbed",

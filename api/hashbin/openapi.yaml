@@ -3047,6 +3047,7 @@ components:
         contents:
           type: object
           description: Only when one account is shown
+          required: [buckets, objects, old_versions, files, pastes, links, pastewizard_pastes, bins, collections, schemas, keys, locked]
           additionalProperties: false
           properties:
             buckets: {type: integer, format: int64, minimum: 0}

@@ -18,6 +18,7 @@ import (
 
 func adminCommand() *cobra.Command {
 	token := tokenCommand("Print the admin token", (*cluster.Trust).AdminToken)
+	token.Long = "Print the token for the admin API and the pages at /admin. It is derived from the cluster secret, so this command does not contact a node."
 	return groupCommand("admin", "Print the admin token, and handle abuse reports and takedowns", token, adminRemoveCommand(), adminReportsCommand())
 }
 
@@ -88,6 +89,7 @@ func accountCreateCommand() *cobra.Command {
 		BalanceCents int64  `json:"balance_cents,omitempty"`
 	}
 	cmd := &cobra.Command{Use: "create", Short: "Create an account", Args: cobra.NoArgs}
+	cmd.Long = "Create an account and print its id. The account has no keys yet; create one with \"ringbin key create --account EMAIL --name NAME\"."
 	o := addOperatorFlags(cmd)
 	cmd.Flags().StringVar(&in.Email, "email", "", "email address that identifies the account (required); it does not have to exist")
 	cmd.Flags().StringVar(&in.Name, "name", "", "display name; default: the part of the email address before the @")
@@ -135,6 +137,7 @@ func accountDepositCommand() *cobra.Command {
 		Reference   string `json:"reference"`
 	}
 	cmd := &cobra.Command{Use: "deposit ACCOUNT", Short: "Add credit to an account, once per payment reference", Args: cobra.ExactArgs(1)}
+	cmd.Long = "Add credit to an account's balance. Each payment reference is credited only once, so the command is safe to repeat."
 	o := addOperatorFlags(cmd)
 	cmd.ValidArgsFunction = o.remoteCompletion(o.operatorClient, false, completeAccountNames)
 	cmd.Flags().Int64Var(&in.AmountCents, "amount-cents", 0, "cents to credit (required)")
@@ -162,6 +165,7 @@ func accountDepositCommand() *cobra.Command {
 func accountDisableCommand() *cobra.Command {
 	var enable bool
 	cmd := &cobra.Command{Use: "disable ACCOUNT", Short: "Disable an account, so that its keys stop working", Args: cobra.ExactArgs(1)}
+	cmd.Long = "Disable an account, so that its keys and sessions stop working immediately. Its data is kept, and its public items are still served."
 	o := addOperatorFlags(cmd)
 	cmd.ValidArgsFunction = o.remoteCompletion(o.operatorClient, false, completeAccountNames)
 	cmd.Flags().BoolVar(&enable, "undo", false, "enable the account again")

@@ -66,7 +66,7 @@ func (a account) describeQuotas() string {
 func accountShowCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "show ACCOUNT", Short: "Show an account's usage, quotas and contents", Args: cobra.ExactArgs(1),
-		Long: "Show an account with its balance, the quotas in effect, and the number of items that it has. " +
+		Long: "Show an account with its balance, the quotas in effect, and the number of buckets, objects and other items. " +
 			"\"ringbin bucket list --account ACCOUNT\" lists its buckets, and \"ringbin key list ACCOUNT\" lists its keys.",
 	}
 	o := addOperatorFlags(cmd)

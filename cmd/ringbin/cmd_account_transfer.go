@@ -79,9 +79,9 @@ func printTransferReport(cmd *cobra.Command, r transfer.Report) error {
 
 func accountExportCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "export DIR", Short: "Export everything in the key's account to a directory", Args: cobra.ExactArgs(1),
+		Use: "export DIR", Short: "Export your account to a directory", Args: cobra.ExactArgs(1),
 		Long: "Write the account's files, pastes, short links, notes, bins, buckets and ledger into DIR, as ordinary files and JSON. " +
-			"A second run downloads only what is new. The exit status is 1 if something was left out.",
+			"A second run downloads only what is new. The exit status is 1 if any item was skipped.",
 	}
 	o, options := addClientFlags(cmd), addTransferFlags(cmd, 0)
 	o.setRunWithClient(o.accountClient, func(cmd *cobra.Command, c *client.Client, args []string) error {
@@ -94,10 +94,10 @@ func accountExportCommand() *cobra.Command {
 func accountImportCommand() *cobra.Command {
 	var in transfer.ImportOptions
 	cmd := &cobra.Command{
-		Use: "import DIR", Short: "Import an exported or fetched directory into the key's account", Args: cobra.ExactArgs(1),
-		Long: "Add to the key's account what DIR has and the account lacks. Pastes, short links, notes and bins keep their ids, " +
+		Use: "import DIR", Short: "Import an exported or fetched directory into your account", Args: cobra.ExactArgs(1),
+		Long: "Import the items in DIR that are not in your account yet. Pastes, short links, notes and bins keep their ids, " +
 			"which requires the admin token in addition to the key. Files are paid for from the account's balance. Nothing is stored " +
-			"if the quota or the balance is too small. The exit status is 1 if something was left out.",
+			"if the quota or the balance is too small. The exit status is 1 if any item was skipped.",
 	}
 	o, options := addKeyAndTokenFlags(cmd), addTransferFlags(cmd, 0)
 	cmd.Flags().BoolVar(&in.DryRun, "dry-run", false, "only check the files, the quota and the balance, and print what the import would add and cost")
@@ -123,7 +123,7 @@ func accountFetchCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "fetch jsonbin|paste69|pastewizard DIR", Short: "Download an account from a hosted service to a directory", Args: cobra.ExactArgs(2),
 		Long: `Read an account through the public API of a service, and write it into DIR for "ringbin account import". ` +
-			"An interrupted run resumes where it stopped. The exit status is 1 if something was left out.",
+			"An interrupted run resumes where it stopped. The exit status is 1 if any item was skipped.",
 	}
 	// Do not call addClientFlags here. It would load the URLs and keys of the user's own cluster, and those
 	// keys must not be sent to a third-party service.
@@ -197,9 +197,9 @@ func accountQuotaCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "quota [ACCOUNT]", Short: "Show or set an account's quotas, or check whether a migration fits", Args: cobra.MaximumNArgs(1),
 		Long: "Show your account's quotas and how much of them is used. With --bytes or --items, exit with status 5 if that much more data " +
-			"would not fit. With the admin token, name an ACCOUNT to see its quotas, or add --set to give it a quota of its own.",
+			"would not fit. With the admin token, name an ACCOUNT to see its quotas, or add --set to override the default quotas for it.",
 	}
-	o, f := addKeyAndTokenFlags(cmd), cmd.Flags()
+	o, f := addOwnOrOperatorFlags(cmd, 0), cmd.Flags()
 	cmd.ValidArgsFunction = o.remoteCompletion(o.operatorClient, false, completeAccountNames)
 	option.SizeVar(f, &more.Bytes, "bytes", 0, "size of a migration, to check whether it fits")
 	f.Int64Var(&more.Items, "items", 0, "number of objects, pastes and bins in a migration, to check whether they fit")

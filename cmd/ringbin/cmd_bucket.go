@@ -116,7 +116,7 @@ func bucketListCommand() *cobra.Command {
 		Long: "List your buckets with the size of their objects and old versions. The state shows whether a bucket is public, has object lock " +
 			"enabled, or has a lifecycle rule that expires objects. With the admin token, --all and --account list the buckets of other accounts.",
 	}
-	o, f := addKeyAndTokenFlags(cmd), cmd.Flags()
+	o, f := addOwnOrOperatorFlags(cmd, 0, "all", "account"), cmd.Flags()
 	all := f.Bool("all", false, "list the buckets of all accounts; requires the admin token")
 	owner := f.String("account", "", "list the buckets of the account with this id or email address; requires the admin token")
 	ignoreEnvironment(f, "all")
@@ -169,7 +169,7 @@ func (o *clientOptions) ownerOrOperatorClient(asOperator bool) (c *client.Client
 
 // setRunOnBucket makes a command act on one bucket, as its owner or as the operator. `action` gets the bucket's path in the API.
 func setRunOnBucket(cmd *cobra.Command, action func(c *client.Client, path string) error) {
-	o := addKeyAndTokenFlags(cmd)
+	o := addOwnOrOperatorFlags(cmd, 2, "as-operator")
 	asOperator := cmd.Flags().Bool("as-operator", false, "use the admin token, which works for any account's bucket; the default if there is no API key")
 	ignoreEnvironment(cmd.Flags(), "as-operator")
 	cmd.Args = cobra.ExactArgs(1)

@@ -28,7 +28,7 @@ func getCommand() *cobra.Command {
 	var to string
 	cmd := &cobra.Command{
 		Use: "get WHAT", Short: "Download and verify a file, folder or paste", Args: withS3Advice(cobra.ExactArgs(1)),
-		Long: operandHelp + `
+		Long: "Download a file, folder or paste.\n\n" + operandHelp + `
 
 A URL is fetched from the host that it names. The download is verified against its CID,
 and -o never leaves a corrupt or incomplete file behind. An encrypted paste is decrypted

@@ -54,8 +54,8 @@ billing, anonymous writes and the free quota. The keys are printed only once.
 Run it once per cluster, after starting the nodes. It waits until the cluster is ready,
 and changes nothing if the cluster has or ever had an account.
 
-Without options, it connects to the node on this machine. It reads the cluster secret
-that ` + packagedConfig + ` names, which requires sudo, or else
+Without options, it connects to the node on this machine. It finds the cluster secret
+through ` + packagedConfig + `, which requires sudo, and falls back to
 ./` + trialDataDir + `/cluster.secret. For containers, see the --init options of "ringbin serve".`,
 	}
 	o := addOperatorFlags(cmd)

@@ -80,9 +80,9 @@ func applyStoredLogin(cmd *cobra.Command) error {
 func loginCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "login [URL...]", Short: "Save the URL and keys for other commands",
-		Long: `Check a key and store it with the cluster's URLs, so that other commands need neither.
-The file is ` + loginFile + ` in your configuration directory ($XDG_CONFIG_HOME or
-~/.config on Linux), and only you can read it.
+		Long: `Check a key and store it with the cluster's URLs, so that you do not have to pass
+them to other commands. They are saved in ` + loginFile + ` in your configuration
+directory ($XDG_CONFIG_HOME or ~/.config on Linux), and only you can read that file.
 
 Unless a flag supplies a credential, the command prompts for a key or reads it from
 standard input. A full-access key is enough for all user commands. Operators pass
@@ -208,7 +208,7 @@ func (o *clientOptions) collectLoginCredentials(again bool) (login, error) {
 func (l *login) hasCredentials() bool { return l.Key+l.PasteKey+l.AdminToken+l.SecretFile != "" }
 
 // addKeysFromInput adds the keys that the user types or pipes in. They take precedence over the environment and the
-// configuration file. Only a credential in a flag suppresses them, because standard input may then be a script.
+// configuration file. A script that supplies a credential must neither meet a prompt nor lose its own standard input.
 func (o *clientOptions) addKeysFromInput(l *login, again bool) error {
 	flags := []string{"key", "key-file", "paste-key-file", "admin-token", "admin-token-file", "cluster-secret-file"}
 	terminal := terminalOf(o.cmd.InOrStdin())
@@ -219,9 +219,16 @@ func (o *clientOptions) addKeysFromInput(l *login, again bool) error {
 		if l.Key == "" && isRedirected(o.cmd.InOrStdin()) {
 			printNotice(o.cmd, "standard input is not read if a flag supplies a credential. To store an API key too, add --key-file FILE or --key-file /dev/stdin")
 		}
+	case terminal == nil && l.hasCredentials() && !mayHoldKey(o.cmd.InOrStdin()):
+		if l.Key == "" && isRedirected(o.cmd.InOrStdin()) {
+			printNotice(o.cmd, "standard input does not begin with a key, so only the credentials from the environment or the configuration file are stored")
+		}
 	case terminal == nil:
 		text, err = readPipedKeys(o.cmd, l.hasCredentials())
-	case l.Key == "":
+	case l.Key != "":
+	case slices.ContainsFunc(append(flags, "paste-key", "cluster-secret"), func(name string) bool { return os.Getenv(envName(name)) != "" }):
+		printNotice(o.cmd, "the environment supplies a credential, so there is no prompt. To store an API key too, pipe it in or add --key-file FILE")
+	default:
 		prompt := "API key: "
 		if again || l.hasCredentials() {
 			prompt = "API key (press Enter to skip): "
@@ -232,6 +239,17 @@ func (o *clientOptions) addKeysFromInput(l *login, again bool) error {
 		return err
 	}
 	return l.addKeys(text)
+}
+
+// mayHoldKey reports whether a stream begins with a key, or cannot be inspected. It consumes nothing.
+func mayHoldKey(stream io.Reader) bool {
+	f, ok := stream.(*os.File)
+	if !ok {
+		return true
+	}
+	next, ok := peekInput(f, pipedKeyWithin)
+	first, _, _ := strings.Cut(strings.TrimSpace(string(fields.StripBOM(next))), "\n")
+	return !ok || accounts.KindOfSecret(strings.TrimSpace(first)) != ""
 }
 
 // isRedirected reports whether a stream is a pipe or a file, and not a terminal or the null device.

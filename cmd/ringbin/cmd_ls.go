@@ -171,7 +171,10 @@ func fetchPastes(ctx context.Context, c *client.Client) ([]pasteInfo, error) {
 }
 
 func statCommand() *cobra.Command {
-	cmd := &cobra.Command{Use: "stat WHAT", Short: "Print size, type and expiry of a file, a folder or a paste", Long: operandHelp, Args: withS3Advice(cobra.ExactArgs(1))}
+	cmd := &cobra.Command{
+		Use: "stat WHAT", Short: "Show the size, type and expiry of a file, folder or paste", Args: withS3Advice(cobra.ExactArgs(1)),
+		Long: "Show the size, type and expiry of a file, folder or paste without downloading it.\n\n" + operandHelp,
+	}
 	o, password := addClientFlags(cmd), addPastePasswordFlags(cmd)
 	o.addPasteKeyFlags()
 	cmd.ValidArgsFunction = o.remoteCompletion(o.accountClient, false, completeContentNames)

@@ -104,9 +104,9 @@ func pasteCommand() *cobra.Command {
 		Long: `Create a paste from a file or standard input, and print its link. On a terminal, the
 command also prints the link that deletes it.
 
-A paste is anonymous unless it needs your account: because of an option such as
---private, or because the cluster refuses it without a key. The command then uses your
-full-access key. With --key-file or a Paste69 key, the paste always belongs to you.
+Pastes are anonymous by default. The command uses your full-access key if the cluster
+does not allow anonymous pastes, or if an option such as --private requires an account.
+With --key-file or a Paste69 key, the paste always belongs to you.
 
 --burn deletes the paste when it is first read. To set a password, pass --ask-password
 or --password-file, or set RINGBIN_PASTE_PASSWORD. Both kinds of paste must be text

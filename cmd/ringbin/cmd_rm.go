@@ -47,7 +47,7 @@ func rmCommand() *cobra.Command {
 	var recursive bool
 	cmd := &cobra.Command{
 		Use: "rm WHAT...", Short: "Remove your files, folders, pastes or short links", Args: cobra.MinimumNArgs(1),
-		Long: operandHelp + `
+		Long: "Delete files, pastes or short links.\n\n" + operandHelp + `
 
 Removing a name deletes the content only if it has no other name. Removing a CID deletes
 your upload with all its names. Nothing is refunded. To delete a paste or a short link,

@@ -102,7 +102,7 @@ func mergeOptions(cmd *cobra.Command) error {
 	// Whichever of applyStoredLogin and setDefaultURLFromNodeConfig runs first chooses the URL. User commands prefer the
 	// stored login, because a node's configuration file has no user keys. Operator commands prefer the node that the file
 	// configures, because the file's secret must be sent only to that node.
-	if acceptsAPIKey(cmd) && cmd.Flags().Lookup("admin-token") == nil {
+	if acceptsAPIKey(cmd) && actsAsUser(cmd) {
 		return errors.Join(applyStoredLogin(cmd), setDefaultURLFromNodeConfig(cmd, file))
 	}
 	return errors.Join(setDefaultURLFromNodeConfig(cmd, file), applyStoredLogin(cmd))
@@ -203,7 +203,7 @@ func setDefaultURLFromNodeConfig(cmd *cobra.Command, file map[string]any) error 
 		scheme = "https://"
 	}
 	url := scheme + dialableAddress(public)
-	byKey := acceptsAPIKey(cmd) && (cmd.Flags().Lookup("admin-token") == nil || cmd.Flags().Changed("key") || cmd.Flags().Changed("key-file"))
+	byKey := acceptsAPIKey(cmd) && (actsAsUser(cmd) || cmd.Flags().Changed("key") || cmd.Flags().Changed("key-file"))
 	if admin != "" && !byKey {
 		url = "http://" + dialableAddress(admin)
 	}

@@ -112,13 +112,21 @@ func PathAfterLogin(to string) string {
 // tokenRefused is the message for a wrong token.
 const tokenRefused = "Invalid admin token"
 
+// explainRefusedToken names the right kind of secret if the token has the form of another kind.
+func explainRefusedToken(token string) string {
+	if advice := accounts.WrongKindAdvice(accounts.KindAdminToken, token); advice != "" {
+		return tokenRefused + ": " + advice
+	}
+	return tokenRefused
+}
+
 func (p *Pages) login(v *forms.Visit) error {
 	cookie, err := p.s.Accounts.OpenOperatorLogin(v.R.Context(), strings.TrimSpace(v.Field("token")))
 	if storage.KindOf(err) == storage.KindUnauthenticated {
 		if err := p.s.Limits.Admit(limits.RateWrongSecrets, accounts.Caller{}, web.ClientAddr(v.R, p.s.Config().TrustedProxies)); err != nil {
 			return err
 		}
-		return &storage.Error{Op: "operator.login", Kind: storage.KindForbidden, Text: tokenRefused}
+		return &storage.Error{Op: "operator.login", Kind: storage.KindForbidden, Text: explainRefusedToken(strings.TrimSpace(v.Field("token")))}
 	}
 	if err != nil {
 		return err
