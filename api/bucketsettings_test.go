@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"regexp"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -145,6 +146,31 @@ func TestLifecycleFormsKeepOtherRules(t *testing.T) {
 
 	b.fill(http.StatusSeeOther, b.editLinks("lifecycle")[1], "do", "delete")
 	want(expiryRule("new", "n/", 5), versions)
+}
+
+// Of the rules that are added concurrently, each is either stored or rejected.
+func TestConcurrentRuleFormsLoseNothing(t *testing.T) {
+	t.Parallel()
+	b := newBucketDesk(t)
+	for _, kind := range []string{"lifecycle", "cors"} {
+		var saved atomic.Int64
+		var all sync.WaitGroup
+		for range 12 {
+			all.Go(func() {
+				switch a := b.post(b.page+"/"+kind, "do=save&days=9&origins=*&methods=GET", b.cookie); a.status {
+				case http.StatusSeeOther:
+					saved.Add(1)
+				case http.StatusConflict:
+				default:
+					t.Errorf("%s: %d %s", kind, a.status, a.body)
+				}
+			})
+		}
+		all.Wait()
+		if stored := len(settingsDesk{bucketDesk: b}.editLinks(kind)); stored == 0 || int64(stored) != saved.Load() {
+			t.Errorf("%s: %d rules were saved, and %d are stored", kind, saved.Load(), stored)
+		}
+	}
 }
 
 var confirmField = regexp.MustCompile(`name="confirm" value="(\w+)"`)

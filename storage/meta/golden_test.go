@@ -244,6 +244,8 @@ func goldenPaste69() *Paste69Patch {
 // laterFields are fields that were added after the golden file of their command.
 // Each has a file of its own, in which it is set.
 var laterFields = map[string]Command{
+	"UpdateBucket.IfRules":                   UpdateBucket{Name: "photos", Rules: &[]ExpiryRule{{ID: "a", Days: 1}}, IfRules: &[]ExpiryRule{}},
+	"SetBucketText.IfText":                   SetBucketText{Bucket: "photos", Kind: TextCORS, Text: []byte("a"), IfText: &[]byte{}},
 	"SetSettings.Patch.DeletionGraceSeconds": SetSettings{Patch: SettingsPatch{DeletionGraceSeconds: new(int64(3600))}},
 	"SetSettings.Patch.ClockProofSeconds":    SetSettings{Patch: SettingsPatch{ClockProofSeconds: new(int64(3600))}},
 	"SetSettings.Patch.Paste69":              SetSettings{Patch: SettingsPatch{Paste69: goldenPaste69()}},

@@ -80,9 +80,14 @@ type UpdateBucket struct {
 
 	Versioning *Versioning `cbor:"4,keyasint,omitempty"`
 	Lock       *BucketLock `cbor:"5,keyasint,omitempty"`
+
+	IfRules *[]ExpiryRule `cbor:"6,keyasint,omitempty"` // the lifecycle rules that the bucket must have; nil: any
 }
 
 func (c UpdateBucket) requiredLevel() Level {
+	if c.IfRules != nil {
+		return Level5
+	}
 	if c.Lock != nil && c.Lock.InDays {
 		return Level4
 	}
@@ -123,6 +128,9 @@ func IsBucketName(name string) bool {
 
 // codeBucketState is the error code for a change that would leave a bucket with object locks but without versioning.
 const codeBucketState = "bucket_state"
+
+// codeConfigChanged is the error code for a conditional change of a configuration that another client has changed.
+const codeConfigChanged = "configuration_changed"
 
 // isIPv4Address reports whether name is an IPv4 address. IPv6 needs no check, because bucket names have no colons.
 func isIPv4Address(name string) bool {
@@ -211,6 +219,7 @@ func (t *tx) createBucket(h Header, c CreateBucket) Bucket {
 func (t *tx) updateBucket(h Header, c UpdateBucket) none {
 	b := t.requireManagedBucket(h, c.Name)
 	refuseIf(t.lacksManageRight(h), storage.KindForbidden, codeAppendOnly)
+	refuseIf(c.IfRules != nil && !slices.Equal(*c.IfRules, b.Rules), storage.KindConflict, codeConfigChanged)
 	if c.Block != nil {
 		b.Block = *c.Block
 	}

@@ -49,6 +49,9 @@ func (g Grant) requiredLevel() Level {
 }
 
 func (c SetBucketText) requiredLevel() Level {
+	if c.IfText != nil {
+		return Level5
+	}
 	level := LevelReleased
 	for _, g := range c.Grants {
 		level = max(level, g.requiredLevel())

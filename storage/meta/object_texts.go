@@ -1,6 +1,7 @@
 package meta
 
 import (
+	"bytes"
 	"strings"
 
 	"ringbin/storage"
@@ -38,6 +39,8 @@ type SetBucketText struct {
 	Grants []Grant `cbor:"4,keyasint,omitempty"`
 	// Events is the parsed form of Text, if that is an event configuration. Apply stores it in the bucket's record.
 	Events []EventRule `cbor:"40,keyasint,omitempty"`
+	// IfText is the text that the bucket must have, empty if it must have none. If it is nil, any text is replaced.
+	IfText *[]byte `cbor:"5,keyasint,omitempty"`
 }
 
 func (c BucketText) id() string { return string(encodeBucketNumber(c.Number)) + c.Kind }
@@ -64,6 +67,10 @@ func (t *tx) setBucketText(h Header, c SetBucketText) none {
 	b := t.requireManagedBucket(h, c.Bucket)
 	refuseIf(t.lacksManageRight(h), storage.KindForbidden, codeAppendOnly)
 	refuseInvalidIf(c.Kind == "" || len(c.Kind) > 20 || strings.IndexByte(c.Kind, 0) >= 0, "kind", "1 to 20 bytes without NUL")
+	if c.IfText != nil {
+		old, _ := bucketTexts.Get(t, BucketText{Number: b.Number, Kind: c.Kind}.id())
+		refuseIf(!bytes.Equal(*c.IfText, old.Text), storage.KindConflict, codeConfigChanged)
+	}
 	refuseInvalidIf((c.Kind == TextPolicy && len(c.Text) > 0) != (len(c.Grants) > 0), "grants", "those of a policy")
 	if c.Kind == TextPolicy {
 		t.checkGrants(b, c.Grants)

@@ -33,15 +33,16 @@ func (p corsPage) MethodOptions() (all []forms.Option) {
 	return all
 }
 
-func (d *Dashboard) readCORSRules(v *forms.Visit) ([]s3.CORSRule, error) {
-	text, err := d.s.Objects.Text(v.R.Context(), v.Caller, v.Params.ByName("name"), meta.TextCORS)
-	if err != nil {
-		return nil, err
+// readCORSRules returns the bucket's CORS rules and the document that stores them.
+func (d *Dashboard) readCORSRules(v *forms.Visit) (rules []s3.CORSRule, text []byte, err error) {
+	text, err = d.s.Objects.Text(v.R.Context(), v.Caller, v.Params.ByName("name"), meta.TextCORS)
+	if err == nil {
+		rules, err = s3.DecodeCORS(text)
 	}
-	return s3.DecodeCORS(text)
+	return rules, text, err
 }
 
-func (d *Dashboard) writeCORSRules(v *forms.Visit, rules []s3.CORSRule) (err error) {
+func (d *Dashboard) writeCORSRules(v *forms.Visit, old []byte, rules []s3.CORSRule) (err error) {
 	var text []byte
 	if len(rules) > 0 {
 		if text, err = s3.EncodeCORS(rules); err != nil {
@@ -50,11 +51,11 @@ func (d *Dashboard) writeCORSRules(v *forms.Visit, rules []s3.CORSRule) (err err
 	}
 	name := v.Params.ByName("name")
 	v.Next = settingsPath(name) + saved
-	return d.s.Objects.SetText(v.R.Context(), v.Caller, name, meta.TextCORS, text)
+	return d.s.Objects.ReplaceText(v.R.Context(), v.Caller, name, meta.TextCORS, old, text)
 }
 
 func (d *Dashboard) showCORSRule(v *forms.Visit) error {
-	rules, err := d.readCORSRules(v)
+	rules, _, err := d.readCORSRules(v)
 	if err != nil {
 		return err
 	}
@@ -72,7 +73,7 @@ func (d *Dashboard) saveCORSRule(v *forms.Visit) error {
 	if err := checkXMLText(v, corsFields); err != nil {
 		return err
 	}
-	rules, err := d.readCORSRules(v)
+	rules, stored, err := d.readCORSRules(v)
 	if err != nil {
 		return err
 	}
@@ -80,11 +81,11 @@ func (d *Dashboard) saveCORSRule(v *forms.Visit) error {
 	if err != nil {
 		return err
 	}
-	return d.writeCORSRules(v, withRule(rules, at, editedCORSRule(v, old)))
+	return d.writeCORSRules(v, stored, withRule(rules, at, editedCORSRule(v, old)))
 }
 
 func (d *Dashboard) deleteCORSRule(v *forms.Visit) error {
-	rules, err := d.readCORSRules(v)
+	rules, stored, err := d.readCORSRules(v)
 	if err != nil {
 		return err
 	}
@@ -92,7 +93,7 @@ func (d *Dashboard) deleteCORSRule(v *forms.Visit) error {
 	if err != nil {
 		return err
 	}
-	return d.writeCORSRules(v, withoutRule(rules, at))
+	return d.writeCORSRules(v, stored, withoutRule(rules, at))
 }
 
 // editedCORSRule returns the rule in the form. The fields that the user has not edited are exactly those of `old`.

@@ -139,11 +139,11 @@ func (d *Dashboard) saveLifecycleRule(v *forms.Visit) error {
 			page := lifecyclePage{d.describeBucket(b), editedLifecycleFields(v, meta.ExpiryRule{}), &ruleConfirmation{effect, lifecycleRule{rule}, token}}
 			return v.Show("lifecycle", "Confirm the lifecycle rule", page)
 		}
-		if _, _, all, err = d.editedLifecycleRules(v); err != nil { // the other rules may have changed during the scan
+		if b, _, all, err = d.editedLifecycleRules(v); err != nil { // the other rules may have changed during the scan
 			return err
 		}
 	}
-	return d.writeLifecycleRules(v, all)
+	return d.writeLifecycleRules(v, b.Rules, all)
 }
 
 func (d *Dashboard) deleteLifecycleRule(v *forms.Visit) error {
@@ -155,13 +155,13 @@ func (d *Dashboard) deleteLifecycleRule(v *forms.Visit) error {
 	if err != nil {
 		return err
 	}
-	return d.writeLifecycleRules(v, withoutRule(b.Rules, at))
+	return d.writeLifecycleRules(v, b.Rules, withoutRule(b.Rules, at))
 }
 
-func (d *Dashboard) writeLifecycleRules(v *forms.Visit, rules []meta.ExpiryRule) error {
+func (d *Dashboard) writeLifecycleRules(v *forms.Visit, old, rules []meta.ExpiryRule) error {
 	name := v.Params.ByName("name")
 	v.Next = settingsPath(name) + saved
-	return explainLifecycleError(d.s.Objects.SetRules(v.R.Context(), v.Caller, name, rules))
+	return explainLifecycleError(d.s.Objects.ReplaceRules(v.R.Context(), v.Caller, name, old, rules))
 }
 
 // explainLifecycleError rewords an error about the XML of a rule in the terms of the form.

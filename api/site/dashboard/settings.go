@@ -40,7 +40,7 @@ func (d *Dashboard) showSettings(v *forms.Visit) error {
 	if err != nil {
 		return err
 	}
-	cors, err := d.readCORSRules(v)
+	cors, _, err := d.readCORSRules(v)
 	if err != nil {
 		return err
 	}

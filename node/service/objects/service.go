@@ -301,7 +301,24 @@ func (s *Service) SetPublic(ctx context.Context, c accounts.Caller, bucket strin
 // objects, too. It returns KindInvalid (upload_days) for a rule that keeps unfinished
 // uploads for longer than the cluster does.
 func (s *Service) SetRules(ctx context.Context, c accounts.Caller, bucket string, rules []meta.ExpiryRule) error {
-	const op = "objects.SetRules"
+	return s.setRules(ctx, "objects.SetRules", c, bucket, rules, nil)
+}
+
+// ReplaceRules is like [Service.SetRules], but from Level5 on it returns KindConflict (configuration_changed) unless
+// the bucket still has the rules `old`.
+func (s *Service) ReplaceRules(ctx context.Context, c accounts.Caller, bucket string, old, rules []meta.ExpiryRule) error {
+	return s.setRules(ctx, "objects.ReplaceRules", c, bucket, rules, condition(s, old))
+}
+
+// condition returns the value of a command's field IfRules or IfText, which nodes below Level5 do not know.
+func condition[T any](s *Service, old []T) *[]T {
+	if s.state.Applied.Level() < meta.Level5 {
+		return nil
+	}
+	return new(append([]T{}, old...)) // a nil slice would be decoded as no condition
+}
+
+func (s *Service) setRules(ctx context.Context, op string, c accounts.Caller, bucket string, rules []meta.ExpiryRule, old *[]meta.ExpiryRule) error {
 	if err := s.requireActionsOnPrefix(op, c, meta.ActionManage, bucket, ""); err != nil {
 		return err
 	}
@@ -312,7 +329,7 @@ func (s *Service) SetRules(ctx context.Context, c accounts.Caller, bucket string
 		}
 	}
 	rules = append([]meta.ExpiryRule{}, rules...) // not nil, which would leave the bucket's rules unchanged
-	return s.state.RunCommandFor(ctx, c, meta.UpdateBucket{Name: bucket, Rules: &rules})
+	return s.state.RunCommandFor(ctx, c, meta.UpdateBucket{Name: bucket, Rules: &rules, IfRules: old})
 }
 
 // BucketFromHost reports whether host is the S3 API's domain or a subdomain of it. For a subdomain

@@ -25,6 +25,15 @@ func (s *Service) SetText(ctx context.Context, c accounts.Caller, bucket, kind s
 	return s.state.RunCommandFor(ctx, c, meta.SetBucketText{Bucket: bucket, Kind: kind, Text: text})
 }
 
+// ReplaceText is like [Service.SetText], but from Level5 on it returns KindConflict (configuration_changed) unless the
+// bucket still has the document `old`.
+func (s *Service) ReplaceText(ctx context.Context, c accounts.Caller, bucket, kind string, old, text []byte) error {
+	if err := s.requireActionsOnPrefix("objects.ReplaceText", c, meta.ActionManage, bucket, ""); err != nil {
+		return err
+	}
+	return s.state.RunCommandFor(ctx, c, meta.SetBucketText{Bucket: bucket, Kind: kind, Text: text, IfText: condition(s, old)})
+}
+
 // CORS returns a bucket's CORS configuration, or nil. It needs no authentication, because the rules
 // are public: browsers apply them.
 func (s *Service) CORS(bucket string) ([]byte, error) {
