@@ -314,6 +314,8 @@ func TestBillingDisappearsWhenOff(t *testing.T) {
 	for _, path := range []string{"", "/upload", "/files", "/files/upload/" + storage.SumCID([]byte(content)).String(), "/keys"} {
 		poor.shows("/dashboard"+path, "Bob", "!Billing", "!alance", "!$0", "!pay", "!rice")
 	}
+	poor.shows("/", "Bob", "!$0")
+	poor.shows("/api_keys.php", "Bob", "!Billing", "!$0")
 	rich.shows("/dashboard", "Billing", "Balance $12.48 billing is off")
 	rich.shows("/dashboard/money", "Billing is turned off", "Deposit", "!prices")
 }

@@ -154,7 +154,7 @@ func (v *visit) authorize(need access) (admitted bool, err error) {
 	case need == adminRequired && !v.Caller.Can(meta.TokenAdmin):
 		return false, clientError(storage.KindForbidden, adminsOnly)
 	}
-	v.Tabs = site.UserTabs(v.Caller)
+	v.Tabs = site.UserTabs(v.Caller, v.Visitor)
 	return true, nil
 }
 

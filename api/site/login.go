@@ -157,6 +157,8 @@ type Visitor struct {
 	Own, Out       string // paths of the account page, and of the form for logging out
 	Home, HomeName string // the link to the page that follows a login
 
+	Billing bool // billing is on, or the account has or had money
+
 	Provider string // name of the OpenID Connect provider for users; "": there is none
 }
 
@@ -181,7 +183,9 @@ func (l Logins) HeaderInfo(c accounts.Caller) Visitor {
 		if name := strings.TrimSpace(a.Name); name != "" {
 			v.Name = name
 		}
-		if c.May(accounts.Spend) {
+		showsBalance := l.Accounts.IsBillingOn() || a.BalanceCents != 0
+		v.Billing = showsBalance || a.DepositedCents != 0
+		if showsBalance && c.May(accounts.Spend) {
 			v.Note = FormatMoney(a.BalanceCents)
 		}
 	}
@@ -197,7 +201,7 @@ func OperatorHeaderInfo(now, expires int64) Visitor {
 }
 
 // UserTabs returns the pages that a user may open.
-func UserTabs(c accounts.Caller) []Tab {
+func UserTabs(c accounts.Caller, v Visitor) []Tab {
 	tabs := []Tab{{DashboardPath, "Overview"}}
 	for _, t := range []struct {
 		need accounts.Permission
@@ -208,11 +212,13 @@ func UserTabs(c accounts.Caller) []Tab {
 		{accounts.UseBins, Tab{DashboardPath + "/bins", "JSON"}},
 		{accounts.UseBuckets, Tab{DashboardPath + "/buckets", "Buckets"}},
 		{accounts.See, Tab{DashboardPath + "/keys", "Keys"}},
-		{accounts.Spend, Tab{DashboardPath + "/money", "Billing"}},
 	} {
 		if c.May(t.need) {
 			tabs = append(tabs, t.tab)
 		}
+	}
+	if v.Billing && c.May(accounts.Spend) {
+		tabs = append(tabs, Tab{DashboardPath + "/money", "Billing"})
 	}
 	tabs = append(tabs, Tab{DashboardPath + "/account", "Account"})
 	if c.Can(meta.TokenAdmin) {

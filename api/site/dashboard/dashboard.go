@@ -144,6 +144,6 @@ func (d *Dashboard) authenticate(v *forms.Visit) (login string, err error) {
 	if v.Caller.Account == "" {
 		return "/login?" + url.Values{"to": {v.R.URL.Path}}.Encode(), nil
 	}
-	v.Tabs = site.UserTabs(v.Caller)
-	return "", d.hideUnusedBilling(v)
+	v.Tabs = site.UserTabs(v.Caller, v.Visitor)
+	return "", nil
 }

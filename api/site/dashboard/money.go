@@ -58,24 +58,7 @@ func (d *Dashboard) showBalance(v *forms.Visit) error {
 }
 
 // isBillingOn reports whether uploads cost money.
-func (d *Dashboard) isBillingOn() bool { return d.s.Settings().PriceCentsPerGiB != 0 }
-
-// hideUnusedBilling removes the balance and the tab "Billing" from the page's frame if billing is off. The balance
-// stays while the account has money, and the tab if it ever had any.
-func (d *Dashboard) hideUnusedBilling(v *forms.Visit) error {
-	if d.isBillingOn() {
-		return nil
-	}
-	a, err := d.s.Accounts.ByID(v.Caller.Account)
-	if err != nil || a.BalanceCents != 0 {
-		return err
-	}
-	v.Visitor.Note = ""
-	if a.DepositedCents == 0 {
-		v.Tabs = slices.DeleteFunc(v.Tabs, func(t site.Tab) bool { return t.Path == site.DashboardPath+"/money" })
-	}
-	return nil
-}
+func (d *Dashboard) isBillingOn() bool { return d.s.Accounts.IsBillingOn() }
 
 // samplePrices returns what uploads of some sizes cost. It returns nil if they are free.
 func (d *Dashboard) samplePrices() (all []price) {

@@ -16,6 +16,9 @@ type Balance struct {
 	Spent     *int64
 }
 
+// IsBillingOn reports whether uploads cost money.
+func (s *Service) IsBillingOn() bool { return s.state.Settings().PriceCentsPerGiB != 0 }
+
 // Balance returns the newest balance of the caller's account. It returns KindNotFound
 // (not_found) if the caller has no account.
 func (s *Service) Balance(ctx context.Context, c Caller) (Balance, error) {
