@@ -156,7 +156,7 @@ func TestProviderLoginsThatAreRefused(t *testing.T) {
 		{name: "expired token", grant: grant{token: claims{"exp": time.Now().Add(-time.Minute).Unix()}}, status: unavailable, message: unusable, logged: "token is expired"},
 		{name: "wrong signature", grant: grant{signer: stranger}, status: unavailable, message: unusable, logged: "signature"},
 		{name: "no subject", grant: grant{token: claims{"sub": ""}}, status: unavailable, message: unusable, logged: "no subject"},
-		{name: "UserInfo of somebody else", grant: grant{token: claims{"email": nil}, info: with(ann(), claims{"sub": "bob"})}, status: unavailable, message: unusable, logged: "another subject"},
+		{name: "UserInfo of somebody else", grant: grant{token: claims{"email": nil}, info: with(ann(), claims{"sub": "bob"})}, status: unavailable, message: unusable, logged: "different subject"},
 		{name: "unverified address", grant: grant{token: claims{"email_verified": false}}, status: forbidden, message: noAccount},
 		{name: "address without a statement", grant: grant{token: claims{"email_verified": nil}}, status: forbidden, message: noAccount},
 		{name: "another address is verified", grant: grant{token: claims{"email_verified": nil}, info: claims{"email": "eve@example.com", "email_verified": true}}, status: forbidden, message: noAccount},

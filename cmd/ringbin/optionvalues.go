@@ -13,7 +13,7 @@ import (
 )
 
 func isFileFlag(f *pflag.Flag) bool {
-	return strings.HasSuffix(f.Name, "-file") || slices.Contains([]string{"file", "config", "tls-cert", "tls-key", "ids"}, f.Name)
+	return strings.HasSuffix(f.Name, "-file") || slices.Contains([]string{"file", "config", "tls-cert", "tls-key", "ids", "audit-log"}, f.Name)
 }
 
 func isDirectoryFlag(f *pflag.Flag) bool {

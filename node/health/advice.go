@@ -280,7 +280,7 @@ var clusterAdvice = []reasonInfo{
 	{
 		code: CodeLinks, severity: SeverityInfo,
 		meaning: "Requests come through a proxy, and the links that the node generates do not point to it.",
-		do:      "Restart the node with --behind-tls, and configure the proxy to forward Host and set X-Forwarded-Proto. The reason clears 10 minutes after the last wrong link. See docs/start/single-node.md#reverse-proxy for Caddy, nginx and Traefik.",
+		do:      "Restart the node with --behind-tls, and configure the proxy to forward Host and set X-Forwarded-Proto. The reason clears 10 minutes after the last wrong link. See docs/start/reverse-proxy.md for Caddy, nginx and Traefik.",
 	},
 	{
 		code: CodeUnlimited, severity: SeverityInfo,

@@ -113,7 +113,7 @@ func (s *Service) Init(ctx context.Context, c Caller, a FirstAccount, settings m
 	if err != nil {
 		return meta.InitResult{}, err
 	}
-	hash := sha256.Sum256([]byte(a.AccessKey + "\x00" + a.Secret)) // see [meta.CreateS3Key].Chosen
+	hash := hashChosenKey(a.AccessKey, a.Secret)
 	cmd.S3Key = meta.CreateS3Key{
 		ID: a.AccessKey, Account: cmd.Account.ID, Name: firstKeyName, Scopes: []string{meta.S3Read, meta.S3Write}, Chosen: true,
 		Hash: hash, Sealed: EncryptKey(sealer, cmd.Account.ID, hash, a.Secret),

@@ -118,11 +118,10 @@ func (s *Service) createS3Key(ctx context.Context, c Caller, account string, k N
 		cmd.ID = s3IDPrefix + rand.Text()[:s3IDSymbols]
 	}
 	secret := cmp.Or(k.Secret, ids.Random(s3SecretSymbols))
-	hashed := secret
+	cmd.Hash = sha256.Sum256([]byte(secret))
 	if cmd.Chosen {
-		hashed = cmd.ID + "\x00" + secret // equal secrets of two accounts must not collide: that would reveal them
+		cmd.Hash = hashChosenKey(cmd.ID, secret)
 	}
-	cmd.Hash = sha256.Sum256([]byte(hashed))
 	cmd.Sealed = EncryptKey(sealer, account, cmd.Hash, secret)
 	key, err := state.Submit[meta.Key](ctx, s.state, c, cmd)
 	if k.AccessKey != "" && storage.CodeOf(err) == "id_taken" {
@@ -218,4 +217,10 @@ func (s *Service) CountUse(c Caller) {
 	if key, found, err := s.state.Applied.Key(c.Key); err == nil && found {
 		s.counts.Use(key.ID, key.LastUsed, s.state.Now())
 	}
+}
+
+// hashChosenKey returns the hash of an S3 key that a user chose. It covers the id, because a collision of two accounts'
+// equal secrets would reveal them.
+func hashChosenKey(id, secret string) [sha256.Size]byte {
+	return sha256.Sum256([]byte(id + "\x00" + secret))
 }
