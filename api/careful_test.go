@@ -45,7 +45,7 @@ func TestShorteningAsksFirst(t *testing.T) {
 			{"expires_in=1y", 409, "<dd>never"},
 		} {
 			a := d.post(page, "do=keep&"+step.form, ann)
-			if a.status != step.status || strings.Contains(a.body, ">Shorten the expiry<") != (step.status == http.StatusConflict) {
+			if a.status != step.status || strings.Contains(a.body, ">Set an earlier expiry<") != (step.status == http.StatusConflict) {
 				t.Errorf("%s, %s: %d %s", page, step.form, a.status, a.body)
 			}
 			if after := d.get(page, ann).body; !regexp.MustCompile(step.left).MatchString(after) {

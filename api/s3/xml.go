@@ -24,7 +24,7 @@ func quoteETag(etag string) string { return `"` + etag + `"` }
 func writeXML(w http.ResponseWriter, status int, v any) {
 	body, err := web.Render(func(out io.Writer) error { return xml.NewEncoder(out).Encode(v) })
 	if err != nil {
-		panic("s3: an answer can't be written as XML: " + err.Error())
+		panic("s3: cannot encode the response as XML: " + err.Error())
 	}
 	if beginXML(w, status, body.Size) == nil {
 		_ = body.Send(w) // fails only if the connection is broken

@@ -243,6 +243,7 @@ func OperatorTabs(h node.Health) (tabs []Tab, numbers map[string]int64) {
 	return []Tab{
 		{OperatorPath, "Cluster"},
 		{OperatorPath + "/accounts", "Accounts"},
+		{OperatorPath + "/buckets", "Buckets"},
 		{reports, "Reports"},
 		{OperatorPath + "/activity", "Activity"},
 		{OperatorPath + "/settings", "Settings"},

@@ -23,7 +23,7 @@ func EncodeJSON(v any) []byte {
 	enc := json.NewEncoder(&b)
 	enc.SetEscapeHTML(false)
 	if err := enc.Encode(v); err != nil {
-		panic("web: an answer can't be written as JSON: " + err.Error())
+		panic("web: cannot encode the response as JSON: " + err.Error())
 	}
 	return bytes.TrimSuffix(b.Bytes(), []byte("\n"))
 }

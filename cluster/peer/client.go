@@ -276,7 +276,7 @@ func (c *Client) StatBlobs(ctx context.Context, to storage.NodeID, cids []storag
 		return nil, err
 	}
 	if len(holdings) != len(cids) {
-		return nil, storage.E(op, storage.KindCorrupt, fmt.Errorf("an answer about %d blobs for %d", len(holdings), len(cids)))
+		return nil, storage.E(op, storage.KindCorrupt, fmt.Errorf("a reply about %d blobs for %d", len(holdings), len(cids)))
 	}
 	out := make([]storage.CopyStatus, len(holdings))
 	for i, h := range holdings {

@@ -299,7 +299,7 @@ func encodeError(err error) []byte {
 func decodeError(op string, b []byte) error {
 	var w wireError
 	if err := decMode.Unmarshal(b, &w); err != nil {
-		return storage.E(op, storage.KindInternal, fmt.Errorf("the error in the answer can't be decoded: %w", err))
+		return storage.E(op, storage.KindInternal, fmt.Errorf("cannot decode the error in the reply: %w", err))
 	}
 	return &storage.Error{
 		Op: op, Kind: storage.Kind(w.Kind), Code: w.Code, Text: w.Text, Field: w.Field, Details: w.Details,

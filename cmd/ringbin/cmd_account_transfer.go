@@ -95,9 +95,9 @@ func accountImportCommand() *cobra.Command {
 	var in transfer.ImportOptions
 	cmd := &cobra.Command{
 		Use: "import DIR", Short: "Import an exported or fetched directory into your account", Args: cobra.ExactArgs(1),
-		Long: "Import the items in DIR that are not in your account yet. Pastes, short links, notes and bins keep their ids, " +
-			"which requires the admin token in addition to the key. Files are paid for from the account's balance. Nothing is stored " +
-			"if the quota or the balance is too small. The exit status is 1 if any item was skipped.",
+		Long: "Import the items in DIR that are not in your account yet. Pastes, short links, notes and bins keep their original ids; " +
+			"importing them requires the admin token as well as your key. Files are charged to your balance. Nothing is imported " +
+			"if the quota or balance is insufficient. The exit status is 1 if any item was skipped.",
 	}
 	o, options := addKeyAndTokenFlags(cmd), addTransferFlags(cmd, 0)
 	cmd.Flags().BoolVar(&in.DryRun, "dry-run", false, "only check the files, the quota and the balance, and print what the import would add and cost")
@@ -122,7 +122,7 @@ func accountFetchCommand() *cobra.Command {
 	var from, key, keyFile, idsFile string
 	cmd := &cobra.Command{
 		Use: "fetch jsonbin|paste69|pastewizard DIR", Short: "Download an account from a hosted service to a directory", Args: cobra.ExactArgs(2),
-		Long: `Read an account through the public API of a service, and write it into DIR for "ringbin account import". ` +
+		Long: `Download your data from a hosted service into DIR, which you can then pass to "ringbin account import". ` +
 			"An interrupted run resumes where it stopped. The exit status is 1 if any item was skipped.",
 	}
 	// Do not call addClientFlags here. It would load the URLs and keys of the user's own cluster, and those

@@ -17,8 +17,8 @@ import (
 const benchHelp = `Measure throughput, latency and resource use. With --self, the command starts a
 temporary cluster, whose nodes inherit GOGC, GOMEMLIMIT, GODEBUG and GOMAXPROCS.
 To measure an existing cluster, pass --url and --key, and --admin-url for the
-nodes' resource use. Uploads are random content that is kept and charged for 30
-days, so the login stored by "ringbin login" is never used.
+nodes' resource use. The benchmark uploads random data, which is stored and billed
+for 30 days. To prevent accidental charges, it ignores any stored login.
 
 Workloads:
   put, get  HashBin uploads and downloads

@@ -113,7 +113,7 @@ func addLongFlag(cmd *cobra.Command, columns string) func() bool {
 func bucketListCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "list", Short: "List buckets and their sizes", Args: cobra.NoArgs,
-		Long: "List your buckets with the size of their objects and old versions. The state shows whether a bucket is public, has object lock " +
+		Long: "List your buckets with the size of their objects and old versions. The STATE column shows whether a bucket is public, has object lock " +
 			"enabled, or has a lifecycle rule that expires objects. With the admin token, --all and --account list the buckets of other accounts.",
 	}
 	o, f := addOwnOrOperatorFlags(cmd, 0, "all", "account"), cmd.Flags()

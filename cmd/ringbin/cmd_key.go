@@ -150,8 +150,8 @@ func keyGrantCommand() *cobra.Command {
 	var scopes []string
 	cmd := &cobra.Command{
 		Use: "grant [ACCOUNT] ID", Short: "Allow an S3 key to lock or publish objects", Args: cobra.RangeArgs(1, 2),
-		Long: "Add the scope lock, publish or both to an S3 key. The key keeps its secret, so its clients need no change. " +
-			"To remove a scope, revoke the key. The operator also passes the ACCOUNT, by ID or email address.",
+		Long: "Add the lock or publish scope to an existing S3 key. The secret does not change, so clients do not need to be reconfigured. " +
+			"To remove a scope, revoke the key. With the admin token, also specify the ACCOUNT by ID or email address.",
 	}
 	o := addOwnOrOperatorFlags(cmd, 1)
 	cmd.Flags().StringSliceVar(&scopes, "scopes", nil, "scopes to add: lock, publish or both")
@@ -190,7 +190,7 @@ func keyRevokeCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "revoke [ACCOUNT] ID", Short: "Revoke a key of the account", Args: cobra.RangeArgs(1, 2),
 		Long: "Revoke a key, token or session. The command lists the keys that were created with it, which stay valid unless " +
-			"you pass --with-created. The operator also passes the ACCOUNT, by ID or email address.",
+			"you pass --with-created. With the admin token, also specify the ACCOUNT by ID or email address.",
 	}
 	o := addOwnOrOperatorFlags(cmd, 1)
 	cmd.Flags().BoolVar(&withCreated, "with-created", false, "also revoke the keys and tokens that were created with it")

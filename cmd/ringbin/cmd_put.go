@@ -48,8 +48,8 @@ func putCommand() *cobra.Command {
 	var name string
 	cmd := &cobra.Command{
 		Use: "put FILE|FOLDER...", Short: "Upload files and folders, and print their CIDs; - is standard input", Args: cobra.MinimumNArgs(1),
-		Long: `Upload files and folders, and print their CIDs. Every operand is a source; to upload to
-a bucket, use an S3 client such as aws, mc or rclone.
+		Long: `Upload files and folders, and print their CIDs. This command does not upload to buckets;
+for that, use an S3 client such as aws, mc or rclone.
 
 Each file is stored under the path that you typed, or under its last component if the
 path starts with / or "..". Only your account sees these names. Permissions and

@@ -20,8 +20,8 @@ import (
 )
 
 // operandHelp explains the arguments that get, stat and rm have in common.
-const operandHelp = `WHAT is a CID, the URL of an upload or a paste, or the name of a file or folder as
-"ringbin ls" shows it. A dot means all named files. For objects in buckets, use an
+const operandHelp = `The argument can be a CID, the URL of an upload or paste, or a file or folder name as
+listed by "ringbin ls". A dot selects all files that have a name. For objects in buckets, use an
 S3 client such as aws, mc or rclone.`
 
 // operand is what an argument of get, stat or rm names: content, a paste, or files of the account.

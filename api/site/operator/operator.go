@@ -7,7 +7,6 @@ import (
 	"html/template"
 	"net/http"
 	"net/url"
-	"slices"
 	"strings"
 
 	"ringbin/api/site"
@@ -91,7 +90,6 @@ func (p *Pages) authenticate(v *forms.Visit) (login string, err error) {
 	h := p.s.Health()
 	v.Caller, v.Visitor, v.Waiting = c, site.OperatorHeaderInfo(v.Now, expires), int64(len(h.Waiting()))
 	v.Tabs, v.Numbers = site.OperatorTabs(h)
-	v.Tabs = slices.Insert(v.Tabs, 2, site.Tab{Path: bucketsPath, Name: "Buckets"}) // after Accounts
 	return "", nil
 }
 
