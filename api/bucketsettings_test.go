@@ -234,6 +234,9 @@ func TestCORSForms(t *testing.T) {
 	b.fill(http.StatusConflict, links[1], "do", "delete")
 	b.wantText(b.fill(http.StatusBadRequest, links[0], "do", "save", "origins", "https://typed.example"), "“Allowed methods” must", "https://typed.example")
 	b.wantText(b.fill(http.StatusBadRequest, links[0], "do", "save", "origins", "**", "methods", "GET"), "“Allowed origins” must")
+	for _, typo := range []string{"https://a.example/", "a.example", "https://a.example/app"} {
+		b.wantText(b.fill(http.StatusBadRequest, links[0], "do", "save", "origins", typo, "methods", "GET"), "which no browser sends")
+	}
 	want(edited)
 	for _, link := range b.editLinks("cors") {
 		b.fill(http.StatusSeeOther, link, "do", "delete")
@@ -254,6 +257,7 @@ func TestPagesShowEffectiveQuota(t *testing.T) {
 	b.shows(b.page, "768 KiB available of your account’s 1 MiB quota")
 
 	b.wantText(b.fill(http.StatusBadRequest, settings, "do", "quota", "quota", "lots"), "“Quota” must be a size")
+	b.wantText(b.fill(http.StatusBadRequest, settings, "do", "quota", "quota", "50"), "with a unit")
 	b.fill(http.StatusSeeOther, settings, "do", "quota", "quota", "300 KiB")
 	b.shows(b.page, "44 KiB available of this bucket’s 300 KiB quota")
 	b.wantText(b.fill(http.StatusConflict, settings, "do", "quota", "quota", "1GiB", "was", ""), "The quota was set to 300 KiB after you opened the page")

@@ -157,6 +157,9 @@ func TestSettingsForm(t *testing.T) {
 			t.Errorf("%s: %d %s", form, a.status, a.body)
 		}
 	}
+	if a := d.post("/admin/settings", "do=review&set.copies=99", cookie); !strings.Contains(a.body, "copies must be") {
+		t.Errorf("review of a value out of range: %d %s", a.status, a.body)
+	}
 	if a := d.post("/admin/settings", "do=review&set.paste69.max_upload=much", cookie); !strings.Contains(a.body, "is not a size such as") || !strings.Contains(a.body, "open><summary>Pastes and links") {
 		t.Errorf("a wrong size: %d %s", a.status, a.body)
 	}

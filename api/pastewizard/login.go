@@ -45,8 +45,9 @@ func (v *visit) newLoginPage(to string) loginPage {
 
 // Messages of the login page for keys that are refused.
 const (
-	keyRefused    = "This key is not known. It may have expired or been revoked"
-	loginsRefused = "This key has reached its limit of sessions. Log out of one first"
+	keyRefused     = "This key is not known. It may have expired or been revoked"
+	accountRefused = "This account is disabled. Contact the operator"
+	loginsRefused  = "This key has reached its limit of sessions. Log out of one first"
 )
 
 // explainRefusedKey returns the message for a key that opened no session. It depends only on the form of the key.
@@ -59,7 +60,11 @@ func explainRefusedKey(key string) string {
 	if kind == accounts.KindAdminToken {
 		lead = "Operators log in at " + site.OperatorPath + ". Cannot log in here: "
 	}
-	return lead + accounts.WrongKindAdvice(accounts.KindHashBinKey, key)
+	advice := lead + accounts.WrongKindAdvice(accounts.KindHashBinKey, key)
+	if kind == accounts.KindS3Key {
+		advice += " (if you have no such key, the operator runs this with --account EMAIL)"
+	}
+	return advice
 }
 
 // login opens a session with the API key from the form.
@@ -83,7 +88,9 @@ func (v *visit) login() error {
 		if err := v.service().Limits.Admit(limits.RateWrongSecrets, accounts.Caller{}, v.clientAddr()); err != nil {
 			return err
 		}
-		page.Wrong = explainRefusedKey(key)
+		if page.Wrong = explainRefusedKey(key); storage.CodeOf(err) == "account_disabled" {
+			page.Wrong = accountRefused
+		}
 	case storage.CodeOf(err) == "session_limit":
 		page.Wrong = loginsRefused
 	default:

@@ -6,6 +6,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"ringbin/storage/quantity"
 )
 
 // templateFuncs returns the functions that all templates can call. Most of them format sizes, dates, money or counts.
@@ -54,6 +56,14 @@ func FormatSize(n int64) string {
 		value, unit = value/(1<<10), u
 	}
 	return strings.TrimSuffix(strconv.FormatFloat(value, 'f', 1, 64), ".0") + "\u00a0" + unit
+}
+
+// FormatQuota returns a quota for an input field: exact, always with a unit, and "" for none.
+func FormatQuota(bytes int64) string {
+	if bytes == 0 {
+		return ""
+	}
+	return strings.TrimSuffix(quantity.FormatShortSize(bytes), "B") + "B"
 }
 
 // FormatCount formats a number with non-breaking spaces as thousands separators.

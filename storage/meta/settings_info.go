@@ -80,17 +80,11 @@ func (u settingUnit) format(n int64) string {
 // shortSize formats a size with few digits. It rounds only if no binary or decimal unit fits.
 func shortSize(n int64) (text string, exact bool) {
 	const digitsMax = 4
-	decimal, unit := n, 0
-	for ; decimal != 0 && decimal%1000 == 0; unit++ {
-		decimal /= 1000
+	if text := quantity.FormatShortSize(n); n < 0 || len(strings.TrimRight(text, "kKMGTPEiB")) <= digitsMax {
+		return text, true
 	}
-	for _, text := range []string{quantity.FormatSize(n), strconv.FormatInt(decimal, 10) + []string{"", "kB", "MB", "GB", "TB", "PB", "EB"}[unit]} {
-		if n < 0 || len(strings.TrimRight(text, "kKMGTPEiB")) <= digitsMax {
-			return text, true
-		}
-	}
-	value := float64(n)
-	for unit = -1; value >= 1<<10; unit++ {
+	value, unit := float64(n), -1
+	for ; value >= 1<<10; unit++ {
 		value /= 1 << 10
 	}
 	return fmt.Sprintf("%.1f%ciB", value, "KMGTPE"[unit]), false
@@ -194,6 +188,14 @@ func InvalidSettingError(s Settings, p SettingsPatch, name string) error {
 		}
 	}
 	return storage.Invalid("meta.InvalidSettingError", "invalid_parameter", name, "must be "+want)
+}
+
+// CheckPatch returns the [InvalidSettingError] for the first value that Apply would refuse, or nil.
+func (s Settings) CheckPatch(p SettingsPatch) error {
+	if e, ok := errors.AsType[*storage.Error](checkSettings(new(s.patched(p)))); ok {
+		return InvalidSettingError(s, p, e.Field)
+	}
+	return nil
 }
 
 // ResetSettings returns the patch that gives the named settings their values in `defaults`. It skips settings that a

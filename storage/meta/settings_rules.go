@@ -48,7 +48,7 @@ var settingRules = []settingRule{
 	{name: "copies", minimum: 1, maximum: storage.OwnersMax, counts: "replicas", text: "Replication factor: the number of nodes that store each blob."},
 	{name: "voter_target", maximum: storage.OwnersMax, counts: "voters", text: "Number of Raft voters. 0: chosen automatically from the number of nodes."},
 	{name: "cors_origins", maximum: originsMax, text: "Origins that may send cross-origin requests (CORS) to HashBin and S3. * allows all."},
-	{name: "deletion_grace_seconds", unit: unitSeconds, minimum: 1, maximum: graceMax, text: "Grace period before deleted content is erased from disk. A takedown can be undone during this period."},
+	{name: "deletion_grace_seconds", unit: unitSeconds, minimum: 1, maximum: graceMax, text: "Grace period before deleted content is erased from disk. A takedown or the deletion of an account can be undone during this period."},
 	{name: "clock_proof_seconds", unit: unitSeconds, maximum: graceMax, level: Level3, text: "How long the nodes' clocks must agree before expired content is erased. A clock error that lasts for less time cannot cause data loss. 0: 3 days."},
 	{name: "concurrent_requests_key", maximum: rateMax, level: Level2, counts: "requests", text: "Concurrent requests of each account, on each node. 0: no limit."},
 	{name: "concurrent_requests_ip", maximum: rateMax, level: Level2, counts: "requests", text: "Concurrent anonymous requests from each client address, on each node. 0: no limit."},

@@ -111,6 +111,20 @@ func FormatSize(n int64) string {
 	return strconv.FormatInt(n, 10) + []string{"", "KiB", "MiB", "GiB", "TiB", "PiB", "EiB"}[unit]
 }
 
+// FormatShortSize is like [FormatSize], but uses a decimal unit if that needs fewer digits: 10GB, not 9765625KiB.
+func FormatShortSize(n int64) string {
+	const step = 1000
+	binary, unit := FormatSize(n), 0
+	for ; n != 0 && n%step == 0; unit++ {
+		n /= step
+	}
+	digits := strconv.FormatInt(n, 10)
+	if len(digits) >= len(strings.TrimRight(binary, "KMGTPEiB")) {
+		return binary
+	}
+	return digits + []string{"", "kB", "MB", "GB", "TB", "PB", "EB"}[unit]
+}
+
 // FormatDuration formats a duration without trailing zero units: 1h, not 1h0m0s. [ParseDuration] parses the result.
 func FormatDuration(d time.Duration) string {
 	switch {

@@ -121,6 +121,7 @@ function uploads(form) {
         item.upload = null;
       }
       item.bar.remove();
+      item.state.className = "failure";
       item.state.textContent = err.message;
       const again = make("button", "button slim again", "Try again");
       again.setAttribute("aria-label", "Try " + item.name + " again");

@@ -1,6 +1,8 @@
 package dashboard
 
 import (
+	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"unicode"
@@ -81,8 +83,23 @@ func (d *Dashboard) saveCORSRule(v *forms.Visit) error {
 	if err != nil {
 		return err
 	}
-	return d.writeCORSRules(v, stored, withRule(rules, at, editedCORSRule(v, old)))
+	rule := editedCORSRule(v, old)
+	for _, origin := range rule.Origins {
+		if !slices.Contains(old.Origins, origin) && !originForm.MatchString(origin) {
+			return invalidFormError(fmt.Sprintf("“Allowed origins” contains %.100q, which no browser sends. Enter only the scheme and host, such as https://app.example", origin), nil)
+		}
+	}
+	switch {
+	case len(rule.Origins) == 0:
+		return invalidFormError("“Allowed origins” must contain at least one origin, such as https://app.example", nil)
+	case len(rule.Methods) == 0:
+		return invalidFormError("“Allowed methods” must include at least one method", nil)
+	}
+	return d.writeCORSRules(v, stored, withRule(rules, at, rule))
 }
+
+// originForm matches what can equal a request's Origin header. S3 accepts any text, but a typo would fail silently.
+var originForm = regexp.MustCompile(`^(?:null|\*[^/]*|[^/]+://[^/]+)$`)
 
 func (d *Dashboard) deleteCORSRule(v *forms.Visit) error {
 	rules, stored, err := d.readCORSRules(v)

@@ -29,6 +29,14 @@ type item struct {
 	Expires int64 // 0: never
 }
 
+// Action returns the label of the link to the item's page.
+func (t item) Action() string {
+	if t.Kind == kindObject {
+		return "View"
+	}
+	return "Edit"
+}
+
 // Badge returns the short label, such as "LINK" or "PDF", that shows the item's type in a list.
 func (t item) Badge() string {
 	switch t.Kind {

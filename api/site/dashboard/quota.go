@@ -31,12 +31,7 @@ func (d *Dashboard) bucketFreeSpace(v *forms.Visit, b meta.Bucket) (least freeSp
 }
 
 // QuotaText returns the bucket's exact quota as the form accepts it, or "" if it has none.
-func (b bucket) QuotaText() string {
-	if b.QuotaBytes == 0 {
-		return ""
-	}
-	return quantity.FormatSize(b.QuotaBytes)
-}
+func (b bucket) QuotaText() string { return site.FormatQuota(b.QuotaBytes) }
 
 // setBucketQuota saves the field "quota". The field "was" is the quota that the page showed.
 func (d *Dashboard) setBucketQuota(v *forms.Visit) error {
@@ -44,8 +39,8 @@ func (d *Dashboard) setBucketQuota(v *forms.Visit) error {
 	var size int64
 	if text := strings.TrimSpace(v.Field("quota")); text != "" {
 		var err error
-		if size, err = quantity.ParseSize(text); err != nil || size < 0 {
-			return invalidFormError("“Quota” must be a size such as 500MiB or 1.5TB, or empty for no quota", err)
+		if size, err = quantity.ParseSize(text); err != nil || size < 0 || size > 0 && strings.Trim(text, "0123456789") == "" {
+			return invalidFormError("“Quota” must be a size with a unit, such as 500MiB or 1.5TB, or empty for no quota", err)
 		}
 	}
 	b, err := d.s.Objects.Bucket(v.R.Context(), v.Caller, v.Params.ByName("name"))

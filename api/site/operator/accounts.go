@@ -150,18 +150,30 @@ func (p *Pages) deposit(v *forms.Visit) error {
 	return err
 }
 
+// changeAccount saves only the fields that were edited, so that an old page cannot undo a later change, such as
+// disabling the account.
 func (p *Pages) changeAccount(v *forms.Visit) error {
 	quota, err := parseQuota(v.Field("quota"))
 	if err != nil {
 		return err
 	}
-	name, email := v.Field("name"), strings.TrimSpace(v.Field("email"))
-	patch := accounts.AccountPatch{Name: &name, QuotaBytes: &quota, Disabled: new(v.Field("disabled") != ""), Admin: new(v.Field("admin") != "")}
-	if email != "" {
-		patch.Email = &email
+	patch := accounts.AccountPatch{
+		Name: ifEdited(v, "name", v.Field("name")), QuotaBytes: ifEdited(v, "quota", quota),
+		Disabled: ifEdited(v, "disabled", v.Field("disabled") != ""), Admin: ifEdited(v, "admin", v.Field("admin") != ""),
+	}
+	if email := strings.TrimSpace(v.Field("email")); email != "" {
+		patch.Email = ifEdited(v, "email", email)
 	}
 	_, err = p.s.Accounts.UpdateAccount(v.R.Context(), v.Caller, v.Params.ByName("id"), patch)
 	return err
+}
+
+// ifEdited returns nil if a field still has the text that the page showed, which is in the field was_NAME.
+func ifEdited[T any](v *forms.Visit, name string, value T) *T {
+	if was := v.Fields("was_" + name); len(was) > 0 && was[0] == v.Field(name) {
+		return nil
+	}
+	return &value
 }
 
 func (p *Pages) createKey(v *forms.Visit) error {

@@ -61,7 +61,7 @@ func (p *Pages) showDeletion(v *forms.Visit) error {
 	case a.Deletion.Requested != 0:
 		return site.Redirect(v.W, http.StatusSeeOther, v.Path(accountPath(a)))
 	}
-	page := deletionPage{Account: a, Grace: site.FormatDuration(1000 * p.s.Settings().DeletionGraceSeconds), Confirmation: confirmationFor(a)}
+	page := deletionPage{Account: a, Grace: formatGrace(p.s.Settings().DeletionGraceSeconds), Confirmation: confirmationFor(a)}
 	if page.Contents, err = p.countContents(v, a); err != nil {
 		return err
 	}
@@ -96,4 +96,11 @@ func (p *Pages) undoDeletion(v *forms.Visit) error {
 func (p *Pages) stopDeletion(v *forms.Visit) error {
 	_, err := p.s.Accounts.Restore(v.R.Context(), v.Caller, v.Params.ByName("id"), true)
 	return err
+}
+
+func formatGrace(seconds int64) string {
+	if seconds < 120 {
+		return site.Pluralize(seconds, "second", "seconds")
+	}
+	return site.FormatDuration(1000 * seconds)
 }

@@ -37,7 +37,7 @@ const (
 // New returns the handler of the pages.
 func New(s *node.Service) *Pages {
 	parsed, err := site.ParseTemplates(files, "shared.html", template.FuncMap{
-		"api": keyPurpose, "accountPath": accountPath, "accountName": accountName, "exactSize": formatQuota,
+		"api": keyPurpose, "accountPath": accountPath, "accountName": accountName, "exactSize": site.FormatQuota,
 	})
 	if err != nil {
 		panic(err) // the templates are part of the program

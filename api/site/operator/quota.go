@@ -25,14 +25,3 @@ func parseQuota(text string) (int64, error) {
 	}
 	return size, nil
 }
-
-// formatQuota returns the text that [parseQuota] reads as exactly this many bytes.
-func formatQuota(bytes int64) string {
-	switch {
-	case bytes == 0:
-		return ""
-	case bytes%(1<<10) != 0:
-		return quantity.FormatSize(bytes) + "B"
-	}
-	return quantity.FormatSize(bytes)
-}

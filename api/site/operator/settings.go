@@ -126,7 +126,7 @@ func (p *Pages) changedSettings(v *forms.Visit) (changed []setting, patch meta.S
 			return nil, patch, &storage.Error{Op: op, Kind: storage.KindInvalid, Code: "invalid_parameter", Field: s.Name, Text: s.Name + ": " + err.Error()}
 		}
 	}
-	return changed, patch, nil
+	return changed, patch, explainSettingError(current.CheckPatch(patch))
 }
 
 // reviewSettings shows what a form would change.
@@ -144,6 +144,11 @@ func (p *Pages) applySettings(v *forms.Visit) error {
 		return err
 	}
 	_, err = p.s.SetSettings(v.R.Context(), v.Caller, patch)
+	return explainSettingError(err)
+}
+
+// explainSettingError gives the error for an invalid value a message with the setting's name and range.
+func explainSettingError(err error) error {
 	if e, ok := errors.AsType[*storage.Error](err); ok && e.Kind == storage.KindInvalid && e.Text == "" {
 		if want, _ := e.Details[e.Field].(string); want != "" {
 			explained := *e

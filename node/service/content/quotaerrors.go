@@ -64,7 +64,7 @@ func explainQuota(e *storage.Error) *storage.Error {
 	figures := fmt.Sprintf("%d of %d bytes are in use, and this request needs %d", d["used_bytes"], d["quota_bytes"], d["size_bytes"])
 	switch reason {
 	case "bucket_quota":
-		explained.Text = fmt.Sprintf("The bucket's quota is used up: delete objects, old versions or incomplete uploads, or raise the quota (%s)", figures)
+		explained.Text = fmt.Sprintf("The bucket's quota would be exceeded: raise it, or delete objects, old versions or incomplete uploads (%s)", figures)
 	case "quota":
 		explained.Text = fmt.Sprintf("The %s is used up: delete something, or ask the operator for more (%s)", quota, figures)
 	case "quota_references":
