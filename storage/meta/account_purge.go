@@ -183,14 +183,32 @@ func (s *purgeStep) emptyBucket(b Bucket) (done bool) {
 	}
 	objects := bucketObjectsPrefix(b.Number)
 	done = bytes.HasPrefix(s.job.From, objects) || s.walk(noncurrentVersionsPrefix(b.Number), func(row []byte) bool {
-		v, found := table.Value(s.tx, row) // not if it became current when its delete marker was erased
-		return found && erase(decodeNoncurrentVersion(row, v))
+		v, found := table.Value(s.tx, row)
+		abortDamagedIf(!found, "version that vanished during a step")
+		o := decodeNoncurrentVersion(row, v)
+		if b.hidesVersions(s.tx, o) || !erase(o) {
+			return false
+		}
+		if marker := newestNoncurrent(s.tx, b, o.Key); marker != nil && marker.Marker && b.locateVersion(s.tx, *marker).alone {
+			erase(marker)
+		}
+		return true
 	})
 	done = done && s.walk(objects, func(row []byte) bool {
 		return erase(currentVersion(s.tx, b, string(row[len(objects):len(row)-1])))
 	})
 	s.putBucket(b)
 	return done
+}
+
+// hidesVersions reports whether o is the delete marker that keeps older versions from being current. It is erased after
+// them, so that a deleted object with a locked version stays deleted.
+func (b Bucket) hidesVersions(r table.Reader, o *Object) bool {
+	if !o.Marker {
+		return false
+	}
+	position := b.locateVersion(r, *o)
+	return position.next == nil && !position.alone
 }
 
 func (s *purgeStep) removeUploads() (done bool) {
