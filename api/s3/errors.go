@@ -50,7 +50,7 @@ var errorResponses = map[string]errorResponse{
 	codeUnsigned:         {403, "AccessDenied", ""},
 	codeSkewed:           {403, "RequestTimeTooSkewed", ""},
 	codeMismatch:         {403, "SignatureDoesNotMatch", "The signature does not match: check the secret, and whether a proxy changes Host or another signed header"},
-	"invalid_access_key": {403, "InvalidAccessKeyId", "The access key does not exist, was revoked or has expired"},
+	"invalid_access_key": {403, "InvalidAccessKeyId", "The access key does not exist, was revoked or has expired, or its account is disabled"},
 
 	// Errors of browser form uploads and of CORS.
 	codeFormRefused:  {403, "AccessDenied", "The POST policy does not allow this upload"},

@@ -223,8 +223,13 @@ func (o *clientOptions) pasteAPIKey() (key string, err error) {
 func isFullAccessKey(key string) bool { return accounts.KindOfSecret(key) == accounts.KindHashBinKey }
 
 // setPasteCredentials gives c the key for pastes and short links: the Paste69 key if there is one, or else the API key.
+// An API key on the command line takes precedence, because it may belong to another account than a stored key.
 func (o *clientOptions) setPasteCredentials(c *client.Client) (err error) {
-	if c.Key, err = o.pasteAPIKey(); err == nil && c.Key == "" {
+	typed := o.onCommandLine["key"] || o.onCommandLine["key-file"]
+	if typed && o.onCommandLine["paste-key-file"] {
+		return exitcode.Usagef("paste-key-file: cannot be combined with --key or --key-file, because the request uses only one key")
+	}
+	if c.Key, err = o.pasteAPIKey(); err == nil && (c.Key == "" || typed) {
 		c.Key, err = o.apiKey()
 	}
 	if isFullAccessKey(c.Key) {

@@ -46,6 +46,8 @@ func (d deletion) String() string {
 	switch {
 	case d.Finished != nil:
 		return "deleted on " + formatMoment(*d.Finished)
+	case d.State == "scheduled" && time.Now().After(d.UndoUntil): // time during which the cluster was stopped does not count
+		return "scheduled for deletion; the removal has not begun yet, so this can still be undone"
 	case d.State == "scheduled":
 		return "scheduled for deletion; this can be undone until " + formatMoment(d.UndoUntil)
 	case d.State == "locked":
@@ -107,7 +109,7 @@ func confirmDeletion(cmd *cobra.Command, a accountDetails, yes bool) error {
 	printFields(w, a.contentFields())
 	_, _ = fmt.Fprintln(w)
 	if l := a.Contents.Locked; l.Versions > 0 {
-		_, _ = fmt.Fprintf(w, "Locked versions are kept, with their buckets, until their locks expire: %s.\n", l)
+		_, _ = fmt.Fprintf(w, "Locked versions: %s. They are kept, with their buckets, for as long as they are locked.\n", l)
 	}
 	if a.BalanceCents > 0 {
 		_, _ = fmt.Fprintf(w, "The balance of %s is not refunded. It stays in the ledger under the account's id.\n", formatDollars(a.BalanceCents))

@@ -112,7 +112,7 @@ func addLongFlag(cmd *cobra.Command, columns string) func() bool {
 
 func bucketListCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "list", Short: "List buckets and their sizes", Args: cobra.NoArgs,
+		Use: "list", Aliases: []string{"ls"}, Short: "List buckets and their sizes", Args: cobra.NoArgs,
 		Long: "List your buckets with the size of their objects and old versions. The STATE column shows whether a bucket is public, has object lock " +
 			"enabled, or has a lifecycle rule that expires objects. With the admin token, --all and --account list the buckets of other accounts.",
 	}
@@ -205,7 +205,7 @@ func bucketShowCommand() *cobra.Command {
 				{"old versions", fmt.Sprintf("%s (%s)", humanize.Comma(b.OldVersions), formatBytes(b.OldBytes))},
 				{"incomplete uploads", fmt.Sprintf("%s (%s)", humanize.Comma(b.Uploads), formatBytes(b.UsedBytes-b.Bytes-b.OldBytes))},
 				{"quota", b.describeQuota()},
-				{"versioning", b.Versioning},
+				{"versioning", strings.Replace(b.Versioning, "never", "never enabled", 1)},
 				{"state", b.state()},
 			})
 		})

@@ -150,7 +150,7 @@ func runInit(cmd *cobra.Command, o *clientOptions, first accounts.FirstAccount) 
 	switch {
 	case responded && refused.Code() == meta.CodeAlreadyInitialized:
 		return exitcode.Attach(exitcode.Refused, fmt.Errorf("nothing was changed, because this cluster already has or had accounts. "+
-			"\"%s\" lists them. If the keys from init are lost, run \"%s\"", o.operatorCommandLine("account list", true), newKey))
+			"\"%s\" lists them. To create a new key for one, run \"%s\"", o.operatorCommandLine("account list", true), newKey))
 	case responded && refused.Status == http.StatusNotFound:
 		return fmt.Errorf("%s does not support init: upgrade it to version 1.2.0 or later or, if admin_api is off, give its admin port with --url: %w", refused.Node, err)
 	case client.Unclear(err):

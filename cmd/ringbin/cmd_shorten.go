@@ -17,12 +17,13 @@ func shortenCommand() *cobra.Command {
 		Expires string `json:"expires_in,omitempty"`
 	}
 	cmd := &cobra.Command{
-		Use: "shorten URL", Short: "Create a short link and print it", Args: cobra.ExactArgs(1),
+		Use: "shorten URL", Short: "Create a short link and print it",
 		Long: `Create a short link that redirects to URL, and print it. This requires a full-access
 key or a Paste69 key. Anyone can follow the link, and "ringbin rm LINK" deletes it.`,
 	}
 	o := addClientFlags(cmd)
 	o.addPasteKeyFlags()
+	cmd.Args = o.withTypedFlags(cobra.ExactArgs(1))
 	f := cmd.Flags()
 	f.StringVar(&in.ID, "id", "", "last part of the short link; default: random")
 	f.StringVar(&in.Title, "title", "", "title to show in the dashboard")

@@ -70,6 +70,10 @@ func usePastes(r userRig) {
 	r.ok("", "rm", private, short)
 	r.fails(exitcode.NotFound, "not found", "get", private)
 	r.fails(exitcode.NotFound, "not found", "rm", short)
+	t.Setenv("RINGBIN_PASTE_KEY", r.ok("", "key", "create", "--api=paste69", "--name=other"))
+	for _, command := range [][]string{{"shorten", "https://example.com/"}, {"paste", "wrong"}} { // a typed key beats it
+		r.fails(exitcode.Denied, "Invalid API key", append(command, "--key=hb_live_"+strings.Repeat("0", 32))...)
+	}
 	r.fails(exitcode.Usage, "maximum retention of 36480 days", "put", "wrong", "--days=100y")
 	r.fails(exitcode.NotFound, "S3 client", "stat", "s3://photos/a")
 	r.fails(exitcode.NotFound, "S3 client", "stat", "remote:a")

@@ -190,7 +190,7 @@ var pasteRoutes = regexp.MustCompile(`^/(?:(?:(?:raw|download|share)/)?([^/]+)|(
 func (t operand) parsePasteLink() (pasteLink, error) {
 	m := pasteRoutes.FindStringSubmatch(t.link.Path)
 	if m == nil {
-		return pasteLink{}, exitcode.Usagef("the link leads neither to content nor to a paste of Paste69. If it is that of an object, note that %s", s3Advice)
+		return pasteLink{}, exitcode.Usagef("the URL does not point to a file or a paste. If it points to an object, note that %s", s3Advice)
 	}
 	id, _, _ := strings.Cut(m[1]+m[3], ".")
 	if id == "" {

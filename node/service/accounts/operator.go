@@ -64,7 +64,7 @@ func (s *Service) CreateAccount(ctx context.Context, c Caller, a NewAccount, ide
 func checkEmail(op, email string) error {
 	if len(email) > emailMax || strings.Count(email, "@") != 1 || strings.HasPrefix(email, "@") || strings.HasSuffix(email, "@") ||
 		strings.ContainsFunc(email, func(r rune) bool { return r <= ' ' || r == 0x7f }) {
-		return storage.Invalid(op, "invalid_parameter", "email", "one @, at most 254 characters, no spaces")
+		return storage.Invalid(op, "invalid_parameter", "email", "an address such as ann@example.org, with at most 254 characters and no spaces")
 	}
 	return nil
 }
