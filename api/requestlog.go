@@ -41,8 +41,12 @@ func (f *front) logRequest(r *http.Request, rec *web.Record, sent *web.Response,
 		slog.Int("status", sent.Status()), slog.Int64("bytes", sent.BytesWritten()), slog.Duration("took", took),
 	)
 	for _, field := range [...][2]string{
-		{"path", pathForLog(rec)}, {"err", errorForLog(rec, sent.Status())},
-		{"account", who.Account}, {httpserver.KeyIDKey, who.Key}, {httpserver.SessionKey, who.Session}, {"auth_error", who.Failure},
+		{"path", pathForLog(rec)},
+		{"err", errorForLog(rec, sent.Status())},
+		{"account", who.Account},
+		{httpserver.KeyIDKey, who.Key},
+		{httpserver.SessionKey, who.Session},
+		{"auth_error", who.Failure},
 	} {
 		if field[1] != "" {
 			attrs = append(attrs, slog.String(field[0], field[1]))

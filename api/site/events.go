@@ -64,12 +64,8 @@ func DescribeEvent(e node.Event) EventWords {
 		return EventWords{about("%s was allowed again"), e.Text, ""}
 	case "deposit":
 		return EventWords{FormatMoney(e.Amount) + " deposited for " + e.Account, e.Text, ""}
-	case "account_deleting":
-		return EventWords{"The account " + cmp.Or(e.Text, e.Subject) + " was scheduled for deletion", e.Subject, "warn"}
-	case "account_restored":
-		return EventWords{"The deletion of the account " + cmp.Or(e.Text, e.Subject) + " was undone", e.Subject, ""}
-	case "account_deleted":
-		return EventWords{"The account " + cmp.Or(e.Text, e.Subject) + " was deleted", e.Subject + ", with a balance of " + FormatMoney(e.Amount), ""}
+	case "account_deleting", "account_restored", "account_deleted":
+		return describeAccountEvent(e)
 	case "settings":
 		return EventWords{"Settings were changed", e.Text, ""}
 	case "backup":
@@ -81,4 +77,15 @@ func DescribeEvent(e node.Event) EventWords {
 		return EventWords{"The operator logged in", "on " + e.Subject, ""}
 	}
 	return EventWords{strings.ReplaceAll(e.Kind, "_", " "), e.Subject, ""} // written by a newer version
+}
+
+func describeAccountEvent(e node.Event) EventWords {
+	name := cmp.Or(e.Text, e.Subject)
+	switch e.Kind {
+	case "account_deleting":
+		return EventWords{"The account " + name + " was scheduled for deletion", e.Subject, "warn"}
+	case "account_restored":
+		return EventWords{"The deletion of the account " + name + " was undone", e.Subject, ""}
+	}
+	return EventWords{"The account " + name + " was deleted", e.Subject + ", with a balance of " + FormatMoney(e.Amount), ""}
 }

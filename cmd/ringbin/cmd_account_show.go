@@ -40,9 +40,16 @@ func (a accountDetails) contentFields() [][2]string {
 		name  string
 		count int64
 	}{
-		{"buckets", n.Buckets}, {"objects", n.Objects}, {"old versions", n.OldVersions}, {"HashBin files", n.Files},
-		{"pastes", n.Pastes + n.PasteWizard}, {"short links", n.Links},
-		{"JSON bins", n.Bins}, {"collections", n.Collections}, {"schemas", n.Schemas}, {"keys", n.Keys},
+		{"buckets", n.Buckets},
+		{"objects", n.Objects},
+		{"old versions", n.OldVersions},
+		{"HashBin files", n.Files},
+		{"pastes", n.Pastes + n.PasteWizard},
+		{"short links", n.Links},
+		{"JSON bins", n.Bins},
+		{"collections", n.Collections},
+		{"schemas", n.Schemas},
+		{"keys", n.Keys},
 	} {
 		if kind.count > 0 {
 			fields = append(fields, [2]string{kind.name, humanize.Comma(kind.count)})
@@ -78,8 +85,14 @@ func accountShowCommand() *cobra.Command {
 				state = a.Deletion.String()
 			}
 			fields := append([][2]string{
-				{"id", a.ID}, {"email", a.Email}, {"name", a.Name}, {"role", a.Role}, {"state", state}, {"created", formatMoment(a.Created)},
-				{"balance", formatDollars(a.BalanceCents)}, {"quota", a.describeQuotas()},
+				{"id", a.ID},
+				{"email", a.Email},
+				{"name", a.Name},
+				{"role", a.Role},
+				{"state", state},
+				{"created", formatMoment(a.Created)},
+				{"balance", formatDollars(a.BalanceCents)},
+				{"quota", a.describeQuotas()},
 			}, a.contentFields()...)
 			if l := a.Contents.Locked; l.Versions > 0 {
 				fields = append(fields, [2]string{"locked versions", l.String()})

@@ -76,12 +76,7 @@ To form a larger cluster, start each node with the same cluster secret, --join a
 		f.StringVar(&cfg.S3, "s3", "", "address of an additional port that serves only S3, with the TLS and proxy settings of --http; empty: off")
 		f.StringVar(&cfg.S3Domain, "s3-domain", "", "domain for BUCKET.DOMAIN/KEY URLs and static websites; it must differ from the host of the pages")
 	})
-	addFlagGroup(f, "Links, GeoIP and email", func(f *pflag.FlagSet) {
-		f.StringVar(&cfg.ContentBaseURL, "content-base-url", "", "base URL for serving content from a separate host")
-		f.StringVar(&cfg.PasteBaseURL, "paste-base-url", "", "base URL of pastes and short links; default: taken from the request")
-		f.StringVar(&cfg.GeoIPFile, "geoip-file", "", "GeoIP database (MMDB) for the countries in click statistics")
-		addMailFlags(f, &cfg.SMTP)
-	})
+	addFlagGroup(f, "Links, GeoIP and email", func(f *pflag.FlagSet) { addLinkAndMailFlags(f, &cfg) })
 	addFlagGroup(f, "Single sign-on (OpenID Connect)", func(f *pflag.FlagSet) { addOIDCFlags(f, &cfg.OIDC) })
 	addFlagGroup(f, "Disk", func(f *pflag.FlagSet) { addStoreFlags(f, &cfg, &raftLog) })
 	addFlagGroup(f, "Backups", func(f *pflag.FlagSet) { addBackupScheduleFlags(f, &cfg.Backup) })
@@ -409,4 +404,11 @@ func printBanner(w io.Writer, n *node.Node, cfg node.Config) {
 func isLoopback(host string) bool {
 	a, err := netip.ParseAddr(host)
 	return err == nil && a.IsLoopback()
+}
+
+func addLinkAndMailFlags(f *pflag.FlagSet, cfg *node.Config) {
+	f.StringVar(&cfg.ContentBaseURL, "content-base-url", "", "base URL for serving content from a separate host")
+	f.StringVar(&cfg.PasteBaseURL, "paste-base-url", "", "base URL of pastes and short links; default: taken from the request")
+	f.StringVar(&cfg.GeoIPFile, "geoip-file", "", "GeoIP database (MMDB) for the countries in click statistics")
+	addMailFlags(f, &cfg.SMTP)
 }

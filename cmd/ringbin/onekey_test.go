@@ -46,7 +46,7 @@ func TestOneKeyIsEnough(t *testing.T) {
 	r := userRig{base: "http://" + c.Addr(0), key: strings.TrimPrefix(key, "--key="), token: c.Node(0).AdminToken()}
 	r.operator = "--admin-token=" + r.token
 	ringbin(t, r.key+"\n", "login", r.base)
-	for _, step := range []struct {
+	for _, step := range []struct { //nolint:paralleltest // the steps share one login, and change the environment
 		name string
 		run  func(userRig)
 	}{{"pastes", usePastes}, {"notes", useNotes}, {"keys", createKeys}, {"wrong kinds", sendWrongKinds}, {"login", logInAgain}} {

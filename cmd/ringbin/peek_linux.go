@@ -20,7 +20,7 @@ func peekInput(f *os.File, wait time.Duration) (next []byte, ok bool) {
 		if ready == 0 && err == nil {
 			return nil, true
 		}
-		if err != unix.EINTR { //nolint:errorlint // a system call's error is never wrapped
+		if err != unix.EINTR {
 			break
 		}
 	}

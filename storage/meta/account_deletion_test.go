@@ -151,7 +151,7 @@ func TestPurgeBesideLifecycleRules(t *testing.T) {
 	w.atMidnight(1)
 	w.must(Sweep{Limit: 1})
 	w.must(ExpireObjects{Bucket: "one", Keys: []string{"b"}})
-	equal(t, "versions behind the position", w.bucketNamed("one").Versions, int64(2))
+	equal(t, "versions behind the position", w.bucketOne().Versions, int64(2))
 	w.sweep(1)
 	equal(t, "deleted", w.account("ann").IsDeleted(), true)
 	equal(t, "contents", w.contentsOf("ann"), AccountContents{})
@@ -176,8 +176,12 @@ func TestNothingIsAddedToAnAccountThatIsBeingDeleted(t *testing.T) {
 	}
 	for _, c := range []Command{
 		anonymous, w.newBin(4), w.paste("new", "ann", sized(5, 1)), w.link("new", "ann"), w.note("new", "ann", sized(5, 1)), w.upload("ann", sized(1000, 1), 60),
-		CreateBucket{Name: "new", Account: "ann"}, CreateCollection{Account: "ann"}, CreateKey{ID: "new", Account: "ann"}, SetMasterKey{Account: "ann"},
-		Deposit{EntryID: "new", Account: "ann", AmountCents: 1}, UpdateAccount{ID: "ann", Disabled: new(false)},
+		CreateBucket{Name: "new", Account: "ann"},
+		CreateCollection{Account: "ann"},
+		CreateKey{ID: "new", Account: "ann"},
+		SetMasterKey{Account: "ann"},
+		Deposit{EntryID: "new", Account: "ann", AmountCents: 1},
+		UpdateAccount{ID: "ann", Disabled: new(false)},
 	} {
 		w.refused(Header{}, c, storage.KindConflict, CodeAccountDeleted)
 	}
@@ -295,7 +299,7 @@ func TestPurgeStepsAreBounded(t *testing.T) {
 	w.costsAtMost(objects*stepsPerRowMax, func() {
 		for left := int64(objects); w.f.IsSweepDue(w.now); {
 			w.must(Sweep{Limit: sweepMax})
-			b := w.bucketNamed("one")
+			b := w.bucketOne()
 			if removed := left - b.Objects - b.Versions; removed > purgeWorkMax/purgeRemovalCost {
 				t.Fatalf("one step removed %d versions", removed)
 			}

@@ -49,7 +49,7 @@ func (t *tx) continuePurge(account string, limit int) {
 }
 
 // nextPass returns when to look at the kept versions again: after a day, or when their last retention period ends.
-func (n Locks) nextPass(settled int64) int64 {
+func (n *Locks) nextPass(settled int64) int64 {
 	if n.Holds > 0 && n.Until == 0 {
 		return settled + dayMillis
 	}

@@ -21,9 +21,9 @@ func (w *world) part(upload string, number, size int64) PutPart {
 	return PutPart{Upload: upload, Number: number, CID: cid, ETag: "e", Receipts: w.proof(cid)}
 }
 
-func (w *world) bucketNamed(name string) Bucket {
+func (w *world) bucketOne() Bucket {
 	w.t.Helper()
-	b, _, err := w.f.Bucket(name)
+	b, _, err := w.f.Bucket("one")
 	if err != nil {
 		w.t.Fatal(err)
 	}
@@ -92,7 +92,7 @@ func TestBucketQuotaCountsParts(t *testing.T) {
 			w.sound(t)
 			c.end(w)
 			w.sweep(1)
-			equal(t, "used bytes", w.bucketNamed("one").UsedBytes(), c.used)
+			equal(t, "used bytes", w.bucketOne().UsedBytes(), c.used)
 			w.sound(t)
 		})
 	}
@@ -109,10 +109,10 @@ func TestBucketQuotaWithPartsFromBeforeIt(t *testing.T) {
 	w.must(w.raise(Level5))
 	w.must(SetBucketQuota{Name: "one", Bytes: 1000})
 	w.must(w.part("u", 2, 200))
-	equal(t, "used bytes", w.bucketNamed("one").UsedBytes(), int64(0))
+	equal(t, "used bytes", w.bucketOne().UsedBytes(), int64(0))
 	w.overBucketQuota(CompleteUpload{Upload: "u", Revision: 3, Parts: 2, Size: 1100, ETag: "e"})
 	w.must(CompleteUpload{Upload: "u", Revision: 3, Parts: 1, Size: 900, ETag: "e", Drop: []int64{2}})
-	equal(t, "used bytes", w.bucketNamed("one").UsedBytes(), int64(900))
+	equal(t, "used bytes", w.bucketOne().UsedBytes(), int64(900))
 	w.sound(t)
 }
 
