@@ -96,7 +96,7 @@ The operator passes an ACCOUNT, by ID or email address, to list its keys and ses
 		}
 		keysOnly := !all && len(args) == 0
 		if keysOnly && (wantsJSON(cmd) || !isTerminal(cmd.OutOrStdout())) { // scripts parse this list
-			printNotice(cmd, "listing only full-access keys; --all includes S3 access key IDs and all other kinds")
+			printHint(cmd, "listing only full-access keys; --all includes S3 access key IDs and all other kinds")
 			return listHashBinKeys(cmd, c)
 		}
 		found, err := fetchAllPages[credential](cmd.Context(), c, path, "credentials")

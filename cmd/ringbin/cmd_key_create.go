@@ -159,6 +159,6 @@ func printNewKey(cmd *cobra.Command, api string, k apiKey) error {
 	if k.Expires != nil {
 		expiry = "expires on " + k.Expires.Format(time.DateOnly) + " (see --days)"
 	}
-	printNotice(cmd, "%s is shown only once and %s", what, expiry)
+	printHint(cmd, "%s is shown only once and %s", what, expiry)
 	return nil
 }

@@ -128,7 +128,7 @@ func createKeys(r userRig) {
 		"hashbin": `^hb_live_`, "paste69": `^p69_`, "pastewizard": `^pw_`, "jsonbin": `^\$2b`, "jsonbin-access": `^\$2b`, "s3": `^RB\w+ \w{40}\n$`,
 	} {
 		code, out, problems := failing("key", "create", "--name=own", "--api="+api)
-		if code != 0 || !regexp.MustCompile(form).MatchString(out) || strings.Contains(problems, "expires on") != (api == "hashbin") {
+		if code != 0 || !regexp.MustCompile(form).MatchString(out) || problems != "" {
 			t.Errorf("%s: exit code %d: %s%s", api, code, out, problems)
 		}
 	}

@@ -31,6 +31,14 @@ func printNotice(cmd *cobra.Command, format string, args ...any) {
 	}
 }
 
+// printHint is printNotice for commands that scripts rely on to be silent: a script that captures both
+// output streams must get the result alone. It prints only if standard error is a terminal.
+func printHint(cmd *cobra.Command, format string, args ...any) {
+	if isTerminal(cmd.ErrOrStderr()) {
+		printNotice(cmd, format, args...)
+	}
+}
+
 // logLevel returns a node's log level. An explicit --log-level takes precedence over -v and -q.
 func logLevel(cmd *cobra.Command, level string) string {
 	switch {
