@@ -196,7 +196,7 @@ func TestLoginThroughRealProvider(t *testing.T) {
 		t.Errorf("the role is still there: %s", seen)
 	}
 	open("/login/oidc/operator")
-	u.sees("no operator any more", "Acme does not give you the role")
+	u.sees("no operator any more", "Your identity at Acme does not have the required role")
 	open("/admin")
 	u.sees("the operator's login", "Log in as the operator")
 

@@ -138,6 +138,7 @@ var badLastOperand = []struct {
 	{"settings get contact missing", exitcode.NotFound, "missing"},
 	{"settings set contact=me quota_bytes=much", exitcode.Usage, "quota_bytes"},
 	{"settings set contact=me missing=1", exitcode.Usage, "missing"},
+	{"settings reset contact missing", exitcode.Usage, "missing"},
 	{"s3 target add hook nonsense", exitcode.Usage, "url"},
 	{"admin reports dismiss $PASTE /abcd1234", exitcode.NotFound, "abcd1234"},
 	{"admin reports dismiss $PASTE $FOREIGN", exitcode.NotFound, "not_found"},

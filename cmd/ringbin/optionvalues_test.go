@@ -97,7 +97,7 @@ func TestConfigCheckRejects(t *testing.T) {
 
 		`data-dir = "~/data"`:                "not expanded",
 		`data-dir = "/srv/$NAME"`:            "not expanded",
-		`data-dir = ["a", "b"]`:              "one value",
+		`data-dir = ["a", "b"]`:              "a single value",
 		`data-dir = 'DIR/secret/data'`:       "must be a directory",
 		`backup-to = false`:                  "delete the line",
 		`backup-to = 'DIR/secret'`:           "must be a directory",

@@ -34,8 +34,7 @@ logged a payroll && logged b dog.jpg && logged c ransom.txt`
 
 // TestAuditLogPage runs the commands of docs/operate/audit-log.md on the logs of three processes.
 func TestAuditLogPage(t *testing.T) {
-	testenv.Long(t)
-	t.Parallel()
+	testenv.Long(t) // not parallel: the check for leaked goroutines would find those of other tests' shells
 	for _, program := range []string{"curl", "jq", "gzip"} {
 		if _, err := exec.LookPath(program); err != nil {
 			t.Skipf("no %s on this machine: the commands of docs/operate/audit-log.md need it", program)

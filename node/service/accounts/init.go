@@ -44,7 +44,7 @@ func (a FirstAccount) WithRandomKeys() FirstAccount {
 
 // Validate returns KindInvalid for the first field that is not valid. The error contains no secret.
 func (a FirstAccount) Validate() error {
-	const op = "accounts.FirstAccount"
+	const op = "accounts.Validate"
 	invalid := func(field, want string) error { return storage.Invalid(op, "invalid_parameter", field, want) }
 	switch {
 	case a.AccessKey == "":
