@@ -83,17 +83,17 @@ func useProxy(t *testing.T, server, user machine) {
 	t.Helper()
 	server.must(`export RINGBIN_CONFIG=/etc/ringbin/ringbin.toml
 		account=$(ringbin account create --email ada@example.com --name Ada --balance-cents 1000)`)
-	key := server.must("ringbin key create --account $account --name a 2>/dev/null")
-	s3Key := strings.ReplaceAll(server.must("ringbin key create --account $account --name b --api s3 2>/dev/null"), " ", ":")
+	key := server.must("ringbin key create --account $account --name a")
+	s3Key := strings.ReplaceAll(server.must("ringbin key create --account $account --name b --api s3"), " ", ":")
 
 	user.must(`export RINGBIN_URL=https://a.example RINGBIN_KEY=` + key + `
 		head -c 8000000 /dev/urandom >big
 		ringbin get "$(ringbin put big)" -o back && cmp big back || false`)
 	user.must(`s3() { curl --silent --show-error --fail-with-body --path-as-is --aws-sigv4 aws:amz:ringbin:s3 -u ` + s3Key + ` \
 			-H x-amz-content-sha256:UNSIGNED-PAYLOAD "$@"; }
-		s3 -X PUT https://a.example/files`)
+		s3 -X PUT https://a.example/probes`)
 	for _, name := range []string{"big", "a//b", "a/../b", "a%20b%25%3B%23%3F%5C", "%C3%A4"} {
-		url := "https://a.example/files/" + name
+		url := "https://a.example/probes/" + name
 		user.must("s3 -H x-amz-meta-my_name:kept -T big " + url)
 		user.must("s3 -D headers " + url + " -o back\ncmp big back\ngrep -i 'x-amz-meta-my_name: kept' headers")
 	}
