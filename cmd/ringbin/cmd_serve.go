@@ -103,12 +103,7 @@ To form a larger cluster, start each node with the same cluster secret, --join a
 		if cfg.TrustedProxies, err = parsePrefixes(proxies); err != nil {
 			return err
 		}
-		if cfg.SMTP.Password == "" {
-			if cfg.SMTP.Password, err = readPasswordFile(cfg.SMTP.PasswordFile); err != nil {
-				return err
-			}
-		}
-		if err := loadInitOptions(&cfg.Init); err != nil {
+		if err := loadCredentialFiles(&cfg); err != nil {
 			return err
 		}
 		lines := loglines.New(cmd.ErrOrStderr())
@@ -133,6 +128,16 @@ To form a larger cluster, start each node with the same cluster secret, --join a
 		return use(cmd.Context(), cmd.ErrOrStderr(), cfg)
 	}
 	return cmd
+}
+
+// loadCredentialFiles reads the SMTP password and the first account's keys from the files that the options name.
+func loadCredentialFiles(cfg *node.Config) (err error) {
+	if cfg.SMTP.Password == "" {
+		if cfg.SMTP.Password, err = readPasswordFile(cfg.SMTP.PasswordFile); err != nil {
+			return err
+		}
+	}
+	return loadInitOptions(&cfg.Init)
 }
 
 // addNodeFlags adds the options that describe the node itself.
