@@ -57,7 +57,7 @@ func (s *Service) Init(ctx context.Context, c accounts.Caller, a accounts.FirstA
 	if !a.Public {
 		done.Warnings = s.n.cfg.signUpWarnings()
 		settings = privateSettings()
-		// The health warning about the missing quota stays on while strangers can sign up.
+		// The health warning about the missing quota stays on while anyone can sign up.
 		settings.UnlimitedOK = new(len(done.Warnings) == 0)
 	}
 	done.InitResult, err = s.Accounts.Init(ctx, c, a, settings)

@@ -23,7 +23,7 @@ func (t *tx) continuePurge(account string, limit int) {
 	abortDamagedIf(!a.IsBeingDeleted(), "purge of an account whose deletion was not requested")
 	switch {
 	case p.Epoch != t.cache.epoch.Number:
-		// The backup may have been restored to get this account back, so the operator gets the time to say so.
+		// The backup may have been restored to get this account back, so the grace period starts again.
 		t.beginGracePeriod(&a, &p)
 		return
 	case t.now.Running < p.GraceEnd: // the cluster was off for a part of the grace period

@@ -264,7 +264,7 @@ func (s *Service) requireManagerOrOperator(op string, c accounts.Caller, bucket 
 	return s.requireActionsOnPrefix(op, c, meta.ActionManage, bucket, "")
 }
 
-// DeleteBucket removes a bucket without objects, for its owner or the operator. Its unfinished uploads end with it.
+// DeleteBucket removes a bucket without objects, for its owner or the operator. It aborts incomplete uploads.
 func (s *Service) DeleteBucket(ctx context.Context, c accounts.Caller, name string) error {
 	if err := s.requireManagerOrOperator("objects.DeleteBucket", c, name); err != nil {
 		return err
