@@ -156,7 +156,7 @@ func TestOperatorDeletesAccount(t *testing.T) {
 
 	d.set(`{"deletion_grace_seconds":1}`)
 	submit(page+"/delete", confirmed, http.StatusSeeOther)
-	d.awaitTexts(page, operator, "waiting for object locks", "Buckets 1 Objects 1", "1 locked version", "!Undo deletion", "!photos")
+	d.awaitTexts(page, operator, "Waiting for object locks", "Buckets 1 Objects 1", "1 locked version", "!Undo deletion", "!photos")
 	submit(page, "do=undo", http.StatusConflict) // from a page that was opened during the grace period
 	keyWorks(false)
 	submit(page, "do=stop", http.StatusSeeOther)
