@@ -38,7 +38,7 @@ func (d *dialect) getContentAtRoot(w http.ResponseWriter, r *http.Request, p htt
 }
 
 // serveContent sends the content with the given CID. If the file extension ext is not empty, it determines
-// the Content-Type, overriding the stored one.
+// the media type, overriding the stored one.
 func (d *dialect) serveContent(w http.ResponseWriter, r *http.Request, cid storage.CID, ext string) error {
 	c, err := d.s.Content.Content(r.Context(), cid)
 	if err != nil {
@@ -50,7 +50,7 @@ func (d *dialect) serveContent(w http.ResponseWriter, r *http.Request, cid stora
 	values := [...]string{`"` + name + `"`, c.ContentType, "public, max-age=" + strconv.FormatInt(int64(c.MaxAge/time.Second), 10) + ", immutable"}
 	h["Etag"], h["Content-Type"], h["Cache-Control"], h["Vary"] = values[0:1:1], values[1:2:2], values[2:3:3], byWorker
 	if ext != "" {
-		h.Set("Content-Type", mediaTypeForExtension(ext))
+		h.Set("Content-Type", contentTypeForExtension(ext, c.ContentType))
 		name += "." + ext
 	}
 	if r.URL.RawQuery != "" && r.URL.Query().Get("download") == "true" {

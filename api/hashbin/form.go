@@ -4,7 +4,9 @@ import (
 	"errors"
 	"io"
 	"net/http"
+	"strings"
 
+	"ringbin/api/web"
 	"ringbin/api/web/fields"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/content"
@@ -126,9 +128,10 @@ func (d *dialect) uploadFromForm(r *http.Request, c accounts.Caller, u content.U
 	if err := form.readTrailingFields(); err != nil {
 		return got, false, err
 	}
-	contentType := declaredMediaType(form.content.ContentType)
+	contentType := web.UploadType(form.content.ContentType)
 	if u.Idem != nil {
-		u.Idem.Request += " " + contentType
+		mediaType, _, _ := strings.Cut(contentType, ";") // a retry may reach a node of a version that drops the charset
+		u.Idem.Request += " " + mediaType
 	}
 	days, err := keep.days()
 	if err != nil {

@@ -1,6 +1,7 @@
 package hashbin
 
 import (
+	"cmp"
 	"strings"
 
 	"ringbin/api/web"
@@ -28,24 +29,21 @@ var typesByExtension = func() map[string]string {
 	m := map[string]string{}
 	for _, list := range typeLists {
 		words := strings.Fields(list)
-		contentType := words[0]
-		if strings.HasPrefix(contentType, "text/") {
-			contentType += "; charset=utf-8"
-		}
 		for _, ext := range words[1:] {
-			m[ext] = contentType
+			m[ext] = words[0]
 		}
 	}
 	return m
 }()
 
-// mediaTypeForExtension returns the media type for an extension, whose case is ignored. It returns rawType for
-// unknown extensions.
-func mediaTypeForExtension(ext string) string {
-	if t, ok := typesByExtension[strings.ToLower(ext)]; ok {
-		return t
+// contentTypeForExtension returns the content type for an extension, whose case is ignored, and rawType for an unknown
+// one. An extension says nothing about the charset, so text keeps that of its stored type, and is otherwise UTF-8.
+func contentTypeForExtension(ext, stored string) string {
+	mediaType := cmp.Or(typesByExtension[strings.ToLower(ext)], rawType)
+	if !strings.HasPrefix(mediaType, "text/") {
+		return mediaType
 	}
-	return rawType
+	return mediaType + "; charset=" + cmp.Or(web.Charset(stored), "utf-8")
 }
 
 // isExtension reports whether s has the form of an extension: 1 to 16 letters and

@@ -241,7 +241,7 @@ func (d *dialect) uploadLegacyFormat(w http.ResponseWriter, r *http.Request, c a
 	if mediaType == formType {
 		got, again, err = d.uploadFromForm(r, c, u, &keep)
 	} else if u.Days, err = keep.days(); err == nil {
-		got, again, err = d.s.Content.Put(r.Context(), c, u, r.Body, declaredMediaType(r.Header.Get("Content-Type")))
+		got, again, err = d.s.Content.Put(r.Context(), c, u, r.Body, web.UploadType(r.Header.Get("Content-Type")))
 	}
 	if err != nil {
 		return err
@@ -268,16 +268,6 @@ func (d *dialect) uploadLegacyFormat(w http.ResponseWriter, r *http.Request, c a
 		got.CID.String(), got.CID.Size(), got.CID.Size(), got.CostCents, got.BalanceCents, got.Existing,
 		expires, expires, d.contentURL(r, got.CID), newNamedJSON(got),
 	})
-}
-
-// declaredMediaType returns the media type to store with content. It returns "" if the client's type is
-// malformed. It drops parameters, since the type is stored on every node and sent with each download.
-func declaredMediaType(contentType string) string {
-	mediaType, ok := web.MediaType(contentType)
-	if !ok {
-		return ""
-	}
-	return mediaType
 }
 
 // contentURL returns the URL of content. If the operator set ContentBaseURL, the URL begins with

@@ -1,7 +1,10 @@
 package meta
 
 import (
+	"cmp"
+
 	"ringbin/storage"
+	"ringbin/storage/table"
 )
 
 // daysAheadMax is the largest number of days between now and an expiry.
@@ -16,15 +19,43 @@ func (t *tx) findUploadRef(cid storage.CID, account string) (refRecord, bool) {
 // seconds. API responses show no milliseconds.
 func (t *tx) nowInWholeSeconds() int64 { return t.now.Date / 1000 * 1000 }
 
-// uploadTime returns the timestamp for a new upload, in Unix milliseconds. Only its seconds are real time. The
-// milliseconds count the account's uploads within that second, so that lists keep their order. Two uploads get the same
-// timestamp only if there are more than 1000 in one second.
-func (t *tx) uploadTime(a Account) int64 {
-	now := t.nowInWholeSeconds()
-	if t.level() < Level2 || a.LastUpload < now {
+// uploadTime returns the timestamp for a new upload of the content b, in Unix milliseconds. Only its seconds are real
+// time. The milliseconds order the account's uploads within that second for its lists, and from Level5 on also the uploads
+// of one CID, whose oldest decides the content type. Two of them get the same timestamp only if there are more than 1000
+// in one second.
+func (t *tx) uploadTime(a Account, cid storage.CID, b blobRecord) int64 {
+	now, last := t.nowInWholeSeconds(), a.LastUpload
+	if t.level() >= Level5 {
+		last = max(last, b.latestUploadTime(t, cid))
+	}
+	if t.level() < Level2 || last < now {
 		return now
 	}
-	return min(a.LastUpload+1, now+999)
+	return min(last+1, now+999)
+}
+
+// latestUploadTime returns the timestamp of the newest upload of a CID, or 0 if it has none.
+func (b blobRecord) latestUploadTime(r table.Reader, cid storage.CID) int64 {
+	switch {
+	case b.Only.Kind == refUpload:
+		return b.Only.Ref.Uploaded
+	case b.Only.Kind != 0 || b.References == 0:
+		return 0
+	}
+	uploaded, _ := lastTimeInIndex(r, key(tableRefsUploaded).cid(cid).byte(refUpload))
+	return uploaded
+}
+
+// contentTypeOf returns the content type of one upload of the content b.
+func (b blobRecord) contentTypeOf(upload refRecord) string {
+	return cmp.Or(upload.ContentType, b.ContentType)
+}
+
+func (c CommitUpload) requiredLevel() Level {
+	if c.TypeDeclared {
+		return Level5
+	}
+	return levelForFilename(c.Filename)
 }
 
 // commitUpload records that an account has uploaded content, and charges the account in the same
@@ -39,7 +70,7 @@ func (t *tx) commitUpload(h Header, c CommitUpload) UploadResult {
 	old, held := t.findUploadRef(c.CID, c.Account)
 	live := held && old.Expires > t.now.Date
 	now := t.nowInWholeSeconds()
-	next, days := refRecord{Uploaded: t.uploadTime(a), Expires: now + int64(c.Days)*dayMillis}, c.Days
+	next, days := refRecord{Uploaded: t.uploadTime(a, c.CID, b), Expires: now + int64(c.Days)*dayMillis}, c.Days
 	if live {
 		days = AddedDays(now, old.Expires, c.Days)
 		next = old.extendedByDays(days)
@@ -63,11 +94,10 @@ func (t *tx) commitUpload(h Header, c CommitUpload) UploadResult {
 	if live && (old.Filenames == 0) != (c.Filename == "") { // one of the two uploads has a filename
 		next.Unnamed = true
 	}
-	hasLive := false
-	if b.References > 0 {
-		hasLive = t.hasLiveUpload(c.CID)
-	}
-	if !hasLive {
+	switch {
+	case t.level() >= Level5 && (!live || c.TypeDeclared):
+		next.ContentType = c.ContentType
+	case t.level() < Level5 && (b.References == 0 || !t.hasLiveUpload(c.CID)):
 		b.ContentType = c.ContentType
 	}
 	if !live && t.level() >= Level2 {

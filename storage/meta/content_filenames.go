@@ -60,7 +60,6 @@ func filenamesIn(r table.Reader, set uint64, limit int) (names []string) {
 	return names
 }
 
-func (c CommitUpload) requiredLevel() Level    { return levelForFilename(c.Filename) }
 func (c DeleteReference) requiredLevel() Level { return levelForFilename(c.Filename) }
 
 func levelForFilename(name string) Level {

@@ -57,11 +57,15 @@ type refRecord struct {
 	// Unnamed is set if the account uploaded this content both with and without a filename. A client may
 	// know the upload by its CID alone, so removing the last filename does not delete the upload.
 	Unnamed bool `cbor:"7,keyasint,omitempty"`
+	// ContentType is the type of an upload. It is empty if the upload predates Level5; see [blobRecord.contentTypeOf].
+	ContentType string `cbor:"8,keyasint,omitempty"`
 }
 
 // extendedByDays returns a copy of an upload's reference that expires the given number of days later.
 func (r refRecord) extendedByDays(days int) refRecord {
-	return refRecord{Uploaded: r.Uploaded, Expires: r.Expires + int64(days)*dayMillis, Filenames: r.Filenames, Unnamed: r.Unnamed}
+	return refRecord{
+		Uploaded: r.Uploaded, Expires: r.Expires + int64(days)*dayMillis, Filenames: r.Filenames, Unnamed: r.Unnamed, ContentType: r.ContentType,
+	}
 }
 
 // erasableAtOnce is the deletion time (blobRecord.Unreferenced) of content that may be erased at once.

@@ -137,6 +137,9 @@ type CommitUpload struct {
 	Receipts    []storage.Receipt `cbor:"5,keyasint,omitempty"` // empty if the CID itself contains the content
 	EntryID     string            `cbor:"6,keyasint"`
 	Filename    string            `cbor:"7,keyasint,omitempty"` // is added to the filenames of the upload
+	// TypeDeclared means that ContentType comes from the client and is no guess, so it replaces the type of the account's
+	// existing upload.
+	TypeDeclared bool `cbor:"8,keyasint,omitempty"`
 }
 
 // UploadResult is the result of CommitUpload.

@@ -138,7 +138,7 @@ func contentDetails(r table.Reader, i Item, now int64) (ItemDetails, bool) {
 		return ItemDetails{}, false
 	}
 	expires, uploaded := b.latestExpiry(r, cid, refUpload)
-	return ItemDetails{CID: cid, Name: b.ContentType, Expires: expires}, uploaded && expires > now
+	return ItemDetails{CID: cid, Name: b.contentTypeOf(b.earliestUpload(r, cid, now)), Expires: expires}, uploaded && expires > now
 }
 
 func linkDetails(r table.Reader, i Item, now int64) (ItemDetails, bool) {

@@ -22,7 +22,8 @@ type recordCache struct {
 }
 
 // liveContent is a cache entry: the metadata of content that has at least one unexpired upload. The entry is valid for
-// times in [from, until). It ends when the oldest of those uploads expires, because Blob.Uploaded changes then.
+// times in [from, until). It ends when the oldest of those uploads expires, because Blob.Uploaded and
+// Blob.ContentType change then.
 type liveContent struct {
 	Blob
 	from, until int64

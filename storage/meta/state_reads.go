@@ -177,7 +177,7 @@ func (f *FSM) Blob(cid storage.CID, now int64) (b Blob, found bool, err error) {
 		if !ok {
 			return
 		}
-		b = Blob{CID: cid, ContentType: rec.ContentType, Blocked: rec.Blocked, Condemned: rec.Condemned}
+		b = Blob{CID: cid, Blocked: rec.Blocked, Condemned: rec.Condemned}
 		found = true
 		b.Expires, b.HasLiveUpload = rec.latestExpiry(r, cid, refUpload)
 		if b.HasLiveUpload = b.HasLiveUpload && b.Expires > now; !b.HasLiveUpload {
@@ -187,7 +187,7 @@ func (f *FSM) Blob(cid storage.CID, now int64) (b Blob, found bool, err error) {
 		}
 		b.Alive = true
 		first := rec.earliestUpload(r, cid, now)
-		b.Uploaded = first.Uploaded
+		b.ContentType, b.Uploaded = rec.contentTypeOf(first), first.Uploaded
 		f.records.live.Put(cid, liveContent{Blob: b, from: now, until: first.Expires}, drops)
 	})
 	return b, found, err
@@ -209,7 +209,11 @@ func (b blobRecord) latestExpiry(r table.Reader, cid storage.CID, kind byte) (in
 	if b.Only.Kind != 0 || b.References == 0 {
 		return b.Only.Ref.Expires, b.Only.Kind == kind
 	}
-	prefix := key(tableRefsExpiring).cid(cid).byte(kind)
+	return lastTimeInIndex(r, key(tableRefsExpiring).cid(cid).byte(kind))
+}
+
+// lastTimeInIndex returns the time that follows the prefix in the last key that has this prefix.
+func lastTimeInIndex(r table.Reader, prefix []byte) (int64, bool) {
 	it := table.Iterate(r, prefix, table.PrefixEnd(prefix))
 	defer table.Close(it)
 	if !it.Last() {
@@ -265,7 +269,7 @@ func readUploadRef(r table.Reader, account string, cid storage.CID, now int64) (
 	if !ok || rec.Expires <= now {
 		return Reference{}, 0, false
 	}
-	return Reference{CID: cid, Account: account, ContentType: b.ContentType, Uploaded: rec.Uploaded, Expires: rec.Expires}, rec.Filenames, true
+	return Reference{CID: cid, Account: account, ContentType: b.contentTypeOf(rec), Uploaded: rec.Uploaded, Expires: rec.Expires}, rec.Filenames, true
 }
 
 // References returns one page of an account's unexpired uploads, sorted newest first, then by CID.
@@ -353,7 +357,7 @@ func (f *FSM) Blobs(after *storage.CID, limit int, now int64) (blobs []Blob, err
 				return true
 			}
 			if rec.isLiveAt(r, cid, now) {
-				blobs = append(blobs, Blob{CID: cid, ContentType: rec.ContentType, Alive: true, Condemned: rec.Condemned})
+				blobs = append(blobs, Blob{CID: cid, Alive: true, Condemned: rec.Condemned})
 			}
 			return len(blobs) < limit
 		})

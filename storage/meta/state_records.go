@@ -81,12 +81,12 @@ type Key struct {
 // Blob is the metadata of one CID. It summarizes all uploads and other records that refer to that content.
 type Blob struct {
 	CID           storage.CID
-	ContentType   string
-	Uploaded      int64 // time of the earliest upload that has not expired
-	Expires       int64 // expiry of the upload that expires last
-	HasLiveUpload bool  // it has an upload that has not expired; if not, API responses must not reveal that the content exists
-	Alive         bool  // it has a reference of any kind that has not expired
-	Blocked       bool  // taken down: neither accepted nor served
+	ContentType   string // of the earliest upload that has not expired
+	Uploaded      int64  // time of that upload
+	Expires       int64  // expiry of the upload that expires last
+	HasLiveUpload bool   // it has an upload that has not expired; if not, API responses must not reveal that the content exists
+	Alive         bool   // it has a reference of any kind that has not expired
+	Blocked       bool   // taken down: neither accepted nor served
 	Condemned     uint64
 }
 

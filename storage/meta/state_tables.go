@@ -182,7 +182,7 @@ func cutCID(b []byte) (cid storage.CID, rest []byte) {
 
 // blobRecord is the stored metadata of a CID.
 type blobRecord struct {
-	ContentType string `cbor:"1,keyasint,omitempty"`
+	ContentType string `cbor:"1,keyasint,omitempty"` // of all uploads that predate Level5
 	References  int64  `cbor:"2,keyasint,omitempty"` // including expired ones that are not removed yet
 	// Unreferenced is when the content was blocked or lost its last reference, on the cluster's monotonic clock.
 	// It is 0 while the content is in use, and again after a Condemn command has allowed nodes to erase it.

@@ -43,6 +43,8 @@ var Corrections = []Correction{
 		New:    "X-Amz-Checksum-Mode: ENABLED\n\n=> 200\n\n<p>Hello</p>\n",
 		Reason: "an object that its owner had made public was denied at every host except the S3 domain",
 	},
+	{"hashbin/upload_second_form.txtar", "Content-Type: text/css\n", "Content-Type: application/octet-stream\n", "the type that an owner declared in a second upload was ignored, so a wrong one could not be corrected"},
+	{"hashbin/upload_second_form.txtar", `"text/markdown"}`, `"text/markdown; charset=utf-8"}`, "the declared charset was dropped, so browsers garbled the text"},
 	{"paste69/links.txtar", `{"url": "https://example.com/", "private": "on"}`, `{"url": "https://example.com/", "private": "off"}`, "a short link that was requested as private was created, and everybody could follow it"},
 	{"jsonbin/bins.txtar", "If-Match: \"1\", W/\"2\"\n\n[2]\n=> 412", "If-Match: \"1\", W/\"3\"\n\n[2]\n=> 412", "behind a compressing proxy, which weakens ETags, an unchanged bin was reported as changed"},
 	{"pastewizard/tokens.txtar", "revoked=yes", "revoked=perhaps", "yes is a word for a flag, as forms send it"},

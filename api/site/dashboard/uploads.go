@@ -36,14 +36,10 @@ func (d *Dashboard) storeUpload(v *forms.Visit) error {
 	if err != nil {
 		return err
 	}
-	mediaType, ok := web.MediaType(file.ContentType)
-	if !ok {
-		mediaType = ""
-	}
 	if content.CheckFilename(file.Filename) == nil { // an invalid name is dropped, and does not fail the upload
 		u.Filename = file.Filename
 	}
-	made, _, err := d.s.Content.Put(v.R.Context(), v.Caller, u, file.Value, mediaType)
+	made, _, err := d.s.Content.Put(v.R.Context(), v.Caller, u, file.Value, web.UploadType(file.ContentType))
 	if err != nil {
 		return err
 	}

@@ -196,7 +196,8 @@ func (in *Incoming) Read(ctx context.Context, body io.Reader) error {
 }
 
 // Commit records the upload in the metadata and charges the account, in one atomic step. If the
-// client declared no useful content type, Commit guesses one from the first bytes. The result
+// client declared no useful content type, Commit guesses one from the first bytes; a guess never
+// replaces the type of the account's existing upload. contentType is in lower case. The result
 // `replayed` reports that an earlier request with the same Idempotency-Key did the work.
 func (in *Incoming) Commit(ctx context.Context, days int, contentType string) (r meta.UploadResult, replayed bool, err error) {
 	s := in.s
@@ -222,8 +223,13 @@ func (in *Incoming) Commit(ctx context.Context, days int, contentType string) (r
 		}
 	}
 	cmd := meta.CommitUpload{
-		Account: in.caller.Account, CID: cid, Days: days, ContentType: storedContentType(contentType, in.head), EntryID: ids.NewLedgerEntryID(s.state.Now()),
+		Account: in.caller.Account, CID: cid, Days: days, ContentType: contentType, EntryID: ids.NewLedgerEntryID(s.state.Now()),
 		Filename: s.filenameToStore(in.u.Filename),
+	}
+	if isGenericType(contentType) {
+		cmd.ContentType = http.DetectContentType(in.head)
+	} else {
+		cmd.TypeDeclared = s.state.Applied.Level() >= meta.Level5
 	}
 	return proposeForStoredContent[meta.UploadResult](ctx, s, in.caller, in.stored, idem, func(r []storage.Receipt) meta.Command {
 		cmd.Receipts = r
@@ -471,16 +477,10 @@ func (s *Service) hasWriteQuorum(cid storage.CID, receipts []storage.Receipt) bo
 	return cur != nil
 }
 
-// storedContentType returns the content type that the client declared. If that is missing or
-// generic, it guesses the type from the first bytes.
-func storedContentType(declared string, head []byte) string {
-	declared, _, _ = strings.Cut(declared, ";")
-	declared = strings.ToLower(strings.TrimSpace(declared))
-	switch declared {
-	case "", "application/octet-stream", "application/x-www-form-urlencoded":
-		return http.DetectContentType(head)
-	}
-	return declared
+// isGenericType reports whether a content type is missing, or is one that clients send for any content.
+func isGenericType(contentType string) bool {
+	mediaType, _, _ := strings.Cut(contentType, ";")
+	return mediaType == "" || mediaType == "application/octet-stream" || mediaType == "application/x-www-form-urlencoded"
 }
 
 // headReader keeps the first bytes that are read, and the error that ended reading.

@@ -390,9 +390,8 @@ func (im *importer) putFile(ctx context.Context, c *client.Client, e entry) erro
 		query.Set("filename", e.Name)
 	}
 	header := map[string]string{"X-Content-Hash": e.CID.String()}
-	// A content type with parameters (such as a charset) was guessed by the old cluster. Do not send it:
-	// the new cluster makes the same guess.
-	if !strings.Contains(e.ContentType, ";") && e.ContentType != "multipart/form-data" {
+	// An upload that the account already has keeps its type. The node would parse a multipart body as a form.
+	if _, held := im.held[e.CID]; !held && !strings.HasPrefix(e.ContentType, "multipart/form-data") {
 		header["Content-Type"] = e.ContentType
 	}
 	response, err := callJSON[struct {
