@@ -6,6 +6,9 @@ import (
 
 	"ringbin/api/paste69"
 	"ringbin/api/s3"
+	"ringbin/api/site"
+	"ringbin/api/site/dashboard"
+	"ringbin/api/site/operator"
 	"ringbin/api/web"
 	"ringbin/node"
 	"ringbin/node/httpserver"
@@ -15,7 +18,24 @@ import (
 
 // isS3Request reports whether a request belongs to S3 by its port, host, headers or query, whatever its path.
 func isS3Request(r *http.Request, domain string) bool {
-	return httpserver.OnS3Port(r.Context()) || s3.IsS3Request(r, domain)
+	if httpserver.OnS3Port(r.Context()) {
+		return true
+	}
+	if site.IsStyleSheetRequest(r) { // no query may turn the site's style sheet into an object of the bucket "assets"
+		_, atDomain := objects.BucketFromHost(r.Host, domain)
+		return atDomain
+	}
+	return s3.IsS3Request(r, domain)
+}
+
+// siteSegmentChecker returns a function that reports whether a name is the first path segment of a route on the public
+// port, other than those of pastes and buckets.
+func siteSegmentChecker(pastes *paste69.Dialect) func(name string) bool {
+	return func(name string) bool {
+		path := "/" + name
+		return pastes.IsReservedID(name) || !isPaste69Path(path) || site.IsAsset(path) || operator.IsPage(path) || dashboard.IsPage(path) ||
+			strings.HasPrefix(minioHealthPath, path+"/")
+	}
 }
 
 // sharedPaths decides between S3 and the other APIs for requests on the public port that isS3Request does not

@@ -56,6 +56,7 @@ func (d *dialect) serveContent(w http.ResponseWriter, r *http.Request, cid stora
 	if r.URL.RawQuery != "" && r.URL.Query().Get("download") == "true" {
 		h.Set("Content-Disposition", `attachment; filename="`+name+`"`)
 	}
+	web.SetContentPolicy(h, web.OnSite)
 	return web.ServeContent(w, r, c, time.Time{})
 }
 

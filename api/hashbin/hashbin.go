@@ -95,7 +95,6 @@ func allowAnyOrigin(h web.Handler) web.Handler {
 var (
 	anyOrigin = []string{"*"}
 	exposed   = []string{"Content-Length, Content-Range, ETag, X-Request-Id"}
-	sandboxed = []string{"default-src 'none'; sandbox"}
 	byWorker  = []string{"Service-Worker"} // value of Vary: no cache may serve content as a service worker script
 )
 
@@ -104,7 +103,7 @@ var (
 func setAnyOrigin(h http.Header) {
 	h["Access-Control-Allow-Origin"] = anyOrigin
 	h["Access-Control-Expose-Headers"] = exposed
-	h["Content-Security-Policy"] = sandboxed
+	web.SetContentPolicy(h, web.OnSite)
 }
 
 // servePreflight answers CORS preflight requests (OPTIONS). Any origin may read content. Only origins in

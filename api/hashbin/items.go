@@ -51,5 +51,6 @@ func (d *dialect) readItem(w http.ResponseWriter, r *http.Request, p httprouter.
 	defer func() { _ = content.Close() }() // it was only read
 	w.Header().Set("Content-Type", rawType)
 	w.Header().Set("Cache-Control", "no-store")
+	web.SetContentPolicy(w.Header(), web.OnSite)
 	return web.ServeContent(w, r, content, time.Time{})
 }

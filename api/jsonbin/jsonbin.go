@@ -43,6 +43,7 @@ func New(s *node.Service) *Dialect {
 func (d *Dialect) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	h := w.Header()
 	allowAnyOrigin(h)
+	web.SetContentPolicy(h, web.OnSite) // this API sends only JSON and ZIP files
 	h.Set("Cache-Control", "no-store")
 	if r.Method == http.MethodOptions {
 		web.RecordOf(r).Dialect = accounts.APIJSONBin

@@ -281,10 +281,6 @@ func (c *call) downloadPaste() error {
 	return c.sendPasteContent(p)
 }
 
-// bytesPolicy is the Content-Security-Policy of uploaded bytes. It keeps browsers from running
-// scripts in them.
-const bytesPolicy = "default-src 'none'; img-src data:; style-src 'unsafe-inline'; sandbox"
-
 // sendPasteContent responds with a paste's bytes.
 func (c *call) sendPasteContent(p meta.Paste) error {
 	content, err := c.service().Pastes.Content(c.r.Context(), p)
@@ -294,7 +290,7 @@ func (c *call) sendPasteContent(p meta.Paste) error {
 	defer func() { _ = content.Close() }() // only read, and Read has already returned all errors that matter
 	h := c.w.Header()
 	h.Set("Content-Type", c.pasteContentType(p))
-	h.Set("Content-Security-Policy", bytesPolicy)
+	web.SetContentPolicy(h, web.InPaste)
 	h.Set("Referrer-Policy", "no-referrer")
 	h.Set("X-Robots-Tag", "noindex")
 	h.Set("X-Content-Type-Options", "nosniff")

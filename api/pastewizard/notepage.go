@@ -9,6 +9,7 @@ import (
 
 	"ringbin/api/site"
 	"ringbin/api/site/highlight"
+	"ringbin/api/web"
 	"ringbin/api/web/encrypted"
 	"ringbin/node/fairshare"
 	"ringbin/node/service/accounts"
@@ -203,7 +204,7 @@ func (v *visit) sendText(view *notes.NoteView, download bool) error {
 	h := v.W.Header()
 	site.SetPageHeaders(h)
 	h.Set("Content-Type", "text/plain; charset=utf-8")
-	h.Set("Content-Security-Policy", "default-src 'none'; sandbox")
+	web.SetContentPolicy(h, web.OnSite)
 	h.Set("Content-Length", strconv.Itoa(len(view.Content)))
 	if download {
 		name := view.Note.Title

@@ -96,6 +96,7 @@ func (d *Dialect) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	rec := web.RecordOf(r)
 	rec.Dialect, rec.Render = accounts.APIPasteWizard, d.WriteError
 	d.setHeaders(w.Header())
+	web.SetContentPolicy(w.Header(), web.OnSite) // this API sends only JSON and plain text
 	if r.Method == http.MethodOptions {
 		d.servePreflight(w, r)
 		return

@@ -126,10 +126,8 @@ func (c *call) getObject() error {
 	setLockHeaders(h, o.Traits.Lock)
 	c.setTagCountHeader(o)
 	c.setExpirationHeader(o)
-	if c.needsSandbox(o.Header.ContentType) {
-		h.Set("Content-Security-Policy", "default-src 'none'; sandbox")
-	}
 	h.Add("Vary", "Service-Worker")
+	c.setBrowserHeaders(h)
 	c.setETagAndChecksum(o)
 	if strings.Contains(c.r.Header.Get("Range"), ",") { // S3 ignores several ranges
 		c.r = c.r.Clone(c.r.Context())

@@ -12,26 +12,6 @@ import (
 	"ringbin/storage/meta"
 )
 
-// Anonymous clients read public objects at HOST/BUCKET/KEY, and at BUCKET.DOMAIN/KEY if the S3 API has its own
-// domain (--s3-domain). At BUCKET.DOMAIN each bucket is a separate browser origin, so HTML pages in it work as on
-// any web server. At all other hosts, objects are sandboxed, so that browsers run no scripts in them. That includes
-// the S3 port, because cookies are shared among all ports of a host.
-
-// needsSandbox reports whether browsers must be kept from running scripts in an object of the given type.
-func (c *call) needsSandbox(contentType string) bool {
-	// In a list such as "image/png,text/html", browsers use the last type, but an upload may be checked by the first.
-	if !c.ownHost || strings.Contains(contentType, ",") {
-		return true
-	}
-	for name := range c.query {
-		if strings.HasPrefix(name, "response-") { // any account can sign such a link to a public object
-			owner, err := c.s.Objects.Owner(c.r.Context(), c.caller, c.bucket)
-			return err != nil || owner != c.caller.Account
-		}
-	}
-	return false
-}
-
 // IsS3Request reports whether a request should be routed to the S3 API. That is so if it has an AWS signature, looks
 // like an unsigned request from an S3 client, or is addressed to the API's domain. `domain` is "" if there is none.
 func IsS3Request(r *http.Request, domain string) bool {

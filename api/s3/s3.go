@@ -34,6 +34,9 @@ type Services struct {
 	Limits  Limits
 	Tenants Tenants
 	Node
+
+	// IsSiteSegment reports whether a name is the first path segment of one of the site's own routes. It may be nil.
+	IsSiteSegment func(name string) bool
 }
 
 // Keys looks up S3 access keys by their id.

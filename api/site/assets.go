@@ -28,6 +28,9 @@ type asset struct {
 // scriptName is the asset that all pages run.
 const scriptName = "page.js"
 
+// styleSheetPath is the path of the only style sheet that pages may load.
+const styleSheetPath = assetPrefix + "style.css"
+
 // assetPrefix is the path of all assets.
 const assetPrefix = "/assets/"
 
@@ -94,6 +97,21 @@ func contentSecurityPolicy(more string) string {
 		allowed += " '" + assets()[more].integrity + "'"
 	}
 	return fmt.Sprintf(policyFormat, allowed)
+}
+
+// styleSheetPolicy returns a second policy for a page. Browsers enforce both: the first allows style sheets only from
+// the page's host, which also serves uploads, and this one only from one path. A single policy would have to name the
+// host, which a node behind a proxy may not know.
+func styleSheetPolicy(s Site) string {
+	return "style-src *:*" + policySeparators.Replace(s.Path(styleSheetPath))
+}
+
+var policySeparators = strings.NewReplacer(";", "%3B", ",", "%2C")
+
+// IsStyleSheetRequest reports whether a browser asks for the style sheet of the pages. Policies ignore the query of a
+// URL, so the router must give such a request to [ServeAsset], whatever its query.
+func IsStyleSheetRequest(r *http.Request) bool {
+	return r.URL.Path == styleSheetPath && strings.HasPrefix(r.Header.Get("Accept"), "text/css")
 }
 
 func findAsset(route string) (asset, bool) {

@@ -119,7 +119,7 @@ const (
 // sanitiser fails, this policy still blocks the scripts and styles in that content.
 //
 // Each script is allowed by its hash: uploads have the same host, so 'self' would allow an uploaded
-// script.
+// script. The style sheet has no such rule, so [styleSheetPolicy] narrows style-src.
 const policyFormat = "default-src 'none'; style-src 'self'; script-src %s; img-src 'self' data:; " +
 	"media-src 'self'; frame-src 'self'; form-action 'self'; frame-ancestors 'none'; base-uri 'none'"
 
@@ -179,9 +179,11 @@ func (p *Pages) Show(w http.ResponseWriter, r *http.Request, page Page) error {
 	}
 	h := w.Header()
 	SetPageHeaders(h)
+	policy := contentSecurityPolicy(page.Script)
 	if page.Sends || page.Script != "" {
-		h.Set("Content-Security-Policy", contentSecurityPolicy(page.Script)+"; connect-src 'self'")
+		policy += "; connect-src 'self'"
 	}
+	h.Set("Content-Security-Policy", policy+", "+styleSheetPolicy(page.Site))
 	h.Set("Cache-Control", cacheControl(page))
 	h.Add("Vary", "Accept") // other clients get JSON or bytes from the same URL
 	if page.Index {

@@ -177,7 +177,7 @@ func (d *Dashboard) sendObject(v *forms.Visit) error {
 	} else {
 		h.Set("Content-Disposition", mime.FormatMediaType("attachment", map[string]string{"filename": downloadName(baseName(o.Key), o.Header.ContentEncoding)}))
 	}
-	h.Set("Content-Security-Policy", "default-src 'none'; style-src 'unsafe-inline'; sandbox")
+	web.SetContentPolicy(h, web.OnSite)
 	h.Set("X-Content-Type-Options", "nosniff")
 	h.Set("Cache-Control", site.CacheSecret)
 	return web.ServeContent(v.W, v.R, web.WithSize(content, o.Size), time.UnixMilli(o.Modified))

@@ -58,6 +58,7 @@ func (d *Dashboard) zipSelected(v *forms.Visit) error {
 	h.Set("Content-Type", "application/zip")
 	h.Set("Content-Disposition", mime.FormatMediaType("attachment", map[string]string{"filename": name}))
 	h.Set("Cache-Control", site.CacheSecret)
+	web.SetContentPolicy(h, web.OnSite)
 	if err := d.writeZip(v, entries); err != nil { // cut the connection, so that the client can't mistake a partial ZIP file for a complete one
 		web.RecordOf(v.R).Err = err
 		panic(http.ErrAbortHandler)
