@@ -1,11 +1,9 @@
 package s3_test
 
 import (
+	"maps"
 	"net/http"
-	"path/filepath"
 	"testing"
-
-	"golang.org/x/tools/txtar"
 
 	"ringbin/api/s3"
 	"ringbin/node"
@@ -19,18 +17,9 @@ func TestDialoguesWithNode(t *testing.T) {
 	operator := &dialogue.Dialect{ // only the operator's API is called with it, and tested elsewhere
 		Rules: func(dialogue.Request, dialogue.Response) error { return nil }, IsForeign: func(dialogue.Request) bool { return true },
 	}
-	archives, released := dialogue.LoadArchives(t)
-	if !released { // the memory keeps no versions, so these need a node
-		files, err := filepath.Glob("testdata/nodes/*.txtar")
-		if err != nil || len(files) == 0 {
-			t.Fatal("no dialogues about versions", err)
-		}
-		for _, file := range files {
-			if archives[file], err = txtar.ParseFile(file); err != nil {
-				t.Fatal(err)
-			}
-		}
-	}
+	archives, _ := dialogue.LoadArchives(t)
+	versioned, _ := dialogue.LoadFolder(t, "nodes") // the memory keeps no versions, so these need a node
+	maps.Copy(archives, versioned)
 	s3.RunDialogues(t, archives, func(t *testing.T) s3.Server {
 		t.Helper()
 		r := operator.NewFixture(t, func(c *node.Config) { c.S3Domain = s3.TestDomain })

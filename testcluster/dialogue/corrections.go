@@ -15,7 +15,7 @@ import (
 // Correction patches a dialogue (a file of requests and expected answers) from an older release. It
 // is needed where this version answers differently, because the old answer was wrong.
 type Correction struct {
-	File   string // API/NAME.txtar
+	File   string // API/NAME.txtar or API/FOLDER/NAME.txtar
 	Old    string // text to replace; occurs at most once, and not in releases that are already right
 	New    string // text that replaces it
 	Reason string // what was wrong for clients; required
@@ -391,8 +391,9 @@ func parseReleased(file string) (*txtar.Archive, error) {
 	if err != nil {
 		return nil, err
 	}
-	api := filepath.Base(filepath.Dir(filepath.Dir(file)))
-	return applyCorrections(api+"/"+filepath.Base(file), b, Corrections)
+	path := filepath.ToSlash(file)
+	name := strings.Replace(path[strings.LastIndex(path, "/api/")+len("/api/"):], "/testdata/", "/", 1)
+	return applyCorrections(name, b, Corrections)
 }
 
 func applyCorrections(name string, b []byte, all []Correction) (*txtar.Archive, error) {

@@ -132,6 +132,16 @@ const (
 // [Corrections] applied. If that release lacks the API, the test is skipped.
 func LoadArchives(t *testing.T) (all map[string]*txtar.Archive, released bool) {
 	t.Helper()
+	if all, released = LoadFolder(t, "."); len(all) == 0 {
+		t.Skip("the released version lacks this API")
+	}
+	return all, released
+}
+
+// LoadFolder is like [LoadArchives] for a folder below testdata, which is part of each name. It returns no archives if
+// the older release lacks the folder.
+func LoadFolder(t *testing.T, below string) (all map[string]*txtar.Archive, released bool) {
+	t.Helper()
 	folder, parse := "testdata", txtar.ParseFile
 	if source := os.Getenv("RINGBIN_RELEASE_SOURCE"); source != "" {
 		here, err := os.Getwd()
@@ -140,16 +150,13 @@ func LoadArchives(t *testing.T) (all map[string]*txtar.Archive, released bool) {
 		}
 		folder, parse, released = filepath.Join(source, "api", filepath.Base(here), "testdata"), parseReleased, true
 	}
-	files, err := filepath.Glob(filepath.Join(folder, "*.txtar"))
-	switch {
-	case err != nil, len(files) == 0 && !released:
+	files, err := filepath.Glob(filepath.Join(folder, below, "*.txtar"))
+	if err != nil || len(files) == 0 && !released {
 		t.Fatal("no dialogues", err)
-	case len(files) == 0:
-		t.Skip("the released version lacks this API")
 	}
 	all = map[string]*txtar.Archive{}
 	for _, file := range files {
-		if all[strings.TrimSuffix(filepath.Base(file), ".txtar")], err = parse(file); err != nil {
+		if all[filepath.Join(below, strings.TrimSuffix(filepath.Base(file), ".txtar"))], err = parse(file); err != nil {
 			t.Fatal(err)
 		}
 	}
