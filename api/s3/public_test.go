@@ -61,7 +61,7 @@ func TestOldURLOfHost(t *testing.T) {
 	t.Parallel()
 	q := request(get, "http://photos.s3.test/a%20b?AWSAccessKeyId=A&Signature=x&Expires=1975139620")
 	s := signature{hostBucket: "photos"}
-	if got := s.canonicalResourcesV2(q.URL, q.URL.Query()); len(got) != 1 || got[0] != "/photos/a%20b" {
+	if got := s.canonicalResourcesV2(q.URL, q.URL.Query(), ""); len(got) != 1 || got[0] != "/photos/a%20b" {
 		t.Errorf("%q", got)
 	}
 }

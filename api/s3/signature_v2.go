@@ -30,6 +30,12 @@ var signedParametersV2 = []string{
 	"tagging", "torrent", "uploadId", "uploads", "versionId", "versioning", "versions", "website",
 }
 
+// omittedParametersV2 lists those of signedParametersV2 that are newer than the signature, and that boto3 or minio-go
+// therefore leaves out.
+var omittedParametersV2 = []string{
+	"attributes", "encryption", "legal-hold", "object-lock", "ownershipControls", "policyStatus", "publicAccessBlock", "retention",
+}
+
 // parseAuthHeaderV2 parses the "KEY:SIGNATURE" of an Authorization header.
 func parseAuthHeaderV2(r *http.Request, credential string) (*signature, error) {
 	id, given, _ := strings.Cut(strings.TrimSpace(credential), ":")
@@ -72,11 +78,27 @@ func (s *signature) verifyV2(r *http.Request, q url.Values, secret string, now t
 	start := strings.Join([]string{
 		r.Method, strings.Join(r.Header.Values("Content-Md5"), ","), strings.Join(r.Header.Values("Content-Type"), ","), date, headers,
 	}, "\n")
-	resources := s.canonicalResourcesV2(r.URL, q)
-	if slices.ContainsFunc(resources, func(resource string) bool { return s.matchesV2(secret, start+resource) }) {
+	matches := func(resource string) bool { return s.matchesV2(secret, start+resource) }
+	resources := s.canonicalResourcesV2(r.URL, q, "")
+	if slices.ContainsFunc(resources, matches) {
 		return nil
 	}
-	return signatureMismatchError(start+resources[0], "")
+	i := slices.IndexFunc(omittedParametersV2, q.Has)
+	switch {
+	case i < 0 || !slices.ContainsFunc(s.canonicalResourcesV2(r.URL, q, omittedParametersV2[i]), matches):
+		return signatureMismatchError(start+resources[0], "")
+	case s.mayOmitParameterV2(r):
+		return nil
+	}
+	return authError(storage.KindForbidden, codeMismatch, "The secret is right, but the client's Version 2 signature does not cover ?"+
+		omittedParametersV2[i]+": configure the client to use Signature Version 4")
+}
+
+// mayOmitParameterV2 reports whether a request is safe although its signature does not name the operation. It must not
+// let the signature of another request change anything, so a write needs Content-MD5, which binds its document. A
+// presigned URL grants only what it names, because its holder does not have the key.
+func (s *signature) mayOmitParameterV2(r *http.Request) bool {
+	return !s.presigned && (r.Method == get || r.Method == put && r.Header.Get("Content-Md5") != "")
 }
 
 // matchesV2 compares the signature of a text with the given one in constant time.
@@ -136,13 +158,13 @@ func (s *signature) canonicalHeadersV2(h http.Header, q url.Values) (string, err
 	return b.String(), nil
 }
 
-// canonicalResourcesV2 returns the path with its signed parameters. Clients sign a bucket with or without a final
-// slash, whichever they send, so a bucket has both spellings.
-func (s *signature) canonicalResourcesV2(u *url.URL, q url.Values) []string {
+// canonicalResourcesV2 returns the path with its signed parameters, except `omitted`. Clients sign a bucket with or
+// without a final slash, whichever they send, so a bucket has both spellings.
+func (s *signature) canonicalResourcesV2(u *url.URL, q url.Values, omitted string) []string {
 	var parameters []string
 	for _, name := range signedParametersV2 {
 		switch {
-		case !q.Has(name):
+		case !q.Has(name) || name == omitted:
 		case q.Get(name) == "":
 			parameters = append(parameters, name)
 		default:

@@ -57,6 +57,41 @@ func TestSignatureV2(t *testing.T) {
 	}
 }
 
+// Clients leave newer subresources out of the signature. That must never turn one signed request into another write.
+func TestSignatureV2WithOmittedSubresource(t *testing.T) {
+	t.Parallel()
+	const date, digest = "Fri, 24 May 2013 00:00:00 GMT", "1B2M2Y8AsgTpgAmY7PhCfg=="
+	signed := func(method, target, md5, resource string) *http.Request {
+		r := request(method, target, "Date: "+date, "Authorization: AWS KEY:"+signV2(exampleSecret, method+"\n"+md5+"\n\n"+date+"\n"+resource))
+		if md5 != "" {
+			r.Header.Set("Content-Md5", md5)
+		}
+		return r
+	}
+	link := "/b/k?AWSAccessKeyId=KEY&Expires=1975139620&Signature=" + url.QueryEscape(signV2(exampleSecret, "GET\n\n\n1975139620\n/b/k"))
+	const accepted, useV4, wrongSecret = "", "use Signature Version 4", "check the secret"
+	for name, tt := range map[string]struct {
+		r    *http.Request
+		want string
+	}{
+		"read":                 {signed(get, "/b/?object-lock=", "", "/b/"), accepted},
+		"read of a version":    {signed(get, "/b/k?attributes&versionId=null", "", "/b/k?versionId=null"), accepted},
+		"write with a digest":  {signed(put, "/b?object-lock", digest, "/b/"), accepted},
+		"write without one":    {signed(put, "/b/k?retention", "", "/b/k"), useV4},
+		"deletion":             {signed(del, "/b?publicAccessBlock", digest, "/b"), useV4},
+		"presigned URL":        {request(get, link+"&attributes"), useV4},
+		"older subresource":    {signed(get, "/b/k?acl", "", "/b/k"), wrongSecret},
+		"omitted version":      {signed(get, "/b/k?attributes&versionId=null", "", "/b/k"), wrongSecret},
+		"signed another path":  {signed(get, "/b/k?attributes", "", "/b/other"), wrongSecret},
+		"signed another query": {signed(get, "/b/k?attributes", "", "/b/k?retention"), wrongSecret},
+	} {
+		_, err := verify(tt.r, exampleTime)
+		if (err == nil) != (tt.want == accepted) || err != nil && !strings.Contains(errorResponseFor(err).text, tt.want) {
+			t.Errorf("%s: %v, want %q", name, err, tt.want)
+		}
+	}
+}
+
 func TestSignatureV2CoversAllSubresources(t *testing.T) {
 	t.Parallel()
 	if !slices.IsSorted(signedParametersV2) {
