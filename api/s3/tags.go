@@ -150,7 +150,7 @@ func (c *call) putBucketTags() error {
 	if err := c.s.Objects.SetText(c.r.Context(), c.caller, c.bucket, meta.TextTags, text); err != nil {
 		return err
 	}
-	return c.respondEmpty(http.StatusNoContent)
+	return c.respondEmpty(http.StatusOK) // minio-js takes 204 for an error
 }
 
 func (c *call) deleteBucketTags() error {

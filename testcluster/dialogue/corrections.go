@@ -45,6 +45,8 @@ var Corrections = []Correction{
 	},
 	{"hashbin/upload_second_form.txtar", "Content-Type: text/css\n", "Content-Type: application/octet-stream\n", "the type that an owner declared in a second upload was ignored, so a wrong one could not be corrected"},
 	{"hashbin/upload_second_form.txtar", `"text/markdown"}`, `"text/markdown; charset=utf-8"}`, "the declared charset was dropped, so browsers garbled the text"},
+	{"s3/nodes/tags.txtar", "</Tagging>\n=> 204", "</Tagging>\n=> 200", "minio-js threw an error although the bucket's tags were stored: S3's API model and MinIO answer 200"},
+	{"s3/nodes/locks.txtar", "or has a legal hold</Message>", "or has a legal hold. Only a key with the scope bypass can<any></Message>", "the refusal did not name the scope that the key lacked"},
 	{"paste69/links.txtar", `{"url": "https://example.com/", "private": "on"}`, `{"url": "https://example.com/", "private": "off"}`, "a short link that was requested as private was created, and everybody could follow it"},
 	{"jsonbin/bins.txtar", "If-Match: \"1\", W/\"2\"\n\n[2]\n=> 412", "If-Match: \"1\", W/\"3\"\n\n[2]\n=> 412", "behind a compressing proxy, which weakens ETags, an unchanged bin was reported as changed"},
 	{"pastewizard/tokens.txtar", "revoked=yes", "revoked=perhaps", "yes is a word for a flag, as forms send it"},
