@@ -32,7 +32,7 @@ var errorResponses = map[string]errorResponse{
 	codeIsMarker:                {405, "MethodNotAllowed", "This version is a delete marker, which can only be deleted"},
 	"bucket_state":              {409, "InvalidBucketState", "Object lock requires versioning to be enabled, and prevents suspending it"},
 	"no_object_lock":            {400, "InvalidRequest", "Object lock is not enabled for this bucket: enable it with PUT /BUCKET?object-lock"},
-	"object_locked":             {403, "AccessDenied", "The version is locked until its date, or has a legal hold"},
+	"object_locked":             {403, "AccessDenied", lockedText},
 	"retain_until":              {400, "InvalidArgument", "The retain-until date must be in the future and within the limit set by s3.lock_days"},
 	codeRetentionDays:           {400, "InvalidRetentionPeriod", "The default retention must be between 1 day and the limit set by s3.lock_days"},
 	codeACL:                     {400, "AccessControlListNotSupported", "The ACL must be private or public-read. Use a bucket policy to give access to other accounts"},
@@ -72,7 +72,7 @@ var errorResponses = map[string]errorResponse{
 	// About buckets, objects and uploads.
 	"access_denied":       {403, "AccessDenied", "Access denied: the resource is private, or the key lacks the permission"},
 	"account_deleted":     {403, "AccessDenied", "The account that owns this bucket is being deleted"},
-	"append_only":         {403, "AccessDenied", "This key can only add objects"},
+	"append_only":         {403, "AccessDenied", "This key can only add objects: replacing or deleting one requires the scope write"},
 	"bucket_exists":       {409, "BucketAlreadyExists", "Another account has a bucket of this name: choose another name"},
 	"bucket_not_empty":    {409, "BucketNotEmpty", "The bucket is not empty: delete its objects first"},
 	"bucket_owned":        {409, "BucketAlreadyOwnedByYou", "You have this bucket already"},
@@ -98,6 +98,9 @@ var errorResponses = map[string]errorResponse{
 	"too_many_buckets":    {400, "TooManyBuckets", "The account has reached its limit of buckets: delete one first"},
 	"too_many_uploads":    {403, "AccessDenied", "The account has 1000 incomplete multipart uploads: complete or abort some"},
 }
+
+const lockedText = "The version is locked until its date, or has a legal hold. Only a key with the scope bypass can remove a legal hold, " +
+	"or override governance mode with x-amz-bypass-governance-retention. Compliance mode cannot be overridden"
 
 // errorResponsesByKind has the responses to errors whose code is not in errorResponses.
 var errorResponsesByKind = map[storage.Kind]errorResponse{
@@ -142,6 +145,15 @@ type errorBody struct {
 	StringToSign     string `xml:",omitempty"`
 	CanonicalRequest string `xml:",omitempty"`
 	ActualObjectSize *int64 // only if the object lacks the range
+}
+
+// stsErrorBody is an error in the format of STS and IAM. Their clients report any other format as "Unknown".
+type stsErrorBody struct {
+	XMLName   xml.Name `xml:"https://sts.amazonaws.com/doc/2011-06-15/ ErrorResponse"`
+	Type      string   `xml:"Error>Type"`
+	Code      string   `xml:"Error>Code"`
+	Message   string   `xml:"Error>Message"`
+	RequestID string   `xml:"RequestId"`
 }
 
 // errorResponseFor returns the S3 status, code and final message for an error. Internal errors give clients no details.
@@ -193,6 +205,10 @@ func (d *Dialect) WriteError(w http.ResponseWriter, r *http.Request, err error) 
 	if r.Method == http.MethodHead {
 		setErrorHeaders(h, response)
 		w.WriteHeader(response.status)
+		return
+	}
+	if r.URL.Path == "/" && isSTS(r) {
+		writeXML(w, response.status, stsErrorBody{Type: "Sender", Code: response.code, Message: response.text, RequestID: h.Get("X-Request-Id")})
 		return
 	}
 	out := errorBody{Code: response.code, Message: response.text, Resource: r.URL.Path, RequestID: h.Get("X-Request-Id")}

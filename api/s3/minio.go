@@ -58,7 +58,7 @@ func notImplementedError(feature, advice string) error {
 func (c *call) rejectMinIOExtensions() error {
 	h := c.r.Header
 	switch {
-	case isSTS(c.r, c.query) && c.bucket == "":
+	case isSTS(c.r) && c.bucket == "":
 		return notImplementedError("STS or IAM", "Create an access key with 'ringbin key create --api s3', or use presigned URLs")
 	case isMinIOAdminPath(c.r) && strings.Contains(c.r.UserAgent(), "madmin"):
 		return noAdminAPIError()
@@ -82,10 +82,15 @@ func rejectMinIOUploadExtensions(h http.Header) error {
 	return nil
 }
 
-func isSTS(r *http.Request, q url.Values) bool {
+// isSTS reports whether a request is for STS or IAM. AssumeRoleWithWebIdentity has no signature, and the SDKs send its
+// action in a form.
+func isSTS(r *http.Request) bool {
 	authorization := r.Header.Get("Authorization")
-	return strings.Contains(authorization, "/sts/aws4_request") || strings.Contains(authorization, "/iam/aws4_request") ||
-		strings.HasPrefix(q.Get("Action"), "AssumeRole")
+	if strings.Contains(authorization, "/sts/aws4_request") || strings.Contains(authorization, "/iam/aws4_request") {
+		return true
+	}
+	return r.URL.Path == "/" && (strings.HasPrefix(r.URL.Query().Get("Action"), "AssumeRole") ||
+		r.Method == post && strings.HasPrefix(r.Header.Get("Content-Type"), "application/x-www-form-urlencoded"))
 }
 
 // isMinIOAdminPath reports whether a request has a path of MinIO's admin API. The same path names an object if there is

@@ -64,6 +64,7 @@ func TestMinIOExtensions(t *testing.T) {
 	const sts = "Authorization: AWS4-HMAC-SHA256 Credential=KEY/20130524/us-east-1/sts/aws4_request,SignedHeaders=host,Signature=0"
 	for q, advice := range map[*http.Request]string{
 		request(post, "/", sts):                                                 "ringbin key create",
+		request(post, "/photos/a.csv?select=&select-type=2"):                    "S3 Select",
 		request(put, "/minio/admin/v3/add-user?accessKey=app"):                  "ringbin key create",
 		request(post, "/minio/admin/v3/service?action=restart"):                 "ringbin key create",
 		request(get, "/minio/admin/v3/info?metrics=", "User-Agent: madmin-go"):  "ringbin key create",
@@ -80,6 +81,27 @@ func TestMinIOExtensions(t *testing.T) {
 		if w := serveSigned(r, request(put, target)); w.Code != http.StatusOK {
 			t.Errorf("a bucket called minio: PUT %s: %d %s", target, w.Code, w.Body)
 		}
+	}
+}
+
+// The clients of STS and IAM look for the error inside ErrorResponse, and those of S3 outside it.
+func TestSTSErrorFormat(t *testing.T) {
+	t.Parallel()
+	r, _ := newBucket(t)
+	const credential, form = "Authorization: AWS4-HMAC-SHA256 Credential=KEY/20130524/us-east-1/", "Content-Type: application/x-www-form-urlencoded; charset=utf-8"
+	for name, q := range map[string]*http.Request{
+		"STS":          request(post, "/", credential+"sts/aws4_request,SignedHeaders=host,Signature=0"),
+		"IAM":          request(post, "/", credential+"iam/aws4_request,SignedHeaders=host,Signature=0"),
+		"in the query": request(post, "/?Action=AssumeRoleWithWebIdentity"),
+		"in a form":    request(post, "/", form),
+	} {
+		w := serveSigned(r, q)
+		if want := "<Error><Type>Sender</Type><Code>NotImplemented</Code><Message>ringbin does not support STS"; !strings.Contains(w.Body.String(), `/">`+want) {
+			t.Errorf("%s: %d %s", name, w.Code, w.Body)
+		}
+	}
+	if w := serveSigned(r, request(post, "/photos/a", form)); strings.Contains(w.Body.String(), "ErrorResponse") {
+		t.Errorf("a request for an object: %s", w.Body)
 	}
 }
 

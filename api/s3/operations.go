@@ -158,7 +158,7 @@ var table = operations()
 
 // otherSubresources lists query parameters that select an S3 operation which is not in `table`. Other
 // unsupported operations are recognised by a parameter without a value, but these parameters can have one.
-var otherSubresources = []string{"analytics", "append", "intelligent-tiering", "inventory", "metrics", partNumber, "select", "select-type"}
+var otherSubresources = []string{"analytics", "append", "intelligent-tiering", "inventory", "metrics", partNumber}
 
 // plainParameters lists ordinary query parameters. They never count as a subresource, even if their value is empty.
 var plainParameters = []string{
@@ -175,6 +175,9 @@ func (c *call) findOperation() (operation, error) {
 		at = object
 	case c.bucket != "":
 		at = bucket
+	}
+	if c.query.Has("select") || c.query.Has("select-type") {
+		return operation{name: "Unsupported"}, notImplementedError("S3 Select", "Download the object and query it in the client")
 	}
 	subresource, err := subresourceOf(c.query, at)
 	if err != nil {

@@ -130,12 +130,12 @@ func (s *Service) requireActions(op string, c accounts.Caller, actions meta.Acti
 		return nil
 	case r.Acts == 0:
 		return accessDeniedError(op)
-	case r.Allow(meta.ActionLocks):
-		return &storage.Error{Op: op, Kind: storage.KindForbidden, Code: "append_only"}
 	}
-	return &storage.Error{
-		Op: op, Kind: storage.KindForbidden, Code: "access_denied", Text: "This key lacks the required scope: " + strings.Join(meta.ScopesFor(actions), " or "),
+	scopes := strings.Join(meta.ScopesFor(actions), " or ")
+	if r.Allow(meta.ActionLocks) {
+		return &storage.Error{Op: op, Kind: storage.KindForbidden, Code: "append_only", Text: "This key can only add objects, and lacks the required scope: " + scopes}
 	}
+	return &storage.Error{Op: op, Kind: storage.KindForbidden, Code: "access_denied", Text: "This key lacks the required scope: " + scopes}
 }
 
 // requireActionsOnPrefix checks that the caller's key allows at least one of the actions in `actions`, on all object

@@ -84,7 +84,7 @@ func (s *Service) checkUnfinished(op string, c accounts.Caller, u meta.UploadSta
 func (s *Service) checkUploadWritable(op string, c accounts.Caller, u meta.UploadState, bucket, key string, actions meta.Actions) error {
 	err := s.checkUnfinished(op, c, u, bucket, key, actions)
 	if err == nil && !c.Objects().Allow(meta.ActionReplace) && !u.Upload.OpenTo(c.Key) {
-		err = &storage.Error{Op: op, Kind: storage.KindForbidden, Code: "append_only"}
+		err = &storage.Error{Op: op, Kind: storage.KindForbidden, Code: "append_only", Text: "Another key began this upload. Changing it requires the scope put or write"}
 	}
 	return err
 }
