@@ -43,6 +43,16 @@ var Corrections = []Correction{
 		New:    "X-Amz-Checksum-Mode: ENABLED\n\n=> 200\n\n<p>Hello</p>\n",
 		Reason: "an object that its owner had made public was denied at every host except the S3 domain",
 	},
+	{
+		File: "hashbin/references.txtar", Old: `"<LATEST-360d>", "status": "active", "content_type": "image/png"`,
+		New:    `"<LATEST-360d>", "status": "active", "content_type": "text/css"`,
+		Reason: "an account's list showed the type that another account had declared for the same bytes",
+	},
+	{
+		File: "hashbin/references.txtar", Old: "-- still readable --\nGET /api/content/$BIG\n\n=> 200\nContent-Type: image/png",
+		New:    "-- still readable --\nGET /api/content/$BIG\n\n=> 200\nContent-Type: text/css",
+		Reason: "content kept the type of an upload that had been deleted",
+	},
 	{"hashbin/upload_second_form.txtar", "Content-Type: text/css\n", "Content-Type: application/octet-stream\n", "the type that an owner declared in a second upload was ignored, so a wrong one could not be corrected"},
 	{"hashbin/upload_second_form.txtar", `"text/markdown"}`, `"text/markdown; charset=utf-8"}`, "the declared charset was dropped, so browsers garbled the text"},
 	{"s3/nodes/tags.txtar", "</Tagging>\n=> 204", "</Tagging>\n=> 200", "minio-js threw an error although the bucket's tags were stored: S3's API model and MinIO answer 200"},
