@@ -316,6 +316,10 @@ var laterFields = map[string]Command{
 	"BeginUpload.Sums":                       BeginUpload{ID: "upload1", Bucket: "photos", Key: "a", Sums: UploadSums{Algorithm: "crc32", Whole: true}},
 	"NewEpoch.Node.Level":                    NewEpoch{Node: Node{ID: "n1", Incarnation: 3, Level: 300}, Ring: testRing(2, 1, "n1")},
 
+	"UpdateBucket.Rules[0].Tags":              UpdateBucket{Name: "photos", Rules: &[]ExpiryRule{{ID: "a", Days: 1, Tags: []Tag{{Key: "tmp", Value: "yes"}}}}},
+	"UpdateBucket.Rules[0].MinBytes":          UpdateBucket{Name: "photos", Rules: &[]ExpiryRule{{ID: "a", Days: 1, MinBytes: 300}}},
+	"UpdateBucket.Rules[0].BelowBytes":        UpdateBucket{Name: "photos", Rules: &[]ExpiryRule{{ID: "a", Days: 1, BelowBytes: 300}}},
+	"UpdateBucket.Rules[0].Syntax":            UpdateBucket{Name: "photos", Rules: &[]ExpiryRule{{ID: "a", Syntax: RuleSyntax{NoPrefix: true, And: true, MarkersFalse: true}}}},
 	"SetSettings.Patch.S3.RequireSignatureV4": SetSettings{Patch: SettingsPatch{S3: &S3Patch{RequireSignatureV4: new(true)}}},
 }
 
@@ -329,6 +333,7 @@ var laterInValues = map[string]bool{
 	"Key.CreatedWith":      true, "Redeemed.Key.CreatedWith": true, "Session.LastUsed": true,
 	"Bucket.Grants": true, "Bucket.Block": true, "Bucket.AnyHost": true, "Bucket.Events": true, "Bucket.References": true,
 	"Bucket.QuotaBytes": true, "Bucket.QuotaByOperator": true, "Bucket.PartBytes": true, "Upload.PartBytes": true, // in TestGoldenBucketQuota
+	"Bucket.Rules[0].Tags": true, "Bucket.Rules[0].MinBytes": true, "Bucket.Rules[0].BelowBytes": true, "Bucket.Rules[0].Syntax": true, // in TestGoldenBucketConfiguration
 	"Account.Deletion": true, "Redeemed.Account.Deletion": true, // in TestGoldenAccountDeletion
 	"Upload.By": true, "Upload.Sums": true, "Upload.Traits": true, "Upload.LockedUntil": true, "Upload.Holds": true,
 	"Upload.References": true, "Link.References": true, "Account.Strangers": true, "Redeemed.Account.Strangers": true,

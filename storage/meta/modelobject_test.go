@@ -706,7 +706,7 @@ func (m *objectModel) compare(t *testing.T, rt *rapid.T, w *world, pick func(int
 		}
 		objects += int64(len(b.objects))
 		got, found, err := w.f.Bucket(name)
-		if err != nil || !found || got.Account != b.account || got.Public != b.public || !slices.Equal(got.Rules, b.rules) || got.Objects != int64(len(b.objects)) || got.Bytes != bytes {
+		if err != nil || !found || got.Account != b.account || got.Public != b.public || !slices.EqualFunc(got.Rules, b.rules, ExpiryRule.Equal) || got.Objects != int64(len(b.objects)) || got.Bytes != bytes {
 			rt.Errorf("bucket %s: %+v, %t, %v; want %d objects of %d bytes", name, got, found, err, len(b.objects), bytes)
 		}
 		m.compareLists(rt, w, name, pick)

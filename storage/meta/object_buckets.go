@@ -88,11 +88,16 @@ func (c UpdateBucket) requiredLevel() Level {
 	if c.IfRules != nil {
 		return Level5
 	}
+	level := max(level3If(c.Versioning != nil || c.Lock != nil || c.Block != nil), anyHostLevel(c.AnyHost))
 	if c.Lock != nil && c.Lock.InDays {
-		return Level4
+		level = Level4
 	}
-	old := c.Rules != nil && slices.ContainsFunc(*c.Rules, ExpiryRule.needsVersions)
-	return max(level3If(old || c.Versioning != nil || c.Lock != nil || c.Block != nil), anyHostLevel(c.AnyHost))
+	if c.Rules != nil {
+		for _, r := range *c.Rules {
+			level = max(level, r.requiredLevel())
+		}
+	}
+	return level
 }
 
 // level3If returns the feature level that a command needs: Level3 if `newer` is true, which means that the command
@@ -219,7 +224,7 @@ func (t *tx) createBucket(h Header, c CreateBucket) Bucket {
 func (t *tx) updateBucket(h Header, c UpdateBucket) none {
 	b := t.requireManagedBucket(h, c.Name)
 	refuseIf(t.lacksManageRight(h), storage.KindForbidden, codeAppendOnly)
-	refuseIf(c.IfRules != nil && !slices.Equal(*c.IfRules, b.Rules), storage.KindConflict, codeConfigChanged)
+	refuseIf(c.IfRules != nil && !slices.EqualFunc(*c.IfRules, b.Rules, ExpiryRule.Equal), storage.KindConflict, codeConfigChanged)
 	if c.Block != nil {
 		b.Block = *c.Block
 	}

@@ -1,6 +1,7 @@
 package meta
 
 import (
+	"reflect"
 	"slices"
 	"strings"
 
@@ -14,12 +15,12 @@ import (
 //   1. Reads, listings and preconditions begin to treat the object as absent.
 //   2. The leader scans the bucket, and proposes an ExpireObjects command for each page of expired objects.
 //   3. Apply checks each object again, using the settled date, which ignores brief clock jumps. It keeps an
-//      object that was rewritten since the scan, or that has not expired under changed rules.
+//      object that was rewritten or retagged since the scan, or that has not expired under changed rules.
 //
 // A change of the rules starts a scan at once.
 
-// ExpiryRule is a lifecycle rule: it sets when objects whose names begin with Prefix expire. If
-// several rules apply to an object, the earliest expiry counts.
+// ExpiryRule is a lifecycle rule: it sets when the objects expire whose names begin with Prefix, and that meet its
+// conditions on tags and size. If several rules apply to an object, the earliest expiry counts.
 type ExpiryRule struct {
 	ID         string `cbor:"1,keyasint"`
 	Prefix     string `cbor:"2,keyasint,omitempty"`
@@ -35,14 +36,65 @@ type ExpiryRule struct {
 	OldDays int64 `cbor:"7,keyasint,omitempty"`
 	OldKept int64 `cbor:"8,keyasint,omitempty"`
 	Markers bool  `cbor:"9,keyasint,omitempty"` // remove delete markers that hide no version
+
+	// The fields below are set from Level5 on. An older node would drop them, and apply the rule to more objects.
+
+	Tags       []Tag      `cbor:"11,keyasint,omitempty"` // the object must have all of them
+	MinBytes   int64      `cbor:"12,keyasint,omitempty"` // its size must be at least this
+	BelowBytes int64      `cbor:"13,keyasint,omitempty"` // its size must be less than this; 0: no limit
+	Syntax     RuleSyntax `cbor:"14,keyasint,omitzero"`
 }
 
-func (r ExpiryRule) needsVersions() bool { return r.OldDays != 0 || r.OldKept != 0 || r.Markers }
+// RuleSyntax records how a client wrote a lifecycle rule, because tools compare what they read back with what they sent.
+// It never changes what the rule does.
+type RuleSyntax struct {
+	NoPrefix     bool `cbor:"1,keyasint,omitempty"` // there was no Prefix element
+	And          bool `cbor:"2,keyasint,omitempty"` // the conditions were inside an And element
+	MarkersFalse bool `cbor:"3,keyasint,omitempty"` // ExpiredObjectDeleteMarker was false
+}
+
+// Equal reports whether two rules are the same, including their syntax.
+func (r ExpiryRule) Equal(other ExpiryRule) bool {
+	sameTags := slices.Equal(r.Tags, other.Tags)
+	r.Tags, other.Tags = nil, nil // an empty list is stored as none
+	return sameTags && reflect.DeepEqual(r, other)
+}
+
+func (r ExpiryRule) requiredLevel() Level {
+	if r.HasConditions() || r.Syntax != (RuleSyntax{}) {
+		return Level5
+	}
+	return level3If(r.OldDays != 0 || r.OldKept != 0 || r.Markers)
+}
+
+// HasConditions reports whether the rule selects objects by their tags or size.
+func (r ExpiryRule) HasConditions() bool {
+	return len(r.Tags) > 0 || r.MinBytes != 0 || r.BelowBytes != 0
+}
+
+// selects reports whether the rule is enabled and applies to a version. A delete marker has neither tags nor a size, so
+// it meets no condition on them.
+func (r ExpiryRule) selects(o Object) bool {
+	if r.Disabled || !strings.HasPrefix(o.Key, r.Prefix) {
+		return false
+	}
+	if o.Marker {
+		return !r.HasConditions()
+	}
+	lacks := func(tag Tag) bool { return !slices.Contains(o.Traits.Tags, tag) }
+	return o.Size >= r.MinBytes && (r.BelowBytes == 0 || o.Size < r.BelowBytes) && !slices.ContainsFunc(r.Tags, lacks)
+}
+
+// textBytes returns the length of the rule's id, prefix and tags.
+func (r ExpiryRule) textBytes() int {
+	return len(r.ID) + len(r.Prefix) + ObjectProperties{Tags: r.Tags}.tagBytes()
+}
 
 // Limits of a bucket's rules. The bucket's record is rewritten with every write of an object, so it must stay small.
 const (
 	RulesMax     = 100
-	RulesTextMax = 4096 // bytes of all ids and prefixes
+	RulesTextMax = 4096 // bytes of all ids, prefixes and tags
+	RuleTagsMax  = 10   // as many as an object can have
 	OldKeptMax   = 100  // [ExpiryRule].OldKept
 )
 
@@ -73,11 +125,14 @@ func (c ExpireObjects) requiredLevel() Level { return level3If(len(c.Versions) >
 func checkLifecycleRules(rules []ExpiryRule) {
 	text := 0
 	for _, r := range rules {
-		text += len(r.ID) + len(r.Prefix)
+		text += r.textBytes()
 		for _, days := range []int64{r.Days, r.UploadDays, r.OldDays} {
 			refuseInvalidIf(days < 0 || days > daysAheadMax, "days", "0 to 36500")
 		}
 		refuseInvalidIf(r.OldKept < 0 || r.OldKept > OldKeptMax, "kept", "0 to 100")
+		refuseInvalidIf(len(r.Tags) > RuleTagsMax, "tags", "at most 10")
+		refuseInvalidIf(r.MinBytes < 0 || r.BelowBytes < 0, "size", "not negative")
+		refuseInvalidIf(r.HasConditions() && (r.UploadDays != 0 || r.Markers), "rules", "no tags or sizes for uploads and delete markers")
 	}
 	refuseInvalidIf(len(rules) > RulesMax || text > RulesTextMax, "rules", "at most 100, with 4096 bytes of ids and prefixes")
 }
@@ -85,26 +140,24 @@ func checkLifecycleRules(rules []ExpiryRule) {
 // midnightAfter returns the first midnight (UTC) after a time.
 func midnightAfter(ms int64) int64 { return (ms/dayMillis + 1) * dayMillis }
 
-// lifecycleExpiry returns when the bucket's lifecycle rules expire an object or upload, and the id of the deciding
-// rule. It returns 0 if no rule applies. `key` is the object's name, and `since` is when it was written or the upload
-// began. `days` extracts the relevant lifetime from a rule.
-func (b Bucket) lifecycleExpiry(key string, since int64, days func(ExpiryRule) int64) (at int64, rule string) {
+// expiryAfterDays returns the midnight at which a lifetime of `days` ends, or 0 if days is 0.
+func expiryAfterDays(since, days int64) int64 {
+	if days == 0 {
+		return 0
+	}
+	return midnightAfter(since + days*dayMillis)
+}
+
+// Expiry returns when a current version expires, and the id of the lifecycle rule that expires it. It returns 0 if the
+// object never expires. o must have its key, size, tags and time of modification.
+func (b Bucket) Expiry(o Object) (at int64, rule string) {
 	for _, r := range b.Rules {
-		n := days(r)
-		if r.Disabled || n == 0 || !strings.HasPrefix(key, r.Prefix) {
-			continue
-		}
-		if expires := midnightAfter(since + n*dayMillis); at == 0 || expires < at {
+		expires := expiryAfterDays(o.Modified, r.Days)
+		if expires != 0 && (at == 0 || expires < at) && r.selects(o) {
 			at, rule = expires, r.ID
 		}
 	}
 	return at, rule
-}
-
-// Expiry returns when the object `key`, last written at the time `modified`, expires, and the id of the lifecycle rule
-// that expires it. It returns 0 if the object never expires.
-func (b Bucket) Expiry(key string, modified int64) (at int64, rule string) {
-	return b.lifecycleExpiry(key, modified, func(r ExpiryRule) int64 { return r.Days })
 }
 
 // HasExpiry reports whether an enabled lifecycle rule deletes objects or their old versions.
@@ -113,13 +166,14 @@ func (b Bucket) HasExpiry() bool {
 }
 
 func (b Bucket) isObjectExpired(o Object, now int64) bool {
-	at, _ := b.Expiry(o.Key, o.Modified)
+	at, _ := b.Expiry(o)
 	return at != 0 && at <= now
 }
 
 func (b Bucket) isUploadExpired(u Upload, now int64) bool {
-	at, _ := b.lifecycleExpiry(u.Key, u.Begun, func(r ExpiryRule) int64 { return r.UploadDays })
-	return at != 0 && at <= now
+	return slices.ContainsFunc(b.Rules, func(r ExpiryRule) bool {
+		return !r.Disabled && r.UploadDays > 0 && strings.HasPrefix(u.Key, r.Prefix) && expiryAfterDays(u.Begun, r.UploadDays) <= now
+	})
 }
 
 // objectUnlessExpired returns o, or nil if the object has expired. A command can still overwrite or delete an expired
@@ -137,11 +191,11 @@ func (b Bucket) isNoncurrentExpired(o Object, now int64, locate func() versionPo
 	if o.Traits.Lock.isInForce(now) && !storage.BugEnabled(storage.BugRulesUnlock) {
 		return false
 	}
-	over := func(days, since int64) bool { return days > 0 && midnightAfter(since+days*dayMillis) <= now }
+	over := func(days, since int64) bool { return days > 0 && expiryAfterDays(since, days) <= now }
 	var position versionPosition
 	located := false
 	for _, rule := range b.Rules {
-		if rule.Disabled || !strings.HasPrefix(o.Key, rule.Prefix) {
+		if !rule.selects(o) {
 			continue
 		}
 		// Most versions are too young for any rule. Skip those without reading the other versions of the name.

@@ -39,7 +39,7 @@ func (f *FSM) Objects(l ObjectList) (page ObjectPage, err error) {
 		names := bucketObjectsPrefix(b.Number).raw([]byte(l.Prefix))
 		it := table.Iterate(r, names, table.PrefixEnd(names))
 		defer table.Close(it)
-		page.fill(it, l, f.objectFilter(r, l.Detail, l.Budget))
+		page.fill(it, l, f.objectFilter(r, b, l.Detail, l.Budget))
 	})
 	return page, err
 }

@@ -96,7 +96,7 @@ func (t *tx) bucketTextSize(b Bucket, kind string) int {
 func lifecycleRulesSize(rules []ExpiryRule) (n int) {
 	const numberBytes = 32 // about what the other fields of a rule take
 	for _, r := range rules {
-		n += len(r.ID) + len(r.Prefix) + numberBytes
+		n += r.textBytes() + numberBytes
 	}
 	return n
 }

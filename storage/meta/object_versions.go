@@ -325,7 +325,7 @@ func (f *FSM) ObjectVersions(l VersionList) (page VersionPage, err error) {
 			defer table.Close(w.its[i])
 		}
 		w.start(r, l)
-		page.fill(&w, l, f.objectFilter(r, l.Detail, l.Budget))
+		page.fill(&w, l, f.objectFilter(r, b, l.Detail, l.Budget))
 	})
 	return page, err
 }

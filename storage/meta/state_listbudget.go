@@ -87,17 +87,29 @@ type ListDetail uint8
 // The values of ListDetail.
 const (
 	DetailStored  ListDetail = iota // the stored record
-	DetailBrief                     // no headers and tags
+	DetailBrief                     // no headers, and only the tags that lifecycle rules name
 	DetailChecked                   // the stored record, with Taken set if any of its content was taken down
 )
 
 // objectFilter returns a function that reduces an object to the wanted detail, and reports whether the budget accepts it.
-func (f *FSM) objectFilter(r table.Reader, detail ListDetail, budget Budget) func(*Object) bool {
+func (f *FSM) objectFilter(r table.Reader, b Bucket, detail ListDetail, budget Budget) func(*Object) bool {
 	check := detail == DetailChecked && lastTakedownIndex(r) != 0
+	inRules := map[Tag]bool{}
+	for _, rule := range b.Rules {
+		for _, tag := range rule.Tags {
+			inRules[tag] = true
+		}
+	}
 	return func(o *Object) bool {
 		switch {
 		case detail == DetailBrief:
+			tags := o.Traits.Tags
 			o.Header, o.Traits.Tags = ObjectHeader{}, nil
+			for _, tag := range tags {
+				if inRules[tag] {
+					o.Traits.Tags = append(o.Traits.Tags, tag)
+				}
+			}
 		case !check, o.Marker, o.Taken:
 		case o.Upload != "":
 			o.Taken = f.completedParts(r, o.Upload).blocked

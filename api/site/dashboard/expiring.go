@@ -61,7 +61,7 @@ func (d *Dashboard) predictRuleEffect(v *forms.Visit, b meta.Bucket, rule meta.E
 			switch {
 			case o.Marker:
 			case o.Latest:
-				e.addObject(o.Object, b, proposed, v.Now)
+				e.addObject(o.Object, proposed, v.Now)
 			case old:
 				e.Old.add(o.Size)
 			}
@@ -76,11 +76,10 @@ func (d *Dashboard) predictRuleEffect(v *forms.Visit, b meta.Bucket, rule meta.E
 	return e, nil
 }
 
-// addObject counts an object if it expires sooner under the rules of `after` than under those of `before`.
-func (e *ruleEffect) addObject(o objects.Object, before, after meta.Bucket, now int64) {
-	was, _ := before.Expiry(o.Key, o.Modified)
-	switch at, _ := after.Expiry(o.Key, o.Modified); {
-	case at == 0 || was != 0 && was <= at:
+// addObject counts an object if it expires sooner under the rules of `after` than it does now.
+func (e *ruleEffect) addObject(o objects.Object, after meta.Bucket, now int64) {
+	switch at, _ := after.Expiry(meta.Object{Key: o.Key, Size: o.Size, Modified: o.Modified, Traits: o.Traits}); {
+	case at == 0 || o.Expires != 0 && o.Expires <= at:
 	case at <= now:
 		e.Now.add(o.Size)
 	default:
@@ -141,7 +140,7 @@ func (d *Dashboard) scanBucketForExpiry(v *forms.Visit, name string, limit int, 
 
 func (e *expiringObjects) add(b meta.Bucket, all []objects.Object) {
 	for _, o := range all {
-		at, _ := b.Expiry(o.Key, o.Modified)
+		at := o.Expires
 		if at == 0 || at > e.until {
 			continue
 		}

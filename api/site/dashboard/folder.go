@@ -67,8 +67,6 @@ type row struct {
 	Bytes  string // path of a file's bytes
 	Link   string // public URL of the file; "": it has none
 	Ticked bool
-	// ExpiresAt is when a lifecycle rule expires a file, or 0. Listings do not set Entry.Expires.
-	ExpiresAt int64
 }
 
 // FormValue returns the object key, encoded as the value of the row's checkbox.
@@ -209,7 +207,6 @@ func (d *Dashboard) newFileRow(v *forms.Visit, b meta.Bucket, prefix string, e o
 	}
 	query := url.Values{"key": {e.Key}}.Encode()
 	r.Path, r.Bytes = own+"/file?"+query, own+"/object?"+query
-	r.ExpiresAt, _ = b.Expiry(e.Key, e.Modified)
 	if d.s.Objects.IsOpen(b, e.Object) {
 		r.Link = d.publicURL(v, b.Name, e.Key)
 	}

@@ -16,16 +16,16 @@ import (
 )
 
 func objectFromRecord(b meta.Bucket, o meta.Object) Object {
+	expires, rule := b.Expiry(o)
 	return Object{
-		Version: b.VersionID(o), Traits: o.Traits,
+		Version: b.VersionID(o), Traits: o.Traits, Expires: expires, Rule: rule,
 		Bucket: b.Name, Key: o.Key, Size: o.Size, ETag: o.ETag, Modified: o.Modified, Parts: int(o.Parts), Header: o.Header, Checksum: o.Checksum,
 	}
 }
 
-// objectFromState returns an object with its expiry.
+// objectFromState returns an object with its effective ACL.
 func objectFromState(s meta.ObjectState) Object {
 	o := objectFromRecord(s.Bucket, s.Object)
-	o.Expires, o.Rule = s.Bucket.Expiry(o.Key, o.Modified)
 	o.Public = s.Bucket.IsPublic(s.Object)
 	return o
 }
@@ -299,7 +299,7 @@ func (s *Service) commitObject(ctx context.Context, c accounts.Caller, w Write, 
 	}
 	o := objectFromResult(w.Bucket, w.Key, w.Header, written)
 	if b, found, err := s.state.Applied.Bucket(w.Bucket); err == nil && found { // read again: `old` may lack the newest rules
-		o.Expires, o.Rule = b.Expiry(o.Key, o.Modified)
+		o.Expires, o.Rule = b.Expiry(meta.Object{Key: o.Key, Size: o.Size, Modified: o.Modified, Traits: w.Traits})
 	}
 	return o, nil
 }

@@ -15,7 +15,7 @@ type Object struct {
 	Header      meta.ObjectHeader
 	Checksum    meta.ObjectChecksum
 	// Expires is when a lifecycle rule of the bucket deletes the object, or 0 for never. Rule is
-	// the id of that rule. Neither is set in the results of a list or a copy.
+	// the id of that rule.
 	Expires int64
 	Rule    string
 	// Public reports whether the ACL of the object, or else that of the bucket, lets everybody read
