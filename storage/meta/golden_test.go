@@ -320,6 +320,7 @@ var laterFields = map[string]Command{
 	"UpdateBucket.Rules[0].MinBytes":          UpdateBucket{Name: "photos", Rules: &[]ExpiryRule{{ID: "a", Days: 1, MinBytes: 300}}},
 	"UpdateBucket.Rules[0].BelowBytes":        UpdateBucket{Name: "photos", Rules: &[]ExpiryRule{{ID: "a", Days: 1, BelowBytes: 300}}},
 	"UpdateBucket.Rules[0].Syntax":            UpdateBucket{Name: "photos", Rules: &[]ExpiryRule{{ID: "a", Syntax: RuleSyntax{NoPrefix: true, And: true, MarkersFalse: true}}}},
+	"UpdateBucket.Rules[0].Date":              UpdateBucket{Name: "photos", Rules: &[]ExpiryRule{{ID: "a", Date: 22_000 * dayMillis}}},
 	"SetSettings.Patch.S3.RequireSignatureV4": SetSettings{Patch: SettingsPatch{S3: &S3Patch{RequireSignatureV4: new(true)}}},
 }
 
@@ -334,6 +335,7 @@ var laterInValues = map[string]bool{
 	"Bucket.Grants": true, "Bucket.Block": true, "Bucket.AnyHost": true, "Bucket.Events": true, "Bucket.References": true,
 	"Bucket.QuotaBytes": true, "Bucket.QuotaByOperator": true, "Bucket.PartBytes": true, "Upload.PartBytes": true, // in TestGoldenBucketQuota
 	"Bucket.Rules[0].Tags": true, "Bucket.Rules[0].MinBytes": true, "Bucket.Rules[0].BelowBytes": true, "Bucket.Rules[0].Syntax": true, // in TestGoldenBucketConfiguration
+	"Bucket.Rules[0].Date": true, "Bucket.DatesSet": true, // in TestGoldenBucketConfiguration
 	"Account.Deletion": true, "Redeemed.Account.Deletion": true, // in TestGoldenAccountDeletion
 	"Upload.By": true, "Upload.Sums": true, "Upload.Traits": true, "Upload.LockedUntil": true, "Upload.Holds": true,
 	"Upload.References": true, "Link.References": true, "Account.Strangers": true, "Redeemed.Account.Strangers": true,

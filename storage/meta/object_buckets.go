@@ -50,6 +50,9 @@ type Bucket struct { //nolint:recvcheck // readers get copies, counters are chan
 	QuotaBytes      int64 `cbor:"17,keyasint,omitempty"` // limit of [Bucket.UsedBytes]; 0: none
 	QuotaByOperator bool  `cbor:"18,keyasint,omitempty"` // the operator set QuotaBytes, so the owner cannot change it
 	PartBytes       int64 `cbor:"19,keyasint,omitempty"` // sum of [Upload].PartBytes of its unfinished uploads
+	// DatesSet is when the lifecycle rules were stored, if one of them has a Date, and otherwise 0. An object that is
+	// written later lasts at least until the next midnight, even if that date has passed.
+	DatesSet int64 `cbor:"23,keyasint,omitempty"`
 }
 
 // Plain marks the type as safe to cache: changing a copy never changes the cached record. See [table.Plain].
@@ -233,14 +236,7 @@ func (t *tx) updateBucket(h Header, c UpdateBucket) none {
 		b.Public, b.AnyHost = *c.Public, c.AnyHost
 	}
 	if c.Rules != nil {
-		checkLifecycleRules(*c.Rules)
-		growth := lifecycleRulesSize(*c.Rules) - lifecycleRulesSize(b.Rules)
-		b.Rules = *c.Rules
-		t.chargeBucketConfigQuota(&b, growth)
-		b.Search = 0
-		if slices.ContainsFunc(b.Rules, func(r ExpiryRule) bool { return !r.Disabled }) {
-			b.Search = t.now.Settled
-		}
+		t.setLifecycleRules(&b, *c.Rules)
 	}
 	if c.Versioning != nil {
 		refuseInvalidIf(*c.Versioning != VersionsEnabled && *c.Versioning != VersionsSuspended, "versioning", "enabled or suspended")
@@ -258,6 +254,22 @@ func (t *tx) updateBucket(h Header, c UpdateBucket) none {
 	}
 	buckets.put(t, b)
 	return none{}
+}
+
+// setLifecycleRules replaces the rules of a bucket, and schedules a search. The caller must store b.
+func (t *tx) setLifecycleRules(b *Bucket, rules []ExpiryRule) {
+	checkLifecycleRules(rules)
+	growth := lifecycleRulesSize(rules) - lifecycleRulesSize(b.Rules)
+	b.Rules, b.Search, b.DatesSet = rules, 0, 0
+	t.chargeBucketConfigQuota(b, growth)
+	for _, r := range rules {
+		if !r.Disabled {
+			b.Search = t.now.Settled
+		}
+		if r.Date != 0 {
+			b.DatesSet = t.now.Date
+		}
+	}
 }
 
 func (t *tx) deleteBucket(h Header, c DeleteBucket) Bucket {

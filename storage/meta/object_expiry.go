@@ -1,6 +1,7 @@
 package meta
 
 import (
+	"cmp"
 	"reflect"
 	"slices"
 	"strings"
@@ -9,8 +10,8 @@ import (
 	"ringbin/storage/table"
 )
 
-// A bucket's lifecycle rules set how many days after its last write an object expires. The expiry is rounded up to
-// midnight (UTC), so one scan a day finds all expired objects. At that midnight:
+// A bucket's lifecycle rules set on which date, or how many days after its last write, an object expires. The expiry is
+// always a midnight (UTC), so one scan a day finds all expired objects. At that midnight:
 //
 //   1. Reads, listings and preconditions begin to treat the object as absent.
 //   2. The leader scans the bucket, and proposes an ExpireObjects command for each page of expired objects.
@@ -39,6 +40,7 @@ type ExpiryRule struct {
 
 	// The fields below are set from Level5 on. An older node would drop them, and apply the rule to more objects.
 
+	Date       int64      `cbor:"10,keyasint,omitempty"` // the midnight at which objects expire, instead of Days; 0: none
 	Tags       []Tag      `cbor:"11,keyasint,omitempty"` // the object must have all of them
 	MinBytes   int64      `cbor:"12,keyasint,omitempty"` // its size must be at least this
 	BelowBytes int64      `cbor:"13,keyasint,omitempty"` // its size must be less than this; 0: no limit
@@ -61,7 +63,7 @@ func (r ExpiryRule) Equal(other ExpiryRule) bool {
 }
 
 func (r ExpiryRule) requiredLevel() Level {
-	if r.HasConditions() || r.Syntax != (RuleSyntax{}) {
+	if r.HasConditions() || r.Date != 0 || r.Syntax != (RuleSyntax{}) {
 		return Level5
 	}
 	return level3If(r.OldDays != 0 || r.OldKept != 0 || r.Markers)
@@ -130,6 +132,7 @@ func checkLifecycleRules(rules []ExpiryRule) {
 			refuseInvalidIf(days < 0 || days > daysAheadMax, "days", "0 to 36500")
 		}
 		refuseInvalidIf(r.OldKept < 0 || r.OldKept > OldKeptMax, "kept", "0 to 100")
+		refuseInvalidIf(r.Date < 0 || r.Date%dayMillis != 0 || r.Date != 0 && r.Days != 0, "date", "a midnight, without days")
 		refuseInvalidIf(len(r.Tags) > RuleTagsMax, "tags", "at most 10")
 		refuseInvalidIf(r.MinBytes < 0 || r.BelowBytes < 0, "size", "not negative")
 		refuseInvalidIf(r.HasConditions() && (r.UploadDays != 0 || r.Markers), "rules", "no tags or sizes for uploads and delete markers")
@@ -152,7 +155,10 @@ func expiryAfterDays(since, days int64) int64 {
 // object never expires. o must have its key, size, tags and time of modification.
 func (b Bucket) Expiry(o Object) (at int64, rule string) {
 	for _, r := range b.Rules {
-		expires := expiryAfterDays(o.Modified, r.Days)
+		expires := cmp.Or(r.Date, expiryAfterDays(o.Modified, r.Days))
+		if r.Date != 0 && o.Modified >= b.DatesSet { // an acknowledged write must not be absent immediately
+			expires = max(r.Date, midnightAfter(o.Modified))
+		}
 		if expires != 0 && (at == 0 || expires < at) && r.selects(o) {
 			at, rule = expires, r.ID
 		}
@@ -162,7 +168,7 @@ func (b Bucket) Expiry(o Object) (at int64, rule string) {
 
 // HasExpiry reports whether an enabled lifecycle rule deletes objects or their old versions.
 func (b Bucket) HasExpiry() bool {
-	return slices.ContainsFunc(b.Rules, func(r ExpiryRule) bool { return !r.Disabled && r.Days+r.OldDays > 0 })
+	return slices.ContainsFunc(b.Rules, func(r ExpiryRule) bool { return !r.Disabled && r.Days+r.Date+r.OldDays > 0 })
 }
 
 func (b Bucket) isObjectExpired(o Object, now int64) bool {

@@ -52,19 +52,39 @@ func TestRuleConditions(t *testing.T) {
 	w.sound(t)
 }
 
+func TestRuleDates(t *testing.T) {
+	t.Parallel()
+	w := newLevel5Store(t)
+	w.must(w.object("future/a", 10))
+	w.must(w.object("past/before", 10))
+	w.wait(1)
+	tomorrow := midnightAfter(w.now)
+	w.must(UpdateBucket{Name: "one", Rules: &[]ExpiryRule{{ID: "past", Prefix: "past/", Date: dayMillis}, {ID: "future", Prefix: "future/", Date: tomorrow + dayMillis}}})
+	w.must(w.object("past/after", 10))
+	for _, step := range []struct {
+		now  int64
+		left string
+	}{{w.now, "future/a past/after"}, {tomorrow - 1, "future/a past/after"}, {tomorrow, "future/a"}, {tomorrow + dayMillis, ""}} {
+		w.wait(step.now - w.now)
+		w.expire()
+		equal(t, "left", w.storedNames(t), step.left)
+	}
+	w.sound(t)
+}
+
 // TestRulesOfLevel5 checks that no rule is stored which an older node would apply differently.
 func TestRulesOfLevel5(t *testing.T) {
 	t.Parallel()
 	w := newStore(t)
 	w.must(w.raise(Level4))
-	for _, r := range []ExpiryRule{{Days: 1, Tags: []Tag{tagTmp}}, {Days: 1, MinBytes: 1}, {Days: 1, BelowBytes: 1}} {
+	for _, r := range []ExpiryRule{{Days: 1, Tags: []Tag{tagTmp}}, {Days: 1, MinBytes: 1}, {Days: 1, BelowBytes: 1}, {Date: dayMillis}} {
 		got := w.do(Header{}, UpdateBucket{Name: "one", Rules: &[]ExpiryRule{{Days: 1}, r}, Lock: &BucketLock{On: true, InDays: true}})
 		if got.Err == nil || got.Err.Code != CodeUpgradeUnfinished {
 			t.Errorf("%+v: %+v", r, got)
 		}
 	}
 	w.must(w.raise(Level5))
-	for _, r := range []ExpiryRule{{UploadDays: 1, Tags: []Tag{tagTmp}}, {Markers: true, BelowBytes: 1}, {Days: 1, MinBytes: -1}} {
+	for _, r := range []ExpiryRule{{UploadDays: 1, Tags: []Tag{tagTmp}}, {Markers: true, BelowBytes: 1}, {Days: 1, MinBytes: -1}, {Date: 1}} {
 		if got := w.do(Header{}, UpdateBucket{Name: "one", Rules: &[]ExpiryRule{r}}); got.Err == nil || got.Err.Kind != storage.KindInvalid {
 			t.Errorf("%+v: %+v", r, got)
 		}
@@ -77,6 +97,7 @@ type expiryModel struct {
 	rt    *rapid.T
 	pick  func(int) int
 	rules []ExpiryRule
+	set   int64 // when they were stored
 }
 
 func (m *expiryModel) versions() []ListedVersion {
@@ -105,7 +126,7 @@ func (m *expiryModel) isDue(all []ListedVersion, i int) bool {
 			return false
 		}
 		if v.Latest {
-			return r.Days > 0 && m.isOlderThan(v.Modified, r.Days)
+			return r.Days > 0 && m.isOlderThan(v.Modified, r.Days) || r.Date > 0 && r.Date <= m.w.now && (v.Modified < m.set || m.isOlderThan(v.Modified, 0))
 		}
 		return !v.Traits.Lock.Hold && r.OldDays > 0 && newer >= r.OldKept && m.isOlderThan(all[i-1].Modified, r.OldDays)
 	})
@@ -126,7 +147,11 @@ func (m *expiryModel) change() {
 				Prefix: []string{"", "", "a"}[m.pick(3)], Disabled: m.pick(8) == 7, Tags: m.tags(), MinBytes: int64(m.pick(3)), BelowBytes: int64(m.pick(2) * 3),
 				Days: int64(m.pick(3)), OldDays: int64(m.pick(3)), OldKept: int64(m.pick(3)),
 			}
+			if m.pick(4) == 3 {
+				m.rules[i].Days, m.rules[i].Date = 0, midnightAfter(w.now)+int64(m.pick(3)-1)*dayMillis
+			}
 		}
+		m.set = w.now
 		w.must(UpdateBucket{Name: "one", Rules: &m.rules})
 	case 1:
 		w.must(DeleteObjects{Bucket: "one", Objects: []ObjectDeletion{{Key: key}}})
