@@ -33,7 +33,8 @@ type ExpiryRule struct {
 	Filter bool `cbor:"6,keyasint,omitempty"`
 
 	// OldDays is how many days a version is kept after a newer one has replaced it; 0 means for ever. OldKept is how
-	// many of an object's most recent old versions are kept regardless of their age.
+	// many of an object's most recent old versions are kept regardless of their age. From Level5 on it can be set without
+	// OldDays, and the other old versions then expire at the first midnight after they were replaced.
 	OldDays int64 `cbor:"7,keyasint,omitempty"`
 	OldKept int64 `cbor:"8,keyasint,omitempty"`
 	Markers bool  `cbor:"9,keyasint,omitempty"` // remove delete markers that hide no version
@@ -63,7 +64,7 @@ func (r ExpiryRule) Equal(other ExpiryRule) bool {
 }
 
 func (r ExpiryRule) requiredLevel() Level {
-	if r.HasConditions() || r.Date != 0 || r.Syntax != (RuleSyntax{}) {
+	if r.HasConditions() || r.Date != 0 || r.OldKept != 0 && r.OldDays == 0 || r.Syntax != (RuleSyntax{}) {
 		return Level5
 	}
 	return level3If(r.OldDays != 0 || r.OldKept != 0 || r.Markers)
@@ -168,7 +169,7 @@ func (b Bucket) Expiry(o Object) (at int64, rule string) {
 
 // HasExpiry reports whether an enabled lifecycle rule deletes objects or their old versions.
 func (b Bucket) HasExpiry() bool {
-	return slices.ContainsFunc(b.Rules, func(r ExpiryRule) bool { return !r.Disabled && r.Days+r.Date+r.OldDays > 0 })
+	return slices.ContainsFunc(b.Rules, func(r ExpiryRule) bool { return !r.Disabled && r.Days+r.Date+r.OldDays+r.OldKept > 0 })
 }
 
 func (b Bucket) isObjectExpired(o Object, now int64) bool {
@@ -197,39 +198,35 @@ func (b Bucket) isNoncurrentExpired(o Object, now int64, locate func() versionPo
 	if o.Traits.Lock.isInForce(now) && !storage.BugEnabled(storage.BugRulesUnlock) {
 		return false
 	}
-	over := func(days, since int64) bool { return days > 0 && expiryAfterDays(since, days) <= now }
 	var position versionPosition
 	located := false
 	for _, rule := range b.Rules {
-		if !rule.selects(o) {
-			continue
-		}
 		// Most versions are too young for any rule. Skip those without reading the other versions of the name.
-		if !over(rule.OldDays, o.Modified) && (!o.Marker || !rule.Markers && !over(rule.Days, o.Modified)) {
+		if !rule.selects(o) || !rule.expiresOld(o.Modified, now) && !rule.removesMarker(o, now) {
 			continue
 		}
 		if !located {
 			position, located = locate(), true
 		}
-		age, days := o.Modified, rule.OldDays
-		switch {
-		case position.next != nil: // o became an old version when next was written
-			age = position.next.Modified
-			if position.newer < rule.OldKept {
-				continue
-			}
-		case !position.alone: // a marker that hides versions
-			continue
-		case rule.Markers:
+		// o became an old version when position.next was written.
+		if position.next != nil && position.newer >= rule.OldKept && rule.expiresOld(position.next.Modified, now) {
 			return true
-		default:
-			days = rule.Days
 		}
-		if over(days, age) {
+		if position.alone && rule.removesMarker(o, now) {
 			return true
 		}
 	}
 	return false
+}
+
+// expiresOld reports whether a version that was replaced at the time `since` is old enough for the rule.
+func (r ExpiryRule) expiresOld(since, now int64) bool {
+	return r.OldDays+r.OldKept > 0 && midnightAfter(since+r.OldDays*dayMillis) <= now
+}
+
+// removesMarker reports whether o is a delete marker that the rule removes if it hides no version.
+func (r ExpiryRule) removesMarker(o Object, now int64) bool {
+	return o.Marker && (r.Markers || r.Days > 0 && expiryAfterDays(o.Modified, r.Days) <= now)
 }
 
 // versionPosition is the position of a row of tableVersions among the versions of its name.

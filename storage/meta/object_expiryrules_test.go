@@ -77,7 +77,7 @@ func TestRulesOfLevel5(t *testing.T) {
 	t.Parallel()
 	w := newStore(t)
 	w.must(w.raise(Level4))
-	for _, r := range []ExpiryRule{{Days: 1, Tags: []Tag{tagTmp}}, {Days: 1, MinBytes: 1}, {Days: 1, BelowBytes: 1}, {Date: dayMillis}} {
+	for _, r := range []ExpiryRule{{Days: 1, Tags: []Tag{tagTmp}}, {Days: 1, MinBytes: 1}, {Days: 1, BelowBytes: 1}, {Date: dayMillis}, {OldKept: 2}} {
 		got := w.do(Header{}, UpdateBucket{Name: "one", Rules: &[]ExpiryRule{{Days: 1}, r}, Lock: &BucketLock{On: true, InDays: true}})
 		if got.Err == nil || got.Err.Code != CodeUpgradeUnfinished {
 			t.Errorf("%+v: %+v", r, got)
@@ -128,7 +128,7 @@ func (m *expiryModel) isDue(all []ListedVersion, i int) bool {
 		if v.Latest {
 			return r.Days > 0 && m.isOlderThan(v.Modified, r.Days) || r.Date > 0 && r.Date <= m.w.now && (v.Modified < m.set || m.isOlderThan(v.Modified, 0))
 		}
-		return !v.Traits.Lock.Hold && r.OldDays > 0 && newer >= r.OldKept && m.isOlderThan(all[i-1].Modified, r.OldDays)
+		return !v.Traits.Lock.Hold && (r.OldDays > 0 || r.OldKept > 0) && newer >= r.OldKept && m.isOlderThan(all[i-1].Modified, r.OldDays)
 	})
 }
 

@@ -229,6 +229,7 @@ func TestRulesForOldVersions(t *testing.T) {
 		"too early":          {old(ExpiryRule{OldDays: 3}), 3, "5 4 3 2 1"},
 		"all old ones":       {old(ExpiryRule{OldDays: 3}), 10, "5"},
 		"but the newest two": {old(ExpiryRule{OldDays: 3, OldKept: 2}), 10, "5 4 3"},
+		"only a count":       {old(ExpiryRule{OldKept: 2}), 1, "5 4 3"},
 		"elsewhere":          {old(ExpiryRule{OldDays: 3, Prefix: "b"}), 10, "5 4 3 2 1"},
 		"hidden":             {old(ExpiryRule{Days: 3}), 5, "- 5 4 3 2 1"},
 		"hidden, then gone":  {old(ExpiryRule{Days: 3, OldDays: 1}), 20, ""},
