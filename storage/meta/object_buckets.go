@@ -22,7 +22,7 @@ type Bucket struct { //nolint:recvcheck // readers get copies, counters are chan
 	Bytes   int64 `cbor:"6,keyasint,omitempty"` // sizes of all objects, each in full
 	Uploads int64 `cbor:"7,keyasint,omitempty"` // unfinished uploads, including expired ones not yet removed
 	// Public is the bucket's ACL: everybody can read its objects, but not list them. An object's own
-	// ACL overrides it, and BlockPublic suspends it.
+	// ACL overrides it, and IgnorePublicACLs suspends it.
 	Public bool         `cbor:"8,keyasint,omitempty"`
 	Rules  []ExpiryRule `cbor:"9,keyasint,omitempty"`
 	// Search is when the leader should next scan the bucket for expired objects. It is 0 if no
@@ -88,7 +88,7 @@ type UpdateBucket struct {
 }
 
 func (c UpdateBucket) requiredLevel() Level {
-	if c.IfRules != nil {
+	if c.IfRules != nil || c.Block != nil && c.Block.IsPartial() {
 		return Level5
 	}
 	level := max(level3If(c.Versioning != nil || c.Lock != nil || c.Block != nil), anyHostLevel(c.AnyHost))
@@ -232,7 +232,7 @@ func (t *tx) updateBucket(h Header, c UpdateBucket) none {
 		b.Block = *c.Block
 	}
 	if c.Public != nil {
-		refuseIf(b.blocksPublicAccess(*c.Public), storage.KindForbidden, codePublicBlocked)
+		refuseIf(*c.Public && b.Block.Has(BlockPublicACLs), storage.KindForbidden, codePublicBlocked)
 		b.Public, b.AnyHost = *c.Public, c.AnyHost
 	}
 	if c.Rules != nil {

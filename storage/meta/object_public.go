@@ -19,7 +19,7 @@ func (b Bucket) WithoutDomain() Bucket {
 // HasPublicAccess reports whether the bucket's ACL or policy allows anonymous clients anything. Single objects can be
 // public in any bucket without a public access block.
 func (b Bucket) HasPublicAccess() bool {
-	return b.Block != BlockPublic && (b.Public || slices.ContainsFunc(b.Grants, Grant.isPublic))
+	return b.Public && !b.Block.Has(IgnorePublicACLs) || slices.ContainsFunc(b.Grants, Grant.isPublic) && !b.Block.Has(RestrictPublicBuckets)
 }
 
 func (g Grant) isPublic() bool { return g.Account == "" }

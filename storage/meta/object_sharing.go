@@ -11,7 +11,7 @@ import (
 //
 //   - The bucket policy. Its parsed grants are in the bucket's record, and its text is a [BucketText].
 //   - ACLs. Everybody may read a public object, or the objects of a public bucket.
-//   - The public access block. It suspends all rights given to everybody, but not grants to specific accounts.
+//   - The public access block. It refuses or suspends the rights given to everybody; see [BlockFlags].
 //
 // [Bucket.Allows] and [Bucket.Shows] check these rights for each read, and Apply calls them for each write. So a
 // command is refused if its right was revoked after it was proposed but before it is applied.
@@ -37,7 +37,41 @@ const (
 	BlockNothing
 	// BlockPublic suspends all public rights and refuses new ones.
 	BlockPublic
+	// blockPartial is added to the [BlockFlags] of a block that has only some of them. From Level5 on.
+	blockPartial PublicBlock = 1 << 4
 )
+
+// BlockFlags is a set of the four settings of a public access block.
+type BlockFlags uint8
+
+// The settings of a public access block, named as in S3.
+const (
+	BlockPublicACLs       BlockFlags = 1 << iota // refuse new public ACLs
+	IgnorePublicACLs                             // suspend public ACLs
+	BlockPublicPolicy                            // refuse a new policy with public grants
+	RestrictPublicBuckets                        // suspend a policy with public grants
+
+	allBlockFlags = BlockPublicACLs | IgnorePublicACLs | BlockPublicPolicy | RestrictPublicBuckets
+)
+
+// NewPublicBlock returns the block that has exactly these flags.
+func NewPublicBlock(flags BlockFlags) PublicBlock {
+	if flags == 0 {
+		return BlockNothing
+	}
+	if flags == allBlockFlags {
+		return BlockPublic
+	}
+	return blockPartial | PublicBlock(flags)
+}
+
+// IsPartial reports whether some flags are set, but not all.
+func (p PublicBlock) IsPartial() bool { return p&blockPartial != 0 }
+
+// Has reports whether one of the flags is set.
+func (p PublicBlock) Has(flags BlockFlags) bool {
+	return p == BlockPublic || p.IsPartial() && BlockFlags(p)&flags != 0
+}
 
 // Limits of a bucket's grants. The bucket's record is rewritten with every write of an object, so it must stay small.
 const (
@@ -66,8 +100,16 @@ func (b Bucket) IsSharedWith(account string) bool {
 
 // hasGrant reports whether an account owns the bucket, or has a grant for which `fits` returns true.
 func (b Bucket) hasGrant(account string, fits func(Grant) bool) bool {
-	return account != "" && account == b.Account || slices.ContainsFunc(b.Grants, func(g Grant) bool {
-		return (g.Account == account || g.Account == "") && !b.blocksPublicAccess(g.Account == "") && fits(g)
+	if account != "" && account == b.Account {
+		return true
+	}
+	restricted := b.Block.Has(RestrictPublicBuckets)
+	// Amazon suspends all of a public policy. A complete block leaves its grants to named accounts, as released versions do.
+	if restricted && b.Block.IsPartial() && slices.ContainsFunc(b.Grants, Grant.isPublic) {
+		return false
+	}
+	return slices.ContainsFunc(b.Grants, func(g Grant) bool {
+		return (g.isPublic() && !restricted || !g.isPublic() && g.Account == account) && fits(g)
 	})
 }
 
@@ -84,7 +126,7 @@ func (b Bucket) Shows(account string, o Object, version string) bool {
 	if version != "" {
 		return b.Allows(account, ActionGetVersions, o.Key)
 	}
-	return b.IsPublic(o) && !b.blocksPublicAccess(true) || b.Allows(account, ActionGet, o.Key)
+	return b.IsPublic(o) && !b.Block.Has(IgnorePublicACLs) || b.Allows(account, ActionGet, o.Key)
 }
 
 // ShowsTags reports whether an account may read the tags of an object version. Public access opens only the
@@ -101,19 +143,15 @@ func (b Bucket) AllowsUpload(a Actor, actions Actions, u Upload) bool {
 	return b.Allows(a.Account, actions, u.Key) || u.By != "" && u.By == a.Key && b.Allows(a.Account, ActionAdd, u.Key)
 }
 
-// blocksPublicAccess reports whether the bucket's public access block forbids a grant or ACL. `everybody` is true if
-// that grant or ACL gives access to everybody.
-func (b Bucket) blocksPublicAccess(everybody bool) bool { return everybody && b.Block == BlockPublic }
-
 // CheckTraits returns KindForbidden if the client may not give an object the ACL or lock in s. Only the bucket's owner
 // may lock an object or make it public (access_denied). Nobody may make it public while the bucket's public access
-// block is on (public_blocked).
+// block has BlockPublicACLs (public_blocked).
 func (b Bucket) CheckTraits(a Actor, s ObjectProperties) error {
 	guest := a != (Actor{}) && a.Account != b.Account
 	switch {
 	case guest && (s.Access == AccessPublic || s.Lock != (ObjectLock{})):
 		return setRefusalOp(opCheckProperties, refusalError(storage.KindForbidden, codeDenied, nil))
-	case b.blocksPublicAccess(s.Access == AccessPublic):
+	case s.Access == AccessPublic && b.Block.Has(BlockPublicACLs):
 		return setRefusalOp(opCheckProperties, refusalError(storage.KindForbidden, codePublicBlocked, nil))
 	}
 	return nil
@@ -146,7 +184,7 @@ func (t *tx) requireObjectReadable(h Header, b Bucket, name, version string, o *
 // access while that is blocked.
 func (t *tx) checkGrants(b Bucket, grants []Grant) {
 	for _, g := range grants {
-		refuseIf(b.blocksPublicAccess(g.Account == ""), storage.KindForbidden, codePublicBlocked)
+		refuseIf(g.isPublic() && b.Block.Has(BlockPublicPolicy), storage.KindForbidden, codePublicBlocked)
 		if _, ok := t.getAccount(g.Account); !ok && g.Account != "" {
 			table.AbortOnError(storage.Invalid("", codeInvalidGrants, "Principal", "there is no account "+g.Account))
 		}

@@ -1,0 +1,37 @@
+package meta
+
+import (
+	"fmt"
+	"testing"
+)
+
+// TestBlockFlags checks each combination of the four flags.
+func TestBlockFlags(t *testing.T) {
+	t.Parallel()
+	w := newLevel5Store(t)
+	named := Grant{Account: "ann", Acts: ActionGet}
+	for flags := range allBlockFlags + 1 {
+		block := NewPublicBlock(flags)
+		w.must(UpdateBucket{Name: "one", Block: &block})
+		accepts := func(c Command) bool { return w.do(Header{}, c).Err == nil }
+		public := w.object("a", 10)
+		public.Traits.Access = AccessPublic
+		byACL, byPolicy := Bucket{Block: block, Public: true}, Bucket{Block: block, Grants: []Grant{named, {Acts: ActionGet}}}
+		lacks := func(flag BlockFlags) bool { return flags&flag == 0 }
+		for what, c := range map[string][2]bool{
+			"new bucket ACL":            {accepts(UpdateBucket{Name: "one", Public: new(true)}), lacks(BlockPublicACLs)},
+			"new object ACL":            {accepts(public), lacks(BlockPublicACLs)},
+			"new public policy":         {accepts(SetBucketText{Bucket: "one", Kind: TextPolicy, Text: []byte("{}"), Grants: byPolicy.Grants}), lacks(BlockPublicPolicy)},
+			"new private policy":        {accepts(SetBucketText{Bucket: "one", Kind: TextPolicy, Text: []byte("{}"), Grants: []Grant{named}}), true},
+			"read by ACL":               {byACL.Shows("", Object{}, ""), lacks(IgnorePublicACLs)},
+			"read by policy":            {byPolicy.Shows("", Object{}, ""), lacks(RestrictPublicBuckets)},
+			"public by ACL":             {byACL.HasPublicAccess(), lacks(IgnorePublicACLs)},
+			"public by policy":          {byPolicy.HasPublicAccess(), lacks(RestrictPublicBuckets)},
+			"named in a public policy":  {byPolicy.Shows("ann", Object{}, ""), lacks(RestrictPublicBuckets) || flags == allBlockFlags},
+			"named in a private policy": {Bucket{Block: block, Grants: []Grant{named}}.Shows("ann", Object{}, ""), true},
+			"needs level 5":             {RequiredLevel(UpdateBucket{Block: &block}) == Level5, flags != 0 && flags != allBlockFlags},
+		} {
+			equal(t, fmt.Sprintf("%s with %04b", what, flags), c[0], c[1])
+		}
+	}
+}
