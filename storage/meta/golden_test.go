@@ -321,6 +321,8 @@ var laterFields = map[string]Command{
 	"UpdateBucket.Rules[0].BelowBytes":        UpdateBucket{Name: "photos", Rules: &[]ExpiryRule{{ID: "a", Days: 1, BelowBytes: 300}}},
 	"UpdateBucket.Rules[0].Syntax":            UpdateBucket{Name: "photos", Rules: &[]ExpiryRule{{ID: "a", Syntax: RuleSyntax{NoPrefix: true, And: true, MarkersFalse: true}}}},
 	"UpdateBucket.Rules[0].Date":              UpdateBucket{Name: "photos", Rules: &[]ExpiryRule{{ID: "a", Date: 22_000 * dayMillis}}},
+	"CreateBucket.Ownership":                  CreateBucket{Name: "photos", Account: "acc_1", Ownership: OwnershipEnforced},
+	"UpdateBucket.Ownership":                  UpdateBucket{Name: "photos", Ownership: new(OwnershipUnset)},
 	"SetSettings.Patch.S3.RequireSignatureV4": SetSettings{Patch: SettingsPatch{S3: &S3Patch{RequireSignatureV4: new(true)}}},
 }
 
@@ -336,6 +338,7 @@ var laterInValues = map[string]bool{
 	"Bucket.QuotaBytes": true, "Bucket.QuotaByOperator": true, "Bucket.PartBytes": true, "Upload.PartBytes": true, // in TestGoldenBucketQuota
 	"Bucket.Rules[0].Tags": true, "Bucket.Rules[0].MinBytes": true, "Bucket.Rules[0].BelowBytes": true, "Bucket.Rules[0].Syntax": true, // in TestGoldenBucketConfiguration
 	"Bucket.Rules[0].Date": true, "Bucket.DatesSet": true, // in TestGoldenBucketConfiguration
+	"Bucket.Ownership": true,                                    // in TestGoldenBucketConfiguration
 	"Account.Deletion": true, "Redeemed.Account.Deletion": true, // in TestGoldenAccountDeletion
 	"Upload.By": true, "Upload.Sums": true, "Upload.Traits": true, "Upload.LockedUntil": true, "Upload.Holds": true,
 	"Upload.References": true, "Link.References": true, "Account.Strangers": true, "Redeemed.Account.Strangers": true,

@@ -3,6 +3,8 @@ package meta
 import (
 	"fmt"
 	"testing"
+
+	"ringbin/storage"
 )
 
 // TestBlockFlags checks each combination of the four flags.
@@ -34,4 +36,42 @@ func TestBlockFlags(t *testing.T) {
 			equal(t, fmt.Sprintf("%s with %04b", what, flags), c[0], c[1])
 		}
 	}
+}
+
+func TestOwnership(t *testing.T) {
+	t.Parallel()
+	w := newLevel5Store(t)
+	w.must(CreateAccount{ID: "guest", Email: "guest@example.org"})
+	set := func(o Ownership) Command { return UpdateBucket{Name: "one", Ownership: &o} }
+	public := w.object("a", 10)
+	public.Traits.Access = AccessPublic
+	w.must(public)
+	isPublic := func() bool {
+		s, err := w.f.Object("one", "a", "", w.now)
+		return err == nil && s.Bucket.Shows("", s.Object, "")
+	}
+
+	w.refused(Header{}, CreateBucket{Name: "two", Account: "ann", Public: true, Ownership: OwnershipEnforced}, storage.KindInvalid, CodePublicACL)
+	w.must(UpdateBucket{Name: "one", Public: new(true)})
+	w.refused(Header{}, set(OwnershipEnforced), storage.KindInvalid, CodePublicACL)
+	w.must(UpdateBucket{Name: "one", Public: new(false)})
+	w.must(set(OwnershipEnforced))
+	equal(t, "public while ACLs are disabled", isPublic(), false)
+	for _, c := range []Command{
+		public, UpdateBucket{Name: "one", Public: new(true)},
+		UpdateObject{Bucket: "one", Key: "a", Access: new(AccessPublic)}, BeginUpload{ID: "u", Bucket: "one", Key: "b", Traits: public.Traits},
+	} {
+		w.refused(Header{}, c, storage.KindInvalid, CodeACLsDisabled)
+	}
+
+	policy := func(acts Actions) Command {
+		return SetBucketText{Bucket: "one", Kind: TextPolicy, Text: []byte("{}"), Grants: []Grant{{Account: "guest", Acts: acts}}}
+	}
+	w.must(policy(ActionAdd))
+	w.refused(Header{}, set(OwnershipWriter), storage.KindInvalid, CodeForeignWriters)
+	w.must(policy(ActionGet))
+	w.must(set(OwnershipPreferred))
+	w.refused(Header{}, policy(ActionAdd), storage.KindInvalid, CodeForeignWriters)
+	equal(t, "public again", isPublic(), true)
+	w.sound(t)
 }

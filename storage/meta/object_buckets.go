@@ -52,7 +52,8 @@ type Bucket struct { //nolint:recvcheck // readers get copies, counters are chan
 	PartBytes       int64 `cbor:"19,keyasint,omitempty"` // sum of [Upload].PartBytes of its unfinished uploads
 	// DatesSet is when the lifecycle rules were stored, if one of them has a Date, and otherwise 0. An object that is
 	// written later lasts at least until the next midnight, even if that date has passed.
-	DatesSet int64 `cbor:"23,keyasint,omitempty"`
+	DatesSet  int64     `cbor:"23,keyasint,omitempty"`
+	Ownership Ownership `cbor:"24,keyasint,omitempty"`
 }
 
 // Plain marks the type as safe to cache: changing a copy never changes the cached record. See [table.Plain].
@@ -66,9 +67,14 @@ type CreateBucket struct {
 	Lock    bool   `cbor:"4,keyasint,omitempty"`  // its versions can be locked
 	Tags    []byte `cbor:"5,keyasint,omitempty"`  // the bucket's tags, stored as a BucketText of kind TextTags
 	AnyHost bool   `cbor:"22,keyasint,omitempty"` // stored with Public
+
+	Ownership Ownership `cbor:"24,keyasint,omitempty"`
 }
 
 func (c CreateBucket) requiredLevel() Level {
+	if c.Ownership != OwnershipUnset {
+		return Level5
+	}
 	return max(level3If(c.Lock || len(c.Tags) > 0), anyHostLevel(c.AnyHost))
 }
 
@@ -85,10 +91,12 @@ type UpdateBucket struct {
 	Lock       *BucketLock `cbor:"5,keyasint,omitempty"`
 
 	IfRules *[]ExpiryRule `cbor:"6,keyasint,omitempty"` // the lifecycle rules that the bucket must have; nil: any
+
+	Ownership *Ownership `cbor:"24,keyasint,omitempty"`
 }
 
 func (c UpdateBucket) requiredLevel() Level {
-	if c.IfRules != nil || c.Block != nil && c.Block.IsPartial() {
+	if c.IfRules != nil || c.Ownership != nil || c.Block != nil && c.Block.IsPartial() {
 		return Level5
 	}
 	level := max(level3If(c.Versioning != nil || c.Lock != nil || c.Block != nil), anyHostLevel(c.AnyHost))
@@ -213,7 +221,8 @@ func (t *tx) createBucket(h Header, c CreateBucket) Bucket {
 	if len(has) == BucketsMax {
 		refuse(storage.KindInvalid, "too_many_buckets", map[string]any{"limit": int64(BucketsMax)})
 	}
-	b := Bucket{Name: c.Name, Account: c.Account, Created: t.now.Date, Public: c.Public, AnyHost: c.AnyHost}
+	b := Bucket{Name: c.Name, Account: c.Account, Created: t.now.Date, Public: c.Public, AnyHost: c.AnyHost, Ownership: c.Ownership}
+	b.checkOwnership()
 	b.Number = t.incrementCounter(singleBucketNumber)
 	if c.Lock {
 		b.Versioning, b.Lock.On = VersionsEnabled, true
@@ -232,8 +241,13 @@ func (t *tx) updateBucket(h Header, c UpdateBucket) none {
 		b.Block = *c.Block
 	}
 	if c.Public != nil {
+		refuseIf(*c.Public && b.Ownership == OwnershipEnforced, storage.KindInvalid, CodeACLsDisabled)
 		refuseIf(*c.Public && b.Block.Has(BlockPublicACLs), storage.KindForbidden, codePublicBlocked)
 		b.Public, b.AnyHost = *c.Public, c.AnyHost
+	}
+	if c.Ownership != nil {
+		b.Ownership = *c.Ownership
+		b.checkOwnership()
 	}
 	if c.Rules != nil {
 		t.setLifecycleRules(&b, *c.Rules)

@@ -116,7 +116,7 @@ func (b Bucket) hasGrant(account string, fits func(Grant) bool) bool {
 // IsPublic reports whether the ACL of an object, or else that of the bucket, lets everybody read
 // the object.
 func (b Bucket) IsPublic(o Object) bool {
-	return o.Traits.Access == AccessPublic || o.Traits.Access == AccessAsBucket && b.Public
+	return b.Ownership != OwnershipEnforced && (o.Traits.Access == AccessPublic || o.Traits.Access == AccessAsBucket && b.Public)
 }
 
 // Shows reports whether an account may read an object. `account` is empty for a client without a
@@ -145,12 +145,14 @@ func (b Bucket) AllowsUpload(a Actor, actions Actions, u Upload) bool {
 
 // CheckTraits returns KindForbidden if the client may not give an object the ACL or lock in s. Only the bucket's owner
 // may lock an object or make it public (access_denied). Nobody may make it public while the bucket's public access
-// block has BlockPublicACLs (public_blocked).
+// block has BlockPublicACLs (public_blocked), or while ACLs are disabled (KindInvalid, acls_disabled).
 func (b Bucket) CheckTraits(a Actor, s ObjectProperties) error {
 	guest := a != (Actor{}) && a.Account != b.Account
 	switch {
 	case guest && (s.Access == AccessPublic || s.Lock != (ObjectLock{})):
 		return setRefusalOp(opCheckProperties, refusalError(storage.KindForbidden, codeDenied, nil))
+	case s.Access == AccessPublic && b.Ownership == OwnershipEnforced:
+		return setRefusalOp(opCheckProperties, refusalError(storage.KindInvalid, CodeACLsDisabled, nil))
 	case s.Access == AccessPublic && b.Block.Has(BlockPublicACLs):
 		return setRefusalOp(opCheckProperties, refusalError(storage.KindForbidden, codePublicBlocked, nil))
 	}

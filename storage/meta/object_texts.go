@@ -75,6 +75,7 @@ func (t *tx) setBucketText(h Header, c SetBucketText) none {
 	if c.Kind == TextPolicy {
 		t.checkGrants(b, c.Grants)
 		b.Grants = c.Grants
+		b.checkOwnership()
 	}
 	refuseInvalidIf((c.Kind == TextEvents && len(c.Text) > 0) != (len(c.Events) > 0), "events", "those of a configuration of events")
 	if c.Kind == TextEvents {

@@ -16,6 +16,9 @@ import (
 )
 
 func objectFromRecord(b meta.Bucket, o meta.Object) Object {
+	if b.Ownership == meta.OwnershipEnforced && o.Traits.Access == meta.AccessPublic { // so that a rename does not ask for it again
+		o.Traits.Access, o.Traits.AnyHost = meta.AccessPrivate, false
+	}
 	expires, rule := b.Expiry(o)
 	return Object{
 		Version: b.VersionID(o), Traits: o.Traits, Expires: expires, Rule: rule,

@@ -1,0 +1,36 @@
+package meta
+
+import (
+	"slices"
+
+	"ringbin/storage"
+)
+
+// Ownership is a bucket's object ownership control. The bucket's owner always owns all objects, so a value under which
+// an uploader would own them is allowed only while no other account can upload.
+type Ownership uint8
+
+// The values of Ownership. All except OwnershipUnset need Level5.
+const (
+	OwnershipUnset     Ownership = iota
+	OwnershipEnforced            // BucketOwnerEnforced: ACLs have no effect, and public ones are refused
+	OwnershipPreferred           // BucketOwnerPreferred
+	OwnershipWriter              // ObjectWriter
+)
+
+// Error codes for changes that contradict a bucket's [Ownership].
+const (
+	CodeACLsDisabled   = "acls_disabled"
+	CodePublicACL      = "public_bucket_acl"
+	CodeForeignWriters = "foreign_writers"
+)
+
+// checkOwnership refuses a command after which the bucket's ownership control would be untrue.
+func (b Bucket) checkOwnership() {
+	refuseInvalidIf(b.Ownership > OwnershipWriter, "ownership", "0 to 3")
+	refuseIf(b.Ownership == OwnershipEnforced && b.Public, storage.KindInvalid, CodePublicACL)
+	if b.Ownership == OwnershipPreferred || b.Ownership == OwnershipWriter {
+		uploads := func(g Grant) bool { return g.Account != b.Account && g.Acts&ActionAdd != 0 }
+		refuseIf(slices.ContainsFunc(b.Grants, uploads), storage.KindInvalid, CodeForeignWriters)
+	}
+}
