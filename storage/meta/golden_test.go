@@ -323,6 +323,7 @@ var laterFields = map[string]Command{
 	"UpdateBucket.Rules[0].Date":              UpdateBucket{Name: "photos", Rules: &[]ExpiryRule{{ID: "a", Date: 22_000 * dayMillis}}},
 	"CreateBucket.Ownership":                  CreateBucket{Name: "photos", Account: "acc_1", Ownership: OwnershipEnforced},
 	"UpdateBucket.Ownership":                  UpdateBucket{Name: "photos", Ownership: new(OwnershipUnset)},
+	"UpdateBucket.Options":                    UpdateBucket{Name: "photos", Options: OptionChange{Set: OptionSizeVaries | OptionMFADisabled, Clear: OptionBucketKey}},
 	"SetSettings.Patch.S3.RequireSignatureV4": SetSettings{Patch: SettingsPatch{S3: &S3Patch{RequireSignatureV4: new(true)}}},
 }
 
@@ -339,6 +340,7 @@ var laterInValues = map[string]bool{
 	"Bucket.Rules[0].Tags": true, "Bucket.Rules[0].MinBytes": true, "Bucket.Rules[0].BelowBytes": true, "Bucket.Rules[0].Syntax": true, // in TestGoldenBucketConfiguration
 	"Bucket.Rules[0].Date": true, "Bucket.DatesSet": true, // in TestGoldenBucketConfiguration
 	"Bucket.Ownership": true,                                    // in TestGoldenBucketConfiguration
+	"Bucket.Options":   true,                                    // in TestGoldenBucketConfiguration
 	"Account.Deletion": true, "Redeemed.Account.Deletion": true, // in TestGoldenAccountDeletion
 	"Upload.By": true, "Upload.Sums": true, "Upload.Traits": true, "Upload.LockedUntil": true, "Upload.Holds": true,
 	"Upload.References": true, "Link.References": true, "Account.Strangers": true, "Redeemed.Account.Strangers": true,

@@ -98,6 +98,25 @@ func TestGoldenVersions(t *testing.T) {
 	}
 }
 
+// TestGoldenBucketConfiguration checks the stored form of what Level5 adds to a bucket's S3 configurations.
+func TestGoldenBucketConfiguration(t *testing.T) {
+	t.Parallel()
+	b := Bucket{
+		Name: "photos", Account: "acc_1", Number: 300, DatesSet: testStart, Ownership: OwnershipWriter, Options: OptionBucketKey,
+		Block: NewPublicBlock(BlockPublicACLs | BlockPublicPolicy),
+		Rules: []ExpiryRule{{
+			ID: "a", Date: 22_000 * dayMillis, Tags: []Tag{{Key: "tmp", Value: "yes"}}, MinBytes: 300, BelowBytes: 1 << 40,
+			Syntax: RuleSyntax{NoPrefix: true, And: true, MarkersFalse: true},
+		}},
+	}
+	stored, err := table.Marshal(b)
+	if err != nil {
+		t.Fatal(err)
+	}
+	got, err := specs[goldenObjectReaders["Bucket"]].decodeValue(golden(t, "value-Bucket-configuration", stored))
+	equal(t, "bucket", []any{got, err}, []any{b, error(nil)})
+}
+
 func goldenObjectValues() []any {
 	sum := ObjectChecksum{Algorithm: "crc32", Value: "AAAAAA=="}
 	return []any{

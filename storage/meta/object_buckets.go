@@ -52,8 +52,34 @@ type Bucket struct { //nolint:recvcheck // readers get copies, counters are chan
 	PartBytes       int64 `cbor:"19,keyasint,omitempty"` // sum of [Upload].PartBytes of its unfinished uploads
 	// DatesSet is when the lifecycle rules were stored, if one of them has a Date, and otherwise 0. An object that is
 	// written later lasts at least until the next midnight, even if that date has passed.
-	DatesSet  int64     `cbor:"23,keyasint,omitempty"`
-	Ownership Ownership `cbor:"24,keyasint,omitempty"`
+	DatesSet  int64        `cbor:"23,keyasint,omitempty"`
+	Ownership Ownership    `cbor:"24,keyasint,omitempty"`
+	Options   InertOptions `cbor:"25,keyasint,omitempty"`
+}
+
+// InertOptions is a set of options in a bucket's S3 configurations that have no effect here. They are stored because
+// tools compare what they read back with what they sent.
+type InertOptions uint8
+
+// The members of InertOptions.
+const (
+	OptionSizeVaries  InertOptions = 1 << iota // lifecycle: the minimum size for transitions varies by storage class
+	OptionMFADisabled                          // versioning: MfaDelete is Disabled
+	OptionBucketKey                            // encryption: BucketKeyEnabled is true
+)
+
+// OptionChange changes some of a bucket's [InertOptions].
+type OptionChange struct {
+	Set   InertOptions `cbor:"1,keyasint,omitempty"`
+	Clear InertOptions `cbor:"2,keyasint,omitempty"`
+}
+
+// Change returns the change that turns the options on or off.
+func (o InertOptions) Change(on bool) OptionChange {
+	if on {
+		return OptionChange{Set: o}
+	}
+	return OptionChange{Clear: o}
 }
 
 // Plain marks the type as safe to cache: changing a copy never changes the cached record. See [table.Plain].
@@ -92,11 +118,12 @@ type UpdateBucket struct {
 
 	IfRules *[]ExpiryRule `cbor:"6,keyasint,omitempty"` // the lifecycle rules that the bucket must have; nil: any
 
-	Ownership *Ownership `cbor:"24,keyasint,omitempty"`
+	Ownership *Ownership   `cbor:"24,keyasint,omitempty"`
+	Options   OptionChange `cbor:"25,keyasint,omitzero"`
 }
 
 func (c UpdateBucket) requiredLevel() Level {
-	if c.IfRules != nil || c.Ownership != nil || c.Block != nil && c.Block.IsPartial() {
+	if c.IfRules != nil || c.Ownership != nil || c.Options != (OptionChange{}) || c.Block != nil && c.Block.IsPartial() {
 		return Level5
 	}
 	level := max(level3If(c.Versioning != nil || c.Lock != nil || c.Block != nil), anyHostLevel(c.AnyHost))
@@ -237,6 +264,7 @@ func (t *tx) updateBucket(h Header, c UpdateBucket) none {
 	b := t.requireManagedBucket(h, c.Name)
 	refuseIf(t.lacksManageRight(h), storage.KindForbidden, codeAppendOnly)
 	refuseIf(c.IfRules != nil && !slices.EqualFunc(*c.IfRules, b.Rules, ExpiryRule.Equal), storage.KindConflict, codeConfigChanged)
+	b.Options = b.Options&^c.Options.Clear | c.Options.Set
 	if c.Block != nil {
 		b.Block = *c.Block
 	}
