@@ -183,12 +183,12 @@ func TestUploadRefusals(t *testing.T) {
 	}
 	_, err := s.Objects.Complete(t.Context(), c, "one", "b", u.ID, []objects.Part{first}, objects.Condition{})
 	code(t, "another key", err, "no_such_upload")
-	if err := s.Objects.Abort(t.Context(), c, "one", "a", u.ID); err != nil {
+	if err := s.Objects.Abort(t.Context(), c, "one", "a", u.ID, nil); err != nil {
 		t.Fatal(err)
 	}
 	_, err = s.Objects.Complete(t.Context(), c, "one", "a", u.ID, []objects.Part{first}, objects.Condition{})
 	code(t, "aborted", err, "no_such_upload")
-	code(t, "aborted again", s.Objects.Abort(t.Context(), c, "one", "a", u.ID), "no_such_upload")
+	code(t, "aborted again", s.Objects.Abort(t.Context(), c, "one", "a", u.ID, nil), "no_such_upload")
 }
 
 // TestOneWriterWins lets many writers write an object that must not exist yet, through
@@ -379,7 +379,7 @@ func TestCopiesAndDeletions(t *testing.T) {
 	if err := k.put(t, s, objects.Write{Bucket: "one", Key: deletions[202].Key}, "last"); err != nil {
 		t.Fatal(err)
 	}
-	results := must(s.Objects.DeleteMany(t.Context(), c, "one", deletions, false))(t)
+	results := must(s.Objects.DeleteMany(t.Context(), c, "one", deletions, objects.Condition{}))(t)
 	for i, d := range results {
 		want := map[int]string{0: "precondition_failed", 2: "key_too_long"}[i]
 		if d.Key != deletions[i].Key {

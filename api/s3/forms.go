@@ -104,9 +104,7 @@ func (c *call) postObject(now time.Time) error {
 	if err != nil {
 		return err
 	}
-	c.setChecksumHeaders(o.ETag, o.Checksum)
-	c.setVersionHeader(o.Version)
-	c.setExpirationHeader(o)
+	c.setNewObjectHeaders(o)
 	return c.respondToForm(values, at, o.ETag)
 }
 

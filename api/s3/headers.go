@@ -5,7 +5,6 @@ import (
 	"net/url"
 	"slices"
 	"strings"
-	"time"
 	"unicode/utf8"
 
 	"golang.org/x/net/http/httpguts"
@@ -18,13 +17,12 @@ const (
 	metaHeader     = "X-Amz-Meta-"
 	defaultType    = "binary/octet-stream" // of objects without Content-Type
 	keptHeadersMax = 8 << 10               // bytes of all headers that an object keeps
-	invocationMax  = 100                   // bytes of amz-sdk-invocation-id; longer ones are ignored
 )
 
 // unsupportedHeaders lists the name prefixes of headers that ask for unsupported features. Such a request is
 // refused, because otherwise the client would assume that the feature, such as encryption, was applied.
 var unsupportedHeaders = []string{
-	"X-Amz-Copy-Source-Server-Side-Encryption-", "X-Amz-Grant-", "X-Amz-If-Match-",
+	"X-Amz-Copy-Source-Server-Side-Encryption-", "X-Amz-Grant-",
 	"X-Amz-Rename-Source", encryptionHeader + "-", "X-Amz-Website-Redirect-Location", "X-Amz-Write-Offset-Bytes",
 }
 
@@ -157,59 +155,6 @@ func setStoredHeaders(h http.Header, kept meta.ObjectHeader) {
 	}
 }
 
-// parsePrecondition parses the precondition of a write or deletion from the headers If-Match and If-None-Match.
-func parsePrecondition(h http.Header) (objects.Condition, error) {
-	match, none := h.Get("If-Match"), h.Get("If-None-Match")
-	cond := objects.Condition{Absent: none == "*", ETag: unquoteETag(match)}
-	switch {
-	case none != "" && none != "*":
-		return cond, unsupportedError("If-None-Match with an ETag")
-	case match == "*" || strings.Contains(match, ","):
-		return cond, unsupportedError("If-Match with anything but one ETag")
-	case match != "" && cond.ETag == "":
-		return cond, invalidArgumentError("If-Match", wantETag)
-	case match != "" && none != "":
-		return cond, invalidArgumentError("If-Match", "can't be combined with If-None-Match")
-	}
-	if id := h.Get("Amz-Sdk-Invocation-Id"); cond != (objects.Condition{}) && len(id) <= invocationMax && utf8.ValidString(id) {
-		cond.Invocation = id
-	}
-	return cond, nil
-}
-
-// failedPreconditionHeader returns the name of the header for which a request got 412, or "" if several may be the
-// cause.
-func failedPreconditionHeader(r *http.Request) string {
-	// In each group, a header makes the later ones irrelevant.
-	groups := [][]string{{"If-Match", "If-Unmodified-Since"}}
-	if r.Method != get && r.Method != head {
-		groups = [][]string{
-			{"If-Match", "If-None-Match"},
-			{"x-amz-copy-source-If-Match", "x-amz-copy-source-If-Unmodified-Since"},
-			{"x-amz-copy-source-If-None-Match", "x-amz-copy-source-If-Modified-Since"},
-		}
-	}
-	var found []string
-	for _, names := range groups {
-		if i := slices.IndexFunc(names, func(name string) bool { return r.Header.Get(name) != "" }); i >= 0 {
-			found = append(found, names[i])
-		}
-	}
-	if len(found) != 1 {
-		return ""
-	}
-	return found[0]
-}
-
-// wantETag is the error text for an empty quoted ETag (""), which a client sends if it has lost the real one.
-// Such a request is refused, because ignoring the ETag would run it without its precondition.
-const wantETag = "must be a non-empty ETag"
-
-// unquoteETag returns an ETag without its quotes, and without the prefix W/ that compressing proxies add.
-func unquoteETag(etag string) string {
-	return strings.Trim(strings.TrimPrefix(strings.TrimSpace(etag), "W/"), `"`)
-}
-
 // parseCopySource returns the object that a request copies, with its conditions.
 func parseCopySource(h http.Header) (objects.Source, error) {
 	const name = "x-amz-copy-source"
@@ -222,26 +167,11 @@ func parseCopySource(h http.Header) (objects.Source, error) {
 	if query != "" && (!ok || !meta.IsVersionID(version)) {
 		return objects.Source{}, codedError(codeInvalidVersion)
 	}
-	from := objects.Source{Name: objects.Name{Version: version}, Match: unquoteETag(h.Get(name + "-if-match")), NoneMatch: unquoteETag(h.Get(name + "-if-none-match"))}
-	if from.Match == "" && h.Get(name+"-if-match") != "" {
-		return from, invalidArgumentError(name+"-if-match", wantETag)
-	}
+	from := objects.Source{Name: objects.Name{Version: version}}
 	from.Bucket, from.Key, _ = strings.Cut(strings.TrimPrefix(path, "/"), "/")
 	if from.Key == "" {
 		return from, invalidArgumentError(name, "must be /BUCKET/KEY")
 	}
-	for header, field := range map[string]*int64{
-		name + "-if-modified-since": &from.ModifiedSince, name + "-if-unmodified-since": &from.Unmodified,
-	} {
-		text := h.Get(header)
-		if text == "" {
-			continue
-		}
-		at, err := http.ParseTime(text)
-		if err != nil || at.Before(time.Unix(1, 0)) {
-			return from, invalidArgumentError(header, "must be an HTTP date")
-		}
-		*field = at.UnixMilli()
-	}
-	return from, nil
+	err = parseSourceConditions(h, &from)
+	return from, err
 }

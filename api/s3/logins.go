@@ -51,6 +51,8 @@ func (d *Dialect) ServeDashboardUpload(w http.ResponseWriter, r *http.Request, c
 		if err != nil {
 			return err
 		}
+		c.r = c.r.Clone(c.r.Context())
+		c.r.Header.Del("If-None-Match") // the completion has its own, and the user may decide to replace the object until then
 	}
 	return c.runOperation(op)
 }

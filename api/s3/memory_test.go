@@ -386,13 +386,7 @@ func (m *memory) Open(_ context.Context, c accounts.Caller, n objects.Name) (obj
 
 func (b *memoryBucket) check(key string, cond objects.Condition) error {
 	o, found := b.objects[key]
-	switch {
-	case cond.ETag != "" && !found:
-		return errNoKey
-	case cond.Absent && found, cond.ETag != "" && o.ETag != cond.ETag:
-		return memoryError(storage.KindPrecondition, "precondition_failed")
-	}
-	return nil
+	return cond.Match().Check(meta.ObjectState{Object: meta.Object{ETag: o.ETag, Size: o.Size, Modified: o.Modified}, Found: found})
 }
 
 // putMax is the largest body in bytes.
@@ -445,9 +439,8 @@ func (m *memory) Put(_ context.Context, c accounts.Caller, w objects.Write, _ in
 
 func (m *memory) source(c accounts.Caller, from objects.Source) (memoryObject, error) {
 	o, err := m.object(c, from.Bucket, from.Key)
-	if err == nil && (from.Match != "" && from.Match != o.ETag || from.NoneMatch == o.ETag ||
-		from.ModifiedSince != 0 && o.Modified <= from.ModifiedSince || from.Unmodified != 0 && o.Modified > from.Unmodified) {
-		err = memoryError(storage.KindPrecondition, "precondition_failed")
+	if err == nil {
+		err = from.Check(meta.Object{ETag: o.ETag, Modified: o.Modified})
 	}
 	return o, err
 }
@@ -487,19 +480,22 @@ func (m *memory) Delete(_ context.Context, c accounts.Caller, n objects.Name, co
 	if err != nil {
 		return objects.Deleted{}, err
 	}
+	if _, found := b.objects[n.Key]; !found && cond.If != nil && cond.If.Exists {
+		return objects.Deleted{}, &storage.Error{Kind: storage.KindPrecondition, Code: "precondition_failed"}
+	}
 	if err = b.check(n.Key, cond); err == nil && (n.Version == "" || n.Version == "null") {
 		delete(b.objects, n.Key)
 	}
 	return objects.Deleted{Key: n.Key}, err
 }
 
-func (m *memory) DeleteMany(ctx context.Context, c accounts.Caller, bucket string, all []meta.ObjectDeletion, _ bool) ([]objects.Deleted, error) {
+func (m *memory) DeleteMany(ctx context.Context, c accounts.Caller, bucket string, all []meta.ObjectDeletion, _ objects.Condition) ([]objects.Deleted, error) {
 	if _, err := m.Owner(ctx, c, bucket); err != nil {
 		return nil, err
 	}
 	var done []objects.Deleted
 	for _, one := range all {
-		_, err := m.Delete(ctx, c, objects.Name{Bucket: bucket, Key: one.Key, Version: one.Version}, objects.Condition{ETag: one.ETag})
+		_, err := m.Delete(ctx, c, objects.Name{Bucket: bucket, Key: one.Key, Version: one.Version}, objects.Condition{ETag: one.ETag, If: one.If})
 		done = append(done, objects.Deleted{Key: one.Key, Err: err})
 	}
 	return done, nil
@@ -688,7 +684,7 @@ func (m *memory) Complete(
 	return o, err
 }
 
-func (m *memory) Abort(_ context.Context, c accounts.Caller, bucket, key, upload string) error {
+func (m *memory) Abort(_ context.Context, c accounts.Caller, bucket, key, upload string, _ *int64) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	_, err := m.upload(c, bucket, key, upload)

@@ -1,6 +1,7 @@
 package s3
 
 import (
+	"cmp"
 	"encoding/xml"
 	"fmt"
 	"io"
@@ -58,10 +59,26 @@ func (c *call) putObject() error {
 	if err != nil {
 		return b.explainStoreError(err)
 	}
+	c.setNewObjectHeaders(o)
+	return c.respondEmpty(http.StatusOK)
+}
+
+// setNewObjectHeaders sets the headers that describe a new object, whichever operation has written it. Amazon has the ETag
+// and the checksum of a copy or a multipart upload only in the body, but MinIO's clients look for them here.
+func (c *call) setNewObjectHeaders(o objects.Object) {
 	c.setChecksumHeaders(o.ETag, o.Checksum)
 	c.setVersionHeader(o.Version)
+	c.setSourceVersionHeader(o.SourceVersion)
 	c.setExpirationHeader(o)
-	return c.respondEmpty(http.StatusOK)
+}
+
+// setSourceVersionHeader names the version that was copied. If the source's bucket never had versions, it does so only
+// if the request named one.
+func (c *call) setSourceVersionHeader(id string) {
+	_, named, _ := strings.Cut(c.r.Header.Get("X-Amz-Copy-Source"), "?versionId=")
+	if id = cmp.Or(id, named); id != "" {
+		c.w.Header().Set(sourceHeader, id)
+	}
 }
 
 // openBodyOfKnownSize returns the body of an upload, whose size must be known.
@@ -293,25 +310,17 @@ func (c *call) copyObject() error {
 	if err != nil {
 		return err
 	}
-	c.setVersionHeader(o.Version)
-	if from.Version != "" {
-		c.w.Header().Set(sourceHeader, from.Version)
-	}
-	c.setEncryptionHeader()
-	c.w.Header().Set("ETag", quoteETag(o.ETag)) // as MinIO does
+	c.setNewObjectHeaders(o)
 	return c.respond(newCopyResult("CopyObjectResult", o.Modified, o.ETag, o.Checksum))
 }
 
 func (c *call) deleteObject() error {
-	if c.r.Header.Get("If-Match") == "*" {
-		return c.deleteObjectIfExists()
-	}
 	cond, err := parsePrecondition(c.r.Header)
 	if err != nil {
 		return err
 	}
 	if cond.Absent {
-		return unsupportedError("If-None-Match with DELETE")
+		return unsupportedError("If-None-Match: * with DELETE")
 	}
 	cond.Bypass = bypassesGovernance(c.r.Header)
 	done, err := c.s.Objects.Delete(c.r.Context(), c.caller, c.objectName(), cond)
@@ -390,7 +399,7 @@ func (c *call) deleteObjects() error {
 	out := deletionResult{Namespace: namespace}
 	var wanted []meta.ObjectDeletion
 	for _, one := range in.Object {
-		d, err := c.parseDeletion(one)
+		d, err := one.parse()
 		if err != nil {
 			out.addError(one.Key, one.VersionID, err)
 			continue
@@ -400,7 +409,8 @@ func (c *call) deleteObjects() error {
 	if len(wanted) == 0 {
 		return c.respond(out)
 	}
-	results, err := c.s.Objects.DeleteMany(c.r.Context(), c.caller, c.bucket, wanted, bypassesGovernance(c.r.Header))
+	cond := objects.Condition{Invocation: invocationID(c.r.Header), Bypass: bypassesGovernance(c.r.Header)}
+	results, err := c.s.Objects.DeleteMany(c.r.Context(), c.caller, c.bucket, wanted, cond)
 	if err != nil {
 		return err
 	}
@@ -414,20 +424,15 @@ func (c *call) deleteObjects() error {
 	return c.respond(out)
 }
 
-// parseDeletion validates one entry of a DeleteObjects request and converts it to an meta.ObjectDeletion.
-func (c *call) parseDeletion(one deletion) (d meta.ObjectDeletion, err error) {
-	d = meta.ObjectDeletion{Key: one.Key, ETag: unquoteETag(one.ETag), Version: one.VersionID}
-	switch {
-	case one.VersionID != "" && !meta.IsVersionID(one.VersionID):
-		err = codedError(codeInvalidVersion)
-	case one.LastModifiedTime != "" || one.Size != "":
-		err = unsupportedError("conditions on LastModifiedTime and Size")
-	case one.ETag != "" && d.ETag == "":
-		err = invalidArgumentError("ETag", wantETag)
-	case one.ETag == "*":
-		d.ETag, err = c.currentETag(objects.Name{Bucket: c.bucket, Key: one.Key, Version: one.VersionID})
+// parse validates one entry of a DeleteObjects request.
+func (one deletion) parse() (meta.ObjectDeletion, error) {
+	if one.VersionID != "" && !meta.IsVersionID(one.VersionID) {
+		return meta.ObjectDeletion{}, codedError(codeInvalidVersion)
 	}
-	return d, err
+	m, err := conditionFields{
+		match: textField{"ETag", one.ETag}, size: textField{"Size", one.Size}, modified: textField{"LastModifiedTime", one.LastModifiedTime},
+	}.parse()
+	return meta.ObjectDeletion{Key: one.Key, Version: one.VersionID, ETag: m.ETag, If: m.If}, err
 }
 
 // deletedEntry returns the entry for one deleted object in the response. `named` is the version id that the

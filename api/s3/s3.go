@@ -74,7 +74,7 @@ type Objects interface {
 	Put(ctx context.Context, c accounts.Caller, w objects.Write, size int64, body io.Reader, finish Finish) (objects.Object, error)
 	Copy(ctx context.Context, c accounts.Caller, from objects.Source, to objects.Write, replaceHeader bool) (objects.Object, error)
 	Delete(ctx context.Context, c accounts.Caller, n objects.Name, cond objects.Condition) (objects.Deleted, error)
-	DeleteMany(ctx context.Context, c accounts.Caller, bucket string, all []meta.ObjectDeletion, bypass bool) ([]objects.Deleted, error)
+	DeleteMany(ctx context.Context, c accounts.Caller, bucket string, all []meta.ObjectDeletion, cond objects.Condition) ([]objects.Deleted, error)
 	Versions(ctx context.Context, c accounts.Caller, l objects.VersionList) (objects.VersionListing, error)
 	PropertyService
 
@@ -85,7 +85,7 @@ type Objects interface {
 	Parts(ctx context.Context, c accounts.Caller, bucket, key, upload string, after, limit int) (u meta.Upload, parts []objects.Part, more bool, err error)
 	ListUploads(ctx context.Context, c accounts.Caller, l meta.UploadList) (uploads []meta.Upload, more bool, err error)
 	Complete(ctx context.Context, c accounts.Caller, bucket, key, upload string, parts []objects.Part, cond objects.Condition) (objects.Object, error)
-	Abort(ctx context.Context, c accounts.Caller, bucket, key, upload string) error
+	Abort(ctx context.Context, c accounts.Caller, bucket, key, upload string, begun *int64) error
 }
 
 // PropertyService changes the locks, tags and ACLs of objects, and the versioning and lock settings of buckets.

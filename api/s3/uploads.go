@@ -95,6 +95,7 @@ func (c *call) copyPart() error {
 		return err
 	}
 	c.setEncryptionHeader()
+	c.setSourceVersionHeader(p.SourceVersion)
 	return c.respond(newCopyResult("CopyPartResult", p.Modified, p.ETag, p.Checksum))
 }
 
@@ -161,20 +162,18 @@ func (c *call) completeMultipartUpload() error {
 	if len(in.Part) == 0 {
 		return codedError(codeInvalidXML)
 	}
-	if text := c.r.Header.Get("X-Amz-Mp-Object-Size"); text != "" {
-		size, ok := web.ParseUint(text, 1<<62)
-		if !ok {
-			return invalidArgumentError("x-amz-mp-object-size", "must be a number of bytes")
-		}
-		cond.Size = &size
+	if cond.Size, err = headerField(c.r.Header, "x-amz-mp-object-size").parseSize(); err != nil {
+		return err
+	}
+	if kind := c.r.Header.Get(checksumHeader + "Type"); kind != "" {
+		cond.WholeChecksum = new(strings.EqualFold(kind, typeWhole))
 	}
 	cond.Checksum = parseFullObjectChecksum(c.r.Header)
 	o, err := c.s.Objects.Complete(c.r.Context(), c.caller, c.bucket, c.key, c.query.Get("uploadId"), in.Part.parts(), cond)
 	if err != nil {
 		return err
 	}
-	c.setVersionHeader(o.Version)
-	c.setChecksumHeaders(o.ETag, o.Checksum) // MinIO sends them as headers, too
+	c.setNewObjectHeaders(o)
 	return c.respond(struct {
 		XMLName   xml.Name `xml:"CompleteMultipartUploadResult"`
 		Namespace string   `xml:"xmlns,attr"`
@@ -196,7 +195,12 @@ func (c *call) objectURL() string {
 }
 
 func (c *call) abortMultipartUpload() error {
-	if err := c.s.Objects.Abort(c.r.Context(), c.caller, c.bucket, c.key, c.query.Get("uploadId")); err != nil {
+	begun, err := headerField(c.r.Header, initiatedHeader).parseDate()
+	if err != nil {
+		return err
+	}
+	err = c.s.Objects.Abort(c.r.Context(), c.caller, c.bucket, c.key, c.query.Get("uploadId"), begun)
+	if gone := begun != nil && storage.CodeOf(err) == "no_such_upload"; err != nil && !gone { // as on Amazon, so that a retry succeeds
 		return err
 	}
 	return c.respondEmpty(http.StatusNoContent)

@@ -316,6 +316,12 @@ var laterFields = map[string]Command{
 	"BeginUpload.Sums":                       BeginUpload{ID: "upload1", Bucket: "photos", Key: "a", Sums: UploadSums{Algorithm: "crc32", Whole: true}},
 	"NewEpoch.Node.Level":                    NewEpoch{Node: Node{ID: "n1", Incarnation: 3, Level: 300}, Ring: testRing(2, 1, "n1")},
 
+	"PutObject.Match.If":          PutObject{Bucket: "photos", Key: "a", CID: sized(5, 'x'), ETag: "e", Match: ObjectMatch{If: goldenConditions()}},
+	"CopyObject.Match.If":         CopyObject{FromBucket: "photos", FromKey: "a", FromETag: "e", Bucket: "photos", Key: "b", Match: ObjectMatch{If: goldenConditions()}},
+	"BeginUpload.Match":           BeginUpload{ID: "upload1", Bucket: "photos", Key: "a", Match: ObjectMatch{Absent: true}},
+	"CompleteUpload.Match.If":     CompleteUpload{Upload: "upload1", Parts: 3, ETag: "e-3", Match: ObjectMatch{If: goldenConditions()}},
+	"DeleteObjects.Objects[0].If": DeleteObjects{Bucket: "photos", Objects: []ObjectDeletion{{Key: "a", If: goldenConditions()}}},
+
 	"UpdateBucket.Rules[0].Tags":              UpdateBucket{Name: "photos", Rules: &[]ExpiryRule{{ID: "a", Days: 1, Tags: []Tag{{Key: "tmp", Value: "yes"}}}}},
 	"UpdateBucket.Rules[0].MinBytes":          UpdateBucket{Name: "photos", Rules: &[]ExpiryRule{{ID: "a", Days: 1, MinBytes: 300}}},
 	"UpdateBucket.Rules[0].BelowBytes":        UpdateBucket{Name: "photos", Rules: &[]ExpiryRule{{ID: "a", Days: 1, BelowBytes: 300}}},
@@ -342,7 +348,7 @@ var laterInValues = map[string]bool{
 	"Bucket.Ownership": true,                                    // in TestGoldenBucketConfiguration
 	"Bucket.Options":   true,                                    // in TestGoldenBucketConfiguration
 	"Account.Deletion": true, "Redeemed.Account.Deletion": true, // in TestGoldenAccountDeletion
-	"Upload.By": true, "Upload.Sums": true, "Upload.Traits": true, "Upload.LockedUntil": true, "Upload.Holds": true,
+	"Upload.Match": true, "Upload.By": true, "Upload.Sums": true, "Upload.Traits": true, "Upload.LockedUntil": true, "Upload.Holds": true,
 	"Upload.References": true, "Link.References": true, "Account.Strangers": true, "Redeemed.Account.Strangers": true,
 	"Account.Paid.Answers": true, "Account.Paid.Uploads": true, "Account.Free.Answers": true, "Account.Free.Uploads": true,
 	"Redeemed.Account.Paid.Answers": true, "Redeemed.Account.Paid.Uploads": true,

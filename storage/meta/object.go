@@ -2,7 +2,6 @@ package meta
 
 import (
 	"errors"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -68,12 +67,6 @@ func (h ObjectHeader) Bytes() int {
 type ObjectChecksum struct {
 	Algorithm string `cbor:"1,keyasint,omitempty"`
 	Value     string `cbor:"2,keyasint,omitempty"`
-}
-
-// ObjectMatch is the precondition of a conditional write or delete. The zero value is no condition.
-type ObjectMatch struct {
-	Absent bool   `cbor:"1,keyasint,omitempty"` // there must be no object of that name
-	ETag   string `cbor:"2,keyasint,omitempty"` // the object must have this ETag
 }
 
 // Limits of names and headers of objects.
@@ -142,7 +135,11 @@ type DeleteObjects struct {
 }
 
 func (c DeleteObjects) requiredLevel() Level {
-	return level3If(c.Bypass || slices.ContainsFunc(c.Objects, func(d ObjectDeletion) bool { return d.Version != "" }))
+	level := level3If(c.Bypass)
+	for _, d := range c.Objects {
+		level = max(level, level3If(d.Version != ""), d.Match().requiredLevel())
+	}
+	return level
 }
 
 // ObjectDeletion names an object that is to be deleted.
@@ -150,7 +147,8 @@ type ObjectDeletion struct {
 	Key  string `cbor:"1,keyasint"`
 	ETag string `cbor:"2,keyasint,omitempty"` // the object must have this ETag; empty: any
 	// Version is the id of the version to be deleted for good.
-	Version string `cbor:"3,keyasint,omitempty"`
+	Version string            `cbor:"3,keyasint,omitempty"`
+	If      *ObjectConditions `cbor:"4,keyasint,omitempty"`
 }
 
 // requiredAction returns the action that a bucket policy must allow for the deletion.
@@ -254,23 +252,6 @@ func checkObject(etag string, h ObjectHeader, sum ObjectChecksum) {
 	refuseInvalidIf(etag == "" || len(etag) > objectFieldMax, "etag", "1 to 100 bytes")
 	refuseInvalidIf(len(sum.Algorithm)+len(sum.Value) > objectFieldMax, "checksum", "at most 100 bytes")
 	refuseInvalidIf(h.Bytes() > ObjectHeaderMax, "header", "at most 8192 bytes")
-}
-
-// check refuses a change if the object does not meet its condition. o is nil if there is
-// no object.
-func (m ObjectMatch) check(o *Object) {
-	refuseIf(m.ETag != "" && o == nil, storage.KindNotFound, "no_such_key")
-	refuseIf(m.Absent && o != nil || m.ETag != "" && o.ETag != m.ETag, storage.KindPrecondition, "precondition_failed")
-}
-
-// Check returns nil if the object in s meets the precondition m. Otherwise it returns the error with which
-// Apply would refuse the change.
-func (m ObjectMatch) Check(s ObjectState) error {
-	var o *Object
-	if s.Found {
-		o = &s.Object
-	}
-	return wrapReadError("CheckObject", table.Try(func() { m.check(o) }))
 }
 
 func (t *tx) putObject(h Header, c PutObject) ObjectWritten {
@@ -382,8 +363,8 @@ func (t *tx) deleteObjects(h Header, c DeleteObjects) ObjectsDeleted {
 	refuseInvalidIf(len(c.Objects) > deletionsMax, "objects", "at most 1000")
 	b := t.requireBucketAccess(h, ActionDelete|ActionLocks, c.Bucket)
 	t.requireKeyScope(h, ActionDelete|ActionLocks, c.Bucket, c.names()...)
-	if _, ok := t.storedS3Result(c.Call); ok {
-		return ObjectsDeleted{}
+	if known, ok := t.storedDeletions(c.Call); ok {
+		return known
 	}
 	var refused map[int64]string
 	var versions map[int64]DeletedVersion // only in a bucket with versions
@@ -414,11 +395,14 @@ func (t *tx) deleteObjects(h Header, c DeleteObjects) ObjectsDeleted {
 		}
 	}
 	t.putBucket(b)
-	if len(refused) > 0 {
-		return ObjectsDeleted{Refused: refused, Versions: versions}
+	done := ObjectsDeleted{Refused: refused, Versions: versions}
+	switch {
+	case t.level() >= Level5 && len(refused) < len(c.Objects):
+		t.storeCall(b.Account, c.Call, callRecord{Deleted: &done})
+	case len(refused) == 0:
+		t.storeS3Result(b.Account, c.Call, ObjectWritten{})
 	}
-	t.storeS3Result(b.Account, c.Call, ObjectWritten{})
-	return ObjectsDeleted{Versions: versions}
+	return done
 }
 
 // checkDeletion refuses one deletion of a DeleteObjects. o is the version that d names, or nil.
@@ -428,7 +412,7 @@ func (t *tx) checkDeletion(h Header, b Bucket, d ObjectDeletion, o *Object, bypa
 		seen = t.objectUnlessExpired(b, o)
 	}
 	h.requireActions(b, d.requiredAction(), d.Key)
-	ObjectMatch{ETag: d.ETag}.check(seen)
+	t.checkDeletionMatch(b, d, seen)
 	t.requireMayDelete(h, seen)
 	if d.Version != "" && o != nil {
 		t.requireNotLocked(h, *o, bypass)

@@ -15,6 +15,8 @@ type callRecord struct {
 	Written ObjectWritten `cbor:"1,keyasint"`
 	Expires int64         `cbor:"2,keyasint"`
 	Account string        `cbor:"3,keyasint,omitempty"` // whose Usage.Answers counts the record; empty before Level4
+	// Deleted is the result of a [DeleteObjects], from Level5 on.
+	Deleted *ObjectsDeleted `cbor:"4,keyasint,omitempty"`
 }
 
 func s3ResultKey(c Call) []byte { return key(tableCalls).raw(c[:]) }
@@ -22,21 +24,39 @@ func s3ResultKey(c Call) []byte { return key(tableCalls).raw(c[:]) }
 // storedS3Result returns the result that was stored for an earlier attempt of the same S3 request, unless it has
 // expired.
 func (t *tx) storedS3Result(c Call) (w ObjectWritten, found bool) {
-	if c == (Call{}) {
-		return w, false
+	r, found := t.storedCall(c)
+	return r.Written, found
+}
+
+// storedDeletions is like storedS3Result, for a [DeleteObjects].
+func (t *tx) storedDeletions(c Call) (d ObjectsDeleted, found bool) {
+	r, found := t.storedCall(c)
+	if r.Deleted != nil {
+		d = *r.Deleted
 	}
-	r, ok := table.Get[callRecord](t, s3ResultKey(c))
-	return r.Written, ok && r.Expires > t.now.Settled
+	return d, found
+}
+
+func (t *tx) storedCall(c Call) (r callRecord, found bool) {
+	if c == (Call{}) {
+		return r, false
+	}
+	r, found = table.Get[callRecord](t, s3ResultKey(c))
+	return r, found && r.Expires > t.now.Settled
 }
 
 // storeS3Result stores the result to an S3 request, so that a retry of the request gets the same result. It
 // refuses the request if the account's quota allows no more results.
 func (t *tx) storeS3Result(account string, c Call, w ObjectWritten) {
+	t.storeCall(account, c, callRecord{Written: w})
+}
+
+func (t *tx) storeCall(account string, c Call, r callRecord) {
 	if c == (Call{}) {
 		return
 	}
 	old := t.takeStoredS3Result(c)
-	r := callRecord{Written: w, Expires: t.now.Settled + callKept}
+	r.Expires = t.now.Settled + callKept
 	if t.level() >= Level4 {
 		t.requireStoredResultQuota(t.mustGetOwner(account))
 		t.adjustStoredResultCount(account, 1)

@@ -43,13 +43,18 @@ func (s ObjectProperties) requiredLevel() Level {
 	return max(Level3, anyHostLevel(s.AnyHost))
 }
 
-func (c PutObject) requiredLevel() Level { return c.Traits.requiredLevel() }
+func (c PutObject) requiredLevel() Level {
+	return max(c.Traits.requiredLevel(), c.Match.requiredLevel())
+}
 
 func (c CopyObject) requiredLevel() Level {
-	return max(c.Traits.requiredLevel(), level3If(c.FromVersion != "" || c.Checksum != nil))
+	return max(c.Traits.requiredLevel(), c.Match.requiredLevel(), level3If(c.FromVersion != "" || c.Checksum != nil))
 }
 
 func (c BeginUpload) requiredLevel() Level {
+	if c.Match != (ObjectMatch{}) {
+		return Level5
+	}
 	return max(c.Traits.requiredLevel(), level3If(c.Sums != UploadSums{}))
 }
 

@@ -2,6 +2,7 @@ package meta
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"fmt"
 
@@ -46,6 +47,9 @@ type Upload struct {
 	// PartBytes is the size of the parts that count toward [Bucket].PartBytes while the upload is unfinished.
 	PartBytes int64 `cbor:"17,keyasint,omitempty"`
 
+	// Match is the precondition of a completion that has none of its own. It is cleared on completion.
+	Match ObjectMatch `cbor:"18,keyasint,omitzero"`
+
 	Sums UploadSums `cbor:"30,keyasint,omitzero"`
 }
 
@@ -83,6 +87,7 @@ type BeginUpload struct {
 	Key    string           `cbor:"3,keyasint"`
 	Header ObjectHeader     `cbor:"4,keyasint,omitzero"`
 	Traits ObjectProperties `cbor:"5,keyasint,omitzero"`
+	Match  ObjectMatch      `cbor:"6,keyasint,omitzero"` // checked now, and again on completion
 	Sums   UploadSums       `cbor:"30,keyasint,omitzero"`
 }
 
@@ -123,10 +128,7 @@ type CompleteUpload struct {
 
 // requiredLevel returns the feature level that the cluster must have reached before the command may be proposed.
 func (c CompleteUpload) requiredLevel() Level {
-	if len(c.Drop) > 0 {
-		return Level3
-	}
-	return LevelReleased
+	return max(level3If(len(c.Drop) > 0), c.Match.requiredLevel())
 }
 
 // AbortUpload ends an unfinished upload without making an object. Applying it returns
@@ -206,11 +208,15 @@ func (t *tx) beginUpload(h Header, c BeginUpload) Upload {
 	c.Traits.checkTags()
 	t.checkLock(b, c.Traits.Lock)
 	refuseInvalidIf(len(c.Sums.Algorithm) > objectFieldMax, "sums", "at most 100 bytes")
+	if c.Match != (ObjectMatch{}) {
+		c.Match.checkLimits()
+		c.Match.check(t.objectUnlessExpired(b, currentVersion(t, b, c.Key)))
+	}
 	requireBelowLimit(b.Uploads, uploadsMax)
 	t.requireRowAbsent(uploadKey(c.ID))
 	u := Upload{
 		ID: c.ID, Bucket: b.Name, Number: b.Number, Account: b.Account, Key: c.Key, Begun: t.now.Date, Header: c.Header, Traits: c.Traits, Sums: c.Sums,
-		Ends: t.now.Date + t.cache.settings.UploadDays()*dayMillis,
+		Ends: t.now.Date + t.cache.settings.UploadDays()*dayMillis, Match: c.Match,
 	}
 	if t.level() >= Level3 {
 		u.By = h.Actor.Key
@@ -311,7 +317,7 @@ func (t *tx) completeUpload(h Header, c CompleteUpload) ObjectWritten {
 	refuseIf(u.Revision != c.Revision, storage.KindConflict, "upload_changed")
 	refuseInvalidIf(c.Parts < 1 || c.Parts > PartsMax || len(c.Drop) >= PartsMax || c.Size < 0, "parts", "1 to 10000")
 	checkObject(c.ETag, ObjectHeader{}, c.Checksum)
-	c.Match.check(seen)
+	cmp.Or(c.Match, u.Match).check(seen)
 	t.requireMayReplace(h, seen)
 	t.checkMayOverwrite(h, b, u.Key, false)
 	o := Object{
@@ -327,7 +333,7 @@ func (t *tx) completeUpload(h Header, c CompleteUpload) ObjectWritten {
 	t.unlistAndUncountUpload(&u)
 	b.uncountUpload(u)
 	u.Ends, u.Header, u.Traits, u.Size, u.Objects, u.By = 0, ObjectHeader{}, ObjectProperties{}, c.Size, 1, ""
-	u.PartBytes = 0
+	u.PartBytes, u.Match = 0, ObjectMatch{}
 	t.putUpload(u)
 	t.applyDefaultLock(b, &o)
 	t.queueObjectEvents(b, o, EventComplete)

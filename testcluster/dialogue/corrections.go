@@ -298,6 +298,12 @@ var Corrections = []Correction{
 	},
 	{"paste69/routes.txtar", "gives no keys on request", "Key requests are disabled", unclearPage},
 	{"pastewizard/pages.txtar", "keep no login by plain HTTP", "does not work over plain HTTP", unclearPage},
+	{
+		File:   "s3/objects.txtar",
+		Old:    "If-None-Match: \"795f3202b17cb6bc3d4b771d8c6c9eaf\"\n\nx\n=> 501\n\n<Error><Code>NotImplemented</Code><Message><any></Message>",
+		New:    "If-None-Match: \"795f3202b17cb6bc3d4b771d8c6c9eaf\"\n\nx\n=> 412\n\n<Error><Code>PreconditionFailed</Code><Message><any></Message><Condition>If-None-Match</Condition>",
+		Reason: "a write with If-None-Match and an ETag was refused whether or not its condition held",
+	},
 	{"s3/objects.txtar", "X-Amz-Tagging: a=b", "X-Amz-Grant-Read: a=b", "objects can have tags now"},
 	{"s3/uploads.txtar", "Content-Type: video/quicktime\nX-Amz-Checksum-Algorithm: CRC32\n", "Content-Type: video/quicktime\n", "lists left out the checksum that the client had chosen"},
 	{"s3/uploads.txtar", "\nX-Amz-Checksum-Crc32: AAAAAA==\nX-Amz-Mp-Object-Size: 5242885\n", "\nX-Amz-Mp-Object-Size: 5242885\n", "a wrong checksum of the whole object was accepted"},

@@ -119,7 +119,7 @@ func (d *Dashboard) deleteBatch(v *forms.Visit) (deleted int, more bool, err err
 	for i, o := range found {
 		all[i].Key = o.Key
 	}
-	results, err := d.s.Objects.DeleteMany(v.R.Context(), v.Caller, v.Params.ByName("name"), all, false)
+	results, err := d.s.Objects.DeleteMany(v.R.Context(), v.Caller, v.Params.ByName("name"), all, objects.Condition{})
 	for _, r := range results {
 		if r.Err == nil {
 			deleted++

@@ -142,7 +142,7 @@ func (d *Dashboard) removeDeleteMarkers(v *forms.Visit) error {
 		}
 		markers = append(markers, meta.ObjectDeletion{Key: key, Version: o.Version})
 	}
-	results, err := d.s.Objects.DeleteMany(v.R.Context(), v.Caller, bucket, markers, false)
+	results, err := d.s.Objects.DeleteMany(v.R.Context(), v.Caller, bucket, markers, objects.Condition{})
 	for _, r := range results {
 		err = cmp.Or(err, r.Err)
 	}

@@ -273,7 +273,7 @@ func (m *model) delete() error {
 		_, err := m.s.Delete(m.t.Context(), m.who.caller, n, Condition{Bypass: true})
 		return err
 	}
-	_, err := m.s.DeleteMany(m.t.Context(), m.who.caller, m.bucket, []meta.ObjectDeletion{{Key: n.Key, Version: n.Version}}, true)
+	_, err := m.s.DeleteMany(m.t.Context(), m.who.caller, m.bucket, []meta.ObjectDeletion{{Key: n.Key, Version: n.Version}}, Condition{Bypass: true})
 	return err
 }
 

@@ -3,8 +3,6 @@ package objects
 import (
 	"cmp"
 	"context"
-	"crypto/sha256"
-	"encoding/binary"
 	"io"
 
 	"ringbin/node/audit"
@@ -33,11 +31,20 @@ func objectFromState(s meta.ObjectState) Object {
 	return o
 }
 
-// objectFromResult returns the object that a command has written.
-func objectFromResult(bucket, key string, h meta.ObjectHeader, w meta.ObjectWritten) Object {
-	return Object{
+// writtenObject returns the object that a command has written, with its expiry. The write has succeeded, so the expiry
+// is left out if it can't be read, or if the object has been replaced already.
+func (s *Service) writtenObject(bucket, key string, h meta.ObjectHeader, w meta.ObjectWritten) Object {
+	o := Object{
 		Bucket: bucket, Key: key, Size: w.Size, ETag: w.ETag, Modified: w.Modified, Parts: int(w.Parts), Header: h, Checksum: w.Checksum, Version: w.Version,
 	}
+	if b, _, err := s.state.Applied.Bucket(bucket); err != nil || len(b.Rules) == 0 {
+		return o
+	}
+	if now, err := s.state.Applied.Object(bucket, key, w.Version, w.Modified); err == nil && now.Found && now.Object.Modified == w.Modified {
+		stored := objectFromState(now)
+		o.Expires, o.Rule = stored.Expires, stored.Rule
+	}
+	return o
 }
 
 // List returns a page of the names in a bucket.
@@ -157,27 +164,6 @@ func (s *Service) openContent(ctx context.Context, o meta.ObjectState) Content {
 	return s.content.OpenParts(ctx, o.Parts, "")
 }
 
-// idempotencyID returns the id under which the result of a conditional write is stored, so that a retry gets the same
-// result.
-func (c Condition) idempotencyID(of ...string) meta.Call {
-	if c.Invocation == "" || !c.Absent && c.ETag == "" {
-		return meta.Call{}
-	}
-	h := sha256.New()
-	for _, text := range append(of, c.ETag, c.Invocation) {
-		_ = binary.Write(h, binary.BigEndian, uint64(len(text))) // a hash never fails
-		_, _ = io.WriteString(h, text)
-	}
-	return meta.Call(h.Sum(nil))
-}
-
-func (c Condition) toPrecondition() meta.ObjectMatch {
-	return meta.ObjectMatch{Absent: c.Absent, ETag: c.ETag}
-}
-
-// idempotencyID returns the id under which the result of w is stored for retries. It is zero unless w is conditional.
-func (w Write) idempotencyID() meta.Call { return w.Condition.idempotencyID("write", w.Bucket, w.Key) }
-
 // checkWrite makes the checks of a write that do not depend on the bucket.
 func (s *Service) checkWrite(ctx context.Context, op string, c accounts.Caller, w Write) error {
 	if err := s.requireActionsOnPrefix(op, c, meta.ActionAdd, w.Bucket, w.Key); err != nil {
@@ -235,7 +221,7 @@ func (s *Service) precheckWrite(ctx context.Context, c accounts.Caller, w Write,
 	}
 	known, err := s.state.Applied.HasStoredS3Result(w.idempotencyID())
 	if err == nil && !known {
-		err = w.Condition.toPrecondition().Check(found)
+		err = w.Condition.Match().Check(found)
 	}
 	if err != nil {
 		return err
@@ -294,17 +280,13 @@ func (s *Service) commitObject(ctx context.Context, c accounts.Caller, w Write, 
 	written, err := content.Commit[meta.ObjectWritten](ctx, s.content, c, quotaClaimFor(c, old), in.Received, func(_ storage.CID, r []storage.Receipt) meta.Command {
 		return meta.PutObject{
 			Bucket: w.Bucket, Key: w.Key, CID: in.CID, ETag: in.etag, Header: w.Header, Checksum: in.sum,
-			Match: w.Condition.toPrecondition(), Call: w.idempotencyID(), Receipts: r, Traits: s.newObjectProperties(w, old.Bucket),
+			Match: w.Condition.Match(), Call: w.idempotencyID(), Receipts: r, Traits: s.newObjectProperties(w, old.Bucket),
 		}
 	})
 	if err != nil {
 		return Object{}, err
 	}
-	o := objectFromResult(w.Bucket, w.Key, w.Header, written)
-	if b, found, err := s.state.Applied.Bucket(w.Bucket); err == nil && found { // read again: `old` may lack the newest rules
-		o.Expires, o.Rule = b.Expiry(meta.Object{Key: o.Key, Size: o.Size, Modified: o.Modified, Traits: w.Traits})
-	}
-	return o, nil
+	return s.writtenObject(w.Bucket, w.Key, w.Header, written), nil
 }
 
 // incoming is a body in this node's spool.
@@ -352,7 +334,7 @@ func (s *Service) Copy(ctx context.Context, c accounts.Caller, from Source, to W
 		found, err := s.findReadableObject(ctx, op, c, from.Name)
 		source := found.Object
 		if err == nil {
-			err = from.checkPreconditions(op, source)
+			err = s.checkSource(from, source, to.copyID(from))
 		}
 		if err == nil {
 			err = s.checkMayOverwrite(ctx, c, to.Bucket, to.Key, false)
@@ -360,7 +342,7 @@ func (s *Service) Copy(ctx context.Context, c accounts.Caller, from Source, to W
 		if err != nil {
 			return Object{}, err
 		}
-		cmd, err := s.copyCommand(ctx, from.Name, found, to)
+		cmd, err := s.copyCommand(ctx, from, found, to)
 		if err != nil {
 			return Object{}, err
 		}
@@ -370,7 +352,9 @@ func (s *Service) Copy(ctx context.Context, c accounts.Caller, from Source, to W
 		}
 		written, err := state.Submit[meta.ObjectWritten](ctx, s.state, c, cmd)
 		if err == nil {
-			return objectFromResult(to.Bucket, to.Key, header, written), nil
+			o := s.writtenObject(to.Bucket, to.Key, header, written)
+			o.SourceVersion = found.Bucket.VersionID(source)
+			return o, nil
 		}
 		if storage.CodeOf(err) != "source_changed" || try == copyTries {
 			return Object{}, takenDownAsAccessDenied(op, content.ExplainQuotaError(err))
@@ -379,14 +363,14 @@ func (s *Service) Copy(ctx context.Context, c accounts.Caller, from Source, to W
 }
 
 // copyCommand returns the command that copies the object `found`, which has the name `from`, with its header.
-func (s *Service) copyCommand(ctx context.Context, from Name, found meta.ObjectState, to Write) (meta.CopyObject, error) {
+func (s *Service) copyCommand(ctx context.Context, from Source, found meta.ObjectState, to Write) (meta.CopyObject, error) {
 	b, _, err := s.state.Applied.Bucket(to.Bucket)
 	if err != nil {
 		return meta.CopyObject{}, err
 	}
 	cmd := meta.CopyObject{
 		FromBucket: from.Bucket, FromKey: from.Key, FromETag: found.Object.ETag, FromModified: found.Object.Modified,
-		Bucket: to.Bucket, Key: to.Key, Match: to.Condition.toPrecondition(), Call: to.idempotencyID(), Traits: s.newObjectProperties(to, b),
+		Bucket: to.Bucket, Key: to.Key, Match: to.Condition.Match(), Call: to.copyID(from), Traits: s.newObjectProperties(to, b),
 		FromVersion: s.versionForCommand(found.Bucket, from.Version),
 	}
 	if to.KeepTags {
@@ -396,15 +380,13 @@ func (s *Service) copyCommand(ctx context.Context, from Name, found meta.ObjectS
 	return cmd, err
 }
 
-// checkPreconditions returns precondition_failed unless the source object o meets the conditions of the
-// copy. It compares times in whole seconds, since clients see no finer ones.
-func (s Source) checkPreconditions(op string, o meta.Object) error {
-	modified := state.TruncateToSecond(o.Modified)
-	if s.Match != "" && s.Match != o.ETag || s.Match == "" && s.Unmodified != 0 && modified > s.Unmodified ||
-		s.NoneMatch != "" && s.NoneMatch == o.ETag || s.NoneMatch == "" && s.ModifiedSince != 0 && modified <= s.ModifiedSince {
-		return &storage.Error{Op: op, Kind: storage.KindPrecondition, Code: "precondition_failed"}
+// checkSource checks the conditions on the source of a copy, unless an earlier attempt of the call has succeeded. Apply
+// refuses the command if o is no longer the source, so the conditions still hold when the copy is made.
+func (s *Service) checkSource(from Source, o meta.Object, call meta.Call) error {
+	if done, err := s.state.Applied.HasStoredS3Result(call); done || err != nil {
+		return err
 	}
-	return nil
+	return from.Check(o)
 }
 
 // versionForCommand returns the version id to put into a Raft command. In a bucket that never had versioning, S3
@@ -418,7 +400,7 @@ func (s *Service) versionForCommand(b meta.Bucket, id string) string {
 }
 
 // Delete deletes an object, or hides it behind a delete marker if its bucket keeps versions. If n.Version
-// is set, it deletes that version permanently. A missing object is no error unless cond has a condition.
+// is set, it deletes that version permanently. A missing object is no error unless cond requires one.
 func (s *Service) Delete(ctx context.Context, c accounts.Caller, n Name, cond Condition) (Deleted, error) {
 	const op = "objects.Delete"
 	if err := s.requireActionsOnPrefix(op, c, meta.ActionDelete|meta.ActionLocks, n.Bucket, n.Key); err != nil {
@@ -431,15 +413,23 @@ func (s *Service) Delete(ctx context.Context, c accounts.Caller, n Name, cond Co
 	if err != nil {
 		return Deleted{}, err
 	}
-	res, err := state.Submit[meta.ObjectsDeleted](ctx, s.state, c, meta.DeleteObjects{
-		Bucket: n.Bucket, Objects: []meta.ObjectDeletion{{Key: n.Key, ETag: cond.ETag, Version: s.versionForCommand(b, n.Version)}},
-		Call: cond.idempotencyID("delete", n.Bucket, n.Key, n.Version), Bypass: cond.Bypass,
-	})
-	if err != nil {
-		return Deleted{}, err
+	wanted := meta.ObjectDeletion{Key: n.Key, ETag: cond.ETag, If: cond.If, Version: s.versionForCommand(b, n.Version)}
+	for try := 1; ; try++ {
+		d, err := s.deletionForLevel(ctx, c, n.Bucket, wanted)
+		if err != nil {
+			return Deleted{}, err
+		}
+		res, err := state.Submit[meta.ObjectsDeleted](ctx, s.state, c, meta.DeleteObjects{
+			Bucket: n.Bucket, Objects: []meta.ObjectDeletion{d}, Call: cond.idempotencyID("delete", n.Bucket, n.Key, n.Version), Bypass: cond.Bypass,
+		})
+		if err != nil {
+			return Deleted{}, err
+		}
+		done, err := res.Versions[0], deletionError(op, res.Refused[0])
+		if d == wanted || storage.KindOf(err) != storage.KindPrecondition || try == existingTries {
+			return Deleted{Key: n.Key, Version: done.ID, Marker: done.Marker}, err
+		}
 	}
-	done := res.Versions[0]
-	return Deleted{Key: n.Key, Version: done.ID, Marker: done.Marker}, deletionError(op, res.Refused[0])
 }
 
 // deletionError converts the code with which a deletion was refused into an error. It returns nil for "".
@@ -466,8 +456,18 @@ const deletionBytes = 48 << 10
 // so a request for a thousand objects is split into several commands.
 const deletionsMax = 100
 
-// DeleteMany deletes objects. It returns one result for each, in their order.
-func (s *Service) DeleteMany(ctx context.Context, c accounts.Caller, bucket string, all []meta.ObjectDeletion, bypass bool) ([]Deleted, error) {
+// deletionSize returns the bytes that d counts toward deletionBytes.
+func deletionSize(d meta.ObjectDeletion) int {
+	size := len(d.Key) + len(d.ETag)
+	if d.If != nil {
+		size += len(describe(d.If))
+	}
+	return size
+}
+
+// DeleteMany deletes objects. It returns one result for each, in their order. Each has its own precondition, so only
+// Invocation and Bypass of cond are used.
+func (s *Service) DeleteMany(ctx context.Context, c accounts.Caller, bucket string, all []meta.ObjectDeletion, cond Condition) ([]Deleted, error) {
 	const op = "objects.DeleteMany"
 	if err := s.requireActions(op, c, meta.ActionDelete|meta.ActionLocks); err != nil {
 		return nil, err
@@ -477,12 +477,13 @@ func (s *Service) DeleteMany(ctx context.Context, c accounts.Caller, bucket stri
 	if err != nil {
 		return nil, err
 	}
-	cmd, size := meta.DeleteObjects{Bucket: bucket, Bypass: bypass}, 0
+	cmd, size := meta.DeleteObjects{Bucket: bucket, Bypass: cond.Bypass}, 0
 	var at []int // for each object in cmd, its index in `all`
 	submit := func() error {
 		if len(at) == 0 {
 			return nil
 		}
+		cmd.Call = s.deletionsID(cond.Invocation, at[0], cmd)
 		res, err := state.Submit[meta.ObjectsDeleted](ctx, s.state, c, cmd)
 		for i, n := range at {
 			done := res.Versions[int64(i)]
@@ -500,16 +501,19 @@ func (s *Service) DeleteMany(ctx context.Context, c accounts.Caller, bucket stri
 		} else {
 			results[i].Err = s.checkDeletion(ctx, op, c, name)
 		}
+		if results[i].Err == nil {
+			d, results[i].Err = s.deletionForLevel(ctx, c, bucket, d)
+		}
 		if err := results[i].Err; err != nil {
 			audit.From(ctx).Add(audit.Target{Action: audit.Delete, Kind: audit.Object, Name: name.forAudit(), Error: audit.ErrorCode(err)})
 			continue
 		}
-		if size+len(d.Key)+len(d.ETag) > deletionBytes || len(at) == deletionsMax {
+		if size+deletionSize(d) > deletionBytes || len(at) == deletionsMax {
 			if err := submit(); err != nil {
 				return nil, err
 			}
 		}
-		cmd.Objects, at, size = append(cmd.Objects, d), append(at, i), size+len(d.Key)+len(d.ETag)
+		cmd.Objects, at, size = append(cmd.Objects, d), append(at, i), size+deletionSize(d)
 	}
 	return results, submit()
 }

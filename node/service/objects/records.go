@@ -23,7 +23,9 @@ type Object struct {
 	Public bool
 	// Version is the id of the version. It is "" if the bucket never had versions.
 	Version string
-	Traits  meta.ObjectProperties
+	// SourceVersion is the id of the version that was copied. Only [Service.Copy] sets it.
+	SourceVersion string
+	Traits        meta.ObjectProperties
 	// TagsHidden is true if the caller may read the object but not its tags. Only [Service.Object] sets it.
 	TagsHidden bool
 	// MetadataHidden is true if a listing omits the headers and tags, because it is brief or the caller may not read them.
@@ -33,8 +35,9 @@ type Object struct {
 // Condition is a precondition of a write or deletion. It is checked atomically when the Raft command is applied, so
 // only one of several competing writers succeeds. The zero value imposes no condition.
 type Condition struct {
-	Absent bool   // there must be no object of that name (If-None-Match: *)
-	ETag   string // the object must have this ETag (If-Match); "": any
+	Absent bool                   // there must be no object of that name (If-None-Match: *)
+	ETag   string                 // the object must have this ETag (If-Match); "": any
+	If     *meta.ObjectConditions // further conditions; nil: none
 	// Invocation identifies a call of the client (amz-sdk-invocation-id). If the client
 	// repeats the call within 10 minutes, it gets the first answer again.
 	Invocation string
@@ -42,6 +45,8 @@ type Condition struct {
 	Bypass     bool   // override a lock in governance mode
 	// Checksum is the checksum that a multipart upload must have. The zero value accepts any.
 	Checksum meta.ObjectChecksum
+	// WholeChecksum is the value of [meta.UploadSums].Whole that a multipart upload must have; nil: any.
+	WholeChecksum *bool
 }
 
 // Write describes an object to be written.
@@ -81,9 +86,9 @@ type Listing struct {
 type Source struct {
 	Name
 
-	Match, NoneMatch          string // ETags; "": no condition
-	ModifiedSince, Unmodified int64  // 0: no condition
-	Offset, Length            int64  // of a copied part; Length 0: the whole object
+	Match          meta.ObjectMatch
+	ModifiedSince  *int64 // nil: no condition
+	Offset, Length int64  // of a copied part; Length 0: the whole object
 }
 
 // Part is a part of an upload.
@@ -93,6 +98,8 @@ type Part struct {
 	Size     int64
 	Modified int64
 	Checksum meta.ObjectChecksum
+	// SourceVersion is the id of the version that was copied. Only [Service.CopyPart] sets it.
+	SourceVersion string
 }
 
 // Parted is implemented by the [Content] of objects that were uploaded in parts.

@@ -130,7 +130,7 @@ var requests = []request{
 	{"abort", func(t *testing.T, s *Service, owner, c accounts.Caller, bucket, key string) error {
 		t.Helper()
 		u, _ := begun(t, s, owner, bucket, key)
-		return s.Abort(t.Context(), c, bucket, key, u.ID)
+		return s.Abort(t.Context(), c, bucket, key, u.ID, nil)
 	}},
 	{"copy", func(t *testing.T, s *Service, _, c accounts.Caller, bucket, key string) error {
 		t.Helper()
@@ -144,7 +144,7 @@ var requests = []request{
 	}},
 	{"delete many", func(t *testing.T, s *Service, _, c accounts.Caller, bucket, key string) error {
 		t.Helper()
-		deleted, err := s.DeleteMany(t.Context(), c, bucket, []meta.ObjectDeletion{{Key: key}}, false)
+		deleted, err := s.DeleteMany(t.Context(), c, bucket, []meta.ObjectDeletion{{Key: key}}, Condition{})
 		if err == nil {
 			err = deleted[0].Err
 		}

@@ -36,8 +36,8 @@ const (
 	copiesWait = time.Minute // longest wait for a slot; SDKs wait as long for a response
 )
 
-// Begin starts a multipart upload. It ignores w.Condition: pass the condition to [Service.Complete]
-// instead.
+// Begin starts a multipart upload. w.Condition must hold now and, from Level5 on, for a [Service.Complete] without
+// a condition of its own.
 func (s *Service) Begin(ctx context.Context, c accounts.Caller, w Write) (meta.Upload, error) {
 	if err := s.checkWrite(ctx, "objects.Begin", c, w); err != nil {
 		return meta.Upload{}, err
@@ -49,6 +49,13 @@ func (s *Service) Begin(ctx context.Context, c accounts.Caller, w Write) (meta.U
 	cmd := meta.BeginUpload{ID: ids.Random(uploadIDSymbols), Bucket: w.Bucket, Key: w.Key, Header: w.Header, Traits: s.newObjectProperties(w, b)}
 	if s.state.Applied.Level() >= meta.Level3 {
 		cmd.Sums = w.Sums
+	}
+	if m := w.Condition.Match(); s.state.Applied.Level() >= meta.Level5 {
+		cmd.Match = m
+	} else if m != (meta.ObjectMatch{}) {
+		if err := s.Check(ctx, c, w, -1); err != nil {
+			return meta.Upload{}, err
+		}
 	}
 	u, err := state.Submit[meta.Upload](ctx, s.state, c, cmd)
 	return u, content.ExplainQuotaError(err)
@@ -159,7 +166,7 @@ func (s *Service) CopyPart(ctx context.Context, c accounts.Caller, bucket, key, 
 	found, err := s.findReadableObject(ctx, op, c, from.Name)
 	source := found.Object
 	if err == nil {
-		err = from.checkPreconditions(op, source)
+		err = from.Check(source)
 	}
 	if err != nil {
 		return Part{}, err
@@ -199,7 +206,9 @@ func (s *Service) CopyPart(ctx context.Context, c accounts.Caller, bucket, key, 
 	if err != nil {
 		return Part{}, takenDownAsAccessDenied(op, err)
 	}
-	return partFromResult(number, written), nil
+	p := partFromResult(number, written)
+	p.SourceVersion = found.Bucket.VersionID(source)
+	return p, nil
 }
 
 // summed is the CID, ETag and checksum of some content. etag is empty if they are not known.
@@ -364,7 +373,7 @@ func (s *Service) Complete(ctx context.Context, c accounts.Caller, bucket, key, 
 		if err != nil {
 			return Object{}, err
 		}
-		cmd := meta.CompleteUpload{Upload: upload, Revision: u.Upload.Revision, Parts: int64(len(parts)), ETag: etag, Match: cond.toPrecondition()}
+		cmd := meta.CompleteUpload{Upload: upload, Revision: u.Upload.Revision, Parts: int64(len(parts)), ETag: etag, Match: cond.Match()}
 		if u.Upload.Ends != 0 { // it is not complete yet
 			if err := s.prepareCompletion(ctx, c, u, parts, cond, &cmd); err != nil {
 				return Object{}, err
@@ -375,7 +384,7 @@ func (s *Service) Complete(ctx context.Context, c accounts.Caller, bucket, key, 
 			Action: audit.Write, Kind: audit.Object, Name: audit.Name{Bucket: bucket, Key: key, Version: written.Version}, Error: audit.ErrorCode(err),
 		})
 		if err == nil {
-			return objectFromResult(bucket, key, u.Upload.Header, written), nil
+			return s.writtenObject(bucket, key, u.Upload.Header, written), nil
 		}
 		if storage.CodeOf(err) != "upload_changed" || try == completeTries {
 			return Object{}, err
@@ -401,6 +410,9 @@ func (s *Service) prepareCompletion(ctx context.Context, c accounts.Caller, u me
 	}
 	if cond.Size != nil && *cond.Size != size {
 		return &storage.Error{Op: op, Kind: storage.KindInvalid, Code: "size_mismatch", Details: map[string]any{"size_bytes": size}}
+	}
+	if sums := u.Upload.Sums; cond.WholeChecksum != nil && sums.Algorithm != "" && sums.Whole != *cond.WholeChecksum {
+		return storage.Invalid(op, "bad_digest", "x-amz-checksum-type", "must be the type with which the upload began")
 	}
 	cmd.Size = size
 	if cmd.Checksum, err = MultipartChecksum(u.Upload.Sums, cond.Checksum, kept); err != nil {
@@ -487,8 +499,9 @@ func checksumsAgree(a, b meta.ObjectChecksum) bool {
 	return a.Algorithm != b.Algorithm || a.Value == b.Value
 }
 
-// Abort ends an unfinished upload without making an object.
-func (s *Service) Abort(ctx context.Context, c accounts.Caller, bucket, key, upload string) error {
+// Abort ends an unfinished upload without making an object. If `begun` is not nil, the upload must have begun in that
+// second. That time never changes, so Apply need not check it.
+func (s *Service) Abort(ctx context.Context, c accounts.Caller, bucket, key, upload string, begun *int64) error {
 	const op = "objects.Abort"
 	if err := s.requireActionsOnPrefix(op, c, meta.ActionAdd, bucket, key); err != nil {
 		return err
@@ -502,6 +515,9 @@ func (s *Service) Abort(ctx context.Context, c accounts.Caller, bucket, key, upl
 	}
 	if err != nil {
 		return err
+	}
+	if begun != nil && state.TruncateToSecond(*begun) != state.TruncateToSecond(u.Upload.Begun) {
+		return preconditionError(op)
 	}
 	return s.state.RunCommandFor(ctx, c, meta.AbortUpload{Upload: upload})
 }

@@ -154,7 +154,7 @@ func TestAppendKeysChangeTheirOwnUploads(t *testing.T) {
 		if _, err := putPart(t, s, adds, u, 1, "evil"); storage.CodeOf(err) != of.refused {
 			t.Errorf("upload of %s: put a part: %v", of.what, err)
 		}
-		if err := s.Abort(t.Context(), adds, "one", of.key, u.ID); storage.CodeOf(err) != of.refused {
+		if err := s.Abort(t.Context(), adds, "one", of.key, u.ID, nil); storage.CodeOf(err) != of.refused {
 			t.Errorf("upload of %s: abort: %v", of.what, err)
 		}
 	}

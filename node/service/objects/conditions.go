@@ -1,0 +1,108 @@
+package objects
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/binary"
+	"encoding/json"
+	"io"
+	"slices"
+
+	"ringbin/node/service/accounts"
+	"ringbin/node/service/state"
+	"ringbin/storage"
+	"ringbin/storage/meta"
+)
+
+// Match returns the part of the condition that concerns the object to be replaced or deleted.
+func (c Condition) Match() meta.ObjectMatch {
+	return meta.ObjectMatch{Absent: c.Absent, ETag: c.ETag, If: c.If}
+}
+
+// idempotencyID returns the id under which the result of a conditional write is stored, so that a retry gets the same
+// result.
+func (c Condition) idempotencyID(of ...string) meta.Call {
+	if c.Match() == (meta.ObjectMatch{}) {
+		return meta.Call{}
+	}
+	if c.If != nil {
+		of = append(of, describe(c.If))
+	}
+	return callID(c.Invocation, append(of, c.ETag)...)
+}
+
+// idempotencyID returns the id under which the result of w is stored for retries. It is zero unless w is conditional.
+func (w Write) idempotencyID() meta.Call { return w.Condition.idempotencyID("write", w.Bucket, w.Key) }
+
+// copyID is like idempotencyID, for a copy. A copy onto itself changes its source, so the conditions on the source
+// would make its retry fail too.
+func (w Write) copyID(from Source) meta.Call {
+	if w.Condition.Match() == (meta.ObjectMatch{}) && from.Bucket == w.Bucket && from.Key == w.Key && from.Match != (meta.ObjectMatch{}) {
+		return callID(w.Condition.Invocation, "copy", w.Bucket, w.Key)
+	}
+	return w.idempotencyID()
+}
+
+// deletionsID is like idempotencyID, for the command of a [Service.DeleteMany] that begins with the entry `first`.
+// Below Level5 the cluster can't store the result of each entry.
+func (s *Service) deletionsID(invocation string, first int, cmd meta.DeleteObjects) meta.Call {
+	conditional := slices.ContainsFunc(cmd.Objects, func(d meta.ObjectDeletion) bool { return d.Match() != meta.ObjectMatch{} })
+	if !conditional || s.state.Applied.Level() < meta.Level5 {
+		return meta.Call{}
+	}
+	return callID(invocation, "deletions", cmd.Bucket, describe(first), describe(cmd.Objects))
+}
+
+// callID returns the id of a client's call, which `of` describes. It is zero if the client sent no invocation id.
+func callID(invocation string, of ...string) meta.Call {
+	if invocation == "" {
+		return meta.Call{}
+	}
+	h := sha256.New()
+	for _, text := range append(of, invocation) {
+		_ = binary.Write(h, binary.BigEndian, uint64(len(text))) // a hash never fails
+		_, _ = io.WriteString(h, text)
+	}
+	return meta.Call(h.Sum(nil))
+}
+
+func describe[T int | *meta.ObjectConditions | []meta.ObjectDeletion](v T) string {
+	text, _ := json.Marshal(v) // these types always encode
+	return string(text)
+}
+
+func preconditionError(op string) error {
+	return &storage.Error{Op: op, Kind: storage.KindPrecondition, Code: "precondition_failed"}
+}
+
+// Check returns precondition_failed unless the source object o meets the conditions of the copy.
+func (s Source) Check(o meta.Object) error {
+	if s.ModifiedSince != nil && state.TruncateToSecond(o.Modified) <= *s.ModifiedSince {
+		return preconditionError("objects.Check")
+	}
+	return s.Match.Check(meta.ObjectState{Object: o, Found: true})
+}
+
+// existingTries limits the attempts of a deletion that [Service.deletionForLevel] has tied to an ETag. An attempt fails
+// if another client writes the object concurrently.
+const existingTries = 10
+
+// deletionForLevel returns d in a form that the cluster can apply at its level. Below Level5, it replaces the condition
+// that the object exists by the object's current ETag.
+func (s *Service) deletionForLevel(ctx context.Context, c accounts.Caller, bucket string, d meta.ObjectDeletion) (meta.ObjectDeletion, error) {
+	const op = "objects.deletionForLevel"
+	if d.If == nil || s.state.Applied.Level() >= meta.Level5 {
+		return d, nil
+	}
+	others := *d.If
+	others.Exists = false
+	if !others.IsZero() {
+		return d, &storage.Error{Op: op, Kind: storage.KindUnavailable, Code: meta.CodeUpgradeUnfinished}
+	}
+	o, err := s.Object(ctx, c, Name{Bucket: bucket, Key: d.Key, Version: d.Version})
+	if storage.KindOf(err) == storage.KindNotFound {
+		err = preconditionError(op)
+	}
+	d.ETag, d.If = o.ETag, nil
+	return d, err
+}
