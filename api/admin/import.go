@@ -123,17 +123,20 @@ func (d *dialect) receiveItemContent(ctx context.Context, in *transfer.Incoming,
 	if cid, err := sent.CID(); err != nil || cid != in.CID {
 		return release, &storage.Error{Op: opImport, Kind: storage.KindInvalid, Code: "hash_mismatch", Text: "The content does not match the cid"}
 	}
-	return release, deriveContentFields(in, &text)
+	return release, d.deriveContentFields(in, &text)
 }
 
 // deriveContentFields derives fields of an imported item from its content, such as the media type or
 // the CID. It refuses content that the normal API for such items would not store.
-func deriveContentFields(in *transfer.Incoming, text *naming.UTF8) error {
+func (d *dialect) deriveContentFields(in *transfer.Incoming, text *naming.UTF8) error {
+	if in.Kind == transfer.Schema {
+		if err := schema.Check(in.Content, d.s.Bins.HasOldValidators()); err != nil {
+			return storage.Invalid(opImport, web.CodeInvalidParameter, "content", "a supported JSON Schema: "+err.Error())
+		}
+	}
 	switch {
 	case in.Kind == transfer.Note && !text.Valid():
 		return storage.Invalid(opImport, web.CodeInvalidParameter, "content", "text in UTF-8")
-	case in.Kind == transfer.Schema && schema.Check(in.Content) != nil:
-		return storage.Invalid(opImport, web.CodeInvalidParameter, "content", "a JSON Schema of draft 7 without remote $ref")
 	case in.Kind == transfer.Paste:
 		in.UTF8 = naming.IsText(text, in.Received.Head)
 		described := naming.DeriveNameAndType([]string{in.Name}, []string{in.Extension}, in.Received.Head, in.UTF8)

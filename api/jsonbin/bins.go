@@ -185,7 +185,7 @@ func (c *call) respondWithVersion(id string, version int64) error {
 	var path *jsonpath.Path
 	if text := web.HeaderToUTF8(c.header("X-JSON-Path")); text != "" {
 		if path, err = jsonpath.Parse(text); err != nil {
-			return badRequestError(invalidPath)
+			return explainedError(invalidPath, err.Error())
 		}
 	}
 	c.setVariantETag(v.Bin, c.header("X-JSON-Path"))
@@ -260,7 +260,7 @@ func (c *call) findPathMatches(path *jsonpath.Path, record []byte) ([][]byte, er
 		})
 	})
 	if errors.Is(err, jsonpath.ErrPath) {
-		err = badRequestError(invalidPath)
+		err = explainedError(invalidPath, err.Error())
 	}
 	return values, err
 }

@@ -152,7 +152,7 @@ func compactRecord(body []byte, blank string, allowBlank bool) ([]byte, error) {
 	case !ok && isTooDeep(body):
 		return nil, badRequestError(fmt.Sprintf(tooDeep, rawjson.DepthMax))
 	case !ok:
-		return nil, badRequestError(invalidJSON)
+		return nil, explainedError(invalidJSON, rawjson.Explain(body))
 	case len(record) == len("{}") && !allowBlank:
 		return nil, badRequestError(blank)
 	}

@@ -20,6 +20,10 @@ type errorBody struct {
 	SchemaDocName string `json:"schemaDocName,omitempty"`
 }
 
+// explainedError returns the error for a bad request with one of JSONBin's messages, followed by the reason that
+// the message lacks.
+func explainedError(message, reason string) error { return badRequestError(message + ": " + reason) }
+
 // respondWithError answers a request with an error. If no key was accepted, the request counts against the rate
 // limit of its client's address.
 func (d *Dialect) respondWithError(w http.ResponseWriter, r *http.Request, err error) {

@@ -24,7 +24,7 @@ func rewordBodyError(err error, name string) error {
 	case e.Kind == storage.KindTooLarge:
 		e.Field = name
 	case e.Code == web.CodeIncompleteBody:
-		e.Text = invalidJSON
+		e.Text = invalidJSON + ": the request body is incomplete"
 	}
 	return err
 }

@@ -41,20 +41,18 @@ func (c *call) parseSchemaName(name string) error {
 }
 
 // compactSchema returns a body without insignificant white space, if it is a valid schema.
-func compactSchema(body []byte) ([]byte, error) {
+func (c *call) compactSchema(body []byte) ([]byte, error) {
 	text, err := compactRecord(body, blankSchema, false)
 	if err != nil {
 		return nil, err
 	}
-	err = schema.Check(text)
-	if err == nil {
-		return text, nil
+	switch err := schema.Check(text, c.s.Bins.HasOldValidators()); {
+	case errors.Is(err, schema.ErrRemoteRef):
+		return nil, explainedError(remoteRef, err.Error())
+	case err != nil:
+		return nil, explainedError(invalidSchema, err.Error())
 	}
-	e := &storage.Error{Op: "jsonbin.compactSchema", Kind: storage.KindInvalid, Text: invalidSchema, Err: err}
-	if errors.Is(err, schema.ErrRemoteRef) {
-		e.Text = remoteRef
-	}
-	return nil, e
+	return text, nil
 }
 
 func (c *call) createSchemaDoc() error {
@@ -73,7 +71,7 @@ func (c *call) createSchemaDoc() error {
 	if err != nil {
 		return err
 	}
-	text, err := compactSchema(body)
+	text, err := c.compactSchema(body)
 	if err != nil {
 		return err
 	}
@@ -123,7 +121,7 @@ func (c *call) updateSchemaDoc() error {
 	if tooLarge != nil {
 		return tooLarge
 	}
-	text, err := compactSchema(body)
+	text, err := c.compactSchema(body)
 	if err != nil {
 		return err
 	}

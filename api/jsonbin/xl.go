@@ -106,12 +106,15 @@ func (c *call) readXLForm(in *bins.IncomingXL) error {
 func (c *call) readXLRecord(in *bins.IncomingXL, f *fields.Field) error {
 	limit := c.settings.XLMaxBytes
 	text := fields.JSONToUTF8(web.LimitReader(f.Value, limit, recordTooLargeError(limit)), f.ContentType)
-	err := in.Read(c.r.Context(), rawjson.NewReader(text), limit)
+	record := rawjson.NewReader(text)
+	err := in.Read(c.r.Context(), record, limit)
 	switch {
 	case errors.Is(err, rawjson.ErrBlank), err == nil && in.Size() == int64(len("{}")) && !c.settings.AllowBlank:
 		return badRequestError(blankBin)
 	case errors.Is(err, rawjson.ErrTooDeep):
 		return badRequestError(fmt.Sprintf(tooDeep, rawjson.DepthMax))
+	case errors.Is(err, rawjson.ErrInvalid):
+		return explainedError(invalidJSON, record.Explain())
 	}
 	return rewordBodyError(err, "Record")
 }

@@ -329,6 +329,16 @@ var Corrections = []Correction{
 	},
 }
 
+// explainedMessages lists, by API, the error messages that are now followed by a colon and their cause, in every dialogue.
+// Older releases knew the cause and did not give it, so clients could not tell what to correct.
+var explainedMessages = map[string][]string{
+	"jsonbin": {
+		"Invalid Schema Doc provided", "Remote $ref is not allowed in a Schema Doc",
+		"Invalid JSON. Please try again", "Invalid X-JSON-Path expression passed",
+	},
+	"pastewizard": {"Insufficient scope", "Invalid JSON"},
+}
+
 // wrongKind explains why the message for a key of another API is longer than in older releases.
 const wrongKind = "a valid key of another API was only called invalid, so its holder could not tell what to do"
 
@@ -423,6 +433,10 @@ func applyCorrections(name string, b []byte, all []Correction) (*txtar.Archive, 
 			return nil, fmt.Errorf("a correction of %s needs a reason, and a text that stands there once, not %d times: %q", name, n, c.Old)
 		}
 		b = bytes.Replace(b, []byte(c.Old), []byte(c.New), 1)
+	}
+	api, _, _ := strings.Cut(name, "/")
+	for _, message := range explainedMessages[api] {
+		b = bytes.ReplaceAll(b, []byte("\nerror "+message+"\n"), []byte("\nerror "+message+": <any>\n"))
 	}
 	return txtar.Parse(b), nil
 }

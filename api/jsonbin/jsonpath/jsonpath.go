@@ -33,6 +33,15 @@ const (
 // that the evaluation exceeded a limit or its time.
 var ErrPath = errors.New("unsupported JSONPath expression")
 
+// pathError is an ErrPath whose text is the reason.
+type pathError string
+
+// Error implements error.
+func (e pathError) Error() string { return string(e) }
+
+// Unwrap returns ErrPath.
+func (pathError) Unwrap() error { return ErrPath }
+
 // Path is a parsed JSONPath.
 type Path struct{ steps []step }
 
@@ -68,13 +77,13 @@ type walk struct {
 // intervals. It reports whether the evaluation may continue.
 func (w *walk) chargeBytes(bytes int) bool {
 	if !w.meter.ChargeBytes(bytes) {
-		w.failInvalidPath()
+		w.fail("the query takes too long")
 	}
 	return w.err == nil
 }
 
-func (w *walk) failInvalidPath() {
-	w.err = cmp.Or(w.err, ErrPath)
+func (w *walk) fail(reason pathError) {
+	w.err = cmp.Or[error](w.err, reason)
 }
 
 // reserveValue reserves memory for one more value in a list.
@@ -119,7 +128,7 @@ func (w *walk) orderedChildren(n *node) []child {
 	places := map[string]int{}
 	for c := range w.scanChildren(n.text) {
 		if w.nodes++; w.nodes > nodesMax {
-			w.failInvalidPath()
+			w.fail("the query visits too many values")
 		}
 		w.reserveValue()
 		one := child{text: n.text[c.Start:c.End]}
@@ -157,7 +166,7 @@ func (w *walk) applySteps(value []byte, steps []step) {
 		w.reserveValue()
 		w.found = appendDoubling(w.found, value)
 		if w.left -= len(value) + 1; w.left < 0 {
-			w.failInvalidPath()
+			w.fail("the result is too large")
 		}
 		return
 	}

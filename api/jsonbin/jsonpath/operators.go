@@ -73,7 +73,7 @@ func (w *walk) evalPlus(a, b any) any {
 	}
 	text := w.toText(a) + w.toText(b)
 	if len(text) > textMax {
-		w.failInvalidPath()
+		w.fail(errLongText)
 	}
 	return text
 }

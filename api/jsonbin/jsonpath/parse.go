@@ -1,6 +1,7 @@
 package jsonpath
 
 import (
+	"fmt"
 	"regexp"
 	"strconv"
 	"strings"
@@ -11,7 +12,7 @@ import (
 // are ErrPath.
 func Parse(path string) (*Path, error) {
 	if path == "" || utf8.RuneCountInString(path) > charsMax || !utf8.ValidString(path) {
-		return nil, ErrPath
+		return nil, pathError(fmt.Sprintf("a path must have 1 to %d characters in UTF-8", charsMax))
 	}
 	p := &pathParser{rest: path}
 	if !p.consume("$") && !strings.HasPrefix(path, ".") && !strings.HasPrefix(path, "[") {
@@ -19,9 +20,10 @@ func Parse(path string) (*Path, error) {
 	}
 	var steps []step
 	for p.rest != "" {
+		before := path[:max(0, len(path)-len(p.rest))]
 		s, err := p.parseStep()
 		if err != nil {
-			return nil, err
+			return nil, fmt.Errorf("in the step at character %d: %w", utf8.RuneCountInString(before)+1, err)
 		}
 		steps = append(steps, s)
 	}
@@ -56,7 +58,7 @@ func (p *pathParser) parseStep() (step, error) {
 	}
 	name := word.FindString(p.rest)
 	if !afterDot || name == "" {
-		return s, ErrPath
+		return s, pathError("expected .name, .* or [")
 	}
 	p.rest = p.rest[len(name):]
 	s.selectors = []selector{nameSelector(name, s.isDeep)}
@@ -87,7 +89,7 @@ func (p *pathParser) parseBrackets(s *step) error {
 			break
 		}
 		if !p.consume(",") {
-			return ErrPath
+			return pathError("expected , or ]")
 		}
 	}
 	if name, ok := s.selectors[0].(property); ok && len(s.selectors) == 1 {
@@ -113,7 +115,7 @@ func (p *pathParser) parseSelector() (selector, error) {
 	}
 	end := strings.IndexAny(p.rest, ",]")
 	if end < 0 {
-		return nil, ErrPath
+		return nil, pathError("a [ is not closed")
 	}
 	text := strings.TrimRight(p.rest[:end], " \t")
 	p.rest = p.rest[end:]
@@ -124,7 +126,7 @@ func (p *pathParser) parseSelector() (selector, error) {
 		return parseSlice(text)
 	}
 	if word.FindString(text) != text || text == "" || strings.Contains("-0123456789", text[:1]) {
-		return nil, ErrPath
+		return nil, pathError("expected an index, a slice, a quoted name, * or ?(filter)")
 	}
 	return property(text), nil
 }
@@ -133,7 +135,7 @@ func (p *pathParser) parseSelector() (selector, error) {
 func (p *pathParser) parseScript() (script, error) {
 	source, rest, ok := strings.Cut(p.rest, ")]")
 	if !ok {
-		return script{}, ErrPath
+		return script{}, pathError("a filter must end in )]")
 	}
 	p.rest = "]" + rest
 	return parseScript(source, &p.parseCost)
@@ -156,11 +158,13 @@ func parseInteger(text string) (int, bool) {
 	return min(max(n, -indexMax), indexMax), true
 }
 
+const errSlice pathError = "a slice is start:end:step with integers, and its step cannot be 0"
+
 // parseSlice parses an array slice, start:end:step. Each of the three numbers may be missing.
 func parseSlice(text string) (selector, error) {
 	parts := strings.Split(text, ":")
 	if len(parts) > 3 {
-		return nil, ErrPath
+		return nil, errSlice
 	}
 	var bounds [3]*int
 	for i, part := range parts {
@@ -169,7 +173,7 @@ func parseSlice(text string) (selector, error) {
 		}
 		n, ok := parseInteger(part)
 		if !ok {
-			return nil, ErrPath
+			return nil, errSlice
 		}
 		bounds[i] = &n
 	}
@@ -178,7 +182,7 @@ func parseSlice(text string) (selector, error) {
 		s.gap = *bounds[2]
 	}
 	if s.gap == 0 {
-		return nil, ErrPath
+		return nil, errSlice
 	}
 	return s, nil
 }

@@ -9,11 +9,23 @@ import (
 	"ringbin/api/jsonbin/pattern"
 )
 
-// patternMax limits the size of a regular expression, as [pattern.EstimateSize] estimates it.
+// patternMax limits the size of a regular expression, as [pattern.Source.EstimateSize] estimates it.
 const patternMax = 1 << 14
 
-// parseCostMax limits the [pattern.ParseCost] of all regular expressions in a path together.
+// parseCostMax limits the [pattern.Source.ParseCost] of all regular expressions in a path together.
 const parseCostMax = 1 << 20
+
+// Errors of scripts.
+const (
+	errNoExpression pathError = "the filter is not a JavaScript expression"
+	errScript       pathError = "a filter can only use @, $, fields, literals and operators"
+	errLongText     pathError = "a filter builds a text that is too long"
+	errCall         pathError = "the only call that a filter can make is /pattern/.test(value)"
+)
+
+func operatorError(operator string) error {
+	return pathError("the operator " + operator + " is not supported")
+}
 
 // script is a compiled JavaScript expression inside a JSONPath, such as the filter in [?(@.price < 10)].
 type script struct {
@@ -47,15 +59,15 @@ func parseScript(source string, parseCost *int) (script, error) {
 	text := "(" + strings.ReplaceAll(source, "@", c.at) + "\n)"
 	tree, err := js.Parse(parse.NewInputString(text), js.Options{})
 	if err != nil || len(tree.List) != 1 {
-		return script{}, ErrPath
+		return script{}, errNoExpression
 	}
 	statement, ok := tree.List[0].(*js.ExprStmt)
 	if !ok {
-		return script{}, ErrPath
+		return script{}, errNoExpression
 	}
 	group, ok := statement.Value.(*js.GroupExpr)
 	if !ok {
-		return script{}, ErrPath // the source has closed the parenthesis that we put around it
+		return script{}, errNoExpression // the source has closed the parenthesis that we put around it
 	}
 	e, err := c.compile(group.X)
 	return script{e, len(source)}, err
@@ -78,7 +90,7 @@ func (c compiler) compile(e js.IExpr) (expression, error) {
 	case *js.DotExpr:
 		name := e.Y.String()
 		if strings.Contains(name, c.at) {
-			return nil, ErrPath
+			return nil, errScript
 		}
 		return c.compileMember(e.X, e.Optional, func(*walk, []byte) (any, bool) { return name, true })
 	case *js.IndexExpr:
@@ -96,13 +108,13 @@ func (c compiler) compile(e js.IExpr) (expression, error) {
 	case *js.CallExpr:
 		return c.compileRegexpTest(e)
 	}
-	return nil, ErrPath
+	return nil, errScript
 }
 
 func (c compiler) compileLiteral(e *js.LiteralExpr) (expression, error) {
 	v, ok := parseLiteral(*e)
 	if !ok {
-		return nil, ErrPath
+		return nil, errScript
 	}
 	if text, isText := v.(string); isText {
 		v = strings.ReplaceAll(text, c.at, "@")
@@ -117,14 +129,17 @@ func (c compiler) compileVariable(name string) (expression, error) {
 	case "$":
 		return func(w *walk, _ []byte) (any, bool) { return decodeValue(w.record), true }, nil
 	}
-	return nil, ErrPath
+	return nil, pathError("the name " + strings.ReplaceAll(name, c.at, "@") + " is unknown; write fields as @.name and put text in quotes")
 }
 
 // compileMember compiles a.name and a[name].
 func (c compiler) compileMember(of js.IExpr, isOptional bool, name expression) (expression, error) {
 	owner, err := c.compile(of)
-	if err != nil || isOptional {
-		return nil, ErrPath
+	if err != nil {
+		return nil, err
+	}
+	if isOptional {
+		return nil, operatorError("?.")
 	}
 	return func(w *walk, current []byte) (any, bool) {
 		from, ok := owner(w, current)
@@ -146,7 +161,7 @@ func (c compiler) compileUnary(e *js.UnaryExpr) (expression, error) {
 	}
 	operator, ok := unaryOperators[e.Op]
 	if !ok {
-		return nil, ErrPath
+		return nil, operatorError(e.Op.String())
 	}
 	return func(w *walk, current []byte) (any, bool) {
 		v, ok := operand(w, current)
@@ -168,7 +183,7 @@ func (c compiler) compileBinary(e *js.BinaryExpr) (expression, error) {
 	}
 	operator, ok := binaryOperators[e.Op]
 	if !ok {
-		return nil, ErrPath
+		return nil, operatorError(e.Op.String())
 	}
 	return func(w *walk, current []byte) (any, bool) {
 		a, ok := left(w, current)
@@ -206,36 +221,19 @@ func (c compiler) compileConditional(e *js.CondExpr) (expression, error) {
 	}, nil
 }
 
-// flagsOf maps the flags of JavaScript's regular expressions to RE2 syntax. The flags g and u make
-// no difference to a single call of test().
-var flagsOf = map[rune]string{'i': "(?i)", 'm': "(?m)", 's': "(?s)", 'g': "", 'u': ""}
-
 // compileRegexpTest compiles /pattern/flags.test(value), the only function call that scripts may make.
 func (c compiler) compileRegexpTest(e *js.CallExpr) (expression, error) {
 	method, ok := e.X.(*js.DotExpr)
 	if !ok || method.Y.String() != "test" || len(e.Args.List) != 1 || e.Args.List[0].Rest || e.Optional || method.Optional {
-		return nil, ErrPath
+		return nil, errCall
 	}
 	literal, ok := method.X.(*js.LiteralExpr)
 	if !ok || literal.TokenType != js.RegExpToken {
-		return nil, ErrPath
+		return nil, errCall
 	}
-	source := strings.ReplaceAll(string(literal.Data), c.at, "@")
-	end := strings.LastIndexByte(source, '/')
-	text := source[1:end]
-	for _, one := range source[end+1:] {
-		flag, ok := flagsOf[one]
-		if !ok {
-			return nil, ErrPath
-		}
-		text = flag + text
-	}
-	if *c.parseCost += pattern.ParseCost(text); *c.parseCost > parseCostMax {
-		return nil, ErrPath
-	}
-	compiled, err := pattern.Compile(text, patternMax)
+	compiled, err := c.compileRegexp(strings.ReplaceAll(string(literal.Data), c.at, "@"))
 	if err != nil {
-		return nil, ErrPath
+		return nil, err
 	}
 	value, err := c.compile(e.Args.List[0].Value)
 	if err != nil {
@@ -245,4 +243,22 @@ func (c compiler) compileRegexpTest(e *js.CallExpr) (expression, error) {
 		v, ok := value(w, current)
 		return ok && compiled.Match(w.toText(v), &w.meter), ok
 	}, nil
+}
+
+// compileRegexp compiles a literal of the form /pattern/flags.
+func (c compiler) compileRegexp(literal string) (*pattern.Pattern, error) {
+	end := strings.LastIndexByte(literal, '/')
+	flags := strings.NewReplacer("g", "", "u", "").Replace(literal[end+1:]) // g makes no difference to one test(), and u is implied
+	if strings.Trim(flags, "ims") != "" {
+		return nil, pathError("a regular expression can only have the flags g, i, m, s and u")
+	}
+	source := pattern.Translate(literal[1:end], flags)
+	if *c.parseCost += source.ParseCost(); *c.parseCost > parseCostMax {
+		return nil, pathError("the regular expressions are too costly")
+	}
+	compiled, err := source.Compile(patternMax)
+	if err != nil {
+		return nil, pathError(err.Error())
+	}
+	return compiled, nil
 }

@@ -155,7 +155,7 @@ func (c computed) selectChildren(w *walk, n *node, next func([]byte)) {
 	v, ok := c.evaluateOn(w, n.text)
 	index, isInteger := parseInteger(w.toText(v))
 	if !ok || !isInteger {
-		w.failInvalidPath()
+		w.fail("a computed index is not an integer")
 		return
 	}
 	item(index).selectChildren(w, n, next)

@@ -199,7 +199,7 @@ func (w *walk) writeAsString(b *strings.Builder, v container) {
 			b.WriteString(w.toText(one))
 		}
 		if b.Len() > textMax {
-			w.failInvalidPath()
+			w.fail(errLongText)
 		}
 	}
 }

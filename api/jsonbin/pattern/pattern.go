@@ -1,4 +1,4 @@
-// Package pattern runs user-supplied regular expressions with limits on memory and time. Without limits,
+// Package pattern runs users' regular expressions, in JavaScript's syntax, with limits on memory and time. Without limits,
 // a pattern of a few bytes can use gigabytes of memory, and a slightly longer one can run for hours.
 package pattern
 
@@ -24,7 +24,7 @@ const onePassMax = 64
 // ErrTooLarge is the error for a pattern that compiles to too many instructions.
 var ErrTooLarge = errors.New("the regular expression is too large")
 
-// Pattern is a compiled regular expression with the syntax of RE2.
+// Pattern is a compiled regular expression.
 type Pattern struct {
 	*regexp.Regexp
 	size int
@@ -32,23 +32,44 @@ type Pattern struct {
 
 // EstimateSize estimates how many instructions a pattern compiles to, without compiling it. The estimate
 // itself takes up to 5 KiB of memory for each byte of the pattern.
-func EstimateSize(text string) (int, error) {
+func (s Source) EstimateSize() (int, error) {
+	tree, err := syntax.Parse(s.text, syntax.Perl)
+	switch {
+	case err == nil:
+		instructions, runes := expandedSize(tree)
+		return instructions + runes/runesPerInstruction, nil
+	case s.err != nil:
+		return 0, s.err
+	}
+	return 0, ErrTooLarge // a translation is valid, so it has exceeded a limit of the parser
+}
+
+// ReleasedSize returns the size that versions up to 1.1.0 estimate for a pattern. ok is false if they can't parse it.
+func ReleasedSize(text string) (size int, ok bool) {
 	tree, err := syntax.Parse(text, syntax.Perl)
 	if err != nil {
-		return 0, err
+		return 0, false
 	}
-	return expandedSize(tree), nil
+	return releasedSize(tree), true
+}
+
+func releasedSize(re *syntax.Regexp) int {
+	n := 1 + len(re.Rune)
+	for _, sub := range re.Sub {
+		n += releasedSize(sub)
+	}
+	return n * copiesOf(re)
 }
 
 // ParseCost estimates the work of parsing a pattern that is not proportional to its length, in characters that the
 // parser visits. It copies a table for each Unicode class, and visits every character of a range if case is ignored.
-func ParseCost(text string) int {
-	const classCost, lastFolded = 8 << 10, 0x1e943
-	cost := classCost * (strings.Count(text, `\p`) + strings.Count(text, `\P`))
-	if !ignoresCase.MatchString(text) {
+func (s Source) ParseCost() int {
+	const classCost, addedByteCost, lastFolded = 8 << 10, 2, 0x1e943
+	cost := addedByteCost*s.work + classCost*(strings.Count(s.text, `\p`)+strings.Count(s.text, `\P`))
+	if !ignoresCase.MatchString(s.text) {
 		return cost
 	}
-	for part := range strings.SplitSeq(text, "-") { // all but the first may start with the end of a range
+	for part := range strings.SplitSeq(s.text, "-") { // all but the first may start with the end of a range
 		last, _ := utf8.DecodeRuneInString(part)
 		if hex, ok := strings.CutPrefix(part, `\x{`); ok {
 			hex, _, _ = strings.Cut(hex, "}")
@@ -64,28 +85,41 @@ func ParseCost(text string) int {
 
 var ignoresCase = regexp.MustCompile(`\(\?[msU]*i`)
 
-// expandedSize estimates the size of a compiled pattern. It counts a repeated part as often as the
-// compiler repeats it.
-func expandedSize(re *syntax.Regexp) int {
-	n := 1 + len(re.Rune)
+// runesPerInstruction is how many entries in the table of a class take about the memory of one instruction.
+const runesPerInstruction = 16
+
+// expandedSize estimates the instructions of a compiled pattern, and the entries in the tables of its classes.
+// The compiler copies the instructions of a repeated part, but the copies share their tables.
+func expandedSize(re *syntax.Regexp) (instructions, runes int) {
+	if re.Op == syntax.OpCharClass {
+		return 1, len(re.Rune)
+	}
+	instructions = 1 + len(re.Rune)
 	for _, sub := range re.Sub {
-		n += expandedSize(sub)
+		i, r := expandedSize(sub)
+		instructions, runes = instructions+i, runes+r
 	}
+	return instructions * copiesOf(re), runes
+}
+
+// copiesOf returns how often the compiler copies the operand of re.
+func copiesOf(re *syntax.Regexp) int {
 	if re.Op == syntax.OpRepeat {
-		n *= max(re.Min+1, re.Max, 1)
+		return max(re.Min+1, re.Max, 1)
 	}
-	return n
+	return 1
 }
 
 // Compile compiles a pattern. It returns ErrTooLarge if EstimateSize exceeds sizeMax.
-func Compile(text string, sizeMax int) (*Pattern, error) {
-	size, err := EstimateSize(text)
+func (s Source) Compile(sizeMax int) (*Pattern, error) {
+	size, err := s.EstimateSize()
 	if err != nil {
 		return nil, err
 	}
 	if size > sizeMax {
 		return nil, ErrTooLarge
 	}
+	text := s.text
 	if size > onePassMax {
 		text = "()" + text
 	}

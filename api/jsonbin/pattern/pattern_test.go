@@ -15,12 +15,13 @@ func TestSizeIsLimited(t *testing.T) {
 	t.Parallel()
 	for _, text := range []string{
 		"a", "abc", "[a-cx]", "a{10}", "a{2,10}", "a{3,}", "(a?b){100}", "(a{10}|b{10}){50}", "(?:a|b|cd)*?$", `\pL+\b`, "(?i)straße", "", "(?:(?:a*)+){30}",
+		".{1,2048}", `(\S{1,63}\.){1,127}`,
 	} {
-		size, err := EstimateSize(text)
+		size, err := Translate(text, "").EstimateSize()
 		if err != nil {
 			t.Fatal(err)
 		}
-		tree, err := syntax.Parse(text, syntax.Perl)
+		tree, err := syntax.Parse(Translate(text, "").text, syntax.Perl)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -32,14 +33,14 @@ func TestSizeIsLimited(t *testing.T) {
 		if n := len(program.Inst); size+always < n {
 			t.Errorf("%s has the size %d, but %d instructions", text, size, n)
 		}
-		if _, err := Compile(text, size); err != nil {
+		if _, err := Translate(text, "").Compile(size); err != nil {
 			t.Errorf("%s: %v", text, err)
 		}
-		if _, err := Compile(text, size-1); !errors.Is(err, ErrTooLarge) {
+		if _, err := Translate(text, "").Compile(size - 1); !errors.Is(err, ErrTooLarge) {
 			t.Errorf("%s with less than its size: %v", text, err)
 		}
 	}
-	if _, err := Compile("(", 100); err == nil || errors.Is(err, ErrTooLarge) {
+	if _, err := Translate("(", "").Compile(100); err == nil || errors.Is(err, ErrTooLarge) {
 		t.Errorf("no pattern: %v", err)
 	}
 }
@@ -61,7 +62,7 @@ func (l *countdownContext) Err() error {
 // of the pattern, and a long text stops when the time is over.
 func TestMatch(t *testing.T) {
 	t.Parallel()
-	p, err := Compile("^(a?é){20}b$", 1000)
+	p, err := Translate("^(a?é){20}b$", "").Compile(1000)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -76,7 +77,7 @@ func TestMatch(t *testing.T) {
 			t.Errorf("%.50s: %t", text, got)
 		}
 	}
-	all, err := Compile("^(a*){20}$", 1000)
+	all, err := Translate("^(a*){20}$", "").Compile(1000)
 	if err != nil {
 		t.Fatal(err)
 	}

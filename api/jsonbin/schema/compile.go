@@ -1,6 +1,7 @@
 package schema
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 
@@ -68,7 +69,8 @@ type compiler struct {
 	queue   []*node // schemas to link
 }
 
-// compileSchema compiles a schema and all its definitions, used or not. It reports whether they are valid.
+// compileSchema compiles a schema and all its definitions, used or not. It reports whether they are valid,
+// and otherwise sets s.err.
 func compileSchema(root *node, s *survey) bool {
 	c := &compiler{survey: s, root: root, byURL: map[string]*resource{}, anchors: map[anchor]*node{}, waiting: map[anchor][]*node{}}
 	if !c.addSchema(root, c.resourceAt(baseURL)) {
@@ -81,7 +83,15 @@ func compileSchema(root *node, s *survey) bool {
 			return false
 		}
 	}
-	return len(c.waiting) == 0
+	if i := slices.IndexFunc(c.queue, func(n *node) bool { return n.ref == nil && n.members["$ref"] != nil }); i >= 0 {
+		return c.refuseTarget(c.queue[i]) // it still waits for its anchor
+	}
+	return true
+}
+
+func (c *compiler) refuseTarget(n *node) bool {
+	ref := n.members["$ref"]
+	return c.refuse(ref, "the target "+ref.excerpt()+" does not exist")
 }
 
 func (c *compiler) resourceAt(url string) *resource {
@@ -97,11 +107,12 @@ func (c *compiler) addSchema(n *node, in *resource) bool {
 		return true
 	}
 	n.resource = in
-	if !n.is(rawjson.TypeObject) && !n.is(rawjson.TypeBoolean) || !c.addID(n) {
+	if !c.require(n.is(rawjson.TypeObject) || n.is(rawjson.TypeBoolean), n, "must be a schema, which is an object or a boolean") || !c.addID(n) {
 		return false
 	}
-	for name, member := range n.members {
-		if !c.checkKeywordValue(member, shapes[name], n.resource) {
+	for member := range n.orderedMembers {
+		difference := c.draft.difference(member)
+		if !c.require(difference == "", member, difference) || !c.checkKeywordValue(member, c.draft.shapeOf(member.name), n.resource) {
 			return false
 		}
 	}
@@ -110,11 +121,7 @@ func (c *compiler) addSchema(n *node, in *resource) bool {
 
 // addID records the URL and the anchor that a schema's $id gives it. Neither may be in use.
 func (c *compiler) addID(n *node) bool {
-	id, _ := n.members["$id"].asString()
-	if id == "" || n.members["$ref"] != nil {
-		return n != c.root || c.define(anchor{n.resource, ""}, n)
-	}
-	url, name, ok := c.resolveURI(n.resource.url, id)
+	url, name, ok := c.resolveValue(n.resource.url, c.draft.idOf(n))
 	if url != "" {
 		n.resource = c.resourceAt(url)
 	}
@@ -126,7 +133,7 @@ func (c *compiler) addID(n *node) bool {
 
 func (c *compiler) define(a anchor, n *node) bool {
 	if c.anchors[a] != nil {
-		return false
+		return c.refuse(c.draft.idOf(n), "another schema in the document has the same id")
 	}
 	c.anchors[a] = n
 	c.queue = append(c.queue, c.waiting[a]...)
@@ -139,64 +146,90 @@ func (c *compiler) checkKeywordValue(n *node, s shape, in *resource) bool {
 	switch s {
 	case unknownKeyword, anyValue:
 	case anyList:
-		return n.is(rawjson.TypeArray)
+		return c.require(n.is(rawjson.TypeArray), n, "must be a list")
 	case anyString:
-		return n.is(rawjson.TypeString)
+		return c.require(n.is(rawjson.TypeString), n, "must be a string")
 	case anyBoolean:
-		return n.is(rawjson.TypeBoolean)
+		return c.require(n.is(rawjson.TypeBoolean), n, "must be true or false")
 	case anyNumber:
-		return n.is(rawjson.TypeNumber)
+		return c.require(n.is(rawjson.TypeNumber), n, "must be a number")
 	case count:
-		return isOfType(n.text, "integer") && signOf(n) >= 0
+		return c.require(isOfType(n.text, "integer") && signOf(n) >= 0, n, "must be an integer of at least 0")
 	case divisor:
-		return n.is(rawjson.TypeNumber) && signOf(n) > 0 && len(n.text) <= c.divisorMax
+		return c.checkDivisor(n)
 	case uriReference:
 		text, ok := n.asString()
-		return ok && libraryFormats()["uri-reference"](text)
+		return c.require(ok && libraryFormats()["uri-reference"](text), n, needsURI)
 	case regularExpression:
 		text, ok := n.asString()
-		return ok && c.patterns[text] > 0
+		return c.require(ok, n, "must be a string") && c.checkPattern(text, n)
 	case nameList:
-		return n.is(rawjson.TypeArray) && len(n.asStrings()) == len(n.items) && areUnique(n.items)
+		return c.require(n.is(rawjson.TypeArray) && len(n.asStrings()) == len(n.items), n, "must be a list of property names") && c.checkUnique(n)
 	case typeList:
-		return isTypeList(n)
+		return c.checkTypes(n)
 	case enumList:
-		return len(n.items) > 0 && c.spend(len(n.text)) && areUnique(n.items)
+		return c.require(len(n.items) > 0, n, "must be a list of at least one value") && c.require(c.spend(len(n.text)), n, tooCostly) && c.checkUnique(n)
 	case oneSchema:
 		return c.addSchema(n, in)
-	case schemaOrList:
-		return c.checkKeywordValue(n, schemaList, in) || !n.is(rawjson.TypeArray) && c.addSchema(n, in)
-	case schemaList:
-		return len(n.items) > 0 && !slices.ContainsFunc(n.items, func(item *node) bool { return !c.addSchema(item, in) })
+	case schemaOrList, schemaList:
+		return c.addSchemaList(n, s, in)
 	case schemaMap, patternMap, dependencyMap:
 		return c.addSchemaMap(n, s, in)
 	}
 	return true
 }
 
+func (c *compiler) addSchemaList(n *node, s shape, in *resource) bool {
+	if s == schemaOrList && !n.is(rawjson.TypeArray) {
+		return c.addSchema(n, in)
+	}
+	return c.require(len(n.items) > 0, n, "must be a list of at least one schema") &&
+		!slices.ContainsFunc(n.items, func(item *node) bool { return !c.addSchema(item, in) })
+}
+
 func (c *compiler) addSchemaMap(n *node, s shape, in *resource) bool {
-	for name, member := range n.members {
+	for member := range n.orderedMembers {
 		want := oneSchema
 		if s == dependencyMap && member.is(rawjson.TypeArray) {
 			want = nameList
 		}
-		if s == patternMap && c.patterns[name] <= 0 || !c.checkKeywordValue(member, want, in) {
+		if s == patternMap && !c.checkPattern(member.name, member) || !c.checkKeywordValue(member, want, in) {
 			return false
 		}
 	}
-	return n.is(rawjson.TypeObject)
+	return c.require(n.is(rawjson.TypeObject), n, "must be an object")
+}
+
+func (c *compiler) checkPattern(text string, at *node) bool {
+	err := c.patterns[text].err
+	return err == nil || c.refuse(at, err.Error())
+}
+
+func (c *compiler) checkDivisor(n *node) bool {
+	return c.require(n.is(rawjson.TypeNumber) && signOf(n) > 0, n, "must be a number above 0") &&
+		(len(n.text) <= c.divisorMax || c.refuse(n, fmt.Sprintf("can have at most %d characters", c.divisorMax)))
 }
 
 func signOf(number *node) int { return rawjson.ParseDecimal(number.text).Compare(rawjson.Decimal{}) }
 
-func isTypeList(n *node) bool {
-	known := []string{"array", "boolean", "integer", "null", "number", "object", "string"}
-	names := n.asStrings()
-	return len(names) == max(len(n.items), 1) && areUnique(n.items) &&
-		!slices.ContainsFunc(names, func(name string) bool { return !slices.Contains(known, name) })
+var typeNames = []string{"array", "boolean", "integer", "null", "number", "object", "string"}
+
+func (c *compiler) checkTypes(n *node) bool {
+	types := n.items
+	if len(types) == 0 {
+		types = []*node{n}
+	}
+	for _, one := range types {
+		if name, _ := one.asString(); !slices.Contains(typeNames, name) {
+			return c.refuse(one, one.excerpt()+" is not a type; use one of "+strings.Join(typeNames, ", "))
+		}
+	}
+	return c.checkUnique(n)
 }
 
-func areUnique(values []*node) bool { return len(values) < 2 || len(digestSet(values)) == len(values) }
+func (c *compiler) checkUnique(list *node) bool {
+	return c.require(len(list.items) < 2 || len(digestSet(list.items)) == len(list.items), list, "must not have duplicates")
+}
 
 // enqueue schedules the schemas that are present for linking, each of them once.
 func (c *compiler) enqueue(schemas ...*node) {
@@ -228,8 +261,8 @@ func (c *compiler) link(n *node) bool {
 	if m["if"] != nil && !m["if"].isTrue() {
 		c.enqueue(m["else"])
 	}
-	if ref, ok := m["$ref"].asString(); ok {
-		return c.linkReference(n, ref)
+	if m["$ref"] != nil {
+		return c.linkReference(n)
 	}
 	c.enqueue(m["not"], m["additionalProperties"])
 	for _, name := range []string{"allOf", "anyOf", "oneOf", "items"} {
@@ -241,7 +274,7 @@ func (c *compiler) link(n *node) bool {
 		c.enqueue(m["items"])
 	}
 	for _, name := range []string{"properties", "patternProperties", "dependencies"} {
-		for _, member := range m[name].asMap() {
+		for member := range m[name].orderedMembers {
 			if !member.is(rawjson.TypeArray) {
 				c.enqueue(member)
 			}
@@ -250,8 +283,8 @@ func (c *compiler) link(n *node) bool {
 	return true
 }
 
-func (c *compiler) linkReference(n *node, ref string) bool {
-	url, fragment, ok := c.resolveURI(n.resource.url, ref)
+func (c *compiler) linkReference(n *node) bool {
+	url, fragment, ok := c.resolveValue(n.resource.url, n.members["$ref"])
 	if !ok {
 		return false
 	}
@@ -272,5 +305,5 @@ func (c *compiler) linkReference(n *node, ref string) bool {
 		n.ref = n.ref.resolvePointer(pointer)
 	}
 	c.enqueue(n.ref)
-	return n.ref != nil
+	return n.ref != nil || c.refuseTarget(n)
 }

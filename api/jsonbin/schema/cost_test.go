@@ -57,10 +57,13 @@ func TestCostOfSchemas(t *testing.T) {
 		"long base URL":      {`{"$id":"http://a/` + long + `/","allOf":[` + fill(size/2, `{"$id":"@"}`) + `]}`, ErrInvalid},
 		"many tables":        {`{"allOf":[` + fill(size, `{"pattern":"[@`+strings.Repeat(`\\pL`, 500)+`]"}`) + `]}`, ErrInvalid},
 		"many folded ranges": {`{"allOf":[` + fill(size, `{"pattern":"(?i)[B-\\x{1e900}]@"}`) + `]}`, ErrInvalid},
+		"many translations":  {`{"enum":[` + fill(size, `{"pattern":"@\\S{99999999}"}`) + `]}`, ErrInvalid},
+		"many properties":    {`{"allOf":[` + fill(size, `{"pattern":"@\\p{Alphabetic}"}`) + `]}`, ErrInvalid},
+		"many spaces":        {`{"allOf":[` + fill(size, `{"pattern":"@`+strings.Repeat(`[a\\S]`, 500)+`"}`) + `]}`, ErrInvalid},
 		"long divisor":       {`{"multipleOf":` + strings.Repeat("7", size) + `}`, ErrInvalid},
 	} {
 		var err error
-		allocated := allocatedBy(func() { err = Check([]byte(tt.text)) })
+		allocated := allocatedBy(func() { err = Check([]byte(tt.text), false) })
 		if !errors.Is(err, tt.want) || allocated > 48<<20 {
 			t.Errorf("%s: %v with %d MiB, want %v", name, err, allocated>>20, tt.want)
 		}

@@ -206,10 +206,11 @@ func (c *checker) isAllowedRegexp(v rawjson.Span) bool {
 	if len(text) > patternMax {
 		return false
 	}
-	if cost := pattern.ParseCost(text); cost > workMax || !c.chargeBytes(len(text)*stepCost+cost) {
+	source := pattern.Translate(text, "")
+	if cost := source.ParseCost(); !c.chargeBytes(len(text)*stepCost+cost) || cost > workMax {
 		return false
 	}
-	size, err := pattern.EstimateSize(text)
+	size, err := source.EstimateSize()
 	return err == nil && size <= patternsMax
 }
 

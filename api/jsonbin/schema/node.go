@@ -12,6 +12,9 @@ import (
 type node struct {
 	text    []byte
 	parent  *node
+	name    string           // of a member
+	next    *node            // the following member of the parent
+	first   *node            // the first member of an object
 	members map[string]*node // of an object; if a name occurs twice, the last value wins
 	items   []*node          // of an array
 
@@ -32,7 +35,7 @@ func parse(text []byte, parent *node) *node {
 		n.text = text[:rawjson.ValueEnd(text, 0)]
 		return n
 	}
-	at := 1
+	at, link := 1, &n.first
 	for text[at] != '}' && text[at] != ']' {
 		if text[at] == ',' {
 			at++
@@ -47,11 +50,26 @@ func parse(text []byte, parent *node) *node {
 		}
 		colon := rawjson.ValueEnd(text, at)
 		member := parse(text[colon+1:], n)
-		n.members[rawjson.Unquote(text[at:colon])] = member
+		member.name = rawjson.Unquote(text[at:colon])
+		n.members[member.name] = member
+		*link, link = member, &member.next
 		at = colon + 1 + len(member.text)
 	}
 	n.text = text[:at+1]
 	return n
+}
+
+// orderedMembers yields the members of an object in the order of the text, so that a schema with several faults always
+// gets the same error.
+func (n *node) orderedMembers(yield func(*node) bool) {
+	if n == nil {
+		return
+	}
+	for member := n.first; member != nil; member = member.next {
+		if n.members[member.name] == member && !yield(member) {
+			return
+		}
+	}
 }
 
 // is reports whether the node is present and has the given JSON type.

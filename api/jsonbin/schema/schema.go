@@ -1,5 +1,5 @@
-// Package schema compiles draft-07 JSON Schemas and validates records against
-// them. It reports the first mismatch in the order of the record, compares
+// Package schema compiles JSON Schemas and validates records against them by the rules of
+// draft-07. It reports the first mismatch in the order of the record, compares
 // numbers exactly, loads nothing from elsewhere, and limits what a schema may
 // cost.
 //
@@ -9,7 +9,6 @@ package schema
 
 import (
 	"bytes"
-	"errors"
 	"math"
 
 	"ringbin/api/jsonbin/pattern"
@@ -22,7 +21,7 @@ const (
 	// with an exponent into all its digits.
 	exponentDigitsMax = 3
 	// patternsMax limits the size of all patterns of a schema together, as
-	// [pattern.EstimateSize] estimates it.
+	// [pattern.Source.EstimateSize] estimates it.
 	patternsMax = 1 << 18
 )
 
@@ -34,14 +33,8 @@ const (
 	// divisorMax limits the length of the number in multipleOf, because a division can't be interrupted.
 	divisorMax = 1000
 	// workMax limits the work that is not proportional to the size of a schema. It is the sum of the bytes in
-	// resolved URLs, the bytes in enums, which can be nested, and the [pattern.ParseCost] of all patterns.
+	// resolved URLs, the bytes in enums, which can be nested, and the [pattern.Source.ParseCost] of all patterns.
 	workMax = 4 << 20
-)
-
-// Errors of Check and Compile.
-var (
-	ErrInvalid   = errors.New("not a schema of draft-07, or one that is too costly")
-	ErrRemoteRef = errors.New("a $ref leaves the schema")
 )
 
 // Schema is a compiled JSON Schema. It is not safe for concurrent use.
@@ -50,10 +43,11 @@ type Schema struct {
 	patterns map[string]*pattern.Pattern // by their text; compiled on first use
 }
 
-// Check vets a schema before it is stored. It returns an error if the schema is invalid or too
-// costly to use. The text must be the output of rawjson.Compact.
-func Check(text []byte) error {
-	_, err := compileWithBudget(text, &budget{patternMax: patternMax, divisorMax: divisorMax, work: workMax + len(text)})
+// Check vets a schema before it is stored. It returns an error with the location and the reason if the schema is
+// invalid or too costly to use. The text must be the output of rawjson.Compact. If hasOldMembers is set, Check
+// also refuses what versions up to 1.1.0 can't compile, because they would fail every write to the collection.
+func Check(text []byte, hasOldMembers bool) error {
+	_, err := compileWithBudget(text, &budget{patternMax: patternMax, divisorMax: divisorMax, work: workMax + len(text), hasOldMembers: hasOldMembers})
 	return err
 }
 
@@ -66,6 +60,7 @@ func Compile(text []byte) (*Schema, error) {
 type budget struct {
 	patternMax, divisorMax int
 	work                   int // left
+	hasOldMembers          bool
 }
 
 // spend counts work and reports whether it is within the budget.
@@ -75,34 +70,22 @@ func (b *budget) spend(work int) bool {
 }
 
 func compileWithBudget(text []byte, b *budget) (*Schema, error) {
-	if text[0] != '{' || hasHugeNumber(text) {
-		return nil, ErrInvalid
-	}
 	root := parse(text, nil)
-	s, err := surveySchema(root, b)
-	if err != nil {
-		return nil, err
+	if !root.is(rawjson.TypeObject) {
+		return nil, newRefusalError(ErrInvalid, root, "must be an object")
 	}
-	if !compileSchema(root, s) {
-		return nil, ErrInvalid
+	s := surveySchema(root, b)
+	if s.err != nil || !compileSchema(root, s) {
+		return nil, s.err
 	}
 	return &Schema{root: root, patterns: map[string]*pattern.Pattern{}}, nil
 }
 
-// hasHugeNumber reports whether an exponent has more digits than exponentDigitsMax.
-func hasHugeNumber(text []byte) bool {
-	for at := 0; at < len(text); at++ {
-		switch c := text[at]; {
-		case c == '"':
-			at = rawjson.ValueEnd(text, at) - 1
-		case c >= '0' && c <= '9':
-			number := text[at:rawjson.ValueEnd(text, at)]
-			at += len(number) - 1
-			e := bytes.IndexAny(number, "eE")
-			if e >= 0 && len(bytes.TrimLeft(number[e+1:], "+-0")) > exponentDigitsMax {
-				return true
-			}
-		}
+// isHugeNumber reports whether a node is a number whose exponent has more digits than exponentDigitsMax.
+func isHugeNumber(n *node) bool {
+	if !n.is(rawjson.TypeNumber) {
+		return false
 	}
-	return false
+	e := bytes.IndexAny(n.text, "eE")
+	return e >= 0 && len(bytes.TrimLeft(n.text[e+1:], "+-0")) > exponentDigitsMax
 }

@@ -163,9 +163,7 @@ func TestSchemasRefused(t *testing.T) {
 		`{"minimum":1e9999}`:         ErrInvalid,
 		`{"multipleOf":0}`:           ErrInvalid,
 		`{"$ref":"#/definitions/x"}`: ErrInvalid,
-		`{"definitions":{"a":{"$ref":"#/none"}},"type":"object"}`:    ErrInvalid,
-		`{"$schema":"http://json-schema.org/draft-04/schema#"}`:      ErrInvalid,
-		`{"$schema":"https://json-schema.org/draft/2020-12/schema"}`: ErrInvalid,
+		`{"definitions":{"a":{"$ref":"#/none"}},"type":"object"}`: ErrInvalid,
 		`{"$schema":7}`:                                      ErrInvalid,
 		`{"$ref":"http://example.com/x.json"}`:               ErrRemoteRef,
 		`{"$ref":"file:///etc/passwd"}`:                      ErrRemoteRef,
@@ -300,13 +298,13 @@ func TestPatternsInValuesAreOnlyParsed(t *testing.T) { //nolint:paralleltest // 
 func TestLongPatterns(t *testing.T) {
 	t.Parallel()
 	text := []byte(`{"pattern":"` + strings.Repeat("a", patternMax+1) + `"}`)
-	if err := Check(text); !errors.Is(err, ErrInvalid) {
+	if err := Check(text, false); !errors.Is(err, ErrInvalid) {
 		t.Errorf("a new schema: %v", err)
 	}
 	if _, err := Compile(text); err != nil {
 		t.Errorf("a stored schema: %v", err)
 	}
-	if err := Check([]byte(`{"pattern":"` + strings.Repeat("a", patternMax) + `"}`)); err != nil {
+	if err := Check([]byte(`{"pattern":"`+strings.Repeat("a", patternMax)+`"}`), false); err != nil {
 		t.Error(err)
 	}
 }

@@ -1,8 +1,10 @@
 package schema
 
 import (
+	"cmp"
+	"errors"
+	"fmt"
 	"net/url"
-	"strings"
 
 	"ringbin/api/jsonbin/pattern"
 	"ringbin/api/web/rawjson"
@@ -16,78 +18,131 @@ const baseURL = "schema-doc://ringbin/schema"
 type survey struct {
 	*budget
 
-	resources   map[string]bool // URLs of the schema and its parts, without fragment
-	references  []string        // URLs that the schema refers to, without fragment
-	definitions []*node
-	patterns    map[string]int // the size of each pattern; -1 if it is malformed
-	patternSize int            // of all patterns together
-	wrong       bool
+	draft        draft
+	resources    map[string]bool // URLs of the schema and its parts, without fragment
+	references   []reference
+	definitions  []*node
+	patterns     map[string]measure // by their text
+	patternSize  int                // of all patterns together
+	releasedSize int                // the same as old members estimate it, if there are any
+	err          error              // the first fault
 }
 
-func surveySchema(root *node, b *budget) (*survey, error) {
-	s := &survey{budget: b, resources: map[string]bool{baseURL: true}, patterns: map[string]int{}}
-	s.walkPatterns(root)
-	s.walkSchema(root, baseURL)
-	if s.wrong {
-		return nil, ErrInvalid
-	}
-	for _, r := range s.references {
-		if !s.resources[r] {
-			return nil, ErrRemoteRef
+// reference is a $ref that names a URL.
+type reference struct {
+	url   string // without fragment
+	value *node
+}
+
+// measure is what the survey knows of a pattern.
+type measure struct {
+	size, releasedSize int
+	err                error // why the pattern is unusable
+}
+
+// Reasons that several checks give.
+const (
+	tooCostly    = "the schema's patterns, enums and URLs are too costly together"
+	needsURI     = "must be a URI reference, with special characters percent-encoded"
+	needsUpgrade = " is unavailable until all members of the cluster are upgraded"
+)
+
+func surveySchema(root *node, b *budget) *survey {
+	s := &survey{budget: b, draft: draft07, resources: map[string]bool{baseURL: true}, patterns: map[string]measure{}}
+	if named := root.members["$schema"]; named != nil {
+		s.draft = cmp.Or(parseDraft(named), draft07) // walkSchema refuses an unknown one
+		if s.hasOldMembers && s.draft != draft07 {
+			s.refuse(named, string(s.draft)+needsUpgrade)
 		}
 	}
-	return s, nil
+	s.walkSchema(root, baseURL)
+	s.walkValues(root)
+	for _, r := range s.references {
+		if s.err == nil && !s.resources[r.url] {
+			s.err = newRefusalError(ErrRemoteRef, r.value, r.value.excerpt()+" is not part of this schema; copy its target into definitions")
+		}
+	}
+	return s
 }
 
-// walkPatterns measures the patterns anywhere in a document, because a $ref can make a schema of any value.
-func (s *survey) walkPatterns(n *node) {
-	if text, ok := n.members["pattern"].asString(); ok {
-		s.addPattern(text)
+// refuse records a fault, unless there is an earlier one. It returns false.
+func (s *survey) refuse(at *node, reason string) bool {
+	if s.err == nil {
+		s.err = newRefusalError(ErrInvalid, at, reason)
 	}
-	for text := range n.members["patternProperties"].asMap() {
-		s.addPattern(text)
+	return false
+}
+
+// require calls refuse unless ok is set, and returns ok.
+func (s *survey) require(ok bool, at *node, reason string) bool { return ok || s.refuse(at, reason) }
+
+// walkValues measures the patterns and numbers anywhere in a document, because a $ref can make a schema of any value.
+func (s *survey) walkValues(n *node) {
+	if isHugeNumber(n) {
+		s.refuse(n, fmt.Sprintf("an exponent can have at most %d digits", exponentDigitsMax))
+	}
+	if text, ok := n.members["pattern"].asString(); ok {
+		s.addPattern(text, n.members["pattern"])
+	}
+	for member := range n.members["patternProperties"].orderedMembers {
+		s.addPattern(member.name, member)
 	}
 	for _, item := range n.items {
-		s.walkPatterns(item)
+		s.walkValues(item)
 	}
-	for _, member := range n.members {
-		s.walkPatterns(member)
+	for member := range n.orderedMembers {
+		s.walkValues(member)
 	}
 }
 
 // addPattern counts a pattern against the limits. A malformed one has no size. The compiler rejects it
 // later, unless it is mere data, as in an enum.
-func (s *survey) addPattern(text string) {
-	size, known := s.patterns[text]
-	if !known {
-		if s.wrong = s.wrong || len(text) > s.patternMax || !s.spend(pattern.ParseCost(text)); s.wrong {
-			return
-		}
-		var err error
-		if size, err = pattern.EstimateSize(text); err != nil {
-			size = -1
-		}
-		s.patterns[text] = size
+func (s *survey) addPattern(text string, at *node) {
+	if len(text) > s.patternMax {
+		s.refuse(at, fmt.Sprintf("a pattern can have at most %d bytes", s.patternMax))
 	}
-	s.patternSize += max(size, 0)
-	s.wrong = s.wrong || s.patternSize > patternsMax
+	if s.err != nil {
+		return
+	}
+	m, known := s.patterns[text]
+	if !known {
+		m = s.measurePattern(text, at)
+		s.patterns[text] = m
+	}
+	s.patternSize, s.releasedSize = s.patternSize+m.size, s.releasedSize+m.releasedSize
+	s.require(s.patternSize <= patternsMax, at, "the patterns are too large; replace high repeat counts with minLength and maxLength")
+	s.require(s.releasedSize <= patternsMax, at, "a pattern of this size"+needsUpgrade)
 }
+
+func (s *survey) measurePattern(text string, at *node) (m measure) {
+	source := pattern.Translate(text, "")
+	if !s.require(s.spend(source.ParseCost()), at, tooCostly) {
+		return m
+	}
+	if m.size, m.err = source.EstimateSize(); m.err == nil && s.hasOldMembers {
+		var ok bool
+		if m.releasedSize, ok = pattern.ReleasedSize(text); !ok {
+			m.err = errPatternNeedsUpgrade
+		}
+	}
+	return m
+}
+
+var errPatternNeedsUpgrade = errors.New("syntax beyond RE2" + needsUpgrade)
 
 // walkSchema walks a schema, or a list of them, and records the ids, references and definitions in it.
 func (s *survey) walkSchema(n *node, base string) {
 	for _, item := range n.items {
 		s.walkSchema(item, base)
 	}
-	if draft := n.members["$schema"]; draft != nil && !isKnownDraft(draft) {
-		s.wrong = true
-	}
+	s.checkDraft(n.members["$schema"])
 	base = s.recordIDAndRef(n, base)
-	for name, member := range n.members {
-		switch shape := shapes[name]; {
+	for member := range n.orderedMembers {
+		switch shape := s.draft.shapeOf(member.name); {
 		case shape == anyValue, shape == anyList, shape == enumList:
 		case member.is(rawjson.TypeObject) && (shape == schemaMap || shape == patternMap || shape == dependencyMap):
-			for _, one := range member.members {
-				if name == "definitions" {
+			for one := range member.orderedMembers {
+				if member.name == "definitions" || member.name == "$defs" {
 					s.definitions = append(s.definitions, one)
 				}
 				s.walkSchema(one, base)
@@ -98,31 +153,41 @@ func (s *survey) walkSchema(n *node, base string) {
 	}
 }
 
-// isKnownDraft reports whether the value of $schema names draft-06 or draft-07.
-func isKnownDraft(n *node) bool {
-	text, _ := n.asString()
-	scheme, rest, _ := strings.Cut(strings.TrimSuffix(text, "#"), ":")
-	return (scheme == "http" || scheme == "https") && (rest == "//json-schema.org/draft-07/schema" || rest == "//json-schema.org/draft-06/schema")
+// checkDraft checks the value of $schema, which may be nil. A document has one draft.
+func (s *survey) checkDraft(named *node) {
+	if named == nil || s.err != nil {
+		return
+	}
+	switch d := parseDraft(named); {
+	case d == "":
+		s.refuse(named, named.excerpt()+" is not a supported draft; use draft-04, draft-06, draft-07, 2019-09 or 2020-12, as in http://json-schema.org/draft-07/schema#")
+	case d != s.draft:
+		s.refuse(named, "names "+string(d)+", but the document is in "+string(s.draft))
+	}
 }
 
-// recordIDAndRef records the $id and the $ref of a schema. It returns the base URL for references inside
-// the schema. If the schema has a $ref, its $id is ignored.
+// recordIDAndRef records the $id and the $ref of a schema. It returns the base URL for references inside the schema.
 func (s *survey) recordIDAndRef(n *node, base string) string {
-	if ref, ok := n.members["$ref"].asString(); ok {
-		target, _, ok := s.resolveURI(base, ref)
-		if s.wrong = s.wrong || !ok; target != "" {
-			s.references = append(s.references, target)
-		}
-		return base
+	if target, _, _ := s.resolveValue(base, s.draft.idOf(n)); target != "" {
+		s.resources[target], base = true, target
 	}
-	if id, ok := n.members["$id"].asString(); ok {
-		target, _, ok := s.resolveURI(base, id)
-		if s.wrong = s.wrong || !ok; target != "" {
-			s.resources[target] = true
-			return target
-		}
+	if target, _, _ := s.resolveValue(base, n.members["$ref"]); target != "" {
+		s.references = append(s.references, reference{target, n.members["$ref"]})
 	}
 	return base
+}
+
+// resolveValue is resolveURI for the value of $ref or $id, and records a fault. It ignores a value that is no string.
+func (s *survey) resolveValue(base string, value *node) (target, fragment string, ok bool) {
+	ref, isString := value.asString()
+	if !isString {
+		return "", "", true
+	}
+	if target, fragment, ok = s.resolveURI(base, ref); !ok {
+		s.require(s.work >= 0, value, tooCostly)
+		s.refuse(value, needsURI)
+	}
+	return target, fragment, ok
 }
 
 // resolveURI splits the value of $ref or $id into an absolute URL and a decoded fragment. The URL is "" if the

@@ -119,7 +119,7 @@ func (c *checker) matchesPattern(expression, text string) bool {
 	p := c.schema.patterns[expression]
 	if p == nil {
 		var err error
-		p, err = pattern.Compile(expression, patternsMax)
+		p, err = pattern.Translate(expression, "").Compile(patternsMax)
 		if c.exhausted = err != nil; !c.chargeBytes(len(expression) * stepCost) { // the survey has parsed it, so err is nil
 			return false
 		}

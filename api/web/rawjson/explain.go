@@ -7,7 +7,28 @@ import (
 	"fmt"
 	"strings"
 	"unicode/utf8"
+
+	"golang.org/x/text/encoding"
 )
+
+const (
+	endsEarly = "it ends before all quotes and brackets are closed"
+	zeroByte  = "a zero byte, as in UTF-16 without a byte order mark"
+)
+
+// Explain returns why Read has returned ErrInvalid. It knows less than the function [Explain], because it lacks the text.
+func (c *Reader) Explain() string {
+	cause := fmt.Sprintf("an unexpected %q", c.last)
+	switch {
+	case errors.Is(c.err, errTruncated):
+		return endsEarly
+	case errors.Is(c.err, encoding.ErrInvalidUTF8), c.last >= utf8.RuneSelf:
+		cause = "an unexpected character"
+	case c.last == 0:
+		cause = zeroByte
+	}
+	return describeFault(c.lines+1, c.column, cause)
+}
 
 // Explain returns why [Compact] rejects a text, as a clause for the person who typed it.
 func Explain(text []byte) string {
@@ -18,13 +39,21 @@ func Explain(text []byte) string {
 	case !utf8.Valid(text):
 		return "it is not in UTF-8"
 	case malformed && strings.HasPrefix(syntax.Error(), "unexpected end"):
-		return "it ends before all quotes and brackets are closed"
+		return endsEarly
 	case malformed:
 		return explainByte(text, min(max(int(syntax.Offset)-1, 0), len(text)-1))
 	case IsTooDeep(text):
 		return fmt.Sprintf("it is nested more than %d levels deep", DepthMax)
 	}
 	return "it is neither an object nor an array"
+}
+
+// ExplainObject returns why a text is not a JSON object.
+func ExplainObject(text []byte) string {
+	if json.Valid(text) {
+		return "it must be an object, which starts with {"
+	}
+	return Explain(text)
 }
 
 // explainByte describes the first unexpected byte of a text, which is at the offset `at`.
@@ -39,10 +68,16 @@ func explainByte(text []byte, at int) string {
 		cause = "a comment, which JSON does not allow"
 	case strings.ContainsRune("'‘’“”„", found):
 		cause = fmt.Sprintf("the quote %c instead of a straight double quote", found)
+	case found == 0:
+		cause = zeroByte
 	case found == '\u00a0':
 		cause = "a no-break space instead of a plain one"
 	}
 	line := bytes.Count(text[:at], []byte("\n")) + 1
 	column := utf8.RuneCount(text[bytes.LastIndexByte(text[:at], '\n')+1:at]) + 1
+	return describeFault(line, column, cause)
+}
+
+func describeFault(line, column int, cause string) string {
 	return fmt.Sprintf("line %d, column %d has %s", line, column, cause)
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"strings"
+	"unicode/utf8"
 
 	"golang.org/x/text/encoding"
 	"golang.org/x/text/transform"
@@ -20,6 +21,8 @@ var (
 	ErrTooDeep = errors.New("JSON is nested too deep")
 )
 
+var errTruncated = fmt.Errorf("%w: it ends too early", ErrInvalid)
+
 // Reader is the streaming form of [Compact]. It removes insignificant white space, and returns
 // ErrInvalid or ErrTooDeep at the first byte that makes the text invalid. The text is valid only if
 // Read has returned io.EOF. A Reader needs little memory, however long the strings are.
@@ -31,6 +34,10 @@ type Reader struct {
 	hex    int    // hexadecimal digits that an escape still lacks
 	word   string // letters that true, false or null still lacks
 	err    error
+
+	// For Explain: the position of the last byte that was scanned, and that byte if it was unexpected.
+	lines, column int
+	last          byte
 }
 
 // NewReader returns a Reader of the text in r.
@@ -70,6 +77,9 @@ func (c *Reader) Read(p []byte) (int, error) {
 		n, err := c.r.Read(p)
 		kept := 0
 		for _, b := range p[:n] {
+			if utf8.RuneStart(b) {
+				c.column++
+			}
 			if c.next == inString && b >= ' ' && b != '"' && b != '\\' { // fast path for plain string bytes
 				p[kept] = b
 				kept++
@@ -77,12 +87,14 @@ func (c *Reader) Read(p []byte) (int, error) {
 			}
 			significant, bad := c.scanByte(b)
 			if bad != nil {
-				err = bad
+				c.last, err = b, bad
 				break
 			}
 			if significant {
 				p[kept] = b
 				kept++
+			} else if b == '\n' {
+				c.lines, c.column = c.lines+1, 0
 			}
 		}
 		switch c.err = err; {
@@ -107,7 +119,7 @@ func (c *Reader) eofError(eof error) error {
 	case beforeText:
 		return ErrBlank
 	}
-	return fmt.Errorf("%w: it ends too early", ErrInvalid)
+	return errTruncated
 }
 
 func isSpace(b byte) bool { return b == ' ' || b == '\t' || b == '\n' || b == '\r' }

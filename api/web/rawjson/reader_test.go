@@ -43,6 +43,21 @@ func TestReader(t *testing.T) {
 	}
 }
 
+func TestReaderExplains(t *testing.T) {
+	t.Parallel()
+	for text, want := range map[string]string{
+		"{\r\n \"é\": 1,\r\n \"ü\": x}": "line 3, column 7 has an unexpected 'x'",
+		"[“a”]":                         "line 1, column 2 has an unexpected character",
+		"[\x001\x00]\x00":               "line 1, column 2 has " + zeroByte,
+		"[1":                            endsEarly,
+	} {
+		r := NewReader(iotest.OneByteReader(strings.NewReader(text)))
+		if _, err := io.ReadAll(r); !errors.Is(err, ErrInvalid) || r.Explain() != want {
+			t.Errorf("%q: %v, because %s", text, err, r.Explain())
+		}
+	}
+}
+
 // FuzzReader checks that a Reader accepts the same texts as Compact, with the same result,
 // whatever pieces they arrive in.
 func FuzzReader(f *testing.F) {
