@@ -9,6 +9,7 @@ import (
 
 	"ringbin/api/web"
 	formfields "ringbin/api/web/fields"
+	"ringbin/api/web/rawjson"
 	"ringbin/node/fairshare"
 	"ringbin/storage"
 )
@@ -54,7 +55,7 @@ const (
 func unparsableBodyError(contentType string, err error) error {
 	message := unsupportedType
 	if t, _ := web.MediaType(contentType); t == typeJSON {
-		message = invalidJSON
+		message = invalidJSON + ": the request body is incomplete"
 	}
 	return &storage.Error{Op: "pastewizard.readBody", Kind: storage.KindInvalid, Text: message, Err: err}
 }
@@ -69,7 +70,9 @@ func parseBody(contentType string, body []byte) (fields, error) {
 	var err error
 	switch mediaType {
 	case typeJSON:
-		all, err = parseJSON(body)
+		if all, err = parseJSON(body); err != nil {
+			return nil, badRequestError(invalidJSON + ": " + rawjson.ExplainObject(body))
+		}
 	case typeForm:
 		all = parseForm(string(body))
 		for name, v := range all {

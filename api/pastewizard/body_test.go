@@ -60,11 +60,11 @@ func TestParseBody(t *testing.T) {
 		{name: "no UTF-8", contentType: "application/json", body: "{\"title\":\"\xff\",\"content\":\"a\"}", want: map[fieldName]string{"title": "bad", "content": "a"}},
 		{name: "half a pair", contentType: "application/json", body: `{"title":"\ud83d\ude00","content":"\ude00\ud83d"}`, want: map[fieldName]string{"title": "😀", "content": "bad"}},
 		{name: "a long value that is no text", contentType: "application/json", body: `{"title":[` + strings.Repeat(" ", rawMax) + `]}`, want: map[fieldName]string{"title": "[]"}},
-		{name: "empty JSON", contentType: "application/json", fault: invalidJSON},
-		{name: "a list", contentType: "application/json", body: `[]`, fault: invalidJSON},
-		{name: "null", contentType: "application/json", body: `null`, fault: invalidJSON},
-		{name: "half an object", contentType: "application/json", body: `{"title":"a"`, fault: invalidJSON},
-		{name: "two objects", contentType: "application/json", body: `{}{}`, fault: invalidJSON},
+		{name: "empty JSON", contentType: "application/json", fault: "Invalid JSON: it is empty"},
+		{name: "a list", contentType: "application/json", body: `[]`, fault: "Invalid JSON: it must be an object, which starts with {"},
+		{name: "null", contentType: "application/json", body: `null`, fault: "Invalid JSON: it must be an object, which starts with {"},
+		{name: "half an object", contentType: "application/json", body: `{"title":"a"`, fault: "Invalid JSON: it ends before all quotes and brackets are closed"},
+		{name: "two objects", contentType: "application/json", body: `{}{}`, fault: "Invalid JSON: line 1, column 3 has an unexpected '{'"},
 
 		{
 			name: "a form", contentType: "application/x-www-form-urlencoded; charset=x", body: "title=a+b%2B%C3%A9&content=&x=y&title=again",
@@ -142,7 +142,7 @@ func TestReadBody(t *testing.T) {
 	broken.Header.Set("Content-Type", "application/json")
 	if _, _, err := readBody(broken, 100, 100); err == nil {
 		t.Error("a body that broke off was read")
-	} else if _, message := errorResponse(err); message != invalidJSON {
+	} else if _, message := errorResponse(err); !strings.HasPrefix(message, invalidJSON+": ") {
 		t.Error(message)
 	}
 	latin := post(strings.NewReader("{\"title\":\"\xe9\"}"))

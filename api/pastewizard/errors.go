@@ -5,6 +5,7 @@ import (
 	"net/http"
 
 	"ringbin/api/web"
+	"ringbin/node/service/accounts"
 	"ringbin/storage"
 )
 
@@ -22,6 +23,7 @@ const (
 	missingToken       = "Missing API token" //nolint:gosec // a message
 	invalidToken       = "Invalid API token" //nolint:gosec // a message
 	insufficientScope  = "Insufficient scope"
+	needsScope         = insufficientScope + ": this request needs a token with the scope "
 	noPaste            = "Paste not found"
 	tooLarge           = "Content is too large"
 	rateLimited        = "Rate limit exceeded"
@@ -118,6 +120,9 @@ func errorResponse(err error) (status int, message string) {
 	}
 	if storage.IsQuotaFull(e) {
 		return http.StatusForbidden, e.Text
+	}
+	if scope, ok := e.Details[accounts.DetailMissingScope].(string); ok {
+		return http.StatusForbidden, needsScope + scope
 	}
 	if e.Code == codeContentBlocked {
 		return http.StatusBadRequest, "Invalid content"

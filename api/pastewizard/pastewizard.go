@@ -135,7 +135,7 @@ func (c *call) dispatch() error {
 		return web.ErrMethodNotAllowed
 	}
 	if !c.caller.Can(c.endpoint.scope) {
-		return clientError(storage.KindForbidden, insufficientScope)
+		return accounts.TokenScopeError("pastewizard.dispatch", c.endpoint.scope)
 	}
 	c.fields = c.query
 	if c.r.Method == http.MethodPost {

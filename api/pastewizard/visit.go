@@ -150,7 +150,7 @@ func (v *visit) authorize(need access) (admitted bool, err error) {
 	case v.Caller.Account == "":
 		return false, v.redirect(v.redirectStatus(), loginPath+"?"+url.Values{"to": {v.R.URL.Path}}.Encode())
 	case !v.Caller.Can(meta.TokenRead) && !v.Caller.Can(meta.TokenWrite):
-		return false, clientError(storage.KindForbidden, insufficientScope)
+		return false, clientError(storage.KindForbidden, needsScope+meta.TokenRead)
 	case need == adminRequired && !v.Caller.Can(meta.TokenAdmin):
 		return false, clientError(storage.KindForbidden, adminsOnly)
 	}

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"ringbin/api/web/fields"
+	"ringbin/api/web/rawjson"
 	"ringbin/storage"
 )
 
@@ -100,7 +101,8 @@ func parseObject(body []byte) (*Object, error) {
 		err = errors.New("not a JSON object")
 	}
 	if err != nil {
-		return nil, &storage.Error{Op: "web.ReadJSONObject", Kind: storage.KindInvalid, Code: CodeInvalidJSON, Err: err}
+		text := "The request body is not a valid JSON object: " + rawjson.ExplainObject(body)
+		return nil, &storage.Error{Op: "web.ReadJSONObject", Kind: storage.KindInvalid, Code: CodeInvalidJSON, Text: text, Err: err}
 	}
 	return o, nil
 }

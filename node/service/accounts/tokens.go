@@ -78,14 +78,24 @@ func managesAllTokens(op string, c Caller, scope string) (bool, error) {
 		return true, nil
 	case c.session && c.Can(scope):
 		return false, nil
+	case c.session:
+		return false, TokenScopeError(op, scope)
 	}
-	return false, ScopeMissingError(op)
+	return false, TokenScopeError(op, meta.TokenAdmin)
 }
 
 // ScopeMissingError returns the KindForbidden error (scope_missing) for a caller who
 // lacks a scope.
 func ScopeMissingError(op string) error {
 	return &storage.Error{Op: op, Kind: storage.KindForbidden, Code: "scope_missing"}
+}
+
+// DetailMissingScope is the key in the details of a [TokenScopeError] whose value is the scope.
+const DetailMissingScope = "missing_scope"
+
+// TokenScopeError is a [ScopeMissingError] that names the PasteWizard scope that the caller lacks.
+func TokenScopeError(op, scope string) error {
+	return &storage.Error{Op: op, Kind: storage.KindForbidden, Code: "scope_missing", Details: map[string]any{DetailMissingScope: scope}}
 }
 
 // refineNotFoundCode replaces the error code not_found with a code that names what is missing,
@@ -111,9 +121,11 @@ func (s *Service) CreateToken(ctx context.Context, c Caller, t NewToken) (meta.K
 	if t.Account == "" {
 		t.Account = c.Account
 	}
-	foreign := t.Account != c.Account || t.RatePerMinute != nil || slices.ContainsFunc(t.Scopes, func(scope string) bool { return !c.Can(scope) })
-	if !all && foreign {
-		return meta.Key{}, "", ScopeMissingError(op)
+	if !all && (t.Account != c.Account || t.RatePerMinute != nil) {
+		return meta.Key{}, "", TokenScopeError(op, meta.TokenAdmin)
+	}
+	if i := slices.IndexFunc(t.Scopes, func(scope string) bool { return !c.Can(scope) }); !all && i >= 0 {
+		return meta.Key{}, "", TokenScopeError(op, t.Scopes[i])
 	}
 	name, err := ValidateText(op, "name", t.Name, tokenNameMax)
 	if err != nil {
@@ -159,7 +171,7 @@ func (s *Service) createTokenKey(ctx context.Context, c Caller, account string, 
 func (s *Service) EditToken(ctx context.Context, c Caller, number int64, p TokenPatch) (meta.Key, error) {
 	const op = "accounts.EditToken"
 	if !c.Operator && !c.Can(meta.TokenAdmin) {
-		return meta.Key{}, ScopeMissingError(op)
+		return meta.Key{}, TokenScopeError(op, meta.TokenAdmin)
 	}
 	if p.Name != nil {
 		name, err := ValidateText(op, "name", *p.Name, tokenNameMax)
@@ -231,7 +243,7 @@ func (s *Service) Tokens(ctx context.Context, c Caller, q TokenQuery) (state.Pag
 		return state.Page[meta.Key]{}, err
 	}
 	if !all && q.Account != "" && q.Account != c.Account {
-		return state.Page[meta.Key]{}, ScopeMissingError(op)
+		return state.Page[meta.Key]{}, TokenScopeError(op, meta.TokenAdmin)
 	}
 	if !all {
 		q.Account = c.Account
@@ -281,7 +293,7 @@ func (s *Service) parseTokenCursor(op, cursor string) (after int64, err error) {
 func (s *Service) AccountByNumber(ctx context.Context, c Caller, number int64) (meta.Account, error) {
 	const op = "accounts.AccountByNumber"
 	if !c.Operator && !c.Can(meta.TokenAdmin) {
-		return meta.Account{}, ScopeMissingError(op)
+		return meta.Account{}, TokenScopeError(op, meta.TokenAdmin)
 	}
 	none := &storage.Error{Op: op, Kind: storage.KindNotFound, Code: "user_not_found"}
 	return state.LookUpLatest(ctx, s.state, none, func() (meta.Account, bool, error) { return s.state.Applied.AccountByNumber(number) })

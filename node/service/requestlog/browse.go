@@ -75,7 +75,7 @@ func (s *Service) Browse(ctx context.Context, c accounts.Caller, q Query) (Page,
 	const op = "requestlog.Browse"
 	page := Page{Logs: []Found{}, Missing: []string{}}
 	if !c.Operator && !c.Can(meta.TokenAdmin) {
-		return page, accounts.ScopeMissingError(op)
+		return page, accounts.TokenScopeError(op, meta.TokenAdmin)
 	}
 	query, found, err := s.toNodeQuery(op, q)
 	if err != nil || !found {
