@@ -77,6 +77,7 @@ type Config struct {
 	OIDC openid.Config // the provider that people log in with; without an issuer there is none
 
 	MemoryBytes    int64           // memory that the node may use, which sizes its caches and buffers; 0: no limit
+	MemorySource   string          // where MemoryBytes comes from, for the log
 	CacheBytes     int64           // memory of the blob store for new and often read content; 0: 64 MiB, or less if MemoryBytes is small
 	FreeFloorBytes int64           // with less free space uploads are refused; 0: max(5 %, 2 GiB); <0: off
 	RebalanceRate  int64           // limit in bytes per second of fetches for ring changes and repair; 0: no limit

@@ -12,6 +12,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -195,8 +196,8 @@ func (n *Node) open(ctx context.Context, handlers func(*Service) Handlers) error
 	n.registerMetrics()
 	n.startBackgroundLoops()
 	n.warnOfFilePermissions() // last, so that a node that can't start prints one line
-	if limit := n.cfg.MemoryBytes; limit > 0 && limit < ampleMemory {
-		n.logger.Info("caches and buffers are sized for the memory limit", "limit_bytes", limit)
+	if limit := n.cfg.MemoryBytes; limit > 0 {
+		n.logger.Info("caches and buffers are sized for the memory limit", "limit_bytes", limit, "source", cmp.Or(n.cfg.MemorySource, "configuration"))
 	}
 	if full := n.Full(); full != "" {
 		n.logger.Warn("the disk has no free space for content", "why", full)

@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"context"
+	"errors"
 	"log/slog"
 	"math"
 	"os"
@@ -54,7 +55,11 @@ func (o *memoryOptions) apply(cfg *node.Config) error {
 	if o.gcPercent != 0 {
 		debug.SetGCPercent(o.gcPercent)
 	}
-	cfg.MemoryBytes = o.chooseLimit(lowestLimit(memlimit.FromCgroup, memlimit.FromSystem), cfg.Logger)
+	available, source := detectMemory(memlimit.FromCgroup, memlimit.FromSystem, o.limitMemory == 0, cfg.Logger)
+	if o.limitMemory != 0 {
+		source = "--memory-limit-bytes"
+	}
+	cfg.MemoryBytes, cfg.MemorySource = o.chooseLimit(available, cfg.Logger), source
 	if o.limitMemory != 0 || cfg.MemoryBytes != 0 && !fromEnvironment {
 		debug.SetMemoryLimit(max(node.HeapLimit(cfg.MemoryBytes), memoryMin))
 	}
@@ -77,14 +82,20 @@ func (o *memoryOptions) chooseLimit(available int64, logger *slog.Logger) int64 
 	return limit
 }
 
-// lowestLimit returns the lowest memory limit, in bytes, that one of the sources knows, or 0 if none does.
-func lowestLimit(sources ...memlimit.Provider) (lowest int64) {
-	for _, source := range sources {
-		if n, err := source(); err == nil && n > 0 && n <= math.MaxInt64 && (lowest == 0 || int64(n) < lowest) {
-			lowest = int64(n)
-		}
+// detectMemory returns the lower of the cgroup's limit and the machine's memory, in bytes, and which one that is. It
+// returns 0 if neither is known. If the node depends on the result, it warns of a cgroup that can't be read.
+func detectMemory(cgroup, machine memlimit.Provider, needed bool, logger *slog.Logger) (available int64, source string) {
+	if n, err := machine(); err == nil && n > 0 && n <= math.MaxInt64 {
+		available, source = int64(n), "machine"
 	}
-	return lowest
+	switch n, err := cgroup(); {
+	case errors.Is(err, memlimit.ErrNoLimit), errors.Is(err, memlimit.ErrNoCgroup), errors.Is(err, memlimit.ErrCgroupsNotSupported):
+	case err != nil && needed:
+		logger.Warn("could not read the memory limit of the cgroup, so the node assumes the machine's memory: set --memory-limit-bytes if less is available", "err", err)
+	case err == nil && n > 0 && n <= math.MaxInt64 && (available == 0 || int64(n) < available):
+		return int64(n), "cgroup"
+	}
+	return available, source
 }
 
 // Values by which runGCPacer paces the garbage collector.

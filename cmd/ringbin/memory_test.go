@@ -1,6 +1,7 @@
 package main
 
 import (
+	"io/fs"
 	"log/slog"
 	"strings"
 	"testing"
@@ -70,17 +71,23 @@ func TestLowMemoryLimitWarns(t *testing.T) {
 func TestLowestMemoryLimit(t *testing.T) {
 	t.Parallel()
 	none := func() (uint64, error) { return 0, memlimit.ErrNoLimit }
+	unreadable := func() (uint64, error) { return 0, fs.ErrPermission }
 	for name, c := range map[string]struct {
 		cgroup, machine memlimit.Provider
 		want            int64
+		source          string
+		warns           bool
 	}{
-		"a container":                      {memlimit.Limit(256 << 20), memlimit.Limit(8 << 30), 256 << 20},
-		"a small machine":                  {none, memlimit.Limit(512 << 20), 512 << 20},
-		"a cgroup larger than its machine": {memlimit.Limit(1 << 63), memlimit.Limit(512 << 20), 512 << 20},
-		"nothing is known":                 {none, none, 0},
+		"a container":                      {memlimit.Limit(256 << 20), memlimit.Limit(8 << 30), 256 << 20, "cgroup", false},
+		"a small machine":                  {none, memlimit.Limit(512 << 20), 512 << 20, "machine", false},
+		"a cgroup larger than its machine": {memlimit.Limit(1 << 63), memlimit.Limit(512 << 20), 512 << 20, "machine", false},
+		"a cgroup that can't be read":      {unreadable, memlimit.Limit(512 << 20), 512 << 20, "machine", true},
+		"nothing is known":                 {none, none, 0, "", false},
 	} {
-		if got := lowestLimit(c.cgroup, c.machine); got != c.want {
-			t.Errorf("%s: %d, want %d", name, got, c.want)
+		var log strings.Builder
+		got, source := detectMemory(c.cgroup, c.machine, true, slog.New(slog.NewTextHandler(&log, nil)))
+		if got != c.want || source != c.source || strings.Contains(log.String(), "permission denied") != c.warns {
+			t.Errorf("%s: %d from %q with log %q, want %+v", name, got, source, log.String(), c)
 		}
 	}
 }

@@ -103,6 +103,7 @@ spec:
               exec: {command: [sleep, "5"]}
           resources:
             requests: {cpu: 250m, memory: 1Gi}
+            limits: {memory: 1Gi} # the node sizes its caches and buffers for this limit
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
