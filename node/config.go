@@ -12,7 +12,6 @@ import (
 	"net/mail"
 	"net/netip"
 	"net/url"
-	"os"
 	"strings"
 	"time"
 
@@ -25,6 +24,7 @@ import (
 	"ringbin/node/health"
 	"ringbin/node/httpserver"
 	"ringbin/node/openid"
+	"ringbin/node/optionfile"
 	"ringbin/node/service/accounts"
 	"ringbin/storage"
 	"ringbin/storage/meta"
@@ -303,27 +303,22 @@ func hostOfURL(text string) string {
 	return strings.ToLower(u.Hostname())
 }
 
-// loadSecret returns the cluster secret: the configured one, the content of its file, or
+// loadTrust loads the cluster secret: the configured one, the content of its file, or
 // one that this node creates in its own directory. Only nodes that run alone create
 // one.
-func (n *Node) loadSecret() ([]byte, error) {
-	const op = "node.loadSecret"
-	if len(n.cfg.Secret) > 0 {
-		return n.cfg.Secret, nil
+func (n *Node) loadTrust() (*cluster.Trust, error) {
+	if len(n.cfg.Secret) > 0 || n.cfg.SecretFile != "" {
+		return optionfile.LoadClusterSecret(n.cfg.Secret, n.cfg.SecretFile)
 	}
-	if n.cfg.SecretFile != "" {
-		b, err := os.ReadFile(n.cfg.SecretFile)
-		if err != nil {
-			return nil, storage.E(op, storage.KindInvalid, err)
-		}
-		return b, nil
+	secret, err := n.dir.ReadFile(datadir.SecretFile)
+	if errors.Is(err, iofs.ErrNotExist) {
+		secret = []byte(cluster.NewSecret() + "\n")
+		err = n.dir.WriteSecret(secret)
 	}
-	b, err := n.dir.ReadFile(datadir.SecretFile)
-	if !errors.Is(err, iofs.ErrNotExist) {
-		return b, err
+	if err != nil {
+		return nil, err
 	}
-	b = []byte(cluster.NewSecret() + "\n")
-	return b, n.dir.WriteSecret(b)
+	return optionfile.LoadClusterSecret(secret, "")
 }
 
 // isURL reports whether text is an absolute http or https URL to which a path

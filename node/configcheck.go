@@ -7,9 +7,9 @@ import (
 	"os"
 	"syscall"
 
-	"ringbin/cluster"
 	"ringbin/node/backup"
 	"ringbin/node/httpserver"
+	"ringbin/node/optionfile"
 	"ringbin/node/service/counters"
 )
 
@@ -27,15 +27,8 @@ func (c Config) Check() error {
 			return err
 		}
 	}
-	secret := c.Secret
-	if len(secret) == 0 && c.SecretFile != "" {
-		var err error
-		if secret, err = os.ReadFile(c.SecretFile); err != nil {
-			return fmt.Errorf("cluster-secret-file: %w", err)
-		}
-	}
-	if len(secret) > 0 || c.SecretFile != "" {
-		if _, err := cluster.ParseTrust(secret); err != nil {
+	if len(c.Secret) > 0 || c.SecretFile != "" {
+		if _, err := optionfile.LoadClusterSecret(c.Secret, c.SecretFile); err != nil {
 			return err
 		}
 	}

@@ -206,12 +206,8 @@ func (n *Node) open(ctx context.Context, handlers func(*Service) Handlers) error
 	return nil
 }
 
-func (n *Node) openTrust() error {
-	text, err := n.loadSecret()
-	if err != nil {
-		return err
-	}
-	if n.trust, err = cluster.ParseTrust(text); err != nil {
+func (n *Node) openTrust() (err error) {
+	if n.trust, err = n.loadTrust(); err != nil {
 		return err
 	}
 	n.identity, err = n.trust.IssueIdentity(n.selfID())

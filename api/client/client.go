@@ -106,16 +106,8 @@ func (c *Client) Below(prefix string) *Client {
 	return clone
 }
 
-// TrustCA makes the client accept certificates that are signed by one of the authorities in pem,
-// in addition to those that the system trusts. A self-signed certificate is its own authority.
-func (c *Client) TrustCA(pem []byte) error {
-	roots, err := x509.SystemCertPool()
-	if err != nil {
-		roots = x509.NewCertPool() // a system without certificates
-	}
-	if !roots.AppendCertsFromPEM(pem) {
-		return errors.New("there is no certificate in PEM format")
-	}
+// TrustCA makes the client verify certificates with the authorities in roots, instead of those of the system.
+func (c *Client) TrustCA(roots *x509.CertPool) error {
 	t, ok := c.http.Transport.(*http.Transport)
 	if !ok {
 		return errors.New("the client's transport does not support additional certificates")

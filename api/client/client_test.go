@@ -2,7 +2,7 @@ package client
 
 import (
 	"context"
-	"encoding/pem"
+	"crypto/x509"
 	"errors"
 	"io"
 	"net"
@@ -194,11 +194,9 @@ func TestSchemes(t *testing.T) {
 	if err := c.Call(t.Context(), http.MethodGet, "/", nil, nil); err == nil || errors.Is(err, ErrTimeout) {
 		t.Errorf("an unknown certificate: %v", err)
 	}
-	if err := c.TrustCA([]byte("no certificate")); err == nil {
-		t.Error("a text is taken for a certificate")
-	}
-	c = newClient(t, secure.URL)
-	if err := c.TrustCA(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: secure.Certificate().Raw})); err != nil {
+	c, roots := newClient(t, secure.URL), x509.NewCertPool()
+	roots.AddCert(secure.Certificate())
+	if err := c.TrustCA(roots); err != nil {
 		t.Fatal(err)
 	}
 	if err := c.Call(t.Context(), http.MethodGet, "/", nil, nil); err != nil {

@@ -9,7 +9,6 @@ import (
 	"io"
 	"net/http"
 	"net/url"
-	"os"
 	"strings"
 	"sync"
 	"time"
@@ -148,12 +147,12 @@ func (o *clientOptions) clientWithKey(urls []string, key string) (*client.Client
 		return nil, exitcode.Attach(exitcode.Usage, err)
 	}
 	if o.caFile != "" {
-		pem, err := os.ReadFile(o.caFile)
+		roots, err := optionfile.ReadRoots(o.caFile)
 		if err == nil {
-			err = c.TrustCA(pem)
+			err = c.TrustCA(roots)
 		}
 		if err != nil {
-			return nil, exitcode.Usagef("ca-file %s: %w", o.caFile, err)
+			return nil, exitcode.Usagef("ca-file %w", err)
 		}
 	}
 	c = c.Through(func(own http.RoundTripper) http.RoundTripper { return transportFor(o.cmd.Context(), own) })
@@ -250,13 +249,13 @@ func (o *clientOptions) pasteClient() (*client.Client, error) {
 	return c, err
 }
 
-// secretOrFile returns the argument `secret` if it is not empty, otherwise the trimmed content of the
-// file. The argument `flag` is the flag that named the file, for error messages.
+// secretOrFile returns the argument `secret` if it is not empty, otherwise the content of the file, both
+// trimmed. The argument `flag` is the flag that named the file, for error messages.
 func secretOrFile(secret, flag, file string) (string, error) {
-	if secret != "" || file == "" {
+	if secret = strings.TrimSpace(secret); secret != "" || file == "" {
 		return secret, nil
 	}
-	text, err := optionfile.Read(file)
+	text, err := optionfile.ReadLine(file)
 	if err != nil {
 		return "", exitcode.Usagef("%s: %w", flag, err)
 	}
@@ -300,14 +299,7 @@ func (o *clientOptions) operatorToken() (string, error) {
 
 // loadTrust loads the cluster secret from the options or from its file, and parses it.
 func (o *clientOptions) loadTrust() (*cluster.Trust, error) {
-	secret := []byte(o.secret)
-	if o.secret == "" {
-		var err error
-		if secret, err = os.ReadFile(o.secretFile); err != nil {
-			return nil, exitcode.Usagef("cluster-secret-file: %w", err)
-		}
-	}
-	t, err := cluster.ParseTrust(secret)
+	t, err := optionfile.LoadClusterSecret([]byte(o.secret), o.secretFile)
 	if err != nil {
 		return nil, exitcode.Attach(exitcode.Usage, err)
 	}

@@ -7,7 +7,6 @@ import (
 	"io"
 	"net/http"
 	"net/url"
-	"os"
 	"strings"
 	"time"
 
@@ -18,6 +17,7 @@ import (
 	"ringbin/cmd/ringbin/internal/exitcode"
 	"ringbin/cmd/ringbin/internal/option"
 	"ringbin/cmd/ringbin/internal/transfer"
+	"ringbin/node/optionfile"
 	"ringbin/storage/quantity"
 )
 
@@ -26,6 +26,9 @@ const (
 	fetchPerMinute = 30
 	fetchTimeout   = 10 * time.Minute
 )
+
+// idFileMax is the size of the largest file for --ids, in bytes. It has room for a link to each item of the largest export.
+const idFileMax = 1 << 30
 
 // leftOutShown is the maximum number of skipped items that the text form of a report lists.
 const leftOutShown = 20
@@ -181,7 +184,7 @@ func readIDFile(file string) (ids []string, err error) {
 	if file == "" {
 		return nil, nil
 	}
-	text, err := os.ReadFile(file)
+	text, err := optionfile.ReadBytes(file, idFileMax)
 	if err == nil {
 		ids, err = transfer.ParseIDs(text)
 	}

@@ -21,6 +21,7 @@ import (
 	"ringbin/cmd/ringbin/internal/exitcode"
 	"ringbin/node/datadir"
 	"ringbin/node/health"
+	"ringbin/node/optionfile"
 	"ringbin/node/service/accounts"
 	"ringbin/storage/meta"
 	"ringbin/storage/quantity"
@@ -103,7 +104,10 @@ func (o *clientOptions) findLocalSecret(packaged string, dataDir *string) error 
 				"command that it prints, or give --cluster-secret-file", o.secretFile))
 		}
 	}
-	_, err := os.ReadFile(o.secretFile) // other errors are reported when the secret is loaded
+	info, err := os.Stat(o.secretFile)
+	if err == nil && info.Mode().IsRegular() { // a pipe can be read only once
+		_, err = optionfile.Read(o.secretFile) // other errors are reported when the secret is loaded
+	}
 	return adviseSudo(err)
 }
 

@@ -19,9 +19,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringbin/api/client"
-	"ringbin/api/web/fields"
 	"ringbin/cmd/ringbin/internal/exitcode"
 	"ringbin/node"
+	"ringbin/node/optionfile"
 	"ringbin/node/service/accounts"
 )
 
@@ -248,7 +248,8 @@ func mayHoldKey(stream io.Reader) bool {
 		return true
 	}
 	next, ok := peekInput(f, pipedKeyWithin)
-	first, _, _ := strings.Cut(strings.TrimSpace(string(fields.StripBOM(next))), "\n")
+	text, _ := optionfile.Decode(next) // binary input holds no key
+	first, _, _ := strings.Cut(strings.TrimSpace(text), "\n")
 	return !ok || accounts.KindOfSecret(strings.TrimSpace(first)) != ""
 }
 
@@ -291,7 +292,11 @@ func readPipedKeys(cmd *cobra.Command, optional bool) (string, error) {
 	case err != nil && !errors.Is(err, io.EOF):
 		return "", err
 	}
-	return string(fields.StripBOM(text)), nil
+	keys, err := optionfile.Decode(text)
+	if err != nil {
+		return "", exitcode.Usagef("standard input: %w", err)
+	}
+	return keys, nil
 }
 
 // addKeys stores each line of a text in the field for its kind of key. Later lines that are not keys are ignored,

@@ -132,9 +132,9 @@ To form a larger cluster, start each node with the same cluster secret, --join a
 
 // loadCredentialFiles reads the SMTP password and the first account's keys from the files that the options name.
 func loadCredentialFiles(cfg *node.Config) (err error) {
-	if cfg.SMTP.Password == "" {
-		if cfg.SMTP.Password, err = readPasswordFile(cfg.SMTP.PasswordFile); err != nil {
-			return err
+	if cfg.SMTP.Password = strings.TrimRight(cfg.SMTP.Password, "\r\n"); cfg.SMTP.Password == "" && cfg.SMTP.PasswordFile != "" {
+		if cfg.SMTP.Password, err = optionfile.ReadLine(cfg.SMTP.PasswordFile); err != nil {
+			return fmt.Errorf("smtp-password-file: %w", err)
 		}
 	}
 	return loadInitOptions(&cfg.Init)
@@ -263,19 +263,6 @@ func addMailFlags(f *pflag.FlagSet, c *accounts.SMTPConfig) {
 	addSecretOption(f, &c.Password, "smtp-password", "smtp-password-file", "the user's password")
 	f.StringVar(&c.From, "smtp-from", "", "sender address for email")
 	f.StringVar(&c.TLS, "smtp-tls", "starttls", "starttls, tls (from the first byte), or none")
-}
-
-// readPasswordFile reads a password from a file, without the line ending. No file means
-// no password.
-func readPasswordFile(file string) (string, error) {
-	if file == "" {
-		return "", nil
-	}
-	text, err := optionfile.Read(file)
-	if err != nil {
-		return "", fmt.Errorf("smtp-password-file: %w", err)
-	}
-	return strings.TrimRight(text, "\r\n"), nil
 }
 
 // serve runs one node until ctx ends or the node fails.

@@ -30,7 +30,7 @@ func loadInitOptions(c *node.InitConfig) (err error) {
 		c.Buckets[i] = strings.TrimSpace(name)
 	}
 	c.Buckets = slices.DeleteFunc(c.Buckets, func(name string) bool { return name == "" })
-	c.Secret, err = secretOrFile(strings.TrimSpace(c.Secret), "init-secret-file", c.SecretFile)
+	c.Secret, err = secretOrFile(c.Secret, "init-secret-file", c.SecretFile)
 	return err
 }
 

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"net"
 	"net/netip"
@@ -16,8 +15,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"ringbin/api/web/fields"
 	"ringbin/cmd/ringbin/internal/exitcode"
+	"ringbin/node/optionfile"
 	"ringbin/storage/meta"
 )
 
@@ -108,25 +107,14 @@ func mergeOptions(cmd *cobra.Command) error {
 	return errors.Join(setDefaultURLFromNodeConfig(cmd, file), applyStoredLogin(cmd))
 }
 
-// optionsMax is the size of the largest file with options, in bytes.
-const optionsMax = 1 << 20
-
-// readConfigFile reads a TOML file in UTF-8, or in UTF-16 as Windows writes it.
+// readConfigFile reads a TOML file.
 func readConfigFile(path string) (map[string]any, error) {
-	f, err := os.Open(path) //nolint:gosec // the user names this file
+	text, err := optionfile.Read(path)
 	if err != nil {
 		return nil, err
-	}
-	defer func() { _ = f.Close() }() // it was only read
-	b, err := io.ReadAll(io.LimitReader(f, optionsMax+1))
-	if err != nil {
-		return nil, err
-	}
-	if len(b) > optionsMax {
-		return nil, errors.New("the file is larger than 1 MiB, so it is probably not a configuration file")
 	}
 	file := map[string]any{}
-	err = toml.Unmarshal(fields.StripBOM(b), &file)
+	_, err = toml.Decode(text, &file)
 	if err != nil && strings.Contains(err.Error(), `\u00a0`) {
 		err = fmt.Errorf("%w: this is a no-break space, probably copied from a web page; replace it with a normal space", err)
 	}
@@ -235,7 +223,9 @@ func applyEnvAndConfig(cmd *cobra.Command, file map[string]any, env func(string)
 	}
 	variables := map[string]any{}
 	for option := range ownOptionNames(cmd) {
-		if value, given := env(envName(option)); given && (strings.TrimSpace(value) != "" || option == emptyMeansOff) {
+		value, given := env(envName(option))
+		value = strings.TrimPrefix(value, "\ufeff") // the value may have been copied from a file, as by $(cat FILE)
+		if given && (strings.TrimSpace(value) != "" || option == emptyMeansOff) {
 			variables[option] = value
 		}
 	}

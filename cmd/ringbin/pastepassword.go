@@ -2,7 +2,6 @@ package main
 
 import (
 	"os"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -29,11 +28,11 @@ func (p *pastePassword) given() (string, error) {
 	if !p.cmd.Flags().Changed("password-file") {
 		return p.text, nil
 	}
-	text, err := optionfile.Read(p.file)
+	text, err := optionfile.ReadLine(p.file)
 	if err != nil {
 		return "", exitcode.Usagef("password-file: %w", err)
 	}
-	if text = strings.TrimRight(text, "\r\n"); text == "" || strings.ContainsAny(text, "\r\n") {
+	if text == "" {
 		return "", exitcode.Usagef("password-file: %s must contain the password on a single line", p.file)
 	}
 	return text, nil
@@ -45,7 +44,7 @@ const passwordSources = "pass --password-file FILE, or set RINGBIN_PASTE_PASSWOR
 func (p *pastePassword) ask(prompt string) (string, error) {
 	terminal := terminalOf(p.cmd.InOrStdin())
 	if terminal == nil && isTerminal(p.cmd.ErrOrStderr()) {
-		if f, err := os.Open("/dev/tty"); err == nil {
+		if f, err := os.Open("/dev/tty"); err == nil { //nolint:forbidigo // no option names it
 			defer func() { _ = f.Close() }() // it was only read
 			terminal = f
 		}

@@ -22,6 +22,7 @@ import (
 	"github.com/minio/minio-go/v7/pkg/credentials"
 	"github.com/minio/minio-go/v7/pkg/s3utils"
 
+	"ringbin/node/optionfile"
 	"ringbin/storage"
 )
 
@@ -141,16 +142,9 @@ func newTransport(caFile string) (*http.Transport, error) {
 	if caFile == "" {
 		return t, nil
 	}
-	pem, err := readOptionFile("backup-ca-file", caFile)
+	roots, err := optionfile.ReadRoots(caFile)
 	if err != nil {
-		return nil, err
-	}
-	roots, err := x509.SystemCertPool()
-	if err != nil {
-		roots = x509.NewCertPool() // a system without certificates
-	}
-	if !roots.AppendCertsFromPEM([]byte(pem)) {
-		return nil, badOptionError("backup-ca-file", "%s has no certificate in PEM format", caFile)
+		return nil, badOptionError("backup-ca-file", "%v", err)
 	}
 	t.TLSClientConfig = &tls.Config{RootCAs: roots, MinVersion: tls.VersionTLS12}
 	return t, nil

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"ringbin/cluster/drain"
+	"ringbin/node/optionfile"
 	"ringbin/storage"
 )
 
@@ -55,10 +56,10 @@ func OpenCertificate(certFile, keyFile string) (*Certificate, error) {
 
 // Reload reads the files again. If that fails, the old certificate stays in use.
 func (c *Certificate) Reload() error {
-	pair, err := tls.LoadX509KeyPair(c.certFile, c.keyFile)
+	pair, err := optionfile.ReadKeyPair(c.certFile, c.keyFile)
 	if err != nil {
 		c.fault.Store(new(err.Error()))
-		return &storage.Error{Op: "httpserver.Reload", Kind: storage.KindInvalid, Field: "tls-cert", Text: "certificate or key can't be read", Err: err}
+		return &storage.Error{Op: "httpserver.Reload", Kind: storage.KindInvalid, Field: "tls-cert", Text: "certificate or key can't be read: " + err.Error()}
 	}
 	c.current.Store(&pair)
 	c.fault.Store(nil)

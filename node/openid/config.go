@@ -86,14 +86,14 @@ func isSecureURL(u *url.URL) bool {
 	return u.Scheme == "https" && u.Hostname() != "" || u.Scheme == "http" && local
 }
 
-// readSecret reads the client secret. The file may have a byte order mark, be UTF-16, and end with a line break.
+// readSecret reads the client secret.
 func (c Config) readSecret() (string, error) {
-	text, err := optionfile.Read(c.ClientSecretFile)
+	text, err := optionfile.ReadLine(c.ClientSecretFile)
 	if err != nil {
 		return "", fmt.Errorf("the client secret can't be read: %w", err)
 	}
 	secret := strings.TrimSpace(text)
-	if secret == "" || len(secret) > secretMax || strings.ContainsAny(secret, "\r\n\x00") {
+	if secret == "" || len(secret) > secretMax {
 		return "", errors.New(c.ClientSecretFile + " must contain only the client secret, on one line")
 	}
 	return secret, nil

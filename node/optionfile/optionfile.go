@@ -1,36 +1,117 @@
-// Package optionfile reads small text files whose paths are given in options: passwords, keys, credentials.
+// Package optionfile reads the files that options name: configuration, passwords, keys and certificates. No other
+// package opens such a file, so that all of them accept the same encodings and line endings.
 package optionfile
 
 import (
+	"bytes"
+	"errors"
 	"fmt"
 	"io"
 	"os"
+	"regexp"
+	"strings"
 
+	"github.com/dustin/go-humanize"
 	"golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/transform"
 )
 
 // sizeMax is the largest file size that Read accepts, in bytes. A bundle of all public certificate authorities fits.
 const sizeMax = 1 << 20
 
-// Read returns the text of a file as UTF-8. The file may begin with a byte order mark, and may then be in
-// UTF-16. Errors name the file, and contain nothing of its text.
+// Read returns the text of a file, converted by [Decode]. Errors name the file, and contain nothing of its text.
 func Read(path string) (string, error) {
-	f, err := os.Open(path)
+	raw, err := ReadBytes(path, sizeMax)
 	if err != nil {
 		return "", err
 	}
-	defer func() { _ = f.Close() }() // it was only read
-	raw, err := io.ReadAll(io.LimitReader(f, sizeMax+1))
-	if err != nil {
-		return "", err
-	}
-	if len(raw) > sizeMax {
-		return "", fmt.Errorf("%s is larger than 1 MiB, so it is probably the wrong file", path)
-	}
-	text, _, err := transform.Bytes(unicode.BOMOverride(transform.Nop), raw)
+	text, err := Decode(raw)
 	if err != nil {
 		return "", fmt.Errorf("%s: %w", path, err)
 	}
-	return string(text), nil
+	return text, nil
+}
+
+// ReadLine returns the only line of a file that is not blank, or "" if there is none. It keeps the line's spaces,
+// because they may be part of a password.
+func ReadLine(path string) (string, error) {
+	text, err := Read(path)
+	if err != nil {
+		return "", err
+	}
+	var only string
+	for line := range strings.SplitSeq(text, "\n") {
+		if strings.TrimSpace(line) == "" {
+			continue
+		}
+		if only != "" {
+			return "", fmt.Errorf("%s has several lines, but must contain only the secret, on a single line", path)
+		}
+		only = line
+	}
+	return only, nil
+}
+
+// ReadBytes returns the unconverted content of a file of at most `limit` bytes. Text must then go through [Decode].
+func ReadBytes(path string, limit int64) ([]byte, error) {
+	f, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = f.Close() }() // it was only read
+	info, err := f.Stat()
+	if err != nil {
+		return nil, err
+	}
+	if info.Size() <= limit { // a pipe has the size 0
+		raw := bytes.NewBuffer(make([]byte, 0, info.Size()+bytes.MinRead))
+		if n, err := raw.ReadFrom(io.LimitReader(f, limit+1)); err != nil || n <= limit {
+			return raw.Bytes(), err
+		}
+	}
+	return nil, fmt.Errorf("%s is larger than %s, so it is probably the wrong file", path, strings.Replace(humanize.IBytes(uint64(limit)), ".0", "", 1))
+}
+
+var (
+	errNotText = errors.New("the file contains NUL bytes, so it is binary, in UTF-32, or joined from parts in UTF-8 and UTF-16: save it as UTF-8 text")
+	errMixed   = errors.New("the file begins in UTF-16, but is cut off or continues in another encoding: save all its parts as UTF-8 text")
+
+	lineEnding = regexp.MustCompile(`\r+\n|\r`)
+	// narrowSecret matches a key or a line of a certificate in UTF-8. In UTF-16, every other byte of it would be NUL.
+	narrowSecret = regexp.MustCompile(`[\w+/-]{40}`)
+)
+
+// Decode converts text as editors and shells save it to UTF-8 with \n as the line ending. It accepts UTF-16, CRLF and
+// CR, and removes all byte order marks, because concatenated files have one for each part.
+func Decode(raw []byte) (string, error) {
+	if order, ok := detectUTF16(raw); ok {
+		if order == unicode.LittleEndian {
+			raw = bytes.TrimRight(raw, "\r\n") // appended by a program that does not know UTF-16
+		}
+		if len(raw)%2 != 0 || narrowSecret.Match(raw) {
+			return "", errMixed
+		}
+		var err error
+		if raw, err = unicode.UTF16(order, unicode.IgnoreBOM).NewDecoder().Bytes(raw); err != nil {
+			return "", err
+		}
+		if bytes.ContainsRune(raw, '\ufffe') { // the mark of a part with the other byte order
+			return "", errMixed
+		}
+	}
+	text := strings.TrimRight(string(raw), "\x00\x1a") // C programs and "copy a+b" on Windows append these
+	if strings.Contains(text, "\x00") {
+		return "", errNotText
+	}
+	return lineEnding.ReplaceAllString(strings.ReplaceAll(text, "\ufeff", ""), "\n"), nil
+}
+
+// detectUTF16 recognizes UTF-16 by its byte order mark, or by two ASCII characters at its start.
+func detectUTF16(raw []byte) (order unicode.Endianness, ok bool) {
+	hasZerosAt := func(i int) bool {
+		return len(raw) >= 4 && raw[i] == 0 && raw[i+2] == 0 && raw[1-i] != 0 && raw[3-i] != 0
+	}
+	if bytes.HasPrefix(raw, []byte("\xff\xfe")) || hasZerosAt(1) {
+		return unicode.LittleEndian, true
+	}
+	return unicode.BigEndian, bytes.HasPrefix(raw, []byte("\xfe\xff")) || hasZerosAt(0)
 }

@@ -17,8 +17,8 @@ import (
 	"time"
 
 	"ringbin/api/client"
-	"ringbin/api/web/fields"
 	"ringbin/cmd/ringbin/internal/exitcode"
+	"ringbin/node/optionfile"
 	"ringbin/node/service/transfer"
 )
 
@@ -55,9 +55,13 @@ func Fetch(ctx context.Context, o Options, service string, ids []string) (Report
 var pasteView = regexp.MustCompile(`(/p/[^/]+)/(raw|download)(\.\w+)?$`)
 
 // ParseIDs returns the ids in a file that has one id or link on each line, each id once.
-func ParseIDs(text []byte) ([]string, error) {
+func ParseIDs(file []byte) ([]string, error) {
+	text, err := optionfile.Decode(file)
+	if err != nil {
+		return nil, err
+	}
 	found := map[string]bool{}
-	for n, line := range strings.Split(string(fields.StripBOM(text)), "\n") {
+	for n, line := range strings.Split(text, "\n") {
 		if line = strings.TrimSpace(line); line == "" || line[0] == '#' {
 			continue
 		}
