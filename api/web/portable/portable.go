@@ -52,10 +52,11 @@ func New() *Names {
 	return &Names{taken: map[place]*entry{}, numbered: map[place]*entry{}, lastFile: map[place]int{}, lastFolder: map[place]int{}}
 }
 
-// caseInsensitiveKey returns the same place for all names that some file system treats as equal.
-func caseInsensitiveKey(parent *entry, name string) place {
-	return place{parent, strings.ToLower(norm.NFC.String(name))}
-}
+// Fold returns the same text for all paths that some file system treats as equal, because they differ only in case or
+// in Unicode normalization.
+func Fold(name string) string { return strings.ToLower(norm.NFC.String(name)) }
+
+func caseInsensitiveKey(parent *entry, name string) place { return place{parent, Fold(name)} }
 
 func (n *Names) add(parent *entry, name string, isFolder bool) *entry {
 	e := &entry{name, isFolder}

@@ -137,6 +137,7 @@ func openExportDir(dir string) (*directory, error) {
 		d.close()
 		return nil, exitcode.Usagef("%s: %w", dir, err)
 	}
+	d.locateRespelledFiles()
 	return d, nil
 }
 
@@ -169,11 +170,12 @@ func (d *directory) readIndex(index io.Reader) error {
 	lines := bufio.NewScanner(index)
 	lines.Buffer(nil, lineMax)
 	for n := 1; lines.Scan(); n++ {
-		if len(bytes.TrimSpace(lines.Bytes())) == 0 {
+		line := bytes.TrimPrefix(lines.Bytes(), []byte("\ufeff")) // an index that was joined from parts has several marks
+		if len(bytes.TrimSpace(line)) == 0 {
 			continue
 		}
 		var e entry
-		err := json.Unmarshal(lines.Bytes(), &e)
+		err := json.Unmarshal(line, &e)
 		switch {
 		case err != nil && d.header.Finished.IsZero() && !lines.Scan():
 			// The export never finished and only its last line is malformed, so a crash cut that line off. Ignore
