@@ -9,8 +9,10 @@ import (
 	"strings"
 
 	"github.com/dustin/go-humanize"
+	"golang.org/x/text/unicode/norm"
 
 	"ringbin/api/client"
+	"ringbin/api/web/portable"
 	"ringbin/cmd/ringbin/internal/exitcode"
 	"ringbin/storage"
 )
@@ -30,8 +32,13 @@ func downloadFolder(o *clientOptions, t operand, dir string, parallel int) error
 		return err
 	}
 	defer func() { _ = root.Close() }() // it only holds the folder open
-	if a, b := findCaseConflict(t.files); a != "" && isCaseInsensitive(root) {
-		return exitcode.Attach(exitcode.Refused, fmt.Errorf("%q and %q would be one file in %s, which ignores case: get them one by one, or into another volume", a, b, dir))
+	a, b := findSpellingConflict(t.files, portable.Fold)
+	if a != "" { // only then is it worth writing a probe into the folder
+		a, b = findSpellingConflict(t.files, probeNameFolding(root))
+	}
+	if a != "" {
+		return exitcode.Attach(exitcode.Refused, fmt.Errorf("%q and %q would be one file in %s, which ignores case or Unicode normalization: "+
+			"get them one by one, or into another volume", a, b, dir))
 	}
 	p, size := o.progress(), totalSize(t.files)
 	d := folderDownload{o: o, root: root, prefix: t.prefix, names: indexNames(t.files), counted: p.newTask(formatFileCount(len(t.files)), size)}
@@ -51,29 +58,41 @@ func downloadFolder(o *clientOptions, t operand, dir string, parallel int) error
 	return err
 }
 
-// findCaseConflict returns two file names that differ only in case and have different content, or "" if there are none.
-func findCaseConflict(files []metadata) (a, b string) {
+// findSpellingConflict returns two file names that have different content and are equal after `fold`, or "" if there are none.
+func findSpellingConflict(files []metadata, fold func(string) string) (a, b string) {
 	seen := map[string]metadata{}
 	for _, m := range files {
-		lower := strings.ToLower(m.Filename)
-		if other, ok := seen[lower]; ok && other.CID != m.CID {
+		key := fold(m.Filename)
+		if other, ok := seen[key]; ok && other.CID != m.CID {
 			return other.Filename, m.Filename
 		}
-		seen[lower] = m
+		seen[key] = m
 	}
 	return "", ""
 }
 
-// caseProbe is the name of the temporary file that isCaseInsensitive creates.
-const caseProbe = ".ringbin-case"
+// probeNameFolding returns a function with the same result for all names that a folder treats as equal. Windows ignores
+// case, and macOS ignores Unicode normalization and usually case.
+func probeNameFolding(root *os.Root) func(string) string {
+	ignoresCase, ignoresForm := isSameName(root, ".ringbin-case", ".RINGBIN-CASE"), isSameName(root, ".ringbin-\u00e9", ".ringbin-e\u0301")
+	return func(name string) string {
+		if ignoresForm {
+			name = norm.NFC.String(name)
+		}
+		if ignoresCase {
+			name = strings.ToLower(name)
+		}
+		return name
+	}
+}
 
-// isCaseInsensitive reports whether file names in a folder are case-insensitive, as on macOS and Windows.
-func isCaseInsensitive(root *os.Root) bool {
-	if root.WriteFile(caseProbe, nil, 0o600) != nil {
+// isSameName creates a temporary file with the name `probe`, and reports whether it is also found under the other name.
+func isSameName(root *os.Root, probe, other string) bool {
+	if root.WriteFile(probe, nil, 0o600) != nil {
 		return false // the downloads will fail with the cause
 	}
-	defer func() { _ = root.Remove(caseProbe) }() // an empty file does no harm
-	_, err := root.Lstat(strings.ToUpper(caseProbe))
+	defer func() { _ = root.Remove(probe) }() // an empty file does no harm
+	_, err := root.Lstat(other)
 	return err == nil
 }
 
