@@ -50,7 +50,7 @@ type Bucket struct { //nolint:recvcheck // readers get copies, counters are chan
 	QuotaBytes      int64 `cbor:"17,keyasint,omitempty"` // limit of [Bucket.UsedBytes]; 0: none
 	QuotaByOperator bool  `cbor:"18,keyasint,omitempty"` // the operator set QuotaBytes, so the owner cannot change it
 	PartBytes       int64 `cbor:"19,keyasint,omitempty"` // sum of [Upload].PartBytes of its unfinished uploads
-	// DatesSet is when the lifecycle rules were stored, if one of them has a Date, and otherwise 0. An object that is
+	// DatesSet is when a lifecycle rule with a Date was last added or changed, or 0 if there is none. An object that is
 	// written later lasts at least until the next midnight, even if that date has passed.
 	DatesSet  int64        `cbor:"23,keyasint,omitempty"`
 	Ownership Ownership    `cbor:"24,keyasint,omitempty"`
@@ -302,13 +302,18 @@ func (t *tx) updateBucket(h Header, c UpdateBucket) none {
 func (t *tx) setLifecycleRules(b *Bucket, rules []ExpiryRule) {
 	checkLifecycleRules(rules)
 	growth := lifecycleRulesSize(rules) - lifecycleRulesSize(b.Rules)
+	old := *b
 	b.Rules, b.Search, b.DatesSet = rules, 0, 0
 	t.chargeBucketConfigQuota(b, growth)
 	for _, r := range rules {
 		if !r.Disabled {
 			b.Search = t.now.Settled
 		}
-		if r.Date != 0 {
+		switch {
+		case r.Date == 0:
+		case slices.ContainsFunc(old.Rules, r.Equal):
+			b.DatesSet = max(b.DatesSet, old.DatesSet)
+		default:
 			b.DatesSet = t.now.Date
 		}
 	}

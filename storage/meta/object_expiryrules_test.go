@@ -59,8 +59,11 @@ func TestRuleDates(t *testing.T) {
 	w.must(w.object("past/before", 10))
 	w.wait(1)
 	tomorrow := midnightAfter(w.now)
-	w.must(UpdateBucket{Name: "one", Rules: &[]ExpiryRule{{ID: "past", Prefix: "past/", Date: dayMillis}, {ID: "future", Prefix: "future/", Date: tomorrow + dayMillis}}})
+	rules := []ExpiryRule{{ID: "past", Prefix: "past/", Date: dayMillis}, {ID: "future", Prefix: "future/", Date: tomorrow + dayMillis}}
+	w.must(UpdateBucket{Name: "one", Rules: &rules})
 	w.must(w.object("past/after", 10))
+	w.wait(1)
+	w.must(UpdateBucket{Name: "one", Rules: new(append(rules, ExpiryRule{ID: "unrelated", Days: 9}))})
 	for _, step := range []struct {
 		now  int64
 		left string
@@ -148,6 +151,7 @@ func (m *expiryModel) change() {
 				Days: int64(m.pick(3)), OldDays: int64(m.pick(3)), OldKept: int64(m.pick(3)),
 			}
 			if m.pick(4) == 3 {
+				m.rules[i].ID = fmt.Sprint(w.ids) // so that it differs from all earlier rules
 				m.rules[i].Days, m.rules[i].Date = 0, midnightAfter(w.now)+int64(m.pick(3)-1)*dayMillis
 			}
 		}
