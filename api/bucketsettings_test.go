@@ -40,9 +40,22 @@ func withS3Client(b bucketDesk) settingsDesk {
 // s3 sends a signed request, and returns the body of the response. Only a GET may fail.
 func (b settingsDesk) s3(method, path, body string) string {
 	b.t.Helper()
-	r, err := http.NewRequestWithContext(b.t.Context(), method, b.base+"/photos"+path, strings.NewReader(body))
+	a := b.sendS3(method, "/photos"+path, body)
+	if method != http.MethodGet && a.status >= http.StatusBadRequest {
+		b.t.Fatalf("%s %s: %d %s", method, path, a.status, a.body)
+	}
+	return a.body
+}
+
+// sendS3 sends a signed request. `header` alternates names and values.
+func (b settingsDesk) sendS3(method, path, body string, header ...string) response {
+	b.t.Helper()
+	r, err := http.NewRequestWithContext(b.t.Context(), method, b.base+path, strings.NewReader(body))
 	if err != nil {
 		b.t.Fatal(err)
+	}
+	for i := 0; i < len(header); i += 2 {
+		r.Header.Set(header[i], header[i+1])
 	}
 	sum := md5.Sum([]byte(body))
 	r.Header.Set("Content-Md5", base64.StdEncoding.EncodeToString(sum[:]))
@@ -54,10 +67,10 @@ func (b settingsDesk) s3(method, path, body string) string {
 	}
 	defer func() { _ = resp.Body.Close() }()
 	text, err := io.ReadAll(resp.Body)
-	if err != nil || method != http.MethodGet && resp.StatusCode >= http.StatusBadRequest {
-		b.t.Fatalf("%s %s: %d %s %v", method, path, resp.StatusCode, text, err)
+	if err != nil {
+		b.t.Fatal(err)
 	}
-	return string(text)
+	return response{status: resp.StatusCode, header: resp.Header, body: string(text)}
 }
 
 func (b settingsDesk) setLifecycle(rules ...string) {
@@ -127,7 +140,11 @@ func TestLifecycleFormsKeepOtherRules(t *testing.T) {
 	b.fill(http.StatusConflict, links[0], "do", "delete")
 	for message, fields := range map[string][]string{
 		"“Expire objects after” must be":           {"days", "0"},
-		"“Delete old versions after” must be":      {"old_kept", "3"},
+		"“Delete old versions after” must be":      {"old_days", "0", "old_kept", "3"},
+		"“Smaller than” must be":                   {"days", "1", "less", "1 MB"},
+		"“Expire objects on” must not be combined": {"days", "1", "date", "2999-01-01"},
+		"key must be 1 to 128":                     {"days", "1", "tag_value1", "a"},
+		"with tags or sizes cannot abort":          {"upload_days", "1", "greater", "5"},
 		"“Abort incomplete uploads after” must be": {"upload_days", "9999"},
 		"“Name” must":                              {"id", "new", "days", "1"},
 		"“Prefix” must be UTF-8":                   {"prefix", "a\x01", "days", "1"},

@@ -464,11 +464,11 @@ func TestObjectsExpire(t *testing.T) {
 		}
 	}
 	for _, scope := range []string{"append", "read"} {
-		err := s.Objects.SetRules(t.Context(), newObjectKey(t, r, scope).caller(t, s), "one", nil)
+		err := s.Objects.Configure(t.Context(), newObjectKey(t, r, scope).caller(t, s), meta.UpdateBucket{Name: "one", Rules: &[]meta.ExpiryRule{}})
 		code(t, scope, err, map[string]string{"append": "append_only", "read": "access_denied"}[scope])
 	}
-	code(t, "later than the cluster ends uploads", s.Objects.SetRules(t.Context(), c, "one", []meta.ExpiryRule{{ID: "a", UploadDays: 8}}), "upload_days")
-	if err := s.Objects.SetRules(t.Context(), c, "one", []meta.ExpiryRule{{ID: "old logs", Prefix: "logs/", Days: 2}}); err != nil {
+	code(t, "later than the cluster ends uploads", s.Objects.Configure(t.Context(), c, meta.UpdateBucket{Name: "one", Rules: &[]meta.ExpiryRule{{ID: "a", UploadDays: 8}}}), "upload_days")
+	if err := s.Objects.Configure(t.Context(), c, meta.UpdateBucket{Name: "one", Rules: &[]meta.ExpiryRule{{ID: "old logs", Prefix: "logs/", Days: 2}}}); err != nil {
 		t.Fatal(err)
 	}
 	o := must(s.Objects.Object(t.Context(), c, objects.Name{Bucket: "one", Key: "logs/1"}))(t)

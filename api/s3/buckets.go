@@ -68,9 +68,13 @@ func (c *call) createBucket() error {
 	if err != nil {
 		return err
 	}
+	ownership, err := parseOwnership(strings.ToLower(ownershipHeader), c.r.Header.Get(ownershipHeader))
+	if err != nil {
+		return err
+	}
 	public := parseCannedACL(c.r.Header)
 	_, err = c.s.Objects.CreateBucket(c.r.Context(), c.caller, objects.NewBucket{
-		Name: c.bucket, Public: public != nil && *public, Lock: strings.EqualFold(c.r.Header.Get(bucketHeader), "true"), Tags: tags,
+		Name: c.bucket, Public: public != nil && *public, Lock: strings.EqualFold(c.r.Header.Get(bucketHeader), "true"), Tags: tags, Ownership: ownership,
 	})
 	if err != nil {
 		return err

@@ -5,6 +5,7 @@ import (
 	"net/http"
 
 	"ringbin/storage"
+	"ringbin/storage/meta"
 )
 
 // The program encrypts no objects itself. The operator may declare that the volumes of all nodes are encrypted
@@ -49,17 +50,22 @@ type bucketEncryption struct {
 type encryptionRule struct {
 	Algorithm string `xml:"ApplyServerSideEncryptionByDefault>SSEAlgorithm"`
 	Key       string `xml:"ApplyServerSideEncryptionByDefault>KMSMasterKeyID,omitempty"`
-	BucketKey bool   `xml:"BucketKeyEnabled"` // ignored: it applies only to keys in a key management service
+	BucketKey bool   `xml:"BucketKeyEnabled"` // no effect: it applies only to keys in a key management service
 }
 
 func (c *call) getEncryption() error {
 	if !c.s.Settings().S3.EncryptedVolumes {
 		return notConfiguredHandler("ServerSideEncryptionConfigurationNotFoundError")(c)
 	}
-	return c.respondIfExists(bucketEncryption{Namespace: namespace, Rules: []encryptionRule{{Algorithm: encryption}}})
+	rule := encryptionRule{Algorithm: encryption}
+	// Clients with access to only part of the bucket get the default. Any other error recurs in respondIfExists.
+	if b, err := c.s.Objects.Bucket(c.r.Context(), c.caller, c.bucket); err == nil {
+		rule.BucketKey = b.Options&meta.OptionBucketKey != 0
+	}
+	return c.respondIfExists(bucketEncryption{Namespace: namespace, Rules: []encryptionRule{rule}})
 }
 
-// putEncryption stores nothing. It accepts only the configuration that already applies: AES256 on encrypted volumes.
+// putEncryption accepts only the configuration that already applies: AES256 on encrypted volumes.
 func (c *call) putEncryption() error {
 	var in bucketEncryption
 	if err := c.readXML(&in, true); err != nil {
@@ -74,16 +80,18 @@ func (c *call) putEncryption() error {
 	if err := c.rejectUnsupportedEncryption(in.Rules[0].Algorithm); err != nil {
 		return err
 	}
-	if err := c.requireExists(); err != nil {
-		return err
-	}
-	return c.respondEmpty(http.StatusOK)
+	return c.setBucketKey(in.Rules[0].BucketKey, http.StatusOK)
 }
 
-// deleteEncryption changes nothing: it resets a bucket to the default encryption, which every bucket always has.
-func (c *call) deleteEncryption() error {
+// deleteEncryption resets a bucket to the default encryption, which every bucket always has.
+func (c *call) deleteEncryption() error { return c.setBucketKey(false, http.StatusNoContent) }
+
+func (c *call) setBucketKey(on bool, status int) error {
 	if err := c.requireExists(); err != nil {
 		return err
 	}
-	return c.respondEmpty(http.StatusNoContent)
+	if err := c.s.Objects.Configure(c.r.Context(), c.caller, meta.UpdateBucket{Name: c.bucket, Options: meta.OptionBucketKey.Change(on)}); err != nil {
+		return err
+	}
+	return c.respondEmpty(status)
 }

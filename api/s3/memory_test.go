@@ -196,12 +196,13 @@ func (m *memory) SetPublic(_ context.Context, c accounts.Caller, name string, pu
 	return err
 }
 
-func (m *memory) SetRules(_ context.Context, c accounts.Caller, name string, rules []meta.ExpiryRule) error {
+// Configure changes only the lifecycle rules.
+func (m *memory) Configure(_ context.Context, c accounts.Caller, cmd meta.UpdateBucket) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	b, err := m.bucket(c, name)
-	if err == nil {
-		b.rules = rules
+	b, err := m.bucket(c, cmd.Name)
+	if err == nil && cmd.Rules != nil {
+		b.rules = *cmd.Rules
 	}
 	return err
 }

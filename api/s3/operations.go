@@ -100,6 +100,9 @@ func operations() []operation {
 		{name: "PutPublicAccessBlock", method: put, level: bucket, subresource: "publicAccessBlock", needs: mayManage, body: settingsBody, do: (*call).putPublicBlock},
 		{name: "GetPublicAccessBlock", method: get, level: bucket, subresource: "publicAccessBlock", needs: mayInspect, body: noBody, do: (*call).getPublicBlock},
 		{name: "DeletePublicAccessBlock", method: del, level: bucket, subresource: "publicAccessBlock", needs: mayManage, body: noBody, do: (*call).deletePublicBlock},
+		{name: "PutBucketOwnershipControls", method: put, level: bucket, subresource: "ownershipControls", needs: mayManage, body: settingsBody, do: (*call).putOwnership},
+		{name: "GetBucketOwnershipControls", method: get, level: bucket, subresource: "ownershipControls", needs: mayInspect, body: noBody, do: (*call).getOwnership},
+		{name: "DeleteBucketOwnershipControls", method: del, level: bucket, subresource: "ownershipControls", needs: mayManage, body: noBody, do: (*call).deleteOwnership},
 
 		{name: "GetObject", method: get, level: object, needs: mayGet, body: noBody, do: (*call).getObject},
 		{name: "HeadObject", method: head, level: object, needs: mayGet, body: noBody, do: (*call).getObject},
@@ -127,7 +130,6 @@ func operations() []operation {
 		// not set.
 		{name: "GetBucketAccelerateConfiguration", method: get, level: bucket, subresource: "accelerate", needs: mayInspect, body: noBody, do: emptyElementHandler("AccelerateConfiguration")},
 		{name: "GetBucketLogging", method: get, level: bucket, subresource: "logging", needs: mayInspect, body: noBody, do: emptyElementHandler("BucketLoggingStatus")},
-		{name: "GetBucketOwnershipControls", method: get, level: bucket, subresource: "ownershipControls", needs: mayInspect, body: noBody, do: notConfiguredHandler("OwnershipControlsNotFoundError")},
 		{name: "GetBucketReplication", method: get, level: bucket, subresource: "replication", needs: mayInspect, body: noBody, do: notConfiguredHandler("ReplicationConfigurationNotFoundError")},
 		{name: "GetBucketRequestPayment", method: get, level: bucket, subresource: "requestPayment", needs: mayInspect, body: noBody, do: (*call).getRequestPayment},
 		{name: "GetBucketWebsite", method: get, level: bucket, subresource: "website", needs: mayInspect, body: noBody, do: notConfiguredHandler("NoSuchWebsiteConfiguration")},

@@ -421,8 +421,7 @@ func (c *call) getPolicyStatus() error {
 	}{Namespace: namespace, IsPublic: objects.HasPublicGrant(b.Grants)})
 }
 
-// publicBlock is the configuration that blocks all public access to a bucket. This server supports its four
-// flags only all on or all off.
+// publicBlock is the configuration that restricts public access to a bucket. A missing element is false.
 type publicBlock struct {
 	XMLName    xml.Name `xml:"PublicAccessBlockConfiguration"`
 	Namespace  string   `xml:"xmlns,attr,omitempty"`
@@ -432,19 +431,24 @@ type publicBlock struct {
 	ByPolicies bool     `xml:"RestrictPublicBuckets"`
 }
 
+func (p *publicBlock) fields() map[meta.BlockFlags]*bool {
+	return map[meta.BlockFlags]*bool{
+		meta.BlockPublicACLs: &p.NewACLs, meta.IgnorePublicACLs: &p.ACLs, meta.BlockPublicPolicy: &p.NewPolicy, meta.RestrictPublicBuckets: &p.ByPolicies,
+	}
+}
+
 func (c *call) putPublicBlock() error {
 	var in publicBlock
 	if err := c.readXML(&in, true); err != nil {
 		return err
 	}
-	block := meta.BlockNothing
-	if in.ACLs {
-		block = meta.BlockPublic
+	var flags meta.BlockFlags
+	for flag, on := range in.fields() {
+		if *on {
+			flags |= flag
+		}
 	}
-	if in.NewACLs != in.ACLs || in.NewPolicy != in.ACLs || in.ByPolicies != in.ACLs {
-		return unsupportedError("PublicAccessBlockConfiguration whose four elements are not all true or all false")
-	}
-	return c.setPublicBlock(block, http.StatusOK)
+	return c.setPublicBlock(meta.NewPublicBlock(flags), http.StatusOK)
 }
 
 func (c *call) deletePublicBlock() error {
@@ -466,6 +470,9 @@ func (c *call) getPublicBlock() error {
 	if b.Block == meta.BlockUnset {
 		return notConfiguredError("NoSuchPublicAccessBlockConfiguration")
 	}
-	all := b.Block == meta.BlockPublic
-	return c.respond(publicBlock{Namespace: namespace, NewACLs: all, ACLs: all, NewPolicy: all, ByPolicies: all})
+	out := publicBlock{Namespace: namespace}
+	for flag, on := range out.fields() {
+		*on = b.Block.Has(flag)
+	}
+	return c.respond(out)
 }

@@ -109,10 +109,20 @@ var cannedACLs = map[string]meta.ObjectAccess{
 // checkACL refuses a canned ACL that this server can't apply to the request's bucket or object.
 func (c *call) checkACL() error {
 	acl := c.r.Header.Get("X-Amz-Acl")
+	if (acl == "authenticated-read" || acl == "public-read-write") && c.blocksPublicACLs() {
+		return codedError("public_blocked")
+	}
 	if _, ofObjects := cannedACLs[acl]; acl == "" || acl == aclOwner || acl == aclPrivate || acl == aclPublic || ofObjects && c.key != "" {
 		return nil
 	}
 	return codedError(codeACL)
+}
+
+// blocksPublicACLs reports whether a partial public access block refuses all ACLs that Amazon counts as public. It only
+// chooses the response: Apply refuses those that make something public here, under a complete block too.
+func (c *call) blocksPublicACLs() bool {
+	b, err := c.s.Objects.Bucket(c.r.Context(), c.caller, c.bucket)
+	return err == nil && b.Block.IsPartial() && b.Block.Has(meta.BlockPublicACLs)
 }
 
 // parseCannedACL returns true if x-amz-acl grants public access, false if it denies it, and nil otherwise.

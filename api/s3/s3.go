@@ -55,7 +55,7 @@ type Objects interface {
 	CreateBucket(ctx context.Context, c accounts.Caller, b objects.NewBucket) (meta.Bucket, error)
 	DeleteBucket(ctx context.Context, c accounts.Caller, name string) error
 	SetPublic(ctx context.Context, c accounts.Caller, bucket string, public bool) error
-	SetRules(ctx context.Context, c accounts.Caller, bucket string, rules []meta.ExpiryRule) error
+	Configure(ctx context.Context, c accounts.Caller, cmd meta.UpdateBucket) error
 	Text(ctx context.Context, c accounts.Caller, bucket, kind string) ([]byte, error)
 	SetText(ctx context.Context, c accounts.Caller, bucket, kind string, text []byte) error
 	SetEvents(ctx context.Context, c accounts.Caller, bucket string, text []byte, rules []meta.EventRule) error
@@ -88,9 +88,8 @@ type Objects interface {
 	Abort(ctx context.Context, c accounts.Caller, bucket, key, upload string, begun *int64) error
 }
 
-// PropertyService changes the locks, tags and ACLs of objects, and the versioning and lock settings of buckets.
+// PropertyService changes the locks, tags and ACLs of objects, and the lock settings of buckets.
 type PropertyService interface {
-	SetVersioning(ctx context.Context, c accounts.Caller, bucket string, enabled bool) error
 	SetLock(ctx context.Context, c accounts.Caller, bucket string, l meta.BucketLock) error
 	Update(ctx context.Context, c accounts.Caller, n objects.Name, change objects.Change) (version string, err error)
 }

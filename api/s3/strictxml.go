@@ -29,8 +29,7 @@ const schemaInstance = "http://www.w3.org/2001/XMLSchema-instance"
 // unsupportedElements lists, by parent, the elements that S3 defines and this server does not implement. They get
 // 501, whereas an element that S3 does not define either is a mistake and gets 400.
 var unsupportedElements = map[string][]string{
-	"Expiration":                  {"Date", "ExpiredObjectAllVersions"},
-	"Filter":                      {"And", "ObjectSizeGreaterThan", "ObjectSizeLessThan", "Tag"},
+	"Expiration":                  {"ExpiredObjectAllVersions"},
 	"LifecycleConfiguration":      {"ExpiryUpdatedAt"},
 	"NoncurrentVersionExpiration": {"MaxNoncurrentVersions"},
 	"NotificationConfiguration":   {"CloudFunctionConfiguration", "EventBridgeConfiguration", "LambdaFunctionConfiguration", "TopicConfiguration"},

@@ -82,6 +82,7 @@ type versioning struct {
 
 const (
 	enabled   = "Enabled"
+	disabled  = "Disabled"
 	suspended = "Suspended"
 )
 
@@ -91,7 +92,11 @@ func (c *call) getVersioning() error {
 		return err
 	}
 	status := map[meta.Versioning]string{meta.VersionsEnabled: enabled, meta.VersionsSuspended: suspended}[b.Versioning]
-	return c.respond(versioning{Namespace: namespace, Status: status})
+	out := versioning{Namespace: namespace, Status: status}
+	if b.Options&meta.OptionMFADisabled != 0 {
+		out.MFADelete = disabled
+	}
+	return c.respond(out)
 }
 
 func (c *call) putVersioning() error {
@@ -99,13 +104,18 @@ func (c *call) putVersioning() error {
 	if err := c.readXML(&in, true); err != nil {
 		return err
 	}
-	if in.MFADelete != "" && in.MFADelete != "Disabled" { // some clients always say that it is off
+	if in.MFADelete != "" && in.MFADelete != disabled { // some clients always say that it is off
 		return unsupportedError("MfaDelete: " + in.MFADelete)
 	}
 	if in.Status != enabled && in.Status != suspended {
 		return malformedXMLError("Status must be Enabled or Suspended")
 	}
-	if err := c.s.Objects.SetVersioning(c.r.Context(), c.caller, c.bucket, in.Status == enabled); err != nil {
+	to := meta.VersionsSuspended
+	if in.Status == enabled {
+		to = meta.VersionsEnabled
+	}
+	cmd := meta.UpdateBucket{Name: c.bucket, Versioning: &to, Options: meta.OptionMFADisabled.Change(in.MFADelete != "")}
+	if err := c.s.Objects.Configure(c.r.Context(), c.caller, cmd); err != nil {
 		return err
 	}
 	return c.respondEmpty(http.StatusOK)

@@ -75,9 +75,9 @@ func (r ExpiryRule) HasConditions() bool {
 	return len(r.Tags) > 0 || r.MinBytes != 0 || r.BelowBytes != 0
 }
 
-// selects reports whether the rule is enabled and applies to a version. A delete marker has neither tags nor a size, so
+// Selects reports whether the rule is enabled and applies to a version. A delete marker has neither tags nor a size, so
 // it meets no condition on them.
-func (r ExpiryRule) selects(o Object) bool {
+func (r ExpiryRule) Selects(o Object) bool {
 	if r.Disabled || !strings.HasPrefix(o.Key, r.Prefix) {
 		return false
 	}
@@ -160,7 +160,7 @@ func (b Bucket) Expiry(o Object) (at int64, rule string) {
 		if r.Date != 0 && o.Modified >= b.DatesSet { // an acknowledged write must not be absent immediately
 			expires = max(r.Date, midnightAfter(o.Modified))
 		}
-		if expires != 0 && (at == 0 || expires < at) && r.selects(o) {
+		if expires != 0 && (at == 0 || expires < at) && r.Selects(o) {
 			at, rule = expires, r.ID
 		}
 	}
@@ -202,7 +202,7 @@ func (b Bucket) isNoncurrentExpired(o Object, now int64, locate func() versionPo
 	located := false
 	for _, rule := range b.Rules {
 		// Most versions are too young for any rule. Skip those without reading the other versions of the name.
-		if !rule.selects(o) || !rule.expiresOld(o.Modified, now) && !rule.removesMarker(o, now) {
+		if !rule.Selects(o) || !rule.expiresOld(o.Modified, now) && !rule.removesMarker(o, now) {
 			continue
 		}
 		if !located {

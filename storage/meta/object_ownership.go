@@ -18,6 +18,17 @@ const (
 	OwnershipWriter              // ObjectWriter
 )
 
+var ownershipNames = []string{"", "BucketOwnerEnforced", "BucketOwnerPreferred", "ObjectWriter"}
+
+// String returns S3's name for the value, or "" for OwnershipUnset.
+func (o Ownership) String() string { return ownershipNames[o] }
+
+// ParseOwnership is the inverse of [Ownership.String].
+func ParseOwnership(name string) (o Ownership, ok bool) {
+	i := slices.Index(ownershipNames, name)
+	return Ownership(max(i, 0)), i >= 0
+}
+
 // Error codes for changes that contradict a bucket's [Ownership].
 const (
 	CodeACLsDisabled   = "acls_disabled"

@@ -246,6 +246,33 @@ var Corrections = []Correction{
 		Reason: "tools that bring a bucket into a wanted state delete what is not set, and stopped",
 	},
 	{
+		File: "s3/lifecycle.txtar", Old: "<ID>parts</ID><Filter><Prefix></Prefix></Filter>", New: "<ID>parts</ID><Filter></Filter>",
+		Reason: "an empty filter came back with a prefix, so Terraform waited for ever for the rule that it had sent",
+	},
+	{
+		File: "s3/lifecycle.txtar", Reason: lifecycleRules, New: "=> 200\n",
+		Old: "=> 501\n\n<Error><Code>NotImplemented</Code><Message>This server does not have this function: ObjectSizeGreaterThan in Filter</Message>\n" + photosErrorEnd,
+	},
+	{
+		File: "s3/lifecycle.txtar", Reason: lifecycleRules, New: "2999-01-01T00:00:00Z</Date></Expiration></Rule></LifecycleConfiguration>\n=> 200\n",
+		Old: "2030-01-01T00:00:00Z</Date></Expiration></Rule></LifecycleConfiguration>\n" +
+			"=> 501\n\n<Error><Code>NotImplemented</Code><Message>This server does not have this function: Date in Expiration</Message>\n" + photosErrorEnd,
+	},
+	{
+		File: "s3/lifecycle.txtar", Reason: lifecycleRules, New: "=> 200\n",
+		Old: "=> 400\n\n<Error><Code>InvalidArgument</Code><Message>Rule: must have either Filter or Prefix; an empty one stands for all objects</Message>\n" + photosErrorEnd,
+	},
+	{"s3/strictxml.txtar", "&#34; in Filter, which takes only these elements: Prefix<", "&#34; in Filter, which takes only these elements: <any><", lifecycleRules},
+	{"s3/strictxml.txtar", "prefix in Filter, which takes only these elements: Prefix<", "prefix in Filter, which takes only these elements: <any><", lifecycleRules},
+	{
+		File: "s3/sharing.txtar", Reason: "a public access block with only some of its flags was rejected, which failed Terraform",
+		Old: "</BlockPublicAcls></PublicAccessBlockConfiguration>\n=> 501\n\n" +
+			"<Error><Code>NotImplemented</Code><Message><any></Message><Resource>/shared</Resource><RequestId><id></RequestId></Error>\n",
+		New: "</BlockPublicAcls></PublicAccessBlockConfiguration>\n=> 200\n-- all parts again --\nPUT /shared?publicAccessBlock\n\n<PublicAccessBlockConfiguration>" +
+			"<BlockPublicAcls>true</BlockPublicAcls><IgnorePublicAcls>true</IgnorePublicAcls><BlockPublicPolicy>true</BlockPublicPolicy>" +
+			"<RestrictPublicBuckets>true</RestrictPublicBuckets></PublicAccessBlockConfiguration>\n=> 200\n",
+	},
+	{
 		File: "s3/objects.txtar", Old: "X-Amz-Storage-Class: GLACIER\n\nx\n=> 400",
 		New:    "X-Amz-Storage-Class: COLD\n\nx\n=> 400",
 		Reason: "clients that name a cheaper class could not store anything",
@@ -360,6 +387,12 @@ const (
 	objectACLs = "programs that choose the ACL of each upload could not use a bucket with another one"
 )
 
+// lifecycleRules explains why lifecycle rules that older releases rejected are accepted.
+const lifecycleRules = "common tools send rules without a filter, or with a tag, a size or a date, and could not store them"
+
+// photosErrorEnd is the last line of an S3 error about the bucket "photos".
+const photosErrorEnd = "  <Resource>/photos</Resource><RequestId><id></RequestId></Error>\n"
+
 // unnamedCondition explains why a 412 response of the S3 API has one more element than in older releases.
 const unnamedCondition = "clients such as fsspec need the element Condition to tell which precondition failed"
 
@@ -393,7 +426,7 @@ var PermissionCorrections = []PermissionCorrection{
 		Reason: "another account deleted an old version, although the policy did not allow it to delete versions",
 	},
 	{
-		Cells:  `(Put|Delete)BucketEncryption in scratch by (read|get|list|append|get,list,put,delete|.* for a prefix)`,
+		Cells:  `((Put|Delete)BucketEncryption|DeleteBucketOwnershipControls) in scratch by (read|get|list|append|get,list,put,delete|.* for a prefix)`,
 		Reason: "a key that cannot change a bucket's settings was told that it had changed one",
 	},
 	{

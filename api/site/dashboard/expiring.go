@@ -2,6 +2,7 @@ package dashboard
 
 import (
 	"cmp"
+	"math"
 	"net/url"
 	"slices"
 	"strings"
@@ -42,27 +43,29 @@ func (*ruleEffect) ScanLimit() int64 { return expiryScanMax }
 
 // predictRuleEffect returns what saving a rule would delete from b.
 func (d *Dashboard) predictRuleEffect(v *forms.Visit, b meta.Bucket, rule meta.ExpiryRule) (e ruleEffect, err error) {
-	current, old := rule.Days > 0, rule.OldDays > 0 && b.Versions > 0
+	current, old := rule.Days+rule.Date > 0, rule.OldDays+rule.OldKept > 0 && b.Versions > 0
 	for _, r := range b.Rules {
-		if !r.Disabled && strings.HasPrefix(rule.Prefix, r.Prefix) { // r may delete the same data already
-			current = current && (r.Days == 0 || r.Days > rule.Days)
-			old = old && (r.OldDays == 0 || r.OldDays > rule.OldDays || r.OldKept > rule.OldKept)
+		if !r.Disabled && includes(r, rule) { // r may delete the same data already
+			current = current && (r.Days == 0 || rule.Days == 0 || r.Days > rule.Days)
+			old = old && (r.OldDays+r.OldKept == 0 || r.OldDays > rule.OldDays || r.OldKept > rule.OldKept)
 		}
 	}
 	if rule.Disabled || !current && !old {
 		return e, nil
 	}
-	proposed := meta.Bucket{Rules: []meta.ExpiryRule{rule}}
-	list := objects.VersionList{Bucket: b.Name, Prefix: rule.Prefix, Limit: expiryScanPage, Brief: true}
+	proposed := meta.Bucket{Rules: []meta.ExpiryRule{rule}, DatesSet: math.MaxInt64} // it is saved after all listed objects
+	list := objects.VersionList{Bucket: b.Name, Prefix: rule.Prefix, Limit: expiryScanPage, Brief: len(rule.Tags) == 0}
 	for range expiryScanMax / expiryScanPage {
 		release := fairshare.Mark(v.R.Context())
 		found, err := d.s.Objects.Versions(v.R.Context(), v.Caller, list)
 		for _, o := range found.Versions {
 			switch {
 			case o.Marker:
+			case o.MetadataHidden && len(rule.Tags) > 0: // the session's key may not read tags
+				e.Incomplete = true
 			case o.Latest:
 				e.addObject(o.Object, proposed, v.Now)
-			case old:
+			case old && rule.Selects(versionRecord(o.Object)):
 				e.Old.add(o.Size)
 			}
 		}
@@ -76,9 +79,21 @@ func (d *Dashboard) predictRuleEffect(v *forms.Visit, b meta.Bucket, rule meta.E
 	return e, nil
 }
 
+// includes reports whether the rule `wide` selects all objects that `narrow` selects.
+func includes(wide, narrow meta.ExpiryRule) bool {
+	extra := func(tag meta.Tag) bool { return !slices.Contains(narrow.Tags, tag) }
+	return strings.HasPrefix(narrow.Prefix, wide.Prefix) && !slices.ContainsFunc(wide.Tags, extra) && wide.MinBytes <= narrow.MinBytes &&
+		(wide.BelowBytes == 0 || narrow.BelowBytes != 0 && narrow.BelowBytes <= wide.BelowBytes)
+}
+
+// versionRecord returns what lifecycle rules need to know about a version.
+func versionRecord(o objects.Object) meta.Object {
+	return meta.Object{Key: o.Key, Size: o.Size, Modified: o.Modified, Traits: o.Traits}
+}
+
 // addObject counts an object if it expires sooner under the rules of `after` than it does now.
 func (e *ruleEffect) addObject(o objects.Object, after meta.Bucket, now int64) {
-	switch at, _ := after.Expiry(meta.Object{Key: o.Key, Size: o.Size, Modified: o.Modified, Traits: o.Traits}); {
+	switch at, _ := after.Expiry(versionRecord(o)); {
 	case at == 0 || o.Expires != 0 && o.Expires <= at:
 	case at <= now:
 		e.Now.add(o.Size)
@@ -159,7 +174,7 @@ func (e *expiringObjects) add(b meta.Bucket, all []objects.Object) {
 func expiringPrefixes(rules []meta.ExpiryRule) (outer []string) {
 	var all []string
 	for _, r := range rules {
-		if !r.Disabled && r.Days > 0 {
+		if !r.Disabled && r.Days+r.Date > 0 {
 			all = append(all, r.Prefix)
 		}
 	}

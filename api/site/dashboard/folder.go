@@ -31,7 +31,7 @@ type folderPage struct {
 
 	Open          string   // the folder's URL if it is public; "": this node can't make objects public
 	Website       bool     // the bucket has its own host, where scripts run
-	Blocked       bool     // the bucket has a public access block
+	Blocked       bool     // a public access block suspends both ACLs and policies
 	IsShared      bool     // the policy lets everybody read the folder
 	Shared        string   // the prefix in the policy that grants this access
 	Listed        bool     // everybody can list the folder
@@ -49,10 +49,27 @@ func (p *folderPage) IsReadableByAll() bool {
 }
 
 // ExpiryRules returns the enabled lifecycle rules that expire files in or below the folder.
-func (p *folderPage) ExpiryRules() []meta.ExpiryRule {
-	return slices.DeleteFunc(slices.Clone(p.Rules), func(r meta.ExpiryRule) bool {
-		return r.Disabled || r.Days == 0 || !strings.HasPrefix(p.Folder, r.Prefix) && !strings.HasPrefix(r.Prefix, p.Folder)
-	})
+func (p *folderPage) ExpiryRules() (all []lifecycleRule) {
+	for _, r := range p.Rules {
+		if !r.Disabled && r.Days+r.Date > 0 && (strings.HasPrefix(p.Folder, r.Prefix) || strings.HasPrefix(r.Prefix, p.Folder)) {
+			all = append(all, lifecycleRule{r})
+		}
+	}
+	return all
+}
+
+// Unpublishable says which setting prevents making the folder public, or returns "". The whole bucket is published by
+// its ACL, and a folder by the policy.
+func (p *folderPage) Unpublishable() string {
+	switch {
+	case p.Folder != "" && p.Block.Has(meta.BlockPublicPolicy|meta.RestrictPublicBuckets):
+		return "This bucket’s public access block prevents public policies, so folders cannot be made public."
+	case p.Folder == "" && p.Block.Has(meta.BlockPublicACLs|meta.IgnorePublicACLs):
+		return "This bucket’s public access block prevents public ACLs, so only a bucket policy can make it public."
+	case p.Folder == "" && p.Ownership == meta.OwnershipEnforced:
+		return "This bucket’s ownership control disables ACLs, so only a bucket policy can make it public."
+	}
+	return ""
 }
 
 // SearchLimit returns the largest number of object names that a search reads.
@@ -134,8 +151,10 @@ func (d *Dashboard) showBucket(v *forms.Visit) error {
 	o.Reverse = (o.Sort != "") != (v.Field("turn") != "") // the largest and the newest first
 	page := folderPage{
 		bucket: d.describeBucket(b), folderView: newFolderView(v, bucketPath(b.Name), b.Name, prefix, nil), Columns: sortableColumns(v, o), Search: o.Search,
-		Blocked: b.Block == meta.BlockPublic, Open: d.publicURL(v, b.Name, prefix), Website: d.s.Config().S3Domain != "",
+		Blocked: b.Block.Has(meta.IgnorePublicACLs) && b.Block.Has(meta.RestrictPublicBuckets),
+		Open:    d.publicURL(v, b.Name, prefix), Website: d.s.Config().S3Domain != "",
 	}
+	page.Public = page.Public && !b.Block.Has(meta.IgnorePublicACLs)
 	entries, err := d.listFolderPage(v, b.Name, prefix, o, &page)
 	if err != nil {
 		return err
@@ -149,7 +168,7 @@ func (d *Dashboard) showBucket(v *forms.Visit) error {
 	if page.Space, err = d.bucketFreeSpace(v, b); err != nil {
 		return err
 	}
-	if page.Open != "" {
+	if page.Open != "" && !b.Block.Has(meta.RestrictPublicBuckets) {
 		page.markSharedFolders(v)
 	}
 	if page.Open != "" && !page.Blocked && !page.IsReadableByAll() {

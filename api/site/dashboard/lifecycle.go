@@ -3,6 +3,7 @@ package dashboard
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -16,6 +17,9 @@ import (
 var lifecycleFields = []formField{
 	{"id", "ID", "Name"},
 	{"prefix", "Prefix", "Prefix"},
+	{"greater", "ObjectSizeGreaterThan", "Larger than"},
+	{"less", "ObjectSizeLessThan", "Smaller than"},
+	{"date", "Expiration/Date", "Expire objects on"},
 	{"days", "Expiration/Days", "Expire objects after"},
 	{"old_days", "NoncurrentVersionExpiration/NoncurrentDays", "Delete old versions after"},
 	{"old_kept", "NoncurrentVersionExpiration/NewerNoncurrentVersions", "Old versions to keep"},
@@ -26,11 +30,35 @@ var lifecycleFields = []formField{
 // lifecycleRule adds methods for the templates to a rule.
 type lifecycleRule struct{ meta.ExpiryRule }
 
+// Conditions describes the tags and sizes by which the rule selects objects, or returns "".
+func (r lifecycleRule) Conditions() string {
+	var all []string
+	for _, tag := range r.Tags {
+		all = append(all, "have the tag "+tag.Key+"="+tag.Value)
+	}
+	if r.MinBytes > 0 {
+		all = append(all, "are larger than "+site.Pluralize(r.MinBytes-1, "byte", "bytes"))
+	}
+	if r.BelowBytes > 0 {
+		all = append(all, "are smaller than "+site.Pluralize(r.BelowBytes, "byte", "bytes"))
+	}
+	return strings.Join(all, " and ")
+}
+
+// Day returns the date on which the rule expires objects, or "".
+func (r lifecycleRule) Day() string { return s3.NewLifecycleFields(r.ExpiryRule).Date }
+
 // Actions describes what the rule does, with one sentence for each action.
 func (r lifecycleRule) Actions() (all []string) {
 	days := func(n int64) string { return site.Pluralize(n, "day", "days") }
 	if r.Days > 0 {
 		all = append(all, "Objects expire "+days(r.Days)+" after they were written.")
+	}
+	if r.Date > 0 {
+		all = append(all, "Objects expire on "+r.Day()+" (UTC), and newer ones at the first midnight after they were written.")
+	}
+	if r.OldDays == 0 && r.OldKept > 0 {
+		all = append(all, "Old versions are deleted, except for the newest "+site.FormatCount(r.OldKept)+".")
 	}
 	if r.OldDays > 0 {
 		text := "Old versions are deleted " + days(r.OldDays) + " after they were replaced"
@@ -56,6 +84,12 @@ type lifecyclePage struct {
 	Confirmation *ruleConfirmation // nil: the page asks for none
 }
 
+// TagRows returns the rule's tags, and empty rows for two more.
+func (p lifecyclePage) TagRows() []meta.Tag {
+	rows := slices.Concat(p.Fields.Tags, make([]meta.Tag, 2))
+	return rows[:min(len(rows), meta.RuleTagsMax)]
+}
+
 // ruleConfirmation asks whether to save a rule that deletes existing data.
 type ruleConfirmation struct {
 	ruleEffect
@@ -70,7 +104,7 @@ func (d *Dashboard) showLifecycleRule(v *forms.Visit) error {
 		return err
 	}
 	rule, _, err := findRule(v, b.Rules)
-	page := lifecyclePage{bucket: d.describeBucket(b), Fields: storedLifecycleFields(rule)}
+	page := lifecyclePage{bucket: d.describeBucket(b), Fields: s3.NewLifecycleFields(rule)}
 	switch {
 	case v.Wrong != "" && v.Field("do") == "save":
 		page.Fields = editedLifecycleFields(v, rule)
@@ -80,24 +114,17 @@ func (d *Dashboard) showLifecycleRule(v *forms.Visit) error {
 	return v.Show("lifecycle", "Lifecycle rule", page)
 }
 
-func storedLifecycleFields(r meta.ExpiryRule) s3.LifecycleFields {
-	number := func(n int64) string {
-		if n == 0 {
-			return ""
-		}
-		return strconv.FormatInt(n, 10)
-	}
-	return s3.LifecycleFields{
-		ID: r.ID, Prefix: r.Prefix, Days: number(r.Days), OldDays: number(r.OldDays), OldKept: number(r.OldKept), UploadDays: number(r.UploadDays),
-		Markers: r.Markers, Disabled: r.Disabled,
-	}
-}
-
 func editedLifecycleFields(v *forms.Visit, old meta.ExpiryRule) s3.LifecycleFields {
 	number := func(name string) string { return strings.TrimSpace(v.Field(name)) }
+	var tags []meta.Tag
+	for i := range meta.RuleTagsMax {
+		if tag := (meta.Tag{Key: v.Field("tag_key" + strconv.Itoa(i)), Value: v.Field("tag_value" + strconv.Itoa(i))}); tag != (meta.Tag{}) {
+			tags = append(tags, tag)
+		}
+	}
 	return s3.LifecycleFields{
-		ID: editedText(v, "id", old.ID), Prefix: editedText(v, "prefix", old.Prefix),
-		Days: number("days"), OldDays: number("old_days"), OldKept: number("old_kept"), UploadDays: number("upload_days"),
+		ID: editedText(v, "id", old.ID), Prefix: editedText(v, "prefix", old.Prefix), Tags: tags, Greater: number("greater"), Less: number("less"),
+		Date: number("date"), Days: number("days"), OldDays: number("old_days"), OldKept: number("old_kept"), UploadDays: number("upload_days"),
 		Markers: v.Field("markers") != "", Disabled: v.Field("disabled") != "",
 	}
 }
@@ -111,11 +138,8 @@ func (d *Dashboard) editedLifecycleRules(v *forms.Visit) (b meta.Bucket, rule me
 	if err != nil {
 		return b, rule, nil, err
 	}
-	if rule, err = editedLifecycleFields(v, old).Parse(); err != nil {
+	if rule, err = editedLifecycleFields(v, old).Parse(old); err != nil {
 		return b, rule, nil, explainLifecycleError(err)
-	}
-	if at < len(b.Rules) {
-		rule.Filter = old.Filter // tools that manage the rules compare the XML syntax too
 	}
 	all = withRule(b.Rules, at, rule)
 	return b, rule, all, explainLifecycleError(s3.CheckRuleIDs(all))
@@ -171,11 +195,13 @@ func explainLifecycleError(err error) error {
 	case !ok:
 		return err
 	case e.Field == "Rule":
-		return invalidFormError("The rule has no action: enter at least one number of days, or select “Remove expired delete markers”", err)
+		return invalidFormError("The rule has no action: enter a date or a number for at least one, or select “Remove expired delete markers”", err)
+	case e.Field == "Filter":
+		return invalidFormError("A rule with tags or sizes cannot abort incomplete uploads or remove delete markers: add another rule for that", err)
 	case e.Code == "invalid_xml":
 		return invalidFormError("A rule that expires objects already removes expired delete markers: clear “Remove expired delete markers”", err)
 	case e.Field == "rules":
-		return invalidFormError(fmt.Sprintf("A bucket can have %d lifecycle rules, with %s of names and prefixes in total", meta.RulesMax, site.FormatSize(meta.RulesTextMax)), err)
+		return invalidFormError(fmt.Sprintf("A bucket can have %d lifecycle rules, with %s of names, prefixes and tags in total", meta.RulesMax, site.FormatSize(meta.RulesTextMax)), err)
 	}
 	return labelFieldError(err, lifecycleFields)
 }

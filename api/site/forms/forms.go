@@ -447,6 +447,7 @@ var messages = web.Messages{Codes: map[string]string{
 	"bucket_not_empty":     "The bucket is not empty. Delete its objects and their old versions first",
 	"bucket_state":         "Object lock requires versioning: enable versioning first, and do not suspend it afterwards",
 	"object_locked":        "This version is locked. It cannot be deleted before its retention date, and that date can only be extended",
+	"acls_disabled":        "The bucket's ownership control disables ACLs, so only a bucket policy can make it public",
 	"public_blocked":       "The bucket's public access block does not allow this",
 	"retain_until":         "The retention date must be in the future, and within the longest lock period that this server allows",
 	"upgrade_unfinished":   "This feature is not available until all nodes have been upgraded",

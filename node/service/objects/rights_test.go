@@ -170,7 +170,7 @@ var ofBuckets = []request{
 	}},
 	{"change settings", func(t *testing.T, s *Service, _, c accounts.Caller, bucket, _ string) error {
 		t.Helper()
-		return s.SetRules(t.Context(), c, bucket, nil)
+		return s.Configure(t.Context(), c, meta.UpdateBucket{Name: bucket, Rules: &[]meta.ExpiryRule{}})
 	}},
 	{"make public", func(t *testing.T, s *Service, _, c accounts.Caller, bucket, _ string) error {
 		t.Helper()
@@ -303,7 +303,7 @@ func TestPlaces(t *testing.T) {
 	if err != nil || len(shown) != 2 || shown[0].Name != "backup" || shown[1].Name != "photos" {
 		t.Errorf("ListBuckets shows %+v, %v", shown, err)
 	}
-	if err := s.SetRules(t.Context(), c, "backup", nil); err != nil {
+	if err := s.Configure(t.Context(), c, meta.UpdateBucket{Name: "backup", Rules: &[]meta.ExpiryRule{}}); err != nil {
 		t.Errorf("settings of a whole bucket: %v", err)
 	}
 	if _, err := s.CreateBucket(t.Context(), c, NewBucket{Name: "photos"}); storage.CodeOf(err) != "bucket_owned" {

@@ -235,6 +235,8 @@ type NewBucket struct {
 	Public bool   // everybody can read its objects
 	Lock   bool   // it keeps versions, which clients can lock
 	Tags   []byte // the bucket's tags as a document (see TextTags), or nil
+	// Ownership is not stored below Level5, because released versions accept and ignore it.
+	Ownership meta.Ownership
 }
 
 // CreateBucket makes a bucket for the caller's account.
@@ -251,8 +253,11 @@ func (s *Service) CreateBucket(ctx context.Context, c accounts.Caller, b NewBuck
 	if err := checkBucketName(op, b.Name); err != nil {
 		return meta.Bucket{}, err
 	}
+	if s.state.Applied.Level() < meta.Level5 {
+		b.Ownership = meta.OwnershipUnset
+	}
 	return state.Submit[meta.Bucket](ctx, s.state, c, meta.CreateBucket{
-		Name: b.Name, Account: c.Account, Public: b.Public, AnyHost: b.Public && s.anyHostFlag(), Lock: b.Lock, Tags: b.Tags,
+		Name: b.Name, Account: c.Account, Public: b.Public, AnyHost: b.Public && s.anyHostFlag(), Lock: b.Lock, Tags: b.Tags, Ownership: b.Ownership,
 	})
 }
 
@@ -297,17 +302,10 @@ func (s *Service) SetPublic(ctx context.Context, c accounts.Caller, bucket strin
 	return s.state.RunCommandFor(ctx, c, meta.UpdateBucket{Name: bucket, Public: &public, AnyHost: public && s.anyHostFlag()})
 }
 
-// SetRules replaces the rules by which objects of a bucket expire. They hold for existing
-// objects, too. It returns KindInvalid (upload_days) for a rule that keeps unfinished
-// uploads for longer than the cluster does.
-func (s *Service) SetRules(ctx context.Context, c accounts.Caller, bucket string, rules []meta.ExpiryRule) error {
-	return s.setRules(ctx, "objects.SetRules", c, bucket, rules, nil)
-}
-
-// ReplaceRules is like [Service.SetRules], but from Level5 on it returns KindConflict (configuration_changed) unless
-// the bucket still has the rules `old`.
+// ReplaceRules replaces the lifecycle rules of a bucket, as [Service.Configure] does. From Level5 on it returns
+// KindConflict (configuration_changed) unless the bucket still has the rules `old`.
 func (s *Service) ReplaceRules(ctx context.Context, c accounts.Caller, bucket string, old, rules []meta.ExpiryRule) error {
-	return s.setRules(ctx, "objects.ReplaceRules", c, bucket, rules, condition(s, old))
+	return s.Configure(ctx, c, meta.UpdateBucket{Name: bucket, Rules: &rules, IfRules: condition(s, old)})
 }
 
 // condition returns the value of a command's field IfRules or IfText, which nodes below Level5 do not know.
@@ -318,18 +316,36 @@ func condition[T any](s *Service, old []T) *[]T {
 	return new(append([]T{}, old...)) // a nil slice would be decoded as no condition
 }
 
-func (s *Service) setRules(ctx context.Context, op string, c accounts.Caller, bucket string, rules []meta.ExpiryRule, old *[]meta.ExpiryRule) error {
-	if err := s.requireActionsOnPrefix(op, c, meta.ActionManage, bucket, ""); err != nil {
+// Configure changes the settings of a bucket that are set in cmd. Lifecycle rules apply to existing objects too. It
+// returns KindInvalid (upload_days) for a rule that keeps unfinished uploads for longer than the cluster does.
+//
+// Below Level5 it omits what has no effect, so that requests which released versions accepted still succeed.
+func (s *Service) Configure(ctx context.Context, c accounts.Caller, cmd meta.UpdateBucket) error {
+	const op = "objects.Configure"
+	if err := s.requireActionsOnPrefix(op, c, meta.ActionManage, cmd.Name, ""); err != nil {
 		return err
 	}
-	days := s.state.Settings().UploadDays()
-	for _, r := range rules {
-		if r.UploadDays > days {
-			return storage.Invalid(op, "upload_days", "UploadDays", fmt.Sprintf("at most %d, the maximum lifetime of an incomplete multipart upload", days))
+	upgrading := s.state.Applied.Level() < meta.Level5
+	if cmd.Rules != nil {
+		rules := append([]meta.ExpiryRule{}, *cmd.Rules...) // a nil slice would leave the bucket's rules unchanged
+		days := s.state.Settings().UploadDays()
+		for i, r := range rules {
+			if r.UploadDays > days {
+				return storage.Invalid(op, "upload_days", "UploadDays", fmt.Sprintf("at most %d, the maximum lifetime of an incomplete multipart upload", days))
+			}
+			if upgrading {
+				rules[i].Syntax = meta.RuleSyntax{}
+			}
+		}
+		cmd.Rules = &rules
+	}
+	if upgrading {
+		cmd.Options = meta.OptionChange{}
+		if cmd.Ownership != nil && *cmd.Ownership == meta.OwnershipUnset {
+			cmd.Ownership = nil
 		}
 	}
-	rules = append([]meta.ExpiryRule{}, rules...) // not nil, which would leave the bucket's rules unchanged
-	return s.state.RunCommandFor(ctx, c, meta.UpdateBucket{Name: bucket, Rules: &rules, IfRules: old})
+	return s.state.RunCommandFor(ctx, c, cmd)
 }
 
 // BucketFromHost reports whether host is the S3 API's domain or a subdomain of it. For a subdomain

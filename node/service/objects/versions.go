@@ -72,7 +72,7 @@ func (s *Service) SetVersioning(ctx context.Context, c accounts.Caller, bucket s
 	if enabled {
 		to = meta.VersionsEnabled
 	}
-	return s.updateBucket(ctx, "objects.SetVersioning", c, meta.UpdateBucket{Name: bucket, Versioning: &to})
+	return s.Configure(ctx, c, meta.UpdateBucket{Name: bucket, Versioning: &to})
 }
 
 // SetLock enables object lock for a bucket, and sets the default lock for new versions. It
@@ -80,14 +80,7 @@ func (s *Service) SetVersioning(ctx context.Context, c accounts.Caller, bucket s
 func (s *Service) SetLock(ctx context.Context, c accounts.Caller, bucket string, l meta.BucketLock) error {
 	l.On = true
 	l.InDays = l.InDays && s.state.Applied.Level() >= meta.Level4 // older nodes can't store it
-	return s.updateBucket(ctx, "objects.SetLock", c, meta.UpdateBucket{Name: bucket, Lock: &l})
-}
-
-func (s *Service) updateBucket(ctx context.Context, op string, c accounts.Caller, cmd meta.UpdateBucket) error {
-	if err := s.requireActionsOnPrefix(op, c, meta.ActionManage, cmd.Name, ""); err != nil {
-		return err
-	}
-	return s.state.RunCommandFor(ctx, c, cmd)
+	return s.Configure(ctx, c, meta.UpdateBucket{Name: bucket, Lock: &l})
 }
 
 // Change is a change of a version's lock, tags or ACL. Fields that are nil stay unchanged.
