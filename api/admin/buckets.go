@@ -39,7 +39,9 @@ func (d *dialect) getBucket(w http.ResponseWriter, r *http.Request, p httprouter
 	if err != nil {
 		return rest.ExplainBucketError(p.ByName("name"), err)
 	}
-	return rest.RespondJSON(w, http.StatusOK, d.renderBucket(b))
+	out := d.renderBucket(b)
+	out.BucketSettingsJSON = rest.RenderBucketSettings(b.Bucket)
+	return rest.RespondJSON(w, http.StatusOK, out)
 }
 
 func (d *dialect) setBucketQuota(w http.ResponseWriter, r *http.Request, p httprouter.Params, c accounts.Caller) error {

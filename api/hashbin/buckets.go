@@ -58,7 +58,9 @@ func (d *dialect) getBucket(w http.ResponseWriter, r *http.Request, p httprouter
 	if err != nil {
 		return rest.ExplainBucketError(p.ByName("name"), err)
 	}
-	return rest.RespondJSON(w, http.StatusOK, rest.RenderBucketDetails(d.s, b))
+	out := rest.RenderBucketDetails(d.s, b)
+	out.BucketSettingsJSON = rest.RenderBucketSettings(b)
+	return rest.RespondJSON(w, http.StatusOK, out)
 }
 
 func (d *dialect) setBucketQuota(w http.ResponseWriter, r *http.Request, p httprouter.Params, c accounts.Caller) error {

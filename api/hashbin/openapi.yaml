@@ -2834,6 +2834,26 @@ components:
         public: {type: boolean, description: The bucket's ACL or policy allows anonymous access}
         object_lock: {type: boolean}
         expiring: {type: boolean, description: A lifecycle rule deletes objects or old versions}
+        lifecycle_rules: {type: array, items: {$ref: '#/components/schemas/LifecycleRule'}, description: Only when a single bucket is read}
+        public_access_block: {type: array, items: {type: string}, description: "Only when a single bucket is read: the flags that are on, such as BlockPublicAcls"}
+        object_ownership: {type: string, enum: [BucketOwnerEnforced, BucketOwnerPreferred, ObjectWriter], description: Only when a single bucket is read}
+    LifecycleRule:
+      type: object
+      required: [id, enabled]
+      additionalProperties: false
+      properties:
+        id: {type: string}
+        enabled: {type: boolean}
+        prefix: {type: string}
+        tags: {type: object, additionalProperties: {type: string}, description: An object must have all of them}
+        size_greater_than: {type: integer, format: int64, minimum: 0}
+        size_less_than: {type: integer, format: int64, minimum: 1}
+        expire_days: {type: integer, format: int64, minimum: 1}
+        expire_date: {type: string, format: date-time}
+        noncurrent_days: {type: integer, format: int64, minimum: 1}
+        noncurrent_kept: {type: integer, format: int64, minimum: 1}
+        remove_delete_markers: {type: boolean}
+        abort_upload_days: {type: integer, format: int64, minimum: 1}
     AllBuckets:
       type: object
       required: [buckets, next_cursor]

@@ -37,6 +37,10 @@ type bucket struct {
 	Public          bool   `json:"public"`
 	ObjectLock      bool   `json:"object_lock"`
 	Expiring        bool   `json:"expiring"`
+
+	Rules     []lifecycleRule `json:"lifecycle_rules,omitempty"`
+	Block     []string        `json:"public_access_block,omitempty"`
+	Ownership string          `json:"object_ownership,omitempty"`
 }
 
 func formatBytes(n int64) string { return humanize.IBytes(uint64(n)) }
@@ -197,7 +201,7 @@ func bucketShowCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "show BUCKET", Aliases: []string{"info"}, Short: "Show a bucket's size, quota and settings"}
 	setRunOnBucket(cmd, func(c *client.Client, path string) error {
 		return printResponse(cmd, c, http.MethodGet, path, nil, func(w io.Writer, b bucket) {
-			printFields(w, [][2]string{
+			fields := [][2]string{
 				{"name", b.Name},
 				{"owner", strings.TrimSpace(b.AccountID + " " + b.AccountEmail)},
 				{"created", formatMoment(b.Created)},
@@ -207,7 +211,13 @@ func bucketShowCommand() *cobra.Command {
 				{"quota", b.describeQuota()},
 				{"versioning", strings.Replace(b.Versioning, "never", "never enabled", 1)},
 				{"state", b.state()},
-			})
+				{"public access block", strings.Join(b.Block, ", ")},
+				{"object ownership", b.Ownership},
+			}
+			for _, r := range b.Rules {
+				fields = append(fields, [2]string{"lifecycle rule", r.describe()})
+			}
+			printFields(w, fields)
 		})
 	})
 	return cmd

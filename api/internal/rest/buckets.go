@@ -39,6 +39,8 @@ type BucketDetailsJSON struct {
 	Public          bool   `json:"public"`
 	ObjectLock      bool   `json:"object_lock"`
 	Expiring        bool   `json:"expiring"`
+
+	BucketSettingsJSON // only in the response for a single bucket
 }
 
 // RenderBucket returns a bucket with its sizes.
