@@ -88,6 +88,42 @@ func TestInterruptedImport(t *testing.T) { //nolint:paralleltest // whole cluste
 	same(t, "lifecycle rules", to.ask("s3", "GET /blocked?lifecycle", "").Status, http.StatusNotFound)
 }
 
+// TestImportKeepsBucketConfiguration: filters, a partial block and the ownership control survive an export and an import.
+func TestImportKeepsBucketConfiguration(t *testing.T) { //nolint:paralleltest // whole clusters, which look for leaked goroutines
+	testenv.Long(t)
+	from, to, dir := startHost(t, 0), startHost(t, 0), t.TempDir()
+	const sizeHeader = "X-Amz-Transition-Default-Minimum-Object-Size"
+	for _, path := range []string{"/site", "/owned", "/dated"} {
+		from.must("s3", "PUT "+path, "")
+		from.must("s3", "PUT "+path+"/a", "text", "X-Amz-Acl", "public-read", "X-Amz-Tagging", "tmp=yes")
+	}
+	from.must("s3", "PUT /site?lifecycle", `<LifecycleConfiguration><Rule><ID>tmp</ID><Filter><And><Tag><Key>tmp</Key><Value>yes</Value></Tag>`+
+		`<ObjectSizeGreaterThan>0</ObjectSizeGreaterThan></And></Filter><Status>Enabled</Status><Expiration><Date>2999-01-01T00:00:00Z</Date></Expiration>`+
+		`<NoncurrentVersionExpiration><NewerNoncurrentVersions>2</NewerNoncurrentVersions></NoncurrentVersionExpiration></Rule></LifecycleConfiguration>`,
+		sizeHeader, "varies_by_storage_class")
+	from.must("s3", "PUT /site?publicAccessBlock", `<PublicAccessBlockConfiguration><BlockPublicPolicy>true</BlockPublicPolicy></PublicAccessBlockConfiguration>`)
+	from.must("s3", "PUT /owned?ownershipControls", `<OwnershipControls><Rule><ObjectOwnership>BucketOwnerEnforced</ObjectOwnership></Rule></OwnershipControls>`)
+	from.must("s3", "PUT /dated?lifecycle", strings.Replace(expireAll, "<Days>1</Days>", "<Date>2020-01-01T00:00:00Z</Date>", 1))
+	from.must("s3", "PUT /dated/b", "text")
+	runTransfer(t, exitcode.OK, from.user, "export", dir)
+
+	report, _ := to.imports(exitcode.Failed, dir)
+	contains(t, fmt.Sprint(report.LeftOut), "date has passed")
+	same(t, "left out", len(report.LeftOut), 1)
+	for _, path := range []string{"/site?lifecycle", "/site?publicAccessBlock", "/owned?ownershipControls", "/dated/b"} {
+		same(t, path, to.ask("s3", "GET "+path, "").Body, from.ask("s3", "GET "+path, "").Body)
+	}
+	same(t, "the header", to.ask("s3", "GET /site?lifecycle", "").Header.Get(sizeHeader), "varies_by_storage_class")
+	contains(t, to.ask("s3", "HEAD /site/a", "").Header.Get("X-Amz-Expiration"), "2999")
+	same(t, "an ACL that was in effect", to.ask("", "GET /site/a", "").Status, http.StatusOK)
+	same(t, "an ACL that was disabled", to.ask("", "GET /owned/a", "").Status == http.StatusOK, false)
+
+	var shown strings.Builder
+	run(streams{in: strings.NewReader(""), out: &shown, err: &shown}, append([]string{"bucket", "show", "site"}, to.user...))
+	contains(t, shown.String(), `tmp: tag "tmp"="yes", size > 0 B: expire on 2999-01-01; delete old versions, except for the newest 2`)
+	contains(t, shown.String(), "BlockPublicPolicy")
+}
+
 // TestImportOfEditedFiles: edited files are imported only on request, because they could also be damaged.
 func TestImportOfEditedFiles(t *testing.T) { //nolint:paralleltest // whole clusters, which look for leaked goroutines
 	testenv.Long(t)

@@ -2,10 +2,13 @@ package transfer
 
 import (
 	"context"
+	"encoding/xml"
 	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
+	"time"
 
 	"ringbin/api/client"
 )
@@ -29,9 +32,25 @@ type destination struct {
 	configurable bool
 }
 
-// blocksPublicAccess reports whether a bucket's settings include an active public access block.
-func blocksPublicAccess(all map[string]string) bool {
-	return strings.Contains(all["publicAccessBlock"], ">true<")
+// ignoresACLs reports whether a bucket's settings include a public access block that suspends public ACLs.
+func ignoresACLs(all map[string]string) bool {
+	return strings.Contains(all["publicAccessBlock"], "<IgnorePublicAcls>true<")
+}
+
+// restrictsPolicy reports whether a bucket's settings include a public access block that suspends a public policy.
+func restrictsPolicy(all map[string]string) bool {
+	return strings.Contains(all["publicAccessBlock"], "<RestrictPublicBuckets>true<")
+}
+
+// hasPassedDate reports whether a lifecycle configuration has an enabled rule whose date is not in the future.
+func hasPassedDate(lifecycle string) bool {
+	type rule struct {
+		Status string
+		Date   time.Time `xml:"Expiration>Date"`
+	}
+	var all struct{ Rule []rule }
+	_ = xml.Unmarshal([]byte(lifecycle), &all) // the server rejects a malformed document
+	return slices.ContainsFunc(all.Rule, func(r rule) bool { return r.Status == "Enabled" && !r.Date.IsZero() && r.Date.Before(time.Now()) })
 }
 
 // readExistingBucketSettings reads the settings of the existing bucket that the entry b is imported into.
@@ -79,7 +98,7 @@ func (im *importer) prepareBucket(ctx context.Context, s3 *client.Client, b entr
 		first, d.has["versioning"] = append(first, [2]string{"versioning", versionsEnabled}), versionsEnabled
 	}
 	for _, setting := range first {
-		if err := putSetting(ctx, s3, b.ID, setting[0], setting[1]); err != nil {
+		if err := d.putSetting(ctx, s3, setting[0], setting[1]); err != nil {
 			return d, err
 		}
 	}
@@ -90,7 +109,7 @@ func (im *importer) prepareBucket(ctx context.Context, s3 *client.Client, b entr
 func (d destination) applySettings(ctx context.Context, s3 *client.Client) error {
 	refused := d.forEachSetting(func(name, text string) error {
 		d.marked = d.marked && name != "tagging" // the exported tags replace it
-		return putSetting(ctx, s3, d.name, name, text)
+		return d.putSetting(ctx, s3, name, text)
 	})
 	if d.marked && (refused == nil || isItemError(refused)) {
 		if _, _, err := call(ctx, s3, client.Request{Method: http.MethodDelete, Path: "/" + url.PathEscape(d.name) + "?tagging"}); err != nil {
@@ -113,8 +132,10 @@ func (d destination) forEachSetting(put func(name, text string) error) error {
 			err = skipItemError("the bucket already has a different one, which was kept")
 		case !d.configurable:
 			err = skipItemError("not applied, because it would also affect the objects that the bucket already had")
-		case blocksPublicAccess(d.want) && (name == "acl" || name == "policy" && !blocksPublicAccess(d.has)):
+		case name == "acl" && ignoresACLs(d.want), name == "policy" && restrictsPolicy(d.want) && !restrictsPolicy(d.has):
 			err = skipItemError("not applied, because the exported bucket blocks public access")
+		case name == "lifecycle" && hasPassedDate(text):
+			err = skipItemError("not applied, because a rule's date has passed, so it would delete the imported objects immediately")
 		default:
 			err = put(name, text)
 		}

@@ -121,11 +121,14 @@ func (im *importer) adaptToUnversionedBucket(t task) task {
 	return task{t.entries[old:], t.had[max(0, len(t.had)-1):]}
 }
 
-func putSetting(ctx context.Context, s3 *client.Client, bucket, name, text string) error {
-	put := client.Request{Method: http.MethodPut, Path: "/" + url.PathEscape(bucket) + "?" + name, Header: map[string]string{"X-Amz-Acl": text}}
+func (d destination) putSetting(ctx context.Context, s3 *client.Client, name, text string) error {
+	put := client.Request{Method: http.MethodPut, Path: "/" + url.PathEscape(d.name) + "?" + name, Header: map[string]string{"X-Amz-Acl": text}}
 	if name != "acl" {
 		sum := md5.Sum([]byte(text)) //nolint:gosec // the checksum of S3
 		put.Header, put.Body = map[string]string{"Content-Md5": base64.StdEncoding.EncodeToString(sum[:])}, bodyOpener([]byte(text))
+	}
+	if name == "lifecycle" && d.want[transitionSize] != "" {
+		put.Header[transitionSize] = d.want[transitionSize]
 	}
 	_, _, err := call(ctx, s3, put)
 	return err
@@ -151,7 +154,7 @@ func (im *importer) checkObjectMatches(e, had entry) error {
 // putObject uploads one version of an object.
 func (im *importer) putObject(ctx context.Context, s3 *client.Client, e entry, d destination) error {
 	wasPublic, isPublic := d.want["acl"] == publicRead, d.has["acl"] == publicRead
-	if blocksPublicAccess(d.want) { // the object's ACL had no effect at the source
+	if ignoresACLs(d.want) { // the object's ACL had no effect at the source
 		e.Privacy = transfer.Private
 	}
 	// This header makes the write idempotent: a retry gets the same response as the first attempt.

@@ -66,8 +66,9 @@ func (im *importer) remarkUnverifiedAccess(entries []entry) {
 		}
 	}
 	for _, b := range entries {
-		public := hasPublicObject[b.ID] || b.Settings["acl"] == publicRead || strings.Contains(b.Settings["policy"], `"*"`)
-		if b.Kind == kindBucket && public && !b.Effective && !blocksPublicAccess(b.Settings) {
+		byACL := (hasPublicObject[b.ID] || b.Settings["acl"] == publicRead) && !ignoresACLs(b.Settings)
+		byPolicy := strings.Contains(b.Settings["policy"], `"*"`) && !restrictsPolicy(b.Settings)
+		if b.Kind == kindBucket && (byACL || byPolicy) && !b.Effective {
 			im.addRemark("bucket %s has public ACLs or a public policy, which an import applies. If the source has no --s3-domain, they may have had "+
 				"no effect there: upgrade the source and export again to omit those", b.ID)
 		}
@@ -110,5 +111,5 @@ func (im *importer) publishOldVersions(ctx context.Context, s3 *client.Client, d
 
 // needsPublicACL reports whether an object was public at the source by an ACL of its own.
 func (d destination) needsPublicACL(e entry) bool {
-	return e.Privacy == transfer.Public && d.want["acl"] != publicRead && !blocksPublicAccess(d.want)
+	return e.Privacy == transfer.Public && d.want["acl"] != publicRead && !ignoresACLs(d.want)
 }

@@ -25,7 +25,14 @@ const (
 
 // settings lists the bucket settings (S3 subresources) that are exported. An import applies them in this order:
 // what protects precedes what publishes, and the tags are last because they replace the tag unfinishedKey.
-var settings = []string{"versioning", "object-lock", "lifecycle", "cors", "notification", "publicAccessBlock", "policy", "acl", "tagging"}
+var settings = []string{"versioning", "object-lock", "lifecycle", "cors", "notification", "publicAccessBlock", "ownershipControls", "policy", "acl", "tagging"}
+
+// transitionSize is a header of the lifecycle configuration. An export saves it as a setting of that name, unless it
+// has the default value.
+const (
+	transitionSize        = "X-Amz-Transition-Default-Minimum-Object-Size"
+	transitionSizeDefault = "all_storage_classes_128K"
+)
 
 // publicRead is what an export saves as the "acl" setting of a public bucket. It does not save S3's ACL
 // document, because that names the owner, and the imported bucket has another owner.
@@ -84,7 +91,10 @@ func isPublicACL(acl []byte) bool { return strings.Contains(string(acl), "/group
 func readBucketSettings(ctx context.Context, s3 *client.Client, bucket string) (map[string]string, error) {
 	all := map[string]string{}
 	for _, name := range settings {
-		text, _, err := call(ctx, s3, client.Request{Path: "/" + url.PathEscape(bucket) + "?" + name})
+		text, h, err := call(ctx, s3, client.Request{Path: "/" + url.PathEscape(bucket) + "?" + name})
+		if size := h.Get(transitionSize); size != "" && size != transitionSizeDefault {
+			all[transitionSize] = size
+		}
 		var document struct {
 			Inside string `xml:",innerxml"`
 		}
