@@ -84,7 +84,7 @@ matrix: ## each fault alone on leader, follower and owner, then random pairs
 	RINGBIN_CHAOS_SEED=$(SEED) RINGBIN_MATRIX=1 $(GO) test -parallel 4 -count=1 -v -timeout 180m -run TestFaultMatrix ./testcluster
 
 docs: ## the pages in docs/reference, from the program
-	RINGBIN_DOCS=1 $(GO) test -count=1 -run TestReferenceIsCurrent ./cmd/ringbin
+	RINGBIN_DOCS=1 $(GO) test -count=1 -run 'TestReferenceIsCurrent|TestHeaderPageIsCurrent' ./cmd/ringbin ./api
 
 mutants: ## deliberate bugs, enabled one by one: a test must catch each
 	$(GO) test -tags=$(TAGS),mutants -count=1 -v -timeout 180m -run TestMutants ./testcluster

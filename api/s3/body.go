@@ -9,7 +9,6 @@ import (
 	"errors"
 	"hash"
 	"io"
-	"maps"
 	"net/http"
 	"slices"
 	"strings"
@@ -45,9 +44,6 @@ const (
 
 // checksumHeader is the start of the names of the headers and trailers with a checksum.
 const checksumHeader = "X-Amz-Checksum-"
-
-// aboutChecksums are the suffixes of the X-Amz-Checksum-* headers that carry no checksum value.
-var aboutChecksums = []string{"Algorithm", "Mode", "Type"}
 
 // body reads a request's content and strips any aws-chunked framing. It computes the ETag and every checksum
 // that the client sent. The content is verified only when the method finish returns no error.
@@ -147,10 +143,8 @@ func (b *body) setUpDecoding(sign *signature) error {
 
 // chooseChecksum finds the checksum that the client sends, in a header or in the trailer.
 func (b *body) chooseChecksum(h http.Header) error {
-	var announced []string
-	if b.trailer != nil {
-		announced = strings.Split(strings.ToLower(strings.ReplaceAll(strings.Join(h.Values("X-Amz-Trailer"), ","), " ", "")), ",")
-	}
+	// Without a trailer, a checksum that is announced for one never arrives, and so fails.
+	announced := strings.Split(strings.ToLower(strings.ReplaceAll(strings.Join(h.Values("X-Amz-Trailer"), ","), " ", "")), ",")
 	for _, name := range announced {
 		if algorithm, ok := strings.CutPrefix(name, strings.ToLower(checksumHeader)); ok && objects.Hashes[algorithm] == nil {
 			return unsupportedError(name)
@@ -162,16 +156,10 @@ func (b *body) chooseChecksum(h http.Header) error {
 		if value == "" && !trailing {
 			continue
 		}
-		if b.algorithm != "" || value != "" && trailing {
+		if b.algorithm != "" || value != "" && trailing && b.trailer != nil {
 			return invalidArgumentError("x-amz-checksum-"+algorithm, "must be the only checksum of the request")
 		}
 		b.algorithm, b.checksum, b.expected = algorithm, create(), value
-	}
-	for _, name := range slices.Concat(announced, slices.Collect(maps.Keys(h))) {
-		algorithm, ok := strings.CutPrefix(http.CanonicalHeaderKey(name), checksumHeader)
-		if ok && objects.Hashes[strings.ToLower(algorithm)] == nil && !slices.Contains(aboutChecksums, algorithm) {
-			return unsupportedError(strings.ToLower(name))
-		}
 	}
 	return nil
 }

@@ -186,6 +186,7 @@ func TestWrongBodies(t *testing.T) {
 		"another CRC":                 {upload{payload: unsignedPayload, headers: map[string]string{"X-Amz-Checksum-Crc32c": "AAAAAA=="}}, "BadDigest"},
 		"two checksums":               {upload{payload: unsignedPayload, headers: map[string]string{"X-Amz-Checksum-Crc32c": "AAAAAA==", "X-Amz-Checksum-Sha1": "AAAAAA=="}}, "InvalidArgument"},
 		"unknown checksum":            {upload{payload: unsignedPayload, headers: map[string]string{"X-Amz-Checksum-Md4": "AAAAAA=="}}, "NotImplemented"},
+		"trailer without chunks":      {upload{payload: unsignedPayload, headers: map[string]string{"X-Amz-Trailer": "x-amz-checksum-crc32"}}, "BadDigest"},
 		"unknown framing":             {upload{payload: "STREAMING-AWS4-ECDSA-P256-SHA256-PAYLOAD"}, "NotImplemented"},
 		"no SHA-256":                  {upload{payload: "short"}, "InvalidArgument"},
 		"no length":                   {upload{payload: unsignedPayload, chunked: true}, "MissingContentLength"},
@@ -329,7 +330,11 @@ func FuzzChunks(f *testing.F) {
 func TestUnknownChecksum(t *testing.T) {
 	t.Parallel()
 	for header, payload := range map[string]string{"X-Amz-Checksum-Md5: x": unsignedPayload, "X-Amz-Trailer: x-amz-checksum-md5": chunksTrailer} {
-		_, err := newBody(request(put, "/photos/a.txt", header), &signature{payload: payload}, true)
+		r := request(put, "/photos/a.txt", header)
+		err := checkHeaderTable(r, "PutObject")
+		if err == nil {
+			_, err = newBody(r, &signature{payload: payload}, true)
+		}
 		if e, ok := errors.AsType[*storage.Error](err); !ok || e.Code != codeUnsupported || e.Field != "x-amz-checksum-md5" {
 			t.Errorf("%s: %v", header, err)
 		}

@@ -124,6 +124,19 @@ func TestSignedUpload(t *testing.T) {
 	if o := r.buckets["photos"].objects["a"]; string(o.bytes) != "hello" || o.Header.Meta["colour"] != "blue" {
 		t.Errorf("stored %+v", o)
 	}
+	for query, want := range map[string]int{
+		"x-amz-checksum-sha256=LPJNul%2Bwow4m6DsqxbninhsWHlwfp0JecwQzYpOLmCQ=":                                       http.StatusOK,
+		"x-amz-checksum-sha256=MPJNul%2Bwow4m6DsqxbninhsWHlwfp0JecwQzYpOLmCQ=":                                       http.StatusBadRequest,
+		"X-Amz-Checksum-Crc32=AAAAAQ==&x-amz-sdk-checksum-algorithm=CRC32":                                           http.StatusBadRequest,
+		"x-amz-checksum-sha256=47DEQpj8HBSa%2B/TImW%2B5JCeuQeRkm5NMpJWZG3hSuFU=":                                     http.StatusBadRequest, // of nothing
+		"x-amz-checksum-sha256=47DEQpj8HBSa%2B/TImW%2B5JCeuQeRkm5NMpJWZG3hSuFU=&x-amz-sdk-checksum-algorithm=SHA256": http.StatusOK,
+		"x-amz-checksum-xxhash3=AAAAAAAAAAA=":                                                                        http.StatusNotImplemented,
+	} {
+		extra, err := url.ParseQuery(query)
+		if status := send(extra, nil); err != nil || status != want {
+			t.Errorf("%s: status %d, %v", query, status, err)
+		}
+	}
 	if status := send(url.Values{"x-amz-server-side-encryption": {"AES256"}}, nil); status != http.StatusNotImplemented {
 		t.Errorf("encryption that the query asks for: %d", status)
 	}

@@ -1,6 +1,7 @@
 package s3
 
 import (
+	"cmp"
 	"context"
 	"encoding/base64"
 	"encoding/json"
@@ -66,7 +67,11 @@ func (c *call) isFormUpload() bool { return c.bucket != "" && c.key == "" && isM
 // postObject handles an upload from an HTML form. It replaces c.r with the equivalent PutObject request, and
 // stores the file.
 func (c *call) postObject(now time.Time) error {
-	values, file, err := readForm(c.r)
+	sent, s3Headers := splitS3Headers(c.r)
+	if err := checkHeaderTable(sent, web.RouteS3Form); err != nil {
+		return c.countFailedAuth(err)
+	}
+	values, file, err := readForm(sent)
 	if err == nil {
 		err = c.authenticateForm(c.r.Context(), values)
 	}
@@ -92,12 +97,15 @@ func (c *call) postObject(now time.Time) error {
 	if c.r.Header, err = formToHeader(values); err != nil {
 		return err
 	}
+	if err := c.mergeFormHeaders(sent.Header, s3Headers); err != nil {
+		return err
+	}
 	c.r.ContentLength = -1
-	c.r.Body = io.NopCloser(web.LimitReader(file.Value, policy.maximum, &storage.Error{
+	c.r.Body = io.NopCloser(web.LimitReader(io.MultiReader(file.Value, formEnd{sent.Body}), policy.maximum, &storage.Error{
 		Op: "s3.postObject", Kind: storage.KindTooLarge, Code: "payload_too_large",
 		Text: fmt.Sprintf("The POST policy allows files of up to %d bytes", policy.maximum),
 	}))
-	if err := c.rejectUnsupported(); err != nil {
+	if err := c.checkHeaders("PostObject"); err != nil {
 		return err
 	}
 	o, err := c.storeFormFile(policy.minimum)
@@ -107,6 +115,32 @@ func (c *call) postObject(now time.Time) error {
 	c.setNewObjectHeaders(o)
 	return c.respondToForm(values, at, o.ETag)
 }
+
+// splitS3Headers returns a copy of a request without its x-amz- headers, and these headers.
+func splitS3Headers(r *http.Request) (*http.Request, http.Header) {
+	rest, own := r.Clone(r.Context()), r.Header.Clone()
+	maps.DeleteFunc(rest.Header, func(name string, _ []string) bool { return strings.HasPrefix(name, "X-Amz-") })
+	maps.DeleteFunc(own, func(name string, _ []string) bool { return rest.Header[name] != nil })
+	return rest, own
+}
+
+// mergeFormHeaders adds the conditions among a form's HTTP headers to c.r, which has the form's fields as its headers.
+// The policy does not cover x-amz- headers, so one that would have an effect is refused unless it repeats a field.
+func (c *call) mergeFormHeaders(standard, s3Headers http.Header) error {
+	for _, name := range []string{"If-Match", "If-None-Match", "If-Unmodified-Since"} {
+		if c.r.Header[name] == nil && standard[name] != nil {
+			c.r.Header[name] = standard[name]
+		}
+	}
+	maps.DeleteFunc(s3Headers, func(name string, values []string) bool { return slices.Equal(c.r.Header[name], values) })
+	return checkHeaderTable(&http.Request{Method: post, Header: s3Headers}, web.RouteS3Form)
+}
+
+// formEnd is an empty reader that follows a form's file. It fails if the whole form does not have the digest in its headers.
+type formEnd struct{ form io.Reader }
+
+// Read implements io.Reader.
+func (e formEnd) Read([]byte) (int, error) { return 0, cmp.Or(web.FinishVerification(e.form), io.EOF) }
 
 // readForm reads the fields of a form up to its file. Their names are in lower case.
 func readForm(r *http.Request) (values map[string]string, file *fields.Field, err error) {

@@ -2,6 +2,7 @@ package s3
 
 import (
 	"bytes"
+	"crypto/sha256"
 	"encoding/base64"
 	"encoding/hex"
 	"encoding/json"
@@ -26,8 +27,9 @@ type testForm struct {
 	secret     string            // "": the right one
 	fields     map[string]string // in place of the usual ones
 	file       string
-	v2         bool   // sign with Signature Version 2
-	host       string // "": that of the rig, with the bucket in the path
+	v2         bool        // sign with Signature Version 2
+	host       string      // "": that of the rig, with the bucket in the path
+	header     http.Header // of the HTTP request; the value DIGEST becomes the SHA-256 of the form
 }
 
 func (f testForm) send(t *testing.T, r *rig) received {
@@ -73,6 +75,10 @@ func (f testForm) send(t *testing.T, r *rig) received {
 		t.Fatal(err)
 	}
 	q.Header.Set("Content-Type", w.FormDataContentType())
+	for name := range f.header {
+		sum := sha256.Sum256(body.Bytes())
+		q.Header.Set(name, strings.ReplaceAll(f.header.Get(name), "DIGEST", "sha-256=:"+base64.StdEncoding.EncodeToString(sum[:])+":"))
+	}
 	if f.host != "" {
 		q.Host, q.URL.Path = f.host, "/"
 	}
@@ -150,6 +156,34 @@ func TestFilenameInAllFields(t *testing.T) {
 	}
 	if err := expandFilename(map[string]string{"key": strings.Repeat("${filename}", 100)}, strings.Repeat("a", 1000)); err == nil {
 		t.Error("the fields may grow beyond their limit")
+	}
+}
+
+// TestFormHeaders checks that the HTTP headers of a form are applied or refused, like its fields.
+func TestFormHeaders(t *testing.T) {
+	t.Parallel()
+	const tagged = `,{"x-amz-meta-a":"b"}`
+	wrong := http.Header{"Content-Md5": {"XUFAKrxLKna5cZ2REBfFkg=="}}
+	for name, tt := range map[string]struct {
+		form   testForm
+		status int
+		want   string
+	}{
+		"resumed":           {testForm{header: http.Header{"Content-Range": {"bytes 5-9/10"}}}, 400, "Content-Range"},
+		"digest":            {testForm{header: http.Header{"Content-Digest": {"DIGEST"}}}, 204, ""},
+		"wrong digest":      {testForm{header: wrong}, 400, "Content-MD5"},
+		"with a large file": {testForm{header: wrong, file: strings.Repeat("a", 100_000)}, 400, "Content-MD5"},
+		"condition":         {testForm{header: http.Header{"If-Match": {"*"}}}, 404, "NoSuchKey"},
+		"not a field":       {testForm{header: http.Header{"X-Amz-Meta-A": {"b"}}}, 501, "x-amz-meta-a"},
+		"repeats a field":   {testForm{header: http.Header{"X-Amz-Meta-A": {"b"}}, conditions: tagged, fields: map[string]string{"x-amz-meta-a": "b"}}, 204, ""},
+		"rejected field":    {testForm{conditions: `,{"x-amz-write-offset-bytes":"5"}`, fields: map[string]string{"x-amz-write-offset-bytes": "5"}}, 501, "offset"},
+		"another owner":     {testForm{conditions: `,{"x-amz-expected-bucket-owner":"a"}`, fields: map[string]string{"x-amz-expected-bucket-owner": "a"}}, 403, "owner"},
+	} {
+		r, _ := newBucket(t)
+		got := tt.form.send(t, r)
+		if _, stored := r.buckets["photos"].objects["up/a"]; got.status != tt.status || !strings.Contains(got.text, tt.want) || stored != (tt.status == 204) {
+			t.Errorf("%s: %d %s, stored: %t", name, got.status, got.text, stored)
+		}
 	}
 }
 

@@ -1,6 +1,8 @@
 package s3
 
 import (
+	"cmp"
+	"errors"
 	"net/http"
 	"net/url"
 	"slices"
@@ -9,7 +11,9 @@ import (
 
 	"golang.org/x/net/http/httpguts"
 
+	"ringbin/api/web"
 	"ringbin/node/service/objects"
+	"ringbin/storage"
 	"ringbin/storage/meta"
 )
 
@@ -19,13 +23,6 @@ const (
 	keptHeadersMax = 8 << 10               // bytes of all headers that an object keeps
 )
 
-// unsupportedHeaders lists the name prefixes of headers that ask for unsupported features. Such a request is
-// refused, because otherwise the client would assume that the feature, such as encryption, was applied.
-var unsupportedHeaders = []string{
-	"X-Amz-Copy-Source-Server-Side-Encryption-", "X-Amz-Grant-",
-	"X-Amz-Rename-Source", encryptionHeader + "-", "X-Amz-Website-Redirect-Location", "X-Amz-Write-Offset-Bytes",
-}
-
 // Values of x-amz-acl.
 const (
 	aclPrivate = "private"
@@ -33,20 +30,29 @@ const (
 	aclOwner   = "bucket-owner-full-control" // makes an object neither public nor private
 )
 
-// rejectUnsupportedHeaders refuses requests that ask for a feature which this server lacks.
-func rejectUnsupportedHeaders(h http.Header) error {
-	for name, values := range h {
-		if !strings.HasPrefix(name, "X-Amz-") || strings.Join(values, "") == "" {
-			continue
-		}
-		if hasAnyPrefix(name, unsupportedHeaders) {
-			return unsupportedError(strings.ToLower(name))
-		}
+// checkHeaders checks the headers of a request against the table that all APIs share, and the values of those that
+// select an ACL, an encryption, a storage class or an owner.
+func (c *call) checkHeaders(operation string) error {
+	if err := checkHeaderTable(c.r, operation); err != nil {
+		return err
 	}
-	if class := h.Get("X-Amz-Storage-Class"); class != "" && !slices.Contains(storageClasses, class) {
+	if class := c.r.Header.Get("X-Amz-Storage-Class"); class != "" && !slices.Contains(storageClasses, class) {
 		return codedError(codeStorageClass)
 	}
-	return rejectMinIOUploadExtensions(h)
+	if err := cmp.Or(c.checkACL(), c.rejectUnsupportedEncryption(c.r.Header.Get(encryptionHeader))); err != nil {
+		return err
+	}
+	return c.checkExpectedOwner()
+}
+
+// checkHeaderTable is [web.CheckHeaders] with S3's error codes. Clients that probe for a feature or a condition expect
+// NotImplemented.
+func checkHeaderTable(r *http.Request, operation string) error {
+	err := web.CheckHeaders(r, web.APIS3, operation)
+	if e, ok := errors.AsType[*storage.Error](err); ok && hasAnyPrefix(e.Field, []string{"If", "x-amz-", "X-Minio-"}) {
+		e.Code = codeUnsupported
+	}
+	return err
 }
 
 // storageClasses lists the classes that an upload may name. All objects are stored as STANDARD, which meets
@@ -65,9 +71,8 @@ func hasAnyPrefix(name string, all []string) bool {
 }
 
 // ownParameters lists the exceptions to the rule that X-Amz- query parameters of a presigned URL count as headers.
-// Checksums are listed because the client signed the URL before it had the body, so they describe an empty body.
 var ownParameters = []string{
-	"X-Amz-Algorithm", "X-Amz-Checksum-", "X-Amz-Content-Sha256", "X-Amz-Credential", "X-Amz-Date", "X-Amz-Decoded-Content-Length", "X-Amz-Expires",
+	"X-Amz-Algorithm", "X-Amz-Checksum-Mode", "X-Amz-Content-Sha256", "X-Amz-Credential", "X-Amz-Date", "X-Amz-Decoded-Content-Length", "X-Amz-Expires",
 	"X-Amz-Sdk-Checksum-Algorithm", "X-Amz-Security-Token", "X-Amz-Signature", "X-Amz-Signedheaders", "X-Amz-Trailer",
 }
 
@@ -77,11 +82,18 @@ func mergeQueryHeaders(h http.Header, q url.Values) http.Header {
 	all := h.Clone()
 	for parameter, values := range q {
 		name := http.CanonicalHeaderKey(parameter)
-		if strings.HasPrefix(name, "X-Amz-") && !hasAnyPrefix(name, ownParameters) && all[name] == nil {
+		if strings.HasPrefix(name, "X-Amz-") && !hasAnyPrefix(name, ownParameters) && all[name] == nil && !isPlaceholderChecksum(name, values[0], q) {
 			all[name] = values
 		}
 	}
 	return all
+}
+
+// isPlaceholderChecksum reports whether a query parameter is the checksum that the JavaScript SDK computes when it signs
+// a URL without having the body. That is the CRC of nothing, or another checksum of nothing together with the parameter
+// in which the SDK names its algorithm.
+func isPlaceholderChecksum(name, value string, q url.Values) bool {
+	return web.IsChecksumOfNothing(name, value) && (strings.HasPrefix(name, checksumHeader+"Crc") || q.Has("x-amz-sdk-checksum-algorithm"))
 }
 
 // storedHeaders returns the headers of an upload that are stored with the object.

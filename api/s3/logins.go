@@ -36,7 +36,7 @@ func (d *Dialect) ServeDashboardUpload(w http.ResponseWriter, r *http.Request, c
 	if err := c.checkRateLimits(); err != nil {
 		return err
 	}
-	if err := c.rejectUnsupported(); err != nil {
+	if err := c.checkHeaders(op.name); err != nil {
 		return err
 	}
 	if id := c.query.Get("call"); id != "" {

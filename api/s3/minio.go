@@ -74,14 +74,6 @@ func (c *call) rejectMinIOExtensions() error {
 	return nil
 }
 
-// rejectMinIOUploadExtensions rejects uploads that MinIO would store as several objects.
-func rejectMinIOUploadExtensions(h http.Header) error {
-	if strings.EqualFold(h.Get(metaHeader+"Snowball-Auto-Extract"), "true") || h.Get("X-Minio-Fanout-List") != "" {
-		return notImplementedError("snowball or fan-out uploads", "Upload each object separately, for example with 'mc mirror'")
-	}
-	return nil
-}
-
 // isSTS reports whether a request is for STS or IAM. AssumeRoleWithWebIdentity has no signature, and the SDKs send its
 // action in a form.
 func isSTS(r *http.Request) bool {

@@ -1,7 +1,6 @@
 package s3
 
 import (
-	"cmp"
 	"context"
 	"io"
 	"net/http"
@@ -205,10 +204,7 @@ func (d *Dialect) serve(c *call, rec *web.Record) (err error) {
 	if unknown != nil {
 		return unknown
 	}
-	if err := c.rejectUnsupported(); err != nil {
-		return err
-	}
-	if err := c.checkExpectedOwner(); err != nil {
+	if err := c.checkHeaders(op.name); err != nil {
 		return err
 	}
 	if err := c.checkVersionID(op); err != nil {
@@ -246,7 +242,7 @@ func (c *call) authenticate(ctx context.Context, now time.Time) error {
 		return err
 	}
 	c.sign, c.caller = sign, caller
-	if sign.presigned {
+	if sign.presigned || !sign.v2 && strings.Contains(strings.ToLower(c.r.URL.RawQuery), "x-amz-") { // only then is the query signed
 		c.r = c.r.WithContext(ctx) // a copy, so that the middleware's request stays unchanged
 		c.r.Header = mergeQueryHeaders(c.r.Header, c.query)
 	}
@@ -310,14 +306,6 @@ func (c *call) rateLimitAnonymous() error {
 	rate, err := c.s.Limits.AdmitAddr(web.ClientAddr(c.r, c.s.Config().TrustedProxies))
 	web.SetRateLimitHeaders(c.w.Header(), rate)
 	return err
-}
-
-// rejectUnsupported refuses requests that ask for a feature which this server lacks.
-func (c *call) rejectUnsupported() error {
-	if err := cmp.Or(rejectUnsupportedHeaders(c.r.Header), c.checkACL()); err != nil {
-		return err
-	}
-	return c.rejectUnsupportedEncryption(c.r.Header.Get(encryptionHeader))
 }
 
 // checkExpectedOwner refuses a request whose X-Amz-*Expected-Bucket-Owner headers do not match the buckets' actual

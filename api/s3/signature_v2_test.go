@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"ringbin/node/service/objects"
 	"ringbin/storage"
 )
 
@@ -127,6 +128,30 @@ func TestRequireSignatureV4(t *testing.T) {
 		} {
 			if got.status >= 300 != required || strings.Contains(got.text, "s3.require_signature_v4") != required {
 				t.Errorf("%s, required %t: %d %s", name, required, got.status, got.text)
+			}
+		}
+	}
+}
+
+// TestChecksumInURLV2 uploads an object and a part to URLs as boto3 signs them, with the checksum in the query.
+func TestChecksumInURLV2(t *testing.T) {
+	t.Parallel()
+	r, _ := newBucket(t)
+	u, err := r.Begin(t.Context(), owner1, objects.Write{Bucket: "photos", Key: "a"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	const sum, expires = "NhCmhg==", "4000000000" // the CRC32 of "hello"
+	for _, resource := range []string{"/photos/a?", "/photos/a?partNumber=1&uploadId=" + u.ID + "&"} {
+		signed := signV2(testSecret, "PUT\n\n\n"+expires+"\nx-amz-checksum-crc32:"+sum+"\n"+resource[:len(resource)-1])
+		query := url.Values{"AWSAccessKeyId": {"KEY"}, "Expires": {expires}, "Signature": {signed}, "x-amz-checksum-crc32": {sum}}
+		for body, want := range map[string]int{"hello": http.StatusOK, "hellO": http.StatusBadRequest} {
+			q, err := http.NewRequestWithContext(t.Context(), put, r.url+resource+query.Encode(), strings.NewReader(body))
+			if err != nil {
+				t.Fatal(err)
+			}
+			if got := roundTrip(t, q); got.status != want {
+				t.Errorf("%s with %s: %d %s", resource, body, got.status, got.text)
 			}
 		}
 	}

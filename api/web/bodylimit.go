@@ -34,7 +34,22 @@ func (l BodyLimit) Bytes() int64 { return l.Content() + l.Framing }
 // Enforce calls handle while r.Body fails with KindTooLarge beyond the limit. If Content-Length exceeds the limit,
 // the first read fails. The request is not rejected earlier, because each API defines which of several errors a
 // client gets. If handle then fails with another kind of error, such as a malformed form, Enforce returns the cause instead.
+//
+// Every route outside S3 passes through Enforce, so it also applies [CheckHeaders], for the API and route in the request's [Record].
 func (l BodyLimit) Enforce(r *http.Request, handle func() error) error {
+	rec := RecordOf(r)
+	if err := CheckHeaders(r, rec.Dialect, rec.Route); err != nil {
+		return err
+	}
+	verified, _ := r.Body.(*verifiedBody)
+	err := l.enforceSize(r, handle)
+	if err != nil && verified != nil && verified.err != nil {
+		return verified.err
+	}
+	return err
+}
+
+func (l BodyLimit) enforceSize(r *http.Request, handle func() error) error {
 	if r.Body == nil || r.Body == http.NoBody {
 		return handle()
 	}

@@ -1,0 +1,220 @@
+package web
+
+import (
+	"net/http"
+	"slices"
+)
+
+// This file decides what each request header means for a write, in every API. A header is rejected only where ignoring
+// it would give a wrong result: clients and proxies send many headers that ask for nothing.
+
+// Names of APIs and operations that [Decision.On] uses besides those of routes.
+const (
+	APIS3 = "s3"
+	// RouteS3Form is the HTTP request of a form upload. Its fields are checked separately, as the headers of PostObject.
+	RouteS3Form = "FormRequest"
+
+	apiDashboard    = "dashboard"
+	dashboardUpload = "/dashboard/buckets/:name" // passes its requests on to S3, which checks them again
+)
+
+func applied(text string, on ...string) Decision {
+	return Decision{On: on, Verdict: Applied, Text: text}
+}
+func rejected(text string, on ...string) Decision {
+	return Decision{On: on, Verdict: Rejected, Text: text}
+}
+func harmless(text string, on ...string) Decision {
+	return Decision{On: on, Verdict: Harmless, Text: text}
+}
+
+// when restricts a decision to the requests that pass a test. The manual shows the description.
+func (d Decision) when(description string, test func(w write, value string) bool) Decision {
+	d.When, d.test = description, test
+	return d
+}
+
+func names(all ...string) []string { return all }
+
+func rule(headers []string, decisions ...Decision) HeaderRule {
+	return HeaderRule{Names: headers, Decisions: decisions}
+}
+
+func (r HeaderRule) alsoOnReads() HeaderRule {
+	r.Reads = true
+	return r
+}
+
+// HeaderRules returns the table of request headers. Headers that it does not list have no effect on a write, unless an
+// API defines them.
+func HeaderRules() []HeaderRule {
+	return slices.Concat(bodyRules(), conditionRules(), otherStandardRules(), s3ObjectRules(), s3IntegrityRules(), s3RequestRules(), s3MissingFeatureRules())
+}
+
+func bodyRules() []HeaderRule {
+	const (
+		whole  = "The body is the whole file"
+		resume = "Uploads cannot be resumed or sent in pieces: send the whole file without this header, or use an S3 multipart upload"
+	)
+	digestOnPages := rejected("The dashboard stores a form's files before it has read the whole body: remove the header, or use an API", apiDashboard)
+	return []HeaderRule{
+		rule(names("Content-Length", "Transfer-Encoding", "Expect"),
+			applied("A body that ends early is not stored. Only `chunked` and `100-continue` are accepted")),
+		rule(names("Content-Range"), applied(whole+", and must have that size").when("it covers the whole body", isWholeRange), rejected(resume)),
+		rule(names("Range"),
+			harmless("HTTP defines it only for GET, and a POST may read a paste", http.MethodPost),
+			harmless(whole).when("it is `bytes=0-`", valueIs("bytes=0-")), rejected("A write cannot change a part of an item: remove the header to change all of it")),
+		rule(names("Upload-Offset", "X-Goog-Upload-Offset"), harmless(whole).when("it is `0`", valueIs("0")), rejected(resume)),
+		rule(names("Upload-Length"), harmless(whole).when("it is the size of the body", isBodySize), rejected(resume)),
+		rule(names("Upload-Complete"), harmless(whole).when("it is `?1`", valueIs("?1")), rejected(resume)),
+		rule(names("Upload-Incomplete"), harmless(whole).when("it is `?0`", valueIs("?0")), rejected(resume)),
+		rule(names("Upload-Concat", "Upload-Defer-Length", "X-Update-Range", "X-Goog-Resumable"), rejected(resume)),
+		rule(names("Tus-Resumable", "Upload-Draft-Interop-Version"), harmless("It only offers a protocol, which the response does not take up")),
+		rule(names("Content-Encoding"),
+			applied("The bytes are stored as sent, and an object keeps the header", APIS3, dashboardUpload),
+			applied("`gzip` is decompressed, and a body in another encoding is refused", "paste69", "jsonbin", "pastewizard"),
+			applied("A compressed upload is refused, because the CID is computed from the bytes as sent", "POST /api/content"),
+			harmless("A compressed body is either decompressed or fails to parse")),
+		rule(names("Content-Transfer-Encoding"),
+			rejected("HTTP bodies are not decoded: send the bytes themselves").when("it is `base64` or `quoted-printable`", valueIs("base64", "quoted-printable")),
+			harmless("The body needs no decoding")),
+		rule(names("Content-MD5"), digestOnPages, applied("A body with another MD5 is refused")),
+		rule(names("Content-Digest", "Repr-Digest", "Digest"), digestOnPages,
+			applied("A body with another digest is refused, as is a header without `sha-256`, `sha-512`, `sha` or `md5`")),
+		rule(names("Trailer"),
+			rejected("Digests in HTTP trailers are not verified: send the digest as a header").when("it announces a digest", announcesDigest),
+			harmless("Other trailers ask for nothing")),
+	}
+}
+
+func conditionRules() []HeaderRule {
+	const unchecked = "This request cannot check the condition: read the item first, and repeat the request without the header"
+	onObjects := applied("It is checked atomically with the change",
+		"PutObject", "CopyObject", "PostObject", RouteS3Form, "CreateMultipartUpload", "CompleteMultipartUpload", "DeleteObject", dashboardUpload)
+	onParts := harmless("A part changes no object, and some clients repeat the header on every request of an upload",
+		"UploadPart", "UploadPartCopy", "AbortMultipartUpload")
+	onDeletions := rejected("Put the condition into each entry, as ETag, Size or LastModifiedTime", "DeleteObjects")
+	return []HeaderRule{
+		rule(names("If-Match"), onObjects, onParts, onDeletions,
+			applied("The bin must have this revision",
+				"PUT /v3/b/:id", "DELETE /v3/b/:id", "DELETE /v3/b/:id/versions", "PUT /v3/b/:id/meta/privacy", "PUT /v3/b/:id/meta/name"),
+			harmless("Only an existing item can be changed").when("it is `*` and the request creates nothing", requiresExistingItem),
+			rejected(unchecked)),
+		rule(names("If-None-Match"), onObjects, onParts, onDeletions,
+			harmless("A new item never replaces another").when("the request creates an item", mayCreateItem),
+			harmless("A POST has no ETag to compare, and caches add the header by themselves", http.MethodPost).when("it is not `*`", isNotStar),
+			rejected(unchecked)),
+		rule(names("If-Unmodified-Since"), onObjects, onParts, onDeletions,
+			harmless("If-Match takes precedence").when("the request has `If-Match`", hasIfMatch), rejected(unchecked)),
+		rule(names("If-Modified-Since", "If-Range"), harmless("HTTP defines it only for reads, and caches add it by themselves")),
+		rule(names("If", "X-Goog-If-*"), rejected("The conditions of WebDAV and Google Cloud Storage are not supported: use If-Match or If-None-Match")),
+	}
+}
+
+func otherStandardRules() []HeaderRule {
+	return []HeaderRule{
+		rule(names("X-HTTP-Method-Override", "X-HTTP-Method", "X-Method-Override"),
+			harmless("It overrides nothing").when("it names the request's method", isOwnMethod),
+			rejected("Send the request with the method that you want")),
+		rule(names("Idempotency-Key"),
+			applied("A retry gets the first response",
+				"POST /api/content", "POST /api/content/:cid/extend", "DELETE /api/content/:cid", "POST /api/admin/accounts", "POST /api/admin/accounts/:id/deposit"),
+			harmless("Client libraries send it with every write. The request does what it asks for, but a retry does so again and can create a second item")),
+		rule(names("Content-Type"), applied("It selects how the body is parsed, or becomes the type of the content")),
+		rule(names("Cache-Control", "Content-Disposition", "Content-Language", "Expires"),
+			applied("The object keeps it", newObjects...), harmless("It describes the request. Other APIs have their own fields for a name and an expiry")),
+		rule(names("Content-Location", "Prefer"), harmless("HTTP lets a server ignore it, and the response does not claim to follow it")),
+	}
+}
+
+// newObjects are the S3 operations that set the properties of a new object.
+var newObjects = []string{"PutObject", "CopyObject", "PostObject", "CreateMultipartUpload"}
+
+func s3ObjectRules() []HeaderRule {
+	const repeated = "The request creates no object, and some clients repeat the header on every request of an upload"
+	onForm := rejected("A form upload takes it only as a field: move it into the form and its policy", RouteS3Form)
+	onlyS3 := rejected("Only the S3 API has this feature: sign the request with an S3 key")
+	copies := []string{"CopyObject", "UploadPartCopy"}
+	return []HeaderRule{
+		rule(names("x-amz-meta-*", "x-amz-tagging"), applied("The object keeps it", newObjects...), onForm, harmless(repeated)),
+		rule(names("x-amz-acl"),
+			applied("It must be a supported ACL, and one that the bucket's object ownership allows",
+				append(names("CreateBucket", "PutBucketAcl", "PutObjectAcl"), newObjects...)...), onForm, harmless(repeated)),
+		rule(names("x-amz-object-lock-mode", "x-amz-object-lock-retain-until-date", "x-amz-object-lock-legal-hold"),
+			applied("The version is locked", newObjects...), onForm, harmless(repeated, APIS3), onlyS3),
+		rule(names("x-amz-server-side-encryption"), onForm, applied("It must be `AES256`, and `s3.encrypted_volumes` must be set", APIS3), onlyS3),
+		rule(names("x-amz-storage-class"), harmless("It must be one of S3's classes. Every object is stored as `STANDARD`, which meets the guarantees of all")),
+		rule(names("x-amz-copy-source"), applied("It names the source", copies...), rejected("Only PUT can copy an object: use CopyObject", "PostObject", RouteS3Form),
+			harmless(repeated)),
+		rule(names("x-amz-copy-source-if-*"), applied("The source must meet the condition", copies...),
+			rejected("The request has no source: add x-amz-copy-source, or use If-Match for the destination", "PutObject", "UploadPart", "PostObject", RouteS3Form),
+			harmless(repeated)),
+		rule(names("x-amz-copy-source-range"), applied("The part is that range of the source", "UploadPartCopy"),
+			rejected("Only a part can be copied from a range: use a multipart upload with UploadPartCopy")),
+		rule(names("x-amz-metadata-directive", "x-amz-tagging-directive"),
+			applied("It selects the headers or tags of either the source or the request", "CopyObject"), harmless("Only a copy has a source to choose from")),
+		rule(names("x-amz-if-match-size", "x-amz-if-match-last-modified-time"), applied("It is checked atomically with the deletion", "DeleteObject"),
+			rejected("Only DeleteObject checks it: use If-Match, or Size and LastModifiedTime in DeleteObjects")).alsoOnReads(),
+		rule(names("x-amz-if-match-initiated-time"), applied("The upload must have begun at that time", "AbortMultipartUpload"),
+			rejected("Only AbortMultipartUpload checks it: remove the header")).alsoOnReads(),
+		rule(names("x-amz-expected-bucket-owner", "x-amz-source-expected-bucket-owner"), onForm, applied("That account must own the bucket", APIS3), onlyS3),
+	}
+}
+
+func s3IntegrityRules() []HeaderRule {
+	return []HeaderRule{
+		rule(names("x-amz-content-sha256", "x-amz-decoded-content-length", "x-amz-trailer"),
+			harmless("The file of a form has no framing", "PostObject", RouteS3Form), applied("The body must have this hash, size and checksum", APIS3),
+			harmless("Only S3 bodies have this framing")),
+		rule(names("x-amz-checksum-crc32", "x-amz-checksum-crc32c", "x-amz-checksum-crc64nvme", "x-amz-checksum-sha1", "x-amz-checksum-sha256", "x-amz-checksum-sha512"),
+			harmless("The request has no body").when("it is the checksum of nothing on a copy or CreateMultipartUpload", isChecksumOfNoBody),
+			rejected("This request has no content to verify: send x-amz-checksum-algorithm, and the value with the content or the completion",
+				"CopyObject", "UploadPartCopy", "CreateMultipartUpload"),
+			rejected("A form upload takes it only as a field: move it into the form", RouteS3Form),
+			applied("A body, or a completed upload, with another checksum is refused")),
+		rule(names("x-amz-checksum-algorithm", "x-amz-checksum-type"),
+			applied("It selects the checksum of the new object", "CopyObject", "CreateMultipartUpload"),
+			applied("The type must be the one with which the upload began", "CompleteMultipartUpload"),
+			harmless("The header or trailer with the checksum names its algorithm")),
+		rule(names("x-amz-sdk-checksum-algorithm", "x-amz-checksum-mode"), harmless("It describes a checksum that is sent or returned separately")),
+		rule(names("x-amz-checksum-*"), rejected("This algorithm is not supported: use CRC32, CRC32C, CRC64NVME, SHA1, SHA256 or SHA512")),
+		rule(names("x-amz-mp-object-size"), applied("The parts must have this total size", "CompleteMultipartUpload"),
+			harmless("Only the completion of an upload knows its total size")),
+	}
+}
+
+func s3RequestRules() []HeaderRule {
+	const ofBucket = "It configures a bucket, and this request does not"
+	return []HeaderRule{
+		rule(names("x-amz-bypass-governance-retention"),
+			applied("It overrides a lock in governance mode, if the key may", "DeleteObject", "DeleteObjects", "PutObjectRetention"), harmless("The request shortens no lock")),
+		rule(names("x-amz-bucket-object-lock-enabled", "x-amz-object-ownership"), applied("The bucket gets this setting", "CreateBucket"), harmless(ofBucket)),
+		rule(names("x-amz-transition-default-minimum-object-size"), applied("It is stored and returned with the rules", "PutBucketLifecycleConfiguration"), harmless(ofBucket)),
+		rule(names("x-amz-date", "x-amz-security-token"), harmless("It is part of the signature, which the key's secret alone verifies")),
+		rule(names("amz-sdk-invocation-id"), applied("A retry of a conditional request gets the first response")),
+		rule(names("x-amz-request-payer"), harmless("No bucket charges its requesters")),
+		rule(names("x-amz-mfa"), harmless("No bucket requires a second factor: enabling `MfaDelete` is refused")),
+		rule(names("x-amz-bucket-object-lock-token", "x-amz-confirm-remove-self-bucket-access", "x-amz-skip-destination-validation"),
+			harmless("It waives a precaution that ringbin does not need: a policy cannot lock out the owner, and targets get no test event")),
+		rule(names("x-amz-object-annotation-directive", "x-amz-client-token"), harmless("Objects have no annotations, and cannot be renamed")),
+	}
+}
+
+func s3MissingFeatureRules() []HeaderRule {
+	const separately = "Snowball and fan-out uploads are not supported: upload each object separately, for example with 'mc mirror'"
+	noKeys := rejected("The server manages no encryption keys: encrypt on the client")
+	return []HeaderRule{
+		rule(names("x-amz-grant-*"), rejected("ACL grants are not supported: use x-amz-acl or a bucket policy")).alsoOnReads(),
+		rule(names("x-amz-server-side-encryption-bucket-key-enabled"), harmless("It asks for nothing").when("it is `false`", valueIs("false")), noKeys).alsoOnReads(),
+		rule(names("x-amz-server-side-encryption-*", "x-amz-copy-source-server-side-encryption-*"), noKeys).alsoOnReads(),
+		rule(names("x-amz-object-lock-*"), rejected("Event holds are not supported: use a retention date or a legal hold")),
+		rule(names("x-amz-write-offset-bytes"), rejected("Objects cannot be appended to: upload the whole object")).alsoOnReads(),
+		rule(names("x-amz-rename-source*"), rejected("Objects cannot be renamed: copy the object and delete the original")).alsoOnReads(),
+		rule(names("x-amz-website-redirect-location"), rejected("Objects cannot redirect: use a short link or your reverse proxy")).alsoOnReads(),
+		rule(names("x-amz-if-match-*", "x-amz-object-if-match"), rejected("This condition is not supported: use If-Match")).alsoOnReads(),
+		rule(names("x-amz-bucket-namespace"), harmless("All buckets share one namespace").when("it is `global`", valueIs("global")),
+			rejected("All buckets share one namespace: remove the header")),
+		rule(names("x-amz-meta-snowball-auto-extract"), rejected(separately).when("it is `true`", valueIs("true")), applied("It is ordinary metadata")),
+		rule(names("x-minio-fanout-list"), rejected(separately)),
+	}
+}
