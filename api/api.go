@@ -49,6 +49,8 @@ type root struct {
 	dialects []dialect                   // the first that accepts a request serves it
 	count    func(r *http.Request) error // counts a request against the rate limit of its client's address
 	tenants  *tenants
+	// namesObject is [dialect.names] for the S3 port.
+	namesObject func(r *http.Request) (named abuse.Names, routed bool)
 }
 
 // dialect is one HTTP API, or the web pages of an API.
@@ -119,10 +121,10 @@ func newPublicHandler(s *node.Service) *root {
 	operators, domain := operator.New(s), s.Config().S3Domain
 	provider := logins.New(s, pastewizard.PathAfterLogin, operator.PathAfterLogin)
 	count := func(r *http.Request) error { return web.RateLimitAnonymous(r, s.Limits, s.Config().TrustedProxies) }
-	shared := sharedPaths{objects: s.Objects, pastes: pastes}
-	object, note := namesObject(domain), namesItems(pastewizard.ItemsAt)
+	object, note := namesObject(buckets, domain), namesItems(pastewizard.ItemsAt)
+	shared := sharedPaths{objects: s.Objects, pastes: pastes, object: object}
 	content := namesItems(func(u *url.URL) ([]meta.Item, bool) { return hashbin.ItemsAt(rt, u) })
-	return &root{count: count, tenants: open, dialects: []dialect{
+	return &root{count: count, tenants: open, namesObject: object, dialects: []dialect{
 		{has: isMinIOHealth, serve: minioHealthHandler(s), fail: buckets.WriteError},
 		{has: func(r *http.Request) bool { return isS3Request(r, domain) }, claims: isSignedForm, serve: buckets.ServeHTTP, fail: buckets.WriteError, names: object}, // early, because buckets may have any name
 		{has: matchByPath(site.IsAsset), serve: site.ServeAsset, fail: pastes.WriteError},

@@ -5,6 +5,7 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 
 	"ringbin/api/s3"
@@ -34,10 +35,13 @@ func namesItems(itemsAt func(*url.URL) ([]meta.Item, bool)) func(*http.Request) 
 }
 
 // namesObject returns [dialect.names] for the S3 API, in which every path is a route.
-func namesObject(domain string) func(*http.Request) (abuse.Names, bool) {
+func namesObject(buckets *s3.Dialect, domain string) func(*http.Request) (abuse.Names, bool) {
 	return func(r *http.Request) (named abuse.Names, routed bool) {
 		if o := s3.ObjectAt(r, domain); o.Key != "" {
 			named.Objects = append(named.Objects, o)
+			if buckets.Opens(r) {
+				named.Readable = append(named.Readable, o)
+			}
 		}
 		return named, true
 	}
@@ -68,12 +72,15 @@ func (l linkReader) read(ctx context.Context, link string) abuse.Names {
 // readURL returns what a URL names. Its scheme and host may be missing.
 func (l linkReader) readURL(ctx context.Context, link string) abuse.Names {
 	u, err := url.Parse(link)
+	if err == nil && u.Scheme == abuse.ObjectScheme {
+		return l.readObjectURL(ctx, u)
+	}
 	if err != nil || u.Scheme != "" && u.Scheme != "http" && u.Scheme != "https" {
 		return abuse.Names{}
 	}
 	_, s3Address := l.s.Endpoints()
 	_, s3Port, _ := net.SplitHostPort(s3Address) // "" without an S3 port
-	onS3Port, _ := namesObject(l.s.Config().S3Domain)(newGet(ctx, u))
+	onS3Port, _ := l.rt.namesObject(newGet(ctx, u))
 	if _, atS3Domain := objects.BucketFromHost(u.Host, l.s.Config().S3Domain); atS3Domain || s3Port != "" && u.Port() == s3Port {
 		return onS3Port
 	}
@@ -101,6 +108,19 @@ func (l linkReader) readURL(ctx context.Context, link string) abuse.Names {
 		return l.route(ctx, u, 0).With(atOtherHost)
 	}
 	return l.route(ctx, u, prefixSegmentsMax).With(atOtherHost)
+}
+
+// readObjectURL returns the object that s3://BUCKET/KEY names. A key that ends with a slash stands for no index page.
+func (l linkReader) readObjectURL(ctx context.Context, u *url.URL) abuse.Names {
+	o := objects.Name{Bucket: u.Host, Key: strings.TrimPrefix(u.Path, "/"), Version: u.Query().Get("versionId")}
+	if o.Key == "" || !l.s.Objects.Knows(o.Bucket) {
+		return abuse.Names{}
+	}
+	named, _ := l.rt.namesObject(newGet(ctx, &url.URL{Path: "/" + o.Bucket + u.Path, RawQuery: u.RawQuery}))
+	if !slices.Contains(named.Objects, o) {
+		return abuse.Names{Objects: []objects.Name{o}}
+	}
+	return named
 }
 
 // baseURLs returns the addresses at which the public port is known to be served.

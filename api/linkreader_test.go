@@ -150,12 +150,10 @@ func TestLinksToObjects(t *testing.T) {
 	r.expect(r.addObject("site/index.html"), "https://site.s3.test", "site.s3.test")
 	r.expect(noLink, "SITE/site/", "https://s3.test/site")
 
-	if a := r.post("/report", "reason=spam&link="+r.words.Replace("SITE/site/PASTE"), ""); a.status != http.StatusNotFound {
+	if a := r.post("/report", "reason=spam&link="+r.words.Replace("SITE/site/PASTE"), ""); a.status != http.StatusOK {
 		t.Errorf("a report of an object: %d", a.status)
 	}
-	if a := request(t, http.MethodGet, r.base+"/api/admin/reports", "", "X-Admin-Token", r.n.AdminToken()); !strings.Contains(a.body, `"reported":[]`) {
-		t.Errorf("another item was reported: %s", a.body)
-	}
+	r.expectReported(r.words.Replace("s3://site/PASTE"))
 }
 
 // TestLinkToAnOldVersion checks that versionId selects the content.

@@ -43,6 +43,7 @@ func siteSegmentChecker(pastes *paste69.Dialect) func(name string) bool {
 type sharedPaths struct {
 	objects *objects.Service
 	pastes  *paste69.Dialect
+	object  func(*http.Request) (abuse.Names, bool) // [dialect.names] of the S3 API
 }
 
 // isSignedForm reports whether a request is an S3 form upload, even if its path is a route of another API.
@@ -63,7 +64,7 @@ func (p sharedPaths) isInBucket(r *http.Request) bool {
 // names implements [dialect.names] for the requests that isInBucket accepts. /NAME names no object. It may name a paste
 // that was taken down, which hides no bucket, and the operator must be able to undo that.
 func (p sharedPaths) names(r *http.Request) (abuse.Names, bool) {
-	if named, _ := namesObject("")(r); len(named.Objects) > 0 {
+	if named, _ := p.object(r); len(named.Objects) > 0 {
 		return named, true
 	}
 	items, _ := p.pastes.ItemsAt(r.URL)

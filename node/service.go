@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"context"
 	"log/slog"
+	"net"
 	"net/netip"
+	"net/url"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -91,6 +93,17 @@ func (s *Service) Config() Config {
 // Endpoints returns the URL of this node's public port, and the address of its S3 port or "".
 func (s *Service) Endpoints() (publicURL, s3Address string) {
 	return s.n.addresses.ownURL(), s.n.Addresses().S3
+}
+
+// S3PortURL returns the URL of this node's S3 port for a client that reaches the public port at `site`. It returns ""
+// if there is no such port, or if the node is behind a proxy, which may not forward it.
+func (s *Service) S3PortURL(site string) string {
+	u, err := url.Parse(site)
+	_, port, _ := net.SplitHostPort(s.n.Addresses().S3) // "" without an S3 port
+	if err != nil || port == "" || s.n.cfg.BehindTLS {
+		return ""
+	}
+	return u.Scheme + "://" + net.JoinHostPort(u.Hostname(), port)
 }
 
 // NodeID returns the id of this node.

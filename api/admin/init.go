@@ -1,9 +1,8 @@
 package admin
 
 import (
-	"net"
+	"cmp"
 	"net/http"
-	"net/url"
 
 	"github.com/julienschmidt/httprouter"
 
@@ -51,11 +50,5 @@ func (d *dialect) clientURLs(r *http.Request) (site, s3 string) {
 	if !d.adminPort {
 		site = web.BaseURL(r, cfg.TrustedProxies, cfg.BehindTLS)
 	}
-	_, s3Address := d.s.Endpoints()
-	u, err := url.Parse(site)
-	_, s3Port, _ := net.SplitHostPort(s3Address) // "" without an S3 port
-	if err != nil || s3Port == "" || cfg.BehindTLS {
-		return site, site // the public port serves S3 too, and a proxy may not forward the S3 port
-	}
-	return site, u.Scheme + "://" + net.JoinHostPort(u.Hostname(), s3Port)
+	return site, cmp.Or(d.s.S3PortURL(site), site) // the public port serves S3 too
 }

@@ -3144,8 +3144,8 @@ components:
       required: [link, kind, cid, target, name, account_id, created, expires, private, blocked]
       additionalProperties: false
       properties:
-        link: {type: string, description: "The path at which the item is served"}
-        kind: {type: string, enum: [content, paste, link, note, bin], description: 'note: a paste of PasteWizard'}
+        link: {type: string, description: "The path at which the item is served, or s3://BUCKET/KEY for an object"}
+        kind: {type: string, enum: [content, paste, link, note, bin, object], description: 'note: a paste of PasteWizard; object: a reported S3 object'}
         cid: {type: string, nullable: true, pattern: '^[A-Za-z0-9_-]{8,94}$', description: 'null for a short link'}
         target: {type: string, nullable: true, description: "The destination of a short link"}
         name: {type: string, nullable: true}
@@ -3166,8 +3166,8 @@ components:
             required: [link, kind, cid, target, name, account_id, created, expires, private, blocked, hidden, reports]
             additionalProperties: false
             properties:
-              link: {type: string, description: "The path at which the item is served"}
-              kind: {type: string, enum: [content, paste, link, note, bin], description: 'note: a paste of PasteWizard'}
+              link: {type: string, description: "The path at which the item is served, or s3://BUCKET/KEY for an object"}
+              kind: {type: string, enum: [content, paste, link, note, bin, object], description: 'note: a paste of PasteWizard; object: a reported S3 object'}
               cid: {type: string, nullable: true, pattern: '^[A-Za-z0-9_-]{8,94}$', description: 'null for a short link'}
               target: {type: string, nullable: true, description: "The destination of a short link"}
               name: {type: string, nullable: true}
@@ -3259,13 +3259,14 @@ components:
         plain_uploads: {type: boolean, description: Uploads may lack both X-Content-Hash and X-Retention-Days}
     S3Settings:
       type: object
-      required: [upload_days, lock_days, encrypted_volumes, require_signature_v4]
+      required: [upload_days, lock_days, encrypted_volumes, require_signature_v4, confine_public_objects]
       additionalProperties: false
       properties:
         upload_days: {type: integer, format: int64, minimum: 0, maximum: 36500, description: "Days after which an incomplete multipart upload is aborted; 0: 7 days"}
         lock_days: {type: integer, format: int64, minimum: 0, maximum: 36500, description: "Maximum retention period of an object lock, in days; 0: 3650 days"}
         encrypted_volumes: {type: boolean, description: "The operator declares that the volumes of all nodes are encrypted"}
         require_signature_v4: {type: boolean, description: "S3 rejects AWS Signature Version 2"}
+        confine_public_objects: {type: boolean, description: "Anonymous clients can use S3 only on the S3 port and at the S3 domain"}
     S3Patch:
       type: object
       additionalProperties: false
@@ -3274,6 +3275,7 @@ components:
         lock_days: {type: integer, format: int64, minimum: 0, maximum: 36500, description: "Maximum retention period of an object lock, in days; 0: 3650 days"}
         encrypted_volumes: {type: boolean, description: "The operator declares that the volumes of all nodes are encrypted"}
         require_signature_v4: {type: boolean, description: "S3 rejects AWS Signature Version 2"}
+        confine_public_objects: {type: boolean, description: "Anonymous clients can use S3 only on the S3 port and at the S3 domain"}
     JSONBinSettings:
       type: object
       required: [access_keys_max, name_max, bin_name_max, versions_max, record_max_bytes, xl_max_bytes, schema_max_bytes, page_size, versioning, public_update, allow_blank, requests_per_month, requests_per_minute, pricing_url, upgrade_url, log_retention_days]

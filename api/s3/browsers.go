@@ -9,6 +9,7 @@ import (
 	"ringbin/api/web"
 	"ringbin/node/httpserver"
 	"ringbin/node/service/objects"
+	"ringbin/storage"
 )
 
 // Anonymous clients read public objects at HOST/BUCKET/KEY, and at BUCKET.DOMAIN/KEY if the S3 API has its own
@@ -66,9 +67,23 @@ func (c *call) isAtSiteAddress() bool {
 	return !atDomain && !httpserver.OnS3Port(c.r.Context())
 }
 
-// couldPassForSite reports whether a visitor could take the request's URL for one of the site's own pages.
+// couldPassForSite reports whether a visitor could take the request's URL for one of the site's own pages. An
+// operator who confines public objects wants no uploaded page at the site's address, not even behind a presigned URL.
 func (c *call) couldPassForSite() bool {
-	return c.isAtSiteAddress() && c.s.IsSiteSegment != nil && c.s.IsSiteSegment(c.bucket)
+	return c.isAtSiteAddress() && (c.s.Settings().S3.ConfinePublicObjects || c.s.IsSiteSegment != nil && c.s.IsSiteSegment(c.bucket))
+}
+
+// checkConfinement refuses an anonymous request at the site's address, if the operator has confined public objects.
+func (c *call) checkConfinement() error {
+	if !c.s.Settings().S3.ConfinePublicObjects || !c.isAtSiteAddress() {
+		return nil
+	}
+	next := "use one of them, or sign the request"
+	if cfg := c.s.Config(); cfg.S3 == "" && cfg.S3Domain == "" {
+		next = "this node has neither, so sign the request, or ask the operator to start it with --s3 or --s3-domain"
+	}
+	return authError(storage.KindForbidden, codeUnsigned,
+		"The setting s3.confine_public_objects allows anonymous access only on the S3 port and at the S3 domain: "+next)
 }
 
 // preventRendering makes browsers save an object instead of showing it, unless it is an image or media. The object

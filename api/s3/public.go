@@ -27,6 +27,9 @@ func (c *call) serveAnonymous() error {
 	if err := c.rateLimitAnonymous(); err != nil {
 		return err
 	}
+	if err := c.checkConfinement(); err != nil {
+		return err
+	}
 	unsigned := authError(storage.KindForbidden, codeUnsigned, "Without a signature, only objects of public buckets can be read")
 	if c.bucket != "" && c.key == "" && (!c.ownHost || c.query.Has("list-type")) {
 		op, err := c.findOperation()

@@ -331,6 +331,8 @@ var laterFields = map[string]Command{
 	"UpdateBucket.Ownership":                  UpdateBucket{Name: "photos", Ownership: new(OwnershipUnset)},
 	"UpdateBucket.Options":                    UpdateBucket{Name: "photos", Options: OptionChange{Set: OptionSizeVaries | OptionMFADisabled, Clear: OptionBucketKey}},
 	"SetSettings.Patch.S3.RequireSignatureV4": SetSettings{Patch: SettingsPatch{S3: &S3Patch{RequireSignatureV4: new(true)}}},
+
+	"SetSettings.Patch.S3.ConfinePublicObjects": SetSettings{Patch: SettingsPatch{S3: &S3Patch{ConfinePublicObjects: new(true)}}},
 }
 
 // laterInValues are such fields in values. They are set in the golden file of

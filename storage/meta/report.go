@@ -2,6 +2,8 @@ package meta
 
 import (
 	"bytes"
+	"crypto/sha256"
+	"encoding/hex"
 	"slices"
 
 	"ringbin/storage"
@@ -31,7 +33,8 @@ type Report struct {
 
 // AddReport adds a visitor's report that an item is abuse. It replaces an earlier
 // report by the same person. If visitors cannot see the item, the command is refused
-// with not_found. Applying it returns nothing.
+// with not_found. A presigned URL opens a private S3 object, so for objects the proposer
+// checks that. Applying it returns nothing.
 type AddReport struct {
 	Item    Item     `cbor:"1,keyasint"`
 	From    [16]byte `cbor:"2,keyasint"` // keyed hash of the item and the client's address; detects repeated reports
@@ -65,7 +68,14 @@ const (
 	reportContactMax = 800  // bytes, for 200 characters
 )
 
-func (i Item) reportKey() []byte { return key(tableReports).byte(byte(i.Kind)).str(i.ID) }
+func (i Item) reportKey() []byte {
+	id := i.ID
+	if i.isObject() { // an object's key is too long for a cursor
+		sum := sha256.Sum256([]byte(id))
+		id = hex.EncodeToString(sum[:])
+	}
+	return key(tableReports).byte(byte(i.Kind)).str(id)
+}
 
 // isReportRow reports whether b is a well-formed database key of tableReports.
 func isReportRow(b []byte) bool {
@@ -74,7 +84,7 @@ func isReportRow(b []byte) bool {
 }
 
 func (c AddReport) check() {
-	refuseInvalidIf(c.Item.ID == "" || len(c.Item.ID) > itemIDMax, "item", "an id of 1 to 128 bytes")
+	refuseInvalidIf(c.Item.ID == "" || len(c.Item.ID) > itemIDMax && !c.Item.isObject(), "item", "an id of 1 to 128 bytes")
 	refuseInvalidIf(c.Reason == "" || len(c.Reason) > reportReasonMax, "reason", "1 to 4000 bytes")
 	refuseInvalidIf(len(c.Contact) > reportContactMax, "contact", "at most 800 bytes")
 }
@@ -82,7 +92,7 @@ func (c AddReport) check() {
 func (t *tx) addReport(_ Header, c AddReport) none {
 	c.check()
 	s, ok := readItemDetails(t, c.Item, t.now.Date)
-	refuseMissingIf(!ok || s.Item != c.Item || s.Private || s.Blocked)
+	refuseMissingIf(!ok || s.Item != c.Item || s.Private && !c.Item.isObject() || s.Blocked)
 	r, _ := table.Get[Reported](t, c.Item.reportKey())
 	refuseMissingIf(t.cache.settings.shouldHideReportedItem(r))
 	if len(r.Reports) == 0 {
@@ -95,7 +105,8 @@ func (t *tx) addReport(_ Header, c AddReport) none {
 	r.Reports = append(r.Reports, Report{From: c.From, Time: t.now.Date, Reason: c.Reason, Contact: c.Contact})
 	r.Reports = r.Reports[max(0, len(r.Reports)-ReportersMax):]
 	after, decided := t.cache.settings.HideAfterReports, r.Dismissed != 0 && r.Content == s.CID
-	if after > 0 && int64(len(r.Reports)) >= after && !decided && !r.Hidden && t.counts.Hidden < HiddenMax {
+	// Reports never hide a private object: its presigned URLs read it as the owner.
+	if after > 0 && int64(len(r.Reports)) >= after && !decided && !s.Private && !r.Hidden && t.counts.Hidden < HiddenMax {
 		r.Hidden = true
 		t.counts.Hidden++
 	}
@@ -183,12 +194,13 @@ func (f *FSM) IsHidden(i Item) (bool, error) {
 // time `now`, in Unix milliseconds. The leader removes their reports.
 func (f *FSM) StaleReports(now int64) (gone []Item, err error) {
 	err = f.viewSnapshot("StaleReports", func(r table.Reader) {
+		idBytes := 0
 		table.Scan(r, []byte{tableReports}, func(k, v []byte) bool {
 			i := table.Decode[Reported](k, v).Item
 			if s, ok := readItemDetails(r, i, now); !ok || s.Blocked {
-				gone = append(gone, i)
+				gone, idBytes = append(gone, i), idBytes+len(i.ID)
 			}
-			return len(gone) < DismissMax
+			return len(gone) < DismissMax && idBytes < CommandMax/2 // they must fit into one command
 		})
 	})
 	return gone, err

@@ -20,10 +20,11 @@ const (
 	ItemNote    ItemKind = 'n' // the note's hash
 	ItemBin     ItemKind = 'b' // the bin's id, a slash and the number of a version; 0 is the base
 	ItemXLBin   ItemKind = 'x' // the id of an extra-large (XL) bin
+	ItemObject  ItemKind = 'o' // an S3 object, see [ObjectItem]; from Level5 on
 )
 
 // itemKinds lists every valid ItemKind.
-var itemKinds = []ItemKind{ItemContent, ItemPaste, ItemLink, ItemNote, ItemBin, ItemXLBin}
+var itemKinds = []ItemKind{ItemContent, ItemPaste, ItemLink, ItemNote, ItemBin, ItemXLBin, ItemObject}
 
 // String returns the kind's name in the operator's API.
 func (k ItemKind) String() string {
@@ -38,17 +39,21 @@ func (k ItemKind) String() string {
 		return "note"
 	case ItemBin, ItemXLBin:
 		return "bin"
+	case ItemObject:
+		return "object"
 	}
 	return strconv.Itoa(int(k))
 }
 
-// Item identifies something that visitors can report as abuse: an upload, a paste, a short link, a note or a bin.
+// Item identifies something that visitors can report as abuse: an upload, a paste, a short link, a note, a bin or
+// an S3 object.
 type Item struct {
 	Kind ItemKind `cbor:"1,keyasint"`
 	ID   string   `cbor:"2,keyasint"`
 }
 
 // itemIDMax is the maximum length of Item.ID in bytes. It leaves room for a CID, which has up to 94 bytes.
+// The id of an ItemObject may be longer, and is limited by the object that it must name.
 const itemIDMax = 128
 
 // BinItem returns the [Item] that identifies one version of a bin in abuse reports.
@@ -71,7 +76,7 @@ type ItemDetails struct {
 	CID    storage.CID // CID of the item's content; zero for a short link
 	Target string      // target URL of a short link; empty for other items
 
-	Name    string // file name, title, name of a bin, or content type for ItemContent; empty: none
+	Name    string // file name, title, name of a bin, key of an object, or content type for ItemContent; empty: none
 	Account string // id of the owner's account; empty if the owner is anonymous, and for ItemContent, which can have several owners
 	Created int64
 	Expires int64 // 0: never
@@ -113,6 +118,8 @@ func readItemDetails(r table.Reader, i Item, now int64) (s ItemDetails, found bo
 		s = ItemDetails{CID: p.CID, Name: p.Filename, Account: p.Account, Created: p.Created, Expires: p.Expires, Private: p.Private}
 	case ItemLink:
 		return linkDetails(r, i, now)
+	case ItemObject:
+		return objectDetails(r, i, now)
 	case ItemNote:
 		s, found = noteDetails(r, &i, now)
 	case ItemBin, ItemXLBin:

@@ -12,6 +12,8 @@ type S3Settings struct {
 	EncryptedVolumes bool `cbor:"10,keyasint,omitempty" json:"encrypted_volumes"`
 	// RequireSignatureV4 rejects requests, presigned URLs and forms that use AWS Signature Version 2.
 	RequireSignatureV4 bool `cbor:"11,keyasint,omitempty" json:"require_signature_v4"`
+	// ConfinePublicObjects serves anonymous clients only on the S3 port and at the S3 domain.
+	ConfinePublicObjects bool `cbor:"12,keyasint,omitempty" json:"confine_public_objects"`
 }
 
 const uploadDaysDefault = 7
@@ -26,4 +28,6 @@ type S3Patch struct {
 
 	EncryptedVolumes   *bool `cbor:"10,keyasint,omitempty" json:"encrypted_volumes,omitempty"`
 	RequireSignatureV4 *bool `cbor:"11,keyasint,omitempty" json:"require_signature_v4,omitempty"`
+
+	ConfinePublicObjects *bool `cbor:"12,keyasint,omitempty" json:"confine_public_objects,omitempty"`
 }

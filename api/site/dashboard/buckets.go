@@ -10,6 +10,7 @@ import (
 	"ringbin/api/site"
 	"ringbin/api/site/forms"
 	"ringbin/node/fairshare"
+	"ringbin/node/service/abuse"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/objects"
 	"ringbin/storage"
@@ -170,21 +171,13 @@ func (d *Dashboard) unshareFolders(v *forms.Visit, names []string) error {
 	return d.s.RevokeFolders(v.R, v.Caller, v.Params.ByName("name"), folders)
 }
 
-// publicURL returns the URL of a file or folder of a public bucket, or "" if this node can't make objects public.
+// publicURL returns the URL of a file or folder of a public bucket, or "" if this node can't make objects public. If
+// the node knows no address at which they are served, it returns s3://BUCKET/KEY.
 func (d *Dashboard) publicURL(v *forms.Visit, bucket, name string) string {
-	domain := d.s.Config().S3Domain
-	u, err := url.Parse(v.URL("/"))
-	if err != nil || !d.s.Objects.CanPublish() {
+	if !d.s.Objects.CanPublish() {
 		return ""
 	}
-	if domain == "" {
-		return v.URL("/" + bucket + "/" + (&url.URL{Path: name}).EscapedPath())
-	}
-	host := bucket + "." + domain
-	if port := u.Port(); port != "" {
-		host += ":" + port
-	}
-	return u.Scheme + "://" + host + "/" + (&url.URL{Path: name}).EscapedPath()
+	return cmp.Or(v.PublicObjectURL(d.s.Service, bucket, name), abuse.ItemPath(meta.ObjectItem(bucket, name, "")))
 }
 
 func (d *Dashboard) makeBucketPublic(v *forms.Visit) error {

@@ -1,6 +1,8 @@
 package operator
 
 import (
+	"net/url"
+
 	"ringbin/api/site/forms"
 	"ringbin/node/service/abuse"
 	"ringbin/node/service/state"
@@ -17,7 +19,8 @@ type takedownsPage struct {
 type report struct {
 	meta.Waiting
 
-	Link string
+	Link string // names the item in forms
+	URL  string // where the operator can view the item; "": nowhere
 }
 
 func (p *Pages) showTakedowns(v *forms.Visit) error {
@@ -31,9 +34,25 @@ func (p *Pages) showTakedowns(v *forms.Visit) error {
 	}
 	page := takedownsPage{Takedowns: done.Items, Cursor: done.Next, More: waiting.Next != ""}
 	for _, w := range waiting.Items {
-		page.Reports = append(page.Reports, report{w, abuse.ItemPath(w.Item)})
+		page.Reports = append(page.Reports, report{w, abuse.ItemPath(w.Item), p.viewURL(v, w)})
 	}
 	return v.Show("takedowns", "Reports", page)
+}
+
+// viewURL returns the URL at which a browser shows a reported item. A private or hidden S3 object has none.
+func (p *Pages) viewURL(v *forms.Visit, w meta.Waiting) string {
+	if w.Item.Kind != meta.ItemObject {
+		return v.Path(abuse.ItemPath(w.Item))
+	}
+	bucket, key, version := w.Item.Object()
+	link := v.PublicObjectURL(p.s, bucket, key)
+	switch {
+	case link == "" || w.Shown.Private || w.Hidden:
+		return ""
+	case version != "":
+		return link + "?" + url.Values{"versionId": {version}}.Encode()
+	}
+	return link
 }
 
 func (p *Pages) takeDownByURL(v *forms.Visit) error {

@@ -1,5 +1,5 @@
-// Package abuse lets the operator take down pastes, short links, bins and content. It
-// also stores reports from strangers until the operator has decided about them. Callers
+// Package abuse lets the operator take down pastes, short links, bins, S3 objects and content.
+// It also stores reports from strangers until the operator has decided about them. Callers
 // name an item by any link that the cluster hands out, and the package finds the item.
 package abuse
 
@@ -22,7 +22,7 @@ import (
 
 // Limits of the texts that people enter. LinkMax is in bytes, the others in characters.
 const (
-	LinkMax    = 2048
+	LinkMax    = 8192 // a presigned URL with the longest key, percent-encoded, has about 3,500
 	ReasonMax  = 1000
 	ContactMax = 200
 )
@@ -65,22 +65,18 @@ func (s *Service) Block(ctx context.Context, c accounts.Caller, link string, blo
 	}
 	details := t.ItemDetails
 	if details.Target == "" {
-		name := details.Title()
-		if t.bucket != "" {
-			name = details.Name
-		}
-		_, err = s.o.Content.BlockContent(ctx, c, details.CID, name, block, reason)
+		_, err = s.o.Content.BlockContent(ctx, c, details.CID, details.Title(), block, reason)
 	} else {
 		err = s.blockDestination(ctx, op, details.Target, block, reason)
 	}
 	if err != nil {
 		return meta.ItemDetails{}, err
 	}
-	details.Blocked = block
-	if _, waits, err := s.o.State.Applied.ReportsOf(details.Item); err != nil || !block || !waits {
+	details.Item, details.Blocked = t.takedownItem(), block
+	if _, waits, err := s.o.State.Applied.ReportsOf(t.Item); err != nil || !block || !waits {
 		return details, err
 	}
-	return details, s.o.State.RunCommand(ctx, meta.DismissReports{Items: []meta.Item{details.Item}})
+	return details, s.o.State.RunCommand(ctx, meta.DismissReports{Items: []meta.Item{t.Item}})
 }
 
 func (s *Service) blockDestination(ctx context.Context, op, destination string, block bool, reason string) error {
@@ -93,11 +89,10 @@ func (s *Service) blockDestination(ctx context.Context, op, destination string, 
 	return s.o.State.RunCommand(ctx, meta.BlockDestination{Target: destination, Block: block, Reason: reason})
 }
 
-// findReportable is like resolveLink, but returns KindNotFound for what can have no reports: an S3 object, or a CID
-// without content.
+// findReportable is like resolveLink, but returns KindNotFound for a CID without content, which can have no reports.
 func (s *Service) findReportable(ctx context.Context, op, link string, operator bool) (meta.ItemDetails, error) {
 	t, err := s.resolveLink(ctx, op, link, operator)
-	if err == nil && (t.absent || t.bucket != "") {
+	if err == nil && t.absent {
 		return meta.ItemDetails{}, state.NotFoundError(op)
 	}
 	return t.ItemDetails, err

@@ -3,6 +3,7 @@ package abuse
 import (
 	"context"
 	"fmt"
+	"net/url"
 	"slices"
 	"strings"
 
@@ -26,11 +27,13 @@ const (
 type Names struct {
 	Items   []meta.Item
 	Objects []objects.Name
+	// Readable are those of the Objects that anybody with the link can read: they are public, or the link is presigned.
+	Readable []objects.Name
 }
 
 // With returns the names of both n and other.
 func (n Names) With(other Names) Names {
-	return Names{slices.Concat(n.Items, other.Items), slices.Concat(n.Objects, other.Objects)}
+	return Names{slices.Concat(n.Items, other.Items), slices.Concat(n.Objects, other.Objects), slices.Concat(n.Readable, other.Readable)}
 }
 
 // NamesOfID returns the items that an id without a path may name. The id may have a file extension.
@@ -52,14 +55,22 @@ func (s *Service) SetLinkReader(read func(ctx context.Context, link string) Name
 type target struct {
 	meta.ItemDetails
 
-	bucket string // of an S3 object, whose item is its content and whose name is its key; "" for other items
-	absent bool   // it is a CID under which no content is served
+	absent bool // it is a CID under which no content is served
+}
+
+// takedownItem returns the item that a takedown of t blocks. For an S3 object, that is its content.
+func (t target) takedownItem() meta.Item {
+	if t.Item.Kind == meta.ItemObject {
+		return meta.Item{Kind: meta.ItemContent, ID: t.CID.String()}
+	}
+	return t.Item
 }
 
 // String describes t, and begins with a link that names nothing else.
 func (t target) String() string {
-	if t.bucket != "" {
-		return fmt.Sprintf("%s (the object %q)", t.CID, t.bucket+"/"+t.Name)
+	if t.Item.Kind == meta.ItemObject {
+		bucket, key, _ := t.Item.Object()
+		return fmt.Sprintf("%s (the object %q)", t.CID, bucket+"/"+key)
 	}
 	return fmt.Sprintf("%s (%s)", ItemPath(t.Item), t.Item.Kind)
 }
@@ -79,11 +90,16 @@ func (s *Service) resolveLink(ctx context.Context, op, link string, operator boo
 	if len(named.Items)+len(named.Objects) == 0 {
 		return target{}, storage.Invalid(op, "invalid_parameter", "link", "a link to a paste, a short link, a bin or content of this cluster")
 	}
+	if !operator {
+		named.Objects = named.Readable
+	}
 	found, err := s.findTargets(named)
 	if err != nil {
 		return target{}, err
 	}
-	found = slices.DeleteFunc(found, func(t target) bool { return !operator && (t.Private || t.Blocked) })
+	found = slices.DeleteFunc(found, func(t target) bool {
+		return !operator && (t.Private && t.Item.Kind != meta.ItemObject || t.Blocked)
+	})
 	if slices.ContainsFunc(found, func(t target) bool { return !t.absent }) {
 		found = slices.DeleteFunc(found, func(t target) bool { return t.absent })
 	}
@@ -115,7 +131,7 @@ func (s *Service) isPlausible(i meta.Item) bool {
 		if ids.HasFormat(i.ID, shortID) || ids.HasFormat(i.ID, codeID) {
 			return true
 		}
-	case meta.ItemPaste:
+	case meta.ItemPaste, meta.ItemObject:
 	}
 	return ids.IsPlausible(s.o.State.Applied, i.ID, longID)
 }
@@ -123,11 +139,17 @@ func (s *Service) isPlausible(i meta.Item) bool {
 // findTargets returns the named items and objects that exist, each once. It also returns a CID without content.
 func (s *Service) findTargets(named Names) (found []target, err error) {
 	add := func(t target) {
-		if !slices.ContainsFunc(found, func(other target) bool { return other.Item == t.Item && other.absent == t.absent }) {
+		if !slices.ContainsFunc(found, func(other target) bool { return other.takedownItem() == t.takedownItem() && other.absent == t.absent }) {
 			found = append(found, t)
 		}
 	}
-	for _, i := range named.Items {
+	items := slices.Clone(named.Items)
+	for _, n := range named.Objects {
+		if meta.IsBucketName(n.Bucket) && (n.Version == "" || meta.IsVersionID(n.Version)) { // else its id could name another object
+			items = append(items, meta.ObjectItem(n.Bucket, n.Key, n.Version))
+		}
+	}
+	for _, i := range items {
 		details, exists, err := s.o.State.Applied.DescribeItem(i, s.o.State.Now())
 		if err != nil {
 			return nil, err
@@ -138,38 +160,23 @@ func (s *Service) findTargets(named Names) (found []target, err error) {
 			add(target{ItemDetails: meta.ItemDetails{Item: i, CID: cid}, absent: true})
 		}
 	}
-	for _, n := range named.Objects {
-		t, exists, err := s.findObject(n)
-		if err != nil {
-			return nil, err
-		}
-		if exists {
-			add(t)
-		}
-	}
 	return found, nil
 }
 
-// findObject returns the content of an S3 object. For a multipart object it returns the first part: blocking that part
-// blocks the whole object.
-func (s *Service) findObject(n objects.Name) (t target, found bool, err error) {
-	if !meta.IsBucketName(n.Bucket) || n.Version != "" && !meta.IsVersionID(n.Version) {
-		return t, false, nil
-	}
-	o, err := s.o.State.Applied.ObjectParts(n.Bucket, n.Key, n.Version, s.o.State.ClusterTime())
-	cid := o.Object.CID
-	if len(o.Parts) > 0 {
-		cid = o.Parts[0]
-	}
-	return target{bucket: n.Bucket, ItemDetails: meta.ItemDetails{
-		Item: meta.Item{Kind: meta.ItemContent, ID: cid.String()}, CID: cid, Name: n.Key, Account: o.Bucket.Account, Created: o.Object.Modified,
-		Private: !o.Bucket.Shows("", o.Object, n.Version), Blocked: o.Blocked,
-	}}, o.Found, err
-}
+// ObjectScheme is the URL scheme of links that name an S3 object whatever the port: s3://BUCKET/KEY.
+const ObjectScheme = "s3"
 
-// ItemPath returns the path under which an item is shown.
+// ItemPath returns the path under which an item is shown. An S3 object gets a link with [ObjectScheme], because its
+// path may name something else on the public port.
 func ItemPath(i meta.Item) string {
 	switch i.Kind {
+	case meta.ItemObject:
+		bucket, key, version := i.Object()
+		u := url.URL{Scheme: ObjectScheme, Host: bucket, Path: "/" + key}
+		if version != "" {
+			u.RawQuery = url.Values{"versionId": {version}}.Encode()
+		}
+		return u.String()
 	case meta.ItemLink:
 		return "/u/" + i.ID
 	case meta.ItemNote:

@@ -77,13 +77,17 @@ func (s *Service) List(ctx context.Context, c accounts.Caller, l List) (Listing,
 const listMax = 1000
 
 // findReadableObject looks up an object and its parts in up-to-date metadata, and checks that the caller may read it.
-// It returns access_denied if the operator has taken down any of its content. It omits tags that the caller may not
-// read.
+// It returns access_denied if the operator has taken down any of its content, or if abuse reports hide it from other
+// accounts. It omits tags that the caller may not read.
 func (s *Service) findReadableObject(ctx context.Context, op string, c accounts.Caller, n Name) (meta.ObjectState, error) {
 	if err := s.authorizeAnonymousRead(ctx, op, c, meta.ActionGet, n.Bucket, n.Key); err != nil {
 		return meta.ObjectState{}, err
 	}
 	found, err := s.state.Applied.ObjectParts(n.Bucket, n.Key, n.Version, s.state.ClusterTime())
+	hidden := false
+	if err == nil && found.Found && c.Account != found.Bucket.Account {
+		hidden, err = s.state.Applied.IsObjectHidden(n.Bucket, n.Key, n.Version)
+	}
 	wanted := found.Object
 	wanted.Key = n.Key // also if the object does not exist
 	switch {
@@ -96,7 +100,7 @@ func (s *Service) findReadableObject(ctx context.Context, op string, c accounts.
 		err = accessDeniedError(op)
 	case !found.Found:
 		err = notFoundError(op, n, found)
-	case found.Blocked:
+	case found.Blocked, hidden:
 		err = accessDeniedError(op)
 	case !found.Bucket.ShowsTags(c.Account, n.Key):
 		found.Object.Traits.Tags = nil
