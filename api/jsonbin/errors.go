@@ -14,6 +14,9 @@ import (
 // Details have the doc's id and name.
 const codeMismatch = "schema_mismatch"
 
+// codeTooCostly is the code for a validation that has exceeded its limits.
+const codeTooCostly = "schema_too_costly"
+
 type errorBody struct {
 	Message       string `json:"message"`
 	SchemaDocID   string `json:"schemaDocID,omitempty"`
@@ -71,6 +74,8 @@ func (d *Dialect) errorResponse(err error) (status int, message string) {
 		return http.StatusInternalServerError, internal
 	case storage.IsQuotaFull(e):
 		return http.StatusForbidden, e.Text
+	case e.Code == codeTooCostly:
+		return http.StatusServiceUnavailable, unavailable + ": validating the record is too costly; simplify the Schema Doc or send a smaller record"
 	}
 	switch status = web.StatusForKind(e.Kind); status {
 	case http.StatusInternalServerError:

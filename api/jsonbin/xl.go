@@ -113,7 +113,7 @@ func (c *call) readXLRecord(in *bins.IncomingXL, f *fields.Field) error {
 		return badRequestError(blankBin)
 	case errors.Is(err, rawjson.ErrTooDeep):
 		return badRequestError(fmt.Sprintf(tooDeep, rawjson.DepthMax))
-	case errors.Is(err, rawjson.ErrInvalid):
+	case errors.Is(err, rawjson.ErrInvalid) && storage.CodeOf(err) != web.CodeInvalidJSON: // that error names the charset
 		return explainedError(invalidJSON, record.Explain())
 	}
 	return rewordBodyError(err, "Record")

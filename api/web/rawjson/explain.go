@@ -22,7 +22,9 @@ func (c *Reader) Explain() string {
 	switch {
 	case errors.Is(c.err, errTruncated):
 		return endsEarly
-	case errors.Is(c.err, encoding.ErrInvalidUTF8), c.last >= utf8.RuneSelf:
+	case errors.Is(c.err, encoding.ErrInvalidUTF8): // which stops the input before that byte is scanned
+		return describeFault(c.lines+1, c.column+1, "a byte that is not UTF-8")
+	case c.last >= utf8.RuneSelf:
 		cause = "an unexpected character"
 	case c.last == 0:
 		cause = zeroByte

@@ -49,6 +49,7 @@ func TestReaderExplains(t *testing.T) {
 		"{\r\n \"é\": 1,\r\n \"ü\": x}": "line 3, column 7 has an unexpected 'x'",
 		"[“a”]":                         "line 1, column 2 has an unexpected character",
 		"[\x001\x00]\x00":               "line 1, column 2 has " + zeroByte,
+		"[\"\xe9\"]":                    "line 1, column 3 has a byte that is not UTF-8",
 		"[1":                            endsEarly,
 	} {
 		r := NewReader(iotest.OneByteReader(strings.NewReader(text)))
