@@ -270,6 +270,7 @@ var laterFields = map[string]Command{
 	"CreateAccount.Numbered":                 CreateAccount{ID: "acc_1", Email: "ann@example.org", Name: "Ann", Numbered: true},
 	"CreateLink.Chosen":                      CreateLink{ID: "my-talk", Account: "acc_1", Target: "https://example.org/", Created: testStart, Chosen: true},
 	"CreatePaste.Imported":                   CreatePaste{ID: "old-paste", Account: "acc_1", CID: sized(5, 'x'), Created: testStart, Imported: true},
+	"CreatePaste.Charset":                    CreatePaste{ID: "abc12345", CID: sized(5, 'x'), Created: testStart, Charset: "koi8-r"},
 	"CreateLink.Imported":                    CreateLink{ID: "old-link", Account: "acc_1", Target: "https://example.org/", Created: testStart, Imported: true},
 	"CreateNote.Imported":                    CreateNote{Hash: "Ab3Xy9", Code: "XYZ123", Account: "acc_1", Language: "php", CID: sized(5, 'x'), Imported: true},
 	"CreateBin.Imported":                     CreateBin{Account: "acc_1", CID: sized(5, 'x'), Imported: &oldOrigin},
@@ -355,7 +356,7 @@ var laterInValues = map[string]bool{
 	"Account.Paid.Answers": true, "Account.Paid.Uploads": true, "Account.Free.Answers": true, "Account.Free.Uploads": true,
 	"Redeemed.Account.Paid.Answers": true, "Redeemed.Account.Paid.Uploads": true,
 	"Redeemed.Account.Free.Answers": true, "Redeemed.Account.Free.Uploads": true,
-	"Paste.Index": true, "Link.Index": true, "Paste69Patch.PlainLinks": true,
+	"Paste.Index": true, "Paste.Charset": true, "Link.Index": true, "Paste69Patch.PlainLinks": true,
 	"Bucket.Versioning": true, "Bucket.Sequence": true, "Bucket.Versions": true, "Bucket.OldBytes": true, "Bucket.Lock": true, // in TestGoldenVersions
 	"Bucket.Rules[0].OldDays": true, "Bucket.Rules[0].OldKept": true, "Bucket.Rules[0].Markers": true, "ObjectWritten.Version": true, "ObjectsDeleted.Versions": true,
 	"UpdateBucket.Rules[0].OldKept": true, "UpdateBucket.Rules[0].Markers": true, // in the file of OldDays

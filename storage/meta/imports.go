@@ -22,7 +22,6 @@ type Origin struct {
 // binIDDigits is the length of the ids of bins, collections and schema docs.
 const binIDDigits = 24
 
-func (c CreatePaste) requiredLevel() Level      { return level3If(c.Imported) }
 func (c CreateNote) requiredLevel() Level       { return level3If(c.Imported) }
 func (c CreateCollection) requiredLevel() Level { return level3If(c.Imported != nil) }
 func (c CreateSchemaDoc) requiredLevel() Level  { return level3If(c.Imported != nil) }

@@ -24,6 +24,7 @@ type Paste struct {
 	DeleteKey [32]byte    `cbor:"11,keyasint"`           // SHA-256 of the delete key
 	Views     int64       `cbor:"12,keyasint,omitempty"`
 	Index     uint64      `cbor:"13,keyasint,omitempty"` // log index of the entry that made the paste; 0 below Level2
+	Charset   string      `cbor:"14,keyasint,omitempty"` // encoding of text that is not valid UTF-8; "": unknown. From Level5 on
 }
 
 // CreatePaste makes a paste, if the receipts from storage nodes prove that enough of
@@ -42,6 +43,14 @@ type CreatePaste struct {
 	DeleteKey [32]byte          `cbor:"11,keyasint"`
 	Receipts  []storage.Receipt `cbor:"12,keyasint,omitempty"` // empty if the CID itself contains the content
 	Imported  bool              `cbor:"13,keyasint,omitempty"` // the id is from another host
+	Charset   string            `cbor:"14,keyasint,omitempty"`
+}
+
+func (c CreatePaste) requiredLevel() Level {
+	if c.Charset != "" {
+		return Level5
+	}
+	return level3If(c.Imported)
 }
 
 // DeletePaste removes a paste; applying it returns the removed [Paste].
@@ -87,6 +96,7 @@ func (t *tx) createPaste(h Header, c CreatePaste) Paste {
 	p := Paste{
 		ID: c.ID, Filename: c.Filename, Extension: c.Extension, MediaType: c.MediaType, CID: c.CID, Account: c.Account,
 		UTF8: c.UTF8, Private: c.Private, Created: c.Created, Expires: c.Expires, DeleteKey: c.DeleteKey, Index: t.logIndexForNewRecord(),
+		Charset: c.Charset,
 	}
 	a.Pastes++ // not stored for the anonymous account
 	t.counts.Pastes++

@@ -31,6 +31,8 @@ type Announcement struct {
 type NewPaste struct {
 	Filename, Extension, MediaType string
 
+	Charset string // see meta.Paste
+
 	UTF8, Private bool
 	Expiry        Expiry
 	Reserved      func(id string) bool // reports ids that must not be used; may be nil
@@ -121,6 +123,9 @@ func (in *Incoming) Commit(ctx context.Context, p NewPaste) (meta.Paste, string,
 	cmd := meta.CreatePaste{
 		Account: c.Account, CID: in.received.CID, Filename: p.Filename, Extension: p.Extension, MediaType: p.MediaType,
 		UTF8: p.UTF8, Private: p.Private, Created: now, Expires: expires, DeleteKey: sha256.Sum256([]byte(deleteKey)),
+	}
+	if s.state.Applied.Level() >= meta.Level5 { // until then, pages guess the charset, as older nodes do
+		cmd.Charset = p.Charset
 	}
 	made, err := ids.CreateWithRandomID("pastes.Commit", pasteIDSymbols, p.Reserved, func(id string) (meta.Paste, error) {
 		cmd.ID = id

@@ -169,7 +169,7 @@ func (s *Service) describeItem(kind Kind, id string, version int64) (item Item, 
 		p, _, err := applied.Paste(id, now)
 		return Item{
 			Name: p.Filename, Created: timeFromMillis(p.Created), Expires: timeFromMillis(p.Expires), Privacy: PrivacyOf(p.Private), CID: p.CID, Uses: p.Views,
-			Extension: p.Extension, DeleteKey: hex.EncodeToString(p.DeleteKey[:]),
+			Extension: p.Extension, Charset: p.Charset, DeleteKey: hex.EncodeToString(p.DeleteKey[:]),
 		}, p.Account, err
 	case Link:
 		l, _, err := applied.Link(id, now)

@@ -36,6 +36,7 @@ type Item struct {
 	Uses    int64       `json:"uses,omitempty"`    // views or clicks; an import does not keep them
 
 	Extension string `json:"extension,omitempty"`         // of a paste
+	Charset   string `json:"charset,omitempty"`           // of a paste that is text, but not valid UTF-8
 	Target    string `json:"target,omitempty"`            // of a link
 	DeleteKey string `json:"delete_key_sha256,omitempty"` // of a paste or link, in hexadecimal
 
