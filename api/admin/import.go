@@ -138,8 +138,9 @@ func (d *dialect) deriveContentFields(in *transfer.Incoming, text *naming.UTF8) 
 	case in.Kind == transfer.Note && !text.Valid():
 		return storage.Invalid(opImport, web.CodeInvalidParameter, "content", "text in UTF-8")
 	case in.Kind == transfer.Paste:
-		in.UTF8 = naming.IsText(text, in.Received.Head)
-		described := naming.DeriveNameAndType([]string{in.Name}, []string{in.Extension}, in.Received.Head, in.UTF8)
+		encoding := naming.DetectEncoding(text, in.Received.Head, in.Charset)
+		in.UTF8, in.Charset = encoding.UTF8, encoding.Charset
+		described := naming.DeriveNameAndType([]string{in.Name}, []string{in.Extension}, in.Received.Head, encoding)
 		in.Name, in.Extension, in.MediaType = described.Name, described.Extension, described.MediaType
 	case in.Received != nil:
 		in.CID = in.Received.CID // JSON is stored without white space

@@ -162,5 +162,8 @@ func (f *formBody) readTrailingFields() error {
 // malformedFormError returns the error for a form that is malformed or truncated. It copies the text of err instead
 // of wrapping it, because callers would mistake a wrapped io.EOF for the normal end of the content.
 func malformedFormError(err error) error {
+	if e, ok := errors.AsType[*fields.HeaderError](err); ok {
+		return storage.Invalid("hashbin.malformedFormError", "invalid_header", e.Header, e.Want)
+	}
 	return &storage.Error{Op: "hashbin.malformedFormError", Kind: storage.KindInvalid, Code: "incomplete_body", Err: errors.New(err.Error())}
 }

@@ -74,7 +74,7 @@ func (c *call) readXLForm(in *bins.IncomingXL) error {
 	}
 	form, err := fields.NewMultipartReader(web.LimitReader(body, limit+xlFormMax, recordTooLargeError(limit)), c.r.Header.Get("Content-Type"))
 	if err != nil {
-		return badRequestError(invalidForm)
+		return badRequestError(fields.WithHeaderAdvice(invalidForm, err))
 	}
 	hasFile, result := false, badRequestError(blankBin)
 	for {
@@ -85,7 +85,7 @@ func (c *call) readXLForm(in *bins.IncomingXL) error {
 		case storage.KindOf(err) == storage.KindTooLarge:
 			return err
 		case err != nil:
-			return &storage.Error{Op: "jsonbin.readXLForm", Kind: storage.KindInvalid, Text: invalidForm, Err: err}
+			return &storage.Error{Op: "jsonbin.readXLForm", Kind: storage.KindInvalid, Text: fields.WithHeaderAdvice(invalidForm, err), Err: err}
 		case f.Name == xlField:
 			if err := c.readXLRecord(in, f); err != nil {
 				return err

@@ -18,7 +18,13 @@ func (c *call) apiKey() string {
 			return key
 		}
 	}
-	return cmp.Or(web.AccountKey(c.r), strings.TrimSpace(c.r.Header.Get("X-Api-Key")), c.r.URL.Query().Get("api_key"))
+	if key := cmp.Or(web.AccountKey(c.r), strings.TrimSpace(c.r.Header.Get("X-Api-Key")), c.r.URL.Query().Get("api_key")); key != "" {
+		return key
+	}
+	if key := authorizationKey(c.r.Header); accounts.KindOfSecret(key) == accounts.KindPaste69Key {
+		return key
+	}
+	return ""
 }
 
 // deleteKeyFromRequest returns the delete key of the request, or "" if it has none.

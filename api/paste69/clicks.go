@@ -36,9 +36,10 @@ func referrerAndBrowser(r *http.Request) (referrer, browser string) {
 	return referrerHost(r.Header.Get("Referer")), browserFamily(r.Header.Get("User-Agent"))
 }
 
+// referrerHost returns the host of a web page, or the package name of an Android app.
 func referrerHost(referrer string) string {
 	u, err := url.Parse(referrer)
-	if err != nil || u.Scheme != "http" && u.Scheme != "https" {
+	if err != nil || u.Scheme != "http" && u.Scheme != "https" && u.Scheme != "android-app" {
 		return ""
 	}
 	host := strings.ToLower(u.Hostname())

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"ringbin/api/paste69/fetch"
 	"ringbin/api/web"
 	"ringbin/api/web/expiry"
 	"ringbin/api/web/fields"
@@ -55,6 +56,8 @@ type createOptions struct {
 	Typed bool                             // the fields were typed into a form on a page
 	Hours bool                             // in the option "expires", a bare number means hours
 	Now   func() time.Time                 // the clock from which the expiry is computed
+
+	Anonymous bool // the caller has no account, so a key in the body is an error
 }
 
 // upload parses a request to create a paste, and is an io.Reader for the paste's content. Form
@@ -73,6 +76,7 @@ type upload struct {
 	sourceURL string    // URL to fetch the content from
 	fetch     io.Closer // closes the fetched content
 	partName  string    // file name from the part or from the fetched URL
+	charset   string    // that the content's own Content-Type declares
 
 	read int64
 	utf8 naming.UTF8
@@ -117,6 +121,7 @@ func openUpload(r *http.Request, o createOptions) (*upload, error) {
 
 // open finds out the format of the body and reads up to the start of the content.
 func (c *upload) open(r *http.Request, body io.Reader) error {
+	c.options.addHeaders(r.Header, createFields...)
 	src, body, err := c.detectFormat(r, body)
 	if err != nil {
 		return err
@@ -126,8 +131,7 @@ func (c *upload) open(r *http.Request, body io.Reader) error {
 		c.options.addHeaders(r.Header, "expires_in", "expires_at", "private") // a protection is never ignored
 		return c.advanceToContent()
 	}
-	c.value, c.declared = body, c.length
-	c.options.addHeaders(r.Header, createFields...)
+	c.value, c.declared, c.charset = body, c.length, c.options.charset
 	if err := c.handleQueryContent(); err != nil {
 		return err
 	}
@@ -148,7 +152,11 @@ func (c *upload) detectFormat(r *http.Request, body io.Reader) (fields.Reader, i
 		}
 		return src, nil, nil
 	case mediaType == "application/json":
-		return fields.NewJSONReader(body, contentType), nil, nil
+		open := func(r io.Reader) fields.Reader { return fields.NewJSONReader(r, contentType) }
+		if !c.namesJSONFile() {
+			return open(body), nil, nil
+		}
+		return c.splitFormFromRaw(body, func(r io.Reader) (bool, error) { return c.isJSONForm(r, contentType) }, open)
 	case mediaType == "application/x-www-form-urlencoded":
 		src, raw, err := c.detectFormOrRaw(body, formDetectionRules(createFields), func(r io.Reader) fields.Reader { return fields.NewFormReader(r) })
 		if raw != nil {
@@ -177,7 +185,7 @@ var (
 )
 
 // rejectProtectedForm checks a URL-encoded body that is about to be stored as a file, because it has an unknown or
-// repeated field. If it has content and a protection, it is a form all the same, and storing it would publish both.
+// repeated field. If it has content and a protection or a key, it is a form all the same, and storing it would publish both.
 // The returned reader yields the whole body.
 func rejectProtectedForm(body io.Reader) (io.Reader, error) {
 	buffered := bufio.NewReaderSize(body, smallMax)
@@ -195,7 +203,7 @@ func rejectProtectedForm(body io.Reader) (io.Reader, error) {
 	if fields.RejectQueryProtections(form) != nil {
 		return nil, badRequestError("invalid_body", textUnknownField, nil)
 	}
-	return buffered, nil
+	return buffered, rejectKeyInQuery(form)
 }
 
 const textUnknownField = "The form has an unknown, repeated or badly escaped field, so it would be stored as a file, without its privacy or expiry. " +
@@ -215,10 +223,18 @@ func specifiesFilename(r *http.Request) bool {
 // detectFormOrRaw reads a body to its end, to find out whether it is a form (upload fields) or raw content. It then
 // rewinds, and returns a reader of the fields if the body is a form, or else a reader of the raw body.
 func (c *upload) detectFormOrRaw(body io.Reader, test fields.Test, open func(io.Reader) fields.Reader) (fields.Reader, io.Reader, error) {
+	return c.splitFormFromRaw(body, func(r io.Reader) (bool, error) { return test.IsForm(open(r)), nil }, open)
+}
+
+// splitFormFromRaw is detectFormOrRaw with a test that may also refuse the body.
+func (c *upload) splitFormFromRaw(body io.Reader, test func(io.Reader) (bool, error), open func(io.Reader) fields.Reader) (fields.Reader, io.Reader, error) {
 	c.kept = c.o.Keep(body)
-	isForm := test.IsForm(open(c.kept))
+	isForm, refusal := test(c.kept)
 	if err := c.kept.Err(); err != nil {
 		return nil, nil, fields.ClientError(err)
+	}
+	if refusal != nil {
+		return nil, nil, refusal
 	}
 	again, err := c.kept.Again()
 	if err != nil {
@@ -307,8 +323,12 @@ func (c *upload) readField(f *fields.Field) error {
 		return c.readContent(f)
 	case f.Name == urlField:
 		return c.readURL(f)
-	case slices.Contains(createFields, f.Name):
+	case slices.Contains(createFields, f.Name), f.Name == fields.CharsetField:
 		return c.options.addField(f)
+	case c.o.Anonymous:
+		if err := rejectKeyInField(f); err != nil {
+			return err
+		}
 	}
 	return f.RejectProtection() // other unknown fields are ignored
 }
@@ -334,7 +354,7 @@ func (c *upload) readFile(f *fields.Field) error {
 	case !some:
 		value = strings.NewReader("")
 	}
-	c.source, c.value, c.partName = fileField, value, f.Filename
+	c.source, c.value, c.partName, c.charset = fileField, value, f.Filename, fields.Charset(f.ContentType)
 	return nil
 }
 
@@ -354,7 +374,7 @@ func (c *upload) readContent(f *fields.Field) error {
 	if c.o.Typed {
 		value = &typedText{bufio.NewReader(value)}
 	}
-	c.source, c.value = contentField, value
+	c.source, c.value, c.charset = contentField, value, fields.Charset(f.ContentType)
 	return nil
 }
 
@@ -427,9 +447,9 @@ func (c *upload) Read(p []byte) (int, error) {
 // FetchURL returns the URL to fetch the content from, or "" if the request has its own content.
 func (c *upload) FetchURL() string { return c.sourceURL }
 
-// useFetchedContent sets the content of the upload to body, which was downloaded from a URL. c.close closes body.
-func (c *upload) useFetchedContent(body io.ReadCloser, name string) {
-	c.source, c.value, c.fetch, c.partName = urlField, body, body, name
+// useFetchedContent sets the content of the upload to a file that was downloaded from a URL. c.close closes its body.
+func (c *upload) useFetchedContent(file fetch.File) {
+	c.source, c.value, c.fetch, c.partName, c.charset = urlField, file.Body, file.Body, file.Name, file.Charset
 }
 
 // declaredSize returns the declared size of the content, or -1 if it is unknown.
@@ -466,10 +486,20 @@ func (c *upload) validateOptions(head []byte) (p pastes.NewPaste, err error) {
 	if err != nil {
 		return p, err
 	}
-	p.UTF8 = naming.IsText(&c.utf8, head)
-	described := naming.DeriveNameAndType(append(names, c.partName), extensions, head, p.UTF8)
+	encoding := naming.DetectEncoding(&c.utf8, head, c.declaredCharset())
+	described := naming.DeriveNameAndType(append(names, fields.DecodeCharset(c.partName, c.options.charset)), extensions, head, encoding)
 	p.Filename, p.Extension, p.MediaType = described.Name, described.Extension, described.MediaType
+	p.UTF8, p.Charset = encoding.UTF8, encoding.Charset
 	return p, nil
+}
+
+// declaredCharset returns the charset of the content, or else of the form that holds it. A form in UTF-8, which is the
+// default of browsers and libraries, says nothing about its files.
+func (c *upload) declaredCharset() string {
+	if c.charset != "" || c.source == urlField || c.options.charset == "utf-8" {
+		return c.charset
+	}
+	return c.options.charset
 }
 
 // close closes the fetched content and frees the copy of the body.

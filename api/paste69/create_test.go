@@ -20,6 +20,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"ringbin/api/paste69/fetch"
 	"ringbin/api/web/fields"
 	"ringbin/node/service/pastes"
 	"ringbin/node/service/spool"
@@ -37,6 +38,7 @@ type sent struct {
 type parsedPaste struct {
 	Content, URL, Name, Extension, Type string
 	UTF8, Private                       bool
+	Charset                             string
 	Expiry                              pastes.Expiry
 	Fault                               string
 }
@@ -95,7 +97,7 @@ func takeRequest(r *http.Request, o createOptions) (parsedPaste, error) {
 	}
 	defer c.close()
 	if c.FetchURL() != "" {
-		c.useFetchedContent(io.NopCloser(strings.NewReader("fetched")), "dir/from.url")
+		c.useFetchedContent(fetch.File{Body: io.NopCloser(strings.NewReader("fetched")), Name: "dir/from.url"})
 	}
 	content, err := io.ReadAll(c)
 	if err != nil {
@@ -107,7 +109,7 @@ func takeRequest(r *http.Request, o createOptions) (parsedPaste, error) {
 	}
 	return parsedPaste{
 		Content: string(content), URL: c.FetchURL(), Name: p.Filename, Extension: p.Extension, Type: p.MediaType,
-		UTF8: p.UTF8, Private: p.Private, Expiry: p.Expiry,
+		UTF8: p.UTF8, Charset: p.Charset, Private: p.Private, Expiry: p.Expiry,
 	}, nil
 }
 
@@ -243,8 +245,8 @@ var createTests = []struct {
 	{"parts, a field that is too long", sent{contentType: partsType, body: parts("filename: "+strings.Repeat("b", fields.ValueMax+1), "content: x")}, fault("Invalid request body")},
 	{"parts, very many", sent{contentType: partsType, body: parts(append(manyParts(10_000), "content: x")...)}, fault("Invalid request body")},
 	{"parts, huge headers", sent{contentType: partsType, body: parts("content; filename=\"" + strings.Repeat("a", 1<<20) + "\": x")}, fault("Invalid request body")},
-	{"parts, no boundary", sent{contentType: "multipart/form-data", body: parts("content: x")}, fault("Invalid request body")},
-	{"parts, other boundary", sent{contentType: "multipart/form-data; boundary=C", body: parts("content: x")}, fault("Invalid request body")},
+	{"parts, no boundary", sent{contentType: "multipart/form-data", body: parts("content: x")}, fault("Invalid request body: the header Content-Type must be multipart/form-data with one boundary")},
+	{"parts, other boundary", sent{contentType: "multipart/form-data; boundary=C", body: parts("content: x")}, fault("Invalid request body: the header Content-Type must be multipart/form-data with the boundary that precedes each part of the body")},
 	{"parts, broken off", sent{contentType: partsType, body: strings.TrimSuffix(parts("file; filename=\"a\": x"), "--B--\r\n")}, fault("Invalid request body")},
 	{"parts, broken off in a part", sent{contentType: partsType, body: strings.TrimSuffix(parts("file; filename=\"a\": x"), "\r\n--B--\r\n")}, fault("Invalid request body")},
 	{"parts, empty body", sent{contentType: partsType}, fault("Invalid request body")},
@@ -287,6 +289,28 @@ var createTests = []struct {
 	{"json, escapes count as sent", sent{contentType: jsonType, body: `{"content":"` + strings.Repeat(`\u0041`, (testLimit+framingMax)/6) + `"}`}, fault("Request Entity Too Large")},
 	{"json, many MiB", sent{contentType: jsonType, body: `{"content":"` + strings.Repeat(`\n`, testLimit/2) + `"}`}, text(strings.Repeat("\n", testLimit/2))},
 	{"json, very many members", sent{contentType: jsonType, body: `{` + strings.Repeat(`"a":1,`, 10_000) + `"content":"x"}`}, text("x")},
+
+	// JSON with a file name.
+	{"json file", namedJSON(`{"id":7,"content":"x"}`), rawJSON(`{"id":7,"content":"x"}`)},
+	{"json file, null", namedJSON(`{"content":"x","id":null}`), rawJSON(`{"content":"x","id":null}`)},
+	{"json file, twice", namedJSON(`{"content":"x","content":"y"}`), rawJSON(`{"content":"x","content":"y"}`)},
+	{"json file, object as content", namedJSON(`{"content":{"a":1}}`), rawJSON(`{"content":{"a":1}}`)},
+	{"json file, package.json", namedJSON(`{"name":"a","private":true}`), rawJSON(`{"name":"a","private":true}`)},
+	{"json file, list", namedJSON(` [1, 2]`), rawJSON(` [1, 2]`)},
+	{"json file, name in the headers", sent{contentType: jsonType, body: `{"a":1}`, headers: map[string]string{"X-Filename": "paste.json"}}, rawJSON(`{"a":1}`)},
+	{"json file, extension", sent{contentType: jsonType, body: `{"a":1}`, query: "ext=json"}, rawJSON(`{"a":1}`)},
+	{"json form, extension", sent{contentType: jsonType, body: `{"content":"x","a":1}`, query: "ext=txt"}, text("x")},
+	{"json form, named", sent{contentType: jsonType, body: `{"content":"x","url":null}`, query: "filename=paste.txt"}, text("x")},
+	{"json form, private with a mistake", namedJSON(`{"content":"x","private":true,"title":"t"}`), fault(textUnknownMember)},
+	{"json form, key", namedJSON(`{"content":"x","api_key":"k"}`), fault(textAPIKey)},
+	{"json form, malformed", namedJSON(`{"content":"a "b"","private":true}`), fault("Invalid request body")},
+
+	// Declared charsets.
+	{"charset, raw", sent{contentType: "text/plain; charset=koi8-r", body: "\xf0\xd2\xc9"}, koi8("paste.txt")},
+	{"charset, form", sent{contentType: urlencoded + "; charset=koi8-r", body: "content=%F0%D2%C9&filename=%F0.txt"}, koi8("П.txt")},
+	{"charset, field of a form", sent{contentType: urlencoded, body: "content=%F0%D2%C9&_charset_=KOI8-R"}, koi8("paste.txt")},
+	{"charset, field of parts", sent{contentType: partsType, body: parts("filename: \xf0.txt", "content: \xf0\xd2\xc9", "_charset_: koi8-r")}, koi8("П.txt")},
+	{"charset, part", sent{contentType: partsType + "; charset=utf-8", body: parts("file; filename=a.txt\r\nContent-Type:text/plain;charset=koi8-r: \xf0\xd2\xc9")}, koi8("a.txt")},
 
 	// JSON without a type.
 	{"bare json", sent{body: " \n{\"content\":\"x\",\"expires\":\"1h\"}"}, parsedPaste{Content: "x", Name: "paste.txt", Extension: "txt", Type: "text/plain", UTF8: true, Expiry: hourly}},
@@ -363,6 +387,14 @@ func manyParts(n int) []string {
 		list[i] = "a: b"
 	}
 	return list
+}
+
+func koi8(name string) parsedPaste {
+	return parsedPaste{Content: "\xf0\xd2\xc9", Name: name, Extension: "txt", Type: "text/plain", Charset: "koi8-r"}
+}
+
+func namedJSON(body string) sent {
+	return sent{contentType: jsonType, query: "filename=paste.json", body: body}
 }
 
 func rawJSON(content string) parsedPaste {

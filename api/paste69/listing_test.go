@@ -100,7 +100,8 @@ func TestClassify(t *testing.T) {
 		}
 	}
 	for referrer, want := range map[string]string{
-		"": "", "https://News.Example:8443/item?id=1": "news.example", "http://[2001:DB8::1]/": "2001:db8::1", "android-app://com.x": "",
+		"": "", "https://News.Example:8443/item?id=1": "news.example", "http://[2001:DB8::1]/": "2001:db8::1", "android-app://com.x": "com.x",
+		"android-app://com.Search/https/www.example.com": "com.search", "android-app://": "", "file://host/a.html": "",
 		"about:blank": "", "x": "", "https://": "", "https://a b/": "", "%zz": "",
 	} {
 		r := httptest.NewRequest("GET", "/u/abc123", nil)

@@ -6,6 +6,9 @@ info:
     Pastes, short links and API keys. Any node of the cluster serves any request. A success is 200
     and contains success, the envelope data, and a flat copy of the fields of data. Flat URLs are
     absolute; URLs in data are relative on the main routes and absolute on the aliases. Clients must ignore unknown fields.
+    A Paste69 key is also accepted in Authorization with another scheme or none; an anonymous upload that has a ringbin key
+    anywhere else is 401. A charset that an upload declares is kept. A JSON body that has a file name in the query or in
+    X-Filename is stored as it is, unless all of its members are fields. GET ignores punctuation at the end of a link.
   license:
     name: Apache-2.0
     url: https://www.apache.org/licenses/LICENSE-2.0
@@ -83,6 +86,34 @@ paths:
             text/plain: {schema: {type: string, description: "The URL of the paste, if Accept names text/plain and not JSON, or with plain_links"}}
         "303":
           description: "For browsers: a redirect to the paste's page"
+        "400":
+          $ref: '#/components/responses/Invalid'
+        "401":
+          $ref: '#/components/responses/Unauthenticated'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "413":
+          $ref: '#/components/responses/TooLarge'
+        "429":
+          $ref: '#/components/responses/RateLimited'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+    put:
+      operationId: putUnnamedFile
+      tags: [pastes]
+      summary: "Create a paste from the raw body, for curl -T -"
+      security: [{}, {bearer: []}, {apiKey: []}, {queryKey: []}]
+      requestBody:
+        required: true
+        content:
+          '*/*': {}
+      responses:
+        "200":
+          description: "The URL of the paste. X-Url-Delete is the URL that deletes it."
+          content:
+            text/plain: {schema: {type: string}}
         "400":
           $ref: '#/components/responses/Invalid'
         "401":
@@ -378,7 +409,7 @@ paths:
     put:
       operationId: putFile
       tags: [pastes]
-      summary: "Create a paste from the raw body, named after the path, for curl -T"
+      summary: "Create a paste from the raw body, named after the path, for curl -T. The name may equal another route"
       security: [{}, {bearer: []}, {apiKey: []}, {queryKey: []}]
       requestBody:
         required: true

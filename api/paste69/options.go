@@ -1,6 +1,7 @@
 package paste69
 
 import (
+	"cmp"
 	"errors"
 	"net/http"
 	"slices"
@@ -17,6 +18,8 @@ import (
 type option struct {
 	text string
 	kind fields.Kind
+
+	charset string // that its part of a multipart form declares
 }
 
 // options holds the options of a request by their source. The body has priority over the query, and
@@ -26,6 +29,8 @@ type option struct {
 type options struct {
 	body, query, header map[string]option
 
+	charset string // of the form in the body; "": none was declared
+
 	expires readExpires // parses the option "expires", the old name of "expires_in"
 }
 
@@ -33,6 +38,7 @@ type readExpires func(text string, now time.Time) (pastes.Expiry, error)
 
 func newOptions(r *http.Request, names []string) *options {
 	w := &options{body: map[string]option{}, query: map[string]option{}, expires: expiry.ParseDuration}
+	w.charset = fields.Charset(r.Header.Get("Content-Type"))
 	for name, text := range fields.ParseQuery(r.URL.RawQuery) { // not url.ParseQuery, which drops malformed pairs
 		if slices.Contains(names, name) {
 			setOptionOnce(w.query, name, option{text: text()})
@@ -48,13 +54,17 @@ func setOptionOnce(into map[string]option, name string, v option) {
 	into[name] = v
 }
 
-// addField adds an option from the body.
+// addField adds an option from the body, or the charset of the form.
 func (w *options) addField(f *fields.Field) error {
 	text, err := f.Text()
 	if err != nil {
 		return err
 	}
-	setOptionOnce(w.body, f.Name, option{text, f.Kind})
+	if f.Name == fields.CharsetField {
+		w.charset = cmp.Or(fields.KnownCharset(text), w.charset)
+		return nil
+	}
+	setOptionOnce(w.body, f.Name, option{text, f.Kind, fields.Charset(f.ContentType)})
 	return nil
 }
 
@@ -95,7 +105,7 @@ func (w *options) textValues(names ...string) ([]string, error) {
 		if v.kind != fields.Text {
 			return nil, fields.MalformedBodyError(errors.New(names[0] + " is not a string"))
 		}
-		texts = append(texts, v.text)
+		texts = append(texts, fields.DecodeCharset(v.text, cmp.Or(v.charset, w.charset)))
 	}
 	return texts, nil
 }

@@ -93,6 +93,26 @@ func (d *Dialect) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	d.router.ServeHTTP(w, r)
 }
 
+// IsFileUpload reports whether a request uploads a file as curl -T does. The file's name is the whole path, and may equal
+// a route of any API. A form that is sent to one of this API's endpoints with the wrong method is not a file.
+func (d *Dialect) IsFileUpload(r *http.Request) bool {
+	if r.Method != http.MethodPut || r.ContentLength == 0 || strings.LastIndexByte(r.URL.Path, '/') != 0 || r.URL.Path == "/" {
+		return false
+	}
+	mediaType, _ := web.MediaType(r.Header.Get("Content-Type"))
+	return !d.AcceptsPost(r.URL.Path) || !isFormPost(r) && mediaType != "application/json"
+}
+
+// ServeFileUpload answers a request that [Dialect.IsFileUpload] accepts.
+func (d *Dialect) ServeFileUpload(w http.ResponseWriter, r *http.Request) {
+	if !d.router.HasRoute(http.MethodPut, r.URL.Path) { // another route hides /:id
+		r = r.Clone(r.Context())
+		r.Header.Set("X-Filename", r.URL.Path[1:])
+		r.URL.Path, r.URL.RawPath = "/", ""
+	}
+	d.ServeHTTP(w, r)
+}
+
 // AcceptsPost reports whether clients can send POST to a path.
 func (d *Dialect) AcceptsPost(path string) bool { return d.router.HasRoute(http.MethodPost, path) }
 

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"ringbin/api/web"
+	"ringbin/api/web/fields"
 	"ringbin/api/web/naming"
 	"ringbin/node/service/pastes"
 	"ringbin/node/service/spool"
@@ -76,11 +77,13 @@ func (c *call) createAtRoot() error {
 	return c.createFromUpload(c.respondWithPlainURL)
 }
 
-// createPasteFromPut stores the body under the name in the path, as curl -T sends it, and responds with the
+// createPasteFromPut stores the body under the name in the path, if any, as curl -T sends it, and responds with the
 // link as text.
 func (c *call) createPasteFromPut() error {
-	c.r.Header.Set("X-Filename", c.params.ByName("id"))
-	c.r.Header.Set("Content-Type", rawType)
+	if name := c.params.ByName("id"); name != "" {
+		c.r.Header.Set("X-Filename", name)
+	}
+	c.treatBodyAsRaw()
 	return c.createFromUpload(c.respondWithPlainURL)
 }
 
@@ -88,23 +91,30 @@ func (c *call) createPasteFromPut() error {
 // paste and responds with the paste's id.
 func (c *call) createHastebinDocument() error {
 	c.r.Body = newBucketFormRejecter(c.r.Body, c.r.Header.Get("Content-Type"))
-	c.r.Header.Set("Content-Type", rawType)
+	c.treatBodyAsRaw()
 	return c.createFromUpload(func(p meta.Paste, _ string) error { return c.respondWithJSONObject(object{{"key", p.ID}}) })
 }
 
-// rawType is the media type for raw content. A body of this type is stored unparsed, even if it looks like a form.
-const rawType = "application/octet-stream"
+// treatBodyAsRaw replaces the request's media type, so that its body is stored unparsed even if it looks like a form.
+func (c *call) treatBodyAsRaw() {
+	c.r.Header.Set("Content-Type", "application/octet-stream; charset="+fields.Charset(c.r.Header.Get("Content-Type")))
+}
 
 // createFromUpload reads an upload and creates a paste. A browser that posts a form gets a page. For all other clients,
 // the callback `respond` sends the response.
 func (c *call) createFromUpload(respond func(p meta.Paste, deleteKey string) error) error {
-	s := c.service()
-	if c.caller.Account == "" && !s.Settings().Paste69.AnonymousUploads {
+	s, anonymous := c.service(), c.caller.Account == ""
+	if anonymous {
+		if err := rejectStrayKey(c.r); err != nil {
+			return err
+		}
+	}
+	if anonymous && !s.Settings().Paste69.AnonymousUploads {
 		return &storage.Error{Op: "paste69.createPaste", Kind: storage.KindUnauthenticated, Code: "anonymous_disabled"}
 	}
 	formPost := !c.plain && isBrowser(c.r) && isFormPost(c.r)
 	limit := s.Pastes.UploadLimit(c.caller)
-	in, err := openUpload(c.r, createOptions{Limit: limit, Keep: c.spoolBody, Typed: formPost || c.typed, Hours: c.plain, Now: c.now})
+	in, err := openUpload(c.r, createOptions{Limit: limit, Keep: c.spoolBody, Typed: formPost || c.typed, Hours: c.plain, Now: c.now, Anonymous: anonymous})
 	if err != nil {
 		return err
 	}
@@ -168,11 +178,11 @@ func (c *call) fetchFromURL(in *upload, url string, limit int64) error {
 	if err := c.requireKey(); err != nil {
 		return err
 	}
-	body, name, err := c.d.fetcher.Get(c.r.Context(), url, limit)
+	file, err := c.d.fetcher.Get(c.r.Context(), url, limit)
 	if err != nil {
 		return err
 	}
-	in.useFetchedContent(body, name)
+	in.useFetchedContent(file)
 	return nil
 }
 
@@ -239,15 +249,15 @@ func (c *call) readPasteText(p meta.Paste, limit int64, part bool) ([]byte, erro
 		return nil, storage.E("paste69.readPasteText", storage.KindUnavailable, err)
 	}
 	if !p.UTF8 {
-		text = naming.ToUTF8(text)
+		text = naming.ToUTF8(text, p.Charset)
 	}
 	return text, nil
 }
 
-// isLegacyEncodedText reports whether a paste is text in UTF-16 or a legacy encoding such as Latin-1. Pages convert it
-// to UTF-8 for display; the stored bytes do not change.
+// isLegacyEncodedText reports whether a paste is text in UTF-16, in a legacy encoding such as Latin-1, or in UTF-8 with
+// invalid bytes. Pages convert it to UTF-8 for display; the stored bytes do not change.
 func isLegacyEncodedText(p meta.Paste) bool {
-	return !p.UTF8 && strings.HasPrefix(p.MediaType, "text/")
+	return !p.UTF8 && (p.Charset != "" || strings.HasPrefix(p.MediaType, "text/"))
 }
 
 func (c *call) serveRawPaste() error {
@@ -255,7 +265,7 @@ func (c *call) serveRawPaste() error {
 	if err != nil {
 		return err
 	}
-	if p.UTF8 && !opensInBrowser(p.MediaType) {
+	if (p.UTF8 || p.Charset != "") && !opensInBrowser(p.MediaType) {
 		p.MediaType = "text/plain"
 	}
 	return c.sendPasteContent(p)
@@ -317,6 +327,9 @@ func (c *call) pasteContentType(p meta.Paste) string {
 	}
 	if p.UTF8 {
 		return mediaType + "; charset=utf-8"
+	}
+	if p.Charset != "" {
+		return mediaType + "; charset=" + p.Charset
 	}
 	return mediaType
 }

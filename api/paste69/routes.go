@@ -95,6 +95,7 @@ func aliasRoutes(paste web.BodyLimit) []route {
 	return []route{
 		{method: post, pattern: "/", body: paste, who: anyone, rate: writes, do: (*call).createAtRoot, html: true},
 		{method: post, pattern: "/upload", body: paste, who: anyone, rate: writes, do: (*call).createPaste, html: true},
+		{method: put, pattern: "/", body: paste, who: anyone, rate: writes, do: (*call).createPasteFromPut},
 		{method: put, pattern: "/:id", body: paste, who: anyone, rate: writes, do: (*call).createPasteFromPut},
 		{method: post, pattern: "/documents", body: paste, who: anyone, rate: writes, do: (*call).createHastebinDocument},
 		{method: get, pattern: "/share/:id", body: none, who: reader, rate: reads, do: (*call).readPaste, html: true}, // the link that hastebin's client shows

@@ -198,7 +198,7 @@ func (w *options) addBodyFields(src fields.Reader, names []string) error {
 			return fields.ClientError(err)
 		case f.Name == apiKeyField:
 			return badRequestError("invalid_api_key_place", textAPIKey, nil)
-		case slices.Contains(names, f.Name):
+		case slices.Contains(names, f.Name), f.Name == fields.CharsetField:
 			err = w.addField(f)
 		case f.Name == "created_at":
 			isResponse = true
@@ -265,7 +265,7 @@ const apiKeyField = "api_key"
 func formDetectionRules(names []string) fields.Test {
 	own := append(slices.Clone(names), apiKeyField)
 	return fields.Test{
-		Names: own, Once: true,
+		Names: append(slices.Clip(own), fields.CharsetField), Once: true,
 		Enough: func(seen, _ fields.Set) bool {
 			return slices.ContainsFunc(own, func(name string) bool { return seen[name] })
 		},

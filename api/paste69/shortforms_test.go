@@ -73,7 +73,7 @@ func TestReadShorten(t *testing.T) {
 		"bad private":           {sent: sent{body: target, query: "private=x"}, fault: "Invalid value for private"},
 		"bad expiry":            {sent: sent{body: target, query: "expires_in=x"}, fault: "Invalid expiration format"},
 		"two expiries":          {sent: sent{body: target, query: "expires_in=1h&expires_at=2027-01-01"}, fault: "Give either expires_in or expires_at"},
-		"no boundary":           {sent: sent{contentType: "multipart/form-data", body: "x"}, fault: badBody},
+		"no boundary":           {sent: sent{contentType: "multipart/form-data", body: "x"}, fault: badBody + ": the header Content-Type must be multipart/form-data with one boundary"},
 		"compressed":            {sent: sent{body: target, headers: map[string]string{"Content-Encoding": "br"}}, fault: "Content-Encoding must be gzip, or be left out"},
 		"gzip":                  {sent: sent{body: compressed(target), headers: gzipped}, want: shortenForm{URL: target}},
 		"too large":             {sent: sent{body: strings.Repeat("x", smallMax+1)}, fault: "Request Entity Too Large"},

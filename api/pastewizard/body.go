@@ -57,7 +57,7 @@ func unparsableBodyError(contentType string, err error) error {
 	if t, _ := web.MediaType(contentType); t == typeJSON {
 		message = invalidJSON + ": the request body is incomplete"
 	}
-	return &storage.Error{Op: "pastewizard.readBody", Kind: storage.KindInvalid, Text: message, Err: err}
+	return &storage.Error{Op: "pastewizard.readBody", Kind: storage.KindInvalid, Text: formfields.WithHeaderAdvice(message, err), Err: err}
 }
 
 // parseBody reads the fields of a body.
@@ -74,11 +74,15 @@ func parseBody(contentType string, body []byte) (fields, error) {
 			return nil, badRequestError(invalidJSON + ": " + rawjson.ExplainObject(body))
 		}
 	case typeForm:
-		all = parseForm(string(body))
-		for name, v := range all {
-			all[name] = textValue(formfields.DecodeCharset(v.text, contentType))
+		form := string(body)
+		all = parseForm(form)
+		charset := formfields.Charset(contentType)
+		for name, value := range formfields.ParseQuery(form) {
+			if name == formfields.CharsetField {
+				charset = value()
+			}
 		}
-		return all, nil
+		return all.decode(charset), nil
 	case typeParts:
 		all, err = parseMultipart(contentType, body)
 	default:
@@ -119,11 +123,11 @@ func parseMultipart(contentType string, body []byte) (fields, error) {
 	if err != nil {
 		return nil, err
 	}
-	all := fields{}
+	all, charset := fields{}, formfields.Charset(contentType)
 	for {
 		part, err := parts.Next()
 		if err == io.EOF { //nolint:errorlint // never wrapped
-			return all, nil
+			return all.decode(charset), nil
 		}
 		if err != nil {
 			return nil, err
@@ -132,8 +136,21 @@ func parseMultipart(contentType string, body []byte) (fields, error) {
 		if err != nil {
 			return nil, err
 		}
-		all.add(part.Name, func() string { return formfields.DecodeCharset(string(content), part.ContentType) })
+		if part.Name == formfields.CharsetField {
+			charset = string(content)
+		}
+		all.add(part.Name, func() string { return formfields.DecodeCharset(string(content), formfields.Charset(part.ContentType)) })
 	}
+}
+
+// decode converts the values that are not UTF-8 from the form's charset, and returns f.
+func (f fields) decode(charset string) fields {
+	for name, v := range f {
+		if v.bad {
+			f[name] = textValue(formfields.DecodeCharset(v.text, charset))
+		}
+	}
+	return f
 }
 
 // rejectBodyProtections returns an error if a body requests a protection that is not listed in `applied`. It reads the

@@ -10,11 +10,11 @@ import (
 	"slices"
 	"strings"
 	"time"
-	"unicode/utf8"
 
 	"github.com/spf13/cobra"
 
 	"ringbin/api/client"
+	"ringbin/api/web/naming"
 	"ringbin/cmd/ringbin/internal/exitcode"
 )
 
@@ -157,13 +157,7 @@ func fetchTextPreview(cmd *cobra.Command, c *client.Client, cid string) (string,
 	if err != nil {
 		return "", err
 	}
-	for cut := 0; cut < utf8.UTFMax && len(b) > 0; cut++ { // the last character may be cut
-		if utf8.Valid(b) {
-			return string(b), nil
-		}
-		b = b[:len(b)-1]
-	}
-	return "", nil
+	return string(naming.Preview(b, "", len(b) == bytesMax)), nil
 }
 
 func reportsDismissCommand() *cobra.Command {

@@ -3,6 +3,7 @@
 package fetch
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -15,7 +16,9 @@ import (
 	"slices"
 	"strings"
 	"time"
+	"unicode/utf8"
 
+	"ringbin/api/web/fields"
 	"ringbin/api/web/weburl"
 	"ringbin/node/fairshare"
 	"ringbin/storage"
@@ -80,23 +83,46 @@ func fetchFailedError(err error) error {
 	}
 }
 
-// Get fetches a body of at most limit bytes, counted after decompression. If reading the body
-// fails, Read returns the same error as Get. name is the last segment of the URL's path, which may
-// be "". The caller closes the body.
-func (f *Fetcher) Get(ctx context.Context, rawURL string, limit int64) (body io.ReadCloser, name string, err error) {
+// File is a fetched file.
+type File struct {
+	Body    io.ReadCloser // if reading fails, it returns the same error as Get
+	Name    string        // may be ""
+	Charset string        // that the server declared, or ""
+}
+
+// Get fetches a file of at most limit bytes, counted after decompression. The caller closes its body.
+func (f *Fetcher) Get(ctx context.Context, rawURL string, limit int64) (File, error) {
 	target, err := weburl.Normalize(rawURL)
 	if err != nil {
-		return nil, "", fetchFailedError(err)
+		return File{}, fetchFailedError(err)
 	}
 	u, err := weburl.Parse(target)
 	if err != nil {
-		return nil, "", fetchFailedError(err)
+		return File{}, fetchFailedError(err)
 	}
 	resp, err := f.requestFinalResponse(ctx, u, totalMax) //nolint:bodyclose // the caller closes it
 	if err != nil {
-		return nil, "", fetchFailedError(err)
+		return File{}, fetchFailedError(err)
 	}
-	return &fetchedBody{ReadCloser: resp.Body, left: limit}, lastSegment(u), nil
+	return File{
+		Body:    &fetchedBody{ReadCloser: resp.Body, left: limit},
+		Name:    cmp.Or(declaredName(resp.Header), lastSegment(resp.Request.URL), lastSegment(u)),
+		Charset: fields.Charset(resp.Header.Get("Content-Type")),
+	}, nil
+}
+
+// declaredName returns the file name in Content-Disposition, or "". Like browsers, it decodes percent escapes in a
+// plain filename parameter.
+func declaredName(h http.Header) string {
+	disposition := h.Get("Content-Disposition")
+	name, _ := fields.DispositionFilename(";" + disposition) // some servers omit the word "attachment"
+	if plain, err := url.PathUnescape(name); err == nil && utf8.ValidString(plain) && !strings.Contains(disposition, "*=") {
+		name = plain
+	}
+	if strings.Trim(name[strings.LastIndexAny(name, `/\`)+1:], ". ") == "" {
+		return ""
+	}
+	return name
 }
 
 func lastSegment(u *url.URL) string {

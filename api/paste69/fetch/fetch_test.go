@@ -119,12 +119,12 @@ func (w *world) connect(ctx context.Context, to netip.AddrPort) (net.Conn, error
 // got fetches a URL and returns the content, or "failed".
 func got(t *testing.T, f *Fetcher, url string, limit int64) (content, name string) {
 	t.Helper()
-	body, name, err := f.Get(t.Context(), url, limit)
+	file, err := f.Get(t.Context(), url, limit)
 	if err == nil {
 		var b []byte
-		b, err = io.ReadAll(body)
+		b, err = io.ReadAll(file.Body)
 		content = string(b)
-		if err := body.Close(); err != nil {
+		if err := file.Body.Close(); err != nil {
 			t.Error(err)
 		}
 	}
@@ -132,7 +132,7 @@ func got(t *testing.T, f *Fetcher, url string, limit int64) (content, name strin
 		t.Error("a slot is lost")
 	}
 	if err == nil {
-		return content, name
+		return content, file.Name
 	}
 	if storage.CodeOf(err) != "fetch_failed" || storage.KindOf(err) != storage.KindInvalid || errors.Is(err, io.EOF) {
 		t.Errorf("%s: %v", url, err)
@@ -211,7 +211,7 @@ func TestFetchErrorsHoldNoURL(t *testing.T) {
 	})
 	w.names["e.example"] = []string{"93.184.216.34"}
 	for _, url := range []string{"http://[?token=SECRET", "http://e.example/"} {
-		_, _, err := f.Get(t.Context(), url, 100)
+		_, err := f.Get(t.Context(), url, 100)
 		if err == nil || strings.Contains(err.Error(), "SECRET") {
 			t.Errorf("%s: %v", url, err)
 		}
@@ -434,10 +434,40 @@ func TestFetchSlots(t *testing.T) {
 			}
 		}
 		start := time.Now()
-		if _, _, err := f.Get(t.Context(), "http://1.1.1.1/", 1); storage.CodeOf(err) != "fetch_failed" || time.Since(start) != totalMax {
+		if _, err := f.Get(t.Context(), "http://1.1.1.1/", 1); storage.CodeOf(err) != "fetch_failed" || time.Since(start) != totalMax {
 			t.Error(err, time.Since(start))
 		}
 	})
+}
+
+func TestFetchedNameAndCharset(t *testing.T) {
+	t.Parallel()
+	_, f := newWorld(t, func(w http.ResponseWriter, r *http.Request) {
+		if to := r.URL.Query().Get("to"); to != "" {
+			http.Redirect(w, r, to, http.StatusFound)
+			return
+		}
+		w.Header().Set("Content-Type", "text/plain; charset=KOI8-R")
+		w.Header().Set("Content-Disposition", r.URL.Query().Get("as"))
+	})
+	for query, want := range map[string]string{
+		"as=attachment%3B+filename=%22report.pdf%22":                     "report.pdf",
+		"as=inline%3Bfilename=my+report.pdf":                             "my report.pdf",
+		"as=filename=caf%25C3%25A9.pdf":                                  "café.pdf",
+		"as=attachment%3B+filename=x%3B+filename*=UTF-8''%25C3%25A9.pdf": "é.pdf",
+		"as=attachment%3B+filename=%22..%22":                             "dl.php",
+		"to=/files/report.pdf":                                           "report.pdf",
+		"to=/blob%3Fas=filename=a.txt":                                   "a.txt",
+		"to=/":                                                           "dl.php",
+	} {
+		file, err := f.Get(t.Context(), "http://e.example/dl.php?"+query, 100)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := file.Body.Close(); err != nil || file.Name != want || file.Charset != "koi8-r" {
+			t.Errorf("%s: %q in %q, %v; want %q", query, file.Name, file.Charset, err, want)
+		}
+	}
 }
 
 func TestTitle(t *testing.T) {
@@ -451,6 +481,12 @@ func TestTitle(t *testing.T) {
 		"/control": {"text/html", "<title>a&#x1;b\u0085c</title>", "ab c"},
 		"/late":    {"text/html", strings.Repeat("<p>x</p>", titleBodyMax/8) + "<title>too late</title>", ""},
 		"/huge":    {"text/html", "<title>" + strings.Repeat("x", 2*titleBodyMax), strings.Repeat("x", 255)},
+		"/head":    {"text/html", "<script>" + strings.Repeat("x", 700_000) + "</script><title>Café</title>", "Café"},
+		"/later":   {"text/html", "<!--" + strings.Repeat("x", 2000) + "--><meta charset=koi8-r /><title>\xf0\xd2\xc9 &euro;</title>", "При €"},
+		"/after":   {"text/html", "<title>\xf0\xd2\xc9</title><meta charset='KOI8-R'>", "При"},
+		"/header":  {"text/html; charset=koi8-r", "<meta charset=windows-1251><title>\xf0\xd2\xc9</title>", "При"},
+		"/wrong":   {"text/html; charset=iso-8859-1", "<title>Café</title>", "Café"},
+		"/utf16":   {"text/html", "\xff\xfe" + strings.Join(strings.Split("<title>x</title>", ""), "\x00") + "\x00", "x"},
 		"/none":    {"text/html", "<p>x", ""},
 		"/empty":   {"text/html", "<title></title><title>b</title>", ""},
 		"/text":    {"text/plain", "<title>x</title>", ""},

@@ -1,23 +1,29 @@
 package fetch
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"io"
 	"net/url"
 	"strings"
 	"time"
+	"unicode/utf8"
 
 	"golang.org/x/net/html"
 	"golang.org/x/net/html/charset"
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
 
 	"ringbin/api/web"
+	"ringbin/api/web/fields"
 	"ringbin/api/web/naming"
 )
 
 // Limits of FetchTitle.
 const (
 	titleTotalMax = 5 * time.Second
-	titleBodyMax  = 256 << 10
+	titleBodyMax  = 1 << 20
 )
 
 // FetchTitle fetches an HTML page and returns its title. It returns "" if the page has no title or the
@@ -36,29 +42,76 @@ func (f *Fetcher) FetchTitle(ctx context.Context, rawURL string) string {
 	if mediaType, _ := web.MediaType(contentType); mediaType != "text/html" && mediaType != "application/xhtml+xml" {
 		return ""
 	}
-	text, err := charset.NewReader(io.LimitReader(resp.Body, titleBodyMax), contentType)
-	if err != nil {
-		return ""
+	// Tags can be found without decoding the page, unless it is in UTF-16.
+	declared, decoder := fields.Charset(contentType), transform.Transformer(transform.Nop)
+	if named, name := charset.Lookup(declared); strings.HasPrefix(name, "utf-16") {
+		declared, decoder = "utf-8", named.NewDecoder()
 	}
-	return naming.CleanTitle(extractTitle(text))
+	raw, declared := findTitle(transform.NewReader(io.LimitReader(resp.Body, titleBodyMax), unicode.BOMOverride(decoder)), declared)
+	title := html.UnescapeString(string(naming.ToUTF8([]byte(raw), declared)))
+	return naming.CleanTitle(strings.Join(strings.Fields(title), " "))
 }
 
-// extractTitle returns the text of the first title element, with white space collapsed as
-// in a browser.
-func extractTitle(page io.Reader) string {
+// findTitle returns the undecoded text of the first title element, and its charset: `declared`, or else that of a meta
+// element, which may follow the title.
+func findTitle(page io.Reader, declared string) (title, label string) {
 	tokens := html.NewTokenizer(page)
 	tokens.SetMaxBuf(titleBodyMax)
-	inside := false
-	for {
+	for found := false; !found || declared == "" && needsCharset(title); {
 		kind := tokens.Next()
-		switch {
-		case kind == html.TextToken && inside:
-			return strings.Join(strings.Fields(string(tokens.Text())), " ")
-		case kind == html.ErrorToken, inside: // the end of the page, or an empty title
-			return ""
-		case kind == html.StartTagToken:
-			name, _ := tokens.TagName()
-			inside = string(name) == "title"
+		if kind == html.ErrorToken {
+			break
+		}
+		if kind != html.StartTagToken && kind != html.SelfClosingTagToken {
+			continue
+		}
+		switch name, _ := tokens.TagName(); {
+		case string(name) == "meta":
+			declared = cmp.Or(declared, metaCharset(tokens))
+		case string(name) == "title" && kind == html.StartTagToken && !found:
+			title, found = readTitleText(tokens), true
 		}
 	}
+	return title, declared
+}
+
+// readTitleText returns the text after the start tag of a title, or "" if the transfer fails in the middle of it.
+func readTitleText(tokens *html.Tokenizer) string {
+	if tokens.Next() != html.TextToken {
+		return ""
+	}
+	text := string(tokens.Raw())
+	if tokens.Next() == html.ErrorToken && !errors.Is(tokens.Err(), io.EOF) && !errors.Is(tokens.Err(), html.ErrBufferExceeded) {
+		return ""
+	}
+	return text
+}
+
+// needsCharset reports whether a title is neither UTF-8 nor plain ASCII. ISO-2022-JP is ASCII with escape sequences.
+func needsCharset(title string) bool {
+	return !utf8.ValidString(title) || strings.Contains(title, "\x1b")
+}
+
+// metaCharset returns the charset that the current meta element declares, or "".
+func metaCharset(tokens *html.Tokenizer) string {
+	var label, content string
+	isContentType := false
+	for more := true; more; {
+		var name, value []byte
+		switch name, value, more = tokens.TagAttr(); string(name) {
+		case "charset":
+			label = fields.KnownCharset(string(value))
+		case "content":
+			content = string(value)
+		case "http-equiv":
+			isContentType = strings.EqualFold(string(value), "content-type")
+		}
+	}
+	if label == "" && isContentType {
+		label = fields.Charset(";" + content) // the media type is often missing
+	}
+	if strings.HasPrefix(label, "utf-16") { // the element was readable, so it is wrong
+		return ""
+	}
+	return label
 }

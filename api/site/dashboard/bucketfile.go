@@ -10,12 +10,13 @@ import (
 	"slices"
 	"strings"
 	"time"
-	"unicode/utf8"
 
 	"ringbin/api/site"
 	"ringbin/api/site/forms"
 	"ringbin/api/site/highlight"
 	"ringbin/api/web"
+	"ringbin/api/web/fields"
+	"ringbin/api/web/naming"
 	"ringbin/node/service/objects"
 	"ringbin/storage"
 	"ringbin/storage/meta"
@@ -65,7 +66,7 @@ func (d *Dashboard) showFilePreview(v *forms.Visit, signed, life string) error {
 		if err != nil {
 			return storage.E("dashboard.showFilePreview", storage.KindUnavailable, err)
 		}
-		if isText(text) {
+		if text = naming.Preview(text, fields.Charset(o.Header.ContentType), o.Size > previewMax); text != nil {
 			if _, err := highlight.Reserve(ctx, int64(len(text))); err != nil {
 				return err
 			}
@@ -99,17 +100,6 @@ func previewKind(o objects.Object) string {
 		return kind
 	}
 	return "none"
-}
-
-// isText reports whether the start of a file is text. Its last character may be cut off.
-func isText(start []byte) bool {
-	for range utf8.UTFMax {
-		if utf8.Valid(start) {
-			return len(start) > 0 && !slices.Contains(start, 0)
-		}
-		start = start[:len(start)-1]
-	}
-	return false
 }
 
 // lives are the lifetimes that a user can choose for a presigned link to a file, by their label in the form.

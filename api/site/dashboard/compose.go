@@ -176,6 +176,9 @@ func (d *Dashboard) readNoteOption(f *fields.Field, n *notes.NewNote) error {
 func (d *Dashboard) readNoteText(f *fields.Field, n *notes.NewNote) error {
 	limit := d.s.Settings().PasteWizard.ContentMaxBytes
 	text, err := io.ReadAll(io.LimitReader(f.Value, limit+1))
+	if charset := fields.Charset(f.ContentType); charset != "" && int64(len(text)) <= limit {
+		text = []byte(fields.DecodeCharset(string(text), charset))
+	}
 	switch {
 	case err != nil:
 		return fields.ClientError(err)

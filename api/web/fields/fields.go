@@ -59,8 +59,10 @@ func malformedError(form, what string) error {
 // MalformedBodyError returns the error that a client gets for a malformed body. err is the
 // cause, for operators.
 func MalformedBodyError(err error) error {
-	return &storage.Error{Op: "fields.MalformedBodyError", Kind: storage.KindInvalid, Code: "invalid_body", Text: "Invalid request body", Err: err}
+	return &storage.Error{Op: "fields.MalformedBodyError", Kind: storage.KindInvalid, Code: "invalid_body", Text: invalidBody, Err: err}
 }
+
+const invalidBody = "Invalid request body"
 
 // ClientError converts an error from Reader.Next or from reading Field.Value into an error for clients.
 // It wraps the error with [MalformedBodyError], unless the error already has a storage.Kind. The result never

@@ -20,6 +20,7 @@ type jsonFields struct {
 
 	value io.Reader // the value of the member that Next returned last; nil unless it is a string
 	seen  int
+	nulls bool // see NewJSONReaderWithNulls
 }
 
 // membersMax limits the members of an object. Each costs far more than its few bytes, and the body of an upload
@@ -29,6 +30,11 @@ const membersMax = 20_000
 // NewJSONReader returns a Reader for the members of a JSON object. It detects the character encoding with [JSONToUTF8].
 func NewJSONReader(r io.Reader, contentType string) Reader {
 	return &jsonFields{scanner: newScanner(rawjson.NewReader(JSONToUTF8(r, contentType)))}
+}
+
+// NewJSONReaderWithNulls is like [NewJSONReader] for UTF-8, but returns a member that is null as an empty text.
+func NewJSONReaderWithNulls(r io.Reader) Reader {
+	return &jsonFields{scanner: newScanner(rawjson.NewReader(r)), nulls: true}
 }
 
 // Next returns the next member.
@@ -80,6 +86,9 @@ func (j *jsonFields) readMember() (*Field, error) {
 	}
 	switch first {
 	case 'n':
+		if j.nulls {
+			return &Field{Name: name, Value: strings.NewReader("")}, nil
+		}
 		return nil, nil //nolint:nilnil // null counts as absent
 	case 't':
 		return &Field{Name: name, Kind: Bool, Value: strings.NewReader("true")}, nil

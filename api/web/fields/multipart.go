@@ -3,7 +3,6 @@ package fields
 import (
 	"errors"
 	"io"
-	"mime"
 	"mime/multipart"
 	"slices"
 	"strings"
@@ -24,18 +23,18 @@ type Parts struct {
 	seen  int
 	// delimiter is the line that starts a part.
 	delimiter string
+	charset   string // that the form's Content-Type declares
 }
-
-var errNoBoundary = malformedError("multipart", "no boundary")
 
 // NewMultipartReader reads the parts of a multipart form. contentType holds the boundary.
 func NewMultipartReader(r io.Reader, contentType string) (*Parts, error) {
-	_, params, err := mime.ParseMediaType(contentType)
-	if err != nil || params["boundary"] == "" {
-		return nil, MalformedBodyError(errNoBoundary)
+	params, _ := headerParams(contentType)
+	boundary := params["boundary"]
+	if boundary == "" {
+		return nil, invalidHeaderError("Content-Type", "multipart/form-data with one boundary")
 	}
-	body := &meteredReader{r: r, tailMax: len(params["boundary"]) + boundaryLineMax}
-	return &Parts{parts: multipart.NewReader(body, params["boundary"]), body: body, delimiter: "--" + params["boundary"]}, nil
+	body := &meteredReader{r: r, tailMax: len(boundary) + boundaryLineMax}
+	return &Parts{parts: multipart.NewReader(body, boundary), body: body, delimiter: "--" + boundary, charset: params["charset"]}, nil
 }
 
 // Next returns the next part.
@@ -52,6 +51,8 @@ func (f *Parts) Next() (*Field, error) {
 	switch {
 	case err == io.EOF, f.body.ended && errors.Is(err, io.ErrUnexpectedEOF) && f.endsWithDelimiter():
 		return nil, io.EOF
+	case f.body.ended && errors.Is(err, io.ErrUnexpectedEOF) && f.seen == 0:
+		return nil, invalidHeaderError("Content-Type", "multipart/form-data with the boundary that precedes each part of the body")
 	case f.body.ended && errors.Is(err, io.ErrUnexpectedEOF):
 		return nil, malformedError("multipart", "no final boundary")
 	case errors.Is(err, io.EOF): // a wrapped one would look like the end of the form
@@ -63,10 +64,15 @@ func (f *Parts) Next() (*Field, error) {
 		return nil, malformedError("multipart", "above 1000 parts")
 	}
 	f.part = part
-	_, params, _ := mime.ParseMediaType(part.Header.Get("Content-Disposition")) // on an error the part has no name
-	name, named := params["filename"]
+	disposition := part.Header.Get("Content-Disposition")
+	params, ok := headerParams(disposition)
+	if !ok {
+		return nil, invalidHeaderError("Content-Disposition", `of the form: form-data; name="NAME"; filename="FILE"`)
+	}
+	filename, isFile := DispositionFilename(disposition)
 	return &Field{
-		Name: part.FormName(), Value: part, IsFile: named, Filename: unescapeName.Replace(name), ContentType: part.Header.Get("Content-Type"),
+		Name: params["name"], Value: decodeTransfer(part, part.Header.Get(transferEncoding)), ContentType: part.Header.Get("Content-Type"),
+		IsFile: isFile, Filename: DecodeCharset(unescapeName.Replace(filename), f.charset),
 	}, nil
 }
 

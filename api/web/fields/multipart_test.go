@@ -39,6 +39,43 @@ func readParts(body io.Reader, skipValues bool) (all []readPart, err error) {
 	return all, err
 }
 
+func TestHandWrittenForms(t *testing.T) {
+	t.Parallel()
+	const file = "Content-Disposition: form-data; name=file; filename="
+	for _, tt := range []struct{ headers, sent, filename, value, faultyHeader string }{
+		{headers: file + "my report; final.txt", filename: "my report; final.txt"},
+		{headers: file + "Grüße.txt; size=0", filename: "Grüße.txt"},
+		{headers: file + "\xf0.txt", filename: "П.txt"},
+		{headers: file + `"my "best" file.txt"`, filename: `my "best" file.txt`},
+		{headers: file + `"C:\dir\a.txt";`, filename: `C:\dir\a.txt`},
+		{headers: file + `"=?UTF-8?B?w6kudHh0?="`, filename: "é.txt"},
+		{headers: file + `e.txt; filename*=ISO-8859-1''%E9.txt`, filename: "é.txt"},
+		{headers: `Content-Disposition: post-data;NAME="file" filename="a.txt"`, filename: "a.txt"},
+		{headers: file + "a\r\nContent-Transfer-Encoding: BASE64", sent: "aGVs\r\nbG8=\r\n", filename: "a", value: "hello"},
+		{headers: file + "a\r\nContent-Transfer-Encoding: quoted-printable", sent: "=C3=A9=\r\n!", filename: "a", value: "é!"},
+		{headers: file + "a\r\nContent-Transfer-Encoding: binary", sent: "=C3", filename: "a", value: "=C3"},
+		{headers: file + "a\r\nContent-Transfer-Encoding: base64", sent: "aGVsb", faultyHeader: "Content-Transfer-Encoding"},
+		{headers: file + "a\r\nContent-Transfer-Encoding: x-uuencode", faultyHeader: "Content-Transfer-Encoding"},
+		{headers: file + `"a.txt`, faultyHeader: "Content-Disposition"},
+		{headers: file + "a; name=other", faultyHeader: "Content-Disposition"},
+	} {
+		body := "--===1===\r\n" + tt.headers + "\r\n\r\n" + tt.sent + "\r\n--===1===--\r\n"
+		parts, err := NewMultipartReader(strings.NewReader(body), "multipart/form-data; boundary====1===; charset=koi8-r")
+		if err != nil {
+			t.Fatal(err)
+		}
+		got, want := readPart{}, readPart{"file", tt.filename, tt.value}
+		f, err := parts.Next()
+		if err == nil {
+			got.name, got.filename = f.Name, f.Filename
+			got.value, err = f.Text()
+		}
+		if tt.faultyHeader == "" && (err != nil || got != want) || tt.faultyHeader != "" && !strings.Contains(WithHeaderAdvice("", err), tt.faultyHeader) {
+			t.Errorf("%q: %q, %v", tt.headers, got, err)
+		}
+	}
+}
+
 // FuzzMultipart checks that a malformed form is the client's error and never looks complete, and that the limit on
 // parts holds. Its seeds are a valid form that is cut off, or has lines moved, repeated or removed.
 func FuzzMultipart(f *testing.F) {

@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"io"
-	"mime"
+	"strings"
 	"unicode/utf8"
 
 	"golang.org/x/net/html/charset"
@@ -40,7 +40,7 @@ func hasBOM(text []byte) bool {
 // is not valid in that encoding, Read returns KindInvalid (invalid_json) with a message for the client.
 func JSONToUTF8(text io.Reader, contentType string) io.Reader {
 	decoder := encoding.UTF8Validator
-	if named := charsetOf(contentType); named != nil {
+	if named := encodingByLabel(Charset(contentType)); named != nil {
 		decoder = &sender{named: named.NewDecoder()}
 	}
 	return jsonText{transform.NewReader(text, unicode.BOMOverride(decoder))}
@@ -60,13 +60,13 @@ func (t jsonText) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// DecodeCharset converts text from the charset in contentType to UTF-8. It returns text unchanged if it is
+// DecodeCharset converts text from the charset `label` to UTF-8. It returns text unchanged if it is
 // valid UTF-8 already, or can't be converted.
-func DecodeCharset(text, contentType string) string {
+func DecodeCharset(text, label string) string {
 	if utf8.ValidString(text) {
 		return text
 	}
-	if named := charsetOf(contentType); named != nil {
+	if named := encodingByLabel(KnownCharset(label)); named != nil {
 		if decoded, err := named.NewDecoder().String(text); err == nil {
 			return decoded
 		}
@@ -74,16 +74,28 @@ func DecodeCharset(text, contentType string) string {
 	return text
 }
 
-// charsetOf returns the encoding that a Content-Type names. It returns nil if the charset is
-// missing, unknown or UTF-8.
-func charsetOf(contentType string) encoding.Encoding {
-	_, params, err := mime.ParseMediaType(contentType)
-	if err != nil {
-		return nil
-	}
-	return encodingByLabel(params["charset"])
+// CharsetField is the field in which a browser names the charset of a form's other fields.
+const CharsetField = "_charset_"
+
+// Charset returns the charset that a Content-Type declares, as [KnownCharset] does.
+func Charset(contentType string) string {
+	params, _ := headerParams(contentType)
+	return KnownCharset(params["charset"])
 }
 
+// KnownCharset returns the name of a charset in a form that is safe in a header, or "" if browsers can't decode it.
+func KnownCharset(label string) string {
+	label = strings.ToLower(strings.Trim(label, "' \t\r\n"))
+	switch _, name := charset.Lookup(label); {
+	case name == "", name == "replacement", name == "x-user-defined":
+		return ""
+	case name == "utf-8", strings.ContainsFunc(label, func(r rune) bool { return r == ':' || r <= ' ' || r > '~' }):
+		return name
+	}
+	return label
+}
+
+// encodingByLabel returns nil if the charset is unknown or UTF-8.
 func encodingByLabel(label string) encoding.Encoding {
 	named, name := charset.Lookup(label)
 	if name == "utf-8" {

@@ -76,7 +76,7 @@ func TestDecode(t *testing.T) {
 		{"\xe9", "text/plain", "\xe9"},
 		{"\xe9", "text/plain; charset=utf-8", "\xe9"},
 	} {
-		if got := DecodeCharset(c.sent, c.contentType); got != c.want {
+		if got := DecodeCharset(c.sent, Charset(c.contentType)); got != c.want {
 			t.Errorf("%q as %s is %q", c.sent, c.contentType, got)
 		}
 	}

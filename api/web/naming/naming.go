@@ -25,17 +25,20 @@ type Description struct {
 }
 
 // DeriveNameAndType returns the name, extension and media type of a paste. The arguments `names` and `extensions` are
-// the candidates that the client sent, in order of priority. `head` is the start of the content, and isText is
-// the result of [IsText]. A name that is empty after cleaning counts as absent.
-func DeriveNameAndType(names, extensions []string, head []byte, isText bool) Description {
-	found := sniffMediaType(head, isText)
+// the candidates that the client sent, in order of priority. `head` is the start of the content, and e is
+// the result of [DetectEncoding]. A name that is empty after cleaning counts as absent.
+func DeriveNameAndType(names, extensions []string, head []byte, e Encoding) Description {
+	if isUTF16(e.Charset) {
+		head = ToUTF8(head, e.Charset)
+	}
+	found := sniffMediaType(head, e != Encoding{})
 	d := Description{MediaType: found.mediaType}
 	for _, name := range names {
 		if d.Name == "" {
 			d.Name = cleanFilename(name)
 		}
 	}
-	candidates := append(slices.Clip(extensions), extensionOf(d.Name), found.extension)
+	candidates := append(slices.Clip(extensions), Extension(d.Name), found.extension)
 	if found.text {
 		candidates = append(candidates, "txt")
 	}
@@ -52,28 +55,20 @@ func DeriveNameAndType(names, extensions []string, head []byte, isText bool) Des
 // cleanFilename turns text from a client into a file name. Text that is not UTF-8 is taken for
 // Windows-1252. cleanFilename returns "" if no usable character is left.
 func cleanFilename(name string) string {
+	name = string(ToUTF8([]byte(name), ""))
 	if i := strings.LastIndexAny(name, `/\`); i >= 0 {
 		name = name[i+1:]
 	}
-	name = trimFilenameEnd(strings.Map(dropInvisibleRune, string(ToUTF8([]byte(name)))))
+	name = trimFilenameEnd(dropInvisible(name))
 	if len(name) > nameMax {
 		suffix := dottedExtension(name)
 		name = Truncate(name[:len(name)-len(suffix)], nameMax-len(suffix)) + suffix
-		name = trimFilenameEnd(name)
+		name = trimFilenameEnd(dropInvisible(name)) // the cut may have separated a joiner from its letter
 	}
 	if name == "-" {
 		return ""
 	}
 	return name // trimFilenameEnd has already turned "." and ".." into ""
-}
-
-// dropInvisibleRune is a mapping for strings.Map. It drops characters that are invisible or misleading: control, bidi
-// control and zero-width characters.
-func dropInvisibleRune(r rune) rune {
-	if unicode.In(r, unicode.Cc, unicode.Cf, unicode.Zl, unicode.Zp) {
-		return -1
-	}
-	return r
 }
 
 func trimFilenameEnd(name string) string {
@@ -83,8 +78,8 @@ func trimFilenameEnd(name string) string {
 // dottedExtension returns a name's extension with its dot, or "" if it is too long for an
 // extension.
 func dottedExtension(name string) string {
-	if i := strings.LastIndexByte(name, '.'); i > 0 && len(name)-i <= 1+extensionMax {
-		return name[i:]
+	if extension := Extension(name); extension != "" && len(extension) <= extensionMax {
+		return "." + extension
 	}
 	return ""
 }
@@ -100,17 +95,33 @@ func Truncate(s string, limit int) string {
 	return s[:limit]
 }
 
-// extensionOf returns the text after the last dot of a name. A leading dot does not
-// count.
-func extensionOf(name string) string {
-	if i := strings.LastIndexByte(name, '.'); i > 0 {
-		return name[i+1:]
+// compressions are the extensions of compressed files that can follow ".tar".
+var compressions = []string{"gz", "bz", "bz2", "bz3", "xz", "zst", "zstd", "lz", "lz4", "lzma", "lzo", "br", "sz", "z", "7z"}
+
+// Extension returns the text after the last dot of a name, or both parts of an extension such as "tar.gz". A leading
+// dot does not count.
+func Extension(name string) string {
+	i := strings.LastIndexByte(name, '.')
+	if i <= 0 {
+		return ""
 	}
-	return ""
+	if tar := i - len(".tar"); tar > 0 && IsCompressedTar(name[tar+1:]) && name[tar] == '.' {
+		i = tar
+	}
+	return name[i+1:]
 }
 
-// cleanExtension keeps letters and digits, in lower case.
+// IsCompressedTar reports whether an extension is "tar.gz", or the same with another compression.
+func IsCompressedTar(extension string) bool {
+	compression, found := strings.CutPrefix(strings.ToLower(extension), "tar.")
+	return found && slices.Contains(compressions, compression)
+}
+
+// cleanExtension keeps letters and digits, in lower case, and the dot in an extension such as "tar.gz".
 func cleanExtension(extension string) string {
+	if extension = strings.TrimPrefix(extension, "."); IsCompressedTar(extension) {
+		return strings.ToLower(extension)
+	}
 	kept := make([]byte, 0, extensionMax)
 	for i := 0; i < len(extension) && len(kept) < extensionMax; i++ {
 		c := extension[i]
@@ -121,7 +132,7 @@ func cleanExtension(extension string) string {
 			kept = append(kept, c)
 		}
 	}
-	return string(kept) // a leading dot is dropped, too
+	return string(kept)
 }
 
 // CleanTitle removes control characters from the title of a short link, and truncates it to titleMax bytes.
@@ -135,5 +146,5 @@ func CleanText(s string) string {
 			return -1
 		}
 		return r
-	}, string(ToUTF8([]byte(s))))
+	}, string(ToUTF8([]byte(s), "")))
 }

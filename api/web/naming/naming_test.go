@@ -14,7 +14,7 @@ func TestCleanName(t *testing.T) {
 		"": "", "-": "", ".": "", "..": "", "...": "", " . ": "", "- .": "", ".bashrc": ".bashrc", " a": " a", "a. . ": "a",
 		"a\x00b\x7f\u0085.c": "ab.c", "caf\xe9.txt": "café.txt", "evil\u202egpj.exe": "evilgpj.exe", "z\u200b\u200d\ufeff\u2060.c": "z.c",
 		"\u2066x\u2069": "x", "a\nb": "ab", "a\u2028b": "ab", "naïve 文件.md": "naïve 文件.md", "a\u00a0": "a",
-		long + ".tar.gz": strings.Repeat("ü", 126) + ".gz",
+		long + ".tar.gz": strings.Repeat("ü", 124) + ".tar.gz",
 
 		long + "." + strings.Repeat("e", 20): strings.Repeat("ü", 127),
 
@@ -27,6 +27,67 @@ func TestCleanName(t *testing.T) {
 		if got := cleanFilename(in); got != want {
 			t.Errorf("cleanFilename(%q) = %q, want %q", in, got, want)
 		}
+	}
+}
+
+func TestNamesKeepTheirJoiners(t *testing.T) {
+	t.Parallel()
+	const scotland = "🏴\U000e0067\U000e0062\U000e0073\U000e0063\U000e0074\U000e007f"
+	for _, name := range []string{
+		"نامه\u200cها.txt", "PDF\u200cها.zip", "ශ්\u200dරී.txt", "അവന്\u200d.txt", "👩\u200d👩\u200d👧.png", "🏳\ufe0f\u200d🌈.png", "葛\U000e0100.txt", scotland + ".png",
+	} {
+		if got, title := cleanFilename(name), CleanTitle(name); got != name || title != name {
+			t.Errorf("%+q becomes the name %+q and the title %+q", name, got, title)
+		}
+	}
+	for in, want := range map[string]string{
+		"a\u200db": "ab", "\u200cها": "ها", "é\u200d.exe": "é.exe", "ه\u202e\u200c\u200d\u200cا": "ه\u200cا", "a\U000e0067\U000e007f": "a", "🏴\U000e0067": "🏴",
+		strings.Repeat("ه", 126) + "\u200cاا": strings.Repeat("ه", 126),
+	} {
+		if got := cleanFilename(in); got != want {
+			t.Errorf("%+q becomes %+q, want %+q", in, got, want)
+		}
+	}
+}
+
+func TestEncodings(t *testing.T) {
+	t.Parallel()
+	valid, damaged := Encoding{UTF8: true}, Encoding{Charset: "utf-8"}
+	for _, tt := range []struct {
+		content, declared string
+		want              Encoding
+		shown             string
+	}{
+		{"Köln \xff.", "", damaged, "Köln \ufffd."},
+		{"\x98\x80 ö \xf0\x9f\x98", "", damaged, "\ufffd\ufffd ö "},
+		{"\x1b]0;\x07\x01 Grüße \xff.", "", damaged, "\x1b]0;\x07\x01 Grüße \ufffd."},
+		{"Grüße \xff.", "iso-8859-1", damaged, "Grüße \ufffd."},
+		{"a \xff.", "UTF8", damaged, "a \ufffd."},
+		{"caf\xe9", "", Encoding{}, "café"},
+		{"caf\xe9", "no-such-charset", Encoding{}, "café"},
+		{"Grüße", "iso-8859-1", valid, "Grüße"},
+		{"plain", "utf-16", valid, "plain"},
+		{"\xcf\xf0\xe8", "Windows-1251", Encoding{Charset: "windows-1251"}, "При"},
+		{"\xc4\xe3\xba\xc3", "GBK", Encoding{Charset: "gbk"}, "你好"},
+		{"\x1b$BF|K\\\x1b(B", "iso-2022-jp", Encoding{Charset: "iso-2022-jp"}, "日本"},
+		{"\x1f\x04\x40\x04", "utf-16le", Encoding{Charset: "utf-16le"}, "Пр"},
+		{"\xfe\xff\x00h\x00i", "utf-16", Encoding{Charset: "utf-16be"}, "hi"},
+		{"\x89PNG\r\n\x1a\n\x00\x00\x00\rIHDR", "utf-8", Encoding{}, ""},
+		{"\x89PNG\r\n\x1a\n\x00\x00\x00\rIHDR", "utf-16", Encoding{}, ""},
+	} {
+		var read UTF8
+		for i := range len(tt.content) {
+			read.Write([]byte{tt.content[i]})
+		}
+		if got := DetectEncoding(&read, []byte(tt.content), tt.declared); got != tt.want {
+			t.Errorf("%q as %q is %+v, want %+v", tt.content, tt.declared, got, tt.want)
+		}
+		if got := Preview([]byte(tt.content), tt.declared, false); string(got) != tt.shown {
+			t.Errorf("%q as %q is shown as %q, want %q", tt.content, tt.declared, got, tt.shown)
+		}
+	}
+	if got := Preview([]byte("caf\xc3"), "", true); string(got) != "caf" {
+		t.Errorf("a preview that cuts its only umlaut is %q", got)
 	}
 }
 
@@ -44,7 +105,7 @@ func FuzzCleanName(f *testing.F) {
 			t.Fatalf("cleaning %q again gives %q", name, cleanFilename(name))
 		}
 		extension := cleanExtension(in)
-		if len(extension) > extensionMax || strings.Trim(extension, "abcdefghijklmnopqrstuvwxyz0123456789") != "" || cleanExtension(extension) != extension {
+		if len(extension) > extensionMax || strings.Trim(strings.TrimPrefix(extension, "tar."), "abcdefghijklmnopqrstuvwxyz0123456789") != "" || cleanExtension(extension) != extension {
 			t.Fatalf("cleanExtension(%q) = %q", in, extension)
 		}
 	})
@@ -64,11 +125,15 @@ func TestDescribe(t *testing.T) {
 		{nil, nil, "\x00\x01\x02", Description{"paste", "", "application/octet-stream"}},
 		{names{"f"}, nil, "\x00\x01\x02", Description{"f", "", "application/octet-stream"}},
 		{names{"f.BIN"}, nil, "\x00\x01\x02", Description{"f.BIN", "bin", "application/octet-stream"}},
-		{names{"-", "b/c.tar.gz"}, nil, "x", Description{"c.tar.gz", "gz", "text/plain"}},
+		{names{"-", "b/c.tar.gz"}, nil, "x", Description{"c.tar.gz", "tar.gz", "text/plain"}},
+		{names{"v1.2.TAR.Zst"}, nil, "x", Description{"v1.2.TAR.Zst", "tar.zst", "text/plain"}},
+		{names{"guitar.gz"}, nil, "x", Description{"guitar.gz", "gz", "text/plain"}},
+		{names{"tar.gz"}, nil, "x", Description{"tar.gz", "gz", "text/plain"}},
+		{names{"a.tar.txt"}, nil, "x", Description{"a.tar.txt", "txt", "text/plain"}},
 		{names{".bashrc"}, nil, "x", Description{".bashrc", "txt", "text/plain"}},
 		{names{"a.py"}, names{"..", ".RB!"}, "x", Description{"a.py", "rb", "text/plain"}},
 		{names{"a.日本"}, nil, "x", Description{"a.日本", "txt", "text/plain"}},
-		{nil, names{"tar.gz"}, "x", Description{"paste.targz", "targz", "text/plain"}},
+		{nil, names{"tar.gz"}, "x", Description{"paste.tar.gz", "tar.gz", "text/plain"}},
 		{nil, names{strings.Repeat("a", 20)}, "x", Description{"paste." + strings.Repeat("a", 16), strings.Repeat("a", 16), "text/plain"}},
 		{names{"README.MD"}, nil, "# hello", Description{"README.MD", "md", "text/markdown"}},
 		{names{"r"}, names{"markdown"}, "<h1>x</h1>", Description{"r", "markdown", "text/markdown"}},
@@ -88,7 +153,7 @@ func TestDescribe(t *testing.T) {
 		head := tt.head[:min(len(tt.head), sniffMax)]
 		var read UTF8
 		read.Write([]byte(tt.head))
-		if got := DeriveNameAndType(tt.names, tt.extensions, []byte(head), IsText(&read, []byte(head))); got != tt.want {
+		if got := DeriveNameAndType(tt.names, tt.extensions, []byte(head), DetectEncoding(&read, []byte(head), "")); got != tt.want {
 			t.Errorf("describe(%q, %q, %.20q) = %+v, want %+v", tt.names, tt.extensions, tt.head, got, tt.want)
 		}
 	}
@@ -101,7 +166,7 @@ func TestReadable(t *testing.T) {
 		"UTF-8": want, "UTF-8 with a mark": "\ufeff" + want, "Windows": "Gr\xfc\xdfe, 3 \x80",
 		"UTF-16": "\xff\xfeG\x00r\x00\xfc\x00\xdf\x00e\x00,\x00 \x003\x00 \x00\xac\x20",
 	} {
-		if got := ToUTF8([]byte(sent)); string(got) != want {
+		if got := ToUTF8([]byte(sent), ""); string(got) != want {
 			t.Errorf("%s: %q", name, got)
 		}
 	}

@@ -148,6 +148,9 @@ func (n *Names) AllocateFile(wish string) string {
 }
 
 func extensionOf(name string) string {
+	if both := naming.Extension(name); naming.IsCompressedTar(both) {
+		return "." + both
+	}
 	if extension := path.Ext(name); len(extension) <= extensionMax {
 		return extension
 	}

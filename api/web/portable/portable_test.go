@@ -21,6 +21,8 @@ func TestNames(t *testing.T) {
 		{"f//", "f/_/_"},
 		{"f/c:\\a\n?", "f/c__a__"},
 		{"top", "top"},
+		{"src.tar.gz", "src.tar.gz"},
+		{"SRC.tar.gz", "SRC (2).tar.gz"},
 		{"/root", "_/root"},
 		{"Ltd./drafts /aux .txt", "Ltd._/drafts _/_aux .txt"},
 		{"f/nul.txt", "f/_nul.txt"},

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"ringbin/api/client"
+	"ringbin/api/web/naming"
 	"ringbin/node/service/transfer"
 	"ringbin/storage"
 )
@@ -154,7 +155,7 @@ func (r *run) fetchPaste69(ctx context.Context, ids []string) error {
 	err := forEachParallel(ctx, r, c, pastes, func(ctx context.Context, c *client.Client, p listed69) error {
 		e := entry{Item: transfer.Item{
 			Kind: transfer.Paste, ID: p.ID, Name: p.Filename, Created: p.Created, Expires: p.Expires, Privacy: transfer.PrivacyOf(p.Private), Uses: p.Views,
-			Extension: strings.TrimPrefix(path.Ext(p.URL), "."),
+			Extension: naming.Extension(path.Base(p.URL)),
 		}}
 		// A paste's content never changes, so a saved copy of the right size is up to date.
 		return r.saveItem(e, func(was entry) bool { return was.Size == p.Size }, func() error {

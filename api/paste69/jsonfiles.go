@@ -1,0 +1,79 @@
+package paste69
+
+import (
+	"bufio"
+	"cmp"
+	"errors"
+	"io"
+	"slices"
+	"strings"
+
+	"ringbin/api/web/fields"
+)
+
+const textUnknownMember = "The JSON has members that are not fields of an upload, so it would be stored as a file, without its privacy or expiry. " +
+	"Remove those members, or send a file as application/octet-stream"
+
+// namesJSONFile reports whether the query or the headers give the body a file name, or a JSON extension. Another
+// extension can only describe the member "content".
+func (c *upload) namesJSONFile() bool {
+	name, _ := c.options.text("filename") // only a value in the body can be invalid
+	extension, _ := c.options.text("extension", "ext")
+	return name != "" || strings.HasSuffix(strings.ToLower(extension), "json")
+}
+
+// isJSONForm reports whether a JSON body that has a file name holds the fields of an upload, rather than the file itself.
+// A malformed object counts as a form, so that it is refused: it may have been meant to be private.
+func (c *upload) isJSONForm(body io.Reader, contentType string) (bool, error) {
+	text := bufio.NewReader(fields.JSONToUTF8(body, contentType))
+	if !mayBeObject(text) {
+		return false, nil
+	}
+	members := fields.NewJSONReaderWithNulls(text)
+	seen, foreign, hasSource := fields.Set{}, false, c.query != ""
+	var refusal error // applies if the body is a form with a mistake
+	for {
+		f, err := members.Next()
+		switch {
+		case err == io.EOF && hasSource && foreign: //nolint:errorlint // never wrapped
+			return false, refusal
+		case err != nil:
+			return hasSource || !errors.Is(err, io.EOF), nil
+		}
+		known := slices.Contains(createFields, f.Name)
+		foreign = foreign || !known || seen[f.Name]
+		if known {
+			seen[f.Name] = true
+		}
+		hasSource = hasSource || (f.Name == contentField || f.Name == urlField) && f.Kind == fields.Text
+		refusal = cmp.Or(refusal, rejectPublishing(f))
+	}
+}
+
+// mayBeObject skips white space, and returns false if a character other than an opening brace follows.
+func mayBeObject(text *bufio.Reader) bool {
+	for {
+		next, err := text.Peek(1)
+		if err != nil || next[0] == '{' {
+			return true
+		}
+		if !strings.ContainsRune(" \t\r\n", rune(next[0])) {
+			return false
+		}
+		_, _ = text.Discard(1) // never fails: the byte is buffered
+	}
+}
+
+// rejectPublishing returns an error for a member that must not become part of a public file: a key or a protection.
+func rejectPublishing(f *fields.Field) error {
+	if f.Name == apiKeyField {
+		return badRequestError("invalid_api_key_place", textAPIKey, nil)
+	}
+	if err := rejectKeyInField(f); err != nil {
+		return err
+	}
+	if errors.Is(f.RejectProtection(), fields.ErrUnsupportedProtection) {
+		return badRequestError("invalid_body", textUnknownMember, nil)
+	}
+	return nil
+}
