@@ -127,6 +127,7 @@ func newPublicHandler(s *node.Service) *root {
 	return &root{count: count, tenants: open, namesObject: object, dialects: []dialect{
 		{has: isMinIOHealth, serve: minioHealthHandler(s), fail: buckets.WriteError},
 		{has: func(r *http.Request) bool { return isS3Request(r, domain) }, claims: isSignedForm, serve: buckets.ServeHTTP, fail: buckets.WriteError, names: object}, // early, because buckets may have any name
+		{has: pastes.IsFileUpload, serve: pastes.ServeFileUpload, fail: pastes.WriteError},                                                                           // files may have any name, too
 		{has: matchByPath(site.IsAsset), serve: site.ServeAsset, fail: pastes.WriteError},
 		{has: matchByPath(operator.IsPage), serve: identifyOperator(s, operators.ServeHTTP), fail: operators.WriteError, anonymous: "operator"},
 		{has: matchByPath(logins.IsPage), serve: provider.ServeHTTP, fail: provider.WriteError, anonymous: "logins"},
@@ -159,6 +160,7 @@ func (rt *root) dialectFor(r *http.Request) *dialect {
 
 // ServeHTTP passes a request to its API.
 func (rt *root) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	r = rt.withoutPunctuation(r)
 	d := rt.dialectFor(r)
 	if rec := web.RecordOf(r); d.needsAddressRateLimit(r) {
 		if err := rt.count(r); err != nil {

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"ringbin/api/s3"
+	"ringbin/api/web"
 	"ringbin/node"
 	"ringbin/node/service/abuse"
 	"ringbin/node/service/objects"
@@ -59,7 +60,7 @@ func (l linkReader) read(ctx context.Context, link string) abuse.Names {
 	case atS3Domain:
 		return l.readURL(ctx, "//"+link)
 	case !hasPath:
-		return abuse.NamesOfID(first)
+		return abuse.NamesOfID(web.TrimPunctuation(first))
 	case strings.ContainsAny(first, ".:"): // a host, unless it is a bucket
 		if l.s.Objects.Knows(first) {
 			return l.readURL(ctx, "//"+link).With(l.readURL(ctx, "/"+link))
@@ -139,7 +140,7 @@ func (l linkReader) baseURLs() (all []*url.URL) {
 // takes its first segment for a proxy's prefix and drops it, at most `drops` times. It thus never looks for an id
 // inside the key of an object, which the uploader chooses.
 func (l linkReader) route(ctx context.Context, u *url.URL, drops int) abuse.Names {
-	r := newGet(ctx, u)
+	r := l.rt.withoutPunctuation(newGet(ctx, u))
 	d := l.rt.dialectFor(r)
 	if d.names == nil {
 		return abuse.Names{}

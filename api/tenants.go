@@ -147,8 +147,9 @@ func credentialHeaders(h http.Header) []string {
 
 // isServedFromMemory reports whether a request is answered at once, from memory: a health check, or an asset of the
 // pages. Such requests do not count against the concurrency limits, so that a load balancer does not drop a busy node.
+// A PUT to such a path uploads a file of that name.
 func isServedFromMemory(s *node.Service) func(r *http.Request) bool {
 	return func(r *http.Request) bool {
-		return isMinIOHealth(r) || (isHealthPath(r.URL.Path) || site.IsAsset(r.URL.Path)) && !isS3Request(r, s.Config().S3Domain)
+		return isMinIOHealth(r) || (isHealthPath(r.URL.Path) || site.IsAsset(r.URL.Path)) && r.Method != http.MethodPut && !isS3Request(r, s.Config().S3Domain)
 	}
 }

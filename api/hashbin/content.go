@@ -12,6 +12,7 @@ import (
 
 	"ringbin/api/internal/rest"
 	"ringbin/api/web"
+	"ringbin/api/web/naming"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/state"
 	"ringbin/storage"
@@ -31,7 +32,7 @@ func (d *dialect) getContent(w http.ResponseWriter, r *http.Request, p httproute
 func (d *dialect) getContentAtRoot(w http.ResponseWriter, r *http.Request, p httprouter.Params) error {
 	name, ext, dotted := strings.Cut(p.ByName("file"), ".")
 	cid, err := storage.ParseCID(name)
-	if err != nil || dotted && !isExtension(ext) {
+	if err != nil || dotted && !isExtension(ext) && !naming.IsCompressedTar(ext) {
 		return &storage.Error{Op: "hashbin.getContentAtRoot", Kind: storage.KindNotFound, Code: "endpoint_not_found"}
 	}
 	return d.serveContent(w, r, cid, ext)
@@ -50,7 +51,7 @@ func (d *dialect) serveContent(w http.ResponseWriter, r *http.Request, cid stora
 	values := [...]string{`"` + name + `"`, c.ContentType, "public, max-age=" + strconv.FormatInt(int64(c.MaxAge/time.Second), 10) + ", immutable"}
 	h["Etag"], h["Content-Type"], h["Cache-Control"], h["Vary"] = values[0:1:1], values[1:2:2], values[2:3:3], byWorker
 	if ext != "" {
-		h.Set("Content-Type", contentTypeForExtension(ext, c.ContentType))
+		h.Set("Content-Type", contentTypeForExtension(ext[strings.LastIndexByte(ext, '.')+1:], c.ContentType))
 		name += "." + ext
 	}
 	if r.URL.RawQuery != "" && r.URL.Query().Get("download") == "true" {

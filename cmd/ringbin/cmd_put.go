@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -17,8 +18,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringbin/api/client"
+	"ringbin/api/web/naming"
 	"ringbin/cmd/ringbin/internal/exitcode"
 	"ringbin/cmd/ringbin/internal/option"
+	"ringbin/storage"
 	"ringbin/storage/meta"
 )
 
@@ -149,7 +152,7 @@ func (u *uploader) put(c *client.Client, f localFile) (stored, error) {
 		return stored{}, err
 	}
 	defer func() { _ = resp.Body.Close() }()
-	s := stored{File: f.path, URL: c.URL() + "/" + in.cid.String() + urlSafeExtension(f.name)}
+	s := stored{File: f.path, URL: c.URL() + "/" + in.cid.String() + linkExtension(u.cmd.Context(), c, f.name)}
 	if err := json.NewDecoder(io.LimitReader(resp.Body, responseMax)).Decode(&s); err != nil {
 		return stored{}, err
 	}
@@ -257,6 +260,19 @@ func explainTooLarge(e *client.Error, size int64) error {
 }
 
 var plainExtension = regexp.MustCompile(`^\.[A-Za-z0-9]{1,16}$`)
+
+// linkExtension returns the extension for the link to a file. Download tools name the file after the link, so it keeps
+// both parts of ".tar.gz", unless the node is of a version that serves no such links.
+func linkExtension(ctx context.Context, c *client.Client, name string) string {
+	if both := naming.Extension(name); naming.IsCompressedTar(both) {
+		resp, err := c.Do(ctx, client.Request{Method: http.MethodHead, Path: "/" + storage.SumCID(nil).String() + "." + both, Once: true})
+		if err == nil {
+			_ = resp.Body.Close() // it is empty
+			return "." + both
+		}
+	}
+	return urlSafeExtension(name)
+}
 
 // urlSafeExtension returns a file name's extension, with the dot, or "" if nodes would reject it in a URL such as
 // /CID.ext. Nodes derive the Content-Type from that extension.

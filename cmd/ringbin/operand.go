@@ -13,6 +13,7 @@ import (
 	"golang.org/x/text/unicode/norm"
 
 	"ringbin/api/client"
+	"ringbin/api/web"
 	"ringbin/api/web/encrypted"
 	"ringbin/cmd/ringbin/internal/exitcode"
 	"ringbin/storage"
@@ -124,6 +125,7 @@ func (o *clientOptions) resolveURL(link, key string) (operand, error) {
 	if u.Path, err = url.PathUnescape(t.path); err != nil {
 		return t, err
 	}
+	u.Path = web.TrimPunctuation(u.Path) // as the node reads it
 	if u.RawQuery != "" {
 		t.path += "?" + u.RawQuery
 	}

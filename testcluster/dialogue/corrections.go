@@ -57,6 +57,31 @@ var Corrections = []Correction{
 	{"hashbin/upload_second_form.txtar", `"text/markdown"}`, `"text/markdown; charset=utf-8"}`, "the declared charset was dropped, so browsers garbled the text"},
 	{"s3/nodes/tags.txtar", "</Tagging>\n=> 204", "</Tagging>\n=> 200", "minio-js threw an error although the bucket's tags were stored: S3's API model and MinIO answer 200"},
 	{"s3/nodes/locks.txtar", "or has a legal hold</Message>", "or has a legal hold. Only a key with the scope bypass can<any></Message>", "the refusal did not name the scope that the key lacked"},
+	{
+		File: "paste69/create_refused.txtar", Old: "form-data\n\nx\n=> 400\n\nerror Invalid request body\n",
+		New:    "form-data\n\nx\n=> 400\n\nerror Invalid request body: the header Content-Type must be multipart/form-data with one boundary\n",
+		Reason: "the message did not say that Content-Type lacks its boundary",
+	},
+	{
+		File: "pastewizard/bodies.txtar", Old: "form-data\n\n--x--\n=> 400\n\nerror Unsupported content type\n",
+		New:    "form-data\n\n--x--\n=> 400\n\nerror Unsupported content type: the header Content-Type must be multipart/form-data with one boundary\n",
+		Reason: "the message did not say that Content-Type lacks its boundary",
+	},
+	{
+		File: "jsonbin/xl.txtar", Old: "form-data\nX-Master-Key: $MASTER\n\n=> 400\n\nerror Invalid multipart/form-data. Please send the record as the file xlbin\n",
+		New:    "form-data\nX-Master-Key: $MASTER\n\n=> 400\n\nerror Invalid multipart/form-data. Please send the record as the file xlbin: the header Content-Type must be multipart/form-data with one boundary\n",
+		Reason: "the message did not say that Content-Type lacks its boundary",
+	},
+	{
+		File: "hashbin/root.txtar", Old: "GET /$TEN.\n\n=> 404\nAccess-Control-Allow-Origin: *\n\nerror endpoint_not_found {}\n",
+		New:    "GET /$TEN.\n\n=> 200\nAccess-Control-Allow-Origin: *\n\n0123456789\n",
+		Reason: "a link that was copied with the period of its sentence was not found",
+	},
+	{
+		File: "hashbin/root.txtar", Old: "GET /$TEN.tar.gz\n",
+		New:    "GET /$TEN.txt.gz\n",
+		Reason: "a link could not end in .tar.gz, so download tools saved an archive as .gz",
+	},
 	{"paste69/links.txtar", `{"url": "https://example.com/", "private": "on"}`, `{"url": "https://example.com/", "private": "off"}`, "a short link that was requested as private was created, and everybody could follow it"},
 	{"jsonbin/bins.txtar", "If-Match: \"1\", W/\"2\"\n\n[2]\n=> 412", "If-Match: \"1\", W/\"3\"\n\n[2]\n=> 412", "behind a compressing proxy, which weakens ETags, an unchanged bin was reported as changed"},
 	{"pastewizard/tokens.txtar", "revoked=yes", "revoked=perhaps", "yes is a word for a flag, as forms send it"},
