@@ -62,7 +62,7 @@ func TestRead(t *testing.T) {
 		"empty":                {},
 		"bytes without a mark": {file: "p\xe4", text: "p\xe4"},
 		"UTF-16 in Japanese":   {file: inUTF16(binary.LittleEndian, "\ufeff# ここにおいた上の設定"), text: "# ここにおいた上の設定"},
-		"UTF-16, then UTF-8":   {file: wide + secret, fault: "continues in another encoding"},
+		"UTF-16, then UTF-8":   {file: wide + "1" + secret, fault: "continues in another encoding"}, // of even length
 		"UTF-8, then UTF-16":   {file: secret + wide, fault: "joined from parts"},
 		"both byte orders":     {file: wide + inUTF16(binary.BigEndian, "\ufeff"+secret), fault: "continues in another encoding"},
 		"UTF-16 that is cut":   {file: wide[:9], fault: "cut off"},
