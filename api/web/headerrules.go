@@ -102,11 +102,11 @@ func conditionRules() []HeaderRule {
 			rejected(unchecked)),
 		rule(names("If-None-Match"), onObjects, onParts, onDeletions,
 			harmless("A new item never replaces another").when("the request creates an item", mayCreateItem),
-			harmless("A POST has no ETag to compare, and caches add the header by themselves", http.MethodPost).when("it is not `*`", isNotStar),
+			harmless("A POST has no ETag to compare, and caches add the header automatically", http.MethodPost).when("it is not `*`", isNotStar),
 			rejected(unchecked)),
 		rule(names("If-Unmodified-Since"), onObjects, onParts, onDeletions,
 			harmless("If-Match takes precedence").when("the request has `If-Match`", hasIfMatch), rejected(unchecked)),
-		rule(names("If-Modified-Since", "If-Range"), harmless("HTTP defines it only for reads, and caches add it by themselves")),
+		rule(names("If-Modified-Since", "If-Range"), harmless("HTTP defines it only for reads, and caches add it automatically")),
 		rule(names("If", "X-Goog-If-*"), rejected("The conditions of WebDAV and Google Cloud Storage are not supported: use If-Match or If-None-Match")),
 	}
 }
