@@ -68,7 +68,8 @@ func configureBucket(r *reader) {
 	b.s3(http.MethodPut, "", "")
 	b.s3(http.MethodPut, "/logs/monday.txt", "started")
 	b.s3(http.MethodPut, "/logs/monday.txt?tagging", "<Tagging><TagSet><Tag><Key>host</Key><Value>web-1</Value></Tag></TagSet></Tagging>")
-	b.setLifecycle(expiryRule("from s3", "a&#xA;b", 30))
+	b.setLifecycle(element("Rule", "<ID>from s3</ID><Status>Enabled</Status>", element("Expiration/Date", "2999-01-31T00:00:00Z"),
+		element("Filter/And", "<Prefix>a&#xA;b</Prefix>", tmpTag, element("ObjectSizeGreaterThan", "0"))))
 	b.s3(http.MethodPut, "?cors", "<CORSConfiguration><CORSRule><ID>app</ID><AllowedOrigin>https://a.example</AllowedOrigin><AllowedOrigin>https://b.example</AllowedOrigin><AllowedMethod>PUT</AllowedMethod>"+
 		"<AllowedMethod>GET</AllowedMethod><AllowedHeader>*</AllowedHeader><ExposeHeader>ETag</ExposeHeader><MaxAgeSeconds>60</MaxAgeSeconds></CORSRule></CORSConfiguration>")
 	stored := func() string { return b.s3(http.MethodGet, "?lifecycle", "") + b.s3(http.MethodGet, "?cors", "") }
@@ -81,7 +82,8 @@ func configureBucket(r *reader) {
 
 	before := stored()
 	r.step("settings", chromedp.Navigate(r.base+"/dashboard/buckets"), click(`[aria-label="Settings for photos"]`, "#versioning"))
-	r.do("save a rule unchanged", click(`[aria-label^="Edit lifecycle"]`, "#days"), save)
+	r.step("filtered-rule", click(`[aria-label^="Edit lifecycle"]`, "#days"))
+	r.do("save a rule unchanged", save)
 	r.step("cors", click(`[aria-label^="Edit CORS"]`, "#origins"))
 	r.do("save it unchanged", save)
 	if after := stored(); after != before {
