@@ -51,7 +51,7 @@ func (f *Parts) Next() (*Field, error) {
 	switch {
 	case err == io.EOF, f.body.ended && errors.Is(err, io.ErrUnexpectedEOF) && f.endsWithDelimiter():
 		return nil, io.EOF
-	case f.body.ended && errors.Is(err, io.ErrUnexpectedEOF) && f.seen == 0:
+	case f.body.ended && f.seen == 0 && len(f.body.tail) > 0 && errors.Is(errors.Unwrap(err), io.ErrUnexpectedEOF): // wrapped only in the search for a boundary
 		return nil, invalidHeaderError("Content-Type", "multipart/form-data with the boundary that precedes each part of the body")
 	case f.body.ended && errors.Is(err, io.ErrUnexpectedEOF):
 		return nil, malformedError("multipart", "no final boundary")
