@@ -365,7 +365,10 @@ func TestCopiesAndDeletions(t *testing.T) {
 	_, err := s.Objects.Copy(t.Context(), c, source, objects.Write{Bucket: "one", Key: "large"}, false)
 	code(t, "onto itself", err, "copy_onto_itself")
 	for what, from := range map[string]objects.Source{
-		"match": {Match: "x"}, "none match": {NoneMatch: large.ETag}, "modified": {ModifiedSince: large.Modified}, "unmodified": {Unmodified: 1},
+		"match":      {Match: meta.ObjectMatch{ETag: "x"}},
+		"none match": {Match: meta.ObjectMatch{If: &meta.ObjectConditions{NotETags: []string{large.ETag}}}},
+		"modified":   {ModifiedSince: &large.Modified},
+		"unmodified": {Match: meta.ObjectMatch{If: &meta.ObjectConditions{UnmodifiedSince: new(int64(1))}}},
 	} {
 		from.Bucket, from.Key = "one", "large"
 		_, err := s.Objects.Copy(t.Context(), c, from, objects.Write{Bucket: "one", Key: "x"}, false)
