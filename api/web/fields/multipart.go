@@ -51,7 +51,7 @@ func (f *Parts) Next() (*Field, error) {
 	switch {
 	case err == io.EOF, f.body.ended && errors.Is(err, io.ErrUnexpectedEOF) && f.endsWithDelimiter():
 		return nil, io.EOF
-	case f.body.ended && f.seen == 0 && len(f.body.tail) > 0 && errors.Is(errors.Unwrap(err), io.ErrUnexpectedEOF): // wrapped only in the search for a boundary
+	case f.hasOtherBoundary(err):
 		return nil, invalidHeaderError("Content-Type", "multipart/form-data with the boundary that precedes each part of the body")
 	case f.body.ended && errors.Is(err, io.ErrUnexpectedEOF):
 		return nil, malformedError("multipart", "no final boundary")
@@ -74,6 +74,12 @@ func (f *Parts) Next() (*Field, error) {
 		Name: params["name"], Value: decodeTransfer(part, part.Header.Get(transferEncoding)), ContentType: part.Header.Get("Content-Type"),
 		IsFile: isFile, Filename: DecodeCharset(unescapeName.Replace(filename), f.charset),
 	}, nil
+}
+
+// hasOtherBoundary reports whether the body ends like a form, although the search for its first boundary failed with
+// err. mime/multipart wraps the error only during that search.
+func (f *Parts) hasOtherBoundary(err error) bool {
+	return f.seen == 0 && f.body.ended && errors.Is(errors.Unwrap(err), io.ErrUnexpectedEOF) && strings.Contains(string(f.body.tail), "--")
 }
 
 // unescapeName decodes the percent escapes that browsers and curl put into file names in a form.
