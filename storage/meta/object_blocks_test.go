@@ -58,8 +58,10 @@ func TestOwnership(t *testing.T) {
 	w.must(set(OwnershipEnforced))
 	equal(t, "public while ACLs are disabled", isPublic(), false)
 	for _, c := range []Command{
-		public, UpdateBucket{Name: "one", Public: new(true)},
-		UpdateObject{Bucket: "one", Key: "a", Access: new(AccessPublic)}, BeginUpload{ID: "u", Bucket: "one", Key: "b", Traits: public.Traits},
+		public,
+		UpdateBucket{Name: "one", Public: new(true)},
+		UpdateObject{Bucket: "one", Key: "a", Access: new(AccessPublic)},
+		BeginUpload{ID: "u", Bucket: "one", Key: "b", Traits: public.Traits},
 	} {
 		w.refused(Header{}, c, storage.KindInvalid, CodeACLsDisabled)
 	}
