@@ -39,7 +39,7 @@ func (d *transferDecoder) Read(p []byte) (int, error) {
 	switch {
 	case d.source.err != nil:
 		return n, d.source.err
-	case err != nil && err != io.EOF: //nolint:errorlint // never wrapped
+	case err != nil && err != io.EOF:
 		return n, invalidHeaderError(transferEncoding, "the encoding that its part really has")
 	}
 	return n, err
@@ -54,7 +54,7 @@ type errorRecorder struct {
 // Read implements io.Reader.
 func (e *errorRecorder) Read(p []byte) (int, error) {
 	n, err := e.r.Read(p)
-	if err != nil && err != io.EOF { //nolint:errorlint // never wrapped
+	if err != nil && err != io.EOF {
 		e.err = err
 	}
 	return n, err
