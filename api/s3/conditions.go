@@ -150,7 +150,10 @@ func failedPreconditionHeader(r *http.Request) string {
 	groups := [][]string{{"If-Match", "If-Unmodified-Since"}}
 	if r.Method != get && r.Method != head {
 		groups = append(groups, [][]string{
-			{"If-None-Match"}, {sizeHeader}, {modifiedHeader}, {initiatedHeader},
+			{"If-None-Match"},
+			{sizeHeader},
+			{modifiedHeader},
+			{initiatedHeader},
 			{sourcePrefix + "If-Match", sourcePrefix + "If-Unmodified-Since"},
 			{sourcePrefix + "If-None-Match", sourcePrefix + "If-Modified-Since"},
 		}...)

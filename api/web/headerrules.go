@@ -21,9 +21,11 @@ const (
 func applied(text string, on ...string) Decision {
 	return Decision{On: on, Verdict: Applied, Text: text}
 }
+
 func rejected(text string, on ...string) Decision {
 	return Decision{On: on, Verdict: Rejected, Text: text}
 }
+
 func harmless(text string, on ...string) Decision {
 	return Decision{On: on, Verdict: Harmless, Text: text}
 }

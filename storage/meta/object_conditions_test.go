@@ -78,7 +78,10 @@ func TestObjectConditionsNeedLevel5(t *testing.T) {
 	t.Parallel()
 	m := ObjectMatch{If: &ObjectConditions{Exists: true}}
 	for _, c := range []Command{
-		PutObject{Match: m}, CopyObject{Match: m}, CompleteUpload{Match: m}, BeginUpload{Match: ObjectMatch{Absent: true}},
+		PutObject{Match: m},
+		CopyObject{Match: m},
+		CompleteUpload{Match: m},
+		BeginUpload{Match: ObjectMatch{Absent: true}},
 		DeleteObjects{Objects: []ObjectDeletion{{}, {If: m.If}}},
 	} {
 		equal(t, string(commandSpec(c).name), RequiredLevel(c), Level5)
@@ -136,6 +139,6 @@ func TestGoldenObjectConditions(t *testing.T) {
 
 func goldenConditions() *ObjectConditions {
 	return &ObjectConditions{
-		Exists: true, ETags: []string{"a", "b"}, NotETags: []string{"c"}, Size: new(int64(300)), Modified: new(int64(testStart)), UnmodifiedSince: new(int64(testStart + 1000)),
+		Exists: true, ETags: []string{"a", "b"}, NotETags: []string{"c"}, Size: new(int64(300)), Modified: new(testStart), UnmodifiedSince: new(testStart + 1000),
 	}
 }
