@@ -7,15 +7,19 @@
 # fails that passed.txt lists, and adds those that pass for the first time. With SUBJECT, it runs only the tests of
 # s3-tests whose names contain it.
 #
+# Without SUBJECT, it also runs those of the real clients in clients.sh that are installed.
+#
 # Everything runs in an isolated network namespace, so that neither the suites nor MinIO can reach another host.
 set -eu
 trap 'exit 130' INT TERM # also for the shell inside, which is the first process of its namespace
 here=$(cd "$(dirname "$0")" && pwd)
 minio=$1 dir=$2 subject=$3
+. "$here/clients.sh"
 
 if [ -z "${SUITES_WORK:-}" ]; then
-	if [ -z "$minio$dir" ]; then
-		echo "Nothing to run: install minio or set MINIO to its path, or set S3_TESTS to a clone of ceph/s3-tests." >&2
+	[ -n "$subject" ] || find_clients
+	if [ -z "$minio$dir${SUITES_CLIENTS:-}" ]; then
+		echo "Nothing to run: install one of these clients, install minio or set MINIO to its path, or set S3_TESTS to a clone of ceph/s3-tests." >&2
 		exit 2
 	fi
 	go=${GO:-go}
@@ -48,14 +52,14 @@ for port in 8080 8090 8100; do
 		--bootstrap-expect 3 --join 127.0.0.1:8081,127.0.0.1:8091,127.0.0.1:8101 --s3-domain s3.test 2>"$port.log" &
 done
 
-# create_user NAME creates an account with an S3 key, and sets email, account and key.
+# create_user NAME [SCOPES] creates an account with an S3 key, and sets email, account and key.
 create_user() {
 	email=$(echo "$1" | tr ' ' -)@example.com
 	account=$(./ringbin account create --email "$email" --name "$1" --output json | grep -o 'user_[0-9A-Za-z]*' | head -n 1)
-	key=$(./ringbin key create --account "$account" --api s3 --name suite --scopes read,write,bypass)
+	key=$(./ringbin key create --account "$account" --api s3 --name suite --scopes "${2:-read,write,bypass}")
 }
 
-# The differential test runs first, because it needs the default settings.
+# The differential test and the clients run first, because they need the default settings.
 status=0
 if [ -n "$minio" ] && [ -z "$subject" ]; then
 	"$minio" --version | head -n 1
@@ -66,6 +70,10 @@ if [ -n "$minio" ] && [ -z "$subject" ]; then
 	(cd "$here" && SUITES_MINIO="suite $secret 127.0.0.1:9000" SUITES_RINGBIN="$key 127.0.0.1:8084 127.0.0.1:8094 127.0.0.1:8104" \
 		"$SUITES_WORK/differential" -test.v -test.run TestSameResponsesAsMinIO) || status=1
 fi
+for client in ${SUITES_CLIENTS:-}; do
+	create_user "$client" read,write
+	run_client "$client" "${key% *}" "${key#* }" 127.0.0.1:8084 127.0.0.1:8094 127.0.0.1:8104 || status=1
+done
 [ -n "$dir" ] || exit "$status"
 
 ./ringbin settings set s3.encrypted_volumes=true free_quota_bytes=0 >settings
