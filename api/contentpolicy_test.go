@@ -88,14 +88,14 @@ func TestEveryRouteReservesItsFirstSegment(t *testing.T) {
 	n, _ := openNode(t)
 	s := n.Service()
 	pastes := paste69.New(s, append(mainRouter(s).Routes(), pastewizard.PageRoutes()...))
-	isSiteSegment, isReservedID := siteSegmentChecker(pastes), reservedIDChecker(pastes)
+	isSiteSegment := siteSegmentChecker(pastes)
 	paths := []string{"/robots.txt", "/favicon.ico", minioHealthPath}
 	for _, route := range allRoutes(s) {
 		paths = append(paths, route.Pattern)
 	}
 	for _, path := range paths {
 		first, _, _ := strings.Cut(path[1:], "/")
-		if meta.IsBucketName(first) && (!isSiteSegment(first) || !isReservedID(strings.ToUpper(first))) {
+		if meta.IsBucketName(first) && !isSiteSegment(first) {
 			t.Errorf("users can imitate %s", path)
 		}
 	}

@@ -7,8 +7,6 @@ import (
 	"ringbin/api/paste69"
 	"ringbin/api/s3"
 	"ringbin/api/site"
-	"ringbin/api/site/dashboard"
-	"ringbin/api/site/operator"
 	"ringbin/api/web"
 	"ringbin/node"
 	"ringbin/node/httpserver"
@@ -31,11 +29,8 @@ func isS3Request(r *http.Request, domain string) bool {
 // siteSegmentChecker returns a function that reports whether a name is the first path segment of a route on the public
 // port, other than those of pastes and buckets.
 func siteSegmentChecker(pastes *paste69.Dialect) func(name string) bool {
-	return func(name string) bool {
-		path := "/" + name
-		return pastes.IsReservedID(name) || !isPaste69Path(path) || site.IsAsset(path) || operator.IsPage(path) || dashboard.IsPage(path) ||
-			strings.HasPrefix(minioHealthPath, path+"/")
-	}
+	isReserved := reservedIDChecker(pastes)
+	return func(name string) bool { return isReserved(name) || strings.HasPrefix(minioHealthPath, "/"+name+"/") }
 }
 
 // sharedPaths decides between S3 and the other APIs for requests on the public port that isS3Request does not
