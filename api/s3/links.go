@@ -7,7 +7,7 @@ import (
 	"ringbin/node/service/accounts"
 )
 
-// Opens reports whether whoever holds the URL of r can read its object: because the object is public, or because the
+// Opens reports whether any holder of the URL of r can read its object: because the object is public, or because the
 // URL has a valid signature of a key that may read it. r is a GET request that no client sent, so Opens counts it
 // against no limit and adds nothing to the audit log.
 func (d *Dialect) Opens(r *http.Request) bool {

@@ -272,7 +272,7 @@ var Corrections = []Correction{
 	},
 	{
 		File: "s3/lifecycle.txtar", Old: "<ID>parts</ID><Filter><Prefix></Prefix></Filter>", New: "<ID>parts</ID><Filter></Filter>",
-		Reason: "an empty filter came back with a prefix, so Terraform waited for ever for the rule that it had sent",
+		Reason: "an empty filter came back with a prefix, so Terraform waited indefinitely for the rule that it had sent",
 	},
 	{
 		File: "s3/lifecycle.txtar", Reason: lifecycleRules, New: "=> 200\n",
