@@ -101,7 +101,10 @@ func TestImportKeepsBucketConfiguration(t *testing.T) { //nolint:paralleltest //
 		`<ObjectSizeGreaterThan>0</ObjectSizeGreaterThan></And></Filter><Status>Enabled</Status><Expiration><Date>2999-01-01T00:00:00Z</Date></Expiration>`+
 		`<NoncurrentVersionExpiration><NewerNoncurrentVersions>2</NewerNoncurrentVersions></NoncurrentVersionExpiration></Rule></LifecycleConfiguration>`,
 		sizeHeader, "varies_by_storage_class")
-	from.must("s3", "PUT /site?publicAccessBlock", `<PublicAccessBlockConfiguration><BlockPublicPolicy>true</BlockPublicPolicy></PublicAccessBlockConfiguration>`)
+	from.must("s3", "PUT /site/b", "text")
+	from.must("s3", "PUT /site?policy", `{"Statement":[{"Effect":"Allow","Principal":"*","Action":"s3:GetObject","Resource":"arn:aws:s3:::site/b"}]}`)
+	from.must("s3", "PUT /site?publicAccessBlock", `<PublicAccessBlockConfiguration><BlockPublicAcls>true</BlockPublicAcls>`+
+		`<BlockPublicPolicy>true</BlockPublicPolicy></PublicAccessBlockConfiguration>`)
 	from.must("s3", "PUT /owned?ownershipControls", `<OwnershipControls><Rule><ObjectOwnership>BucketOwnerEnforced</ObjectOwnership></Rule></OwnershipControls>`)
 	from.must("s3", "PUT /dated?lifecycle", strings.Replace(expireAll, "<Days>1</Days>", "<Date>2020-01-01T00:00:00Z</Date>", 1))
 	from.must("s3", "PUT /dated/b", "text")
@@ -116,6 +119,7 @@ func TestImportKeepsBucketConfiguration(t *testing.T) { //nolint:paralleltest //
 	same(t, "the header", to.ask("s3", "GET /site?lifecycle", "").Header.Get(sizeHeader), "varies_by_storage_class")
 	contains(t, to.ask("s3", "HEAD /site/a", "").Header.Get("X-Amz-Expiration"), "2999")
 	same(t, "an ACL that was in effect", to.ask("", "GET /site/a", "").Status, http.StatusOK)
+	same(t, "a policy that was in effect", to.ask("", "GET /site/b", "").Status, http.StatusOK)
 	same(t, "an ACL that was disabled", to.ask("", "GET /owned/a", "").Status == http.StatusOK, false)
 
 	var shown strings.Builder

@@ -42,6 +42,19 @@ func restrictsPolicy(all map[string]string) bool {
 	return strings.Contains(all["publicAccessBlock"], "<RestrictPublicBuckets>true<")
 }
 
+// interimBlock returns the public access block that a bucket has while an import fills it. That is the exported one,
+// except that it accepts the public ACLs and the public policy that were in effect at the source.
+func interimBlock(all map[string]string) string {
+	block := all["publicAccessBlock"]
+	if !ignoresACLs(all) {
+		block = strings.Replace(block, "<BlockPublicAcls>true<", "<BlockPublicAcls>false<", 1)
+	}
+	if !restrictsPolicy(all) {
+		block = strings.Replace(block, "<BlockPublicPolicy>true<", "<BlockPublicPolicy>false<", 1)
+	}
+	return block
+}
+
 // hasPassedDate reports whether a lifecycle configuration has an enabled rule whose date is not in the future.
 func hasPassedDate(lifecycle string) bool {
 	type rule struct {
@@ -71,8 +84,8 @@ func (im *importer) readExistingBucketSettings(ctx context.Context, s3 *client.C
 	return d, nil
 }
 
-// prepareBucket creates the bucket b if necessary, with the settings that must precede its objects: the public access
-// block, object lock and versioning.
+// prepareBucket creates the bucket b if necessary, with the settings that must precede its objects: the interim
+// public access block, object lock and versioning.
 func (im *importer) prepareBucket(ctx context.Context, s3 *client.Client, b entry, exists bool) (destination, error) {
 	if !exists {
 		create := client.Request{Method: http.MethodPut, Path: "/" + url.PathEscape(b.ID)}
@@ -91,7 +104,7 @@ func (im *importer) prepareBucket(ctx context.Context, s3 *client.Client, b entr
 	if d.has["tagging"] == "" {
 		first, d.marked = append(first, [2]string{"tagging", unfinishedTag}), true
 	}
-	if block := d.want["publicAccessBlock"]; block != "" && d.has["publicAccessBlock"] == "" {
+	if block := interimBlock(d.want); block != "" && d.has["publicAccessBlock"] == "" {
 		first, d.has["publicAccessBlock"] = append(first, [2]string{"publicAccessBlock", block}), block
 	}
 	if d.want["versioning"] != "" {
@@ -125,7 +138,8 @@ func (d destination) forEachSetting(put func(name, text string) error) error {
 	var refused []string
 	for _, name := range settings {
 		var err error
-		prepared := name == "versioning" || name == "object-lock" && !strings.Contains(d.has[name], "<Rule>")
+		prepared := name == "versioning" || name == "object-lock" && !strings.Contains(d.has[name], "<Rule>") ||
+			name == "publicAccessBlock" && d.has[name] == interimBlock(d.want)
 		switch text := d.want[name]; {
 		case text == "" || text == d.has[name]:
 		case d.has[name] != "" && !prepared:

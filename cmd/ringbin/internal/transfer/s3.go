@@ -24,8 +24,9 @@ const (
 )
 
 // settings lists the bucket settings (S3 subresources) that are exported. An import applies them in this order:
-// what protects precedes what publishes, and the tags are last because they replace the tag unfinishedKey.
-var settings = []string{"versioning", "object-lock", "lifecycle", "cors", "notification", "publicAccessBlock", "ownershipControls", "policy", "acl", "tagging"}
+// what protects precedes what publishes, except that the public access block would reject it (see interimBlock). The
+// tags are last because they replace the tag unfinishedKey.
+var settings = []string{"versioning", "object-lock", "lifecycle", "cors", "notification", "ownershipControls", "policy", "acl", "publicAccessBlock", "tagging"}
 
 // transitionSize is a header of the lifecycle configuration. An export saves it as a setting of that name, unless it
 // has the default value.
