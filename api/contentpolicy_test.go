@@ -155,6 +155,21 @@ func TestObjectsCannotImitateTheSite(t *testing.T) {
 	}
 }
 
+func TestBucketNamedAssets(t *testing.T) {
+	t.Parallel()
+	d := newDesk(t)
+	cookie := d.login("hashbin")
+	for name, mediaType := range map[string]string{"logo.png": "image/png", "help.html": "text/html", "icon.svg": "image/svg+xml", "old.css": "text/css", "old.js": "text/javascript"} {
+		d.publish(cookie, "assets", name, mediaType, "OBJECT")
+	}
+	expectGet(t, d.base+"/assets/logo.png", http.StatusOK, "OBJECT")
+	expectDisposition(t, d.base+"/assets/logo.png", "")
+	expectDisposition(t, d.base+"/assets/help.html", "attachment")
+	expectGet(t, d.base+"/assets/icon.svg", http.StatusOK, "<svg")
+	expectGet(t, d.base+"/assets/old.css", http.StatusNotFound, "")
+	expectGet(t, d.base+"/assets/old.js", http.StatusNotFound, "")
+}
+
 func TestConfinedPublicObjects(t *testing.T) {
 	t.Parallel()
 	for name, tt := range map[string]struct {

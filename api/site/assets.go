@@ -130,6 +130,13 @@ func IsAsset(route string) bool {
 	return found
 }
 
+// IsUnusedAssetPath reports whether a path is below /assets/ and is left to the bucket of that name. Style sheets and
+// scripts never are, because during an upgrade, the pages of another version may load ones that this version lacks.
+func IsUnusedAssetPath(route string) bool {
+	extension := path.Ext(route)
+	return strings.HasPrefix(route, assetPrefix) && !IsAsset(route) && extension != ".css" && extension != ".js"
+}
+
 // ServeAsset answers a request for an asset. Browsers may keep an asset for a year if the URL has its
 // current version. Otherwise they ask again with its ETag.
 func ServeAsset(w http.ResponseWriter, r *http.Request) {
