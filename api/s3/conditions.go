@@ -50,6 +50,9 @@ func (f conditionFields) parse() (m meta.ObjectMatch, err error) {
 	c.UnmodifiedSince, errs[2] = f.unmodifiedSince.parseDate()
 	c.Size, errs[3] = f.size.parseSize()
 	c.Modified, errs[4] = f.modified.parseDate()
+	if slices.Contains(c.NotETags, "*") { // some clients quote it; as an ETag it would allow every overwrite
+		c.NotETags, m.Absent = nil, true
+	}
 	if f.match.text != "" { // it takes precedence (RFC 9110, 13.1.4)
 		c.UnmodifiedSince = nil
 	}
