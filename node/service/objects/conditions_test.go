@@ -34,3 +34,14 @@ func TestDeletionsDuringUpgrade(t *testing.T) {
 		t.Errorf("%+v, %v", page.Objects, err)
 	}
 }
+
+// TestBeginDuringUpgrade checks that an upload is refused if it would lose a condition that needs Level5.
+func TestBeginDuringUpgrade(t *testing.T) {
+	t.Parallel()
+	s, _, c := newServiceAt(t, meta.Level4, "")
+	for want, cond := range map[string]Condition{"": {Absent: true}, meta.CodeUpgradeUnfinished: {If: &meta.ObjectConditions{NotETags: []string{"e"}}}} {
+		if _, err := s.Begin(t.Context(), c, Write{Bucket: "one", Key: "a", Condition: cond}); storage.CodeOf(err) != want {
+			t.Errorf("%v, want %q", err, want)
+		}
+	}
+}

@@ -50,7 +50,7 @@ func (s *Service) Begin(ctx context.Context, c accounts.Caller, w Write) (meta.U
 	if s.state.Applied.Level() >= meta.Level3 {
 		cmd.Sums = w.Sums
 	}
-	if m := w.Condition.Match(); s.state.Applied.Level() >= meta.Level5 {
+	if m := w.Condition.Match(); s.state.Applied.Level() >= meta.Level5 || m.If != nil { // below Level5, no write accepts If
 		cmd.Match = m
 	} else if m != (meta.ObjectMatch{}) {
 		if err := s.Check(ctx, c, w, -1); err != nil {
