@@ -95,6 +95,14 @@ func cutQuotedValue(text string) (value, rest string, ok bool) {
 	return "", "", false
 }
 
+// fieldName returns the name in a part's Content-Disposition, whose parameters are params.
+func fieldName(header string, params map[string]string) string {
+	if _, plain := params["name"]; !plain { // urllib3 and mail libraries encode names that are not ASCII (RFC 2231)
+		_, params, _ = mime.ParseMediaType(header)
+	}
+	return params["name"]
+}
+
 // DispositionFilename returns the file name in a Content-Disposition, and whether the header has one.
 func DispositionFilename(header string) (name string, found bool) {
 	params, _ := headerParams(header)

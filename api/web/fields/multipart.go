@@ -71,7 +71,7 @@ func (f *Parts) Next() (*Field, error) {
 	}
 	filename, isFile := DispositionFilename(disposition)
 	return &Field{
-		Name: params["name"], Value: decodeTransfer(part, part.Header.Get(transferEncoding)), ContentType: part.Header.Get("Content-Type"),
+		Name: fieldName(disposition, params), Value: decodeTransfer(part, part.Header.Get(transferEncoding)), ContentType: part.Header.Get("Content-Type"),
 		IsFile: isFile, Filename: DecodeCharset(unescapeName.Replace(filename), f.charset),
 	}, nil
 }

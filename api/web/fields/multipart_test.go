@@ -54,6 +54,8 @@ func TestHandWrittenForms(t *testing.T) {
 		{headers: file + "a\r\nContent-Transfer-Encoding: BASE64", sent: "aGVs\r\nbG8=\r\n", filename: "a", value: "hello"},
 		{headers: file + "a\r\nContent-Transfer-Encoding: quoted-printable", sent: "=C3=A9=\r\n!", filename: "a", value: "é!"},
 		{headers: file + "a\r\nContent-Transfer-Encoding: binary", sent: "=C3", filename: "a", value: "=C3"},
+		{headers: file + "a\r\nContent-Transfer-Encoding: identity", sent: "=C3", filename: "a", value: "=C3"},
+		{headers: "Content-Disposition: form-data; name*=utf-8''fil%65; filename=a", filename: "a"},
 		{headers: file + "a\r\nContent-Transfer-Encoding: base64", sent: "aGVsb", faultyHeader: "Content-Transfer-Encoding"},
 		{headers: file + "a\r\nContent-Transfer-Encoding: x-uuencode", faultyHeader: "Content-Transfer-Encoding"},
 		{headers: file + `"a.txt`, faultyHeader: "Content-Disposition"},

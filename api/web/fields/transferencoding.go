@@ -4,17 +4,21 @@ import (
 	"encoding/base64"
 	"io"
 	"mime/quotedprintable"
+	"slices"
 	"strings"
 )
 
 const transferEncoding = "Content-Transfer-Encoding"
+
+// unencoded are the values of the header, standard or not, by which clients say that a part needs no decoding.
+var unencoded = []string{"", "binary", "8bit", "7bit", "8-bit", "7-bit", "identity", "none", "text"}
 
 // decodeTransfer returns a reader of a part's value without its Content-Transfer-Encoding. An unknown encoding fails
 // only when the value is read, so that it does not matter in a part that the caller ignores.
 func decodeTransfer(part io.Reader, encoding string) io.Reader {
 	d := &transferDecoder{source: errorRecorder{r: part}}
 	switch encoding = strings.ToLower(strings.Trim(encoding, `"; `)); {
-	case encoding == "", encoding == "binary", encoding == "8bit", encoding == "7bit", KnownCharset(encoding) != "": // some clients send a charset here
+	case slices.Contains(unencoded, encoding), KnownCharset(encoding) != "": // some clients send a charset here
 		return part
 	case encoding == "base64":
 		d.decoded = base64.NewDecoder(base64.StdEncoding, &d.source)
