@@ -348,7 +348,7 @@ var laterInValues = map[string]bool{
 	"Bucket.QuotaBytes": true, "Bucket.QuotaByOperator": true, "Bucket.PartBytes": true, "Upload.PartBytes": true, // in TestGoldenBucketQuota
 	"Bucket.Rules[0].Tags": true, "Bucket.Rules[0].MinBytes": true, "Bucket.Rules[0].BelowBytes": true, "Bucket.Rules[0].Syntax": true, // in TestGoldenBucketConfiguration
 	"Bucket.Rules[0].Date": true, "Bucket.DatesSet": true, // in TestGoldenBucketConfiguration
-	"Bucket.Ownership": true,                                    // in TestGoldenBucketConfiguration
+	"Bucket.Ownership": true, "Bucket.InitialOwnership": true, // in TestGoldenBucketConfiguration
 	"Bucket.Options":   true,                                    // in TestGoldenBucketConfiguration
 	"Account.Deletion": true, "Redeemed.Account.Deletion": true, // in TestGoldenAccountDeletion
 	"Upload.Match": true, "Upload.By": true, "Upload.Sums": true, "Upload.Traits": true, "Upload.LockedUntil": true, "Upload.Holds": true,

@@ -103,7 +103,7 @@ func TestGoldenBucketConfiguration(t *testing.T) {
 	t.Parallel()
 	b := Bucket{
 		Name: "photos", Account: "acc_1", Number: 300, DatesSet: testStart, Ownership: OwnershipWriter, Options: OptionBucketKey,
-		Block: NewPublicBlock(BlockPublicACLs | BlockPublicPolicy),
+		Block: NewPublicBlock(BlockPublicACLs | BlockPublicPolicy), InitialOwnership: true,
 		Rules: []ExpiryRule{{
 			ID: "a", Date: 22_000 * dayMillis, Tags: []Tag{{Key: "tmp", Value: "yes"}}, MinBytes: 300, BelowBytes: 1 << 40,
 			Syntax: RuleSyntax{NoPrefix: true, And: true, MarkersFalse: true},

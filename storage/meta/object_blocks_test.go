@@ -77,3 +77,23 @@ func TestOwnership(t *testing.T) {
 	equal(t, "public again", isPublic(), true)
 	w.sound(t)
 }
+
+// TestInitialOwnership checks that only the control of a new bucket gives way to a policy that contradicts it.
+func TestInitialOwnership(t *testing.T) {
+	t.Parallel()
+	w := newLevel5Store(t)
+	w.must(CreateAccount{ID: "guest", Email: "guest@example.org"})
+	policy := func(bucket string) Command {
+		return SetBucketText{Bucket: bucket, Kind: TextPolicy, Text: []byte("{}"), Grants: []Grant{{Account: "guest", Acts: ActionAdd}}}
+	}
+	for initial, want := range map[Ownership]Ownership{OwnershipEnforced: OwnershipEnforced, OwnershipPreferred: OwnershipUnset} {
+		name := fmt.Sprintf("new-%d", initial)
+		w.must(CreateBucket{Name: name, Account: "ann", Ownership: initial})
+		w.must(policy(name))
+		b, _, err := w.f.Bucket(name)
+		equal(t, name, []any{b.Ownership, err}, []any{want, error(nil)})
+	}
+	w.must(CreateBucket{Name: "two", Account: "ann", Ownership: OwnershipWriter})
+	w.must(UpdateBucket{Name: "two", Ownership: new(OwnershipWriter)})
+	w.refused(Header{}, policy("two"), storage.KindInvalid, CodeForeignWriters)
+}

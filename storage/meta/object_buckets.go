@@ -55,6 +55,8 @@ type Bucket struct { //nolint:recvcheck // readers get copies, counters are chan
 	DatesSet  int64        `cbor:"23,keyasint,omitempty"`
 	Ownership Ownership    `cbor:"24,keyasint,omitempty"`
 	Options   InertOptions `cbor:"25,keyasint,omitempty"`
+	// InitialOwnership is true while Ownership is the one with which the bucket was created.
+	InitialOwnership bool `cbor:"26,keyasint,omitempty"`
 }
 
 // InertOptions is a set of options in a bucket's S3 configurations that have no effect here. They are stored because
@@ -249,6 +251,7 @@ func (t *tx) createBucket(h Header, c CreateBucket) Bucket {
 		refuse(storage.KindInvalid, "too_many_buckets", map[string]any{"limit": int64(BucketsMax)})
 	}
 	b := Bucket{Name: c.Name, Account: c.Account, Created: t.now.Date, Public: c.Public, AnyHost: c.AnyHost, Ownership: c.Ownership}
+	b.InitialOwnership = c.Ownership != OwnershipUnset
 	b.checkOwnership()
 	b.Number = t.incrementCounter(singleBucketNumber)
 	if c.Lock {
@@ -274,7 +277,7 @@ func (t *tx) updateBucket(h Header, c UpdateBucket) none {
 		b.Public, b.AnyHost = *c.Public, c.AnyHost
 	}
 	if c.Ownership != nil {
-		b.Ownership = *c.Ownership
+		b.Ownership, b.InitialOwnership = *c.Ownership, false
 		b.checkOwnership()
 	}
 	if c.Rules != nil {

@@ -40,8 +40,11 @@ const (
 func (b Bucket) checkOwnership() {
 	refuseInvalidIf(b.Ownership > OwnershipWriter, "ownership", "0 to 3")
 	refuseIf(b.Ownership == OwnershipEnforced && b.Public, storage.KindInvalid, CodePublicACL)
-	if b.Ownership == OwnershipPreferred || b.Ownership == OwnershipWriter {
-		uploads := func(g Grant) bool { return g.Account != b.Account && g.Acts&ActionAdd != 0 }
-		refuseIf(slices.ContainsFunc(b.Grants, uploads), storage.KindInvalid, CodeForeignWriters)
-	}
+	refuseIf(b.hasForeignOwners(), storage.KindInvalid, CodeForeignWriters)
+}
+
+// hasForeignOwners reports whether the ownership control and the policy together would let another account own objects.
+func (b Bucket) hasForeignOwners() bool {
+	uploads := func(g Grant) bool { return g.Account != b.Account && g.Acts&ActionAdd != 0 }
+	return (b.Ownership == OwnershipPreferred || b.Ownership == OwnershipWriter) && slices.ContainsFunc(b.Grants, uploads)
 }

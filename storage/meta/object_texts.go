@@ -75,6 +75,10 @@ func (t *tx) setBucketText(h Header, c SetBucketText) none {
 	if c.Kind == TextPolicy {
 		t.checkGrants(b, c.Grants)
 		b.Grants = c.Grants
+		// Released versions ignored the control of a new bucket, so it must not make a policy fail that they accepted.
+		if b.InitialOwnership && b.hasForeignOwners() {
+			b.Ownership, b.InitialOwnership = OwnershipUnset, false
+		}
 		b.checkOwnership()
 	}
 	refuseInvalidIf((c.Kind == TextEvents && len(c.Text) > 0) != (len(c.Events) > 0), "events", "those of a configuration of events")
