@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"ringbin/api/web"
+	"ringbin/api/web/fields"
 )
 
 // extensionMax is the maximum length in bytes of the file extension in a content URL, /<CID>.<extension>.
@@ -43,7 +44,7 @@ func contentTypeForExtension(ext, stored string) string {
 	if !strings.HasPrefix(mediaType, "text/") {
 		return mediaType
 	}
-	return mediaType + "; charset=" + cmp.Or(web.Charset(stored), "utf-8")
+	return mediaType + "; charset=" + cmp.Or(fields.DeclaredCharset(stored), "utf-8")
 }
 
 // isExtension reports whether s has the form of an extension: 1 to 16 letters and

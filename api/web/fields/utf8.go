@@ -2,8 +2,10 @@ package fields
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"io"
+	"regexp"
 	"strings"
 	"unicode/utf8"
 
@@ -77,15 +79,33 @@ func DecodeCharset(text, label string) string {
 // CharsetField is the field in which a browser names the charset of a form's other fields.
 const CharsetField = "_charset_"
 
-// Charset returns the charset that a Content-Type declares, as [KnownCharset] does.
-func Charset(contentType string) string {
+// charsetName matches the name of a charset that needs no quotes in a header. RFC 2978 limits its length.
+var charsetName = regexp.MustCompile(`^[a-z0-9._+-]{1,40}$`)
+
+// DeclaredCharset returns the charset parameter of a Content-Type in lower case, or "" if it is missing or malformed.
+// It is for passing a charset on, because a client may know one that browsers don't.
+func DeclaredCharset(contentType string) string {
 	params, _ := headerParams(contentType)
+	if label := strings.ToLower(strings.Trim(params["charset"], "' \t")); charsetName.MatchString(label) {
+		return label
+	}
 	return KnownCharset(params["charset"])
+}
+
+// Charset returns the charset that a Content-Type declares, as [KnownCharset] does. It is for decoding text.
+func Charset(contentType string) string { return KnownCharset(DeclaredCharset(contentType)) }
+
+// charsetAliases translates the names that Windows, Python and Java have for charsets into those of browsers.
+var charsetAliases = map[string]string{
+	"cp874": "windows-874", "ms874": "windows-874", "cp932": "shift_jis", "cp936": "gbk", "ms936": "gbk",
+	"cp949": "euc-kr", "ms949": "euc-kr", "x-windows-949": "euc-kr", "cp950": "big5", "ms950": "big5", "x-windows-950": "big5",
+	"euc_jp": "euc-jp", "euc_kr": "euc-kr", "koi8_u": "koi8-u", "latin-1": "latin1", "utf-16-le": "utf-16le", "utf-16-be": "utf-16be",
 }
 
 // KnownCharset returns the name of a charset in a form that is safe in a header, or "" if browsers can't decode it.
 func KnownCharset(label string) string {
 	label = strings.ToLower(strings.Trim(label, "' \t\r\n"))
+	label = cmp.Or(charsetAliases[label], label)
 	switch _, name := charset.Lookup(label); {
 	case name == "", name == "replacement", name == "x-user-defined":
 		return ""

@@ -74,6 +74,10 @@ func TestDecode(t *testing.T) {
 		{"é", "text/plain; charset=latin1", "é"},
 		{"\xe9", "text/plain; charset=latin1", "é"},
 		{"\xe9", "text/plain", "\xe9"},
+		{"\xe9", `text/plain; charset="ISO_8859-1:1987"`, "é"},
+		{"\x82\xa0", "text/plain; charset=cp932", "あ"},
+		{"\xbe\xc8", "text/plain; charset=MS949", "안"},
+		{"\xe9", "text/plain; charset=cp850", "\xe9"},
 		{"\xe9", "text/plain; charset=utf-8", "\xe9"},
 	} {
 		if got := DecodeCharset(c.sent, Charset(c.contentType)); got != c.want {
