@@ -13,6 +13,7 @@ import (
 	"net/http"
 	"net/netip"
 	"net/url"
+	"path"
 	"slices"
 	"strings"
 	"time"
@@ -106,7 +107,7 @@ func (f *Fetcher) Get(ctx context.Context, rawURL string, limit int64) (File, er
 	}
 	return File{
 		Body:    &fetchedBody{ReadCloser: resp.Body, left: limit},
-		Name:    cmp.Or(declaredName(resp.Header), lastSegment(resp.Request.URL), lastSegment(u)),
+		Name:    cmp.Or(declaredName(resp.Header), nameInURLs(u, resp.Request.URL)),
 		Charset: fields.Charset(resp.Header.Get("Content-Type")),
 	}, nil
 }
@@ -123,6 +124,19 @@ func declaredName(h http.Header) string {
 		return ""
 	}
 	return name
+}
+
+// scriptExtensions end the names of programs that serve files, and say nothing about these files.
+var scriptExtensions = []string{".php", ".asp", ".aspx", ".ashx", ".jsp", ".cgi", ".do"}
+
+// nameInURLs returns the file name in the URL after redirects. Download sites often redirect a file's name to a hash
+// in their storage, so a requested name with an extension wins over one without.
+func nameInURLs(requested, final *url.URL) string {
+	first, last := lastSegment(requested), lastSegment(final)
+	if extension := strings.ToLower(path.Ext(first)); extension != "" && path.Ext(last) == "" && !slices.Contains(scriptExtensions, extension) {
+		return first
+	}
+	return cmp.Or(last, first)
 }
 
 func lastSegment(u *url.URL) string {

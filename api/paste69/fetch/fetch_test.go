@@ -470,6 +470,26 @@ func TestFetchedNameAndCharset(t *testing.T) {
 	}
 }
 
+func TestRedirectKeepsTheBetterName(t *testing.T) {
+	t.Parallel()
+	_, f := newWorld(t, func(w http.ResponseWriter, r *http.Request) {
+		if to := r.URL.Query().Get("to"); to != "" {
+			http.Redirect(w, r, to, http.StatusFound)
+		}
+	})
+	for link, want := range map[string]string{
+		"src.tar.gz?to=/blobs/a1b2c3": "src.tar.gz", "latest.zip?to=/v2.zip": "v2.zip", "dl.PHP?to=/LICENSE": "LICENSE", "get?to=/LICENSE": "LICENSE",
+	} {
+		file, err := f.Get(t.Context(), "http://e.example/"+link, 100)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := file.Body.Close(); err != nil || file.Name != want {
+			t.Errorf("%s: %q, %v; want %q", link, file.Name, err, want)
+		}
+	}
+}
+
 func TestTitle(t *testing.T) {
 	t.Parallel()
 	pages := map[string]struct{ contentType, page, want string }{
