@@ -107,6 +107,7 @@ func TestKeysNeverMakeAnonymousPastes(t *testing.T) {
 		{"Authorization", basic("RBAAAAAAAAAAAAAAAAAA:secret"), refused},
 		{"X-Master-Key", d.keys["master"], refused},
 		{"X-Auth-Token", key, refused},
+		{"Bearer", key, refused},
 		{"Authorization", "Bearer of-a-proxy", refused},
 		{"Authorization", basic("p69_bot:" + strings.Repeat("a", 40)), anonymous},
 		{"X-Auth-Token", "eyJh.pw_" + strings.Repeat("a", 43), anonymous},
@@ -119,6 +120,8 @@ func TestKeysNeverMakeAnonymousPastes(t *testing.T) {
 		"query":    request(t, http.MethodPost, d.base+"/p?token="+key, "text"),
 		"parts":    request(t, http.MethodPost, d.base+"/p", formOf("content", "text", "token", key), "Content-Type", formType),
 		"form":     request(t, http.MethodPost, d.base+"/p", "content=text&token="+key, "Content-Type", "application/x-www-form-urlencoded"),
+		"catbox":   request(t, http.MethodPost, d.base+"/p", formOf("userhash", key, "content", "text"), "Content-Type", formType),
+		"letter":   request(t, http.MethodPost, d.base+"/p?k="+key, "text"),
 		"hastebin": request(t, http.MethodPost, d.base+"/documents", "text", "X-Access-Key", d.keys["master"]),
 	} {
 		if got := outcome(a); got != refused {
@@ -184,6 +187,24 @@ func TestFormErrorsNameTheHeader(t *testing.T) {
 			if (a.status == http.StatusBadRequest) != (faulty != "") || a.status > http.StatusBadRequest || !strings.Contains(a.body, faulty) {
 				t.Errorf("%s with %q: %d %s", tt.path, headers, a.status, a.body)
 			}
+		}
+	}
+}
+
+func TestUnclearBodiesAreNotStoredAsFiles(t *testing.T) {
+	t.Parallel()
+	d := newDesk(t)
+	form := formOf("private", "true", "content", "text")
+	for _, tt := range []struct{ body, contentType, advice string }{
+		{form, strings.Replace(formType, ";", ",", 1), "Content-Type"},
+		{form, strings.Replace(formType, ";", " ", 1), "Content-Type"},
+		{`{"content": "text", "private": true,}`, "application/json", "application/octet-stream"},
+		{"{}\n{}\n", "application/json", "application/octet-stream"},
+		{"{\"a\": \"caf\xe9\"}", "application/json", "charset=windows-1252"},
+	} {
+		a := request(t, http.MethodPost, d.base+"/p?filename=a.json", tt.body, "X-Api-Key", d.keys["paste69"], "Content-Type", tt.contentType)
+		if a.status != http.StatusBadRequest || !strings.Contains(a.body, tt.advice) {
+			t.Errorf("%q as %s: %d %s", tt.body, tt.contentType, a.status, a.body)
 		}
 	}
 }

@@ -145,7 +145,7 @@ func (c *upload) detectFormat(r *http.Request, body io.Reader) (fields.Reader, i
 	contentType := r.Header.Get("Content-Type")
 	mediaType, _ := web.MediaType(contentType)
 	switch {
-	case mediaType == "multipart/form-data":
+	case strings.HasPrefix(mediaType, "multipart/form-data"): // also if no semicolon follows: stored as a file, a form would lose its options
 		src, err := fields.NewMultipartReader(body, contentType)
 		if err != nil {
 			return nil, nil, err

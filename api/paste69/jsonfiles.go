@@ -9,10 +9,14 @@ import (
 	"strings"
 
 	"ringbin/api/web/fields"
+	"ringbin/storage"
 )
 
 const textUnknownMember = "The JSON has members that are not fields of an upload, so it would be stored as a file, without its privacy or expiry. " +
 	"Remove those members, or send a file as application/octet-stream"
+
+const textMalformedJSON = "Invalid request body: the JSON cannot be read as one object, and may have been meant as the fields of an upload. " +
+	"Correct it, or send a file as application/octet-stream"
 
 // namesJSONFile reports whether the query or the headers give the body a file name, or a JSON extension. Another
 // extension can only describe the member "content".
@@ -23,7 +27,7 @@ func (c *upload) namesJSONFile() bool {
 }
 
 // isJSONForm reports whether a JSON body that has a file name holds the fields of an upload, rather than the file itself.
-// A malformed object counts as a form, so that it is refused: it may have been meant to be private.
+// A malformed object is refused: it may have been meant to be private.
 func (c *upload) isJSONForm(body io.Reader, contentType string) (bool, error) {
 	text := bufio.NewReader(fields.JSONToUTF8(body, contentType))
 	if !mayBeObject(text) {
@@ -35,10 +39,15 @@ func (c *upload) isJSONForm(body io.Reader, contentType string) (bool, error) {
 	for {
 		f, err := members.Next()
 		switch {
-		case err == io.EOF && hasSource && foreign: //nolint:errorlint // never wrapped
-			return false, refusal
+		case err == io.EOF: //nolint:errorlint // never wrapped
+			if hasSource && foreign {
+				return false, refusal
+			}
+			return hasSource, nil
+		case err != nil && storage.CodeOf(fields.ClientError(err)) == "invalid_body":
+			return false, badRequestError("invalid_body", textMalformedJSON, nil)
 		case err != nil:
-			return hasSource || !errors.Is(err, io.EOF), nil
+			return false, fields.ClientError(err)
 		}
 		known := slices.Contains(createFields, f.Name)
 		foreign = foreign || !known || seen[f.Name]

@@ -26,7 +26,7 @@ const (
 const keyFieldMax = 1 << 10
 
 // credentialName matches the names of headers, query parameters and fields that may hold a key.
-var credentialName = regexp.MustCompile(`(?i)key|token|auth|secret`)
+var credentialName = regexp.MustCompile(`(?i)key|token|auth|secret|bearer|api|userhash|^k$`)
 
 // findKey returns the first word of a text that has the form of a ringbin key, or "".
 func findKey(text string) string {
