@@ -149,7 +149,7 @@ var (
 func (t *translator) openGroup() error {
 	if strings.HasPrefix(t.rest, "?") && !t.consume("?:") && t.consumeMatch(groupName) == nil {
 		if start := lookaround.FindString(t.rest); start != "" {
-			return fmt.Errorf("lookahead and lookbehind, such as (%s...), are not supported", start)
+			return fmt.Errorf("lookahead and lookbehind, such as (%s...), are not supported; test that part with a second pattern", start)
 		}
 		return fmt.Errorf("the group (%.2s is not valid in JavaScript", t.rest)
 	}
