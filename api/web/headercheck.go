@@ -208,9 +208,26 @@ func isWholeRange(w write, value string) bool {
 	return whole && (w.size() == total || w.size() < 0 || w.isWrapped())
 }
 
+// isPlaceOfPart reports whether a Content-Range has the size of the body, and begins where the part can begin in its
+// object. Some uploaders send that. A resumed part begins within the part instead.
+func isPlaceOfPart(w write, value string) bool {
+	span, _ := cutContentRange(value)
+	from, to, _ := strings.Cut(span, "-")
+	first, hasFirst := ParseUint(from, 1<<62)
+	last, hasLast := ParseUint(to, 1<<62)
+	number, hasNumber := ParseUint(w.URL.Query().Get("partNumber"), 1<<20)
+	return hasFirst && hasLast && hasNumber && last-first+1 == w.size() && (first == 0) == (number == 1) && first >= (number-1)*objects.PartBytesMin
+}
+
+// cutContentRange returns the two halves of "bytes FIRST-LAST/TOTAL".
+func cutContentRange(value string) (span, total string) {
+	span, total, _ = strings.Cut(strings.TrimLeft(strings.TrimPrefix(strings.ToLower(value), "bytes"), " ="), "/")
+	return span, total
+}
+
 // parseWholeRange returns the total size in a Content-Range, and whether the range covers all of it.
 func parseWholeRange(value string) (total int64, whole bool) {
-	span, size, _ := strings.Cut(strings.TrimLeft(strings.TrimPrefix(strings.ToLower(value), "bytes"), " ="), "/")
+	span, size := cutContentRange(value)
 	total, ok := ParseUint(size, 1<<62)
 	return total, ok && (span == "0-"+strconv.FormatInt(total-1, 10) || total == 0 && (span == "*" || span == "0-0"))
 }

@@ -67,6 +67,31 @@ func TestCheckHeaders(t *testing.T) {
 	}
 }
 
+// A part may state its place in the object, but must not be the tail of a part.
+func TestContentRangeOfPart(t *testing.T) {
+	t.Parallel()
+	for _, tt := range []struct {
+		number, span string
+		accepted     bool
+	}{
+		{"1", "0-4/10", true},
+		{"2", "5242880-5242884/5242885", true},
+		{"2", "8388608-8388612/*", true},
+		{"2", "0-4/5", true},
+		{"1", "5242880-5242884/5242885", false},
+		{"2", "5-9/10", false},
+		{"2", "0-4/10", false},
+		{"3", "5242880-5242884/5242885", false},
+		{"2", "5242880-5242889/5242890", false},
+	} {
+		r := httptest.NewRequestWithContext(t.Context(), http.MethodPut, "/b/k?uploadId=u&partNumber="+tt.number, strings.NewReader("hello"))
+		r.Header.Set("Content-Range", "bytes "+tt.span)
+		if err := CheckHeaders(r, APIS3, "UploadPart"); (err == nil) != tt.accepted {
+			t.Errorf("part %s with %s: %v", tt.number, tt.span, err)
+		}
+	}
+}
+
 // TestHeaderRulesAreUnambiguous checks that each header has one rule, and that each rule decides every request.
 func TestHeaderRulesAreUnambiguous(t *testing.T) {
 	t.Parallel()

@@ -62,7 +62,8 @@ func bodyRules() []HeaderRule {
 	return []HeaderRule{
 		rule(names("Content-Length", "Transfer-Encoding", "Expect"),
 			applied("A body that ends early is not stored. Only `chunked` and `100-continue` are accepted")),
-		rule(names("Content-Range"), applied(whole+", and must have that size").when("it covers the whole body", isWholeRange), rejected(resume)),
+		rule(names("Content-Range"), applied(whole+", and must have that size").when("it covers the whole body", isWholeRange),
+			harmless("The part's number decides its place", "UploadPart").when("it can be the part's place in the object", isPlaceOfPart), rejected(resume)),
 		rule(names("Range"),
 			harmless("HTTP defines it only for GET, and a POST may read a paste", http.MethodPost),
 			harmless(whole).when("it is `bytes=0-`", valueIs("bytes=0-")), rejected("A write cannot change a part of an item: remove the header to change all of it")),

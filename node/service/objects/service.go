@@ -54,7 +54,7 @@ type Service struct {
 
 // New returns a Service. domain is the node's S3 domain, or "".
 func New(st *state.State, a *accounts.Service, c *content.Service, domain string) *Service {
-	return &Service{state: st, accounts: a, content: c, copies: fairshare.New(copiesMax, copiesEach), partBytesMin: partBytesMin, hasDomain: domain != ""}
+	return &Service{state: st, accounts: a, content: c, copies: fairshare.New(copiesMax, copiesEach), partBytesMin: PartBytesMin, hasDomain: domain != ""}
 }
 
 // metaMax limits the total size of the names and values in Header.Meta, in bytes.

@@ -24,7 +24,7 @@ import (
 
 // Limits of multipart uploads.
 const (
-	partBytesMin    = 5 << 20 // of all parts but the last
+	PartBytesMin    = 5 << 20 // of all parts but the last
 	uploadIDSymbols = 24
 	completeTries   = 5 // attempts to complete an upload while other requests change its parts
 )
