@@ -150,6 +150,9 @@ func valueIs(accepted ...string) func(write, string) bool {
 
 func isOwnMethod(w write, value string) bool { return strings.EqualFold(value, w.Method) }
 
+// isPageForm reports whether an upload to the dashboard comes from a form. The page's script names each object in the query.
+func isPageForm(w write, _ string) bool { return !w.URL.Query().Has("key") }
+
 func hasIfMatch(w write, _ string) bool { return w.Header.Get("If-Match") != "" }
 
 // mayCreateItem reports whether the request makes a new item, or at least names no item to be changed.

@@ -92,6 +92,17 @@ func TestContentRangeOfPart(t *testing.T) {
 	}
 }
 
+func TestConditionOnDashboardUpload(t *testing.T) {
+	t.Parallel()
+	for query, want := range map[string]Verdict{"": Rejected, "?key=a.txt": Applied} {
+		r := httptest.NewRequestWithContext(t.Context(), http.MethodPost, "/dashboard/buckets/photos"+query, nil)
+		r.Header.Set("If-Match", `"e"`)
+		if got := DecideHeader(r, apiDashboard, dashboardUpload, "If-Match").Verdict; got != want {
+			t.Errorf("with the query %q: %s, want %s", query, got, want)
+		}
+	}
+}
+
 // TestHeaderRulesAreUnambiguous checks that each header has one rule, and that each rule decides every request.
 func TestHeaderRulesAreUnambiguous(t *testing.T) {
 	t.Parallel()

@@ -92,22 +92,23 @@ func bodyRules() []HeaderRule {
 
 func conditionRules() []HeaderRule {
 	const unchecked = "This request cannot check the condition: read the item first, and repeat the request without the header"
+	onPageForms := rejected("A form can have several files: use its option to replace them, or an S3 client", dashboardUpload).when("it is a form", isPageForm)
 	onObjects := applied("It is checked atomically with the change",
 		"PutObject", "CopyObject", "PostObject", RouteS3Form, "CreateMultipartUpload", "CompleteMultipartUpload", "DeleteObject", dashboardUpload)
 	onParts := harmless("A part changes no object, and some clients repeat the header on every request of an upload",
 		"UploadPart", "UploadPartCopy", "AbortMultipartUpload")
 	onDeletions := rejected("Put the condition into each entry, as ETag, Size or LastModifiedTime", "DeleteObjects")
 	return []HeaderRule{
-		rule(names("If-Match"), onObjects, onParts, onDeletions,
+		rule(names("If-Match"), onPageForms, onObjects, onParts, onDeletions,
 			applied("The bin must have this revision",
 				"PUT /v3/b/:id", "DELETE /v3/b/:id", "DELETE /v3/b/:id/versions", "PUT /v3/b/:id/meta/privacy", "PUT /v3/b/:id/meta/name"),
 			harmless("Only an existing item can be changed").when("it is `*` and the request creates nothing", requiresExistingItem),
 			rejected(unchecked)),
-		rule(names("If-None-Match"), onObjects, onParts, onDeletions,
+		rule(names("If-None-Match"), onPageForms, onObjects, onParts, onDeletions,
 			harmless("A new item never replaces another").when("the request creates an item", mayCreateItem),
 			harmless("A POST has no ETag to compare, and caches add the header automatically", http.MethodPost).when("it is not `*`", isNotStar),
 			rejected(unchecked)),
-		rule(names("If-Unmodified-Since"), onObjects, onParts, onDeletions,
+		rule(names("If-Unmodified-Since"), onPageForms, onObjects, onParts, onDeletions,
 			harmless("If-Match takes precedence").when("the request has `If-Match`", hasIfMatch), rejected(unchecked)),
 		rule(names("If-Modified-Since", "If-Range"), harmless("HTTP defines it only for reads, and caches add it automatically")),
 		rule(names("If", "X-Goog-If-*"), rejected("The conditions of WebDAV and Google Cloud Storage are not supported: use If-Match or If-None-Match")),
