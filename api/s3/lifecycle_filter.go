@@ -63,7 +63,7 @@ func (f lifecycleFilter) applyToRule(out *meta.ExpiryRule) error {
 		}
 		out.BelowBytes = n
 	}
-	return objects.CheckTags("s3.lifecycleFilter", c.Tags, meta.RuleTagsMax)
+	return objects.CheckTags("s3.applyToRule", c.Tags, meta.RuleTagsMax)
 }
 
 // newLifecycleFilter returns the conditions of a stored rule.
