@@ -64,11 +64,12 @@ func meetDiskError(t *testing.T, fails string, size int) {
 	if err := first.WaitReady(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	var broken atomic.Bool
+	var broken, failed atomic.Bool
 	cfg := localConfig(t, "second", secret)
 	cfg.Join = []string{first.Addresses().RPC}
 	cfg.FS = errorfs.Wrap(vfs.Default, errorfs.InjectorFunc(func(op errorfs.Op) error {
 		if broken.Load() && op.Kind.ReadOrWrite() == errorfs.OpIsWrite && strings.Contains(op.Path, "/blobs/") && strings.Contains(op.Path, fails) {
+			failed.Store(true)
 			return syscall.EIO
 		}
 		return nil
@@ -91,8 +92,25 @@ func meetDiskError(t *testing.T, fails string, size int) {
 	}
 	broken.Store(true)
 	start := time.Now()
-	body := strings.NewReader(strings.Repeat("content ", size/8))
-	upload, err := http.NewRequestWithContext(t.Context(), http.MethodPost, "http://"+first.Addresses().HTTP+"/p", body)
+	// On a busy machine, an election can refuse an upload before it reaches the second node's disk.
+	for try := 0; try < 10 && !failed.Load(); try++ {
+		expectUnavailable(t, "http://"+first.Addresses().HTTP+"/p", strings.Repeat("content ", size/8))
+	}
+	select {
+	case err := <-served:
+		if err == nil || !strings.Contains(err.Error(), "blob store") {
+			t.Errorf("serve returns %v", err)
+		}
+		t.Logf("ended after %v: %v", time.Since(start), err)
+	case <-time.After(closeWithin):
+		t.Fatal("the process neither works nor ends")
+	}
+}
+
+// expectUnavailable uploads a paste for which only one of two copies can be stored.
+func expectUnavailable(t *testing.T, url, content string) {
+	t.Helper()
+	upload, err := http.NewRequestWithContext(t.Context(), http.MethodPost, url, strings.NewReader(content))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -103,14 +121,5 @@ func meetDiskError(t *testing.T, fails string, size int) {
 	_ = resp.Body.Close()
 	if resp.StatusCode != http.StatusServiceUnavailable || resp.Header.Get("X-Outcome") == "" {
 		t.Errorf("an upload with one copy of two is answered with %d, X-Outcome %q", resp.StatusCode, resp.Header.Get("X-Outcome"))
-	}
-	select {
-	case err := <-served:
-		if err == nil || !strings.Contains(err.Error(), "blob store") {
-			t.Errorf("serve returns %v", err)
-		}
-		t.Logf("ended after %v: %v", time.Since(start), err)
-	case <-time.After(closeWithin):
-		t.Fatal("the process neither works nor ends")
 	}
 }
