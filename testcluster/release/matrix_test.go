@@ -235,11 +235,14 @@ func (m *matrix) runCell(c cell, stage string) outcome {
 	return succeeded
 }
 
-// requireEveryOperation fails if 1.0.0, which has them all, accepts a write from no key. Its cells would test nothing.
+// newerWrites lists the write operations that 1.0.0 does not have.
+var newerWrites = []string{"PutBucketOwnershipControls"}
+
+// requireEveryOperation fails if 1.0.0 accepts one of its writes from no key. Those cells would test nothing.
 func (m *matrix) requireEveryOperation(outcomes map[string]outcome) {
 	for _, op := range matrixOperations(m.t) {
 		works := slices.ContainsFunc(m.cells, func(c cell) bool { return c.name == op.name && outcomes[c.String()] == succeeded })
-		if m.level == meta.Level3 && !works && !strings.HasPrefix(op.name, "GetBucket") {
+		if m.level == meta.Level3 && !works && !strings.HasPrefix(op.name, "GetBucket") && !slices.Contains(newerWrites, op.name) {
 			m.t.Errorf("%s succeeds with no key", op.name)
 		}
 	}
