@@ -303,7 +303,7 @@ var createTests = []struct {
 	{"json form, named", sent{contentType: jsonType, body: `{"content":"x","url":null}`, query: "filename=paste.txt"}, text("x")},
 	{"json form, private with a mistake", namedJSON(`{"content":"x","private":true,"title":"t"}`), fault(textUnknownMember)},
 	{"json form, key", namedJSON(`{"content":"x","api_key":"k"}`), fault(textAPIKey)},
-	{"json form, malformed", namedJSON(`{"content":"a "b"","private":true}`), fault("Invalid request body")},
+	{"json form, malformed", namedJSON(`{"content":"a "b"","private":true}`), fault(textMalformedJSON)},
 
 	// Declared charsets.
 	{"charset, raw", sent{contentType: "text/plain; charset=koi8-r", body: "\xf0\xd2\xc9"}, koi8("paste.txt")},
