@@ -9,10 +9,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/minio/minio-go/v7"
+	"github.com/minio/minio-go/v7/pkg/lifecycle"
+
 	"ringbin/node"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/objects"
 	"ringbin/storage/meta"
+	"ringbin/testcluster/testenv"
 )
 
 // caller returns the rights of a login.
@@ -208,5 +212,29 @@ func TestSharedFolderOnPages(t *testing.T) {
 	b.has("secret", "one")
 	if public, private := seen("2025/a"), seen("secret"); public != http.StatusOK || private != http.StatusForbidden {
 		t.Errorf("strangers get %d for a file of a public bucket, and %d for a private one", public, private)
+	}
+}
+
+// Listings omit expired objects before the leader has removed them, and a bucket that looks empty must be deletable.
+func TestDeleteBucketOfExpiredObjects(t *testing.T) {
+	testenv.Long(t)
+	t.Parallel()
+	d := newDesk(t)
+	c, ctx := d.s3At(d.base), t.Context()
+	past := lifecycle.Expiration{Date: lifecycle.ExpirationDate{Time: time.Date(2015, 1, 1, 0, 0, 0, 0, time.UTC)}}
+	rules := &lifecycle.Configuration{Rules: []lifecycle.Rule{{ID: "old", Status: "Enabled", RuleFilter: lifecycle.Filter{Prefix: "old/"}, Expiration: past}}}
+	for _, tt := range []struct{ bucket, key, want string }{{"expired", "old/a", ""}, {"kept", "new/a", "BucketNotEmpty"}} {
+		if err := c.MakeBucket(ctx, tt.bucket, minio.MakeBucketOptions{}); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := c.PutObject(ctx, tt.bucket, tt.key, strings.NewReader("a"), 1, minio.PutObjectOptions{}); err != nil {
+			t.Fatal(err)
+		}
+		if err := c.SetBucketLifecycle(ctx, tt.bucket, rules); err != nil {
+			t.Fatal(err)
+		}
+		if err := c.RemoveBucket(ctx, tt.bucket); minio.ToErrorResponse(err).Code != tt.want || (err == nil) != (tt.want == "") {
+			t.Errorf("%s: %v, want %q", tt.bucket, err, tt.want)
+		}
 	}
 }

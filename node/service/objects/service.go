@@ -27,6 +27,7 @@ import (
 	"net"
 	"slices"
 	"strings"
+	"time"
 	"unicode/utf8"
 
 	"ringbin/node/fairshare"
@@ -274,7 +275,39 @@ func (s *Service) DeleteBucket(ctx context.Context, c accounts.Caller, name stri
 	if err := s.requireManagerOrOperator("objects.DeleteBucket", c, name); err != nil {
 		return err
 	}
-	return s.state.RunCommandFor(ctx, c, meta.DeleteBucket{Name: name})
+	err := s.state.RunCommandFor(ctx, c, meta.DeleteBucket{Name: name})
+	if storage.CodeOf(err) == "bucket_not_empty" && s.awaitExpirySearch(ctx, name) {
+		err = s.state.RunCommandFor(ctx, c, meta.DeleteBucket{Name: name})
+	}
+	return err
+}
+
+// How long, and at which interval, DeleteBucket waits for the leader's search. The leader looks for work every 5 seconds.
+const (
+	expirySearchWait = 15 * time.Second
+	expirySearchPoll = 50 * time.Millisecond
+)
+
+// awaitExpirySearch waits until the leader has removed a bucket's expired objects, if that is due, and reports whether
+// the bucket is empty then. Listings omit those objects already, so a client cannot delete them itself.
+func (s *Service) awaitExpirySearch(ctx context.Context, name string) (empty bool) {
+	ctx, cancel := context.WithTimeout(ctx, expirySearchWait)
+	defer cancel()
+	if s.state.CatchUp(ctx) != nil {
+		return false
+	}
+	for {
+		b, found, err := s.state.Applied.Bucket(name)
+		empty = found && b.Objects+b.Versions == 0
+		if err != nil || empty || !b.HasExpiry() || b.Search > s.state.ClusterTime() {
+			return empty
+		}
+		select {
+		case <-ctx.Done():
+			return false
+		case <-time.After(expirySearchPoll):
+		}
+	}
 }
 
 // SetQuota limits the bytes in a bucket, or removes the limit if bytes is 0. The caller is the bucket's owner or the
