@@ -14,7 +14,7 @@ import (
 
 const ruleIDMax = 255 // bytes
 
-// The header that says which objects are too small for transitions, and its values. There are no transitions here, but
+// The header that sets the minimum object size for transitions, and its values. There are no transitions here, but
 // Terraform waits until it reads back the value that it sent.
 const (
 	transitionSizeHeader  = "X-Amz-Transition-Default-Minimum-Object-Size"

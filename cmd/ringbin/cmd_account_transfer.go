@@ -27,7 +27,7 @@ const (
 	fetchTimeout   = 10 * time.Minute
 )
 
-// idFileMax is the size of the largest file for --ids, in bytes. It has room for a link to each item of the largest export.
+// idFileMax is the size of the largest file for --ids, in bytes. It fits a link to each item of the largest export.
 const idFileMax = 1 << 30
 
 // leftOutShown is the maximum number of skipped items that the text form of a report lists.

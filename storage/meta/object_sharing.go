@@ -11,7 +11,7 @@ import (
 //
 //   - The bucket policy. Its parsed grants are in the bucket's record, and its text is a [BucketText].
 //   - ACLs. Everybody may read a public object, or the objects of a public bucket.
-//   - The public access block. It refuses or suspends the rights given to everybody; see [BlockFlags].
+//   - The public access block. It refuses or suspends public rights; see [BlockFlags].
 //
 // [Bucket.Allows] and [Bucket.Shows] check these rights for each read, and Apply calls them for each write. So a
 // command is refused if its right was revoked after it was proposed but before it is applied.
