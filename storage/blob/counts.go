@@ -68,9 +68,11 @@ func (c *counts) copyOfCounters() (small tally, large map[drive.ID]tally) {
 // service. It only reads counters.
 func (s *Store) Stats() storage.StoreStats {
 	counted := s.counts.counted.Load()
+	inService := s.drives.inServiceNowOrLater()
 	sum, large := s.counts.copyOfCounters()
+	s.opts.betweenReads()
 	for place, t := range large {
-		if s.drives.isPlaceInService(place) {
+		if inService(place) {
 			sum = tally{sum.blobs + t.blobs, sum.bytes + t.bytes}
 		}
 	}

@@ -77,6 +77,7 @@ func (s *Store) readIndexRow(cid storage.CID) (row indexRow, err error) {
 		row, err = parseIndexRow(key, v)
 		return err
 	})
+	s.opts.betweenReads()
 	return row, err
 }
 
@@ -114,7 +115,10 @@ func (s *Store) resolvePendingIndexRow(ctx context.Context, cid storage.CID) err
 	case err != nil || !c.pending:
 		return err
 	case c.place != inDatabase:
-		if err := s.removeTable(ctx, cid); err != nil {
+		unlock := s.lockTables(tablesExclusive)
+		err := s.removeTable(ctx, cid)
+		unlock()
+		if err != nil {
 			return err
 		}
 	case !ok:

@@ -2,6 +2,7 @@ package blob
 
 import (
 	"context"
+	"math"
 	"slices"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -14,10 +15,11 @@ import (
 const defaultPageSize = 1000
 
 // List returns up to limit blobs in the order of CID.Compare. It begins after the given CID, or
-// with the first blob for nil. It omits the blobs on drives that are out of service. A KindCorrupt
-// error means that some blobs can't be listed any more, and that the database is going to be replaced.
+// with the first blob for nil. It omits the blobs on drives that are out of service, but not those that
+// move during the call. A KindCorrupt error means that some blobs can't be listed any more, and that
+// the database is going to be replaced.
 func (s *Store) List(after *storage.CID, limit int) ([]storage.BlobInfo, error) {
-	return s.listOnDrivesMatching(after, limit, s.drives.isPlaceInService)
+	return s.listOnDrivesMatching(after, limit, s.drives.inServiceNowOrLater())
 }
 
 // ListOnDrive is like List for the drive with this id, or for the data directory if id is 0.
@@ -26,9 +28,7 @@ func (s *Store) ListOnDrive(id drive.ID, after *storage.CID, limit int) ([]stora
 }
 
 func (s *Store) listOnDrivesMatching(after *storage.CID, limit int, include func(place drive.ID) bool) ([]storage.BlobInfo, error) {
-	v := s.newView()
-	defer v.close()
-	page, err := s.listInView(v, after, limit, func(l listed) bool { return !l.absent && include(l.place) })
+	page, err := s.listPage(after, limit, func(l listed) bool { return !l.absent && include(l.place) })
 	if len(page) == 0 {
 		return nil, err
 	}
@@ -43,11 +43,9 @@ func (s *Store) listOnDrivesMatching(after *storage.CID, limit int, include func
 // Until the index is complete, `include` must reject inDatabase.
 func (s *Store) forEachLargeBlobOnDrives(ctx context.Context, include func(place drive.ID) bool, each func(listed) error) error {
 	for after := (*storage.CID)(nil); ; {
-		v := s.newView()
-		page, err := s.listInView(v, after, s.opts.pageSize, func(l listed) bool {
+		page, err := s.listPage(after, s.opts.pageSize, func(l listed) bool {
 			return !l.absent && s.lay.sizeClass(l.CID.Size()) == classLarge && include(l.place)
 		})
-		v.close()
 		for i := 0; err == nil && i < len(page); i++ {
 			if err = ctx.Err(); err == nil {
 				err = each(page[i])
@@ -58,6 +56,30 @@ func (s *Store) forEachLargeBlobOnDrives(ctx context.Context, include func(place
 		}
 		after = &page[len(page)-1].CID
 	}
+}
+
+// listPage is listInView with a view of its own.
+func (s *Store) listPage(after *storage.CID, limit int, keep func(listed) bool) ([]listed, error) {
+	if !s.index.complete.Load() {
+		defer s.lockTables(tablesShared)()
+	}
+	v := s.newView()
+	defer v.close()
+	return s.listInView(v, after, limit, keep)
+}
+
+// Modes of lockTables.
+const (
+	tablesShared    = 1
+	tablesExclusive = math.MaxInt64
+)
+
+// lockTables keeps listings that read headers (shared) apart from moves and replacements of tables (exclusive). Pebble
+// also removes an excised table from existing snapshots, so such a listing would find neither the old copy nor the
+// new one. An erasure needs no lock, because a listing may omit its blob. The holder must not wait for a CID's lock.
+func (s *Store) lockTables(mode int64) (unlock func()) {
+	_ = s.tables.Acquire(context.Background(), mode) // fails only if the context ends
+	return func() { s.tables.Release(mode) }
 }
 
 // listed is one entry of a listing.
@@ -77,6 +99,7 @@ type view struct {
 func (s *Store) newView() view {
 	v := view{enabled: s.index.enabled.Load(), complete: s.index.complete.Load()}
 	v.snapshot = s.db.NewSnapshot()
+	s.opts.betweenReads()
 	return v
 }
 

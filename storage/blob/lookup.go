@@ -81,11 +81,25 @@ func (c *copyState) recordIfCorrupt(err error) error {
 }
 
 // readCopyState reads a copy's mark row, which holds later changes of generation, time and flags, and its
-// index row or header. The bool is false if there is no copy, or its drive is out of service.
-func (s *Store) readCopyState(cid storage.CID) (copyState, bool, error) {
+// index row or header. The bool is false if there is no copy, or its drive is out of service. It follows
+// a blob that moves during the call, so it needs no lock.
+func (s *Store) readCopyState(cid storage.CID) (c copyState, ok bool, err error) {
 	if cid.Inline() || s.rows.IsDefinitelyAbsent(blobRowHash(cid)) && s.rows.IsDefinitelyAbsent(markRowHash(cid)) {
 		return copyState{}, false, nil
 	}
+	for range readAttempts {
+		if c, ok, err = s.readCopyStateOnce(cid); ok || err != nil || !s.hasLeft(cid, c.place) {
+			break
+		}
+	}
+	return c, ok, err
+}
+
+// hasLeft reports whether the index no longer names a place for a blob. A move updates the index before it gives up
+// the old place, so a reader that finds nothing there checks this before it reports the blob as missing.
+func (s *Store) hasLeft(cid storage.CID, place drive.ID) bool { return s.DriveIDOf(cid) != place }
+
+func (s *Store) readCopyStateOnce(cid storage.CID) (copyState, bool, error) {
 	c, err := s.readMark(cid)
 	if err != nil {
 		return c, false, err
@@ -124,6 +138,7 @@ func (s *Store) readCopyState(cid storage.CID) (copyState, bool, error) {
 
 // readHeader merges the header of a blob in the database into c.
 func (s *Store) readHeader(c *copyState) error {
+	s.opts.betweenReads()
 	key := s.lay.chunkKey(c.CID, headerChunk)
 	return s.readRow(c.CID, key, func(v []byte) error {
 		b, err := verifyAndStripChecksum(key, v)

@@ -235,7 +235,7 @@ func (r *Reader) continueAfterDriveFailure(failure error) ([]byte, error) {
 	return r.readPiece()
 }
 
-// readAttempts is how often a chunk is read from a blob that has moved, or whose drive gave an error.
+// readAttempts is how often a blob is looked up or read if it has moved, or its drive gave an error.
 const readAttempts = 3
 
 var errDriveOut = errors.New("its drive is out of service")
@@ -250,22 +250,35 @@ func (r *Reader) readChunk(i, end int64, buf []byte) (chunks []byte, err error) 
 		}
 		return chunks, err
 	}
-	place := r.s.DriveIDOf(r.cid)
+	place, d := r.s.findPlace(r.cid)
 	for range readAttempts {
 		if place == inDatabase {
 			chunks, err = r.readChunkFromDatabase(i, end, buf)
 		} else {
-			chunks, err = r.readChunkFromDrive(r.s.drives.activeDrive(place), i, end, buf)
+			chunks, err = r.readChunkFromDrive(d, i, end, buf)
 		}
 		if err == nil || !errors.Is(err, pebble.ErrNotFound) && storage.KindOf(err) != storage.KindCorrupt {
 			return chunks, err
 		}
 		before := place
-		if place = r.s.DriveIDOf(r.cid); place == inDatabase && before == inDatabase {
+		if place, d = r.s.findPlace(r.cid); place == inDatabase && before == inDatabase {
 			break
 		}
 	}
 	return nil, r.missingChunkError(err)
+}
+
+// findPlace returns a blob's place, and the drive there if it is in service.
+func (s *Store) findPlace(cid storage.CID) (place drive.ID, d *drive.Drive) {
+	for range readAttempts {
+		if place = s.DriveIDOf(cid); place == inDatabase {
+			break
+		}
+		if d = s.drives.activeDrive(place); d != nil || !s.hasLeft(cid, place) {
+			break
+		}
+	}
+	return place, d
 }
 
 // readChunkFromDrive is readChunk for a blob on d, which is nil if the drive is out of service.

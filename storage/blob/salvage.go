@@ -72,9 +72,11 @@ func (s *Store) copySpareFile(ctx context.Context, cid storage.CID) error {
 
 // HasAbsentCopies reports whether the index places any blob on a drive that is out of service. It only reads counters.
 func (s *Store) HasAbsentCopies() bool {
+	inService := s.drives.inServiceNowOrLater()
 	_, large := s.counts.copyOfCounters()
+	s.opts.betweenReads()
 	for place := range large {
-		if !s.drives.isPlaceInService(place) {
+		if !inService(place) {
 			return true
 		}
 	}
@@ -83,7 +85,8 @@ func (s *Store) HasAbsentCopies() bool {
 
 // ListAbsentCopies is like List for the blobs on drives that are out of service.
 func (s *Store) ListAbsentCopies(after *storage.CID, limit int) ([]storage.BlobInfo, error) {
-	return s.listOnDrivesMatching(after, limit, func(place drive.ID) bool { return !s.drives.isPlaceInService(place) })
+	inService := s.drives.inServiceNowOrLater()
+	return s.listOnDrivesMatching(after, limit, func(place drive.ID) bool { return !inService(place) })
 }
 
 // ForgetAbsentCopy deletes a blob's index row if its drive is out of service. That erases nothing: if the
