@@ -102,7 +102,7 @@ func (c *call) putObjectTags() error {
 	if err := c.readXML(&in, true); err != nil {
 		return err
 	}
-	return c.updateProperties(objects.Change{Tags: &in.Set.Tags})
+	return c.updateProperties(objects.Change{Tags: new(append([]meta.Tag{}, in.Set.Tags...))}) // a nil slice would change nothing
 }
 
 func (c *call) deleteObjectTags() error {
