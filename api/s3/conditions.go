@@ -122,7 +122,8 @@ func parsePrecondition(h http.Header) (objects.Condition, error) {
 	if err == nil && f.match.text != "" && m.Absent {
 		err = invalidArgumentError("If-Match", "can't be combined with If-None-Match")
 	}
-	return objects.Condition{Absent: m.Absent, ETag: m.ETag, If: m.If, Invocation: invocationID(h)}, err
+	in, invalid := parseImport(h)
+	return objects.Condition{Absent: m.Absent, ETag: m.ETag, If: m.If, Invocation: invocationID(h), Import: in}, cmp.Or(err, invalid)
 }
 
 // invocationID returns the id that SDKs send with every attempt of a request, or "".

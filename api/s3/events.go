@@ -87,23 +87,29 @@ func (f queueFilter) applyToRule(out *meta.EventRule) error {
 	return nil
 }
 
+func (in notification) toRules() (rules []meta.EventRule, err error) {
+	for _, q := range in.Queues {
+		r, err := q.toEventRule()
+		if err != nil {
+			return nil, err
+		}
+		rules = append(rules, r)
+	}
+	return rules, nil
+}
+
 // putNotification replaces a bucket's event notification rules. An empty configuration removes them all.
 func (c *call) putNotification() error {
 	var in notification
 	if err := c.readXML(&in, true); err != nil {
 		return err
 	}
-	var rules []meta.EventRule
-	for _, q := range in.Queues {
-		r, err := q.toEventRule()
-		if err != nil {
-			return err
-		}
-		rules = append(rules, r)
+	rules, err := in.toRules()
+	if err != nil {
+		return err
 	}
 	var text []byte
 	if len(rules) > 0 {
-		var err error
 		if text, err = xml.Marshal(notification{Namespace: namespace, Queues: in.Queues}); err != nil {
 			return &storage.Error{Op: "s3.putNotification", Kind: storage.KindInvalid, Code: codeInvalidXML, Err: err}
 		}

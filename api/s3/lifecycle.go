@@ -111,17 +111,8 @@ func (c *call) putLifecycle() error {
 	if err := c.readXML(&in, true); err != nil {
 		return err
 	}
-	if len(in.Rules) == 0 {
-		return codedError(codeInvalidXML)
-	}
-	rules := make([]meta.ExpiryRule, len(in.Rules))
-	for i, r := range in.Rules {
-		var err error
-		if rules[i], err = r.toExpiryRule(); err != nil {
-			return err
-		}
-	}
-	if err := CheckRuleIDs(rules); err != nil {
+	rules, err := in.toRules()
+	if err != nil {
 		return err
 	}
 	if err := c.setLifecycle(rules, size); err != nil {
@@ -129,6 +120,19 @@ func (c *call) putLifecycle() error {
 	}
 	c.w.Header().Set(transitionSizeHeader, size)
 	return c.respondEmpty(http.StatusOK)
+}
+
+func (in lifecycle) toRules() (rules []meta.ExpiryRule, err error) {
+	if len(in.Rules) == 0 {
+		return nil, codedError(codeInvalidXML)
+	}
+	rules = make([]meta.ExpiryRule, len(in.Rules))
+	for i, r := range in.Rules {
+		if rules[i], err = r.toExpiryRule(); err != nil {
+			return nil, err
+		}
+	}
+	return rules, CheckRuleIDs(rules)
 }
 
 func (c *call) setLifecycle(rules []meta.ExpiryRule, transitionSize string) error {

@@ -182,6 +182,7 @@ func (c *call) listMultipartUploads() error {
 		StorageClass string
 		Initiated    string
 		uploadChecksum
+		listedOrigin
 	}
 	encoding, text, err := c.keyEncoder()
 	if err != nil {
@@ -226,7 +227,9 @@ func (c *call) listMultipartUploads() error {
 		common := commonPrefix(u.Key, prefix, delimiter)
 		if common == "" {
 			own := owner{u.Account, u.Account}
-			out.Upload = append(out.Upload, upload{text(u.Key), u.ID, own, own, storageClass, formatTime(u.Begun), newUploadChecksum(u.Sums)})
+			out.Upload = append(out.Upload, upload{
+				text(u.Key), u.ID, own, own, storageClass, formatTime(u.Begun), newUploadChecksum(u.Sums), c.listedOrigin(u.Account, meta.ObjectOrigin{ID: u.Origin}),
+			})
 		} else if common != listed {
 			out.CommonPrefixes, listed = append(out.CommonPrefixes, listedPrefix{text(common)}), common
 		}

@@ -219,7 +219,10 @@ func (c *call) putRetention() error {
 }
 
 // updateProperties changes the lock, tags or ACL of the object version that a request names.
-func (c *call) updateProperties(change objects.Change) error {
+func (c *call) updateProperties(change objects.Change) (err error) {
+	if change.Import, err = parseImport(c.r.Header); err != nil {
+		return err
+	}
 	version, err := c.s.Objects.Update(c.r.Context(), c.caller, c.objectName(), change)
 	if err != nil {
 		return err

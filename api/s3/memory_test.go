@@ -694,3 +694,5 @@ func (m *memory) Abort(_ context.Context, c accounts.Caller, bucket, key, upload
 	}
 	return err
 }
+
+func (*memory) CheckImports(context.Context) error { return nil }

@@ -126,6 +126,10 @@ func operations() []operation {
 		{name: "CompleteMultipartUpload", method: post, level: object, subresource: "uploadId", needs: mayComplete, body: listBody, do: (*call).completeMultipartUpload},
 		{name: "AbortMultipartUpload", method: del, level: object, subresource: "uploadId", needs: mayAdd, body: noBody, do: (*call).abortMultipartUpload},
 
+		{name: "GetImportLimits", method: get, level: service, subresource: ImportResource, needs: mayList, body: noBody, do: (*call).getImportLimits},
+		{name: "GetBucketImport", method: get, level: bucket, subresource: ImportResource, needs: mayInspect, body: noBody, do: (*call).getImportRecord},
+		{name: "PutBucketImport", method: put, level: bucket, subresource: ImportResource, needs: mayManage, body: policyBody, do: (*call).putImportRecord},
+
 		// Bucket features that ringbin lacks. Clients query them routinely, and carry on if they are reported as
 		// not set.
 		{name: "GetBucketAccelerateConfiguration", method: get, level: bucket, subresource: "accelerate", needs: mayInspect, body: noBody, do: emptyElementHandler("AccelerateConfiguration")},

@@ -53,6 +53,8 @@ func malformedPolicyError(element, want string) error {
 	return storage.Invalid("s3.parsePolicyGrants", codeMalformedPolicy, element, want)
 }
 
+func policyTooLargeError() error { return malformedPolicyError("Policy", "must not exceed 20 KiB") }
+
 // policyText parses a bucket policy. It holds the policy's compacted JSON, and collects the permissions found in it.
 type policyText struct {
 	text   []byte
@@ -367,7 +369,7 @@ func (c *call) putPolicy() error {
 	text, release, err := c.readVerifiedBody(true)
 	defer release()
 	if storage.KindOf(err) == storage.KindTooLarge {
-		return malformedPolicyError("Policy", "must not exceed 20 KiB")
+		return policyTooLargeError()
 	}
 	if err != nil {
 		return err

@@ -75,6 +75,7 @@ type Objects interface {
 	Delete(ctx context.Context, c accounts.Caller, n objects.Name, cond objects.Condition) (objects.Deleted, error)
 	DeleteMany(ctx context.Context, c accounts.Caller, bucket string, all []meta.ObjectDeletion, cond objects.Condition) ([]objects.Deleted, error)
 	Versions(ctx context.Context, c accounts.Caller, l objects.VersionList) (objects.VersionListing, error)
+	CheckImports(ctx context.Context) error
 	PropertyService
 
 	Begin(ctx context.Context, c accounts.Caller, w objects.Write) (meta.Upload, error)

@@ -26,7 +26,7 @@ var signedParametersV2 = []string{
 	"accelerate", "acl", "analytics", "attributes", "cors", "delete", "encryption", "inventory", "legal-hold", "lifecycle", "location",
 	"logging", "metrics", "notification", "object-lock", "ownershipControls", "partNumber", "policy", "policyStatus", "publicAccessBlock",
 	"replication", "requestPayment", "response-cache-control", "response-content-disposition", "response-content-encoding",
-	"response-content-language", "response-content-type", "response-expires", "restore", "retention", "select", "select-type",
+	"response-content-language", "response-content-type", "response-expires", "restore", "retention", ImportResource, "select", "select-type",
 	"tagging", "torrent", "uploadId", "uploads", "versionId", "versioning", "versions", "website",
 }
 

@@ -133,6 +133,7 @@ type listedVersion struct {
 	StorageClass string `xml:",omitempty"`
 	Owner        owner
 	listedMetadata
+	listedOrigin
 }
 
 func (c *call) listVersions() error {
@@ -178,6 +179,7 @@ func (c *call) listVersions() error {
 	for _, v := range page.Versions {
 		one := listedVersion{
 			XMLName: xml.Name{Local: "DeleteMarker"}, Key: text(v.Key), VersionID: v.Version, IsLatest: v.Latest, LastModified: formatTime(v.Modified), Owner: owner{page.Owner, page.Owner},
+			listedOrigin: c.listedOrigin(page.Owner, v.Origin),
 		}
 		if !v.Marker {
 			one.XMLName.Local, one.ETag, one.Size, one.StorageClass = "Version", quoteETag(v.ETag), new(v.Size), storageClass

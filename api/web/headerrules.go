@@ -50,7 +50,7 @@ func (r HeaderRule) alsoOnReads() HeaderRule {
 // HeaderRules returns the table of request headers. Headers that it does not list have no effect on a write, unless an
 // API defines them.
 func HeaderRules() []HeaderRule {
-	return slices.Concat(bodyRules(), conditionRules(), otherStandardRules(), s3ObjectRules(), s3IntegrityRules(), s3RequestRules(), s3MissingFeatureRules())
+	return slices.Concat(bodyRules(), conditionRules(), otherStandardRules(), s3ObjectRules(), s3IntegrityRules(), s3RequestRules(), s3ImportRules(), s3MissingFeatureRules())
 }
 
 func bodyRules() []HeaderRule {
@@ -201,6 +201,19 @@ func s3RequestRules() []HeaderRule {
 		rule(names("x-amz-bucket-object-lock-token", "x-amz-confirm-remove-self-bucket-access", "x-amz-skip-destination-validation"),
 			harmless("It waives a precaution that ringbin does not need: a policy cannot lock out the owner, and targets get no test event")),
 		rule(names("x-amz-object-annotation-directive", "x-amz-client-token"), harmless("Objects have no annotations, and cannot be renamed")),
+	}
+}
+
+func s3ImportRules() []HeaderRule {
+	newVersions := names("PutObject", "CompleteMultipartUpload", "DeleteObject")
+	elsewhere := rejected("Only \"ringbin bucket import\" sends this header, and not with this request: remove it")
+	return []HeaderRule{
+		rule(names("x-amz-ringbin-origin"), applied("The version records it, and does not get the default retention", append(names("CreateMultipartUpload"), newVersions...)...), elsewhere),
+		rule(names("x-amz-ringbin-if-origin"),
+			applied("The version that is followed, changed or erased must have this origin",
+				append(names("PutObjectTagging", "PutObjectRetention", "PutObjectLegalHold", "PutObjectAcl"), newVersions...)...), elsewhere),
+		rule(names("x-amz-ringbin-null-version", "x-amz-ringbin-modified"), applied("The version gets the ID `null`, or this `Last-Modified`", newVersions...), elsewhere),
+		rule(names("x-amz-ringbin-etag"), applied("The object gets this ETag", "CompleteMultipartUpload"), elsewhere),
 	}
 }
 

@@ -32,6 +32,10 @@ const (
 
 	S3Lock    = "lock"    // set and extend retention periods, and set legal holds
 	S3Publish = "publish" // make uploads public, and existing objects that the key can read
+
+	// S3Backdate lets an import keep timestamps and ETags. It needs Level5. Only the operator can give it to a key,
+	// because the age of a version can be evidence.
+	S3Backdate = "backdate"
 )
 
 // Limits of [Key].Buckets, the buckets and prefixes to which an S3 key is restricted.
@@ -58,7 +62,7 @@ type CreateS3Key struct {
 }
 
 func (c CreateS3Key) requiredLevel() Level {
-	if slices.ContainsFunc(c.Scopes, isGrantable) {
+	if slices.ContainsFunc(c.Scopes, isGrantable) || slices.Contains(c.Scopes, S3Backdate) {
 		return Level5
 	}
 	if c.Reassign {

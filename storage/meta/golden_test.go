@@ -317,11 +317,16 @@ var laterFields = map[string]Command{
 	"BeginUpload.Sums":                       BeginUpload{ID: "upload1", Bucket: "photos", Key: "a", Sums: UploadSums{Algorithm: "crc32", Whole: true}},
 	"NewEpoch.Node.Level":                    NewEpoch{Node: Node{ID: "n1", Incarnation: 3, Level: 300}, Ring: testRing(2, 1, "n1")},
 
-	"PutObject.Match.If":          PutObject{Bucket: "photos", Key: "a", CID: sized(5, 'x'), ETag: "e", Match: ObjectMatch{If: goldenConditions()}},
-	"CopyObject.Match.If":         CopyObject{FromBucket: "photos", FromKey: "a", FromETag: "e", Bucket: "photos", Key: "b", Match: ObjectMatch{If: goldenConditions()}},
-	"BeginUpload.Match":           BeginUpload{ID: "upload1", Bucket: "photos", Key: "a", Match: ObjectMatch{Absent: true}},
-	"CompleteUpload.Match.If":     CompleteUpload{Upload: "upload1", Parts: 3, ETag: "e-3", Match: ObjectMatch{If: goldenConditions()}},
-	"DeleteObjects.Objects[0].If": DeleteObjects{Bucket: "photos", Objects: []ObjectDeletion{{Key: "a", If: goldenConditions()}}},
+	"PutObject.Match.If":              PutObject{Bucket: "photos", Key: "a", CID: sized(5, 'x'), ETag: "e", Match: ObjectMatch{If: goldenConditions()}},
+	"CopyObject.Match.If":             CopyObject{FromBucket: "photos", FromKey: "a", FromETag: "e", Bucket: "photos", Key: "b", Match: ObjectMatch{If: goldenConditions()}},
+	"BeginUpload.Match":               BeginUpload{ID: "upload1", Bucket: "photos", Key: "a", Match: ObjectMatch{Absent: true}},
+	"CompleteUpload.Match.If":         CompleteUpload{Upload: "upload1", Parts: 3, ETag: "e-3", Match: ObjectMatch{If: goldenConditions()}},
+	"DeleteObjects.Objects[0].Import": DeleteObjects{Bucket: "photos", Objects: []ObjectDeletion{{Key: "a", Import: &Import{Origin: "v2"}}}},
+	"PutObject.Import":                PutObject{Bucket: "photos", Key: "a", CID: sized(5, 'x'), ETag: "e", Import: &Import{Origin: "v2", IfOrigin: "v1", Null: true, Modified: testStart}},
+	"BeginUpload.Origin":              BeginUpload{ID: "upload1", Bucket: "photos", Key: "a", Origin: "v2"},
+	"CompleteUpload.Import":           CompleteUpload{Upload: "upload1", Parts: 1, ETag: "e-1", Import: &Import{Origin: "v2", ETag: "f-3"}},
+	"UpdateObject.Import":             UpdateObject{Bucket: "photos", Key: "a", Hold: new(true), Import: &Import{IfOrigin: "v1"}},
+	"DeleteObjects.Objects[0].If":     DeleteObjects{Bucket: "photos", Objects: []ObjectDeletion{{Key: "a", If: goldenConditions()}}},
 
 	"UpdateBucket.Rules[0].Tags":              UpdateBucket{Name: "photos", Rules: &[]ExpiryRule{{ID: "a", Days: 1, Tags: []Tag{{Key: "tmp", Value: "yes"}}}}},
 	"UpdateBucket.Rules[0].MinBytes":          UpdateBucket{Name: "photos", Rules: &[]ExpiryRule{{ID: "a", Days: 1, MinBytes: 300}}},
@@ -351,7 +356,8 @@ var laterInValues = map[string]bool{
 	"Bucket.Ownership": true, "Bucket.InitialOwnership": true, // in TestGoldenBucketConfiguration
 	"Bucket.Options":   true,                                    // in TestGoldenBucketConfiguration
 	"Account.Deletion": true, "Redeemed.Account.Deletion": true, // in TestGoldenAccountDeletion
-	"Upload.Match": true, "Upload.By": true, "Upload.Sums": true, "Upload.Traits": true, "Upload.LockedUntil": true, "Upload.Holds": true,
+	"Upload.Origin": true, // in TestGoldenOrigins
+	"Upload.Match":  true, "Upload.By": true, "Upload.Sums": true, "Upload.Traits": true, "Upload.LockedUntil": true, "Upload.Holds": true,
 	"Upload.References": true, "Link.References": true, "Account.Strangers": true, "Redeemed.Account.Strangers": true,
 	"Account.Paid.Answers": true, "Account.Paid.Uploads": true, "Account.Free.Answers": true, "Account.Free.Uploads": true,
 	"Redeemed.Account.Paid.Answers": true, "Redeemed.Account.Paid.Uploads": true,

@@ -117,6 +117,23 @@ func TestGoldenBucketConfiguration(t *testing.T) {
 	equal(t, "bucket", []any{got, err}, []any{b, error(nil)})
 }
 
+// TestGoldenOrigins checks the stored form of what an import adds to a version and to an upload.
+func TestGoldenOrigins(t *testing.T) {
+	t.Parallel()
+	type records struct {
+		Object Object
+		Upload Upload
+	}
+	want := records{Object{ETag: "e", CID: sized(5, 'x'), Origin: ObjectOrigin{ID: "v1", Edited: true}}, Upload{ID: "upload1", Origin: "v2"}}
+	stored, err := table.Marshal(want)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var got records
+	err = table.Unmarshal(golden(t, "value-origins", stored), &got)
+	equal(t, "records", []any{got, err}, []any{want, error(nil)})
+}
+
 func goldenObjectValues() []any {
 	sum := ObjectChecksum{Algorithm: "crc32", Value: "AAAAAA=="}
 	return []any{

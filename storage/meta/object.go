@@ -35,6 +35,8 @@ type Object struct {
 	Sequence int64 `cbor:"12,keyasint,omitempty"`
 	Null     bool  `cbor:"13,keyasint,omitempty"` // written while versioning was suspended
 	Marker   bool  `cbor:"14,keyasint,omitempty"` // a delete marker: the name was deleted; it has no content
+
+	Origin ObjectOrigin `cbor:"15,keyasint,omitzero"`
 }
 
 // ObjectHeader holds the HTTP headers and user metadata that a client stored with an object.
@@ -91,6 +93,7 @@ type PutObject struct {
 	Call     Call              `cbor:"8,keyasint,omitzero"`
 	Receipts []storage.Receipt `cbor:"9,keyasint,omitempty"` // empty if the CID itself contains the content
 	Traits   ObjectProperties  `cbor:"10,keyasint,omitzero"`
+	Import   *Import           `cbor:"11,keyasint,omitempty"`
 }
 
 // CopyObject creates or replaces an S3 object with the content of a source object that the client may read. Unlike
@@ -137,7 +140,7 @@ type DeleteObjects struct {
 func (c DeleteObjects) requiredLevel() Level {
 	level := level3If(c.Bypass)
 	for _, d := range c.Objects {
-		level = max(level, level3If(d.Version != ""), d.Match().requiredLevel())
+		level = max(level, level3If(d.Version != ""), d.Match().requiredLevel(), d.Import.requiredLevel())
 	}
 	return level
 }
@@ -149,6 +152,7 @@ type ObjectDeletion struct {
 	// Version is the id of the version to be deleted for good.
 	Version string            `cbor:"3,keyasint,omitempty"`
 	If      *ObjectConditions `cbor:"4,keyasint,omitempty"`
+	Import  *Import           `cbor:"5,keyasint,omitempty"`
 }
 
 // requiredAction returns the action that a bucket policy must allow for the deletion.
@@ -268,6 +272,9 @@ func (t *tx) putObject(h Header, c PutObject) ObjectWritten {
 	if !storage.BugEnabled(storage.BugMatchEarly) {
 		c.Match.check(seen)
 	}
+	if c.Import != nil {
+		t.checkImportedVersion(h, b, c.Key, old, c.Import)
+	}
 	content, known := t.requireContentAllowed(c.CID, c.Receipts)
 	if t.clientMayNotReplace(h, seen) {
 		refuseIf(old.Upload != "" || old.CID != c.CID || old.Taken, storage.KindForbidden, codeAppendOnly)
@@ -276,9 +283,10 @@ func (t *tx) putObject(h Header, c PutObject) ObjectWritten {
 	o := Object{
 		Key: c.Key, Size: c.CID.Size(), ETag: c.ETag, Modified: t.now.Date, CID: c.CID, Header: c.Header, Checksum: c.Checksum, Traits: c.Traits,
 	}
+	c.Import.stamp(&o)
 	t.checkMayOverwrite(h, b, o.Key, false)
 	t.checkNewVersionLock(b, &o)
-	replaced := t.assignVersionSequence(b, old, &o)
+	replaced := t.assignVersionSequence(b, old, &o, c.Import)
 	t.checkObjectQuota(b, storedBytes(c.CID), &o, replaced)
 	t.queueObjectEvents(b, o, EventPut)
 	return t.writeObject(b, old, replaced, o, c.Call, func(was *heldContent) {
@@ -335,7 +343,7 @@ func (t *tx) copyObject(h Header, c CopyObject) ObjectWritten {
 	c.Match.check(seen)
 	t.requireMayReplace(h, seen)
 	o := *source
-	o.Key, o.Modified, o.Traits, o.Sequence, o.Null = c.Key, t.now.Date, c.Traits, 0, false
+	o.Key, o.Modified, o.Traits, o.Sequence, o.Null, o.Origin = c.Key, t.now.Date, c.Traits, 0, false, ObjectOrigin{}
 	if c.Header != nil {
 		o.Header = *c.Header
 	}
@@ -345,7 +353,7 @@ func (t *tx) copyObject(h Header, c CopyObject) ObjectWritten {
 	checkObject(o.ETag, o.Header, o.Checksum)
 	t.checkMayOverwrite(h, b, o.Key, false)
 	t.checkNewVersionLock(b, &o)
-	replaced := t.assignVersionSequence(b, old, &o)
+	replaced := t.assignVersionSequence(b, old, &o, nil)
 	t.queueObjectEvents(b, o, EventCopy)
 	if o.Upload != "" {
 		t.checkObjectQuota(b, o.Size, &o, replaced)
@@ -385,7 +393,7 @@ func (t *tx) deleteObjects(h Header, c DeleteObjects) ObjectsDeleted {
 		switch {
 		case versions != nil && d.Version == "":
 			checkObjectKey(d.Key)
-			versions[int64(i)] = DeletedVersion{ID: b.VersionID(t.addDeleteMarker(&b, d.Key, o)), Marker: true}
+			versions[int64(i)] = DeletedVersion{ID: b.VersionID(t.addDeleteMarker(&b, d.Key, o, d.Import)), Marker: true}
 			continue
 		case versions != nil:
 			versions[int64(i)] = DeletedVersion{ID: d.Version, Marker: o != nil && o.Marker}
@@ -413,6 +421,9 @@ func (t *tx) checkDeletion(h Header, b Bucket, d ObjectDeletion, o *Object, bypa
 	}
 	h.requireActions(b, d.requiredAction(), d.Key)
 	t.checkDeletionMatch(b, d, seen)
+	if d.Import != nil {
+		t.checkImportedDeletion(h, b, d, o)
+	}
 	t.requireMayDelete(h, seen)
 	if d.Version != "" && o != nil {
 		t.requireNotLocked(h, *o, bypass)
@@ -432,7 +443,7 @@ func (t *tx) metadataQuotaCost(o Object) int64 {
 	if t.level() < Level3 {
 		return 0
 	}
-	return quotaCostOfText(len(o.Key)+o.Header.Bytes()+o.Traits.tagBytes()) - 1
+	return quotaCostOfText(len(o.Key)+o.Header.Bytes()+o.Traits.tagBytes()+len(o.Origin.ID)) - 1
 }
 
 // checkObjectQuota refuses an object of `size` stored bytes if it would exceed the quota of the bucket or of its

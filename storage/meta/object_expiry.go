@@ -124,6 +124,11 @@ type OldVersion struct {
 
 func (c ExpireObjects) requiredLevel() Level { return level3If(len(c.Versions) > 0) }
 
+// CheckLifecycleRules returns the error with which Apply would refuse a bucket's lifecycle rules, or nil.
+func CheckLifecycleRules(rules []ExpiryRule) error {
+	return table.Try(func() { checkLifecycleRules(rules) })
+}
+
 // checkLifecycleRules refuses the command if a bucket's lifecycle rules are invalid or exceed the limits.
 func checkLifecycleRules(rules []ExpiryRule) {
 	text := 0
@@ -285,7 +290,7 @@ func (t *tx) expireObjects(_ Header, c ExpireObjects) none {
 		case b.Versioning == VersionsNever:
 			t.eraseVersion(&b, *o)
 		default:
-			t.addDeleteMarker(&b, k, o)
+			t.addDeleteMarker(&b, k, o, b.expiryImport(o))
 		}
 	}
 	for _, v := range c.Versions {

@@ -129,7 +129,7 @@ func (f *FSM) Uploads(l UploadList) (b Bucket, uploads []Upload, more bool, err 
 			if l.Detail == DetailBrief {
 				u.Header, u.Traits.Tags = ObjectHeader{}, nil
 			}
-			if more = len(uploads) == l.Limit || !l.Budget.accepts(len(u.Key)+MetadataBytes(u.Header, u.Traits.Tags)); !more {
+			if more = len(uploads) == l.Limit || !l.Budget.accepts(len(u.Key)+len(u.Origin)+MetadataBytes(u.Header, u.Traits.Tags)); !more {
 				uploads = append(uploads, u)
 			}
 			return !more

@@ -31,14 +31,14 @@ func (l ObjectLock) isInForce(settled int64) bool {
 }
 
 // checkRetention refuses a lock that has only one of mode and retention date. It also refuses a date
-// in the past, or more than LockDays days ahead.
-func (t *tx) checkRetention(l ObjectLock) {
+// more than LockDays days ahead, or in the past unless the lock is imported.
+func (t *tx) checkRetention(l ObjectLock, imported bool) {
 	refuseInvalidIf(l.Mode > LockCompliance || (l.Mode == LockNone) != (l.Until == 0), "lock", "a mode with a date")
 	if l.Until == 0 {
 		return
 	}
 	days := t.cache.settings.LockDays()
-	if l.Until <= t.now.Date || l.Until > t.now.Date+days*dayMillis {
+	if l.Until <= t.now.Date && !imported || l.Until > t.now.Date+days*dayMillis {
 		refuse(storage.KindInvalid, "retain_until", map[string]any{"days": days})
 	}
 }
@@ -48,10 +48,10 @@ func (b Bucket) requireObjectLock() { refuseIf(!b.Lock.On, storage.KindInvalid, 
 
 // checkLock refuses the command if it locks a new object version in a bucket without object locks, or with an
 // invalid mode or retention date.
-func (t *tx) checkLock(b Bucket, l ObjectLock) {
+func (t *tx) checkLock(b Bucket, l ObjectLock, imported bool) {
 	if l != (ObjectLock{}) {
 		b.requireObjectLock()
-		t.checkRetention(l)
+		t.checkRetention(l, imported)
 	}
 }
 
@@ -59,12 +59,13 @@ func (t *tx) checkLock(b Bucket, l ObjectLock) {
 // bucket's default.
 func (t *tx) checkNewVersionLock(b Bucket, o *Object) {
 	o.Traits.checkTags()
-	t.checkLock(b, o.Traits.Lock)
+	t.checkLock(b, o.Traits.Lock, o.Origin.ID != "")
 	t.applyDefaultLock(b, o)
 }
 
+// applyDefaultLock skips imported versions, which keep exactly the lock that they had at their source.
 func (t *tx) applyDefaultLock(b Bucket, o *Object) {
-	if l := &o.Traits.Lock; l.Mode == LockNone && b.Lock.Mode != LockNone {
+	if l := &o.Traits.Lock; l.Mode == LockNone && b.Lock.Mode != LockNone && o.Origin.ID == "" {
 		l.Mode, l.Until = b.Lock.Mode, t.now.Date+b.Lock.Days*dayMillis
 	}
 	t.updateUploadLock(o.Upload, ObjectLock{}, o.Traits.Lock)
@@ -115,6 +116,7 @@ type UpdateObject struct {
 	Access    *ObjectAccess `cbor:"7,keyasint,omitempty"`
 	Bypass    bool          `cbor:"8,keyasint,omitempty"` // the client asks to shorten a lock in governance mode
 	AnyHost   bool          `cbor:"9,keyasint,omitempty"` // stored with Access
+	Import    *Import       `cbor:"10,keyasint,omitempty"`
 }
 
 func (t *tx) updateObject(h Header, c UpdateObject) ObjectWritten {
@@ -129,9 +131,15 @@ func (t *tx) updateObject(h Header, c UpdateObject) ObjectWritten {
 	refuseIf(o.Marker, storage.KindConflict, "is_marker")
 	t.requireMayReplace(h, o)
 	t.checkProperties(h, b, c.RequestedProperties(), true)
+	if c.Import != nil {
+		t.checkImportedChange(h, b, o, c.Import)
+	} else if o.Origin.ID != "" {
+		o.Origin.Edited = true
+	}
 	was := o.Traits.Lock
 	if c.Retention != nil {
 		b.requireObjectLock()
+		t.checkRetention(*c.Retention, c.Import != nil)
 		t.setRetention(h, o, *c.Retention, c.Bypass)
 	}
 	if c.Hold != nil {
@@ -161,7 +169,6 @@ func (t *tx) updateObject(h Header, c UpdateObject) ObjectWritten {
 // setRetention changes the mode and end date of an object version's lock. Any client that may lock can extend an active lock.
 // Shortening it or changing its mode is allowed only in governance mode, and needs the right to bypass the lock.
 func (t *tx) setRetention(h Header, o *Object, l ObjectLock, bypass bool) {
-	t.checkRetention(l)
 	if was := o.Traits.Lock; was.Mode != LockNone && was.Until > t.now.Settled && (l.Mode != was.Mode || l.Until < was.Until) {
 		refuseIf(was.Mode == LockCompliance || !bypass || !t.mayBypassGovernance(h), storage.KindForbidden, codeLocked)
 	}

@@ -44,7 +44,7 @@ func (s ObjectProperties) requiredLevel() Level {
 }
 
 func (c PutObject) requiredLevel() Level {
-	return max(c.Traits.requiredLevel(), c.Match.requiredLevel())
+	return max(c.Traits.requiredLevel(), c.Match.requiredLevel(), c.Import.requiredLevel())
 }
 
 func (c CopyObject) requiredLevel() Level {
@@ -52,7 +52,7 @@ func (c CopyObject) requiredLevel() Level {
 }
 
 func (c BeginUpload) requiredLevel() Level {
-	if c.Match != (ObjectMatch{}) {
+	if c.Match != (ObjectMatch{}) || c.Origin != "" {
 		return Level5
 	}
 	return max(c.Traits.requiredLevel(), level3If(c.Sums != UploadSums{}))

@@ -49,7 +49,7 @@ func (g Grant) requiredLevel() Level {
 }
 
 func (c SetBucketText) requiredLevel() Level {
-	if c.IfText != nil {
+	if c.IfText != nil || c.Kind == TextImport {
 		return Level5
 	}
 	level := LevelReleased
@@ -59,7 +59,9 @@ func (c SetBucketText) requiredLevel() Level {
 	return level
 }
 
-func (c UpdateObject) requiredLevel() Level { return anyHostLevel(c.AnyHost) }
+func (c UpdateObject) requiredLevel() Level {
+	return max(anyHostLevel(c.AnyHost), c.Import.requiredLevel())
+}
 
 // anyHostLevel returns the feature level that a command needs for its flag AnyHost.
 func anyHostLevel(anyHost bool) Level {

@@ -42,6 +42,8 @@ const (
 	ActionRetain  // set retention periods and legal holds
 	ActionPublish // make objects public
 
+	ActionBackdate // give imported versions the Last-Modified and the ETag that they had at their source
+
 	// ActionsOnObjects are the actions that a bucket policy can allow on a single object. All other actions
 	// of a policy apply to the bucket as a whole.
 	ActionsOnObjects = ActionGet | ActionAdd | ActionReplace | ActionDelete | ActionGetVersions | ActionDeleteVersions | ActionListParts | ActionAbort
@@ -62,6 +64,7 @@ var s3Scopes = []struct {
 	{S3Bypass, ActionBypass},
 	{S3Lock, ActionRetain},
 	{S3Publish, ActionPublish},
+	{S3Backdate, ActionBackdate},
 }
 
 // ActionsForScope returns the actions that a scope of an S3 API key allows, or 0 if the scope is unknown.

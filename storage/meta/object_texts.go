@@ -22,9 +22,10 @@ const (
 	TextPolicy = "policy"
 	TextTags   = "tags"
 	TextEvents = "events"
+	TextImport = "import" // what an import from another S3 server remembers between its runs; from Level5 on
 )
 
-var textKinds = []string{TextCORS, TextPolicy, TextTags, TextEvents}
+var textKinds = []string{TextCORS, TextPolicy, TextTags, TextEvents, TextImport}
 
 // bucketTextMax is the longest BucketText in bytes.
 const bucketTextMax = 20 << 10

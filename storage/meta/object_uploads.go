@@ -50,6 +50,9 @@ type Upload struct {
 	// Match is the precondition of a completion that has none of its own. It is cleared on completion.
 	Match ObjectMatch `cbor:"18,keyasint,omitzero"`
 
+	// Origin is the [Import].Origin of an import's upload, by which its next run finds it. It is cleared on completion.
+	Origin string `cbor:"19,keyasint,omitempty"`
+
 	Sums UploadSums `cbor:"30,keyasint,omitzero"`
 }
 
@@ -88,6 +91,7 @@ type BeginUpload struct {
 	Header ObjectHeader     `cbor:"4,keyasint,omitzero"`
 	Traits ObjectProperties `cbor:"5,keyasint,omitzero"`
 	Match  ObjectMatch      `cbor:"6,keyasint,omitzero"` // checked now, and again on completion
+	Origin string           `cbor:"7,keyasint,omitempty"`
 	Sums   UploadSums       `cbor:"30,keyasint,omitzero"`
 }
 
@@ -124,11 +128,13 @@ type CompleteUpload struct {
 	Match    ObjectMatch    `cbor:"7,keyasint,omitzero"`
 	// Drop lists the numbers of uploaded parts to leave out of the object. Apply removes these parts.
 	Drop []int64 `cbor:"8,keyasint,omitempty"`
+	// Import is required if the upload has an Origin, and must have the same one.
+	Import *Import `cbor:"9,keyasint,omitempty"`
 }
 
 // requiredLevel returns the feature level that the cluster must have reached before the command may be proposed.
 func (c CompleteUpload) requiredLevel() Level {
-	return max(level3If(len(c.Drop) > 0), c.Match.requiredLevel())
+	return max(level3If(len(c.Drop) > 0), c.Match.requiredLevel(), c.Import.requiredLevel())
 }
 
 // AbortUpload ends an unfinished upload without making an object. Applying it returns
@@ -206,7 +212,10 @@ func (t *tx) beginUpload(h Header, c BeginUpload) Upload {
 	refuseInvalidIf(c.ID == "" || len(c.ID) > uploadIDMax || bytes.ContainsAny([]byte(c.ID), "\x00."), "id", "1 to 64 bytes without NUL and dots")
 	refuseInvalidIf(c.Header.Bytes() > ObjectHeaderMax, "header", "at most 8192 bytes")
 	c.Traits.checkTags()
-	t.checkLock(b, c.Traits.Lock)
+	if c.Origin != "" {
+		t.requireMayImport(h, b, &Import{Origin: c.Origin})
+	}
+	t.checkLock(b, c.Traits.Lock, c.Origin != "")
 	refuseInvalidIf(len(c.Sums.Algorithm) > objectFieldMax, "sums", "at most 100 bytes")
 	if c.Match != (ObjectMatch{}) {
 		c.Match.checkLimits()
@@ -216,7 +225,7 @@ func (t *tx) beginUpload(h Header, c BeginUpload) Upload {
 	t.requireRowAbsent(uploadKey(c.ID))
 	u := Upload{
 		ID: c.ID, Bucket: b.Name, Number: b.Number, Account: b.Account, Key: c.Key, Begun: t.now.Date, Header: c.Header, Traits: c.Traits, Sums: c.Sums,
-		Ends: t.now.Date + t.cache.settings.UploadDays()*dayMillis, Match: c.Match,
+		Ends: t.now.Date + t.cache.settings.UploadDays()*dayMillis, Match: c.Match, Origin: c.Origin,
 	}
 	if t.level() >= Level3 {
 		u.By = h.Actor.Key
@@ -237,7 +246,7 @@ func (t *tx) countUpload(u *Upload) {
 	if a.Free.Uploads >= UploadsMax {
 		refuse(storage.KindForbidden, "too_many_uploads", map[string]any{"limit": int64(UploadsMax)})
 	}
-	u.References = quotaCostOfText(len(u.Key) + u.Header.Bytes() + u.Traits.tagBytes())
+	u.References = quotaCostOfText(len(u.Key) + u.Header.Bytes() + u.Traits.tagBytes() + len(u.Origin))
 	t.requireWithinQuotas(a, 0, u.References, true)
 	a.Free.Uploads++
 	a.Free.References += u.References
@@ -309,6 +318,8 @@ func (t *tx) completeUpload(h Header, c CompleteUpload) ObjectWritten {
 	u, b := t.requireUpload(h, c.Upload, ActionAdd)
 	old := currentVersion(t, b, u.Key)
 	seen := t.objectUnlessExpired(b, old)
+	in := cmp.Or(c.Import, &Import{})
+	c.ETag = cmp.Or(in.ETag, c.ETag)
 	if u.Ends == 0 {
 		refuseIf(seen == nil || seen.Upload != u.ID || seen.ETag != c.ETag, storage.KindNotFound, "no_such_upload")
 		return b.objectWrittenResult(*seen)
@@ -318,13 +329,18 @@ func (t *tx) completeUpload(h Header, c CompleteUpload) ObjectWritten {
 	refuseInvalidIf(c.Parts < 1 || c.Parts > PartsMax || len(c.Drop) >= PartsMax || c.Size < 0, "parts", "1 to 10000")
 	checkObject(c.ETag, ObjectHeader{}, c.Checksum)
 	cmp.Or(c.Match, u.Match).check(seen)
+	refuseInvalidIf(in.Origin != u.Origin, "origin", "the one with which the upload began")
+	if c.Import != nil {
+		t.checkImportedVersion(h, b, u.Key, old, c.Import)
+	}
 	t.requireMayReplace(h, seen)
 	t.checkMayOverwrite(h, b, u.Key, false)
 	o := Object{
 		Key: u.Key, Size: c.Size, ETag: c.ETag, Modified: t.now.Date, Upload: u.ID, Parts: c.Parts, Header: u.Header, Checksum: c.Checksum, Traits: u.Traits,
 	}
+	c.Import.stamp(&o)
 	o.References = t.metadataQuotaCost(o) // no quota check: the unfinished upload already cost more than this
-	replaced := t.assignVersionSequence(b, old, &o)
+	replaced := t.assignVersionSequence(b, old, &o, c.Import)
 	b.requireWithinQuota(c.Size, u.PartBytes+sizeOf(replaced)) // only parts from before Level5 can be refused here
 	for _, n := range c.Drop {
 		t.dropPart(u, n)
@@ -333,7 +349,7 @@ func (t *tx) completeUpload(h Header, c CompleteUpload) ObjectWritten {
 	t.unlistAndUncountUpload(&u)
 	b.uncountUpload(u)
 	u.Ends, u.Header, u.Traits, u.Size, u.Objects, u.By = 0, ObjectHeader{}, ObjectProperties{}, c.Size, 1, ""
-	u.PartBytes, u.Match = 0, ObjectMatch{}
+	u.PartBytes, u.Match, u.Origin = 0, ObjectMatch{}, ""
 	t.putUpload(u)
 	t.applyDefaultLock(b, &o)
 	t.queueObjectEvents(b, o, EventComplete)

@@ -161,12 +161,15 @@ func newestNoncurrent(r table.Reader, b Bucket, name string) (newest *Object) {
 }
 
 // assignVersionSequence assigns the next sequence number to the new object version o. It returns the version that o
-// overwrites, or nil if o overwrites none. `current` is the object's current version, or nil.
-func (t *tx) assignVersionSequence(b Bucket, current, o *Object) (replaced *Object) {
+// overwrites, or nil if o overwrites none. `current` is the object's current version, or nil. `in` may be nil.
+func (t *tx) assignVersionSequence(b Bucket, current, o *Object, in *Import) (replaced *Object) {
 	if b.Versioning == VersionsNever {
 		return current
 	}
 	o.Sequence, o.Null = nextCounterValue(t, b.Sequence), b.Versioning == VersionsSuspended
+	if in != nil {
+		o.Null = in.Null
+	}
 	if !o.Null {
 		return nil
 	}
@@ -227,10 +230,12 @@ func (t *tx) archiveOrDropCurrentVersion(b *Bucket, current, replaced *Object) {
 }
 
 // addDeleteMarker adds a delete marker as the newest version of the named object, and returns the marker. `current` is
-// the object's current version, or nil. The caller must store b.
-func (t *tx) addDeleteMarker(b *Bucket, name string, current *Object) Object {
-	m := Object{Key: name, Modified: t.now.Date, Marker: true, References: quotaCostOfText(len(name))}
-	replaced := t.assignVersionSequence(*b, current, &m)
+// the object's current version, or nil. `in` may be nil. The caller must store b.
+func (t *tx) addDeleteMarker(b *Bucket, name string, current *Object, in *Import) Object {
+	m := Object{Key: name, Modified: t.now.Date, Marker: true}
+	in.stamp(&m)
+	m.References = quotaCostOfText(len(name) + len(m.Origin.ID))
+	replaced := t.assignVersionSequence(*b, current, &m, in)
 	t.archiveOrDropCurrentVersion(b, current, replaced)
 	if current != nil {
 		t.Del(b.objectKey(name))

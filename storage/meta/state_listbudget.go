@@ -116,7 +116,7 @@ func (f *FSM) objectFilter(r table.Reader, b Bucket, detail ListDetail, budget B
 		default:
 			o.Taken = isTakenDown(r, o.CID)
 		}
-		return budget.accepts(len(o.Key) + MetadataBytes(o.Header, o.Traits.Tags))
+		return budget.accepts(len(o.Key) + len(o.Origin.ID) + MetadataBytes(o.Header, o.Traits.Tags))
 	}
 }
 

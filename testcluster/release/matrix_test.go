@@ -235,8 +235,8 @@ func (m *matrix) runCell(c cell, stage string) outcome {
 	return succeeded
 }
 
-// newerWrites lists the write operations that 1.0.0 does not have.
-var newerWrites = []string{"PutBucketOwnershipControls"}
+// newerWrites lists the operations that 1.0.0 does not have, besides those that read a bucket's settings.
+var newerWrites = []string{"PutBucketOwnershipControls", "GetImportLimits", "PutBucketImport"}
 
 // requireEveryOperation fails if 1.0.0 accepts one of its writes from no key. Those cells would test nothing.
 func (m *matrix) requireEveryOperation(outcomes map[string]outcome) {

@@ -35,6 +35,7 @@ var documents = map[string]string{
 	"ownershipControls": `<OwnershipControls><Rule><ObjectOwnership>BucketOwnerPreferred</ObjectOwnership></Rule></OwnershipControls>`,
 	"policy":            `{"Statement": {"Effect": "Allow", "Principal": "*", "Action": "s3:GetObject", "Resource": "arn:aws:s3:::$BUCKET/open/*"}}`,
 	"publicAccessBlock": `<PublicAccessBlockConfiguration/>`,
+	"ringbin-import":    `{}`,
 	"tagging":           `<Tagging><TagSet><Tag><Key>a</Key><Value>b</Value></Tag></TagSet></Tagging>`,
 	"versioning":        `<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>`,
 }

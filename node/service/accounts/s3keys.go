@@ -62,7 +62,7 @@ func (k NewKey) checkS3Fields(op string) error {
 	invalid := func(field, want string) error { return storage.Invalid(op, "invalid_parameter", field, want) }
 	for i, scope := range k.Scopes {
 		if meta.ActionsForScope(scope) == 0 || slices.Contains(k.Scopes[:i], scope) {
-			return invalid("scopes", strings.Join(meta.ScopesFor(^meta.Actions(0)), ", ")+"; each at most once")
+			return invalid("scopes", strings.Join(meta.ScopesFor(^meta.ActionBackdate), ", ")+"; each at most once")
 		}
 	}
 	if k.RatePerMinute != nil && *k.RatePerMinute != 0 {
@@ -102,6 +102,9 @@ func (s *Service) createS3Key(ctx context.Context, c Caller, account string, k N
 	}
 	if err := k.checkS3Fields(op); err != nil {
 		return meta.Key{}, "", err
+	}
+	if slices.Contains(k.Scopes, meta.S3Backdate) && !c.Operator {
+		return meta.Key{}, "", storage.Invalid(op, "invalid_parameter", "scopes", "without backdate, which only the operator can give to a key")
 	}
 	sealer, err := s.sealers(cluster.SealS3Keys)
 	if err != nil {

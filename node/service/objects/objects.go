@@ -179,10 +179,7 @@ func (s *Service) checkWrite(ctx context.Context, op string, c accounts.Caller, 
 	if err := s.checkProperties(ctx, c, w.Bucket, w.Traits, false); err != nil {
 		return err
 	}
-	if err := CheckTags(op, w.Traits.Tags, ObjectTagsMax); err != nil {
-		return err
-	}
-	return checkHeaderSize(op, w.Header)
+	return cmp.Or(s.checkImport(c, w.Bucket, w.Condition.Import), w.CheckLimits(op))
 }
 
 // Check makes all checks of a write that need no body. size is the announced size of the
@@ -285,6 +282,7 @@ func (s *Service) commitObject(ctx context.Context, c accounts.Caller, w Write, 
 		return meta.PutObject{
 			Bucket: w.Bucket, Key: w.Key, CID: in.CID, ETag: in.etag, Header: w.Header, Checksum: in.sum,
 			Match: w.Condition.Match(), Call: w.idempotencyID(), Receipts: r, Traits: s.newObjectProperties(w, old.Bucket),
+			Import: w.Condition.Import,
 		}
 	})
 	if err != nil {
@@ -410,14 +408,14 @@ func (s *Service) Delete(ctx context.Context, c accounts.Caller, n Name, cond Co
 	if err := s.requireActionsOnPrefix(op, c, meta.ActionDelete|meta.ActionLocks, n.Bucket, n.Key); err != nil {
 		return Deleted{}, err
 	}
-	if err := s.checkDeletion(ctx, op, c, n); err != nil {
+	if err := cmp.Or(s.checkImport(c, n.Bucket, cond.Import), s.checkDeletion(ctx, op, c, n)); err != nil {
 		return Deleted{}, err
 	}
 	b, _, err := s.state.Applied.Bucket(n.Bucket)
 	if err != nil {
 		return Deleted{}, err
 	}
-	wanted := meta.ObjectDeletion{Key: n.Key, ETag: cond.ETag, If: cond.If, Version: s.versionForCommand(b, n.Version)}
+	wanted := meta.ObjectDeletion{Key: n.Key, ETag: cond.ETag, If: cond.If, Version: s.versionForCommand(b, n.Version), Import: cond.Import}
 	for try := 1; ; try++ {
 		d, err := s.deletionForLevel(ctx, c, n.Bucket, wanted)
 		if err != nil {

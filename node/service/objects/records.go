@@ -47,6 +47,8 @@ type Condition struct {
 	Checksum meta.ObjectChecksum
 	// WholeChecksum is the value of [meta.UploadSums].Whole that a multipart upload must have; nil: any.
 	WholeChecksum *bool
+	// Import makes the request a part of an import, which has a precondition of its own. A copy ignores it.
+	Import *meta.Import
 }
 
 // Write describes an object to be written.

@@ -361,11 +361,10 @@ func (s *Service) Configure(ctx context.Context, c accounts.Caller, cmd meta.Upd
 	upgrading := s.state.Applied.Level() < meta.Level5
 	if cmd.Rules != nil {
 		rules := append([]meta.ExpiryRule{}, *cmd.Rules...) // a nil slice would leave the bucket's rules unchanged
-		days := s.state.Settings().UploadDays()
-		for i, r := range rules {
-			if r.UploadDays > days {
-				return storage.Invalid(op, "upload_days", "UploadDays", fmt.Sprintf("at most %d, the maximum lifetime of an incomplete multipart upload", days))
-			}
+		if err := CheckUploadDays(rules, s.state.Settings().UploadDays()); err != nil {
+			return err
+		}
+		for i := range rules {
 			if upgrading {
 				rules[i].Syntax = meta.RuleSyntax{}
 			}
@@ -379,6 +378,14 @@ func (s *Service) Configure(ctx context.Context, c accounts.Caller, cmd meta.Upd
 		}
 	}
 	return s.state.RunCommandFor(ctx, c, cmd)
+}
+
+// CheckUploadDays returns KindInvalid (upload_days) if a rule keeps unfinished uploads for more than `days`.
+func CheckUploadDays(rules []meta.ExpiryRule, days int64) error {
+	if slices.ContainsFunc(rules, func(r meta.ExpiryRule) bool { return r.UploadDays > days }) {
+		return storage.Invalid("objects.CheckUploadDays", "upload_days", "UploadDays", fmt.Sprintf("at most %d, the maximum lifetime of an incomplete multipart upload", days))
+	}
+	return nil
 }
 
 // BucketFromHost reports whether host is the S3 API's domain or a subdomain of it. For a subdomain

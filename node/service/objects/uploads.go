@@ -50,6 +50,9 @@ func (s *Service) Begin(ctx context.Context, c accounts.Caller, w Write) (meta.U
 	if s.state.Applied.Level() >= meta.Level3 {
 		cmd.Sums = w.Sums
 	}
+	if in := w.Condition.Import; in != nil {
+		cmd.Origin = in.Origin
+	}
 	if m := w.Condition.Match(); s.state.Applied.Level() >= meta.Level5 || m.If != nil { // below Level5, no write accepts If
 		cmd.Match = m
 	} else if m != (meta.ObjectMatch{}) {
@@ -373,7 +376,7 @@ func (s *Service) Complete(ctx context.Context, c accounts.Caller, bucket, key, 
 		if err != nil {
 			return Object{}, err
 		}
-		cmd := meta.CompleteUpload{Upload: upload, Revision: u.Upload.Revision, Parts: int64(len(parts)), ETag: etag, Match: cond.Match()}
+		cmd := meta.CompleteUpload{Upload: upload, Revision: u.Upload.Revision, Parts: int64(len(parts)), ETag: etag, Match: cond.Match(), Import: cond.Import}
 		if u.Upload.Ends != 0 { // it is not complete yet
 			if err := s.prepareCompletion(ctx, c, u, parts, cond, &cmd); err != nil {
 				return Object{}, err
@@ -400,7 +403,11 @@ func (s *Service) prepareCompletion(ctx context.Context, c accounts.Caller, u me
 		return err
 	}
 	const op = "objects.prepareCompletion"
-	kept, unnamed, err := checkParts(op, s.partBytesMin, parts, u.Parts)
+	minimum := s.partBytesMin
+	if u.Upload.Origin != "" { // an import keeps the source's parts, and other servers allow smaller ones
+		minimum = 0
+	}
+	kept, unnamed, err := checkParts(op, minimum, parts, u.Parts)
 	if err != nil {
 		return err
 	}

@@ -34,6 +34,7 @@ type Version struct {
 
 	Latest bool // it is the newest one
 	Marker bool // it is a delete marker
+	Origin meta.ObjectOrigin
 }
 
 // Versions returns a page of the versions in a bucket.
@@ -58,7 +59,7 @@ func (s *Service) Versions(ctx context.Context, c accounts.Caller, l VersionList
 		Owner: page.Bucket.Account,
 	}
 	for i, v := range page.Versions {
-		listing.Versions[i] = Version{Object: s.listedObject(c, page.Bucket, v.Object, v.ID, l.Brief), Latest: v.Latest, Marker: v.Marker}
+		listing.Versions[i] = Version{Object: s.listedObject(c, page.Bucket, v.Object, v.ID, l.Brief), Latest: v.Latest, Marker: v.Marker, Origin: v.Origin}
 		listing.Versions[i].Version = v.ID
 	}
 	return listing, nil
@@ -90,6 +91,7 @@ type Change struct {
 	Tags      *[]meta.Tag
 	Access    *meta.ObjectAccess
 	Bypass    bool // allow shortening a lock in governance mode
+	Import    *meta.Import
 }
 
 // Update changes the lock, tags or ACL of an object version, and returns the version's id.
@@ -105,6 +107,7 @@ func (s *Service) Update(ctx context.Context, c accounts.Caller, n Name, change 
 	cmd := meta.UpdateObject{
 		Bucket: n.Bucket, Key: n.Key, Version: n.Version, Retention: change.Retention, Hold: change.Hold, Tags: change.Tags,
 		Access: change.Access, AnyHost: change.Access != nil && *change.Access == meta.AccessPublic && s.anyHostFlag(), Bypass: change.Bypass,
+		Import: change.Import,
 	}
 	if err := s.checkProperties(ctx, c, n.Bucket, cmd.RequestedProperties(), true); err != nil {
 		return "", err

@@ -1,0 +1,39 @@
+package objects
+
+import (
+	"context"
+
+	"ringbin/node/service/accounts"
+	"ringbin/storage"
+	"ringbin/storage/meta"
+)
+
+// CheckImports returns KindUnavailable (upgrade_unfinished) unless all nodes record the origins of imported versions.
+func (s *Service) CheckImports(ctx context.Context) error {
+	if err := s.state.CatchUp(ctx); err != nil {
+		return err
+	}
+	if s.state.Applied.Level() < meta.Level5 {
+		return &storage.Error{Op: "objects.CheckImports", Kind: storage.KindUnavailable, Code: meta.CodeUpgradeUnfinished}
+	}
+	return nil
+}
+
+// checkImport checks the fields of an import's write before its body is read. `in` may be nil.
+func (s *Service) checkImport(c accounts.Caller, bucket string, in *meta.Import) error {
+	if in == nil {
+		return nil
+	}
+	return in.Check(c.Objects(), bucket, s.state.Now())
+}
+
+// CheckLimits returns KindInvalid if the key, headers or tags of a write exceed the limits of every cluster.
+func (w Write) CheckLimits(op string) error {
+	if err := checkObjectKey(op, w.Key); err != nil {
+		return err
+	}
+	if err := CheckTags(op, w.Traits.Tags, ObjectTagsMax); err != nil {
+		return err
+	}
+	return checkHeaderSize(op, w.Header)
+}
