@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/dustin/go-humanize"
+	"github.com/dustin/go-humanize/english"
 	"github.com/spf13/cobra"
 
 	"ringbin/api/client"
@@ -55,7 +56,7 @@ func printTransferResult(cmd *cobra.Command, r transfer.Report, err error) error
 	case err != nil && len(r.Kinds) > 0:
 		return fmt.Errorf("%w. Run the same command again to resume", err)
 	case err == nil && len(r.LeftOut) > 0:
-		return fmt.Errorf("items that were left out: %d. All others are copied", len(r.LeftOut))
+		return fmt.Errorf("items that were left out: %d. All others are copied", r.LeftOutCount())
 	}
 	return cmp.Or(err, printed)
 }
@@ -65,19 +66,29 @@ func printTransferReport(cmd *cobra.Command, r transfer.Report) error {
 		if len(r.Kinds) > 0 {
 			printTable(w, "KIND\tCOPIED\tUNCHANGED\tLEFT OUT", r.Kinds, func(c transfer.Count) []any { return []any{c.Kind, c.Copied, c.Unchanged, c.LeftOut} })
 		}
-		for _, l := range r.LeftOut[:min(len(r.LeftOut), leftOutShown)] {
-			_, _ = fmt.Fprintln(w, sanitizeForTerminal(fmt.Sprintf("left out: %s %s: %s", l.Kind, l.ID, l.Reason)))
+		for _, c := range r.Kinds {
+			if c.Deleted > 0 {
+				_, _ = fmt.Fprintf(w, "deleted %s that the source no longer has\n", english.Plural(c.Deleted, "version", ""))
+			}
 		}
-		if more := len(r.LeftOut) - leftOutShown; more > 0 {
-			_, _ = fmt.Fprintf(w, "and %d more, which --output json lists\n", more)
-		}
-		for _, remark := range r.Remarks {
-			_, _ = fmt.Fprintln(w, sanitizeForTerminal(remark))
-		}
+		printTransferDetails(w, r, "left out")
 		if r.CostCents > 0 {
 			_, _ = fmt.Fprintln(w, "the files cost", formatDollars(r.CostCents))
 		}
 	})
+}
+
+// printTransferDetails prints the items that were left out, each after the label, and the remarks.
+func printTransferDetails(w io.Writer, r transfer.Report, label string) {
+	for _, l := range r.LeftOut[:min(len(r.LeftOut), leftOutShown)] {
+		_, _ = fmt.Fprintln(w, sanitizeForTerminal(fmt.Sprintf("%s: %s %s: %s", label, l.Kind, l.ID, l.Reason)))
+	}
+	if more := len(r.LeftOut) - leftOutShown; more > 0 {
+		_, _ = fmt.Fprintf(w, "and %d more, which --output json lists\n", more)
+	}
+	for _, remark := range r.Remarks {
+		_, _ = fmt.Fprintln(w, sanitizeForTerminal(remark))
+	}
 }
 
 func accountExportCommand() *cobra.Command {
@@ -159,11 +170,7 @@ func accountFetchCommand() *cobra.Command {
 		if c.Key == "" {
 			return exitcode.Usagef("from-key-file: required, or RINGBIN_FROM_KEY: the account's key at the service")
 		}
-		c.Waiting = func(last error, left time.Duration) {
-			o.once.Do(func() {
-				_, _ = fmt.Fprintf(cmd.ErrOrStderr(), "waiting for %s: %s. Trying for another %s\n", base, sanitizeForTerminal(last.Error()), quantity.FormatDuration(left))
-			})
-		}
+		c.Waiting = o.waitingNotice(base)
 		report, err := transfer.Fetch(cmd.Context(), options(args[1], c), args[0], ids)
 		return printTransferResult(cmd, report, err)
 	}

@@ -71,9 +71,9 @@ func (b bucket) state() string {
 }
 
 func bucketCommand() *cobra.Command {
-	cmd := groupCommand("bucket", "Create, inspect and remove S3 buckets",
-		bucketCreateCommand(), bucketListCommand(), bucketShowCommand(), bucketQuotaCommand(), bucketRemoveCommand())
-	cmd.Long = "Create, inspect and remove S3 buckets. To upload, download or list objects, use an S3 client such as aws, mc or rclone, " +
+	cmd := groupCommand("bucket", "Create, import, inspect and remove S3 buckets",
+		bucketCreateCommand(), bucketImportCommand(), bucketListCommand(), bucketShowCommand(), bucketQuotaCommand(), bucketRemoveCommand())
+	cmd.Long = "Create, import, inspect and remove S3 buckets. To upload, download or list objects, use an S3 client such as aws, mc or rclone, " +
 		"or the dashboard. \"ringbin key create --api s3\" creates an access key for such a client."
 	return cmd
 }

@@ -14,11 +14,10 @@ import (
 const oldHost = `set -o pipefail
 printf %s "$MASTER" >$READER/master.key; echo $P69 >$READER/paste.key; echo $T >$READER/wizard.key; echo $RINGBIN_KEY >$READER/old.key
 echo a-secret-of-the-old-server >$READER/nas.secret
-printf '[old]\ntype = s3\nprovider = Other\naccess_key_id = %s\nsecret_access_key = %s\nendpoint = http://127.0.0.1:8080\n' $AWS_ACCESS_KEY_ID $AWS_SECRET_ACCESS_KEY >$READER/.rclone.conf
 s3() { curl -fsS --aws-sigv4 aws:amz:ringbin:s3 -u $AWS_ACCESS_KEY_ID:$AWS_SECRET_ACCESS_KEY -H x-amz-content-sha256:UNSIGNED-PAYLOAD "$@"; }
 bins() { curl -fsS -H "X-Master-Key: $MASTER" -H 'Content-Type: application/json' -H 'X-Collection-Name: todos' -d @export.json "$@"; }
 {
-	ringbin put notes.txt &&
+	ringbin put notes.txt && ringbin key create --account $ACCOUNT --api s3 --name nas --access-key minio-nas --secret-file $READER/nas.secret &&
 	s3 -X PUT http://127.0.0.1:8080/photos && s3 -T notes.txt http://127.0.0.1:8080/photos/notes.txt &&
 	bins http://127.0.0.1:8080/v3/c && bins http://127.0.0.1:8080/v3/b && bins http://127.0.0.1:8080/v3/b &&
 	curl -fsS -H "Authorization: Bearer $P69" -d url=https://example.com http://127.0.0.1:8080/u &&
@@ -29,7 +28,7 @@ bins() { curl -fsS -H "X-Master-Key: $MASTER" -H 'Content-Type: application/json
 func TestMigrationPage(t *testing.T) {
 	testenv.Long(t)
 	t.Parallel()
-	for _, program := range []string{"bash", "curl", "rclone"} {
+	for _, program := range []string{"bash", "curl"} {
 		if _, err := exec.LookPath(program); err != nil {
 			t.Skipf("no %s on this machine: the commands of docs/use/migration.md need it", program)
 		}

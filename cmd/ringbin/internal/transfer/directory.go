@@ -1,6 +1,7 @@
 // Package transfer moves accounts between hosts, by way of a local directory of ordinary files. [Export] fills
 // the directory from a ringbin cluster, and [Fetch] fills it from a third-party service. [Import] uploads it
-// to an account. All three are safe to repeat, and report the items that they skipped.
+// to an account. [ImportFromServer] copies buckets from another S3 server instead, without a directory. All are safe
+// to repeat, and report the items that they skipped.
 package transfer
 
 import (

@@ -3,6 +3,7 @@ package transfer
 import (
 	"context"
 	"crypto/md5" //nolint:gosec // the checksum of S3
+	"encoding/xml"
 	"fmt"
 	"io"
 	"net/http"
@@ -20,12 +21,13 @@ import (
 const (
 	lockMode  = "X-Amz-Object-Lock-Mode"
 	lockUntil = "X-Amz-Object-Lock-Retain-Until-Date"
+	lockHold  = "X-Amz-Object-Lock-Legal-Hold"
 )
 
 // keptHeaders are the object headers that an export saves, in addition to those that begin with X-Amz-Meta-.
 var keptHeaders = []string{
 	"Cache-Control", "Content-Disposition", "Content-Encoding", "Content-Language", "Content-Type", "Expires",
-	lockMode, lockUntil, "X-Amz-Object-Lock-Legal-Hold",
+	lockMode, lockUntil, lockHold,
 }
 
 func (r *run) exportBuckets(ctx context.Context, c *client.Client) error {
@@ -64,13 +66,8 @@ func (r *run) exportBuckets(ctx context.Context, c *client.Client) error {
 
 // remarkBucketQuotas names the quotas of buckets, which an export omits like those of the account.
 func (r *run) remarkBucketQuotas(ctx context.Context, c *client.Client) error {
-	response, err := getJSON[struct {
-		Buckets []struct {
-			Name  string `json:"name"`
-			Quota int64  `json:"quota_bytes"`
-		} `json:"buckets"`
-	}](ctx, c, "/api/buckets?details=true")
-	for _, b := range response.Buckets {
+	all, err := listOwnBuckets(ctx, c)
+	for _, b := range all {
 		if b.Quota != 0 {
 			r.addRemarkOnce(fmt.Sprintf(`the quota of bucket %s is not exported: after the import, run "ringbin bucket quota %[1]s --set %s"`, b.Name, quantity.FormatSize(b.Quota)))
 		}
@@ -114,24 +111,15 @@ func (r *run) fetchObjectEntry(ctx context.Context, s3 *client.Client, v listedV
 	if err != nil {
 		return e, err
 	}
-	e.Headers = map[string]string{}
-	for name := range h {
-		if slices.Contains(keptHeaders, name) || strings.HasPrefix(name, "X-Amz-Meta-") {
-			e.Headers[name] = h.Get(name)
-		}
-	}
+	e.Headers = objectHeaders(h)
 	if h.Get("X-Amz-Tagging-Count") != "" {
-		tagging, err := callXML[struct {
-			Tags []struct{ Key, Value string } `xml:"TagSet>Tag"`
-		}](ctx, s3, subresource("tagging"))
+		text, _, err := call(ctx, s3, subresource("tagging"))
+		if err == nil {
+			e.Headers[tagsHeader], err = tagsAsHeader(text)
+		}
 		if err != nil {
 			return e, err
 		}
-		tags := url.Values{}
-		for _, tag := range tagging.Tags {
-			tags.Set(tag.Key, tag.Value)
-		}
-		e.Headers["X-Amz-Tagging"] = tags.Encode()
 	}
 	acl, h, err := call(ctx, s3, onlyEffective(subresource("acl")))
 	if h.Get(effectiveHeader) == "reduced" {
@@ -139,4 +127,30 @@ func (r *run) fetchObjectEntry(ctx context.Context, s3 *client.Client, v listedV
 	}
 	e.Privacy = transfer.PrivacyOf(!isPublicACL(acl))
 	return e, err
+}
+
+// objectHeaders returns the headers of a response that are stored with the object.
+func objectHeaders(h http.Header) map[string]string {
+	kept := map[string]string{}
+	for name, values := range h {
+		if slices.Contains(keptHeaders, name) || strings.HasPrefix(name, "X-Amz-Meta-") {
+			kept[name] = strings.Join(values, ",")
+		}
+	}
+	return kept
+}
+
+// tagsAsHeader converts the response to GetObjectTagging to the value of tagsHeader.
+func tagsAsHeader(text []byte) (string, error) {
+	var tagging struct {
+		Tags []struct{ Key, Value string } `xml:"TagSet>Tag"`
+	}
+	if err := xml.Unmarshal(text, &tagging); err != nil {
+		return "", skipItemError("its tags are not valid XML: %w", err)
+	}
+	tags := url.Values{}
+	for _, tag := range tagging.Tags {
+		tags.Set(tag.Key, tag.Value)
+	}
+	return tags.Encode(), nil
 }

@@ -376,7 +376,7 @@ func (im *importer) putItem(ctx context.Context, operator *client.Client, e entr
 		Header: map[string]string{"Content-Type": "application/octet-stream"}, Body: im.dir.requestBody(append(line, '\n'), e, 0, e.CID.Size()),
 	})
 	if httpStatusOf(err) == http.StatusNotFound { // every item would fail this way, so end the import
-		return false, exitcode.Attach(exitcode.NotFound, fmt.Errorf("%s does not serve the admin API: enable the setting admin_api for the import", operator.URL()))
+		return false, adminAPIError(operator)
 	}
 	return response.Created, err
 }

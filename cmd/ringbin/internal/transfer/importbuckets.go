@@ -121,13 +121,19 @@ func (im *importer) adaptToUnversionedBucket(t task) task {
 	return task{t.entries[old:], t.had[max(0, len(t.had)-1):]}
 }
 
+// putSetting replaces a setting of the bucket, or removes it if the text is "".
 func (d destination) putSetting(ctx context.Context, s3 *client.Client, name, text string) error {
-	put := client.Request{Method: http.MethodPut, Path: "/" + url.PathEscape(d.name) + "?" + name, Header: map[string]string{"X-Amz-Acl": text}}
-	if name != "acl" {
+	put := client.Request{Method: http.MethodPut, Path: "/" + url.PathEscape(d.name) + "?" + name, Header: map[string]string{aclHeader: cmp.Or(text, "private")}}
+	if name == "notification" {
+		text = cmp.Or(text, "<NotificationConfiguration/>")
+	}
+	if name != "acl" && text == "" {
+		put.Method, put.Header = http.MethodDelete, map[string]string{}
+	} else if name != "acl" {
 		sum := md5.Sum([]byte(text)) //nolint:gosec // the checksum of S3
 		put.Header, put.Body = map[string]string{"Content-Md5": base64.StdEncoding.EncodeToString(sum[:])}, bodyOpener([]byte(text))
 	}
-	if name == "lifecycle" && d.want[transitionSize] != "" {
+	if name == "lifecycle" && text != "" && d.want[transitionSize] != "" {
 		put.Header[transitionSize] = d.want[transitionSize]
 	}
 	_, _, err := call(ctx, s3, put)

@@ -5,10 +5,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"iter"
 	"net/http"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -39,7 +39,15 @@ type Report struct {
 	LeftOut   []LeftOut `json:"left_out"`
 	CostCents int64     `json:"cost_cents"` // what an import was charged for files
 	Remarks   []string  `json:"remarks"`
+
+	// The fields below are only for an import from another server.
+
+	Plan     []BucketPlan `json:"plan,omitempty"`
+	Unlisted int          `json:"left_out_unlisted,omitempty"` // items that did not fit into LeftOut
 }
+
+// LeftOutCount returns the number of items that were left out.
+func (r Report) LeftOutCount() int { return len(r.LeftOut) + r.Unlisted }
 
 // Count has the totals of a run for one kind of item. Each version counts as one item.
 type Count struct {
@@ -47,6 +55,7 @@ type Count struct {
 	Copied    int           `json:"copied"`
 	Unchanged int           `json:"unchanged"` // were there already
 	LeftOut   int           `json:"left_out"`
+	Deleted   int           `json:"deleted,omitempty"` // because the source has deleted them
 }
 
 // LeftOut is an item that an export, fetch or import skipped, with the reason.
@@ -68,6 +77,12 @@ func (e itemError) Unwrap() error { return e.error }
 
 func skipItemError(format string, args ...any) error {
 	return itemError{error: fmt.Errorf(format, args...)}
+}
+
+// isWorthRetrying reports whether another attempt at the same item may succeed.
+func isWorthRetrying(err error) bool {
+	e, ok := errors.AsType[itemError](err)
+	return ok && e.again
 }
 
 // errWrongBytes means that a download's length or checksum is not the expected one.
@@ -101,6 +116,8 @@ type run struct {
 	dir     *directory
 	pace    *pacer
 	partial bool // the source could not list all items
+	// overflow, if not nil, gets the items that are left out beyond leftOutMax, so that the report does not grow with them.
+	overflow func(LeftOut)
 
 	mu       sync.Mutex // protects the fields below
 	counts   map[transfer.Kind]*Count
@@ -125,28 +142,59 @@ func (r *run) rateLimitedClient(c *client.Client, sign func(*http.Request) *http
 	return c
 }
 
+// workers returns how many items may be under way at a time, at most `maximum`.
+func (r *run) workers(maximum int) int {
+	if r.PerMinute > 0 {
+		return min(maximum, 1+r.PerMinute/perWorker)
+	}
+	return maximum
+}
+
 // forEachParallel calls the function `do` for all items, several at a time, until one call fails.
 func forEachParallel[T any](ctx context.Context, r *run, c *client.Client, all []T, do func(context.Context, *client.Client, T) error) error {
-	workers := workersMax
-	if r.PerMinute > 0 {
-		workers = min(workers, 1+r.PerMinute/perWorker)
+	items := func(yield func(T, error) bool) {
+		for i := 0; i < len(all) && yield(all[i], nil); {
+			i++
+		}
 	}
-	group, ctx := errgroup.WithContext(ctx)
-	var next atomic.Int64
-	for range workers {
+	return forEachOf(ctx, r.workers(workersMax), items, func() func(context.Context, T) error {
 		own := c.Clone()
+		return func(ctx context.Context, item T) error { return do(ctx, own, item) }
+	})
+}
+
+// forEachOf passes the items of a sequence to workers, until one fails. newWorker returns the function of one worker.
+func forEachOf[T any](ctx context.Context, workers int, items iter.Seq2[T, error], newWorker func() func(context.Context, T) error) error {
+	group, ctx := errgroup.WithContext(ctx)
+	queue := make(chan T)
+	for range workers {
+		do := newWorker()
 		group.Go(func() error {
-			for i := next.Add(1) - 1; i < int64(len(all)); i = next.Add(1) - 1 {
-				if ctx.Err() != nil {
-					return context.Cause(ctx)
+			for item := range queue {
+				if err := context.Cause(ctx); err != nil {
+					return err
 				}
-				if err := do(ctx, own, all[i]); err != nil {
+				if err := do(ctx, item); err != nil {
 					return err
 				}
 			}
 			return nil
 		})
 	}
+	group.Go(func() error {
+		defer close(queue)
+		for item, err := range items {
+			if err != nil {
+				return err
+			}
+			select {
+			case queue <- item:
+			case <-ctx.Done():
+				return context.Cause(ctx)
+			}
+		}
+		return nil
+	})
 	return group.Wait()
 }
 
@@ -171,24 +219,48 @@ func (r *run) recordOutcome(e entry, copied bool, err error) error {
 	if err != nil && !isItemError(err) {
 		return fmt.Errorf("%s %s: %w", e.Kind, e.label(), err)
 	}
+	if err != nil {
+		r.leaveOut(LeftOut{e.Kind, e.label(), err.Error()})
+	}
+	r.count(e.Kind, func(c *Count) {
+		switch {
+		case err != nil:
+			c.LeftOut++
+		case copied:
+			c.Copied++
+		default:
+			c.Unchanged++
+		}
+	})
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	count := cmp.Or(r.counts[e.Kind], &Count{Kind: e.Kind})
-	r.counts[e.Kind] = count
-	switch {
-	case err != nil:
-		count.LeftOut++
-		r.report.LeftOut = append(r.report.LeftOut, LeftOut{e.Kind, e.label(), err.Error()})
-	case copied:
-		count.Copied++
-	default:
-		count.Unchanged++
-	}
 	if r.done++; r.Progress != nil && time.Since(r.reported) >= progressEvery {
 		r.reported = time.Now()
 		r.Progress(r.done)
 	}
 	return nil
+}
+
+// count changes the totals of a kind.
+func (r *run) count(kind transfer.Kind, change func(*Count)) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.counts[kind] == nil {
+		r.counts[kind] = &Count{Kind: kind}
+	}
+	change(r.counts[kind])
+}
+
+// leaveOut lists an item in the report, without counting it.
+func (r *run) leaveOut(l LeftOut) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.overflow != nil && l.Kind == kindObject && len(r.report.LeftOut) >= leftOutMax {
+		r.report.Unlisted++
+		r.overflow(l)
+		return
+	}
+	r.report.LeftOut = append(r.report.LeftOut, l)
 }
 
 // addRemark adds a sentence to the report.
@@ -206,7 +278,7 @@ func (r *run) finalReport() Report {
 			report.Kinds = append(report.Kinds, *count)
 		}
 	}
-	slices.SortFunc(report.LeftOut, func(a, b LeftOut) int { return cmp.Or(cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.ID, b.ID)) })
+	slices.SortStableFunc(report.LeftOut, func(a, b LeftOut) int { return cmp.Or(cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.ID, b.ID)) })
 	return report
 }
 
@@ -223,7 +295,7 @@ func (r *run) saveItem(e entry, current func(was entry) bool, download func() er
 	}
 	err := download()
 	for range attemptsMax - 1 {
-		if fault, ok := errors.AsType[itemError](err); ok && fault.again {
+		if isWorthRetrying(err) {
 			err = download()
 		}
 	}

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
-	"slices"
 	"strings"
 	"time"
 
@@ -14,6 +13,7 @@ import (
 	"github.com/minio/minio-go/v7/pkg/signer"
 
 	"ringbin/api/client"
+	"ringbin/cmd/ringbin/internal/exitcode"
 	"ringbin/node/service/transfer"
 )
 
@@ -39,12 +39,59 @@ const (
 // document, because that names the owner, and the imported bucket has another owner.
 const publicRead = "public-read"
 
+// s3Key describes the temporary S3 key of a run.
+type s3Key struct {
+	name   string
+	scopes []string
+	// exclusive revokes the account's other keys with this name. They belong to runs that were killed, or that must stop now.
+	exclusive              bool
+	account, operatorToken string // set if the operator must create the key
+}
+
 // withS3Client calls the function `use` with an S3 client for the account. The client's key exists only during the
 // call.
 func (r *run) withS3Client(ctx context.Context, c *client.Client, scopes []string, use func(s3 *client.Client) error) error {
-	var key struct{ ID, Key string }
-	wish := map[string]any{"name": "Export or import", "scopes": scopes, "expiresInDays": s3KeyDays}
-	if err := c.CallOnce(ctx, http.MethodPost, "/api/auth/s3keys", wish, &key); err != nil {
+	return r.withS3Key(ctx, c, s3Key{name: "Export or import", scopes: scopes}, use)
+}
+
+// createS3Key creates a key, and returns its id and its secret.
+func createS3Key(ctx context.Context, c *client.Client, k s3Key) (key struct{ ID, Key string }, err error) {
+	wish, path := map[string]any{"name": k.name, "scopes": k.scopes, "expiresInDays": s3KeyDays}, "/api/auth/s3keys"
+	creator := c.Clone()
+	if k.operatorToken != "" {
+		wish["api"], path, creator.Key = "s3", "/api/admin/accounts/"+url.PathEscape(k.account)+"/apikeys", k.operatorToken
+	}
+	err = creator.CallOnce(ctx, http.MethodPost, path, wish, &key)
+	if k.operatorToken != "" && httpStatusOf(err) == http.StatusNotFound {
+		err = adminAPIError(c)
+	}
+	return key, err
+}
+
+func adminAPIError(c *client.Client) error {
+	return exitcode.Attach(exitcode.NotFound, fmt.Errorf("%s does not serve the admin API: enable the setting admin_api for the import", c.URL()))
+}
+
+// revokeKeysNamed revokes the account's S3 keys with a name.
+func revokeKeysNamed(ctx context.Context, c *client.Client, name string) error {
+	all, err := listAllPages[struct{ ID, Name string }](ctx, c, "/api/auth/credentials")
+	for _, k := range all {
+		if k.Name == name && err == nil {
+			err = c.Call(ctx, http.MethodDelete, "/api/auth/credentials/"+url.PathEscape(k.ID), nil, nil)
+		}
+	}
+	return err
+}
+
+// withS3Key is withS3Client with a choice of key.
+func (r *run) withS3Key(ctx context.Context, c *client.Client, k s3Key, use func(s3 *client.Client) error) error {
+	if k.exclusive {
+		if err := revokeKeysNamed(ctx, c, k.name); err != nil {
+			return fmt.Errorf("the key of an earlier run: %w", err)
+		}
+	}
+	key, err := createS3Key(ctx, c, k)
+	if err != nil {
 		return fmt.Errorf("a key for the buckets: %w", err)
 	}
 	defer func() {
@@ -92,90 +139,40 @@ func isPublicACL(acl []byte) bool { return strings.Contains(string(acl), "/group
 func readBucketSettings(ctx context.Context, s3 *client.Client, bucket string) (map[string]string, error) {
 	all := map[string]string{}
 	for _, name := range settings {
-		text, h, err := call(ctx, s3, client.Request{Path: "/" + url.PathEscape(bucket) + "?" + name})
+		text, h, err := readBucketSetting(ctx, s3, bucket, name)
+		if err != nil {
+			return nil, err
+		}
 		if size := h.Get(transitionSize); size != "" && size != transitionSizeDefault {
 			all[transitionSize] = size
 		}
-		var document struct {
-			Inside string `xml:",innerxml"`
-		}
-		switch {
-		case httpStatusOf(err) == http.StatusNotFound:
-		case err != nil:
-			return nil, err
-		case name == "acl" && isPublicACL(text):
-			all[name] = publicRead
-		case name == "acl", name != "policy" && xml.Unmarshal(text, &document) == nil && document.Inside == "":
-		default:
-			all[name] = string(text)
+		if text != "" {
+			all[name] = text
 		}
 	}
 	return all, nil
+}
+
+// readBucketSetting returns one setting of a bucket, or "" if it is not set.
+func readBucketSetting(ctx context.Context, s3 *client.Client, bucket, name string) (string, http.Header, error) {
+	text, h, err := call(ctx, s3, client.Request{Path: "/" + url.PathEscape(bucket) + "?" + name})
+	var document struct {
+		Inside string `xml:",innerxml"`
+	}
+	switch {
+	case httpStatusOf(err) == http.StatusNotFound:
+		return "", h, nil
+	case err != nil:
+		return "", h, err
+	case name == "acl" && isPublicACL(text):
+		return publicRead, h, nil
+	case name == "acl", name != "policy" && xml.Unmarshal(text, &document) == nil && document.Inside == "":
+		return "", h, nil
+	}
+	return string(text), h, nil
 }
 
 // objectPath returns the path of an object with a query.
 func objectPath(e entry, query url.Values) string {
-	return "/" + url.PathEscape(e.Bucket) + "/" + s3utils.EncodePath(e.ID) + "?" + s3utils.QueryEncode(query)
-}
-
-// listedVersion is a version of an object, together with its S3 version id.
-type listedVersion struct {
-	entry
-
-	versionID string
-}
-
-// listVersions returns all versions of the objects in a bucket. The versions of one object follow each other,
-// oldest first.
-func listVersions(ctx context.Context, s3 *client.Client, bucket string) (all []listedVersion, err error) {
-	query := url.Values{"versions": {""}, "encoding-type": {"url"}}
-	for more := true; more; {
-		page, err := callXML[struct {
-			IsTruncated   bool
-			NextKeyMarker string
-			NextVersion   string `xml:"NextVersionIdMarker"`
-			Elements      []struct {
-				XMLName      xml.Name
-				Key, ETag    string
-				VersionID    string `xml:"VersionId"`
-				Size         int64
-				LastModified time.Time
-			} `xml:",any"` // versions and markers are mixed, and their order counts
-		}](ctx, s3, client.Request{Path: "/" + url.PathEscape(bucket) + "?" + s3utils.QueryEncode(query)})
-		if err != nil {
-			return nil, fmt.Errorf("bucket %s: %w", bucket, err)
-		}
-		for _, v := range page.Elements {
-			marker := v.XMLName.Local == "DeleteMarker"
-			if !marker && v.XMLName.Local != "Version" {
-				continue
-			}
-			e := entry{Item: transfer.Item{Kind: kindObject, ID: unescapeKey(v.Key), Created: v.LastModified}, Bucket: bucket, Size: v.Size, ETag: v.ETag, Deleted: marker}
-			if len(all) > 0 && all[len(all)-1].ID == e.ID {
-				e.OldVersion = v.VersionID
-			}
-			all = append(all, listedVersion{e, v.VersionID})
-		}
-		if len(all) > entriesMax {
-			return nil, errTooMany
-		}
-		more = page.IsTruncated
-		query.Set("key-marker", unescapeKey(page.NextKeyMarker))
-		query.Set("version-id-marker", page.NextVersion)
-	}
-	slices.Reverse(all)
-	for i := 1; i < len(all); i++ {
-		if all[i].ID == all[i-1].ID {
-			all[i].Version = all[i-1].Version + 1
-		}
-	}
-	return all, nil
-}
-
-// unescapeKey decodes an object key from a listing that was requested with encoding-type=url.
-func unescapeKey(key string) string {
-	if plain, err := url.QueryUnescape(key); err == nil {
-		return plain
-	}
-	return key
+	return "/" + url.PathEscape(e.Bucket) + "/" + s3utils.EncodePath(e.ID) + strings.TrimSuffix("?"+s3utils.QueryEncode(query), "?")
 }

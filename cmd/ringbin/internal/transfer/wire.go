@@ -92,11 +92,14 @@ func (w wire) RoundTrip(r *http.Request) (*http.Response, error) {
 	return resp, nil
 }
 
+// detailRegion is the detail of an S3 error that names the region for which requests must be signed.
+const detailRegion = "region"
+
 // translateErrorResponse rewrites redirects, S3 errors and JSONBin errors into HashBin's error format.
 func translateErrorResponse(resp *http.Response) {
 	text, _ := io.ReadAll(io.LimitReader(resp.Body, errorMax)) // the status is enough
 	_ = resp.Body.Close()
-	var other struct{ Code, Message string }
+	var other struct{ Code, Message, Region string }
 	if json.Unmarshal(text, &other) != nil {
 		_ = xml.Unmarshal(text, &other) // else the error has no message
 	}
@@ -108,13 +111,24 @@ func translateErrorResponse(resp *http.Response) {
 	// so replace it with a status that makes them stop.
 	switch {
 	case resp.StatusCode != http.StatusForbidden:
+	case other.Code == "InvalidAccessKeyId" || resp.Header.Get("X-Minio-Error-Code") == "InvalidAccessKeyId": // it was revoked
+		resp.StatusCode = http.StatusUnauthorized
 	case strings.HasPrefix(other.Message, "Requests exhausted"):
 		resp.StatusCode = http.StatusPaymentRequired
 	case (other.Code == "AccessDenied" || other.Code == "") && strings.Contains(other.Message, "quota"):
 		resp.StatusCode = http.StatusInsufficientStorage
 	}
-	if other.Message != "" {
-		text, _ = json.Marshal(map[string]string{"error": other.Message, "code": other.Code}) // strings never fail
+	if other.Message = cmp.Or(other.Message, other.Code); other.Message != "" && (other.Message != other.Code || !json.Valid(text)) {
+		translated := struct {
+			Error   string            `json:"error"`
+			Code    string            `json:"code"`
+			Details map[string]string `json:"details,omitempty"`
+		}{Error: other.Message, Code: other.Code}
+		region := cmp.Or(other.Region, resp.Header.Get("X-Amz-Bucket-Region"))
+		if region != "" && (other.Code == "AuthorizationHeaderMalformed" || other.Code == "InvalidRegion" || other.Code == "PermanentRedirect") {
+			translated.Details = map[string]string{detailRegion: region}
+		}
+		text, _ = json.Marshal(translated) // strings never fail
 	}
 	resp.Body = io.NopCloser(bytes.NewReader(text))
 }
@@ -129,32 +143,48 @@ func bodyOpener(content []byte) func() (io.ReadCloser, int64, error) {
 	}
 }
 
-// send sends a request, and calls the function `read` with the response. Reading fails if no
-// bytes arrive for c.Timeout.
-func send(ctx context.Context, c *client.Client, r client.Request, read func(*http.Response, io.Reader) error) error {
+// open sends a request, and returns the response. The caller must close its body. A read fails if no bytes arrive for
+// c.Timeout.
+func open(ctx context.Context, c *client.Client, r client.Request) (*http.Response, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
 	r.Method = cmp.Or(r.Method, http.MethodGet)
 	resp, err := c.Do(ctx, r)
+	if err != nil {
+		cancel(nil)
+		return nil, err
+	}
+	resp.Body = download{resp.Body, c.Timeout, cancel}
+	return resp, nil
+}
+
+// send sends a request, and calls the function `read` with the response.
+func send(ctx context.Context, c *client.Client, r client.Request, read func(*http.Response, io.Reader) error) error {
+	resp, err := open(ctx, c, r)
 	if err != nil {
 		return err
 	}
 	defer func() { _ = resp.Body.Close() }() // it was only read
-	stalled := time.AfterFunc(c.Timeout, func() { cancel(client.ErrTimeout) })
-	defer stalled.Stop()
-	return read(resp, download{resp.Body, func() { stalled.Reset(c.Timeout) }})
+	return read(resp, resp.Body)
 }
 
 // download wraps a response body. It marks read errors as retryable, which sets them apart from local disk errors.
 type download struct {
-	body     io.Reader
-	progress func()
+	body    io.ReadCloser
+	timeout time.Duration
+	cancel  context.CancelCauseFunc
+}
+
+// Close implements io.Closer.
+func (d download) Close() error {
+	defer d.cancel(nil)
+	return d.body.Close()
 }
 
 // Read implements io.Reader.
 func (d download) Read(p []byte) (int, error) {
+	stalled := time.AfterFunc(d.timeout, func() { d.cancel(client.ErrTimeout) })
 	n, err := d.body.Read(p)
-	d.progress()
+	stalled.Stop()
 	if err != nil && err != io.EOF {
 		err = itemError{error: fmt.Errorf("the download was interrupted: %w", err), again: true}
 	}
@@ -194,10 +224,10 @@ func listAllPages[T any](ctx context.Context, c *client.Client, path string) ([]
 	all := []T{}
 	for query := "?limit=100"; ; {
 		page, err := getJSON[struct {
-			Items, Entries []T
-			Next           string `json:"next_cursor"`
+			Items, Entries, Credentials []T
+			Next                        string `json:"next_cursor"`
 		}](ctx, c, path+query)
-		all = append(append(all, page.Items...), page.Entries...)
+		all = append(append(append(all, page.Items...), page.Entries...), page.Credentials...)
 		if err != nil || page.Next == "" {
 			return all, err
 		}

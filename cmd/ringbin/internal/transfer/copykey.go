@@ -1,0 +1,254 @@
+package transfer
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"net/http"
+	"slices"
+	"strings"
+
+	"ringbin/api/client"
+	s3api "ringbin/api/s3"
+	"ringbin/storage/meta"
+)
+
+// relistsMax limits how often a key is listed again because it changes while it is copied. The import gives up earlier,
+// after attemptsMax attempts without progress.
+const relistsMax = 20
+
+// keyImport brings one key up to date.
+type keyImport struct {
+	*bucketImport
+
+	history
+	present  map[string]bool // the origins that ringbin had when the run began, and whose properties it has not changed
+	approved []version       // the deletions that the user has confirmed
+
+	change  change
+	written int              // how many of change.add are in ringbin
+	failed  map[string]error // of updates, by origin
+	blocked error            // why a deletion failed
+}
+
+// importKey copies what has changed of a key, and counts its versions in the report.
+func (b *bucketImport) importKey(ctx context.Context, h history) error {
+	k := &keyImport{bucketImport: b, history: h, present: map[string]bool{}, change: b.comparer.compare(h)}
+	for _, v := range h.ringbin {
+		k.present[v.Origin] = true
+	}
+	if b.Delete {
+		k.approved = k.change.deletions()
+	}
+	// A listing of one key is a snapshot of its versions, which the pages of a bucket's listing are not.
+	relist := len(k.change.add) > 0 && h.source[len(h.source)-1].Split || slices.ContainsFunc(k.approved, func(v version) bool { return v.Marker })
+	var err error
+	for attempt, futile := 1, 0; attempt <= relistsMax && futile < attemptsMax; attempt, relist = attempt+1, true {
+		if err = k.attempt(ctx, relist); !isWorthRetrying(err) {
+			break
+		}
+		if futile++; k.written > 0 {
+			futile = 0
+		}
+	}
+	return k.report(b.isolateSourceError(ctx, err))
+}
+
+// isolateSourceError limits a failure to the current key if the source still answers otherwise. MinIO responds to every
+// read of a damaged object with 503.
+func (b *bucketImport) isolateSourceError(ctx context.Context, err error) error {
+	if _, atSource := errors.AsType[sourceError](err); atSource && httpStatusOf(err) == http.StatusServiceUnavailable {
+		if _, _, down := b.from.call(ctx, client.Request{Path: b.from.path() + "?max-keys=1"}); down == nil {
+			return itemError{error: err}
+		}
+	}
+	return err
+}
+
+func (k *keyImport) attempt(ctx context.Context, relist bool) error {
+	if relist {
+		if err := k.relist(ctx); err != nil {
+			return err
+		}
+	}
+	k.written, k.failed, k.blocked = 0, map[string]error{}, nil
+	c := k.change
+	if c.refused != nil {
+		return nil
+	}
+	if c.unexpire != nil {
+		if err := k.erase(ctx, *c.unexpire); err != nil {
+			return err
+		}
+	}
+	if err := k.addVersions(ctx); err != nil {
+		return err
+	}
+	if err := k.updateKept(ctx); err != nil {
+		return err
+	}
+	return k.applyDeletions(ctx)
+}
+
+func (k *keyImport) relist(ctx context.Context) error {
+	source, err := k.from.listKey(ctx, k.key)
+	if err != nil {
+		return err
+	}
+	var ringbin []version
+	if k.exists || k.writes() {
+		if ringbin, err = k.to.listKey(ctx, k.key); err != nil {
+			return err
+		}
+	}
+	k.history = k.sortHistory(history{k.key, source, ringbin})
+	k.change, k.written = k.comparer.compare(k.history), 0
+	return nil
+}
+
+func (k *keyImport) isApproved(v version) bool {
+	return slices.ContainsFunc(k.approved, func(a version) bool { return a.ID == v.ID && a.Origin == v.Origin })
+}
+
+func (k *keyImport) addVersions(ctx context.Context) error {
+	after := k.change.after
+	if at := k.change.deletingMarker(); at >= 0 && !k.isApproved(*k.change.replaced) {
+		for _, v := range k.change.add[at+1:] {
+			k.failed[v.origin()] = skipItemError("it follows a deletion: add --delete")
+		}
+		k.change.gaps, k.change.add = slices.Concat(k.change.gaps, k.change.add[at+1:]), k.change.add[:at]
+	}
+	for i, v := range k.change.add {
+		losses, err := k.copyVersion(ctx, v, after)
+		if err != nil {
+			return err
+		}
+		k.note(v.Key, losses...)
+		if i == k.change.deletingMarker() && k.writes() {
+			k.count(kindObject, func(c *Count) { c.Deleted++ })
+		}
+		k.progress.versions.Add(1)
+		k.written, after = i+1, v.origin()
+	}
+	return nil
+}
+
+// updateKept compares the properties of the versions that both sides have, if the user asks for it. It always does so after
+// an expiry that the source does not share, which a changed tag can cause.
+func (k *keyImport) updateKept(ctx context.Context) error {
+	for _, p := range k.change.kept {
+		if p.source.Marker || !k.CompareProperties && k.change.unexpire == nil {
+			continue
+		}
+		updated, err := k.updateProperties(ctx, p)
+		k.progress.versions.Add(1)
+		switch {
+		case isWorthRetrying(err) && k.change.unexpire == nil, err != nil && !isItemError(err):
+			k.failed[p.source.origin()] = err
+			return err
+		case err != nil:
+			k.failed[p.source.origin()] = err
+		case updated:
+			delete(k.present, p.source.origin())
+		}
+	}
+	return nil
+}
+
+// applyDeletions erases the approved versions, oldest first. It stops at the first that must stay, because removing a
+// later delete marker would make that one current again.
+func (k *keyImport) applyDeletions(ctx context.Context) error {
+	for _, v := range k.change.erase {
+		if !k.writes() || !k.isApproved(v) {
+			return nil
+		}
+		err := k.checkDeletedAtSource(ctx, v)
+		if err == nil {
+			err = k.erase(ctx, v)
+		}
+		if k.blocked = err; err != nil {
+			return err
+		}
+		k.count(kindObject, func(c *Count) { c.Deleted++ })
+	}
+	return nil
+}
+
+var errStillAtSource = itemError{again: true, error: errors.New("not deleted, because the source still serves it although it does not list it")}
+
+// checkDeletedAtSource returns nil only if the source says that an imported version is gone. Its absence from a listing
+// is not enough: MinIO, for example, does not list "a/b" while an object "a" exists.
+func (k *keyImport) checkDeletedAtSource(ctx context.Context, v version) error {
+	overwritten := v.sourceID() == meta.VersionNull && slices.ContainsFunc(k.source, func(s version) bool { return s.ID == meta.VersionNull })
+	if overwritten || v.Origin == meta.OriginExpiry {
+		return nil
+	}
+	request := k.from.versionRequest(http.MethodGet, version{Key: v.Key, ID: v.sourceID()}, "")
+	request.Header["Range"] = "bytes=0-0" // only the response to GET has an error code
+	resp, err := k.from.open(ctx, request)
+	e, _ := errors.AsType[*client.Error](err)
+	switch {
+	case err == nil:
+		_ = resp.Body.Close()                                                      // it is not needed
+		if k.from.seaweedFS && strings.HasSuffix(resp.Header.Get("Etag"), `-0"`) { // a directory that is not an object
+			return nil
+		}
+		return errStillAtSource
+	case e != nil && e.Status == http.StatusNotFound && (e.Code() == "NoSuchKey" || e.Code() == "NoSuchVersion"):
+		return nil
+	case e != nil && (e.Status == http.StatusMethodNotAllowed || e.Status == http.StatusRequestedRangeNotSatisfiable):
+		return errStillAtSource // a delete marker, or an empty object
+	}
+	return err
+}
+
+// erase permanently deletes an imported version. ringbin refuses if a client has changed it, or if it is locked.
+func (k *keyImport) erase(ctx context.Context, v version) error {
+	if !k.writes() {
+		return nil
+	}
+	request := k.to.versionRequest(http.MethodDelete, v, "")
+	request.Header[s3api.IfOriginHeader] = v.Origin
+	_, _, err := k.to.call(ctx, request)
+	return explainWriteError(err)
+}
+
+// report counts the key's versions. err is the failure of the last attempt, which it returns if that ends the run.
+func (k *keyImport) report(err error) error {
+	c := k.change
+	if err != nil && !isItemError(err) {
+		k.count(kindObject, func(count *Count) { count.Copied += k.written })
+		return k.recordVersion(version{Key: k.key}, false, err)
+	}
+	if c.refused != nil {
+		return k.recordVersion(version{Key: k.key}, false, c.refused)
+	}
+	reported := false
+	record := func(v version, copied bool, reason error) {
+		reported = reported || reason != nil
+		_ = k.recordVersion(v, copied, reason) // it returns nil for an item's error
+	}
+	for _, p := range c.kept {
+		record(p.source, !p.ringbin.isDirect() && !k.present[p.source.origin()], k.failed[p.source.origin()])
+	}
+	for _, v := range c.gaps {
+		record(v, false, cmp.Or(k.failed[v.origin()], errOutOfOrder))
+	}
+	for i, v := range c.add {
+		switch {
+		case i < k.written:
+			record(v, true, nil)
+		case i == k.written:
+			record(v, false, err)
+		default:
+			record(v, false, skipItemError("an earlier version was left out"))
+		}
+	}
+	k.countExpired(k.key, c)
+	if k.blocked != nil {
+		record(version{Key: k.key}, false, skipItemError("its deletion: %w", k.blocked))
+	} else if err != nil && !reported {
+		record(version{Key: k.key}, false, err)
+	}
+	return nil
+}

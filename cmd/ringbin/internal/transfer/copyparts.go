@@ -1,0 +1,367 @@
+package transfer
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/md5" //nolint:gosec // the checksum of S3
+	"encoding/hex"
+	"encoding/xml"
+	"errors"
+	"fmt"
+	"hash"
+	"io"
+	"maps"
+	"net/http"
+	"net/url"
+	"strconv"
+	"strings"
+
+	"github.com/minio/minio-go/v7/pkg/s3utils"
+	"golang.org/x/sync/errgroup"
+
+	"ringbin/api/client"
+	s3api "ringbin/api/s3"
+	"ringbin/node/service/objects"
+)
+
+// A multipart object is copied in the parts that it has at the source. Its ETag and a composite checksum then come out
+// the same, which both preserves and verifies them. Only if the source does not reveal its parts is it copied in ranges.
+
+// partsAtOnce is how many parts of one object are copied concurrently.
+const partsAtOnce = 4
+
+var errNoParts = errors.New("the source does not serve the object in its parts")
+
+// upload is a multipart upload in ringbin.
+type upload struct {
+	key, id string
+	parts   map[int]copiedPart // those that it has
+}
+
+// copiedPart is a part of an upload.
+type copiedPart struct {
+	PartNumber int
+	ETag       string
+	Size       int64 `xml:",omitempty"`
+}
+
+// uploadID identifies the upload of a version.
+type uploadID struct{ key, origin string }
+
+func (b *bucketImport) uploadRequest(method string, u upload, more url.Values) client.Request {
+	query := url.Values{"uploadId": {u.id}}
+	maps.Copy(query, more)
+	return b.to.keyRequest(method, u.key, query)
+}
+
+// findUploads finds the uploads that killed runs have left, with their parts. An account has at most 1,000.
+func (b *bucketImport) findUploads(ctx context.Context) error {
+	query := url.Values{"uploads": {""}, "encoding-type": {"url"}, s3api.OriginsParameter: {"true"}}
+	for more := true; more; {
+		var page struct {
+			IsTruncated   bool
+			NextKeyMarker string
+			NextID        string `xml:"NextUploadIdMarker"`
+			Upload        []struct {
+				Key, Origin string
+				ID          string `xml:"UploadId"`
+			}
+		}
+		if err := b.to.callXML(ctx, client.Request{Path: b.to.path() + "?" + s3utils.QueryEncode(query)}, &page); err != nil {
+			return err
+		}
+		for _, u := range page.Upload {
+			if key, _ := url.QueryUnescape(u.Key); u.Origin != "" {
+				id := uploadID{key, u.Origin}
+				b.uploads[id] = append(b.uploads[id], upload{key: key, id: u.ID})
+			}
+		}
+		marker, _ := url.QueryUnescape(page.NextKeyMarker)
+		more, query["key-marker"], query["upload-id-marker"] = page.IsTruncated, []string{marker}, []string{page.NextID}
+	}
+	return nil
+}
+
+// readParts fills in the parts that an upload has.
+func (b *bucketImport) readParts(ctx context.Context, u *upload) error {
+	u.parts = map[int]copiedPart{}
+	for marker, more := "0", true; more; {
+		var page struct {
+			IsTruncated          bool
+			NextPartNumberMarker string
+			Part                 []copiedPart
+		}
+		if err := b.to.callXML(ctx, b.uploadRequest(http.MethodGet, *u, url.Values{"part-number-marker": {marker}}), &page); err != nil {
+			return explainWriteError(err)
+		}
+		for _, p := range page.Part {
+			u.parts[p.PartNumber] = p
+		}
+		marker, more = page.NextPartNumberMarker, page.IsTruncated
+	}
+	return nil
+}
+
+// takeUpload removes a killed run's upload of a version from b.uploads, and returns it. Its id is "" if there is none.
+func (b *bucketImport) takeUpload(v version) upload {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	id := uploadID{v.Key, v.origin()}
+	all := b.uploads[id]
+	if len(all) == 0 {
+		return upload{}
+	}
+	b.uploads[id] = all[1:]
+	return all[0]
+}
+
+// abort removes an upload. If that fails, the next run does it, or the upload expires.
+func (b *bucketImport) abort(ctx context.Context, u upload) {
+	if u.id != "" {
+		_, _, _ = b.to.call(ctx, b.uploadRequest(http.MethodDelete, u, nil))
+	}
+}
+
+func (b *bucketImport) begin(ctx context.Context, v version, d description) (upload, error) {
+	request := b.to.keyRequest(http.MethodPost, v.Key, url.Values{"uploads": {""}})
+	maps.Copy(request.Header, d.headers)
+	request.Header[s3api.OriginHeader] = v.origin()
+	if d.checksum.Algorithm != "" {
+		request.Header[checksumPrefix+"Algorithm"], request.Header[checksumPrefix+"Type"] = strings.ToUpper(d.checksum.Algorithm), "COMPOSITE"
+		if d.whole {
+			request.Header[checksumPrefix+"Type"] = "FULL_OBJECT"
+		}
+	}
+	var begun struct {
+		ID string `xml:"UploadId"`
+	}
+	err := b.to.callXML(ctx, request, &begun)
+	return upload{key: v.Key, id: begun.ID, parts: map[int]copiedPart{}}, err
+}
+
+// copyInParts copies a version as a multipart upload. If the run ends meanwhile, the upload stays for the next one.
+func (b *bucketImport) copyInParts(ctx context.Context, v version, d description, after string) ([]string, error) {
+	d.whole = d.whole || partCount(v.ETag) == 0
+	if d.checksum.Algorithm != "" && d.whole && !objects.CanCombineChecksums(d.checksum.Algorithm) {
+		d.dropChecksum()
+	}
+	err := errNoParts
+	if partCount(v.ETag) > 0 {
+		err = b.copySourceParts(ctx, v, &d, after)
+	}
+	if errors.Is(err, errNoParts) {
+		if d.checksum.Algorithm != "" && !d.whole {
+			d.dropChecksum()
+		}
+		err = b.copyRanges(ctx, v, &d, after)
+	}
+	return d.losses, err
+}
+
+func (d *description) dropChecksum() {
+	d.checksum.Algorithm, d.checksum.Value, d.losses = "", "", append(d.losses, lossChecksum)
+}
+
+func (b *bucketImport) copySourceParts(ctx context.Context, v version, d *description, after string) (err error) {
+	isDigest := b.etagDigest(v, *d) != nil
+	u, resumed := upload{}, false
+	if isDigest { // only the digest can show that the parts of another run belong to this content
+		u = b.takeUpload(v)
+	}
+	if resumed = u.id != ""; resumed {
+		err = b.readParts(ctx, &u)
+	} else {
+		u, err = b.begin(ctx, v, *d)
+	}
+	defer func() {
+		if isItemError(err) || errors.Is(err, errNoParts) {
+			b.abort(ctx, u)
+		}
+	}()
+	if err != nil {
+		return err
+	}
+	parts, err := b.copyEachPart(ctx, v, u)
+	if err != nil {
+		return err
+	}
+	if isDigest && !strings.EqualFold(v.ETag, etagOfParts(parts)) {
+		return errMismatch
+	}
+	err = b.complete(ctx, v, d, u, parts, after)
+	if errors.Is(err, errMismatch) && v.ETag == etagOfParts(parts) { // the bytes are right, so the source computes its checksum differently
+		d.dropChecksum()
+		err = b.complete(ctx, v, d, u, parts, after)
+	}
+	if err == nil && resumed { // the upload has the tags and the lock of the time when it began
+		err = b.updateResumed(ctx, v)
+	}
+	if v.ETag != etagOfParts(parts) && d.checksum.Value == "" {
+		d.losses = append(d.losses, lossUnverified)
+	}
+	return err
+}
+
+// updateResumed brings the properties of a version up to date that was just completed from an earlier run's upload.
+func (b *bucketImport) updateResumed(ctx context.Context, v version) error {
+	all, err := b.to.listKey(ctx, v.Key)
+	if err == nil && len(all) > 0 && all[0].Origin == v.origin() {
+		_, err = b.updateProperties(ctx, pair{v, all[0]})
+	}
+	return err
+}
+
+// copyEachPart copies the parts that the upload lacks. It returns errNoParts unless they form the whole object without
+// gaps, because servers answer wrongly for an object whose part numbers have gaps.
+func (b *bucketImport) copyEachPart(ctx context.Context, v version, u upload) ([]copiedPart, error) {
+	parts, offsets := make([]copiedPart, partCount(v.ETag)), make([]int64, partCount(v.ETag))
+	group, groupCtx := errgroup.WithContext(ctx)
+	group.SetLimit(partsAtOnce)
+	for i := 0; i < len(parts) && groupCtx.Err() == nil; i++ {
+		if had, found := u.parts[i+1]; found {
+			parts[i], offsets[i] = had, -1
+			b.progress.bytes.Add(had.Size)
+			continue
+		}
+		group.Go(func() (err error) {
+			parts[i], offsets[i], err = b.copyPart(groupCtx, v, u, i+1)
+			return err
+		})
+	}
+	if err := cmp.Or(group.Wait(), context.Cause(ctx)); err != nil {
+		return nil, err
+	}
+	var end int64
+	for i, p := range parts {
+		if offsets[i] >= 0 && offsets[i] != end {
+			return nil, errNoParts
+		}
+		end += p.Size
+	}
+	if end != v.Size {
+		return nil, errNoParts
+	}
+	return parts, nil
+}
+
+// copyPart copies the part with a number, and returns it with its offset in the object.
+func (b *bucketImport) copyPart(ctx context.Context, v version, u upload, number int) (p copiedPart, offset int64, err error) {
+	query, count := b.from.versionQuery(v), partCount(v.ETag)
+	if count > 1 {
+		query.Set("partNumber", strconv.Itoa(number))
+	}
+	request := b.from.keyRequest(http.MethodGet, v.Key, query)
+	request.Header["If-Match"] = `"` + v.ETag + `"`
+	content, err := b.openContent(ctx, request, v.Size/int64(count))
+	if status := httpStatusOf(err); status == http.StatusBadRequest || status == http.StatusRequestedRangeNotSatisfiable || status == http.StatusNotImplemented {
+		return p, 0, errNoParts
+	}
+	if err != nil {
+		return p, 0, err
+	}
+	defer content.close()
+	var last int64
+	if _, err := fmt.Sscanf(content.header.Get("Content-Range"), "bytes %d-%d/", &offset, &last); err == nil {
+		content.size = last - offset + 1
+	} else if count > 1 {
+		return p, 0, errNoParts
+	}
+	if content.size < 0 || content.size > b.cluster.MaxUploadBytes {
+		return p, 0, errNoParts
+	}
+	p, err = b.uploadPart(ctx, content, u, number, nil)
+	return p, offset, err
+}
+
+func (b *bucketImport) uploadPart(ctx context.Context, content *sourceContent, u upload, number int, tee func() io.Writer) (copiedPart, error) {
+	h, err := content.upload(ctx, b.uploadRequest(http.MethodPut, u, url.Values{"partNumber": {strconv.Itoa(number)}}), tee)
+	return copiedPart{number, h.Get("Etag"), content.size}, err
+}
+
+func etagOfParts(parts []copiedPart) string {
+	all := md5.New() //nolint:gosec // the checksum of S3
+	for _, p := range parts {
+		sum, _ := hex.DecodeString(unquoteETag(p.ETag)) // else the digest differs
+		_, _ = all.Write(sum)                           // never fails
+	}
+	return fmt.Sprintf("%x-%d", all.Sum(nil), len(parts))
+}
+
+// copyRanges copies a version in consecutive ranges, so that it can compute the MD5 of the whole content.
+func (b *bucketImport) copyRanges(ctx context.Context, v version, d *description, after string) (err error) {
+	u, err := b.begin(ctx, v, *d)
+	if err != nil {
+		return err
+	}
+	defer func() {
+		if isItemError(err) {
+			b.abort(ctx, u)
+		}
+	}()
+	size := max(min(partBytes, b.cluster.MaxUploadBytes), v.Size/partsMax+1)
+	var parts []copiedPart
+	sum := md5.New() //nolint:gosec // the checksum of S3
+	for offset := int64(0); offset < v.Size || parts == nil; offset += size {
+		var p copiedPart
+		if p, sum, err = b.copyRange(ctx, v, u, copiedPart{PartNumber: len(parts) + 1, Size: min(size, v.Size-offset)}, offset, sum); err != nil {
+			return err
+		}
+		parts = append(parts, p)
+	}
+	digest := b.etagDigest(v, *d)
+	switch {
+	case digest != nil && partCount(v.ETag) == 0 && !bytes.Equal(digest, sum.Sum(nil)):
+		return errMismatch
+	case (digest == nil || partCount(v.ETag) > 0) && d.checksum.Value == "":
+		d.losses = append(d.losses, lossUnverified)
+	}
+	return b.complete(ctx, v, d, u, parts, after)
+}
+
+// copyRange copies one range as the part p. It returns the part, and a hash that continues `before` with its bytes.
+func (b *bucketImport) copyRange(ctx context.Context, v version, u upload, p copiedPart, offset int64, before hash.Hash) (copiedPart, hash.Hash, error) {
+	request := b.from.versionRequest(http.MethodGet, v, "")
+	request.Header["If-Match"] = `"` + v.ETag + `"`
+	if p.Size < v.Size {
+		request.Header["Range"] = fmt.Sprintf("bytes=%d-%d", offset, offset+p.Size-1)
+	}
+	content, err := b.openContent(ctx, request, p.Size)
+	if err != nil {
+		return p, nil, err
+	}
+	defer content.close()
+	if content.size != p.Size {
+		return p, nil, skipItemError("the source returned %d bytes for a range of %d", content.size, p.Size)
+	}
+	sum := before
+	p, err = b.uploadPart(ctx, content, u, p.PartNumber, func() io.Writer {
+		sum, _ = before.(hash.Cloner).Clone() //nolint:forcetypeassert,errcheck // MD5 can always be cloned
+		return sum
+	})
+	return p, sum, err
+}
+
+// complete turns an upload into the version. ringbin verifies the checksum, and stores nothing if it differs.
+func (b *bucketImport) complete(ctx context.Context, v version, d *description, u upload, parts []copiedPart, after string) error {
+	request := b.uploadRequest(http.MethodPost, u, nil)
+	request.Header = b.importHeaders(v, after)
+	if d.checksum.Value != "" {
+		request.Header[checksumPrefix+d.checksum.Algorithm] = d.checksum.Value
+	}
+	differs := v.ETag != etagOfParts(parts)
+	keepable := b.backdates() && partCount(v.ETag) > 0 && strings.Trim(v.ETag, "0123456789abcdef-") == ""
+	if differs && keepable {
+		request.Header[s3api.ETagHeader] = v.ETag
+	}
+	text, _ := xml.Marshal(struct { // numbers and strings never fail
+		XMLName xml.Name `xml:"CompleteMultipartUpload"`
+		Part    []copiedPart
+	}{Part: parts})
+	request.Body = bodyOpener(text)
+	_, _, err := b.to.call(ctx, request)
+	if err == nil && differs && !keepable {
+		d.losses = append(d.losses, lossETag)
+	}
+	return explainWriteError(err)
+}

@@ -1,0 +1,254 @@
+package transfer
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"net/http"
+	"net/url"
+	"slices"
+	"time"
+
+	"ringbin/api/client"
+	s3api "ringbin/api/s3"
+	"ringbin/storage/meta"
+)
+
+// importRecord is what an import keeps with a bucket between its runs, as JSON. Fields may be added but never changed.
+type importRecord struct {
+	Source   string                     `json:"source"` // see bucketImport.identity; "": the bucket has no record
+	Settings map[string]importedSetting `json:"settings"`
+}
+
+// importedSetting has the digests of a setting as it was last imported. They show which side has changed it since.
+type importedSetting struct {
+	Source  string `json:"source,omitempty"`
+	Stored  string `json:"stored,omitempty"`  // as ringbin returned it
+	Pending bool   `json:"pending,omitempty"` // a run was about to change it
+}
+
+// exposingSettings decide who can read a bucket's objects, or when they are deleted. A bucket gets them last.
+var exposingSettings = []string{"lifecycle", "policy", "acl"}
+
+// overdueMax is how long after their expiry the source may still have objects. Beyond that it evidently does not enforce
+// its lifecycle rules, and ringbin would delete what the source keeps.
+const overdueMax = 7 * 24 * time.Hour
+
+// readRingbinSettings reads the configuration and the record of an existing bucket.
+func (b *bucketImport) readRingbinSettings(ctx context.Context) error {
+	err := b.to.retry(ctx, func(c *client.Client) (err error) {
+		b.has, err = readBucketSettings(ctx, c, b.name)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	b.had = maps.Clone(b.has)
+	text, _, err := b.to.call(ctx, client.Request{Path: b.to.path() + "?" + s3api.ImportResource})
+	if httpStatusOf(err) == http.StatusNotFound {
+		return nil
+	}
+	if err == nil && (json.Unmarshal(text, &b.record) != nil || b.record.Settings == nil) {
+		return skipItemError("its record of earlier imports is not valid")
+	}
+	return err
+}
+
+func (b *bucketImport) saveRecord(ctx context.Context) error {
+	if !b.writes() {
+		return nil
+	}
+	text, _ := json.Marshal(b.record) // strings never fail
+	_, _, err := b.to.call(ctx, client.Request{Method: http.MethodPut, Path: b.to.path() + "?" + s3api.ImportResource, Body: bodyOpener(text)})
+	return err
+}
+
+// isImported reports whether ringbin's setting is still the one that an import has left, which may be none.
+func (b *bucketImport) isImported(name string) bool {
+	was := b.record.Settings[name]
+	return was.Pending || was.Stored == settingDigest(b.has[name])
+}
+
+// isUnchangedAtSource reports whether an earlier run has imported this text for a setting.
+func (b *bucketImport) isUnchangedAtSource(name, text string) bool {
+	was := b.record.Settings[name]
+	return !was.Pending && was.Source == settingDigest(text)
+}
+
+// checkOwnSettings refuses the first import into a bucket whose own settings would publish or delete the new objects.
+func (b *bucketImport) checkOwnSettings() error {
+	for _, name := range exposingSettings {
+		if b.record.Source == "" && b.has[name] != "" && settingDigest(b.has[name]) != settingDigest(b.settings.want[name]) {
+			return skipItemError("it exists in ringbin with its own %s, which would apply to the imported objects: remove that, import, and set it again", name)
+		}
+	}
+	return nil
+}
+
+// prepare creates the bucket, and applies the settings that must precede objects. It first withdraws the public access and
+// the lifecycle rules that the source no longer has, so that they never apply to objects that the source has got since.
+func (b *bucketImport) prepare(ctx context.Context) error {
+	if !b.exists && b.writes() {
+		_, _, err := b.to.call(ctx, client.Request{Method: http.MethodPut, Path: b.to.path()})
+		if e, ok := errors.AsType[*client.Error](err); err != nil && (!ok || e.Code() != "BucketAlreadyOwnedByYou") {
+			return err
+		}
+	}
+	if b.record.Source != b.identity {
+		b.record.Source = b.identity
+		if err := b.saveRecord(ctx); err != nil {
+			return err
+		}
+	}
+	want := b.settings.want
+	for _, name := range exposingSettings {
+		if !b.isImported(name) || b.isUnchangedAtSource(name, want[name]) {
+			continue
+		}
+		if err := b.mergeSetting(ctx, name, ""); err != nil {
+			return fmt.Errorf("removing its outdated %s: %w", name, err)
+		}
+	}
+	block := want["publicAccessBlock"]
+	if b.plan.Versions > 0 || b.CompareProperties || !b.isUnchangedAtSource("policy", want["policy"]) || !b.isUnchangedAtSource("acl", want["acl"]) {
+		block = interimBlock(want)
+	}
+	for _, first := range [][2]string{
+		{"versioning", want["versioning"]}, {"object-lock", want["object-lock"]},
+		{"ownershipControls", want["ownershipControls"]}, {"publicAccessBlock", block},
+	} {
+		err := b.mergeSetting(ctx, first[0], first[1])
+		essential := (first[0] == "versioning" || first[0] == "object-lock") && b.has[first[0]] == ""
+		if err != nil && (essential || !isItemError(err)) { // finish reports the others
+			return fmt.Errorf("its %s configuration: %w", first[0], err)
+		}
+	}
+	return nil
+}
+
+// finish applies the remaining settings, and returns an error that names all that are not carried over.
+func (b *bucketImport) finish(ctx context.Context) error {
+	problems := maps.Clone(b.settings.dropped)
+	for _, name := range settings {
+		own := !b.isImported(name)
+		err := b.mergeSetting(ctx, name, b.settings.want[name])
+		switch {
+		case err != nil && !isItemError(err):
+			return err
+		case err != nil:
+			problems[name] = err.Error()
+		case !own || b.isImported(name):
+		case b.Verify:
+			problems[name] = "it was changed in ringbin"
+		default: // the owner has chosen a replacement for whatever could not be carried over
+			delete(problems, name)
+			b.addRemark("bucket %s keeps the %s setting that it got in ringbin", b.name, name)
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(problems)) {
+		b.leaveOut(LeftOut{kindBucket, b.name, fmt.Sprintf("only its setting %s: %s", name, problems[name])})
+	}
+	changed := !b.exists || slices.ContainsFunc(settings, func(name string) bool { return settingDigest(b.had[name]) != settingDigest(b.has[name]) })
+	b.count(kindBucket, func(c *Count) {
+		switch {
+		case len(problems) > 0:
+			c.LeftOut++
+		case !changed:
+			c.Unchanged++
+		case b.writes():
+			c.Copied++
+		}
+	})
+	return nil
+}
+
+// mergeSetting gives ringbin's bucket the text for a setting, or removes the setting for "". It does nothing if the source
+// has not changed it since the last run, and returns an error if a client has changed it in ringbin too.
+func (b *bucketImport) mergeSetting(ctx context.Context, name, text string) error {
+	permanent := name == "versioning" || name == "object-lock"
+	switch {
+	case b.isUnchangedAtSource(name, text), permanent && text == "":
+		return nil
+	case b.settings.unreadable[name] && !slices.Contains(exposingSettings, name): // an error does not mean that it was removed
+		return nil
+	case settingDigest(text) == settingDigest(b.has[name]):
+	case b.Verify:
+		return skipItemError("it differs")
+	case !b.isImported(name):
+		return skipItemError("conflict: ringbin has a different one that a client has set, which was kept")
+	default:
+		if err := b.checkMayApply(ctx, name, text); err != nil {
+			return err
+		}
+		if err := b.writeSetting(ctx, name, text); err != nil {
+			return err
+		}
+	}
+	b.record.Settings[name] = importedSetting{Source: settingDigest(text), Stored: settingDigest(b.has[name])}
+	return b.saveRecord(ctx)
+}
+
+// checkMayApply returns an error if a new setting could expose or delete more in ringbin than it does at the source.
+func (b *bucketImport) checkMayApply(ctx context.Context, name, text string) error {
+	restricts := (name == "publicAccessBlock" || name == "ownershipControls") && b.has[name] == ""
+	switch {
+	case text == "":
+		return nil
+	case b.plan.direct > 0 && (restricts || slices.Contains(exposingSettings, name)):
+		return skipItemError("not applied, because it would also affect the objects that clients have written in ringbin, such as %q", b.plan.directKey)
+	case name == "lifecycle" && b.incomplete.Load():
+		return skipItemError("not applied until all objects are imported")
+	case name == "lifecycle" && b.plan.overdueKey != "":
+		return skipItemError("not applied, because the source does not enforce it: ringbin would immediately delete objects such as %q", b.plan.overdueKey)
+	case name == "policy" && !b.settings.isRingbin:
+		return b.checkPolicyIsInEffect(ctx)
+	}
+	return nil
+}
+
+// checkPolicyIsInEffect reads from the source without a key. S3 does not show everything that can override a policy, such
+// as the public access block of an Amazon account.
+func (b *bucketImport) checkPolicyIsInEffect(ctx context.Context) (err error) {
+	for _, key := range b.plan.publicKeys { // one suffices: the others may have been deleted
+		if _, _, err = b.anonymous.call(ctx, b.anonymous.keyRequest(http.MethodHead, key, nil)); err == nil {
+			break
+		}
+	}
+	if at := slices.IndexFunc(b.settings.grants, func(g meta.Grant) bool { return g.Acts&meta.ActionList != 0 }); at >= 0 && err == nil {
+		_, err = b.anonymous.listPage(ctx, url.Values{"prefix": {b.settings.grants[at].Prefix}, "max-keys": {"1"}})
+	}
+	if err != nil && isItemError(err) {
+		return skipItemError("the bucket stays private, because an anonymous request that the policy allows failed %w", err)
+	}
+	return err
+}
+
+// writeSetting changes a setting in ringbin. The record first says so, so that the next run still takes the setting for
+// the import's if this one is killed.
+func (b *bucketImport) writeSetting(ctx context.Context, name, text string) error {
+	if !b.writes() {
+		b.has[name] = text
+		return nil
+	}
+	was := b.record.Settings[name]
+	b.record.Settings[name] = importedSetting{Pending: true}
+	if err := b.saveRecord(ctx); err != nil {
+		return err
+	}
+	err := b.to.retry(ctx, func(c *client.Client) error {
+		return destination{name: b.name, want: b.settings.want}.putSetting(ctx, c, name, text)
+	})
+	if status := httpStatusOf(err); status >= http.StatusBadRequest && status < http.StatusInternalServerError {
+		b.record.Settings[name] = was
+		return errors.Join(err, b.saveRecord(ctx))
+	}
+	if err != nil {
+		return err
+	}
+	return b.to.retry(ctx, func(c *client.Client) (err error) {
+		b.has[name], _, err = readBucketSetting(ctx, c, b.name, name)
+		return err
+	})
+}
