@@ -114,7 +114,7 @@ upgrade: ## nodes, dialogues, commands and programs of all releases, or of RELEA
 
 MINIO ?= $(shell command -v minio)
 
-suites: ## runs the installed S3 clients, compares S3 with the program MINIO, and runs public test suites with a clone of Ceph's s3-tests in S3_TESTS; SUBJECT runs a part
+suites: ## runs the installed S3 clients, compares S3 with the program MINIO, imports from the installed S3 servers, and runs public test suites with a clone of Ceph's s3-tests in S3_TESTS; SUBJECT runs a part, such as import
 	sh testcluster/suites/run.sh '$(MINIO)' '$(S3_TESTS)' '$(SUBJECT)'
 
 BENCH_RUNS ?= 3

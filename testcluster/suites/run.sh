@@ -7,7 +7,8 @@
 # fails that passed.txt lists, and adds those that pass for the first time. With SUBJECT, it runs only the tests of
 # s3-tests whose names contain it.
 #
-# Without SUBJECT, it also runs those of the real clients in clients.sh that are installed.
+# Without SUBJECT, it also runs those of the real clients in clients.sh that are installed, and imports buckets from
+# those of the real servers in imports.sh that are installed. With the SUBJECT "import", it runs only the imports.
 #
 # Everything runs in an isolated network namespace, so that neither the suites nor MinIO can reach another host.
 set -eu
@@ -15,10 +16,16 @@ trap 'exit 130' INT TERM # also for the shell inside, which is the first process
 here=$(cd "$(dirname "$0")" && pwd)
 minio=$1 dir=$2 subject=$3
 . "$here/clients.sh"
+. "$here/imports.sh"
 
 if [ -z "${SUITES_WORK:-}" ]; then
 	[ -n "$subject" ] || find_clients
-	if [ -z "$minio$dir${SUITES_CLIENTS:-}" ]; then
+	case $subject in '' | import) find_sources ;; esac
+	if [ "$subject" = import ]; then
+		[ -n "$SUITES_SOURCES" ] || exit 2
+		dir=
+	fi
+	if [ -z "$minio$dir${SUITES_CLIENTS:-}${SUITES_SOURCES:-}" ]; then
 		echo "Nothing to run: install one of these clients, install minio or set MINIO to its path, or set S3_TESTS to a clone of ceph/s3-tests." >&2
 		exit 2
 	fi
@@ -30,7 +37,7 @@ if [ -z "${SUITES_WORK:-}" ]; then
 	export SUITES_WORK
 	trap 'rm -rf "$SUITES_WORK"' EXIT
 	$go build "$tags" -o "$SUITES_WORK/ringbin" ./cmd/ringbin
-	[ -z "$minio" ] || $go test "$tags" -c -o "$SUITES_WORK/differential" ./testcluster/suites
+	[ -z "$minio" ] || [ -n "$subject" ] || $go test "$tags" -c -o "$SUITES_WORK/differential" ./testcluster/suites
 	[ -z "$dir" ] || $go build "$tags" -o "$SUITES_WORK/minio-go" "$($go list -m -f '{{.Dir}}' github.com/minio/minio-go/v7)/functional_tests.go"
 	# The servers exit with the shell.
 	unshare --map-root-user --net --mount --pid --fork --kill-child --mount-proc sh "$0" "$minio" "$dir" "$subject"
@@ -59,7 +66,7 @@ create_user() {
 	key=$(./ringbin key create --account "$account" --api s3 --name suite --scopes "${2:-read,write,bypass}")
 }
 
-# The differential test and the clients run first, because they need the default settings.
+# The differential test, the clients and the imports run first, because they need the default settings.
 status=0
 if [ -n "$minio" ] && [ -z "$subject" ]; then
 	"$minio" --version | head -n 1
@@ -73,6 +80,10 @@ fi
 for client in ${SUITES_CLIENTS:-}; do
 	create_user "$client" read,write
 	run_client "$client" "${key% *}" "${key#* }" 127.0.0.1:8084 127.0.0.1:8094 127.0.0.1:8104 || status=1
+done
+for source in ${SUITES_SOURCES:-}; do
+	create_user "from $source" read,write
+	run_import "$source" "$account" "${key% *}" "${key#* }" || status=1
 done
 [ -n "$dir" ] || exit "$status"
 
