@@ -88,7 +88,9 @@ run_import() (
 	printf %s "$secret" >secret
 	trap 'kill -KILL "$server"; rm -f ${sockets:-}' EXIT
 	"start_$1" >server.log 2>&1 || { tail server.log; echo "import from $1: the server did not start"; exit 1; }
+	script=scenarios
+	[ "$subject" != import-speed ] || script=speed
 	RINGBIN_KEY=$(../ringbin key create --account "$2" --name import) HOME=$PWD PATH=$SUITES_WORK:$PATH \
-		AWS_EC2_METADATA_DISABLED=true python3 -B "$here/imports/scenarios.py" "$1" \
+		AWS_EC2_METADATA_DISABLED=true python3 -B "$here/imports/$script.py" "$1" \
 		"$url $region $id $secret" "http://127.0.0.1:8094 us-east-1 $3 $4"
 )

@@ -8,7 +8,8 @@
 # s3-tests whose names contain it.
 #
 # Without SUBJECT, it also runs those of the real clients in clients.sh that are installed, and imports buckets from
-# those of the real servers in imports.sh that are installed. With the SUBJECT "import", it runs only the imports.
+# those of the real servers in imports.sh that are installed. With the SUBJECT "import", it runs only the imports, and
+# with "import-speed" it times imports from MinIO beside rclone.
 #
 # Everything runs in an isolated network namespace, so that neither the suites nor MinIO can reach another host.
 set -eu
@@ -20,8 +21,9 @@ minio=$1 dir=$2 subject=$3
 
 if [ -z "${SUITES_WORK:-}" ]; then
 	[ -n "$subject" ] || find_clients
-	case $subject in '' | import) find_sources ;; esac
-	if [ "$subject" = import ]; then
+	case $subject in '' | import | import-speed) find_sources ;; esac
+	[ "$subject" != import-speed ] || SUITES_SOURCES=${minio:+minio}
+	if [ "${subject%-speed}" = import ]; then
 		[ -n "$SUITES_SOURCES" ] || exit 2
 		dir=
 	fi

@@ -120,7 +120,10 @@ def describe(server, bucket):
     if configuration["versioning"]:
         histories = list_versions(s3, bucket)
         for key in objects.keys() - histories.keys():  # SeaweedFS omits some folders, and keys between two pages
-            histories[key] = list_versions(s3, bucket, key)[key] or [objects[key] | {"VersionId": "null"}]
+            if optional(s3.head_object, 404, Bucket=bucket, Key=key):
+                histories[key] = list_versions(s3, bucket, key)[key] or [objects[key] | {"VersionId": "null"}]
+            else:  # it also lists some keys whose last version was deleted
+                del objects[key]
     current = sorted(key for key in objects if "Size" in histories[key][0])  # SeaweedFS lists some deleted objects
     for key in current:
         facts[repr(key)] = {"current ETag": objects[key]["ETag"]}

@@ -252,8 +252,7 @@ func (b *bucketImport) copyPart(ctx context.Context, v version, u upload, number
 		query.Set("partNumber", strconv.Itoa(number))
 	}
 	request := b.from.keyRequest(http.MethodGet, v.Key, query)
-	request.Header["If-Match"] = `"` + v.ETag + `"`
-	content, err := b.openContent(ctx, request, v.Size/int64(count))
+	content, err := b.openContent(ctx, v, request, v.Size/int64(count))
 	if status := httpStatusOf(err); status == http.StatusBadRequest || status == http.StatusRequestedRangeNotSatisfiable || status == http.StatusNotImplemented {
 		return p, 0, errNoParts
 	}
@@ -322,11 +321,10 @@ func (b *bucketImport) copyRanges(ctx context.Context, v version, d *description
 // copyRange copies one range as the part p. It returns the part, and a hash that continues `before` with its bytes.
 func (b *bucketImport) copyRange(ctx context.Context, v version, u upload, p copiedPart, offset int64, before hash.Hash) (copiedPart, hash.Hash, error) {
 	request := b.from.versionRequest(http.MethodGet, v, "")
-	request.Header["If-Match"] = `"` + v.ETag + `"`
 	if p.Size < v.Size {
 		request.Header["Range"] = fmt.Sprintf("bytes=%d-%d", offset, offset+p.Size-1)
 	}
-	content, err := b.openContent(ctx, request, p.Size)
+	content, err := b.openContent(ctx, v, request, p.Size)
 	if err != nil {
 		return p, nil, err
 	}

@@ -120,7 +120,7 @@ func (b *bucketImport) checkObject(v version, d description) error {
 
 // copyWhole copies a version with one download and one upload. ringbin verifies the digests, and stores nothing if they differ.
 func (b *bucketImport) copyWhole(ctx context.Context, v version, after string) ([]string, error) {
-	content, err := b.openContent(ctx, b.from.readRequest(http.MethodGet, v), v.Size)
+	content, err := b.openContent(ctx, v, b.from.readRequest(http.MethodGet, v), v.Size)
 	if err != nil {
 		return nil, err
 	}
@@ -161,6 +161,7 @@ func (b *bucketImport) copyWhole(ctx context.Context, v version, after string) (
 // sourceContent is the response for a version or for one of its parts.
 type sourceContent struct {
 	b       *bucketImport
+	version version
 	request client.Request
 	header  http.Header
 	size    int64
@@ -169,24 +170,38 @@ type sourceContent struct {
 }
 
 // openContent starts a download. Unless it is expected to be small, it first waits for its turn.
-func (b *bucketImport) openContent(ctx context.Context, request client.Request, expected int64) (*sourceContent, error) {
-	c := &sourceContent{b: b, request: request, release: func() {}}
+func (b *bucketImport) openContent(ctx context.Context, v version, request client.Request, expected int64) (*sourceContent, error) {
+	c := &sourceContent{b: b, version: v, request: request, release: func() {}}
 	if expected > bufferedMax {
 		if err := b.streams.Acquire(ctx, 1); err != nil {
 			return nil, err
 		}
 		c.release = func() { b.streams.Release(1) }
 	}
-	resp, err := b.from.open(ctx, request) //nolint:bodyclose // close does
+	resp, err := c.download(ctx) //nolint:bodyclose // close does
 	if err != nil {
 		c.release()
-		return nil, explainReadError(err)
+		return nil, err
 	}
-	c.header, c.size, c.body = resp.Header, resp.ContentLength, b.meter(ctx, resp.Body)
+	c.header, c.size, c.body = resp.Header, resp.ContentLength, resp.Body
 	if c.size < 0 { // a proxy sends it in chunks; the upload fails if it has another size
 		c.size = expected
 	}
 	return c, nil
+}
+
+// download sends the request. It compares the ETag itself, because SeaweedFS applies If-Match to the current version.
+func (c *sourceContent) download(ctx context.Context) (*http.Response, error) {
+	resp, err := c.b.from.open(ctx, c.request)
+	if err != nil {
+		return nil, explainReadError(err)
+	}
+	if c.version.wasOverwritten(resp.Header) {
+		_ = resp.Body.Close() // it is not needed
+		return nil, errChanged
+	}
+	resp.Body = c.b.meter(ctx, resp.Body)
+	return resp, nil
 }
 
 func (c *sourceContent) close() {
@@ -230,12 +245,11 @@ func (c *sourceContent) nextBody(ctx context.Context) (body io.ReadCloser, err e
 	if body, c.body = c.body, nil; body != nil {
 		return body, nil
 	}
-	c.request.Header["If-Match"] = c.header.Get("Etag")
-	resp, err := c.b.from.open(ctx, c.request) //nolint:bodyclose // the upload does
+	resp, err := c.download(ctx) //nolint:bodyclose // the upload does
 	if err != nil {
-		return nil, explainReadError(err)
+		return nil, err
 	}
-	return c.b.meter(ctx, resp.Body), nil
+	return resp.Body, nil
 }
 
 type readCloser struct {

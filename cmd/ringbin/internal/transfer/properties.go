@@ -41,6 +41,11 @@ type description struct {
 // errChanged means that the version is no longer as listed. The import lists its key again.
 var errChanged = itemError{error: errors.New("it changed at the source while it was copied: run the import again"), again: true}
 
+// wasOverwritten reports whether a response has other content than the listed version. Only the version null can change.
+func (v version) wasOverwritten(h http.Header) bool {
+	return v.ID == meta.VersionNull && unquoteETag(h.Get("Etag")) != v.ETag
+}
+
 // readRequest returns the request for a version's content and headers.
 func (r *remote) readRequest(method string, v version) client.Request {
 	request := r.versionRequest(method, v, "")
@@ -51,7 +56,7 @@ func (r *remote) readRequest(method string, v version) client.Request {
 // explainReadError classifies the failure to read a version that was listed.
 func explainReadError(err error) error {
 	switch httpStatusOf(err) {
-	case http.StatusNotFound, http.StatusPreconditionFailed, http.StatusMethodNotAllowed: // the last is for a delete marker
+	case http.StatusNotFound, http.StatusMethodNotAllowed: // the last is for a delete marker
 		return itemError{error: fmt.Errorf("it is listed, but cannot be read: %w", err), again: true}
 	case http.StatusBadRequest:
 		return skipItemError("%w. If it is encrypted with a customer's key (SSE-C), copy it with the client that has the key", err)
@@ -70,7 +75,7 @@ func (b *bucketImport) head(ctx context.Context, side *remote, v version) (descr
 
 // describe returns the description of a version from the headers of its response. It requests its tags and ACL if necessary.
 func (b *bucketImport) describe(ctx context.Context, side *remote, v version, h http.Header) (d description, err error) {
-	if etag := unquoteETag(h.Get("Etag")); etag != v.ETag && v.ID == meta.VersionNull {
+	if v.wasOverwritten(h) {
 		return d, errChanged
 	}
 	d = description{headers: objectHeaders(h), encrypted: h.Get(sseHeader) != ""}

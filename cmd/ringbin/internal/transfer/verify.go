@@ -48,7 +48,7 @@ func (b *bucketImport) verifyVersion(ctx context.Context, p pair) error {
 	if p.source.Marker {
 		return nil
 	}
-	content, err := b.openContent(ctx, b.from.readRequest(http.MethodGet, p.source), p.source.Size)
+	content, err := b.openContent(ctx, p.source, b.from.readRequest(http.MethodGet, p.source), p.source.Size)
 	if err != nil {
 		return err
 	}
