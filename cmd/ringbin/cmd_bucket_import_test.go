@@ -392,6 +392,65 @@ func TestBucketImportExposesNothing(t *testing.T) { //nolint:paralleltest // who
 	same(t, "a client's object is public", isPublic("mine"), false)
 }
 
+// TestBucketImportFollowsPublicAccess changes the source's public access between runs.
+func TestBucketImportFollowsPublicAccess(t *testing.T) { //nolint:paralleltest // whole clusters, which look for leaked goroutines
+	testenv.Long(t)
+	m := startMigration(t)
+	public := func() (keys []string) {
+		for _, v := range m.to.versions("mail") {
+			if m.to.ask("", "GET /mail/"+v.Key, "").Status == http.StatusOK {
+				keys = append(keys, v.Key)
+			}
+		}
+		return keys
+	}
+	m.from.must("s3", "PUT /mail", "")
+	for key, acl := range map[string]string{"deleted": "", "inherits": "", "private": "private", "public": "public-read"} {
+		m.from.must("s3", "PUT /mail/"+key, "text", "X-Amz-Acl", acl)
+	}
+	m.run(exitcode.OK)
+	m.source.on(`\?policy`, respondWith(http.StatusOK, strings.Replace(publicMail, "Allow", "Deny", 1)))
+	m.run(exitcode.Failed)
+	same(t, "public after a Deny", public(), []string(nil))
+	m.source.on("", nil)
+
+	m.from.must("s3", "DELETE /mail/deleted", "")
+	m.from.must("s3", "PUT /mail?acl", "", "X-Amz-Acl", "public-read")
+	_, message := m.run(exitcode.Failed)
+	contains(t, message, `it would publish what the source has deleted or changed, such as "deleted"`)
+	same(t, "a deleted object is public", slices.Contains(public(), "deleted"), false)
+	m.run(exitcode.OK, "--delete", "--yes")
+	same(t, "public in a public bucket", public(), []string{"inherits"}) // the Deny has left the other with a private ACL
+	m.run(exitcode.OK, "--compare-tags-and-locks")
+	same(t, "public after a comparison", public(), []string{"inherits", "public"})
+
+	// The owner edits an imported policy, and the source then becomes private.
+	m.from.must("s3", "PUT /mail?policy", publicMail)
+	m.run(exitcode.OK)
+	m.to.must("s3", "PUT /mail?policy", strings.Replace(publicMail, "s3:GetObject", "s3:Get*", 1))
+	m.run(exitcode.OK)
+	m.from.must("s3", "DELETE /mail?policy", "")
+	m.from.must("s3", "PUT /mail/secret", "text", "X-Amz-Acl", "private")
+	_, message = m.run(exitcode.Failed)
+	contains(t, message, "with its own policy")
+	same(t, "the secret is public", slices.Contains(public(), "secret"), false)
+}
+
+// TestBucketImportOfUnenforcedRules has a source that keeps its objects long after their expiry.
+func TestBucketImportOfUnenforcedRules(t *testing.T) { //nolint:paralleltest // whole clusters, which look for leaked goroutines
+	testenv.Long(t)
+	m := startMigration(t)
+	m.from.must("s3", "PUT /mail", "")
+	m.from.must("s3", "PUT /mail?lifecycle", expireAll)
+	m.from.must("s3", "PUT /mail/a", "text")
+	m.run(exitcode.OK)
+	m.source.on(`list-type`, rewriting(`<LastModified>\d+`, "<LastModified>2020"))
+	_, message := m.run(exitcode.Failed)
+	contains(t, message, "the source does not enforce it")
+	same(t, "the object", m.to.ask("s3", "GET /mail/a", "").Body, "text")
+	same(t, "its time", m.to.versions("mail")[0].LastModified[:4], "2020")
+}
+
 func TestBucketImportChecksFirst(t *testing.T) { //nolint:paralleltest // whole clusters, which look for leaked goroutines
 	m := startMigration(t)
 	m.from.must("s3", "PUT /mail", "", "X-Amz-Bucket-Object-Lock-Enabled", "true")
@@ -451,11 +510,12 @@ func TestBucketImportVerifiesContent(t *testing.T) { //nolint:paralleltest // wh
 	same(t, "totals", totals(report), [3]int{1, 0, 3})
 	same(t, "uploads", strings.Contains(m.to.ask("s3", "GET /mail?uploads", "").Body, "<Upload>"), false)
 
-	// A run that ends during an object keeps its parts for the next one, which also copies the tags that it has by then.
+	// A run that ends during an object keeps its parts for the next one, unless the object's tags have changed by then.
 	m.source.on("", nil)
 	m.target.on(`^POST /mail/parts\?uploadId`, respondWith(http.StatusPaymentRequired, ""))
 	m.run(exitcode.Refused)
 	m.from.must("s3", "PUT /mail/parts?tagging", `<Tagging><TagSet><Tag><Key>late</Key><Value></Value></Tag></TagSet></Tagging>`)
+	m.run(exitcode.Refused)
 	m.target.on("", nil)
 	m.source.take("")
 	m.run(exitcode.OK)

@@ -50,7 +50,7 @@ type Upload struct {
 	// Match is the precondition of a completion that has none of its own. It is cleared on completion.
 	Match ObjectMatch `cbor:"18,keyasint,omitzero"`
 
-	// Origin is the [Import].Origin of an import's upload, by which its next run finds it. It is cleared on completion.
+	// Origin marks an import's upload, and lets its next run find it. It is cleared on completion.
 	Origin string `cbor:"19,keyasint,omitempty"`
 
 	Sums UploadSums `cbor:"30,keyasint,omitzero"`
@@ -128,7 +128,7 @@ type CompleteUpload struct {
 	Match    ObjectMatch    `cbor:"7,keyasint,omitzero"`
 	// Drop lists the numbers of uploaded parts to leave out of the object. Apply removes these parts.
 	Drop []int64 `cbor:"8,keyasint,omitempty"`
-	// Import is required if the upload has an Origin, and must have the same one.
+	// Import is set exactly if the upload has an Origin.
 	Import *Import `cbor:"9,keyasint,omitempty"`
 }
 
@@ -329,7 +329,7 @@ func (t *tx) completeUpload(h Header, c CompleteUpload) ObjectWritten {
 	refuseInvalidIf(c.Parts < 1 || c.Parts > PartsMax || len(c.Drop) >= PartsMax || c.Size < 0, "parts", "1 to 10000")
 	checkObject(c.ETag, ObjectHeader{}, c.Checksum)
 	cmp.Or(c.Match, u.Match).check(seen)
-	refuseInvalidIf(in.Origin != u.Origin, "origin", "the one with which the upload began")
+	refuseInvalidIf((in.Origin == "") != (u.Origin == ""), "origin", "only and always for an upload that began with one")
 	if c.Import != nil {
 		t.checkImportedVersion(h, b, u.Key, old, c.Import)
 	}

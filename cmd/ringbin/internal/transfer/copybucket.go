@@ -33,16 +33,20 @@ type bucketImport struct {
 	identity            string
 	from, anonymous, to *remote
 	settings            sourceSettings
+	isAmazon            bool
 	readsACLs           atomic.Bool
 
 	exists   bool              // in ringbin, when the run began
 	had, has map[string]string // its settings there, then and now
 	record   importRecord
 
-	listing    *sortedListing
-	comparer   comparer
-	plan       plan
-	incomplete atomic.Bool // an object was left out
+	listing  *sortedListing
+	comparer comparer
+	plan     plan
+	// comparesAll is true if the tags, locks and ACLs of versions that were copied before must be compared.
+	comparesAll bool
+	incomplete  atomic.Bool            // an object was left out
+	outdated    atomic.Pointer[string] // a key of which ringbin has a state that the source no longer has
 
 	mu      sync.Mutex // protects the fields below
 	uploads map[uploadID][]upload
@@ -62,7 +66,7 @@ type plan struct {
 	directKey  string
 	sample     version  // any version at the source that has content
 	publicKeys []string // current objects that the policy makes public
-	overdueKey string   // a current object whose expiry is long past
+	overdueKey string   // a key with a version whose expiry is long past
 }
 
 // note counts the versions that lose the same thing.
@@ -81,11 +85,28 @@ func (b *bucketImport) note(key string, losses ...string) {
 	}
 }
 
-func (b *bucketImport) countExpired(key string, c change) {
-	for range c.expired {
-		b.note(key, "not copied, because the lifecycle rules have already expired them in ringbin")
+// reportExpired reports the versions that only the source still has because of lifecycle rules. A locked one is an error:
+// the source keeps it, and ringbin had not learned of the lock.
+func (b *bucketImport) reportExpired(ctx context.Context, c change) error {
+	for _, v := range c.expired {
+		var d description
+		var err error
+		if b.isLocked() && !v.Marker {
+			d, err = b.head(ctx, b.from, v)
+		}
+		if d.headers[lockHold] != "" || d.headers[lockUntil] > formatMillis(time.Now().UnixMilli()) {
+			err = skipItemError("it is locked at the source, but has expired in ringbin. To import it again, delete the key with all its versions in ringbin")
+		}
+		if err == nil || httpStatusOf(err) == http.StatusNotFound {
+			b.note(v.Key, "not copied, because the lifecycle rules have already expired them in ringbin")
+		} else if err := b.recordVersion(v, false, err); err != nil {
+			return err
+		}
 	}
+	return nil
 }
+
+func (b *bucketImport) isLocked() bool { return b.settings.want["object-lock"] != "" }
 
 // recordVersion counts a version in the report, as [run.recordOutcome] does.
 func (b *bucketImport) recordVersion(v version, copied bool, err error) error {
@@ -116,7 +137,8 @@ func (b *bucketImport) inspect(ctx context.Context, source listedBucket, own own
 	if err != nil {
 		return err
 	}
-	b.from, b.anonymous, from.seaweedFS = from, b.sourceBucket(b.name, ""), strings.HasPrefix(h.Get("Server"), "SeaweedFS")
+	b.from, b.anonymous = from, b.sourceBucket(b.name, "")
+	from.seaweedFS, b.isAmazon = strings.HasPrefix(h.Get("Server"), "SeaweedFS"), h.Get("Server") == "AmazonS3"
 	if err := b.readSourceSettings(ctx); err != nil {
 		return err
 	}
@@ -131,9 +153,19 @@ func (b *bucketImport) inspect(ctx context.Context, source listedBucket, own own
 	if err := b.list(ctx); err != nil {
 		return err
 	}
-	if err := b.makePlan(ctx); err != nil {
+	var rules []meta.ExpiryRule
+	if b.isUnchangedAtSource("lifecycle", b.settings.want["lifecycle"]) && b.isImported("lifecycle") {
+		rules = b.settings.rules
+	}
+	if err = b.makePlan(ctx, rules); err == nil && rules != nil && b.plan.overdueKey != "" { // prepare will withdraw them
+		err = b.makePlan(ctx, nil)
+	}
+	if err != nil {
 		return err
 	}
+	// Which objects need an ACL of their own depends on the bucket's, and on whether a policy restricts them.
+	aclsChanged := !b.isUnchangedAtSource("acl", b.settings.want["acl"]) || b.record.Restricted != b.settings.restricted
+	b.comparesAll = b.CompareProperties || aclsChanged && b.settings.hasACLs && b.plan.imported > 0
 	// An empty data directory makes a server look as if everything had been deleted.
 	if b.record.Source != "" && b.record.Source != b.identity && b.plan.imported > 0 && b.plan.matched == 0 {
 		return skipItemError("it is not the bucket that was imported before: it has another creation date or URL, and none of the imported objects. " +
@@ -211,7 +243,7 @@ func (b *bucketImport) sortHistory(h history) history {
 		return h
 	}
 	h.source, h.ringbin = oldestFirst(h.source), oldestFirst(h.ringbin)
-	if last := len(h.source) - 1; b.from.seaweedFS && b.settings.want["object-lock"] == "" && last > 0 {
+	if last := len(h.source) - 1; b.from.seaweedFS && !b.isLocked() && last > 0 {
 		placeNullVersion(h.source[:last])
 	}
 	for i := range h.source {
@@ -231,12 +263,10 @@ func (b *bucketImport) histories(ctx context.Context) iter.Seq2[history, error] 
 	}
 }
 
-func (b *bucketImport) makePlan(ctx context.Context) error {
-	b.comparer = comparer{keepsNull: b.from.versioned || b.has["versioning"] == "", now: time.Now()}
-	if b.isUnchangedAtSource("lifecycle", b.settings.want["lifecycle"]) && b.isImported("lifecycle") {
-		b.comparer.rules = b.settings.rules
-	}
-	b.plan.Bucket = b.name
+// makePlan compares the listings. `rules` are the lifecycle rules that are in effect on both sides.
+func (b *bucketImport) makePlan(ctx context.Context, rules []meta.ExpiryRule) error {
+	b.comparer = comparer{keepsNull: b.from.versioned || b.has["versioning"] == "", rules: rules, now: time.Now()}
+	b.plan = plan{BucketPlan: BucketPlan{Bucket: b.name}}
 	for h, err := range b.histories(ctx) {
 		if err != nil {
 			return err
@@ -244,6 +274,9 @@ func (b *bucketImport) makePlan(ctx context.Context) error {
 		c := b.comparer.compare(h)
 		b.plan.addChange(h, c)
 		b.sampleKey(h)
+		if b.plan.overdueKey == "" && b.isOverdue(h.source) {
+			b.plan.overdueKey = h.key
+		}
 		for _, v := range c.add {
 			if err := b.creditUpload(ctx, v); err != nil {
 				return err
@@ -259,7 +292,7 @@ func (b *bucketImport) creditUpload(ctx context.Context, v version) error {
 	if len(all) == 0 {
 		return nil
 	}
-	u := all[0]
+	u := all[0] // it is either continued or aborted before the version is copied
 	err := b.readParts(ctx, &u)
 	for _, p := range u.parts {
 		b.plan.growth.Bytes, b.plan.growth.Items = b.plan.growth.Bytes-p.Size, b.plan.growth.Items-1
@@ -317,9 +350,19 @@ func (b *bucketImport) sampleKey(h history) {
 	if len(b.plan.publicKeys) < publicKeysMax && !strings.HasSuffix(h.key, "/") && (meta.Bucket{Grants: b.settings.grants}).Allows("", meta.ActionGet, h.key) {
 		b.plan.publicKeys = append(b.plan.publicKeys, h.key)
 	}
-	if b.plan.overdueKey == "" && overdue(b.settings.rules, current, b.comparer.now) > overdueMax {
-		b.plan.overdueKey = h.key
+}
+
+// isOverdue reports whether the source has a version of a key that its lifecycle rules should have removed long ago.
+func (b *bucketImport) isOverdue(all []version) bool {
+	for i, v := range all {
+		if i == len(all)-1 {
+			return overdue(b.settings.rules, v, b.comparer.now) > overdueMax
+		}
+		if !v.Marker && !b.isLocked() && overdueOld(b.settings.rules, all, i, b.comparer.now, false) > overdueMax {
+			return true
+		}
 	}
+	return false
 }
 
 // execute carries out the plan, or in the other modes checks it.
@@ -357,7 +400,7 @@ func (b *bucketImport) execute(ctx context.Context) error {
 
 func (b *bucketImport) beginProgress() {
 	p := b.plan
-	if b.CompareProperties {
+	if b.comparesAll {
 		p.Versions += p.Unchanged
 	}
 	switch {

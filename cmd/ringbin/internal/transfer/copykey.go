@@ -22,8 +22,8 @@ type keyImport struct {
 	*bucketImport
 
 	history
-	present  map[string]bool // the origins that ringbin had when the run began, and whose properties it has not changed
-	approved []version       // the deletions that the user has confirmed
+	present  map[string]bool    // the origins that ringbin had when the run began, and whose properties it has not changed
+	approved map[[2]string]bool // the deletions that the user has confirmed, by id and origin
 
 	change  change
 	written int              // how many of change.add are in ringbin
@@ -33,15 +33,15 @@ type keyImport struct {
 
 // importKey copies what has changed of a key, and counts its versions in the report.
 func (b *bucketImport) importKey(ctx context.Context, h history) error {
-	k := &keyImport{bucketImport: b, history: h, present: map[string]bool{}, change: b.comparer.compare(h)}
+	k := &keyImport{bucketImport: b, history: h, present: map[string]bool{}, approved: map[[2]string]bool{}, change: b.comparer.compare(h)}
 	for _, v := range h.ringbin {
 		k.present[v.Origin] = true
 	}
-	if b.Delete {
-		k.approved = k.change.deletions()
-	}
 	// A listing of one key is a snapshot of its versions, which the pages of a bucket's listing are not.
-	relist := len(k.change.add) > 0 && h.source[len(h.source)-1].Split || slices.ContainsFunc(k.approved, func(v version) bool { return v.Marker })
+	relist := len(k.change.add) > 0 && h.source[len(h.source)-1].Split
+	for _, v := range k.change.deletions() {
+		k.approved[[2]string{v.ID, v.Origin}], relist = b.Delete, relist || b.Delete && v.Marker
+	}
 	var err error
 	for attempt, futile := 1, 0; attempt <= relistsMax && futile < attemptsMax; attempt, relist = attempt+1, true {
 		if err = k.attempt(ctx, relist); !isWorthRetrying(err) {
@@ -51,7 +51,11 @@ func (b *bucketImport) importKey(ctx context.Context, h history) error {
 			futile = 0
 		}
 	}
-	return k.report(b.isolateSourceError(ctx, err))
+	failed := err != nil || k.change.refused != nil || len(k.failed) > 0
+	if failed && len(k.ringbin)+k.written > 0 || !b.Delete && len(k.approved) > 0 {
+		b.outdated.Store(&k.key)
+	}
+	return cmp.Or(k.report(b.isolateSourceError(ctx, err)), b.reportExpired(ctx, k.change))
 }
 
 // isolateSourceError limits a failure to the current key if the source still answers otherwise. MinIO responds to every
@@ -106,13 +110,11 @@ func (k *keyImport) relist(ctx context.Context) error {
 	return nil
 }
 
-func (k *keyImport) isApproved(v version) bool {
-	return slices.ContainsFunc(k.approved, func(a version) bool { return a.ID == v.ID && a.Origin == v.Origin })
-}
+func (k *keyImport) isApproved(v version) bool { return k.approved[[2]string{v.ID, v.Origin}] }
 
 func (k *keyImport) addVersions(ctx context.Context) error {
-	after := k.change.after
-	if at := k.change.deletingMarker(); at >= 0 && !k.isApproved(*k.change.replaced) {
+	after, at := k.change.after, k.change.deletingMarker()
+	if at >= 0 && !k.isApproved(*k.change.replaced) {
 		for _, v := range k.change.add[at+1:] {
 			k.failed[v.origin()] = skipItemError("it follows a deletion: add --delete")
 		}
@@ -124,7 +126,7 @@ func (k *keyImport) addVersions(ctx context.Context) error {
 			return err
 		}
 		k.note(v.Key, losses...)
-		if i == k.change.deletingMarker() && k.writes() {
+		if i == at && k.writes() {
 			k.count(kindObject, func(c *Count) { c.Deleted++ })
 		}
 		k.progress.versions.Add(1)
@@ -134,10 +136,16 @@ func (k *keyImport) addVersions(ctx context.Context) error {
 }
 
 // updateKept compares the properties of the versions that both sides have, if the user asks for it. It always does so after
-// an expiry that the source does not share, which a changed tag can cause.
+// an expiry that the source does not share, which a changed tag can cause, and for another tool's copies in a bucket with locks.
 func (k *keyImport) updateKept(ctx context.Context) error {
 	for _, p := range k.change.kept {
-		if p.source.Marker || !k.CompareProperties && k.change.unexpire == nil {
+		if p.source.Marker {
+			continue
+		}
+		if !k.comparesAll && k.change.unexpire == nil && (!p.ringbin.isDirect() || !k.isLocked()) {
+			if p.ringbin.isDirect() {
+				k.note(k.key, "copied by another tool, perhaps without their metadata and tags. --verify compares them")
+			}
 			continue
 		}
 		updated, err := k.updateProperties(ctx, p)
@@ -179,7 +187,8 @@ var errStillAtSource = itemError{again: true, error: errors.New("not deleted, be
 // checkDeletedAtSource returns nil only if the source says that an imported version is gone. Its absence from a listing
 // is not enough: MinIO, for example, does not list "a/b" while an object "a" exists.
 func (k *keyImport) checkDeletedAtSource(ctx context.Context, v version) error {
-	overwritten := v.sourceID() == meta.VersionNull && slices.ContainsFunc(k.source, func(s version) bool { return s.ID == meta.VersionNull })
+	overwritten := v.sourceID() == meta.VersionNull && (slices.ContainsFunc(k.change.add, version.isNull) ||
+		slices.ContainsFunc(k.change.kept, func(p pair) bool { return p.source.isNull() })) // and ringbin has the new one
 	if overwritten || v.Origin == meta.OriginExpiry {
 		return nil
 	}
@@ -244,7 +253,6 @@ func (k *keyImport) report(err error) error {
 			record(v, false, skipItemError("an earlier version was left out"))
 		}
 	}
-	k.countExpired(k.key, c)
 	if k.blocked != nil {
 		record(version{Key: k.key}, false, skipItemError("its deletion: %w", k.blocked))
 	} else if err != nil && !reported {

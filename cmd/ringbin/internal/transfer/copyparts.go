@@ -36,6 +36,7 @@ var errNoParts = errors.New("the source does not serve the object in its parts")
 // upload is a multipart upload in ringbin.
 type upload struct {
 	key, id string
+	digest  string             // of the headers with which it began; see description.digest
 	parts   map[int]copiedPart // those that it has
 }
 
@@ -73,8 +74,9 @@ func (b *bucketImport) findUploads(ctx context.Context) error {
 		}
 		for _, u := range page.Upload {
 			if key, _ := url.QueryUnescape(u.Key); u.Origin != "" {
-				id := uploadID{key, u.Origin}
-				b.uploads[id] = append(b.uploads[id], upload{key: key, id: u.ID})
+				origin, digest, _ := strings.Cut(u.Origin, " ")
+				id := uploadID{key, origin}
+				b.uploads[id] = append(b.uploads[id], upload{key: key, id: u.ID, digest: digest})
 			}
 		}
 		marker, _ := url.QueryUnescape(page.NextKeyMarker)
@@ -123,10 +125,15 @@ func (b *bucketImport) abort(ctx context.Context, u upload) {
 	}
 }
 
+// digest identifies the headers with which an upload begins. If the tags or the lock have changed since, it cannot be continued.
+func (d *description) digest() string {
+	return shortDigest(fmt.Sprintf("%q %s %t", d.headers, d.checksum.Algorithm, d.whole))
+}
+
 func (b *bucketImport) begin(ctx context.Context, v version, d description) (upload, error) {
 	request := b.to.keyRequest(http.MethodPost, v.Key, url.Values{"uploads": {""}})
 	maps.Copy(request.Header, d.headers)
-	request.Header[s3api.OriginHeader] = v.origin()
+	request.Header[s3api.OriginHeader] = v.origin() + " " + d.digest()
 	if d.checksum.Algorithm != "" {
 		request.Header[checksumPrefix+"Algorithm"], request.Header[checksumPrefix+"Type"] = strings.ToUpper(d.checksum.Algorithm), "COMPOSITE"
 		if d.whole {
@@ -146,9 +153,15 @@ func (b *bucketImport) copyInParts(ctx context.Context, v version, d description
 	if d.checksum.Algorithm != "" && d.whole && !objects.CanCombineChecksums(d.checksum.Algorithm) {
 		d.dropChecksum()
 	}
+	// Only the ETag can show that the parts of another run belong to this content.
+	u := b.takeUpload(v)
+	if partCount(v.ETag) == 0 || b.etagDigest(v, d) == nil || u.digest != d.digest() {
+		b.abort(ctx, u)
+		u = upload{}
+	}
 	err := errNoParts
 	if partCount(v.ETag) > 0 {
-		err = b.copySourceParts(ctx, v, &d, after)
+		err = b.copySourceParts(ctx, v, &d, u, after)
 	}
 	if errors.Is(err, errNoParts) {
 		if d.checksum.Algorithm != "" && !d.whole {
@@ -163,13 +176,9 @@ func (d *description) dropChecksum() {
 	d.checksum.Algorithm, d.checksum.Value, d.losses = "", "", append(d.losses, lossChecksum)
 }
 
-func (b *bucketImport) copySourceParts(ctx context.Context, v version, d *description, after string) (err error) {
-	isDigest := b.etagDigest(v, *d) != nil
-	u, resumed := upload{}, false
-	if isDigest { // only the digest can show that the parts of another run belong to this content
-		u = b.takeUpload(v)
-	}
-	if resumed = u.id != ""; resumed {
+// copySourceParts continues the upload u, or begins one if its id is "".
+func (b *bucketImport) copySourceParts(ctx context.Context, v version, d *description, u upload, after string) (err error) {
+	if u.id != "" {
 		err = b.readParts(ctx, &u)
 	} else {
 		u, err = b.begin(ctx, v, *d)
@@ -186,7 +195,7 @@ func (b *bucketImport) copySourceParts(ctx context.Context, v version, d *descri
 	if err != nil {
 		return err
 	}
-	if isDigest && !strings.EqualFold(v.ETag, etagOfParts(parts)) {
+	if b.etagDigest(v, *d) != nil && !strings.EqualFold(v.ETag, etagOfParts(parts)) {
 		return errMismatch
 	}
 	err = b.complete(ctx, v, d, u, parts, after)
@@ -194,20 +203,8 @@ func (b *bucketImport) copySourceParts(ctx context.Context, v version, d *descri
 		d.dropChecksum()
 		err = b.complete(ctx, v, d, u, parts, after)
 	}
-	if err == nil && resumed { // the upload has the tags and the lock of the time when it began
-		err = b.updateResumed(ctx, v)
-	}
 	if v.ETag != etagOfParts(parts) && d.checksum.Value == "" {
 		d.losses = append(d.losses, lossUnverified)
-	}
-	return err
-}
-
-// updateResumed brings the properties of a version up to date that was just completed from an earlier run's upload.
-func (b *bucketImport) updateResumed(ctx context.Context, v version) error {
-	all, err := b.to.listKey(ctx, v.Key)
-	if err == nil && len(all) > 0 && all[0].Origin == v.origin() {
-		_, err = b.updateProperties(ctx, pair{v, all[0]})
 	}
 	return err
 }

@@ -57,8 +57,12 @@ func (v version) origin() string {
 	if v.ID != meta.VersionNull {
 		return url.QueryEscape(v.ID)
 	}
-	sum := sha256.Sum256(fmt.Appendf(nil, "%s %d %d %t", v.ETag, v.Size, v.Modified, v.Marker))
-	return meta.VersionNull + "/" + base64.RawURLEncoding.EncodeToString(sum[:12])
+	return meta.VersionNull + "/" + shortDigest(fmt.Sprintf("%s %d %d %t", v.ETag, v.Size, v.Modified, v.Marker))
+}
+
+func shortDigest(text string) string {
+	sum := sha256.Sum256([]byte(text))
+	return base64.RawURLEncoding.EncodeToString(sum[:12])
 }
 
 // sourceID returns the id that an imported version had at the source.
@@ -67,6 +71,8 @@ func (v version) sourceID() string {
 	id, _ = url.QueryUnescape(id) // origin has escaped it
 	return id
 }
+
+func (v version) isNull() bool { return v.ID == meta.VersionNull }
 
 func (v version) isDirect() bool { return v.Origin == "" }
 
@@ -88,7 +94,7 @@ type change struct {
 	unexpire *version
 	after    string // origin of the version in ringbin that add[0] follows
 
-	expired int       // versions that only the source still has, because ringbin's lifecycle rules have removed them
+	expired []version // versions that only the source still has, because ringbin's lifecycle rules have removed them
 	gaps    []version // at the source, and missing in ringbin for another reason
 	refused error     // why nothing can be done
 }
@@ -128,10 +134,22 @@ func overdue(rules []meta.ExpiryRule, v version, now time.Time) time.Duration {
 	return now.Sub(time.UnixMilli(at))
 }
 
-func (p comparer) expiresOldVersions(key string) bool {
-	return slices.ContainsFunc(p.rules, func(r meta.ExpiryRule) bool {
-		return !r.Disabled && r.OldDays+r.OldKept > 0 && strings.HasPrefix(key, r.Prefix)
-	})
+// overdueOld is overdue for the version at position i of a history, which must not be the last. It can only guess for a rule
+// with tags, so it ignores those unless assumeTags is true.
+func overdueOld(rules []meta.ExpiryRule, all []version, i int, now time.Time, assumeTags bool) time.Duration {
+	const day = 24 * time.Hour
+	longest := time.Duration(-1)
+	for _, r := range rules {
+		o := meta.Object{Key: all[i].Key, Size: all[i].Size, Marker: all[i].Marker}
+		if assumeTags {
+			o.Traits.Tags = r.Tags
+		}
+		if displacing := i + 1 + int(r.OldKept); r.OldDays+r.OldKept > 0 && displacing < len(all) && r.Selects(o) {
+			sinceAge := now.Sub(time.UnixMilli(all[i+1].Modified)) - time.Duration(r.OldDays)*day
+			longest = max(longest, min(sinceAge, now.Sub(time.UnixMilli(all[displacing].Modified))))
+		}
+	}
+	return longest
 }
 
 // compare returns the change for a history whose versions are sorted oldest first.
@@ -142,7 +160,7 @@ func (p comparer) compare(h history) change {
 	case slices.ContainsFunc(h.ringbin, version.isDirect):
 		return compareDirect(h)
 	case len(h.ringbin) == 0 && len(h.source) == 1 && h.source[0].ID == meta.VersionNull && overdue(p.rules, h.source[0], p.now) >= 0:
-		return change{expired: 1}
+		return change{expired: h.source}
 	}
 	var expiry *version
 	if last := len(h.ringbin) - 1; last >= 0 && len(h.source) > 0 && h.ringbin[last].Origin == meta.OriginExpiry {
@@ -194,15 +212,15 @@ func (p comparer) match(h history) (c change) {
 		return change{refused: errOutOfOrder}
 	}
 	for i, v := range h.source[:end] {
-		if !matched[i] {
+		switch {
+		case matched[i]:
+		case overdueOld(p.rules, h.source, i, p.now, true) >= 0:
+			c.expired = append(c.expired, v)
+		default:
 			c.gaps = append(c.gaps, v)
 		}
 	}
-	if len(c.gaps) > 0 && p.expiresOldVersions(h.key) {
-		c.expired, c.gaps = len(c.gaps), nil
-	}
-	isNull := func(v version) bool { return v.ID == meta.VersionNull }
-	if at := slices.IndexFunc(c.erase, isNull); at >= 0 && p.keepsNull && slices.ContainsFunc(c.add, isNull) {
+	if at := slices.IndexFunc(c.erase, version.isNull); at >= 0 && p.keepsNull && slices.ContainsFunc(c.add, version.isNull) {
 		c.replaced = new(c.erase[at])
 		c.erase = slices.Delete(c.erase, at, at+1)
 	}

@@ -45,9 +45,7 @@ func (c change) String() string {
 	list("add", c.add...)
 	list("delete", c.deletions()...)
 	list("gap", c.gaps...)
-	if c.expired > 0 {
-		parts = append(parts, "expired "+strconv.Itoa(c.expired))
-	}
+	list("expired", c.expired...)
 	return strings.Join(parts, ", ")
 }
 
@@ -80,12 +78,14 @@ func TestCompareHistories(t *testing.T) {
 		{"1 2", "~1", nil, direct},
 		{"", "~1", nil, direct},
 
-		{"null:a", "", current, "expired 1"},
+		{"null:a", "", current, "expired null:a"},
 		{"1", "1 expiry", current, ""},
 		{"1", "1 expiry", nil, "unexpire"},
 		{"1 2x", "1 expiry", current, "unexpire, add 2"},
 		{"", "1 expiry", current, "delete 1, delete expiry"},
-		{"1 2 3", "3", old, "expired 2"},
+		{"1 2 3", "3", old, "expired 1, expired 2"},
+		{"1 2 3", "3", []meta.ExpiryRule{{OldKept: 1}}, "gap 2, expired 1"},
+		{"1 2", "2", []meta.ExpiryRule{{OldDays: 36500}}, "gap 1"},
 	} {
 		p := comparer{keepsNull: true, rules: test.rules, now: time.Now()}
 		if got := p.compare(history{"k", parseVersions(test.source, false), parseVersions(test.ringbin, true)}).String(); got != test.want {

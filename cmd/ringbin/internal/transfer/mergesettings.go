@@ -20,6 +20,8 @@ import (
 type importRecord struct {
 	Source   string                     `json:"source"` // see bucketImport.identity; "": the bucket has no record
 	Settings map[string]importedSetting `json:"settings"`
+	// Restricted is sourceSettings.restricted as of the last run that has brought the ACLs of all objects up to date.
+	Restricted bool `json:"restricted,omitempty"`
 }
 
 // importedSetting has the digests of a setting as it was last imported. They show which side has changed it since.
@@ -77,18 +79,44 @@ func (b *bucketImport) isUnchangedAtSource(name, text string) bool {
 	return !was.Pending && was.Source == settingDigest(text)
 }
 
-// checkOwnSettings refuses the first import into a bucket whose own settings would publish or delete the new objects.
+// checkOwnSettings refuses an import into a bucket whose own settings would publish or delete the new objects. It accepts
+// those that the owner has set after an import, until the source's change.
 func (b *bucketImport) checkOwnSettings() error {
 	for _, name := range exposingSettings {
-		if b.record.Source == "" && b.has[name] != "" && settingDigest(b.has[name]) != settingDigest(b.settings.want[name]) {
+		want := b.settings.want[name]
+		decided := b.record.Source != "" && (b.isImported(name) || b.isUnchangedAtSource(name, want))
+		if !decided && b.has[name] != "" && settingDigest(b.has[name]) != settingDigest(want) {
 			return skipItemError("it exists in ringbin with its own %s, which would apply to the imported objects: remove that, import, and set it again", name)
 		}
 	}
 	return nil
 }
 
-// prepare creates the bucket, and applies the settings that must precede objects. It first withdraws the public access and
-// the lifecycle rules that the source no longer has, so that they never apply to objects that the source has got since.
+// withdrawOutdated removes the public access and the lifecycle rules that the source no longer has or does not enforce, so
+// that they never apply to the objects that this run copies.
+func (b *bucketImport) withdrawOutdated(ctx context.Context) error {
+	for _, name := range exposingSettings {
+		if !b.isImported(name) || b.has[name] == "" && !b.record.Settings[name].Pending {
+			continue
+		}
+		outdated := !b.isUnchangedAtSource(name, b.settings.want[name]) || name == "lifecycle" && b.plan.overdueKey != ""
+		if !outdated && name == "policy" && b.plan.Versions > 0 {
+			err := b.checkPolicyIsInEffect(ctx)
+			if outdated = err != nil; outdated && !isItemError(err) {
+				return err
+			}
+		}
+		if !outdated {
+			continue
+		}
+		if err := b.mergeSetting(ctx, name, ""); err != nil {
+			return fmt.Errorf("removing its outdated %s: %w", name, err)
+		}
+	}
+	return nil
+}
+
+// prepare creates the bucket, and applies the settings that must precede objects.
 func (b *bucketImport) prepare(ctx context.Context) error {
 	if !b.exists && b.writes() {
 		_, _, err := b.to.call(ctx, client.Request{Method: http.MethodPut, Path: b.to.path()})
@@ -102,17 +130,12 @@ func (b *bucketImport) prepare(ctx context.Context) error {
 			return err
 		}
 	}
-	want := b.settings.want
-	for _, name := range exposingSettings {
-		if !b.isImported(name) || b.isUnchangedAtSource(name, want[name]) {
-			continue
-		}
-		if err := b.mergeSetting(ctx, name, ""); err != nil {
-			return fmt.Errorf("removing its outdated %s: %w", name, err)
-		}
+	if err := b.withdrawOutdated(ctx); err != nil {
+		return err
 	}
+	want := b.settings.want
 	block := want["publicAccessBlock"]
-	if b.plan.Versions > 0 || b.CompareProperties || !b.isUnchangedAtSource("policy", want["policy"]) || !b.isUnchangedAtSource("acl", want["acl"]) {
+	if b.plan.Versions > 0 || b.comparesAll || !b.isUnchangedAtSource("policy", want["policy"]) || !b.isUnchangedAtSource("acl", want["acl"]) {
 		block = interimBlock(want)
 	}
 	for _, first := range [][2]string{
@@ -130,6 +153,12 @@ func (b *bucketImport) prepare(ctx context.Context) error {
 
 // finish applies the remaining settings, and returns an error that names all that are not carried over.
 func (b *bucketImport) finish(ctx context.Context) error {
+	if b.record.Restricted != b.settings.restricted && (b.plan.imported == 0 || !b.incomplete.Load()) {
+		b.record.Restricted = b.settings.restricted
+		if err := b.saveRecord(ctx); err != nil {
+			return err
+		}
+	}
 	problems := maps.Clone(b.settings.dropped)
 	for _, name := range settings {
 		own := !b.isImported(name)
@@ -198,11 +227,13 @@ func (b *bucketImport) checkMayApply(ctx context.Context, name, text string) err
 		return nil
 	case b.plan.direct > 0 && (restricts || slices.Contains(exposingSettings, name)):
 		return skipItemError("not applied, because it would also affect the objects that clients have written in ringbin, such as %q", b.plan.directKey)
-	case name == "lifecycle" && b.incomplete.Load():
-		return skipItemError("not applied until all objects are imported")
+	case (name == "policy" || name == "acl") && b.outdated.Load() != nil:
+		return skipItemError("not applied, because it would publish what the source has deleted or changed, such as %q. Complete the import, with --delete", *b.outdated.Load())
 	case name == "lifecycle" && b.plan.overdueKey != "":
 		return skipItemError("not applied, because the source does not enforce it: ringbin would immediately delete objects such as %q", b.plan.overdueKey)
-	case name == "policy" && !b.settings.isRingbin:
+	case name == "lifecycle" && b.incomplete.Load():
+		return skipItemError("not applied until all objects are imported")
+	case name == "policy":
 		return b.checkPolicyIsInEffect(ctx)
 	}
 	return nil
@@ -211,10 +242,18 @@ func (b *bucketImport) checkMayApply(ctx context.Context, name, text string) err
 // checkPolicyIsInEffect reads from the source without a key. S3 does not show everything that can override a policy, such
 // as the public access block of an Amazon account.
 func (b *bucketImport) checkPolicyIsInEffect(ctx context.Context) (err error) {
-	for _, key := range b.plan.publicKeys { // one suffices: the others may have been deleted
-		if _, _, err = b.anonymous.call(ctx, b.anonymous.keyRequest(http.MethodHead, key, nil)); err == nil {
+	if b.settings.isRingbin { // it returns only what is in effect
+		return nil
+	}
+	for _, key := range b.plan.publicKeys {
+		request := b.from.keyRequest(http.MethodHead, key, nil)
+		if _, _, err = b.anonymous.call(ctx, request); err == nil {
 			break
 		}
+		if _, _, signedErr := b.from.call(ctx, request); httpStatusOf(signedErr) != http.StatusNotFound {
+			break
+		}
+		err = nil // it was deleted meanwhile
 	}
 	if at := slices.IndexFunc(b.settings.grants, func(g meta.Grant) bool { return g.Acts&meta.ActionList != 0 }); at >= 0 && err == nil {
 		_, err = b.anonymous.listPage(ctx, url.Values{"prefix": {b.settings.grants[at].Prefix}, "max-keys": {"1"}})

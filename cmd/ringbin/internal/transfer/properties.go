@@ -79,7 +79,7 @@ func (b *bucketImport) describe(ctx context.Context, side *remote, v version, h 
 		return d, errChanged
 	}
 	d = description{headers: objectHeaders(h), encrypted: h.Get(sseHeader) != ""}
-	d.kmsETag = d.encrypted && (h.Get(sseHeader) != "AES256" || partCount(v.ETag) > 0) // MinIO hashes the encrypted parts
+	d.kmsETag = d.encrypted && (h.Get(sseHeader) != "AES256" || partCount(v.ETag) > 0 && !b.isAmazon && !b.settings.isRingbin) // MinIO hashes the encrypted parts
 	if d.headers[lockHold] != "ON" {
 		delete(d.headers, lockHold)
 	}
@@ -185,7 +185,7 @@ func (b *bucketImport) isPublicAtSource(ctx context.Context, v version) (bool, e
 // their headers without an error.
 func (b *bucketImport) checkPermissions(ctx context.Context, v version) error {
 	needed := []string{"tagging"}
-	if b.settings.want["object-lock"] != "" {
+	if b.isLocked() {
 		needed = append(needed, "retention", "legal-hold")
 	}
 	for _, name := range needed {
@@ -231,10 +231,12 @@ func (b *bucketImport) updateProperties(ctx context.Context, p pair) (updated bo
 	if len(names) > 0 && (p.ringbin.Edited || p.ringbin.isDirect()) {
 		return false, errConflict
 	}
+	var fixed error
 	for _, name := range names {
 		subresource, document := propertyDocument(name, source.headers)
 		if subresource == "" {
-			return false, skipItemError("its header %s has changed at the source: to import it again, delete the key with all its versions in ringbin", name)
+			fixed = skipItemError("its header %s has changed at the source: to import it again, delete the key with all its versions in ringbin", name)
+			continue
 		}
 		request := b.to.versionRequest(http.MethodPut, p.ringbin, subresource)
 		request.Header[s3api.IfOriginHeader], request.Header["X-Amz-Bypass-Governance-Retention"] = p.ringbin.Origin, "true"
@@ -248,7 +250,7 @@ func (b *bucketImport) updateProperties(ctx context.Context, p pair) (updated bo
 			return false, explainWriteError(err)
 		}
 	}
-	return len(names) > 0, nil
+	return len(names) > 0, fixed
 }
 
 // propertyDocument returns the subresource that changes what a header has set, or "", and the body for its request.

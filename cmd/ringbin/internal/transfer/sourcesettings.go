@@ -3,8 +3,6 @@ package transfer
 import (
 	"bytes"
 	"context"
-	"crypto/sha256"
-	"encoding/base64"
 	"encoding/json"
 	"encoding/xml"
 	"fmt"
@@ -105,12 +103,9 @@ func settingDigest(text string) string {
 		return ""
 	}
 	if n := parseXML(text); n.XMLName.Local != "" {
-		text = n.sorted().String()
-	} else {
-		text = sortedJSON([]byte(text))
+		return shortDigest(n.sorted().String())
 	}
-	sum := sha256.Sum256([]byte(text))
-	return base64.RawURLEncoding.EncodeToString(sum[:12])
+	return shortDigest(sortedJSON([]byte(text)))
 }
 
 // sourceSettings is the part of a source bucket's configuration that ringbin can express.
@@ -149,7 +144,7 @@ func (b *bucketImport) readSourceSetting(ctx context.Context, name string) (stri
 	case root.XMLName.Local == "ListBucketResult": // SeaweedFS ignores subresources that it does not know
 		b.from.seaweedFS = true
 		return "", h, nil
-	case name != "policy" && root.XMLName.Local != "" && !root.hasText():
+	case name != "policy" && root.XMLName.Local != "" && !root.hasText() && (name != "notification" || len(root.Children) == 0): // EventBridge has no text
 		return "", h, nil
 	}
 	return strings.TrimSpace(string(text)), h, nil
@@ -407,15 +402,17 @@ func (b *bucketImport) readOtherSettings(ctx context.Context) error {
 		switch {
 		case err != nil && !isItemError(err):
 			return err
-		case httpStatusOf(err) == http.StatusForbidden:
+		case err != nil && httpStatusOf(err) != http.StatusBadRequest: // some servers reject what they do not know
 			denied = append(denied, other.name)
 		case value == "" || value == other.unset, value == "AES256" && b.cluster.EncryptedVolumes:
+		case value == "AES256" && b.isAmazon: // every bucket has it, so it was not the owner's choice
+			b.addRemark("bucket %s: %s", b.name, other.loss)
 		default:
 			b.settings.drop(other.name, "%s", other.loss)
 		}
 	}
 	if denied != nil {
-		b.addRemark("bucket %s: the source's key cannot read whether it has these settings, which ringbin lacks: %s", b.name, strings.Join(slices.Compact(denied), ", "))
+		b.addRemark("bucket %s: the source does not tell this key whether it has these settings, which ringbin lacks: %s", b.name, strings.Join(slices.Compact(denied), ", "))
 	}
 	return nil
 }

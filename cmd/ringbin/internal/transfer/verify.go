@@ -40,8 +40,7 @@ func (b *bucketImport) verifyKey(ctx context.Context, h history) error {
 	if c.unexpire != nil {
 		report("it has expired in ringbin, but not at the source", version{Key: h.key})
 	}
-	b.countExpired(h.key, c)
-	return nil
+	return b.reportExpired(ctx, c)
 }
 
 func (b *bucketImport) verifyVersion(ctx context.Context, p pair) error {
