@@ -47,8 +47,9 @@ func BenchmarkBigImport(b *testing.B) {
 		if out, err := cmd.CombinedOutput(); err != nil || !strings.Contains(string(out), strconv.Itoa(n)) {
 			b.Fatalf("%v\n%s", err, out)
 		}
+		usage, _ := cmd.ProcessState.SysUsage().(*syscall.Rusage) // always on Linux
 		b.Run(phase, bigFigures{
-			"peak-MiB": float64(cmd.ProcessState.SysUsage().(*syscall.Rusage).Maxrss) / 1024, "requests": float64(requests.Load()), "wall-ms": inMillis(time.Since(began)),
+			"peak-MiB": float64(usage.Maxrss) / 1024, "requests": float64(requests.Load()), "wall-ms": inMillis(time.Since(began)),
 		}.report)
 	}
 }

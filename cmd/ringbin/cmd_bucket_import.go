@@ -49,7 +49,7 @@ func bucketImportCommand() *cobra.Command {
 	f.BoolVar(&yes, "yes", false, "with --delete: do not ask for confirmation")
 	f.BoolVar(&in.CompareProperties, "compare-tags-and-locks", false, "also update the tags, locks and ACLs of versions that were copied before; needs requests for each version")
 	f.BoolVar(&in.IgnoreETags, "ignore-etags", false, "do not verify objects by their ETags, for a source whose ETags are not MD5 digests")
-	option.SizeVar(f, &in.Bandwidth, "bandwidth", 0, "maximum bytes per second to read from the source, such as 50MiB; 0: unlimited")
+	option.SizeVar(f, &in.Bandwidth, "bandwidth", 0, "maximum bytes per second to read from the source, such as 50MiB, at least 64KiB; 0: unlimited")
 	f.StringVar(&dir, "version-ids-dir", "version-ids", "directory for the files that map the source's version ids to the new ones")
 	for _, name := range []string{"from", "dry-run", "verify", "delete", "yes", "compare-tags-and-locks", "ignore-etags"} {
 		ignoreEnvironment(f, name)
@@ -64,7 +64,7 @@ func bucketImportCommand() *cobra.Command {
 		if in.OperatorToken, err = o.operatorToken(); err != nil && !errors.Is(err, errNoSecret) {
 			return err
 		}
-		in.Options = options(dir, c)
+		in.Options, in.Interactive = options(dir, c), isTerminal(cmd.ErrOrStderr())
 		in.ConfirmDeletions = func(plan []transfer.BucketPlan) error { return confirmImportDeletions(cmd, plan, yes) }
 		in.Notify = func(line string) {
 			if !isFlagTrue(cmd, "quiet") {
@@ -99,6 +99,8 @@ func checkImportOptions(in *transfer.ServerOptions, args []string) error {
 func (s sourceOptions) open(own *clientOptions) (source transfer.Source, err error) {
 	u, err := url.Parse(s.url)
 	switch {
+	case s.url != "" && !strings.Contains(s.url, "://"):
+		return source, exitcode.Usagef("from: the URL must begin with http:// or https://")
 	case err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" || u.User != nil || u.RawQuery+u.Fragment != "":
 		return source, exitcode.Usagef("from: required: the URL of the source's S3 API, such as http://minio.example:9000, without a key in it")
 	case strings.Trim(u.Path, "/") != "":
@@ -160,6 +162,9 @@ func confirmImportDeletions(cmd *cobra.Command, plan []transfer.BucketPlan, yes 
 
 // printImportResult is printTransferResult, with other tables for the modes that copy nothing.
 func printImportResult(cmd *cobra.Command, in transfer.ServerOptions, r transfer.Report, err error) error {
+	if errors.Is(err, transfer.ErrSuperseded) {
+		return err
+	}
 	if !in.DryRun && !in.Verify {
 		return printTransferResult(cmd, r, err)
 	}

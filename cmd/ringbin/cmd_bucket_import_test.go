@@ -232,8 +232,16 @@ func TestBucketImportPreservesEverything(t *testing.T) { //nolint:paralleltest /
 	m := startMigration(t)
 	m.from.addBuckets()
 	for _, step := range [][2]string{
-		{"PUT /mail"}, {"PUT /mail/a", "before versioning"}, {"PUT /mail?versioning", enableVersions}, {"PUT /mail/a", "1"}, {"DELETE /mail/a"}, {"PUT /mail/b", "1"},
-		{"PUT /mail?versioning", suspendVersions}, {"PUT /mail/b", "while suspended"}, {"DELETE /mail/c"}, {"PUT /mail?policy", publicMail},
+		{"PUT /mail"},
+		{"PUT /mail/a", "before versioning"},
+		{"PUT /mail?versioning", enableVersions},
+		{"PUT /mail/a", "1"},
+		{"DELETE /mail/a"},
+		{"PUT /mail/b", "1"},
+		{"PUT /mail?versioning", suspendVersions},
+		{"PUT /mail/b", "while suspended"},
+		{"DELETE /mail/c"},
+		{"PUT /mail?policy", publicMail},
 		{"PUT /mail?tagging", `<Tagging><TagSet><Tag><Key>team</Key><Value>a</Value></Tag></TagSet></Tagging>`},
 		{"PUT /mail?publicAccessBlock", `<PublicAccessBlockConfiguration><BlockPublicPolicy>true</BlockPublicPolicy></PublicAccessBlockConfiguration>`},
 	} {
@@ -314,6 +322,20 @@ func TestBucketImportDeletions(t *testing.T) { //nolint:paralleltest // whole cl
 	contains(t, message, "the source still serves it")
 	after := slices.Concat(before[:1], before[3:]) // without the two lines of the first object
 	same(t, "the bucket", m.to.bucketState("mail"), after)
+
+	// Neither a locked version nor a whole bucket is deleted.
+	m.from.must("s3", "PUT /locked", "", "X-Amz-Bucket-Object-Lock-Enabled", "true")
+	m.from.must("s3", "PUT /locked/a", "text", "X-Amz-Object-Lock-Mode", "GOVERNANCE", "X-Amz-Object-Lock-Retain-Until-Date", time.Now().AddDate(0, 0, 1).UTC().Format(time.RFC3339))
+	m.run(exitcode.OK, "locked")
+	m.from.must("s3", "DELETE /locked/a?versionId="+m.from.versions("locked")[0].VersionId, "", "X-Amz-Bypass-Governance-Retention", "true")
+	for _, mode := range []string{"--dry-run", "--yes"} {
+		_, message = m.run(exitcode.Failed, "locked", "--delete", mode)
+		contains(t, message, "never deletes a locked version")
+	}
+	m.from.must("s3", "DELETE /locked", "")
+	_, message = m.run(exitcode.Failed, "--delete", "--yes")
+	contains(t, message, "locked the source no longer lists it")
+	same(t, "locked versions", len(m.to.versions("locked")), 1)
 
 	// The server has started with an empty disk, and an application has created the bucket again.
 	empty := startHost(t, 0)
@@ -461,14 +483,14 @@ func TestBucketImportChecksFirst(t *testing.T) { //nolint:paralleltest // whole 
 		want string
 		args []string
 	}{
-		{exitcode.Usage, "from: required", []string{"--from=minio:9000"}},
+		{exitcode.Usage, "must begin with http", []string{"--from=minio:9000"}},
 		{exitcode.Usage, "name buckets as operands", []string{"--from=" + m.source.url + "/mail"}},
 		{exitcode.Usage, "whole buckets", []string{"mail/2026"}},
 		{exitcode.Usage, "with a unit", []string{"--bandwidth=50"}},
 		{exitcode.Usage, "not that of its web console", []string{"--from=" + strings.TrimPrefix(serverOf(t, func(http.ResponseWriter, *http.Request) {}), "--url=")}},
 		{exitcode.Usage, "version-ids-dir: ", []string{"--version-ids-dir=" + fileWith(t, "")}},
 		{exitcode.Denied, "Check --from-access-key", []string{"--from-secret-file=" + fileWith(t, "wrong-secret"), "mail"}},
-		{exitcode.Denied, "401", []string{"--admin-token=wrong"}},
+		{exitcode.Denied, "the admin token", []string{"--admin-token=wrong"}},
 		{exitcode.NotFound, "the source has no bucket mial", []string{"mail", "mial"}},
 	} {
 		_, message := m.run(test.code, test.args...)
@@ -487,9 +509,18 @@ func TestBucketImportChecksFirst(t *testing.T) { //nolint:paralleltest // whole 
 	contains(t, message, "ringbin account quota")
 	same(t, "the bucket", m.to.ask("s3", "HEAD /mail", "").Status, http.StatusNotFound)
 
+	// A second run of the same command stops the first.
+	m.to.operate("account", "quota", m.to.account, "--set=1GiB")
+	m.source.on(`\?max-keys`, func(w http.ResponseWriter, _ *http.Request, pass func() *httptest.ResponseRecorder) {
+		m.source.on("", nil)
+		m.try("--dry-run")
+		relay(w, pass())
+	})
+	_, message = m.run(exitcode.Denied, "--dry-run")
+	contains(t, message, "the same command was started again")
+
 	// Only the operator can backdate objects.
 	same(t, "a key with backdate", m.to.ask("hashbin", "POST /api/auth/s3keys", `{"name":"x","scopes":["write","backdate"]}`, "Content-Type", "application/json").Status, http.StatusBadRequest)
-	m.to.operate("account", "quota", m.to.account, "--set=1GiB")
 	_, message = m.run(exitcode.Failed, "--admin-token=")
 	contains(t, message, "copies get a new Last-Modified")
 	same(t, "versions", len(m.to.versions("mail")), 1)

@@ -21,6 +21,7 @@ type moveCase struct {
 }
 
 func prepareFirstDrive(t *testing.T, s *Store, b []byte) func() error {
+	t.Helper()
 	put(t, s, b, Mark{})
 	return func() error {
 		err := s.EnableIndex()
@@ -30,12 +31,14 @@ func prepareFirstDrive(t *testing.T, s *Store, b []byte) func() error {
 }
 
 func prepareRemoval(t *testing.T, s *Store, b []byte) func() error {
+	t.Helper()
 	attach(t, s)
 	path := s.drives.activeDrive(s.DriveIDOf(put(t, s, b, Mark{}))).Path()
 	return func() error { return s.RemoveDrive(path) }
 }
 
 func prepareReplacement(t *testing.T, s *Store, b []byte) func() error {
+	t.Helper()
 	cid := put(t, s, b, Mark{})
 	_ = s.quarantineCorrupt(cid, errBadCRC) // returns the cause
 	return func() error {
@@ -84,6 +87,7 @@ func TestReadersFindMovingBlob(t *testing.T) {
 				continue
 			}
 			t.Run(moveName+"/"+readerName, func(t *testing.T) {
+				t.Parallel()
 				for step, paused := int64(1), true; paused; step++ {
 					synctest.Test(t, func(t *testing.T) { paused = moveDuringRead(t, move, read, step) })
 				}
@@ -95,6 +99,7 @@ func TestReadersFindMovingBlob(t *testing.T) {
 // moveDuringRead pauses a reader at one of its steps, until the move has finished or waits for the reader. It
 // returns false if the reader has fewer steps.
 func moveDuringRead(t *testing.T, move moveCase, read func(*Store, storage.CID) (bool, error), step int64) (paused bool) {
+	t.Helper()
 	m := newMachine()
 	addDrives(t, m, move.drives...)
 	o := m.options(move.drives...)

@@ -74,7 +74,7 @@ func isOriginID(id string) bool {
 }
 
 // hasOrigin reports whether o is an imported version with this origin that no client has changed. o may be nil.
-func (o *Object) hasOrigin(id string) bool {
+func hasOrigin(o *Object, id string) bool {
 	return o != nil && id != "" && o.Origin == ObjectOrigin{ID: id}
 }
 
@@ -86,7 +86,7 @@ func (t *tx) requireMayImport(h Header, b Bucket, in *Import) {
 // checkImportedChange refuses an import's change or erasure of the version o, unless it is the import's own.
 func (t *tx) checkImportedChange(h Header, b Bucket, o *Object, in *Import) {
 	t.requireMayImport(h, b, in)
-	requirePrecondition(o.hasOrigin(in.IfOrigin))
+	requirePrecondition(hasOrigin(o, in.IfOrigin))
 }
 
 // checkImportedVersion refuses an import's new version of a name, unless it follows the expected version, and would
@@ -100,12 +100,12 @@ func (t *tx) checkImportedVersion(h Header, b Bucket, name string, current *Obje
 	} else if current == nil {
 		newest = newestNoncurrent(t, b, name)
 	}
-	requirePrecondition(newest == nil && in.IfOrigin == "" || newest.hasOrigin(in.IfOrigin))
+	requirePrecondition(newest == nil && in.IfOrigin == "" || hasOrigin(newest, in.IfOrigin))
 	if b.Versioning == VersionsNever || !in.Null {
 		return
 	}
 	if null := nullVersion(t, b, name, current); null != nil {
-		requirePrecondition(null.hasOrigin(null.Origin.ID))
+		requirePrecondition(hasOrigin(null, null.Origin.ID))
 		t.requireNotLocked(h, *null, false)
 	}
 }
@@ -135,7 +135,7 @@ func (in *Import) stamp(o *Object) {
 // expiryImport returns the fields of the delete marker with which a lifecycle rule hides o, or nil if o is not an
 // import's. Without an origin, the next import would take the marker for a client's deletion.
 func (b Bucket) expiryImport(o *Object) *Import {
-	if !o.hasOrigin(o.Origin.ID) {
+	if !hasOrigin(o, o.Origin.ID) {
 		return nil
 	}
 	return &Import{Origin: OriginExpiry, Null: b.Versioning == VersionsSuspended}

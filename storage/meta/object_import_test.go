@@ -185,8 +185,13 @@ func TestImportsNeedLevel5(t *testing.T) {
 	t.Parallel()
 	in := &Import{Origin: "1"}
 	for _, c := range []Command{
-		PutObject{Import: in}, CompleteUpload{Import: in}, UpdateObject{Import: in}, importedDeletion("", *in),
-		BeginUpload{Origin: "1"}, SetBucketText{Kind: TextImport}, CreateS3Key{Scopes: []string{S3Backdate}},
+		PutObject{Import: in},
+		CompleteUpload{Import: in},
+		UpdateObject{Import: in},
+		importedDeletion("", *in),
+		BeginUpload{Origin: "1"},
+		SetBucketText{Kind: TextImport},
+		CreateS3Key{Scopes: []string{S3Backdate}},
 	} {
 		equal(t, fmt.Sprintf("%T", c), RequiredLevel(c), Level5)
 	}

@@ -7,6 +7,7 @@ import (
 	"iter"
 	"maps"
 	"net/http"
+	"net/url"
 	"slices"
 	"strings"
 	"sync"
@@ -94,7 +95,7 @@ func (b *bucketImport) reportExpired(ctx context.Context, c change) error {
 		if b.isLocked() && !v.Marker {
 			d, err = b.head(ctx, b.from, v)
 		}
-		if d.headers[lockHold] != "" || d.headers[lockUntil] > formatMillis(time.Now().UnixMilli()) {
+		if d.isLocked() {
 			err = skipItemError("it is locked at the source, but has expired in ringbin. To import it again, delete the key with all its versions in ringbin")
 		}
 		if err == nil || httpStatusOf(err) == http.StatusNotFound {
@@ -173,6 +174,11 @@ func (b *bucketImport) inspect(ctx context.Context, source listedBucket, own own
 	}
 	if b.plan.sample.Key == "" {
 		return nil
+	}
+	if b.from.seaweedFS && b.settings.grants == nil { // it does not show a public bucket ACL
+		if _, err := b.anonymous.listPage(ctx, url.Values{"max-keys": {"1"}}); err == nil {
+			b.addRemark("bucket %s is public at the source without a policy, and private in ringbin. To publish it, give it a policy", b.name)
+		}
 	}
 	return b.checkPermissions(ctx, b.plan.sample)
 }

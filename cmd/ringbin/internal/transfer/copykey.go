@@ -77,9 +77,6 @@ func (k *keyImport) attempt(ctx context.Context, relist bool) error {
 	}
 	k.written, k.failed, k.blocked = 0, map[string]error{}, nil
 	c := k.change
-	if c.refused != nil {
-		return nil
-	}
 	if c.unexpire != nil {
 		if err := k.erase(ctx, *c.unexpire); err != nil {
 			return err
@@ -126,8 +123,8 @@ func (k *keyImport) addVersions(ctx context.Context) error {
 			return err
 		}
 		k.note(v.Key, losses...)
-		if i == at && k.writes() {
-			k.count(kindObject, func(c *Count) { c.Deleted++ })
+		if i == at {
+			k.countDeletion()
 		}
 		k.progress.versions.Add(1)
 		k.written, after = i+1, v.origin()
@@ -167,19 +164,40 @@ func (k *keyImport) updateKept(ctx context.Context) error {
 // later delete marker would make that one current again.
 func (k *keyImport) applyDeletions(ctx context.Context) error {
 	for _, v := range k.change.erase {
-		if !k.writes() || !k.isApproved(v) {
+		if !k.isApproved(v) {
 			return nil
 		}
-		err := k.checkDeletedAtSource(ctx, v)
+		err := k.checkNotLocked(ctx, v)
+		if err == nil {
+			err = k.checkDeletedAtSource(ctx, v)
+		}
 		if err == nil {
 			err = k.erase(ctx, v)
 		}
 		if k.blocked = err; err != nil {
 			return err
 		}
-		k.count(kindObject, func(c *Count) { c.Deleted++ })
+		k.countDeletion()
 	}
 	return nil
+}
+
+func (k *keyImport) countDeletion() {
+	if k.writes() {
+		k.count(kindObject, func(c *Count) { c.Deleted++ })
+	}
+}
+
+// checkNotLocked gives the reason why ringbin will refuse to erase a version, also in a dry run.
+func (k *keyImport) checkNotLocked(ctx context.Context, v version) error {
+	if v.Marker || k.has["object-lock"] == "" {
+		return nil
+	}
+	d, err := k.head(ctx, k.to, v)
+	if d.isLocked() {
+		return skipItemError("an import never deletes a locked version: delete the version %s yourself, with a key that has the scope bypass, or wait for its lock", v.ID)
+	}
+	return err
 }
 
 var errStillAtSource = itemError{again: true, error: errors.New("not deleted, because the source still serves it although it does not list it")}
@@ -250,7 +268,7 @@ func (k *keyImport) report(err error) error {
 		case i == k.written:
 			record(v, false, err)
 		default:
-			record(v, false, skipItemError("an earlier version was left out"))
+			record(v, false, skipItemError("an earlier version was left out, so ringbin has an older state of this key, or none"))
 		}
 	}
 	if k.blocked != nil {

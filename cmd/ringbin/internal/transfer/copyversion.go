@@ -245,7 +245,7 @@ func (c *sourceContent) nextBody(ctx context.Context) (body io.ReadCloser, err e
 	if body, c.body = c.body, nil; body != nil {
 		return body, nil
 	}
-	resp, err := c.download(ctx) //nolint:bodyclose // the upload does
+	resp, err := c.download(ctx)
 	if err != nil {
 		return nil, err
 	}

@@ -32,9 +32,15 @@ const (
 	bandwidthBurst   = 32 << 10
 	leftOutMax       = 10_000 // entries in Report.LeftOut
 
+	interactiveProgressEvery = 3 * time.Second
+
 	// BandwidthMin is the lowest bandwidth limit, in bytes a second. A node drops uploads that are much slower.
 	BandwidthMin = 64 << 10
 )
+
+// ErrSuperseded means that the temporary key of an import was revoked while it ran.
+var ErrSuperseded = exitcode.Attach(exitcode.Denied,
+	errors.New("this run's temporary key was revoked, probably because the same command was started again. That run continues the import"))
 
 // ServerOptions are the options of an import from another S3 server.
 type ServerOptions struct {
@@ -53,6 +59,8 @@ type ServerOptions struct {
 	ConfirmDeletions func([]BucketPlan) error
 	// Notify shows a line to the user while the import runs.
 	Notify func(line string)
+	// Interactive shows the progress more often.
+	Interactive bool
 }
 
 // BucketPlan is what an import from another server has found to do in a bucket. Each delete marker counts as a version.
@@ -92,14 +100,18 @@ func ImportFromServer(ctx context.Context, o ServerOptions) (Report, error) {
 	if o.Bandwidth > 0 {
 		im.bandwidth, im.streams = rate.NewLimiter(rate.Limit(o.Bandwidth), bandwidthBurst), semaphore.NewWeighted(min(streamsMax, 1+o.Bandwidth/streamRateMin))
 	}
-	stop := im.progress.show(o.Notify)
+	interval := progressEvery
+	if o.Interactive {
+		interval = interactiveProgressEvery
+	}
+	stop := im.progress.show(interval, o.Notify)
 	err := im.importAll(ctx)
 	stop()
 	return im.finalReport(), err
 }
 
 func (im *serverImport) importAll(ctx context.Context) (err error) {
-	c := im.rateLimitedClient(im.run.Client, nil)
+	c := im.rateLimitedClient(im.Client, nil)
 	limits, err := ReadLimits(ctx, c)
 	if err != nil {
 		return err
@@ -116,7 +128,11 @@ func (im *serverImport) importAll(ctx context.Context) (err error) {
 	}
 	defer im.spool.close()
 	return im.withS3Key(ctx, c, im.temporaryKey(limits.Account), func(s3 *client.Client) error {
-		return im.importBuckets(ctx, c, withGatewayRetries(s3), sources)
+		err := im.importBuckets(ctx, c, withGatewayRetries(s3), sources)
+		if e, ok := errors.AsType[*client.Error](err); ok && e.Status == http.StatusUnauthorized && e.FromS3() && e.Node != im.From.Client.URL() {
+			return ErrSuperseded
+		}
+		return err
 	})
 }
 
@@ -160,15 +176,15 @@ func (im *serverImport) importBuckets(ctx context.Context, c, s3 *client.Client,
 	}
 	var buckets []*bucketImport
 	for _, source := range sources {
-		b := &bucketImport{
-			serverImport: im, name: source.Name, to: newRemote(s3, source.Name), has: map[string]string{},
-			record: importRecord{Settings: map[string]importedSetting{}}, uploads: map[uploadID][]upload{}, notes: map[string]*note{},
-		}
+		b := im.newBucketImport(s3, source.Name)
 		if err := b.inspect(ctx, source, findOwnBucket(own, b.name)); err == nil {
 			buckets, im.report.Plan = append(buckets, b), append(im.report.Plan, b.plan.BucketPlan)
 		} else if err := im.recordBucketError(b.name, err); err != nil {
 			return err
 		}
+	}
+	if err := im.reportVanishedBuckets(ctx, s3, sources, own); err != nil {
+		return err
 	}
 	refused := im.checkRoom(ctx, c, buckets, own)
 	if refused != nil && !im.DryRun {
@@ -188,6 +204,35 @@ func (im *serverImport) importBuckets(ctx context.Context, c, s3 *client.Client,
 	return refused
 }
 
+func (im *serverImport) newBucketImport(s3 *client.Client, name string) *bucketImport {
+	return &bucketImport{
+		serverImport: im, name: name, to: newRemote(s3, name), has: map[string]string{},
+		record: importRecord{Settings: map[string]importedSetting{}}, uploads: map[uploadID][]upload{}, notes: map[string]*note{},
+	}
+}
+
+// reportVanishedBuckets names the buckets that were imported from this source, which no longer lists them. It deletes
+// none, because a server that has lost its disk looks the same.
+func (im *serverImport) reportVanishedBuckets(ctx context.Context, s3 *client.Client, sources []listedBucket, own []ownBucket) error {
+	const kept = "the source no longer lists it, and ringbin keeps it with its objects and public access. An import deletes no bucket, so do that yourself"
+	for _, o := range own {
+		if im.Buckets != nil || slices.ContainsFunc(sources, func(s listedBucket) bool { return s.Name == o.Name }) {
+			continue
+		}
+		b := im.newBucketImport(s3, o.Name)
+		switch err := b.readRecord(ctx); {
+		case err != nil && !isItemError(err):
+			return err
+		case b.record.URL != im.From.Client.URL():
+		case im.Delete || im.Verify:
+			_ = im.recordBucketError(o.Name, skipItemError(kept)) // it returns nil for an item's error
+		default:
+			im.addRemark("bucket %s: %s", o.Name, kept)
+		}
+	}
+	return nil
+}
+
 func findOwnBucket(all []ownBucket, name string) ownBucket {
 	if at := slices.IndexFunc(all, func(b ownBucket) bool { return b.Name == name }); at >= 0 {
 		return all[at]
@@ -199,6 +244,9 @@ func findOwnBucket(all []ownBucket, name string) ownBucket {
 func (im *serverImport) recordBucketError(name string, err error) error {
 	if err == nil {
 		return nil
+	}
+	if e, ok := errors.AsType[*client.Error](err); ok && e.Code() == "AccessDenied" && e.Node == im.From.Client.URL() {
+		err = fmt.Errorf("%w. Use a key that can list the bucket, and read its objects and all of its configuration", err)
 	}
 	var e entry
 	e.Kind, e.ID = kindBucket, name
@@ -224,7 +272,7 @@ func (im *serverImport) prepareRun(buckets []*bucketImport) (err error) {
 		}
 	}
 	if slices.ContainsFunc(buckets, func(b *bucketImport) bool { return b.from.versioned }) {
-		im.versionIDs, err = openVersionIDs(im.run.Dir)
+		im.versionIDs, err = openVersionIDs(im.Dir)
 	}
 	return exitcode.Attach(exitcode.Usage, err)
 }
@@ -257,7 +305,7 @@ func (im *serverImport) checkRoom(ctx context.Context, c *client.Client, buckets
 	if err := cmp.Or(limits.Check(total, Load{}), cmp.Or(full...)); err != nil {
 		return err
 	}
-	fits := fmt.Sprintf("the import adds %s with %s, which the quotas allow", english.Plural(int(total.Items), "item", ""), formatBytes(total.Bytes))
+	fits := fmt.Sprintf("the account grows by %s with %s, which the quotas allow", english.Plural(int(total.Items), "item", ""), formatBytes(total.Bytes))
 	switch free, known := im.readFreeSpace(ctx, c); {
 	case known && free < total.Bytes:
 		warning := fmt.Sprintf("the nodes have room for only %s more, and the import needs up to %s: add drives or nodes", formatBytes(free), formatBytes(total.Bytes))
@@ -329,9 +377,9 @@ func (p *progress) line() string {
 }
 
 // show calls notify with the progress at intervals, until the function that it returns is called.
-func (p *progress) show(notify func(string)) (stop func()) {
+func (p *progress) show(interval time.Duration, notify func(string)) (stop func()) {
 	var shown sync.WaitGroup
-	done, ticker := make(chan struct{}), time.NewTicker(progressEvery)
+	done, ticker := make(chan struct{}), time.NewTicker(interval)
 	shown.Go(func() {
 		defer ticker.Stop()
 		for {

@@ -96,7 +96,7 @@ type change struct {
 
 	expired []version // versions that only the source still has, because ringbin's lifecycle rules have removed them
 	gaps    []version // at the source, and missing in ringbin for another reason
-	refused error     // why nothing can be done
+	refused error     // why nothing can be done; the other fields are then empty
 }
 
 // deletions returns the versions in ringbin that only --delete may remove.

@@ -19,6 +19,7 @@ import (
 // importRecord is what an import keeps with a bucket between its runs, as JSON. Fields may be added but never changed.
 type importRecord struct {
 	Source   string                     `json:"source"` // see bucketImport.identity; "": the bucket has no record
+	URL      string                     `json:"url"`    // of the source, in the last run
 	Settings map[string]importedSetting `json:"settings"`
 	// Restricted is sourceSettings.restricted as of the last run that has brought the ACLs of all objects up to date.
 	Restricted bool `json:"restricted,omitempty"`
@@ -48,6 +49,10 @@ func (b *bucketImport) readRingbinSettings(ctx context.Context) error {
 		return err
 	}
 	b.had = maps.Clone(b.has)
+	return b.readRecord(ctx)
+}
+
+func (b *bucketImport) readRecord(ctx context.Context) error {
 	text, _, err := b.to.call(ctx, client.Request{Path: b.to.path() + "?" + s3api.ImportResource})
 	if httpStatusOf(err) == http.StatusNotFound {
 		return nil
@@ -124,8 +129,8 @@ func (b *bucketImport) prepare(ctx context.Context) error {
 			return err
 		}
 	}
-	if b.record.Source != b.identity {
-		b.record.Source = b.identity
+	if at := b.From.Client.URL(); b.record.Source != b.identity || b.record.URL != at {
+		b.record.Source, b.record.URL = b.identity, at
 		if err := b.saveRecord(ctx); err != nil {
 			return err
 		}
@@ -139,8 +144,10 @@ func (b *bucketImport) prepare(ctx context.Context) error {
 		block = interimBlock(want)
 	}
 	for _, first := range [][2]string{
-		{"versioning", want["versioning"]}, {"object-lock", want["object-lock"]},
-		{"ownershipControls", want["ownershipControls"]}, {"publicAccessBlock", block},
+		{"versioning", want["versioning"]},
+		{"object-lock", want["object-lock"]},
+		{"ownershipControls", want["ownershipControls"]},
+		{"publicAccessBlock", block},
 	} {
 		err := b.mergeSetting(ctx, first[0], first[1])
 		essential := (first[0] == "versioning" || first[0] == "object-lock") && b.has[first[0]] == ""
@@ -177,6 +184,9 @@ func (b *bucketImport) finish(ctx context.Context) error {
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(problems)) {
+		if b.had[name] != "" && b.has[name] == "" {
+			problems[name] += ". The one from an earlier run is removed"
+		}
 		b.leaveOut(LeftOut{kindBucket, b.name, fmt.Sprintf("only its setting %s: %s", name, problems[name])})
 	}
 	changed := !b.exists || slices.ContainsFunc(settings, func(name string) bool { return settingDigest(b.had[name]) != settingDigest(b.has[name]) })
@@ -226,7 +236,7 @@ func (b *bucketImport) checkMayApply(ctx context.Context, name, text string) err
 	case text == "":
 		return nil
 	case b.plan.direct > 0 && (restricts || slices.Contains(exposingSettings, name)):
-		return skipItemError("not applied, because it would also affect the objects that clients have written in ringbin, such as %q", b.plan.directKey)
+		return skipItemError("not applied, because it would also affect the objects that clients have written in ringbin, such as %q. Set it yourself if it should", b.plan.directKey)
 	case (name == "policy" || name == "acl") && b.outdated.Load() != nil:
 		return skipItemError("not applied, because it would publish what the source has deleted or changed, such as %q. Complete the import, with --delete", *b.outdated.Load())
 	case name == "lifecycle" && b.plan.overdueKey != "":

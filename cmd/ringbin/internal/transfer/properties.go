@@ -59,7 +59,7 @@ func explainReadError(err error) error {
 	case http.StatusNotFound, http.StatusMethodNotAllowed: // the last is for a delete marker
 		return itemError{error: fmt.Errorf("it is listed, but cannot be read: %w", err), again: true}
 	case http.StatusBadRequest:
-		return skipItemError("%w. If it is encrypted with a customer's key (SSE-C), copy it with the client that has the key", err)
+		return skipItemError("%w. An import cannot read a version that is encrypted with a customer's key (SSE-C): save it with a client that has the key, and delete it at the source", err)
 	}
 	return err
 }
@@ -104,6 +104,10 @@ func (b *bucketImport) describe(ctx context.Context, side *remote, v version, h 
 
 func formatMillis(ms int64) string {
 	return time.UnixMilli(ms).UTC().Format("2006-01-02T15:04:05.000Z")
+}
+
+func (d *description) isLocked() bool {
+	return d.headers[lockHold] != "" || d.headers[lockUntil] > formatMillis(time.Now().UnixMilli())
 }
 
 func (d *description) readChecksum(h http.Header) {
@@ -191,9 +195,9 @@ func (b *bucketImport) checkPermissions(ctx context.Context, v version) error {
 	for _, name := range needed {
 		_, _, err := b.from.call(ctx, b.from.versionRequest(http.MethodGet, v, name))
 		if httpStatusOf(err) == http.StatusForbidden {
-			return skipItemError("the %s of its objects would be lost, because the key cannot read it %w. Use a key with full read access", name, err)
+			return skipItemError("the %s of its objects would be lost, because the key cannot read it %w", name, err)
 		}
-		if err != nil && !isItemError(err) {
+		if err = b.isolateSourceError(ctx, err); err != nil && !isItemError(err) {
 			return err
 		}
 	}

@@ -65,6 +65,9 @@ func createS3Key(ctx context.Context, c *client.Client, k s3Key) (key struct{ ID
 	if k.operatorToken != "" && httpStatusOf(err) == http.StatusNotFound {
 		err = adminAPIError(c)
 	}
+	if k.operatorToken != "" && httpStatusOf(err) == http.StatusUnauthorized {
+		err = fmt.Errorf("the admin token: %w", err)
+	}
 	return key, err
 }
 

@@ -3,6 +3,7 @@ package transfer
 import (
 	"context"
 	"crypto/tls"
+	"crypto/x509"
 	"encoding/xml"
 	"errors"
 	"fmt"
@@ -151,12 +152,15 @@ func (im *serverImport) explainFirstError(ctx context.Context, err error) error 
 	at, status := im.From.Client.URL(), httpStatusOf(err)
 	e, _ := errors.AsType[*client.Error](err)
 	_, distrusted := errors.AsType[*tls.CertificateVerificationError](err)
+	_, otherName := errors.AsType[x509.HostnameError](err)
 	explain := func(code int, advice string) error {
 		return exitcode.Attach(code, errors.New(err.Error()+". "+advice))
 	}
 	switch {
 	case ctx.Err() != nil:
 		return err
+	case otherName:
+		return explain(exitcode.Denied, "Give --from with one of the names in the certificate")
 	case distrusted:
 		return explain(exitcode.Denied, "Give the source's certificate, or that of the authority that signed it, with --from-ca-file")
 	case errors.Is(err, http.ErrSchemeMismatch):
