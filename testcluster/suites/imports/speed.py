@@ -46,7 +46,9 @@ def copy(tool, bucket):
     try:
         account = run("ringbin", "account", "create", "--email", "speed@example.com")
         os.environ["RINGBIN_KEY"] = run("ringbin", "key", "create", "--account", account, "--name", "import")
-        target = Server(NODE, "us-east-1", *run("ringbin", "key", "create", "--account", account, "--api", "s3", "--name", "rclone", "--scopes", "read,write,lock").split())
+        # A key with the scope lock waits until the new cluster has reached the level that an import needs.
+        key = run("ringbin", "key", "create", "--quiet", "--account", account, "--api", "s3", "--name", "rclone", "--scopes", "read,write,lock")
+        target = Server(NODE, "us-east-1", *key.split())
         remotes = {f"RCLONE_CONFIG_{remote}_{option}": value
                    for remote, server in (("SOURCE", source), ("TARGET", target))
                    for option, value in dict(TYPE="s3", PROVIDER="Other", ENDPOINT=server.url, REGION=server.region,

@@ -202,7 +202,7 @@ func (k *keyImport) checkNotLocked(ctx context.Context, v version) error {
 
 var errStillAtSource = itemError{again: true, error: errors.New("not deleted, because the source still serves it although it does not list it")}
 
-// checkDeletedAtSource returns nil only if the source says that an imported version is gone. Its absence from a listing
+// checkDeletedAtSource returns nil only if the source confirms that an imported version is gone. Its absence from a listing
 // is not enough: MinIO, for example, does not list "a/b" while an object "a" exists.
 func (k *keyImport) checkDeletedAtSource(ctx context.Context, v version) error {
 	overwritten := v.sourceID() == meta.VersionNull && (slices.ContainsFunc(k.change.add, version.isNull) ||

@@ -147,7 +147,7 @@ func (b *bucketImport) begin(ctx context.Context, v version, d description) (upl
 	return upload{key: v.Key, id: begun.ID, parts: map[int]copiedPart{}}, err
 }
 
-// copyInParts copies a version as a multipart upload. If the run ends meanwhile, the upload stays for the next one.
+// copyInParts copies a version as a multipart upload. If the run is interrupted, the upload stays for the next one.
 func (b *bucketImport) copyInParts(ctx context.Context, v version, d description, after string) ([]string, error) {
 	d.whole = d.whole || partCount(v.ETag) == 0
 	if d.checksum.Algorithm != "" && d.whole && !objects.CanCombineChecksums(d.checksum.Algorithm) {

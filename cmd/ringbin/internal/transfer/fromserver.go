@@ -257,7 +257,7 @@ func (im *serverImport) recordBucketError(name string, err error) error {
 // for version ids.
 func (im *serverImport) prepareRun(buckets []*bucketImport) (err error) {
 	if !im.Verify && !im.backdates() && slices.ContainsFunc(buckets, func(b *bucketImport) bool { return b.plan.Versions > 0 }) {
-		const warning = "without the admin token, copies get a new Last-Modified, so sync tools may copy them again and lifecycle rules start counting anew"
+		const warning = "without the admin token, copies get a new Last-Modified, so sync tools may copy them again and lifecycle rules start counting again"
 		if im.addRemark(warning); im.writes() {
 			im.Notify(warning)
 		}
@@ -308,13 +308,13 @@ func (im *serverImport) checkRoom(ctx context.Context, c *client.Client, buckets
 	fits := fmt.Sprintf("the account grows by %s with %s, which the quotas allow", english.Plural(int(total.Items), "item", ""), formatBytes(total.Bytes))
 	switch free, known := im.readFreeSpace(ctx, c); {
 	case known && free < total.Bytes:
-		warning := fmt.Sprintf("the nodes have room for only %s more, and the import needs up to %s: add drives or nodes", formatBytes(free), formatBytes(total.Bytes))
+		warning := fmt.Sprintf("the nodes have only %s of free space, and the import needs up to %s: add drives or nodes", formatBytes(free), formatBytes(total.Bytes))
 		if im.DryRun {
 			return exitcode.Attach(exitcode.Refused, errors.New(warning))
 		}
 		im.Notify(warning)
 	case known && im.DryRun:
-		im.addRemark("%s. The nodes have room for %s", fits, formatBytes(free))
+		im.addRemark("%s. The nodes have %s of free space", fits, formatBytes(free))
 	case im.DryRun:
 		im.addRemark("%s. With the admin token, this also checks the nodes' free space", fits)
 	}

@@ -274,7 +274,7 @@ func (b *bucketImport) checkPolicyIsInEffect(ctx context.Context) (err error) {
 	return err
 }
 
-// writeSetting changes a setting in ringbin. The record first says so, so that the next run still takes the setting for
+// writeSetting changes a setting in ringbin. It first marks the setting as pending, so that the next run still takes the setting for
 // the import's if this one is killed.
 func (b *bucketImport) writeSetting(ctx context.Context, name, text string) error {
 	if !b.writes() {

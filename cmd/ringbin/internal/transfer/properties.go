@@ -162,7 +162,7 @@ func (b *bucketImport) readACL(ctx context.Context, side *remote, v version, d *
 			return err
 		}
 		if !public && (v.Latest || b.settings.want["acl"] == "") {
-			d.losses = append(d.losses, "private despite their public ACL, because the source does not serve them to everybody")
+			d.losses = append(d.losses, "private despite their public ACL, because the source does not serve them to anonymous clients")
 		}
 	}
 	if inherits := b.settings.want["acl"] == publicRead && (side.isSource || b.has["acl"] == publicRead); public && !inherits {

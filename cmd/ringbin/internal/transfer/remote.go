@@ -83,7 +83,7 @@ type sourceError struct{ error }
 // Unwrap returns the cause.
 func (e sourceError) Unwrap() error { return e.error }
 
-// explain says that an error comes from the source. Whatever the source refuses affects only that item, unless it no
+// explain marks an error as coming from the source. Whatever the source refuses affects only that item, unless it no
 // longer accepts the key.
 func (r *remote) explain(err error) error {
 	if !r.isSource {

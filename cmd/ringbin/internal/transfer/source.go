@@ -174,7 +174,7 @@ func (im *serverImport) explainFirstError(ctx context.Context, err error) error 
 	case status == http.StatusUnauthorized || status == http.StatusForbidden:
 		return explain(exitcode.Denied, "Check --from-access-key and the secret. If the key cannot list buckets, name them as operands")
 	case errors.Is(err, errNotS3) || status == http.StatusNotFound:
-		return exitcode.Usagef("from: %s does not answer like an S3 server: give the URL of its S3 API, not that of its web console", at)
+		return exitcode.Usagef("from: %s does not respond like an S3 server: give the URL of its S3 API, not that of its web console", at)
 	}
 	return explain(exitcode.Failed, "Check that "+at+" is the URL of the S3 API")
 }

@@ -262,7 +262,7 @@ func encodeJSON[T []jsonObject | jsonObject | []string](v T) []byte {
 	return text
 }
 
-// reducePolicy keeps the actions that the policy allows everybody and that ringbin supports. Dropping a permission is
+// reducePolicy keeps the actions that the policy allows anonymous clients and that ringbin supports. Dropping a permission is
 // safe. Dropping a Deny or a condition is not, so these make the whole bucket private.
 func (s *sourceSettings) reducePolicy(bucket string) {
 	text := s.want["policy"]
