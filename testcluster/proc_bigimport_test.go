@@ -14,7 +14,6 @@ import (
 	"strconv"
 	"strings"
 	"sync/atomic"
-	"syscall"
 	"testing"
 	"time"
 )
@@ -44,13 +43,33 @@ func BenchmarkBigImport(b *testing.B) {
 		cmd.Env = []string{"HOME=" + b.TempDir(), "TMPDIR=" + b.TempDir(), "RINGBIN_FROM_SECRET=none"}
 		requests.Store(0)
 		began := time.Now()
-		if out, err := cmd.CombinedOutput(); err != nil || !strings.Contains(string(out), strconv.Itoa(n)) {
-			b.Fatalf("%v\n%s", err, out)
+		var out strings.Builder
+		cmd.Stdout, cmd.Stderr = &out, &out
+		peak, err := runForPeakMemory(cmd)
+		if err != nil || !strings.Contains(out.String(), strconv.Itoa(n)) {
+			b.Fatalf("%v\n%s", err, &out)
 		}
-		usage, _ := cmd.ProcessState.SysUsage().(*syscall.Rusage) // always on Linux
-		b.Run(phase, bigFigures{
-			"peak-MiB": float64(usage.Maxrss) / 1024, "requests": float64(requests.Load()), "wall-ms": inMillis(time.Since(began)),
-		}.report)
+		b.Run(phase, bigFigures{"peak-MiB": peak, "requests": float64(requests.Load()), "wall-ms": inMillis(time.Since(began))}.report)
+	}
+}
+
+// runForPeakMemory runs a command, and returns its peak resident memory in MiB. The figure in its resource usage would
+// include the memory of this process, which it shares until it has started.
+func runForPeakMemory(cmd *exec.Cmd) (peak float64, err error) {
+	if err := cmd.Start(); err != nil {
+		return 0, err
+	}
+	exited := make(chan error)
+	go func() { exited <- cmd.Wait() }()
+	for {
+		select {
+		case err := <-exited:
+			return peak / 1024, err
+		case <-time.After(20 * time.Millisecond):
+			status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", cmd.Process.Pid)) // it may just have exited
+			_, line, _ := strings.Cut(string(status), "VmHWM:")
+			_, _ = fmt.Sscan(line, &peak)
+		}
 	}
 }
 
