@@ -23,7 +23,7 @@ type keyImport struct {
 
 	history
 	present  map[string]bool    // the origins that ringbin had when the run began, and whose properties it has not changed
-	approved map[[2]string]bool // the deletions that the user has confirmed, by id and origin
+	approved map[[2]string]bool // the planned deletions by id and origin; true if the user has confirmed them
 
 	change  change
 	written int              // how many of change.add are in ringbin
@@ -52,7 +52,8 @@ func (b *bucketImport) importKey(ctx context.Context, h history) error {
 		}
 	}
 	failed := err != nil || k.change.refused != nil || len(k.failed) > 0
-	if failed && len(k.ringbin)+k.written > 0 || !b.Delete && len(k.approved) > 0 {
+	undeleted := !b.Delete && len(k.approved) > 0 || slices.ContainsFunc(k.change.erase, func(v version) bool { return !k.isApproved(v) })
+	if failed && len(k.ringbin)+k.written > 0 || undeleted {
 		b.outdated.Store(&k.key)
 	}
 	return cmp.Or(k.report(b.isolateSourceError(ctx, err)), b.reportExpired(ctx, k.change))
