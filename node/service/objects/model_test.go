@@ -352,7 +352,7 @@ func newPrincipals(t *testing.T, s *Service, buckets []string) (all []principal)
 	if s.state.Applied.Level() >= meta.Level5 {
 		combined = append(combined, "put,lock,publish")
 	}
-	for _, scopes := range append(combined, meta.ScopesFor(^(meta.ActionRetain | meta.ActionPublish))...) {
+	for _, scopes := range append(combined, meta.ScopesFor(^(meta.ActionRetain | meta.ActionPublish | meta.ActionBackdate))...) {
 		add("a", scopes, "")
 		add("a", scopes, "in/")
 	}
