@@ -451,7 +451,7 @@ var PermissionCorrections = []PermissionCorrection{
 		Reason: "another account deleted an old version, although the policy did not allow it to delete versions",
 	},
 	{
-		Cells:  `((Put|Delete)BucketEncryption|DeleteBucketOwnershipControls) in scratch by (read|get|list|append|get,list,put,delete|.* for a prefix)`,
+		Cells:  `((Put|Delete)BucketEncryption|DeleteBucketOwnershipControls) in scratch by (read|get|list|append|get,list,put,delete|.* for a prefix|.* of a guest)`,
 		Reason: "a key that cannot change a bucket's settings was told that it had changed one",
 	},
 	{
