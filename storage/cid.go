@@ -32,6 +32,8 @@ const (
 // CID identifies content by its bytes. Equal contents have equal CIDs, and different contents have
 // different ones. A CID is comparable, so it can be a map key. Only [ParseCID], [SumCID],
 // [CIDFromBinary] and [Hasher] create CIDs. The zero CID identifies empty content.
+//
+// Inside the cluster, the type also names the shards of coded content; see [CID.Shard].
 type CID struct {
 	size    uint64
 	payload [sha512.Size]byte // the content, zero-padded, or its digest
@@ -133,6 +135,13 @@ func CIDFromBinary(b []byte) (CID, error) {
 	if len(b) < lengthBytes {
 		return CID{}, CIDTooShort
 	}
+	if len(b) == CIDBinaryMax+1 && b[CIDBinaryMax] == shardByte {
+		c, err := CIDFromBinary(b[:CIDBinaryMax])
+		if err != nil {
+			return CID{}, err
+		}
+		return c.asShard()
+	}
 	var length [8]byte
 	copy(length[2:], b[:lengthBytes])
 	c := CID{size: binary.BigEndian.Uint64(length[:])}
@@ -143,8 +152,13 @@ func CIDFromBinary(b []byte) (CID, error) {
 	return c, nil
 }
 
-// Size returns the content's size in bytes, 0 to [ContentMax].
-func (c CID) Size() int64 { return int64(c.size) }
+// Size returns the content's size in bytes, 0 to [ContentMax]. For a shard, it returns the size of that shard.
+func (c CID) Size() int64 {
+	if c.IsShard() {
+		return c.Scheme().ShardSize(c.ContentSize())
+	}
+	return int64(c.size)
+}
 
 // Inline reports whether the CID contains the content. Such content is never
 // stored.
@@ -176,7 +190,7 @@ func (c CID) payloadBytes() int {
 
 // String returns the CID's one textual form.
 func (c CID) String() string {
-	var b [cidCharsMax]byte
+	var b [cidCharsMax + len(shardSuffix)]byte
 	return string(c.appendText(b[:0]))
 }
 
@@ -197,16 +211,21 @@ func (c CID) appendText(b []byte) []byte {
 	var length [8]byte
 	binary.BigEndian.PutUint64(length[:], c.size)
 	b = cidText.AppendEncode(b, length[2:])
-	return cidText.AppendEncode(b, c.payload[:c.payloadBytes()])
+	b = cidText.AppendEncode(b, c.payload[:c.payloadBytes()])
+	if c.IsShard() {
+		return append(b, shardSuffix...)
+	}
+	return b
 }
 
 // AppendBinary appends the CID's binary form, 6 to 70 bytes: the content's size, then the payload (the content
 // or its hash). Binary forms sort by size, then by payload. None is a prefix of another one.
+// None of this holds for a shard, which has one more byte; see [CID.AppendKey].
 func (c CID) AppendBinary(b []byte) ([]byte, error) {
-	var length [8]byte
-	binary.BigEndian.PutUint64(length[:], c.size)
-	b = append(b, length[2:]...)
-	return append(b, c.payload[:c.payloadBytes()]...), nil
+	if b = c.appendFields(b, c.size); c.IsShard() {
+		b = append(b, shardByte)
+	}
+	return b, nil
 }
 
 // MarshalBinary returns the CID's binary form; see [CID.AppendBinary].
@@ -235,7 +254,7 @@ func (c *CID) UnmarshalText(b []byte) error {
 	return nil
 }
 
-// Compare orders CIDs by size, then by payload. Their binary forms sort in the same order.
+// Compare orders CIDs by size, then by payload. Their binary forms sort in the same order. Shards come last.
 func (c CID) Compare(d CID) int {
 	switch {
 	case c.size < d.size:

@@ -84,7 +84,7 @@ func (c *Check) Err() error {
 		return nil
 	}
 	got, err := c.hash.CID()
-	if err == nil && got != cid {
+	if err == nil && !cid.names(got) {
 		err = DigestMismatchError(cid, got)
 	}
 	return err

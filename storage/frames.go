@@ -36,8 +36,7 @@ func FramedSize(length int64) int64 {
 // crcOfCID returns the CRC of a CID. The CRC of each piece continues from it.
 func crcOfCID(cid CID) uint32 {
 	var b [CIDBinaryMax]byte
-	bin, _ := cid.AppendBinary(b[:0]) // never fails
-	return crc32.Checksum(bin, crcTable)
+	return crc32.Checksum(cid.AppendKey(b[:0]), crcTable)
 }
 
 // crcWithOffset updates cidCRC, the CRC of a CID, with the eight bytes of a piece's offset.
