@@ -46,6 +46,9 @@ type Ring struct {
 	W       int        `cbor:"3,keyasint"` // copies fsynced before a put is acknowledged
 	Nodes   []RingNode `cbor:"4,keyasint"` // sorted by ID
 	Owners  [][]uint16 `cbor:"5,keyasint"` // for each partition, R indexes into Nodes, first owner first
+	// Shards has six indexes into Nodes for each partition, one for each shard. A node may appear more than once.
+	// It is empty unless content may be coded. While it is being added or dropped, single rows may be empty.
+	Shards [][]uint16 `cbor:"6,keyasint,omitempty"`
 }
 
 // During a ring change, the partitions switch to their new owners one by one, as soon as those are ready. So
@@ -54,13 +57,24 @@ type Ring struct {
 // Ring.Nodes twice: with its old and its new incarnation number.
 
 // WriteQuorum returns how many owners of a CID's partition must have stored a
-// blob before its put succeeds.
-func (r *Ring) WriteQuorum(c CID) int { return QuorumFor(len(r.Owners[c.Partition()])) }
+// blob before its put succeeds. For a shard that is 1, even if the ring has no place for it.
+func (r *Ring) WriteQuorum(c CID) int { return QuorumFor(len(r.placesOf(c))) }
+
+// placesOf returns the owners of a blob as indexes into Nodes. A shard has one owner, or none.
+func (r *Ring) placesOf(c CID) []uint16 {
+	if !c.IsShard() {
+		return r.Owners[c.Partition()]
+	}
+	if places := r.shardPlaces(c.Partition()); len(places) > 0 {
+		return places[c.ShardIndex():][:1]
+	}
+	return nil
+}
 
 // SameOwners reports whether a partition has the same owners in two rings, in any order. A node
-// that has lost its blobs has a new incarnation, and counts as another owner.
+// that has lost its blobs has a new incarnation, and counts as another owner. No shard may have to move.
 func (r *Ring) SameOwners(o *Ring, p int) bool {
-	if len(r.Owners[p]) != len(o.Owners[p]) {
+	if len(r.Owners[p]) != len(o.Owners[p]) || len(r.NewShardOwners(o, p)) > 0 {
 		return false
 	}
 	for _, n := range r.Owners[p] {
@@ -73,9 +87,7 @@ func (r *Ring) SameOwners(o *Ring, p int) bool {
 
 // isOwnedBy reports whether a partition has an owner with the ID and the incarnation of the given node.
 func (r *Ring) isOwnedBy(p int, by RingNode) bool {
-	return slices.ContainsFunc(r.Owners[p], func(n uint16) bool {
-		return r.Nodes[n].ID == by.ID && r.Nodes[n].Incarnation == by.Incarnation
-	})
+	return slices.ContainsFunc(r.Owners[p], func(n uint16) bool { return r.Nodes[n].IsSame(by) })
 }
 
 // OwnsPartition reports whether partition p has an owner with this node id and incarnation. A
@@ -109,12 +121,14 @@ func QuorumFor(r int) int {
 }
 
 // OwnersOf returns the nodes that should store a CID's blob, in the order in which the ring lists them.
-func (r *Ring) OwnersOf(c CID) []RingNode { return r.PartitionOwners(c.Partition()) }
+func (r *Ring) OwnersOf(c CID) []RingNode { return r.nodesAt(r.placesOf(c)) }
 
 // PartitionOwners returns the nodes that should store a partition, in the order in which the ring lists them.
-func (r *Ring) PartitionOwners(p int) []RingNode {
-	owners := make([]RingNode, len(r.Owners[p]))
-	for i, n := range r.Owners[p] {
+func (r *Ring) PartitionOwners(p int) []RingNode { return r.nodesAt(r.Owners[p]) }
+
+func (r *Ring) nodesAt(places []uint16) []RingNode {
+	owners := make([]RingNode, len(places))
+	for i, n := range places {
 		owners[i] = r.Nodes[n]
 	}
 	return owners
@@ -124,7 +138,7 @@ func (r *Ring) PartitionOwners(p int) []RingNode {
 // true.
 func (r *Ring) CountOwners(c CID, counts func(RingNode) bool) int {
 	n := 0
-	for _, i := range r.Owners[c.Partition()] {
+	for _, i := range r.placesOf(c) {
 		if counts(r.Nodes[i]) {
 			n++
 		}
@@ -176,7 +190,7 @@ func (r *Ring) Validate() error {
 			}
 		}
 	}
-	return nil
+	return r.validateShards()
 }
 
 // Receipt is an owner's confirmation that it stores a blob. The owner gives it after its own fsync

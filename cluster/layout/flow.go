@@ -92,7 +92,7 @@ func (g *flow) pushAlongPath(path []int) {
 }
 
 // pushMinCostFlow sends as much flow as possible along paths of the lowest cost. It reports whether there
-// was such a path. Edges cost 0 or 1, so there are few different path costs, and few calls are
+// was such a path. Edges have few different costs, so there are few different path costs, and few calls are
 // needed.
 func (g *flow) pushMinCostFlow(source, sink int) bool {
 	a := augmentation{

@@ -35,7 +35,7 @@ func CountMoves(a, b *storage.Ring) int {
 	for p := range storage.Partitions {
 		had := a.PartitionOwners(p)
 		for _, o := range b.PartitionOwners(p) {
-			if !slices.ContainsFunc(had, func(h storage.RingNode) bool { return h.ID == o.ID && h.Incarnation == o.Incarnation }) {
+			if !slices.ContainsFunc(had, o.IsSame) {
 				moved++
 			}
 		}
@@ -63,7 +63,7 @@ func ComputeRing(cur *storage.Ring, nodes []storage.RingNode, copies int) (stora
 	}
 	eligible = scaleCapacities(eligible)
 	z := newZones(eligible, copies)
-	quota := z.replicaQuotas(eligible, copies, replicasPerNode(cur, eligible))
+	quota := z.quotas(eligible, copies, slices.Repeat([]int{1}, len(eligible)), replicasPerNode(cur, eligible))
 	owners := assignPartitions(eligible, z, quota, copies, keepableOwners(cur, eligible))
 	ring := storage.Ring{Version: 1, R: copies, W: storage.QuorumFor(copies), Nodes: nodes, Owners: make([][]uint16, storage.Partitions)}
 	if cur != nil {
@@ -109,14 +109,10 @@ func newZones(nodes []storage.RingNode, copies int) zones {
 	z := zones{of: make([]int, len(nodes))}
 	known := map[string]int{}
 	for i, n := range nodes {
-		name := "zone " + n.Zone
-		if n.Zone == "" {
-			name = "node " + string(n.ID)
-		}
-		at, ok := known[name]
+		at, ok := known[n.Domain()]
 		if !ok {
 			at = len(z.in)
-			known[name] = at
+			known[n.Domain()] = at
 			z.in = append(z.in, nil)
 		}
 		z.of[i] = at
@@ -135,9 +131,9 @@ func newZones(nodes []storage.RingNode, copies int) zones {
 	}
 }
 
-// replicaQuotas returns how many partition copies each node should store. It divides the copies by capacity,
-// first among the zones, then among the nodes of each zone.
-func (z zones) replicaQuotas(nodes []storage.RingNode, copies int, load []int) []int {
+// quotas returns how many partition copies or shards each node should store. It divides them by capacity, first among
+// the zones, then among the nodes of each zone. Node n may hold perNode[n] of one partition, and holds load[n] now.
+func (z zones) quotas(nodes []storage.RingNode, copies int, perNode, load []int) []int {
 	weights := make([]uint64, len(z.in))
 	limits := make([]int, len(z.in))
 	held := make([]int, len(z.in))
@@ -145,15 +141,16 @@ func (z zones) replicaQuotas(nodes []storage.RingNode, copies int, load []int) [
 		for _, n := range in {
 			weights[i] += nodes[n].Capacity
 			held[i] += load[n]
+			limits[i] += perNode[n]
 		}
-		limits[i] = storage.Partitions * min(z.cap, len(in))
+		limits[i] = storage.Partitions * min(z.cap, limits[i])
 	}
 	quota := make([]int, len(nodes))
 	for i, total := range apportion(storage.Partitions*copies, weights, limits, held) {
 		in := z.in[i]
 		w, l, h := make([]uint64, len(in)), make([]int, len(in)), make([]int, len(in))
 		for j, n := range in {
-			w[j], l[j], h[j] = nodes[n].Capacity, storage.Partitions, load[n]
+			w[j], l[j], h[j] = nodes[n].Capacity, storage.Partitions*perNode[n], load[n]
 		}
 		for j, q := range apportion(total, w, l, h) {
 			quota[in[j]] = q
