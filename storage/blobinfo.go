@@ -16,4 +16,6 @@ type StoreStats struct {
 	Blobs   int64
 	Bytes   int64 // of content
 	Counted bool  // false until the blobs that existed at startup are counted
+
+	Shards, ShardBytes int64 // the part of Blobs and Bytes that is shards
 }

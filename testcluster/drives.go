@@ -150,7 +150,7 @@ func blobFiles(d *Drive) map[storage.CID]string {
 
 // cidOfFile returns the CID of a file on a drive, or false if the file is not a finished blob.
 func cidOfFile(name string) (storage.CID, bool) {
-	cid, err := storage.ParseCID(path.Base(name))
+	cid, err := storage.ParseBlobName(path.Base(name))
 	return cid, err == nil && path.Base(path.Dir(name)) != "staging"
 }
 

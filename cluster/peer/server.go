@@ -208,7 +208,7 @@ func noArgumentHandler[A any](timeout time.Duration, f func(context.Context) (A,
 }
 
 func pathCID(r *http.Request) (storage.CID, error) {
-	cid, err := storage.ParseCID(r.PathValue("cid"))
+	cid, err := storage.ParseBlobName(r.PathValue("cid"))
 	return cid, storage.Wrap("peer.pathCID", storage.KindInvalid, err)
 }
 

@@ -20,9 +20,10 @@ type counts struct {
 	lay     layout
 	counted atomic.Bool
 
-	mu    sync.Mutex // protects the fields below
-	small tally
-	large map[drive.ID]tally // by place, including drives that are out of service
+	mu     sync.Mutex // protects the fields below
+	small  tally
+	large  map[drive.ID]tally // by place, including drives that are out of service
+	shards map[drive.ID]tally // the part of `large` that is shards
 }
 
 // add adds a blob at a place to the counters if n is 1, and subtracts it if n is -1.
@@ -45,10 +46,23 @@ func (c *counts) addLocked(cid storage.CID, place drive.ID, n int64) {
 		c.small = tally{c.small.blobs + n, c.small.bytes + n*cid.Size()}
 		return
 	}
-	t := c.large[place]
-	if c.large[place] = (tally{t.blobs + n, t.bytes + n*cid.Size()}); c.large[place] == (tally{}) {
-		delete(c.large, place)
+	addToPlace(c.large, cid, place, n)
+	if cid.IsShard() {
+		addToPlace(c.shards, cid, place, n)
 	}
+}
+
+func addToPlace(byPlace map[drive.ID]tally, cid storage.CID, place drive.ID, n int64) {
+	t := byPlace[place]
+	if byPlace[place] = (tally{t.blobs + n, t.bytes + n*cid.Size()}); byPlace[place] == (tally{}) {
+		delete(byPlace, place)
+	}
+}
+
+func (c *counts) copyOfShardCounters() map[drive.ID]tally {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return maps.Clone(c.shards)
 }
 
 func (c *counts) largeBlobTally(place drive.ID) tally {
@@ -70,13 +84,16 @@ func (s *Store) Stats() storage.StoreStats {
 	counted := s.counts.counted.Load()
 	inService := s.drives.inServiceNowOrLater()
 	sum, large := s.counts.copyOfCounters()
+	shards := s.counts.copyOfShardCounters()
 	s.opts.betweenReads()
+	stats := storage.StoreStats{Blobs: sum.blobs, Bytes: sum.bytes, Counted: counted}
 	for place, t := range large {
 		if inService(place) {
-			sum = tally{sum.blobs + t.blobs, sum.bytes + t.bytes}
+			stats.Blobs, stats.Bytes = stats.Blobs+t.blobs, stats.Bytes+t.bytes
+			stats.Shards, stats.ShardBytes = stats.Shards+shards[place].blobs, stats.ShardBytes+shards[place].bytes
 		}
 	}
-	return storage.StoreStats{Blobs: sum.blobs, Bytes: sum.bytes, Counted: counted}
+	return stats
 }
 
 // StatsOfDrive is like Stats for the drive with this id, or for the data directory if id is 0.
@@ -87,7 +104,8 @@ func (s *Store) StatsOfDrive(id drive.ID) storage.StoreStats {
 	if id == inDatabase {
 		sum = tally{sum.blobs + small.blobs, sum.bytes + small.bytes}
 	}
-	return storage.StoreStats{Blobs: sum.blobs, Bytes: sum.bytes, Counted: counted}
+	shards := s.counts.copyOfShardCounters()[id]
+	return storage.StoreStats{Blobs: sum.blobs, Bytes: sum.bytes, Counted: counted, Shards: shards.blobs, ShardBytes: shards.bytes}
 }
 
 // countBlobsAtStartup counts the blobs that exist at startup, and returns those whose index rows are pending.

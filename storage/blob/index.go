@@ -225,9 +225,9 @@ func (s *Store) buildIndex(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	for !p.Complete {
+	for after := p.After; !p.Complete; {
 		snapshot := s.db.NewSnapshot()
-		page, err := s.listHeaders(snapshot, p.After, s.opts.pageSize)
+		page, err := s.listHeaders(snapshot, after, s.opts.pageSize)
 		_ = snapshot.Close() // never fails
 		if err != nil {
 			return err
@@ -236,7 +236,10 @@ func (s *Store) buildIndex(ctx context.Context) error {
 			if err := errors.Join(ctx.Err(), s.indexBlob(page[i].CID)); err != nil {
 				return err
 			}
-			p.After = &page[i].CID
+			after = &page[i].CID
+			if !after.IsShard() { // JSON has no shards. They sort last, and are newer than the index.
+				p.After = after
+			}
 		}
 		o := pebble.NoSync
 		if len(page) < s.opts.pageSize {

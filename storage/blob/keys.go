@@ -20,7 +20,7 @@ import (
 //	0xff CID          the empty first row of a large blob, see firstTableKey
 //	0xff CID chunk    large blobs, in tables of their own
 //
-// CID is the binary form, and chunk is a big-endian number. The header of a blob is stored as its
+// CID is as [storage.CID.AppendKey] writes it, and chunk is a big-endian number. The header of a blob is stored as its
 // last chunk, 0xffffffff. Large blobs sort after all small ones. If they were between the random
 // keys of small blobs, every compaction would rewrite them.
 const (
@@ -67,8 +67,7 @@ func (l layout) chunkCount(size int64) uint32 {
 // chunkKey returns the key of a chunk.
 func (l layout) chunkKey(cid storage.CID, chunk uint32) []byte {
 	b := append(make([]byte, 0, blobKeyBytes), l.sizeClass(cid.Size()))
-	b, _ = cid.AppendBinary(b) // never fails
-	return binary.BigEndian.AppendUint32(b, chunk)
+	return binary.BigEndian.AppendUint32(cid.AppendKey(b), chunk)
 }
 
 // firstTableKey returns the first key in a large blob's SSTable. Its row (the "lead") has an empty value, and exists
@@ -90,9 +89,7 @@ func markKey(cid storage.CID) []byte { return classKey(classMark, cid) }
 
 func classKey(class byte, cid storage.CID) []byte {
 	b := make([]byte, 0, 1+hashedCIDBytes)
-	b = append(b, class)
-	b, _ = cid.AppendBinary(b) // never fails
-	return b
+	return cid.AppendKey(append(b, class))
 }
 
 // blobRowHash and markRowHash return the hashes under which Store.rows, a filter of the rows that may exist, records
@@ -113,7 +110,7 @@ func cidOfKey(key []byte) (storage.CID, error) {
 	if len(key) < 1+hashedCIDBytes {
 		return storage.CID{}, fmt.Errorf("key of %d bytes", len(key))
 	}
-	return storage.CIDFromBinary(key[1 : 1+hashedCIDBytes])
+	return storage.CIDFromKey(key[1 : 1+hashedCIDBytes])
 }
 
 // checksumBytes is the size of the CRC-32C at the end of each stored value. The CRC covers the key as well

@@ -84,7 +84,7 @@ func (c *copyState) recordIfCorrupt(err error) error {
 // index row or header. The bool is false if there is no copy, or its drive is out of service. It follows
 // a blob that moves during the call, so it needs no lock.
 func (s *Store) readCopyState(cid storage.CID) (c copyState, ok bool, err error) {
-	if cid.Inline() || s.rows.IsDefinitelyAbsent(blobRowHash(cid)) && s.rows.IsDefinitelyAbsent(markRowHash(cid)) {
+	if !cid.Storable() || s.rows.IsDefinitelyAbsent(blobRowHash(cid)) && s.rows.IsDefinitelyAbsent(markRowHash(cid)) {
 		return copyState{}, false, nil
 	}
 	for range readAttempts {

@@ -10,6 +10,7 @@ import (
 const (
 	maintenanceRetry     = time.Minute
 	maintenanceBusyRetry = time.Second
+	separationRetry      = 10 * time.Minute // a drive may get room for a shard without any event
 )
 
 // scheduleMaintenance makes runMaintenance look for work. It does not block.
@@ -44,6 +45,8 @@ func (s *Store) runMaintenance(ctx context.Context, v view) {
 		case err == nil || ctx.Err() != nil:
 		case errors.Is(err, errBusy):
 			retry = time.After(maintenanceBusyRetry)
+		case errors.Is(err, errShardsShareDrives):
+			retry = time.After(separationRetry)
 		default:
 			s.logger.Warn("indexing or moving blobs is not finished, and will be retried", "err", err)
 			retry = time.After(maintenanceRetry)
@@ -78,8 +81,13 @@ func (s *Store) runDueMaintenance(ctx context.Context) error {
 			errs = append(errs, err)
 		}
 	}
-	if err := errors.Join(append(errs, s.moveToDrives(ctx))...); err != nil || !busy {
+	errs = append(errs, s.moveToDrives(ctx))
+	separation := s.separateSiblings(ctx)
+	switch err := errors.Join(errs...); {
+	case err != nil:
 		return err
+	case busy:
+		return errBusy
 	}
-	return errBusy
+	return separation
 }

@@ -77,7 +77,7 @@ func (s *Store) moveBlob(ctx context.Context, cid storage.CID, from drive.ID) (e
 		return storage.E("blob.moveBlob", storage.KindCorrupt, held.fault)
 	}
 	var t *stagedTable
-	if from == inDatabase {
+	if from == inDatabase && !cid.IsShard() { // the drive of a shard depends on its siblings
 		t = s.stageHardLink(ctx, cid)
 	}
 	linked := t != nil
@@ -87,6 +87,9 @@ func (s *Store) moveBlob(ctx context.Context, cid storage.CID, from drive.ID) (e
 		}
 	}
 	defer func() { err = errors.Join(err, s.releaseStagedTable(t)) }()
+	if t.drive != nil && t.drive.ID() == from { // no better drive had room for a shard
+		return nil
+	}
 	if !linked {
 		if err := s.copyToStagedTable(ctx, t, held.mark()); err != nil {
 			return err

@@ -22,6 +22,9 @@ func (s *Store) Put(ctx context.Context, cid storage.CID, body io.Reader, m Mark
 	if cid.Inline() {
 		return storage.BlobInfo{CID: cid, Generation: m.Generation, Time: m.Time}, s.verifyAndDiscardBody(ctx, cid, body)
 	}
+	if !cid.Storable() {
+		return storage.BlobInfo{}, &storage.Error{Op: "blob.Put", Kind: storage.KindFull, Code: "insufficient_storage", Err: errors.New("no blob can be that large")}
+	}
 	held, ok, err := s.CheckCopy(cid)
 	if err == nil && ok { // wait for an erasure in progress, because the body cannot be read again
 		unlock := s.locks.lock(cid)

@@ -213,7 +213,7 @@ func (d *Drive) ListShard(shard int) ([]storage.CID, error) {
 func blobsOfShard(shard int, names []string) []storage.CID {
 	cids := make([]storage.CID, 0, len(names))
 	for _, name := range names {
-		if cid, err := storage.ParseCID(name); err == nil && !cid.Inline() && shardOf(cid) == shard {
+		if cid, err := storage.ParseBlobName(name); err == nil && cid.Storable() && shardOf(cid) == shard {
 			cids = append(cids, cid)
 		}
 	}

@@ -205,7 +205,7 @@ func (s *scrubber) scrubNextPage(ctx context.Context) {
 	store := s.r.o.Owner.store
 	var after *storage.CID
 	if s.at.After != "" {
-		if cid, err := storage.ParseCID(s.at.After); err == nil {
+		if cid, err := storage.ParseBlobName(s.at.After); err == nil {
 			after = &cid
 		}
 	}

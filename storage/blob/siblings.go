@@ -1,0 +1,167 @@
+package blob
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"github.com/cockroachdb/pebble/v2"
+
+	"ringbin/storage"
+	"ringbin/storage/drive"
+)
+
+// The shards of one content are siblings. The store keeps them on different drives, so that a failed drive costs the
+// content one shard. If no other drive has room, siblings share one, because that is better than a missing shard.
+// Maintenance separates them later.
+
+// siblings is what a store knows about the drives of shards, beyond its index.
+type siblings struct {
+	shared atomic.Int64 // see [Store.SharedShards]
+
+	mu     sync.Mutex            // protects staged
+	staged map[*stagedTable]bool // the shards that are being written to drives
+}
+
+// SharedShards returns how many shards are on a drive that also has a sibling with a lower index. It is 0 unless the
+// store has several drives. The number may be too high for some minutes after shards were erased.
+func (s *Store) SharedShards() int64 { return s.siblings.shared.Load() }
+
+// stageShard is like stageOnDrive, but chooses among the drives with the fewest of the shard's siblings.
+func (s *Store) stageShard(shard storage.CID) (t *stagedTable, err error) {
+	defer s.locks.lock(shard.ShardSet())() // only for the choice: one sender may be feeding several siblings
+	taken, err := s.countSiblings(shard)
+	if err != nil {
+		return nil, err
+	}
+	for allowed := 0; ; allowed++ {
+		crowded := s.drives.activeDrivesMatching(func(slot *driveSlot) bool { return taken[slot.handle.ID()] > allowed })
+		if t, err = s.stageOnDrive(shard, crowded); err == nil {
+			t.sharesDrive = allowed > 0
+			s.siblings.track(t)
+		}
+		if err == nil || len(crowded) == 0 {
+			return t, err
+		}
+	}
+}
+
+func (x *siblings) track(t *stagedTable) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	if x.staged == nil {
+		x.staged = map[*stagedTable]bool{}
+	}
+	x.staged[t] = true
+}
+
+func (x *siblings) forget(t *stagedTable) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	delete(x.staged, t)
+}
+
+// countSiblings returns how many siblings of a shard each drive has, or is about to get. It reads the staged ones
+// first, because they get their index rows before they are forgotten.
+func (s *Store) countSiblings(shard storage.CID) (map[drive.ID]int, error) {
+	const op = "blob.countSiblings"
+	type placed struct {
+		index int
+		drive drive.ID
+	}
+	found := map[placed]bool{}
+	s.siblings.mu.Lock()
+	for t := range s.siblings.staged {
+		if t.cid.ShardSet() == shard.ShardSet() {
+			found[placed{t.cid.ShardIndex(), t.drive.ID()}] = true
+		}
+	}
+	s.siblings.mu.Unlock()
+	prefix := append([]byte{classIndex}, shard.SiblingPrefix()...)
+	it, err := s.db.NewIter(&pebble.IterOptions{LowerBound: prefix, UpperBound: append(slices.Clone(prefix), storage.ShardCount)})
+	if err != nil {
+		return nil, storage.E(op, storage.KindInternal, err)
+	}
+	defer func() { _ = it.Close() }()
+	for ok := it.First(); ok; ok = it.Next() {
+		if row, err := parseIndexRow(it.Key(), it.Value()); err == nil { // otherwise repair replaces that sibling
+			found[placed{int(it.Key()[len(prefix)]), row.place}] = true
+		}
+	}
+	taken := map[drive.ID]int{}
+	for p := range maps.Keys(found) {
+		if p.index != shard.ShardIndex() {
+			taken[p.drive]++
+		}
+	}
+	return taken, s.requestRebuildIfCorrupt(iteratorError(op, it))
+}
+
+// recordSharedShard counts a new shard that has to share its drive. The first one starts the periodic attempts to
+// separate them.
+func (s *Store) recordSharedShard() {
+	if s.hasSeveralDrives() && s.siblings.shared.Add(1) == 1 {
+		s.scheduleMaintenance()
+	}
+}
+
+func (s *Store) hasSeveralDrives() bool { return len(s.DrivePaths()) > 1 }
+
+// errShardsShareDrives means that some siblings could not be separated, and that maintenance should try again.
+var errShardsShareDrives = errors.New("shards of the same content share a drive")
+
+// beforeShards sorts after every whole blob, and before every shard.
+var beforeShards, _ = storage.CIDFromKey(append([]byte{0x7f}, bytes.Repeat([]byte{0xff}, storage.CIDBinaryMax-1)...))
+
+// separateSiblings moves each shard that shares its drive with a sibling to a drive that has none, if one has room. It
+// reads only the index, unless there is a shard to move.
+func (s *Store) separateSiblings(ctx context.Context) error {
+	if !s.hasSeveralDrives() {
+		return nil
+	}
+	var set storage.CID
+	var places []drive.ID // of the shards of `set` so far
+	var shared int64
+	before := s.siblings.shared.Load()
+	for after := beforeShards; ; {
+		page, err := s.listPage(&after, s.opts.pageSize, func(l listed) bool { return !l.absent && s.drives.activeDrive(l.place) != nil })
+		if err = errors.Join(err, ctx.Err()); err != nil {
+			return err
+		}
+		for _, l := range page {
+			if l.CID.ShardSet() != set {
+				set, places = l.CID.ShardSet(), places[:0]
+			}
+			if slices.Contains(places, l.place) && !s.moveToOwnDrive(ctx, l) {
+				shared++
+			}
+			places = append(places, l.place)
+		}
+		if len(page) < s.opts.pageSize {
+			break
+		}
+		after = page[len(page)-1].CID
+	}
+	if s.siblings.shared.Add(shared-before) > 0 { // keeps what recordSharedShard has added in the meantime
+		return errShardsShareDrives
+	}
+	return nil
+}
+
+// moveToOwnDrive moves a shard to a drive without its siblings, and reports whether there was one.
+func (s *Store) moveToOwnDrive(ctx context.Context, l listed) bool {
+	taken, err := s.countSiblings(l.CID)
+	hasRoom := func(d *drive.Drive) bool { return taken[d.ID()] == 0 && d.AvailableBytes() >= l.CID.Size() }
+	if err != nil || !slices.ContainsFunc(s.drives.activeDrivesMatching(acceptsNewBlobs), hasRoom) {
+		return false
+	}
+	if err := s.moveBlob(ctx, l.CID, l.place); err != nil && ctx.Err() == nil {
+		s.logger.Warn("a shard still shares its drive with another shard of the same content", "blob", l.CID, "err", err)
+	}
+	taken, err = s.countSiblings(l.CID)
+	return err == nil && taken[s.DriveIDOf(l.CID)] == 0
+}

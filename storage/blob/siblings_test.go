@@ -1,0 +1,185 @@
+package blob
+
+import (
+	"bytes"
+	"encoding/base64"
+	"io"
+	"slices"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"ringbin/storage"
+	"ringbin/storage/drive"
+)
+
+// testShard returns the name and the bytes of shard i of some content. The store does not care what they encode.
+func testShard(seed uint64, i int) (storage.CID, []byte) {
+	b := content(seed*10+uint64(i), 500)
+	hash := storage.SumCID(b).Digest()
+	return storage.SumCID(content(seed, 2000)).Shard(storage.Scheme42, i, hash[:]), b
+}
+
+func putShards(t *testing.T, s *Store, contents uint64, indexes ...int) {
+	t.Helper()
+	for seed := range contents {
+		for _, i := range indexes {
+			name, b := testShard(seed, i)
+			_, err := s.Put(t.Context(), name, bytes.NewReader(b), Mark{Generation: 2})
+			must(t, err)
+		}
+	}
+}
+
+// mostOnOneDrive reads the shards, and returns the most siblings that one drive has.
+func mostOnOneDrive(t *testing.T, s *Store, contents uint64, indexes ...int) (most int) {
+	t.Helper()
+	for seed := range contents {
+		on := map[drive.ID]int{}
+		for _, i := range indexes {
+			name, want := testShard(seed, i)
+			if got, err := readAll(s, name); err != nil || !bytes.Equal(got, want) {
+				t.Fatalf("shard %d of content %d: %v", i, seed, err)
+			}
+			on[s.DriveIDOf(name)]++
+			most = max(most, on[s.DriveIDOf(name)])
+		}
+	}
+	return most
+}
+
+func startWithEmptyDrives(t *testing.T, paths ...string) (*machine, *Store, func()) {
+	t.Helper()
+	m := newMachine()
+	addDrives(t, m, paths...)
+	s, stop := m.start(t, m.options(paths...))
+	attach(t, s)
+	completeIndex(t, s)
+	return m, s, stop
+}
+
+func TestSiblingsGoToTheDrivesWithTheFewest(t *testing.T) {
+	t.Parallel()
+	_, s, _ := startWithEmptyDrives(t, testDrives...)
+	putShards(t, s, 20, 0, 5)
+	if most := mostOnOneDrive(t, s, 20, 0, 5); most != 1 || s.SharedShards() != 0 {
+		t.Errorf("a drive has %d of two siblings; %d count as shared", most, s.SharedShards())
+	}
+	putShards(t, s, 20, 1, 2)
+	waitFor(t, "the count of shared shards", func() bool { return s.SharedShards() >= 40 })
+	if most, stats := mostOnOneDrive(t, s, 20, 0, 1, 2, 5), s.Stats(); most != 2 || stats.Shards != 80 || stats.ShardBytes != 80*500 {
+		t.Errorf("a drive has %d of four siblings; the store counts %+v", most, stats)
+	}
+}
+
+// TestSiblingsFromOneSender sends two shards in step, as the coder does. Neither may wait for the other.
+func TestSiblingsFromOneSender(t *testing.T) {
+	t.Parallel()
+	_, s, _ := startWithEmptyDrives(t, testDrives...)
+	for seed := range uint64(20) {
+		var wg sync.WaitGroup
+		var rest []func()
+		for i := range 2 {
+			name, b := testShard(seed, i)
+			body, w := io.Pipe()
+			wg.Go(func() {
+				if _, err := s.Put(t.Context(), name, body, Mark{}); err != nil {
+					t.Error(err)
+				}
+			})
+			_, _ = w.Write(b[:100]) // a failure fails the Put
+			rest = append(rest, func() { _, _ = w.Write(b[100:]); _ = w.Close() })
+		}
+		rest[1]()
+		rest[0]()
+		wg.Wait()
+	}
+	if most := mostOnOneDrive(t, s, 20, 0, 1); most != 1 {
+		t.Errorf("a drive has %d siblings", most)
+	}
+}
+
+func TestSiblingsAreSeparated(t *testing.T) {
+	t.Parallel()
+	for name, crowd := range map[string]func(t *testing.T) *Store{
+		"when a drive is added": func(t *testing.T) *Store {
+			t.Helper()
+			m, s, stop := startWithEmptyDrives(t, testDrives[0])
+			putShards(t, s, 20, 0, 1)
+			stop()
+			addDrives(t, m, testDrives[1])
+			s, _ = m.start(t, m.options(testDrives...))
+			attach(t, s)
+			return s
+		},
+		"when they leave the data directory": func(t *testing.T) *Store {
+			t.Helper()
+			m, s, stop := startWithEmptyDrives(t)
+			putShards(t, s, 20, 0, 1)
+			stop()
+			addDrives(t, m, testDrives...)
+			s, _ = m.start(t, m.options(testDrives...))
+			attach(t, s)
+			return s
+		},
+		"when their drive is removed": func(t *testing.T) *Store {
+			t.Helper()
+			_, s, _ := startWithEmptyDrives(t, "drive-1", "drive-2", "drive-3")
+			putShards(t, s, 20, 0, 1)
+			must(t, s.RemoveDrive("drive-2"))
+			waitState(t, s, "drive-2", storage.DriveRemoved)
+			return s
+		},
+		"when a full drive gets room": func(t *testing.T) *Store {
+			t.Helper()
+			m, s, _ := startWithEmptyDrives(t, testDrives...)
+			resize := func(size uint64) {
+				m.mu.Lock()
+				m.sizes[testDrives[1]] = size
+				m.mu.Unlock()
+				s.drives.activeDrivesMatching(anySlot)[1].MeasureUsage()
+			}
+			resize(1)
+			putShards(t, s, 20, 0, 1)
+			synctest.Wait()
+			if s.SharedShards() < 20 {
+				t.Errorf("%d shards count as shared", s.SharedShards())
+			}
+			resize(1 << 40)
+			time.Sleep(separationRetry)
+			return s
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			synctest.Test(t, func(t *testing.T) {
+				s := crowd(t)
+				synctest.Wait()
+				if most := mostOnOneDrive(t, s, 20, 0, 1); most != 1 || s.SharedShards() != 0 || s.Stats().Shards != 40 {
+					t.Errorf("a drive has %d siblings; %d of %d shards count as shared", most, s.SharedShards(), s.Stats().Shards)
+				}
+			})
+		})
+	}
+}
+
+// TestCIDWithTheKeyOfAShard checks that no operation on a valid, huge CID reaches the shard that has the same key.
+func TestCIDWithTheKeyOfAShard(t *testing.T) {
+	t.Parallel()
+	_, s, _ := startWithEmptyDrives(t, testDrives...)
+	putShards(t, s, 1, 0)
+	shard, b := testShard(0, 0)
+	alias, err := storage.ParseCID(base64.RawURLEncoding.EncodeToString(shard.AppendKey(nil)))
+	must(t, err)
+	_, putErr := s.Put(t.Context(), alias, bytes.NewReader(b), Mark{})
+	_, readErr := readAll(s, alias)
+	_, confirmed, _ := s.Confirm(alias, Mark{Generation: 9})
+	erased, _ := s.Erase(alias, 100)
+	if storage.KindOf(putErr) != storage.KindFull || storage.KindOf(readErr) != storage.KindNotFound || confirmed || erased {
+		t.Errorf("put: %v; read: %v; confirmed: %t; erased: %t", putErr, readErr, confirmed, erased)
+	}
+	if list, err := s.List(nil, 10); err != nil || !slices.Equal(list, []storage.BlobInfo{{CID: shard, Generation: 2}}) {
+		t.Errorf("the store has %+v: %v", list, err)
+	}
+}
