@@ -20,9 +20,20 @@ type Standing struct {
 	Waiting    bool   // unreferenced or taken down, but not yet marked for erasure
 	Condemned  uint64 // Raft index of the last command to erase the content; 0: none is recorded
 
-	Owned   bool     // this node owns the CID in the current ring or the next one
-	Settled bool     // the ring is not changing, and is at least as old as Grace
+	Owned   bool     // this node owns the CID in the current ring or the next one, and it is not Replaced
+	Settled bool     // the ring is not changing, and both it and the content's form are at least as old as Grace
 	Owners  []NodeID // in the current ring
+
+	Replaced bool // the content is referenced, but this blob is no part of its [Form]
+	// Witnesses has every blob of the content's form on each of its owners in the current ring. It is empty unless the
+	// content is referenced and the blob is not Owned, and also if a blob of the form has no owner.
+	Witnesses []Witness
+}
+
+// Witness is a blob on a node. A node gives up a blob of referenced content only if it has witnesses, and all are good.
+type Witness struct {
+	Node NodeID
+	CID  CID
 }
 
 // Fate is the decision about a copy: keep it, or erase it for one of several reasons.
@@ -33,7 +44,7 @@ const (
 	FateKeep      Fate = iota
 	FateCondemned      // no reference names it, and a command to erase it is newer than the copy
 	FateOrphan         // no reference names it, and all receipts for the copy have expired
-	FateMoved          // other nodes own the content; erase once each of them has shown a good copy
+	FateMoved          // other nodes or other blobs hold the content; erase once all witnesses are good
 )
 
 // String names a fate for logs and metrics.
@@ -62,6 +73,12 @@ func (f Fate) String() string {
 //     owners count. A later ring makes the node an owner only after it has reported that it holds the copies
 //     assigned to it. The node checks that only after all erasures decided earlier have ended. Receipts from
 //     when the node was an owner before have expired, as for FateOrphan.
+//   - FateMoved of a Replaced blob: a form becomes current only through a command with valid receipts for its blobs.
+//     An earlier command would be visible in s. A later one refuses this copy's receipts, which have expired as for
+//     FateOrphan, and a new receipt needs the CID's lock. A restore needs no receipts, but stores its replicas anew.
+//
+// The witnesses and the age of the ring and the form are no part of these proofs. They guard against failing
+// disks and bugs.
 func (s Standing) Fate(copied BlobInfo) Fate {
 	age := s.Now - copied.Time
 	untouched := age >= s.Grace

@@ -3,6 +3,7 @@ package meta
 import (
 	"encoding/binary"
 	"fmt"
+	"slices"
 
 	"ringbin/storage"
 	"ringbin/storage/table"
@@ -61,6 +62,7 @@ func (t *tx) putBlob(cid storage.CID, b blobRecord) {
 	old, _ := readBlobRecord(t, cid)
 	t.updateErasureQueues(cid, old, b)
 	t.updateDeletedIndex(cid, old.Deleted, b.Deleted)
+	t.updateCodedContent(cid, old, b)
 	table.Put(t, key(tableBlobs).cid(cid), b)
 }
 
@@ -146,6 +148,8 @@ func (t *tx) markCondemned(cid storage.CID, b blobRecord, at int64) {
 	if !b.Blocked {
 		b.CondemnedAt = at
 	}
+	t.condemned = append(t.condemned, b.Shards.names(cid)...)
+	b.Shards = shardRecord{}
 	t.putBlob(cid, b)
 	if !cid.Inline() {
 		t.condemned = append(t.condemned, cid)
@@ -260,33 +264,52 @@ func (f *FSM) Standings(self storage.NodeID, cids []storage.CID) ([]storage.Stan
 		it := table.Iterate(r, []byte{tableBlobs}, []byte{tableBlobs + 1})
 		defer table.Close(it)
 		for i, cid := range cids {
-			all[i] = s.erasureStanding(self, cid)
-			if k := key(tableBlobs).cid(cid); it.SeekGE(k) && string(it.Key()) == string(k) {
-				table.Decode[blobRecord](k, it.Value()).fillStanding(&all[i])
-			}
+			content, b := seekContent(it, cid)
+			all[i] = s.erasureStanding(self, cid, content, b)
 		}
 	})
 	return all, err
 }
 
-// erasureStanding collects the facts that decide whether the node `self` may erase its copy of cid. It fills in those
-// that come from the clock, the settings and the placement rings; [blobRecord.fillStanding] adds the rest.
-func (s *state) erasureStanding(self storage.NodeID, cid storage.CID) storage.Standing {
-	st := storage.Standing{Now: s.now.Running, Grace: s.settings.deletionGraceMillis(), Unclaimed: s.settings.UnclaimedMillis(), Epoch: s.epoch.Time}
+// erasureStanding collects the facts that decide whether the node `self` may erase its copy of the blob `name`, which
+// is the content itself or one of its shards. The argument b is the content's record, or zero.
+func (s *state) erasureStanding(self storage.NodeID, name, content storage.CID, b blobRecord) storage.Standing {
+	st := storage.Standing{
+		Now: s.now.Running, Grace: s.settings.deletionGraceMillis(), Unclaimed: s.settings.UnclaimedMillis(), Epoch: s.epoch.Time,
+		Referenced: b.References > 0, Waiting: b.Unreferenced != 0, Condemned: b.Condemned,
+	}
 	if s.ring == nil {
 		return st
 	}
-	st.Owned = s.ring.Owns(self, cid) || s.next != nil && s.next.Owns(self, cid)
-	st.Settled = s.next == nil && s.now.Running-s.ringStatus.Since >= st.Grace
-	for _, o := range s.ring.OwnersOf(cid) {
+	form := s.formOf(content, b)
+	st.Replaced = st.Referenced && !slices.Contains(form.Blobs(), name)
+	st.Owned = !st.Replaced && (s.ring.Owns(self, name) || s.next != nil && s.next.Owns(self, name))
+	st.Settled = s.next == nil && s.now.Running-max(s.ringStatus.Since, b.Shards.Since) >= st.Grace
+	if st.Replaced && !name.IsShard() {
+		st.Settled = false // coded content keeps its replicas
+	}
+	for _, o := range s.ring.OwnersOf(name) {
 		st.Owners = append(st.Owners, o.ID)
+	}
+	if st.Referenced && !st.Owned {
+		st.Witnesses = witnessesOf(s.ring, form)
 	}
 	return st
 }
 
-// fillStanding copies into st whether the blob is referenced, waiting for erasure, or already marked for erasure.
-func (b blobRecord) fillStanding(st *storage.Standing) {
-	st.Referenced, st.Waiting, st.Condemned = b.References > 0, b.Unreferenced != 0, b.Condemned
+// witnessesOf returns every blob of a form on each of its owners. It returns none if a blob has no owner, because a
+// shorter list would not prove that the form is complete.
+func witnessesOf(ring *storage.Ring, form storage.Form) (all []storage.Witness) {
+	for _, name := range form.Blobs() {
+		owners := ring.OwnersOf(name)
+		if len(owners) == 0 {
+			return nil
+		}
+		for _, o := range owners {
+			all = append(all, storage.Witness{Node: o.ID, CID: name})
+		}
+	}
+	return all
 }
 
 // checkErasureQueue checks one of the queues of deleted content, tableUnreferenced or tableCondemned. Each queued blob

@@ -144,12 +144,13 @@ func (t *tx) hasLiveUpload(cid storage.CID) bool {
 
 // requireContentAllowed checks whether content may get a new reference. It refuses content that
 // is taken down. It also refuses content if the receipts do not prove that enough nodes
-// have synced it to disk. It returns the record of the content; known is false if there
-// is none.
+// have synced it to disk. Those replicas become the content's form. It returns the record
+// of the content; known is false if there is none.
 func (t *tx) requireContentAllowed(cid storage.CID, receipts []storage.Receipt) (b blobRecord, known bool) {
 	b, known = readBlobRecord(t, cid)
 	refuseIf(b.Blocked, storage.KindForbidden, "content_blocked")
 	t.checkReceipts(cid, receipts, b)
+	t.makeReplicated(cid, &b)
 	return b, known
 }
 

@@ -125,6 +125,9 @@ func goldenCommands() []Command {
 		Condemn{CIDs: []storage.CID{sized(5, 'x'), cid}},
 		DropCondemned{Limit: 500},
 		CondemnEarly{Account: "acc_1", CIDs: []storage.CID{sized(1000, 1)}},
+		SetForm{CID: codable, Scheme: storage.Scheme42, Hashes: shardHashes(7), Receipts: []storage.Receipt{
+			{Node: "n1", Incarnation: 300, CID: codable.Shard(storage.Scheme42, 5, shardHashes(7)), Generation: 70_000, Time: testStart, RingVersion: 8},
+		}},
 		NewEpoch{Node: testNode("n1", 3), Ring: ring, Reason: "two of three were lost", Others: []storage.NodeID{"n2", "n3"}},
 		FenceEpoch{Floor: testStart * 1000, PauseEvents: true},
 		ResumeEvents{},
@@ -338,6 +341,8 @@ var laterFields = map[string]Command{
 	"UpdateBucket.Options":                    UpdateBucket{Name: "photos", Options: OptionChange{Set: OptionSizeVaries | OptionMFADisabled, Clear: OptionBucketKey}},
 	"SetSettings.Patch.S3.RequireSignatureV4": SetSettings{Patch: SettingsPatch{S3: &S3Patch{RequireSignatureV4: new(true)}}},
 
+	"SetRing.Ring.Shards":                       SetRing{Ring: withShards(testRing(1, 1, "n1"), 0, 0, 0, 0, 0, 0)},
+	"NewEpoch.Ring.Shards":                      NewEpoch{Node: testNode("n1", 3), Ring: withShards(testRing(2, 1, "n1"), 0, 0, 0, 0, 0, 0)},
 	"SetSettings.Patch.S3.ConfinePublicObjects": SetSettings{Patch: SettingsPatch{S3: &S3Patch{ConfinePublicObjects: new(true)}}},
 }
 

@@ -61,8 +61,8 @@ const (
 	// host, wildcards in policies, permissions by effect, caps on an account's records, and event queues per bucket.
 	Level4 Level = 4
 
-	// Level5 adds the outages of drives to the event log, and [CondemnEarly]. It also keeps out version 1.1.0, which would
-	// erase blobs on protected drives.
+	// Level5 adds the outages of drives to the event log, [CondemnEarly], and erasure coding. It also keeps out
+	// version 1.1.0, which would erase blobs on protected drives.
 	Level5 Level = 5
 
 	// LevelNewest is the highest feature level that this program supports.
@@ -134,8 +134,16 @@ func (c BlockContent) requiredLevel() Level {
 	return LevelReleased
 }
 
+func levelOfRing(r storage.Ring) Level {
+	if len(r.Shards) > 0 {
+		return Level5
+	}
+	return LevelReleased
+}
+
 func (c PutNode) requiredLevel() Level  { return c.Node.requiredLevel() }
-func (c NewEpoch) requiredLevel() Level { return c.Node.requiredLevel() }
+func (c SetRing) requiredLevel() Level  { return levelOfRing(c.Ring) }
+func (c NewEpoch) requiredLevel() Level { return max(c.Node.requiredLevel(), levelOfRing(c.Ring)) }
 
 // Level returns the cluster's current feature level.
 func (f *FSM) Level() Level { return f.state.Load().level }

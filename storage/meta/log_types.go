@@ -35,6 +35,7 @@ var specs = indexSpecsByType(
 	defineCommand(25, "Condemn", (*tx).condemn),
 	defineCommand(26, "DropCondemned", (*tx).dropCondemned),
 	defineCommand(27, "CondemnEarly", (*tx).condemnEarly).withMinLevel(Level5),
+	defineCommand(28, "SetForm", (*tx).setForm).withMinLevel(Level5),
 	defineCommand(30, "NewEpoch", (*tx).newEpoch),
 	defineCommand(31, "RaiseLevel", (*tx).raiseLevel),
 	defineCommand(32, "FenceEpoch", (*tx).fenceEpoch).withMinLevel(Level4),

@@ -53,6 +53,11 @@ import (
 //   - A node that leaves the address book stays an owner in cur until the
 //     hand-over. Its receipts no longer count. Its copies are lost as if its disk
 //     had failed.
+//
+// For coded content, (*) says that the owner of each shard in cur holds it. [SetForm] needs receipts for the whole new
+// form in both rings, like a commit. A shard has no other owner that could vouch for it, so p is handed over only after
+// every new owner of one of its shards has reported. If cur has no places for p's shards, no content of p can be coded.
+// A next ring without places is accepted only while no content is coded, and no content can be coded while it exists.
 
 // PartitionSet is a set of partitions. Partition p is bit p%8 of byte p/8, the
 // lowest bit first. An empty set may have no bytes.
@@ -118,6 +123,7 @@ func (t *tx) setRing(_ Header, c SetRing) none {
 	refuseIf(c.From != from || t.cache.next != nil || c.Ring.Version != from+1, storage.KindConflict, "ring_changed")
 	refuseIf(t.cache.ringStatus.Held, storage.KindConflict, "ring_held")
 	checkRing(c.Ring)
+	t.requireShardPlaces(&c.Ring)
 	for _, n := range c.Ring.Nodes {
 		if known, ok := t.cache.nodes[n.ID]; !ok || known.Incarnation != n.Incarnation {
 			refuse(storage.KindConflict, "ring_names_stranger", nil)
@@ -228,14 +234,21 @@ func syncedPartitionsByNode(r table.Reader, version uint64) map[storage.NodeID]p
 // owner must have reported that it has copied p. In addition, each blob must be certain to be on a write quorum of the
 // owners in `next`, no matter which owners in `cur` stored it. The proof is at the top of this file.
 func canMovePartition(cur, next *storage.Ring, p int, reports map[storage.NodeID]partitionsRecord) bool {
+	hasReported := func(o storage.RingNode) bool {
+		rec, ok := reports[o.ID]
+		return ok && rec.Incarnation == o.Incarnation && rec.Partitions.Has(p)
+	}
+	for _, o := range cur.NewShardOwners(next, p) {
+		if !hasReported(o) {
+			return false
+		}
+	}
 	reported, silent := 0, 0
 	for _, o := range next.PartitionOwners(p) {
-		rec, ok := reports[o.ID]
-		stays := cur.OwnsPartition(p, o.ID, o.Incarnation)
 		switch {
-		case ok && rec.Incarnation == o.Incarnation && rec.Partitions.Has(p):
+		case hasReported(o):
 			reported++
-		case stays:
+		case cur.OwnsPartition(p, o.ID, o.Incarnation):
 			silent++
 		default:
 			return false
@@ -259,14 +272,24 @@ func mergeRings(cur, next *storage.Ring, flip PartitionSet) storage.Ring {
 			out.Nodes = slices.Insert(out.Nodes, i, n)
 		}
 	}
+	if len(cur.Shards) > 0 || len(next.Shards) > 0 {
+		out.Shards = make([][]uint16, storage.Partitions)
+	}
+	placesOf := func(owners []storage.RingNode) (places []uint16) {
+		for _, o := range owners {
+			at, _ := slices.BinarySearchFunc(out.Nodes, o, order) // always found, since o is in cur or next
+			places = append(places, uint16(at))
+		}
+		return places
+	}
 	for p := range out.Owners {
 		from := cur
 		if flip.Has(p) {
 			from = next
 		}
-		for _, o := range from.PartitionOwners(p) {
-			at, _ := slices.BinarySearchFunc(out.Nodes, o, order) // always found, since o is in cur or next
-			out.Owners[p] = append(out.Owners[p], uint16(at))
+		out.Owners[p] = placesOf(from.PartitionOwners(p))
+		if out.Shards != nil {
+			out.Shards[p] = placesOf(from.ShardOwners(p))
 		}
 	}
 	return out
@@ -370,10 +393,11 @@ func (f *FSM) UnsyncedPartitions(id storage.NodeID, incarnation uint64) (version
 	if err != nil {
 		return 0, nil, err
 	}
-	own := reports[id]
+	own, self := reports[id], storage.RingNode{ID: id, Incarnation: incarnation}
 	for p := range storage.Partitions {
-		if s.next.OwnsPartition(p, id, incarnation) && !s.ring.SameOwners(s.next, p) &&
-			(own.Incarnation != incarnation || !own.Partitions.Has(p)) {
+		involved := s.next.OwnsPartition(p, id, incarnation) && !s.ring.SameOwners(s.next, p) ||
+			slices.ContainsFunc(s.ring.NewShardOwners(s.next, p), self.IsSame)
+		if involved && (own.Incarnation != incarnation || !own.Partitions.Has(p)) {
 			partitions = append(partitions, p)
 		}
 	}

@@ -243,7 +243,7 @@ type ringModel struct {
 }
 
 // TestModelHandOver checks I12: each committed blob always has W holders among
-// its owners in the current ring. That must hold for any order of uploads, rings,
+// its owners in the current ring, and each shard its one owner. That must hold for any order of uploads, changes of form, rings,
 // reports, aborts and holds, and for any change of R.
 func TestModelHandOver(t *testing.T) {
 	testenv.Long(t)
@@ -263,6 +263,7 @@ func TestModelHandOver(t *testing.T) {
 			m.holds[id] = map[storage.CID]bool{}
 		}
 		m.must(CreateAccount{ID: "ann", Email: "ann@example.org", Name: "Ann", BalanceCents: 1 << 40, EntryID: "opening-ann"})
+		m.must(m.raise(Level5))
 		m.must(SetRing{Ring: m.drawRing(1)})
 		// rapid makes too few steps by itself: a ring, reports, uploads between them
 		// and the last report must come together.
@@ -271,6 +272,7 @@ func TestModelHandOver(t *testing.T) {
 				"send":   m.send,
 				"commit": m.commit,
 				"upload": func(rt *rapid.T) { m.send(rt); m.commit(rt) },
+				"code":   m.code,
 				"ring":   m.ring,
 				"say":    m.report,
 				"more":   m.report,
@@ -294,6 +296,9 @@ func (m *ringModel) drawRing(version uint64) storage.Ring {
 	for p := range ring.Owners {
 		ring.Owners[p] = sets[p%len(sets)]
 	}
+	if rapid.IntRange(0, 5).Draw(m.rt, "has shards") > 0 {
+		ring = withShards(ring, rapid.Permutation([]uint16{0, 0, 0, 1, 1, 2, 2, 3, 3}).Draw(m.rt, "shards")[:storage.ShardCount]...)
+	}
 	return ring
 }
 
@@ -301,7 +306,7 @@ func (m *ringModel) drawRing(version uint64) storage.Ring {
 // bytes, not necessarily enough of them.
 func (m *ringModel) send(rt *rapid.T) {
 	m.seeds++
-	cid := sized(1000, m.seeds)
+	cid := sized(storage.CodedMin, m.seeds%8) // so that coded content is uploaded again
 	cur, next := m.f.Ring()
 	for _, ring := range []*storage.Ring{cur, next} {
 		if ring == nil {
@@ -332,10 +337,39 @@ func (m *ringModel) commit(rt *rapid.T) {
 	}
 }
 
+// code stores the shards of committed content on nearly all of their owners, and proposes them as its form.
+func (m *ringModel) code(rt *rapid.T) {
+	if len(m.committed) == 0 {
+		rt.Skip()
+	}
+	cid := rapid.SampledFrom(slices.SortedFunc(maps.Keys(m.committed), storage.CID.Compare)).Draw(rt, "cid")
+	c := m.coding(cid, rapid.SampledFrom([]storage.Scheme{storage.Scheme33, storage.Scheme42}).Draw(rt, "scheme"))
+	if skip := rapid.IntRange(0, 3*len(c.Receipts)).Draw(rt, "fails"); skip < len(c.Receipts) {
+		c.Receipts = slices.Delete(c.Receipts, skip, skip+1)
+	}
+	for _, r := range c.Receipts {
+		m.holds[r.Node][r.CID] = true
+	}
+	if r := m.do(Header{}, c); r.Err != nil && r.Err.Code != "not_enough_replicas" && r.Err.Code != "ring_changed" {
+		rt.Fatalf("coding: %v", r.Err)
+	}
+}
+
+// blobs returns the blobs that nodes must store.
+func (m *ringModel) blobs() []storage.CID {
+	all, err := m.f.StoredBlobs(nil, 1000, m.f.Now())
+	if err != nil || len(all) < len(m.committed) {
+		m.rt.Fatalf("%d blobs for %d contents: %v", len(all), len(m.committed), err)
+	}
+	return all
+}
+
 func (m *ringModel) ring(*rapid.T) {
 	cur, next := m.f.Ring()
-	r := m.do(Header{}, SetRing{From: cur.Version, Ring: m.drawRing(cur.Version + 1)})
-	if held := m.f.RingChange().Held; (r.Err != nil) != (next != nil || held) {
+	ring := m.drawRing(cur.Version + 1)
+	r := m.do(Header{}, SetRing{From: cur.Version, Ring: ring})
+	orphans := ring.Shards == nil && slices.ContainsFunc(m.blobs(), storage.CID.IsShard)
+	if held := m.f.RingChange().Held; (r.Err != nil) != (next != nil || held || orphans) {
 		m.rt.Fatalf("ring: %v with next %v, held %t", r.Err, next != nil, held)
 	}
 }
@@ -358,8 +392,9 @@ func (m *ringModel) report(rt *rapid.T) {
 			s.Add(p)
 		}
 	}
-	for cid := range m.committed {
-		if s.Has(cid.Partition()) {
+	_, next := m.f.Ring()
+	for _, cid := range m.blobs() {
+		if s.Has(cid.Partition()) && next.Owns(id, cid) {
 			m.holds[id][cid] = true
 		}
 	}
@@ -370,7 +405,7 @@ func (m *ringModel) report(rt *rapid.T) {
 func (m *ringModel) repair(rt *rapid.T) {
 	id := rapid.SampledFrom(m.nodes).Draw(rt, "node")
 	cur, _ := m.f.Ring()
-	for cid := range m.committed {
+	for _, cid := range m.blobs() {
 		if cur.Owns(id, cid) {
 			m.holds[id][cid] = true
 		}
@@ -391,13 +426,14 @@ func (m *ringModel) drop(rt *rapid.T) {
 	}
 }
 
-// erase removes copies on nodes that do not own them, as deletion may while no
-// ring change is under way.
+// erase removes replaced blobs, and copies on nodes that do not own them, as deletion may while no
+// ring change is under way. It keeps those with a fresh receipt.
 func (m *ringModel) erase() {
 	cur, _ := m.f.Ring()
+	needed := m.blobs()
 	for id, held := range m.holds {
 		for cid := range held {
-			if m.committed[cid] && !cur.Owns(id, cid) {
+			if !slices.Contains(m.sent[cid], id) && (!slices.Contains(needed, cid) || !cur.Owns(id, cid)) {
 				delete(held, cid)
 			}
 		}
@@ -406,7 +442,7 @@ func (m *ringModel) erase() {
 
 func (m *ringModel) check() {
 	cur, _ := m.f.Ring()
-	for cid := range m.committed {
+	for _, cid := range m.blobs() {
 		holders := 0
 		for _, o := range cur.OwnersOf(cid) {
 			if m.holds[o.ID][cid] {

@@ -21,7 +21,7 @@ type NewEpoch struct {
 	// Others lists additional nodes to ban from the cluster permanently, which are not in the stored list of members.
 	Others []storage.NodeID `cbor:"4,keyasint,omitempty"`
 	// Former is the id of the cluster that the state came from, if the state is used to start a new
-	// cluster. Otherwise it is empty.
+	// cluster, which is a restore. All content then has replicas as its form. Otherwise Former is empty.
 	Former string `cbor:"5,keyasint,omitempty"`
 }
 
@@ -55,6 +55,10 @@ const (
 
 func (t *tx) newEpoch(_ Header, c NewEpoch) Epoch {
 	t.checkEpoch(c)
+	if c.Former != "" {
+		t.resetForms()
+	}
+	t.requireShardPlaces(&c.Ring)
 	// Sort by id: the state must not depend on the order of a map.
 	others := slices.AppendSeq(slices.Clone(c.Others), maps.Keys(t.cache.nodes))
 	slices.Sort(others)

@@ -19,8 +19,9 @@ type cached struct {
 	replaced   map[storage.NodeID]storage.NodeID // a dead member -> its replacement
 	counters   *counters
 
-	graceSince int64 // running time when the deletion grace last changed
-	epoch      Epoch // zero in the first epoch
+	graceSince int64  // running time when the deletion grace last changed
+	epoch      Epoch  // zero in the first epoch
+	restores   uint64 // see codingRecord
 
 	scopeUpgrade scopeUpgrade
 }
@@ -44,6 +45,8 @@ func readCachedRecords(r table.Reader, was *counters, index uint64) *cached {
 	c.graceSince, _ = table.Get[int64](r, singletonKey(singleGraceSince))
 	c.scopeUpgrade, _ = table.Get[scopeUpgrade](r, singletonKey(singleScopeUpgrade))
 	c.epoch, _ = table.Get[Epoch](r, singletonKey(singleEpoch))
+	coding, _ := readCodingRecord(r)
+	c.restores = coding.Restores
 	c.ringStatus, _ = table.Get[ringStatus](r, singletonKey(singleRingStatus))
 	table.Scan(r, []byte{tableNodes}, func(k, v []byte) bool {
 		n := table.Decode[Node](k, v)

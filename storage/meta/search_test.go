@@ -200,17 +200,20 @@ func (s *search) intern(x *tx) *searchState {
 	at := &state{cached: *st.cache, now: clock.Times{}.After(st.time * 1000)}
 	for n, id := range searchIDs {
 		for c, cid := range s.cids {
-			st.stands[n][c] = at.erasureStanding(id, cid)
-			if v, ok := st.kv[string(key(tableBlobs).cid(cid))]; ok {
-				var b blobRecord
-				if err := table.Unmarshal([]byte(v), &b); err != nil {
-					s.t.Fatal(err)
-				}
-				b.fillStanding(&st.stands[n][c])
-			}
+			st.stands[n][c] = at.erasureStanding(id, cid, cid, s.recordIn(st, cid))
 		}
 	}
 	return st
+}
+
+// recordIn returns the record of some content in a state, or a zero one.
+func (s *search) recordIn(st *searchState, cid storage.CID) (b blobRecord) {
+	if v, ok := st.kv[string(key(tableBlobs).cid(cid))]; ok {
+		if err := table.Unmarshal([]byte(v), &b); err != nil {
+			s.t.Fatal(err)
+		}
+	}
+	return b
 }
 
 func (s *search) state(id int32) *searchState { return s.states[id] }
@@ -278,8 +281,8 @@ func (s *search) fate(w searchWorld, n, c int) storage.Fate {
 	st := s.state(w.nodes[n].at).stands[n][c]
 	fate := st.Fate(info)
 	if fate == storage.FateMoved {
-		for _, id := range st.Owners {
-			if !w.nodes[slices.Index(searchIDs[:], id)].copies[c].held {
+		for _, witness := range st.Witnesses {
+			if !w.nodes[slices.Index(searchIDs[:], witness.Node)].copies[c].held {
 				return storage.FateKeep
 			}
 		}

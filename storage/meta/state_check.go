@@ -59,7 +59,7 @@ func (f *FSM) Check(ctx context.Context, problem func(string)) error {
 	err := f.db.ViewSnapshot(func(r table.Reader) {
 		c := &check{r: r, problem: problem, refs: map[storage.CID]int64{}}
 		for _, step := range []func(){
-			c.checkHashes, c.loadScheduledRemovals, c.checkAccounts, c.checkReferences, c.checkBlobs, c.checkLedger, c.checkStoredResults, c.checkMembers, c.checkCounts,
+			c.checkHashes, c.loadScheduledRemovals, c.checkAccounts, c.checkReferences, c.checkBlobs, c.checkForms, c.checkLedger, c.checkStoredResults, c.checkMembers, c.checkCounts,
 			c.checkPastes, c.checkListIndex, c.checkClicks, c.checkRemovals, c.checkBucketObjects, c.checkDeclaredTables, c.checkVersions, c.checkBinAccounts,
 			c.checkNotes, c.checkTokens, c.checkAccountNumbers, c.checkReports, c.checkUploads, c.checkStoredS3Results, c.checkEvents, c.checkFilenames,
 		} {

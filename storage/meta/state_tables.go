@@ -113,6 +113,8 @@ const (
 
 	singleGraceSince = "grace-since" // running time when the deletion grace last changed
 
+	singleCoding = "coding" // codingRecord
+
 	singleLevel = "level" // the cluster's feature level; not stored below LevelMembers
 
 	singleAccountNumber = "account-number" // the last account number that was given
@@ -198,6 +200,8 @@ type blobRecord struct {
 	// Deleted identifies the account whose quota is still charged for the content after its deletion.
 	// It is set from the removal of the last reference until nodes are allowed to erase the content.
 	Deleted deletedBy `cbor:"8,keyasint,omitzero"`
+	// Shards decides the content's form. Read it through [cached.formOf] or [blobRecord.scheme].
+	Shards shardRecord `cbor:"9,keyasint,omitzero"`
 }
 
 // takedown is an audit record: the operator blocked or unblocked some content or a short link's target URL.
