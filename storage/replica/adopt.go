@@ -42,7 +42,7 @@ func (r *Replicator) checkDrives(ctx context.Context, scan bool) error {
 }
 
 // ForgetUnneededAbsentCopies forgets the copies on drives that are out of service which repair will never replace:
-// those of deleted content, and those that the ring has moved to other nodes. What remains on such a drive is what
+// those of deleted content, and those that other nodes or another form have taken over. What remains on such a drive is what
 // the node still needs. No file is erased, and a drive that returns gets its copies back.
 func (r *Replicator) ForgetUnneededAbsentCopies(ctx context.Context) error {
 	store := r.o.Owner.store
@@ -68,7 +68,7 @@ func (r *Replicator) ForgetUnneededAbsentCopies(ctx context.Context) error {
 
 func (r *Replicator) forgetIfUnneeded(ctx context.Context, cid storage.CID) error {
 	s, err := r.erasureStanding(cid)
-	if err != nil || s.Referenced && (s.Owned || !r.ownersHaveCopies(ctx, cid, s.Owners)) {
+	if err != nil || s.Referenced && (s.Owned || !r.areWitnessesGood(ctx, s.Witnesses)) {
 		return errors.Join(err, ctx.Err())
 	}
 	return r.o.Owner.store.ForgetAbsentCopy(ctx, cid)

@@ -221,7 +221,11 @@ func (r *Replicator) eraseIfUnneeded(ctx context.Context, cid storage.CID) error
 		return err
 	}
 	fate := before.Fate(held)
-	if fate == storage.FateKeep || fate == storage.FateMoved && !r.ownersHaveCopies(ctx, cid, before.Owners) {
+	var asked []storage.Witness
+	if fate == storage.FateMoved {
+		asked = before.Witnesses
+	}
+	if fate == storage.FateKeep || fate == storage.FateMoved && !r.areWitnessesGood(ctx, asked) {
 		return nil
 	}
 	if err := r.collector.erases.Wait(ctx); err != nil {
@@ -241,8 +245,10 @@ func (r *Replicator) eraseIfUnneeded(ctx context.Context, cid storage.CID) error
 		switch fate {
 		case storage.FateKeep:
 			return false, nil
-		case storage.FateMoved: // erase only if the owners that ownersHaveCopies asked are still the owners
-			return slices.Equal(now.Owners, before.Owners), nil
+		case storage.FateMoved:
+			if !slices.Equal(now.Witnesses, asked) || len(asked) == 0 {
+				return false, nil
+			}
 		case storage.FateOrphan, storage.FateCondemned:
 		}
 		return !r.o.Owner.isReceiving(cid), nil // an upload of the same content relies on this copy
@@ -256,29 +262,45 @@ func (r *Replicator) eraseIfUnneeded(ctx context.Context, cid storage.CID) error
 	return nil
 }
 
-// ownersHaveCopies asks every owner of a CID, and reports whether all of them have a good copy. A copy does
-// not count if it is in an old database that its owner is replacing (BlobInfo.Old).
-func (r *Replicator) ownersHaveCopies(ctx context.Context, cid storage.CID, owners []storage.NodeID) bool {
-	for _, id := range owners {
+// areWitnessesGood reports whether there are witnesses, and each of them is a good copy. A copy does not count if it is
+// in an old database that its owner is replacing (BlobInfo.Old).
+func (r *Replicator) areWitnessesGood(ctx context.Context, witnesses []storage.Witness) bool {
+	for _, w := range witnesses {
 		if err := r.collector.asks.Wait(ctx); err != nil {
 			return false
 		}
-		asking, cancel := context.WithTimeout(ctx, askTimeout)
-		copied, held, err := r.o.Peers.StatBlob(asking, id, cid)
-		cancel()
-		if err != nil || !held || copied.Corrupt || copied.Old {
+		if copied, held, err := r.checkCopyOn(ctx, w.Node, w.CID); err != nil || !held || copied.Corrupt || copied.Old {
 			return false
 		}
 	}
-	return len(owners) > 0
+	return len(witnesses) > 0
 }
 
-// isReferenced reports whether any metadata record refers to the blob. Repair fetches only such blobs.
-// It also returns true if the metadata can't be read.
-func (r *Replicator) isReferenced(cid storage.CID) bool {
-	if r.o.Standings == nil {
-		return true
+// checkCopyOn asks a node, which may be this one, whether it has a blob.
+func (r *Replicator) checkCopyOn(ctx context.Context, id storage.NodeID, cid storage.CID) (storage.BlobInfo, bool, error) {
+	if id == r.o.Owner.id {
+		return r.o.Owner.store.CheckCopy(cid)
 	}
-	s, err := r.erasureStanding(cid)
-	return err != nil || s.Referenced
+	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	defer cancel()
+	return r.o.Peers.StatBlob(ctx, id, cid)
+}
+
+// isReferenced reports whether any metadata record refers to some content. It also returns true if the metadata can't
+// be read.
+func (r *Replicator) isReferenced(cid storage.CID) bool { return r.standingForRepair(cid).Referenced }
+
+// isNeeded is like isReferenced for a blob, which must also be part of its content's form. Repair fetches only such blobs.
+func (r *Replicator) isNeeded(cid storage.CID) bool {
+	s := r.standingForRepair(cid)
+	return s.Referenced && !s.Replaced
+}
+
+func (r *Replicator) standingForRepair(cid storage.CID) storage.Standing {
+	if r.o.Standings != nil {
+		if s, err := r.erasureStanding(cid); err == nil {
+			return s
+		}
+	}
+	return storage.Standing{Referenced: true}
 }

@@ -40,6 +40,11 @@ func (l *ledger) standings(cids []storage.CID) ([]storage.Standing, error) {
 	all := make([]storage.Standing, len(cids))
 	for i, cid := range cids {
 		all[i] = l.stands[cid]
+		if all[i].Witnesses == nil && !all[i].Replaced { // as for any replicated content
+			for _, id := range all[i].Owners {
+				all[i].Witnesses = append(all[i].Witnesses, storage.Witness{Node: id, CID: cid})
+			}
+		}
 	}
 	return all, nil
 }
