@@ -88,7 +88,7 @@ func (n *Node) Placed() bool {
 	return n.isMember(n.selfID())
 }
 
-// Catalogued returns the CIDs of live stored content in this node's metadata, sorted.
+// Catalogued returns the replicas and shards of live content in this node's metadata, sorted.
 // It begins after the given CID, or with the first one for nil.
 func (n *Node) Catalogued(after *storage.CID, limit int) ([]storage.CID, error) {
 	return n.listLiveCIDs(after, limit)

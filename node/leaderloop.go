@@ -157,6 +157,9 @@ func (l *leaderLoop) proposeRing(ctx context.Context, raft *cluster.Raft) error 
 	if err != nil {
 		return err
 	}
+	if cur != nil && len(cur.Shards) > 0 {
+		layout.PlaceShards(cur, &ring)
+	}
 	set := meta.SetRing{Ring: ring}
 	if cur != nil {
 		set.From = cur.Version

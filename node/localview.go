@@ -226,6 +226,8 @@ func (p placement) Alive(id storage.NodeID) bool {
 	return g == nil || g.IsAlive(id)
 }
 
+func (p placement) WasRemoved(id storage.NodeID) bool { return p.view.wasRemoved(id) }
+
 // SortAliveFirst puts members that seem alive first, and among them those in this node's zone. It drops none,
 // since gossip can be wrong.
 func (p placement) SortAliveFirst(ids []storage.NodeID) []storage.NodeID {

@@ -118,7 +118,7 @@ func (mm *memberManager) removeDrainedMembers(ctx context.Context, raft *cluster
 		return nil
 	}
 	for _, id := range slices.Sorted(maps.Keys(draining)) {
-		if cur.CountPartitions(id) > 0 || !mm.copiesNotNeeded(ctx, cur, id, draining[id].Force) || mm.voteReplacementPending(ctx, raft, id) {
+		if cur.Stores(id) || !mm.copiesNotNeeded(ctx, cur, id, draining[id].Force) || mm.voteReplacementPending(ctx, raft, id) {
 			continue
 		}
 		if id == mm.selfID() {
@@ -141,7 +141,7 @@ func (mm *memberManager) removeDrainedMembers(ctx context.Context, raft *cluster
 // do not answer are skipped.
 func (mm *memberManager) copiesNotNeeded(ctx context.Context, cur *storage.Ring, id storage.NodeID, force bool) bool {
 	for _, m := range mm.fsm.Nodes() {
-		if m.ID == id || cur.CountPartitions(m.ID) == 0 {
+		if m.ID == id || !cur.Stores(m.ID) {
 			continue
 		}
 		st, err := mm.statusOf(ctx, m.ID)

@@ -317,7 +317,7 @@ func (n *Node) buildReplication() {
 	hours, _ := replica.ParseHours(n.cfg.ScrubHours) // Config.validate has checked it
 	n.replicas = replica.New(replica.Options{
 		Owner: n.owner, Peers: n.peers, Placement: placement{n.localView}, Logger: n.logger,
-		Catalogue: n.listLiveCIDs, RingChanges: rebalancing{n.localView, n.state}, BytesPerSecond: n.cfg.RebalanceRate,
+		Catalogue: n.listLiveCIDs, Form: n.fsm.Form, RingChanges: rebalancing{n.localView, n.state}, BytesPerSecond: n.cfg.RebalanceRate,
 		Standings: n.erasureStandings, CatchUp: n.reads.catchUp, CollectEvery: n.cfg.CollectEvery,
 		ScrubEvery: n.cfg.ScrubEvery, ScrubHours: hours, RebuildKeep: n.cfg.RebuildKeep,
 	})
@@ -647,20 +647,12 @@ func (n *Node) stateForReceipt() replica.HolderState {
 	return v
 }
 
-// listLiveCIDs lists the CIDs of live stored content, sorted, so that replication can find
+// listLiveCIDs lists the replicas and shards of live content, sorted, so that replication can find
 // missing copies.
 func (n *Node) listLiveCIDs(after *storage.CID, limit int) ([]storage.CID, error) {
 	// Decide expiry by Settled, the cluster's time without recent clock jumps. Content must stay
 	// replicated if it only appears expired because a clock is wrong.
-	blobs, err := n.fsm.Blobs(after, limit, n.fsm.Times().Settled)
-	if err != nil {
-		return nil, err
-	}
-	cids := make([]storage.CID, len(blobs))
-	for i := range blobs {
-		cids[i] = blobs[i].CID
-	}
-	return cids, nil
+	return n.fsm.StoredBlobs(after, limit, n.fsm.Times().Settled)
 }
 
 // warnOfFilePermissions logs a warning for each private file that other users of this machine can read.

@@ -1,6 +1,7 @@
 // Package replica keeps R copies of each blob. It sends uploads to the owners that the ring names,
 // and counts their receipts, which confirm the copies. It reads from any good copy, and restores
-// missing copies.
+// missing copies. The shards of coded content are blobs with one owner each. Reads and repair
+// compute a missing one from the others.
 //
 // Only the rings, which [Placement] returns, determine who owns a blob. Whether a node seems alive
 // affects only the order in which nodes are asked. Missing copies elsewhere are never a reason to
@@ -35,4 +36,8 @@ type Placement interface {
 	Rings() (cur, next *storage.Ring)
 	// SortAliveFirst sorts nodes that seem alive to the front. It omits none.
 	SortAliveFirst(ids []storage.NodeID) []storage.NodeID
+	// Alive reports whether a node seems alive, which can be wrong.
+	Alive(id storage.NodeID) bool
+	// WasRemoved reports whether a node was removed from the cluster for ever. The current ring may still name it.
+	WasRemoved(id storage.NodeID) bool
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"sync"
 	"time"
 
@@ -21,33 +22,46 @@ const (
 	nextByteTimeout  = 5 * time.Second
 )
 
-// Open returns length bytes of a blob from offset. A negative length means to the end. The bytes
+// OpenBlob returns length bytes of a blob from offset. A negative length means to the end. The bytes
 // come from one holder at a time. If a holder fails, stalls or has a bad copy, the read continues
 // at the same byte with the next holder.
 //
 // Each byte is checked against a CRC that covers the CID and the byte's position. The holder checks
 // the CRC when it reads its disk, and this node checks the CRC again for bytes from another node.
-// The reader never ends with io.EOF if bytes are missing or wrong (invariant I2). Open does not
+// The reader never ends with io.EOF if bytes are missing or wrong (invariant I2). OpenBlob does not
 // check the content's hash. The hash was checked when the copy was stored, and the scrub checks it
 // again.
 //
 // The error is KindUnavailable (content_unavailable) if no holder could return the content. It is
 // KindRange if the range is not within the content.
-func (r *Replicator) Open(ctx context.Context, cid storage.CID, offset, length int64) (storage.PieceReader, error) {
-	if offset < 0 || offset > cid.Size() || length > cid.Size()-offset {
-		return nil, storage.E("replica.Open", storage.KindRange, nil)
+func (r *Replicator) OpenBlob(ctx context.Context, cid storage.CID, offset, length int64) (storage.PieceReader, error) {
+	return r.openOn(ctx, nil, cid, offset, length)
+}
+
+// endOfRange returns the offset after a range of a blob, or KindRange.
+func endOfRange(cid storage.CID, offset, length int64) (int64, error) {
+	switch {
+	case offset < 0 || offset > cid.Size() || length > cid.Size()-offset:
+		return 0, storage.E("replica.Open", storage.KindRange, nil)
+	case length < 0:
+		return cid.Size(), nil
 	}
-	if length < 0 {
-		length = cid.Size() - offset
+	return offset + length, nil
+}
+
+// openOn is like OpenBlob, but asks the given nodes instead of the owners, unless there are none.
+func (r *Replicator) openOn(ctx context.Context, nodes []storage.NodeID, cid storage.CID, offset, length int64) (storage.PieceReader, error) {
+	end, err := endOfRange(cid, offset, length)
+	if err != nil {
+		return nil, err
 	}
-	g := &get{r: r, ctx: ctx, cid: cid, offset: offset, end: offset + length}
+	g := &get{r: r, ctx: ctx, cid: cid, offset: offset, end: end, located: nodes}
 	g.Pieces = storage.NewPieces(g.nextPiece)
-	if length == 0 {
+	if offset == end {
 		return g, nil
 	}
 	// Reading the first piece finds an unreadable copy while the caller can still respond with an error.
-	err := g.openNextSource(nil)
-	if err == nil {
+	if err = g.openNextSource(nil); err == nil {
 		err = g.LoadIfEmpty()
 	}
 	if err != nil {
@@ -82,7 +96,7 @@ func (r *Replicator) peersToReadFrom(cid storage.CID) []storage.NodeID {
 	return r.late.sortLateLast(r.o.Placement.SortAliveFirst(ids))
 }
 
-// get is the reader that Replicator.Open returns. It reads a range of a blob from one node, and switches to
+// get is the reader that Replicator.OpenBlob returns. It reads a range of a blob from one node, and switches to
 // another node if that one fails.
 type get struct {
 	*storage.Pieces
@@ -92,6 +106,7 @@ type get struct {
 	cid       storage.CID
 	offset    int64 // of the next byte
 	end       int64
+	located   []storage.NodeID // the nodes to ask instead of the owners, if any
 	holders   []storage.NodeID // other nodes that were not asked yet
 	skipped   []storage.NodeID // other nodes that were skipped after othersAfter
 	askedAll  bool             // every holder was asked one time: now firstByteTimeout applies
@@ -134,7 +149,9 @@ func (g *get) chooseNextNode() bool {
 		g.from = self
 		return true
 	case self:
-		g.holders = g.r.peersToReadFrom(g.cid)
+		if g.holders = slices.DeleteFunc(slices.Clone(g.located), func(id storage.NodeID) bool { return id == self }); g.located == nil {
+			g.holders = g.r.peersToReadFrom(g.cid)
+		}
 	}
 	if len(g.holders) == 0 {
 		g.holders, g.skipped = g.skipped, nil

@@ -82,6 +82,7 @@ type testCluster struct {
 	nodes     map[storage.NodeID]*testNode
 	cur, next *storage.Ring
 	dead      []storage.NodeID // last in SortAliveFirst
+	removed   []storage.NodeID
 	opens     []opened
 	asked     []storage.NodeID // by each call of StatBlobs
 	statErr   error            // returned by StatBlobs
@@ -400,6 +401,20 @@ func (c *testCluster) SortAliveFirst(ids []storage.NodeID) []storage.NodeID {
 		return 0
 	})
 	return ids
+}
+
+// Alive implements Placement.
+func (c *testCluster) Alive(id storage.NodeID) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return !slices.Contains(c.dead, id)
+}
+
+// WasRemoved implements Placement.
+func (c *testCluster) WasRemoved(id storage.NodeID) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return slices.Contains(c.removed, id)
 }
 
 func (c *testCluster) called(id storage.NodeID, count func(*testNode)) (*testNode, fault) {

@@ -48,6 +48,15 @@ func (l *lateOwners) isSlowForUploads(id storage.NodeID) bool {
 	return l.seen[id].upload
 }
 
+// isLate reports whether a node has timed out within lateAgain.
+func (l *lateOwners) isLate(id storage.NodeID) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.seen[id].isRecent()
+}
+
+func (l lateness) isRecent() bool { return !l.at.IsZero() && time.Since(l.at) < lateAgain }
+
 // sortLateLast moves the nodes that timed out recently (within lateAgain) to the end of ids.
 func (l *lateOwners) sortLateLast(ids []storage.NodeID) []storage.NodeID {
 	l.mu.Lock()
@@ -56,7 +65,7 @@ func (l *lateOwners) sortLateLast(ids []storage.NodeID) []storage.NodeID {
 		return ids
 	}
 	late := func(id storage.NodeID) int {
-		if last, seen := l.seen[id]; seen && time.Since(last.at) < lateAgain {
+		if l.seen[id].isRecent() {
 			return 1
 		}
 		return 0

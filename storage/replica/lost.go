@@ -23,10 +23,17 @@ func (r *Replicator) updateProgress(change func(*Progress)) {
 	change(&r.status.Progress)
 }
 
-// countLost counts a blob for which no node has a good copy.
-func (p *pass) countLost(cid storage.CID) {
-	p.lost++
-	if p.cur.OwnersOf(cid)[0].ID == p.r.o.Owner.id {
+// countLost counts the content of a blob that cannot be restored. The lost shards of one content follow each other.
+func (p *pass) countLost(l *missingCopy) {
+	cid, first := l.cid, l.cid
+	if l.remains != nil {
+		cid, first = l.remains.form.Content, l.remains.firstMissing()
+	}
+	if cid == p.lastLost {
+		return
+	}
+	p.lost, p.lastLost = p.lost+1, cid
+	if owners := p.cur.OwnersOf(first); len(owners) > 0 && owners[0].ID == p.r.o.Owner.id {
 		p.lostFirst++
 	}
 	if len(p.lostCIDs) < lostListMax {
@@ -61,46 +68,37 @@ func (r *Replicator) setLost(p *pass, whole bool, st *Status) {
 func (r *Replicator) clearLost(cid storage.CID) {
 	r.mu.Lock()
 	_, lost := slices.BinarySearchFunc(r.lost, cid, storage.CID.Compare)
+	lost = lost || cid.IsShard() && slices.ContainsFunc(r.lost, cid.IsShardOf)
 	r.mu.Unlock()
 	if lost {
 		r.ScheduleReconcile()
 	}
 }
 
-// LostBlobs returns up to 1000 blobs for which the last repair pass found no good copy on any node.
-// [Status] has the number of all such blobs.
+// LostBlobs returns the CIDs of up to 1000 contents that the last repair pass found lost. It never returns a shard.
+// [Status] has the number of all of them.
 func (r *Replicator) LostBlobs() []storage.CID {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return slices.Clone(r.lost)
 }
 
-// FindLost asks the cluster which of up to storage.CopyStatusMax blobs have no good copy now. It does not depend on a
-// repair pass. The result has an entry for each such blob that is still referenced: the sorted nodes that could have a
-// copy but did not answer. A blob is known to be lost only if there are none.
+// FindLost asks the cluster which of up to storage.CopyStatusMax contents have neither a good replica nor enough shards
+// now. It does not depend on a repair pass. The result has an entry for each such content that is still referenced: the
+// sorted nodes that could have a part of it but did not answer. Content is known to be lost only if there are none.
 func (r *Replicator) FindLost(ctx context.Context, cids []storage.CID) (map[storage.CID][]storage.NodeID, error) {
 	window, err := r.findWithoutLocalCopy(ctx, cids)
 	if err != nil {
 		return nil, err
 	}
-	// One good copy is enough, so ask the most promising owner first. That spares the other owners' drives, and
-	// usually the wait for a node that is down.
-	first := map[storage.NodeID][]*missingCopy{}
-	for _, l := range window {
-		if ids := r.peersToReadFrom(l.cid); len(ids) > 1 {
-			first[ids[0]] = append(first[ids[0]], l)
-		}
-	}
-	r.queryCopyStatus(ctx, first, false)
-	hasGoodCopy := func(l *missingCopy) bool { return len(l.good) > 0 }
-	window = slices.DeleteFunc(window, hasGoodCopy)
-	for _, l := range window {
-		l.silent = nil // they are asked again
-	}
-	if err := r.locateGoodReplicas(ctx, window); err != nil {
+	if err := r.locateRemains(ctx, window); err != nil {
 		return nil, err
 	}
-	window = slices.DeleteFunc(window, hasGoodCopy)
+	neverCoded := slices.DeleteFunc(slices.Clone(window), func(l *missingCopy) bool { return l.remains != nil })
+	if err := r.locateAnyReplica(ctx, neverCoded); err != nil {
+		return nil, err
+	}
+	window = slices.DeleteFunc(window, func(l *missingCopy) bool { return l.sources() > 0 })
 	if len(window) > 0 && r.o.CatchUp != nil { // see pass.isMetadataFresh
 		if err := r.o.CatchUp(ctx); err != nil {
 			return nil, err
@@ -108,12 +106,32 @@ func (r *Replicator) FindLost(ctx context.Context, cids []storage.CID) (map[stor
 	}
 	lost := map[storage.CID][]storage.NodeID{}
 	for _, l := range window {
+		if l.remains != nil {
+			l.silent = l.remains.silentNodes()
+		}
 		if r.isReferenced(l.cid) {
 			slices.Sort(l.silent)
 			lost[l.cid] = l.silent
 		}
 	}
 	return lost, nil
+}
+
+// locateAnyReplica is like locateGoodReplicas, but one good copy is enough. So it asks the most promising owner first.
+// That spares the other owners' drives, and usually the wait for a node that is down.
+func (r *Replicator) locateAnyReplica(ctx context.Context, window []*missingCopy) error {
+	first := map[storage.NodeID][]*missingCopy{}
+	for _, l := range window {
+		if ids := r.peersToReadFrom(l.cid); len(ids) > 1 {
+			first[ids[0]] = append(first[ids[0]], l)
+		}
+	}
+	r.queryCopyStatus(ctx, first, false)
+	window = slices.DeleteFunc(window, func(l *missingCopy) bool { return len(l.good) > 0 })
+	for _, l := range window {
+		l.silent = nil // they are asked again
+	}
+	return r.locateGoodReplicas(ctx, window)
 }
 
 // findWithoutLocalCopy returns each of the blobs once, unless this node has a good copy of it.
@@ -138,7 +156,8 @@ func (r *Replicator) findWithoutLocalCopy(ctx context.Context, cids []storage.CI
 }
 
 // Refill is like Put for a lost blob that is already referenced. It sends the body to all owners, but needs only one of
-// them in each ring: any copy is better than none, and repair makes the others.
+// them in each ring: any copy is better than none, and repair makes the others. If the content is coded,
+// repair makes the missing shards from that replica.
 func (r *Replicator) Refill(ctx context.Context, cid storage.CID, body io.Reader) error {
 	_, err := r.put(ctx, storage.NewHashCheck(cid), body, func(*storage.Ring, storage.CID) int { return 1 })
 	return err

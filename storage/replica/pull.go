@@ -75,35 +75,32 @@ func (p *pulls) lock(ctx context.Context, cid storage.CID) (done func(), err err
 	}
 }
 
-// timeoutFor returns the timeout for fetching a copy. It is longer if the rate limit is low.
+// timeoutFor returns the timeout for fetching a copy. It is longer if the rate limit is low. Reconstructing a shard
+// reads as much as its content has.
 func (p *pulls) timeoutFor(cid storage.CID) time.Duration {
 	if p.rate == nil {
 		return pullTimeout
 	}
-	return pullTimeout + time.Duration(float64(cid.Size())*pullsMax/float64(p.rate.Limit()))*time.Second
+	return pullTimeout + time.Duration(float64(cid.ContentSize())*pullsMax/float64(p.rate.Limit()))*time.Second
 }
 
-// rateLimited returns a reader that counts the bytes of r and limits their rate.
-func (p *pulls) rateLimited(ctx context.Context, r io.Reader) io.Reader {
-	return &pacedReader{ctx: ctx, r: r, p: p}
-}
-
-type pacedReader struct {
-	ctx context.Context // io.Reader has no context parameter
-	r   io.Reader
-	p   *pulls
-}
-
-func (r *pacedReader) Read(b []byte) (int, error) {
-	b = b[:min(len(b), storage.PieceBytes)]
-	n, err := r.r.Read(b)
-	r.p.bytes.Add(int64(n))
-	if r.p.rate != nil && n > 0 {
-		if waitErr := r.p.rate.WaitN(r.ctx, n); waitErr != nil {
-			return n, waitErr
+// RateLimited returns a reader that adds the bytes of `body` to a counter, and limits their rate. All such readers
+// share Options.BytesPerSecond. Closing the result closes `body`.
+func (r *Replicator) RateLimited(ctx context.Context, body storage.PieceReader, count *atomic.Int64) storage.PieceReader {
+	return closingPieces{Closer: body, Pieces: storage.NewPieces(func() ([]byte, error) {
+		piece, err := body.Next()
+		count.Add(int64(len(piece)))
+		for left := len(piece); left > 0 && err == nil && r.pulls.rate != nil; left -= storage.PieceBytes {
+			err = r.pulls.rate.WaitN(ctx, min(left, storage.PieceBytes))
 		}
-	}
-	return n, err
+		return piece, err
+	})}
+}
+
+// closingPieces is a storage.PieceReader that consists of two parts.
+type closingPieces struct {
+	*storage.Pieces
+	io.Closer
 }
 
 // Fetch fetches a copy that this node owns but does not have, and reports whether the copy is here

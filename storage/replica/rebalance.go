@@ -105,7 +105,11 @@ func (r *Replicator) rebalance(ctx context.Context) error {
 			return err
 		}
 		r.awaitErasures() // so that copies found now are not erased before the report
-		missing, err := r.findMissing(ctx, partitions)
+		_, next := r.o.Placement.Rings()
+		if next == nil || next.Version != version {
+			return errRingChanged
+		}
+		missing, err := r.findMissing(ctx, next, partitions)
 		if err != nil {
 			return err
 		}
@@ -122,9 +126,9 @@ type missingOf struct {
 	cids      []storage.CID
 }
 
-// findMissing returns for each partition the CIDs that this node lacks, in the order of partitions. If it
-// lacks more than rebalanceMissingMax CIDs in all, it omits the last partitions.
-func (r *Replicator) findMissing(ctx context.Context, partitions []int) ([]missingOf, error) {
+// findMissing returns for each partition the blobs that this node owns in the next ring and lacks, in the order of
+// partitions. If it lacks more than rebalanceMissingMax CIDs in all, it omits the last partitions.
+func (r *Replicator) findMissing(ctx context.Context, next *storage.Ring, partitions []int) ([]missingOf, error) {
 	r.left.clear()
 	s := &search{missing: make([]missingOf, len(partitions)), at: make(map[int]int, len(partitions))}
 	for i, p := range partitions {
@@ -141,7 +145,7 @@ func (r *Replicator) findMissing(ctx context.Context, partitions []int) ([]missi
 			return nil, err
 		}
 		for _, cid := range page {
-			if _, wanted := s.at[cid.Partition()]; !wanted {
+			if _, wanted := s.at[cid.Partition()]; !wanted || !next.Owns(r.o.Owner.id, cid) {
 				continue
 			}
 			info, held, err := r.o.Owner.store.Stat(cid)
@@ -227,7 +231,7 @@ func (r *Replicator) fetchPartition(ctx context.Context, version uint64, cids []
 		for i, cid := range some {
 			window[i] = &missingCopy{cid: cid}
 		}
-		if err := r.locateGoodReplicas(ctx, window); err != nil {
+		if err := r.locateSources(ctx, window); err != nil {
 			return err
 		}
 		// The owners may have erased a blob because of a deletion that this node has not applied yet.
@@ -253,9 +257,9 @@ func (r *Replicator) fetchPartition(ctx context.Context, version uint64, cids []
 // fetchUnlessLost fetches a missing copy. If no node has one, it reports the blob as lost, unless it was deleted.
 func (r *Replicator) fetchUnlessLost(ctx context.Context, l *missingCopy) error {
 	if !l.isLost() {
-		return r.pullFromAny(ctx, l.cid, l.good)
+		return r.pullFromAny(ctx, l)
 	}
-	if r.isReferenced(l.cid) {
+	if r.isNeeded(l.cid) {
 		r.o.Logger.Error("lost: the ring changes without this blob", "blob", l.cid)
 	}
 	return nil

@@ -56,7 +56,7 @@ func (p *pass) recordFailedFetch(l *missingCopy, err error) {
 	if p.keptLongEnough && p.hasQuorumOnOtherNodes(l) {
 		p.safeElsewhere.Add(1)
 	}
-	p.missing.Add(1)
+	p.countMissing(l)
 }
 
 // hasQuorumOnOtherNodes reports whether all other owners of a blob respond, and a write quorum of other nodes has

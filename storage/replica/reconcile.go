@@ -32,9 +32,12 @@ type Status struct {
 	// blobs that are queued for repair.
 	Unsettled int64
 	Finished  time.Time // end of the last pass that did not fail; zero before the first
-	// Lost counts the blobs that this node owns and for which every owner reports that it has no
-	// good copy. LostFirst counts only those for which the ring lists this node as the first owner.
-	// So the sum of LostFirst over all nodes counts each lost blob once.
+	// ShardsLacking is the most shards of one content that this node lacks, as far as its passes have seen. It leaves
+	// out lost content, and the shards on drives that are out of service. It falls only at the end of a pass.
+	ShardsLacking int64
+	// Lost counts the contents of which this node lacks a blob that cannot be restored: no node has a good replica, or
+	// enough shards. LostFirst counts only those for which this node is the first owner of the first missing blob.
+	// So the sum of LostFirst over all nodes counts each lost content once.
 	Lost, LostFirst int64
 	LostSince       time.Time // zero when nothing is lost
 	Progress        Progress
@@ -139,11 +142,12 @@ func (r *Replicator) Reconcile(ctx context.Context) (Status, error) {
 	err := pass.run()
 	pass.wg.Wait()
 	st := Status{Missing: pass.missing.Load(), Corrupt: pass.corrupt.Load(), Checked: pass.checked, Finished: time.Now()}
+	st.ShardsLacking = pass.shardsLacking.Load()
 	r.setLost(pass, err == nil && !pass.unsure, &st)
 	if err != nil { // the pass has not checked every blob
 		before := r.Status()
 		st.Missing, st.Corrupt = max(st.Missing, before.Missing), max(st.Corrupt, before.Corrupt)
-		st.Finished = before.Finished
+		st.ShardsLacking, st.Finished = max(st.ShardsLacking, before.ShardsLacking), before.Finished
 	}
 	r.mu.Lock()
 	st.Progress = r.status.Progress
@@ -174,12 +178,15 @@ type pass struct {
 	lost      int64
 	lostFirst int64
 	lostCIDs  []storage.CID
+	lastLost  storage.CID
 	unsure    bool           // the metadata may be stale, so a blob without copies may just be deleted
 	window    []*missingCopy // copies that are missing or corrupt here, and not fetched yet
 
 	keptLongEnough bool         // a replaced database exists, and no receipt for its copies is valid any more
 	noRoom         atomic.Bool  // a copy did not fit on this node
 	safeElsewhere  atomic.Int64 // missing copies that allow the early removal of a replaced database
+
+	shardsLacking atomic.Int64 // like Status.ShardsLacking, for the shards that the pass has not restored
 
 	missing atomic.Int64
 	corrupt atomic.Int64
@@ -280,7 +287,7 @@ func (p *pass) findLocalCopy(cid storage.CID) (storage.BlobInfo, bool, error) {
 // pullFromOwners fetches a blob from its other owners. It tries them in turn, until the local store has
 // accepted and verified a copy.
 func (r *Replicator) pullFromOwners(ctx context.Context, cid storage.CID) error {
-	return r.pullFromAny(ctx, cid, r.nodesToReadFrom(cid))
+	return r.pullFromAny(ctx, &missingCopy{cid: cid, good: r.nodesToReadFrom(cid)})
 }
 
 func (r *Replicator) pullFrom(ctx context.Context, id storage.NodeID, cid storage.CID) error {
@@ -289,7 +296,7 @@ func (r *Replicator) pullFrom(ctx context.Context, id storage.NodeID, cid storag
 		return err
 	}
 	defer func() { _ = body.Close() }()
-	if _, err = r.o.Owner.Receive(ctx, cid, r.pulls.rateLimited(ctx, body)); err == nil {
+	if _, err = r.o.Owner.Receive(ctx, cid, r.RateLimited(ctx, body, &r.pulls.bytes)); err == nil {
 		r.pulls.blobs.Add(1)
 	}
 	return err

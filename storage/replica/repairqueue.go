@@ -121,7 +121,7 @@ func (r *Replicator) runRepairQueue(ctx context.Context) {
 // verifyOrRepair verifies one copy, and fetches another one if it is missing or corrupt. It does nothing if
 // this node does not own the blob, or if no metadata record refers to it.
 func (r *Replicator) verifyOrRepair(ctx context.Context, cid storage.CID) error {
-	if !r.owns(cid) || !r.isReferenced(cid) {
+	if !r.owns(cid) || !r.isNeeded(cid) {
 		return nil
 	}
 	held, err := r.o.Owner.store.Verify(ctx, cid)
@@ -132,8 +132,8 @@ func (r *Replicator) verifyOrRepair(ctx context.Context, cid storage.CID) error 
 		return err
 	}
 	l := &missingCopy{cid: cid}
-	if err := r.locateGoodReplicas(ctx, []*missingCopy{l}); err != nil {
+	if err := r.locateSources(ctx, []*missingCopy{l}); err != nil {
 		return err
 	}
-	return r.pullFromAny(ctx, cid, l.good)
+	return r.pullFromAny(ctx, l)
 }

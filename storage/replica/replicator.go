@@ -19,6 +19,8 @@ type Options struct {
 	// Catalogue lists the CIDs of the cluster's stored blobs that are still in use, in the order of CID.Compare.
 	// It returns up to limit CIDs that come after the given one, or from the start if `after` is nil.
 	Catalogue func(after *storage.CID, limit int) ([]storage.CID, error)
+	// Form returns the form of the content that a blob belongs to. If it is nil, all content is replicated.
+	Form func(name storage.CID) (storage.Form, error)
 	// Standings returns, for each CID, the metadata that decides whether its copy may be erased.
 	// The caller passes sorted CIDs, and the result has the same order. Standings may be nil if
 	// neither RunGarbageCollection nor CollectGarbage is called.
@@ -29,7 +31,7 @@ type Options struct {
 	CollectEvery time.Duration // time between full garbage collections; 0: ten minutes
 	Logger       *slog.Logger
 	RingChanges  RingChanges // nil: the ring never changes
-	// BytesPerSecond limits the rate of fetching copies for ring changes and repair. It must be at
+	// BytesPerSecond limits the rate of reading for ring changes, repair and coding. It must be at
 	// least RateMin; 0 means no limit.
 	BytesPerSecond int64
 	// ScrubEvery is the time within which every copy is read and verified once; 0: two weeks;

@@ -28,13 +28,27 @@ type missingCopy struct {
 	good       []storage.NodeID // nodes that report a good copy, in the order in which to ask them
 	unanswered int              // owners that did not answer
 	silent     []storage.NodeID // all nodes that did not answer, including those that are not owners
+	remains    *remains         // nil if a node has a good copy, or the content was never coded
+
+	siblingsLacking int64 // for a shard: how many of its content's shards this node lacks, itself included
 }
 
-// isLost reports whether every owner has replied that it has no good copy. If an owner did not reply,
-// the copy is missing, but not known to be lost.
-func (l *missingCopy) isLost() bool { return len(l.good) == 0 && l.unanswered == 0 }
+// isLost reports whether every owner has replied that it has no good copy, and that the blob cannot be reconstructed
+// either. If an owner did not reply, the copy is missing, but not known to be lost.
+func (l *missingCopy) isLost() bool {
+	return len(l.good) == 0 && l.unanswered == 0 && (l.remains == nil || l.remains.isLost())
+}
 
-// recordSilence records that a node did not answer.
+// sources returns how many more failures it takes to lose the blob; 0 if it cannot be restored now.
+func (l *missingCopy) sources() int {
+	if l.remains == nil {
+		return len(l.good)
+	}
+	return max(l.remains.spareShards()+1, len(l.remains.whole.good))
+}
+
+// recordSilence records that a node did not answer. A removed node does not count as an owner: it never answers again,
+// and waiting for it would block the ring change that replaces it.
 func (l *missingCopy) recordSilence(id storage.NodeID, owner bool) {
 	l.silent = append(l.silent, id)
 	if owner {
@@ -104,7 +118,7 @@ func (r *Replicator) queryCopyStatus(ctx context.Context, of map[storage.NodeID]
 			for i, l := range copies {
 				switch {
 				case err != nil:
-					l.recordSilence(id, owners)
+					l.recordSilence(id, owners && !r.o.Placement.WasRemoved(id))
 				case holdings[i] == storage.CopyGood:
 					l.good = append(l.good, id)
 				}
@@ -154,15 +168,16 @@ func (p *pass) restoreMissing(end bool) error {
 			p.corrupt.Add(1)
 		}
 	}
-	if err := p.r.locateGoodReplicas(p.ctx, window); err != nil {
+	if err := p.r.locateSources(p.ctx, window); err != nil {
 		p.missing.Add(int64(len(window)))
 		return err
 	}
-	slices.SortStableFunc(window, func(a, b *missingCopy) int { return cmp.Compare(len(a.good), len(b.good)) })
+	p.r.countShardsLacking(window)
+	slices.SortStableFunc(window, func(a, b *missingCopy) int { return cmp.Compare(a.sources(), b.sources()) })
 	current := p.isMetadataFresh(window)
 	for _, l := range window {
 		if l.isLost() && current && p.r.o.Owner.store.Rediscover(p.ctx, l.cid, p.r.currentMark()) {
-			l.good = []storage.NodeID{p.r.o.Owner.id}
+			l.good, l.remains = []storage.NodeID{p.r.o.Owner.id}, nil
 		}
 		switch {
 		case l.isLost() && p.r.o.Owner.store.SalvageBlob(p.ctx, l.cid) == nil:
@@ -170,8 +185,8 @@ func (p *pass) restoreMissing(end bool) error {
 			// database, although that database's metadata about the blob was incomplete.
 		case l.isLost() && current:
 			p.declareLostIfReferenced(l)
-		case len(l.good) == 0:
-			p.missing.Add(1) // an owner did not reply, or this node's metadata may be old
+		case l.sources() == 0:
+			p.countMissing(l) // an owner did not reply, or this node's metadata may be old
 		default:
 			p.slots <- struct{}{}
 			p.wg.Go(func() {
@@ -181,6 +196,14 @@ func (p *pass) restoreMissing(end bool) error {
 		}
 	}
 	return nil
+}
+
+// countMissing counts a copy that the pass has not restored.
+func (p *pass) countMissing(l *missingCopy) {
+	p.missing.Add(1)
+	for most := p.shardsLacking.Load(); most < l.siblingsLacking && !p.shardsLacking.CompareAndSwap(most, l.siblingsLacking); {
+		most = p.shardsLacking.Load()
+	}
 }
 
 // isMetadataFresh reports whether this node's metadata is fresh enough to declare blobs lost. To that end it first
@@ -204,15 +227,15 @@ func (p *pass) isMetadataFresh(window []*missingCopy) bool {
 // it.
 func (p *pass) declareLostIfReferenced(l *missingCopy) {
 	switch {
-	case p.r.isReferenced(l.cid):
-		p.countLost(l.cid)
+	case p.r.isNeeded(l.cid):
+		p.countLost(l)
 	case l.corrupt:
 		p.corrupt.Add(-1)
 	}
 }
 
 func (p *pass) restoreCopy(l *missingCopy) {
-	if err := p.r.pullFromAny(p.ctx, l.cid, l.good); err != nil {
+	if err := p.r.pullFromAny(p.ctx, l); err != nil {
 		p.recordFailedFetch(l, err)
 		p.r.o.Logger.Debug("replica not restored yet", "blob", l.cid, "err", err)
 		return
@@ -223,9 +246,10 @@ func (p *pass) restoreCopy(l *missingCopy) {
 	}
 }
 
-// pullFromAny fetches a copy from the given nodes, one after the other, until the store has accepted and
-// verified it.
-func (r *Replicator) pullFromAny(ctx context.Context, cid storage.CID, ids []storage.NodeID) error {
+// pullFromAny fetches a copy from the nodes that have one, one after the other, until the store has accepted and
+// verified it. If there are none, it reconstructs the blob from the remains of its content.
+func (r *Replicator) pullFromAny(ctx context.Context, l *missingCopy) error {
+	cid := l.cid
 	ctx, cancel := context.WithTimeout(ctx, r.pulls.timeoutFor(cid))
 	defer cancel()
 	done, err := r.pulls.lock(ctx, cid)
@@ -243,8 +267,11 @@ func (r *Replicator) pullFromAny(ctx context.Context, cid storage.CID, ids []sto
 	if r.o.Owner.store.SalvageBlob(ctx, cid) == nil {
 		return nil
 	}
+	if l.remains != nil && l.remains.isReadable() {
+		return r.reconstruct(ctx, cid, l.remains)
+	}
 	var errs []error
-	for _, id := range ids {
+	for _, id := range l.good {
 		if id == r.o.Owner.id {
 			continue
 		}

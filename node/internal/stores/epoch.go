@@ -19,6 +19,9 @@ func NewEpochEntry(fsm *meta.FSM, begin meta.NewEpoch, index, term uint64) (entr
 	if begin.Ring, err = singleNodeRing(fsm, begin.Node); err != nil {
 		return nil, e, err
 	}
+	if cur, _ := fsm.Ring(); begin.Former == "" && cur != nil && len(cur.Shards) > 0 { // a recovery keeps the shards
+		layout.PlaceShards(nil, &begin.Ring)
+	}
 	var id meta.RequestID
 	_, _ = rand.Read(id[:])
 	commands, err := meta.EpochCommands(id, begin, time.Now())

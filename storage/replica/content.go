@@ -1,0 +1,147 @@
+package replica
+
+import (
+	"context"
+	"errors"
+	"io"
+	"slices"
+
+	"ringbin/storage"
+	"ringbin/storage/erasure"
+)
+
+// Open returns length bytes of content from offset, in whichever form the content has. A negative length means to the
+// end. If that form fails, or is replaced during the read, the read continues at the same byte with another one. The
+// checks and errors are those of [Replicator.OpenBlob].
+func (r *Replicator) Open(ctx context.Context, cid storage.CID, offset, length int64) (storage.PieceReader, error) {
+	if !r.mayBeCoded(cid) {
+		return r.OpenBlob(ctx, cid, offset, length)
+	}
+	end, err := endOfRange(cid, offset, length)
+	if err != nil {
+		return nil, err
+	}
+	c := &contentReader{r: r, ctx: ctx, cid: cid, offset: offset, end: end}
+	c.Pieces = storage.NewPieces(c.nextPiece)
+	if offset < end {
+		if err := c.LoadIfEmpty(); err != nil { // while the caller can still respond with an error
+			return nil, err
+		}
+	}
+	return c, nil
+}
+
+// mayBeCoded reports whether a blob is a shard, or content that could have shards.
+func (r *Replicator) mayBeCoded(cid storage.CID) bool {
+	return r.o.Form != nil && cid.ContentSize() >= storage.CodedMin
+}
+
+// contentReader reads content that is large enough to be coded.
+type contentReader struct {
+	*storage.Pieces
+
+	r           *Replicator
+	ctx         context.Context // io.Reader has no context parameter
+	cid         storage.CID
+	offset, end int64
+
+	from     storage.PieceReader // nil: no form is open
+	scheme   storage.Scheme      // of that form
+	failed   []storage.Scheme    // the forms that are known to fail at this offset
+	errs     []error
+	advanced bool // `from` has returned bytes
+}
+
+func (c *contentReader) nextPiece() ([]byte, error) {
+	for c.offset < c.end {
+		if c.from == nil {
+			if err := c.openNextForm(); err != nil {
+				return nil, err
+			}
+		}
+		piece, err := c.from.Next()
+		if err == nil {
+			c.offset, c.advanced = c.offset+int64(len(piece)), true
+			return piece, nil
+		}
+		c.closeForm()
+		if storage.KindOf(err) == storage.KindCorrupt { // bytes that were returned earlier may be wrong
+			c.r.o.Logger.Error("shards that pass their checksums do not reproduce the content", "blob", c.cid, "err", err)
+			c.Pieces = storage.NewPieces(func() ([]byte, error) { return nil, err })
+			return nil, err
+		}
+		c.recordFailure(err)
+	}
+	return nil, io.EOF
+}
+
+// recordFailure records that the form in c.scheme has failed. Shards that were read for a while get another try,
+// because they may have been unreachable at different times.
+func (c *contentReader) recordFailure(err error) {
+	if c.advanced {
+		c.failed, c.errs = nil, nil
+	}
+	if c.errs = append(c.errs, err); !c.advanced || c.scheme == storage.Replicated {
+		c.failed = append(c.failed, c.scheme)
+	}
+	c.advanced = false
+}
+
+// openNextForm opens the content's current form. If that has failed, it opens what is left of another one.
+func (c *contentReader) openNextForm() error {
+	for c.ctx.Err() == nil {
+		form, err := c.r.o.Form(c.cid)
+		if err != nil {
+			return err
+		}
+		schemes := []storage.Scheme{form.Scheme, storage.Replicated}
+		if form.Shards != nil {
+			schemes = append(schemes, form.Shards[0].Scheme())
+		}
+		i := slices.IndexFunc(schemes, func(s storage.Scheme) bool { return !slices.Contains(c.failed, s) })
+		if i < 0 {
+			return &storage.Error{Op: "replica.Open", Kind: storage.KindUnavailable, Code: "content_unavailable", Err: errors.Join(c.errs...)}
+		}
+		if c.scheme = schemes[i]; c.scheme.IsCoded() {
+			c.from = erasure.NewReader(c.r.Shards(c.ctx), form.Shards, c.offset, c.end-c.offset)
+			return nil
+		}
+		if c.from, err = c.r.OpenBlob(c.ctx, c.cid, c.offset, c.end-c.offset); err == nil {
+			return nil
+		}
+		c.recordFailure(err)
+	}
+	return context.Cause(c.ctx)
+}
+
+func (c *contentReader) closeForm() {
+	if c.from != nil {
+		_ = c.from.Close() // it was only read
+		c.from = nil
+	}
+}
+
+// Close implements io.Closer.
+func (c *contentReader) Close() error {
+	c.closeForm()
+	c.Pieces = storage.NewPieces(func() ([]byte, error) { return nil, io.ErrClosedPipe })
+	return nil
+}
+
+// Shards returns a source that reads shards from this node and from their owners, until ctx ends.
+func (r *Replicator) Shards(ctx context.Context) erasure.Source { return ownedShards{r, ctx} }
+
+type ownedShards struct {
+	r   *Replicator
+	ctx context.Context // erasure.Source has no context parameter
+}
+
+func (s ownedShards) OpenShard(shard storage.CID, offset, length int64) (storage.PieceReader, error) {
+	return s.r.OpenBlob(s.ctx, shard, offset, length)
+}
+
+// IsSlow reports whether all owners of a shard seem dead, or have timed out recently.
+func (s ownedShards) IsSlow(shard storage.CID) bool {
+	responds := func(id storage.NodeID) bool { return s.r.o.Placement.Alive(id) && !s.r.late.isLate(id) }
+	return !s.r.owns(shard) && !slices.ContainsFunc(s.r.peersToReadFrom(shard), responds)
+}
