@@ -64,7 +64,7 @@ func (s *Service) storeRecord(ctx context.Context, content []byte) (*storedConte
 	}
 	if found && b.Alive {
 		asked, cancel := context.WithTimeout(ctx, confirmTimeout)
-		kept.receipts = s.collectReceipts(asked, kept.CID)
+		kept.receipts = s.CollectReceipts(asked, kept.CID)
 		cancel()
 		if s.hasWriteQuorum(kept.CID, kept.receipts) {
 			return kept, nil

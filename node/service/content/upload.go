@@ -190,7 +190,7 @@ func (in *Incoming) Read(ctx context.Context, body io.Reader) error {
 		return bodyError(head, err)
 	}
 	in.head = head.head
-	in.close = append(in.close, s.protectFromCollection(ctx, *in.u.CID))
+	in.close = append(in.close, s.ProtectFromCollection(ctx, *in.u.CID))
 	in.stored = &storedContent{CID: *in.u.CID, receipts: receipts, again: s.replicaSource(*in.u.CID)}
 	return nil
 }
@@ -396,7 +396,7 @@ func (s *Service) replicaSource(cid storage.CID) bodySource {
 // If too few of these nodes have it, because copies were erased or the hash ring has changed, renewReceipts
 // sends the bytes again.
 func (s *Service) renewReceipts(ctx context.Context, cid storage.CID, again bodySource) ([]storage.Receipt, error) {
-	receipts := s.collectReceipts(ctx, cid)
+	receipts := s.CollectReceipts(ctx, cid)
 	if s.hasWriteQuorum(cid, receipts) {
 		return receipts, nil
 	}
@@ -408,9 +408,9 @@ func (s *Service) renewReceipts(ctx context.Context, cid storage.CID, again body
 	return receipts, errors.Join(err, body.Close())
 }
 
-// collectReceipts asks each node that should store the content whether it has a copy, and returns the confirmations.
+// CollectReceipts asks each node that should store the content whether it has a copy, and returns the confirmations.
 // While content is being rebalanced, it asks the nodes of both the current and the next hash ring.
-func (s *Service) collectReceipts(ctx context.Context, cid storage.CID) []storage.Receipt {
+func (s *Service) CollectReceipts(ctx context.Context, cid storage.CID) []storage.Receipt {
 	asked := map[storage.NodeID]bool{}
 	var receipts []storage.Receipt
 	cur, next := s.state.Applied.Ring()
@@ -431,10 +431,10 @@ func (s *Service) collectReceipts(ctx context.Context, cid storage.CID) []storag
 	return receipts
 }
 
-// protectFromCollection keeps uploaded content from being garbage-collected before a metadata record refers to it.
+// ProtectFromCollection keeps uploaded content from being garbage-collected before a metadata record refers to it.
 // Until stop is called, it periodically asks the nodes that store the content to confirm their copies. This is needed
 // when a client is slow to send the form fields that follow the content.
-func (s *Service) protectFromCollection(ctx context.Context, cid storage.CID) (stop func()) {
+func (s *Service) ProtectFromCollection(ctx context.Context, cid storage.CID) (stop func()) {
 	if cid.Inline() {
 		return func() {}
 	}
@@ -449,7 +449,7 @@ func (s *Service) protectFromCollection(ctx context.Context, cid storage.CID) (s
 			case <-ctx.Done():
 				return
 			case <-timer.C:
-				s.collectReceipts(ctx, cid)
+				s.CollectReceipts(ctx, cid)
 			}
 		}
 	}()
