@@ -16,12 +16,12 @@ func fsckCommand() *cobra.Command {
 		Long: `Check the data directory of a stopped node for corruption. Nothing is modified.
 
 The command verifies the Raft log, the metadata and the ledger, and checks every
-replica against its CID, including those on the node's drives. It prints one
-line for each problem. The exit status is 0 if no problems were found.`,
+replica and shard against its hash, including those on the node's drives. It
+prints one line for each problem. The exit status is 0 if none was found.`,
 	}
 	var o offline.FsckOptions
 	addDataDirFlag(cmd, &o.DataDir)
-	cmd.Flags().BoolVar(&o.Blobs, "blobs", true, "also read and hash every replica")
+	cmd.Flags().BoolVar(&o.Blobs, "blobs", true, "also read and hash every replica and shard")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		o.Logger = slog.New(slog.DiscardHandler) // the report lists the problems
 		r, err := offline.Fsck(cmd.Context(), o)

@@ -44,7 +44,7 @@ type FsckReport struct {
 	// Orphans are copies without a live reference. They will be deleted and are no
 	// problem.
 	Orphans int64 `json:"orphans"`
-	// Unheld are blobs that the ring assigns to this node and that it does not have. They do not
+	// Unheld are replicas and shards that the ring assigns to this node and that it does not have. They do not
 	// count as damage, and the node's repair fetches them.
 	Unheld int64 `json:"owned_and_not_held"`
 	// Drives are the node's drives. Each one that is out of service is a problem. Its blobs
@@ -203,10 +203,9 @@ func (f *fsck) checkListedBlobs(ctx context.Context, store *blob.Store, fsm *met
 			if fsm == nil {
 				continue
 			}
-			b, found, err := fsm.Blob(infos[i].CID, fsm.Times().Settled)
-			if err != nil {
+			if live, err := hasLiveReference(fsm, infos[i].CID); err != nil {
 				f.addProblem("metadata: %v", err)
-			} else if !found || !b.Alive {
+			} else if !live {
 				f.report.Orphans++
 			}
 		}
@@ -215,6 +214,19 @@ func (f *fsck) checkListedBlobs(ctx context.Context, store *blob.Store, fsm *met
 		}
 		after = &infos[len(infos)-1].CID
 	}
+}
+
+// hasLiveReference reports whether a blob is a replica or a shard of content that is in use.
+func hasLiveReference(fsm *meta.FSM, cid storage.CID) (bool, error) {
+	if cid.IsShard() {
+		form, err := fsm.Form(cid)
+		if err != nil || !cid.IsShardOf(form.Content) {
+			return false, err
+		}
+		cid = form.Content
+	}
+	b, _, err := fsm.Blob(cid, fsm.Times().Settled)
+	return b.Alive, err
 }
 
 // verifyBlob reads a stored blob and checks it against its CID. Damage goes into the report; verifyBlob returns an
@@ -232,11 +244,10 @@ func (f *fsck) verifyBlob(ctx context.Context, store *blob.Store, info storage.B
 	}
 	r, err := store.Open(ctx, info.CID, 0, -1)
 	if err == nil {
-		h := storage.NewHasher()
-		_, err = io.Copy(h, r)
+		check := storage.NewHashCheck(info.CID)
+		_, err = io.Copy(check, r)
 		_ = r.Close() // it was only read, so an error does no harm
-		got, hashErr := h.CID()
-		if err = errors.Join(err, hashErr); err == nil && got != info.CID {
+		if err == nil && check.Err() != nil {
 			err = errors.New("its content does not match its CID")
 		}
 	}
@@ -259,21 +270,21 @@ func (f *fsck) checkOwnedBlobs(ctx context.Context, store *blob.Store, fsm *meta
 	if cur == nil {
 		return nil
 	}
-	err := stores.ForEachLiveBlob(ctx, fsm, func(b meta.Blob) error {
-		if !cur.Owns(f.report.Node, b.CID) {
+	err := stores.ForEachStoredBlob(ctx, fsm, func(cid storage.CID) error {
+		if !cur.Owns(f.report.Node, cid) {
 			return nil
 		}
-		info, held, err := store.Stat(b.CID)
+		info, held, err := store.Stat(cid)
 		if err == nil && !held { // it may be in a database that is being replaced
 			var status storage.CopyStatus
-			if status, err = store.CopyStatus(b.CID); status == storage.CopyGood {
-				return f.verifyBlob(ctx, store, storage.BlobInfo{CID: b.CID})
+			if status, err = store.CopyStatus(cid); status == storage.CopyGood {
+				return f.verifyBlob(ctx, store, storage.BlobInfo{CID: cid})
 			}
 		}
 		switch {
 		case err != nil:
-			f.addProblem("blob %s: %v", b.CID, err)
-		case !held && isOnAbsentDrive(store, b.CID): // the drive is reported as a whole
+			f.addProblem("blob %s: %v", cid, err)
+		case !held && isOnAbsentDrive(store, cid): // the drive is reported as a whole
 		case !held:
 			f.report.Unheld++
 		case f.cutShort:

@@ -35,27 +35,50 @@ func OpenBlobs(dir string, node storage.NodeID, drives []string, logger *slog.Lo
 	})
 }
 
-// blobsPage is the number of blob records that ForEachLiveBlob reads at a time.
+// blobsPage is the number of blobs that the metadata lists at a time.
 const blobsPage = 1000
 
-// ForEachLiveBlob calls `each` for every stored blob that has an unexpired reference. It judges expiry by a clock that
-// ignores recent jumps ([clock.Times].Settled), so a wrong clock can't make it skip blobs.
+// ForEachLiveBlob calls `each` for all stored content that has an unexpired reference, whatever its form. It judges
+// expiry by a clock that ignores recent jumps ([clock.Times].Settled), so a wrong clock can't make it skip blobs.
 func ForEachLiveBlob(ctx context.Context, fsm *meta.FSM, each func(meta.Blob) error) error {
+	list := func(after *storage.CID) ([]meta.Blob, error) { return fsm.Blobs(after, blobsPage, fsm.Times().Settled) }
+	return forEachListed(ctx, list, func(b meta.Blob) storage.CID { return b.CID }, each)
+}
+
+// ForEachStoredBlob is like [ForEachLiveBlob], but lists the shards of coded content instead of the content itself.
+func ForEachStoredBlob(ctx context.Context, fsm *meta.FSM, each func(storage.CID) error) error {
+	list := func(after *storage.CID) ([]storage.CID, error) {
+		return fsm.StoredBlobs(after, blobsPage, fsm.Times().Settled)
+	}
+	return forEachListed(ctx, list, func(name storage.CID) storage.CID { return name }, each)
+}
+
+func forEachListed[T any](ctx context.Context, list func(after *storage.CID) ([]T, error), name func(T) storage.CID, each func(T) error) error {
 	var after *storage.CID
 	for ctx.Err() == nil {
-		blobs, err := fsm.Blobs(after, blobsPage, fsm.Times().Settled)
-		if err != nil {
+		page, err := list(after)
+		for i := 0; err == nil && i < len(page); i++ {
+			err = each(page[i])
+		}
+		if err != nil || len(page) < blobsPage {
 			return err
 		}
-		for i := range blobs {
-			if err := each(blobs[i]); err != nil {
-				return err
-			}
-		}
-		if len(blobs) < blobsPage {
-			return nil
-		}
-		after = &blobs[len(blobs)-1].CID
+		after = new(name(page[len(page)-1]))
 	}
 	return ctx.Err()
+}
+
+// HasEnoughShards reports whether the shards for which `has` is true reproduce the content. They need not be its form,
+// because reads and repair fall back on the most recent shards.
+func HasEnoughShards(form storage.Form, has func(shard storage.CID) bool) bool {
+	found := 0
+	for _, shard := range form.Shards {
+		if has(shard) {
+			found++
+		}
+		if found == shard.Scheme().Data() {
+			return true
+		}
+	}
+	return false
 }
