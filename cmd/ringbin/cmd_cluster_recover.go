@@ -33,7 +33,8 @@ func clusterRecoverCommand() *cobra.Command {
 Stop the node and run this command on its data directory. Without --yes, the
 command only shows what it would do. If several nodes survived, choose the one
 with the highest last index and term, and run "ringbin cluster rejoin" on the
-others. They keep their blobs and join as new members.
+others. They keep their blobs and join as new members. Erasure-coded content
+is unreadable until enough of their shards are back.
 
 All other members are permanently removed and cannot rejoin under their old IDs.
 Do not use this command if a quorum might still come back, because the result
@@ -77,10 +78,15 @@ func printRecovery(w io.Writer, r offline.RecoverReport) {
 	if r.Unapplied > 0 {
 		line("            the last %d entries were not known to be committed, and are now treated as committed", r.Unapplied)
 	}
-	line("keeps       %d accounts, %d references, %d blobs (%d bytes)", r.Accounts, r.References, r.Blobs-r.Lost, r.BlobBytes-r.LostBytes)
+	line("keeps       %d accounts, %d references, %d blobs (%d bytes)", r.Accounts, r.References, r.Blobs-r.Lost-r.Coded, r.BlobBytes-r.LostBytes-r.CodedBytes)
 	line("lost        %d blobs (%d bytes) have no good copy on this node; listed in %s", r.Lost, r.LostBytes, r.LostFile)
 	if r.BlobsBlank {
 		line("            this node has no blob store")
+	}
+	if r.Coded > 0 {
+		line("coded       %d more blobs (%d bytes) have too few shards on this node, and cannot be read after the recovery", r.Coded, r.CodedBytes)
+		line("            do not wipe the other members: \"ringbin cluster rejoin\" on them, or adding their drives to a member, brings this content back")
+		line("            if their disks are gone, use \"ringbin cluster lost\" and \"ringbin backup refill\"")
 	}
 	for _, d := range r.AbsentDrives {
 		line("drive       %s is %s", sanitizeForTerminal(d.Path), sanitizeForTerminal(d.StateText()))

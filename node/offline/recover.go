@@ -35,7 +35,7 @@ type RecoverOptions struct {
 	// Force carries the recovery out although other members answer. Without Force, Recover returns
 	// KindConflict in that case.
 	Force bool
-	// LostFile gets a line for each blob that this node has no copy of; default:
+	// LostFile gets a line for each blob that RecoverReport.Lost counts; default:
 	// lost-blobs.txt in the data directory.
 	LostFile string
 	Logger   *slog.Logger
@@ -69,6 +69,10 @@ type RecoverReport struct {
 	Epoch      uint64          `json:"epoch"`                 // number of the new epoch
 	Index      uint64          `json:"epoch_index,omitempty"` // first entry of the new epoch; 0: nothing was changed
 	Done       bool            `json:"done"`
+	// Coded is the part of Blobs that is coded, and of which this node has neither enough shards nor a replica. It is not
+	// part of Lost: the node keeps its shards, and the content is readable again once other members' shards are back.
+	Coded      int64 `json:"unreadable_coded_blobs,omitempty"`
+	CodedBytes int64 `json:"unreadable_coded_bytes,omitempty"`
 	// AbsentDrives are the node's drives that are out of service. Their blobs do not count as
 	// lost, because the node serves them again when the drive returns.
 	AbsentDrives []storage.DriveStatus `json:"absent_drives,omitempty"`
@@ -281,7 +285,7 @@ func (rep RecoverReport) Refusal(o RecoverOptions) error {
 	}
 }
 
-// countLostBlobs counts and lists the blobs of which this node has no intact copy.
+// countLostBlobs counts the content that this node cannot reproduce, and lists the part of it that is not coded.
 func (r *recovery) countLostBlobs(ctx context.Context) error {
 	const op = "offline.Recover"
 	rep := &r.report
@@ -313,14 +317,28 @@ func (r *recovery) countLostBlobs(ctx context.Context) error {
 func (r *recovery) checkBlob(store *blob.Store, cid storage.CID, lost io.Writer) error {
 	r.report.Blobs++
 	r.report.BlobBytes += cid.Size()
-	if store != nil {
-		if status, err := store.CopyStatus(cid); err == nil && status == storage.CopyGood || isOnAbsentDrive(store, cid) {
-			return nil
+	has := func(name storage.CID) bool {
+		if store == nil {
+			return false
 		}
+		status, err := store.CopyStatus(name)
+		return err == nil && status == storage.CopyGood || isOnAbsentDrive(store, name)
+	}
+	if has(cid) {
+		return nil
+	}
+	form, err := r.ahead.Form(cid)
+	if err != nil || stores.HasEnoughShards(form, has) {
+		return err
+	}
+	if form.Scheme.IsCoded() {
+		r.report.Coded++
+		r.report.CodedBytes += cid.Size()
+		return nil
 	}
 	r.report.Lost++
 	r.report.LostBytes += cid.Size()
-	_, err := fmt.Fprintf(lost, "%s %d\n", cid, cid.Size())
+	_, err = fmt.Fprintf(lost, "%s %d\n", cid, cid.Size())
 	return err
 }
 
