@@ -178,7 +178,7 @@ func (r *restore) restoreBlobs(ctx context.Context, fsm *meta.FSM) error {
 	if err := r.prepareDrives(ctx, store, fsm, mark); err != nil {
 		return errors.Join(err, store.Close())
 	}
-	err = forEachLiveBlobParallel(ctx, fsm, func(ctx context.Context, cid storage.CID) error { return r.restoreBlob(ctx, store, cid, mark) })
+	err = forEachLiveBlobParallel(ctx, fsm, func(ctx context.Context, cid storage.CID) error { return r.restoreBlob(ctx, store, fsm, cid, mark) })
 	slices.SortFunc(r.report.Lost, storage.CID.Compare)
 	if err == nil {
 		err = requireDrivesOK(store)
@@ -186,7 +186,7 @@ func (r *restore) restoreBlobs(ctx context.Context, fsm *meta.FSM) error {
 	return errors.Join(err, store.Close())
 }
 
-func (r *restore) restoreBlob(ctx context.Context, store *blob.Store, cid storage.CID, mark blob.Mark) error {
+func (r *restore) restoreBlob(ctx context.Context, store *blob.Store, fsm *meta.FSM, cid storage.CID, mark blob.Mark) error {
 	if info, held, err := store.Stat(cid); err != nil || held && !info.Corrupt {
 		return err // prepareDrives has hashed and counted the file
 	}
@@ -200,9 +200,13 @@ func (r *restore) restoreBlob(ctx context.Context, store *blob.Store, cid storag
 	if err != nil && !isMissingOrCorrupt(err) { // a failure of the backup's storage does not mean that the blob is lost
 		return err
 	}
+	inShards := err != nil && hasIntactShards(ctx, store, fsm, cid)
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if err != nil {
+	if inShards {
+		r.report.Reused++
+		r.report.ReusedBytes += cid.Size()
+	} else if err != nil {
 		r.logger.Warn("content is missing or corrupt in the backup", "blob", cid, "err", err)
 		r.report.Lost = append(r.report.Lost, cid)
 		return nil

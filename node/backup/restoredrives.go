@@ -11,6 +11,7 @@ import (
 	"github.com/dustin/go-humanize"
 
 	"ringbin/node/datadir"
+	"ringbin/node/internal/stores"
 	"ringbin/storage"
 	"ringbin/storage/blob"
 	"ringbin/storage/drive"
@@ -106,6 +107,16 @@ func (r *restore) verifyDriveFiles(ctx context.Context, store *blob.Store, fsm *
 	})
 	r.report.Blobs, r.report.BlobBytes = r.report.Reused, r.report.ReusedBytes
 	return absent, err
+}
+
+// hasIntactShards reports whether reused drives have enough shards of some content. The node then serves the content
+// from them, and its repair turns them into a replica.
+func hasIntactShards(ctx context.Context, store *blob.Store, fsm *meta.FSM, cid storage.CID) bool {
+	form, err := fsm.Form(cid)
+	return err == nil && stores.HasEnoughShards(form, func(shard storage.CID) bool {
+		intact, _ := store.Verify(ctx, shard) // a shard that cannot be read does not count
+		return intact
+	})
 }
 
 func requireDrivesOK(store *blob.Store) error {
