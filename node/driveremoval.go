@@ -1,12 +1,14 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
 	"time"
 
 	"github.com/dustin/go-humanize"
+	"github.com/dustin/go-humanize/english"
 
 	"ringbin/cluster/peer"
 	"ringbin/node/service/accounts"
@@ -15,7 +17,8 @@ import (
 
 // RemoveDrive starts to remove the drive at a path of a member, and returns the drive's status. The member
 // moves the blobs to its other drives in the background. Without force, RemoveDrive returns KindConflict if they
-// do not fit there, or if the drive is out of service and has blobs that repair has not replaced.
+// do not fit there, if shards of the same content would have to share a drive, or if the drive is out of service and
+// has blobs that repair has not replaced.
 func (s *Service) RemoveDrive(ctx context.Context, c accounts.Caller, id storage.NodeID, path string, force bool) (storage.DriveStatus, error) {
 	if err := s.requireOperatorAndMember(ctx, "node.RemoveDrive", c, id); err != nil {
 		return storage.DriveStatus{}, err
@@ -63,7 +66,8 @@ func (n *Node) startDriveRemoval(ctx context.Context, q peer.RemoveDriveRequest)
 	if err != nil {
 		return d, err
 	}
-	if risk := driveRemovalRisk(d, drives, free-n.store.FloorBytes()); risk != "" && !q.Force {
+	risk := cmp.Or(driveRemovalRisk(d, drives, free-n.store.FloorBytes(), n.describeOnlyCopies()), sharedDriveRisk(d, drives, n.mostSiblings()))
+	if risk != "" && !q.Force {
 		return d, &storage.Error{Op: op, Kind: storage.KindConflict, Text: risk}
 	}
 	remove := n.store.RemoveDrive
@@ -88,12 +92,55 @@ func (n *Node) startDriveRemoval(ctx context.Context, q peer.RemoveDriveRequest)
 func (n *Node) cloneRemovalRisk(ctx context.Context, path string) string {
 	switch only, err := n.store.CountBlobsOnlyOnClone(ctx, path); {
 	case err != nil:
-		return fmt.Sprintf("the clone %s may hold the only replicas of some blobs, and could not be checked (%v). To discard them, use --force", path, err)
+		return fmt.Sprintf("the clone %s may hold the only %s of some blobs, and could not be checked (%v). To discard them, use --force", path, n.describeOnlyCopies(), err)
 	case only > 0:
-		return fmt.Sprintf("the clone %s has %d blobs that the node's other drives lack, so it may hold their only replicas: "+
-			"wait until the node has copied them, and add a drive if the others are full. To discard them, use --force", path, only)
+		return fmt.Sprintf("the clone %s has %d blobs that the node's other drives lack, so it may hold their only %s: "+
+			"wait until the node has copied them, and add a drive if the others are full. To discard them, use --force", path, only, n.describeOnlyCopies())
 	}
 	return ""
+}
+
+// hasCodedContent reports whether the cluster has coded content, or cannot tell.
+func (n *Node) hasCodedContent() bool {
+	coded, err := n.fsm.CodedContent()
+	return err != nil || coded.Contents() > 0
+}
+
+// describeOnlyCopies names what a drive may have that repair cannot replace. It mentions shards only if there are any.
+func (n *Node) describeOnlyCopies() string {
+	if n.hasCodedContent() {
+		return "replicas or irreplaceable shards"
+	}
+	return "replicas"
+}
+
+// mostSiblings returns the highest number of shards of one content that this node owns; 0 if no content is coded.
+func (n *Node) mostSiblings() (most int) {
+	cur, _ := n.fsm.Ring()
+	if cur == nil || !n.hasCodedContent() {
+		return 0
+	}
+	for p := range storage.Partitions {
+		own := slices.DeleteFunc(cur.ShardOwners(p), func(o storage.RingNode) bool { return o.ID != n.selfID() })
+		most = max(most, len(own))
+	}
+	return most
+}
+
+// sharedDriveRisk is like driveRemovalRisk for a working drive without which the node has fewer drives than it has
+// shards of one content. The last drive is no such risk, because its shards are together already.
+func sharedDriveRisk(d storage.DriveStatus, drives []storage.DriveStatus, siblings int) string {
+	left := 0
+	for _, other := range drives {
+		if other.Path != d.Path && other.TakesLargeBlobs() && !other.Out() {
+			left++
+		}
+	}
+	if d.Blobs == 0 || !d.State.InService() || d.State == storage.DriveRemoving || left == 0 || left >= siblings {
+		return ""
+	}
+	return fmt.Sprintf("the node stores up to %d shards of the same content, but has only %s besides %s, so one drive failure would cost "+
+		"several shards: add a drive first. To accept that, use --force", siblings, english.Plural(left, "usable drive", ""), d.Path)
 }
 
 // removedStatus returns the status of a drive that its node has forgotten.
@@ -115,14 +162,15 @@ func DriveAt(drives []storage.DriveStatus, name string) (storage.DriveStatus, bo
 
 // driveRemovalRisk explains why removing d, one of a node's drives, needs the operator's confirmation. It
 // returns "" if the removal is safe. dataRoom is the room in the data directory, which receives the blobs of the last drive.
-func driveRemovalRisk(d storage.DriveStatus, drives []storage.DriveStatus, dataRoom int64) string {
+// `copies` is the result of [Node.describeOnlyCopies].
+func driveRemovalRisk(d storage.DriveStatus, drives []storage.DriveStatus, dataRoom int64, copies string) string {
 	if d.Blobs == 0 || d.State == storage.DriveRemoving {
 		return ""
 	}
 	size := humanize.IBytes(uint64(d.Bytes))
 	if !d.State.InService() {
-		return fmt.Sprintf("drive %s is %s, and repair has not replaced %d of its blobs (%s), so it may hold their only replicas: "+
-			`bring it back, or wait until "ringbin drive list" shows 0 blobs, which requires another drive with free space. To discard them, use --force`, d.Name(), d.State, d.Blobs, size)
+		return fmt.Sprintf("drive %s is %s, and repair has not replaced %d of its blobs (%s), so it may hold their only %s: "+
+			`bring it back, or wait until "ringbin drive list" shows 0 blobs, which requires another drive with free space. To discard them, use --force`, d.Name(), d.State, d.Blobs, size, copies)
 	}
 	room, last := int64(0), true
 	for _, other := range drives {

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"strconv"
 	"strings"
 	"testing"
 
@@ -31,8 +32,36 @@ func TestDriveRemovalRisk(t *testing.T) {
 		"out of service":              {drives{holding("a", storage.DriveMissing, 100), withRoom(1000)}, 0, "10 of its blobs (100 B), so it may hold their only replicas"},
 		"out of service and replaced": {drives{holding("a", storage.DriveFailed, 0)}, 0, ""},
 	} {
-		if got := driveRemovalRisk(c.drives[0], c.drives, c.dataRoom); !strings.Contains(got, c.want) || (got == "") != (c.want == "") {
+		if got := driveRemovalRisk(c.drives[0], c.drives, c.dataRoom, "replicas"); !strings.Contains(got, c.want) || (got == "") != (c.want == "") {
 			t.Errorf("%s: %q, want %q", name, got, c.want)
+		}
+	}
+}
+
+func TestSharedDriveRisk(t *testing.T) {
+	t.Parallel()
+	const ok, failed, removing = storage.DriveOK, storage.DriveFailed, storage.DriveRemoving
+	type states = []storage.DriveState
+	for name, c := range map[string]struct {
+		states   states // the first drive is removed
+		siblings int
+		risky    bool
+	}{
+		"enough drives are left":   {states{ok, ok, ok}, 2, false},
+		"too few are left":         {states{ok, ok, ok}, 3, true},
+		"another has failed":       {states{ok, ok, failed}, 2, true},
+		"another is being removed": {states{ok, ok, removing}, 2, true},
+		"nothing is coded":         {states{ok, ok}, 0, false},
+		"the last drive":           {states{ok}, 2, false},
+		"it has failed itself":     {states{failed, ok}, 2, false},
+		"it is being removed":      {states{removing, ok}, 2, false},
+	} {
+		var drives []storage.DriveStatus
+		for i, state := range c.states {
+			drives = append(drives, storage.DriveStatus{Path: "/" + strconv.Itoa(i), State: state, Blobs: 1})
+		}
+		if got := sharedDriveRisk(drives[0], drives, c.siblings); (got != "") != c.risky {
+			t.Errorf("%s: %q", name, got)
 		}
 	}
 }

@@ -38,7 +38,7 @@ by its ID from "ringbin drive list".`,
 	var force, wait bool
 	o := addOperatorFlags(cmd)
 	addMemberFlag(cmd, o, &member, "name or ID of the member; required if several members could have a drive at PATH")
-	cmd.Flags().BoolVar(&force, "force", false, "continue even if the blobs do not fit elsewhere or are damaged, or if the drive is out of service and may hold their only replicas")
+	cmd.Flags().BoolVar(&force, "force", false, "continue even if the blobs do not fit elsewhere or are damaged, if shards would share a drive, or if the drive is out of service and may hold their only copies")
 	cmd.Flags().BoolVar(&wait, "wait", false, "show the progress, and wait until the drive is removed")
 	ignoreEnvironment(cmd.Flags(), "force")
 	o.setRunWithClient(o.operatorClient, func(cmd *cobra.Command, c *client.Client, args []string) error {
