@@ -169,7 +169,7 @@ func (s *scheduledBackups) loadLastBackupTime(ctx context.Context) error {
 // lists missing blobs, it records nothing and returns an error.
 func (s *scheduledBackups) setLastBackupTime(m backup.Manifest) error {
 	if len(m.Missing) > 0 {
-		return fmt.Errorf("the backup at index %d lacks %d blobs, of which no replica could be read", m.Index, len(m.Missing))
+		return fmt.Errorf("the backup at index %d lacks %d blobs, of which no replica or too few shards could be read", m.Index, len(m.Missing))
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -23,17 +23,17 @@ const (
 	lostPageTime = 2 * time.Second
 )
 
-// LostContent is the use of a blob of which no node has reported a good replica.
+// LostContent is the use of content of which the nodes have reported neither a good replica nor enough shards.
 type LostContent struct {
 	meta.ContentUse
 
 	Email string `json:"email,omitempty"` // of the account
-	// Unanswered has the names of the members that could have a replica, but did not answer. The blob is known to be
-	// lost only if there are none.
+	// Unanswered has the names of the members that could have a replica or a shard, but did not answer. The blob is
+	// known to be lost only if there are none.
 	Unanswered []string `json:"unanswered"`
 }
 
-// LostContent searches for records whose content has no good replica, in the order of [meta.FSM.ContentUses]. It asks
+// LostContent searches for records whose content cannot be read, in the order of [meta.FSM.ContentUses]. It asks
 // the nodes during the call, and makes them test their drives before the first page. Any page may be empty: the search
 // is complete only when Next is "".
 func (s *Service) LostContent(ctx context.Context, c accounts.Caller, cursor string) (page state.Page[LostContent], err error) {
@@ -71,7 +71,7 @@ func (s *Service) LostContent(ctx context.Context, c accounts.Caller, cursor str
 	}
 }
 
-// selectLost returns the uses whose blobs have no good replica.
+// selectLost returns the uses whose content has neither a good replica nor enough shards.
 func (n *Node) selectLost(ctx context.Context, uses []meta.ContentUse) ([]LostContent, error) {
 	cids := make([]storage.CID, len(uses))
 	for i, u := range uses {

@@ -87,7 +87,7 @@ const blobTimeout = 15 * time.Second
 
 // errBackupIncomplete makes the command exit with a failure status when a backup lacks
 // some content.
-var errBackupIncomplete = errors.New("the backup is incomplete, because some content has no readable replica: see the manifest for a list")
+var errBackupIncomplete = errors.New("the backup is incomplete, because some content has no readable replica or too few shards: see the manifest for a list")
 
 // nodeSource fetches the data of a backup from the cluster's API, at any node that
 // answers.

@@ -27,14 +27,14 @@ import (
 func clusterLostCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "lost", Short: "List the objects, pastes and bins whose content is lost", Args: cobra.NoArgs,
-		Long: `List all items whose content has no intact replica. This covers S3 objects and
-their versions, incomplete multipart uploads, pastes, notes, bins, schemas and
-HashBin uploads. The nodes test their drives and then check that each blob
-exists, without reading its data.
+		Long: `List all items whose content has neither an intact replica nor enough shards.
+This covers S3 objects and their versions, incomplete multipart uploads, pastes,
+notes, bins, schemas and HashBin uploads. The nodes test their drives and then
+check that each blob exists, without reading its data.
 
 An item is reported as "lost" if all members responded, or as "unknown" if a
-member that might have a replica is unreachable. The exit status is 0 only if
-the search completed and found nothing.
+member that might have a replica or a shard is unreachable. The exit status is
+0 only if the search completed and found nothing.
 
 Use "ringbin backup refill" to recover lost content from a backup.`,
 	}
@@ -85,7 +85,7 @@ const (
 	stateUnknown = "unknown"
 )
 
-// lostItem is a record with those of its blobs that have no good replica.
+// lostItem is a record with those of its blobs that cannot be read.
 type lostItem struct {
 	meta.ContentUser
 
@@ -216,7 +216,7 @@ func (l *lostList) result(advice string) error {
 		sentences = append(sentences, "the content of "+english.Plural(l.lost, "item", "")+" is lost", advice)
 	}
 	if l.unknown > 0 {
-		sentences = append(sentences, fmt.Sprintf("%s may have replicas on unreachable members: %s. Start them, and run the command again",
+		sentences = append(sentences, fmt.Sprintf("%s may have replicas or shards on unreachable members: %s. Start them, and run the command again",
 			english.Plural(l.unknown, "item", ""), sanitizeForTerminal(strings.Join(l.unanswered, ", "))))
 	}
 	if len(sentences) == 0 {

@@ -30,7 +30,7 @@ func TestLostPartsAreOneItem(t *testing.T) {
 		t.Errorf("%s%v", out.String(), err)
 	}
 	err := list.result("Refill it")
-	if exitcode.ForError(err) != exitcode.Failed || !strings.HasPrefix(err.Error(), "the content of 1 item is lost. Refill it. 1 item may have replicas on unreachable members: n1, n2.") {
+	if exitcode.ForError(err) != exitcode.Failed || !strings.HasPrefix(err.Error(), "the content of 1 item is lost. Refill it. 1 item may have replicas or shards on unreachable members: n1, n2.") {
 		t.Error(err)
 	}
 }

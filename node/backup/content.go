@@ -202,7 +202,7 @@ func (b *backup) copyBlob(ctx context.Context, cid storage.CID) (result outcome,
 	if ctx.Err() != nil {
 		return 0, context.Cause(ctx)
 	}
-	b.logger.Warn("content has no readable replica", "blob", cid, "err", err)
+	b.logger.Warn("content has no readable replica or too few shards", "blob", cid, "err", err)
 	return blobMissing, nil
 }
 
