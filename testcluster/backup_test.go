@@ -3,6 +3,7 @@ package testcluster_test
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -24,6 +25,7 @@ import (
 // source takes each part of a backup through the next node.
 type source struct {
 	c     *testcluster.Cluster
+	nodes int // it asks only the first so many; 0: all
 	asked atomic.Int64
 	blobs atomic.Int64 // that were asked for, several at a time
 	// stop, when above 0, is the number of blobs after which the source fails.
@@ -33,7 +35,7 @@ type source struct {
 var errStopped = errors.New("the power went")
 
 func (s *source) get(path string) (testcluster.Answer, error) {
-	a, err := s.c.Operator(int(s.asked.Add(1))%s.c.Len()).Do(http.MethodGet, path, nil, nil)
+	a, err := s.c.Operator(int(s.asked.Add(1))%cmp.Or(s.nodes, s.c.Len())).Do(http.MethodGet, path, nil, nil)
 	if err == nil && a.Status != http.StatusOK {
 		err = fmt.Errorf("%s: %d %s", path, a.Status, a.Body)
 	}

@@ -54,6 +54,8 @@ type Options struct {
 	// Journal makes clients record acknowledged operations in an fsynced file outside the cluster.
 	// The audits at the end of the test read that file.
 	Journal bool
+	// Secret, when not nil, is the cluster secret. A restored cluster needs that of the original.
+	Secret []byte
 }
 
 // Cluster is a cluster of N nodes in this process.
@@ -92,7 +94,10 @@ type member struct {
 func Start(tb testing.TB, n int, opts Options) *Cluster {
 	tb.Helper()
 	opts.Disks = opts.Disks || opts.Drives != nil && SimOf(tb) == nil
-	c := &Cluster{tb: tb, opts: opts, dir: tb.TempDir(), secret: []byte(cluster.NewSecret()), log: opts.Log}
+	c := &Cluster{tb: tb, opts: opts, dir: tb.TempDir(), secret: opts.Secret, log: opts.Log}
+	if c.secret == nil {
+		c.secret = []byte(cluster.NewSecret())
+	}
 	c.clients = client.New(tb, c, c.secret)
 	c.environment = &loopback{tb: tb, dir: c.dir, links: links.New()}
 	if sim := SimOf(tb); sim != nil {
