@@ -18,7 +18,7 @@ const crowdingCost = storage.ShardCount + 1
 func PlaceShards(cur, ring *storage.Ring) {
 	nodes := scaleCapacities(slices.DeleteFunc(slices.Clone(ring.Nodes), func(n storage.RingNode) bool { return n.Capacity == 0 }))
 	z := newZones(nodes, 1)
-	z.cap = divideUp(storage.ShardCount, len(z.in))
+	z.cap = ShardsPerZone(nodes)
 	perNode := make([]int, len(nodes))
 	for i, zone := range z.of {
 		perNode[i] = divideUp(z.cap, len(z.in[zone]))
