@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"ringbin/cluster"
@@ -32,8 +33,8 @@ type Leaving struct {
 // its vote and its leadership, and then it stops. Leave returns once the request is replicated. The
 // removal then continues in the background, even across leader changes and restarts.
 //
-// Without `force`, Leave returns KindConflict if content would have fewer copies than now, or if
-// the cluster could no longer tolerate the loss of a voter.
+// Without `force`, Leave returns KindConflict if content would have fewer copies than now, if the cluster could no
+// longer tolerate the loss of a voter, or if the remaining nodes could not protect or store the coded content.
 func (s *Service) Leave(ctx context.Context, c accounts.Caller, id storage.NodeID, force bool) (Leaving, error) {
 	const op = "node.Leave"
 	if err := s.requireOperatorAndMember(ctx, op, c, id); err != nil {
@@ -44,6 +45,11 @@ func (s *Service) Leave(ctx context.Context, c accounts.Caller, id storage.NodeI
 		return Leaving{}, &storage.Error{Op: op, Kind: storage.KindConflict, Text: "the last node that stores content can't leave: add another one first"}
 	}
 	warnings, grave := n.manager.describeRedundancyLoss(id)
+	codedWarnings, codedGrave := n.describeCodedLoss(ctx, id)
+	if len(codedGrave) > 0 && !force { // it names all losses, because --force accepts them all
+		return Leaving{}, &storage.Error{Op: op, Kind: storage.KindConflict, Text: strings.Join(append(grave, codedGrave...), "; ") + "; or use --force to continue"}
+	}
+	warnings, grave = append(warnings, codedWarnings...), append(grave, codedGrave...)
 	if len(grave) > 0 && !force {
 		return Leaving{}, &storage.Error{Op: op, Kind: storage.KindConflict, Text: grave[0] + ": use --force to continue"}
 	}
@@ -87,6 +93,24 @@ func (mm *memberManager) describeRedundancyLoss(id storage.NodeID) (warnings, gr
 		warnings = append(warnings, fmt.Sprintf("%d voters instead of %d: %d may be lost at a time instead of %d", after, before, will, was))
 	}
 	return warnings, grave
+}
+
+// describeCodedLoss is like [memberManager.describeRedundancyLoss] for coded content.
+func (n *Node) describeCodedLoss(ctx context.Context, id storage.NodeID) (warnings, grave []string) {
+	if len(n.coding(nil).Schemes()) == 0 {
+		return nil, nil
+	}
+	if m, _ := n.fsm.Node(id); m.Capacity == 0 {
+		return nil, nil
+	}
+	n.monitor.checkHealth(ctx)
+	coding, remaining := n.coding(n.monitor.lastStatuses()), n.storageNodesWithout(id)
+	planned, err := coding.PlanRing(remaining, n.fsm.Settings().Copies)
+	if err != nil {
+		return nil, nil // no node would remain, which DrainNode refuses even with force
+	}
+	grave = []string{coding.DescribeUnprotected(remaining), coding.DescribeLackOfRoom(planned, n.store.FloorBytes())}
+	return coding.DescribeLowerTolerance(planned), slices.DeleteFunc(grave, func(text string) bool { return text == "" })
 }
 
 // AbortLeave cancels the draining of a member that was asked to leave.

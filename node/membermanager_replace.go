@@ -86,13 +86,16 @@ func (mm *memberManager) chooseJoinName(ctx context.Context, q peer.JoinRequest)
 	return name, nil
 }
 
-// markMembersReplaced marks dead members as replaced by a joining node, unless content would then have fewer copies.
+// markMembersReplaced marks dead members as replaced by a joining node, unless content would then have fewer copies,
+// or too few zones for its shards.
 func (mm *memberManager) markMembersReplaced(ctx context.Context, dead []meta.Node, q peer.JoinRequest) error {
 	for _, m := range dead {
-		if q.Capacity == 0 && mm.fsm.IsNeededForReplicas(m.ID) {
-			return &storage.Error{
-				Op: "node.markMembersReplaced", Kind: storage.KindConflict, Code: codeNotReplaced, Field: "no-content", Text: tooFewStorageNodesMessage(mm.fsm, m.ID),
-			}
+		text := mm.shardsNeededMessage(m.ID)
+		if mm.fsm.IsNeededForReplicas(m.ID) {
+			text = tooFewStorageNodesMessage(mm.fsm, m.ID)
+		}
+		if q.Capacity == 0 && text != "" {
+			return &storage.Error{Op: "node.markMembersReplaced", Kind: storage.KindConflict, Code: codeNotReplaced, Field: "no-content", Text: text}
 		}
 	}
 	for _, m := range dead {

@@ -257,6 +257,9 @@ func (ms *membership) updateOwnRecord(ctx context.Context) error {
 	if m, ok := ms.fsm.Node(ms.selfID()); !ms.inRaftConfiguration(ms.selfID()) || ok && m == ms.ownMemberRecord() {
 		return nil
 	}
+	if err := ms.checkShardsNotNeeded(ctx); err != nil {
+		return err
+	}
 	return ms.state.RunCommand(ctx, meta.PutNode{Node: ms.ownMemberRecord()})
 }
 

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"math"
 	"runtime"
 	"runtime/debug"
 	"time"
@@ -45,6 +46,7 @@ func (n *Node) registerMetrics() {
 	n.registerDiskMetrics()
 	n.registerRepairMetrics(gauge)
 	n.registerRingMetrics(gauge)
+	n.registerCodingMetrics(gauge)
 	n.registerLedgerMetrics(gauge)
 	n.registerEventMetrics(gauge)
 	n.service.Counts.Metrics(n.registerCounter)
@@ -163,6 +165,28 @@ func (n *Node) registerRingMetrics(gauge gaugeFunc) {
 	n.registerCounter("replica_pulled_blobs_total", "Replicas fetched from other nodes for rebalancing and repair.", func() float64 { return float64(n.replicas.FetchedTotals().Blobs) })
 	n.registerCounter("replica_pulled_bytes_total", "Bytes fetched from other nodes for rebalancing and repair, including failed attempts.", func() float64 {
 		return float64(n.replicas.FetchedTotals().Bytes)
+	})
+}
+
+func (n *Node) registerCodingMetrics(gauge gaugeFunc) {
+	for _, s := range []storage.Scheme{storage.Scheme42, storage.Scheme33} {
+		byScheme := func(name, help string, read func(meta.CodedTally) int64) {
+			n.registry.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+				Namespace: "ringbin", Name: name, Help: help, ConstLabels: prometheus.Labels{"scheme": s.String()},
+			}, func() float64 { return float64(read(n.coding(nil).Tally(s))) }))
+		}
+		byScheme("coded_contents", "Contents in the cluster that are stored as shards.", func(t meta.CodedTally) int64 { return t.Contents })
+		byScheme("coded_bytes", "Size of the contents in the cluster that are stored as shards, without parity.", func(t meta.CodedTally) int64 { return t.Bytes })
+	}
+	gauge("coded_margin_shards", "How many more shards the worst coded content can lose, at least. NaN while no content is coded.", func() float64 {
+		if m := n.monitor.codedMargin.Load(); m != nil {
+			return float64(m.Shards)
+		}
+		return math.NaN()
+	})
+	gauge("store_shard_bytes", "The part of ringbin_store_bytes that is shards.", func() float64 { return float64(n.store.Stats().ShardBytes) })
+	gauge("store_shards_sharing_drive", "Shards that share one of this node's drives with another shard of the same content. 0 unless the node has several drives.", func() float64 {
+		return float64(n.store.SharedShards())
 	})
 }
 

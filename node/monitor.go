@@ -59,7 +59,9 @@ type monitor struct {
 	noFreeSpace atomic.Bool  // whether the disk was too full at the last check
 
 	noWriteQuorum atomic.Bool // at the last check, a partition had too few owners for an upload
-	noReadOwner   atomic.Bool // at the last check, no owner of a partition responded
+	noReadOwner   atomic.Bool // at the last check, no owner of a partition responded, or too few owners of its shards
+
+	codedMargin atomic.Pointer[health.Margin] // at the last check; nil: no content is coded
 
 	mu       sync.Mutex                     // protects the fields below
 	margins  []health.Reason                // reasons that do not make the node unready, as of the last check
@@ -116,6 +118,7 @@ func (mon *monitor) checkHealth(ctx context.Context) {
 	mon.compareStateHashes(statuses)
 	mon.updateReadiness(statuses)
 	mon.updateOwnerAvailability(statuses)
+	mon.codedMargin.Store(mon.coding(statuses).Margin())
 	margins := mon.collectHealthReasons(statuses, len(mon.fsm.Nodes()))
 	mon.mu.Lock()
 	mon.margins, mon.statuses = margins, statuses
@@ -198,7 +201,7 @@ func (mon *monitor) collectHealthReasons(statuses map[storage.NodeID]peer.Status
 		reasons = append(reasons, health.Reason{Code: health.CodeNodeDown, Count: int64(len(down)), Text: health.DescribeDownMembers(down, size), Members: down})
 	}
 	add(health.CodeNoTolerance, mon.countNoFaultTolerance(statuses), "writes will stop if one more voter fails")
-	reasons = append(reasons, health.DriveReasons(statuses)...)
+	reasons = append(append(reasons, health.DriveReasons(statuses)...), mon.coding(statuses).Reasons()...)
 	reasons = append(reasons, mon.selfReportedReasons(statuses, size)...)
 	reasons = append(append(reasons, health.RebuildReasons(statuses)...), health.ZoneReasons(mon.raftMembersWithZones())...)
 	reasons = append(reasons, health.ClockJumpReasons(mon.clock.estimateTimes(), time.Duration(mon.fsm.Settings().ClockProofMillis())*time.Millisecond)...)
@@ -351,7 +354,9 @@ func (mon *monitor) downMembers(statuses map[storage.NodeID]peer.Status) []healt
 		}
 	}
 	voters, responding := mon.respondingVoters(statuses)
-	removable := mon.remainingMembers(statuses).Suffices(mon.fsm.Settings().Copies)
+	coding := mon.coding(statuses)
+	remaining := slices.DeleteFunc(mon.storageNodesWithout(""), func(n storage.RingNode) bool { _, responded := statuses[n.ID]; return !responded })
+	removable := mon.remainingMembers(statuses).Suffices(mon.fsm.Settings().Copies) && len(coding.UnprotectedSchemes(remaining)) == 0
 	var down []health.DownMember
 	for _, m := range members {
 		if _, responded := statuses[m.ID]; responded {
@@ -363,6 +368,7 @@ func (mon *monitor) downMembers(statuses map[storage.NodeID]peer.Status) []healt
 		}
 		is := health.DownMember{
 			ID: string(m.ID), Name: m.Name, RPC: m.RPC, Since: since.UTC().Truncate(time.Second), OtherSecret: mon.unreachable.HadOtherSecret(m.ID),
+			HasShards: len(coding.Schemes()) > 0 && coding.Ring.CountShards(m.ID) > 0,
 		}
 		if responding > voters/2 && !is.OtherSecret {
 			is.Replace, is.Removable = replacementShellCommand(m, members, join), removable

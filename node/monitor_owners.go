@@ -13,7 +13,7 @@ func (mon *monitor) updateOwnerAvailability(statuses map[storage.NodeID]peer.Sta
 		responds[id], accepts[id] = true, health.HasSpaceForContent(st, st.FloorOr(mon.store.FloorBytes()))
 	}
 	cur, next := mon.fsm.Ring()
-	mon.noReadOwner.Store(lacksOwners(cur, responds, func(int) int { return 1 }))
+	mon.noReadOwner.Store(lacksOwners(cur, responds, func(int) int { return 1 }) || !mon.coding(statuses).ReachesEnoughShards())
 	mon.noWriteQuorum.Store(lacksOwners(cur, accepts, storage.QuorumFor) || lacksOwners(next, accepts, storage.QuorumFor))
 }
 
@@ -40,7 +40,8 @@ func (s *Service) CanWrite() bool {
 	return s.Ready() && !s.n.isLogFailing() && !s.n.monitor.noWriteQuorum.Load()
 }
 
-// CanRead reports whether the node has current metadata and reaches an owner of every partition.
+// CanRead reports whether the node has current metadata and reaches an owner of every partition, and enough owners
+// of shards for any coded content.
 func (s *Service) CanRead() bool {
 	return len(s.n.monitor.notServingReasons()) == 0 && !s.n.monitor.noReadOwner.Load()
 }

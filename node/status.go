@@ -34,6 +34,7 @@ type ClusterStatus struct {
 
 	Zones    []ZoneStatus    `json:"zones,omitempty"`
 	Capacity *CapacityStatus `json:"capacity,omitempty"` // nil: the free space of a member is unknown
+	Coding   *CodingStatus   `json:"coding,omitempty"`   // nil: no content is coded, and the ring has no places for shards
 
 	// Findings are the answering node's health reasons with their advice, the most severe first.
 	Findings []health.Finding `json:"findings,omitempty"`
@@ -88,6 +89,11 @@ type MemberStatus struct {
 	Drives         []storage.DriveStatus `json:"drives,omitempty"`
 	DataFreeBytes  int64                 `json:"data_dir_free_bytes,omitempty"`
 	DataTotalBytes int64                 `json:"data_dir_total_bytes,omitempty"`
+	// Shards is how many of the six shards of each partition it owns in all. ShardBytes is the part of Bytes that is
+	// shards. RemovalCost says what removing the member without draining it does to coded content.
+	Shards      int    `json:"shards,omitempty"`
+	ShardBytes  int64  `json:"shard_bytes,omitempty"`
+	RemovalCost string `json:"removal_cost,omitempty"`
 }
 
 // MoveStatus is the progress of a ring change.
@@ -137,6 +143,7 @@ func (s *Service) ClusterStatus(ctx context.Context, c accounts.Caller) (Cluster
 	if n.fsm.Level() < n.fsm.KnownLevel() {
 		out.Behind = membersBelowLevel(n.fsm.Nodes(), statuses, n.fsm.KnownLevel())
 	}
+	coding := n.coding(statuses)
 	down := map[string]health.DownMember{}
 	for _, m := range n.monitor.downMembers(statuses) {
 		down[m.ID] = m
@@ -145,10 +152,11 @@ func (s *Service) ClusterStatus(ctx context.Context, c accounts.Caller) (Cluster
 		row := MemberStatus{
 			ID: string(m.ID), Name: m.Name, HTTP: m.HTTP, RPC: m.RPC, Zone: m.Zone, NoContent: m.Capacity == 0, Version: m.Version,
 			Voter: slices.Contains(voters, m.ID), Leader: m.ID == leader, Partitions: cur.CountPartitions(m.ID),
-			Next: next.CountPartitions(m.ID), Leaving: n.isLeaving(m.ID),
+			Next: next.CountPartitions(m.ID), Leaving: n.isLeaving(m.ID), Shards: cur.CountShards(m.ID),
+			RemovalCost: coding.DescribeRemoval(m.ID, n.storageNodesWithout(m.ID), n.fsm.Settings().Copies),
 		}
 		if st, ok := statuses[m.ID]; ok {
-			row.Alive, row.Applied, row.Blobs, row.Bytes = true, st.Applied, st.Blobs, st.BlobBytes
+			row.Alive, row.Applied, row.Blobs, row.Bytes, row.ShardBytes = true, st.Applied, st.Blobs, st.BlobBytes, st.ShardBytes
 			row.setSpace(st)
 			row.MoveBlobs, row.MoveBytes, row.PulledBlobs, row.PulledBytes = st.MoveBlobs, st.MoveBytes, st.PulledBlobs, st.PulledBytes
 			row.Corrupt, row.Lost, row.Rebuilding, row.Level = st.Corrupt, st.Lost, st.Rebuilding, st.Level
@@ -161,7 +169,7 @@ func (s *Service) ClusterStatus(ctx context.Context, c accounts.Caller) (Cluster
 		out.Nodes = append(out.Nodes, row)
 	}
 	slices.SortFunc(out.Nodes, func(a, b MemberStatus) int { return strings.Compare(a.Name, b.Name) })
-	out.Zones, out.Capacity = summarizeZones(out.Nodes), usableCapacity(out.Nodes, statuses, n.store.FloorBytes())
+	out.Zones, out.Capacity, out.Coding = summarizeZones(out.Nodes), usableCapacity(out.Nodes, coding, n.store.FloorBytes()), summarizeCoding(coding)
 	return out, nil
 }
 

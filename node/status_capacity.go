@@ -4,11 +4,12 @@ import (
 	"maps"
 	"slices"
 
-	"ringbin/cluster/peer"
+	"ringbin/node/health"
 	"ringbin/storage"
 )
 
-// CapacityStatus is how much content fits into the cluster with all its replicas. Sizes count each blob once.
+// CapacityStatus is how much content fits into the cluster with all its replicas or shards. Sizes count each
+// content once.
 type CapacityStatus struct {
 	UsableBytes int64  `json:"usable_bytes"` // stored content plus FreeBytes
 	FreeBytes   int64  `json:"free_bytes"`   // content that can be added before LimitedBy reaches its minimum free space
@@ -23,20 +24,26 @@ type ZoneStatus struct {
 	Voters int    `json:"voters"`
 }
 
-// usableCapacity returns the capacity of the members, or nil if one that owns partitions does not report its free
-// space. A member stores the same share of all content as it owns of the partitions, because hashes are uniform.
+// usableCapacity returns the capacity of the members, or nil if one that stores content does not report its free
+// space. It assumes that future content is coded in the same proportion as the present one.
 // assumedFloor is the minimum free space of members that do not report theirs.
-func usableCapacity(members []MemberStatus, statuses map[storage.NodeID]peer.Status, assumedFloor int64) *CapacityStatus {
+func usableCapacity(members []MemberStatus, coding health.Coding, assumedFloor int64) *CapacityStatus {
 	var least *CapacityStatus
+	replicated := estimateReplicatedBytes(members)
 	for _, m := range members {
-		if m.Partitions == 0 {
+		// The member's load, in partitions of whole replicas. Hashes are uniform, so all partitions are equally large.
+		load := float64(m.Partitions)
+		if coded := float64(coding.Content.Bytes()); coded > 0 {
+			load = (load*replicated + float64(coding.BytesOfShards(m.Shards))*storage.Partitions) / (replicated + coded)
+		}
+		if load == 0 {
 			continue
 		}
-		st := statuses[storage.NodeID(m.ID)]
+		st := coding.Statuses[storage.NodeID(m.ID)]
 		if st.TotalBytes == 0 {
 			return nil
 		}
-		scale := func(bytes int64) int64 { return int64(float64(bytes) * storage.Partitions / float64(m.Partitions)) }
+		scale := func(bytes int64) int64 { return int64(float64(bytes) * storage.Partitions / load) }
 		space := st.ContentSpace(st.FloorOr(assumedFloor))
 		room := space.Free - space.Floor
 		if usable := scale(max(st.BlobBytes+room, 0)); least == nil || usable < least.UsableBytes {
@@ -44,6 +51,15 @@ func usableCapacity(members []MemberStatus, statuses map[storage.NodeID]peer.Sta
 		}
 	}
 	return least
+}
+
+// estimateReplicatedBytes returns the size of the content that the members store as whole replicas.
+func estimateReplicatedBytes(members []MemberStatus) float64 {
+	var bytes, partitions float64
+	for _, m := range members {
+		bytes, partitions = bytes+float64(m.Bytes-m.ShardBytes), partitions+float64(m.Partitions)
+	}
+	return bytes * storage.Partitions / max(partitions, 1)
 }
 
 // summarizeZones returns the named zones of the members, sorted by name.

@@ -67,6 +67,7 @@ func (sr *statusReporter) status() peer.Status {
 	st.MoveBlobs, st.MoveBytes, st.PulledBlobs, st.PulledBytes = left.Blobs, left.Bytes, pulled.Blobs, pulled.Bytes
 	rs := sr.replicas.Status()
 	st.Missing, st.Corrupt, st.SyncedRing = rs.Missing, rs.Corrupt, sr.replicas.SyncedRingVersion()
+	st.ShardBytes, st.ShardsLacking, st.SharedShards = stats.ShardBytes, rs.ShardsLacking, sr.store.SharedShards()
 	st.Lost, st.Rebuilding, st.ScrubLate = rs.LostFirst, sr.replicas.IsRebuilding(), sr.isScrubLate()
 	blockedBy := sr.replicas.RebuildBlockedBy()
 	st.BlockedBy, st.BlockedByBytes = blockedBy.Paths, blockedBy.Bytes

@@ -3538,6 +3538,9 @@ components:
         drives: {type: array, items: {$ref: '#/components/schemas/Drive'}}
         data_dir_free_bytes: {type: integer, format: int64, minimum: 0, description: "For a member with drives: free bytes on its data directory's volume"}
         data_dir_total_bytes: {type: integer, format: int64, minimum: 0, description: "For a member with drives: size of its data directory's volume"}
+        shards: {type: integer, format: int64, minimum: 0, description: "How many it owns of the six shards of each partition, in all"}
+        shard_bytes: {type: integer, format: int64, minimum: 0, description: "The part of bytes that is shards"}
+        removal_cost: {type: string, description: "For a member with shards: what its removal does to coded content"}
         missing_copies: {type: integer, format: int64, minimum: 0}
         corrupt_copies: {type: integer, format: int64, minimum: 0}
         lost_blobs: {type: integer, format: int64, minimum: 0, description: "Blobs without any good replica, counted by their first owner"}
@@ -3577,6 +3580,7 @@ components:
         nodes: {type: array, items: {$ref: '#/components/schemas/Member'}}
         zones: {type: array, items: {$ref: '#/components/schemas/Zone'}, description: "Absent if no member has a zone"}
         capacity: {$ref: '#/components/schemas/Capacity'}
+        coding: {$ref: '#/components/schemas/Coding'}
         findings: {type: array, items: {$ref: '#/components/schemas/Finding'}, description: "The responding node's health reasons, most severe first. Absent if there are none"}
     Finding:
       type: object
@@ -3601,7 +3605,8 @@ components:
         rpc: {type: string}
         since: {type: string, format: date-time}
         replace: {type: string, description: "The command that starts a new node in its place; empty if no node can join now"}
-        removable: {type: boolean, description: "Present if the other members can store all replicas and survive another failure"}
+        removable: {type: boolean, description: "Present if the other members can store all replicas, protect coded content and survive another failure"}
+        has_shards: {type: boolean, description: "Present if it owns shards of coded content"}
         secret_differs: {type: boolean, description: "Present if it had another cluster secret when it was last reached"}
     Zone:
       type: object
@@ -3614,13 +3619,54 @@ components:
         voters: {type: integer, format: int64, minimum: 0}
     Capacity:
       type: object
-      description: How much content fits with all its replicas, counting each blob once. Absent while the free space of a member that stores content is unknown
+      description: How much content fits with all its replicas or shards, counting each content once. Absent while the free space of a member that stores content is unknown
       required: [usable_bytes, free_bytes, limited_by]
       additionalProperties: false
       properties:
         usable_bytes: {type: integer, format: int64, minimum: 0, description: "Stored content plus free_bytes"}
         free_bytes: {type: integer, format: int64, minimum: 0}
         limited_by: {type: string, description: "Name of the member that reaches its minimum free space first"}
+    Coding:
+      type: object
+      description: Absent while no content is coded and the ring has no places for shards
+      required: [replica_bytes, shard_bytes, replicas, schemes]
+      additionalProperties: false
+      properties:
+        replica_bytes: {type: integer, format: int64, minimum: 0, description: "On the disks of the reachable members"}
+        shard_bytes: {type: integer, format: int64, minimum: 0, description: "On the disks of the reachable members"}
+        margin: {type: integer, format: int64, description: "How many more shards the worst coded content can lose now, at least. Negative if content may be unreadable, and absent if none is coded"}
+        replicas:
+          type: object
+          required: [tolerance, survives]
+          additionalProperties: false
+          properties:
+            tolerance: {$ref: '#/components/schemas/Tolerance'}
+            survives: {type: string, description: "The tolerance in words"}
+        schemes:
+          type: array
+          description: The schemes that any content has
+          items:
+            type: object
+            required: [scheme, contents, bytes, tolerance, survives]
+            additionalProperties: false
+            properties:
+              scheme: {type: string, enum: ["4+2", "3+3"]}
+              contents: {type: integer, format: int64, minimum: 1}
+              bytes: {type: integer, format: int64, minimum: 0, description: "Of the content, not of its shards"}
+              tolerance: {$ref: '#/components/schemas/Tolerance'}
+              survives: {type: string, description: "The tolerance in words"}
+    Tolerance:
+      type: object
+      description: How many zones, nodes or drives may be lost at the same time without losing content, if no replica or shard is missing
+      required: [zoned, zones, nodes, drives, drives_after_zones, drives_after_nodes]
+      additionalProperties: false
+      properties:
+        zoned: {type: boolean, description: "Whether any node has a zone. A node without one is a zone of its own"}
+        zones: {type: integer, format: int64, minimum: 0}
+        nodes: {type: integer, format: int64, minimum: 0}
+        drives: {type: integer, format: int64, minimum: 0}
+        drives_after_zones: {type: integer, format: int64, minimum: 0, description: "Drives that may be lost in addition to the zones"}
+        drives_after_nodes: {type: integer, format: int64, minimum: 0, description: "Drives that may be lost in addition to the nodes"}
     LastBackup:
       type: object
       required: [at, node]

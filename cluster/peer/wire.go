@@ -246,6 +246,10 @@ type Status struct {
 
 	NoContent  bool   `cbor:"102,keyasint,omitempty"` // it only votes and serves
 	FloorBytes *int64 `cbor:"103,keyasint,omitempty"` // its minimum free space; older programs send none
+
+	ShardBytes    int64 `cbor:"110,keyasint,omitempty"` // the part of BlobBytes that is shards
+	ShardsLacking int64 `cbor:"111,keyasint,omitempty"` // the most shards of one content that it lacks, apart from those on drives that are out of service
+	SharedShards  int64 `cbor:"112,keyasint,omitempty"` // shards that share a drive with a sibling; 0 unless it has several drives
 }
 
 // FloorOr returns the node's minimum free space, or `assumed` if the node does not report it.

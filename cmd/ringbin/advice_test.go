@@ -40,7 +40,7 @@ type adviceCase struct {
 }
 
 func adviceCases() []adviceCase {
-	return slices.Concat(memberAdviceCases, contentAdviceCases, diskAdviceCases, settingAdviceCases, driveAdviceCases)
+	return slices.Concat(memberAdviceCases, contentAdviceCases, diskAdviceCases, settingAdviceCases, driveAdviceCases, codingAdviceCases)
 }
 
 func TestEveryReasonHasAnAdviceCase(t *testing.T) {

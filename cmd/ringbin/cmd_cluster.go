@@ -28,7 +28,8 @@ func clusterStatusCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "status", Short: "Show the members and their state", Args: cobra.NoArgs,
 		Long: `Show the state of each member, along with the cluster's capacity, its drives and
-the time of the last backup.
+the time of the last backup. With erasure coding, it also shows how much content
+is stored in each form, and which failures it survives.
 
 Problems are printed to standard error in order of severity, with the same
 advice that "ringbin doctor" gives. Use --quiet to hide them.`,
@@ -67,6 +68,9 @@ func printStatus(w io.Writer, s node.ClusterStatus) {
 	}
 	printMembers(w, s)
 	printCapacity(w, s)
+	if s.Coding != nil {
+		printCoding(w, *s.Coding)
+	}
 	if drives := drivesOf(s.Nodes); len(drives) > 0 {
 		_, _ = fmt.Fprintln(w)
 		printDrives(w, drives)
@@ -117,6 +121,19 @@ func printCapacity(w io.Writer, s node.ClusterStatus) {
 	}
 	if c := s.Capacity; c != nil {
 		_, _ = fmt.Fprintf(w, "usable capacity %s, %s free, limited by %s\n", humanize.IBytes(uint64(c.UsableBytes)), humanize.IBytes(uint64(c.FreeBytes)), c.LimitedBy)
+	}
+}
+
+// printCoding prints how much content is stored in each form, and what it survives.
+func printCoding(w io.Writer, c node.CodingStatus) {
+	size := func(bytes int64) string { return humanize.IBytes(uint64(max(bytes, 0))) }
+	_, _ = fmt.Fprintf(w, "on disk: %s of replicas, %s of shards\n", size(c.ReplicaBytes), size(c.ShardBytes))
+	_, _ = fmt.Fprintf(w, "replicated content: when complete, survives the loss of %s\n", c.Replicas.Survives)
+	for _, s := range c.Schemes {
+		_, _ = fmt.Fprintf(w, "coded with %s: %s in %s; when complete, survives the loss of %s\n", s.Scheme, size(s.Bytes), english.Plural(int(s.Contents), "blob", ""), s.Survives)
+	}
+	if text := c.MarginText(); text != "" {
+		_, _ = fmt.Fprintln(w, "margin now:", text)
 	}
 }
 

@@ -30,7 +30,10 @@ and leadership are transferred, and then it exits. If you do not specify a
 member, the node that receives the request leaves.
 
 The process runs in the background and survives restarts and leader changes. Use
---wait to wait for it, or "ringbin cluster abort-leave" to cancel it.`,
+--wait to wait for it, or "ringbin cluster abort-leave" to cancel it.
+
+With erasure coding, the remaining nodes must have room for the member's shards,
+and coded content must still survive the loss of any one node or zone.`,
 	}
 	cmd.Flags().BoolVar(&force, "force", false, "continue even if this reduces the number of replicas or leaves no fault tolerance")
 	cmd.Flags().BoolVar(&wait, "wait", false, "wait until the member has left")
@@ -114,7 +117,7 @@ func findMember(s node.ClusterStatus, ref string) (node.MemberStatus, error) {
 
 // waitUntilLeft polls the cluster's status until the member with this id has left. A member that has left stops
 // answering, so the client then tries its other URLs. If none answers, waitUntilLeft still succeeds, provided
-// that the last status showed the member leaving with no partitions left.
+// that the last status showed the member leaving with no partitions or shards left.
 func waitUntilLeft(cmd *cobra.Command, c *client.Client, id string) error {
 	c.Timeout = min(c.Timeout, leaveSilence)
 	c.Waiting = nil // print no retry notice: a member that has left stops answering
@@ -130,7 +133,7 @@ func waitUntilLeft(cmd *cobra.Command, c *client.Client, id string) error {
 		there := false
 		for _, n := range s.Nodes {
 			if n.ID == id {
-				there, empty = true, n.Leaving && n.Partitions == 0
+				there, empty = true, n.Leaving && n.Partitions == 0 && n.Shards == 0
 			}
 		}
 		if !there {

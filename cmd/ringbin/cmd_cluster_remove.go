@@ -27,7 +27,9 @@ under its old ID, even if it comes back online.
 
 To decommission a running member, use "ringbin cluster leave" instead, which
 moves its content to other nodes first. When run in a terminal, this command
-asks for confirmation if the member is still reachable.`,
+asks for confirmation if the member is still reachable, or has shards of coded
+content. The remaining nodes must rebuild those, so it is better to replace the
+member with "ringbin serve --replace".`,
 	}
 	var yes bool
 	cmd.Flags().BoolVar(&yes, "yes", false, "do not ask for confirmation, even if the member is reachable")
@@ -44,18 +46,8 @@ asks for confirmation if the member is still reachable.`,
 		} else if err != nil {
 			return err
 		}
-		if m.Alive && !yes && isInteractive(cmd) {
-			_, _ = fmt.Fprintf(cmd.ErrOrStderr(), "%s (%s, %s) is still running, and cannot rejoin once it is removed.\nTo move its content to other nodes first, use \"ringbin cluster leave %s\".\nRemove it anyway? [y/N] ",
-				m.Name, m.ID, m.RPC, m.ID)
-			err := readInterruptibly(cmd.Context(), func() error {
-				if !readConfirmation(cmd.InOrStdin()) {
-					return errors.New("nothing was removed")
-				}
-				return nil
-			})
-			if err != nil {
-				return err
-			}
+		if err := confirmRemoval(cmd, m, yes); err != nil {
+			return err
 		}
 		why := checkQuorumForRemoval(s)
 		if why != nil && len(o.urls) == 1 { // with several URLs, another node may still reach a majority
@@ -67,6 +59,29 @@ asks for confirmation if the member is still reachable.`,
 		return why
 	})
 	return cmd
+}
+
+// confirmRemoval prints what the removal costs for coded content. In a terminal it then asks for confirmation, if there
+// is such a cost or the member is still running.
+func confirmRemoval(cmd *cobra.Command, m node.MemberStatus, yes bool) error {
+	w := cmd.ErrOrStderr()
+	if m.RemovalCost != "" {
+		_, _ = fmt.Fprintln(w, m.RemovalCost)
+	}
+	if yes || !isInteractive(cmd) || !m.Alive && m.RemovalCost == "" {
+		return nil
+	}
+	if m.Alive {
+		_, _ = fmt.Fprintf(w, "%s (%s, %s) is still running, and cannot rejoin once it is removed.\nTo move its content to other nodes first, use \"ringbin cluster leave %s\".\n",
+			m.Name, m.ID, m.RPC, m.ID)
+	}
+	_, _ = fmt.Fprint(w, "Remove it anyway? [y/N] ")
+	return readInterruptibly(cmd.Context(), func() error {
+		if !readConfirmation(cmd.InOrStdin()) {
+			return errors.New("nothing was removed")
+		}
+		return nil
+	})
 }
 
 // checkQuorumForRemoval returns an error that explains why no member can be removed, or nil if a majority of the

@@ -75,6 +75,11 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations: {summary: "Drive {{ $labels.path }} of {{ $labels.instance }} is out of service."}
+      - alert: RingbinCodedContentAtRisk
+        expr: max by (job, code) (ringbin_health_reason{code=~"coded_(no_margin|unprotected)"}) > 0
+        for: 15m
+        labels: {severity: critical}
+        annotations: {summary: "One more failure can lose coded content of {{ $labels.job }}: {{ $labels.code }}."}
 
   # Look at it the same week.
   - name: ringbin-warning
@@ -93,6 +98,11 @@ groups:
         for: 1h
         labels: {severity: warning}
         annotations: {summary: "The drives of {{ $labels.job }} need attention: {{ $labels.code }}."}
+      - alert: RingbinShardsShareDrive
+        expr: max by (job) (ringbin_health_reason{code="shards_share_drive"}) > 0
+        for: 6h
+        labels: {severity: warning}
+        annotations: {summary: "Shards of the same content share a drive in {{ $labels.job }}."}
       - alert: RingbinSlow
         # The time to the end of a response would depend on its size and on the client's connection.
         expr: >-

@@ -21,7 +21,7 @@ type reasonInfo struct {
 }
 
 // catalog has an entry for every reason, the most severe first.
-var catalog = slices.SortedStableFunc(slices.Values(slices.Concat(driveAdvice, clusterAdvice)), func(a, b reasonInfo) int {
+var catalog = slices.SortedStableFunc(slices.Values(slices.Concat(driveAdvice, clusterAdvice, codingAdvice)), func(a, b reasonInfo) int {
 	return cmp.Compare(a.severity.rank(), b.severity.rank())
 })
 

@@ -69,6 +69,9 @@ func adaptAdvice(f *Finding, s situation) {
 			f.Do = "No member is known to be down, so wait a minute for an election. If it persists, check the nodes' logs and disks, " +
 				"that they reach each other in both directions, and that at least one runs without --no-content."
 		}
+		if s.has(CodeNoMargin) {
+			f.Meaning += " Coded content is served only while enough of its shards are reachable."
+		}
 	case CodeNoTolerance:
 		if s.has(CodeNodeDown) { // a new node would get no vote, because votes do not move during an outage
 			f.Do, f.ByItself = "Bring back the voters that are down, see "+CodeNodeDown+". Until then, do not restart the others.", true
@@ -100,9 +103,15 @@ func adaptNodeDown(f *Finding, s situation) {
 		f.Do = "Start each member that is down, because it may have replicas of the lost content. If one is permanently lost, start a new node with --replace and its name."
 	case len(f.Members) > 0 && !slices.ContainsFunc(f.Members, func(m DownMember) bool { return !m.Removable }):
 		f.Do += " Enough members remain, so you can instead remove it with \"ringbin cluster remove NAME\"."
+		if slices.ContainsFunc(f.Members, func(m DownMember) bool { return m.HasShards }) {
+			f.Do += " Replacing it is better, because a removal puts its shards on the remaining nodes, where coded content may survive less."
+		}
 	}
 	if s.has(CodeNoTolerance) {
 		f.Meaning += " If one more voter fails, writes stop."
+	}
+	if s.has(CodeNoMargin) {
+		f.Meaning += " Coded content has no shard to spare until then."
 	}
 }
 

@@ -91,6 +91,10 @@ const (
 	CodeDriveClone      = "drive_clone"
 	CodeDriveProtected  = "drive_protected" // nothing on a drive is erased until the operator reclaims it
 	CodeDriveUnreadable = "drive_unreadable"
+
+	CodeNoMargin    = "coded_no_margin"   // coded content cannot lose another shard
+	CodeUnprotected = "coded_unprotected" // a zone holds more shards than their content can lose
+	CodeSharedDrive = "shards_share_drive"
 )
 
 // LogEntriesMax is the length at which a Raft log counts as too long. Normally
@@ -108,7 +112,10 @@ type DownMember struct {
 	// can join, and Replace is empty.
 	Replace string `json:"replace"`
 	// Removable is set if the member can be removed now, and the remaining members suffice; see [Remainder.Suffices].
+	// They must also have enough zones for the coded content.
 	Removable bool `json:"removable,omitempty"`
+	// HasShards is set if the member owns shards of coded content.
+	HasShards bool `json:"has_shards,omitempty"`
 	// OtherSecret is set if the member had another cluster secret when it was last reached.
 	OtherSecret bool `json:"secret_differs,omitempty"`
 }

@@ -208,7 +208,8 @@ func (p *Pages) drainMember(v *forms.Visit) error {
 		_, err = p.s.Leave(v.R.Context(), v.Caller, storage.NodeID(m.ID), v.Field("force") != "")
 	}
 	if e, ok := errors.AsType[*storage.Error](err); ok {
-		if cost, found := strings.CutSuffix(e.Text, ": force is needed (--force)"); found {
+		if cost, found := strings.CutSuffix(e.Text, " use --force to continue"); found {
+			cost = strings.TrimSuffix(strings.TrimSuffix(cost, ":"), "; or")
 			return &storage.Error{Op: "operator.drainMember", Kind: e.Kind, Text: toSentence(cost) + " To drain it anyway, select the checkbox below", Err: err}
 		}
 	}

@@ -35,6 +35,8 @@ tests:
       - {values: 1x1500, series: 'ringbin_health_reason{job="ringbin", code="log_full"}'}
       - {values: 1x1500, series: 'ringbin_health_reason{job="ringbin", code="backup_not_pruned"}'}
       - {values: 1x1500, series: 'ringbin_health_reason{job="ringbin", code="events_paused"}'}
+      - {values: 1x1500, series: 'ringbin_health_reason{job="ringbin", code="coded_no_margin"}'}
+      - {values: 1x1500, series: 'ringbin_health_reason{job="ringbin", code="shards_share_drive"}'}
       - {values: 0x1500, series: 'ringbin_store_floor_bytes{job="ringbin"}'}
       - {values: 0x1000 7x500, series: 'ringbin_events_lost{job="ringbin"}'}
     promql_expr_test:
@@ -65,6 +67,8 @@ tests:
           - {value: 1, labels: '{alertname="RingbinBackupNotPruned"}'}
           - {value: 1, labels: '{alertname="RingbinEventsLost"}'}
           - {value: 1, labels: '{alertname="RingbinEventsPaused"}'}
+          - {value: 1, labels: '{alertname="RingbinCodedContentAtRisk"}'}
+          - {value: 1, labels: '{alertname="RingbinShardsShareDrive"}'}
 
   - name: a disk that fills by 1 % a day is three days from its minimum of 5 %
     interval: 1m

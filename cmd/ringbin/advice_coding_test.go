@@ -1,0 +1,115 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"strings"
+	"testing"
+
+	"ringbin/node"
+	"ringbin/node/health"
+	"ringbin/storage"
+	"ringbin/testcluster"
+	"ringbin/testcluster/testenv"
+)
+
+// codingAdviceCases are the cases about coded content.
+var codingAdviceCases = []adviceCase{
+	{
+		code: health.CodeNoMargin, nodes: 3, options: oneSpareNode,
+		provoke: func(o *operator) {
+			o.storeCoded()
+			o.loseAndElect(2)
+		},
+		follow: func(o *operator) {
+			o.named("n2")
+			o.told("start a new node with --replace and its name")
+			o.Reconfigure(3, func(c *node.Config) { c.Replace = "n2" })
+			o.Join(3)
+			o.checkRedundancy()
+		},
+	},
+	{
+		code: health.CodeNodeDown, name: "lost, with a zone that coded content needs", nodes: 3, options: testcluster.Options{Joining: 1, Later: 1},
+		configure: func(_ *operator, i int, c *node.Config) { c.Zone = []string{"a", "b", "c", "a", "c"}[i] },
+		provoke: func(o *operator) {
+			o.storeCoded()
+			o.loseAndElect(2)
+		},
+		follow: func(o *operator) { o.replaceLostMember(4) },
+	},
+	{
+		code: health.CodeUnprotected, nodes: 3, options: testcluster.Options{Joining: 1, Later: 1},
+		configure: func(_ *operator, i int, c *node.Config) {
+			c.Zone, c.NoContent = []string{"a", "b", "c", "a", "c"}[i], i == 3
+		},
+		provoke: func(o *operator) {
+			o.storeCoded()
+			o.Stop(3) // nothing is decoded while a member is down
+			o.restartWith(2, func(c *node.Config) { c.Zone = "b" })
+		},
+		follow: func(o *operator) {
+			o.named("4+2")
+			o.told("Add a node, in another zone")
+			o.Join(4)
+			o.waitCleared()
+			o.Restart(3)
+		},
+	},
+	{
+		code: health.CodeSharedDrive, nodes: 3, options: withDrives(2),
+		provoke: func(o *operator) {
+			o.storeCoded()
+			o.pullDrive(0)
+		},
+		follow: func(o *operator) {
+			o.named("n0")
+			o.told("replace the drives that are out of service")
+			o.ReplaceDrive(0, 0)
+			o.run("drive list")
+		},
+	},
+}
+
+// storeCoded uploads content, and codes it with 4+2.
+func (o *operator) storeCoded() {
+	o.t.Helper()
+	b := randomContent(storage.CodedMin)
+	_, err := o.PutUntil(o.t.Context(), o.asked, o.key, b, 30)
+	o.must(err)
+	o.contents = append(o.contents, b)
+	o.Code(storage.Scheme42)
+}
+
+func TestStatusAndRemoveDescribeCodedContent(t *testing.T) {
+	t.Parallel()
+	testenv.Long(t)
+	testcluster.Simulate(t, 1, func(t *testing.T) {
+		t.Helper()
+		o := &operator{t: t, Cluster: testcluster.Start(t, 3, withDrives(2))}
+		_, o.key = o.Account(1_000_000)
+		mustContain := func(got string, parts ...string) {
+			t.Helper()
+			for _, want := range parts {
+				if !strings.Contains(got, want) {
+					t.Errorf("no %q in:\n%s", want, got)
+				}
+			}
+		}
+		if out := o.cli("cluster", "status"); strings.Contains(out, "survives") {
+			t.Errorf("without coding:\n%s", out)
+		}
+		o.storeCoded()
+		mustContain(o.cli("cluster", "status"), "on disk: 0 B of replicas, 3.0 MiB of shards\n", "survives the loss of any two nodes\n",
+			"coded with 4+2: 2.0 MiB in 1 blob; when complete, survives the loss of one node, or any two drives\n", "can lose two more shards\n")
+		o.loseAndElect(2)
+		mustContain(o.cli("cluster", "status"), "margin now: coded content can lose no more shards\n")
+
+		var out bytes.Buffer
+		root := newRootCommand(streams{in: strings.NewReader(""), out: &out, err: &out})
+		root.SetArgs([]string{"cluster", "remove", "n2", "--url=http://" + o.Addr(0), "--admin-token=" + o.AdminToken()})
+		o.must(root.ExecuteContext(context.WithValue(t.Context(), transportKey{}, o.Transport())))
+		mustContain(out.String(), "store 1.0 MiB more", "its replicas take 4.0 MiB", "start a new one with --replace n2.\nremoved ")
+		o.checkContent()
+	})
+}

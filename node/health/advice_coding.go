@@ -1,0 +1,22 @@
+package health
+
+// codingAdvice has the reasons about coded content. They follow their causes, the other reasons of the same severity.
+var codingAdvice = []reasonInfo{
+	{
+		code: CodeNoMargin, severity: SeverityFailure,
+		meaning: "Coded content has no shard to spare. If one more of its shards fails, it cannot be read.",
+		do: "Do not restart or remove a working node or drive. Start the members that are down, and mount or replace the drives that are out of service. " +
+			"If a member is permanently lost, start a new node with --replace and its name. The nodes then rebuild the shards automatically, if they have free space.",
+	},
+	{
+		code: CodeUnprotected, severity: SeverityFailure,
+		meaning: "Coded content would not survive the loss of one node or zone. 4+2 needs three of them, and 3+3 needs two.",
+		do: "Add a node, in another zone if you use zones. Otherwise the cluster turns the content into replicas automatically, " +
+			"once all members and drives work, rebalancing is not paused, and the replicas fit.",
+	},
+	{
+		code: CodeSharedDrive, severity: SeverityWarning,
+		meaning: "Shards of the same content share a drive, because the node's other drives were full or out of service. If that drive fails, the content loses several shards.",
+		do:      "Run \"ringbin drive list\". On the named nodes, replace the drives that are out of service, and add a drive if one is full. The nodes then separate the shards automatically.",
+	},
+}

@@ -1,0 +1,85 @@
+package node
+
+import (
+	"ringbin/cluster/layout"
+	"ringbin/cluster/peer"
+	"ringbin/node/health"
+	"ringbin/storage"
+)
+
+// CodingStatus says how much content is stored in each form, and what it survives.
+type CodingStatus struct {
+	// ReplicaBytes and ShardBytes are what the members that respond have on disk.
+	ReplicaBytes int64          `json:"replica_bytes"`
+	ShardBytes   int64          `json:"shard_bytes"`
+	Replicas     Survival       `json:"replicas"`
+	Schemes      []SchemeStatus `json:"schemes"` // those that any content has
+	// Margin is how many more shards the worst coded content can lose now, at least. If it is negative, content may
+	// be unreadable. It is nil if no content is coded.
+	Margin *int `json:"margin,omitempty"`
+}
+
+// Survival is what content in one form survives in the current ring, if none of its replicas or shards is missing.
+type Survival struct {
+	Tolerance layout.Tolerance `json:"tolerance"`
+	Survives  string           `json:"survives"` // Tolerance in words
+}
+
+// SchemeStatus describes the content that is coded with one scheme.
+type SchemeStatus struct {
+	Survival
+
+	Scheme   string `json:"scheme"`
+	Contents int64  `json:"contents"`
+	Bytes    int64  `json:"bytes"` // of the content, not of its shards
+}
+
+// MarginText describes the margin in words. It returns "" if no content is coded.
+func (s CodingStatus) MarginText() string {
+	switch {
+	case s.Margin == nil:
+		return ""
+	case *s.Margin < 0:
+		return "coded content may have too few shards to be read"
+	}
+	return "coded content can lose " + []string{"no more shards", "one more shard", "two more shards", "three more shards"}[min(*s.Margin, 3)]
+}
+
+// coding combines this node's metadata with the statuses of the members that respond.
+func (v *localView) coding(statuses map[storage.NodeID]peer.Status) health.Coding {
+	content, _ := v.fsm.CodedContent() // after an error the node halts
+	cur, _ := v.fsm.Ring()
+	return health.Coding{Ring: cur, Content: content, Members: v.fsm.Nodes(), Statuses: statuses}
+}
+
+// storageNodesWithout returns the members that would store content without the member `id`.
+func (v *localView) storageNodesWithout(id storage.NodeID) (nodes []storage.RingNode) {
+	for _, m := range v.fsm.Nodes() {
+		if m.ID != id && m.Capacity > 0 && !v.isLeaving(m.ID) {
+			nodes = append(nodes, storage.RingNode{ID: m.ID, Incarnation: m.Incarnation, Zone: m.Zone, Capacity: m.Capacity})
+		}
+	}
+	return nodes
+}
+
+// summarizeCoding returns nil if no content is coded, and the ring has no places for shards.
+func summarizeCoding(c health.Coding) *CodingStatus {
+	if len(c.Schemes()) == 0 && !c.Ring.HasShardPlaces() {
+		return nil
+	}
+	survival := func(s storage.Scheme) Survival {
+		t := c.Tolerance(c.Ring, s)
+		return Survival{t, t.String()}
+	}
+	out := &CodingStatus{Replicas: survival(storage.Replicated), Schemes: []SchemeStatus{}}
+	for _, st := range c.Statuses {
+		out.ReplicaBytes, out.ShardBytes = out.ReplicaBytes+st.BlobBytes-st.ShardBytes, out.ShardBytes+st.ShardBytes
+	}
+	for _, s := range c.Schemes() {
+		out.Schemes = append(out.Schemes, SchemeStatus{survival(s), s.String(), c.Tally(s).Contents, c.Tally(s).Bytes})
+	}
+	if m := c.Margin(); m != nil {
+		out.Margin = &m.Shards
+	}
+	return out
+}
