@@ -144,6 +144,7 @@ func (t *tx) makeReplicated(cid storage.CID, b *blobRecord) {
 }
 
 func (t *tx) changeForm(cid storage.CID, b *blobRecord, to shardRecord) {
+	t.condemned = append(t.condemned, t.cache.formOf(cid, *b).Blobs()...)
 	to.Since = t.now.Running
 	b.Shards = to
 	t.putBlob(cid, *b)

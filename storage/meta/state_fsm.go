@@ -34,7 +34,7 @@ type Options struct {
 	// not block. It may be nil.
 	OnCommitted func([]storage.CID)
 	// OnCondemned, if set, is called once a batch of log entries is visible to readers. It gets
-	// the CIDs that the batch has made erasable. After a snapshot was restored it gets nil,
+	// the blobs that the batch has made erasable, or has replaced by another form. After a snapshot was restored it gets nil,
 	// which means that any CID may have become erasable. It must not block.
 	OnCondemned func([]storage.CID)
 	// OnDiskSlow is called when a disk operation is slow, with its duration. It works like OnDiskSlow in

@@ -33,7 +33,7 @@ type outcome struct {
 	cacheChanged bool    // the batch has replaced cache
 
 	committed []storage.CID // stored content whose reference is new or was extended
-	condemned []storage.CID // stored content that nodes may erase since this batch
+	condemned []storage.CID // blobs that nodes may erase since this batch, or a grace period later
 }
 
 // runWithRollback runs a command. If the command is refused, or a read fails, runWithRollback rolls back all its

@@ -44,7 +44,8 @@ type collector struct {
 	// erased because of stale metadata after this node has reported having it for a ring change.
 	running *semaphore.Weighted
 
-	kick      chan struct{} // a full collection is requested
+	kick      chan struct{}      // a full collection is requested
+	soon      chan time.Duration // a full collection is requested within this time
 	condemned queue
 	listing   listingTime
 
@@ -54,7 +55,7 @@ type collector struct {
 
 func newCollector() *collector {
 	return &collector{
-		kick: make(chan struct{}, 1), condemned: newQueue(0), running: semaphore.NewWeighted(erasuresAll),
+		kick: make(chan struct{}, 1), soon: make(chan time.Duration, 1), condemned: newQueue(0), running: semaphore.NewWeighted(erasuresAll),
 		erases: rate.NewLimiter(erasesPerSecond, erasesPerSecond), asks: rate.NewLimiter(asksPerSecond, asksPerSecond),
 	}
 }
@@ -104,19 +105,31 @@ func (r *Replicator) RunGarbageCollection(ctx context.Context) {
 	defer wg.Wait()
 	wg.Go(func() { r.collector.condemned.run(ctx, r.eraseCondemnedBlobs) })
 	wg.Go(func() { r.reclaimSpace(ctx) })
-	timer := time.NewTimer(min(collectFirst, every))
-	defer timer.Stop()
-	for {
+	for next := time.Now().Add(min(collectFirst, every)); ; {
 		select {
 		case <-ctx.Done():
 			return
+		case within := <-r.collector.soon:
+			next = time.Now().Add(min(time.Until(next), r.collector.listing.delayUntilNextPass(within)))
+			continue
 		case <-r.collector.kick:
-		case <-timer.C:
+		case <-time.After(time.Until(next)):
 		}
 		if err := r.CollectGarbage(ctx); err != nil && ctx.Err() == nil {
 			r.o.Logger.Warn("garbage collection failed", "err", err)
 		}
-		timer.Reset(r.collector.listing.delayUntilNextPass(every))
+		next = time.Now().Add(r.collector.listing.delayUntilNextPass(every))
+	}
+}
+
+// revisitIfReplaced makes the next collection look at a replaced blob in time, if the grace period is so short that the
+// regular one would keep both forms for much longer. It does not block.
+func (c *collector) revisitIfReplaced(s storage.Standing) {
+	if s.Replaced {
+		select {
+		case c.soon <- time.Duration(s.Grace) * time.Millisecond / 2:
+		default: // a request is pending
+		}
 	}
 }
 
@@ -194,6 +207,7 @@ func (r *Replicator) garbageCollectPage(ctx context.Context, page []storage.Blob
 	var g errgroup.Group
 	g.SetLimit(erasersMax)
 	for i := range page {
+		r.collector.revisitIfReplaced(standings[i])
 		if standings[i].Fate(page[i]) != storage.FateKeep {
 			g.Go(func() error { return r.eraseIfUnneeded(ctx, page[i].CID) })
 		}
@@ -220,6 +234,7 @@ func (r *Replicator) eraseIfUnneeded(ctx context.Context, cid storage.CID) error
 	if err != nil {
 		return err
 	}
+	r.collector.revisitIfReplaced(before)
 	fate := before.Fate(held)
 	var asked []storage.Witness
 	if fate == storage.FateMoved {
