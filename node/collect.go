@@ -12,14 +12,21 @@ import (
 // applied all committed log entries. After a crash, the local metadata may be older than it was when the node last
 // confirmed storing a blob, and must not be used to erase that blob.
 func (n *Node) runGarbageCollection(ctx context.Context) {
+	if n.awaitCurrentMetadata(ctx) {
+		n.replicas.RunGarbageCollection(ctx)
+	}
+}
+
+// awaitCurrentMetadata waits until the node has applied all committed log entries. It reports false if ctx ends first.
+func (n *Node) awaitCurrentMetadata(ctx context.Context) bool {
 	for n.reads.catchUp(ctx) != nil {
 		select {
 		case <-ctx.Done():
-			return
+			return false
 		case <-time.After(leaderLoopEvery):
 		}
 	}
-	n.replicas.RunGarbageCollection(ctx)
+	return true
 }
 
 // erasureStandings returns, for each CID, the metadata that decides whether this node may erase its copy.

@@ -115,26 +115,19 @@ func (l *leaderLoop) commitTermStart(ctx context.Context, raft *cluster.Raft) bo
 }
 
 // proposeRing proposes a new hash ring when the cluster's members differ from those in the current
-// ring. It proposes none while an earlier ring change is still in progress.
+// ring, or when places for shards are needed or no longer needed. It proposes none while an earlier ring change is still in progress.
 func (l *leaderLoop) proposeRing(ctx context.Context, raft *cluster.Raft) error {
 	cur, next := l.fsm.Ring()
 	members := l.fsm.Nodes()
 	nodes := l.ringMembers(members)
 	change := l.fsm.RingChange()
-	if next != nil {
-		switch {
-		case !isPendingRingValid(next, nodes):
-			l.logger.Warn("rebalance cancelled: one of its nodes started or stopped leaving, was removed, or lost its blobs", "version", next.Version)
-			return l.state.RunCommand(ctx, meta.AbortRing{Version: next.Version})
-		case change.Left == 0:
-			// A ring change normally completes when nodes report that they have fetched their new partitions.
-			// Here no partition has to move, so the leader sends that report itself.
-			self, _ := l.fsm.Node(l.selfID())
-			return l.state.RunCommand(ctx, meta.PartitionsSynced{Node: self.ID, Incarnation: self.Incarnation, Version: next.Version})
-		}
-		return nil
-	}
-	if change.Held {
+	coding, err := l.fsm.UsesCoding()
+	switch {
+	case err != nil:
+		return err
+	case next != nil:
+		return l.superviseRingChange(ctx, next, nodes, coding)
+	case change.Held || coding && l.awaitsSuccessor():
 		return nil
 	}
 	if cur == nil && (!allServersAreMembers(members, raft.Servers()) || !l.fsm.HasAllSettings()) {
@@ -150,14 +143,14 @@ func (l *leaderLoop) proposeRing(ctx context.Context, raft *cluster.Raft) error 
 	copies := min(l.fsm.Settings().Copies, able)
 	// Keep the current ring if it still fits, unless an aborted rebalancing has left it half-changed
 	// (Mixed). Such a ring has all copies, but some of them on the wrong nodes.
-	if cur != nil && cur.R == copies && sameRingMembers(cur.Nodes, nodes) && !change.Mixed {
+	if cur != nil && cur.R == copies && sameRingMembers(cur.Nodes, nodes) && cur.HasShardPlaces() == coding && !change.Mixed {
 		return nil
 	}
 	ring, err := layout.ComputeRing(cur, nodes, copies)
 	if err != nil {
 		return err
 	}
-	if cur != nil && len(cur.Shards) > 0 {
+	if coding {
 		layout.PlaceShards(cur, &ring)
 	}
 	set := meta.SetRing{Ring: ring}
@@ -166,6 +159,38 @@ func (l *leaderLoop) proposeRing(ctx context.Context, raft *cluster.Raft) error 
 		l.logger.Info("rebalance proposed", "version", ring.Version, "nodes", len(nodes), "partitions_moved", layout.CountMoves(cur, &ring))
 	}
 	return l.state.RunCommand(ctx, set)
+}
+
+// superviseRingChange cancels the change to the ring `next` if that no longer fits the members `nodes`, and finishes it if
+// nothing has to move.
+func (l *leaderLoop) superviseRingChange(ctx context.Context, next *storage.Ring, nodes []storage.RingNode, coding bool) error {
+	isNew := func(n storage.RingNode) bool { return n.Capacity > 0 && !slices.ContainsFunc(next.Nodes, n.IsSame) }
+	switch {
+	case !isPendingRingValid(next, nodes):
+		l.logger.Warn("rebalance cancelled: one of its nodes started or stopped leaving, was removed, or lost its blobs", "version", next.Version)
+		return l.state.RunCommand(ctx, meta.AbortRing{Version: next.Version})
+	case coding && slices.ContainsFunc(nodes, isNew):
+		// Fewer nodes each hold more shards, which may never fit. The new member may have been added for that reason.
+		l.logger.Info("rebalance restarted to include a new member", "version", next.Version)
+		return l.state.RunCommand(ctx, meta.AbortRing{Version: next.Version})
+	case l.fsm.RingChange().Left == 0:
+		// A ring change normally completes when nodes report that they have fetched their new partitions.
+		// Here no partition has to move, so the leader sends that report itself.
+		self, _ := l.fsm.Node(l.selfID())
+		return l.state.RunCommand(ctx, meta.PartitionsSynced{Node: self.ID, Incarnation: self.Incarnation, Version: next.Version})
+	}
+	return nil
+}
+
+// awaitsSuccessor reports whether a dead member's replacement has yet to become a member. A ring without either of them
+// would make the others rebuild the dead member's shards, and perhaps decode all content.
+func (l *leaderLoop) awaitsSuccessor() bool {
+	for _, successor := range l.fsm.Replacements() {
+		if !l.isMember(successor) {
+			return true
+		}
+	}
+	return false
 }
 
 // ringMembers returns the members for the next ring. Draining members have capacity

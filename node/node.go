@@ -29,6 +29,7 @@ import (
 	"ringbin/cluster"
 	"ringbin/cluster/drain"
 	"ringbin/cluster/peer"
+	"ringbin/node/coder"
 	"ringbin/node/datadir"
 	"ringbin/node/httpserver"
 	"ringbin/node/internal/disk"
@@ -94,6 +95,7 @@ type Node struct {
 	keys        *keyring
 	membership  *membership
 	backups     *scheduledBackups
+	coder       *coder.Coder
 	reporter    *statusReporter
 	monitor     *monitor
 	manager     *memberManager
@@ -347,6 +349,7 @@ func (n *Node) buildBackgroundLoops() {
 		replicas: n.replicas, keys: n.keys, faults: n.faults,
 	})
 	n.backups = newScheduledBackups(n.localView, n.cfg.Backup, n.service, n.Full)
+	n.coder = n.newCoder()
 	n.reporter = &statusReporter{
 		localView: n.localView, version: n.cfg.Version, membership: n.membership, clock: n.clock, store: n.store, replicas: n.replicas,
 		ballast: n.ballast, slow: &n.slow, logWrites: &n.logWrites, certs: n.certs, requestLogFails: n.service.Requests.Failing, drives: n.drives.statuses,
@@ -434,6 +437,7 @@ func (n *Node) startBackgroundLoops() {
 		n.wg.Go(func() { n.recordDriveEvents(n.ctx) })
 		n.wg.Go(func() { n.replicas.Run(n.ctx) })
 		n.wg.Go(func() { n.runGarbageCollection(n.ctx) })
+		n.wg.Go(func() { n.runCoder(n.ctx) })
 		n.wg.Go(func() { n.service.Counts.Run(n.ctx) })
 		n.wg.Go(func() { n.service.Limits.RunWindows(n.ctx) })
 		n.wg.Go(func() { n.service.Requests.RunRetention(n.ctx) })

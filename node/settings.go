@@ -34,7 +34,7 @@ func (s *Service) SetSettings(ctx context.Context, c accounts.Caller, p meta.Set
 }
 
 // malformedSetting returns the name of a setting with an invalid network, URL or email address, or "". Apply does not
-// check these, because it must not depend on a library's parser.
+// check these, because it must not depend on a library's parser. It also accepts an empty scheme, which no operator means.
 func malformedSetting(p meta.SettingsPatch) string {
 	malformed := func(network string) bool {
 		_, err := netip.ParsePrefix(network)
@@ -47,6 +47,8 @@ func malformedSetting(p meta.SettingsPatch) string {
 		return "pastewizard.base_url"
 	case p.Contact != nil && *p.Contact != "" && !isURL(*p.Contact) && !isEmailAddress(*p.Contact):
 		return "contact"
+	case p.ErasureCoding != nil && !p.ErasureCoding.IsValid():
+		return "erasure_coding"
 	}
 	return ""
 }

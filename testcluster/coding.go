@@ -1,41 +1,63 @@
 package testcluster
 
 import (
-	"context"
+	"errors"
+	"fmt"
+	"time"
 
+	"ringbin/node"
 	"ringbin/storage"
 	"ringbin/testcluster/wait"
 )
 
-// Code gives all content of at least [storage.CodedMin] bytes a scheme, and waits until the nodes store it in that form
-// alone. Content that is uploaded later may stay replicated. All members must be up, and no client may write.
+// codeGrace is the deletion grace period during [Cluster.Code].
+const codeGrace = 2 * time.Second
+
+// Code sets erasure_coding, and waits until the nodes store all content of at least [storage.CodedMin] bytes with that
+// scheme alone. It shortens the grace period until then. All members must be up, and no client may write.
 func (c *Cluster) Code(scheme storage.Scheme) {
 	c.tb.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), convergeWait)
-	defer cancel()
 	c.WaitConverged()
-	first := c.Node(c.anyRunningNode())
-	must := func(err error) {
-		c.tb.Helper()
-		if err != nil {
-			c.tb.Fatalf("coding with %v: %v", scheme, err)
-		}
-	}
-	must(first.PlaceShards(ctx))
-	wait.Until(c.tb, convergeWait, "places for shards", func() string {
-		if cur, _ := first.Rings(); !cur.HasShardPlaces() {
-			return "the ring has none"
+	grace := c.Node(c.anyRunningNode()).Service().Settings().DeletionGraceSeconds
+	c.Configure(fmt.Sprintf(`{"erasure_coding":%q,"deletion_grace_seconds":%d}`, scheme, int64(codeGrace.Seconds())))
+	c.WaitCoded(scheme)
+	c.SetGrace(time.Duration(grace) * time.Second)
+	c.WaitConverged()
+}
+
+// WaitCoded waits until the running nodes store all live content of at least [storage.CodedMin] bytes with a scheme, and
+// have erased its other forms. The test must first shorten the grace period with SetGrace.
+func (c *Cluster) WaitCoded(scheme storage.Scheme) {
+	c.tb.Helper()
+	wait.Until(c.tb, convergeWait, fmt.Sprintf("erasure_coding=%v", scheme), func() string {
+		for i := range c.nodes {
+			if n := c.Running(i); n != nil {
+				_ = n.EraseReplaced() // it is repeated
+				if other, err := countOtherForms(n, scheme); other > 0 || err != nil {
+					return fmt.Sprintf("node %d needs or has %d blobs of another form (%v); its coder reports %+v", i, other, err, n.Coding())
+				}
+			}
 		}
 		return ""
 	})
-	c.WaitConverged()
-	must(first.Convert(ctx, scheme))
-	c.WaitConverged()
-	for i := range c.nodes {
-		if n := c.Running(i); n != nil {
-			must(n.EraseReplaced())
+}
+
+// countOtherForms counts the blobs of large live content that do not belong to a scheme: those that a node's metadata
+// lists, and those in its store.
+func countOtherForms(n *node.Node, scheme storage.Scheme) (other int, err error) {
+	var errs []error
+	count := func(name storage.CID) {
+		if name.ContentSize() >= storage.CodedMin && name.Scheme() != scheme {
+			standings, err := n.Standings([]storage.CID{name})
+			if errs = append(errs, err); err == nil && standings[0].Referenced {
+				other++
+			}
 		}
 	}
+	page := func(after *storage.CID) ([]storage.CID, error) { return n.Catalogued(after, auditPage) }
+	listed := forEachListItem(page, count, func(cid storage.CID) storage.CID { return cid })
+	held := forEachReplica(n, func(b storage.BlobInfo) { count(b.CID) })
+	return other, errors.Join(append(errs, listed, held)...)
 }
 
 // Shards returns the names of the shards that are the form of some content, by index; nil if it is replicated.

@@ -168,6 +168,7 @@ func TestCodedContentSurvivesWhatItsSchemePromises(t *testing.T) {
 				for _, p := range tc.broken {
 					c.ReplaceDrive(p.node, p.drive)
 				}
+				ring, _ := c.Node(c.running()[0]).Rings()
 				for _, i := range tc.down {
 					c.Wipe(i)
 					for d := range c.Drives(i) {
@@ -178,6 +179,9 @@ func TestCodedContentSurvivesWhatItsSchemePromises(t *testing.T) {
 				c.WaitReady()
 				c.waitSpread()
 				c.readEverywhere()
+				if now, _ := c.Node(0).Rings(); len(tc.down) == 1 && now.Version != ring.Version+1 {
+					t.Errorf("replacing a node took %d ring changes", now.Version-ring.Version)
+				}
 			})
 		})
 	}

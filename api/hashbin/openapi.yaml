@@ -3191,7 +3191,7 @@ components:
         next_cursor: {type: string, nullable: true}
     Settings:
       type: object
-      required: [contact, hide_after_reports, hashbin, s3, paste69, jsonbin, pastewizard, deletion_grace_seconds, clock_proof_seconds, max_upload_bytes, price_cents_per_gib_month, rate_limit_key_per_minute, rate_limit_ip_per_minute, cors_origins, admin_api, quota_bytes, anonymous_quota_bytes, anonymous_daily_bytes, free_quota_bytes, unlimited_ok, copies, voter_target, concurrent_requests_key, concurrent_requests_ip]
+      required: [contact, hide_after_reports, hashbin, s3, paste69, jsonbin, pastewizard, deletion_grace_seconds, clock_proof_seconds, erasure_coding, max_upload_bytes, price_cents_per_gib_month, rate_limit_key_per_minute, rate_limit_ip_per_minute, cors_origins, admin_api, quota_bytes, anonymous_quota_bytes, anonymous_daily_bytes, free_quota_bytes, unlimited_ok, copies, voter_target, concurrent_requests_key, concurrent_requests_ip]
       additionalProperties: false
       properties:
         max_upload_bytes: {type: integer, format: int64}
@@ -3211,6 +3211,7 @@ components:
         concurrent_requests_ip: {type: integer, format: int64, description: "Requests without a key that one address may have open on a node at a time; 0: no limit."}
         deletion_grace_seconds: {type: integer, format: int64, minimum: 1}
         clock_proof_seconds: {type: integer, format: int64, minimum: 0, description: "How long the clocks must agree on a date before content that expired by then is removed"}
+        erasure_coding: {type: string, enum: ["off", "4+2", "3+3"], description: "The scheme with which old content of 2 MiB and more is stored as six shards instead of replicas"}
         hide_after_reports: {type: integer, format: int64, minimum: 0, maximum: 10, description: "Number of reporters after which an item is hidden from the public until the operator decides; 0 to disable"}
         contact: {type: string, maxLength: 2048, description: "The operator's contact: an email address, a URL, or empty"}
         hashbin: {$ref: '#/components/schemas/HashBinSettings'}
@@ -3239,6 +3240,7 @@ components:
         concurrent_requests_ip: {type: integer, format: int64}
         deletion_grace_seconds: {type: integer, format: int64, minimum: 1}
         clock_proof_seconds: {type: integer, format: int64, minimum: 0, description: "How long the clocks must agree on a date before content that expired by then is removed"}
+        erasure_coding: {type: string, enum: ["off", "4+2", "3+3"], description: "The scheme with which old content of 2 MiB and more is stored as six shards instead of replicas"}
         hide_after_reports: {type: integer, format: int64, minimum: 0, maximum: 10, description: Not 1}
         contact: {type: string, maxLength: 2048, description: "The operator's contact: an email address, a URL, or empty"}
         hashbin: {$ref: '#/components/schemas/HashBinPatch'}

@@ -341,6 +341,7 @@ var laterFields = map[string]Command{
 	"UpdateBucket.Options":                    UpdateBucket{Name: "photos", Options: OptionChange{Set: OptionSizeVaries | OptionMFADisabled, Clear: OptionBucketKey}},
 	"SetSettings.Patch.S3.RequireSignatureV4": SetSettings{Patch: SettingsPatch{S3: &S3Patch{RequireSignatureV4: new(true)}}},
 
+	"SetSettings.Patch.ErasureCoding":           SetSettings{Patch: SettingsPatch{ErasureCoding: new(CodingSetting("4+2"))}},
 	"SetRing.Ring.Shards":                       SetRing{Ring: withShards(testRing(1, 1, "n1"), 0, 0, 0, 0, 0, 0)},
 	"NewEpoch.Ring.Shards":                      NewEpoch{Node: testNode("n1", 3), Ring: withShards(testRing(2, 1, "n1"), 0, 0, 0, 0, 0, 0)},
 	"SetSettings.Patch.S3.ConfinePublicObjects": SetSettings{Patch: SettingsPatch{S3: &S3Patch{ConfinePublicObjects: new(true)}}},

@@ -3,6 +3,7 @@ package meta
 import (
 	"errors"
 
+	"ringbin/storage"
 	"ringbin/storage/table"
 )
 
@@ -145,6 +146,9 @@ func (s Settings) Patch() (p SettingsPatch) {
 func (s Settings) patched(p SettingsPatch) (changed Settings) {
 	copyViaCBOR(s, &changed)
 	copyViaCBOR(p, &changed)
+	if changed.ErasureCoding.String() == storage.Replicated.String() {
+		changed.ErasureCoding = ""
+	}
 	return changed
 }
 

@@ -15,7 +15,7 @@ func filledSettings() Settings {
 		AdminAPI: true, QuotaBytes: 1 << 41, AnonymousQuotaBytes: 1 << 30, Copies: 2, VoterTarget: 5, DeletionGraceSeconds: 3600,
 		ConcurrentKey: 100, ConcurrentIP: 50,
 		FreeQuotaBytes: 1 << 31, AnonymousDailyBytes: 1 << 29, UnlimitedOK: true,
-		ClockProofSeconds: 3600, HideAfterReports: 3, Contact: "ann@example.org",
+		ClockProofSeconds: 3600, HideAfterReports: 3, Contact: "ann@example.org", ErasureCoding: "3+3",
 	}
 	paste69 := goldenPaste69()
 	paste69.PlainLinks = new(true)

@@ -137,6 +137,14 @@ var settingRules = []settingRule{
 	{name: "paste69.fetch_titles", text: "Fetch the page title for new short links."},
 	{name: "paste69.serve_html", text: "Render HTML pastes as web pages. Their scripts do not run."},
 	{name: "paste69.plain_links", level: Level2, text: "Respond to a form upload to POST / with only the link, as 0x0.st does. The expires field is then in hours."},
+
+	{
+		name: "erasure_coding", choices: codingChoices, level: Level5,
+		wrong: func(s *Settings) string {
+			return requirementIfViolated(s.ErasureCoding == "" || s.ErasureCoding.IsValid(), formatAlternatives(codingChoices))
+		},
+		text: "Store content of 2 MiB and more as six shards instead of replicas, once it is a deletion grace period old. 4+2 takes 1.5 times its size and survives the loss of two shards; 3+3 takes twice its size and survives the loss of three.",
+	},
 }
 
 // Limits of settings.

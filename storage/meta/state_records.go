@@ -149,6 +149,9 @@ type Settings struct {
 	// three days. The setting is stored only after the cluster is upgraded to feature level Level3.
 	ClockProofSeconds int64 `cbor:"66,keyasint,omitempty" json:"clock_proof_seconds"`
 
+	// ErasureCoding is the scheme for large content. It is stored only from feature level Level5 on.
+	ErasureCoding CodingSetting `cbor:"67,keyasint,omitempty" json:"erasure_coding"`
+
 	Paste69 Paste69Settings `cbor:"46,keyasint" json:"paste69"`
 
 	JSONBin JSONBinSettings `cbor:"47,keyasint" json:"jsonbin"`
@@ -202,6 +205,8 @@ type SettingsPatch struct {
 
 	DeletionGraceSeconds *int64 `cbor:"45,keyasint,omitempty" json:"deletion_grace_seconds,omitempty"`
 	ClockProofSeconds    *int64 `cbor:"66,keyasint,omitempty" json:"clock_proof_seconds,omitempty"`
+
+	ErasureCoding *CodingSetting `cbor:"67,keyasint,omitempty" json:"erasure_coding,omitempty"`
 
 	Paste69 *Paste69Patch `cbor:"46,keyasint,omitempty" json:"paste69,omitempty"`
 

@@ -1,0 +1,202 @@
+package testcluster_test
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"ringbin/node"
+	"ringbin/storage"
+	"ringbin/storage/drive"
+	"ringbin/testcluster"
+	"ringbin/testcluster/simdisk"
+)
+
+// coderTotals adds up the tallies of the running nodes' coders, and joins their obstacles.
+func (c *codedRig) coderTotals() (due, recent, converted int64, obstacles string) {
+	for _, i := range c.running() {
+		st := c.Node(i).Coding()
+		due, recent, converted = due+st.Due.Contents, recent+st.Recent.Contents, converted+st.Converted.Contents
+		obstacles += st.Obstacle
+	}
+	return due, recent, converted, obstacles
+}
+
+func (c *codedRig) countCoded() (coded int) {
+	for _, cid := range c.cids {
+		if c.Shards(cid) != nil {
+			coded++
+		}
+	}
+	return coded
+}
+
+func TestOnlyOldLargeContentIsCoded(t *testing.T) {
+	t.Parallel()
+	withCoded(t, 3, storage.Replicated, testcluster.Options{}, func(c *codedRig) {
+		small := content(100, storage.CodedMin-1)
+		c.upload(small)
+		c.Configure(`{"erasure_coding":"4+2","deletion_grace_seconds":20}`)
+		c.WaitFor("the count of recent content", func() bool { _, recent, _, _ := c.coderTotals(); return recent == 6 })
+		time.Sleep(10 * time.Second)
+		c.upload(c.contents[c.cids[0]])
+		c.WaitFor("five coded contents", func() bool { return c.countCoded() >= 5 })
+		if c.Shards(c.cids[0]) != nil {
+			c.t.Error("content was coded less than a grace period after its last upload")
+		}
+		c.WaitFor("the sixth", func() bool { return c.countCoded() == 6 })
+		c.WaitCoded(storage.Scheme42)
+		if due, recent, converted, obstacles := c.coderTotals(); due+recent != 0 || converted != 6 || obstacles != "" || c.Shards(storage.SumCID(small)) != nil {
+			c.t.Errorf("%d are due, %d recent and %d converted: %s", due, recent, converted, obstacles)
+		}
+		c.readEverywhere()
+	})
+}
+
+func TestCoderPausesWhileTheClusterIsDegraded(t *testing.T) {
+	t.Parallel()
+	for obstacle, fault := range map[string]func(c *codedRig) (heal func()){
+		"is not responding":     func(c *codedRig) func() { c.Kill(3); return func() { c.Restart(3) } },
+		"rebalancing is paused": func(c *codedRig) func() { c.HoldMoves(0, true); return func() { c.HoldMoves(0, false) } },
+		"has a drive that is": func(c *codedRig) func() {
+			c.Stop(3)
+			c.PullDrive(3, 0)
+			c.Restart(3)
+			return func() { c.ReturnDrive(3, 0) }
+		},
+	} {
+		t.Run(obstacle, func(t *testing.T) {
+			t.Parallel()
+			withCoded(t, 4, storage.Scheme42, testcluster.Options{}, func(c *codedRig) {
+				heal := fault(c)
+				c.WaitLeader()
+				time.Sleep(10 * time.Second) // the members learn of the fault from their health checks
+				c.Configure(`{"erasure_coding":"3+3","deletion_grace_seconds":2}`)
+				c.WaitFor("the obstacle", func() bool { _, _, _, got := c.coderTotals(); return strings.Contains(got, obstacle) })
+				c.passGracePeriods(2)
+				for _, cid := range c.cids {
+					if scheme := c.Shards(cid)[0].Scheme(); scheme != storage.Scheme42 {
+						c.t.Errorf("content was converted to %v", scheme)
+					}
+				}
+				heal()
+				c.WaitReady()
+				c.WaitCoded(storage.Scheme33)
+				c.readEverywhere()
+			})
+		})
+	}
+}
+
+func TestCoderKeepsToTheRateAndThenLeavesDrivesAlone(t *testing.T) {
+	t.Parallel()
+	const rate = 2 << 20
+	limit := func(_ int, cfg *node.Config) { cfg.RebalanceRate = rate }
+	withCoded(t, 3, storage.Replicated, testcluster.Options{Configure: limit}, func(c *codedRig) {
+		c.SetGrace(2 * time.Second)
+		c.Configure(`{"erasure_coding":"4+2"}`)
+		var read [3]int64
+		for second := 0; c.countCoded() < len(c.cids) && second < 60; second++ {
+			time.Sleep(time.Second)
+			for i := range read {
+				before := read[i]
+				if read[i] = c.Node(i).Coding().BytesRead; read[i]-before > rate+3*storage.PieceBytes { // a burst, and a piece that waits
+					c.t.Errorf("node %d read %d bytes in a second", i, read[i]-before)
+				}
+			}
+		}
+		c.WaitCoded(storage.Scheme42)
+		if sum := read[0] + read[1] + read[2]; sum < 5*codedBytes*int64(len(c.cids)) {
+			c.t.Errorf("only %d bytes count as read", sum)
+		}
+		accesses := func() (sum int64) {
+			for _, p := range c.places() {
+				sum += int64(c.Drives(p.node)[p.drive].Accesses())
+			}
+			return sum
+		}
+		time.Sleep(2 * time.Minute) // a node looks at a drive once more after it has written to it
+		before := accesses()
+		time.Sleep(time.Minute)
+		if n := accesses() - before; n > 0 {
+			c.t.Errorf("%d accesses to drives in a minute without work", n)
+		}
+	})
+}
+
+// TestTooFewZonesMeanReplicas removes one of three nodes for good, and later adds another.
+func TestTooFewZonesMeanReplicas(t *testing.T) {
+	t.Parallel()
+	withCoded(t, 3, storage.Scheme42, testcluster.Options{Later: 1}, func(c *codedRig) {
+		c.SetGrace(2 * time.Second)
+		c.Lose(2)
+		c.WaitLeader()
+		c.Remove(2, 0)
+		c.WaitCoded(storage.Replicated)
+		c.readEverywhere()
+		c.Join(3)
+		c.WaitReady()
+		c.WaitCoded(storage.Scheme42)
+		c.readEverywhere()
+		c.Code(storage.Replicated)
+		c.WaitFor("a ring without places for shards", func() bool { ring, _ := c.Node(0).Rings(); return ring.Shards == nil })
+	})
+}
+
+// TestNewMemberRescuesARemovalThatDoesNotFit removes a dead node of three although the others have no room for its shards.
+func TestNewMemberRescuesARemovalThatDoesNotFit(t *testing.T) {
+	t.Parallel()
+	withCoded(t, 3, storage.Scheme42, testcluster.Options{Later: 1}, func(c *codedRig) {
+		c.Lose(2)
+		for _, p := range c.places() {
+			c.FillDrive(p.node, p.drive)
+		}
+		c.WaitLeader()
+		c.Remove(2, 0)
+		before := c.storedBytes()
+		c.passGracePeriods(3)
+		if _, next := c.Node(0).Rings(); next == nil || c.storedBytes() != before {
+			c.t.Fatalf("the nodes store %d bytes instead of %d, or the rebalance has finished", c.storedBytes(), before)
+		}
+		c.readEverywhere()
+		c.Join(3)
+		c.WaitReady()
+		c.waitSpread()
+		c.readEverywhere()
+	})
+}
+
+// TestDecodingLeavesRoomForUploads removes a node of three while the drives are nearly full. The shards of the dead node
+// fit, but replicas would take the space that is left for uploads.
+func TestDecodingLeavesRoomForUploads(t *testing.T) {
+	t.Parallel()
+	o := testcluster.Options{Drives: func(int) []int64 { return []int64{46 << 20} }}
+	withCoded(t, 3, storage.Scheme42, o, func(c *codedRig) {
+		for i := range 2 {
+			d := simdisk.NewDrive(46 << 20)
+			if _, err := drive.Add(d.Contents(), "/", drive.AddOptions{MinFree: 12 << 20}); err != nil {
+				c.t.Fatal(err)
+			}
+			c.Stop(i)
+			c.MountDrive(i, 0, d)
+			c.Restart(i)
+			c.WaitReady()
+			c.WaitFor("the shards on the new drive", func() bool { return len(c.BlobsOnDrive(i, 0)) == 2*len(c.cids) })
+		}
+		for range 8 {
+			c.upload(content(uint64(len(c.cids)), storage.CodedMin-1))
+		}
+		c.WaitConverged()
+		c.Lose(2)
+		c.WaitLeader()
+		c.Remove(2, 0)
+		c.WaitFor("a lack of room", func() bool { _, _, _, obstacles := c.coderTotals(); return strings.Contains(obstacles, "free") })
+		before := c.storedBytes()
+		c.passGracePeriods(3)
+		if c.countCoded() != 6 || c.storedBytes() != before {
+			c.t.Errorf("%d contents are still coded, and the nodes store %d bytes instead of %d", c.countCoded(), c.storedBytes(), before)
+		}
+		c.upload(content(100, codedBytes))
+		c.readEverywhere()
+	})
+}
