@@ -2,7 +2,6 @@ package node
 
 import (
 	"context"
-	"math"
 
 	"ringbin/cluster/peer"
 	"ringbin/node/coder"
@@ -30,15 +29,3 @@ func (n *Node) Form(cid storage.CID) (storage.Form, error) { return n.fsm.Form(c
 
 // Coding returns the progress of this node's share of the conversions between replicas and shards.
 func (n *Node) Coding() coder.Status { return n.coder.Status() }
-
-// EraseReplaced erases this node's replicas of coded content, without any check. It is for tests.
-func (n *Node) EraseReplaced() error {
-	held, err := n.store.List(nil, math.MaxInt)
-	for i := 0; err == nil && i < len(held); i++ {
-		var standings []storage.Standing
-		if standings, err = n.Standings([]storage.CID{held[i].CID}); err == nil && standings[0].Replaced && !held[i].CID.IsShard() && n.fsm.WantedScheme(held[i].CID).IsCoded() {
-			_, err = n.store.Erase(held[i].CID, math.MaxUint64)
-		}
-	}
-	return err
-}

@@ -21,7 +21,7 @@ type Standing struct {
 	Condemned  uint64 // Raft index of the last command to erase the content; 0: none is recorded
 
 	Owned   bool     // this node owns the CID in the current ring or the next one, and it is not Replaced
-	Settled bool     // the ring is not changing, and both it and the content's form are at least as old as Grace
+	Settled bool     // the ring and the content's form are not about to change, and are at least as old as Grace
 	Owners  []NodeID // in the current ring
 
 	Replaced bool // the content is referenced, but this blob is no part of its [Form]

@@ -32,7 +32,6 @@ func (c *Cluster) WaitCoded(scheme storage.Scheme) {
 	wait.Until(c.tb, convergeWait, fmt.Sprintf("erasure_coding=%v", scheme), func() string {
 		for i := range c.nodes {
 			if n := c.Running(i); n != nil {
-				_ = n.EraseReplaced() // it is repeated
 				if other, err := countOtherForms(n, scheme); other > 0 || err != nil {
 					return fmt.Sprintf("node %d needs or has %d blobs of another form (%v); its coder reports %+v", i, other, err, n.Coding())
 				}

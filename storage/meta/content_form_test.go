@@ -232,6 +232,41 @@ func TestShardsShareTheFateOfTheirContent(t *testing.T) {
 	equal(t, "form", w.form(codable), storage.Form{Content: codable})
 }
 
+// TestReplacedReplicaGoesLast checks each condition under which coded content keeps a replica (invariant I13).
+func TestReplacedReplicaGoesLast(t *testing.T) {
+	t.Parallel()
+	set := func(value CodingSetting) SetSettings { return SetSettings{Patch: SettingsPatch{ErasureCoding: &value}} }
+	for name, c := range map[string]struct {
+		change func(w *world, held *storage.BlobInfo)
+		want   storage.Fate
+	}{
+		"all conditions hold":    {func(*world, *storage.BlobInfo) {}, storage.FateMoved},
+		"it has a fresh receipt": {func(w *world, held *storage.BlobInfo) { held.Time = w.f.Now() }, storage.FateKeep},
+		"the form is new":        {func(w *world, _ *storage.BlobInfo) { w.must(w.coding(codable, storage.Scheme42)) }, storage.FateKeep},
+		"coding was turned off":  {func(w *world, _ *storage.BlobInfo) { w.must(set("off")) }, storage.FateKeep},
+		"another scheme is set":  {func(w *world, _ *storage.BlobInfo) { w.must(set("3+3")) }, storage.FateKeep},
+		"the ring is changing": {func(w *world, _ *storage.BlobInfo) {
+			w.must(SetRing{From: 2, Ring: withShards(testRing(3, 3, "n1", "n2", "n3"), 1, 1, 0, 0, 2, 2)})
+			w.passGrace(2)
+		}, storage.FateKeep},
+		"a node has three shards": {func(w *world, _ *storage.BlobInfo) {
+			w.must(SetRing{From: 2, Ring: withShards(testRing(3, 3, "n1", "n2", "n3"), 0, 0, 1, 1, 2, 0)})
+			equal(w.t, "handed over", w.synced("n1", 3, allPartitions()).Done, true)
+			w.passGrace(2)
+		}, storage.FateKeep},
+	} {
+		w := newCodingCluster(t)
+		held := storage.BlobInfo{Generation: w.f.AppliedIndex(), Time: w.f.Now()}
+		w.must(set("4+2"))
+		w.must(w.coding(codable, storage.Scheme42))
+		w.passGrace(1)
+		c.change(w, &held)
+		st := w.standingOn("n1", codable)
+		equal(t, name, st.Fate(held), c.want)
+		equal(t, name+": witnesses", len(st.Witnesses), storage.ShardCount)
+	}
+}
+
 func TestStoredBlobsArePagedInOrder(t *testing.T) {
 	t.Parallel()
 	w := newCodingCluster(t)
