@@ -63,7 +63,7 @@ func TestNothingReferencedIsErased(t *testing.T) {
 			if testenv.IsLong() {
 				steps += c.deep
 			}
-			bad, worlds := s.run(s.start(c.start...), steps)
+			bad, worlds := explore(s.start(c.start...), steps, s.step, s.broken)
 			t.Logf("%d worlds, %d states of the metadata, %d steps", worlds, len(s.states), steps)
 			if bad != nil {
 				t.Errorf("%s after\n%s", bad.what, strings.Join(append(c.start, bad.steps...), "\n"))
@@ -100,7 +100,7 @@ func TestSearchCatchesMutants(t *testing.T) {
 			t.Parallel()
 			s := newSearch(t, c.bug)
 			s.grace, s.early = c.grace, c.early
-			bad, worlds := s.run(s.start(c.start...), c.steps)
+			bad, worlds := explore(s.start(c.start...), c.steps, s.step, s.broken)
 			if bad == nil {
 				t.Fatalf("not found in %d worlds", worlds)
 			}

@@ -445,15 +445,15 @@ type found struct {
 	steps []string
 }
 
-// run visits every world that is up to depth steps away.
-func (s *search) run(from searchWorld, depth int) (bad *found, worlds int) {
+// explore visits every world that is up to depth steps away, until one is broken.
+func explore[W comparable](from W, depth int, step func(W, func(string, W)), broken func(W) string) (bad *found, worlds int) {
 	type origin struct {
-		from searchWorld
+		from W
 		what string
 	}
-	seen := map[searchWorld]origin{from: {}}
-	edge := []searchWorld{from}
-	path := func(w searchWorld) (steps []string) {
+	seen := map[W]origin{from: {}}
+	edge := []W{from}
+	path := func(w W) (steps []string) {
 		for w != from {
 			o := seen[w]
 			steps = append(steps, o.what)
@@ -463,14 +463,14 @@ func (s *search) run(from searchWorld, depth int) (bad *found, worlds int) {
 		return steps
 	}
 	for range depth {
-		var beyond []searchWorld
+		var beyond []W
 		for _, w := range edge {
-			s.step(w, func(what string, next searchWorld) {
+			step(w, func(what string, next W) {
 				if _, known := seen[next]; known || bad != nil {
 					return
 				}
 				seen[next] = origin{w, what}
-				if why := s.broken(next); why != "" {
+				if why := broken(next); why != "" {
 					bad = &found{what: why, steps: path(next)}
 					return
 				}
