@@ -51,6 +51,11 @@ func (s rpcServer) StatBlob(_ context.Context, cid storage.CID) (storage.BlobInf
 	return info, ok, err
 }
 
+func (s rpcServer) CheckBlob(ctx context.Context, cid storage.CID) (bool, error) {
+	err := s.n.replicas.CheckBlob(ctx, cid)
+	return err == nil, err
+}
+
 func (s rpcServer) StatBlobs(ctx context.Context, cids []storage.CID) ([]storage.CopyStatus, error) {
 	holdings := make([]storage.CopyStatus, len(cids))
 	for i, cid := range cids {

@@ -200,3 +200,21 @@ func TestDecodingLeavesRoomForUploads(t *testing.T) {
 		c.readEverywhere()
 	})
 }
+
+// TestShardsAreReadBeforeReplicasGo damages too many shards during the grace period, while nothing reads them.
+func TestShardsAreReadBeforeReplicasGo(t *testing.T) {
+	t.Parallel()
+	withCoded(t, 3, storage.Replicated, testcluster.Options{}, func(c *codedRig) {
+		c.Configure(`{"erasure_coding":"4+2","deletion_grace_seconds":15}`)
+		c.WaitFor("coded content", func() bool { return c.countCoded() == len(c.cids) })
+		for i, cid := range c.cids {
+			for _, shard := range c.Shards(cid)[i/2:][:3] {
+				p := c.placesOf(shard)[0]
+				c.CorruptDrive(p.node, p.drive, shard)
+			}
+		}
+		c.SetGrace(2 * time.Second)
+		c.WaitCoded(storage.Scheme42)
+		c.readEverywhere()
+	})
+}

@@ -67,6 +67,11 @@ func (s *stub) StatBlob(_ context.Context, cid storage.CID) (storage.BlobInfo, b
 	return s.info, s.held, s.err
 }
 
+func (s *stub) CheckBlob(_ context.Context, cid storage.CID) (bool, error) {
+	s.record(cid)
+	return s.err == nil, s.err
+}
+
 // StatBlobs derives each answer from the size of the blob.
 func (s *stub) StatBlobs(_ context.Context, cids []storage.CID) ([]storage.CopyStatus, error) {
 	out := make([]storage.CopyStatus, len(cids))
@@ -329,6 +334,7 @@ func TestUnreachable(t *testing.T) {
 		"blob":              func() error { _, err := r.PutBlob(t.Context(), "another", someCID, bytes.NewReader(nil)); return err },
 		"read":              func() error { _, err := r.OpenBlob(t.Context(), "another", someCID, 0, -1); return err },
 		"confirm":           func() error { _, _, err := r.ConfirmBlob(t.Context(), "another", someCID); return err },
+		"check":             func() error { return r.CheckBlob(t.Context(), "another", someCID) },
 		"stat":              func() error { _, _, err := r.StatBlob(t.Context(), "another", someCID); return err },
 	}
 	for name, call := range calls {

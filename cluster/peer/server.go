@@ -56,6 +56,7 @@ func NewServer(b Backend, o ServerOptions) *Server {
 	mux.HandleFunc("POST "+pathConfirm+"{cid}", s.wrapHandler(s.controls, blobQueryHandler(b.ConfirmBlob)))
 	mux.HandleFunc("POST "+pathBlob+"{cid}", s.wrapHandler(s.controls, blobQueryHandler(b.StatBlob)))
 	mux.HandleFunc("POST "+pathStats, s.wrapHandler(s.controls, cborRPCHandler(statBytesMax, controlTimeout, s.statBlobs)))
+	mux.HandleFunc("POST "+pathCheckBlob, s.wrapHandler(s.controls, cborRPCHandler(controlBytesMax, checkBlobTimeout, b.CheckBlob)))
 	mux.HandleFunc("POST "+pathBlobUses, s.wrapHandler(s.controls, cborRPCHandler(statBytesMax, controlTimeout, b.BlobUses)))
 	mux.HandleFunc("POST "+pathPropose, s.wrapHandler(s.controls, cborRPCHandler(batchBytesMax, proposeTimeout, b.Propose)))
 	mux.HandleFunc("POST "+pathReadIndex, s.wrapHandler(s.controls, cborRPCHandler(controlBytesMax, controlTimeout, b.ReadIndex)))

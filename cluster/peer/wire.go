@@ -70,6 +70,8 @@ type Backend interface {
 	OpenBlob(ctx context.Context, cid storage.CID, offset, length int64) (io.ReadCloser, error)
 	StatBlob(ctx context.Context, cid storage.CID) (storage.BlobInfo, bool, error)
 	StatBlobs(ctx context.Context, cids []storage.CID) ([]storage.CopyStatus, error)
+	// CheckBlob reads the node's copy of a blob, and returns true if it is intact, or else an error.
+	CheckBlob(ctx context.Context, cid storage.CID) (bool, error)
 	Propose(ctx context.Context, p ProposalBatch) (ProposalReply, error)
 	ReadIndex(ctx context.Context, q ReadIndexRequest) (ReadIndexReply, error)
 	// RecordWithdrawal makes the node's local reads wait for a log index, and returns true without waiting itself.

@@ -24,6 +24,8 @@ type Peers interface {
 	// OpenBlob returns a range of a blob as a framed stream.
 	OpenBlob(ctx context.Context, to storage.NodeID, cid storage.CID, offset, length int64) (io.ReadCloser, error)
 	StatBlob(ctx context.Context, to storage.NodeID, cid storage.CID) (storage.BlobInfo, bool, error)
+	// CheckBlob calls [Replicator.CheckBlob] on another node.
+	CheckBlob(ctx context.Context, to storage.NodeID, cid storage.CID) error
 	// StatBlobs asks a node about its copies of up to storage.CopyStatusMax blobs. The result is in
 	// the order of cids.
 	StatBlobs(ctx context.Context, to storage.NodeID, cids []storage.CID) ([]storage.CopyStatus, error)

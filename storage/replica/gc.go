@@ -23,8 +23,7 @@ const (
 	erasersMax      = 4               // copies that are checked concurrently, so that they share fsyncs
 	erasesPerSecond = 2000            // a limit, so that requests of users go first
 	asksPerSecond   = 500             // requests to owners about copies that have moved
-	askTimeout      = 5 * time.Second
-	erasuresAll     = 1 << 20 // units of collector.running
+	erasuresAll     = 1 << 20         // units of collector.running
 
 	reclaimEvery       = 5 * time.Second
 	reclaimRetry       = time.Minute
@@ -240,7 +239,7 @@ func (r *Replicator) eraseIfUnneeded(ctx context.Context, cid storage.CID) error
 	if fate == storage.FateMoved {
 		asked = before.Witnesses
 	}
-	if fate == storage.FateKeep || fate == storage.FateMoved && !r.areWitnessesGood(ctx, asked) {
+	if fate == storage.FateKeep || fate == storage.FateMoved && !r.mayGiveUp(ctx, before) {
 		return nil
 	}
 	if err := r.collector.erases.Wait(ctx); err != nil {
@@ -261,7 +260,7 @@ func (r *Replicator) eraseIfUnneeded(ctx context.Context, cid storage.CID) error
 		case storage.FateKeep:
 			return false, nil
 		case storage.FateMoved:
-			if !slices.Equal(now.Witnesses, asked) || len(asked) == 0 {
+			if !slices.Equal(now.Witnesses, asked) || len(asked) == 0 || now.Replaced != before.Replaced {
 				return false, nil
 			}
 		case storage.FateOrphan, storage.FateCondemned:
@@ -275,30 +274,6 @@ func (r *Replicator) eraseIfUnneeded(ctx context.Context, cid storage.CID) error
 	r.collector.bytes[fate].Add(cid.Size())
 	r.o.Logger.Debug("copy erased", "blob", cid, "reason", fate.String(), "generation", held.Generation)
 	return nil
-}
-
-// areWitnessesGood reports whether there are witnesses, and each of them is a good copy. A copy does not count if it is
-// in an old database that its owner is replacing (BlobInfo.Old).
-func (r *Replicator) areWitnessesGood(ctx context.Context, witnesses []storage.Witness) bool {
-	for _, w := range witnesses {
-		if err := r.collector.asks.Wait(ctx); err != nil {
-			return false
-		}
-		if copied, held, err := r.checkCopyOn(ctx, w.Node, w.CID); err != nil || !held || copied.Corrupt || copied.Old {
-			return false
-		}
-	}
-	return len(witnesses) > 0
-}
-
-// checkCopyOn asks a node, which may be this one, whether it has a blob.
-func (r *Replicator) checkCopyOn(ctx context.Context, id storage.NodeID, cid storage.CID) (storage.BlobInfo, bool, error) {
-	if id == r.o.Owner.id {
-		return r.o.Owner.store.CheckCopy(cid)
-	}
-	ctx, cancel := context.WithTimeout(ctx, askTimeout)
-	defer cancel()
-	return r.o.Peers.StatBlob(ctx, id, cid)
 }
 
 // isReferenced reports whether any metadata record refers to some content. It also returns true if the metadata can't

@@ -541,6 +541,14 @@ func (c *testCluster) StatBlob(_ context.Context, to storage.NodeID, cid storage
 	return n.store.Stat(cid)
 }
 
+// CheckBlob implements Peers.
+func (c *testCluster) CheckBlob(_ context.Context, to storage.NodeID, _ storage.CID) error {
+	if _, f := c.called(to, func(*testNode) {}); f.down || f.corrupt {
+		return errBroke
+	}
+	return nil
+}
+
 // StatBlobs implements Peers.
 func (c *testCluster) StatBlobs(_ context.Context, to storage.NodeID, cids []storage.CID) ([]storage.CopyStatus, error) {
 	n, f := c.called(to, func(*testNode) { c.asked = append(c.asked, to) })

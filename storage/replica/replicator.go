@@ -61,6 +61,7 @@ type Replicator struct {
 	commits   queue // newly committed content; r.look checks whether this node has it
 	lacking   queue // committed content that is missing here; r.fetch downloads it
 	collector *collector
+	checks    checks
 	listing   listingTime   // of the last Reconcile pass
 	synced    atomic.Uint64 // version of the newest ring for which this node had all its blobs
 	pulls     *pulls
@@ -86,6 +87,7 @@ func New(o Options) *Replicator {
 		commits:    newQueue(settleFirst),
 		lacking:    newQueue(settleFor - settleFirst),
 		collector:  newCollector(),
+		checks:     checks{turn: make(chan struct{}, 1)},
 		stragglers: make(chan struct{}, stragglersMax),
 		pulls:      newPulls(o.BytesPerSecond), ringChanged: make(chan struct{}, 1),
 		scrubs: map[string]ScrubStatus{},

@@ -1,0 +1,111 @@
+package replica
+
+import (
+	"context"
+	"io"
+	"sync/atomic"
+	"time"
+
+	"ringbin/storage"
+)
+
+// Limits and times of asking witnesses; see [storage.Witness].
+const (
+	askTimeout = 5 * time.Second
+	// A check may take checkTimeout, plus checkSlowness times as long as reading the blob at the rate limit, or at
+	// checkRateMax. It waits for those that other nodes have asked for.
+	checkTimeout  = 30 * time.Second
+	checkSlowness = 16
+	checkRateMax  = 64 << 20
+	// checkedFor covers the time in which all owners of an old form ask for the same blob, each in its own pass.
+	checkedFor = 3 * collectEvery
+	checkedMax = 1 << 15
+)
+
+// areWitnessesGood reports whether there are witnesses, and each of them is a good copy. A copy does not count if it is
+// in an old database that its owner is replacing (BlobInfo.Old).
+func (r *Replicator) areWitnessesGood(ctx context.Context, witnesses []storage.Witness) bool {
+	for _, w := range witnesses {
+		if err := r.collector.asks.Wait(ctx); err != nil || !r.isStored(ctx, w) {
+			return false
+		}
+	}
+	return len(witnesses) > 0
+}
+
+// isStored asks a node, which may be this one, whether it has a blob.
+func (r *Replicator) isStored(ctx context.Context, w storage.Witness) bool {
+	stat := func() (storage.BlobInfo, bool, error) { return r.o.Owner.store.CheckCopy(w.CID) }
+	if w.Node != r.o.Owner.id {
+		ctx, cancel := context.WithTimeout(ctx, askTimeout)
+		defer cancel()
+		stat = func() (storage.BlobInfo, bool, error) { return r.o.Peers.StatBlob(ctx, w.Node, w.CID) }
+	}
+	copied, held, err := stat()
+	return err == nil && held && !copied.Corrupt && !copied.Old
+}
+
+// mayGiveUp reports whether the witnesses allow erasing a blob of referenced content. Before a whole form goes, each
+// of them also reads its blob, because the new form has not been read since it was written, a grace period ago.
+func (r *Replicator) mayGiveUp(ctx context.Context, s storage.Standing) bool {
+	if !r.areWitnessesGood(ctx, s.Witnesses) {
+		return false
+	}
+	for i := 0; s.Replaced && i < len(s.Witnesses); i++ {
+		if !r.isIntact(ctx, s.Witnesses[i]) {
+			return false
+		}
+	}
+	return true
+}
+
+// isIntact makes a node, which may be this one, read a blob.
+func (r *Replicator) isIntact(ctx context.Context, w storage.Witness) bool {
+	rate := int64(checkRateMax)
+	if r.o.BytesPerSecond > 0 {
+		rate = min(rate, r.o.BytesPerSecond)
+	}
+	ctx, cancel := context.WithTimeout(ctx, checkTimeout+time.Duration(checkSlowness*w.CID.Size()/rate)*time.Second)
+	defer cancel()
+	if w.Node == r.o.Owner.id {
+		return r.CheckBlob(ctx, w.CID) == nil
+	}
+	return r.o.Peers.CheckBlob(ctx, w.Node, w.CID) == nil
+}
+
+// checks remembers the blobs that CheckBlob has read.
+type checks struct {
+	turn  chan struct{} // has an element during a check; protects passed
+	bytes atomic.Int64
+
+	passed map[storage.CID]time.Time
+}
+
+// CheckBlob returns nil if all of this node's copy of a blob has passed its checksums within checkedFor. If necessary it
+// reads the copy, within the rate limit. The store quarantines a damaged one, and repair replaces it.
+func (r *Replicator) CheckBlob(ctx context.Context, cid storage.CID) error {
+	c := &r.checks
+	select {
+	case c.turn <- struct{}{}:
+		defer func() { <-c.turn }()
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+	if at, ok := c.passed[cid]; ok && time.Since(at) < checkedFor {
+		return nil
+	}
+	own, err := r.o.Owner.store.Open(ctx, cid, 0, -1)
+	if err != nil {
+		return err
+	}
+	body := r.RateLimited(ctx, own, &c.bytes)
+	defer func() { _ = body.Close() }() // it was only read
+	if _, err := io.Copy(io.Discard, body); err != nil {
+		return err
+	}
+	if c.passed == nil || len(c.passed) >= checkedMax {
+		c.passed = map[storage.CID]time.Time{}
+	}
+	c.passed[cid] = time.Now()
+	return nil
+}
