@@ -2,7 +2,7 @@ package replica
 
 import (
 	"cmp"
-	"context"
+	"slices"
 	"time"
 
 	"ringbin/storage"
@@ -39,6 +39,33 @@ func (r *Replicator) isOnlyInOldStore(cid storage.CID) bool {
 	return err == nil && status == storage.CopyGood
 }
 
+// queueOtherForm queues the blobs in the old database that belong to a listed blob's content, but not to its form. Removing
+// that database erases them, so they are saved first unless their witnesses allow that (invariant I13).
+func (p *pass) queueOtherForm(listed storage.CID) error {
+	r := p.r
+	if !r.IsRebuilding() || !r.mayBeCoded(listed) || listed.IsShard() && listed.ShardIndex() > 0 {
+		return nil
+	}
+	form, err := r.o.Form(listed)
+	if err != nil {
+		return err
+	}
+	others := form.Shards
+	if listed.IsShard() {
+		others = []storage.CID{form.Content}
+	}
+	for _, cid := range others {
+		info, held, err := r.o.Owner.store.Stat(cid)
+		if err != nil {
+			return err
+		}
+		if (!held || info.Corrupt) && r.isOnlyInOldStore(cid) && !r.mayGiveUp(p.ctx, r.standingForRepair(cid)) {
+			p.window = append(p.window, &missingCopy{cid: cid, corrupt: held})
+		}
+	}
+	return p.restoreMissing(false)
+}
+
 // RebuildBlockedBy returns the replaced databases if the last Reconcile pass had no room for the missing copies
 // and could not remove those databases. Otherwise the result has no paths.
 func (r *Replicator) RebuildBlockedBy() blob.Replaced {
@@ -66,18 +93,38 @@ func (p *pass) hasQuorumOnOtherNodes(l *missingCopy) bool {
 	if l.unanswered > 0 {
 		return false
 	}
-	ctx, cancel := context.WithTimeout(p.ctx, nextByteTimeout)
-	defer cancel()
+	if l.cid.IsShard() {
+		return p.hasSiblingsOnOtherNodes(l)
+	}
 	good := 0
 	for _, id := range l.good {
-		if id == p.r.o.Owner.id {
-			continue
-		}
-		if info, held, err := p.r.o.Peers.StatBlob(ctx, id, l.cid); err == nil && held && !info.Corrupt {
+		if id != p.r.o.Owner.id && p.r.isStored(p.ctx, storage.Witness{Node: id, CID: l.cid}) {
 			good++
 		}
 	}
 	return good >= p.cur.WriteQuorum(l.cid)
+}
+
+// hasSiblingsOnOtherNodes is hasQuorumOnOtherNodes for a shard. The other nodes must have all the siblings that they own,
+// and at least K. If the shard can still be read here, they need one more, as a write quorum has a copy to spare.
+func (p *pass) hasSiblingsOnOtherNodes(l *missingCopy) bool {
+	form, err := p.r.o.Form(l.cid)
+	if err != nil || !slices.Contains(form.Blobs(), l.cid) {
+		return false
+	}
+	var siblings []storage.Witness
+	for _, name := range form.Shards {
+		for _, o := range p.cur.OwnersOf(name) {
+			if o.ID != p.r.o.Owner.id {
+				siblings = append(siblings, storage.Witness{Node: o.ID, CID: name})
+			}
+		}
+	}
+	needed := form.Scheme.Data()
+	if slices.Contains(l.good, p.r.o.Owner.id) {
+		needed++
+	}
+	return len(siblings) >= needed && p.r.areWitnessesGood(p.ctx, siblings)
 }
 
 // finishRebuild removes the replaced databases after a complete pass, if they are no longer needed. That is so when

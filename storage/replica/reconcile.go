@@ -228,6 +228,9 @@ func (p *pass) owns(cid storage.CID) bool { return p.cur.Owns(p.r.o.Owner.id, ci
 // database is being replaced, queueIfMissing also queues blobs that this node does not own, if the old database has a
 // good copy. That copy may be the last one in the cluster.
 func (p *pass) queueIfMissing(cid storage.CID) error {
+	if err := p.queueOtherForm(cid); err != nil {
+		return err
+	}
 	owned := p.owns(cid)
 	if !owned && !p.r.IsRebuilding() {
 		return nil

@@ -243,3 +243,46 @@ func TestContentWithTooFewShards(t *testing.T) {
 		}
 	})
 }
+
+// TestRebuildSavesTheOtherForm (invariant I13): the replaced database has the only readable form of the content.
+func TestRebuildSavesTheOtherForm(t *testing.T) {
+	t.Parallel()
+	inCodedCluster(t, []int{0, 1, 2}, func(t *testing.T, c *codedCluster) {
+		t.Helper()
+		c.putOn("n1", c.form.Content, c.content)
+		c.beginRebuild("n1")
+		c.reconcile()
+		c.self.vouch.Time += rebuildKeep.Milliseconds()
+		if c.reconcile(); c.r.IsRebuilding() {
+			t.Error("the rebuild has not finished")
+		}
+		c.mustRead(func() {})
+	})
+}
+
+// TestRebuildWithoutRoomForShards is like TestRebuildWithoutRoom.
+func TestRebuildWithoutRoomForShards(t *testing.T) {
+	t.Parallel()
+	for name, tc := range map[string]struct {
+		stored  []int
+		prepare func(c *codedCluster)
+		removed bool
+	}{
+		"all siblings are elsewhere": {allShards, func(*codedCluster) {}, true},
+		"one is missing":             {[]int{0, 1, 2, 3, 4}, func(*codedCluster) {}, false},
+		"an owner is rebuilding":     {allShards, func(c *codedCluster) { c.beginRebuild("n3") }, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			inCodedCluster(t, tc.stored, func(_ *testing.T, c *codedCluster) {
+				c.setDatabaseAside()
+				c.r.o.Form = func(storage.CID) (storage.Form, error) { return c.form, nil }
+				c.self.store.SetFull(true)
+				tc.prepare(c)
+				c.reconcileAndExpect(false, "while receipts for its copies are valid")
+				c.self.vouch.Time += rebuildKeep.Milliseconds()
+				c.reconcileAndExpect(tc.removed, "after that time")
+			})
+		})
+	}
+}
