@@ -166,6 +166,19 @@ func TestNewMemberRescuesARemovalThatDoesNotFit(t *testing.T) {
 	})
 }
 
+// mountDriveWithFloor replaces the first drive of node i by one with a size and a minimum free space.
+func (c *codedRig) mountDriveWithFloor(i int, size, floor int64) {
+	c.t.Helper()
+	d := simdisk.NewDrive(size)
+	if _, err := drive.Add(d.Contents(), "/", drive.AddOptions{MinFree: floor}); err != nil {
+		c.t.Fatal(err)
+	}
+	c.Stop(i)
+	c.MountDrive(i, 0, d)
+	c.Restart(i)
+	c.WaitReady()
+}
+
 // TestDecodingLeavesRoomForUploads removes a node of three while the drives are nearly full. The shards of the dead node
 // fit, but replicas would take the space that is left for uploads.
 func TestDecodingLeavesRoomForUploads(t *testing.T) {
@@ -173,14 +186,7 @@ func TestDecodingLeavesRoomForUploads(t *testing.T) {
 	o := testcluster.Options{Drives: func(int) []int64 { return []int64{46 << 20} }}
 	withCoded(t, 3, storage.Scheme42, o, func(c *codedRig) {
 		for i := range 2 {
-			d := simdisk.NewDrive(46 << 20)
-			if _, err := drive.Add(d.Contents(), "/", drive.AddOptions{MinFree: 12 << 20}); err != nil {
-				c.t.Fatal(err)
-			}
-			c.Stop(i)
-			c.MountDrive(i, 0, d)
-			c.Restart(i)
-			c.WaitReady()
+			c.mountDriveWithFloor(i, 46<<20, 12<<20)
 			c.WaitFor("the shards on the new drive", func() bool { return len(c.BlobsOnDrive(i, 0)) == 2*len(c.cids) })
 		}
 		for range 8 {
@@ -215,6 +221,24 @@ func TestShardsAreReadBeforeReplicasGo(t *testing.T) {
 		}
 		c.SetGrace(2 * time.Second)
 		c.WaitCoded(storage.Scheme42)
+		c.readEverywhere()
+	})
+}
+
+// TestCodingIsUndoneOnFullDrives turns coding off when both forms exist, and have filled the drives.
+func TestCodingIsUndoneOnFullDrives(t *testing.T) {
+	t.Parallel()
+	o := testcluster.Options{Drives: func(int) []int64 { return []int64{driveBytes} }}
+	withCoded(t, 3, storage.Replicated, o, func(c *codedRig) {
+		for i := range 3 {
+			c.mountDriveWithFloor(i, 39<<20, 12<<20)
+			c.waitOnDrives(i, 0)
+		}
+		c.Configure(`{"erasure_coding":"4+2","deletion_grace_seconds":20}`)
+		c.WaitFor("coded content", func() bool { return c.countCoded() >= 3 })
+		time.Sleep(8 * time.Second) // the members learn of each other's free space from their health checks
+		c.Configure(`{"erasure_coding":"off","deletion_grace_seconds":2}`)
+		c.WaitCoded(storage.Replicated)
 		c.readEverywhere()
 	})
 }

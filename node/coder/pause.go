@@ -58,6 +58,9 @@ func describeFault(st peer.Status) string {
 
 // lackOfRoom names a member that has no room for its part of a job, or returns "".
 func (c *Coder) lackOfRoom(j job) string {
+	if info, held, err := c.o.Stat(j.cid); j.to == storage.Replicated && err == nil && held && !info.Corrupt {
+		return "" // the replicas have not been erased yet, so decoding takes no space and frees that of the shards
+	}
 	ring, _ := c.o.FSM.Ring()
 	owners, size := ring.OwnersOf(j.cid), j.cid.Size()
 	if j.to.IsCoded() {

@@ -285,8 +285,8 @@ func (s *state) erasureStanding(self storage.NodeID, name, content storage.CID, 
 	st.Replaced = st.Referenced && !slices.Contains(form.Blobs(), name)
 	st.Owned = !st.Replaced && (s.ring.Owns(self, name) || s.next != nil && s.next.Owns(self, name))
 	st.Settled = s.next == nil && s.now.Running-max(s.ringStatus.Since, b.Shards.Since) >= st.Grace
-	if st.Replaced && form.Scheme.IsCoded() && form.Scheme != s.wantedScheme(content) {
-		st.Settled = false // the shards are about to be replaced, or would not survive the loss of a zone
+	if st.Replaced && form.Scheme.IsCoded() && (!s.wantedScheme(content).IsCoded() || !s.ring.Protects(content.Partition(), form.Scheme)) {
+		st.Settled = false // the content is about to be decoded, or its shards would not survive the loss of a zone
 	}
 	for _, o := range s.ring.OwnersOf(name) {
 		st.Owners = append(st.Owners, o.ID)

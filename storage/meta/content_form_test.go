@@ -244,13 +244,14 @@ func TestReplacedReplicaGoesLast(t *testing.T) {
 		"it has a fresh receipt": {func(w *world, held *storage.BlobInfo) { held.Time = w.f.Now() }, storage.FateKeep},
 		"the form is new":        {func(w *world, _ *storage.BlobInfo) { w.must(w.coding(codable, storage.Scheme42)) }, storage.FateKeep},
 		"coding was turned off":  {func(w *world, _ *storage.BlobInfo) { w.must(set("off")) }, storage.FateKeep},
-		"another scheme is set":  {func(w *world, _ *storage.BlobInfo) { w.must(set("3+3")) }, storage.FateKeep},
+		"another scheme is set":  {func(w *world, _ *storage.BlobInfo) { w.must(set("3+3")) }, storage.FateMoved},
 		"the ring is changing": {func(w *world, _ *storage.BlobInfo) {
 			w.must(SetRing{From: 2, Ring: withShards(testRing(3, 3, "n1", "n2", "n3"), 1, 1, 0, 0, 2, 2)})
 			w.passGrace(2)
 		}, storage.FateKeep},
 		"a node has three shards": {func(w *world, _ *storage.BlobInfo) {
 			w.must(SetRing{From: 2, Ring: withShards(testRing(3, 3, "n1", "n2", "n3"), 0, 0, 1, 1, 2, 0)})
+			w.must(set("3+3"))
 			equal(w.t, "handed over", w.synced("n1", 3, allPartitions()).Done, true)
 			w.passGrace(2)
 		}, storage.FateKeep},
