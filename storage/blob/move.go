@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"math"
 	"slices"
 
 	"ringbin/storage"
@@ -36,9 +37,13 @@ func (n corruptBlobsError) Error() string {
 func (s *Store) moveBlobsFrom(ctx context.Context, from drive.ID) error {
 	corrupt := 0
 	var skipped error
+	tooLarge := int64(math.MaxInt64)
 	err := s.forEachLargeBlobOnDrives(ctx, func(place drive.ID) bool { return place == from }, func(l listed) error {
 		if from == inDatabase && !s.usesDrives() {
 			return nil // the last drive is being removed
+		}
+		if l.CID.Size() >= tooLarge {
+			return nil
 		}
 		if l.Corrupt {
 			s.Recheck(ctx, l.CID)
@@ -54,8 +59,11 @@ func (s *Store) moveBlobsFrom(ctx context.Context, from drive.ID) error {
 			return nil
 		case storage.KindOf(err) == storage.KindNotFound && s.drives.isPlaceInService(from): // erased
 			return nil
+		case storage.KindOf(err) == storage.KindFull: // smaller blobs follow, because shards are listed last
+			skipped, tooLarge = err, l.CID.Size()
+			return nil
 		}
-		return err // listings are sorted by size, so if this blob does not fit, no later one does
+		return err
 	})
 	if err = cmp.Or(err, skipped); err == nil && corrupt > 0 {
 		return corruptBlobsError(corrupt)

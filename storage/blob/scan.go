@@ -106,9 +106,13 @@ func (s *Store) indexFilesOnDrive(ctx context.Context, d *drive.Drive, m Mark) e
 	return err
 }
 
-// fingerprint stands for a CID in the set of a drive's files, at a tenth of its size.
+// fingerprint stands for a CID in the set of a drive's files, at a tenth of its size. The digests of a content's blobs
+// all begin alike, and the shards of repetitive content even have equal hashes.
 func fingerprint(cid storage.CID) uint64 {
 	digest := cid.Digest()
+	if cid.IsShard() {
+		return binary.BigEndian.Uint64(digest[:]) ^ uint64(cid.Scheme())<<8 ^ uint64(cid.ShardIndex())
+	}
 	return binary.BigEndian.Uint64(digest[:])
 }
 

@@ -6,9 +6,12 @@ import (
 	"io"
 	"slices"
 	"sync"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
 	"ringbin/storage"
 	"ringbin/storage/drive"
@@ -182,4 +185,36 @@ func TestCIDWithTheKeyOfAShard(t *testing.T) {
 	if list, err := s.List(nil, 10); err != nil || !slices.Equal(list, []storage.BlobInfo{{CID: shard, Generation: 2}}) {
 		t.Errorf("the store has %+v: %v", list, err)
 	}
+}
+
+func TestScanMissesNoShardBesideItsSibling(t *testing.T) {
+	t.Parallel()
+	m, s, _ := startWithEmptyDrives(t, testDrives[0])
+	putShards(t, s, 1, 0, 1)
+	gone, _ := testShard(0, 1)
+	must(t, m.mem.Remove(s.drives.activeDrive(s.DriveIDOf(gone)).BlobPath(gone)))
+	s.RequestScans()
+	must(t, s.IndexDriveFiles(t.Context(), Mark{}))
+	if info, held, err := s.Stat(gone); err != nil || held && !info.Corrupt {
+		t.Errorf("the shard still counts as good: %+v, %v", info, err)
+	}
+}
+
+func TestShardsMovePastABlobThatDoesNotFit(t *testing.T) {
+	t.Parallel()
+	m, s, stop := startWithEmptyDrives(t)
+	put(t, s, content(1, 5000), Mark{})
+	putShards(t, s, 1, 0)
+	stop()
+	addDrives(t, m, testDrives[0])
+	m.sizes[testDrives[0]] = 2000
+	m.setFault(testDrives[0], func(op errorfs.Op) error { // as on another volume
+		if op.Kind == errorfs.OpLink {
+			return syscall.EXDEV
+		}
+		return nil
+	})
+	s, _ = m.start(t, m.options(testDrives[0]))
+	attach(t, s)
+	waitFor(t, "the shard on the drive", func() bool { return statusAt(s, testDrives[0]).Bytes >= 500 && s.StatsOfDrive(inDatabase).Shards == 0 })
 }
