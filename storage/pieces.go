@@ -2,6 +2,7 @@ package storage
 
 import (
 	"errors"
+	"fmt"
 	"io"
 )
 
@@ -88,4 +89,13 @@ func ReadUntilFull(body io.Reader, b []byte) (n int, err error) {
 		n += k
 	}
 	return n, err
+}
+
+// WithoutEOF returns an error with the same text that does not wrap io.EOF. It is for the failure of a source, such as a
+// closed connection, which the reader's own caller would otherwise take for a regular end.
+func WithoutEOF(err error) error {
+	if errors.Is(err, io.EOF) {
+		return fmt.Errorf("%w (%s)", io.ErrUnexpectedEOF, err.Error())
+	}
+	return err
 }

@@ -8,8 +8,10 @@ import (
 	"ringbin/node"
 	"ringbin/storage"
 	"ringbin/storage/drive"
+	"ringbin/storage/replica"
 	"ringbin/testcluster"
 	"ringbin/testcluster/simdisk"
+	"ringbin/testcluster/wait"
 )
 
 // coderTotals adds up the tallies of the running nodes' coders, and joins their obstacles.
@@ -240,5 +242,23 @@ func TestCodingIsUndoneOnFullDrives(t *testing.T) {
 		c.Configure(`{"erasure_coding":"off","deletion_grace_seconds":2}`)
 		c.WaitCoded(storage.Replicated)
 		c.readEverywhere()
+	})
+}
+
+func TestCodingWorksAtTheLowestRate(t *testing.T) {
+	t.Parallel()
+	o := testcluster.Options{Configure: func(_ int, cfg *node.Config) { cfg.RebalanceRate = replica.RateMin }}
+	o.Drives = func(int) []int64 { return []int64{driveBytes} }
+	withDrives(t, 3, o, func(rig *driveRig) {
+		c := &codedRig{driveRig: rig, contents: map[storage.CID][]byte{}}
+		c.upload(content(1, 3<<20)) // reading it takes longer than a peer waits for the next byte
+		c.Configure(`{"erasure_coding":"4+2","deletion_grace_seconds":20}`)
+		wait.Until(c.t, 6*time.Minute, "coded content", func() string {
+			if _, _, converted, obstacles := c.coderTotals(); converted == 0 {
+				time.Sleep(5 * time.Second)
+				return "none is converted: " + obstacles
+			}
+			return ""
+		})
 	})
 }

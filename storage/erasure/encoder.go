@@ -108,12 +108,5 @@ func (e *Encoder) Close() error {
 // readFull is io.ReadFull, but never returns io.EOF, which callers would take for their own regular end.
 func readFull(r io.Reader, b []byte) error {
 	_, err := io.ReadFull(r, b)
-	return withoutEOF(err)
-}
-
-func withoutEOF(err error) error {
-	if errors.Is(err, io.EOF) {
-		return io.ErrUnexpectedEOF
-	}
-	return err
+	return storage.WithoutEOF(err)
 }

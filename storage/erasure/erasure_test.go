@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
+	"fmt"
 	"io"
 	"math/bits"
 	"math/rand/v2"
@@ -45,7 +46,8 @@ type memory struct {
 	shards  [storage.ShardCount][]byte
 	failAt  map[int]int64 // by shard: the offset from which it cannot be read
 	slow    []int
-	dropAll bool // every transfer fails after its first piece
+	asleep  map[int]bool // the first attempt to open these fails
+	dropAll bool         // every transfer fails after its first piece
 	opened  []int
 	open    int
 }
@@ -68,8 +70,11 @@ func (m *memory) OpenShard(shard storage.CID, offset, length int64) (storage.Pie
 	m.opened = append(m.opened, i)
 	at, fails := m.failAt[i]
 	switch {
-	case fails && at <= offset:
+	case m.asleep[i]:
+		delete(m.asleep, i)
 		return nil, errBroken
+	case fails && at <= offset:
+		return nil, fmt.Errorf("connection closed: %w", io.EOF)
 	case fails && at < offset+length:
 		return m.reader(m.shards[i][offset:at], []error{errBroken, io.EOF}[i%2]), nil
 	case m.dropAll && length > storage.PieceBytes:
@@ -108,11 +113,12 @@ func (m *memory) read(t *testing.T, offset, length int64) ([]byte, error) {
 	t.Helper()
 	m.opened = nil
 	r := NewReader(m, m.names, offset, length)
-	b, err := io.ReadAll(r)
+	var b bytes.Buffer
+	_, err := r.WriteTo(&b)
 	if _ = r.Close(); m.open != 0 {
 		t.Fatalf("%d readers are still open", m.open)
 	}
-	return b, err
+	return b.Bytes(), err
 }
 
 // TestGoldenShards pins the matrices. If a new version of the library fails it, stored shards cannot be read any more.
@@ -200,6 +206,16 @@ func TestWhichShardsAreOpened(t *testing.T) {
 		if err != nil || !bytes.Equal(got, m.shards[1][5:][:4096]) || !slices.Equal(m.opened, c.want) {
 			t.Errorf("%s: opened %v, %v", name, m.opened, err)
 		}
+	}
+}
+
+func TestShardsOnSleepingDrivesGetASecondTry(t *testing.T) {
+	t.Parallel()
+	content := testContent(storage.CodedMin)
+	m := encode(t, storage.Scheme42, content)
+	m.asleep = map[int]bool{0: true, 1: true, 2: true, 3: true, 4: true, 5: true}
+	if got, err := m.read(t, 0, storage.CodedMin); err != nil || !bytes.Equal(got, content) {
+		t.Errorf("read %d bytes: %v", len(got), err)
 	}
 }
 

@@ -1,6 +1,7 @@
 package erasure
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -30,6 +31,8 @@ type Reader struct {
 	shards      []storage.CID
 	offset, end int64
 	failed      [storage.ShardCount]error
+	retried     bool  // all shards have had a second try at this offset
+	err         error // ends the read
 
 	// A span is the part of the range that lies in one shard, or what is left of it after a failure.
 	shard    int                                     // index of the span's shard
@@ -48,11 +51,14 @@ func NewReader(source Source, shards []storage.CID, offset, length int64) *Reade
 }
 
 func (r *Reader) nextPiece() ([]byte, error) {
-	for r.offset < r.end {
+	for r.offset < r.end && r.err == nil {
 		if r.left == 0 {
-			if err := r.openSpan(); err != nil {
-				return nil, err
+			// Shards that have failed get another try before the read does. Their drives may have had to spin up, or
+			// their nodes may have been unreachable at different times.
+			if r.err = r.openSpan(); r.err != nil && !r.retried {
+				r.failed, r.retried, r.err = [storage.ShardCount]error{}, true, nil
 			}
+			continue
 		}
 		piece, culprit, err := r.readSpan()
 		if err != nil {
@@ -63,15 +69,13 @@ func (r *Reader) nextPiece() ([]byte, error) {
 			r.closeSpan()
 			continue
 		}
-		if err := r.verify(piece); err != nil {
-			r.closeSpan()
-			r.failed = [...]error{err, err, err, err, err, err} // it is not known which shard is wrong
-			return nil, err
+		if r.err = r.verify(piece); r.err == nil {
+			r.offset, r.left = r.offset+int64(len(piece)), r.left-int64(len(piece))
+			r.advanced, r.retried = true, false
+			return piece, nil
 		}
-		r.offset, r.left, r.advanced = r.offset+int64(len(piece)), r.left-int64(len(piece)), true
-		return piece, nil
 	}
-	return nil, io.EOF
+	return nil, cmp.Or(r.err, io.EOF)
 }
 
 // openSpan opens the shard that has the next byte, or K others.
@@ -104,7 +108,7 @@ func (r *Reader) openSpan() error {
 	var errs []error
 	for i, err := range r.failed {
 		if err != nil {
-			errs = append(errs, fmt.Errorf("shard %d: %w", i, err))
+			errs = append(errs, fmt.Errorf("shard %d: %w", i, storage.WithoutEOF(err)))
 		}
 	}
 	return &storage.Error{Op: "erasure.openSpan", Kind: storage.KindUnavailable, Code: "content_unavailable", Err: errors.Join(errs...)}
@@ -130,7 +134,7 @@ func (r *Reader) candidates() []int {
 func (r *Reader) readSpan() (piece []byte, culprit int, err error) {
 	if own := r.from[r.shard]; own != nil {
 		piece, err = own.Next()
-		return piece[:min(int64(len(piece)), r.left)], r.shard, withoutEOF(err)
+		return piece[:min(int64(len(piece)), r.left)], r.shard, err
 	}
 	n := min(r.left, storage.PieceBytes)
 	stripe, wanted := make([][]byte, storage.ShardCount), make([]bool, storage.ShardCount)
@@ -179,6 +183,7 @@ func (r *Reader) closeSpan() {
 // Close implements io.Closer. Later reads fail.
 func (r *Reader) Close() error {
 	r.closeSpan()
-	r.Pieces = storage.NewPieces(func() ([]byte, error) { return nil, io.ErrClosedPipe })
+	r.SetPiece(nil) // its memory is released
+	r.err = io.ErrClosedPipe
 	return nil
 }

@@ -45,11 +45,10 @@ type contentReader struct {
 	cid         storage.CID
 	offset, end int64
 
-	from     storage.PieceReader // nil: no form is open
-	scheme   storage.Scheme      // of that form
-	failed   []storage.Scheme    // the forms that are known to fail at this offset
-	errs     []error
-	advanced bool // `from` has returned bytes
+	from   storage.PieceReader // nil: no form is open
+	scheme storage.Scheme      // of that form
+	failed []storage.Scheme    // the forms that are known to fail at this offset
+	errs   []error
 }
 
 func (c *contentReader) nextPiece() ([]byte, error) {
@@ -61,7 +60,7 @@ func (c *contentReader) nextPiece() ([]byte, error) {
 		}
 		piece, err := c.from.Next()
 		if err == nil {
-			c.offset, c.advanced = c.offset+int64(len(piece)), true
+			c.offset, c.failed, c.errs = c.offset+int64(len(piece)), nil, nil
 			return piece, nil
 		}
 		c.closeForm()
@@ -75,16 +74,9 @@ func (c *contentReader) nextPiece() ([]byte, error) {
 	return nil, io.EOF
 }
 
-// recordFailure records that the form in c.scheme has failed. Shards that were read for a while get another try,
-// because they may have been unreachable at different times.
+// recordFailure records that the form in c.scheme has failed.
 func (c *contentReader) recordFailure(err error) {
-	if c.advanced {
-		c.failed, c.errs = nil, nil
-	}
-	if c.errs = append(c.errs, err); !c.advanced || c.scheme == storage.Replicated {
-		c.failed = append(c.failed, c.scheme)
-	}
-	c.advanced = false
+	c.failed, c.errs = append(c.failed, c.scheme), append(c.errs, err)
 }
 
 // openNextForm opens the content's current form. If that has failed, it opens what is left of another one.

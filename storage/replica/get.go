@@ -130,7 +130,7 @@ func (g *get) openNextSource(why error) error {
 			g.reader = reader
 			return nil
 		}
-		g.errs = append(g.errs, fmt.Errorf("%s: %w", g.from, err))
+		g.errs = append(g.errs, fmt.Errorf("%s: %w", g.from, storage.WithoutEOF(err)))
 	}
 	if !g.rechecked { // as a last resort, because hashing a large file takes long
 		if g.rechecked = true; g.r.o.Owner.store.Recheck(g.ctx, g.cid) {

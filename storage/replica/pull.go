@@ -87,11 +87,18 @@ func (p *pulls) timeoutFor(cid storage.CID) time.Duration {
 // RateLimited returns a reader that adds the bytes of `body` to a counter, and limits their rate. All such readers
 // share Options.BytesPerSecond. Closing the result closes `body`.
 func (r *Replicator) RateLimited(ctx context.Context, body storage.PieceReader, count *atomic.Int64) storage.PieceReader {
-	return closingPieces{Closer: body, Pieces: storage.NewPieces(func() ([]byte, error) {
-		piece, err := body.Next()
-		count.Add(int64(len(piece)))
-		for left := len(piece); left > 0 && err == nil && r.pulls.rate != nil; left -= storage.PieceBytes {
-			err = r.pulls.rate.WaitN(ctx, min(left, storage.PieceBytes))
+	var rest []byte
+	return closingPieces{Closer: body, Pieces: storage.NewPieces(func() (piece []byte, err error) {
+		if len(rest) == 0 {
+			if rest, err = body.Next(); err != nil {
+				return nil, err
+			}
+		}
+		// A local read returns several pieces at once. Waiting for all of them could outlast the receiver's patience.
+		n := min(len(rest), storage.PieceBytes)
+		piece, rest = rest[:n], rest[n:]
+		if count.Add(int64(n)); r.pulls.rate != nil {
+			err = r.pulls.rate.WaitN(ctx, n)
 		}
 		return piece, err
 	})}
