@@ -16,6 +16,7 @@ import (
 //
 // The shards of 4+2 are three pairs, which the model stores and erases together. In ring A, the nodes a, b and c own one
 // pair each, and a and b own the replicas. In ring B, a and b have swapped their pairs, and b and c own the replicas.
+// The model has one partition, one scheme and a constant grace period, and a recovery starts from the newest state.
 // Node c is the one that a restore fills, or that a recovery leaves.
 
 const (
@@ -42,15 +43,14 @@ type formWorld struct {
 
 // formBug selects a deliberate bug.
 type formBug struct {
-	atOnce        bool // a replaced blob is erased without a grace period
-	oldReceipts   bool // a commit ignores the age of receipts
-	fourReceipts  bool // shards are committed without the receipts for the last pair
-	noWitnesses   bool // a node does not ask for the other blobs
-	uploadKeeps   bool // an upload leaves the shards as the form
-	silentOwner   bool // a hand-over does not wait for a's report
-	noCatchUp     bool // a node erases by its state from before a crash
-	restoreKeeps  bool // a restore leaves the shards as the form
-	emptyIsEnough bool // no witnesses count as good witnesses
+	atOnce       bool // a replaced blob is erased without a grace period
+	oldReceipts  bool // a commit ignores the age of receipts
+	fourReceipts bool // shards are committed without the receipts for the last pair
+	noWitnesses  bool // a node does not ask for the other blobs
+	uploadKeeps  bool // an upload leaves the shards as the form
+	silentOwner  bool // a hand-over does not wait for a's report
+	noCatchUp    bool // a node erases by its state from before a crash
+	restoreKeeps bool // a restore leaves the shards as the form
 }
 
 type formSearch struct {
@@ -188,7 +188,7 @@ func (s *formSearch) mayErase(w formWorld, n, blob int) bool {
 		return fate != storage.FateKeep
 	}
 	missing := func(x storage.Witness) bool { return !w.nodes[nodeOf(x.Node)].blobs[blobOf(x.CID)].held }
-	return (len(st.Witnesses) > 0 || s.bugs.emptyIsEnough) && !slices.ContainsFunc(st.Witnesses, missing)
+	return len(st.Witnesses) > 0 && !slices.ContainsFunc(st.Witnesses, missing)
 }
 
 // isReadable reports whether the nodes have a replica, or two different pairs.
@@ -277,6 +277,12 @@ func (s *formSearch) stepRings(w formWorld, try tryFunc) {
 		t.setRing(Header{}, SetRing{From: head.ring.Version, Ring: formRing(head.ring.Version+1, head.ring.Owners[0][0] == 0)})
 	})
 	try("set ring", next, ok)
+	next, ok = s.command(w, "drop the places", 0, func(t *tx) {
+		ring := *head.ring
+		ring.Version, ring.Shards = ring.Version+1, nil
+		t.setRing(Header{}, SetRing{From: head.ring.Version, Ring: ring})
+	})
+	try("drop the places for shards", next, ok && len(head.ring.Shards) > 0)
 	if head.next != nil {
 		next, ok = s.command(w, "abort ring", 0, func(t *tx) { t.abortRing(Header{}, AbortRing{Version: head.next.Version}) })
 		try("abort ring", next, ok)
@@ -332,7 +338,7 @@ func (s *formSearch) brokenForm(w formWorld) string {
 	for blob := range blobNames {
 		st, name := s.standing(w.head, survivor, blob), s.names(blob)[0]
 		copies := ring.CountOwners(name, func(o storage.RingNode) bool { return w.nodes[nodeOf(o.ID)].blobs[blob].held })
-		if st.Referenced && !st.Replaced && copies < ring.WriteQuorum(name) && !w.damaged && len(ring.OwnersOf(name)) > 0 {
+		if st.Referenced && !st.Replaced && (copies < ring.WriteQuorum(name) && !w.damaged || len(ring.OwnersOf(name)) == 0) {
 			return fmt.Sprintf("%s is part of the form and has %d copies on owners", blobNames[blob], copies)
 		}
 	}
@@ -426,14 +432,14 @@ func TestSearchOfFormsCatchesMutants(t *testing.T) {
 		start []string
 		bug   formBug
 	}{
-		"erased at the command":                {formDecoding, formBug{atOnce: true}},
-		"committed with expired receipts":      {formPrepared, formBug{oldReceipts: true}},
-		"committed without all receipts":       {formUploaded, formBug{fourReceipts: true}},
-		"erased without witnesses":             {formDamaged, formBug{noWitnesses: true}},
-		"an upload rests on shards":            {formDecoding, formBug{uploadKeeps: true}},
-		"handed over without a shard":          {formCodedRing, formBug{silentOwner: true}},
-		"erased by a state before a crash":     {formReturning, formBug{noCatchUp: true}},
-		"a restored node erases its only copy": {formBoth, formBug{restoreKeeps: true, emptyIsEnough: true, atOnce: true}},
+		"erased at the command":            {formDecoding, formBug{atOnce: true}},
+		"committed with expired receipts":  {formPrepared, formBug{oldReceipts: true}},
+		"committed without all receipts":   {formUploaded, formBug{fourReceipts: true}},
+		"erased without witnesses":         {formDamaged, formBug{noWitnesses: true}},
+		"an upload rests on shards":        {formDecoding, formBug{uploadKeeps: true}},
+		"handed over without a shard":      {formCodedRing, formBug{silentOwner: true}},
+		"erased by a state before a crash": {formReturning, formBug{noCatchUp: true}},
+		"a restore keeps the form":         {formBoth, formBug{restoreKeeps: true}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
