@@ -27,6 +27,7 @@ import (
 	"ringbin/cluster"
 	"ringbin/node"
 	"ringbin/node/datadir"
+	"ringbin/testcluster/internal/leaks"
 	"ringbin/testcluster/internal/simnet"
 	"ringbin/testcluster/links"
 	"ringbin/testcluster/testenv"
@@ -45,6 +46,7 @@ func Simulate(t *testing.T, seed uint64, test func(t *testing.T)) SimReport {
 	if testenv.HasRaceDetector() {
 		defer useOneThread()()
 	}
+	defer leaks.Pause()()
 	var report SimReport
 	synctest.Test(t, func(t *testing.T) {
 		s := newSim(t, seed)

@@ -15,6 +15,7 @@ import (
 var (
 	mu     sync.Mutex // protects the variables below; also held during the search for goroutines
 	inUse  int        // running clusters
+	paused int        // running simulations
 	before goleak.Option
 	failed bool // after a failed test, remaining goroutines are not reported
 )
@@ -37,13 +38,24 @@ func Watch(tb testing.TB) {
 	tb.Cleanup(func() { checkOnLastRelease(tb) })
 }
 
+// Pause skips all checks until resume is called. It is for a simulation, whose goroutines would look like leaks.
+func Pause() (resume func()) {
+	add := func(n int) {
+		mu.Lock()
+		defer mu.Unlock()
+		paused += n
+	}
+	add(1)
+	return func() { add(-1) }
+}
+
 func checkOnLastRelease(tb testing.TB) {
 	tb.Helper()
 	mu.Lock()
 	defer mu.Unlock()
 	inUse--
 	failed = failed || tb.Failed()
-	if inUse > 0 || failed {
+	if inUse > 0 || paused > 0 || failed {
 		return
 	}
 	err := findLeaks()
