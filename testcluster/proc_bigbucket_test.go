@@ -24,7 +24,6 @@ import (
 
 	"github.com/minio/minio-go/v7/pkg/signer"
 	"golang.org/x/sync/errgroup"
-	"golang.org/x/sys/unix"
 
 	"ringbin/api/s3"
 	"ringbin/node/backup"
@@ -134,12 +133,7 @@ func (g *bigBucket) command(b *testing.B, args ...string) string {
 // nodeCPU returns the CPU time of the running node process.
 func (g *bigBucket) nodeCPU(b *testing.B) time.Duration {
 	b.Helper()
-	var t unix.Timespec
-	clock := int32(^g.node.Pid(0)<<3 | 2) // the id that clock_getcpuclockid(3) returns
-	if err := unix.ClockGettime(clock, &t); err != nil {
-		b.Fatal(err)
-	}
-	return time.Duration(t.Nano())
+	return processCPU(b, g.node.Pid(0))
 }
 
 // measure runs a phase. It then waits until the node is idle, so that background work does not count for the next phase.
