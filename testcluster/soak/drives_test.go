@@ -129,7 +129,7 @@ func (s *soak) corruptDrive(path string) {
 	})
 }
 
-// blobFiles returns the paths of the blobs on a drive.
+// blobFiles returns the paths of the replicas and shards on a drive.
 func blobFiles(t *testing.T, path string) map[storage.CID]string {
 	t.Helper()
 	names, err := filepath.Glob(filepath.Join(path, "*", "??", "*"))
@@ -138,7 +138,7 @@ func blobFiles(t *testing.T, path string) map[storage.CID]string {
 	}
 	files := map[storage.CID]string{}
 	for _, name := range names {
-		if cid, err := storage.ParseCID(filepath.Base(name)); err == nil {
+		if cid, err := storage.ParseBlobName(filepath.Base(name)); err == nil {
 			files[cid] = name
 		}
 	}

@@ -32,6 +32,7 @@ func (s *soak) restartAndAudit() {
 		if err := inventory.Check(s.p.Clients(), i); err != nil {
 			s.t.Errorf("node %d: %v", i, err)
 		}
+		s.checkLarge(s.p, i)
 	}
 	s.live = inventory.Len()
 }
@@ -45,7 +46,7 @@ func (s *soak) drain() {
 	burned := int(s.load.Burned.Load())
 	kept := map[byte]int{
 		tableEntries: s.audit.Entries, tableEntriesOf: s.audit.Entries, tableDeposits: s.audit.Entries,
-		tableRemoved: s.events[eventReplacement], tableIssued: 2 * s.writes, tableNotes: burned, tableNoteCodes: burned,
+		tableRemoved: s.events[eventReplacement] + s.coding.resizes, tableIssued: 2 * s.writes, tableNotes: burned, tableNoteCodes: burned,
 	}
 	// No record is kept for daysMax. Single days follow, for a machine that needs more steps.
 	lastDay := s.calendar.days.Load() + daysMax
@@ -61,19 +62,25 @@ func (s *soak) drain() {
 			s.t.Fatal(err)
 		}
 		s.drained = s.census()
-		found := s.drained.leftovers(s.load.MaxPermanentContents(), kept)
+		found := s.drained.leftovers(s.load.MaxPermanentContents()+largeObjects, kept)
 		if left > 0 {
 			found = append(found, fmt.Sprintf("%d items have not ended", left))
 		}
 		return strings.Join(append(found, s.garbage()...), "; ")
 	})
+	s.checkLarge(s.p, 0)
 }
 
-// garbage describes the nodes that store more blobs than the state has records for.
+// garbage describes the nodes that store more blobs than the state has records for. A node has two shards for the
+// record of each coded content.
 func (s *soak) garbage() (found []string) {
+	coded, err := s.countCoded()
+	if err != nil {
+		found = append(found, err.Error())
+	}
 	for i := range nodes {
 		m, err := metricsOf(s.p, i)
-		if stored, records := int(m["ringbin_store_blobs"]), s.drained[tableBlobs].rows; err != nil || stored > records {
+		if stored, records := int(m["ringbin_store_blobs"]), s.drained[tableBlobs].rows; err != nil || stored > records+coded {
 			found = append(found, fmt.Sprintf("node %d stores %d blobs for %d records: %v", i, stored, records, err))
 		}
 	}

@@ -19,6 +19,7 @@ import (
 	"ringbin/node"
 	"ringbin/node/backup"
 	"ringbin/node/datadir"
+	"ringbin/storage"
 	"ringbin/testcluster/processes"
 	"ringbin/testcluster/wait"
 	"ringbin/testcluster/workload"
@@ -84,6 +85,8 @@ type soak struct {
 	down     [nodes]atomic.Bool
 	load     *workload.Steady
 	watcher  *watcher
+	largeKey processes.S3Key
+	large    [largeObjects]largeObject
 }
 
 // Len implements workload.Nodes.
@@ -95,7 +98,8 @@ func (s *soak) Up(i int) bool { return !s.down[i].Load() }
 func start(t *testing.T, length time.Duration, seed uint64) *soak {
 	t.Helper()
 	s := &soak{
-		summary: summary{seed: seed, length: length}, t: t, r: rand.New(rand.NewPCG(seed, 0)),
+		summary: summary{seed: seed, length: length, coding: codingTotals{converted: map[storage.Scheme]converted{}}},
+		t:       t, r: rand.New(rand.NewPCG(seed, 0)),
 		bin: processes.BuildWith(t, processes.TagsFlag(t, "soak")), backups: filepath.Join(t.TempDir(), "backups"), calendar: newCalendar(t),
 		drives: addDrives(t),
 	}
@@ -109,13 +113,17 @@ func start(t *testing.T, length time.Duration, seed uint64) *soak {
 	s.p.Clients().Journal.CreateFile(t)
 	s.p.Clients().Configure(0, noRateLimits)
 	s.watcher = newWatcher(s.p)
+	s.largeKey = s.p.CreateBucket("large")
+	for k := range s.large {
+		s.overwriteLarge(k)
+	}
 	return s
 }
 
 // eventsMin returns how often each event must happen.
 func (s *soak) eventsMin() int { return int(s.length / time.Minute) }
 
-// runYear runs the load, and repeats absences, replacements and faults of drives under it.
+// runYear runs the load, and repeats conversions, absences, replacements and faults of drives under it.
 func (s *soak) runYear() {
 	s.load = workload.StartSteady(s.t, s, s.p.Clients(), s.calendar.now, s.seed)
 	ctx, cancel := context.WithCancel(s.t.Context())
@@ -139,6 +147,7 @@ func (s *soak) runYear() {
 		s.writes, s.reads = s.load.Acknowledged()
 	}()
 	for round := 0; !s.t.Failed() && s.needsRound(); round++ {
+		s.changeCoding(round)
 		began := time.Now()
 		before, _ := s.load.Acknowledged()
 		if round%2 == 0 {
@@ -157,6 +166,8 @@ func (s *soak) runYear() {
 		}
 		s.injectDriveFault(round) // after the measurement, which its pauses and large uploads would distort
 	}
+	s.judgeCoding()
+	s.convertTo(finalScheme)
 }
 
 func (s *soak) needsRound() bool {
@@ -230,6 +241,7 @@ func (s *soak) catchUpBySnapshot(absent int, bringBack func(int)) {
 		}
 		return ""
 	})
+	s.checkLarge(s.p, others[0])
 	_, before := s.watcher.raftLog(absent)
 	bringBack(absent)
 	s.waitFor("snapshot install", func() string {
@@ -321,6 +333,7 @@ func (s *soak) restoreBackup() {
 	if err := inventory.Check(restored.Clients(), 0); err != nil {
 		s.t.Errorf("the restored backup: %v", err)
 	}
+	s.checkLarge(restored, 0)
 	restored.StopAndFsck()
 	s.restored = inventory.Len()
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"ringbin/storage"
 	"ringbin/testcluster/history"
 	"ringbin/testcluster/workload"
 )
@@ -18,6 +19,7 @@ type summary struct {
 	days          int64
 	writes, reads int
 	events        map[string]int
+	coding        codingTotals
 	warnings      map[string]warning
 	usages        []usage // one for each round after the warm-up
 	restored      int     // entries that were read from the restored backup
@@ -40,6 +42,15 @@ func (s *soak) printSummary() {
 	for _, event := range required {
 		line(event, "%d", s.events[event])
 	}
+	fmt.Fprintln(&w, "erasure coding")
+	for _, scheme := range []storage.Scheme{storage.Scheme42, storage.Scheme33, storage.Replicated} {
+		name, c := "coded with "+scheme.String(), s.coding.converted[scheme]
+		if !scheme.IsCoded() {
+			name = "decoded"
+		}
+		line("objects and MiB "+name, "%d, %.1f", c.objects, float64(c.bytes)/mib)
+	}
+	line("growths to four nodes and back", "%d", s.coding.resizes)
 	if len(s.usages) > 0 {
 		first, last := s.usages[0], s.usages[len(s.usages)-1]
 		fmt.Fprintf(&w, "%-52s %8s %8s\n", "resources", fmt.Sprint("day ", first.day), fmt.Sprint("day ", last.day))
