@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"ringbin/node"
+	"ringbin/node/service/accounts"
 	"ringbin/storage"
 	"ringbin/storage/meta"
 	"ringbin/testcluster"
@@ -278,4 +279,20 @@ func TestOldNodeJoinsWhileLevelRises(t *testing.T) {
 		})
 	}
 	t.Logf("%d of 8 were let in", joined)
+}
+
+// TestCodingWaitsForTheUpgrade checks that a script can still set the value that an older cluster has.
+func TestCodingWaitsForTheUpgrade(t *testing.T) {
+	testenv.Long(t)
+	t.Parallel()
+	testcluster.Simulate(t, 1, func(t *testing.T) {
+		t.Helper()
+		c := testcluster.Start(t, 3, testcluster.Options{Configure: oldNodes(2)})
+		for value, want := range map[meta.CodingSetting]string{"off": "", "4+2": meta.CodeUpgradeUnfinished} {
+			_, err := c.Node(0).Service().SetSettings(t.Context(), accounts.Caller{Operator: true}, meta.SettingsPatch{ErasureCoding: &value})
+			if (err == nil) != (want == "") || err != nil && storage.CodeOf(err) != want {
+				t.Errorf("%s: %v", value, err)
+			}
+		}
+	})
 }

@@ -184,6 +184,12 @@ func (n *Node) registerCodingMetrics(gauge gaugeFunc) {
 		}
 		return math.NaN()
 	})
+	gauge("coding_due_bytes", "Size of the content that this node should convert between replicas and shards now.", func() float64 { return float64(n.coder.Status().Due.Bytes) })
+	gauge("coding_waiting_bytes", "Size of the content that this node will code after its grace period.", func() float64 { return float64(n.coder.Status().Recent.Bytes) })
+	gauge("coding_stalled_seconds", "How long an obstacle has kept this node from converting content. ringbin cluster status names it.", func() float64 {
+		return float64(reportCoder(n.coder.Status()).StalledMillis) / 1000
+	})
+	n.registerCounter("coding_converted_bytes_total", "Size of the content that this node has converted.", func() float64 { return float64(n.coder.Status().Converted.Bytes) })
 	gauge("store_shard_bytes", "The part of ringbin_store_bytes that is shards.", func() float64 { return float64(n.store.Stats().ShardBytes) })
 	gauge("store_shards_sharing_drive", "Shards that share one of this node's drives with another shard of the same content. 0 unless the node has several drives.", func() float64 {
 		return float64(n.store.SharedShards())

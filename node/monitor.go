@@ -202,6 +202,7 @@ func (mon *monitor) collectHealthReasons(statuses map[storage.NodeID]peer.Status
 	}
 	add(health.CodeNoTolerance, mon.countNoFaultTolerance(statuses), "writes will stop if one more voter fails")
 	reasons = append(append(reasons, health.DriveReasons(statuses)...), mon.coding(statuses).Reasons()...)
+	reasons = append(reasons, mon.coding(statuses).StalledReasons(time.Duration(mon.fsm.Settings().DeletionGraceSeconds)*time.Second)...)
 	reasons = append(reasons, mon.selfReportedReasons(statuses, size)...)
 	reasons = append(append(reasons, health.RebuildReasons(statuses)...), health.ZoneReasons(mon.raftMembersWithZones())...)
 	reasons = append(reasons, health.ClockJumpReasons(mon.clock.estimateTimes(), time.Duration(mon.fsm.Settings().ClockProofMillis())*time.Millisecond)...)

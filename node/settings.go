@@ -16,13 +16,22 @@ import (
 )
 
 // SetSettings changes settings for the whole cluster, and returns all settings.
-// Only the operator may call it.
+// Only the operator may call it. It refuses a change of erasure_coding as [Service.PlanSettings] does.
 func (s *Service) SetSettings(ctx context.Context, c accounts.Caller, p meta.SettingsPatch) (meta.Settings, error) {
 	if err := accounts.RequireOperator("node.SetSettings", c); err != nil {
 		return meta.Settings{}, err
 	}
 	if name := malformedSetting(p); name != "" {
 		return meta.Settings{}, meta.InvalidSettingError(s.Settings(), p, name)
+	}
+	if p.ErasureCoding != nil {
+		plan, err := s.PlanSettings(ctx, c, p)
+		if err != nil {
+			return meta.Settings{}, err
+		}
+		if plan.ErasureCoding == nil { // the same value needs no feature level, and must not undo a concurrent change unchecked
+			p.ErasureCoding = nil
+		}
 	}
 	all, err := state.Submit[meta.Settings](ctx, s.state, c, meta.SetSettings{Patch: p})
 	if e, ok := errors.AsType[*storage.Error](err); ok && e.Code == "invalid_parameter" {

@@ -34,7 +34,7 @@ type ClusterStatus struct {
 
 	Zones    []ZoneStatus    `json:"zones,omitempty"`
 	Capacity *CapacityStatus `json:"capacity,omitempty"` // nil: the free space of a member is unknown
-	Coding   *CodingStatus   `json:"coding,omitempty"`   // nil: no content is coded, and the ring has no places for shards
+	Coding   *CodingStatus   `json:"coding,omitempty"`   // nil: coding is off, no content is coded, and the ring has no places for shards
 
 	// Findings are the answering node's health reasons with their advice, the most severe first.
 	Findings []health.Finding `json:"findings,omitempty"`
@@ -169,7 +169,8 @@ func (s *Service) ClusterStatus(ctx context.Context, c accounts.Caller) (Cluster
 		out.Nodes = append(out.Nodes, row)
 	}
 	slices.SortFunc(out.Nodes, func(a, b MemberStatus) int { return strings.Compare(a.Name, b.Name) })
-	out.Zones, out.Capacity, out.Coding = summarizeZones(out.Nodes), usableCapacity(out.Nodes, coding, n.store.FloorBytes()), summarizeCoding(coding)
+	out.Zones, out.Capacity = summarizeZones(out.Nodes), usableCapacity(out.Nodes, coding, n.store.FloorBytes())
+	out.Coding = summarizeCoding(coding, n.fsm.Settings().ErasureCoding.Scheme())
 	return out, nil
 }
 

@@ -1,6 +1,8 @@
 package node
 
 import (
+	"cmp"
+
 	"ringbin/cluster/layout"
 	"ringbin/cluster/peer"
 	"ringbin/node/health"
@@ -9,6 +11,12 @@ import (
 
 // CodingStatus says how much content is stored in each form, and what it survives.
 type CodingStatus struct {
+	Setting string `json:"setting"` // the value of erasure_coding
+	// Due is the content that should be converted now, and Waiting is what will be coded after its grace period. The
+	// members that respond count them every few minutes. Obstacle says what holds up the conversion.
+	Due      ContentTally `json:"due"`
+	Waiting  ContentTally `json:"waiting"`
+	Obstacle string       `json:"obstacle,omitempty"`
 	// ReplicaBytes and ShardBytes are what the members that respond have on disk.
 	ReplicaBytes int64          `json:"replica_bytes"`
 	ShardBytes   int64          `json:"shard_bytes"`
@@ -17,6 +25,12 @@ type CodingStatus struct {
 	// Margin is how many more shards the worst coded content can lose now, at least. If it is negative, content may
 	// be unreadable. It is nil if no content is coded.
 	Margin *int `json:"margin,omitempty"`
+}
+
+// ContentTally is the number and size of some contents.
+type ContentTally struct {
+	Contents int64 `json:"contents"`
+	Bytes    int64 `json:"bytes"`
 }
 
 // Survival is what content in one form survives in the current ring, if none of its replicas or shards is missing.
@@ -62,16 +76,21 @@ func (v *localView) storageNodesWithout(id storage.NodeID) (nodes []storage.Ring
 	return nodes
 }
 
-// summarizeCoding returns nil if no content is coded, and the ring has no places for shards.
-func summarizeCoding(c health.Coding) *CodingStatus {
-	if len(c.Schemes()) == 0 && !c.Ring.HasShardPlaces() {
+// summarizeCoding returns nil if coding is off, no content is coded, and the ring has no places for shards.
+func summarizeCoding(c health.Coding, setting storage.Scheme) *CodingStatus {
+	if !setting.IsCoded() && len(c.Schemes()) == 0 && !c.Ring.HasShardPlaces() {
 		return nil
 	}
 	survival := func(s storage.Scheme) Survival {
 		t := c.Tolerance(c.Ring, s)
 		return Survival{t, t.String()}
 	}
-	out := &CodingStatus{Replicas: survival(storage.Replicated), Schemes: []SchemeStatus{}}
+	progress := c.Progress()
+	out := &CodingStatus{
+		Setting: setting.String(), Replicas: survival(storage.Replicated), Schemes: []SchemeStatus{},
+		Due: ContentTally{progress.DueContents, progress.DueBytes}, Waiting: ContentTally{progress.RecentContents, progress.RecentBytes},
+		Obstacle: cmp.Or(progress.Obstacle, c.DescribeUnusableScheme(setting)),
+	}
 	for _, st := range c.Statuses {
 		out.ReplicaBytes, out.ShardBytes = out.ReplicaBytes+st.BlobBytes-st.ShardBytes, out.ShardBytes+st.ShardBytes
 	}

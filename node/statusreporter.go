@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"ringbin/cluster/peer"
+	"ringbin/node/coder"
 	"ringbin/node/httpserver"
 	"ringbin/node/internal/disk"
 	"ringbin/storage"
@@ -28,6 +29,7 @@ type statusReporter struct {
 	certs           *httpserver.Certificate // nil without TLS on the public port
 	requestLogFails func() bool
 	drives          func() []storage.DriveStatus
+	coderStatus     func() coder.Status
 
 	backupRead atomic.Int64 // when a backup last read all metadata, in Unix milliseconds; 0: not since the start
 }
@@ -72,6 +74,15 @@ func (sr *statusReporter) status() peer.Status {
 	blockedBy := sr.replicas.RebuildBlockedBy()
 	st.BlockedBy, st.BlockedByBytes = blockedBy.Paths, blockedBy.Bytes
 	st.NoContent, st.FloorBytes = sr.membership.capacity() == 0, new(sr.store.FloorBytes())
+	st.Coder = reportCoder(sr.coderStatus())
+	return st
+}
+
+func reportCoder(c coder.Status) peer.CoderStatus {
+	st := peer.CoderStatus{DueContents: c.Due.Contents, DueBytes: c.Due.Bytes, RecentContents: c.Recent.Contents, RecentBytes: c.Recent.Bytes, Obstacle: c.Obstacle}
+	if !c.StalledSince.IsZero() {
+		st.StalledMillis = time.Since(c.StalledSince).Milliseconds()
+	}
 	return st
 }
 

@@ -60,6 +60,7 @@ func (d *dialect) addRoutes(rt *web.Router) {
 	rt.Handle(http.MethodGet, "/api/admin/settings", web.NoBody, d.requireOperator(d.getSettings))
 	rt.Handle(http.MethodPatch, "/api/admin/settings", web.SmallBody, d.requireOperator(d.setSettings))
 	rt.Handle(http.MethodGet, "/api/admin/settings/defaults", web.NoBody, d.requireOperator(d.getDefaultSettings))
+	rt.Handle(http.MethodPost, "/api/admin/settings/plan", web.SmallBody, d.requireOperator(d.planSettings))
 	rt.Handle(http.MethodPost, "/api/admin/settings/reset", web.SmallBody, d.requireOperator(d.resetSettings))
 	rt.Handle(http.MethodGet, "/api/admin/cluster", web.NoBody, d.requireOperator(d.getClusterStatus))
 	rt.Handle(http.MethodGet, "/api/admin/cluster/events", web.NoBody, d.requireOperator(d.listClusterEvents))

@@ -40,6 +40,22 @@ func (d *dialect) setSettings(w http.ResponseWriter, r *http.Request, _ httprout
 	return d.writeSettings(w, s)
 }
 
+func (d *dialect) planSettings(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
+	in, err := web.ReadJSONObject(r)
+	if err != nil {
+		return err
+	}
+	patch, err := readSettingsPatch(in, d.s.Settings())
+	if err != nil {
+		return err
+	}
+	plan, err := d.s.PlanSettings(r.Context(), c, patch)
+	if err != nil {
+		return err
+	}
+	return rest.RespondJSON(w, http.StatusOK, plan)
+}
+
 func (d *dialect) getDefaultSettings(w http.ResponseWriter, _ *http.Request, _ httprouter.Params, _ accounts.Caller) error {
 	return d.writeSettings(w, d.s.DefaultSettings())
 }

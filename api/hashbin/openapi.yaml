@@ -1858,6 +1858,44 @@ paths:
           $ref: '#/components/responses/Unauthenticated'
         "404":
           $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "413":
+          $ref: '#/components/responses/TooLarge'
+        "429":
+          $ref: '#/components/responses/RateLimited'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+  /api/admin/settings/plan:
+    post:
+      operationId: planSettings
+      tags: [operator]
+      summary: Show what a change of settings would do
+      description: >-
+        Takes the same body as a change, and changes nothing. A change of erasure_coding is refused with 409 if content
+        would not fit, or would not survive the loss of one node or zone.
+      security: [{operator: []}, {operatorHeader: []}]
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/SettingsPatch'}
+      responses:
+        "200":
+          description: The plan
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/SettingsPlan'}
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthenticated'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
         "413":
           $ref: '#/components/responses/TooLarge'
         "429":
@@ -1916,6 +1954,8 @@ paths:
           $ref: '#/components/responses/Unauthenticated'
         "404":
           $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
         "413":
           $ref: '#/components/responses/TooLarge'
         "429":
@@ -3630,10 +3670,14 @@ components:
         limited_by: {type: string, description: "Name of the member that reaches its minimum free space first"}
     Coding:
       type: object
-      description: Absent while no content is coded and the ring has no places for shards
-      required: [replica_bytes, shard_bytes, replicas, schemes]
+      description: Absent while coding is off, no content is coded and the ring has no places for shards
+      required: [setting, due, waiting, replica_bytes, shard_bytes, replicas, schemes]
       additionalProperties: false
       properties:
+        setting: {type: string, enum: ["off", "4+2", "3+3"]}
+        due: {$ref: '#/components/schemas/ContentTally'}
+        waiting: {$ref: '#/components/schemas/ContentTally'}
+        obstacle: {type: string, description: "What holds up the conversion, if anything does"}
         replica_bytes: {type: integer, format: int64, minimum: 0, description: "On the disks of the reachable members"}
         shard_bytes: {type: integer, format: int64, minimum: 0, description: "On the disks of the reachable members"}
         margin: {type: integer, format: int64, description: "How many more shards the worst coded content can lose now, at least. Negative if content may be unreadable, and absent if none is coded"}
@@ -3657,6 +3701,40 @@ components:
               bytes: {type: integer, format: int64, minimum: 0, description: "Of the content, not of its shards"}
               tolerance: {$ref: '#/components/schemas/Tolerance'}
               survives: {type: string, description: "The tolerance in words"}
+    ContentTally:
+      type: object
+      description: Content that is due for conversion, or waiting for its grace period, as the reachable members last counted it
+      required: [contents, bytes]
+      additionalProperties: false
+      properties:
+        contents: {type: integer, format: int64, minimum: 0}
+        bytes: {type: integer, format: int64, minimum: 0}
+    SettingsPlan:
+      type: object
+      additionalProperties: false
+      properties:
+        erasure_coding:
+          type: object
+          description: The effect on content of 2 MiB and more. Absent if the scheme stays the same
+          required: [from, to, contents, bytes, before, after, summary, warnings]
+          additionalProperties: false
+          properties:
+            from: {type: string, enum: ["off", "4+2", "3+3"]}
+            to: {type: string, enum: ["off", "4+2", "3+3"]}
+            contents: {type: integer, format: int64, minimum: 0}
+            bytes: {type: integer, format: int64, minimum: 0, description: "Of the content, counted once"}
+            before: {$ref: '#/components/schemas/PlannedForm'}
+            after: {$ref: '#/components/schemas/PlannedForm'}
+            summary: {type: array, items: {type: string}, description: "The figures and any advice, as sentences"}
+            warnings: {type: array, items: {type: string}, description: "The operator should confirm a change that has any"}
+    PlannedForm:
+      type: object
+      required: [stored_bytes, tolerance, survives]
+      additionalProperties: false
+      properties:
+        stored_bytes: {type: integer, format: int64, minimum: 0, description: "On all members together"}
+        tolerance: {$ref: '#/components/schemas/Tolerance'}
+        survives: {type: string, description: "The tolerance in words"}
     Tolerance:
       type: object
       description: How many zones, nodes or drives may be lost at the same time without losing content, if no replica or shard is missing

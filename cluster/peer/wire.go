@@ -252,6 +252,18 @@ type Status struct {
 	ShardBytes    int64 `cbor:"110,keyasint,omitempty"` // the part of BlobBytes that is shards
 	ShardsLacking int64 `cbor:"111,keyasint,omitempty"` // the most shards of one content that it lacks, apart from those on drives that are out of service
 	SharedShards  int64 `cbor:"112,keyasint,omitempty"` // shards that share a drive with a sibling; 0 unless it has several drives
+
+	Coder CoderStatus `cbor:"113,keyasint,omitzero"`
+}
+
+// CoderStatus is a node's share of the conversions between replicas and shards.
+type CoderStatus struct {
+	DueContents    int64  `cbor:"1,keyasint,omitempty"` // it should convert them now
+	DueBytes       int64  `cbor:"2,keyasint,omitempty"`
+	RecentContents int64  `cbor:"3,keyasint,omitempty"` // they wait for their grace period
+	RecentBytes    int64  `cbor:"4,keyasint,omitempty"`
+	Obstacle       string `cbor:"5,keyasint,omitempty"` // why due content is not being converted
+	StalledMillis  int64  `cbor:"6,keyasint,omitempty"` // for how long obstacles have prevented any conversion
 }
 
 // FloorOr returns the node's minimum free space, or `assumed` if the node does not report it.

@@ -3,8 +3,10 @@ package main
 import (
 	"bytes"
 	"context"
+	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"ringbin/node"
 	"ringbin/node/health"
@@ -69,6 +71,22 @@ var codingAdviceCases = []adviceCase{
 			o.run("drive list")
 		},
 	},
+	{
+		code: health.CodeCodingStalled, nodes: 3,
+		provoke: func(o *operator) {
+			o.storeCoded()
+			o.HoldMoves(0, true)
+			o.cli("settings", "set", "erasure_coding=off", "deletion_grace_seconds=20m", "--yes")
+			time.Sleep(9 * time.Minute)
+			if slices.ContainsFunc(o.checkNow(0), func(f health.Finding) bool { return f.Code == health.CodeCodingStalled }) {
+				o.t.Error("a pause of a few minutes counts as a stall")
+			}
+		},
+		follow: func(o *operator) {
+			o.named("2.0 MiB of content is not being converted: rebalancing is paused")
+			o.run("cluster resume-move")
+		},
+	},
 }
 
 // storeCoded uploads content, and codes it with 4+2.
@@ -100,7 +118,8 @@ func TestStatusAndRemoveDescribeCodedContent(t *testing.T) {
 			t.Errorf("without coding:\n%s", out)
 		}
 		o.storeCoded()
-		mustContain(o.cli("cluster", "status"), "on disk: 0 B of replicas, 3.0 MiB of shards\n", "survives the loss of any two nodes\n",
+		mustContain(o.cli("cluster", "status"), "erasure coding 4+2: 0 B in 0 blobs due for conversion, 0 B in 0 blobs waiting for the grace period\n",
+			"on disk: 0 B of replicas, 3.0 MiB of shards\n", "survives the loss of any two nodes\n",
 			"coded with 4+2: 2.0 MiB in 1 blob; when complete, survives the loss of one node, or any two drives\n", "can lose two more shards\n")
 		o.loseAndElect(2)
 		mustContain(o.cli("cluster", "status"), "margin now: coded content can lose no more shards\n")

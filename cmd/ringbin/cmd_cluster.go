@@ -29,7 +29,8 @@ func clusterStatusCommand() *cobra.Command {
 		Use: "status", Short: "Show the members and their state", Args: cobra.NoArgs,
 		Long: `Show the state of each member, along with the cluster's capacity, its drives and
 the time of the last backup. With erasure coding, it also shows how much content
-is stored in each form, and which failures it survives.
+is stored in each form, which failures it survives, and what is still to be
+converted.
 
 Problems are printed to standard error in order of severity, with the same
 advice that "ringbin doctor" gives. Use --quiet to hide them.`,
@@ -127,6 +128,13 @@ func printCapacity(w io.Writer, s node.ClusterStatus) {
 // printCoding prints how much content is stored in each form, and what it survives.
 func printCoding(w io.Writer, c node.CodingStatus) {
 	size := func(bytes int64) string { return humanize.IBytes(uint64(max(bytes, 0))) }
+	tally := func(t node.ContentTally) string {
+		return size(t.Bytes) + " in " + english.Plural(int(t.Contents), "blob", "")
+	}
+	_, _ = fmt.Fprintf(w, "erasure coding %s: %s due for conversion, %s waiting for the grace period\n", c.Setting, tally(c.Due), tally(c.Waiting))
+	if c.Obstacle != "" {
+		_, _ = fmt.Fprintln(w, "conversion is held up:", sanitizeForTerminal(c.Obstacle))
+	}
 	_, _ = fmt.Fprintf(w, "on disk: %s of replicas, %s of shards\n", size(c.ReplicaBytes), size(c.ShardBytes))
 	_, _ = fmt.Fprintf(w, "replicated content: when complete, survives the loss of %s\n", c.Replicas.Survives)
 	for _, s := range c.Schemes {

@@ -36,10 +36,11 @@ func terminal(t *testing.T) (person, program *os.File) {
 }
 
 // TestRemoveAsks checks that the command asks a person before it removes a live
-// member, and never asks a script.
+// member or one with shards, and never asks a script.
 func TestRemoveAsks(t *testing.T) {
 	t.Parallel()
-	const members = `{"nodes":[{"id":"x1","name":"a","alive":true},{"id":"x2","name":"b"},{"id":"x3","name":"c"},{"id":"x4","name":"c"}]}`
+	const members = `{"nodes":[{"id":"x1","name":"a","alive":true},{"id":"x2","name":"b"},{"id":"x3","name":"c"},{"id":"x4","name":"c"},
+		{"id":"x5","name":"d","removal_cost":"They rebuild its shards."}]}`
 	for _, c := range []struct {
 		name, args, types string
 		terminal          bool
@@ -50,6 +51,10 @@ func TestRemoveAsks(t *testing.T) {
 		{"yes", "a", "y\n", true, "x1", ""},
 		{"told not to ask", "a --yes", "", true, "x1", ""},
 		{"a dead member", "b", "", true, "x2", ""},
+		{"shards, no", "d", "n\n", true, "", "nothing was removed"},
+		{"shards, yes", "d", "y\n", true, "x5", ""},
+		{"shards, told not to ask", "d --yes", "", true, "x5", ""},
+		{"shards, a script", "d", "", false, "x5", ""},
 		{"a script", "x1", "", false, "x1", ""},
 		{"a name of several", "c", "", false, "", "x3, x4"},
 		{"not known to this node", "x9", "", false, "x9", ""},
@@ -78,6 +83,9 @@ func TestRemoveAsks(t *testing.T) {
 			err := root.ExecuteContext(t.Context())
 			if removed != c.removed || (err == nil) != (c.says == "") || err != nil && !strings.Contains(err.Error(), c.says) {
 				t.Errorf("removed %q, want %q: %v", removed, c.removed, err)
+			}
+			if told := strings.HasPrefix(questions.String(), "They rebuild its shards.\n"); told != strings.HasPrefix(c.name, "shards") {
+				t.Errorf("told the cost: %t, %q", told, questions.String())
 			}
 			if asked := strings.Contains(questions.String(), "[y/N]"); asked != (c.types != "") {
 				t.Errorf("asked: %t, %q", asked, questions.String())

@@ -50,9 +50,15 @@ nothing is changed.
 
 Sizes and durations accept units, as in quota_bytes=10GiB or
 deletion_grace_seconds=2d. Separate the items of a list with commas. With
---output json, the command prints all settings.`,
+--output json, the command prints all settings.
+
+Before it changes erasure_coding, the command shows the space that content takes
+and the failures that it survives, before and after. It asks for confirmation if
+content would survive less, or if a member does not respond. Without a terminal,
+such a change needs --yes.`,
 		ValidArgsFunction: completeSettingNames("=", cobra.ShellCompDirectiveNoFileComp|cobra.ShellCompDirectiveNoSpace),
 	}
+	yes := addCodingConfirmationFlag(cmd)
 	o := addOperatorFlags(cmd)
 	o.setRunWithClient(o.operatorClient, func(cmd *cobra.Command, c *client.Client, args []string) error {
 		in, changed := map[string]any{}, []string{}
@@ -70,6 +76,9 @@ deletion_grace_seconds=2d. Separate the items of a list with commas. With
 				return err
 			}
 		}
+		if err := confirmCoding(cmd, c, in, *yes); err != nil {
+			return err
+		}
 		return printResponse(cmd, c, http.MethodPatch, "/api/admin/settings", in, newValuesPrinter(cmd, changed))
 	})
 	return cmd
@@ -85,8 +94,12 @@ The defaults are those of a new public cluster. Resetting a setting that
 quota back on. To see the defaults first, run "ringbin settings get --changed".`,
 		ValidArgsFunction: completeSettingNames("", cobra.ShellCompDirectiveNoFileComp),
 	}
+	yes := addCodingConfirmationFlag(cmd)
 	o := addOperatorFlags(cmd)
 	o.setRunWithClient(o.operatorClient, func(cmd *cobra.Command, c *client.Client, names []string) error {
+		if err := confirmCodingReset(cmd, c, names, *yes); err != nil {
+			return err
+		}
 		return printResponse(cmd, c, http.MethodPost, "/api/admin/settings/reset", map[string][]string{"names": names}, newValuesPrinter(cmd, names))
 	})
 	return cmd
@@ -128,6 +141,8 @@ func setNested(in map[string]any, name string, value any) error {
 func settingToJSON(name, text string) (json.RawMessage, error) {
 	info, known := meta.FindSetting(name)
 	switch {
+	case name == codingSetting && strings.Trim(text, `" `) == "": // Parse would turn an unset shell variable into "off"
+		return nil, exitcode.Usagef("%s must be %s", name, info.Range)
 	case known:
 		value, err := info.Parse(text)
 		if err != nil {

@@ -103,6 +103,11 @@ groups:
         for: 6h
         labels: {severity: warning}
         annotations: {summary: "Shards of the same content share a drive in {{ $labels.job }}."}
+      - alert: RingbinCodingStalled
+        expr: max by (job) (ringbin_health_reason{code="coding_stalled"}) > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations: {summary: "Content of {{ $labels.job }} is not being converted between replicas and shards."}
       - alert: RingbinSlow
         # The time to the end of a response would depend on its size and on the client's connection.
         expr: >-

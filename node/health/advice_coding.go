@@ -19,4 +19,10 @@ var codingAdvice = []reasonInfo{
 		meaning: "Shards of the same content share a drive, because the node's other drives were full or out of service. If that drive fails, the content loses several shards.",
 		do:      "Run \"ringbin drive list\". On the named nodes, replace the drives that are out of service, and add a drive if one is full. The nodes then separate the shards automatically.",
 	},
+	{
+		code: CodeCodingStalled, severity: SeverityWarning,
+		meaning: "Content is not being converted to the form that erasure_coding calls for. It stays readable in its present form.",
+		do: "Remove the obstacle that is named. Bring back the members and drives that are out of service, and let a rebalance finish; if rebalancing is paused, run \"ringbin cluster resume-move\". " +
+			"If a node lacks free space, add a drive or delete content. The conversion then continues automatically.",
+	},
 }

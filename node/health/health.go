@@ -95,6 +95,8 @@ const (
 	CodeNoMargin    = "coded_no_margin"   // coded content cannot lose another shard
 	CodeUnprotected = "coded_unprotected" // a zone holds more shards than their content can lose
 	CodeSharedDrive = "shards_share_drive"
+
+	CodeCodingStalled = "coding_stalled" // content is due for conversion, and none has been converted for long
 )
 
 // LogEntriesMax is the length at which a Raft log counts as too long. Normally

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"ringbin/api/site/forms"
+	"ringbin/node"
 	"ringbin/storage"
 	"ringbin/storage/meta"
 )
@@ -80,6 +81,7 @@ func allSettings(v *forms.Visit, current, defaults meta.Settings) (all []setting
 type settingsPage struct {
 	Groups  []group
 	Changes []setting // changes that await confirmation; if empty, the page shows the form
+	Plan    node.SettingsPlan
 }
 
 func (p *Pages) showSettings(v *forms.Visit) error {
@@ -113,6 +115,9 @@ func (p *Pages) changedSettings(v *forms.Visit) (changed []setting, patch meta.S
 	}
 	for _, s := range changed {
 		value, err := s.Parse(s.Typed)
+		if s.Name == "erasure_coding" && strings.Trim(s.Typed, `" `) == "" { // Parse would turn it into "off"
+			err = errors.New("must be " + s.Range)
+		}
 		if s.Reset {
 			value, err = s.Value(defaults), nil
 			if typed := strings.TrimSpace(s.Typed); typed != s.Current && typed != s.Initial {
@@ -131,11 +136,15 @@ func (p *Pages) changedSettings(v *forms.Visit) (changed []setting, patch meta.S
 
 // reviewSettings shows what a form would change.
 func (p *Pages) reviewSettings(v *forms.Visit) error {
-	changes, _, err := p.changedSettings(v)
+	changes, patch, err := p.changedSettings(v)
 	if err != nil {
 		return err
 	}
-	return v.Show("settings", "Change settings", settingsPage{Changes: changes})
+	plan, err := p.s.PlanSettings(v.R.Context(), v.Caller, patch)
+	if err != nil {
+		return explainSettingError(err)
+	}
+	return v.Show("settings", "Change settings", settingsPage{Changes: changes, Plan: plan})
 }
 
 func (p *Pages) applySettings(v *forms.Visit) error {

@@ -1,0 +1,120 @@
+package node
+
+import (
+	"context"
+	"time"
+
+	"ringbin/node/health"
+	"ringbin/node/service/accounts"
+	"ringbin/storage"
+	"ringbin/storage/meta"
+)
+
+// inventoryPage is how many contents one read of the metadata lists.
+const inventoryPage = 10_000
+
+// SettingsPlan describes what a change of settings would do, beyond changing their values.
+type SettingsPlan struct {
+	ErasureCoding *health.CodingPlan `json:"erasure_coding,omitempty"` // nil: the scheme stays the same
+}
+
+// PlanSettings returns the effects of a patch, or the error with which [Service.SetSettings] would refuse it. It changes
+// nothing. Only the operator may call it.
+func (s *Service) PlanSettings(ctx context.Context, c accounts.Caller, p meta.SettingsPatch) (plan SettingsPlan, err error) {
+	if err := accounts.RequireOperator("node.PlanSettings", c); err != nil {
+		return plan, err
+	}
+	if name := malformedSetting(p); name != "" {
+		return plan, meta.InvalidSettingError(s.Settings(), p, name)
+	}
+	if p.ErasureCoding != nil {
+		if err := s.n.reads.catchUp(ctx); err != nil { // another node may just have changed the scheme
+			return plan, err
+		}
+	}
+	if err := s.Settings().CheckPatch(p); err != nil || p.ErasureCoding == nil || p.ErasureCoding.Scheme() == s.Settings().ErasureCoding.Scheme() {
+		return plan, err
+	}
+	plan.ErasureCoding, err = s.n.planCoding(ctx, p)
+	return plan, err
+}
+
+// planCoding plans a valid patch that changes the scheme. It refuses one that would not survive the loss of a zone, or
+// would not fit.
+func (n *Node) planCoding(ctx context.Context, p meta.SettingsPatch) (*health.CodingPlan, error) {
+	const op = "node.planCoding"
+	if n.fsm.Level() < meta.Level5 {
+		return nil, &storage.Error{
+			Op: op, Kind: storage.KindUnavailable, Code: meta.CodeUpgradeUnfinished,
+			Text: `erasure coding is unavailable until all members of the cluster are upgraded: "ringbin cluster status" shows the remaining ones`,
+		}
+	}
+	settings := n.fsm.Settings()
+	if p.Copies != nil {
+		settings.Copies = *p.Copies
+	}
+	if p.DeletionGraceSeconds != nil {
+		settings.DeletionGraceSeconds = *p.DeletionGraceSeconds
+	}
+	change := health.CodingChange{
+		From: settings.ErasureCoding.Scheme(), To: p.ErasureCoding.Scheme(), Nodes: n.storageNodesWithout(""),
+		Grace: time.Duration(settings.DeletionGraceSeconds) * time.Second, Content: &health.Inventory{},
+	}
+	if text := health.DescribeTooFewZones(change.To, change.Nodes); text != "" {
+		return nil, &storage.Error{Op: op, Kind: storage.KindConflict, Text: text}
+	}
+	err := n.countLargeContent(ctx, change.Content)
+	if err != nil {
+		return nil, err
+	}
+	n.monitor.checkHealth(ctx)
+	if change.Coding = n.coding(n.monitor.lastStatuses()); change.Ring == nil {
+		return nil, &storage.Error{Op: op, Kind: storage.KindUnavailable, Text: "the cluster is still forming: try again in a moment"}
+	}
+	if change.Planned, err = change.PlanRing(change.Nodes, settings.Copies); err != nil {
+		return nil, err
+	}
+	if change.DescribeMisfit() != "" { // small content can take long to list, and is needed only for an exact figure
+		if err := n.countSmallContent(ctx, change.Content); err != nil {
+			return nil, err
+		}
+	}
+	if text := change.DescribeMisfit(); text != "" {
+		return nil, &storage.Error{Op: op, Kind: storage.KindConflict, Text: text}
+	}
+	return new(change.Plan()), nil
+}
+
+// countLargeContent adds the content that is large enough to be coded to an inventory.
+func (v *localView) countLargeContent(ctx context.Context, to *health.Inventory) error {
+	for after := (*storage.CID)(nil); ctx.Err() == nil; {
+		page, err := v.fsm.CodableContent(after, inventoryPage, v.fsm.Times().Settled)
+		for _, form := range page {
+			to.Add(form.Content, form.Scheme)
+		}
+		if err != nil || len(page) < inventoryPage {
+			return err
+		}
+		after = &page[len(page)-1].Content
+	}
+	return context.Cause(ctx)
+}
+
+// countSmallContent adds all other content, which sorts first.
+func (v *localView) countSmallContent(ctx context.Context, to *health.Inventory) error {
+	to.CountSmall()
+	for after := (*storage.CID)(nil); ctx.Err() == nil; {
+		page, err := v.fsm.Blobs(after, inventoryPage, v.fsm.Times().Settled)
+		for _, b := range page {
+			if b.CID.Size() >= storage.CodedMin {
+				return err
+			}
+			to.Add(b.CID, storage.Replicated)
+		}
+		if err != nil || len(page) < inventoryPage {
+			return err
+		}
+		after = &page[len(page)-1].CID
+	}
+	return context.Cause(ctx)
+}
