@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/minio/minio-go/v7"
+
 	"ringbin/storage"
 	"ringbin/testcluster"
 )
@@ -295,5 +297,34 @@ func TestCodingIsReversible(t *testing.T) {
 				t.Errorf("with %v, each content takes %d bytes, want %d", scheme, got, want)
 			}
 		}
+	})
+}
+
+// TestCodedObjectsAreCopied covers the S3 calls that refer to stored content without sending it.
+func TestCodedObjectsAreCopied(t *testing.T) {
+	t.Parallel()
+	withCoded(t, 3, storage.Scheme42, testcluster.Options{}, func(c *codedRig) {
+		k := newBucketKey(c.t, c.Cluster)
+		parts := c.putMultipart(k, "films", "a")
+		c.Code(storage.Scheme42)
+		ctx, s3, first := c.t.Context(), k.client(c.t, c.Cluster, 1, ""), storage.SumCID(parts[0])
+		_, err := s3.CopyObject(ctx, "films", "a", "films", "b", nil, minio.CopySrcOptions{}, minio.PutObjectOptions{})
+		if err != nil || c.Shards(first) == nil {
+			c.t.Fatalf("CopyObject failed, or has decoded its source: %v", err)
+		}
+		id, err := s3.NewMultipartUpload(ctx, "films", "c", minio.PutObjectOptions{})
+		var part minio.CompletePart
+		if err == nil {
+			part, err = s3.CopyObjectPart(ctx, "films", "a", "films", "c", id, 1, 0, first.Size(), nil)
+		}
+		if err == nil {
+			_, err = s3.CompleteMultipartUpload(ctx, "films", "c", id, []minio.CompletePart{part}, minio.PutObjectOptions{})
+		}
+		if err != nil {
+			c.t.Fatal(err)
+		}
+		c.passGracePeriods(2)
+		k.wants(c.t, c.Cluster, 2, "films", "b", bytes.Join(parts, nil))
+		k.wants(c.t, c.Cluster, 2, "films", "c", parts[0])
 	})
 }
