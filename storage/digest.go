@@ -3,6 +3,7 @@ package storage
 import (
 	"errors"
 	"hash/crc32"
+	"io"
 )
 
 // Digest is the CID of some content together with a CRC-32C of the same bytes. A node that has hashed a
@@ -14,8 +15,19 @@ type Digest struct {
 
 // Digester computes the [Digest] of the bytes that are written to it.
 type Digester struct {
-	hash *Hasher
+	hash namer
 	crc  uint32
+}
+
+// namer computes the name of the bytes that are written to it: a CID, or the name of a shard.
+type namer interface {
+	io.Writer
+	CID() (CID, error)
+}
+
+// NewShardDigester returns an empty Digester for shard i of some content.
+func NewShardDigester(content CID, s Scheme, i int) *Digester {
+	return &Digester{hash: newShardHasher(content, s, i)}
 }
 
 // NewDigester returns an empty Digester.
@@ -42,13 +54,18 @@ func DigestOf(content []byte) Digest {
 // Check compares the bytes that are written to it with a CID.
 type Check struct {
 	want Digest
-	hash *Hasher // nil: the CRC in `want` is compared instead
+	hash namer // nil: the CRC in `want` is compared instead
 	crc  uint32
 	size int64
 }
 
 // NewHashCheck returns a Check that hashes the bytes. Use it for bytes from a client.
-func NewHashCheck(cid CID) *Check { return &Check{want: Digest{CID: cid}, hash: NewHasher()} }
+func NewHashCheck(cid CID) *Check {
+	if cid.IsShard() {
+		return &Check{want: Digest{CID: cid}, hash: newShardHasher(cid, cid.Scheme(), cid.ShardIndex())}
+	}
+	return &Check{want: Digest{CID: cid}, hash: NewHasher()}
+}
 
 // NewCRCCheck returns a Check that only compares the CRC. Use it for bytes that this node has hashed before.
 func NewCRCCheck(d Digest) *Check { return &Check{want: d} }
@@ -84,7 +101,7 @@ func (c *Check) Err() error {
 		return nil
 	}
 	got, err := c.hash.CID()
-	if err == nil && !cid.names(got) {
+	if err == nil && got != cid {
 		err = DigestMismatchError(cid, got)
 	}
 	return err

@@ -2,8 +2,10 @@ package storage
 
 import (
 	"bytes"
+	"crypto/sha256"
 	"encoding/binary"
 	"fmt"
+	"hash"
 	"strings"
 )
 
@@ -11,7 +13,7 @@ import (
 // whose name has the type and the size of a CID:
 //
 //	length:  the size of the whole content
-//	payload: 46 bytes of the content's SHA-512, K, the shard's index, 16 bytes of the shard's SHA-512
+//	payload: 46 bytes of the content's SHA-512, K, the shard's index, 16 bytes of the shard's SHA-256
 //
 // So a shard is in its content's partition, sorts beside its siblings, leads to its content's record, and can be
 // verified without metadata. Every encoding of a name also marks it as a shard, in a way that no valid CID has. Clients
@@ -19,7 +21,7 @@ import (
 const (
 	// ShardCount is the number of shards of coded content, with any scheme.
 	ShardCount = 6
-	// ShardHashBytes is how much of a shard's SHA-512 its name has.
+	// ShardHashBytes is how much of a shard's SHA-256 its name has.
 	ShardHashBytes = 16
 	// CodedMin is the size in bytes from which content is coded. Each shard is then large enough for a drive.
 	CodedMin = 2 << 20
@@ -79,11 +81,11 @@ func (f Form) Blobs() []CID {
 	return f.Shards
 }
 
-// Shard returns the name of shard i of the content c. The argument `hash` is the shard's SHA-512, or its start.
-func (c CID) Shard(s Scheme, i int, hash []byte) CID {
+// Shard returns the name of shard i of the content c. The argument `sum` is the shard's SHA-256, or its start.
+func (c CID) Shard(s Scheme, i int, sum []byte) CID {
 	c.size |= shardFlag
 	c.payload[shardStem], c.payload[shardStem+1] = byte(s), byte(i)
-	copy(c.payload[shardStem+2:], hash[:ShardHashBytes])
+	copy(c.payload[shardStem+2:], sum[:ShardHashBytes])
 	return c
 }
 
@@ -173,11 +175,16 @@ func (c CID) appendFields(b []byte, length uint64) []byte {
 	return append(append(b, field[2:]...), c.payload[:c.payloadBytes()]...)
 }
 
-// names reports whether c is the name of the bytes whose own CID is `got`.
-func (c CID) names(got CID) bool {
-	if c.IsShard() {
-		digest := got.Digest()
-		return bytes.Equal(c.ShardHash(), digest[:ShardHashBytes])
-	}
-	return c == got
+// shardHasher computes the name of a shard from its bytes. It uses SHA-256, which current processors compute about three
+// times as fast as SHA-512, because coding hashes more bytes than the content has.
+type shardHasher struct {
+	hash.Hash
+
+	of     CID // the content, or any of its shards
+	scheme Scheme
+	index  int
 }
+
+func newShardHasher(of CID, s Scheme, i int) shardHasher { return shardHasher{sha256.New(), of, s, i} }
+
+func (h shardHasher) CID() (CID, error) { return h.of.Shard(h.scheme, h.index, h.Sum(nil)), nil }

@@ -2,6 +2,7 @@ package storage
 
 import (
 	"bytes"
+	"crypto/sha256"
 	"encoding/hex"
 	"slices"
 	"testing"
@@ -80,7 +81,7 @@ func TestClientsCannotNameShards(t *testing.T) {
 func TestShardIsCheckedAgainstItsName(t *testing.T) {
 	t.Parallel()
 	body := bytes.Repeat([]byte{7}, CodedMin/4)
-	hash := SumCID(body).Digest()
+	hash := sha256.Sum256(body)
 	shard := SumCID(make([]byte, CodedMin)).Shard(Scheme42, 4, hash[:])
 	if _, err := VerifyBlob(shard, body); err != nil {
 		t.Error(err)

@@ -108,7 +108,7 @@ func TestCoderKeepsToTheRateAndThenLeavesDrivesAlone(t *testing.T) {
 			}
 		}
 		c.WaitCoded(storage.Scheme42)
-		if sum := read[0] + read[1] + read[2]; sum < 5*codedBytes*int64(len(c.cids)) {
+		if sum := read[0] + read[1] + read[2]; sum < 4*codedBytes*int64(len(c.cids)) {
 			c.t.Errorf("only %d bytes count as read", sum)
 		}
 		accesses := func() (sum int64) {

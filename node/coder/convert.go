@@ -126,20 +126,14 @@ func (c *Converter) writeShards(ctx context.Context, cid storage.CID, scheme sto
 func (c *Converter) hashShards(ctx context.Context, cid storage.CID, scheme storage.Scheme) ([]storage.Digest, error) {
 	var digesters [storage.ShardCount]*storage.Digester
 	for i := range digesters {
-		digesters[i] = storage.NewDigester()
+		digesters[i] = storage.NewShardDigester(cid, scheme, i)
 	}
 	if err := c.writeShards(ctx, cid, scheme, func(i int) io.Writer { return digesters[i] }); err != nil {
 		return nil, err
 	}
 	digests := make([]storage.Digest, len(digesters))
 	for i := range digests {
-		d, err := digesters[i].Digest()
-		if err != nil {
-			return nil, err
-		}
-		hash := d.CID.Digest()
-		d.CID = cid.Shard(scheme, i, hash[:])
-		digests[i] = d
+		digests[i], _ = digesters[i].Digest() // never fails for a shard
 	}
 	return digests, nil
 }
@@ -167,22 +161,23 @@ func (c *Converter) storeShards(ctx context.Context, cid storage.CID, digests []
 	return slices.Concat(receipts...), err
 }
 
-// readBack proves that the stored shards reproduce the CID (invariant I21): once from the data shards, and once from all
-// parity shards with the fewest data shards. No later check could find wrong parity, because it matches its own hash.
+// readBack proves that the stored shards reproduce the CID (invariant I21): the data shards directly, and the parity
+// shards by reproducing data shards. No later check could find wrong parity, because it matches its own hash.
 func (c *Converter) readBack(ctx context.Context, cid storage.CID, shards []storage.CID) error {
-	scheme := shards[0].Scheme()
-	for _, first := range []int{0, scheme.Parity()} {
-		body := erasure.NewReader(onlyShards{c, ctx, shards[first:][:scheme.Data()]}, shards, 0, cid.Size())
-		body.SkipHashes = true
-		check := storage.NewHashCheck(cid)
-		_, err := body.WriteTo(check)
-		if err = errors.Join(err, body.Close()); err != nil {
-			return fmt.Errorf("reading the new shards back: %w", err)
-		}
-		if check.Err() != nil {
-			c.Blobs.RequestRepair(cid) // hashes this node's replica, which may be the cause
-			return storage.E("coder.readBack", storage.KindCorrupt, fmt.Errorf("the new shards from %d on do not reproduce the content", first))
-		}
+	body := erasure.NewReader(onlyShards{c, ctx, shards[:shards[0].Scheme().Data()]}, shards, 0, cid.Size())
+	check := storage.NewHashCheck(cid)
+	_, err := body.WriteTo(check)
+	if err = errors.Join(err, body.Close()); err == nil && check.Err() != nil {
+		c.Blobs.RequestRepair(cid) // hashes this node's replica, which may be the cause
+		return storage.E("coder.readBack", storage.KindCorrupt, errors.New("the new data shards do not reproduce the content"))
+	}
+	if err == nil {
+		err = erasure.VerifyParity(onlyShards{c, ctx, shards}, shards)
+	}
+	if errors.Is(err, erasure.ErrWrongParity) {
+		return storage.E("coder.readBack", storage.KindCorrupt, err)
+	} else if err != nil {
+		return fmt.Errorf("reading the new shards back: %w", err)
 	}
 	return nil
 }
@@ -194,7 +189,7 @@ type onlyShards struct {
 	allowed []storage.CID
 }
 
-var errLeftOut = errors.New("left out on purpose")
+var errLeftOut = errors.New("not used")
 
 func (s onlyShards) OpenShard(shard storage.CID, offset, length int64) (storage.PieceReader, error) {
 	if !slices.Contains(s.allowed, shard) {

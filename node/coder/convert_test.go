@@ -114,7 +114,7 @@ func newConverter() (*Converter, *memory, storage.CID) {
 
 func TestConvertProposesWhatItHasStored(t *testing.T) {
 	t.Parallel()
-	for scheme, read := range map[storage.Scheme]int64{storage.Scheme42: testSize * 11 / 2, storage.Scheme33: testSize * 6} {
+	for scheme, read := range map[storage.Scheme]int64{storage.Scheme42: 4 * testSize, storage.Scheme33: 4 * testSize} {
 		c, m, cid := newConverter()
 		m.expired = scheme == storage.Scheme33
 		if err := c.Convert(t.Context(), cid, scheme); err != nil || len(m.proposed) != 1 || c.BytesRead() != read {

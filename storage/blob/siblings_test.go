@@ -2,6 +2,7 @@ package blob
 
 import (
 	"bytes"
+	"crypto/sha256"
 	"encoding/base64"
 	"io"
 	"slices"
@@ -20,7 +21,7 @@ import (
 // testShard returns the name and the bytes of shard i of some content. The store does not care what they encode.
 func testShard(seed uint64, i int) (storage.CID, []byte) {
 	b := content(seed*10+uint64(i), 500)
-	hash := storage.SumCID(b).Digest()
+	hash := sha256.Sum256(b)
 	return storage.SumCID(content(seed, 2000)).Shard(storage.Scheme42, i, hash[:]), b
 }
 

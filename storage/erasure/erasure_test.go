@@ -103,7 +103,7 @@ func encode(t *testing.T, s storage.Scheme, content []byte) *memory {
 	}
 	cid := storage.SumCID(content)
 	for i, shard := range m.shards {
-		hash := storage.SumCID(shard).Digest()
+		hash := sha256.Sum256(shard)
 		m.names = append(m.names, cid.Shard(s, i, hash[:]))
 	}
 	return m

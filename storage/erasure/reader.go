@@ -136,21 +136,33 @@ func (r *Reader) readSpan() (piece []byte, culprit int, err error) {
 		piece, err = own.Next()
 		return piece[:min(int64(len(piece)), r.left)], r.shard, err
 	}
-	n := min(r.left, storage.PieceBytes)
-	stripe, wanted := make([][]byte, storage.ShardCount), make([]bool, storage.ShardCount)
-	for i, from := range r.from {
-		if from != nil {
-			stripe[i] = r.buffers.of(i, n)
-			if err := readFull(from, stripe[i]); err != nil {
-				return nil, i, err
-			}
-		}
-	}
-	stripe[r.shard], wanted[r.shard] = r.buffers.of(r.shard, n)[:0], true
-	if err := codes[r.shards[0].Scheme()].ReconstructSome(stripe, wanted); err != nil {
-		panic(err) // cannot happen: the stripe has K shards of equal size
+	stripe, culprit, err := r.buffers.reconstruct(r.shards[0].Scheme(), &r.from, min(r.left, storage.PieceBytes), r.shard, 1)
+	if err != nil {
+		return nil, culprit, err
 	}
 	return stripe[r.shard], 0, nil
+}
+
+// reconstruct reads n bytes from each of K readers, and computes the same bytes of `count` other shards, from the index
+// `first` on. After an error, `culprit` is the shard that has failed.
+func (b *buffers) reconstruct(s storage.Scheme, from *[storage.ShardCount]storage.PieceReader, n int64, first, count int) (stripe [][]byte, culprit int, err error) {
+	stripe = make([][]byte, storage.ShardCount)
+	wanted := make([]bool, storage.ShardCount)
+	for i, r := range from {
+		switch {
+		case r != nil:
+			stripe[i] = b.of(i, n)
+			if err := readFull(r, stripe[i]); err != nil {
+				return nil, i, err
+			}
+		case i >= first && i < first+count:
+			stripe[i], wanted[i] = b.of(i, n)[:0], true
+		}
+	}
+	if err := codes[s].ReconstructSome(stripe, wanted); err != nil {
+		panic(err) // cannot happen: the stripe has K shards of equal size
+	}
+	return stripe, 0, nil
 }
 
 // verify hashes a piece of a computed shard, and compares the shard with its name after the last piece.

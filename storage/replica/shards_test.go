@@ -2,6 +2,7 @@ package replica
 
 import (
 	"bytes"
+	"crypto/sha256"
 	"errors"
 	"io"
 	"slices"
@@ -54,7 +55,7 @@ func (c *codedCluster) encode() {
 		}
 	}
 	for i, b := range c.shards {
-		hash := storage.SumCID(b).Digest()
+		hash := sha256.Sum256(b)
 		c.form.Shards = append(c.form.Shards, c.form.Content.Shard(c.form.Scheme, i, hash[:]))
 	}
 }
@@ -202,7 +203,7 @@ func TestRebuiltShardMustMatchItsName(t *testing.T) {
 	inCodedCluster(t, []int{1, 2, 3}, func(t *testing.T, c *codedCluster) {
 		t.Helper()
 		c.shards[4][7]++
-		hash := storage.SumCID(c.shards[4]).Digest()
+		hash := sha256.Sum256(c.shards[4])
 		c.form.Shards[4] = c.form.Content.Shard(c.form.Scheme, 4, hash[:])
 		c.putOn("n5", c.form.Shards[4], c.shards[4])
 		if st := c.reconcile(); st.Missing != 1 || st.ShardsLacking != 1 || c.self.store.Stats().Blobs != 0 {
