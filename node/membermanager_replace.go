@@ -220,7 +220,8 @@ func (mm *memberManager) removeReplacedMembers(ctx context.Context, raft *cluste
 			}
 			continue
 		}
-		if !mm.canRemoveReplaced(old, successor) || !mm.isCaughtUp(ctx, raft, successor) || mm.voteReplacementPending(ctx, raft, old) {
+		// A successor whose join was interrupted repeats it, and must then still find the member that it replaces.
+		if !mm.canRemoveReplaced(old, successor) || !mm.inRaftConfiguration(successor) || !mm.isCaughtUp(ctx, raft, successor) || mm.voteReplacementPending(ctx, raft, old) {
 			continue
 		}
 		if err := mm.removeNode(ctx, old); err != nil {
