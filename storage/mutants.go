@@ -34,4 +34,24 @@ const (
 	BugFinalVerdict      Bug = "final-verdict"       // a quarantined file is never hashed again
 	BugCopyOwnsDrives    Bug = "copy-owns-drives"    // every copy of a data directory changes the drives that it remembers
 	BugFoundBesideDrives Bug = "found-beside-drives" // a node founds a cluster beside another's drives, and erases them after a takeover
+
+	BugEraseAtCommand     Bug = "erase-at-command"     // replicas may be erased as soon as shards are the form
+	BugFiveReceipts       Bug = "five-receipts"        // shards become the form without a receipt for the last one
+	BugEraseConfirmed     Bug = "erase-confirmed"      // a replaced replica is erased although an upload has a receipt for it
+	BugUploadKeepsShards  Bug = "upload-keeps-shards"  // an upload of coded content rests on its shards
+	BugParityUnread       Bug = "parity-unread"        // the coder reads only the data shards back
+	BugOtherMatrix        Bug = "other-matrix"         // the library computes parity with another matrix
+	BugShardLeftBehind    Bug = "shard-left-behind"    // a hand-over does not wait for the new owners of shards
+	BugAbortMixesPlaces   Bug = "abort-mixes-places"   // an unfinished ring change mixes a partition's old and new places
+	BugSiblingsOnPut      Bug = "siblings-on-put"      // a new or repaired shard goes to any drive
+	BugSiblingsOnMove     Bug = "siblings-on-move"     // a shard that leaves its drive goes to any other
+	BugSiblingsStay       Bug = "siblings-stay"        // siblings that are found on one drive stay there
+	BugPurgeRemains       Bug = "purge-remains"        // a node erases the remaining shards of lost content
+	BugDecodeFillsDisks   Bug = "decode-fills-disks"   // the coder takes the space that is left for uploads
+	BugShardsFillDrives   Bug = "shards-fill-drives"   // rebuilt shards ignore a drive's minimum free space
+	BugBackupSkipsCoded   Bug = "backup-skips-coded"   // a backup copies only replicated content
+	BugRestoreKeepsForm   Bug = "restore-keeps-form"   // restored content still counts as coded
+	BugRecoverDropsShards Bug = "recover-drops-shards" // a recovery resets the forms, as a restore does
+	BugShardNamedAsCID    Bug = "shard-named-as-cid"   // a shard's file has a name that older versions take for a CID
+	BugHugeCIDIsShard     Bug = "huge-cid-is-shard"    // a CID with the top length bit reaches the shard with the same key
 )

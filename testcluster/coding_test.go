@@ -242,6 +242,11 @@ func TestRemainsOfUnreadableContentAreKept(t *testing.T) {
 		c.Join(3)
 		c.WaitFor("the new ring", func() bool { return c.Node(3).Placed() })
 		c.passGracePeriods(3)
+		for i, shard := range c.Shards(c.cids[0]) {
+			if len(c.placesOf(shard)) == 0 {
+				c.t.Fatalf("I13: shard %d of unreadable content was erased", i)
+			}
+		}
 		c.WaitFor("the count of lost content", func() bool {
 			var lost, unreadable int64
 			for _, m := range c.Status(0).Nodes {

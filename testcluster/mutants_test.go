@@ -39,6 +39,7 @@ const (
 	formSim     = "cluster in virtual time"
 	formStore   = "power loss at each write of one store"
 	formBlobs   = "blob store alone"
+	formUnit    = "one package alone"
 	formFSM     = "metadata alone"
 	formRaft    = "Raft alone, in virtual time"
 )
@@ -69,6 +70,26 @@ var mutants = []mutant{
 	{storage.BugFinalVerdict, "testcluster/mistakes", "TestOperatorMistakes", `invariant 2: b\d+ is not served`, formSim},
 	{storage.BugCopyOwnsDrives, "testcluster/mistakes", "TestOperatorMistakes", `invariant 1: after "start a copy`, formSim},
 	{storage.BugFoundBesideDrives, "testcluster/mistakes", "TestOperatorMistakes", `invariant 1: after "(boot without|start an empty)`, formSim},
+
+	{storage.BugEraseAtCommand, "storage/meta", "TestReplacedReplicaGoesLast", `the form is new: got moved`, formFSM},
+	{storage.BugFiveReceipts, "storage/meta", "TestSetFormRefusals", `SetForm is carried out`, formFSM},
+	{storage.BugEraseConfirmed, "storage/meta", "TestReplacedReplicaGoesLast", `it has a fresh receipt: got moved`, formFSM},
+	{storage.BugUploadKeepsShards, "storage/meta", "TestFormChangesInEveryDirection", `after an upload: got`, formFSM},
+	{storage.BugParityUnread, "node/coder", "TestBadShardsAreNeverProposed", `shard [3-5] of \S+: 1 commands`, formUnit},
+	{storage.BugOtherMatrix, "storage/erasure", "TestGoldenShards", `the shards of \S+ have the SHA-256`, formUnit},
+	{storage.BugShardLeftBehind, "storage/meta", "TestHandOverWaitsForEveryNewOwnerOfAShard", `(the old owners|one of two new owners): got`, formFSM},
+	{storage.BugAbortMixesPlaces, "storage/meta", "TestHandOverWaitsForEveryNewOwnerOfAShard", `places after an abort: got .*\[0 0 1 1 2 0\]`, formFSM},
+	{storage.BugSiblingsOnPut, "storage/blob", "TestSiblingsGoToTheDrivesWithTheFewest", `a drive has 2 of two siblings`, formBlobs},
+	{storage.BugSiblingsOnMove, "storage/blob", "TestSiblingsAreSeparated", `a drive has 2 siblings`, formBlobs},
+	{storage.BugSiblingsStay, "storage/blob", "TestSiblingsAreSeparated", `a drive has 2 siblings`, formBlobs},
+	{storage.BugPurgeRemains, "", "TestRemainsOfUnreadableContentAreKept", `I13: shard \d of unreadable content`, formSim},
+	{storage.BugDecodeFillsDisks, "", "TestDecodingLeavesRoomForUploads", `0 contents are still coded`, formSim},
+	{storage.BugShardsFillDrives, "storage/blob", "TestShardsLeaveTheMinimumFree", `a shard took the last free space`, formBlobs},
+	{storage.BugBackupSkipsCoded, "", "TestBackupOfCodedClusterIsRestoredAndGrows", `backup: .* does not return what was written`, formCluster},
+	{storage.BugRestoreKeepsForm, "storage/meta", "TestRestoreMakesReplicasTheForm", `what repair keeps: got`, formFSM},
+	{storage.BugRecoverDropsShards, "storage/meta", "TestRecoveryKeepsShards", `owned: got false`, formFSM},
+	{storage.BugShardNamedAsCID, "storage", "TestClientsCannotNameShards", `the name of a shard is accepted as a CID`, formUnit},
+	{storage.BugHugeCIDIsShard, "storage/blob", "TestCIDWithTheKeyOfAShard", `put: .*; read: .*; confirmed: `, formBlobs},
 }
 
 // TestMutants enables each bug and checks that a test catches it. The same test

@@ -200,7 +200,14 @@ func (a *archive) checkBlob(ctx context.Context, cid storage.CID) error {
 // forEachLiveBlobParallel calls the callback concurrently for every blob with a live reference. It stops at the first error.
 func forEachLiveBlobParallel(ctx context.Context, fsm *meta.FSM, each func(context.Context, storage.CID) error) error {
 	return forEachBlobParallel(ctx, func(ctx context.Context, start func(storage.CID) error) error {
-		return stores.ForEachLiveBlob(ctx, fsm, func(b meta.Blob) error { return start(b.CID) })
+		return stores.ForEachLiveBlob(ctx, fsm, func(b meta.Blob) error {
+			if storage.BugEnabled(storage.BugBackupSkipsCoded) {
+				if form, err := fsm.Form(b.CID); err != nil || form.Scheme.IsCoded() {
+					return err
+				}
+			}
+			return start(b.CID)
+		})
 	}, each)
 }
 

@@ -61,6 +61,9 @@ func (c *Coder) lackOfRoom(j job) string {
 	if info, held, err := c.o.Stat(j.cid); j.to == storage.Replicated && err == nil && held && !info.Corrupt {
 		return "" // the replicas have not been erased yet, so decoding takes no space and frees that of the shards
 	}
+	if storage.BugEnabled(storage.BugDecodeFillsDisks) {
+		return ""
+	}
 	ring, _ := c.o.FSM.Ring()
 	owners, size := ring.OwnersOf(j.cid), j.cid.Size()
 	if j.to.IsCoded() {

@@ -120,7 +120,7 @@ var beforeShards, _ = storage.CIDFromKey(append([]byte{0x7f}, bytes.Repeat([]byt
 // separateSiblings moves each shard that shares its drive with a sibling to a drive that has none, if one has room. It
 // reads only the index, unless there is a shard to move.
 func (s *Store) separateSiblings(ctx context.Context) error {
-	if !s.hasSeveralDrives() {
+	if !s.hasSeveralDrives() || storage.BugEnabled(storage.BugSiblingsStay) {
 		return nil
 	}
 	var set storage.CID

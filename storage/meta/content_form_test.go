@@ -168,7 +168,9 @@ func TestHandOverWaitsForEveryNewOwnerOfAShard(t *testing.T) {
 	w.must(SetRing{From: 2, Ring: next})
 	_, todo, _ := w.f.UnsyncedPartitions("n4", 1)
 	equal(t, "partitions of a node that gets only shards", len(todo), storage.Partitions)
-	equal(t, "the old owners", w.synced("n2", 3, allPartitions()).Flipped+w.synced("n3", 3, allPartitions()).Flipped, 0)
+	for _, id := range []storage.NodeID{"n2", "n3"} {
+		equal(t, "the old owners", w.synced(id, 3, allPartitions()).Flipped, 0)
+	}
 	equal(t, "one of two new owners", w.synced("n4", 3, allPartitions()).Flipped, 0)
 	equal(t, "both", w.synced("n1", 3, partitionSet(7)).Flipped, 1)
 	w.must(AbortRing{Version: 3})

@@ -55,7 +55,7 @@ const (
 
 func (t *tx) newEpoch(_ Header, c NewEpoch) Epoch {
 	t.checkEpoch(c)
-	if c.Former != "" {
+	if c.Former != "" || storage.BugEnabled(storage.BugRecoverDropsShards) {
 		t.resetForms()
 	}
 	t.requireShardPlaces(&c.Ring)
