@@ -116,6 +116,11 @@ func countMissing(files, others map[storage.CID]string) (n int) {
 // hasAttachedCopy reports whether a mounted drive or a data directory of the history has an intact copy of a blob.
 // Spare and unmounted drives do not count, because no node can know whether they still exist.
 func (s *sequence) hasAttachedCopy(h *history, cid storage.CID) bool {
+	return s.hasCopy(cid, func(name storage.CID) bool { return s.isAttached(h, name) })
+}
+
+// isAttached is like hasAttachedCopy for one replica or shard.
+func (s *sequence) isAttached(h *history, cid storage.CID) bool {
 	for i := range s.Len() {
 		if slices.ContainsFunc(s.Drives(i), func(d *testcluster.Drive) bool { return !d.Faults().Pulled && s.isIntactOn(d, cid) }) {
 			return true
@@ -141,7 +146,7 @@ func (s *sequence) isIntactOn(d *testcluster.Drive, cid storage.CID) bool {
 	}
 	version := fileVersion{name, info.Size(), info.ModTime()}
 	if _, known := r.intact[version]; !known {
-		r.intact[version] = holds(readFile(d.Contents(), name), s.blobs[cid].content)
+		r.intact[version] = holds(readFile(d.Contents(), name), s.pieces[cid].bytes)
 	}
 	return r.intact[version]
 }
@@ -187,7 +192,7 @@ func (s *sequence) lookAtTables(changedByNodes bool) {
 // isInDataDir reports whether a table in the history's data directories on machine i has a blob.
 func (s *sequence) isInDataDir(h *history, i int, cid storage.CID) bool {
 	for t, name := range s.tablesOf(h, i) {
-		if !s.deletedTables[t] && holds(readFile(s.MachineFS(i), name), s.blobs[cid].content) {
+		if !s.deletedTables[t] && holds(readFile(s.MachineFS(i), name), s.pieces[cid].bytes) {
 			return true
 		}
 	}
@@ -237,7 +242,7 @@ func blobFiles(d *testcluster.Drive) map[storage.CID]string {
 }
 
 func blobOfFile(name string) (storage.CID, bool) {
-	cid, err := storage.ParseCID(path.Base(name))
+	cid, err := storage.ParseBlobName(path.Base(name))
 	return cid, err == nil
 }
 
@@ -245,10 +250,10 @@ func blobOfFile(name string) (storage.CID, bool) {
 func (s *sequence) describeFiles(d *testcluster.Drive) string {
 	var names []string
 	for name, size := range d.Files() {
-		if cid, isBlob := blobOfFile(name); isBlob && size < blobBytes {
-			names = append(names, s.blobs[cid].name+"~")
+		if cid, isBlob := blobOfFile(name); isBlob && size < cid.Size() {
+			names = append(names, s.pieces[cid].name+"~")
 		} else if isBlob {
-			names = append(names, s.blobs[cid].name)
+			names = append(names, s.pieces[cid].name)
 		}
 	}
 	slices.Sort(names)
@@ -264,8 +269,14 @@ func (s *sequence) describeCopies(cid storage.CID) string {
 	var names []string
 	for i := range s.Len() {
 		for _, d := range s.Drives(i) {
-			if blobFiles(d)[cid] != "" {
+			files := blobFiles(d)
+			if files[cid] != "" {
 				names = append(names, s.record(d).name)
+			}
+			for k, shard := range s.blobs[cid].shards {
+				if files[shard] != "" {
+					names = append(names, fmt.Sprintf("%s (shard %d)", s.record(d).name, k))
+				}
 			}
 		}
 	}

@@ -45,6 +45,8 @@ const (
 //  1. No node erases the last intact copy of live content, unless the operator has confirmed that.
 //  2. Once an intact copy is attached, the content is served. Once all mistakes are undone, health is normal.
 //
+// For coded content, enough shards count as a copy.
+//
 // RINGBIN_MISTAKES sets the number of sequences, and RINGBIN_CHAOS_SEED the seed of the first. A seed fixes the
 // operator's choices, but not the drive on which a node places a blob.
 func TestOperatorMistakes(t *testing.T) {
@@ -117,6 +119,8 @@ type sequence struct {
 
 	real     *history // what the operator regards as the cluster
 	blobs    map[storage.CID]*blob
+	pieces   map[storage.CID]piece
+	scheme   storage.Scheme
 	machines []machine
 	drives   map[*testcluster.Drive]*driveRecord
 	undos    []func() // of the mistakes that are in effect
@@ -153,6 +157,7 @@ func runSequence(t *testing.T, seed uint64, total *summary) {
 		nodes, drives = 3, 1+s.rng.IntN(2)
 	}
 	total.byNodes[nodes]++
+	s.scheme, s.pieces = schemeFor(seed, nodes), map[storage.CID]piece{}
 	t.Cleanup(func() { // before Start, so that it runs after the cluster's own checks
 		if total.virtual += time.Since(s.started); t.Failed() {
 			t.Logf("repeat with RINGBIN_CHAOS_SEED=%d RINGBIN_MISTAKES=1; nodes: %d, drives of each: %d\n%s", seed, nodes, drives, strings.Join(s.story, "\n"))
@@ -172,6 +177,9 @@ func runSequence(t *testing.T, seed uint64, total *summary) {
 	}
 	for range 3 {
 		s.mustUpload()
+	}
+	if s.scheme.IsCoded() {
+		s.startCoding()
 	}
 	s.takeSteps(stepsMin+s.rng.IntN(stepsMax-stepsMin+1), slices.Concat(ordinarySteps(), driveMistakes(), dataDirMistakes()))
 	s.recoverFully()

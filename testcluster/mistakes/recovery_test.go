@@ -100,6 +100,11 @@ func (s *sequence) readAttached() {
 
 func (s *sequence) hasReadableCopy(cid storage.CID) bool {
 	s.observe()
+	return s.hasCopy(cid, func(name storage.CID) bool { return (name == cid || s.wasCoded(cid)) && s.isReadable(name) })
+}
+
+// isReadable reports whether a member can read an intact replica or shard.
+func (s *sequence) isReadable(cid storage.CID) bool {
 	for i := range s.Len() {
 		fs := s.MachineFS(i)
 		readable := func(d int) bool {
@@ -170,7 +175,7 @@ func (s *sequence) retireClones(i int) {
 		return
 	}
 	time.Sleep(healthEvery)
-	if s.describeHealth(health.CodeDriveClone, health.CodeDriveProtected) != "" {
+	if s.describeHealth(health.CodeDriveClone, health.CodeDriveProtected, health.CodeSharedDrive) != "" { // a clone takes no shards
 		return
 	}
 	var points []int
@@ -235,7 +240,7 @@ func (s *sequence) describeHealth(tolerated ...string) string {
 		}
 		for _, reason := range report.Reasons {
 			if !slices.Contains(normalReasons, reason.Code) && !slices.Contains(tolerated, reason.Code) {
-				return fmt.Sprintf("node %d still reports %s: %s", i, reason.Code, reason.Text)
+				return fmt.Sprintf("node %d still reports %s, of %+v", i, reason.Code, report.Reasons)
 			}
 		}
 	}

@@ -35,6 +35,7 @@ type history struct {
 type blob struct {
 	name    string
 	content []byte
+	shards  []storage.CID // nil unless the sequence uses coding
 	// guardedFor is the history for which invariant 1 protects the blob, or nil.
 	guardedFor *history
 	attached   bool // the last look has found an intact copy
@@ -88,10 +89,15 @@ func (s *sequence) newHistory(name, key string) *history {
 }
 
 func (s *sequence) newBlob() storage.CID {
-	content := make([]byte, blobBytes)
+	size := blobBytes
+	if s.scheme.IsCoded() {
+		size = storage.CodedMin
+	}
+	content := make([]byte, size)
 	_, _ = rand.NewChaCha8([32]byte{byte(len(s.blobs)), byte(len(s.blobs) >> 8)}).Read(content) // never fails
 	cid := storage.SumCID(content)
 	s.blobs[cid] = &blob{name: fmt.Sprintf("b%d", len(s.blobs)), content: content}
+	s.addPieces(cid)
 	return cid
 }
 
