@@ -45,6 +45,7 @@ func (w *Workload) Audit() Audit {
 	auditor.CheckLedger()
 	w.auditGarbage(&auditor.Audit)
 	w.auditDurability(auditor)
+	auditor.Shards = w.c.auditShards()
 	w.c.checkNoSecretLeaks()
 	return auditor.Audit
 }
@@ -64,7 +65,7 @@ func (w *Workload) auditMetadata() {
 }
 
 // auditDurability reads each blob completely from each node and checks its hash (invariants I1,
-// I2). Then it stops each node in turn and repeats the reads. Every blob is replicated, so it must
+// I2). Then it stops each node in turn and repeats the reads. All content is replicated or coded, so it must
 // stay readable while any one node is down (invariant I17).
 func (w *Workload) auditDurability(a *workload.Auditor) {
 	w.c.tb.Helper()
@@ -115,9 +116,9 @@ func (w *Workload) auditGarbage(a *Audit) {
 		}
 		cur, next := n.Rings()
 		live := map[storage.CID]bool{}
-		err := forEachListItem(func(after *storage.CID) ([]storage.CID, error) { return n.Catalogued(after, auditPage) }, func(cid storage.CID) {
+		err := forEachCatalogued(n, func(cid storage.CID) {
 			live[cid] = cur.Owns(n.ID(), cid) || next != nil && next.Owns(n.ID(), cid)
-		}, func(cid storage.CID) storage.CID { return cid })
+		})
 		if err != nil {
 			w.c.tb.Errorf("catalogue of node %d: %v", i, err)
 		}
@@ -148,6 +149,7 @@ func (w *Workload) auditGarbage(a *Audit) {
 }
 
 // isOverdue reports whether a replica is older than graceMax, and its node's metadata gives no reason to keep it.
+// A blob that another form has replaced has only the grace period.
 //
 // Age alone proves nothing. A grace period starts with the deletion or the ring change, not with the upload. A replica
 // also carries the time of the last log entry that its node had applied, which is far in the past while a restarted
@@ -160,6 +162,9 @@ func (w *Workload) isOverdue(n *node.Node, b storage.BlobInfo) bool {
 		return false
 	}
 	s := standings[0]
+	if s.Replaced {
+		return s.Settled && s.Now-b.Time > s.Grace
+	}
 	needed := s.Waiting || s.Referenced && (s.Owned || !s.Settled)
 	return !needed && s.Now-b.Time > graceMax.Milliseconds()
 }

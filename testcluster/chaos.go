@@ -35,6 +35,9 @@ type Chaos struct {
 	// RefillBytes, if above 0, adds a final step: it uploads this many bytes and wipes one node's
 	// blobs. The report has the time that the node needs to fetch them again.
 	RefillBytes int64
+	// Coding makes RunChaos upload content that can be coded, and change erasure_coding between the faults, with a short
+	// grace period. A node of Options.Later joins after a third of the run, and leaves after two thirds.
+	Coding bool
 }
 
 // Report is the result of a run with faults.
@@ -64,6 +67,7 @@ type Report struct {
 	Replayed     Replay         `json:"replay"`
 	// Pauses has the longest write pause of the healthy nodes for each partial failure and target.
 	Pauses map[string]float64 `json:"partial_failure_pause_seconds,omitempty"`
+	Coding CodingReport       `json:"coding,omitzero"`
 }
 
 // Gap is the write outage after the loss of one leader: the longest time without an acknowledged
@@ -88,13 +92,17 @@ func (c *Cluster) RunChaos(o Chaos) Report {
 	r := rand.New(rand.NewPCG(o.Seed, 0))
 	w := c.StartWorkload(o.Spenders, o.Seed)
 	w.More(20)
-	rep := Report{Seed: o.Seed, Nodes: c.Len(), Faults: map[string]int{}}
+	rep := Report{Seed: o.Seed, Nodes: len(c.members()), Faults: map[string]int{}}
 	run := &chaosRun{c: c, w: w, r: r, rep: &rep}
 	deck := c.possibleFaults(o.Only)
 	run.key = c.createProgressKey(deck)
 	kinds := o.Kinds
 	if kinds == 0 {
 		kinds = len(deck)
+	}
+	var coding *chaosCoding
+	if o.Coding {
+		coding = run.startCoding(o)
 	}
 	r.Shuffle(len(deck), func(i, j int) { deck[i], deck[j] = deck[j], deck[i] })
 	for k := 0; k < kinds || w.Elapsed() < o.Time || w.Retried.Load() < int64(o.RetriedLeast) && w.Elapsed() < 2*o.Time; k++ {
@@ -105,9 +113,16 @@ func (c *Cluster) RunChaos(o Chaos) Report {
 		if c.tb.Failed() {
 			break
 		}
+		if o.Coding {
+			coding.afterFault(deck[k%len(deck)], min(float64(k+1)/float64(kinds), w.Elapsed().Seconds()/o.Time.Seconds()))
+		}
 	}
 	rep.Seconds = w.Elapsed().Seconds()
-	c.Finish(w, o, &rep)
+	c.healAndStop(w)
+	if o.Coding && !c.tb.Failed() {
+		coding.finish()
+	}
+	c.checkRun(w, o, &rep)
 	run.reportOutages()
 	return rep
 }
@@ -149,7 +164,7 @@ func (c *Cluster) RunFaults(o Chaos, faults []Fault, targets []Target) Report {
 	r := rand.New(rand.NewPCG(o.Seed, 0))
 	w := c.StartWorkload(o.Spenders, o.Seed)
 	w.More(10)
-	rep := Report{Seed: o.Seed, Nodes: c.Len(), Faults: map[string]int{}}
+	rep := Report{Seed: o.Seed, Nodes: len(c.members()), Faults: map[string]int{}}
 	run := &chaosRun{c: c, w: w, r: r, rep: &rep, key: c.createProgressKey(faults)}
 	if slices.ContainsFunc(faults, func(f Fault) bool { return f.Whole }) {
 		run.waitFullyReplicated()
@@ -254,6 +269,13 @@ func (run *chaosRun) reportOutages() {
 // If the test failed, it saves the history.
 func (c *Cluster) Finish(w *Workload, o Chaos, rep *Report) {
 	c.tb.Helper()
+	c.healAndStop(w)
+	c.checkRun(w, o, rep)
+}
+
+// healAndStop ends all faults, and then the workload.
+func (c *Cluster) healAndStop(w *Workload) {
+	c.tb.Helper()
 	c.Heal()
 	for i := range c.nodes {
 		c.SetClock(i, 0)
@@ -267,6 +289,11 @@ func (c *Cluster) Finish(w *Workload, o Chaos, rep *Report) {
 	if err := w.Stop(); err != nil {
 		c.tb.Error(err)
 	}
+}
+
+// checkRun checks everything that happened, after the workload has stopped.
+func (c *Cluster) checkRun(w *Workload, o Chaos, rep *Report) {
+	c.tb.Helper()
 	c.WaitConverged()
 	// Replay the Raft log first. The other checks take minutes, and a snapshot in that time would truncate the log.
 	rep.Replayed = c.replayLog(rand.New(rand.NewPCG(o.Seed, 1)))
@@ -339,7 +366,7 @@ func (c *Cluster) measureRecoveryAfterWipe(o Chaos, rep *Report) {
 		cids = append(cids, storage.SumCID(b))
 	}
 	c.WaitConverged()
-	i := (c.WaitLeader() + 1) % c.Len()
+	i := c.otherMember(c.WaitLeader(), 0)
 	ring, _ := c.Node(i).Rings()
 	owned := int64(0) // among more than three nodes, each has only a part
 	for _, cid := range cids {
@@ -409,6 +436,11 @@ func (rep Report) Print(to io.Writer) {
 	line("operations in the history, of objects", fmt.Sprintf("%d, %d", rep.History.Operations, rep.History.Objects))
 	line("strong reads checked, violations, undecided", fmt.Sprintf("%d, %d, %d", rep.History.Reads, len(rep.History.Violations), rep.History.Undecided))
 	line("copies on disks, garbage in grace, beyond it", fmt.Sprintf("%d, %d, %d", rep.Audit.Copies, rep.Audit.Garbage, rep.Audit.GarbageLate))
+	if x := rep.Coding; x.Settings > 0 {
+		line("changes of erasure_coding, of members", fmt.Sprintf("%d, %d", x.Settings, x.Resizes))
+		line("contents coded, recoded, decoded", fmt.Sprintf("%d, %d, %d", x.Coded, x.Recoded, x.Decoded))
+		line("replaced blobs erased, shards audited", fmt.Sprintf("%d, %d", x.Erased, rep.Audit.Shards))
+	}
 	line("log entries replayed, ways, other states", fmt.Sprintf("%d, %d, %d", rep.Replayed.Entries, rep.Replayed.Ways, rep.Replayed.Differ))
 	line("write gap around a lost leader, p50/p99/max", fmt.Sprintf("%.2f/%.2f/%.2f s of %d", rep.GapP50, rep.GapP99, rep.GapMax, rep.Losses))
 	for _, g := range rep.Gaps[:min(len(rep.Gaps), gapsShown)] {

@@ -45,6 +45,7 @@ func TestChaos(t *testing.T) {
 	testenv.Long(t)
 	testcluster.Parallel(t)
 	o := testcluster.Chaos{Seed: seedOf(t), Time: chaosShort, Spenders: 6, Kinds: chaosKinds, RetriedLeast: retriedShort}
+	options := allFaultsOptions
 	if s := os.Getenv("RINGBIN_CHAOS_TIME"); s != "" {
 		d, err := time.ParseDuration(s)
 		if err != nil {
@@ -53,6 +54,7 @@ func TestChaos(t *testing.T) {
 		o.Time = d
 		if d >= chaosWhole {
 			o.Kinds, o.RetriedLeast, o.RefillBytes = 0, retriedWhole, refillWhole
+			options.Later = 1
 		}
 	}
 	if s := os.Getenv("RINGBIN_CHAOS_FAULTS"); s != "" {
@@ -63,8 +65,12 @@ func TestChaos(t *testing.T) {
 	if err != nil {
 		t.Fatalf("RINGBIN_CHAOS_NODES: %v", err)
 	}
-	c := testcluster.Start(t, nodes, allFaultsOptions)
-	c.RunChaos(o).Print(t.Output())
+	o.Coding = nodes >= 3
+	rep := testcluster.Start(t, nodes, options).RunChaos(o)
+	rep.Print(t.Output())
+	if x := rep.Coding; o.Coding && o.Time >= chaosWhole && (x.Coded == 0 || x.Erased == 0) {
+		t.Errorf("nothing was coded, or no replaced blob was erased, during the faults: %+v", x)
+	}
 }
 
 // chaosOptions are the options of clusters that are tested with faults.

@@ -53,13 +53,29 @@ type faultSite struct {
 	r *rand.Rand
 }
 
-func (f *faultSite) otherNodes() (others []int) {
-	for j := range f.c.nodes {
-		if j != f.i {
-			others = append(others, j)
+func (f *faultSite) otherNodes() []int {
+	return slices.DeleteFunc(f.c.members(), func(j int) bool { return j == f.i })
+}
+
+// members returns the nodes that have joined and not left, including those that are down.
+func (c *Cluster) members() (members []int) {
+	for i := range c.nodes {
+		if !c.isGone(i) {
+			members = append(members, i)
 		}
 	}
-	return others
+	return members
+}
+
+// otherMember returns the member that follows node i, after skipping some.
+func (c *Cluster) otherMember(i, skipped int) int {
+	members := c.members()
+	return members[(slices.Index(members, i)+1+skipped)%len(members)]
+}
+
+func (f *faultSite) anyMember() int {
+	members := f.c.members()
+	return members[f.r.IntN(len(members))]
 }
 
 // pause sleeps between the steps of a fault that has several steps. The time is random on purpose:
@@ -179,7 +195,7 @@ var Faults = slices.Concat([]Fault{
 	}},
 	{Name: "uploads break off", Single: true, do: func(f *faultSite) func() {
 		for range 20 {
-			f.abortUploadMidway(f.r.IntN(f.c.Len()))
+			f.abortUploadMidway(f.anyMember())
 		}
 		return func() {}
 	}},
@@ -269,11 +285,11 @@ func (c *Cluster) chooseFaultSite(w *Workload, fault Fault, target Target, r *ra
 	case Leader:
 		f.i = leader
 	case Follower:
-		f.i = (leader + 1 + r.IntN(c.Len()-1)) % c.Len()
+		f.i = c.otherMember(leader, r.IntN(len(c.members())-1))
 	case Owner:
 		f.i = c.ownerOfLastUpload(w, leader)
 	case Everyone:
-		f.i = r.IntN(c.Len())
+		f.i = f.anyMember()
 	}
 	if fault.Drive {
 		f.i = c.nextNodeWithDrives(f.i)

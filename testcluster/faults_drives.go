@@ -57,8 +57,11 @@ func (f *faultSite) corruptDrive() (mend func()) {
 	const damagedMax = 8
 	const partBytes = 5 << 20 // clients delete such parts of S3 objects, and repair skips deleted content
 	d := f.awaitDriveWithBlob()
-	cids := slices.DeleteFunc(f.c.BlobsOnDrive(f.i, d), func(cid storage.CID) bool { return cid.Size() >= partBytes })
+	cids := slices.DeleteFunc(f.c.BlobsOnDrive(f.i, d), func(cid storage.CID) bool { return cid.ContentSize() >= partBytes })
 	for _, cid := range f.c.CorruptDrive(f.i, d, sampleCIDs(cids, damagedMax)...) {
+		if form, err := f.c.Node(f.i).Form(cid); err == nil {
+			cid = form.Content // clients cannot name a shard
+		}
 		if _, err := f.c.Client(f.i, "").Get(cid); err != nil && strings.HasPrefix(err.Error(), "I2") {
 			f.c.tb.Errorf("a corrupt drive of node %d: %v", f.i, err)
 		}
@@ -94,7 +97,7 @@ func (c *Cluster) nextNodeWithDrives(i int) int {
 	if !c.hasDrives() {
 		c.tb.Fatal("a fault of a drive needs Options.Drives")
 	}
-	for len(c.Drives(i)) == 0 {
+	for len(c.Drives(i)) == 0 || c.isGone(i) {
 		i = (i + 1) % c.Len()
 	}
 	return i

@@ -18,12 +18,7 @@ import (
 // all stored content.
 func (c *Cluster) restartAndFsck(blobs bool) {
 	c.tb.Helper()
-	var members []int
-	for i := range c.nodes {
-		if !c.isGone(i) {
-			members = append(members, i)
-		}
-	}
+	members := c.members()
 	runConcurrently(members, c.Stop)
 	for _, i := range members {
 		report, err := c.fsck(i, blobs)

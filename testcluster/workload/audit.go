@@ -38,6 +38,7 @@ type Audit struct {
 	Garbage       int   `json:"garbage"`      // copies of content that nothing refers to
 	GarbageLate   int   `json:"garbage_late"` // garbage copies that should be erased by now
 	GarbageBytes  int64 `json:"garbage_bytes"`
+	Shards        int   `json:"shards,omitempty"` // whose node and drive were checked
 }
 
 // Auditor compares a cluster with what its clients saw succeed. It uses only the HTTP APIs, so it

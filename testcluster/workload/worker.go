@@ -210,6 +210,8 @@ func (cl *worker) randomPaidOperation() error {
 // uploadSize returns the size of the next upload. Most uploads are small.
 func (cl *worker) uploadSize() int {
 	switch {
+	case cl.w.codableWanted.Add(-1) >= 0:
+		return storage.CodedMin + cl.r.IntN(largeBytes)
 	case cl.w.largeWanted.Add(-1) >= 0:
 		return driveBytes + cl.r.IntN(1000)
 	case cl.r.IntN(largeEvery) == 0 && cl.w.uploadedBytes.Load() < cl.w.uploadedBytesMax:
@@ -263,8 +265,8 @@ func (cl *worker) recordAcknowledged(node int, a client.Acknowledged) error {
 		cl.w.last = a.CID
 		if len(cl.w.acked) < readableMax {
 			cl.w.acked = append(cl.w.acked, expiring{a.CID, a.Expires})
-		} else {
-			cl.w.acked[cl.r.IntN(readableMax)] = expiring{a.CID, a.Expires}
+		} else if k := cl.r.IntN(readableMax); cl.w.acked[k].cid.Size() < storage.CodedMin { // readers keep the few codable ones
+			cl.w.acked[k] = expiring{a.CID, a.Expires}
 		}
 		cl.w.mu.Unlock()
 	}

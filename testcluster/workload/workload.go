@@ -66,6 +66,7 @@ type Clients struct {
 	started       atomic.Int64 // number of clients
 	uploadedBytes atomic.Int64 // bytes uploaded
 	largeWanted   atomic.Int64 // if above 0, the number of next uploads that must have driveBytes
+	codableWanted atomic.Int64 // likewise for storage.CodedMin
 	Unknown       atomic.Int64 // tries whose outcome the client does not know
 	Retried       atomic.Int64 // operations whose outcome was unknown until another node answered
 	Burned        atomic.Int64 // burn-after-read pastes that several readers requested at once
@@ -239,6 +240,9 @@ func (w *Clients) More(n int) {
 
 // UploadLarge makes the next n uploads large enough to be stored on drives. It does not wait for them.
 func (w *Clients) UploadLarge(n int) { w.largeWanted.Store(int64(n)) }
+
+// UploadCodable makes the next n uploads large enough to be coded. It does not wait for them.
+func (w *Clients) UploadCodable(n int) { w.codableWanted.Store(int64(n)) }
 
 // logFailure logs a request that failed and must be retried. Only the newest few are kept for each
 // client, for error messages.
