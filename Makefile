@@ -91,8 +91,10 @@ mutants: ## deliberate bugs, enabled one by one: a test must catch each
 
 chaos-teeth: mutants ## deprecated name of make mutants
 
-sim: ## whole nodes in virtual time, with power losses, for CHAOS_TIME
-	RINGBIN_CHAOS_TIME=$(or $(CHAOS_TIME),60s) $(GO) test -count=1 -v -timeout 60m -run '^TestSim' ./testcluster
+POWER_CUTS ?= 100
+
+sim: ## whole nodes in virtual time, with power losses, for CHAOS_TIME; and at least POWER_CUTS cuts during erasure coding
+	RINGBIN_POWER_CUTS=$(POWER_CUTS) RINGBIN_CHAOS_TIME=$(or $(CHAOS_TIME),60s) $(GO) test -count=1 -v -timeout 60m -run '^TestSim' ./testcluster
 
 screens: ## every page in a real browser, in all sizes and schemes; pictures in testdata/screens of api/paste69/pages and api/pastewizard
 	RINGBIN_SCREENS=1 $(GO) test -count=1 -v -timeout 60m -run 'InBrowser|FitsScreens' ./api ./api/paste69/pages ./api/pastewizard

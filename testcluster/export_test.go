@@ -1,8 +1,10 @@
 package testcluster
 
 import (
+	"slices"
 	"time"
 
+	"ringbin/storage"
 	"ringbin/testcluster/links"
 )
 
@@ -17,6 +19,45 @@ func (c *Cluster) WritePauseDuring(f Fault, i int, d time.Duration) time.Duratio
 	c.tb.Helper()
 	pause, _ := (&faultSite{c: c, i: i}).injectAndCheckProgress(f, c.createProgressKey([]Fault{f}), d)
 	return pause
+}
+
+// AuditShards checks the node and the drive of every shard, and returns their number.
+func (c *Cluster) AuditShards() int {
+	c.tb.Helper()
+	return c.auditShards()
+}
+
+// FormWatch counts conversions, and the erasures of replaced blobs.
+type FormWatch = formWatch
+
+// Look adds the changes since the last call to a report.
+func (f *FormWatch) Look(c *Cluster, rep *CodingReport) { f.look(c, rep) }
+
+// HasOtherForms reports whether a running node needs or stores large content in a form other than the scheme.
+func (c *Cluster) HasOtherForms(scheme storage.Scheme) bool {
+	return slices.ContainsFunc(c.members(), func(i int) bool {
+		n := c.Running(i)
+		if n == nil {
+			return false
+		}
+		other, err := countOtherForms(n, scheme)
+		return other > 0 || err != nil
+	})
+}
+
+// BlockWritesAfter lets the drives of node i take n more writes or syncs. The next one closes the channel, and blocks
+// until the node loses power.
+func (c *Cluster) BlockWritesAfter(i, n int) (reached <-chan struct{}) {
+	return c.nodes[i].mounts.BlockWritesAfter(n)
+}
+
+// PowerLossOf is like [Cluster.PowerLoss] for several machines at the same moment.
+func (c *Cluster) PowerLossOf(nodes ...int) {
+	c.tb.Helper()
+	for _, i := range nodes {
+		c.crashProcessOrMachine(i, powerLost)
+	}
+	runConcurrently(nodes, func(i int) { c.stop(cancelledContext(), i) })
 }
 
 // StallDisks blocks the syncs that [Sim.SlowDisk] would delay, until resume is called.
