@@ -141,8 +141,6 @@ func setNested(in map[string]any, name string, value any) error {
 func settingToJSON(name, text string) (json.RawMessage, error) {
 	info, known := meta.FindSetting(name)
 	switch {
-	case name == codingSetting && strings.Trim(text, `" `) == "": // Parse would turn an unset shell variable into "off"
-		return nil, exitcode.Usagef("%s must be %s", name, info.Range)
 	case known:
 		value, err := info.Parse(text)
 		if err != nil {

@@ -10,9 +10,9 @@ import (
 	"ringbin/storage"
 )
 
-// floorFactor times a node's minimum free space must stay free after a conversion. Content takes the space of both
+// FloorFactor times a node's minimum free space must stay free after a conversion. Content takes the space of both
 // forms for a grace period, and uploads must still fit then.
-const floorFactor = 2
+const FloorFactor = 2
 
 // pauseReason says why nothing should be converted now, or returns "". Repair and rebalancing need the same drives and
 // the same rate limit, and a new form would begin with a missing blob.
@@ -74,7 +74,7 @@ func (c *Coder) lackOfRoom(j job) string {
 		needed[o.ID] += size
 		st := statuses[o.ID]
 		space := st.ContentSpace(max(st.FloorOr(0), 0))
-		if kept := floorFactor * space.Floor; space.Total > 0 && space.Free-needed[o.ID] < kept {
+		if kept := FloorFactor * space.Floor; space.Total > 0 && space.Free-needed[o.ID] < kept {
 			return fmt.Sprintf("%s has %s free, and converting needs more than %s", c.nameOf(o.ID),
 				humanize.IBytes(uint64(space.Free)), humanize.IBytes(uint64(kept+needed[o.ID])))
 		}

@@ -9,18 +9,15 @@ import (
 	"github.com/dustin/go-humanize/english"
 
 	"ringbin/cluster/layout"
+	"ringbin/node/coder"
 	"ringbin/storage"
 	"ringbin/storage/quantity"
 )
 
 // The functions in this file describe what a change of the setting erasure_coding does.
 
-const (
-	// keptFloors times a member's minimum free space stays free, because the coder converts nothing below that.
-	keptFloors = 2
-	// From recommendedNodesMin to recommendedNodesMax nodes, 4+2 has no shard to spare while one node is down.
-	recommendedNodesMin, recommendedNodesMax = 3, 5
-)
+// From recommendedNodesMin to recommendedNodesMax nodes, 4+2 has no shard to spare while one node is down.
+const recommendedNodesMin, recommendedNodesMax = 3, 5
 
 // Inventory is the live content of a cluster, by partition.
 type Inventory struct {
@@ -142,7 +139,7 @@ func (c CodingChange) DescribeMisfit() string {
 			held = max(held, st.BlobBytes-small[n.ID]) // the excess is either used again or erased
 		}
 		space := st.ContentSpace(max(st.FloorOr(0), 0))
-		if need, room := after[n.ID]-held, max(space.Free-keptFloors*space.Floor, 0); st.TotalBytes > 0 && need > room {
+		if need, room := after[n.ID]-held, max(space.Free-coder.FloorFactor*space.Floor, 0); st.TotalBytes > 0 && need > room {
 			named = append(named, fmt.Sprintf("%s needs %s more and has %s available", c.name(n.ID), formatBytes(need), formatBytes(room)))
 		}
 	}

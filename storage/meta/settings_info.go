@@ -260,6 +260,9 @@ func (i SettingInfo) format(v reflect.Value) string {
 // other settings and on the node's version. Texts and lists may also be in JSON, as "ringbin settings get" prints them.
 func (i SettingInfo) Parse(text string) (json.RawMessage, error) {
 	v, err := i.parse(i.typ, text)
+	if err == nil && v.IsZero() && i.typ == reflect.TypeFor[CodingSetting]() { // an unset shell variable must not mean "off"
+		err = errors.New("the value is empty")
+	}
 	if err != nil {
 		return nil, i.withExpected(err)
 	}

@@ -115,9 +115,6 @@ func (p *Pages) changedSettings(v *forms.Visit) (changed []setting, patch meta.S
 	}
 	for _, s := range changed {
 		value, err := s.Parse(s.Typed)
-		if s.Name == "erasure_coding" && strings.Trim(s.Typed, `" `) == "" { // Parse would turn it into "off"
-			err = errors.New("must be " + s.Range)
-		}
 		if s.Reset {
 			value, err = s.Value(defaults), nil
 			if typed := strings.TrimSpace(s.Typed); typed != s.Current && typed != s.Initial {
