@@ -35,6 +35,9 @@ func (d DriveStatus) TakesLargeBlobs() bool {
 	return !d.Unlisted && !d.Displaced && (d.State == DriveOK || d.Out())
 }
 
+// CountedOn is like TakesLargeBlobs, but false for a clone, which only duplicates a drive that the node counts on.
+func (d DriveStatus) CountedOn() bool { return d.TakesLargeBlobs() && d.Conflict != ConflictClone }
+
 // StateText returns the drive's state, followed by its reason if there is one.
 func (d DriveStatus) StateText() string {
 	if d.Reason == "" {

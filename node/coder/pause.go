@@ -44,7 +44,7 @@ func (c *Coder) pauseReason() string {
 func describeFault(st peer.Status) string {
 	for _, d := range st.Drives {
 		switch {
-		case d.Out() && (d.TakesLargeBlobs() || d.Blobs > 0):
+		case d.Out() && (d.CountedOn() || d.Blobs > 0):
 			return fmt.Sprintf("has a drive that is %s: %s", d.State, d.Name())
 		case d.State == storage.DriveRemoving:
 			return "is removing the drive " + d.Name()

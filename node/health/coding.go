@@ -116,7 +116,7 @@ func (c Coding) countLacking(n storage.RingNode, owned int) int {
 	if !responds || st.Incarnation != n.Incarnation {
 		return owned
 	}
-	drives := max(countDrives(st, storage.DriveStatus.TakesLargeBlobs), 1)
+	drives := max(countDrives(st, storage.DriveStatus.CountedOn), 1)
 	perDrive := (owned + drives - 1) / drives
 	if st.SharedShards > 0 && countDrives(st, storage.DriveStatus.Writable) >= owned {
 		perDrive = owned // the outage does not explain the sharing, so the missing drive may have siblings too
@@ -186,7 +186,7 @@ func (c Coding) sharedDriveReasons() []Reason {
 	sharing := map[storage.NodeID]bool{}
 	for p := range storage.Partitions {
 		c.forEachShardOwner(p, func(n storage.RingNode, owned int) {
-			tooFew[n.ID] = tooFew[n.ID] || countDrives(c.Statuses[n.ID], storage.DriveStatus.TakesLargeBlobs) < owned
+			tooFew[n.ID] = tooFew[n.ID] || countDrives(c.Statuses[n.ID], storage.DriveStatus.CountedOn) < owned
 		})
 	}
 	for id, st := range c.Statuses {

@@ -31,6 +31,7 @@ func TestMarginAndReasons(t *testing.T) {
 	t.Parallel()
 	ok, failed := driveWith("/a", 42*gib), storage.DriveStatus{State: storage.DriveFailed, Blobs: 1}
 	repaired, displaced := storage.DriveStatus{State: storage.DriveFailed}, storage.DriveStatus{State: storage.DriveMissing, Displaced: true, Blobs: 1}
+	clone := storage.DriveStatus{State: storage.DriveForeign, Conflict: storage.ConflictClone}
 	type drives = []storage.DriveStatus
 	c, _ := codedCluster(t, 3)
 	for name, tc := range map[string]struct {
@@ -48,6 +49,7 @@ func TestMarginAndReasons(t *testing.T) {
 		"repairing onto one drive":  {peer.Status{Drives: drives{ok, failed}, SharedShards: 1}, "1 shards_share_drive"},
 		"repaired onto one drive":   {peer.Status{Drives: drives{ok, repaired}, SharedShards: 1}, "2 shards_share_drive"},
 		"shared before the failure": {peer.Status{Drives: drives{ok, ok, failed}, SharedShards: 1}, "0 coded_no_margin shards_share_drive"},
+		"one drive and its clone":   {peer.Status{Drives: drives{ok, clone}, SharedShards: 1}, "2"},
 		"too few drives":            {peer.Status{Drives: drives{ok, {State: storage.DriveRemoving}}, SharedShards: 1}, "2"},
 	} {
 		c.Statuses["n0"] = tc.first

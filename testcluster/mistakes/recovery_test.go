@@ -175,7 +175,7 @@ func (s *sequence) retireClones(i int) {
 		return
 	}
 	time.Sleep(healthEvery)
-	if s.describeHealth(health.CodeDriveClone, health.CodeDriveProtected, health.CodeSharedDrive) != "" { // a clone takes no shards
+	if s.describeHealth(health.CodeDriveClone, health.CodeDriveProtected) != "" {
 		return
 	}
 	var points []int
