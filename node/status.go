@@ -90,7 +90,7 @@ type MemberStatus struct {
 	DataFreeBytes  int64                 `json:"data_dir_free_bytes,omitempty"`
 	DataTotalBytes int64                 `json:"data_dir_total_bytes,omitempty"`
 	// Shards is how many of the six shards of each partition it owns in all. ShardBytes is the part of Bytes that is
-	// shards. RemovalCost says what removing the member without draining it does to coded content.
+	// shards. RemovalCost describes what removing the member without draining it does to coded content.
 	Shards      int    `json:"shards,omitempty"`
 	ShardBytes  int64  `json:"shard_bytes,omitempty"`
 	RemovalCost string `json:"removal_cost,omitempty"`

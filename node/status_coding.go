@@ -9,11 +9,11 @@ import (
 	"ringbin/storage"
 )
 
-// CodingStatus says how much content is stored in each form, and what it survives.
+// CodingStatus reports how much content is stored in each form, and what it survives.
 type CodingStatus struct {
 	Setting string `json:"setting"` // the value of erasure_coding
 	// Due is the content that should be converted now, and Waiting is what will be coded after its grace period. The
-	// members that respond count them every few minutes. Obstacle says what holds up the conversion.
+	// members that respond count them every few minutes. Obstacle explains what holds up the conversion.
 	Due      ContentTally `json:"due"`
 	Waiting  ContentTally `json:"waiting"`
 	Obstacle string       `json:"obstacle,omitempty"`

@@ -48,7 +48,7 @@ type Status struct {
 	Converted Tally // since the node started
 	BytesRead int64 // since the node started
 
-	// Obstacle says why due content is not being converted: the cause of a pause, a lack of room, or an error.
+	// Obstacle explains why due content is not being converted: the cause of a pause, a lack of room, or an error.
 	Obstacle string
 	// StalledSince is when an obstacle first appeared after the last conversion. It is zero without an obstacle.
 	StalledSince time.Time

@@ -14,7 +14,7 @@ import (
 // forms for a grace period, and uploads must still fit then.
 const FloorFactor = 2
 
-// pauseReason says why nothing should be converted now, or returns "". Repair and rebalancing need the same drives and
+// pauseReason explains why nothing should be converted now, or returns "". Repair and rebalancing need the same drives and
 // the same rate limit, and a new form would begin with a missing blob.
 func (c *Coder) pauseReason() string {
 	cur, next := c.o.FSM.Ring()
@@ -40,7 +40,7 @@ func (c *Coder) pauseReason() string {
 	return ""
 }
 
-// describeFault says what keeps a member from having all its blobs, or returns "".
+// describeFault reports what keeps a member from having all its blobs, or returns "".
 func describeFault(st peer.Status) string {
 	for _, d := range st.Drives {
 		switch {
@@ -56,7 +56,7 @@ func describeFault(st peer.Status) string {
 	return ""
 }
 
-// lackOfRoom names a member that has no room for its part of a job, or returns "".
+// lackOfRoom names a member that lacks free space for its part of a job, or returns "".
 func (c *Coder) lackOfRoom(j job) string {
 	if info, held, err := c.o.Stat(j.cid); j.to == storage.Replicated && err == nil && held && !info.Corrupt {
 		return "" // the replicas have not been erased yet, so decoding takes no space and frees that of the shards

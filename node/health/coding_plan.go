@@ -182,7 +182,7 @@ func (c CodingChange) Plan() CodingPlan {
 	if p.After.Tolerance.IsBelow(p.Before.Tolerance) {
 		p.Warnings = append(p.Warnings, "Content will survive fewer failures than it does now.")
 	}
-	// A silent member is no reason to refuse: an operator must be able to stop coding during an outage, and the coder
+	// An unreachable member is no reason to refuse: an operator must be able to stop coding during an outage, and the coder
 	// neither converts while a member is down nor fills a disk.
 	if silent := c.namesOf(func(n storage.RingNode) bool { return c.Statuses[n.ID].TotalBytes == 0 }); silent != "" {
 		p.Warnings = append(p.Warnings, "Whether the content fits cannot be checked, because the free space and drives of "+silent+

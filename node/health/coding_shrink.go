@@ -11,7 +11,7 @@ import (
 	"ringbin/storage"
 )
 
-// The functions in this file say what happens to coded content if only the nodes `remaining` store content.
+// The functions in this file describe what happens to coded content if only the nodes `remaining` store content.
 
 func formatBytes(n int64) string { return humanize.IBytes(uint64(max(n, 0))) }
 
@@ -24,7 +24,7 @@ func (c Coding) UnprotectedSchemes(remaining []storage.RingNode) []storage.Schem
 	return slices.DeleteFunc(c.Schemes(), func(s storage.Scheme) bool { return layout.ShardsPerZone(remaining) <= s.Parity() })
 }
 
-// DescribeUnprotected says which coded content would not survive the loss of one zone, and how to prevent that. It
+// DescribeUnprotected reports which coded content would not survive the loss of one zone, and how to prevent that. It
 // returns "" if all would.
 func (c Coding) DescribeUnprotected(remaining []storage.RingNode) string {
 	var named []string
@@ -66,7 +66,7 @@ func (c Coding) DescribeLowerTolerance(planned *storage.Ring) (warnings []string
 	return warnings
 }
 
-// DescribeLackOfRoom names the members that have no room for the shards that a planned ring adds to theirs. It returns
+// DescribeLackOfRoom names the members that lack free space for the shards that a planned ring adds to theirs. It returns
 // "" if there are none. assumedFloor is the minimum free space of members that do not report theirs.
 func (c Coding) DescribeLackOfRoom(planned *storage.Ring, assumedFloor int64) string {
 	var named []string
@@ -82,7 +82,7 @@ func (c Coding) DescribeLackOfRoom(planned *storage.Ring, assumedFloor int64) st
 		return ""
 	}
 	slices.Sort(named)
-	return fmt.Sprintf("the remaining nodes have no room for the shards (%s): first add drives or a node, or delete content", strings.Join(named, ", "))
+	return fmt.Sprintf("the remaining nodes lack free space for the shards (%s): first add drives or a node, or delete content", strings.Join(named, ", "))
 }
 
 // DescribeRemoval returns a paragraph about what removing a member without draining it costs, or "" if it owns no

@@ -16,7 +16,7 @@ import (
 )
 
 // The shards of one content are siblings. The store keeps them on different drives, so that a failed drive costs the
-// content one shard. If no other drive has room, siblings share one, because that is better than a missing shard.
+// content one shard. If no other drive has free space, siblings share one, because that is better than a missing shard.
 // Maintenance separates them later.
 
 // siblings is what a store knows about the drives of shards, beyond its index.
@@ -117,7 +117,7 @@ var errShardsShareDrives = errors.New("shards of the same content share a drive"
 // beforeShards sorts after every whole blob, and before every shard.
 var beforeShards, _ = storage.CIDFromKey(append([]byte{0x7f}, bytes.Repeat([]byte{0xff}, storage.CIDBinaryMax-1)...))
 
-// separateSiblings moves each shard that shares its drive with a sibling to a drive that has none, if one has room. It
+// separateSiblings moves each shard that shares its drive with a sibling to a drive that has none, if one has free space. It
 // reads only the index, unless there is a shard to move.
 func (s *Store) separateSiblings(ctx context.Context) error {
 	if !s.hasSeveralDrives() || storage.BugEnabled(storage.BugSiblingsStay) {

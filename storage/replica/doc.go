@@ -40,6 +40,6 @@ type Placement interface {
 	SortAliveFirst(ids []storage.NodeID) []storage.NodeID
 	// Alive reports whether a node seems alive, which can be wrong.
 	Alive(id storage.NodeID) bool
-	// WasRemoved reports whether a node was removed from the cluster for ever. The current ring may still name it.
+	// WasRemoved reports whether a node was removed from the cluster permanently. The current ring may still name it.
 	WasRemoved(id storage.NodeID) bool
 }
