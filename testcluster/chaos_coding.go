@@ -17,7 +17,7 @@ import (
 // The pace of coding during faults.
 const (
 	chaosGrace     = 4 * time.Second // a receipt lasts half as long, which must be enough for a slow disk
-	schemeTimeMin  = 15 * time.Second
+	minSchemeTime  = 15 * time.Second
 	schemesPerRun  = 15 // at most
 	codableUploads = 2  // after each change of the setting
 )
@@ -134,7 +134,7 @@ type chaosCoding struct {
 
 func (run *chaosRun) startCoding(o Chaos) *chaosCoding {
 	run.c.tb.Helper()
-	x := &chaosCoding{chaosRun: run, every: max(schemeTimeMin, o.Time/schemesPerRun)}
+	x := &chaosCoding{chaosRun: run, every: max(minSchemeTime, o.Time/schemesPerRun)}
 	x.grace = time.Duration(run.c.Node(run.c.anyRunningNode()).Service().Settings().DeletionGraceSeconds) * time.Second
 	x.spare = slices.IndexFunc(run.c.nodes, func(m *member) bool { return m.gone && m.id == "" })
 	x.changeScheme()

@@ -113,7 +113,7 @@ func TestCoderKeepsToTheRateAndThenLeavesDrivesAlone(t *testing.T) {
 		}
 		accesses := func() (sum int64) {
 			for _, p := range c.places() {
-				sum += int64(c.Drives(p.node)[p.drive].Accesses())
+				sum += c.Drives(p.node)[p.drive].Accesses()
 			}
 			return sum
 		}

@@ -21,7 +21,7 @@ var codingAdviceCases = []adviceCase{
 		code: health.CodeNoMargin, nodes: 3, options: oneSpareNode,
 		provoke: func(o *operator) {
 			o.storeCoded()
-			o.loseAndElect(2)
+			o.loseThirdAndElect()
 		},
 		follow: func(o *operator) {
 			o.named("n2")
@@ -36,7 +36,7 @@ var codingAdviceCases = []adviceCase{
 		configure: func(_ *operator, i int, c *node.Config) { c.Zone = []string{"a", "b", "c", "a", "c"}[i] },
 		provoke: func(o *operator) {
 			o.storeCoded()
-			o.loseAndElect(2)
+			o.loseThirdAndElect()
 		},
 		follow: func(o *operator) { o.replaceLostMember(4) },
 	},
@@ -121,7 +121,7 @@ func TestStatusAndRemoveDescribeCodedContent(t *testing.T) {
 		mustContain(o.cli("cluster", "status"), "erasure coding 4+2: 0 B in 0 blobs due for conversion, 0 B in 0 blobs waiting for the grace period\n",
 			"on disk: 0 B of replicas, 3.0 MiB of shards\n", "survives the loss of any two nodes\n",
 			"coded with 4+2: 2.0 MiB in 1 blob; when complete, survives the loss of one node, or any two drives\n", "can lose two more shards\n")
-		o.loseAndElect(2)
+		o.loseThirdAndElect()
 		mustContain(o.cli("cluster", "status"), "margin now: coded content can lose no more shards\n")
 
 		var out bytes.Buffer

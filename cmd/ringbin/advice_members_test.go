@@ -54,7 +54,7 @@ var memberAdviceCases = []adviceCase{
 	},
 	{
 		code: health.CodeNodeDown, name: "lost, one of four", nodes: 3, options: testcluster.Options{Joining: 1},
-		provoke: func(o *operator) { o.loseAndElect(2) },
+		provoke: func(o *operator) { o.loseThirdAndElect() },
 		follow: func(o *operator) {
 			o.run("cluster remove", "NAME", o.finding.Members[0].Name)
 			o.checkRedundancy()
@@ -307,9 +307,9 @@ func inZones(zones ...string) func(*operator, int, *node.Config) {
 	return func(_ *operator, i int, c *node.Config) { c.Zone = zones[i] }
 }
 
-// loseAndElect loses a member, and waits until the others have a leader.
-func (o *operator) loseAndElect(i int) {
-	o.Lose(i)
+// loseThirdAndElect loses the third member, and waits until the others have a leader.
+func (o *operator) loseThirdAndElect() {
+	o.Lose(2)
 	o.WaitLeader()
 	o.WaitReady()
 }

@@ -15,7 +15,7 @@ import (
 // Limits and times of the coder's passes over the content.
 const (
 	passEvery   = 10 * time.Minute // or a quarter of the deletion grace period, if that is shorter
-	passGapMin  = time.Second
+	minPassGap  = time.Second
 	pausePoll   = 2 * time.Second
 	pageSize    = 1000
 	idleFactor  = 50 // a pass waits so many times as long as the last one took to list the content
@@ -106,7 +106,7 @@ func (c *Coder) Run(ctx context.Context) {
 			c.update(func(s *Status) { s.setObstacle(strings.ReplaceAll(err.Error(), "\n", "; ")) })
 		}
 		grace := time.Duration(c.o.FSM.Settings().DeletionGraceSeconds) * time.Second
-		every := min(min(max(grace/4, passGapMin), passEvery)<<min(failures, 10), passEvery)
+		every := min(min(max(grace/4, minPassGap), passEvery)<<min(failures, 10), passEvery)
 		p.awaitNext(ctx, max(every, min(idleFactor*p.listing, idleTimeMax)))
 	}
 }

@@ -11,13 +11,13 @@ import (
 	"ringbin/storage"
 )
 
-// stalledAfterMin outlasts restarts and short rebalances, which pause the coder and have health reasons of their own.
-const stalledAfterMin = 10 * time.Minute
+// minStalledAfter outlasts restarts and short rebalances, which pause the coder and have health reasons of their own.
+const minStalledAfter = 10 * time.Minute
 
 // stalledAfter returns how long an obstacle may hold up conversions before health reports it: six hours by default.
 // Content waits a whole grace period anyway, so a shorter delay does not matter.
 func stalledAfter(grace time.Duration) time.Duration {
-	return min(max(grace/4, stalledAfterMin), 6*time.Hour)
+	return min(max(grace/4, minStalledAfter), 6*time.Hour)
 }
 
 // Progress adds up the coders of the members that respond. It lists each of their obstacles once.

@@ -93,12 +93,13 @@ func (c Coding) DescribeRemoval(id storage.NodeID, remaining []storage.RingNode,
 	}
 	owned := c.Ring.CountShards(id)
 	reads := int64(float64(c.Content.Bytes()) * float64(owned) / storage.Partitions) // a shard takes K others to compute
-	text := fmt.Sprintf("If you remove %s, the remaining nodes rebuild its shards: they read up to %s, and store %s more.",
+	var text strings.Builder
+	fmt.Fprintf(&text, "If you remove %s, the remaining nodes rebuild its shards: they read up to %s, and store %s more.",
 		c.name(id), formatBytes(reads), formatBytes(c.BytesOfShards(owned)))
 	for _, s := range c.UnprotectedSchemes(remaining) {
 		bytes := c.Tally(s).Bytes
-		text += fmt.Sprintf(" Too few nodes or zones then remain for %s, so they decode all of it: its replicas take %s, in addition to %s of shards until those are erased.",
+		fmt.Fprintf(&text, " Too few nodes or zones then remain for %s, so they decode all of it: its replicas take %s, in addition to %s of shards until those are erased.",
 			c.describeTally(s), formatBytes(bytes*int64(min(copies, len(remaining)))), formatBytes(s.ShardSize(bytes)*storage.ShardCount))
 	}
-	return text + " It is better to replace a failed node: start a new one with --replace " + ShellQuote(c.name(id)) + "."
+	return text.String() + " It is better to replace a failed node: start a new one with --replace " + ShellQuote(c.name(id)) + "."
 }

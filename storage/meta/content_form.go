@@ -52,17 +52,18 @@ func (c CodedContent) Contents() int64 { return c.With33.Contents + c.With42.Con
 // Bytes returns their size.
 func (c CodedContent) Bytes() int64 { return c.With33.Bytes + c.With42.Bytes }
 
-// add counts content with a scheme if n is 1, and subtracts it if n is -1. Replicated content is not counted.
-func (c *CodedContent) add(cid storage.CID, s storage.Scheme, n int64) {
+// plus adds content with a scheme if n is 1, and subtracts it if n is -1. Replicated content is not counted.
+func (c CodedContent) plus(cid storage.CID, s storage.Scheme, n int64) CodedContent {
 	tally := &c.With33
 	switch s {
 	case storage.Replicated:
-		return
+		return c
 	case storage.Scheme42:
 		tally = &c.With42
 	case storage.Scheme33:
 	}
 	tally.Contents, tally.Bytes = tally.Contents+n, tally.Bytes+n*cid.Size()
+	return c
 }
 
 func readCodingRecord(r table.Reader) (codingRecord, bool) {
@@ -161,8 +162,8 @@ func (t *tx) updateCodedContent(cid storage.CID, old, now blobRecord) {
 		return
 	}
 	rec, _ := readCodingRecord(t)
-	rec.Coded.add(cid, was, -1)
-	rec.Coded.add(cid, is, 1)
+	rec.Coded = rec.Coded.plus(cid, was, -1)
+	rec.Coded = rec.Coded.plus(cid, is, 1)
 	table.Put(t, singletonKey(singleCoding), rec)
 }
 
@@ -312,7 +313,7 @@ func (c *check) checkForms() {
 			return
 		}
 		cid, scheme := cidFromKey(k[1:]), b.countedScheme(rec.Restores)
-		found.add(cid, scheme, 1)
+		found = found.plus(cid, scheme, 1)
 		switch {
 		case !b.Shards.Scheme.IsCoded() || len(b.Shards.Hashes) != storage.ShardCount*storage.ShardHashBytes:
 			c.reportProblem("%s has the scheme %d with %d bytes of hashes", cid, b.Shards.Scheme, len(b.Shards.Hashes))
