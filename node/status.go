@@ -193,10 +193,30 @@ func timeOrNil(millis int64) *time.Time {
 
 // RemoveNode removes a dead member: its vote, its address and its place in the
 // ring. Its id is never accepted again. For a living node use [Service.Leave].
+// It returns KindConflict if coded content may have too few shards without the member's.
 func (s *Service) RemoveNode(ctx context.Context, c accounts.Caller, id storage.NodeID) error {
-	if err := s.requireOperatorAndMember(ctx, "node.RemoveNode", c, id); err != nil {
+	const op = "node.RemoveNode"
+	if err := s.requireOperatorAndMember(ctx, op, c, id); err != nil {
 		return err
 	}
+	if len(s.n.coding(nil).Schemes()) > 0 {
+		s.n.monitor.checkHealth(ctx)
+		if loss := s.n.coding(s.n.monitor.lastStatuses()).DescribeLossByRemoval(id); loss != "" {
+			return &storage.Error{Op: op, Kind: storage.KindConflict, Text: loss}
+		}
+	}
+	return s.removeMember(ctx, id)
+}
+
+// ForceRemoveNode is like [Service.RemoveNode], but accepts the loss of coded content.
+func (s *Service) ForceRemoveNode(ctx context.Context, c accounts.Caller, id storage.NodeID) error {
+	if err := s.requireOperatorAndMember(ctx, "node.ForceRemoveNode", c, id); err != nil {
+		return err
+	}
+	return s.removeMember(ctx, id)
+}
+
+func (s *Service) removeMember(ctx context.Context, id storage.NodeID) error {
 	if err := s.n.manager.removeNode(ctx, id); err != nil {
 		return err
 	}

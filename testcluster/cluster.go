@@ -395,15 +395,15 @@ func (c *Cluster) restartAll() {
 	}
 }
 
-// Remove removes node i, which is down, from the cluster. It sends the request to node number
-// `through`. Restart does not start node i again.
+// Remove removes node i, which is down, from the cluster, even if coded content needs its shards. It sends the request
+// to node number `through`. Restart does not start node i again.
 func (c *Cluster) Remove(i, through int) {
 	c.tb.Helper()
 	c.mu.Lock()
 	id := c.nodes[i].id
 	c.nodes[i].gone = true
 	c.mu.Unlock()
-	a, err := c.Operator(through).Do(http.MethodDelete, "/api/admin/cluster/nodes/"+string(id), nil, nil)
+	a, err := c.Operator(through).Do(http.MethodDelete, "/api/admin/cluster/nodes/"+string(id)+"?force=true", nil, nil)
 	if err != nil || a.Status != http.StatusOK {
 		c.tb.Fatalf("removing node %d: %v %d %s", i, err, a.Status, a.Body)
 	}

@@ -58,6 +58,32 @@ func TestHealthFollowsTheMargin(t *testing.T) {
 	})
 }
 
+func TestRemovalKeepsTheLastShards(t *testing.T) {
+	t.Parallel()
+	withCoded(t, 3, storage.Scheme42, testcluster.Options{Drives: func(int) []int64 { return []int64{driveBytes} }}, func(c *codedRig) {
+		c.Kill(2)
+		c.PullDrive(1, 0)
+		if _, err := c.Node(1).Service().ProbeDrives(c.t.Context(), accounts.Caller{Operator: true}, c.ID(1)); err != nil {
+			c.t.Fatal(err)
+		}
+		c.waitMargin(-2)
+		const why = "removing n2 may lose coded content, because too few shards remain without those on n1 and n2"
+		path := "/api/admin/cluster/nodes/n2"
+		a, err := c.Operator(0).Do(http.MethodDelete, path, nil, nil)
+		if err != nil || a.Status != http.StatusConflict || !strings.Contains(string(a.Body), why) {
+			c.t.Fatalf("removal with too few shards: %v %d %s", err, a.Status, a.Body)
+		}
+		c.mustShow("/admin/nodes/n2", url.Values{"do": {"remove"}, "typed": {"n2"}}, why, "too few shards to be rebuilt")
+		c.ReturnDrive(1, 0)
+		c.waitMargin(0)
+		if a, err = c.Operator(0).Do(http.MethodDelete, path, nil, nil); err != nil || a.Status != http.StatusOK {
+			c.t.Fatalf("removal with enough shards: %v %d %s", err, a.Status, a.Body)
+		}
+		c.Lose(2)
+		c.readEverywhere()
+	})
+}
+
 // TestCodedContentKeepsItsZones has enough nodes for the replicas and votes, but only node 2 is in the third zone.
 func TestCodedContentKeepsItsZones(t *testing.T) {
 	t.Parallel()

@@ -182,7 +182,11 @@ func (d *dialect) removeNode(w http.ResponseWriter, r *http.Request, p httproute
 	if err != nil {
 		return err
 	}
-	if err := d.s.RemoveNode(r.Context(), c, id); err != nil {
+	remove := d.s.RemoveNode
+	if r.URL.Query().Get("force") == "true" {
+		remove = d.s.ForceRemoveNode
+	}
+	if err := remove(r.Context(), c, id); err != nil {
 		return err
 	}
 	return rest.RespondJSON(w, http.StatusOK, struct {

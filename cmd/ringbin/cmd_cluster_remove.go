@@ -29,10 +29,12 @@ To decommission a running member, use "ringbin cluster leave" instead, which
 moves its content to other nodes first. When run in a terminal, this command
 asks for confirmation if the member is still reachable, or has shards of coded
 content. The remaining nodes must rebuild those, so it is better to replace the
-member with "ringbin serve --replace".`,
+member with "ringbin serve --replace". If too few shards may remain for the
+rebuild, the command requires --force.`,
 	}
-	var yes bool
+	var yes, force bool
 	cmd.Flags().BoolVar(&yes, "yes", false, "do not ask for confirmation, even if the member is reachable")
+	cmd.Flags().BoolVar(&force, "force", false, "remove the member even if coded content may be lost with it")
 	o := addOperatorFlags(cmd)
 	cmd.ValidArgsFunction = o.remoteCompletion(o.operatorClient, false, completeMemberNames)
 	o.setRunWithClient(o.operatorClient, func(cmd *cobra.Command, c *client.Client, args []string) error {
@@ -53,7 +55,7 @@ member with "ringbin serve --replace".`,
 		if why != nil && len(o.urls) == 1 { // with several URLs, another node may still reach a majority
 			return why
 		}
-		if err := removeMember(cmd, c, m.ID); why == nil || !errors.Is(err, client.ErrTimeout) {
+		if err := removeMember(cmd, c, m.ID, force); why == nil || !errors.Is(err, client.ErrTimeout) {
 			return err
 		}
 		return why
@@ -107,12 +109,16 @@ func checkQuorumForRemoval(s node.ClusterStatus) error {
 		responding, voters, strings.Join(down, ", "), strings.TrimSuffix(health.AdviceQuorumLost, ".")))
 }
 
-func removeMember(cmd *cobra.Command, c *client.Client, id string) error {
+func removeMember(cmd *cobra.Command, c *client.Client, id string, force bool) error {
 	var r struct {
 		ID      string `json:"id"`
 		Removed bool   `json:"removed"`
 	}
-	if err := c.Call(cmd.Context(), http.MethodDelete, "/api/admin/cluster/nodes/"+url.PathEscape(id), nil, &r); err != nil {
+	path := "/api/admin/cluster/nodes/" + url.PathEscape(id)
+	if force {
+		path += "?force=true"
+	}
+	if err := c.Call(cmd.Context(), http.MethodDelete, path, nil, &r); err != nil {
 		return err
 	}
 	return printResult(cmd, r, func(w io.Writer) {

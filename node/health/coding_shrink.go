@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/dustin/go-humanize"
+	"github.com/dustin/go-humanize/english"
 
 	"ringbin/cluster/layout"
 	"ringbin/storage"
@@ -85,11 +86,31 @@ func (c Coding) DescribeLackOfRoom(planned *storage.Ring, assumedFloor int64) st
 	return fmt.Sprintf("the remaining nodes lack free space for the shards (%s): first add drives or a node, or delete content", strings.Join(named, ", "))
 }
 
+// DescribeLossByRemoval explains why coded content may depend on the shards of a member, and what to do instead of
+// removing it. It returns "" if the other members have enough shards.
+func (c Coding) DescribeLossByRemoval(id storage.NodeID) string {
+	margin := c.margin(func(n storage.RingNode, owned int) int {
+		if n.ID == id {
+			return owned
+		}
+		return c.countLacking(n, owned)
+	})
+	if margin == nil || margin.Shards >= 0 || c.Ring.CountShards(id) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("removing %s may lose coded content, because too few shards remain without those on %s. "+
+		"Bring back the members and drives that still exist, and let them repair; or use \"ringbin cluster remove --force\" to accept the loss",
+		c.name(id), english.WordSeries(margin.Lacking, "and"))
+}
+
 // DescribeRemoval returns a paragraph about what removing a member without draining it costs, or "" if it owns no
-// shards of any content.
+// shards of any content. It promises no rebuild that may be impossible.
 func (c Coding) DescribeRemoval(id storage.NodeID, remaining []storage.RingNode, copies int) string {
 	if len(c.Schemes()) == 0 || c.Ring.CountShards(id) == 0 {
 		return ""
+	}
+	if c.DescribeLossByRemoval(id) != "" {
+		return "Without " + c.name(id) + ", coded content may have too few shards to be rebuilt."
 	}
 	owned := c.Ring.CountShards(id)
 	reads := int64(float64(c.Content.Bytes()) * float64(owned) / storage.Partitions) // a shard takes K others to compute

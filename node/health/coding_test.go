@@ -93,7 +93,7 @@ func TestShrinkingIsDescribedInFigures(t *testing.T) {
 			`one node would hold 3 of the 6 shards, and 400 GiB of content coded with 4+2 can lose only 2: first add a node, or run "ringbin settings set erasure_coding=3+3"`,
 			"one drive, but not a node", "n1 needs 100 GiB and has 80 GiB", "decode all of it: its replicas take 800 GiB, in addition to 600 GiB of shards",
 		}},
-		{2, [4]string{`run "ringbin settings set erasure_coding=off"`, "no node or drive", "n1 needs 300 GiB", "replicas take 400 GiB"}},
+		{2, [4]string{`run "ringbin settings set erasure_coding=off"`, "no node or drive", "n1 needs 300 GiB", "too few shards to be rebuilt"}},
 	} {
 		c, nodes := codedCluster(t, tc.size)
 		planned, err := c.PlanRing(nodes[1:], 3)
