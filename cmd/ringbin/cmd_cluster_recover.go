@@ -101,8 +101,8 @@ func printRecovery(w io.Writer, r offline.RecoverReport) {
 	for _, g := range r.Running {
 		line("runs        %s  %s  %s", g.ID, g.Name, g.RPC)
 	}
-	if len(r.Removed) < r.Majority {
-		line("            the other %d members are not a majority: if this node is healthy, \"ringbin cluster remove\" may be enough", len(r.Removed))
+	if r.Voter && r.Majority == 1 && len(r.Removed) > 0 { // a removal needs a majority of the voters
+		line("            this node is the only voter: if it is healthy, \"ringbin cluster remove\" may be enough")
 	}
 	if r.Done {
 		line("done        epoch %d begins at index %d: start this node, then add new nodes", r.Epoch, r.Index)

@@ -7,6 +7,17 @@ import (
 	"ringbin/node/offline"
 )
 
+func TestRecoverySuggestsRemovalOnlyWithAQuorum(t *testing.T) {
+	t.Parallel()
+	for majority, want := range map[int]bool{1: true, 2: false} {
+		var out strings.Builder
+		printRecovery(&out, offline.RecoverReport{Voter: true, Majority: majority, Removed: make([]offline.RemovedMember, 1)})
+		if strings.Contains(out.String(), "cluster remove") != want {
+			t.Errorf("with a majority of %d:\n%s", majority, &out)
+		}
+	}
+}
+
 func TestRecoveryReportSeparatesCodedContent(t *testing.T) {
 	t.Parallel()
 	report := offline.RecoverReport{Blobs: 10, BlobBytes: 1000, Lost: 1, LostBytes: 100}
