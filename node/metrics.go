@@ -178,7 +178,7 @@ func (n *Node) registerCodingMetrics(gauge gaugeFunc) {
 		byScheme("coded_contents", "Contents in the cluster that are stored as shards.", func(t meta.CodedTally) int64 { return t.Contents })
 		byScheme("coded_bytes", "Size of the contents in the cluster that are stored as shards, without parity.", func(t meta.CodedTally) int64 { return t.Bytes })
 	}
-	gauge("coded_margin_shards", "How many more shards the worst coded content can lose, at least. NaN while no content is coded.", func() float64 {
+	gauge("coded_margin_shards", "How many more shards the worst coded content can lose, at least; lost content is not counted. NaN while no content is coded.", func() float64 {
 		if m := n.monitor.codedMargin.Load(); m != nil {
 			return float64(m.Shards)
 		}

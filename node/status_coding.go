@@ -23,8 +23,9 @@ type CodingStatus struct {
 	Replicas     Survival       `json:"replicas"`
 	Schemes      []SchemeStatus `json:"schemes"` // those that any content has
 	// Margin is how many more shards the worst coded content can lose now, at least. If it is negative, content may
-	// be unreadable. It is nil if no content is coded.
-	Margin *int `json:"margin,omitempty"`
+	// be unreadable. It is nil if no content is coded. It does not cover lost content, which AnyLost reports.
+	Margin  *int `json:"margin,omitempty"`
+	AnyLost bool `json:"any_lost,omitempty"`
 }
 
 // ContentTally is the number and size of some contents.
@@ -56,7 +57,11 @@ func (s CodingStatus) MarginText() string {
 	case *s.Margin < 0:
 		return "coded content may have too few shards to be read"
 	}
-	return "coded content can lose " + []string{"no more shards", "one more shard", "two more shards", "three more shards"}[min(*s.Margin, 3)]
+	text := "coded content can lose " + []string{"no more shards", "one more shard", "two more shards", "three more shards"}[min(*s.Margin, 3)]
+	if s.AnyLost {
+		return "some content is lost; the remaining " + text
+	}
+	return text
 }
 
 // coding combines this node's metadata with the statuses of the members that respond.
@@ -93,6 +98,7 @@ func summarizeCoding(c health.Coding, setting storage.Scheme) *CodingStatus {
 	}
 	for _, st := range c.Statuses {
 		out.ReplicaBytes, out.ShardBytes = out.ReplicaBytes+st.BlobBytes-st.ShardBytes, out.ShardBytes+st.ShardBytes
+		out.AnyLost = out.AnyLost || st.Lost > 0
 	}
 	for _, s := range c.Schemes() {
 		out.Schemes = append(out.Schemes, SchemeStatus{survival(s), s.String(), c.Tally(s).Contents, c.Tally(s).Bytes})

@@ -16,8 +16,8 @@ var codingAdvice = []reasonInfo{
 	},
 	{
 		code: CodeSharedDrive, severity: SeverityWarning,
-		meaning: "Shards of the same content share a drive, because the node's other drives were full or out of service. If that drive fails, the content loses several shards.",
-		do:      "Run \"ringbin drive list\". On the named nodes, replace the drives that are out of service, and add a drive if one is full. The nodes then separate the shards automatically.",
+		meaning: "Shards of the same content share a drive, because the node's other drives were full or out of service, or because it had more shards before a rebalance. If that drive fails, the content loses several shards.",
+		do:      "Run \"ringbin drive list\". On the named nodes, replace the drives that are out of service, and add a drive if one is full. After a rebalance, wait one grace period. The nodes then separate the shards automatically.",
 	},
 	{
 		code: CodeCodingStalled, severity: SeverityWarning,

@@ -179,14 +179,17 @@ func (c CodingChange) Plan() CodingPlan {
 		"Such content now survives the loss of " + p.Before.Survives + ".",
 		"Afterwards it survives the loss of " + p.After.Survives + ".",
 	}, c.advise()...)
-	if p.After.Tolerance.IsBelow(p.Before.Tolerance) {
+	switch {
+	case p.After.Tolerance.IsBelow(p.Before.Tolerance):
 		p.Warnings = append(p.Warnings, "Content will survive fewer failures than it does now.")
+	case c.From.IsCoded() && c.To.IsCoded() && c.To.Parity() < c.From.Parity(): // Tolerance counts only whole drives
+		p.Warnings = append(p.Warnings, fmt.Sprintf("Content will survive the loss of %d shards instead of %d.", c.To.Parity(), c.From.Parity()))
 	}
 	// An unreachable member is no reason to refuse: an operator must be able to stop coding during an outage, and the coder
 	// neither converts while a member is down nor fills a disk.
 	if silent := c.namesOf(func(n storage.RingNode) bool { return c.Statuses[n.ID].TotalBytes == 0 }); silent != "" {
 		p.Warnings = append(p.Warnings, "Whether the content fits cannot be checked, because the free space and drives of "+silent+
-			" are unknown. Nothing is converted while a member is down.")
+			" are unknown. The figures assume that each comes back with one drive. Nothing is converted while a member is down.")
 	}
 	return p
 }
@@ -217,6 +220,9 @@ func (c CodingChange) advise() []string {
 	advice := []string{"Content is coded one grace period (" + grace + ") after its last upload, and the space of its old form is freed one more grace period later."}
 	if n := len(c.Nodes); c.To == storage.Scheme42 && n >= recommendedNodesMin && n <= recommendedNodesMax {
 		advice = append(advice, fmt.Sprintf("On %d nodes, 3+3 is recommended: with 4+2, a destroyed node and one bad sector lose content.", n))
+	}
+	if c.Planned.R*c.To.Data() <= storage.ShardCount {
+		advice = append(advice, fmt.Sprintf("%v saves no space on this cluster, which keeps only %s.", c.To, english.Plural(c.Planned.R, "replica", "")))
 	}
 	if bare := c.namesOf(func(n storage.RingNode) bool {
 		st, responds := c.Statuses[n.ID]
