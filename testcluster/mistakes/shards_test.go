@@ -1,7 +1,7 @@
 package mistakes_test
 
 import (
-	"crypto/sha512"
+	"crypto/sha256"
 	"fmt"
 	"slices"
 
@@ -45,7 +45,7 @@ func (s *sequence) addPieces(cid storage.CID) {
 		s.t.Fatal(err)
 	}
 	for i, shard := range shards {
-		hash := sha512.Sum512(shard)
+		hash := sha256.Sum256(shard)
 		b.shards = append(b.shards, cid.Shard(s.scheme, i, hash[:]))
 		s.pieces[b.shards[i]] = piece{fmt.Sprintf("%s.%d", b.name, i), shard}
 	}
