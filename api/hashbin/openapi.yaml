@@ -2021,6 +2021,7 @@ paths:
       security: [{operator: []}, {operatorHeader: []}]
       parameters:
         - $ref: '#/components/parameters/member'
+        - {name: force, in: query, schema: {type: boolean}, description: "true removes the member even if coded content may be lost with it"}
       responses:
         "200":
           description: Removed
@@ -3681,6 +3682,7 @@ components:
         replica_bytes: {type: integer, format: int64, minimum: 0, description: "On the disks of the reachable members"}
         shard_bytes: {type: integer, format: int64, minimum: 0, description: "On the disks of the reachable members"}
         margin: {type: integer, format: int64, description: "How many more shards the worst coded content can lose now, at least. Negative if content may be unreadable, and absent if none is coded"}
+        any_lost: {type: boolean, description: "Present if some content is lost, which the margin does not cover"}
         replicas:
           type: object
           required: [tolerance, survives]
