@@ -88,8 +88,12 @@ func TestSchemeIsPlannedAndItsProgressShown(t *testing.T) {
 	const total = 6 * codedBytes
 	withCoded(t, 3, storage.Replicated, testcluster.Options{}, func(c *codedRig) {
 		for _, wrong := range []string{"4 2", "on", "OFF", "8+4", "4%2B2", ""} {
-			c.mustAnswer(http.MethodPatch, "", wrong, http.StatusBadRequest, "must be off, 4+2 or 3+3")
-			c.mustShow("/admin/settings", url.Values{"do": {"review"}, "set.erasure_coding": {wrong}}, "must be off, 4+2 or 3+3")
+			why := "must be off, 4+2 or 3+3"
+			c.mustAnswer(http.MethodPatch, "", wrong, http.StatusBadRequest, why)
+			if wrong == "" {
+				why = "erasure_coding: the value is empty; expected off, 4+2 or 3+3"
+			}
+			c.mustShow("/admin/settings", url.Values{"do": {"review"}, "set.erasure_coding": {wrong}}, why)
 		}
 		var plan node.SettingsPlan
 		if err := json.Unmarshal(c.mustAnswer(http.MethodPost, "/plan", "4+2", http.StatusOK), &plan); err != nil {
