@@ -50,7 +50,7 @@ var mutants = []mutant{
 	{storage.BugNoBarrier, "", "TestNewLeaderKnowsAll", `I4: node`, formCluster},
 	{storage.BugReceiptUnsynced, "", "TestPowerLossOfAll", `I1: acknowledged`, formCluster},
 	{storage.BugReceiptUnsynced, "storage/blob", "TestPowerLossAtEveryWrite", `Stat of .* bytes: .* false, <nil>`, formStore},
-	{storage.BugDriveDirUnsynced, "storage/blob", "TestPowerLossWithDrives", `the file is missing or damaged`, formStore},
+	{storage.BugDriveDirUnsynced, "storage/blob", "TestPowerLossWithDrives", `the file is missing, unreadable or damaged`, formStore},
 	{storage.BugReceiptWithoutFile, "storage/blob", "TestNoReceiptWithoutFile", `I3: a receipt`, formBlobs},
 	{storage.BugOneCopy, "", "TestOneCopyIsNotEnough", `I1: `, formCluster},
 	{storage.BugSkipUnknown, "storage/meta", "TestHalts", `OnHalt's calls: got 0, want 1`, formFSM},
