@@ -332,18 +332,14 @@ func (r *codedReaders) stop() {
 
 // checkGrowth adds a fourth node. Each shard must either keep its file, or be fetched once by the new node.
 func (c *codedProcesses) checkGrowth() {
-	pulled := func(s node.ClusterStatus) (blobs int) {
-		for _, m := range s.Nodes {
-			blobs += int(m.PulledBlobs)
-		}
-		return blobs
-	}
-	pulledBefore, before := pulled(c.waitForFullMargin()), map[storage.CID]driveFile{}
+	c.waitForFullMargin()
+	before := map[storage.CID]driveFile{}
 	for _, f := range c.files() {
 		before[f.blob] = f
 	}
 	added := c.p.Join(c.bin, c.addDrives()...)
-	s, moved := c.waitForFullMargin(), 0
+	c.waitForFullMargin()
+	moved := 0
 	for _, f := range c.files() {
 		switch was := before[f.blob]; {
 		case !f.isBlob:
@@ -353,11 +349,19 @@ func (c *codedProcesses) checkGrowth() {
 			c.tb.Errorf("%s was written again", f.path)
 		}
 	}
-	if fetched := pulled(s) - pulledBefore; fetched != moved {
-		c.tb.Errorf("%d shards moved, and %d were fetched", moved, fetched)
+	var member node.MemberStatus
+	wait.Until(c.tb, codedWait, "the count of fetched shards", func() string { // a status can be older than the files
+		s := c.waitForFullMargin()
+		member = s.Nodes[slices.IndexFunc(s.Nodes, func(m node.MemberStatus) bool { return m.HTTP == c.p.Addr(added) })]
+		if member.PulledBlobs < int64(moved) {
+			return fmt.Sprintf("%d of %d", member.PulledBlobs, moved)
+		}
+		return ""
+	})
+	if member.PulledBlobs != int64(moved) {
+		c.tb.Errorf("%d shards moved, and %d were fetched", moved, member.PulledBlobs)
 	}
-	owned := s.Nodes[slices.IndexFunc(s.Nodes, func(m node.MemberStatus) bool { return m.HTTP == c.p.Addr(added) })].Shards
-	ofRing := 100 * float64(owned) / (storage.Partitions * storage.ShardCount)
+	ofRing := 100 * float64(member.Shards) / (storage.Partitions * storage.ShardCount)
 	ofFiles := 100 * float64(moved) / float64(c.contents*storage.ShardCount)
 	c.tb.Logf("%v, three nodes to four: %.1f %% of the ring's places and %d of %d files (%.1f %%) moved, all to the new node; no other file was written",
 		c.scheme, ofRing, moved, c.contents*storage.ShardCount, ofFiles)
