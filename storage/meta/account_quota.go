@@ -347,6 +347,8 @@ type Claim struct {
 	Pending         int64        // bytes of other uploads of the account that are under way
 	Bucket          string       // the bucket that it is written to, if any
 	AnonymousWriter bool         // a request without a key writes it to a public bin of the account
+
+	Mode EncryptionMode // of the content; a bucket's quota counts the plaintext
 }
 
 // CheckQuota returns an error of KindFull (insufficient_storage) if Apply would refuse
@@ -393,7 +395,7 @@ func (f *FSM) checkBucketQuota(c Claim) error {
 	if c.Replaces != nil {
 		freed += c.Replaces.Size()
 	}
-	if refusal := b.quotaExceededError(c.Size, freed); refusal != nil {
+	if refusal := b.quotaExceededError(c.Mode.PlainSize(c.Size), freed); refusal != nil {
 		return refusal
 	}
 	return nil

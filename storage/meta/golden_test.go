@@ -345,6 +345,19 @@ var laterFields = map[string]Command{
 	"SetRing.Ring.Shards":                       SetRing{Ring: withShards(testRing(1, 1, "n1"), 0, 0, 0, 0, 0, 0)},
 	"NewEpoch.Ring.Shards":                      NewEpoch{Node: testNode("n1", 3), Ring: withShards(testRing(2, 1, "n1"), 0, 0, 0, 0, 0, 0)},
 	"SetSettings.Patch.S3.ConfinePublicObjects": SetSettings{Patch: SettingsPatch{S3: &S3Patch{ConfinePublicObjects: new(true)}}},
+
+	"SetSettings.Patch.S3.Encryption": SetSettings{Patch: SettingsPatch{S3: &S3Patch{Encryption: new(EncryptionRequested)}}},
+	"PutObject.Encryption":            PutObject{Bucket: "photos", Key: "a", CID: sized(40, 'x'), ETag: "e", Encryption: goldenEncryption()},
+	"BeginUpload.Encryption":          BeginUpload{ID: "upload1", Bucket: "photos", Key: "a", Encryption: goldenEncryption()},
+	"PutPart.Mode":                    PutPart{Upload: "upload1", Number: 1, CID: sized(40, 'x'), ETag: "e", Mode: WithClientKey},
+	"CompleteUpload.Overhead":         CompleteUpload{Upload: "upload1", Parts: 1, ETag: "e-1", Overhead: 32},
+	"CopyObject.FromEncryption":       CopyObject{FromBucket: "photos", FromKey: "a", FromETag: "e", Bucket: "photos", Key: "b", FromEncryption: goldenEncryption()},
+	"CopyObject.Encryption":           CopyObject{FromBucket: "photos", FromKey: "a", FromETag: "e", Bucket: "photos", Key: "b", Encryption: goldenEncryption()},
+	"CopyObject.AsStored":             CopyObject{FromBucket: "photos", FromKey: "a", FromETag: "e", Bucket: "photos", Key: "b", AsStored: true},
+	"CopyObject.Content": CopyObject{
+		FromBucket: "photos", FromKey: "a", FromETag: "e", Bucket: "photos", Key: "b", Content: &CopiedContent{CID: sized(100, 'x'), ETag: "f", Receipts: []storage.Receipt{{Node: "n1"}}},
+	},
+	"UpdateBucket.Encryption": UpdateBucket{Name: "photos", Encryption: &BucketEncryption{ByDefault: true, BlocksClientKeys: true}},
 }
 
 // laterInValues are such fields in values. They are set in the golden file of
@@ -362,8 +375,9 @@ var laterInValues = map[string]bool{
 	"Bucket.Ownership": true, "Bucket.InitialOwnership": true, // in TestGoldenBucketConfiguration
 	"Bucket.Options":   true,                                    // in TestGoldenBucketConfiguration
 	"Account.Deletion": true, "Redeemed.Account.Deletion": true, // in TestGoldenAccountDeletion
-	"Upload.Origin": true, // in TestGoldenOrigins
-	"Upload.Match":  true, "Upload.By": true, "Upload.Sums": true, "Upload.Traits": true, "Upload.LockedUntil": true, "Upload.Holds": true,
+	"Upload.Origin":     true,                            // in TestGoldenOrigins
+	"Upload.Encryption": true, "Bucket.Encryption": true, // in TestGoldenEncryption
+	"Upload.Match": true, "Upload.By": true, "Upload.Sums": true, "Upload.Traits": true, "Upload.LockedUntil": true, "Upload.Holds": true,
 	"Upload.References": true, "Link.References": true, "Account.Strangers": true, "Redeemed.Account.Strangers": true,
 	"Account.Paid.Answers": true, "Account.Paid.Uploads": true, "Account.Free.Answers": true, "Account.Free.Uploads": true,
 	"Redeemed.Account.Paid.Answers": true, "Redeemed.Account.Paid.Uploads": true,

@@ -63,6 +63,7 @@ func goldenObjectCommands() []Command {
 			Tags: &[]Tag{{Key: "team", Value: "a"}}, Access: new(AccessPrivate), Bypass: true,
 		},
 		SetBucketText{Bucket: "photos", Kind: TextCORS, Text: []byte("<CORSConfiguration/>")},
+		PutMasterKey{Key: MasterKey{Number: 300, Sealed: []byte{1, 2, 3}}, Was: []byte{4}},
 		SetWebhook{Name: "thumbs", URL: "https://thumbs.example.net/hook", Sealed: []byte{1, 2, 3}, Was: []byte{4}},
 		RemoveWebhook{Name: "thumbs"},
 		PassEvents{Target: "thumbs", Number: 300, Through: EventPosition{Index: 70_000, N: 300}, Lost: true, Told: 5},
@@ -131,6 +132,35 @@ func TestGoldenOrigins(t *testing.T) {
 	}
 	var got records
 	err = table.Unmarshal(golden(t, "value-origins", stored), &got)
+	equal(t, "records", []any{got, err}, []any{want, error(nil)})
+}
+
+func goldenEncryption() Encryption {
+	return Encryption{Mode: WithClusterKey, Master: 300, Wrapped: []byte{1, 2, 3}}
+}
+
+func TestGoldenEncryption(t *testing.T) {
+	t.Parallel()
+	type records struct {
+		Object  Object
+		Upload  Upload
+		Part    Part
+		Bucket  Bucket
+		Masters []MasterKey
+	}
+	want := records{
+		Object{ETag: "e", CID: sized(40, 'x'), Encryption: goldenEncryption()},
+		Upload{ID: "upload1", Encryption: Encryption{Mode: WithClientKey, Wrapped: []byte{4}}},
+		Part{CID: sized(40, 'x'), ETag: "e", Mode: WithClientKey},
+		Bucket{Name: "photos", Encryption: BucketEncryption{ByDefault: true, BlocksClientKeys: true}},
+		[]MasterKey{{Number: 1, Sealed: []byte{5}}},
+	}
+	stored, err := table.Marshal(want)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var got records
+	err = table.Unmarshal(golden(t, "value-encryption", stored), &got)
 	equal(t, "records", []any{got, err}, []any{want, error(nil)})
 }
 

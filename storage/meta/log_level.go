@@ -61,8 +61,8 @@ const (
 	// host, wildcards in policies, permissions by effect, caps on an account's records, and event queues per bucket.
 	Level4 Level = 4
 
-	// Level5 adds the outages of drives to the event log, [CondemnEarly], and erasure coding. It also keeps out
-	// version 1.1.0, which would erase blobs on protected drives.
+	// Level5 adds the outages of drives to the event log, [CondemnEarly], erasure coding and [Encryption]. It also
+	// keeps out version 1.1.0, which would erase blobs on protected drives.
 	Level5 Level = 5
 
 	// LevelNewest is the highest feature level that this program supports.

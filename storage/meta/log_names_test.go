@@ -32,7 +32,7 @@ func TestStoredCommandNames(t *testing.T) {
 		121: "ResealS3Key", 122: "UpdateBucket", 123: "ExpireObjects", 124: "SetBucketText", 125: "UpdateObject",
 		126: "UpdateLink", 145: "SetEventTarget", 146: "RemoveEventTarget", 147: "PassEvents", 150: "RecordActivity",
 		151: "ObserveCluster", 160: "DeleteAccount", 161: "RestoreAccount", 175: "AdmitIdentity", 176: "BarIdentity",
-		32: "FenceEpoch", 33: "InitCluster", 148: "ResumeEvents",
+		32: "FenceEpoch", 33: "InitCluster", 148: "ResumeEvents", 149: "PutMasterKey",
 		27: "CondemnEarly", 28: "SetForm",
 		127: "GrantScopes", 128: "RecordScopeRefusal", 129: "SetBucketQuota",
 	}

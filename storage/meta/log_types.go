@@ -112,6 +112,7 @@ var specs = indexSpecsByType(
 	defineCommand(146, "RemoveEventTarget", (*tx).removeWebhook).withMinLevel(Level3),
 	defineCommand(147, "PassEvents", (*tx).passEvents).withMinLevel(Level3),
 	defineCommand(148, "ResumeEvents", (*tx).resumeEvents).withMinLevel(Level4),
+	defineCommand(149, "PutMasterKey", (*tx).putMasterKey).withMinLevel(Level5),
 
 	defineCommand(150, "RecordActivity", (*tx).recordActivity).withMinLevel(Level3),
 	defineCommand(151, "ObserveCluster", (*tx).observeCluster).withMinLevel(Level3),

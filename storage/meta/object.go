@@ -37,6 +37,10 @@ type Object struct {
 	Marker   bool  `cbor:"14,keyasint,omitempty"` // a delete marker: the name was deleted; it has no content
 
 	Origin ObjectOrigin `cbor:"15,keyasint,omitzero"`
+
+	// Encryption makes the content a ciphertext, and Size that of its plaintext. WithClientKey, the value of Checksum is
+	// sealed with the data key too.
+	Encryption Encryption `cbor:"16,keyasint,omitzero"`
 }
 
 // ObjectHeader holds the HTTP headers and user metadata that a client stored with an object.
@@ -94,6 +98,8 @@ type PutObject struct {
 	Receipts []storage.Receipt `cbor:"9,keyasint,omitempty"` // empty if the CID itself contains the content
 	Traits   ObjectProperties  `cbor:"10,keyasint,omitzero"`
 	Import   *Import           `cbor:"11,keyasint,omitempty"`
+
+	Encryption Encryption `cbor:"12,keyasint,omitzero"`
 }
 
 // CopyObject creates or replaces an S3 object with the content of a source object that the client may read. Unlike
@@ -115,6 +121,22 @@ type CopyObject struct {
 	// Traits are the lock, tags and ACL of the copy. It inherits none from the source.
 	Traits   ObjectProperties `cbor:"10,keyasint,omitzero"`
 	Checksum *ObjectChecksum  `cbor:"30,keyasint,omitempty"` // nil: copy the checksum of the source
+
+	// FromEncryption identifies the source too. Two uploads of the same bytes can have the same ETag and time, but the
+	// data key of one does not decrypt the other.
+	FromEncryption Encryption `cbor:"12,keyasint,omitzero"`
+	// Encryption is that of the copy. Without Content, it wraps the source's data key.
+	Encryption Encryption     `cbor:"13,keyasint,omitzero"`
+	Content    *CopiedContent `cbor:"14,keyasint,omitempty"` // nil: share the content of the source
+	// AsStored exempts the copy from the bucket's encryption configuration, because it only gives an object another name.
+	AsStored bool `cbor:"15,keyasint,omitempty"`
+}
+
+// CopiedContent is the new content of a copy whose [EncryptionMode] is not that of its source.
+type CopiedContent struct {
+	CID      storage.CID       `cbor:"1,keyasint"`
+	ETag     string            `cbor:"2,keyasint"`
+	Receipts []storage.Receipt `cbor:"3,keyasint,omitempty"`
 }
 
 // ObjectWritten is the result of a command that has written an object.
@@ -252,9 +274,13 @@ func checkObjectKey(name string) {
 }
 
 // checkObject refuses the command if an object's ETag is empty, or if its ETag, checksum or header is too long.
-func checkObject(etag string, h ObjectHeader, sum ObjectChecksum) {
+func checkObject(etag string, h ObjectHeader, sum ObjectChecksum, mode EncryptionMode) {
 	refuseInvalidIf(etag == "" || len(etag) > objectFieldMax, "etag", "1 to 100 bytes")
-	refuseInvalidIf(len(sum.Algorithm)+len(sum.Value) > objectFieldMax, "checksum", "at most 100 bytes")
+	if size := len(sum.Algorithm) + len(sum.Value); mode == WithClientKey {
+		refuseInvalidIf(size > sealedChecksumMax, "checksum", "at most 200 bytes")
+	} else {
+		refuseInvalidIf(size > objectFieldMax, "checksum", "at most 100 bytes")
+	}
 	refuseInvalidIf(h.Bytes() > ObjectHeaderMax, "header", "at most 8192 bytes")
 }
 
@@ -264,7 +290,8 @@ func (t *tx) putObject(h Header, c PutObject) ObjectWritten {
 		return known
 	}
 	checkObjectKey(c.Key)
-	checkObject(c.ETag, c.Header, c.Checksum)
+	checkObject(c.ETag, c.Header, c.Checksum, c.Encryption.Mode)
+	c.Encryption.Mode.checkBlobSize(c.CID)
 	table.AbortOnError(b.CheckTraits(h.Actor, c.Traits))
 	t.checkProperties(h, b, c.Traits, false)
 	old := currentVersion(t, b, c.Key)
@@ -277,11 +304,13 @@ func (t *tx) putObject(h Header, c PutObject) ObjectWritten {
 	}
 	content, known := t.requireContentAllowed(c.CID, c.Receipts)
 	if t.clientMayNotReplace(h, seen) {
-		refuseIf(old.Upload != "" || old.CID != c.CID || old.Taken, storage.KindForbidden, codeAppendOnly)
+		refuseIf(!c.hasContentOf(*old), storage.KindForbidden, codeAppendOnly)
 		return b.objectWrittenResult(*old) // same content: succeed, since this may be a retry after a lost answer
 	}
+	t.checkEncryption(b, c.Encryption)
 	o := Object{
-		Key: c.Key, Size: c.CID.Size(), ETag: c.ETag, Modified: t.now.Date, CID: c.CID, Header: c.Header, Checksum: c.Checksum, Traits: c.Traits,
+		Key: c.Key, Size: c.Encryption.Mode.PlainSize(c.CID.Size()), ETag: c.ETag, Modified: t.now.Date, CID: c.CID, Header: c.Header,
+		Checksum: c.Checksum, Traits: c.Traits, Encryption: c.Encryption,
 	}
 	c.Import.stamp(&o)
 	t.checkMayOverwrite(h, b, o.Key, false)
@@ -292,6 +321,18 @@ func (t *tx) putObject(h Header, c PutObject) ObjectWritten {
 	return t.writeObject(b, old, replaced, o, c.Call, func(was *heldContent) {
 		t.addContentRef(b.objectContentRef(o.Key, o), content, known, was)
 	})
+}
+
+// hasContentOf reports whether the command would store the same bytes as o, with the same protection. Each upload has
+// its own ciphertext, so only the digests of the plaintext can show that. WithClientKey, there are none.
+func (c PutObject) hasContentOf(o Object) bool {
+	if o.Upload != "" || o.Taken || o.Encryption.Mode != c.Encryption.Mode {
+		return false
+	}
+	if c.Encryption.Mode == Unencrypted {
+		return o.CID == c.CID
+	}
+	return c.Encryption.Mode == WithClusterKey && o.CID.Size() == c.CID.Size() && o.ETag == c.ETag && o.Checksum == c.Checksum
 }
 
 // writeObject stores o as the object's current version. `old` is the previous current version, or nil. `replaced` is
@@ -336,13 +377,35 @@ func (t *tx) copyObject(h Header, c CopyObject) ObjectWritten {
 	refuseIf(source == nil || source.Marker, storage.KindNotFound, "no_such_key")
 	// Every copy of a multipart object is charged to the account that uploaded the parts. So it can't be copied into
 	// another account's bucket.
-	refuseIf(b.Account != from.Account && source.Upload != "", storage.KindInvalid, "other_owner")
-	refuseIf(source.ETag != c.FromETag || source.Modified != c.FromModified, storage.KindConflict, "source_changed")
+	refuseIf(b.Account != from.Account && source.Upload != "" && c.Content == nil, storage.KindInvalid, "other_owner")
+	refuseIf(source.ETag != c.FromETag || source.Modified != c.FromModified || !source.Encryption.Equal(c.FromEncryption), storage.KindConflict, "source_changed")
 	old := currentVersion(t, b, c.Key)
 	seen := t.objectUnlessExpired(b, old)
 	c.Match.check(seen)
 	t.requireMayReplace(h, seen)
-	o := *source
+	o := t.newCopy(b, *source, c)
+	t.checkMayOverwrite(h, b, o.Key, false)
+	t.checkNewVersionLock(b, &o)
+	replaced := t.assignVersionSequence(b, old, &o, nil)
+	t.queueObjectEvents(b, o, EventCopy)
+	if o.Upload != "" {
+		t.checkObjectQuota(b, t.completedUpload(o.Upload).Size, &o, replaced)
+		return t.writeObject(b, old, replaced, o, c.Call, func(was *heldContent) { t.retainUpload(o.Upload, was) })
+	}
+	content, known := readBlobRecord(t, o.CID)
+	if c.Content != nil {
+		content, known = t.requireContentAllowed(o.CID, c.Content.Receipts)
+	}
+	refuseIf(content.Blocked || o.Taken, storage.KindForbidden, "content_blocked")
+	t.checkObjectQuota(b, storedBytes(o.CID), &o, replaced)
+	return t.writeObject(b, old, replaced, o, c.Call, func(was *heldContent) {
+		t.addContentRef(b.objectContentRef(o.Key, o), content, known, was)
+	})
+}
+
+// newCopy returns the record that a command makes of `source` in the bucket b.
+func (t *tx) newCopy(b Bucket, source Object, c CopyObject) Object {
+	o := source
 	o.Key, o.Modified, o.Traits, o.Sequence, o.Null, o.Origin = c.Key, t.now.Date, c.Traits, 0, false, ObjectOrigin{}
 	if c.Header != nil {
 		o.Header = *c.Header
@@ -350,21 +413,18 @@ func (t *tx) copyObject(h Header, c CopyObject) ObjectWritten {
 	if c.Checksum != nil {
 		o.Checksum = *c.Checksum
 	}
-	checkObject(o.ETag, o.Header, o.Checksum)
-	t.checkMayOverwrite(h, b, o.Key, false)
-	t.checkNewVersionLock(b, &o)
-	replaced := t.assignVersionSequence(b, old, &o, nil)
-	t.queueObjectEvents(b, o, EventCopy)
-	if o.Upload != "" {
-		t.checkObjectQuota(b, o.Size, &o, replaced)
-		return t.writeObject(b, old, replaced, o, c.Call, func(was *heldContent) { t.retainUpload(o.Upload, was) })
+	if !c.AsStored {
+		t.checkEncryption(b, c.Encryption)
+		o.Encryption = c.Encryption
 	}
-	content, known := readBlobRecord(t, o.CID)
-	refuseIf(content.Blocked || o.Taken, storage.KindForbidden, "content_blocked")
-	t.checkObjectQuota(b, storedBytes(o.CID), &o, replaced)
-	return t.writeObject(b, old, replaced, o, c.Call, func(was *heldContent) {
-		t.addContentRef(b.objectContentRef(o.Key, o), content, known, was)
-	})
+	if c.Content != nil {
+		refuseInvalidIf(c.AsStored || c.Checksum == nil || c.Content.CID.Size() != o.Encryption.Mode.StoredSize(o.Size), "content", "the source's size, and a checksum")
+		o.CID, o.ETag, o.Upload, o.Parts = c.Content.CID, c.Content.ETag, "", 0
+	} else {
+		refuseInvalidIf(o.Encryption.Mode != source.Encryption.Mode, "encryption", "the mode of the source")
+	}
+	checkObject(o.ETag, o.Header, o.Checksum, o.Encryption.Mode)
+	return o
 }
 
 func (t *tx) deleteObjects(h Header, c DeleteObjects) ObjectsDeleted {
@@ -473,6 +533,8 @@ type ObjectState struct {
 	Found   bool          // the bucket has the object
 	Blocked bool          // its content was taken down; only [FSM.ObjectParts] checks the parts for this
 	Parts   []storage.CID // only from [FSM.ObjectParts], and not to be changed; empty if the object is one content
+	// PartNumbers has the number with which each of Parts was uploaded.
+	PartNumbers []uint16
 }
 
 // Object returns a version of an object, or the current one if version is "". The current
@@ -489,7 +551,7 @@ func (f *FSM) ObjectParts(bucket, name, version string, now int64) (s ObjectStat
 	err = f.viewSnapshot("ObjectParts", func(r table.Reader) {
 		if s = readObjectState(r, bucket, name, version, now); s.Object.Upload != "" {
 			p := f.completedParts(r, s.Object.Upload)
-			s.Parts, s.Blocked = p.cids, p.blocked
+			s.Parts, s.PartNumbers, s.Blocked = p.cids, p.numbers, p.blocked
 		}
 	})
 	return s, err

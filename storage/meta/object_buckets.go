@@ -56,7 +56,8 @@ type Bucket struct { //nolint:recvcheck // readers get copies, counters are chan
 	Ownership Ownership    `cbor:"24,keyasint,omitempty"`
 	Options   InertOptions `cbor:"25,keyasint,omitempty"`
 	// InitialOwnership is true while Ownership is the one with which the bucket was created.
-	InitialOwnership bool `cbor:"26,keyasint,omitempty"`
+	InitialOwnership bool             `cbor:"26,keyasint,omitempty"`
+	Encryption       BucketEncryption `cbor:"27,keyasint,omitzero"`
 }
 
 // InertOptions is a set of options in a bucket's S3 configurations that have no effect here. They are stored because
@@ -122,10 +123,12 @@ type UpdateBucket struct {
 
 	Ownership *Ownership   `cbor:"24,keyasint,omitempty"`
 	Options   OptionChange `cbor:"25,keyasint,omitzero"`
+
+	Encryption *BucketEncryption `cbor:"27,keyasint,omitempty"`
 }
 
 func (c UpdateBucket) requiredLevel() Level {
-	if c.IfRules != nil || c.Ownership != nil || c.Options != (OptionChange{}) || c.Block != nil && c.Block.IsPartial() {
+	if c.IfRules != nil || c.Ownership != nil || c.Encryption != nil || c.Options != (OptionChange{}) || c.Block != nil && c.Block.IsPartial() {
 		return Level5
 	}
 	level := max(level3If(c.Versioning != nil || c.Lock != nil || c.Block != nil), anyHostLevel(c.AnyHost))
@@ -270,6 +273,9 @@ func (t *tx) updateBucket(h Header, c UpdateBucket) none {
 	b.Options = b.Options&^c.Options.Clear | c.Options.Set
 	if c.Block != nil {
 		b.Block = *c.Block
+	}
+	if c.Encryption != nil {
+		b.Encryption = *c.Encryption
 	}
 	if c.Public != nil {
 		refuseIf(*c.Public && b.Ownership == OwnershipEnforced, storage.KindInvalid, CodeACLsDisabled)

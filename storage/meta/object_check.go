@@ -10,6 +10,8 @@ import (
 type objectCheck struct {
 	buckets map[int64]*bucketCheck // by number
 	users   map[string]int64       // upload -> objects that have its parts
+
+	masterKeys []MasterKey
 }
 
 type bucketCheck struct {
@@ -23,6 +25,7 @@ type bucketCheck struct {
 // configurations.
 func (c *check) checkBucketObjects() {
 	c.objects = objectCheck{buckets: map[int64]*bucketCheck{}, users: map[string]int64{}}
+	c.objects.masterKeys, _ = table.Get[[]MasterKey](c.r, singletonKey(singleMasterKeys))
 	forEachRecord(c, tableBuckets, func(_ []byte, b Bucket) { c.objects.buckets[b.Number] = &bucketCheck{Bucket: b} })
 	forEachRecord(c, tableObjects, func(k []byte, o Object) {
 		number, name := int64(binary.BigEndian.Uint64(k[1:])), string(k[1+8:len(k)-1])
@@ -71,6 +74,9 @@ func (c *check) checkBucketObjects() {
 // checkObjectContent checks that the reference from an object version to its content exists. A multipart object has no
 // reference of its own, so contentOfHolder instead counts it among the objects that use its upload's parts.
 func (c *check) checkObjectContent(b *bucketCheck, name string, o Object) {
+	if e := o.Encryption; e.Master > int64(len(c.objects.masterKeys)) {
+		c.reportProblem("object %q in bucket %s needs master key %d, which is not there", name, b.Name, e.Master)
+	}
 	if o.Upload != "" {
 		c.objects.users[o.Upload]++
 		return

@@ -18,6 +18,7 @@ const partsKeptMax = 32 << 10
 // be recomputed after each new takedown.
 type completeParts struct {
 	cids     []storage.CID
+	numbers  []uint16
 	blocked  bool   // one of them was taken down
 	takedown uint64 // log index of the newest takedown at the time `blocked` was computed
 }
@@ -69,9 +70,9 @@ func (f *FSM) completedParts(r table.Reader, upload string) completeParts {
 		return known
 	}
 	parts, _, blocked := readParts(r, upload, 0, PartsMax)
-	found := completeParts{cids: make([]storage.CID, len(parts)), blocked: blocked, takedown: newest}
+	found := completeParts{cids: make([]storage.CID, len(parts)), numbers: make([]uint16, len(parts)), blocked: blocked, takedown: newest}
 	for i, p := range parts {
-		found.cids[i] = p.CID
+		found.cids[i], found.numbers[i] = p.CID, uint16(p.Number)
 	}
 	f.parts.set(upload, found)
 	return found

@@ -44,15 +44,18 @@ func (s ObjectProperties) requiredLevel() Level {
 }
 
 func (c PutObject) requiredLevel() Level {
-	return max(c.Traits.requiredLevel(), c.Match.requiredLevel(), c.Import.requiredLevel())
+	return max(c.Traits.requiredLevel(), c.Match.requiredLevel(), c.Import.requiredLevel(), c.Encryption.requiredLevel())
 }
 
 func (c CopyObject) requiredLevel() Level {
+	if !c.FromEncryption.IsZero() || !c.Encryption.IsZero() || c.Content != nil || c.AsStored {
+		return Level5
+	}
 	return max(c.Traits.requiredLevel(), c.Match.requiredLevel(), level3If(c.FromVersion != "" || c.Checksum != nil))
 }
 
 func (c BeginUpload) requiredLevel() Level {
-	if c.Match != (ObjectMatch{}) || c.Origin != "" {
+	if c.Match != (ObjectMatch{}) || c.Origin != "" || !c.Encryption.IsZero() {
 		return Level5
 	}
 	return max(c.Traits.requiredLevel(), level3If(c.Sums != UploadSums{}))

@@ -27,7 +27,7 @@ type Upload struct {
 	Revision uint64       `cbor:"8,keyasint,omitempty"` // grows with each change of its parts
 	Header   ObjectHeader `cbor:"9,keyasint,omitzero"`  // header of the future object; cleared on completion
 
-	Size    int64 `cbor:"10,keyasint,omitempty"` // of all parts, once it is complete
+	Size    int64 `cbor:"10,keyasint,omitempty"` // of the blobs of all parts, once it is complete
 	Objects int64 `cbor:"11,keyasint,omitempty"` // number of objects that have its parts
 
 	// By is the id of the API key that began the upload. It is cleared on completion, and is empty if the upload began
@@ -53,6 +53,9 @@ type Upload struct {
 	// Origin marks an import's upload, and lets its next run find it. It is cleared on completion.
 	Origin string `cbor:"19,keyasint,omitempty"`
 
+	// Encryption is that of all parts. On completion the wrapped key moves to the object, so that it changes with the object's.
+	Encryption Encryption `cbor:"20,keyasint,omitzero"`
+
 	Sums UploadSums `cbor:"30,keyasint,omitzero"`
 }
 
@@ -72,7 +75,11 @@ type Part struct {
 	Modified  int64          `cbor:"3,keyasint"`
 	Checksum  ObjectChecksum `cbor:"4,keyasint,omitzero"`
 	TakenDown bool           `cbor:"5,keyasint,omitempty"` // taken down, and its bytes are erased
+	Mode      EncryptionMode `cbor:"6,keyasint,omitempty"` // that of its upload
 }
+
+// Size returns the number of bytes that the part adds to its object.
+func (p Part) Size() int64 { return p.Mode.PlainSize(p.CID.Size()) }
 
 // Limits of uploads in parts.
 const (
@@ -93,6 +100,8 @@ type BeginUpload struct {
 	Match  ObjectMatch      `cbor:"6,keyasint,omitzero"` // checked now, and again on completion
 	Origin string           `cbor:"7,keyasint,omitempty"`
 	Sums   UploadSums       `cbor:"30,keyasint,omitzero"`
+
+	Encryption Encryption `cbor:"8,keyasint,omitzero"`
 }
 
 // PutPart adds a part to an upload, or replaces the part with its number. Applying it
@@ -104,7 +113,10 @@ type PutPart struct {
 	ETag     string            `cbor:"4,keyasint"`
 	Checksum ObjectChecksum    `cbor:"5,keyasint,omitzero"`
 	Receipts []storage.Receipt `cbor:"6,keyasint,omitempty"` // empty if the CID itself contains the content
+	Mode     EncryptionMode    `cbor:"7,keyasint,omitempty"` // must be that of the upload
 }
+
+func (c PutPart) requiredLevel() Level { return level5If(c.Mode != Unencrypted) }
 
 // DropParts removes up to 1000 parts from an unfinished upload. Applying it returns
 // nothing.
@@ -130,11 +142,13 @@ type CompleteUpload struct {
 	Drop []int64 `cbor:"8,keyasint,omitempty"`
 	// Import is set exactly if the upload has an Origin.
 	Import *Import `cbor:"9,keyasint,omitempty"`
+	// Overhead is by how many bytes the blobs of encrypted parts exceed Size.
+	Overhead int64 `cbor:"10,keyasint,omitempty"`
 }
 
 // requiredLevel returns the feature level that the cluster must have reached before the command may be proposed.
 func (c CompleteUpload) requiredLevel() Level {
-	return max(level3If(len(c.Drop) > 0), c.Match.requiredLevel(), c.Import.requiredLevel())
+	return max(level3If(len(c.Drop) > 0), c.Match.requiredLevel(), c.Import.requiredLevel(), level5If(c.Overhead != 0))
 }
 
 // AbortUpload ends an unfinished upload without making an object. Applying it returns
@@ -221,11 +235,12 @@ func (t *tx) beginUpload(h Header, c BeginUpload) Upload {
 		c.Match.checkLimits()
 		c.Match.check(t.objectUnlessExpired(b, currentVersion(t, b, c.Key)))
 	}
+	t.checkEncryption(b, c.Encryption)
 	requireBelowLimit(b.Uploads, uploadsMax)
 	t.requireRowAbsent(uploadKey(c.ID))
 	u := Upload{
 		ID: c.ID, Bucket: b.Name, Number: b.Number, Account: b.Account, Key: c.Key, Begun: t.now.Date, Header: c.Header, Traits: c.Traits, Sums: c.Sums,
-		Ends: t.now.Date + t.cache.settings.UploadDays()*dayMillis, Match: c.Match, Origin: c.Origin,
+		Ends: t.now.Date + t.cache.settings.UploadDays()*dayMillis, Match: c.Match, Origin: c.Origin, Encryption: c.Encryption,
 	}
 	if t.level() >= Level3 {
 		u.By = h.Actor.Key
@@ -269,20 +284,22 @@ func (t *tx) unlistAndUncountUpload(u *Upload) {
 func (t *tx) putPart(h Header, c PutPart) ObjectWritten {
 	u, b := t.requireUnfinishedUpload(h, c.Upload, ActionAdd)
 	refuseInvalidIf(c.Number < 1 || c.Number > PartsMax, "number", "1 to 10000")
-	checkObject(c.ETag, ObjectHeader{}, c.Checksum)
+	checkObject(c.ETag, ObjectHeader{}, c.Checksum, c.Mode)
+	refuseInvalidIf(c.Mode != u.Encryption.Mode, "encryption", "the mode of the upload")
+	c.Mode.checkBlobSize(c.CID)
+	p := Part{Number: c.Number, CID: c.CID, ETag: c.ETag, Modified: t.now.Date, Checksum: c.Checksum, Mode: c.Mode}
 	content, known := t.requireContentAllowed(c.CID, c.Receipts)
 	var was *heldContent
 	var freed int64
 	if old, ok := table.Get[Part](t, partKey(u.ID, c.Number)); ok {
 		old.Number = c.Number
-		was, freed = new(u.partContentRef(old)), old.CID.Size()
+		was, freed = new(u.partContentRef(old)), old.Size()
 	}
-	b.requireWithinQuota(c.CID.Size(), freed)
+	b.requireWithinQuota(p.Size(), freed)
 	t.checkContentQuota(t.mustGetOwner(u.Account), c.CID, was)
-	t.countPartBytes(b, &u, c.CID.Size()-freed)
-	p := Part{Number: c.Number, CID: c.CID, ETag: c.ETag, Modified: t.now.Date, Checksum: c.Checksum}
+	t.countPartBytes(b, &u, p.Size()-freed)
 	u.Revision++
-	written := ObjectWritten{Size: p.CID.Size(), ETag: p.ETag, Modified: p.Modified, Checksum: p.Checksum}
+	written := ObjectWritten{Size: p.Size(), ETag: p.ETag, Modified: p.Modified, Checksum: p.Checksum}
 	t.addContentRef(u.partContentRef(p), content, known, was)
 	table.Put(t, partKey(u.ID, p.Number), p)
 	t.putUpload(u)
@@ -311,7 +328,7 @@ func (t *tx) dropPart(u Upload, number int64) (size int64) {
 	p.Number = number
 	t.dropContentRef(u.partContentRef(p))
 	t.Del(partKey(u.ID, number))
-	return p.CID.Size()
+	return p.Size()
 }
 
 func (t *tx) completeUpload(h Header, c CompleteUpload) ObjectWritten {
@@ -326,8 +343,8 @@ func (t *tx) completeUpload(h Header, c CompleteUpload) ObjectWritten {
 	}
 	t.requireLiveAccount(u.Account)
 	refuseIf(u.Revision != c.Revision, storage.KindConflict, "upload_changed")
-	refuseInvalidIf(c.Parts < 1 || c.Parts > PartsMax || len(c.Drop) >= PartsMax || c.Size < 0, "parts", "1 to 10000")
-	checkObject(c.ETag, ObjectHeader{}, c.Checksum)
+	refuseInvalidIf(c.Parts < 1 || c.Parts > PartsMax || len(c.Drop) >= PartsMax || c.Size < 0 || c.Overhead < 0, "parts", "1 to 10000")
+	checkObject(c.ETag, ObjectHeader{}, c.Checksum, u.Encryption.Mode)
 	cmp.Or(c.Match, u.Match).check(seen)
 	refuseInvalidIf((in.Origin == "") != (u.Origin == ""), "origin", "only and always for an upload that began with one")
 	if c.Import != nil {
@@ -337,6 +354,7 @@ func (t *tx) completeUpload(h Header, c CompleteUpload) ObjectWritten {
 	t.checkMayOverwrite(h, b, u.Key, false)
 	o := Object{
 		Key: u.Key, Size: c.Size, ETag: c.ETag, Modified: t.now.Date, Upload: u.ID, Parts: c.Parts, Header: u.Header, Checksum: c.Checksum, Traits: u.Traits,
+		Encryption: u.Encryption,
 	}
 	c.Import.stamp(&o)
 	o.References = t.metadataQuotaCost(o) // no quota check: the unfinished upload already cost more than this
@@ -348,8 +366,8 @@ func (t *tx) completeUpload(h Header, c CompleteUpload) ObjectWritten {
 	t.cancelRemoval(u.Ends, dueUpload, []byte(u.ID))
 	t.unlistAndUncountUpload(&u)
 	b.uncountUpload(u)
-	u.Ends, u.Header, u.Traits, u.Size, u.Objects, u.By = 0, ObjectHeader{}, ObjectProperties{}, c.Size, 1, ""
-	u.PartBytes, u.Match, u.Origin = 0, ObjectMatch{}, ""
+	u.Ends, u.Header, u.Traits, u.Size, u.Objects, u.By = 0, ObjectHeader{}, ObjectProperties{}, c.Size+c.Overhead, 1, ""
+	u.PartBytes, u.Match, u.Origin, u.Encryption = 0, ObjectMatch{}, "", Encryption{Mode: u.Encryption.Mode}
 	t.putUpload(u)
 	t.applyDefaultLock(b, &o)
 	t.queueObjectEvents(b, o, EventComplete)

@@ -22,6 +22,7 @@ type cached struct {
 	graceSince int64  // running time when the deletion grace last changed
 	epoch      Epoch  // zero in the first epoch
 	restores   uint64 // see codingRecord
+	masterKeys []MasterKey
 
 	scopeUpgrade scopeUpgrade
 }
@@ -47,6 +48,7 @@ func readCachedRecords(r table.Reader, was *counters, index uint64) *cached {
 	c.epoch, _ = table.Get[Epoch](r, singletonKey(singleEpoch))
 	coding, _ := readCodingRecord(r)
 	c.restores = coding.Restores
+	c.masterKeys, _ = table.Get[[]MasterKey](r, singletonKey(singleMasterKeys))
 	c.ringStatus, _ = table.Get[ringStatus](r, singletonKey(singleRingStatus))
 	table.Scan(r, []byte{tableNodes}, func(k, v []byte) bool {
 		n := table.Decode[Node](k, v)

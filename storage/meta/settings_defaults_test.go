@@ -21,7 +21,7 @@ func filledSettings() Settings {
 	paste69.PlainLinks = new(true)
 	return s.patched(SettingsPatch{
 		Paste69: paste69, JSONBin: goldenJSONBin(), PasteWizard: goldenPasteWizard(),
-		HashBin: &HashBinPatch{PlainUploads: new(true)}, S3: &S3Patch{UploadDays: new(int64(30)), LockDays: new(int64(40)), EncryptedVolumes: new(true), RequireSignatureV4: new(true), ConfinePublicObjects: new(true)},
+		HashBin: &HashBinPatch{PlainUploads: new(true)}, S3: &S3Patch{UploadDays: new(int64(30)), LockDays: new(int64(40)), EncryptedVolumes: new(true), Encryption: new(EncryptionAlways), RequireSignatureV4: new(true), ConfinePublicObjects: new(true)},
 	})
 }
 

@@ -88,7 +88,7 @@ var settingRules = []settingRule{
 
 	{name: "s3.lock_days", unit: unitDays, maximum: daysAheadMax, level: Level3, text: "Maximum retention period of an object lock. 0: 3650 days."},
 	{name: "s3.upload_days", unit: unitDays, maximum: daysAheadMax, level: Level2, text: "Time after which an incomplete multipart upload expires. 0: 7 days."},
-	{name: "s3.encrypted_volumes", level: Level3, text: "Declare that the volumes of all nodes are encrypted. Responses then report server-side encryption (AES256), and clients can request it."},
+	{name: "s3.encrypted_volumes", level: Level3, text: "Declare that the volumes of all nodes are encrypted. While s3.encryption is off, responses then report server-side encryption (AES256), and clients can request it."},
 	{name: "s3.require_signature_v4", level: Level4, text: "Reject requests, presigned URLs and forms that use AWS Signature Version 2."},
 	{name: "s3.confine_public_objects", level: Level5, text: "Serve public objects only on the S3 port and at the S3 domain, so a node with neither serves none. On the public port, presigned URLs still work, but browsers show only images and media, and save other objects."},
 
@@ -144,6 +144,13 @@ var settingRules = []settingRule{
 			return requirementIfViolated(s.ErasureCoding == "" || s.ErasureCoding.IsValid(), formatAlternatives(codingChoices))
 		},
 		text: "Store content of 2 MiB and more as six shards instead of replicas, once it is a deletion grace period old. 4+2 takes 1.5 times its size and survives the loss of two shards; 3+3 takes twice its size and survives the loss of three.",
+	},
+	{
+		name: "s3.encryption", choices: encryptionChoices, level: Level5,
+		wrong: func(s *Settings) string {
+			return requirementIfViolated(s.S3.Encryption == "" || s.S3.Encryption.IsOn(), formatAlternatives(encryptionChoices))
+		},
+		text: "Encrypt new S3 objects (SSE-S3): if requested by a header or by the bucket's default, or always. The cluster secret is then the key to these objects: without it, neither the nodes nor a backup can return them.",
 	},
 }
 

@@ -14,6 +14,8 @@ type S3Settings struct {
 	RequireSignatureV4 bool `cbor:"11,keyasint,omitempty" json:"require_signature_v4"`
 	// ConfinePublicObjects serves anonymous clients only on the S3 port and at the S3 domain.
 	ConfinePublicObjects bool `cbor:"12,keyasint,omitempty" json:"confine_public_objects"`
+	// Encryption says which new objects the cluster encrypts with its own keys.
+	Encryption EncryptionSetting `cbor:"13,keyasint,omitempty" json:"encryption"`
 }
 
 const uploadDaysDefault = 7
@@ -30,4 +32,6 @@ type S3Patch struct {
 	RequireSignatureV4 *bool `cbor:"11,keyasint,omitempty" json:"require_signature_v4,omitempty"`
 
 	ConfinePublicObjects *bool `cbor:"12,keyasint,omitempty" json:"confine_public_objects,omitempty"`
+
+	Encryption *EncryptionSetting `cbor:"13,keyasint,omitempty" json:"encryption,omitempty"`
 }

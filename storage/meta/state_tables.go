@@ -113,7 +113,8 @@ const (
 
 	singleGraceSince = "grace-since" // running time when the deletion grace last changed
 
-	singleCoding = "coding" // codingRecord
+	singleCoding     = "coding"      // codingRecord
+	singleMasterKeys = "master-keys" // []MasterKey
 
 	singleLevel = "level" // the cluster's feature level; not stored below LevelMembers
 

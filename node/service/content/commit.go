@@ -50,9 +50,7 @@ func Commit[T any](
 // the body again nor counts it twice against the daily allowance.
 func (r *Received) store(ctx context.Context, s *Service, c Claim) (_ *storedContent, _ func(), err error) {
 	if r.stored == nil || r.claim != c {
-		if r.release != nil {
-			r.release()
-		}
+		r.ReleaseQuota()
 		r.claim = c
 		r.stored, r.release, err = s.storeWithinQuota(ctx, c, r.CID.Size(), func() (*storedContent, error) { return s.sendToOwners(ctx, r) })
 	}

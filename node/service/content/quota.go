@@ -19,6 +19,7 @@ type Claim struct {
 	// Anonymous is set if the client has no API key. The content then counts against the daily upload
 	// limit of the client's IP address.
 	Anonymous bool
+	Mode      meta.EncryptionMode // of an S3 object or part
 }
 
 // tenant returns the client whose daily upload limit the content counts against. Only anonymous
@@ -35,6 +36,7 @@ func (c Claim) tenant(ctx context.Context) fairshare.Tenant {
 func (c Claim) toMetaClaim(size, pending int64) meta.Claim {
 	return meta.Claim{
 		Account: c.Account, Bucket: c.Bucket, Size: size, Free: true, Replaces: c.Replaces, Freed: c.Freed, Pending: pending, AnonymousWriter: c.Anonymous && c.Account != "",
+		Mode: c.Mode,
 	}
 }
 

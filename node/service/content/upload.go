@@ -315,10 +315,16 @@ type Received struct {
 
 // Close removes the body from the spool.
 func (r *Received) Close() {
+	r.ReleaseQuota()
+	r.File.Close()
+}
+
+// ReleaseQuota frees the quota that a [Commit] of the body has reserved.
+func (r *Received) ReleaseQuota() {
 	if r.release != nil {
 		r.release()
 	}
-	r.File.Close()
+	r.stored, r.release = nil, nil
 }
 
 // Receive keeps a body of at most limit bytes in this node's spool. declared is the size that
