@@ -1,0 +1,183 @@
+package encryption
+
+import (
+	"cmp"
+	"errors"
+	"io"
+	"slices"
+
+	"github.com/minio/sio"
+
+	"ringbin/storage"
+	"ringbin/storage/meta"
+)
+
+// chunkMax is how many bytes a Reader decrypts at a time. Its buffer has room for one more.
+const chunkMax = storage.PieceBytes - meta.PackageBytes
+
+// DecryptMemory returns how many bytes of buffers a [Reader] of `size` bytes takes.
+func DecryptMemory(size int64) int64 { return EncryptMemory + storage.PieceMemory(bufferBytes(size)) }
+
+func bufferBytes(size int64) int64 { return min(size, chunkMax) + 1 }
+
+// encrypted stands for both modes, whose sizes are the same.
+const encrypted = meta.WithClusterKey
+
+// Blob is one of the blobs of an object.
+type Blob struct {
+	Part int   // the number with which it was encrypted
+	Size int64 // of the ciphertext
+}
+
+// span is the place of a blob in its object.
+type span struct {
+	Blob
+
+	stored     int64 // offset in the ciphertext
+	begin, end int64 // offsets in the plaintext
+}
+
+// Reader reads the plaintext of an object. It returns only authenticated bytes. If the ciphertext is damaged, cut or
+// reordered, it returns KindCorrupt.
+type Reader struct {
+	key        *DataKey
+	ciphertext io.ReadSeeker
+	spans      []span
+	size       int64
+
+	offset int64
+	buffer *storage.Piece
+	rest   []byte // decrypted bytes from offset on
+
+	stream io.Reader // of the blob `in`, continuing after rest; nil: none is open
+	source *strictReader
+	in     span
+	chunk  int64
+}
+
+// NewReader returns a reader of the concatenated blobs in `ciphertext`. The caller closes both.
+func (k *DataKey) NewReader(ciphertext io.ReadSeeker, blobs []Blob) *Reader {
+	r := &Reader{key: k, ciphertext: ciphertext, spans: make([]span, len(blobs))}
+	stored := int64(0)
+	for i, b := range blobs {
+		r.spans[i] = span{Blob: b, stored: stored, begin: r.size, end: r.size + encrypted.PlainSize(b.Size)}
+		stored, r.size = stored+b.Size, r.spans[i].end
+	}
+	return r
+}
+
+// Size returns the size of the plaintext.
+func (r *Reader) Size() int64 { return r.size }
+
+// Part returns the offset and length of a blob's plaintext. Blobs are counted from 1.
+func (r *Reader) Part(number int) (offset, length int64, found bool) {
+	if number < 1 || number > len(r.spans) {
+		return 0, 0, false
+	}
+	s := r.spans[number-1]
+	return s.begin, s.end - s.begin, true
+}
+
+// Prepare decrypts the next bytes, so that a failure is known before a response begins.
+func (r *Reader) Prepare() error {
+	if err := r.fill(); !errors.Is(err, io.EOF) {
+		return err
+	}
+	return nil
+}
+
+// Next implements [storage.PieceReader].
+func (r *Reader) Next() ([]byte, error) {
+	if err := r.fill(); err != nil {
+		return nil, err
+	}
+	piece := r.rest
+	r.offset, r.rest = r.offset+int64(len(piece)), nil
+	return piece, nil
+}
+
+// Read implements io.Reader.
+func (r *Reader) Read(p []byte) (int, error) {
+	if err := r.fill(); err != nil {
+		return 0, err
+	}
+	n := copy(p, r.rest)
+	r.offset, r.rest = r.offset+int64(n), r.rest[n:]
+	return n, nil
+}
+
+// Seek implements io.Seeker.
+func (r *Reader) Seek(offset int64, whence int) (int64, error) {
+	switch whence {
+	case io.SeekCurrent:
+		offset += r.offset
+	case io.SeekEnd:
+		offset += r.size
+	}
+	if offset < 0 {
+		return 0, errors.New("encryption.Seek: seek before the start")
+	}
+	if offset != r.offset {
+		r.offset, r.rest, r.stream = offset, nil, nil
+	}
+	return offset, nil
+}
+
+// Close frees the buffer.
+func (r *Reader) Close() error {
+	if r.buffer != nil {
+		r.buffer.Release()
+	}
+	r.buffer, r.rest, r.stream = nil, nil, nil
+	return nil
+}
+
+// fill decrypts bytes at the offset, unless some are left. A stream begins with a single package, which is all that a
+// small range needs.
+func (r *Reader) fill() error {
+	if len(r.rest) > 0 {
+		return nil
+	}
+	if r.offset >= r.size {
+		return io.EOF
+	}
+	if r.stream == nil || r.offset == r.in.end {
+		if err := r.openBlob(); err != nil {
+			return err
+		}
+	}
+	if r.buffer == nil {
+		r.buffer = storage.NewPiece(bufferBytes(r.size))
+	}
+	skipped := (r.offset - r.in.begin) % meta.PackageBytes
+	left := r.in.end - r.offset + skipped
+	room := r.chunk
+	if left <= room {
+		room = left + 1 // reading past the end makes the library check that the last package is marked as such
+	}
+	n, err := storage.ReadUntilFull(r.stream, r.buffer.Buffer()[:room])
+	if int64(n) != min(left, r.chunk) || err != nil && err != io.EOF { //nolint:errorlint // the library does not wrap it
+		r.stream = nil
+		return cmp.Or(r.source.failed, damagedError(storage.WithoutEOF(err)))
+	}
+	r.rest, r.chunk = r.buffer.Buffer()[skipped:n], chunkMax
+	return nil
+}
+
+// openBlob starts a stream at the package that contains the offset.
+func (r *Reader) openBlob() error {
+	at, _ := slices.BinarySearchFunc(r.spans, r.offset+1, func(s span, end int64) int { return cmp.Compare(s.end, end) })
+	r.in, r.stream, r.chunk = r.spans[at], nil, meta.PackageBytes
+	first := (r.offset - r.in.begin) / meta.PackageBytes
+	skipped := first * (meta.PackageBytes + meta.PackageOverhead)
+	if _, err := r.ciphertext.Seek(r.in.stored+skipped, io.SeekStart); err != nil {
+		return storage.E("encryption.openBlob", storage.KindInternal, err)
+	}
+	r.source = &strictReader{r: io.LimitReader(r.ciphertext, r.in.Size-skipped), size: r.in.Size - skipped}
+	r.stream = must(sio.DecryptReader(r.source, r.key.config(r.in.Part, first)))
+	return nil
+}
+
+func damagedError(err error) error {
+	return &storage.Error{Op: "encryption.damagedError", Kind: storage.KindCorrupt, Text: "an encrypted object is damaged", Err: err}
+}
