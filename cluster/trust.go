@@ -57,6 +57,7 @@ const (
 	SealNotes      SealInfo = "ringbin/pastewizard/burn/v1"   // the keys of PasteWizard's notes that burn after reading
 	SealS3Keys     SealInfo = "ringbin/s3/secret/v1"          // the secrets of S3 access keys
 	SealWebhooks   SealInfo = "ringbin/s3/event-token/v1"     // the tokens of S3 event targets
+	SealMasterKeys SealInfo = "ringbin/s3/master-key/v1"      // the master keys of encrypted objects
 )
 
 // Trust holds the keys that are derived from the cluster secret. These are the gossip key, the

@@ -70,7 +70,7 @@ func newService(n *Node, geoIP *counters.Countries, bodies *spool.Spool) *Servic
 	s.Bins = bins.New(st, s.Content)
 	s.Notes = notes.New(st, s.Accounts, s.Content, s.Counts, n.keys.sealer, n.trust)
 	s.Moving = transfer.New(st, s.Accounts, s.Content, s.Notes)
-	s.Objects = objects.New(st, s.Accounts, s.Content, n.cfg.S3Domain)
+	s.Objects = objects.New(st, s.Accounts, s.Content, n.keys.sealer, n.cfg.S3Domain)
 	s.Requests = requestlog.New(requestlog.Options{
 		State: st, Accounts: s.Accounts, Self: n.selfID, Peers: n.peers, Logger: n.logger,
 		FS: n.diskFS, Dir: n.dir.Path(datadir.Logs), CheckFreeSpace: n.store.CheckFreeSpace, RetireEvery: n.cfg.MaintenanceEvery,

@@ -11,7 +11,6 @@ import (
 	"hash"
 	"hash/crc32"
 	"hash/crc64"
-	"io"
 	"strings"
 
 	"ringbin/node/fairshare"
@@ -124,52 +123,67 @@ func (s *Service) Sums(ctx context.Context, c accounts.Caller, bucket, key, uplo
 // checksumForCopy computes the checksum for a copy of an object, with the algorithm that the client asked for. It
 // returns nil if the copy keeps the source's checksum. It reads the object's bytes unless the checksums of its parts
 // are enough.
-func (s *Service) checksumForCopy(ctx context.Context, o meta.ObjectState, algorithm string) (*meta.ObjectChecksum, error) {
+func (s *Service) checksumForCopy(ctx context.Context, o readable, algorithm string) (*meta.ObjectChecksum, error) {
 	const op = "objects.checksumForCopy"
-	has := o.Object.Checksum
-	if algorithm == "" || has.Algorithm == algorithm && !isComposite(has) || s.state.Applied.Level() < meta.Level3 {
-		return nil, nil
+	has, err := o.key.plainChecksum(o.Object.Checksum)
+	if err != nil || algorithm == "" || has.Algorithm == algorithm && !isComposite(has) || s.state.Applied.Level() < meta.Level3 {
+		return nil, err
 	}
 	if o.Object.Upload != "" && CanCombineChecksums(algorithm) {
 		u, err := s.state.Applied.Upload(o.Object.Upload, 0, meta.PartsMax)
 		if err != nil {
 			return nil, err
 		}
-		sum, err := MultipartChecksum(meta.UploadSums{Algorithm: algorithm, Whole: true}, meta.ObjectChecksum{}, partsOf(u.Parts))
+		parts, err := partsOf(u.Parts, o.key)
+		if err != nil {
+			return nil, err
+		}
+		sum, err := MultipartChecksum(meta.UploadSums{Algorithm: algorithm, Whole: true}, meta.ObjectChecksum{}, parts)
 		if err != nil || u.Found && sum.Value != "" {
-			return &sum, err
+			return new(o.key.storedChecksum(sum)), err
 		}
 	}
 	if err := content.CheckSize(op, s.state.Settings().MaxUploadBytes, o.Object.Size); err != nil {
 		return nil, err
 	}
-	known, err := s.hashContent(ctx, o.Object.Size, algorithm, func(ctx context.Context) (io.ReadCloser, error) { return s.openContent(ctx, o), nil })
-	return &known.sum, err
+	known, err := s.hashContent(ctx, copiedRange{o, 0, o.Object.Size}, algorithm)
+	return new(o.key.storedChecksum(known.sum)), err
 }
 
 // ObjectParts returns an object, and up to limit of its parts with numbers above `after`. The parts of an object are
 // numbered without gaps. The result `more` reports whether further parts follow.
 func (s *Service) ObjectParts(ctx context.Context, c accounts.Caller, n Name, after, limit int) (o Object, parts []Part, more bool, err error) {
-	found, err := s.findReadableObject(ctx, "objects.ObjectParts", c, n)
-	if err != nil || found.Object.Upload == "" {
-		return objectFromState(found), nil, false, err
+	found, err := s.findMetadata(ctx, "objects.ObjectParts", c, n)
+	if err != nil {
+		return Object{}, nil, false, err
+	}
+	if o, err = objectWithKey(found); err != nil || found.Object.Upload == "" {
+		return o, nil, false, err
 	}
 	count := after + min(limit, listMax)
 	if _, err := fairshare.Reserve(ctx, "objects.ObjectParts", min(int64(count), found.Object.Parts)*entryMemory); err != nil {
 		return Object{}, nil, false, err
 	}
 	u, err := s.state.Applied.Upload(found.Object.Upload, 0, count)
-	parts = partsOf(u.Parts)
-	for i := range parts {
-		parts[i].Number = i + 1
+	if err != nil {
+		return Object{}, nil, false, err
 	}
-	return objectFromState(found), parts[min(after, len(parts)):], u.More, err
+	parts, err = partsOf(u.Parts[min(after, len(u.Parts)):], found.key)
+	for i := range parts {
+		parts[i].Number = after + i + 1
+	}
+	return o, parts, u.More, err
 }
 
-func partsOf(all []meta.Part) []Part {
+// partsOf returns parts as clients see them.
+func partsOf(all []meta.Part, key objectKey) ([]Part, error) {
 	parts := make([]Part, len(all))
 	for i, p := range all {
-		parts[i] = Part{Number: int(p.Number), ETag: p.ETag, Size: p.CID.Size(), Modified: p.Modified, Checksum: p.Checksum}
+		sum, err := key.plainChecksum(p.Checksum)
+		if err != nil {
+			return nil, err
+		}
+		parts[i] = Part{Number: int(p.Number), ETag: p.ETag, Size: p.Size(), Modified: p.Modified, Checksum: sum, Encryption: p.Mode}
 	}
-	return parts
+	return parts, nil
 }

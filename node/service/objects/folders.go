@@ -220,7 +220,7 @@ func (s *Service) Move(ctx context.Context, c accounts.Caller, all []Object, ren
 
 // moveObject copies an object and deletes the old one, unless somebody has replaced it in the meantime.
 func (s *Service) moveObject(ctx context.Context, c accounts.Caller, o Object, key string) error {
-	to := Write{Bucket: o.Bucket, Key: key, KeepTags: true, Traits: o.Traits.ACL(), Condition: Condition{Absent: true}}
+	to := Write{Bucket: o.Bucket, Key: key, KeepTags: true, AsStored: true, Traits: o.Traits.ACL(), Condition: Condition{Absent: true}}
 	_, err := s.Copy(ctx, c, Source{Name: Name{Bucket: o.Bucket, Key: o.Key}, Match: meta.ObjectMatch{ETag: o.ETag}}, to, false)
 	if storage.KindOf(err) == storage.KindPrecondition {
 		if copied, findErr := s.isAlreadyCopied(o, key); copied || findErr != nil {
@@ -247,7 +247,7 @@ func (s *Service) isAlreadyCopied(o Object, key string) (found bool, err error) 
 		return false, err
 	}
 	a, b := from.Object, to.Object
-	if !from.Found || a.CID != b.CID || a.Upload != b.Upload || a.Traits.Access != b.Traits.Access ||
+	if !from.Found || a.CID != b.CID || a.Upload != b.Upload || !a.Encryption.Equal(b.Encryption) || a.Traits.Access != b.Traits.Access ||
 		!slices.Equal(a.Traits.Tags, b.Traits.Tags) || !reflect.DeepEqual(a.Header, b.Header) {
 		return false, nameTakenError(key)
 	}

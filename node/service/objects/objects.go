@@ -17,9 +17,12 @@ func objectFromRecord(b meta.Bucket, o meta.Object) Object {
 	if b.Ownership == meta.OwnershipEnforced && o.Traits.Access == meta.AccessPublic { // so that a rename does not ask for it again
 		o.Traits.Access, o.Traits.AnyHost = meta.AccessPrivate, false
 	}
+	if o.Encryption.Mode == meta.WithClientKey { // it is sealed; see [objectWithKey]
+		o.Checksum = meta.ObjectChecksum{}
+	}
 	expires, rule := b.Expiry(o)
 	return Object{
-		Version: b.VersionID(o), Traits: o.Traits, Expires: expires, Rule: rule,
+		Version: b.VersionID(o), Traits: o.Traits, Expires: expires, Rule: rule, Encryption: o.Encryption.Mode,
 		Bucket: b.Name, Key: o.Key, Size: o.Size, ETag: o.ETag, Modified: o.Modified, Parts: int(o.Parts), Header: o.Header, Checksum: o.Checksum,
 	}
 }
@@ -31,12 +34,20 @@ func objectFromState(s meta.ObjectState) Object {
 	return o
 }
 
+// objectWithKey is like objectFromState, with the checksum that the key reveals.
+func objectWithKey(r readable) (o Object, err error) {
+	o = objectFromState(r.ObjectState)
+	o.Checksum, err = r.key.plainChecksum(r.Object.Checksum)
+	return o, err
+}
+
 // writtenObject returns the object that a command has written, with its expiry. The write has succeeded, so the expiry
 // is left out if it can't be read, or if the object has been replaced already.
-func (s *Service) writtenObject(bucket, key string, h meta.ObjectHeader, w meta.ObjectWritten) Object {
+func (s *Service) writtenObject(bucket, key string, h meta.ObjectHeader, w meta.ObjectWritten, k objectKey) Object {
 	o := Object{
-		Bucket: bucket, Key: key, Size: w.Size, ETag: w.ETag, Modified: w.Modified, Parts: int(w.Parts), Header: h, Checksum: w.Checksum, Version: w.Version,
+		Bucket: bucket, Key: key, Size: w.Size, ETag: w.ETag, Modified: w.Modified, Parts: int(w.Parts), Header: h, Version: w.Version, Encryption: k.mode(),
 	}
+	o.Checksum, _ = k.plainChecksum(w.Checksum) // none for a retry, if the first attempt had another data key
 	if b, _, err := s.state.Applied.Bucket(bucket); err != nil || len(b.Rules) == 0 {
 		return o
 	}
@@ -140,32 +151,46 @@ func notFoundError(op string, n Name, s meta.ObjectState) error {
 	return e
 }
 
-// Object returns an object without its bytes.
+// findMetadata is [Service.findReadableObject] for a request that needs no key, but may have one.
+func (s *Service) findMetadata(ctx context.Context, op string, c accounts.Caller, n Name) (r readable, err error) {
+	if r.ObjectState, err = s.findReadableObject(ctx, op, c, n); err == nil {
+		r.key, err = checkClientKey(r.Object.Encryption, n.ClientKey)
+	}
+	return r, err
+}
+
+// findReadableBytes is [Service.findReadableObject] for a request that reads the object's bytes.
+func (s *Service) findReadableBytes(ctx context.Context, op string, c accounts.Caller, n Name) (r readable, err error) {
+	if r.ObjectState, err = s.findReadableObject(ctx, op, c, n); err == nil {
+		r.key, err = s.unwrap(r.Object.Encryption, n.ClientKey)
+	}
+	return r, err
+}
+
+// Object returns an object without its bytes. If it has a client's key, only its checksum needs that key.
 func (s *Service) Object(ctx context.Context, c accounts.Caller, n Name) (Object, error) {
-	found, err := s.findReadableObject(ctx, "objects.Object", c, n)
+	found, err := s.findMetadata(ctx, "objects.Object", c, n)
 	if err != nil {
 		return Object{}, err
 	}
-	o := objectFromState(found)
+	o, err := objectWithKey(found)
 	o.TagsHidden = !found.Bucket.ShowsTags(c.Account, n.Key)
-	return o, nil
+	return o, err
 }
 
-// Open returns an object and a reader of its bytes, which the caller must close. The reader
+// Open returns an object and a reader of its plaintext, which the caller must close. The reader
 // keeps working if the object is replaced or deleted afterwards.
 func (s *Service) Open(ctx context.Context, c accounts.Caller, n Name) (Object, Content, error) {
-	found, err := s.findReadableObject(ctx, "objects.Open", c, n)
+	found, err := s.findReadableBytes(ctx, "objects.Open", c, n)
 	if err != nil {
 		return Object{}, nil, err
 	}
-	return objectFromState(found), s.openContent(ctx, found), nil
-}
-
-func (s *Service) openContent(ctx context.Context, o meta.ObjectState) Content {
-	if o.Object.Upload == "" {
-		return s.content.Open(ctx, o.Object.CID, o.Object.Header.ContentType)
+	o, err := objectWithKey(found)
+	if err != nil {
+		return Object{}, nil, err
 	}
-	return s.content.OpenParts(ctx, o.Parts, "")
+	bytes, err := s.openContent(ctx, found)
+	return o, bytes, err
 }
 
 // checkWrite makes the checks of a write that do not depend on the bucket.
@@ -209,7 +234,18 @@ const localCheckMax = 1 << 20
 
 // precheckWrite checks a write against this node's metadata, which may be outdated.
 func (s *Service) precheckWrite(ctx context.Context, c accounts.Caller, w Write, size int64) error {
-	const op = "objects.precheckWrite"
+	b, _, err := s.state.Applied.Bucket(w.Bucket)
+	if err != nil {
+		return err
+	}
+	mode, refused := s.chooseMode(b, w.Protection)
+	_, err = s.checkDestination(ctx, c, w, w.idempotencyID(), mode, size)
+	return cmp.Or(err, refused) // only a caller who may write learns the bucket's configuration
+}
+
+// checkDestination checks the permission, the precondition and the quota of a write, and returns the quota to charge.
+func (s *Service) checkDestination(ctx context.Context, c accounts.Caller, w Write, call meta.Call, mode meta.EncryptionMode, size int64) (content.Claim, error) {
+	const op = "objects.checkDestination"
 	found, err := s.state.Applied.Object(w.Bucket, w.Key, "", s.state.ClusterTime())
 	if err == nil {
 		err = checkBucketPermission(op, c, found.Bucket, meta.ActionAdd, w.Key)
@@ -218,26 +254,27 @@ func (s *Service) precheckWrite(ctx context.Context, c accounts.Caller, w Write,
 		err = found.Bucket.CheckTraits(c.Actor(), w.Traits)
 	}
 	if err != nil {
-		return err
+		return content.Claim{}, err
 	}
-	known, err := s.state.Applied.HasStoredS3Result(w.idempotencyID())
+	known, err := s.state.Applied.HasStoredS3Result(call)
 	if err == nil && !known {
 		err = w.Condition.Match().Check(found)
 	}
 	if err != nil {
-		return err
+		return content.Claim{}, err
 	}
-	return s.content.CheckRoom(ctx, quotaClaimFor(c, found), size)
+	claim := quotaClaimFor(c, found, mode)
+	return claim, s.content.CheckRoom(ctx, claim, mode.StoredSize(size))
 }
 
 // quotaClaimFor describes how a write that replaces the object `old` affects the storage quota. The bucket's owner is
 // charged, and is credited with any space that the old object frees.
-func quotaClaimFor(c accounts.Caller, old meta.ObjectState) content.Claim {
-	claim := content.Claim{Account: cmp.Or(old.Bucket.Account, c.Account), Bucket: old.Bucket.Name}
+func quotaClaimFor(c accounts.Caller, old meta.ObjectState, mode meta.EncryptionMode) content.Claim {
+	claim := content.Claim{Account: cmp.Or(old.Bucket.Account, c.Account), Bucket: old.Bucket.Name, Mode: mode}
 	switch {
 	case !old.Found || old.Object.Taken || old.Bucket.Versioning == meta.VersionsEnabled:
 	case old.Object.Upload != "":
-		claim.Freed = old.Object.Size
+		claim.Freed = old.Object.Encryption.Mode.StoredSize(old.Object.Size)
 	default:
 		claim.Replaces = &old.Object.CID
 	}
@@ -254,11 +291,36 @@ func (s *Service) Put(
 	if err := s.checkWrite(ctx, op, c, w); err != nil {
 		return Object{}, err
 	}
-	in, err := s.spoolBody(ctx, size, body, finish)
+	o, err := s.putPlaintext(ctx, c, w, plaintext{body, size, finish}, true)
+	return o, takenDownAsAccessDenied(op, err)
+}
+
+// putPlaintext spools and stores an object. If it turns out that the bucket has just begun to require encryption, and
+// mayRepeat is set, it encrypts the spooled bytes. The plain blob is then erased like that of any refused upload.
+func (s *Service) putPlaintext(ctx context.Context, c accounts.Caller, w Write, body plaintext, mayRepeat bool) (Object, error) {
+	key, err := s.newObjectKey(ctx, w)
+	if err != nil {
+		return Object{}, err
+	}
+	in, err := s.spoolBody(ctx, key, 0, body)
 	if err != nil {
 		return Object{}, err
 	}
 	defer in.Close()
+	o, err := s.storeSpooled(ctx, c, w, in)
+	if !mayRepeat || !s.isEncryptionRequired(ctx, err) {
+		return o, err
+	}
+	in.ReleaseQuota()
+	again, err := in.Open()
+	if err != nil {
+		return Object{}, err
+	}
+	defer func() { _ = again.Close() }() // only read
+	return s.putPlaintext(ctx, c, w, plaintext{again, in.CID.Size(), func() (string, meta.ObjectChecksum, error) { return in.etag, in.sum, nil }}, false)
+}
+
+func (s *Service) storeSpooled(ctx context.Context, c accounts.Caller, w Write, in incoming) (Object, error) {
 	if err := s.checkMayOverwrite(ctx, c, w.Bucket, w.Key, false); err != nil {
 		return Object{}, err
 	}
@@ -273,122 +335,22 @@ func (s *Service) Put(
 			o, err = s.commitObject(ctx, c, w, now, in)
 		}
 	}
-	return o, takenDownAsAccessDenied(op, err)
+	return o, err
 }
 
 // commitObject stores a received body as an object, in place of the object `old` if there is one.
 func (s *Service) commitObject(ctx context.Context, c accounts.Caller, w Write, old meta.ObjectState, in incoming) (Object, error) {
-	written, err := content.Commit[meta.ObjectWritten](ctx, s.content, c, quotaClaimFor(c, old), in.Received, func(_ storage.CID, r []storage.Receipt) meta.Command {
+	written, err := content.Commit[meta.ObjectWritten](ctx, s.content, c, quotaClaimFor(c, old, in.key.mode()), in.Received, func(_ storage.CID, r []storage.Receipt) meta.Command {
 		return meta.PutObject{
 			Bucket: w.Bucket, Key: w.Key, CID: in.CID, ETag: in.etag, Header: w.Header, Checksum: in.sum,
 			Match: w.Condition.Match(), Call: w.idempotencyID(), Receipts: r, Traits: s.newObjectProperties(w, old.Bucket),
-			Import: w.Condition.Import,
+			Import: w.Condition.Import, Encryption: in.key.record,
 		}
 	})
 	if err != nil {
 		return Object{}, err
 	}
-	return s.writtenObject(w.Bucket, w.Key, w.Header, written), nil
-}
-
-// incoming is a body in this node's spool.
-type incoming struct {
-	*content.Received
-
-	etag string
-	sum  meta.ObjectChecksum
-}
-
-// spoolBody reads a body into this node's spool.
-func (s *Service) spoolBody(ctx context.Context, size int64, body io.Reader, finish func() (string, meta.ObjectChecksum, error)) (incoming, error) {
-	received, err := s.content.Receive(ctx, body, s.state.Settings().MaxUploadBytes, size, 0)
-	if err != nil {
-		return incoming{}, err
-	}
-	in := incoming{Received: received}
-	if size >= 0 && received.CID.Size() != size {
-		err = &storage.Error{Op: "objects.spoolBody", Kind: storage.KindInvalid, Code: "incomplete_body"}
-	} else {
-		in.etag, in.sum, err = finish()
-	}
-	if err != nil {
-		received.Close()
-		return incoming{}, err
-	}
-	return in, nil
-}
-
-// copyTries is how often a copy is tried while its source is being replaced.
-const copyTries = 5
-
-// Copy makes a new object that shares the source's content, so no bytes are copied. The new object gets the source's
-// HTTP headers unless replaceHeader is set. A multipart object can't be copied to a bucket of another account; Copy
-// then returns the error code other_owner.
-func (s *Service) Copy(ctx context.Context, c accounts.Caller, from Source, to Write, replaceHeader bool) (Object, error) {
-	const op = "objects.Copy"
-	if err := s.checkWrite(ctx, op, c, to); err != nil {
-		return Object{}, err
-	}
-	if from.Bucket == to.Bucket && from.Key == to.Key && from.Version == "" && !replaceHeader && !to.Renew {
-		return Object{}, storage.Invalid(op, "copy_onto_itself", "source", "another object, or new headers")
-	}
-	for try := 1; ; try++ {
-		found, err := s.findReadableObject(ctx, op, c, from.Name)
-		source := found.Object
-		if err == nil {
-			err = s.checkSource(from, source, to.copyID(from))
-		}
-		if err == nil {
-			err = s.checkMayOverwrite(ctx, c, to.Bucket, to.Key, false)
-		}
-		if err != nil {
-			return Object{}, err
-		}
-		cmd, err := s.copyCommand(ctx, from, found, to)
-		if err != nil {
-			return Object{}, err
-		}
-		header := source.Header
-		if replaceHeader {
-			header, cmd.Header = to.Header, &to.Header
-		}
-		written, err := state.Submit[meta.ObjectWritten](ctx, s.state, c, cmd)
-		if err == nil {
-			o := s.writtenObject(to.Bucket, to.Key, header, written)
-			o.SourceVersion = found.Bucket.VersionID(source)
-			return o, nil
-		}
-		if storage.CodeOf(err) != "source_changed" || try == copyTries {
-			return Object{}, takenDownAsAccessDenied(op, content.ExplainQuotaError(err))
-		}
-	}
-}
-
-// copyCommand returns the command that copies the object `found`, which has the name `from`, with its header.
-func (s *Service) copyCommand(ctx context.Context, from Source, found meta.ObjectState, to Write) (meta.CopyObject, error) {
-	b, _, err := s.state.Applied.Bucket(to.Bucket)
-	if err != nil {
-		return meta.CopyObject{}, err
-	}
-	cmd := meta.CopyObject{
-		FromBucket: from.Bucket, FromKey: from.Key, FromETag: found.Object.ETag, FromModified: found.Object.Modified,
-		Bucket: to.Bucket, Key: to.Key, Match: to.Condition.Match(), Call: to.copyID(from), Traits: s.newObjectProperties(to, b),
-		FromVersion: s.versionForCommand(found.Bucket, from.Version),
-	}
-	if to.KeepTags {
-		cmd.Traits.Tags = found.Object.Traits.Tags
-	}
-	cmd.Checksum, err = s.checksumForCopy(ctx, found, to.Sums.Algorithm)
-	return cmd, err
-}
-
-// checkSource checks the conditions on the source of a copy, unless an earlier attempt of the call has succeeded. Apply
-// refuses the command if o is no longer the source, so the conditions still hold when the copy is made.
-func (s *Service) checkSource(from Source, o meta.Object, call meta.Call) error {
-	if done, err := s.state.Applied.HasStoredS3Result(call); done || err != nil {
-		return err
-	}
-	return from.Check(o)
+	return s.writtenObject(w.Bucket, w.Key, w.Header, written, in.key), nil
 }
 
 // versionForCommand returns the version id to put into a Raft command. In a bucket that never had versioning, S3

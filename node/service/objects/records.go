@@ -3,7 +3,17 @@ package objects
 import "ringbin/storage/meta"
 
 // Name names an object, or one of its versions.
-type Name struct{ Bucket, Key, Version string } // without a Version: the current one
+type Name struct {
+	Bucket, Key string
+	Version     string     // "": the current one
+	ClientKey   *ClientKey // with which a read decrypts the object; nil: none
+}
+
+// UploadName names a multipart upload.
+type UploadName struct {
+	Bucket, Key, ID string
+	Protection      Protection // must agree with that of [Service.Begin], but Cluster need not be repeated
+}
 
 // Object describes an S3 object, without its bytes.
 type Object struct {
@@ -30,6 +40,7 @@ type Object struct {
 	TagsHidden bool
 	// MetadataHidden is true if a listing omits the headers and tags, because it is brief or the caller may not read them.
 	MetadataHidden bool
+	Encryption     meta.EncryptionMode
 }
 
 // Condition is a precondition of a write or deletion. It is checked atomically when the Raft command is applied, so
@@ -63,7 +74,10 @@ type Write struct {
 	Renew bool
 	// Sums is the kind of checksum that the client wants for a multipart upload or a copy. The
 	// zero value means none, or for a copy the source's checksum. Other writes ignore it.
-	Sums meta.UploadSums
+	Sums       meta.UploadSums
+	Protection Protection
+	// AsStored gives a copy the encryption and checksum of its source, whatever the bucket asks for. It needs no key.
+	AsStored bool
 }
 
 // List selects a page of the object names in a bucket.
@@ -100,8 +114,9 @@ type Part struct {
 	Size     int64
 	Modified int64
 	Checksum meta.ObjectChecksum
-	// SourceVersion is the id of the version that was copied. Only [Service.CopyPart] sets it.
+	// SourceVersion is the id of the version that was copied. Only [Service.UploadPartCopy] sets it.
 	SourceVersion string
+	Encryption    meta.EncryptionMode
 }
 
 // Parted is implemented by the [Content] of objects that were uploaded in parts.

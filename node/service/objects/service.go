@@ -18,7 +18,7 @@
 //   - KindTooLarge: payload_too_large
 //   - KindFull: insufficient_storage
 //
-// and those of package content.
+// and those of package content, and the constants about encryption such as [CodeKeyMissing].
 package objects
 
 import (
@@ -31,6 +31,7 @@ import (
 	"unicode/utf8"
 
 	"ringbin/node/fairshare"
+	"ringbin/node/internal/secrets"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/content"
 	"ringbin/node/service/lists"
@@ -46,6 +47,7 @@ type Service struct {
 	state    *state.State
 	accounts *accounts.Service
 	content  *content.Service
+	sealers  secrets.Source
 
 	copies *fairshare.Pool // slots that limit how many parts are read for copying at once
 
@@ -54,8 +56,8 @@ type Service struct {
 }
 
 // New returns a Service. domain is the node's S3 domain, or "".
-func New(st *state.State, a *accounts.Service, c *content.Service, domain string) *Service {
-	return &Service{state: st, accounts: a, content: c, copies: fairshare.New(copiesMax, copiesEach), partBytesMin: PartBytesMin, hasDomain: domain != ""}
+func New(st *state.State, a *accounts.Service, c *content.Service, sealers secrets.Source, domain string) *Service {
+	return &Service{state: st, accounts: a, content: c, sealers: sealers, copies: fairshare.New(copiesMax, copiesEach), partBytesMin: PartBytesMin, hasDomain: domain != ""}
 }
 
 // metaMax limits the total size of the names and values in Header.Meta, in bytes.
@@ -375,6 +377,9 @@ func (s *Service) Configure(ctx context.Context, c accounts.Caller, cmd meta.Upd
 		cmd.Options = meta.OptionChange{}
 		if cmd.Ownership != nil && *cmd.Ownership == meta.OwnershipUnset {
 			cmd.Ownership = nil
+		}
+		if cmd.Encryption != nil && *cmd.Encryption == (meta.BucketEncryption{}) {
+			cmd.Encryption = nil
 		}
 	}
 	return s.state.RunCommandFor(ctx, c, cmd)

@@ -1,16 +1,13 @@
 package objects
 
 import (
+	"cmp"
 	"context"
 	"crypto/md5" //nolint:gosec // ETags of S3 are MD5 sums, which clients compare with their files
-	"encoding/base64"
 	"encoding/hex"
-	"errors"
 	"fmt"
-	gohash "hash"
 	"io"
 	"slices"
-	"time"
 
 	"ringbin/node/audit"
 	"ringbin/node/fairshare"
@@ -27,13 +24,6 @@ const (
 	PartBytesMin    = 5 << 20 // of all parts but the last
 	uploadIDSymbols = 24
 	completeTries   = 5 // attempts to complete an upload while other requests change its parts
-)
-
-// Limits on how many parts a node reads for copying at the same time.
-const (
-	copiesMax  = 32
-	copiesEach = 4           // of one account
-	copiesWait = time.Minute // longest wait for a slot; SDKs wait as long for a response
 )
 
 // Begin starts a multipart upload. w.Condition must hold now and, from Level5 on, for a [Service.Complete] without
@@ -60,7 +50,18 @@ func (s *Service) Begin(ctx context.Context, c accounts.Caller, w Write) (meta.U
 			return meta.Upload{}, err
 		}
 	}
-	u, err := state.Submit[meta.Upload](ctx, s.state, c, cmd)
+	submit := func() (meta.Upload, error) {
+		key, err := s.newObjectKey(ctx, w)
+		if err != nil {
+			return meta.Upload{}, err
+		}
+		cmd.Encryption = key.record
+		return state.Submit[meta.Upload](ctx, s.state, c, cmd)
+	}
+	u, err := submit()
+	if s.isEncryptionRequired(ctx, err) {
+		u, err = submit()
+	}
 	return u, content.ExplainQuotaError(err)
 }
 
@@ -99,222 +100,114 @@ func (s *Service) checkUploadWritable(op string, c accounts.Caller, u meta.Uploa
 	return err
 }
 
-// checkPart validates a new part of a multipart upload before its body is read. It returns the quota to charge, and the
-// kind of checksum that the upload uses. size is the announced size of the part in bytes, or negative if unknown.
-//
-//nolint:revive // the arguments name one part; a struct of them would have no other use
-func (s *Service) checkPart(
-	ctx context.Context, op string, c accounts.Caller, bucket, key, upload string, number int, size int64,
-) (content.Claim, meta.UploadSums, error) {
-	if err := s.requireActionsOnPrefix(op, c, meta.ActionAdd, bucket, key); err != nil {
-		return content.Claim{}, meta.UploadSums{}, err
+// partSlot is the place of a new part in its upload.
+type partSlot struct {
+	upload meta.Upload
+	number int
+	key    objectKey
+	claim  content.Claim // the quota to charge
+}
+
+// checkPart validates a new part of a multipart upload before its body is read. size is the announced size of the part
+// in bytes, or negative if unknown.
+func (s *Service) checkPart(ctx context.Context, op string, c accounts.Caller, to UploadName, number int, size int64) (partSlot, error) {
+	if err := s.requireActionsOnPrefix(op, c, meta.ActionAdd, to.Bucket, to.Key); err != nil {
+		return partSlot{}, err
 	}
 	if number < 1 || number > meta.PartsMax {
-		return content.Claim{}, meta.UploadSums{}, storage.Invalid(op, "invalid_parameter", "partNumber", "1 to 10000")
+		return partSlot{}, storage.Invalid(op, "invalid_parameter", "partNumber", "1 to 10000")
 	}
 	u, _, err := state.LookUp(ctx, s.state, func() (meta.UploadState, bool, error) {
-		u, err := s.state.Applied.Upload(upload, int64(number)-1, 1)
+		u, err := s.state.Applied.Upload(to.ID, int64(number)-1, 1)
 		return u, u.Found, err
 	})
 	if err == nil {
-		err = s.checkUploadWritable(op, c, u, bucket, key, meta.ActionAdd)
+		err = cmp.Or(s.checkUploadWritable(op, c, u, to.Bucket, to.Key, meta.ActionAdd), to.Protection.checkAgrees(u.Upload))
 	}
 	if err != nil {
-		return content.Claim{}, meta.UploadSums{}, err
+		return partSlot{}, err
 	}
-	claim := content.Claim{Account: u.Upload.Account, Bucket: bucket}
+	mode := u.Upload.Encryption.Mode
+	slot := partSlot{upload: u.Upload, number: number, claim: content.Claim{Account: u.Upload.Account, Bucket: to.Bucket, Mode: mode}}
+	if slot.key, err = s.unwrap(u.Upload.Encryption, to.Protection.ClientKey); err != nil {
+		return partSlot{}, err
+	}
 	if len(u.Parts) == 1 && u.Parts[0].Number == int64(number) && !u.Parts[0].TakenDown {
-		claim.Replaces = &u.Parts[0].CID
+		slot.claim.Replaces = &u.Parts[0].CID
 	}
-	return claim, u.Upload.Sums, s.content.CheckRoom(ctx, claim, size)
+	return slot, s.content.CheckRoom(ctx, slot.claim, mode.StoredSize(size))
 }
 
-func partFromResult(number int, w meta.ObjectWritten) Part {
-	return Part{Number: number, ETag: w.ETag, Size: w.Size, Modified: w.Modified, Checksum: w.Checksum}
-}
-
-// PutPart reads a part of an upload to its end and stores it in place of an earlier part with
-// that number. The arguments size, body and finish work as in [Service.Put].
+// PutPart is [Service.UploadPart] for an upload without a client's key.
 //
-//nolint:revive // the arguments name one part and its body; a struct of them would have no other use
+//nolint:revive // a released signature
 func (s *Service) PutPart(
 	ctx context.Context, c accounts.Caller, bucket, key, upload string, number int, size int64, body io.Reader, finish func() (string, meta.ObjectChecksum, error),
 ) (Part, error) {
-	const op = "objects.PutPart"
-	claim, _, err := s.checkPart(ctx, op, c, bucket, key, upload, number, size)
+	return s.UploadPart(ctx, c, UploadName{Bucket: bucket, Key: key, ID: upload}, number, size, body, finish)
+}
+
+// UploadPart reads a part of an upload to its end and stores it in place of an earlier part with
+// that number. The arguments size, body and finish work as in [Service.Put].
+//
+//nolint:revive // the arguments name one part and its body; a struct of them would have no other use
+func (s *Service) UploadPart(
+	ctx context.Context, c accounts.Caller, to UploadName, number int, size int64, body io.Reader, finish func() (string, meta.ObjectChecksum, error),
+) (Part, error) {
+	const op = "objects.UploadPart"
+	slot, err := s.checkPart(ctx, op, c, to, number, size)
 	if err != nil {
 		return Part{}, err
 	}
-	in, err := s.spoolBody(ctx, size, body, finish)
+	in, err := s.spoolBody(ctx, slot.key, number, plaintext{body, size, finish})
 	if err != nil {
 		return Part{}, err
 	}
 	defer in.Close()
-	written, err := content.Commit[meta.ObjectWritten](ctx, s.content, c, claim, in.Received, func(_ storage.CID, r []storage.Receipt) meta.Command {
-		return meta.PutPart{Upload: upload, Number: int64(number), CID: in.CID, ETag: in.etag, Checksum: in.sum, Receipts: r}
-	})
-	if err != nil {
-		return Part{}, takenDownAsAccessDenied(op, err)
-	}
-	return partFromResult(number, written), nil
+	p, err := s.commitPart(ctx, c, slot, in)
+	return p, takenDownAsAccessDenied(op, err)
 }
 
-// CopyPart copies a byte range of an object into a part of a multipart upload. It returns KindRange (invalid_range) if
-// the range exceeds the object. If the range is exactly one stored blob, CopyPart usually reuses that blob without
-// reading it. It transfers bytes only if the nodes that should store them lack them.
+func (s *Service) commitPart(ctx context.Context, c accounts.Caller, slot partSlot, in incoming) (Part, error) {
+	w, err := content.Commit[meta.ObjectWritten](ctx, s.content, c, slot.claim, in.Received, func(_ storage.CID, r []storage.Receipt) meta.Command {
+		return meta.PutPart{Upload: slot.upload.ID, Number: int64(slot.number), CID: in.CID, ETag: in.etag, Checksum: in.sum, Receipts: r, Mode: in.key.mode()}
+	})
+	if err != nil {
+		return Part{}, err
+	}
+	return Part{Number: slot.number, ETag: w.ETag, Size: w.Size, Modified: w.Modified, Checksum: in.plainSum, Encryption: in.key.mode()}, nil
+}
+
+// Parts is [Service.ListParts] without a client's key.
 //
-//nolint:revive // the arguments are those of one request; a struct of them would have no other use
-func (s *Service) CopyPart(ctx context.Context, c accounts.Caller, bucket, key, upload string, number int, from Source) (Part, error) {
-	const op = "objects.CopyPart"
-	found, err := s.findReadableObject(ctx, op, c, from.Name)
-	source := found.Object
-	if err == nil {
-		err = from.Check(source)
-	}
-	if err != nil {
-		return Part{}, err
-	}
-	length := from.Length
-	if length == 0 {
-		length = source.Size - from.Offset
-	}
-	if from.Offset < 0 || length < 0 || from.Offset > source.Size-length {
-		return Part{}, &storage.Error{Op: op, Kind: storage.KindRange, Code: "invalid_range", Details: map[string]any{"size_bytes": source.Size}}
-	}
-	if err := content.CheckSize(op, s.state.Settings().MaxUploadBytes, length); err != nil {
-		return Part{}, err
-	}
-	claim, sums, err := s.checkPart(ctx, op, c, bucket, key, upload, number, length)
-	if err != nil {
-		return Part{}, err
-	}
-	open := func(ctx context.Context) (io.ReadCloser, error) { return s.openRange(ctx, found, from.Offset, length) }
-	known, err := s.findBlobMatchingRange(found, from.Offset, length)
-	if known.sum.Algorithm != sums.Algorithm {
-		known.sum = meta.ObjectChecksum{}
-	}
-	// Read the bytes if their ETag is unknown, or if the client wants a whole-object checksum and this part's checksum
-	// is unknown. A composite checksum (one made of the parts' checksums) is not worth a read. Without a read,
-	// the part has no checksum, and neither has the object.
-	if err == nil && (known.etag == "" || sums.Whole && known.sum.Value == "") {
-		known, err = s.hashContent(ctx, length, sums.Algorithm, open)
-	}
-	if err != nil {
-		return Part{}, err
-	}
-	body := content.Known{CID: known.cid, Open: open}
-	written, err := content.Commit[meta.ObjectWritten](ctx, s.content, c, claim, body, func(_ storage.CID, r []storage.Receipt) meta.Command {
-		return meta.PutPart{Upload: upload, Number: int64(number), CID: known.cid, ETag: known.etag, Checksum: known.sum, Receipts: r}
-	})
-	if err != nil {
-		return Part{}, takenDownAsAccessDenied(op, err)
-	}
-	p := partFromResult(number, written)
-	p.SourceVersion = found.Bucket.VersionID(source)
-	return p, nil
-}
-
-// summed is the CID, ETag and checksum of some content. etag is empty if they are not known.
-type summed struct {
-	cid  storage.CID
-	etag string
-	sum  meta.ObjectChecksum
-}
-
-// findBlobMatchingRange returns the CID, ETag and checksum of a byte range that is exactly one stored
-// blob: the whole object or one part. Otherwise it returns the zero value.
-func (s *Service) findBlobMatchingRange(o meta.ObjectState, offset, length int64) (summed, error) {
-	if o.Object.Upload == "" {
-		if length == o.Object.Size {
-			return summed{o.Object.CID, o.Object.ETag, o.Object.Checksum}, nil
-		}
-		return summed{}, nil
-	}
-	end := int64(0)
-	at := slices.IndexFunc(o.Parts, func(part storage.CID) bool {
-		end += part.Size()
-		return end >= offset+length
-	})
-	if at < 0 || end != offset+length || o.Parts[at].Size() != length {
-		return summed{}, nil
-	}
-	// Fetch the part's record, assuming that the part numbers have no gaps. With gaps this may fetch another part,
-	// which nearly always has a different CID. In that case return the zero value, so that the caller reads the bytes.
-	u, err := s.state.Applied.Upload(o.Object.Upload, int64(at), 1)
-	if err != nil || len(u.Parts) == 0 || u.Parts[0].CID != o.Parts[at] {
-		return summed{}, err
-	}
-	return summed{u.Parts[0].CID, u.Parts[0].ETag, u.Parts[0].Checksum}, nil
-}
-
-// openRange returns a reader for a byte range of an object.
-func (s *Service) openRange(ctx context.Context, o meta.ObjectState, offset, length int64) (io.ReadCloser, error) {
-	bytes := s.openContent(ctx, o)
-	if _, err := bytes.Seek(offset, io.SeekStart); err != nil {
-		return nil, errors.Join(err, bytes.Close())
-	}
-	return struct {
-		io.Reader
-		io.Closer
-	}{io.LimitReader(bytes, length), bytes}, nil
-}
-
-// hashContent reads length bytes and computes their CID and ETag, plus their checksum if algorithm is set. It limits
-// each account to a few concurrent calls, because one small copy request can make the nodes read 5 GiB.
-func (s *Service) hashContent(
-	ctx context.Context, length int64, algorithm string, open func(context.Context) (io.ReadCloser, error),
-) (known summed, err error) {
-	release, err := s.copies.Acquire(ctx, "objects.CopyPart", 1, copiesWait)
-	if err != nil {
-		return summed{}, err
-	}
-	defer release()
-	body, err := open(ctx)
-	if err != nil {
-		return summed{}, err
-	}
-	hash, sum := storage.NewHasher(), md5.New() //nolint:gosec // see the import
-	all := []io.Writer{hash, sum}
-	var chosen gohash.Hash
-	if create := Hashes[algorithm]; create != nil {
-		chosen = create()
-		all = append(all, chosen)
-	}
-	n, err := io.Copy(io.MultiWriter(all...), body)
-	if err == nil && n != length {
-		err = storage.E("objects.CopyPart", storage.KindInternal, io.ErrUnexpectedEOF)
-	}
-	if err = errors.Join(err, body.Close()); err != nil {
-		return summed{}, err
-	}
-	known.etag = hex.EncodeToString(sum.Sum(nil))
-	if chosen != nil {
-		known.sum = meta.ObjectChecksum{Algorithm: algorithm, Value: base64.StdEncoding.EncodeToString(chosen.Sum(nil))}
-	}
-	known.cid, err = hash.CID()
-	return known, err
-}
-
-// Parts returns up to limit parts of an unfinished upload with numbers above `after`. The
-// result `more` reports whether further parts follow.
-//
-//nolint:revive // the arguments are those of one request; a struct of them would have no other use
+//nolint:revive // a released signature
 func (s *Service) Parts(ctx context.Context, c accounts.Caller, bucket, key, upload string, after, limit int) (u meta.Upload, parts []Part, more bool, err error) {
-	const op = "objects.Parts"
-	if err := s.authorizeRead(ctx, op, c, meta.ActionList, bucket, key); err != nil {
+	return s.ListParts(ctx, c, UploadName{Bucket: bucket, Key: key, ID: upload}, after, limit)
+}
+
+// ListParts returns up to limit parts of an unfinished upload with numbers above `after`. The result `more` reports
+// whether further parts follow. If the upload has a client's key, the checksums need it.
+func (s *Service) ListParts(ctx context.Context, c accounts.Caller, n UploadName, after, limit int) (u meta.Upload, parts []Part, more bool, err error) {
+	const op = "objects.ListParts"
+	if err := s.authorizeRead(ctx, op, c, meta.ActionList, n.Bucket, n.Key); err != nil {
 		return meta.Upload{}, nil, false, err
 	}
 	read := func(limit int) (meta.UploadState, error) {
-		found, err := s.state.Applied.Upload(upload, int64(after), limit)
+		found, err := s.state.Applied.Upload(n.ID, int64(after), limit)
 		if err == nil {
-			err = s.checkUnfinished(op, c, found, bucket, key, meta.ActionListParts)
+			err = s.checkUnfinished(op, c, found, n.Bucket, n.Key, meta.ActionListParts)
 		}
 		return found, err
 	}
-	if _, err := read(0); err != nil { // check the permission before any part is read
+	found, err := read(0) // check the permission before any part is read
+	if err != nil {
 		return meta.Upload{}, nil, false, err
 	}
-	found, err := fairshare.Load(ctx, op, func(m *fairshare.Meter) (meta.UploadState, error) {
+	key, err := checkClientKey(found.Upload.Encryption, n.Protection.ClientKey)
+	if err != nil {
+		return meta.Upload{}, nil, false, err
+	}
+	found, err = fairshare.Load(ctx, op, func(m *fairshare.Meter) (meta.UploadState, error) {
 		found, err := read(min(limit, listMax))
 		m.Add(int64(len(found.Parts)) * entryMemory)
 		return found, err
@@ -322,7 +215,8 @@ func (s *Service) Parts(ctx context.Context, c accounts.Caller, bucket, key, upl
 	if err != nil {
 		return meta.Upload{}, nil, false, err
 	}
-	return found.Upload, partsOf(found.Parts), found.More, nil
+	parts, err = partsOf(found.Parts, key)
+	return found.Upload, parts, found.More, err
 }
 
 // Uploads returns up to limit unfinished uploads of a bucket whose keys begin with prefix, sorted
@@ -352,12 +246,18 @@ func (s *Service) ListUploads(ctx context.Context, c accounts.Caller, l meta.Upl
 	return uploads, more && err == nil, err
 }
 
-// Complete joins the listed parts of a multipart upload into an object, in the given order. On success it deletes the
-// parts that are not listed. A repeated call returns the same result as the first, as long as the object exists.
+// Complete is [Service.CompleteUpload] without a client's key.
 //
-//nolint:revive // the arguments name an upload and its parts; a struct of them would have no other use
+//nolint:revive // a released signature
 func (s *Service) Complete(ctx context.Context, c accounts.Caller, bucket, key, upload string, parts []Part, cond Condition) (Object, error) {
-	const op = "objects.Complete"
+	return s.CompleteUpload(ctx, c, UploadName{Bucket: bucket, Key: key, ID: upload}, parts, cond)
+}
+
+// CompleteUpload joins the listed parts of a multipart upload into an object, in the given order. On success it deletes the
+// parts that are not listed. A repeated call returns the same result as the first, as long as the object exists.
+func (s *Service) CompleteUpload(ctx context.Context, c accounts.Caller, n UploadName, parts []Part, cond Condition) (Object, error) {
+	const op = "objects.CompleteUpload"
+	bucket, key, upload := n.Bucket, n.Key, n.ID
 	if err := s.requireActionsOnPrefix(op, c, meta.ActionAdd, bucket, key); err != nil {
 		return Object{}, err
 	}
@@ -367,7 +267,7 @@ func (s *Service) Complete(ctx context.Context, c accounts.Caller, bucket, key, 
 		}
 		u, err := s.state.Applied.Upload(upload, 0, meta.PartsMax)
 		if err == nil {
-			err = s.checkUploadMatches(op, c, u, bucket, key, meta.ActionAdd)
+			err = cmp.Or(s.checkUploadMatches(op, c, u, bucket, key, meta.ActionAdd), n.Protection.checkAgrees(u.Upload))
 		}
 		if err != nil {
 			return Object{}, err
@@ -376,9 +276,13 @@ func (s *Service) Complete(ctx context.Context, c accounts.Caller, bucket, key, 
 		if err != nil {
 			return Object{}, err
 		}
+		data, err := s.keyForCompletion(u, n.Protection.ClientKey)
+		if err != nil {
+			return Object{}, err
+		}
 		cmd := meta.CompleteUpload{Upload: upload, Revision: u.Upload.Revision, Parts: int64(len(parts)), ETag: etag, Match: cond.Match(), Import: cond.Import}
 		if u.Upload.Ends != 0 { // it is not complete yet
-			if err := s.prepareCompletion(ctx, c, u, parts, cond, &cmd); err != nil {
+			if err := s.prepareCompletion(ctx, c, unlockedUpload{u, data}, parts, cond, &cmd); err != nil {
 				return Object{}, err
 			}
 		}
@@ -387,7 +291,7 @@ func (s *Service) Complete(ctx context.Context, c accounts.Caller, bucket, key, 
 			Action: audit.Write, Kind: audit.Object, Name: audit.Name{Bucket: bucket, Key: key, Version: written.Version}, Error: audit.ErrorCode(err),
 		})
 		if err == nil {
-			return s.writtenObject(bucket, key, u.Upload.Header, written), nil
+			return s.writtenObject(bucket, key, u.Upload.Header, written, data), nil
 		}
 		if storage.CodeOf(err) != "upload_changed" || try == completeTries {
 			return Object{}, err
@@ -395,10 +299,34 @@ func (s *Service) Complete(ctx context.Context, c accounts.Caller, bucket, key, 
 	}
 }
 
+// unlockedUpload is an upload with the key to its checksums.
+type unlockedUpload struct {
+	meta.UploadState
+
+	key objectKey
+}
+
+// keyForCompletion checks the client's key of a completion. As on Amazon S3, only an upload with checksums needs it.
+func (s *Service) keyForCompletion(u meta.UploadState, client *ClientKey) (objectKey, error) {
+	e := u.Upload.Encryption
+	switch {
+	case e.Mode != meta.WithClientKey:
+	case u.Upload.Ends == 0: // a repeated completion finds the key in the object; without that, Apply refuses it
+		now, err := s.state.Applied.Object(u.Upload.Bucket, u.Upload.Key, "", s.state.ClusterTime())
+		if err != nil || now.Object.Upload != u.Upload.ID {
+			return objectKey{record: e}, err
+		}
+		e = now.Object.Encryption
+	case slices.ContainsFunc(u.Parts, func(p meta.Part) bool { return p.Checksum.Value != "" }):
+		return s.unwrap(e, client)
+	}
+	return checkClientKey(e, client)
+}
+
 // prepareCompletion compares the client's list of parts with the parts that the upload has. It also checks
 // the object's size and checksum against cond. It then fills in cmd: the size, the checksum and the
 // parts to drop.
-func (s *Service) prepareCompletion(ctx context.Context, c accounts.Caller, u meta.UploadState, parts []Part, cond Condition, cmd *meta.CompleteUpload) error {
+func (s *Service) prepareCompletion(ctx context.Context, c accounts.Caller, u unlockedUpload, parts []Part, cond Condition, cmd *meta.CompleteUpload) error {
 	if err := s.checkMayOverwrite(ctx, c, u.Upload.Bucket, u.Upload.Key, false); err != nil {
 		return err
 	}
@@ -407,13 +335,18 @@ func (s *Service) prepareCompletion(ctx context.Context, c accounts.Caller, u me
 	if u.Upload.Origin != "" { // an import keeps the source's parts, and other servers allow smaller ones
 		minimum = 0
 	}
-	kept, unnamed, err := checkParts(op, minimum, parts, u.Parts)
+	has, err := partsOf(u.Parts, u.key)
+	if err != nil {
+		return err
+	}
+	kept, unnamed, err := checkParts(op, minimum, parts, has)
 	if err != nil {
 		return err
 	}
 	size := int64(0)
 	for _, p := range kept {
 		size += p.Size
+		cmd.Overhead += u.key.mode().StoredSize(p.Size) - p.Size
 	}
 	if cond.Size != nil && *cond.Size != size {
 		return &storage.Error{Op: op, Kind: storage.KindInvalid, Code: "size_mismatch", Details: map[string]any{"size_bytes": size}}
@@ -425,6 +358,7 @@ func (s *Service) prepareCompletion(ctx context.Context, c accounts.Caller, u me
 	if cmd.Checksum, err = MultipartChecksum(u.Upload.Sums, cond.Checksum, kept); err != nil {
 		return err
 	}
+	cmd.Checksum = u.key.storedChecksum(cmd.Checksum)
 	if s.state.Applied.Level() >= meta.Level3 {
 		cmd.Drop = unnamed
 		return nil
@@ -477,8 +411,8 @@ func invalidPartError(op string, number int) error {
 // checkParts checks the client's list of parts (`named`) against the parts that were uploaded (`has`). Each
 // listed part except the last must have at least `minimum` bytes. It returns the listed parts, and the numbers of the
 // uploaded parts that are not listed.
-func checkParts(op string, minimum int64, named []Part, has []meta.Part) (kept []Part, unnamed []int64, err error) {
-	for _, p := range partsOf(has) {
+func checkParts(op string, minimum int64, named, has []Part) (kept []Part, unnamed []int64, err error) {
+	for _, p := range has {
 		if len(named) == 0 || named[0].Number > p.Number {
 			unnamed = append(unnamed, int64(p.Number))
 			continue

@@ -51,9 +51,10 @@ func newServiceAt(t *testing.T, level meta.Level, domain string) (*Service, *sta
 	if err != nil {
 		t.Fatal(err)
 	}
+	sealers := func(cluster.SealInfo) (*secrets.Sealer, error) { return sealer, nil }
 	owners := accounts.New(accounts.Options{
 		State: st, Counts: counters.New(st, &counters.Countries{}, logger), MaxStale: time.Second,
-		Sealers: func(cluster.SealInfo) (*secrets.Sealer, error) { return sealer, nil },
+		Sealers: sealers,
 	})
 	k, _, err := owners.CreateKey(t.Context(), accounts.Caller{Operator: true}, "a", accounts.NewKey{API: meta.APIS3, Name: "k"})
 	if err != nil {
@@ -67,7 +68,7 @@ func newServiceAt(t *testing.T, level meta.Level, domain string) (*Service, *sta
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := New(st, owners, content.New(st, owners, limits.New(st, nil, nil), nil, nil, content.Resources{Spool: bodies, UploadSlots: 256, RecordBytes: 64 << 20}), domain)
+	s := New(st, owners, content.New(st, owners, limits.New(st, nil, nil), nil, nil, content.Resources{Spool: bodies, UploadSlots: 256, RecordBytes: 64 << 20}), sealers, domain)
 	if _, err := s.CreateBucket(t.Context(), c, NewBucket{Name: "one"}); err != nil {
 		t.Fatal(err)
 	}

@@ -1,0 +1,136 @@
+package objects
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+
+	"ringbin/node/fairshare"
+	"ringbin/node/internal/encryption"
+	"ringbin/node/service/content"
+	"ringbin/storage"
+	"ringbin/storage/meta"
+)
+
+// All bytes of objects enter through [Service.spoolBody] and leave through [Service.openContent]. Both demand the
+// object's key, so no caller can store plaintext for an encrypted object, or take ciphertext for its content.
+
+// plaintext is the bytes of a new object or part.
+type plaintext struct {
+	io.Reader
+
+	size int64 // negative: unknown
+	// finish is called at the end of the bytes, and returns their ETag and checksum. If it fails, nothing is stored.
+	finish func() (etag string, sum meta.ObjectChecksum, err error)
+}
+
+// incoming is a body in this node's spool.
+type incoming struct {
+	*content.Received
+
+	key      objectKey
+	etag     string
+	sum      meta.ObjectChecksum // as it is stored
+	plainSum meta.ObjectChecksum
+}
+
+// spoolBody reads a part, or a whole object if part is 0, into this node's spool. It encrypts the bytes on their way there.
+func (s *Service) spoolBody(ctx context.Context, key objectKey, part int, body plaintext) (incoming, error) {
+	const op = "objects.spoolBody"
+	limit, stored := s.state.Settings().MaxUploadBytes, body.Reader
+	if err := content.CheckSize(op, limit, body.size); err != nil {
+		return incoming{}, err
+	}
+	if key.mode() != meta.Unencrypted {
+		release, err := fairshare.Reserve(ctx, op, encryption.EncryptMemory)
+		if err != nil {
+			return incoming{}, err
+		}
+		defer release()
+		stored = key.data.Encrypt(body.Reader, part, body.size)
+	}
+	received, err := s.content.Receive(ctx, stored, key.mode().StoredSize(limit), key.mode().StoredSize(body.size), 0)
+	if err != nil {
+		return incoming{}, err
+	}
+	in := incoming{Received: received, key: key}
+	if body.size >= 0 && received.CID.Size() != key.mode().StoredSize(body.size) {
+		err = &storage.Error{Op: op, Kind: storage.KindInvalid, Code: "incomplete_body"}
+	} else {
+		in.etag, in.plainSum, err = body.finish()
+	}
+	if err != nil {
+		received.Close()
+		return incoming{}, err
+	}
+	in.etag, in.sum = key.storedSums(part, in.etag, in.plainSum)
+	return in, nil
+}
+
+// readable is an object with the key to its bytes.
+type readable struct {
+	meta.ObjectState
+
+	key objectKey
+}
+
+// openContent returns a reader of an object's plaintext.
+func (s *Service) openContent(ctx context.Context, o readable) (Content, error) {
+	const op = "objects.openContent"
+	var stored *content.Content
+	if o.Object.Upload == "" {
+		stored = s.content.Open(ctx, o.Object.CID, o.Object.Header.ContentType)
+	} else {
+		stored = s.content.OpenParts(ctx, o.Parts, "")
+	}
+	if o.Object.Encryption.Mode == meta.Unencrypted {
+		return stored, nil
+	}
+	blobs := []encryption.Blob{{Size: o.Object.CID.Size()}}
+	if o.Object.Upload != "" {
+		blobs = make([]encryption.Blob, len(o.Parts))
+		for i, cid := range o.Parts {
+			blobs[i] = encryption.Blob{Part: int(o.PartNumbers[i]), Size: cid.Size()}
+		}
+	}
+	plain := o.key.data.NewReader(stored, blobs)
+	if plain.Size() != o.Object.Size {
+		return nil, storage.E(op, storage.KindCorrupt, fmt.Errorf("an object of %d bytes has the ciphertext of %d", o.Object.Size, plain.Size()))
+	}
+	release, err := fairshare.Reserve(ctx, op, encryption.DecryptMemory(o.Object.Size))
+	if err != nil {
+		return nil, err
+	}
+	return &decrypted{Reader: plain, stored: stored, release: release}, nil
+}
+
+// decrypted is the [Content] of an encrypted object.
+type decrypted struct {
+	*encryption.Reader
+
+	stored  io.Closer
+	release func() // frees the memory of the buffers
+}
+
+// Close implements io.Closer.
+func (d *decrypted) Close() error {
+	d.release()
+	d.release = func() {}
+	return errors.Join(d.Reader.Close(), d.stored.Close())
+}
+
+// openRange returns a reader for a byte range of an object.
+func (s *Service) openRange(ctx context.Context, o readable, offset, length int64) (io.ReadCloser, error) {
+	bytes, err := s.openContent(ctx, o)
+	if err != nil {
+		return nil, err
+	}
+	if _, err := bytes.Seek(offset, io.SeekStart); err != nil {
+		return nil, errors.Join(err, bytes.Close())
+	}
+	return struct {
+		io.Reader
+		io.Closer
+	}{io.LimitReader(bytes, length), bytes}, nil
+}
