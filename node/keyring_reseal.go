@@ -3,9 +3,11 @@ package node
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"ringbin/cluster"
+	"ringbin/node/internal/encryption"
 	"ringbin/node/internal/periodic"
 	"ringbin/node/internal/secrets"
 	"ringbin/node/service/accounts"
@@ -45,6 +47,7 @@ type sealedKind struct {
 
 func (kr *keyring) encryptedSecretKinds() []sealedKind {
 	return []sealedKind{
+		{"master keys of encrypted objects", cluster.SealMasterKeys, kr.masterKeysToReencrypt}, // first, because nothing can replace them
 		{"JSONBin access keys", cluster.SealAccessKeys, kr.accessKeysToReencrypt},
 		{"S3 keys", cluster.SealS3Keys, kr.s3KeysToReencrypt},
 		{"burn-after-read pastes", cluster.SealNotes, kr.notesToReencrypt},
@@ -165,4 +168,24 @@ func (kr *keyring) webhookTokensToReencrypt(sealer *secrets.Sealer) (old staleSe
 		}
 	}
 	return old, err
+}
+
+// masterKeysToReencrypt finds the master keys that are sealed with an old key. If the newest is one, it first adds
+// another for new objects, which the old cluster secret has never protected. One that it cannot unseal gets no successor.
+func (kr *keyring) masterKeysToReencrypt(sealer *secrets.Sealer) (old staleSecrets, _ error) {
+	all := kr.fsm.MasterKeys()
+	for _, m := range slices.Backward(all) {
+		key, current, err := encryption.OpenMasterKey(sealer, m)
+		if err != nil {
+			old.unopened++
+		}
+		if err != nil || current {
+			continue
+		}
+		if m.Number == int64(len(all)) && m.Number < meta.MasterKeysMax {
+			old.again = append(old.again, meta.PutMasterKey{Key: encryption.NewMasterKey(sealer, m.Number+1)})
+		}
+		old.again = append(old.again, meta.PutMasterKey{Key: encryption.SealMasterKey(sealer, m.Number, key), Was: m.Sealed})
+	}
+	return old, nil
 }

@@ -353,7 +353,7 @@ func (n *Node) buildBackgroundLoops() {
 	n.reporter = &statusReporter{
 		localView: n.localView, version: n.cfg.Version, membership: n.membership, clock: n.clock, store: n.store, replicas: n.replicas,
 		ballast: n.ballast, slow: &n.slow, logWrites: &n.logWrites, certs: n.certs, requestLogFails: n.service.Requests.Failing, drives: n.drives.statuses,
-		coderStatus: n.coder.Status,
+		coderStatus: n.coder.Status, secretPlace: n.secretPlace,
 	}
 	n.monitor = newMonitor(monitorOptions{
 		localView: n.localView, cfg: n.cfg, reporter: n.reporter, addresses: n.addresses, membership: n.membership, keys: n.keys, clock: n.clock,

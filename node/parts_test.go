@@ -12,6 +12,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"ringbin/cluster"
+	"ringbin/cluster/peer"
 	"ringbin/node/coder"
 	"ringbin/node/datadir"
 	"ringbin/node/httpserver"
@@ -156,7 +157,7 @@ func (p *testParts) buildLoops(t *testing.T) {
 	reporter := &statusReporter{
 		localView: v, membership: p.membership, clock: p.clock, store: store, replicas: replicas,
 		ballast: &disk.Ballast{}, slow: &disk.Slow{}, logWrites: &disk.Writes{}, requestLogFails: func() bool { return false }, drives: store.Drives,
-		coderStatus: func() coder.Status { return coder.Status{} },
+		coderStatus: func() coder.Status { return coder.Status{} }, secretPlace: func() peer.SecretPlace { return peer.SecretElsewhere },
 	}
 	p.monitor = newMonitor(monitorOptions{
 		localView: v, cfg: ab.cfg, reporter: reporter, addresses: ab, membership: p.membership, keys: keys, clock: p.clock, reads: p.reads,

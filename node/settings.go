@@ -16,7 +16,7 @@ import (
 )
 
 // SetSettings changes settings for the whole cluster, and returns all settings.
-// Only the operator may call it. It refuses a change of erasure_coding as [Service.PlanSettings] does.
+// Only the operator may call it. It refuses a change of erasure_coding or s3.encryption as [Service.PlanSettings] does.
 func (s *Service) SetSettings(ctx context.Context, c accounts.Caller, p meta.SettingsPatch) (meta.Settings, error) {
 	if err := accounts.RequireOperator("node.SetSettings", c); err != nil {
 		return meta.Settings{}, err
@@ -24,13 +24,10 @@ func (s *Service) SetSettings(ctx context.Context, c accounts.Caller, p meta.Set
 	if name := malformedSetting(p); name != "" {
 		return meta.Settings{}, meta.InvalidSettingError(s.Settings(), p, name)
 	}
-	if p.ErasureCoding != nil {
-		plan, err := s.PlanSettings(ctx, c, p)
-		if err != nil {
+	if needsPlan(p) {
+		var err error
+		if p, err = s.preparePatch(ctx, c, p); err != nil {
 			return meta.Settings{}, err
-		}
-		if plan.ErasureCoding == nil { // the same value needs no feature level, and must not undo a concurrent change unchecked
-			p.ErasureCoding = nil
 		}
 	}
 	all, err := state.Submit[meta.Settings](ctx, s.state, c, meta.SetSettings{Patch: p})
@@ -42,8 +39,69 @@ func (s *Service) SetSettings(ctx context.Context, c accounts.Caller, p meta.Set
 	return all, err
 }
 
+// needsPlan reports whether a patch names a setting whose change depends on more than its value.
+func needsPlan(p meta.SettingsPatch) bool {
+	return p.ErasureCoding != nil || wantedEncryption(p) != nil
+}
+
+// preparePatch plans a patch, and creates what it needs. The result omits planned settings that keep their value: they
+// then need no feature level, and cannot undo a concurrent change unchecked.
+func (s *Service) preparePatch(ctx context.Context, c accounts.Caller, p meta.SettingsPatch) (meta.SettingsPatch, error) {
+	plan, err := s.PlanSettings(ctx, c, p)
+	if err != nil {
+		return p, err
+	}
+	if plan.ErasureCoding == nil {
+		p.ErasureCoding = nil
+	}
+	switch to := wantedEncryption(p); {
+	case to == nil:
+	case plan.Encryption == nil:
+		others := *p.S3
+		others.Encryption, p.S3 = nil, &others
+	case to.IsOn():
+		err = s.n.keys.createFirstMasterKey(ctx)
+	}
+	return p, err
+}
+
+// SettingsPlan describes what a change of settings would do, beyond changing their values.
+type SettingsPlan struct {
+	ErasureCoding *health.CodingPlan `json:"erasure_coding,omitempty"` // nil: the scheme stays the same
+	Encryption    *EncryptionPlan    `json:"encryption,omitempty"`     // nil: s3.encryption stays the same
+}
+
+// PlanSettings returns the effects of a patch, or the error with which [Service.SetSettings] would refuse it. It changes
+// nothing. Only the operator may call it.
+func (s *Service) PlanSettings(ctx context.Context, c accounts.Caller, p meta.SettingsPatch) (plan SettingsPlan, err error) {
+	if err := accounts.RequireOperator("node.PlanSettings", c); err != nil {
+		return plan, err
+	}
+	if name := malformedSetting(p); name != "" {
+		return plan, meta.InvalidSettingError(s.Settings(), p, name)
+	}
+	if needsPlan(p) {
+		if err := s.n.reads.catchUp(ctx); err != nil { // another node may just have changed the setting
+			return plan, err
+		}
+	}
+	now := s.Settings()
+	if err := now.CheckPatch(p); err != nil {
+		return plan, err
+	}
+	if to := wantedEncryption(p); to != nil && to.String() != now.S3.Encryption.String() {
+		if plan.Encryption, err = s.n.planEncryption(ctx, *to); err != nil {
+			return plan, err
+		}
+	}
+	if p.ErasureCoding != nil && p.ErasureCoding.Scheme() != now.ErasureCoding.Scheme() {
+		plan.ErasureCoding, err = s.n.planCoding(ctx, p)
+	}
+	return plan, err
+}
+
 // malformedSetting returns the name of a setting with an invalid network, URL or email address, or "". Apply does not
-// check these, because it must not depend on a library's parser. It also accepts an empty scheme, which no operator means.
+// check these, because it must not depend on a library's parser. It also accepts an empty scheme or encryption, which no operator means.
 func malformedSetting(p meta.SettingsPatch) string {
 	malformed := func(network string) bool {
 		_, err := netip.ParsePrefix(network)
@@ -58,6 +116,8 @@ func malformedSetting(p meta.SettingsPatch) string {
 		return "contact"
 	case p.ErasureCoding != nil && !p.ErasureCoding.IsValid():
 		return "erasure_coding"
+	case wantedEncryption(p) != nil && !p.S3.Encryption.IsValid():
+		return "s3.encryption"
 	}
 	return ""
 }

@@ -5,39 +5,12 @@ import (
 	"time"
 
 	"ringbin/node/health"
-	"ringbin/node/service/accounts"
 	"ringbin/storage"
 	"ringbin/storage/meta"
 )
 
 // inventoryPage is how many contents one read of the metadata lists.
 const inventoryPage = 10_000
-
-// SettingsPlan describes what a change of settings would do, beyond changing their values.
-type SettingsPlan struct {
-	ErasureCoding *health.CodingPlan `json:"erasure_coding,omitempty"` // nil: the scheme stays the same
-}
-
-// PlanSettings returns the effects of a patch, or the error with which [Service.SetSettings] would refuse it. It changes
-// nothing. Only the operator may call it.
-func (s *Service) PlanSettings(ctx context.Context, c accounts.Caller, p meta.SettingsPatch) (plan SettingsPlan, err error) {
-	if err := accounts.RequireOperator("node.PlanSettings", c); err != nil {
-		return plan, err
-	}
-	if name := malformedSetting(p); name != "" {
-		return plan, meta.InvalidSettingError(s.Settings(), p, name)
-	}
-	if p.ErasureCoding != nil {
-		if err := s.n.reads.catchUp(ctx); err != nil { // another node may just have changed the scheme
-			return plan, err
-		}
-	}
-	if err := s.Settings().CheckPatch(p); err != nil || p.ErasureCoding == nil || p.ErasureCoding.Scheme() == s.Settings().ErasureCoding.Scheme() {
-		return plan, err
-	}
-	plan.ErasureCoding, err = s.n.planCoding(ctx, p)
-	return plan, err
-}
 
 // planCoding plans a valid patch that changes the scheme. It refuses one that would not survive the loss of a zone, or
 // would not fit.

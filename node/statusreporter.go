@@ -30,6 +30,7 @@ type statusReporter struct {
 	requestLogFails func() bool
 	drives          func() []storage.DriveStatus
 	coderStatus     func() coder.Status
+	secretPlace     func() peer.SecretPlace
 
 	backupRead atomic.Int64 // when a backup last read all metadata, in Unix milliseconds; 0: not since the start
 }
@@ -74,7 +75,7 @@ func (sr *statusReporter) status() peer.Status {
 	blockedBy := sr.replicas.RebuildBlockedBy()
 	st.BlockedBy, st.BlockedByBytes = blockedBy.Paths, blockedBy.Bytes
 	st.NoContent, st.FloorBytes = sr.membership.capacity() == 0, new(sr.store.FloorBytes())
-	st.Coder = reportCoder(sr.coderStatus())
+	st.Coder, st.SecretPlace = reportCoder(sr.coderStatus()), sr.secretPlace()
 	return st
 }
 

@@ -1875,7 +1875,8 @@ paths:
       summary: Show what a change of settings would do
       description: >-
         Takes the same body as a change, and changes nothing. A change of erasure_coding is refused with 409 if content
-        would not fit, or would not survive the loss of one node or zone.
+        would not fit, or would not survive the loss of one node or zone. So is turning on s3.encryption while a node reads
+        the cluster secret from its data directory.
       security: [{operator: []}, {operatorHeader: []}]
       requestBody:
         required: true
@@ -3302,7 +3303,7 @@ components:
         plain_uploads: {type: boolean, description: Uploads may lack both X-Content-Hash and X-Retention-Days}
     S3Settings:
       type: object
-      required: [upload_days, lock_days, encrypted_volumes, require_signature_v4, confine_public_objects]
+      required: [upload_days, lock_days, encrypted_volumes, require_signature_v4, confine_public_objects, encryption]
       additionalProperties: false
       properties:
         upload_days: {type: integer, format: int64, minimum: 0, maximum: 36500, description: "Days after which an incomplete multipart upload is aborted; 0: 7 days"}
@@ -3310,6 +3311,7 @@ components:
         encrypted_volumes: {type: boolean, description: "The operator declares that the volumes of all nodes are encrypted"}
         require_signature_v4: {type: boolean, description: "S3 rejects AWS Signature Version 2"}
         confine_public_objects: {type: boolean, description: "Anonymous clients can use S3 only on the S3 port and at the S3 domain"}
+        encryption: {type: string, enum: ["off", requested, always], description: "Which new objects are encrypted with the cluster's keys (SSE-S3)"}
     S3Patch:
       type: object
       additionalProperties: false
@@ -3319,6 +3321,7 @@ components:
         encrypted_volumes: {type: boolean, description: "The operator declares that the volumes of all nodes are encrypted"}
         require_signature_v4: {type: boolean, description: "S3 rejects AWS Signature Version 2"}
         confine_public_objects: {type: boolean, description: "Anonymous clients can use S3 only on the S3 port and at the S3 domain"}
+        encryption: {type: string, enum: ["off", requested, always], description: "Which new objects are encrypted with the cluster's keys (SSE-S3)"}
     JSONBinSettings:
       type: object
       required: [access_keys_max, name_max, bin_name_max, versions_max, record_max_bytes, xl_max_bytes, schema_max_bytes, page_size, versioning, public_update, allow_blank, requests_per_month, requests_per_minute, pricing_url, upgrade_url, log_retention_days]
@@ -3729,6 +3732,13 @@ components:
             after: {$ref: '#/components/schemas/PlannedForm'}
             summary: {type: array, items: {type: string}, description: "The figures and any advice, as sentences"}
             warnings: {type: array, items: {type: string}, description: "The operator should confirm a change that has any"}
+        encryption:
+          type: object
+          description: Absent if s3.encryption stays the same
+          required: [summary]
+          additionalProperties: false
+          properties:
+            summary: {type: array, items: {type: string}, description: "What the change means, as sentences"}
     PlannedForm:
       type: object
       required: [stored_bytes, tolerance, survives]

@@ -254,7 +254,19 @@ type Status struct {
 	SharedShards  int64 `cbor:"112,keyasint,omitempty"` // shards that share a drive with a sibling; 0 unless it has several drives
 
 	Coder CoderStatus `cbor:"113,keyasint,omitzero"`
+
+	SecretPlace SecretPlace `cbor:"120,keyasint,omitempty"`
 }
+
+// SecretPlace says whether a node's data directory has the cluster secret.
+type SecretPlace uint8
+
+// The values of SecretPlace.
+const (
+	SecretElsewhere     SecretPlace = iota
+	SecretCopyInDataDir             // the node reads it from elsewhere
+	SecretOnlyInDataDir
+)
 
 // CoderStatus is a node's share of the conversions between replicas and shards.
 type CoderStatus struct {

@@ -55,7 +55,10 @@ deletion_grace_seconds=2d. Separate the items of a list with commas. With
 Before it changes erasure_coding, the command shows the space that content takes
 and the failures that it survives, before and after. It asks for confirmation if
 content would survive less, or if a member does not respond. Without a terminal,
-such a change needs --yes.`,
+such a change needs --yes.
+
+s3.encryption makes the cluster secret the key to the encrypted objects, so it is
+refused while a node reads that secret from its data directory.`,
 		ValidArgsFunction: completeSettingNames("=", cobra.ShellCompDirectiveNoFileComp|cobra.ShellCompDirectiveNoSpace),
 	}
 	yes := addCodingConfirmationFlag(cmd)
@@ -76,7 +79,7 @@ such a change needs --yes.`,
 				return err
 			}
 		}
-		if err := confirmCoding(cmd, c, in, *yes); err != nil {
+		if err := confirmPlan(cmd, c, in, *yes); err != nil {
 			return err
 		}
 		return printResponse(cmd, c, http.MethodPatch, "/api/admin/settings", in, newValuesPrinter(cmd, changed))
@@ -97,7 +100,7 @@ quota back on. To see the defaults first, run "ringbin settings get --changed".`
 	yes := addCodingConfirmationFlag(cmd)
 	o := addOperatorFlags(cmd)
 	o.setRunWithClient(o.operatorClient, func(cmd *cobra.Command, c *client.Client, names []string) error {
-		if err := confirmCodingReset(cmd, c, names, *yes); err != nil {
+		if err := confirmResetPlan(cmd, c, names, *yes); err != nil {
 			return err
 		}
 		return printResponse(cmd, c, http.MethodPost, "/api/admin/settings/reset", map[string][]string{"names": names}, newValuesPrinter(cmd, names))

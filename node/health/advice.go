@@ -109,8 +109,8 @@ var clusterAdvice = []reasonInfo{
 	},
 	{
 		code: CodeUnreadable, severity: SeverityOutage,
-		meaning: "Stored secrets were encrypted under a cluster secret that this node does not have. Requests with the affected S3 keys fail with status 500, and so do reads of the affected JSONBin access keys and burn-after-read pastes.",
-		do:      "Restore the previous cluster secret file on every node and restart the nodes. If that secret is lost, revoke and recreate the affected keys, set the tokens of event targets again, and delete the affected pastes.",
+		meaning: "Stored secrets were encrypted under a cluster secret that this node does not have. Requests with the affected S3 keys fail with status 500, and so do reads of the affected JSONBin access keys and burn-after-read pastes. If a master key is affected, reads and uploads of SSE-S3 objects fail with status 503.",
+		do:      "Restore the previous cluster secret file on every node and restart the nodes. If that secret is lost, revoke and recreate the affected keys, set the tokens of event targets again, and delete the affected pastes. Objects that are encrypted with SSE-S3 cannot be recovered without it.",
 	},
 	{
 		code: CodeNotMember, severity: SeverityOutage, byItself: true,

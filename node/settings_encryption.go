@@ -1,0 +1,134 @@
+package node
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"ringbin/cluster"
+	"ringbin/cluster/peer"
+	"ringbin/node/datadir"
+	"ringbin/node/internal/encryption"
+	"ringbin/storage"
+	"ringbin/storage/meta"
+)
+
+// EncryptionPlan describes what a change of s3.encryption means for the operator.
+type EncryptionPlan struct {
+	Summary []string `json:"summary"`
+}
+
+// wantedEncryption returns the value that a patch gives s3.encryption, or nil.
+func wantedEncryption(p meta.SettingsPatch) *meta.EncryptionSetting {
+	if p.S3 == nil {
+		return nil
+	}
+	return p.S3.Encryption
+}
+
+// planEncryption plans a change of s3.encryption. It refuses to turn encryption on if the key could be lost with a data
+// directory, or is lost already.
+func (n *Node) planEncryption(ctx context.Context, to meta.EncryptionSetting) (*EncryptionPlan, error) {
+	const op = "node.planEncryption"
+	if !to.IsOn() {
+		return &EncryptionPlan{Summary: []string{
+			"Encrypted objects stay encrypted, and still need the cluster secret.",
+			"Uploads that ask for SSE-S3, or whose bucket encrypts by default, are refused unless s3.encrypted_volumes is set.",
+		}}, nil
+	}
+	if n.fsm.Level() < meta.Level5 {
+		return nil, &storage.Error{
+			Op: op, Kind: storage.KindUnavailable, Code: meta.CodeUpgradeUnfinished,
+			Text: `encryption is unavailable until all members of the cluster are upgraded: "ringbin cluster status" shows the remaining ones`,
+		}
+	}
+	n.monitor.checkHealth(ctx)
+	if names := n.membersWithSecret(peer.SecretOnlyInDataDir); names != "" {
+		return nil, &storage.Error{Op: op, Kind: storage.KindConflict, Text: fmt.Sprintf(
+			"s3.encryption makes the cluster secret the key to the data, but %s reads it from the data directory, where it would be lost or stolen with the data: "+
+				"move the secret file (by default %q) out of that directory, keep a copy on another machine, and restart the node with --cluster-secret-file", names, datadir.SecretFile)}
+	}
+	if err := n.keys.checkNewestMasterKey(); err != nil {
+		return nil, &storage.Error{Op: op, Kind: storage.KindConflict, Err: err, Text: "this node's cluster secret does not unlock the cluster's master key: first restore the previous secret file on every node"}
+	}
+	plan := &EncryptionPlan{Summary: []string{
+		"The cluster secret is now the key to the encrypted objects. If you lose it, neither the nodes nor a backup can return them: keep a copy on another machine, apart from the backups.",
+		"Existing objects and their old versions stay as they are.",
+	}}
+	if names := n.membersWithSecret(peer.SecretCopyInDataDir); names != "" {
+		plan.Summary = append(plan.Summary, fmt.Sprintf(
+			"The data directory of %s still has a copy of the secret in the file %q. Delete it, or whoever obtains that directory can decrypt the objects.", names, datadir.SecretFile))
+	}
+	return plan, nil
+}
+
+// membersWithSecret lists the responding members that keep the cluster secret in this way.
+func (n *Node) membersWithSecret(place peer.SecretPlace) string {
+	var names []string
+	for _, st := range n.monitor.lastStatuses() {
+		if st.SecretPlace == place {
+			names = append(names, st.Name)
+		}
+	}
+	slices.Sort(names)
+	return strings.Join(names, ", ")
+}
+
+// secretPlace reports whether the data directory has the cluster secret.
+func (n *Node) secretPlace() peer.SecretPlace {
+	if len(n.cfg.Secret) == 0 && (n.cfg.SecretFile == "" || isInside(n.cfg.SecretFile, n.cfg.DataDir)) {
+		return peer.SecretOnlyInDataDir
+	}
+	text, err := n.dir.ReadFile(datadir.SecretFile)
+	if err != nil {
+		return peer.SecretElsewhere
+	}
+	if kept, err := cluster.ParseTrust(text); err != nil || wasSecretReplaced(kept.Fingerprints(), n.trust.Fingerprints()) {
+		return peer.SecretElsewhere
+	}
+	return peer.SecretCopyInDataDir
+}
+
+// isInside reports whether a file is below a directory, after symbolic links.
+func isInside(file, dir string) bool {
+	outer, err := os.Stat(dir)
+	if err != nil {
+		return false
+	}
+	path, err := filepath.EvalSymlinks(file)
+	if err == nil {
+		path, err = filepath.Abs(path)
+	}
+	for ; err == nil && path != filepath.Dir(path); path = filepath.Dir(path) {
+		if at, err := os.Stat(filepath.Dir(path)); err == nil && os.SameFile(at, outer) {
+			return true
+		}
+	}
+	return false
+}
+
+// checkNewestMasterKey returns an error if there is a master key for new objects, and this node cannot unseal it.
+func (kr *keyring) checkNewestMasterKey() error {
+	all := kr.fsm.MasterKeys()
+	sealer, err := kr.sealer(cluster.SealMasterKeys)
+	if err != nil || len(all) == 0 {
+		return err
+	}
+	_, _, err = encryption.OpenMasterKey(sealer, all[len(all)-1])
+	return err
+}
+
+// createFirstMasterKey does nothing if the cluster has a master key, or another node creates one concurrently.
+func (kr *keyring) createFirstMasterKey(ctx context.Context) error {
+	sealer, err := kr.sealer(cluster.SealMasterKeys)
+	if err != nil || len(kr.fsm.MasterKeys()) > 0 {
+		return err
+	}
+	if err := kr.state.RunCommand(ctx, meta.PutMasterKey{Key: encryption.NewMasterKey(sealer, 1)}); storage.KindOf(err) != storage.KindConflict {
+		return err
+	}
+	return nil
+}
