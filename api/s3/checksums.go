@@ -1,6 +1,7 @@
 package s3
 
 import (
+	"cmp"
 	"encoding/xml"
 	"net/http"
 	"strings"
@@ -177,7 +178,7 @@ func (c *call) getAttributes() error {
 	}
 	limit = min(limit, pageMax)
 	o, all, more, err := c.s.Objects.ObjectParts(c.r.Context(), c.caller, c.objectName(), int(after), int(limit))
-	if err != nil {
+	if err = cmp.Or(err, c.requireClientKey(o)); err != nil {
 		return err
 	}
 	out := struct {

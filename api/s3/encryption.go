@@ -1,97 +1,161 @@
 package s3
 
 import (
-	"encoding/xml"
+	"crypto/md5" //nolint:gosec // S3 defines the digest of a client's key as MD5
+	"encoding/base64"
 	"net/http"
+	"regexp"
+	"strings"
 
+	"ringbin/api/web"
+	"ringbin/node/service/objects"
 	"ringbin/storage"
 	"ringbin/storage/meta"
 )
 
-// The program encrypts no objects itself. The operator may declare that the volumes of all nodes are encrypted
-// (s3.encrypted_volumes). Only then do answers report objects as encrypted.
+// This file has the headers of server-side encryption. While the setting s3.encryption is off, the operator's
+// declaration s3.encrypted_volumes stands in for SSE-S3: clients can request it, and responses report it.
 
 const (
 	encryptionHeader = "X-Amz-Server-Side-Encryption"
-	encryption       = "AES256" // the only one: others need keys that this server does not manage
+	encryption       = "AES256" // the only one: others need a key management service
+
+	// The headers of a client's key begin with one of these.
+	clientKeyHeaders = encryptionHeader + "-Customer-"
+	sourceKeyHeaders = "X-Amz-Copy-Source-Server-Side-Encryption-Customer-"
 )
 
-// rejectUnsupportedEncryption refuses a request for server-side encryption that the nodes do not provide. If it were
-// ignored, the client would believe that its data is encrypted.
-func (c *call) rejectUnsupportedEncryption(wanted string) error {
+const codeKeyAlgorithm = "invalid_encryption_algorithm"
+
+// parseClientKeys checks the keys that a request sends, and keeps them in c.
+func (c *call) parseClientKeys() (err error) {
+	for name := range c.query {
+		if isClientKeyField(name) {
+			return invalidArgumentError(strings.ToLower(name), "must be a header, because proxies and browsers log URLs")
+		}
+	}
+	if c.protection.ClientKey, err = c.parseClientKey(clientKeyHeaders); err != nil {
+		return err
+	}
+	c.sourceKey, err = c.parseClientKey(sourceKeyHeaders)
+	return err
+}
+
+// parseEncryption checks the encryption that a request asks for, and keeps it in c.
+func (c *call) parseEncryption() (err error) {
+	if err := c.parseClientKeys(); err != nil {
+		return err
+	}
+	wanted := c.r.Header.Get(encryptionHeader)
 	switch {
 	case wanted == "":
 		return nil
-	case wanted != encryption:
-		return unsupportedError("x-amz-server-side-encryption: " + wanted)
-	case !c.s.Settings().S3.EncryptedVolumes:
-		return &storage.Error{
-			Op: "s3.rejectUnsupportedEncryption", Kind: storage.KindInvalid, Code: codeUnsupported,
-			Text: "This server does not encrypt objects. If the volumes of all nodes are encrypted, the operator can declare this with the setting s3.encrypted_volumes",
+	case c.protection.ClientKey != nil:
+		return invalidArgumentError("x-amz-server-side-encryption", "cannot be combined with a client's key (SSE-C): send only one of them")
+	}
+	if c.protection.Cluster, err = c.checkClusterEncryption(wanted); c.protection.Cluster && (c.r.Method == get || c.r.Method == head) {
+		return invalidRequestError("x-amz-server-side-encryption is only for uploads: remove it, because the server decrypts such objects automatically")
+	}
+	return err
+}
+
+// checkClusterEncryption refuses an algorithm that the nodes do not provide. If it were ignored, the client would believe
+// that its data is encrypted. The result `encrypts` is false if only the declaration provides it.
+func (c *call) checkClusterEncryption(algorithm string) (encrypts bool, err error) {
+	if algorithm != encryption {
+		return false, unsupportedError("x-amz-server-side-encryption: " + algorithm)
+	}
+	if c.onlyDeclaresEncryption() {
+		return false, nil
+	}
+	if encrypts, err = c.s.Objects.Encrypts(c.r.Context()); err == nil && !encrypts && !c.onlyDeclaresEncryption() {
+		err = objects.EncryptionOffError()
+	}
+	return encrypts, err
+}
+
+func (c *call) onlyDeclaresEncryption() bool {
+	s := c.s.Settings().S3
+	return s.EncryptedVolumes && !s.Encryption.IsOn()
+}
+
+// parseClientKey returns the key in the three headers that begin with prefix, or nil. No error quotes their values.
+func (c *call) parseClientKey(prefix string) (*objects.ClientKey, error) {
+	names, values := clientKeyFields[prefix], [3]string{}
+	for i, name := range names {
+		values[i] = strings.Join(c.r.Header[name], ",")
+	}
+	if values == [3]string{} {
+		return nil, nil
+	}
+	for i, name := range names {
+		if values[i] == "" {
+			return nil, invalidArgumentError(strings.ToLower(name), "is missing: SSE-C needs the algorithm, the key and the key's MD5")
 		}
+	}
+	key, err := base64.StdEncoding.DecodeString(values[1])
+	sum := md5.Sum(key) //nolint:gosec // see the import
+	switch {
+	case !c.isConfidential():
+		return nil, invalidArgumentError(strings.ToLower(names[1]),
+			"must be sent over HTTPS. Behind a proxy, the node needs --trusted-proxies, and the proxy must set X-Forwarded-Proto")
+	case values[0] != encryption:
+		return nil, storage.Invalid("s3.parseClientKey", codeKeyAlgorithm, strings.ToLower(names[0]), "must be "+encryption)
+	case err != nil || len(key) != objects.ClientKeyBytes:
+		return nil, invalidArgumentError(strings.ToLower(names[1]), "must be a key of 32 bytes in base64")
+	case values[2] != base64.StdEncoding.EncodeToString(sum[:]):
+		return nil, invalidArgumentError(strings.ToLower(names[2]), "must be the MD5 of the key's 32 bytes, in base64")
+	}
+	return objects.NewClientKey([objects.ClientKeyBytes]byte(key)), nil
+}
+
+// clientKeyFields has the canonical names of the algorithm, the key and its digest, by their prefix.
+var clientKeyFields = map[string][3]string{
+	clientKeyHeaders: {clientKeyHeaders + "Algorithm", clientKeyHeaders + "Key", clientKeyHeaders + "Key-Md5"},
+	sourceKeyHeaders: {sourceKeyHeaders + "Algorithm", sourceKeyHeaders + "Key", sourceKeyHeaders + "Key-Md5"},
+}
+
+func isClientKeyField(name string) bool {
+	return strings.EqualFold(name, clientKeyFields[clientKeyHeaders][1]) || strings.EqualFold(name, clientKeyFields[sourceKeyHeaders][1])
+}
+
+// isConfidential reports whether the client is on this machine, or has used TLS up to this node or a trusted proxy.
+func (c *call) isConfidential() bool {
+	cfg := c.s.Config()
+	scheme, _ := web.RequestOrigin(c.r, cfg.TrustedProxies, cfg.BehindTLS)
+	return web.ClientAddr(c.r, cfg.TrustedProxies).IsLoopback() || scheme == "https" && (c.r.TLS != nil || web.IsFromTrustedProxy(c.r, cfg.TrustedProxies))
+}
+
+// signedClientKey matches a client's key or its digest in the text that a signature covers.
+var signedClientKey = regexp.MustCompile(`(?i)(server-side-encryption-customer-key(?:-md5)?[:=])[^\n&]*`)
+
+// withoutClientKeys removes clients' keys from a canonical request. Clients log the errors that show it.
+func withoutClientKeys(signed string) string {
+	return signedClientKey.ReplaceAllString(signed, "${1}(hidden)")
+}
+
+// requireClientKey refuses a request for the attributes of an object that lacks the object's key, as Amazon S3 does.
+func (c *call) requireClientKey(o objects.Object) error {
+	if o.Encryption == meta.WithClientKey && c.protection.ClientKey == nil {
+		return objects.KeyMissingError()
 	}
 	return nil
 }
 
-// setEncryptionHeader sets the encryption header if the operator has declared the volumes to be encrypted.
-func (c *call) setEncryptionHeader() {
-	if c.s.Settings().S3.EncryptedVolumes {
-		c.w.Header().Set(encryptionHeader, encryption)
+// setEncryptionHeaders reports how an object or an upload is encrypted.
+func (c *call) setEncryptionHeaders(mode meta.EncryptionMode) {
+	h := c.w.Header()
+	switch {
+	case mode == meta.WithClientKey:
+		names := clientKeyFields[clientKeyHeaders]
+		h.Set(names[0], encryption)
+		if c.protection.ClientKey != nil {
+			h.Set(names[2], c.r.Header.Get(names[2]))
+		}
+		if c.r.Method == http.MethodGet || c.r.Method == http.MethodHead { // a cache must not serve a public object without its key
+			h.Add("Vary", names[1])
+		}
+	case mode == meta.WithClusterKey, c.onlyDeclaresEncryption():
+		h.Set(encryptionHeader, encryption)
 	}
-}
-
-// bucketEncryption is how the objects of a bucket are encrypted. PUT and GET use the same XML.
-type bucketEncryption struct {
-	XMLName   xml.Name         `xml:"ServerSideEncryptionConfiguration"`
-	Namespace string           `xml:"xmlns,attr,omitempty"`
-	Rules     []encryptionRule `xml:"Rule"`
-}
-
-type encryptionRule struct {
-	Algorithm string `xml:"ApplyServerSideEncryptionByDefault>SSEAlgorithm"`
-	Key       string `xml:"ApplyServerSideEncryptionByDefault>KMSMasterKeyID,omitempty"`
-	BucketKey bool   `xml:"BucketKeyEnabled"` // no effect: it applies only to keys in a key management service
-}
-
-func (c *call) getEncryption() error {
-	if !c.s.Settings().S3.EncryptedVolumes {
-		return notConfiguredHandler("ServerSideEncryptionConfigurationNotFoundError")(c)
-	}
-	rule := encryptionRule{Algorithm: encryption}
-	// Clients with access to only part of the bucket get the default. Any other error recurs in respondIfExists.
-	if b, err := c.s.Objects.Bucket(c.r.Context(), c.caller, c.bucket); err == nil {
-		rule.BucketKey = b.Options&meta.OptionBucketKey != 0
-	}
-	return c.respondIfExists(bucketEncryption{Namespace: namespace, Rules: []encryptionRule{rule}})
-}
-
-// putEncryption accepts only the configuration that already applies: AES256 on encrypted volumes.
-func (c *call) putEncryption() error {
-	var in bucketEncryption
-	if err := c.readXML(&in, true); err != nil {
-		return err
-	}
-	if len(in.Rules) != 1 || in.Rules[0].Algorithm == "" {
-		return codedError(codeInvalidXML)
-	}
-	if in.Rules[0].Key != "" {
-		return unsupportedError("KMSMasterKeyID")
-	}
-	if err := c.rejectUnsupportedEncryption(in.Rules[0].Algorithm); err != nil {
-		return err
-	}
-	return c.setBucketKey(in.Rules[0].BucketKey, http.StatusOK)
-}
-
-// deleteEncryption resets a bucket to the default encryption, which every bucket always has.
-func (c *call) deleteEncryption() error { return c.setBucketKey(false, http.StatusNoContent) }
-
-func (c *call) setBucketKey(on bool, status int) error {
-	if err := c.requireExists(); err != nil {
-		return err
-	}
-	if err := c.s.Objects.Configure(c.r.Context(), c.caller, meta.UpdateBucket{Name: c.bucket, Options: meta.OptionBucketKey.Change(on)}); err != nil {
-		return err
-	}
-	return c.respondEmpty(status)
 }

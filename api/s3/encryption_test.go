@@ -1,10 +1,17 @@
 package s3
 
 import (
+	"crypto/tls"
 	"maps"
 	"net/http"
+	"net/http/httptest"
+	"net/netip"
 	"strings"
 	"testing"
+
+	"github.com/minio/minio-go/v7/pkg/encrypt"
+
+	"ringbin/node"
 )
 
 // TestEncryption checks that encryption is promised only if the operator has declared it.
@@ -22,7 +29,7 @@ func TestEncryption(t *testing.T) {
 	}{
 		{put, "/photos/a", "hello", http.Header{encryptionHeader: {"AES256"}}, 501, 200, "s3.encrypted_volumes"},
 		{put, "/photos/b", "hello", http.Header{encryptionHeader: {"aws:kms"}}, 501, 501, "aws:kms"},
-		{put, "/photos/c", "hello", http.Header{"X-Amz-Server-Side-Encryption-Customer-Algorithm": {"AES256"}}, 501, 501, "customer-algorithm"},
+		{put, "/photos/c", "hello", http.Header{"X-Amz-Server-Side-Encryption-Customer-Algorithm": {"AES256"}}, 400, 400, "customer-key: is missing"},
 		{put, "/photos/d", "hello", nil, 200, 200, ""},
 		{head, "/photos/d", "", nil, 200, 200, ""},
 		{post, "/photos/e?uploads", "", http.Header{encryptionHeader: {"AES256"}}, 501, 200, "s3.encrypted_volumes"},
@@ -53,5 +60,61 @@ func TestEncryption(t *testing.T) {
 				t.Errorf("%s %s %v, declared %t: %+v", tt.method, tt.path, tt.header, declared, response)
 			}
 		}
+	}
+}
+
+// TestClientKeysNeedTLS checks from where a node accepts a client's key. 10.0.0.1 is a trusted proxy.
+func TestClientKeysNeedTLS(t *testing.T) {
+	t.Parallel()
+	key, err := encrypt.NewSSEC(make([]byte, 32))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, tt := range []struct {
+		from, client, scheme string // the last two are forwarded
+		tls, behindTLS, want bool
+	}{
+		{from: "127.0.0.1", want: true},
+		{from: "192.0.2.1", tls: true, want: true},
+		{from: "10.0.0.1", client: "192.0.2.1", scheme: "https", want: true},
+		{from: "10.0.0.1", client: "192.0.2.1", behindTLS: true, want: true},
+		{from: "192.0.2.1"},
+		{from: "192.0.2.1", client: "127.0.0.1", scheme: "https"},
+		{from: "192.0.2.1", behindTLS: true},
+		{from: "10.0.0.1", client: "192.0.2.1"},
+		{from: "10.0.0.1", client: "192.0.2.1", scheme: "http", tls: true},
+	} {
+		r := httptest.NewRequestWithContext(t.Context(), get, "/photos/a", http.NoBody)
+		r.RemoteAddr, r.Header = tt.from+":1234", http.Header{"X-Forwarded-For": {tt.client}, "X-Forwarded-Proto": {tt.scheme}}
+		if tt.tls {
+			r.TLS = &tls.ConnectionState{}
+		}
+		key.Marshal(r.Header)
+		c := &call{r: r, s: Services{Node: configured{cfg: node.Config{BehindTLS: tt.behindTLS, TrustedProxies: []netip.Prefix{netip.MustParsePrefix("10.0.0.1/32")}}}}}
+		if err := c.parseClientKeys(); (err == nil) != tt.want || (c.protection.ClientKey != nil) != tt.want {
+			t.Errorf("%+v: %v", tt, err)
+		}
+	}
+}
+
+type configured struct {
+	Node
+
+	cfg node.Config
+}
+
+func (c configured) Config() node.Config { return c.cfg }
+
+func TestWrongSignatureHidesClientKeys(t *testing.T) {
+	t.Parallel()
+	const key = "c2VjcmV0"
+	q, err := http.NewRequestWithContext(t.Context(), put, newRig(t).url+"/photos/a", http.NoBody)
+	if err != nil {
+		t.Fatal(err)
+	}
+	q.Header = http.Header{clientKeyHeaders + "Key": {key}, sourceKeyHeaders + "Key": {key}, clientKeyHeaders + "Key-Md5": {key}}
+	sign(q, "KEY", "another secret", "ringbin")
+	if text := roundTrip(t, q).text; strings.Count(text, "(hidden)") != 3 || strings.Contains(text, key) {
+		t.Error(text)
 	}
 }

@@ -7,7 +7,9 @@ import (
 	"net/http"
 
 	"ringbin/api/web"
+	"ringbin/node/service/objects"
 	"ringbin/storage"
+	"ringbin/storage/meta"
 )
 
 // errorResponse is how the S3 API reports an error. Clients act on status and code: they repeat requests after
@@ -68,6 +70,14 @@ var errorResponses = map[string]errorResponse{
 	codeInvalidMD5:      {400, "InvalidDigest", "Content-MD5 must be a base64-encoded MD5 digest"},
 	codeNoLength:        {411, "MissingContentLength", "Send Content-Length or x-amz-decoded-content-length"},
 	"payload_too_large": {400, "EntityTooLarge", "The body is larger than this server allows: use a multipart upload"},
+
+	// About encryption.
+	codeKeyAlgorithm:           {400, "InvalidEncryptionAlgorithmError", ""},
+	objects.CodeEncryptionOff:  {501, "NotImplemented", ""},
+	objects.CodeKeyMissing:     {400, "InvalidRequest", ""},
+	objects.CodeKeyUnexpected:  {400, "InvalidRequest", "The object or upload is not encrypted with a client's key (SSE-C): send the request without one"},
+	objects.CodeKeyWrong:       {400, "InvalidArgument", "The key is not the one with which the object or upload was encrypted"},
+	meta.CodeClientKeysBlocked: {403, "AccessDenied", "The bucket's encryption configuration blocks SSE-C: upload without a key, or remove BlockedEncryptionTypes"},
 
 	// About buckets, objects and uploads.
 	"access_denied":       {403, "AccessDenied", "Access denied: the resource is private, or the key lacks the permission"},

@@ -371,6 +371,8 @@ func (p *formPolicy) checkFields(values map[string]string, now time.Time) error 
 		named[cond.field] = true
 		value := values[cond.field]
 		switch {
+		case isClientKeyField(cond.field) && !(cond.begins && cond.matchesStartsWith(value)) && value != cond.value:
+			return refusal("The POST policy requires another " + cond.field)
 		case cond.begins && !cond.matchesStartsWith(value):
 			return refusal(fmt.Sprintf("The POST policy requires %s to begin with %q", cond.field, cond.value))
 		case !cond.begins && value != cond.value:

@@ -39,7 +39,7 @@ func (c *call) checkHeaders(operation string) error {
 	if class := c.r.Header.Get("X-Amz-Storage-Class"); class != "" && !slices.Contains(storageClasses, class) {
 		return codedError(codeStorageClass)
 	}
-	if err := cmp.Or(c.checkACL(), c.rejectUnsupportedEncryption(c.r.Header.Get(encryptionHeader))); err != nil {
+	if err := cmp.Or(c.checkACL(), c.parseEncryption()); err != nil {
 		return err
 	}
 	return c.checkExpectedOwner()

@@ -72,6 +72,7 @@ type ImportLimits struct {
 	LockDays         int64
 	UploadDays       int64
 	EncryptedVolumes bool
+	Encryption       meta.EncryptionSetting
 }
 
 // getImportLimits fails during an upgrade, because older nodes would ignore the headers of an import.
@@ -80,7 +81,7 @@ func (c *call) getImportLimits() error {
 		return err
 	}
 	s := c.s.Settings()
-	return c.respond(ImportLimits{MaxUploadBytes: s.MaxUploadBytes, LockDays: s.LockDays(), UploadDays: s.UploadDays(), EncryptedVolumes: s.S3.EncryptedVolumes})
+	return c.respond(ImportLimits{MaxUploadBytes: s.MaxUploadBytes, LockDays: s.LockDays(), UploadDays: s.UploadDays(), EncryptedVolumes: s.S3.EncryptedVolumes, Encryption: s.S3.Encryption})
 }
 
 func (c *call) getImportRecord() error {

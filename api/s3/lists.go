@@ -274,7 +274,7 @@ func (c *call) listParts() error {
 		}
 		after = int(n)
 	}
-	u, all, more, err := c.s.Objects.Parts(c.r.Context(), c.caller, c.bucket, c.key, c.query.Get("uploadId"), after, max(limit, 1))
+	u, all, more, err := c.s.Objects.ListParts(c.r.Context(), c.caller, c.uploadName(), after, max(limit, 1))
 	if err != nil {
 		return err
 	}

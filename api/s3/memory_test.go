@@ -548,9 +548,10 @@ func (m *memory) Sums(_ context.Context, c accounts.Caller, bucket, key, upload 
 }
 
 //nolint:revive // the arguments are those of package objects
-func (m *memory) PutPart(
-	_ context.Context, c accounts.Caller, bucket, key, upload string, number int, _ int64, body io.Reader, finish Finish,
+func (m *memory) UploadPart(
+	_ context.Context, c accounts.Caller, to objects.UploadName, number int, _ int64, body io.Reader, finish Finish,
 ) (objects.Part, error) {
+	bucket, key, upload := to.Bucket, to.Key, to.ID
 	all, err := io.ReadAll(body)
 	etag, sum, bad := finish()
 	if err := errors.Join(err, bad); err != nil {
@@ -572,7 +573,8 @@ func (m *memory) setPart(c accounts.Caller, bucket, key, upload string, p memory
 }
 
 //nolint:revive // the arguments are those of package objects
-func (m *memory) CopyPart(_ context.Context, c accounts.Caller, bucket, key, upload string, number int, from objects.Source) (objects.Part, error) {
+func (m *memory) UploadPartCopy(_ context.Context, c accounts.Caller, to objects.UploadName, number int, from objects.Source) (objects.Part, error) {
+	bucket, key, upload := to.Bucket, to.Key, to.ID
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	o, err := m.source(c, from)
@@ -595,9 +597,10 @@ func (m *memory) CopyPart(_ context.Context, c accounts.Caller, bucket, key, upl
 }
 
 //nolint:revive // the arguments are those of package objects
-func (m *memory) Parts(
-	_ context.Context, c accounts.Caller, bucket, key, upload string, after, limit int,
+func (m *memory) ListParts(
+	_ context.Context, c accounts.Caller, n objects.UploadName, after, limit int,
 ) (meta.Upload, []objects.Part, bool, error) {
+	bucket, key, upload := n.Bucket, n.Key, n.ID
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	u, err := m.upload(c, bucket, key, upload)
@@ -640,9 +643,10 @@ func (m *memory) ListUploads(_ context.Context, c accounts.Caller, l meta.Upload
 }
 
 //nolint:revive // the arguments are those of package objects
-func (m *memory) Complete(
-	_ context.Context, c accounts.Caller, bucket, key, upload string, parts []objects.Part, cond objects.Condition,
+func (m *memory) CompleteUpload(
+	_ context.Context, c accounts.Caller, n objects.UploadName, parts []objects.Part, cond objects.Condition,
 ) (objects.Object, error) {
+	bucket, key, upload := n.Bucket, n.Key, n.ID
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	u, err := m.upload(c, bucket, key, upload)
@@ -696,3 +700,9 @@ func (m *memory) Abort(_ context.Context, c accounts.Caller, bucket, key, upload
 }
 
 func (*memory) CheckImports(context.Context) error { return nil }
+
+func (*memory) Encrypts(context.Context) (bool, error) { return false, nil }
+
+func (m *memory) EncryptionOf(ctx context.Context, c accounts.Caller, bucket string) (meta.BucketEncryption, error) {
+	return meta.BucketEncryption{}, m.HasBucket(ctx, c, bucket)
+}

@@ -3,6 +3,7 @@ package s3_test
 import (
 	"maps"
 	"net/http"
+	"strings"
 	"testing"
 
 	"ringbin/api/s3"
@@ -25,6 +26,9 @@ func TestDialoguesWithNode(t *testing.T) {
 		r := operator.NewFixture(t, func(c *node.Config) { c.S3Domain = s3.TestDomain })
 		server := s3.Server{URL: "http://" + r.Node.Addresses().HTTP, Keys: map[string][2]string{}}
 		r.Call(t, http.MethodPut, "/api/admin/s3/targets/thumbs", r.Node.AdminToken(), `{"url":"http://127.0.0.1/"}`) // it gets no events
+		if _, setting, ok := strings.Cut(t.Name(), "/encryption_"); ok {
+			r.Call(t, http.MethodPatch, "/api/admin/settings", r.Node.AdminToken(), `{"s3.encryption":"`+setting+`"}`)
+		}
 		for _, name := range []string{"OTHER", "KEY"} {
 			made := r.Call(t, http.MethodPost, "/api/admin/accounts", r.Node.AdminToken(), `{"email":"`+name+`@example.com","name":"Test"}`)
 			server.Account = made.JSONMember(t, "id")

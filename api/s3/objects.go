@@ -23,7 +23,7 @@ const deletionsMax = 1000
 
 // parseWriteHeaders parses the headers of a write request: the object's ACL, metadata, lock and tags, and the precondition.
 func (c *call) parseWriteHeaders() (objects.Write, error) {
-	w := objects.Write{Bucket: c.bucket, Key: c.key}
+	w := objects.Write{Bucket: c.bucket, Key: c.key, Protection: c.protection}
 	if public := parseCannedACL(c.r.Header); public != nil && *public {
 		w.Traits.Access, w.Traits.AnyHost = meta.AccessPublic, true
 	} else if public != nil {
@@ -67,6 +67,7 @@ func (c *call) putObject() error {
 // and the checksum of a copy or a multipart upload only in the body, but MinIO's clients look for them here.
 func (c *call) setNewObjectHeaders(o objects.Object) {
 	c.setChecksumHeaders(o.ETag, o.Checksum)
+	c.setEncryptionHeaders(o.Encryption)
 	c.setVersionHeader(o.Version)
 	c.setSourceVersionHeader(o.SourceVersion)
 	c.setExpirationHeader(o)
@@ -94,7 +95,6 @@ func (c *call) openBodyOfKnownSize() (*body, error) {
 func (c *call) setChecksumHeaders(etag string, sum meta.ObjectChecksum) {
 	h := c.w.Header()
 	h.Set("ETag", quoteETag(etag))
-	c.setEncryptionHeader()
 	if sum.Algorithm != "" {
 		h.Set(checksumHeader+sum.Algorithm, sum.Value)
 		h.Set(checksumHeader+"Type", checksumType(sum))
@@ -114,14 +114,7 @@ func (c *call) getObject() error {
 	if err := c.restoreKeyControlChars(); err != nil {
 		return err
 	}
-	var o objects.Object
-	var content objects.Content = unread{}
-	var err error
-	if c.r.Method == http.MethodHead && !c.query.Has(partNumber) {
-		o, err = c.s.Objects.Object(c.r.Context(), c.caller, c.objectName())
-	} else {
-		o, content, err = c.s.Objects.Open(c.r.Context(), c.caller, c.objectName())
-	}
+	o, content, err := c.openObject()
 	if err != nil {
 		return err
 	}
@@ -146,6 +139,7 @@ func (c *call) getObject() error {
 	h.Add("Vary", "Service-Worker")
 	c.setBrowserHeaders(h)
 	c.setETagAndChecksum(o)
+	c.setEncryptionHeaders(o.Encryption)
 	if strings.Contains(c.r.Header.Get("Range"), ",") { // S3 ignores several ranges
 		c.r = c.r.Clone(c.r.Context())
 		c.r.Header.Del("Range")
@@ -168,6 +162,30 @@ func (c *call) getObject() error {
 	return err
 }
 
+// openObject returns the object of a GET or HEAD request, and its content if the response needs it.
+func (c *call) openObject() (objects.Object, objects.Content, error) {
+	if c.r.Method == http.MethodHead && !c.query.Has(partNumber) {
+		o, err := c.s.Objects.Object(c.r.Context(), c.caller, c.objectName())
+		return o, unread{}, cmp.Or(err, c.requireClientKey(o))
+	}
+	o, content, err := c.s.Objects.Open(c.r.Context(), c.caller, c.objectName())
+	if _, number, none := c.parsePartQuery(); storage.CodeOf(err) == objects.CodeKeyMissing && none == nil {
+		if o, again := c.s.Objects.Object(c.r.Context(), c.caller, c.objectName()); again == nil && number > max(o.Parts, 1) {
+			err = noPartError(o)
+		}
+	}
+	return o, content, err
+}
+
+// noPartError returns the error for a part number that an object does not have. For SSE-C it is that of Ceph, whose test
+// suite also expects it without the key. Other objects keep the released one, which is Amazon's.
+func noPartError(o objects.Object) error {
+	if o.Encryption == meta.WithClientKey {
+		return &storage.Error{Op: "s3.noPartError", Kind: storage.KindInvalid, Code: "invalid_part", Text: errorResponses[codeNoPart].text}
+	}
+	return &storage.Error{Op: "s3.noPartError", Kind: storage.KindRange, Code: codeNoPart}
+}
+
 // convertPartToRange turns a request with partNumber into a range request for that part. Clients use this to read
 // parts in parallel. An object that was not uploaded in parts counts as one part.
 func (c *call) convertPartToRange(o objects.Object, content objects.Content) error {
@@ -183,7 +201,7 @@ func (c *call) convertPartToRange(o objects.Object, content objects.Content) err
 		offset, length, found = parts.Part(number)
 	}
 	if !found {
-		return &storage.Error{Op: "s3.convertPartToRange", Kind: storage.KindRange, Code: codeNoPart}
+		return noPartError(o)
 	}
 	if o.Parts > 0 {
 		c.w.Header().Set("X-Amz-Mp-Parts-Count", strconv.Itoa(o.Parts))
@@ -285,6 +303,7 @@ func (c *call) copyObject() error {
 	if err != nil {
 		return err
 	}
+	from.ClientKey = c.sourceKey
 	to, err := c.parseWriteHeaders()
 	if err != nil {
 		return err
@@ -295,9 +314,8 @@ func (c *call) copyObject() error {
 	if to.KeepTags, err = copiesSourceTags(c.r.Header); err != nil {
 		return err
 	}
-	// Clients change an object's encryption or storage class by copying it onto itself with one of these headers. Allow
-	// such a copy, even though this server uses one encryption setting and one storage class for all objects.
-	to.Renew = c.r.Header.Get(encryptionHeader) != "" || c.r.Header.Get("X-Amz-Storage-Class") != ""
+	// Clients change an object's encryption or storage class by copying it onto itself with one of these headers.
+	to.Renew = c.r.Header.Get(encryptionHeader) != "" || c.protection.ClientKey != nil || c.sourceKey != nil || c.r.Header.Get("X-Amz-Storage-Class") != ""
 	replace := false
 	switch directive := c.r.Header.Get("X-Amz-Metadata-Directive"); directive {
 	case "", "COPY":

@@ -52,6 +52,9 @@ func (c *call) serveAnonymous() error {
 	if c.query.Has("versionId") && !meta.IsVersionID(c.query.Get("versionId")) {
 		return unsigned
 	}
+	if err := c.parseClientKeys(); err != nil {
+		return err
+	}
 	c.key = withIndex(c.key)
 	if err := c.getObject(); err != nil {
 		return c.redirectToFolder(err)

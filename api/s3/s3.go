@@ -76,15 +76,17 @@ type Objects interface {
 	DeleteMany(ctx context.Context, c accounts.Caller, bucket string, all []meta.ObjectDeletion, cond objects.Condition) ([]objects.Deleted, error)
 	Versions(ctx context.Context, c accounts.Caller, l objects.VersionList) (objects.VersionListing, error)
 	CheckImports(ctx context.Context) error
+	Encrypts(ctx context.Context) (bool, error)
+	EncryptionOf(ctx context.Context, c accounts.Caller, bucket string) (meta.BucketEncryption, error)
 	PropertyService
 
 	Begin(ctx context.Context, c accounts.Caller, w objects.Write) (meta.Upload, error)
 	Sums(ctx context.Context, c accounts.Caller, bucket, key, upload string) (meta.UploadSums, error)
-	PutPart(ctx context.Context, c accounts.Caller, bucket, key, upload string, number int, size int64, body io.Reader, finish Finish) (objects.Part, error)
-	CopyPart(ctx context.Context, c accounts.Caller, bucket, key, upload string, number int, from objects.Source) (objects.Part, error)
-	Parts(ctx context.Context, c accounts.Caller, bucket, key, upload string, after, limit int) (u meta.Upload, parts []objects.Part, more bool, err error)
+	UploadPart(ctx context.Context, c accounts.Caller, to objects.UploadName, number int, size int64, body io.Reader, finish Finish) (objects.Part, error)
+	UploadPartCopy(ctx context.Context, c accounts.Caller, to objects.UploadName, number int, from objects.Source) (objects.Part, error)
+	ListParts(ctx context.Context, c accounts.Caller, n objects.UploadName, after, limit int) (u meta.Upload, parts []objects.Part, more bool, err error)
 	ListUploads(ctx context.Context, c accounts.Caller, l meta.UploadList) (uploads []meta.Upload, more bool, err error)
-	Complete(ctx context.Context, c accounts.Caller, bucket, key, upload string, parts []objects.Part, cond objects.Condition) (objects.Object, error)
+	CompleteUpload(ctx context.Context, c accounts.Caller, n objects.UploadName, parts []objects.Part, cond objects.Condition) (objects.Object, error)
 	Abort(ctx context.Context, c accounts.Caller, bucket, key, upload string, begun *int64) error
 }
 
@@ -137,6 +139,9 @@ type call struct {
 	op          operation // zero for forms and for requests without a signature
 	sign        *signature
 	caller      accounts.Caller // zero for requests without a signature
+
+	protection objects.Protection
+	sourceKey  *objects.ClientKey // of the object that is copied
 }
 
 // ServeHTTP answers a request for which IsS3Request returned true.

@@ -198,7 +198,7 @@ func (s *signature) deriveSigningKey(secret string) {
 func signatureMismatchError(stringToSign, canonicalRequest string) error {
 	e := &storage.Error{Op: "s3.signatureMismatchError", Kind: storage.KindForbidden, Code: codeMismatch, Details: map[string]any{}}
 	if max(len(stringToSign), len(canonicalRequest)) <= shownMax {
-		e.Details[detailStringToSign], e.Details[detailRequest] = stringToSign, canonicalRequest
+		e.Details[detailStringToSign], e.Details[detailRequest] = withoutClientKeys(stringToSign), withoutClientKeys(canonicalRequest)
 	}
 	return e
 }

@@ -33,7 +33,7 @@ var unsupportedElements = map[string][]string{
 	"LifecycleConfiguration":      {"ExpiryUpdatedAt"},
 	"NoncurrentVersionExpiration": {"MaxNoncurrentVersions"},
 	"NotificationConfiguration":   {"CloudFunctionConfiguration", "EventBridgeConfiguration", "LambdaFunctionConfiguration", "TopicConfiguration"},
-	"Rule":                        {"AllVersionsExpiration", "BlockedEncryptionTypes", "DelMarkerExpiration", "NoncurrentVersionTransition", "Transition"},
+	"Rule":                        {"AllVersionsExpiration", "DelMarkerExpiration", "NoncurrentVersionTransition", "Transition"},
 	"VersioningConfiguration":     {"ExcludeFolders", "ExcludedPrefixes"},
 }
 

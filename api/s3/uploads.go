@@ -29,7 +29,7 @@ func (c *call) createMultipartUpload() error {
 	if err != nil {
 		return err
 	}
-	c.setEncryptionHeader()
+	c.setEncryptionHeaders(u.Encryption.Mode)
 	if u.Sums.Algorithm != "" {
 		c.w.Header().Set(checksumHeader+"Algorithm", strings.ToUpper(u.Sums.Algorithm))
 		c.w.Header().Set(checksumHeader+"Type", uploadChecksumType(u.Sums))
@@ -41,6 +41,10 @@ func (c *call) createMultipartUpload() error {
 		Key       string
 		UploadID  string `xml:"UploadId"`
 	}{Namespace: namespace, Bucket: c.bucket, Key: c.key, UploadID: u.ID})
+}
+
+func (c *call) uploadName() objects.UploadName {
+	return objects.UploadName{Bucket: c.bucket, Key: c.key, ID: c.query.Get("uploadId"), Protection: c.protection}
 }
 
 // parsePartQuery returns the upload id and the part number from the request's query.
@@ -68,16 +72,17 @@ func (c *call) uploadPart() error {
 		}
 		b.enableChecksum(sums.Algorithm)
 	}
-	p, err := c.s.Objects.PutPart(c.r.Context(), c.caller, c.bucket, c.key, upload, number, b.size, b, b.verify)
+	p, err := c.s.Objects.UploadPart(c.r.Context(), c.caller, c.uploadName(), number, b.size, b, b.verify)
 	if err != nil {
 		return b.explainStoreError(err)
 	}
 	c.setChecksumHeaders(p.ETag, p.Checksum)
+	c.setEncryptionHeaders(p.Encryption)
 	return c.respondEmpty(http.StatusOK)
 }
 
 func (c *call) copyPart() error {
-	upload, number, err := c.parsePartQuery()
+	_, number, err := c.parsePartQuery()
 	if err != nil {
 		return err
 	}
@@ -90,11 +95,12 @@ func (c *call) copyPart() error {
 			return err
 		}
 	}
-	p, err := c.s.Objects.CopyPart(c.r.Context(), c.caller, c.bucket, c.key, upload, number, from)
+	from.ClientKey = c.sourceKey
+	p, err := c.s.Objects.UploadPartCopy(c.r.Context(), c.caller, c.uploadName(), number, from)
 	if err != nil {
 		return err
 	}
-	c.setEncryptionHeader()
+	c.setEncryptionHeaders(p.Encryption)
 	c.setSourceVersionHeader(p.SourceVersion)
 	return c.respond(newCopyResult("CopyPartResult", p.Modified, p.ETag, p.Checksum))
 }
@@ -169,7 +175,7 @@ func (c *call) completeMultipartUpload() error {
 		cond.WholeChecksum = new(strings.EqualFold(kind, typeWhole))
 	}
 	cond.Checksum = parseFullObjectChecksum(c.r.Header)
-	o, err := c.s.Objects.Complete(c.r.Context(), c.caller, c.bucket, c.key, c.query.Get("uploadId"), in.Part.parts(), cond)
+	o, err := c.s.Objects.CompleteUpload(c.r.Context(), c.caller, c.uploadName(), in.Part.parts(), cond)
 	if err != nil {
 		return err
 	}

@@ -21,7 +21,7 @@ const (
 
 // objectName returns the object or version that a request names.
 func (c *call) objectName() objects.Name {
-	return objects.Name{Bucket: c.bucket, Key: c.key, Version: c.query.Get("versionId")}
+	return objects.Name{Bucket: c.bucket, Key: c.key, Version: c.query.Get("versionId"), ClientKey: c.protection.ClientKey}
 }
 
 // checkVersionID refuses a malformed versionId, and any versionId on an operation that takes none.

@@ -134,6 +134,12 @@ func otherStandardRules() []HeaderRule {
 // newObjects are the S3 operations that set the properties of a new object.
 var newObjects = []string{"PutObject", "CopyObject", "PostObject", "CreateMultipartUpload"}
 
+// clientKeyNames returns the names of the three headers of SSE-C.
+func clientKeyNames(prefix string) []string {
+	prefix += "server-side-encryption-customer-"
+	return names(prefix+"algorithm", prefix+"key", prefix+"key-MD5")
+}
+
 func s3ObjectRules() []HeaderRule {
 	const repeated = "The request creates no object, and some clients repeat the header on every request of an upload"
 	onForm := rejected("A form upload takes it only as a field: move it into the form and its policy", RouteS3Form)
@@ -146,7 +152,15 @@ func s3ObjectRules() []HeaderRule {
 				append(names("CreateBucket", "PutBucketAcl", "PutObjectAcl"), newObjects...)...), onForm, harmless(repeated)),
 		rule(names("x-amz-object-lock-mode", "x-amz-object-lock-retain-until-date", "x-amz-object-lock-legal-hold"),
 			applied("The version is locked", newObjects...), onForm, harmless(repeated, APIS3), onlyS3),
-		rule(names("x-amz-server-side-encryption"), onForm, applied("It must be `AES256`, and `s3.encrypted_volumes` must be set", APIS3), onlyS3),
+		rule(names("x-amz-server-side-encryption"), onForm, applied("It must be `AES256`, and `s3.encryption` or `s3.encrypted_volumes` must be set", APIS3), onlyS3),
+		rule(clientKeyNames("x-amz-"), onForm,
+			applied("The object is encrypted with this key", append(names("UploadPart", "UploadPartCopy", "CompleteMultipartUpload"), newObjects...)...),
+			harmless("The request needs no key, and some clients send it with every request for an object",
+				"AbortMultipartUpload", "DeleteObject", "DeleteObjects", "PutObjectAcl", "PutObjectLegalHold", "PutObjectRetention", "PutObjectTagging", "DeleteObjectTagging"),
+			rejected("Only an S3 object can have a client's key: send it with each upload", APIS3), onlyS3),
+		rule(clientKeyNames("x-amz-copy-source-"), applied("The source is decrypted with this key", copies...),
+			harmless("Some clients repeat the header on every request of a multipart copy", "CreateMultipartUpload", "CompleteMultipartUpload", "AbortMultipartUpload"),
+			rejected("The request has no source: add x-amz-copy-source, or remove the header")),
 		rule(names("x-amz-storage-class"), harmless("It must be one of S3's classes. Every object is stored as `STANDARD`, which meets the guarantees of all")),
 		rule(names("x-amz-copy-source"), applied("It names the source", copies...), rejected("Only PUT can copy an object: use CopyObject", "PostObject", RouteS3Form),
 			harmless(repeated)),
@@ -219,7 +233,7 @@ func s3ImportRules() []HeaderRule {
 
 func s3MissingFeatureRules() []HeaderRule {
 	const separately = "Snowball and fan-out uploads are not supported: upload each object separately, for example with 'mc mirror'"
-	noKeys := rejected("The server manages no encryption keys: encrypt on the client")
+	noKeys := rejected("SSE-KMS is not supported: use AES256, or a client's key (SSE-C)")
 	return []HeaderRule{
 		rule(names("x-amz-grant-*"), rejected("ACL grants are not supported: use x-amz-acl or a bucket policy")).alsoOnReads(),
 		rule(names("x-amz-server-side-encryption-bucket-key-enabled"), harmless("It asks for nothing").when("it is `false`", valueIs("false")), noKeys).alsoOnReads(),
