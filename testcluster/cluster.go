@@ -46,7 +46,8 @@ type Options struct {
 	Joining int
 	// Later is the number of extra nodes that are configured but not started. The test starts each with [Cluster.Join].
 	Later int
-	// Disks gives each node a disk in memory that can fail; see [Cluster.Disk].
+	// Disks gives each node a disk in memory that can fail; see [Cluster.Disk]. In a simulation it takes the place of the
+	// simulated disk, so the disk faults of [Sim] have no effect.
 	Disks bool
 	// Drives, when not nil, returns the sizes in bytes of the simulated drives of node i; see [Cluster.PullDrive].
 	// Outside a simulation it implies Disks. Nodes that [Cluster.Grow] or [Cluster.JoinThrough] adds have no drives.

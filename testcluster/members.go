@@ -14,6 +14,7 @@ import (
 
 	"ringbin/cluster"
 	"ringbin/node"
+	"ringbin/testcluster/simdisk"
 	"ringbin/testcluster/wait"
 )
 
@@ -131,6 +132,9 @@ func (c *Cluster) LoseDisk(i int) {
 	}
 	if sim := c.Sim(); sim != nil {
 		sim.machine(i).mem = vfs.NewCrashableMem()
+		if m := c.nodes[i]; m.disk != nil {
+			m.disk = simdisk.New(m.cfg.DataDir)
+		}
 		if c.nodes[i].cfg.RaftLog != cluster.LogBolt {
 			return
 		}

@@ -501,6 +501,26 @@ func simSnapshots(t *testing.T, kind cluster.LogKind) {
 	t.Logf("%v virtual, %d requests", r.Virtual.Round(time.Second), r.Requests)
 }
 
+// TestSimWithDisksKeepsTheLog restarts a node whose Raft log is on the disk of Options.Disks. It must keep its id until it
+// loses that disk.
+func TestSimWithDisksKeepsTheLog(t *testing.T) {
+	testenv.Long(t)
+	testcluster.Simulate(t, 1, func(t *testing.T) {
+		t.Helper()
+		c := testcluster.Start(t, 3, testcluster.Options{Joining: 1, Disks: true})
+		id := c.ID(3)
+		c.Stop(3)
+		if c.Restart(3); c.ID(3) != id {
+			t.Fatal("a restart has made it a new node")
+		}
+		c.Stop(3)
+		c.Wipe(3)
+		if c.Restart(3); c.ID(3) == id {
+			t.Fatal("it has kept its id without its disk")
+		}
+	})
+}
+
 // TestSimStartsWithWrongClocks kills a cluster that has never flushed its metadata, and starts it with clocks that are far
 // ahead. Its leader knows the cluster's times only after it has applied its log again. The jump must not count as time that
 // has passed, or content would be erased for good.

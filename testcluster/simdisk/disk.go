@@ -15,10 +15,10 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 )
 
-// Disk is the simulated disk of a node. Only the Raft log is in real files.
+// Disk is the simulated disk of a node. Only a bbolt Raft log is in real files.
 type Disk struct {
 	data string // the node's data directory
-	raft string // the folder of the Raft log, on the machine's own disk
+	raft string // the folder of the Raft log
 
 	mu      sync.Mutex // protects the fields below
 	mem     Memory
@@ -125,10 +125,11 @@ type diskFS struct {
 
 // Stat implements vfs.FS.
 func (f diskFS) Stat(name string) (vfs.FileInfo, error) {
-	if name == f.d.raft {
+	info, err := f.FS.Stat(name)
+	if err != nil && name == f.d.raft { // a Pebble log is on this disk, but a bbolt log is on the machine's own
 		return vfs.Default.Stat(name)
 	}
-	return f.FS.Stat(name)
+	return info, err
 }
 
 // GetDiskUsage implements vfs.FS.
