@@ -3,10 +3,13 @@ package client
 import (
 	"bytes"
 	"encoding/base64"
+	"encoding/binary"
 	"encoding/hex"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -18,8 +21,18 @@ import (
 // Secrets are the values that must never appear in plain text in a log line, a metric, a file or a
 // response (invariant I20). The only exception is the response that returns a new key to its creator.
 type Secrets struct {
-	mu    sync.Mutex // protects known
-	known map[string][]byte
+	mu sync.Mutex // protects the fields below
+	// Secrets are indexed by their ends, because those of one kind begin alike.
+	byEnd   map[[endBytes]byte][]namedSecret
+	lastTwo [1 << 16]bool // the last two bytes of the keys of byEnd, which spare most lookups
+	short   []namedSecret // with fewer than endBytes
+}
+
+const endBytes = 8
+
+type namedSecret struct {
+	name  string
+	value []byte
 }
 
 // Add adds a secret. The name is used in error messages.
@@ -29,13 +42,22 @@ func (s *Secrets) Add(name string, secret []byte) {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.known[name] = secret
+	if len(secret) < endBytes {
+		s.short = append(s.short, namedSecret{name, secret})
+		return
+	}
+	if s.byEnd == nil {
+		s.byEnd = map[[endBytes]byte][]namedSecret{}
+	}
+	end := [endBytes]byte(secret[len(secret)-endBytes:])
+	s.byEnd[end] = append(s.byEnd[end], namedSecret{name, secret})
+	s.lastTwo[binary.LittleEndian.Uint16(end[endBytes-2:])] = true
 }
 
 // secretEncodings returns a cluster's secret and the keys derived from it, in every
 // encoding in which they might be printed.
 func secretEncodings(secret []byte, trust *cluster.Trust) *Secrets {
-	s := &Secrets{known: map[string][]byte{}}
+	s := &Secrets{}
 	_, text, _ := bytes.Cut(bytes.TrimSpace(secret), []byte(":"))
 	s.Add("cluster secret", text)
 	s.Add("admin token", []byte(trust.AdminToken()))
@@ -54,17 +76,27 @@ func secretEncodings(secret []byte, trust *cluster.Trust) *Secrets {
 	return s
 }
 
-// In returns the names of the secrets that b contains.
+// In returns the names of the secrets that b contains, sorted. It reads b once, however many there are.
 func (s *Secrets) In(b []byte) []string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	var names []string
-	for name, secret := range s.known {
-		if bytes.Contains(b, secret) {
-			names = append(names, name)
+	found := map[string]bool{}
+	for _, secret := range s.short {
+		if bytes.Contains(b, secret.value) {
+			found[secret.name] = true
 		}
 	}
-	return names
+	for end := endBytes; end <= len(b); end++ {
+		if !s.lastTwo[binary.LittleEndian.Uint16(b[end-2:])] {
+			continue
+		}
+		for _, secret := range s.byEnd[[endBytes]byte(b[end-endBytes:])] {
+			if bytes.HasSuffix(b[:end], secret.value) {
+				found[secret.name] = true
+			}
+		}
+	}
+	return slices.Sorted(maps.Keys(found))
 }
 
 // SearchFiles fails the test if a file below dir contains a secret. It skips ballast files, which
