@@ -105,6 +105,16 @@ func (n *Node) Joining() (done func()) {
 	return func() { <-n.manager.joinLock }
 }
 
+// AdmitPartly does what the leader does for a joining node, but stops before it adds the node to Raft.
+func (n *Node) AdmitPartly(ctx context.Context, joining *Node) (err error) {
+	record := joining.membership.ownMemberRecord()
+	record.Level = n.manager.levelForMemberRecord(joining.fsm.KnownLevel())
+	if record.Name, err = n.manager.chooseJoinName(ctx, joining.membership.joinRequest()); err != nil {
+		return err
+	}
+	return n.state.RunCommand(ctx, meta.PutNode{Node: record})
+}
+
 // OpenGossip starts gossip on new sockets, like a node that becomes a member.
 func (n *Node) OpenGossip(ctx context.Context) error {
 	var err error
