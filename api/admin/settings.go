@@ -24,12 +24,16 @@ func (d *dialect) writeSettings(w http.ResponseWriter, s meta.Settings) error {
 	return rest.RespondJSON(w, http.StatusOK, s)
 }
 
-func (d *dialect) setSettings(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
+func (d *dialect) readPatch(r *http.Request) (meta.SettingsPatch, error) {
 	in, err := web.ReadJSONObject(r)
 	if err != nil {
-		return err
+		return meta.SettingsPatch{}, err
 	}
-	patch, err := readSettingsPatch(in, d.s.Settings())
+	return readSettingsPatch(in, d.s.Settings())
+}
+
+func (d *dialect) setSettings(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
+	patch, err := d.readPatch(r)
 	if err != nil {
 		return err
 	}
@@ -41,11 +45,7 @@ func (d *dialect) setSettings(w http.ResponseWriter, r *http.Request, _ httprout
 }
 
 func (d *dialect) planSettings(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
-	in, err := web.ReadJSONObject(r)
-	if err != nil {
-		return err
-	}
-	patch, err := readSettingsPatch(in, d.s.Settings())
+	patch, err := d.readPatch(r)
 	if err != nil {
 		return err
 	}
