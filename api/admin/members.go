@@ -178,13 +178,17 @@ func (d *dialect) getClusterStatus(w http.ResponseWriter, r *http.Request, _ htt
 }
 
 func (d *dialect) removeNode(w http.ResponseWriter, r *http.Request, p httprouter.Params, c accounts.Caller) error {
+	remove := d.s.RemoveNode
+	switch r.URL.Query().Get("force") {
+	case "", "false", "0":
+	case "true", "1":
+		remove = d.s.ForceRemoveNode
+	default:
+		return storage.Invalid("admin.removeNode", web.CodeInvalidParameter, "force", "true or false")
+	}
 	id, err := d.s.MemberID(r.Context(), c, p.ByName("id"))
 	if err != nil {
 		return err
-	}
-	remove := d.s.RemoveNode
-	if r.URL.Query().Get("force") == "true" {
-		remove = d.s.ForceRemoveNode
 	}
 	if err := remove(r.Context(), c, id); err != nil {
 		return err

@@ -2029,6 +2029,8 @@ paths:
           content:
             application/json:
               schema: {$ref: '#/components/schemas/RemovedNode'}
+        "400":
+          $ref: '#/components/responses/BadRequest'
         "401":
           $ref: '#/components/responses/Unauthenticated'
         "404":
