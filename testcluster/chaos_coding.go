@@ -207,6 +207,7 @@ func (x *chaosCoding) finish() {
 	x.c.tb.Helper()
 	x.set(max(x.scheme, storage.Scheme33), codeGrace)
 	x.c.WaitCoded(x.scheme)
+	x.c.WaitConverged() // a shard that has moved away is kept until all its siblings are repaired
 	ctx, cancel := context.WithTimeout(context.Background(), convergeWait)
 	defer cancel()
 	for i := range x.c.nodes {

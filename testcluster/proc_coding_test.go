@@ -165,16 +165,20 @@ func (c *codedProcesses) checkSmallRange() {
 	events := make([]byte, 1<<20)
 	for _, it := range c.items {
 		for i := range c.p.Len() {
-			c.must(c.read(i, it, from, from+codedRangeBytes))
-			n, err := unix.Read(fd, events)
-			c.must(err)
-			files := map[uint32]bool{}
-			for event := range slices.Chunk(events[:n], unix.SizeofInotifyEvent) { // an event of a file has no name
-				files[binary.NativeEndian.Uint32(event)] = true
-			}
-			if len(files) != 1 {
-				c.tb.Fatalf("%v: a range of %s through node %d reads %d shards", c.scheme, it.path, i, len(files))
-			}
+			// For some seconds after an owner was slow, reads compute its shard from the others.
+			wait.Until(c.tb, codedWait, fmt.Sprintf("range of %s through node %d that reads one shard", it.path, i), func() string {
+				c.must(c.read(i, it, from, from+codedRangeBytes))
+				n, err := unix.Read(fd, events)
+				c.must(err)
+				files := map[uint32]bool{}
+				for event := range slices.Chunk(events[:n], unix.SizeofInotifyEvent) { // an event of a file has no name
+					files[binary.NativeEndian.Uint32(event)] = true
+				}
+				if len(files) != 1 {
+					return fmt.Sprintf("with %v, it reads %d", c.scheme, len(files))
+				}
+				return ""
+			})
 		}
 	}
 	c.tb.Logf("%v: each of %d ranges of %d bytes read one shard", c.scheme, len(c.items)*c.p.Len(), codedRangeBytes)
@@ -259,24 +263,42 @@ func (c *codedProcesses) survive(loss codedLoss) {
 		c.scheme, loss.what, readers.failed.Load(), readers.reads.Load(), report, reported.Seconds(), restored.Seconds())
 }
 
-// waitForReport waits until a node's status shows a smaller margin and its health has a reason, and returns both.
+// waitForReport waits until a node's status shows the loss and its health has a reason, and returns both. It judges each
+// status by itself, because a slow member can miss one, which lowers the margin for that moment.
 func (c *codedProcesses) waitForReport(through int, loss codedLoss) (report string) {
-	lowest := c.scheme.Parity()
 	wait.Until(c.tb, lossReportedMax, "report of the loss of "+loss.what, func() string {
 		s, err := c.p.Status(through)
-		if err == nil {
-			lowest = min(lowest, marginOf(s))
-		}
 		reasons, healthErr := c.p.Reasons(through)
-		report = fmt.Sprintf("margin %d and %v reported", lowest, slices.Sorted(maps.Keys(reasons)))
-		// Repair moves the shards of a drive to the node's other drives, but those of a node stay lost until it is replaced.
+		margin := marginOf(s)
+		report = fmt.Sprintf("margin %d and %v reported", margin, slices.Sorted(maps.Keys(reasons)))
 		_, noMargin := reasons[nodehealth.CodeNoMargin]
-		if lowest == c.scheme.Parity() || len(reasons) == 0 || len(loss.nodes) > 0 && (lowest != c.scheme.Parity()-2 || noMargin != (lowest == 0)) {
+		shown := margin == c.scheme.Parity()-2 && noMargin == (margin == 0)
+		if len(loss.nodes) == 0 {
+			shown = c.showsLostDrives(s)
+		}
+		if err != nil || !shown || len(reasons) == 0 {
 			return fmt.Sprintf("%s: %v", report, errors.Join(err, healthErr))
 		}
 		return ""
 	})
 	return report
+}
+
+// showsLostDrives reports whether a status has two drives that are out of service. The margin must be smaller for as long as
+// they have blobs. Repair moves those to the other drives, and may finish between two statuses.
+func (c *codedProcesses) showsLostDrives(s node.ClusterStatus) bool {
+	var out, blobs int64
+	for _, m := range s.Nodes {
+		for _, d := range m.Drives {
+			if d.Out() && !d.Displaced {
+				out, blobs = out+1, blobs+d.Blobs
+			}
+		}
+	}
+	if blobs > 0 && marginOf(s) >= c.scheme.Parity() {
+		c.tb.Fatalf("the margin is %d, although %d shards are on drives that are out of service", marginOf(s), blobs)
+	}
+	return out == 2
 }
 
 // codedReaders read all items in turn, whole and in ranges. They never retry.

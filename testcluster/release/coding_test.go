@@ -3,7 +3,7 @@ package release_test
 import (
 	"bytes"
 	cryptorand "crypto/rand"
-	"crypto/sha512"
+	"crypto/sha256"
 	"encoding/base64"
 	"fmt"
 	"net/http"
@@ -54,12 +54,17 @@ func codingAfterUpgrade(t *testing.T, old, now string) {
 // checkCodingIsRefused asks an upgraded node for coding while the last member still runs the release.
 func checkCodingIsRefused(t *testing.T, p *testcluster.Processes, through int) {
 	t.Helper()
-	p.WaitLeader()
-	a, err := p.Clients().Operator(through).Do(http.MethodPatch, "/api/admin/settings", nil, strings.NewReader(`{"erasure_coding":"4+2"}`))
-	t.Logf("erasure_coding through node %d: %d %s", through, a.Status, a.Body)
-	if err != nil || a.Status < http.StatusBadRequest || !bytes.Contains(bytes.ToLower(a.Body), []byte("upgrade")) {
-		t.Errorf("want a refusal that asks for an upgrade: %v", err)
-	}
+	wait.Until(t, time.Minute, "refusal that asks for an upgrade", func() string {
+		a, err := p.Clients().Operator(through).Do(http.MethodPatch, "/api/admin/settings", nil, strings.NewReader(`{"erasure_coding":"4+2"}`))
+		switch {
+		case a.Status >= http.StatusBadRequest && bytes.Contains(bytes.ToLower(a.Body), []byte("upgrade")):
+			t.Logf("erasure_coding through node %d: %d %s", through, a.Status, a.Body)
+			return ""
+		case a.Status != http.StatusServiceUnavailable: // the node may not have a leader yet
+			t.Fatalf("want a refusal that asks for an upgrade: %v, %d %s", err, a.Status, a.Body)
+		}
+		return string(a.Body)
+	})
 }
 
 // takeDownShardKey takes down the valid CID whose binary form is the key of one of the content's future shards. Both
@@ -67,13 +72,19 @@ func checkCodingIsRefused(t *testing.T, p *testcluster.Processes, through int) {
 func takeDownShardKey(t *testing.T, p *testcluster.Processes, cid storage.CID, data []byte, through int) {
 	t.Helper()
 	size := int(storage.Scheme42.ShardSize(cid.Size()))
-	hash := sha512.Sum512(data[through*size:][:size])
+	hash := sha256.Sum256(data[through*size:][:size])
 	key := base64.RawURLEncoding.EncodeToString(cid.Shard(storage.Scheme42, through, hash[:]).AppendKey(nil))
-	a, err := p.Clients().Operator(through).Do(http.MethodPost, "/api/admin/takedowns",
-		map[string]string{"Idempotency-Key": cryptorand.Text()}, strings.NewReader(fmt.Sprintf(`{"link":"/%s","reason":"test"}`, key)))
-	if err != nil || a.Status != http.StatusOK {
-		t.Fatalf("takedown of %s: %v, %d %s", key, err, a.Status, a.Body)
-	}
+	once := map[string]string{"Idempotency-Key": cryptorand.Text()}
+	wait.Until(t, time.Minute, "takedown of "+key, func() string {
+		a, err := p.Clients().Operator(through).Do(http.MethodPost, "/api/admin/takedowns", once, strings.NewReader(fmt.Sprintf(`{"link":"/%s","reason":"test"}`, key)))
+		if a.Status == http.StatusServiceUnavailable {
+			return string(a.Body)
+		}
+		if err != nil || a.Status != http.StatusOK {
+			t.Fatalf("takedown of %s: %v, %d %s", key, err, a.Status, a.Body)
+		}
+		return ""
+	})
 	after, err := p.Status(through)
 	if err != nil {
 		t.Fatal(err)

@@ -102,7 +102,16 @@ func (s *soak) changeCoding(round int) {
 // erasure of their old form.
 func (s *soak) convertTo(scheme storage.Scheme) {
 	s.logf("erasure_coding is set to %v", scheme)
-	s.p.Clients().Configure(0, fmt.Sprintf(`{"erasure_coding":%q}`, scheme))
+	s.waitFor("the change of erasure_coding", func() string { // the last fault may have caused an election
+		a, err := s.p.Clients().Operator(0).Do(http.MethodPatch, "/api/admin/settings", nil, strings.NewReader(fmt.Sprintf(`{"erasure_coding":%q}`, scheme)))
+		if a.Status == http.StatusServiceUnavailable {
+			return string(a.Body)
+		}
+		if err != nil || a.Status != http.StatusOK {
+			s.t.Fatalf("erasure_coding=%v: %v, %d %s", scheme, err, a.Status, a.Body)
+		}
+		return ""
+	})
 	s.waitFor("conversion", func() string {
 		status, err := s.p.Status(0)
 		if err != nil || !s.isConverted(status, scheme) {
