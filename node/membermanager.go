@@ -38,6 +38,8 @@ type memberManager struct {
 	voteLock chan struct{} // held while the voters change; see lockVoterChanges
 
 	spreadTried time.Time // when balanceVotersAcrossZones last found no safe step; used only by the leader's loop
+	// keptForShards has the replacements whose delay keepForShards has logged; used only by the leader's loop.
+	keptForShards map[storage.NodeID]storage.NodeID
 
 	mu sync.Mutex // protects orders
 	// orders maps dead members to the nodes that replace them. It has only the
@@ -48,6 +50,7 @@ type memberManager struct {
 func newMemberManager(o memberManagerOptions) *memberManager {
 	return &memberManager{
 		memberManagerOptions: o, joinLock: make(chan struct{}, 1), voteLock: make(chan struct{}, 1), orders: map[storage.NodeID]storage.NodeID{},
+		keptForShards: map[storage.NodeID]storage.NodeID{},
 	}
 }
 

@@ -204,13 +204,14 @@ func (mm *memberManager) recordReplaceRequest(q peer.JoinRequest) {
 }
 
 // removeReplacedMembers removes dead members that have a replacement. It waits until the new node has caught up, and
-// until there are enough voters without the dead one. If the old member answers after all, the replacement is canceled
-// instead.
-func (mm *memberManager) removeReplacedMembers(ctx context.Context, raft *cluster.Raft) error {
+// until there are enough voters and shards without the dead one. If the old member answers after all, the replacement is
+// canceled instead. The argument `statuses` has the members that answered the last health check.
+func (mm *memberManager) removeReplacedMembers(ctx context.Context, raft *cluster.Raft, statuses map[storage.NodeID]peer.Status) error {
 	replaced := mm.fsm.Replacements()
 	mm.mu.Lock()
 	maps.DeleteFunc(mm.orders, func(old, successor storage.NodeID) bool { return replaced[old] != successor })
 	mm.mu.Unlock()
+	maps.DeleteFunc(mm.keptForShards, func(old, successor storage.NodeID) bool { return replaced[old] != successor })
 	for _, old := range slices.Sorted(maps.Keys(replaced)) {
 		successor := replaced[old]
 		if mm.isResponsive(ctx, old) {
@@ -224,6 +225,9 @@ func (mm *memberManager) removeReplacedMembers(ctx context.Context, raft *cluste
 		if !mm.canRemoveReplaced(old, successor) || !mm.inRaftConfiguration(successor) || !mm.isCaughtUp(ctx, raft, successor) || mm.voteReplacementPending(ctx, raft, old) {
 			continue
 		}
+		if mm.keepForShards(old, successor, statuses) {
+			continue
+		}
 		if err := mm.removeNode(ctx, old); err != nil {
 			return err
 		}
@@ -231,6 +235,17 @@ func (mm *memberManager) removeReplacedMembers(ctx context.Context, raft *cluste
 		mm.logger.Info("dead node replaced", "node", string(old), "by", string(successor), "name", m.Name)
 	}
 	return nil
+}
+
+// keepForShards reports whether coded content may need the shards of a replaced member, and logs that once. A removed
+// member can never return. Its successor does not wait, but rebuilds the content that has enough shards.
+func (mm *memberManager) keepForShards(old, successor storage.NodeID, statuses map[storage.NodeID]peer.Status) bool {
+	loss := mm.coding(statuses).DescribeLossByRemoval(old)
+	if loss != "" && mm.keptForShards[old] != successor {
+		mm.keptForShards[old] = successor
+		mm.logger.Warn("the replaced member is not removed yet", "node", string(old), "newcomer", string(successor), "why", loss)
+	}
+	return loss != ""
 }
 
 // canRemoveReplaced reports whether the member `old`, which the metadata lists as being replaced, may be removed. That

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"ringbin/node"
 	nodehealth "ringbin/node/health"
@@ -82,6 +83,46 @@ func TestRemovalKeepsTheLastShards(t *testing.T) {
 		c.Lose(2)
 		c.readEverywhere()
 	})
+}
+
+// TestReplacementKeepsTheLastShards replaces a member that is only down, while the drive of another is out of service.
+func TestReplacementKeepsTheLastShards(t *testing.T) {
+	t.Parallel()
+	for name, end := range map[string]func(c *codedRig, old storage.NodeID){
+		"the member returns": func(c *codedRig, _ storage.NodeID) {
+			c.ReplaceDrive(1, 0)
+			c.Restart(2)
+			c.WaitReady()
+		},
+		"the drive returns": func(c *codedRig, old storage.NodeID) {
+			c.ReturnDrive(1, 0)
+			c.WaitFor("the removal", func() bool { _, member := row(c.Cluster, 0, old); return !member })
+			c.Lose(2)
+		},
+		"force": func(c *codedRig, _ storage.NodeID) {
+			c.Remove(2, 0)
+			c.ReturnDrive(1, 0)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			withCoded(t, 3, storage.Scheme42, testcluster.Options{Later: 1, Drives: func(int) []int64 { return []int64{driveBytes} }}, func(c *codedRig) {
+				old := c.ID(2)
+				c.Kill(2)
+				c.PullDrive(1, 0)
+				c.Node(1).ProbeDrives(c.t.Context())
+				c.waitMargin(-2)
+				c.Reconfigure(3, func(cfg *node.Config) { cfg.Replace = "n2" })
+				c.Join(3)
+				c.WaitFor("a ring with the new node", func() bool { m, _ := row(c.Cluster, 0, c.ID(3)); return m.Shards > 0 })
+				time.Sleep(20 * time.Second) // in which the leader could remove the old one
+				stays(c.t, c.Cluster, 0, old, "although coded content needs its shards")
+				end(c, old)
+				c.WaitConverged()
+				c.readEverywhere()
+			})
+		})
+	}
 }
 
 // TestCodedContentKeepsItsZones has enough nodes for the replicas and votes, but only node 2 is in the third zone.

@@ -6,7 +6,8 @@ var codingAdvice = []reasonInfo{
 		code: CodeNoMargin, severity: SeverityFailure,
 		meaning: "Coded content has no shard to spare. If one more of its shards fails, it cannot be read.",
 		do: "Do not restart or remove a working node or drive. Start the members that are down, and mount or replace the drives that are out of service. " +
-			"If a member is permanently lost, start a new node with --replace and its name. The nodes then rebuild the shards automatically, if they have free space.",
+			"If a member is permanently lost, start a new node with --replace and its name. The nodes then rebuild the shards automatically, if they have free space. " +
+			"While too few shards remain, a replaced member is kept so that it can return; \"ringbin cluster remove ID --force\" accepts the loss.",
 	},
 	{
 		code: CodeUnprotected, severity: SeverityFailure,
