@@ -159,7 +159,7 @@ func TestCodedContentKeepsItsZones(t *testing.T) {
 func TestLeaveNeedsRoomForShards(t *testing.T) {
 	t.Parallel()
 	withCoded(t, 3, storage.Scheme42, testcluster.Options{Joining: 1, Drives: func(int) []int64 { return nil }}, func(c *codedRig) {
-		const why = "lack free space for the shards (n0 needs 1.5 MiB and has 0 B)"
+		const why = "lack free space for the shards and replicas (n0 needs 1.5 MiB and has 0 B)"
 		setFloor := func(bytes int64) {
 			c.Stop(0)
 			c.Reconfigure(0, func(cfg *node.Config) { cfg.FreeFloorBytes = bytes })

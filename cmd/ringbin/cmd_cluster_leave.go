@@ -32,7 +32,7 @@ member, the node that receives the request leaves.
 The process runs in the background and survives restarts and leader changes. Use
 --wait to wait for it, or "ringbin cluster abort-leave" to cancel it.
 
-With erasure coding, the remaining nodes need free space for the member's shards,
+With erasure coding, the remaining nodes need free space for the member's content,
 and coded content must still survive the loss of any one node or zone.`,
 	}
 	cmd.Flags().BoolVar(&force, "force", false, "continue even if this reduces the number of replicas or leaves no fault tolerance")

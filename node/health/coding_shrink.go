@@ -67,14 +67,17 @@ func (c Coding) DescribeLowerTolerance(planned *storage.Ring) (warnings []string
 	return warnings
 }
 
-// DescribeLackOfRoom names the members that lack free space for the shards that a planned ring adds to theirs. It returns
-// "" if there are none. assumedFloor is the minimum free space of members that do not report theirs.
+// DescribeLackOfRoom names the members that lack free space for the shards and replicas that a planned ring adds to
+// theirs. It returns "" if there are none. assumedFloor is the minimum free space of members that do not report theirs.
 func (c Coding) DescribeLackOfRoom(planned *storage.Ring, assumedFloor int64) string {
 	var named []string
+	perPartition := c.replicaBytesPerPartition()
 	for _, n := range planned.Nodes {
 		st := c.Statuses[n.ID]
 		space := st.ContentSpace(st.FloorOr(assumedFloor))
-		need, room := c.BytesOfShards(planned.CountShards(n.ID)-c.Ring.CountShards(n.ID)), max(space.Free-space.Floor, 0)
+		// What a node gives up is erased only a grace period later, so it frees no room.
+		shards, partitions := max(planned.CountShards(n.ID)-c.Ring.CountShards(n.ID), 0), max(planned.CountPartitions(n.ID)-c.Ring.CountPartitions(n.ID), 0)
+		need, room := c.BytesOfShards(shards)+int64(perPartition*float64(partitions)), max(space.Free-space.Floor, 0)
 		if st.TotalBytes > 0 && need > room {
 			named = append(named, fmt.Sprintf("%s needs %s and has %s", c.name(n.ID), formatBytes(need), formatBytes(room)))
 		}
@@ -83,7 +86,19 @@ func (c Coding) DescribeLackOfRoom(planned *storage.Ring, assumedFloor int64) st
 		return ""
 	}
 	slices.Sort(named)
-	return fmt.Sprintf("the remaining nodes lack free space for the shards (%s): first add drives or a node, or delete content", strings.Join(named, ", "))
+	return fmt.Sprintf("the remaining nodes lack free space for the shards and replicas (%s): first add drives or a node, or delete content", strings.Join(named, ", "))
+}
+
+// replicaBytesPerPartition returns the average size of a partition's replicas on one of its owners. It is too high while
+// replicas wait for their erasure.
+func (c Coding) replicaBytesPerPartition() float64 {
+	var bytes, partitions int64
+	for id, st := range c.Statuses {
+		if owned := c.Ring.CountPartitions(id); owned > 0 {
+			bytes, partitions = bytes+st.BlobBytes-st.ShardBytes, partitions+int64(owned)
+		}
+	}
+	return float64(bytes) / float64(max(partitions, 1))
 }
 
 // DescribeLossByRemoval explains why coded content may depend on the shards of a member, and what to do instead of

@@ -109,3 +109,22 @@ func TestShrinkingIsDescribedInFigures(t *testing.T) {
 		}
 	}
 }
+
+// TestLeavingNeedsRoomForReplicasToo has 80 GiB of room on each node, of which the shards of a fourth node take 50.
+func TestLeavingNeedsRoomForReplicasToo(t *testing.T) {
+	t.Parallel()
+	c, nodes := codedCluster(t, 4)
+	planned, err := c.PlanRing(nodes[1:], 3)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for replicaBytes, want := range map[int64]string{60 * gib: "", 120 * gib: "n1 needs 90 GiB and has 80 GiB"} {
+		for id, st := range c.Statuses {
+			st.BlobBytes, st.ShardBytes = 150*gib+replicaBytes, 150*gib
+			c.Statuses[id] = st
+		}
+		if got := c.DescribeLackOfRoom(planned, 0); !strings.Contains(got, want) || (got == "") != (want == "") {
+			t.Errorf("with %d bytes of replicas on each node: %q, want %q", replicaBytes, got, want)
+		}
+	}
+}
