@@ -30,6 +30,26 @@ find_clients() {
 	fi
 }
 
+# find_encryption_clients sets SUITES_ENCRYPTION_CLIENTS like find_clients. These clients need s3.encryption, and get two
+# URLs: that of a node with TLS, and that of a node without.
+find_encryption_clients() {
+	export SUITES_ENCRYPTION_CLIENTS=''
+	add_encryption_client boto3 "install python3 and boto3" python3 -c 'import boto3'
+	add_encryption_client rclone "install conda-forge's rclone" command -v rclone
+	add_encryption_client opentofu "install conda-forge's opentofu" command -v tofu
+}
+
+# add_encryption_client NAME HINT COMMAND... adds the client if the command succeeds.
+add_encryption_client() {
+	name=$1 hint=$2
+	shift 2
+	if "$@" >/dev/null 2>&1; then
+		SUITES_ENCRYPTION_CLIENTS="$SUITES_ENCRYPTION_CLIENTS $name-encryption"
+	else
+		echo "Skipping encryption with $name: $hint."
+	fi
+}
+
 # tofu_at ADDRESS ARGUMENT... runs OpenTofu against one node.
 tofu_at() {
 	address=$1
@@ -48,11 +68,16 @@ run_opentofu() {
 run_client() (
 	name=$1
 	export AWS_ACCESS_KEY_ID="$2" AWS_SECRET_ACCESS_KEY="$3" AWS_REGION=us-east-1 AWS_EC2_METADATA_DISABLED=true HOME="$SUITES_WORK"
+	export CHECKPOINT_DISABLE=1
 	shift 3
-	if [ "$name" = opentofu ]; then
-		run_opentofu "$@"
-	else
-		SUITES_ADDRESSES=$* node --no-warnings --test-reporter=tap "$here/clients/$name.js"
-	fi >"$name.out" 2>&1 || { cat "$name.out"; echo "$name: failed"; exit 1; }
-	sed -n -E "s/^(# )?((pass|fail) [0-9]+|(Apply|Destroy) complete.*|No changes.*)$/$name: \2/p" "$name.out"
+	case $name in
+	opentofu) run_opentofu "$@" ;;
+	boto3-encryption) python3 "$here/clients/$name.py" "$@" ;;
+	*-encryption) mkdir "$name" && (cd "$name" && sh -eux "$here/clients/$name.sh" "$@") ;;
+	*) SUITES_ADDRESSES=$* node --no-warnings --test-reporter=tap "$here/clients/$name.js" ;;
+	esac >"$name.out" 2>&1 || { cat "$name.out"; echo "$name: failed"; exit 1; }
+	case $name in
+	*-encryption) sed -n "s/^passed /$name: &/p" "$name.out" ;;
+	*) sed -n -E "s/^(# )?((pass|fail) [0-9]+|(Apply|Destroy) complete.*|No changes.*)$/$name: \2/p" "$name.out" ;;
+	esac
 )

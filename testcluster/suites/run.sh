@@ -1,15 +1,16 @@
 #!/bin/sh
-# run.sh MINIO DIR SUBJECT tests the S3 API of three nodes. Each argument may be empty.
+# run.sh MINIO DIR SUBJECT tests the S3 API of three nodes, and of a fourth with TLS. Each argument may be empty.
 #
 # With the MinIO program MINIO, it runs the differential test in this directory.
 #
 # With a clone of Ceph's s3-tests in DIR, it runs those tests and the functional tests of minio-go. It fails if a test
 # fails that passed.txt lists, and adds those that pass for the first time. With SUBJECT, it runs only the tests of
-# s3-tests whose names contain it.
+# s3-tests whose names contain it, except that "public" runs both suites and nothing else.
 #
 # Without SUBJECT, it also runs those of the real clients in clients.sh that are installed, and imports buckets from
 # those of the real servers in imports.sh that are installed. With the SUBJECT "import", it runs only the imports, and
-# with "import-speed" it times imports from MinIO beside rclone.
+# with "import-speed" it times imports from MinIO beside rclone. With "encryption-clients", it runs only the clients
+# that test server-side encryption.
 #
 # Everything runs in an isolated network namespace, so that neither the suites nor MinIO can reach another host.
 set -eu
@@ -21,13 +22,18 @@ minio=$1 dir=$2 subject=$3
 
 if [ -z "${SUITES_WORK:-}" ]; then
 	[ -n "$subject" ] || find_clients
+	case $subject in '' | encryption-clients) find_encryption_clients ;; esac
 	case $subject in '' | import | import-speed) find_sources ;; esac
 	[ "$subject" != import-speed ] || SUITES_SOURCES=${minio:+minio}
 	if [ "${subject%-speed}" = import ]; then
 		[ -n "$SUITES_SOURCES" ] || exit 2
 		dir=
 	fi
-	if [ -z "$minio$dir${SUITES_CLIENTS:-}${SUITES_SOURCES:-}" ]; then
+	if [ "$subject" = encryption-clients ]; then
+		[ -n "$SUITES_ENCRYPTION_CLIENTS" ] || exit 2
+		dir=
+	fi
+	if [ -z "$minio$dir${SUITES_CLIENTS:-}${SUITES_ENCRYPTION_CLIENTS:-}${SUITES_SOURCES:-}" ]; then
 		echo "Nothing to run: install one of these clients, install minio or set MINIO to its path, or set S3_TESTS to a clone of ceph/s3-tests." >&2
 		exit 2
 	fi
@@ -40,7 +46,13 @@ if [ -z "${SUITES_WORK:-}" ]; then
 	trap 'rm -rf "$SUITES_WORK"' EXIT
 	$go build "$tags" -o "$SUITES_WORK/ringbin" ./cmd/ringbin
 	[ -z "$minio" ] || [ -n "$subject" ] || $go test "$tags" -c -o "$SUITES_WORK/differential" ./testcluster/suites
-	[ -z "$dir" ] || $go build "$tags" -o "$SUITES_WORK/minio-go" "$($go list -m -f '{{.Dir}}' github.com/minio/minio-go/v7)/functional_tests.go"
+	if [ -n "$dir" ] && [ -z "${subject#public}" ]; then
+		# minio-go cannot select tests. This copy runs over HTTPS only those that need it, and the others over HTTP, where
+		# the client signs each chunk of an upload.
+		sed '/^func main/,$s/^\t\ttest.*/if !tls { & }/' \
+			"$($go list -m -f '{{.Dir}}' github.com/minio/minio-go/v7)/functional_tests.go" >"$SUITES_WORK/minio-go.go"
+		$go build "$tags" -o "$SUITES_WORK/minio-go" "$SUITES_WORK/minio-go.go"
+	fi
 	# The servers exit with the shell.
 	unshare --map-root-user --net --mount --pid --fork --kill-child --mount-proc sh "$0" "$minio" "$dir" "$subject"
 	exit
@@ -51,14 +63,20 @@ ip link set lo up
 echo '127.0.0.1 localhost s3.test' >hosts
 mount --bind hosts /etc/hosts
 
-# Each node has the four ports of "ringbin dev", and an S3 port.
-export RINGBIN_CLUSTER_SECRET RINGBIN_URL=http://127.0.0.1:8080
-RINGBIN_CLUSTER_SECRET=$(./ringbin secret)
-for port in 8080 8090 8100; do
+# start_node PORT FLAG... starts a node with the four ports of "ringbin dev", and an S3 port.
+start_node() {
+	port=$1
+	shift
 	./ringbin serve --data-dir "$port" --name "n$port" --http "127.0.0.1:$port" --rpc "127.0.0.1:$((port + 1))" \
 		--gossip "127.0.0.1:$((port + 2))" --admin "127.0.0.1:$((port + 3))" --s3 "127.0.0.1:$((port + 4))" \
 		--free-floor-bytes=-1 --ballast-bytes 0 \
-		--bootstrap-expect 3 --join 127.0.0.1:8081,127.0.0.1:8091,127.0.0.1:8101 --s3-domain s3.test 2>"$port.log" &
+		--join 127.0.0.1:8081,127.0.0.1:8091,127.0.0.1:8101 --s3-domain s3.test "$@" 2>"$port.log" &
+}
+
+export RINGBIN_CLUSTER_SECRET RINGBIN_URL=http://127.0.0.1:8080
+RINGBIN_CLUSTER_SECRET=$(./ringbin secret)
+for port in 8080 8090 8100; do
+	start_node "$port" --bootstrap-expect 3
 done
 
 # create_user NAME [SCOPES] creates an account with an S3 key, and sets email, account and key.
@@ -87,9 +105,23 @@ for source in ${SUITES_SOURCES:-}; do
 	create_user "from $source" read,write
 	run_import "$source" "$account" "${key% *}" "${key#* }" || status=1
 done
-[ -n "$dir" ] || exit "$status"
+[ -n "$dir${SUITES_ENCRYPTION_CLIENTS:-}" ] || exit "$status"
 
-./ringbin settings set s3.encrypted_volumes=true free_quota_bytes=0 >settings
+./ringbin settings set s3.encryption=requested free_quota_bytes=0 >settings
+
+# Some clients send their own encryption keys only over HTTPS, so a node with a certificate joins.
+export SSL_CERT_FILE="$PWD/cert.pem" CURL_CA_BUNDLE="$PWD/cert.pem" AWS_CA_BUNDLE="$PWD/cert.pem"
+openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 1 -subj /CN=s3.test \
+	-addext subjectAltName=DNS:s3.test,IP:127.0.0.1 -keyout key.pem -out cert.pem 2>openssl.log || { cat openssl.log; exit 1; }
+start_node 8120 --tls-cert cert.pem --tls-key key.pem
+timeout 60 sh -c 'until curl -fs -o /dev/null https://127.0.0.1:8124/minio/health/ready; do sleep 0.1; done' || { cat 8120.log; exit 1; }
+
+for client in ${SUITES_ENCRYPTION_CLIENTS:-}; do
+	create_user "$client" read,write
+	run_client "$client" "${key% *}" "${key#* }" https://127.0.0.1:8124 http://127.0.0.1:8084 || status=1
+done
+[ -n "$dir" ] || exit "$status"
+[ "$subject" != public ] || subject=
 
 # Each user of s3-tests is an account with a key.
 cat >accounts <<END
@@ -134,8 +166,10 @@ for port in 8080 8090 8100; do
 	tests="$tests $!"
 done
 if [ -z "$subject" ]; then # "key" is that of "s3 main"
-	SERVER_ENDPOINT=s3.test:8090 ACCESS_KEY=${key% *} SECRET_KEY=${key#* } ENABLE_HTTPS=0 MINT_MODE=full RUN_ON_FAIL=1 \
-		./minio-go >minio-go.ended 2>&1 &
+	export ACCESS_KEY="${key% *}" SECRET_KEY="${key#* }" MINT_MODE=full RUN_ON_FAIL=1
+	SERVER_ENDPOINT=s3.test:8090 ENABLE_HTTPS=0 ./minio-go >minio-go.ended 2>&1 &
+	tests="$tests $!"
+	SERVER_ENDPOINT=s3.test:8120 ENABLE_HTTPS=1 ENABLE_KMS=0 ./minio-go >minio-go-tls.ended 2>&1 &
 	tests="$tests $!"
 fi
 for test in $tests; do
