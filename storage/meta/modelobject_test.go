@@ -26,6 +26,7 @@ type objectModel struct {
 	blocked map[storage.CID]int64
 	calls   map[Call]callInModel
 	dates   bool // the cluster is at Level3
+	keys    bool // it is at Level5, and has a master key
 }
 
 type bucketInModel struct {
@@ -87,6 +88,8 @@ type uploadInModel struct {
 	header ObjectHeader
 	parts  map[int64]*Part
 	by     string // key that began it, from Level3 on
+
+	encryption Encryption
 
 	references int64 // that it counts while it is unfinished
 	begun      int64
@@ -220,7 +223,7 @@ func (m *objectModel) do(h Header, c Command) (any, string) {
 		b, code := m.useKey(h, c.Bucket, c.Key)
 		if code == "" {
 			u := &uploadInModel{bucket: b, name: c.Bucket, key: c.Key, header: c.Header, parts: map[int64]*Part{}, begun: m.time, expires: m.time + 7*dayMillis}
-			if m.dates {
+			if u.encryption = c.Encryption; m.dates {
 				u.by, u.references = h.Actor.Key, 1+m.further(Object{Key: c.Key, Header: c.Header})
 			}
 			m.uploads[c.ID] = u
@@ -228,6 +231,9 @@ func (m *objectModel) do(h Header, c Command) (any, string) {
 		return nil, code
 	case PutPart:
 		u, code := m.unfinished(h, c.Upload)
+		if code == "" && c.Mode != u.encryption.Mode {
+			code = "invalid_parameter"
+		}
 		if _, blocked := m.blocked[c.CID]; code == "" && blocked {
 			code = "content_blocked"
 		}
@@ -236,7 +242,7 @@ func (m *objectModel) do(h Header, c Command) (any, string) {
 		}
 		u.rev++
 		u.parts[c.Number] = &Part{CID: c.CID, ETag: c.ETag, Modified: m.time}
-		return ObjectWritten{Size: c.CID.Size(), ETag: c.ETag, Modified: m.time}, ""
+		return ObjectWritten{Size: sizeInModel(c.CID, c.Mode), ETag: c.ETag, Modified: m.time}, ""
 	case DropParts:
 		u, code := m.unfinished(h, c.Upload)
 		if code == "" {
@@ -282,14 +288,26 @@ func (m *objectModel) put(h Header, c PutObject) (any, string) {
 		return nil, "content_blocked"
 	}
 	if old != nil && appends(h, c.Key) {
-		if old.upload == nil && old.CID == c.CID && !old.Taken {
+		same := map[EncryptionMode]bool{Unencrypted: old.CID == c.CID, WithClusterKey: old.CID.Size() == c.CID.Size() && old.ETag == c.ETag}
+		if old.upload == nil && old.Encryption.Mode == c.Encryption.Mode && same[c.Encryption.Mode] && !old.Taken {
 			return Bucket{}.objectWrittenResult(old.Object), ""
 		}
 		return nil, "append_only"
 	}
-	o := Object{Key: c.Key, Size: c.CID.Size(), ETag: c.ETag, Modified: m.time, CID: c.CID, Header: c.Header}
+	o := Object{Key: c.Key, Size: sizeInModel(c.CID, c.Encryption.Mode), ETag: c.ETag, Modified: m.time, CID: c.CID, Header: c.Header, Encryption: c.Encryption}
 	o.References = m.further(o)
 	return m.write(b, &objectInModel{Object: o}, c.Call)
+}
+
+// sizeInModel predicts how many bytes of an object a blob has.
+func sizeInModel(cid storage.CID, mode EncryptionMode) (size int64) {
+	if mode == Unencrypted {
+		return cid.Size()
+	}
+	for left := cid.Size(); left > 0; left -= 65536 + 32 {
+		size += min(left-32, 65536)
+	}
+	return size
 }
 
 // further predicts how many references an object counts as besides those of its content.
@@ -324,10 +342,10 @@ func (m *objectModel) copy(h Header, c CopyObject) (any, string) {
 	if source == nil {
 		return nil, "no_such_key"
 	}
-	if b.account != from.account && source.upload != nil {
+	if b.account != from.account && source.upload != nil && c.Content == nil {
 		return nil, "other_owner"
 	}
-	if source.ETag != c.FromETag || source.Modified != c.FromModified {
+	if source.ETag != c.FromETag || source.Modified != c.FromModified || !source.Encryption.Equal(c.FromEncryption) {
 		return nil, "source_changed"
 	}
 	if code := c.Match.refuses(old); code != "" {
@@ -336,10 +354,13 @@ func (m *objectModel) copy(h Header, c CopyObject) (any, string) {
 	if old != nil && appends(h, c.Key) {
 		return nil, "append_only"
 	}
-	if _, blocked := m.blocked[source.CID]; source.upload == nil && (blocked || source.Taken) {
+	o := *source
+	if o.Encryption = c.Encryption; c.Content != nil {
+		o.CID, o.ETag, o.Upload, o.Parts, o.upload = c.Content.CID, c.Content.ETag, "", 0, nil
+	}
+	if _, blocked := m.blocked[o.CID]; o.upload == nil && (blocked || o.Taken) {
 		return nil, "content_blocked"
 	}
-	o := *source
 	o.Key, o.Modified = c.Key, m.time
 	if c.Header != nil {
 		o.Header = *c.Header
@@ -400,7 +421,7 @@ func (m *objectModel) complete(h Header, c CompleteUpload) (any, string) {
 		delete(u.parts, n)
 	}
 	u.expires, u.by = 0, ""
-	o := Object{Key: u.key, Size: c.Size, ETag: c.ETag, Modified: m.time, Upload: c.Upload, Parts: c.Parts, Header: u.header}
+	o := Object{Key: u.key, Size: c.Size, ETag: c.ETag, Modified: m.time, Upload: c.Upload, Parts: c.Parts, Header: u.header, Encryption: u.encryption}
 	o.References = m.further(o)
 	return m.write(u.bucket, &objectInModel{Object: o, upload: u}, Call{})
 }
@@ -418,8 +439,31 @@ func (s *objectScript) bucket() string { return []string{"one", "two", "three"}[
 
 func (s *objectScript) key() string { return objectKeys[s.pick(len(objectKeys))] }
 
-func (s *objectScript) cid() storage.CID {
-	return sized(binSizes[s.pick(len(binSizes))], byte(s.pick(2)))
+func (s *objectScript) cid() storage.CID { return s.blob(s.mode()) }
+
+func (s *objectScript) mode() EncryptionMode {
+	if !s.m.keys {
+		return Unencrypted
+	}
+	return EncryptionMode(s.pick(3))
+}
+
+// blob returns the CID of some content in a mode. Ciphertexts have sizes around the ends of inline CIDs and of packages.
+func (s *objectScript) blob(mode EncryptionMode) storage.CID {
+	if mode == Unencrypted {
+		return sized(binSizes[s.pick(len(binSizes))], byte(s.pick(2)))
+	}
+	sizes := []int64{0, 1, 32, 33, PackageBytes - 1, PackageBytes, PackageBytes + 1, 2 * PackageBytes, 2*PackageBytes + 1}
+	return sized(mode.StoredSize(sizes[s.pick(len(sizes))]), byte(s.pick(2)))
+}
+
+// copyInMode makes c a copy of o in a mode.
+func (s *objectScript) copyInMode(c *CopyObject, o Object, mode EncryptionMode) {
+	c.FromModified, c.FromEncryption, c.Encryption = o.Modified, o.Encryption, s.w.encryption(mode)
+	if mode != o.Encryption.Mode {
+		cid := sized(mode.StoredSize(o.Size), byte(s.pick(2)))
+		c.Checksum, c.Content = &ObjectChecksum{}, &CopiedContent{CID: cid, ETag: "converted", Receipts: s.w.proof(cid)}
+	}
 }
 
 // etag returns the ETag of an object, and sometimes another one.
@@ -450,7 +494,8 @@ func (s *objectScript) upload() string {
 
 func (s *objectScript) command() (Header, Command) {
 	h := Header{Actor: []Actor{{}, {Account: "ann", Key: "ann-writes"}, {Account: "ann", Key: "ann-appends"}, {Account: "bob", Key: "bob-writes"}}[s.pick(4)]}
-	bucket, key, cid := s.bucket(), s.key(), s.cid()
+	bucket, key, mode := s.bucket(), s.key(), s.mode()
+	cid := s.blob(mode)
 	header := ObjectHeader{ContentType: strings.Repeat("x", []int{0, 10, 1100, 5000}[s.pick(4)])}
 	call := Call{}
 	if s.pick(3) == 0 {
@@ -485,7 +530,7 @@ func (s *objectScript) command() (Header, Command) {
 		to := s.bucket()
 		c := CopyObject{FromBucket: bucket, FromKey: key, FromETag: s.etag(bucket, key), Bucket: to, Key: s.key()}
 		if b := s.m.buckets[bucket]; b != nil && b.objects[key] != nil {
-			c.FromModified = b.objects[key].Modified
+			s.copyInMode(&c, b.objects[key].Object, mode)
 		}
 		if c.Match = s.match(to, c.Key); s.pick(2) == 0 {
 			c.Header = &header
@@ -501,9 +546,13 @@ func (s *objectScript) command() (Header, Command) {
 		}
 		return h, c
 	case 8, 9:
-		return h, BeginUpload{ID: fmt.Sprintf("u%05d", s.w.ids), Bucket: bucket, Key: key, Header: header}
+		return h, BeginUpload{ID: fmt.Sprintf("u%05d", s.w.ids), Bucket: bucket, Key: key, Header: header, Encryption: s.w.encryption(mode)}
 	case 10, 11, 12:
-		return h, PutPart{Upload: s.upload(), Number: int64(1 + s.pick(3)), CID: cid, ETag: fmt.Sprint(s.pick(3)), Receipts: s.w.proof(cid)}
+		id := s.upload()
+		if u := s.m.uploads[id]; u != nil && s.pick(8) > 0 {
+			mode, cid = u.encryption.Mode, s.blob(u.encryption.Mode)
+		}
+		return h, PutPart{Upload: id, Number: int64(1 + s.pick(3)), CID: cid, ETag: fmt.Sprint(s.pick(3)), Receipts: s.w.proof(cid), Mode: mode}
 	case 13:
 		return h, DropParts{Upload: s.upload(), Numbers: []int64{int64(1 + s.pick(3))}}
 	case 14, 15, 16:
@@ -516,7 +565,8 @@ func (s *objectScript) command() (Header, Command) {
 					continue
 				}
 				c.Parts++
-				c.Size += u.parts[n].CID.Size()
+				size := sizeInModel(u.parts[n].CID, u.encryption.Mode)
+				c.Size, c.Overhead = c.Size+size, c.Overhead+u.parts[n].CID.Size()-size
 			}
 			c.Parts = max(1, c.Parts)
 			c.Match = s.match(u.name, u.key)
@@ -527,6 +577,7 @@ func (s *objectScript) command() (Header, Command) {
 	}
 	return h, PutObject{
 		Bucket: bucket, Key: key, CID: cid, ETag: fmt.Sprint("e", s.pick(3)), Header: header, Match: s.match(bucket, key), Call: call, Receipts: s.w.proof(cid),
+		Encryption: s.w.encryption(mode),
 	}
 }
 
@@ -616,7 +667,13 @@ func newObjectScript(w *world, pick func(n int) int) *objectScript {
 		w.must(CreateS3Key{ID: id + "-writes", Account: id, Name: "k", Hash: secret(byte(10 + i)), Sealed: []byte{1}, Scopes: []string{S3Read, S3Write}})
 	}
 	w.must(CreateS3Key{ID: "ann-appends", Account: "ann", Name: "k", Hash: secret(20), Sealed: []byte{1}, Scopes: []string{S3Append}})
-	return &objectScript{w: w, m: newObjectModel(), pick: pick}
+	m := newObjectModel()
+	if pick(2) == 1 {
+		w.must(w.raise(Level5))
+		w.must(PutMasterKey{Key: MasterKey{Number: 1, Sealed: []byte{1}}})
+		m.dates, m.keys = true, true
+	}
+	return &objectScript{w: w, m: m, pick: pick}
 }
 
 // TestObjectModel checks that the metadata of S3 answers as the model predicts and has
