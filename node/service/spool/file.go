@@ -12,8 +12,8 @@ import (
 
 // Limits of the memory for Files. A body that gets no memory goes to disk, so no upload waits or is refused.
 const (
-	fileMemoryMax = 16 << 20 // bytes of one body; enough for the parts that most S3 clients send
-	scarcePiece   = 32 << 10 // bytes that are read at a time when the spool's memory is used up
+	fileMemoryMax = 16<<20 + 8<<10 // bytes of one body; enough for the parts that most S3 clients send, also as ciphertext
+	scarcePiece   = 32 << 10       // bytes that are read at a time when the spool's memory is used up
 )
 
 // File is a whole body in the spool. Its first pieces may be in memory, and the rest is on disk.
