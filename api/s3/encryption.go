@@ -1,6 +1,7 @@
 package s3
 
 import (
+	"cmp"
 	"crypto/md5" //nolint:gosec // S3 defines the digest of a client's key as MD5
 	"encoding/base64"
 	"net/http"
@@ -119,11 +120,16 @@ func isClientKeyField(name string) bool {
 	return strings.EqualFold(name, clientKeyFields[clientKeyHeaders][1]) || strings.EqualFold(name, clientKeyFields[sourceKeyHeaders][1])
 }
 
+// isAboutClientKey reports whether a form's field, whose name is in lower case, belongs to a client's key.
+func isAboutClientKey(field string) bool {
+	return strings.HasPrefix(field, strings.ToLower(clientKeyHeaders))
+}
+
 // isConfidential reports whether the client is on this machine, or has used TLS up to this node or a trusted proxy.
 func (c *call) isConfidential() bool {
-	cfg := c.s.Config()
-	scheme, _ := web.RequestOrigin(c.r, cfg.TrustedProxies, cfg.BehindTLS)
-	return web.ClientAddr(c.r, cfg.TrustedProxies).IsLoopback() || scheme == "https" && (c.r.TLS != nil || web.IsFromTrustedProxy(c.r, cfg.TrustedProxies))
+	cfg, r := c.s.Config(), cmp.Or(c.form, c.r)
+	scheme, _ := web.RequestOrigin(r, cfg.TrustedProxies, cfg.BehindTLS)
+	return web.ClientAddr(r, cfg.TrustedProxies).IsLoopback() || scheme == "https" && (r.TLS != nil || web.IsFromTrustedProxy(r, cfg.TrustedProxies))
 }
 
 // signedClientKey matches a client's key or its digest in the text that a signature covers.

@@ -55,8 +55,6 @@ func (c *call) getEncryption() error {
 	return c.respond(bucketEncryption{Namespace: namespace, Rules: []encryptionRule{rule}})
 }
 
-// putEncryption replaces a bucket's configuration. A default that only s3.encrypted_volumes provides is not stored,
-// because it applies to all buckets, and ends with the declaration.
 func (c *call) putEncryption() (err error) {
 	var in bucketEncryption
 	if err := c.readXML(&in, true); err != nil {
@@ -73,7 +71,7 @@ func (c *call) putEncryption() (err error) {
 	case d.Key != "":
 		return unsupportedError("KMSMasterKeyID")
 	default:
-		if config.ByDefault, err = c.checkClusterEncryption(d.Algorithm); err != nil {
+		if config.ByDefault, err = c.checkDefaultEncryption(d.Algorithm); err != nil {
 			return err
 		}
 	}
@@ -83,6 +81,17 @@ func (c *call) putEncryption() (err error) {
 		}
 	}
 	return c.setEncryption(config, rule.BucketKey, http.StatusOK)
+}
+
+// checkDefaultEncryption returns whether a bucket that asks for a default gets one. While only s3.encrypted_volumes provides
+// it, the bucket stays as it is: the declaration applies to all buckets, and uploads must still work after it ends.
+func (c *call) checkDefaultEncryption(algorithm string) (byDefault bool, err error) {
+	b, err := c.s.Objects.EncryptionOf(c.r.Context(), c.caller, c.bucket) // also brings the settings up to date
+	if err != nil {
+		return false, err
+	}
+	encrypts, err := c.checkClusterEncryption(algorithm)
+	return encrypts || b.ByDefault, err
 }
 
 func (c *call) deleteEncryption() error {

@@ -1,7 +1,9 @@
 package s3
 
 import (
+	"context"
 	"crypto/tls"
+	"fmt"
 	"maps"
 	"net/http"
 	"net/http/httptest"
@@ -12,6 +14,8 @@ import (
 	"github.com/minio/minio-go/v7/pkg/encrypt"
 
 	"ringbin/node"
+	"ringbin/node/service/accounts"
+	"ringbin/storage/meta"
 )
 
 // TestEncryption checks that encryption is promised only if the operator has declared it.
@@ -117,4 +121,60 @@ func TestWrongSignatureHidesClientKeys(t *testing.T) {
 	if text := roundTrip(t, q).text; strings.Count(text, "(hidden)") != 3 || strings.Contains(text, key) {
 		t.Error(text)
 	}
+}
+
+// TestClientKeyInForm checks that a form's key needs TLS up to the proxy, and that no error shows it.
+func TestClientKeyInForm(t *testing.T) {
+	t.Parallel()
+	key, err := encrypt.NewSSEC(make([]byte, 32))
+	if err != nil {
+		t.Fatal(err)
+	}
+	h, fields, conditions := http.Header{}, map[string]string{}, ""
+	key.Marshal(h)
+	for name := range h {
+		fields[name] = h.Get(name)
+		conditions += fmt.Sprintf(`,{%q:%q}`, name, h.Get(name))
+	}
+	other := maps.Clone(fields)
+	other[clientKeyHeaders+"Key-Md5"] = "other"
+	through := func(scheme string) http.Header {
+		return http.Header{"X-Forwarded-For": {"192.0.2.1"}, "X-Forwarded-Proto": {scheme}}
+	}
+	for want, form := range map[int][]testForm{
+		204: {{header: through("https"), fields: fields}},
+		400: {{header: through("http"), fields: fields}},
+		403: {{fields: other}, {secret: "wrong", fields: fields}},
+	} {
+		for _, f := range form {
+			r, _ := newBucket(t)
+			r.proxies, f.conditions = []netip.Prefix{netip.MustParsePrefix("127.0.0.1/32")}, conditions
+			if got := f.send(t, r); got.status != want || strings.Contains(got.text, h.Get(clientKeyHeaders+"Key-Md5")) || strings.Contains(got.text, "<StringToSign>") {
+				t.Errorf("%+v: %+v", f, got)
+			}
+		}
+	}
+}
+
+// TestDeclarationKeepsADefault repeats a bucket's configuration while s3.encryption is off, as Terraform does.
+func TestDeclarationKeepsADefault(t *testing.T) {
+	t.Parallel()
+	for _, had := range []bool{false, true} {
+		c := &call{r: httptest.NewRequestWithContext(t.Context(), put, "/", http.NoBody), s: Services{
+			Objects: encryptingBucket{byDefault: had}, Node: &rig{settings: meta.Settings{S3: meta.S3Settings{EncryptedVolumes: true}}},
+		}}
+		if has, err := c.checkDefaultEncryption(encryption); has != had || err != nil {
+			t.Error(had, has, err)
+		}
+	}
+}
+
+type encryptingBucket struct {
+	Objects
+
+	byDefault bool
+}
+
+func (b encryptingBucket) EncryptionOf(context.Context, accounts.Caller, string) (meta.BucketEncryption, error) {
+	return meta.BucketEncryption{ByDefault: b.byDefault}, nil
 }

@@ -93,6 +93,7 @@ func (c *call) postObject(now time.Time) error {
 		return err
 	}
 	at := c.objectURL()
+	c.form = sent
 	c.r = c.r.WithContext(c.r.Context()) // a copy, so that the middleware's request stays unchanged
 	if c.r.Header, err = formToHeader(values); err != nil {
 		return err
@@ -234,6 +235,9 @@ func (c *call) authenticateForm(ctx context.Context, values map[string]string) e
 		s.deriveSigningKey(secret)
 		valid = s.matches(values["policy"])
 	}
+	if !valid && slices.ContainsFunc(slices.Collect(maps.Keys(values)), isAboutClientKey) { // the policy may contain the key
+		return signatureMismatchError("", "")
+	}
 	if !valid {
 		return signatureMismatchError(values["policy"], "")
 	}
@@ -371,7 +375,7 @@ func (p *formPolicy) checkFields(values map[string]string, now time.Time) error 
 		named[cond.field] = true
 		value := values[cond.field]
 		switch {
-		case isClientKeyField(cond.field) && !(cond.begins && cond.matchesStartsWith(value)) && value != cond.value:
+		case isAboutClientKey(cond.field) && !(cond.begins && cond.matchesStartsWith(value)) && value != cond.value:
 			return refusal("The POST policy requires another " + cond.field)
 		case cond.begins && !cond.matchesStartsWith(value):
 			return refusal(fmt.Sprintf("The POST policy requires %s to begin with %q", cond.field, cond.value))

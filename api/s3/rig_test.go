@@ -29,6 +29,7 @@ type rig struct {
 	handler  http.Handler
 	settings meta.Settings
 	domain   string
+	proxies  []netip.Prefix
 
 	mu     sync.Mutex // protects the fields below
 	routes []string   // of all requests, as the access log would have them
@@ -87,7 +88,7 @@ func (r *rig) AdmitAddr(netip.Addr) (limits.Rate, error) { return r.AdmitCaller(
 
 func (*rig) ChargeToAccount(r *http.Request, _ string) (*http.Request, error) { return r, nil }
 func (r *rig) Settings() meta.Settings                                        { return r.settings }
-func (r *rig) Config() node.Config                                            { return node.Config{S3Domain: r.domain} }
+func (r *rig) Config() node.Config                                            { return node.Config{S3Domain: r.domain, TrustedProxies: r.proxies} }
 
 var _ Limits = (*rig)(nil)
 

@@ -140,6 +140,7 @@ type call struct {
 	sign        *signature
 	caller      accounts.Caller // zero for requests without a signature
 
+	form       *http.Request // the request of a form upload, whose fields have replaced the headers in r
 	protection objects.Protection
 	sourceKey  *objects.ClientKey // of the object that is copied
 }
