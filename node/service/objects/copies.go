@@ -81,10 +81,16 @@ func (s *Service) copyOnce(ctx context.Context, c accounts.Caller, from Source, 
 	}
 	var written meta.ObjectWritten
 	key := objectKey{record: source.Encryption}
-	if to.AsStored {
+	switch done, _ := s.state.Applied.HasStoredS3Result(cmd.Call); { // checkSource has reported any error
+	case done && from.Bucket == to.Bucket && from.Key == to.Key && from.Version == "":
+		// The first attempt may have changed the source's key, and a client that got an error would discard the new one.
+		cmd.FromETag = "" // so Apply returns the stored result, or source_changed
+		key, _ = checkClientKey(source.Encryption, to.Protection.ClientKey)
+		written, err = state.Submit[meta.ObjectWritten](ctx, s.state, c, cmd)
+	case to.AsStored:
 		cmd.AsStored = s.state.Applied.Level() >= meta.Level5 // below it, nothing is encrypted
 		written, err = state.Submit[meta.ObjectWritten](ctx, s.state, c, cmd)
-	} else {
+	default:
 		written, key, err = s.submitCopy(ctx, c, cmd, found, from.ClientKey, to)
 	}
 	if err != nil {

@@ -165,3 +165,23 @@ func TestClientKeysWaitForTheUpgrade(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+func TestRetriedChangeOfKeySucceeds(t *testing.T) {
+	t.Parallel()
+	s, c := newEncryptingService(t)
+	keys := []*ClientKey{nil, NewClientKey([32]byte{1}), NewClientKey([32]byte{2}), nil}
+	o, err := putText(t.Context(), s, c, Protection{}, "hello", nil)
+	for i := 1; i < len(keys) && err == nil; i++ {
+		from := Source{Name: Name{Bucket: "one", Key: "k", ClientKey: keys[i-1]}, Match: meta.ObjectMatch{ETag: o.ETag}}
+		to := Write{Bucket: "one", Key: "k", Renew: true, Protection: Protection{ClientKey: keys[i]}, Condition: Condition{Invocation: fmt.Sprint("call ", i)}}
+		if o, err = s.Copy(t.Context(), c, from, to, false); err != nil {
+			break
+		}
+		if again, err := s.Copy(t.Context(), c, from, to, false); err != nil || again.ETag != o.ETag || again.Encryption != o.Encryption {
+			t.Errorf("step %d: %+v, %v; want %+v", i, again, err, o)
+		}
+	}
+	if err != nil {
+		t.Error(err)
+	}
+}
