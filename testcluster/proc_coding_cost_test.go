@@ -39,11 +39,7 @@ func BenchmarkCodingCost(b *testing.B) {
 					rounds[unit] = append(rounds[unit], v)
 				}
 			}
-			for unit, values := range rounds {
-				slices.Sort(values)
-				b.ReportMetric(values[len(values)/2], unit)
-			}
-			b.ReportMetric(0, "ns/op") // hides a meaningless number
+			reportMedians(b, rounds)
 		})
 	}
 }
