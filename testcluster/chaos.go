@@ -35,7 +35,7 @@ type Chaos struct {
 	// RefillBytes, if above 0, adds a final step: it uploads this many bytes and wipes one node's
 	// blobs. The report has the time that the node needs to fetch them again.
 	RefillBytes int64
-	// Coding makes RunChaos upload content that can be coded, and change erasure_coding between the faults, with a short
+	// Coding makes RunChaos upload content that can be coded, and change erasure_coding and s3.encryption between the faults, with a short
 	// grace period. A node of Options.Later joins after a third of the run, and leaves after two thirds.
 	Coding bool
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"ringbin/storage"
+	"ringbin/storage/meta"
 	"ringbin/testcluster/wait"
 	"ringbin/testcluster/workload"
 )
@@ -141,11 +142,15 @@ func (run *chaosRun) startCoding(o Chaos) *chaosCoding {
 	return x
 }
 
-// set retries, because the nodes may still be recovering from a fault.
+// set retries, because the nodes may still be recovering from a fault. New objects are encrypted while the scheme is 4+2.
 func (x *chaosCoding) set(scheme storage.Scheme, grace time.Duration) {
 	x.c.tb.Helper()
-	x.c.tb.Logf("%6.2f s: erasure_coding=%v", x.w.Elapsed().Seconds(), scheme)
-	request := fmt.Sprintf(`{"erasure_coding":%q,"deletion_grace_seconds":%.0f}`, scheme, grace.Seconds())
+	encryption := meta.EncryptionOff
+	if scheme == storage.Scheme42 {
+		encryption = meta.EncryptionAlways
+	}
+	x.c.tb.Logf("%6.2f s: erasure_coding=%v s3.encryption=%v", x.w.Elapsed().Seconds(), scheme, encryption)
+	request := fmt.Sprintf(`{"erasure_coding":%q,"s3.encryption":%q,"deletion_grace_seconds":%.0f}`, scheme, encryption, grace.Seconds())
 	wait.Until(x.c.tb, convergeWait, "the setting "+request, func() string {
 		a, err := x.c.Operator(x.c.anyRunningNode()).Do(http.MethodPatch, "/api/admin/settings", nil, strings.NewReader(request))
 		if err == nil && a.Status == http.StatusOK {
