@@ -33,9 +33,7 @@ func newKeyring(view *localView, trust *cluster.Trust, st *state.State) *keyring
 	return &keyring{localView: view, trust: trust, state: st}
 }
 
-// sealer returns the object that encrypts and decrypts one kind of stored secrets. Each of its keys
-// is derived from one of the node's cluster secrets and a cluster id. The keys for this cluster's
-// id come first, followed by those for the clusters that it was restored from.
+// sealer returns the object that encrypts and decrypts one kind of stored secrets. See [secrets.Derive].
 func (kr *keyring) sealer(kind cluster.SealInfo) (*secrets.Sealer, error) {
 	const op = "node.sealer"
 	id := kr.clusterID()
@@ -52,15 +50,7 @@ func (kr *keyring) sealer(kind cluster.SealInfo) (*secrets.Sealer, error) {
 	if s, ok := kept.(*secrets.Sealer); ok {
 		return s, nil
 	}
-	var keys []cluster.SealKey
-	for _, id := range clusters {
-		of, err := kr.trust.SealKeys(id, kind)
-		if err != nil {
-			return nil, err
-		}
-		keys = append(keys, of...)
-	}
-	s, err := secrets.New(keys)
+	s, err := secrets.Derive(kr.trust, kind, clusters...)
 	if err != nil {
 		return nil, storage.E(op, storage.KindInternal, err)
 	}

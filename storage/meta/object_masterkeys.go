@@ -15,7 +15,7 @@ type MasterKey struct {
 	Sealed []byte `cbor:"2,keyasint"` // under a cluster secret
 }
 
-// MasterKeysMax limits the master keys of a cluster. Each rotation of the cluster secret and each restore adds one.
+// MasterKeysMax limits the master keys of a cluster. Each rotation of the cluster secret adds one.
 const MasterKeysMax = 1000
 
 // PutMasterKey adds the next master key, or stores an existing one sealed under another secret. It is refused with

@@ -54,6 +54,25 @@ func New(keys []cluster.SealKey) (*Sealer, error) {
 	return s, nil
 }
 
+// Derive returns the sealer for one kind of secrets. The argument `clusters` has the id of this cluster, followed by
+// those of the clusters that it was restored from.
+//
+// Master keys depend on the cluster secret alone, because nothing can replace them, and old cluster ids are forgotten.
+func Derive(trust *cluster.Trust, kind cluster.SealInfo, clusters ...string) (*Sealer, error) {
+	if kind == cluster.SealMasterKeys {
+		clusters = []string{""}
+	}
+	var keys []cluster.SealKey
+	for _, id := range clusters {
+		of, err := trust.SealKeys(id, kind)
+		if err != nil {
+			return nil, err
+		}
+		keys = append(keys, of...)
+	}
+	return New(keys)
+}
+
 // NewAEAD returns an AES-GCM cipher that uses the key k.
 func NewAEAD(k []byte) (cipher.AEAD, error) {
 	block, err := aes.NewCipher(k)
@@ -76,25 +95,34 @@ func (s *Sealer) Seal(secret, record []byte) []byte {
 	return k.aead.Seal(out, nonce, secret, record) //nolint:gosec // the nonce was drawn above
 }
 
+// SecretNumber returns the number of the cluster secret that encrypted a secret, or false if its format is unknown.
+func SecretNumber(sealed []byte) (uint32, bool) {
+	if len(sealed) < headSize || sealed[0] != version {
+		return 0, false
+	}
+	return binary.BigEndian.Uint32(sealed[1:]), true
+}
+
 // Open decrypts the secret of a record. The result `current` is false if an older key encrypted it;
 // the caller can then re-encrypt it. Errors contain no part of the secret.
+//
+// It also tries keys with another number, because two cluster secrets that had the same number fit into one file
+// only if the operator renumbers one.
 func (s *Sealer) Open(sealed, record []byte) (secret []byte, current bool, err error) {
-	if len(sealed) < headSize || sealed[0] != version {
+	epoch, known := SecretNumber(sealed)
+	if !known {
 		return nil, false, UndecryptableError("its format is unknown")
 	}
-	epoch := binary.BigEndian.Uint32(sealed[1:])
-	err = UndecryptableError(fmt.Sprintf("it was encrypted under cluster secret number %d, which this node's secret file lacks", epoch))
+	why := "it was encrypted under cluster secret number %d, which this node's secret file lacks"
 	for i, k := range s.keys {
-		if k.epoch != epoch {
-			continue
+		if b, err := k.open(sealed[headSize:], record); err == nil {
+			return b, i == 0 && k.epoch == epoch, nil
 		}
-		b, openErr := k.open(sealed[headSize:], record)
-		if openErr == nil {
-			return b, i == 0, nil
+		if k.epoch == epoch {
+			why = "cluster secret number %d is not the one that encrypted it, or the record is damaged"
 		}
-		err = UndecryptableError(fmt.Sprintf("cluster secret number %d is not the one that encrypted it, or the record is damaged", epoch))
 	}
-	return nil, false, err
+	return nil, false, UndecryptableError(fmt.Sprintf(why, epoch))
 }
 
 // UndecryptableError returns the error for a secret that can't be decrypted.
