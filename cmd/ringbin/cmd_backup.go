@@ -222,6 +222,9 @@ func printManifest(w io.Writer, m backup.Manifest) {
 	line("index     %d of term %d, cluster time %s", m.Index, m.Term, m.Time.Format(time.RFC3339))
 	line("holds     %d accounts, %d keys, %d references, %d ledger entries", m.Counts.Accounts, m.Counts.Keys, m.Counts.References, m.Counts.Entries)
 	line("content   %d blobs (%d bytes)", m.Blobs, m.BlobBytes)
+	if len(m.Secrets) > 0 {
+		line("needs     %v, for encrypted objects", m.Secrets)
+	}
 	for _, cid := range m.Missing {
 		line("missing   %s", cid)
 	}
@@ -322,6 +325,9 @@ accounts, keys, balances and content as the backup. Start it with "ringbin
 serve" and the original cluster secret, then add more nodes. Content is
 replicated to them automatically.
 
+If s3.encryption has ever been on, the restore needs the cluster secret from the
+time of the backup, and checks it before it writes anything.
+
 Intact files that already exist on the drives are reused. To recover lost
 content in a running cluster, use "ringbin backup refill" instead.` + aboutLocations,
 	}
@@ -331,8 +337,12 @@ content in a running cluster, use "ringbin backup refill" instead.` + aboutLocat
 	option.AbsolutePathsVar(cmd.Flags(), &o.Drives, "drive", "restore large blobs to this drive, prepared with \"ringbin drive add\"; repeat for several")
 	addBackupSelectionFlags(cmd.Flags(), &o.Name, &o.Index)
 	cmd.Flags().BoolVar(&o.AllowLost, "allow-lost", false, "continue even if some content is missing or damaged")
+	var secret string
+	addSecretOption(cmd.Flags(), &secret, "cluster-secret", "cluster-secret-file", "the cluster secret")
+	cmd.Flags().StringVar(&o.SecretFile, "cluster-secret-file", "", "file with the cluster secret that encrypted objects need; RINGBIN_CLUSTER_SECRET can hold the secret itself")
+	cmd.Flags().BoolVar(&o.AllowLostSecret, "allow-lost-secret", false, "continue without that secret; objects encrypted with SSE-S3 stay unreadable")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		o.Dir, o.Logger = args[0], offlineLogger(cmd)
+		o.Dir, o.Secret, o.Logger = args[0], []byte(secret), offlineLogger(cmd)
 		r, err := backup.Restore(cmd.Context(), o)
 		if err != nil {
 			return err
@@ -350,6 +360,9 @@ content in a running cluster, use "ringbin backup refill" instead.` + aboutLocat
 			printSkippedBackups(w, r.Skipped)
 			for _, cid := range r.Lost {
 				_, _ = fmt.Fprintf(w, "lost      %s\n", cid)
+			}
+			if len(r.LostSecrets) > 0 {
+				_, _ = fmt.Fprintf(w, "warning   objects encrypted with SSE-S3 are unreadable without %v\n", r.LostSecrets)
 			}
 			if len(r.PausedWebhooks) > 0 {
 				_, _ = fmt.Fprintf(w, "S3 event delivery is paused for these targets: %s. If this cluster replaces the original one, start it and run \"ringbin s3 target resume\".\n",

@@ -23,7 +23,8 @@ func secretCommand() *cobra.Command {
 or written with -o to a file that only you can read.
 
 All nodes of a cluster need the same secret. Keep it safe, because anyone who
-has it controls the cluster.`,
+has it controls the cluster. With s3.encryption, it is also the key to the
+encrypted objects.`,
 	}
 	cmd.Flags().StringVarP(&file, "file", "o", "", "write to this new file, with mode 0600; default or -: standard output")
 	cmd.Flags().BoolVar(&force, "force", false, "replace the file if it exists")

@@ -73,6 +73,8 @@ type Manifest struct {
 	BlobBytes      int64       `json:"blob_bytes"`
 	// Missing are the blobs of which no copy could be read when the backup was made.
 	Missing []storage.CID `json:"missing"`
+	// Secrets are the cluster secrets that its encrypted objects (SSE-S3) need.
+	Secrets SecretNumbers `json:"needed_secrets,omitempty"`
 }
 
 // cover is the unencrypted manifest.json of an encrypted backup. It identifies the key. It is written
@@ -373,7 +375,7 @@ func openSnapshot(dir, file string, logger *slog.Logger) (*meta.FSM, error) {
 func manifestFromMetadata(fsm *meta.FSM) Manifest {
 	m := Manifest{
 		Format: datadir.FormatForLevel(fsm.Level()), Level: fsm.Level(), Index: fsm.AppliedIndex(), Term: fsm.AppliedTerm(), Time: time.UnixMilli(fsm.Now()).UTC(),
-		Counts: fsm.RecordCounts(), Missing: []storage.CID{},
+		Counts: fsm.RecordCounts(), Missing: []storage.CID{}, Secrets: secretsOf(fsm.MasterKeys()),
 	}
 	if e, err := fsm.Epoch(); err == nil {
 		m.Epoch = e.Number

@@ -36,7 +36,13 @@ type RestoreOptions struct {
 	// AllowLost continues if blobs of the backup are missing or damaged. Their
 	// references are restored, but reading them fails.
 	AllowLost bool
-	Logger    *slog.Logger
+	// Secret is the cluster secret; if empty, SecretFile is read. Only a backup with master keys (SSE-S3) needs it.
+	Secret     []byte
+	SecretFile string
+	// AllowLostSecret continues if that secret does not unseal all master keys. Their objects are restored, but
+	// reading them fails until the nodes have the right secret.
+	AllowLostSecret bool
+	Logger          *slog.Logger
 }
 
 // RestoreReport describes the new cluster.
@@ -56,6 +62,8 @@ type RestoreReport struct {
 	Skipped     []string      `json:"skipped,omitempty"` // as in [VerifyReport]
 	// PausedWebhooks are the S3 event targets to which the new cluster posts nothing until the operator resumes them.
 	PausedWebhooks []string `json:"paused_targets"`
+	// LostSecrets are the cluster secrets that encrypted objects need, and that the restore did not have.
+	LostSecrets SecretNumbers `json:"lost_secrets,omitempty"`
 }
 
 // restoring is the suffix of a data directory that is being filled.
@@ -115,13 +123,17 @@ func (r *restore) run(ctx context.Context) error {
 		text := "the backup is damaged: " + v.Problems[0] + `. Select an older one from "ringbin backup list" with --backup-name`
 		return errors.Join(&storage.Error{Op: op, Kind: storage.KindCorrupt, Text: text}, err)
 	}
+	lostSecrets, err := r.o.checkMasterKeys(fsm.MasterKeys())
+	if err != nil {
+		return errors.Join(err, fsm.Close())
+	}
 	if err := errors.Join(os.RemoveAll(r.dir), durable.MkdirAll(vfs.Default, r.dir)); err != nil {
 		return errors.Join(storage.E(op, storage.KindInternal, err), fsm.Close())
 	}
 	self := meta.Node{ID: datadir.NewNodeID(), Incarnation: 1, Capacity: storage.DefaultCapacity}
 	r.report = RestoreReport{
 		Node: self.ID, Cluster: cluster.DeriveID([]storage.NodeID{self.ID}), From: v.Cluster, Index: v.Index, Counts: v.Counts, Lost: []storage.CID{},
-		Skipped: v.Skipped, PausedWebhooks: []string{},
+		Skipped: v.Skipped, PausedWebhooks: []string{}, LostSecrets: lostSecrets,
 	}
 	r.missing = v.Missing
 	err = r.writeDataDir(ctx, fsm, self)
