@@ -48,8 +48,8 @@ func (n *Node) planEncryption(ctx context.Context, to meta.EncryptionSetting) (*
 	n.monitor.checkHealth(ctx)
 	if names := n.membersWithSecret(peer.SecretOnlyInDataDir); names != "" {
 		return nil, &storage.Error{Op: op, Kind: storage.KindConflict, Text: fmt.Sprintf(
-			"s3.encryption makes the cluster secret the key to the data, but %s reads it from the data directory, where it would be lost or stolen with the data: "+
-				"move the secret file (by default %q) out of that directory, keep a copy on another machine, and restart the node with --cluster-secret-file", names, datadir.SecretFile)}
+			"s3.encryption makes the cluster secret the key to the data, but %s reads it from the data directory or a drive, where it would be lost or stolen with the data: "+
+				"move the secret file (by default %q) out of that directory (in a container, to another volume), keep a copy on another machine, and restart the node with --cluster-secret-file", names, datadir.SecretFile)}
 	}
 	if err := n.keys.checkNewestMasterKey(); err != nil {
 		return nil, &storage.Error{Op: op, Kind: storage.KindConflict, Err: err, Text: "this node's cluster secret does not unlock the cluster's master key: first restore the previous secret file on every node"}
@@ -77,9 +77,10 @@ func (n *Node) membersWithSecret(place peer.SecretPlace) string {
 	return strings.Join(names, ", ")
 }
 
-// secretPlace reports whether the data directory has the cluster secret.
+// secretPlace reports whether the data directory has the cluster secret. A secret file on a drive counts as one there.
 func (n *Node) secretPlace() peer.SecretPlace {
-	if len(n.cfg.Secret) == 0 && (n.cfg.SecretFile == "" || isInside(n.cfg.SecretFile, n.cfg.DataDir)) {
+	hasFile := func(dir string) bool { return isInside(n.cfg.SecretFile, dir) }
+	if len(n.cfg.Secret) == 0 && (n.cfg.SecretFile == "" || hasFile(n.cfg.DataDir) || slices.ContainsFunc(n.cfg.Drives, hasFile)) {
 		return peer.SecretOnlyInDataDir
 	}
 	text, err := n.dir.ReadFile(datadir.SecretFile)
@@ -99,9 +100,10 @@ func isInside(file, dir string) bool {
 		return false
 	}
 	path, err := filepath.EvalSymlinks(file)
-	if err == nil {
-		path, err = filepath.Abs(path)
+	if err != nil {
+		path = file // it was moved or deleted since the start, so the node has yet to prove that the secret exists elsewhere
 	}
+	path, err = filepath.Abs(path)
 	for ; err == nil && path != filepath.Dir(path); path = filepath.Dir(path) {
 		if at, err := os.Stat(filepath.Dir(path)); err == nil && os.SameFile(at, outer) {
 			return true
