@@ -184,6 +184,16 @@ func (t *Trust) Fingerprints() []string {
 	return marks
 }
 
+// RetiredNumbers returns the numbers of the cluster secrets that follow the first one and are lower than its number.
+func (t *Trust) RetiredNumbers() (numbers []uint64) {
+	for _, e := range t.epochs {
+		if e.number < t.epochs[0].number {
+			numbers = append(numbers, e.number)
+		}
+	}
+	return numbers
+}
+
 // UnlockKeys returns the signing keys for password-protected PasteWizard notes. A reader who enters the
 // password gets a signed proof, which the other nodes accept, too. The first key signs, all verify.
 func (t *Trust) UnlockKeys() [][]byte {

@@ -11,7 +11,11 @@ import (
 
 // FindUnreadable counts the stored secrets that the node can't decrypt.
 func (n *Node) FindUnreadable(ctx context.Context) (health.Reason, error) {
-	return n.keys.countUndecryptable(ctx)
+	if err := n.CatchUp(ctx); err != nil {
+		return health.Reason{}, err
+	}
+	reason, _, err := n.keys.checkStoredSecrets()
+	return reason, err
 }
 
 // WaitSealed returns once all secrets are sealed under the current key.

@@ -27,6 +27,8 @@ type keyring struct {
 	secretProven atomic.Bool // set once this node has reached a leader since its start
 	// unreadable reports the stored secrets that this node can't decrypt; nil: there are none.
 	unreadable atomic.Pointer[health.Reason]
+	// resealed is set if the last search found no stored secret that waits for re-encryption.
+	resealed atomic.Bool
 }
 
 func newKeyring(view *localView, trust *cluster.Trust, st *state.State) *keyring {

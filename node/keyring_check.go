@@ -9,65 +9,85 @@ import (
 	"ringbin/node/health"
 )
 
-// Pauses between two searches for stored secrets that this node can't decrypt.
+// Pauses between two searches of the stored secrets.
 const (
-	sealedRetryEvery   = time.Second      // while the node can't catch up with the log
-	sealedRecheckEvery = 30 * time.Second // while there are some, so that health soon shows a repair
-	sealedPauseFold    = 20               // the latter pause is at least this many times as long as the search
+	sealedRetryEvery   = time.Second      // while the node can't catch up with the log, or the leader re-encrypts secrets
+	sealedRecheckEvery = 30 * time.Second // while health reports a result, so that it soon shows a change
+	sealedPauseFold    = 20               // a pause is at least this many times as long as the search
 )
 
-// watchUndecryptable reports stored secrets that no cluster secret of this node decrypts. If all nodes get a new
+// watchStoredSecrets reports stored secrets that no cluster secret of this node decrypts. If all nodes get a new
 // secret together, they accept each other, and only the stored secrets reveal the change. The node keeps
-// running, because that is also how an operator replaces a secret that is lost.
+// running, because that is also how an operator replaces a secret that is lost. During a rotation, it also
+// reports when the old cluster secret is no longer needed.
 //
-// watchUndecryptable returns when ctx ends or no such secret is left. New ones can't appear, because members
-// encrypt with the same cluster secret that this node must accept in their certificates.
-func (kr *keyring) watchUndecryptable(ctx context.Context) {
+// watchStoredSecrets returns when ctx ends or there is nothing left to report. New undecryptable secrets can't appear,
+// because members encrypt with the same cluster secret that this node must accept in their certificates.
+func (kr *keyring) watchStoredSecrets(ctx context.Context) {
 	for {
+		// Outdated metadata may lack secrets, or have them under a key that a rotation has since replaced.
+		err := kr.state.CatchUp(ctx)
 		began, pause := time.Now(), sealedRetryEvery
-		reason, err := kr.countUndecryptable(ctx)
+		reason, stale := health.Reason{}, false
+		if err == nil {
+			reason, stale, err = kr.checkStoredSecrets()
+		}
+		kr.resealed.Store(err == nil && !stale)
 		switch {
 		case err != nil:
 			kr.logger.Debug("stored secrets not checked yet", "err", err)
 		case reason.Count == 0:
-			kr.unreadable.Store(nil)
-			return
-		default:
-			if was := kr.unreadable.Swap(&reason); was == nil {
-				kr.logger.Error("the cluster secret does not decrypt stored secrets", "reason", reason.Text, "do", health.AdviceFor(reason.Code).Do)
+			if kr.unreadable.Store(nil); len(kr.trust.RetiredNumbers()) == 0 {
+				return
 			}
-			pause = max(sealedRecheckEvery, sealedPauseFold*time.Since(began))
+		case kr.unreadable.Swap(&reason) == nil:
+			kr.logger.Error("the cluster secret does not decrypt stored secrets", "reason", reason.Text, "do", health.AdviceFor(reason.Code).Do)
+		}
+		if kr.resealed.Load() {
+			pause = sealedRecheckEvery
 		}
 		select {
 		case <-ctx.Done():
 			return
-		case <-time.After(pause):
+		case <-time.After(max(pause, sealedPauseFold*time.Since(began))):
 		}
 	}
 }
 
-// countUndecryptable counts the stored secrets that this node can't decrypt. It catches up first, because
-// outdated metadata may lack secrets, or have them under a key that a rotation has since replaced.
-func (kr *keyring) countUndecryptable(ctx context.Context) (health.Reason, error) {
-	reason := health.Reason{Code: health.CodeUnreadable}
-	if err := kr.state.CatchUp(ctx); err != nil {
-		return reason, err
+// healthReasons returns what [keyring.watchStoredSecrets] has found.
+func (kr *keyring) healthReasons() (reasons []health.Reason) {
+	if r := kr.unreadable.Load(); r != nil {
+		reasons = append(reasons, *r)
 	}
+	if retired := kr.trust.RetiredNumbers(); len(retired) > 0 && kr.resealed.Load() {
+		reasons = append(reasons, health.Reason{
+			Code: health.CodeSecretRetired, Count: int64(len(retired)),
+			Text: "no stored secret needs the cluster secrets with these numbers: " + strings.Trim(fmt.Sprint(retired), "[]"),
+		})
+	}
+	return reasons
+}
+
+// checkStoredSecrets counts the stored secrets that this node can't decrypt, and reports whether others wait for
+// re-encryption.
+func (kr *keyring) checkStoredSecrets() (reason health.Reason, stale bool, _ error) {
+	reason.Code = health.CodeUnreadable
 	var kinds []string
 	for _, of := range kr.encryptedSecretKinds() {
 		sealer, err := kr.sealer(of.kind)
 		if err != nil {
-			return reason, err
+			return reason, false, err
 		}
 		old, err := of.old(sealer)
 		if err != nil {
-			return reason, err
+			return reason, false, err
 		}
+		stale = stale || len(old.again) > 0
 		if old.unopened > 0 {
 			reason.Count += int64(old.unopened)
 			kinds = append(kinds, fmt.Sprintf("%s (%d)", of.what, old.unopened))
 		}
 	}
 	reason.Text = "this node's cluster secret is not the one that encrypted these stored secrets: " + strings.Join(kinds, ", ")
-	return reason, nil
+	return reason, stale, nil
 }

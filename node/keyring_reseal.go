@@ -55,8 +55,12 @@ func (kr *keyring) encryptedSecretKinds() []sealedKind {
 	}
 }
 
-// reencryptAllSecrets re-encrypts all secrets that are encrypted with an old key.
+// reencryptAllSecrets re-encrypts all secrets that are encrypted with an old key. It catches up first, because the
+// previous leader may have used that key until it stopped.
 func (kr *keyring) reencryptAllSecrets(ctx context.Context) error {
+	if err := kr.state.CatchUp(ctx); err != nil {
+		return err
+	}
 	for _, of := range kr.encryptedSecretKinds() {
 		sealer, err := kr.sealer(of.kind)
 		if err != nil {

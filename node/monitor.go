@@ -194,9 +194,7 @@ func (mon *monitor) collectHealthReasons(statuses map[storage.NodeID]peer.Status
 	}
 	down := mon.downMembers(statuses)
 	reasons = append(reasons, mon.secretMismatchReasons(down)...)
-	if r := mon.keys.unreadable.Load(); r != nil {
-		reasons = append(reasons, *r)
-	}
+	reasons = append(reasons, mon.keys.healthReasons()...)
 	if len(down) > 0 {
 		reasons = append(reasons, health.Reason{Code: health.CodeNodeDown, Count: int64(len(down)), Text: health.DescribeDownMembers(down, size), Members: down})
 	}

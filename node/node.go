@@ -443,7 +443,7 @@ func (n *Node) startBackgroundLoops() {
 		n.wg.Go(func() { n.service.Limits.RunWindows(n.ctx) })
 		n.wg.Go(func() { n.service.Requests.RunRetention(n.ctx) })
 		n.wg.Go(func() { n.keys.runReencryption(n.ctx, raft) })
-		n.wg.Go(func() { n.keys.watchUndecryptable(n.ctx) })
+		n.wg.Go(func() { n.keys.watchStoredSecrets(n.ctx) })
 		n.wg.Go(func() {
 			webhook.Run(n.ctx, webhook.Options{
 				State: n.state, Raft: raft, WaitTick: n.reads.waitTermStart, Token: n.keys.webhookToken, Dial: n.cfg.Network.DialContext, Logger: n.logger,

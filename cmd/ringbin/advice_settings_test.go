@@ -34,6 +34,25 @@ var settingAdviceCases = []adviceCase{
 		},
 	},
 	{
+		code: health.CodeSecretRetired,
+		provoke: func(o *operator) {
+			// The rotation ends with the secret from which the operator's token is derived.
+			newer, older := o.Config(0).Secret, "0"+strings.TrimPrefix(cluster.NewSecret(), "1")
+			o.write(o.path("newer"), string(newer))
+			o.restartWith(0, func(c *node.Config) { c.Secret = []byte(older + "\n" + string(newer)) })
+			o.WaitReady()
+			account, _ := o.Account(0)
+			o.cli("key", "create", "--api=s3", "--name=s3", "--account="+account)
+			o.cli("settings", "set", "s3.encryption=always")
+			o.restartWith(0, func(c *node.Config) { c.Secret = []byte(string(newer) + "\n" + older) })
+		},
+		follow: func(o *operator) {
+			o.named("numbers: 0")
+			o.told("remove the old secret from their secret files and restart them")
+			o.restartWith(0, func(c *node.Config) { c.Secret, c.SecretFile = nil, o.path("newer") })
+		},
+	},
+	{
 		code: health.CodeSecretOpen,
 		provoke: func(o *operator) {
 			file := o.path("cluster secret")

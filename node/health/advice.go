@@ -110,7 +110,7 @@ var clusterAdvice = []reasonInfo{
 	{
 		code: CodeUnreadable, severity: SeverityOutage,
 		meaning: "Stored secrets were encrypted under a cluster secret that this node does not have. Requests with the affected S3 keys fail with status 500, and so do reads of the affected JSONBin access keys and burn-after-read pastes. If a master key is affected, reads and uploads of SSE-S3 objects fail with status 503.",
-		do:      "Restore the previous cluster secret file on every node and restart the nodes. If that secret is lost, revoke and recreate the affected keys, set the tokens of event targets again, and delete the affected pastes. Objects that are encrypted with SSE-S3 cannot be recovered without it.",
+		do:      "Restore the previous cluster secret file on every node and restart the nodes. If that secret is lost, revoke and recreate the affected keys, set the tokens of event targets again, and delete the affected pastes. Objects that are encrypted with SSE-S3 cannot be recovered without it; \"ringbin settings set s3.encryption=off\" lets clients upload unencrypted ones.",
 	},
 	{
 		code: CodeNotMember, severity: SeverityOutage, byItself: true,
@@ -261,6 +261,11 @@ var clusterAdvice = []reasonInfo{
 		code: CodeNotPruned, severity: SeverityInfo,
 		meaning: "The last scheduled backup is complete, but the leader could not remove the expired ones, so the backup target keeps growing.",
 		do:      "Correct the cause that the leader's health and log name. The leader tries again after each backup.",
+	},
+	{
+		code: CodeSecretRetired, severity: SeverityInfo,
+		meaning: "The cluster no longer needs an old cluster secret. This node still accepts it, and the tokens derived from it.",
+		do:      "When every node reports this, remove the old secret from their secret files and restart them one at a time. Keep a copy for as long as any backup that was made before now.",
 	},
 	{
 		code: CodeKeysRefused, severity: SeverityInfo,

@@ -70,6 +70,7 @@ const (
 	CodeUnlimited     = "unlimited"   // limits are not set
 	CodeOtherSecret   = "secret_differs"
 	CodeUnreadable    = "secrets_unreadable"   // this node's cluster secret does not decrypt stored secrets
+	CodeSecretRetired = "secret_retired"       // no stored secret needs the old cluster secret of a rotation
 	CodeCertificate   = "certificate_ends"     // a public port's certificate has expired or soon will
 	CodeCertFiles     = "certificate_not_read" // a public port still uses its old certificate, because the new files are unusable
 	CodeReports       = "reports_open"         // things that were reported as abuse
