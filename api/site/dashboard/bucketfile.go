@@ -51,17 +51,22 @@ func (d *Dashboard) showFilePreview(v *forms.Visit, signed, life string) error {
 	if err != nil {
 		return err
 	}
-	o, content, err := d.s.Objects.Open(ctx, v.Caller, objects.Name{Bucket: b.Name, Key: v.R.URL.Query().Get("key")})
+	n := objects.Name{Bucket: b.Name, Key: v.R.URL.Query().Get("key")}
+	o, content, err := d.s.Objects.Open(ctx, v.Caller, n)
+	if err == nil {
+		defer func() { _ = content.Close() }() // only read
+	} else if storage.CodeOf(err) == objects.CodeKeyMissing {
+		o, err = d.s.Objects.Object(ctx, v.Caller, n)
+	}
 	if err != nil {
 		return err
 	}
-	defer func() { _ = content.Close() }() // only read
 	name, own := baseName(o.Key), bucketPath(b.Name)
 	page := filePreview{
 		Object: o, Name: name, folderView: newFolderView(v, own, b.Name, o.Key+"/", nil), Kind: previewKind(o), Signed: signed, Life: life,
 		Bytes: v.Path(own + "/object?" + url.Values{"key": {o.Key}}.Encode()), Shown: v.Path(own + "/object?" + url.Values{"key": {o.Key}, "show": {"1"}}.Encode()),
 	}
-	if page.Kind == "none" {
+	if page.Kind == "none" && content != nil {
 		text, err := io.ReadAll(io.LimitReader(content, previewMax))
 		if err != nil {
 			return storage.E("dashboard.showFilePreview", storage.KindUnavailable, err)
@@ -85,6 +90,12 @@ func (d *Dashboard) showFilePreview(v *forms.Visit, signed, life string) error {
 	}
 	return v.Show("bucketfile", name, page)
 }
+
+// needsClientKey reports whether an object is encrypted with a client's key (SSE-C), so that no page can read it.
+func needsClientKey(o objects.Object) bool { return o.Encryption == meta.WithClientKey }
+
+// NeedsKey reports whether the file is encrypted with a client's key.
+func (p filePreview) NeedsKey() bool { return needsClientKey(p.Object) }
 
 // previewKind returns the kind of preview that a browser can embed for a file, such as "image" or "pdf", or else
 // "none".
@@ -119,11 +130,15 @@ func (d *Dashboard) createPresignedLink(v *forms.Visit) error {
 	if !found {
 		return storage.Invalid("dashboard.createPresignedLink", "invalid_parameter", "life", "an hour, a day or a week")
 	}
+	n := objects.Name{Bucket: v.Params.ByName("name"), Key: v.R.URL.Query().Get("key")}
+	if o, err := d.s.Objects.Object(v.R.Context(), v.Caller, n); err != nil || needsClientKey(o) {
+		return cmp.Or(err, objects.KeyMissingError())
+	}
 	key, err := d.s.Accounts.LinkKey(v.R.Context(), v.Caller)
 	if err != nil {
 		return err
 	}
-	link, err := d.s.SignedURL(v.R.Context(), key, v.Base, objects.Name{Bucket: v.Params.ByName("name"), Key: v.R.URL.Query().Get("key")}, life)
+	link, err := d.s.SignedURL(v.R.Context(), key, v.Base, n, life)
 	if err != nil {
 		return err
 	}

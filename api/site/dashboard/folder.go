@@ -89,6 +89,9 @@ type row struct {
 // FormValue returns the object key, encoded as the value of the row's checkbox.
 func (r row) FormValue() string { return encodedName(r.Key) }
 
+// NeedsKey reports whether the file is encrypted with a client's key.
+func (r row) NeedsKey() bool { return needsClientKey(r.Object) }
+
 // Badge returns a short word for the kind of a file.
 func (r row) Badge() string {
 	if r.IsFolder() {
@@ -226,7 +229,7 @@ func (d *Dashboard) newFileRow(v *forms.Visit, b meta.Bucket, prefix string, e o
 	}
 	query := url.Values{"key": {e.Key}}.Encode()
 	r.Path, r.Bytes = own+"/file?"+query, own+"/object?"+query
-	if d.s.Objects.IsOpen(b, e.Object) {
+	if d.s.Objects.IsOpen(b, e.Object) && !r.NeedsKey() {
 		r.Link = d.publicURL(v, b.Name, e.Key)
 	}
 	return r

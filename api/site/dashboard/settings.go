@@ -25,6 +25,9 @@ type settingsPage struct {
 	Lifecycle []ruleRow[lifecycleRule]
 	CORS      []ruleRow[s3.CORSRule]
 	Origins   []string // the operator's cors_origins, which apply to a bucket without CORS rules
+
+	Encrypts  bool // the setting s3.encryption is on
+	Encrypted bool // all new objects are encrypted
 }
 
 // ruleRow is a rule with the fingerprint by which forms name it.
@@ -45,6 +48,8 @@ func (d *Dashboard) showSettings(v *forms.Visit) error {
 		return err
 	}
 	page := settingsPage{bucket: d.describeBucket(b), CORS: withFingerprints(cors), Origins: d.s.Settings().CORSOrigins}
+	setting := d.s.Settings().S3.Encryption
+	page.Encrypts, page.Encrypted = setting.IsOn(), setting.Requires(b)
 	if page.Space, err = d.bucketFreeSpace(v, b); err != nil {
 		return err
 	}

@@ -36,6 +36,9 @@ type version struct {
 // FormValue returns the object key, percent-encoded for use as a form value.
 func (v version) FormValue() string { return encodedName(v.Key) }
 
+// NeedsKey reports whether the version is encrypted with a client's key.
+func (v version) NeedsKey() bool { return needsClientKey(v.Object) }
+
 // IsComplianceLocked reports whether the version's object lock is in compliance mode, in which nobody can end the lock
 // early.
 func (v version) IsComplianceLocked() bool { return v.Traits.Lock.Mode == meta.LockCompliance }
@@ -124,6 +127,7 @@ func (d *Dashboard) restoreVersion(v *forms.Visit) error {
 	}
 	// The copy keeps the old version's ACL. Otherwise a private file in a public bucket would become public.
 	to := objects.Write{Bucket: n.Bucket, Key: n.Key, KeepTags: true, Traits: old.Traits.ACL()}
+	to.AsStored = old.Encryption != meta.Unencrypted // a plain version gets the encryption that the bucket requires now
 	_, err = d.s.Objects.Copy(ctx, v.Caller, objects.Source{Name: n}, to, false)
 	return err
 }

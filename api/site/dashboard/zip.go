@@ -92,6 +92,10 @@ func (d *Dashboard) planZip(v *forms.Visit) ([]zipEntry, error) {
 	names, entries := portable.New(), make([]zipEntry, 0, len(found))
 	for _, o := range found {
 		wish := strings.TrimPrefix(o.Key, folder)
+		if wish != "" && needsClientKey(o) {
+			return nil, &storage.Error{Op: op, Kind: storage.KindInvalid, Text: fmt.Sprintf(
+				"“%s” is encrypted with a client’s key (SSE-C), so only an S3 client with that key can download it: select other files", wish)}
+		}
 		if inner, isFolder := strings.CutSuffix(wish, "/"); isFolder {
 			entries = append(entries, zipEntry{o.Key, names.AllocateFolder(inner)})
 		} else if wish != "" { // "" is the placeholder of the page's own folder
