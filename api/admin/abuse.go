@@ -1,14 +1,17 @@
 package admin
 
 import (
+	"context"
 	"net/http"
 
 	"github.com/julienschmidt/httprouter"
 
 	"ringbin/api/internal/rest"
 	"ringbin/api/web"
+	"ringbin/api/web/naming"
 	"ringbin/node/service/abuse"
 	"ringbin/node/service/accounts"
+	"ringbin/node/service/objects"
 	"ringbin/node/service/state"
 	"ringbin/storage/meta"
 )
@@ -65,9 +68,12 @@ func (d *dialect) listReports(w http.ResponseWriter, r *http.Request, _ httprout
 		return err
 	}
 	var page state.Page[meta.Waiting]
+	var encrypted encryptedJSON
 	if link := r.URL.Query().Get("link"); link != "" {
 		page.Items = make([]meta.Waiting, 1)
-		page.Items[0], err = d.s.Abuse.ReportsOf(r.Context(), c, link)
+		if page.Items[0], err = d.s.Abuse.ReportsOf(r.Context(), c, link); err == nil {
+			encrypted, err = d.reviewEncrypted(r.Context(), c, page.Items[0].Item)
+		}
 	} else {
 		page, err = d.s.Abuse.Reports(r.Context(), c, limit, at)
 	}
@@ -81,6 +87,7 @@ func (d *dialect) listReports(w http.ResponseWriter, r *http.Request, _ httprout
 	}
 	type reported struct {
 		detailsJSON
+		encryptedJSON
 
 		Hidden  bool     `json:"hidden"`
 		Reports []report `json:"reports"` // the oldest first
@@ -90,13 +97,33 @@ func (d *dialect) listReports(w http.ResponseWriter, r *http.Request, _ httprout
 		Next     *string    `json:"next_cursor"`
 	}{Reported: make([]reported, 0, len(page.Items)), Next: web.OrNull(page.Next)}
 	for _, item := range page.Items {
-		one := reported{detailsJSON: renderItemDetails(item.Shown), Hidden: item.Hidden}
+		one := reported{detailsJSON: renderItemDetails(item.Shown), encryptedJSON: encrypted, Hidden: item.Hidden}
 		for _, by := range item.Reports {
 			one.Reports = append(one.Reports, report{rest.FormatTime(by.Time), by.Reason, web.OrNull(by.Contact)})
 		}
 		out.Reported = append(out.Reported, one)
 	}
 	return rest.RespondJSON(w, http.StatusOK, out)
+}
+
+// encryptedJSON describes an encrypted object, whose CID leads only to ciphertext. It is empty for other items.
+type encryptedJSON struct {
+	Encryption string `json:"encryption,omitempty"`
+	Preview    string `json:"preview,omitempty"` // the beginning of a text
+}
+
+func (d *dialect) reviewEncrypted(ctx context.Context, c accounts.Caller, item meta.Item) (encryptedJSON, error) {
+	const previewMax = 1024
+	if item.Kind != meta.ItemObject {
+		return encryptedJSON{}, nil
+	}
+	var n objects.Name
+	n.Bucket, n.Key, n.Version = item.Object()
+	mode, head, err := d.s.Objects.ReviewEncrypted(ctx, c, n, previewMax)
+	return encryptedJSON{
+		Encryption: map[meta.EncryptionMode]string{meta.WithClusterKey: "SSE-S3", meta.WithClientKey: "SSE-C"}[mode],
+		Preview:    string(naming.Preview(head, "", len(head) == previewMax)),
+	}, err
 }
 
 func (d *dialect) dismissReports(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {

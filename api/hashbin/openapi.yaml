@@ -3221,6 +3221,8 @@ components:
               private: {type: boolean}
               blocked: {type: boolean}
               hidden: {type: boolean, description: "Hidden from the public until the operator decides"}
+              encryption: {type: string, enum: [SSE-S3, SSE-C], description: "Only for an encrypted object that `link` selects; its CID is that of the ciphertext"}
+              preview: {type: string, description: "With SSE-S3, the beginning of the object if it is text"}
               reports:
                 type: array
                 description: "The latest reports, from up to ten reporters, oldest first"

@@ -24,6 +24,10 @@ type reported struct {
 
 	Hidden  bool     `json:"hidden"` // strangers can't see it until the operator decides
 	Reports []report `json:"reports"`
+
+	// Only for an encrypted object, whose CID leads to ciphertext.
+	Encryption string `json:"encryption,omitempty"`
+	Preview    string `json:"preview,omitempty"`
 }
 
 type report struct {
@@ -86,9 +90,11 @@ func reportsShowCommand() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		begins, err := fetchTextPreview(cmd, c, r.CID)
-		if err != nil {
-			return err
+		begins := r.Preview
+		if r.Encryption == "" {
+			if begins, err = fetchTextPreview(cmd, c, r.CID); err != nil {
+				return err
+			}
 		}
 		return printResult(cmd, r, func(w io.Writer) { printReportedItem(w, r, begins) })
 	})
@@ -114,7 +120,7 @@ func fetchReported(ctx context.Context, c *client.Client, link string) (reported
 
 func printReportedItem(w io.Writer, r reported, begins string) {
 	_, _ = fmt.Fprintf(w, "%s %s\n", r.Kind, r)
-	for _, fact := range [][2]string{{"name", r.Name}, {"account", r.Account}} {
+	for _, fact := range [][2]string{{"name", r.Name}, {"account", r.Account}, {"encryption", r.Encryption}} {
 		if fact[1] != "" {
 			_, _ = fmt.Fprintf(w, "%s: %s\n", fact[0], sanitizeForTerminal(fact[1]))
 		}
@@ -128,6 +134,9 @@ func printReportedItem(w io.Writer, r reported, begins string) {
 	}
 	if begins != "" {
 		_, _ = fmt.Fprintf(w, "\nThe content begins with\n%s", indentLines(begins))
+	}
+	if r.Encryption == "SSE-C" {
+		_, _ = fmt.Fprint(w, "\nThe content cannot be shown, because only its owner has the key.\n")
 	}
 }
 

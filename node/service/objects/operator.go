@@ -2,6 +2,8 @@ package objects
 
 import (
 	"context"
+	"errors"
+	"io"
 
 	"ringbin/node/fairshare"
 	"ringbin/node/service/accounts"
@@ -60,6 +62,28 @@ func (s *Service) AnyBucket(ctx context.Context, c accounts.Caller, name string)
 		return OwnedBucket{}, err
 	}
 	return s.withOwner(b)
+}
+
+// ReviewEncrypted returns the encryption of any account's object for the operator. With SSE-S3 it also returns the first
+// `limit` bytes, which the object's CID does not reveal.
+func (s *Service) ReviewEncrypted(ctx context.Context, c accounts.Caller, n Name, limit int64) (mode meta.EncryptionMode, head []byte, err error) {
+	if err := accounts.RequireOperator("objects.ReviewEncrypted", c); err != nil {
+		return mode, nil, err
+	}
+	var r readable
+	r.ObjectState, err = s.state.Applied.ObjectParts(n.Bucket, n.Key, n.Version, s.state.ClusterTime())
+	if mode = r.Object.Encryption.Mode; err != nil || !r.Found || r.Blocked || mode != meta.WithClusterKey {
+		return mode, nil, err
+	}
+	if r.key, err = s.unwrap(r.Object.Encryption, nil); err != nil {
+		return mode, nil, err
+	}
+	body, err := s.openRange(ctx, r, 0, limit)
+	if err != nil {
+		return mode, nil, err
+	}
+	head, err = io.ReadAll(body)
+	return mode, head, errors.Join(err, body.Close())
 }
 
 func (s *Service) withOwner(b meta.Bucket) (OwnedBucket, error) {
