@@ -73,6 +73,8 @@ type ImportLimits struct {
 	UploadDays       int64
 	EncryptedVolumes bool
 	Encryption       meta.EncryptionSetting
+	// HasMasterKey is true once s3.encryption has been on. Until then, only EncryptedVolumes makes a response report SSE-S3.
+	HasMasterKey bool `xml:",omitempty"`
 }
 
 // getImportLimits fails during an upgrade, because older nodes would ignore the headers of an import.
@@ -81,7 +83,10 @@ func (c *call) getImportLimits() error {
 		return err
 	}
 	s := c.s.Settings()
-	return c.respond(ImportLimits{MaxUploadBytes: s.MaxUploadBytes, LockDays: s.LockDays(), UploadDays: s.UploadDays(), EncryptedVolumes: s.S3.EncryptedVolumes, Encryption: s.S3.Encryption})
+	return c.respond(ImportLimits{
+		MaxUploadBytes: s.MaxUploadBytes, LockDays: s.LockDays(), UploadDays: s.UploadDays(),
+		EncryptedVolumes: s.S3.EncryptedVolumes, Encryption: s.S3.Encryption, HasMasterKey: c.s.Objects.HasMasterKey(),
+	})
 }
 
 func (c *call) getImportRecord() error {

@@ -703,6 +703,8 @@ func (*memory) CheckImports(context.Context) error { return nil }
 
 func (*memory) Encrypts(context.Context) (bool, error) { return false, nil }
 
+func (*memory) HasMasterKey() bool { return false }
+
 func (m *memory) EncryptionOf(ctx context.Context, c accounts.Caller, bucket string) (meta.BucketEncryption, error) {
 	return meta.BucketEncryption{}, m.HasBucket(ctx, c, bucket)
 }

@@ -77,6 +77,7 @@ type Objects interface {
 	Versions(ctx context.Context, c accounts.Caller, l objects.VersionList) (objects.VersionListing, error)
 	CheckImports(ctx context.Context) error
 	Encrypts(ctx context.Context) (bool, error)
+	HasMasterKey() bool
 	EncryptionOf(ctx context.Context, c accounts.Caller, bucket string) (meta.BucketEncryption, error)
 	PropertyService
 

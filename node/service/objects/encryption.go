@@ -96,6 +96,9 @@ func (s *Service) Encrypts(ctx context.Context) (bool, error) {
 	return s.state.Settings().S3.Encryption.IsOn(), err
 }
 
+// HasMasterKey reports whether the setting s3.encryption has ever been on, so that objects may use SSE-S3.
+func (s *Service) HasMasterKey() bool { return len(s.state.Applied.MasterKeys()) > 0 }
+
 // EncryptionOf returns a bucket's encryption configuration to a caller with access to at least some names in it.
 func (s *Service) EncryptionOf(ctx context.Context, c accounts.Caller, bucket string) (meta.BucketEncryption, error) {
 	b, err := s.findAccessibleBucket(ctx, "objects.EncryptionOf", c, meta.ActionGet|meta.ActionList, bucket)

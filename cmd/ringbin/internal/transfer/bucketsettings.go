@@ -1,6 +1,7 @@
 package transfer
 
 import (
+	"cmp"
 	"context"
 	"encoding/xml"
 	"fmt"
@@ -124,6 +125,12 @@ func (d destination) applySettings(ctx context.Context, s3 *client.Client) error
 		d.marked = d.marked && name != "tagging" // the exported tags replace it
 		return d.putSetting(ctx, s3, name, text)
 	})
+	if _, err := addEncryption(ctx, s3, d.name, parseEncryption(d.want[encryptionResource]), true); err != nil {
+		if !isItemError(err) {
+			return err
+		}
+		refused = cmp.Or(refused, skipItemError("only its setting %s: %w", encryptionResource, err))
+	}
 	if d.marked && (refused == nil || isItemError(refused)) {
 		if _, _, err := call(ctx, s3, client.Request{Method: http.MethodDelete, Path: "/" + url.PathEscape(d.name) + "?tagging"}); err != nil {
 			return err

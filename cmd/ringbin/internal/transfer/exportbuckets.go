@@ -39,29 +39,42 @@ func (r *run) exportBuckets(ctx context.Context, c *client.Client) error {
 		return err
 	}
 	return r.withS3Client(ctx, c, []string{"read"}, func(s3 *client.Client) error {
-		for _, b := range buckets {
-			if b.Settings, err = readBucketSettings(ctx, s3, b.ID); err != nil {
-				return fmt.Errorf("bucket %s: %w", b.ID, err)
-			}
-			if err := r.dropDormantAccess(ctx, s3, &b); err != nil {
-				return fmt.Errorf("bucket %s: %w", b.ID, err)
-			}
-			if strings.Contains(b.Settings["tagging"], unfinishedKey) {
-				delete(b.Settings, "tagging")
-			}
-			if err := r.saveMetadataOnly(b); err != nil {
-				return err
-			}
-			versions, err := listVersions(ctx, s3, b.ID)
-			if err != nil {
-				return err
-			}
-			if err := forEachParallel(ctx, r, s3, versions, r.exportObject); err != nil {
-				return err
-			}
+		cluster, _, err := readClusterLimits(ctx, s3)
+		for i := 0; i < len(buckets) && err == nil; i++ {
+			err = bucketExport{r, cluster.HasMasterKey}.exportBucket(ctx, s3, buckets[i])
 		}
-		return nil
+		return err
 	})
+}
+
+// bucketExport is the export of an account's buckets.
+type bucketExport struct {
+	*run
+
+	encrypts bool // the cluster has used SSE-S3; otherwise its responses only repeat the declaration s3.encrypted_volumes
+}
+
+func (x bucketExport) exportBucket(ctx context.Context, s3 *client.Client, b entry) (err error) {
+	if b.Settings, err = readBucketSettings(ctx, s3, b.ID); err == nil {
+		err = x.dropDormantAccess(ctx, s3, &b)
+	}
+	if err == nil {
+		err = x.exportEncryption(ctx, s3, &b)
+	}
+	if err != nil {
+		return fmt.Errorf("bucket %s: %w", b.ID, err)
+	}
+	if strings.Contains(b.Settings["tagging"], unfinishedKey) {
+		delete(b.Settings, "tagging")
+	}
+	if err := x.saveMetadataOnly(b); err != nil {
+		return err
+	}
+	versions, err := listVersions(ctx, s3, b.ID)
+	if err != nil {
+		return err
+	}
+	return forEachParallel(ctx, x.run, s3, versions, x.exportObject)
 }
 
 // remarkBucketQuotas names the quotas of buckets, which an export omits like those of the account.
@@ -75,22 +88,22 @@ func (r *run) remarkBucketQuotas(ctx context.Context, c *client.Client) error {
 	return err
 }
 
-func (r *run) exportObject(ctx context.Context, s3 *client.Client, v listedVersion) error {
+func (x bucketExport) exportObject(ctx context.Context, s3 *client.Client, v listedVersion) error {
 	if v.Deleted {
-		return r.saveMetadataOnly(v.entry)
+		return x.saveMetadataOnly(v.entry)
 	}
-	e, err := r.fetchObjectEntry(ctx, s3, v)
+	e, err := x.fetchObjectEntry(ctx, s3, v)
 	if err != nil {
-		return r.recordUnreadable(e, err)
+		return x.recordUnreadable(e, err)
 	}
 	if e.Size == 0 && strings.HasSuffix(e.ID, "/") {
-		return r.exportFolder(e)
+		return x.exportFolder(e)
 	}
-	return r.saveItem(e, func(was entry) bool { return was.ETag == e.ETag && was.Size == e.Size }, func() error {
+	return x.saveItem(e, func(was entry) bool { return was.ETag == e.ETag && was.Size == e.Size }, func() error {
 		request := client.Request{Path: objectPath(e, url.Values{"versionId": {v.versionID}}), Header: map[string]string{"If-Match": e.ETag}}
 		return send(ctx, s3, request, func(_ *http.Response, body io.Reader) error {
 			sum := md5.New() //nolint:gosec // the checksum of S3
-			return r.dir.saveContent(e, io.TeeReader(body, sum), func(cid storage.CID) bool {
+			return x.dir.saveContent(e, io.TeeReader(body, sum), func(cid storage.CID) bool {
 				inParts := strings.Contains(e.ETag, "-") // the ETag then depends on the sizes of the parts
 				return cid.Size() == e.Size && (inParts || e.ETag == etagOf(sum.Sum(nil)))
 			})
@@ -101,17 +114,24 @@ func (r *run) exportObject(ctx context.Context, s3 *client.Client, v listedVersi
 func etagOf(sum []byte) string { return fmt.Sprintf(`"%x"`, sum) }
 
 // fetchObjectEntry returns the entry of a version with its headers, its tags and its privacy.
-func (r *run) fetchObjectEntry(ctx context.Context, s3 *client.Client, v listedVersion) (entry, error) {
+func (x bucketExport) fetchObjectEntry(ctx context.Context, s3 *client.Client, v listedVersion) (entry, error) {
 	e := v.entry
 	subresource := func(name string) client.Request {
 		return client.Request{Path: objectPath(e, url.Values{name: {""}, "versionId": {v.versionID}})}
 	}
 	head := client.Request{Method: http.MethodHead, Path: objectPath(e, url.Values{"versionId": {v.versionID}})}
 	_, h, err := call(ctx, s3, head)
+	if httpStatusOf(err) == http.StatusBadRequest { // the response to HEAD has no message
+		err = errClientKey
+	}
 	if err != nil {
 		return e, err
 	}
 	e.Headers = objectHeaders(h)
+	if x.encrypts && h.Get(sseHeader) != "" { // as a header, so that no version of the import can ignore it
+		e.Headers[sseHeader] = sseAlgorithm
+		x.addRemarkOnce("bucket " + e.Bucket + " has encrypted objects (SSE-S3), which the export contains as plaintext: protect the directory")
+	}
 	if h.Get("X-Amz-Tagging-Count") != "" {
 		text, _, err := call(ctx, s3, subresource("tagging"))
 		if err == nil {
@@ -123,7 +143,7 @@ func (r *run) fetchObjectEntry(ctx context.Context, s3 *client.Client, v listedV
 	}
 	acl, h, err := call(ctx, s3, onlyEffective(subresource("acl")))
 	if h.Get(effectiveHeader) == "reduced" {
-		r.remarkDormantAccess(e.Bucket)
+		x.remarkDormantAccess(e.Bucket)
 	}
 	e.Privacy = transfer.PrivacyOf(!isPublicACL(acl))
 	return e, err

@@ -163,12 +163,12 @@ func listOwnBuckets(ctx context.Context, c *client.Client) ([]ownBucket, error) 
 }
 
 func (im *serverImport) importBuckets(ctx context.Context, c, s3 *client.Client, sources []listedBucket) (err error) {
-	im.cluster, err = callXML[s3api.ImportLimits](ctx, s3, client.Request{Path: "/?" + s3api.ImportResource})
-	if httpStatusOf(err) == http.StatusNotImplemented {
-		return exitcode.Attach(exitcode.Refused, errors.New("the cluster runs a version that cannot import from another server: upgrade all nodes first"))
-	}
-	if err != nil {
+	var known bool
+	if im.cluster, known, err = readClusterLimits(ctx, s3); err != nil {
 		return err
+	}
+	if !known {
+		return exitcode.Attach(exitcode.Refused, errors.New("the cluster runs a version that cannot import from another server: upgrade all nodes first"))
 	}
 	own, err := listOwnBuckets(ctx, c)
 	if err != nil {

@@ -86,6 +86,9 @@ func (im *importer) importAll(ctx context.Context, o ImportOptions) (err error) 
 		}
 	}
 	work := func(s3 *client.Client) error {
+		if err := im.adaptEncryption(ctx, s3, entries); err != nil {
+			return err
+		}
 		tasks, err := im.planTasks(ctx, c, s3, entries)
 		if err != nil {
 			return err

@@ -167,6 +167,12 @@ func (b *bucketImport) finish(ctx context.Context) error {
 		}
 	}
 	problems := maps.Clone(b.settings.dropped)
+	encrypted, err := b.mergeEncryption(ctx)
+	if err != nil && !isItemError(err) {
+		return err
+	} else if err != nil {
+		problems[encryptionResource] = err.Error()
+	}
 	for _, name := range settings {
 		own := !b.isImported(name)
 		err := b.mergeSetting(ctx, name, b.settings.want[name])
@@ -183,13 +189,19 @@ func (b *bucketImport) finish(ctx context.Context) error {
 			b.addRemark("bucket %s keeps the %s setting that it got in ringbin", b.name, name)
 		}
 	}
+	b.reportSettings(problems, encrypted)
+	return nil
+}
+
+// reportSettings counts the bucket in the report, with the problems of its settings. `encrypted` is true if it got more encryption.
+func (b *bucketImport) reportSettings(problems map[string]string, encrypted bool) {
 	for _, name := range slices.Sorted(maps.Keys(problems)) {
 		if b.had[name] != "" && b.has[name] == "" {
 			problems[name] += ". The one from an earlier run is removed"
 		}
 		b.leaveOut(LeftOut{kindBucket, b.name, fmt.Sprintf("only its setting %s: %s", name, problems[name])})
 	}
-	changed := !b.exists || slices.ContainsFunc(settings, func(name string) bool { return settingDigest(b.had[name]) != settingDigest(b.has[name]) })
+	changed := !b.exists || encrypted || slices.ContainsFunc(settings, func(name string) bool { return settingDigest(b.had[name]) != settingDigest(b.has[name]) })
 	b.count(kindBucket, func(c *Count) {
 		switch {
 		case len(problems) > 0:
@@ -200,7 +212,6 @@ func (b *bucketImport) finish(ctx context.Context) error {
 			c.Copied++
 		}
 	})
-	return nil
 }
 
 // mergeSetting gives ringbin's bucket the text for a setting, or removes the setting for "". It does nothing if the source

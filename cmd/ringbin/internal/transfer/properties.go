@@ -24,12 +24,11 @@ const (
 	tagsHeader     = "X-Amz-Tagging"
 	aclHeader      = "X-Amz-Acl"
 	checksumPrefix = "X-Amz-Checksum-"
-	sseHeader      = "X-Amz-Server-Side-Encryption"
 )
 
 // description is everything that S3 shows of a version besides its bytes.
 type description struct {
-	headers map[string]string // those with which an upload sets its metadata, tags, lock and ACL
+	headers map[string]string // those with which an upload sets its metadata, tags, lock, ACL and encryption
 
 	checksum  meta.ObjectChecksum
 	whole     bool // the checksum of a multipart object covers its bytes, and not the checksums of its parts
@@ -79,7 +78,7 @@ func (b *bucketImport) describe(ctx context.Context, side *remote, v version, h 
 		return d, errChanged
 	}
 	d = description{headers: objectHeaders(h), encrypted: h.Get(sseHeader) != ""}
-	d.kmsETag = d.encrypted && (h.Get(sseHeader) != "AES256" || partCount(v.ETag) > 0 && !b.isAmazon && !b.settings.isRingbin) // MinIO hashes the encrypted parts
+	d.kmsETag = d.encrypted && (h.Get(sseHeader) != sseAlgorithm || partCount(v.ETag) > 0 && !b.isAmazon && !b.settings.isRingbin) // MinIO hashes the encrypted parts
 	if d.headers[lockHold] != "ON" {
 		delete(d.headers, lockHold)
 	}
@@ -87,6 +86,7 @@ func (b *bucketImport) describe(ctx context.Context, side *remote, v version, h 
 		d.headers[lockUntil] = formatMillis(until.UnixMilli())
 	}
 	d.readChecksum(h)
+	b.keepEncryption(&d, h)
 	if err := b.noteLosses(&d, h); err != nil {
 		return d, err
 	}
@@ -127,7 +127,6 @@ func (b *bucketImport) noteLosses(d *description, h http.Header) error {
 		return skipItemError("it is archived in %s: restore it at the source", class)
 	}
 	for loss, applies := range map[string]bool{
-		"encrypted at the source, but not in ringbin":                         d.encrypted && !b.cluster.EncryptedVolumes,
 		"stored as STANDARD instead of their storage class":                   class != "STANDARD",
 		"without their website redirect, which ringbin does not have":         h.Get("X-Amz-Website-Redirect-Location") != "",
 		"without some metadata that the source cannot return as HTTP headers": h.Get("X-Amz-Missing-Meta") != "",
@@ -217,7 +216,7 @@ func differingHeaders(source, ringbin description, v version) (names []string) {
 	for _, name := range slices.Concat(slices.Collect(maps.Keys(source.headers)), slices.Collect(maps.Keys(ringbin.headers))) {
 		want, wanted := source.headers[name]
 		unknowable := name == aclHeader && !v.Latest || name == "Content-Type" && !wanted // ringbin returns a default type
-		if want != ringbin.headers[name] && !unknowable {
+		if want != ringbin.headers[name] && !unknowable && name != sseHeader {            // ringbin may encrypt more than the source
 			names = append(names, name)
 		}
 	}

@@ -113,6 +113,7 @@ type sourceSettings struct {
 	want       map[string]string // documents by subresource
 	dropped    map[string]string // what is not carried over, by subresource
 	unreadable map[string]bool
+	encryption meta.BucketEncryption
 
 	rules  []meta.ExpiryRule // of want["lifecycle"]
 	grants []meta.Grant      // of want["policy"]
@@ -185,6 +186,9 @@ func (b *bucketImport) readSourceSettings(ctx context.Context) error {
 	s.reduceLifecycle(ctx, b.cluster)
 	s.reducePolicy(b.name)
 	s.reduceACL()
+	if err := b.readSourceEncryption(ctx); err != nil {
+		return err
+	}
 	return b.readOtherSettings(ctx)
 }
 
@@ -380,7 +384,6 @@ func (s *sourceSettings) reduceACL() {
 
 // otherSettings are the subresources that ringbin does not have. One is set if `element` has a text other than `unset`.
 var otherSettings = []struct{ name, element, unset, loss string }{
-	{"encryption", "SSEAlgorithm", "", "ringbin does not encrypt objects. Encrypt the nodes' volumes, and declare that with the setting s3.encrypted_volumes"},
 	{"replication", "Status", "", "ringbin does not replicate to other servers"},
 	{"website", "Suffix", "", "ringbin has no website configuration. It serves the index.html of a bucket that a policy makes public"},
 	{"website", "HostName", "", "ringbin does not redirect"},
@@ -404,10 +407,7 @@ func (b *bucketImport) readOtherSettings(ctx context.Context) error {
 			return err
 		case err != nil && httpStatusOf(err) != http.StatusBadRequest: // some servers reject what they do not know
 			denied = append(denied, other.name)
-		case value == "" || value == other.unset, value == "AES256" && b.cluster.EncryptedVolumes:
-		case value == "AES256" && b.isAmazon: // every bucket has it, so it was not the owner's choice
-			b.addRemark("bucket %s: %s", b.name, other.loss)
-		default:
+		case value != "" && value != other.unset:
 			b.settings.drop(other.name, "%s", other.loss)
 		}
 	}

@@ -1,0 +1,173 @@
+package transfer
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"net/url"
+
+	"ringbin/api/client"
+	s3api "ringbin/api/s3"
+	"ringbin/storage/meta"
+)
+
+// A transfer only ever adds encryption, so a bucket's encryption is not one of the `settings`, which follow the source.
+
+const (
+	sseHeader          = "X-Amz-Server-Side-Encryption"
+	sseAlgorithm       = "AES256"
+	encryptionResource = "encryption"
+)
+
+// What an import says about encryption that it cannot carry over.
+const (
+	lossEncryption = "encrypted at the source, but not in ringbin"
+	encryptionOff  = "the setting s3.encryption is off"
+	lossKMS        = "encrypted with ringbin's own keys (SSE-S3) instead of a key management service"
+)
+
+var errClientKey = itemError{error: errors.New(
+	"it is encrypted with a client's key (SSE-C), which an export does not have: download it with an S3 client and that key")}
+
+// parseEncryption reduces a bucket's encryption configuration to what ringbin has.
+func parseEncryption(text string) meta.BucketEncryption {
+	root := parseXML(text)
+	return meta.BucketEncryption{ByDefault: root.find("SSEAlgorithm") != "", BlocksClientKeys: root.find("EncryptionType") == "SSE-C"}
+}
+
+// encryptionDocument is the inverse of parseEncryption.
+func encryptionDocument(e meta.BucketEncryption) string {
+	rule := ""
+	if e.ByDefault {
+		rule += "<ApplyServerSideEncryptionByDefault><SSEAlgorithm>" + sseAlgorithm + "</SSEAlgorithm></ApplyServerSideEncryptionByDefault>"
+	}
+	if e.BlocksClientKeys {
+		rule += "<BlockedEncryptionTypes><EncryptionType>SSE-C</EncryptionType></BlockedEncryptionTypes>"
+	}
+	if rule == "" {
+		return ""
+	}
+	return "<ServerSideEncryptionConfiguration><Rule>" + rule + "</Rule></ServerSideEncryptionConfiguration>"
+}
+
+// readClusterLimits returns the settings that matter to a transfer. `known` is false for a cluster that is too old to
+// tell them, and so to encrypt.
+func readClusterLimits(ctx context.Context, s3 *client.Client) (l s3api.ImportLimits, known bool, err error) {
+	l, err = callXML[s3api.ImportLimits](ctx, s3, client.Request{Path: "/?" + s3api.ImportResource})
+	if httpStatusOf(err) == http.StatusNotImplemented {
+		return l, false, nil
+	}
+	return l, err == nil, err
+}
+
+func readEncryption(ctx context.Context, s3 *client.Client, bucket string) (meta.BucketEncryption, error) {
+	text, _, err := call(ctx, s3, client.Request{Path: "/" + url.PathEscape(bucket) + "?" + encryptionResource})
+	if httpStatusOf(err) == http.StatusNotFound || isUnsupported(err) {
+		err = nil
+	}
+	return parseEncryption(string(text)), err
+}
+
+// addEncryption adds `want` to a bucket's encryption, and reports whether the bucket lacked any of it. It changes nothing
+// unless `write` is set. It writes also if nothing seems to lack, because with s3.encryption=always all buckets report a default.
+func addEncryption(ctx context.Context, s3 *client.Client, bucket string, want meta.BucketEncryption, write bool) (lacked bool, err error) {
+	if want == (meta.BucketEncryption{}) {
+		return false, nil
+	}
+	has, err := readEncryption(ctx, s3, bucket)
+	if err != nil {
+		return false, err
+	}
+	both := meta.BucketEncryption{ByDefault: has.ByDefault || want.ByDefault, BlocksClientKeys: has.BlocksClientKeys || want.BlocksClientKeys}
+	if write {
+		err = destination{name: bucket}.putSetting(ctx, s3, encryptionResource, encryptionDocument(both))
+	}
+	return both != has, err
+}
+
+// exportEncryption adds a bucket's encryption to its settings.
+func (x bucketExport) exportEncryption(ctx context.Context, s3 *client.Client, b *entry) error {
+	e, err := readEncryption(ctx, s3, b.ID)
+	e.ByDefault = e.ByDefault && x.encrypts
+	if text := encryptionDocument(e); text != "" {
+		b.Settings[encryptionResource] = text
+	}
+	return err
+}
+
+// adaptEncryption removes SSE-S3 from the entries if the cluster does not provide it, and says so.
+func (im *importer) adaptEncryption(ctx context.Context, s3 *client.Client, entries []entry) error {
+	var encrypted []entry
+	for _, e := range entries {
+		if e.Headers[sseHeader] != "" || parseEncryption(e.Settings[encryptionResource]).ByDefault {
+			encrypted = append(encrypted, e)
+		}
+	}
+	if encrypted == nil || s3 == nil {
+		return nil
+	}
+	cluster, _, err := readClusterLimits(ctx, s3)
+	if err != nil || cluster.Encryption.IsOn() {
+		return err
+	}
+	for _, e := range encrypted { // the copies share their maps with the entries
+		if e.Kind == kindBucket {
+			rest := parseEncryption(e.Settings[encryptionResource])
+			rest.ByDefault = false
+			e.Settings[encryptionResource] = encryptionDocument(rest)
+			im.addRemark("bucket %s does not get its default encryption, because %s", e.ID, encryptionOff)
+			continue
+		}
+		delete(e.Headers, sseHeader)
+		im.addRemarkOnce("bucket " + e.Bucket + " has objects that were " + lossEncryption + ", because " + encryptionOff)
+	}
+	return nil
+}
+
+// readSourceEncryption reads the part of the source bucket's encryption that the cluster can provide.
+func (b *bucketImport) readSourceEncryption(ctx context.Context) error {
+	const refusal = "ringbin does not encrypt objects while " + encryptionOff + ". Turn it on, or encrypt the nodes' volumes and declare that with s3.encrypted_volumes"
+	text, _, err := b.readSourceSetting(ctx, encryptionResource)
+	want, algorithm := parseEncryption(text), parseXML(text).find("SSEAlgorithm")
+	switch {
+	case err != nil && !isItemError(err):
+		return err
+	case err != nil && httpStatusOf(err) != http.StatusBadRequest: // some servers reject what they do not know
+		b.addRemark("bucket %s: the source does not tell this key whether it has default encryption, so none is carried over", b.name)
+	case !want.ByDefault, algorithm == sseAlgorithm && (b.cluster.Encryption.IsOn() || b.cluster.EncryptedVolumes):
+	case b.cluster.Encryption.IsOn():
+		b.addRemark("bucket %s: new objects are %s", b.name, lossKMS)
+	case algorithm == sseAlgorithm && b.isAmazon: // every bucket has it, so it was not the owner's choice
+		b.addRemark("bucket %s: %s", b.name, refusal)
+	default:
+		b.settings.drop(encryptionResource, refusal)
+	}
+	want.ByDefault = want.ByDefault && b.cluster.Encryption.IsOn()
+	b.settings.encryption = want
+	return nil
+}
+
+// mergeEncryption gives the bucket the source's encryption, and reports whether it lacked any of it.
+func (b *bucketImport) mergeEncryption(ctx context.Context) (lacked bool, err error) {
+	err = b.to.retry(ctx, func(c *client.Client) (err error) {
+		lacked, err = addEncryption(ctx, c, b.name, b.settings.encryption, b.writes())
+		return err
+	})
+	if err == nil && lacked && b.Verify {
+		err = skipItemError("it differs")
+	}
+	return lacked, err
+}
+
+// keepEncryption makes the copy of a version encrypted if the response `h` says that the version is, or records the loss.
+func (b *bucketImport) keepEncryption(d *description, h http.Header) {
+	switch {
+	case !d.encrypted:
+	case b.cluster.Encryption.IsOn():
+		if d.headers[sseHeader] = sseAlgorithm; h.Get(sseHeader) != sseAlgorithm {
+			d.losses = append(d.losses, lossKMS)
+		}
+	case !b.cluster.EncryptedVolumes:
+		d.losses = append(d.losses, lossEncryption+", because "+encryptionOff)
+	}
+}
