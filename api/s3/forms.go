@@ -295,6 +295,9 @@ func parseFormPolicy(text string) (formPolicy, error) {
 	}
 	for _, one := range conditions {
 		if err := p.addCondition(one); err != nil {
+			if strings.Contains(strings.ToLower(string(one)), strings.ToLower(clientKeyHeaders)) {
+				one = []byte("one about the client's key")
+			}
 			return p, invalidPolicyError(fmt.Sprintf("The POST policy has an unknown condition: %.200s", one), err)
 		}
 	}
