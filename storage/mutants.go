@@ -54,4 +54,7 @@ const (
 	BugRecoverDropsShards Bug = "recover-drops-shards" // a recovery resets the forms, as a restore does
 	BugShardNamedAsCID    Bug = "shard-named-as-cid"   // a shard's file has a name that older versions take for a CID
 	BugHugeCIDIsShard     Bug = "huge-cid-is-shard"    // a CID with the top length bit reaches the shard with the same key
+
+	BugFormStaysPlain   Bug = "form-stays-plain"  // a form upload reports the encryption that it asks for, but is stored without
+	BugTruncationSealed Bug = "truncation-sealed" // an upload that breaks off is encrypted as if it were complete
 )

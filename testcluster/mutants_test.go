@@ -90,6 +90,9 @@ var mutants = []mutant{
 	{storage.BugRecoverDropsShards, "storage/meta", "TestRecoveryKeepsShards", `owned: got false`, formFSM},
 	{storage.BugShardNamedAsCID, "storage", "TestClientsCannotNameShards", `the name of a shard is accepted as a CID`, formUnit},
 	{storage.BugHugeCIDIsShard, "storage/blob", "TestCIDWithTheKeyOfAShard", `put: .*; read: .*; confirmed: `, formBlobs},
+
+	{storage.BugFormStaysPlain, "cmd/ringbin", "TestNoPlaintextAtRest", `the content of \S+/form\S* is in`, formCluster},
+	{storage.BugTruncationSealed, "node/internal/encryption", "TestBrokenPlaintextIsNotSealed", `cut after \d+ bytes: the ciphertext is complete`, formUnit},
 }
 
 // TestMutants enables each bug and checks that a test catches it. The same test

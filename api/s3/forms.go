@@ -429,6 +429,10 @@ func (c *call) storeFormFile(minimum int64) (objects.Object, error) {
 	if err := c.s.Objects.Check(c.r.Context(), c.caller, to, b.size); err != nil {
 		return objects.Object{}, err
 	}
+	skips := storage.BugEnabled(storage.BugFormStaysPlain) && to.Protection.Cluster
+	if skips {
+		to.Protection.Cluster = false
+	}
 	o, err := c.s.Objects.Put(c.r.Context(), c.caller, to, b.size, b, func() (string, meta.ObjectChecksum, error) {
 		etag, sum, err := b.verify()
 		if err == nil && b.read < minimum {
@@ -438,6 +442,9 @@ func (c *call) storeFormFile(minimum int64) (objects.Object, error) {
 	})
 	if err != nil {
 		return objects.Object{}, b.explainStoreError(err)
+	}
+	if skips {
+		o.Encryption = meta.WithClusterKey
 	}
 	return o, nil
 }

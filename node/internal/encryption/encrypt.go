@@ -44,6 +44,8 @@ func (s *strictReader) Read(p []byte) (int, error) {
 	s.read += int64(n)
 	ended := err == io.EOF //nolint:errorlint // an error that only wraps io.EOF means that the source was cut off
 	switch {
+	case storage.BugEnabled(storage.BugTruncationSealed):
+		return n, err
 	case err != nil && !ended:
 		s.failed = fmt.Errorf("%w", storage.WithoutEOF(err))
 	case s.size >= 0 && (s.read > s.size || ended && s.read < s.size):
