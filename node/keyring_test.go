@@ -19,11 +19,11 @@ func TestKeyringFollowsRotation(t *testing.T) {
 	mustSucceed(t, p.state.RunCommand(t.Context(), meta.SetWebhook{Name: "hook", URL: "http://localhost/", Sealed: sealer.Seal([]byte("token"), []byte("hook"))}))
 
 	rotated := newKeyring(p.localView, parseTrust(t, second), p.state)
-	if reason, err := rotated.countUndecryptable(t.Context()); err != nil || reason.Count != 1 {
+	if reason, _, err := rotated.checkStoredSecrets(); err != nil || reason.Count != 1 {
 		t.Errorf("before re-encryption: %+v, %v; want one unreadable secret", reason, err)
 	}
 	mustSucceed(t, newKeyring(p.localView, parseTrust(t, second, first), p.state).reencryptAllSecrets(t.Context()))
-	if reason, err := rotated.countUndecryptable(t.Context()); err != nil || reason.Count != 0 {
+	if reason, _, err := rotated.checkStoredSecrets(); err != nil || reason.Count != 0 {
 		t.Errorf("after re-encryption: %+v, %v; want no unreadable secret", reason, err)
 	}
 	hook, _, err := p.fsm.Webhook("hook", 0)
