@@ -29,6 +29,7 @@ func TestUpgrade(t *testing.T) {
 	now := testcluster.Build(t)
 	t.Run("node by node", func(t *testing.T) { nodeByNode(t, releasedBin, now) })
 	t.Run("coding", func(t *testing.T) { codingAfterUpgrade(t, releasedBin, now) })
+	t.Run("encryption", func(t *testing.T) { encryptionAfterUpgrade(t, releasedBin, now) })
 	t.Run("join", func(t *testing.T) { joinReleased(t, releasedBin, now) })
 	t.Run("metrics", func(t *testing.T) { metricsStay(t, releasedBin, now) })
 	t.Run("commands", func(t *testing.T) { commandsStay(t, releasedBin, now) })
