@@ -22,7 +22,13 @@ func TestKeyringFollowsRotation(t *testing.T) {
 	if reason, _, err := rotated.checkStoredSecrets(); err != nil || reason.Count != 1 {
 		t.Errorf("before re-encryption: %+v, %v; want one unreadable secret", reason, err)
 	}
-	mustSucceed(t, newKeyring(p.localView, parseTrust(t, second, first), p.state).reencryptAllSecrets(t.Context()))
+	rotating := newKeyring(p.localView, parseTrust(t, second, first), p.state)
+	for _, want := range []bool{true, false} {
+		if _, stale, err := rotating.checkStoredSecrets(); err != nil || stale != want {
+			t.Errorf("the old secret is needed: %v, %v; want %v", stale, err, want)
+		}
+		mustSucceed(t, rotating.reencryptAllSecrets(t.Context()))
+	}
 	if reason, _, err := rotated.checkStoredSecrets(); err != nil || reason.Count != 0 {
 		t.Errorf("after re-encryption: %+v, %v; want no unreadable secret", reason, err)
 	}
