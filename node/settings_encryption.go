@@ -58,6 +58,12 @@ func (n *Node) planEncryption(ctx context.Context, to meta.EncryptionSetting) (*
 		"The cluster secret is now the key to the encrypted objects. If you lose it, neither the nodes nor a backup can return them: keep a copy on another machine, apart from the backups.",
 		"Existing objects and their old versions stay as they are.",
 	}}
+	if len(n.monitor.lastStatuses()) < len(n.fsm.Nodes()) {
+		plan.Summary = append(plan.Summary, "Some members do not respond. Check that they do not read the secret from their data directory.")
+	}
+	if to == meta.EncryptionRequested && n.fsm.Settings().S3.EncryptedVolumes {
+		plan.Summary = append(plan.Summary, "Buckets whose default encryption was set under s3.encrypted_volumes have none now: set it again, or choose s3.encryption=always.")
+	}
 	if names := n.membersWithSecret(peer.SecretCopyInDataDir); names != "" {
 		plan.Summary = append(plan.Summary, fmt.Sprintf(
 			"The data directory of %s still has a copy of the secret in the file %q. Delete it, or whoever obtains that directory can decrypt the objects.", names, datadir.SecretFile))
