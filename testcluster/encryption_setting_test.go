@@ -16,10 +16,10 @@ import (
 	"ringbin/testcluster/testenv"
 )
 
-// setEncryption sends a value of s3.encryption to a node, and checks the response.
-func (c *codedRig) setEncryption(through int, to string, status int, parts ...string) {
+// setEncryption sends a value of s3.encryption to the first node, and checks the response.
+func (c *codedRig) setEncryption(to string, status int, parts ...string) {
 	c.t.Helper()
-	a, err := c.Operator(through).Do(http.MethodPatch, "/api/admin/settings", nil, strings.NewReader(fmt.Sprintf(`{"s3":{"encryption":%q}}`, to)))
+	a, err := c.Operator(0).Do(http.MethodPatch, "/api/admin/settings", nil, strings.NewReader(fmt.Sprintf(`{"s3":{"encryption":%q}}`, to)))
 	if err != nil || a.Status != status {
 		c.t.Fatalf("s3.encryption=%s: %v, %d %s", to, err, a.Status, a.Body)
 	}
@@ -48,7 +48,7 @@ func TestEncryptionNeedsSecretApartFromData(t *testing.T) {
 	form := url.Values{"do": {"review"}, "set.s3.encryption": {"always"}}
 	for _, file := range []string{generated, filepath.Join(elsewhere, "file"), filepath.Join(elsewhere, "dir", "cluster.secret"), onDrive} {
 		readFrom(file)
-		c.setEncryption(0, "always", http.StatusConflict, refusal, "--cluster-secret-file")
+		c.setEncryption("always", http.StatusConflict, refusal, "--cluster-secret-file")
 	}
 	if err := os.Remove(onDrive); err != nil { // the node now has it only in memory
 		t.Fatal(err)
@@ -57,7 +57,7 @@ func TestEncryptionNeedsSecretApartFromData(t *testing.T) {
 
 	readFrom(moved)
 	c.mustShow("/admin/settings", form, "The cluster secret is now the key to the encrypted objects", "The data directory of n1 still has a copy")
-	c.setEncryption(0, "always", http.StatusOK, `"encryption":"always"`)
+	c.setEncryption("always", http.StatusOK, `"encryption":"always"`)
 }
 
 func TestEncryptionWaitsForLevel5(t *testing.T) {
@@ -67,10 +67,10 @@ func TestEncryptionWaitsForLevel5(t *testing.T) {
 		t.Helper()
 		o := testcluster.Options{Configure: func(_ int, c *node.Config) { c.Level = new(meta.Level4) }}
 		c := &codedRig{driveRig: &driveRig{Cluster: testcluster.Start(t, 1, o), t: t}}
-		c.setEncryption(0, "requested", http.StatusServiceUnavailable, meta.CodeUpgradeUnfinished)
-		c.setEncryption(0, "off", http.StatusOK)
+		c.setEncryption("requested", http.StatusServiceUnavailable, meta.CodeUpgradeUnfinished)
+		c.setEncryption("off", http.StatusOK)
 		c.restartWith(0, func(c *node.Config) { c.Level = nil })
 		c.WaitFor("level 5", func() bool { return c.Status(0).Level >= uint64(meta.Level5) })
-		c.setEncryption(0, "requested", http.StatusOK)
+		c.setEncryption("requested", http.StatusOK)
 	})
 }

@@ -315,7 +315,7 @@ func (v *vault) wantLocked(masters []meta.MasterKey) {
 	}
 	v.Configure(`{"s3":{"encryption":"off"}}`)
 	v.succeed(v.put(0, "plain", nil, 100))
-	v.setEncryption(0, "requested", http.StatusConflict, "restore the previous secret file")
+	v.setEncryption("requested", http.StatusConflict, "restore the previous secret file")
 	if now, _ := v.records(); !reflect.DeepEqual(now, masters) {
 		v.t.Errorf("the master keys %v became %v", masters, now)
 	}
@@ -336,7 +336,7 @@ func TestWrongSecretLosesNoObject(t *testing.T) {
 		v.replaceSecrets(c.repair...)
 		v.waitAllReport(nodehealth.CodeSecretRetired)
 		v.replaceSecrets(c.repair[0])
-		v.setEncryption(0, "requested", http.StatusOK)
+		v.setEncryption("requested", http.StatusOK)
 		v.succeed(v.put(0, fmt.Sprint("after", len(v.objects)), encrypt.NewSSE(), 1000))
 		v.readObjects()
 	}

@@ -378,11 +378,12 @@ func (p *formPolicy) checkFields(values map[string]string, now time.Time) error 
 		named[cond.field] = true
 		value := values[cond.field]
 		switch {
-		case isAboutClientKey(cond.field) && !(cond.begins && cond.matchesStartsWith(value)) && value != cond.value:
+		case value == cond.value, cond.begins && cond.matchesStartsWith(value):
+		case isAboutClientKey(cond.field):
 			return refusal("The POST policy requires another " + cond.field)
-		case cond.begins && !cond.matchesStartsWith(value):
+		case cond.begins:
 			return refusal(fmt.Sprintf("The POST policy requires %s to begin with %q", cond.field, cond.value))
-		case !cond.begins && value != cond.value:
+		default:
 			return refusal(fmt.Sprintf("The POST policy requires %s to be %q", cond.field, cond.value))
 		}
 	}

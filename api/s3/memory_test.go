@@ -572,7 +572,6 @@ func (m *memory) setPart(c accounts.Caller, bucket, key, upload string, p memory
 	return p.Part, nil
 }
 
-//nolint:revive // the arguments are those of package objects
 func (m *memory) UploadPartCopy(_ context.Context, c accounts.Caller, to objects.UploadName, number int, from objects.Source) (objects.Part, error) {
 	bucket, key, upload := to.Bucket, to.Key, to.ID
 	m.mu.Lock()
@@ -596,7 +595,6 @@ func (m *memory) UploadPartCopy(_ context.Context, c accounts.Caller, to objects
 	return m.setPart(c, bucket, key, upload, memoryPart{objects.Part{Number: number, ETag: hex.EncodeToString(sum[:]), Checksum: checksum}, slice})
 }
 
-//nolint:revive // the arguments are those of package objects
 func (m *memory) ListParts(
 	_ context.Context, c accounts.Caller, n objects.UploadName, after, limit int,
 ) (meta.Upload, []objects.Part, bool, error) {
@@ -642,7 +640,6 @@ func (m *memory) ListUploads(_ context.Context, c accounts.Caller, l meta.Upload
 	return page, false, nil
 }
 
-//nolint:revive // the arguments are those of package objects
 func (m *memory) CompleteUpload(
 	_ context.Context, c accounts.Caller, n objects.UploadName, parts []objects.Part, cond objects.Condition,
 ) (objects.Object, error) {

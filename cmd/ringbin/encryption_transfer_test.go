@@ -1,7 +1,7 @@
 package main
 
 import (
-	"crypto/md5" //nolint:gosec // the checksum of S3
+	"crypto/md5" // the checksum of S3
 	"encoding/base64"
 	"fmt"
 	"net/http"
@@ -27,7 +27,7 @@ var clusterKeyHeader = []string{"X-Amz-Server-Side-Encryption", "AES256"}
 // clientKeyHeader returns the headers of SSE-C for a key of 32 bytes.
 func clientKeyHeader(key string) []string {
 	const prefix = "X-Amz-Server-Side-Encryption-Customer-"
-	sum := md5.Sum([]byte(key)) //nolint:gosec // see the import
+	sum := md5.Sum([]byte(key))
 	return []string{prefix + "Algorithm", "AES256", prefix + "Key", base64.StdEncoding.EncodeToString([]byte(key)), prefix + "Key-Md5", base64.StdEncoding.EncodeToString(sum[:])}
 }
 

@@ -26,7 +26,7 @@ type search struct {
 }
 
 func (s *search) watch(name string, value []byte) {
-	forms := []string{string(value), hex.EncodeToString(value), strings.ToUpper(hex.EncodeToString(value)), strings.Trim(fmt.Sprint(value), "[]")}
+	forms := []string{string(value), hex.EncodeToString(value), strings.ToUpper(hex.EncodeToString(value)), strings.Trim(fmt.Sprintf("%d", value), "[]")}
 	for skip := range 3 { // base64 depends on the position in a longer text
 		whole := value[skip:][:(len(value)-skip)/3*3]
 		forms = append(forms, base64.StdEncoding.EncodeToString(whole), base64.URLEncoding.EncodeToString(whole))

@@ -2,7 +2,7 @@ package main
 
 import (
 	"bytes"
-	"crypto/md5" //nolint:gosec // the checksum of S3
+	"crypto/md5" // the checksum of S3
 	"crypto/rand"
 	"crypto/sha256"
 	"encoding/base64"
@@ -99,7 +99,7 @@ func (r *leakRig) addBucket(name string) {
 // newClientKey returns the headers of a new key for SSE-C, which it watches.
 func (r *leakRig) newClientKey(name string) []string {
 	key := (rand.Text() + rand.Text())[:32]
-	sum, header := md5.Sum([]byte(key)), clientKeyHeader(key) //nolint:gosec // see the import
+	sum, header := md5.Sum([]byte(key)), clientKeyHeader(key)
 	r.watch(name, []byte(key))
 	r.watch(name, []byte(header[3])) // a form's policy encodes it twice
 	r.watch("the MD5 of "+name, sum[:])
@@ -169,7 +169,7 @@ func (r *leakRig) loggedIn(req http.Request) *http.Request {
 	return &req
 }
 
-func unsigned(req http.Request) *http.Request { return &req }
+func unsigned(req http.Request) *http.Request { return &req } //nolint:modernize // it is used as a value
 
 // encodeForm returns a form with the fields and a file, and its Content-Type as a header.
 func encodeForm(filename, content string, fields ...string) (body string, header []string) {
@@ -226,7 +226,7 @@ func (r *leakRig) write(p protection, key string, size int, upload func(path, co
 	name := p.bucket + "/" + key
 	content := r.newContent(name, size)
 	if p.read != nil {
-		etag, sum := md5.Sum([]byte(content)), sha256.Sum256([]byte(content)) //nolint:gosec // see the import
+		etag, sum := md5.Sum([]byte(content)), sha256.Sum256([]byte(content))
 		r.watch("the MD5 of "+name, etag[:])
 		r.watch("the checksum of "+name, sum[:])
 	}

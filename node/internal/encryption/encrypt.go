@@ -42,7 +42,7 @@ func (s *strictReader) Read(p []byte) (int, error) {
 	}
 	n, err := s.r.Read(p)
 	s.read += int64(n)
-	ended := err == io.EOF //nolint:errorlint // an error that only wraps io.EOF means that the source was cut off
+	ended := err == io.EOF // an error that only wraps io.EOF means that the source was cut off
 	switch {
 	case storage.BugEnabled(storage.BugTruncationSealed):
 		return n, err

@@ -113,7 +113,8 @@ func (k *DataKey) checksumCipher() cipher.AEAD {
 // SealChecksum encrypts the value of a checksum, which could confirm a guess of the content.
 func (k *DataKey) SealChecksum(sum meta.ObjectChecksum) meta.ObjectChecksum {
 	if sum.Value != "" {
-		sum.Value = base64.RawStdEncoding.EncodeToString(k.checksumCipher().Seal(nil, nil, []byte(sum.Value), []byte(sum.Algorithm)))
+		sealed := k.checksumCipher().Seal(nil, nil, []byte(sum.Value), []byte(sum.Algorithm)) //nolint:gosec // the cipher draws a random nonce
+		sum.Value = base64.RawStdEncoding.EncodeToString(sealed)
 	}
 	return sum
 }
