@@ -23,7 +23,7 @@ import (
 // modelSizes lie around the sizes at which a ciphertext gets another package, or no longer fits into its CID.
 var modelSizes = func() []int {
 	sizes := []int{0, 1, 32, 33, storage.InlineMax, storage.InlineMax + 1}
-	for packages := 1; packages <= 5; packages++ {
+	for packages := 1; packages <= 9; packages++ {
 		sizes = append(sizes, packages*meta.PackageBytes-1, packages*meta.PackageBytes, packages*meta.PackageBytes+1)
 	}
 	return sizes
@@ -160,7 +160,7 @@ func (m *objectModel) multipart(withLarge bool) {
 
 // edge returns an offset in o next to the end of a part or package.
 func (m *objectModel) edge(o modelObject) int {
-	at := choose(m, append([]int{0}, o.edges...)) + m.random.IntN(6)*meta.PackageBytes + m.random.IntN(3) - 1
+	at := choose(m, append([]int{0}, o.edges...)) + m.random.IntN(10)*meta.PackageBytes + m.random.IntN(3) - 1
 	return min(max(at, 0), len(o.bytes))
 }
 

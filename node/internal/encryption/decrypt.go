@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"slices"
+	"sync"
 
 	"github.com/minio/sio"
 
@@ -12,13 +13,31 @@ import (
 	"ringbin/storage/meta"
 )
 
-// chunkMax is how many bytes a Reader decrypts at a time. Its buffer has room for one more.
-const chunkMax = storage.PieceBytes - meta.PackageBytes
+// chunkMax is how many bytes a Reader decrypts at a time. Smaller writes to a connection cost more CPU.
+const chunkMax = 8 * meta.PackageBytes
+
+// largeBuffer has room for a chunk, and for one more byte.
+type largeBuffer [chunkMax + 1]byte
+
+var largeBuffers = sync.Pool{New: func() any { return new(largeBuffer) }}
 
 // DecryptMemory returns how many bytes of buffers a [Reader] of `size` bytes takes.
-func DecryptMemory(size int64) int64 { return EncryptMemory + storage.PieceMemory(bufferBytes(size)) }
+func DecryptMemory(size int64) int64 { return EncryptMemory + bufferBytes(size) }
 
-func bufferBytes(size int64) int64 { return min(size, chunkMax) + 1 }
+func bufferBytes(size int64) int64 {
+	if size <= meta.PackageBytes {
+		return size + 1
+	}
+	return chunkMax + 1
+}
+
+func newBuffer(size int64) []byte {
+	if n := bufferBytes(size); n <= chunkMax {
+		return make([]byte, n)
+	}
+	b, _ := largeBuffers.Get().(*largeBuffer)
+	return b[:]
+}
 
 // encrypted stands for both modes, whose sizes are the same.
 const encrypted = meta.WithClusterKey
@@ -46,7 +65,7 @@ type Reader struct {
 	size       int64
 
 	offset int64
-	buffer *storage.Piece
+	buffer []byte
 	rest   []byte // decrypted bytes from offset on
 
 	stream io.Reader // of the blob `in`, continuing after rest; nil: none is open
@@ -125,8 +144,8 @@ func (r *Reader) Seek(offset int64, whence int) (int64, error) {
 
 // Close frees the buffer.
 func (r *Reader) Close() error {
-	if r.buffer != nil {
-		r.buffer.Release()
+	if len(r.buffer) > chunkMax {
+		largeBuffers.Put((*largeBuffer)(r.buffer))
 	}
 	r.buffer, r.rest, r.stream = nil, nil, nil
 	return nil
@@ -147,7 +166,7 @@ func (r *Reader) fill() error {
 		}
 	}
 	if r.buffer == nil {
-		r.buffer = storage.NewPiece(bufferBytes(r.size))
+		r.buffer = newBuffer(r.size)
 	}
 	skipped := (r.offset - r.in.begin) % meta.PackageBytes
 	left := r.in.end - r.offset + skipped
@@ -155,12 +174,12 @@ func (r *Reader) fill() error {
 	if left <= room {
 		room = left + 1 // reading past the end makes the library check that the last package is marked as such
 	}
-	n, err := storage.ReadUntilFull(r.stream, r.buffer.Buffer()[:room])
+	n, err := storage.ReadUntilFull(r.stream, r.buffer[:room])
 	if int64(n) != min(left, r.chunk) || err != nil && err != io.EOF { //nolint:errorlint // the library does not wrap it
 		r.stream = nil
 		return cmp.Or(r.source.failed, damagedError(storage.WithoutEOF(err)))
 	}
-	r.rest, r.chunk = r.buffer.Buffer()[skipped:n], chunkMax
+	r.rest, r.chunk = r.buffer[skipped:n], chunkMax
 	return nil
 }
 

@@ -25,7 +25,7 @@ const (
 )
 
 // edgeSizes lie around the sizes at which the format, the inline CIDs or the reader's buffer change.
-var edgeSizes = []int{0, 1, 32, 33, pkg - 1, pkg, pkg + 1, 2*pkg - 1, 2 * pkg, 2*pkg + 1, chunkMax, chunkMax + pkg - 1, chunkMax + pkg, chunkMax + pkg + 1, 9*pkg + 7}
+var edgeSizes = []int{0, 1, 32, 33, pkg - 1, pkg, pkg + 1, 2*pkg - 1, 2 * pkg, 2*pkg + 1, chunkMax, chunkMax + pkg - 1, chunkMax + pkg, chunkMax + pkg + 1, 2*chunkMax + 7}
 
 func randomBytes(size int) []byte {
 	b := make([]byte, size)
