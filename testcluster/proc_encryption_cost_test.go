@@ -34,7 +34,7 @@ func costModes() []costMode {
 }
 
 // BenchmarkEncryptionCost measures the CPU time of a node for objects of 16 MiB, without TLS or signed payloads, which
-// would add the same to all modes. Each round uploads and downloads new objects in each mode, in a rotating order:
+// would add the same to all modes. Each round uploads new objects and downloads old ones in each mode, in a rotating order:
 //
 //	go test -run '^$' -bench EncryptionCost -benchtime 21x -timeout 0 ./testcluster
 //
@@ -53,10 +53,23 @@ func BenchmarkEncryptionCost(b *testing.B) {
 			c.p.Clients().Configure(0, `{"free_quota_bytes":0,"s3.encryption":"requested"}`)
 			c.key = c.p.CreateBucket("cost")
 			modes, rounds := costModes(), map[string][]float64{}
+			stored := map[string][]codedItem{}
+			for _, m := range modes {
+				stored[m.name], _ = c.measureUploads(m)
+			}
+			c.p.Kill(0) // empties the cache of recent uploads, which has room for the objects of only one mode
+			c.p.Start(0)
+			c.p.WaitReady()
+			for _, m := range modes {
+				c.measureDownloads(m, stored[m.name]) // fills the page cache
+			}
 			for b.Loop() {
 				up, down := map[string]float64{}, map[string]float64{}
 				for _, m := range modes {
-					up[m.name], down[m.name] = c.measureMode(m)
+					_, up[m.name] = c.measureUploads(m)
+				}
+				for _, m := range modes {
+					down[m.name] = c.measureDownloads(m, stored[m.name])
 				}
 				for what, cost := range map[string]map[string]float64{"upload": up, "download": down} {
 					for unit, v := range map[string]float64{"-ms/MiB": cost["plain"], "-SSE-S3/plain": cost["SSE-S3"] / cost["plain"], "-SSE-C/plain": cost["SSE-C"] / cost["plain"]} {
@@ -79,28 +92,33 @@ func reportMedians(b *testing.B, rounds map[string][]float64) {
 	b.ReportMetric(0, "ns/op") // hides a meaningless number
 }
 
-// measureMode returns the CPU milliseconds per MiB of uploads and of downloads.
-func (c *codedProcesses) measureMode(m costMode) (upload, download float64) {
-	const objects, reads, mib = 2, 4, 2 * costObjectMiB
-	send := func(method string, header map[string]string, it codedItem, body, want []byte) {
-		a, err := c.key.Client(c.p, 0).Do(method, it.path, header, bytes.NewReader(body))
-		if err != nil || a.Status != http.StatusOK || !bytes.Equal(a.Body, want) {
-			c.tb.Fatalf("%s %s: %v, %d %.300q", m.name, method, err, a.Status, a.Body)
-		}
+func (c *codedProcesses) mustExchange(method, path string, header map[string]string, body, want []byte) {
+	a, err := c.key.Client(c.p, 0).Do(method, path, header, bytes.NewReader(body))
+	if err != nil || a.Status != http.StatusOK || !bytes.Equal(a.Body, want) {
+		c.tb.Fatalf("%s %s: %v, %d %.300q", method, path, err, a.Status, a.Body)
 	}
-	var items []codedItem
+}
+
+// measureUploads uploads new objects, and returns them with the CPU milliseconds per MiB.
+func (c *codedProcesses) measureUploads(m costMode) (items []codedItem, cost float64) {
+	const objects = 2
 	for range objects {
 		items = append(items, codedItem{path: fmt.Sprint("/cost/", c.contents), data: c.newContent(costObjectMiB << 20)})
 	}
 	began := c.cpuTimeWhenIdle()
 	for _, it := range items {
-		send(http.MethodPut, m.put, it, it.data, nil)
+		c.mustExchange(http.MethodPut, it.path, m.put, it.data, nil)
 	}
-	uploaded := c.cpuTimeWhenIdle()
-	for _, it := range slices.Repeat(items, reads) {
-		send(http.MethodGet, m.get, it, nil, it.data)
+	return items, inMillis(c.cpuTimeWhenIdle()-began) / (objects * costObjectMiB)
+}
+
+// measureDownloads returns the CPU milliseconds per MiB.
+func (c *codedProcesses) measureDownloads(m costMode, items []codedItem) float64 {
+	items, began := slices.Repeat(items, 4), c.cpuTimeWhenIdle()
+	for _, it := range items {
+		c.mustExchange(http.MethodGet, it.path, m.get, nil, it.data)
 	}
-	return inMillis(uploaded-began) / mib, inMillis(c.cpuTime()-uploaded) / mib / reads
+	return inMillis(c.cpuTime()-began) / float64(len(items)*costObjectMiB)
 }
 
 // cpuTimeWhenIdle is like cpuTime, but first waits for the work that follows a request.
