@@ -19,6 +19,7 @@ import (
 	"golang.org/x/net/publicsuffix"
 
 	"ringbin/cluster"
+	"ringbin/cluster/peer"
 	"ringbin/node/audit"
 	"ringbin/node/datadir"
 	"ringbin/node/health"
@@ -305,20 +306,38 @@ func hostOfURL(text string) string {
 
 // loadTrust loads the cluster secret: the configured one, the content of its file, or
 // one that this node creates in its own directory. Only nodes that run alone create
-// one.
-func (n *Node) loadTrust() (*cluster.Trust, error) {
-	if len(n.cfg.Secret) > 0 || n.cfg.SecretFile != "" {
-		return optionfile.LoadClusterSecret(n.cfg.Secret, n.cfg.SecretFile)
+// one. The caller passes such a secret, `created`, to [Node.keepSecret].
+func (n *Node) loadTrust() (trust *cluster.Trust, created []byte, err error) {
+	secret, file := n.cfg.Secret, n.cfg.SecretFile
+	if len(secret) == 0 && file == "" {
+		if secret, err = n.dir.ReadFile(datadir.SecretFile); errors.Is(err, iofs.ErrNotExist) {
+			created = []byte(cluster.NewSecret() + "\n")
+			secret = created
+		} else if err != nil {
+			return nil, nil, err
+		}
 	}
-	secret, err := n.dir.ReadFile(datadir.SecretFile)
-	if errors.Is(err, iofs.ErrNotExist) {
-		secret = []byte(cluster.NewSecret() + "\n")
-		err = n.dir.WriteSecret(secret)
+	trust, err = optionfile.LoadClusterSecret(secret, file)
+	return trust, created, err
+}
+
+// keepSecret saves a secret that the node has created, if any, before anything is encrypted with it. A cluster with
+// master keys gets no new secret: it would open none of them, and the operator could mistake its file for the real one.
+func (n *Node) keepSecret(created []byte) error {
+	encrypts := len(n.fsm.MasterKeys()) > 0
+	switch {
+	case created != nil && encrypts:
+		return &storage.Error{
+			Op: "node.keepSecret", Kind: storage.KindInvalid, Field: "cluster-secret-file",
+			Text: "this cluster has used s3.encryption, so its secret is the key to the data: start the node with --cluster-secret-file",
+		}
+	case created != nil:
+		return n.dir.WriteSecret(created)
+	case encrypts && n.secretPlace() != peer.SecretElsewhere:
+		n.logger.Warn("the cluster secret is stored with the data, so whoever obtains the data can decrypt the objects",
+			"do", "keep the secret file only outside the data directory and the drives, and name it with --cluster-secret-file")
 	}
-	if err != nil {
-		return nil, err
-	}
-	return optionfile.LoadClusterSecret(secret, "")
+	return nil
 }
 
 // isURL reports whether text is an absolute http or https URL to which a path

@@ -156,10 +156,11 @@ func (n *Node) open(ctx context.Context, handlers func(*Service) Handlers) error
 	if err := recordRemoval(n.dir, false); err != nil {
 		return err
 	}
-	if err := n.openTrust(); err != nil {
-		return err
+	createdSecret, err := n.openTrust()
+	if err == nil {
+		err = n.openCertificate()
 	}
-	if err := n.openCertificate(); err != nil {
+	if err != nil {
 		return err
 	}
 	geoIP, err := counters.OpenGeoIP(n.cfg.GeoIPFile)
@@ -179,6 +180,9 @@ func (n *Node) open(ctx context.Context, handlers func(*Service) Handlers) error
 		n.addresses.probeAtStart(probing)
 	})
 	if err := n.openDisks(probed); err != nil { // a store outlives the call that opens it
+		return err
+	}
+	if err := n.keepSecret(createdSecret); err != nil {
 		return err
 	}
 	n.buildConsensus()
@@ -208,12 +212,12 @@ func (n *Node) open(ctx context.Context, handlers func(*Service) Handlers) error
 	return nil
 }
 
-func (n *Node) openTrust() (err error) {
-	if n.trust, err = n.loadTrust(); err != nil {
-		return err
+func (n *Node) openTrust() (createdSecret []byte, err error) {
+	if n.trust, createdSecret, err = n.loadTrust(); err != nil {
+		return nil, err
 	}
 	n.identity, err = n.trust.IssueIdentity(n.selfID())
-	return err
+	return createdSecret, err
 }
 
 // openDisks opens the databases. The channel `probed` is closed when the search for a running original has ended.

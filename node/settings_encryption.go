@@ -45,14 +45,15 @@ func (n *Node) planEncryption(ctx context.Context, to meta.EncryptionSetting) (*
 			Text: `encryption is unavailable until all members of the cluster are upgraded: "ringbin cluster status" shows the remaining ones`,
 		}
 	}
+	// First, because the advice to move a wrong secret could make the operator overwrite the right one.
+	if err := n.keys.checkNewestMasterKey(); err != nil {
+		return nil, &storage.Error{Op: op, Kind: storage.KindConflict, Err: err, Text: "this node's cluster secret does not unlock the cluster's master key: first restore the previous secret file on every node"}
+	}
 	n.monitor.checkHealth(ctx)
 	if names := n.membersWithSecret(peer.SecretOnlyInDataDir); names != "" {
 		return nil, &storage.Error{Op: op, Kind: storage.KindConflict, Text: fmt.Sprintf(
 			"s3.encryption makes the cluster secret the key to the data, but %s reads it from the data directory or a drive, where it would be lost or stolen with the data: "+
 				"move the secret file (by default %q) out of that directory (in a container, to another volume), keep a copy on another machine, and restart the node with --cluster-secret-file", names, datadir.SecretFile)}
-	}
-	if err := n.keys.checkNewestMasterKey(); err != nil {
-		return nil, &storage.Error{Op: op, Kind: storage.KindConflict, Err: err, Text: "this node's cluster secret does not unlock the cluster's master key: first restore the previous secret file on every node"}
 	}
 	plan := &EncryptionPlan{Summary: []string{
 		"The cluster secret is now the key to the encrypted objects. If you lose it, neither the nodes nor a backup can return them: keep a copy on another machine, apart from the backups.",
