@@ -334,7 +334,7 @@ func (n *Node) keepSecret(created []byte) error {
 	case created != nil:
 		return n.dir.WriteSecret(created)
 	case encrypts && n.secretPlace() != peer.SecretElsewhere:
-		n.logger.Warn("the cluster secret is stored with the data, so whoever obtains the data can decrypt the objects",
+		n.logger.Warn("the cluster secret is stored with the data, so anyone who obtains the data can decrypt the objects",
 			"do", "keep the secret file only outside the data directory and the drives, and name it with --cluster-secret-file")
 	}
 	return nil
