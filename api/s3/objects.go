@@ -169,12 +169,14 @@ func (c *call) openObject() (objects.Object, objects.Content, error) {
 		return o, unread{}, cmp.Or(err, c.requireClientKey(o))
 	}
 	o, content, err := c.s.Objects.Open(c.r.Context(), c.caller, c.objectName())
-	if _, number, none := c.parsePartQuery(); storage.CodeOf(err) == objects.CodeKeyMissing && none == nil {
-		if o, again := c.s.Objects.Object(c.r.Context(), c.caller, c.objectName()); again == nil && number > max(o.Parts, 1) {
-			err = noPartError(o)
-		}
+	if storage.CodeOf(err) != objects.CodeKeyMissing {
+		return o, content, err
 	}
-	return o, content, err
+	_, number, _ := c.parsePartQuery() // 0 without a part
+	if o, again := c.s.Objects.Object(c.r.Context(), c.caller, c.objectName()); again == nil && number > max(o.Parts, 1) {
+		err = noPartError(o)
+	}
+	return objects.Object{}, nil, err
 }
 
 // noPartError returns the error for a part number that an object does not have. For SSE-C it is that of Ceph, whose test
