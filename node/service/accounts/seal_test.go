@@ -70,7 +70,7 @@ func TestSealedAcrossEpochs(t *testing.T) {
 }
 
 // TestSealedIsBound checks that an encrypted key does not open if a bit was changed
-// or if it was copied into another record.
+// or if it was copied into another record. Only the number of the cluster secret may differ, and it is then sealed again.
 func TestSealedIsBound(t *testing.T) {
 	t.Parallel()
 	s := sealerOf(t, 3)
@@ -90,7 +90,12 @@ func TestSealedIsBound(t *testing.T) {
 			"another account": func() (string, bool, error) { return DecryptKey(s, account+"x", hash, sealed) },
 			"another secret":  func() (string, bool, error) { return DecryptKey(s, account, sha256.Sum256([]byte(secret+"x")), sealed) },
 		} {
-			if got, _, err := broken(); err == nil {
+			got, current, err := broken()
+			if renumbered := name == "flipped" && at >= 1 && at <= 4; renumbered {
+				if err != nil || got != secret || current {
+					rt.Fatalf("with another number of the cluster secret: %q, current %t, %v", got, current, err)
+				}
+			} else if err == nil {
 				rt.Fatalf("%s: opened as %q", name, got)
 			}
 		}
