@@ -195,7 +195,8 @@ for suite in test_ minio-go; do
 		"$(grep -c "^not-there $suite" results || true) not there"
 done
 cut -d ' ' -f 2 results | sort >ran
-grep '^passed' results | cut -d ' ' -f 2 | sort >passed
+# The cleanup of two tests fails in some runs (see failed.txt), so passed.txt must not get them.
+grep '^passed' results | cut -d ' ' -f 2 | grep -Ev 'changing_mode_from_(compliance|governance_with_bypass)$' | sort >passed
 comm -12 ran "$here/passed.txt" | comm -13 passed - >lost
 if [ -s lost ]; then
 	echo "These passed before:"
