@@ -348,15 +348,18 @@ func TestMasterKeysOutliveLeadersAndRecoveries(t *testing.T) {
 	v, _ := startVault(t)
 	old, next := string(v.Config(0).Secret), numberedSecret(2, cluster.NewSecret())
 	v.replaceSecrets(old, next)
-	v.restartWith(0, setSecrets([]string{next, old}))
 	v.succeed(v.put(0, "first", encrypt.NewSSE(), 1000))
-	for turn, newLeads := range []bool{true, false, true, false} {
-		for (v.WaitLeader() == 0) != newLeads {
-			v.restartWith(v.WaitLeader(), func(*node.Config) {})
-		}
+	orders := [][]string{{next, old}, {old, next}}
+	for turn := range 3 {
+		// No node can be chosen as the next leader, so both candidates get the order that should lead.
+		former := v.WaitLeader()
+		oldFirst := []int{former, (former + 1) % 3}[turn%2]
+		v.restartWith((former+1)%3, setSecrets(orders[turn%2]))
+		v.restartWith((former+2)%3, setSecrets(orders[turn%2]))
+		v.restartWith(former, setSecrets(orders[(turn+1)%2]))
 		v.succeed(v.put(turn%3, fmt.Sprint("turn", turn), encrypt.NewSSE(), 1000))
 		v.readObjects()
-		if v.reports(1, nodehealth.CodeSecretRetired) {
+		if v.reports(oldFirst, nodehealth.CodeSecretRetired) {
 			t.Error("a node that still encrypts with the old secret reports that it is retired")
 		}
 	}
