@@ -3,7 +3,6 @@ package node
 import (
 	"context"
 	"fmt"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -86,8 +85,7 @@ func (n *Node) membersWithSecret(place peer.SecretPlace) string {
 
 // secretPlace reports whether the data directory has the cluster secret. A secret file on a drive counts as one there.
 func (n *Node) secretPlace() peer.SecretPlace {
-	hasFile := func(dir string) bool { return isInside(n.cfg.SecretFile, dir) }
-	if len(n.cfg.Secret) == 0 && (n.cfg.SecretFile == "" || hasFile(n.cfg.DataDir) || slices.ContainsFunc(n.cfg.Drives, hasFile)) {
+	if len(n.cfg.Secret) == 0 && (n.cfg.SecretFile == "" || n.isSecretFileWithData()) {
 		return peer.SecretOnlyInDataDir
 	}
 	text, err := n.dir.ReadFile(datadir.SecretFile)
@@ -100,23 +98,25 @@ func (n *Node) secretPlace() peer.SecretPlace {
 	return peer.SecretCopyInDataDir
 }
 
-// isInside reports whether a file is below a directory, after symbolic links.
-func isInside(file, dir string) bool {
-	outer, err := os.Stat(dir)
-	if err != nil {
-		return false
+// isSecretFileWithData reports whether the secret file is below the data directory or a drive. Every status report asks,
+// so it compares the paths of drives only as text: a drive that hangs must not block the report.
+func (n *Node) isSecretFileWithData() bool {
+	named, resolved := absolutePaths(n.cfg.SecretFile)
+	_, dataDir := absolutePaths(n.cfg.DataDir)
+	return slices.ContainsFunc(append([]string{dataDir}, n.cfg.Drives...), func(dir string) bool {
+		prefix := filepath.Clean(dir) + string(filepath.Separator)
+		return strings.HasPrefix(resolved, prefix) || dir != dataDir && strings.HasPrefix(named, prefix)
+	})
+}
+
+// absolutePaths returns a path before and after its symbolic links. Both are the same if the file was moved or deleted
+// since the start, so that the node has yet to prove that the secret exists elsewhere.
+func absolutePaths(path string) (named, resolved string) {
+	named, _ = filepath.Abs(path) // without a working directory, no relative path is usable
+	if target, err := filepath.EvalSymlinks(named); err == nil {
+		return named, target
 	}
-	path, err := filepath.EvalSymlinks(file)
-	if err != nil {
-		path = file // it was moved or deleted since the start, so the node has yet to prove that the secret exists elsewhere
-	}
-	path, err = filepath.Abs(path)
-	for ; err == nil && path != filepath.Dir(path); path = filepath.Dir(path) {
-		if at, err := os.Stat(filepath.Dir(path)); err == nil && os.SameFile(at, outer) {
-			return true
-		}
-	}
-	return false
+	return named, named
 }
 
 // checkNewestMasterKey returns an error if there is a master key for new objects, and this node cannot unseal it.
