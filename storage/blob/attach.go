@@ -344,6 +344,9 @@ func (s *Store) ProbeDrives() {
 		})
 	}
 	wg.Wait()
+	if s.SharedShards() > 0 { // a drive may have been found to have room again
+		s.scheduleMaintenance()
+	}
 }
 
 // AttachAndRefreshDrives looks at each path whose drive is out of service. It claims new drives, and takes back

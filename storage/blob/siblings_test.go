@@ -104,6 +104,26 @@ func TestSiblingsFromOneSender(t *testing.T) {
 	}
 }
 
+// crowdAndMakeRoom stores siblings while the second drive is full, and then frees that drive without telling the store.
+func crowdAndMakeRoom(t *testing.T) *Store {
+	t.Helper()
+	m, s, _ := startWithEmptyDrives(t, testDrives...)
+	resize := func(size uint64) {
+		m.mu.Lock()
+		defer m.mu.Unlock()
+		m.sizes[testDrives[1]] = size
+	}
+	resize(1)
+	s.drives.activeDrivesMatching(anySlot)[1].MeasureUsage()
+	putShards(t, s, 20, 0, 1)
+	synctest.Wait()
+	if s.SharedShards() < 20 {
+		t.Errorf("%d shards count as shared", s.SharedShards())
+	}
+	resize(1 << 40)
+	return s
+}
+
 func TestSiblingsAreSeparated(t *testing.T) {
 	t.Parallel()
 	for name, crowd := range map[string]func(t *testing.T) *Store{
@@ -137,21 +157,15 @@ func TestSiblingsAreSeparated(t *testing.T) {
 		},
 		"when a full drive gets room": func(t *testing.T) *Store {
 			t.Helper()
-			m, s, _ := startWithEmptyDrives(t, testDrives...)
-			resize := func(size uint64) {
-				m.mu.Lock()
-				m.sizes[testDrives[1]] = size
-				m.mu.Unlock()
-				s.drives.activeDrivesMatching(anySlot)[1].MeasureUsage()
-			}
-			resize(1)
-			putShards(t, s, 20, 0, 1)
-			synctest.Wait()
-			if s.SharedShards() < 20 {
-				t.Errorf("%d shards count as shared", s.SharedShards())
-			}
-			resize(1 << 40)
+			s := crowdAndMakeRoom(t)
+			s.drives.activeDrivesMatching(anySlot)[1].MeasureUsage()
 			time.Sleep(separationRetry)
+			return s
+		},
+		"as soon as a probe finds the room": func(t *testing.T) *Store {
+			t.Helper()
+			s := crowdAndMakeRoom(t)
+			s.ProbeDrives()
 			return s
 		},
 	} {
