@@ -29,26 +29,53 @@ func TestHeaderPageIsCurrent(t *testing.T) {
 		t.Fatal(err)
 	}
 	intro, _, _ := strings.Cut(string(page), heading)
-	var want strings.Builder
-	want.WriteString(intro + heading)
+	want := intro + heading + headerTable()
+	if os.Getenv("RINGBIN_DOCS") == "1" {
+		if err := os.WriteFile(path, []byte(want), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	} else if string(page) != want {
+		t.Errorf("%s is outdated: run make docs", path)
+	}
+}
+
+// headerTable returns the rows of the manual's table, and lists of the headers that have one verdict in all requests.
+func headerTable() string {
+	var rows strings.Builder
+	always, explained := map[web.Verdict]string{}, map[string]bool{}
 	for _, rule := range web.HeaderRules() {
 		names := "`" + strings.Join(rule.Names, "`, `") + "`"
-		for i, d := range rule.Decisions {
-			scope := describeScope(d)
-			if scope == "" && i > 0 {
-				scope = "Other"
-			}
-			fmt.Fprintf(&want, "| %s | %s | **%s.** %s |\n", names, cmp.Or(scope, "All"), strings.ToUpper(string(d.Verdict[:1]))+string(d.Verdict[1:]), d.Text)
+		if d := rule.Decisions[0]; len(rule.Decisions) == 1 && describeScope(d) == "" {
+			always[d.Verdict] += "- " + names + ": " + d.Text + ".\n"
+			continue
+		}
+		for _, row := range describeDecisions(rule.Decisions, explained) {
+			fmt.Fprintf(&rows, "| %s | %s |\n", names, row)
 			names = ""
 		}
 	}
-	if os.Getenv("RINGBIN_DOCS") == "1" {
-		if err := os.WriteFile(path, []byte(want.String()), 0o600); err != nil {
-			t.Fatal(err)
-		}
-	} else if string(page) != want.String() {
-		t.Errorf("%s is outdated: run make docs", path)
+	for _, verdict := range []web.Verdict{web.Applied, web.Harmless, web.Rejected} {
+		fmt.Fprintf(&rows, "\n## Always %s\n\n%s", verdict, always[verdict])
 	}
+	return rows.String()
+}
+
+// describeDecisions returns the last two cells of a header's rows. A reason is left out if an earlier row has
+// explained it, and so is a last row that would then say only "harmless", which the page states as the default.
+func describeDecisions(decisions []web.Decision, explained map[string]bool) []string {
+	var rows []string
+	for _, d := range decisions {
+		scope := describeScope(d)
+		row := cmp.Or(scope, "Other") + " | **" + strings.ToUpper(string(d.Verdict[:1])) + string(d.Verdict[1:]) + ".**"
+		switch {
+		case !explained[d.Text] || d.Verdict == web.Applied:
+			rows = append(rows, row+" "+d.Text)
+		case scope != "" || d.Verdict != web.Harmless:
+			rows = append(rows, row)
+		}
+		explained[d.Text] = true
+	}
+	return rows
 }
 
 func describeScope(d web.Decision) string {

@@ -34,7 +34,7 @@ import (
 func TestReferenceIsCurrent(t *testing.T) {
 	t.Setenv("TMPDIR", "") // the pages show defaults, and that of bench --dir is the temporary directory
 	for name, page := range map[string]string{
-		"cli.md":      cliPage(),
+		"cli.md":      cliPage(t),
 		"options.md":  optionsPage(t),
 		"settings.md": settingsPage(t),
 		"metrics.md":  metricsPage(t),
@@ -58,7 +58,7 @@ func tableCell(text string) string {
 	return strings.NewReplacer("|", "\\|", "\n", " ", "<", "&lt;", "*", "\\*").Replace(text)
 }
 
-// sharedBy is how many commands must have an option for it to stand in the common table.
+// sharedBy is how many commands must have an option for it to stand in the common list.
 const sharedBy = 5
 
 // sharedFlags returns the options that many commands have, with the same meaning.
@@ -74,8 +74,8 @@ func sharedFlags(root *cobra.Command) *pflag.FlagSet {
 	return shared
 }
 
-// flagRows returns the rows of a table of flags, without those in the set except.
-func flagRows(flags, except *pflag.FlagSet) string {
+// flagList returns a Markdown list of flags, without those in the set except.
+func flagList(flags, except *pflag.FlagSet) string {
 	var b strings.Builder
 	flags.VisitAll(func(f *pflag.Flag) {
 		if f.Hidden || f.Name == "help" || except != nil && except.Lookup(f.Name) != nil {
@@ -86,59 +86,91 @@ func flagRows(flags, except *pflag.FlagSet) string {
 			value = " " + strings.ToUpper(value)
 		}
 		standard := ""
-		if f.DefValue != "" && f.DefValue != "[]" && f.DefValue != "false" && f.DefValue != "0" && f.DefValue != "0s" {
-			standard = "`" + f.DefValue + "`"
+		if !slices.Contains([]string{"", "[]", "false", "0", "0s"}, f.DefValue) {
+			standard = " (default `" + f.DefValue + "`)"
 		}
 		short := ""
 		if f.Shorthand != "" {
 			short = "`-" + f.Shorthand + "`, "
 		}
-		fmt.Fprintf(&b, "| %s`--%s%s` | %s | %s |\n", short, f.Name, value, tableCell(text), standard)
+		fmt.Fprintf(&b, "- %s`--%s%s`: %s%s\n", short, f.Name, value, tableCell(text), standard)
 	})
 	return b.String()
 }
 
-// helpAsMarkdown returns a help text as Markdown. A paragraph with indented lines keeps its layout.
-func helpAsMarkdown(help string) string {
+// sharedParagraph is a paragraph of help, identified by its start, and the commands that have it.
+type sharedParagraph struct{ subject, start string }
+
+// sharedParagraphs explain operands in the help of several commands. The page has them once.
+var sharedParagraphs = []sharedParagraph{
+	{"The `backup` commands", "DIR is a local directory or an S3 location"},
+	{"`get`, `rm` and `stat`", "The argument can be a CID"},
+}
+
+// helpAsMarkdown returns a help text as Markdown. A paragraph with indented lines keeps its layout. Shared
+// paragraphs go into the map, by their subject, instead.
+func helpAsMarkdown(t *testing.T, help string, shared map[string]string) string {
+	t.Helper()
 	var paragraphs []string
 	for p := range strings.SplitSeq(strings.TrimSpace(help), "\n\n") {
-		if strings.Contains("\n"+p, "\n  ") {
+		i := slices.IndexFunc(sharedParagraphs, func(s sharedParagraph) bool { return strings.HasPrefix(p, s.start) })
+		switch {
+		case i >= 0:
+			subject, text := sharedParagraphs[i].subject, tableCell(p)
+			if cmp.Or(shared[subject], text) != text {
+				t.Errorf("%s explain their operand differently: %q and %q", subject, shared[subject], text)
+			}
+			shared[subject] = text
+		case strings.Contains("\n"+p, "\n  "):
 			paragraphs = append(paragraphs, "```\n"+p+"\n```\n")
-		} else {
+		default:
 			paragraphs = append(paragraphs, tableCell(p)+"\n")
 		}
 	}
 	return strings.Join(paragraphs, "\n")
 }
 
-func cliPage() string {
-	root := testRoot()
-	var b strings.Builder
-	b.WriteString("# Commands\n\nThis page is generated from the same text as `ringbin COMMAND --help`. The options of `ringbin serve` are on a [separate page](options.md).\n\n")
-	b.WriteString("## Exit codes\n\n| code | meaning | what to do |\n|---|---|---|\n")
-	for _, r := range exitcode.Table {
-		fmt.Fprintf(&b, "| %d | %s | %s |\n", r.Code, tableCell(r.Meaning), tableCell(r.Next))
+// firstExample returns a command's first example as a code block. Without a flag, an example adds nothing to the
+// usage line, so the result is then empty.
+func firstExample(cmd *cobra.Command) string {
+	line, _, _ := strings.Cut(cmd.Example, "\n")
+	if !strings.Contains(line, " -") {
+		return ""
 	}
-	const head = "| option | meaning | default |\n|---|---|---|\n"
-	shared := sharedFlags(root)
-	b.WriteString("\n## Options of all commands\n\n" + head + flagRows(root.PersistentFlags(), nil))
-	b.WriteString("\n## Options of commands that connect to a cluster\n\nOnly operator commands have the options for the admin token and the cluster secret.\n\n" + head + flagRows(shared, nil))
+	return "\n    " + strings.TrimSpace(line) + "\n"
+}
+
+func cliPage(t *testing.T) string {
+	t.Helper()
+	root := testRoot()
+	shared, operands := sharedFlags(root), map[string]string{}
+	var commands strings.Builder
 	eachCommand(root, func(cmd *cobra.Command) {
 		if !cmd.Runnable() || cmd.Annotations[annotationOnlySubcommands] != "" {
 			return
 		}
-		fmt.Fprintf(&b, "\n## %s\n\n    %s\n\n%s", cmd.CommandPath(), cmd.UseLine(), helpAsMarkdown(cmp.Or(cmd.Long, cmd.Short+".")))
-		if cmd.Example != "" {
-			b.WriteString("\nExamples:\n\n")
-			for line := range strings.SplitSeq(cmd.Example, "\n") {
-				b.WriteString(strings.TrimRight("    "+strings.TrimPrefix(line, "  "), " ") + "\n")
-			}
-		}
-		if rows := flagRows(cmd.LocalNonPersistentFlags(), shared); rows != "" && cmd.Name() != "serve" {
-			b.WriteString("\n" + head + rows)
+		usage := strings.TrimSuffix(strings.TrimPrefix(cmd.UseLine(), "ringbin "), " [flags]")
+		fmt.Fprintf(&commands, "\n## `%s`\n\n%s%s", usage, helpAsMarkdown(t, cmp.Or(cmd.Long, cmd.Short+"."), operands), firstExample(cmd))
+		if list := flagList(cmd.LocalNonPersistentFlags(), shared); list != "" && cmd.Name() != "serve" {
+			commands.WriteString("\n" + list)
 		}
 	})
-	return b.String()
+	var b strings.Builder
+	b.WriteString("# Commands\n\nThis page is generated from the same text as `ringbin COMMAND --help`, which has more examples. The options of `ringbin serve` are on a [separate page](options.md).\n\n")
+	b.WriteString("## Exit codes\n\n| code | meaning | what to do |\n|---|---|---|\n")
+	for _, r := range exitcode.Table {
+		fmt.Fprintf(&b, "| %d | %s | %s |\n", r.Code, tableCell(r.Meaning), tableCell(r.Next))
+	}
+	b.WriteString("\n## Options of all commands\n\n" + flagList(root.PersistentFlags(), nil))
+	b.WriteString("\n## Options of commands that connect to a cluster\n\nOnly operator commands have the options for the admin token and the cluster secret, and only the `backup` commands have those for backups.\n\n" + flagList(shared, nil))
+	b.WriteString("\n## Common operands\n\n")
+	for _, p := range sharedParagraphs {
+		if operands[p.subject] == "" {
+			t.Errorf("no help text has a paragraph that begins with %q", p.start)
+		}
+		fmt.Fprintf(&b, "- %s: %s\n", p.subject, operands[p.subject])
+	}
+	return b.String() + commands.String()
 }
 
 func optionsPage(t *testing.T) string {
@@ -165,8 +197,8 @@ func optionsPage(t *testing.T) string {
 	var b strings.Builder
 	b.WriteString("# Node options\n\nThis page is generated from the same text as `ringbin serve --help`. Each option can also be set as an environment variable (`RINGBIN_DATA_DIR` for `--data-dir`) or in the TOML file given with `--config`. Values that apply to the whole cluster are [settings](settings.md).\n")
 	for _, title := range titles {
-		if rows := flagRows(groups[title], nil); rows != "" {
-			fmt.Fprintf(&b, "\n## %s\n\n| option | meaning | default |\n|---|---|---|\n%s", title, rows)
+		if list := flagList(groups[title], nil); list != "" {
+			fmt.Fprintf(&b, "\n## %s\n\n%s", title, list)
 		}
 	}
 	return b.String()
@@ -236,23 +268,34 @@ func metricsPage(t *testing.T) string {
 		t.Fatalf("metrics: %d %v", response.StatusCode, err)
 	}
 	var b strings.Builder
-	b.WriteString("# Metrics\n\nThis page is generated from the source. The admin port serves these Prometheus metrics at `/metrics`, together with those of the Go runtime (`go_`, `process_`) and of the Raft and gossip libraries.\n\n| metric | type | labels | meaning |\n|---|---|---|---|\n")
+	b.WriteString("# Metrics\n\nThis page is generated from the source. The admin port serves these Prometheus metrics at `/metrics`, together with those of the Go runtime (`go_`, `process_`) and of the Raft and gossip libraries. Unless a row names another type, metrics that end in `_total` are counters, and the others are gauges.\n\n| metric | meaning |\n|---|---|\n")
 	for _, m := range metricHelp.FindAllSubmatch(page, -1) {
-		fmt.Fprintf(&b, "| `%s` | %s | %s | %s |\n", m[1], m[3], metricLabels(page, string(m[1])), tableCell(string(m[2])))
+		name, meaning, kind := string(m[1]), tableCell(string(m[2])), string(m[3])
+		implied := "gauge"
+		if strings.HasSuffix(name, "_total") {
+			implied = "counter"
+		}
+		if kind != implied {
+			meaning += " Type: " + kind + "."
+		}
+		fmt.Fprintf(&b, "| `%s` | %s%s |\n", name, meaning, metricLabels(page, name))
 	}
 	return b.String()
 }
 
 var labelPair = regexp.MustCompile(`(\w+)="[^"]*"`)
 
-// metricLabels returns the label names of a metric's first series in a scrape, as a table cell.
+// metricLabels returns a sentence with the label names of a metric's first series in a scrape, if it has any.
 func metricLabels(scrape []byte, metric string) string {
 	var names []string
 	series := regexp.MustCompile(`(?m)^` + metric + `(_count)?\{.*`).Find(scrape)
 	for _, m := range labelPair.FindAllSubmatch(series, -1) {
 		names = append(names, "`"+string(m[1])+"`")
 	}
-	return strings.Join(names, ", ")
+	if len(names) == 0 {
+		return ""
+	}
+	return " Labels: " + strings.Join(names, ", ") + "."
 }
 
 // errorsPage lists the codes in error responses of HashBin, with the statuses that its OpenAPI
