@@ -194,6 +194,7 @@ func (l *Log) restoreIfBehind(fsm raft.FSM, fsmIndex uint64) error {
 func openBolt(o LogOptions) (raftDisk, raft.SnapshotStore, error) {
 	path := filepath.Join(o.Dir, raftFile)
 	warmPageCache(path)
+	// Syncing the freelist at each commit is expensive, and bbolt can rebuild it when it opens the file.
 	bolt, err := raftboltdb.New(raftboltdb.Options{
 		Path:                    path,
 		BoltOptions:             &bbolt.Options{NoFreelistSync: true, FreelistType: bbolt.FreelistMapType, Timeout: time.Second},

@@ -16,6 +16,7 @@ import (
 // offsets (see blobTable), so readers bypass Pebble and read the file directly. Through Pebble,
 // each chunk would go into the block cache. That costs several times the read itself, and evicts
 // rows that small blobs need.
+// Memory mapping and direct I/O are both slower for these reads, and explicit read-ahead is no faster than the kernel's.
 //
 // Each chunk that is read this way is checked by its own CRC, which covers the CID and the chunk
 // number. If the file has another format, the CRC is wrong or the read fails, the caller reads the

@@ -63,6 +63,10 @@ func (s *Store) removeAll(path string) error {
 
 // pebbleOptions returns Pebble options that were chosen by measurement. With Pebble's defaults, small
 // blobs cost several times the CPU time, and each byte is written several times.
+//
+// Memtables are small, because larger ones leave no cache for blocks, which triples the cost of small reads and
+// writes. The high L0 threshold keeps compactions as rare as large memtables would; raising it further trades cheaper
+// writes for equally more expensive reads. Value separation is off because of Pebble's bugs in it in 2025 and 2026.
 func (s *Store) pebbleOptions() *pebble.Options {
 	const (
 		fileBytes  = 64 << 20

@@ -22,7 +22,7 @@ import (
 //
 //   - A new command: define(N, "X", (*tx).x).from(LevelX) in log_types.go.
 //   - A new field of an old command: tag it omitempty, and let the command's
-//     needs method return LevelX when the field is set. The proposer sets the
+//     requiredLevel method return LevelX when the field is set. The proposer sets the
 //     field only when [FSM.Level] is LevelX or above.
 //   - A new field of a stored record: tag it omitempty, and write it only when
 //     t.level() is LevelX or above. Zero must mean the old behaviour.
@@ -59,10 +59,17 @@ const (
 
 	// Level4 is the feature level of version 1.1.0. It adds [FenceEpoch], [ResumeEvents], public objects at any
 	// host, wildcards in policies, permissions by effect, caps on an account's records, and event queues per bucket.
+	// It also enables the blob index, drives, and moving votes between zones.
 	Level4 Level = 4
 
 	// Level5 adds the outages of drives to the event log, [CondemnEarly], erasure coding and [Encryption]. It also
-	// keeps out version 1.1.0, which would erase blobs on protected drives.
+	// keeps out version 1.1.0, which would erase blobs on protected drives. It further adds:
+	//
+	//   - accounts: [InitCluster], [DeleteAccount], and the S3 scopes lock, publish and backdate;
+	//   - buckets: quotas, lifecycle rules by tag, size, date or count alone, partial public access blocks, ownership
+	//     controls, s3.confine_public_objects, and overtaking as an option of a webhook;
+	//   - objects: abuse reports, [ObjectOrigin], and preconditions other than one ETag and "If-None-Match: *";
+	//   - other items: a content type for each upload, and the charset of a paste.
 	Level5 Level = 5
 
 	// LevelNewest is the highest feature level that this program supports.

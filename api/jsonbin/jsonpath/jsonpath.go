@@ -1,6 +1,10 @@
 // Package jsonpath evaluates JSONPath expressions directly on JSON text, with limits on time and
 // memory. It accepts the same expressions and returns the same matches as the npm package jsonpath 1.x,
 // including its JavaScript filters. Each match is returned byte for byte as it appears in the input.
+//
+// Go's libraries have other filter languages and reformat values, so this package uses only a JavaScript parser. The
+// only permitted call is /pattern/flags.test(value). As extensions, $ in a filter is the root, .length works on
+// strings, and unquoted names can contain hyphens and any letters.
 package jsonpath
 
 import (
