@@ -20,11 +20,15 @@ To measure an existing cluster, pass --url and --key, and --admin-url for the
 nodes' resource use. The benchmark uploads random data, which is stored and billed
 for 30 days. To prevent accidental charges, it ignores any stored login.
 
+To measure any other S3 server, pass --s3-url, and set AWS_ACCESS_KEY_ID,
+AWS_SECRET_ACCESS_KEY and, if needed, AWS_SESSION_TOKEN and AWS_REGION. The
+command uploads below a random prefix, and afterwards deletes only those objects.
+
 Workloads:
   put, get  HashBin uploads and downloads
   mixed     both together; see --reads and --keys
   reread    one upload, followed by ten downloads of it
-  s3        S3 uploads and downloads; requires --self
+  s3        S3 uploads and downloads; requires --self or --s3-url
   balance   linearizable reads through a follower
   memory    memory use when idle and during large uploads
 
@@ -45,7 +49,7 @@ on the same machine. To read the results of --profile, run:
 func benchCommand() *cobra.Command {
 	o := bench.DefaultOptions()
 	cmd := &cobra.Command{
-		Use: "bench", Short: "Benchmark an existing or temporary cluster", Args: cobra.NoArgs,
+		Use: "bench", Short: "Benchmark a cluster or any S3 server", Args: cobra.NoArgs,
 		Long: benchHelp,
 	}
 	target := addClientFlags(cmd)
@@ -65,6 +69,10 @@ func benchCommand() *cobra.Command {
 	f.BoolVar(&o.Self, "self", o.Self, "start a temporary cluster of separate processes on free ports")
 	f.IntVar(&o.Nodes, "nodes", o.Nodes, fmt.Sprintf("number of nodes for --self, from 1 to %d", bench.NodesMax))
 	f.StringArrayVar(&o.NodeArgs, "node-arg", o.NodeArgs, "additional flag for the nodes of --self")
+	f.StringSliceVar(&o.S3.URLs, "s3-url", nil, "URLs of an S3 server to measure, without a bucket; requests use them in turn")
+	f.StringVar(&o.S3.Bucket, "s3-bucket", "", "existing bucket for --s3-url; without it, a temporary bucket is created")
+	ignoreEnvironment(f, "s3-url")
+	ignoreEnvironment(f, "s3-bucket")
 	goals := f.Bool("goals", false, "also compare the results with the developers' performance goals for three nodes; a missed goal is not a fault")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if *goals && o.Nodes != bench.DefaultOptions().Nodes {
@@ -78,6 +86,12 @@ func benchCommand() *cobra.Command {
 			return err
 		}
 		o.URLs = target.urls
+		if len(o.S3.URLs) > 0 {
+			o.S3.ReadEnvironment()
+			if !f.Changed("workloads") {
+				o.Workloads = []string{"s3"}
+			}
+		}
 		if w := cmd.ErrOrStderr(); isTerminal(w) {
 			o.Progress = w
 		}

@@ -28,9 +28,17 @@ const (
 	workGet     = "get"
 	workMixed   = "mixed"
 	workReread  = "reread"  // each operation is one put, followed by ten gets of the same content
-	workS3      = "s3"      // S3 puts and gets; needs Options.Self, since only then is there an S3 key
+	workS3      = "s3"      // S3 puts and gets; needs Options.Self or Options.S3
 	workBalance = "balance" // linearizable reads through a follower
 	workMemory  = "memory"  // memory use of idle nodes, and of nodes that receive large uploads
+)
+
+// Kinds of requests for [Generator.Measure], as in [Row.Kind].
+const (
+	HashBinUpload   = workPut
+	HashBinDownload = workGet
+	S3Upload        = workS3 + " " + workPut
+	S3Download      = workS3 + " " + workGet
 )
 
 // WorkloadNames returns the names that Options.Workloads may have.
@@ -55,6 +63,8 @@ type Options struct {
 	Self     bool
 	Nodes    int
 	NodeArgs []string
+	// S3, if it has URLs, is measured instead of a ringbin cluster.
+	S3 S3
 
 	Workloads   []string
 	Sizes       []string      // of content, such as 64KiB; 65 bytes to 1 GiB
@@ -65,8 +75,6 @@ type Options struct {
 	Keys        string        // which content is read: uniform or zipf
 	// IdempotencyKeys adds an Idempotency-Key to each put.
 	IdempotencyKeys bool
-
-	s3 s3Key // set by Run if Self is true
 
 	Dir     string // directory for the fsync measurement and, if Self is true, the nodes' data
 	Profile string // directory for profiles of each node in each workload; "": none
@@ -96,32 +104,42 @@ func Run(ctx context.Context, o Options) (*Report, error) {
 			return nil, err
 		}
 	}
-	if o.Progress == nil {
-		o.Progress = io.Discard
-	}
-	b := &bench{o: &o, sizes: sizes, client: newLoadClient()}
-	defer b.client.CloseIdleConnections()
-	if b.report.Machine, err = measureMachine(o.Dir); err != nil {
+	b := NewGenerator(&o)
+	b.sizes = sizes
+	defer b.Close()
+	if b.report.Machine, err = MeasureMachine(o.Dir); err != nil {
 		return nil, err
 	}
 	if b.report.Floors, err = b.measureBaseline(ctx); err != nil {
 		return nil, err
 	}
-	if !o.Self {
+	switch {
+	case o.Self:
+		err = WithServers(o.Dir, func(s *Servers) error { return b.measureOwnCluster(ctx, s) })
+	case len(o.S3.URLs) > 0:
+		o.URLs = o.S3.URLs
+		err = b.measureEndpoint(ctx)
+	default:
 		err = b.runClusterWorkloads(ctx)
-	} else {
-		err = withOwnCluster(ctx, &o, func(c *ownCluster) error {
-			o.URLs, o.AdminURLs, o.Key, o.s3 = c.urls, c.admins, c.key, c.s3
-			return b.runClusterWorkloads(ctx)
-		})
 	}
 	if err != nil && len(b.report.Rows) == 0 {
 		return nil, err
 	}
-	if b.report.Nodes = len(o.URLs); !o.Self || o.Nodes == goalNodes {
+	if b.report.Nodes = len(o.URLs); o.Nodes == goalNodes && (o.Self || len(o.S3.URLs) == 0) {
 		b.report.Goals = evaluateGoals(&b.report)
 	}
 	return &b.report, err
+}
+
+// measureOwnCluster starts a cluster and runs the workloads against it.
+func (b *Generator) measureOwnCluster(ctx context.Context, s *Servers) error {
+	if err := StartCluster(ctx, s, b.o); err != nil {
+		return err
+	}
+	if err := b.o.S3.CreateBucket(ctx); err != nil {
+		return err
+	}
+	return b.runClusterWorkloads(ctx)
 }
 
 func (o *Options) check() error {
@@ -148,27 +166,62 @@ func (o *Options) check() error {
 		return errors.New("duration: must be greater than 0")
 	case !puts && (slices.Contains(o.Workloads, workGet) || slices.Contains(o.Workloads, workMixed)):
 		return errors.New("workloads: get and mixed download what put uploads, so add put")
-	case !o.Self && o.Key == "":
+	}
+	return o.checkTarget()
+}
+
+// checkTarget checks the options that say what is measured.
+func (o *Options) checkTarget() error {
+	endpoint := len(o.S3.URLs) > 0
+	switch {
+	case endpoint && o.Self:
+		return errors.New("s3-url: cannot be combined with --self")
+	case endpoint && slices.ContainsFunc(o.Workloads, func(w string) bool { return w != workS3 }):
+		return errors.New("workloads: only s3 works with --s3-url")
+	case !endpoint && o.S3.Bucket != "":
+		return errors.New("s3-bucket: requires --s3-url")
+	case o.Self:
+		return nil
+	case !endpoint && o.Key == "":
 		return errors.New("key: required for an existing cluster; use --self to start a temporary one")
-	case !o.Self && len(o.AdminURLs) > 0 && len(o.AdminURLs) != len(o.URLs):
+	case !endpoint && len(o.AdminURLs) > 0 && len(o.AdminURLs) != len(o.URLs):
 		return errors.New("admin-url: expected one for each --url")
-	case o.Profile != "" && !o.Self && len(o.AdminURLs) == 0:
+	case o.Profile != "" && len(o.AdminURLs) == 0:
 		return errors.New("profile: admin-url is required")
+	case endpoint:
+		return o.S3.check()
 	}
 	return nil
 }
 
-// bench is the state of one benchmark run.
-type bench struct {
+// Generator sends the requests of one benchmark run, and remembers what it has uploaded.
+type Generator struct {
 	o      *Options
 	sizes  []int64
 	client *loadClient
 	nodes  *nodes
-	report Report
+	prefix string // of the keys of its S3 objects; it is random, so no other object has it
+	// blobs and objects are the uploads through HashBin and S3, by size.
+	blobs, objects map[int64]*content
+	report         Report
 }
 
+// NewGenerator returns a load generator for the servers in o. The caller must close it.
+func NewGenerator(o *Options) *Generator {
+	if o.Progress == nil {
+		o.Progress = io.Discard
+	}
+	return &Generator{
+		o: o, client: newLoadClient(), nodes: &nodes{}, prefix: randomName() + "/",
+		blobs: map[int64]*content{}, objects: map[int64]*content{},
+	}
+}
+
+// Close closes the generator's connections.
+func (b *Generator) Close() { b.client.CloseIdleConnections() }
+
 // runClusterWorkloads runs all selected workloads against the cluster and adds their results to the report.
-func (b *bench) runClusterWorkloads(ctx context.Context) error {
+func (b *Generator) runClusterWorkloads(ctx context.Context) error {
 	b.nodes = &nodes{urls: b.o.AdminURLs}
 	wanted := func(w string) bool { return slices.Contains(b.o.Workloads, w) }
 	if wanted(workMemory) && b.nodes.hasMetrics() {
@@ -194,28 +247,15 @@ func (b *bench) runClusterWorkloads(ctx context.Context) error {
 }
 
 // measureSize runs and measures the workloads for one content size.
-func (b *bench) measureSize(ctx context.Context, size int64, wanted func(string) bool) error {
-	c := &content{size: size, o: b.o, client: b.client, template: newTemplate(size)}
-	objects := &content{size: size, o: b.o, client: b.client, template: c.template}
-	s3 := wanted(workS3) && b.o.s3.id != ""
-	for _, w := range []struct {
-		name   string
-		on     *content
-		op     func(*loadWorker) (send, error)
-		wanted bool
-	}{
-		{workPut, c, c.uploadRequest, wanted(workPut)},
-		{workGet, c, c.downloadRequest, wanted(workGet)},
-		{workMixed, c, c.mixedRequest, wanted(workMixed)},
-		{workReread, c, c.uploadThenReadRequest, wanted(workReread)},
-		{workS3 + " " + workPut, objects, objects.putObjectRequest, s3},
-		{workS3 + " " + workGet, objects, objects.getObjectRequest, s3},
-	} {
-		if !w.wanted {
+func (b *Generator) measureSize(ctx context.Context, size int64, wanted func(string) bool) error {
+	defer clear(b.blobs) // each has a template of this size
+	defer clear(b.objects)
+	for _, kind := range []string{workPut, workGet, workMixed, workReread, S3Upload, S3Download} {
+		workload, _, _ := strings.Cut(kind, " ")
+		if !wanted(workload) || workload == workS3 && len(b.o.S3.URLs) == 0 {
 			continue
 		}
-		w.on.freezeReadSet(b.o.Keys)
-		row, err := b.measureWorkload(ctx, w.name, size, load{concurrency: b.concurrency(size), duration: b.o.Duration, rate: b.o.Rate, prepare: w.op})
+		row, err := b.Measure(ctx, kind, size, b.concurrency(size))
 		if err != nil {
 			return err
 		}
@@ -224,7 +264,24 @@ func (b *bench) measureSize(ctx context.Context, size int64, wanted func(string)
 	return nil
 }
 
-func (b *bench) concurrency(size int64) int {
+// Measure sends one kind of request for Options.Duration. Downloads must follow uploads of the same API and size.
+func (b *Generator) Measure(ctx context.Context, kind string, size int64, clients int) (Row, error) {
+	if b.blobs[size] == nil {
+		t := newTemplate(size)
+		b.blobs[size] = &content{size: size, o: b.o, client: b.client, template: t}
+		b.objects[size] = &content{size: size, o: b.o, client: b.client, template: t, prefix: b.prefix}
+	}
+	blobs, objects := b.blobs[size], b.objects[size]
+	blobs.freezeReadSet(b.o.Keys)
+	objects.freezeReadSet(b.o.Keys)
+	prepare := map[string]func(*loadWorker) (send, error){
+		workPut: blobs.uploadRequest, workGet: blobs.downloadRequest, workMixed: blobs.mixedRequest, workReread: blobs.uploadThenReadRequest,
+		S3Upload: objects.putObjectRequest, S3Download: objects.getObjectRequest,
+	}[kind]
+	return b.measureWorkload(ctx, kind, size, load{concurrency: clients, duration: b.o.Duration, rate: b.o.Rate, prepare: prepare})
+}
+
+func (b *Generator) concurrency(size int64) int {
 	switch {
 	case b.o.Concurrency > 0:
 		return b.o.Concurrency
@@ -239,7 +296,7 @@ func (b *bench) concurrency(size int64) int {
 }
 
 // measureWorkload runs one workload and reads the metrics of the nodes before and after.
-func (b *bench) measureWorkload(ctx context.Context, kind string, size int64, l load) (Row, error) {
+func (b *Generator) measureWorkload(ctx context.Context, kind string, size int64, l load) (Row, error) {
 	_, _ = fmt.Fprintf(b.o.Progress, "%s %s, %d at once\n", kind, formatSize(size), l.concurrency)
 	stop := b.captureProfiles(ctx, strings.ReplaceAll(kind, " ", "-")+"-"+strings.ReplaceAll(formatSize(size), " ", ""))
 	before, err := b.nodes.sampleMetrics(ctx)
@@ -272,7 +329,7 @@ func (b *bench) measureWorkload(ctx context.Context, kind string, size int64, l 
 
 // measureStrongReads measures linearizable reads of a balance through a follower. Each read must see every
 // change that was committed before it.
-func (b *bench) measureStrongReads(ctx context.Context) error {
+func (b *Generator) measureStrongReads(ctx context.Context) error {
 	follower, err := b.nodes.followerIndex(ctx)
 	if err != nil {
 		return err
@@ -287,7 +344,7 @@ func (b *bench) measureStrongReads(ctx context.Context) error {
 }
 
 // measureLargeUploads measures the memory of the nodes while they receive large uploads.
-func (b *bench) measureLargeUploads(ctx context.Context) error {
+func (b *Generator) measureLargeUploads(ctx context.Context) error {
 	c := &content{size: largeUpload, o: b.o, client: b.client, template: newTemplate(largeUpload)}
 	watch := b.nodes.watchMemory(ctx)
 	row, err := b.measureWorkload(ctx, workMemory, largeUpload, load{concurrency: largeUploads, duration: largeWithin, opsMax: largeUploads, prepare: c.uploadRequest})

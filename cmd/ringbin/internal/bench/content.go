@@ -39,6 +39,7 @@ type content struct {
 	o        *Options
 	client   *loadClient
 	template *template
+	prefix   string // of the keys of S3 objects
 
 	mu     sync.Mutex // protects cids during uploads
 	cids   []storage.CID
@@ -152,14 +153,15 @@ func (c *content) freezeReadSet(keys string) {
 // public.
 func (c *content) downloadRequest(w *loadWorker) (send, error) {
 	cid := c.cidAt(c.choose(w.rng))
-	url := c.nextNodeURL(w) + "/api/content/" + cid.String()
-	hashed := w.rng.IntN(hashEvery) == 0
-	return func(ctx context.Context) error {
-		if hashed {
-			return c.client.getAndVerify(ctx, url, cid)
-		}
-		return c.client.get(ctx, url, nil, cid.Size())
-	}, nil
+	return c.checkedDownload(w, c.nextNodeURL(w)+"/api/content/"+cid.String(), http.Header{}, cid), nil
+}
+
+// checkedDownload returns a function that downloads a URL, and checks its length or its hash against cid.
+func (c *content) checkedDownload(w *loadWorker, url string, header http.Header, cid storage.CID) send {
+	if w.rng.IntN(hashEvery) == 0 {
+		return func(ctx context.Context) error { return c.client.getAndVerify(ctx, url, header, cid) }
+	}
+	return func(ctx context.Context) error { return c.client.get(ctx, url, header, cid.Size()) }
 }
 
 func (c *content) cidAt(i uint64) storage.CID {
@@ -229,11 +231,12 @@ func (c *loadClient) get(ctx context.Context, url string, header http.Header, si
 	return err
 }
 
-func (c *loadClient) getAndVerify(ctx context.Context, url string, cid storage.CID) error {
+func (c *loadClient) getAndVerify(ctx context.Context, url string, header http.Header, cid storage.CID) error {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
 	if err != nil {
 		return err
 	}
+	req.Header = header
 	h := storage.NewHasher()
 	if _, err := c.send(req, h); err != nil {
 		return err

@@ -39,7 +39,8 @@ type Machine struct {
 	SHA512MiBPerSec float64 `json:"sha512_mib_per_second"`
 }
 
-func measureMachine(dir string) (Machine, error) {
+// MeasureMachine measures the CPU, and the disk that holds dir.
+func MeasureMachine(dir string) (Machine, error) {
 	fsyncs, err := fsyncRate(dir)
 	return Machine{CPUs: runtime.NumCPU(), FsyncsPerSecond: fsyncs, SHA512MiBPerSec: hashSpeed()}, err
 }
@@ -77,7 +78,7 @@ func hashSpeed() float64 {
 
 // measureBaseline measures the baseline, with the same client that measures the nodes. The baseline ("floor") is a bare
 // HTTP server in a separate process that answers from memory. The result is the cost of HTTP alone on this machine.
-func (b *bench) measureBaseline(ctx context.Context) ([]Row, error) {
+func (b *Generator) measureBaseline(ctx context.Context) ([]Row, error) {
 	url, stop, err := startBaselineServer(ctx, b.o.Program)
 	if err != nil {
 		return nil, err
@@ -104,7 +105,7 @@ func (b *bench) measureBaseline(ctx context.Context) ([]Row, error) {
 func startBaselineServer(ctx context.Context, program string) (url string, stop func() error, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	cmd := exec.CommandContext(ctx, program, "bench", "floor-server")
-	cmd.Env = nodeEnv(os.TempDir())
+	cmd.Env = Environment(os.TempDir())
 	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) }
 	cmd.WaitDelay = floorStopWithin
 	cmd.Stderr = os.Stderr

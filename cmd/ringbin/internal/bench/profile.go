@@ -23,7 +23,7 @@ const profileMax = 64 * mib
 // captureProfiles takes profiles of every node during a workload, and writes them to files named after the
 // workload. The returned function blocks until the profiles are complete, which may be after the end of a short
 // workload.
-func (b *bench) captureProfiles(ctx context.Context, workload string) (wait func() error) {
+func (b *Generator) captureProfiles(ctx context.Context, workload string) (wait func() error) {
 	if b.o.Profile == "" || b.nodes.floor {
 		return func() error { return nil }
 	}

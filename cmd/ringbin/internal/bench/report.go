@@ -56,7 +56,7 @@ type Row struct {
 // RequestName returns a name such as "S3 upload" if the row measures a single kind of upload or download, and otherwise "".
 func (r *Row) RequestName() string {
 	return map[string]string{
-		workS3 + " " + workPut: "S3 upload", workS3 + " " + workGet: "S3 download", workPut: "HashBin upload", workGet: "HashBin download",
+		S3Upload: "S3 upload", S3Download: "S3 download", HashBinUpload: "HashBin upload", HashBinDownload: "HashBin download",
 	}[r.Kind]
 }
 
