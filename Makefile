@@ -13,7 +13,7 @@ export GO PREFIX DESTDIR VERSION TARGETS
 TAGS := $(shell GO='$(GO)' sh cmd/ringbin/package/tags.sh)
 export GOFLAGS := $(strip -trimpath -tags=$(TAGS) $(GOFLAGS))
 
-.PHONY: docs dev build install dist try-install try-cluster test check race lint chaos soak matrix mutants chaos-teeth sim screens images fixtures upgrade suites bench fuzz clean
+.PHONY: docs dev build install dist try-install try-cluster test check race lint chaos soak matrix mutants chaos-teeth sim screens images fixtures upgrade suites bench compare fuzz clean
 
 dev: build ## three nodes on loopback, with an account, a key and curl lines
 	./bin/ringbin dev --data-dir ./dev
@@ -120,11 +120,16 @@ suites: ## runs the installed S3 clients, compares S3 with the program MINIO, im
 	sh testcluster/suites/run.sh '$(MINIO)' '$(S3_TESTS)' '$(SUBJECT)'
 
 BENCH_RUNS ?= 3
+COMPARE    ?= -page docs/reference/performance.md
+COMPARER   := ./cmd/ringbin/internal/bench/compare
 
-bench: build ## measures one node and three nodes BENCH_RUNS times, and updates the tables and the chart of docs/reference/performance.md
-	set -e; for run in $$(seq $(BENCH_RUNS)); do for nodes in 1 3; do \
-		./bin/ringbin bench --self --nodes $$nodes --duration 3s --workloads put,get,s3,memory --output json; done; done > bin/bench.json
-	$(GO) run ./cmd/ringbin/internal/bench/figures docs/reference/performance.md < bin/bench.json
+bench: build ## measures single requests on one node and on three nodes BENCH_RUNS times; needs no other programs
+	$(GO) build -o bin/compare $(COMPARER)
+	bin/compare -runs $(BENCH_RUNS) -systems ringbin-1,ringbin-3 -jobs idle,requests -out bin/bench.json
+
+compare: build ## measures ringbin beside the installed S3 servers and the program BASELINE, and updates docs/reference/performance.md unless COMPARE has other flags, such as -help
+	$(GO) build -o bin/compare $(COMPARER)
+	sh $(COMPARER)/isolate.sh bin/compare -runs $(BENCH_RUNS) -baseline '$(BASELINE)' $(COMPARE)
 
 fuzz: ## each fuzzer for FUZZTIME
 	@set -e; for p in $$($(GO) list ./...); do \

@@ -11,7 +11,7 @@ import (
 
 // The chart shows the Markdown table that follows chartMarker, and is saved beside the page as chartFile.
 const (
-	chartMarker = "<!-- make bench draws this table -->\n"
+	chartMarker = "<!-- make compare writes the jobs from here -->\n"
 	chartFile   = "jobs.svg"
 )
 
@@ -49,8 +49,9 @@ func parseJobTable(page string) (jobTable, error) {
 		}
 		times := make([]float64, len(t.systems))
 		for i, cell := range row[1:] {
+			seconds, _, _ := strings.Cut(cell, " ") // without the spread
 			var err error
-			if times[i], err = strconv.ParseFloat(strings.Trim(cell, "*"), 64); err != nil {
+			if times[i], err = strconv.ParseFloat(strings.ReplaceAll(seconds, ",", ""), 64); err != nil {
 				return jobTable{}, fmt.Errorf("the row %q: %w", row[0], err)
 			}
 		}

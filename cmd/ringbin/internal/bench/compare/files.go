@@ -1,0 +1,100 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"io"
+	"io/fs"
+	"maps"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+)
+
+// The small files have random data, grow evenly from smallMin to smallMax bytes, and are spread over smallFolders.
+const (
+	smallDir, largeDir = "small", "large"
+	smallMin, smallMax = 200, 21_200
+	smallFolders       = 30
+)
+
+// files are the local files of the rclone jobs.
+type files struct {
+	dir   string
+	bytes map[string]float64 // in smallDir and in largeDir
+}
+
+func (f *files) downloads() string { return filepath.Join(f.dir, "downloads") }
+
+// create writes the files that the jobs upload.
+func (f *files) create(s sizes, jobs []job) error {
+	random := rand.NewChaCha8([32]byte{})
+	f.bytes = map[string]float64{}
+	write := func(dir, name string, size int64) error {
+		path := filepath.Join(f.dir, dir, name)
+		if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
+			return err
+		}
+		file, err := os.Create(path)
+		if err != nil {
+			return err
+		}
+		f.bytes[dir] += float64(size)
+		_, err = io.CopyN(file, random, size)
+		return errors.Join(err, file.Close())
+	}
+	has := func(name string) bool { return slices.ContainsFunc(jobs, func(j job) bool { return j.name == name }) }
+	for i := 0; has(jobUploadSmall) && i < s.SmallFiles; i++ {
+		name := filepath.Join(strconv.Itoa(i%smallFolders), strconv.Itoa(i))
+		if err := write(smallDir, name, int64(smallMin+i*(smallMax-smallMin)/s.SmallFiles)); err != nil {
+			return err
+		}
+	}
+	if has(jobUploadLarge) {
+		return write(largeDir, "file", s.LargeBytes)
+	}
+	return nil
+}
+
+// compareTrees fails unless two directories have the same files.
+func compareTrees(uploaded, downloaded string) error {
+	want, err := checksums(uploaded)
+	if err != nil {
+		return err
+	}
+	got, err := checksums(downloaded)
+	if err != nil {
+		return err
+	}
+	if !maps.Equal(want, got) {
+		return fmt.Errorf("the %d downloaded files differ from the %d uploaded ones", len(got), len(want))
+	}
+	return nil
+}
+
+// checksum identifies the content of a file well enough to notice an accident, at a fraction of the cost of a hash.
+type checksum struct {
+	size int64
+	crc  uint32
+}
+
+func checksums(dir string) (map[string]checksum, error) {
+	sums := map[string]checksum{}
+	tree := os.DirFS(dir)
+	return sums, fs.WalkDir(tree, ".", func(name string, entry fs.DirEntry, err error) error {
+		if err != nil || entry.IsDir() {
+			return err
+		}
+		file, err := tree.Open(name)
+		if err != nil {
+			return err
+		}
+		h := crc32.NewIEEE()
+		size, err := io.Copy(h, file)
+		sums[name] = checksum{size, h.Sum32()}
+		return errors.Join(err, file.Close())
+	})
+}

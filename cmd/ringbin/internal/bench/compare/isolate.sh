@@ -1,0 +1,11 @@
+#!/bin/sh
+# isolate.sh COMMAND... runs a command in its own network and PID namespaces. So its servers cannot reach another
+# host, and they exit with it.
+#
+# "quickack" turns off delayed ACKs, for all servers and clients alike. Garage leaves Nagle's algorithm on, so the second
+# write of a message would wait 40 ms for the ACK of the first.
+exec unshare --map-root-user --net --pid --fork --kill-child --mount-proc sh -ec '
+	PATH=$PATH:/usr/sbin:/sbin
+	ip link set lo up
+	ip route replace local 127.0.0.1 dev lo table local quickack 1
+	exec "$@"' sh "$@"

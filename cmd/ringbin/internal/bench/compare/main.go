@@ -1,0 +1,112 @@
+// Command compare measures ringbin beside other S3 servers, or beside another build of ringbin. It runs jobs with rclone
+// and single requests with the load generator of "ringbin bench". It prints the results, saves them as JSON, and can
+// write them into the manual. "make compare" and "make bench" call it.
+package main
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"os"
+	"os/signal"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+
+	"ringbin/cmd/ringbin/internal/bench"
+	"ringbin/storage/quantity"
+)
+
+// options are the command's flags.
+type options struct {
+	ringbin, baseline string
+	nodeArgs          []string
+	systems, jobs     []string
+	runs              int
+	sizes             sizes
+	idle              time.Duration
+	dir, profiles     string
+	out, from, page   string
+}
+
+func main() {
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	for _, name := range bench.RuntimeVariables() {
+		_ = os.Unsetenv(name) // servers run with their defaults; the name is valid
+	}
+	err := run(ctx, os.Args[1:], os.Stdout, os.Stderr)
+	stop()
+	if err != nil && !errors.Is(err, flag.ErrHelp) {
+		_, _ = fmt.Fprintln(os.Stderr, "compare:", err)
+		os.Exit(1)
+	}
+}
+
+func parseFlags(args []string, usage io.Writer) (*options, error) {
+	o := &options{sizes: sizes{LargeBytes: 1 << 30}}
+	f := flag.NewFlagSet("compare", flag.ContinueOnError)
+	f.SetOutput(usage)
+	list := func(to *[]string) func(string) error {
+		return func(s string) error { *to = strings.Split(s, ","); return nil }
+	}
+	f.StringVar(&o.ringbin, "ringbin", "bin/ringbin", "the ringbin `program` to measure")
+	f.StringVar(&o.baseline, "baseline", "", "another ringbin `program`, for the systems baseline-1 and baseline-3")
+	f.Func("node-arg", "additional `flag` for the nodes of -ringbin, but not of -baseline", func(s string) error { o.nodeArgs = append(o.nodeArgs, s); return nil })
+	f.Func("systems", "comma-separated `names` from "+strings.Join(systemNames(), ", ")+" (default: all that are installed)", list(&o.systems))
+	f.Func("jobs", "comma-separated `names` from "+strings.Join(jobNames(), ", ")+"; a job includes the upload that it needs (default: all)", list(&o.jobs))
+	f.IntVar(&o.runs, "runs", 3, "number of runs, each with new servers")
+	f.IntVar(&o.sizes.SmallFiles, "files", 3000, "number of small files")
+	f.Func("large", "`size` of the large file (default 1GiB)", func(s string) (err error) { o.sizes.LargeBytes, err = quantity.ParseSize(s); return err })
+	f.DurationVar(&o.sizes.Duration, "duration", 2*time.Second, "duration of each kind of request")
+	f.DurationVar(&o.idle, "idle", 2*time.Second, "duration of the job idle")
+	f.StringVar(&o.dir, "dir", os.TempDir(), "`directory` on the disk to measure")
+	f.StringVar(&o.profiles, "profiles", "", "`directory` for a CPU profile of each ringbin node in each job and run")
+	f.StringVar(&o.out, "out", "bin/compare.json", "`file` for the raw results")
+	f.StringVar(&o.from, "from", "", "`file` with raw results to use instead of measuring")
+	f.StringVar(&o.page, "page", "", "Markdown `file` whose tables and chart to rewrite")
+	if err := f.Parse(args); err != nil {
+		return nil, err
+	}
+	switch {
+	case f.NArg() > 0:
+		return nil, fmt.Errorf("unexpected argument %q; -help lists the flags", f.Arg(0))
+	case o.runs < 1 || o.sizes.SmallFiles < 1 || o.sizes.LargeBytes < 1 || o.sizes.Duration <= 0 || o.idle <= 0:
+		return nil, errors.New("-runs, -files, -large, -duration and -idle must be greater than 0")
+	case o.page != "" && o.jobs != nil:
+		return nil, errors.New("-page needs all jobs; remove -jobs")
+	}
+	return o, errors.Join(checkNames("-systems", o.systems, systemNames()), checkNames("-jobs", o.jobs, jobNames()))
+}
+
+func checkNames(option string, names, known []string) error {
+	for _, name := range names {
+		if !slices.Contains(known, name) {
+			return fmt.Errorf("%s: %q is not one of %s", option, name, strings.Join(known, ", "))
+		}
+	}
+	return nil
+}
+
+func run(ctx context.Context, args []string, stdout, stderr io.Writer) error {
+	o, err := parseFlags(args, stderr)
+	if err != nil {
+		return err
+	}
+	var r *results
+	if o.from != "" {
+		r, err = readResults(o.from)
+	} else {
+		r, err = measureAll(ctx, o, stderr)
+	}
+	if err != nil {
+		return err
+	}
+	printResults(stdout, r)
+	if o.page == "" {
+		return nil
+	}
+	return writePage(o.page, r)
+}

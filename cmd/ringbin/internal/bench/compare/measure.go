@@ -1,0 +1,209 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"ringbin/cmd/ringbin/internal/bench"
+)
+
+// Servers are quiet when they use less than quietCPUs during quietWindow. Some never are, so the wait is limited.
+const (
+	quietCPUs   = 0.15
+	quietWindow = 200 * time.Millisecond
+	quietWithin = 10 * time.Second
+)
+
+// measureAll measures the selected systems. It saves the results after each trial, so that a failure loses only one.
+func measureAll(ctx context.Context, o *options, progress io.Writer) (_ *results, err error) {
+	systems, err := selectSystems(o, progress)
+	if err != nil {
+		return nil, err
+	}
+	jobs := selectJobs(o)
+	r, err := describeSetup(ctx, o, systems, jobs)
+	if err != nil {
+		return nil, err
+	}
+	local := &files{}
+	if local.dir, err = os.MkdirTemp(o.dir, "ringbin-compare-"); err != nil {
+		return nil, err
+	}
+	defer func() { err = errors.Join(err, os.RemoveAll(local.dir)) }()
+	if err := local.create(o.sizes, jobs); err != nil {
+		return nil, err
+	}
+	for run := range o.runs {
+		for _, i := range order(len(systems), run) {
+			t := &trial{o: o, system: systems[i], run: run + 1, files: local, progress: progress}
+			measured, err := t.measure(ctx, jobs)
+			if err != nil {
+				return nil, fmt.Errorf("%s, run %d: %w", t.system.name, t.run, err)
+			}
+			r.Systems[i].Runs = append(r.Systems[i].Runs, measured)
+			if err := r.save(o.out); err != nil {
+				return nil, err
+			}
+		}
+	}
+	return r, nil
+}
+
+// order returns the indexes of n systems in the order of a run. Every second run is reversed, so that a machine that
+// gets slower or faster favors no system.
+func order(n, run int) []int {
+	indexes := make([]int, n)
+	for i := range indexes {
+		indexes[i] = i
+	}
+	if run%2 == 1 {
+		slices.Reverse(indexes)
+	}
+	return indexes
+}
+
+// describeSetup returns results that have the machine and the versions, but no runs yet.
+func describeSetup(ctx context.Context, o *options, systems []system, jobs []job) (r *results, err error) {
+	r = &results{Sizes: o.sizes}
+	r.Machine.Processor, r.Machine.MemoryBytes = describeHardware()
+	if r.Machine.Machine, err = bench.MeasureMachine(o.dir); err != nil {
+		return nil, err
+	}
+	if slices.ContainsFunc(jobs, func(j job) bool { return j.group == groupRclone }) {
+		if r.Rclone, err = version(ctx, "rclone", "version"); err != nil {
+			return nil, fmt.Errorf("install rclone, or use make bench, which does not need it: %w", err)
+		}
+	}
+	for _, s := range systems {
+		v, err := version(ctx, s.program, s.versionArg)
+		if err != nil {
+			return nil, err
+		}
+		r.Systems = append(r.Systems, systemResults{Name: s.name, Version: v})
+	}
+	return r, nil
+}
+
+// trial is one run of one system, with new servers and an empty bucket.
+type trial struct {
+	o        *options
+	system   system
+	run      int
+	files    *files
+	progress io.Writer
+
+	servers   *bench.Servers
+	target    bench.Options
+	generator *bench.Generator
+	last      usage // after the previous job
+}
+
+func (t *trial) measure(ctx context.Context, jobs []job) (runResults, error) {
+	measured := runResults{}
+	return measured, bench.WithServers(t.o.dir, func(s *bench.Servers) (err error) {
+		defer func() { err = errors.Join(err, s.Kill()) }()
+		t.servers, t.target = s, bench.DefaultOptions()
+		t.target.Program, t.target.Nodes, t.target.NodeArgs = t.system.program, t.system.replicas, t.system.nodeArgs
+		t.generator = bench.NewGenerator(&t.target)
+		defer t.generator.Close()
+		if err := t.start(ctx); err != nil {
+			return err
+		}
+		for _, j := range jobs {
+			if !j.runsOn(t.system) {
+				continue
+			}
+			m, err := t.measureJob(ctx, j)
+			if err != nil {
+				return fmt.Errorf("%s: %w", j.name, err)
+			}
+			measured[j.name] = m
+			_, _ = fmt.Fprintf(t.progress, "run %d of %d  %-10s  %-19s  %6.2f s  %6.2f s of server CPU\n", t.run, t.o.runs, t.system.name, j.name, m.Seconds, m.CPUSeconds)
+		}
+		return nil
+	})
+}
+
+// start starts the servers and creates the bucket. A few uploads of a size that no job reads absorb the work that servers
+// do only once, such as creating SeaweedFS's volumes.
+func (t *trial) start(ctx context.Context) (err error) {
+	if err := t.system.start(ctx, t.servers, &t.target); err != nil {
+		return err
+	}
+	if err := t.servers.WaitFor(ctx, "a bucket", t.target.S3.CreateBucket); err != nil {
+		return err
+	}
+	t.target.Duration = quietWindow
+	err = t.servers.WaitFor(ctx, "uploads", func(ctx context.Context) error {
+		row, err := t.generator.Measure(ctx, bench.S3Upload, 4<<10, len(t.target.S3.URLs))
+		if err == nil && row.Failed > 0 {
+			err = errors.New(row.FirstError)
+		}
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	t.target.Duration = t.o.sizes.Duration
+	return t.settle(ctx)
+}
+
+func (t *trial) measureJob(ctx context.Context, j job) (m measurement, err error) {
+	stopProfiles := func() error { return nil }
+	if t.o.profiles != "" {
+		stem := filepath.Join(t.o.profiles, fmt.Sprintf("%s-%s-run%d", t.system.name, j.name, t.run))
+		if stopProfiles, err = startProfiles(ctx, t.target.AdminURLs, stem); err != nil {
+			return m, err
+		}
+	}
+	pids, before := t.servers.PIDs(), t.last
+	began, cpuBefore := time.Now(), cpuSeconds(pids)
+	err = j.run(ctx, t, &m)
+	m.Seconds = time.Since(began).Seconds()
+	cpuAfter := cpuSeconds(pids)
+	if err = errors.Join(err, stopProfiles()); err == nil && j.verify != nil {
+		err = j.verify(ctx, t)
+	}
+	if err == nil {
+		err = t.settle(ctx)
+	}
+	m.CPUSeconds, m.CPUAfterSeconds = cpuAfter-cpuBefore, cpuSeconds(pids)-cpuAfter
+	m.MemoryBytes, m.PeakMemoryBytes = t.last.resident, t.last.peak
+	m.WrittenBytes, m.DiskBytes = t.last.written-before.written, t.last.disk-before.disk
+	return m, err
+}
+
+// usage is what servers use, in bytes. All values are 0 on other systems than Linux.
+type usage struct{ resident, peak, written, disk float64 }
+
+// settle waits for the servers' background work and for the disk, so that the next job does not pay for them.
+func (t *trial) settle(ctx context.Context) error {
+	pids := t.servers.PIDs()
+	for deadline := time.Now().Add(quietWithin); time.Now().Before(deadline); {
+		before := cpuSeconds(pids)
+		if err := pause(ctx, quietWindow); err != nil {
+			return err
+		}
+		if cpuSeconds(pids)-before < quietCPUs*quietWindow.Seconds() {
+			break
+		}
+	}
+	err := syncDisk(t.servers.Dir)
+	t.last = readUsage(pids, t.servers.Dir)
+	return err
+}
+
+func pause(ctx context.Context, d time.Duration) error {
+	select {
+	case <-ctx.Done():
+		return ctx.Err()
+	case <-time.After(d):
+		return nil
+	}
+}

@@ -1,0 +1,82 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+)
+
+// A generated part of the page lies between the line that beginMarker returns and endMarker.
+const endMarker = "<!-- to here -->\n"
+
+func beginMarker(part string) string {
+	return "<!-- make compare writes the " + part + " from here -->\n"
+}
+
+// writePage rewrites the generated parts of a Markdown file, and the chart beside it. It omits the baseline, because
+// the manual describes only the current version.
+func writePage(file string, all *results) error {
+	r := *all
+	r.Systems = slices.DeleteFunc(slices.Clone(r.Systems), func(s systemResults) bool { return systemNamed(s.Name).isBaseline() })
+	if err := r.checkComplete(); err != nil {
+		return err
+	}
+	text, err := os.ReadFile(file)
+	if err != nil {
+		return err
+	}
+	page := string(text)
+	for part, tables := range map[string][]table{"jobs": {r.secondsTable()}, "requests": r.requestTables(), "resources": {r.resourceTable()}} {
+		var body strings.Builder
+		for _, t := range tables {
+			body.WriteString("\n" + t.markdown())
+		}
+		if page, err = replacePart(page, part, body.String()); err != nil {
+			return fmt.Errorf("%s: %w", file, err)
+		}
+	}
+	if page, err = replacePart(page, "setup", "\n"+r.describe()); err != nil {
+		return fmt.Errorf("%s: %w", file, err)
+	}
+	chart, err := drawChart(page)
+	if err != nil {
+		return err
+	}
+	return errors.Join(os.WriteFile(file, []byte(page), 0o644), os.WriteFile(filepath.Join(filepath.Dir(file), chartFile), []byte(chart), 0o644))
+}
+
+// checkComplete fails unless every system has a result for each of its jobs.
+func (r *results) checkComplete() error {
+	for _, s := range r.Systems {
+		for _, j := range allJobs(r.Sizes) {
+			if j.runsOn(systemNamed(s.Name)) && s.values(j.name, timeOf) == nil {
+				return fmt.Errorf("-page needs all jobs, but the results of %s lack %s", s.Name, j.name)
+			}
+		}
+	}
+	return nil
+}
+
+func replacePart(page, part, body string) (string, error) {
+	begin := beginMarker(part)
+	before, rest, _ := strings.Cut(page, begin)
+	_, after, found := strings.Cut(rest, endMarker)
+	if !found {
+		return "", fmt.Errorf("expected the lines %q and %q", strings.TrimSpace(begin), strings.TrimSpace(endMarker))
+	}
+	return before + begin + body + "\n" + endMarker + after, nil
+}
+
+func (t table) markdown() string {
+	var b strings.Builder
+	for i, row := range t {
+		b.WriteString("| " + strings.Join(row, " | ") + " |\n")
+		if i == 0 {
+			b.WriteString(strings.Repeat("|---", len(row)) + "|\n")
+		}
+	}
+	return b.String()
+}

@@ -1,0 +1,216 @@
+package main
+
+import (
+	"fmt"
+	"io"
+	"math"
+	"slices"
+	"strings"
+	"text/tabwriter"
+
+	"github.com/dustin/go-humanize"
+)
+
+const mib = 1 << 20
+
+// table is a heading followed by rows of cells.
+type table [][]string
+
+// add adds a row, unless it has no values.
+func (t *table) add(title string, cells []string) {
+	if strings.Join(cells, "") != "" {
+		*t = append(*t, append([]string{title}, cells...))
+	}
+}
+
+// newTable returns a table with a column for each system.
+func (r *results) newTable(heading string) table {
+	return table{append([]string{heading}, r.cells(func(s systemResults) string { return systemNamed(s.Name).title() })...)}
+}
+
+func (r *results) cells(of func(systemResults) string) []string {
+	cells := make([]string, len(r.Systems))
+	for i, s := range r.Systems {
+		cells[i] = of(s)
+	}
+	return cells
+}
+
+// jobTable returns a table with a row for each job of a group.
+func (r *results) jobTable(heading, group string, cell func(s systemResults, job string) string) table {
+	t := r.newTable(heading)
+	for _, j := range allJobs(r.Sizes) {
+		if j.group == group {
+			t.add(j.title, r.cells(func(s systemResults) string { return cell(s, j.name) }))
+		}
+	}
+	return t
+}
+
+// withSpread returns a function that formats the median and the spread of one value of a job.
+func withSpread(of func(measurement) float64) func(systemResults, string) string {
+	return func(s systemResults, job string) string { return formatSpread(s.values(job, of)) }
+}
+
+func timeOf(m measurement) float64 { return m.Seconds / m.operations() }
+
+func cpuOf(m measurement) float64 { return m.CPUSeconds / m.operations() }
+
+func (r *results) secondsTable() table { return r.jobTable("Seconds", groupRclone, withSpread(timeOf)) }
+
+func (r *results) requestTables() []table {
+	return []table{
+		r.jobTable("Requests per second", groupRequests, withSpread(func(m measurement) float64 { return m.Requests.OpsPerSec })),
+		r.jobTable("Latency in ms, p50/p99", groupRequests, func(s systemResults, job string) string {
+			p50 := formatMedian(s.values(job, func(m measurement) float64 { return m.Requests.P50Millis }))
+			if p50 == "" {
+				return ""
+			}
+			return p50 + "/" + formatMedian(s.values(job, func(m measurement) float64 { return m.Requests.P99Millis }))
+		}),
+		r.jobTable("Server CPU per request in ms", groupRequests, func(s systemResults, job string) string {
+			return formatMedian(s.values(job, func(m measurement) float64 { return 1000 * cpuOf(m) }))
+		}),
+	}
+}
+
+func (r *results) resourceTable() table {
+	t := r.newTable("Total for all processes")
+	add := func(title, job string, of func(measurement) float64) {
+		t.add(title, r.cells(func(s systemResults) string { return formatMedian(s.values(job, of)) }))
+	}
+	add("Idle memory (MiB)", jobIdle, func(m measurement) float64 { return m.MemoryBytes / mib })
+	t.add("Peak memory (MiB)", r.cells(func(s systemResults) string {
+		peaks := make([]float64, len(s.Runs))
+		for i, run := range s.Runs {
+			for _, m := range run {
+				peaks[i] = max(peaks[i], m.PeakMemoryBytes/mib)
+			}
+		}
+		return formatMedian(peaks)
+	}))
+	add("Idle CPU (ms per second)", jobIdle, func(m measurement) float64 { return 1000 * m.CPUSeconds / m.Seconds })
+	occupied := func(m measurement) float64 { return m.DiskBytes / m.UploadedBytes }
+	written := func(m measurement) float64 { return m.WrittenBytes / m.UploadedBytes }
+	add("Bytes on disk per byte stored, small files", jobUploadSmall, occupied)
+	add("Bytes on disk per byte stored, large file", jobUploadLarge, occupied)
+	add("Bytes written per byte stored, small files", jobUploadSmall, written)
+	add("Bytes written per byte stored, large file", jobUploadLarge, written)
+	return t
+}
+
+// ratioTable divides ringbin's cost of each job by that of the systems that it is compared with. It pairs the values of
+// the same run, which were measured one after the other.
+func (r *results) ratioTable(heading string, cost func(measurement) float64) table {
+	named := func(name string) systemResults {
+		if i := slices.IndexFunc(r.Systems, func(s systemResults) bool { return s.Name == name }); i >= 0 {
+			return r.Systems[i]
+		}
+		return systemResults{}
+	}
+	pairs := slices.DeleteFunc([][2]string{{ringbin1, minIO}, {ringbin3, seaweedFS}, {ringbin1, baseline1}, {ringbin3, baseline3}},
+		func(p [2]string) bool { return named(p[0]).Runs == nil || named(p[1]).Runs == nil })
+	t := table{{heading}}
+	for _, p := range pairs {
+		t[0] = append(t[0], p[0]+" / "+p[1])
+	}
+	for _, j := range allJobs(r.Sizes) {
+		if j.name == jobIdle {
+			continue
+		}
+		cells := make([]string, len(pairs))
+		for i, p := range pairs {
+			cells[i] = formatRatios(named(p[0]).values(j.name, cost), named(p[1]).values(j.name, cost))
+		}
+		t.add(j.title, cells)
+	}
+	return t
+}
+
+// printResults prints all tables that have rows.
+func printResults(w io.Writer, r *results) {
+	_, _ = fmt.Fprint(w, "\n", r.describe())
+	for _, t := range slices.Concat(
+		[]table{r.secondsTable(), r.jobTable("Server CPU seconds", groupRclone, withSpread(cpuOf))},
+		r.requestTables(),
+		[]table{r.resourceTable(), r.ratioTable("Ratio of times (range)", timeOf), r.ratioTable("Ratio of server CPU (range)", cpuOf)},
+	) {
+		if len(t) == 1 {
+			continue
+		}
+		tw := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
+		for _, row := range t {
+			_, _ = fmt.Fprint(tw, "\n", strings.Join(row, "\t"))
+		}
+		_, _ = fmt.Fprintln(tw)
+		_ = tw.Flush() // there is no other place to report an error
+	}
+}
+
+// describe returns a paragraph about the machine, the versions and the runs.
+func (r *results) describe() string {
+	var versions []string
+	runs := math.MaxInt
+	for _, s := range r.Systems {
+		runs = min(runs, len(s.Runs))
+		if v := systemNamed(s.Name).product + " " + s.Version; !slices.Contains(versions, v) {
+			versions = append(versions, v)
+		}
+	}
+	if r.Rclone != "" {
+		versions = append(versions, "rclone "+r.Rclone)
+	}
+	return fmt.Sprintf("- Machine: %s\n- Versions: %s.\n- Runs: %d, with %s for each kind of request.\n", r.Machine.describe(), strings.Join(versions, ", "), runs, r.Sizes.Duration)
+}
+
+func (m machine) describe() string {
+	return fmt.Sprintf("%d CPUs (%s), %.0f GiB of memory, %s fsyncs per second, and %s MiB/s of SHA-512 on one core.",
+		m.CPUs, m.Processor, m.MemoryBytes/(1<<30), formatNumber(m.FsyncsPerSecond), formatNumber(m.SHA512MiBPerSec))
+}
+
+// formatMedian formats the median of values. It returns "" if nothing was measured.
+func formatMedian(values []float64) string {
+	if len(values) == 0 || median(values) == 0 {
+		return ""
+	}
+	return formatNumber(median(values))
+}
+
+// formatSpread adds half the range of several values to their median, such as "9.40 ±3%".
+func formatSpread(values []float64) string {
+	text := formatMedian(values)
+	if text == "" || len(values) == 1 {
+		return text
+	}
+	return fmt.Sprintf("%s ±%.0f%%", text, 100*(slices.Max(values)-slices.Min(values))/2/math.Abs(median(values)))
+}
+
+// formatRatios formats the median and the range of a[i]/b[i].
+func formatRatios(a, b []float64) string {
+	var ratios []float64
+	for i := range min(len(a), len(b)) {
+		if b[i] > 0 {
+			ratios = append(ratios, a[i]/b[i])
+		}
+	}
+	if ratios == nil {
+		return ""
+	}
+	return fmt.Sprintf("%.2f (%.2f to %.2f)", median(ratios), slices.Min(ratios), slices.Max(ratios))
+}
+
+// formatNumber formats a measurement with three significant digits, but with at most two decimals.
+func formatNumber(v float64) string {
+	switch {
+	case v < 10:
+		return fmt.Sprintf("%.2f", v)
+	case v < 100:
+		return fmt.Sprintf("%.1f", v)
+	}
+	return humanize.Comma(int64(math.Round(v)))
+}
+
+// formatSize formats a number of bytes, such as "64 KiB".
+func formatSize(bytes int64) string {
+	return strings.Replace(humanize.IBytes(uint64(bytes)), ".0 ", " ", 1)
+}

@@ -1,0 +1,115 @@
+package main
+
+import (
+	"io"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"ringbin/cmd/ringbin/internal/bench"
+)
+
+// sampleSystem returns a system with one run for each time, which all its jobs take.
+func sampleSystem(name, version string, times ...float64) systemResults {
+	s := systemResults{Name: name, Version: version}
+	for _, seconds := range times {
+		run := runResults{}
+		for _, j := range allJobs(sizes{}) {
+			m := measurement{Seconds: seconds, CPUSeconds: 2, MemoryBytes: 60 * mib, PeakMemoryBytes: 90 * mib, DiskBytes: 300, WrittenBytes: 700, UploadedBytes: 100}
+			if j.group == groupRequests {
+				m.Seconds, m.Requests = 1, &bench.Row{Ops: int64(8000 / seconds), OpsPerSec: 8000 / seconds, P50Millis: seconds, P99Millis: 50}
+			}
+			if j.runsOn(systemNamed(name)) {
+				run[j.name] = m
+			}
+		}
+		s.Runs = append(s.Runs, run)
+	}
+	return s
+}
+
+// runOnSample runs the command on saved results and a copy of the manual's page. It returns the output and the page.
+func runOnSample(t *testing.T, change func(*results)) (output, page string, err error) {
+	t.Helper()
+	r := &results{Sizes: sizes{SmallFiles: 3000, LargeBytes: 1 << 30}, Systems: []systemResults{
+		sampleSystem(baseline1, "0.9", 8, 8, 8), sampleSystem(ringbin1, "7.0", 2, 8, 4), sampleSystem(minIO, "RELEASE.X", 1, 10, 8),
+	}}
+	change(r)
+	dir := t.TempDir()
+	saved, file := filepath.Join(dir, "results.json"), filepath.Join(dir, "page.md")
+	text, err := os.ReadFile(manualDir + "performance.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := os.WriteFile(file, text, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if err := r.save(saved); err != nil {
+		t.Fatal(err)
+	}
+	var out strings.Builder
+	runErr := run(t.Context(), []string{"-from", saved, "-page", file}, &out, io.Discard)
+	if text, err = os.ReadFile(file); err != nil {
+		t.Fatal(err)
+	}
+	return regexp.MustCompile(`  +`).ReplaceAllString(out.String(), " | "), string(text), runErr
+}
+
+func expectLines(t *testing.T, text string, lines ...string) {
+	t.Helper()
+	for _, want := range lines {
+		if !strings.Contains(text, "\n"+want+"\n") {
+			t.Errorf("the line %q is missing in:\n%s", want, text)
+		}
+	}
+}
+
+func TestPageHasMediansWithoutBaseline(t *testing.T) {
+	t.Parallel()
+	_, page, err := runOnSample(t, func(*results) {})
+	if err != nil {
+		t.Fatal(err)
+	}
+	expectLines(t, page,
+		"- Versions: ringbin 7.0, MinIO RELEASE.X.",
+		"| Seconds | ringbin, 1 node | MinIO, 1 node |",
+		"| Upload 3,000 small files | 4.00 ±75% | 8.00 ±56% |",
+		"| HashBin upload, 1 KiB × 64 | 2,000 ±75% |  |",
+		"| S3 download, 1 MiB × 8 | 4.00/50.0 | 8.00/50.0 |",
+		"| S3 download, 1 MiB × 8 | 1.00 | 2.00 |",
+		"| Peak memory (MiB) | 90.0 | 90.0 |",
+		"| Bytes on disk per byte stored, large file | 3.00 | 3.00 |",
+		"## Fault injection",
+	)
+}
+
+// TestRatiosPairTheRuns has a median of the ratios, 0.8, that differs from the ratio of the medians, 0.5.
+func TestRatiosPairTheRuns(t *testing.T) {
+	t.Parallel()
+	output, _, err := runOnSample(t, func(*results) {})
+	if err != nil {
+		t.Fatal(err)
+	}
+	expectLines(t, output,
+		"Ratio of times (range) | ringbin-1 / minio | ringbin-1 / baseline-1",
+		"Upload 1 GiB | 0.80 (0.50 to 2.00) | 0.50 (0.25 to 1.00)",
+		"S3 upload, 1 KiB × 64 | 0.80 (0.50 to 2.00) | 0.50 (0.25 to 1.00)",
+	)
+}
+
+func TestIncompleteResultsLeaveThePage(t *testing.T) {
+	t.Parallel()
+	_, page, err := runOnSample(t, func(r *results) { r.Systems[2].Runs = nil })
+	if err == nil || strings.Contains(page, "RELEASE.X") {
+		t.Errorf("got %v, and the page:\n%s", err, page)
+	}
+}
+
+func TestMedianOfEvenNumber(t *testing.T) {
+	t.Parallel()
+	if got := median([]float64{9, 1, 2, 4}); got != 3 {
+		t.Errorf("got %g, want 3", got)
+	}
+}

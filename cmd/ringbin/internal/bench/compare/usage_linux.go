@@ -1,0 +1,77 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"math"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"time"
+
+	"golang.org/x/sys/unix"
+)
+
+// cpuSeconds returns the CPU time of processes. Their CPU clocks are exact, whereas /proc counts in steps of 10 ms.
+func cpuSeconds(pids []int) float64 {
+	var total time.Duration
+	for _, pid := range pids {
+		var t unix.Timespec
+		if unix.ClockGettime(int32(^pid<<3|2), &t) == nil { // the id that clock_getcpuclockid(3) returns
+			total += time.Duration(t.Nano())
+		}
+	}
+	return total.Seconds()
+}
+
+// readUsage returns the usage of processes whose data is in the subdirectories of dir.
+func readUsage(pids []int, dir string) usage {
+	var u usage
+	for _, pid := range pids {
+		proc := fmt.Sprintf("/proc/%d/", pid)
+		u.resident += 1024 * procNumber(proc+"status", "VmRSS")
+		u.peak += 1024 * procNumber(proc+"status", "VmHWM")
+		u.written += procNumber(proc+"io", "write_bytes") - procNumber(proc+"io", "cancelled_write_bytes")
+	}
+	_ = filepath.WalkDir(dir, func(path string, _ fs.DirEntry, _ error) error { // files may vanish during the walk
+		var info unix.Stat_t
+		if filepath.Dir(path) != dir && unix.Lstat(path, &info) == nil {
+			// Space that is preallocated beyond the end of a file does not depend on what is stored.
+			u.disk += min(512*float64(info.Blocks), math.Ceil(float64(info.Size)/float64(info.Blksize))*float64(info.Blksize))
+		}
+		return nil
+	})
+	return u
+}
+
+// procField returns the value of the first line "name: value" in a file, or "".
+func procField(file, name string) string {
+	text, _ := os.ReadFile(file) // a process that has exited is reported when the servers stop
+	for line := range strings.Lines(string(text)) {
+		if key, value, _ := strings.Cut(line, ":"); strings.TrimSpace(key) == name {
+			return strings.TrimSpace(value)
+		}
+	}
+	return ""
+}
+
+func procNumber(file, name string) float64 {
+	n, _ := strconv.ParseFloat(strings.TrimSuffix(procField(file, name), " kB"), 64) // 0 if it is missing
+	return n
+}
+
+// describeHardware returns the name of the processor and the bytes of memory.
+func describeHardware() (processor string, memory float64) {
+	return procField("/proc/cpuinfo", "model name"), 1024 * procNumber("/proc/meminfo", "MemTotal")
+}
+
+// syncDisk writes the dirty pages of the file system that holds dir.
+func syncDisk(dir string) error {
+	f, err := os.Open(dir)
+	if err != nil {
+		return err
+	}
+	return errors.Join(unix.Syncfs(int(f.Fd())), f.Close())
+}
