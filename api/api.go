@@ -112,7 +112,7 @@ func newPublicHandler(s *node.Service) *root {
 	bins, wizard, pastes := jsonbin.New(s), pastewizard.New(s), paste69.New(s, others)
 	s.Moving.SetReserved(reservedIDChecker(pastes))
 	open := newTenants(s)
-	buckets := s3.New(s3.Services{Keys: s.Accounts, Objects: s.Objects, Limits: s.Limits, Tenants: open, Node: s, IsSiteSegment: siteSegmentChecker(pastes)})
+	buckets := s3.New(s3.Services{Service: s, ChargeToAccount: open.ChargeToAccount, IsSiteSegment: siteSegmentChecker(pastes)})
 	desk := dashboard.New(s, dashboard.APIs{
 		CreatePaste: pastes.CreatePasteFromForm, Shorten: pastes.ShortenForUser, Redirect: pastes.UpdateLinkForUser, SaveBin: bins.SaveBinForUser,
 		ShareFolder: buckets.ShareFolder, RevokeFolders: buckets.RevokeFolders, Upload: buckets.ServeDashboardUpload, StoreFile: buckets.StoreFile,

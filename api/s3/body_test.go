@@ -14,7 +14,6 @@ import (
 	"strings"
 	"testing"
 
-	"ringbin/node/service/objects"
 	"ringbin/storage"
 )
 
@@ -133,10 +132,7 @@ func roundTrip(t *testing.T, r *http.Request) received {
 
 func newBucket(t *testing.T) (*rig, string) {
 	t.Helper()
-	r := newRig(t)
-	if _, err := r.CreateBucket(t.Context(), owner1, objects.NewBucket{Name: "photos"}); err != nil {
-		t.Fatal(err)
-	}
+	r := newRig(t).withBucket(t)
 	return r, r.url + "/photos/a"
 }
 
@@ -153,10 +149,10 @@ func TestFramings(t *testing.T) {
 				if response := u.send(t, url, content); response.status != http.StatusOK {
 					t.Errorf("%d bytes, %s, chunked %t: %s", size, payload, chunked, response.text)
 				}
-				if got := r.buckets["photos"].objects["a"]; !bytes.Equal(got.bytes, content) {
+				if got, ok := r.stored(t)["a"]; !ok || !bytes.Equal(got.bytes, content) {
 					t.Errorf("%d bytes, %s, chunked %t: stored %d bytes", size, payload, chunked, len(got.bytes))
 				}
-				delete(r.buckets["photos"].objects, "a")
+				r.empty(t, "photos")
 			}
 		}
 	}
@@ -218,7 +214,7 @@ func TestWrongBodies(t *testing.T) {
 			if !strings.Contains(response.text, "<Code>"+tt.code+"</Code>") {
 				t.Errorf("want %s, got %d %s", tt.code, response.status, response.text)
 			}
-			if n := len(r.buckets["photos"].objects); n > 0 {
+			if n := len(r.stored(t)); n > 0 {
 				t.Error("something was stored")
 			}
 		})
@@ -255,7 +251,7 @@ func TestChecksBeforeTheBody(t *testing.T) {
 			t.Errorf("%s: %d, body sent: %t", name, response.StatusCode, sent.read)
 		}
 	}
-	if len(r.buckets["photos"].objects) > 0 {
+	if len(r.stored(t)) > 0 {
 		t.Error("something was stored")
 	}
 }

@@ -121,7 +121,7 @@ func TestSignedUpload(t *testing.T) {
 	if status := send(url.Values{"x-amz-checksum-crc32": {"AAAAAA=="}, "x-amz-sdk-checksum-algorithm": {"CRC32"}, "x-amz-meta-colour": {"blue"}}, nil); status != http.StatusOK {
 		t.Errorf("status %d", status)
 	}
-	if o := r.buckets["photos"].objects["a"]; string(o.bytes) != "hello" || o.Header.Meta["colour"] != "blue" {
+	if o := r.stored(t)["a"]; string(o.bytes) != "hello" || o.Header.Meta["colour"] != "blue" {
 		t.Errorf("stored %+v", o)
 	}
 	for query, want := range map[string]int{

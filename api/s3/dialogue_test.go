@@ -23,25 +23,6 @@ type Server struct {
 	Keys    map[string][2]string // access key id and secret, by the names above
 }
 
-// TestDialogues runs the dialogues against a server that keeps everything in memory.
-func TestDialogues(t *testing.T) {
-	t.Parallel()
-	files, err := filepath.Glob("testdata/*.txtar")
-	if err != nil || len(files) == 0 {
-		t.Fatal(err, "no dialogues")
-	}
-	archives := map[string]*txtar.Archive{}
-	for _, file := range files {
-		if archives[file], err = txtar.ParseFile(file); err != nil {
-			t.Fatal(err)
-		}
-	}
-	RunDialogues(t, archives, func(t *testing.T) Server {
-		t.Helper()
-		return Server{URL: newRig(t).url, Account: "owner", Keys: map[string][2]string{"KEY": {"KEY", testSecret}, "OTHER": {"OTHER", testSecret}}}
-	})
-}
-
 // RunDialogues runs archives such as those in testdata, each against a server of its own. A section is a
 // request and its response:
 //

@@ -1,7 +1,6 @@
 package s3
 
 import (
-	"context"
 	"crypto/tls"
 	"fmt"
 	"maps"
@@ -14,13 +13,13 @@ import (
 	"github.com/minio/minio-go/v7/pkg/encrypt"
 
 	"ringbin/node"
-	"ringbin/node/service/accounts"
 	"ringbin/storage/meta"
 )
 
 // TestEncryption checks that encryption is promised only if the operator has declared it.
 func TestEncryption(t *testing.T) {
 	t.Parallel()
+	r, _ := newBucket(t)
 	rule := func(algorithm string) string {
 		return "<ServerSideEncryptionConfiguration><Rule><ApplyServerSideEncryptionByDefault><SSEAlgorithm>" + algorithm +
 			"</SSEAlgorithm></ApplyServerSideEncryptionByDefault></Rule></ServerSideEncryptionConfiguration>"
@@ -43,8 +42,7 @@ func TestEncryption(t *testing.T) {
 		{del, "/photos?encryption", "", nil, 204, 204, ""},
 	} {
 		for _, declared := range []bool{false, true} {
-			r, _ := newBucket(t)
-			r.settings.S3.EncryptedVolumes = declared
+			r.set(t, meta.SettingsPatch{S3: &meta.S3Patch{EncryptedVolumes: &declared}})
 			if tt.method == head {
 				upload{payload: unsignedPayload}.send(t, r.url+tt.path, []byte("hello"))
 			}
@@ -74,6 +72,7 @@ func TestClientKeysNeedTLS(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	byBehindTLS := map[bool]*rig{false: newRig(t), true: newRigWith(t, func(c *node.Config) { c.BehindTLS = true })}
 	for _, tt := range []struct {
 		from, client, scheme string // the last two are forwarded
 		tls, behindTLS, want bool
@@ -94,20 +93,12 @@ func TestClientKeysNeedTLS(t *testing.T) {
 			r.TLS = &tls.ConnectionState{}
 		}
 		key.Marshal(r.Header)
-		c := &call{r: r, s: Services{Node: configured{cfg: node.Config{BehindTLS: tt.behindTLS, TrustedProxies: []netip.Prefix{netip.MustParsePrefix("10.0.0.1/32")}}}}}
+		c := &call{r: r, s: Services{Service: byBehindTLS[tt.behindTLS].Service}}
 		if err := c.parseClientKeys(); (err == nil) != tt.want || (c.protection.ClientKey != nil) != tt.want {
 			t.Errorf("%+v: %v", tt, err)
 		}
 	}
 }
-
-type configured struct {
-	Node
-
-	cfg node.Config
-}
-
-func (c configured) Config() node.Config { return c.cfg }
 
 func TestWrongSignatureHidesClientKeys(t *testing.T) {
 	t.Parallel()
@@ -141,14 +132,14 @@ func TestClientKeyInForm(t *testing.T) {
 	through := func(scheme string) http.Header {
 		return http.Header{"X-Forwarded-For": {"192.0.2.1"}, "X-Forwarded-Proto": {scheme}}
 	}
+	r := newRigWith(t, func(c *node.Config) { c.TrustedProxies = []netip.Prefix{netip.MustParsePrefix("127.0.0.1/32")} }).withBucket(t)
 	for want, form := range map[int][]testForm{
 		204: {{header: through("https"), fields: fields}},
 		400: {{header: through("http"), fields: fields}},
 		403: {{fields: other}, {secret: "wrong", fields: fields}},
 	} {
 		for _, f := range form {
-			r, _ := newBucket(t)
-			r.proxies, f.conditions = []netip.Prefix{netip.MustParsePrefix("127.0.0.1/32")}, conditions
+			f.conditions = conditions
 			if got := f.send(t, r); got.status != want || strings.Contains(got.text, h.Get(clientKeyHeaders+"Key-Md5")) || strings.Contains(got.text, "<StringToSign>") {
 				t.Errorf("%+v: %+v", f, got)
 			}
@@ -159,22 +150,14 @@ func TestClientKeyInForm(t *testing.T) {
 // TestDeclarationKeepsADefault repeats a bucket's configuration while s3.encryption is off, as Terraform does.
 func TestDeclarationKeepsADefault(t *testing.T) {
 	t.Parallel()
+	r := newRigWith(t, func(*node.Config) {}).withBucket(t)
 	for _, had := range []bool{false, true} {
-		c := &call{r: httptest.NewRequestWithContext(t.Context(), put, "/", http.NoBody), s: Services{
-			Objects: encryptingBucket{byDefault: had}, Node: &rig{settings: meta.Settings{S3: meta.S3Settings{EncryptedVolumes: true}}},
-		}}
+		r.set(t, meta.SettingsPatch{S3: &meta.S3Patch{Encryption: new(meta.EncryptionRequested)}})
+		check(t, r.Objects.Configure(t.Context(), r.owner, meta.UpdateBucket{Name: "photos", Encryption: &meta.BucketEncryption{ByDefault: had}}))
+		r.set(t, meta.SettingsPatch{S3: &meta.S3Patch{Encryption: new(meta.EncryptionOff), EncryptedVolumes: new(true)}})
+		c := &call{r: httptest.NewRequestWithContext(t.Context(), put, "/", http.NoBody), s: Services{Service: r.Service}, caller: r.owner, bucket: "photos"}
 		if has, err := c.checkDefaultEncryption(encryption); has != had || err != nil {
 			t.Error(had, has, err)
 		}
 	}
-}
-
-type encryptingBucket struct {
-	Objects
-
-	byDefault bool
-}
-
-func (b encryptingBucket) EncryptionOf(context.Context, accounts.Caller, string) (meta.BucketEncryption, error) {
-	return meta.BucketEncryption{ByDefault: b.byDefault}, nil
 }

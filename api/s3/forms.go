@@ -224,7 +224,7 @@ func (c *call) authenticateForm(ctx context.Context, values map[string]string) e
 	if err != nil {
 		return err
 	}
-	caller, secret, err := c.s.Keys.Key(ctx, s.keyID)
+	caller, secret, err := c.s.Accounts.Key(ctx, s.keyID)
 	if err != nil {
 		return err
 	}

@@ -129,7 +129,7 @@ func TestForms(t *testing.T) {
 			t.Parallel()
 			r, _ := newBucket(t)
 			response := tt.form.send(t, r)
-			all := r.buckets["photos"].objects
+			all := r.stored(t)
 			if response.status != tt.status || tt.status != 204 && !strings.Contains(response.text, tt.want) {
 				t.Errorf("%d %s", response.status, response.text)
 			}
@@ -163,6 +163,7 @@ func TestFilenameInAllFields(t *testing.T) {
 func TestFormHeaders(t *testing.T) {
 	t.Parallel()
 	const tagged = `,{"x-amz-meta-a":"b"}`
+	r, _ := newBucket(t)
 	wrong := http.Header{"Content-Md5": {"XUFAKrxLKna5cZ2REBfFkg=="}}
 	for name, tt := range map[string]struct {
 		form   testForm
@@ -179,9 +180,9 @@ func TestFormHeaders(t *testing.T) {
 		"rejected field":    {testForm{conditions: `,{"x-amz-write-offset-bytes":"5"}`, fields: map[string]string{"x-amz-write-offset-bytes": "5"}}, 501, "offset"},
 		"another owner":     {testForm{conditions: `,{"x-amz-expected-bucket-owner":"a"}`, fields: map[string]string{"x-amz-expected-bucket-owner": "a"}}, 403, "owner"},
 	} {
-		r, _ := newBucket(t)
+		r.empty(t, "photos")
 		got := tt.form.send(t, r)
-		if _, stored := r.buckets["photos"].objects["up/a"]; got.status != tt.status || !strings.Contains(got.text, tt.want) || stored != (tt.status == 204) {
+		if _, stored := r.stored(t)["up/a"]; got.status != tt.status || !strings.Contains(got.text, tt.want) || stored != (tt.status == 204) {
 			t.Errorf("%s: %d %s, stored: %t", name, got.status, got.text, stored)
 		}
 	}
@@ -192,7 +193,7 @@ func TestFormAtHost(t *testing.T) {
 	t.Parallel()
 	r, _ := newBucket(t)
 	response := testForm{file: "hello", host: "photos." + TestDomain}.send(t, r)
-	if response.status != http.StatusNoContent || response.header.Get("Location") != "http://photos."+TestDomain+"/up/a" || string(r.buckets["photos"].objects["up/a"].bytes) != "hello" {
+	if response.status != http.StatusNoContent || response.header.Get("Location") != "http://photos."+TestDomain+"/up/a" || string(r.stored(t)["up/a"].bytes) != "hello" {
 		t.Errorf("%+v", response)
 	}
 }
@@ -216,8 +217,8 @@ func TestFormRedirects(t *testing.T) {
 	if response.status != http.StatusSeeOther || response.header.Get("Location") != want {
 		t.Errorf("%+v", response)
 	}
-	o := r.buckets["photos"].objects["up/a"]
-	if o.Header.ContentType != "text/plain" || o.Header.Meta["colour"] != "blue" || !slices.Equal(o.properties.Tags, []meta.Tag{{Key: "team", Value: "a & b"}}) {
+	o := r.stored(t)["up/a"]
+	if o.Header.ContentType != "text/plain" || o.Header.Meta["colour"] != "blue" || !slices.Equal(o.Traits.Tags, []meta.Tag{{Key: "team", Value: "a & b"}}) {
 		t.Errorf("stored %+v", o)
 	}
 }

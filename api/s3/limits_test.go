@@ -7,10 +7,13 @@ import (
 	"net"
 	"net/http"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
+	"ringbin/node"
 	"ringbin/storage"
+	"ringbin/storage/meta"
 )
 
 // TestAccessLog checks that the log has the operation and the bucket, and never a key.
@@ -38,13 +41,16 @@ func TestAccessLog(t *testing.T) {
 // TestRateLimit checks that clients get the code after which they send fewer requests.
 func TestRateLimit(t *testing.T) {
 	t.Parallel()
-	r, url := newBucket(t)
-	r.admit = errLimited
-	response := upload{payload: unsignedPayload}.send(t, url, []byte("hello"))
-	if response.status != http.StatusServiceUnavailable || response.header.Get("Retry-After") != "3" || !strings.Contains(response.text, "<Code>SlowDown</Code>") {
+	r := newRigWith(t, func(*node.Config) {}).withBucket(t)
+	r.set(t, meta.SettingsPatch{RateKeyPerMinute: new(int64(1))})
+	_, err := r.Limits.AdmitCaller(r.owner) // uses up the limit
+	check(t, err)
+	response := upload{payload: unsignedPayload}.send(t, r.url+"/photos/a", []byte("hello"))
+	wait, _ := strconv.Atoi(response.header.Get("Retry-After"))
+	if response.status != http.StatusServiceUnavailable || wait < 2 || wait > 60 || !strings.Contains(response.text, "<Code>SlowDown</Code>") {
 		t.Errorf("got %+v", response)
 	}
-	if len(r.buckets["photos"].objects) > 0 {
+	if len(r.stored(t)) > 0 {
 		t.Error("the object was stored")
 	}
 }
@@ -97,7 +103,7 @@ func TestEmptyUploadIsContinued(t *testing.T) {
 func TestOtherOrigins(t *testing.T) {
 	t.Parallel()
 	r, url := newBucket(t)
-	r.settings.CORSOrigins = []string{"https://a.example"}
+	r.set(t, meta.SettingsPatch{CORSOrigins: &[]string{"https://a.example"}})
 	for origin, want := range map[string]string{"https://a.example": "https://a.example", "https://b.example": ""} {
 		q, err := http.NewRequestWithContext(t.Context(), http.MethodOptions, url, http.NoBody)
 		if err != nil {

@@ -76,7 +76,7 @@ func (d *Dialect) newCallForUser(w http.ResponseWriter, r *http.Request, caller 
 // PresignURL returns a presigned URL with which anybody can read an object for the duration `life`, at most a
 // week. `base` is the URL of the site, and `key` is the id of the access key that signs.
 func (d *Dialect) PresignURL(ctx context.Context, key, base string, at objects.Name, life time.Duration) (string, error) {
-	_, secret, err := d.s.Keys.Key(ctx, key)
+	_, secret, err := d.s.Accounts.Key(ctx, key)
 	if err != nil {
 		return "", err
 	}

@@ -11,16 +11,15 @@ import (
 	"ringbin/testcluster/dialogue"
 )
 
-// TestDialoguesWithNode runs the dialogues against nodes, whose answers must be those of the memory that
-// the other tests use. "make upgrade" runs it with the dialogues of released versions.
-func TestDialoguesWithNode(t *testing.T) {
+// TestDialogues runs each dialogue against a node. "make upgrade" runs it with the dialogues of released versions.
+func TestDialogues(t *testing.T) {
 	t.Parallel()
 	operator := &dialogue.Dialect{ // only the operator's API is called with it, and tested elsewhere
 		Rules: func(dialogue.Request, dialogue.Response) error { return nil }, IsForeign: func(dialogue.Request) bool { return true },
 	}
 	archives, _ := dialogue.LoadArchives(t)
-	versioned, _ := dialogue.LoadFolder(t, "nodes") // the memory keeps no versions, so these need a node
-	maps.Copy(archives, versioned)
+	more, _ := dialogue.LoadFolder(t, "nodes")
+	maps.Copy(archives, more)
 	s3.RunDialogues(t, archives, func(t *testing.T) s3.Server {
 		t.Helper()
 		r := operator.NewFixture(t, func(c *node.Config) { c.S3Domain = s3.TestDomain })

@@ -5,6 +5,9 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+
+	"ringbin/node"
+	"ringbin/storage/meta"
 )
 
 // ask sends a request to the rig, signed if key is not "".
@@ -25,8 +28,7 @@ func (r *rig) ask(method, url, key string, header ...string) *httptest.ResponseR
 // TestWithoutDomain checks that a server without a domain leaves other hosts to other APIs, and accepts public ACLs.
 func TestWithoutDomain(t *testing.T) {
 	t.Parallel()
-	r, _ := newBucket(t)
-	r.domain = ""
+	r := newRigWith(t, func(c *node.Config) { c.S3Domain = "" }).withBucket(t)
 	if w := r.ask(get, "http://photos.s3.test/a", ""); w.Code != http.StatusTeapot {
 		t.Errorf("a request without a signature: %d", w.Code)
 	}
@@ -42,12 +44,13 @@ func TestWithoutDomain(t *testing.T) {
 func TestAnonymousClientsAreLimited(t *testing.T) {
 	t.Parallel()
 	r, _ := newBucket(t)
-	r.buckets["photos"].public = true
+	check(t, r.Objects.SetPublic(t.Context(), r.owner, "photos", true))
 	r.ask(put, "http://s3.test/photos/secret-name", "KEY")
 	if w := r.ask(get, "http://photos.s3.test/secret-name", ""); w.Code != http.StatusOK {
 		t.Errorf("%d %s", w.Code, w.Body)
 	}
-	r.admit = errLimited
+	r.set(t, meta.SettingsPatch{RateIPPerMinute: new(int64(1))})
+	r.ask(get, "http://photos.s3.test/secret-name", "") // uses up the limit
 	if w := r.ask(get, "http://photos.s3.test/secret-name", ""); w.Code != http.StatusServiceUnavailable || !strings.Contains(w.Body.String(), "SlowDown") {
 		t.Errorf("above the limit: %d %s", w.Code, w.Body)
 	}

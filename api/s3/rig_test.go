@@ -4,9 +4,12 @@ import (
 	"context"
 	"crypto/rand"
 	"encoding/hex"
+	"errors"
+	"io"
 	"net/http"
 	"net/http/httptest"
 	"net/netip"
+	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -14,37 +17,136 @@ import (
 	"time"
 
 	"ringbin/api/web"
+	"ringbin/cluster"
 	"ringbin/node"
 	"ringbin/node/service/accounts"
-	"ringbin/node/service/limits"
-	"ringbin/storage"
+	"ringbin/node/service/objects"
 	"ringbin/storage/meta"
 )
 
-// rig is an S3 server over a memory, with the parts of a node that it needs. Key KEY with secret
-// SECRET belongs to account "owner", and OTHER, with the same secret, to account "other".
-type rig struct {
-	*memory
-	url      string
-	handler  http.Handler
-	settings meta.Settings
-	domain   string
-	proxies  []netip.Prefix
+const testSecret = "THE-SECRET"
 
-	mu     sync.Mutex // protects the fields below
-	routes []string   // of all requests, as the access log would have them
-	admit  error      // the response of the rate limits
-}
-
-const testSecret = "SECRET"
-
-// TestDomain is the domain of the S3 API in dialogues.
+// TestDomain is the domain of the S3 API in tests.
 const TestDomain = "s3.test"
 
+var theOperator = accounts.Caller{Operator: true}
+
+// testNode is a node with one account, which has the S3 key KEY with the secret testSecret. It trusts the proxy 10.0.0.1.
+type testNode struct {
+	*node.Service
+
+	owner accounts.Caller // of KEY
+	close func() error
+}
+
+// idleNodes are the nodes that no test is using. Tests take turns on them, because a node starts slowly.
+var idleNodes struct {
+	sync.Mutex
+
+	all []*testNode
+}
+
+func TestMain(m *testing.M) {
+	m.Run()
+	for _, n := range idleNodes.all {
+		if err := n.close(); err != nil {
+			panic(err)
+		}
+	}
+}
+
+func check(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func startNode(t *testing.T, configure func(*node.Config)) *testNode {
+	t.Helper()
+	dir, err := os.MkdirTemp("", "ringbin-s3-") //nolint:usetesting // a shared node outlives the test that starts it
+	check(t, err)
+	const anyPort = "127.0.0.1:0"
+	cfg := node.Config{
+		DataDir: dir, Secret: []byte(cluster.NewSecret()), HTTP: anyPort, RPC: anyPort, Gossip: anyPort, FreeFloorBytes: -1,
+		S3Domain: TestDomain, TrustedProxies: []netip.Prefix{netip.MustParsePrefix("10.0.0.1/32")},
+	}
+	configure(&cfg)
+	lasting := context.WithoutCancel(t.Context())
+	running, err := node.Open(lasting, cfg, func(*node.Service) node.Handlers {
+		return node.Handlers{Public: http.NotFoundHandler(), Admin: http.NotFoundHandler()}
+	})
+	check(t, err)
+	n := &testNode{Service: running.Service(), close: func() error { return errors.Join(running.Close(lasting), os.RemoveAll(dir)) }}
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	check(t, running.WaitReady(ctx))
+	account, _, err := n.Accounts.CreateAccount(ctx, theOperator, accounts.NewAccount{Email: "ann@example.org", Name: "Ann"}, nil)
+	check(t, err)
+	_, _, err = n.Accounts.CreateKey(ctx, theOperator, account.ID, accounts.NewKey{
+		API: meta.APIS3, Name: "test", AccessKey: "KEY", Secret: testSecret, Scopes: meta.ScopesFor(^meta.ActionBackdate),
+	})
+	check(t, err)
+	n.owner, _, err = n.Accounts.Key(ctx, "KEY")
+	check(t, err)
+	return n
+}
+
+// rig is the S3 API of a node, without the router and the other APIs.
+type rig struct {
+	*testNode
+
+	url     string
+	handler http.Handler
+
+	mu     sync.Mutex // protects routes
+	routes []string   // of all requests, as the access log would have them
+}
+
+// newRig returns a rig without buckets or rate limits. A later test gets the same node, so a test that changes other
+// settings than those that newRig resets must use [newRigWith].
 func newRig(t *testing.T) *rig {
 	t.Helper()
-	r := &rig{memory: newMemory(), domain: TestDomain}
-	d := New(Services{Keys: r, Objects: r.memory, Limits: r, Tenants: r, Node: r})
+	var n *testNode
+	idleNodes.Lock()
+	if len(idleNodes.all) > 0 {
+		n, idleNodes.all = idleNodes.all[0], idleNodes.all[1:]
+	}
+	idleNodes.Unlock()
+	if n == nil {
+		n = startNode(t, func(*node.Config) {})
+	}
+	t.Cleanup(func() {
+		idleNodes.Lock()
+		defer idleNodes.Unlock()
+		idleNodes.all = append(idleNodes.all, n)
+	})
+	r := serveNode(t, n)
+	r.set(t, meta.SettingsPatch{
+		RateKeyPerMinute: new(int64(0)), RateIPPerMinute: new(int64(0)), CORSOrigins: &[]string{},
+		S3: &meta.S3Patch{EncryptedVolumes: new(false), RequireSignatureV4: new(false)},
+	})
+	buckets, err := r.Objects.BucketSummaries(t.Context(), r.owner)
+	check(t, err)
+	for _, b := range buckets {
+		r.empty(t, b.Name)
+		check(t, r.Objects.DeleteBucket(t.Context(), r.owner, b.Name))
+	}
+	return r
+}
+
+// newRigWith returns a rig whose node no other test gets.
+func newRigWith(t *testing.T, configure func(*node.Config)) *rig {
+	t.Helper()
+	n := startNode(t, configure)
+	t.Cleanup(func() { check(t, n.close()) })
+	return serveNode(t, n)
+}
+
+func serveNode(t *testing.T, n *testNode) *rig {
+	t.Helper()
+	r := &rig{testNode: n}
+	d := New(Services{Service: n.Service, ChargeToAccount: func(q *http.Request, _ string) (*http.Request, error) { return q, nil }})
 	r.handler = http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
 		ctx, rec := web.WithRecord(q.Context())
 		w.Header().Set("X-Request-Id", rand.Text())
@@ -68,29 +170,54 @@ func newRig(t *testing.T) *rig {
 	return r
 }
 
-func (r *rig) Key(_ context.Context, id string) (accounts.Caller, string, error) {
-	switch id {
-	case "KEY":
-		return accounts.Caller{Account: "owner", Key: "k1"}, testSecret, nil
-	case "OTHER":
-		return accounts.Caller{Account: "other", Key: "k2"}, testSecret, nil
+func (r *rig) set(t *testing.T, p meta.SettingsPatch) {
+	t.Helper()
+	_, err := r.SetSettings(t.Context(), theOperator, p)
+	check(t, err)
+}
+
+// withBucket creates the bucket photos.
+func (r *rig) withBucket(t *testing.T) *rig {
+	t.Helper()
+	_, err := r.Objects.CreateBucket(t.Context(), r.owner, objects.NewBucket{Name: "photos"})
+	check(t, err)
+	return r
+}
+
+func (r *rig) list(t *testing.T, bucket string) []objects.Object {
+	t.Helper()
+	page, err := r.Objects.List(t.Context(), r.owner, objects.List{Bucket: bucket, Limit: 1000})
+	check(t, err)
+	return page.Objects
+}
+
+func (r *rig) empty(t *testing.T, bucket string) {
+	t.Helper()
+	for _, o := range r.list(t, bucket) {
+		_, err := r.Objects.Delete(t.Context(), r.owner, objects.Name{Bucket: bucket, Key: o.Key}, objects.Condition{})
+		check(t, err)
 	}
-	return accounts.Caller{}, "", accounts.UnauthenticatedError("rig.Key", "invalid_access_key")
 }
 
-func (r *rig) AdmitCaller(accounts.Caller) (limits.Rate, error) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return limits.Rate{}, r.admit
+type storedObject struct {
+	objects.Object
+
+	bytes []byte
 }
 
-func (r *rig) AdmitAddr(netip.Addr) (limits.Rate, error) { return r.AdmitCaller(accounts.Caller{}) }
-
-func (*rig) ChargeToAccount(r *http.Request, _ string) (*http.Request, error) { return r, nil }
-func (r *rig) Settings() meta.Settings                                        { return r.settings }
-func (r *rig) Config() node.Config                                            { return node.Config{S3Domain: r.domain, TrustedProxies: r.proxies} }
-
-var _ Limits = (*rig)(nil)
+// stored returns the objects of the bucket photos, by their keys.
+func (r *rig) stored(t *testing.T) map[string]storedObject {
+	t.Helper()
+	all := map[string]storedObject{}
+	for _, listed := range r.list(t, "photos") {
+		o, content, err := r.Objects.Open(t.Context(), r.owner, objects.Name{Bucket: "photos", Key: listed.Key})
+		check(t, err)
+		b, err := io.ReadAll(content)
+		check(t, errors.Join(err, content.Close()))
+		all[o.Key] = storedObject{o, b}
+	}
+	return all
+}
 
 // sign signs a request with all headers that it has. A request without X-Amz-Content-Sha256 gets
 // UNSIGNED-PAYLOAD, and one without X-Amz-Date the present time.
@@ -116,12 +243,6 @@ func sign(r *http.Request, key, secret, region string) *signature {
 	r.Header.Set("Authorization", algorithm+" Credential="+key+"/"+s.scope+",SignedHeaders="+strings.Join(s.headers, ";")+",Signature="+s.given)
 	return s
 }
-
-// errLimited is the error of a rate limit.
-var errLimited = &storage.Error{Op: "rig", Kind: storage.KindRateLimited, Code: "rate_limited", RetryAfter: 3 * time.Second}
-
-// owner1 is the caller of KEY.
-var owner1 = accounts.Caller{Account: "owner", Key: "k1"}
 
 // get checks that a URL can be read without another signature.
 func (r *rig) get(t *testing.T, target string) {

@@ -2,9 +2,7 @@ package s3
 
 import (
 	"context"
-	"io"
 	"net/http"
-	"net/netip"
 	"net/url"
 	"slices"
 	"strings"
@@ -14,7 +12,6 @@ import (
 	"ringbin/node"
 	"ringbin/node/audit"
 	"ringbin/node/service/accounts"
-	"ringbin/node/service/limits"
 	"ringbin/node/service/objects"
 	"ringbin/storage"
 	"ringbin/storage/meta"
@@ -26,98 +23,15 @@ const Name = "s3"
 // Region is the S3 region that this server reports. Signatures are accepted whatever region they name.
 const Region = "ringbin"
 
-// Services are the parts of a node that the S3 API uses.
+// Services are the node that the S3 API serves, and what the API needs from the router above it.
 type Services struct {
-	Keys    Keys
-	Objects Objects
-	Limits  Limits
-	Tenants Tenants
-	Node
+	*node.Service
 
-	// IsSiteSegment reports whether a name is the first path segment of one of the site's own routes. It may be nil.
-	IsSiteSegment func(name string) bool
-}
-
-// Keys looks up S3 access keys by their id.
-type Keys interface {
-	// Key returns the caller and the secret of a valid key. It returns KindUnauthenticated if there
-	// is none with this access key id.
-	Key(ctx context.Context, id string) (c accounts.Caller, secret string, err error)
-}
-
-// Objects keeps buckets and objects. *objects.Service implements it, and defines the errors.
-type Objects interface {
-	Authorize(ctx context.Context, c accounts.Caller, p objects.Permission, bucket, key string) error
-	BucketSummaries(ctx context.Context, c accounts.Caller) ([]meta.Bucket, error)
-	HasBucket(ctx context.Context, c accounts.Caller, name string) error
-	Bucket(ctx context.Context, c accounts.Caller, name string) (meta.Bucket, error)
-	CreateBucket(ctx context.Context, c accounts.Caller, b objects.NewBucket) (meta.Bucket, error)
-	DeleteBucket(ctx context.Context, c accounts.Caller, name string) error
-	SetPublic(ctx context.Context, c accounts.Caller, bucket string, public bool) error
-	Configure(ctx context.Context, c accounts.Caller, cmd meta.UpdateBucket) error
-	Text(ctx context.Context, c accounts.Caller, bucket, kind string) ([]byte, error)
-	SetText(ctx context.Context, c accounts.Caller, bucket, kind string, text []byte) error
-	SetEvents(ctx context.Context, c accounts.Caller, bucket string, text []byte, rules []meta.EventRule) error
-	CORS(bucket string) ([]byte, error)
-	LatestCORS(ctx context.Context, bucket string) ([]byte, error)
-
-	Owner(ctx context.Context, c accounts.Caller, bucket string) (account string, err error)
-	SetPolicy(ctx context.Context, c accounts.Caller, bucket string, text []byte, grants []meta.Grant) error
-	SetPublicBlock(ctx context.Context, c accounts.Caller, bucket string, block meta.PublicBlock) error
-
-	List(ctx context.Context, c accounts.Caller, l objects.List) (objects.Listing, error)
-	Object(ctx context.Context, c accounts.Caller, n objects.Name) (objects.Object, error)
-	ObjectParts(ctx context.Context, c accounts.Caller, n objects.Name, after, limit int) (o objects.Object, parts []objects.Part, more bool, err error)
-	Open(ctx context.Context, c accounts.Caller, n objects.Name) (objects.Object, objects.Content, error)
-	Check(ctx context.Context, c accounts.Caller, w objects.Write, size int64) error
-	Put(ctx context.Context, c accounts.Caller, w objects.Write, size int64, body io.Reader, finish Finish) (objects.Object, error)
-	Copy(ctx context.Context, c accounts.Caller, from objects.Source, to objects.Write, replaceHeader bool) (objects.Object, error)
-	Delete(ctx context.Context, c accounts.Caller, n objects.Name, cond objects.Condition) (objects.Deleted, error)
-	DeleteMany(ctx context.Context, c accounts.Caller, bucket string, all []meta.ObjectDeletion, cond objects.Condition) ([]objects.Deleted, error)
-	Versions(ctx context.Context, c accounts.Caller, l objects.VersionList) (objects.VersionListing, error)
-	CheckImports(ctx context.Context) error
-	Encrypts(ctx context.Context) (bool, error)
-	HasMasterKey() bool
-	EncryptionOf(ctx context.Context, c accounts.Caller, bucket string) (meta.BucketEncryption, error)
-	PropertyService
-
-	Begin(ctx context.Context, c accounts.Caller, w objects.Write) (meta.Upload, error)
-	Sums(ctx context.Context, c accounts.Caller, bucket, key, upload string) (meta.UploadSums, error)
-	UploadPart(ctx context.Context, c accounts.Caller, to objects.UploadName, number int, size int64, body io.Reader, finish Finish) (objects.Part, error)
-	UploadPartCopy(ctx context.Context, c accounts.Caller, to objects.UploadName, number int, from objects.Source) (objects.Part, error)
-	ListParts(ctx context.Context, c accounts.Caller, n objects.UploadName, after, limit int) (u meta.Upload, parts []objects.Part, more bool, err error)
-	ListUploads(ctx context.Context, c accounts.Caller, l meta.UploadList) (uploads []meta.Upload, more bool, err error)
-	CompleteUpload(ctx context.Context, c accounts.Caller, n objects.UploadName, parts []objects.Part, cond objects.Condition) (objects.Object, error)
-	Abort(ctx context.Context, c accounts.Caller, bucket, key, upload string, begun *int64) error
-}
-
-// PropertyService changes the locks, tags and ACLs of objects, and the lock settings of buckets.
-type PropertyService interface {
-	SetLock(ctx context.Context, c accounts.Caller, bucket string, l meta.BucketLock) error
-	Update(ctx context.Context, c accounts.Caller, n objects.Name, change objects.Change) (version string, err error)
-}
-
-// Finish returns the ETag and the checksum of a body that was read to its end. If it returns an error,
-// the body must not be stored.
-type Finish = func() (etag string, sum meta.ObjectChecksum, err error)
-
-// Limits counts requests against the rate limits of keys and addresses.
-type Limits interface {
-	AdmitCaller(c accounts.Caller) (limits.Rate, error)
-	AdmitAddr(a netip.Addr) (limits.Rate, error)
-}
-
-// Tenants limits the number of concurrent requests per account.
-type Tenants interface {
 	// ChargeToAccount counts a request against the concurrency limit of `account`, instead of the limit of its client's
 	// IP address. It returns the request with the account in its context.
-	ChargeToAccount(r *http.Request, account string) (*http.Request, error)
-}
-
-// Node has the settings of the cluster and of the node that answers.
-type Node interface {
-	Settings() meta.Settings
-	Config() node.Config
+	ChargeToAccount func(r *http.Request, account string) (*http.Request, error)
+	// IsSiteSegment reports whether a name is the first path segment of one of the site's own routes. It may be nil.
+	IsSiteSegment func(name string) bool
 }
 
 // Dialect answers S3's requests on one node.
@@ -239,7 +153,7 @@ func (c *call) authenticate(ctx context.Context, now time.Time) error {
 	if err != nil {
 		return err
 	}
-	caller, secret, err := c.s.Keys.Key(ctx, sign.keyID)
+	caller, secret, err := c.s.Accounts.Key(ctx, sign.keyID)
 	if err != nil {
 		return err
 	}
@@ -305,7 +219,7 @@ func (c *call) checkRateLimits() error {
 	if err != nil {
 		return err
 	}
-	c.r, err = c.s.Tenants.ChargeToAccount(c.r, c.caller.Account)
+	c.r, err = c.s.ChargeToAccount(c.r, c.caller.Account)
 	return err
 }
 

@@ -14,6 +14,7 @@ import (
 
 	"ringbin/node/service/objects"
 	"ringbin/storage"
+	"ringbin/storage/meta"
 )
 
 func signV2(secret, text string) string {
@@ -108,9 +109,9 @@ func TestSignatureV2CoversAllSubresources(t *testing.T) {
 // TestRequireSignatureV4 uploads with a header, a presigned URL and a form, with and without the setting.
 func TestRequireSignatureV4(t *testing.T) {
 	t.Parallel()
+	r, _ := newBucket(t)
 	for _, required := range []bool{false, true} {
-		r, _ := newBucket(t)
-		r.settings.S3.RequireSignatureV4 = required
+		r.set(t, meta.SettingsPatch{S3: &meta.S3Patch{RequireSignatureV4: &required}})
 		upload := func(query string, header http.Header) received {
 			q, err := http.NewRequestWithContext(t.Context(), put, r.url+"/photos/a"+query, strings.NewReader("hello"))
 			if err != nil {
@@ -137,7 +138,7 @@ func TestRequireSignatureV4(t *testing.T) {
 func TestChecksumInURLV2(t *testing.T) {
 	t.Parallel()
 	r, _ := newBucket(t)
-	u, err := r.Begin(t.Context(), owner1, objects.Write{Bucket: "photos", Key: "a"})
+	u, err := r.Objects.Begin(t.Context(), r.owner, objects.Write{Bucket: "photos", Key: "a"})
 	if err != nil {
 		t.Fatal(err)
 	}

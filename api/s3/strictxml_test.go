@@ -14,7 +14,9 @@ import (
 	"strings"
 	"testing"
 
+	"ringbin/node"
 	"ringbin/storage"
+	"ringbin/storage/meta"
 	"ringbin/testcluster/testenv"
 )
 
@@ -73,18 +75,19 @@ func TestDecodeXMLStopsWhenCancelled(t *testing.T) {
 
 func TestPreflightLimits(t *testing.T) {
 	t.Parallel()
+	r := newRigWith(t, func(*node.Config) {}).withBucket(t)
 	for _, tt := range []struct {
 		headers int
-		admit   error
+		rate    int64 // requests per minute; 0: no limit
 		want    int
 	}{
-		{preflightHeadersMax, nil, http.StatusNoContent},
-		{preflightHeadersMax + 1, nil, http.StatusBadRequest},
-		{1, errLimited, http.StatusServiceUnavailable},
+		{preflightHeadersMax, 0, http.StatusNoContent},
+		{preflightHeadersMax + 1, 0, http.StatusBadRequest},
+		{1, 1, http.StatusNoContent},
+		{1, 1, http.StatusServiceUnavailable},
 	} {
-		r, url := newBucket(t)
-		r.admit = tt.admit
-		q := httptest.NewRequestWithContext(t.Context(), http.MethodOptions, url, http.NoBody)
+		r.set(t, meta.SettingsPatch{RateIPPerMinute: &tt.rate})
+		q := httptest.NewRequestWithContext(t.Context(), http.MethodOptions, r.url+"/photos/a", http.NoBody)
 		q.Host = TestDomain
 		q.Header.Set("Origin", "https://app.example")
 		q.Header.Set("Access-Control-Request-Headers", strings.Repeat("a,", tt.headers))
