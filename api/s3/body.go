@@ -45,6 +45,9 @@ const (
 // checksumHeader is the start of the names of the headers and trailers with a checksum.
 const checksumHeader = "X-Amz-Checksum-"
 
+// sha256Algorithm is the key of SHA-256 in [objects.Hashes].
+const sha256Algorithm = "sha256"
+
 // body reads a request's content and strips any aws-chunked framing. It computes the ETag and every checksum
 // that the client sent. The content is verified only when the method finish returns no error.
 type body struct {
@@ -71,6 +74,7 @@ type body struct {
 // ignores the X-Amz-Checksum-* headers: in CompleteMultipartUpload they describe the object, not the body.
 func newBody(r *http.Request, sign *signature, ofBody bool) (*body, error) {
 	b := &body{content: r.Body, size: r.ContentLength, md5: md5.New()} //nolint:gosec // see the import
+	b.hashes = b.md5
 	if r.Body == nil {
 		b.content = http.NoBody
 	}
@@ -96,22 +100,25 @@ func newBody(r *http.Request, sign *signature, ofBody bool) (*body, error) {
 			return nil, err
 		}
 	}
-	b.hashes = b.md5
-	for _, h := range []hash.Hash{b.sha, b.checksum} {
-		if h != nil {
-			b.hashes = io.MultiWriter(b.hashes, h)
-		}
-	}
 	return b, nil
 }
 
 // enableChecksum makes the server calculate a checksum with the given algorithm, which b.verify then returns. It does
 // nothing if the client sends a checksum itself.
 func (b *body) enableChecksum(algorithm string) {
-	if create := objects.Hashes[algorithm]; create != nil && b.checksum == nil {
-		b.algorithm, b.checksum, b.own = algorithm, create(), true
-		b.hashes = io.MultiWriter(b.hashes, b.checksum)
+	if objects.Hashes[algorithm] != nil && b.checksum == nil {
+		b.algorithm, b.checksum, b.own = algorithm, b.startHash(algorithm), true
 	}
+}
+
+// startHash returns a hash that receives the content. A SHA-256 checksum shares the state of a signed payload's hash.
+func (b *body) startHash(algorithm string) hash.Hash {
+	if algorithm == sha256Algorithm && b.sha != nil {
+		return b.sha
+	}
+	h := objects.Hashes[algorithm]()
+	b.hashes = io.MultiWriter(b.hashes, h)
+	return h
 }
 
 // setUpDecoding sets up how the body is read, according to the header X-Amz-Content-Sha256. That header announces an
@@ -136,7 +143,7 @@ func (b *body) setUpDecoding(sign *signature) error {
 		if sum, err := hex.DecodeString(sign.payload); err != nil || len(sum) != sha256.Size {
 			return invalidArgumentError("x-amz-content-sha256", "must be a SHA-256 in hexadecimal, or "+unsignedPayload)
 		}
-		b.sha, b.sha256 = sha256.New(), strings.ToLower(sign.payload)
+		b.sha, b.sha256 = b.startHash(sha256Algorithm), strings.ToLower(sign.payload)
 	}
 	return nil
 }
@@ -150,7 +157,7 @@ func (b *body) chooseChecksum(h http.Header) error {
 			return unsupportedError(name)
 		}
 	}
-	for algorithm, create := range objects.Hashes {
+	for algorithm := range objects.Hashes {
 		name := checksumHeader + algorithm
 		value, trailing := h.Get(name), slices.Contains(announced, strings.ToLower(name))
 		if value == "" && !trailing {
@@ -159,7 +166,7 @@ func (b *body) chooseChecksum(h http.Header) error {
 		if b.algorithm != "" || value != "" && trailing && b.trailer != nil {
 			return invalidArgumentError("x-amz-checksum-"+algorithm, "must be the only checksum of the request")
 		}
-		b.algorithm, b.checksum, b.expected = algorithm, create(), value
+		b.algorithm, b.checksum, b.expected = algorithm, b.startHash(algorithm), value
 	}
 	return nil
 }

@@ -2,6 +2,7 @@ package s3
 
 import (
 	"bytes"
+	"crypto/sha256"
 	"encoding/base64"
 	"encoding/hex"
 	"errors"
@@ -253,6 +254,35 @@ func TestChecksBeforeTheBody(t *testing.T) {
 	}
 	if len(r.stored(t)) > 0 {
 		t.Error("something was stored")
+	}
+}
+
+// TestSignedPayloadWithSHA256Checksum checks that the content is hashed once, and compared with both headers.
+func TestSignedPayloadWithSHA256Checksum(t *testing.T) {
+	t.Parallel()
+	checksumOf := func(text string) string {
+		sum := sha256.Sum256([]byte(text))
+		return base64.StdEncoding.EncodeToString(sum[:])
+	}
+	for _, tt := range []struct{ signed, checksum, code string }{
+		{"hello", checksumOf("hello"), ""},
+		{"hello", "", ""}, // the server chooses the algorithm
+		{"other", checksumOf("hello"), codeBadSHA256},
+		{"hello", checksumOf("other"), codeBadDigest},
+		{"other", checksumOf("other"), codeBadSHA256},
+	} {
+		r := request(put, "/photos/a", "X-Amz-Checksum-Sha256: "+tt.checksum)
+		r.Body, r.ContentLength = io.NopCloser(strings.NewReader("hello")), 5
+		b, err := newBody(r, &signature{payload: hexSHA256(tt.signed)}, true)
+		check(t, err)
+		if b.enableChecksum(sha256Algorithm); b.sha != b.checksum {
+			t.Errorf("%+v: the content is hashed twice", tt)
+		}
+		_, err = io.Copy(io.Discard, b)
+		check(t, err)
+		if _, sum, err := b.verify(); storage.CodeOf(err) != tt.code || err == nil && sum.Value != checksumOf("hello") {
+			t.Errorf("%+v: %+v, %v", tt, sum, err)
+		}
 	}
 }
 
