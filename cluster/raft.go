@@ -153,7 +153,7 @@ func (r *Raft) raftConfig(hlog hclog.Logger) *raft.Config {
 	c.LeaderLeaseTimeout = r.scaleTimeout(leaseTimeout)
 	c.CommitTimeout = commitTimeout
 	c.TrailingLogs = cmp.Or(r.opts.Tuning.TrailingLogs, trailingLogs)
-	c.SnapshotThreshold = math.MaxUint64 // compact decides when to take snapshots
+	c.SnapshotThreshold = math.MaxUint64 // runSnapshotLoop decides when to take snapshots
 	c.MaxAppendEntries = appendEntriesMax
 	// Turn off Raft's queue for commands. It would gain nothing, because the proposer has only one
 	// entry in flight. Without the queue, an entry that Raft can't accept at once is certainly not

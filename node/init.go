@@ -47,7 +47,7 @@ func (c InitConfig) invalidOption() (field, want string) {
 type Initialized struct {
 	meta.InitResult
 
-	Warnings []string // ways in which strangers can still get an account on a private server
+	Warnings []string // ways in which uninvited people can still get an account on a private server
 }
 
 // Init creates the first account of a new cluster, as [accounts.Service.Init] describes. Unless a.Public is set, it

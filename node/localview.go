@@ -118,7 +118,7 @@ func (v *localView) knownMembers(raft *cluster.Raft) []storage.NodeID {
 }
 
 // isAliveInGossip reports whether the gossip protocol considers a member alive. A member is replaced only
-// if gossips is false and the member also does not answer requests.
+// if this is false and the member also does not answer requests.
 func (v *localView) isAliveInGossip(id storage.NodeID) bool {
 	g := v.gossipNow.Load()
 	return g != nil && g.IsAlive(id)

@@ -82,7 +82,7 @@ func (f *formBody) advanceToContent() error {
 func (f *formBody) nextPart() (*fields.Field, error) {
 	part, err := f.parts.Next()
 	if err == io.EOF { //nolint:errorlint // never wrapped
-		return nil, nil //nolint:nilnil // nil is the end of the form
+		return nil, nil // nil is the end of the form
 	}
 	if err != nil {
 		return nil, malformedFormError(err)

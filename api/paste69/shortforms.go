@@ -238,7 +238,7 @@ func smallBodyReader(body []byte, contentType string, names []string) (fields.Re
 	case formDetectionRules(names).IsForm(fields.NewFormReader(bytes.NewReader(body))):
 		return fields.NewFormReader(bytes.NewReader(body)), nil
 	case slices.Contains(names, urlField) && isURL(string(body)):
-		return nil, nil //nolint:nilnil // nil stands for a URL without a form
+		return nil, nil // nil stands for a URL without a form
 	}
 	return nil, fields.MalformedBodyError(errForeignBody)
 }

@@ -90,7 +90,7 @@ func (c *call) readAndCountView(contentType string) (*notes.NoteView, error) {
 		return nil, err
 	}
 	c.respondHead(contentType)
-	return nil, nil //nolint:nilnil // HEAD is answered
+	return nil, nil // HEAD is answered
 }
 
 func (c *call) readPaste() error {

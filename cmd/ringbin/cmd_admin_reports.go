@@ -22,7 +22,7 @@ import (
 type reported struct {
 	itemDetails
 
-	Hidden  bool     `json:"hidden"` // strangers can't see it until the operator decides
+	Hidden  bool     `json:"hidden"` // other users can't see it until the operator decides
 	Reports []report `json:"reports"`
 
 	// Only for an encrypted object, whose CID leads to ciphertext.

@@ -176,7 +176,7 @@ func (o *clientOptions) findOwnNote(t operand) (*note, error) {
 	n.client.Key, n.client.Scheme = key, web.AccountScheme
 	switch err := n.describe(); {
 	case isNoNote(err), hasStatus(err, http.StatusUnauthorized): // a Paste69 key may still delete a paste with this id
-		return nil, nil //nolint:nilnil // Paste69 has paths of the same form
+		return nil, nil // Paste69 has paths of the same form
 	case hasStatus(err, http.StatusForbidden), err == nil && !n.Own:
 		return nil, errForeignPaste
 	default:

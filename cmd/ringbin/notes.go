@@ -55,7 +55,7 @@ var noteLink = regexp.MustCompile(`^(.*)/([ps])/([A-Za-z0-9]{4,32})$`)
 // noteAt returns the note that a link would name, without a key, or nil if the link has another form.
 func noteAt(cmd *cobra.Command, t operand) (*note, error) {
 	if t.link == nil || t.named {
-		return nil, nil //nolint:nilnil // most operands are not notes
+		return nil, nil // most operands are not notes
 	}
 	m := noteLink.FindStringSubmatch(t.link.Path)
 	if m != nil && m[2] == "s" {
@@ -70,7 +70,7 @@ func noteAt(cmd *cobra.Command, t operand) (*note, error) {
 		}
 	}
 	if m == nil || m[2] != "p" {
-		return nil, nil //nolint:nilnil // as above
+		return nil, nil // as above
 	}
 	c := t.client.Below(m[1])
 	c.Key = ""
@@ -102,7 +102,7 @@ func (o *clientOptions) openNote(t operand, password *pastePassword) (*note, err
 		err = n.describe()
 	}
 	if isNoNote(err) {
-		return nil, nil //nolint:nilnil // Paste69 has paths of the same form
+		return nil, nil // Paste69 has paths of the same form
 	}
 	return n, err
 }

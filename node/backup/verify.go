@@ -89,7 +89,7 @@ func (a *archive) openMetadata(ctx context.Context, s selection, r *VerifyReport
 	}
 	if err != nil {
 		r.addProblem("snapshot %s: %s", m.Snapshot, ErrorMessage(err))
-		return nil, nil //nolint:nilnil // the problem is in the report
+		return nil, nil // the problem is in the report
 	}
 	is := manifestFromMetadata(fsm)
 	if is.Index != m.Index || is.StateHash != m.StateHash || is.Counts != m.Counts {

@@ -124,7 +124,7 @@ func (f *fsck) checkIdentity() {
 // checkMetadata checks the metadata and returns it, or nil if it can't be opened.
 func (f *fsck) checkMetadata(ctx context.Context) (*meta.FSM, error) {
 	if !f.d.Exists(datadir.Meta) {
-		return nil, nil //nolint:nilnil // reported already
+		return nil, nil // reported already
 	}
 	fsm, err := meta.Open(f.d.Path(datadir.Meta), meta.Options{
 		FS: vfs.Default, Logger: f.o.Logger, ReadOnly: true,
@@ -132,7 +132,7 @@ func (f *fsck) checkMetadata(ctx context.Context) (*meta.FSM, error) {
 	})
 	if err != nil {
 		f.addProblem("metadata: %v", err)
-		return nil, nil //nolint:nilnil // the problem was reported
+		return nil, nil // the problem was reported
 	}
 	if err := fsm.Check(ctx, func(p string) { f.addProblem("%s", p) }); err != nil {
 		if ctx.Err() != nil {

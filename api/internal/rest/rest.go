@@ -81,7 +81,7 @@ func ParseIdempotency(r *http.Request, body string) (*state.Idempotency, error) 
 		return nil, storage.Invalid("rest.ParseIdempotency", "invalid_header", "Idempotency-Key", "1 to 255 printable ASCII characters")
 	}
 	if !sent {
-		return nil, nil //nolint:nilnil // most requests have none
+		return nil, nil // most requests have none
 	}
 	return &state.Idempotency{Key: key, Request: r.Method + " " + r.URL.EscapedPath() + "?" + r.URL.RawQuery + "\n" + body}, nil
 }

@@ -62,7 +62,7 @@ func (s *Schema) Validate(ctx context.Context, record []byte) (*Mismatch, error)
 	case c.exhausted:
 		return nil, ErrTooCostly
 	case text == "":
-		return nil, nil //nolint:nilnil // the record is valid
+		return nil, nil // the record is valid
 	}
 	slices.Reverse(c.path)
 	return &Mismatch{path: strings.Join(c.path, ""), text: text}, nil

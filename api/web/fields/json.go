@@ -89,7 +89,7 @@ func (j *jsonFields) readMember() (*Field, error) {
 		if j.nulls {
 			return &Field{Name: name, Value: strings.NewReader("")}, nil
 		}
-		return nil, nil //nolint:nilnil // null counts as absent
+		return nil, nil // null counts as absent
 	case 't':
 		return &Field{Name: name, Kind: Bool, Value: strings.NewReader("true")}, nil
 	case 'f':

@@ -22,8 +22,7 @@ import (
 	"ringbin/storage/table"
 )
 
-// Limits and times of proposing. A batch is a batch of commands that one node sends to
-// the leader.
+// Limits and times of proposing. A batch is the commands that one node sends to the leader in one request.
 const (
 	batchCommandsMax = 1024 // commands in a batch
 	waitingMax       = 8192 // commands that wait for a batch on one node
@@ -57,8 +56,7 @@ type Options struct {
 	Self storage.NodeID
 	FSM  *meta.FSM
 	Raft func() (Log, bool) // false before the Raft group is open
-	// Send sends a batch, a batch of commands, to the leader and returns when it is
-	// committed.
+	// Send sends a batch of commands to the leader and returns when it is committed.
 	Send func(ctx context.Context, leader storage.NodeID, p peer.ProposalBatch) (peer.ProposalReply, error)
 	// Running returns the cluster's monotonic time in Unix milliseconds. If it is nil, this machine's clock is used.
 	Running func() int64
@@ -74,7 +72,7 @@ type Options struct {
 }
 
 // Proposer commits commands to the Raft log. Each node batches the commands of concurrent requests, and
-// sends one batch (a "pack") at a time to the leader. The leader merges the waiting batches into one log
+// sends one batch at a time to the leader. The leader merges the waiting batches into one log
 // entry, and appends one entry at a time. A command is finished only when this node's own state machine
 // has applied it, whatever the RPC returned. So a request can read its own writes.
 type Proposer struct {
@@ -438,7 +436,7 @@ func (p *Proposer) AcceptBatch(ctx context.Context, batch peer.ProposalBatch) (u
 	}
 }
 
-// runCommitLoop commits the batches (batches of commands) that wait on this node as the leader, until ctx
+// runCommitLoop commits the batches of commands that wait on this node as the leader, until ctx
 // ends. It commits one entry at a time. So the uncommitted entries are always far fewer than the
 // entries that Raft keeps after a snapshot (invariant I19).
 func (p *Proposer) runCommitLoop(ctx context.Context) {

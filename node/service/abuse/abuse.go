@@ -1,5 +1,5 @@
 // Package abuse lets the operator take down pastes, short links, bins, S3 objects and content.
-// It also stores reports from strangers until the operator has decided about them. Callers
+// It also stores abuse reports until the operator has decided about them. Callers
 // name an item by any link that the cluster hands out, and the package finds the item.
 package abuse
 
@@ -110,7 +110,7 @@ type NewReport struct {
 
 // Report stores a report for the operator. If link, reason or contact is invalid, it
 // returns KindInvalid with the name of that field. Report returns KindNotFound
-// (not_found) if the link shows nothing that strangers may see. It returns
+// (not_found) if the link shows nothing that the public may see. It returns
 // KindRateLimited (rate_limited) if too many reports came from this network. It returns
 // KindUnavailable (reports_full) if too many other reports wait for the operator.
 func (s *Service) Report(ctx context.Context, from netip.Addr, r NewReport) error {

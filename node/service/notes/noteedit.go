@@ -123,7 +123,7 @@ func (s *Service) passwordHashAfterEdit(ctx context.Context, e NoteEdit) (*strin
 	case e.ClearPassword:
 		return new(""), nil
 	case e.Password == nil || *e.Password == "":
-		return nil, nil //nolint:nilnil // nil means no change
+		return nil, nil // nil means no change
 	}
 	hash, err := s.passwords.hash(ctx, *e.Password)
 	return &hash, err

@@ -259,7 +259,7 @@ func mayManage(c accounts.Caller, n meta.Note) bool {
 	return c.Account != "" && c.Account == n.Account || c.Can(meta.TokenAdmin)
 }
 
-// isVisibleTo reports whether the caller may know that a note exists. Strangers must not
+// isVisibleTo reports whether the caller may know that a note exists. Other users must not
 // learn of private notes, nor of notes that are hidden because they were reported.
 func (s *Service) isVisibleTo(c accounts.Caller, n meta.Note) bool {
 	switch {

@@ -107,7 +107,7 @@ func (s *Service) findReadableObject(ctx context.Context, op string, c accounts.
 		err = missingError(op, "no_such_bucket")
 	case !found.Found && n.Version == "" && s.bucketWithEffectiveGrants(c.Account, found.Bucket).Allows(c.Account, meta.ActionList, n.Key): // a list shows that too
 		err = notFoundError(op, n, found)
-	case !s.isObjectReadable(c.Account, found.Bucket, wanted, s.versionForCommand(found.Bucket, n.Version)): // strangers get the same answer if there is no bucket
+	case !s.isObjectReadable(c.Account, found.Bucket, wanted, s.versionForCommand(found.Bucket, n.Version)): // callers without access get the same error if there is no bucket
 		err = accessDeniedError(op)
 	case !found.Found:
 		err = notFoundError(op, n, found)

@@ -206,7 +206,7 @@ func pasteOwnership(p meta.Paste) owned {
 
 // Paste returns a paste that the caller may read. It returns KindNotFound (not_found) if
 // there is no such paste, if it is private and belongs to somebody else, or if it is
-// hidden from strangers because it was reported.
+// hidden from other users because it was reported.
 func (s *Service) Paste(ctx context.Context, c accounts.Caller, id string) (meta.Paste, error) {
 	const op = "pastes.Paste"
 	return s.findPaste(ctx, op, id, func(p owned) error {
