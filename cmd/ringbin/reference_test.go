@@ -298,6 +298,16 @@ func metricLabels(scrape []byte, metric string) string {
 	return " Labels: " + strings.Join(names, ", ") + "."
 }
 
+// source reads a file of the repository.
+func source(t *testing.T, name string) string {
+	t.Helper()
+	b, err := os.ReadFile(filepath.Join("..", "..", filepath.FromSlash(name)))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(b)
+}
+
 // errorsPage lists the codes in error responses of HashBin, with the statuses that its OpenAPI
 // description gives them.
 func errorsPage(t *testing.T) string {
