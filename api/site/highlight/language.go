@@ -2,7 +2,6 @@ package highlight
 
 import (
 	"regexp"
-	"slices"
 
 	"github.com/alecthomas/chroma/v2"
 	"github.com/alecthomas/chroma/v2/lexers"
@@ -57,11 +56,11 @@ type Hint struct {
 // that is known: the language in hint, the name and extension, the media type, the content.
 func chooseLexer(hint Hint, text string) chroma.Lexer {
 	if hint.Language != "" {
-		return firstKnownLexer([]string{hint.Language})
+		return lexerByName(hint.Language)
 	}
 	head := []byte(text[:min(len(text), languageHeadBytes)])
 	for _, find := range []func() chroma.Lexer{
-		func() chroma.Lexer { return firstKnownLexer(languagesByFilename(hint.Filename)) },
+		func() chroma.Lexer { return lexerByFilename(hint.Filename) },
 		func() chroma.Lexer { return lexerByExtension(hint.Extension, head) },
 		func() chroma.Lexer { return lexerByMediaType(hint.MediaType) },
 		func() chroma.Lexer { return lexerByContent(head) },
@@ -73,33 +72,15 @@ func chooseLexer(hint Hint, text string) chroma.Lexer {
 	return nil
 }
 
-// firstKnownLexer returns the lexer of the first language that has one, or nil.
-func firstKnownLexer(languages []string) chroma.Lexer {
-	for _, language := range languages {
-		if lexer := lexers.Get(language); lexer != nil && lexer != lexers.Fallback && lexer.Config().Name != "plaintext" {
-			return lexer
-		}
-	}
-	return nil
-}
-
-// lexerByExtension returns the lexer for an extension. If several languages share the extension, the content decides.
-// It ignores the extensions of plain text, since text that is pasted without a name gets such an extension by default.
-func lexerByExtension(extension string, head []byte) chroma.Lexer {
-	if slices.Contains([]string{"", "txt", "text", "log"}, extension) {
+// lexerByName returns the lexer of a language, or nil if the language is plain text or has none.
+func lexerByName(name string) chroma.Lexer {
+	if name == "" {
 		return nil
 	}
-	candidates := slices.DeleteFunc(slices.Clone(languagesByExtension(extension)), func(language string) bool { return firstKnownLexer([]string{language}) == nil })
-	if len(candidates) > 1 {
-		if told := languagesByPatterns(extension, head); len(told) > 0 {
-			candidates = told
-		}
+	if lexer := lexers.Get(name); lexer != nil && lexer != lexers.Fallback && lexer.Config().Name != "plaintext" {
+		return lexer
 	}
-	lexer := lexers.Match("x." + extension)
-	if lexer != nil && (len(candidates) == 0 || slices.Contains(candidates, lexer.Config().Name)) {
-		candidates = []string{lexer.Config().Name} // the most common language with the extension
-	}
-	return firstKnownLexer(candidates)
+	return nil
 }
 
 func lexerByMediaType(mediaType string) chroma.Lexer {
@@ -112,14 +93,14 @@ func lexerByMediaType(mediaType string) chroma.Lexer {
 // lexerByContent returns the lexer for content without a known name or type. It first looks for a
 // shebang or an editor's modeline.
 func lexerByContent(head []byte) chroma.Lexer {
-	for _, strategy := range []func([]byte) []string{languagesByShebang, languagesByModeline} {
-		if lexer := firstKnownLexer(strategy(head)); lexer != nil {
+	for _, strategy := range []func([]byte) chroma.Lexer{lexerByShebang, lexerByModeline} {
+		if lexer := strategy(head); lexer != nil {
 			return lexer
 		}
 	}
 	for _, signature := range signatures {
 		if signature.pattern.Match(head) {
-			return firstKnownLexer([]string{signature.language})
+			return lexerByName(signature.language)
 		}
 	}
 	return nil

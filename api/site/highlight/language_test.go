@@ -1,6 +1,10 @@
 package highlight
 
-import "testing"
+import (
+	"regexp"
+	"strings"
+	"testing"
+)
 
 func TestLanguage(t *testing.T) {
 	t.Parallel()
@@ -51,6 +55,15 @@ func TestLanguage(t *testing.T) {
 		{"paste.txt", "txt", "text/plain", "Dear all,\n\nwe had fun there (see [1]).\nFrom: me; to: you;\n", ""},
 		{"a.pl", "pl", "text/plain", "x", "Perl"},
 		{"a.m", "m", "text/plain", "x", "Matlab"},
+		{"a.m", "m", "text/plain", "#import <a.h>\n", "Objective-C"},
+		{"a.pm", "pm", "text/plain", "use strict;\nclass A;\n", "Perl"},
+		{"a.pm", "pm", "text/plain", "use v6;\nuse strict;\n", "Raku"},
+		{"a.sql", "sql", "text/plain", "x", "SQL"},
+		{"a.sql", "sql", "text/plain", "DECLARE @a int;\n", "Transact-SQL"},
+		{"a.JSX", "JSX", "text/plain", "x", "JavaScript"},
+		{"a.GO", "GO", "text/plain", "x", "Go"},
+		{"a.xml.dist", "xml.dist", "text/plain", "x", "XML"},
+		{"paste.txt", "txt", "text/plain", "#!/usr/bin/env node\nx\n", "JavaScript"},
 		{"notes.log", "log", "text/plain", "2030-01-01 INFO started\n2030-01-01 INFO stopped\n2030-01-01 ok\n", ""},
 		{"a.nosuchthing", "nosuchthing", "text/plain", prose, ""},
 		{"a.[", "", "", "", ""},
@@ -75,6 +88,40 @@ func TestNamedLanguage(t *testing.T) {
 		}
 		if got != want {
 			t.Errorf("%s: %q, want %q", name, got, want)
+		}
+	}
+}
+
+// TestTablesAreValid also fails if an upgrade of chroma renames a lexer.
+func TestTablesAreValid(t *testing.T) {
+	t.Parallel()
+	checkLexer := func(name string) {
+		if lexer := lexerByName(name); lexer == nil || lexer.Config().Name != name {
+			t.Errorf("chroma has no lexer %q", name)
+		}
+	}
+	owners := map[[2]string]string{}
+	for _, l := range languages {
+		checkLexer(l.lexer)
+		for list, words := range map[string]string{"extension": l.extensions, "file name": l.filenames, "interpreter": l.interpreters, "mode": l.modes} {
+			for word := range strings.FieldsSeq(words) {
+				if other := owners[[2]string{list, word}]; other != "" {
+					t.Errorf("the %s %s belongs to both %s and %s", list, word, other, l.lexer)
+				}
+				owners[[2]string{list, word}] = l.lexer
+			}
+		}
+	}
+	for extension, rules := range contentRules {
+		for _, rule := range rules {
+			if rule.lexer != "" {
+				checkLexer(rule.lexer)
+			}
+			for _, pattern := range []string{rule.match, rule.also, rule.unless} {
+				if _, err := regexp.Compile(pattern); err != nil {
+					t.Errorf("%s: %v", extension, err)
+				}
+			}
 		}
 	}
 }

@@ -3,43 +3,59 @@ package highlight
 import (
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 
-	"github.com/go-enry/go-enry/v2/data"
+	"github.com/alecthomas/chroma/v2"
+	"github.com/alecthomas/chroma/v2/lexers"
 )
 
-// The functions in this file use only the data tables of go-enry. Its main package has a
-// classifier, which would add 7 MB to the binary and use 17 MiB of memory.
-
-// languagesByFilename returns the languages that a well-known file name, such as Makefile, implies.
-func languagesByFilename(name string) []string {
-	if name == "" {
-		return nil
-	}
-	return data.LanguagesByFilename[filepath.Base(name)]
-}
-
-// languagesByExtension returns the languages that use the given file extension. For a compound
-// extension such as "html.erb", it tries the whole extension first and then each shorter suffix.
-func languagesByExtension(extension string) []string {
-	for rest := strings.ToLower(extension); ; {
-		if languages, ok := data.LanguagesByExtension["."+rest]; ok {
-			return languages
-		}
-		var more bool
-		if _, rest, more = strings.Cut(rest, "."); !more {
-			return nil
+// findLexer returns the lexer of the language that has `word` in the given list, or nil.
+func findLexer(word string, list func(language) string) chroma.Lexer {
+	for _, l := range languages {
+		if words := list(l); strings.Contains(words, word) && slices.Contains(strings.Fields(words), word) {
+			return lexerByName(l.lexer)
 		}
 	}
+	return nil
 }
 
-// languagesByPatterns uses the start of a text to choose among the languages that share an extension.
-func languagesByPatterns(extension string, head []byte) []string {
-	patterns, ok := data.ContentHeuristics[strings.ToLower(filepath.Ext("."+extension))]
-	if !ok {
+// lexerByFilename returns the lexer that a well-known file name, such as Makefile, implies.
+func lexerByFilename(name string) chroma.Lexer {
+	return findLexer(filepath.Base(name), func(l language) string { return l.filenames })
+}
+
+// lexerByExtension returns the lexer for an extension. If several languages share the extension, the content decides.
+// It ignores the extensions of plain text, since text that is pasted without a name gets such an extension by default.
+func lexerByExtension(extension string, head []byte) chroma.Lexer {
+	if slices.Contains([]string{"", "txt", "text", "log"}, extension) {
 		return nil
 	}
-	return patterns.Match(head)
+	lower := strings.ToLower(extension)
+	// For a compound extension such as "html.erb", try the whole and then each shorter suffix.
+	for rest := lower; rest != ""; _, rest, _ = strings.Cut(rest, ".") {
+		for _, rule := range contentRules[rest] {
+			if rule.appliesTo(head) {
+				return lexerByName(rule.lexer)
+			}
+		}
+		if lexer := findLexer(rest, func(l language) string { return l.extensions }); lexer != nil {
+			return lexer
+		}
+	}
+	for _, spelling := range slices.Compact([]string{lower, extension}) {
+		if lexer := lexers.Match("x." + spelling); lexer != nil {
+			return lexerByName(lexer.Config().Name)
+		}
+	}
+	return nil
+}
+
+// appliesTo compiles the rule's patterns at each call. Few texts need them, and every command would pay for compiling
+// them at its start.
+func (r contentRule) appliesTo(head []byte) bool {
+	matches := func(pattern string) bool { return regexp.MustCompile("(?m)" + pattern).Match(head) }
+	return matches(r.match) && matches(r.also) && (r.unless == "" || !matches(r.unless))
 }
 
 // Patterns for lines that name the language of a text: a shebang, or a modeline for Emacs or Vim.
@@ -49,20 +65,21 @@ var (
 	vimType   = regexp.MustCompile(`(?m)(?:^|\s)(?:vim?|ex):[^\n]*\b(?:filetype|ft|syntax)=(\w+)`)
 )
 
-// languagesByShebang returns the languages of the interpreter that the first line names.
-func languagesByShebang(head []byte) []string {
+// lexerByShebang returns the lexer for the interpreter that the first line names.
+func lexerByShebang(head []byte) chroma.Lexer {
 	if mark := shebang.FindSubmatch(head); mark != nil {
-		return data.LanguagesByInterpreter[string(mark[1])]
+		return findLexer(string(mark[1]), func(l language) string { return l.interpreters })
 	}
 	return nil
 }
 
-// languagesByModeline returns the language that an Emacs or Vim modeline names.
-func languagesByModeline(head []byte) []string {
+// lexerByModeline returns the lexer for the language that an Emacs or Vim modeline names.
+func lexerByModeline(head []byte) chroma.Lexer {
 	for _, modeline := range []*regexp.Regexp{emacsMode, vimType} {
 		if mark := modeline.FindSubmatch(head); mark != nil {
-			if language, ok := data.LanguageByAlias(string(mark[1])); ok {
-				return []string{language}
+			mode, _, _ := strings.Cut(strings.ToLower(string(mark[1])), ",")
+			if lexer := findLexer(mode, func(l language) string { return l.modes }); lexer != nil {
+				return lexer
 			}
 		}
 	}
