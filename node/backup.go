@@ -4,6 +4,7 @@ import (
 	"context"
 	"io"
 
+	"ringbin/node/errcode"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/content"
 	"ringbin/storage"
@@ -80,5 +81,5 @@ func (s *Service) StoredBlob(ctx context.Context, c accounts.Caller, cid storage
 	if blob, _, err := s.n.fsm.Blob(cid, s.n.fsm.Times().Settled); err != nil || blob.Alive {
 		return nil, unreadable
 	}
-	return nil, &storage.Error{Op: op, Kind: storage.KindNotFound, Code: "content_not_found"}
+	return nil, &storage.Error{Op: op, Kind: storage.KindNotFound, Code: errcode.ContentNotFound}
 }

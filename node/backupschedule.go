@@ -13,6 +13,7 @@ import (
 	"ringbin/cluster"
 	"ringbin/node/backup"
 	"ringbin/node/datadir"
+	"ringbin/node/errcode"
 	"ringbin/node/health"
 	"ringbin/node/internal/periodic"
 	"ringbin/node/service/accounts"
@@ -311,7 +312,7 @@ func (o ownSource) Blob(ctx context.Context, cid storage.CID) (io.ReadCloser, er
 		switch {
 		case err == nil:
 			return content, nil
-		case storage.CodeOf(err) == "content_not_found":
+		case storage.CodeOf(err) == errcode.ContentNotFound:
 			return nil, storage.E("node.Blob", storage.KindGone, err)
 		case ctx.Err() == nil && try == blobTries:
 			return nil, storage.E("node.Blob", storage.KindNotFound, err)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"ringbin/cluster"
+	"ringbin/node/errcode"
 	"ringbin/node/service/accounts"
 	"ringbin/storage"
 	"ringbin/storage/meta"
@@ -54,7 +55,7 @@ func (s *Service) Leave(ctx context.Context, c accounts.Caller, id storage.NodeI
 		return Leaving{}, &storage.Error{Op: op, Kind: storage.KindConflict, Text: grave[0] + ": use --force to continue"}
 	}
 	if err := n.state.RunCommand(ctx, meta.DrainNode{ID: id, Drain: true, Force: force}); err != nil {
-		if storage.CodeOf(err) == "last_node" {
+		if storage.CodeOf(err) == errcode.LastNode {
 			return Leaving{}, &storage.Error{Op: op, Kind: storage.KindConflict, Text: "the last node can't leave"}
 		}
 		return Leaving{}, err

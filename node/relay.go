@@ -10,6 +10,7 @@ import (
 
 	"ringbin/cluster"
 	"ringbin/cluster/peer"
+	"ringbin/node/errcode"
 	"ringbin/node/internal/periodic"
 	"ringbin/node/service/state"
 	"ringbin/storage"
@@ -134,7 +135,7 @@ func sendDirectlyToLeader[A any](
 	if err == nil || ctx.Err() != nil {
 		return a, err
 	}
-	if errors.Is(context.Cause(direct), errOneWay) || storage.CodeOf(err) == "unreachable" && r.recordDialFailure(raft.LastContact(), r.leaderContactWindow()/2) {
+	if errors.Is(context.Cause(direct), errOneWay) || storage.CodeOf(err) == errcode.Unreachable && r.recordDialFailure(raft.LastContact(), r.leaderContactWindow()/2) {
 		return a, &storage.Error{Op: "node.sendDirectlyToLeader", Kind: storage.KindOf(err), Code: storage.CodeOf(err), Err: errors.Join(errOneWay, err)}
 	}
 	return a, err

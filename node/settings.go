@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"ringbin/cluster/peer"
+	"ringbin/node/errcode"
 	"ringbin/node/health"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/state"
@@ -31,7 +32,7 @@ func (s *Service) SetSettings(ctx context.Context, c accounts.Caller, p meta.Set
 		}
 	}
 	all, err := state.Submit[meta.Settings](ctx, s.state, c, meta.SetSettings{Patch: p})
-	if e, ok := errors.AsType[*storage.Error](err); ok && e.Code == "invalid_parameter" {
+	if e, ok := errors.AsType[*storage.Error](err); ok && e.Code == errcode.InvalidParameter {
 		if _, known := meta.FindSetting(e.Field); known {
 			err = meta.InvalidSettingError(s.Settings(), p, e.Field)
 		}

@@ -18,6 +18,7 @@ import (
 	"ringbin/api/web/naming"
 	"ringbin/api/web/rawjson"
 	"ringbin/api/web/weburl"
+	"ringbin/node/errcode"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/pastes"
 	"ringbin/node/service/transfer"
@@ -44,7 +45,7 @@ func (d *dialect) importItem(w http.ResponseWriter, r *http.Request, p httproute
 	in := transfer.Incoming{Account: p.ByName("id")}
 	line, err := body.ReadSlice('\n')
 	if err != nil && !errors.Is(err, io.EOF) || json.Unmarshal(line, &in.Item) != nil {
-		return &storage.Error{Op: opImport, Kind: storage.KindInvalid, Code: "invalid_json", Text: "The first line of the body must describe an item, in at most 64 KiB of JSON"}
+		return &storage.Error{Op: opImport, Kind: storage.KindInvalid, Code: errcode.InvalidJSON, Text: "The first line of the body must describe an item, in at most 64 KiB of JSON"}
 	}
 	sizeMax, err := d.s.Moving.Check(ctx, c, in.Account, in.Item)
 	if err == nil {
@@ -121,7 +122,7 @@ func (d *dialect) receiveItemContent(ctx context.Context, in *transfer.Incoming,
 		return release, err
 	}
 	if cid, err := sent.CID(); err != nil || cid != in.CID {
-		return release, &storage.Error{Op: opImport, Kind: storage.KindInvalid, Code: "hash_mismatch", Text: "The content does not match the cid"}
+		return release, &storage.Error{Op: opImport, Kind: storage.KindInvalid, Code: errcode.HashMismatch, Text: "The content does not match the cid"}
 	}
 	return release, d.deriveContentFields(in, &text)
 }

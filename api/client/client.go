@@ -25,6 +25,8 @@ import (
 	"time"
 
 	"golang.org/x/net/http/httpguts"
+
+	"ringbin/node/errcode"
 )
 
 // Times and limits of a request.
@@ -183,7 +185,7 @@ func (e *Error) Error() string {
 
 // isRetryable reports whether the same request may succeed later or through another node.
 func (e *Error) isRetryable() bool {
-	return e.Status == http.StatusServiceUnavailable || e.Status == http.StatusTooManyRequests || e.code == "idempotency_in_progress"
+	return e.Status == http.StatusServiceUnavailable || e.Status == http.StatusTooManyRequests || e.code == errcode.IdempotencyInProgress
 }
 
 // Request is one call of the API.

@@ -8,6 +8,7 @@ import (
 	"regexp"
 
 	"ringbin/api/web"
+	"ringbin/node/errcode"
 	"ringbin/storage"
 )
 
@@ -115,7 +116,7 @@ func WriteError(w http.ResponseWriter, r *http.Request, err error) {
 		body.Details["retry_after_seconds"] = web.RetryAfterSeconds(err)
 		web.SetRetryAfter(h, err)
 	case http.StatusConflict:
-		if body.Code == "idempotency_in_progress" {
+		if body.Code == errcode.IdempotencyInProgress {
 			web.SetRetryAfter(h, err)
 		}
 	case http.StatusServiceUnavailable, http.StatusInsufficientStorage:
@@ -166,7 +167,7 @@ func specificMessage(code, field, path string) string {
 	switch {
 	case field != "" && (code == web.CodeInvalidHeader || code == web.CodeInvalidParameter):
 		return messages[code] + ": " + field
-	case code == "not_found":
+	case code == errcode.NotFound:
 		for _, m := range notFoundMessages {
 			if m.path.MatchString(path) {
 				return m.text

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"ringbin/api/web"
+	"ringbin/node/errcode"
 	"ringbin/node/service/accounts"
 	"ringbin/storage"
 	"ringbin/storage/meta"
@@ -11,7 +12,7 @@ import (
 
 // Error codes of the node's services for missing and invalid keys.
 const (
-	codeMissing = "auth_missing"
+	codeMissing = errcode.AuthMissing
 	codeMaster  = "master_invalid"
 	codeAccess  = "access_invalid"
 )

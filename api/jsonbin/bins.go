@@ -11,6 +11,7 @@ import (
 	"ringbin/api/jsonbin/jsonpath"
 	"ringbin/api/web"
 	"ringbin/api/web/fields"
+	"ringbin/node/errcode"
 	"ringbin/node/fairshare"
 	"ringbin/node/service/bins"
 	"ringbin/storage"
@@ -108,7 +109,7 @@ func (c *call) createBin() error {
 		b.Schema = used
 		return c.s.Bins.CreateBin(c.r.Context(), c.caller, b)
 	})
-	if storage.CodeOf(err) == "collection_not_found" {
+	if storage.CodeOf(err) == errcode.CollectionNotFound {
 		return &storage.Error{Op: "jsonbin.createBin", Kind: storage.KindInvalid, Text: noCollectionForBin, Err: err}
 	}
 	if err != nil {
@@ -173,7 +174,7 @@ func (c *call) respondWithVersion(id string, version int64) error {
 	c.bin = v.Bin
 	err = c.authorizeRead(v.Bin)
 	if v.Hidden && !c.caller.OwnsBin(v.Bin) {
-		err = &storage.Error{Op: "jsonbin.respondWithVersion", Kind: storage.KindNotFound, Code: "bin_not_found"}
+		err = &storage.Error{Op: "jsonbin.respondWithVersion", Kind: storage.KindNotFound, Code: errcode.BinNotFound}
 	}
 	if err != nil {
 		return err
@@ -315,7 +316,7 @@ func (c *call) updateBin() error {
 		u.Schema = used
 		return c.s.Bins.UpdateBin(c.r.Context(), c.caller, id, u)
 	})
-	if storage.CodeOf(err) == "not_authorized" { // the bin became private after the check above
+	if storage.CodeOf(err) == errcode.NotAuthorized { // the bin became private after the check above
 		err = &storage.Error{Op: "jsonbin.updateBin", Kind: storage.KindUnauthenticated, Code: codeMissing, Err: err}
 	}
 	if err != nil {
@@ -342,7 +343,7 @@ func (c *call) binToUpdate(id string) (meta.Bin, error) {
 // shortenNotFoundMessage replaces the message of bin_not_found by the shorter one that JSONBin has for
 // updates.
 func (c *call) shortenNotFoundMessage(err error) error {
-	if storage.CodeOf(err) != "bin_not_found" {
+	if storage.CodeOf(err) != errcode.BinNotFound {
 		return err
 	}
 	return &storage.Error{Op: "jsonbin.updateBin", Kind: storage.KindNotFound, Text: noBin, Err: err}
@@ -383,7 +384,7 @@ func (c *call) findOwnBin() (meta.Bin, error) {
 	b, err := c.s.Bins.Bin(c.r.Context(), id)
 	c.bin = b
 	if err == nil && !c.caller.OwnsBin(b) {
-		err = &storage.Error{Op: "jsonbin.findOwnBin", Kind: storage.KindNotFound, Code: "bin_not_found"}
+		err = &storage.Error{Op: "jsonbin.findOwnBin", Kind: storage.KindNotFound, Code: errcode.BinNotFound}
 	}
 	if err == nil {
 		c.setETag(b)

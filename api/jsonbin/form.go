@@ -4,6 +4,7 @@ import (
 	"errors"
 	"net/http"
 
+	"ringbin/node/errcode"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/bins"
 	"ringbin/storage"
@@ -44,7 +45,7 @@ func (c *call) saveBin(b meta.Bin, text []byte) (meta.Bin, error) {
 		return b, err
 	}
 	if !c.caller.OwnsBin(stored) {
-		return b, &storage.Error{Op: "jsonbin.saveBin", Kind: storage.KindNotFound, Code: "bin_not_found"}
+		return b, &storage.Error{Op: "jsonbin.saveBin", Kind: storage.KindNotFound, Code: errcode.BinNotFound}
 	}
 	updated, err := validateAndWrite(c, stored.Collection, stored.Account, record, func(used *bins.SchemaUsed) (meta.BinUpdate, error) {
 		return c.s.Bins.UpdateBin(c.r.Context(), c.caller, b.ID, bins.BinUpdate{Record: record, Schema: used, IfMatch: &bins.IfMatch{Revisions: []uint64{b.Revision}}})

@@ -3,6 +3,7 @@ package jsonbin
 import (
 	"fmt"
 
+	"ringbin/node/errcode"
 	"ringbin/storage"
 	"ringbin/storage/meta"
 )
@@ -123,25 +124,25 @@ func nameTooLongError(subject string, limit int64) error {
 // is no message for the code.
 func messageForCode(e *storage.Error, settings meta.JSONBinSettings) string {
 	switch e.Code {
-	case "bin_not_found":
+	case errcode.BinNotFound:
 		return foreignOrNoBin
-	case "xl_bin_not_found":
+	case errcode.XLBinNotFound:
 		return noXLBin
-	case "collection_not_found":
+	case errcode.CollectionNotFound:
 		return noCollection
-	case "schema_not_found":
+	case errcode.SchemaNotFound:
 		return noSchemaDoc
-	case "key_not_found":
+	case errcode.KeyNotFound:
 		return noAccessKey
-	case "access_key_limit":
+	case errcode.AccessKeyLimit:
 		return fmt.Sprintf("You cannot create more than %d access keys.", settings.AccessKeysMax)
-	case "versioning_off":
+	case errcode.VersioningOff:
 		return "Versioning is not available for the Free users. Upgrade to Pro plan " + settings.UpgradeURL + " to avail this feature"
-	case "quota_exhausted":
+	case errcode.QuotaExhausted:
 		return "Requests exhausted. Buy additional requests at " + settings.PricingURL
-	case "revision_mismatch":
+	case errcode.RevisionMismatch:
 		return changedBin
-	case "content_blocked":
+	case errcode.ContentBlocked:
 		return refused
 	}
 	return ""

@@ -8,6 +8,7 @@ import (
 
 	"ringbin/api/jsonbin/schema"
 	"ringbin/api/web/rawjson"
+	"ringbin/node/errcode"
 	"ringbin/node/fairshare"
 	"ringbin/node/service/bins"
 	"ringbin/storage"
@@ -214,11 +215,11 @@ func validateAndWrite[T any](c *call, collection, account string, record []byte,
 			return none, err
 		}
 		v, err := propose(used)
-		if storage.CodeOf(err) != "schema_changed" {
+		if storage.CodeOf(err) != errcode.SchemaChanged {
 			return v, err
 		}
 	}
-	return none, &storage.Error{Op: "jsonbin.validateAndWrite", Kind: storage.KindUnavailable, Code: "schema_changed"}
+	return none, &storage.Error{Op: "jsonbin.validateAndWrite", Kind: storage.KindUnavailable, Code: errcode.SchemaChanged}
 }
 
 // validateRecord checks a record against the JSON Schema attached to a collection, and returns the
@@ -231,7 +232,7 @@ func (c *call) validateRecord(collection, account string, record []byte) (*bins.
 		return nil, err
 	}
 	if doc.Account != account {
-		return nil, &storage.Error{Op: op, Kind: storage.KindNotFound, Code: "collection_not_found"}
+		return nil, &storage.Error{Op: op, Kind: storage.KindNotFound, Code: errcode.CollectionNotFound}
 	}
 	s, err := schema.Compile(text)
 	if err != nil {

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"ringbin/api/web"
+	"ringbin/node/errcode"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/limits"
 	"ringbin/storage"
@@ -38,7 +39,7 @@ func (c *call) authenticateAndAdmit(w who, rate limits.RateClass) error {
 	if err := c.checkRateLimit(rate); err != nil {
 		return err
 	}
-	if storage.CodeOf(refused) != "auth_missing" {
+	if storage.CodeOf(refused) != errcode.AuthMissing {
 		return c.countWrongSecret(refused)
 	}
 	return refused
@@ -90,7 +91,7 @@ func (c *call) checkKey(key string) (caller accounts.Caller, err error) {
 // requireKey returns an error if the request is anonymous.
 func (c *call) requireKey() error {
 	if c.caller.Account == "" {
-		return &storage.Error{Op: "paste69.requireKey", Kind: storage.KindUnauthenticated, Code: "auth_missing"}
+		return &storage.Error{Op: "paste69.requireKey", Kind: storage.KindUnauthenticated, Code: errcode.AuthMissing}
 	}
 	return nil
 }

@@ -14,6 +14,7 @@ import (
 	"ringbin/api/web/expiry"
 	"ringbin/api/web/fields"
 	"ringbin/api/web/naming"
+	"ringbin/node/errcode"
 	"ringbin/node/service/pastes"
 	"ringbin/node/service/spool"
 	"ringbin/storage"
@@ -109,7 +110,7 @@ func openUpload(r *http.Request, o createOptions) (*upload, error) {
 	body := web.LimitReader(decompressed, o.Limit+framingMax, tooLargeError(o.Limit))
 	if err := c.open(r, body); err != nil {
 		c.close()
-		if e, ok := errors.AsType[*storage.Error](err); ok && compressed && e.Code == "invalid_body" {
+		if e, ok := errors.AsType[*storage.Error](err); ok && compressed && e.Code == errcode.InvalidBody {
 			explained := *e // the compressed body may not have the declared type
 			explained.Text += ": after decompression, it does not match its Content-Type"
 			return nil, &explained

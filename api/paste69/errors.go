@@ -9,6 +9,7 @@ import (
 
 	"ringbin/api/site"
 	"ringbin/api/web"
+	"ringbin/node/errcode"
 	"ringbin/storage"
 )
 
@@ -69,7 +70,7 @@ func (d *Dialect) WriteError(w http.ResponseWriter, r *http.Request, err error) 
 	case http.StatusRequestEntityTooLarge:
 		h.Set("Connection", "close")
 	case http.StatusTooManyRequests, http.StatusServiceUnavailable:
-		if code := storage.CodeOf(err); code != "key_requests_closed" && code != "mail_failed" {
+		if code := storage.CodeOf(err); code != errcode.KeyRequestsClosed && code != errcode.MailFailed {
 			web.SetRetryAfter(h, err)
 		}
 	}
@@ -117,7 +118,7 @@ func errorResponse(err error) (status int, message string) {
 	case e.Kind == storage.KindFull, e.Kind == storage.KindConflict && e.Text == "":
 		status = http.StatusServiceUnavailable // a retry may succeed
 	}
-	if e.Code == "expiry_too_long" {
+	if e.Code == errcode.ExpiryTooLong {
 		hours, _ := e.Details["max_hours"].(int64)
 		return status, lifetimeTooLongMessage(hours)
 	}

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"ringbin/api/web/fields"
+	"ringbin/node/errcode"
 	"ringbin/storage"
 )
 
@@ -44,7 +45,7 @@ func (c *upload) isJSONForm(body io.Reader, contentType string) (bool, error) {
 				return false, refusal
 			}
 			return hasSource, nil
-		case err != nil && storage.CodeOf(fields.ClientError(err)) == "invalid_body":
+		case err != nil && storage.CodeOf(fields.ClientError(err)) == errcode.InvalidBody:
 			return false, badRequestError("invalid_body", textMalformedJSON, nil)
 		case err != nil:
 			return false, fields.ClientError(err)

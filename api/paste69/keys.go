@@ -5,6 +5,7 @@ import (
 
 	"ringbin/api/paste69/pages"
 	"ringbin/api/web"
+	"ringbin/node/errcode"
 	"ringbin/storage"
 )
 
@@ -97,10 +98,10 @@ func (c *call) createKeyFromToken(token string) error {
 
 func (c *call) serveKeyInfo() error {
 	if c.apiKey() == "" || web.AccountKey(c.r) != "" { // only a Paste69 key can be described, so a login is not enough
-		return &storage.Error{Op: "paste69.serveKeyInfo", Kind: storage.KindUnauthenticated, Code: "auth_missing"}
+		return &storage.Error{Op: "paste69.serveKeyInfo", Kind: storage.KindUnauthenticated, Code: errcode.AuthMissing}
 	}
 	if err := c.authenticate(keyOnly); err != nil {
-		if storage.CodeOf(err) == "auth_missing" {
+		if storage.CodeOf(err) == errcode.AuthMissing {
 			return err
 		}
 		return c.countWrongSecret(err)

@@ -5,6 +5,7 @@ import (
 	"net/http"
 
 	"ringbin/api/web"
+	"ringbin/node/errcode"
 	"ringbin/node/service/accounts"
 	"ringbin/storage"
 )
@@ -32,8 +33,8 @@ const (
 	codeNeedsPassword  = "password_required"
 	codeWrongPassword  = "password_invalid"
 	codeManyPasswords  = "password_attempts"
-	codeTokenMissing   = "auth_missing"
-	codeContentBlocked = "content_blocked"
+	codeTokenMissing   = errcode.AuthMissing
+	codeContentBlocked = errcode.ContentBlocked
 )
 
 // messages are the API's texts for errors.

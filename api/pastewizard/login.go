@@ -7,6 +7,7 @@ import (
 
 	"ringbin/api/site"
 	"ringbin/api/site/dashboard"
+	"ringbin/node/errcode"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/limits"
 	"ringbin/storage"
@@ -88,10 +89,10 @@ func (v *visit) login() error {
 		if err := v.service().Limits.Admit(limits.RateWrongSecrets, accounts.Caller{}, v.clientAddr()); err != nil {
 			return err
 		}
-		if page.Wrong = explainRefusedKey(key); storage.CodeOf(err) == "account_disabled" {
+		if page.Wrong = explainRefusedKey(key); storage.CodeOf(err) == errcode.AccountDisabled {
 			page.Wrong = accountRefused
 		}
-	case storage.CodeOf(err) == "session_limit":
+	case storage.CodeOf(err) == errcode.SessionLimit:
 		page.Wrong = loginsRefused
 	default:
 		return err

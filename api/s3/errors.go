@@ -7,6 +7,7 @@ import (
 	"net/http"
 
 	"ringbin/api/web"
+	"ringbin/node/errcode"
 	"ringbin/node/service/objects"
 	"ringbin/storage"
 	"ringbin/storage/meta"
@@ -205,7 +206,7 @@ func errorResponseFor(err error) errorResponse {
 
 // WriteError writes an error in S3's format.
 func (d *Dialect) WriteError(w http.ResponseWriter, r *http.Request, err error) {
-	if isMinIOAdminPath(r) && (storage.CodeOf(err) == "no_such_bucket" || errors.Is(err, web.ErrMethodNotAllowed)) {
+	if isMinIOAdminPath(r) && (storage.CodeOf(err) == errcode.NoSuchBucket || errors.Is(err, web.ErrMethodNotAllowed)) {
 		err = noAdminAPIError()
 	}
 	response := errorResponseFor(err)
@@ -243,7 +244,7 @@ func (d *Dialect) WriteError(w http.ResponseWriter, r *http.Request, err error) 
 const (
 	codeACL            = "acl_unsupported"
 	codeInvalidRequest = "invalid_request"
-	codeInvalidXML     = "invalid_xml"
+	codeInvalidXML     = errcode.InvalidXML
 	codeNoPart         = "no_such_part"
 	codeNotConfigured  = "not_configured"
 	codeStorageClass   = "invalid_storage_class"

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"ringbin/api/web"
+	"ringbin/node/errcode"
 	"ringbin/node/service/objects"
 	"ringbin/storage"
 	"ringbin/storage/meta"
@@ -85,7 +86,7 @@ func ObjectAt(r *http.Request, domain string) objects.Name {
 // redirectToFolder redirects an anonymous request for a missing key, such as /2026, to /2026/ if that folder has an
 // index page. Otherwise it returns err.
 func (c *call) redirectToFolder(err error) error {
-	if storage.CodeOf(err) != "no_such_key" || strings.HasSuffix(c.key, "/"+objects.IndexName) {
+	if storage.CodeOf(err) != errcode.NoSuchKey || strings.HasSuffix(c.key, "/"+objects.IndexName) {
 		return err
 	}
 	if _, none := c.s.Objects.Object(c.r.Context(), c.caller, objects.Name{Bucket: c.bucket, Key: c.key + "/" + objects.IndexName}); none != nil {

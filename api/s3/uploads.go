@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"ringbin/api/web"
+	"ringbin/node/errcode"
 	"ringbin/node/service/objects"
 	"ringbin/storage"
 )
@@ -206,7 +207,7 @@ func (c *call) abortMultipartUpload() error {
 		return err
 	}
 	err = c.s.Objects.Abort(c.r.Context(), c.caller, c.bucket, c.key, c.query.Get("uploadId"), begun)
-	if gone := begun != nil && storage.CodeOf(err) == "no_such_upload"; err != nil && !gone { // as on Amazon, so that a retry succeeds
+	if gone := begun != nil && storage.CodeOf(err) == errcode.NoSuchUpload; err != nil && !gone { // as on Amazon, so that a retry succeeds
 		return err
 	}
 	return c.respondEmpty(http.StatusNoContent)

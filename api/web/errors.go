@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"ringbin/node/errcode"
 	"ringbin/storage"
 )
 
@@ -127,10 +128,10 @@ const (
 	CodeIncompleteBody      = "incomplete_body"
 	CodeInvalidEncoding     = "invalid_encoding"
 	CodeInvalidHeader       = "invalid_header"
-	CodeInvalidJSON         = "invalid_json"
-	CodeInvalidParameter    = "invalid_parameter"
+	CodeInvalidJSON         = errcode.InvalidJSON
+	CodeInvalidParameter    = errcode.InvalidParameter
 	CodePayloadTooLarge     = "payload_too_large"
-	CodePreconditionFailed  = "precondition_failed"
+	CodePreconditionFailed  = errcode.PreconditionFailed
 	CodeRangeNotSatisfiable = "range_not_satisfiable"
 )
 

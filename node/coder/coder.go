@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"ringbin/cluster/peer"
+	"ringbin/node/errcode"
 	"ringbin/storage"
 	"ringbin/storage/meta"
 )
@@ -213,7 +214,7 @@ func (p *pass) count(ctx context.Context) (bool, error) {
 
 func (p *pass) convert(ctx context.Context, j job) error {
 	err := p.o.Converter.Convert(ctx, j.cid, j.to)
-	if err != nil && storage.CodeOf(err) != "not_found" { // otherwise the content was deleted in the meantime
+	if err != nil && storage.CodeOf(err) != errcode.NotFound { // otherwise the content was deleted in the meantime
 		return err
 	}
 	p.update(func(s *Status) {

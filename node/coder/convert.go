@@ -12,6 +12,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"ringbin/node/errcode"
 	"ringbin/storage"
 	"ringbin/storage/erasure"
 	"ringbin/storage/meta"
@@ -206,7 +207,7 @@ func (onlyShards) IsSlow(storage.CID) bool { return false }
 
 // commit proposes a new form. If its receipts have expired in the meantime, it renews them once.
 func (c *Converter) commit(ctx context.Context, set meta.SetForm, blobs ...storage.CID) error {
-	if err := c.Propose(ctx, set); storage.CodeOf(err) != "not_enough_replicas" {
+	if err := c.Propose(ctx, set); storage.CodeOf(err) != errcode.NotEnoughReplicas {
 		return err
 	}
 	set.Receipts = nil

@@ -10,6 +10,7 @@ import (
 
 	"ringbin/api/site/forms"
 	"ringbin/api/web/rawjson"
+	"ringbin/node/errcode"
 	"ringbin/node/fairshare"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/bins"
@@ -86,7 +87,7 @@ func (d *Dashboard) showBin(v *forms.Visit) error {
 	ctx := v.R.Context()
 	version, err := d.s.Bins.BinVersion(ctx, v.Params.ByName("id"), meta.Latest)
 	if err == nil && !v.Caller.OwnsBin(version.Bin) {
-		err = &storage.Error{Op: "dashboard.showBin", Kind: storage.KindNotFound, Code: "bin_not_found"}
+		err = &storage.Error{Op: "dashboard.showBin", Kind: storage.KindNotFound, Code: errcode.BinNotFound}
 	}
 	if err == nil {
 		err = accounts.RequirePermission("dashboard.showBin", v.Caller, accounts.UseBins)

@@ -10,6 +10,7 @@ import (
 	"ringbin/api/s3"
 	"ringbin/api/site"
 	"ringbin/api/site/forms"
+	"ringbin/node/errcode"
 	"ringbin/storage"
 	"ringbin/storage/meta"
 )
@@ -198,7 +199,7 @@ func explainLifecycleError(err error) error {
 		return invalidFormError("The rule has no action: enter a date or a number for at least one, or select “Remove expired delete markers”", err)
 	case e.Field == "Filter":
 		return invalidFormError("A rule with tags or sizes cannot abort incomplete uploads or remove delete markers: add another rule for that", err)
-	case e.Code == "invalid_xml":
+	case e.Code == errcode.InvalidXML:
 		return invalidFormError("A rule that expires objects already removes expired delete markers: clear “Remove expired delete markers”", err)
 	case e.Field == "rules":
 		return invalidFormError(fmt.Sprintf("A bucket can have %d lifecycle rules, with %s of names, prefixes and tags in total", meta.RulesMax, site.FormatSize(meta.RulesTextMax)), err)

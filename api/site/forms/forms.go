@@ -18,6 +18,7 @@ import (
 
 	"ringbin/api/site"
 	"ringbin/api/web"
+	"ringbin/node/errcode"
 	"ringbin/node/service/accounts"
 	"ringbin/storage"
 )
@@ -180,7 +181,7 @@ func (h *Handler) readForm(v *Visit, p Page, anonymous bool) (release func(), er
 	form := string(body)
 	fields, err := url.ParseQuery(form)
 	if err != nil {
-		return release, storage.Invalid("forms.readForm", "invalid_body", "form", "URL-encoded")
+		return release, storage.Invalid("forms.readForm", errcode.InvalidBody, "form", "URL-encoded")
 	}
 	maps.Copy(v.fields, fields)
 	for pair := range strings.SplitSeq(form, "&") { // in the order of the page

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"ringbin/node/errcode"
 	"ringbin/storage"
 )
 
@@ -59,7 +60,7 @@ func malformedError(form, what string) error {
 // MalformedBodyError returns the error that a client gets for a malformed body. err is the
 // cause, for operators.
 func MalformedBodyError(err error) error {
-	return &storage.Error{Op: "fields.MalformedBodyError", Kind: storage.KindInvalid, Code: "invalid_body", Text: invalidBody, Err: err}
+	return &storage.Error{Op: "fields.MalformedBodyError", Kind: storage.KindInvalid, Code: errcode.InvalidBody, Text: invalidBody, Err: err}
 }
 
 const invalidBody = "Invalid request body"

@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/net/html/charset"
 
+	"ringbin/node/errcode"
 	"ringbin/storage"
 )
 
@@ -23,7 +24,7 @@ func (e *HeaderError) Error() string { return "the header " + e.Header + " must 
 
 func invalidHeaderError(header, want string) error {
 	cause := &HeaderError{Header: header, Want: want}
-	return &storage.Error{Op: "fields.invalidHeaderError", Kind: storage.KindInvalid, Code: "invalid_body", Text: WithHeaderAdvice(invalidBody, cause), Err: cause}
+	return &storage.Error{Op: "fields.invalidHeaderError", Kind: storage.KindInvalid, Code: errcode.InvalidBody, Text: WithHeaderAdvice(invalidBody, cause), Err: cause}
 }
 
 // WithHeaderAdvice returns an API's message for a malformed form, followed by the [HeaderError] in err if there is one.

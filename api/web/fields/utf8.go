@@ -14,6 +14,7 @@ import (
 	"golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/transform"
 
+	"ringbin/node/errcode"
 	"ringbin/storage"
 )
 
@@ -55,7 +56,7 @@ func (t jsonText) Read(p []byte) (int, error) {
 	n, err := t.r.Read(p)
 	if errors.Is(err, encoding.ErrInvalidUTF8) {
 		err = &storage.Error{
-			Op: "fields.JSONToUTF8", Kind: storage.KindInvalid, Code: "invalid_json",
+			Op: "fields.JSONToUTF8", Kind: storage.KindInvalid, Code: errcode.InvalidJSON,
 			Text: "The JSON is not in UTF-8. If it is in Windows-1252 (Latin-1), send Content-Type: application/json; charset=windows-1252", Err: err,
 		}
 	}

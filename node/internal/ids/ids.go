@@ -10,6 +10,7 @@ import (
 	"crypto/rand"
 	"encoding/binary"
 
+	"ringbin/node/errcode"
 	"ringbin/storage"
 	"ringbin/storage/meta"
 )
@@ -97,13 +98,13 @@ func NewRequestID(now int64) (id meta.RequestID) {
 // nil.
 func CreateWithRandomID[T any](op string, n int, reserved func(id string) bool, create func(id string) (T, error)) (T, error) {
 	var v T
-	err := error(&storage.Error{Op: op, Kind: storage.KindConflict, Code: "id_taken"})
+	err := error(&storage.Error{Op: op, Kind: storage.KindConflict, Code: errcode.IDTaken})
 	for range drawsMax {
 		id := Random(n)
 		if _, notCID := storage.ParseCID(id); notCID == nil || reserved != nil && reserved(id) {
 			continue
 		}
-		if v, err = create(id); storage.CodeOf(err) != "id_taken" {
+		if v, err = create(id); storage.CodeOf(err) != errcode.IDTaken {
 			return v, err
 		}
 	}
@@ -117,7 +118,7 @@ func CreateWithRandomBits[T any](create func(part meta.RandomID) (T, error)) (v 
 	for range drawsMax {
 		var part meta.RandomID
 		_, _ = rand.Read(part[:]) // never fails: crypto/rand ends the process instead
-		if v, err = create(part); storage.CodeOf(err) != "id_taken" {
+		if v, err = create(part); storage.CodeOf(err) != errcode.IDTaken {
 			return v, err
 		}
 	}

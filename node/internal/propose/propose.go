@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"ringbin/cluster/peer"
+	"ringbin/node/errcode"
 	"ringbin/node/internal/ids"
 	"ringbin/node/service/state"
 	"ringbin/storage"
@@ -176,7 +177,7 @@ func (p *Proposer) Propose(ctx context.Context, h meta.Header, c meta.Command) (
 		return p.propose(ctx, h, c)
 	}
 	r, err := p.propose(ctx, p.WithRequestID(h), c)
-	if err == nil && r.Err != nil && r.Err.Code == "too_late" {
+	if err == nil && r.Err != nil && r.Err.Code == errcode.TooLate {
 		// The command's deadline was computed from this node's view of the cluster's clock, which was stale
 		// after downtime. Applying the refused command has updated that view, so retry with a new deadline.
 		return p.propose(ctx, p.WithRequestID(h), c)
@@ -258,7 +259,7 @@ func (p *Proposer) WithRequestID(h meta.Header) meta.Header {
 func (p *Proposer) finalError(unknown bool, err error) error {
 	const op = "propose.propose"
 	if unknown {
-		return &storage.Error{Op: op, Kind: storage.KindUnknown, Code: "outcome_unknown", Err: err}
+		return &storage.Error{Op: op, Kind: storage.KindUnknown, Code: errcode.OutcomeUnknown, Err: err}
 	}
 	return state.NoLeaderError(op, err)
 }
@@ -432,7 +433,7 @@ func (p *Proposer) AcceptBatch(ctx context.Context, batch peer.ProposalBatch) (u
 	case res := <-r.done:
 		return res.index, res.err
 	case <-ctx.Done():
-		return 0, &storage.Error{Op: op, Kind: storage.KindUnknown, Code: "outcome_unknown", Err: ctx.Err()}
+		return 0, &storage.Error{Op: op, Kind: storage.KindUnknown, Code: errcode.OutcomeUnknown, Err: ctx.Err()}
 	}
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/raft"
 
+	"ringbin/node/errcode"
 	"ringbin/node/internal/ids"
 	"ringbin/node/service/state"
 	"ringbin/storage"
@@ -97,7 +98,7 @@ func (l *Log) Propose(ctx context.Context, h meta.Header, c meta.Command) (meta.
 			return r, nil
 		case <-ctx.Done():
 			if unknown {
-				return meta.Result{}, &storage.Error{Op: "statetest", Kind: storage.KindUnknown, Code: "outcome_unknown"}
+				return meta.Result{}, &storage.Error{Op: "statetest", Kind: storage.KindUnknown, Code: errcode.OutcomeUnknown}
 			}
 			return meta.Result{}, state.NoLeaderError("statetest", ctx.Err())
 		case <-time.After(retryPause):
@@ -113,7 +114,7 @@ func (l *Log) append(entry []byte) error {
 		return state.NoLeaderError("statetest", nil)
 	case l.lose:
 		l.lost = append(l.lost, bytes.Clone(entry))
-		return &storage.Error{Op: "statetest", Kind: storage.KindUnknown, Code: "outcome_unknown"}
+		return &storage.Error{Op: "statetest", Kind: storage.KindUnknown, Code: errcode.OutcomeUnknown}
 	}
 	l.entries++
 	if l.before != nil {

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"ringbin/cluster"
+	"ringbin/node/errcode"
 	"ringbin/node/internal/ids"
 	"ringbin/node/internal/secrets"
 	"ringbin/node/service/lists"
@@ -42,7 +43,7 @@ func (c Caller) OwnsBin(b meta.Bin) bool { return c.Account != "" && c.Account =
 // master key.
 func RequireMasterKey(op string, c Caller) error {
 	if !c.Master {
-		return UnauthenticatedError(op, "auth_missing")
+		return UnauthenticatedError(op, errcode.AuthMissing)
 	}
 	return nil
 }
@@ -97,7 +98,7 @@ func (s *Service) AuthenticateBin(ctx context.Context, masterKey, accessKey stri
 	secret, wrong := masterKey, codeMaster
 	switch {
 	case masterKey == "" && accessKey == "":
-		return Caller{}, UnauthenticatedError(op, "auth_missing")
+		return Caller{}, UnauthenticatedError(op, errcode.AuthMissing)
 	case masterKey == "":
 		secret, wrong = accessKey, codeAccess
 	}
@@ -255,7 +256,7 @@ func (s *Service) findAccessKey(ctx context.Context, op string, c Caller, id str
 	if err := RequireMasterKey(op, c); err != nil {
 		return meta.Key{}, err
 	}
-	missing := &storage.Error{Op: op, Kind: storage.KindNotFound, Code: "key_not_found"}
+	missing := &storage.Error{Op: op, Kind: storage.KindNotFound, Code: errcode.KeyNotFound}
 	return state.LookUpLatest(ctx, s.state, missing, func() (meta.Key, bool, error) {
 		keys, err := s.state.Applied.AccessKeys(c.Account)
 		i := slices.IndexFunc(keys, func(k meta.Key) bool { return k.ID == id })
@@ -309,7 +310,7 @@ func (s *Service) createOwnAccessKey(ctx context.Context, c Caller, k NewKey) (m
 		rights = slices.DeleteFunc(slices.Clone(allRights), func(right string) bool { return !slices.Contains(k.Scopes, right) })
 	}
 	made, err := s.CreateAccessKey(ctx, c, name, rights)
-	if storage.CodeOf(err) == "access_key_limit" { // CreateKey has one code for all limits
+	if storage.CodeOf(err) == errcode.AccessKeyLimit { // CreateKey has one code for all limits
 		err = &storage.Error{Op: op, Kind: storage.KindInvalid, Code: "key_limit_reached", Text: "The account has reached its limit of JSONBin access keys. Revoke one first"}
 	}
 	return meta.Key{ID: made.ID, Name: made.Name, Created: made.Created}, made.Key, err

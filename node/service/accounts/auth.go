@@ -8,6 +8,7 @@ import (
 
 	"ringbin/cluster"
 	"ringbin/node/audit"
+	"ringbin/node/errcode"
 	"ringbin/node/internal/ids"
 	"ringbin/node/service/state"
 	"ringbin/storage"
@@ -138,7 +139,7 @@ func UnauthenticatedError(op, code string) error {
 func (s *Service) Authenticate(ctx context.Context, api, secret string) (Caller, error) {
 	const op = "accounts.Authenticate"
 	if secret == "" {
-		return Caller{}, UnauthenticatedError(op, "auth_missing")
+		return Caller{}, UnauthenticatedError(op, errcode.AuthMissing)
 	}
 	if form, ok := secretForms[api]; !ok || !form.matches(secret) {
 		return Caller{}, UnauthenticatedError(op, "auth_invalid")
@@ -212,7 +213,7 @@ func (s *Service) accountOfUsableKey(op string, key meta.Key) (meta.Account, err
 		return meta.Account{}, err
 	}
 	if !found || account.Disabled {
-		return meta.Account{}, UnauthenticatedError(op, "account_disabled")
+		return meta.Account{}, UnauthenticatedError(op, errcode.AccountDisabled)
 	}
 	return account, nil
 }
@@ -233,7 +234,7 @@ func (s *Service) AuthenticateOperator(ctx context.Context, token string) (Calle
 	const op = "accounts.AuthenticateOperator"
 	switch {
 	case token == "":
-		return Caller{}, UnauthenticatedError(op, "auth_missing")
+		return Caller{}, UnauthenticatedError(op, errcode.AuthMissing)
 	case s.trust.CheckBackupToken(token):
 		audit.From(ctx).Identify(audit.Identity{Account: audit.Operator, Key: audit.BackupToken, Failure: "backups_only"})
 		return Caller{}, UnauthenticatedError(op, "backups_only")
@@ -274,14 +275,14 @@ func RequireOperator(op string, c Caller) error {
 // NotAuthorizedError returns the KindForbidden error (not_authorized) for a caller who
 // lacks a right.
 func NotAuthorizedError(op string) error {
-	return &storage.Error{Op: op, Kind: storage.KindForbidden, Code: "not_authorized"}
+	return &storage.Error{Op: op, Kind: storage.KindForbidden, Code: errcode.NotAuthorized}
 }
 
 // RequireAccount returns KindUnauthenticated (auth_missing) if the caller has no
 // account.
 func RequireAccount(op string, c Caller) error {
 	if c.Account == "" {
-		return UnauthenticatedError(op, "auth_missing")
+		return UnauthenticatedError(op, errcode.AuthMissing)
 	}
 	return nil
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"ringbin/node/errcode"
 	"ringbin/node/internal/ids"
 	"ringbin/node/service/state"
 	"ringbin/storage"
@@ -55,7 +56,7 @@ func (s *Service) RequestKey(ctx context.Context, name, email string) (KeyReques
 	mode := s.state.Settings().Paste69.KeysMode
 	byMail := s.mails.isConfigured()
 	if !byMail && mode != keysLog && mode != keysOpen {
-		return KeyRequested{}, &storage.Error{Op: op, Kind: storage.KindUnavailable, Code: "key_requests_closed"}
+		return KeyRequested{}, &storage.Error{Op: op, Kind: storage.KindUnavailable, Code: errcode.KeyRequestsClosed}
 	}
 	if err := s.admitEmail(email); err != nil {
 		return KeyRequested{}, err

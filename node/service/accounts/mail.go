@@ -13,6 +13,7 @@ import (
 
 	"github.com/wneessen/go-mail"
 
+	"ringbin/node/errcode"
 	"ringbin/storage"
 )
 
@@ -95,7 +96,7 @@ func (m *mailer) isConfigured() bool { return m.cfg.Host != "" }
 func (m *mailer) sendKeyLink(ctx context.Context, to, link string) error {
 	const op = "accounts.sendKeyLink"
 	failed := func(err error) error {
-		return &storage.Error{Op: op, Kind: storage.KindUnavailable, Code: "mail_failed", Err: err}
+		return &storage.Error{Op: op, Kind: storage.KindUnavailable, Code: errcode.MailFailed, Err: err}
 	}
 	msg, err := m.newMessage(to, link)
 	if err != nil {

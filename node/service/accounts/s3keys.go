@@ -13,6 +13,7 @@ import (
 
 	"ringbin/cluster"
 	"ringbin/node/audit"
+	"ringbin/node/errcode"
 	"ringbin/node/internal/ids"
 	"ringbin/node/service/state"
 	"ringbin/storage"
@@ -127,9 +128,9 @@ func (s *Service) createS3Key(ctx context.Context, c Caller, account string, k N
 	}
 	cmd.Sealed = EncryptKey(sealer, account, cmd.Hash, secret)
 	key, err := state.Submit[meta.Key](ctx, s.state, c, cmd)
-	if k.AccessKey != "" && storage.CodeOf(err) == "id_taken" {
+	if k.AccessKey != "" && storage.CodeOf(err) == errcode.IDTaken {
 		err = &storage.Error{
-			Op: op, Kind: storage.KindConflict, Code: "id_taken", Field: "access_key",
+			Op: op, Kind: storage.KindConflict, Code: errcode.IDTaken, Field: "access_key",
 			Text: "Another key has or had this access key id. Choose another id; only the operator can reassign the id of a revoked key",
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"ringbin/node/errcode"
 	"ringbin/node/internal/ids"
 	"ringbin/node/service/state"
 	"ringbin/storage"
@@ -56,7 +57,7 @@ func (s *Service) isLoginValid(expires int64, life time.Duration) bool {
 func (s *Service) authenticateAnyAPIKey(ctx context.Context, secret string) (Caller, error) {
 	const op = "accounts.OpenSession"
 	if secret == "" {
-		return Caller{}, UnauthenticatedError(op, "auth_missing")
+		return Caller{}, UnauthenticatedError(op, errcode.AuthMissing)
 	}
 	for api, form := range secretForms {
 		if form.matches(secret) {

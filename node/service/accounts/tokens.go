@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 
+	"ringbin/node/errcode"
 	"ringbin/node/internal/ids"
 	"ringbin/node/service/lists"
 	"ringbin/node/service/state"
@@ -101,7 +102,7 @@ func TokenScopeError(op, scope string) error {
 // refineNotFoundCode replaces the error code not_found with a code that names what is missing,
 // for example user_not_found.
 func refineNotFoundCode(op, code string, err error) error {
-	if storage.CodeOf(err) == "not_found" {
+	if storage.CodeOf(err) == errcode.NotFound {
 		return &storage.Error{Op: op, Kind: storage.KindNotFound, Code: code}
 	}
 	return err
@@ -159,7 +160,7 @@ func (s *Service) createTokenKey(ctx context.Context, c Caller, account string, 
 		k.Scopes = []string{meta.TokenRead, meta.TokenWrite}
 	}
 	key, secret, err := s.CreateToken(ctx, c, NewToken{Account: account, Name: k.Name, Scopes: k.Scopes, RatePerMinute: k.RatePerMinute})
-	if storage.CodeOf(err) == "user_not_found" { // the operator's API has one code for all missing accounts
+	if storage.CodeOf(err) == errcode.UserNotFound { // the operator's API has one code for all missing accounts
 		err = state.NotFoundError(op)
 	}
 	return key, secret, err
@@ -295,7 +296,7 @@ func (s *Service) AccountByNumber(ctx context.Context, c Caller, number int64) (
 	if !c.Operator && !c.Can(meta.TokenAdmin) {
 		return meta.Account{}, TokenScopeError(op, meta.TokenAdmin)
 	}
-	none := &storage.Error{Op: op, Kind: storage.KindNotFound, Code: "user_not_found"}
+	none := &storage.Error{Op: op, Kind: storage.KindNotFound, Code: errcode.UserNotFound}
 	return state.LookUpLatest(ctx, s.state, none, func() (meta.Account, bool, error) { return s.state.Applied.AccountByNumber(number) })
 }
 

@@ -6,6 +6,7 @@ import (
 	"context"
 	"slices"
 
+	"ringbin/node/errcode"
 	"ringbin/node/internal/ids"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/content"
@@ -154,7 +155,7 @@ func (s *Service) BinRecord(ctx context.Context, v BinVersion) ([]byte, error) {
 func (v BinVersion) checkReadable(op string) error {
 	switch {
 	case v.blocked:
-		return &storage.Error{Op: op, Kind: storage.KindForbidden, Code: "content_blocked"}
+		return &storage.Error{Op: op, Kind: storage.KindForbidden, Code: errcode.ContentBlocked}
 	case !v.Found:
 		return &storage.Error{Op: op, Kind: storage.KindNotFound, Code: "version_not_found"}
 	}
@@ -277,7 +278,7 @@ func (s *Service) findOwnBin(ctx context.Context, op string, c accounts.Caller, 
 }
 
 func binNotFoundError(op string) error {
-	return &storage.Error{Op: op, Kind: storage.KindNotFound, Code: "bin_not_found"}
+	return &storage.Error{Op: op, Kind: storage.KindNotFound, Code: errcode.BinNotFound}
 }
 
 // Service manages bins, collections and schema docs.

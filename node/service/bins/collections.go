@@ -3,6 +3,7 @@ package bins
 import (
 	"context"
 
+	"ringbin/node/errcode"
 	"ringbin/node/fairshare"
 	"ringbin/node/internal/ids"
 	"ringbin/node/service/accounts"
@@ -51,7 +52,7 @@ func (s *Service) Collection(ctx context.Context, c accounts.Caller, id string) 
 	if err := accounts.RequireMasterKey(op, c); err != nil {
 		return meta.Collection{}, err
 	}
-	missing := &storage.Error{Op: op, Kind: storage.KindNotFound, Code: "collection_not_found"}
+	missing := &storage.Error{Op: op, Kind: storage.KindNotFound, Code: errcode.CollectionNotFound}
 	return state.LookUpLatest(ctx, s.state, missing, func() (meta.Collection, bool, error) {
 		l, found, err := s.state.Applied.Collection(id)
 		return l, found && l.Account == c.Account, err
@@ -132,7 +133,7 @@ func (s *Service) SchemaDoc(ctx context.Context, c accounts.Caller, id string) (
 	if err := accounts.RequireMasterKey(op, c); err != nil {
 		return meta.SchemaDoc{}, err
 	}
-	missing := &storage.Error{Op: op, Kind: storage.KindNotFound, Code: "schema_not_found"}
+	missing := &storage.Error{Op: op, Kind: storage.KindNotFound, Code: errcode.SchemaNotFound}
 	return state.LookUpLatest(ctx, s.state, missing, func() (meta.SchemaDoc, bool, error) {
 		d, found, err := s.state.Applied.SchemaDoc(id)
 		return d, found && d.Account == c.Account, err
@@ -143,7 +144,7 @@ func (s *Service) SchemaDoc(ctx context.Context, c accounts.Caller, id string) (
 // be read, or if the schema was taken down (content_blocked).
 func (s *Service) Schema(ctx context.Context, d meta.SchemaDoc) ([]byte, error) {
 	if d.Taken {
-		return nil, &storage.Error{Op: "bins.Schema", Kind: storage.KindUnavailable, Code: "content_blocked"}
+		return nil, &storage.Error{Op: "bins.Schema", Kind: storage.KindUnavailable, Code: errcode.ContentBlocked}
 	}
 	return s.content.ReadAll(ctx, d.CID)
 }

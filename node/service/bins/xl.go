@@ -4,6 +4,7 @@ import (
 	"context"
 	"io"
 
+	"ringbin/node/errcode"
 	"ringbin/node/internal/ids"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/content"
@@ -107,14 +108,14 @@ func (s *Service) DeleteXL(ctx context.Context, c accounts.Caller, id string) (m
 		return meta.Bin{}, err
 	}
 	b, err := accounts.SubmitWithKey[meta.Bin](ctx, s.state, c, meta.DeleteBin{ID: id})
-	if storage.CodeOf(err) == "bin_not_found" { // another request has just deleted it
+	if storage.CodeOf(err) == errcode.BinNotFound { // another request has just deleted it
 		err = xlBinNotFoundError(op)
 	}
 	return b, err
 }
 
 func xlBinNotFoundError(op string) error {
-	return &storage.Error{Op: op, Kind: storage.KindInvalid, Code: "xl_bin_not_found"}
+	return &storage.Error{Op: op, Kind: storage.KindInvalid, Code: errcode.XLBinNotFound}
 }
 
 // OwnerOf returns the account that owns a bin of any size, or "". The result may be outdated,

@@ -5,6 +5,7 @@ import (
 	"io"
 	"time"
 
+	"ringbin/node/errcode"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/state"
 	"ringbin/storage"
@@ -108,7 +109,7 @@ func proposeForStoredContent[T any](
 	defer s.inUse.add(content.CID)() // if it was deleted before, making room for it must not erase it
 	for try := 1; ; try++ {
 		r, replayed, err := state.SubmitIdempotent[T](ctx, s.state, c, with(content.receipts), idem)
-		if err == nil || try == commitTries || storage.CodeOf(err) != "not_enough_replicas" {
+		if err == nil || try == commitTries || storage.CodeOf(err) != errcode.NotEnoughReplicas {
 			return r, replayed, ExplainQuotaError(err)
 		}
 		if try == commitTries-1 {

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"time"
 
+	"ringbin/node/errcode"
 	"ringbin/node/internal/ids"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/state"
@@ -61,7 +62,7 @@ func (s *Service) Content(ctx context.Context, cid storage.CID) (*Content, error
 	case err != nil:
 		return nil, err
 	case b.Blocked || hidden || !live && !cid.Inline():
-		return nil, &storage.Error{Op: op, Kind: storage.KindNotFound, Code: "content_not_found"}
+		return nil, &storage.Error{Op: op, Kind: storage.KindNotFound, Code: errcode.ContentNotFound}
 	case live:
 		c.ContentType, c.Uploaded, c.Expires = b.ContentType, b.Uploaded, b.Expires
 		if !cid.Inline() {
@@ -177,7 +178,7 @@ func (s *Service) Metadata(ctx context.Context, cid storage.CID) (*Content, erro
 		}
 	}
 	if c.Expires == 0 {
-		return nil, &storage.Error{Op: "content.Metadata", Kind: storage.KindNotFound, Code: "content_not_found"}
+		return nil, &storage.Error{Op: "content.Metadata", Kind: storage.KindNotFound, Code: errcode.ContentNotFound}
 	}
 	return c, nil
 }

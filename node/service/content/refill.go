@@ -4,6 +4,7 @@ import (
 	"context"
 	"io"
 
+	"ringbin/node/errcode"
 	"ringbin/node/service/accounts"
 	"ringbin/storage"
 )
@@ -25,7 +26,7 @@ func (s *Service) Refill(ctx context.Context, c accounts.Caller, cid storage.CID
 		return err
 	}
 	if !b.Alive || cid.Inline() {
-		return &storage.Error{Op: op, Kind: storage.KindNotFound, Code: "content_not_found", Text: "Nothing refers to a stored blob with this CID"}
+		return &storage.Error{Op: op, Kind: storage.KindNotFound, Code: errcode.ContentNotFound, Text: "Nothing refers to a stored blob with this CID"}
 	}
 	release, err := s.acquireUploadSlot(ctx)
 	if err != nil {
@@ -34,9 +35,9 @@ func (s *Service) Refill(ctx context.Context, c accounts.Caller, cid storage.CID
 	defer release()
 	read := &headReader{r: body}
 	switch err = bodyError(read, s.replicas.Refill(ctx, cid, read)); storage.CodeOf(err) {
-	case "hash_mismatch":
-		return &storage.Error{Op: op, Kind: storage.KindInvalid, Code: "hash_mismatch", Text: "The body does not match the CID in the path", Err: err}
-	case "not_enough_replicas":
+	case errcode.HashMismatch:
+		return &storage.Error{Op: op, Kind: storage.KindInvalid, Code: errcode.HashMismatch, Text: "The body does not match the CID in the path", Err: err}
+	case errcode.NotEnoughReplicas:
 		// Clients retry KindUnavailable, which would delay the blobs whose owners are up.
 		return &storage.Error{Op: op, Kind: storage.KindConflict, Text: "None of the members that own this blob could store it: check the cluster's status", Err: err}
 	}

@@ -13,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"ringbin/node/errcode"
 	"ringbin/node/internal/ids"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/spool"
@@ -266,7 +267,7 @@ func (s *Service) Put(ctx context.Context, c accounts.Caller, u Upload, body io.
 // CID. Both are in bytes.
 func lengthMismatchError(expected, actual int64) error {
 	return &storage.Error{
-		Op: "content.lengthMismatchError", Kind: storage.KindInvalid, Code: "hash_mismatch",
+		Op: "content.lengthMismatchError", Kind: storage.KindInvalid, Code: errcode.HashMismatch,
 		Details: map[string]any{"reason": "length", "expected": expected, "actual": actual},
 	}
 }
@@ -382,7 +383,7 @@ func verifyInline(cid storage.CID, body io.Reader) error {
 	}
 	if !bytes.Equal(b, cid.Content()) {
 		return &storage.Error{
-			Op: "content.verifyInline", Kind: storage.KindInvalid, Code: "hash_mismatch",
+			Op: "content.verifyInline", Kind: storage.KindInvalid, Code: errcode.HashMismatch,
 			Details: map[string]any{"reason": "digest", "expected": cid.String(), "actual": storage.SumCID(b).String()},
 		}
 	}
@@ -408,7 +409,7 @@ func (s *Service) renewReceipts(ctx context.Context, cid storage.CID, again body
 	}
 	body, err := again(ctx)
 	if err != nil {
-		return nil, &storage.Error{Op: "content.renewReceipts", Kind: storage.KindUnavailable, Code: "not_enough_replicas", Err: err}
+		return nil, &storage.Error{Op: "content.renewReceipts", Kind: storage.KindUnavailable, Code: errcode.NotEnoughReplicas, Err: err}
 	}
 	receipts, err = s.replicas.Put(ctx, cid, body)
 	return receipts, errors.Join(err, body.Close())

@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"ringbin/node/errcode"
 	"ringbin/node/fairshare"
 	"ringbin/node/service/state"
 	"ringbin/storage"
@@ -339,7 +340,7 @@ func (c *Counts) proposeNext(ctx context.Context) bool {
 	case res.Err == nil:
 		c.flushed.Add(events)
 		return true
-	case storage.CodeOf(res.Err) == "too_late" && (!f.unknown || c.state.Applied.Times().Running < f.since+outcomeKept.Milliseconds()):
+	case storage.CodeOf(res.Err) == errcode.TooLate && (!f.unknown || c.state.Applied.Times().Running < f.since+outcomeKept.Milliseconds()):
 		// The command missed its deadline. No earlier attempt was applied either, or the state machine would
 		// have recognized the request id. So a retry under a new id can't count anything twice.
 		*f = sending{}

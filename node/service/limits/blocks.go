@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"ringbin/node/errcode"
 	"ringbin/node/fairshare"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/state"
@@ -95,7 +96,7 @@ func (s *Service) chargeMonthlyRequestQuota(ctx context.Context, c accounts.Call
 	admitted, err := b.consumeReservedRequest(now, quota, func() error {
 		wanted := reservationSize(quota, len(s.state.Applied.Nodes()))
 		got, err := accounts.SubmitWithKey[meta.RequestBlock](ctx, s.state, c, meta.ReserveRequests{Account: c.Account, Requests: wanted})
-		if storage.CodeOf(err) == "quota_exhausted" {
+		if storage.CodeOf(err) == errcode.QuotaExhausted {
 			got.Until = startOfNextMonth(now).UnixMilli()
 			err = nil
 		}
@@ -111,7 +112,7 @@ func (s *Service) chargeMonthlyRequestQuota(ctx context.Context, c accounts.Call
 		return nil
 	})
 	if err == nil && !admitted {
-		err = &storage.Error{Op: "limits.AdmitBins", Kind: storage.KindForbidden, Code: "quota_exhausted"}
+		err = &storage.Error{Op: "limits.AdmitBins", Kind: storage.KindForbidden, Code: errcode.QuotaExhausted}
 	}
 	return err
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"ringbin/cluster/peer"
+	"ringbin/node/errcode"
 	"ringbin/node/service/accounts"
 	"ringbin/storage"
 )
@@ -194,11 +195,11 @@ func (s *Service) requestGrant(ctx context.Context, key string, limit, want int6
 	case id == s.self():
 		return s.CountWindow(ctx, q)
 	case id == "" || !s.silent.mayQueryMember(id):
-		return peer.WindowReply{}, &storage.Error{Op: op, Kind: storage.KindUnavailable, Code: "unreachable"}
+		return peer.WindowReply{}, &storage.Error{Op: op, Kind: storage.KindUnavailable, Code: errcode.Unreachable}
 	}
 	reply, err := s.peers.RequestRateGrant(ctx, id, q)
 	code := storage.CodeOf(err)
-	s.silent.recordReply(id, code != "unreachable" && code != "outcome_unknown")
+	s.silent.recordReply(id, code != errcode.Unreachable && code != errcode.OutcomeUnknown)
 	return reply, err
 }
 

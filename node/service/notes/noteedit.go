@@ -3,6 +3,7 @@ package notes
 import (
 	"context"
 
+	"ringbin/node/errcode"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/content"
 	"ringbin/node/service/state"
@@ -43,7 +44,7 @@ func (s *Service) EditNote(ctx context.Context, c accounts.Caller, hash string, 
 			return meta.Note{}, err
 		}
 		edited, err := s.editNote(ctx, op, c, n, e)
-		if storage.CodeOf(err) != "revision_changed" && err != errNoteChanged { //nolint:errorlint // it is never wrapped
+		if storage.CodeOf(err) != errcode.RevisionChanged && err != errNoteChanged { //nolint:errorlint // it is never wrapped
 			return edited, err
 		}
 	}

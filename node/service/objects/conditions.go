@@ -8,6 +8,7 @@ import (
 	"io"
 	"slices"
 
+	"ringbin/node/errcode"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/state"
 	"ringbin/storage"
@@ -72,7 +73,7 @@ func describe[T int | *meta.ObjectConditions | []meta.ObjectDeletion](v T) strin
 }
 
 func preconditionError(op string) error {
-	return &storage.Error{Op: op, Kind: storage.KindPrecondition, Code: "precondition_failed"}
+	return &storage.Error{Op: op, Kind: storage.KindPrecondition, Code: errcode.PreconditionFailed}
 }
 
 // Check returns precondition_failed unless the source object o meets the conditions of the copy.

@@ -13,6 +13,7 @@ import (
 	"slices"
 	"time"
 
+	"ringbin/node/errcode"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/content"
 	"ringbin/node/service/state"
@@ -43,7 +44,7 @@ func (s *Service) Copy(ctx context.Context, c accounts.Caller, from Source, to W
 	}
 	for try := 1; ; try++ {
 		o, err := s.copyOnce(ctx, c, from, to, replaceHeader)
-		if code := storage.CodeOf(err); code != "source_changed" && code != meta.CodeEncryptionRequired || try == copyTries {
+		if code := storage.CodeOf(err); code != errcode.SourceChanged && code != meta.CodeEncryptionRequired || try == copyTries {
 			return o, takenDownAsAccessDenied(op, content.ExplainQuotaError(err))
 		}
 	}

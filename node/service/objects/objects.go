@@ -6,6 +6,7 @@ import (
 	"io"
 
 	"ringbin/node/audit"
+	"ringbin/node/errcode"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/content"
 	"ringbin/node/service/state"
@@ -104,7 +105,7 @@ func (s *Service) findReadableObject(ctx context.Context, op string, c accounts.
 	switch {
 	case err != nil:
 	case found.Bucket.Name == "" && c.Account != "":
-		err = missingError(op, "no_such_bucket")
+		err = missingError(op, errcode.NoSuchBucket)
 	case !found.Found && n.Version == "" && s.bucketWithEffectiveGrants(c.Account, found.Bucket).Allows(c.Account, meta.ActionList, n.Key): // a list shows that too
 		err = notFoundError(op, n, found)
 	case !s.isObjectReadable(c.Account, found.Bucket, wanted, s.versionForCommand(found.Bucket, n.Version)): // callers without access get the same error if there is no bucket
@@ -138,7 +139,7 @@ const (
 
 // notFoundError returns the error for an object or version that is not there.
 func notFoundError(op string, n Name, s meta.ObjectState) error {
-	e := &storage.Error{Op: op, Kind: storage.KindNotFound, Code: "no_such_key"}
+	e := &storage.Error{Op: op, Kind: storage.KindNotFound, Code: errcode.NoSuchKey}
 	switch marker := s.Object.Marker; {
 	case marker && n.Version != "":
 		e.Kind, e.Code = storage.KindConflict, "is_marker"
@@ -402,11 +403,11 @@ func deletionError(op, code string) error {
 	switch code {
 	case "":
 		return nil
-	case "no_such_key":
+	case errcode.NoSuchKey:
 		kind = storage.KindNotFound
-	case "precondition_failed":
+	case errcode.PreconditionFailed:
 		kind = storage.KindPrecondition
-	case "insufficient_storage":
+	case errcode.InsufficientStorage:
 		return &storage.Error{Op: op, Kind: storage.KindFull, Code: code, Details: map[string]any{"reason": "quota"}}
 	}
 	return &storage.Error{Op: op, Kind: kind, Code: code}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 
+	"ringbin/node/errcode"
 	"ringbin/node/fairshare"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/lists"
@@ -57,7 +58,7 @@ func (s *Service) AnyBucket(ctx context.Context, c accounts.Caller, name string)
 	if err := accounts.RequireOperator(op, c); err != nil {
 		return OwnedBucket{}, err
 	}
-	b, err := state.LookUpLatest(ctx, s.state, missingError(op, "no_such_bucket"), func() (meta.Bucket, bool, error) { return s.state.Applied.Bucket(name) })
+	b, err := state.LookUpLatest(ctx, s.state, missingError(op, errcode.NoSuchBucket), func() (meta.Bucket, bool, error) { return s.state.Applied.Bucket(name) })
 	if err != nil {
 		return OwnedBucket{}, err
 	}

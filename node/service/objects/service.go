@@ -30,6 +30,7 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"ringbin/node/errcode"
 	"ringbin/node/fairshare"
 	"ringbin/node/internal/secrets"
 	"ringbin/node/service/accounts"
@@ -108,7 +109,7 @@ func missingError(op, code string) error {
 
 // takenDownAsAccessDenied replaces the error for blocked content by access_denied.
 func takenDownAsAccessDenied(op string, err error) error {
-	if storage.CodeOf(err) == "content_blocked" {
+	if storage.CodeOf(err) == errcode.ContentBlocked {
 		return accessDeniedError(op)
 	}
 	return err
@@ -179,7 +180,7 @@ func (s *Service) authorizeRead(ctx context.Context, op string, c accounts.Calle
 func checkBucketOwner(op string, c accounts.Caller, b meta.Bucket) error {
 	switch {
 	case b.Name == "":
-		return missingError(op, "no_such_bucket")
+		return missingError(op, errcode.NoSuchBucket)
 	case b.Account != c.Account:
 		return accessDeniedError(op)
 	}
@@ -278,7 +279,7 @@ func (s *Service) DeleteBucket(ctx context.Context, c accounts.Caller, name stri
 		return err
 	}
 	err := s.state.RunCommandFor(ctx, c, meta.DeleteBucket{Name: name})
-	if storage.CodeOf(err) == "bucket_not_empty" && s.awaitExpirySearch(ctx, name) {
+	if storage.CodeOf(err) == errcode.BucketNotEmpty && s.awaitExpirySearch(ctx, name) {
 		err = s.state.RunCommandFor(ctx, c, meta.DeleteBucket{Name: name})
 	}
 	return err

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"ringbin/node/errcode"
 	"ringbin/node/service/accounts"
 	"ringbin/storage/meta"
 )
@@ -22,7 +23,7 @@ func (s *Service) authorizeAnonymousRead(ctx context.Context, op string, c accou
 func checkBucketPermission(op string, c accounts.Caller, b meta.Bucket, actions meta.Actions, name string) error {
 	switch {
 	case b.Name == "" && c.Account != "":
-		return missingError(op, "no_such_bucket")
+		return missingError(op, errcode.NoSuchBucket)
 	case !b.Allows(c.Account, actions, name):
 		return accessDeniedError(op)
 	}
@@ -57,7 +58,7 @@ func (s *Service) findAccessibleBucket(ctx context.Context, op string, c account
 	switch {
 	case err != nil:
 	case !found && c.Account != "":
-		err = missingError(op, "no_such_bucket")
+		err = missingError(op, errcode.NoSuchBucket)
 	case !s.bucketWithEffectiveGrants(c.Account, b).IsSharedWith(c.Account):
 		err = accessDeniedError(op)
 	}

@@ -10,6 +10,7 @@ import (
 	"slices"
 
 	"ringbin/node/audit"
+	"ringbin/node/errcode"
 	"ringbin/node/fairshare"
 	"ringbin/node/internal/ids"
 	"ringbin/node/service/accounts"
@@ -69,14 +70,14 @@ func (s *Service) Begin(ctx context.Context, c accounts.Caller, w Write) (meta.U
 // same error if the caller's account is allowed none of the actions in `actions` on the upload.
 func (s *Service) checkUploadMatches(op string, c accounts.Caller, u meta.UploadState, bucket, key string, actions meta.Actions) error {
 	if !u.Found || u.Upload.Bucket != bucket || u.Upload.Key != key {
-		return missingError(op, "no_such_upload")
+		return missingError(op, errcode.NoSuchUpload)
 	}
 	if u.Upload.Account == c.Account {
 		return nil
 	}
 	b, _, err := s.state.Applied.Bucket(bucket)
 	if err == nil && !b.AllowsUpload(c.Actor(), actions, u.Upload) {
-		err = missingError(op, "no_such_upload")
+		err = missingError(op, errcode.NoSuchUpload)
 	}
 	return err
 }
@@ -85,7 +86,7 @@ func (s *Service) checkUploadMatches(op string, c accounts.Caller, u meta.Upload
 // complete.
 func (s *Service) checkUnfinished(op string, c accounts.Caller, u meta.UploadState, bucket, key string, actions meta.Actions) error {
 	if u.Upload.Ends == 0 {
-		return missingError(op, "no_such_upload")
+		return missingError(op, errcode.NoSuchUpload)
 	}
 	return s.checkUploadMatches(op, c, u, bucket, key, actions)
 }
@@ -293,7 +294,7 @@ func (s *Service) CompleteUpload(ctx context.Context, c accounts.Caller, n Uploa
 		if err == nil {
 			return s.writtenObject(bucket, key, u.Upload.Header, written, data), nil
 		}
-		if storage.CodeOf(err) != "upload_changed" || try == completeTries {
+		if storage.CodeOf(err) != errcode.UploadChanged || try == completeTries {
 			return Object{}, err
 		}
 	}

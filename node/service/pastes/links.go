@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"strings"
 
+	"ringbin/node/errcode"
 	"ringbin/node/fairshare"
 	"ringbin/node/internal/ids"
 	"ringbin/node/service/accounts"
@@ -88,7 +89,7 @@ func createWithCustomID(op string, l NewLink, create func(id string) (meta.Link,
 	if l.Reserved != nil && l.Reserved(l.Ending) {
 		return made, taken
 	}
-	if made, err = create(l.Ending); storage.CodeOf(err) == "id_taken" {
+	if made, err = create(l.Ending); storage.CodeOf(err) == errcode.IDTaken {
 		return made, taken
 	}
 	return made, err
@@ -153,8 +154,8 @@ func (s *Service) UpdateLink(ctx context.Context, c accounts.Caller, id, deleteK
 		return meta.Link{}, err
 	}
 	l, err := state.Submit[meta.Link](ctx, s.state, c, meta.UpdateLink{ID: id, Target: destination, Title: title})
-	if storage.CodeOf(err) == "link_reported" {
-		err = &storage.Error{Op: op, Kind: storage.KindConflict, Code: "link_reported", Text: "This link has been reported and cannot be changed until the operator has reviewed it"}
+	if storage.CodeOf(err) == errcode.LinkReported {
+		err = &storage.Error{Op: op, Kind: storage.KindConflict, Code: errcode.LinkReported, Text: "This link has been reported and cannot be changed until the operator has reviewed it"}
 	}
 	return l, content.ExplainQuotaError(err)
 }

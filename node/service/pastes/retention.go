@@ -4,6 +4,7 @@ import (
 	"math/bits"
 	"time"
 
+	"ringbin/node/errcode"
 	"ringbin/node/service/accounts"
 	"ringbin/storage"
 	"ringbin/storage/meta"
@@ -108,7 +109,7 @@ func pasteExpiry(p meta.Paste69Settings, withKey bool, size int64, e Expiry, now
 	}
 	if expires-now > hours*hourMillis {
 		return 0, &storage.Error{
-			Op: op, Kind: storage.KindInvalid, Code: "expiry_too_long", Details: map[string]any{"max_hours": hours},
+			Op: op, Kind: storage.KindInvalid, Code: errcode.ExpiryTooLong, Details: map[string]any{"max_hours": hours},
 		}
 	}
 	return expires, nil

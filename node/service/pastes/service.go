@@ -8,6 +8,7 @@ import (
 	"crypto/subtle"
 	"io"
 
+	"ringbin/node/errcode"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/content"
 	"ringbin/node/service/counters"
@@ -77,7 +78,7 @@ func (p owned) checkMayManage(op string, c accounts.Caller, deleteKey string, pe
 	case c.Account != "":
 		return accounts.NotAuthorizedError(op)
 	}
-	return accounts.UnauthenticatedError(op, "auth_missing")
+	return accounts.UnauthenticatedError(op, errcode.AuthMissing)
 }
 
 // KeyInfo describes a key to its owner.

@@ -18,6 +18,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"golang.org/x/sync/semaphore"
 
+	"ringbin/node/errcode"
 	"ringbin/node/fairshare"
 	"ringbin/storage"
 	"ringbin/storage/blob"
@@ -72,7 +73,7 @@ func (s *Spool) checkSpace(size int64) error {
 		return err
 	}
 	if free < floor+size {
-		return &storage.Error{Op: op, Kind: storage.KindFull, Code: "insufficient_storage"}
+		return &storage.Error{Op: op, Kind: storage.KindFull, Code: errcode.InsufficientStorage}
 	}
 	return nil
 }
@@ -97,7 +98,7 @@ func (s *Spool) chargeTenant(tenant fairshare.Tenant, n int64) error {
 	for name := range tenant.Counted {
 		held := s.held[name] + n
 		if name != "" && held > (free+held-s.volume.FloorBytes())/tenantPart { // retry after other uploads
-			return &storage.Error{Op: op, Kind: storage.KindFull, Code: "insufficient_storage", RetryAfter: time.Second}
+			return &storage.Error{Op: op, Kind: storage.KindFull, Code: errcode.InsufficientStorage, RetryAfter: time.Second}
 		}
 	}
 	for name := range tenant.Counted {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"ringbin/node/audit"
+	"ringbin/node/errcode"
 	"ringbin/storage"
 	"ringbin/storage/meta"
 )
@@ -109,7 +110,7 @@ func (s *State) LockIdempotencyKey(c Actor, idem *Idempotency) (release func(), 
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if _, busy := s.inFlight[key]; busy {
-		return nil, &storage.Error{Op: "state.LockIdempotencyKey", Kind: storage.KindConflict, Code: "idempotency_in_progress"}
+		return nil, &storage.Error{Op: "state.LockIdempotencyKey", Kind: storage.KindConflict, Code: errcode.IdempotencyInProgress}
 	}
 	s.inFlight[key] = struct{}{}
 	return func() {

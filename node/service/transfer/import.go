@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"slices"
 
+	"ringbin/node/errcode"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/content"
 	"ringbin/node/service/state"
@@ -121,22 +122,22 @@ func (s *Service) Import(ctx context.Context, c accounts.Caller, in Incoming) (c
 }
 
 func conflictError(text string) error {
-	return &storage.Error{Op: opImport, Kind: storage.KindConflict, Code: "id_taken", Text: text}
+	return &storage.Error{Op: opImport, Kind: storage.KindConflict, Code: errcode.IDTaken, Text: text}
 }
 
 // explainImportError adds a message for the client to an error from the replicated state machine, whose errors have no
 // text.
 func explainImportError(err error) error {
 	switch storage.CodeOf(err) {
-	case "id_taken":
+	case errcode.IDTaken:
 		return conflictError("This id is or was in use on this cluster, and ids are never reused")
-	case "revision_mismatch", "schema_changed":
+	case errcode.RevisionMismatch, errcode.SchemaChanged:
 		return conflictError("The bin or its collection changed during the import: repeat it")
-	case "collection_not_found":
+	case errcode.CollectionNotFound:
 		return invalidParameterError(opImport, "collection", "a collection of the account: import it first")
-	case "schema_not_found":
+	case errcode.SchemaNotFound:
 		return invalidParameterError(opImport, "schema", "a schema doc of the account: import it first")
-	case "owned_limit_reached":
+	case errcode.OwnedLimitReached:
 		return invalidParameterError(opImport, "kind", "the account has reached its limit for this kind of item")
 	}
 	return content.ExplainQuotaError(err)

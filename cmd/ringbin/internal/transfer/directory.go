@@ -25,6 +25,7 @@ import (
 	"ringbin/api/web/fields"
 	"ringbin/api/web/portable"
 	"ringbin/cmd/ringbin/internal/exitcode"
+	"ringbin/node/errcode"
 	"ringbin/node/service/transfer"
 	"ringbin/storage"
 )
@@ -181,7 +182,7 @@ func (d *directory) readIndex(index io.Reader) error {
 		case err != nil && d.header.Finished.IsZero() && !lines.Scan():
 			// The export never finished and only its last line is malformed, so a crash cut that line off. Ignore
 			// the line, and also the read error that a cut inside a multi-byte character causes.
-			if storage.CodeOf(lines.Err()) == "invalid_json" {
+			if storage.CodeOf(lines.Err()) == errcode.InvalidJSON {
 				return nil
 			}
 			return lines.Err()
