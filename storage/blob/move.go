@@ -124,7 +124,7 @@ func (s *Store) copyToStagedTable(ctx context.Context, t *stagedTable, m Mark) e
 	}
 	defer func() { _ = r.Close() }()
 	err = s.writeChunks(ctx, t, newVerifier(t.cid, r), m, nil)
-	if storage.CodeOf(err) == "hash_mismatch" {
+	if storage.CodeOf(err) == storage.CodeHashMismatch {
 		return s.quarantineCorrupt(t.cid, err)
 	}
 	return err

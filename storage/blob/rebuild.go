@@ -104,7 +104,7 @@ func (s *Store) SalvageBlob(ctx context.Context, cid storage.CID) error {
 	}
 	_, err = s.Put(ctx, cid, r, Mark{Generation: info.Generation, Time: info.Time})
 	_ = r.Close() // never fails
-	if storage.CodeOf(err) == "hash_mismatch" {
+	if storage.CodeOf(err) == storage.CodeHashMismatch {
 		return old.quarantineCorrupt(cid, err)
 	}
 	return err

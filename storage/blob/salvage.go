@@ -61,7 +61,7 @@ func (s *Store) copySpareFile(ctx context.Context, cid storage.CID) error {
 	}
 	defer func() { _ = r.Close() }()
 	_, err = s.Put(ctx, cid, r, m)
-	if storage.CodeOf(err) == "hash_mismatch" {
+	if storage.CodeOf(err) == storage.CodeHashMismatch {
 		r.from.RecordBadFile(cid, err, 0)
 	}
 	if bad, _ := r.from.BadFile(cid); bad && err != nil {

@@ -457,7 +457,7 @@ func (a *audit) countIdempotentResults(r table.Reader) {
 // audit has counted.
 func (a *audit) checkUsage(acc Account) {
 	if want := a.usage[acc.ID]; acc.Paid != want.Paid || acc.Free != want.Free || acc.Strangers != want.Strangers {
-		table.AbortOnError(fmt.Errorf("account %q counts %+v that it pays for, %+v that is free and %+v of strangers, and has %+v, %+v and %+v",
+		table.AbortOnError(fmt.Errorf("account %q counts %+v that it pays for, %+v that is free and %+v from anonymous clients, and has %+v, %+v and %+v",
 			acc.ID, acc.Paid, acc.Free, acc.Strangers, want.Paid, want.Free, want.Strangers))
 	}
 }

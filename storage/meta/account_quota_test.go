@@ -334,7 +334,7 @@ func TestAnonymousClientsLeaveTheQuota(t *testing.T) {
 	equal(t, "of strangers", a.Strangers, Usage{References: 3, Bytes: 3000, Deleted: 4, DeletedBytes: 4000})
 	equal(t, "the owner's", a.Free, Usage{References: 3, Bytes: 3000})
 
-	// Deleted content of strangers fills only their own quota.
+	// Deleted content of anonymous clients fills only their own quota.
 	deleted := byte(20)
 	for {
 		u := w.update(id, deleted)

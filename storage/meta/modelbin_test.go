@@ -435,7 +435,7 @@ func (s *binScript) aside() {
 		}}})
 	case 3:
 		account := s.account()
-		if m.dates { // large enough for everything, and the share of strangers is small
+		if m.dates { // large enough for everything, and the share of anonymous clients is small
 			m.quota[account] = int64(s.pick(3)) * 400_000
 			w.must(UpdateAccount{ID: account, QuotaBytes: new(m.quota[account])})
 			return

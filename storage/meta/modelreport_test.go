@@ -19,7 +19,7 @@ func newModelReports() modelReports {
 	return modelReports{destinations: map[string]bool{}, reports: map[Item]*Reported{}}
 }
 
-// shows returns the content of an item, and whether strangers could see it if it
+// shows returns the content of an item, and whether anonymous clients could see it if it
 // were not hidden. No item of the script is private.
 func (m *model) shows(i Item) (cid storage.CID, shown bool) {
 	switch i.Kind {

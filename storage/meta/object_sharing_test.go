@@ -118,7 +118,7 @@ func TestRightsToRead(t *testing.T) {
 	for name, tt := range map[string]struct {
 		bucket Bucket
 		access ObjectAccess
-		want   [3]bool // of strangers, bob and eve
+		want   [3]bool // of anonymous clients, bob and eve
 	}{
 		"private":                          {},
 		"public bucket":                    {bucket: Bucket{Public: true}, want: [3]bool{true, true, true}},
