@@ -12,6 +12,7 @@ import (
 	"syscall"
 
 	"ringbin/cmd/ringbin/internal/exitcode"
+	_ "ringbin/cmd/ringbin/internal/largepages"   // fewer page faults in memtables
 	_ "ringbin/cmd/ringbin/internal/mallocpolicy" // freed memtables leave the process
 	_ "ringbin/cmd/ringbin/internal/timerslack"   // fewer wake-ups
 	"ringbin/storage"

@@ -9,7 +9,6 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/bloom"
 
-	_ "ringbin/storage/internal/largepages" // for the memtables
 	"ringbin/storage/pebbledb"
 )
 

@@ -12,7 +12,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	_ "ringbin/storage/internal/largepages"
+	_ "ringbin/cmd/ringbin/internal/largepages"
 )
 
 // TestMemtables checks that the kernel was asked for large pages for Pebble's memtables.
