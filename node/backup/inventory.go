@@ -16,7 +16,7 @@ import (
 
 // inventory has the names and sizes of files in a backup. Listing a bucket once takes far fewer
 // requests than checking each object. The inventory is kept on disk, because it may be too large for memory.
-type inventory struct{ db *pebble.DB }
+type inventory struct{ db pebbledb.DB }
 
 // fileInfo is an entry of an inventory.
 type fileInfo struct {
@@ -44,7 +44,7 @@ func (a *archive) newInventory() (inventory, error) {
 	if err != nil {
 		return inventory{}, blob.DiskError(op, err)
 	}
-	return inventory{db}, nil
+	return inventory{pebbledb.Wrap(db)}, nil
 }
 
 // listBlobFiles lists the blobs' files. The caller must close the result.

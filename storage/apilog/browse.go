@@ -10,6 +10,7 @@ import (
 	"github.com/oklog/ulid/v2"
 
 	"ringbin/storage"
+	"ringbin/storage/pebbledb"
 )
 
 // Limits of one query.
@@ -99,7 +100,7 @@ func (l *Log) Query(ctx context.Context, q Query) (QueryResult, error) {
 	return found, nil
 }
 
-func scanEntries(ctx context.Context, it *pebble.Iterator, q Query, readLimit int) (QueryResult, error) {
+func scanEntries(ctx context.Context, it pebbledb.Iterator, q Query, readLimit int) (QueryResult, error) {
 	found := QueryResult{Entries: []Entry{}}
 	limit := min(max(q.Limit, 1), LimitMax)
 	read := 0

@@ -62,7 +62,7 @@ type Log struct {
 	logger *slog.Logger
 
 	life   sync.RWMutex // all calls lock it for reading, Close for writing
-	db     *pebble.DB
+	db     pebbledb.DB
 	closed bool
 
 	broken atomic.Pointer[error] // the error after which the log must be opened again
@@ -109,9 +109,11 @@ func (l *Log) open(o Options) error {
 	if err != nil {
 		return err
 	}
-	if l.db, err = pebbledb.Open(l.fs, l.dir, po); err != nil {
+	db, err := pebbledb.Open(l.fs, l.dir, po)
+	if err != nil {
 		return err
 	}
+	l.db = pebbledb.Wrap(db)
 	if err := l.checkVersion(); err != nil {
 		return errors.Join(err, l.db.Close())
 	}
@@ -176,7 +178,7 @@ func (l *Log) checkWritable() error {
 	}
 	// Refuse writes while the memtables are nearly full. If Pebble can't flush them to disk, it
 	// blocks the next writer, and Close would wait for that writer.
-	if l.db.Metrics().MemTable.Size >= unflushedMax {
+	if pebbledb.Unwrap(l.db).Metrics().MemTable.Size >= unflushedMax {
 		return errors.New("earlier entries are not flushed to disk yet")
 	}
 	return nil

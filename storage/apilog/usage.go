@@ -10,6 +10,8 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/fxamacker/cbor/v2"
 	"github.com/oklog/ulid/v2"
+
+	"ringbin/storage/pebbledb"
 )
 
 // EpochDay returns the day of a time in Unix milliseconds. Days begin at midnight UTC, and are counted
@@ -71,7 +73,7 @@ func (l *Log) queryUsage(ctx context.Context, q UsageQuery) (UsageResult, error)
 
 // usageDays returns the days on which an account has entries, starting at the argument `day`. It
 // reads one or two keys for each day.
-func usageDays(ctx context.Context, it *pebble.Iterator, account string, day int64) (days []int64, err error) {
+func usageDays(ctx context.Context, it pebbledb.Iterator, account string, day int64) (days []int64, err error) {
 	for {
 		if ctx.Err() != nil {
 			return nil, context.Cause(ctx)
@@ -94,7 +96,7 @@ func usageDays(ctx context.Context, it *pebble.Iterator, account string, day int
 }
 
 // usagePage returns the entries after q.After.
-func usagePage(it *pebble.Iterator, q UsageQuery) (found UsageResult, err error) {
+func usagePage(it pebbledb.Iterator, q UsageQuery) (found UsageResult, err error) {
 	ok := it.First()
 	if !q.After.IsZero() {
 		ok = it.SeekGE(append(append(usagePrefix(q.Day, q.Account), q.After[:]...), 0))

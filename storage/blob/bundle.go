@@ -6,9 +6,8 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/cockroachdb/pebble/v2"
-
 	"ringbin/storage"
+	"ringbin/storage/pebbledb"
 )
 
 // A bundle is a group of small blobs that are stored or sent together. Each blob has its own
@@ -150,7 +149,7 @@ func (b *bundle) commit() error {
 	return nil
 }
 
-func (b *bundle) addToBatch(batch *pebble.Batch, w bundleWrite, indexed bool) error {
+func (b *bundle) addToBatch(batch pebbledb.Batch, w bundleWrite, indexed bool) error {
 	if w.whole && indexed {
 		if err := b.s.addIndexRow(batch, b.blobs[w.i].cid, indexRow{Mark: b.m}); err != nil {
 			return err

@@ -50,7 +50,7 @@ func dbNumbers(names []string) []int {
 
 // makeDatabase creates an empty database. After a crash the database is complete or missing.
 func (s *Store) makeDatabase(number int) error {
-	return pebbledb.Create(s.fs, s.fs.PathJoin(s.dir, dbName(number)), s.pebbleOptions())
+	return pebbledb.Create(s.fs, s.fs.PathJoin(s.dir, dbName(number)), pebbleOptions(s))
 }
 
 func (s *Store) removeAll(path string) error {
@@ -66,7 +66,9 @@ func (s *Store) removeAll(path string) error {
 // Memtables are small, because larger ones leave no cache for blocks, which triples the cost of small reads and
 // writes. The high L0 threshold keeps compactions as rare as large memtables would; raising it further trades cheaper
 // writes for equally more expensive reads. Value separation is off because of Pebble's bugs in it in 2025 and 2026.
-func (s *Store) pebbleOptions() *pebble.Options {
+//
+// It is no method, for the reason that pebbledb gives for its interfaces.
+func pebbleOptions(s *Store) *pebble.Options {
 	const (
 		fileBytes  = 64 << 20
 		blockBytes = 32 << 10
@@ -74,7 +76,7 @@ func (s *Store) pebbleOptions() *pebble.Options {
 		bloomBits  = 10
 	)
 	o := &pebble.Options{
-		FS: blobFS{pebbledb.OrderedFS(s.fs), s.files}, Cache: s.cache, FormatMajorVersion: storeFormat,
+		FS: blobFS{pebbledb.OrderedFS(s.fs), s.files}, FormatMajorVersion: storeFormat,
 		MemTableSize: s.opts.MemTableBytes, MemTableStopWritesThreshold: 4,
 		L0CompactionThreshold: 32, L0StopWritesThreshold: 64, LBaseMaxBytes: 1 << 30, FlushSplitBytes: fileBytes,
 		CompactionConcurrencyRange: func() (int, int) { return 1, 2 },

@@ -1,5 +1,9 @@
 package blob
 
+import (
+	"ringbin/storage/pebbledb"
+)
+
 // DiskStats counts the bytes that a Store's database has written since it was opened, and the
 // work in progress.
 type DiskStats struct {
@@ -13,7 +17,7 @@ type DiskStats struct {
 
 // DiskStats returns the write counters since the Store was opened.
 func (s *Store) DiskStats() DiskStats {
-	m := s.db.Metrics()
+	m := pebbledb.Unwrap(s.db).Metrics()
 	d := DiskStats{
 		Logged: m.WAL.BytesWritten, Unflushed: m.WAL.Size,
 		Running: m.Compact.NumInProgress + m.Flush.NumInProgress,

@@ -21,6 +21,7 @@ import (
 	"ringbin/storage"
 	"ringbin/storage/drive"
 	"ringbin/storage/durable"
+	"ringbin/storage/pebbledb"
 )
 
 const (
@@ -743,8 +744,8 @@ func TestListingReadsNoBlob(t *testing.T) {
 	stop()
 	s, _ = m.start(t, m.options())
 	waitCounted(t, s)
-	stats := func() int64 { c := s.db.Metrics().FileCache; return c.Hits + c.Misses }
-	waitFor(t, "Pebble's statistics", func() bool { return s.db.Metrics().Table.InitialStatsCollectionComplete })
+	stats := func() int64 { c := pebbledb.Unwrap(s.db).Metrics().FileCache; return c.Hits + c.Misses }
+	waitFor(t, "Pebble's statistics", func() bool { return pebbledb.Unwrap(s.db).Metrics().Table.InitialStatsCollectionComplete })
 	before = stats()
 	infos, err = s.List(nil, 1000)
 	if used := stats() - before; err != nil || len(infos) != len(blobs) || used > 2 { // the index's own table, for marks and rows

@@ -7,6 +7,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 
 	"ringbin/storage"
+	"ringbin/storage/pebbledb"
 )
 
 // Erase removes a blob if the copy's generation is less than the argument `below`. The generation
@@ -59,7 +60,7 @@ func (s *Store) EraseIf(ctx context.Context, cid storage.CID, may func(held stor
 }
 
 func (s *Store) eraseSmall(cid storage.CID, indexed bool) error {
-	b := s.db.NewBatch()
+	b := pebbledb.Unwrap(s.db).NewBatch() // keeps the keys on the stack
 	defer func() { _ = b.Close() }()
 	err := b.Delete(markKey(cid), nil)
 	if indexed {

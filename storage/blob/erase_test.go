@@ -8,6 +8,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"ringbin/storage"
+	"ringbin/storage/pebbledb"
 	"ringbin/testcluster/testenv"
 )
 
@@ -68,7 +69,7 @@ func TestReclaim(t *testing.T) {
 	o := testOptions(vfs.NewMem())
 	o.layout = layout{chunk: 64 << 10, tinyMax: 16 << 10, smallMax: 256 << 10}
 	s := openTest(t, o)
-	tables := func() int64 { return s.db.Metrics().Total().TablesSize }
+	tables := func() int64 { return pebbledb.Unwrap(s.db).Metrics().Total().TablesSize }
 	var small, large []storage.CID
 	for i := range uint64(200) {
 		small = append(small, put(t, s, content(i, 100_000), Mark{}))

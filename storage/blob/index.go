@@ -12,6 +12,7 @@ import (
 
 	"ringbin/storage"
 	"ringbin/storage/drive"
+	"ringbin/storage/pebbledb"
 )
 
 // The index has one small row for each blob, in a key range without content, so that a listing
@@ -42,7 +43,7 @@ const (
 func indexKey(cid storage.CID) []byte { return classKey(classIndex, cid) }
 
 // addIndexRow adds a blob's index row to a batch.
-func (s *Store) addIndexRow(b *pebble.Batch, cid storage.CID, row indexRow) error {
+func (s *Store) addIndexRow(b pebbledb.Batch, cid storage.CID, row indexRow) error {
 	s.rows.Add(blobRowHash(cid))
 	value := append(make([]byte, 0, indexRowBytes+checksumBytes), indexVersion)
 	value = binary.BigEndian.AppendUint64(value, row.Generation)
@@ -99,7 +100,7 @@ func (s *Store) writeIndexRow(cid storage.CID, row indexRow, newMark bool, o *pe
 
 // deleteIndexRow deletes a blob's index row and its mark. The caller holds the CID's lock.
 func (s *Store) deleteIndexRow(cid storage.CID, o *pebble.WriteOptions) error {
-	b := s.db.NewBatch()
+	b := pebbledb.Unwrap(s.db).NewBatch() // keeps the keys on the stack
 	defer func() { _ = b.Close() }()
 	if err := errors.Join(b.Delete(indexKey(cid), nil), b.Delete(markKey(cid), nil)); err != nil {
 		return err

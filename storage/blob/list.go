@@ -9,6 +9,7 @@ import (
 
 	"ringbin/storage"
 	"ringbin/storage/drive"
+	"ringbin/storage/pebbledb"
 )
 
 // defaultPageSize is how many blobs the store's own background work lists at a time.
@@ -92,7 +93,7 @@ type listed struct {
 
 // view is a snapshot of the database, with the state of the index before it was taken.
 type view struct {
-	snapshot          *pebble.Snapshot
+	snapshot          pebbledb.Reader
 	enabled, complete bool
 }
 
@@ -139,7 +140,7 @@ func (s *Store) requestRebuildIfCorrupt(err error) error {
 }
 
 // listIndex reads the index and the marks in one pass.
-func (s *Store) listIndex(snapshot *pebble.Snapshot, after *storage.CID, limit int, keep func(listed) bool) ([]listed, error) {
+func (s *Store) listIndex(snapshot pebbledb.Reader, after *storage.CID, limit int, keep func(listed) bool) ([]listed, error) {
 	const op = "blob.List"
 	marks, err := newMarks(snapshot, after)
 	if err != nil {
@@ -169,7 +170,7 @@ func (s *Store) listIndex(snapshot *pebble.Snapshot, after *storage.CID, limit i
 }
 
 // entryFromIndexRow returns the entry for the index row at the iterator's position.
-func (s *Store) entryFromIndexRow(it *pebble.Iterator, marks *marks) (listed, error) {
+func (s *Store) entryFromIndexRow(it pebbledb.Iterator, marks *marks) (listed, error) {
 	cid, err := cidOfKey(it.Key())
 	if err != nil {
 		return listed{}, storage.E("blob.List", storage.KindCorrupt, err)
@@ -190,7 +191,7 @@ func (s *Store) entryFromIndexRow(it *pebble.Iterator, marks *marks) (listed, er
 	}}, nil
 }
 
-func iteratorError(op string, it *pebble.Iterator) error {
+func iteratorError(op string, it pebbledb.Iterator) error {
 	err := it.Error()
 	if err != nil && pebble.IsCorruptionError(err) {
 		return storage.E(op, storage.KindCorrupt, err)

@@ -4,11 +4,12 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 
 	"ringbin/storage"
+	"ringbin/storage/pebbledb"
 )
 
 // listHeaders lists the blobs in the database by their headers, which are stored among the content. It
 // serves until the index is complete.
-func (s *Store) listHeaders(snapshot *pebble.Snapshot, after *storage.CID, limit int) ([]storage.BlobInfo, error) {
+func (s *Store) listHeaders(snapshot pebbledb.Reader, after *storage.CID, limit int) ([]storage.BlobInfo, error) {
 	var infos []storage.BlobInfo
 	for _, class := range []byte{classSmall, classLarge} {
 		if len(infos) == limit {
@@ -28,7 +29,7 @@ type span struct{ after, before *storage.CID }
 
 // listSizeClass lists the blobs of one class (small or large) in a range of CIDs. If a large blob's own
 // table is corrupt, listSizeClass takes the CID from the table's bounds, and continues after it.
-func (s *Store) listSizeClass(snapshot *pebble.Snapshot, class byte, in span, limit int) ([]storage.BlobInfo, error) {
+func (s *Store) listSizeClass(snapshot pebbledb.Reader, class byte, in span, limit int) ([]storage.BlobInfo, error) {
 	infos, err := s.listIntactRange(snapshot, class, in, limit)
 	if err == nil || storage.KindOf(err) != storage.KindCorrupt {
 		return infos, err
@@ -57,14 +58,14 @@ func (s *Store) listSizeClass(snapshot *pebble.Snapshot, class byte, in span, li
 
 // listIntactRange lists the small or the large blobs in a range that has no corrupt tables. It reads their header
 // rows and mark rows (later updates to a header) in one pass. That is much faster than two look-ups per blob.
-func (s *Store) listIntactRange(snapshot *pebble.Snapshot, class byte, in span, limit int) ([]storage.BlobInfo, error) {
+func (s *Store) listIntactRange(snapshot pebbledb.Reader, class byte, in span, limit int) ([]storage.BlobInfo, error) {
 	marks, err := newMarks(snapshot, in.after)
 	if err != nil {
 		return nil, err
 	}
 	defer func() { _ = marks.it.Close() }()
 	var infos []storage.BlobInfo
-	err = s.scanHeaders(snapshot, class, in, func(cid storage.CID, it *pebble.Iterator) (bool, error) {
+	err = s.scanHeaders(snapshot, class, in, func(cid storage.CID, it pebbledb.Iterator) (bool, error) {
 		info, err := blobInfoFromHeader(cid, it, &marks)
 		if err != nil { // Stat finds out which row is corrupt
 			var held bool
@@ -81,7 +82,7 @@ func (s *Store) listIntactRange(snapshot *pebble.Snapshot, class byte, in span, 
 // scanHeaders finds the header of every blob of one class (small or large), in the order of the CIDs.
 // For each blob it calls the callback with the CID and an iterator at the header. It stops when the
 // callback returns false.
-func (s *Store) scanHeaders(db pebble.Reader, class byte, in span, each func(storage.CID, *pebble.Iterator) (bool, error)) error {
+func (s *Store) scanHeaders(db pebbledb.Reader, class byte, in span, each func(storage.CID, pebbledb.Iterator) (bool, error)) error {
 	const op = "blob.List"
 	bounds := &pebble.IterOptions{LowerBound: []byte{class}, UpperBound: []byte{class + 1}}
 	if class == classLarge {
@@ -129,7 +130,7 @@ func (s *Store) scanHeaders(db pebble.Reader, class byte, in span, each func(sto
 
 // blobInfoFromHeader returns the information about a blob. It reads the header at the iterator's position,
 // and merges in the blob's mark row, which holds later updates to the header.
-func blobInfoFromHeader(cid storage.CID, header *pebble.Iterator, marks *marks) (storage.BlobInfo, error) {
+func blobInfoFromHeader(cid storage.CID, header pebbledb.Iterator, marks *marks) (storage.BlobInfo, error) {
 	value, err := header.ValueAndErr()
 	if err != nil {
 		return storage.BlobInfo{}, err
@@ -151,11 +152,11 @@ func blobInfoFromHeader(cid storage.CID, header *pebble.Iterator, marks *marks) 
 // marks iterates over the mark rows. A blob has a mark row if its header's fields (generation, time) or its
 // flags changed after the blob was written. The iterator advances in step with an iterator over the headers.
 type marks struct {
-	it *pebble.Iterator
+	it pebbledb.Iterator
 	ok bool // the iterator is at a mark
 }
 
-func newMarks(db pebble.Reader, after *storage.CID) (marks, error) {
+func newMarks(db pebbledb.Reader, after *storage.CID) (marks, error) {
 	bounds := &pebble.IterOptions{LowerBound: []byte{classMark}, UpperBound: []byte{classMark + 1}}
 	if after != nil {
 		bounds.LowerBound = markKey(*after)

@@ -6,9 +6,8 @@ import (
 	"fmt"
 	"io"
 
-	"github.com/cockroachdb/pebble/v2"
-
 	"ringbin/storage"
+	"ringbin/storage/pebbledb"
 )
 
 // Put reads body to its end, verifies it against cid and stores it. It returns after the fsync. If
@@ -114,7 +113,7 @@ func smallBatchBytes(content []byte) int {
 // If newMark is true, addSmallBlobToBatch also writes the blob's mark, the row that holds updates to its header. The
 // caller sets newMark if an earlier copy or mark exists, even a corrupt one. Deleting the old mark would not be enough:
 // Pebble reads past a deleted key into older tables, and would hit the corrupt block again.
-func (s *Store) addSmallBlobToBatch(b *pebble.Batch, cid storage.CID, content []byte, m Mark, newMark bool) error {
+func (s *Store) addSmallBlobToBatch(b pebbledb.Batch, cid storage.CID, content []byte, m Mark, newMark bool) error {
 	if newMark { // replaces a corrupt copy, or an older mark
 		start, end := s.lay.keyRange(cid)
 		key, value := s.encodeMarkRow(storage.BlobInfo{CID: cid, Generation: m.Generation, Time: m.Time})

@@ -8,6 +8,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 
 	"ringbin/storage"
+	"ringbin/storage/pebbledb"
 )
 
 // Limits of the compaction that frees the space of erased small blobs.
@@ -90,7 +91,7 @@ func (s *Store) hasFreeBytes(n int64) bool {
 
 // flush is a flush that can be canceled, because Pebble retries one for as long as the disk is full.
 func (s *Store) flush(ctx context.Context) error {
-	done, err := s.db.AsyncFlush()
+	done, err := pebbledb.Unwrap(s.db).AsyncFlush()
 	if err != nil {
 		return err
 	}
@@ -114,7 +115,7 @@ func (s *Store) measureGarbage() error {
 	if g.measured && g.written == written {
 		return nil
 	}
-	levels, err := s.db.SSTables(smallBlobTables(), pebble.WithProperties(), pebble.WithApproximateSpanBytes())
+	levels, err := pebbledb.Unwrap(s.db).SSTables(smallBlobTables(), pebble.WithProperties(), pebble.WithApproximateSpanBytes())
 	if err != nil {
 		return err
 	}
@@ -141,7 +142,7 @@ func (s *Store) measureGarbage() error {
 // compactSmallBlobs compacts the small blobs and their index rows, one key range at a time. A single compaction
 // would need as much free space as all live small blobs take.
 func (s *Store) compactSmallBlobs(ctx context.Context) error {
-	levels, err := s.db.SSTables(smallBlobTables())
+	levels, err := pebbledb.Unwrap(s.db).SSTables(smallBlobTables())
 	if err != nil {
 		return err
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"ringbin/storage"
+	"ringbin/storage/pebbledb"
 )
 
 // TestGarbageOutlivesPowerLoss erases too little for a compaction, loses power, and then fills the volume.
@@ -53,16 +54,16 @@ func TestGarbageOutlivesPowerLoss(t *testing.T) {
 					return s.Reclaim(t.Context())
 				}
 				if did, err := reclaimWithFree(5 << 30); did || err != nil || s.GarbageBytes() < erased*9/10 || s.GarbageBytes() > erased*12/10 {
-					t.Fatalf("with room: %t, %v, %d bytes of garbage\n%s", did, err, s.GarbageBytes(), s.db.Metrics())
+					t.Fatalf("with room: %t, %v, %d bytes of garbage\n%s", did, err, s.GarbageBytes(), pebbledb.Unwrap(s.db).Metrics())
 				}
 				if _, err := reclaimWithFree(1000); storage.KindOf(err) != storage.KindFull {
 					t.Errorf("without room for a compaction: %v", err)
 				}
-				before := s.db.Metrics().Total().TablesSize
+				before := pebbledb.Unwrap(s.db).Metrics().Total().TablesSize
 				if did, err := reclaimWithFree(1 << 30); !did || err != nil || s.GarbageBytes() > erased/100 {
 					t.Errorf("below the floor: %t, %v, %d bytes of garbage", did, err, s.GarbageBytes())
 				}
-				if freed := before - s.db.Metrics().Total().TablesSize; freed < erased*9/10 {
+				if freed := before - pebbledb.Unwrap(s.db).Metrics().Total().TablesSize; freed < erased*9/10 {
 					t.Errorf("%d bytes were freed", freed)
 				}
 				if did, err := reclaimWithFree(1 << 30); did || err != nil {

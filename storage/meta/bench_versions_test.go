@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"ringbin/storage/pebbledb"
 	"ringbin/testcluster/wait"
 )
 
@@ -78,7 +79,7 @@ func (g *versionGrowth) grow(n uint64) {
 	quiet := 0
 	wait.For(g.b, 10*time.Minute, "end of the compactions", func() bool { // they would count as costs of the pages
 		quiet++
-		if m := g.f.db.Pebble().Metrics(); m.Compact.NumInProgress+m.Flush.NumInProgress > 0 {
+		if m := pebbledb.Unwrap(g.f.db.Pebble()).Metrics(); m.Compact.NumInProgress+m.Flush.NumInProgress > 0 {
 			quiet = 0
 		}
 		return quiet == versionQuiet

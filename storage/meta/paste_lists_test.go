@@ -8,6 +8,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"ringbin/storage/pebbledb"
 	"ringbin/storage/table"
 )
 
@@ -38,11 +39,11 @@ func TestListsWithinASecond(t *testing.T) {
 // that has none, and one that an older program has changed.
 func TestListsAreBuilt(t *testing.T) {
 	t.Parallel()
-	for name, spoil := range map[string]func(db *pebble.DB) error{
-		"of an older program": func(db *pebble.DB) error {
+	for name, spoil := range map[string]func(db pebbledb.DB) error{
+		"of an older program": func(db pebbledb.DB) error {
 			return db.DeleteRange(table.DerivedPrefix, table.PrefixEnd(table.DerivedPrefix), pebble.Sync)
 		},
-		"changed by an older program": func(db *pebble.DB) error {
+		"changed by an older program": func(db pebbledb.DB) error {
 			// Such a program applies entries, but changes neither the index nor its row.
 			b := db.NewBatch()
 			err := b.Set(table.DerivedPrefix, append([]byte{lists.Format}, make([]byte, 16)...), nil)

@@ -13,6 +13,7 @@ import (
 
 	"ringbin/storage"
 	"ringbin/storage/clock"
+	"ringbin/storage/pebbledb"
 	"ringbin/storage/table"
 )
 
@@ -154,7 +155,7 @@ func (s *search) apply(st *searchState, name string, later int64, run func(*tx))
 	if next, ok := st.next[name]; ok {
 		return next
 	}
-	x := &tx{Tx: table.NewScratchTx(s.db, st.kv), index: st.index + 1, now: clock.Times{}.After((st.time + later) * 1000), outcome: outcome{cache: st.cache}}
+	x := &tx{Tx: table.NewScratchTx(pebbledb.Wrap(s.db), st.kv), index: st.index + 1, now: clock.Times{}.After((st.time + later) * 1000), outcome: outcome{cache: st.cache}}
 	defer func() { _ = x.Close() }()
 	if st.next == nil {
 		st.next = map[string]*searchState{}

@@ -80,7 +80,7 @@ type DB struct {
 
 	// The lock `life` keeps db open. Users of db hold it for reading; Restore and Close hold it for writing.
 	life sync.RWMutex
-	db   *pebble.DB
+	db   pebbledb.DB
 	name string    // name of the database's folder in dir
 	gaps *gapCache // of db
 
@@ -115,7 +115,7 @@ func Open(dir string, o Options) (*DB, error) {
 	return d, nil
 }
 
-func (d *DB) openDB(name string) (*pebble.DB, error) {
+func (d *DB) openDB(name string) (pebbledb.DB, error) {
 	cacheBytes, memTable := d.opts.CacheBytes, d.opts.MemTableBytes
 	cacheBytes = cmp.Or(cacheBytes, defaultCacheBytes)
 	memTable = cmp.Or(memTable, defaultMemTableBytes)
@@ -145,7 +145,7 @@ func (d *DB) openDB(name string) (*pebble.DB, error) {
 	if err != nil {
 		return nil, fmt.Errorf("open metadata: %w", err)
 	}
-	return db, nil
+	return pebbledb.Wrap(db), nil
 }
 
 // load checks a newly opened database, builds its derived index, and initializes the in-memory state from it.
@@ -194,7 +194,7 @@ func (d *DB) View(read func(Reader)) error {
 // ViewSnapshot is like View, but all reads see the same state.
 func (d *DB) ViewSnapshot(read func(Reader)) error {
 	defer d.HoldOpen()()
-	var snap *pebble.Snapshot
+	var snap pebbledb.Reader
 	known := d.gaps.openAndGetGaps(func() { snap = d.db.NewSnapshot() })
 	return errors.Join(Try(func() { read(view{Reader: snap, cache: d.gaps, fixed: &known}) }), snap.Close())
 }
@@ -222,7 +222,8 @@ func (d *DB) Commit(t *Tx, at Position) (hash [32]byte, err error) {
 	if err := Try(t.flushRows); err != nil {
 		return hash, err
 	}
-	err = errors.Join(t.b.Set(appliedKey, at.encode(), nil), t.b.Set(hashesKey, t.hashes.encode(), nil), d.opts.Derived.markUpToDate(t.b, at))
+	b := pebbledb.UnwrapBatch(t.b)
+	err = errors.Join(b.Set(appliedKey, at.encode(), nil), b.Set(hashesKey, t.hashes.encode(), nil), d.opts.Derived.markUpToDate(t.b, at))
 	if err == nil {
 		err = Try(func() {
 			t.gaps.splitAtNewWrites(t.b.Reader())
@@ -293,7 +294,7 @@ func (d *DB) Close() error {
 }
 
 // Pebble returns the current Pebble database, for tests that change it directly.
-func (d *DB) Pebble() *pebble.DB { return d.db }
+func (d *DB) Pebble() pebbledb.DB { return d.db }
 
 // IteratorSteps returns the total of [Iterator] seeks and steps, including those over tombstones, in views and batches.
 // Tests use it to measure work independently of the machine's speed.

@@ -6,6 +6,8 @@ import (
 	"slices"
 
 	"github.com/cockroachdb/pebble/v2"
+
+	"ringbin/storage/pebbledb"
 )
 
 // Derived declares an index that each node computes from the records. Its rows are in the table [Local], under the key
@@ -30,7 +32,7 @@ var DerivedPrefix = localKey("lists")
 const batchBytes = 4 << 20
 
 // applyRowChange updates the derived index, in the batch b, to match the changed row r.
-func (d *Derived) applyRowChange(b *pebble.Batch, r *row) error {
+func (d *Derived) applyRowChange(b pebbledb.Batch, r *row) error {
 	if d == nil || !slices.Contains(d.Tables, r.key[0]) {
 		return nil
 	}
@@ -50,11 +52,11 @@ func (d *Derived) applyRowChange(b *pebble.Batch, r *row) error {
 func (d *Derived) markerValue(applied []byte) []byte { return append([]byte{d.Format}, applied...) }
 
 // markUpToDate records, in the batch b, that the derived index is up to date as of the given Raft log position.
-func (d *Derived) markUpToDate(b *pebble.Batch, at Position) error {
+func (d *Derived) markUpToDate(b pebbledb.Batch, at Position) error {
 	if d == nil {
 		return nil
 	}
-	return b.Set(DerivedPrefix, d.markerValue(at.encode()), nil)
+	return pebbledb.UnwrapBatch(b).Set(DerivedPrefix, d.markerValue(at.encode()), nil)
 }
 
 // IsUpToDate reports whether the derived index in r is up to date and in the current format.
@@ -65,7 +67,7 @@ func (d *Derived) IsUpToDate(r Reader) bool {
 }
 
 // rebuildIfStale rebuilds the index if it is missing, out of date, or in another format.
-func (d *Derived) rebuildIfStale(db *pebble.DB, logger *slog.Logger) error {
+func (d *Derived) rebuildIfStale(db pebbledb.DB, logger *slog.Logger) error {
 	if d == nil {
 		return nil
 	}

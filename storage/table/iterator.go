@@ -4,12 +4,14 @@ import (
 	"bytes"
 
 	"github.com/cockroachdb/pebble/v2"
+
+	"ringbin/storage/pebbledb"
 )
 
 // Iterator moves over the rows in a range of keys. It seeks past known runs of tombstones, and records new ones; see
 // gaps.go. Each move reports whether the iterator is at a row.
 type Iterator struct {
-	it       *pebble.Iterator
+	it       pebbledb.Iterator
 	from, to []byte // to is nil if the range has no upper bound
 	origin   []byte // buffer for the key at which a move began
 
@@ -32,7 +34,7 @@ func Iterate(r Reader, from, to []byte) *Iterator {
 	return i
 }
 
-func (i *Iterator) openOn(r pebble.Reader) {
+func (i *Iterator) openOn(r pebbledb.Reader) {
 	var err error
 	i.it, err = r.NewIter(&pebble.IterOptions{LowerBound: i.from, UpperBound: i.to})
 	abortIfUnreadable(err)

@@ -4,26 +4,28 @@ import (
 	"errors"
 
 	"github.com/cockroachdb/pebble/v2"
+
+	"ringbin/storage/pebbledb"
 )
 
 // Reader gives read access to a database, a snapshot, or a [Tx] with its uncommitted changes.
 type Reader interface {
 	value(key []byte) (v []byte, found bool)
-	pebbleReader() pebble.Reader
+	pebbleReader() pebbledb.Reader
 	openIterator(*Iterator)
 	tx() *Tx // nil unless the Reader is a Tx
 }
 
 // view is the Reader of a database or a snapshot.
 type view struct {
-	pebble.Reader
+	pebbledb.Reader
 
 	cache *gapCache  // nil: iterators read every entry
 	fixed *knownGaps // the gaps of a snapshot; nil for a database, whose state changes
 }
 
 // NewReader returns a Reader for a Pebble database or snapshot.
-func NewReader(r pebble.Reader) Reader { return view{Reader: r} }
+func NewReader(r pebbledb.Reader) Reader { return view{Reader: r} }
 
 func (v view) openIterator(i *Iterator) {
 	var known knownGaps
@@ -40,7 +42,7 @@ func (v view) openIterator(i *Iterator) {
 	i.cache, i.gaps, i.record = v.cache, known.gaps, func(g gap) { v.cache.add(g, known.visible) }
 }
 
-func (v view) pebbleReader() pebble.Reader { return v.Reader }
+func (v view) pebbleReader() pebbledb.Reader { return v.Reader }
 
 func (v view) tx() *Tx { return nil }
 

@@ -19,6 +19,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 
 	"ringbin/storage/durable"
+	"ringbin/storage/pebbledb"
 )
 
 // A snapshot has a header, the pairs in key order, and a trailer:
@@ -118,8 +119,8 @@ func (d *DB) removeInactiveDBs(name string) error {
 // Snapshot is the state at one log index. Until it is closed, the database keeps that state.
 type Snapshot struct {
 	d      *DB
-	db     *pebble.DB
-	pebble *pebble.Snapshot
+	db     pebbledb.DB
+	pebble pebbledb.Reader
 	index  uint64
 }
 
@@ -128,22 +129,22 @@ type Snapshot struct {
 // removed when its last snapshot is released.
 type openSnapshots struct {
 	mu      sync.Mutex // protects the fields below
-	count   map[*pebble.DB]int
-	retired map[*pebble.DB]string // names of databases that were replaced
+	count   map[pebbledb.DB]int
+	retired map[pebbledb.DB]string // names of databases that were replaced
 }
 
-func (o *openSnapshots) add(db *pebble.DB) {
+func (o *openSnapshots) add(db pebbledb.DB) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if o.count == nil {
-		o.count, o.retired = map[*pebble.DB]int{}, map[*pebble.DB]string{}
+		o.count, o.retired = map[pebbledb.DB]int{}, map[pebbledb.DB]string{}
 	}
 	o.count[db]++
 }
 
 // markDBReplaced records that a database was replaced. It returns true if the database has no open
 // snapshot, so that the caller can close it now.
-func (o *openSnapshots) markDBReplaced(db *pebble.DB, name string) (free bool) {
+func (o *openSnapshots) markDBReplaced(db pebbledb.DB, name string) (free bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if o.count[db] == 0 {
@@ -156,7 +157,7 @@ func (o *openSnapshots) markDBReplaced(db *pebble.DB, name string) (free bool) {
 // release must be called when a snapshot of db is closed. If db was replaced and nobody
 // reads it any more, release returns its name, and the caller closes and removes it.
 // Otherwise it returns "".
-func (o *openSnapshots) release(db *pebble.DB) string {
+func (o *openSnapshots) release(db pebbledb.DB) string {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if o.count[db]--; o.count[db] > 0 {
@@ -370,7 +371,7 @@ func (s sumReader) readPair() (key, value []byte, err error) {
 	return key, value, err
 }
 
-func readSnapshot(db *pebble.DB, from io.Reader) error {
+func readSnapshot(db pebbledb.DB, from io.Reader) error {
 	r := sumReader{r: bufio.NewReaderSize(from, 1<<20), sum: sha256.New()}
 	head, err := r.readBytes(uint64(len(snapshotHead)), len(snapshotHead))
 	if err != nil {
@@ -414,7 +415,7 @@ func readSnapshot(db *pebble.DB, from io.Reader) error {
 
 // readTrailer reads the snapshot's trailer and verifies its checksum, pair count and applied index.
 // This detects missing or changed data.
-func (s sumReader) readTrailer(db *pebble.DB, count uint64) error {
+func (s sumReader) readTrailer(db pebbledb.DB, count uint64) error {
 	b, err := s.readBytes(16, 16)
 	if err != nil {
 		return fmt.Errorf("read trailer: %w", err)
@@ -449,7 +450,7 @@ func (d *DB) CopyTo(dir string) error {
 	if err := durable.MkdirAll(fs, dir); err != nil {
 		return err
 	}
-	if err := d.db.Checkpoint(fs.PathJoin(dir, dbPrefix+"1"), pebble.WithFlushedWAL()); err != nil {
+	if err := pebbledb.Unwrap(d.db).Checkpoint(fs.PathJoin(dir, dbPrefix+"1"), pebble.WithFlushedWAL()); err != nil {
 		return fmt.Errorf("copy metadata: %w", err)
 	}
 	return durable.WriteFile(fs, fs.PathJoin(dir, activeFile), []byte(dbPrefix+"1\n"))

@@ -10,6 +10,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 
 	"ringbin/storage"
+	"ringbin/storage/pebbledb"
 )
 
 // Tx is the state while a batch of log entries is applied. Reads see what the batch
@@ -17,12 +18,12 @@ import (
 // hashed and written to the database once, however many commands change it. Rows
 // are written in key order, which is the cheapest.
 type Tx struct {
-	db        *pebble.DB
-	b         *pebble.Batch    // filled by Tx.flushRows; the first scan turns it into an indexed batch
-	was       *pebble.Iterator // iterates over the state before the batch; opened when needed
-	tables    *pebble.Iterator // like the field `was`, but reads only sstables; opened when needed
-	hashes    *hashes          // hashes of the tables, including the rows that are in b
-	memtables *memtableFilter  // shared with the DB
+	db        pebbledb.DB
+	b         pebbledb.Batch    // filled by Tx.flushRows; the first scan turns it into an indexed batch
+	was       pebbledb.Iterator // iterates over the state before the batch; opened when needed
+	tables    pebbledb.Iterator // like the field `was`, but reads only sstables; opened when needed
+	hashes    *hashes           // hashes of the tables, including the rows that are in b
+	memtables *memtableFilter   // shared with the DB
 	derived   *Derived
 	gaps      batchGaps
 
@@ -166,15 +167,21 @@ func (t *Tx) originalValue(key []byte) []byte {
 	return append([]byte{}, v...)
 }
 
+// Options of a batch's iterators. Pebble copies them, so all batches share them.
+var (
+	baseLookups    = pebble.IterOptions{UseL6Filters: true}
+	sstableLookups = pebble.IterOptions{UseL6Filters: true, OnlyReadGuaranteedDurable: true}
+)
+
 // lookupIterator returns the iterator with which a key is looked up. Unless a memtable may
 // contain the key, the iterator reads only sstables, which is faster.
-func (t *Tx) lookupIterator(key []byte) *pebble.Iterator {
+func (t *Tx) lookupIterator(key []byte) pebbledb.Iterator {
 	if t.memtables.mayContain(key) {
 		return t.baseIterator()
 	}
 	if t.tables == nil {
 		var err error
-		t.tables, err = t.db.NewIter(&pebble.IterOptions{UseL6Filters: true, OnlyReadGuaranteedDurable: true})
+		t.tables, err = t.db.NewIter(&sstableLookups)
 		abortIfUnreadable(err)
 		if t.memtables.needsFlushedIndexRefresh() {
 			t.memtables.setFlushedIndex(t.tables)
@@ -187,10 +194,10 @@ func (t *Tx) lookupIterator(key []byte) *pebble.Iterator {
 }
 
 // baseIterator returns an iterator over the state before the batch.
-func (t *Tx) baseIterator() *pebble.Iterator {
+func (t *Tx) baseIterator() pebbledb.Iterator {
 	if t.was == nil {
 		var err error
-		t.was, err = t.db.NewIter(&pebble.IterOptions{UseL6Filters: true})
+		t.was, err = t.db.NewIter(&baseLookups)
 		abortIfUnreadable(err)
 	}
 	return t.was
@@ -199,7 +206,7 @@ func (t *Tx) baseIterator() *pebble.Iterator {
 // Close releases the batch and its iterators.
 func (t *Tx) Close() error {
 	err := t.b.Close()
-	for _, it := range []*pebble.Iterator{t.was, t.tables} {
+	for _, it := range []pebbledb.Iterator{t.was, t.tables} {
 		if it != nil {
 			err = errors.Join(err, it.Close())
 		}
@@ -323,11 +330,11 @@ func (t *Tx) flushRow(r *row) error {
 }
 
 // pebbleReader returns a Pebble reader for range scans. It sees the database with this batch's changes applied.
-func (t *Tx) pebbleReader() pebble.Reader {
+func (t *Tx) pebbleReader() pebbledb.Reader {
 	t.flushRows()
 	if !t.b.Indexed() {
 		indexed := t.db.NewIndexedBatch()
-		abortIfUnreadable(errors.Join(indexed.Apply(t.b, nil), t.b.Close()))
+		abortIfUnreadable(errors.Join(pebbledb.UnwrapBatch(indexed).Apply(pebbledb.UnwrapBatch(t.b), nil), t.b.Close()))
 		t.b = indexed
 	}
 	return t.b
@@ -376,7 +383,7 @@ func (t *Tx) ForEachChanged(each func(key []byte)) {
 }
 
 // NewScratchTx returns a Tx over the given in-memory state, for tests that try many states. db must be empty.
-func NewScratchTx(db *pebble.DB, state map[string]string) *Tx {
+func NewScratchTx(db pebbledb.DB, state map[string]string) *Tx {
 	t := &Tx{db: db, b: db.NewIndexedBatch(), hashes: &hashes{}, memtables: &memtableFilter{}, known: map[string]*row{}, undoBuffer: []former{}}
 	for k, v := range state {
 		t.known[k] = &row{key: k, was: []byte(v), now: []byte(v), loaded: true, encoded: true}

@@ -5,9 +5,8 @@ import (
 	"hash/maphash"
 	"math/bits"
 
-	"github.com/cockroachdb/pebble/v2"
-
 	"ringbin/storage/internal/rowfilter"
+	"ringbin/storage/pebbledb"
 )
 
 // Most keys that a batch looks up are new. The bloom filters of sstables show cheaply
@@ -89,7 +88,7 @@ func (m *memtableFilter) needsFlushedIndexRefresh() bool {
 // setFlushedIndex sets m.flushed to the Raft index of the last batch that was flushed to sstables. Every batch writes
 // its index under appliedKey, and memtables are flushed whole and in order. So setFlushedIndex only has to read that
 // key from the sstables. The iterator must not see the memtables.
-func (m *memtableFilter) setFlushedIndex(it *pebble.Iterator) {
+func (m *memtableFilter) setFlushedIndex(it pebbledb.Iterator) {
 	if it.SeekPrefixGE(appliedKey) {
 		v, err := it.ValueAndErr()
 		abortIfUnreadable(err)
