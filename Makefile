@@ -60,8 +60,9 @@ check: ## all tests, quick and long
 race: ## all tests with the race detector, which makes them several times slower
 	$(ALL_TESTS) -race -p 2 -parallel $$(($(AT_ONCE) / 2)) -timeout 180m ./testcluster/... ./...
 
-# The linter opens files with cgo at the path where they were compiled. With -trimpath, that can be another clone.
-lint: export GOFLAGS := $(filter-out -trimpath,$(GOFLAGS))
+# The linter opens files with cgo at the path where they were compiled, which can be another clone. A compiler flag that
+# has no effect, but differs between clones, keeps only those packages from being shared.
+lint: export GOFLAGS += -gcflags=ringbin/cmd/ringbin/internal/...=-D=clone$(firstword $(shell pwd -P | cksum))
 lint:
 	$(GO) run $(LINT) run ./...
 
