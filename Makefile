@@ -43,12 +43,13 @@ AT_ONCE   := $(shell expr $$(getconf _NPROCESSORS_ONLN) + 1)
 ALL_TESTS := $(GO) test -vet=off -toolexec 'env GOGC=300' -p $(AT_ONCE) -parallel 4 -timeout 60m
 
 # go test reports packages in the order of its arguments. The small packages of storage come first, for early output.
+# The tag "quick" omits the tests of node that import api or testcluster, for which go test compiles both a second time.
 test: export RINGBIN_TEST_LONG := 0
 test: export RAPID_CHECKS ?= 20
 test: ## the quick tests, as in `go test ./...`, with 20 instead of 100 cases for each property test
 	@sh testcluster/needs.sh
 	@echo "Running the quick tests. The first run also compiles the dependencies, which takes a few minutes."
-	@$(ALL_TESTS) ./storage/... ./cluster/... ./testcluster/... ./...
+	@$(ALL_TESTS) -tags=$(TAGS),quick ./storage/... ./cluster/... ./testcluster/... ./...
 	@echo "The quick tests passed. make check adds the long tests, and .ci/run runs everything that a change must pass."
 
 # The slowest packages start first, so that the others run beside them.

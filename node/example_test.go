@@ -1,3 +1,5 @@
+//go:build !quick
+
 package node_test
 
 import (

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"testing"
 
-	"ringbin/api"
 	"ringbin/cluster"
 	"ringbin/node"
 	"ringbin/node/datadir"
@@ -22,7 +21,7 @@ func TestEncryptingNodeCreatesNoSecret(t *testing.T) {
 		DataDir: t.TempDir(), Name: "n0", Secret: secret, HTTP: "127.0.0.1:0", RPC: "127.0.0.1:0", Gossip: "127.0.0.1:0", Admin: "127.0.0.1:0",
 		FreeFloorBytes: -1, CacheBytes: 1 << 20, Logger: slog.New(slog.NewTextHandler(log, nil)),
 	}
-	n := must(node.Open(t.Context(), cfg, api.New))(t)
+	n := must(node.Open(t.Context(), cfg, plain))(t)
 	if err := n.WaitReady(t.Context()); err != nil {
 		t.Fatal(err)
 	}
@@ -33,7 +32,7 @@ func TestEncryptingNodeCreatesNoSecret(t *testing.T) {
 
 	cfg.Secret = nil
 	file := filepath.Join(cfg.DataDir, datadir.SecretFile)
-	if _, err := node.Open(t.Context(), cfg, api.New); err == nil || !strings.Contains(err.Error(), "--cluster-secret-file") {
+	if _, err := node.Open(t.Context(), cfg, plain); err == nil || !strings.Contains(err.Error(), "--cluster-secret-file") {
 		t.Fatal(err)
 	}
 	if _, err := os.Stat(file); !os.IsNotExist(err) {
@@ -43,7 +42,7 @@ func TestEncryptingNodeCreatesNoSecret(t *testing.T) {
 	if err := os.WriteFile(file, secret, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if err := must(node.Open(t.Context(), cfg, api.New))(t).Close(t.Context()); err != nil || strings.Count(log.String(), "stored with the data") != 1 {
+	if err := must(node.Open(t.Context(), cfg, plain))(t).Close(t.Context()); err != nil || strings.Count(log.String(), "stored with the data") != 1 {
 		t.Error(err, log)
 	}
 }
