@@ -2,6 +2,8 @@
 // Clients and other nodes receive these codes, so their texts never change.
 package errcode
 
+import "ringbin/storage"
+
 // The codes, in alphabetical order.
 const (
 	AccessKeyLimit        = "access_key_limit"
@@ -13,7 +15,7 @@ const (
 	ContentBlocked        = "content_blocked"
 	ContentNotFound       = "content_not_found"
 	ExpiryTooLong         = "expiry_too_long"
-	HashMismatch          = "hash_mismatch"
+	HashMismatch          = storage.CodeHashMismatch
 	IDTaken               = "id_taken"
 	IdempotencyInProgress = "idempotency_in_progress"
 	InsufficientStorage   = "insufficient_storage"
