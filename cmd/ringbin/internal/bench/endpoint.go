@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"slices"
 	"strings"
 
@@ -57,7 +58,8 @@ func (o *ownObjects) probe(ctx context.Context) error {
 // remove deletes the objects with their versions.
 func (o *ownObjects) remove(ctx context.Context) error {
 	objects, err := o.list(ctx, true)
-	if err != nil && !o.versioned { // some servers cannot list versions
+	// The key may lack the permission to list versions. Garage cannot list them, although it returns version ids.
+	if err != nil && (!o.versioned || minio.ToErrorResponse(err).StatusCode == http.StatusNotImplemented) {
 		objects, err = o.list(ctx, false)
 	}
 	if err == nil {

@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"cmp"
 	"context"
 	"encoding/xml"
 	"fmt"
@@ -40,7 +41,7 @@ func (b *carelessBucket) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case r.Method == http.MethodPut:
 		b.objects[key], b.uploads = body, b.uploads+1
 		b.onUpload(b.uploads)
-		w.Header().Set("X-Amz-Version-Id", b.version)
+		w.Header().Set("X-Amz-Version-Id", cmp.Or(b.version, "unlisted")) // as Garage does
 	case r.Method == http.MethodPost:
 		b.delete(w, body)
 	case key != "":
