@@ -164,8 +164,12 @@ func (r *results) describe() string {
 }
 
 func (m machine) describe() string {
-	return fmt.Sprintf("%d CPUs (%s), %.0f GiB of memory, %s fsyncs per second, and %s MiB/s of SHA-512 on one core.",
-		m.CPUs, m.Processor, m.MemoryBytes/(1<<30), formatNumber(m.FsyncsPerSecond), formatNumber(m.SHA512MiBPerSec))
+	var memory string
+	if m.MemoryBytes > 0 {
+		memory = fmt.Sprintf(" %.0f GiB of memory,", m.MemoryBytes/(1<<30))
+	}
+	return fmt.Sprintf("%d CPUs (%s),%s %s fsyncs per second, and %s MiB/s of SHA-512 on one core.",
+		m.CPUs, m.Processor, memory, formatNumber(m.FsyncsPerSecond), formatNumber(m.SHA512MiBPerSec))
 }
 
 // formatMedian formats the median of values. It returns "" if nothing was measured.

@@ -101,7 +101,11 @@ func TestRatiosPairTheRuns(t *testing.T) {
 
 func TestIncompleteResultsLeaveThePage(t *testing.T) {
 	t.Parallel()
-	_, page, err := runOnSample(t, func(r *results) { r.Systems[2].Runs = nil })
+	_, page, err := runOnSample(t, func(r *results) {
+		for _, run := range r.Systems[2].Runs {
+			delete(run, jobIdle)
+		}
+	})
 	if err == nil || strings.Contains(page, "RELEASE.X") {
 		t.Errorf("got %v, and the page:\n%s", err, page)
 	}
