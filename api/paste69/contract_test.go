@@ -13,7 +13,7 @@ func TestDocument(t *testing.T) {
 	t.Parallel()
 	dialect.CheckOpenAPI(t,
 		"PasteManaged.delete_url", "PasteManagedData.delete_url", "KeyRequested.api_key", "KeyRequestedData.api_key",
-		"PasteMetadata.mimeType", "PasteMetadata.content", "PasteMetadataData.mimeType", "PasteMetadataData.content")
+		"PasteMetadata.mimeType", "PasteMetadata.content", "PasteMetadataData.mimeType", "PasteMetadataData.content", "Error.code")
 }
 
 func TestRoutesAndDocumentAgree(t *testing.T) {

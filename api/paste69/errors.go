@@ -53,6 +53,7 @@ var errorTexts = web.Messages{Codes: map[string]string{
 type errorBody struct {
 	Success bool   `json:"success"`
 	Error   string `json:"error"`
+	Code    string `json:"code,omitempty"`
 }
 
 // WriteError responds with an error, as JSON. A browser gets an HTML error page instead, if the
@@ -83,7 +84,7 @@ func (d *Dialect) WriteError(w http.ResponseWriter, r *http.Request, err error) 
 	if wantsPlainLink(r) { // a person at a command line
 		message = userMessage(err, message)
 	}
-	_ = web.WriteJSON(w, status, errorBody{Error: message}) // can't fail: only a string and a bool
+	_ = web.WriteJSON(w, status, errorBody{Error: message, Code: web.QuotaCode(err)}) // can't fail: only strings and a bool
 }
 
 // userMessage returns the error message to show to a person. For a paste that is too large, it names

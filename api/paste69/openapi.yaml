@@ -2088,6 +2088,7 @@ components:
       properties:
         success: {type: boolean, enum: [false]}
         error: {type: string}
+        code: {type: string, enum: [insufficient_storage], description: "Only if the quota is full"}
     CreateWish:
       type: object
       properties:

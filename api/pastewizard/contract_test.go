@@ -8,7 +8,7 @@ import (
 
 func TestDocument(t *testing.T) {
 	t.Parallel()
-	dialect.CheckOpenAPI(t, "ErrorForbidden.password_required", "ErrorLimited.limit_per_minute")
+	dialect.CheckOpenAPI(t, "ErrorForbidden.password_required", "ErrorForbidden.code", "ErrorLimited.limit_per_minute")
 }
 
 func TestRoutesAndDocumentAgree(t *testing.T) {

@@ -64,6 +64,7 @@ var messages = web.Messages{Codes: map[string]string{
 type errorBody struct {
 	OK               bool   `json:"ok"`
 	Error            string `json:"error"`
+	Code             string `json:"code,omitempty"`
 	LimitPerMinute   int64  `json:"limit_per_minute,omitempty"`
 	PasswordRequired bool   `json:"password_required,omitempty"`
 }
@@ -91,7 +92,7 @@ func (d *Dialect) WriteError(w http.ResponseWriter, _ *http.Request, err error) 
 func writeErrorBody(w http.ResponseWriter, err error) {
 	h := w.Header()
 	status, message := errorResponse(err)
-	body := errorBody{Error: message}
+	body := errorBody{Error: message, Code: web.QuotaCode(err)}
 	e, _ := errors.AsType[*storage.Error](err)
 	switch status {
 	case http.StatusUnauthorized:

@@ -386,6 +386,7 @@ components:
       properties:
         ok: {type: boolean, enum: [false]}
         error: {type: string}
+        code: {type: string, enum: [insufficient_storage], description: "Only if the quota is full"}
         password_required: {type: boolean, enum: [true]}
     ErrorLimited:
       type: object

@@ -154,3 +154,12 @@ func InvalidFieldsError(op, code string, faults ...Fault) error {
 	}
 	return e
 }
+
+// QuotaCode returns the error code for a full quota if that is the cause of err, and otherwise "". The paste APIs have no
+// codes and no status 507, so they add this one to a 403, which would otherwise look like a rejected key.
+func QuotaCode(err error) string {
+	if storage.IsQuotaFull(err) {
+		return errcode.InsufficientStorage
+	}
+	return ""
+}

@@ -49,12 +49,23 @@ func TestOneKeyIsEnough(t *testing.T) {
 	for _, step := range []struct { //nolint:paralleltest // the steps share one login, and change the environment
 		name string
 		run  func(userRig)
-	}{{"pastes", usePastes}, {"notes", useNotes}, {"keys", createKeys}, {"wrong kinds", sendWrongKinds}, {"login", logInAgain}} {
+	}{{"pastes", usePastes}, {"notes", useNotes}, {"keys", createKeys}, {"wrong kinds", sendWrongKinds}, {"full quota", exceedQuota}, {"login", logInAgain}} {
 		t.Run(step.name, func(t *testing.T) {
 			r.t = t
 			step.run(r)
 		})
 	}
+}
+
+// exceedQuota checks that the paste APIs' 403 for a full quota is not taken for a rejected key.
+func exceedQuota(r userRig) {
+	if err := os.WriteFile("long", bytes.Repeat([]byte("text "), 1000), 0o600); err != nil {
+		r.t.Fatal(err)
+	}
+	r.ok("", "account", "quota", "a@example.com", "--set=1KiB", r.operator)
+	r.fails(exitcode.Refused, "quota", "paste", "--private", "long")
+	r.fails(exitcode.Refused, "quota", "paste", "--burn", "long")
+	r.ok("", "account", "quota", "a@example.com", "--set=0", r.operator)
 }
 
 func usePastes(r userRig) {

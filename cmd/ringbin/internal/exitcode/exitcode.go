@@ -12,6 +12,7 @@ import (
 
 	"ringbin/api/client"
 	"ringbin/api/web"
+	"ringbin/node/errcode"
 	"ringbin/storage"
 )
 
@@ -86,6 +87,9 @@ func ForError(err error) int {
 		return Interrupted
 	}
 	if e, ok := errors.AsType[*client.Error](err); ok && e.Status != 0 {
+		if e.Code() == errcode.InsufficientStorage { // the paste APIs report a full quota as 403
+			return Refused
+		}
 		return forHTTPStatus(e.Status)
 	}
 	if e, ok := errors.AsType[*storage.Error](err); ok && e.Kind != storage.KindInternal {
