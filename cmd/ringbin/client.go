@@ -325,8 +325,8 @@ func explainSecretMismatch(cmd *cobra.Command, err error) error {
 		"give --cluster-secret-file with the file that its nodes use, or --url of the cluster that has this secret", source, e.Node))
 }
 
-// addAdviceToError adds the cause and the next step to an error about TLS, the wrong port or the
-// balance. It returns other errors unchanged.
+// addAdviceToError adds the cause and the next step to an error about TLS, the wrong port, an old node or
+// the balance. It returns other errors unchanged.
 func addAdviceToError(err error) error {
 	var at string // the URL of the node without the path
 	if e, ok := errors.AsType[*url.Error](err); ok {
@@ -340,6 +340,8 @@ func addAdviceToError(err error) error {
 		return exitcode.Usagef("%s requires HTTPS, but the URL is plain HTTP: give --url %s", e.Node, strings.Replace(e.Node, "http:", "https:", 1))
 	case responded && e.NoRoute() && !strings.HasPrefix(e.Path, "/api/admin/"):
 		return fmt.Errorf(`%w. %s may be an admin port: give the node's public port with --url or "ringbin login"`, err, e.Node)
+	case responded && adviceForOldNode(e) != "":
+		return fmt.Errorf("%w. %s", err, adviceForOldNode(e))
 	case responded && e.Code() == "insufficient_balance":
 		return fmt.Errorf(`%w. Ask the operator to add credit with "ringbin account deposit"`, err)
 	case errors.Is(err, http.ErrSchemeMismatch):

@@ -154,9 +154,8 @@ func runInit(cmd *cobra.Command, o *clientOptions, first accounts.FirstAccount) 
 	switch {
 	case responded && refused.Code() == meta.CodeAlreadyInitialized:
 		return exitcode.Attach(exitcode.Refused, fmt.Errorf("nothing was changed, because this cluster already has or had accounts. "+
-			"\"%s\" lists them. To create a new key for one, run \"%s\"", o.operatorCommandLine("account list", true), newKey))
-	case responded && refused.Status == http.StatusNotFound:
-		return fmt.Errorf("%s does not support init: upgrade it to version 1.2.0 or later or, if admin_api is off, give its admin port with --url: %w", refused.Node, err)
+			"\"%s\" lists them. To create a new key for one, run \"%s\"", o.operatorCommandLine("account list", true),
+			o.operatorCommandLine("key create --account EMAIL --name new", true)))
 	case client.Unclear(err):
 		return fmt.Errorf("%w. Run init again. If it then reports existing accounts, this attempt succeeded, and \"%s\" creates a key", err, newKey)
 	case err != nil:

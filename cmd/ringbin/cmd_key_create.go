@@ -6,6 +6,7 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"slices"
 	"time"
 	"unicode/utf8"
 
@@ -130,6 +131,13 @@ func (o *clientOptions) createKey(account string, in keyRequest) error {
 		return err
 	case in.Replace && in.API != accounts.APIJSONBin:
 		return exitcode.Usagef("replace: applies only to --api jsonbin")
+	case len(in.Scopes) > 0 && slices.Contains([]string{accounts.APIHashBin, accounts.APIPaste69, accounts.APIJSONBin}, in.API):
+		// The operator's route would ignore them, and create an unrestricted key.
+		return exitcode.Usagef("scopes: only keys for s3, pastewizard and jsonbin-access have scopes")
+	case account != "" && (len(in.Buckets) > 0 || in.AccessKey+in.Secret != ""):
+		if err := requireLevel(o.cmd.Context(), c, meta.Level3, "--bucket, --access-key and --secret-file"); err != nil {
+			return err
+		}
 	}
 	if n := utf8.RuneCountInString(in.Secret); n > 0 && n < secretGood {
 		warn(o.cmd, "the secret has %d characters. Anyone who sees a presigned URL can guess a short secret offline: use %d random characters or more", n, secretGood)
@@ -139,7 +147,7 @@ func (o *clientOptions) createKey(account string, in keyRequest) error {
 	case client.Unclear(err):
 		return fmt.Errorf("%w. The key may have been created: see \"ringbin key list --all\"", err)
 	case hasStatus(err, http.StatusMethodNotAllowed):
-		return fmt.Errorf("%s runs an older version, in which only the operator or the dashboard can create this key: %w", c.URL(), err)
+		return fmt.Errorf("at this node, only the operator or the dashboard can create this key: %w", err)
 	case err != nil:
 		return err
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringbin/api/client"
+	"ringbin/storage/meta"
 )
 
 const webhooksPath = "/api/admin/s3/targets"
@@ -69,7 +70,12 @@ off again, pass --overtaking=false.`,
 			Overtaking *bool    `json:"overtaking,omitempty"`
 		}{URL: args[1], Token: token, Accounts: owners}
 		if cmd.Flags().Changed("overtaking") {
-			in.Overtaking = &overtaking
+			in.Overtaking, err = &overtaking, requireLevel(cmd.Context(), c, meta.Level5, "--overtaking")
+		} else if len(owners) > 0 {
+			err = requireLevel(cmd.Context(), c, meta.Level4, "--account")
+		}
+		if err != nil {
+			return err
 		}
 		if all {
 			in.Accounts = []string{}

@@ -33,6 +33,11 @@ key or a Paste69 key. Anyone can follow the link, and "ringbin rm LINK" deletes 
 	}
 	o.setRunWithClient(o.pasteClient, func(cmd *cobra.Command, c *client.Client, args []string) error {
 		in.URL = args[0]
+		if in.ID != "" {
+			if err := requireLevel3AtNode(cmd.Context(), c, "--id"); err != nil {
+				return err
+			}
+		}
 		var link pasted
 		if err := c.CallOnce(cmd.Context(), http.MethodPost, "/u", in, &link); client.Unclear(err) {
 			return fmt.Errorf("%w. The link may have been created: check the dashboard", err)

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"strings"
 
 	"github.com/dustin/go-humanize"
@@ -52,9 +51,6 @@ func ReadLimits(ctx context.Context, c *client.Client) (Limits, error) {
 	limits, err := getJSON[Limits](ctx, c, "/api/quota")
 	if e, ok := errors.AsType[*client.Error](err); ok && e.FromS3() {
 		return limits, fmt.Errorf("%w: %s serves only S3. Give a public port of a ringbin node with --url", err, c.URL())
-	}
-	if httpStatusOf(err) == http.StatusNotFound {
-		err = fmt.Errorf("%w: %s is an admin port, or a node of an older version. Give a public port with --url", err, c.URL())
 	}
 	return limits, err
 }
