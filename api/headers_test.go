@@ -85,7 +85,7 @@ func describeScope(d web.Decision) string {
 	}
 	var all []string
 	for _, scope := range d.On {
-		if strings.Contains(scope, " /") {
+		if strings.Contains(scope, "/") && words[scope] == "" {
 			scope = "`" + scope + "`"
 		}
 		all = append(all, cmp.Or(words[scope], scope))

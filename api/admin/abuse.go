@@ -143,7 +143,7 @@ func (d *dialect) dismissReports(w http.ResponseWriter, r *http.Request, _ httpr
 }
 
 func (d *dialect) blockContent(w http.ResponseWriter, r *http.Request, p httprouter.Params, c accounts.Caller) error {
-	cid, err := rest.PathCID(p)
+	cid, err := rest.PathCIDToChange(r, p)
 	if err != nil {
 		return err
 	}

@@ -141,7 +141,7 @@ func (d *dialect) listUploads(w http.ResponseWriter, r *http.Request, _ httprout
 }
 
 func (d *dialect) extendRetention(w http.ResponseWriter, r *http.Request, p httprouter.Params, c accounts.Caller) error {
-	cid, err := rest.PathCID(p)
+	cid, err := rest.PathCIDToChange(r, p)
 	if err != nil {
 		return err
 	}
@@ -202,7 +202,7 @@ func requestedExtraDays(in *web.Object) (int, error) {
 }
 
 func (d *dialect) deleteContent(w http.ResponseWriter, r *http.Request, p httprouter.Params, c accounts.Caller) error {
-	cid, err := rest.PathCID(p)
+	cid, err := rest.PathCIDToChange(r, p)
 	if err != nil {
 		return err
 	}

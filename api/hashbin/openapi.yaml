@@ -805,6 +805,8 @@ paths:
         - $ref: '#/components/parameters/cid'
         - $ref: '#/components/parameters/filenameRemoved'
         - $ref: '#/components/parameters/idempotencyKey'
+        - $ref: '#/components/parameters/ifMatch'
+        - $ref: '#/components/parameters/ifNoneMatch'
       responses:
         "200":
           description: Removed
@@ -821,6 +823,8 @@ paths:
           $ref: '#/components/responses/NotFound'
         "409":
           $ref: '#/components/responses/Conflict'
+        "412":
+          $ref: '#/components/responses/PreconditionFailed'
         "422":
           $ref: '#/components/responses/Mismatch'
         "429":
@@ -882,6 +886,8 @@ paths:
       parameters:
         - $ref: '#/components/parameters/cid'
         - $ref: '#/components/parameters/idempotencyKey'
+        - $ref: '#/components/parameters/ifMatch'
+        - $ref: '#/components/parameters/ifNoneMatch'
       requestBody:
         required: true
         content:
@@ -905,6 +911,8 @@ paths:
           $ref: '#/components/responses/NotFound'
         "409":
           $ref: '#/components/responses/Conflict'
+        "412":
+          $ref: '#/components/responses/PreconditionFailed'
         "413":
           $ref: '#/components/responses/TooLarge'
         "422":
@@ -1566,6 +1574,8 @@ paths:
       security: [{operator: []}, {operatorHeader: []}]
       parameters:
         - $ref: '#/components/parameters/cid'
+        - $ref: '#/components/parameters/ifMatch'
+        - $ref: '#/components/parameters/ifNoneMatch'
       requestBody:
         required: true
         content:
@@ -1583,6 +1593,8 @@ paths:
           $ref: '#/components/responses/Unauthenticated'
         "404":
           $ref: '#/components/responses/NotFound'
+        "412":
+          $ref: '#/components/responses/PreconditionFailed'
         "413":
           $ref: '#/components/responses/TooLarge'
         "429":
@@ -2497,7 +2509,7 @@ components:
         application/json:
           schema: {$ref: '#/components/schemas/ErrorConflict'}
     PreconditionFailed:
-      description: "The If-Match precondition failed"
+      description: "If-Match or If-None-Match failed"
       content:
         application/json:
           schema: {$ref: '#/components/schemas/ErrorPreconditionFailed'}

@@ -12,24 +12,31 @@ import (
 	"ringbin/storage/meta"
 )
 
-// parseIfMatch parses the If-Match header into a list of bin revisions, or returns nil if the header is
-// absent. It skips ETags that hold no revision number. It accepts weak ETags, unlike RFC 9110, because proxies
-// that compress a response weaken its ETag, and the revision in it is still exact.
+// parseIfMatch parses the headers If-Match and If-None-Match, or returns nil if both are absent.
 func (c *call) parseIfMatch() *bins.IfMatch {
-	values := c.r.Header.Values("If-Match")
-	if len(values) == 0 {
+	match, noneMatch := c.r.Header.Values("If-Match"), c.r.Header.Values("If-None-Match")
+	if len(match)+len(noneMatch) == 0 {
 		return nil
 	}
-	m := &bins.IfMatch{}
+	revisions, star := parseRevisions(match)
+	except, exceptAll := parseRevisions(noneMatch)
+	if exceptAll {
+		return &bins.IfMatch{}
+	}
+	return &bins.IfMatch{Any: star || len(match) == 0, Revisions: revisions, Except: except}
+}
+
+// parseRevisions returns the bin revisions in a list of ETags, and whether the list has *. It skips ETags that hold no
+// revision number. It accepts weak ETags, unlike RFC 9110, because proxies that compress a response weaken its ETag, and
+// the revision in it is still exact.
+func parseRevisions(values []string) (revisions []uint64, star bool) {
 	for _, tag := range splitETags(values) {
-		if tag == "*" {
-			m.Any = true
-		}
+		star = star || tag == "*"
 		if revision, ok := etagRevision(strings.TrimPrefix(tag, "W/")); ok { // ignores the hash suffix that setVariantETag may add
-			m.Revisions = append(m.Revisions, revision)
+			revisions = append(revisions, revision)
 		}
 	}
-	return m
+	return revisions, star
 }
 
 // setETag sets the ETag to the revision of a bin.

@@ -145,6 +145,7 @@ paths:
       parameters:
         - {name: X-Bin-Versioning, in: header, description: "Whether to store the record as a new version", schema: {type: string}}
         - {name: If-Match, in: header, description: "ETags, or *", schema: {type: string}}
+        - {name: If-None-Match, in: header, description: "ETags, or *", schema: {type: string}}
       requestBody: {$ref: '#/components/requestBodies/Record'}
       responses:
         "200": {$ref: '#/components/responses/BinUpdated'}
@@ -164,6 +165,7 @@ paths:
       security: [{master: []}, {access: []}]
       parameters:
         - {name: If-Match, in: header, description: "ETags, or *", schema: {type: string}}
+        - {name: If-None-Match, in: header, description: "ETags, or *", schema: {type: string}}
       responses:
         "200": {$ref: '#/components/responses/BinGone'}
         "400": {$ref: '#/components/responses/Invalid'}
@@ -273,6 +275,7 @@ paths:
       parameters:
         - {name: X-Preserve-Latest, in: header, description: "true keeps the latest version as the base record", schema: {type: string}}
         - {name: If-Match, in: header, description: "ETags, or *", schema: {type: string}}
+        - {name: If-None-Match, in: header, description: "ETags, or *", schema: {type: string}}
       responses:
         "200": {$ref: '#/components/responses/VersionsGone'}
         "400": {$ref: '#/components/responses/Invalid'}
@@ -294,6 +297,7 @@ paths:
       parameters:
         - {name: X-Bin-Private, in: header, description: "true or false", schema: {type: string}}
         - {name: If-Match, in: header, description: "ETags, or *", schema: {type: string}}
+        - {name: If-None-Match, in: header, description: "ETags, or *", schema: {type: string}}
       responses:
         "200": {$ref: '#/components/responses/PrivacySet'}
         "400": {$ref: '#/components/responses/Invalid'}
@@ -315,6 +319,7 @@ paths:
       parameters:
         - {name: X-Bin-Name, in: header, description: "The name", schema: {type: string}}
         - {name: If-Match, in: header, description: "ETags, or *", schema: {type: string}}
+        - {name: If-None-Match, in: header, description: "ETags, or *", schema: {type: string}}
       responses:
         "200": {$ref: '#/components/responses/Renamed'}
         "400": {$ref: '#/components/responses/Invalid'}
@@ -764,7 +769,7 @@ components:
       description: "Not found"
       content: {application/json: {schema: {$ref: '#/components/schemas/Message'}}}
     Changed:
-      description: "If-Match does not match the current revision"
+      description: "The current revision fails If-Match or If-None-Match"
       headers: {ETag: {$ref: '#/components/headers/ETag'}}
       content: {application/json: {schema: {$ref: '#/components/schemas/Message'}}}
     TooLarge:

@@ -219,15 +219,20 @@ func (c *call) putRetention() error {
 }
 
 // updateProperties changes the lock, tags or ACL of the object version that a request names.
-func (c *call) updateProperties(change objects.Change) (err error) {
-	if change.Import, err = parseImport(c.r.Header); err != nil {
+func (c *call) updateProperties(change objects.Change) error {
+	condition, err := parsePrecondition(c.r.Header)
+	if err != nil {
 		return err
 	}
+	change.Import, change.Match = condition.Import, condition.Match()
 	version, err := c.s.Objects.Update(c.r.Context(), c.caller, c.objectName(), change)
 	if err != nil {
 		return err
 	}
 	c.setVersionHeader(version)
+	if c.r.Method == del {
+		return c.respondEmpty(http.StatusNoContent)
+	}
 	return c.respondEmpty(http.StatusOK)
 }
 

@@ -106,12 +106,7 @@ func (c *call) putObjectTags() error {
 }
 
 func (c *call) deleteObjectTags() error {
-	version, err := c.s.Objects.Update(c.r.Context(), c.caller, c.objectName(), objects.Change{Tags: &[]meta.Tag{}})
-	if err != nil {
-		return err
-	}
-	c.setVersionHeader(version)
-	return c.respondEmpty(http.StatusNoContent)
+	return c.updateProperties(objects.Change{Tags: &[]meta.Tag{}})
 }
 
 func (c *call) getBucketTags() error {

@@ -4,6 +4,8 @@ package rest
 
 import (
 	"net/http"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/julienschmidt/httprouter"
@@ -103,6 +105,26 @@ func PathCID(p httprouter.Params) (storage.CID, error) {
 			e.Details["cid"] = string(reason)
 		}
 		return cid, e
+	}
+	return cid, nil
+}
+
+// PathCIDToChange is [PathCID] for a write. It returns KindPrecondition if If-Match or If-None-Match fails. The ETag of
+// content is its CID, which never changes, so the check needs no transaction.
+func PathCIDToChange(r *http.Request, p httprouter.Params) (storage.CID, error) {
+	cid, err := PathCID(p)
+	if err != nil {
+		return cid, err
+	}
+	matches := func(list string) bool {
+		return slices.ContainsFunc(strings.Split(list, ","), func(tag string) bool {
+			tag = strings.Trim(strings.TrimPrefix(strings.TrimSpace(tag), "W/"), `"`) // compressing proxies weaken ETags
+			return tag == "*" || tag == cid.String()
+		})
+	}
+	match, noneMatch := strings.Join(r.Header.Values("If-Match"), ","), strings.Join(r.Header.Values("If-None-Match"), ",")
+	if match != "" && !matches(match) || matches(noneMatch) {
+		return cid, &storage.Error{Op: "rest.PathCIDToChange", Kind: storage.KindPrecondition, Code: web.CodePreconditionFailed}
 	}
 	return cid, nil
 }

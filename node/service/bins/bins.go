@@ -49,6 +49,7 @@ func (u *SchemaUsed) idAndRevision() (doc string, revision uint64) {
 type IfMatch struct {
 	Any       bool // the client sent *
 	Revisions []uint64
+	Except    []uint64 // from If-None-Match: these never match, even if Any is set
 }
 
 // toPrecondition converts m to the precondition of a Raft command, which can list at most meta.MatchMax revisions.
@@ -58,15 +59,21 @@ func (m *IfMatch) toPrecondition(current uint64) *meta.Match {
 	if m == nil {
 		return nil
 	}
-	possible := make([]uint64, 0, len(m.Revisions))
-	for _, r := range m.Revisions {
-		if r >= current {
-			possible = append(possible, r)
+	anyRevision, possible := m.Any, slices.Clone(m.Revisions)
+	if anyRevision && slices.ContainsFunc(m.Except, func(r uint64) bool { return r >= current }) {
+		anyRevision = false // a command cannot exclude revisions, so it lists the next ones that are allowed
+		for i := range uint64(meta.MatchMax) {
+			possible = append(possible, current+i)
 		}
 	}
+	except := slices.Sorted(slices.Values(m.Except))
+	possible = slices.DeleteFunc(possible, func(r uint64) bool {
+		_, excluded := slices.BinarySearch(except, r)
+		return r < current || excluded
+	})
 	slices.Sort(possible)
 	possible = slices.Compact(possible)
-	return &meta.Match{Any: m.Any, Revisions: possible[:min(len(possible), meta.MatchMax)]}
+	return &meta.Match{Any: anyRevision, Revisions: possible[:min(len(possible), meta.MatchMax)]}
 }
 
 // BinUpdate is a request to store a new JSON document (Record) in a bin.

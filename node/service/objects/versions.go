@@ -92,6 +92,7 @@ type Change struct {
 	Access    *meta.ObjectAccess
 	Bypass    bool // allow shortening a lock in governance mode
 	Import    *meta.Import
+	Match     meta.ObjectMatch
 }
 
 // Update changes the lock, tags or ACL of an object version, and returns the version's id.
@@ -110,6 +111,9 @@ func (s *Service) Update(ctx context.Context, c accounts.Caller, n Name, change 
 		Import: change.Import,
 	}
 	if err := s.checkProperties(ctx, c, n.Bucket, cmd.RequestedProperties(), true); err != nil {
+		return "", err
+	}
+	if cmd.Version, err = s.versionThatMatches(ctx, c, n, change.Match); err != nil {
 		return "", err
 	}
 	written, err := state.Submit[meta.ObjectWritten](ctx, s.state, c, cmd)
