@@ -64,7 +64,7 @@ const adviceFreeSpace = "Free space on the volume, enlarge it, or add drives; mo
 var clusterAdvice = []reasonInfo{
 	{
 		code: CodeLost, severity: SeverityDataLoss,
-		meaning: "Content is lost. Requests for it return 503, never 404, until a good replica returns.",
+		meaning: "Content is lost. Requests for it return 503 or break off, but never return 404, until a good replica returns.",
 		do: "First bring back the drives or members that may have replicas: mount missing drives, and start members that are down. " +
 			"\"ringbin cluster lost\" lists the affected items, and \"ringbin backup refill SOURCE\" copies them from a backup. Upload again or delete those that no backup has.",
 	},

@@ -21,6 +21,11 @@ func (r *Replicator) Open(ctx context.Context, cid storage.CID, offset, length i
 	if err != nil {
 		return nil, err
 	}
+	if r.isListedLost(cid) {
+		if err := r.probeLaterShards(ctx, cid, offset, end); err != nil {
+			return nil, err
+		}
+	}
 	c := &contentReader{r: r, ctx: ctx, cid: cid, offset: offset, end: end}
 	c.Pieces = storage.NewPieces(c.nextPiece)
 	if offset < end {
@@ -29,6 +34,25 @@ func (r *Replicator) Open(ctx context.Context, cid storage.CID, offset, length i
 		}
 	}
 	return c, nil
+}
+
+// probeLaterShards reads one byte from each shard that begins within a range. The first bytes of lost content are readable
+// if their shard has survived, and a response that began with them would break off. Being listed as lost is not enough to
+// refuse the read, because shards come back, and the range may need only those that are left.
+func (r *Replicator) probeLaterShards(ctx context.Context, cid storage.CID, offset, end int64) error {
+	form, err := r.o.Form(cid)
+	if err != nil || form.Shards == nil {
+		return err
+	}
+	size := form.Shards[0].Size()
+	for at := (offset/size + 1) * size; at < end; at += size {
+		probe, err := r.Open(ctx, cid, at, 1)
+		if err != nil {
+			return err
+		}
+		_ = probe.Close() // it was only read
+	}
+	return nil
 }
 
 // mayBeCoded reports whether a blob is a shard, or content that could have shards.

@@ -75,6 +75,14 @@ func (r *Replicator) clearLost(cid storage.CID) {
 	}
 }
 
+// isListedLost reports whether some content is one of [Replicator.LostBlobs].
+func (r *Replicator) isListedLost(cid storage.CID) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	_, lost := slices.BinarySearchFunc(r.lost, cid, storage.CID.Compare)
+	return lost
+}
+
 // LostBlobs returns the CIDs of up to 1000 contents that the last repair pass found lost. It never returns a shard.
 // [Status] has the number of all of them.
 func (r *Replicator) LostBlobs() []storage.CID {

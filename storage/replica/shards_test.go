@@ -245,6 +245,30 @@ func TestContentWithTooFewShards(t *testing.T) {
 	})
 }
 
+func TestReadOfLostContentFailsBeforeItsFirstByte(t *testing.T) {
+	t.Parallel()
+	inCodedCluster(t, []int{1, 2, 5}, func(t *testing.T, c *codedCluster) {
+		t.Helper()
+		if st := c.reconcile(); st.Lost != 1 {
+			t.Fatalf("%+v", st)
+		}
+		size := c.form.Shards[0].Size()
+		if _, err := c.r.Open(t.Context(), c.form.Content, size, -1); storage.CodeOf(err) != "content_unavailable" {
+			t.Errorf("a range whose last shard is lost: %v", err)
+		}
+		r, err := c.r.Open(t.Context(), c.form.Content, size+1, 2*size-1)
+		if err != nil {
+			t.Fatal(err)
+		}
+		got, err := io.ReadAll(r)
+		if err = errors.Join(err, r.Close()); err != nil || !bytes.Equal(got, c.content[size+1:3*size]) {
+			t.Errorf("a range in the shards that are left: %d bytes, %v", len(got), err)
+		}
+		c.putOn(c.ids()[4], c.form.Shards[4], c.shards[4])
+		c.mustRead(func() {}) // before a repair pass has noticed the shard
+	})
+}
+
 // TestRebuildSavesTheOtherForm (invariant I13): the replaced database has the only readable form of the content.
 func TestRebuildSavesTheOtherForm(t *testing.T) {
 	t.Parallel()
