@@ -28,6 +28,9 @@ func (im *importer) dryRun(ctx context.Context, s3 *client.Client, tasks []task)
 // `had`.
 func (im *importer) predictSkip(ctx context.Context, s3 *client.Client, e entry, had []entry) error {
 	switch {
+	case len(had) == 0 && e.Kind == kindObject && !e.Deleted:
+		_, _, err := im.prepareObject(e)
+		return err
 	case len(had) == 0:
 		return im.dir.verifyFile(e)
 	case e.Kind == kindFile:

@@ -157,6 +157,26 @@ func (im *importer) checkObjectMatches(e, had entry) error {
 	return errOtherObject
 }
 
+// prepareObject verifies the file of a version, and returns the digests and headers for its upload. It remarks on what the
+// upload does not preserve.
+func (im *importer) prepareObject(e entry) (*partSums, map[string]string, error) {
+	sums := newPartSums(e.Size)
+	if err := im.dir.verifyFile(e, sums); err != nil {
+		return nil, nil, err
+	}
+	if etag := sums.etag(); etag != e.ETag && strings.Contains(etag+e.ETag, "-") { // otherwise the user has edited the file
+		im.addRemarkOnce("bucket " + e.Bucket + " has objects that get another ETag, because the import divides them into other parts than their upload did")
+	}
+	header := map[string]string{}
+	maps.Copy(header, e.Headers)
+	if until, err := time.Parse(time.RFC3339, header[lockUntil]); err == nil && until.Before(time.Now()) {
+		delete(header, lockMode)
+		delete(header, lockUntil)
+		im.addRemarkOnce("bucket " + e.Bucket + " has objects that lose their retention mode and date, because the date has passed")
+	}
+	return sums, header, nil
+}
+
 // putObject uploads one version of an object.
 func (im *importer) putObject(ctx context.Context, s3 *client.Client, e entry, d destination) error {
 	wasPublic, isPublic := d.want["acl"] == publicRead, d.has["acl"] == publicRead
@@ -172,20 +192,14 @@ func (im *importer) putObject(ctx context.Context, s3 *client.Client, e entry, d
 	if e.Version == 0 {
 		once["If-None-Match"] = "*" // somebody may have created the object since the bucket was listed
 	}
-	sums := newPartSums(e.Size)
-	if err := im.dir.verifyFile(e, sums); err != nil {
+	sums, header, err := im.prepareObject(e)
+	if err != nil {
 		return err
-	}
-	header := map[string]string{}
-	maps.Copy(header, e.Headers)
-	if until, err := time.Parse(time.RFC3339, header[lockUntil]); err == nil && until.Before(time.Now()) {
-		delete(header, lockMode)
-		delete(header, lockUntil)
 	}
 	if e.Privacy != transfer.Public && (wasPublic || isPublic) {
 		header["X-Amz-Acl"] = "private"
 	}
-	err := im.uploadObjectContent(ctx, s3, e, sums, header, once)
+	err = im.uploadObjectContent(ctx, s3, e, sums, header, once)
 	if err == nil && e.OldVersion == "" && d.needsPublicACL(e) {
 		im.publishVersion(ctx, s3, e, "")
 	}
