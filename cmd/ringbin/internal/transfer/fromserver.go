@@ -38,9 +38,9 @@ const (
 	BandwidthMin = 64 << 10
 )
 
-// ErrSuperseded means that the temporary key of an import was revoked while it ran.
+// ErrSuperseded means that the temporary key of an import was revoked while it ran, and that the account's key still works.
 var ErrSuperseded = exitcode.Attach(exitcode.Denied,
-	errors.New("this run's temporary key was revoked, probably because the same command was started again. That run continues the import"))
+	errors.New("this run's temporary key was revoked. If the same command was started again, that run continues the import; otherwise run it again to resume"))
 
 // ServerOptions are the options of an import from another S3 server.
 type ServerOptions struct {
@@ -130,10 +130,21 @@ func (im *serverImport) importAll(ctx context.Context) (err error) {
 	return im.withS3Key(ctx, c, im.temporaryKey(limits.Account), func(s3 *client.Client) error {
 		err := im.importBuckets(ctx, c, withGatewayRetries(s3), sources)
 		if e, ok := errors.AsType[*client.Error](err); ok && e.Status == http.StatusUnauthorized && e.FromS3() && e.Node != im.From.Client.URL() {
-			return ErrSuperseded
+			return explainRejectedKey(ctx, c, err)
 		}
 		return err
 	})
+}
+
+// explainRejectedKey finds out why ringbin has rejected the temporary key, which S3's response does not say.
+func explainRejectedKey(ctx context.Context, c *client.Client, rejection error) error {
+	switch _, err := ReadLimits(ctx, c); {
+	case err == nil:
+		return ErrSuperseded
+	case httpStatusOf(err) == http.StatusUnauthorized:
+		return fmt.Errorf("the account was disabled or deleted during the import, or its keys were revoked: %w. Ask the operator to restore your access", err)
+	}
+	return rejection
 }
 
 // temporaryKey describes the key for this run. Its name identifies the buckets, so that it replaces the key of a killed run.

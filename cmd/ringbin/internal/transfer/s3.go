@@ -101,7 +101,7 @@ func (r *run) withS3Key(ctx context.Context, c *client.Client, k s3Key, use func
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), revokeWithin+r.pace.gap)
 		defer cancel()
 		if err := c.Call(ctx, http.MethodDelete, "/api/auth/credentials/"+key.ID, nil, nil); err != nil {
-			r.addRemark(`the temporary S3 key of this run is still valid: revoke it with "ringbin key revoke %s"`, key.ID)
+			r.addRemark(`the temporary S3 key of this run could not be revoked: do that later with "ringbin key revoke %s"`, key.ID)
 		}
 	}()
 	keyless := r.Client.Clone()
