@@ -34,6 +34,7 @@ func bucketImportCommand() *cobra.Command {
 		Use: "import [BUCKET...]", Short: "Copy buckets from another S3 server", Args: cobra.ArbitraryArgs,
 		Long: "Copy the named buckets, or all, from another S3 server into your account, with their versions, metadata, tags, locks and configuration. " +
 			"The source is only read, and can stay in use: another run copies only what has changed, and resumes an interrupted one. " +
+			"It compares listings, so only --verify finds copies that ringbin cannot read: run that before you retire the source. " +
 			"Objects that clients have written in ringbin are never replaced or deleted. With the admin token as well as your key, " +
 			"the copies keep their Last-Modified. The exit status is 1 if anything was left out.",
 	}

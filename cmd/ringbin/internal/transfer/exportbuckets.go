@@ -101,12 +101,16 @@ func (x bucketExport) exportObject(ctx context.Context, s3 *client.Client, v lis
 	}
 	return x.saveItem(e, func(was entry) bool { return was.ETag == e.ETag && was.Size == e.Size }, func() error {
 		request := client.Request{Path: objectPath(e, url.Values{"versionId": {v.versionID}}), Header: map[string]string{"If-Match": e.ETag}}
-		return send(ctx, s3, request, func(_ *http.Response, body io.Reader) error {
-			sum := md5.New() //nolint:gosec // the checksum of S3
-			return x.dir.saveContent(e, io.TeeReader(body, sum), func(cid storage.CID) bool {
-				inParts := strings.Contains(e.ETag, "-") // the ETag then depends on the sizes of the parts
-				return cid.Size() == e.Size && (inParts || e.ETag == etagOf(sum.Sum(nil)))
-			})
+		resp, err := openObject(ctx, s3, e.Bucket, request)
+		if err != nil {
+			return err
+		}
+		defer func() { _ = resp.Body.Close() }() // it was only read
+
+		sum := md5.New() //nolint:gosec // the checksum of S3
+		return x.dir.saveContent(e, io.TeeReader(resp.Body, sum), func(cid storage.CID) bool {
+			inParts := strings.Contains(e.ETag, "-") // the ETag then depends on the sizes of the parts
+			return cid.Size() == e.Size && (inParts || e.ETag == etagOf(sum.Sum(nil)))
 		})
 	})
 }

@@ -7,10 +7,15 @@ import (
 	"io"
 	"net/http"
 	"strings"
+
+	"ringbin/api/client"
 )
 
 // compareChunk is how many bytes of both sides are compared at a time.
 const compareChunk = 128 << 10
+
+// repairAdvice is for a version that ringbin cannot read. An import skips it for as long as ringbin lists it.
+const repairAdvice = `If "ringbin doctor" shows no cause that you can fix, delete the key with all its versions in ringbin, and import it again`
 
 // verifyKey compares all versions of a key byte for byte, with their metadata, tags and locks. It changes nothing.
 func (b *bucketImport) verifyKey(ctx context.Context, h history) error {
@@ -22,6 +27,9 @@ func (b *bucketImport) verifyKey(ctx context.Context, h history) error {
 		err := b.verifyVersion(ctx, p)
 		for attempt := 1; attempt < attemptsMax && isWorthRetrying(err); attempt++ {
 			err = b.verifyVersion(ctx, p)
+		}
+		if _, ok := errors.AsType[unreadableError](err); ok {
+			err = skipItemError("ringbin cannot read it: %w. %s", err, repairAdvice)
 		}
 		b.progress.versions.Add(1)
 		if err := b.recordVersion(p.source, false, b.isolateSourceError(ctx, err)); err != nil {
@@ -52,9 +60,9 @@ func (b *bucketImport) verifyVersion(ctx context.Context, p pair) error {
 		return err
 	}
 	defer content.close()
-	resp, err := b.to.open(ctx, b.to.readRequest(http.MethodGet, p.ringbin))
+	resp, err := b.openCopy(ctx, p.ringbin)
 	if err != nil {
-		return explainReadError(err)
+		return err
 	}
 	defer func() { _ = resp.Body.Close() }() // it was only read
 	source, err := b.describe(ctx, b.from, p.source, content.header)
@@ -81,6 +89,18 @@ func (b *bucketImport) verifyVersion(ctx context.Context, p pair) error {
 		b.note(p.source.Key, "with another Last-Modified")
 	}
 	return nil
+}
+
+// openCopy starts the download of a version from ringbin. The caller must close the response's body.
+func (b *bucketImport) openCopy(ctx context.Context, v version) (resp *http.Response, err error) {
+	err = b.to.retry(ctx, func(c *client.Client) (err error) {
+		resp, err = openObject(ctx, c, b.name, b.to.readRequest(http.MethodGet, v)) //nolint:bodyclose // the caller does
+		return err
+	})
+	if e, ok := errors.AsType[unreadableError](err); ok {
+		return nil, itemError{error: e} // retry has made all attempts
+	}
+	return resp, explainReadError(err)
 }
 
 // compareBytes returns an error unless two readers have the same content, which is expected to have `size` bytes.

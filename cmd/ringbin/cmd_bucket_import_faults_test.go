@@ -1,0 +1,109 @@
+package main
+
+import (
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+	"time"
+
+	"ringbin/cmd/ringbin/internal/exitcode"
+	"ringbin/node"
+	"ringbin/storage"
+	"ringbin/testcluster"
+	"ringbin/testcluster/testenv"
+)
+
+// unavailable responds as S3 does for lost content, and without a quorum.
+var unavailable = respondWith(http.StatusServiceUnavailable, "<Error><Code>ServiceUnavailable</Code><Message>Try again</Message></Error>")
+
+func TestTransfersListUnreadableObjects(t *testing.T) { //nolint:paralleltest // whole clusters, which look for leaked goroutines
+	testenv.Long(t)
+	m := startMigration(t)
+	m.from.must("s3", "PUT /mail", "")
+	for _, key := range []string{"cut", "good", "lost"} {
+		m.from.must("s3", "PUT /mail/"+key, long(key))
+	}
+	m.run(exitcode.OK)
+	m.target.on(`^GET /mail/(cut|lost)\?versionId`, func(w http.ResponseWriter, r *http.Request, pass func() *httptest.ResponseRecorder) {
+		if r.URL.Path == "/mail/lost" {
+			unavailable(w, r, pass)
+			return
+		}
+		recorded := pass()
+		recorded.Body.Truncate(5)
+		relay(w, recorded)
+	})
+	// With this timeout, the test ends in time only if the commands do not wait for it.
+	report, message := m.run(exitcode.Failed, "--verify", "--timeout=1h")
+	same(t, "copied, equal, different", totals(report), [3]int{0, 2, 2})
+	expectParts(t, message, "mail/cut ringbin cannot read it: the download was interrupted", "mail/lost ringbin cannot read it: Try again", "delete the key")
+	report, _ = runTransfer(t, exitcode.Failed, []string{"--url=" + m.target.url, m.to.user[1]}, "export", t.TempDir(), "--timeout=1h")
+	same(t, "exported, unchanged, left out", totals(report), [3]int{2, 0, 2})
+
+	m.target.on(`^GET /mail(/|\?max-keys=1$)`, unavailable)
+	report, _ = m.run(exitcode.Unavailable, "--verify", "--timeout=2s")
+	same(t, "objects that an outage makes look lost", len(report.LeftOut), 0)
+}
+
+// TestBucketImportRepairsLostContent loses three of six shards, and follows the advice of --verify.
+func TestBucketImportRepairsLostContent(t *testing.T) { //nolint:paralleltest // whole clusters, which look for leaked goroutines
+	testenv.Long(t)
+	c := testcluster.Start(t, 3, testcluster.Options{
+		Drives:    func(int) []int64 { return []int64{1 << 30, 1 << 30} },
+		Configure: func(_ int, c *node.Config) { c.DriveCheckEvery = time.Hour },
+	})
+	m := &migration{t: t, from: hostOf(t, testcluster.Start(t, 1, testcluster.Options{}), 0), to: hostOf(t, c, 0), dir: t.TempDir()}
+	m.source, m.target = newFaultyProxy(m.from), newFaultyProxy(m.to)
+	content, _ := io.ReadAll(io.LimitReader(rand.NewChaCha8([32]byte{}), storage.CodedMin)) // never fails
+	m.from.must("s3", "PUT /mail", "")
+	m.from.must("s3", "PUT /mail/a", string(content))
+	m.run(exitcode.OK)
+	c.Code(storage.Scheme42)
+	lost := c.Shards(storage.SumCID(content))[1:4]
+	for i := range 3 {
+		c.CorruptDrive(i, 0, lost...)
+		c.CorruptDrive(i, 1, lost...)
+	}
+	_, message := m.run(exitcode.Failed, "--verify")
+	expectParts(t, message, "mail/a ringbin cannot read it", "delete the key with all its versions in ringbin, and import it again")
+	m.to.must("s3", "DELETE /mail/a", "")
+	m.run(exitcode.OK)
+	m.run(exitcode.OK, "--verify")
+}
+
+func TestBucketImportIntoADeletedAccount(t *testing.T) { //nolint:paralleltest // whole clusters, which look for leaked goroutines
+	m := startMigration(t)
+	m.from.must("s3", "PUT /mail", "")
+	m.from.must("s3", "PUT /mail/a", "text")
+	m.source.on(`^GET /mail/a$`, func(w http.ResponseWriter, _ *http.Request, pass func() *httptest.ResponseRecorder) {
+		m.source.on("", nil)
+		failing(append([]string{"account", "delete", m.to.account, "--yes"}, m.to.asOperator...)...)
+		relay(w, pass())
+	})
+	_, message := m.run(exitcode.Denied)
+	contains(t, message, "the account was disabled or deleted during the import")
+	if strings.Contains(message, "started again") || strings.Contains(message, "still valid") {
+		t.Error(message)
+	}
+}
+
+func TestImportRemarksOnETagsAndRetention(t *testing.T) { //nolint:paralleltest // whole clusters, which look for leaked goroutines
+	from, to, dir := startHost(t, 0), startHost(t, 0), t.TempDir()
+	from.must("s3", "PUT /locked", "", "X-Amz-Bucket-Object-Lock-Enabled", "true")
+	until := time.Now().Add(3 * time.Second).UTC().Truncate(time.Second)
+	from.must("s3", "PUT /locked/a", "text", "X-Amz-Object-Lock-Mode", "COMPLIANCE", "X-Amz-Object-Lock-Retain-Until-Date", until.Format(time.RFC3339))
+	from.must("s3", "PUT /parts", "")
+	from.putInParts("/parts/a", []int{1})
+	runTransfer(t, exitcode.OK, from.user, "export", dir)
+	time.Sleep(time.Until(until))
+	for _, args := range [][]string{{"--dry-run"}, nil} {
+		r, _ := to.imports(exitcode.OK, dir, args...)
+		remarks := fmt.Sprint(r.Remarks)
+		expectParts(t, remarks, "bucket parts has objects that get another ETag", "bucket locked has objects that lose their retention")
+		same(t, "remarks on objects", strings.Count(remarks, "has objects that"), 2)
+	}
+}
