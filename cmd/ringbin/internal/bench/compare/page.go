@@ -70,9 +70,9 @@ func replacePart(page, part, body string) (string, error) {
 	return before + begin + body + "\n" + endMarker + after, nil
 }
 
-func (t table) markdown() string {
+func (t *table) markdown() string {
 	var b strings.Builder
-	for i, row := range t {
+	for i, row := range *t {
 		b.WriteString("| " + strings.Join(row, " | ") + " |\n")
 		if i == 0 {
 			b.WriteString(strings.Repeat("|---", len(row)) + "|\n")
