@@ -79,12 +79,12 @@ func (b *budgetDesk) tagObjectsConditionally() {
 	b.sendExpecting(http.StatusNotFound, "s3", put, tags, "If-Match: "+hello)
 	b.sendExpecting(http.StatusOK, "s3", "PUT /photos/a", "hello", "")
 	b.sendExpecting(http.StatusPreconditionFailed, "s3", put, tags, `If-Match: "other"`)
-	b.sendExpecting(http.StatusNotImplemented, "s3", put, tags, "If-Match: "+hello) // a null version
 	expectTags(false)
+	b.sendExpecting(http.StatusOK, "s3", put, tags, "If-Match: "+hello) // a null version
+	expectTags(true)
 	b.sendExpecting(http.StatusOK, "s3", put, tags, "If-Match: *")
 
 	b.sendExpecting(http.StatusOK, "s3", "PUT /photos?versioning", "<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>", "")
-	b.sendExpecting(http.StatusNotImplemented, "s3", put, tags, "If-Match: "+hello)
 	first := b.sendExpecting(http.StatusOK, "s3", "PUT /photos/a", "hello", "").Header()
 	b.sendExpecting(http.StatusOK, "s3", put, tags, "If-Match: "+hello)
 	for _, failing := range []string{"If-None-Match: " + hello, "If-None-Match: *", "If-Unmodified-Since: Thu, 01 Jan 1998 00:00:00 GMT"} {

@@ -94,23 +94,22 @@ func conditionRules() []HeaderRule {
 	const unchecked = "This request cannot check the condition: read the item first, and repeat the request without the header"
 	onPageForms := rejected("A form can have several files: use its option to replace them, or an S3 client", dashboardUpload).when("it is a form", isPageForm)
 	onObjects := applied("It is checked atomically with the change",
-		"PutObject", "CopyObject", "PostObject", RouteS3Form, "CreateMultipartUpload", "CompleteMultipartUpload", "DeleteObject", dashboardUpload)
+		"PutObject", "CopyObject", "PostObject", RouteS3Form, "CreateMultipartUpload", "CompleteMultipartUpload", "DeleteObject", dashboardUpload,
+		"PutObjectAcl", "PutObjectLegalHold", "PutObjectRetention", "PutObjectTagging", "DeleteObjectTagging")
 	onParts := harmless("A part changes no object, and some clients repeat the header on every request of an upload",
 		"UploadPart", "UploadPartCopy", "AbortMultipartUpload")
 	onDeletions := rejected("Put the condition into each entry, as ETag, Size or LastModifiedTime", "DeleteObjects")
-	onVersions := applied("Except for `*`, objects need a version ID",
-		"PutObjectAcl", "PutObjectLegalHold", "PutObjectRetention", "PutObjectTagging", "DeleteObjectTagging")
 	onBins := applied("The ETag is the revision", "/v3/b/:id", "/v3/b/:id/versions", "/v3/b/:id/meta/privacy", "/v3/b/:id/meta/name")
 	onContent := applied("The ETag is the CID", "/api/content/:cid", "/api/content/:cid/extend", "/api/admin/content/:cid")
 	return []HeaderRule{
-		rule(names("If-Match"), onPageForms, onObjects, onParts, onDeletions, onVersions, onBins, onContent,
+		rule(names("If-Match"), onPageForms, onObjects, onParts, onDeletions, onBins, onContent,
 			harmless("Only an existing item can be changed").when("it is `*` and the request creates nothing", requiresExistingItem),
 			rejected(unchecked)),
-		rule(names("If-None-Match"), onPageForms, onObjects, onParts, onDeletions, onVersions, onBins, onContent,
+		rule(names("If-None-Match"), onPageForms, onObjects, onParts, onDeletions, onBins, onContent,
 			harmless("A new item never replaces another").when("the request creates an item", mayCreateItem),
 			harmless("A POST has no ETag to compare, and caches add the header automatically", http.MethodPost).when("it is not `*`", isNotStar),
 			rejected(unchecked)),
-		rule(names("If-Unmodified-Since"), onPageForms, onObjects, onParts, onDeletions, onVersions,
+		rule(names("If-Unmodified-Since"), onPageForms, onObjects, onParts, onDeletions,
 			harmless("Content never changes", onContent.On...),
 			harmless("If-Match takes precedence").when("the request has `If-Match`", hasIfMatch), rejected(unchecked)),
 		rule(names("If-Modified-Since", "If-Range"), harmless("HTTP defines it only for reads, and caches add it automatically")),

@@ -329,6 +329,7 @@ var laterFields = map[string]Command{
 	"BeginUpload.Origin":              BeginUpload{ID: "upload1", Bucket: "photos", Key: "a", Origin: "v2"},
 	"CompleteUpload.Import":           CompleteUpload{Upload: "upload1", Parts: 1, ETag: "e-1", Import: &Import{Origin: "v2", ETag: "f-3"}},
 	"UpdateObject.Import":             UpdateObject{Bucket: "photos", Key: "a", Hold: new(true), Import: &Import{IfOrigin: "v1"}},
+	"UpdateObject.Match":              UpdateObject{Bucket: "photos", Key: "a", Hold: new(true), Match: ObjectMatch{ETag: "e"}},
 	"DeleteObjects.Objects[0].If":     DeleteObjects{Bucket: "photos", Objects: []ObjectDeletion{{Key: "a", If: goldenConditions()}}},
 
 	"UpdateBucket.Rules[0].Tags":              UpdateBucket{Name: "photos", Rules: &[]ExpiryRule{{ID: "a", Days: 1, Tags: []Tag{{Key: "tmp", Value: "yes"}}}}},

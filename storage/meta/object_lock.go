@@ -117,6 +117,7 @@ type UpdateObject struct {
 	Bypass    bool          `cbor:"8,keyasint,omitempty"` // the client asks to shorten a lock in governance mode
 	AnyHost   bool          `cbor:"9,keyasint,omitempty"` // stored with Access
 	Import    *Import       `cbor:"10,keyasint,omitempty"`
+	Match     ObjectMatch   `cbor:"11,keyasint,omitzero"`
 }
 
 func (t *tx) updateObject(h Header, c UpdateObject) ObjectWritten {
@@ -130,6 +131,7 @@ func (t *tx) updateObject(h Header, c UpdateObject) ObjectWritten {
 	refuseIf(o == nil, storage.KindNotFound, "no_such_key")
 	refuseIf(o.Marker, storage.KindConflict, "is_marker")
 	t.requireMayReplace(h, o)
+	c.Match.check(o)
 	t.checkProperties(h, b, c.RequestedProperties(), true)
 	if c.Import != nil {
 		t.checkImportedChange(h, b, o, c.Import)

@@ -60,7 +60,7 @@ func (c SetBucketText) requiredLevel() Level {
 }
 
 func (c UpdateObject) requiredLevel() Level {
-	return max(anyHostLevel(c.AnyHost), c.Import.requiredLevel())
+	return max(anyHostLevel(c.AnyHost), c.Import.requiredLevel(), level5If(c.Match != ObjectMatch{}))
 }
 
 // anyHostLevel returns the feature level that a command needs for its flag AnyHost.

@@ -108,41 +108,14 @@ func (s *Service) deletionForLevel(ctx context.Context, c accounts.Caller, bucke
 	return d, err
 }
 
-// versionThatMatches checks the precondition of an update, and returns the id of the version to update. The command
-// carries no precondition, but a version id names bytes that never change. A null version can be replaced at any time,
-// so a condition that holds for it gives not_implemented.
-func (s *Service) versionThatMatches(ctx context.Context, c accounts.Caller, n Name, m meta.ObjectMatch) (string, error) {
-	const op = "objects.versionThatMatches"
+// withoutExistence returns m without the condition that the object exists. An update fails anyway if there is no
+// object, and without any condition it needs no Level5.
+func withoutExistence(m meta.ObjectMatch) meta.ObjectMatch {
 	if m.If != nil {
 		others := *m.If
-		if others.Exists = false; others.IsZero() { // the command fails anyway if there is no object
+		if others.Exists = false; others.IsZero() {
 			m.If = nil
 		}
 	}
-	if m == (meta.ObjectMatch{}) {
-		return n.Version, nil
-	}
-	found, err := state.LookUpLatest(ctx, s.state, missingError(op, errcode.NoSuchBucket), func() (meta.ObjectState, bool, error) {
-		found, err := s.state.Applied.Object(n.Bucket, n.Key, n.Version, s.state.ClusterTime())
-		return found, found.Bucket.Name != "", err
-	})
-	switch {
-	case err != nil:
-		return "", err
-	case found.Bucket.Account != c.Account:
-		return "", accessDeniedError(op)
-	case !found.Found:
-		return "", notFoundError(op, n, found)
-	}
-	if err := m.Check(found); err != nil {
-		return "", err
-	}
-	id := found.Bucket.VersionID(found.Object)
-	if id == "" || id == meta.VersionNull {
-		return "", &storage.Error{
-			Op: op, Kind: storage.KindInvalid, Code: "not_implemented",
-			Text: "The condition holds now, but cannot be checked atomically for an object without a version ID: repeat the request without it",
-		}
-	}
-	return id, nil
+	return m
 }

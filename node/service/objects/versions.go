@@ -108,12 +108,9 @@ func (s *Service) Update(ctx context.Context, c accounts.Caller, n Name, change 
 	cmd := meta.UpdateObject{
 		Bucket: n.Bucket, Key: n.Key, Version: n.Version, Retention: change.Retention, Hold: change.Hold, Tags: change.Tags,
 		Access: change.Access, AnyHost: change.Access != nil && *change.Access == meta.AccessPublic && s.anyHostFlag(), Bypass: change.Bypass,
-		Import: change.Import,
+		Import: change.Import, Match: withoutExistence(change.Match),
 	}
 	if err := s.checkProperties(ctx, c, n.Bucket, cmd.RequestedProperties(), true); err != nil {
-		return "", err
-	}
-	if cmd.Version, err = s.versionThatMatches(ctx, c, n, change.Match); err != nil {
 		return "", err
 	}
 	written, err := state.Submit[meta.ObjectWritten](ctx, s.state, c, cmd)
