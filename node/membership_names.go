@@ -180,12 +180,16 @@ func formatMemberIDs(members []meta.Node) string {
 
 // replacementShellCommand returns the shell command that starts a replacement for a dead member. If an
 // operator chose the dead member's name, the command gives the new node that name.
-func replacementShellCommand(dead meta.Node, members []meta.Node, join []string) string {
-	name := ""
+func replacementShellCommand(dead meta.Node, members []meta.Node, join []string, withDrives bool) string {
+	name, drives := "", ""
+	if withDrives && dead.Capacity > 0 {
+		drives = " --drive PATHS"
+	}
 	if !hasDefaultName(dead) && len(membersNamed(members, dead.Name)) == 1 {
 		name = " --name " + health.ShellQuote(dead.Name)
 	}
-	return fmt.Sprintf("ringbin serve --replace %s%s --join %s --cluster-secret-file FILE --data-dir DIR", memberNameOrID(dead, members), name, health.ShellQuote(strings.Join(join, ",")))
+	return fmt.Sprintf("ringbin serve --replace %s%s --join %s --cluster-secret-file FILE --data-dir DIR%s",
+		memberNameOrID(dead, members), name, health.ShellQuote(strings.Join(join, ",")), drives)
 }
 
 // memberNameOrID returns a member's name for a command line, or its id if the name is

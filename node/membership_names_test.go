@@ -67,7 +67,7 @@ func TestReplaceCommand(t *testing.T) {
 		{ID: "x5", Name: "d", RPC: "h:8081"},
 	}
 	for i, want := range []string{"--replace box-8081 --join", `--replace 'it'\''s b' --name 'it'\''s b' --join`, "--replace x3 --join", "--replace x4 --join", "--replace d --name d --join"} {
-		if got := replacementShellCommand(members[i], members, []string{"a:1", "b:2"}); !strings.HasPrefix(got, "ringbin serve "+want+" a:1,b:2 ") {
+		if got := replacementShellCommand(members[i], members, []string{"a:1", "b:2"}, false); !strings.HasPrefix(got, "ringbin serve "+want+" a:1,b:2 ") {
 			t.Errorf("%s: %s", members[i].ID, got)
 		}
 	}

@@ -356,6 +356,8 @@ func (mon *monitor) downMembers(statuses map[storage.NodeID]peer.Status) []healt
 	coding := mon.coding(statuses)
 	remaining := slices.DeleteFunc(mon.storageNodesWithout(""), func(n storage.RingNode) bool { _, responded := statuses[n.ID]; return !responded })
 	removable := mon.remainingMembers(statuses).Suffices(mon.fsm.Settings().Copies) && len(coding.UnprotectedSchemes(remaining)) == 0
+	// The drives of a member that is down are unknown, so assume that it is like the others.
+	withDrives := slices.ContainsFunc(slices.Collect(maps.Values(statuses)), peer.Status.UsesDrives)
 	var down []health.DownMember
 	for _, m := range members {
 		if _, responded := statuses[m.ID]; responded {
@@ -367,10 +369,10 @@ func (mon *monitor) downMembers(statuses map[storage.NodeID]peer.Status) []healt
 		}
 		is := health.DownMember{
 			ID: string(m.ID), Name: m.Name, RPC: m.RPC, Since: since.UTC().Truncate(time.Second), OtherSecret: mon.unreachable.HadOtherSecret(m.ID),
-			HasShards: len(coding.Schemes()) > 0 && coding.Ring.CountShards(m.ID) > 0,
+			HasShards: len(coding.Schemes()) > 0 && coding.Ring.CountShards(m.ID) > 0, StrandedDrives: health.FindStrandedDrives(m.ID, statuses),
 		}
-		if responding > voters/2 && !is.OtherSecret {
-			is.Replace, is.Removable = replacementShellCommand(m, members, join), removable
+		if responding > voters/2 && !is.OtherSecret && len(is.StrandedDrives) == 0 {
+			is.Replace, is.Removable = replacementShellCommand(m, members, join, withDrives), removable
 		}
 		down = append(down, is)
 	}

@@ -3668,6 +3668,16 @@ components:
         since: {type: string, format: date-time}
         replace: {type: string, description: "The command that starts a new node in its place; empty if no node can join now"}
         removable: {type: boolean, description: "Present if the other members can store all replicas, protect coded content and survive another failure"}
+        stranded_drives:
+          type: array
+          description: Its drives that running members have, and can use only after a takeover
+          items:
+            type: object
+            additionalProperties: false
+            required: [node, path]
+            properties:
+              node: {type: string, description: Name of the running member}
+              path: {type: string}
         has_shards: {type: boolean, description: "Present if it owns shards of coded content"}
         secret_differs: {type: boolean, description: "Present if it had another cluster secret when it was last reached"}
     Zone:

@@ -3,6 +3,8 @@ package main
 import (
 	"bytes"
 	"context"
+	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -29,6 +31,25 @@ var codingAdviceCases = []adviceCase{
 			o.Reconfigure(3, func(c *node.Config) { c.Replace = "n2" })
 			o.Join(3)
 			o.checkRedundancy()
+		},
+	},
+	{
+		code: health.CodeNoMargin, name: "after a failed SSD and a failed drive", nodes: 3, options: withDrives(2),
+		provoke: (*operator).strandDrives,
+		follow: func(o *operator) {
+			o.checkOnlyTakeOverIsAdvised()
+			o.told(o.DrivePath(2, 0) + " on n2, " + o.DrivePath(2, 1) + " on n2")
+			o.quoted("drive add PATH --take-over")
+			o.must(errors.Join(o.TakeOverDrive(2, 0), o.TakeOverDrive(2, 1))) // it does to a simulated drive what that command does
+			o.run("drive list")
+			o.until("readable content", func() string {
+				if _, err := o.try("cluster", "lost"); err != nil {
+					return err.Error()
+				}
+				return ""
+			})
+			o.ReplaceDrive(1, 0)
+			o.run("drive list")
 		},
 	},
 	{
@@ -97,6 +118,48 @@ func (o *operator) storeCoded() {
 	o.must(err)
 	o.contents = append(o.contents, b)
 	o.Code(storage.Scheme42)
+}
+
+// strandDrives replaces n2 by a new node with the same drives, while n1 lacks a drive. Only three shards are then usable.
+func (o *operator) strandDrives() {
+	o.t.Helper()
+	o.storeCoded()
+	o.Kill(2)
+	o.WaitLeader()
+	o.PullDrive(1, 0)
+	o.Node(1).ProbeDrives(o.t.Context())
+	o.readAdvice(health.CodeNodeDown)
+	if command := o.finding.Members[0].Replace; !strings.HasSuffix(command, " --drive PATHS") {
+		o.t.Errorf("the replacement gets no drives: %s", command)
+	}
+	o.Wipe(2)
+	o.Restart(2)
+	o.WaitDrive(2, 0, storage.DriveForeign)
+	o.WaitDrive(2, 1, storage.DriveForeign)
+	o.readAdvice(health.CodeNoMargin, health.CodeDriveForeign)
+}
+
+// checkOnlyTakeOverIsAdvised checks that each command advises the takeover, and neither a loss nor another replacement.
+func (o *operator) checkOnlyTakeOverIsAdvised() {
+	o.t.Helper()
+	findings := o.checkNow(0)
+	old := findings[slices.IndexFunc(findings, func(f health.Finding) bool { return f.Code == health.CodeNodeDown })].Members[0]
+	_, lost := o.try("cluster", "lost")
+	_, removal := o.try("cluster", "remove", old.ID)
+	all := o.cli("cluster", "status")
+	for _, first := range []string{findings[0].Do, fmt.Sprint(lost), fmt.Sprint(removal), old.RemovalAdvice()} {
+		if all += first; !strings.Contains(first, "--take-over") {
+			o.t.Errorf("no takeover in: %s", first)
+		}
+	}
+	for _, f := range findings {
+		all += f.Do
+	}
+	for _, harmful := range []string{"--force", "--replace", "Start them"} {
+		if strings.Contains(all, harmful) {
+			o.t.Errorf("%q in: %s", harmful, all)
+		}
+	}
 }
 
 func TestStatusAndRemoveDescribeCodedContent(t *testing.T) {

@@ -68,6 +68,7 @@ func (r *refill) run(cmd *cobra.Command) error {
 	if !r.left.json {
 		_, _ = fmt.Fprintf(r.left.out, "refilled  %d blobs (%d bytes)\nleft      %d items\n", r.blobs, r.bytes, r.left.lost+r.left.unknown)
 	}
+	r.left.loadTakeOverAdvice(ctx, r.cluster)
 	return r.left.result("Fix the listed cause and run the command again, try another backup, or ask the owners to upload or delete the items")
 }
 

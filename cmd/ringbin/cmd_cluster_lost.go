@@ -20,6 +20,7 @@ import (
 	"ringbin/cmd/ringbin/internal/exitcode"
 	"ringbin/node"
 	"ringbin/node/backup"
+	"ringbin/node/health"
 	"ringbin/storage"
 	"ringbin/storage/meta"
 )
@@ -53,6 +54,7 @@ Use "ringbin backup refill" to recover lost content from a backup.`,
 		if !list.json && list.isEmpty() {
 			_, _ = fmt.Fprintln(list.out, "No content is lost.")
 		}
+		list.loadTakeOverAdvice(cmd.Context(), c)
 		return list.result(`Run "ringbin backup refill DIR" to copy the content back from a backup`)
 	})
 	return cmd
@@ -115,6 +117,7 @@ type lostList struct {
 	last          *lostItem // is printed once no more of its parts can follow
 	lost, unknown int       // printed items
 	unanswered    []string
+	takeOver      string // advice that replaces all other advice; see [health.TakeOverAdvice]
 }
 
 func newLostList(cmd *cobra.Command, beforeJSON string) *lostList {
@@ -204,6 +207,17 @@ func (l *lostList) finish(searchErr error, afterJSON string) error {
 	return cmp.Or(searchErr, l.out.err)
 }
 
+// loadTakeOverAdvice asks the cluster whether the listed items may be on drives that wait for a takeover.
+func (l *lostList) loadTakeOverAdvice(ctx context.Context, c *client.Client) {
+	var s node.ClusterStatus
+	if l.isEmpty() || c.Call(ctx, http.MethodGet, "/api/admin/cluster", nil, &s) != nil {
+		return // the list is valid without it
+	}
+	for _, f := range s.Findings {
+		l.takeOver = cmp.Or(l.takeOver, health.TakeOverAdvice(f.Members))
+	}
+}
+
 // result returns the error with which the command exits, unless the list is empty. The advice is about lost items.
 func (l *lostList) result(advice string) error {
 	if l.out.err != nil {
@@ -218,6 +232,9 @@ func (l *lostList) result(advice string) error {
 	if l.unknown > 0 {
 		sentences = append(sentences, fmt.Sprintf("%s may have replicas or shards on unreachable members: %s. Start them, and run the command again",
 			english.Plural(l.unknown, "item", ""), sanitizeForTerminal(strings.Join(l.unanswered, ", "))))
+	}
+	if l.takeOver != "" {
+		sentences = []string{"the content of " + english.Plural(l.lost+l.unknown, "item", "") + " is unreadable", sanitizeForTerminal(l.takeOver) + " Then run this command again"}
 	}
 	if len(sentences) == 0 {
 		return nil

@@ -1,6 +1,7 @@
 package health
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -113,9 +114,10 @@ func (c Coding) DescribeLossByRemoval(id storage.NodeID) string {
 	if margin == nil || margin.Shards >= 0 || c.Ring.CountShards(id) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("removing %s may lose coded content, because too few shards remain without those on %s. "+
-		"Bring back the members and drives that still exist, and let them repair; or use \"ringbin cluster remove --force\" to accept the loss",
-		c.name(id), english.WordSeries(margin.Lacking, "and"))
+	advice := cmp.Or(strings.TrimSuffix(c.takeOverAdvice(id), "."),
+		"Bring back the members and drives that still exist, and let them repair; or use \"ringbin cluster remove --force\" to accept the loss")
+	return fmt.Sprintf("removing %s may lose coded content, because too few shards remain without those on %s. %s",
+		c.name(id), english.WordSeries(margin.Lacking, "and"), advice)
 }
 
 // DescribeRemoval returns a paragraph about what removing a member without draining it costs, or "" if it owns no
@@ -137,5 +139,5 @@ func (c Coding) DescribeRemoval(id storage.NodeID, remaining []storage.RingNode,
 		fmt.Fprintf(&text, " Too few nodes or zones then remain for %s, so they decode all of it: its replicas take %s, in addition to %s of shards until those are erased.",
 			c.describeTally(s), formatBytes(bytes*int64(min(copies, len(remaining)))), formatBytes(s.ShardSize(bytes)*storage.ShardCount))
 	}
-	return text.String() + " It is better to replace a failed node: start a new one with --replace " + ShellQuote(c.name(id)) + "."
+	return text.String() + " " + cmp.Or(c.takeOverAdvice(id), "It is better to replace a failed node: start a new one with --replace "+ShellQuote(c.name(id))+".")
 }

@@ -38,6 +38,7 @@ func Diagnose(reasons []Reason) []Finding {
 			findings[i].Since = &r.Since
 		}
 		adaptAdvice(&findings[i], reasons)
+		adviseTakeOver(&findings[i], reasons)
 	}
 	return findings
 }
@@ -141,6 +142,9 @@ func (m DownMember) ReplacementAdvice() string {
 // RemovalAdvice says what the removal of the member would do, for an operator who is about to remove it.
 func (m DownMember) RemovalAdvice() string {
 	const final = "A removed member cannot return, so remove it only if it is permanently lost. "
+	if advice := m.TakeOverAdvice(); advice != "" {
+		return advice
+	}
 	if m.Removable {
 		return final + "The other nodes then restore the replication factor from the remaining replicas."
 	}

@@ -110,7 +110,7 @@ type DownMember struct {
 	Name  string    `json:"name"`
 	RPC   string    `json:"rpc"`
 	Since time.Time `json:"since"` // when the reporting node first had no answer
-	// Replace is the shell command that starts a new node in this member's place. In it, DIR and
+	// Replace is the shell command that starts a new node in this member's place. In it, DIR, PATHS and
 	// FILE are placeholders for paths on the new machine. Without a majority of the voters no node
 	// can join, and Replace is empty.
 	Replace string `json:"replace"`
@@ -121,6 +121,8 @@ type DownMember struct {
 	HasShards bool `json:"has_shards,omitempty"`
 	// OtherSecret is set if the member had another cluster secret when it was last reached.
 	OtherSecret bool `json:"secret_differs,omitempty"`
+	// StrandedDrives are its drives that running members have. While there are any, Replace and Removable are not set.
+	StrandedDrives []StrandedDrive `json:"stranded_drives,omitempty"`
 }
 
 // namedMax is how many members the text of a reason names.
