@@ -17,7 +17,8 @@ import (
 // entry. Applying it returns nothing.
 type FenceEpoch struct {
 	Floor int64 `cbor:"1,keyasint"` // Unix microseconds; see [Epoch].Floor
-	// PauseEvents pauses all event targets, because the original cluster may still be posting to them.
+	// PauseEvents pauses all event targets, because the original cluster may still be posting to them. Only a
+	// restore sets it.
 	PauseEvents bool `cbor:"2,keyasint,omitempty"`
 }
 
@@ -58,7 +59,20 @@ func (t *tx) fenceEpoch(_ Header, c FenceEpoch) none {
 	if c.PauseEvents {
 		t.setWebhooksPaused(true)
 	}
+	if restored := c.PauseEvents; restored && t.level() >= Level5 {
+		t.forgetBackups(min(c.Floor, floorMax) / 1000)
+	}
 	return none{}
+}
+
+// forgetBackups makes a restored cluster count as one that was created at `date` and has no backup, because the backups
+// of the original cluster do not cover it.
+func (t *tx) forgetBackups(date int64) {
+	t.Del(singletonKey(singleBackup))
+	if o, known := table.Get[Observed](t, singletonKey(singleObserved)); known {
+		o.Since = date
+		table.Put(t, singletonKey(singleObserved), o)
+	}
 }
 
 // nextCounterValue returns the value that follows `last` in a counter that clients see, such as a revision or the

@@ -121,3 +121,16 @@ func TestRestorePausesWebhooks(t *testing.T) {
 	equal(t, "paused by a restore", c.must(ResumeEvents{}), []string{"a", "b"})
 	equal(t, "paused after resuming", c.must(ResumeEvents{}), []string(nil))
 }
+
+func TestRestoredClusterHasNoBackup(t *testing.T) {
+	t.Parallel()
+	w := newCluster(t)
+	w.must(w.raise(Level5))
+	w.must(ObserveCluster{Leader: "n1"})
+	w.must(RecordActivity{Kind: ActivityBackup, Node: "n2"})
+	later := w.now + dayMillis
+	o, last, err := w.restored(t, "former", time.UnixMilli(later)).f.LastObservation()
+	equal(t, "after a restore", []any{o.Since, last, err}, []any{later, Backup{}, error(nil)})
+	o, last, err = w.restored(t, "", time.UnixMilli(later)).f.LastObservation()
+	equal(t, "after a recovery", []any{o.Since, last.Date, err}, []any{w.now, w.now, error(nil)})
+}
