@@ -135,6 +135,30 @@ func (t *tx) beginGracePeriod(a *Account, p *purge) {
 	purges.put(t, *p)
 }
 
+// UndoDeadline returns the earliest date at which the removal of an account's records can begin. That is later than
+// the stored [AccountDeletion].UndoUntil after downtime or a restore; see continuePurge.
+func (f *FSM) UndoDeadline(a Account) (date int64, err error) {
+	date = a.Deletion.UndoUntil
+	if !a.IsBeingDeleted() || a.Deletion.Started {
+		return date, nil
+	}
+	settings := f.Settings()
+	err = f.viewSnapshot("UndoDeadline", func(r table.Reader) {
+		p, ok := table.Get[purge](r, purges.Key(a.ID))
+		if !ok {
+			return
+		}
+		now := readTimes(r)
+		dateAhead := now.Date - now.Running
+		if e, _ := table.Get[Epoch](r, singletonKey(singleEpoch)); e.Number != p.Epoch { // the next step begins a new grace period
+			p.GraceEnd = max(now.Running, earliestSettling(r, settings, p.Due)) + 1000*settings.DeletionGraceSeconds
+			p.Due = p.GraceEnd + dateAhead
+		}
+		date = max(date, max(p.GraceEnd, earliestSettling(r, settings, p.Due))+dateAhead)
+	})
+	return date, err
+}
+
 func (t *tx) restoreAccount(h Header, c RestoreAccount) Account {
 	a := t.requireAccountForOperator(h, c.ID)
 	refuseIf(a.IsDeleted(), storage.KindConflict, CodeAccountDeleted)

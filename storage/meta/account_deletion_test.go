@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
@@ -402,4 +403,42 @@ func TestGoldenAccountDeletion(t *testing.T) {
 	goldenRecord(t, "purge", purge{
 		Account: "acc_1", Due: testStart, GraceEnd: testStart + 1, Epoch: 2, WasDisabled: true, Stage: 3, Bucket: "photos", From: []byte{7, 0}, Locked: locks,
 	})
+}
+
+// TestUndoDeadline checks that the removal begins neither before the deadline nor long after it.
+func TestUndoDeadline(t *testing.T) {
+	t.Parallel()
+	const step = minute / 4
+	for name, c := range map[string]struct {
+		restore  bool
+		downtime int64
+	}{
+		"uninterrupted":            {},
+		"short downtime":           {false, 3 * minute},
+		"long downtime":            {false, dayMillis},
+		"restore":                  {true, 0},
+		"restore of a new backup":  {true, 3 * minute},
+		"restore of an old backup": {true, dayMillis},
+	} {
+		w := newDeletionWorld(t)
+		w.must(SetSettings{Patch: SettingsPatch{ClockProofSeconds: new(int64(600))}})
+		w.must(DeleteAccount{ID: "ann"})
+		w.wait(step)
+		if c.restore {
+			w = w.restored(t, "former", time.UnixMilli(w.now+c.downtime))
+		}
+		w.ahead = c.downtime
+		w.wait(step)
+		deadline, err := w.f.UndoDeadline(w.account("ann"))
+		if left := deadline - w.f.Times().Date; err != nil || left <= 0 || c.restore && left < minute {
+			t.Fatalf("%s: %d ms are left: %v", name, left, err)
+		}
+		for !w.account("ann").Deletion.Started && w.f.Times().Date < deadline+minute {
+			w.wait(step)
+			w.must(Sweep{Limit: sweepMax})
+		}
+		if late := w.f.Times().Date - deadline; late < 0 || late >= minute {
+			t.Errorf("%s: the removal begins %d ms after the deadline", name, late)
+		}
+	}
 }

@@ -46,6 +46,17 @@ func (s *state) toWallClock(running int64) int64 {
 // Times returns the cluster's clock readings as of the newest log entry that this node has applied.
 func (f *FSM) Times() clock.Times { return f.state.Load().now }
 
+// earliestSettling returns the earliest running time at which the settled date can reach `date`, unless the clocks
+// jump again. After downtime the settled date lags behind, until the clocks have agreed for a whole proof period.
+func earliestSettling(r table.Reader, s Settings, date int64) int64 {
+	c, _ := table.Get[clock.Record](r, singletonKey(singleClocks))
+	proven := c.Since + s.ClockProofMillis()
+	if c.Low[0] <= c.Settled { // the jump was in the current period
+		proven += s.ClockProofMillis()
+	}
+	return min(date-c.Settled, max(proven, date-c.Ahead))
+}
+
 // readTimes reads the cluster's clock readings, as of the last applied log entry, from the database.
 func readTimes(r table.Reader) clock.Times {
 	running, _ := table.Get[int64](r, singletonKey(singleTime))

@@ -109,6 +109,7 @@ func (p *Pages) showAccount(v *forms.Visit) error {
 	case a.IsDeleted():
 		return v.Show("deleted", "Deleted account", a)
 	}
+	a.Deletion = p.s.Accounts.Deletion(a)
 	settings := p.s.Settings()
 	page := accountPage{accountRow: accountRow{a, settings.Rooms(a)}, Billing: settings.PriceCentsPerGiB > 0, Defaults: settings.Rooms(meta.Account{ID: a.ID})}
 	keys, err := p.s.Accounts.Credentials(v.R.Context(), v.Caller, a.ID, state.PageMax, v.Field("cursor"))

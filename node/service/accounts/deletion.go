@@ -26,6 +26,12 @@ func (s *Service) Delete(ctx context.Context, c Caller, id string) (meta.Account
 	return state.Submit[meta.Account](ctx, s.state, c, meta.DeleteAccount{ID: id})
 }
 
+// Deletion returns the progress of an account's deletion, with the current deadline for undoing it.
+func (s *Service) Deletion(a meta.Account) meta.AccountDeletion {
+	a.Deletion.UndoUntil, _ = s.state.Applied.UndoDeadline(a) // after an error it is the stored one, and the node halts
+	return a.Deletion
+}
+
 // restoreTexts explains the refusals of [meta.RestoreAccount].
 var restoreTexts = map[string]string{
 	meta.CodeNotDeleted:     "The account is not being deleted, so there is nothing to undo",
