@@ -332,6 +332,10 @@ func (n *Node) keepSecret(created []byte) error {
 			Text: "this cluster has used s3.encryption, so its secret is the key to the data: start the node with --cluster-secret-file",
 		}
 	case created != nil:
+		if epoch, err := n.fsm.Epoch(); err == nil && len(epoch.FormerClusters) > 0 {
+			n.logger.Warn("generated a new cluster secret for a restored cluster: S3 keys and other stored secrets from the backup need the original one",
+				"do", "unless that secret is lost, restart the node with --cluster-secret-file and the original file")
+		}
 		return n.dir.WriteSecret(created)
 	case encrypts && n.secretPlace() != peer.SecretElsewhere:
 		n.logger.Warn("the cluster secret is stored with the data, so anyone who obtains the data can decrypt the objects",

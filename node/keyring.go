@@ -76,8 +76,8 @@ func (kr *keyring) saveSecretFingerprints() {
 		return
 	}
 	if wasSecretReplaced(kr.dir.Identity().SecretMarks, marks) {
-		kr.logger.Warn("the cluster secret has changed since the last run: the admin and backup tokens have changed, and stored secrets that the old one encrypted are unreadable",
-			"do", "if this was not intended, restore the previous secret file and restart the node")
+		kr.logger.Warn("the cluster secret has changed since the last run: the admin and backup tokens have changed",
+			"do", "nothing, if this was intended and the node does not report "+health.CodeUnreadable+"; otherwise restore the previous secret file and restart the node")
 	}
 	if err := kr.dir.UpdateIdentity(func(r *datadir.Identity) { r.SecretMarks = marks }); err != nil {
 		kr.logger.Error("failed to save the cluster secret's fingerprints", "err", err)

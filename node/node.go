@@ -182,9 +182,6 @@ func (n *Node) open(ctx context.Context, handlers func(*Service) Handlers) error
 	if err := n.openDisks(probed); err != nil { // a store outlives the call that opens it
 		return err
 	}
-	if err := n.keepSecret(createdSecret); err != nil {
-		return err
-	}
 	n.buildConsensus()
 	n.buildReplication()
 	if err := n.openService(geoIP); err != nil {
@@ -197,6 +194,9 @@ func (n *Node) open(ctx context.Context, handlers func(*Service) Handlers) error
 		return err
 	}
 	if err := n.openRaft(); err != nil {
+		return err
+	}
+	if err := n.keepSecret(createdSecret); err != nil { // a restored node has no metadata until Raft has loaded its snapshot
 		return err
 	}
 	n.registerMetrics()
