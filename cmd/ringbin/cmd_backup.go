@@ -368,7 +368,25 @@ content in a running cluster, use "ringbin backup refill" instead.` + aboutLocat
 				_, _ = fmt.Fprintf(w, "S3 event delivery is paused for these targets: %s. If this cluster replaces the original one, start it and run \"ringbin s3 target resume\".\n",
 					strings.Join(r.PausedWebhooks, ", "))
 			}
+			printPendingDeletions(w, r.PendingDeletions)
 		})
 	}
 	return cmd
+}
+
+// printPendingDeletions prints the command that keeps each account that a restored cluster would delete.
+func printPendingDeletions(w io.Writer, pending []backup.PendingDeletion) {
+	if len(pending) > 0 {
+		_, _ = fmt.Fprintln(w, "These accounts were being deleted, and the cluster removes their data after a new grace period. To keep one, start the node and run:")
+	}
+	for _, d := range pending {
+		option, note := "", d.Email
+		if d.Started {
+			option, note = " --keep-remaining", note+" (partly removed; an older backup may have all of its data)"
+		}
+		if note = strings.TrimSpace(note); note != "" {
+			note = "  # " + sanitizeForTerminal(note)
+		}
+		_, _ = fmt.Fprintf(w, "  ringbin account delete --undo%s %s%s\n", option, d.Account, note)
+	}
 }

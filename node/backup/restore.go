@@ -64,6 +64,32 @@ type RestoreReport struct {
 	PausedWebhooks []string `json:"paused_targets"`
 	// LostSecrets are the cluster secrets that encrypted objects need, and that the restore did not have.
 	LostSecrets SecretNumbers `json:"lost_secrets,omitempty"`
+	// PendingDeletions are the accounts whose deletion the new cluster resumes after a new grace period.
+	PendingDeletions []PendingDeletion `json:"pending_deletions,omitempty"`
+}
+
+// PendingDeletion is an account that was being deleted at the time of the backup.
+type PendingDeletion struct {
+	Account string `json:"account"`
+	Email   string `json:"email,omitempty"`
+	Started bool   `json:"started"` // the backup lacks some of its data
+}
+
+// accountsPerPage is how many accounts a restore reads at a time.
+const accountsPerPage = 1000
+
+func findPendingDeletions(fsm *meta.FSM) (pending []PendingDeletion, _ error) {
+	for cursor := ""; ; {
+		page, next, err := fsm.Accounts(cursor, accountsPerPage)
+		for _, a := range page {
+			if a.IsBeingDeleted() {
+				pending = append(pending, PendingDeletion{a.ID, a.Email, a.Deletion.Started})
+			}
+		}
+		if cursor = next; err != nil || next == "" {
+			return pending, err
+		}
+	}
 }
 
 // restoring is the suffix of a data directory that is being filled.
@@ -170,6 +196,9 @@ func (r *restore) writeDataDir(ctx context.Context, fsm *meta.FSM, self meta.Nod
 		if t.Paused {
 			r.report.PausedWebhooks = append(r.report.PausedWebhooks, t.Name)
 		}
+	}
+	if r.report.PendingDeletions, err = findPendingDeletions(fsm); err != nil {
+		return err
 	}
 	state, err := fsm.Snapshot()
 	if err != nil {
