@@ -368,7 +368,7 @@ func (f *FSM) Bucket(name string) (b Bucket, found bool, err error) {
 		return b, true, nil
 	}
 	err = f.view("Bucket", func(r table.Reader) {
-		if b, found = buckets.Get(r, name); found && len(b.Rules)+len(b.Grants)+len(b.Events) <= cachedRulesMax {
+		if b, found = buckets.Get(r, name); found && b.fitsInCache() {
 			f.records.buckets.Put(b.Name, b, drops)
 		}
 	})

@@ -223,14 +223,14 @@ func (f *FSM) applyBatch(logs []*raft.Log) error {
 // commit writes the batch to the database and publishes the new state.
 func (f *FSM) commit(t *tx, at table.Position, check Checkpoint) error {
 	var changed changedRecords
-	if err := table.Try(func() { t.ForEachChanged(changed.add) }); err != nil {
+	if err := table.Try(func() { t.ForEachChanged(func(key []byte) { changed.add(t, key) }) }); err != nil {
 		return err
 	}
 	hash, err := f.db.Commit(t.Tx, at)
 	if err != nil {
 		return err
 	}
-	f.records.drop(changed)
+	f.records.update(changed)
 	f.queues = t.queues
 	f.state.Store(&state{cached: *t.cache, at: at, now: t.now, clocks: t.clocks, counts: t.counts, hash: hash, check: check})
 	return nil

@@ -8,7 +8,7 @@ import (
 )
 
 // recordCache caches decoded records that are read often. Applying a batch of Raft log entries
-// evicts every record that the batch changes. The eviction happens after the database commit, but
+// evicts or replaces every record that the batch changes. That happens after the database commit, but
 // before readers learn the new log index. So a reader never gets stale data after it has waited
 // for a log index (invariant I4) or for a command's result (invariant I14).
 type recordCache struct {
@@ -32,23 +32,37 @@ type liveContent struct {
 // cachedRulesMax keeps large bucket records out of the cache, which limits only the number of its entries.
 const cachedRulesMax = 4
 
+func (b Bucket) fitsInCache() bool { return len(b.Rules)+len(b.Grants)+len(b.Events) <= cachedRulesMax }
+
 // changedRecords lists the cache entries to evict, because a batch of Raft log entries has changed their records.
 type changedRecords struct {
 	accounts, keys, buckets, texts []string
 	keyIDs                         [][32]byte
 	epoch                          []struct{}
 	live                           []storage.CID
+
+	// Every write changes its account and bucket, and the next request reads them. So these are replaced instead.
+	newAccounts []Account
+	newBuckets  []Bucket
 }
 
-// add takes the database key of a changed row, and lists the cache entry that depends on that row for eviction.
-func (w *changedRecords) add(key []byte) {
+// add takes the database key of a row that t has changed, and lists the cache entry that depends on that row.
+func (w *changedRecords) add(t *tx, key []byte) {
 	switch key[0] {
 	case tableAccounts:
-		w.accounts = append(w.accounts, string(key[1:len(key)-1]))
+		if a, ok := table.Get[Account](t, key); ok {
+			w.newAccounts = append(w.newAccounts, a)
+		} else {
+			w.accounts = append(w.accounts, string(key[1:len(key)-1]))
+		}
 	case tableKeys:
 		w.keys = append(w.keys, string(key[1:len(key)-1]))
 	case tableBuckets:
-		w.buckets = append(w.buckets, string(key[1:len(key)-1]))
+		if b, ok := table.Get[Bucket](t, key); ok && b.fitsInCache() {
+			w.newBuckets = append(w.newBuckets, b)
+		} else {
+			w.buckets = append(w.buckets, string(key[1:len(key)-1]))
+		}
 	case tableBucketTexts:
 		w.texts = append(w.texts, string(key[1:len(key)-1]))
 	case tableSingles:
@@ -65,7 +79,13 @@ func (w *changedRecords) add(key []byte) {
 	}
 }
 
-func (c *recordCache) drop(w changedRecords) {
+func (c *recordCache) update(w changedRecords) {
+	for _, a := range w.newAccounts {
+		c.accounts.Replace(a.ID, a)
+	}
+	for _, b := range w.newBuckets {
+		c.buckets.Replace(b.Name, b)
+	}
 	c.accounts.Invalidate(w.accounts)
 	c.keys.Invalidate(w.keys)
 	c.keyIDs.Invalidate(w.keyIDs)

@@ -62,19 +62,24 @@ func TestHotIsWhatIsStored(t *testing.T) {
 	})
 }
 
-// TestRestoreDropsWhatIsHot checks that a restore empties the cache.
+// TestRestoreDropsWhatIsHot checks that a restore empties the cache, and drops the rows that a batch has passed on.
 func TestRestoreDropsWhatIsHot(t *testing.T) {
 	t.Parallel()
 	rich, poor := newCluster(t), newCluster(t)
 	rich.must(Deposit{Account: "ann", AmountCents: 500, Reference: "more"})
-	if a := poor.account("ann"); a.BalanceCents != 1000 {
-		t.Fatalf("balance %d, want 1000", a.BalanceCents)
+	poor.must(Deposit{Account: "ann", AmountCents: 100, Reference: "less"})
+	if a := poor.account("ann"); a.BalanceCents != 1100 {
+		t.Fatalf("balance %d, want 1100", a.BalanceCents)
 	}
 	if err := restore(poor.f, snapshotOf(t, rich.f)); err != nil {
 		t.Fatal(err)
 	}
 	if a := poor.account("ann"); a.BalanceCents != 1500 {
 		t.Errorf("balance %d after a restore, want 1500", a.BalanceCents)
+	}
+	poor.must(Deposit{Account: "ann", AmountCents: 1, Reference: "last", EntryID: "last"})
+	if a := poor.account("ann"); a.BalanceCents != 1501 {
+		t.Errorf("balance %d after a further deposit, want 1501", a.BalanceCents)
 	}
 }
 

@@ -46,6 +46,9 @@ type Account struct { //nolint:recvcheck // readers get copies, counters are cha
 	Deletion AccountDeletion `cbor:"21,keyasint,omitzero"`
 }
 
+// Plain marks the type as safe to cache; see [table.Plain].
+func (Account) Plain() {}
+
 // Key authenticates requests. The state contains the SHA-256 of its secret, and
 // never the secret in clear.
 type Key struct {
@@ -77,6 +80,9 @@ type Key struct {
 	// PREFIX. If it is empty, the key works for all buckets of the account.
 	Buckets []string `cbor:"16,keyasint,omitempty"`
 }
+
+// Plain marks the type as safe to cache; see [table.Plain].
+func (Key) Plain() {}
 
 // Blob is the metadata of one CID. It summarizes all uploads and other records that refer to that content.
 type Blob struct {

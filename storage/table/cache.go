@@ -12,7 +12,7 @@ type Recent[K comparable, V any] struct {
 	// New values go to the map `young`. When it is full, it replaces the map `old`, whose values
 	// are dropped. Get copies a value from `old` to `young`, so values in use survive.
 	young, old map[K]V
-	drops      uint64 // number of removals
+	drops      uint64 // number of invalidations
 }
 
 // Get returns a cached value, and `drops`, the number of invalidations so far. After a miss, the caller reads
@@ -61,6 +61,18 @@ func (r *Recent[K, V]) Invalidate(keys []K) {
 	for _, k := range keys {
 		delete(r.young, k)
 		delete(r.old, k)
+	}
+}
+
+// Replace is like Invalidate for one key whose new value is known. If the key is cached, it stays so.
+func (r *Recent[K, V]) Replace(k K, v V) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.drops++
+	for _, values := range []map[K]V{r.young, r.old} {
+		if _, cached := values[k]; cached {
+			values[k] = v
+		}
 	}
 }
 

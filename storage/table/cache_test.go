@@ -21,6 +21,24 @@ func TestRecentKeepsNothingOlder(t *testing.T) {
 	}
 }
 
+func TestRecentReplacesOnlyWhatItHas(t *testing.T) {
+	t.Parallel()
+	var r Recent[string, int]
+	r.Put("old", 1, 0)
+	r.old, r.young = r.young, nil
+	r.Put("young", 1, 0)
+	_, _, drops := r.Get("being read")
+	for _, k := range []string{"old", "young", "being read"} {
+		r.Replace(k, 2)
+	}
+	r.Put("being read", 1, drops)
+	for k, want := range map[string]int{"old": 2, "young": 2, "being read": 0} {
+		if got, _, _ := r.Get(k); got != want {
+			t.Errorf("%s: %d, want %d", k, got, want)
+		}
+	}
+}
+
 func TestRecentIsBounded(t *testing.T) {
 	t.Parallel()
 	var r Recent[int, int]

@@ -89,6 +89,7 @@ type DB struct {
 	// Only the goroutine that applies entries uses these fields.
 	hashes    hashes
 	memtables memtableFilter
+	carried   map[string]carriedRow
 }
 
 // Open opens the database in dir, and creates it unless the options say ReadOnly.
@@ -162,7 +163,7 @@ func (d *DB) load() error {
 	}
 	var at Position
 	err := Try(func() {
-		d.hashes, d.memtables = hashes{}, memtableFilter{}
+		d.hashes, d.memtables, d.carried = hashes{}, memtableFilter{}, nil
 		if b, ok := Value(r, appliedKey); ok {
 			at = parsePosition(b)
 		}
@@ -204,7 +205,7 @@ func (d *DB) Begin() *Tx {
 	h := d.hashes
 	return &Tx{
 		db: d.db, b: d.db.NewBatch(), hashes: &h, memtables: &d.memtables, derived: d.opts.Derived,
-		gaps: batchGaps{cache: d.gaps, all: d.gaps.load()}, known: map[string]*row{}, undoBuffer: []former{},
+		gaps: batchGaps{cache: d.gaps, all: d.gaps.load()}, known: map[string]*row{}, carried: d.carried, undoBuffer: []former{},
 	}
 }
 
@@ -238,7 +239,7 @@ func (d *DB) Commit(t *Tx, at Position) (hash [32]byte, err error) {
 	}
 	d.gaps.onCommit(t.gaps.found)
 	d.memtables.onCommit(at.Index)
-	d.hashes = *t.hashes
+	d.hashes, d.carried = *t.hashes, t.rowsToCarry()
 	return d.hashes.combine(), nil
 }
 

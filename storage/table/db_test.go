@@ -88,7 +88,40 @@ func TestCommandsOnRows(t *testing.T) {
 	})
 }
 
+// plainNumber is a record that batches cache and pass on.
+type plainNumber int
+
+func (plainNumber) Plain() {}
+
+// stepOnRecord is like step, for rows that have a Plain record.
+func stepOnRecord(rt *rapid.T, x *Tx, model map[string]string) {
+	k := []byte{testTable, rapid.ByteRange('x', 'z').Draw(rt, "key")}
+	n := plainNumber(rapid.IntRange(0, 9).Draw(rt, "number")) // its encoding is that one byte
+	switch rapid.IntRange(0, 3).Draw(rt, "step") {
+	case 0:
+		x.Del(k)
+		delete(model, string(k))
+	case 1:
+		x.Set(k, []byte{byte(n)})
+		model[string(k)] = string([]byte{byte(n)})
+	case 2:
+		Put(x, k, n)
+		model[string(k)] = string([]byte{byte(n)})
+	}
+	if !rapid.Bool().Draw(rt, "read") {
+		return
+	}
+	want, known := model[string(k)]
+	if got, found := Get[plainNumber](x, k); found != known || found && byte(got) != want[0] {
+		rt.Fatalf("%q is %d, found: %t; want %q", k, got, found, want)
+	}
+}
+
 func step(rt *rapid.T, x *Tx, model map[string]string) {
+	if rapid.Bool().Draw(rt, "record") {
+		stepOnRecord(rt, x, model)
+		return
+	}
 	k := string([]byte{testTable, rapid.ByteRange('a', 'f').Draw(rt, "key")})
 	v := rapid.SampledFrom([]string{"", "1", "2"}).Draw(rt, "value")
 	old, known := model[k]

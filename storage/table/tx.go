@@ -28,9 +28,10 @@ type Tx struct {
 	gaps      batchGaps
 
 	known      map[string]*row
-	dirty      []*row   // changed since the last write
-	undo       []former // undo log of the running command; nil between commands
-	read       int      // number of entries of the undo log that Tx.flushRows has completed
+	carried    map[string]carriedRow // from the previous batch; never changed
+	dirty      []*row                // changed since the last write
+	undo       []former              // undo log of the running command; nil between commands
+	read       int                   // number of entries of the undo log that Tx.flushRows has completed
 	slab       []row
 	undoBuffer []former        // backing array that the undo log reuses
 	names      strings.Builder // shared allocation for the keys of several rows
@@ -59,8 +60,31 @@ type former struct {
 }
 
 // Plain is a marker interface for record types whose shallow copies are safe to share, because nobody modifies
-// their slices, maps or pointer targets. A Tx caches such records in decoded form, so it decodes them only once.
+// their slices, maps or pointer targets. A Tx caches such records in decoded form, so it decodes them only once, and
+// passes them on to the next batch. Commands must treat an empty slice of such a record like a nil one, because
+// only some nodes see the record after it was encoded and decoded.
 type Plain interface{ Plain() }
+
+// carriedRow is a committed row with a [Plain] record. With few clients, batches have only a few commands, and the
+// next batch probably needs the same key, account and bucket.
+type carriedRow struct {
+	value  []byte
+	record any
+}
+
+// carriedMax limits the rows that a batch passes on.
+const carriedMax = 256
+
+// rowsToCarry returns the rows for the next batch. The batch must be committed.
+func (t *Tx) rowsToCarry() map[string]carriedRow {
+	rows := map[string]carriedRow{}
+	for key, r := range t.known {
+		if r.record != nil && len(rows) < carriedMax {
+			rows[key] = carriedRow{r.now, r.record}
+		}
+	}
+	return rows
+}
 
 // Rows and their keys are allocated in blocks of these sizes, which saves allocations.
 const (
@@ -90,7 +114,7 @@ func (t *Tx) RunWithRollback(do func()) error {
 }
 
 // cachedRow returns the batch's cache entry for a key. If the batch has not used the key
-// before, it adds an empty row.
+// before, it adds a row, which is empty unless the previous batch has passed it on.
 func (t *Tx) cachedRow(key []byte) *row {
 	if r := t.known[string(key)]; r != nil {
 		return r
@@ -101,6 +125,9 @@ func (t *Tx) cachedRow(key []byte) *row {
 	r := &t.slab[0]
 	t.slab = t.slab[1:]
 	r.key, r.encoded = t.internKey(key), true
+	if c, ok := t.carried[r.key]; ok {
+		r.was, r.now, r.record, r.loaded = c.value, c.value, c.record, true
+	}
 	t.known[r.key] = r
 	return r
 }
