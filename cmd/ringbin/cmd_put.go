@@ -238,7 +238,7 @@ func sendWithBody(cmd *cobra.Command, c *client.Client, in *input, r client.Requ
 	resp, err := c.Do(cmd.Context(), r)
 	e, responded := errors.AsType[*client.Error](err)
 	switch {
-	case errors.Is(err, client.ErrChanged), responded && e.Code() == "hash_mismatch":
+	case errors.Is(err, client.ErrChanged), responded && e.Code() == storage.CodeHashMismatch:
 		err = fmt.Errorf("%w. To upload what is there now: cat FILE | ringbin %s -", err, cmd.Name())
 	case responded && e.Status == http.StatusRequestEntityTooLarge:
 		err = exitcode.Attach(exitcode.Refused, explainTooLarge(e, in.cid.Size()))
