@@ -37,6 +37,7 @@ type process struct {
 	log    string        // path of the log file
 	exited chan struct{} // closed once cmd has exited and err is set
 	err    error
+	missed bool // checkRunning has reported the exit
 }
 
 // WithServers calls use with a new directory below parent. Then it stops the servers that use has started, and removes
@@ -120,13 +121,16 @@ func (s *Servers) WaitFor(ctx context.Context, what string, check func(context.C
 	}
 }
 
-// checkRunning returns an error for each server that has exited.
+// checkRunning returns an error for each server that has exited, but only once.
 func (s *Servers) checkRunning() error {
 	var errs []error
 	for _, p := range s.procs {
 		select {
 		case <-p.exited:
-			errs = append(errs, fmt.Errorf("%s exited", p.name))
+			if !p.missed {
+				errs = append(errs, fmt.Errorf("%s exited", p.name))
+			}
+			p.missed = true
 		default:
 		}
 	}
@@ -144,7 +148,7 @@ func (s *Servers) logTails() error {
 	return errors.Join(errs...)
 }
 
-// Kill kills the servers, which saves the time of a graceful shutdown. It fails if one had already exited.
+// Kill kills the servers, which saves the time of a graceful shutdown. It fails if one had exited unnoticed.
 func (s *Servers) Kill() error {
 	err := s.checkRunning()
 	for _, p := range s.procs {

@@ -70,6 +70,9 @@ func parseFlags(args []string, usage io.Writer) (*options, error) {
 	if err := f.Parse(args); err != nil {
 		return nil, err
 	}
+	if o.from != "" && len(args) > 4 && slices.Equal(args[:4], []string{"-runs", args[1], "-baseline", ""}) {
+		return parseFlags(args[4:], usage) // the Makefile always passes these two flags
+	}
 	switch {
 	case f.NArg() > 0:
 		return nil, fmt.Errorf("unexpected argument %q; -help lists the flags", f.Arg(0))
@@ -78,7 +81,48 @@ func parseFlags(args []string, usage io.Writer) (*options, error) {
 	case o.page != "" && o.jobs != nil:
 		return nil, errors.New("-page needs all jobs; remove -jobs")
 	}
-	return o, errors.Join(checkNames("-systems", o.systems, systemNames()), checkNames("-jobs", o.jobs, jobNames()))
+	if err := errors.Join(checkNames("-systems", o.systems, systemNames()), checkNames("-jobs", o.jobs, jobNames())); err != nil {
+		return nil, err
+	}
+	errs := []error{o.checkJobs()}
+	f.Visit(func(given *flag.Flag) { errs = append(errs, o.checkEffect(given.Name)) })
+	return o, errors.Join(errs...)
+}
+
+// mayMeasure reports whether -systems allows a system for which is returns true.
+func (o *options) mayMeasure(is func(system) bool) bool {
+	return o.systems == nil || slices.ContainsFunc(o.systems, func(name string) bool { return is(systemNamed(name)) })
+}
+
+// checkEffect fails if the other flags leave the named one without an effect.
+func (o *options) checkEffect(name string) error {
+	switch {
+	case o.from != "" && name != "from" && name != "page":
+		return fmt.Errorf("-%s has no effect with -from, which measures nothing", name)
+	case name == "baseline" && o.baseline != "" && !o.mayMeasure(system.isBaseline):
+		return errors.New("-baseline has no effect; add baseline-1 or baseline-3 to -systems")
+	case (name == "ringbin" || name == "node-arg") && !o.mayMeasure(func(s system) bool { return s.isRingbin() && !s.isBaseline() }),
+		name == "profiles" && o.profiles != "" && !o.mayMeasure(system.isRingbin),
+		name == "page" && o.page != "" && !o.mayMeasure(func(s system) bool { return !s.isBaseline() }):
+		return fmt.Errorf("-%s has no effect; add ringbin-1 or ringbin-3 to -systems", name)
+	}
+	return nil
+}
+
+// checkJobs fails if a named job runs on none of the systems, or a named system runs none of the jobs.
+func (o *options) checkJobs() error {
+	jobs := selectJobs(o)
+	for _, j := range jobs {
+		if slices.Contains(o.jobs, j.name) && !o.mayMeasure(j.runsOn) {
+			return fmt.Errorf("-jobs: %s runs only on ringbin; add ringbin-1 or ringbin-3 to -systems", j.name)
+		}
+	}
+	for _, name := range o.systems {
+		if !slices.ContainsFunc(jobs, func(j job) bool { return j.runsOn(systemNamed(name)) }) {
+			return fmt.Errorf("-systems: none of the jobs runs on %s; remove it, or add an S3 job to -jobs", name)
+		}
+	}
+	return nil
 }
 
 func checkNames(option string, names, known []string) error {
@@ -95,6 +139,11 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) error {
 	if err != nil {
 		return err
 	}
+	if o.page != "" {
+		if err := checkPage(o.page); err != nil {
+			return fmt.Errorf("-page: %w", err)
+		}
+	}
 	var r *results
 	if o.from != "" {
 		r, err = readResults(o.from)
@@ -108,5 +157,12 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) error {
 	if o.page == "" {
 		return nil
 	}
-	return writePage(o.page, r)
+	if err := writePage(o.page, r); err != nil {
+		return err
+	}
+	if omitted := r.omittedSystems(); omitted != nil {
+		_, _ = fmt.Fprintf(stderr, "Note: the tables and the chart of %s now omit %s, but its text may still discuss them. Measure all systems before you commit the page.\n",
+			o.page, strings.Join(omitted, ", "))
+	}
+	return nil
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -24,6 +25,9 @@ const (
 func measureAll(ctx context.Context, o *options, progress io.Writer) (_ *results, err error) {
 	systems, err := selectSystems(o, progress)
 	if err != nil {
+		return nil, err
+	}
+	if err := checkOutputs(o); err != nil {
 		return nil, err
 	}
 	jobs := selectJobs(o)
@@ -53,6 +57,38 @@ func measureAll(ctx context.Context, o *options, progress io.Writer) (_ *results
 		}
 	}
 	return r, nil
+}
+
+// checkOutputs fails unless the results and the profiles can be saved. It creates the directory of the profiles.
+func checkOutputs(o *options) error {
+	if o.profiles != "" {
+		err := os.MkdirAll(o.profiles, 0o700)
+		if err == nil {
+			err = checkWritable(filepath.Join(o.profiles, "probe"))
+		}
+		if err != nil {
+			return fmt.Errorf("-profiles: %w", err)
+		}
+	}
+	if err := checkWritable(o.out); err != nil {
+		return fmt.Errorf("-out: %w", err)
+	}
+	return nil
+}
+
+// checkWritable fails unless a file can be written. It leaves an existing file unchanged, and no new one behind.
+func checkWritable(file string) error {
+	f, err := os.OpenFile(file, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if err == nil {
+		return errors.Join(f.Close(), os.Remove(file))
+	}
+	if errors.Is(err, fs.ErrExist) {
+		f, err = os.OpenFile(file, os.O_WRONLY, 0)
+	}
+	if err != nil {
+		return err
+	}
+	return f.Close()
 }
 
 // order returns the indexes of n systems in the order of a run. Every second run is reversed, so that a machine that

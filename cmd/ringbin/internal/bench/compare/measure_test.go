@@ -52,10 +52,53 @@ func TestInvalidFlags(t *testing.T) {
 		"-jobs list -page a":   "-page needs all jobs",
 		"-ringbin ./not-there": "ringbin-1: ",
 		"delete":               "unexpected argument",
+
+		"-ringbin true -systems ringbin-1 -out no/dir/out.json": "-out: ",
+		"-ringbin true -systems ringbin-1 -out .":               "-out: ",
+		"-ringbin true -systems ringbin-1 -profiles main.go":    "-profiles: ",
+		"-page missing.md":                                   "-page: ",
+		"-page main.go":                                      "-page: main.go: expected the lines",
+		"-baseline ./nope -systems ringbin-1":                "-baseline has no effect",
+		"-systems minio -node-arg a":                         "-node-arg has no effect",
+		"-systems minio -profiles a":                         "-profiles has no effect",
+		"-from a -systems minio":                             "-systems has no effect with -from",
+		"-from a -out b":                                     "-out has no effect with -from",
+		"-from a -runs 5":                                    "-runs has no effect with -from",
+		"-systems minio -jobs hashbin-put-1KiB-64":           "runs only on ringbin",
+		"-systems minio,ringbin-1 -jobs hashbin-put-1KiB-64": "none of the jobs runs on minio",
 	} {
 		if err := run(t.Context(), strings.Fields(args), io.Discard, io.Discard); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want %s", args, err, want)
 		}
+	}
+}
+
+func TestCheckOfOutputChangesNothing(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	old := filepath.Join(dir, "old")
+	if err := errors.Join(os.WriteFile(old, []byte("kept"), 0o600), checkWritable(old), checkWritable(filepath.Join(dir, "new"))); err != nil {
+		t.Fatal(err)
+	}
+	text, _ := os.ReadFile(old)
+	if left, err := os.ReadDir(dir); len(left) != 1 || string(text) != "kept" {
+		t.Errorf("got %q and the files %v, %v", text, left, err)
+	}
+}
+
+func TestExitIsReportedOnce(t *testing.T) {
+	t.Parallel()
+	tr := newTrial(t)
+	tr.system.program, tr.system.replicas, tr.system.start = "true", 1, bench.StartCluster
+	if _, err := tr.measure(t.Context(), nil); err == nil || err.Error() != "node 1 exited" {
+		t.Errorf("got %v", err)
+	}
+}
+
+func TestErrorOfSilentCommand(t *testing.T) {
+	t.Parallel()
+	if _, err := version(t.Context(), "false", "version"); err == nil || err.Error() != "false version: exit status 1" {
+		t.Errorf("got %q", err)
 	}
 }
 

@@ -16,6 +16,33 @@ func beginMarker(part string) string {
 	return "<!-- make compare writes the " + part + " from here -->\n"
 }
 
+// checkPage fails unless the page has all its markers, and both it and its chart can be written.
+func checkPage(file string) error {
+	text, err := os.ReadFile(file)
+	if err != nil {
+		return err
+	}
+	page := string(text)
+	// In the order of the page, a part without an end swallows the next one, which is then missed.
+	for _, part := range []string{"setup", "jobs", "requests", "resources"} {
+		if page, err = replacePart(page, part, ""); err != nil {
+			return fmt.Errorf("%s: %w", file, err)
+		}
+	}
+	return errors.Join(checkWritable(file), checkWritable(filepath.Join(filepath.Dir(file), chartFile)))
+}
+
+// omittedSystems returns the names of the systems that a complete page has, but the results lack.
+func (r *results) omittedSystems() []string {
+	var names []string
+	for _, s := range allSystems(&options{}) {
+		if !s.isBaseline() && !slices.ContainsFunc(r.Systems, func(have systemResults) bool { return have.Name == s.name }) {
+			names = append(names, s.name)
+		}
+	}
+	return names
+}
+
 // writePage rewrites the generated parts of a Markdown file, and the chart beside it. It omits the baseline, because
 // the manual describes only the current version.
 func writePage(file string, all *results) error {

@@ -127,7 +127,10 @@ func command(ctx context.Context, env []string, input string, args ...string) (s
 	cmd.Env, cmd.Stdin, cmd.Stderr = env, strings.NewReader(input), &stderr
 	out, err := cmd.Output()
 	if err != nil {
-		return "", errors.Join(fmt.Errorf("%s %s: %w: %s", args[0], args[1], err, stderr.Bytes()), ctx.Err())
+		if text := strings.TrimSpace(stderr.String()); text != "" {
+			err = fmt.Errorf("%w: %s", err, text)
+		}
+		return "", errors.Join(fmt.Errorf("%s %s: %w", args[0], args[1], err), ctx.Err())
 	}
 	return strings.TrimSpace(string(out)), nil
 }

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"io"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -50,7 +49,7 @@ func runOnSample(t *testing.T, change func(*results)) (output, page string, err 
 		t.Fatal(err)
 	}
 	var out strings.Builder
-	runErr := run(t.Context(), []string{"-from", saved, "-page", file}, &out, io.Discard)
+	runErr := run(t.Context(), []string{"-runs", "3", "-baseline", "", "-from", saved, "-page", file}, &out, &out) // as the Makefile does
 	if text, err = os.ReadFile(file); err != nil {
 		t.Fatal(err)
 	}
@@ -68,9 +67,12 @@ func expectLines(t *testing.T, text string, lines ...string) {
 
 func TestPageHasMediansWithoutBaseline(t *testing.T) {
 	t.Parallel()
-	_, page, err := runOnSample(t, func(*results) {})
+	output, page, err := runOnSample(t, func(*results) {})
 	if err != nil {
 		t.Fatal(err)
+	}
+	if !strings.Contains(output, " now omit ringbin-3, seaweedfs, garage, but ") {
+		t.Errorf("the omitted systems are not named in:\n%s", output)
 	}
 	expectLines(t, page,
 		"- Versions: ringbin 7.0, MinIO RELEASE.X.",
