@@ -12,6 +12,7 @@ import (
 	"ringbin/cmd/ringbin/internal/bench"
 	"ringbin/cmd/ringbin/internal/exitcode"
 	"ringbin/cmd/ringbin/internal/option"
+	"ringbin/node/optionfile"
 )
 
 const benchHelp = `Measure throughput, latency and resource use. With --self, the command starts a
@@ -49,13 +50,13 @@ on the same machine. To read the results of --profile, run:
 func benchCommand() *cobra.Command {
 	o := bench.DefaultOptions()
 	cmd := &cobra.Command{
-		Use: "bench", Short: "Benchmark a cluster or any S3 server", Args: cobra.NoArgs,
-		Long: benchHelp,
+		Use: "bench", Short: "Benchmark a cluster or any S3 server", Long: benchHelp,
 	}
 	target := addClientFlags(cmd)
+	cmd.Args = target.withTypedFlags(cobra.NoArgs)
 	cmd.Annotations = nil // ignore the stored login: others may use that cluster
 	f := cmd.Flags()
-	f.StringSliceVar(&o.AdminURLs, "admin-url", o.AdminURLs, "admin URLs of all nodes, in the same order as --url")
+	f.StringSliceVar(&o.AdminURLs, "admin-url", o.AdminURLs, "admin URLs of all nodes, in the same order as --url; with --s3-url, they must belong to the cluster that serves it")
 	option.DurationVar(f, &o.Duration, "duration", o.Duration, "duration of each workload and size")
 	f.Float64Var(&o.Rate, "rate", o.Rate, "requests to start per second, regardless of responses, so that queueing counts as latency; 0: start each when the previous one completes")
 	f.IntVar(&o.Concurrency, "concurrency", o.Concurrency, "concurrent requests; 0: 64, or 16 above 1 KiB, 8 above 64 KiB, and 4 above 1 MiB")
@@ -75,22 +76,15 @@ func benchCommand() *cobra.Command {
 	ignoreEnvironment(f, "s3-bucket")
 	goals := f.Bool("goals", false, "also compare the results with the developers' performance goals for three nodes; a missed goal is not a fault")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		if err := setBenchTarget(&o, target); err != nil {
+			return err
+		}
 		if *goals && o.Nodes != bench.DefaultOptions().Nodes {
 			return exitcode.Usagef("goals: they apply only to three nodes; remove --goals or --nodes")
 		}
 		var err error
 		if o.Program, err = os.Executable(); err != nil {
 			return err
-		}
-		if o.Key, err = target.apiKey(); err != nil {
-			return err
-		}
-		o.URLs = target.urls
-		if len(o.S3.URLs) > 0 {
-			o.S3.ReadEnvironment()
-			if !f.Changed("workloads") {
-				o.Workloads = []string{"s3"}
-			}
 		}
 		if w := cmd.ErrOrStderr(); isTerminal(w) {
 			o.Progress = w
@@ -113,4 +107,37 @@ func benchCommand() *cobra.Command {
 		},
 	})
 	return cmd
+}
+
+// setBenchTarget stores in o how to reach the cluster, or the S3 server of --s3-url.
+func setBenchTarget(o *bench.Options, target *clientOptions) (err error) {
+	endpoint := target.onCommandLine["s3-url"]
+	if target.caFile != "" {
+		o.Roots, err = optionfile.ReadRoots(target.caFile)
+		if err != nil && endpoint {
+			return exitcode.Usagef("ca-file %w", err)
+		}
+		if err != nil { // released versions accept such a command line
+			warn(target.cmd, "ca-file %v; trusting only the system's certificates", err)
+		}
+	}
+	if !endpoint {
+		o.URLs = target.urls
+		o.Key, err = target.apiKey()
+		return err
+	}
+	if len(o.S3.URLs) == 0 {
+		return exitcode.Usagef("s3-url: is empty; give a URL such as http://127.0.0.1:9000")
+	}
+	// Only typed flags are refused, because the environment and the configuration file also serve other commands.
+	for _, name := range []string{"url", "key", "key-file", "timeout", "node-arg", "nodes", "goals", "reads", "idempotency-keys"} {
+		if target.onCommandLine[name] {
+			return exitcode.Usagef("%s: has no effect with --s3-url; remove --%[1]s", name)
+		}
+	}
+	o.S3.ReadEnvironment()
+	if !target.cmd.Flags().Changed("workloads") {
+		o.Workloads = []string{"s3"}
+	}
+	return nil
 }

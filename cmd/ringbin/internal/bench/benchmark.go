@@ -5,6 +5,7 @@ package bench
 
 import (
 	"context"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"io"
@@ -13,6 +14,7 @@ import (
 	"strings"
 	"time"
 
+	"ringbin/cmd/ringbin/internal/exitcode"
 	"ringbin/storage"
 	"ringbin/storage/quantity"
 )
@@ -65,6 +67,8 @@ type Options struct {
 	NodeArgs []string
 	// S3, if it has URLs, is measured instead of a ringbin cluster.
 	S3 S3
+	// Roots are the certificates to trust at URLs and S3.URLs; nil: those of the system.
+	Roots *x509.CertPool
 
 	Workloads   []string
 	Sizes       []string      // of content, such as 64KiB; 65 bytes to 1 GiB
@@ -93,10 +97,13 @@ func DefaultOptions() Options {
 // report has the rows that were completed. It is nil if no row was completed.
 func Run(ctx context.Context, o Options) (*Report, error) {
 	sizes, err := parseSizes(o.Sizes)
-	if err != nil {
-		return nil, err
+	if err == nil {
+		err = o.check()
 	}
-	if err := o.check(); err != nil {
+	if len(o.S3.URLs) > 0 || o.S3.Bucket != "" { // other command lines keep the exit code of released versions
+		err = exitcode.Attach(exitcode.Usage, err)
+	}
+	if err != nil {
 		return nil, err
 	}
 	if o.Profile != "" {
@@ -211,8 +218,9 @@ func NewGenerator(o *Options) *Generator {
 	if o.Progress == nil {
 		o.Progress = io.Discard
 	}
+	o.S3.roots = o.Roots
 	return &Generator{
-		o: o, client: newLoadClient(), nodes: &nodes{}, prefix: randomName() + "/",
+		o: o, client: newLoadClient(o.Roots), nodes: &nodes{}, prefix: randomName() + "/",
 		blobs: map[int64]*content{}, objects: map[int64]*content{},
 	}
 }

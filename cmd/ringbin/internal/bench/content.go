@@ -5,6 +5,8 @@ import (
 	"context"
 	crand "crypto/rand"
 	"crypto/sha512"
+	"crypto/tls"
+	"crypto/x509"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -189,10 +191,16 @@ const (
 	joinedMax   = 64 * kib // bodies up to this size are sent in the same write as the header
 )
 
-func newLoadClient() *loadClient {
+func newLoadClient(roots *x509.CertPool) *loadClient {
 	return &loadClient{http.Client{Timeout: loadTimeout, Transport: &http.Transport{
 		MaxIdleConnsPerHost: concurrencyMax, IdleConnTimeout: time.Minute, DisableCompression: true,
+		TLSClientConfig: trusting(roots), ForceAttemptHTTP2: true, // as without a TLS configuration
 	}}}
+}
+
+// trusting returns a TLS configuration that trusts roots, or the system's certificates if roots is nil.
+func trusting(roots *x509.CertPool) *tls.Config {
+	return &tls.Config{RootCAs: roots, MinVersion: tls.VersionTLS12}
 }
 
 // upload sends head followed by tail as one request body, and discards the response body.

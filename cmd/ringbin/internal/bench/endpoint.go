@@ -1,15 +1,25 @@
 package bench
 
 import (
+	"cmp"
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
+	"net"
 	"net/http"
+	"net/url"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/minio/minio-go/v7"
+
+	"ringbin/cmd/ringbin/internal/exitcode"
 )
+
+// handshakeWithin limits the wait for a port that may not speak TLS.
+const handshakeWithin = 3 * time.Second
 
 // measureEndpoint runs the workloads against an S3 server that others may use. It removes what it has created, also
 // after an error or an interrupt.
@@ -18,13 +28,13 @@ func (b *Generator) measureEndpoint(ctx context.Context) error {
 	temporary := s.Bucket == ""
 	if temporary {
 		if err := s.CreateBucket(ctx); err != nil {
-			return fmt.Errorf("%w; check the credentials and AWS_REGION, or name an existing bucket with --s3-bucket", err)
+			return addAdvice(ctx, s.URLs[0], err, "check the credentials and AWS_REGION, or name an existing bucket with --s3-bucket")
 		}
 	}
-	return s.withClient(func(c *minio.Client) error {
+	return s.withClient(s.URLs[0], func(c *minio.Client) error {
 		own := &ownObjects{client: c, bucket: s.Bucket, prefix: b.prefix}
 		cleanup := context.WithoutCancel(ctx)
-		err := own.probe(cleanup)
+		err := own.probe(cleanup, s)
 		if err == nil {
 			err = errors.Join(b.runClusterWorkloads(ctx), own.remove(cleanup))
 		}
@@ -37,6 +47,43 @@ func (b *Generator) measureEndpoint(ctx context.Context) error {
 	})
 }
 
+// addAdvice adds the next step to the error of a request to address. The argument `refused` is the advice for a
+// server that has responded.
+func addAdvice(ctx context.Context, address string, err error, refused string) error {
+	rest, plain := strings.CutPrefix(address, "http://")
+	distrusted, isDistrusted := errors.AsType[*tls.CertificateVerificationError](err)
+	_, silent := errors.AsType[*url.Error](err)
+	// The errors about TLS do not wrap err, because the program would replace them with advice about --url.
+	switch {
+	case errors.Is(err, http.ErrSchemeMismatch):
+		return exitcode.Usagef("%s serves plain HTTP, but the URL is HTTPS: give --s3-url %s", address, strings.Replace(address, "https:", "http:", 1))
+	case isDistrusted:
+		return exitcode.Attach(exitcode.Denied, fmt.Errorf("%s: %w; give the certificate or its CA with --ca-file, and one of its names in --s3-url", address, distrusted.Err))
+	case plain && speaksTLS(ctx, address):
+		return exitcode.Usagef("%s requires HTTPS, but the URL is plain HTTP: give --s3-url https://%s", address, rest)
+	case silent:
+		return fmt.Errorf("%w; check --s3-url, and that a server is running at %s", err, address)
+	}
+	return fmt.Errorf("%w; %s", err, refused)
+}
+
+// speaksTLS reports whether the port of an http:// URL responds to a TLS handshake with a certificate.
+func speaksTLS(ctx context.Context, address string) bool {
+	u, err := url.Parse(address)
+	if err != nil {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, handshakeWithin)
+	defer cancel()
+	conn, err := (&tls.Dialer{}).DialContext(ctx, "tcp", net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), "80")))
+	if err != nil {
+		_, distrusted := errors.AsType[*tls.CertificateVerificationError](err)
+		return distrusted
+	}
+	_ = conn.Close() // nothing was sent
+	return true
+}
+
 // ownObjects are the objects below a generator's prefix.
 type ownObjects struct {
 	client         *minio.Client
@@ -44,14 +91,25 @@ type ownObjects struct {
 	versioned      bool // an upload has returned a version id
 }
 
-// probe uploads and removes one object, so that a benchmark does not fill a bucket that it cannot clean up.
-func (o *ownObjects) probe(ctx context.Context) error {
+// probe uploads and removes one object, so that a benchmark does not fill a bucket that it cannot clean up. In
+// between, it looks for the object at the other URLs.
+func (o *ownObjects) probe(ctx context.Context, s *S3) error {
 	const text = "probe"
 	info, err := o.client.PutObject(ctx, o.bucket, o.prefix+text, strings.NewReader(text), int64(len(text)), minio.PutObjectOptions{DisableContentSha256: true})
 	if err != nil {
-		return fmt.Errorf("upload to bucket %s: %w; check the bucket, the credentials and AWS_REGION", o.bucket, err)
+		return addAdvice(ctx, s.URLs[0], fmt.Errorf("upload to bucket %s: %w", o.bucket, err), "check the bucket, the credentials and AWS_REGION")
 	}
 	o.versioned = info.VersionID != "" && info.VersionID != "null"
+	for _, address := range s.URLs[1:] {
+		err := s.withClient(address, func(c *minio.Client) error {
+			_, err := c.StatObject(ctx, o.bucket, o.prefix+text, minio.StatObjectOptions{})
+			return err
+		})
+		if err != nil {
+			err = fmt.Errorf("read an object at %s: %w", address, err)
+			return errors.Join(addAdvice(ctx, address, err, "all URLs of --s3-url must serve the same bucket"), o.remove(ctx))
+		}
+	}
 	return o.remove(ctx)
 }
 

@@ -3,6 +3,7 @@ package bench
 import (
 	"cmp"
 	"context"
+	"crypto/x509"
 	"encoding/xml"
 	"fmt"
 	"io"
@@ -14,6 +15,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"ringbin/cmd/ringbin/internal/exitcode"
 )
 
 // foreignKey is an object that the benchmark has not created.
@@ -44,7 +47,10 @@ func (b *carelessBucket) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("X-Amz-Version-Id", cmp.Or(b.version, "unlisted")) // as Garage does
 	case r.Method == http.MethodPost:
 		b.delete(w, body)
+	case key != "" && b.objects[key] == nil:
+		w.WriteHeader(http.StatusNotFound)
 	case key != "":
+		w.Header().Set("Last-Modified", time.Now().UTC().Format(http.TimeFormat))
 		_, _ = w.Write(b.objects[key])
 	case r.URL.Query().Has("versions") && b.version == "":
 		w.WriteHeader(http.StatusNotImplemented)
@@ -89,15 +95,59 @@ func (b *carelessBucket) measure(ctx context.Context, duration time.Duration) (r
 		b.onUpload = func(int) {}
 	}
 	server := httptest.NewServer(b)
-	o := DefaultOptions()
-	o.Workloads, o.Duration, o.Concurrency = []string{workS3}, duration, 2
-	o.S3 = S3{URLs: []string{server.URL + "/"}, Region: "moon", Bucket: "bucket", AccessKey: "id", Secret: "secret", SessionToken: "token"}
-	g := NewGenerator(&o)
-	g.sizes = []int64{kib}
-	err = g.measureEndpoint(ctx)
-	g.Close()
+	rows, err = measureURLs(ctx, duration, nil, server.URL+"/")
 	server.Close()
-	return g.report.Rows, slices.Sorted(maps.Keys(b.objects)), err
+	return rows, slices.Sorted(maps.Keys(b.objects)), err
+}
+
+// measureURLs runs the S3 workload against the bucket named "bucket".
+func measureURLs(ctx context.Context, duration time.Duration, roots *x509.CertPool, urls ...string) ([]Row, error) {
+	o := DefaultOptions()
+	o.Workloads, o.Duration, o.Concurrency, o.Roots = []string{workS3}, duration, 2, roots
+	o.S3 = S3{URLs: urls, Region: "moon", Bucket: "bucket", AccessKey: "id", Secret: "secret", SessionToken: "token"}
+	g := NewGenerator(&o)
+	defer g.Close()
+	g.sizes = []int64{kib}
+	err := g.measureEndpoint(ctx)
+	return g.report.Rows, err
+}
+
+func TestEndpointURLsAreProbed(t *testing.T) {
+	t.Parallel()
+	newBucket := func() *carelessBucket { return &carelessBucket{objects: map[string][]byte{}, onUpload: func(int) {}} }
+	b := newBucket()
+	plain, secure, other, closed := httptest.NewServer(b), httptest.NewTLSServer(b), httptest.NewServer(newBucket()), httptest.NewServer(b)
+	defer plain.Close()
+	defer secure.Close()
+	defer other.Close()
+	closed.Close()
+	roots := x509.NewCertPool()
+	roots.AddCert(secure.Certificate())
+	for _, c := range []struct {
+		urls []string
+		code int
+		want string
+	}{
+		{[]string{"https://" + plain.Listener.Addr().String()}, exitcode.Usage, "give --s3-url " + plain.URL},
+		{[]string{"http://" + secure.Listener.Addr().String()}, exitcode.Usage, "give --s3-url " + secure.URL},
+		{[]string{secure.URL}, exitcode.Denied, "with --ca-file"},
+		{[]string{closed.URL}, exitcode.Unavailable, "a server is running at " + closed.URL},
+		{[]string{plain.URL, closed.URL}, exitcode.Unavailable, "a server is running at " + closed.URL},
+		{[]string{plain.URL, other.URL}, exitcode.Failed, "must serve the same bucket"},
+	} {
+		rows, err := measureURLs(t.Context(), time.Second, nil, c.urls...)
+		if exitcode.ForError(err) != c.code || !strings.Contains(err.Error(), c.want) || strings.Contains(err.Error(), "credentials") || len(rows) > 0 {
+			t.Errorf("%q: got %d rows and %v, want code %d and %s", c.urls, len(rows), err, c.code, c.want)
+		}
+	}
+	b.mu.Lock()
+	if len(b.objects) > 0 {
+		t.Errorf("%d objects are left", len(b.objects))
+	}
+	b.mu.Unlock()
+	if rows, err := measureURLs(t.Context(), 300*time.Millisecond, roots, secure.URL, plain.URL); err != nil || len(rows) != 2 || rows[0].Failed+rows[1].Failed > 0 {
+		t.Errorf("with the certificate: got %+v, %v", rows, err)
+	}
 }
 
 func TestEndpointKeepsOnlyForeignObjects(t *testing.T) {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"net/http"
@@ -28,6 +29,8 @@ type S3 struct {
 	URLs                            []string
 	Region, Bucket                  string
 	AccessKey, Secret, SessionToken string
+
+	roots *x509.CertPool // see Options.Roots
 }
 
 // ReadEnvironment sets the region and the credentials from the environment variables of AWS's tools.
@@ -56,13 +59,13 @@ func (s *S3) check() error {
 // randomName returns a name for a bucket or a prefix that nothing else has.
 func randomName() string { return "ringbin-bench-" + strings.ToLower(rand.Text()) }
 
-// withClient calls use with a client for the requests that are not measured.
-func (s *S3) withClient(use func(*minio.Client) error) error {
-	u, err := url.Parse(s.URLs[0])
+// withClient calls use with a client of one URL, for the requests that are not measured.
+func (s *S3) withClient(address string, use func(*minio.Client) error) error {
+	u, err := url.Parse(address)
 	if err != nil {
 		return err
 	}
-	transport := &http.Transport{ResponseHeaderTimeout: loadTimeout}
+	transport := &http.Transport{ResponseHeaderTimeout: loadTimeout, TLSClientConfig: trusting(s.roots)}
 	defer transport.CloseIdleConnections()
 	c, err := minio.New(u.Host, &minio.Options{
 		Creds: credentials.NewStaticV4(s.AccessKey, s.Secret, s.SessionToken), Secure: u.Scheme == "https", Region: s.Region,
@@ -77,7 +80,7 @@ func (s *S3) withClient(use func(*minio.Client) error) error {
 // CreateBucket creates a bucket with a random name, and sets s.Bucket.
 func (s *S3) CreateBucket(ctx context.Context) error {
 	name := randomName()
-	return s.withClient(func(c *minio.Client) error {
+	return s.withClient(s.URLs[0], func(c *minio.Client) error {
 		if err := c.MakeBucket(ctx, name, minio.MakeBucketOptions{Region: s.Region}); err != nil {
 			return fmt.Errorf("create a bucket at %s: %w", s.URLs[0], err)
 		}
