@@ -41,7 +41,6 @@ func (s *Store) stageShard(shard storage.CID) (t *stagedTable, err error) {
 	for allowed := 0; ; allowed++ {
 		crowded := s.drives.activeDrivesMatching(func(slot *driveSlot) bool { return taken[slot.handle.ID()] > allowed })
 		if t, err = s.stageOnDrive(shard, crowded); err == nil {
-			t.sharesDrive = allowed > 0
 			s.siblings.track(t)
 		}
 		if err == nil || len(crowded) == 0 {
@@ -65,22 +64,29 @@ func (x *siblings) forget(t *stagedTable) {
 	delete(x.staged, t)
 }
 
+// placedShard is one of some siblings, and its drive.
+type placedShard struct {
+	index int
+	drive drive.ID
+}
+
 // countSiblings returns how many siblings of a shard each drive has, or is about to get. It reads the staged ones
 // first, because they get their index rows before they are forgotten.
 func (s *Store) countSiblings(shard storage.CID) (map[drive.ID]int, error) {
-	const op = "blob.countSiblings"
-	type placed struct {
-		index int
-		drive drive.ID
-	}
-	found := map[placed]bool{}
+	found := map[placedShard]bool{}
 	s.siblings.mu.Lock()
 	for t := range s.siblings.staged {
 		if t.cid.ShardSet() == shard.ShardSet() {
-			found[placed{t.cid.ShardIndex(), t.drive.ID()}] = true
+			found[placedShard{t.cid.ShardIndex(), t.drive.ID()}] = true
 		}
 	}
 	s.siblings.mu.Unlock()
+	return s.countIndexedSiblings(shard, found)
+}
+
+// countIndexedSiblings returns how many siblings of a shard each drive has according to the index and to `found`.
+func (s *Store) countIndexedSiblings(shard storage.CID, found map[placedShard]bool) (map[drive.ID]int, error) {
+	const op = "blob.countIndexedSiblings"
 	prefix := append([]byte{classIndex}, shard.SiblingPrefix()...)
 	it, err := s.db.NewIter(&pebble.IterOptions{LowerBound: prefix, UpperBound: append(slices.Clone(prefix), storage.ShardCount)})
 	if err != nil {
@@ -89,7 +95,7 @@ func (s *Store) countSiblings(shard storage.CID) (map[drive.ID]int, error) {
 	defer func() { _ = it.Close() }()
 	for ok := it.First(); ok; ok = it.Next() {
 		if row, err := parseIndexRow(it.Key(), it.Value()); err == nil { // otherwise repair replaces that sibling
-			found[placed{int(it.Key()[len(prefix)]), row.place}] = true
+			found[placedShard{int(it.Key()[len(prefix)]), row.place}] = true
 		}
 	}
 	taken := map[drive.ID]int{}
@@ -101,10 +107,14 @@ func (s *Store) countSiblings(shard storage.CID) (map[drive.ID]int, error) {
 	return taken, s.requestRebuildIfCorrupt(iteratorError(op, it))
 }
 
-// recordSharedShard counts a new shard that has to share its drive. The first one starts the periodic attempts to
-// separate them.
-func (s *Store) recordSharedShard() {
-	if s.hasSeveralDrives() && s.siblings.shared.Add(1) == 1 {
+// recordIfShared counts a shard that was just stored on the drive of a sibling. The first one starts the periodic attempts
+// to separate them. It asks the index now, because siblings need not be stored in the order in which they got their drives.
+func (s *Store) recordIfShared(shard storage.CID, on drive.ID) {
+	if !s.hasSeveralDrives() {
+		return
+	}
+	taken, err := s.countIndexedSiblings(shard, map[placedShard]bool{})
+	if (err != nil || taken[on] > 0) && s.siblings.shared.Add(1) == 1 {
 		s.scheduleMaintenance()
 	}
 }
@@ -146,8 +156,11 @@ func (s *Store) separateSiblings(ctx context.Context) error {
 		}
 		after = page[len(page)-1].CID
 	}
-	if s.siblings.shared.Add(shared-before) > 0 { // keeps what recordSharedShard has added in the meantime
+	switch left := s.siblings.shared.Add(shared - before); { // keeps what recordIfShared has added in the meantime
+	case shared > 0:
 		return errShardsShareDrives
+	case left > 0: // this pass may have missed them, and has found no lack of room
+		return errBusy
 	}
 	return nil
 }

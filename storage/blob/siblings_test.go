@@ -104,8 +104,8 @@ func TestSiblingsFromOneSender(t *testing.T) {
 	}
 }
 
-// crowdAndMakeRoom stores siblings while the second drive is full, and then frees that drive without telling the store.
-func crowdAndMakeRoom(t *testing.T) *Store {
+// startWithFullDrive returns a store whose second drive is full, and a function that frees it without telling the store.
+func startWithFullDrive(t *testing.T) (s *Store, makeRoom func()) {
 	t.Helper()
 	m, s, _ := startWithEmptyDrives(t, testDrives...)
 	resize := func(size uint64) {
@@ -115,13 +115,80 @@ func crowdAndMakeRoom(t *testing.T) *Store {
 	}
 	resize(1)
 	s.drives.activeDrivesMatching(anySlot)[1].MeasureUsage()
+	return s, func() { resize(1 << 40) }
+}
+
+func crowdAndMakeRoom(t *testing.T) *Store {
+	t.Helper()
+	s, makeRoom := startWithFullDrive(t)
 	putShards(t, s, 20, 0, 1)
 	synctest.Wait()
 	if s.SharedShards() < 20 {
 		t.Errorf("%d shards count as shared", s.SharedShards())
 	}
-	resize(1 << 40)
+	makeRoom()
 	return s
+}
+
+// beginShard lets the store choose a drive for a shard, and returns a function that stores it.
+func beginShard(t *testing.T, s *Store, seed uint64, i int) (finish func()) {
+	t.Helper()
+	name, b := testShard(seed, i)
+	body, w := io.Pipe()
+	done := make(chan error)
+	go func() {
+		_, err := s.Put(t.Context(), name, body, Mark{Generation: 2})
+		done <- err
+	}()
+	_, _ = w.Write(b[:100]) // a failure fails the Put
+	synctest.Wait()
+	return func() {
+		_, _ = w.Write(b[100:])
+		_ = w.Close()
+		must(t, <-done)
+	}
+}
+
+// TestLateSiblingsAreSeparated stores a shard on the drive of its sibling at a moment when maintenance cannot see it.
+func TestLateSiblingsAreSeparated(t *testing.T) {
+	t.Parallel()
+	for name, crowd := range map[string]func(t *testing.T, s *Store, makeRoom func()){
+		"the first to get its drive is stored last": func(t *testing.T, s *Store, makeRoom func()) {
+			t.Helper()
+			finish := beginShard(t, s, 0, 0)
+			putShards(t, s, 1, 1)
+			makeRoom()
+			s.ProbeDrives()
+			synctest.Wait()
+			finish()
+			putShards(t, s, 2, 0, 1)
+		},
+		"it is stored during a pass": func(t *testing.T, s *Store, makeRoom func()) {
+			t.Helper()
+			putShards(t, s, 1, 0, 1)
+			putShards(t, s, 2, 0)
+			finish := beginShard(t, s, 1, 1)
+			moved, _ := testShard(0, 1)
+			resume := s.locks.lock(moved)
+			makeRoom()
+			s.ProbeDrives()
+			synctest.Wait()
+			finish()
+			resume()
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			synctest.Test(t, func(t *testing.T) {
+				s, makeRoom := startWithFullDrive(t)
+				crowd(t, s, makeRoom)
+				time.Sleep(2 * maintenanceBusyRetry)
+				if most := mostOnOneDrive(t, s, 2, 0, 1); most != 1 || s.SharedShards() != 0 {
+					t.Errorf("a drive has %d siblings; %d shards count as shared", most, s.SharedShards())
+				}
+			})
+		})
+	}
 }
 
 func TestSiblingsAreSeparated(t *testing.T) {
