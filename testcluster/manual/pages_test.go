@@ -46,7 +46,7 @@ var leftOut = []struct{ page, begins, why string }{
 	{"docs/operate/audit-log.md", "", "TestAuditLogPage runs them on nodes with audit logs"},
 	{"docs/operate/hardware.md", "", "they need spare disks; the script drives.txtar runs the commands of ringbin"},
 	{"docs/operate/erasure-coding.md", "cd /srv/ringbin", "it needs spare disks"},
-	{"docs/operate/encryption.md", "aws", "the client may not be installed"},
+	{"docs/operate/encryption.md", "s3() { aws", "the client may not be installed"},
 	{"docs/use/go.md", "go mod", "it needs a module of the reader's"},
 	{"docs/internals/development.md", "make build", "processes.Build does the same"},
 	{"docs/internals/development.md", "make suites", "it needs a clone of the suite"},
