@@ -380,13 +380,13 @@ func printPendingDeletions(w io.Writer, pending []backup.PendingDeletion) {
 		_, _ = fmt.Fprintln(w, "These accounts were being deleted, and the cluster removes their data after a new grace period. To keep one, start the node and run:")
 	}
 	for _, d := range pending {
-		option, note := "", d.Email
+		flag, note := "", d.Email
 		if d.Started {
-			option, note = " --keep-remaining", note+" (partly removed; an older backup may have all of its data)"
+			flag, note = " --keep-remaining", note+" (partly removed; an older backup may have all of its data)"
 		}
 		if note = strings.TrimSpace(note); note != "" {
 			note = "  # " + sanitizeForTerminal(note)
 		}
-		_, _ = fmt.Fprintf(w, "  ringbin account delete --undo%s %s%s\n", option, d.Account, note)
+		_, _ = fmt.Fprintf(w, "  ringbin account delete --undo%s %s%s\n", flag, d.Account, note)
 	}
 }
