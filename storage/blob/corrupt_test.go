@@ -38,7 +38,7 @@ func writeFile(t *testing.T, fs vfs.FS, path string, b []byte) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := f.Write(b); err != nil {
+	if _, err := f.Write(bytes.Clone(b)); err != nil { // with the race detector, MemFS overwrites its argument
 		t.Fatal(err)
 	}
 	if err := f.Close(); err != nil {
