@@ -92,9 +92,10 @@ func TestBucketImportIntoADeletedAccount(t *testing.T) { //nolint:paralleltest /
 }
 
 func TestImportRemarksOnETagsAndRetention(t *testing.T) { //nolint:paralleltest // whole clusters, which look for leaked goroutines
+	testenv.Long(t)
 	from, to, dir := startHost(t, 0), startHost(t, 0), t.TempDir()
 	from.must("s3", "PUT /locked", "", "X-Amz-Bucket-Object-Lock-Enabled", "true")
-	until := time.Now().Add(3 * time.Second).UTC().Truncate(time.Second)
+	until := time.Now().Add(10 * time.Second).UTC().Truncate(time.Second) // the upload must precede it, also on a busy machine
 	from.must("s3", "PUT /locked/a", "text", "X-Amz-Object-Lock-Mode", "COMPLIANCE", "X-Amz-Object-Lock-Retain-Until-Date", until.Format(time.RFC3339))
 	from.must("s3", "PUT /parts", "")
 	from.putInParts("/parts/a", []int{1})
