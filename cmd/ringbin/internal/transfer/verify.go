@@ -15,7 +15,7 @@ import (
 const compareChunk = 128 << 10
 
 // repairAdvice is for a version that ringbin cannot read. An import skips it for as long as ringbin lists it.
-const repairAdvice = `If "ringbin doctor" shows no cause that you can fix, delete the key with all its versions in ringbin, and import it again`
+const repairAdvice = `If "ringbin doctor" shows no cause that you can fix, and the source has every version that you need, delete the key with all its versions in ringbin, and import it again`
 
 // verifyKey compares all versions of a key byte for byte, with their metadata, tags and locks. It changes nothing.
 func (b *bucketImport) verifyKey(ctx context.Context, h history) error {
