@@ -104,8 +104,13 @@ func (p *announcements) hasNewerQueued(id storage.NodeID) bool {
 // Raft alone would take up to twice commitTimeout. Followers on which a request waits for the entry (see
 // [Raft.ExpediteEntry]) are notified immediately, and the others after announceDelay.
 func (r *Raft) AnnounceCommit(index uint64) {
+	if !r.holdLog() {
+		return
+	}
 	var l raft.Log
-	if err := r.log.entries.GetLog(index, &l); err != nil {
+	err := r.log.entries.GetLog(index, &l)
+	r.releaseLog()
+	if err != nil {
 		return // compacted: Raft informs the followers later
 	}
 	req := &raft.AppendEntriesRequest{RPCHeader: r.rpcHeader(), Term: l.Term, PrevLogEntry: index, PrevLogTerm: l.Term, LeaderCommitIndex: index}

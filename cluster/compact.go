@@ -91,6 +91,10 @@ func (r *Raft) Snapshot(ctx context.Context) error {
 		return storage.E(op, storage.KindInternal, err)
 	}
 	r.inSnapshot.Store(stored)
+	if !r.holdLog() {
+		return storage.E(op, storage.KindUnavailable, errClosing)
+	}
+	defer r.releaseLog()
 	snapshot, err := r.log.newestSnapshot()
 	if err == nil && snapshot.index > keep {
 		err = r.log.deleteThrough(snapshot.index - keep)

@@ -66,11 +66,10 @@ func (r *Raft) IsSoleVoter() bool { return slices.Equal(r.Voters(), []storage.No
 // not do: it starts at 0 after a restart, and only a leader advances it.
 func (r *Raft) SoleVoterReadIndex() (uint64, error) {
 	const op = "cluster.SoleVoterReadIndex"
-	r.logInUse.RLock()
-	defer r.logInUse.RUnlock()
-	if r.logClosed || !r.IsSoleVoter() {
+	if !r.IsSoleVoter() || !r.holdLog() {
 		return 0, notLeaderError(op, nil)
 	}
+	defer r.releaseLog()
 	last, err := r.log.disk.LastIndex()
 	if err != nil {
 		return 0, storage.E(op, storage.KindInternal, err)

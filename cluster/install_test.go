@@ -262,9 +262,14 @@ func (tt *tailTest) stop(node *tailNode) {
 	if err := node.raft.Close(); err != nil {
 		tt.t.Error(err)
 	}
-	if entries := node.raft.LogEntryCount(); entries != 0 { // a node that closes may still be asked for its status
+	// Requests that are in progress while a node closes may still reach its log.
+	if entries := node.raft.LogEntryCount(); entries != 0 {
 		tt.t.Errorf("%d entries in a closed log", entries)
 	}
+	if _, err := node.raft.ReadIndex(); storage.KindOf(err) != storage.KindUnavailable {
+		tt.t.Errorf("read index of a closed log: %v", err)
+	}
+	node.raft.AnnounceCommit(1)
 	if err := node.mux.Close(); err != nil {
 		tt.t.Error(err)
 	}

@@ -83,7 +83,7 @@ type Raft struct {
 	raft      *raft.Raft
 	opened    chan struct{} // closed once the field raft is set; the library's goroutines start earlier
 	log       *Log
-	logInUse  sync.RWMutex // protects logClosed, because status queries may run during Close
+	logInUse  sync.RWMutex // protects logClosed; see holdLog
 	logClosed bool
 	transport *followers
 
@@ -252,6 +252,10 @@ func notLeaderError(op string, err error) error {
 // the index for a read, it must call [Raft.ConfirmTerm].
 func (r *Raft) ReadIndex() (uint64, error) {
 	const op = "cluster.ReadIndex"
+	if !r.holdLog() {
+		return 0, notLeaderError(op, errClosing)
+	}
+	defer r.releaseLog()
 	first, err := r.log.disk.FirstIndex()
 	if err != nil {
 		return 0, storage.E(op, storage.KindInternal, err)
@@ -274,11 +278,10 @@ func (r *Raft) ReadIndex() (uint64, error) {
 // LogEntryCount returns the number of entries in the Raft log. The log has the entries since the last
 // snapshot, and some older ones.
 func (r *Raft) LogEntryCount() uint64 {
-	r.logInUse.RLock()
-	defer r.logInUse.RUnlock()
-	if r.logClosed {
+	if !r.holdLog() {
 		return 0
 	}
+	defer r.releaseLog()
 	first, err := r.log.disk.FirstIndex()
 	last := r.raft.LastIndex()
 	if err != nil || first == 0 || last < first {
@@ -286,6 +289,19 @@ func (r *Raft) LogEntryCount() uint64 {
 	}
 	return last - first + 1
 }
+
+// holdLog keeps the log open until releaseLog, or returns false if it is closed already. Every exported method that
+// reads or changes the log's entries needs it: Close does not wait for their callers, and a closed Pebble log panics.
+func (r *Raft) holdLog() bool {
+	r.logInUse.RLock()
+	if r.logClosed {
+		r.logInUse.RUnlock()
+		return false
+	}
+	return true
+}
+
+func (r *Raft) releaseLog() { r.logInUse.RUnlock() }
 
 // Close stops Raft and closes its log.
 func (r *Raft) Close() error {
