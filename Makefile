@@ -72,7 +72,7 @@ CHAOS_TESTS := TestChaos$$|TestPartialFailures|TestNoElectionWithoutFault|TestSt
 
 chaos: ## faults under load for CHAOS_TIME, all checks, and a summary; the seed is printed and may be given
 	@echo "seed $(SEED)"
-	RINGBIN_CHAOS_SEED=$(SEED) RINGBIN_MISTAKES=$(or $(RINGBIN_MISTAKES),200) $(GO) test -count=1 -v -timeout 120m ./testcluster/mistakes
+	RINGBIN_CHAOS_SEED=$(SEED) RINGBIN_MISTAKES=$(or $(RINGBIN_MISTAKES),200) $(GO) test -C testcluster/mistakes -count=1 -timeout 120m
 	RINGBIN_CHAOS_SEED=$(SEED) RINGBIN_CHAOS_TIME=$(CHAOS_TIME) $(GO) test -count=1 -v -timeout 120m -run '$(CHAOS_TESTS)' ./testcluster
 
 SOAK_TIME ?= 20m

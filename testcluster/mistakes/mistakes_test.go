@@ -71,7 +71,8 @@ func TestOperatorMistakes(t *testing.T) {
 		}
 		seed = seeds.Uint64() >> 32
 	}
-	t.Logf("in %v: %v", time.Since(started).Round(time.Second), total)
+	// Printed, so that it shows without -v, which would bury a failure among hundreds of sequences that have passed.
+	fmt.Printf("operator mistakes, in %v: %v\n", time.Since(started).Round(time.Second), total)
 }
 
 func numberFromEnv(t *testing.T, name string, otherwise uint64) uint64 {
