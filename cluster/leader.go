@@ -82,6 +82,12 @@ func (r *Raft) LastContact() time.Time {
 	return heard
 }
 
+// WaitedForLeader returns how long this node has been listening for a leader in vain. That excludes the time before
+// Raft started: a node that took long to open its databases has not missed any heartbeat.
+func (r *Raft) WaitedForLeader() time.Duration {
+	return min(time.Since(r.LastContact()), time.Since(r.started))
+}
+
 // verifyEvery is the pause between two checks by runLeadershipCheckLoop.
 const verifyEvery = 500 * time.Millisecond
 

@@ -82,6 +82,7 @@ type Raft struct {
 	opts      Options
 	raft      *raft.Raft
 	opened    chan struct{} // closed once the field raft is set; the library's goroutines start earlier
+	started   time.Time     // when the library began to accept a leader's messages
 	log       *Log
 	logInUse  sync.RWMutex // protects logClosed; see holdLog
 	logClosed bool
@@ -131,7 +132,7 @@ func OpenRaft(o Options) (*Raft, error) {
 	if err != nil {
 		return nil, storage.E(op, storage.KindInternal, errors.Join(err, r.transport.Close(), r.log.Close()))
 	}
-	r.raft = rf
+	r.raft, r.started = rf, time.Now()
 	close(r.opened)
 	r.observeStateChanges()
 	r.wg.Go(func() { r.transport.inbound.forwardRequests(r.transport.NetworkTransport.Consumer()) })

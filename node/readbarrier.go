@@ -193,7 +193,7 @@ func (b *readBarrier) isLeaderless() bool {
 		return false
 	}
 	_, _, led := raft.Leader()
-	return b.relay.isLeaderUnreachable() || !led && time.Since(raft.LastContact()) > propose.Timeout && time.Since(b.opened) > propose.Timeout
+	return b.relay.isLeaderUnreachable() || !led && raft.WaitedForLeader() > propose.Timeout
 }
 
 // staleness returns the time since this node last had all committed entries.

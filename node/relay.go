@@ -196,11 +196,7 @@ func (r *relay) monitorLeaderReachability(ctx context.Context, raft *cluster.Raf
 }
 
 func (r *relay) lacksLeaderContact(raft *cluster.Raft) bool {
-	heard := raft.LastContact()
-	if heard.Before(r.opened) {
-		heard = r.opened // this node has just started
-	}
-	return time.Since(heard) > cutOffAfter*time.Duration(r.multiplier)
+	return raft.WaitedForLeader() > cutOffAfter*time.Duration(r.multiplier)
 }
 
 // anyPeerHasLeader reports whether a member follows a leader of this term or a later one.

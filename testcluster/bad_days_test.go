@@ -163,6 +163,37 @@ func TestNodeWasAway(t *testing.T) {
 	mustRead(t, c, 2, cids)
 }
 
+// TestSlowStartRefusesNothing sends an upload to a node that took long to open its databases, before the leader's first
+// heartbeat arrives. The upload must wait for it, because the node has only just begun to listen for a leader.
+func TestSlowStartRefusesNothing(t *testing.T) {
+	const (
+		slowSync       = time.Minute
+		longStart      = 10 * time.Second // the longest that a node waits for a leader
+		heartbeatAfter = 1500 * time.Millisecond
+	)
+	testcluster.Simulate(t, 1, func(t *testing.T) {
+		t.Helper()
+		c := testcluster.Start(t, 3, testcluster.Options{})
+		_, key := c.Account(100)
+		leader := c.WaitLeader()
+		slow := (leader + 1) % 3
+		c.WaitConverged()
+		c.Stop(slow)
+		c.Partition(leader, slow)
+		c.Sim().SlowDisk(slow, slowSync)
+		began := time.Now()
+		c.Restart(slow)
+		if took := time.Since(began); took <= longStart {
+			t.Fatalf("the start took only %s", took)
+		}
+		c.Sim().SlowDisk(slow, 0)
+		defer time.AfterFunc(heartbeatAfter, c.Heal).Stop()
+		if _, _, err := c.Client(slow, key).Put(content(1, 1000), 30); err != nil {
+			t.Error(err)
+		}
+	})
+}
+
 // TestUnknownOutcome repeats an upload through other nodes with the same
 // Idempotency-Key, as if the first answer had been lost. There must be one
 // reference and one charge.
