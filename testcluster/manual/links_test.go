@@ -22,6 +22,8 @@ var (
 	codePath = regexp.MustCompile("`((?:api|cluster|cmd|internal|node|storage|testcluster)/[\\w/]*\\.go)`")
 	// docsPath matches the path of a file of the manual, with an optional anchor.
 	docsPath = regexp.MustCompile(`\b(docs/[\w/-]+\.(?:md|ya?ml|json))\b(?:#([\w-]+))?`)
+	// testCommand matches a go test command that selects a test or a benchmark in one package.
+	testCommand = regexp.MustCompile("go test [^`\n]*-(run|bench) (\\w+) [^`\n]*?\\./([\\w/]+)")
 )
 
 // sourceTree is the root of the repository.
@@ -138,6 +140,31 @@ func TestLinks(t *testing.T) {
 				t.Errorf("%s: %v", page, err)
 			}
 		}
+	}
+}
+
+// TestGoTestCommands checks that the go test commands in the Markdown files select something. One that names the wrong
+// package would pass without running anything.
+func TestGoTestCommands(t *testing.T) {
+	t.Parallel()
+	tests, commands := sourceFiles(t, "_test.go"), 0
+	for _, page := range sourceFiles(t, ".md") {
+		for _, m := range testCommand.FindAllStringSubmatch(string(read(t, page)), -1) {
+			commands++
+			declaration, dir := "func "+m[2], m[3]
+			if m[1] == "bench" {
+				declaration = "func Benchmark" + m[2]
+			}
+			declares := func(file string) bool {
+				return path.Dir(file) == dir && strings.Contains(string(read(t, file)), declaration)
+			}
+			if !slices.ContainsFunc(tests, declares) {
+				t.Errorf("%s: %q runs nothing", page, m[0])
+			}
+		}
+	}
+	if commands == 0 {
+		t.Error("no go test command was found")
 	}
 }
 
