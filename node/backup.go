@@ -5,6 +5,7 @@ import (
 	"io"
 
 	"ringbin/node/errcode"
+	"ringbin/node/internal/periodic"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/content"
 	"ringbin/storage"
@@ -42,11 +43,17 @@ func (s *Snapshot) Close() { s.release() }
 // Snapshot returns the metadata. It includes every write that was acknowledged before
 // the call.
 func (s *Service) Snapshot(ctx context.Context, c accounts.Caller) (*Snapshot, error) {
-	if err := accounts.RequireBackupAccess("node.Snapshot", c); err != nil {
+	const op = "node.Snapshot"
+	if err := accounts.RequireBackupAccess(op, c); err != nil {
 		return nil, err
 	}
 	if err := s.n.reads.catchUp(ctx); err != nil {
 		return nil, err
+	}
+	founding, cancel := context.WithTimeout(ctx, catchUpTimeout)
+	defer cancel()
+	if !s.n.awaitFounding(founding) {
+		return nil, &storage.Error{Op: op, Kind: storage.KindUnavailable, Code: "no_leader", Text: "the cluster is still being founded: check that all its nodes are running"}
 	}
 	stream, err := s.n.fsm.OpenSnapshotStream()
 	if err != nil {
@@ -56,6 +63,21 @@ func (s *Service) Snapshot(ctx context.Context, c accounts.Caller) (*Snapshot, e
 		s.snapshots.recordRead()
 		s.n.reporter.backupRead.Store(s.n.clock.wallMillis())
 	}}, nil
+}
+
+// awaitFounding waits until this node knows its cluster's id and first settings, and reports whether it does before ctx
+// ends. An earlier backup would lack both, and could not be recorded because the cluster level is not raised yet.
+func (v *localView) awaitFounding(ctx context.Context) (founded bool) {
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	periodic.Repeat(ctx, followEvery, v.fsm.Watch, func(context.Context) {
+		// The first release stored no settings before the first ring, and a cluster without room for content has no ring.
+		if ring, _ := v.fsm.Ring(); v.clusterID() != "" && (ring != nil || v.fsm.HasAllSettings()) {
+			founded = true
+			stop()
+		}
+	})
+	return founded
 }
 
 // StoredBlob returns stored content for a backup, including content that was taken

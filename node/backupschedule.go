@@ -90,20 +90,10 @@ func (s *scheduledBackups) run(ctx context.Context, raft *cluster.Raft) {
 		return
 	}
 	s.Access.Owner = rand.Text() // not the node's id, which a copy of its data directory has, too
-	s.awaitFirstRing(ctx)
+	if !s.awaitFounding(ctx) {
+		return
+	}
 	periodic.Repeat(ctx, s.checkInterval(), raft.WatchLeadership, func(ctx context.Context) { s.backUpIfDue(ctx, raft) })
-}
-
-// awaitFirstRing waits until the cluster has its first ring, which is the last step of founding it. An earlier backup
-// would lack the first settings, and could not be recorded because the cluster level is not raised yet.
-func (s *scheduledBackups) awaitFirstRing(ctx context.Context) {
-	ctx, founded := context.WithCancel(ctx)
-	defer founded()
-	periodic.Repeat(ctx, s.checkInterval(), s.fsm.Watch, func(context.Context) {
-		if ring, _ := s.fsm.Ring(); ring != nil {
-			founded()
-		}
-	})
 }
 
 func (s *scheduledBackups) checkInterval() time.Duration {
