@@ -55,11 +55,25 @@ func addArgumentHints(cmd *cobra.Command) {
 			return exitcode.Usagef("%s needs %s, for example: %s", cmd.Name(), wanted, example)
 		case takesArguments:
 			return exitcode.Usagef("%w; for example: %s", err, example)
-		case len(args) == 1 && cmd.Flags().Lookup("data-dir") != nil:
-			return exitcode.Usagef("%s takes no arguments. Did you mean this? %s --data-dir %s", cmd.Name(), cmd.CommandPath(), args[0])
+		case len(args) == 1 && flagForArgument(cmd, args[0]) != "":
+			return exitcode.Usagef("%s takes no arguments. Did you mean this? %s --%s %s", cmd.Name(), cmd.CommandPath(), flagForArgument(cmd, args[0]), args[0])
 		}
 		return exitcode.Usagef("%s takes no arguments, but got %q; for example: %s", cmd.Name(), args[0], example)
 	}
+}
+
+// flagForArgument returns the name of the flag that a stray argument was probably meant for, or "".
+func flagForArgument(cmd *cobra.Command, arg string) string {
+	names := []string{"data-dir"}
+	if strings.Contains(arg, "://") {
+		names = []string{"url", "admin-url"}
+	}
+	for _, name := range names {
+		if cmd.Flags().Lookup(name) != nil {
+			return name
+		}
+	}
+	return ""
 }
 
 // suggestOption returns the option that a mistyped name probably means, or "". Case, hyphens and
