@@ -75,6 +75,17 @@ func (r *Replicator) clearLost(cid storage.CID) {
 	}
 }
 
+// isLostListOutdated reports whether one of [Replicator.LostBlobs] is no longer lost. Nothing tells this node when a drive
+// of another node returns, and asking for these blobs is much cheaper than a repair pass.
+func (r *Replicator) isLostListOutdated(ctx context.Context) bool {
+	listed := r.LostBlobs()
+	if len(listed) == 0 {
+		return false
+	}
+	lost, err := r.FindLost(ctx, listed)
+	return err == nil && len(lost) < len(listed)
+}
+
 // isListedLost reports whether some content is one of [Replicator.LostBlobs].
 func (r *Replicator) isListedLost(cid storage.CID) bool {
 	r.mu.Lock()

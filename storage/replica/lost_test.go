@@ -8,8 +8,10 @@ import (
 	"slices"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"ringbin/storage"
+	"ringbin/storage/blob"
 )
 
 func TestFindLost(t *testing.T) {
@@ -45,6 +47,36 @@ func TestFindLost(t *testing.T) {
 		c.r.o.CatchUp = nil
 		c.r.o.Standings = func(cids []storage.CID) ([]storage.Standing, error) { return make([]storage.Standing, len(cids)), nil }
 		want(nil)
+	})
+}
+
+// TestLostBlobReturnsElsewhere checks that a node fetches a lost blob soon after it reappears on another node, and that
+// it starts no extra pass until then.
+func TestLostBlobReturnsElsewhere(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, 3)
+		b := content(1, 900)
+		cid := c.keep(b)
+		c.keep(content(2, 900))
+		c.run()
+		synctest.Wait()
+		first := c.r.Status()
+		time.Sleep(3 * lostCheckEvery)
+		synctest.Wait()
+		if st := c.r.Status(); st.Lost != 2 || !st.Finished.Equal(first.Finished) {
+			t.Errorf("while both are lost: %+v, after the first pass %+v", st, first)
+		}
+
+		if _, err := c.nodes["n2"].store.Put(t.Context(), cid, bytes.NewReader(b), blob.Mark{Generation: 9}); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(lostCheckEvery + time.Second)
+		synctest.Wait()
+		c.mustHold(cid, "n1", "n2")
+		if st := c.r.Status(); st.Lost != 1 {
+			t.Errorf("after one has returned: %+v", st)
+		}
 	})
 }
 

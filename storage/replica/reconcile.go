@@ -15,6 +15,7 @@ const (
 	reconcileEvery = 10 * time.Minute
 	retryFirst     = time.Second // pause after a pass that left copies missing
 	retryMax       = time.Minute
+	lostCheckEvery = 30 * time.Second // see isLostListOutdated
 	pageSize       = 1000
 	pullsMax       = 4 // copies that are fetched at the same time
 	pullTimeout    = time.Hour
@@ -96,15 +97,19 @@ func (r *Replicator) Run(ctx context.Context) {
 		}
 		next := time.Now().Add(wait)
 		timer := time.NewTimer(wait)
+		lostCheck := time.NewTicker(max(lostCheckEvery, r.listing.total()))
 		for pass := false; !pass; {
 			select {
 			case <-ctx.Done():
 				timer.Stop()
+				lostCheck.Stop()
 				return
 			case <-timer.C:
 				pass = true
 			case <-r.kick:
 				pass = true
+			case <-lostCheck.C:
+				pass = r.isLostListOutdated(ctx)
 			case <-r.again:
 				if time.Until(next) > retry {
 					next = time.Now().Add(retry)
@@ -114,6 +119,7 @@ func (r *Replicator) Run(ctx context.Context) {
 			}
 		}
 		timer.Stop()
+		lostCheck.Stop()
 	}
 }
 
