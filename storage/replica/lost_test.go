@@ -80,6 +80,30 @@ func TestLostBlobReturnsElsewhere(t *testing.T) {
 	})
 }
 
+// TestRequestForReplacedReplicaStartsNoPass requests the whole replica of lost coded content, as a reader of it does.
+func TestRequestForReplacedReplicaStartsNoPass(t *testing.T) {
+	t.Parallel()
+	inCodedCluster(t, []int{3, 4, 5}, func(t *testing.T, c *codedCluster) {
+		t.Helper()
+		c.r.o.Standings = func(cids []storage.CID) ([]storage.Standing, error) {
+			standings := make([]storage.Standing, len(cids))
+			for i, cid := range cids {
+				standings[i] = storage.Standing{Referenced: true, Replaced: !cid.IsShard()}
+			}
+			return standings, nil
+		}
+		c.run()
+		synctest.Wait()
+		first := c.r.Status()
+		time.Sleep(time.Second)
+		c.r.RequestRepair(c.form.Content)
+		time.Sleep(retryMax)
+		if st := c.r.Status(); st.Lost != 1 || !st.Finished.Equal(first.Finished) {
+			t.Errorf("%+v, after the first pass %+v", st, first)
+		}
+	})
+}
+
 func TestRefillNeedsOneOwner(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -107,9 +107,7 @@ func (r *Replicator) runRepairQueue(ctx context.Context) {
 			if ctx.Err() != nil {
 				return
 			}
-			if err == nil {
-				r.clearLost(cid)
-			} else {
+			if err != nil {
 				r.o.Logger.Warn("requested replica not restored yet", "blob", cid, "err", err)
 				r.recordFetchFailure() // before repairQueue.allowRequeue, so that Status never omits the missing copy
 			}
@@ -127,6 +125,7 @@ func (r *Replicator) verifyOrRepair(ctx context.Context, cid storage.CID) error 
 	held, err := r.o.Owner.store.Verify(ctx, cid)
 	switch {
 	case held:
+		r.clearLost(cid)
 		return nil
 	case err != nil && storage.KindOf(err) != storage.KindCorrupt:
 		return err
@@ -135,5 +134,9 @@ func (r *Replicator) verifyOrRepair(ctx context.Context, cid storage.CID) error 
 	if err := r.locateSources(ctx, []*missingCopy{l}); err != nil {
 		return err
 	}
-	return r.pullFromAny(ctx, l)
+	if err := r.pullFromAny(ctx, l); err != nil {
+		return err
+	}
+	r.clearLost(cid)
+	return nil
 }
