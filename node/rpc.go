@@ -67,7 +67,7 @@ func (s rpcServer) StatBlobs(ctx context.Context, cids []storage.CID) ([]storage
 			return nil, err
 		}
 		if holdings[i] = h; h != storage.CopyGood {
-			s.n.replicas.RequestRepair(cid)
+			s.n.replicas.OnReportedMissing(cid)
 		}
 	}
 	return holdings, nil

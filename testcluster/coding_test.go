@@ -267,6 +267,29 @@ func TestRemainsOfUnreadableContentAreKept(t *testing.T) {
 	})
 }
 
+// TestLostContentStartsNoPasses counts the log line that every repair pass writes for lost content. The nodes keep asking
+// each other for that content, and their questions must not start passes.
+func TestLostContentStartsNoPasses(t *testing.T) {
+	t.Parallel()
+	lines := &logLines{text: "lost: no owner"}
+	withCoded(t, 3, storage.Scheme42, testcluster.Options{Log: lines}, func(c *codedRig) {
+		c.passGracePeriods(2)
+		pulled := c.pullThreeShards()
+		c.WaitFor("lost content", func() bool { return lines.Load() > 0 })
+		time.Sleep(90 * time.Second)
+		before := lines.Load()
+		time.Sleep(3 * time.Minute)
+		if n := lines.Load() - before; n > 0 {
+			c.t.Errorf("lost content was logged %d times between two periodic passes", n)
+		}
+		for _, p := range pulled {
+			c.ReturnDrive(p.node, p.drive)
+		}
+		c.waitSpread()
+		c.readEverywhere()
+	})
+}
+
 // TestUploadDoesNotRestOnShards uploads content again whose shards are too few.
 func TestUploadDoesNotRestOnShards(t *testing.T) {
 	t.Parallel()

@@ -66,11 +66,7 @@ func (r *Replicator) setLost(p *pass, whole bool, st *Status) {
 // clearLost is called when this node has a good copy of a blob again. If the blob was listed as lost,
 // clearLost schedules a repair pass, which updates that list and its alarm.
 func (r *Replicator) clearLost(cid storage.CID) {
-	r.mu.Lock()
-	_, lost := slices.BinarySearchFunc(r.lost, cid, storage.CID.Compare)
-	lost = lost || cid.IsShard() && slices.ContainsFunc(r.lost, cid.IsShardOf)
-	r.mu.Unlock()
-	if lost {
+	if r.isListedLost(cid) {
 		r.ScheduleReconcile()
 	}
 }
@@ -86,12 +82,12 @@ func (r *Replicator) isLostListOutdated(ctx context.Context) bool {
 	return err == nil && len(lost) < len(listed)
 }
 
-// isListedLost reports whether some content is one of [Replicator.LostBlobs].
+// isListedLost reports whether a blob is one of [Replicator.LostBlobs], or a shard of one.
 func (r *Replicator) isListedLost(cid storage.CID) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	_, lost := slices.BinarySearchFunc(r.lost, cid, storage.CID.Compare)
-	return lost
+	return lost || cid.IsShard() && slices.ContainsFunc(r.lost, cid.IsShardOf)
 }
 
 // LostBlobs returns the CIDs of up to 1000 contents that the last repair pass found lost. It never returns a shard.

@@ -104,6 +104,43 @@ func TestRequestForReplacedReplicaStartsNoPass(t *testing.T) {
 	})
 }
 
+// TestSurveyOfLostContentStartsNoPass also covers lost content that does not fit into the list.
+func TestSurveyOfLostContentStartsNoPass(t *testing.T) {
+	t.Parallel()
+	for _, count := range []int{1, lostListMax + 1} {
+		synctest.Test(t, func(t *testing.T) {
+			c := newCluster(t, 3)
+			for i := range count {
+				c.keep(content(uint64(i), 900))
+			}
+			c.run()
+			synctest.Wait()
+			first := c.r.Status()
+			for _, cid := range c.alive {
+				c.r.OnReportedMissing(cid)
+			}
+			time.Sleep(retryMax)
+			if st := c.r.Status(); st.Lost != int64(count) || !st.Finished.Equal(first.Finished) {
+				t.Errorf("with %d lost: %+v, after the first pass %+v", count, st, first)
+			}
+		})
+	}
+}
+
+func TestSurveyStartsRepairBesideLostContent(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, 3)
+		c.keep(content(1, 900))
+		c.run()
+		synctest.Wait()
+		missing := c.keep(content(2, 900), "n2")
+		c.r.OnReportedMissing(missing)
+		synctest.Wait()
+		c.mustHold(missing, "n1", "n2")
+	})
+}
+
 func TestRefillNeedsOneOwner(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

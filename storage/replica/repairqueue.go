@@ -88,6 +88,17 @@ func (r *Replicator) RequestRepair(cid storage.CID) {
 	}
 }
 
+// OnReportedMissing is like RequestRepair for a copy that a peer's survey has asked about, but ignores content that may
+// already count as lost. Peers ask about that all the time, and each failed repair would start a pass.
+func (r *Replicator) OnReportedMissing(cid storage.CID) {
+	r.mu.Lock()
+	unlisted := r.status.Lost > lostListMax
+	r.mu.Unlock()
+	if !unlisted && !r.isListedLost(cid) {
+		r.RequestRepair(cid)
+	}
+}
+
 // OnCorrupt requests the repair of a copy that failed a check. If the caller does not know which
 // copy failed, it passes the zero CID, and OnCorrupt schedules a Reconcile pass. It does not block.
 func (r *Replicator) OnCorrupt(cid storage.CID) {
