@@ -3,12 +3,15 @@ package main
 import (
 	"fmt"
 	"maps"
+	"net"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"ringbin/cmd/ringbin/internal/exitcode"
+	"ringbin/node/health"
 )
 
 // synonyms maps command names that users know from other programs to the equivalent ringbin commands.
@@ -39,13 +42,16 @@ func addArgumentHints(cmd *cobra.Command) {
 		addArgumentHints(sub)
 	}
 	check := cmd.Args
-	if check == nil || cmd.HasSubCommands() {
+	if check == nil {
 		return
 	}
 	cmd.Args = func(cmd *cobra.Command, args []string) error {
 		err := check(cmd, args)
 		if err == nil {
 			return nil
+		}
+		if cmd.HasSubCommands() && (len(args) != 1 || !isAddress(args[0]) || optionForArgument(cmd, args[0]) == "") {
+			return err // an unknown subcommand
 		}
 		example, _, _ := strings.Cut(strings.TrimSpace(cmd.Example), "\n")
 		example, _, _ = strings.Cut(example, "  #")
@@ -55,25 +61,40 @@ func addArgumentHints(cmd *cobra.Command) {
 			return exitcode.Usagef("%s needs %s, for example: %s", cmd.Name(), wanted, example)
 		case takesArguments:
 			return exitcode.Usagef("%w; for example: %s", err, example)
-		case len(args) == 1 && flagForArgument(cmd, args[0]) != "":
-			return exitcode.Usagef("%s takes no arguments. Did you mean this? %s --%s %s", cmd.Name(), cmd.CommandPath(), flagForArgument(cmd, args[0]), args[0])
+		case len(args) == 1 && optionForArgument(cmd, args[0]) != "":
+			return exitcode.Usagef("%s takes no arguments. Did you mean this? %s %s", cmd.Name(), cmd.CommandPath(), optionForArgument(cmd, args[0]))
 		}
 		return exitcode.Usagef("%s takes no arguments, but got %q; for example: %s", cmd.Name(), args[0], example)
 	}
 }
 
-// flagForArgument returns the name of the flag that a stray argument was probably meant for, or "".
-func flagForArgument(cmd *cobra.Command, arg string) string {
-	names := []string{"data-dir"}
-	if strings.Contains(arg, "://") {
+// optionForArgument returns the option that a stray argument was probably meant for, with its value, or "".
+func optionForArgument(cmd *cobra.Command, arg string) string {
+	var names []string
+	switch {
+	case isAddress(arg):
 		names = []string{"url", "admin-url"}
+		if !strings.Contains(arg, "://") {
+			arg = "http://" + arg
+		}
+	case strings.HasSuffix(arg, ".toml"):
+		names = []string{"config"}
+	case arg != "":
+		names = []string{"data-dir"}
 	}
 	for _, name := range names {
 		if cmd.Flags().Lookup(name) != nil {
-			return name
+			return "--" + name + " " + health.ShellQuote(arg)
 		}
 	}
 	return ""
+}
+
+// isAddress reports whether an argument is a URL or has the form host:port.
+func isAddress(arg string) bool {
+	_, port, _ := net.SplitHostPort(arg) // the port is empty after an error
+	_, err := strconv.ParseUint(port, 10, 16)
+	return err == nil || strings.Contains(arg, "://")
 }
 
 // suggestOption returns the option that a mistyped name probably means, or "". Case, hyphens and
