@@ -59,7 +59,7 @@ func (sr *statusReporter) status() peer.Status {
 		st.CertificateEnds, st.CertificateFile, st.CertificateFault = sr.certs.Expires(), sr.certs.File(), sr.certs.LoadError()
 	}
 	st.BallastOut, st.DiskSlow = sr.ballast.IsReleased(), sr.slow.CountRecent()+sr.logWrites.CountSlow()
-	st.LogWrite = sr.logWrites.MedianDuration().Microseconds()
+	st.LogWrite = sr.logWrites.HighDuration().Microseconds()
 	if raft, ok := sr.raft(); ok {
 		st.LogEntries = raft.LogEntryCount()
 	}

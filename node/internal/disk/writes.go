@@ -14,7 +14,7 @@ const (
 	writeSlow    = 400 * time.Millisecond
 
 	// A leader should hand over leadership if its median write takes at least leaderSlow, and at
-	// least leaderSlower times as long as another voter's.
+	// least leaderSlower times as long as another voter's second slowest.
 	leaderSlow   = 100 * time.Millisecond
 	leaderSlower = 4
 )
@@ -44,6 +44,23 @@ func (w *Writes) Add(took time.Duration) {
 // MedianDuration returns the median duration of the newest writes, so that single slow ones do not matter.
 // It returns 0 if there were too few writes in the last minutes.
 func (w *Writes) MedianDuration() time.Duration {
+	if took := w.sortedDurations(); took != nil {
+		return took[len(took)/2]
+	}
+	return 0
+}
+
+// HighDuration is like MedianDuration for the second slowest write. It is what a node reports to the leader, because
+// among equally slow disks one median of so few writes is often much lower than another by chance.
+func (w *Writes) HighDuration() time.Duration {
+	if took := w.sortedDurations(); took != nil {
+		return took[len(took)-2]
+	}
+	return 0
+}
+
+// sortedDurations returns the durations of the writes that count, or nil if there are too few.
+func (w *Writes) sortedDurations() []time.Duration {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	var took []time.Duration
@@ -53,10 +70,10 @@ func (w *Writes) MedianDuration() time.Duration {
 		}
 	}
 	if len(took) < writesMin {
-		return 0
+		return nil
 	}
 	slices.Sort(took)
-	return took[len(took)/2]
+	return took
 }
 
 // CountSlow returns the number of slow writes (writeSlow or longer) among the recorded writes of the last minute.
@@ -76,7 +93,7 @@ func (w *Writes) CountSlow() (n int64) {
 }
 
 // IsMuchFaster reports whether another node's disk is so much faster that it should take over
-// leadership. The arguments are the median write durations of the other node and of this one; 0
+// leadership. The arguments are the other node's [Writes.HighDuration] and this node's median; 0
 // means unknown. If all disks are slow, leadership stays.
 func IsMuchFaster(other, own time.Duration) bool {
 	return other > 0 && own >= leaderSlow && own >= leaderSlower*other

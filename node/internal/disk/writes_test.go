@@ -1,6 +1,7 @@
 package disk
 
 import (
+	"math/rand/v2"
 	"slices"
 	"testing"
 	"testing/synctest"
@@ -37,6 +38,25 @@ func TestUsualWrite(t *testing.T) {
 				}
 			})
 		})
+	}
+}
+
+func TestEquallySlowDisksAreNotMuchFaster(t *testing.T) {
+	t.Parallel()
+	random := rand.New(rand.NewPCG(1, 2))
+	var leader, slow, quick Writes
+	for i := range 10_000 {
+		leader.Add(time.Duration(random.Int64N(int64(time.Second))))
+		slow.Add(time.Duration(random.Int64N(int64(time.Second))))
+		if IsMuchFaster(slow.HighDuration(), leader.MedianDuration()) {
+			t.Fatalf("after %d writes, %v is much faster than %v", i, slow.HighDuration(), leader.MedianDuration())
+		}
+	}
+	for _, millis := range []int{1, 2, 900, 3, 4} {
+		quick.Add(time.Duration(millis) * time.Millisecond)
+	}
+	if !IsMuchFaster(quick.HighDuration(), leaderSlow) {
+		t.Errorf("one pause makes a quick disk count as %v", quick.HighDuration())
 	}
 }
 
