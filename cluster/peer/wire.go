@@ -219,7 +219,7 @@ type Status struct {
 	DiskSlow   int64  `cbor:"58,keyasint,omitempty"` // slow operations of its disk in the last minute
 	LogEntries uint64 `cbor:"59,keyasint,omitempty"` // entries in its Raft log
 	LogFailing bool   `cbor:"60,keyasint,omitempty"` // its log of API requests is incomplete
-	LogWrite   int64  `cbor:"61,keyasint,omitempty"` // microseconds that a write to its Raft log usually takes; 0: not known
+	LogWrite   int64  `cbor:"61,keyasint,omitempty"` // microseconds of the second slowest recent write to its Raft log (older programs: the median); 0: not known
 
 	// Level is the highest cluster feature level that the node's program supports. Older programs
 	// send 0.
