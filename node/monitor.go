@@ -127,12 +127,22 @@ func (mon *monitor) checkHealth(ctx context.Context) {
 	if raft, ok := mon.raft(); ok && ctx.Err() == nil && raft.IsLeader() && mon.skew.Load() != 0 {
 		// Only a leader whose clock agrees with the others may write times into log
 		// entries.
-		if err := transferLeadership(ctx, raft); err != nil {
+		if err := mon.acceptUnconfirmed(transferLeadership(ctx, raft)); err != nil {
 			mon.logger.Warn("failed to transfer leadership away from a node with a wrong clock", "err", err)
 		}
 	} else if ok && ctx.Err() == nil && raft.IsLeader() {
 		mon.transferLeadershipIfDiskSlow(ctx, raft, statuses)
 	}
+}
+
+// acceptUnconfirmed returns the error of a transfer of leadership if the transfer is known to have failed, and only logs
+// it otherwise. The old leader must write the new term to step down, which on a slow disk takes longer than Raft waits.
+func (mon *monitor) acceptUnconfirmed(err error) error {
+	if err == nil || storage.KindOf(err) != storage.KindUnknown {
+		return err
+	}
+	mon.logger.Warn("the transfer of leadership is not confirmed yet, and may have succeeded", "err", err)
+	return nil
 }
 
 // reactToSilentMembers tells Raft whether a quorum has responded, and closes the idle connections when a member has

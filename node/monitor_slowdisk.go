@@ -67,7 +67,7 @@ func (mon *monitor) transferLeadershipIfDiskSlow(ctx context.Context, raft *clus
 	}
 	mon.logger.Warn("transferring leadership to a node with a faster disk", "log_write", own)
 	mon.slowDisk.recordLeadershipTransfer() // a failed attempt counts too: Raft accepts no entries during it
-	if err := transferLeadership(ctx, raft, quick...); err != nil {
+	if err := mon.acceptUnconfirmed(transferLeadership(ctx, raft, quick...)); err != nil {
 		mon.logger.Warn("failed to transfer leadership away from a slow disk", "err", err)
 	}
 }

@@ -1,9 +1,13 @@
 package node
 
 import (
+	"log/slog"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"ringbin/storage"
 )
 
 func TestLeaveSlowDisk(t *testing.T) {
@@ -32,4 +36,25 @@ func TestLeaveSlowDisk(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestTransferWithUnknownOutcomeIsNoFailure(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		name           string
+		err            error
+		failed, logged bool
+	}{
+		{name: "confirmed"},
+		{name: "timed out", err: &storage.Error{Op: "transfer", Kind: storage.KindUnknown}, logged: true},
+		{name: "refused", err: &storage.Error{Op: "transfer", Kind: storage.KindUnavailable}, failed: true},
+	} {
+		var log strings.Builder
+		logger := slog.New(slog.NewTextHandler(&log, nil))
+		mon := &monitor{monitorOptions: monitorOptions{localView: &localView{logger: logger}}}
+		err := mon.acceptUnconfirmed(c.err)
+		if (err != nil) != c.failed || strings.Contains(log.String(), "may have succeeded") != c.logged {
+			t.Errorf("%s: returned %v and logged %q", c.name, err, log.String())
+		}
+	}
 }
