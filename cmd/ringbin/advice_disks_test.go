@@ -58,19 +58,22 @@ var diskAdviceCases = []adviceCase{
 	},
 	{
 		code: health.CodeLogFull, realTime: true, volumeBytes: 128 << 20,
+		// A failed write to Pebble's WAL ends the process. The Raft log leaves it an eighth of the ballast, which must
+		// last for all entries that still fit into the log's file.
+		configure: func(_ *operator, _ int, c *node.Config) { c.BallastBytes = 8 << 20 },
 		provoke: func(o *operator) {
 			other, err := os.Create(filepath.Join(o.DataDir(0), "..", "other"))
 			o.must(err)
 			defer func() { o.must(other.Close()) }()
 			writes := 0
 			o.until("full Raft log", func() string {
-				for err = nil; err == nil; {
-					_, err = other.Write(make([]byte, 64<<10))
-				}
-				if !errors.Is(err, syscall.ENOSPC) {
-					o.must(err)
-				}
-				for accepted := true; accepted; writes++ { // until the log's file has to grow
+				for accepted := true; accepted; writes++ { // until the log has used its share of the ballast
+					for err = nil; err == nil; {
+						_, err = other.Write(make([]byte, 64<<10))
+					}
+					if !errors.Is(err, syscall.ENOSPC) {
+						o.must(err)
+					}
 					a, err := o.Operator(0).Do(http.MethodPatch, "/api/admin/settings", jsonBody, strings.NewReader(fmt.Sprintf(`{"contact":"a%d@example.com"}`, writes)))
 					accepted = err == nil && a.Status == http.StatusOK
 				}
