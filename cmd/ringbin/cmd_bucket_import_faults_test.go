@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -73,6 +74,51 @@ func TestBucketImportRepairsLostContent(t *testing.T) { //nolint:paralleltest //
 	m.to.must("s3", "DELETE /mail/a", "")
 	m.run(exitcode.OK)
 	m.run(exitcode.OK, "--verify")
+}
+
+// TestBucketImportOfARefusedSetting lets ringbin refuse a setting, and then undoes the change at the source.
+func TestBucketImportOfARefusedSetting(t *testing.T) { //nolint:paralleltest // whole clusters, which look for leaked goroutines
+	m := startMigration(t)
+	tag := func(h *host, bucket, value string) {
+		h.must("s3", "PUT /"+bucket+"?tagging", "<Tagging><TagSet><Tag><Key>team</Key><Value>"+value+"</Value></Tag></TagSet></Tagging>")
+	}
+	for _, test := range []struct {
+		bucket   string
+		applied  bool // the first attempt takes effect, but its response is lost
+		readable bool // the setting can be read after that attempt
+		want     string
+	}{
+		{"applied", true, true, "first"},
+		{"applied-and-unreadable", true, false, "first"},
+		{"not-applied", false, true, "own"},
+	} {
+		m.from.must("s3", "PUT /"+test.bucket, "")
+		tag(m.from, test.bucket, "first")
+		m.run(exitcode.OK, test.bucket)
+
+		tag(m.from, test.bucket, "second")
+		var tried atomic.Bool
+		m.target.on(`\?tagging`, func(w http.ResponseWriter, r *http.Request, pass func() *httptest.ResponseRecorder) {
+			switch {
+			case r.Method == http.MethodGet && (test.readable || !tried.Load()):
+				relay(w, pass())
+			case !tried.Swap(true) && test.applied:
+				pass()
+				w.WriteHeader(http.StatusBadGateway)
+			default:
+				w.WriteHeader(http.StatusForbidden)
+			}
+		})
+		m.run(exitcode.Failed, test.bucket)
+		m.target.on("", nil)
+
+		if !test.applied {
+			tag(m.to, test.bucket, "own")
+		}
+		tag(m.from, test.bucket, "first")
+		m.run(exitcode.OK, test.bucket)
+		contains(t, m.to.ask("s3", "GET /"+test.bucket+"?tagging", "").Body, "<Value>"+test.want+"<")
+	}
 }
 
 func TestBucketImportIntoADeletedAccount(t *testing.T) { //nolint:paralleltest // whole clusters, which look for leaked goroutines

@@ -1,6 +1,7 @@
 package transfer
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -300,15 +301,22 @@ func (b *bucketImport) writeSetting(ctx context.Context, name, text string) erro
 	err := b.to.retry(ctx, func(c *client.Client) error {
 		return destination{name: b.name, want: b.settings.want}.putSetting(ctx, c, name, text)
 	})
-	if status := httpStatusOf(err); status >= http.StatusBadRequest && status < http.StatusInternalServerError {
+	if status := httpStatusOf(err); err != nil && (status < http.StatusBadRequest || status >= http.StatusInternalServerError) {
+		return err
+	}
+	var stored string
+	readErr := b.to.retry(ctx, func(c *client.Client) (err error) {
+		stored, _, err = readBucketSetting(ctx, c, b.name, name)
+		return err
+	})
+	if readErr != nil {
+		return cmp.Or(err, readErr)
+	}
+	// A refusal may answer the retry of a request that took effect, so only the setting itself shows that it is unchanged.
+	if err != nil && stored == b.has[name] {
 		b.record.Settings[name] = was
 		return errors.Join(err, b.saveRecord(ctx))
 	}
-	if err != nil {
-		return err
-	}
-	return b.to.retry(ctx, func(c *client.Client) (err error) {
-		b.has[name], _, err = readBucketSetting(ctx, c, b.name, name)
-		return err
-	})
+	b.has[name] = stored
+	return err
 }
