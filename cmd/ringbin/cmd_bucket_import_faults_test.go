@@ -76,48 +76,58 @@ func TestBucketImportRepairsLostContent(t *testing.T) { //nolint:paralleltest //
 	m.run(exitcode.OK, "--verify")
 }
 
-// TestBucketImportOfARefusedSetting lets ringbin refuse a setting, and then undoes the change at the source.
+// TestBucketImportOfARefusedSetting lets ringbin refuse a new setting, which the source then removes again.
+// The next run must remove what the import has set, and keep what the owner has set.
 func TestBucketImportOfARefusedSetting(t *testing.T) { //nolint:paralleltest // whole clusters, which look for leaked goroutines
 	m := startMigration(t)
 	tag := func(h *host, bucket, value string) {
 		h.must("s3", "PUT /"+bucket+"?tagging", "<Tagging><TagSet><Tag><Key>team</Key><Value>"+value+"</Value></Tag></TagSet></Tagging>")
 	}
+	passOn := func(w http.ResponseWriter, _ *http.Request, pass func() *httptest.ResponseRecorder) { relay(w, pass()) }
+	loseResponse := func(w http.ResponseWriter, _ *http.Request, pass func() *httptest.ResponseRecorder) {
+		pass()
+		w.WriteHeader(http.StatusBadGateway)
+	}
+	loseRequest, refuse := respondWith(http.StatusBadGateway, ""), respondWith(http.StatusForbidden, "")
 	for _, test := range []struct {
-		bucket   string
-		applied  bool // the first attempt takes effect, but its response is lost
-		readable bool // the setting can be read after that attempt
-		want     string
+		bucket      string
+		first, read fault // of the first write, and of the reads after it; later writes are refused
+		code        int
+		ownerSets   bool
 	}{
-		{"applied", true, true, "first"},
-		{"applied-and-unreadable", true, false, "first"},
-		{"not-applied", false, true, "own"},
+		{"applied", loseResponse, passOn, exitcode.OK, false},
+		{"applied-then-replaced", loseResponse, passOn, exitcode.OK, true},
+		{"applied-unreadable", loseResponse, refuse, exitcode.Failed, false},
+		{"applied-proxy-404", loseResponse, respondWith(http.StatusNotFound, "<html>Not Found</html>"), exitcode.Failed, false},
+		{"applied-bucket-404", loseResponse, respondWith(http.StatusNotFound, "<Error><Code>NoSuchBucket</Code></Error>"), exitcode.Failed, false},
+		{"refused", refuse, passOn, exitcode.Failed, true},
+		{"refused-unreadable", refuse, refuse, exitcode.Failed, true},
+		{"retry-refused", loseRequest, passOn, exitcode.Failed, true},
 	} {
 		m.from.must("s3", "PUT /"+test.bucket, "")
-		tag(m.from, test.bucket, "first")
-		m.run(exitcode.OK, test.bucket)
-
-		tag(m.from, test.bucket, "second")
+		tag(m.from, test.bucket, "source")
 		var tried atomic.Bool
 		m.target.on(`\?tagging`, func(w http.ResponseWriter, r *http.Request, pass func() *httptest.ResponseRecorder) {
 			switch {
-			case r.Method == http.MethodGet && (test.readable || !tried.Load()):
-				relay(w, pass())
-			case !tried.Swap(true) && test.applied:
-				pass()
-				w.WriteHeader(http.StatusBadGateway)
+			case r.Method == http.MethodGet:
+				test.read(w, r, pass)
+			case tried.Swap(true):
+				refuse(w, r, pass)
 			default:
-				w.WriteHeader(http.StatusForbidden)
+				test.first(w, r, pass)
 			}
 		})
-		m.run(exitcode.Failed, test.bucket)
+		code, _, _ := m.try(test.bucket)
+		same(t, test.bucket+": exit status", code, test.code)
 		m.target.on("", nil)
 
-		if !test.applied {
+		if test.ownerSets {
 			tag(m.to, test.bucket, "own")
 		}
-		tag(m.from, test.bucket, "first")
-		m.run(exitcode.OK, test.bucket)
-		contains(t, m.to.ask("s3", "GET /"+test.bucket+"?tagging", "").Body, "<Value>"+test.want+"<")
+		m.from.must("s3", "DELETE /"+test.bucket+"?tagging", "")
+		m.try(test.bucket)
+		tags := m.to.ask("s3", "GET /"+test.bucket+"?tagging", "").Body
+		same(t, test.bucket+": has the source's tag, the owner's", [2]bool{strings.Contains(tags, ">source<"), strings.Contains(tags, ">own<")}, [2]bool{false, test.ownerSets})
 	}
 }
 

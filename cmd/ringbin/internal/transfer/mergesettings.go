@@ -8,8 +8,10 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
+	"net/http/httptrace"
 	"net/url"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"ringbin/api/client"
@@ -298,25 +300,31 @@ func (b *bucketImport) writeSetting(ctx context.Context, name, text string) erro
 	if err := b.saveRecord(ctx); err != nil {
 		return err
 	}
+	var sent atomic.Int64
+	counted := httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{WroteHeaders: func() { sent.Add(1) }})
 	err := b.to.retry(ctx, func(c *client.Client) error {
-		return destination{name: b.name, want: b.settings.want}.putSetting(ctx, c, name, text)
+		return destination{name: b.name, want: b.settings.want}.putSetting(counted, c, name, text)
 	})
-	if status := httpStatusOf(err); err != nil && (status < http.StatusBadRequest || status >= http.StatusInternalServerError) {
+	refused := httpStatusOf(err) >= http.StatusBadRequest && httpStatusOf(err) < http.StatusInternalServerError
+	if err != nil && !refused {
 		return err
 	}
-	var stored string
-	readErr := b.to.retry(ctx, func(c *client.Client) (err error) {
-		stored, _, err = readBucketSetting(ctx, c, b.name, name)
-		return err
-	})
-	if readErr != nil {
-		return cmp.Or(err, readErr)
+	stored := b.has[name]
+	if !refused || sent.Load() != 1 { // a refusal may answer the retry of a request that took effect
+		readErr := b.to.retry(ctx, func(c *client.Client) (err error) {
+			stored, _, err = readBucketSetting(ctx, c, b.name, name)
+			return err
+		})
+		if readErr != nil {
+			return cmp.Or(err, readErr)
+		}
 	}
-	// A refusal may answer the retry of a request that took effect, so only the setting itself shows that it is unchanged.
-	if err != nil && stored == b.has[name] {
+	if refused && stored == b.has[name] {
 		b.record.Settings[name] = was
-		return errors.Join(err, b.saveRecord(ctx))
+		return cmp.Or(b.saveRecord(ctx), err)
 	}
-	b.has[name] = stored
+	if b.has[name] = stored; settingDigest(stored) == settingDigest(text) {
+		return nil
+	}
 	return err
 }

@@ -3,6 +3,7 @@ package transfer
 import (
 	"context"
 	"encoding/xml"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -163,7 +164,7 @@ func readBucketSetting(ctx context.Context, s3 *client.Client, bucket, name stri
 		Inside string `xml:",innerxml"`
 	}
 	switch {
-	case httpStatusOf(err) == http.StatusNotFound:
+	case isUnset(err):
 		return "", h, nil
 	case err != nil:
 		return "", h, err
@@ -173,6 +174,12 @@ func readBucketSetting(ctx context.Context, s3 *client.Client, bucket, name stri
 		return "", h, nil
 	}
 	return string(text), h, nil
+}
+
+// isUnset reports whether an error says that a bucket lacks a setting. A proxy's 404, or one for the bucket, does not.
+func isUnset(err error) bool {
+	e, ok := errors.AsType[*client.Error](err)
+	return ok && e.Code() != "NoSuchBucket" && (strings.HasPrefix(e.Code(), "NoSuch") || strings.HasSuffix(e.Code(), "NotFoundError"))
 }
 
 // objectPath returns the path of an object with a query.
