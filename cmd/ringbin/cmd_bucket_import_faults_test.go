@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"ringbin/api/s3"
 	"ringbin/cmd/ringbin/internal/exitcode"
 	"ringbin/node"
 	"ringbin/storage"
@@ -74,6 +75,27 @@ func TestBucketImportRepairsLostContent(t *testing.T) { //nolint:paralleltest //
 	m.to.must("s3", "DELETE /mail/a", "")
 	m.run(exitcode.OK)
 	m.run(exitcode.OK, "--verify")
+}
+
+// TestBucketImportTakesNoProxy404ForAnUnsetSetting lets a proxy answer for a setting or the record of an imported bucket.
+func TestBucketImportTakesNoProxy404ForAnUnsetSetting(t *testing.T) { //nolint:paralleltest // whole clusters, which look for leaked goroutines
+	m := startMigration(t)
+	m.from.must("s3", "PUT /mail", "")
+	m.from.must("s3", "PUT /mail?tagging", "<Tagging><TagSet><Tag><Key>team</Key><Value>post</Value></Tag></TagSet></Tagging>")
+	m.run(exitcode.OK)
+	for _, test := range []struct {
+		proxy    *faultyProxy
+		resource string
+	}{{m.source, "versioning"}, {m.source, "object-lock"}, {m.source, "tagging"}, {m.target, s3.ImportResource}} {
+		test.proxy.on(`^GET /mail/?\?`+test.resource, respondWith(http.StatusNotFound, "404 page not found"))
+		code, _, _ := m.try()
+		test.proxy.on("", nil)
+		same(t, test.resource+": exit status", code, exitcode.Failed)
+		same(t, test.resource+": the tags", m.to.ask("s3", "GET /mail?tagging", "").Status, http.StatusOK)
+		m.run(exitcode.OK)
+	}
+	m.source.on(`\?(cors|lifecycle)`, respondWith(http.StatusNotFound, "")) // as Garage reports that they are unset
+	m.run(exitcode.OK)
 }
 
 // TestBucketImportOfARefusedSetting lets ringbin refuse a new setting, which the source then removes again.

@@ -62,7 +62,7 @@ func readClusterLimits(ctx context.Context, s3 *client.Client) (l s3api.ImportLi
 
 func readEncryption(ctx context.Context, s3 *client.Client, bucket string) (meta.BucketEncryption, error) {
 	text, _, err := call(ctx, s3, client.Request{Path: "/" + url.PathEscape(bucket) + "?" + encryptionResource})
-	if httpStatusOf(err) == http.StatusNotFound || isUnsupported(err) {
+	if isUnset(err) || isUnsupported(err) {
 		err = nil
 	}
 	return parseEncryption(string(text)), err
@@ -149,6 +149,9 @@ func (b *bucketImport) readSourceEncryption(ctx context.Context) error {
 
 // mergeEncryption gives the bucket the source's encryption, and reports whether it lacked any of it.
 func (b *bucketImport) mergeEncryption(ctx context.Context) (lacked bool, err error) {
+	if !b.exists && b.DryRun {
+		return b.settings.encryption != meta.BucketEncryption{}, nil
+	}
 	err = b.to.retry(ctx, func(c *client.Client) (err error) {
 		lacked, err = addEncryption(ctx, c, b.name, b.settings.encryption, b.writes())
 		return err

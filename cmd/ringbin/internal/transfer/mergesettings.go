@@ -57,7 +57,7 @@ func (b *bucketImport) readRingbinSettings(ctx context.Context) error {
 
 func (b *bucketImport) readRecord(ctx context.Context) error {
 	text, _, err := b.to.call(ctx, client.Request{Path: b.to.path() + "?" + s3api.ImportResource})
-	if httpStatusOf(err) == http.StatusNotFound {
+	if isUnset(err) {
 		return nil
 	}
 	if err == nil && (json.Unmarshal(text, &b.record) != nil || b.record.Settings == nil) {

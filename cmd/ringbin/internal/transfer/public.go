@@ -32,7 +32,7 @@ func (r *run) dropDormantAccess(ctx context.Context, s3 *client.Client, b *entry
 		delete(b.Settings, "acl")
 	}
 	switch policy, _, err := call(ctx, s3, onlyEffective(client.Request{Path: path + "?policy"})); {
-	case httpStatusOf(err) == http.StatusNotFound:
+	case isUnset(err):
 		delete(b.Settings, "policy")
 	case err != nil:
 		return err

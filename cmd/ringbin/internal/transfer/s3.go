@@ -176,7 +176,7 @@ func readBucketSetting(ctx context.Context, s3 *client.Client, bucket, name stri
 	return string(text), h, nil
 }
 
-// isUnset reports whether an error says that a bucket lacks a setting. A proxy's 404, or one for the bucket, does not.
+// isUnset reports whether an error means that a bucket lacks a setting. A proxy's 404, or one for the bucket, does not.
 func isUnset(err error) bool {
 	e, ok := errors.AsType[*client.Error](err)
 	return ok && e.Code() != "NoSuchBucket" && (strings.HasPrefix(e.Code(), "NoSuch") || strings.HasSuffix(e.Code(), "NotFoundError"))

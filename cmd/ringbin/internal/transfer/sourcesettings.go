@@ -135,7 +135,8 @@ func isUnsupported(err error) bool {
 // readSourceSetting returns the document of a subresource, or "" if it is not set.
 func (b *bucketImport) readSourceSetting(ctx context.Context, name string) (string, http.Header, error) {
 	text, h, err := b.from.call(ctx, onlyEffective(client.Request{Path: b.from.path() + "?" + name}))
-	if httpStatusOf(err) == http.StatusNotFound || isUnsupported(err) {
+	lacksCode := name == "cors" || name == "lifecycle" || name == "website" // Garage's 404 for these has no body
+	if isUnset(err) || isUnsupported(err) || lacksCode && httpStatusOf(err) == http.StatusNotFound {
 		return "", h, nil
 	}
 	root := parseXML(string(text))
