@@ -59,6 +59,7 @@ if [ -z "${SUITES_WORK:-}" ]; then
 fi
 
 cd "$SUITES_WORK"
+unset AWS_CA_BUNDLE # rclone fails if it is set, even over HTTP
 ip link set lo up
 echo '127.0.0.1 localhost s3.test' >hosts
 mount --bind hosts /etc/hosts

@@ -32,6 +32,8 @@ class Server:
         # With the parameter ChecksumMode, boto3 would reject Garage's composite checksums.
         client.meta.events.register("before-sign.s3.GetObject",
                                     lambda request, **_: request.headers.add_header("x-amz-checksum-mode", "ENABLED"))
+        # MinIO answers "Expect" on an empty upload in a way that makes boto3 stall, and lose the next response's headers.
+        client.meta.events.register("before-sign.s3", lambda request, **_: request.headers.__delitem__("Expect"))
         return client
 
 
