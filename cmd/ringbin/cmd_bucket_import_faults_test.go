@@ -84,13 +84,20 @@ func TestBucketImportTakesNoProxy404ForAnUnsetSetting(t *testing.T) { //nolint:p
 	m.from.must("s3", "PUT /mail?tagging", "<Tagging><TagSet><Tag><Key>team</Key><Value>post</Value></Tag></TagSet></Tagging>")
 	m.run(exitcode.OK)
 	for _, test := range []struct {
-		proxy    *faultyProxy
-		resource string
-	}{{m.source, "versioning"}, {m.source, "object-lock"}, {m.source, "tagging"}, {m.target, s3.ImportResource}} {
+		proxy           *faultyProxy
+		resource, named string
+	}{
+		{m.source, "versioning", "its versioning configuration"},
+		{m.source, "object-lock", "its object-lock configuration"},
+		{m.source, "tagging", "tagging: it cannot be read"},
+		{m.source, "encryption", "encryption: it cannot be read"},
+		{m.target, "cors", "its cors configuration"},
+		{m.target, s3.ImportResource, "its record of earlier imports"},
+	} {
 		test.proxy.on(`^GET /mail/?\?`+test.resource, respondWith(http.StatusNotFound, "404 page not found"))
-		code, _, _ := m.try()
+		_, message := m.run(exitcode.Failed)
 		test.proxy.on("", nil)
-		same(t, test.resource+": exit status", code, exitcode.Failed)
+		contains(t, message, test.named)
 		same(t, test.resource+": the tags", m.to.ask("s3", "GET /mail?tagging", "").Status, http.StatusOK)
 		m.run(exitcode.OK)
 	}

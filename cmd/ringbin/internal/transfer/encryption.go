@@ -132,8 +132,10 @@ func (b *bucketImport) readSourceEncryption(ctx context.Context) error {
 	switch {
 	case err != nil && !isItemError(err):
 		return err
-	case err != nil && httpStatusOf(err) != http.StatusBadRequest: // some servers reject what they do not know
+	case httpStatusOf(err) == http.StatusForbidden:
 		b.addRemark("bucket %s: the source does not tell this key whether it has default encryption, so none is carried over", b.name)
+	case err != nil && httpStatusOf(err) != http.StatusBadRequest: // some servers reject what they do not know
+		b.settings.drop(encryptionResource, "it cannot be read: %v", err)
 	case !want.ByDefault, algorithm == sseAlgorithm && (b.cluster.Encryption.IsOn() || b.cluster.EncryptedVolumes):
 	case b.cluster.Encryption.IsOn():
 		b.addRemark("bucket %s: new objects are %s", b.name, lossKMS)

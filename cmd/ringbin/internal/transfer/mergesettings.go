@@ -60,10 +60,13 @@ func (b *bucketImport) readRecord(ctx context.Context) error {
 	if isUnset(err) {
 		return nil
 	}
-	if err == nil && (json.Unmarshal(text, &b.record) != nil || b.record.Settings == nil) {
+	if err != nil {
+		return fmt.Errorf("reading its record of earlier imports: %w", err)
+	}
+	if json.Unmarshal(text, &b.record) != nil || b.record.Settings == nil {
 		return skipItemError("its record of earlier imports is not valid")
 	}
-	return err
+	return nil
 }
 
 func (b *bucketImport) saveRecord(ctx context.Context) error {

@@ -145,7 +145,7 @@ func readBucketSettings(ctx context.Context, s3 *client.Client, bucket string) (
 	for _, name := range settings {
 		text, h, err := readBucketSetting(ctx, s3, bucket, name)
 		if err != nil {
-			return nil, err
+			return nil, fmt.Errorf("reading its %s configuration: %w", name, err)
 		}
 		if size := h.Get(transitionSize); size != "" && size != transitionSizeDefault {
 			all[transitionSize] = size
