@@ -105,6 +105,31 @@ func TestBucketImportTakesNoProxy404ForAnUnsetSetting(t *testing.T) { //nolint:p
 	m.run(exitcode.OK)
 }
 
+// TestBucketImportOfAnUnreadableACL has objects that are public only through their bucket's ACL. With an ACL of their own,
+// they would stay public after the bucket has become private.
+func TestBucketImportOfAnUnreadableACL(t *testing.T) { //nolint:paralleltest // whole clusters, which look for leaked goroutines
+	m := startMigration(t)
+	m.from.must("s3", "PUT /mail", "")
+	m.from.must("s3", "PUT /mail/inherits", "text")
+	for _, status := range []int{http.StatusForbidden, http.StatusNotFound} {
+		m.from.must("s3", "PUT /mail?acl", "", "X-Amz-Acl", "public-read")
+		m.run(exitcode.OK)
+		same(t, "in a public bucket", m.to.ask("", "GET /mail/inherits", "").Status, http.StatusOK)
+
+		added := fmt.Sprint("/mail/added-", status)
+		m.from.must("s3", "PUT "+added, "text")
+		m.source.on(`^GET /mail/?\?acl`, respondWith(status, ""))
+		m.run(exitcode.Failed)
+		m.source.on("", nil)
+		m.from.must("s3", "PUT /mail?acl", "", "X-Amz-Acl", "private")
+		m.run(exitcode.OK)
+		for _, path := range []string{"/mail/inherits", added} {
+			same(t, path+" in a private bucket", m.to.ask("", "GET "+path, "").Status, http.StatusForbidden)
+		}
+		m.run(exitcode.OK, "--verify")
+	}
+}
+
 // TestBucketImportOfARefusedSetting lets ringbin refuse a new setting, which the source then removes again.
 // The next run must remove what the import has set, and keep what the owner has set.
 func TestBucketImportOfARefusedSetting(t *testing.T) { //nolint:paralleltest // whole clusters, which look for leaked goroutines

@@ -160,7 +160,10 @@ func (b *bucketImport) readACL(ctx context.Context, side *remote, v version, d *
 		if public, err = b.isPublicAtSource(ctx, v); err != nil {
 			return err
 		}
-		if !public && (v.Latest || b.settings.want["acl"] == "") {
+		switch {
+		case b.settings.restricted:
+			d.losses = append(d.losses, "private despite their public ACL, because the bucket's policy or ACL is not carried over")
+		case !public && (v.Latest || b.settings.want["acl"] == ""):
 			d.losses = append(d.losses, "private despite their public ACL, because the source does not serve them to anonymous clients")
 		}
 	}

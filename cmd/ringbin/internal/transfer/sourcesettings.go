@@ -117,7 +117,8 @@ type sourceSettings struct {
 
 	rules  []meta.ExpiryRule // of want["lifecycle"]
 	grants []meta.Grant      // of want["policy"]
-	// restricted is true if the policy may forbid reads in ways that ringbin cannot enforce. Nothing is public then.
+	// restricted is true if the policy may forbid reads in ways that ringbin cannot enforce, or if the bucket's ACL is
+	// unknown. No ACL is public then.
 	restricted bool
 	isRingbin  bool // its ACLs mean the same as here, and it reports only those that are in effect
 	hasACLs    bool // objects can be public by their own ACL
@@ -368,6 +369,8 @@ func parseACL(text string) (l accessList) {
 func (s *sourceSettings) reduceACL() {
 	acl := parseACL(s.want["acl"])
 	s.hasACLs = (s.unreadable["acl"] || acl.owned) && !ignoresACLs(s.want) && !strings.Contains(s.want["ownershipControls"], "BucketOwnerEnforced")
+	// An object's ACL may then be inherited. As its own, it would keep the object public after the bucket has become private.
+	s.restricted = s.restricted || s.unreadable["acl"]
 	s.want["acl"] = ""
 	if acl.others {
 		s.drop("acl", "ringbin has no grants to other users or groups")
