@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"net/http/httptest"
+	"path/filepath"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -128,6 +129,25 @@ func TestBucketImportOfAnUnreadableACL(t *testing.T) { //nolint:paralleltest // 
 		}
 		m.run(exitcode.OK, "--verify")
 	}
+}
+
+// TestBucketImportSharesItsDirectory lets another import end, and clean up the directory for version ids, during this one.
+func TestBucketImportSharesItsDirectory(t *testing.T) { //nolint:paralleltest // whole clusters, which look for leaked goroutines
+	m := startMigration(t)
+	for _, bucket := range []string{"/mail", "/other"} {
+		m.from.must("s3", "PUT "+bucket, "")
+		m.from.must("s3", "PUT "+bucket+"?versioning", enableVersions)
+		m.from.must("s3", "PUT "+bucket+"/a", "text")
+	}
+	m.target.on(`^PUT /mail/a`, func(w http.ResponseWriter, _ *http.Request, pass func() *httptest.ResponseRecorder) {
+		if code, _, message := m.try("other"); code != exitcode.OK {
+			t.Errorf("the other import: exit status %d: %s", code, message)
+		}
+		relay(w, pass())
+	})
+	m.run(exitcode.OK, "mail")
+	files, _ := filepath.Glob(filepath.Join(m.dir, "*"))
+	same(t, "the files", files, []string{filepath.Join(m.dir, "mail.jsonl"), filepath.Join(m.dir, "other.jsonl")})
 }
 
 // TestBucketImportOfARefusedSetting lets ringbin refuse a new setting, which the source then removes again.

@@ -359,7 +359,11 @@ func (d *directory) writeJSON(name string, v any) error {
 // writeAtomically creates or replaces a file atomically.
 func (d *directory) writeAtomically(name string, fill func(io.Writer) error) error {
 	part := path.Join(partFolder, rand.Text())
-	f, err := d.root.OpenFile(part, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	create := func() (*os.File, error) { return d.root.OpenFile(part, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600) }
+	f, err := create()
+	if errors.Is(err, fs.ErrNotExist) && d.root.MkdirAll(partFolder, 0o700) == nil { // imports can share a directory, and each removes the folder
+		f, err = create()
+	}
 	if err != nil {
 		return err
 	}

@@ -289,7 +289,7 @@ func (im *serverImport) prepareRun(buckets []*bucketImport) (err error) {
 }
 
 func (im *serverImport) closeVersionIDs() {
-	_ = im.versionIDs.root.Remove(partFolder) // unless another import is using it
+	_ = im.versionIDs.root.Remove(partFolder) // unless another import is writing a file
 	im.versionIDs.close()
 }
 
