@@ -131,6 +131,46 @@ func TestBucketImportOfAnUnreadableACL(t *testing.T) { //nolint:paralleltest // 
 	}
 }
 
+// TestBucketImportAfterAnInterruptedRestriction ends a run after it has made one object private and before the other, and
+// then lets the restriction either stay or go.
+func TestBucketImportAfterAnInterruptedRestriction(t *testing.T) { //nolint:paralleltest // whole clusters, which look for leaked goroutines
+	m := startMigration(t)
+	m.from.must("s3", "PUT /mail", "")
+	for _, key := range []string{"a", "b"} {
+		m.from.must("s3", "PUT /mail/"+key, "text", "X-Amz-Acl", "public-read")
+	}
+	public := func() []bool {
+		return []bool{m.to.ask("", "GET /mail/a", "").Status == http.StatusOK, m.to.ask("", "GET /mail/b", "").Status == http.StatusOK}
+	}
+	m.run(exitcode.OK)
+	for _, stays := range []bool{false, true} {
+		m.source.on(`^GET /mail/?\?acl`, respondWith(http.StatusNotFound, ""))
+		// As if it were killed, the run writes nothing more, not even its record.
+		var dead atomic.Bool
+		m.target.on(`^PUT`, func(w http.ResponseWriter, r *http.Request, pass func() *httptest.ResponseRecorder) {
+			if r.URL.Path == "/mail/b" || dead.Load() {
+				w.WriteHeader(http.StatusForbidden)
+				return
+			}
+			dead.Store(r.URL.Path == "/mail/a")
+			relay(w, pass())
+		})
+		m.run(exitcode.Failed)
+		m.target.on("", nil)
+		same(t, "public after the interruption", public(), []bool{false, true})
+		if stays {
+			m.run(exitcode.Failed)
+			same(t, "public under the restriction", public(), []bool{false, false})
+		}
+		m.source.on("", nil)
+		m.run(exitcode.OK)
+		same(t, "public without the restriction", public(), []bool{true, true})
+	}
+	m.source.take("")
+	m.run(exitcode.OK)
+	same(t, "comparisons in a further run", len(m.source.take(`^HEAD /mail/`)), 0)
+}
+
 // TestBucketImportSharesItsDirectory lets another import end, and clean up the directory for version ids, during this one.
 func TestBucketImportSharesItsDirectory(t *testing.T) { //nolint:paralleltest // whole clusters, which look for leaked goroutines
 	m := startMigration(t)

@@ -165,7 +165,7 @@ func (b *bucketImport) inspect(ctx context.Context, source listedBucket, own own
 		return err
 	}
 	// Which objects need an ACL of their own depends on the bucket's, and on whether a policy restricts them.
-	aclsChanged := !b.isUnchangedAtSource("acl", b.settings.want["acl"]) || b.record.Restricted != b.settings.restricted
+	aclsChanged := !b.isUnchangedAtSource("acl", b.settings.want["acl"]) || b.record.Restricted != b.settings.restricted || b.record.ACLsPending
 	b.comparesAll = b.CompareProperties || aclsChanged && b.settings.hasACLs && b.plan.imported > 0
 	// An empty data directory makes a server look as if everything had been deleted.
 	if b.record.Source != "" && b.record.Source != b.identity && b.plan.imported > 0 && b.plan.matched == 0 {

@@ -26,6 +26,8 @@ type importRecord struct {
 	Settings map[string]importedSetting `json:"settings"`
 	// Restricted is sourceSettings.restricted as of the last run that has brought the ACLs of all objects up to date.
 	Restricted bool `json:"restricted,omitempty"`
+	// ACLsPending is true from the start of a run that changes Restricted until a run completes. Objects can be in either state.
+	ACLsPending bool `json:"acls_pending,omitempty"`
 }
 
 // importedSetting has the digests of a setting as it was last imported. They show which side has changed it since.
@@ -135,8 +137,9 @@ func (b *bucketImport) prepare(ctx context.Context) error {
 			return err
 		}
 	}
-	if at := b.From.Client.URL(); b.record.Source != b.identity || b.record.URL != at {
-		b.record.Source, b.record.URL = b.identity, at
+	pending := b.record.ACLsPending || b.record.Restricted != b.settings.restricted
+	if at := b.From.Client.URL(); b.record.Source != b.identity || b.record.URL != at || b.record.ACLsPending != pending {
+		b.record.Source, b.record.URL, b.record.ACLsPending = b.identity, at, pending
 		if err := b.saveRecord(ctx); err != nil {
 			return err
 		}
@@ -166,8 +169,8 @@ func (b *bucketImport) prepare(ctx context.Context) error {
 
 // finish applies the remaining settings, and returns an error that names all that are not carried over.
 func (b *bucketImport) finish(ctx context.Context) error {
-	if b.record.Restricted != b.settings.restricted && (b.plan.imported == 0 || !b.incomplete.Load()) {
-		b.record.Restricted = b.settings.restricted
+	if b.record.ACLsPending && (b.plan.imported == 0 || !b.incomplete.Load()) {
+		b.record.Restricted, b.record.ACLsPending = b.settings.restricted, false
 		if err := b.saveRecord(ctx); err != nil {
 			return err
 		}
