@@ -171,6 +171,25 @@ func TestBucketImportAfterAnInterruptedRestriction(t *testing.T) { //nolint:para
 	same(t, "comparisons in a further run", len(m.source.take(`^HEAD /mail/`)), 0)
 }
 
+// TestBucketImportNeedsTheACLsOfAPublicBucket lets a proxy claim that a ringbin source has no ACLs for objects.
+func TestBucketImportNeedsTheACLsOfAPublicBucket(t *testing.T) { //nolint:paralleltest // whole clusters, which look for leaked goroutines
+	m := startMigration(t)
+	m.from.must("s3", "PUT /mail", "")
+	m.from.must("s3", "PUT /mail/old", "text", "X-Amz-Acl", "private")
+	m.run(exitcode.OK)
+	m.from.must("s3", "PUT /mail?acl", "", "X-Amz-Acl", "public-read")
+	m.from.must("s3", "PUT /mail/new", "text", "X-Amz-Acl", "private")
+	m.source.on(`^GET /mail/\w+\?acl`, respondWith(http.StatusNotImplemented, ""))
+	for _, want := range []int{exitcode.Failed, exitcode.OK} {
+		m.run(want)
+		m.source.on("", nil)
+		for _, key := range []string{"old", "new"} {
+			same(t, key+" is public", m.to.ask("", "GET /mail/"+key, "").Status == http.StatusOK, false)
+		}
+	}
+	m.run(exitcode.OK, "--verify")
+}
+
 // TestBucketImportSharesItsDirectory lets another import end, and clean up the directory for version ids, during this one.
 func TestBucketImportSharesItsDirectory(t *testing.T) { //nolint:paralleltest // whole clusters, which look for leaked goroutines
 	m := startMigration(t)

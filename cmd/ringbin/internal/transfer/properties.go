@@ -147,7 +147,7 @@ func (b *bucketImport) readACL(ctx context.Context, side *remote, v version, d *
 	acl := parseACL(string(text))
 	public := acl.public
 	switch {
-	case isUnsupported(err):
+	case isUnsupported(err) && side.isSource && !b.settings.isRingbin: // from ringbin, a private object would inherit the bucket's ACL
 		b.readsACLs.Store(false)
 	case httpStatusOf(err) == http.StatusForbidden:
 		d.losses = append(d.losses, "private, because the source's key cannot read their ACLs")
