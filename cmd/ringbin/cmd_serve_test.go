@@ -4,6 +4,7 @@ import (
 	"io"
 	"log/slog"
 	"net/http"
+	"runtime/pprof"
 	"strings"
 	"sync/atomic"
 	"syscall"
@@ -93,7 +94,10 @@ func meetDiskError(t *testing.T, fails string, size int) {
 	broken.Store(true)
 	start := time.Now()
 	// On a busy machine, an election can refuse an upload before it reaches the second node's disk.
-	for try := 0; try < 10 && !failed.Load(); try++ {
+	for ; !failed.Load(); time.Sleep(50 * time.Millisecond) {
+		if time.Since(start) > time.Minute {
+			t.Fatalf("no upload reaches the second node's disk; the first node's health: %+v", first.Service().Health())
+		}
 		expectUnavailable(t, "http://"+first.Addresses().HTTP+"/p", strings.Repeat("content ", size/8))
 	}
 	select {
@@ -103,6 +107,7 @@ func meetDiskError(t *testing.T, fails string, size int) {
 		}
 		t.Logf("ended after %v: %v", time.Since(start), err)
 	case <-time.After(closeWithin):
+		_ = pprof.Lookup("goroutine").WriteTo(t.Output(), 1) // the test fails anyway
 		t.Fatal("the process neither works nor ends")
 	}
 }
