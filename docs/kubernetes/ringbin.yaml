@@ -58,7 +58,7 @@ spec:
         seccompProfile: {type: RuntimeDefault}
       containers:
         - name: ringbin
-          image: ringbin:1.2.0
+          image: ringbin:1.3.0
           args:
             - serve
             - --data-dir=/data/node # the volume's root belongs to root, so the node could not close it to others

@@ -62,8 +62,8 @@ const (
 	// It also enables the blob index, drives, and moving votes between zones.
 	Level4 Level = 4
 
-	// Level5 adds the outages of drives to the event log, [CondemnEarly], erasure coding and [Encryption]. It also
-	// keeps out version 1.1.0, which would erase blobs on protected drives. It further adds:
+	// Level5 is the feature level of version 1.2.0. It adds the outages of drives to the event log, [CondemnEarly],
+	// erasure coding and [Encryption]. It also keeps out version 1.1.0, which would erase blobs on protected drives. It further adds:
 	//
 	//   - accounts: [InitCluster], [DeleteAccount], and the S3 scopes lock, publish and backdate;
 	//   - buckets: quotas, lifecycle rules by tag, size, date or count alone, partial public access blocks, ownership
@@ -72,8 +72,11 @@ const (
 	//   - other items: a content type for each upload, and the charset of a paste.
 	Level5 Level = 5
 
+	// Level6 keeps out version 1.2.0, which neither locks its drives nor checks a ring before it proposes it.
+	Level6 Level = 6
+
 	// LevelNewest is the highest feature level that this program supports.
-	LevelNewest = Level5
+	LevelNewest = Level6
 )
 
 // RaiseLevel raises the cluster's feature level. Members lists the nodes that have reported support for the new level;
