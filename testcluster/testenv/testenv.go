@@ -1,5 +1,6 @@
-// Package testenv separates quick tests, which "go test ./..." runs, from long tests, which also
-// need the environment variable RINGBIN_TEST_LONG=1.
+// Package testenv gives tests what depends on their machine and run: ports, time limits and seeds. It
+// also separates quick tests, which "go test ./..." runs, from long tests, which also need the
+// environment variable RINGBIN_TEST_LONG=1.
 //
 // A test is long if it starts a process or a browser, waits in real time, or computes for more than
 // about half a second. One smoke test of each kind stays quick.

@@ -1,10 +1,13 @@
 // Package wait lets tests wait for conditions instead of fixed times. It polls, because the
-// conditions concern several nodes, and no single node can signal them.
+// conditions concern several nodes, and no single node can signal them. All limits are
+// multiplied as by [testenv.Scale].
 package wait
 
 import (
 	"testing"
 	"time"
+
+	"ringbin/testcluster/testenv"
 )
 
 // PollEvery is the pause between two checks of a condition.
@@ -25,6 +28,7 @@ func For(tb testing.TB, d time.Duration, what string, holds func() bool) {
 // fails with the last text that the function returned.
 func Until(tb testing.TB, d time.Duration, what string, missing func() string) {
 	tb.Helper()
+	d = testenv.Scale(d)
 	deadline := time.Now().Add(d)
 	for {
 		m := missing()
