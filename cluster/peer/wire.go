@@ -255,7 +255,8 @@ type Status struct {
 
 	Coder CoderStatus `cbor:"113,keyasint,omitzero"`
 
-	SecretPlace SecretPlace `cbor:"120,keyasint,omitempty"`
+	SecretPlace SecretPlace   `cbor:"120,keyasint,omitempty"`
+	Secrets     SecretsStatus `cbor:"121,keyasint,omitzero"`
 }
 
 // SecretPlace says whether a node's data directory has the cluster secret.
