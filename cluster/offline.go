@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -153,13 +154,13 @@ func singleVoterConfig(id storage.NodeID) raft.Configuration {
 
 // BootstrapFromState creates the Raft directory of a new one-node cluster that begins with an
 // existing state. The log is empty, and a snapshot of the state replaces all earlier entries. The
-// directory must be blank. The log is of the default kind, LogBolt.
-func BootstrapFromState(dir string, id storage.NodeID, index, term uint64, state raft.FSMSnapshot, logger *slog.Logger) error {
+// directory must be blank. Of the options, it uses Dir, Kind and Logger.
+func BootstrapFromState(o LogOptions, id storage.NodeID, index, term uint64, state raft.FSMSnapshot) error {
 	const op = "cluster.BootstrapFromState"
-	if err := durable.MkdirAll(vfs.Default, dir); err != nil {
+	if err := durable.MkdirAll(vfs.Default, o.Dir); err != nil {
 		return storage.E(op, storage.KindInternal, err)
 	}
-	log, err := openStores(LogOptions{FS: vfs.Default, Dir: dir, Kind: LogBolt, Logger: logger})
+	log, err := openStores(LogOptions{FS: vfs.Default, Dir: o.Dir, Kind: cmp.Or(o.Kind, LogBolt), Logger: o.Logger})
 	if err != nil {
 		return storage.E(op, storage.KindInternal, err)
 	}

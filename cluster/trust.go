@@ -338,9 +338,9 @@ func IsSecretMismatch(err error) bool {
 
 // ProbeNodeID dials an RPC address and returns the node id in the server's certificate. It works without
 // the cluster secret, so the id is not verified.
-func ProbeNodeID(ctx context.Context, addr string) (storage.NodeID, error) {
+func ProbeNodeID(ctx context.Context, dial func(ctx context.Context, network, addr string) (net.Conn, error), addr string) (storage.NodeID, error) {
 	const op = "cluster.ProbeNodeID"
-	raw, err := new(net.Dialer).DialContext(ctx, "tcp", addr)
+	raw, err := dial(ctx, "tcp", addr)
 	if err != nil {
 		return "", storage.E(op, storage.KindUnavailable, err)
 	}

@@ -43,6 +43,8 @@ type RestoreOptions struct {
 	// reading them fails until the nodes have the right secret.
 	AllowLostSecret bool
 	Logger          *slog.Logger
+	// RaftLog is the kind of the new node's Raft log. It is for simulations; "": bolt.
+	RaftLog cluster.LogKind
 }
 
 // RestoreReport describes the new cluster.
@@ -206,7 +208,8 @@ func (r *restore) writeDataDir(ctx context.Context, fsm *meta.FSM, self meta.Nod
 	}
 	// Write only the Raft log with a snapshot. When the node starts, it restores the
 	// metadata from there.
-	return cluster.BootstrapFromState(filepath.Join(r.dir, datadir.Raft), self.ID, fsm.AppliedIndex(), max(fsm.AppliedTerm(), 1), state, r.logger)
+	log := cluster.LogOptions{Dir: filepath.Join(r.dir, datadir.Raft), Kind: r.o.RaftLog, Logger: r.logger}
+	return cluster.BootstrapFromState(log, self.ID, fsm.AppliedIndex(), max(fsm.AppliedTerm(), 1), state)
 }
 
 func (r *restore) restoreBlobs(ctx context.Context, fsm *meta.FSM) error {

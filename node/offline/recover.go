@@ -9,6 +9,7 @@ import (
 	"io"
 	"log/slog"
 	"maps"
+	"net"
 	"os"
 	"slices"
 	"strings"
@@ -39,6 +40,8 @@ type RecoverOptions struct {
 	// lost-blobs.txt in the data directory.
 	LostFile string
 	Logger   *slog.Logger
+	// Dial connects to the other members. It is for simulations; nil: the machine's network.
+	Dial func(ctx context.Context, network, addr string) (net.Conn, error)
 }
 
 // RecoverReport describes what a recovery keeps and what is lost.
@@ -103,6 +106,9 @@ const (
 // recovered.
 func Recover(ctx context.Context, o RecoverOptions) (RecoverReport, error) {
 	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
+	if o.Dial == nil {
+		o.Dial = new(net.Dialer).DialContext
+	}
 	d, err := datadir.OpenExisting(o.DataDir)
 	if err != nil {
 		return RecoverReport{}, err
@@ -256,7 +262,7 @@ func (r *recovery) probeOtherMembers(ctx context.Context) {
 	asking.SetLimit(askAtOnce)
 	for i, addr := range addrs {
 		asking.Go(func() error {
-			found[i], _ = cluster.ProbeNodeID(ctx, addr) // an address without a member is no error
+			found[i], _ = cluster.ProbeNodeID(ctx, r.o.Dial, addr) // an address without a member is no error
 			return nil
 		})
 	}
