@@ -5,6 +5,7 @@ import (
 	"net/http"
 
 	"ringbin/storage"
+	"ringbin/testcluster/client"
 	"ringbin/testcluster/workload"
 )
 
@@ -21,6 +22,14 @@ func (c *Cluster) Operator(i int) *Client { return c.clients.Operator(i) }
 
 // AdminToken returns the operator's token.
 func (c *Cluster) AdminToken() string { return c.clients.OperatorToken() }
+
+// UseSecret makes the operator's clients use the token of another cluster secret.
+func (c *Cluster) UseSecret(file string) {
+	c.tb.Helper()
+	journal := c.clients.Journal
+	c.clients = client.New(c.tb, c, []byte(file))
+	c.clients.Journal = journal
+}
 
 // Account creates an account with a balance in cents and an API key. It returns
 // the account's id and the key.

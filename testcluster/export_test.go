@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"ringbin/storage"
-	"ringbin/testcluster/client"
 	"ringbin/testcluster/links"
 )
 
@@ -70,12 +69,4 @@ func (s *Sim) StallDisks(nodes ...int) (resume func()) {
 	}
 	set(true)
 	return func() { set(false) }
-}
-
-// UseSecret makes the operator's clients use the token of another cluster secret.
-func (c *Cluster) UseSecret(file string) {
-	c.tb.Helper()
-	journal := c.clients.Journal
-	c.clients = client.New(c.tb, c, []byte(file))
-	c.clients.Journal = journal
 }

@@ -21,6 +21,30 @@ func (d *Drive) CopyFrom(source *Drive, portion func(name string, size int64) in
 	return CopyTree(source.Contents(), "/", d.Contents(), "/", portion)
 }
 
+// Mirror makes the drive's files equal to those of a directory, as rsync does with --delete. No node may be using the drive.
+func (d *Drive) Mirror(from vfs.FS, dir string) error {
+	defer func() {
+		d.dropCachedFiles()
+		d.Usage() // recounts the used space
+	}()
+	return MirrorTree(from, dir, d.Contents(), "/")
+}
+
+// MirrorTree is like [CopyTree], but first deletes everything below the target.
+func MirrorTree(from vfs.FS, fromDir string, to vfs.FS, toDir string) error {
+	if err := durable.MkdirAll(to, toDir); err != nil {
+		return err
+	}
+	names, err := to.List(toDir)
+	for _, name := range names {
+		err = errors.Join(err, to.RemoveAll(path.Join(toDir, name)))
+	}
+	if err != nil {
+		return err
+	}
+	return CopyTree(from, fromDir, to, toDir, nil)
+}
+
 // CopyTree durably copies a directory with everything below it. If portion is not nil, it selects the files
 // as for [Drive.CopyFrom].
 func CopyTree(from vfs.FS, fromDir string, to vfs.FS, toDir string, portion func(name string, size int64) int64) error {

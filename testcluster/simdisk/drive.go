@@ -38,6 +38,8 @@ type DriveFaults struct {
 
 	ReadOnly bool // every change fails with EROFS
 	NoInodes bool // creating a file or directory fails with ENOSPC, although there is free space
+
+	Taken int64 // bytes that other files take
 }
 
 // NewDrive returns an empty drive with a size in bytes.
@@ -148,7 +150,7 @@ func (d *Drive) Usage() vfs.DiskUsage {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.recount()
-	used := min(d.used, d.size)
+	used := min(d.used+d.faults.Taken, d.size)
 	if d.faults.Full {
 		used = d.size
 	}
@@ -169,10 +171,11 @@ func (d *Drive) allocate(bytes int) error {
 	if d.faults.ReadOnly {
 		return syscall.EROFS
 	}
-	if d.used+int64(bytes) > d.size {
+	limit := d.size - d.faults.Taken - int64(bytes)
+	if d.used > limit {
 		d.recount()
 	}
-	if d.faults.Full || d.used+int64(bytes) > d.size {
+	if d.faults.Full || d.used > limit {
 		return syscall.ENOSPC
 	}
 	d.used += int64(bytes)
