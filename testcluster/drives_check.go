@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"ringbin/storage"
+	"ringbin/storage/drive"
 )
 
 // describeUnsettledDrive describes a working drive that a running node does not use yet, or whose files differ from the
@@ -56,7 +57,7 @@ func describeIndexMismatch(volume *Drive, status storage.DriveStatus) string {
 			bytes += cid.Size()
 		case path.Base(path.Dir(name)) == "staging":
 			return "it has the unfinished file " + name
-		case path.Dir(name) != "/": // the top directory has the marker and its lock
+		case path.Dir(name) != "/" && path.Base(name) != drive.LockFile: // the top directory has the marker and its lock
 			return "it has the unknown file " + name
 		}
 	}

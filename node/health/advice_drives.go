@@ -4,14 +4,14 @@ package health
 var driveAdvice = []reasonInfo{
 	{
 		code: CodeDriveInUse, severity: SeverityFailure,
-		meaning: "The node runs on a copy of a data directory, and a process on the original is using the drive. This node does not read, write or erase it.",
-		do:      "Stop the process that runs on the copy. To try something out on a copy, start it without --drive.",
+		meaning: "Another process uses the drive, with another copy of the node's data directory, possibly at the same path in another container. This node does not read, write or erase the drive.",
+		do:      "Stop the process that runs on the copy, which may be this one or the other. If the copy had the drive, run \"ringbin doctor\" on the original afterwards. To try something out on a copy, start it without --drive.",
 	},
 	{
 		code: CodeDataDirCopy, severity: SeverityFailure,
-		meaning: "The node's data directory is a copy or was rolled back, and another copy has used the drive since. The drive may hold content that this copy has no record of, so the node does not read, write or erase it.",
-		do: "Stop the node, and start it with the newer data directory. If that is lost, or was only a trial, run \"ringbin drive add PATH --take-over\" and \"ringbin drive list\". " +
-			"The node then uses the drive and erases nothing on it.",
+		meaning: "Another copy of the node's data directory has used the drive since this one did: either the other was started for a trial, or this one is a copy or was rolled back. The drive may hold content that this directory has no record of, so the node does not read, write or erase it.",
+		do: "If the other data directory was only a trial, or is lost, run \"ringbin drive add PATH --take-over\" and \"ringbin drive list\". The node then uses the drive and erases nothing on it. " +
+			"If this one is the trial or an outdated copy, stop the node, and start it with the newer data directory.",
 	},
 	{
 		code: CodeDriveOut, severity: SeverityFailure,
@@ -46,7 +46,7 @@ var driveAdvice = []reasonInfo{
 	{
 		code: CodeDriveProtected, severity: SeverityInfo,
 		meaning: "A drive may hold content of another cluster, or of another copy of the node's data directory. The node uses the drive but deletes no file on it, so deleted content keeps its space.",
-		do:      "If the former owner still needs the drive, stop this node and give the drive back. Otherwise run \"ringbin drive reclaim PATH\", which shows what it would erase and asks for confirmation.",
+		do:      "If this node is a trial on a copy, or the former owner still needs the drive, do not reclaim it: stop this node and give the drive back. Otherwise run \"ringbin drive reclaim PATH\", which shows what it would erase and asks for confirmation.",
 	},
 	{
 		code: CodeDriveFull, severity: SeverityInfo,

@@ -119,13 +119,31 @@ func checkOwnerIsStopped(d *drive.Drive, dataDir string) error {
 		dataDir = datadir.PathForMarkers(vfs.Default, dataDir)
 	}
 	owner, err := d.FindOtherOwner(dataDir)
-	if err != nil || owner != drive.OwnerRunning {
+	if err != nil {
 		return err
+	}
+	own := owner == drive.NoOtherOwner && hasIssuedStamp(dataDir, d.Marker())
+	if owner != drive.OwnerRunning && (own || !d.IsLocked()) {
+		return nil
+	}
+	user := "a running node"
+	if dir := d.Marker().DataDir; dir != "" {
+		user = "the running node with the data directory " + dir
 	}
 	return &storage.Error{
 		Op: "offline.checkOwnerIsStopped", Kind: storage.KindConflict,
-		Text: fmt.Sprintf("%s is in use by the running node with the data directory %s: stop that node before you take over its drive", d.Path(), d.Marker().DataDir),
+		Text: fmt.Sprintf("%s is in use by %s: stop that node before you take over its drive", d.Path(), user),
 	}
+}
+
+// hasIssuedStamp reports whether a data directory is known to have issued a marker's stamp.
+func hasIssuedStamp(dataDir string, m drive.Marker) bool {
+	stamps, err := drive.LoadStamps(vfs.Default, dataDir)
+	if err != nil || dataDir == "" {
+		return false
+	}
+	_, issued := stamps.AgeOf(m)
+	return issued
 }
 
 // checkNewDrive returns an error unless the path is a drive already, or an empty directory on a volume of its own.

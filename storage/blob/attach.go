@@ -138,18 +138,36 @@ func (s *Store) inspectDrive(a *attempt, m *Membership) {
 	e := encounter{marker: d.Marker(), listed: a.slot.listed, self: s.opts.Node, member: m, offline: s.opts.ReadOnly}
 	e.known, _ = s.drives.lookUpKnown(d.ID())
 	a.age, e.issued = s.stamps.AgeOf(e.marker)
-	a.atHome, a.otherCopy = e.known.Path == a.slot.path, e.showsOtherCopy()
+	var err error
 	if (e.namesSelf() || e.wasTakenFromSelf()) && !e.offline {
-		var err error
-		if e.other, err = d.FindOtherOwner(s.opts.DataDir); err != nil {
-			a.fail(fmt.Errorf("look at the data directory %s, which its marker names: %w", e.marker.DataDir, err))
-			return
-		}
+		err = s.findOtherUsers(d, &e)
+	}
+	a.atHome, a.otherCopy = e.known.Path == a.slot.path, e.showsOtherCopy()
+	if err != nil {
+		a.fail(err)
+		return
 	}
 	a.verdict = e.judge()
 	if a.verdict.state == storage.DriveWaiting {
 		d.MeasureUsage()
 	}
+}
+
+// findOtherUsers adds to an encounter what is known about other copies of the data directory.
+func (s *Store) findOtherUsers(d *drive.Drive, e *encounter) (err error) {
+	// The store itself may have the lock under another path, or get it in a concurrent attempt.
+	e.locked = !s.drives.holdsLock(d.ID()) && d.IsLocked() && !s.drives.holdsLock(d.ID())
+	if e.locked && e.showsOtherCopy() {
+		// If this data directory knows the stamp, it is a snapshot of the running one. It must
+		// not inherit the drive when that process stops, which may only be for a restart.
+		if err := s.stamps.Disown(e.marker); err != nil {
+			return err
+		}
+	}
+	if e.other, err = d.FindOtherOwner(s.opts.DataDir); err != nil {
+		return fmt.Errorf("look at the data directory %s, which its marker names: %w", e.marker.DataDir, err)
+	}
+	return nil
 }
 
 func (a *attempt) fail(err error) {
@@ -173,7 +191,9 @@ func (s *Store) takeDrive(a *attempt, m *Membership) {
 	if err == nil {
 		err = a.drive.Prepare()
 	}
-	if err != nil {
+	if errors.Is(err, drive.ErrInUse) {
+		a.verdict, a.readable = inUseVerdict(a.drive.Marker()), false
+	} else if err != nil {
 		a.readable = a.drive.MayBeReadable()
 		a.fail(err)
 	}
@@ -182,6 +202,11 @@ func (s *Store) takeDrive(a *attempt, m *Membership) {
 // stampAtAttach begins a period of use. From then on, other copies of the data directory leave the drive alone.
 func (s *Store) stampAtAttach(a *attempt, m *Membership) error {
 	d, v := a.drive, &a.verdict
+	if !storage.BugEnabled(storage.BugCopyOwnsDrives) {
+		if err := d.Lock(); err != nil {
+			return err
+		}
+	}
 	d.RestoreStaging()
 	if err := d.Probe(); err != nil { // so that the attempts on a read-only drive issue no stamps
 		return err
@@ -230,7 +255,9 @@ func (s *Store) recordAttempt(a *attempt) {
 		a.fail(d.Err())
 	}
 	v := a.verdict
-	slot.checking = false
+	if slot.checking = false; !v.state.InService() {
+		d.Unlock()
+	}
 	if slot.state == storage.DriveRemoved && (v.state == storage.DriveMissing || v.state == storage.DriveFailed || v.conflict == storage.ConflictClone) {
 		ds.mu.Unlock()
 		return

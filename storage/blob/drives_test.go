@@ -264,7 +264,7 @@ func (m *machine) forbidWrites(t *testing.T, volumes ...string) {
 	t.Helper()
 	for _, volume := range volumes {
 		m.setFault(volume, func(op errorfs.Op) error {
-			if isWrite(op) {
+			if isWrite(op) && path.Base(op.Path) != drive.LockFile { // in memory, testing the lock opens a file
 				t.Errorf("operation %d on %s, which is not the store's own", op.Kind, op.Path)
 			}
 			return nil

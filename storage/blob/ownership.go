@@ -21,6 +21,7 @@ type encounter struct {
 	known   knownDrive  // zero if the database does not know the drive
 	issued  bool        // this data directory has issued the marker's stamp, or there is none
 	other   drive.Owner // the data directory that the marker names, unless it is this one
+	locked  bool        // another process has the drive in service
 	listed  bool        // the path is among the node's options
 	self    storage.NodeID
 	member  *Membership // nil while the node is starting
@@ -51,7 +52,7 @@ func (e encounter) wasTakenFromSelf() bool {
 
 // showsOtherCopy reports whether the drive proves that another copy of this data directory has been in use.
 func (e encounter) showsOtherCopy() bool {
-	return !e.issued && (e.namesSelf() || e.wasTakenFromSelf()) && !storage.BugEnabled(storage.BugCopyOwnsDrives)
+	return (!e.issued || e.locked) && (e.namesSelf() || e.wasTakenFromSelf()) && !storage.BugEnabled(storage.BugCopyOwnsDrives)
 }
 
 // judge is the complete rule for the ownership of drives. A node writes to a drive only if the operator
@@ -87,14 +88,13 @@ func (e encounter) judgeOwn() verdict {
 	m := e.marker
 	removal := cmp.Or(m.Removal, e.known.Removal)
 	if storage.BugEnabled(storage.BugCopyOwnsDrives) {
-		e.other, e.issued, e.listed = drive.NoOtherOwner, true, true
+		e.other, e.locked, e.issued, e.listed = drive.NoOtherOwner, false, true, true
 	}
 	switch {
-	case e.other == drive.OwnerRunning:
-		reason := "another process uses it, with the data directory " + m.DataDir + ", of which this one is a copy"
-		return verdict{state: storage.DriveForeign, conflict: storage.ConflictInUse, reason: reason}
+	case e.locked, e.other == drive.OwnerRunning: // versions up to 1.2.0 lock only their data directory
+		return inUseVerdict(m)
 	case !e.issued:
-		reason := fmt.Sprintf("this data directory is an older copy: the drive has since been used by another one, at %s", m.DataDir)
+		reason := fmt.Sprintf("another copy of this data directory, at %s, has used the drive since this one did", m.DataDir)
 		return verdict{state: storage.DriveForeign, conflict: storage.ConflictDataDirCopy, reason: reason}
 	case m.Removal == drive.RemovalFinished, e.known.Removal == drive.RemovalFinished:
 		return verdict{state: storage.DriveRemoved}
@@ -113,6 +113,15 @@ func (e encounter) judgeOwn() verdict {
 		v.reason = "it belongs to the data directory " + m.DataDir + ", of which this one is a copy"
 	}
 	return v
+}
+
+// inUseVerdict is the verdict about a drive that another process has in service. Either of them may run on the original.
+func inUseVerdict(m drive.Marker) verdict {
+	reason := "another process uses it"
+	if m.DataDir != "" {
+		reason += ", with its own data directory at " + m.DataDir
+	}
+	return verdict{state: storage.DriveForeign, conflict: storage.ConflictInUse, reason: reason}
 }
 
 // cloneVerdict is the verdict about a drive that the store already uses at another path.

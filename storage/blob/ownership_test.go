@@ -34,6 +34,8 @@ func TestJudge(t *testing.T) {
 		"older data directory":         {func(e *encounter) { e.issued = false }, "foreign data_dir_copy"},
 		"emptied by a copy":            {func(e *encounter) { e.issued, e.marker.Removal = false, drive.RemovalFinished }, "foreign data_dir_copy"},
 		"original is running":          {func(e *encounter) { e.other = drive.OwnerRunning }, "foreign in_use"},
+		"running at the same path":     {func(e *encounter) { e.locked = true }, "foreign in_use"},
+		"a newer copy is running":      {func(e *encounter) { e.locked, e.issued = true, false }, "foreign in_use"},
 		"original is stopped":          {func(e *encounter) { e.other = drive.OwnerStopped }, "ok writable protected"},
 		"original is absent":           {func(e *encounter) { e.other = drive.OwnerAbsent }, "ok writable protected"},
 		"removed by another node":      {func(e *encounter) { e.marker.Node, e.marker.Removal, e.known.ID = "other", drive.RemovalFinished, 1 }, "foreign"},
@@ -217,6 +219,98 @@ func TestCopyOfRunningNode(t *testing.T) {
 	s, _ = m.startCopy(t, testDrives...)
 	if st := statusAt(s, testDrives[0]); st.Conflict != storage.ConflictDataDirCopy {
 		t.Errorf("after the original has stopped: %+v", st)
+	}
+}
+
+// TestSnapshotAtTheSamePath starts a snapshot of an idle node's data directory in another container. It gets the drives
+// neither while the original runs nor afterwards, and the original needs no takeover.
+func TestSnapshotAtTheSamePath(t *testing.T) {
+	t.Parallel()
+	m, original, stopOriginal, blobs := startWithDrives(t)
+	original.AttachAndRefreshDrives(t.Context(), testMembership)
+	container := containerFS{FS: m, root: "container"}
+	must(t, m.mem.MkdirAll("container/data", 0o700))
+	m.copyTree(t, path.Join("data", drive.StampsFile), path.Join("container/data", drive.StampsFile))
+	o := m.options(testDrives...)
+	o.DriveFS = container
+	trial, err := Open(path.Join(container.root, testDir), o)
+	must(t, err)
+	defer func() { must(t, trial.Close()) }()
+	mustConflict := func(want storage.DriveConflict) {
+		t.Helper()
+		attach(t, trial)
+		eraseAll(t, trial, blobs)
+		for _, p := range testDrives {
+			if st := statusAt(trial, p); st.Conflict != want || countFiles(m) != len(blobs) {
+				t.Fatalf("%d of %d files are left; want %s: %+v", countFiles(m), len(blobs), want, st)
+			}
+		}
+	}
+	mustConflict(storage.ConflictInUse)
+	original.ProbeDrives()
+	mustHoldAll(t, original, blobs)
+	stopOriginal()
+	mustConflict(storage.ConflictDataDirCopy)
+	original, _ = m.start(t, m.options(testDrives...))
+	mustHoldAll(t, original, blobs)
+	mustBeUnprotected(t, original)
+}
+
+// containerFS has its own directory "data", for the operations that the stamps need, and shares everything else.
+type containerFS struct {
+	vfs.FS
+	root string
+}
+
+func (c containerFS) resolve(name string) string {
+	if strings.HasPrefix(name, "data") {
+		return path.Join(c.root, name)
+	}
+	return name
+}
+
+func (c containerFS) Open(name string, o ...vfs.OpenOption) (vfs.File, error) {
+	return c.FS.Open(c.resolve(name), o...)
+}
+
+func (c containerFS) Create(name string, category vfs.DiskWriteCategory) (vfs.File, error) {
+	return c.FS.Create(c.resolve(name), category)
+}
+
+func (c containerFS) Rename(from, to string) error {
+	return c.FS.Rename(c.resolve(from), c.resolve(to))
+}
+
+func mustBeUnprotected(t *testing.T, s *Store) {
+	t.Helper()
+	for _, p := range testDrives {
+		if st := statusAt(s, p); st.State != storage.DriveOK || st.ProtectedFor != "" {
+			t.Errorf("status: %+v", st)
+		}
+	}
+}
+
+// TestDriveIsLockedOnlyInService: a lock would keep the operator from unmounting a drive that is removed or has failed.
+func TestDriveIsLockedOnlyInService(t *testing.T) {
+	t.Parallel()
+	m, s, _, _ := startWithDrives(t)
+	isLocked := func(p string) bool {
+		d := drive.New(p, drive.Options{FS: m.mem})
+		must(t, d.LoadMarker())
+		return d.IsLocked()
+	}
+	if !isLocked(testDrives[0]) {
+		t.Error("a drive in service is not locked")
+	}
+	must(t, s.RemoveDrive(testDrives[0]))
+	waitState(t, s, testDrives[0], storage.DriveRemoved)
+	m.setFault(testDrives[1], rejectWrites)
+	s.ProbeDrives()
+	attach(t, s)
+	for _, p := range testDrives {
+		if isLocked(p) {
+			t.Errorf("still locked: %+v", statusAt(s, p))
+		}
 	}
 }
 

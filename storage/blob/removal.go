@@ -134,6 +134,7 @@ func (s *Store) drainDrive(ctx context.Context, d *drive.Drive) error {
 	if err != nil {
 		return err
 	}
+	d.Unlock() // the operator unmounts it next
 	s.setRemovalState(d, storage.DriveRemoved)
 	if !marked {
 		return nil

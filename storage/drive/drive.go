@@ -5,13 +5,14 @@
 // the drive's id, and [Add] creates all directories. So if the drive is unmounted, or
 // another one takes its place, operations fail instead of writing to the wrong volume.
 //
-// No file stays open between operations, and nothing is polled, so an idle drive can spin down.
+// Only the lock stays open between operations, and nothing is polled, so an idle drive can spin down.
 package drive
 
 import (
 	"cmp"
 	"errors"
 	"fmt"
+	"io"
 	iofs "io/fs"
 	"slices"
 	"sync"
@@ -64,6 +65,8 @@ type Drive struct {
 	noLinks atomic.Bool  // hard links from the data directory are impossible
 	written atomic.Bool  // a blob was added since the last call of TakeWritten
 
+	unlocking atomic.Bool // the lock is being released
+
 	markerInUse chan struct{} // has an element while the marker's file is compared or written
 
 	failOnce sync.Once
@@ -72,6 +75,7 @@ type Drive struct {
 
 	mu       sync.Mutex // protects the fields below
 	marker   Marker
+	lock     io.Closer // nil unless the Drive has locked the drive
 	device   vfs.DeviceID
 	usage    vfs.DiskUsage // zero if the file system does not report it
 	measured time.Time
@@ -200,8 +204,8 @@ func (d *Drive) checkMarker() error {
 	return d.compareMarker()
 }
 
-// confirmOwner must succeed before each change to a drive. The Drive keeps no lock, which would prevent
-// unmounting, so another process may have taken the drive since the last operation.
+// confirmOwner must succeed before each change to a drive. A takeover ignores the lock, and so do
+// versions up to 1.2.0, so another process may have taken the drive since the last operation.
 func (d *Drive) confirmOwner() error {
 	if d.opts.ReadOnly {
 		return errReadOnly
@@ -321,6 +325,7 @@ func (d *Drive) markFailed(err error) {
 	d.failOnce.Do(func() {
 		d.failure, first = err, true
 		close(d.failed)
+		d.Unlock() // so that the drive can be unmounted, or attached again
 	})
 	if first && d.opts.OnFail != nil && !errors.Is(err, errClosed) {
 		d.opts.OnFail(d)
@@ -335,7 +340,8 @@ func (d *Drive) Abort() { d.markFailed(errClosed) }
 func (d *Drive) Close() {
 	hanging := d.Err() != nil
 	d.Abort()
-	for waited := time.Duration(0); !hanging && d.HasPendingSyscall() && waited < closeWait; waited += closePoll {
+	busy := func() bool { return d.unlocking.Load() || !hanging && d.HasPendingSyscall() }
+	for waited := time.Duration(0); busy() && waited < closeWait; waited += closePoll {
 		time.Sleep(closePoll)
 	}
 }

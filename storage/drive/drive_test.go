@@ -116,6 +116,7 @@ func TestEmptyMountPointIsNeverWritten(t *testing.T) {
 		"check":  func(d *Drive) error { return d.CheckBlobFileSize(cid, 1) },
 		"remove": func(d *Drive) error { return d.Remove(d.BlobPath(cid)) },
 		"probe":  (*Drive).Probe,
+		"lock":   (*Drive).Lock,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

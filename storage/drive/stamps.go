@@ -131,17 +131,32 @@ func (s *Stamps) issue(d *Drive) (Stamp, error) {
 			history = append(history, stamp)
 		}
 	}
+	return next, s.save(d.id, append(history, next))
+}
+
+// Disown durably forgets the period of use that a marker describes. The data directory then counts as older than the drive.
+func (s *Stamps) Disown(m Marker) error {
+	defer s.use()()
+	history := slices.DeleteFunc(slices.Clone(s.issued[m.ID]), func(stamp Stamp) bool { return stamp.Token == m.Stamp.Token })
+	if len(history) == len(s.issued[m.ID]) {
+		return nil
+	}
+	return s.save(m.ID, history)
+}
+
+// save replaces the stamps of one drive durably. The caller has called `use`.
+func (s *Stamps) save(id ID, history []Stamp) error {
 	file := stampsFile{Format: stampsFormat, Drives: maps.Clone(s.issued)}
-	file.Drives[d.id] = append(history, next)
+	file.Drives[id] = history
 	b, err := json.Marshal(file)
 	if err == nil {
 		err = durable.WriteFile(s.fs, s.fs.PathJoin(s.dataDir, StampsFile), append(b, '\n'))
 	}
 	if err != nil {
-		return Stamp{}, fmt.Errorf("record a stamp: %w", err)
+		return fmt.Errorf("record a stamp: %w", err)
 	}
 	s.issued = file.Drives
-	return next, nil
+	return nil
 }
 
 // Owner is the state of another data directory to which a drive belongs.
@@ -155,7 +170,8 @@ const (
 	OwnerRunning
 )
 
-// FindOtherOwner looks at the data directory that has stamped the drive last, unless that is dataDir.
+// FindOtherOwner looks at the data directory that has stamped the drive last, unless that is dataDir. An equal
+// path may be another directory in another container, which only [Drive.IsLocked] reveals.
 func (d *Drive) FindOtherOwner(dataDir string) (Owner, error) {
 	m := d.Marker()
 	if m.DataDir == "" || m.DataDir == dataDir {
