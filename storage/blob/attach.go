@@ -22,6 +22,8 @@ type attempt struct {
 	atHome  bool // the database has this path for the drive
 	// otherCopy is true if the drive proves that another copy of the data directory has been in use.
 	otherCopy bool
+	// unproven is true if the marker names this node, but has no stamp to tell which copy of its data directory.
+	unproven bool
 	// readable is true if the drive may serve reads although it stays out of service.
 	readable bool
 	stop     func() bool // reports false if the context has ended, and has closed the drive
@@ -90,6 +92,7 @@ func (s *Store) attachDrives(ctx context.Context, m *Membership) {
 		})
 	}
 	wg.Wait()
+	s.applyFirstStamps(attempts)
 }
 
 func compareBools(a, b bool) int {
@@ -140,6 +143,7 @@ func (s *Store) inspectDrive(a *attempt, m *Membership) {
 	a.age, e.issued = s.stamps.AgeOf(e.marker)
 	var err error
 	if (e.namesSelf() || e.wasTakenFromSelf()) && !e.offline {
+		a.unproven = isUnstamped(d) && !storage.BugEnabled(storage.BugCopyOwnsDrives)
 		err = s.findOtherUsers(d, &e)
 	}
 	a.atHome, a.otherCopy = e.known.Path == a.slot.path, e.showsOtherCopy()
@@ -187,6 +191,7 @@ func (s *Store) takeDrive(a *attempt, m *Membership) {
 	} else if !a.drive.ReadOnly() {
 		a.drive = a.drive.Reopen(s.driveOptions(true))
 		s.drives.setHandle(a.slot, a.drive)
+		err = s.compareUnstamped(a) // before a scan gives all files a row
 	}
 	if err == nil {
 		err = a.drive.Prepare()
@@ -211,11 +216,20 @@ func (s *Store) stampAtAttach(a *attempt, m *Membership) error {
 	if err := d.Probe(); err != nil { // so that the attempts on a read-only drive issue no stamps
 		return err
 	}
+	if err := s.compareUnstamped(a); err != nil {
+		return err
+	}
+	if a.otherCopy {
+		v.protectFor = cmp.Or(v.protectFor, otherCopy)
+	}
 	if v.protectFor != "" && (d.IsEmpty() || storage.BugEnabled(storage.BugFoundBesideDrives)) {
 		v.protectFor = ""
 	}
 	if s.drives.wasForgotten(a.slot, d.ID()) { // it has recovered, so its blobs can be moved after all
 		v.state = storage.DriveRemoving
+	}
+	if a.unproven && !v.claim && v.state != storage.DriveRemoving {
+		return nil // see applyFirstStamps
 	}
 	err := s.stamps.Apply(d, func(marker *drive.Marker) {
 		if v.claim {
@@ -421,7 +435,7 @@ func (s *Store) recordNewIdentity(d *drive.Drive, m Membership) error {
 // stampIfWritten stamps a drive that has new blobs, so that a copy of the data directory from before
 // these blobs does not take them for garbage.
 func (s *Store) stampIfWritten(d *drive.Drive) error {
-	if !d.TakeWritten() {
+	if !d.TakeWritten() || s.mustStayUnstamped(d) {
 		return nil
 	}
 	return s.stamps.Apply(d, nil)

@@ -3,6 +3,7 @@ package blob
 import (
 	"cmp"
 	"encoding/json"
+	"reflect"
 	"slices"
 
 	"ringbin/storage"
@@ -30,6 +31,8 @@ type knownDrive struct {
 	Forced bool `json:"forced,omitempty"`
 	// Protected is true if another copy of the data directory may need the drive's blobs; see protectKnownDrives.
 	Protected bool `json:"protected,omitempty"`
+	// Kept names files that are never deleted, even if the drive is not protected; see compareUnstamped.
+	Kept []string `json:"kept,omitempty"`
 }
 
 func (s *Store) loadKnownDrives() error {
@@ -95,7 +98,7 @@ func (s *Store) updateKnownDrives(a *attempt) (scanned bool, err error) {
 	switch {
 	case v.state.InService(), a.isOwn() && !wasRemoved && (elsewhere == nil || elsewhere.Path() == path):
 		scanned = k.Scanned && !wasOut && k.Path == path && k.Volume == d.Volume() && a.age == drive.Age{}
-		now := knownDrive{ID: d.ID(), Path: path, Node: d.Marker().Node, Volume: d.Volume(), Protected: k.Protected}
+		now := knownDrive{ID: d.ID(), Path: path, Node: d.Marker().Node, Volume: d.Volume(), Protected: k.Protected || a.otherCopy, Kept: k.Kept}
 		if !v.claim {
 			now.Removal, now.Forced = k.Removal, k.Forced
 		}
@@ -113,7 +116,7 @@ func (s *Store) updateKnownDrives(a *attempt) (scanned bool, err error) {
 // saveKnownDrives replaces the list of known drives durably. The caller holds s.drives.changing.
 func (s *Store) saveKnownDrives(known []knownDrive) error {
 	slices.SortFunc(known, func(a, b knownDrive) int { return cmp.Compare(a.ID, b.ID) })
-	if !slices.Equal(known, s.drives.copyOfKnown()) && !s.opts.ReadOnly {
+	if !slices.EqualFunc(known, s.drives.copyOfKnown(), func(a, b knownDrive) bool { return reflect.DeepEqual(a, b) }) && !s.opts.ReadOnly {
 		b, err := json.Marshal(known)
 		if err == nil {
 			err = s.writeSavedValue(savedDrives, b, s.sync)

@@ -82,7 +82,7 @@ func (s *Store) EndProtection(path string) error {
 	if err := s.stamps.Apply(d, func(m *drive.Marker) { m.ProtectedFor = "" }); err != nil {
 		return DiskError(op, err)
 	}
-	if err := s.editKnownDrive(d.ID(), func(k *knownDrive) { k.Protected = false }); err != nil {
+	if err := s.editKnownDrive(d.ID(), func(k *knownDrive) { k.Protected, k.Kept = false, nil }); err != nil {
 		return DiskError(op, err)
 	}
 	s.setScanStage(d, scanNeeded)

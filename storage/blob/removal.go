@@ -40,7 +40,7 @@ func (s *Store) startRemoval(d *drive.Drive, force bool) error {
 		return s.editKnownDrive(d.ID(), func(k *knownDrive) { k.Removal, k.Forced = stage, stage != "" && (k.Forced || force) })
 	}
 	if !d.ReadOnly() {
-		if _, err := markRemoval(d, drive.RemovalStarted); err != nil {
+		if _, err := s.markRemoval(d, drive.RemovalStarted); err != nil {
 			return err
 		}
 		err := record(drive.RemovalStarted)
@@ -60,8 +60,9 @@ func (s *Store) startRemoval(d *drive.Drive, force bool) error {
 }
 
 // markRemoval records a stage of a removal in a drive's marker. It reports false if the drive has no room for that.
-func markRemoval(d *drive.Drive, stage drive.Removal) (marked bool, err error) {
-	err = d.UpdateMarker(func(m *drive.Marker) { m.Removal = stage })
+func (s *Store) markRemoval(d *drive.Drive, stage drive.Removal) (marked bool, err error) {
+	// With a new stamp, another copy of the data directory cannot take the removal for its own.
+	err = s.stamps.Apply(d, func(m *drive.Marker) { m.Removal = stage })
 	if drive.IsFull(err) {
 		return false, nil
 	}
@@ -127,7 +128,7 @@ func (s *Store) drainDrive(ctx context.Context, d *drive.Drive) error {
 		return errBusy
 	}
 	// The marker comes first: a drive that is unknown but not marked as removed would be adopted again.
-	marked, err := markRemoval(d, drive.RemovalFinished)
+	marked, err := s.markRemoval(d, drive.RemovalFinished)
 	if err == nil {
 		err = s.editKnownDrive(d.ID(), func(k *knownDrive) { k.Removal = drive.RemovalFinished })
 	}

@@ -244,9 +244,18 @@ func (d *Drive) IsEmpty() bool {
 }
 
 func (d *Drive) addShard(c *Contents, shard int) {
-	names, err := runWithTimeout(d, func() ([]string, error) { return d.fs.List(d.shardPath(shard)) })
-	c.Incomplete = c.Incomplete || err != nil && !errors.Is(err, iofs.ErrNotExist)
-	for _, cid := range blobsOfShard(shard, names) {
+	cids, err := d.PeekShard(shard)
+	c.Incomplete = c.Incomplete || err != nil
+	for _, cid := range cids {
 		c.Blobs, c.Bytes = c.Blobs+1, c.Bytes+cid.Size()
 	}
+}
+
+// PeekShard is like ListShard, but changes nothing, and takes a missing directory for an empty one.
+func (d *Drive) PeekShard(shard int) ([]storage.CID, error) {
+	names, err := runWithTimeout(d, func() ([]string, error) { return d.fs.List(d.shardPath(shard)) })
+	if errors.Is(err, iofs.ErrNotExist) {
+		err = nil
+	}
+	return blobsOfShard(shard, names), err
 }

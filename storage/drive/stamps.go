@@ -90,7 +90,7 @@ type Age struct {
 }
 
 // AgeOf returns the age of the state that a marker describes. The bool is false if the data directory has
-// not issued its stamp. A marker without a stamp is older than all others.
+// not issued its stamp. A marker without a stamp is older than all others, and proves nothing about its owner.
 func (s *Stamps) AgeOf(m Marker) (Age, bool) {
 	defer s.use()()
 	issued := s.issued[m.ID]

@@ -1,0 +1,91 @@
+package blob
+
+import (
+	"slices"
+
+	"ringbin/storage"
+	"ringbin/storage/drive"
+)
+
+// Version 1.1.0 wrote no stamps, so its markers do not say which copy of a data directory has used a drive last. Only
+// the files can: one that the index does not place on the drive may be the only copy of another data directory's blob.
+
+// crashLeftoversMax is how many files without an index row a crash can explain, on one drive. A file lacks its
+// row only for the time of two fsyncs, while it is being stored or erased.
+const crashLeftoversMax = 16
+
+func isUnstamped(d *drive.Drive) bool { return d.Marker().Stamp == drive.Stamp{} }
+
+// compareUnstamped compares a drive that has no stamp with the index, and records the result durably. If the index lacks
+// files, all drives are protected. If a crash explains those files, only they are kept, so that the upgrade needs no action.
+// They cannot be erased even then, because a snapshot of a running node looks like a crash.
+func (s *Store) compareUnstamped(a *attempt) error {
+	d := a.drive
+	k, known := s.drives.lookUpKnown(d.ID())
+	if !a.unproven || k.Protected {
+		return nil
+	}
+	files, complete := s.findUnindexedFiles(d, k.Kept)
+	crashed := known && !k.Scanned
+	switch {
+	case d.Err() != nil:
+		return d.Err()
+	case complete && len(files) == len(k.Kept):
+		return nil
+	case complete && crashed:
+		s.logger.Info("keeping files that the index lacks, probably since a crash", "drive", d.Path(), "files", files)
+		return s.editKnownDrive(d.ID(), func(k *knownDrive) { k.Kept = files })
+	}
+	s.logger.Warn("protecting all drives, because one has files that the index lacks: this data directory may be an outdated copy", "drive", d.Path())
+	a.otherCopy = true
+	return s.protectKnownDrives()
+}
+
+// findUnindexedFiles returns `kept` and the names of the files that the index does not place on a drive. It
+// reports false if there are more than crashLeftoversMax, or if it could not see all.
+func (s *Store) findUnindexedFiles(d *drive.Drive, kept []string) (files []string, complete bool) {
+	files = slices.Clone(kept)
+	for shard := range drive.Shards {
+		cids, err := d.PeekShard(shard)
+		if err != nil {
+			return files, false
+		}
+		for _, cid := range cids {
+			if s.lay.sizeClass(cid.Size()) != classLarge {
+				continue
+			}
+			if row, err := s.readIndexRow(cid); (err != nil || row.place != d.ID()) && !slices.Contains(files, cid.String()) {
+				files = append(files, cid.String())
+			}
+			if len(files) > crashLeftoversMax {
+				return files, false
+			}
+		}
+	}
+	return files, true
+}
+
+// mustStayUnstamped reports whether a drive has no stamp and may be another copy's. A stamp would make that copy
+// disown the drive, although it is probably the original. Instead, each protects the files of the other.
+func (s *Store) mustStayUnstamped(d *drive.Drive) bool {
+	k, _ := s.drives.lookUpKnown(d.ID())
+	return k.Protected && isUnstamped(d)
+}
+
+// applyFirstStamps stamps the drives that have entered service without a stamp. It must wait for the comparison
+// of all drives, because each of them can prove that the others are another copy's.
+func (s *Store) applyFirstStamps(attempts []*attempt) {
+	for _, a := range attempts {
+		if d := a.drive; a.verdict.state.InService() && a.verdict.writable && isUnstamped(d) && !s.mustStayUnstamped(d) {
+			if err := s.stamps.Apply(d, nil); err != nil { // it is stamped after its next write
+				s.logger.Warn("cannot update the marker of a drive", "drive", d.Path(), "err", err)
+			}
+		}
+	}
+}
+
+// isKept reports whether a blob's file must stay on a drive, although others there may be deleted.
+func (ds *driveSet) isKept(place drive.ID, cid storage.CID) bool {
+	k, _ := ds.lookUpKnown(place)
+	return len(k.Kept) > 0 && slices.Contains(k.Kept, cid.String())
+}
