@@ -139,17 +139,18 @@ func (r *Reader) InMemory() bool { return r.offset >= r.end }
 type Reader struct {
 	storage.Pieces // up to readChunks chunks each
 
-	s      *Store
-	ctx    context.Context // io.Reader has no context parameter
-	cid    storage.CID
-	offset int64 // of the next byte to load
-	end    int64
-	buf    []byte // memory for chunks; nil for inline and tiny blobs
-	pool   *bufferPool
-	cached *cachedUpload // the content, if it is still in memory from its upload; otherwise nil
-	from   *drive.Drive  // the drive to read from, whatever the index says; usually nil
-	scrub  bool          // read through Pebble, which also checks the blocks around the chunks
-	done   func()        // called by Close; may be nil
+	s       *Store
+	ctx     context.Context // io.Reader has no context parameter
+	cid     storage.CID
+	offset  int64 // of the next byte to load
+	end     int64
+	buf     []byte // memory for chunks; nil for inline and tiny blobs
+	pool    *bufferPool
+	cached  *cachedUpload // the content, if it is still in memory from its upload; otherwise nil
+	from    *drive.Drive  // the drive to read from, whatever the index says; usually nil
+	scrub   bool          // read through Pebble, which also checks the blocks around the chunks
+	suspect bool          // read from `from`, or else the database, and record no damage; see [Store.OpenRemnant]
+	done    func()        // called by Close; may be nil
 }
 
 // Close releases the reader's memory.
@@ -244,8 +245,11 @@ var errDriveOut = errors.New("its drive is out of service")
 // `end`. It follows a blob that is moved during the read. It must not use the Reader's mutable fields, because its
 // caller, Reader.readPiece, may have returned already.
 func (r *Reader) readChunk(i, end int64, buf []byte) (chunks []byte, err error) {
+	if r.suspect && r.from == nil {
+		return r.readChunkFromDatabase(i, end, buf)
+	}
 	if r.from != nil {
-		if chunks, err = r.readChunkFromDrive(r.from, i, end, buf); err != nil && storage.KindOf(err) == storage.KindCorrupt {
+		if chunks, err = r.readChunkFromDrive(r.from, i, end, buf); err != nil && !r.suspect && storage.KindOf(err) == storage.KindCorrupt {
 			r.from.RecordBadFile(r.cid, err, 0)
 		}
 		return chunks, err
