@@ -221,6 +221,13 @@ type placement struct{ view *localView }
 
 func (p placement) Rings() (cur, next *storage.Ring) { return p.view.fsm.Ring() }
 
+func (p placement) Members() (ids []storage.NodeID) {
+	for _, m := range p.view.fsm.Nodes() {
+		ids = append(ids, m.ID)
+	}
+	return ids
+}
+
 func (p placement) Alive(id storage.NodeID) bool {
 	g := p.view.gossipNow.Load()
 	return g == nil || g.IsAlive(id)

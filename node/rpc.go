@@ -43,6 +43,18 @@ func (s rpcServer) OpenBlob(ctx context.Context, cid storage.CID, offset, length
 	return storage.NewFramedReader(cid, offset, length, r), nil
 }
 
+func (s rpcServer) OpenRemnant(ctx context.Context, cid storage.CID, offset, length int64) (io.ReadCloser, error) {
+	r, err := s.n.store.OpenRemnant(ctx, cid, offset, length)
+	if err != nil {
+		return nil, err
+	}
+	return storage.NewFramedReader(cid, offset, length, r), nil
+}
+
+func (s rpcServer) Remnants(ctx context.Context, contents []storage.CID) ([][]storage.Remnant, error) {
+	return s.n.store.Remnants(ctx, contents)
+}
+
 func (s rpcServer) StatBlob(_ context.Context, cid storage.CID) (storage.BlobInfo, bool, error) {
 	info, ok, err := s.n.store.CheckCopy(cid)
 	if err == nil && (!ok || info.Corrupt) {

@@ -288,8 +288,14 @@ func (c *Client) StatBlobs(ctx context.Context, to storage.NodeID, cids []storag
 // OpenBlob returns a byte range of a blob as a framed stream, which contains checksums. A negative
 // length means up to the end of the blob. The caller checks the stream with a [storage.Unframer].
 func (c *Client) OpenBlob(ctx context.Context, to storage.NodeID, cid storage.CID, offset, length int64) (io.ReadCloser, error) {
+	return c.openRange(ctx, to, cid, offset, length, url.Values{})
+}
+
+// openRange is OpenBlob with further parameters in the query.
+func (c *Client) openRange(ctx context.Context, to storage.NodeID, cid storage.CID, offset, length int64, q url.Values) (io.ReadCloser, error) {
 	const op = "peer.OpenBlob"
-	q := url.Values{"offset": {strconv.FormatInt(offset, 10)}, "length": {strconv.FormatInt(length, 10)}}
+	q.Set("offset", strconv.FormatInt(offset, 10))
+	q.Set("length", strconv.FormatInt(length, 10))
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, rpcURL(string(to), pathBlob+cid.String()+"?"+q.Encode()), nil)
 	if err != nil {
 		return nil, storage.E(op, storage.KindInternal, err)

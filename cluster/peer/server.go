@@ -56,6 +56,7 @@ func NewServer(b Backend, o ServerOptions) *Server {
 	mux.HandleFunc("POST "+pathConfirm+"{cid}", s.wrapHandler(s.controls, blobQueryHandler(b.ConfirmBlob)))
 	mux.HandleFunc("POST "+pathBlob+"{cid}", s.wrapHandler(s.controls, blobQueryHandler(b.StatBlob)))
 	mux.HandleFunc("POST "+pathStats, s.wrapHandler(s.controls, cborRPCHandler(statBytesMax, controlTimeout, s.statBlobs)))
+	mux.HandleFunc("POST "+pathRemnants, s.wrapHandler(s.controls, cborRPCHandler(statBytesMax, remnantsTimeout, s.remnants)))
 	mux.HandleFunc("POST "+pathCheckBlob, s.wrapHandler(s.controls, cborRPCHandler(controlBytesMax, checkBlobTimeout, b.CheckBlob)))
 	mux.HandleFunc("POST "+pathBlobUses, s.wrapHandler(s.controls, cborRPCHandler(statBytesMax, controlTimeout, b.BlobUses)))
 	mux.HandleFunc("POST "+pathPropose, s.wrapHandler(s.controls, cborRPCHandler(batchBytesMax, proposeTimeout, b.Propose)))
@@ -285,7 +286,11 @@ func (s *Server) getBlob(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	body, err := s.b.OpenBlob(r.Context(), cid, offset, length)
+	open := s.b.OpenBlob
+	if r.URL.Query().Has(queryRemnant) {
+		open = s.b.OpenRemnant
+	}
+	body, err := open(r.Context(), cid, offset, length)
 	if err != nil {
 		return err
 	}

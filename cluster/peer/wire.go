@@ -70,6 +70,10 @@ type Backend interface {
 	OpenBlob(ctx context.Context, cid storage.CID, offset, length int64) (io.ReadCloser, error)
 	StatBlob(ctx context.Context, cid storage.CID) (storage.BlobInfo, bool, error)
 	StatBlobs(ctx context.Context, cids []storage.CID) ([]storage.CopyStatus, error)
+	// Remnants returns every blob that the node has of each content, in any form and any state.
+	Remnants(ctx context.Context, contents []storage.CID) ([][]storage.Remnant, error)
+	// OpenRemnant is like OpenBlob, but also returns the intact chunks of a damaged copy.
+	OpenRemnant(ctx context.Context, cid storage.CID, offset, length int64) (io.ReadCloser, error)
 	// CheckBlob reads the node's copy of a blob, and returns true if it is intact, or else an error.
 	CheckBlob(ctx context.Context, cid storage.CID) (bool, error)
 	Propose(ctx context.Context, p ProposalBatch) (ProposalReply, error)

@@ -11,12 +11,9 @@ import (
 )
 
 // Open returns length bytes of content from offset, in whichever form the content has. A negative length means to the
-// end. If that form fails, or is replaced during the read, the read continues at the same byte with another one. The
-// checks and errors are those of [Replicator.OpenBlob].
+// end. If that form fails, or is replaced during the read, the read continues at the same byte with another one, and in the
+// end with salvage. The checks and errors are those of [Replicator.OpenBlob].
 func (r *Replicator) Open(ctx context.Context, cid storage.CID, offset, length int64) (storage.PieceReader, error) {
-	if !r.mayBeCoded(cid) {
-		return r.OpenBlob(ctx, cid, offset, length)
-	}
 	end, err := endOfRange(cid, offset, length)
 	if err != nil {
 		return nil, err
@@ -40,7 +37,7 @@ func (r *Replicator) Open(ctx context.Context, cid storage.CID, offset, length i
 // if their shard has survived, and a response that began with them would break off. Being listed as lost is not enough to
 // refuse the read, because shards come back, and the range may need only those that are left.
 func (r *Replicator) probeLaterShards(ctx context.Context, cid storage.CID, offset, end int64) error {
-	form, err := r.o.Form(cid)
+	form, err := r.formOf(cid)
 	if err != nil || form.Shards == nil {
 		return err
 	}
@@ -60,7 +57,18 @@ func (r *Replicator) mayBeCoded(cid storage.CID) bool {
 	return r.o.Form != nil && cid.ContentSize() >= storage.CodedMin
 }
 
-// contentReader reads content that is large enough to be coded.
+// formOf returns the form of a blob's content. It reads the metadata only if that content could have shards.
+func (r *Replicator) formOf(name storage.CID) (storage.Form, error) {
+	if !r.mayBeCoded(name) {
+		return storage.Form{Content: name}, nil
+	}
+	return r.o.Form(name)
+}
+
+// salvageTries is how often a read opens salvaged content at one offset. The first try may rest on an outdated proof.
+const salvageTries = 2
+
+// contentReader reads content from one source after the other.
 type contentReader struct {
 	*storage.Pieces
 
@@ -69,10 +77,11 @@ type contentReader struct {
 	cid         storage.CID
 	offset, end int64
 
-	from   storage.PieceReader // nil: no form is open
-	scheme storage.Scheme      // of that form
-	failed []storage.Scheme    // the forms that are known to fail at this offset
-	errs   []error
+	from     storage.PieceReader // nil: no form is open
+	scheme   storage.Scheme      // of that form
+	failed   []storage.Scheme    // the forms that are known to fail at this offset
+	salvaged int                 // how often salvage was opened at this offset
+	errs     []error
 }
 
 func (c *contentReader) nextPiece() ([]byte, error) {
@@ -84,7 +93,7 @@ func (c *contentReader) nextPiece() ([]byte, error) {
 		}
 		piece, err := c.from.Next()
 		if err == nil {
-			c.offset, c.failed, c.errs = c.offset+int64(len(piece)), nil, nil
+			c.offset, c.failed, c.salvaged, c.errs = c.offset+int64(len(piece)), nil, 0, nil
 			return piece, nil
 		}
 		c.closeForm()
@@ -106,7 +115,7 @@ func (c *contentReader) recordFailure(err error) {
 // openNextForm opens the content's current form. If that has failed, it opens what is left of another one.
 func (c *contentReader) openNextForm() error {
 	for c.ctx.Err() == nil {
-		form, err := c.r.o.Form(c.cid)
+		form, err := c.r.formOf(c.cid)
 		if err != nil {
 			return err
 		}
@@ -116,7 +125,7 @@ func (c *contentReader) openNextForm() error {
 		}
 		i := slices.IndexFunc(schemes, func(s storage.Scheme) bool { return !slices.Contains(c.failed, s) })
 		if i < 0 {
-			return &storage.Error{Op: "replica.Open", Kind: storage.KindUnavailable, Code: "content_unavailable", Err: errors.Join(c.errs...)}
+			return c.openSalvage()
 		}
 		if c.scheme = schemes[i]; c.scheme.IsCoded() {
 			c.from = erasure.NewReader(c.r.Shards(c.ctx), form.Shards, c.offset, c.end-c.offset)
@@ -128,6 +137,16 @@ func (c *contentReader) openNextForm() error {
 		c.recordFailure(err)
 	}
 	return context.Cause(c.ctx)
+}
+
+// openSalvage is the last resort, after all recorded forms have failed.
+func (c *contentReader) openSalvage() (err error) {
+	if c.salvaged++; c.salvaged <= salvageTries {
+		if c.from, err = c.r.openSalvaged(c.ctx, c.cid, c.offset, c.end-c.offset); err == nil || c.ctx.Err() != nil {
+			return err
+		}
+	}
+	return unavailable(errors.Join(append(c.errs, err)...))
 }
 
 func (c *contentReader) closeForm() {

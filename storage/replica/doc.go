@@ -1,7 +1,7 @@
 // Package replica keeps R copies of each blob. It sends uploads to the owners that the ring names,
 // and counts their receipts, which confirm the copies. It reads from any good copy, and restores
 // missing copies. The shards of coded content are blobs with one owner each. Reads and repair
-// compute a missing one from the others.
+// compute a missing one from the others. As a last resort they salvage content from damaged or unrecorded blobs.
 //
 // Only the rings, which [Placement] returns, determine who owns a blob. Whether a node seems alive
 // affects only the order in which nodes are asked. Missing copies elsewhere are never a reason to
@@ -29,6 +29,10 @@ type Peers interface {
 	// StatBlobs asks a node about its copies of up to storage.CopyStatusMax blobs. The result is in
 	// the order of cids.
 	StatBlobs(ctx context.Context, to storage.NodeID, cids []storage.CID) ([]storage.CopyStatus, error)
+	// Remnants calls blob.Store.Remnants on another node, for up to storage.RemnantQueryMax contents.
+	Remnants(ctx context.Context, to storage.NodeID, contents []storage.CID) ([][]storage.Remnant, error)
+	// OpenRemnant is like OpenBlob, but also returns the intact chunks of a damaged copy.
+	OpenRemnant(ctx context.Context, to storage.NodeID, cid storage.CID, offset, length int64) (io.ReadCloser, error)
 }
 
 // Placement reports which nodes should store each blob, and in which order to ask them.
@@ -36,6 +40,8 @@ type Placement interface {
 	// Rings returns the current ring and the next one. next is nil unless the ring is changing: the
 	// new owners are then fetching their copies. cur is nil if there is no ring yet.
 	Rings() (cur, next *storage.Ring)
+	// Members returns all members of the cluster. One that no ring names may still have blobs.
+	Members() []storage.NodeID
 	// SortAliveFirst sorts nodes that seem alive to the front. It omits none.
 	SortAliveFirst(ids []storage.NodeID) []storage.NodeID
 	// Alive reports whether a node seems alive, which can be wrong.

@@ -119,7 +119,6 @@ type get struct {
 // openNextSource moves the read on to the next node that has a copy, and opens that copy. `why` is the error
 // of the previous node.
 func (g *get) openNextSource(why error) error {
-	const op = "replica.Open"
 	g.closeSource(why)
 	for g.chooseNextNode() {
 		if g.ctx.Err() != nil {
@@ -138,7 +137,7 @@ func (g *get) openNextSource(why error) error {
 			return g.openNextSource(nil)
 		}
 	}
-	return &storage.Error{Op: op, Kind: storage.KindUnavailable, Code: "content_unavailable", Err: errors.Join(g.errs...)}
+	return unavailable(errors.Join(g.errs...))
 }
 
 // chooseNextNode selects the next node to ask for the blob: first this node, then the other owners. Last, it
@@ -229,10 +228,19 @@ type peerReader struct {
 // openPeer opens a copy on another node. The error wraps errStalled if the node does not answer
 // within the given time.
 func (r *Replicator) openPeer(ctx context.Context, id storage.NodeID, cid storage.CID, offset, length int64, within time.Duration) (*peerReader, error) {
+	return openFramed(ctx, cid, offset, length, within, func(ctx context.Context) (io.ReadCloser, error) {
+		return r.o.Peers.OpenBlob(ctx, id, cid, offset, length)
+	})
+}
+
+// openFramed is openPeer for any request that returns the range as a framed stream.
+func openFramed(
+	ctx context.Context, cid storage.CID, offset, length int64, within time.Duration, request func(context.Context) (io.ReadCloser, error),
+) (*peerReader, error) {
 	s, ctx := newStallReader(ctx)
 	s.timer = time.AfterFunc(within, func() { s.cancel(errStalled) })
 	var err error
-	s.r, err = r.o.Peers.OpenBlob(ctx, id, cid, offset, length)
+	s.r, err = request(ctx)
 	s.timer.Stop()
 	if err != nil {
 		if errors.Is(context.Cause(ctx), errStalled) {

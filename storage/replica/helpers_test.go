@@ -33,6 +33,7 @@ func content(seed uint64, n int) []byte {
 // fault describes how a node fails.
 type fault struct {
 	down bool // it can't be reached
+	old  bool // it runs a release that knows no remnants
 	full bool // it has no room
 
 	takes   int64         // bytes that it accepts of a put before it waits for gate
@@ -83,6 +84,7 @@ type testCluster struct {
 	cur, next *storage.Ring
 	dead      []storage.NodeID // last in SortAliveFirst
 	removed   []storage.NodeID
+	members   []storage.NodeID // beyond those of the rings
 	opens     []opened
 	asked     []storage.NodeID // by each call of StatBlobs
 	statErr   error            // returned by StatBlobs
@@ -386,6 +388,9 @@ func (c *testCluster) Rings() (cur, next *storage.Ring) {
 	return c.cur, c.next
 }
 
+// Members implements Placement.
+func (c *testCluster) Members() []storage.NodeID { return c.members }
+
 // SortAliveFirst implements Placement.
 func (c *testCluster) SortAliveFirst(ids []storage.NodeID) []storage.NodeID {
 	c.mu.Lock()
@@ -501,6 +506,27 @@ func (g *gatedBody) Read(p []byte) (int, error) {
 
 // OpenBlob implements Peers.
 func (c *testCluster) OpenBlob(ctx context.Context, from storage.NodeID, cid storage.CID, offset, length int64) (io.ReadCloser, error) {
+	return c.openOn(ctx, from, cid, offset, length, false)
+}
+
+// OpenRemnant implements Peers.
+func (c *testCluster) OpenRemnant(ctx context.Context, from storage.NodeID, cid storage.CID, offset, length int64) (io.ReadCloser, error) {
+	return c.openOn(ctx, from, cid, offset, length, true)
+}
+
+// Remnants implements Peers.
+func (c *testCluster) Remnants(ctx context.Context, to storage.NodeID, contents []storage.CID) ([][]storage.Remnant, error) {
+	n, f := c.called(to, func(*testNode) {})
+	switch {
+	case f.down:
+		return nil, &storage.Error{Op: "test", Kind: storage.KindUnavailable, Code: "unreachable"}
+	case f.old || f.corrupt:
+		return nil, storage.E("test", storage.KindUnavailable, errors.New("peer answered 404 Not Found"))
+	}
+	return n.store.Remnants(ctx, contents)
+}
+
+func (c *testCluster) openOn(ctx context.Context, from storage.NodeID, cid storage.CID, offset, length int64, remnant bool) (io.ReadCloser, error) {
 	n, f := c.called(from, func(*testNode) {
 		c.opens = append(c.opens, opened{from, offset, length})
 		if c.opened != nil {
@@ -521,7 +547,11 @@ func (c *testCluster) OpenBlob(ctx context.Context, from storage.NodeID, cid sto
 			return nil, err
 		}
 	}
-	r, err := n.store.Open(ctx, cid, offset, length)
+	open := n.store.Open
+	if remnant && !f.old {
+		open = n.store.OpenRemnant
+	}
+	r, err := open(ctx, cid, offset, length)
 	if err != nil {
 		return nil, err
 	}

@@ -98,8 +98,8 @@ func (r *Replicator) LostBlobs() []storage.CID {
 	return slices.Clone(r.lost)
 }
 
-// FindLost asks the cluster which of up to storage.CopyStatusMax contents have neither a good replica nor enough shards
-// now. It does not depend on a repair pass. The result has an entry for each such content that is still referenced: the
+// FindLost asks the cluster which of up to storage.CopyStatusMax contents cannot be restored now, even by
+// salvage. It does not depend on a repair pass. The result has an entry for each such content that is still referenced: the
 // sorted nodes that could have a part of it but did not answer. Content is known to be lost only if there are none.
 func (r *Replicator) FindLost(ctx context.Context, cids []storage.CID) (map[storage.CID][]storage.NodeID, error) {
 	window, err := r.findWithoutLocalCopy(ctx, cids)
@@ -113,6 +113,9 @@ func (r *Replicator) FindLost(ctx context.Context, cids []storage.CID) (map[stor
 	if err := r.locateAnyReplica(ctx, neverCoded); err != nil {
 		return nil, err
 	}
+	if err := r.locateSalvage(ctx, window, false); err != nil {
+		return nil, err
+	}
 	window = slices.DeleteFunc(window, func(l *missingCopy) bool { return l.sources() > 0 })
 	if len(window) > 0 && r.o.CatchUp != nil { // see pass.isMetadataFresh
 		if err := r.o.CatchUp(ctx); err != nil {
@@ -121,12 +124,8 @@ func (r *Replicator) FindLost(ctx context.Context, cids []storage.CID) (map[stor
 	}
 	lost := map[storage.CID][]storage.NodeID{}
 	for _, l := range window {
-		if l.remains != nil {
-			l.silent = l.remains.silentNodes()
-		}
 		if r.isReferenced(l.cid) {
-			slices.Sort(l.silent)
-			lost[l.cid] = l.silent
+			lost[l.cid] = l.silentNodes()
 		}
 	}
 	return lost, nil

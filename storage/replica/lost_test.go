@@ -36,7 +36,7 @@ func TestFindLost(t *testing.T) {
 
 		c.set("n4", fault{})
 		c.set("n2", fault{down: true})
-		want(map[storage.CID][]storage.NodeID{lost: {"n2"}, onStray: {"n2"}})
+		want(map[storage.CID][]storage.NodeID{lost: {"n2"}})
 
 		// Without current metadata, a blob without copies may just be deleted.
 		stale := errors.New("no leader")

@@ -31,12 +31,19 @@ type pulls struct {
 	blobs, bytes atomic.Int64
 	fetches      chan struct{}
 
+	// The locks keep concurrent jobs, such as repair and a ring change, from fetching the same blob twice. The
+	// previous holder of a lock may have fetched the blob already.
+	cidLocks
+}
+
+// cidLocks has a lock for each CID. The zero value is ready for use.
+type cidLocks struct {
 	mu     sync.Mutex // protects flight
 	flight map[storage.CID]chan struct{}
 }
 
 func newPulls(bytesPerSecond int64) *pulls {
-	p := &pulls{flight: map[storage.CID]chan struct{}{}, fetches: make(chan struct{}, fetchesMax)}
+	p := &pulls{fetches: make(chan struct{}, fetchesMax)}
 	if bytesPerSecond > 0 {
 		p.rate = rate.NewLimiter(rate.Limit(bytesPerSecond), storage.PieceBytes)
 	}
@@ -48,14 +55,15 @@ func (r *Replicator) FetchedTotals() Pulled {
 	return Pulled{Blobs: r.pulls.blobs.Load(), Bytes: r.pulls.bytes.Load()}
 }
 
-// lock acquires a per-CID lock for fetching a blob; calling `done` releases it. The lock keeps concurrent
-// jobs, such as repair and a ring change, from fetching the same blob twice. The previous holder of the lock
-// may have fetched the blob already.
-func (p *pulls) lock(ctx context.Context, cid storage.CID) (done func(), err error) {
+// lock acquires the lock of a CID; calling `done` releases it.
+func (p *cidLocks) lock(ctx context.Context, cid storage.CID) (done func(), err error) {
 	for {
 		p.mu.Lock()
 		other, busy := p.flight[cid]
 		if !busy {
+			if p.flight == nil {
+				p.flight = map[storage.CID]chan struct{}{}
+			}
 			own := make(chan struct{})
 			p.flight[cid] = own
 			p.mu.Unlock()

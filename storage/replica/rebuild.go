@@ -50,11 +50,13 @@ func (p *pass) queueOtherForm(listed storage.CID) error {
 	if err != nil {
 		return err
 	}
-	others := form.Shards
-	if listed.IsShard() {
-		others = []storage.CID{form.Content}
-	}
-	for _, cid := range others {
+	// The record has the names of the most recent shards even if the old database can no longer list them.
+	others := slices.Concat(form.Shards, r.o.Owner.store.NamesInReplacedDatabase(form.Content))
+	slices.SortFunc(others, storage.CID.Compare)
+	for _, cid := range slices.Compact(others) {
+		if slices.Contains(form.Blobs(), cid) {
+			continue
+		}
 		info, held, err := r.o.Owner.store.Stat(cid)
 		if err != nil {
 			return err

@@ -20,6 +20,8 @@ const (
 	pullsMax       = 4 // copies that are fetched at the same time
 	pullTimeout    = time.Hour
 
+	lostCheckPauseFactor = 5 // the pause after a check of the lost content, as a multiple of its duration
+
 	startMax   = 30 * time.Second // how long the first pass waits for current metadata
 	startPause = 100 * time.Millisecond
 )
@@ -109,7 +111,9 @@ func (r *Replicator) Run(ctx context.Context) {
 			case <-r.kick:
 				pass = true
 			case <-lostCheck.C:
+				began := time.Now()
 				pass = r.isLostListOutdated(ctx)
+				lostCheck.Reset(max(lostCheckEvery, r.listing.total(), lostCheckPauseFactor*time.Since(began)))
 			case <-r.again:
 				if time.Until(next) > retry {
 					next = time.Now().Add(retry)

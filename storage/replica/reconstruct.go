@@ -66,12 +66,16 @@ func (m *remains) firstMissing() storage.CID {
 	return m.form.Content
 }
 
-// locateSources is like locateGoodReplicas. For the blobs without a good copy, it also finds the remains of their content.
+// locateSources is like locateGoodReplicas. For the blobs without a good copy, it also finds the remains of their
+// content, and if those are not enough, what salvage can use.
 func (r *Replicator) locateSources(ctx context.Context, window []*missingCopy) error {
 	if err := r.locateGoodReplicas(ctx, window); err != nil {
 		return err
 	}
-	return r.locateRemains(ctx, slices.DeleteFunc(slices.Clone(window), func(l *missingCopy) bool { return len(l.good) > 0 }))
+	if err := r.locateRemains(ctx, slices.DeleteFunc(slices.Clone(window), func(l *missingCopy) bool { return len(l.good) > 0 })); err != nil {
+		return err
+	}
+	return r.locateSalvage(ctx, window, true)
 }
 
 // locateRemains sets the field `remains` of the blobs whose content is or was coded.
@@ -120,21 +124,27 @@ func (r *Replicator) locateAll(ctx context.Context, copies []*missingCopy) error
 	return nil
 }
 
-// reconstruct computes a blob from the remains of its content, and stores it. The store accepts the bytes only if they
-// match the blob's name. The rate limit counts the bytes that are read.
-func (r *Replicator) reconstruct(ctx context.Context, cid storage.CID, m *remains) error {
-	body, err := r.openReconstruction(ctx, cid, m)
+// reconstruct computes a blob from the remains of its content or by salvage, and stores it. The store accepts the bytes
+// only if they match the blob's name. The rate limit counts the bytes that are read.
+func (r *Replicator) reconstruct(ctx context.Context, l *missingCopy) error {
+	body, err := r.openReconstruction(ctx, l)
 	if err != nil {
 		return err
 	}
 	defer func() { _ = body.Close() }() // it was only read
-	if _, err = r.o.Owner.Receive(ctx, cid, body); err == nil {
+	if _, err = r.o.Owner.Receive(ctx, l.cid, body); err == nil {
 		r.pulls.blobs.Add(1)
 	}
 	return err
 }
 
-func (r *Replicator) openReconstruction(ctx context.Context, cid storage.CID, m *remains) (io.ReadCloser, error) {
+func (r *Replicator) openReconstruction(ctx context.Context, l *missingCopy) (io.ReadCloser, error) {
+	cid, m := l.cid, l.remains
+	if l.salvage != nil {
+		return openFromContent(cid, func(offset, length int64) (storage.PieceReader, error) {
+			return r.openInventory(ctx, *l.salvage, offset, length, true)
+		})
+	}
 	from := locatedBlobs{r, ctx, m}
 	if m.spareShards() >= 0 && (!cid.IsShard() || slices.Contains(m.form.Shards, cid)) {
 		offset := int64(0)
@@ -145,12 +155,15 @@ func (r *Replicator) openReconstruction(ctx context.Context, cid storage.CID, m 
 		body.SkipHashes = true
 		return body, nil
 	}
+	return openFromContent(cid, func(offset, length int64) (storage.PieceReader, error) { return from.open(m.whole, offset, length) })
+}
+
+// openFromContent computes a replica or a shard. The function `open` opens a range of its content.
+func openFromContent(cid storage.CID, open func(offset, length int64) (storage.PieceReader, error)) (io.ReadCloser, error) {
 	if !cid.IsShard() {
-		return from.open(m.whole, 0, cid.Size())
+		return open(0, cid.Size())
 	}
-	e, err := erasure.NewEncoder(cid.Scheme(), cid.ContentSize(), func(offset, length int64) (storage.PieceReader, error) {
-		return from.open(m.whole, offset, length)
-	})
+	e, err := erasure.NewEncoder(cid.Scheme(), cid.ContentSize(), open)
 	if err != nil {
 		return nil, err
 	}

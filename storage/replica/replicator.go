@@ -65,6 +65,7 @@ type Replicator struct {
 	listing   listingTime   // of the last Reconcile pass
 	synced    atomic.Uint64 // version of the newest ring for which this node had all its blobs
 	pulls     *pulls
+	salvages  *salvages
 	blockedBy atomic.Pointer[blob.Replaced] // see RebuildBlockedBy
 
 	ringChanged chan struct{}
@@ -90,7 +91,7 @@ func New(o Options) *Replicator {
 		checks:     checks{turn: make(chan struct{}, 1)},
 		stragglers: make(chan struct{}, stragglersMax),
 		pulls:      newPulls(o.BytesPerSecond), ringChanged: make(chan struct{}, 1),
-		scrubs: map[string]ScrubStatus{},
+		scrubs: map[string]ScrubStatus{}, salvages: newSalvages(),
 	}
 	r.ctx, r.cancel = context.WithCancel(context.Background())
 	r.bundles = bundles{ctx: r.ctx, wg: &r.wg, deliver: r.deliverBundle, queues: map[storage.NodeID]*ownerQueue{}}

@@ -32,7 +32,7 @@ func inCodedCluster(t *testing.T, stored []int, test func(t *testing.T, c *coded
 		c.cur = ringOf(1, c.ids()...)
 		c.cur.Owners = slices.Repeat([][]uint16{{0, 1, 2}}, storage.Partitions)
 		c.cur.Shards = slices.Repeat([][]uint16{{0, 1, 2, 3, 4, 5}}, storage.Partitions)
-		c.encode()
+		c.encode(storage.Scheme42)
 		c.r.o.Form = func(storage.CID) (storage.Form, error) { return c.form, nil }
 		c.alive = c.form.Shards
 		for _, i := range stored {
@@ -42,8 +42,8 @@ func inCodedCluster(t *testing.T, stored []int, test func(t *testing.T, c *coded
 	})
 }
 
-func (c *codedCluster) encode() {
-	c.form = storage.Form{Content: storage.SumCID(c.content), Scheme: storage.Scheme42}
+func (c *codedCluster) encode(scheme storage.Scheme) {
+	c.form = storage.Form{Content: storage.SumCID(c.content), Scheme: scheme}
 	e, err := erasure.NewEncoder(c.form.Scheme, int64(len(c.content)), func(offset, length int64) (storage.PieceReader, error) {
 		return closingPieces{Closer: io.NopCloser(nil), Pieces: storage.NewPieces(func() ([]byte, error) { return c.content[offset:][:length], nil })}, nil
 	})

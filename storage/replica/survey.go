@@ -29,6 +29,7 @@ type missingCopy struct {
 	unanswered int              // owners that did not answer
 	silent     []storage.NodeID // all nodes that did not answer, including those that are not owners
 	remains    *remains         // nil if a node has a good copy, or the content was never coded
+	salvage    *inventory       // nil unless it is the only way to restore the blob
 
 	siblingsLacking int64 // for a shard: how many of its content's shards this node lacks, itself included
 }
@@ -36,15 +37,29 @@ type missingCopy struct {
 // isLost reports whether every owner has replied that it has no good copy, and that the blob cannot be reconstructed
 // either. If an owner did not reply, the copy is missing, but not known to be lost.
 func (l *missingCopy) isLost() bool {
-	return len(l.good) == 0 && l.unanswered == 0 && (l.remains == nil || l.remains.isLost())
+	return len(l.good) == 0 && l.unanswered == 0 && l.salvage == nil && (l.remains == nil || l.remains.isLost())
 }
 
 // sources returns how many more failures it takes to lose the blob; 0 if it cannot be restored now.
 func (l *missingCopy) sources() int {
+	if l.salvage != nil {
+		return 1
+	}
 	if l.remains == nil {
 		return len(l.good)
 	}
 	return max(l.remains.spareShards()+1, len(l.remains.whole.good))
+}
+
+// isLostButForSalvage reports whether the blob is lost, or only salvage can restore it.
+func (l *missingCopy) isLostButForSalvage() bool { return l.salvage != nil || l.isLost() }
+
+// silentNodes returns the sorted nodes that could have a part of the blob's content, but did not answer.
+func (l *missingCopy) silentNodes() []storage.NodeID {
+	if l.remains == nil {
+		return sortedSet(l.silent)
+	}
+	return sortedSet(append(l.remains.silentNodes(), l.silent...))
 }
 
 // recordSilence records that a node did not answer. A removed node does not count as an owner: it never answers again,
@@ -106,10 +121,7 @@ func (r *Replicator) queryCopyStatus(ctx context.Context, of map[storage.NodeID]
 			for i, l := range copies {
 				cids[i] = l.cid
 			}
-			holdings, err := r.o.Peers.StatBlobs(ctx, id, cids)
-			if err == nil && len(holdings) != len(cids) {
-				err = errors.New("the reply has the wrong number of blobs")
-			}
+			holdings, err := r.statBlobsOn(ctx, id, cids)
 			if err != nil {
 				r.o.Logger.Debug("node did not report its replicas", "node", string(id), "blobs", len(cids), "err", err)
 			}
@@ -133,6 +145,21 @@ func (r *Replicator) queryCopyStatus(ctx context.Context, of map[storage.NodeID]
 			l.good = r.o.Placement.SortAliveFirst(l.good)
 		}
 	}
+}
+
+// statBlobsOn asks a node, which may be this one, for the state of its copies.
+func (r *Replicator) statBlobsOn(ctx context.Context, id storage.NodeID, cids []storage.CID) (statuses []storage.CopyStatus, err error) {
+	if id != r.o.Owner.id {
+		if statuses, err = r.o.Peers.StatBlobs(ctx, id, cids); err == nil && len(statuses) != len(cids) {
+			err = errors.New("the reply has the wrong number of blobs")
+		}
+		return statuses, err
+	}
+	statuses = make([]storage.CopyStatus, len(cids))
+	for i := 0; err == nil && i < len(cids); i++ {
+		statuses[i], err = r.o.Owner.store.CopyStatus(cids[i])
+	}
+	return statuses, err
 }
 
 func ringMembers(rings ...*storage.Ring) []storage.NodeID {
@@ -176,8 +203,8 @@ func (p *pass) restoreMissing(end bool) error {
 	slices.SortStableFunc(window, func(a, b *missingCopy) int { return cmp.Compare(a.sources(), b.sources()) })
 	current := p.isMetadataFresh(window)
 	for _, l := range window {
-		if l.isLost() && current && p.r.o.Owner.store.Rediscover(p.ctx, l.cid, p.r.currentMark()) {
-			l.good, l.remains = []storage.NodeID{p.r.o.Owner.id}, nil
+		if l.isLostButForSalvage() && current && p.r.o.Owner.store.Rediscover(p.ctx, l.cid, p.r.currentMark()) {
+			l.good, l.remains, l.salvage = []storage.NodeID{p.r.o.Owner.id}, nil, nil
 		}
 		switch {
 		case l.isLost() && p.r.o.Owner.store.SalvageBlob(p.ctx, l.cid) == nil:
@@ -210,7 +237,7 @@ func (p *pass) countMissing(l *missingCopy) {
 // catches up with the peers that reported having no copy. They may have erased a blob because of a deletion
 // that this node has not applied yet, and a deleted blob must not count as lost.
 func (p *pass) isMetadataFresh(window []*missingCopy) bool {
-	if p.r.o.CatchUp == nil || !slices.ContainsFunc(window, (*missingCopy).isLost) {
+	if p.r.o.CatchUp == nil || !slices.ContainsFunc(window, (*missingCopy).isLostButForSalvage) {
 		return true
 	}
 	if p.unsure { // an earlier call of CatchUp in this pass has failed
@@ -247,7 +274,7 @@ func (p *pass) restoreCopy(l *missingCopy) {
 }
 
 // pullFromAny fetches a copy from the nodes that have one, one after the other, until the store has accepted and
-// verified it. If there are none, it reconstructs the blob from the remains of its content.
+// verified it. If there are none, it reconstructs the blob from the remains of its content, or by salvage.
 func (r *Replicator) pullFromAny(ctx context.Context, l *missingCopy) error {
 	cid := l.cid
 	ctx, cancel := context.WithTimeout(ctx, r.pulls.timeoutFor(cid))
@@ -267,8 +294,8 @@ func (r *Replicator) pullFromAny(ctx context.Context, l *missingCopy) error {
 	if r.o.Owner.store.SalvageBlob(ctx, cid) == nil {
 		return nil
 	}
-	if l.remains != nil && l.remains.isReadable() {
-		return r.reconstruct(ctx, cid, l.remains)
+	if l.salvage != nil || l.remains != nil && l.remains.isReadable() {
+		return r.reconstruct(ctx, l)
 	}
 	var errs []error
 	for _, id := range l.good {
