@@ -1,9 +1,9 @@
 package coder
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
-	"strings"
 	"sync"
 	"time"
 
@@ -104,7 +104,8 @@ func (c *Coder) Run(ctx context.Context) {
 			failures = 0
 		} else if ctx.Err() == nil {
 			c.o.Logger.Warn("not all content was converted, and the rest will be retried", "err", err)
-			c.update(func(s *Status) { s.setObstacle(strings.ReplaceAll(err.Error(), "\n", "; ")) })
+			self, _ := c.o.FSM.Node(c.o.Self)
+			c.update(func(s *Status) { s.setObstacle(describeFailure(err, cmp.Or(self.Name, string(c.o.Self)))) })
 		}
 		grace := time.Duration(c.o.FSM.Settings().DeletionGraceSeconds) * time.Second
 		every := min(min(max(grace/4, minPassGap), passEvery)<<min(failures, 10), passEvery)
