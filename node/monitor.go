@@ -235,6 +235,8 @@ func (mon *monitor) collectHealthReasons(statuses map[storage.NodeID]peer.Status
 		missing, text := health.CountMissingLimits(mon.fsm.Settings(), statuses)
 		add(health.CodeUnlimited, missing, text)
 	}
+	idle := time.Duration(mon.clock.nowForExpiry()-mon.fsm.RingChange().Since) * time.Millisecond
+	reasons = append(reasons, mon.coding(statuses).RingReasons(next, idle)...)
 	if next != nil {
 		left := int64(mon.fsm.RingChange().Left)
 		add(health.CodeRingChange, max(left, 1), fmt.Sprintf("rebalancing to ring %d: %d of %d partitions remain", next.Version, left, storage.Partitions))

@@ -39,7 +39,9 @@ func (n *Node) rebalanceStatus(statuses map[storage.NodeID]peer.Status) MoveStat
 		m.From = cur.Version
 	}
 	if next != nil {
-		m.To = next.Version
+		m.To, m.Obstacle = next.Version, n.coding(statuses).DescribeRebalanceObstacles(next)
+	} else {
+		m.Obstacle = n.coding(statuses).HeldRing()
 	}
 	for _, st := range statuses {
 		m.Blobs += st.MoveBlobs

@@ -105,6 +105,8 @@ type MoveStatus struct {
 	Held  bool   `json:"held"`            // the operator has paused ring changes, so no content moves
 	Blobs int64  `json:"blobs_left"`      // blobs that new owners still have to fetch; owners that do not answer are left out
 	Bytes int64  `json:"bytes_left"`
+	// Obstacle explains why the change does not advance or, if To is 0, why the leader holds the next one.
+	Obstacle string `json:"obstacle,omitempty"`
 }
 
 // ClusterStatus asks every member for its status.

@@ -14,7 +14,7 @@ import (
 )
 
 // statusReporter collects the status that this node reports to its peers. Its fields, except
-// backupRead, are the sources of that status.
+// the atomic ones, are the sources of that status.
 type statusReporter struct {
 	*localView
 
@@ -33,6 +33,8 @@ type statusReporter struct {
 	secretPlace     func() peer.SecretPlace
 
 	backupRead atomic.Int64 // when a backup last read all metadata, in Unix milliseconds; 0: not since the start
+
+	ringHeld atomic.Pointer[string] // why the leader's loop holds the next ring; nil: it does not
 }
 
 // status returns what this node reports to its peers.
@@ -68,6 +70,10 @@ func (sr *statusReporter) status() peer.Status {
 	st.CheckIndex, st.CheckHash = mustSucceed.Index, mustSucceed.Hash
 	left, pulled := sr.replicas.RebalanceLeft(), sr.replicas.FetchedTotals()
 	st.MoveBlobs, st.MoveBytes, st.PulledBlobs, st.PulledBytes = left.Blobs, left.Bytes, pulled.Blobs, pulled.Bytes
+	st.MoveFault = left.Fault
+	if held := sr.ringHeld.Load(); held != nil {
+		st.RingHeld = *held
+	}
 	rs := sr.replicas.Status()
 	st.Missing, st.Corrupt, st.SyncedRing = rs.Missing, rs.Corrupt, sr.replicas.SyncedRingVersion()
 	st.ShardBytes, st.ShardsLacking, st.SharedShards = stats.ShardBytes, rs.ShardsLacking, sr.store.SharedShards()

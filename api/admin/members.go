@@ -154,19 +154,30 @@ func (d *dialect) pauseOrResumeRebalance(w http.ResponseWriter, r *http.Request,
 	if err != nil {
 		return err
 	}
-	hold := in.BoolMember("hold")
+	const op = "admin.pauseOrResumeRebalance"
+	hold, force := in.BoolMember("hold"), rest.ValueOr(in.BoolMember("force"), false)
 	if err := in.Err(); err != nil {
 		return err
 	}
-	if hold == nil {
-		return storage.Invalid("admin.pauseOrResumeRebalance", "invalid_parameter", "hold", "required: true or false")
+	var accepted *string
+	switch {
+	case hold == nil:
+		return storage.Invalid(op, "invalid_parameter", "hold", "required: true or false")
+	case *hold && force:
+		return storage.Invalid(op, "invalid_parameter", "force", "applies only if hold is false")
+	case force:
+		accepted = new(string)
+		*accepted, err = d.s.ForceRebalance(r.Context(), c)
+	default:
+		err = d.s.HoldMoves(r.Context(), c, *hold)
 	}
-	if err := d.s.HoldMoves(r.Context(), c, *hold); err != nil {
+	if err != nil {
 		return err
 	}
 	return rest.RespondJSON(w, http.StatusOK, struct {
-		Held bool `json:"held"`
-	}{*hold})
+		Held     bool    `json:"held"`
+		Accepted *string `json:"accepted,omitempty"`
+	}{*hold, accepted})
 }
 
 func (d *dialect) getClusterStatus(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {

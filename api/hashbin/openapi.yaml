@@ -3831,6 +3831,7 @@ components:
         held: {type: boolean}
         blobs_left: {type: integer, format: int64, minimum: 0}
         bytes_left: {type: integer, format: int64, minimum: 0}
+        obstacle: {type: string, description: "Why the rebalance does not advance or, if to_version is 0, why the leader holds the next one"}
     Leaving:
       type: object
       required: [id, leaving, warnings]
@@ -3845,6 +3846,7 @@ components:
       additionalProperties: false
       properties:
         held: {type: boolean}
+        accepted: {type: string, description: "Present with force: why the rebalance would have been held, or empty"}
     LeaveWish:
       type: object
       properties:
@@ -3854,6 +3856,7 @@ components:
       required: [hold]
       properties:
         hold: {type: boolean}
+        force: {type: boolean, description: "With hold false: also start a rebalance that the leader holds"}
     RemovedNode:
       type: object
       required: [id, removed]

@@ -13,16 +13,12 @@ const crowdingCost = storage.ShardCount + 1
 // PlaceShards fills in ring.Shards. The argument `ring` is the result of [ComputeRing] for cur, which may be nil.
 //
 // No zone gets more of a partition's shards than an even split over the zones requires, and no node more than an even
-// split within its zone. Within these limits, each node's load follows its capacity. Among all such tables,
+// split within its zone. The exception is that no node gets more shards than the stored content can lose, `parity`, if
+// there are enough nodes. Within these limits, each node's load follows its capacity. Among all such tables,
 // PlaceShards returns one that spreads the shards the widest, and then moves the fewest.
-func PlaceShards(cur, ring *storage.Ring) {
-	nodes := scaleCapacities(slices.DeleteFunc(slices.Clone(ring.Nodes), func(n storage.RingNode) bool { return n.Capacity == 0 }))
-	z := newZones(nodes, 1)
-	z.cap = ShardsPerZone(nodes)
-	perNode := make([]int, len(nodes))
-	for i, zone := range z.of {
-		perNode[i] = divideUp(z.cap, len(z.in[zone]))
-	}
+func PlaceShards(cur, ring *storage.Ring, parity int) {
+	nodes := scaleCapacities(storageNodes(ring))
+	z, perNode := shardLimits(nodes, parity)
 	keep, load := keepableShards(cur, nodes), make([]int, len(nodes))
 	for _, n := range slices.Concat(keep...) {
 		if n != nowhere {
@@ -36,6 +32,51 @@ func PlaceShards(cur, ring *storage.Ring) {
 			ring.Shards[p] = append(ring.Shards[p], uint16(slices.IndexFunc(ring.Nodes, nodes[n].IsSame)))
 		}
 	}
+}
+
+func storageNodes(ring *storage.Ring) []storage.RingNode {
+	return slices.DeleteFunc(slices.Clone(ring.Nodes), func(n storage.RingNode) bool { return n.Capacity == 0 })
+}
+
+// shardLimits returns how many shards of one partition each zone and each node may hold.
+func shardLimits(nodes []storage.RingNode, parity int) (z zones, perNode []int) {
+	z, perNode = newZones(nodes, 1), make([]int, len(nodes))
+	most := max(parity, divideUp(storage.ShardCount, len(nodes)))
+	for z.cap = ShardsPerZone(nodes); ; z.cap++ { // ends, because `most` on every node is enough
+		room := 0
+		for _, in := range z.in {
+			each := min(most, divideUp(z.cap, len(in)))
+			for _, n := range in {
+				perNode[n] = each
+			}
+			room += min(z.cap, each*len(in))
+		}
+		if room >= storage.ShardCount {
+			return z, perNode
+		}
+	}
+}
+
+// KeepsShardLimits reports whether the places of a finished ring are within the limits of [PlaceShards]. They may not be
+// if they were chosen for another parity, or by version 1.2.0.
+func KeepsShardLimits(ring *storage.Ring, parity int) bool {
+	nodes := storageNodes(ring)
+	z, perNode := shardLimits(nodes, parity)
+	onNode, inZone := make([]int, len(nodes)), make([]int, len(z.in))
+	for _, owners := range keepableShards(ring, nodes) {
+		clear(onNode)
+		clear(inZone)
+		for _, n := range owners {
+			if n == nowhere {
+				return false
+			}
+			onNode[n]++
+			if inZone[z.of[n]]++; onNode[n] > perNode[n] || inZone[z.of[n]] > z.cap {
+				return false
+			}
+		}
+	}
+	return true
 }
 
 func divideUp(a, b int) int { return (a + b - 1) / b }

@@ -12,13 +12,21 @@ import (
 
 func ringWithShards(t rapid.TB, cur *storage.Ring, nodes []storage.RingNode) *storage.Ring {
 	t.Helper()
+	return ringForParity(t, cur, nodes, storage.Scheme33.Parity())
+}
+
+func ringForParity(t rapid.TB, cur *storage.Ring, nodes []storage.RingNode, parity int) *storage.Ring {
+	t.Helper()
 	ring, err := ComputeRing(cur, nodes, min(3, countEligible(nodes)))
 	if err == nil {
-		PlaceShards(cur, &ring)
+		PlaceShards(cur, &ring, parity)
 		err = ring.Validate()
 	}
 	if err != nil || !ring.HasShardPlaces() {
 		t.Fatalf("the ring lacks places, or is invalid: %v", err)
+	}
+	if !KeepsShardLimits(&ring, parity) { // the leader would propose rings for ever
+		t.Fatalf("the ring exceeds its own limits")
 	}
 	return &ring
 }
@@ -56,6 +64,20 @@ func TestShardsAreSpreadOverZonesThenNodes(t *testing.T) {
 		ring := ringWithShards(t, nil, nodesInZones(zones))
 		if got := [2]int{mostTogether(ring, storage.RingNode.Domain), mostTogether(ring, idOf)}; got != want {
 			t.Errorf("%s: the most shards in a zone and on a node are %v, want %v", zones, got, want)
+		}
+	}
+}
+
+func TestNoNodeGetsMoreShardsThanContentCanLose(t *testing.T) {
+	t.Parallel()
+	for zones, want := range map[string][2]int{"aab": {4, 2}, "aa.": {4, 2}, "aaab": {4, 2}, "aabb": {3, 2}, "aaa": {6, 2}, "ab": {3, 3}} {
+		even := ringWithShards(t, nil, nodesInZones(zones))
+		ring := ringForParity(t, even, nodesInZones(zones), 2)
+		if got := [2]int{mostTogether(ring, storage.RingNode.Domain), mostTogether(ring, idOf)}; got != want {
+			t.Errorf("%s: the most shards in a zone and on a node are %v, want %v", zones, got, want)
+		}
+		if differs := want[0] == 4; KeepsShardLimits(even, 2) == differs || KeepsShardLimits(ring, 3) == differs {
+			t.Errorf("%s: a change of the parity must call for new places: %t", zones, differs)
 		}
 	}
 }
@@ -112,6 +134,9 @@ func TestShardsOfAnyNodesKeepTheirLimits(t *testing.T) {
 		}
 		if most := mostTogether(ring, storage.RingNode.Domain); most > divideUp(storage.ShardCount, len(domains)) {
 			rt.Fatalf("one of %d zones has %d shards of a partition", len(domains), most)
+		}
+		if most := mostTogether(ringForParity(rt, ring, nodes, 2), idOf); most > max(2, divideUp(storage.ShardCount, countEligible(nodes))) {
+			rt.Fatalf("one of %d nodes has %d shards of a partition", countEligible(nodes), most)
 		}
 	})
 }

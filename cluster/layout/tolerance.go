@@ -166,7 +166,7 @@ func numberWord(n int) string {
 	return strconv.Itoa(n)
 }
 
-// ShardsPerZone returns the most shards of one content that [PlaceShards] puts into one zone, for nodes that all have
+// ShardsPerZone returns how many shards of one content an even split puts into one zone, for nodes that all have
 // capacity. It is much cheaper than computing the ring.
 func ShardsPerZone(nodes []storage.RingNode) int {
 	if len(nodes) == 0 {

@@ -24,7 +24,7 @@ func toleranceOf(t *testing.T, zones string, drivesPerNode int) map[storage.Sche
 	if got := ComputeTolerance(&ring, storage.Scheme42, drives); got != (Tolerance{}) {
 		t.Errorf("without places for shards: %+v", got)
 	}
-	PlaceShards(nil, &ring)
+	PlaceShards(nil, &ring, storage.Scheme33.Parity())
 	all := map[storage.Scheme]Tolerance{storage.Replicated: ComputeTolerance(&ring, storage.Replicated, drives)}
 	for _, s := range []storage.Scheme{storage.Scheme42, storage.Scheme33} {
 		all[s] = ComputeTolerance(&ring, s, drives)

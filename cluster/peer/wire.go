@@ -218,6 +218,9 @@ type Status struct {
 	PulledBlobs int64 `cbor:"42,keyasint,omitempty"`
 	PulledBytes int64 `cbor:"43,keyasint,omitempty"`
 
+	MoveFault string `cbor:"44,keyasint,omitempty"` // why its last attempt to fetch copies for a ring change failed
+	RingHeld  string `cbor:"45,keyasint,omitempty"` // why this leader does not propose the next ring
+
 	// Early signs of trouble on this node, which the health check of the whole cluster uses.
 	BallastOut bool   `cbor:"57,keyasint,omitempty"` // it has deleted its ballast file (reserved space) to make room
 	DiskSlow   int64  `cbor:"58,keyasint,omitempty"` // slow operations of its disk in the last minute

@@ -70,6 +70,8 @@ var codingAdviceCases = []adviceCase{
 			o.storeCoded()
 			o.Stop(3) // nothing is decoded while a member is down
 			o.restartWith(2, func(c *node.Config) { c.Zone = "b" })
+			o.readAdvice(health.CodeRingHeld)
+			o.run("cluster resume-move --force")
 		},
 		follow: func(o *operator) {
 			o.named("4+2")
@@ -77,6 +79,39 @@ var codingAdviceCases = []adviceCase{
 			o.Join(4)
 			o.waitCleared()
 			o.Restart(3)
+		},
+	},
+	{
+		code: health.CodeRingHeld, name: "for a zone", nodes: 3,
+		configure: func(_ *operator, i int, c *node.Config) { c.Zone = []string{"rack1", "", ""}[i] },
+		provoke: func(o *operator) {
+			o.storeCoded()
+			o.restartWith(1, func(c *node.Config) { c.Zone = "rack1" })
+		},
+		follow: func(o *operator) {
+			o.named("n1 moves to the zone rack1 is held, because one zone would hold 3 of the 6 shards, and 2.0 MiB of content coded with 4+2 can lose only 2")
+			o.named("restart n1 without --zone")
+			o.told("undo the change")
+			o.restartWith(1, func(c *node.Config) { c.Zone = "" })
+		},
+	},
+	{
+		code: health.CodeRebalanceStalled, nodes: 4, options: withDrives(1),
+		provoke: func(o *operator) {
+			o.storeCoded()
+			o.Lose(3)
+			for i := range 3 {
+				o.FillDrive(i, 0)
+			}
+			o.WaitLeader()
+			o.Remove(3, 0)
+		},
+		follow: func(o *operator) {
+			o.named("KiB: there is not enough free space")
+			o.told("If a node lacks free space")
+			for i := range 3 {
+				o.HealDrives(i)
+			}
 		},
 	},
 	{

@@ -67,6 +67,9 @@ func printStatus(w io.Writer, s node.ClusterStatus) {
 	case s.Move.Held:
 		_, _ = fmt.Fprintln(w, "rebalancing is paused: run \"ringbin cluster resume-move\" to continue")
 	}
+	if s.Move.Obstacle != "" && s.NextRing != 0 {
+		_, _ = fmt.Fprintln(w, "the rebalance is held up:", sanitizeForTerminal(s.Move.Obstacle))
+	}
 	printMembers(w, s)
 	printCapacity(w, s)
 	if s.Coding != nil {

@@ -13,6 +13,7 @@ import (
 	"ringbin/api/client"
 	"ringbin/cmd/ringbin/internal/exitcode"
 	"ringbin/node"
+	"ringbin/storage/meta"
 )
 
 // Times for waiting until a member has left.
@@ -121,7 +122,7 @@ func findMember(s node.ClusterStatus, ref string) (node.MemberStatus, error) {
 func waitUntilLeft(cmd *cobra.Command, c *client.Client, id string) error {
 	c.Timeout = min(c.Timeout, leaveSilence)
 	c.Waiting = nil // print no retry notice: a member that has left stops answering
-	empty := false
+	empty, obstacle := false, ""
 	for {
 		var s node.ClusterStatus
 		if err := c.Call(cmd.Context(), http.MethodGet, "/api/admin/cluster", nil, &s); err != nil {
@@ -130,6 +131,10 @@ func waitUntilLeft(cmd *cobra.Command, c *client.Client, id string) error {
 			}
 			return err
 		}
+		if obstacle == "" && s.Move.Obstacle != "" {
+			warn(cmd, "still waiting: %s", sanitizeForTerminal(s.Move.Obstacle))
+		}
+		obstacle = s.Move.Obstacle
 		there := false
 		for _, n := range s.Nodes {
 			if n.ID == id {
@@ -171,15 +176,40 @@ Partitions that have already moved stay on their new nodes, and no replicas are
 lost.`,
 	}
 	said := "ring changes are held"
+	var force bool
 	if !hold {
-		cmd.Use, cmd.Short, cmd.Long, said = "resume-move", "Resume rebalancing after abort-move", "", "ring changes go on"
+		cmd.Use, cmd.Short, said = "resume-move", "Resume rebalancing after abort-move", "ring changes go on"
+		cmd.Long = `Resume rebalancing after "ringbin cluster abort-move".
+
+The cluster also holds a rebalance whose result would not fit, or in which coded
+content would survive fewer failures. "ringbin cluster status" then shows the
+figures, and --force starts that rebalance anyway.`
+		cmd.Flags().BoolVar(&force, "force", false, "also start a rebalance that the cluster holds")
 	}
 	o := addOperatorFlags(cmd)
 	o.setRunWithClient(o.operatorClient, func(cmd *cobra.Command, c *client.Client, _ []string) error {
 		type held struct {
-			Held bool `json:"held"`
+			Held     bool    `json:"held"`
+			Accepted *string `json:"accepted,omitempty"`
 		}
-		return printResponse(cmd, c, http.MethodPost, "/api/admin/cluster/moves", map[string]bool{"hold": hold}, func(w io.Writer, _ held) { _, _ = fmt.Fprintln(w, said) })
+		request := map[string]bool{"hold": hold}
+		if force {
+			request["force"] = true
+		}
+		var h held
+		if err := c.Call(cmd.Context(), http.MethodPost, "/api/admin/cluster/moves", request, &h); err != nil {
+			return err
+		}
+		if force && h.Accepted == nil {
+			return exitcode.Attach(exitcode.Refused, fmt.Errorf("%s has resumed rebalancing, but ignored --force, which needs version %s: send the command to an upgraded node",
+				c.URL(), levelReleases[meta.Level6]))
+		}
+		return printResult(cmd, h, func(w io.Writer) {
+			if force && *h.Accepted != "" {
+				_, _ = fmt.Fprintln(w, "note: rebalancing although", sanitizeForTerminal(*h.Accepted))
+			}
+			_, _ = fmt.Fprintln(w, said)
+		})
 	})
 	return cmd
 }

@@ -108,6 +108,11 @@ groups:
         for: 1h
         labels: {severity: warning}
         annotations: {summary: "Content of {{ $labels.job }} is not being converted between replicas and shards."}
+      - alert: RingbinRebalanceBlocked
+        expr: max by (job, code) (ringbin_health_reason{code=~"ring_held|rebalance_stalled"}) > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.job }} cannot rebalance: {{ $labels.code }}."}
       - alert: RingbinSlow
         # The time to the end of a response would depend on its size and on the client's connection.
         expr: >-

@@ -213,9 +213,21 @@ var clusterAdvice = []reasonInfo{
 		do:      "Wait a minute. If it persists, start the members that are down, and check the log and disk of any member that does not catch up.",
 	},
 	{
+		code: CodeRingHeld, severity: SeverityWarning,
+		meaning: "The members have changed, but the cluster does not rebalance, because the result would not fit or would survive fewer failures. Content stays where it is, and remains available.",
+		do: "Remove the cause or undo the change, as described above; the cluster then continues automatically. " +
+			"To rebalance anyway, run \"ringbin cluster resume-move --force\".",
+	},
+	{
+		code: CodeRebalanceStalled, severity: SeverityWarning,
+		meaning: "No partition has moved for a minute, because the named nodes cannot fetch their content. No content is converted during a rebalance.",
+		do: "Start the nodes that are not responding. If a node lacks free space, add a drive to it, add a node, or delete content. " +
+			"The rebalance then continues automatically.",
+	},
+	{
 		code: CodeRingChange, severity: SeverityWarning, byItself: true,
 		meaning: "The cluster is rebalancing, because members were added, removed or changed.",
-		do:      "Wait for it to finish; \"ringbin cluster status\" shows the progress. If it stalls, start the members that are down, and check the free space of the others.",
+		do:      "Wait for it to finish; \"ringbin cluster status\" shows the progress.",
 	},
 	{
 		code: CodeForeignJoin, severity: SeverityWarning,

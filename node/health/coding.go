@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"ringbin/cluster/layout"
 	"ringbin/cluster/peer"
@@ -30,6 +31,10 @@ func (c Coding) Schemes() []storage.Scheme {
 		return c.Ring == nil || c.Tally(s).Contents == 0
 	})
 }
+
+// Parity returns how many shards all coded content can lose. Without such content it is that of 3+3, for which shards
+// are split evenly over any zones.
+func (c Coding) Parity() int { return append(c.Schemes(), storage.Scheme33)[0].Parity() }
 
 // BytesOfShards returns the size of the shards that a node stores if it owns this many; see [storage.Ring.CountShards].
 // It assumes that content is spread evenly over the partitions.
@@ -125,12 +130,23 @@ func (c Coding) countLacking(n storage.RingNode, owned int) int {
 	return min(owned, int(st.ShardsLacking)+out*perDrive)
 }
 
-// name returns the name of a member, or the id of a node that was removed.
-func (c Coding) name(id storage.NodeID) string {
+// member returns the record of a member, which is zero for a node that was removed.
+func (c Coding) member(id storage.NodeID) meta.Node {
 	if i := slices.IndexFunc(c.Members, func(m meta.Node) bool { return m.ID == id }); i >= 0 {
-		return cmp.Or(c.Members[i].Name, string(id))
+		return c.Members[i]
 	}
-	return string(id)
+	return meta.Node{}
+}
+
+// name returns the name of a member, or the id of a node that was removed.
+func (c Coding) name(id storage.NodeID) string { return cmp.Or(c.member(id).Name, string(id)) }
+
+// withNames replaces the ids of members in a text with their names.
+func (c Coding) withNames(text string) string {
+	for _, m := range c.Members {
+		text = strings.ReplaceAll(text, string(m.ID), c.name(m.ID))
+	}
+	return text
 }
 
 func (c Coding) names(ids map[storage.NodeID]bool) (names []string) {
@@ -164,12 +180,9 @@ func (c Coding) unprotectedReasons() []Reason {
 	var contents int64
 	var named []string
 	for _, s := range c.Schemes() {
-		for p := range storage.Partitions {
-			if !c.Ring.Protects(p, s) {
-				contents += c.Tally(s).Contents
-				named = append(named, c.describeTally(s))
-				break
-			}
+		if !protectsAll(c.Ring, s) {
+			contents += c.Tally(s).Contents
+			named = append(named, c.describeTally(s))
 		}
 	}
 	if contents == 0 {

@@ -31,7 +31,7 @@ func (c Coding) sumCoders(matches func(peer.CoderStatus) bool) (sum peer.CoderSt
 		if s := st.Coder; matches(s) {
 			sum.DueContents, sum.DueBytes = sum.DueContents+s.DueContents, sum.DueBytes+s.DueBytes
 			sum.RecentContents, sum.RecentBytes = sum.RecentContents+s.RecentContents, sum.RecentBytes+s.RecentBytes
-			obstacles[s.Obstacle] = true
+			obstacles[c.withNames(s.Obstacle)] = true
 		}
 	}
 	delete(obstacles, "")
@@ -60,10 +60,8 @@ func (c Coding) DescribeUnusableScheme(s storage.Scheme) string {
 	if !c.Ring.HasShardPlaces() {
 		return "the ring gets places for shards with the next rebalance"
 	}
-	for p := range storage.Partitions {
-		if !c.Ring.Protects(p, s) {
-			return fmt.Sprintf("too few nodes or zones store content for %v", s)
-		}
+	if !protectsAll(c.Ring, s) {
+		return fmt.Sprintf("too few nodes or zones store content for %v", s)
 	}
 	return ""
 }

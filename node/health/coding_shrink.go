@@ -54,7 +54,7 @@ func (c Coding) PlanRing(remaining []storage.RingNode, copies int) (*storage.Rin
 	if err != nil {
 		return nil, err
 	}
-	layout.PlaceShards(c.Ring, &ring)
+	layout.PlaceShards(c.Ring, &ring, c.Parity())
 	return &ring, nil
 }
 
@@ -62,44 +62,14 @@ func (c Coding) PlanRing(remaining []storage.RingNode, copies int) (*storage.Rin
 func (c Coding) DescribeLowerTolerance(planned *storage.Ring) (warnings []string) {
 	for _, s := range c.Schemes() {
 		if before, after := c.Tolerance(c.Ring, s), c.Tolerance(planned, s); after.IsBelow(before) {
-			warnings = append(warnings, fmt.Sprintf("%s will survive the loss of %v (now: %v)", c.describeTally(s), after, before))
+			warnings = append(warnings, c.describeLowerTolerance(s, before, after))
 		}
 	}
 	return warnings
 }
 
-// DescribeLackOfRoom names the members that lack free space for the shards and replicas that a planned ring adds to
-// theirs. It returns "" if there are none. assumedFloor is the minimum free space of members that do not report theirs.
-func (c Coding) DescribeLackOfRoom(planned *storage.Ring, assumedFloor int64) string {
-	var named []string
-	perPartition := c.replicaBytesPerPartition()
-	for _, n := range planned.Nodes {
-		st := c.Statuses[n.ID]
-		space := st.ContentSpace(st.FloorOr(assumedFloor))
-		// What a node gives up is erased only a grace period later, so it frees no room.
-		shards, partitions := max(planned.CountShards(n.ID)-c.Ring.CountShards(n.ID), 0), max(planned.CountPartitions(n.ID)-c.Ring.CountPartitions(n.ID), 0)
-		need, room := c.BytesOfShards(shards)+int64(perPartition*float64(partitions)), max(space.Free-space.Floor, 0)
-		if st.TotalBytes > 0 && need > room {
-			named = append(named, fmt.Sprintf("%s needs %s and has %s", c.name(n.ID), formatBytes(need), formatBytes(room)))
-		}
-	}
-	if len(named) == 0 {
-		return ""
-	}
-	slices.Sort(named)
-	return fmt.Sprintf("the remaining nodes lack free space for the shards and replicas (%s): first add drives or a node, or delete content", strings.Join(named, ", "))
-}
-
-// replicaBytesPerPartition returns the average size of a partition's replicas on one of its owners. It is too high while
-// replicas wait for their erasure.
-func (c Coding) replicaBytesPerPartition() float64 {
-	var bytes, partitions int64
-	for id, st := range c.Statuses {
-		if owned := c.Ring.CountPartitions(id); owned > 0 {
-			bytes, partitions = bytes+st.BlobBytes-st.ShardBytes, partitions+int64(owned)
-		}
-	}
-	return float64(bytes) / float64(max(partitions, 1))
+func (c Coding) describeLowerTolerance(s storage.Scheme, before, after layout.Tolerance) string {
+	return fmt.Sprintf("%s will survive the loss of %v (now: %v)", c.describeTally(s), after, before)
 }
 
 // DescribeLossByRemoval explains why coded content may depend on the shards of a member, and what to do instead of

@@ -98,6 +98,9 @@ const (
 	CodeSharedDrive = "shards_share_drive"
 
 	CodeCodingStalled = "coding_stalled" // content is due for conversion, and none has been converted for long
+
+	CodeRingHeld         = "ring_held" // the next ring would not fit, or would weaken coded content
+	CodeRebalanceStalled = "rebalance_stalled"
 )
 
 // LogEntriesMax is the length at which a Raft log counts as too long. Normally

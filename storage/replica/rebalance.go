@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -38,10 +39,34 @@ type RingChanges interface {
 // change, according to its last pass over the live content.
 type RingChangeBacklog struct {
 	Blobs, Bytes int64
+	Fault        string // why the last pass failed; "" if it did not, or if a copy has been fetched since
 }
 
 // rebalanceLeft has the counters that RebalanceLeft returns.
-type rebalanceLeft struct{ blobs, bytes atomic.Int64 }
+type rebalanceLeft struct {
+	blobs, bytes atomic.Int64
+	fault        atomic.Pointer[string]
+}
+
+// finishPass records the result of a pass. After a failure, the copies that it did not fetch are still to be fetched.
+func (l *rebalanceLeft) finishPass(err error) {
+	if err == nil || errors.Is(err, errRingChanged) {
+		l.clear()
+		l.fault.Store(nil)
+		return
+	}
+	l.fault.Store(new(DescribeFailure(err)))
+}
+
+// DescribeFailure returns the cause for which blobs could not be read or stored, for an operator. It omits all but the
+// first of several errors.
+func DescribeFailure(err error) string {
+	if storage.KindOf(err) == storage.KindFull {
+		return "there is not enough free space"
+	}
+	first, _, _ := strings.Cut(err.Error(), "\n")
+	return first
+}
 
 func (l *rebalanceLeft) add(cid storage.CID, n int64) {
 	l.blobs.Add(n)
@@ -55,7 +80,11 @@ func (l *rebalanceLeft) clear() {
 
 // RebalanceLeft returns how many copies are left to fetch for the ring change in progress, and their size.
 func (r *Replicator) RebalanceLeft() RingChangeBacklog {
-	return RingChangeBacklog{Blobs: r.left.blobs.Load(), Bytes: r.left.bytes.Load()}
+	left := RingChangeBacklog{Blobs: r.left.blobs.Load(), Bytes: r.left.bytes.Load()}
+	if fault := r.left.fault.Load(); fault != nil {
+		left.Fault = *fault
+	}
+	return left
 }
 
 // OnRingChange schedules a check of which copies the rings assign to this node. It does not block.
@@ -94,8 +123,8 @@ func (r *Replicator) runRebalancer(ctx context.Context) {
 // rebalance fetches the blobs that the next ring assigns to this node, and reports each partition that it has
 // finished. All nodes fetch partitions in the same order. move lists the cluster's blobs only after it has
 // read the ring, so the list includes every blob that was committed before that ring.
-func (r *Replicator) rebalance(ctx context.Context) error {
-	defer r.left.clear()
+func (r *Replicator) rebalance(ctx context.Context) (err error) {
+	defer func() { r.left.finishPass(err) }()
 	for {
 		version, partitions, err := r.o.RingChanges.PartitionsToFetch()
 		if err != nil || len(partitions) == 0 {
@@ -249,6 +278,7 @@ func (r *Replicator) fetchPartition(ctx context.Context, version uint64, cids []
 				continue
 			}
 			r.left.add(l.cid, -1)
+			r.left.fault.Store(nil)
 		}
 	}
 	return errors.Join(errs...)

@@ -20,7 +20,7 @@ func NewEpochEntry(fsm *meta.FSM, begin meta.NewEpoch, index, term uint64) (entr
 		return nil, e, err
 	}
 	if cur, _ := fsm.Ring(); begin.Former == "" && cur != nil && len(cur.Shards) > 0 { // a recovery keeps the shards
-		layout.PlaceShards(nil, &begin.Ring)
+		layout.PlaceShards(nil, &begin.Ring, storage.ShardCount) // one node holds them all
 	}
 	var id meta.RequestID
 	_, _ = rand.Read(id[:])

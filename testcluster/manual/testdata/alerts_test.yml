@@ -38,6 +38,7 @@ tests:
       - {values: 1x1500, series: 'ringbin_health_reason{job="ringbin", code="coded_no_margin"}'}
       - {values: 1x1500, series: 'ringbin_health_reason{job="ringbin", code="shards_share_drive"}'}
       - {values: 1x1500, series: 'ringbin_health_reason{job="ringbin", code="coding_stalled"}'}
+      - {values: 1x1500, series: 'ringbin_health_reason{job="ringbin", code="ring_held"}'}
       - {values: 0x1500, series: 'ringbin_store_floor_bytes{job="ringbin"}'}
       - {values: 0x1000 7x500, series: 'ringbin_events_lost{job="ringbin"}'}
     promql_expr_test:
@@ -71,6 +72,7 @@ tests:
           - {value: 1, labels: '{alertname="RingbinCodedContentAtRisk"}'}
           - {value: 1, labels: '{alertname="RingbinShardsShareDrive"}'}
           - {value: 1, labels: '{alertname="RingbinCodingStalled"}'}
+          - {value: 1, labels: '{alertname="RingbinRebalanceBlocked"}'}
 
   - name: a disk that fills by 1 % a day is three days from its minimum of 5 %
     interval: 1m

@@ -1,0 +1,182 @@
+package node
+
+import (
+	"context"
+	"slices"
+
+	"ringbin/cluster"
+	"ringbin/cluster/layout"
+	"ringbin/storage"
+	"ringbin/storage/meta"
+)
+
+// ringRequest is everything that a ring is computed from.
+type ringRequest struct {
+	cur    *storage.Ring // nil before the first ring
+	mixed  bool          // an aborted rebalance has left cur half-changed: it has all copies, but some on the wrong nodes
+	nodes  []storage.RingNode
+	copies int
+	parity int // for [layout.PlaceShards]; 0: the ring needs no places for shards
+}
+
+// requestedRing returns the request that the members and the settings call for, and the pending ring, if any.
+func (v *localView) requestedRing() (q ringRequest, next *storage.Ring, err error) {
+	q.cur, next = v.fsm.Ring()
+	q.mixed, q.nodes = v.fsm.RingChange().Mixed, v.ringMembers(v.fsm.Nodes())
+	q.copies = min(v.fsm.Settings().Copies, countStorageNodes(q.nodes))
+	coding, err := v.fsm.UsesCoding()
+	if coding {
+		q.parity = v.coding(nil).Parity()
+	}
+	return q, next, err
+}
+
+func countStorageNodes(nodes []storage.RingNode) (count int) {
+	for _, n := range nodes {
+		count += boolToInt(n.Capacity > 0)
+	}
+	return count
+}
+
+// needsRing reports whether a ring can be computed, and would differ from the current one.
+func (q ringRequest) needsRing() bool {
+	coding := q.parity > 0
+	return q.copies > 0 && (q.cur == nil || q.mixed || q.cur.R != q.copies || !sameRingMembers(q.cur.Nodes, q.nodes) ||
+		q.cur.HasShardPlaces() != coding || coding && !layout.KeepsShardLimits(q.cur, q.parity))
+}
+
+// equals reports whether two requests that have a current ring give the same result.
+func (q ringRequest) equals(o ringRequest) bool {
+	return q.cur.Version == o.cur.Version && q.copies == o.copies && q.parity == o.parity && sameRingMembers(q.nodes, o.nodes)
+}
+
+func (q ringRequest) compute() (*storage.Ring, error) {
+	ring, err := layout.ComputeRing(q.cur, q.nodes, q.copies)
+	if err == nil && q.parity > 0 {
+		layout.PlaceShards(q.cur, &ring, q.parity)
+	}
+	return &ring, err
+}
+
+// proposeRing proposes a new hash ring when the cluster's members differ from those in the current ring, or when places
+// for shards are needed or no longer needed. It proposes none while an earlier ring change is still in progress, or
+// while the [ringGuard] holds it.
+func (l *leaderLoop) proposeRing(ctx context.Context, raft *cluster.Raft) error {
+	var verdict ringVerdict
+	defer func() { l.reportHeldRing(verdict.held) }()
+	q, next, err := l.requestedRing()
+	switch {
+	case err != nil:
+		return err
+	case next != nil:
+		return l.superviseRingChange(ctx, next, q.nodes, q.parity > 0)
+	case l.fsm.RingChange().Held || q.parity > 0 && l.awaitsSuccessor() || !q.needsRing():
+		return nil
+	case q.cur != nil:
+		verdict, err = l.guard.decide(ctx, q)
+	case allServersAreMembers(l.fsm.Nodes(), raft.Servers()) && l.fsm.HasAllSettings(): // the first ring waits for both
+		verdict.ring, err = q.compute()
+	}
+	if err != nil || verdict.ring == nil {
+		return err
+	}
+	set := meta.SetRing{Ring: *verdict.ring}
+	if q.cur != nil {
+		set.From = q.cur.Version
+		l.logger.Info("rebalance proposed", "version", set.Ring.Version, "nodes", len(set.Ring.Nodes), "partitions_moved", layout.CountMoves(q.cur, &set.Ring))
+	}
+	return l.state.RunCommand(ctx, set)
+}
+
+// reportHeldRing puts the reason for which a ring is held, or "", into this node's status, and logs when a hold begins.
+func (l *leaderLoop) reportHeldRing(why string) {
+	if why == "" {
+		l.reporter.ringHeld.Store(nil)
+	} else if l.reporter.ringHeld.Swap(&why) == nil {
+		l.logger.Warn("rebalance held", "why", why)
+	}
+}
+
+// superviseRingChange cancels the change to the ring `next` if that no longer fits the members `nodes`, and finishes it if
+// nothing has to move.
+func (l *leaderLoop) superviseRingChange(ctx context.Context, next *storage.Ring, nodes []storage.RingNode, coding bool) error {
+	isNew := func(n storage.RingNode) bool {
+		return n.Capacity > 0 && !slices.ContainsFunc(next.Nodes, n.IsSame) && !l.guard.hasLeftOut(n, next)
+	}
+	switch {
+	case !isPendingRingValid(next, nodes):
+		l.logger.Warn("rebalance cancelled: one of its nodes started or stopped leaving, was removed, or lost its blobs", "version", next.Version)
+		return l.state.RunCommand(ctx, meta.AbortRing{Version: next.Version})
+	case coding && slices.ContainsFunc(nodes, isNew):
+		// Fewer nodes each hold more shards, which may never fit. The new member may have been added for that reason.
+		l.logger.Info("rebalance restarted to include a new member", "version", next.Version)
+		return l.state.RunCommand(ctx, meta.AbortRing{Version: next.Version})
+	case l.fsm.RingChange().Left == 0:
+		// A ring change normally completes when nodes report that they have fetched their new partitions.
+		// Here no partition has to move, so the leader sends that report itself.
+		self, _ := l.fsm.Node(l.selfID())
+		return l.state.RunCommand(ctx, meta.PartitionsSynced{Node: self.ID, Incarnation: self.Incarnation, Version: next.Version})
+	}
+	return nil
+}
+
+// awaitsSuccessor reports whether a dead member's replacement has yet to become a member. A ring without either of them
+// would make the others rebuild the dead member's shards, and perhaps decode all content.
+func (l *leaderLoop) awaitsSuccessor() bool {
+	for _, successor := range l.fsm.Replacements() {
+		if !l.isMember(successor) {
+			return true
+		}
+	}
+	return false
+}
+
+// ringMembers returns the members for the next ring. Draining members have capacity
+// 0. Dead members that are being replaced are left out.
+func (v *localView) ringMembers(members []meta.Node) []storage.RingNode {
+	draining, replaced := v.fsm.DrainingNodes(), v.fsm.Replacements()
+	nodes := make([]storage.RingNode, 0, len(members))
+	for _, m := range members {
+		if storage.BugEnabled(storage.BugRingFromGossip) && !(placement{v}).Alive(m.ID) {
+			continue
+		}
+		if _, dead := replaced[m.ID]; dead {
+			continue
+		}
+		rn := storage.RingNode{ID: m.ID, Incarnation: m.Incarnation, Zone: m.Zone, Capacity: m.Capacity}
+		if _, leaves := draining[m.ID]; leaves {
+			rn.Capacity = 0
+		}
+		nodes = append(nodes, rn)
+	}
+	return nodes
+}
+
+// isPendingRingValid reports whether the pending hash ring `next` is still valid for the current members `now`. It is
+// not if it includes a removed node, because the rebalancing could never finish. Nor is it valid if it
+// assigns data to a node that is leaving, because copying content there would be wasted.
+func isPendingRingValid(next *storage.Ring, now []storage.RingNode) bool {
+	for _, rn := range next.Nodes {
+		i := slices.IndexFunc(now, func(m storage.RingNode) bool { return m.ID == rn.ID })
+		switch {
+		case i < 0 && rn.Capacity == 0:
+			// This node has left, but the ring assigns it no data, so the ring is still valid.
+		case i < 0, now[i].Incarnation != rn.Incarnation, (now[i].Capacity == 0) != (rn.Capacity == 0):
+			return false
+		}
+	}
+	return true
+}
+
+// allServersAreMembers reports whether every server in Raft's configuration is in members, the replicated list of
+// members.
+func allServersAreMembers(members []meta.Node, servers []cluster.Server) bool {
+	return !slices.ContainsFunc(servers, func(sv cluster.Server) bool {
+		return !slices.ContainsFunc(members, func(m meta.Node) bool { return m.ID == sv.ID })
+	})
+}
+
+// sameRingMembers reports whether two lists of hash ring members have the same nodes, with the same capacities.
+func sameRingMembers(ring, now []storage.RingNode) bool {
+	return len(ring) == len(now) && !slices.ContainsFunc(now, func(m storage.RingNode) bool { return !slices.Contains(ring, m) })
+}

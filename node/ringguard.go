@@ -1,0 +1,184 @@
+package node
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"ringbin/node/health"
+	"ringbin/node/service/accounts"
+	"ringbin/storage"
+	"ringbin/storage/meta"
+)
+
+// roomReportWait is how long a ring waits for a member that gets content to report its free space.
+const roomReportWait = 10 * time.Second
+
+// ringGuard is the check that every change of the ring passes, whatever caused it. It holds a ring that would not fit, or
+// in which coded content would survive the loss of fewer nodes or of no zone.
+//
+// It never holds the rebuild of a failed member's content, or a departure that the operator has forced. Changes that
+// it would hold do not slip through with those, nor do they block harmless ones: it then chooses a ring without them.
+type ringGuard struct {
+	monitor *monitor
+
+	// A hold can last for months, and computing a ring is expensive, so the guard keeps its work on the last request.
+	wanted, reduced plannedRing
+	since, judged   time.Time // when the request was first and last judged
+	verdict         ringVerdict
+}
+
+// plannedRing is a request with its result.
+type plannedRing struct {
+	request ringRequest
+	ring    *storage.Ring // nil: there has been no request
+}
+
+// update computes the ring for a request unless p already has it, and reports whether it did.
+func (p *plannedRing) update(q ringRequest) (changed bool, err error) {
+	if p.ring != nil && p.request.equals(q) {
+		return false, nil
+	}
+	ring, err := q.compute()
+	if err == nil {
+		*p = plannedRing{q, ring}
+	}
+	return true, err
+}
+
+// ringVerdict is the ring to propose, or why there is none. Both are unset while the guard waits for a member's status.
+type ringVerdict struct {
+	ring *storage.Ring
+	held string
+}
+
+// decide judges a request that has a current ring.
+func (g *ringGuard) decide(ctx context.Context, q ringRequest) (ringVerdict, error) {
+	changed, err := g.wanted.update(q)
+	switch {
+	case err != nil:
+		return ringVerdict{}, err
+	case changed:
+		g.since = time.Now()
+	case g.verdict.held != "" && time.Since(g.judged) < healthCheckEvery:
+		return g.verdict, nil
+	}
+	if changed || g.verdict.held == "" { // a new member is not in the last periodic check
+		g.monitor.checkHealth(ctx)
+	}
+	g.verdict, err = g.judge(q)
+	g.judged = time.Now()
+	return g.verdict, err
+}
+
+func (g *ringGuard) judge(q ringRequest) (ringVerdict, error) {
+	coding := g.monitor.coding(g.monitor.lastStatuses())
+	demands, urgent := coding.Demands(g.wanted.ring, g.monitor.store.FloorBytes()), g.isUrgent(q)
+	if !urgent && time.Since(g.since) < roomReportWait && slices.ContainsFunc(demands, func(d health.Demand) bool { return !d.Known }) {
+		return ringVerdict{}, nil
+	}
+	objections := g.findObjections(coding, g.wanted.ring)
+	ring, gravity := g.wanted.ring, objections.Gravity()
+	if reduced := g.reduce(q, demands); gravity > 0 && !reduced.equals(q) && reduced.needsRing() {
+		if _, err := g.reduced.update(reduced); err != nil {
+			return ringVerdict{}, err
+		}
+		if less := g.findObjections(coding, g.reduced.ring).Gravity(); less < gravity {
+			ring, gravity = g.reduced.ring, less
+		}
+	}
+	if gravity > 0 && !urgent {
+		return ringVerdict{held: coding.DescribeHeldRing(g.wanted.ring, objections)}, nil
+	}
+	return ringVerdict{ring: ring}, nil
+}
+
+// findObjections judges a planned ring. A departure may lower the tolerance for nodes, provided that nothing else
+// changes, because "cluster leave" and --no-content have always done so with a warning.
+func (g *ringGuard) findObjections(coding health.Coding, planned *storage.Ring) health.Objections {
+	o := coding.JudgeRing(planned, g.monitor.fsm.Settings().ErasureCoding.Scheme(), g.monitor.store.FloorBytes())
+	departs, changes := false, false
+	for _, n := range planned.Nodes {
+		was, _ := coding.Ring.Node(n.ID)
+		departs = departs || n.Capacity == 0 && coding.Ring.Stores(n.ID)
+		changes = changes || n.Capacity > 0 && was.Capacity > 0 && (n.Zone != was.Zone || n.Capacity != was.Capacity)
+	}
+	if departs && !changes {
+		o.Weaker = ""
+	}
+	return o
+}
+
+// isUrgent reports whether an owner in the current ring was removed or replaced, has lost its blobs, or is forced to leave.
+func (g *ringGuard) isUrgent(q ringRequest) bool {
+	draining := g.monitor.fsm.DrainingNodes()
+	return slices.ContainsFunc(q.cur.Nodes, func(n storage.RingNode) bool {
+		return q.cur.Stores(n.ID) && (draining[n.ID].Force || !slices.ContainsFunc(q.nodes, n.IsSame))
+	})
+}
+
+// reduce returns a request without the changes that can wait: new zones and capacities, a higher setting copies, and
+// additional members that lack room. A member that takes the place of another is not additional.
+func (g *ringGuard) reduce(q ringRequest, demands []health.Demand) ringRequest {
+	reduced, before := q, countStorageNodes(q.cur.Nodes)
+	additional, successors := countStorageNodes(q.nodes)-before, map[storage.NodeID]bool{}
+	for _, id := range g.monitor.fsm.Replacements() {
+		successors[id] = true
+	}
+	reduced.nodes = nil
+	for _, n := range q.nodes {
+		lacksRoom := slices.ContainsFunc(demands, func(d health.Demand) bool { return d.ID == n.ID && d.IsUnmet() })
+		switch was, _ := q.cur.Node(n.ID); {
+		case n.Capacity > 0 && was.Capacity > 0:
+			n.Zone, n.Capacity = was.Zone, was.Capacity
+		case lacksRoom && additional > 0 && !successors[n.ID]:
+			additional--
+			continue
+		}
+		reduced.nodes = append(reduced.nodes, n)
+	}
+	reduced.copies = min(q.copies, countStorageNodes(reduced.nodes))
+	if q.cur.R < before { // so the setting was the limit, and not the number of nodes
+		reduced.copies = min(reduced.copies, q.cur.R)
+	}
+	return reduced
+}
+
+// hasLeftOut reports whether the guard chose the pending ring `next` without the member n.
+func (g *ringGuard) hasLeftOut(n storage.RingNode, next *storage.Ring) bool {
+	return g.verdict.ring != nil && g.verdict.ring.Version == next.Version && slices.ContainsFunc(g.wanted.request.nodes, n.IsSame)
+}
+
+// ForceRebalance resumes rebalancing, and starts the rebalance that the members call for even if the leader holds it. It
+// returns the objections that this overrides, or "". The operator accepts only this one ring.
+func (s *Service) ForceRebalance(ctx context.Context, c accounts.Caller) (accepted string, err error) {
+	const op = "node.ForceRebalance"
+	if err := s.HoldMoves(ctx, c, false); err != nil {
+		return "", err
+	}
+	n := s.n
+	if err := n.reads.catchUp(ctx); err != nil {
+		return "", err
+	}
+	n.monitor.checkHealth(ctx)
+	q, next, err := n.requestedRing()
+	switch {
+	case err != nil || q.cur == nil || !q.needsRing() || next != nil && sameRingMembers(next.Nodes, q.nodes) && next.R == q.copies:
+		return "", err
+	case next != nil:
+		return "", &storage.Error{Op: op, Kind: storage.KindConflict, Text: `another rebalance is in progress: try again when "ringbin cluster status" shows that it has finished`}
+	}
+	ring, err := q.compute()
+	if err != nil {
+		return "", err
+	}
+	accepted = n.coding(n.monitor.lastStatuses()).JudgeRing(ring, n.fsm.Settings().ErasureCoding.Scheme(), n.store.FloorBytes()).String()
+	if accepted == "" {
+		return "", nil // the leader proposes it
+	}
+	if err := n.state.RunCommand(ctx, meta.SetRing{From: q.cur.Version, Ring: *ring}); err != nil {
+		return "", err
+	}
+	n.logger.Warn("rebalance forced by the operator", "version", ring.Version, "despite", accepted)
+	return accepted, nil
+}
