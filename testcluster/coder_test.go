@@ -1,6 +1,7 @@
 package testcluster_test
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -260,5 +261,40 @@ func TestCodingWorksAtTheLowestRate(t *testing.T) {
 			}
 			return ""
 		})
+	})
+}
+
+// TestCodingOfAFullClusterLeavesRoomForUploads turns coding on when the shards would just fit beside the replicas.
+func TestCodingOfAFullClusterLeavesRoomForUploads(t *testing.T) {
+	t.Parallel()
+	const size = 51 << 20
+	o := testcluster.Options{Drives: func(int) []int64 { return []int64{size} }}
+	withCoded(t, 3, storage.Replicated, o, func(c *codedRig) {
+		for range 12 {
+			c.upload(content(uint64(len(c.cids)), codedBytes))
+		}
+		c.SetGrace(time.Minute)
+		time.Sleep(2 * time.Minute)
+		free := func() int64 { return int64(c.Drives(0)[0].Usage().AvailBytes) }
+		before, least := free(), free()
+		c.Configure(`{"erasure_coding":"4+2"}`)
+		waited := false
+		wait.Until(c.t, time.Hour, "the conversion", func() string {
+			time.Sleep(time.Second)
+			least = min(least, free())
+			for _, i := range c.running() {
+				if st := c.Node(i).Coding(); strings.Contains(st.Obstacle, "kept for uploads") {
+					waited = st.StalledSince.IsZero()
+				}
+			}
+			if c.countCoded() < len(c.cids) {
+				return fmt.Sprint(c.coderTotals())
+			}
+			return ""
+		})
+		if least < before/2 || !waited {
+			c.t.Errorf("%d of %d free bytes were left; the coders waited without a stall: %t", least, before, waited)
+		}
+		c.readEverywhere()
 	})
 }

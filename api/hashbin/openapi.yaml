@@ -3756,6 +3756,7 @@ components:
             bytes: {type: integer, format: int64, minimum: 0, description: "Of the content, counted once"}
             before: {$ref: '#/components/schemas/PlannedForm'}
             after: {$ref: '#/components/schemas/PlannedForm'}
+            peak_bytes: {type: integer, format: int64, minimum: 0, description: "The most that the content takes on all members while both forms exist"}
             summary: {type: array, items: {type: string}, description: "The figures and any advice, as sentences"}
             warnings: {type: array, items: {type: string}, description: "The operator should confirm a change that has any"}
         encryption:

@@ -51,14 +51,16 @@ type Status struct {
 
 	// Obstacle explains why due content is not being converted: the cause of a pause, a lack of room, or an error.
 	Obstacle string
-	// StalledSince is when an obstacle first appeared after the last conversion. It is zero without an obstacle.
+	// StalledSince is when an obstacle first appeared after the last conversion. It is zero without an obstacle,
+	// and between two rounds.
 	StalledSince time.Time
 }
 
 // Coder gives content the form that the setting erasure_coding and the ring call for. The first owner of a content's
 // replicas does the work. Finding that there is none reads only the metadata and the store's index, never a drive.
 type Coder struct {
-	o Options
+	o     Options
+	round round // used only by Run
 
 	mu     sync.Mutex // protects status
 	status Status
@@ -107,13 +109,16 @@ func (c *Coder) Run(ctx context.Context) {
 			self, _ := c.o.FSM.Node(c.o.Self)
 			c.update(func(s *Status) { s.setObstacle(describeFailure(err, cmp.Or(self.Name, string(c.o.Self)))) })
 		}
-		grace := time.Duration(c.o.FSM.Settings().DeletionGraceSeconds) * time.Second
-		every := min(min(max(grace/4, minPassGap), passEvery)<<min(failures, 10), passEvery)
+		every := min(min(max(c.grace()/4, minPassGap), passEvery)<<min(failures, 10), passEvery)
 		p.awaitNext(ctx, max(every, min(idleFactor*p.listing, idleTimeMax)))
 	}
 }
 
-// pass is one round over the content that is this node's job.
+func (c *Coder) grace() time.Duration {
+	return time.Duration(c.o.FSM.Settings().DeletionGraceSeconds) * time.Second
+}
+
+// pass is one walk over the content that is this node's job.
 type pass struct {
 	*Coder
 
@@ -158,19 +163,19 @@ func (p *pass) run(ctx context.Context) error {
 		return err
 	}
 	var failure error
-	obstacle := ""
+	var obstacle shortage
 	err := p.forEachJob(ctx, func(j job) bool {
 		if j.recent {
 			return true
 		}
 		if reason := p.pauseReason(); reason != "" {
-			obstacle, p.paused = reason, true
+			obstacle, p.paused = shortage{text: reason}, true
 			return false
 		}
-		if reason := p.lackOfRoom(j); reason != "" {
-			obstacle = reason
-		} else if err := p.convert(ctx, j); failure == nil {
-			failure = err
+		if room, lack := p.findRoom(j); lack == nil {
+			failure = cmp.Or(failure, p.convert(ctx, j, room))
+		} else if !obstacle.expected {
+			obstacle = *lack
 		}
 		select {
 		case <-p.changes:
@@ -180,7 +185,11 @@ func (p *pass) run(ctx context.Context) error {
 		return !p.changed
 	})
 	if err == nil && failure == nil {
-		p.update(func(s *Status) { s.setObstacle(obstacle) })
+		p.update(func(s *Status) {
+			if s.setObstacle(obstacle.text); obstacle.expected {
+				s.StalledSince = time.Time{}
+			}
+		})
 	} else if err == nil {
 		err = failure
 	}
@@ -213,11 +222,12 @@ func (p *pass) count(ctx context.Context) (bool, error) {
 	return due.Contents > 0, nil
 }
 
-func (p *pass) convert(ctx context.Context, j job) error {
+func (p *pass) convert(ctx context.Context, j job, room grant) error {
 	err := p.o.Converter.Convert(ctx, j.cid, j.to)
 	if err != nil && storage.CodeOf(err) != errcode.NotFound { // otherwise the content was deleted in the meantime
 		return err
 	}
+	p.round.spend(room, p.grace())
 	p.update(func(s *Status) {
 		if s.Due.add(j.cid, -1); s.Due.Contents <= 0 || s.Due.Bytes < 0 { // more may have become due since the count
 			s.Due = Tally{}

@@ -4,15 +4,9 @@ import (
 	"cmp"
 	"fmt"
 
-	"github.com/dustin/go-humanize"
-
 	"ringbin/cluster/peer"
 	"ringbin/storage"
 )
-
-// FloorFactor times a node's minimum free space must stay free after a conversion. Content takes the space of both
-// forms for a grace period, and uploads must still fit then.
-const FloorFactor = 2
 
 // pauseReason explains why nothing should be converted now, or returns "". Repair and rebalancing need the same drives and
 // the same rate limit, and a new form would begin with a missing blob.
@@ -52,32 +46,6 @@ func describeFault(st peer.Status) string {
 	}
 	if st.Missing > 0 || st.Rebuilding {
 		return "is restoring missing blobs"
-	}
-	return ""
-}
-
-// lackOfRoom names a member that lacks free space for its part of a job, or returns "".
-func (c *Coder) lackOfRoom(j job) string {
-	if info, held, err := c.o.Stat(j.cid); j.to == storage.Replicated && err == nil && held && !info.Corrupt {
-		return "" // the replicas have not been erased yet, so decoding takes no space and frees that of the shards
-	}
-	if storage.BugEnabled(storage.BugDecodeFillsDisks) {
-		return ""
-	}
-	ring, _ := c.o.FSM.Ring()
-	owners, size := ring.OwnersOf(j.cid), j.cid.Size()
-	if j.to.IsCoded() {
-		owners, size = ring.ShardOwners(j.cid.Partition()), j.to.ShardSize(size)
-	}
-	statuses, needed := c.o.Statuses(), map[storage.NodeID]int64{}
-	for _, o := range owners {
-		needed[o.ID] += size
-		st := statuses[o.ID]
-		space := st.ContentSpace(max(st.FloorOr(0), 0))
-		if kept := FloorFactor * space.Floor; space.Total > 0 && space.Free-needed[o.ID] < kept {
-			return fmt.Sprintf("%s has %s free, and converting needs more than %s", c.nameOf(o.ID),
-				humanize.IBytes(uint64(space.Free)), humanize.IBytes(uint64(kept+needed[o.ID])))
-		}
 	}
 	return ""
 }

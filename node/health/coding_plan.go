@@ -82,8 +82,10 @@ type CodingPlan struct {
 	Bytes    int64       `json:"bytes"` // of the content, counted once
 	Before   PlannedForm `json:"before"`
 	After    PlannedForm `json:"after"`
-	Summary  []string    `json:"summary"`  // the figures and any advice, as sentences
-	Warnings []string    `json:"warnings"` // the operator should confirm a change that has any
+	// PeakBytes is the most that the content takes on all members together while both forms exist.
+	PeakBytes int64    `json:"peak_bytes"`
+	Summary   []string `json:"summary"`  // the figures and any advice, as sentences
+	Warnings  []string `json:"warnings"` // the operator should confirm a change that has any
 }
 
 // PlannedForm is the state before or after a change of erasure_coding.
@@ -174,8 +176,10 @@ func (c CodingChange) Plan() CodingPlan {
 			p.Bytes += size
 		}
 	}
+	var peak string
+	p.PeakBytes, peak = c.describePeak(before, after)
 	p.Summary = append([]string{
-		c.describeSpace(p),
+		c.describeSpace(p) + peak,
 		"Such content now survives the loss of " + p.Before.Survives + ".",
 		"Afterwards it survives the loss of " + p.After.Survives + ".",
 	}, c.advise()...)
@@ -209,6 +213,40 @@ func (c CodingChange) describeSpace(p CodingPlan) string {
 	}
 	return fmt.Sprintf("%s The present %s in %s will take %s instead of %s, which %s.", text,
 		formatBytes(p.Bytes), english.Plural(int(p.Contents), "blob", ""), formatBytes(p.After.StoredBytes), formatBytes(p.Before.StoredBytes), change)
+}
+
+// describePeak returns the most that the large content takes during the conversion. Unless nothing is converted, it also
+// returns sentences about the member that has the least free space then.
+func (c CodingChange) describePeak(before, after map[storage.NodeID]int64) (peak int64, text string) {
+	written := map[storage.NodeID]int64{}
+	for s, bytes := range c.Content.large {
+		if s != c.To {
+			addUsage(written, c.Planned, c.To, bytes)
+		}
+	}
+	inRounds, tightest, least := false, "", int64(0)
+	for _, n := range c.Nodes {
+		st, most := c.Statuses[n.ID], before[n.ID]+written[n.ID]
+		if st.TotalBytes > 0 && written[n.ID] > 0 {
+			free, allowance := st.ContentSpace(0).Free, coder.Allowance(st)
+			if written[n.ID] > allowance {
+				// If the content grows, the last round is the fullest, and has only a part of what is free at the end.
+				last := min(allowance, max(free-(after[n.ID]-before[n.ID]), 0)/coder.RoundParts)
+				inRounds, most = true, min(most, max(before[n.ID]+allowance, after[n.ID]+last))
+			}
+			if left := free - (most - before[n.ID]); tightest == "" || left < least {
+				tightest, least = c.name(n.ID), left
+			}
+		}
+		peak += most
+	}
+	if tightest != "" {
+		text = fmt.Sprintf(" While both forms exist, it temporarily takes about %s, which leaves %s free on %s.", formatBytes(peak), formatBytes(least), tightest)
+	}
+	if inRounds {
+		text += " To leave room for uploads and rebuilds, it is converted in several rounds, each of which lasts more than a grace period."
+	}
+	return peak, text
 }
 
 // advise explains when the change takes effect, and what would serve this cluster better.

@@ -33,3 +33,22 @@ func TestPlanWarnsOfLessParityAndOfNoSaving(t *testing.T) {
 		}
 	}
 }
+
+func TestPlanShowsThePeak(t *testing.T) {
+	t.Parallel()
+	for free, want := range map[int64]string{
+		500 * gib: "temporarily takes about 450 GiB, which leaves 450 GiB free on n0.",
+		42 * gib:  "temporarily takes about 360 GiB, which leaves 22 GiB free on n0. To leave room for uploads and rebuilds, it is converted in several rounds",
+	} {
+		c, nodes := codedCluster(t, 3)
+		for id, st := range c.Statuses {
+			st.Drives = []storage.DriveStatus{{State: storage.DriveOK, FreeBytes: free, TotalBytes: 1000 * gib, FloorBytes: 2 * gib}}
+			c.Statuses[id] = st
+		}
+		content := &Inventory{contents: 1, large: map[storage.Scheme]*[storage.Partitions]int64{storage.Replicated: {100 * gib}}}
+		p := CodingChange{Coding: c, To: storage.Scheme42, Nodes: nodes, Planned: c.Ring, Content: content}.Plan()
+		if !strings.Contains(p.Summary[0], want) || p.PeakBytes <= p.Before.StoredBytes {
+			t.Errorf("%d bytes at the peak: %s", p.PeakBytes, p.Summary[0])
+		}
+	}
+}

@@ -1,0 +1,143 @@
+package coder
+
+import (
+	"fmt"
+	"maps"
+	"time"
+
+	"github.com/dustin/go-humanize"
+
+	"ringbin/cluster/peer"
+	"ringbin/storage"
+)
+
+// Converted content takes the space of both forms for a grace period, while uploads and rebuilds must still fit. So the
+// coders work in rounds: each round may fill a part of every member's free space, and the next one begins when the old
+// forms are erased. A coder takes only its share of that part, so it needs no news of what the others have written.
+
+// FloorFactor times a node's minimum free space must stay free after a conversion.
+const FloorFactor = 2
+
+// RoundParts is the inverse of the largest fraction of a member's room for uploads that one round takes.
+const RoundParts = 2
+
+const (
+	// smallRoundParts is the inverse of the fraction that a round may take even if a rebuild would need it.
+	smallRoundParts = 8
+	// statusAge is how long the space of erased blobs may take to show in the members' statuses.
+	statusAge = 10 * time.Second
+)
+
+// Allowance returns how many bytes all coders together may add to a member in one round. If the member has room to
+// rebuild any one of its drives on the others, the round leaves it that room, as far as the conversion still advances.
+func Allowance(st peer.Status) int64 {
+	space := contentSpace(st)
+	room, largest := max(space.Free-space.Floor, 0), int64(0)
+	for _, d := range st.Drives {
+		if d.Writable() {
+			largest = max(largest, d.Bytes+d.Room())
+		}
+	}
+	if spare := room - largest; largest > 0 && spare > 0 {
+		return min(max(spare, room/smallRoundParts), room/RoundParts)
+	}
+	return room / RoundParts
+}
+
+func contentSpace(st peer.Status) peer.Space { return st.ContentSpace(max(st.FloorOr(0), 0)) }
+
+// round is what one coder may still write to each member until its old forms are erased. The zero value is a new round.
+type round struct {
+	ends   time.Time // zero: nothing has been converted in it
+	shares map[storage.NodeID]share
+}
+
+type share struct {
+	left  int64
+	total int64 // the member's total space, which changes with its drives
+}
+
+// available returns how many bytes this coder, one of `coders`, may still write to a member.
+func (r *round) available(id storage.NodeID, st peer.Status, coders int) int64 {
+	if !time.Now().Before(r.ends) {
+		*r = round{}
+	}
+	space := contentSpace(st)
+	if s, used := r.shares[id]; used && s.total == space.Total {
+		return min(s.left, (space.Free-space.Floor)/RoundParts/int64(coders)) // uploads may have taken the room
+	}
+	return Allowance(st) / int64(coders)
+}
+
+// grant is the permission for one job: the members' shares as they are once it is done.
+type grant map[storage.NodeID]share
+
+// spend records a conversion whose old form is erased after the time `grace`.
+func (r *round) spend(g grant, grace time.Duration) {
+	if len(g) == 0 {
+		return
+	}
+	if r.shares == nil {
+		r.shares = grant{}
+	}
+	maps.Copy(r.shares, g)
+	r.ends = time.Now().Add(grace + grace/4 + statusAge) // erasing takes time, too
+}
+
+// shortage is why a job cannot be done now.
+type shortage struct {
+	text     string
+	expected bool // it ends with the round
+}
+
+// findRoom returns the permission for a job, or names a member that lacks the room for its part.
+func (c *Coder) findRoom(j job) (grant, *shortage) {
+	if info, held, err := c.o.Stat(j.cid); j.to == storage.Replicated && err == nil && held && !info.Corrupt {
+		return nil, nil // the replicas have not been erased yet, so decoding takes no space and frees that of the shards
+	}
+	if storage.BugEnabled(storage.BugDecodeFillsDisks) {
+		return nil, nil
+	}
+	ring, _ := c.o.FSM.Ring()
+	owners, size := ring.OwnersOf(j.cid), j.cid.Size()
+	if j.to.IsCoded() {
+		owners, size = ring.ShardOwners(j.cid.Partition()), j.to.ShardSize(size)
+	}
+	statuses, needed, g := c.o.Statuses(), map[storage.NodeID]int64{}, grant{}
+	for _, o := range owners {
+		needed[o.ID] += size
+	}
+	for _, o := range owners {
+		st, need := statuses[o.ID], needed[o.ID]
+		space := contentSpace(st)
+		if space.Total == 0 {
+			continue
+		}
+		left := c.round.available(o.ID, st, len(ring.Nodes))
+		isFirst := c.round.ends.IsZero()
+		least := max(FloorFactor*space.Floor+need, space.Floor+RoundParts*need)
+		switch {
+		case space.Free < least:
+			return nil, &shortage{text: fmt.Sprintf("%s has %s free, and converting needs more than %s", c.nameOf(o.ID), formatBytes(space.Free), formatBytes(least))}
+		case need > left && !isFirst:
+			return nil, &shortage{expected: true, text: fmt.Sprintf("the free space of %s is kept for uploads and rebuilds until the old forms of converted content are erased", c.nameOf(o.ID))}
+		case need > left && !c.mayExceedShare(statuses):
+			return nil, &shortage{text: fmt.Sprintf("%s has only %s free, so the nodes convert large content one after the other", c.nameOf(o.ID), formatBytes(space.Free))}
+		}
+		g[o.ID] = share{left - need, space.Total}
+	}
+	return g, nil
+}
+
+// mayExceedShare reports whether this coder may begin a round with content that is larger than its share. Only one coder
+// with work may, so that the rounds together still leave room.
+func (c *Coder) mayExceedShare(statuses map[storage.NodeID]peer.Status) bool {
+	for id, st := range statuses {
+		if id < c.o.Self && st.Coder.DueContents > 0 {
+			return false
+		}
+	}
+	return statuses[c.o.Self].Coder.DueContents > 0 // otherwise the statuses are older than the work
+}
+
+func formatBytes(n int64) string { return humanize.IBytes(uint64(max(n, 0))) }
