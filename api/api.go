@@ -264,7 +264,12 @@ func adminRoutes(s *node.Service, api http.Handler) http.Handler {
 	mux.HandleFunc("GET /debug/pprof/symbol", pprof.Symbol)
 	mux.HandleFunc("GET /debug/pprof/trace", pprof.Trace)
 	for path, h := range healthRoutes(s, fullHealthReport) {
-		mux.HandleFunc("GET "+path, func(w http.ResponseWriter, r *http.Request) { _ = h(w, r) })
+		mux.HandleFunc("GET "+path, func(w http.ResponseWriter, r *http.Request) {
+			if r.URL.Query().Get("test_drives") == "true" { // only on this port, because it wakes the drives
+				s.MeasureMargin(r.Context())
+			}
+			_ = h(w, r)
+		})
 	}
 	return mux
 }

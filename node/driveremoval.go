@@ -41,6 +41,9 @@ func (s rpcServer) RemoveDrive(ctx context.Context, q peer.RemoveDriveRequest) (
 // startDriveRemoval checks that one of this node's drives can be removed, and starts its removal.
 func (n *Node) startDriveRemoval(ctx context.Context, q peer.RemoveDriveRequest) (storage.DriveStatus, error) {
 	const op = "node.startDriveRemoval"
+	if !q.Force && n.hasCodedContent() {
+		n.store.CheckDrives() // the checks below count on the other drives
+	}
 	if d, _ := DriveAt(n.Drives(), q.Path); d.Out() && !q.Force {
 		if err := n.replicas.ForgetUnneededAbsentCopies(ctx); err != nil { // the count then stays too high, which is safe
 			n.logger.Warn("cannot tell which blobs of a drive are still needed", "path", d.Path, "err", err)

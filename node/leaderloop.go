@@ -85,7 +85,7 @@ func (l *leaderLoop) runTasksOnce(ctx context.Context, raft *cluster.Raft) {
 	warnOfFailure(l.logger, "storing the settings failed", l.storeInitialSettings(ctx, raft))
 	warnOfFailure(l.logger, "changing the ring failed", l.proposeRing(ctx, raft))
 	warnOfFailure(l.logger, "changing the voters failed", l.manager.adjustVoters(ctx, raft))
-	warnOfFailure(l.logger, "removing replaced members failed", l.manager.removeReplacedMembers(ctx, raft, l.monitor.lastStatuses()))
+	warnOfFailure(l.logger, "removing replaced members failed", l.manager.removeReplacedMembers(ctx, raft))
 	warnOfFailure(l.logger, "removing leaving members failed", l.manager.removeDrainedMembers(ctx, raft))
 	warnOfFailure(l.logger, "updating the activity log failed", l.recordClusterObservations(ctx))
 }

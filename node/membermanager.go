@@ -9,7 +9,6 @@ import (
 
 	"ringbin/cluster"
 	"ringbin/cluster/peer"
-	"ringbin/node/health"
 	"ringbin/node/internal/propose"
 	"ringbin/node/service/state"
 	"ringbin/storage"
@@ -20,13 +19,13 @@ import (
 type memberManagerOptions struct {
 	*localView
 
-	cfg         Config
-	peers       *peer.Client
-	state       *state.State
-	proposer    *propose.Proposer
-	reads       *readBarrier
-	reporter    *statusReporter
-	unreachable *health.Unreachable // the monitor records it
+	cfg      Config
+	peers    *peer.Client
+	state    *state.State
+	proposer *propose.Proposer
+	reads    *readBarrier
+	reporter *statusReporter
+	monitor  *monitor
 }
 
 // memberManager changes the cluster's membership on the leader: it admits, promotes, replaces and

@@ -104,8 +104,7 @@ func (n *Node) describeCodedLoss(ctx context.Context, id storage.NodeID) (warnin
 	if m, _ := n.fsm.Node(id); m.Capacity == 0 {
 		return nil, nil
 	}
-	n.monitor.checkHealth(ctx)
-	coding, remaining := n.coding(n.monitor.lastStatuses()), n.storageNodesWithout(id)
+	coding, remaining := n.monitor.measureCoding(ctx), n.storageNodesWithout(id)
 	planned, err := coding.PlanRing(remaining, n.fsm.Settings().Copies)
 	if err != nil {
 		return nil, nil // no node would remain, which DrainNode refuses even with force

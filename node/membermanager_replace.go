@@ -159,7 +159,7 @@ func (mm *memberManager) checkNameTakeover(ctx context.Context, same []meta.Node
 	}
 	_, term := mm.leaderTerm()
 	for _, m := range same {
-		if left := replaceAfter - mm.unreachable.DowntimeInTerm(m.ID, term); left > 0 {
+		if left := replaceAfter - mm.monitor.unreachable.DowntimeInTerm(m.ID, term); left > 0 {
 			return &storage.Error{
 				Op: op, Kind: storage.KindUnavailable, Code: codeNameWaits,
 				Text: fmt.Sprintf("the member %s has this name and is unreachable: this node takes its place if that lasts another %s; start with --replace %s to take it now, or choose another --name",
@@ -205,8 +205,8 @@ func (mm *memberManager) recordReplaceRequest(q peer.JoinRequest) {
 
 // removeReplacedMembers removes dead members that have a replacement. It waits until the new node has caught up, and
 // until there are enough voters and shards without the dead one. If the old member answers after all, the replacement is
-// canceled instead. The argument `statuses` has the members that answered the last health check.
-func (mm *memberManager) removeReplacedMembers(ctx context.Context, raft *cluster.Raft, statuses map[storage.NodeID]peer.Status) error {
+// canceled instead.
+func (mm *memberManager) removeReplacedMembers(ctx context.Context, raft *cluster.Raft) error {
 	replaced := mm.fsm.Replacements()
 	mm.mu.Lock()
 	maps.DeleteFunc(mm.orders, func(old, successor storage.NodeID) bool { return replaced[old] != successor })
@@ -225,7 +225,7 @@ func (mm *memberManager) removeReplacedMembers(ctx context.Context, raft *cluste
 		if !mm.canRemoveReplaced(old, successor) || !mm.inRaftConfiguration(successor) || !mm.isCaughtUp(ctx, raft, successor) || mm.voteReplacementPending(ctx, raft, old) {
 			continue
 		}
-		if mm.keepForShards(old, successor, statuses) {
+		if mm.keepForShards(ctx, old, successor) {
 			continue
 		}
 		if err := mm.removeNode(ctx, old); err != nil {
@@ -239,8 +239,12 @@ func (mm *memberManager) removeReplacedMembers(ctx context.Context, raft *cluste
 
 // keepForShards reports whether coded content may need the shards of a replaced member, and logs that once. A removed
 // member can never return. Its successor does not wait, but rebuilds the content that has enough shards.
-func (mm *memberManager) keepForShards(old, successor storage.NodeID, statuses map[storage.NodeID]peer.Status) bool {
-	loss := mm.coding(statuses).DescribeLossByRemoval(old)
+func (mm *memberManager) keepForShards(ctx context.Context, old, successor storage.NodeID) bool {
+	coding := mm.coding(mm.monitor.lastStatuses())
+	loss := coding.DescribeLossByRemoval(old)
+	if loss == "" && len(coding.Schemes()) > 0 {
+		loss = mm.monitor.measureCoding(ctx).DescribeLossByRemoval(old)
+	}
 	if loss != "" && mm.keptForShards[old] != successor {
 		mm.keptForShards[old] = successor
 		mm.logger.Warn("the replaced member is not removed yet", "node", string(old), "newcomer", string(successor), "why", loss)
@@ -273,5 +277,5 @@ func (mm *memberManager) canRemoveReplaced(old, successor storage.NodeID) bool {
 		}
 	}
 	_, term := mm.leaderTerm()
-	return mm.unreachable.DowntimeInTerm(old, term) >= replaceAfter
+	return mm.monitor.unreachable.DowntimeInTerm(old, term) >= replaceAfter
 }

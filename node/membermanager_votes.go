@@ -98,7 +98,7 @@ func (mm *memberManager) balanceVotersAcrossZones(ctx context.Context, raft *clu
 	}
 	// The leader's loop calls this after every commit, so ask the members only if a step seems possible.
 	for i, s := range seats {
-		_, unreachable := mm.unreachable.Since(s.ID)
+		_, unreachable := mm.monitor.unreachable.Since(s.ID)
 		seats[i].Healthy = !unreachable
 	}
 	target := mm.desiredVoterCount(len(seats))

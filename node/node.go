@@ -365,7 +365,7 @@ func (n *Node) buildBackgroundLoops() {
 	})
 	n.manager = newMemberManager(memberManagerOptions{
 		localView: n.localView, cfg: n.cfg, peers: n.peers, state: n.state, proposer: n.proposer, reads: n.reads,
-		reporter: n.reporter, unreachable: &n.monitor.unreachable,
+		reporter: n.reporter, monitor: n.monitor,
 	})
 	n.leaderLoop = newLeaderLoop(leaderLoopOptions{
 		localView: n.localView, peers: n.peers, state: n.state, reads: n.reads, clock: n.clock, reporter: n.reporter, monitor: n.monitor, manager: n.manager,

@@ -165,7 +165,7 @@ func (p *testParts) buildLoops(t *testing.T) {
 		logWrites: reporter.logWrites, faults: p.faults,
 	})
 	p.manager = newMemberManager(memberManagerOptions{
-		localView: v, cfg: ab.cfg, peers: ab.peers, state: p.state, proposer: p.proposer, reads: p.reads, reporter: reporter, unreachable: &p.monitor.unreachable,
+		localView: v, cfg: ab.cfg, peers: ab.peers, state: p.state, proposer: p.proposer, reads: p.reads, reporter: reporter, monitor: p.monitor,
 	})
 	p.loop = newLeaderLoop(leaderLoopOptions{
 		localView: v, peers: ab.peers, state: p.state, reads: p.reads, clock: p.clock, reporter: reporter, monitor: p.monitor, manager: p.manager,

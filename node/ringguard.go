@@ -160,7 +160,7 @@ func (s *Service) ForceRebalance(ctx context.Context, c accounts.Caller) (accept
 	if err := n.reads.catchUp(ctx); err != nil {
 		return "", err
 	}
-	n.monitor.checkHealth(ctx)
+	n.monitor.measureCoding(ctx)
 	q, next, err := n.requestedRing()
 	switch {
 	case err != nil || q.cur == nil || !q.needsRing() || next != nil && sameRingMembers(next.Nodes, q.nodes) && next.R == q.copies:

@@ -40,8 +40,7 @@ func (n *Node) planCoding(ctx context.Context, p meta.SettingsPatch) (*health.Co
 	if err != nil {
 		return nil, err
 	}
-	n.monitor.checkHealth(ctx)
-	if change.Coding = n.coding(n.monitor.lastStatuses()); change.Ring == nil {
+	if change.Coding = n.monitor.measureCoding(ctx); change.Ring == nil {
 		return nil, &storage.Error{Op: op, Kind: storage.KindUnavailable, Text: "the cluster is still forming: try again in a moment"}
 	}
 	if change.Planned, err = change.PlanRing(change.Nodes, settings.Copies); err != nil {

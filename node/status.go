@@ -109,13 +109,24 @@ type MoveStatus struct {
 	Obstacle string `json:"obstacle,omitempty"`
 }
 
-// ClusterStatus asks every member for its status.
+// ClusterStatus asks every member for its status. It lets idle drives sleep, and so does not notice their loss.
 func (s *Service) ClusterStatus(ctx context.Context, c accounts.Caller) (ClusterStatus, error) {
 	if err := accounts.RequireOperator("node.ClusterStatus", c); err != nil {
 		return ClusterStatus{}, err
 	}
-	n := s.n
-	n.monitor.checkHealth(ctx)
+	s.n.monitor.checkHealth(ctx)
+	return s.n.clusterStatus(s.n.coding(s.n.monitor.lastStatuses()))
+}
+
+// MeasureClusterStatus is like [Service.ClusterStatus], but if any content is coded, the members first test their drives.
+func (s *Service) MeasureClusterStatus(ctx context.Context, c accounts.Caller) (ClusterStatus, error) {
+	if err := accounts.RequireOperator("node.MeasureClusterStatus", c); err != nil {
+		return ClusterStatus{}, err
+	}
+	return s.n.clusterStatus(s.n.monitor.measureCoding(ctx))
+}
+
+func (n *Node) clusterStatus(coding health.Coding) (ClusterStatus, error) {
 	out := ClusterStatus{ClusterID: n.clusterID(), Node: string(n.selfID()), Applied: n.fsm.AppliedIndex(), Nodes: []MemberStatus{}, Behind: []string{}}
 	out.Level, out.Newest = uint64(n.fsm.Level()), uint64(n.fsm.KnownLevel())
 	out.Findings = health.Diagnose(n.monitor.currentHealth().Reasons)
@@ -140,12 +151,11 @@ func (s *Service) ClusterStatus(ctx context.Context, c accounts.Caller) (Cluster
 		out.NextRing = next.Version
 	}
 	voters := raft.Voters()
-	statuses := n.monitor.lastStatuses()
+	statuses := coding.Statuses
 	out.Move = n.rebalanceStatus(statuses)
 	if n.fsm.Level() < n.fsm.KnownLevel() {
 		out.Behind = membersBelowLevel(n.fsm.Nodes(), statuses, n.fsm.KnownLevel())
 	}
-	coding := n.coding(statuses)
 	down := map[string]health.DownMember{}
 	for _, m := range n.monitor.downMembers(statuses) {
 		down[m.ID] = m
@@ -202,8 +212,7 @@ func (s *Service) RemoveNode(ctx context.Context, c accounts.Caller, id storage.
 		return err
 	}
 	if len(s.n.coding(nil).Schemes()) > 0 {
-		s.n.monitor.checkHealth(ctx)
-		if loss := s.n.coding(s.n.monitor.lastStatuses()).DescribeLossByRemoval(id); loss != "" {
+		if loss := s.n.monitor.measureCoding(ctx).DescribeLossByRemoval(id); loss != "" {
 			return &storage.Error{Op: op, Kind: storage.KindConflict, Text: loss}
 		}
 	}

@@ -26,6 +26,9 @@ type CodingStatus struct {
 	// be unreadable. It is nil if no content is coded. It does not cover lost content, which AnyLost reports.
 	Margin  *int `json:"margin,omitempty"`
 	AnyLost bool `json:"any_lost,omitempty"`
+	// DrivesTested is set if the members have just tested their drives. Otherwise Margin may count on an idle drive
+	// that is gone.
+	DrivesTested bool `json:"drives_tested,omitempty"`
 }
 
 // ContentTally is the number and size of some contents.
@@ -92,7 +95,7 @@ func summarizeCoding(c health.Coding, setting storage.Scheme) *CodingStatus {
 	}
 	progress := c.Progress()
 	out := &CodingStatus{
-		Setting: setting.String(), Replicas: survival(storage.Replicated), Schemes: []SchemeStatus{},
+		Setting: setting.String(), Replicas: survival(storage.Replicated), Schemes: []SchemeStatus{}, DrivesTested: c.Measured && len(c.Schemes()) > 0,
 		Due: ContentTally{progress.DueContents, progress.DueBytes}, Waiting: ContentTally{progress.RecentContents, progress.RecentBytes},
 		Obstacle: cmp.Or(progress.Obstacle, c.DescribeUnusableScheme(setting)),
 	}

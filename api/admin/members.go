@@ -180,8 +180,25 @@ func (d *dialect) pauseOrResumeRebalance(w http.ResponseWriter, r *http.Request,
 	}{*hold, accepted})
 }
 
+// readQueryFlag returns a boolean query parameter, which is false if it is absent.
+func readQueryFlag(r *http.Request, name string) (bool, error) {
+	switch r.URL.Query().Get(name) {
+	case "", "false", "0":
+		return false, nil
+	case "true", "1":
+		return true, nil
+	}
+	return false, storage.Invalid("admin.readQueryFlag", web.CodeInvalidParameter, name, "true or false")
+}
+
 func (d *dialect) getClusterStatus(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
-	s, err := d.s.ClusterStatus(r.Context(), c)
+	status := d.s.ClusterStatus
+	if test, err := readQueryFlag(r, "test_drives"); err != nil {
+		return err
+	} else if test {
+		status = d.s.MeasureClusterStatus
+	}
+	s, err := status(r.Context(), c)
 	if err != nil {
 		return err
 	}
@@ -190,12 +207,10 @@ func (d *dialect) getClusterStatus(w http.ResponseWriter, r *http.Request, _ htt
 
 func (d *dialect) removeNode(w http.ResponseWriter, r *http.Request, p httprouter.Params, c accounts.Caller) error {
 	remove := d.s.RemoveNode
-	switch r.URL.Query().Get("force") {
-	case "", "false", "0":
-	case "true", "1":
+	if force, err := readQueryFlag(r, "force"); err != nil {
+		return err
+	} else if force {
 		remove = d.s.ForceRemoveNode
-	default:
-		return storage.Invalid("admin.removeNode", web.CodeInvalidParameter, "force", "true or false")
 	}
 	id, err := d.s.MemberID(r.Context(), c, p.ByName("id"))
 	if err != nil {

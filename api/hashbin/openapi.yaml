@@ -1983,7 +1983,11 @@ paths:
       tags: [operator]
       summary: "The cluster's status, as seen by the responding node"
       security: [{operator: []}, {operatorHeader: []}]
+      parameters:
+        - {name: test_drives, in: query, schema: {type: boolean}, description: "If any content is coded, test the members' drives first, which spins up idle ones"}
       responses:
+        "400":
+          $ref: '#/components/responses/BadRequest'
         "200":
           description: The members
           content:
@@ -3711,6 +3715,7 @@ components:
         replica_bytes: {type: integer, format: int64, minimum: 0, description: "On the disks of the reachable members"}
         shard_bytes: {type: integer, format: int64, minimum: 0, description: "On the disks of the reachable members"}
         margin: {type: integer, format: int64, description: "How many more shards the worst coded content can lose now, at least. Negative if content may be unreadable, and absent if none is coded"}
+        drives_tested: {type: boolean, description: "Present if the members have just tested their drives. Otherwise the margin may count on an idle drive that is gone"}
         any_lost: {type: boolean, description: "Present if some content is lost, which the margin does not cover"}
         replicas:
           type: object

@@ -10,6 +10,7 @@ import (
 // The calls about drives.
 const (
 	pathProbeDrives  = "/probe-drives"
+	pathCheckDrives  = "/check-drives"
 	pathRemoveDrive  = "/remove-drive"
 	pathReclaimDrive = "/reclaim-drive"
 

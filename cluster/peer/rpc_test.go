@@ -120,6 +120,7 @@ func (s *stub) WasRemoved(ctx context.Context) (bool, error) {
 	return id == "client", s.err
 }
 
+func (s *stub) CheckDrives(context.Context) (bool, error) { return true, s.err }
 func (s *stub) ProbeDrives(context.Context) (bool, error) { return true, s.err }
 
 func (s *stub) RecordWithdrawal(context.Context, uint64) (bool, error) { return true, s.err }

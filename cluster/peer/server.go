@@ -71,6 +71,7 @@ func NewServer(b Backend, o ServerOptions) *Server {
 	mux.HandleFunc("POST "+pathRemoveDrive, s.wrapHandler(s.controls, cborRPCHandler(controlBytesMax, driveTimeout, b.RemoveDrive)))
 	mux.HandleFunc("POST "+pathReclaimDrive, s.wrapHandler(s.controls, cborRPCHandler(controlBytesMax, reclaimTimeout, b.ReclaimDrive)))
 	mux.HandleFunc("POST "+pathProbeDrives, s.wrapHandler(s.controls, noArgumentHandler(driveTimeout, b.ProbeDrives)))
+	mux.HandleFunc("POST "+pathCheckDrives, s.wrapHandler(s.controls, noArgumentHandler(driveTimeout, b.CheckDrives)))
 	mux.HandleFunc("POST "+pathScheduleRepair, s.wrapHandler(s.controls, noArgumentHandler(controlTimeout, b.ScheduleRepair)))
 	mux.HandleFunc("POST "+pathStatus, s.wrapHandler(s.controls, noArgumentHandler(controlTimeout, b.Status)))
 	mux.HandleFunc("POST "+pathGone, s.wrapHandler(s.controls, noArgumentHandler(controlTimeout, b.WasRemoved)))

@@ -90,6 +90,8 @@ type Backend interface {
 	ReclaimDrive(ctx context.Context, q ReclaimDriveRequest) (storage.DriveReclaim, error)
 	// ProbeDrives tests the node's drives, and returns true when it has done so.
 	ProbeDrives(ctx context.Context) (bool, error)
+	// CheckDrives is like ProbeDrives, but neither retries failed drives nor scans any, so it may be called often.
+	CheckDrives(ctx context.Context) (bool, error)
 	// BlobUses returns why the node still needs each of these deleted blobs.
 	BlobUses(ctx context.Context, cids []storage.CID) ([]storage.BlobUse, error)
 	// ScheduleRepair makes the node start a repair pass, and returns true without waiting for it.

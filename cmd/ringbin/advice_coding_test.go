@@ -230,3 +230,35 @@ func TestStatusAndRemoveDescribeCodedContent(t *testing.T) {
 		o.checkContent()
 	})
 }
+
+func TestMarginIsMeasured(t *testing.T) {
+	t.Parallel()
+	testenv.Long(t)
+	for want, observe := range map[string]func(o *operator) string{
+		"can lose no more shards": func(o *operator) string { return o.cli("cluster", "status") },
+		health.CodeNoMargin:       func(o *operator) string { return fmt.Sprint(o.doctor(o.Node(0).Addresses().Admin)) },
+		"may lose coded content": func(o *operator) string {
+			_, err := o.try("cluster", "remove", "n2", "--yes")
+			return fmt.Sprint(err)
+		},
+	} {
+		t.Run(want, func(t *testing.T) {
+			t.Parallel()
+			testcluster.Simulate(t, 1, func(t *testing.T) {
+				t.Helper()
+				o := &operator{t: t, Cluster: testcluster.Start(t, 3, withDrives(1))}
+				_, o.key = o.Account(1_000_000)
+				o.storeCoded()
+				time.Sleep(2 * time.Minute) // the last stamp is written
+				o.PullDrive(1, 0)
+				time.Sleep(time.Minute)
+				if out := o.cli("cluster", "status", "--cached"); !strings.Contains(out, "two more shards\nidle drives were not tested") {
+					t.Fatalf("without a test of the drives:\n%s", out)
+				}
+				if out := observe(o); !strings.Contains(out, want) || strings.Contains(out, "not tested") {
+					t.Errorf("no %q in:\n%s", want, out)
+				}
+			})
+		})
+	}
+}

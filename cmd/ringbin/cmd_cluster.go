@@ -6,6 +6,7 @@ import (
 	"io"
 	"net/http"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -30,14 +31,16 @@ func clusterStatusCommand() *cobra.Command {
 		Long: `Show the state of each member, along with the cluster's capacity, its drives and
 the time of the last backup. With erasure coding, it also shows how much content
 is stored in each form, which failures it survives, and what is still to be
-converted.
+converted. If any content is coded, the members first test their drives, which
+spins up idle ones.
 
 Problems are printed to standard error in order of severity, with the same
 advice that "ringbin doctor" gives. Use --quiet to hide them.`,
 	}
 	o := addOperatorFlags(cmd)
+	cached := addCachedFlag(cmd)
 	o.setRunWithClient(o.operatorClient, func(cmd *cobra.Command, c *client.Client, _ []string) error {
-		return printResponse(cmd, c, http.MethodGet, "/api/admin/cluster", nil, func(w io.Writer, s node.ClusterStatus) {
+		return printResponse(cmd, c, http.MethodGet, "/api/admin/cluster?test_drives="+strconv.FormatBool(!*cached), nil, func(w io.Writer, s node.ClusterStatus) {
 			printStatus(w, s)
 			// Scripts search standard output for words such as "down" and "leader", which advice also contains.
 			if !isFlagTrue(cmd, "quiet") {
@@ -145,6 +148,9 @@ func printCoding(w io.Writer, c node.CodingStatus) {
 	}
 	if text := c.MarginText(); text != "" {
 		_, _ = fmt.Fprintln(w, "margin now:", text)
+		if !c.DrivesTested {
+			_, _ = fmt.Fprintln(w, "idle drives were not tested, so the margin may be lower")
+		}
 	}
 }
 

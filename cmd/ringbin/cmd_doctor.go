@@ -25,8 +25,9 @@ import (
 
 // Limits of the checks of "ringbin doctor".
 const (
-	examineWithin = 10 * time.Second
-	clockOffMax   = 2 * time.Second // tolerated clock skew, on top of latency and rounding to seconds
+	examineWithin   = 10 * time.Second
+	driveTestWithin = 20 * time.Second // lets idle drives spin up
+	clockOffMax     = 2 * time.Second  // tolerated clock skew, on top of latency and rounding to seconds
 )
 
 // examined is the result of "ringbin doctor" for one node or for this machine.
@@ -45,7 +46,10 @@ suggested fix. The exit code is 0 if there are no findings.
 An admin port provides details, counts and times. A public URL provides only the reason
 codes, but also shows whether links work through a proxy. After "ringbin login" at an
 admin port, that port is the default. With --data-dir, the command also checks this
-machine.`,
+machine.
+
+If any content is coded, a check at an admin port first tests the drives of all members,
+which spins up idle ones. --cached and --ready skip that test.`,
 	}
 	var admins []string
 	var dir, caFile string
@@ -55,6 +59,7 @@ machine.`,
 	cmd.Flags().StringVar(&dir, "data-dir", "", "a local data directory to inspect")
 	cmd.Flags().BoolVar(&ready, "ready", false, "fail only if a node is not ready; for container health checks")
 	cmd.Flags().BoolVar(&single, "single-node", false, "accept that content has only one replica, and do not report single_copy")
+	cached := addCachedFlag(cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if !cmd.Flags().Changed("admin-url") && dir == "" {
 			if urls := savedAdminURLs(); urls != nil {
@@ -69,7 +74,12 @@ machine.`,
 			if err != nil {
 				return err
 			}
-			all = append(all, diagnoseNode(cmd.Context(), c, single))
+			e := diagnoseNode(cmd.Context(), c, single)
+			if !*cached && !ready && e.Status != "unreachable" {
+				requestDriveTest(cmd, c)
+				e = diagnoseNode(cmd.Context(), c, single)
+			}
+			all = append(all, e)
 		}
 		if dir != "" {
 			all = append(all, diagnoseDataDir(dir))
@@ -86,6 +96,16 @@ machine.`,
 		return findingsError(all, found)
 	}
 	return cmd
+}
+
+// requestDriveTest makes a node at an admin port measure the margin of coded content. Public ports and older versions
+// ignore the request. If the node cannot be reached, the diagnosis reports that.
+func requestDriveTest(cmd *cobra.Command, c *client.Client) {
+	ctx, cancel := context.WithTimeout(cmd.Context(), driveTestWithin)
+	defer cancel()
+	if resp, err := c.Probe(ctx, http.MethodGet, "/healthz?test_drives=true"); err == nil {
+		_ = resp.Body.Close() // it was not read
+	}
 }
 
 // findingsError returns the error of a run with `found` findings, or nil if there are none.

@@ -156,12 +156,12 @@ func driveListCommand() *cobra.Command {
 
 The test spins up idle drives, detects drives that were added, removed or
 swapped, and retries files that were missing or unreadable. Use --cached to skip
-the test and show the last known values, as "ringbin cluster status" does.`,
+the test and show the last known values.`,
 	}
 	var member string
 	o := addOperatorFlags(cmd)
 	addMemberFlag(cmd, o, &member, "show only the member with this name or id")
-	cached := cmd.Flags().Bool("cached", false, "do not test the drives, so that idle ones stay spun down")
+	cached := addCachedFlag(cmd)
 	o.setRunWithClient(o.operatorClient, func(cmd *cobra.Command, c *client.Client, _ []string) error {
 		members, err := fetchMembers(cmd, c, member)
 		if err == nil && !*cached && len(drivesOf(members)) > 0 {
@@ -187,6 +187,10 @@ the test and show the last known values, as "ringbin cluster status" does.`,
 		})
 	})
 	return cmd
+}
+
+func addCachedFlag(cmd *cobra.Command) *bool {
+	return cmd.Flags().Bool("cached", false, "do not test the drives, so that idle ones stay spun down")
 }
 
 // probeDrives makes the member with the given id or name, or all members if ref is empty, test their drives.

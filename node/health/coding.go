@@ -18,6 +18,11 @@ type Coding struct {
 	Content  meta.CodedContent
 	Members  []meta.Node
 	Statuses map[storage.NodeID]peer.Status // of the members that respond
+
+	// Measured is set if the members were asked to test their drives before they reported. Those in Untested did not
+	// finish, so none of their shards is relied on.
+	Measured bool
+	Untested map[storage.NodeID]bool
 }
 
 // Tally returns how much content is coded with a scheme.
@@ -118,7 +123,7 @@ func (c Coding) forEachShardOwner(p int, each func(n storage.RingNode, owned int
 // countLacking returns how many of its shards of one content a node may lack.
 func (c Coding) countLacking(n storage.RingNode, owned int) int {
 	st, responds := c.Statuses[n.ID]
-	if !responds || st.Incarnation != n.Incarnation {
+	if !responds || st.Incarnation != n.Incarnation || c.Untested[n.ID] {
 		return owned
 	}
 	drives := max(countDrives(st, storage.DriveStatus.CountedOn), 1)

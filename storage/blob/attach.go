@@ -367,14 +367,19 @@ func (s *Store) notifyDriveChange() {
 	}
 }
 
-// ProbeDrives tests every drive in service, which wakes it, and takes it out of service if it is gone.
-// The next AttachAndRefreshDrives tries all others, even those that keep failing.
+// ProbeDrives calls CheckDrives, and lets the next AttachAndRefreshDrives try all drives that are out of service, even
+// those that keep failing.
 func (s *Store) ProbeDrives() {
 	s.drives.mu.Lock()
 	for _, slot := range s.drives.slots {
 		slot.retryAt = time.Time{}
 	}
 	s.drives.mu.Unlock()
+	s.CheckDrives()
+}
+
+// CheckDrives tests every drive in service, which wakes it, and takes it out of service if it is gone.
+func (s *Store) CheckDrives() {
 	var wg sync.WaitGroup
 	for _, d := range s.drives.activeDrivesMatching(anySlot) {
 		wg.Go(func() {
