@@ -100,6 +100,10 @@ type Config struct {
 
 	AuditLog *audit.Log // receives every request with its client address and objects; the caller opens and closes it; nil: off
 
+	// OnFatal is called with each error after which the node must stop, before anything that could hang, such as
+	// logging or closing. Unlike [Node.Failed], it also works during [Open]. It must not block. It may be nil.
+	OnFatal func(error)
+
 	// The fields below are for tests. With their zero values a node runs as in production.
 	FS      vfs.FS
 	Network Network

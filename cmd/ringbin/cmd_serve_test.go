@@ -16,6 +16,7 @@ import (
 
 	"ringbin/api"
 	"ringbin/cluster"
+	"ringbin/cmd/ringbin/internal/watchdog"
 	"ringbin/node"
 	"ringbin/testcluster/testenv"
 )
@@ -75,8 +76,9 @@ func meetDiskError(t *testing.T, fails string, size int) {
 		}
 		return nil
 	}))
-	served := make(chan error, 1)
-	go func() { served <- serve(t.Context(), io.Discard, cfg) }()
+	served := make(chan error, 3) // from serve, and from the watchdog for the fault and for the closing
+	ctx := watchdog.Start(t.Context(), nil, closeWithin, func(cause error) { served <- cause })
+	go func() { served <- serve(ctx, io.Discard, cfg) }()
 
 	// Both nodes own all content once the first one no longer reports a single
 	// copy.
