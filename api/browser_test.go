@@ -10,6 +10,7 @@ import (
 
 	"ringbin/storage"
 	"ringbin/testcluster/browser"
+	"ringbin/testcluster/testenv"
 )
 
 // In a browser, the pages' own script runs. Scripts of others do not: not in an uploaded
@@ -17,7 +18,7 @@ import (
 // not as a service worker.
 func TestOnlyOwnScriptsRun(t *testing.T) {
 	t.Parallel()
-	ctx, cancel := context.WithTimeout(browser.Start(t), browser.Timeout)
+	ctx, cancel := context.WithTimeout(browser.Start(t), testenv.Scale(browser.Timeout))
 	defer cancel()
 	n, _ := openNode(t)
 	public := "http://" + n.Addresses().HTTP

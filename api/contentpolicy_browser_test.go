@@ -51,7 +51,7 @@ func (r *reader) expectAt(link, expression, want string) {
 	r.t.Helper()
 	r.do(link, chromedp.Navigate(link))
 	got := r.eval(expression)
-	for end := time.Now().Add(browser.Timeout / 6); got != want && time.Now().Before(end); got = r.eval(expression) {
+	for end := time.Now().Add(testenv.Scale(browser.Timeout / 6)); got != want && time.Now().Before(end); got = r.eval(expression) {
 		time.Sleep(20 * time.Millisecond)
 	}
 	if got != want {

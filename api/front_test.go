@@ -24,6 +24,7 @@ import (
 	"ringbin/node"
 	"ringbin/node/health"
 	"ringbin/storage"
+	"ringbin/testcluster/testenv"
 )
 
 // journal is a log that a test may read while the node writes it.
@@ -183,13 +184,13 @@ func openNode(t *testing.T, edits ...func(*node.Config)) (*node.Node, *journal) 
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
-		ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
+		ctx, cancel := context.WithTimeout(context.Background(), testenv.Scale(30*time.Second))
 		defer cancel()
 		if err := n.Close(ctx); err != nil {
 			t.Error(err)
 		}
 	})
-	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), testenv.Scale(30*time.Second))
 	defer cancel()
 	if err := n.WaitReady(ctx); err != nil {
 		t.Fatal(err)
@@ -212,7 +213,7 @@ func request(t *testing.T, method, url, body string, header ...string) response 
 	for i := 0; i < len(header); i += 2 {
 		r.Header.Set(header[i], header[i+1])
 	}
-	c := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: 30 * time.Second}
+	c := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: testenv.Scale(30 * time.Second)}
 	resp, err := c.Do(r)
 	if err != nil {
 		t.Fatal(err)

@@ -35,7 +35,7 @@ func (s *walk) send(t *testing.T, method, path, form string) *http.Response {
 		r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
 	}
 	c := &http.Client{
-		Transport: &http.Transport{DisableKeepAlives: true}, Timeout: 30 * time.Second,
+		Transport: &http.Transport{DisableKeepAlives: true}, Timeout: testenv.Scale(30 * time.Second),
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}
 	resp, err := c.Do(r)

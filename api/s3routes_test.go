@@ -114,7 +114,7 @@ func TestMinIOHealth(t *testing.T) {
 					t.Fatal(err)
 				}
 				r.Host, r.Close = host, true
-				resp, err := (&http.Client{Timeout: time.Minute}).Do(r)
+				resp, err := (&http.Client{Timeout: testenv.Scale(time.Minute)}).Do(r)
 				if err != nil {
 					t.Fatal(err)
 				}
@@ -164,7 +164,7 @@ func TestUpgradePublishesNothing(t *testing.T) {
 		t.Errorf("an ACL that could never take effect: %v", err)
 	}
 	restart(meta.Level4)
-	for deadline := time.Now().Add(time.Minute); !d.n.Service().Objects.CanPublish(); time.Sleep(10 * time.Millisecond) {
+	for deadline := time.Now().Add(testenv.Scale(time.Minute)); !d.n.Service().Objects.CanPublish(); time.Sleep(10 * time.Millisecond) {
 		if time.Now().After(deadline) {
 			t.Fatal("the cluster did not reach level 4")
 		}

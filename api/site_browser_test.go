@@ -37,7 +37,7 @@ func newReader(t *testing.T, edits ...func(*node.Config)) *reader {
 	if browser.WantsAllScreens() {
 		limit *= time.Duration(len(browser.Screens))
 	}
-	ctx, cancel := context.WithTimeout(browser.Start(t), limit)
+	ctx, cancel := context.WithTimeout(browser.Start(t), testenv.Scale(limit))
 	t.Cleanup(cancel)
 	complaints, err := browser.CollectComplaints(ctx)
 	if err != nil {
@@ -65,7 +65,7 @@ func (r *reader) open(path string) {
 func (r *reader) until(what, condition string) {
 	r.t.Helper()
 	wait := `new Promise((done) => { const look = () => { let v; try { v = ` + condition + `; } catch { /* not there yet */ } v ? done(true) : setTimeout(look, 50); }; look(); })`
-	ctx, cancel := context.WithTimeout(r.ctx, browser.Timeout/3)
+	ctx, cancel := context.WithTimeout(r.ctx, testenv.Scale(browser.Timeout/3))
 	defer cancel()
 	for {
 		_, err := chromedp.Run(ctx, chromedp.Evaluate[bool](wait, chromedp.EvalAwaitPromise))

@@ -88,7 +88,7 @@ func (d *desk) send(method, path, contentType, body, cookie string, header ...st
 		r.Header.Set(header[i], header[i+1])
 	}
 	c := &http.Client{
-		Transport: cmp.Or(d.client, http.RoundTripper(&http.Transport{DisableKeepAlives: true})), Timeout: 30 * time.Second,
+		Transport: cmp.Or(d.client, http.RoundTripper(&http.Transport{DisableKeepAlives: true})), Timeout: testenv.Scale(30 * time.Second),
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}
 	resp, err := c.Do(r)

@@ -231,7 +231,7 @@ func (rt *raftTest) bootstrap() {
 // succeed.
 func limit(t *testing.T) (context.Context, context.CancelFunc) {
 	t.Helper()
-	return context.WithTimeout(t.Context(), time.Minute)
+	return context.WithTimeout(t.Context(), testenv.Scale(time.Minute))
 }
 
 // leader waits for a leader that a majority confirms.

@@ -19,6 +19,7 @@ import (
 	"ringbin/node/datadir"
 	"ringbin/node/service/accounts"
 	"ringbin/storage"
+	"ringbin/testcluster/testenv"
 )
 
 // barredFS refuses to create directories and files.
@@ -91,7 +92,7 @@ func openAlone(t *testing.T, dir string) (*Node, error) {
 
 func closeSoon(t *testing.T, n *Node) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), testenv.Scale(30*time.Second))
 	defer cancel()
 	if err := n.Close(ctx); err != nil {
 		t.Fatal(err)

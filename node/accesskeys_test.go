@@ -76,7 +76,7 @@ func TestRotationKillsTheOldKey(t *testing.T) {
 		r.caller(i)
 	}
 	r.master = must(r.s(1).Accounts.RotateMasterKey(ctx, r.caller(1), ""))(t)
-	bound := time.Now().Add(5 * time.Second)
+	bound := time.Now().Add(testenv.Scale(5 * time.Second))
 	for i := range r.nodes {
 		for {
 			_, err := r.s(i).Accounts.AuthenticateBin(ctx, old, "")
@@ -173,7 +173,7 @@ func openIn(t *testing.T, dir, secret string, edit func(*node.Config)) *node.Nod
 
 func closeNode(t *testing.T, n *node.Node) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), testenv.Scale(20*time.Second))
 	defer cancel()
 	if err := n.Close(ctx); err != nil {
 		t.Error(err)

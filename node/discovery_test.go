@@ -40,7 +40,7 @@ func (p *place) start(join ...string) (n *node.Node, stop func()) {
 		p.t.Fatal(err)
 	}
 	stop = func() {
-		ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
+		ctx, cancel := context.WithTimeout(context.Background(), testenv.Scale(20*time.Second))
 		defer cancel()
 		if err := n.Close(ctx); err != nil {
 			p.t.Error(err)
@@ -60,7 +60,7 @@ func (p *place) served(join ...string) {
 
 func waitServing(t *testing.T, n *node.Node) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), testenv.Scale(time.Minute))
 	defer cancel()
 	if err := n.WaitReady(ctx); err != nil {
 		t.Fatal(err)
@@ -69,7 +69,7 @@ func waitServing(t *testing.T, n *node.Node) {
 
 func waitUntil(t *testing.T, what string, holds func() bool) {
 	t.Helper()
-	for end := time.Now().Add(time.Minute); !holds(); time.Sleep(20 * time.Millisecond) {
+	for end := time.Now().Add(testenv.Scale(time.Minute)); !holds(); time.Sleep(20 * time.Millisecond) {
 		if time.Now().After(end) {
 			t.Fatalf("not within a minute: %s", what)
 		}

@@ -18,6 +18,7 @@ import (
 	"ringbin/node/service/pastes"
 	"ringbin/storage"
 	"ringbin/storage/meta"
+	"ringbin/testcluster/testenv"
 )
 
 // lockedBuffer is a log that can be read while it is written.
@@ -50,13 +51,13 @@ func openWith(t *testing.T, with func(c *node.Config)) *pasteRig {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
-		ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
+		ctx, cancel := context.WithTimeout(context.Background(), testenv.Scale(20*time.Second))
 		defer cancel()
 		if err := n.Close(ctx); err != nil {
 			t.Error(err)
 		}
 	})
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), testenv.Scale(time.Minute))
 	defer cancel()
 	if err := n.WaitReady(ctx); err != nil {
 		t.Fatal(err)

@@ -7,11 +7,9 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"net"
 	"net/http"
 	"os"
 	"path/filepath"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -27,28 +25,9 @@ func plain(*node.Service) node.Handlers {
 	return node.Handlers{Public: http.NotFoundHandler(), Admin: http.NotFoundHandler()}
 }
 
-// Nodes get ports below those that the system uses for outgoing connections. No
-// port is given out twice, since tests run in parallel.
-const portsFirst, portsEnd = 20_000, 30_000
-
-var portsTaken atomic.Int32
-
-// freeAddr returns a loopback address with a free port.
 func freeAddr(t *testing.T) string {
 	t.Helper()
-	var lc net.ListenConfig
-	for range portsEnd - portsFirst {
-		port := portsFirst + (os.Getpid()*31+int(portsTaken.Add(1)))%(portsEnd-portsFirst)
-		ln, err := lc.Listen(t.Context(), "tcp", fmt.Sprint("127.0.0.1:", port))
-		if err != nil {
-			continue
-		}
-		if err := ln.Close(); err == nil {
-			return ln.Addr().String()
-		}
-	}
-	t.Fatal("no free port")
-	return ""
+	return testenv.FreeAddr(t)
 }
 
 func open(t *testing.T, n int) []*node.Node {
@@ -85,14 +64,14 @@ func openEdited(t *testing.T, n int, edit func(*node.Config)) []*node.Node {
 			t.Fatal(err)
 		}
 		t.Cleanup(func() {
-			ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
+			ctx, cancel := context.WithTimeout(context.Background(), testenv.Scale(20*time.Second))
 			defer cancel()
 			if err := nodes[i].Close(ctx); err != nil {
 				t.Error(err)
 			}
 		})
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), testenv.Scale(2*time.Minute))
 	defer cancel()
 	for i, nd := range nodes {
 		if err := nd.WaitReady(ctx); err != nil {

@@ -520,7 +520,7 @@ func TestNoteViewsOnAllNodes(t *testing.T) {
 	wg.Wait()
 	closeNode(t, r.nodes[0])
 	// The other two nodes write their counts within some seconds.
-	deadline := time.NewTimer(30 * time.Second)
+	deadline := time.NewTimer(testenv.Scale(30 * time.Second))
 	defer deadline.Stop()
 	for last := int64(0); ; {
 		all++

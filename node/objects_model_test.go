@@ -216,11 +216,10 @@ func setEncryption(t *testing.T, s *node.Service, to meta.EncryptionSetting) {
 func TestObjectModel(t *testing.T) {
 	testenv.Long(t)
 	t.Parallel()
-	r, seed := newBinRig(t, 3), rand.Uint64()
-	t.Log("seed", seed)
+	r := newBinRig(t, 3)
 	setEncryption(t, r.s(0), meta.EncryptionRequested)
 	m := &objectModel{
-		t: t, r: r, c: newObjectKey(t, r).caller(t, r.s(0)), random: rand.New(rand.NewPCG(seed, 0)), source: rand.NewChaCha8([32]byte{}),
+		t: t, r: r, c: newObjectKey(t, r).caller(t, r.s(0)), random: testenv.Rand(t), source: rand.NewChaCha8([32]byte{}),
 		objects: map[string]modelObject{}, seen: map[string]bool{},
 		protections: []objects.Protection{{}, {}, {Cluster: true}, {ClientKey: objects.NewClientKey([32]byte{1})}, {ClientKey: objects.NewClientKey([32]byte{2})}},
 	}

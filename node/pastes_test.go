@@ -429,7 +429,7 @@ func TestStopWritesCounts(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		ctx, cancel := context.WithTimeout(t.Context(), testenv.Scale(time.Minute))
 		defer cancel()
 		if err := n.WaitReady(ctx); err != nil {
 			t.Fatal(err)
@@ -437,7 +437,7 @@ func TestStopWritesCounts(t *testing.T) {
 		return n
 	}
 	stop := func(n *node.Node) {
-		ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+		ctx, cancel := context.WithTimeout(t.Context(), testenv.Scale(20*time.Second))
 		defer cancel()
 		if err := n.Close(ctx); err != nil {
 			t.Fatal(err)

@@ -103,7 +103,7 @@ func TestSessionsExpire(t *testing.T) {
 	ctx := t.Context()
 	ends := func(name, cookie string) {
 		t.Helper()
-		bound := time.Now().Add(5 * time.Second)
+		bound := time.Now().Add(testenv.Scale(5 * time.Second))
 		for i := range r.nodes {
 			for {
 				_, err := r.s(i).Accounts.Session(ctx, cookie)

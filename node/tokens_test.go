@@ -323,7 +323,7 @@ func TestRevokedTokenEverywhere(t *testing.T) {
 		r.wizard(i, secret)
 	}
 	must(r.s(1).Accounts.RevokeToken(t.Context(), r.op, k.Number))(t)
-	bound := time.Now().Add(5 * time.Second)
+	bound := time.Now().Add(testenv.Scale(5 * time.Second))
 	for i := range r.nodes {
 		for {
 			_, err := r.s(i).Accounts.Authenticate(t.Context(), accounts.APIPasteWizard, secret)

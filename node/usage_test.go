@@ -77,7 +77,7 @@ func TestUsageOfAllNodes(t *testing.T) {
 			t.Errorf("day %d has %v", none, got)
 		}
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), testenv.Scale(30*time.Second))
 	defer cancel()
 	if err := r.nodes[1].Close(ctx); err != nil {
 		t.Fatal(err)

@@ -9,6 +9,7 @@ import (
 
 	"ringbin/node"
 	"ringbin/storage"
+	"ringbin/testcluster/testenv"
 	"ringbin/testcluster/workload"
 )
 
@@ -53,7 +54,7 @@ func (w *Workload) Audit() Audit {
 // auditMetadata lets each running node audit its own ledger (invariant I5).
 func (w *Workload) auditMetadata() {
 	w.c.tb.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), convergeWait)
+	ctx, cancel := context.WithTimeout(context.Background(), testenv.Scale(convergeWait))
 	defer cancel()
 	for i := range w.c.nodes {
 		if n := w.c.Running(i); n != nil {
@@ -176,7 +177,7 @@ func (w *Workload) auditErasure(i int, overdue []storage.CID) (remaining int) {
 	if len(overdue) == 0 {
 		return 0
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), convergeWait)
+	ctx, cancel := context.WithTimeout(context.Background(), testenv.Scale(convergeWait))
 	defer cancel()
 	n := w.c.Node(i)
 	err := errors.Join(n.Collect(ctx), forEachReplica(n, func(b storage.BlobInfo) {

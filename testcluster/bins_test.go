@@ -55,7 +55,7 @@ type binResponse struct {
 
 func (l *binLoad) do(client int, method, path, match, body string) (binResponse, error) {
 	cl := l.c.Client(client%l.c.Len(), "")
-	cl.Patience = binPatience
+	cl.Patience = testenv.Scale(binPatience)
 	header := map[string]string{"X-Master-Key": l.master, "Content-Type": "application/json"}
 	if match != "" {
 		header["If-Match"] = match

@@ -81,7 +81,7 @@ func TestOneConditionalWriteWins(t *testing.T) {
 		group.Go(func() error {
 			o := minio.PutObjectOptions{}
 			o.SetMatchETagExcept("*")
-			for node, end := i, time.Now().Add(time.Minute); time.Now().Before(end); node++ {
+			for node, end := i, time.Now().Add(testenv.Scale(time.Minute)); time.Now().Before(end); node++ {
 				_, err := k.client(t, c, node%3, "call"+string(rune('a'+i))).Client.PutObject(t.Context(), "locks", "state", bytes.NewReader(text(i)), 200, o)
 				response := minio.ToErrorResponse(err)
 				if err == nil || response.StatusCode >= http.StatusBadRequest && response.StatusCode < http.StatusInternalServerError {

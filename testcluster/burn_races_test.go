@@ -109,7 +109,7 @@ func TestBurnRaces(t *testing.T) {
 	c := testcluster.Start(t, 3, testcluster.Options{})
 	burnRaces{
 		race:   testcluster.BurnRace{Readers: burnReaders, HangUp: burnHangUps, Nodes: c.Len(), Client: c.Client},
-		pastes: burnPastesOf(t, burnPastes), token: c.Token(0, "read", "write"), r: rand.New(rand.NewPCG(seedOf(t), 20)),
+		pastes: burnPastesOf(t, burnPastes), token: c.Token(0, "read", "write"), r: rand.New(rand.NewPCG(testenv.Seed(t), 20)),
 		troubles: []func() func(){
 			func() func() {
 				i := c.WaitLeader()
@@ -131,7 +131,7 @@ func TestProcessBurnRaces(t *testing.T) {
 	p := testcluster.StartProcesses(t, testcluster.Build(t), 3)
 	burnRaces{
 		race:   testcluster.BurnRace{Readers: burnReaders, HangUp: burnHangUps, Nodes: p.Len(), Client: p.Client},
-		pastes: burnPastesOf(t, burnPastesProc), token: p.Token(0, "read", "write"), r: rand.New(rand.NewPCG(seedOf(t), 21)),
+		pastes: burnPastesOf(t, burnPastesProc), token: p.Token(0, "read", "write"), r: rand.New(rand.NewPCG(testenv.Seed(t), 21)),
 		troubles: []func() func(){func() func() {
 			i := p.WaitLeader()
 			p.Kill(i)

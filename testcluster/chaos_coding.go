@@ -11,6 +11,7 @@ import (
 
 	"ringbin/storage"
 	"ringbin/storage/meta"
+	"ringbin/testcluster/testenv"
 	"ringbin/testcluster/wait"
 	"ringbin/testcluster/workload"
 )
@@ -213,7 +214,7 @@ func (x *chaosCoding) finish() {
 	x.set(max(x.scheme, storage.Scheme33), codeGrace)
 	x.c.WaitCoded(x.scheme)
 	x.c.WaitConverged() // a shard that has moved away is kept until all its siblings are repaired
-	ctx, cancel := context.WithTimeout(context.Background(), convergeWait)
+	ctx, cancel := context.WithTimeout(context.Background(), testenv.Scale(convergeWait))
 	defer cancel()
 	for i := range x.c.nodes {
 		if n := x.c.Running(i); n != nil { // the shards that have moved away would keep their siblings from spreading

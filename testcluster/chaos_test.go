@@ -25,26 +25,12 @@ const (
 	refillWhole  = 64 << 20
 )
 
-// seedOf returns RINGBIN_CHAOS_SEED, or a new seed.
-func seedOf(t *testing.T) uint64 {
-	t.Helper()
-	s := os.Getenv("RINGBIN_CHAOS_SEED")
-	if s == "" {
-		return uint64(time.Now().UnixNano())
-	}
-	seed, err := strconv.ParseUint(s, 10, 64)
-	if err != nil {
-		t.Fatalf("RINGBIN_CHAOS_SEED: %v", err)
-	}
-	return seed
-}
-
 // TestChaos causes faults one after the other, in a random order drawn from a
 // seed, while clients work. All checks run at the end.
 func TestChaos(t *testing.T) {
 	testenv.Long(t)
 	testcluster.Parallel(t)
-	o := testcluster.Chaos{Seed: seedOf(t), Time: chaosShort, Spenders: 6, Kinds: chaosKinds, RetriedLeast: retriedShort}
+	o := testcluster.Chaos{Seed: testenv.Seed(t), Time: chaosShort, Spenders: 6, Kinds: chaosKinds, RetriedLeast: retriedShort}
 	options := allFaultsOptions
 	if s := os.Getenv("RINGBIN_CHAOS_TIME"); s != "" {
 		d, err := time.ParseDuration(s)
@@ -60,7 +46,6 @@ func TestChaos(t *testing.T) {
 	if s := os.Getenv("RINGBIN_CHAOS_FAULTS"); s != "" {
 		o.Only = strings.Split(s, ",")
 	}
-	t.Logf("seed %d", o.Seed)
 	nodes, err := strconv.Atoi(cmp.Or(os.Getenv("RINGBIN_CHAOS_NODES"), "3"))
 	if err != nil {
 		t.Fatalf("RINGBIN_CHAOS_NODES: %v", err)

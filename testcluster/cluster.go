@@ -22,9 +22,8 @@ import (
 	"ringbin/node"
 	"ringbin/storage"
 	"ringbin/testcluster/client"
-	"ringbin/testcluster/internal/leaks"
-	"ringbin/testcluster/links"
 	"ringbin/testcluster/simdisk"
+	"ringbin/testcluster/testenv"
 	"ringbin/testcluster/wait"
 )
 
@@ -100,12 +99,7 @@ func Start(tb testing.TB, n int, opts Options) *Cluster {
 		c.secret = []byte(cluster.NewSecret())
 	}
 	c.clients = client.New(tb, c, c.secret)
-	c.environment = &loopback{tb: tb, dir: c.dir, links: links.New()}
-	if sim := SimOf(tb); sim != nil {
-		c.environment = sim
-	} else {
-		leaks.Watch(tb) // synctest reports leaked goroutines itself
-	}
+	c.environment = newEnvironment(tb, c.dir)
 	c.faulted.Store(opts.Disks || c.Sim() != nil) // simulated disks exist for their faults
 	if c.log == nil {
 		c.log = logFile(tb)
@@ -178,7 +172,7 @@ func (c *Cluster) newMember(i, founders int) *member {
 	m := &member{cfg: c.nodeConfig(i, founders), mounts: c.newMounts(i)}
 	m.cfg.Clock = func() time.Time { return time.Now().Add(time.Duration(m.ahead.Load())) }
 	if c.opts.Disks {
-		m.disk = simdisk.New(m.cfg.DataDir)
+		m.disk = c.newDisk(i, m.cfg.DataDir)
 		m.cfg.FreeFloorBytes = simdisk.FloorBytes
 	}
 	return m
@@ -280,7 +274,7 @@ func (c *Cluster) crash(i int, how stopMode) {
 // Stop stops a node as SIGTERM does. The node has 30 seconds to close.
 func (c *Cluster) Stop(i int) {
 	c.tb.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), closeWait)
+	ctx, cancel := context.WithTimeout(context.Background(), testenv.Scale(closeWait))
 	defer cancel()
 	c.stop(ctx, i)
 }
@@ -419,7 +413,7 @@ func (c *Cluster) isGone(i int) bool {
 // WaitReady returns once every running node serves requests.
 func (c *Cluster) WaitReady() {
 	c.tb.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), startWait)
+	ctx, cancel := context.WithTimeout(context.Background(), testenv.Scale(startWait))
 	defer cancel()
 	for i := range c.nodes {
 		for n := c.Running(i); n != nil; n = c.Running(i) {

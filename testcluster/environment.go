@@ -1,11 +1,15 @@
 package testcluster
 
 import (
+	"math/rand/v2"
 	"net/http"
 	"testing"
 
 	"ringbin/node"
+	"ringbin/testcluster/internal/leaks"
 	"ringbin/testcluster/links"
+	"ringbin/testcluster/simdisk"
+	"ringbin/testcluster/testenv"
 )
 
 // environment provides the nodes' network and disks, and the clients' connections. One
@@ -27,6 +31,8 @@ type environment interface {
 	network() *links.Links
 	// transport returns a transport that reaches the nodes.
 	transport() http.RoundTripper
+	// randomSeed returns the seed from which faults are drawn.
+	randomSeed() uint64
 	// finish is called after all nodes are closed and the test is over.
 	finish(failed bool)
 }
@@ -44,12 +50,33 @@ const (
 type loopback struct {
 	tb    testing.TB
 	dir   string
+	seed  uint64
 	links *links.Links
 }
 
+// newEnvironment returns the simulation that a test runs in, or else a loopback environment with its files in dir.
+func newEnvironment(tb testing.TB, dir string) environment {
+	tb.Helper()
+	if sim := SimOf(tb); sim != nil {
+		return sim
+	}
+	leaks.Watch(tb) // synctest reports leaked goroutines itself
+	seed := testenv.Seed(tb)
+	return &loopback{tb: tb, dir: dir, seed: seed, links: links.New(seed)}
+}
+
+// newDisk returns an empty simulated disk for node i.
+func (c *Cluster) newDisk(i int, dataDir string) *simdisk.Disk {
+	return simdisk.New(dataDir, rand.New(rand.NewPCG(c.environment.randomSeed(), uint64(i))))
+}
+
+func (s *Sim) randomSeed() uint64 { return s.seed }
+
+func (l *loopback) randomSeed() uint64 { return l.seed }
+
 func (l *loopback) configure(i int, c *node.Config) {
 	c.DataDir = l.dir + "/" + c.Name
-	c.HTTP, c.RPC, c.Gossip, c.Admin = links.FreeAddr(l.tb), links.FreeAddr(l.tb), links.FreeAddr(l.tb), "127.0.0.1:0"
+	c.HTTP, c.RPC, c.Gossip, c.Admin = testenv.FreeAddr(l.tb), testenv.FreeAddr(l.tb), testenv.FreeAddr(l.tb), "127.0.0.1:0"
 	c.Network = l.links.Network(i)
 }
 

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"ringbin/storage"
+	"ringbin/testcluster/testenv"
 	"ringbin/testcluster/wait"
 )
 
@@ -215,7 +216,7 @@ func (f *faultSite) skewClock(ahead time.Duration) (mend func()) {
 func (c *Cluster) HandOver() {
 	for i := range c.nodes {
 		if n := c.Running(i); n != nil && n.IsLeader() {
-			ctx, cancel := context.WithTimeout(context.Background(), closeWait)
+			ctx, cancel := context.WithTimeout(context.Background(), testenv.Scale(closeWait))
 			_ = n.HandOver(ctx) // on an error the old leader stays
 			cancel()
 			return

@@ -305,7 +305,7 @@ func TestUploadsAreCutOff(t *testing.T) {
 	_, key := c.Account(100)
 	b := content(1, 4<<20)
 	cid := storage.SumCID(b)
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), testenv.Scale(time.Minute))
 	defer cancel()
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+c.Node(1).Addresses().HTTP+"/api/content", &breaksOff{b: b[:1<<20]})
 	if err != nil {

@@ -16,6 +16,7 @@ import (
 	"ringbin/cluster"
 	"ringbin/node"
 	"ringbin/testcluster"
+	"ringbin/testcluster/testenv"
 )
 
 // pairsDefault is the number of pairs of faults that the matrix tries after the
@@ -33,8 +34,7 @@ func TestFaultMatrix(t *testing.T) {
 	if os.Getenv("RINGBIN_MATRIX") == "" {
 		t.Skip("takes many minutes: make matrix runs it")
 	}
-	seed := seedOf(t)
-	t.Logf("seed %d", seed)
+	seed := testenv.Seed(t)
 	targets := []testcluster.Target{testcluster.Leader, testcluster.Follower, testcluster.Owner}
 	for i, f := range testcluster.Faults {
 		for _, target := range targets {
@@ -71,7 +71,7 @@ func TestFaultMatrix(t *testing.T) {
 // fifth node reaches all. Writes must go on.
 func TestBridge(t *testing.T) {
 	onlyInChaos(t)
-	seed := seedOf(t)
+	seed := testenv.Seed(t)
 	c := testcluster.Start(t, 5, chaosOptions)
 	w := c.StartWorkload(4, seed)
 	w.More(10)
@@ -89,7 +89,7 @@ func TestBridge(t *testing.T) {
 // a vote. It must not act as a leader any more (invariant I4).
 func TestLeaderAmongNonVoters(t *testing.T) {
 	onlyInChaos(t)
-	seed := seedOf(t)
+	seed := testenv.Seed(t)
 	o := chaosOptions
 	o.Joining = 2
 	c := testcluster.Start(t, 3, o)

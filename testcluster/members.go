@@ -14,7 +14,7 @@ import (
 
 	"ringbin/cluster"
 	"ringbin/node"
-	"ringbin/testcluster/simdisk"
+	"ringbin/testcluster/testenv"
 	"ringbin/testcluster/wait"
 )
 
@@ -53,7 +53,7 @@ func (c *Cluster) WaitLeft(i int) {
 		if !errors.Is(err, node.ErrLeft) {
 			c.tb.Fatalf("node %d ends with %v", i, err)
 		}
-	case <-time.After(convergeWait):
+	case <-time.After(testenv.Scale(convergeWait)):
 		c.tb.Fatalf("node %d has not left within %v", i, convergeWait)
 	}
 	c.Gone(i)
@@ -133,7 +133,7 @@ func (c *Cluster) LoseDisk(i int) {
 	if sim := c.Sim(); sim != nil {
 		sim.machine(i).mem = vfs.NewCrashableMem()
 		if m := c.nodes[i]; m.disk != nil {
-			m.disk = simdisk.New(m.cfg.DataDir)
+			m.disk = c.newDisk(i, m.cfg.DataDir)
 		}
 		if c.nodes[i].cfg.RaftLog != cluster.LogBolt {
 			return

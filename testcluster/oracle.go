@@ -1,6 +1,10 @@
 package testcluster
 
-import "context"
+import (
+	"context"
+
+	"ringbin/testcluster/testenv"
+)
 
 // ForgetAccount excludes an account from the checks at the end of the test. It is for tests that
 // change the account in ways that the journal does not record.
@@ -51,7 +55,7 @@ func (c *Cluster) checkContent() {
 // not have been charged.
 func (c *Cluster) checkLedger() {
 	c.tb.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), convergeWait)
+	ctx, cancel := context.WithTimeout(context.Background(), testenv.Scale(convergeWait))
 	defer cancel()
 	for i := range c.nodes {
 		if c.isGone(i) {

@@ -11,6 +11,7 @@ import (
 	"ringbin/testcluster/links"
 	"ringbin/testcluster/processes"
 	"ringbin/testcluster/simdisk"
+	"ringbin/testcluster/testenv"
 	"ringbin/testcluster/workload"
 )
 
@@ -57,10 +58,10 @@ func (c *Cluster) SetWeatherOf(i int, f LinkFaults) { c.SetLinkFaultsOf(i, f) }
 func (s *Sim) Weather(f LinkFaults) { s.SetLinkFaults(f) }
 
 // FreeAddr returns a loopback address whose port is free for TCP and UDP. No
-// other test of this process gets the same address.
+// other test gets the same address.
 func FreeAddr(tb testing.TB) string {
 	tb.Helper()
-	return links.FreeAddr(tb)
+	return testenv.FreeAddr(tb)
 }
 
 // Disk is the simulated disk of a node, for clusters with Options.Disks.

@@ -313,12 +313,13 @@ type codedReaders struct {
 func (c *codedProcesses) startReaders(nodes []int) *codedReaders {
 	r := &codedReaders{c: c, rounds: make([]atomic.Int64, len(nodes))}
 	for k, i := range nodes {
+		random := rand.New(rand.NewPCG(testenv.Seed(c.tb), uint64(k)))
 		r.running.Go(func() {
 			for ; !r.stopped.Load(); r.rounds[k].Add(1) {
 				for _, it := range c.items {
-					from := rand.N(len(it.data))
+					from := random.IntN(len(it.data))
 					r.read(i, it, 0, len(it.data))
-					r.read(i, it, from, from+1+rand.N(min(len(it.data)-from, 2<<20)))
+					r.read(i, it, from, from+1+random.IntN(min(len(it.data)-from, 2<<20)))
 				}
 			}
 		})

@@ -22,7 +22,7 @@ type person struct {
 
 func newPerson(t *testing.T) person {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(browser.Start(t), 2*browser.Timeout)
+	ctx, cancel := context.WithTimeout(browser.Start(t), testenv.Scale(2*browser.Timeout))
 	t.Cleanup(cancel)
 	return person{t, ctx}
 }

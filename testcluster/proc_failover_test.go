@@ -77,7 +77,7 @@ func TestProcessFailover(t *testing.T) {
 	if n, texts := w.Refused(); n > 0 {
 		t.Errorf("%d requests were refused: %v", n, texts)
 	}
-	if maximum := slices.Max(gaps); maximum > gapMax {
+	if maximum := slices.Max(gaps); maximum > testenv.Scale(gapMax) {
 		t.Errorf("nothing was written for %s", maximum)
 	}
 	p.Check()

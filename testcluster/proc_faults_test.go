@@ -116,7 +116,7 @@ func askStrongly(p *testcluster.Processes, node int, key, revoked string, want i
 		once := sync.OnceFunc(sent.Done)
 		g.Go(func() error {
 			defer once() // in case that no request could be sent
-			for until := time.Now().Add(uploadMax); time.Now().Before(until); {
+			for until := time.Now().Add(testenv.Scale(uploadMax)); time.Now().Before(until); {
 				c := p.Client(node, revoked)
 				c.Transport = sentSignal{c.Transport, once}
 				a, err := c.Do(http.MethodGet, "/api/auth/apikeys", nil, nil)

@@ -21,7 +21,6 @@ import (
 
 	"ringbin/testcluster"
 	"ringbin/testcluster/browser"
-	"ringbin/testcluster/links"
 	"ringbin/testcluster/testenv"
 	"ringbin/testcluster/wait"
 )
@@ -43,7 +42,7 @@ func newRealProvider(t *testing.T) realProvider {
 		t.Skip("NO PROVIDER: no login through OpenID Connect was tried. Install Node.js, run npm install --prefix DIR oidc-provider@9, and name DIR in OIDC_PROVIDER")
 	}
 	dir := t.TempDir()
-	p := realProvider{t: t, installed: installed, addr: links.FreeAddr(t), secretFile: filepath.Join(dir, "secret"), people: filepath.Join(dir, "people.json")}
+	p := realProvider{t: t, installed: installed, addr: testenv.FreeAddr(t), secretFile: filepath.Join(dir, "secret"), people: filepath.Join(dir, "people.json")}
 	if err := os.WriteFile(p.secretFile, []byte(providerSecret+"\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}

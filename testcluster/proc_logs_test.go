@@ -228,7 +228,7 @@ func TestProcessLogs(t *testing.T) {
 	p := testcluster.StartProcesses(t, testcluster.Build(t), 3)
 	l := &logRun{t: t, p: p, admin: p.Token(0, "admin"), sent: map[int64][]logged{}}
 	started := time.Now()
-	l.send(n, seedOf(t))
+	l.send(n, testenv.Seed(t))
 	took := time.Since(started)
 	eventuallyNil(t, "logs", func() error { // entries appear within a second of their request
 		lines, _, err := l.read(0, url.Values{})

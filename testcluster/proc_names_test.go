@@ -61,7 +61,7 @@ func newMachines(t *testing.T, bin string, known int, names ...string) *machines
 	cert, key := m.certificate()
 	pool := x509.NewCertPool()
 	pool.AppendCertsFromPEM(cert)
-	m.http = &http.Client{Timeout: 10 * time.Second, Transport: &http.Transport{
+	m.http = &http.Client{Timeout: testenv.Scale(10 * time.Second), Transport: &http.Transport{
 		TLSClientConfig: &tls.Config{RootCAs: pool, ServerName: names[0], MinVersion: tls.VersionTLS12}, DisableKeepAlives: true,
 	}}
 	for i := range names {
@@ -187,7 +187,7 @@ func (m *machines) stop(i int) {
 	}
 	delete(m.runs, i)
 	_ = cmd.Process.Signal(syscall.SIGTERM) // the process may have ended already
-	late := time.AfterFunc(machineStop, func() { _ = cmd.Process.Kill() })
+	late := time.AfterFunc(testenv.Scale(machineStop), func() { _ = cmd.Process.Kill() })
 	defer late.Stop()
 	if err := cmd.Wait(); err != nil {
 		m.t.Errorf("%s was told to stop: %v", m.names[i], err)

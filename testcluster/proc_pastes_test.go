@@ -36,7 +36,7 @@ type pasteUser struct {
 func newPasteUser(t *testing.T, p *testcluster.Processes) *pasteUser {
 	t.Helper()
 	u := &pasteUser{t: t, p: p, key: p.PasteKey(), http: &http.Client{
-		Timeout:       30 * time.Second,
+		Timeout:       testenv.Scale(30 * time.Second),
 		Transport:     &http.Transport{MaxIdleConnsPerHost: clickers},
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}}

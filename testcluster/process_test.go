@@ -31,7 +31,7 @@ func stopWriters(t *testing.T, w *testcluster.Writers) {
 // noLongGap fails the test if nothing was written for gapMax since the given time.
 func noLongGap(t *testing.T, w *testcluster.Writers, since time.Time) {
 	t.Helper()
-	if gap, _ := w.Gaps(since, time.Now()); gap > gapMax {
+	if gap, _ := w.Gaps(since, time.Now()); gap > testenv.Scale(gapMax) {
 		t.Errorf("nothing was written for %s", gap)
 	}
 }

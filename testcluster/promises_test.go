@@ -56,8 +56,7 @@ func TestStrongReadsWhileLeadershipFlaps(t *testing.T) {
 	testenv.Long(t)
 	testcluster.Parallel(t)
 	const handOvers = 12
-	seed := seedOf(t)
-	t.Logf("seed %d", seed)
+	seed := testenv.Seed(t)
 	c := testcluster.Start(t, 3, chaosOptions)
 	w := c.StartWorkload(4, seed)
 	for i := range c.Len() {
@@ -102,7 +101,7 @@ func TestNewLeaderKnowsAll(t *testing.T) {
 			}
 			g.Go(func() error {
 				got, err := c.Client(i%c.Len(), key).Balance()
-				for until := time.Now().Add(30 * time.Second); err != nil && time.Now().Before(until); {
+				for until := time.Now().Add(testenv.Scale(30 * time.Second)); err != nil && time.Now().Before(until); {
 					got, err = c.Client(i%c.Len(), key).Balance()
 				}
 				if err == nil && got != cents {
@@ -276,7 +275,7 @@ func TestRefusedIsFree(t *testing.T) {
 func TestRetriesChargeOnce(t *testing.T) {
 	testcluster.Parallel(t)
 	onlyInChaos(t)
-	seed := seedOf(t)
+	seed := testenv.Seed(t)
 	c := testcluster.Start(t, 3, chaosOptions)
 	w := c.StartWorkload(6, seed)
 	w.More(150)
@@ -417,8 +416,7 @@ func TestClockIsSetMidway(t *testing.T) {
 		year = 365 * 24 * time.Hour
 		sets = 300
 	)
-	seed := seedOf(t)
-	t.Logf("seed %d", seed)
+	seed := testenv.Seed(t)
 	r := rand.New(rand.NewPCG(seed, 0))
 	c := testcluster.Start(t, 3, chaosOptions)
 	w := c.StartWorkload(4, seed)

@@ -32,7 +32,7 @@ func (f *dialFilter) DialContext(ctx context.Context, network, addr string) (net
 	if blocked {
 		select {
 		case <-ctx.Done():
-		case <-time.After(10 * time.Second):
+		case <-time.After(testenv.Scale(10 * time.Second)):
 		}
 		return nil, &net.OpError{Op: "dial", Net: network, Err: os.ErrDeadlineExceeded}
 	}
@@ -123,7 +123,7 @@ func TestNoRelay(t *testing.T) {
 		if _, status := refused(); status == http.StatusOK {
 			return
 		}
-		if time.Since(began) > 30*time.Second {
+		if time.Since(began) > testenv.Scale(30*time.Second) {
 			t.Fatal("refused although the leader can be reached again")
 		}
 	}

@@ -121,7 +121,7 @@ func TestLoneNodeReplacesItsDatabase(t *testing.T) {
 		if !errors.Is(err, node.ErrReopen) {
 			t.Fatal(err)
 		}
-	case <-time.After(repairWait):
+	case <-time.After(testenv.Scale(repairWait)):
 		t.Fatal("the node did not replace its database")
 	}
 	c.Stop(0) // now all copies are in the old database

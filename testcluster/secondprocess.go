@@ -10,6 +10,7 @@ import (
 	"ringbin/node"
 	"ringbin/testcluster/client"
 	"ringbin/testcluster/internal/simnet"
+	"ringbin/testcluster/testenv"
 )
 
 // secondHosts is added to the number of a node to get the network endpoint of its second process.
@@ -72,7 +73,7 @@ func (p *SecondProcess) Stop() {
 		return
 	}
 	p.c.nodes[p.i].second = nil
-	ctx, cancel := context.WithTimeout(context.Background(), closeWait)
+	ctx, cancel := context.WithTimeout(context.Background(), testenv.Scale(closeWait))
 	defer cancel()
 	if err := p.node.Close(ctx); err != nil {
 		p.c.tb.Errorf("closing the second process of node %d: %v", p.i, err)

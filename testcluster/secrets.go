@@ -9,6 +9,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"ringbin/testcluster/client"
+	"ringbin/testcluster/testenv"
 )
 
 // checkNoSecretLeaks searches the logs, the metrics of running nodes, the journal and
@@ -57,7 +58,7 @@ func (c *Cluster) fetchMetrics(addr string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	cl := &http.Client{Timeout: client.RequestTimeout, Transport: c.Transport()}
+	cl := &http.Client{Timeout: testenv.Scale(client.RequestTimeout), Transport: c.Transport()}
 	resp, err := cl.Do(req)
 	if err != nil {
 		return nil, err

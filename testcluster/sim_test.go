@@ -11,7 +11,6 @@ import (
 	"os"
 	"runtime"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -98,15 +97,7 @@ func simTime(t *testing.T) time.Duration {
 
 func simSeed(t *testing.T) uint64 {
 	t.Helper()
-	s := os.Getenv("RINGBIN_CHAOS_SEED")
-	if s == "" {
-		return rand.Uint64() >> 32
-	}
-	seed, err := strconv.ParseUint(s, 10, 64)
-	if err != nil {
-		t.Fatalf("RINGBIN_CHAOS_SEED: %v", err)
-	}
-	return seed
+	return testenv.Seed(t)
 }
 
 // TestSim causes faults in virtual time, one seed after the other. Clients

@@ -27,7 +27,7 @@ type wizardSite struct {
 
 func newWizardSite(t *testing.T, nodes int) *wizardSite {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(browser.Start(t), browser.Timeout)
+	ctx, cancel := context.WithTimeout(browser.Start(t), testenv.Scale(browser.Timeout))
 	t.Cleanup(cancel)
 	w := &wizardSite{t: t, ctx: ctx, c: testcluster.Start(t, nodes, testcluster.Options{})}
 	w.account, w.key = w.c.Account(0)

@@ -102,7 +102,7 @@ func (z *zoned) mustWriteWithoutEachZone() {
 				z.Kill(i)
 			}
 		}
-		ctx, cancel := context.WithTimeout(z.t.Context(), time.Minute)
+		ctx, cancel := context.WithTimeout(z.t.Context(), testenv.Scale(time.Minute))
 		for n := range 8 {
 			if _, err := z.PutUntil(ctx, n%z.Len(), key, content(uint64(down)<<8+uint64(n), 2000), 30); err != nil {
 				z.t.Fatalf("an upload without zone %c: %v", down, err)
@@ -162,7 +162,7 @@ func TestLeaderDiesWhileAVoteMoves(t *testing.T) {
 		z.Join(5)
 		select {
 		case <-cut:
-		case <-time.After(time.Minute):
+		case <-time.After(testenv.Scale(time.Minute)):
 			t.Fatal("no member was promoted")
 		}
 		z.Kill(leader)

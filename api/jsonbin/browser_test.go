@@ -46,7 +46,7 @@ async function ask(method, more, body) {
 func TestPageOfAnotherOrigin(t *testing.T) {
 	testenv.Long(t)
 	t.Parallel()
-	ctx, cancel := context.WithTimeout(browser.Start(t), browser.Timeout)
+	ctx, cancel := context.WithTimeout(browser.Start(t), testenv.Scale(browser.Timeout))
 	defer cancel()
 	r := dialect.NewFixture(t, nil)
 	master := "X-Master-Key: " + newMaster(t, r, newAccount(t, r, "owner@example.com"))

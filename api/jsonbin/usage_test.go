@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"ringbin/testcluster/dialogue"
+	"ringbin/testcluster/testenv"
 )
 
 // loggedUse is one request in the log of a day.
@@ -75,7 +76,7 @@ func TestUsage(t *testing.T) {
 	}
 	day := time.Now().UTC().Format("02-01-2006")
 	var got []string
-	for deadline := time.Now().Add(20 * time.Second); len(got) < len(want) && time.Now().Before(deadline); {
+	for deadline := time.Now().Add(testenv.Scale(20 * time.Second)); len(got) < len(want) && time.Now().Before(deadline); {
 		a := send(http.MethodGet, "/l/"+day, "", "X-Master-Key: "+master)
 		if a.Status == http.StatusNotFound {
 			continue

@@ -9,6 +9,7 @@ import (
 
 	"ringbin/node"
 	"ringbin/testcluster/dialogue"
+	"ringbin/testcluster/testenv"
 )
 
 // expiredWait bounds the time until a node notices that its clock was set forward.
@@ -38,7 +39,7 @@ func TestExpired(t *testing.T) {
 		t.Fatalf("%d %s", a.Status, a.Body)
 	}
 	ahead.Store(int64(10 * time.Minute))
-	for patience := time.Now().Add(expiredWait); ; time.Sleep(20 * time.Millisecond) {
+	for patience := time.Now().Add(testenv.Scale(expiredWait)); ; time.Sleep(20 * time.Millisecond) {
 		a := ask(http.MethodGet, "raw.php?hash="+public, token, "")
 		if a.Status == http.StatusGone {
 			break

@@ -22,6 +22,7 @@ import (
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/objects"
 	"ringbin/storage/meta"
+	"ringbin/testcluster/testenv"
 )
 
 const testSecret = "THE-SECRET"
@@ -78,7 +79,7 @@ func startNode(t *testing.T, configure func(*node.Config)) *testNode {
 	})
 	check(t, err)
 	n := &testNode{Service: running.Service(), close: func() error { return errors.Join(running.Close(lasting), os.RemoveAll(dir)) }}
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), testenv.Scale(time.Minute))
 	defer cancel()
 	check(t, running.WaitReady(ctx))
 	account, _, err := n.Accounts.CreateAccount(ctx, theOperator, accounts.NewAccount{Email: "ann@example.org", Name: "Ann"}, nil)

@@ -21,6 +21,7 @@ import (
 	"ringbin/node/service/accounts"
 	"ringbin/storage"
 	"ringbin/testcluster"
+	"ringbin/testcluster/testenv"
 	"ringbin/testcluster/wait"
 )
 
@@ -284,7 +285,7 @@ func randomContent(size int) []byte {
 // storeContent uploads small and large blobs.
 func (o *operator) storeContent() {
 	o.t.Helper()
-	ctx, cancel := context.WithTimeout(o.t.Context(), time.Minute)
+	ctx, cancel := context.WithTimeout(o.t.Context(), testenv.Scale(time.Minute))
 	defer cancel()
 	for _, size := range []int{smallBlobBytes, smallBlobBytes, smallBlobBytes, largeBlobBytes, largeBlobBytes, largeBlobBytes} {
 		b := randomContent(size)

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"maps"
-	"math/rand/v2"
 	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
@@ -571,10 +570,8 @@ func TestBucketImportVerifiesContent(t *testing.T) { //nolint:paralleltest // wh
 // TestBucketImportSurvivesFaults imports while a client changes the source, both sides fail at random, and runs are cut off.
 func TestBucketImportSurvivesFaults(t *testing.T) { //nolint:paralleltest // whole clusters, which look for leaked goroutines
 	testenv.Long(t)
-	m, seed := startMigration(t), rand.Uint64()
-	t.Log("seed", seed)
+	m, random := startMigration(t), testenv.Rand(t)
 	var mu sync.Mutex
-	random := rand.New(rand.NewPCG(seed, 0))
 	pick := func(n int) int {
 		mu.Lock()
 		defer mu.Unlock()

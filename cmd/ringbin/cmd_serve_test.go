@@ -97,7 +97,7 @@ func meetDiskError(t *testing.T, fails string, size int) {
 	start := time.Now()
 	// On a busy machine, an election can refuse an upload before it reaches the second node's disk.
 	for ; !failed.Load(); time.Sleep(50 * time.Millisecond) {
-		if time.Since(start) > time.Minute {
+		if time.Since(start) > testenv.Scale(time.Minute) {
 			t.Fatalf("no upload reaches the second node's disk; the first node's health: %+v", first.Service().Health())
 		}
 		expectUnavailable(t, "http://"+first.Addresses().HTTP+"/p", strings.Repeat("content ", size/8))
@@ -108,7 +108,7 @@ func meetDiskError(t *testing.T, fails string, size int) {
 			t.Errorf("serve returns %v", err)
 		}
 		t.Logf("ended after %v: %v", time.Since(start), err)
-	case <-time.After(closeWithin):
+	case <-time.After(testenv.Scale(closeWithin)):
 		_ = pprof.Lookup("goroutine").WriteTo(t.Output(), 1) // the test fails anyway
 		t.Fatal("the process neither works nor ends")
 	}
@@ -121,7 +121,7 @@ func expectUnavailable(t *testing.T, url, content string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	resp, err := (&http.Client{Timeout: time.Minute}).Do(upload)
+	resp, err := (&http.Client{Timeout: testenv.Scale(time.Minute)}).Do(upload)
 	if err != nil {
 		t.Fatal(err)
 	}

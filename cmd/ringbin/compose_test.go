@@ -18,7 +18,6 @@ import (
 	"go.yaml.in/yaml/v4"
 
 	"ringbin/cluster"
-	"ringbin/testcluster/links"
 	"ringbin/testcluster/testenv"
 	"ringbin/testcluster/wait"
 )
@@ -129,7 +128,7 @@ func TestComposeLinksOpen(t *testing.T) {
 	public, rpc, admin := map[string]string{}, map[string]string{}, map[string]string{}
 	var names []string // pairs of an address among containers and the one of this test
 	for name := range nodes {
-		public[name], rpc[name], admin[name] = links.FreeAddr(t), links.FreeAddr(t), links.FreeAddr(t)
+		public[name], rpc[name], admin[name] = testenv.FreeAddr(t), testenv.FreeAddr(t), testenv.FreeAddr(t)
 		names = append(names, name+":8081", rpc[name])
 	}
 	ctx, cancel := context.WithCancel(t.Context())
@@ -138,7 +137,7 @@ func TestComposeLinksOpen(t *testing.T) {
 		args := []string{"--free-floor-bytes=-1", "--ballast-bytes=0"}
 		here := map[string]string{
 			"--data-dir": filepath.Join(dir, name), "--cluster-secret-file": secret, "--http": public[name], "--rpc": rpc[name],
-			"--gossip": links.FreeAddr(t), "--admin": admin[name], "--advertise-host": "127.0.0.1", "--init-secret-file": s3Secret,
+			"--gossip": testenv.FreeAddr(t), "--admin": admin[name], "--advertise-host": "127.0.0.1", "--init-secret-file": s3Secret,
 		}
 		for _, arg := range n.Command {
 			if flag, _, _ := strings.Cut(arg, "="); here[flag] != "" {
@@ -208,7 +207,7 @@ func healthy(t *testing.T, n composeNode, admin string) bool {
 func sendAndFollow(t *testing.T, node, published string) {
 	t.Helper()
 	c := &http.Client{
-		Timeout:       scriptWait,
+		Timeout:       testenv.Scale(scriptWait),
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}
 	send := func(method, path, body string) *http.Response {
@@ -221,7 +220,7 @@ func sendAndFollow(t *testing.T, node, published string) {
 		if body != "" {
 			req.Header.Set("Content-Type", "application/x-www-form-urlencoded")
 		}
-		for deadline := time.Now().Add(scriptWait); ; time.Sleep(scriptPollEvery) { // until this node is ready and has the setting
+		for deadline := time.Now().Add(testenv.Scale(scriptWait)); ; time.Sleep(scriptPollEvery) { // until this node is ready and has the setting
 			resp, err := c.Do(req)
 			if err == nil && resp.Body.Close() == nil && resp.StatusCode != http.StatusServiceUnavailable && resp.StatusCode != http.StatusUnauthorized {
 				return resp

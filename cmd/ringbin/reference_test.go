@@ -27,6 +27,7 @@ import (
 	"ringbin/storage"
 	"ringbin/storage/meta"
 	"ringbin/testcluster"
+	"ringbin/testcluster/testenv"
 )
 
 // TestReferenceIsCurrent compares the pages in docs/reference with the program. With RINGBIN_DOCS
@@ -245,7 +246,7 @@ func metricsPage(t *testing.T) string {
 	c := testcluster.Start(t, 1, testcluster.Options{Configure: func(_ int, c *node.Config) {
 		c.Drives, c.DriveCheckEvery = []string{drive}, 50*time.Millisecond
 	}})
-	for deadline := time.Now().Add(scriptWait); c.Node(0).Drives()[0].State != storage.DriveOK; time.Sleep(scriptPollEvery) {
+	for deadline := time.Now().Add(testenv.Scale(scriptWait)); c.Node(0).Drives()[0].State != storage.DriveOK; time.Sleep(scriptPollEvery) {
 		if time.Now().After(deadline) {
 			t.Fatalf("the drive is not in service: %+v", c.Node(0).Drives())
 		}
@@ -258,7 +259,7 @@ func metricsPage(t *testing.T) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	response, err := (&http.Client{Timeout: time.Minute}).Do(req)
+	response, err := (&http.Client{Timeout: testenv.Scale(time.Minute)}).Do(req)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -24,7 +24,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -91,9 +90,9 @@ func condition(name string) (bool, error) {
 
 // poll returns once holds returns true. On a timeout the script fails.
 func poll(ts *testscript.TestScript, what string, holds func() bool) {
-	for deadline := time.Now().Add(scriptWait); !holds(); {
+	for deadline := time.Now().Add(testenv.Scale(scriptWait)); !holds(); {
 		if time.Now().After(deadline) {
-			ts.Fatalf("%s: not within %s", what, scriptWait)
+			ts.Fatalf("%s: not within %s", what, testenv.Scale(scriptWait))
 		}
 		time.Sleep(scriptPollEvery) // pause between two polls
 	}
@@ -105,50 +104,11 @@ func usage(ts *testscript.TestScript, ok bool, text string) {
 	}
 }
 
-// The ports of scripts lie below the range that the system uses for outgoing
-// connections. No two scripts of this process get the same port.
-const portsFirst, portsEnd = 20_000, 32_000
-
-var portsTaken atomic.Int32
-
-// portBlock returns the first of n consecutive ports that are free for TCP and
-// UDP.
-func portBlock(ts *testscript.TestScript, n int) int {
-	for range portsEnd - portsFirst {
-		end := int(portsTaken.Add(int32(n)))
-		base := portsFirst + (os.Getpid()*97+end-n)%(portsEnd-portsFirst-n)
-		free := true
-		for p := base; free && p < base+n; p++ {
-			free = isFree(p)
-		}
-		if free {
-			return base
-		}
-	}
-	ts.Fatalf("no %d free ports in a row", n)
-	return 0
-}
-
-func isFree(port int) bool {
-	addr := net.JoinHostPort("127.0.0.1", strconv.Itoa(port))
-	var lc net.ListenConfig
-	ln, err := lc.Listen(context.Background(), "tcp", addr)
-	if err != nil {
-		return false
-	}
-	defer func() { _ = ln.Close() }()
-	pc, err := lc.ListenPacket(context.Background(), "udp", addr)
-	if err != nil {
-		return false
-	}
-	return pc.Close() == nil
-}
-
 // freePorts sets each variable to a free loopback address.
 func freePorts(ts *testscript.TestScript, neg bool, args []string) {
 	usage(ts, !neg && len(args) > 0, "freeports VAR...")
 	for _, v := range args {
-		ts.Setenv(v, net.JoinHostPort("127.0.0.1", strconv.Itoa(portBlock(ts, 1))))
+		ts.Setenv(v, net.JoinHostPort("127.0.0.1", strconv.Itoa(testenv.FreePorts(ts, 1))))
 	}
 }
 
@@ -157,7 +117,7 @@ func freeBlock(ts *testscript.TestScript, neg bool, args []string) {
 	usage(ts, !neg && len(args) == 2, "freeblock VAR N")
 	n, err := strconv.Atoi(args[1])
 	ts.Check(err)
-	ts.Setenv(args[0], strconv.Itoa(portBlock(ts, n)))
+	ts.Setenv(args[0], strconv.Itoa(testenv.FreePorts(ts, n)))
 }
 
 // anyCertificate returns a configuration that accepts self-signed certificates.
@@ -166,7 +126,7 @@ func anyCertificate() *tls.Config { return &tls.Config{InsecureSkipVerify: true}
 // ready waits until the node at a URL serves requests.
 func ready(ts *testscript.TestScript, neg bool, args []string) {
 	usage(ts, !neg && len(args) == 1, "ready URL")
-	c := &http.Client{Timeout: time.Second, Transport: &http.Transport{TLSClientConfig: anyCertificate(), DisableKeepAlives: true}}
+	c := &http.Client{Timeout: testenv.Scale(time.Second), Transport: &http.Transport{TLSClientConfig: anyCertificate(), DisableKeepAlives: true}}
 	poll(ts, args[0]+" ready", func() bool {
 		resp, err := c.Get(args[0] + "/readyz")
 		if err != nil {
@@ -337,7 +297,7 @@ func admitted(ts *testscript.TestScript, neg bool, args []string) {
 	req, err := http.NewRequest(http.MethodGet, args[0], http.NoBody)
 	ts.Check(err)
 	req.Header.Set("Authorization", "Bearer "+args[1])
-	c := &http.Client{Timeout: scriptWait}
+	c := &http.Client{Timeout: testenv.Scale(scriptWait)}
 	for i := range n {
 		resp, err := c.Do(req)
 		ts.Check(err)
@@ -403,7 +363,7 @@ func onlyFiles(ts *testscript.TestScript, neg bool, args []string) {
 // may have escapes. With !, the response must be an error.
 func sendForm(ts *testscript.TestScript, neg bool, args []string) {
 	usage(ts, len(args) >= 1, "sendform URL [FIELD=VALUE...]")
-	c := &http.Client{Timeout: scriptWait}
+	c := &http.Client{Timeout: testenv.Scale(scriptWait)}
 	resp, err := c.Post(args[0], "application/x-www-form-urlencoded", strings.NewReader(strings.Join(args[1:], "&")))
 	ts.Check(err)
 	defer func() { _ = resp.Body.Close() }()

@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"context"
 	"io"
-	"math/rand/v2"
+	"maps"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -109,11 +109,12 @@ func TestFlippedBits(t *testing.T) {
 		t.Fatalf("%d tables, want one for small blobs and one for each large one", len(clean))
 	}
 	const step = 37 // step 1 would test every byte, but takes long
-	noticed, flips := 0, 0
-	for path, b := range clean {
-		for at := rand.IntN(step); at < len(b); at += step {
+	noticed, flips, random := 0, 0, testenv.Rand(t)
+	for _, path := range slices.Sorted(maps.Keys(clean)) {
+		b := clean[path]
+		for at := random.IntN(step); at < len(b); at += step {
 			rotten := slices.Clone(b)
-			rotten[at] ^= 1 << rand.IntN(8)
+			rotten[at] ^= 1 << random.IntN(8)
 			// A closed store on its own file system, with this one byte changed.
 			mine := vfs.NewMem()
 			if ok, err := vfs.Clone(fs, mine, "", ""); !ok || err != nil {

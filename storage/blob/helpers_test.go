@@ -13,6 +13,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"ringbin/storage"
+	"ringbin/testcluster/testenv"
 )
 
 // testLayout has all classes of blobs below 1 KB: tiny up to 80 bytes, small
@@ -102,7 +103,7 @@ type tester interface {
 // waitFor returns once a condition holds.
 func waitFor(t tester, what string, holds func() bool) {
 	t.Helper()
-	late := time.After(30 * time.Second)
+	late := time.After(testenv.Scale(30 * time.Second))
 	for !holds() {
 		select {
 		case <-late:

@@ -13,6 +13,8 @@ import (
 	"github.com/chromedp/cdproto/page"
 	"github.com/chromedp/cdproto/runtime"
 	"github.com/chromedp/chromedp"
+
+	"ringbin/testcluster/testenv"
 )
 
 // WantsAllScreens reports whether the environment variable RINGBIN_SCREENS is set. If so, tests use
@@ -103,7 +105,7 @@ type Layout struct {
 
 // OpenAndInspect loads a page on an emulated screen, inspects its layout and takes a screenshot.
 func OpenAndInspect(ctx context.Context, s Screen, url string) (Layout, []byte, error) {
-	ctx, cancel := context.WithTimeout(ctx, Timeout)
+	ctx, cancel := context.WithTimeout(ctx, testenv.Scale(Timeout))
 	defer cancel()
 	if err := chromedp.Do(ctx, Emulate(s), chromedp.Navigate(url)); err != nil {
 		return Layout{}, nil, err

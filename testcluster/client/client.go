@@ -20,6 +20,7 @@ import (
 	"ringbin/api/s3"
 	"ringbin/cluster"
 	"ringbin/storage"
+	"ringbin/testcluster/testenv"
 )
 
 // RequestTimeout is the timeout of a request whose client sets no other timeout.
@@ -105,7 +106,7 @@ func (a Answer) JSON(v any) error { return json.Unmarshal(a.Body, v) }
 func (cl *Client) Do(method, path string, header map[string]string, body io.Reader) (Answer, error) {
 	patience := cl.Patience
 	if patience == 0 {
-		patience = RequestTimeout
+		patience = testenv.Scale(RequestTimeout)
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()

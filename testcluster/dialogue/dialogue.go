@@ -72,6 +72,7 @@ import (
 
 	"ringbin/node"
 	"ringbin/storage"
+	"ringbin/testcluster/testenv"
 )
 
 // Dialect describes one HTTP API to this package. Functions are required unless their comment says
@@ -270,7 +271,7 @@ func (k *session) runSection(t *testing.T, text string) {
 	}
 	patience := time.Now()
 	if strings.Contains(ask, "\n!eventually\n") {
-		patience = patience.Add(eventualWait)
+		patience = patience.Add(testenv.Scale(eventualWait))
 	}
 	for n := range times {
 		k.vars["N"] = strconv.Itoa(n)

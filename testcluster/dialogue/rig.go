@@ -18,6 +18,7 @@ import (
 	"ringbin/api"
 	"ringbin/cluster"
 	"ringbin/node"
+	"ringbin/testcluster/testenv"
 )
 
 // Timeouts after which a test fails.
@@ -101,13 +102,13 @@ func (d *Dialect) NewFixture(t *testing.T, configure func(c *node.Config)) *Fixt
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
-		ctx, cancel := context.WithTimeout(context.Background(), startWait)
+		ctx, cancel := context.WithTimeout(context.Background(), testenv.Scale(startWait))
 		defer cancel()
 		if err := n.Close(ctx); err != nil {
 			t.Error(err)
 		}
 	})
-	ctx, cancel := context.WithTimeout(t.Context(), startWait)
+	ctx, cancel := context.WithTimeout(t.Context(), testenv.Scale(startWait))
 	defer cancel()
 	if err := n.WaitReady(ctx); err != nil {
 		t.Fatal(err)
@@ -199,7 +200,7 @@ func (r *Fixture) Dial(t *testing.T, adminPort bool) *net.TCPConn {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = conn.Close() })
-	if err := conn.SetDeadline(time.Now().Add(responseWait)); err != nil {
+	if err := conn.SetDeadline(time.Now().Add(testenv.Scale(responseWait))); err != nil {
 		t.Fatal(err)
 	}
 	tcp, ok := conn.(*net.TCPConn)

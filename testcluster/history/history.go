@@ -14,6 +14,7 @@ import (
 	"github.com/anishathalye/porcupine"
 
 	"ringbin/storage"
+	"ringbin/testcluster/testenv"
 )
 
 // checkTimeout is the time limit for judging one object's history. An object that
@@ -109,7 +110,7 @@ func (h *History) Check() Verdict {
 	}
 	v.Objects = len(byObject)
 	for object, ops := range byObject {
-		switch porcupine.CheckOperationsTimeout(models[object.Kind], toPorcupineOps(ops), checkTimeout) {
+		switch porcupine.CheckOperationsTimeout(models[object.Kind], toPorcupineOps(ops), testenv.Scale(checkTimeout)) {
 		case porcupine.Illegal:
 			v.Violations = append(v.Violations, object.Kind+" "+object.ID)
 		case porcupine.Unknown:

@@ -1,7 +1,6 @@
 package links
 
 import (
-	"math/rand/v2"
 	"net"
 	"os"
 	"sync"
@@ -126,7 +125,7 @@ func (w *faultyConn) applyFaults(from, to int, b *burst, n int, deadline func() 
 	if now == (Faults{}) || n == 0 {
 		return nil
 	}
-	if now.Reset > 0 && rand.Float64() < now.Reset {
+	if now.Reset > 0 && w.l.draw() < now.Reset {
 		_ = w.Close() // the returned error reports it
 		return &net.OpError{Op: "write", Net: "tcp", Err: syscall.ECONNRESET}
 	}
@@ -138,7 +137,7 @@ func (w *faultyConn) applyFaults(from, to int, b *burst, n int, deadline func() 
 	if time.Since(b.last) > now.Delay/2 {
 		pause += now.Delay
 		if now.Jitter > 0 {
-			pause += rand.N(now.Jitter)
+			pause += time.Duration(w.l.draw() * float64(now.Jitter))
 		}
 	}
 	b.mu.Unlock()

@@ -27,6 +27,7 @@ type Links struct {
 	dead    map[int]bool
 	lives   map[int]int   // number of Sever calls for each node
 	changed chan struct{} // closed and replaced at each change
+	rng     *rand.Rand
 
 	impaired []*impairment // elements are never overwritten, so readers need no copy
 }
@@ -49,9 +50,19 @@ type Faults struct {
 	BytesPerSecond int64
 }
 
-// New returns a Links with no nodes registered and no faults set.
-func New() *Links {
-	return &Links{owner: map[string]int{}, cut: map[[2]int]Cuts{}, faults: map[[2]int]Faults{}, dead: map[int]bool{}, lives: map[int]int{}, changed: make(chan struct{})}
+// New returns a Links with no nodes registered and no faults set. Losses, resets and jitter are drawn from seed.
+func New(seed uint64) *Links {
+	return &Links{
+		owner: map[string]int{}, cut: map[[2]int]Cuts{}, faults: map[[2]int]Faults{}, dead: map[int]bool{}, lives: map[int]int{},
+		changed: make(chan struct{}), rng: rand.New(rand.NewPCG(seed, 0)),
+	}
+}
+
+// draw returns a random number that is at least 0 and less than 1.
+func (l *Links) draw() float64 {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.rng.Float64()
 }
 
 // RegisterAddr records that node number `who` listens on addr. If [Links.Sever] had disconnected that
@@ -132,7 +143,7 @@ func (l *Links) dropsGossipPacket(from, to int) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	d := [2]int{from, to}
-	return l.cut[d].Gossip || l.faults[d].Loss > 0 && rand.Float64() < l.faults[d].Loss
+	return l.cut[d].Gossip || l.faults[d].Loss > 0 && l.rng.Float64() < l.faults[d].Loss
 }
 
 // Network returns the dialer and listeners for node i. Their traffic is subject to the faults that are set on l.

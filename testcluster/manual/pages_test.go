@@ -16,7 +16,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -158,7 +157,7 @@ func tryAll(t *testing.T, steps []step, on func(step) []*shell, here func(string
 				continue
 			}
 			matches := func() bool { return known.learn(here(s.shown), output, has(counts, s.command)) }
-			for end := time.Now().Add(soonWait); !matches() && has(soon, s.command) && time.Now().Before(end); {
+			for end := time.Now().Add(testenv.Scale(soonWait)); !matches() && has(soon, s.command) && time.Now().Before(end); {
 				time.Sleep(pollEvery)
 				output, _ = sh.run(known.in(here(s.command)))
 			}
@@ -182,7 +181,6 @@ type dev struct {
 }
 
 var (
-	devPorts   sync.Mutex // no two clusters choose their ports at a time
 	firstURL   = regexp.MustCompile(`n1 +http://127\.0\.0\.1:(\d+)`)
 	exportLine = regexp.MustCompile(`^ +export (\w+)=['"](.*)['"]$`)
 	manualPort = regexp.MustCompile(`\b(127\.0\.0\.1|localhost):(8[01]\d\d)\b`)
@@ -190,6 +188,7 @@ var (
 
 const (
 	devPort  = 8080
+	devPorts = 30 // ten for each node
 	devReady = 90 * time.Second
 	devStop  = 40 * time.Second
 
@@ -199,14 +198,13 @@ const (
 
 func startDev(t *testing.T, bin string) *dev {
 	t.Helper()
-	devPorts.Lock()
-	defer devPorts.Unlock()
 	dir := t.TempDir()
 	home := filepath.Join(dir, "home")
 	if err := os.Mkdir(home, 0o700); err != nil {
 		t.Fatal(err)
 	}
-	cmd := exec.Command(bin, "dev", "--data-dir", filepath.Join(dir, "dev"))
+	base := strconv.Itoa(testenv.FreePorts(t, devPorts))
+	cmd := exec.Command(bin, "dev", "--data-dir", filepath.Join(dir, "dev"), "--http-base-port", base)
 	out, err := cmd.StdoutPipe()
 	if err != nil {
 		t.Fatal(err)
@@ -218,14 +216,14 @@ func startDev(t *testing.T, bin string) *dev {
 	drained := make(chan struct{})
 	t.Cleanup(func() {
 		_ = cmd.Process.Signal(syscall.SIGTERM) // it may have ended already
-		late := time.AfterFunc(devStop, func() { _ = cmd.Process.Kill() })
+		late := time.AfterFunc(testenv.Scale(devStop), func() { _ = cmd.Process.Kill() })
 		defer late.Stop()
 		<-drained
 		if err := cmd.Wait(); err != nil {
 			t.Errorf("ringbin dev: %v", err)
 		}
 	})
-	late := time.AfterFunc(devReady, func() { _ = cmd.Process.Kill() })
+	late := time.AfterFunc(testenv.Scale(devReady), func() { _ = cmd.Process.Kill() })
 	defer late.Stop()
 
 	d := &dev{}

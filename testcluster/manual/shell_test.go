@@ -11,6 +11,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"ringbin/testcluster/testenv"
 )
 
 // Timeouts of a command and of the end of a shell.
@@ -63,7 +65,7 @@ func startShell(t *testing.T, cmd *exec.Cmd, dir, inside string) *shell {
 	}()
 	t.Cleanup(func() {
 		_ = in.Close() // bash ends then
-		late := time.AfterFunc(exitWait, func() { _ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) })
+		late := time.AfterFunc(testenv.Scale(exitWait), func() { _ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) })
 		defer late.Stop()
 		<-read
 		if err := cmd.Wait(); err != nil && t.Failed() {
@@ -88,7 +90,7 @@ func (s *shell) run(command string) (output string, ok bool) {
 	if err != nil {
 		s.t.Fatalf("the shell has ended before %q: %v", command, err)
 	}
-	late := time.NewTimer(commandWait)
+	late := time.NewTimer(testenv.Scale(commandWait))
 	defer late.Stop()
 	var result string // empty if the shell has ended, or took too long
 	select {

@@ -15,7 +15,7 @@ import (
 
 	"ringbin/node"
 	"ringbin/testcluster/client"
-	"ringbin/testcluster/links"
+	"ringbin/testcluster/testenv"
 	"ringbin/testcluster/wait"
 )
 
@@ -143,12 +143,12 @@ func (p *Cluster) memberIDAt(addr string) string {
 // returns the new node's index.
 func (p *Cluster) Add(like int, args ...string) int {
 	p.tb.Helper()
-	i, public, admin := len(p.procs), links.FreeAddr(p.tb), links.FreeAddr(p.tb)
+	i, public, admin := len(p.procs), testenv.FreeAddr(p.tb), testenv.FreeAddr(p.tb)
 	dir := filepath.Join(p.dir, fmt.Sprintf("n%d", i))
 	p.procs = append(p.procs, &process{
 		dir: dir, log: dir + ".log", public: public, admin: admin,
 		args: slices.Concat(p.procs[like].args, []string{
-			"--data-dir", dir, "--http", public, "--rpc", links.FreeAddr(p.tb), "--gossip", links.FreeAddr(p.tb), "--admin", admin, "--bootstrap-expect", "0",
+			"--data-dir", dir, "--http", public, "--rpc", testenv.FreeAddr(p.tb), "--gossip", testenv.FreeAddr(p.tb), "--admin", admin, "--bootstrap-expect", "0",
 		}, args),
 	})
 	p.Start(i)
@@ -181,7 +181,7 @@ func (p *Cluster) Reasons(i int) (map[string]int64, error) {
 // AdminGet returns the body of an answer from a node's admin port, whatever its
 // status.
 func (p *Cluster) AdminGet(i int, path string) ([]byte, error) {
-	ctx, cancel := context.WithTimeout(context.Background(), client.RequestTimeout)
+	ctx, cancel := context.WithTimeout(context.Background(), testenv.Scale(client.RequestTimeout))
 	defer cancel()
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+p.procs[i].admin+path, nil)
 	if err != nil {

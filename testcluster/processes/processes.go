@@ -8,6 +8,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"net"
 	"net/http"
 	"os"
 	"os/exec"
@@ -28,7 +29,7 @@ import (
 	"ringbin/storage"
 	"ringbin/testcluster/client"
 	"ringbin/testcluster/internal/leaks"
-	"ringbin/testcluster/links"
+	"ringbin/testcluster/testenv"
 	"ringbin/testcluster/wait"
 	"ringbin/testcluster/workload"
 )
@@ -171,9 +172,9 @@ func (p *Cluster) addNode(bin, rpc string, o Options) {
 func (o Options) addr(tb testing.TB, i int) string {
 	tb.Helper()
 	if o.Host == nil {
-		return links.FreeAddr(tb)
+		return testenv.FreeAddr(tb)
 	}
-	return links.FreeAddrOn(o.Host(i))
+	return net.JoinHostPort(o.Host(i), strconv.Itoa(testenv.FreePorts(tb, 1)))
 }
 
 // printLog prints the end of a node's log.

@@ -3,7 +3,7 @@ package processes
 import (
 	"os"
 
-	"ringbin/testcluster/links"
+	"ringbin/testcluster/testenv"
 )
 
 // Replace stops a node with SIGTERM and starts another version of the program on
@@ -26,7 +26,7 @@ func (p *Cluster) SetFlags(i int, flags ...string) {
 func (p *Cluster) Join(bin string, flags ...string) int {
 	p.tb.Helper()
 	i := len(p.procs)
-	p.addNode(bin, links.FreeAddr(p.tb), Options{})
+	p.addNode(bin, testenv.FreeAddr(p.tb), Options{})
 	p.procs[i].args = append(p.procs[i].args, flags...)
 	p.Start(i)
 	return i

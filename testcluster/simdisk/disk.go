@@ -24,6 +24,7 @@ type Disk struct {
 	mem     Memory
 	trouble Trouble
 	changed chan struct{} // closed and replaced at each change
+	rng     *rand.Rand
 }
 
 // Trouble is the set of faults of a disk.
@@ -43,9 +44,9 @@ const (
 	FloorBytes = 1 << 30
 )
 
-// New returns an empty disk for a node's data directory.
-func New(dataDir string) *Disk {
-	return &Disk{data: dataDir, raft: filepath.Join(dataDir, "raft"), mem: NewMemory(), changed: make(chan struct{})}
+// New returns an empty disk for a node's data directory. The reads that fail are drawn from rng, which the disk then owns.
+func New(dataDir string, rng *rand.Rand) *Disk {
+	return &Disk{data: dataDir, raft: filepath.Join(dataDir, "raft"), mem: NewMemory(), changed: make(chan struct{}), rng: rng}
 }
 
 // Set replaces the disk's faults. The zero value ends them.
@@ -107,7 +108,7 @@ func (d *Disk) injectFault(op errorfs.Op) error {
 			continue
 		case t.NoBlobs && write && strings.Contains(op.Path, "staging"):
 			return syscall.EIO
-		case t.BadReads > 0 && op.Kind == errorfs.OpFileReadAt && strings.Contains(op.Path, "/blobs/") && rand.Float64() < t.BadReads:
+		case t.BadReads > 0 && op.Kind == errorfs.OpFileReadAt && strings.Contains(op.Path, "/blobs/") && d.draw() < t.BadReads:
 			return syscall.EIO
 		}
 		if t.Sync > 0 && slices.Contains(syncs, op.Kind) {
@@ -115,6 +116,13 @@ func (d *Disk) injectFault(op errorfs.Op) error {
 		}
 		return nil
 	}
+}
+
+// draw returns a random number that is at least 0 and less than 1.
+func (d *Disk) draw() float64 {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.rng.Float64()
 }
 
 // diskFS is the file system of a Disk as the node uses it.

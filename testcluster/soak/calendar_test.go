@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"ringbin/testcluster/testenv"
 	"ringbin/testcluster/wait"
 )
 
@@ -80,7 +81,7 @@ func repeat(ctx context.Context, interval time.Duration, work func()) {
 func (s *soak) skipDays(days int64) {
 	s.calendar.skip(days)
 	for i := range nodes {
-		for until := time.Now().Add(stepWait); s.Up(i) && !s.knowsDate(i); time.Sleep(wait.PollEvery) {
+		for until := time.Now().Add(testenv.Scale(stepWait)); s.Up(i) && !s.knowsDate(i); time.Sleep(wait.PollEvery) {
 			if time.Now().After(until) {
 				s.t.Errorf("node %d commits nothing after %d skipped days", i, days)
 				return

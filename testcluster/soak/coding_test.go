@@ -2,9 +2,10 @@ package soak
 
 import (
 	"bytes"
-	cryptorand "crypto/rand"
+	"encoding/binary"
 	"fmt"
 	"maps"
+	"math/rand/v2"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -61,7 +62,9 @@ func largePath(k int) string { return fmt.Sprint("/large/", k) }
 // overwriteLarge gives a large object new content, whose predecessor becomes garbage.
 func (s *soak) overwriteLarge(k int) {
 	data := make([]byte, storage.CodedMin+s.r.IntN(mib))
-	_, _ = cryptorand.Read(data) // never fails
+	var seed [32]byte
+	binary.LittleEndian.PutUint64(seed[:], s.r.Uint64())
+	_, _ = rand.NewChaCha8(seed).Read(data) // never fails
 	s.waitFor("upload of a large object", func() string {
 		a, err := s.largeKey.Client(s.p, k%nodes).Do(http.MethodPut, largePath(k), nil, bytes.NewReader(data))
 		if err != nil || a.Status != http.StatusOK {

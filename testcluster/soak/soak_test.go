@@ -9,7 +9,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -21,6 +20,7 @@ import (
 	"ringbin/node/datadir"
 	"ringbin/storage"
 	"ringbin/testcluster/processes"
+	"ringbin/testcluster/testenv"
 	"ringbin/testcluster/wait"
 	"ringbin/testcluster/workload"
 )
@@ -56,13 +56,7 @@ func TestSoak(t *testing.T) {
 	if err != nil || length < time.Minute {
 		t.Fatalf("RINGBIN_SOAK_TIME must be a duration of at least 1m: %v", err)
 	}
-	seed := uint64(time.Now().Unix())
-	if text := os.Getenv("RINGBIN_CHAOS_SEED"); text != "" {
-		if seed, err = strconv.ParseUint(text, 10, 64); err != nil {
-			t.Fatalf("RINGBIN_CHAOS_SEED: %v", err)
-		}
-	}
-	s := start(t, length, seed)
+	s := start(t, length, testenv.Seed(t))
 	defer s.printSummary()
 	s.runYear()
 	s.judgeYear()

@@ -17,6 +17,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"ringbin/testcluster/testenv"
 )
 
 // response holds what is compared of a response.
@@ -37,7 +39,7 @@ func (s *server) send(q request) (response, error) {
 		return response{}, err
 	}
 	defer func() { _ = conn.Close() }()
-	if err := conn.SetDeadline(time.Now().Add(time.Minute)); err != nil {
+	if err := conn.SetDeadline(time.Now().Add(testenv.Scale(time.Minute))); err != nil {
 		return response{}, err
 	}
 	writeErr := r.Write(conn) // a server may respond without reading the whole body

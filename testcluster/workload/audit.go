@@ -13,6 +13,7 @@ import (
 
 	"ringbin/storage"
 	"ringbin/testcluster/client"
+	"ringbin/testcluster/testenv"
 	"ringbin/testcluster/wait"
 )
 
@@ -162,7 +163,7 @@ func (a *Auditor) VerifyContent(cids []storage.CID, how string) (lost int) {
 // running.
 func retryUntilSuccess(ask func() error) error {
 	err := ask()
-	for until := time.Now().Add(persistMax); err != nil && time.Now().Before(until); err = ask() {
+	for until := time.Now().Add(testenv.Scale(persistMax)); err != nil && time.Now().Before(until); err = ask() {
 		time.Sleep(wait.PollEvery)
 	}
 	return err

@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"ringbin/testcluster/client"
+	"ringbin/testcluster/testenv"
 )
 
 // OpenBurn tracks a burn-after-read paste of the PasteWizard API, and the answers that its readers got.
@@ -128,7 +129,7 @@ func (race BurnRace) Run(b *OpenBurn, r *rand.Rand) error {
 
 func (race BurnRace) read(b *OpenBurn, k int, r *rand.Rand) error {
 	way := burnWays[k/race.Nodes%len(burnWays)]
-	for until, try := time.Now().Add(giveUpAfter), 0; time.Now().Before(until); try++ {
+	for until, try := time.Now().Add(testenv.Scale(giveUpAfter)), 0; time.Now().Before(until); try++ {
 		i := (k + try) % race.Nodes
 		c := race.Client(i, b.token)
 		c.Patience = patience

@@ -15,6 +15,7 @@ import (
 	"ringbin/storage"
 	"ringbin/testcluster/client"
 	"ringbin/testcluster/history"
+	"ringbin/testcluster/testenv"
 )
 
 // worker is one simulated user of the cluster. Each worker runs in its own goroutine.
@@ -68,7 +69,7 @@ var ErrNoResponse = errors.New("nobody answered")
 // carry an Idempotency-Key, or do no harm when it takes effect twice.
 func (cl *worker) retryUntilFinal(key string, ask func(c *client.Client) (client.Answer, error)) (client.Answer, int, error) {
 	unsure := -1 // the last node that left the outcome unknown
-	until := time.Now().Add(giveUpAfter)
+	until := time.Now().Add(testenv.Scale(giveUpAfter))
 	for try := 0; time.Now().Before(until); try++ {
 		i := cl.r.IntN(cl.w.nodes.Len())
 		if !cl.w.nodes.Up(i) && (try < cl.w.nodes.Len() || cl.w.skipsDown) {

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"ringbin/testcluster/client"
+	"ringbin/testcluster/testenv"
 )
 
 // Site is the cluster that writers upload to. Its nodes run in this process or as separate processes.
@@ -52,7 +53,7 @@ type WritersOptions struct {
 // StartWriters starts writers, which run until [Writers.End].
 func StartWriters(s Site, o WritersOptions) *Writers {
 	if o.Patience == 0 {
-		o.Patience = client.RequestTimeout
+		o.Patience = testenv.Scale(client.RequestTimeout)
 	}
 	w := &Writers{s: s, o: o, stop: make(chan struct{}), acks: make([][]time.Time, o.N), refused: map[string]int{}}
 	for i := range o.N {
@@ -103,7 +104,7 @@ func (w *Writers) run(i int) error {
 func (w *Writers) upload(clients []*client.Client, i, at int, content []byte) (next int, err error) {
 	idem := rand.Text()
 	began := time.Now()
-	until := began.Add(client.RequestTimeout * 2)
+	until := began.Add(testenv.Scale(client.RequestTimeout * 2))
 	for try := 0; ; try++ {
 		_, a, err := clients[at].PutAs(idem, content, 30)
 		w.mu.Lock()

@@ -116,7 +116,7 @@ func TestBehaviourInBrowser(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	ctx, cancel := context.WithTimeout(ctx, browser.Timeout)
+	ctx, cancel := context.WithTimeout(ctx, testenv.Scale(browser.Timeout))
 	defer cancel()
 	if err := chromedp.Do(ctx, browser.Emulate(browser.Screens[0]), chromedp.Navigate(server.URL+"/code#L10")); err != nil {
 		t.Fatal(err)

@@ -74,7 +74,7 @@ func TestMarkdownCost(t *testing.T) {
 		if _, rendered := p.Render(t.Context(), text); rendered {
 			t.Errorf("%s is rendered", name)
 		}
-		if took := time.Since(begun); took > 20*time.Second { // far above what it takes, far below what it would
+		if took := time.Since(begun); took > testenv.Scale(20*time.Second) { // far above what it takes, far below what it would
 			t.Errorf("%s took %v", name, took)
 		}
 	}

@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"ringbin/testcluster/testenv"
 )
 
 // smallDisk is a file system that reports a settable amount of free space.
@@ -172,7 +174,7 @@ func TestIsOutWhileFilling(t *testing.T) {
 			if !is {
 				t.Error("in, before it is whole")
 			}
-		case <-time.After(10 * time.Second):
+		case <-time.After(testenv.Scale(10 * time.Second)):
 			t.Fatal("IsReleased waits for the disk")
 		}
 	}

@@ -16,6 +16,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"ringbin/testcluster/testenv"
 )
 
 // Server is a small mail server that keeps the mails that it receives.
@@ -82,7 +84,7 @@ func (s *Server) acceptLoop() {
 		}
 		s.wg.Go(func() {
 			defer func() { _ = conn.Close() }()
-			_ = conn.SetDeadline(time.Now().Add(20 * time.Second))
+			_ = conn.SetDeadline(time.Now().Add(testenv.Scale(20 * time.Second)))
 			s.serveConn(conn, !s.startTLS)
 		})
 	}

@@ -20,6 +20,7 @@ import (
 	"ringbin/storage/clock"
 	"ringbin/storage/meta"
 	"ringbin/storage/table"
+	"ringbin/testcluster/testenv"
 )
 
 // Log implements [state.Log].
@@ -87,7 +88,7 @@ func (l *Log) Propose(ctx context.Context, h meta.Header, c meta.Command) (meta.
 	}
 	pending := l.FSM.ExpectResult(h.ID)
 	defer pending.Cancel()
-	ctx, cancel := context.WithTimeout(ctx, timeout)
+	ctx, cancel := context.WithTimeout(ctx, testenv.Scale(timeout))
 	defer cancel()
 	unknown := false
 	for {

@@ -247,7 +247,7 @@ func TestCountsFlushByThemselves(t *testing.T) {
 		t.Fatalf("%d entries for what should gather", n-before)
 	}
 	s.View("paste001")
-	deadline := time.NewTimer(20 * time.Second)
+	deadline := time.NewTimer(testenv.Scale(20 * time.Second))
 	defer deadline.Stop()
 	for viewsOf(t, s) != few {
 		select {

@@ -11,6 +11,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"ringbin/storage/pebbledb/quickopen"
+	"ringbin/testcluster/testenv"
 )
 
 // TestOpenDoesNotWaitForCompactions opens a database in which a compaction is due, as it is after
@@ -63,7 +64,7 @@ func TestOpenDoesNotWaitForCompactions(t *testing.T) {
 	}()
 	select {
 	case db = <-opened:
-	case <-time.After(30 * time.Second):
+	case <-time.After(testenv.Scale(30 * time.Second)):
 		t.Error("opening waits for a compaction")
 		close(allowed)
 		_ = (<-opened).Close()
@@ -72,7 +73,7 @@ func TestOpenDoesNotWaitForCompactions(t *testing.T) {
 	close(allowed)
 	select {
 	case <-ended:
-	case <-time.After(30 * time.Second):
+	case <-time.After(testenv.Scale(30 * time.Second)):
 		t.Error("no compaction after the database is open")
 	}
 	if err := db.Close(); err != nil {

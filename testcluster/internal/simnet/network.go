@@ -50,7 +50,7 @@ type Network struct {
 // New returns a network without machines. Delays and losses are drawn from rng.
 func New(rng *rand.Rand) *Network {
 	return &Network{
-		Links: links.New(), rng: rng, ports: portsFirst,
+		Links: links.New(0), rng: rng, ports: portsFirst,
 		listeners: map[string]*listener{}, gossips: map[string]*gossip{}, hosts: map[int]*Host{},
 	}
 }
