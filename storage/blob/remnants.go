@@ -15,7 +15,7 @@ import (
 // Remnants returns every blob that the store has of each content, in any form and any state, up to
 // storage.RemnantsMax each.
 func (s *Store) Remnants(ctx context.Context, contents []storage.CID) ([][]storage.Remnant, error) {
-	files, err := s.findUnindexedFiles(ctx, contents)
+	files, err := s.findRemnantFiles(ctx, contents)
 	if err != nil {
 		return nil, err
 	}
@@ -132,8 +132,8 @@ func (s *Store) ForEachShard(ctx context.Context, each func(storage.CID)) error 
 	}
 }
 
-// findUnindexedFiles returns the files of each content on the drives that the index does not describe completely.
-func (s *Store) findUnindexedFiles(ctx context.Context, contents []storage.CID) ([][]storage.CID, error) {
+// findRemnantFiles returns the files of each content on the drives that the index does not describe completely.
+func (s *Store) findRemnantFiles(ctx context.Context, contents []storage.CID) ([][]storage.CID, error) {
 	byDirectory := map[int][]int{}
 	for i, content := range contents {
 		if s.IsLarge(content) {
