@@ -67,6 +67,7 @@ func openPebbleLog(l LogOptions, readOnly bool) (*pebbleLog, error) {
 		MemTableSize: cmp.Or(l.MemTableBytes, pebbleLogMemTable),
 		EventListener: &pebble.EventListener{
 			BackgroundError: log.BackgroundError,
+			FlushEnd:        log.WatchFlushes(true),
 			DiskSlow:        log.DiskSlow,
 			// Logging the corruption is enough: the read of the damaged block fails, which stops
 			// Raft. A node never continues with a log that it can't read (invariant I16).

@@ -96,6 +96,7 @@ func pebbleOptions(s *Store) *pebble.Options {
 	o.Logger = log
 	o.EventListener = &pebble.EventListener{
 		BackgroundError: s.onBackgroundError,
+		FlushEnd:        log.WatchFlushes(true),
 		DataCorruption:  s.onCorruptBlock,
 		DiskSlow:        log.DiskSlow,
 	}

@@ -3,19 +3,24 @@ package pebbledb
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"slices"
+	"sync"
+	"syscall"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2"
+
+	"ringbin/storage/pebbledb/quickopen"
 )
 
 // Log is the logger of ringbin's Pebble databases. Pebble's default logger writes to stderr,
 // and would end the process because of one flipped bit.
 type Log struct {
 	Logger *slog.Logger
-	Fatal  func(error)         // called before the writing goroutine panics; may be nil
+	Fatal  func(error)         // called when the database can't continue; may be nil
 	Slow   func(time.Duration) // called for each slow operation of the file system; may be nil
 }
 
@@ -48,6 +53,21 @@ func (l Log) Fatalf(format string, args ...any) {
 func (l Log) BackgroundError(err error) {
 	l.Logger.Error("database background work failed", "err", err)
 }
+
+// WatchFlushes returns a function for pebble.EventListener.FlushEnd that calls Fatal once if flushes keep failing. The
+// database would otherwise stall all writes as soon as its memtables are full. If waitForRoom is true, a
+// lack of space, descriptors or memory is not fatal, because it can end without a restart.
+func (l Log) WatchFlushes(waitForRoom bool) func(pebble.FlushInfo) {
+	var once sync.Once
+	return quickopen.WatchFlushes(func(err error) {
+		errno, _ := errors.AsType[syscall.Errno](err)
+		if l.Fatal != nil && (!waitForRoom || !slices.Contains(shortages, errno)) {
+			once.Do(func() { l.Fatal(err) })
+		}
+	})
+}
+
+var shortages = []syscall.Errno{syscall.ENOSPC, syscall.EDQUOT, syscall.EMFILE, syscall.ENFILE, syscall.ENOMEM}
 
 // DiskSlow logs an operation of the file system that takes long.
 func (l Log) DiskSlow(info pebble.DiskSlowInfo) {

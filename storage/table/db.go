@@ -106,7 +106,7 @@ func Open(dir string, o Options) (*DB, error) {
 	if err != nil {
 		return nil, err
 	}
-	if d.db, err = d.openDB(name); err != nil {
+	if d.db, err = d.openDB(name, false); err != nil {
 		return nil, err
 	}
 	d.name = name
@@ -116,7 +116,8 @@ func Open(dir string, o Options) (*DB, error) {
 	return d, nil
 }
 
-func (d *DB) openDB(name string) (pebbledb.DB, error) {
+// openDB opens a database. While one is `loading` a snapshot, a full disk is fatal, because a start may be waiting for it.
+func (d *DB) openDB(name string, loading bool) (pebbledb.DB, error) {
 	cacheBytes, memTable := d.opts.CacheBytes, d.opts.MemTableBytes
 	cacheBytes = cmp.Or(cacheBytes, defaultCacheBytes)
 	memTable = cmp.Or(memTable, defaultMemTableBytes)
@@ -128,6 +129,7 @@ func (d *DB) openDB(name string) (pebbledb.DB, error) {
 		Logger: log, ReadOnly: d.opts.ReadOnly,
 		EventListener: &pebble.EventListener{
 			BackgroundError: log.BackgroundError,
+			FlushEnd:        log.WatchFlushes(!loading),
 			DiskSlow:        log.DiskSlow,
 			DataCorruption: func(i pebble.DataCorruptionInfo) {
 				d.opts.OnHalt(fmt.Errorf("metadata block in %s is corrupt: %w", i.Path, i.Details))

@@ -60,7 +60,7 @@ func (d *DB) ensureActiveDB() (string, error) {
 		return name, nil
 	}
 	name = dbPrefix + "1"
-	db, err := d.openDB(name)
+	db, err := d.openDB(name, false)
 	if err != nil {
 		return "", err
 	}
@@ -285,7 +285,7 @@ func (d *DB) createFromSnapshot(name string, from io.Reader) error {
 	if err := d.opts.FS.RemoveAll(d.opts.FS.PathJoin(d.dir, name)); err != nil && !errors.Is(err, iofs.ErrNotExist) {
 		return fmt.Errorf("clear %s: %w", name, err)
 	}
-	db, err := d.openDB(name)
+	db, err := d.openDB(name, true)
 	if err != nil {
 		return err
 	}
@@ -311,7 +311,7 @@ func (d *DB) switchToDB(name string) error {
 	if err := d.activate(name); err != nil {
 		return err
 	}
-	db, err := d.openDB(name)
+	db, err := d.openDB(name, false)
 	if err != nil {
 		return err
 	}

@@ -9,12 +9,12 @@ import (
 
 // Open opens a Pebble database. It does not wait for compactions, which begin once the database is
 // open. pebble.Open alone starts the compactions that are due after a crash and waits until they
-// end, which takes seconds with a large database.
+// end, which takes seconds with a large database. It also waits forever for a disk that fails writes, where Open returns the error.
 func Open(path string, o *pebble.Options) (*pebble.DB, error) {
 	c := &compactions{due: make(chan struct{}, 1), stop: make(chan struct{})}
 	o.Experimental.CompactionScheduler = c
 	o.FS = tornFS{o.FS}
-	db, err := pebble.Open(path, o)
+	db, err := openUnlessFlushesFail(path, o)
 	if err == nil {
 		c.enable()
 	}
