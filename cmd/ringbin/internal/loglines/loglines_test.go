@@ -2,6 +2,8 @@ package loglines
 
 import (
 	"bytes"
+	"fmt"
+	"io"
 	"log/slog"
 	"strings"
 	"sync"
@@ -65,6 +67,36 @@ func TestLogLines(t *testing.T) {
 		log.Info("request", "k", strings.Repeat("v", linesMax))
 		if _, writes := out.messages(); writes != 5 {
 			t.Errorf("%d writes after a full buffer, want 5", writes)
+		}
+	})
+}
+
+// TestStalledReader: logging waits only once, the queue is bounded, and the log says how many lines it lacks.
+func TestStalledReader(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		reader, pipe := io.Pipe()
+		lines := New(pipe)
+		log := slog.New(lines.FlushingHandler(slog.NewTextHandler(lines, nil)))
+		const logged, lineBytes = 3000, 1000
+		start := time.Now()
+		for range logged {
+			log.Warn("line", "k", strings.Repeat("v", lineBytes))
+		}
+		_, _ = io.WriteString(lines.FlushingWriter(), "text\n")
+		if lines.Flush(); time.Since(start) != stalledAfter {
+			t.Errorf("logging took %s", time.Since(start))
+		}
+		var out countingWriter
+		go func() { _, _ = io.Copy(&out, reader) }()
+		synctest.Wait()
+		log.Info("last")
+		_ = pipe.Close()
+		synctest.Wait()
+		got, _ := out.messages()
+		kept := strings.Count(got, "line k=")
+		if want := fmt.Sprintf(" lines=%d, last", logged+1-kept); kept < 2 || kept > queueMax/lineBytes || !strings.HasSuffix(got, want) {
+			t.Errorf("%d lines were kept, and the log ends with %q, want %q", kept, got[max(0, len(got)-100):], want)
 		}
 	})
 }
