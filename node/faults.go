@@ -12,8 +12,9 @@ const failedMax = 1
 
 // faults keeps the first error after which a node must stop. Any part of the node may report one.
 type faults struct {
-	logger *slog.Logger
-	failed chan error
+	logger  *slog.Logger
+	failed  chan error
+	onFatal func(error) // see Config.OnFatal
 }
 
 func newFaults(logger *slog.Logger) *faults {
@@ -23,18 +24,27 @@ func newFaults(logger *slog.Logger) *faults {
 // recordFatal records the first fault after which this node must stop. The caller of
 // [Open] receives it from [Node.Failed] and closes the node.
 func (f *faults) recordFatal(what string, err error) {
-	f.logger.Error("node cannot continue", "what", what, "err", err)
 	fault := storage.E("node: "+what, storage.KindInternal, err)
 	if e, ok := errors.AsType[*storage.Error](err); ok && e.Text != "" {
 		fault.Text, fault.Err = e.Text, e.Err // the text for users appears only once
 	}
+	_ = f.announce(fault)
+	f.logger.Error("node cannot continue", "what", what, "err", err)
 	f.signalFailed(fault)
+}
+
+// announce passes an error to Config.OnFatal, unless it is nil, and returns it.
+func (f *faults) announce(err error) error {
+	if err != nil && f.onFatal != nil {
+		f.onFatal(err)
+	}
+	return err
 }
 
 // signalFailed sends an error on [Node.Failed], unless an earlier one is still unread.
 func (f *faults) signalFailed(why error) {
 	select {
-	case f.failed <- why:
+	case f.failed <- f.announce(why):
 	default:
 	}
 }

@@ -131,10 +131,11 @@ func Open(ctx context.Context, cfg Config, handlers func(*Service) Handlers) (*N
 		localView: &localView{logger: cfg.Logger, opened: time.Now()}, cfg: cfg, memory: planMemory(cfg), fs: cfg.FS,
 		registry: prometheus.NewRegistry(), faults: newFaults(cfg.Logger),
 	}
+	n.faults.onFatal = cfg.OnFatal
 	n.ctx, n.stop = context.WithCancelCause(context.WithoutCancel(ctx))
 	n.closing, n.beginClosing = context.WithCancel(n.ctx)
 	if err := n.open(ctx, handlers); err != nil {
-		err = datadir.ExplainAccessError(cfg.DataDir, err)
+		err = n.faults.announce(datadir.ExplainAccessError(cfg.DataDir, err))
 		closing, cancel := context.WithCancel(context.Background())
 		cancel()                                       // nothing to drain
 		return nil, errors.Join(err, n.Close(closing)) // closing without draining, whatever ctx is
@@ -229,7 +230,10 @@ func (n *Node) openDisks(probed <-chan struct{}) error {
 	n.diskFS = n.ballast.WrapFS()
 	fs := n.diskFS
 	var all errgroup.Group
-	all.Go(func() error {
+	begin := func(open func() error) { // a disk that fails one database may hang another
+		all.Go(func() error { return n.faults.announce(open()) })
+	}
+	begin(func() error {
 		if len(n.cfg.Drives) > 0 { // a copy of a running node's data directory must not take its drives
 			<-probed
 			if err := n.addresses.checkNotACopy(); err != nil {
@@ -240,8 +244,8 @@ func (n *Node) openDisks(probed <-chan struct{}) error {
 		n.store, err = n.openStore(fs)
 		return err
 	})
-	all.Go(func() error { return n.openMetadata(fs) })
-	all.Go(func() error { return n.ballast.RetryWhileFull(n.openRaftLog) }) // bbolt writes when it opens, and bypasses fs
+	begin(func() error { return n.openMetadata(fs) })
+	begin(func() error { return n.ballast.RetryWhileFull(n.openRaftLog) }) // bbolt writes when it opens, and bypasses fs
 	if err := all.Wait(); err != nil {
 		return err
 	}

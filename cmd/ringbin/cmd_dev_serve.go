@@ -16,8 +16,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"ringbin/api"
 	"ringbin/cmd/ringbin/internal/exitcode"
+	"ringbin/cmd/ringbin/internal/watchdog"
 	"ringbin/node"
 )
 
@@ -78,10 +78,10 @@ func (c devNode) serve(ctx context.Context, stages, errOut io.Writer) error {
 		return err
 	}
 	for {
-		n, err := node.Open(ctx, node.Config{
+		n, err := openWatchedNode(ctx, node.Config{
 			DataDir: c.Dir, Name: c.Name, HTTP: c.HTTP, S3: c.S3, RPC: c.RPC, Gossip: c.Gossip, Admin: c.Admin, Join: c.Join, BootstrapExpect: c.Found,
 			Secret: []byte(c.Secret), FreeFloorBytes: -1, Logger: log.With("at", c.Name), Version: programVersion(),
-		}, api.New)
+		})
 		if err != nil {
 			return err
 		}
@@ -91,10 +91,12 @@ func (c devNode) serve(ctx context.Context, stages, errOut io.Writer) error {
 		}
 		select {
 		case <-ctx.Done():
-			return closeNode(n, closeWithin-closeRest) // ctx has ended, and closing has its own timeout
+			return closeNode(n, closeWithin-closeRest)
 		case err = <-n.Failed():
 		}
+		disarm := watchdog.Arm(ctx, faultDrain+closeRest, err)
 		closeErr := closeNode(n, faultDrain)
+		disarm()
 		if errors.Is(err, node.ErrRemoved) || errors.Is(err, node.ErrLeft) {
 			return exitcode.Attach(exitcode.Removed, err)
 		}

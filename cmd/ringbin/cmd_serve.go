@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"log/slog"
 	"net"
 	"net/netip"
 	"os"
@@ -19,12 +18,10 @@ import (
 	"strings"
 	"sync"
 	"syscall"
-	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"ringbin/api"
 	"ringbin/cluster"
 	"ringbin/cmd/ringbin/internal/exitcode"
 	"ringbin/cmd/ringbin/internal/loglines"
@@ -34,14 +31,6 @@ import (
 	"ringbin/node/datadir"
 	"ringbin/node/optionfile"
 	"ringbin/node/service/accounts"
-)
-
-// Time limits for stopping. A database that met a disk error may never close, so
-// the process ends after these times even if something still hangs.
-const (
-	closeWithin = 30 * time.Second // total time to stop
-	closeRest   = 5 * time.Second  // the last part of closeWithin, for closing files if requests did not finish
-	faultDrain  = 5 * time.Second  // time for current requests after a fault; some may hang
 )
 
 func serveCommand() *cobra.Command { return commandWithNodeFlags(serve) }
@@ -125,7 +114,7 @@ To form a larger cluster, start each node with the same cluster secret, --join a
 			enableContentionProfiles()
 		}
 		defer memory.startGCPacer(cmd.Context())()
-		return use(cmd.Context(), cmd.ErrOrStderr(), cfg)
+		return use(cmd.Context(), lines.FlushingWriter(), cfg)
 	}
 	return cmd
 }
@@ -275,7 +264,7 @@ func serve(ctx context.Context, w io.Writer, cfg node.Config) error {
 	if err := cfg.AuditLog.Open(); err != nil {
 		return err
 	}
-	n, err := node.Open(ctx, cfg, api.New)
+	n, err := openWatchedNode(ctx, cfg)
 	if err != nil {
 		return err
 	}
@@ -302,51 +291,14 @@ func serve(ctx context.Context, w io.Writer, cfg node.Config) error {
 		case <-ctx.Done():
 			cfg.Logger.Info("stopping")
 			endWaiter()
-			return closeNode(n, closeWithin-closeRest) // ctx has ended, and closing has its own timeout
+			return closeNode(n, closeWithin-closeRest)
 		case err := <-n.Failed():
 			endWaiter()
-			if !errors.Is(err, node.ErrReopen) {
-				return closeStoppedNode(n, cfg.Logger, err)
-			}
-			if err := closeNode(n, closeWithin-closeRest); err != nil || ctx.Err() != nil {
+			if reopen, err := closeStoppedNode(ctx, n, cfg.Logger, err); !reopen {
 				return err
 			}
 			return serve(ctx, w, cfg)
 		}
-	}
-}
-
-// closeStoppedNode closes a node that has stopped for the reason err. It returns the error with which the process
-// exits.
-func closeStoppedNode(n *node.Node, log *slog.Logger, err error) error {
-	if errors.Is(err, node.ErrLeft) {
-		log.Info("left the cluster: this node's data directory can be wiped")
-		return closeNode(n, closeWithin-closeRest)
-	}
-	if closeErr := closeNode(n, faultDrain); closeErr != nil {
-		log.Warn("not closed cleanly after the fault", "err", closeErr)
-	}
-	if errors.Is(err, node.ErrRemoved) {
-		return exitcode.Attach(exitcode.Removed, err)
-	}
-	return err
-}
-
-// errStillOpen means that a node did not close in time.
-var errStillOpen = errors.New("the node did not close in time; exiting without waiting for it")
-
-// closeNode closes a node and gives running requests the duration `drain` to finish. It gives up
-// after drain+closeRest, because its callers end the process anyway.
-func closeNode(n *node.Node, drain time.Duration) error {
-	ctx, cancel := context.WithTimeout(context.Background(), drain)
-	defer cancel()
-	closed := make(chan error, 1)
-	go func() { closed <- n.Close(ctx) }()
-	select {
-	case err := <-closed:
-		return err
-	case <-time.After(drain + closeRest):
-		return errStillOpen
 	}
 }
 

@@ -6,29 +6,47 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"os/signal"
 	"strings"
 	"syscall"
+	"time"
 
 	"ringbin/cmd/ringbin/internal/exitcode"
 	_ "ringbin/cmd/ringbin/internal/largepages"   // fewer page faults in memtables
 	_ "ringbin/cmd/ringbin/internal/mallocpolicy" // freed memtables leave the process
 	_ "ringbin/cmd/ringbin/internal/timerslack"   // fewer wake-ups
+	"ringbin/cmd/ringbin/internal/watchdog"
 	"ringbin/storage"
 )
 
 // version can be set at build time. It then replaces `release`, the program's default version.
 var version string
 
+// lastLineWait is how long a forced exit waits for standard error to take its message.
+const lastLineWait = 500 * time.Millisecond
+
 func main() {
-	os.Exit(run(streams{in: os.Stdin, out: os.Stdout, err: os.Stderr}, os.Args[1:]))
+	signals := make(chan os.Signal, 2)
+	signal.Notify(signals, os.Interrupt, syscall.SIGTERM)
+	ctx := watchdog.Start(context.Background(), signals, exitWithin, forceExit)
+	os.Exit(execute(ctx, streams{in: os.Stdin, out: os.Stdout, err: os.Stderr}, os.Args[1:]))
 }
 
-// run runs the command that args name, and returns the exit code. It writes an error as one line.
-func run(s streams, args []string) int {
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	defer stop()
+// forceExit exits without any cleanup, which is as safe as a crash.
+func forceExit(cause error) {
+	if errors.Is(cause, watchdog.ErrSecondSignal) {
+		cause = exitcode.Attach(exitcode.Interrupted, cause)
+	}
+	code := exitcode.ForError(cause)
+	time.AfterFunc(lastLineWait, func() { os.Exit(code) })
+	printErrorLine(os.Stderr, cause)
+	os.Exit(code)
+}
+
+// execute runs the command that args name, and returns the exit code. It writes an error as one line.
+func execute(ctx context.Context, s streams, args []string) int {
 	root := newRootCommand(s)
 	if len(args) == 1 && args[0] == "-v" { // -v alone means --version; with a command it means --verbose
 		args = []string{"--version"}
@@ -45,9 +63,15 @@ func run(s streams, args []string) int {
 		err = exitcode.Attach(exitcode.Interrupted, errors.New("interrupted"))
 	}
 	err = addAdviceToError(explainSecretMismatch(cmd, err))
-	line := errorLine(err)
-	_, _ = fmt.Fprintln(s.err, "ringbin: "+line) // an error here can't be reported anywhere
+	if cmd.Name() == "serve" { // the reader of its log may have stalled
+		defer watchdog.Arm(ctx, closeRest, err)()
+	}
+	printErrorLine(s.err, err)
 	return exitcode.ForError(err)
+}
+
+func printErrorLine(w io.Writer, err error) {
+	_, _ = fmt.Fprintln(w, "ringbin: "+errorLine(err)) // an error here can't be reported anywhere
 }
 
 // errorLine returns an error as one line. If the error has a text for users, it returns

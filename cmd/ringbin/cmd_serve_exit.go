@@ -1,0 +1,68 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"sync"
+	"time"
+
+	"ringbin/api"
+	"ringbin/cmd/ringbin/internal/exitcode"
+	"ringbin/cmd/ringbin/internal/watchdog"
+	"ringbin/node"
+)
+
+// Time limits for stopping. Only the watchdog enforces them, so nothing else needs to give up on a step that hangs.
+const (
+	closeWithin = 30 * time.Second // total time to stop
+	closeRest   = 5 * time.Second  // the last part of closeWithin, for closing files if requests did not finish
+	faultDrain  = 5 * time.Second  // time for current requests after a fault; some may hang
+
+	exitWithin = closeWithin - lastLineWait // until the watchdog begins to exit
+)
+
+// openWatchedNode opens a node, and arms the watchdog at its first fault, which may come while it is still opening.
+func openWatchedNode(ctx context.Context, cfg node.Config) (*node.Node, error) {
+	var first sync.Once
+	cfg.OnFatal = func(err error) {
+		if !errors.Is(err, node.ErrReopen) && !errors.Is(err, node.ErrLeft) { // such a node still works until it is closed
+			first.Do(func() { watchdog.Arm(ctx, faultDrain+closeRest, withExitCode(err)) })
+		}
+	}
+	return node.Open(ctx, cfg, api.New)
+}
+
+// withExitCode gives the reason why a node has stopped its exit code.
+func withExitCode(err error) error {
+	if errors.Is(err, node.ErrRemoved) {
+		return exitcode.Attach(exitcode.Removed, err)
+	}
+	return err
+}
+
+// closeStoppedNode closes a node that has stopped for the reason `why`. Unless the caller should open it
+// again, it returns the error with which the process exits.
+func closeStoppedNode(ctx context.Context, n *node.Node, log *slog.Logger, why error) (reopen bool, err error) {
+	defer watchdog.Arm(ctx, exitWithin, watchdog.ErrTimeout)()
+	switch {
+	case errors.Is(why, node.ErrReopen):
+		err = closeNode(n, closeWithin-closeRest)
+		return err == nil && ctx.Err() == nil, err
+	case errors.Is(why, node.ErrLeft):
+		log.Info("left the cluster: this node's data directory can be wiped")
+		return false, closeNode(n, closeWithin-closeRest)
+	}
+	if err := closeNode(n, faultDrain); err != nil {
+		log.Warn("not closed cleanly after the fault", "err", err)
+	}
+	return false, withExitCode(why)
+}
+
+// closeNode closes a node and gives running requests the duration `drain` to finish. It may never return after
+// a disk error.
+func closeNode(n *node.Node, drain time.Duration) error {
+	ctx, cancel := context.WithTimeout(context.Background(), drain)
+	defer cancel()
+	return n.Close(ctx)
+}

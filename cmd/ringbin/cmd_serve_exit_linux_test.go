@@ -1,0 +1,154 @@
+package main
+
+import (
+	"bufio"
+	"bytes"
+	"crypto/rand"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"os"
+	"os/exec"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"ringbin/cmd/ringbin/internal/exitcode"
+	"ringbin/testcluster/testenv"
+)
+
+// servedProcess is "ringbin serve" in a process of its own.
+type servedProcess struct {
+	t      *testing.T
+	cmd    *exec.Cmd
+	addr   string
+	exited chan struct{}
+}
+
+// startServe starts a single node, after running `setup` in its shell.
+func startServe(t *testing.T, dataDir, setup string, stderr io.Writer) *servedProcess {
+	t.Helper()
+	p := &servedProcess{t: t, addr: testenv.FreeAddr(t), exited: make(chan struct{})}
+	p.cmd = exec.CommandContext(t.Context(), "sh", "-c", setup+`exec ringbin "$@"`, "sh", "serve", "--data-dir", dataDir, "--name", "a",
+		"--http", p.addr, "--rpc", testenv.FreeAddr(t), "--gossip", testenv.FreeAddr(t), "--admin", "", "--ballast-bytes", "0", "--free-floor-bytes", "-1")
+	p.cmd.Stderr = stderr
+	if err := p.cmd.Start(); err != nil {
+		t.Fatal(err)
+	}
+	go func() {
+		_ = p.cmd.Wait() // wait returns the exit code
+		close(p.exited)
+	}()
+	t.Cleanup(func() { <-p.exited })
+	return p
+}
+
+// request repeats a request until it succeeds.
+func (p *servedProcess) request(method, path string, body []byte) {
+	p.t.Helper()
+	client := http.Client{Timeout: testenv.Scale(10 * time.Second)}
+	for start := time.Now(); ; time.Sleep(50 * time.Millisecond) {
+		req, err := http.NewRequest(method, "http://"+p.addr+path, bytes.NewReader(body))
+		if err != nil {
+			p.t.Fatal(err)
+		}
+		resp, err := client.Do(req)
+		if err == nil {
+			if _ = resp.Body.Close(); resp.StatusCode < http.StatusMultipleChoices {
+				return
+			}
+			err = fmt.Errorf("status %d", resp.StatusCode)
+		}
+		if time.Since(start) > testenv.Scale(time.Minute) {
+			p.t.Fatalf("%s %s: %v", method, path, err)
+		}
+	}
+}
+
+// wait returns the exit code.
+func (p *servedProcess) wait() int {
+	p.t.Helper()
+	select {
+	case <-p.exited:
+	case <-time.After(testenv.Scale(2 * closeWithin)):
+		p.t.Fatal("the process does not exit")
+	}
+	return p.cmd.ProcessState.ExitCode()
+}
+
+// fullPipe returns the end for writing of a pipe that is full, and that nothing reads.
+func fullPipe(t *testing.T) *os.File {
+	t.Helper()
+	r, w, err := os.Pipe()
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _, _ = r.Close(), w.Close() })
+	for n := 1; n > 0; {
+		_ = w.SetWriteDeadline(time.Now().Add(100 * time.Millisecond))
+		n, _ = w.Write(make([]byte, 1<<20))
+	}
+	return w
+}
+
+func TestServeWorksAndExitsWithAStalledLog(t *testing.T) {
+	testenv.Long(t)
+	t.Parallel()
+	p := startServe(t, t.TempDir(), "", fullPipe(t))
+	for range 1000 { // more lines than one buffer takes
+		p.request(http.MethodGet, "/readyz", nil)
+	}
+	_ = p.cmd.Process.Signal(syscall.SIGTERM)
+	if code := p.wait(); code != exitcode.OK {
+		t.Errorf("exit code %d", code)
+	}
+}
+
+// TestServeExitsAfterAWriteErrorAtItsStart limits the size of files, so that the replayed log cannot be flushed.
+func TestServeExitsAfterAWriteErrorAtItsStart(t *testing.T) {
+	testenv.Long(t)
+	t.Parallel()
+	const limit = "ulimit -f 2048; " // 1 or 2 MiB, depending on the shell
+	dir := t.TempDir()
+	p := startServe(t, dir, "", io.Discard)
+	p.request(http.MethodGet, "/readyz", nil)
+	for range 10 {
+		content := make([]byte, 250_000)
+		_, _ = rand.Read(content)
+		p.request(http.MethodPut, "/file.bin", content)
+	}
+	_ = p.cmd.Process.Kill()
+	p.wait()
+	var log strings.Builder
+	if code := startServe(t, dir, limit, &log).wait(); code != exitcode.Failed || !strings.Contains(log.String(), "ringbin: ") || !strings.Contains(log.String(), "file too large") {
+		t.Errorf("exit code %d, after:\n%s", code, &log)
+	}
+	if code := startServe(t, dir, limit, fullPipe(t)).wait(); code != exitcode.Failed {
+		t.Errorf("with a stalled log: exit code %d", code)
+	}
+	startServe(t, dir, "", io.Discard).request(http.MethodGet, "/readyz", nil)
+}
+
+func TestSecondSignalExitsImmediately(t *testing.T) {
+	testenv.Long(t)
+	t.Parallel()
+	p := startServe(t, t.TempDir(), "", fullPipe(t))
+	p.request(http.MethodGet, "/readyz", nil)
+	upload, err := net.Dial("tcp", p.addr)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = upload.Close() }()
+	_, _ = io.WriteString(upload, "PUT /file.bin HTTP/1.1\r\nHost: "+p.addr+"\r\nContent-Length: 100\r\nExpect: 100-continue\r\n\r\n")
+	if line, err := bufio.NewReader(upload).ReadString('\n'); !strings.Contains(line, "100") { // the shutdown waits for this request
+		t.Fatalf("the response: %q, %v", line, err)
+	}
+	for p.cmd.Process.Signal(syscall.SIGTERM) == nil {
+		time.Sleep(100 * time.Millisecond)
+	}
+	if code := p.wait(); code != exitcode.Interrupted {
+		t.Errorf("exit code %d", code)
+	}
+}
