@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"strconv"
+	"strings"
 	"sync"
 	"time"
 )
@@ -42,7 +43,4 @@ func Scale(limit time.Duration) time.Duration {
 }
 
 // inVirtualTime reports whether the caller is in a synctest bubble, whose clock has no monotonic reading.
-func inVirtualTime() bool {
-	now := time.Now()
-	return now == now.Round(0) //nolint:staticcheck,revive // Equal would ignore that reading
-}
+func inVirtualTime() bool { return !strings.Contains(time.Now().String(), " m=") }
