@@ -11,12 +11,14 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 	"text/tabwriter"
 	"time"
 
 	"ringbin/storage"
 	"ringbin/testcluster/processes"
+	"ringbin/testcluster/testenv"
 )
 
 // mutant is a bug that is built in on purpose, with the test that must catch it.
@@ -95,70 +97,92 @@ var mutants = []mutant{
 	{storage.BugTruncationSealed, "node/internal/encryption", "TestBrokenPlaintextIsNotSealed", `cut after \d+ bytes: the ciphertext is complete`, formUnit},
 }
 
-// TestMutants enables each bug and checks that a test catches it. The same test
-// must pass without the bug. RINGBIN_MUTANTS may list the bugs to try.
+// TestMutants enables each bug and checks that a test catches it. RINGBIN_MUTANTS may list the bugs to try.
+// The same test must pass without the bug. RINGBIN_MUTANTS_CONTROL=0 leaves that to make check and make chaos.
 func TestMutants(t *testing.T) {
 	if !storage.BugEnabled("") {
 		t.Skip("RINGBIN_MUTANT is set, so this process is itself a mutant")
 	}
-	bins := map[string]string{}
-	var table strings.Builder
-	out := tabwriter.NewWriter(&table, 0, 0, 2, ' ', 0)
-	row := func(format string, cells ...any) { _, _ = fmt.Fprintf(out, format+"\n", cells...) } // writing to memory never fails
-	row("mutant\tcaught by\tkind of test\tseeds\tit said")
-	healthy := map[string]bool{}
+	var chosen []mutant
+	bins, controls := map[string]string{}, map[string]*control{}
 	for _, m := range mutants {
-		if only := os.Getenv("RINGBIN_MUTANTS"); only != "" && !strings.Contains(","+only+",", ","+string(m.bug)+",") {
-			continue
-		}
-		bin := binOf(t, bins, m.pkg)
-		if key := m.pkg + m.test; !healthy[key] {
-			if said, err := run(t, bin, mutant{test: m.test, pkg: m.pkg}, 1); err != nil || !strings.Contains(said, "--- PASS: "+m.test+" ") {
-				t.Errorf("%s does not pass without a mutant (%v):\n%s", m.test, err, said)
-				row("%s\tNOT TRIED: %s fails without it\t%s\t\t", m.bug, m.test, m.form)
-				continue
+		if only := os.Getenv("RINGBIN_MUTANTS"); only == "" || strings.Contains(","+only+",", ","+string(m.bug)+",") {
+			chosen, controls[m.pkg+m.test] = append(chosen, m), &control{}
+			if bins[m.pkg] == "" {
+				bins[m.pkg] = buildTests(t, m.pkg)
 			}
-			healthy[key] = true
 		}
-		seeds, said := 0, ""
-		for caught := false; !caught && seeds < seedsMax; {
-			seeds++
-			said, caught = tryMutant(t, bin, m, uint64(seeds))
-		}
-		if said == "" {
-			t.Errorf("%s was not caught by %s in %d seeds", m.bug, m.test, seeds)
-			row("%s\tNOTHING: %s\t%s\t%d\t", m.bug, m.test, m.form, seeds)
-			continue
-		}
-		t.Logf("%s: caught by %s at seed %d: %s", m.bug, m.test, seeds, said)
-		row("%s\t%s\t%s\t%d\t%s", m.bug, m.test, m.form, seeds, said)
 	}
-	_ = out.Flush() // writing to memory never fails
-	t.Logf("mutants:\n%s", table.String())
+	rows := make([]string, len(chosen))
+	t.Cleanup(func() { // after the subtests
+		var table strings.Builder
+		out := tabwriter.NewWriter(&table, 0, 0, 2, ' ', 0)
+		_, _ = fmt.Fprintf(out, "mutant\tcaught by\tkind of test\tseeds\tit said\n%s", strings.Join(rows, "")) // writing to memory never fails
+		_ = out.Flush()
+		t.Logf("mutants:\n%s", table.String())
+	})
+	for i, m := range chosen {
+		t.Run(string(m.bug), func(t *testing.T) {
+			t.Parallel()
+			rows[i] = catchMutant(t, bins[m.pkg], m, controls[m.pkg+m.test])
+		})
+	}
 }
 
-// binOf returns the test binary of a package, built with the bugs.
-func binOf(t *testing.T, bins map[string]string, pkg string) string {
+// control is the run of a test without a bug, which all mutants of that test share.
+type control struct {
+	once   sync.Once
+	failed bool
+}
+
+func (c *control) passes(t *testing.T, bin string, m mutant) bool {
+	t.Helper()
+	c.once.Do(func() {
+		if said, err := run(t, bin, mutant{test: m.test, pkg: m.pkg}, 1); err != nil || !strings.Contains(said, "--- PASS: "+m.test+" ") {
+			t.Errorf("%s does not pass without a mutant (%v):\n%s", m.test, err, said)
+			c.failed = true
+		}
+	})
+	return !c.failed
+}
+
+// catchMutant tries seeds until the test catches the bug, and returns the mutant's row of the table.
+func catchMutant(t *testing.T, bin string, m mutant, c *control) (row string) {
+	t.Helper()
+	if os.Getenv("RINGBIN_MUTANTS_CONTROL") != "0" && !c.passes(t, bin, m) {
+		return fmt.Sprintf("%s\tNOT TRIED: %s fails without it\t%s\t\t\n", m.bug, m.test, m.form)
+	}
+	for seed := uint64(1); seed <= seedsMax; seed++ {
+		if said, caught := tryMutant(t, bin, m, seed); caught {
+			t.Logf("%s: caught by %s at seed %d: %s", m.bug, m.test, seed, said)
+			return fmt.Sprintf("%s\t%s\t%s\t%d\t%s\n", m.bug, m.test, m.form, seed, said)
+		}
+	}
+	t.Errorf("%s was not caught by %s in %d seeds", m.bug, m.test, seedsMax)
+	return fmt.Sprintf("%s\tNOTHING: %s\t%s\t%d\t\n", m.bug, m.test, m.form, seedsMax)
+}
+
+// buildTests returns the test binary of a package, built with the bugs.
+func buildTests(t *testing.T, pkg string) string {
 	t.Helper()
 	if pkg == "" {
 		return os.Args[0]
 	}
-	if bins[pkg] == "" {
-		bins[pkg] = filepath.Join(t.TempDir(), filepath.Base(pkg)+".test")
-		cmd := exec.CommandContext(t.Context(), "go", "test", "-c", processes.TagsFlag(t), "-o", bins[pkg], "ringbin/"+pkg)
-		if b, err := cmd.CombinedOutput(); err != nil {
-			t.Fatalf("%v\n%s", err, b)
-		}
+	bin := filepath.Join(t.TempDir(), filepath.Base(pkg)+".test")
+	cmd := exec.CommandContext(t.Context(), "go", "test", "-c", "-vet=off", processes.TagsFlag(t), "-o", bin, "ringbin/"+pkg)
+	if b, err := cmd.CombinedOutput(); err != nil {
+		t.Fatalf("%v\n%s", err, b)
 	}
-	return bins[pkg]
+	return bin
 }
 
 // run runs a test with a bug enabled, or with none.
 func run(t *testing.T, bin string, m mutant, seed uint64) (said string, err error) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), mutantTime)
+	limit := testenv.Scale(mutantTime)
+	ctx, cancel := context.WithTimeout(t.Context(), limit)
 	defer cancel()
-	cmd := exec.CommandContext(ctx, bin, "-test.run", "^"+m.test+"$", "-test.v", "-test.timeout", mutantTime.String())
+	cmd := exec.CommandContext(ctx, bin, "-test.run", "^"+m.test+"$", "-test.v", "-test.timeout", limit.String())
 	cmd.Dir = "."
 	if m.pkg != "" {
 		cmd.Dir = filepath.Join("..", m.pkg)
