@@ -4,7 +4,7 @@ GO       ?= go
 PREFIX   ?= /usr/local
 LINT     := github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0
 FUZZTIME ?= 60s
-SEED     ?= $(shell date +%s)
+SEED     ?= $(or $(RINGBIN_CHAOS_SEED),$(shell date +%s))
 
 export GO PREFIX DESTDIR VERSION TARGETS
 
@@ -13,7 +13,7 @@ export GO PREFIX DESTDIR VERSION TARGETS
 TAGS := $(shell GO='$(GO)' sh cmd/ringbin/package/tags.sh)
 export GOFLAGS := $(strip -trimpath -tags=$(TAGS) $(GOFLAGS))
 
-.PHONY: docs dev build install dist try-install try-cluster test check race lint chaos soak matrix mutants chaos-teeth sim screens images fixtures upgrade suites bench compare fuzz clean
+.PHONY: docs dev build install dist try-install try-cluster test check race race-quick precompile lint chaos soak matrix mutants chaos-teeth sim screens images fixtures upgrade suites bench compare fuzz clean
 
 dev: build ## three nodes on loopback, with an account, a key and curl lines
 	./bin/ringbin dev --data-dir ./dev
@@ -32,7 +32,7 @@ try-install: ## the commands of docs/start/install.md, in a root directory witho
 	sh cmd/ringbin/package/try/try.sh
 
 try-cluster: ## the commands of docs/start/cluster.md and others, on machines that are network namespaces
-	RINGBIN_MACHINES=1 $(GO) test -count=1 -v -timeout 20m -run 'Machines$$' ./testcluster/manual
+	RINGBIN_MACHINES=1 $(GO) test -vet=off -count=1 -v -timeout 20m -run 'Machines$$' ./testcluster/manual
 
 # A long test skips itself unless this variable is set (see testcluster/testenv). Only `make test` omits long tests.
 export RINGBIN_TEST_LONG := 1
@@ -40,7 +40,7 @@ export RINGBIN_TEST_LONG := 1
 # Tests of clusters wait most of the time, so more tests and packages run concurrently than there are cores.
 # `make lint` vets the code. A compiler that collects its garbage less often needs a sixth less time.
 AT_ONCE   := $(shell expr $$(getconf _NPROCESSORS_ONLN) + 1)
-ALL_TESTS := $(GO) test -vet=off -toolexec 'env GOGC=300' -p $(AT_ONCE) -parallel 4 -timeout 60m
+ALL_TESTS := $(GO) test -vet=off -toolexec 'env GOGC=300' -p $(AT_ONCE) -parallel 4 -timeout 60m $(TEST_FLAGS)
 
 # go test reports packages in the order of its arguments. The small packages of storage come first, for early output.
 # The tag "quick" omits the tests of node that import api or testcluster, for which go test compiles both a second time.
@@ -61,6 +61,22 @@ check: ## all tests, quick and long
 race: ## all tests with the race detector, which makes them several times slower
 	$(ALL_TESTS) -race -p 2 -parallel $$(($(AT_ONCE) / 2)) -timeout 180m ./testcluster/... ./...
 
+# On one thread, because Go 1.26 can crash if the race detector runs the timers of a synctest bubble on two.
+RACE_PACKAGES ?= ./storage/... ./cluster/... ./node/...
+RACE_QUICK    := -race -tags=$(TAGS),quick $(RACE_PACKAGES)
+
+race-quick: export RINGBIN_TEST_LONG := 0
+race-quick: export RAPID_CHECKS ?= 20
+race-quick: ## the quick tests of RACE_PACKAGES with the race detector
+	$(ALL_TESTS) -p 2 -cpu 1 -parallel 2 $(RACE_QUICK)
+
+precompile: export GOGC := 300
+precompile: ## fills the build cache for the targets that compile with other flags or from other sources
+	$(GO) list -export ./cmd/ringbin >/dev/null
+	for release in $(RELEASES); do $(WITH_RELEASE) $$release true; done
+	$(GO) list -export -test -tags=$(TAGS),mutants ./testcluster ./cmd/ringbin ./cluster ./storage/meta ./storage/blob >/dev/null
+	$(GO) list -export -test $(RACE_QUICK) >/dev/null
+
 # The linter opens files with cgo at the path where they were compiled, which can be another clone. A compiler flag that
 # has no effect, but differs between clones, keeps only those packages from being shared.
 lint: export GOFLAGS += -gcflags=ringbin/cmd/ringbin/internal/...=-D=clone$(firstword $(shell pwd -P | cksum))
@@ -68,57 +84,60 @@ lint:
 	$(GO) run $(LINT) run ./...
 
 CHAOS_TIME ?= 60s
-CHAOS_TESTS := TestChaos$$|TestPartialFailures|TestNoElectionWithoutFault|TestStrongReads|TestRetries|TestExpiry|TestGossip|TestBridge|TestBurnRaces|TestLeaderAmong|TestClocksJump|TestRemovedNodeComes|TestUnknownNodeIsIgnored|TestEachPutIsOneVersion|TestWrongClockExpiresNoLock
+# make check skips the tests in CHAOS_ONLY or runs them briefly. It runs those in CHAOS_ALSO just as make chaos does.
+CHAOS_ONLY  := TestChaos$$|TestRetries|TestExpiry|TestGossip|TestBridge|TestLeaderAmong|TestClocksJump|TestRemovedNodeComes|TestUnknownNodeIsIgnored
+CHAOS_ALSO  := TestPartialFailures|TestNoElectionWithoutFault|TestStrongReads|TestBurnRaces|TestEachPutIsOneVersion|TestWrongClockExpiresNoLock
+CHAOS_TESTS := $(CHAOS_ONLY)$(if $(CHAOS_ALSO),|$(CHAOS_ALSO))
 
 chaos: ## faults under load for CHAOS_TIME, all checks, and a summary; the seed is printed and may be given
 	@echo "seed $(SEED)"
-	RINGBIN_CHAOS_SEED=$(SEED) RINGBIN_MISTAKES=$(or $(RINGBIN_MISTAKES),200) $(GO) test -C testcluster/mistakes -count=1 -timeout 120m
-	RINGBIN_CHAOS_SEED=$(SEED) RINGBIN_CHAOS_TIME=$(CHAOS_TIME) $(GO) test -count=1 -v -timeout 120m -run '$(CHAOS_TESTS)' ./testcluster
+	RINGBIN_CHAOS_SEED=$(SEED) RINGBIN_MISTAKES=$(or $(RINGBIN_MISTAKES),200) $(GO) test -C testcluster/mistakes -vet=off -count=1 -timeout 120m $(TEST_FLAGS)
+	RINGBIN_CHAOS_SEED=$(SEED) RINGBIN_CHAOS_TIME=$(CHAOS_TIME) $(GO) test -vet=off -count=1 -v -timeout 120m -run '$(CHAOS_TESTS)' ./testcluster
 
 SOAK_TIME ?= 20m
 
 soak: ## real processes through a year of steady load in SOAK_TIME, all checks, and a summary
 	@echo "seed $(SEED)"
-	RINGBIN_CHAOS_SEED=$(SEED) RINGBIN_SOAK_TIME=$(SOAK_TIME) $(GO) test -count=1 -v -timeout 120m -run '^TestSoak$$' ./testcluster/soak
+	RINGBIN_CHAOS_SEED=$(SEED) RINGBIN_SOAK_TIME=$(SOAK_TIME) $(GO) test -vet=off -count=1 -v -timeout 120m -run '^TestSoak$$' ./testcluster/soak
 
 matrix: ## each fault alone on leader, follower and owner, then random pairs
 	@echo "seed $(SEED)"
-	RINGBIN_CHAOS_SEED=$(SEED) RINGBIN_MATRIX=1 $(GO) test -parallel 4 -count=1 -v -timeout 180m -run TestFaultMatrix ./testcluster
+	RINGBIN_CHAOS_SEED=$(SEED) RINGBIN_MATRIX=1 $(GO) test -vet=off -parallel 4 -count=1 -v -timeout 180m -run TestFaultMatrix ./testcluster
 
 docs: ## the pages in docs/reference, from the program
-	RINGBIN_DOCS=1 $(GO) test -count=1 -run 'TestReferenceIsCurrent|TestHeaderPageIsCurrent' ./cmd/ringbin ./api
+	RINGBIN_DOCS=1 $(GO) test -vet=off -count=1 -run 'TestReferenceIsCurrent|TestHeaderPageIsCurrent' ./cmd/ringbin ./api
 
 mutants: ## deliberate bugs, enabled one by one: a test must catch each
-	$(GO) test -tags=$(TAGS),mutants -count=1 -v -timeout 180m -run TestMutants ./testcluster
+	$(GO) test -vet=off -tags=$(TAGS),mutants -count=1 -v -parallel $(AT_ONCE) -timeout 180m -run TestMutants ./testcluster
 
 chaos-teeth: mutants ## deprecated name of make mutants
 
 POWER_CUTS ?= 100
 
 sim: ## whole nodes in virtual time, with power losses, for CHAOS_TIME; and at least POWER_CUTS cuts during erasure coding
-	RINGBIN_POWER_CUTS=$(POWER_CUTS) RINGBIN_CHAOS_TIME=$(or $(CHAOS_TIME),60s) $(GO) test -count=1 -v -timeout 60m -run '^TestSim' ./testcluster
+	RINGBIN_POWER_CUTS=$(POWER_CUTS) RINGBIN_CHAOS_TIME=$(or $(CHAOS_TIME),60s) $(GO) test -vet=off -count=1 -v -timeout 60m -run '^TestSim' ./testcluster
 
 screens: ## every page in a real browser, in all sizes and schemes; pictures in testdata/screens of api/paste69/pages and api/pastewizard
-	RINGBIN_SCREENS=1 $(GO) test -count=1 -v -timeout 60m -run 'InBrowser|FitsScreens' ./api ./api/paste69/pages ./api/pastewizard
+	RINGBIN_SCREENS=1 $(GO) test -vet=off -count=1 -v -timeout 60m -run 'InBrowser|FitsScreens' ./api ./api/paste69/pages ./api/pastewizard
 
 images: ## the screenshots in docs/images
-	RINGBIN_IMAGES=1 $(GO) test -count=1 -v -run TestManualScreenshots ./api
+	RINGBIN_IMAGES=1 $(GO) test -vet=off -count=1 -v -run TestManualScreenshots ./api
 
 # The released versions that data and clients are held to: those with test data, or the one in RELEASE.
 RELEASES := $(or $(RELEASE),$(notdir $(wildcard testcluster/release/testdata/*)))
 WITH_RELEASE := GO=$(GO) sh testcluster/release/with-release.sh
 
 fixtures: ## data written by RELEASE, kept as test data: run it once for each release, see docs/internals/development.md
-	RINGBIN_FIXTURES=1 $(WITH_RELEASE) $(or $(RELEASE),$(error RELEASE=... must name a commit or tag)) $(GO) test -count=1 -v -timeout 20m -run TestMakeFixtures ./testcluster/release
+	RINGBIN_FIXTURES=1 $(WITH_RELEASE) $(or $(RELEASE),$(error RELEASE=... must name a commit or tag)) $(GO) test -vet=off -count=1 -v -timeout 20m -run TestMakeFixtures ./testcluster/release
 
 upgrade: ## nodes, dialogues, commands and programs of all releases, or of RELEASE, beside this version
 	set -e; for release in $(RELEASES); do $(WITH_RELEASE) $$release sh -ec ' \
-		$(GO) test -count=1 -v -timeout 20m -run "TestUpgrade|TestConsumer" ./testcluster/release; \
-		$(GO) test -count=1 -parallel 4 -timeout 20m -run "^TestDialogues" ./api/hashbin ./api/paste69 ./api/jsonbin ./api/pastewizard ./api/s3'; done
+		$(GO) test -vet=off -count=1 -v -timeout 20m -run "TestUpgrade|TestConsumer" ./testcluster/release; \
+		$(GO) test -vet=off -count=1 -parallel 4 -timeout 20m $(TEST_FLAGS) -run "^TestDialogues" ./api/hashbin ./api/paste69 ./api/jsonbin ./api/pastewizard ./api/s3'; done
 
 MINIO ?= $(shell command -v minio)
 
-suites: ## runs the installed S3 clients, compares S3 with the program MINIO, imports from the installed S3 servers, and runs public test suites with a clone of Ceph's s3-tests in S3_TESTS; SUBJECT runs a part, such as import
+suites: ## runs the installed S3 clients, compares S3 with the program MINIO, imports from the installed S3 servers, and runs public test suites with a clone of Ceph's s3-tests in S3_TESTS; SUBJECT runs a part, such as import, and SOURCES limits the servers
 	sh testcluster/suites/run.sh '$(MINIO)' '$(S3_TESTS)' '$(SUBJECT)'
 
 BENCH_RUNS ?= 3
@@ -135,8 +154,8 @@ compare: build ## measures ringbin beside the installed S3 servers and the progr
 
 fuzz: ## each fuzzer for FUZZTIME
 	@set -e; for p in $$($(GO) list ./...); do \
-		for f in $$($(GO) test -list '^Fuzz' $$p | grep '^Fuzz' || true); do \
-			echo "$$p $$f"; $(GO) test -run '^$$' -fuzz "^$$f\$$" -fuzztime $(FUZZTIME) $$p; \
+		for f in $$($(GO) test -vet=off -list '^Fuzz' $$p | grep '^Fuzz' || true); do \
+			echo "$$p $$f"; $(GO) test -vet=off -run '^$$' -fuzz "^$$f\$$" -fuzztime $(FUZZTIME) $$p; \
 		done; done
 
 clean:

@@ -1,6 +1,6 @@
 # Sourced by run.sh. It starts real S3 servers, and imports from each with the programs in the folder "imports".
 
-# find_sources sets SUITES_SOURCES to the installed servers, and says how to install the others.
+# find_sources sets SUITES_SOURCES to $SOURCES or else to the installed servers, and says how to install the others.
 find_sources() {
 	export SUITES_SOURCES=''
 	if ! python3 -c 'import boto3' 2>/dev/null; then
@@ -11,6 +11,7 @@ find_sources() {
 	add_source minio "$minio" "install conda-forge's minio-server, or set MINIO"
 	add_source garage garage "install conda-forge's garage"
 	add_source seaweedfs weed "install conda-forge's seaweedfs"
+	SUITES_SOURCES=${SOURCES:-$SUITES_SOURCES}
 	command -v aws >/dev/null || echo "Skipping \"aws s3 sync\" after the imports: install conda-forge's awscli."
 	command -v rclone >/dev/null || echo "Skipping \"rclone sync\" after the imports: install conda-forge's rclone."
 }

@@ -1,0 +1,84 @@
+# Reads logs with the output of "go test -v". The variable "show" chooses what it prints:
+#
+#   counts    the number of tests that passed, failed and were skipped, without subtests
+#   failures  the last lines of each test that failed, and of the log
+#   skips     the tests that ran in none of the logs, by reason, and what scripts have left out
+
+function remember(name, line) { lines[name, count[name]++ % kept] = line }
+
+function recall(name, most,    i) {
+	for (i = count[name] > most ? count[name] - most : 0; i < count[name]; i++)
+		print substr(lines[name, i % kept], 1, 500)
+}
+
+# A package's name follows the results of its tests.
+function end_package(package,    name) {
+	for (name in result) {
+		if (result[name] != "SKIP")
+			ran[package " " name] = 1
+		else
+			skipped[package " " name] = reason[name]
+		if (name !~ /\// && final[package " " name] != "FAIL" && (result[name] != "SKIP" || final[package " " name] == ""))
+			final[package " " name] = result[name]
+	}
+	split("", result)
+	for (name in count)
+		if (name != "log")
+			count[name] = 0
+	current = ""
+}
+
+BEGIN { kept = 40; failures_max = 20 }
+
+FNR == 1 { end_package("?") }
+
+# The end of the log is for what belongs to no test: the compiler, the linter, scripts and crashes.
+!/^(=== | *--- (PASS|SKIP)|ok  |\?  |PASS$|    )/ { remember("log", $0) }
+
+/^(left out|not installed): |^Skipping |^NO BROWSER/ { notes[$0] = 1 }
+
+/^=== (RUN|CONT|NAME) / { current = $3; next }
+
+/^=== PAUSE / { next }
+
+# An indented result that is not a subtest's is part of what a test has printed.
+/^--- (PASS|FAIL|SKIP): / || /^ +--- (PASS|FAIL|SKIP): [^ ]*\// {
+	result[$3] = substr($2, 1, 4)
+	if ($2 == "SKIP:") {
+		reason[$3] = count[$3] ? lines[$3, (count[$3] - 1) % kept] : ""
+		sub(/^ *([^ ]+\.go:[0-9]+: )?/, "", reason[$3])
+	}
+	if ($2 == "FAIL:" && show == "failures" && failures++ < failures_max) {
+		print
+		recall($3, kept)
+	}
+	next
+}
+
+/^(ok  |FAIL)\t/ { end_package($2); next }
+
+/^(panic|fatal error): |^WARNING: DATA RACE/ && show == "failures" && crashes++ < failures_max { print FILENAME ":" FNR ": " $0 }
+
+current != "" { remember(current, $0) }
+
+END {
+	end_package("?")
+	if (show == "failures") {
+		print "The end of " FILENAME ":"
+		recall("log", kept)
+	}
+	if (show == "counts") {
+		for (test in final)
+			total[final[test]]++
+		if (total["PASS"] + total["FAIL"] + total["SKIP"] > 0)
+			printf "%d passed, %d failed, %d skipped\n", total["PASS"], total["FAIL"], total["SKIP"]
+	}
+	if (show == "skips") {
+		for (test in skipped)
+			if (!(test in ran))
+				printf "skipped (%s): %s\n", substr(skipped[test], 1, 120), test | "sort"
+		for (note in notes)
+			print note | "sort"
+		close("sort")
+	}
+}
