@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 
 	"ringbin/cluster/layout"
 	"ringbin/cluster/peer"
@@ -145,14 +144,6 @@ func (c Coding) member(id storage.NodeID) meta.Node {
 
 // name returns the name of a member, or the id of a node that was removed.
 func (c Coding) name(id storage.NodeID) string { return cmp.Or(c.member(id).Name, string(id)) }
-
-// withNames replaces the ids of members in a text with their names.
-func (c Coding) withNames(text string) string {
-	for _, m := range c.Members {
-		text = strings.ReplaceAll(text, string(m.ID), c.name(m.ID))
-	}
-	return text
-}
 
 func (c Coding) names(ids map[storage.NodeID]bool) (names []string) {
 	for id := range ids {

@@ -31,7 +31,7 @@ func (c Coding) sumCoders(matches func(peer.CoderStatus) bool) (sum peer.CoderSt
 		if s := st.Coder; matches(s) {
 			sum.DueContents, sum.DueBytes = sum.DueContents+s.DueContents, sum.DueBytes+s.DueBytes
 			sum.RecentContents, sum.RecentBytes = sum.RecentContents+s.RecentContents, sum.RecentBytes+s.RecentBytes
-			obstacles[c.withNames(s.Obstacle)] = true
+			obstacles[s.Obstacle] = true
 		}
 	}
 	delete(obstacles, "")

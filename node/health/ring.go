@@ -184,7 +184,7 @@ func (c Coding) DescribeRebalanceObstacles(next *storage.Ring) string {
 		case !responds && c.receivesContent(next, n):
 			named = append(named, c.name(n.ID)+" is not responding")
 		case st.MoveFault != "":
-			named = append(named, fmt.Sprintf("%s cannot fetch %s: %s", c.name(n.ID), formatBytes(st.MoveBytes), c.withNames(st.MoveFault)))
+			named = append(named, fmt.Sprintf("%s cannot fetch %s: %s", c.name(n.ID), formatBytes(st.MoveBytes), st.MoveFault))
 		}
 	}
 	slices.Sort(named)

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"strings"
 	"sync/atomic"
 	"time"
 
@@ -55,17 +54,15 @@ func (l *rebalanceLeft) finishPass(err error) {
 		l.fault.Store(nil)
 		return
 	}
-	l.fault.Store(new(DescribeFailure(err)))
-}
-
-// DescribeFailure returns the cause for which blobs could not be read or stored, for an operator. It omits all but the
-// first of several errors.
-func DescribeFailure(err error) string {
-	if storage.KindOf(err) == storage.KindFull {
-		return "there is not enough free space"
+	cause := "reading or storing it failed, see its log"
+	switch storage.KindOf(err) {
+	case storage.KindFull:
+		cause = "there is not enough free space"
+	case storage.KindUnavailable, storage.KindUnknown:
+		cause = "a node or a drive that it needs is unavailable"
+	default:
 	}
-	first, _, _ := strings.Cut(err.Error(), "\n")
-	return first
+	l.fault.Store(&cause)
 }
 
 func (l *rebalanceLeft) add(cid storage.CID, n int64) {
