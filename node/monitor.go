@@ -383,7 +383,11 @@ func (mon *monitor) downMembers(statuses map[storage.NodeID]peer.Status) []healt
 			ID: string(m.ID), Name: m.Name, RPC: m.RPC, Since: since.UTC().Truncate(time.Second), OtherSecret: mon.unreachable.HadOtherSecret(m.ID),
 			HasShards: len(coding.Schemes()) > 0 && coding.Ring.CountShards(m.ID) > 0, StrandedDrives: health.FindStrandedDrives(m.ID, statuses),
 		}
-		if responding > voters/2 && !is.OtherSecret && len(is.StrandedDrives) == 0 {
+		successor := mon.fsm.Replacements()[m.ID]
+		if _, runs := statuses[successor]; runs {
+			is.ReplacedBy = string(successor)
+		}
+		if responding > voters/2 && !is.OtherSecret && is.ReplacedBy == "" && len(is.StrandedDrives) == 0 {
 			is.Replace, is.Removable = replacementShellCommand(m, members, join, withDrives), removable
 		}
 		down = append(down, is)

@@ -117,6 +117,9 @@ func TestReplacementKeepsTheLastShards(t *testing.T) {
 				c.WaitFor("a ring with the new node", func() bool { m, _ := row(c.Cluster, 0, c.ID(3)); return m.Shards > 0 })
 				time.Sleep(20 * time.Second) // in which the leader could remove the old one
 				stays(c.t, c.Cluster, 0, old, "although coded content needs its shards")
+				if m, _ := row(c.Cluster, 0, old); m.Replace != "" {
+					c.t.Errorf("the status advises a second replacement: %s", m.Replace)
+				}
 				end(c, old)
 				c.WaitConverged()
 				c.readEverywhere()

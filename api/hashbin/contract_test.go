@@ -23,7 +23,7 @@ func TestDocument(t *testing.T) {
 		"LifecycleRule.expire_date", "LifecycleRule.noncurrent_days", "LifecycleRule.noncurrent_kept", "LifecycleRule.remove_delete_markers", "LifecycleRule.abort_upload_days",
 		"Member.no_content", "Cluster.zones", "Cluster.capacity",
 		"Cluster.coding", "Coding.margin", "Coding.any_lost", "Coding.obstacle", "SettingsPlan.erasure_coding", "SettingsPlan.encryption",
-		"Member.shards", "Member.shard_bytes", "Member.removal_cost", "DownMember.has_shards", "DownMember.stranded_drives",
+		"Member.shards", "Member.shard_bytes", "Member.removal_cost", "DownMember.has_shards", "DownMember.replaced_by", "DownMember.stranded_drives",
 		"Cluster.findings", "Finding.count", "Finding.since", "Finding.members", "DownMember.removable", "DownMember.secret_differs",
 		"Member.drives", "Member.data_dir_free_bytes", "Member.data_dir_total_bytes", "Drive.id", "Drive.reason", "Drive.unlisted", "Drive.scrubbed",
 		"Drive.conflict", "Drive.displaced", "Drive.protected_for", "Drive.unreadable", "Drive.unreadable_cause",

@@ -3670,7 +3670,7 @@ components:
         name: {type: string}
         rpc: {type: string}
         since: {type: string, format: date-time}
-        replace: {type: string, description: "The command that starts a new node in its place; empty if no node can join now"}
+        replace: {type: string, description: "The command that starts a new node in its place; empty if no node can join now, or one is replacing it"}
         removable: {type: boolean, description: "Present if the other members can store all replicas, protect coded content and survive another failure"}
         stranded_drives:
           type: array
@@ -3682,6 +3682,7 @@ components:
             properties:
               node: {type: string, description: Name of the running member}
               path: {type: string}
+        replaced_by: {type: string, description: "Present if a running member is taking its place: the id of that member"}
         has_shards: {type: boolean, description: "Present if it owns shards of coded content"}
         secret_differs: {type: boolean, description: "Present if it had another cluster secret when it was last reached"}
     Zone:

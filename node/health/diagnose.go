@@ -1,6 +1,7 @@
 package health
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -38,6 +39,7 @@ func Diagnose(reasons []Reason) []Finding {
 			findings[i].Since = &r.Since
 		}
 		adaptAdvice(&findings[i], reasons)
+		adviseSuccessors(&findings[i], reasons)
 		adviseTakeOver(&findings[i], reasons)
 	}
 	return findings
@@ -142,7 +144,7 @@ func (m DownMember) ReplacementAdvice() string {
 // RemovalAdvice says what the removal of the member would do, for an operator who is about to remove it.
 func (m DownMember) RemovalAdvice() string {
 	const final = "A removed member cannot return, so remove it only if it is permanently lost. "
-	if advice := m.TakeOverAdvice(); advice != "" {
+	if advice := cmp.Or(m.TakeOverAdvice(), m.successorAdvice()); advice != "" {
 		return advice
 	}
 	if m.Removable {

@@ -122,6 +122,8 @@ type DownMember struct {
 	Removable bool `json:"removable,omitempty"`
 	// HasShards is set if the member owns shards of coded content.
 	HasShards bool `json:"has_shards,omitempty"`
+	// ReplacedBy is the id of the running member that is taking its place. Replace and Removable are then not set.
+	ReplacedBy string `json:"replaced_by,omitempty"`
 	// OtherSecret is set if the member had another cluster secret when it was last reached.
 	OtherSecret bool `json:"secret_differs,omitempty"`
 	// StrandedDrives are its drives that running members have. While there are any, Replace and Removable are not set.
