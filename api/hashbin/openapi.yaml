@@ -3753,7 +3753,7 @@ components:
         erasure_coding:
           type: object
           description: The effect on content of 2 MiB and more. Absent if the scheme stays the same
-          required: [from, to, contents, bytes, before, after, summary, warnings]
+          required: [from, to, contents, bytes, before, after, peak_bytes, summary, warnings]
           additionalProperties: false
           properties:
             from: {type: string, enum: ["off", "4+2", "3+3"]}
