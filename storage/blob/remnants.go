@@ -106,32 +106,6 @@ func (s *Store) partlyIndexedDrives() []*drive.Drive {
 	return append(drives, s.drives.spareDrives()...)
 }
 
-// ForEachShard calls `each` at least once for every shard that is indexed as good, or whose file may lack an index row.
-func (s *Store) ForEachShard(ctx context.Context, each func(storage.CID)) error {
-	for _, d := range s.partlyIndexedDrives() {
-		err := s.forEachFile(ctx, d, func(name storage.CID) error {
-			if name.IsShard() {
-				each(name)
-			}
-			return nil
-		})
-		if err != nil && d.Err() == nil { // a drive that fails has no shards to offer
-			return err
-		}
-	}
-	for after := beforeShards; ; {
-		page, err := s.List(&after, s.opts.pageSize)
-		for _, info := range page {
-			if after = info.CID; !info.Corrupt {
-				each(info.CID)
-			}
-		}
-		if err = errors.Join(err, ctx.Err()); err != nil || len(page) < s.opts.pageSize {
-			return err
-		}
-	}
-}
-
 // findRemnantFiles returns the files of each content on the drives that the index does not describe completely.
 func (s *Store) findRemnantFiles(ctx context.Context, contents []storage.CID) ([][]storage.CID, error) {
 	byDirectory := map[int][]int{}
