@@ -288,6 +288,22 @@ func TestGracePeriodOfAnAccountIsNotCutShort(t *testing.T) {
 	}
 }
 
+// TestDowntimePostponesAPurge lets the date pass the end of the grace period while the cluster is off. It uses only
+// commands, so the logs of a release have this rule.
+func TestDowntimePostponesAPurge(t *testing.T) {
+	t.Parallel()
+	const graceDays = 10 // longer than the cluster takes to trust the new date
+	w := newDeletionWorld(t)
+	w.must(SetSettings{Patch: SettingsPatch{DeletionGraceSeconds: new(int64(graceDays * dayMillis / 1000))}})
+	w.must(DeleteAccount{ID: "ann"})
+	w.ahead = 30 * dayMillis
+	for day := 1; day <= graceDays; day++ {
+		w.wait(dayMillis)
+		w.must(Sweep{Limit: sweepMax})
+		equal(t, fmt.Sprint("removal started on day ", day), w.account("ann").Deletion.Started, day == graceDays)
+	}
+}
+
 func TestPurgeStepsAreBounded(t *testing.T) {
 	t.Parallel()
 	const objects = 400

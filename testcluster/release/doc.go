@@ -2,7 +2,8 @@
 // program wrote, and upgrade clusters of released nodes one node at a time.
 //
 // The data is in testdata, one folder per release. A folder also has the dialogues that created the
-// data (fill and fill-*) and the dialogues that check the data as clients see it (all others).
+// data (fill*, source and source-late) and the dialogues that check the data as clients see it (all others).
+// Since 1.2.0, its subfolder cluster has the same for three nodes with coded content.
 // Package dialogue describes their format. "make fixtures RELEASE=..." writes the data.
 // A folder is never changed after the version that wrote it is released.
 package release

@@ -11,6 +11,19 @@ import (
 	"ringbin/storage/meta"
 )
 
+const encryptionHeader = "X-Amz-Server-Side-Encryption"
+
+// clientKeyHeaders returns the headers of a request with SSE-C.
+func clientKeyHeaders() map[string]string {
+	key := bytes.Repeat([]byte{7}, 32)
+	sum := md5.Sum(key)
+	return map[string]string{
+		encryptionHeader + "-Customer-Algorithm": "AES256",
+		encryptionHeader + "-Customer-Key":       base64.StdEncoding.EncodeToString(key),
+		encryptionHeader + "-Customer-Key-Md5":   base64.StdEncoding.EncodeToString(sum[:]),
+	}
+}
+
 // encryptionAfterUpgrade replaces released nodes one by one. Both modes of encryption must be refused until the last one
 // is replaced, because a released node would drop an object's key.
 func encryptionAfterUpgrade(t *testing.T, old, now string) {
@@ -23,13 +36,8 @@ func encryptionAfterUpgrade(t *testing.T, old, now string) {
 	if err := l.makeBucket(); err != nil {
 		t.Fatal(err)
 	}
-	const text, prefix, turnOn = "the plaintext", "X-Amz-Server-Side-Encryption", `{"s3":{"encryption":"requested"}}`
-	key := bytes.Repeat([]byte{7}, 32)
-	sum := md5.Sum(key)
-	clientKey := map[string]string{
-		prefix + "-Customer-Algorithm": "AES256", prefix + "-Customer-Key": base64.StdEncoding.EncodeToString(key),
-		prefix + "-Customer-Key-Md5": base64.StdEncoding.EncodeToString(sum[:]),
-	}
+	const text, turnOn = "the plaintext", `{"s3":{"encryption":"requested"}}`
+	clientKey := clientKeyHeaders()
 	send := func(through int, method, path string, header map[string]string, status int) (body string) {
 		t.Helper()
 		q := l.objects.put(path, "")
@@ -59,7 +67,7 @@ func encryptionAfterUpgrade(t *testing.T, old, now string) {
 	p.WaitFor("the newest cluster level", func() bool { return level(p, 0) == uint64(meta.LevelNewest) })
 	p.Clients().Configure(0, turnOn)
 	send(0, http.MethodPut, "/c", clientKey, http.StatusOK)
-	send(0, http.MethodPut, "/s3", map[string]string{prefix: "AES256"}, http.StatusOK)
+	send(0, http.MethodPut, "/s3", map[string]string{encryptionHeader: "AES256"}, http.StatusOK)
 	for i := range p.Len() {
 		send(i, http.MethodGet, "/c", nil, http.StatusBadRequest)
 		if c, s3 := send(i, http.MethodGet, "/c", clientKey, http.StatusOK), send(i, http.MethodGet, "/s3", nil, http.StatusOK); c != text || s3 != text {

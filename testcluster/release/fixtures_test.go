@@ -41,6 +41,9 @@ const s3Domain = "s3.example"
 //   - NAME-encrypted, an encrypted backup (since 1.0.0)
 //   - NAME-export, the directory that "account export" writes (since 1.0.0)
 //   - NAME-moving, NAME-drives and NAME-removing, the member's data directory with two drives (since 1.1.0); see [driveStages]
+//   - NAME-source, the data directory of the server from which a bucket was imported (since 1.2.0)
+//
+// A fixture with [fixture.Members] has the archives of [clusterStages] instead.
 type fixture struct {
 	Time   time.Time         // time at which its nodes stopped; tests set their clocks to it
 	Secret string            // the cluster's secret
@@ -50,13 +53,22 @@ type fixture struct {
 	Level     meta.Level // the cluster level; 0: the release is older than 1.1.0
 	BackupKey string     // key of the encrypted backup; "": the fixture has none
 
+	OldSecret    string   `json:",omitempty"` // the secret that Secret has replaced
+	SourceSecret string   `json:",omitempty"` // the secret of the source of the import; "": the fixture has none
+	Members      []string `json:",omitempty"` // RPC addresses, if the fixture has several nodes
+
 	path string // common beginning of the archives' paths
 }
 
 // fixtures returns the fixtures of all releases, by RELEASE/NAME.
 func fixtures(t *testing.T) map[string]*fixture {
 	t.Helper()
-	files, err := filepath.Glob("testdata/*/*.json")
+	return loadFixtures(t, "testdata/*/*.json")
+}
+
+func loadFixtures(t *testing.T, pattern string) map[string]*fixture {
+	t.Helper()
+	files, err := filepath.Glob(pattern)
 	if err != nil || len(files) == 0 {
 		t.Fatal(err, files)
 	}
@@ -204,7 +216,7 @@ func (f *fixture) restore(t *testing.T, archive string, access backup.Access) st
 	if err != nil || len(v.Problems) > 0 {
 		t.Fatalf("the backup: %v %q", err, v.Problems)
 	}
-	r, err := backup.Restore(t.Context(), backup.RestoreOptions{Dir: saved, Access: access, DataDir: dir})
+	r, err := backup.Restore(t.Context(), backup.RestoreOptions{Dir: saved, Access: access, DataDir: dir, Secret: []byte(f.Secret)})
 	if err != nil || len(r.Lost) > 0 || r.Blobs == 0 {
 		t.Fatalf("restored %+v: %v", r, err)
 	}

@@ -57,11 +57,13 @@ type kept struct {
 	path string
 	cid  storage.CID
 	s3   s3Key // of an object in a bucket; zero: anybody can read the path
+
+	header map[string]string // the client's key, for SSE-C
 }
 
 // read returns the request that reads the content.
 func (k kept) read() request {
-	return request{method: http.MethodGet, path: k.path, key: k.s3.Key, s3: k.s3.ID}
+	return request{method: http.MethodGet, path: k.path, key: k.s3.Key, s3: k.s3.ID, header: k.header}
 }
 
 type span struct{ from, to time.Time }

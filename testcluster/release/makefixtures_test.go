@@ -48,6 +48,10 @@ func TestMakeFixtures(t *testing.T) {
 			f.make(t, kind)
 		})
 	}
+	t.Run("cluster", func(t *testing.T) {
+		f := &fixture{Vars: map[string]string{}, path: filepath.Join(folder, "cluster", "nodes")}
+		f.makeCluster(t)
+	})
 }
 
 // keepLogs runs the release's own tests of the metadata, and keeps their logs for later versions.
@@ -83,10 +87,11 @@ func (f *fixture) make(t *testing.T, raftLog string) {
 	const condemnedWithin = 4 * time.Second // the grace that fill sets; after it, the table of condemned content has rows, which the released API does not show
 	time.Sleep(condemnedWithin)
 	data.RunFile(t, r, f.script("fill-late"), f.Vars)
+	f.importBucket(t, p)
 	f.keepResponses(t, p)
 	p.Stop(0) // stopping writes its usage counters to the log
-	p.Start(0)
-	p.WaitReady()
+	f.rotateSecret(t, p)
+	data.RunFile(t, r, f.script("fill-rotated"), f.Vars)
 	f.Level = meta.Level(level(p, 0))
 
 	work := t.TempDir()
@@ -98,26 +103,16 @@ func (f *fixture) make(t *testing.T, raftLog string) {
 		writeArchive(t, encrypted, f.archive("encrypted"))
 	}
 	data.RunFile(t, r, f.script("fill-large"), f.Vars)
-	delete(f.Vars, "OPERATOR") // derived from the secret
-	delete(f.Vars, "N")
 	f.members(t, p)
 	run(t, releasedBin, "backup", "create", backup, "--url", url, "--cluster-secret-file", secret)
-	run(t, releasedBin, "backup", "restore", backup, "--data-dir", restored)
+	run(t, releasedBin, "backup", "restore", backup, "--data-dir", restored, "--cluster-secret-file", secret)
 	p.Stop(0)
 	f.countRows(t, dir)
 	writeArchive(t, dir, f.archive("data"))
 	writeArchive(t, backup, f.archive("backup"))
 	writeArchive(t, restored, f.archive("restored"))
 	f.keepDrives(t, p, machine)
-	f.Time = time.Now().UTC().Truncate(time.Second)
-	f.Vars["FILLED"] = f.Time.Add(-time.Second).Format("2006-01-02+15:04:05") // later log entries come from tests
-	b, err := json.MarshalIndent(f, "", "\t")
-	if err == nil {
-		err = os.WriteFile(f.path+".json", append(b, '\n'), 0o600)
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	f.save(t)
 
 	// The released program itself must pass the recorded requests and answers that
 	// later versions are tested with.
@@ -132,17 +127,39 @@ func (f *fixture) make(t *testing.T, raftLog string) {
 	})
 }
 
+// save writes the description of a fixture whose nodes have stopped.
+func (f *fixture) save(t *testing.T) {
+	t.Helper()
+	delete(f.Vars, "OPERATOR") // derived from the secret
+	delete(f.Vars, "N")
+	f.Time = time.Now().UTC().Truncate(time.Second)
+	f.Vars["FILLED"] = f.Time.Add(-time.Second).Format("2006-01-02+15:04:05") // later log entries come from tests
+	b, err := json.MarshalIndent(f, "", "\t")
+	if err == nil {
+		err = os.WriteFile(f.path+".json", append(b, '\n'), 0o600)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
 func attach(p *testcluster.Processes, i int) *dialogue.Fixture {
 	return data.Attach(dialogue.Process{HTTP: p.Addr(i), Admin: p.Admin(i), Operator: p.OperatorToken(), Log: func() string { return p.LogText(i) }})
 }
 
-// run runs a command of a program, without the developer's variables and stored logins. It returns the standard output.
+// cleanEnvironment returns an environment without the developer's variables and stored logins.
+func cleanEnvironment(t *testing.T) []string {
+	t.Helper()
+	home := t.TempDir()
+	return []string{"HOME=" + home, "TMPDIR=" + home}
+}
+
+// run runs a command of a program in a clean environment. It returns the standard output.
 func run(t *testing.T, bin string, args ...string) string {
 	t.Helper()
 	var stderr strings.Builder
 	cmd := exec.CommandContext(t.Context(), bin, args...)
-	home := t.TempDir()
-	cmd.Env, cmd.Stderr = []string{"HOME=" + home, "TMPDIR=" + home}, &stderr
+	cmd.Env, cmd.Stderr = cleanEnvironment(t), &stderr
 	out, err := cmd.Output()
 	if err != nil {
 		t.Fatalf("%q: %v\n%s%s", args, err, out, &stderr)
@@ -181,7 +198,11 @@ func repeat(s string, n int) string { return string(slices.Repeat([]byte(s), n))
 // no content, one is leaving, and one is dead and about to be replaced.
 func (f *fixture) members(t *testing.T, p *testcluster.Processes) {
 	t.Helper()
-	removed := p.Join(releasedBin)
+	secret := tempFile(t, f.bothSecrets())
+	join := func(flags ...string) int {
+		return p.Join(releasedBin, append(flags, "--cluster-secret-file", secret)...)
+	}
+	removed := join()
 	p.WaitFor("a member to remove", func() bool { return p.Ready(removed) })
 	id := f.member(t, p, "n1", "")
 	p.Kill(removed)
@@ -190,8 +211,8 @@ func (f *fixture) members(t *testing.T, p *testcluster.Processes) {
 		s, err := p.Status(0)
 		return err == nil && len(s.Nodes) == 1
 	})
-	leaving, dead := p.Join(releasedBin, "--name", "n1"), p.Join(releasedBin, "--name", "n2")
-	witness := p.Join(releasedBin, "--name", "n3", "--no-content", "--zone", "attic")
+	leaving, dead := join("--name", "n1"), join("--name", "n2")
+	witness := join("--name", "n3", "--no-content", "--zone", "attic")
 	p.WaitFor("three nodes with all copies", func() bool {
 		s, err := p.Status(0)
 		return err == nil && s.R == 3 && s.NextRing == 0 && p.Ready(leaving) && p.Ready(dead) && p.Ready(witness)
@@ -199,7 +220,7 @@ func (f *fixture) members(t *testing.T, p *testcluster.Processes) {
 	f.Vars["LEAVING"], f.Vars["DEAD"] = f.member(t, p, "n1", ""), f.member(t, p, "n2", "")
 	f.Vars["WITNESS"] = f.member(t, p, "n3", "")
 	p.Kill(dead)
-	replacement := p.Join(releasedBin, "--name", "n2", "--replace", "n2", "--advertise-host", "127.0.0.2") // where it does not answer, so it can't take over
+	replacement := join("--name", "n2", "--replace", "n2", "--advertise-host", "127.0.0.2") // where it does not answer, so it can't take over
 	f.Vars["HEIR"] = f.member(t, p, "n2", f.Vars["DEAD"])
 	p.Kill(replacement)
 	a, err := p.Client(0, p.OperatorToken()).Do("POST", "/api/admin/cluster/nodes/"+f.Vars["LEAVING"]+"/leave", nil, strings.NewReader(`{"force": true}`))

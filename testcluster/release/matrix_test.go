@@ -89,7 +89,7 @@ func TestUpgradeMatrix(t *testing.T) {
 		m.p.Replace(i, now)
 		m.p.WaitReady()
 		if i == m.p.Len()-1 {
-			m.waitForLevel()
+			waitForLevel(m.p)
 		}
 		m.compare(stage, before, m.run(stage))
 	}
@@ -102,7 +102,7 @@ func startMatrix(t *testing.T) *matrix {
 		Args: func(int) []string { return []string{"--s3-domain", s3Domain} },
 	})
 	t.Cleanup(m.transport.CloseIdleConnections)
-	m.level = m.waitForLevel()
+	m.level = waitForLevel(m.p)
 	m.p.Clients().Configure(0, `{"rate_limit_ip_per_minute": 0, "rate_limit_key_per_minute": 0}`)
 	m.createBuckets(m.createKeys())
 	if m.level >= meta.Level3 {
@@ -123,15 +123,6 @@ func startMatrix(t *testing.T) *matrix {
 		t.FailNow()
 	}
 	return m
-}
-
-// waitForLevel waits until the cluster has the highest level that node 0 knows, and returns it.
-func (m *matrix) waitForLevel() meta.Level {
-	m.p.WaitFor("the cluster level of the program", func() bool {
-		s, err := m.p.Status(0)
-		return err == nil && s.Level == s.Newest
-	})
-	return meta.Level(level(m.p, 0))
 }
 
 // send sends a request such as "PUT /bucket". A key without an id is a bearer token. `header` has names and values in turn.

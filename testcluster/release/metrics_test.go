@@ -94,26 +94,32 @@ func releasedManual(t *testing.T) string {
 	return string(all)
 }
 
+// adminGet returns the body of a successful response from an admin port.
+func adminGet(t *testing.T, addr, path string) string {
+	t.Helper()
+	req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://"+addr+path, http.NoBody)
+	if err != nil {
+		t.Fatal(err)
+	}
+	resp, err := (&http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: patience}).Do(req)
+	if err != nil {
+		t.Fatal(err)
+	}
+	text, err := io.ReadAll(resp.Body)
+	if err := errors.Join(err, resp.Body.Close()); err != nil || resp.StatusCode != http.StatusOK {
+		t.Fatalf("GET %s: %s, %v: %s", path, resp.Status, err, text)
+	}
+	return string(text)
+}
+
 // scrape returns the metrics of node 0 by name. It uploads first, because some metrics exist only after a request.
 func scrape(t *testing.T, p *testcluster.Processes) map[string]*family {
 	t.Helper()
 	if _, _, err := p.Client(0, p.Account(openingCents)).Put(bytes.Repeat([]byte("metrics "), 20), 30); err != nil {
 		t.Fatal(err)
 	}
-	req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://"+p.Admin(0)+"/metrics", http.NoBody)
-	if err != nil {
-		t.Fatal(err)
-	}
-	resp, err := (&http.Client{Transport: p.Transport(), Timeout: patience}).Do(req)
-	if err != nil {
-		t.Fatal(err)
-	}
-	text, err := io.ReadAll(resp.Body)
-	if err := errors.Join(err, resp.Body.Close()); err != nil || resp.StatusCode != http.StatusOK {
-		t.Fatalf("GET /metrics: %s, %v", resp.Status, err)
-	}
 	all, current := map[string]*family{}, &family{labels: map[string]bool{}}
-	for line := range strings.Lines(string(text)) {
+	for line := range strings.Lines(adminGet(t, p.Admin(0), "/metrics")) {
 		if rest, ok := strings.CutPrefix(line, "# TYPE "); ok {
 			name, kind, _ := strings.Cut(strings.TrimSpace(rest), " ")
 			current = &family{kind: kind, labels: map[string]bool{}}

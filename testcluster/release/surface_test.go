@@ -25,10 +25,11 @@ import (
 var promised = map[string][]string{
 	"ringbin/testcluster":  nil,
 	"ringbin/storage":      {"CID", "ParseCID", "SumCID"},
-	"ringbin/node":         {"Config", "SMTPConfig", "BackupSchedule", "Network", "Handlers", "Open", "Node", "ErrReopen"},
+	"ringbin/node":         {"Config", "SMTPConfig", "BackupSchedule", "InitConfig", "Network", "Handlers", "Open", "Node", "ErrReopen"},
 	"ringbin/node/openid":  {"Config", "FirstRefuse", "FirstMatch", "FirstCreate"}, // for node.Config.OIDC
 	"ringbin/node/offline": {"Access"},                                             // its former path
 	"ringbin/node/backup":  {"Access"},                                             // for node.Config.Backup
+	"ringbin/node/audit":   {"Log", "New"},                                         // for node.Config.AuditLog
 	"ringbin/api":          {"New"},
 }
 

@@ -28,8 +28,12 @@ func TestUpgrade(t *testing.T) {
 	}
 	now := testcluster.Build(t)
 	t.Run("node by node", func(t *testing.T) { nodeByNode(t, releasedBin, now) })
-	t.Run("coding", func(t *testing.T) { codingAfterUpgrade(t, releasedBin, now) })
-	t.Run("encryption", func(t *testing.T) { encryptionAfterUpgrade(t, releasedBin, now) })
+	if releaseHasCoding() {
+		t.Run("coded and encrypted", func(t *testing.T) { codedDuringUpgrade(t, releasedBin, now) })
+	} else {
+		t.Run("coding", func(t *testing.T) { codingAfterUpgrade(t, releasedBin, now) })
+		t.Run("encryption", func(t *testing.T) { encryptionAfterUpgrade(t, releasedBin, now) })
+	}
 	t.Run("join", func(t *testing.T) { joinReleased(t, releasedBin, now) })
 	t.Run("metrics", func(t *testing.T) { metricsStay(t, releasedBin, now) })
 	t.Run("commands", func(t *testing.T) { commandsStay(t, releasedBin, now) })
@@ -162,6 +166,15 @@ func rollBack(t *testing.T, l *load, i int, old string) {
 func level(p *testcluster.Processes, i int) uint64 {
 	s, _ := p.Status(i) // callers wait for a level, or check an upper bound
 	return s.Level
+}
+
+// waitForLevel waits until the cluster has the highest level that node 0 knows, and returns it.
+func waitForLevel(p *testcluster.Processes) meta.Level {
+	p.WaitFor("the cluster level of the program", func() bool {
+		s, err := p.Status(0)
+		return err == nil && s.Level == s.Newest
+	})
+	return meta.Level(level(p, 0))
 }
 
 // restartAll stops the converged cluster, runs fsck on each directory, and starts all nodes again. Some damage shows
