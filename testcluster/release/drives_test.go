@@ -5,7 +5,6 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
-	"strings"
 	"testing"
 	"time"
 
@@ -32,15 +31,12 @@ func newDrive(t *testing.T) string {
 	return path
 }
 
-// TestUpgradeMovesFixturesToDrives opens the data of each release with two drives. All large blobs must move there,
+// TestFixturesMoveToDrives opens the data of each release with two drives. All large blobs must move there,
 // and a restarted node must read them from there.
-func TestUpgradeMovesFixturesToDrives(t *testing.T) {
+func TestFixturesMoveToDrives(t *testing.T) {
 	testenv.Long(t)
 	t.Parallel()
 	for name, f := range fixtures(t) {
-		if !strings.HasPrefix(name, releasedName) { // make upgrade runs this test once for each release
-			continue
-		}
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			dir, drives := extractArchive(t, f.archive("data")), []string{newDrive(t), newDrive(t)}

@@ -175,8 +175,8 @@ func (s *surface) list(vars *types.Tuple, variadic bool) []string {
 }
 
 // TestConsumer compiles programs that were written for released versions. If "make
-// upgrade" runs it, it instead runs the tests of the program for that release. Each
-// program is a module of its own.
+// upgrade" runs it, it instead runs the tests of the program for that release, unless a later one
+// has them too. Each program is a module of its own.
 func TestConsumer(t *testing.T) {
 	testenv.Long(t)
 	root, err := filepath.Abs("../..")
@@ -190,6 +190,10 @@ func TestConsumer(t *testing.T) {
 	for _, program := range programs {
 		release := filepath.Base(filepath.Dir(program))
 		if releasedBin != "" && release != releasedName {
+			continue
+		}
+		if later := continuation(t, program, programs); releasedBin != "" && later != "" {
+			t.Logf("the tests of %s run as a part of %s", program, later)
 			continue
 		}
 		t.Run(release, func(t *testing.T) {
@@ -214,6 +218,26 @@ func TestConsumer(t *testing.T) {
 			command(t, dir, "test", "-mod=mod", "-count=1", "-timeout", "5m", ".")
 		})
 	}
+}
+
+// continuation returns a program that has all tests of the given one and more, or "".
+func continuation(t *testing.T, program string, all []string) string {
+	t.Helper()
+	tests := func(program string) string {
+		b, err := os.ReadFile(filepath.Join(program, "consumer_test.go"))
+		_, code, found := strings.Cut(string(b), "\n)\n") // after the imports
+		if err != nil || !found {
+			t.Fatalf("the tests of %s: %v", program, err)
+		}
+		return code
+	}
+	own := tests(program)
+	for _, other := range all {
+		if more := tests(other); len(more) > len(own) && strings.HasPrefix(more, own) {
+			return other
+		}
+	}
+	return ""
 }
 
 func command(t *testing.T, dir string, args ...string) {
