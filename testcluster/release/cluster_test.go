@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
-	"math/rand/v2"
 	"net"
 	"net/http"
 	"path/filepath"
@@ -186,7 +185,7 @@ func (n memberNetwork) Listen(ctx context.Context, network, addr string) (net.Li
 // openMembers starts some nodes of a cluster, and returns once they are ready. They run until the test ends.
 func (f *fixture) openMembers(t *testing.T, root string, members []int, configure func(*node.Config)) (nodes []*node.Node) {
 	t.Helper()
-	network := simnet.New(rand.New(rand.NewPCG(1, 2))) // the seed only varies delays below a millisecond
+	network := simnet.New(testenv.Rand(t))
 	for _, i := range members {
 		log := &dialogue.LogBuffer{}
 		cfg := node.Config{
@@ -200,7 +199,7 @@ func (f *fixture) openMembers(t *testing.T, root string, members []int, configur
 			t.Fatal(err)
 		}
 		t.Cleanup(func() {
-			ctx, cancel := context.WithTimeout(context.Background(), codingWait)
+			ctx, cancel := context.WithTimeout(context.Background(), testenv.Scale(codingWait))
 			defer cancel()
 			if err := n.Close(ctx); err != nil {
 				t.Error(err)
@@ -211,7 +210,7 @@ func (f *fixture) openMembers(t *testing.T, root string, members []int, configur
 		})
 		nodes = append(nodes, n)
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), codingWait)
+	ctx, cancel := context.WithTimeout(t.Context(), testenv.Scale(codingWait))
 	defer cancel()
 	for _, n := range nodes {
 		if err := n.WaitReady(ctx); err != nil {

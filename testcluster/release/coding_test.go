@@ -51,7 +51,7 @@ func codedDuringUpgrade(t *testing.T, old, now string) {
 	t.Helper()
 	p, _ := startReleased(t, old)
 	waitForLevel(p)
-	l := &load{p: p}
+	l := newLoad(t, p)
 	if err := l.makeBucket(); err != nil {
 		t.Fatal(err)
 	}

@@ -32,7 +32,7 @@ func encryptionAfterUpgrade(t *testing.T, old, now string) {
 		t.Skip("the release has no S3")
 	}
 	p, _ := startReleased(t, old)
-	l := &load{p: p}
+	l := newLoad(t, p)
 	if err := l.makeBucket(); err != nil {
 		t.Fatal(err)
 	}

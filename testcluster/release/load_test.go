@@ -16,6 +16,7 @@ import (
 
 	"ringbin/storage"
 	"ringbin/testcluster"
+	"ringbin/testcluster/testenv"
 )
 
 // Timeouts and sizes of the load.
@@ -41,6 +42,7 @@ type load struct {
 	objects s3Key // of the account with a bucket
 
 	mu      sync.Mutex // protects the fields below
+	rng     *rand.Rand
 	kept    []kept
 	spent   map[string]int64   // charges in cents, by API key
 	bins    map[string]request // the last write to each bin, by its path
@@ -68,9 +70,23 @@ func (k kept) read() request {
 
 type span struct{ from, to time.Time }
 
+// newLoad returns a load without running clients.
+func newLoad(t *testing.T, p *testcluster.Processes) *load {
+	t.Helper()
+	return &load{p: p, stop: make(chan struct{}), rng: testenv.Rand(t), spent: map[string]int64{}, bins: map[string]request{}}
+}
+
+// draw returns a random number below n.
+func (l *load) draw(n int) int {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.rng.IntN(n)
+}
+
 // startLoad starts clients for every API that stores data.
-func startLoad(p *testcluster.Processes) *load {
-	l := &load{p: p, stop: make(chan struct{}), spent: map[string]int64{}, bins: map[string]request{}}
+func startLoad(t *testing.T, p *testcluster.Processes) *load {
+	t.Helper()
+	l := newLoad(t, p)
 	pasteKey, master := p.PasteKey(), p.MasterKey()
 	for range 2 {
 		key := p.Account(openingCents)
@@ -93,7 +109,7 @@ func (l *load) repeat(turn func() error) {
 			select {
 			case <-l.stop:
 				return nil
-			case <-time.After(rand.N(pauseMax)):
+			case <-time.After(time.Duration(l.draw(int(pauseMax)))):
 			}
 			if err := turn(); err != nil {
 				return err
@@ -137,7 +153,7 @@ var errAway = errors.New("no answer")
 func (l *load) once(node int, q request) (testcluster.Answer, error) {
 	c := l.p.Client(node, q.key)
 	c.KeyID = q.s3
-	c.Patience = patience
+	c.Patience = testenv.Scale(patience)
 	a, err := c.Do(q.method, q.path, q.header, strings.NewReader(q.body))
 	if err != nil {
 		return a, fmt.Errorf("%w: node %d: %w", errAway, node, err)
@@ -152,7 +168,7 @@ func (l *load) once(node int, q request) (testcluster.Answer, error) {
 // node answers it wrongly.
 func (l *load) read(q request, right func(testcluster.Answer) bool) {
 	var errs []error
-	first := rand.N(l.p.Len())
+	first := l.draw(l.p.Len())
 	for i := range l.p.Len() {
 		a, err := l.once((first+i)%l.p.Len(), q)
 		if err != nil {
@@ -185,7 +201,7 @@ func (l *load) count(of *int, tries int) {
 // refusal counts as refused. An unreachable node is no refusal, but a full round
 // without an answer is.
 func (l *load) write(q request) (testcluster.Answer, error) {
-	node, began := rand.N(l.p.Len()), time.Now()
+	node, began := l.draw(l.p.Len()), time.Now()
 	var since time.Time
 	for try := 1; ; try++ {
 		a, err := l.once(node, q)
@@ -202,8 +218,8 @@ func (l *load) write(q request) (testcluster.Answer, error) {
 		if since.IsZero() && (a.Status != 0 || try == l.p.Len()) {
 			since = time.Now()
 		}
-		if time.Since(began) > writeWithin {
-			return a, fmt.Errorf("no node took %s %s within %s: last %w", q.method, q.path, writeWithin, err)
+		if time.Since(began) > testenv.Scale(writeWithin) {
+			return a, fmt.Errorf("no node took %s %s within %s: last %w", q.method, q.path, testenv.Scale(writeWithin), err)
 		}
 		node = (node + 1) % l.p.Len()
 		if try%l.p.Len() == 0 {
@@ -239,8 +255,8 @@ func (l *load) keep(k kept) {
 // upload uploads new content and checks the balance. Each client has a key of its
 // own, so it knows the exact balance.
 func (l *load) upload(key string) error {
-	size := rand.N(contentMax)
-	if rand.N(largeEvery) == 0 {
+	size := l.draw(contentMax)
+	if l.draw(largeEvery) == 0 {
 		size += driveBlobBytes
 	}
 	content := fmt.Sprintf("%s %s", cryptorand.Text(), strings.Repeat("x", size))
@@ -332,7 +348,7 @@ func (l *load) readOne() error {
 		l.mu.Unlock()
 		return nil
 	}
-	k := l.kept[rand.N(len(l.kept))]
+	k := l.kept[l.rng.IntN(len(l.kept))]
 	l.mu.Unlock()
 	l.read(k.read(), k.right)
 	return nil

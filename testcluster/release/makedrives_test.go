@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"ringbin/testcluster"
+	"ringbin/testcluster/testenv"
 )
 
 // releaseHasDrives reports whether the released program can store blobs on drives.
@@ -69,7 +70,7 @@ func (f *fixture) keepDrives(t *testing.T, p *testcluster.Processes, machine str
 func killDuringMove(t *testing.T, p *testcluster.Processes, count func() int, before int) {
 	t.Helper()
 	const blobs = 4
-	for deadline := time.Now().Add(time.Minute); count() < before+blobs; time.Sleep(100 * time.Microsecond) {
+	for deadline := time.Now().Add(testenv.Scale(time.Minute)); count() < before+blobs; time.Sleep(100 * time.Microsecond) {
 		if time.Now().After(deadline) {
 			t.Fatalf("the node has moved only %d blobs", count()-before)
 		}

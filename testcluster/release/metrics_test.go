@@ -15,6 +15,7 @@ import (
 	"testing"
 
 	"ringbin/testcluster"
+	"ringbin/testcluster/testenv"
 )
 
 // family is what queries depend on in a metric.
@@ -101,7 +102,7 @@ func adminGet(t *testing.T, addr, path string) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	resp, err := (&http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: patience}).Do(req)
+	resp, err := (&http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: testenv.Scale(patience)}).Do(req)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -8,6 +8,7 @@ import (
 	"ringbin/node"
 	"ringbin/storage/meta"
 	"ringbin/testcluster"
+	"ringbin/testcluster/testenv"
 )
 
 // Times and limits of an upgrade.
@@ -46,7 +47,7 @@ func TestUpgrade(t *testing.T) {
 func nodeByNode(t *testing.T, old, now string) {
 	t.Helper()
 	p, drives := startReleased(t, old)
-	l := startLoad(p)
+	l := startLoad(t, p)
 	l.more()
 	if releaseHasDrives() {
 		for _, path := range drives {
@@ -120,8 +121,8 @@ func nodeByNode(t *testing.T, old, now string) {
 	if l.reads == 0 || l.writes == 0 {
 		t.Error("there was no load")
 	}
-	if refused >= refusedMax {
-		t.Errorf("writes were refused for %s in all, %s is allowed", refused, refusedMax)
+	if allowed := testenv.Scale(refusedMax); refused >= allowed {
+		t.Errorf("writes were refused for %s in all, %s is allowed", refused, allowed)
 	}
 }
 
@@ -200,7 +201,7 @@ func restartAll(t *testing.T, p *testcluster.Processes) {
 func joinReleased(t *testing.T, old, now string) {
 	t.Helper()
 	p := testcluster.StartProcesses(t, old, 1)
-	l := startLoad(p)
+	l := startLoad(t, p)
 	l.more()
 	if err := l.finish(); err != nil {
 		t.Error(err)
