@@ -61,7 +61,7 @@ func (s *Service) preparePatch(ctx context.Context, c accounts.Caller, p meta.Se
 		others := *p.S3
 		others.Encryption, p.S3 = nil, &others
 	case to.IsOn():
-		err = s.n.keys.createFirstMasterKey(ctx)
+		err = s.n.prepareEncryption(ctx)
 	}
 	return p, err
 }

@@ -6,11 +6,13 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"ringbin/cluster"
 	"ringbin/cluster/peer"
 	"ringbin/node/datadir"
 	"ringbin/node/internal/encryption"
+	"ringbin/node/service/objects"
 	"ringbin/storage"
 	"ringbin/storage/meta"
 )
@@ -128,6 +130,20 @@ func (kr *keyring) checkNewestMasterKey() error {
 	}
 	_, _, err = encryption.OpenMasterKey(sealer, all[len(all)-1])
 	return err
+}
+
+// prepareEncryption does what must precede a change of s3.encryption to a value that is on.
+func (n *Node) prepareEncryption(ctx context.Context) error {
+	if err := n.keys.createFirstMasterKey(ctx); err != nil || n.fsm.Settings().S3.Encryption.IsOn() || len(n.otherMembers()) == 0 {
+		return err
+	}
+	// A member that has not applied the master key stores plaintext without asking until its lease expires.
+	select {
+	case <-ctx.Done():
+		return storage.E("node.prepareEncryption", storage.KindUnavailable, ctx.Err())
+	case <-time.After(objects.PlaintextLease + objects.PlaintextLease/10): // the members' clocks may run at different rates
+		return nil
+	}
 }
 
 // createFirstMasterKey does nothing if the cluster has a master key, or another node creates one concurrently.

@@ -189,6 +189,12 @@ func (cl *worker) putMultipartObject(b *Bucket, name string) error {
 	upload := "uploadId=" + begun.UploadID
 	for i, content := range parts {
 		a, _, err := cl.sendSigned(b, http.MethodPut, fmt.Sprintf("/%s?partNumber=%d&%s", name, i+1, upload), nil, content)
+		if err == nil && a.Status == http.StatusBadRequest && bytes.Contains(a.Body, []byte("began without encryption")) {
+			if _, _, err := cl.sendSigned(b, http.MethodDelete, "/"+name+"?"+upload, nil, nil); err != nil {
+				return fmt.Errorf("abort the upload of %s: %w", name, err)
+			}
+			return cl.putMultipartObject(b, name)
+		}
 		if err != nil || a.Status != http.StatusOK {
 			return fmt.Errorf("put part %d of %s: %w %d %s", i+1, name, err, a.Status, a.Body)
 		}

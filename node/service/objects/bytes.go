@@ -33,28 +33,44 @@ type incoming struct {
 	etag     string
 	sum      meta.ObjectChecksum // as it is stored
 	plainSum meta.ObjectChecksum
+
+	plainFor string    // the bucket that must still allow this unencrypted body; "": there is nothing to check
+	rest     io.Reader // if not nil, a [plaintextGate] has ended the body early, and it has no sums
 }
 
-// spoolBody reads a part, or a whole object if part is 0, into this node's spool. It encrypts the bytes on their way there.
-func (s *Service) spoolBody(ctx context.Context, key objectKey, part int, body plaintext) (incoming, error) {
+// destination is where a body goes.
+type destination struct {
+	bucket string // "": its requirement to encrypt does not apply
+	key    objectKey
+	part   int // 0: a whole object
+}
+
+// spoolBody reads a body into this node's spool, for [Service.commitIncoming]. It encrypts the bytes on their way there.
+func (s *Service) spoolBody(ctx context.Context, to destination, body plaintext) (incoming, error) {
 	const op = "objects.spoolBody"
 	limit, stored := s.state.Settings().MaxUploadBytes, body.Reader
 	if err := content.CheckSize(op, limit, body.size); err != nil {
 		return incoming{}, err
 	}
+	key, in := to.key, incoming{key: to.key}
+	gate := &plaintextGate{body: body.Reader, check: func() error { return s.checkPlaintextAllowed(to.bucket) }}
 	if key.mode() != meta.Unencrypted {
 		release, err := fairshare.Reserve(ctx, op, encryption.EncryptMemory)
 		if err != nil {
 			return incoming{}, err
 		}
 		defer release()
-		stored = key.data.Encrypt(body.Reader, part, body.size)
+		stored = key.data.Encrypt(body.Reader, to.part, body.size)
+	} else if to.bucket != "" {
+		stored, in.plainFor = gate, to.bucket
 	}
 	received, err := s.content.Receive(ctx, stored, key.mode().StoredSize(limit), key.mode().StoredSize(body.size), 0)
 	if err != nil {
 		return incoming{}, err
 	}
-	in := incoming{Received: received, key: key}
+	if in.Received, in.rest = received, gate.rest; in.rest != nil {
+		return in, nil
+	}
 	if body.size >= 0 && received.CID.Size() != key.mode().StoredSize(body.size) {
 		err = &storage.Error{Op: op, Kind: storage.KindInvalid, Code: "incomplete_body"}
 	} else {
@@ -64,7 +80,7 @@ func (s *Service) spoolBody(ctx context.Context, key objectKey, part int, body p
 		received.Close()
 		return incoming{}, err
 	}
-	in.etag, in.sum = key.storedSums(part, in.etag, in.plainSum)
+	in.etag, in.sum = key.storedSums(to.part, in.etag, in.plainSum)
 	return in, nil
 }
 

@@ -147,12 +147,12 @@ func (s *Service) convertCopy(ctx context.Context, c accounts.Caller, cmd meta.C
 	if err != nil {
 		return meta.ObjectWritten{}, err
 	}
-	in, err := s.spoolCopy(ctx, copiedRange{source, 0, size}, key, 0, cmp.Or(to.Sums.Algorithm, source.Object.Checksum.Algorithm))
+	in, err := s.spoolCopy(ctx, copiedRange{source, 0, size}, destination{to.Bucket, key, 0}, cmp.Or(to.Sums.Algorithm, source.Object.Checksum.Algorithm))
 	if err != nil {
 		return meta.ObjectWritten{}, err
 	}
 	defer in.Close()
-	return content.Commit[meta.ObjectWritten](ctx, s.content, c, claim, in.Received, func(_ storage.CID, r []storage.Receipt) meta.Command {
+	return s.commitIncoming(ctx, c, claim, in, func(_ storage.CID, r []storage.Receipt) meta.Command {
 		cmd.Encryption, cmd.Checksum, cmd.Content = key.record, &in.sum, &meta.CopiedContent{CID: in.CID, ETag: in.etag, Receipts: r}
 		return cmd
 	})
@@ -224,7 +224,7 @@ func (s *Service) findCopiedRange(ctx context.Context, c accounts.Caller, from S
 }
 
 func (s *Service) convertPart(ctx context.Context, c accounts.Caller, slot partSlot, source copiedRange) (Part, error) {
-	in, err := s.spoolCopy(ctx, source, slot.key, slot.number, slot.upload.Sums.Algorithm)
+	in, err := s.spoolCopy(ctx, source, slot.destination, slot.upload.Sums.Algorithm)
 	if err != nil {
 		return Part{}, err
 	}
@@ -253,9 +253,9 @@ func (s *Service) sharePart(ctx context.Context, c accounts.Caller, slot partSlo
 		return s.openRange(ctx, source.readable, source.offset, source.length)
 	}}
 	written, err := content.Commit[meta.ObjectWritten](ctx, s.content, c, slot.claim, body, func(_ storage.CID, r []storage.Receipt) meta.Command {
-		return meta.PutPart{Upload: slot.upload.ID, Number: int64(slot.number), CID: known.cid, ETag: known.etag, Checksum: known.sum, Receipts: r}
+		return meta.PutPart{Upload: slot.upload.ID, Number: int64(slot.part), CID: known.cid, ETag: known.etag, Checksum: known.sum, Receipts: r}
 	})
-	return Part{Number: slot.number, ETag: written.ETag, Size: written.Size, Modified: written.Modified, Checksum: written.Checksum}, err
+	return Part{Number: slot.part, ETag: written.ETag, Size: written.Size, Modified: written.Modified, Checksum: written.Checksum}, err
 }
 
 // summed is the CID, ETag and checksum of some content. etag is empty if they are not known.
@@ -346,9 +346,9 @@ func (r *summingReader) sums() (etag string, sum meta.ObjectChecksum, err error)
 }
 
 // spoolCopy is [Service.spoolBody] for the bytes of another object.
-func (s *Service) spoolCopy(ctx context.Context, source copiedRange, key objectKey, part int, algorithm string) (in incoming, err error) {
+func (s *Service) spoolCopy(ctx context.Context, source copiedRange, to destination, algorithm string) (in incoming, err error) {
 	err = s.readForCopy(ctx, source, algorithm, func(body plaintext) (err error) {
-		in, err = s.spoolBody(ctx, key, part, body)
+		in, err = s.spoolBody(ctx, to, body)
 		return err
 	})
 	if err != nil && in.Received != nil {

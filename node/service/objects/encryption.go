@@ -138,8 +138,8 @@ func EncryptionOffError() error {
 	}
 }
 
-// newObjectKey returns the key for a new object or upload. It refuses the write only on up-to-date metadata. If it chooses
-// no encryption on outdated metadata, Apply refuses the write with [meta.CodeEncryptionRequired].
+// newObjectKey returns the key for a new object or upload. It refuses the write, or chooses no encryption, only on
+// up-to-date metadata.
 func (s *Service) newObjectKey(ctx context.Context, w Write) (objectKey, error) {
 	choose := func() (meta.EncryptionMode, error) {
 		b, _, err := s.state.Applied.Bucket(w.Bucket)
@@ -149,8 +149,13 @@ func (s *Service) newObjectKey(ctx context.Context, w Write) (objectKey, error) 
 		return s.chooseMode(b, w.Protection)
 	}
 	mode, err := choose()
-	if err != nil {
+	switch {
+	case err != nil:
 		if err = s.state.CatchUp(ctx); err == nil {
+			mode, err = choose()
+		}
+	case mode == meta.Unencrypted:
+		if err = s.awaitEncryptionRules(ctx); err == nil {
 			mode, err = choose()
 		}
 	}
@@ -173,8 +178,8 @@ func (s *Service) wrap(data *encryption.DataKey, mode meta.EncryptionMode, clien
 	return objectKey{meta.Encryption{Mode: mode, Master: newest, Wrapped: master.Wrap(data)}, data}, nil
 }
 
-// isEncryptionRequired reports whether Apply has refused a plain write that this node chose on outdated metadata. The
-// metadata is then up to date.
+// isEncryptionRequired reports whether a plain write was refused because its bucket has begun to require encryption
+// meanwhile. The metadata is then up to date.
 func (s *Service) isEncryptionRequired(ctx context.Context, err error) bool {
 	return storage.CodeOf(err) == meta.CodeEncryptionRequired && s.state.CatchUp(ctx) == nil
 }

@@ -297,13 +297,13 @@ func (s *Service) Put(
 }
 
 // putPlaintext spools and stores an object. If it turns out that the bucket has just begun to require encryption, and
-// mayRepeat is set, it encrypts the spooled bytes. The plain blob is then erased like that of any refused upload.
+// mayRepeat is set, it starts over with encryption.
 func (s *Service) putPlaintext(ctx context.Context, c accounts.Caller, w Write, body plaintext, mayRepeat bool) (Object, error) {
 	key, err := s.newObjectKey(ctx, w)
 	if err != nil {
 		return Object{}, err
 	}
-	in, err := s.spoolBody(ctx, key, 0, body)
+	in, err := s.spoolBody(ctx, destination{w.Bucket, key, 0}, body)
 	if err != nil {
 		return Object{}, err
 	}
@@ -312,13 +312,7 @@ func (s *Service) putPlaintext(ctx context.Context, c accounts.Caller, w Write, 
 	if !mayRepeat || !s.isEncryptionRequired(ctx, err) {
 		return o, err
 	}
-	in.ReleaseQuota()
-	again, err := in.Open()
-	if err != nil {
-		return Object{}, err
-	}
-	defer func() { _ = again.Close() }() // only read
-	return s.putPlaintext(ctx, c, w, plaintext{again, in.CID.Size(), func() (string, meta.ObjectChecksum, error) { return in.etag, in.sum, nil }}, false)
+	return s.encryptSpooled(ctx, c, w, in, body)
 }
 
 func (s *Service) storeSpooled(ctx context.Context, c accounts.Caller, w Write, in incoming) (Object, error) {
@@ -341,7 +335,7 @@ func (s *Service) storeSpooled(ctx context.Context, c accounts.Caller, w Write, 
 
 // commitObject stores a received body as an object, in place of the object `old` if there is one.
 func (s *Service) commitObject(ctx context.Context, c accounts.Caller, w Write, old meta.ObjectState, in incoming) (Object, error) {
-	written, err := content.Commit[meta.ObjectWritten](ctx, s.content, c, quotaClaimFor(c, old, in.key.mode()), in.Received, func(_ storage.CID, r []storage.Receipt) meta.Command {
+	written, err := s.commitIncoming(ctx, c, quotaClaimFor(c, old, in.key.mode()), in, func(_ storage.CID, r []storage.Receipt) meta.Command {
 		return meta.PutObject{
 			Bucket: w.Bucket, Key: w.Key, CID: in.CID, ETag: in.etag, Header: w.Header, Checksum: in.sum,
 			Match: w.Condition.Match(), Call: w.idempotencyID(), Receipts: r, Traits: s.newObjectProperties(w, old.Bucket),

@@ -103,9 +103,9 @@ func (s *Service) checkUploadWritable(op string, c accounts.Caller, u meta.Uploa
 
 // partSlot is the place of a new part in its upload.
 type partSlot struct {
+	destination
+
 	upload meta.Upload
-	number int
-	key    objectKey
 	claim  content.Claim // the quota to charge
 }
 
@@ -125,11 +125,17 @@ func (s *Service) checkPart(ctx context.Context, op string, c accounts.Caller, t
 	if err == nil {
 		err = cmp.Or(s.checkUploadWritable(op, c, u, to.Bucket, to.Key, meta.ActionAdd), to.Protection.checkAgrees(u.Upload))
 	}
+	if err == nil {
+		err = s.checkPartAllowed(ctx, u.Upload)
+	}
 	if err != nil {
 		return partSlot{}, err
 	}
 	mode := u.Upload.Encryption.Mode
-	slot := partSlot{upload: u.Upload, number: number, claim: content.Claim{Account: u.Upload.Account, Bucket: to.Bucket, Mode: mode}}
+	slot := partSlot{
+		destination: destination{bucket: s.guardedBucket(u.Upload), part: number},
+		upload:      u.Upload, claim: content.Claim{Account: u.Upload.Account, Bucket: to.Bucket, Mode: mode},
+	}
 	if slot.key, err = s.unwrap(u.Upload.Encryption, to.Protection.ClientKey); err != nil {
 		return partSlot{}, err
 	}
@@ -160,7 +166,7 @@ func (s *Service) UploadPart(
 	if err != nil {
 		return Part{}, err
 	}
-	in, err := s.spoolBody(ctx, slot.key, number, plaintext{body, size, finish})
+	in, err := s.spoolBody(ctx, slot.destination, plaintext{body, size, finish})
 	if err != nil {
 		return Part{}, err
 	}
@@ -170,13 +176,13 @@ func (s *Service) UploadPart(
 }
 
 func (s *Service) commitPart(ctx context.Context, c accounts.Caller, slot partSlot, in incoming) (Part, error) {
-	w, err := content.Commit[meta.ObjectWritten](ctx, s.content, c, slot.claim, in.Received, func(_ storage.CID, r []storage.Receipt) meta.Command {
-		return meta.PutPart{Upload: slot.upload.ID, Number: int64(slot.number), CID: in.CID, ETag: in.etag, Checksum: in.sum, Receipts: r, Mode: in.key.mode()}
+	w, err := s.commitIncoming(ctx, c, slot.claim, in, func(_ storage.CID, r []storage.Receipt) meta.Command {
+		return meta.PutPart{Upload: slot.upload.ID, Number: int64(slot.part), CID: in.CID, ETag: in.etag, Checksum: in.sum, Receipts: r, Mode: in.key.mode()}
 	})
 	if err != nil {
-		return Part{}, err
+		return Part{}, explainRefusedPart(err)
 	}
-	return Part{Number: slot.number, ETag: w.ETag, Size: w.Size, Modified: w.Modified, Checksum: in.plainSum, Encryption: in.key.mode()}, nil
+	return Part{Number: slot.part, ETag: w.ETag, Size: w.Size, Modified: w.Modified, Checksum: in.plainSum, Encryption: in.key.mode()}, nil
 }
 
 // Parts is [Service.ListParts] without a client's key.
