@@ -235,14 +235,20 @@ func OtherClusterError(was, is string) error {
 }
 
 // rejectSelfHostedTarget returns an error if the destination bucket is hosted by the very cluster that is backed up.
-// Each backup would then contain all earlier ones, and be lost with the cluster. To detect this, it searches the
-// cluster's metadata for the lock object that this process wrote to the bucket.
+// Each backup would then contain all earlier ones, and be lost with the cluster.
+//
+// An address proves nothing, because a cluster has many. But this process has written a lock with a random name to the
+// bucket before it took the snapshot, so the snapshot has that lock if and only if the bucket is the cluster's own.
 func (b *backup) rejectSelfHostedTarget(fsm *meta.FSM) error {
 	in, remote := b.files.(*bucket)
 	if !remote {
 		return nil
 	}
-	_, found, err := fsm.Blob(in.ownLock, fsm.Times().Settled)
+	lock, err := fsm.Object(in.name, in.prefix+in.ownName, "", 0)
+	found := lock.Found
+	if err == nil && !found { // a gateway may store the lock under another name, but unless it is encrypted it keeps its CID
+		_, found, err = fsm.Blob(in.ownLock, fsm.Times().Settled)
+	}
 	if found {
 		return badOptionError(theAddress, "%s is a node of the cluster that is backed up: choose another store", in.host)
 	}
