@@ -57,7 +57,8 @@ func adminRemoveCommand() *cobra.Command {
 		Use:   "rm LINK --reason TEXT | rm LINK --undo | rm --list",
 		Short: "Take down content for all users (operator)",
 		Long: `Take down content for all users. Nodes immediately stop serving it and reject
-new uploads of the same content.
+new uploads of the same content. Each encrypted S3 object has a CID of its own,
+so it must be taken down by its link, and can be uploaded again.
 
 LINK is a CID or the URL of a paste, short link, bin, file or S3 object. The
 host is optional. For a short link, the destination is blocked, which disables

@@ -195,7 +195,7 @@ func (w *useWalk) addObject(kind UseKind, b Bucket, o Object) {
 		w.addParts(user, o.Upload)
 		return
 	}
-	w.addWhole(user, o.CID, o.Taken || o.Marker)
+	w.add(ContentUse{ContentUser: user, CID: o.CID}, o.Taken || o.Marker) // the CID of an encrypted object has another size
 }
 
 func (w *useWalk) addParts(user ContentUser, upload string) {

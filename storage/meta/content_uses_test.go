@@ -115,3 +115,13 @@ func TestContentUsesAfterDeletion(t *testing.T) {
 	equal(t, "the second page", page, w.allUses(100))
 	equal(t, "parts", len(page), 2)
 }
+
+func TestContentUseOfEncryptedObject(t *testing.T) {
+	t.Parallel()
+	w := newEncryptingStore(t)
+	w.must(w.encryptedObject("k", 1000, WithClusterKey))
+	uses := w.allUses(10)
+	if len(uses) != 1 || uses[0].Size != 1000 || uses[0].CID.Size() != WithClusterKey.StoredSize(1000) {
+		t.Errorf("%+v", uses)
+	}
+}
