@@ -13,8 +13,6 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/raft"
-	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
-	"go.etcd.io/bbolt"
 
 	"ringbin/storage"
 	"ringbin/storage/durable"
@@ -90,6 +88,7 @@ type Log struct {
 	disk      *measuredDisk
 	stable    raft.StableStore // wraps the field disk and adds checksums
 	entries   raft.LogStore    // wraps the field disk and adds a cache
+	dropper   deletedDropper   // the log inside the field disk
 	snapshots raft.SnapshotStore
 	hasState  bool // whether the log had content when it was opened
 }
@@ -145,7 +144,7 @@ func openStores(o LogOptions) (*Log, error) {
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("open raft log: %w", err), disk.Close())
 	}
-	l := &Log{disk: disk, stable: checkedStable{disk}, entries: cache, snapshots: snaps}
+	l := &Log{disk: disk, stable: checkedStable{disk}, entries: cache, dropper: dropperOf(opened), snapshots: snaps}
 	if l.hasState, err = raft.HasExistingState(l.entries, l.stable, l.snapshots); err != nil {
 		return nil, errors.Join(fmt.Errorf("read raft state: %w", err), disk.Close())
 	}
@@ -189,20 +188,12 @@ func (l *Log) restoreIfBehind(fsm raft.FSM, fsmIndex uint64) error {
 }
 
 // openBolt opens the log and the stable store in one bbolt file, and the snapshots beside it.
-// bbolt's list of free pages is kept in memory only. Writing the whole list at each commit would
-// cost more than the entries.
 func openBolt(o LogOptions) (raftDisk, raft.SnapshotStore, error) {
 	path := filepath.Join(o.Dir, raftFile)
 	warmPageCache(path)
-	// Syncing the freelist at each commit is expensive, and bbolt can rebuild it when it opens the file.
-	bolt, err := raftboltdb.New(raftboltdb.Options{
-		Path:                    path,
-		BoltOptions:             &bbolt.Options{NoFreelistSync: true, FreelistType: bbolt.FreelistMapType, Timeout: time.Second},
-		NoSync:                  storage.BugEnabled(storage.BugLogUnsynced),
-		MsgpackUseNewTimeFormat: true,
-	})
+	bolt, err := openBoltLog(path, o.OnFatal)
 	if err != nil {
-		return nil, nil, fmt.Errorf("open raft log: %w", err)
+		return nil, nil, err
 	}
 	snaps, err := raft.NewFileSnapshotStoreWithLogger(o.Dir, snapshotsKept, newHCLog(o.Logger, "raft.snapshot"))
 	if err != nil {

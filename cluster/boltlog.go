@@ -1,0 +1,173 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"sync"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/hashicorp/raft"
+	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
+	"go.etcd.io/bbolt"
+
+	"ringbin/storage"
+	"ringbin/storage/durable"
+)
+
+const (
+	boltCopySuffix  = ".new"   // of the copy that replaces the file; it means nothing until it is renamed
+	boltCopyTxBytes = 16 << 20 // of one transaction that fills the copy
+)
+
+// boltLog keeps Raft's log and its stable state in a bbolt file, which it can replace while Raft runs.
+type boltLog struct {
+	path    string
+	onFatal func(error) // may be nil
+
+	mu    sync.RWMutex // held for writing while store is replaced
+	store *raftboltdb.BoltStore
+}
+
+func openBoltLog(path string, onFatal func(error)) (*boltLog, error) {
+	b := &boltLog{path: path, onFatal: onFatal}
+	if err := b.removeCopy(); err != nil {
+		return nil, err
+	}
+	return b, b.open()
+}
+
+// boltOptions keep the list of free pages in memory only. Writing it at each commit would cost more than the entries,
+// and bbolt can rebuild it when it opens the file.
+func boltOptions(readOnly bool) *bbolt.Options {
+	return &bbolt.Options{NoFreelistSync: true, FreelistType: bbolt.FreelistMapType, Timeout: time.Second, ReadOnly: readOnly}
+}
+
+func (b *boltLog) open() error {
+	store, err := raftboltdb.New(raftboltdb.Options{
+		Path: b.path, BoltOptions: boltOptions(false), NoSync: storage.BugEnabled(storage.BugLogUnsynced), MsgpackUseNewTimeFormat: true,
+	})
+	if err != nil {
+		return fmt.Errorf("open raft log: %w", err)
+	}
+	b.store = store
+	return nil
+}
+
+func (b *boltLog) removeCopy() error {
+	if _, err := os.Lstat(b.path + boltCopySuffix); errors.Is(err, fs.ErrNotExist) { // a read-only volume refuses even this removal
+		return nil
+	}
+	return os.Remove(b.path + boltCopySuffix)
+}
+
+// dropDeleted replaces the file by a copy of what is in use, because bbolt leaves deleted entries in its free pages. A
+// crash leaves one of the two files, which have the same entries and votes. Raft waits meanwhile.
+func (b *boltLog) dropDeleted(context.Context) error {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	fatal := b.store.Close()
+	var copyErr error
+	if fatal == nil {
+		if copyErr = b.writeCopy(); copyErr == nil {
+			// Unless the rename is durable, later entries could vanish with the new file.
+			fatal = durable.Rename(vfs.Default, b.path+boltCopySuffix, b.path)
+		} else {
+			copyErr = fmt.Errorf("copy raft log: %w", errors.Join(copyErr, b.removeCopy()))
+		}
+	}
+	if fatal == nil {
+		fatal = b.open()
+	}
+	if fatal != nil && b.onFatal != nil {
+		b.onFatal(fatal)
+	}
+	return errors.Join(copyErr, fatal)
+}
+
+// writeCopy writes and syncs the copy of the closed file.
+func (b *boltLog) writeCopy() error {
+	if err := b.removeCopy(); err != nil {
+		return err
+	}
+	from, err := bbolt.Open(b.path, 0o600, boltOptions(true))
+	if err != nil {
+		return err
+	}
+	to, err := bbolt.Open(b.path+boltCopySuffix, 0o600, boltOptions(false))
+	if err == nil {
+		err = errors.Join(bbolt.Compact(to, from, boltCopyTxBytes), to.Close())
+	}
+	return errors.Join(err, from.Close())
+}
+
+func (b *boltLog) hold() (release func()) {
+	b.mu.RLock()
+	return b.mu.RUnlock
+}
+
+// FirstIndex implements raft.LogStore.
+func (b *boltLog) FirstIndex() (uint64, error) {
+	defer b.hold()()
+	return b.store.FirstIndex()
+}
+
+// LastIndex implements raft.LogStore.
+func (b *boltLog) LastIndex() (uint64, error) {
+	defer b.hold()()
+	return b.store.LastIndex()
+}
+
+// GetLog implements raft.LogStore.
+func (b *boltLog) GetLog(index uint64, l *raft.Log) error {
+	defer b.hold()()
+	return b.store.GetLog(index, l)
+}
+
+// StoreLog implements raft.LogStore.
+func (b *boltLog) StoreLog(l *raft.Log) error { return b.StoreLogs([]*raft.Log{l}) }
+
+// StoreLogs implements raft.LogStore.
+func (b *boltLog) StoreLogs(logs []*raft.Log) error {
+	defer b.hold()()
+	return b.store.StoreLogs(logs)
+}
+
+// DeleteRange implements raft.LogStore.
+func (b *boltLog) DeleteRange(first, last uint64) error {
+	defer b.hold()()
+	return b.store.DeleteRange(first, last)
+}
+
+// Set implements raft.StableStore.
+func (b *boltLog) Set(key, value []byte) error {
+	defer b.hold()()
+	return b.store.Set(key, value)
+}
+
+// Get implements raft.StableStore.
+func (b *boltLog) Get(key []byte) ([]byte, error) {
+	defer b.hold()()
+	return b.store.Get(key)
+}
+
+// SetUint64 implements raft.StableStore.
+func (b *boltLog) SetUint64(key []byte, value uint64) error {
+	defer b.hold()()
+	return b.store.SetUint64(key, value)
+}
+
+// GetUint64 implements raft.StableStore.
+func (b *boltLog) GetUint64(key []byte) (uint64, error) {
+	defer b.hold()()
+	return b.store.GetUint64(key)
+}
+
+// Close implements io.Closer.
+func (b *boltLog) Close() error {
+	defer b.hold()()
+	return b.store.Close()
+}

@@ -1,0 +1,59 @@
+package cluster
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"ringbin/storage"
+)
+
+// deletedDropper is a log that can remove the bytes of its deleted entries from its files.
+type deletedDropper interface {
+	dropDeleted(ctx context.Context) error
+}
+
+// dropperOf returns the log inside a result of [openLogBackend].
+func dropperOf(disk raftDisk) deletedDropper {
+	if bolt, ok := disk.(boltFault); ok {
+		disk = bolt.raftDisk
+	}
+	dropper, _ := disk.(deletedDropper) // both kinds of log are one
+	return dropper
+}
+
+// dropDeleted compacts the entries. Pebble reuses its write-ahead logs, so their old bytes can last until it is opened again.
+func (p *pebbleLog) dropDeleted(ctx context.Context) error {
+	return p.db.Compact(ctx, []byte{tagEntry}, []byte{tagEntry + 1}, false)
+}
+
+// Purge removes from this node's files the entries up to the index `through`, and all snapshots that were taken before
+// the call. A follower that lacks those entries then gets a snapshot.
+//
+// The FSM must have applied a later command, which stays in the log for [Raft.ReadIndex].
+func (r *Raft) Purge(ctx context.Context, through uint64) error {
+	const op = "cluster.Purge"
+	for range snapshotsKept {
+		if !r.sleep(time.Millisecond) { // snapshots of the same index are named by their time
+			return storage.E(op, storage.KindUnavailable, errClosing)
+		}
+		if err := r.Snapshot(ctx); err != nil {
+			return err
+		}
+	}
+	if !r.holdLog() {
+		return storage.E(op, storage.KindUnavailable, errClosing)
+	}
+	defer r.releaseLog()
+	snapshot, err := r.log.newestSnapshot()
+	if err == nil && snapshot.index <= through {
+		err = fmt.Errorf("the newest snapshot ends at index %d, and not after %d", snapshot.index, through)
+	}
+	if err == nil {
+		err = r.log.deleteThrough(through)
+	}
+	if err == nil {
+		err = r.log.dropper.dropDeleted(ctx)
+	}
+	return storage.Wrap(op, storage.KindInternal, err)
+}
