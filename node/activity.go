@@ -5,8 +5,11 @@ import (
 	"context"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
+	"unicode"
 
+	"ringbin/node/backup"
 	"ringbin/node/health"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/state"
@@ -68,14 +71,35 @@ func (s *Service) Events(_ context.Context, c accounts.Caller, limit int, cursor
 	return page, nil
 }
 
-// FinishBackup records that a backup of the whole cluster is complete. It returns KindUnavailable
-// (upgrade_unfinished) while some member runs an older version that can't record backups.
+// FinishBackup is [Service.FinishBackupTo] for a backup whose target is not known.
 func (s *Service) FinishBackup(ctx context.Context, c accounts.Caller) error {
-	if err := accounts.RequireBackupAccess("node.FinishBackup", c); err != nil {
+	return s.FinishBackupTo(ctx, c, "")
+}
+
+// FinishBackupTo records that a backup of the whole cluster is complete, and from Level6 on where it is. It returns
+// KindUnavailable (upgrade_unfinished) while some member runs an older version that can't record backups.
+func (s *Service) FinishBackupTo(ctx context.Context, c accounts.Caller, target string) error {
+	const op = "node.FinishBackup"
+	if err := accounts.RequireBackupAccess(op, c); err != nil {
 		return err
 	}
-	return s.state.RunCommand(ctx, meta.RecordActivity{Kind: meta.ActivityBackup, Node: s.n.selfID()})
+	if len(target) > backupTargetMax || backup.MayHaveCredentials(target) {
+		return storage.Invalid(op, "invalid_parameter", "target", "a path, or a URL without @, ? and #, of at most 8192 bytes")
+	}
+	if s.n.fsm.Level() < meta.Level6 {
+		target = ""
+	}
+	printable := strings.Map(func(r rune) rune {
+		if unicode.IsPrint(r) {
+			return r
+		}
+		return unicode.ReplacementChar
+	}, target)
+	return s.state.RunCommand(ctx, meta.RecordActivity{Kind: meta.ActivityBackup, Node: s.n.selfID(), Target: printable})
 }
+
+// backupTargetMax is the longest name of a backup's target that is accepted, in bytes. The metadata keeps only its start.
+const backupTargetMax = 8192
 
 // RecordLogin records that the operator has logged in on this node. Logins must also work without a majority;
 // they then appear only in the node's log. `who` is the OpenID Connect user, or "" for a login with the token.

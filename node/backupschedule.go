@@ -223,7 +223,7 @@ func (s *scheduledBackups) create(ctx context.Context) error {
 // upgrade can finish before the leader has raised the cluster level.
 func (s *scheduledBackups) recordEvent(ctx context.Context) error {
 	for try := 1; ; try++ {
-		err := s.service.FinishBackup(ctx, backupCaller)
+		err := s.service.FinishBackupTo(ctx, backupCaller, backup.TargetName(s.To))
 		if storage.KindOf(err) != storage.KindUnavailable || try == recordTries {
 			return err
 		}
@@ -253,7 +253,7 @@ func (s *scheduledBackups) healthReasons(now time.Time) (reasons []health.Reason
 	if late < s.Every/2 && s.failures < backupFailuresSeen {
 		return reasons
 	}
-	text := fmt.Sprintf("the backup that was due at %s is not finished (%s)", due.UTC().Format(time.RFC3339), last)
+	text := fmt.Sprintf("the backup that was due at %s is not finished (%s, in %s)", due.UTC().Format(time.RFC3339), last, s.To)
 	if s.cause != "" {
 		text += ": " + s.cause
 	}

@@ -219,7 +219,7 @@ func (mon *monitor) collectHealthReasons(statuses map[storage.NodeID]peer.Status
 	reasons = append(reasons, health.WrongLinkReasons(mon.wrongLinks.Load(), time.Now())...)
 	reasons = append(reasons, health.AbuseReportReasons(mon.fsm.RecordCounts().Reports)...)
 	if seen, last, err := mon.fsm.LastObservation(); err == nil { // after an error the node halts
-		reasons = append(reasons, health.BackupReasons(seen.Since, last.Date, mon.clock.nowForExpiry())...)
+		reasons = append(reasons, health.BackupReasons(seen.Since, last, mon.clock.nowForExpiry())...)
 	}
 	reasons = append(reasons, mon.backups.healthReasons(time.Now())...)
 	refused, _ := mon.fsm.ScopeRefusals(mon.clock.nowForExpiry()) // after an error the node halts

@@ -44,6 +44,8 @@ type ClusterStatus struct {
 type LastBackup struct {
 	At   time.Time `json:"at"`
 	Node string    `json:"node"` // name of the member through which it was made
+	// Target is a bucket's address, or HOST:PATH. It is empty if the backup was recorded without one.
+	Target string `json:"target,omitempty"`
 }
 
 // MemberStatus is the status of one member of the cluster.
@@ -135,7 +137,7 @@ func (n *Node) clusterStatus(coding health.Coding) (ClusterStatus, error) {
 		return out, err
 	}
 	if last.Date != 0 {
-		out.LastBackup = &LastBackup{time.UnixMilli(last.Date).UTC(), last.Node}
+		out.LastBackup = &LastBackup{time.UnixMilli(last.Date).UTC(), last.Node, last.Target}
 	}
 	raft, ok := n.raft()
 	if !ok {

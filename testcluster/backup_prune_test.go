@@ -149,6 +149,9 @@ func TestFirstBackupIsRecorded(t *testing.T) {
 	dir := t.TempDir()
 	c := testcluster.Start(t, 1, testcluster.Options{Configure: func(_ int, cfg *node.Config) { cfg.Backup.To = dir }})
 	c.WaitFor("the first backup in the status", func() bool { return c.Status(0).LastBackup != nil })
+	if got := c.Status(0).LastBackup.Target; got != backup.TargetName(dir) {
+		t.Errorf("its target is %q", got)
+	}
 }
 
 // TestFailedPruningShowsInHealth lets a manifest of a newer version stop the pruning.

@@ -37,7 +37,7 @@ func (d *dialect) getSnapshot(w http.ResponseWriter, r *http.Request, _ httprout
 
 // finishBackup records that a backup is complete.
 func (d *dialect) finishBackup(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
-	if err := d.s.FinishBackup(r.Context(), c); err != nil {
+	if err := d.s.FinishBackupTo(r.Context(), c, r.URL.Query().Get("target")); err != nil {
 		return err
 	}
 	return rest.RespondJSON(w, http.StatusOK, struct {

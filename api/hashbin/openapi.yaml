@@ -2381,12 +2381,16 @@ paths:
       summary: Record that a backup of the whole cluster is complete
       description: "The cluster then knows its last backup. Programs that make backups send it at their end, as \"ringbin backup create\" does."
       security: [{operator: []}, {operatorHeader: []}, {backup: []}, {backupHeader: []}]
+      parameters:
+        - {name: target, in: query, description: "Where the backup is stored: a path, or a URL without credentials. It is recorded from cluster level 6 on", schema: {type: string, maxLength: 8192}}
       responses:
         "200":
           description: Recorded
           content:
             application/json:
               schema: {$ref: '#/components/schemas/Recorded'}
+        "400":
+          $ref: '#/components/responses/BadRequest'
         "401":
           $ref: '#/components/responses/Unauthenticated'
         "404":
@@ -3799,6 +3803,7 @@ components:
       properties:
         at: {type: string, format: date-time}
         node: {type: string, description: "The member through which it was created"}
+        target: {type: string, description: "The address of its bucket, or HOST:PATH; absent if it was recorded without one"}
     Events:
       type: object
       required: [events, next_cursor]

@@ -69,6 +69,9 @@ func DescribeEvent(e node.Event) EventWords {
 	case "settings":
 		return EventWords{"Settings were changed", e.Text, ""}
 	case "backup":
+		if e.Text != "" {
+			return EventWords{"A backup was finished", "through " + e.Subject + ", in " + e.Text, ""}
+		}
 		return EventWords{"A backup was finished", "through " + e.Subject, ""}
 	case "operator_login":
 		if e.Text != "" {

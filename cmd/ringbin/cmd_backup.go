@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"net/url"
 	"os"
 	"strings"
 	"sync"
@@ -185,7 +186,8 @@ until the new one is complete and a sample of it has been verified.` + aboutLoca
 		if len(r.Missing) == 0 {
 			// Report the finished backup to the cluster. A failure does not harm the backup; older
 			// nodes refuse the call.
-			if err := c.Call(cmd.Context(), http.MethodPost, "/api/admin/backup/finished", nil, nil); err != nil {
+			finished := "/api/admin/backup/finished?target=" + url.QueryEscape(backup.TargetName(b.Dir))
+			if err := c.Call(cmd.Context(), http.MethodPost, finished, nil, nil); err != nil {
 				b.Logger.Error("failed to record the backup in the cluster's activity log", "err", err)
 			}
 		}

@@ -29,10 +29,10 @@ func clusterStatusCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "status", Short: "Show the members and their state", Args: cobra.NoArgs,
 		Long: `Show the state of each member, along with the cluster's capacity, its drives and
-the time of the last backup. With erasure coding, it also shows how much content
-is stored in each form, which failures it survives, and what is still to be
-converted. If any content is coded, the members first test their drives, which
-spins up idle ones.
+the time and target of the last backup. With erasure coding, it also shows how
+much content is stored in each form, which failures it survives, and what is
+still to be converted. If any content is coded, the members first test their
+drives, which spins up idle ones.
 
 Problems are printed to standard error in order of severity, with the same
 advice that "ringbin doctor" gives. Use --quiet to hide them.`,
@@ -84,6 +84,9 @@ func printStatus(w io.Writer, s node.ClusterStatus) {
 	}
 	if s.LastBackup != nil {
 		_, _ = fmt.Fprintf(w, "last backup %s, through %s\n", s.LastBackup.At.Format(time.RFC3339), s.LastBackup.Node)
+		if s.LastBackup.Target != "" { // on its own line, because scripts read the node's name to the end of the previous one
+			_, _ = fmt.Fprintf(w, "  stored in %s\n", sanitizeForTerminal(s.LastBackup.Target))
+		}
 	}
 }
 

@@ -65,6 +65,24 @@ func InvalidTargetReason(address, dataDir string) (want string) {
 	}
 }
 
+// TargetName returns how a valid address appears to the operator as the target of a backup. A directory gets the name of
+// this machine, because the backup may have run anywhere. A valid address contains no credentials.
+func TargetName(address string) string {
+	if !isDirectory(address) {
+		return address
+	}
+	path, _ := filepath.Abs(address) // the backup was written, so there is a working directory
+	if host, err := os.Hostname(); err == nil {
+		return host + ":" + path
+	}
+	return path
+}
+
+// MayHaveCredentials reports whether the name of a target is a URL with a part that can hold a password or a signature.
+func MayHaveCredentials(name string) bool {
+	return strings.Contains(name, "://") && strings.ContainsAny(name, "@?#")
+}
+
 // driveContaining returns the node's drive on which a backup at an address would be, or "".
 func driveContaining(address string) string {
 	for dir := realPath(address); isDirectory(address) && dir != filepath.Dir(dir); dir = filepath.Dir(dir) {

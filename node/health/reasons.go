@@ -68,16 +68,19 @@ func AbuseReportReasons(open int64) []Reason {
 // backupWithin is how old the last backup may be before health warns about it.
 const backupWithin = 7 * 24 * time.Hour
 
-// BackupReasons returns a health reason if the cluster has no recent backup. `last` is the date of the last backup, or
-// 0. `since` is when the cluster began to record its backups, or 0. All times are in Unix milliseconds.
-func BackupReasons(since, last, now int64) []Reason {
-	age := time.Duration(now-max(since, last)) * time.Millisecond
+// BackupReasons returns a health reason if the cluster has no recent backup. `last` is the zero value if it has none.
+// `since` is when the cluster began to record its backups, or 0. All times are in Unix milliseconds.
+func BackupReasons(since int64, last meta.Backup, now int64) []Reason {
+	age := time.Duration(now-max(since, last.Date)) * time.Millisecond
 	if since == 0 || age < backupWithin {
 		return nil
 	}
 	days := int64(age / (24 * time.Hour))
 	text := fmt.Sprintf("the last backup was finished %d days ago", days)
-	if last == 0 {
+	if last.Target != "" {
+		text += ", in " + last.Target
+	}
+	if last.Date == 0 {
 		text = fmt.Sprintf("no backup has been recorded in %d days", days)
 	}
 	return []Reason{{Code: CodeBackup, Count: days, Text: text}}

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"ringbin/cluster/peer"
+	"ringbin/storage/meta"
 )
 
 // TestBackupReasons checks from when on health asks for a backup.
@@ -19,10 +20,10 @@ func TestBackupReasons(t *testing.T) {
 		"a new cluster":                   {10 * day, 0, 17*day - 1, ""},
 		"none for a week":                 {10 * day, 0, 17 * day, "no backup has been recorded in 7 days"},
 		"a recent one":                    {10 * day, 94 * day, 100 * day, ""},
-		"an old one":                      {10 * day, 91 * day, 100 * day, "the last backup was finished 9 days ago"},
+		"an old one":                      {10 * day, 91 * day, 100 * day, "the last backup was finished 9 days ago, in nas:/backups"},
 	} {
 		text := ""
-		for _, r := range BackupReasons(c.since, c.last, c.now) {
+		for _, r := range BackupReasons(c.since, meta.Backup{Date: c.last, Target: "nas:/backups"}, c.now) {
 			text += r.Text
 		}
 		if text != c.want {

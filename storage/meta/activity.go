@@ -42,7 +42,7 @@ const (
 	ActivityAllowed   = "allowed_again"    // Subject: name of what was allowed again; Text: the reason
 	ActivityDeposit   = "deposit"          // Subject: id of the account; Text: the reference; Amount: cents
 	ActivitySettings  = "settings"         // Text: names of the settings that were changed
-	ActivityBackup    = "backup"           // Subject: name of the member through which it was made
+	ActivityBackup    = "backup"           // Subject: name of the member through which it was made; Text: its target, if known
 	ActivityLogin     = "operator_login"   // Subject: name of the member on which the operator logged in
 	ActivityDriveOut  = "drive_out"        // Subject: name of the member; Text: the drive's path, " is ", and its state
 	ActivityDriveBack = "drive_back"       // Subject: name of the member; Text: the drive's path
@@ -73,9 +73,14 @@ type RecordActivity struct {
 	Who string `cbor:"7,keyasint,omitempty"`
 	// Drive is the Text of an entry about a drive. From Level5 on.
 	Drive string `cbor:"8,keyasint,omitempty"`
+	// Target is where a backup was stored, and the Text of its entry. From Level6 on.
+	Target string `cbor:"9,keyasint,omitempty"`
 }
 
 func (c RecordActivity) requiredLevel() Level {
+	if c.Target != "" {
+		return Level6
+	}
 	if c.Drive != "" {
 		return Level5
 	}
@@ -104,10 +109,12 @@ type Observed struct {
 	Conditions []Condition    `cbor:"3,keyasint,omitempty"`
 }
 
-// Backup records when, and through which node, the cluster was last backed up.
+// Backup records when, through which node and to where the cluster was last backed up.
 type Backup struct {
 	Date int64  `cbor:"1,keyasint"` // 0: there was none since [Observed].Since
 	Node string `cbor:"2,keyasint"` // name of the member through which it was made
+	// Target is empty below Level6, or if the program that made the backup did not name it.
+	Target string `cbor:"3,keyasint,omitempty"`
 }
 
 func (a Activity) id() string { return fmt.Sprintf("%s-%d", a.Kind, a.Slot) }
@@ -153,9 +160,9 @@ func (t *tx) recordActivity(_ Header, c RecordActivity) none {
 	}
 	n, known := t.cache.nodes[c.Node]
 	refuseMissingIf(!known)
-	t.appendActivity(Activity{Kind: c.Kind, Subject: n.Name, Text: cmp.Or(c.Drive, c.Who)})
+	t.appendActivity(Activity{Kind: c.Kind, Subject: n.Name, Text: cmp.Or(c.Drive, c.Who, c.Target)})
 	if c.Kind == ActivityBackup {
-		table.Put(t, singletonKey(singleBackup), Backup{Date: t.now.Date, Node: n.Name})
+		table.Put(t, singletonKey(singleBackup), Backup{Date: t.now.Date, Node: n.Name, Target: truncateActivityText(c.Target)})
 	}
 	return none{}
 }

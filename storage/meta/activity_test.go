@@ -53,6 +53,11 @@ func TestGoldenActivities(t *testing.T) {
 		}
 		golden(t, "record-"+name, b)
 	}
+	b, err := table.Marshal(Backup{Date: testStart, Node: "a", Target: "nas:/saved"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	golden(t, "record-Backup.Target", b)
 }
 
 // TestCommandsRecord checks what commands add to the record in their own step, and that they add nothing below the level
@@ -83,6 +88,7 @@ func TestCommandsRecord(t *testing.T) {
 		{"the same member", PutNode{Node: Node{ID: "n4", Name: "e", Incarnation: 2, Level: Level3}}, ""},
 		{"a removed member", RemoveNode{ID: "n4"}, "node_removed|e||0"},
 		{"a login", RecordActivity{Kind: ActivityLogin, Node: "n1"}, "operator_login|node n1||0"},
+		{"a backup with its target", RecordActivity{Kind: ActivityBackup, Node: "n2", Target: "nas:/saved"}, "backup|node n2|nas:/saved|0"},
 		{"a backup", RecordActivity{Kind: ActivityBackup, Node: "n2"}, "backup|node n2||0"},
 	}
 	for _, level := range []Level{Level2, Level3} {
@@ -150,9 +156,10 @@ func TestObserveCluster(t *testing.T) {
 
 	o, last, err := w.f.LastObservation()
 	equal(t, "observed", []any{o, last, err}, []any{Observed{Since: testStart, Leader: "n3"}, Backup{}, error(nil)})
-	w.must(RecordActivity{Kind: ActivityBackup, Node: "n2"})
+	w.must(w.raise(Level6))
+	w.must(RecordActivity{Kind: ActivityBackup, Node: "n2", Target: "nas:/saved"})
 	_, last, _ = w.f.LastObservation()
-	equal(t, "last backup", last, Backup{Date: w.now, Node: "node n2"})
+	equal(t, "last backup", last, Backup{Date: w.now, Node: "node n2", Target: "nas:/saved"})
 	w.refused(Header{}, RecordActivity{Kind: ActivityDeposit, Node: "n2"}, storage.KindInvalid, "invalid_parameter")
 	w.refused(Header{}, RecordActivity{Kind: ActivityBackup, Node: "n1"}, storage.KindNotFound, "not_found")
 	w.refused(Header{}, ObserveCluster{Conditions: make([]Condition, conditionsMax+1)}, storage.KindInvalid, "invalid_parameter")

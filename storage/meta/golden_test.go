@@ -266,6 +266,7 @@ var laterFields = map[string]Command{
 	"SetSettings.Patch.Contact":              SetSettings{Patch: SettingsPatch{Contact: new("ann@example.org")}},
 	"BlockContent.Name":                      BlockContent{CID: sized(5, 'x'), Block: true, Reason: "reported", Name: "guard.go"},
 	"RecordActivity.Who":                     RecordActivity{Kind: ActivityLogin, Node: "n1", Who: "ann@example.org"},
+	"RecordActivity.Target":                  RecordActivity{Kind: ActivityBackup, Node: "n1", Target: "s3:https://s3.example/backups"},
 	"RecordActivity.Drive":                   RecordActivity{Kind: ActivityDriveOut, Node: "n1", Drive: "/srv/1 is missing"},
 	"CommitUpload.Filename":                  CommitUpload{Account: "acc_1", CID: sized(5, 'x'), Days: 30, EntryID: "txn_3", Filename: "trip/Änn.txt"},
 	"CommitUpload.TypeDeclared":              CommitUpload{Account: "acc_1", CID: sized(5, 'x'), Days: 30, ContentType: "text/css", EntryID: "txn_3", TypeDeclared: true},
@@ -368,6 +369,7 @@ var laterInValues = map[string]bool{
 	"Redeemed.Account.Number": true, "Redeemed.Account.Admin": true, "Redeemed.Account.Notes": true,
 	"Bin.XL": true, "BinUpdate.Bin.XL": true, "Cleared.Bin.XL": true, // in TestGoldenXLBin
 	"InitCluster.Settings": true, // in the files of SetSettings
+	"Backup.Target":        true, // in TestGoldenActivities
 	"Key.CreatedWith":      true, "Redeemed.Key.CreatedWith": true, "Session.LastUsed": true,
 	"Bucket.Grants": true, "Bucket.Block": true, "Bucket.AnyHost": true, "Bucket.Events": true, "Bucket.References": true,
 	"Bucket.QuotaBytes": true, "Bucket.QuotaByOperator": true, "Bucket.PartBytes": true, "Upload.PartBytes": true, // in TestGoldenBucketQuota
