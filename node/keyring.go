@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 
 	"ringbin/cluster"
+	"ringbin/cluster/peer"
 	"ringbin/node/datadir"
 	"ringbin/node/health"
 	"ringbin/node/internal/secrets"
@@ -29,6 +30,9 @@ type keyring struct {
 	unreadable atomic.Pointer[health.Reason]
 	// resealed is set if the last search found no stored secret that waits for re-encryption.
 	resealed atomic.Bool
+	// purgedWith has the master keys as of the last [keyring.purgeRetired]; nil: there was none, or it is outdated.
+	purgedWith atomic.Pointer[[]meta.MasterKey]
+	fileStatus atomic.Pointer[peer.SecretsStatus] // nil before the first [keyring.checkSecretFile]
 }
 
 func newKeyring(view *localView, trust *cluster.Trust, st *state.State) *keyring {

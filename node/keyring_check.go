@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"ringbin/node/health"
+	"ringbin/storage/meta"
 )
 
 // Pauses between two searches of the stored secrets.
@@ -19,7 +20,7 @@ const (
 // watchStoredSecrets reports stored secrets that no cluster secret of this node decrypts. If all nodes get a new
 // secret together, they accept each other, and only the stored secrets reveal the change. The node keeps
 // running, because that is also how an operator replaces a secret that is lost. During a rotation, it also
-// reports when the old cluster secret is no longer needed.
+// compacts the log once the old cluster secret is no longer needed, and then reports that.
 //
 // watchStoredSecrets returns when ctx ends or there is nothing left to report. New undecryptable secrets can't appear,
 // because members encrypt with the same cluster secret that this node must accept in their certificates.
@@ -28,7 +29,7 @@ func (kr *keyring) watchStoredSecrets(ctx context.Context) {
 		// Outdated metadata may lack secrets, or have them under a key that a rotation has since replaced.
 		err := kr.state.CatchUp(ctx)
 		began, pause := time.Now(), sealedRetryEvery
-		reason, stale := health.Reason{}, false
+		reason, stale, masters := health.Reason{}, false, kr.fsm.MasterKeys()
 		if err == nil {
 			reason, stale, err = kr.checkStoredSecrets()
 		}
@@ -43,14 +44,30 @@ func (kr *keyring) watchStoredSecrets(ctx context.Context) {
 		case kr.unreadable.Swap(&reason) == nil:
 			kr.logger.Error("the cluster secret does not decrypt stored secrets", "reason", reason.Text, "do", health.AdviceFor(reason.Code).Do)
 		}
-		if kr.resealed.Load() {
+		least := sealedPauseFold * time.Since(began)
+		if stale {
+			kr.purgedWith.Store(nil)
+		} else if err == nil {
 			pause = sealedRecheckEvery
+			kr.purgeIfDue(ctx, masters)
 		}
-		select {
-		case <-ctx.Done():
-			return
-		case <-time.After(max(pause, sealedPauseFold*time.Since(began))):
+		// A change of the master keys ends the pause early, because it outdates the purge.
+		for waited := time.Duration(0); waited == 0 || waited < least || waited < pause && kr.hasMasterKeys(masters); waited += sealedRetryEvery {
+			select {
+			case <-ctx.Done():
+				return
+			case <-time.After(sealedRetryEvery):
+			}
 		}
+	}
+}
+
+func (kr *keyring) purgeIfDue(ctx context.Context, masters []meta.MasterKey) {
+	if len(kr.trust.RetiredNumbers()) == 0 || kr.isPurged() {
+		return
+	}
+	if err := kr.purgeRetired(ctx, masters); err != nil && ctx.Err() == nil {
+		kr.logger.Warn("failed to compact the log, so the old cluster secret is not retired yet", "err", err)
 	}
 }
 
@@ -59,7 +76,7 @@ func (kr *keyring) healthReasons() (reasons []health.Reason) {
 	if r := kr.unreadable.Load(); r != nil {
 		reasons = append(reasons, *r)
 	}
-	if retired := kr.trust.RetiredNumbers(); len(retired) > 0 && kr.resealed.Load() {
+	if retired := kr.trust.RetiredNumbers(); len(retired) > 0 && kr.resealed.Load() && kr.isPurged() {
 		reasons = append(reasons, health.Reason{
 			Code: health.CodeSecretRetired, Count: int64(len(retired)),
 			Text: "no stored secret needs the cluster secrets with these numbers: " + strings.Trim(fmt.Sprint(retired), "[]"),

@@ -1,6 +1,8 @@
 package meta
 
 import (
+	"context"
+
 	"ringbin/storage/table"
 )
 
@@ -14,4 +16,15 @@ func (f *FSM) ForEachSealedKey(each func(Key) bool) error {
 			return len(k.Sealed) == 0 || each(k)
 		})
 	})
+}
+
+// CompactSealed removes the former values of the rows that hold encrypted secrets from this node's database files. It
+// changes no state.
+func (f *FSM) CompactSealed(ctx context.Context) error {
+	for _, letter := range []byte{tableSingles, tableKeys, tableNotes, tableWebhooks} {
+		if err := f.db.Compact(ctx, []byte{letter}, []byte{letter + 1}); err != nil {
+			return wrapInternalError("CompactSealed", err)
+		}
+	}
+	return nil
 }
