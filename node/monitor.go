@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -51,6 +52,8 @@ type monitorOptions struct {
 type monitor struct {
 	monitorOptions
 
+	secretFile secretFile
+
 	untrustedProxy atomic.Pointer[health.Forwarder] // the last untrusted proxy that sent addresses of clients; nil: none
 	wrongLinks     atomic.Pointer[health.WrongLinks]
 
@@ -77,7 +80,8 @@ type monitor struct {
 }
 
 func newMonitor(o monitorOptions) *monitor {
-	return &monitor{monitorOptions: o, since: map[string]time.Time{}}
+	file := o.keys.findSecretFile(o.cfg, os.Getenv("CREDENTIALS_DIRECTORY"), packagedSecretFile)
+	return &monitor{monitorOptions: o, secretFile: file, since: map[string]time.Time{}}
 }
 
 // checkHealth asks every member for its status and updates this node's health.
@@ -88,6 +92,7 @@ func (mon *monitor) checkHealth(ctx context.Context) {
 	asking, cancel := context.WithTimeout(ctx, statusTimeout)
 	responses := mon.clock.queryStatuses(asking, ids, mon.clock.readClock())
 	cancel()
+	mon.keys.checkSecretFile(mon.secretFile)
 	own := mon.reporter.status()
 	own.Clock = 0
 	statuses := map[storage.NodeID]peer.Status{mon.selfID(): own}
@@ -204,7 +209,7 @@ func (mon *monitor) collectHealthReasons(statuses map[storage.NodeID]peer.Status
 	}
 	down := mon.downMembers(statuses)
 	reasons = append(reasons, mon.secretMismatchReasons(down)...)
-	reasons = append(reasons, mon.keys.healthReasons()...)
+	reasons = append(append(reasons, mon.keys.healthReasons()...), health.SecretFileReasons(statuses)...)
 	if len(down) > 0 {
 		reasons = append(reasons, health.Reason{Code: health.CodeNodeDown, Count: int64(len(down)), Text: health.DescribeDownMembers(down, size), Members: down})
 	}

@@ -90,8 +90,9 @@ func newTestView(t *testing.T) *localView {
 // newTestAddressBook returns an address book for ports on the loopback interface.
 func newTestAddressBook(t *testing.T, v *localView) *addressBook {
 	t.Helper()
+	secret := cluster.NewSecret()
 	o := addressBookOptions{
-		localView: v, cfg: Config{Name: "first"}.withDefaults(), trust: parseTrust(t, cluster.NewSecret()),
+		localView: v, cfg: Config{Name: "first", Secret: []byte(secret)}.withDefaults(), trust: parseTrust(t, secret),
 		listeners: &httpserver.Listeners{}, faults: newFaults(v.logger),
 	}
 	var err error

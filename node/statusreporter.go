@@ -82,6 +82,7 @@ func (sr *statusReporter) status() peer.Status {
 	st.BlockedBy, st.BlockedByBytes = blockedBy.Paths, blockedBy.Bytes
 	st.NoContent, st.FloorBytes = sr.membership.capacity() == 0, new(sr.store.FloorBytes())
 	st.Coder, st.SecretPlace = reportCoder(sr.coderStatus()), sr.secretPlace()
+	st.Secrets = sr.membership.keys.secretsStatus()
 	return st
 }
 

@@ -40,7 +40,7 @@ type adviceCase struct {
 }
 
 func adviceCases() []adviceCase {
-	return slices.Concat(memberAdviceCases, contentAdviceCases, diskAdviceCases, settingAdviceCases, driveAdviceCases, codingAdviceCases)
+	return slices.Concat(memberAdviceCases, contentAdviceCases, diskAdviceCases, settingAdviceCases, driveAdviceCases, codingAdviceCases, secretAdviceCases)
 }
 
 func TestEveryReasonHasAnAdviceCase(t *testing.T) {

@@ -28,6 +28,7 @@ encrypted objects.`,
 	}
 	cmd.Flags().StringVarP(&file, "file", "o", "", "write to this new file, with mode 0600; default or -: standard output")
 	cmd.Flags().BoolVar(&force, "force", false, "replace the file if it exists")
+	cmd.AddCommand(secretRecoverCommand())
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		s := cluster.NewSecret()
 		if file != "" {

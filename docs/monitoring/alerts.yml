@@ -34,6 +34,11 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations: {summary: "The cluster secret of {{ $labels.job }} does not decrypt its stored secrets, such as S3 keys."}
+      - alert: RingbinSecretFileLost
+        expr: max by (job) (ringbin_health_reason{code="secret_file_lost"}) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations: {summary: "Do not restart the nodes of {{ $labels.job }}: one may hold the last copy of the cluster secret."}
       - alert: RingbinContentLost
         expr: sum by (job) (ringbin_replica_lost_blobs) > 0
         for: 10m

@@ -69,6 +69,12 @@ var clusterAdvice = []reasonInfo{
 			"\"ringbin cluster lost\" lists the affected items, and \"ringbin backup refill SOURCE\" copies them from a backup. Upload again or delete those that no backup has.",
 	},
 	{
+		code: CodeSecretFileLost, severity: SeverityOutage,
+		meaning: "A running node may hold the last copy of the cluster secret. Its secret file was overwritten, deleted or made unreadable, so a restart can lose the S3 keys and all SSE-S3 objects.",
+		do: "Do not restart or stop the named nodes. On each of their machines, put back a copy of the secret file, or get the secret from the running node with \"ringbin secret recover --data-dir DIR -o FILE\", as root or as the node's user. " +
+			"The reason clears within seconds. If you have moved the file on purpose, copy it back until the node has restarted with the new path.",
+	},
+	{
 		code: CodeDiverged, severity: SeverityOutage,
 		meaning: "Nodes at the same log index disagree about the state, and no state has a quorum. Writes have stopped.",
 		do: "Stop all nodes and copy their data directories. Run \"ringbin fsck --data-dir DIR\" on each, and choose one that passes and was not rolled back to a snapshot; changes that only the others have will be lost. " +
@@ -178,6 +184,12 @@ var clusterAdvice = []reasonInfo{
 		do:      "On that machine, run the command in the details, which the admin port and the node's log show. Rotate the secret if another user may have read it.",
 	},
 	{
+		code: CodeSecretFileDiffers, severity: SeverityWarning,
+		meaning: "The members' secret files do not fit together. They still accept each other, but a restart or the next step of a rotation would isolate one.",
+		do: "Do not continue the rotation. Copy one member's file to all others, with the secret that all nodes accept in its first line, and without removing a secret that a node uses. " +
+			"Then restart the nodes one at a time. To replace a wrong secret on all nodes instead, stop them all before you start one.",
+	},
+	{
 		code: CodeLogLong, severity: SeverityWarning,
 		meaning: "A node's Raft log keeps growing, because it cannot take snapshots.",
 		do:      "Search its log for \"snapshot\", and correct the cause, which is usually a full disk or a directory that it cannot write to. Do not delete the Raft log. The node retries automatically.",
@@ -276,7 +288,7 @@ var clusterAdvice = []reasonInfo{
 	},
 	{
 		code: CodeSecretRetired, severity: SeverityInfo,
-		meaning: "The cluster no longer needs an old cluster secret. This node still accepts it, and the tokens derived from it.",
+		meaning: "The cluster no longer needs an old cluster secret, and this node has compacted its log. The node still accepts it, and the tokens derived from it.",
 		do:      "When every node reports this, remove the old secret from their secret files and restart them one at a time. Keep a copy for as long as any backup that was made before now.",
 	},
 	{

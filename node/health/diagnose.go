@@ -41,6 +41,7 @@ func Diagnose(reasons []Reason) []Finding {
 		adaptAdvice(&findings[i], reasons)
 		adviseSuccessors(&findings[i], reasons)
 		adviseTakeOver(&findings[i], reasons)
+		postponeRestart(&findings[i], reasons)
 	}
 	return findings
 }

@@ -87,6 +87,9 @@ const (
 	CodeDriveAdvised  = "drive_recommended" // a node without drives stores many large blobs
 	CodeDiskSoon      = "disk_filling"      // a disk will soon reach its minimum of free space
 
+	CodeSecretFileLost    = "secret_file_lost"    // a member's secret file lacks a secret that the member needs
+	CodeSecretFileDiffers = "secret_file_differs" // a restart or a rotation would isolate a member
+
 	CodeDataDirCopy     = "data_dir_copy" // a drive was used by a newer copy of its node's data directory
 	CodeDriveInUse      = "drive_in_use"  // another process of the same node uses a drive
 	CodeDriveClone      = "drive_clone"

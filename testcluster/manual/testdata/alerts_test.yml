@@ -32,6 +32,7 @@ tests:
       - {values: 0x1500, series: 'ringbin_ready{job="ringbin"}'}
       - {values: 1x1500, series: 'ringbin_health_reason{job="ringbin", code="state_diverged"}'}
       - {values: 1x1500, series: 'ringbin_health_reason{job="ringbin", code="secrets_unreadable"}'}
+      - {values: 1x1500, series: 'ringbin_health_reason{job="ringbin", code="secret_file_lost"}'}
       - {values: 1x1500, series: 'ringbin_health_reason{job="ringbin", code="log_full"}'}
       - {values: 1x1500, series: 'ringbin_health_reason{job="ringbin", code="backup_not_pruned"}'}
       - {values: 1x1500, series: 'ringbin_health_reason{job="ringbin", code="events_paused"}'}
@@ -48,6 +49,7 @@ tests:
           - {value: 1, labels: '{alertname="RingbinNodeDown"}'}
           - {value: 1, labels: '{alertname="RingbinNoLeader"}'}
           - {value: 1, labels: '{alertname="RingbinSecretDiffers"}'}
+          - {value: 1, labels: '{alertname="RingbinSecretFileLost"}'}
           - {value: 1, labels: '{alertname="RingbinContentLost"}'}
           - {value: 1, labels: '{alertname="RingbinErrors"}'}
           - {value: 1, labels: '{alertname="RingbinNoRoom"}'}

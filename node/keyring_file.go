@@ -1,0 +1,146 @@
+package node
+
+import (
+	"errors"
+	"fmt"
+	iofs "io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"ringbin/cluster"
+	"ringbin/cluster/peer"
+	"ringbin/node/backup"
+	"ringbin/node/datadir"
+	"ringbin/node/health"
+	"ringbin/node/internal/encryption"
+	"ringbin/node/internal/secrets"
+	"ringbin/node/optionfile"
+	"ringbin/storage/meta"
+)
+
+// A node reads its cluster secret only when it starts. If the file is overwritten later, the node's memory may have the
+// last copy, so each health check reads the file again.
+
+// packagedSecretFile is the file of which the packaged systemd service gets a private copy at each start.
+const packagedSecretFile = "/etc/ringbin/cluster.secret" //nolint:gosec // a path
+
+// secretFile is the file from which a node would get its cluster secret at its next start.
+type secretFile struct {
+	path string
+	load func() (*cluster.Trust, error) // nil: there is no such file
+}
+
+// findSecretFile returns the file to watch. `credentials` is the directory of systemd's private copies, or "", and
+// `original` is where the copy may be from.
+func (kr *keyring) findSecretFile(cfg Config, credentials, original string) secretFile {
+	at := func(path string) secretFile {
+		path, _ = filepath.Abs(path) // without a working directory, the node could not have read a relative path
+		return secretFile{path, func() (*cluster.Trust, error) { return optionfile.LoadClusterSecret(nil, path) }}
+	}
+	switch {
+	case len(cfg.Secret) > 0:
+		return secretFile{}
+	case cfg.SecretFile == "":
+		return secretFile{kr.dir.Path(datadir.SecretFile), func() (*cluster.Trust, error) {
+			text, err := kr.dir.ReadFile(datadir.SecretFile)
+			if err != nil {
+				return nil, err
+			}
+			return optionfile.LoadClusterSecret(text, "")
+		}}
+	case credentials != "" && filepath.Dir(cfg.SecretFile) == credentials:
+		if kept, err := at(original).load(); err == nil && slices.Equal(secretIDs(kept), secretIDs(kr.trust)) {
+			return at(original)
+		}
+		kr.logger.Warn("the node cannot read the original of its cluster secret, so it will not notice if that file is overwritten",
+			"do", "keep the secret in "+original+", and let the node's user read it")
+		return secretFile{}
+	}
+	info, err := os.Stat(cfg.SecretFile)
+	if err == nil && !info.Mode().IsRegular() || cfg.SecretFile == "/dev/stdin" || strings.HasPrefix(cfg.SecretFile, "/dev/fd/") {
+		return secretFile{} // it can be read only once
+	}
+	return at(cfg.SecretFile)
+}
+
+func secretIDs(t *cluster.Trust) []peer.SecretID {
+	ids, numbers := []peer.SecretID{}, t.Numbers()
+	for i, fingerprint := range t.Fingerprints() {
+		ids = append(ids, peer.SecretID{Number: numbers[i], Fingerprint: fingerprint})
+	}
+	return ids
+}
+
+// secretsStatus returns the result of the last [keyring.checkSecretFile].
+func (kr *keyring) secretsStatus() peer.SecretsStatus {
+	if st := kr.fileStatus.Load(); st != nil {
+		return *st
+	}
+	return peer.SecretsStatus{}
+}
+
+// checkSecretFile compares the file with the secrets in use. While it lacks one, the operator can ask for them.
+func (kr *keyring) checkSecretFile(file secretFile) {
+	st := peer.SecretsStatus{Running: secretIDs(kr.trust), Path: file.path}
+	if file.load != nil {
+		switch next, err := file.load(); {
+		case err == nil:
+			st.File, st.Lost = secretIDs(next), kr.lostByRestart(next)
+		case errors.Is(err, iofs.ErrNotExist):
+			st.Lost = "does not exist"
+		default:
+			st.Lost = "cannot be used (" + backup.ErrorMessage(err) + ")"
+		}
+	}
+	was := kr.fileStatus.Swap(&st)
+	if st.Lost == "" {
+		return
+	}
+	if was == nil || was.Lost != st.Lost {
+		kr.logger.Error("do not restart this node: it may hold the last copy of the cluster secret",
+			"file", st.Path, "problem", st.Lost, "do", health.AdviceFor(health.CodeSecretFileLost).Do)
+	}
+	if answered, err := kr.dir.AnswerSecretRequest(kr.trust.RevealFile); err != nil {
+		kr.logger.Error(`failed to answer "ringbin secret recover"`, "err", err)
+	} else if answered {
+		kr.logger.Warn(`gave the cluster secret to "ringbin secret recover"`)
+	}
+}
+
+// lostByRestart says what the node would lose by starting with other secrets, or returns "".
+func (kr *keyring) lostByRestart(next *cluster.Trust) string {
+	running, kept := kr.trust.Fingerprints(), next.Fingerprints()
+	missing := slices.IndexFunc(running, func(mark string) bool { return !slices.Contains(kept, mark) })
+	if missing < 0 {
+		return ""
+	}
+	if kr.losesMasterKey(next) {
+		return "no longer unlocks the encrypted objects"
+	}
+	// The advice for a node with the wrong secret is to replace its file and restart it.
+	hasOther := slices.ContainsFunc(kept, func(mark string) bool { return !slices.Contains(running, mark) })
+	if hasOther && kr.mayHaveWrongSecret() || missing > 0 && kr.resealed.Load() {
+		return ""
+	}
+	return fmt.Sprintf("lacks secret number %d, which the node needs", kr.trust.Numbers()[missing])
+}
+
+// mayHaveWrongSecret reports whether the node's secret fails to decrypt stored secrets, or has never reached a leader.
+func (kr *keyring) mayHaveWrongSecret() bool {
+	proven := kr.dir.Identity().SecretMarks
+	return kr.unreadable.Load() != nil || !kr.secretProven.Load() && (len(proven) == 0 || wasSecretReplaced(proven, kr.trust.Fingerprints()))
+}
+
+// losesMasterKey reports whether the secrets in use unseal a master key that the secrets `next` do not.
+func (kr *keyring) losesMasterKey(next *cluster.Trust) bool {
+	opens := func(t *cluster.Trust, m meta.MasterKey) bool {
+		sealer, err := secrets.Derive(t, cluster.SealMasterKeys)
+		if err == nil {
+			_, _, err = encryption.OpenMasterKey(sealer, m)
+		}
+		return err == nil
+	}
+	return slices.ContainsFunc(kr.fsm.MasterKeys(), func(m meta.MasterKey) bool { return opens(kr.trust, m) && !opens(next, m) })
+}

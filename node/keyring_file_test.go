@@ -1,0 +1,86 @@
+package node
+
+import (
+	"log/slog"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"ringbin/cluster"
+	"ringbin/node/datadir"
+	"ringbin/node/health"
+	"ringbin/node/internal/encryption"
+	"ringbin/node/internal/secrets"
+	"ringbin/node/internal/statetest"
+	"ringbin/storage/meta"
+)
+
+func TestWhichSecretFilesAreLost(t *testing.T) {
+	t.Parallel()
+	one, two, other := cluster.NewSecret(), "2"+cluster.NewSecret()[1:], cluster.NewSecret()
+	for name, c := range map[string]struct {
+		running, file                  []string
+		masterKey                      string // the secret that seals it
+		resealed, unreadable, unproven bool
+		lost                           string
+	}{
+		"appended":                     {running: []string{one}, file: []string{one, two}, masterKey: one},
+		"reordered":                    {running: []string{one, two}, file: []string{two, one}, masterKey: one},
+		"overwritten":                  {running: []string{one}, file: []string{two}, resealed: true, lost: "lacks secret number 1"},
+		"replaced under its number":    {running: []string{one}, file: []string{other}, masterKey: one, lost: "no longer unlocks"},
+		"retired":                      {running: []string{two, one}, file: []string{two}, masterKey: two, resealed: true},
+		"removed too early":            {running: []string{two, one}, file: []string{two}, masterKey: two, lost: "lacks secret number 1"},
+		"sealed by another leader":     {running: []string{two, one}, file: []string{two}, masterKey: one, resealed: true, lost: "no longer unlocks"},
+		"the previous secret put back": {running: []string{other}, file: []string{one}, masterKey: one, unreadable: true},
+		"which lacks a newer key":      {running: []string{other}, file: []string{one}, masterKey: other, unreadable: true, lost: "no longer unlocks"},
+		"corrected before joining":     {running: []string{other}, file: []string{one}, unproven: true},
+	} {
+		st, log := statetest.New(t)
+		dir, err := datadir.Open(vfs.NewMem(), "data")
+		if err != nil {
+			t.Fatal(err)
+		}
+		kr := newKeyring(&localView{fsm: log.FSM, dir: dir}, parseTrust(t, c.running...), st)
+		if c.masterKey != "" {
+			sealer, err := secrets.Derive(parseTrust(t, c.masterKey), cluster.SealMasterKeys)
+			if err != nil {
+				t.Fatal(err)
+			}
+			statetest.MustRun(t, st, meta.RaiseLevel{Level: meta.LevelNewest})
+			statetest.MustRun(t, st, meta.PutMasterKey{Key: encryption.NewMasterKey(sealer, 1)})
+		}
+		kr.resealed.Store(c.resealed)
+		kr.secretProven.Store(!c.unproven)
+		if c.unreadable {
+			kr.unreadable.Store(&health.Reason{})
+		}
+		if got := kr.lostByRestart(parseTrust(t, c.file...)); !strings.HasPrefix(got, c.lost) || (got == "") != (c.lost == "") {
+			t.Errorf("%s: %q, want %q", name, got, c.lost)
+		}
+		if err := dir.Close(); err != nil {
+			t.Error(err)
+		}
+	}
+}
+
+// TestServiceWatchesTheOriginalSecret checks that a node under systemd does not watch its private copy, which never changes.
+func TestServiceWatchesTheOriginalSecret(t *testing.T) {
+	t.Parallel()
+	credentials, secret := t.TempDir(), cluster.NewSecret()
+	cfg, original := Config{SecretFile: filepath.Join(credentials, "cluster.secret")}, filepath.Join(t.TempDir(), "cluster.secret")
+	kr := newKeyring(&localView{logger: slog.New(slog.DiscardHandler)}, parseTrust(t, secret), nil)
+	for text, want := range map[string]string{secret: original, cluster.NewSecret(): ""} {
+		if err := os.WriteFile(original, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if got := kr.findSecretFile(cfg, credentials, original).path; got != want {
+			t.Errorf("it watches %q, want %q", got, want)
+		}
+	}
+	if got := kr.findSecretFile(cfg, "", original).path; got != cfg.SecretFile {
+		t.Errorf("without systemd, it watches %q", got)
+	}
+}
