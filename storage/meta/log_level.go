@@ -63,7 +63,8 @@ const (
 	Level4 Level = 4
 
 	// Level5 is the feature level of version 1.2.0. It adds the outages of drives to the event log, [CondemnEarly],
-	// erasure coding and [Encryption]. It also keeps out version 1.1.0, which would erase blobs on protected drives. It further adds:
+	// erasure coding and [Encryption]. It also keeps out version 1.1.0, which would erase blobs on protected drives. It
+	// further adds:
 	//
 	//   - accounts: [InitCluster], [DeleteAccount], and the S3 scopes lock, publish and backdate;
 	//   - buckets: quotas, lifecycle rules by tag, size, date or count alone, partial public access blocks, ownership
@@ -72,7 +73,8 @@ const (
 	//   - other items: a content type for each upload, and the charset of a paste.
 	Level5 Level = 5
 
-	// Level6 keeps out version 1.2.0, which neither locks its drives nor checks a ring before it proposes it.
+	// Level6 adds the target of a [Backup], and the level of a [Bucket]. It also keeps out version 1.2.0, which neither
+	// locks its drives nor checks a ring before it proposes it.
 	Level6 Level = 6
 
 	// LevelNewest is the highest feature level that this program supports.

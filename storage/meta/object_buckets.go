@@ -58,6 +58,10 @@ type Bucket struct { //nolint:recvcheck // readers get copies, counters are chan
 	// InitialOwnership is true while Ownership is the one with which the bucket was created.
 	InitialOwnership bool             `cbor:"26,keyasint,omitempty"`
 	Encryption       BucketEncryption `cbor:"27,keyasint,omitzero"`
+
+	// Level is the cluster's level when the bucket was created, or 0 if that was below Level6. A rule that would refuse
+	// what an earlier release accepted applies only to the buckets of its level.
+	Level Level `cbor:"28,keyasint,omitempty"`
 }
 
 // InertOptions is a set of options in a bucket's S3 configurations that have no effect here. They are stored because
@@ -255,6 +259,9 @@ func (t *tx) createBucket(h Header, c CreateBucket) Bucket {
 	}
 	b := Bucket{Name: c.Name, Account: c.Account, Created: t.now.Date, Public: c.Public, AnyHost: c.AnyHost, Ownership: c.Ownership}
 	b.InitialOwnership = c.Ownership != OwnershipUnset
+	if t.level() >= Level6 {
+		b.Level = t.level()
+	}
 	b.checkOwnership()
 	b.Number = t.incrementCounter(singleBucketNumber)
 	if c.Lock {

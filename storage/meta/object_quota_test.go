@@ -160,3 +160,8 @@ func goldenRecord[T any](t *testing.T, name string, v T) {
 	}
 	equal(t, name, table.Decode[T](nil, golden(t, "value-"+name, b)), v)
 }
+
+func TestGoldenBucketLevel(t *testing.T) {
+	t.Parallel()
+	goldenRecord(t, "Bucket.Level", Bucket{Name: "photos", Level: Level6})
+}

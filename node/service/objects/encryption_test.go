@@ -21,14 +21,19 @@ import (
 // newEncryptingService is newService with a master key, and with s3.encryption set to "requested".
 func newEncryptingService(t *testing.T) (*Service, accounts.Caller) {
 	t.Helper()
-	s, st, c := newService(t)
+	s, _, c := newService(t)
+	enableEncryption(t, s)
+	return s, c
+}
+
+func enableEncryption(t *testing.T, s *Service) {
+	t.Helper()
 	sealer, err := s.sealers(cluster.SealMasterKeys)
 	if err != nil {
 		t.Fatal(err)
 	}
-	statetest.MustRun(t, st, meta.PutMasterKey{Key: encryption.NewMasterKey(sealer, 1)})
+	statetest.MustRun(t, s.state, meta.PutMasterKey{Key: encryption.NewMasterKey(sealer, 1)})
 	setEncryption(t, s, meta.EncryptionRequested)
-	return s, c
 }
 
 func setEncryption(t *testing.T, s *Service, to meta.EncryptionSetting) {

@@ -108,10 +108,13 @@ func (s *Service) encryptSpooled(ctx context.Context, c accounts.Caller, w Write
 	return s.putPlaintext(ctx, c, w, body, false)
 }
 
-// guardedBucket returns the bucket whose requirement to encrypt applies to the parts of an unencrypted upload. Below
-// Level6 it returns "", because members of older versions accept such parts.
+// guardedBucket returns the bucket whose requirement to encrypt applies to the parts of an unencrypted upload. It returns
+// "" for a bucket from before Level6, whose clients may rely on finishing such an upload.
 func (s *Service) guardedBucket(u meta.Upload) string {
-	if u.Encryption.Mode != meta.Unencrypted || s.state.Applied.Level() < meta.Level6 {
+	if u.Encryption.Mode != meta.Unencrypted {
+		return ""
+	}
+	if b, _, err := s.state.Applied.Bucket(u.Bucket); err == nil && b.Level < meta.Level6 {
 		return ""
 	}
 	return u.Bucket

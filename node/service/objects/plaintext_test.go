@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"ringbin/node/internal/statetest"
 	"ringbin/storage"
 	"ringbin/storage/meta"
 )
@@ -66,6 +67,21 @@ func TestUnencryptedUploadGetsNoMoreParts(t *testing.T) {
 	}
 	if _, err := s.CompleteUpload(t.Context(), c, name, []Part{first}, Condition{}); err != nil {
 		t.Errorf("a completion writes no bytes, but fails: %v", err)
+	}
+}
+
+func TestUnencryptedUploadContinuesInAnOlderBucket(t *testing.T) {
+	t.Parallel()
+	s, st, c := newServiceAt(t, meta.Level5, "")
+	statetest.MustRun(t, st, meta.RaiseLevel{Level: meta.LevelNewest})
+	enableEncryption(t, s)
+	u, err := s.Begin(t.Context(), c, Write{Bucket: "one", Key: "parts"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	setEncryption(t, s, meta.EncryptionAlways)
+	if _, err := putPart(t, s, c, u, 1, "first"); err != nil {
+		t.Error(err)
 	}
 }
 
