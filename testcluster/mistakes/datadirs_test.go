@@ -17,8 +17,8 @@ import (
 
 func dataDirMistakes() []step {
 	return []step{
-		{7, (*sequence).startCopyInPlace},
-		{7, (*sequence).startCopyAtOtherPath},
+		{7, func(s *sequence) { s.startCopyInPlace(s.copyAmidMistakes()) }},
+		{7, func(s *sequence) { s.startCopyAtOtherPath(s.copyAmidMistakes()) }},
 		{4, (*sequence).bootWithoutDataDir},
 		{1, (*sequence).startTwice},
 		{2, (*sequence).startEmptyNodeBeside},
@@ -32,12 +32,19 @@ type dataDirCopy struct {
 	history *history // the real one if the member has peers, because the copy then catches up with them
 	taken   int      // the length of the story at that time
 	listed  bool     // it is started with the member's drives in its options
+	// unstamped is set if a release without stamps has used the drives. Then only newer files show that it is a copy.
+	unstamped bool
 }
 
 func (s *sequence) newPath(name string) string { return fmt.Sprintf("/srv/%s%d", name, len(s.story)) }
 
-// copyDataDir copies the data directory of a member, which then usually works on. The member may be down afterwards.
-func (s *sequence) copyDataDir() dataDirCopy {
+func (s *sequence) copyAmidMistakes() dataDirCopy {
+	return s.copyDataDir(slices.Concat(s.steps.work, s.steps.work, driveMistakes()))
+}
+
+// copyDataDir copies the data directory of a member, which then usually works on, with steps of the given kinds.
+// The member may be down afterwards.
+func (s *sequence) copyDataDir(meanwhile []step) dataDirCopy {
 	i := s.anyNode()
 	if s.oneIn(2) {
 		s.takeDown(i)
@@ -48,8 +55,7 @@ func (s *sequence) copyDataDir() dataDirCopy {
 	s.note("copy a data directory", "node %d to %s", i, c.path)
 	c.taken = len(s.story)
 	if s.Len() == 1 {
-		c.history = s.newHistory(c.path, s.real.key)
-		c.history.live, c.history.unwanted = slices.Clone(s.real.live), slices.Clone(s.real.unwanted)
+		c.history = s.fork(c.path)
 	}
 	if s.oneIn(4) {
 		return c
@@ -58,7 +64,7 @@ func (s *sequence) copyDataDir() dataDirCopy {
 		s.start(i)
 	}
 	s.copyWaits = true
-	s.takeSteps(s.rng.IntN(4), slices.Concat(ordinarySteps(), ordinarySteps(), driveMistakes()))
+	s.takeSteps(s.rng.IntN(4), meanwhile)
 	s.copyWaits = false
 	if s.oneIn(3) { // a clean stop needs no drive check after the last write
 		s.upload(s.real, s.Client(i, ""))
@@ -93,15 +99,14 @@ func (s *sequence) moveDataDir(h *history, i int, from, to string) {
 }
 
 // startCopyInPlace restores a copy of the data directory, and keeps the original at another path.
-func (s *sequence) startCopyInPlace() {
-	c := s.copyDataDir()
+func (s *sequence) startCopyInPlace(c dataDirCopy) {
 	i, home, aside, drives := c.i, s.DataDir(c.i), s.newPath("original"), s.Config(c.i).Drives
 	if s.Running(i) != nil {
 		s.takeDown(i)
 	}
 	s.moveDataDir(s.real, i, home, aside)
 	s.moveDataDir(c.history, i, c.path, home)
-	mayDelete := !c.listed || s.isRecognizable(c) || c.history == s.real
+	mayDelete := !c.listed || s.isRecognizable(c) && !c.unstamped || c.history == s.real
 	if !c.listed {
 		s.Reconfigure(i, func(cfg *node.Config) { cfg.Drives = nil })
 	}
@@ -130,8 +135,7 @@ func (s *sequence) startCopyInPlace() {
 }
 
 // startCopyAtOtherPath starts a copy of the data directory, as for the rehearsal of an upgrade.
-func (s *sequence) startCopyAtOtherPath() {
-	c := s.copyDataDir()
+func (s *sequence) startCopyAtOtherPath(c dataDirCopy) {
 	i, original := c.i, "running"
 	if s.Running(i) != nil && s.oneIn(2) {
 		s.takeDown(i)
@@ -152,7 +156,7 @@ func (s *sequence) startCopyAtOtherPath() {
 			s.note("start", "node %d, beside the copy", i)
 			s.tryRestart(i) // it refuses if its peers know of the copy
 		}
-		s.workIn(c.history, p.Client(""), true, func() { s.takeOverForeignDrives(i, p.Node()) })
+		s.workIn(c.history, p.Client(""), !c.unstamped || c.history == s.real, func() { s.takeOverForeignDrives(i, p.Node()) })
 		s.endSecondProcess(p)
 	}
 	if s.Running(i) == nil && s.oneIn(4) {
@@ -187,8 +191,9 @@ func (s *sequence) keepCopy(c dataDirCopy, path string) {
 		}
 		for _, cid := range h.live {
 			b := s.blobs[cid]
-			onSpare := slices.ContainsFunc(slices.Concat(s.machines[c.i].spares, s.Drives(c.i)), func(d *testcluster.Drive) bool { return s.isIntactOn(d, cid) })
-			if b.guardedFor != nil && (onSpare || s.isInDataDir(h, c.i, cid)) {
+			replica := b.forms[0].names[0] // a single node has no shards
+			onSpare := slices.ContainsFunc(slices.Concat(s.machines[c.i].spares, s.Drives(c.i)), func(d *testcluster.Drive) bool { return s.isIntactOn(d, replica) })
+			if b.guardedFor != nil && (onSpare || s.isInDataDir(h, c.i, replica)) {
 				b.guardedFor = h
 			} else {
 				b.guardedFor, h.live, h.unwanted = nil, without(h.live, cid), append(h.unwanted, cid)

@@ -204,7 +204,7 @@ func (s *sequence) ageingClone(i, d int) (*testcluster.Drive, int) {
 	original, clone := s.Drives(i)[d], s.clone(i, d)
 	s.note("clone a drive", "%s to %s", s.describeDrive(i, d), s.record(clone).name)
 	s.cloneWaits = true
-	s.takeSteps(s.rng.IntN(4), ordinarySteps())
+	s.takeSteps(s.rng.IntN(4), s.steps.work)
 	s.cloneWaits = false
 	return clone, slices.Index(s.Drives(i), original)
 }

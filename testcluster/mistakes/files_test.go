@@ -19,7 +19,7 @@ import (
 	"ringbin/testcluster"
 )
 
-// This file checks invariant 1. It looks only at files, and never asks a node.
+// This file checks invariant 1, and the first part of invariant 3. It looks only at files, and never asks a node.
 
 // driveRecord is what the last look at a drive has found.
 type driveRecord struct {
@@ -64,6 +64,26 @@ func (s *sequence) observe() {
 			s.t.Fatalf("invariant 1: after %q, the last intact copy of %s was erased, which is live in %s", s.lastMistake, b.name, b.guardedFor.name)
 		}
 	}
+	if s.faultless {
+		if problem := s.describeFatalNode(); problem != "" {
+			s.t.Fatalf("invariant 3: %s", problem)
+		}
+	}
+}
+
+// describeFatalNode names one of several members without which some live content would have no copy, or returns "".
+func (s *sequence) describeFatalNode() string {
+	if s.Len() == 1 {
+		return ""
+	}
+	for _, cid := range s.real.live {
+		for i := range s.Len() {
+			if !s.hasCopyOn(s.real, without(s.members(), i), cid) {
+				return fmt.Sprintf("%s would not survive the loss of node %d; it is %s", s.blobs[cid].name, i, s.describeCopies(cid))
+			}
+		}
+	}
+	return ""
 }
 
 // byHand lets the operator change files or mounts. If that detaches the last copy of a blob, it is not a node's fault.
@@ -116,22 +136,25 @@ func countMissing(files, others map[storage.CID]string) (n int) {
 // hasAttachedCopy reports whether a mounted drive or a data directory of the history has an intact copy of a blob.
 // Spare and unmounted drives do not count, because no node can know whether they still exist.
 func (s *sequence) hasAttachedCopy(h *history, cid storage.CID) bool {
-	return s.hasCopy(cid, func(name storage.CID) bool { return s.isAttached(h, name) })
+	return s.hasCopyOn(h, s.members(), cid)
 }
 
-// isAttached is like hasAttachedCopy for one replica or shard.
-func (s *sequence) isAttached(h *history, cid storage.CID) bool {
-	for i := range s.Len() {
-		if slices.ContainsFunc(s.Drives(i), func(d *testcluster.Drive) bool { return !d.Faults().Pulled && s.isIntactOn(d, cid) }) {
-			return true
-		}
-	}
-	for i := range s.Len() {
-		if s.isInDataDir(h, i, cid) {
-			return true
-		}
-	}
-	return false
+// hasCopyOn is like hasAttachedCopy for some machines. It looks at the drives first, because tables take longer to search.
+func (s *sequence) hasCopyOn(h *history, machines []int, cid storage.CID) bool {
+	return s.hasCopyOnDrives(machines, cid) || s.hasCopy(cid, func(name storage.CID) bool {
+		return slices.ContainsFunc(machines, func(i int) bool { return s.isOnDrives(i, name) || s.isInDataDir(h, i, name) })
+	})
+}
+
+func (s *sequence) hasCopyOnDrives(machines []int, cid storage.CID) bool {
+	return s.hasCopy(cid, func(name storage.CID) bool {
+		return slices.ContainsFunc(machines, func(i int) bool { return s.isOnDrives(i, name) })
+	})
+}
+
+// isOnDrives reports whether a replica or shard is intact on a mounted drive of machine i.
+func (s *sequence) isOnDrives(i int, name storage.CID) bool {
+	return slices.ContainsFunc(s.Drives(i), func(d *testcluster.Drive) bool { return !d.Faults().Pulled && s.isIntactOn(d, name) })
 }
 
 func (s *sequence) isIntactOn(d *testcluster.Drive, cid storage.CID) bool {
@@ -155,6 +178,12 @@ func (s *sequence) isIntactOn(d *testcluster.Drive, cid storage.CID) bool {
 type table struct {
 	machine int
 	version fileVersion
+}
+
+// pieceInTable is the question whether a table has a replica or shard.
+type pieceInTable struct {
+	table table
+	name  storage.CID
 }
 
 // tablesOf returns the paths of the files that may have blobs in a history's data directories on machine i.
@@ -192,7 +221,13 @@ func (s *sequence) lookAtTables(changedByNodes bool) {
 // isInDataDir reports whether a table in the history's data directories on machine i has a blob.
 func (s *sequence) isInDataDir(h *history, i int, cid storage.CID) bool {
 	for t, name := range s.tablesOf(h, i) {
-		if !s.deletedTables[t] && holds(readFile(s.MachineFS(i), name), s.pieces[cid].bytes) {
+		q := pieceInTable{t, cid}
+		if _, known := s.tableHolds[q]; !known {
+			// The bytes of one scheme's shard can be part of another's, so the file must have the shard's name too.
+			file := readFile(s.MachineFS(i), name)
+			s.tableHolds[q] = holds(file, s.pieces[cid].bytes) && (!cid.IsShard() || bytes.Contains(file, cid.ShardHash()))
+		}
+		if !s.deletedTables[t] && s.tableHolds[q] {
 			return true
 		}
 	}
@@ -268,14 +303,13 @@ func (s *sequence) describeDrive(i, d int) string {
 func (s *sequence) describeCopies(cid storage.CID) string {
 	var names []string
 	for i := range s.Len() {
-		for _, d := range s.Drives(i) {
-			files := blobFiles(d)
-			if files[cid] != "" {
-				names = append(names, s.record(d).name)
-			}
-			for k, shard := range s.blobs[cid].shards {
-				if files[shard] != "" {
-					names = append(names, fmt.Sprintf("%s (shard %d)", s.record(d).name, k))
+		for d, volume := range s.Drives(i) {
+			files := blobFiles(volume)
+			for _, f := range s.blobs[cid].forms {
+				for _, name := range f.names {
+					if files[name] != "" {
+						names = append(names, fmt.Sprintf("%d.%d (%s)", i, d, s.pieces[name].name))
+					}
 				}
 			}
 		}

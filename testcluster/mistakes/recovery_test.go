@@ -12,10 +12,11 @@ import (
 	"ringbin/node/health"
 	"ringbin/storage"
 	"ringbin/storage/drive"
+	"ringbin/testcluster"
 	"ringbin/testcluster/simdisk"
 )
 
-// This file checks invariant 2, by the responses that clients and monitors get.
+// This file checks invariants 2 and 3, by the responses that clients and monitors get.
 
 const (
 	// recoveryWait is longer than any retry, and much shorter than the ten minutes between two repair passes.
@@ -28,7 +29,7 @@ const (
 // normalReasons are the health reasons that a sequence has without any mistake.
 var normalReasons = []string{health.CodeSingleCopy, health.CodeUnlimited}
 
-// await polls until there is no problem.
+// await polls until there is no problem. The text of a problem begins with the invariant that it violates.
 func (s *sequence) await(problem func() string) {
 	s.t.Helper()
 	deadline := time.Now().Add(recoveryWait)
@@ -39,7 +40,7 @@ func (s *sequence) await(problem func() string) {
 			return
 		}
 		if time.Now().After(deadline) {
-			s.t.Fatalf("invariant 2: %s\n%s", text, s.describeMachines())
+			s.t.Fatalf("%s\n%s", text, s.describeMachines())
 		}
 		time.Sleep(pause)
 	}
@@ -50,6 +51,9 @@ func (s *sequence) describeMachines() string {
 	for i := range s.Len() {
 		for _, d := range s.mountPoints(i) {
 			fmt.Fprintf(&text, "%s, listed: %t, %+v\n", s.describeDrive(i, d), s.isListed(i, d), s.Drives(i)[d].Faults())
+		}
+		if s.Running(i) == nil {
+			continue
 		}
 		for _, status := range s.Node(i).Drives() {
 			status.Path = path.Base(status.Path)
@@ -69,15 +73,15 @@ func (s *sequence) listDrives() {
 // describeUnserved returns the first of the blobs that node i does not serve, or "".
 func (s *sequence) describeUnserved(i int, cids []storage.CID) string {
 	for _, cid := range cids {
-		if _, err := as(s.Client(i, ""), "").Get(cid); err != nil {
-			return fmt.Sprintf("%s is not served by node %d, and is %s: %v", s.blobs[cid].name, i, s.describeCopies(cid), err)
+		if err := s.read(i, cid); err != nil {
+			return fmt.Sprintf("invariant 2: %s is not served by node %d, and is %s: %v", s.blobs[cid].name, i, s.describeCopies(cid), err)
 		}
 	}
 	return ""
 }
 
 // readAttached reads all live content while mistakes are in effect. That must succeed for each blob of which
-// a member can read an intact copy, unless its drive may need a take-over.
+// the members can read an intact copy.
 func (s *sequence) readAttached() {
 	i := s.anyNode()
 	s.note("read", "through node %d", i)
@@ -93,41 +97,64 @@ func (s *sequence) readAttached() {
 		problem := s.describeUnserved(i, required)
 		if problem != "" {
 			s.listDrives()
+			for i, m := range s.machines {
+				if m.shared && s.mayTakeOver() {
+					s.takeOverForeignDrives(i, s.Node(i))
+				}
+			}
 		}
 		return problem
 	})
 }
 
-func (s *sequence) hasReadableCopy(cid storage.CID) bool {
+// mayTakeOver reports whether the advice to take drives over can be followed. Other mistakes may make the command fail.
+func (s *sequence) mayTakeOver() bool { return len(s.undos) == 0 }
+
+// hasReadableCopy reports whether the members can read a copy of a blob, without the given drives.
+func (s *sequence) hasReadableCopy(cid storage.CID, except ...*testcluster.Drive) bool {
 	s.observe()
-	return s.hasCopy(cid, func(name storage.CID) bool { return (name == cid || s.wasCoded(cid)) && s.isReadable(name) })
+	return s.hasCopy(cid, func(name storage.CID) bool { return s.isReadable(name, except) })
 }
 
-// isReadable reports whether a member can read an intact replica or shard.
-func (s *sequence) isReadable(cid storage.CID) bool {
+// isReadable reports whether a member can read an intact replica or shard on a listed drive.
+func (s *sequence) isReadable(cid storage.CID, except []*testcluster.Drive) bool {
 	for i := range s.Len() {
 		fs := s.MachineFS(i)
 		readable := func(d int) bool {
 			volume := s.Drives(i)[d]
+			if slices.Contains(except, volume) || !s.isListed(i, d) || !s.isIntactOn(volume, cid) {
+				return false
+			}
 			_, err := drive.ReadMarker(fs, s.DrivePath(i, d))
-			return err == nil && s.isListed(i, d) && s.isIntactOn(volume, cid) && readFile(fs, s.DrivePath(i, d)+s.record(volume).files[cid]) != nil
+			return err == nil && readFile(fs, s.DrivePath(i, d)+s.record(volume).files[cid]) != nil
 		}
-		if !s.machines[i].shared && slices.ContainsFunc(s.mountPoints(i), readable) {
+		if (!s.machines[i].shared || s.mayTakeOver()) && slices.ContainsFunc(s.mountPoints(i), readable) {
 			return true
 		}
 	}
 	return false
 }
 
-// recoverFully undoes all mistakes and follows the advice, until all content is served and health is normal.
-func (s *sequence) recoverFully() {
-	s.note("full recovery", "")
+// ensureFaultless is the check of a careful operator before some maintenance.
+func (s *sequence) ensureFaultless() {
+	if !s.faultless {
+		s.recoverFully()
+	}
+}
+
+func (s *sequence) undoAll() {
 	for len(s.undos) > 0 {
 		s.undoAny()
 	}
+}
+
+// recoverFully undoes all mistakes and follows the advice, until all content is served and health is normal.
+func (s *sequence) recoverFully() {
+	s.note("full recovery", "")
+	s.undoAll()
 	s.requireAllAttached("all drives are back")
 	s.await(func() string {
-		s.real.unwanted = slices.DeleteFunc(s.real.unwanted, func(cid storage.CID) bool { return sendDelete(s.real, s.Client(0, ""), cid) })
+		s.real.unwanted = slices.DeleteFunc(s.real.unwanted, func(cid storage.CID) bool { return s.sendDelete(s.real, s.Client(0, ""), cid) })
 		s.listDrives()
 		for i := range s.Len() {
 			s.takeOverOwnDrives(i)
@@ -139,8 +166,20 @@ func (s *sequence) recoverFully() {
 			s.retireClones(i)
 		}
 		s.reclaimDrives()
-		return s.describeHealth()
+		for _, f := range s.features {
+			if f.followAdvice != nil {
+				f.followAdvice(s)
+			}
+		}
+		if problem := s.describeHealth(); problem != "" {
+			return problem
+		}
+		if s.observe(); s.describeFatalNode() != "" { // the health report may be older than the last mistake
+			return "invariant 3: " + s.describeFatalNode()
+		}
+		return ""
 	})
+	s.faultless = true
 	for i := range s.machines {
 		s.machines[i].shared = s.machines[i].shared && s.cloneWaits
 	}
@@ -162,7 +201,7 @@ func (s *sequence) awaitNormal() {
 func (s *sequence) takeOverOwnDrives(i int) {
 	for _, status := range s.Node(i).Drives() {
 		if !s.machines[i].shared && status.State == storage.DriveForeign && status.Conflict != storage.ConflictClone {
-			s.t.Fatalf("invariant 2: node %d disowns a drive that no other data directory was started with\n%s", i, s.describeMachines())
+			s.t.Fatalf("invariant 3: node %d disowns a drive that no other data directory was started with\n%s", i, s.describeMachines())
 		}
 	}
 	s.takeOverForeignDrives(i, s.Node(i))
@@ -227,22 +266,41 @@ func (s *sequence) reclaimDrives() {
 
 // describeHealth returns the first reason of any member that is neither normal nor tolerated, or "".
 func (s *sequence) describeHealth(tolerated ...string) string {
+	tolerated = slices.Concat(tolerated, normalReasons)
+	for _, f := range s.features {
+		tolerated = append(tolerated, f.normalReasons...)
+	}
 	for i := range s.Len() {
-		monitor := http.Client{Transport: s.Transport(), Timeout: patience}
-		resp, err := monitor.Get("http://" + s.Config(i).Admin + "/healthz")
-		if err != nil {
-			return err.Error()
-		}
-		var report health.Health
-		err = json.NewDecoder(resp.Body).Decode(&report)
-		if _ = resp.Body.Close(); err != nil || !report.Ready {
-			return fmt.Sprintf("node %d is not ready: %+v, %v", i, report, err)
+		report, err := s.health(i)
+		if err != nil || !report.Ready {
+			return fmt.Sprintf("invariant 3: node %d is not ready: %+v, %v", i, report, err)
 		}
 		for _, reason := range report.Reasons {
-			if !slices.Contains(normalReasons, reason.Code) && !slices.Contains(tolerated, reason.Code) {
-				return fmt.Sprintf("node %d still reports %s, of %+v", i, reason.Code, report.Reasons)
+			if !slices.Contains(tolerated, reason.Code) {
+				return fmt.Sprintf("invariant 3: node %d still reports %s, of %+v", i, reason.Code, report.Reasons)
 			}
 		}
 	}
 	return ""
+}
+
+// reports tells whether a member has one of the given health reasons.
+func (s *sequence) reports(i int, codes ...string) bool {
+	report, _ := s.health(i) // a node that does not respond has no reasons
+	return slices.ContainsFunc(report.Reasons, func(r health.Reason) bool { return slices.Contains(codes, r.Code) })
+}
+
+func (s *sequence) anyReports(codes ...string) bool {
+	return slices.ContainsFunc(s.members(), func(i int) bool { return s.reports(i, codes...) })
+}
+
+func (s *sequence) health(i int) (report health.Health, err error) {
+	monitor := http.Client{Transport: s.Transport(), Timeout: patience}
+	resp, err := monitor.Get("http://" + s.Config(i).Admin + "/healthz")
+	if err != nil {
+		return report, err
+	}
+	defer func() { _ = resp.Body.Close() }()
+	err = json.NewDecoder(resp.Body).Decode(&report)
+	return report, err
 }

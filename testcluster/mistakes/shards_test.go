@@ -10,14 +10,12 @@ import (
 	"ringbin/storage"
 )
 
-// This file has what the invariants must know about coded content. For them, any K shards are a copy.
+// This file has what the invariants must know about the forms of content. They never ask a node which form it has.
 
-// schemeFor returns the setting erasure_coding of a sequence. Two thirds of those with several nodes use coding.
-func schemeFor(seed uint64, nodes int) storage.Scheme {
-	if nodes == 1 {
-		return storage.Replicated
-	}
-	return []storage.Scheme{storage.Replicated, storage.Scheme42, storage.Scheme33}[seed%3]
+// form is one way to store some content: a replica, or the shards of a scheme.
+type form struct {
+	names  []storage.CID
+	needed int // so many of them are a copy
 }
 
 // piece is a blob that nodes may store: some content, or one of its shards.
@@ -26,55 +24,44 @@ type piece struct {
 	bytes []byte
 }
 
-// addPieces records the blobs of new content. It computes the shards without the help of the nodes.
-func (s *sequence) addPieces(cid storage.CID) {
-	b := s.blobs[cid]
-	s.pieces[cid] = piece{b.name, b.content}
-	if !s.scheme.IsCoded() {
+// addForms records the forms of a blob whose replicas have the given bytes. It computes the shards without the help of
+// the nodes.
+func (s *sequence) addForms(b *blob, cid storage.CID, stored []byte) {
+	s.pieces[cid], b.forms = piece{b.name, stored}, []form{{[]storage.CID{cid}, 1}}
+	if len(stored) < storage.CodedMin {
 		return
 	}
-	var shards [][]byte
-	code, err := reedsolomon.New(s.scheme.Data(), s.scheme.Parity())
-	if err == nil {
-		shards, err = code.Split(slices.Clip(b.content))
-	}
-	if err == nil {
-		err = code.Encode(shards)
-	}
-	if err != nil {
-		s.t.Fatal(err)
-	}
-	for i, shard := range shards {
-		hash := sha256.Sum256(shard)
-		b.shards = append(b.shards, cid.Shard(s.scheme, i, hash[:]))
-		s.pieces[b.shards[i]] = piece{fmt.Sprintf("%s.%d", b.name, i), shard}
-	}
-}
-
-// hasCopy reports whether `has` is true of the content, or of enough of its shards.
-func (s *sequence) hasCopy(cid storage.CID, has func(storage.CID) bool) bool {
-	if has(cid) {
-		return true
-	}
-	found := 0
-	for _, shard := range s.blobs[cid].shards {
-		if found < s.scheme.Data() && has(shard) {
-			found++
+	for _, scheme := range codedSchemes {
+		var shards [][]byte
+		code, err := reedsolomon.New(scheme.Data(), scheme.Parity())
+		if err == nil {
+			shards, err = code.Split(slices.Clip(stored))
 		}
+		if err == nil {
+			err = code.Encode(shards)
+		}
+		if err != nil {
+			s.t.Fatal(err)
+		}
+		f := form{needed: scheme.Data()}
+		for i, shard := range shards {
+			hash := sha256.Sum256(shard)
+			f.names = append(f.names, cid.Shard(scheme, i, hash[:]))
+			s.pieces[f.names[i]] = piece{fmt.Sprintf("%s.%d/%d", b.name, i, scheme.Data()), shard}
+		}
+		b.forms = append(b.forms, f)
 	}
-	return found > 0 && found == s.scheme.Data()
 }
 
-// wasCoded reports whether the metadata has the names of the shards. Nodes cannot read from those of an unfinished attempt.
-func (s *sequence) wasCoded(cid storage.CID) bool {
-	form, err := s.Node(0).Form(cid)
-	return err == nil && form.Shards != nil
-}
-
-// startCoding turns coding on, and waits until the first uploads have no replica left. Later ones are coded amid the mistakes.
-func (s *sequence) startCoding() {
-	s.note("coding with "+s.scheme.String(), "")
-	s.Configure(fmt.Sprintf(`{"erasure_coding":%q}`, s.scheme))
-	s.WaitCoded(s.scheme)
-	s.requireAllAttached("the content is coded")
+// hasCopy reports whether `has` is true of a blob's replica, or of enough of its shards of one scheme.
+func (s *sequence) hasCopy(cid storage.CID, has func(storage.CID) bool) bool {
+	return slices.ContainsFunc(s.blobs[cid].forms, func(f form) bool {
+		found := 0
+		for _, name := range f.names {
+			if found < f.needed && has(name) {
+				found++
+			}
+		}
+		return found == f.needed
+	})
 }

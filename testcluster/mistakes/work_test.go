@@ -24,18 +24,21 @@ const (
 // a new history, and so does an empty data directory.
 type history struct {
 	name     string
-	key      string           // of the clients' account
+	account  string           // of the clients
+	key      string           // of that account
+	bucket   bucketKey        // zero until the account has a bucket
 	dirs     map[int][]string // its data directories, by machine
 	live     []storage.CID
 	deleted  []storage.CID
 	unwanted []storage.CID // may be live, but the operator will delete them: a request for them has failed
 }
 
-// blob is content that a client has uploaded.
+// blob is content that a client has uploaded. Its key in the sequence is the CID of what the client has sent.
 type blob struct {
 	name    string
 	content []byte
-	shards  []storage.CID // nil unless the sequence uses coding
+	sse     encryption // "" unless it is an S3 object
+	forms   []form     // in which nodes may store it
 	// guardedFor is the history for which invariant 1 protects the blob, or nil.
 	guardedFor *history
 	attached   bool // the last look has found an intact copy
@@ -70,16 +73,44 @@ var settings = fmt.Sprintf(`{"deletion_grace_seconds":%.0f,"rate_limit_ip_per_mi
 // account, because it cannot tell histories apart.
 func (s *sequence) foundHistory(name string, operator *testcluster.Client) *history {
 	var created struct{ ID, Key string }
-	send := func(method, path, body string) {
-		a, err := operator.Do(method, path, nil, strings.NewReader(body))
-		if err != nil || a.Status >= http.StatusMultipleChoices || a.JSON(&created) != nil {
-			s.t.Fatalf("%s %s: %v %d %s", method, path, err, a.Status, a.Body)
-		}
+	s.mustSend(operator, http.MethodPatch, "/api/admin/settings", settings, nil)
+	s.mustSend(operator, http.MethodPost, "/api/admin/accounts", `{"email":"client@example.com","name":"Client","balance_cents":1000000}`, &created)
+	account := created.ID
+	s.mustSend(operator, http.MethodPost, "/api/admin/accounts/"+account+"/apikeys", `{"name":"test"}`, &created)
+	h := s.newHistory(name, created.Key)
+	h.account = account
+	return h
+}
+
+// mustSend decodes the response into `result`, unless that is nil.
+func (s *sequence) mustSend(cl *testcluster.Client, method, path, body string, result any) {
+	a, err := cl.Do(method, path, nil, strings.NewReader(body))
+	if err = failureOf(a, err); err == nil && result != nil {
+		err = a.JSON(result)
 	}
-	send(http.MethodPatch, "/api/admin/settings", settings)
-	send(http.MethodPost, "/api/admin/accounts", `{"email":"client@example.com","name":"Client","balance_cents":1000000}`)
-	send(http.MethodPost, "/api/admin/accounts/"+created.ID+"/apikeys", `{"name":"test"}`)
-	return s.newHistory(name, created.Key)
+	if err != nil {
+		s.t.Fatalf("%s %s: %v", method, path, err)
+	}
+}
+
+// failureOf returns an error unless a request has succeeded.
+func failureOf(a testcluster.Answer, err error) error {
+	if err == nil && a.Status >= http.StatusMultipleChoices {
+		return fmt.Errorf("%d %s", a.Status, bytes.TrimSpace(a.Body))
+	}
+	return err
+}
+
+// configure changes settings, which the cluster may refuse.
+func (s *sequence) configure(cl *testcluster.Client, patch string) error {
+	return failureOf(as(cl, s.AdminToken()).Do(http.MethodPatch, "/api/admin/settings", nil, strings.NewReader(patch)))
+}
+
+// fork returns a history that begins with the present state of the real one.
+func (s *sequence) fork(name string) *history {
+	h := s.newHistory(name, s.real.key)
+	h.account, h.bucket, h.live, h.unwanted = s.real.account, s.real.bucket, slices.Clone(s.real.live), slices.Clone(s.real.unwanted)
+	return h
 }
 
 func (s *sequence) newHistory(name, key string) *history {
@@ -89,15 +120,17 @@ func (s *sequence) newHistory(name, key string) *history {
 }
 
 func (s *sequence) newBlob() storage.CID {
-	size := blobBytes
-	if s.scheme.IsCoded() {
-		size = storage.CodedMin
-	}
+	cid := s.newContent(pick(s, s.blobSizes))
+	s.addForms(s.blobs[cid], cid, s.blobs[cid].content)
+	return cid
+}
+
+// newContent returns a blob without forms.
+func (s *sequence) newContent(size int) storage.CID {
 	content := make([]byte, size)
 	_, _ = rand.NewChaCha8([32]byte{byte(len(s.blobs)), byte(len(s.blobs) >> 8)}).Read(content) // never fails
 	cid := storage.SumCID(content)
 	s.blobs[cid] = &blob{name: fmt.Sprintf("b%d", len(s.blobs)), content: content}
-	s.addPieces(cid)
 	return cid
 }
 
@@ -122,9 +155,21 @@ func (s *sequence) uploadBlob(h *history, cl *testcluster.Client, cid storage.CI
 // send uploads a blob. It changes nothing in s, so another goroutine may call it.
 func (s *sequence) send(h *history, cl *testcluster.Client, cid storage.CID) error {
 	header := map[string]string{"X-Content-Hash": cid.String(), "X-Retention-Days": "30", "Content-Type": "application/octet-stream"}
-	a, err := as(cl, h.key).Do(http.MethodPost, "/api/content", header, bytes.NewReader(s.blobs[cid].content))
-	if err == nil && a.Status != http.StatusOK {
-		err = fmt.Errorf("%d %s", a.Status, bytes.TrimSpace(a.Body))
+	return failureOf(as(cl, h.key).Do(http.MethodPost, "/api/content", header, bytes.NewReader(s.blobs[cid].content)))
+}
+
+// read returns an error unless a node serves a blob of the real history.
+func (s *sequence) read(i int, cid storage.CID) error {
+	b, cl := s.blobs[cid], s.Client(i, "")
+	var a testcluster.Answer
+	var err error
+	if b.sse != "" {
+		a, err = s.real.bucket.request(cl, http.MethodGet, b)
+	} else {
+		a, err = as(cl, "").Do(http.MethodGet, "/api/content/"+cid.String(), nil, nil)
+	}
+	if err = failureOf(a, err); err == nil && !bytes.Equal(a.Body, b.content) {
+		s.t.Fatalf("node %d serves other bytes for %s", i, b.name)
 	}
 	return err
 }
@@ -147,7 +192,7 @@ func (s *sequence) recordUpload(h *history, cid storage.CID, err error) {
 func (s *sequence) mustUpload() {
 	cid := s.newBlob()
 	if s.uploadBlob(s.real, s.anyClient(), cid); !slices.Contains(s.real.live, cid) {
-		s.t.Fatal("invariant 2: an upload fails although no mistake is in effect")
+		s.t.Fatal("invariant 3: an upload fails although no mistake is in effect")
 	}
 }
 
@@ -158,6 +203,7 @@ func (s *sequence) uploadAgain() {
 	if !s.copyWaits {
 		known = slices.Concat(known, s.real.deleted)
 	}
+	known = slices.DeleteFunc(slices.Clone(known), func(cid storage.CID) bool { return s.blobs[cid].sse != "" }) // its ciphertext would differ
 	if len(known) > 0 {
 		s.uploadBlob(s.real, s.anyClient(), pick(s, known))
 		s.awaitStamp()
@@ -176,13 +222,16 @@ func (s *sequence) deleteAny(h *history, cl *testcluster.Client, among []storage
 	}
 	h.live, h.deleted = without(h.live, cid), append(h.deleted, cid)
 	s.note("delete", "%s from %s", b.name, h.name)
-	if !sendDelete(h, cl, cid) {
+	if !s.sendDelete(h, cl, cid) {
 		h.unwanted = append(h.unwanted, cid)
 	}
 }
 
 // sendDelete reports whether the content is certainly deleted.
-func sendDelete(h *history, cl *testcluster.Client, cid storage.CID) bool {
+func (s *sequence) sendDelete(h *history, cl *testcluster.Client, cid storage.CID) bool {
+	if b := s.blobs[cid]; b.sse != "" {
+		return failureOf(h.bucket.request(cl, http.MethodDelete, b)) == nil
+	}
 	a, err := as(cl, h.key).Do(http.MethodDelete, "/api/content/"+cid.String(), nil, nil)
 	return err == nil && (a.Status == http.StatusOK || a.Status == http.StatusNotFound || a.Status == http.StatusGone)
 }
@@ -193,7 +242,7 @@ func (s *sequence) awaitCollection(cl *testcluster.Client) {
 	for range 2 {
 		time.Sleep(grace + collectEvery/2)
 		// The time of an idle cluster advances only rarely. If the request fails, it only erases later.
-		_, _ = as(cl, s.AdminToken()).Do(http.MethodPatch, "/api/admin/settings", nil, strings.NewReader(settings))
+		_ = s.configure(cl, settings)
 	}
 	time.Sleep(collectEvery)
 	s.observe()
