@@ -210,12 +210,13 @@ func TestConsumer(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			command(t, dir, "mod", "edit", "-require=ringbin@v0.0.0", "-replace=ringbin="+root)
+			// A replaced module has a version in its file names, so go would compile all of ringbin again.
+			command(t, dir, "work", "init", ".", root)
 			if releasedBin == "" {
-				command(t, dir, "build", "-mod=mod", ".")
+				command(t, dir, "build", ".")
 				return
 			}
-			command(t, dir, "test", "-mod=mod", "-count=1", "-timeout", "5m", ".")
+			command(t, dir, "test", "-vet=off", "-count=1", "-timeout", "5m", ".")
 		})
 	}
 }
