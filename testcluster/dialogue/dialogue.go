@@ -53,6 +53,7 @@
 package dialogue
 
 import (
+	"bytes"
 	"compress/gzip"
 	"errors"
 	"fmt"
@@ -130,13 +131,10 @@ const (
 
 // LoadArchives returns the dialogue archives in testdata, by name. If RINGBIN_RELEASE_SOURCE is the
 // source directory of an older release, it returns that release's archives instead, with
-// [Corrections] applied. If that release lacks the API, the test is skipped.
+// [Corrections] applied. It omits those that this version has unchanged, because they run without a release.
 func LoadArchives(t *testing.T) (all map[string]*txtar.Archive, released bool) {
 	t.Helper()
-	if all, released = LoadFolder(t, "."); len(all) == 0 {
-		t.Skip("the released version lacks this API")
-	}
-	return all, released
+	return LoadFolder(t, ".")
 }
 
 // LoadFolder is like [LoadArchives] for a folder below testdata, which is part of each name. It returns no archives if
@@ -157,11 +155,22 @@ func LoadFolder(t *testing.T, below string) (all map[string]*txtar.Archive, rele
 	}
 	all = map[string]*txtar.Archive{}
 	for _, file := range files {
-		if all[filepath.Join(below, strings.TrimSuffix(filepath.Base(file), ".txtar"))], err = parse(file); err != nil {
+		name := filepath.Join(below, strings.TrimSuffix(filepath.Base(file), ".txtar"))
+		ar, err := parse(file)
+		if err != nil {
 			t.Fatal(err)
+		}
+		if !released || !isCurrent(name, ar) {
+			all[name] = ar
 		}
 	}
 	return all, released
+}
+
+// isCurrent reports whether this version has the same archive under that name.
+func isCurrent(name string, ar *txtar.Archive) bool {
+	own, err := txtar.ParseFile(filepath.Join("testdata", name+".txtar"))
+	return err == nil && bytes.Equal(txtar.Format(own), txtar.Format(ar))
 }
 
 // Run runs the test files that [LoadArchives] returns. If all pass, it calls the function `covered` to check their
