@@ -55,6 +55,10 @@ const (
 	BugShardNamedAsCID    Bug = "shard-named-as-cid"   // a shard's file has a name that older versions take for a CID
 	BugHugeCIDIsShard     Bug = "huge-cid-is-shard"    // a CID with the top length bit reaches the shard with the same key
 
+	BugRecordedNamesOnly Bug = "recorded-names-only" // salvage uses only the blobs that the content's record names
+	BugRingUnchecked     Bug = "ring-unchecked"      // zones alone decide where shards go, and the leader proposes any ring
+	BugUnstampedIsOwn    Bug = "unstamped-is-own"    // a drive without a stamp counts as the data directory's own
+
 	BugFormStaysPlain   Bug = "form-stays-plain"  // a form upload reports the encryption that it asks for, but is stored without
 	BugTruncationSealed Bug = "truncation-sealed" // an upload that breaks off is encrypted as if it were complete
 )

@@ -72,6 +72,9 @@ var mutants = []mutant{
 	{storage.BugFinalVerdict, "testcluster/mistakes", "TestOperatorMistakes", `invariant 2: b\d+ is not served`, formSim},
 	{storage.BugCopyOwnsDrives, "testcluster/mistakes", "TestOperatorMistakes", `invariant 1: after "start a copy`, formSim},
 	{storage.BugFoundBesideDrives, "testcluster/mistakes", "TestOperatorMistakes", `invariant 1: after "(boot without|start an empty)`, formSim},
+	{storage.BugRecordedNamesOnly, "testcluster/mistakes", "TestOperatorMistakes", `invariant 2: b\d+ is not served`, formSim},
+	{storage.BugRingUnchecked, "testcluster/mistakes", "TestOperatorMistakes", `invariant 3: b\d+ would not survive`, formSim},
+	{storage.BugUnstampedIsOwn, "testcluster/mistakes", "TestOperatorMistakes", `invariant 1: after "start a copy`, formSim},
 
 	{storage.BugEraseAtCommand, "storage/meta", "TestReplacedReplicaGoesLast", `the form is new: got moved`, formFSM},
 	{storage.BugFiveReceipts, "storage/meta", "TestSetFormRefusals", `SetForm is carried out`, formFSM},
@@ -95,6 +98,16 @@ var mutants = []mutant{
 
 	{storage.BugFormStaysPlain, "cmd/ringbin", "TestNoPlaintextAtRest", `the content of \S+/form\S* is in`, formCluster},
 	{storage.BugTruncationSealed, "node/internal/encryption", "TestBrokenPlaintextIsNotSealed", `cut after \d+ bytes: the ciphertext is complete`, formUnit},
+}
+
+// mistakesFeatures has the features that each bug of TestOperatorMistakes needs. Sequences with only those find it sooner.
+var mistakesFeatures = map[storage.Bug]string{
+	storage.BugFinalVerdict:      "drives",
+	storage.BugCopyOwnsDrives:    "datadirs",
+	storage.BugFoundBesideDrives: "datadirs",
+	storage.BugRecordedNamesOnly: "coding,rollback",
+	storage.BugRingUnchecked:     "coding,zones,full",
+	storage.BugUnstampedIsOwn:    "upgrade",
 }
 
 // TestMutants enables each bug and checks that a test catches it. RINGBIN_MUTANTS may list the bugs to try.
@@ -188,6 +201,9 @@ func run(t *testing.T, bin string, m mutant, seed uint64) (said string, err erro
 		cmd.Dir = filepath.Join("..", m.pkg)
 	}
 	cmd.Env = append(os.Environ(), "RINGBIN_TEST_LONG=1", "RINGBIN_MUTANT="+string(m.bug), "RINGBIN_CHAOS_SEED="+strconv.FormatUint(seed, 10), "RINGBIN_CHAOS_TIME=1s", "RINGBIN_CHAOS_KEEP="+t.TempDir())
+	if features := mistakesFeatures[m.bug]; features != "" {
+		cmd.Env = append(cmd.Env, "RINGBIN_MISTAKES_FEATURES="+features, "RINGBIN_MISTAKES=6")
+	}
 	b, err := cmd.CombinedOutput()
 	return string(b), err
 }

@@ -143,7 +143,7 @@ func (s *Store) inspectDrive(a *attempt, m *Membership) {
 	a.age, e.issued = s.stamps.AgeOf(e.marker)
 	var err error
 	if (e.namesSelf() || e.wasTakenFromSelf()) && !e.offline {
-		a.unproven = isUnstamped(d) && !storage.BugEnabled(storage.BugCopyOwnsDrives)
+		a.unproven = isUnstamped(d) && !storage.BugEnabled(storage.BugCopyOwnsDrives) && !storage.BugEnabled(storage.BugUnstampedIsOwn)
 		err = s.findOtherUsers(d, &e)
 	}
 	a.atHome, a.otherCopy = e.known.Path == a.slot.path, e.showsOtherCopy()
