@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"time"
 
 	"ringbin/cluster"
 	"ringbin/node"
@@ -23,6 +24,8 @@ import (
 const (
 	bucketPath = "/vault"
 	blobsMax   = 1000 // of a sequence
+	// retirementWait is a little more than the time that the manual gives the leader to encrypt the stored secrets again.
+	retirementWait = 11 * time.Minute
 )
 
 // encryption is the way in which an object is encrypted.
@@ -132,7 +135,7 @@ func (s *sequence) rotateSecret() {
 			s.note("rotation: use the new secret", "")
 			f.lines, f.pending = slices.Insert(without(f.lines, f.pending), 0, f.pending), ""
 		case len(f.lines) > 1:
-			s.await(func() string {
+			s.awaitWithin(retirementWait, func() string {
 				if i := slices.IndexFunc(s.members(), func(i int) bool { return !s.reports(i, health.CodeSecretRetired) }); i >= 0 {
 					return fmt.Sprintf("invariant 3: node %d does not report that the old secret is retired", i)
 				}

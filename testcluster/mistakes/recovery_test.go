@@ -32,7 +32,12 @@ var normalReasons = []string{health.CodeSingleCopy, health.CodeUnlimited}
 // await polls until there is no problem. The text of a problem begins with the invariant that it violates.
 func (s *sequence) await(problem func() string) {
 	s.t.Helper()
-	deadline := time.Now().Add(recoveryWait)
+	s.awaitWithin(recoveryWait, problem)
+}
+
+func (s *sequence) awaitWithin(limit time.Duration, problem func() string) {
+	s.t.Helper()
+	deadline := time.Now().Add(limit)
 	for pause := pollFirst; ; pause = min(2*pause, pollMax) {
 		text := problem()
 		s.observe()
