@@ -126,13 +126,13 @@ func checkOwnerIsStopped(d *drive.Drive, dataDir string) error {
 	if owner != drive.OwnerRunning && (own || !d.IsLocked()) {
 		return nil
 	}
-	user := "a running node"
+	holder := "a running node"
 	if dir := d.Marker().DataDir; dir != "" {
-		user = "the running node with the data directory " + dir
+		holder = "the running node with the data directory " + dir
 	}
 	return &storage.Error{
 		Op: "offline.checkOwnerIsStopped", Kind: storage.KindConflict,
-		Text: fmt.Sprintf("%s is in use by %s: stop that node before you take over its drive", d.Path(), user),
+		Text: fmt.Sprintf("%s is in use by %s: stop that node before you take over its drive", d.Path(), holder),
 	}
 }
 

@@ -109,7 +109,8 @@ func (p *patchwork) decodeSome(b []byte, offset int64, s storage.Scheme, others 
 		if i == target {
 			continue
 		}
-		room, got := p.stripes[s].of(i, storage.PieceBytes)[:n], 0
+		room := p.stripes[s].of(i, storage.PieceBytes)[:n]
+		var got int
 		if i < s.Data() {
 			got = p.readSome(room, int64(i)*shardSize+at, others)
 		} else {

@@ -55,12 +55,10 @@ func (l *rebalanceLeft) finishPass(err error) {
 		return
 	}
 	cause := "reading or storing it failed, see its log"
-	switch storage.KindOf(err) {
-	case storage.KindFull:
+	if kind := storage.KindOf(err); kind == storage.KindFull {
 		cause = "there is not enough free space"
-	case storage.KindUnavailable, storage.KindUnknown:
+	} else if kind == storage.KindUnavailable || kind == storage.KindUnknown {
 		cause = "a node or a drive that it needs is unavailable"
-	default:
 	}
 	l.fault.Store(&cause)
 }

@@ -30,10 +30,10 @@ func (f *fixture) importBucket(t *testing.T, p *testcluster.Processes) {
 		Args: func(int) []string { return []string{"--ballast-bytes", "0"} },
 	})
 	f.SourceSecret = string(source.Secret())
-	data.RunFile(t, attach(source, 0), f.script("source"), f.Vars)
+	data.RunFile(t, attach(source), f.script("source"), f.Vars)
 	run(t, releasedBin, f.importArgs(t, source.Addr(0), p.Addr(0), p.OperatorToken())...)
 
-	data.RunFile(t, attach(source, 0), f.script("source-late"), f.Vars)
+	data.RunFile(t, attach(source), f.script("source-late"), f.Vars)
 	cmd := exec.CommandContext(t.Context(), releasedBin, f.importArgs(t, source.Addr(0), p.Addr(0), p.OperatorToken(), "--bandwidth", "64KiB")...)
 	cmd.Env = cleanEnvironment(t)
 	if err := cmd.Start(); err != nil {

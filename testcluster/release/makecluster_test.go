@@ -30,7 +30,7 @@ func (f *fixture) makeCluster(t *testing.T) {
 		},
 	})
 	f.Secret, f.Level = string(p.Secret()), waitForLevel(p)
-	r := attach(p, 0)
+	r := attach(p)
 	data.RunFile(t, r, f.script("fill"), f.Vars)
 	waitCoded(t, p, storage.Scheme42, contents)
 	f.play(t, r, f.script("read"))

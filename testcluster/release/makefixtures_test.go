@@ -80,7 +80,7 @@ func (f *fixture) make(t *testing.T, raftLog string) {
 		},
 	})
 	f.Secret = string(p.Secret())
-	r := attach(p, 0)
+	r := attach(p)
 	data.RunFile(t, r, f.script("fill"), f.Vars)
 	f.pasteEncrypted(t, p)
 	f.export(t, p)
@@ -123,7 +123,7 @@ func (f *fixture) make(t *testing.T, raftLog string) {
 		empty := testcluster.StartProcessesWith(t, releasedBin, 1, testcluster.ProcessOptions{
 			Args: func(int) []string { return []string{"--s3-domain", s3Domain} },
 		})
-		f.checkImport(t, releasedBin, attach(empty, 0), empty.Addr(0))
+		f.checkImport(t, releasedBin, attach(empty), empty.Addr(0))
 	})
 }
 
@@ -143,8 +143,9 @@ func (f *fixture) save(t *testing.T) {
 	}
 }
 
-func attach(p *testcluster.Processes, i int) *dialogue.Fixture {
-	return data.Attach(dialogue.Process{HTTP: p.Addr(i), Admin: p.Admin(i), Operator: p.OperatorToken(), Log: func() string { return p.LogText(i) }})
+// attach connects dialogues to the first node.
+func attach(p *testcluster.Processes) *dialogue.Fixture {
+	return data.Attach(dialogue.Process{HTTP: p.Addr(0), Admin: p.Admin(0), Operator: p.OperatorToken(), Log: func() string { return p.LogText(0) }})
 }
 
 // cleanEnvironment returns an environment without the developer's variables and stored logins.

@@ -64,7 +64,7 @@ func (g *plaintextGate) Read(p []byte) (int, error) {
 		return 0, io.EOF
 	}
 	n, err := g.body.Read(p)
-	if n == 0 || err != nil && err != io.EOF || g.check() == nil { //nolint:errorlint // an error that only wraps io.EOF means that the body was cut off
+	if n == 0 || err != nil && err != io.EOF || g.check() == nil { // an error that only wraps io.EOF means that the body was cut off
 		return n, err
 	}
 	if g.rest = bytes.NewReader(bytes.Clone(p[:n])); err == nil {
