@@ -112,6 +112,7 @@ var codingAdviceCases = []adviceCase{
 			for i := range 3 {
 				o.HealDrives(i)
 			}
+			o.run("drive list")
 		},
 	},
 	{

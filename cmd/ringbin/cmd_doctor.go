@@ -30,6 +30,12 @@ const (
 	clockOffMax     = 2 * time.Second  // tolerated clock skew, on top of latency and rounding to seconds
 )
 
+// healthQuery is a request for a node's health, with its time limit.
+type healthQuery struct {
+	path   string
+	within time.Duration
+}
+
 // examined is the result of "ringbin doctor" for one node or for this machine.
 type examined struct {
 	Where    string           `json:"where"`
@@ -66,20 +72,19 @@ which spins up idle ones. --cached and --ready skip that test.`,
 				admins = urls
 			}
 		}
+		query := healthQuery{"/healthz?test_drives=true", driveTestWithin} // public ports and older versions ignore the parameter
+		if *cached || ready {
+			query = healthQuery{"/healthz", examineWithin}
+		}
 		var all []examined
 		for _, u := range admins {
 			u = strings.TrimRight(u, "/")
-			o := &clientOptions{cmd: cmd, caFile: cmp.Or(caFile, savedCAFile(u)), timeout: examineWithin}
+			o := &clientOptions{cmd: cmd, caFile: cmp.Or(caFile, savedCAFile(u)), timeout: query.within}
 			c, err := o.clientWithKey([]string{u}, "")
 			if err != nil {
 				return err
 			}
-			e := diagnoseNode(cmd.Context(), c, single)
-			if !*cached && !ready && e.Status != "unreachable" {
-				requestDriveTest(cmd, c)
-				e = diagnoseNode(cmd.Context(), c, single)
-			}
-			all = append(all, e)
+			all = append(all, diagnoseNode(cmd.Context(), c, query, single))
 		}
 		if dir != "" {
 			all = append(all, diagnoseDataDir(dir))
@@ -96,16 +101,6 @@ which spins up idle ones. --cached and --ready skip that test.`,
 		return findingsError(all, found)
 	}
 	return cmd
-}
-
-// requestDriveTest makes a node at an admin port measure the margin of coded content. Public ports and older versions
-// ignore the request. If the node cannot be reached, the diagnosis reports that.
-func requestDriveTest(cmd *cobra.Command, c *client.Client) {
-	ctx, cancel := context.WithTimeout(cmd.Context(), driveTestWithin)
-	defer cancel()
-	if resp, err := c.Probe(ctx, http.MethodGet, "/healthz?test_drives=true"); err == nil {
-		_ = resp.Body.Close() // it was not read
-	}
 }
 
 // findingsError returns the error of a run with `found` findings, or nil if there are none.
@@ -155,11 +150,11 @@ func printReplacementAdvice(w io.Writer, m health.DownMember) {
 }
 
 // diagnoseNode queries the health of one node. If `single` is set, a single replica is not a problem.
-func diagnoseNode(ctx context.Context, c *client.Client, single bool) examined {
+func diagnoseNode(ctx context.Context, c *client.Client, query healthQuery, single bool) examined {
 	u := c.URL()
-	ctx, cancel := context.WithTimeout(ctx, examineWithin)
+	ctx, cancel := context.WithTimeout(ctx, query.within)
 	defer cancel()
-	found, err := fetchHealth(ctx, c)
+	found, err := fetchHealth(ctx, c, query.path)
 	if err != nil {
 		return examined{Where: u, Status: "unreachable", Findings: []health.Finding{connectionFinding(err)}}
 	}
@@ -224,9 +219,9 @@ type healthResponse struct {
 }
 
 // fetchHealth asks a node for its health, without retrying.
-func fetchHealth(ctx context.Context, c *client.Client) (h healthResponse, err error) {
+func fetchHealth(ctx context.Context, c *client.Client, path string) (h healthResponse, err error) {
 	before := time.Now()
-	resp, err := c.Probe(ctx, http.MethodGet, "/healthz")
+	resp, err := c.Probe(ctx, http.MethodGet, path)
 	if err != nil {
 		return h, err
 	}

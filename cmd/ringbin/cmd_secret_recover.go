@@ -42,7 +42,7 @@ secret file. Other lines in that file are kept as comments.`,
 		defer cancel()
 		secrets, err := datadir.RequestSecret(ctx, dataDir)
 		if errors.Is(err, context.DeadlineExceeded) {
-			return fmt.Errorf("the node in %s does not answer: it does so only while it runs and reports %s for its own file. Check its log", dataDir, health.CodeSecretFileLost)
+			return fmt.Errorf("the node in %s does not respond: it does so only while it runs and reports %s for its own file. Check its log", dataDir, health.CodeSecretFileLost)
 		} else if err != nil {
 			return err
 		}

@@ -233,7 +233,7 @@ var clusterAdvice = []reasonInfo{
 	{
 		code: CodeRebalanceStalled, severity: SeverityWarning,
 		meaning: "No partition has moved for a minute, because the named nodes cannot fetch their content. No content is converted during a rebalance.",
-		do: "Start the nodes that are not responding. If a node lacks free space, add a drive to it, add a node, or delete content. " +
+		do: "Start the nodes that are not responding. If a node lacks free space, add a drive to it, add a node, or delete content, and check the result with \"ringbin drive list\". " +
 			"The rebalance then continues automatically.",
 	},
 	{
