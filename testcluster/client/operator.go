@@ -66,11 +66,19 @@ func (f *Factory) newKey(through int, account, request string) (id, key string) 
 	return k.ID, k.Key
 }
 
+// operatorTries is how often a request that prepares a test is sent while its outcome is unknown.
+const operatorTries = 3
+
 // doAsOperator sends an operator's request. The test fails unless the answer has the given
 // status.
 func (f *Factory) doAsOperator(through int, method, path, body string, status int, into any) {
 	f.tb.Helper()
-	a, err := f.Operator(through).Do(method, path, map[string]string{"Idempotency-Key": rand.Text()}, strings.NewReader(body))
+	header := map[string]string{"Idempotency-Key": rand.Text()}
+	a, err := f.Operator(through).Do(method, path, header, strings.NewReader(body))
+	// A busy machine can delay a commit beyond the node's own time limit. The response then asks for this retry.
+	for tries := 1; err == nil && tries < operatorTries && a.Status == http.StatusServiceUnavailable && strings.Contains(string(a.Body), `"outcome_unknown"`); tries++ {
+		a, err = f.Operator(through).Do(method, path, header, strings.NewReader(body))
+	}
 	if err != nil {
 		f.tb.Fatalf("%s %s: %v", method, path, err)
 	}
