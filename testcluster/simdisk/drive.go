@@ -27,6 +27,7 @@ type Drive struct {
 	accesses int64           // operations that have reached the drive
 	flipped  map[string]byte // by path: the damaged byte that FlipBit has left
 	reowned  map[string]bool // the files and directories that belong to another user
+	locks    []io.Closer     // taken since the last unmount; closing one again does nothing
 }
 
 // DriveFaults is the set of faults of a drive.
@@ -77,10 +78,27 @@ func (d *Drive) ChangeFaults(change func(*DriveFaults)) {
 	d.wakeWaiters()
 }
 
-// unmount makes the drive's open files and blocked operations fail.
+// track returns a lock that also ends when the drive is unmounted, because locks do not travel with a drive.
+func (d *Drive) track(lock io.Closer) io.Closer {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	lock = closerFunc(sync.OnceValue(lock.Close))
+	d.locks = append(d.locks, lock)
+	return lock
+}
+
+type closerFunc func() error
+
+func (f closerFunc) Close() error { return f() }
+
+// unmount makes the drive's open files and blocked operations fail, and releases its locks.
 func (d *Drive) unmount() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
+	for _, lock := range d.locks {
+		_ = lock.Close() // in memory, that cannot fail
+	}
+	d.locks = nil
 	d.unmounts++
 	d.wakeWaiters()
 }

@@ -117,7 +117,11 @@ func (f mountFS) MkdirAll(dir string, perm os.FileMode) error {
 
 // Lock implements vfs.FS.
 func (f mountFS) Lock(name string) (io.Closer, error) {
-	return onVolume(f, accessWrite, name, vfs.FS.Lock)
+	lock, err := onVolume(f, accessWrite, name, vfs.FS.Lock)
+	if v, _ := f.mounts.resolve(f.process, name); err == nil && v != nil {
+		lock = v.drive.track(lock)
+	}
+	return lock, err
 }
 
 // List implements vfs.FS.
