@@ -67,7 +67,7 @@ func (c Coding) DescribeLackOfRoom(planned *storage.Ring, assumedFloor int64) st
 		return ""
 	}
 	slices.Sort(named)
-	return fmt.Sprintf("nodes lack free space for their shards and replicas (%s): first add drives or a node, or delete content", strings.Join(named, ", "))
+	return fmt.Sprintf("nodes lack free space for the shards and replicas (%s): first add drives or a node, or delete content", strings.Join(named, ", "))
 }
 
 // Objections are the reasons to hold a planned ring. Each is "" if it does not apply.

@@ -250,7 +250,7 @@ func (m *remnantReader) fetch(held heldRemnant, b []byte, offset int64) (err err
 	defer func() { _ = body.Close() }() // it was only read
 	if _, err = io.ReadFull(body, b); err != nil {
 		// The node has read the chunk, so even a wrong checksum is the fault of the transfer.
-		return storage.E("replica.fetchRemnant", storage.KindUnavailable, storage.WithoutEOF(err))
+		return storage.E("replica.fetch", storage.KindUnavailable, storage.WithoutEOF(err))
 	}
 	return nil
 }
