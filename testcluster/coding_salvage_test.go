@@ -5,10 +5,12 @@ import (
 	"path"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/minio/minio-go/v7/pkg/encrypt"
 
+	"ringbin/node"
 	"ringbin/storage"
 	"ringbin/testcluster"
 )
@@ -122,6 +124,8 @@ func (c *codedRig) reclaim(p place) {
 func TestShardsOfTheFormerSchemeRestoreContent(t *testing.T) {
 	t.Parallel()
 	o := testcluster.Options{Drives: func(int) []int64 { return []int64{driveBytes, driveBytes} }}
+	// A shorter grace period takes effect at the next regular collection.
+	o.Configure = func(_ int, cfg *node.Config) { cfg.CollectEvery = 10 * time.Second }
 	withCoded(t, 3, storage.Scheme33, o, func(c *codedRig) {
 		c.Configure(`{"erasure_coding":"4+2","deletion_grace_seconds":86400}`)
 		c.WaitFor("the new scheme", func() bool {

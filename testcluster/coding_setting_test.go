@@ -145,6 +145,8 @@ func TestSchemeNeedsZones(t *testing.T) {
 		c.Reconfigure(2, func(cfg *node.Config) { cfg.Zone = "b" })
 		c.Restart(2)
 		c.WaitReady()
+		c.waitHeld("n2 leaves the zone c", "restart n2 with --zone c")
+		c.forceRebalance(0, "one zone would hold 3 of the 6 shards")
 		c.WaitFor("the obstacle", func() bool { return c.Status(0).Coding.Obstacle == "too few nodes or zones store content for 4+2" })
 		c.mustAnswer(http.MethodPatch, "", "4+2", http.StatusOK)
 		c.mustAnswer(http.MethodPost, "/plan", "3+3", http.StatusOK, "add a --drive to n0, n1 and n2")

@@ -12,6 +12,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
+	"ringbin/storage"
 	"ringbin/storage/drive"
 	"ringbin/storage/durable"
 )
@@ -188,9 +189,9 @@ func TestPowerLossBeforeTheFirstStamp(t *testing.T) {
 			s := open(crash, "copy")
 			s.RequestScans()
 			attach(t, s)
-			adopted := statusAt(s, testDrives[0]).Blobs
-			if eraseAll(t, s, newer); adopted != 1 || len(filesOn(crash, testDrives[0])) != 1 {
-				t.Errorf("running: %t, power loss %d: %d files were adopted, and these are left: %q; %+v", running, i, adopted, filesOn(crash, testDrives[0]), s.Drives())
+			adopted := s.DriveIDOf(storage.SumCID(newer[0])) != inDatabase // the counters may still be loading
+			if eraseAll(t, s, newer); !adopted || len(filesOn(crash, testDrives[0])) != 1 {
+				t.Errorf("running: %t, power loss %d: adopted: %t, and these files are left: %q; %+v", running, i, adopted, filesOn(crash, testDrives[0]), s.Drives())
 			}
 			must(t, s.Close())
 		}
