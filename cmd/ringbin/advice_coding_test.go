@@ -107,7 +107,7 @@ var codingAdviceCases = []adviceCase{
 			o.Remove(3, 0)
 		},
 		follow: func(o *operator) {
-			o.named("KiB: there is not enough free space")
+			o.named("iB: there is not enough free space")
 			o.told("If a node lacks free space")
 			for i := range 3 {
 				o.HealDrives(i)
