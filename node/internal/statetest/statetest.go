@@ -94,6 +94,11 @@ func (l *Log) Propose(ctx context.Context, h meta.Header, c meta.Command) (meta.
 	for {
 		err := l.append(table.EncodeEntry(clock.Stamp{Running: time.Now().UnixMilli()}, [][]byte{b}))
 		unknown = unknown || storage.KindOf(err) == storage.KindUnknown
+		select { // on a busy machine the pause below may be over already, and tests count the entries
+		case r := <-pending.Done():
+			return r, nil
+		default:
+		}
 		select {
 		case r := <-pending.Done():
 			return r, nil
