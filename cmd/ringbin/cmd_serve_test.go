@@ -78,7 +78,18 @@ func meetDiskError(t *testing.T, fails string, size int) {
 	}))
 	served := make(chan error, 3) // from serve, and from the watchdog for the fault and for the closing
 	ctx := watchdog.Start(t.Context(), nil, closeWithin, func(cause error) { served <- cause })
-	go func() { served <- serve(ctx, io.Discard, cfg) }()
+	returned := make(chan struct{})
+	go func() {
+		defer close(returned)
+		served <- serve(ctx, io.Discard, cfg)
+	}()
+	// The watchdog does not end this process, and Pebble panics if a node that is still closing loses its directory.
+	t.Cleanup(func() {
+		select {
+		case <-returned:
+		case <-time.After(testenv.Scale(closeWithin)): // it hangs
+		}
+	})
 
 	// Both nodes own all content once the first one no longer reports a single
 	// copy.
