@@ -27,6 +27,7 @@ const (
 type boltLog struct {
 	path    string
 	onFatal func(error) // may be nil
+	reserve Reserve     // may be nil
 
 	mu    sync.RWMutex // held for writing while store is replaced
 	store *raftboltdb.BoltStore
@@ -51,10 +52,18 @@ func (b *boltLog) open() error {
 		Path: b.path, BoltOptions: boltOptions(false), NoSync: storage.BugEnabled(storage.BugLogUnsynced), MsgpackUseNewTimeFormat: true,
 	})
 	if err != nil {
-		return fmt.Errorf("open raft log: %w", err)
+		return fmt.Errorf("open raft log: %w", restoreDiskFullErrno(err))
 	}
 	b.store = store
 	return nil
+}
+
+// reopen opens the file while Raft runs. bbolt writes when it opens, and a node without its log must exit.
+func (b *boltLog) reopen() error {
+	if b.reserve == nil {
+		return b.open()
+	}
+	return b.reserve.RetryWhileFull(b.open)
 }
 
 func (b *boltLog) removeCopy() error {
@@ -80,7 +89,7 @@ func (b *boltLog) dropDeleted(context.Context) error {
 		}
 	}
 	if fatal == nil {
-		fatal = b.open()
+		fatal = b.reopen()
 	}
 	if fatal != nil && b.onFatal != nil {
 		b.onFatal(fatal)

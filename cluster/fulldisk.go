@@ -24,6 +24,9 @@ func (l *Log) RetryWhenDiskFull(r Reserve) {
 	if bolt, ok := l.disk.raftDisk.(boltFault); ok {
 		l.disk.raftDisk = reserveBolt{bolt, r}
 	}
+	if file, ok := l.dropper.(*boltLog); ok {
+		file.reserve = r
+	}
 }
 
 // reserveBolt repeats writes. That is safe, because bbolt rolls a failed transaction back.

@@ -33,13 +33,13 @@ func TestBoltLogUsesReserve(t *testing.T) {
 	log.RetryWhenDiskFull(&reserve)
 	for _, err := range []error{
 		log.entries.StoreLog(&raft.Log{Index: 1, Term: 1}), log.entries.DeleteRange(1, 1),
-		log.disk.Set([]byte("a"), []byte("b")), log.disk.SetUint64([]byte("c"), 1), log.Close(),
+		log.disk.Set([]byte("a"), []byte("b")), log.disk.SetUint64([]byte("c"), 1), log.dropper.dropDeleted(t.Context()), log.Close(),
 	} {
 		if err != nil {
 			t.Fatal(err)
 		}
 	}
-	if want := (countingReserve{essential: 2, appends: 2}); reserve != want {
+	if want := (countingReserve{essential: 3, appends: 2}); reserve != want {
 		t.Errorf("writes through the reserve: %+v, want %+v", reserve, want)
 	}
 }
