@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 
 	"ringbin/cluster/peer"
@@ -45,7 +46,7 @@ func (n *Node) reclaimDrive(ctx context.Context, q peer.ReclaimDriveRequest) (st
 	if err := n.reads.catchUp(ctx); err != nil {
 		return storage.DriveReclaim{}, err
 	}
-	r := storage.DriveReclaim{Path: d.Path, ProtectedFor: d.ProtectedFor}
+	r := storage.DriveReclaim{Path: d.Path, ProtectedFor: cmp.Or(d.ProtectedFor, n.store.KeepsFilesFor(d.Path))}
 	err := n.store.ForEachFileOnDrive(ctx, q.Path, func(cids []storage.CID) error {
 		standings, err := n.erasureStandings(cids)
 		for i := 0; err == nil && i < len(cids); i++ {

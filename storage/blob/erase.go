@@ -56,7 +56,7 @@ func (s *Store) EraseIf(ctx context.Context, cid storage.CID, may func(held stor
 		s.garbage.erased.Store(true)
 	}
 	d := s.drives.activeDrive(held.place)
-	return d == nil || s.mayDeleteFilesOn(d), nil
+	return d == nil || s.mayDeleteFile(d, cid), nil
 }
 
 func (s *Store) eraseSmall(cid storage.CID, indexed bool) error {

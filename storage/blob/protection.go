@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"ringbin/storage"
 	"ringbin/storage/drive"
@@ -20,6 +21,12 @@ func (s *Store) mayDeleteFilesOn(d *drive.Drive) bool {
 	s.drives.mu.Lock()
 	defer s.drives.mu.Unlock()
 	return !d.ReadOnly() && s.drives.protectedFor(d) == "" && d.Marker().Node == s.opts.Node
+}
+
+// mayDeleteFile is like mayDeleteFilesOn for one blob's file.
+func (s *Store) mayDeleteFile(d *drive.Drive, cid storage.CID) bool {
+	kept := s.drives.keptFiles(d)
+	return s.mayDeleteFilesOn(d) && (len(kept) == 0 || !slices.Contains(kept, cid.String()))
 }
 
 // otherCopy names the former owner of a drive that another copy of the data directory may need.

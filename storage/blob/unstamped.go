@@ -3,7 +3,6 @@ package blob
 import (
 	"slices"
 
-	"ringbin/storage"
 	"ringbin/storage/drive"
 )
 
@@ -84,8 +83,18 @@ func (s *Store) applyFirstStamps(attempts []*attempt) {
 	}
 }
 
-// isKept reports whether a blob's file must stay on a drive, although others there may be deleted.
-func (ds *driveSet) isKept(place drive.ID, cid storage.CID) bool {
-	k, _ := ds.lookUpKnown(place)
-	return len(k.Kept) > 0 && slices.Contains(k.Kept, cid.String())
+// keptFiles names the files that must stay on a drive, although others there may be deleted.
+func (ds *driveSet) keptFiles(d *drive.Drive) []string {
+	k, _ := ds.lookUpKnown(d.ID())
+	return k.Kept
+}
+
+// KeepsFilesFor names the owner for which the drive at a path keeps single files until [Store.EndProtection], or returns "".
+func (s *Store) KeepsFilesFor(path string) string {
+	for _, d := range s.drives.activeDrivesMatching(anySlot) {
+		if d.Path() == path && len(s.drives.keptFiles(d)) > 0 {
+			return otherCopy
+		}
+	}
+	return ""
 }

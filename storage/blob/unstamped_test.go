@@ -85,6 +85,26 @@ func TestUpgradeAfterCrash(t *testing.T) {
 	}
 }
 
+// TestKeptFilesCanBeReclaimed: a file that a crash may explain does not count as erased until the operator gives it up.
+func TestKeptFilesCanBeReclaimed(t *testing.T) {
+	t.Parallel()
+	m, older, newer := copyAndWriteOn(t, true, 1)
+	s, _ := m.startCopy(t, testDrives...)
+	eraseAll(t, s, older)
+	erased, err := s.EraseIf(t.Context(), storage.SumCID(newer[0]), func(storage.BlobInfo) (bool, error) { return true, nil })
+	if err != nil || erased || countFiles(m) != 1 {
+		t.Fatalf("erased: %v, %v; %d files are left", erased, err, countFiles(m))
+	}
+	if listed := s.partlyIndexedDrives(); len(listed) != 1 || s.KeepsFilesFor(listed[0].Path()) == "" || s.KeepsFilesFor(testDrives[1]) != "" {
+		t.Fatalf("%d drives are searched for files without a row", len(listed))
+	}
+	must(t, s.EndProtection(testDrives[0]))
+	attach(t, s)
+	if eraseAll(t, s, newer); countFiles(m) != 0 || s.KeepsFilesFor(testDrives[0]) != "" {
+		t.Errorf("%d files are left after reclaiming", countFiles(m))
+	}
+}
+
 // TestUpgradeTrialOnACopy: the trial erases nothing on any drive, and the original needs no takeover afterwards.
 func TestUpgradeTrialOnACopy(t *testing.T) {
 	t.Parallel()
