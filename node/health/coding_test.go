@@ -128,3 +128,22 @@ func TestLeavingNeedsRoomForReplicasToo(t *testing.T) {
 		}
 	}
 }
+
+// TestRebalanceLeavesRoomForUploads raises the number of replicas, so that each node gets 76 or 70 GiB into its 80 GiB of room.
+func TestRebalanceLeavesRoomForUploads(t *testing.T) {
+	t.Parallel()
+	c, nodes := codedCluster(t, 4)
+	planned, err := c.PlanRing(nodes, 4)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for replicaBytes, want := range map[int64]string{3 * 70 * gib: "", 3 * 76 * gib: "n1 needs 76 GiB and has 72 GiB"} {
+		for id, st := range c.Statuses {
+			st.BlobBytes, st.ShardBytes = 150*gib+replicaBytes, 150*gib
+			c.Statuses[id] = st
+		}
+		if got := c.DescribeLackOfRoom(planned, 0); !strings.Contains(got, want) || (got == "") != (want == "") {
+			t.Errorf("with %d bytes of replicas on each node: %q, want %q", replicaBytes, got, want)
+		}
+	}
+}

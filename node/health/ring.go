@@ -12,6 +12,10 @@ import (
 
 // The functions in this file judge a planned ring, and explain why a rebalance does not begin or advance.
 
+// spareParts is the inverse of the fraction of a member's free space that a rebalance leaves for uploads and rebuilds.
+// Only the departure of a node may take that, too, because nothing else would let it leave.
+const spareParts = 10
+
 // Demand is what a planned ring adds to the content of one member.
 type Demand struct {
 	ID         storage.NodeID
@@ -25,7 +29,7 @@ func (d Demand) IsUnmet() bool { return d.Known && d.Need > d.Room }
 // Demands returns the members that get more shards or replicas in a planned ring. assumedFloor is the minimum free space
 // of members that do not report theirs.
 func (c Coding) Demands(planned *storage.Ring, assumedFloor int64) (demands []Demand) {
-	perPartition := c.replicaBytesPerPartition()
+	perPartition, departs := c.replicaBytesPerPartition(), c.hasDeparture(planned)
 	for _, n := range planned.Nodes {
 		st := c.Statuses[n.ID]
 		space := st.ContentSpace(st.FloorOr(assumedFloor))
@@ -35,11 +39,23 @@ func (c Coding) Demands(planned *storage.Ring, assumedFloor int64) (demands []De
 		if !c.Ring.Stores(n.ID) {
 			need -= st.BlobBytes // a node that returns with its drives already has much of its content
 		}
+		room := max(space.Free-space.Floor, 0)
+		if !departs {
+			room -= room / spareParts
+		}
 		if need > 0 {
-			demands = append(demands, Demand{ID: n.ID, Need: need, Room: max(space.Free-space.Floor, 0), Known: st.TotalBytes > 0})
+			demands = append(demands, Demand{ID: n.ID, Need: need, Room: room, Known: st.TotalBytes > 0})
 		}
 	}
 	return demands
+}
+
+// hasDeparture reports whether a node that stores content stores none in a planned ring.
+func (c Coding) hasDeparture(planned *storage.Ring) bool {
+	return slices.ContainsFunc(c.Ring.Nodes, func(n storage.RingNode) bool {
+		after, _ := planned.Node(n.ID)
+		return c.Ring.Stores(n.ID) && after.Capacity == 0
+	})
 }
 
 // replicaBytesPerPartition returns the average size of a partition's replicas on one of its owners. It is too high while
