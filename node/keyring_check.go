@@ -14,7 +14,7 @@ import (
 const (
 	sealedRetryEvery   = time.Second      // while the node can't catch up with the log, or the leader re-encrypts secrets
 	sealedRecheckEvery = 30 * time.Second // while health reports a result, so that it soon shows a change
-	sealedPauseFold    = 20               // a pause is at least this many times as long as the search
+	sealedPauseFold    = 20               // a pause is at least this many times as long as the search and a failed purge
 )
 
 // watchStoredSecrets reports stored secrets that no cluster secret of this node decrypts. If all nodes get a new
@@ -49,7 +49,9 @@ func (kr *keyring) watchStoredSecrets(ctx context.Context) {
 			kr.purgedWith.Store(nil)
 		} else if err == nil {
 			pause = sealedRecheckEvery
-			kr.purgeIfDue(ctx, masters)
+			if failed := kr.purgeIfDue(ctx, masters); failed {
+				least = sealedPauseFold * time.Since(began) // each attempt writes snapshots of the whole state
+			}
 		}
 		// A change of the master keys ends the pause early, because it outdates the purge.
 		for waited := time.Duration(0); waited == 0 || waited < least || waited < pause && kr.hasMasterKeys(masters); waited += sealedRetryEvery {
@@ -62,13 +64,15 @@ func (kr *keyring) watchStoredSecrets(ctx context.Context) {
 	}
 }
 
-func (kr *keyring) purgeIfDue(ctx context.Context, masters []meta.MasterKey) {
+func (kr *keyring) purgeIfDue(ctx context.Context, masters []meta.MasterKey) (failed bool) {
 	if len(kr.trust.RetiredNumbers()) == 0 || kr.isPurged() {
-		return
+		return false
 	}
-	if err := kr.purgeRetired(ctx, masters); err != nil && ctx.Err() == nil {
+	err := kr.purgeRetired(ctx, masters)
+	if err != nil && ctx.Err() == nil {
 		kr.logger.Warn("failed to compact the log, so the old cluster secret is not retired yet", "err", err)
 	}
+	return err != nil
 }
 
 // healthReasons returns what [keyring.watchStoredSecrets] has found.
