@@ -62,7 +62,7 @@ func (mon *monitor) measureCoding(ctx context.Context) health.Coding {
 		})
 	}
 	if ctx.Err() == nil { // otherwise all members would count as down
-		mon.checkHealth(ctx)
+		mon.checkHealthAfterTest(ctx, untested)
 	}
 	coding := mon.coding(mon.lastStatuses())
 	coding.Measured, coding.Untested = true, untested

@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
+	"time"
 
 	"ringbin/cluster"
 	"ringbin/cluster/peer"
@@ -30,6 +32,41 @@ const packagedSecretFile = "/etc/ringbin/cluster.secret" //nolint:gosec // a pat
 type secretFile struct {
 	path string
 	load func() (*cluster.Trust, error) // nil: there is no such file
+}
+
+// secretFileWait is how long a health check waits for the file, which may be on a network mount that hangs.
+const secretFileWait = time.Second
+
+var errSecretFileSlow = errors.New("the secret file is still being read")
+
+// withTimeLimit returns a file whose load fails with errSecretFileSlow instead of blocking. A system call cannot be
+// cancelled, so nothing waits for the one read that may hang.
+func (f secretFile) withTimeLimit() secretFile {
+	if f.load == nil {
+		return f
+	}
+	type result struct {
+		trust *cluster.Trust
+		err   error
+	}
+	var reading atomic.Bool
+	return secretFile{f.path, func() (*cluster.Trust, error) {
+		if reading.Swap(true) {
+			return nil, errSecretFileSlow
+		}
+		done := make(chan result, 1)
+		go func() {
+			trust, err := f.load()
+			reading.Store(false)
+			done <- result{trust, err}
+		}()
+		select {
+		case r := <-done:
+			return r.trust, r.err
+		case <-time.After(secretFileWait):
+			return nil, errSecretFileSlow
+		}
+	}}
 }
 
 // findSecretFile returns the file to watch. `credentials` is the directory of systemd's private copies, or "", and
@@ -88,6 +125,9 @@ func (kr *keyring) checkSecretFile(file secretFile) {
 		switch next, err := file.load(); {
 		case err == nil:
 			st.File, st.Lost = secretIDs(next), kr.lostByRestart(next)
+		case errors.Is(err, errSecretFileSlow): // the last result stays
+			kr.fileStatus.CompareAndSwap(nil, &st)
+			return
 		case errors.Is(err, iofs.ErrNotExist):
 			st.Lost = "does not exist"
 		default:

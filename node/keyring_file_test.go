@@ -5,7 +5,9 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
@@ -64,6 +66,31 @@ func TestWhichSecretFilesAreLost(t *testing.T) {
 			t.Error(err)
 		}
 	}
+}
+
+func TestHangingSecretFileBlocksNoHealthCheck(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		mounted, trust := make(chan struct{}), parseTrust(t, cluster.NewSecret())
+		var reads atomic.Int64
+		file := secretFile{"secret", func() (*cluster.Trust, error) {
+			reads.Add(1)
+			<-mounted
+			return trust, nil
+		}}.withTimeLimit()
+		kr := &keyring{trust: trust}
+		for range 3 {
+			kr.checkSecretFile(file)
+		}
+		if st := kr.secretsStatus(); reads.Load() != 1 || st.Lost != "" || len(st.Running) != 1 || st.File != nil {
+			t.Errorf("after %d reads that hang: %+v", reads.Load(), st)
+		}
+		close(mounted)
+		synctest.Wait()
+		if kr.checkSecretFile(file); len(kr.secretsStatus().File) != 1 {
+			t.Errorf("once the file responds: %+v", kr.secretsStatus())
+		}
+	})
 }
 
 // TestServiceWatchesTheOriginalSecret checks that a node under systemd does not watch its private copy, which never changes.

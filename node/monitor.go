@@ -81,11 +81,14 @@ type monitor struct {
 
 func newMonitor(o monitorOptions) *monitor {
 	file := o.keys.findSecretFile(o.cfg, os.Getenv("CREDENTIALS_DIRECTORY"), packagedSecretFile)
-	return &monitor{monitorOptions: o, secretFile: file, since: map[string]time.Time{}}
+	return &monitor{monitorOptions: o, secretFile: file.withTimeLimit(), since: map[string]time.Time{}}
 }
 
 // checkHealth asks every member for its status and updates this node's health.
-func (mon *monitor) checkHealth(ctx context.Context) {
+func (mon *monitor) checkHealth(ctx context.Context) { mon.checkHealthAfterTest(ctx, nil) }
+
+// checkHealthAfterTest is checkHealth after a test of the drives, which the members in `untested` did not finish.
+func (mon *monitor) checkHealthAfterTest(ctx context.Context, untested map[storage.NodeID]bool) {
 	began := time.Now()
 	unlisted := mon.serversMissingFromMetadata()
 	ids := append(mon.otherMembers(), unlisted...)
@@ -124,7 +127,7 @@ func (mon *monitor) checkHealth(ctx context.Context) {
 	mon.updateReadiness(statuses)
 	mon.updateOwnerAvailability(statuses)
 	mon.codedMargin.Store(mon.coding(statuses).Margin())
-	margins := mon.collectHealthReasons(statuses, len(mon.fsm.Nodes()))
+	margins := mon.collectHealthReasons(statuses, untested, len(mon.fsm.Nodes()))
 	mon.mu.Lock()
 	mon.margins, mon.statuses = margins, statuses
 	mon.mu.Unlock()
@@ -192,7 +195,7 @@ func (mon *monitor) updateReadiness(statuses map[storage.NodeID]peer.Status) {
 // minimum by 1/freeSpaceMarginParts. The margin is needed because compactions make the free space go up and down.
 const freeSpaceMarginParts = 10
 
-func (mon *monitor) collectHealthReasons(statuses map[storage.NodeID]peer.Status, size int) []health.Reason {
+func (mon *monitor) collectHealthReasons(statuses map[storage.NodeID]peer.Status, untested map[storage.NodeID]bool, size int) []health.Reason {
 	var reasons []health.Reason
 	add := func(code string, count int64, text string) {
 		if count > 0 {
@@ -214,8 +217,10 @@ func (mon *monitor) collectHealthReasons(statuses map[storage.NodeID]peer.Status
 		reasons = append(reasons, health.Reason{Code: health.CodeNodeDown, Count: int64(len(down)), Text: health.DescribeDownMembers(down, size), Members: down})
 	}
 	add(health.CodeNoTolerance, mon.countNoFaultTolerance(statuses), "writes will stop if one more voter fails")
-	reasons = append(append(reasons, health.DriveReasons(statuses)...), mon.coding(statuses).Reasons()...)
-	reasons = append(reasons, mon.coding(statuses).StalledReasons(time.Duration(mon.fsm.Settings().DeletionGraceSeconds)*time.Second)...)
+	coding := mon.coding(statuses)
+	coding.Untested = untested
+	reasons = append(append(reasons, health.DriveReasons(statuses)...), coding.Reasons()...)
+	reasons = append(reasons, coding.StalledReasons(time.Duration(mon.fsm.Settings().DeletionGraceSeconds)*time.Second)...)
 	reasons = append(reasons, mon.selfReportedReasons(statuses, size)...)
 	reasons = append(append(reasons, health.RebuildReasons(statuses)...), health.ZoneReasons(mon.raftMembersWithZones())...)
 	reasons = append(reasons, health.ClockJumpReasons(mon.clock.estimateTimes(), time.Duration(mon.fsm.Settings().ClockProofMillis())*time.Millisecond)...)
@@ -241,7 +246,7 @@ func (mon *monitor) collectHealthReasons(statuses map[storage.NodeID]peer.Status
 		add(health.CodeUnlimited, missing, text)
 	}
 	idle := time.Duration(mon.clock.nowForExpiry()-mon.fsm.RingChange().Since) * time.Millisecond
-	reasons = append(reasons, mon.coding(statuses).RingReasons(next, idle)...)
+	reasons = append(reasons, coding.RingReasons(next, idle)...)
 	if next != nil {
 		left := int64(mon.fsm.RingChange().Left)
 		add(health.CodeRingChange, max(left, 1), fmt.Sprintf("rebalancing to ring %d: %d of %d partitions remain", next.Version, left, storage.Partitions))

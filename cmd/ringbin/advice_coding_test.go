@@ -263,3 +263,21 @@ func TestMarginIsMeasured(t *testing.T) {
 		})
 	}
 }
+
+// TestDoctorDistrustsUntestedDrives hangs an idle drive, which the node counts as failed only after doctor has its response.
+func TestDoctorDistrustsUntestedDrives(t *testing.T) {
+	t.Parallel()
+	testenv.Long(t)
+	testcluster.Simulate(t, 1, func(t *testing.T) {
+		t.Helper()
+		o := &operator{t: t, Cluster: testcluster.Start(t, 3, withDrives(1))}
+		_, o.key = o.Account(1_000_000)
+		o.storeCoded()
+		time.Sleep(2 * time.Minute) // the last stamp is written
+		o.HangDrive(1, 0)
+		defer o.HealDrives(1)
+		if out := fmt.Sprint(o.doctor(o.Node(0).Addresses().Admin)); !strings.Contains(out, health.CodeNoMargin) {
+			t.Errorf("no %q in:\n%s", health.CodeNoMargin, out)
+		}
+	})
+}

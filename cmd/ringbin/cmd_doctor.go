@@ -55,7 +55,7 @@ admin port, that port is the default. With --data-dir, the command also checks t
 machine.
 
 If any content is coded, a check at an admin port first tests the drives of all members,
-which spins up idle ones. --cached and --ready skip that test.`,
+which spins up idle ones. --cached and --ready skip that test, and so does a public URL.`,
 	}
 	var admins []string
 	var dir, caFile string
