@@ -40,7 +40,7 @@ func testDrives(ctx context.Context, statuses map[storage.NodeID]peer.Status, ca
 	}
 	unfinished := map[storage.NodeID]bool{}
 	for _, r := range peer.FanOut(ctx, ids, len(ids), call) {
-		if r.Err != nil {
+		if r.Err != nil || !r.Value {
 			unfinished[r.ID] = true
 		}
 	}
@@ -77,13 +77,14 @@ func (s *Service) MeasureMargin(ctx context.Context) {
 	}
 }
 
-// CheckDrives tests this node's drives for a member that measures the margin of coded content.
+// CheckDrives tests this node's drives for a member that measures the margin of coded content. It reports false if files
+// have vanished, and the node does not know yet which.
 func (s rpcServer) CheckDrives(ctx context.Context) (bool, error) {
 	if err := s.n.requireMember(ctx); err != nil {
 		return false, err
 	}
 	s.n.store.CheckDrives()
-	return true, nil
+	return s.n.store.SampleShards(), nil
 }
 
 // ProbeDrives tests this node's drives for the member that received the operator's request.

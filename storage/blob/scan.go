@@ -56,6 +56,35 @@ func (s *Store) RequestScans() {
 	}
 }
 
+// Limits of [Store.SampleShards].
+const (
+	sampleRowsMax     = 4096 // of the index
+	samplePerDriveMax = 8    // files
+)
+
+// SampleShards checks that a few of each drive's shards exist, because a drive that was emptied still passes its test. If one
+// is missing, it asks for a scan of that drive. It reports false until that scan has found all missing files.
+func (s *Store) SampleShards() (present bool) {
+	rows, err := s.listPage(&beforeShards, sampleRowsMax, func(listed) bool { return true })
+	present = err == nil
+	checked, unscanned := map[drive.ID]int{}, s.drives.activeDrivesMatching(needsScan)
+	for _, row := range rows {
+		d := s.drives.activeDrive(row.place)
+		switch {
+		case d == nil || row.absent:
+		case row.Corrupt:
+			present = present && !slices.Contains(unscanned, d)
+		case checked[row.place] < samplePerDriveMax:
+			checked[row.place]++
+			if info, _, err := s.CheckCopy(row.CID); err == nil && info.Corrupt {
+				present = false
+				s.RequestScan(row.place)
+			}
+		}
+	}
+	return present
+}
+
 // HasUnscannedDrives reports whether a drive waits for IndexDriveFiles.
 func (s *Store) HasUnscannedDrives() bool { return len(s.drives.activeDrivesMatching(needsScan)) > 0 }
 

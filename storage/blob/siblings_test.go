@@ -300,3 +300,24 @@ func TestShardsMovePastABlobThatDoesNotFit(t *testing.T) {
 	attach(t, s)
 	waitFor(t, "the shard on the drive", func() bool { return statusAt(s, testDrives[0]).Bytes >= 500 && s.StatsOfDrive(inDatabase).Shards == 0 })
 }
+
+func TestSampleNoticesAnEmptiedDrive(t *testing.T) {
+	t.Parallel()
+	m, s, _, _ := startWithDrives(t)
+	putShards(t, s, 2*samplePerDriveMax, 0, 1)
+	if !s.SampleShards() || s.HasUnscannedDrives() {
+		t.Fatal("intact drives fail the sample")
+	}
+	for _, name := range filesOn(m.mem, testDrives[0]) {
+		must(t, m.mem.Remove(name))
+	}
+	for range 4 { // more than it takes to sample all shards
+		if s.SampleShards() || !s.HasUnscannedDrives() {
+			t.Fatal("an emptied drive passes the sample before its scan")
+		}
+	}
+	must(t, s.IndexDriveFiles(t.Context(), Mark{Generation: 2}))
+	if !s.SampleShards() {
+		t.Error("shards that are known to be missing fail the sample")
+	}
+}
