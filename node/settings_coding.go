@@ -43,7 +43,7 @@ func (n *Node) planCoding(ctx context.Context, p meta.SettingsPatch) (*health.Co
 	if change.Coding = n.monitor.measureCoding(ctx); change.Ring == nil {
 		return nil, &storage.Error{Op: op, Kind: storage.KindUnavailable, Text: "the cluster is still forming: try again in a moment"}
 	}
-	if change.Planned, err = change.PlanRing(change.Nodes, settings.Copies); err != nil {
+	if change.Planned, err = change.PlanFinalRing(settings.Copies); err != nil {
 		return nil, err
 	}
 	if change.DescribeMisfit() != "" { // small content can take long to list, and is needed only for an exact figure

@@ -118,6 +118,7 @@ type lostList struct {
 	lost, unknown int       // printed items
 	unanswered    []string
 	takeOver      string // advice that replaces all other advice; see [health.TakeOverAdvice]
+	refusedDrives string // advice that comes before the other, because these drives may have the content
 }
 
 func newLostList(cmd *cobra.Command, beforeJSON string) *lostList {
@@ -215,6 +216,9 @@ func (l *lostList) loadTakeOverAdvice(ctx context.Context, c *client.Client) {
 	}
 	for _, f := range s.Findings {
 		l.takeOver = cmp.Or(l.takeOver, health.TakeOverAdvice(f.Members))
+		if f.Code == health.CodeDataDirCopy {
+			l.refusedDrives = "It may be on drives that are not in use (" + f.Text + "). " + strings.TrimSuffix(f.Do, ".")
+		}
 	}
 }
 
@@ -227,7 +231,11 @@ func (l *lostList) result(advice string) error {
 	code := exitcode.Unavailable
 	if l.lost > 0 {
 		code = exitcode.Failed
-		sentences = append(sentences, "the content of "+english.Plural(l.lost, "item", "")+" is lost", advice)
+		sentences = append(sentences, "the content of "+english.Plural(l.lost, "item", "")+" is lost")
+		if l.refusedDrives != "" {
+			sentences = append(sentences, sanitizeForTerminal(l.refusedDrives))
+		}
+		sentences = append(sentences, advice)
 	}
 	if l.unknown > 0 {
 		sentences = append(sentences, fmt.Sprintf("%s may have replicas or shards on unreachable members: %s. Start them, and run the command again",

@@ -10,6 +10,7 @@ import (
 
 	"ringbin/cmd/ringbin/internal/exitcode"
 	"ringbin/node/offline"
+	"ringbin/storage"
 )
 
 // addDataDirFlag adds the option of commands that work on a data directory without a
@@ -90,7 +91,11 @@ func printRecovery(w io.Writer, r offline.RecoverReport) {
 	}
 	for _, d := range r.AbsentDrives {
 		line("drive       %s is %s", sanitizeForTerminal(d.Path), sanitizeForTerminal(d.StateText()))
-		line("            its %d blobs (%d bytes) are not counted as lost, but cannot be read until it is mounted again", d.Blobs, d.Bytes)
+		if d.State == storage.DriveForeign {
+			line("            it may have content that is counted as lost: keep it, and run \"ringbin doctor\" once the node has started")
+		} else {
+			line("            its %d blobs (%d bytes) are not counted as lost, but cannot be read until it is mounted again", d.Blobs, d.Bytes)
+		}
 	}
 	if !r.Voter {
 		line("            this node was not a voter, so it may be further behind than other survivors")

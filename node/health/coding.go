@@ -58,7 +58,21 @@ func (c Coding) Tolerance(ring *storage.Ring, s storage.Scheme) layout.Tolerance
 			drives[id] = countDrives(st, storage.DriveStatus.Writable)
 		}
 	}
-	return layout.ComputeTolerance(ring, s, drives)
+	return layout.ComputeTolerance(c.withPresentZones(ring), s, drives)
+}
+
+// withPresentZones returns a ring with the zones that its members have now. A ring keeps the old ones while the rebalance
+// for a new zone is held.
+func (c Coding) withPresentZones(ring *storage.Ring) *storage.Ring {
+	if ring == nil {
+		return nil
+	}
+	present := *ring
+	present.Nodes = slices.Clone(ring.Nodes)
+	for i, n := range present.Nodes {
+		present.Nodes[i].Zone = cmp.Or(c.member(n.ID).Zone, n.Zone)
+	}
+	return &present
 }
 
 func countDrives(st peer.Status, matches func(storage.DriveStatus) bool) (n int) {

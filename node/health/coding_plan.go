@@ -11,6 +11,7 @@ import (
 	"ringbin/cluster/layout"
 	"ringbin/node/coder"
 	"ringbin/storage"
+	"ringbin/storage/meta"
 	"ringbin/storage/quantity"
 )
 
@@ -69,7 +70,7 @@ type CodingChange struct {
 
 	From, To storage.Scheme
 	Nodes    []storage.RingNode // the members that store content, and are not leaving
-	Planned  *storage.Ring      // the result of [Coding.PlanRing] for Nodes
+	Planned  *storage.Ring      // the result of [CodingChange.PlanFinalRing]
 	Grace    time.Duration
 	Content  *Inventory
 }
@@ -114,6 +115,15 @@ func DescribeTooFewZones(s storage.Scheme, nodes []storage.RingNode) string {
 	}
 	return fmt.Sprintf("%v needs %d %ss that store content, and this cluster has %d. One %s would hold %d of the %d shards, and only %d may be lost: %s",
 		s, storage.ShardCount/s.Parity(), domain, min(len(nodes), storage.ShardCount/most), domain, most, storage.ShardCount, s.Parity(), next)
+}
+
+// PlanFinalRing returns the ring that the cluster has once all content is converted.
+func (c CodingChange) PlanFinalRing(copies int) (*storage.Ring, error) {
+	final := c.Coding
+	if c.To == storage.Scheme33 { // no content then limits the shards of one zone to two
+		final.Content.With42 = meta.CodedTally{}
+	}
+	return final.PlanRing(c.Nodes, copies)
 }
 
 // usage returns what each member stores of the large content, now and after the change.
@@ -164,7 +174,10 @@ func (c CodingChange) Plan() CodingPlan {
 		return f
 	}
 	present := c.Tolerance(c.Ring, storage.Replicated)
-	if c.From.IsCoded() && DescribeTooFewZones(c.From, c.Nodes) == "" {
+	switch {
+	case c.Tally(c.From).Contents > 0:
+		present = c.Tolerance(c.Ring, c.From)
+	case c.From.IsCoded() && DescribeTooFewZones(c.From, c.Nodes) == "":
 		present = c.Tolerance(c.Planned, c.From)
 	}
 	p := CodingPlan{

@@ -147,3 +147,38 @@ func TestRebalanceLeavesRoomForUploads(t *testing.T) {
 		}
 	}
 }
+
+// TestHeldZoneChangeShowsTheRealTolerance puts two of three nodes into one zone, while the ring has no zones yet.
+func TestHeldZoneChangeShowsTheRealTolerance(t *testing.T) {
+	t.Parallel()
+	c, nodes := codedCluster(t, 3)
+	for i := range 2 {
+		nodes[i].Zone = "a"
+		c.Members = append(c.Members, meta.Node{ID: nodes[i].ID, Zone: "a", Capacity: 100})
+	}
+	if got := c.Tolerance(c.Ring, storage.Scheme42); !got.Zoned || got.Zones != 0 || got.Nodes != 1 {
+		t.Errorf("with four shards in one zone, content survives the loss of %v", got)
+	}
+	change := CodingChange{Coding: c, From: storage.Scheme42, To: storage.Scheme33, Nodes: nodes, Content: &Inventory{}}
+	var err error
+	if change.Planned, err = change.PlanFinalRing(3); err != nil {
+		t.Fatal(err)
+	}
+	if p := change.Plan(); p.Before.Tolerance.Zones != 0 || p.After.Tolerance.Zones != 1 {
+		t.Errorf("the plan for 3+3: %q", p.Summary)
+	}
+}
+
+func TestHeldRingSendsNoDrivesAway(t *testing.T) {
+	t.Parallel()
+	c, nodes := codedCluster(t, 1)
+	c.Statuses["back"] = peer.Status{TotalBytes: gib, Drives: []storage.DriveStatus{{State: storage.DriveForeign, Conflict: storage.ConflictDataDirCopy}}}
+	planned, err := c.PlanRing(append(nodes, storage.RingNode{ID: "back", Capacity: 100}), 2)
+	if err != nil {
+		t.Fatal(err)
+	}
+	text := c.DescribeHeldRing(planned, c.JudgeRing(planned, storage.Scheme42, 0))
+	if !strings.Contains(text, "return their drives to service") || strings.Contains(text, "cluster leave") || strings.Contains(text, "delete") {
+		t.Error(text)
+	}
+}

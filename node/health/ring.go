@@ -74,8 +74,12 @@ func (c Coding) replicaBytesPerPartition() float64 {
 // theirs. It returns "" if there are none.
 func (c Coding) DescribeLackOfRoom(planned *storage.Ring, assumedFloor int64) string {
 	var named []string
+	next := "first add drives or a node, or delete content"
 	for _, d := range c.Demands(planned, assumedFloor) {
 		if d.IsUnmet() {
+			if c.hasDrivesOut(d.ID) {
+				next = `first return their drives to service, as "ringbin doctor" explains, because these may already hold the content`
+			}
 			named = append(named, fmt.Sprintf("%s needs %s and has %s", c.name(d.ID), formatBytes(d.Need), formatBytes(d.Room)))
 		}
 	}
@@ -83,7 +87,11 @@ func (c Coding) DescribeLackOfRoom(planned *storage.Ring, assumedFloor int64) st
 		return ""
 	}
 	slices.Sort(named)
-	return fmt.Sprintf("nodes lack free space for the shards and replicas (%s): first add drives or a node, or delete content", strings.Join(named, ", "))
+	return fmt.Sprintf("nodes lack free space for the shards and replicas (%s): %s", strings.Join(named, ", "), next)
+}
+
+func (c Coding) hasDrivesOut(id storage.NodeID) bool {
+	return countDrives(c.Statuses[id], storage.DriveStatus.Out) > 0
 }
 
 // Objections are the reasons to hold a planned ring. Each is "" if it does not apply.
@@ -147,6 +155,7 @@ func (c Coding) DescribeHeldRing(planned *storage.Ring, o Objections) string {
 		was, _ := c.Ring.Node(n.ID)
 		switch {
 		case n.Capacity == 0 && was.Capacity == 0:
+		case was.Capacity == 0 && c.hasDrivesOut(n.ID): // it must not leave with what may be the only shards
 		case was.Capacity == 0:
 			add(name+" joins", fmt.Sprintf(`run "ringbin cluster leave %s"`, name))
 		case n.Capacity == 0 && c.hasCapacity(n.ID):
