@@ -301,6 +301,17 @@ var createTests = []struct {
 	{"json file, extension", sent{contentType: jsonType, body: `{"a":1}`, query: "ext=json"}, rawJSON(`{"a":1}`)},
 	{"json form, extension", sent{contentType: jsonType, body: `{"content":"x","a":1}`, query: "ext=txt"}, text("x")},
 	{"json form, named", sent{contentType: jsonType, body: `{"content":"x","url":null}`, query: "filename=paste.txt"}, text("x")},
+	{"json form, named, unknown option", sent{contentType: jsonType, body: `{"content":"x","language":"go"}`, query: "filename=paste.txt"}, text("x")},
+	{
+		"json form, named, unknown option and private",
+		sent{contentType: jsonType, body: `{"content":"x","title":"t","private":true}`, query: "filename=paste.txt"},
+		parsedPaste{Content: "x", Name: "paste.txt", Extension: "txt", Type: "text/plain", UTF8: true, Private: true},
+	},
+	{
+		"json file, another name and no content",
+		sent{contentType: jsonType, body: `{"a":1}`, query: "filename=paste.txt"},
+		parsedPaste{Content: `{"a":1}`, Name: "paste.txt", Extension: "txt", Type: "application/json", UTF8: true},
+	},
 	{"json form, private with a mistake", namedJSON(`{"content":"x","private":true,"title":"t"}`), fault(textUnknownMember)},
 	{"json form, key", namedJSON(`{"content":"x","api_key":"k"}`), fault(textAPIKey)},
 	{"json form, malformed", namedJSON(`{"content":"a "b"","private":true}`), fault(textMalformedJSON)},

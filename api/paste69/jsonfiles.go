@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"errors"
 	"io"
+	"path"
 	"slices"
 	"strings"
 
@@ -27,6 +28,17 @@ func (c *upload) namesJSONFile() bool {
 	return name != "" || strings.HasSuffix(strings.ToLower(extension), "json")
 }
 
+// isDeclaredJSON reports whether the file name or the extension is that of a JSON format. Under any other name, a body
+// with content is a form, whose unknown options are ignored.
+func (c *upload) isDeclaredJSON() bool {
+	name, _ := c.options.text("filename")
+	extension, _ := c.options.text("extension", "ext")
+	return slices.ContainsFunc([]string{path.Ext(name), extension}, func(ext string) bool {
+		ext = strings.ToLower(strings.TrimPrefix(ext, "."))
+		return strings.Contains(ext, "json") || slices.Contains([]string{"har", "ipynb", "webmanifest"}, ext)
+	})
+}
+
 // isJSONForm reports whether a JSON body that has a file name holds the fields of an upload, rather than the file itself.
 // A malformed object is refused: it may have been meant to be private.
 func (c *upload) isJSONForm(body io.Reader, contentType string) (bool, error) {
@@ -41,7 +53,7 @@ func (c *upload) isJSONForm(body io.Reader, contentType string) (bool, error) {
 		f, err := members.Next()
 		switch {
 		case err == io.EOF: //nolint:errorlint // never wrapped
-			if hasSource && foreign {
+			if hasSource && foreign && c.isDeclaredJSON() {
 				return false, refusal
 			}
 			return hasSource, nil

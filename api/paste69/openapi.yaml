@@ -8,7 +8,8 @@ info:
     absolute; URLs in data are relative on the main routes and absolute on the aliases. Clients must ignore unknown fields.
     A Paste69 key is also accepted in Authorization with another scheme or none; an anonymous upload that has a ringbin key
     anywhere else is 401. A charset that an upload declares is kept. A JSON body that has a file name in the query or in
-    X-Filename is stored as it is, unless all of its members are fields. GET ignores punctuation at the end of a link.
+    X-Filename is stored as it is if it has neither content nor url, or has other members and the name of a JSON file.
+    GET ignores punctuation at the end of a link.
   license:
     name: Apache-2.0
     url: https://www.apache.org/licenses/LICENSE-2.0
