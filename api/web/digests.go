@@ -23,7 +23,10 @@ const contentMD5 = "Content-Md5"
 // are compressed (RFC 9530).
 var digestHeaders = []string{contentMD5, "Content-Digest", "Repr-Digest", "Digest"}
 
-var digestAlgorithms = map[string]func() hash.Hash{"md5": md5.New, "sha": sha1.New, "sha-256": sha256.New, "sha-512": sha512.New}
+var digestAlgorithms = map[string]func() hash.Hash{
+	"md5": md5.New, "sha": sha1.New, "sha-256": sha256.New, "sha-512": sha512.New,
+	"sha-1": sha1.New, "sha1": sha1.New, "sha256": sha256.New, "sha512": sha512.New, // unregistered, but meant to be verified
+}
 
 // digest is what a header says about the body.
 type digest struct {
@@ -32,8 +35,8 @@ type digest struct {
 	got               hash.Hash
 }
 
-// parseDigests returns the digests in a header that have a known algorithm. Each algorithm is computed only once, however
-// often the client repeats it.
+// parseDigests returns the digests in a header that have a known algorithm, and ignores the others, as RFC 9530 allows.
+// Each algorithm is computed only once, however often the client repeats it.
 func parseDigests(header, value string) (all []digest, err error) {
 	if header == contentMD5 {
 		header, value = "Content-MD5", "md5="+value
@@ -55,9 +58,6 @@ func parseDigests(header, value string) (all []digest, err error) {
 		case first == nil:
 			seen[algorithm], all = d.want, append(all, d)
 		}
-	}
-	if all == nil {
-		return nil, headerError(CodeInvalidHeader, header, "Use one of the algorithms sha-256, sha-512, sha and md5")
 	}
 	return all, nil
 }

@@ -83,7 +83,7 @@ func bodyRules() []HeaderRule {
 			harmless("The body needs no decoding")),
 		rule(names("Content-MD5"), digestOnPages, applied("A body with another MD5 is refused")),
 		rule(names("Content-Digest", "Repr-Digest", "Digest"), digestOnPages,
-			applied("A body with another digest is refused, as is a header without `sha-256`, `sha-512`, `sha` or `md5`")),
+			applied("A body with another digest is refused. Algorithms other than `sha-256`, `sha-512`, `sha` and `md5` are ignored")),
 		rule(names("Trailer"),
 			rejected("Digests in HTTP trailers are not verified: send the digest as a header").when("it announces a digest", announcesDigest),
 			harmless("Other trailers ask for nothing")),
