@@ -3,6 +3,7 @@ package optionfile
 import (
 	"crypto/tls"
 	"crypto/x509"
+	"encoding/asn1"
 	"encoding/pem"
 	"errors"
 	"fmt"
@@ -28,7 +29,8 @@ func ReadRoots(path string) (*x509.CertPool, error) {
 		roots = x509.NewCertPool() // a system without certificates
 	}
 	if !roots.AppendCertsFromPEM(encodePEM(certs...)) {
-		return nil, fmt.Errorf("%s: %w", path, certs[0].errorf("has a negative serial number, which is not supported: issue a new certificate"))
+		_, why := x509.ParseCertificate(certs[0].Bytes)
+		return nil, fmt.Errorf("%s: %w", path, certs[0].errorf("is not supported (%w): issue a new certificate", why))
 	}
 	return roots, nil
 }
@@ -68,16 +70,26 @@ func ReadKeyPair(certFile, keyFile string) (none tls.Certificate, err error) {
 
 func isCertificate(b block) bool { return b.Type == "CERTIFICATE" }
 
+// isComplete reports whether a block has the three parts of a certificate and nothing else. Bundles contain intact roots
+// with which Go does not verify, for example because of a negative serial number or a Brainpool curve.
+func isComplete(b block) bool {
+	var parts struct {
+		Signed, Algorithm asn1.RawValue
+		Signature         asn1.BitString
+	}
+	rest, err := asn1.Unmarshal(b.Bytes, &parts)
+	return err == nil && len(rest) == 0
+}
+
 func isPrivateKey(b block) bool { return strings.HasSuffix(b.Type, "PRIVATE KEY") }
 
 // selectCertificates returns the certificates among some blocks. It skips keys, parameters and the like, but returns an
-// error for a certificate that it cannot use, or if there is none.
+// error for a damaged certificate, or if there is none.
 func selectCertificates(blocks []block) (certs []block, err error) {
 	for _, b := range blocks {
 		switch {
 		case isCertificate(b):
-			// Some systems' bundles have an old root with a negative serial number. It is intact, although Go does not verify with it.
-			if _, err := x509.ParseCertificate(b.Bytes); err != nil && !strings.Contains(err.Error(), "negative serial number") {
+			if _, err := x509.ParseCertificate(b.Bytes); err != nil && !isComplete(b) {
 				return nil, b.errorf("is not a valid certificate (%w): copy it again", err)
 			}
 			certs = append(certs, b)

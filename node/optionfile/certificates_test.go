@@ -2,7 +2,9 @@ package optionfile
 
 import (
 	"bytes"
+	"crypto/ecdsa"
 	"crypto/ed25519"
+	"crypto/elliptic"
 	"crypto/rand"
 	"crypto/x509"
 	"crypto/x509/pkix"
@@ -34,6 +36,20 @@ func newCertificate(t *testing.T, name string) (cert, key []byte) {
 	return cert, key
 }
 
+func newCertificateOnP256(t *testing.T) []byte {
+	t.Helper()
+	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	if err != nil {
+		t.Fatal(err)
+	}
+	template := &x509.Certificate{SerialNumber: big.NewInt(1)}
+	cert, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return cert
+}
+
 func TestCertificatesAsPeopleSaveThem(t *testing.T) {
 	t.Parallel()
 	leafDER, keyDER := newCertificate(t, "leaf")
@@ -63,9 +79,11 @@ func TestCertificatesAsPeopleSaveThem(t *testing.T) {
 		}
 	}
 	negative := inPEM("CERTIFICATE", bytes.Replace(caDER, []byte("\x02\x02\x77\x77"), []byte("\x02\x02\x87\x77"), 1))
-	for file, fault := range map[string]string{negative + ca: "", negative: "negative serial number"} {
+	const p256, unknownCurve = "\x2a\x86\x48\xce\x3d\x03\x01\x07", "\x2a\x86\x48\xce\x3d\x03\x01\x06"
+	curve := inPEM("CERTIFICATE", bytes.Replace(newCertificateOnP256(t), []byte(p256), []byte(unknownCurve), 1))
+	for file, fault := range map[string]string{negative + ca: "", negative: "negative serial number", ca + curve: "", curve: "unsupported elliptic curve"} {
 		if _, err := ReadRoots(fileWith(t, "ca.pem", file)); !hasFault(err, fault) {
-			t.Errorf("a negative serial number: got %v, want %q", err, fault)
+			t.Errorf("a root that Go cannot use: got %v, want %q", err, fault)
 		}
 	}
 }
