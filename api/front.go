@@ -5,6 +5,7 @@ import (
 	"errors"
 	"log/slog"
 	"net/http"
+	"net/url"
 	"runtime/debug"
 	"strings"
 	"time"
@@ -75,6 +76,7 @@ func (f *front) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	ctx, _ = audit.WithTrail(ctx, f.audit != nil)
 	rec.Crowded = httpserver.AreConnectionsScarce(ctx)
 	r = r.WithContext(ctx) // a copy, which web.EnforceMinRate requires
+	r.URL = escapeSemicolons(r.URL)
 	sent := web.EnforceMinRate(w, r)
 	f.numbers.inFlight.Inc()
 	defer func() {
@@ -97,6 +99,17 @@ func (f *front) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	defer leave()
 	f.next.ServeHTTP(sent, own)
+}
+
+// escapeSemicolons returns a URL whose query has no literal semicolon. RFC 3986 allows that character, but package url
+// drops the parameter that contains it.
+func escapeSemicolons(u *url.URL) *url.URL {
+	if !strings.Contains(u.RawQuery, ";") {
+		return u
+	}
+	escaped := *u
+	escaped.RawQuery = strings.ReplaceAll(u.RawQuery, ";", "%3B")
+	return &escaped
 }
 
 // acquireSlots counts a request against two concurrency limits: the node's overall limit, and the limit of

@@ -5,10 +5,12 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -442,5 +444,42 @@ func TestStatsHideDeduplication(t *testing.T) {
 	}
 	if after, want := figures(), strings.Replace(before, "Pastes</dt><dd>0", "Pastes</dt><dd>1", 1); after != want || after == before {
 		t.Errorf("a paste has changed the figures from %s to %s", before, after)
+	}
+}
+
+func TestClientThatHangsUpCausesNoServerError(t *testing.T) {
+	t.Parallel()
+	for name, tt := range map[string]struct {
+		cause, err error
+		want       string
+	}{
+		"hang-up":                     {context.Canceled, fmt.Errorf("read: %w", context.Canceled), `"level":"INFO".*"status":499`},
+		"hang-up while a peer works":  {context.Canceled, storage.E("x", storage.KindUnavailable, nil), `"level":"INFO".*"status":499`},
+		"hang-up beside a disk error": {context.Canceled, storage.E("x", storage.KindInternal, io.ErrShortWrite), `"level":"WARN".*"status":500`},
+		"shutdown":                    {io.ErrClosedPipe, storage.E("x", storage.KindUnavailable, context.Canceled), `"level":"WARN".*"status":503`},
+	} {
+		f, rt, log := testFront(t)
+		ctx, cancel := context.WithCancelCause(t.Context())
+		rt.Handle(http.MethodGet, "/slow", web.NoBody, func(http.ResponseWriter, *http.Request, httprouter.Params) error {
+			cancel(tt.cause)
+			return tt.err
+		})
+		w := httptest.NewRecorder()
+		f.ServeHTTP(w, httptest.NewRequestWithContext(ctx, http.MethodGet, "/slow", http.NoBody))
+		if !regexp.MustCompile(tt.want).MatchString(log.String()) || w.Code < http.StatusInternalServerError {
+			t.Errorf("%s: sent %d, and logged %s", name, w.Code, log)
+		}
+	}
+}
+
+func TestSemicolonIsPartOfAQueryValue(t *testing.T) {
+	t.Parallel()
+	f, rt, _ := testFront(t)
+	rt.Handle(http.MethodGet, "/echo", web.NoBody, func(w http.ResponseWriter, r *http.Request, _ httprouter.Params) error {
+		_, err := io.WriteString(w, r.URL.Query().Get("a"))
+		return err
+	})
+	if got := do(t, f, "/echo?a=attachment;filename=b.txt&c=d").Body.String(); got != "attachment;filename=b.txt" {
+		t.Errorf("the value is %q", got)
 	}
 }

@@ -27,7 +27,7 @@ func newRequestMetrics(r *prometheus.Registry) *requestMetrics {
 			Namespace: "ringbin", Name: "http_requests_in_flight", Help: "HTTP requests in progress.",
 		}),
 		requests: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Namespace: "ringbin", Name: "http_requests_total", Help: "HTTP requests completed. Status 0 means that the connection closed before the response.",
+			Namespace: "ringbin", Name: "http_requests_total", Help: "HTTP requests completed. Status 0 means that the connection closed before the response, and 499 that the client hung up while it waited.",
 		}, []string{"dialect", "route", "method", "status"}),
 		seconds: prometheus.NewHistogramVec(prometheus.HistogramOpts{
 			Namespace: "ringbin", Name: "http_request_seconds", Help: "Time from receiving a request's header to the end of its response.",

@@ -101,7 +101,7 @@ func splitAddress(r *http.Request, domain string) (bucket, key string, ownHost b
 func (d *Dialect) serve(c *call, rec *web.Record) (err error) {
 	r := c.r
 	if c.query, err = url.ParseQuery(r.URL.RawQuery); err != nil {
-		return invalidArgumentError("query", "must be percent-encoded, semicolons included")
+		return invalidArgumentError("query", "must be percent-encoded")
 	}
 	if err := c.rejectMinIOExtensions(); err != nil {
 		rec.Route = "Unsupported"

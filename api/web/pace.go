@@ -1,11 +1,14 @@
 package web
 
 import (
+	"context"
 	"errors"
 	"io"
 	"net/http"
 	"sync/atomic"
 	"time"
+
+	"ringbin/storage"
 )
 
 // Limits for slow clients. A transfer has no overall timeout, but it must make progress. Its deadline starts at
@@ -65,7 +68,8 @@ type Response struct {
 	http.ResponseWriter
 	ctl    *http.ResponseController
 	record *Record
-	body   *Body // the request's; nil for none
+	hungUp func() bool // reports whether the client has closed the request
+	body   *Body       // the request's; nil for none
 	pace   pace
 	status int
 	began  time.Time // when the status was written
@@ -77,6 +81,8 @@ type Response struct {
 // that body's type to see whether the client still waits for 100-continue.
 func EnforceMinRate(w http.ResponseWriter, r *http.Request) *Response {
 	t := &Response{ResponseWriter: w, ctl: http.NewResponseController(w), record: RecordOf(r)}
+	// A node that stops cancels its requests too, but with a cause of its own.
+	t.hungUp = func() bool { return context.Cause(r.Context()) == context.Canceled } //nolint:errorlint // a cause may wrap it
 	if r.Body != nil && r.Body != http.NoBody {
 		t.body = &Body{
 			body: r.Body, ctl: t.ctl, start: time.Now(), proto: r.ProtoMajor, length: r.ContentLength, closes: r.Close, expects: expectsContinue(r),
@@ -126,9 +132,22 @@ func (w *Response) WriteHeader(status int) {
 	w.ResponseWriter.WriteHeader(status)
 }
 
+// StatusClientClosed is what logs and metrics show instead of a server error that the client caused by hanging up. It is
+// never sent.
+const StatusClientClosed = 499
+
+// isInterruption reports whether cancelling a request can cause an error.
+func isInterruption(err error) bool {
+	kind := storage.KindOf(err)
+	return err != nil && (errors.Is(err, context.Canceled) || kind == storage.KindUnavailable || kind == storage.KindUnknown)
+}
+
 // begin prepares the final response.
 func (w *Response) begin(status int) {
 	w.status, w.began = status, time.Now()
+	if status >= http.StatusInternalServerError && isInterruption(w.record.Err) && w.hungUp() {
+		w.status = StatusClientClosed
+	}
 	if w.record.BeforeResponse != nil {
 		w.record.BeforeResponse()
 	}
