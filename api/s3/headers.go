@@ -101,8 +101,8 @@ func storedHeaders(h http.Header) (meta.ObjectHeader, error) {
 	kept := meta.ObjectHeader{Meta: map[string]string{}}
 	total := 0
 	add := func(name, value string) error {
-		if !utf8.ValidString(value) || !httpguts.ValidHeaderFieldValue(value) {
-			return invalidArgumentError(strings.ToLower(name), "must be UTF-8 without control characters")
+		if !httpguts.ValidHeaderFieldValue(value) {
+			return invalidArgumentError(strings.ToLower(name), "must not contain control characters")
 		}
 		if total += len(name) + len(value); total > keptHeadersMax {
 			return codedError("metadata_too_large")
@@ -110,7 +110,7 @@ func storedHeaders(h http.Header) (meta.ObjectHeader, error) {
 		return nil
 	}
 	for name, field := range storedHeaderFields(&kept) {
-		*field = strings.Join(h.Values(name), ", ")
+		*field = decodeHeaderValue(strings.Join(h.Values(name), ", "))
 		if name == "Content-Encoding" {
 			*field = stripAWSChunked(*field)
 		}
@@ -123,13 +123,26 @@ func storedHeaders(h http.Header) (meta.ObjectHeader, error) {
 		if !ok {
 			continue
 		}
-		value := strings.Join(values, ",")
+		value := decodeHeaderValue(strings.Join(values, ","))
 		if err := add(name, value); err != nil {
 			return kept, err
 		}
 		kept.Meta[strings.ToLower(key)] = value
 	}
 	return kept, nil
+}
+
+// decodeHeaderValue returns a value as UTF-8, which the metadata requires. Browsers, Node.js and Python send headers in
+// Latin-1.
+func decodeHeaderValue(value string) string {
+	if utf8.ValidString(value) {
+		return value
+	}
+	runes := make([]rune, len(value))
+	for i := range len(value) {
+		runes[i] = rune(value[i])
+	}
+	return string(runes)
 }
 
 // storedHeaderFields maps the names of the standard HTTP headers that an object stores to their fields in h.

@@ -124,9 +124,9 @@ func (c *call) getObject() error {
 		h.Set("Content-Range", "bytes */0")
 		return &storage.Error{Op: "s3.getObject", Kind: storage.KindRange, Code: web.CodeRangeNotSatisfiable, Details: map[string]any{"size": int64(0)}}
 	}
-	before := maps.Clone(h)
+	before, size := maps.Clone(h), o.Size
 	if c.query.Has(partNumber) {
-		if err := c.convertPartToRange(o, content); err != nil {
+		if size, err = c.convertPartToRange(o, content); err != nil {
 			return err
 		}
 	}
@@ -150,7 +150,7 @@ func (c *call) getObject() error {
 		body = unread{}
 	}
 	modified := time.UnixMilli(o.Modified)
-	err = web.ServeContent(&objectWriter{c.w, o.Size, modified, c.query.Has(partNumber)}, c.r, web.WithSize(body, o.Size), modified)
+	err = web.ServeContent(&objectWriter{c.w, size, modified, c.query.Has(partNumber)}, c.r, web.WithSize(body, size), modified)
 	if err != nil {
 		ranges := h["Content-Range"]
 		clear(h)
@@ -189,31 +189,33 @@ func noPartError(o objects.Object) error {
 }
 
 // convertPartToRange turns a request with partNumber into a range request for that part. Clients use this to read
-// parts in parallel. An object that was not uploaded in parts counts as one part.
-func (c *call) convertPartToRange(o objects.Object, content objects.Content) error {
+// parts in parallel. An object that was not uploaded in parts counts as one part. The result is the size of what the
+// range refers to. It is 0 for an empty part, which no range can describe.
+func (c *call) convertPartToRange(o objects.Object, content objects.Content) (size int64, err error) {
 	_, number, err := c.parsePartQuery()
 	if err != nil {
-		return err
+		return 0, err
 	}
 	if c.r.Header.Get("Range") != "" {
-		return invalidArgumentError("Range", "can't be combined with partNumber")
+		return 0, invalidArgumentError("Range", "can't be combined with partNumber")
 	}
 	offset, length, found := int64(0), o.Size, number == 1
 	if parts, ok := content.(objects.Parted); ok {
 		offset, length, found = parts.Part(number)
 	}
 	if !found {
-		return noPartError(o)
+		return 0, noPartError(o)
 	}
 	if o.Parts > 0 {
 		c.w.Header().Set("X-Amz-Mp-Parts-Count", strconv.Itoa(o.Parts))
 	}
-	if length > 0 { // no range has 0 bytes
-		c.r = c.r.Clone(c.r.Context())
-		c.r.Header.Set("Range", fmt.Sprintf("bytes=%d-%d", offset, offset+length-1))
-		c.r.Header.Del("If-Range")
+	if length == 0 {
+		return 0, nil
 	}
-	return nil
+	c.r = c.r.Clone(c.r.Context())
+	c.r.Header.Set("Range", fmt.Sprintf("bytes=%d-%d", offset, offset+length-1))
+	c.r.Header.Del("If-Range")
+	return o.Size, nil
 }
 
 // isUnconditionalSingleRange reports whether a request asks for a single byte range and has no conditional headers. For

@@ -255,11 +255,22 @@ func (s *signature) checkSignedHeaders(h http.Header) error {
 		if name == "X-Amz-Content-Sha256" { // always signed, as the last line of the canonical request
 			continue
 		}
-		if lower := strings.ToLower(name); strings.HasPrefix(lower, "x-amz-") && !slices.Contains(s.headers, lower) {
+		if lower := strings.ToLower(name); strings.HasPrefix(lower, "x-amz-") && !slices.Contains(s.headers, lower) && !s.leavesKeyToHolder(name) {
 			return authError(storage.KindForbidden, codeUnsigned, "The header "+lower+" must be signed")
 		}
 	}
 	return nil
+}
+
+// leavesKeyToHolder reports whether a header is an SSE-C key or its MD5, and a presigned URL signs their algorithm. The
+// signer then need not know the key.
+func (s *signature) leavesKeyToHolder(name string) bool {
+	for _, names := range clientKeyFields {
+		if slices.Contains(names[1:], name) {
+			return s.presigned && slices.Contains(s.headers, strings.ToLower(names[0]))
+		}
+	}
+	return false
 }
 
 // isBlank reports whether r is a space or a tab. The AWS SDKs for Go and JavaScript collapse only these in a header

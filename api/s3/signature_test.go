@@ -210,6 +210,30 @@ func TestUnlistedPayloadHeader(t *testing.T) {
 	}
 }
 
+func TestPresignedURLNeedNotSignTheClientKey(t *testing.T) {
+	t.Parallel()
+	own, source := clientKeyFields[clientKeyHeaders], clientKeyFields[sourceKeyHeaders]
+	signed := []string{"host", strings.ToLower(own[0])}
+	for name, tt := range map[string]struct {
+		s       signature
+		sent    []string
+		allowed bool
+	}{
+		"the algorithm is signed":     {signature{presigned: true, headers: signed}, own[:], true},
+		"the algorithm is not signed": {signature{presigned: true, headers: signed[:1]}, own[1:], false},
+		"the key of a source":         {signature{presigned: true, headers: signed}, source[1:], false},
+		"not presigned":               {signature{headers: signed}, own[:], false},
+	} {
+		h := http.Header{}
+		for _, header := range tt.sent {
+			h.Set(header, "x")
+		}
+		if err := tt.s.checkSignedHeaders(h); (err == nil) != tt.allowed {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+}
+
 // TestOthersAreNotSigned checks that requests of other APIs do not count as S3's.
 func TestOthersAreNotSigned(t *testing.T) {
 	t.Parallel()
