@@ -126,7 +126,7 @@ func newPublicHandler(s *node.Service) *root {
 	content := namesItems(func(u *url.URL) ([]meta.Item, bool) { return hashbin.ItemsAt(rt, u) })
 	return &root{count: count, tenants: open, namesObject: object, dialects: []dialect{
 		{has: isMinIOHealth, serve: minioHealthHandler(s), fail: buckets.WriteError},
-		{has: func(r *http.Request) bool { return isS3Request(r, domain) }, claims: isSignedForm, serve: buckets.ServeHTTP, fail: buckets.WriteError, names: object}, // early, because buckets may have any name
+		{has: func(r *http.Request) bool { return isS3Request(r, domain) }, claims: isAmazonForm, serve: buckets.ServeHTTP, fail: buckets.WriteError, names: object}, // early, because buckets may have any name
 		{has: pastes.IsFileUpload, serve: pastes.ServeFileUpload, fail: pastes.WriteError},                                                                           // files may have any name, too
 		{has: matchByPath(site.IsAsset), serve: site.ServeAsset, fail: pastes.WriteError},
 		{has: matchByPath(operator.IsPage), serve: identifyOperator(s, operators.ServeHTTP), fail: operators.WriteError, anonymous: "operator"},

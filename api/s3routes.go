@@ -41,9 +41,10 @@ type sharedPaths struct {
 	object  func(*http.Request) (abuse.Names, bool) // [dialect.names] of the S3 API
 }
 
-// isSignedForm reports whether a request is an S3 form upload, even if its path is a route of another API.
-func isSignedForm(r *http.Request) bool {
-	return r.Method == http.MethodPost && s3.IsFormUpload(r) && s3.HasPostPolicy(r)
+// isAmazonForm reports whether a request is an S3 form upload or a form for another of Amazon's services, even if its
+// path is a route of another API.
+func isAmazonForm(r *http.Request) bool {
+	return r.Method == http.MethodPost && s3.IsFormUpload(r) && s3.HasPostPolicy(r) || s3.IsActionForm(r)
 }
 
 // isInBucket reports whether the path of an anonymous request begins with an existing bucket, and is neither a route

@@ -102,6 +102,29 @@ func TestLateSignatureCreatesNoPaste(t *testing.T) {
 	}
 }
 
+func TestRequestForAnotherServiceCreatesNoPaste(t *testing.T) {
+	t.Parallel()
+	d := newDesk(t)
+	const form = "application/x-www-form-urlencoded"
+	for _, tt := range []struct {
+		query, body string
+		header      []string
+		want        int
+	}{
+		{"", "Action=AssumeRoleWithWebIdentity&Version=2011-06-15&WebIdentityToken=t", []string{"Content-Type", form}, http.StatusNotImplemented},
+		{"", "Version=2011-06-15&Action=AssumeRoleWithSAML&SAMLAssertion=" + strings.Repeat("t", 100_000), []string{"Content-Type", form + "; charset=utf-8"}, http.StatusNotImplemented},
+		{"?Action=AssumeRoleWithLDAPIdentity", "LDAPPassword=t", []string{"Content-Type", "text/plain"}, http.StatusNotImplemented},
+		{"", "Action=Publish&Message=m&Version=2010-03-31", []string{"Content-Type", form}, http.StatusNotImplemented},
+		{"", `{"Logins": {"a": "t"}}`, []string{"Content-Type", "application/x-amz-json-1.1", "X-Amz-Target", "AWSCognitoIdentityService.GetId"}, http.StatusForbidden},
+		{"", "Action=Start\nVersion=2\n", []string{"Content-Type", form}, http.StatusOK},
+		{"", "content=a&Action=Save&Version=1", []string{"Content-Type", form}, http.StatusOK},
+	} {
+		if a := request(t, http.MethodPost, d.base+"/"+tt.query, tt.body, tt.header...); a.status != tt.want {
+			t.Errorf("%s %.60q: %d, want %d: %.200s", tt.query, tt.body, a.status, tt.want, a.body)
+		}
+	}
+}
+
 // TestMinIOHealth checks MinIO's health paths on both ports and at the S3 domain.
 func TestMinIOHealth(t *testing.T) {
 	t.Parallel()

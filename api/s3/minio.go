@@ -81,8 +81,7 @@ func isSTS(r *http.Request) bool {
 	if strings.Contains(authorization, "/sts/aws4_request") || strings.Contains(authorization, "/iam/aws4_request") {
 		return true
 	}
-	return r.URL.Path == "/" && (strings.HasPrefix(r.URL.Query().Get("Action"), "AssumeRole") ||
-		r.Method == post && strings.HasPrefix(r.Header.Get("Content-Type"), "application/x-www-form-urlencoded"))
+	return r.URL.Path == "/" && strings.HasPrefix(r.URL.Query().Get("Action"), "AssumeRole") || isFormAtRoot(r)
 }
 
 // isMinIOAdminPath reports whether a request has a path of MinIO's admin API. The same path names an object if there is

@@ -5,11 +5,11 @@ import (
 	"strings"
 )
 
-// ownMarks lists the names and name prefixes of headers that only S3 clients send. Matching every X-Amz- header
+// ownMarks lists the names and name prefixes of headers that only Amazon's SDKs send. Matching every X-Amz- header
 // would be too broad: Amazon's CloudFront and SNS add such headers to requests that have nothing to do with S3.
 var ownMarks = []string{
 	"Amz-Sdk-", "X-Amz-Acl", "X-Amz-Checksum-", "X-Amz-Content-Sha256", "X-Amz-Copy-Source", "X-Amz-Decoded-Content-Length", "X-Amz-Meta-", "X-Amz-Sdk-",
-	"X-Amz-Storage-Class",
+	"X-Amz-Storage-Class", "X-Amz-Target",
 }
 
 // isUnsignedS3Request reports whether an unsigned request looks as if it came from an S3 client. Without this check,
@@ -21,7 +21,7 @@ func isUnsignedS3Request(r *http.Request) bool {
 		}
 	}
 	for pair := range strings.SplitSeq(r.URL.RawQuery, "&") {
-		if name, _, _ := strings.Cut(pair, "="); name == "list-type" || name == "x-id" {
+		if name, _, _ := strings.Cut(pair, "="); name == "list-type" || name == "x-id" || r.URL.Path == "/" && strings.HasPrefix(pair, "Action=AssumeRole") {
 			return true
 		}
 	}
