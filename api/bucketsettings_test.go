@@ -263,6 +263,19 @@ func TestCORSForms(t *testing.T) {
 	}
 }
 
+func TestCORSFormStoresWhatBrowsersSend(t *testing.T) {
+	t.Parallel()
+	b := newSettingsDesk(t)
+	b.fill(http.StatusSeeOther, b.page+"/cors", "do", "save", "methods", "GET", "headers", `["content-type"]`,
+		"origins", "[\r\n\"https://App.Example:443\",\r\nhttp://[::1]:80 https://bücher.example:8443\r\n]")
+	const want = "<AllowedOrigin>https://app.example</AllowedOrigin><AllowedOrigin>http://[::1]</AllowedOrigin>" +
+		"<AllowedOrigin>https://xn--bcher-kva.example:8443</AllowedOrigin><AllowedMethod>GET</AllowedMethod><AllowedHeader>content-type</AllowedHeader>"
+	if got := b.s3(http.MethodGet, "?cors", ""); !strings.Contains(got, "<CORSRule>"+want+"</CORSRule>") {
+		t.Errorf("the rules are %s", got)
+	}
+	b.wantText(b.fill(http.StatusBadRequest, b.page+"/cors", "do", "save", "origins", "https://a.example?x", "methods", "GET"), "which no browser sends")
+}
+
 // The pages show the quota that an upload would reach first.
 func TestPagesShowEffectiveQuota(t *testing.T) {
 	t.Parallel()

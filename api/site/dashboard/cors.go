@@ -7,6 +7,8 @@ import (
 	"strings"
 	"unicode"
 
+	"golang.org/x/net/idna"
+
 	"ringbin/api/s3"
 	"ringbin/api/site/forms"
 	"ringbin/storage/meta"
@@ -99,7 +101,28 @@ func (d *Dashboard) saveCORSRule(v *forms.Visit) error {
 }
 
 // originForm matches what can equal a request's Origin header. S3 accepts any text, but a typo would fail silently.
-var originForm = regexp.MustCompile(`^(?:null|\*[^/]*|[^/]+://[^/]+)$`)
+var originForm = regexp.MustCompile(`^(?:null|\*[\w.:*-]*|[a-z\d*+.-]+://[\w.:*\[\]-]+)$`)
+
+// normalizeOrigin writes an origin as browsers do (RFC 6454): in lower case and ASCII, and without the default port.
+func normalizeOrigin(origin string) string {
+	origin = strings.ToLower(origin)
+	scheme, address, found := strings.Cut(origin, "://")
+	if !found {
+		return origin
+	}
+	address = strings.TrimSuffix(address, map[string]string{"http": ":80", "https": ":443"}[scheme])
+	host, port, hasPort := strings.Cut(address, ":")
+	if ascii, err := idna.Punycode.ToASCII(host); err == nil {
+		host = ascii
+	}
+	if hasPort {
+		host += ":" + port
+	}
+	return scheme + "://" + host
+}
+
+// jsonPunctuation matches what surrounds an entry that was copied from a JSON list. An IPv6 address keeps its bracket.
+var jsonPunctuation = regexp.MustCompile(`^\]$|^\[?["'“”]*|["'“”]+\]?$`)
 
 func (d *Dashboard) deleteCORSRule(v *forms.Visit) error {
 	rules, stored, err := d.readCORSRules(v)
@@ -119,6 +142,11 @@ func editedCORSRule(v *forms.Visit, old s3.CORSRule) s3.CORSRule {
 		ID: editedText(v, "id", old.ID), Origins: editedList(v, "origins", old.Origins), Methods: v.Fields("methods"),
 		Headers: editedList(v, "headers", old.Headers), Exposed: editedList(v, "exposed", old.Exposed), MaxAge: strings.TrimSpace(v.Field("max_age")),
 	}
+	if !slices.Equal(r.Origins, old.Origins) {
+		for i, origin := range r.Origins {
+			r.Origins[i] = normalizeOrigin(origin)
+		}
+	}
 	set := func(methods []string) []string { return slices.Compact(slices.Sorted(slices.Values(methods))) }
 	if slices.Equal(set(r.Methods), set(old.Methods)) {
 		r.Methods = old.Methods
@@ -135,5 +163,8 @@ func editedList(v *forms.Visit, name string, stored []string) []string {
 	if slices.Equal(entered, split(strings.Join(stored, "\n"))) {
 		return stored
 	}
-	return entered
+	for i, entry := range entered {
+		entered[i] = jsonPunctuation.ReplaceAllString(entry, "")
+	}
+	return slices.DeleteFunc(entered, func(entry string) bool { return entry == "" })
 }
