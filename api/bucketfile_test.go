@@ -27,7 +27,7 @@ func TestLinksToFiles(t *testing.T) {
 	for _, life := range []string{"an hour", "a week"} {
 		a := b.fill(http.StatusOK, page, "do", "link", "life", life)
 		found := signedLink.FindStringSubmatch(a.body)
-		if found == nil || a.header.Get("Cache-Control") != "private, no-store" {
+		if found == nil || a.header.Get("Cache-Control") != "private, no-store, no-transform" {
 			t.Fatalf("%v %s", a.header, a.body)
 		}
 		links = append(links, html.UnescapeString(found[1]))

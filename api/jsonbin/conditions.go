@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"ringbin/api/web"
 	"ringbin/node/service/bins"
 	"ringbin/storage/meta"
 )
@@ -27,12 +28,11 @@ func (c *call) parseIfMatch() *bins.IfMatch {
 }
 
 // parseRevisions returns the bin revisions in a list of ETags, and whether the list has *. It skips ETags that hold no
-// revision number. It accepts weak ETags, unlike RFC 9110, because proxies that compress a response weaken its ETag, and
-// the revision in it is still exact.
+// revision number.
 func parseRevisions(values []string) (revisions []uint64, star bool) {
-	for _, tag := range splitETags(values) {
-		star = star || tag == "*"
-		if revision, ok := etagRevision(strings.TrimPrefix(tag, "W/")); ok { // ignores the hash suffix that setVariantETag may add
+	for _, tag := range web.ParseETags(values...) {
+		star = star || tag.Star
+		if revision, ok := etagRevision(tag); ok { // ignores the hash suffix that setVariantETag may add
 			revisions = append(revisions, revision)
 		}
 	}
@@ -75,29 +75,16 @@ func (c *call) omitsMetadata() bool {
 
 // respondIfNotModified responds with 304 and returns true if If-None-Match has the response's ETag.
 func (c *call) respondIfNotModified() bool {
-	for _, tag := range splitETags(c.r.Header.Values("If-None-Match")) {
-		if tag == "*" || strings.TrimPrefix(tag, "W/") == c.w.Header().Get("ETag") {
-			c.w.WriteHeader(http.StatusNotModified)
-			return true
-		}
+	matches := web.MatchesETag(c.r.Header.Values("If-None-Match"), c.w.Header().Get("ETag"))
+	if matches {
+		c.w.WriteHeader(http.StatusNotModified)
 	}
-	return false
+	return matches
 }
 
-// splitETags splits the values of a header into tags.
-func splitETags(values []string) []string {
-	tags := strings.Split(strings.Join(values, ","), ",")
-	for i := range tags {
-		tags[i] = strings.TrimSpace(tags[i])
-	}
-	return tags
-}
-
-// etagRevision returns the revision in an ETag of the form "<revision>" or "<revision>-<hash>".
-func etagRevision(tag string) (revision uint64, ok bool) {
-	text, ok := strings.CutPrefix(tag, `"`)
-	text, closed := strings.CutSuffix(text, `"`)
-	text, _, _ = strings.Cut(text, "-")
+// etagRevision returns the revision in an ETag of the form <revision> or <revision>-<hash>.
+func etagRevision(tag web.ETag) (revision uint64, ok bool) {
+	text, _, _ := strings.Cut(tag.Text, "-")
 	n, err := strconv.ParseUint(text, 10, 64)
-	return n, ok && closed && err == nil && strconv.FormatUint(n, 10) == text
+	return n, err == nil && strconv.FormatUint(n, 10) == text
 }

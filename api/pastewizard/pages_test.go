@@ -137,7 +137,7 @@ func TestPagesAreSound(t *testing.T) {
 			for _, fault := range append(browser.FindForbiddenMarkup(document, base), browser.LinksOutsidePrefix(document, strings.TrimPrefix(base, "https://paste.example"))...) {
 				t.Errorf("%s: %s", sample.name, fault)
 			}
-			if got := w.Header().Get("Cache-Control"); got != "private, no-store" {
+			if got := w.Header().Get("Cache-Control"); got != "private, no-store, no-transform" {
 				t.Errorf("%s: Cache-Control is %q", sample.name, got)
 			}
 		}

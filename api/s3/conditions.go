@@ -71,15 +71,15 @@ func (f textField) parseETags() (etags []string, star bool, err error) {
 	if f.text == "" || f.text == "*" {
 		return nil, f.text == "*", nil
 	}
-	for entry := range strings.SplitSeq(f.text, ",") {
-		etag := unquoteETag(entry)
+	for _, tag := range web.ParseETags(f.text) {
+		originals := tag.Originals()
 		switch {
-		case etag == "" || strings.TrimSpace(entry) == "*" || !utf8.ValidString(etag):
+		case tag.Text == "" || tag.Star || !utf8.ValidString(tag.Text):
 			return nil, false, invalidArgumentError(f.name, "must be a non-empty ETag, a list of them, or only *")
-		case len(etags) == meta.ConditionETagsMax || len(etag) > meta.ETagMax:
+		case len(etags)+len(originals) > meta.ConditionETagsMax || len(tag.Text) > meta.ETagMax:
 			return nil, false, invalidArgumentError(f.name, "must have at most 32 ETags of up to 100 bytes")
 		}
-		etags = append(etags, etag)
+		etags = append(etags, originals...)
 	}
 	return etags, false, nil
 }
@@ -174,7 +174,10 @@ func failedPreconditionHeader(r *http.Request) string {
 	return found[0]
 }
 
-// unquoteETag returns an ETag without its quotes, and without the prefix W/ that compressing proxies add.
-func unquoteETag(etag string) string {
-	return strings.Trim(strings.TrimPrefix(strings.TrimSpace(etag), "W/"), `"`)
+// partETag returns the ETag that a completion names for a part, or "" unless there is exactly one.
+func partETag(text string) string {
+	if tags := web.ParseETags(text); len(tags) == 1 {
+		return tags[0].Text
+	}
+	return ""
 }

@@ -144,7 +144,7 @@ func (c *call) getObject() error {
 		c.r = c.r.Clone(c.r.Context())
 		c.r.Header.Del("Range")
 	}
-	c.quoteConditionalETags()
+	c.quoteIfRange()
 	body := content
 	if c.r.Method == http.MethodHead {
 		body = unread{}
@@ -227,19 +227,11 @@ func (c *call) isUnconditionalSingleRange() bool {
 		h.Get("If-Modified-Since") == "" && h.Get("If-Unmodified-Since") == ""
 }
 
-// quoteConditionalETags puts quotes around a single unquoted ETag in If-Match, If-None-Match or If-Range. S3 accepts
-// unquoted ETags and some clients send them, but http.ServeContent needs the quotes. It also removes
-// the prefix W/, which compressing proxies add, from If-Match.
-func (c *call) quoteConditionalETags() {
-	if tag, weak := strings.CutPrefix(c.r.Header.Get("If-Match"), "W/"); weak {
+// quoteIfRange puts quotes around an ETag in If-Range. Some S3 clients omit them, but http.ServeContent needs them.
+func (c *call) quoteIfRange() {
+	if tag := c.r.Header.Get("If-Range"); tag != "" && !strings.ContainsAny(tag, `" `) { // dates have spaces
 		c.r = c.r.Clone(c.r.Context())
-		c.r.Header.Set("If-Match", tag)
-	}
-	for _, name := range []string{"If-Match", "If-None-Match", "If-Range"} {
-		if tag := c.r.Header.Get(name); tag != "" && tag != "*" && !strings.ContainsAny(tag, `" `) { // dates have spaces
-			c.r = c.r.Clone(c.r.Context())
-			c.r.Header.Set(name, quoteETag(tag))
-		}
+		c.r.Header.Set("If-Range", quoteETag(tag))
 	}
 }
 

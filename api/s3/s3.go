@@ -70,6 +70,9 @@ func (d *Dialect) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		w.WriteHeader(http.StatusContinue)
 	}
 	setRequestID(w.Header())
+	if r.Header["Authorization"] != nil { // an object's own Cache-Control may invite a shared cache to store it
+		w.Header().Add("Vary", "Authorization")
+	}
 	c := &call{s: d.s, w: w, r: r}
 	c.bucket, c.key, c.ownHost = splitAddress(r, d.s.Config().S3Domain)
 	defer c.recordTarget()

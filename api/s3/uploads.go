@@ -136,7 +136,7 @@ type completedPart struct {
 func (all *partList) parts() []objects.Part {
 	parts := make([]objects.Part, len(*all))
 	for i, one := range *all {
-		parts[i] = objects.Part{Number: one.PartNumber, ETag: unquoteETag(one.ETag), Checksum: one.checksum()}
+		parts[i] = objects.Part{Number: one.PartNumber, ETag: partETag(one.ETag), Checksum: one.checksum()}
 	}
 	return parts
 }

@@ -106,11 +106,12 @@ func (p Page) ReportURL() string {
 	return link
 }
 
-// Values of Cache-Control.
+// Values of Cache-Control. Without no-transform, CDNs rewrite what looks like an email address, even in a paste, and the
+// pages' policy blocks the script that would restore it.
 const (
-	CacheCheck  = "public, no-cache"
-	CacheOwn    = "private, no-cache" // lets browsers restore text typed into forms
-	CacheSecret = "private, no-store"
+	CacheCheck  = "public, no-cache, no-transform"
+	CacheOwn    = "private, no-cache, no-transform" // lets browsers restore text typed into forms
+	CacheSecret = "private, no-store, no-transform"
 	cacheKeep   = "public, max-age=31536000, immutable" // assets whose URL has the hash of their bytes
 )
 

@@ -41,7 +41,7 @@ func ServeContent(w http.ResponseWriter, r *http.Request, c Content, modified ti
 	}
 	source := &source{content: c, size: c.Size()}
 	response := &contentWriter{ResponseWriter: w, source: source}
-	http.ServeContent(response, withNormalizedRange(r, source.size), "", modified, source)
+	http.ServeContent(response, withResolvedETags(withNormalizedRange(r, source.size), w.Header().Get("ETag")), "", modified, source)
 	failed := source.close()
 	switch {
 	case response.err != nil:

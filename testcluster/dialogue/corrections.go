@@ -21,7 +21,7 @@ type Correction struct {
 	Reason string // what was wrong for clients; required
 }
 
-// Corrections lists the patches that make the API tests of older releases pass against this version. Clients
+// Corrections lists the patches that make the API tests of releases before 1.2.0 pass against this version. Clients
 // rely on released behaviour, so a response may change only if it was wrong, not merely to improve it.
 var Corrections = []Correction{
 	{
@@ -381,6 +381,23 @@ var Corrections = []Correction{
 	},
 }
 
+// releasesBefore120 are the releases that need [Corrections]. These could damage a later dialogue that is already right.
+var releasesBefore120 = []string{"0239ac2", "db00ed9", "585526c", "d021cd40"}
+
+// CorrectionsSince120 is like [Corrections] for the responses that were still wrong in 1.2.0.
+var CorrectionsSince120 = []Correction{
+	{"s3/cors.txtar", "Vary: Service-Worker, Origin", "Vary: Authorization, Service-Worker, Origin", "a shared cache gave a private object to anonymous clients"},
+	{
+		File: "hashbin/read.txtar", Old: "If-Match: W/\"$TEN\"\n\n=> 412\n\nerror precondition_failed {}\n",
+		New:    "If-Match: W/\"$TEN\"\n\n=> 200\n\n0123456789\n",
+		Reason: "behind a compressing proxy, which weakens ETags, content that cannot change was reported as changed",
+	},
+}
+
+// pageCaching matches the values of Cache-Control after which web pages now have no-transform. Without it, a CDN changed
+// the text of pastes.
+var pageCaching = regexp.MustCompile(`(?m)^Cache-Control: (public, no-cache|private, no-store)$`)
+
 // explainedMessages lists, by API, the error messages that are now followed by a colon and their cause, in every dialogue.
 // Older releases knew the cause and did not give it, so clients could not tell what to correct.
 var explainedMessages = map[string][]string{
@@ -479,7 +496,10 @@ func parseReleased(file string) (*txtar.Archive, error) {
 	}
 	path := filepath.ToSlash(file)
 	name := strings.Replace(path[strings.LastIndex(path, "/api/")+len("/api/"):], "/testdata/", "/", 1)
-	return applyCorrections(name, b, Corrections)
+	if slices.Contains(releasesBefore120, os.Getenv("RINGBIN_RELEASE")) {
+		return applyCorrections(name, b, slices.Concat(Corrections, CorrectionsSince120))
+	}
+	return applyCorrections(name, b, CorrectionsSince120)
 }
 
 func applyCorrections(name string, b []byte, all []Correction) (*txtar.Archive, error) {
@@ -495,6 +515,9 @@ func applyCorrections(name string, b []byte, all []Correction) (*txtar.Archive, 
 	api, _, _ := strings.Cut(name, "/")
 	for _, message := range explainedMessages[api] {
 		b = bytes.ReplaceAll(b, []byte("\nerror "+message+"\n"), []byte("\nerror "+message+": <any>\n"))
+	}
+	if api == "paste69" || api == "pastewizard" {
+		b = pageCaching.ReplaceAll(b, []byte("$0<any>"))
 	}
 	return txtar.Parse(b), nil
 }

@@ -4,8 +4,6 @@ package rest
 
 import (
 	"net/http"
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/julienschmidt/httprouter"
@@ -116,14 +114,8 @@ func PathCIDToChange(r *http.Request, p httprouter.Params) (storage.CID, error) 
 	if err != nil {
 		return cid, err
 	}
-	matches := func(list string) bool {
-		return slices.ContainsFunc(strings.Split(list, ","), func(tag string) bool {
-			tag = strings.Trim(strings.TrimPrefix(strings.TrimSpace(tag), "W/"), `"`) // compressing proxies weaken ETags
-			return tag == "*" || tag == cid.String()
-		})
-	}
-	match, noneMatch := strings.Join(r.Header.Values("If-Match"), ","), strings.Join(r.Header.Values("If-None-Match"), ",")
-	if match != "" && !matches(match) || matches(noneMatch) {
+	match := r.Header.Values("If-Match")
+	if web.ParseETags(match...) != nil && !web.MatchesETag(match, cid.String()) || web.MatchesETag(r.Header.Values("If-None-Match"), cid.String()) {
 		return cid, &storage.Error{Op: "rest.PathCIDToChange", Kind: storage.KindPrecondition, Code: web.CodePreconditionFailed}
 	}
 	return cid, nil
