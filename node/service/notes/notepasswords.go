@@ -6,10 +6,12 @@ import (
 	"crypto/sha256"
 	"encoding/base64"
 	"encoding/binary"
+	"slices"
 	"sync"
 	"time"
 
 	"github.com/alexedwards/argon2id"
+	"golang.org/x/text/unicode/norm"
 
 	"ringbin/node/fairshare"
 	"ringbin/storage"
@@ -101,7 +103,7 @@ func (p *passwords) check(ctx context.Context, note string, reader fairshare.Ten
 	defer release()
 	right = false
 	if len(password) <= passwordBytesMax {
-		if right, err = argon2id.ComparePasswordAndHash(password, hash); err != nil {
+		if right, err = matchesInAnyForm(password, hash); err != nil {
 			return storage.E(op, storage.KindInternal, err)
 		}
 	}
@@ -109,6 +111,21 @@ func (p *passwords) check(ctx context.Context, note string, reader fairshare.Ten
 		return &storage.Error{Op: op, Kind: storage.KindForbidden, Code: "password_invalid"}
 	}
 	return nil
+}
+
+// matchesInAnyForm compares a password with a hash as it was sent, and then with composed and with decomposed accents.
+// Hashes are made of the bytes as sent, because nodes of older versions compare only those.
+func matchesInAnyForm(password, hash string) (bool, error) {
+	forms := []string{password, norm.NFC.String(password), norm.NFD.String(password)}
+	for i, form := range forms {
+		if slices.Contains(forms[:i], form) {
+			continue
+		}
+		if right, err := argon2id.ComparePasswordAndHash(form, hash); right || err != nil {
+			return right, err
+		}
+	}
+	return false, nil
 }
 
 // attempts limits one reader's password guesses for one note. It counts recent wrong guesses plus guesses that are

@@ -68,6 +68,21 @@ func TestPasswordHash(t *testing.T) {
 	wantRefusal(t, "too long", err, storage.KindInvalid, "password_too_long")
 }
 
+func TestPasswordInAnotherUnicodeForm(t *testing.T) {
+	t.Parallel()
+	p, forms := newPasswords(), []string{"Grüße", "Gru\u0308ße"}
+	for i, stored := range forms {
+		hash, err := p.hash(t.Context(), stored)
+		if err == nil {
+			err = p.check(t.Context(), "note", fairshare.AccountTenant("who"), forms[1-i], hash)
+		}
+		if err != nil {
+			t.Errorf("%+q does not open %+q: %v", forms[1-i], stored, err)
+		}
+		wantRefusal(t, "without the accent", p.check(t.Context(), "note", fairshare.AccountTenant("who"), "Gruße", hash), storage.KindForbidden, "password_invalid")
+	}
+}
+
 // TestPasswordOfNote checks who needs the password of a note, and the errors without
 // it. The text from UnlockNote must replace the password until it expires or the
 // password changes.
