@@ -102,7 +102,7 @@ To form a larger cluster, start each node with the same cluster secret, --join a
 		}
 		cfg.AuditLog = audit.New(auditPath, cmd.OutOrStdout(), cfg.Logger)
 		defer cfg.AuditLog.Close()
-		warnOfZeroCapacity(&cfg)
+		warnOfLikelyMistakes(&cfg)
 		if cfg.RaftLog, err = cluster.ParseLogKind(raftLog); err != nil {
 			return exitcode.Usagef("raft-log: %q is neither bolt nor pebble", raftLog)
 		}
@@ -136,6 +136,20 @@ func addNodeFlags(f *pflag.FlagSet, c *node.Config) {
 	f.StringVar(&c.Zone, "zone", "", "failure domain; replicas are placed in different zones")
 	f.Uint64Var(&c.Capacity, "capacity", 100, "share of the cluster's content, relative to other nodes")
 	f.BoolVar(&c.NoContent, "no-content", false, "vote and serve requests, but store no replicas of content")
+}
+
+func warnOfLikelyMistakes(c *node.Config) {
+	warnOfZeroCapacity(c)
+	warnOfQuotedSecrets(c)
+}
+
+// warnOfQuotedSecrets warns of secrets between quotes, which Docker's env files keep. They may be meant, so they stay.
+func warnOfQuotedSecrets(c *node.Config) {
+	for name, secret := range map[string]string{"init-secret": c.Init.Secret, "smtp-password": c.SMTP.Password} {
+		if len(secret) > 1 && strings.ContainsAny(secret[:1], `"'`) && strings.HasSuffix(secret, secret[:1]) {
+			c.Logger.Warn("a secret begins and ends with a quote, and both count as a part of it: remove them unless they are meant", "option", name)
+		}
+	}
 }
 
 // warnOfZeroCapacity warns that --capacity 0 selects the default. It keeps that meaning, because an

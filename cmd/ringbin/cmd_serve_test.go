@@ -141,3 +141,14 @@ func expectUnavailable(t *testing.T, url, content string) {
 		t.Errorf("an upload with one copy of two is answered with %d, X-Outcome %q", resp.StatusCode, resp.Header.Get("X-Outcome"))
 	}
 }
+
+func TestQuotedSecretGetsAWarning(t *testing.T) {
+	t.Parallel()
+	for secret, want := range map[string]bool{`"horse-battery"`: true, `'horse-battery'`: true, `"horse-battery`: false, "horse-battery": false, `"`: false, "": false} {
+		var log strings.Builder
+		warnOfQuotedSecrets(&node.Config{Logger: slog.New(slog.NewTextHandler(&log, nil)), Init: node.InitConfig{Secret: secret}})
+		if strings.Contains(log.String(), "init-secret") != want || strings.Contains(log.String(), "horse") {
+			t.Errorf("%s: %q", secret, log.String())
+		}
+	}
+}

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	_ "embed"
 	"fmt"
 	"os"
@@ -39,6 +40,11 @@ func finishCommandTree(root *cobra.Command) {
 	root.SetUsageFunc(func(cmd *cobra.Command) error {
 		printUsage(cmd, width)
 		return nil
+	})
+	printHelp := root.HelpFunc()
+	root.SetHelpFunc(func(cmd *cobra.Command, args []string) {
+		cmd.Long = wrapParagraphs(cmp.Or(cmd.Long, cmd.Short), min(cmp.Or(width, helpWidthMax), helpWidthMax))
+		printHelp(cmd, args)
 	})
 	root.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return exitcode.Attach(exitcode.Usage, err) })
 	for _, f := range txtar.Parse(examples).Files {
@@ -133,6 +139,30 @@ func terminalWidth(stream any) int {
 		return 0
 	}
 	return width
+}
+
+// helpWidthMax is the length of the longest line in a command's description.
+const helpWidthMax = 100
+
+// wrapParagraphs fills the paragraphs that have a line longer than `width` again. It leaves those with indented lines,
+// which are tables or commands.
+func wrapParagraphs(text string, width int) string {
+	paragraphs := strings.Split(text, "\n\n")
+	for i, p := range paragraphs {
+		if strings.Contains("\n"+p, "\n ") || !slices.ContainsFunc(strings.Split(p, "\n"), func(line string) bool { return len(line) > width }) {
+			continue
+		}
+		var lines []string
+		for word := range strings.FieldsSeq(p) {
+			if last := len(lines) - 1; last >= 0 && len(lines[last])+1+len(word) <= width {
+				lines[last] += " " + word
+			} else {
+				lines = append(lines, word)
+			}
+		}
+		paragraphs[i] = strings.Join(lines, "\n")
+	}
+	return strings.Join(paragraphs, "\n\n")
 }
 
 // printUsage prints how a command is used. It prints cobra's usual text, but groups commands and

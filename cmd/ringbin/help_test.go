@@ -135,3 +135,22 @@ func TestFlagValues(t *testing.T) {
 		}
 	}
 }
+
+func TestDescriptionsAreWrapped(t *testing.T) {
+	t.Parallel()
+	var out bytes.Buffer
+	eachCommand(newRootCommand(streams{out: &out, err: &out}), func(cmd *cobra.Command) {
+		out.Reset()
+		words := strings.Join(strings.Fields(cmd.Long), " ")
+		cmd.HelpFunc()(cmd, nil)
+		description, _, _ := strings.Cut(out.String(), "Usage:")
+		if !strings.HasPrefix(strings.Join(strings.Fields(description), " "), words) {
+			t.Errorf("%s: the description has changed:\n%s", cmd.CommandPath(), description)
+		}
+		for line := range strings.SplitSeq(description, "\n") {
+			if len(line) > helpWidthMax && !strings.HasPrefix(line, " ") {
+				t.Errorf("%s: a line of %d characters", cmd.CommandPath(), len(line))
+			}
+		}
+	})
+}

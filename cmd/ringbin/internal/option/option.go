@@ -3,8 +3,10 @@
 package option
 
 import (
+	"encoding/csv"
 	"errors"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -75,14 +77,32 @@ func (c checked) Set(text string) error {
 var spaceAfterComma = regexp.MustCompile(`,\s+`)
 
 // Normalize makes a flag of package pflag read its value as the other flags do. Integers are decimal, although pflag
-// would read 0100 as octal, and the items of a list may have a space after their comma.
+// would read 0100 as octal, and the items of a list may have a space after their comma, or a line each.
 func Normalize(f *pflag.Flag) {
 	switch strings.TrimRight(f.Value.Type(), "0123456789") {
 	case "int", "uint":
 		f.Value = checked{f.Value, normalizeDecimal}
 	case "stringSlice":
-		f.Value = checked{f.Value, func(text string) (string, error) { return spaceAfterComma.ReplaceAllString(text, ","), nil }}
+		f.Value = checked{f.Value, normalizeList}
 	}
+}
+
+// normalizeList returns a list as one line of CSV, because pflag ignores all further lines.
+func normalizeList(text string) (string, error) {
+	text = spaceAfterComma.ReplaceAllString(text, ",")
+	if !strings.Contains(text, "\n") {
+		return text, nil
+	}
+	lines := csv.NewReader(strings.NewReader(strings.TrimSpace(text)))
+	lines.FieldsPerRecord, lines.TrimLeadingSpace = -1, true
+	records, err := lines.ReadAll()
+	if err != nil {
+		return "", err
+	}
+	var joined strings.Builder
+	items := slices.DeleteFunc(slices.Concat(records...), func(item string) bool { return item == "" })
+	err = csv.NewWriter(&joined).WriteAll([][]string{items})
+	return strings.TrimSuffix(joined.String(), "\n"), err
 }
 
 func normalizeDecimal(text string) (string, error) {

@@ -1,6 +1,7 @@
 package option
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -24,5 +25,19 @@ func TestFlags(t *testing.T) {
 	}
 	if err := f.Parse([]string{"--size=much"}); err == nil || size != 1<<30 {
 		t.Errorf("%d: %v", size, err)
+	}
+}
+
+func TestListsOnSeveralLines(t *testing.T) {
+	t.Parallel()
+	for text, want := range map[string][]string{
+		"a, b,c": {"a", "b", "c"}, "a\nb\nc\n": {"a", "b", "c"}, "\n  a\r\n\r\n  b,\r\n  c\r\n": {"a", "b", "c"}, "\"a,b\"\n\"c\"": {"a,b", "c"}, "\n": {},
+	} {
+		f := pflag.NewFlagSet("", pflag.ContinueOnError)
+		got := f.StringSlice("list", nil, "")
+		Normalize(f.Lookup("list"))
+		if err := f.Set("list", text); err != nil || !slices.Equal(*got, want) {
+			t.Errorf("%q is read as %q: %v", text, *got, err)
+		}
 	}
 }
