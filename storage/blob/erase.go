@@ -54,6 +54,8 @@ func (s *Store) EraseIf(ctx context.Context, cid storage.CID, may func(held stor
 	s.counts.add(cid, held.place, -1)
 	if small {
 		s.garbage.erased.Store(true)
+	} else if cid.IsShard() {
+		s.recordShardErasure()
 	}
 	d := s.drives.activeDrive(held.place)
 	return d == nil || s.mayDeleteFile(d, cid), nil

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2"
 
@@ -23,12 +24,15 @@ import (
 type siblings struct {
 	shared atomic.Int64 // see [Store.SharedShards]
 
+	recountDue atomic.Bool  // a shard was erased since the last pass began, and another is scheduled
+	passNanos  atomic.Int64 // duration of the last pass
+
 	mu     sync.Mutex            // protects staged
 	staged map[*stagedTable]bool // the shards that are being written to drives
 }
 
 // SharedShards returns how many shards are on a drive that also has a sibling with a lower index. It is 0 unless the
-// store has several drives. The number may be too high for some minutes after shards were erased.
+// store has several drives. The number may be too high for a while after shards were erased.
 func (s *Store) SharedShards() int64 { return s.siblings.shared.Load() }
 
 // stageShard is like stageOnDrive, but chooses among the drives with the fewest of the shard's siblings.
@@ -119,6 +123,20 @@ func (s *Store) recordIfShared(shard storage.CID, on drive.ID) {
 	}
 }
 
+// The pause between the erasure of a shard and the next pass over all shards.
+const (
+	recountPauseMin  = 5 * time.Second
+	recountPauseFold = 20 // times the duration of the last pass
+)
+
+// recordShardErasure schedules a pass while shards share drives, because the erasure may have ended that, or have freed a
+// drive for a sibling.
+func (s *Store) recordShardErasure() {
+	if s.SharedShards() > 0 && !s.siblings.recountDue.Swap(true) {
+		time.AfterFunc(max(recountPauseMin, recountPauseFold*time.Duration(s.siblings.passNanos.Load())), s.scheduleMaintenance)
+	}
+}
+
 func (s *Store) hasSeveralDrives() bool { return len(s.DrivePaths()) > 1 }
 
 // errShardsShareDrives means that some siblings could not be separated, and that maintenance should try again.
@@ -136,7 +154,8 @@ func (s *Store) separateSiblings(ctx context.Context) error {
 	var set storage.CID
 	var places []drive.ID // of the shards of `set` so far
 	var shared int64
-	before := s.siblings.shared.Load()
+	before, began := s.siblings.shared.Load(), time.Now()
+	s.siblings.recountDue.Store(false)
 	for after := beforeShards; ; {
 		page, err := s.listPage(&after, s.opts.pageSize, func(l listed) bool { return !l.absent && s.drives.activeDrive(l.place) != nil })
 		if err = errors.Join(err, ctx.Err()); err != nil {
@@ -156,6 +175,7 @@ func (s *Store) separateSiblings(ctx context.Context) error {
 		}
 		after = page[len(page)-1].CID
 	}
+	s.siblings.passNanos.Store(int64(time.Since(began)))
 	switch left := s.siblings.shared.Add(shared - before); { // keeps what recordIfShared has added in the meantime
 	case shared > 0:
 		return errShardsShareDrives

@@ -249,6 +249,26 @@ func TestSiblingsAreSeparated(t *testing.T) {
 	}
 }
 
+func TestErasedShardsShareNoDrive(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		s, _ := startWithFullDrive(t)
+		putShards(t, s, 5, 0, 1)
+		time.Sleep(2 * maintenanceBusyRetry)
+		for seed := range uint64(5) {
+			if synctest.Wait(); s.SharedShards() == 0 {
+				t.Fatalf("no shard counts as shared after %d erasures", seed)
+			}
+			shard, _ := testShard(seed, 1)
+			_, err := s.Erase(shard, 1<<40)
+			must(t, err)
+		}
+		if time.Sleep(2 * recountPauseMin); s.SharedShards() != 0 {
+			t.Errorf("%d shards still count as shared", s.SharedShards())
+		}
+	})
+}
+
 // TestCIDWithTheKeyOfAShard checks that no operation on a valid, huge CID reaches the shard that has the same key.
 func TestCIDWithTheKeyOfAShard(t *testing.T) {
 	t.Parallel()
