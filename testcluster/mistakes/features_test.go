@@ -19,7 +19,7 @@ func features() []feature {
 		{name: "drives", percent: 70, repertoire: repertoire{incidents: driveMistakes()}},
 		{name: "datadirs", percent: 60, repertoire: repertoire{incidents: dataDirMistakes()}},
 		{
-			name: "upgrade", percent: 30, finish: (*sequence).deleteKeptFiles,
+			name: "upgrade", percent: 30, finish: (*sequence).reclaimKeptFiles,
 			repertoire: repertoire{incidents: []step{{12, (*sequence).tryUpgradeOnCopy}}},
 		},
 		{

@@ -151,8 +151,6 @@ type machine struct {
 	spares  []*testcluster.Drive // drives that were replaced, and that may have the only copies of some blobs
 	retired []int                // mount points that are no longer in use
 	shared  bool                 // another data directory has been started with the drives, so they may need a take-over
-	// upgraded has the files that were on the drives after a trial of an upgrade.
-	upgraded []storage.CID
 }
 
 // step is a kind of step, with its relative frequency.

@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"errors"
 	"path"
-	"slices"
 
 	"ringbin/storage/drive"
 	"ringbin/storage/durable"
@@ -28,25 +27,19 @@ func (s *sequence) tryUpgradeOnCopy() {
 	} else {
 		s.startCopyAtOtherPath(c)
 	}
-	for d := range s.Drives(c.i) {
-		s.machines[c.i].upgraded = append(s.machines[c.i].upgraded, s.BlobsOnDrive(c.i, d)...)
-	}
 }
 
-// deleteKeptFiles deletes garbage that would count as a leak. A node that gets unstamped drives after a crash keeps
-// the files that its index lacks permanently.
-func (s *sequence) deleteKeptFiles() {
-	for i, m := range s.machines {
-		standings, err := s.Node(i).Standings(m.upgraded)
-		for _, d := range s.mountPoints(i) {
-			for cid, name := range blobFiles(s.Drives(i)[d]) {
-				if k := slices.Index(m.upgraded, cid); err == nil && k >= 0 && (!standings[k].Referenced || !standings[k].Owned) {
-					err = s.MachineFS(i).RemoveAll(s.DrivePath(i, d) + name)
-				}
+// reclaimKeptFiles gives up garbage that would count as a leak. A node that gets unstamped drives after a crash keeps
+// the files that its index lacks until then, although it does not report the drive as protected.
+func (s *sequence) reclaimKeptFiles() {
+	for i := range s.Len() {
+		for _, d := range s.Node(i).Drives() {
+			if !d.Writable() || d.Unlisted {
+				continue
 			}
-		}
-		if err != nil {
-			s.t.Fatal(err)
+			if err := s.Node(i).ReclaimDrive(s.t.Context(), d.Path); err != nil {
+				s.t.Fatal(err)
+			}
 		}
 	}
 }
