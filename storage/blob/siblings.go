@@ -123,9 +123,9 @@ func (s *Store) recordIfShared(shard storage.CID, on drive.ID) {
 	}
 }
 
-// The pause between the erasure of a shard and the next pass over all shards.
+// The shortest pause between the erasure of a shard and the next pass over all shards.
 const (
-	recountPauseMin  = 5 * time.Second
+	recountPause     = 5 * time.Second
 	recountPauseFold = 20 // times the duration of the last pass
 )
 
@@ -133,7 +133,7 @@ const (
 // drive for a sibling.
 func (s *Store) recordShardErasure() {
 	if s.SharedShards() > 0 && !s.siblings.recountDue.Swap(true) {
-		time.AfterFunc(max(recountPauseMin, recountPauseFold*time.Duration(s.siblings.passNanos.Load())), s.scheduleMaintenance)
+		time.AfterFunc(max(recountPause, recountPauseFold*time.Duration(s.siblings.passNanos.Load())), s.scheduleMaintenance)
 	}
 }
 

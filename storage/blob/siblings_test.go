@@ -263,7 +263,7 @@ func TestErasedShardsShareNoDrive(t *testing.T) {
 			_, err := s.Erase(shard, 1<<40)
 			must(t, err)
 		}
-		if time.Sleep(2 * recountPauseMin); s.SharedShards() != 0 {
+		if time.Sleep(2 * recountPause); s.SharedShards() != 0 {
 			t.Errorf("%d shards still count as shared", s.SharedShards())
 		}
 	})
