@@ -7,7 +7,6 @@ import (
 	"net/url"
 	"slices"
 	"strings"
-	"unicode/utf8"
 
 	"golang.org/x/net/http/httpguts"
 
@@ -110,7 +109,7 @@ func storedHeaders(h http.Header) (meta.ObjectHeader, error) {
 		return nil
 	}
 	for name, field := range storedHeaderFields(&kept) {
-		*field = decodeHeaderValue(strings.Join(h.Values(name), ", "))
+		*field = web.HeaderToUTF8(strings.Join(h.Values(name), ", "))
 		if name == "Content-Encoding" {
 			*field = stripAWSChunked(*field)
 		}
@@ -123,26 +122,13 @@ func storedHeaders(h http.Header) (meta.ObjectHeader, error) {
 		if !ok {
 			continue
 		}
-		value := decodeHeaderValue(strings.Join(values, ","))
+		value := web.HeaderToUTF8(strings.Join(values, ","))
 		if err := add(name, value); err != nil {
 			return kept, err
 		}
 		kept.Meta[strings.ToLower(key)] = value
 	}
 	return kept, nil
-}
-
-// decodeHeaderValue returns a value as UTF-8, which the metadata requires. Browsers, Node.js and Python send headers in
-// Latin-1.
-func decodeHeaderValue(value string) string {
-	if utf8.ValidString(value) {
-		return value
-	}
-	runes := make([]rune, len(value))
-	for i := range len(value) {
-		runes[i] = rune(value[i])
-	}
-	return string(runes)
 }
 
 // storedHeaderFields maps the names of the standard HTTP headers that an object stores to their fields in h.
