@@ -267,9 +267,10 @@ func TestCORSFormStoresWhatBrowsersSend(t *testing.T) {
 	t.Parallel()
 	b := newSettingsDesk(t)
 	b.fill(http.StatusSeeOther, b.page+"/cors", "do", "save", "methods", "GET", "headers", `["content-type"]`,
-		"origins", "[\r\n\"https://App.Example:443\",\r\nhttp://[::1]:80 https://bücher.example:8443\r\n]")
+		"origins", "[\r\n\"https://App.Example:443\",\r\nhttp://[::1]:80 https://bücher.example:8443 app://Host\r\n]")
 	const want = "<AllowedOrigin>https://app.example</AllowedOrigin><AllowedOrigin>http://[::1]</AllowedOrigin>" +
-		"<AllowedOrigin>https://xn--bcher-kva.example:8443</AllowedOrigin><AllowedMethod>GET</AllowedMethod><AllowedHeader>content-type</AllowedHeader>"
+		"<AllowedOrigin>https://xn--bcher-kva.example:8443</AllowedOrigin><AllowedOrigin>app://Host</AllowedOrigin>" +
+		"<AllowedMethod>GET</AllowedMethod><AllowedHeader>content-type</AllowedHeader>"
 	if got := b.s3(http.MethodGet, "?cors", ""); !strings.Contains(got, "<CORSRule>"+want+"</CORSRule>") {
 		t.Errorf("the rules are %s", got)
 	}

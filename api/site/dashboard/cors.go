@@ -105,10 +105,13 @@ var originForm = regexp.MustCompile(`^(?:null|\*[\w.:*-]*|[a-z\d*+.-]+://[\w.:*\
 
 // normalizeOrigin writes an origin as browsers do (RFC 6454): in lower case and ASCII, and without the default port.
 func normalizeOrigin(origin string) string {
-	origin = strings.ToLower(origin)
-	scheme, address, found := strings.Cut(origin, "://")
+	scheme, address, found := strings.Cut(strings.ToLower(origin), "://")
 	if !found {
-		return origin
+		return scheme
+	}
+	if scheme != "http" && scheme != "https" { // the host of an extension or an app may have capitals
+		_, typed, _ := strings.Cut(origin, "://")
+		return scheme + "://" + typed
 	}
 	address = strings.TrimSuffix(address, map[string]string{"http": ":80", "https": ":443"}[scheme])
 	host, port, hasPort := strings.Cut(address, ":")
