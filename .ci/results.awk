@@ -2,6 +2,7 @@
 #
 #   counts    the number of tests that passed, failed and were skipped, without subtests
 #   failures  the last lines of each test that failed, and of the log
+#   causes    one line for each test that failed, or else the last lines of the log
 #   skips     the tests that ran in none of the logs, by reason, and what scripts have left out
 
 function remember(name, line) { lines[name, count[name]++ % kept] = line }
@@ -52,12 +53,16 @@ FNR == 1 { end_package("?") }
 		print
 		recall($3, kept)
 	}
+	if ($2 == "FAIL:" && show == "causes" && failures++ < failures_max)
+		print "FAIL " $3 ":" substr(before_last[$3], 1, 200) substr(last[$3], 1, 200)
 	next
 }
 
 /^(ok  |FAIL)\t/ { end_package($2); next }
 
 /^(panic|fatal error): |^WARNING: DATA RACE/ && show == "failures" && crashes++ < failures_max { print FILENAME ":" FNR ": " $0 }
+
+current != "" && /^ +[^ ]+\.go:[0-9]+: / { before_last[current] = last[current]; last[current] = $0 }
 
 current != "" { remember(current, $0) }
 
@@ -67,6 +72,8 @@ END {
 		print "The end of " FILENAME ":"
 		recall("log", kept)
 	}
+	if (show == "causes" && !failures)
+		recall("log", 5)
 	if (show == "counts") {
 		for (test in final)
 			total[final[test]]++
