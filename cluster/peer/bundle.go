@@ -45,7 +45,7 @@ func (c *Client) PutBlobs(ctx context.Context, to storage.NodeID, blobs []storag
 		return nil, storage.E(op, storage.KindInternal, err)
 	}
 	req.Header.Set(crcsHeader, encodeCRCs(blobs))
-	wire, err := sendAndDecode[[]bundleVerdict](c.byID, op, req)
+	wire, err := sendAndDecode[[]bundleVerdict](c.byID, op, requestProgress(req))
 	if err != nil {
 		return nil, err
 	}
@@ -97,7 +97,7 @@ func (s *Server) putBundle(w http.ResponseWriter, r *http.Request) error {
 	}
 	buf := bundleBuffer(int(r.ContentLength))
 	defer bundleBuffers.Put(buf)
-	if _, err := io.ReadFull(&progressReader{r: r.Body, c: http.NewResponseController(w)}, *buf); err != nil {
+	if _, err := io.ReadFull(newProgressReader(w, r), *buf); err != nil {
 		return storage.E(op, storage.KindInvalid, err)
 	}
 	crcs, err := base64.StdEncoding.DecodeString(r.Header.Get(crcsHeader))

@@ -17,6 +17,7 @@ import (
 	"github.com/fxamacker/cbor/v2"
 
 	"ringbin/storage"
+	"ringbin/storage/progress"
 )
 
 // ClientOptions configure a Client. Both dial functions return connections whose TLS handshake is
@@ -252,8 +253,10 @@ func (c *Client) PutBlob(ctx context.Context, to storage.NodeID, cid storage.CID
 		return storage.Receipt{}, storage.E(op, storage.KindInternal, err)
 	}
 	req.ContentLength = storage.FramedSize(cid.Size()) // so that the connection sends the pieces without copying them
-	req.Header.Set("Expect", "100-continue")
-	receipt, err := sendAndDecode[storage.Receipt](c.byID, op, req)
+	if req.ContentLength >= expectBytesMin {
+		req.Header.Set("Expect", "100-continue")
+	}
+	receipt, err := sendAndDecode[storage.Receipt](c.byID, op, requestProgress(req))
 	if err == nil && (receipt.CID != cid || receipt.Node != to) {
 		err = storage.E(op, storage.KindCorrupt, errors.New("the receipt is for something else"))
 	}
@@ -263,7 +266,14 @@ func (c *Client) PutBlob(ctx context.Context, to storage.NodeID, cid storage.CID
 // ConfirmBlob asks an owner to confirm again that it stores a blob, and returns the new receipt.
 // The bool is false if the owner does not have the blob.
 func (c *Client) ConfirmBlob(ctx context.Context, to storage.NodeID, cid storage.CID) (storage.Receipt, bool, error) {
-	h, err := callControlRPC[optional[storage.Receipt]](ctx, c.byID, string(to), pathConfirm+cid.String(), controlTimeout, nil)
+	const op = "peer.ConfirmBlob"
+	ctx, cancel := progress.WithTimeout(ctx, controlTimeout) // a new owner first fetches the blob
+	defer cancel()
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, rpcURL(string(to), pathConfirm+cid.String()), http.NoBody)
+	if err != nil {
+		return storage.Receipt{}, false, storage.E(op, storage.KindInternal, err)
+	}
+	h, err := sendAndDecode[optional[storage.Receipt]](c.byID, op, requestProgress(req))
 	return h.Value, h.Held, err
 }
 

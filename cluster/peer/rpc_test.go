@@ -21,6 +21,8 @@ import (
 
 	"ringbin/cluster"
 	"ringbin/storage"
+	"ringbin/storage/progress"
+	"ringbin/testcluster/testenv"
 )
 
 // stub is a Backend whose calls are functions and values set by a test.
@@ -530,6 +532,32 @@ func TestPutBlobRefused(t *testing.T) {
 	}
 	if read.Load() > 0 {
 		t.Errorf("%d bytes are read for an owner that is full", read.Load())
+	}
+	small := storage.SumCID(someContent[:expectBytesMin-100]) // is sent without asking first
+	if _, err := r.PutBlob(t.Context(), "server", small, io.LimitReader(body, storage.FramedSize(small.Size()))); storage.KindOf(err) != storage.KindFull || read.Load() == 0 {
+		t.Errorf("after %d bytes of a small blob: %v", read.Load(), err)
+	}
+}
+
+func TestOwnerReportsProgress(t *testing.T) {
+	testenv.Long(t)
+	t.Parallel()
+	r := newRPC(t)
+	var reports atomic.Int64
+	receipt := storage.Receipt{Node: "server", CID: someCID}
+	r.back.putBlob = func(_ context.Context, _ storage.CID, body io.Reader) (storage.Receipt, error) {
+		for range time.Tick(reportEvery / 10) { // a slow link, until the sender has heard of it
+			if _, err := io.CopyN(io.Discard, body, 1000); err != nil || reports.Load() >= 2 {
+				break
+			}
+		}
+		_, err := io.Copy(io.Discard, body)
+		return receipt, err
+	}
+	ctx := progress.WithObserver(t.Context(), func() { reports.Add(1) })
+	must0(t, receipt)(r.PutBlob(ctx, "server", someCID, sealed(0, someCID.Size(), bytes.NewReader(someContent))))
+	if reports.Load() < 2 {
+		t.Errorf("%d reports", reports.Load())
 	}
 }
 

@@ -17,6 +17,7 @@ import (
 
 	"ringbin/cluster/drain"
 	"ringbin/storage"
+	"ringbin/storage/progress"
 )
 
 // ServerOptions configure a Server.
@@ -220,19 +221,24 @@ func (s *Server) putBlob(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	receipt, err := s.b.PutBlob(r.Context(), cid, &progressReader{r: r.Body, c: http.NewResponseController(w)})
+	receipt, err := s.b.PutBlob(r.Context(), cid, newProgressReader(w, r))
 	if err != nil {
 		return err
 	}
 	return writeCBOR(w, receipt)
 }
 
-// progressReader extends the read deadline as long as a body makes progress. A read returns at most one TLS
+// progressReader extends the read deadline and tells the caller as long as a body makes progress. A read returns at most one TLS
 // record. Reads are therefore frequent, so the deadline is renewed only once per deadlineEvery.
 type progressReader struct {
 	r   io.Reader
 	c   *http.ResponseController
+	ctx context.Context // io.Reader has no context parameter
 	set time.Time
+}
+
+func newProgressReader(w http.ResponseWriter, r *http.Request) *progressReader {
+	return &progressReader{r: r.Body, c: http.NewResponseController(w), ctx: forwardProgress(w, r)}
 }
 
 func (b *progressReader) Read(p []byte) (int, error) {
@@ -242,7 +248,11 @@ func (b *progressReader) Read(p []byte) (int, error) {
 		}
 		b.set = now
 	}
-	return b.r.Read(p)
+	n, err := b.r.Read(p)
+	if n > 0 {
+		progress.Report(b.ctx)
+	}
+	return n, err
 }
 
 // blobQueryHandler returns the handler for a query about one blob. The reply also says whether this node has the blob.
@@ -252,7 +262,7 @@ func blobQueryHandler[T any](f func(context.Context, storage.CID) (T, bool, erro
 		if err != nil {
 			return err
 		}
-		v, ok, err := f(r.Context(), cid)
+		v, ok, err := f(forwardProgress(w, r), cid)
 		if err != nil {
 			return err
 		}

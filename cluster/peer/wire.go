@@ -21,6 +21,10 @@ const (
 	replyBytesMax   = 4 << 20
 	headerBytesMax  = 16 << 10
 
+	// expectBytesMin is the size from which a blob waits one round trip for its owner's consent. net/http discards a
+	// smaller body that the owner refuses. After a larger one it closes the connection, which can lose the reason.
+	expectBytesMin = 256 << 10
+
 	blobsMax    = 256  // concurrent blob transfers
 	controlsMax = 4096 // concurrent control calls; separate, so that uploads never block consensus
 

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"ringbin/storage"
+	"ringbin/storage/progress"
 )
 
 // Limits and times of bundles. A bundle is several small blobs that are sent to one owner in one call.
@@ -15,7 +16,7 @@ const (
 	bundleWaitingMax   = 1024                   // blobs that wait for one owner
 	bundlesInFlightMax = 4                      // bundles that are being sent to one owner
 	bundlePatience     = 100 * time.Millisecond // longest wait for a reply before the next bundle is sent anyway
-	bundleTimeout      = 10 * time.Second       // a bundle without a reply fails after this time
+	bundleTimeout      = 10 * time.Second       // a bundle without progress fails after this time
 )
 
 var errWaiting = errors.New("too many blobs are queued for this owner")
@@ -60,6 +61,7 @@ type ownerQueue struct {
 	waiting  []parcel
 	inFlight int
 	late     int // bundles in flight that have no reply after bundlePatience
+	progress progress.Clock
 }
 
 // canSend reports whether another bundle may be sent. The caller holds bundles.mu.
@@ -92,6 +94,7 @@ func (b *bundles) enqueue(p parcel) {
 		l = &ownerQueue{to: p.send.to}
 		b.queues[l.to] = l
 	}
+	p.send.progress = &l.progress
 	if len(l.waiting) >= bundleWaitingMax {
 		l.dropAbandoned()
 	}
@@ -133,7 +136,7 @@ func (b *bundles) sendAll(l *ownerQueue) {
 			return
 		}
 		answered := b.startStallTimer(l)
-		b.sendBundle(l.to, parcels)
+		b.sendBundle(l, parcels)
 		answered()
 	}
 }
@@ -188,14 +191,17 @@ func (b *bundles) startStallTimer(l *ownerQueue) (answered func()) {
 }
 
 // sendBundle sends several blobs to a node in one call, and passes each blob's result to its upload.
-func (b *bundles) sendBundle(to storage.NodeID, parcels []parcel) {
-	ctx, cancel := context.WithTimeout(b.ctx, bundleTimeout)
+func (b *bundles) sendBundle(l *ownerQueue, parcels []parcel) {
+	ctx, cancel := progress.WithTimeout(progress.WithObserver(b.ctx, l.progress.Record), bundleTimeout)
 	defer cancel()
 	blobs := make([]storage.VerifiedBlob, len(parcels))
 	for i, p := range parcels {
 		blobs[i] = p.blob
 	}
-	verdicts, err := b.deliver(ctx, to, blobs)
+	verdicts, err := b.deliver(ctx, l.to, blobs)
+	if err == nil {
+		l.progress.Record()
+	}
 	for i, p := range parcels {
 		if err != nil {
 			p.send.finish(storage.Receipt{}, err)

@@ -20,6 +20,7 @@ import (
 
 	"ringbin/storage"
 	"ringbin/storage/blob"
+	"ringbin/storage/progress"
 )
 
 // content returns n bytes that depend only on seed.
@@ -39,6 +40,7 @@ type fault struct {
 	takes   int64         // bytes that it accepts of a put before it waits for gate
 	gate    chan struct{} // nil: no waiting
 	receipt chan struct{} // a put is stored, but its receipt waits for this; nil: no waiting
+	trickle time.Duration // a put takes so long, and reports progress meanwhile
 
 	stallOpen bool          // a read is never answered
 	openAfter time.Duration // a read is answered after this time
@@ -430,6 +432,18 @@ func (c *testCluster) called(id storage.NodeID, count func(*testNode)) (*testNod
 	return n, n.fault
 }
 
+func trickle(ctx context.Context, d time.Duration) error {
+	for range d / time.Second {
+		select {
+		case <-time.After(time.Second):
+			progress.Report(ctx)
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		}
+	}
+	return nil
+}
+
 // PutBlob implements Peers.
 func (c *testCluster) PutBlob(ctx context.Context, to storage.NodeID, cid storage.CID, body io.Reader) (storage.Receipt, error) {
 	n, f := c.called(to, func(n *testNode) { n.puts++ })
@@ -441,6 +455,9 @@ func (c *testCluster) PutBlob(ctx context.Context, to storage.NodeID, cid storag
 	}
 	if f.gate != nil {
 		body = &gatedBody{ctx: ctx, r: body, left: f.takes, gate: f.gate}
+	}
+	if err := trickle(ctx, f.trickle); err != nil {
+		return storage.Receipt{}, err
 	}
 	receipt, err := n.owner.ReceiveFramed(ctx, cid, body)
 	if err == nil && f.receipt != nil {
@@ -465,6 +482,9 @@ func (c *testCluster) PutBlobs(ctx context.Context, to storage.NodeID, blobs []s
 	if f.full {
 		full := &storage.Error{Op: "test", Kind: storage.KindFull, Code: "insufficient_storage"}
 		return slices.Repeat([]storage.PutReply{{Err: full}}, len(blobs)), nil
+	}
+	if err := trickle(ctx, f.trickle); err != nil {
+		return nil, err
 	}
 	verdicts := n.owner.ReceiveAll(ctx, blobs)
 	if f.receipt != nil {

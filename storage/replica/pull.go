@@ -5,11 +5,11 @@ import (
 	"io"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"golang.org/x/time/rate"
 
 	"ringbin/storage"
+	"ringbin/storage/progress"
 )
 
 // RateMin is the lowest rate, in bytes per second, at which copies can be fetched. At a lower rate
@@ -83,15 +83,6 @@ func (p *cidLocks) lock(ctx context.Context, cid storage.CID) (done func(), err 
 	}
 }
 
-// timeoutFor returns the timeout for fetching a copy. It is longer if the rate limit is low. Reconstructing a shard
-// reads as much as its content has.
-func (p *pulls) timeoutFor(cid storage.CID) time.Duration {
-	if p.rate == nil {
-		return pullTimeout
-	}
-	return pullTimeout + time.Duration(float64(cid.ContentSize())*pullsMax/float64(p.rate.Limit()))*time.Second
-}
-
 // RateLimited returns a reader that adds the bytes of `body` to a counter, and limits their rate. All such readers
 // share Options.BytesPerSecond. Closing the result closes `body`.
 func (r *Replicator) RateLimited(ctx context.Context, body storage.PieceReader, count *atomic.Int64) storage.PieceReader {
@@ -105,6 +96,7 @@ func (r *Replicator) RateLimited(ctx context.Context, body storage.PieceReader, 
 		// A local read returns several pieces at once. Waiting for all of them could outlast the receiver's patience.
 		n := min(len(rest), storage.PieceBytes)
 		piece, rest = rest[:n], rest[n:]
+		progress.Report(ctx)
 		if count.Add(int64(n)); r.pulls.rate != nil {
 			err = r.pulls.rate.WaitN(ctx, n)
 		}

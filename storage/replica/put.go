@@ -11,16 +11,17 @@ import (
 	"time"
 
 	"ringbin/storage"
+	"ringbin/storage/progress"
 )
 
 // Limits and times of a put. W is the write quorum: the number of copies that a put waits for.
 const (
 	piecesQueued  = 4                      // pieces that an owner may lag behind: 1 MiB
-	lagMax        = 2 * time.Second        // an owner without progress for so long is dropped, if W others remain
+	lagMax        = 2 * time.Second        // an owner that accepts no piece for so long is dropped, if W others remain
 	beginTimeout  = 500 * time.Millisecond // replaces lagMax until the owner has accepted its first piece
 	lagAgainMax   = 100 * time.Millisecond // replaces lagMax for an owner that was late for an upload before
-	decideTimeout = 10 * time.Second       // from the body's end until W copies are confirmed
-	lateTimeout   = 30 * time.Second       // for the remaining copies after success
+	decideTimeout = 10 * time.Second       // an owner that the quorum needs may make no progress for so long
+	lateTimeout   = 30 * time.Second       // the same for the remaining copies after success
 	stragglersMax = 256                    // successful puts whose last copies are still being sent
 )
 
@@ -73,7 +74,7 @@ func (r *Replicator) put(ctx context.Context, check *storage.Check, body io.Read
 	p.setUpStreaming()
 	sendCtx, stop := r.detachedContext(ctx)
 	for _, s := range p.sends {
-		r.wg.Go(func() { s.finish(r.sendToOwner(sendCtx, s, cid)) })
+		r.wg.Go(func() { s.finish(r.sendToOwner(progress.WithObserver(sendCtx, s.progress.Record), s, cid)) })
 	}
 	return r.awaitPutResult(ctx, sendCtx, stop, p, p.streamBody(ctx, body))
 }
@@ -160,7 +161,7 @@ func newPut(cid storage.CID, rings []*storage.Ring) *put {
 func (p *put) setUpStreaming() {
 	p.framer = storage.NewFramer(p.cid, 0)
 	for _, s := range p.sends {
-		s.pieces = make(chan *storage.Piece, piecesQueued)
+		s.pieces, s.progress = make(chan *storage.Piece, piecesQueued), new(progress.Clock)
 	}
 }
 
@@ -238,8 +239,8 @@ func (p *put) broadcastPiece(ctx context.Context, piece *storage.Piece) {
 
 // enqueuePiece adds a piece of the body to one node's send queue, and reports whether it did. If the queue is full,
 // enqueuePiece waits up to lagMax, or less if the node was slow before or has accepted nothing yet. Then it aborts the
-// transfer to that node, provided that enough other nodes remain for a write quorum. After decideTimeout it
-// aborts the transfer in any case, so that the upload can't hang. Repair later restores that node's copy.
+// transfer to that node, provided that enough other nodes remain for a write quorum. After decideTimeout without
+// progress it aborts the transfer in any case, so that the upload can't hang. Repair later restores that node's copy.
 func (p *put) enqueuePiece(ctx context.Context, s *send, piece *storage.Piece, began time.Time) bool {
 	select {
 	case s.pieces <- piece:
@@ -265,7 +266,7 @@ func (p *put) enqueuePiece(ctx context.Context, s *send, piece *storage.Piece, b
 		case <-lag.C:
 			// If the node started to accept data during this wait, give it the longer timeout, lagMax.
 			hasTime := patience == beginTimeout && s.begun.Load() && time.Since(waited) < lagMax
-			if !hasTime && p.isQuorumPossibleWithout(s.to) || time.Since(began) >= decideTimeout {
+			if !hasTime && p.isQuorumPossibleWithout(s.to) || s.progress.Idle(began) >= decideTimeout {
 				s.abort(errDropped)
 				p.failed[s.to] = errDropped
 				p.late.add(s.to, true)
@@ -333,12 +334,13 @@ func (p *put) formsQuorum(counts func(storage.NodeID) bool) bool {
 }
 
 // awaitQuorum waits until a write quorum of nodes has confirmed storing the blob (in both rings during a ring change),
-// and returns all confirmations so far. It fails as soon as a quorum is impossible, or after decideTimeout.
+// and returns all confirmations so far. It fails as soon as a quorum is impossible, or if no owner
+// makes progress for decideTimeout.
 func (p *put) awaitQuorum(ctx context.Context, feedErr error) ([]storage.Receipt, error) {
 	if feedErr != nil && !errors.Is(feedErr, errTooFew) {
 		return nil, feedErr
 	}
-	timer := time.NewTimer(decideTimeout)
+	began, timer := time.Now(), time.NewTimer(decideTimeout)
 	defer timer.Stop()
 	for {
 		p.collectResults()
@@ -352,11 +354,26 @@ func (p *put) awaitQuorum(ctx context.Context, feedErr error) ([]storage.Receipt
 		case s := <-p.done:
 			p.recordResult(s)
 		case <-timer.C:
-			return nil, p.noQuorumError()
+			idle := p.idleTime(began)
+			if idle >= decideTimeout {
+				return nil, p.noQuorumError()
+			}
+			timer.Reset(decideTimeout - idle)
 		case <-ctx.Done():
 			return nil, context.Cause(ctx)
 		}
 	}
+}
+
+// idleTime returns for how long, since start, no owner without a result has made progress.
+func (p *put) idleTime(start time.Time) time.Duration {
+	idle := time.Since(start)
+	for _, s := range p.sends {
+		if _, confirmed := p.got[s.to]; !confirmed && p.failed[s.to] == nil {
+			idle = min(idle, s.progress.Idle(start))
+		}
+	}
+	return idle
 }
 
 // noQuorumError returns the error for a put that too few owners have confirmed. It is KindFull if every
@@ -385,7 +402,7 @@ func (p *put) abort(err error) {
 }
 
 // awaitStragglers waits for the transfers that are still running after the upload has returned. It cancels them after
-// lateTimeout, because a hung node would never finish. It cancels them at once if the semaphore `slots` is
+// lateTimeout without progress, because a hung node would never finish. It cancels them at once if the semaphore `slots` is
 // full, which bounds the number of waiting uploads.
 func (p *put) awaitStragglers(ctx context.Context, slots chan struct{}, stop context.CancelCauseFunc) {
 	settled := func() bool { return len(p.got)+len(p.failed) == len(p.sends) }
@@ -398,14 +415,18 @@ func (p *put) awaitStragglers(ctx context.Context, slots chan struct{}, stop con
 	default:
 		stop(errDropped)
 	}
-	late := time.NewTimer(lateTimeout)
+	began, late := time.Now(), time.NewTimer(lateTimeout)
 	defer late.Stop()
 	for !settled() {
 		select {
 		case s := <-p.done:
 			p.recordResult(s)
 		case <-late.C:
-			stop(errDropped)
+			if idle := p.idleTime(began); idle < lateTimeout {
+				late.Reset(lateTimeout - idle)
+			} else {
+				stop(errDropped)
+			}
 		case <-ctx.Done():
 			p.abort(context.Cause(ctx))
 			p.recordResult(<-p.done)
@@ -424,6 +445,10 @@ type send struct {
 	done    chan<- *send
 	receipt storage.Receipt
 	err     error
+
+	// progress is what the owner reports. Accepted pieces prove none, because queues and socket buffers can hold
+	// minutes of a slow link. Small blobs share the clock of their owner's queue.
+	progress *progress.Clock
 }
 
 // nextPiece waits for the next piece, which the caller must release. It returns io.EOF only after the whole

@@ -462,6 +462,37 @@ func TestPutDecidesInTime(t *testing.T) {
 	})
 }
 
+// TestPutOnSlowLinks: an owner has any time that it needs while it reports progress, and no more afterwards.
+func TestPutOnSlowLinks(t *testing.T) {
+	t.Parallel()
+	const slow = 5 * time.Minute
+	for name, size := range map[string]int{"bundled": 1000, "queued": 1 << 20, "longer than the queue": 2 << 20} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			synctest.Test(t, func(t *testing.T) {
+				c := newCluster(t, 3)
+				c.set("n2", fault{trickle: 2 * slow})
+				c.set("n3", fault{trickle: slow})
+				b := content(1, size)
+				if o := <-c.start(t.Context(), storage.SumCID(b), bytes.NewReader(b)); o.err != nil || o.took != slow {
+					t.Errorf("after %v: %v", o.took, o.err)
+				}
+				time.Sleep(2 * slow) // in the bubble's time
+				if size <= piecesQueued*storage.PieceBytes {
+					c.mustHold(storage.SumCID(b), "n1", "n2", "n3")
+				}
+
+				c.set("n2", fault{down: true})
+				c.set("n3", fault{trickle: slow, receipt: make(chan struct{})})
+				b = content(2, size)
+				if o := <-c.start(t.Context(), storage.SumCID(b), bytes.NewReader(b)); storage.CodeOf(o.err) != "not_enough_replicas" || o.took != slow+decideTimeout {
+					t.Errorf("with an owner that stalls, after %v: %v", o.took, o.err)
+				}
+			})
+		})
+	}
+}
+
 // TestPutGivenUp: a cancelled request ends its put.
 func TestPutGivenUp(t *testing.T) {
 	t.Parallel()

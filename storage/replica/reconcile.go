@@ -17,8 +17,8 @@ const (
 	retryMax       = time.Minute
 	lostCheckEvery = 30 * time.Second // see isLostListOutdated
 	pageSize       = 1000
-	pullsMax       = 4 // copies that are fetched at the same time
-	pullTimeout    = time.Hour
+	pullsMax       = 4         // copies that are fetched at the same time
+	pullTimeout    = time.Hour // without progress
 
 	lostCheckPauseFactor = 5 // the pause after a check of the lost content, as a multiple of its duration
 

@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"ringbin/storage"
+	"ringbin/storage/progress"
 )
 
 // Limits of a survey, which asks peers for the copies that this node lacks.
@@ -277,7 +278,7 @@ func (p *pass) restoreCopy(l *missingCopy) {
 // verified it. If there are none, it reconstructs the blob from the remains of its content, or by salvage.
 func (r *Replicator) pullFromAny(ctx context.Context, l *missingCopy) error {
 	cid := l.cid
-	ctx, cancel := context.WithTimeout(ctx, r.pulls.timeoutFor(cid))
+	ctx, cancel := progress.WithTimeout(ctx, pullTimeout)
 	defer cancel()
 	done, err := r.pulls.lock(ctx, cid)
 	if err != nil {
