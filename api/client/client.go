@@ -67,7 +67,7 @@ func New(urls []string, key string, timeout time.Duration) (*Client, error) {
 	// timeout of the whole call. So a node that hangs leaves time to try the next one.
 	dialer := &net.Dialer{Timeout: connectWithin}
 	c := &Client{Key: key, Timeout: timeout, http: &http.Client{CheckRedirect: keepKeyAtHost, Transport: &http.Transport{
-		Proxy: http.ProxyFromEnvironment, DialContext: dialer.DialContext, ResponseHeaderTimeout: responseWithin, ExpectContinueTimeout: time.Second,
+		Proxy: http.ProxyFromEnvironment, DialContext: dialer.DialContext, ExpectContinueTimeout: time.Second,
 		TLSHandshakeTimeout: connectWithin, MaxIdleConnsPerHost: 64, IdleConnTimeout: time.Minute, DisableCompression: true,
 	}}}
 	for _, s := range urls {
@@ -302,7 +302,7 @@ func (c *Client) Probe(ctx context.Context, method, path string) (*http.Response
 		return nil, err
 	}
 	req.Close = true
-	return c.roundTrip(req)
+	return c.roundTrip(req, func() {})
 }
 
 // shouldRetry reports whether the request may be sent again after an error, and how long the node wants
@@ -404,7 +404,7 @@ func (c *Client) sendOnce(ctx context.Context, r Request, idem string, limit *wa
 	if idem != "" {
 		req.Header.Set("Idempotency-Key", idem)
 	}
-	resp, err := c.roundTrip(req)
+	resp, err := c.roundTrip(req, limit.renew)
 	if sent != nil && err != nil {
 		if fault := sent.fault.Load(); fault != nil {
 			return nil, &Error{message: (*fault).Error(), err: *fault}
@@ -423,10 +423,12 @@ func (c *Client) sendOnce(ctx context.Context, r Request, idem string, limit *wa
 	return nil, refused
 }
 
-// roundTrip sends a request and reports it to c.Tried.
-func (c *Client) roundTrip(req *http.Request) (*http.Response, error) {
+// roundTrip sends a request and reports it to c.Tried. For onAlive, see [Client.awaitResponse].
+func (c *Client) roundTrip(req *http.Request, onAlive func()) (*http.Response, error) {
 	began := time.Now()
-	resp, err := c.http.Do(req)
+	watched, stop := c.watchResponse(req, onAlive)
+	resp, err := c.http.Do(watched)
+	stop()
 	switch {
 	case c.Tried == nil:
 	case err != nil:

@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"net/http/httptrace"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -276,5 +277,47 @@ func TestTimeoutNamesTheSilentNode(t *testing.T) {
 	c.Timeout = time.Second
 	if err := c.Call(t.Context(), http.MethodGet, "/", nil, nil); !errors.Is(err, ErrTimeout) || !strings.Contains(err.Error(), silent.URL+" accepted") {
 		t.Errorf("got %v", err)
+	}
+}
+
+func TestUploadWaitsWhileTheNodeIsAlive(t *testing.T) {
+	t.Parallel()
+	for name, tt := range map[string]struct {
+		size  int64
+		livez int
+		want  error
+	}{
+		"large":        {8 << 20, http.StatusOK, nil},
+		"node is gone": {8 << 20, http.StatusBadGateway, errNoResponse},
+		"small":        {100, http.StatusOK, errNoResponse},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			synctest.Test(t, func(t *testing.T) {
+				c := newClient(t, "http://node.example")
+				c.http.Transport = transport(func(r *http.Request) (*http.Response, error) {
+					if r.URL.Path == "/livez" {
+						return &http.Response{StatusCode: tt.livez, Body: http.NoBody, Request: r}, nil
+					}
+					httptrace.ContextClientTrace(r.Context()).WroteRequest(httptrace.WroteRequestInfo{})
+					select {
+					case <-time.After(3 * patience):
+						return &http.Response{StatusCode: http.StatusOK, Body: http.NoBody, Request: r}, nil
+					case <-r.Context().Done():
+						return nil, context.Cause(r.Context())
+					}
+				})
+				began := time.Now()
+				resp, err := c.Do(t.Context(), Request{Method: http.MethodPost, Path: "/", Once: true, Body: func() (io.ReadCloser, int64, error) {
+					return http.NoBody, tt.size, nil
+				}})
+				if err == nil {
+					_ = resp.Body.Close()
+				}
+				if !errors.Is(err, tt.want) || err != nil && time.Since(began) != responseWithin {
+					t.Errorf("after %v: %v, want %v", time.Since(began), err, tt.want)
+				}
+			})
+		})
 	}
 }

@@ -1,0 +1,75 @@
+package client
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"net/http/httptrace"
+	"sync"
+	"time"
+)
+
+// After its last byte is written, an upload still has to leave the socket's buffer and reach the other nodes. The client
+// cannot see that progress, but the node does, and responds with an error if there is none.
+const (
+	probeEvery    = 5 * time.Second
+	uploadRateMin = 10 << 10 // bytes per second; a node drops a slower client
+)
+
+var errNoResponse = fmt.Errorf("timeout awaiting response headers: %w", context.DeadlineExceeded)
+
+// watchResponse returns a request that fails if its response is overdue. Call stop once the response has begun.
+func (c *Client) watchResponse(req *http.Request, onAlive func()) (watched *http.Request, stop func()) {
+	ctx, fail := context.WithCancelCause(req.Context())
+	waiting, responded := context.WithCancel(ctx)
+	written := make(chan struct{})
+	markWritten := sync.OnceFunc(func() { close(written) })
+	var wg sync.WaitGroup
+	wg.Go(func() {
+		select {
+		case <-written:
+			if !c.awaitResponse(waiting, req.ContentLength, onAlive) {
+				fail(errNoResponse)
+			}
+		case <-waiting.Done():
+		}
+	})
+	trace := &httptrace.ClientTrace{WroteRequest: func(httptrace.WroteRequestInfo) { markWritten() }}
+	return req.WithContext(httptrace.WithClientTrace(ctx, trace)), func() {
+		responded()
+		wg.Wait()
+	}
+}
+
+// awaitResponse returns true when ctx is done, or false after responseWithin. While a body of the given size may be
+// on its way, each sign that the node is alive restarts that time and calls onAlive.
+func (c *Client) awaitResponse(ctx context.Context, size int64, onAlive func()) bool {
+	written, alive := time.Now(), time.Now()
+	for time.Since(alive) < responseWithin {
+		select {
+		case <-ctx.Done():
+			return true
+		case <-time.After(probeEvery):
+		}
+		if time.Since(written).Seconds() < float64(size/uploadRateMin) && c.isAlive(ctx) {
+			alive = time.Now()
+			onAlive()
+		}
+	}
+	return ctx.Err() != nil
+}
+
+func (c *Client) isAlive(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, probeEvery)
+	defer cancel()
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, c.URL()+"/livez", http.NoBody)
+	if err != nil {
+		return false
+	}
+	resp, err := c.http.Do(req)
+	if err != nil {
+		return false
+	}
+	_ = resp.Body.Close() // only the status matters
+	return resp.StatusCode == http.StatusOK
+}
