@@ -320,7 +320,10 @@ func (c *call) copyObject() error {
 	default:
 		return invalidArgumentError("x-amz-metadata-directive", "must be COPY or REPLACE")
 	}
-	o, err := c.s.Objects.Copy(c.r.Context(), c.caller, from, to, replace)
+	ctx, stop := c.keepAlive(silenceMax)
+	defer stop()
+	o, err := c.s.Objects.Copy(ctx, c.caller, from, to, replace)
+	stop()
 	if err != nil {
 		return err
 	}

@@ -99,6 +99,7 @@ type rig struct {
 
 	url     string
 	handler http.Handler
+	dialect *Dialect
 
 	mu     sync.Mutex // protects routes
 	routes []string   // of all requests, as the access log would have them
@@ -148,6 +149,7 @@ func serveNode(t *testing.T, n *testNode) *rig {
 	t.Helper()
 	r := &rig{testNode: n}
 	d := New(Services{Service: n.Service, ChargeToAccount: func(q *http.Request, _ string) (*http.Request, error) { return q, nil }})
+	r.dialect = d
 	r.handler = http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
 		ctx, rec := web.WithRecord(q.Context())
 		w.Header().Set("X-Request-Id", rand.Text())

@@ -97,7 +97,10 @@ func (c *call) copyPart() error {
 		}
 	}
 	from.ClientKey = c.sourceKey
-	p, err := c.s.Objects.UploadPartCopy(c.r.Context(), c.caller, c.uploadName(), number, from)
+	ctx, stop := c.keepAlive(silenceMax)
+	defer stop()
+	p, err := c.s.Objects.UploadPartCopy(ctx, c.caller, c.uploadName(), number, from)
+	stop()
 	if err != nil {
 		return err
 	}

@@ -44,6 +44,9 @@ func beginXML(w http.ResponseWriter, status int, size int64) error {
 	h.Set("Content-Type", "application/xml")
 	h.Set("Content-Length", strconv.FormatInt(int64(len(xml.Header))+size, 10))
 	w.WriteHeader(status)
+	if _, begun := w.(begunResponse); begun {
+		return nil
+	}
 	_, err := w.Write([]byte(xml.Header))
 	return err
 }

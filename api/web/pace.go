@@ -142,12 +142,35 @@ func isInterruption(err error) bool {
 	return err != nil && (errors.Is(err, context.Canceled) || kind == storage.KindUnavailable || kind == storage.KindUnknown)
 }
 
-// begin prepares the final response.
-func (w *Response) begin(status int) {
-	w.status, w.began = status, time.Now()
+// ResponseOf returns the Response that w is or wraps. Every request of a node has one.
+func ResponseOf(w http.ResponseWriter) *Response {
+	for {
+		switch v := w.(type) {
+		case *Response:
+			return v
+		case interface{ Unwrap() http.ResponseWriter }:
+			w = v.Unwrap()
+		default:
+			return nil
+		}
+	}
+}
+
+// RecordStatus sets the status that logs and metrics show, without sending it.
+func (w *Response) RecordStatus(status int) {
+	w.status = status
 	if status >= http.StatusInternalServerError && isInterruption(w.record.Err) && w.hungUp() {
 		w.status = StatusClientClosed
 	}
+}
+
+// RestartPace excuses the time that has passed, because the client has waited for the node.
+func (w *Response) RestartPace() { w.pace.start = time.Time{} }
+
+// begin prepares the final response.
+func (w *Response) begin(status int) {
+	w.began = time.Now()
+	w.RecordStatus(status)
 	if w.record.BeforeResponse != nil {
 		w.record.BeforeResponse()
 	}

@@ -117,6 +117,9 @@ func (s *Service) submitCopy(
 	if key, err = s.newObjectKey(ctx, to); err != nil {
 		return written, key, err
 	}
+	if !s.promisesVersionID(to.Bucket) {
+		publishForecast(ctx, source, key)
+	}
 	if key.mode() != source.key.mode() {
 		written, err = s.convertCopy(ctx, c, cmd, source, key, to)
 		return written, key, err
@@ -193,6 +196,7 @@ func (s *Service) UploadPartCopy(ctx context.Context, c accounts.Caller, to Uplo
 	if err != nil {
 		return Part{}, err
 	}
+	publishForecast(ctx, source.readable, slot.key)
 	var p Part
 	if source.key.mode() == meta.Unencrypted && slot.key.mode() == meta.Unencrypted {
 		p, err = s.sharePart(ctx, c, slot, source)
