@@ -31,8 +31,13 @@ func newTenants(s *node.Service) *tenants {
 // returns the request with this tenant in its context. If the tenant has too many open requests, the error
 // is KindRateLimited. If the node has too many open requests without a known key, it is KindUnavailable.
 func (c *tenants) admitRequest(r *http.Request) (with *http.Request, leave func(), err error) {
-	settings, rec := c.s.Settings(), web.RecordOf(r)
 	account, isOperator := c.findKnownKey(r)
+	if !isOperator { // who may need to find out why the cluster does not form
+		if err := node.AwaitInit(r.Context(), c.s); err != nil {
+			return r, nil, err
+		}
+	}
+	settings, rec := c.s.Settings(), web.RecordOf(r)
 	rec.Known = account != "" || isOperator
 	if account != "" {
 		who := fairshare.AccountTenant(account)

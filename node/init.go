@@ -9,6 +9,7 @@ import (
 
 	"ringbin/node/openid"
 	"ringbin/node/service/accounts"
+	"ringbin/node/service/state"
 	"ringbin/storage"
 	"ringbin/storage/meta"
 )
@@ -94,6 +95,23 @@ func (c Config) signUpWarnings() (warnings []string) {
 func (n *Node) IsClusterNew() (bool, error) {
 	s, err := n.fsm.InitState()
 	return s.New, err
+}
+
+// initWait is how long a request waits for Config.Init.
+const initWait = 10 * time.Second
+
+// AwaitInit delays a request while Config.Init is about to initialize a new cluster. Until then, the first key would be
+// unknown, and the server would accept anonymous uploads. The error is KindUnavailable.
+func AwaitInit(ctx context.Context, s *Service) error {
+	for began := time.Now(); s.n.follower.awaitsInit.Load(); time.Sleep(initRetryPause / 4) {
+		if isNew, err := s.n.IsClusterNew(); err != nil || !isNew {
+			return err
+		}
+		if ctx.Err() != nil || time.Since(began) > initWait {
+			return state.NoLeaderError("node.AwaitInit", errors.New("the init options are not applied yet"))
+		}
+	}
+	return nil
 }
 
 // initRetryPause is the time between two attempts to apply Config.Init.
