@@ -251,6 +251,9 @@ func (c *call) respondWithRecordOrMatches(b meta.Bin, record []byte, path *jsonp
 // findPathMatches returns the matches of a path in a record, and reserves their memory.
 func (c *call) findPathMatches(path *jsonpath.Path, record []byte) ([][]byte, error) {
 	values, err := fairshare.Load(c.r.Context(), "jsonbin.findPathMatches", func(m *fairshare.Meter) ([][]byte, error) {
+		if !m.Add(path.PatternMemory) {
+			return nil, jsonpath.ErrPath // Load discards it
+		}
 		ctx, cancel := context.WithTimeout(c.r.Context(), pathTimeMax)
 		defer cancel()
 		return path.Find(ctx, record, func(size int64) error {

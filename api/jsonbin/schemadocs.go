@@ -47,6 +47,11 @@ func (c *call) compactSchema(body []byte) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
+	release, err := fairshare.Reserve(c.r.Context(), "jsonbin.compactSchema", schema.Memory(text))
+	if err != nil {
+		return nil, err
+	}
+	defer release()
 	switch err := schema.Check(text, c.s.Bins.HasOldValidators()); {
 	case errors.Is(err, schema.ErrRemoteRef):
 		return nil, explainedError(remoteRef, err.Error())
@@ -234,10 +239,11 @@ func (c *call) validateRecord(collection, account string, record []byte) (*bins.
 	if doc.Account != account {
 		return nil, &storage.Error{Op: op, Kind: storage.KindNotFound, Code: errcode.CollectionNotFound}
 	}
-	s, err := schema.Compile(text)
+	s, release, err := compileSchema(c.r.Context(), text, 0)
 	if err != nil {
-		return nil, &storage.Error{Op: op, Kind: storage.KindInternal, Err: err} // it compiled when it was stored
+		return nil, err
 	}
+	defer release()
 	ctx, cancel := context.WithTimeout(c.r.Context(), validateTimeMax)
 	defer cancel()
 	m, err := s.Validate(ctx, record)
@@ -251,4 +257,21 @@ func (c *call) validateRecord(collection, account string, record []byte) (*bins.
 		}
 	}
 	return &bins.SchemaUsed{Doc: doc.ID, Revision: doc.Revision}, nil
+}
+
+// compileSchema compiles a stored schema within the request's memory. Only compiling shows what its patterns take. If that
+// is more than patternMemory, it starts again, because requests that wait while they hold memory block each other.
+func compileSchema(ctx context.Context, text []byte, patternMemory int64) (s *schema.Schema, release func(), err error) {
+	const op = "jsonbin.compileSchema"
+	if release, err = fairshare.Reserve(ctx, op, schema.Memory(text)+patternMemory); err != nil {
+		return nil, nil, err
+	}
+	if s, err = schema.Compile(text); err == nil && s.PatternMemory <= patternMemory+fairshare.Allowance {
+		return s, release, nil
+	}
+	release()
+	if err != nil {
+		return nil, nil, storage.E(op, storage.KindInternal, err) // it compiled when it was stored
+	}
+	return compileSchema(ctx, text, s.PatternMemory)
 }

@@ -47,7 +47,11 @@ func (e pathError) Error() string { return string(e) }
 func (pathError) Unwrap() error { return ErrPath }
 
 // Path is a parsed JSONPath.
-type Path struct{ steps []step }
+type Path struct {
+	steps []step
+
+	PatternMemory int64 // bytes that its regular expressions take once it is used
+}
 
 // Find returns the values that the path matches in a record. The record must come from rawjson.Compact. A
 // value is repeated if several ways lead to it. Before Find uses more memory, it calls the function

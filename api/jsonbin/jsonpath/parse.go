@@ -6,6 +6,8 @@ import (
 	"strconv"
 	"strings"
 	"unicode/utf8"
+
+	"ringbin/api/jsonbin/pattern"
 )
 
 // Parse parses a path. A path without a leading $ starts at the root, too. All errors
@@ -27,13 +29,13 @@ func Parse(path string) (*Path, error) {
 		}
 		steps = append(steps, s)
 	}
-	return &Path{steps}, nil
+	return &Path{steps, pattern.Memory(p.cost.size)}, nil
 }
 
 // pathParser holds the rest of a path that is not parsed yet.
 type pathParser struct {
-	rest      string
-	parseCost int // of the regular expressions so far
+	rest string
+	cost regexpCost
 }
 
 // consume consumes token if it comes next, and reports whether it did.
@@ -138,7 +140,7 @@ func (p *pathParser) parseScript() (script, error) {
 		return script{}, pathError("a filter must end in )]")
 	}
 	p.rest = "]" + rest
-	return parseScript(source, &p.parseCost)
+	return parseScript(source, &p.cost)
 }
 
 // quoted matches a member name in quotes. Like the npm package jsonpath, the parser does not decode its escapes.

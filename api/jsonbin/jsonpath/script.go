@@ -2,6 +2,7 @@ package jsonpath
 
 import (
 	"strings"
+	"sync"
 
 	"github.com/tdewolff/parse/v2"
 	"github.com/tdewolff/parse/v2/js"
@@ -14,6 +15,9 @@ const patternMax = 1 << 14
 
 // parseCostMax limits the [pattern.Source.ParseCost] of all regular expressions in a path together.
 const parseCostMax = 1 << 20
+
+// regexpCost is the sum for the regular expressions of a path.
+type regexpCost struct{ parsing, size int }
 
 // Errors of scripts.
 const (
@@ -47,15 +51,15 @@ func (s script) evaluateOn(w *walk, current []byte) (v any, ok bool) {
 type expression func(w *walk, current []byte) (v any, ok bool)
 
 // parseScript parses a script. Scripts can only read data. The only call that parseScript accepts
-// is /pattern/flags.test(value). It adds the cost of parsing its regular expressions to *parseCost.
-func parseScript(source string, parseCost *int) (script, error) {
+// is /pattern/flags.test(value). It adds its regular expressions to *cost.
+func parseScript(source string, cost *regexpCost) (script, error) {
 	// The JavaScript parser does not accept @ as a name. So we replace it by a letter that does
 	// not occur in the source.
 	at := '\u3400'
 	for strings.ContainsRune(source, at) {
 		at++
 	}
-	c := compiler{at: string(at), parseCost: parseCost}
+	c := compiler{at: string(at), cost: cost}
 	text := "(" + strings.ReplaceAll(source, "@", c.at) + "\n)"
 	tree, err := js.Parse(parse.NewInputString(text), js.Options{})
 	if err != nil || len(tree.List) != 1 {
@@ -75,8 +79,8 @@ func parseScript(source string, parseCost *int) (script, error) {
 
 // compiler turns parsed JavaScript into expressions.
 type compiler struct {
-	at        string
-	parseCost *int
+	at   string
+	cost *regexpCost
 }
 
 func (c compiler) compile(e js.IExpr) (expression, error) {
@@ -241,24 +245,30 @@ func (c compiler) compileRegexpTest(e *js.CallExpr) (expression, error) {
 	}
 	return func(w *walk, current []byte) (any, bool) {
 		v, ok := value(w, current)
-		return ok && compiled.Match(w.toText(v), &w.meter), ok
+		p, err := compiled()
+		ok = ok && err == nil // it has been parsed, so err is nil
+		return ok && p.Match(w.toText(v), &w.meter), ok
 	}, nil
 }
 
-// compileRegexp compiles a literal of the form /pattern/flags.
-func (c compiler) compileRegexp(literal string) (*pattern.Pattern, error) {
+// compileRegexp checks a literal of the form /pattern/flags. It is compiled on first use, when its memory is reserved.
+func (c compiler) compileRegexp(literal string) (func() (*pattern.Pattern, error), error) {
 	end := strings.LastIndexByte(literal, '/')
 	flags := strings.NewReplacer("g", "", "u", "").Replace(literal[end+1:]) // g makes no difference to one test(), and u is implied
 	if strings.Trim(flags, "ims") != "" {
 		return nil, pathError("a regular expression can only have the flags g, i, m, s and u")
 	}
 	source := pattern.Translate(literal[1:end], flags)
-	if *c.parseCost += source.ParseCost(); *c.parseCost > parseCostMax {
+	if c.cost.parsing += source.ParseCost(); c.cost.parsing > parseCostMax {
 		return nil, pathError("the regular expressions are too costly")
 	}
-	compiled, err := source.Compile(patternMax)
+	size, err := source.EstimateSize()
+	if size > patternMax {
+		err = pattern.ErrTooLarge
+	}
 	if err != nil {
 		return nil, pathError(err.Error())
 	}
-	return compiled, nil
+	c.cost.size += size
+	return sync.OnceValues(func() (*pattern.Pattern, error) { return source.Compile(patternMax) }), nil
 }

@@ -44,6 +44,12 @@ func (s Source) EstimateSize() (int, error) {
 	return 0, ErrTooLarge // a translation is valid, so it has exceeded a limit of the parser
 }
 
+// Memory returns about how many bytes it takes to compile and run patterns of an estimated size.
+func Memory(size int) int64 {
+	const bytesPerInstruction = 160
+	return bytesPerInstruction * int64(size)
+}
+
 // ReleasedSize returns the size that versions up to 1.1.0 estimate for a pattern. ok is false if they can't parse it.
 func ReleasedSize(text string) (size int, ok bool) {
 	tree, err := syntax.Parse(text, syntax.Perl)

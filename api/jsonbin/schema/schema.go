@@ -41,6 +41,15 @@ const (
 type Schema struct {
 	root     *node
 	patterns map[string]*pattern.Pattern // by their text; compiled on first use
+
+	PatternMemory int64 // bytes that a validation takes if it uses all patterns
+}
+
+// Memory returns about how many bytes [Check] and [Compile] take for a text.
+func Memory(text []byte) int64 {
+	const bytesPerValue = 300
+	values := bytes.Count(text, []byte(",")) + bytes.Count(text, []byte("{")) + bytes.Count(text, []byte("["))
+	return int64(len(text) + bytesPerValue*values)
 }
 
 // Check vets a schema before it is stored. It returns an error with the location and the reason if the schema is
@@ -78,7 +87,7 @@ func compileWithBudget(text []byte, b *budget) (*Schema, error) {
 	if s.err != nil || !compileSchema(root, s) {
 		return nil, s.err
 	}
-	return &Schema{root: root, patterns: map[string]*pattern.Pattern{}}, nil
+	return &Schema{root: root, patterns: map[string]*pattern.Pattern{}, PatternMemory: pattern.Memory(s.patternSize)}, nil
 }
 
 // isHugeNumber reports whether a node is a number whose exponent has more digits than exponentDigitsMax.
