@@ -2,7 +2,9 @@ package s3
 
 import (
 	"crypto/tls"
+	"errors"
 	"fmt"
+	"io"
 	"maps"
 	"net/http"
 	"net/http/httptest"
@@ -13,6 +15,8 @@ import (
 	"github.com/minio/minio-go/v7/pkg/encrypt"
 
 	"ringbin/node"
+	"ringbin/node/fairshare"
+	"ringbin/node/service/objects"
 	"ringbin/storage/meta"
 )
 
@@ -159,5 +163,35 @@ func TestDeclarationKeepsADefault(t *testing.T) {
 		if has, err := c.checkDefaultEncryption(encryption); has != had || err != nil {
 			t.Error(had, has, err)
 		}
+	}
+}
+
+func TestDownloadsTakeOnlySpareMemory(t *testing.T) {
+	t.Parallel()
+	r, key := newRig(t).withBucket(t), objects.NewClientKey([32]byte{1})
+	text := strings.Repeat("0123456789", 20_000)
+	_, err := r.Objects.Put(t.Context(), r.owner, objects.Write{Bucket: "photos", Key: "k", Protection: objects.Protection{ClientKey: key}}, -1, strings.NewReader(text),
+		func() (string, meta.ObjectChecksum, error) { return "e", meta.ObjectChecksum{}, nil })
+	check(t, err)
+	const room = 16 << 20
+	pool := fairshare.New(room, room)
+	downloads := make([]objects.Content, 40)
+	for i := range downloads {
+		ctx, release := pool.WithReservation(t.Context())
+		t.Cleanup(release)
+		if _, downloads[i], err = r.Objects.Open(ctx, r.owner, objects.Name{Bucket: "photos", Key: "k", ClientKey: key}); err != nil {
+			t.Fatal(i, err)
+		}
+	}
+	if pool.IsIdle() || pool.Used() > room/8 {
+		t.Errorf("the downloads hold %d of %d bytes", pool.Used(), room)
+	}
+	for i, d := range downloads {
+		if got, err := io.ReadAll(d); errors.Join(err, d.Close()) != nil || string(got) != text {
+			t.Errorf("download %d has %d bytes: %v", i, len(got), err)
+		}
+	}
+	if !pool.IsIdle() {
+		t.Errorf("%d bytes stay reserved", pool.Used())
 	}
 }

@@ -49,6 +49,23 @@ func Reserve(ctx context.Context, op string, size int64) (release func(), err er
 	return r.pool.Acquire(ctx, op, size, MemoryWait)
 }
 
+// spareParts defines an idle pool: at most 1/spareParts of it is reserved.
+const spareParts = 8
+
+// ReserveSpare is [Reserve] for a buffer that only makes a stream faster. A slow client can hold it for hours, so it
+// is granted only while the pool is idle, and without waiting.
+func ReserveSpare(ctx context.Context, size int64) (release func(), ok bool) {
+	r := reservationOf(ctx)
+	if r == nil {
+		return func() {}, true
+	}
+	if r.pool.Used()+size > r.pool.total/spareParts {
+		return nil, false
+	}
+	release, err := r.pool.Acquire(ctx, "fairshare.ReserveSpare", size, 0)
+	return release, err == nil
+}
+
 // Expect announces that the request will reserve up to size more bytes, in several steps. It then waits before the
 // first step until there is room for all. Otherwise it may be rejected halfway to let an older request finish.
 func Expect(ctx context.Context, size int64) {

@@ -13,7 +13,7 @@ import (
 	"ringbin/storage/meta"
 )
 
-// chunkMax is how many bytes a Reader decrypts at a time. Smaller writes to a connection cost more CPU.
+// chunkMax is how many bytes a Reader with a large buffer decrypts at a time. Smaller writes to a connection cost more CPU.
 const chunkMax = 8 * meta.PackageBytes
 
 // largeBuffer has room for a chunk, and for one more byte.
@@ -21,22 +21,13 @@ type largeBuffer [chunkMax + 1]byte
 
 var largeBuffers = sync.Pool{New: func() any { return new(largeBuffer) }}
 
-// DecryptMemory returns how many bytes of buffers a [Reader] of `size` bytes takes.
-func DecryptMemory(size int64) int64 { return EncryptMemory + bufferBytes(size) }
+// LargeBufferBytes is the memory of the buffer that [Reader.UseLargeBuffer] adds.
+const LargeBufferBytes = chunkMax + 1
 
-func bufferBytes(size int64) int64 {
-	if size <= meta.PackageBytes {
-		return size + 1
-	}
-	return chunkMax + 1
-}
-
-func newBuffer(size int64) []byte {
-	if n := bufferBytes(size); n <= chunkMax {
-		return make([]byte, n)
-	}
+// UseLargeBuffer lets the Reader decrypt several packages at a time. Call it before the first read.
+func (r *Reader) UseLargeBuffer() {
 	b, _ := largeBuffers.Get().(*largeBuffer)
-	return b[:]
+	r.buffer = b[:]
 }
 
 // encrypted stands for both modes, whose sizes are the same.
@@ -166,7 +157,7 @@ func (r *Reader) fill() error {
 		}
 	}
 	if r.buffer == nil {
-		r.buffer = newBuffer(r.size)
+		r.buffer = make([]byte, min(r.size, meta.PackageBytes)+1)
 	}
 	skipped := (r.offset - r.in.begin) % meta.PackageBytes
 	left := r.in.end - r.offset + skipped
@@ -179,7 +170,7 @@ func (r *Reader) fill() error {
 		r.stream = nil
 		return cmp.Or(r.source.failed, damagedError(storage.WithoutEOF(err)))
 	}
-	r.rest, r.chunk = r.buffer[skipped:n], chunkMax
+	r.rest, r.chunk = r.buffer[skipped:n], max(int64(len(r.buffer))-1, meta.PackageBytes)
 	return nil
 }
 

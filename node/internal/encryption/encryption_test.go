@@ -58,7 +58,7 @@ func TestSizesAreThoseOfTheLibrary(t *testing.T) {
 func TestRanges(t *testing.T) {
 	t.Parallel()
 	k := NewDataKey()
-	for _, size := range edgeSizes {
+	for round, size := range slices.Repeat(edgeSizes, 2) {
 		var plain, stored []byte
 		var blobs []Blob
 		for i, size := range []int{size, 0, pkg + 1, size} {
@@ -67,6 +67,9 @@ func TestRanges(t *testing.T) {
 			plain, stored, blobs = append(plain, part...), append(stored, b...), append(blobs, Blob{3 * i, int64(len(b))})
 		}
 		r := k.NewReader(bytes.NewReader(stored), blobs)
+		if round >= len(edgeSizes) {
+			r.UseLargeBuffer()
+		}
 		if got, err := io.ReadAll(r); err != nil || !bytes.Equal(got, plain) {
 			t.Fatalf("size %d: %d of %d bytes, %v", size, len(got), len(plain), err)
 		}

@@ -114,11 +114,14 @@ func (s *Service) openContent(ctx context.Context, o readable) (Content, error) 
 	if plain.Size() != o.Object.Size {
 		return nil, storage.E(op, storage.KindCorrupt, fmt.Errorf("an object of %d bytes has the ciphertext of %d", o.Object.Size, plain.Size()))
 	}
-	release, err := fairshare.Reserve(ctx, op, encryption.DecryptMemory(o.Object.Size))
-	if err != nil {
-		return nil, err
+	d := &decrypted{Reader: plain, stored: stored, release: func() {}}
+	if o.Object.Size > meta.PackageBytes {
+		if release, ok := fairshare.ReserveSpare(ctx, encryption.LargeBufferBytes); ok {
+			plain.UseLargeBuffer()
+			d.release = release
+		}
 	}
-	return &decrypted{Reader: plain, stored: stored, release: release}, nil
+	return d, nil
 }
 
 // decrypted is the [Content] of an encrypted object.

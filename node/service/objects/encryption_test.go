@@ -123,7 +123,7 @@ func TestWrongSecretMakesObjectsUnavailable(t *testing.T) {
 	}
 }
 
-// TestBuffersCountAsMemory checks that encrypting and decrypting wait for the request's memory, and free it.
+// TestBuffersCountAsMemory checks that encrypting waits for the request's memory, and frees it.
 func TestBuffersCountAsMemory(t *testing.T) {
 	t.Parallel()
 	s, c := newEncryptingService(t)
@@ -145,14 +145,8 @@ func TestBuffersCountAsMemory(t *testing.T) {
 	if _, err := putText(request(), s, c, Protection{Cluster: true}, "hello", func() { seen = append(seen, isFree()) }); err != nil {
 		t.Fatal(err)
 	}
-	seen = append(seen, isFree())
-	_, content, err := s.Open(request(), c, Name{Bucket: "one", Key: "k"})
-	if err != nil {
-		t.Fatal(err)
-	}
-	seen = append(seen, isFree())
-	if err := content.Close(); err != nil || fmt.Sprint(seen, isFree()) != "[false true false] true" {
-		t.Error(seen, isFree(), err)
+	if fmt.Sprint(seen, isFree()) != "[false] true" {
+		t.Error(seen, isFree())
 	}
 }
 
