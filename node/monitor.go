@@ -71,6 +71,7 @@ type monitor struct {
 	since    map[string]time.Time           // when each current reason was first seen, by its code
 	upgrade  time.Time                      // when this node first saw the cluster at a lower feature level than it supports; zero: it is not lower
 	statuses map[storage.NodeID]peer.Status // of the members that answered the last check
+	distant  []storage.NodeID               // voters whose round trip was too long at the last check
 
 	slowDisk slowDisk
 
@@ -95,6 +96,7 @@ func (mon *monitor) checkHealthAfterTest(ctx context.Context, untested map[stora
 	asking, cancel := context.WithTimeout(ctx, statusTimeout)
 	responses := mon.clock.queryStatuses(asking, ids, mon.clock.readClock())
 	cancel()
+	took := time.Since(began)
 	mon.keys.checkSecretFile(mon.secretFile)
 	own := mon.reporter.status()
 	own.Clock = 0
@@ -128,6 +130,7 @@ func (mon *monitor) checkHealthAfterTest(ctx context.Context, untested map[stora
 	mon.updateOwnerAvailability(statuses)
 	mon.codedMargin.Store(mon.coding(statuses).Margin())
 	margins := mon.collectHealthReasons(statuses, untested, len(mon.fsm.Nodes()))
+	margins = append(margins, mon.checkRoundTrips(ctx, statuses, took)...)
 	mon.mu.Lock()
 	mon.margins, mon.statuses = margins, statuses
 	mon.mu.Unlock()

@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -258,6 +259,20 @@ var memberAdviceCases = []adviceCase{
 		follow: func(o *operator) {
 			o.told("Fix its time synchronisation")
 			o.SetClock(0, 0)
+		},
+	},
+	{
+		code: health.CodeRoundTrip, nodes: 3, realTime: true, // a simulation has only random delays
+		configure: func(_ *operator, _ int, c *node.Config) { c.RaftMultiplier = 1 },
+		provoke:   func(o *operator) { o.SetLinkFaultsOf(2, testcluster.LinkFaults{Delay: 60 * time.Millisecond}) },
+		follow: func(o *operator) {
+			o.named("n2")
+			o.told("Restart the nodes one at a time")
+			needed, err := strconv.Atoi(o.detail("--raft-multiplier "))
+			o.must(err)
+			for i := range 3 {
+				o.restartWith(i, func(c *node.Config) { c.RaftMultiplier = needed })
+			}
 		},
 	},
 	{

@@ -184,6 +184,11 @@ var clusterAdvice = []reasonInfo{
 		do:      "On that machine, run the command in the details, which the admin port and the node's log show. Rotate the secret if another user may have read it.",
 	},
 	{
+		code: CodeRoundTrip, severity: SeverityWarning,
+		meaning: "The links between the voters are too slow for Raft's timeouts. The current leader may keep working, but electing the next one can take many attempts, during which writes fail.",
+		do:      "Restart the nodes one at a time, all with the highest --raft-multiplier that any of them reports. If the machines are close to each other, look for a saturated link or an overloaded machine instead.",
+	},
+	{
 		code: CodeSecretFileDiffers, severity: SeverityWarning,
 		meaning: "The members' secret files do not fit together. They still accept each other, but a restart or the next step of a rotation would isolate one.",
 		do: "Do not continue the rotation. Copy one member's file to all others, with the secret that all nodes accept in its first line, and without removing a secret that a node uses. " +

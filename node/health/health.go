@@ -104,6 +104,8 @@ const (
 
 	CodeRingHeld         = "ring_held" // the next ring would not fit, or would weaken coded content
 	CodeRebalanceStalled = "rebalance_stalled"
+
+	CodeRoundTrip = "round_trip_long" // Raft's timeouts are too short for a failover
 )
 
 // LogEntriesMax is the length at which a Raft log counts as too long. Normally
