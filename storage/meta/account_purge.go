@@ -88,6 +88,9 @@ func (s *purgeStep) run() (passed bool) {
 		s.removeBuckets, s.removeUploads, s.removePastes, s.removeLinks, s.removeNotes,
 		s.removeBins, s.removeCollections, s.removeSchemaDocs, s.removeIdentities, s.removeKeys,
 	}
+	if s.level() >= Level6 {
+		stages = append(stages, s.removeKeptQuotas)
+	}
 	for s.job.Stage < len(stages) && stages[s.job.Stage]() {
 		s.job.Stage, s.job.From = s.job.Stage+1, nil
 	}

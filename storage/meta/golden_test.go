@@ -373,6 +373,7 @@ var laterInValues = map[string]bool{
 	"Key.CreatedWith":      true, "Redeemed.Key.CreatedWith": true, "Session.LastUsed": true,
 	"Bucket.Grants": true, "Bucket.Block": true, "Bucket.AnyHost": true, "Bucket.Events": true, "Bucket.References": true,
 	"Bucket.QuotaBytes": true, "Bucket.QuotaByOperator": true, "Bucket.PartBytes": true, "Upload.PartBytes": true, "Bucket.Level": true, // in TestGoldenBucketQuota and TestGoldenBucketLevel
+	"Bucket.QuotaLimitsItems": true, "Bucket.ExtraItems": true, "Upload.ExtraItems": true, // in TestNewBucketQuotasLimitItems
 	"Bucket.Rules[0].Tags": true, "Bucket.Rules[0].MinBytes": true, "Bucket.Rules[0].BelowBytes": true, "Bucket.Rules[0].Syntax": true, // in TestGoldenBucketConfiguration
 	"Bucket.Rules[0].Date": true, "Bucket.DatesSet": true, // in TestGoldenBucketConfiguration
 	"Bucket.Ownership": true, "Bucket.InitialOwnership": true, // in TestGoldenBucketConfiguration

@@ -74,7 +74,9 @@ const (
 	Level5 Level = 5
 
 	// Level6 adds the target of a [Backup], and the level of a [Bucket]. It also keeps out version 1.2.0, which neither
-	// locks its drives nor checks a ring before it proposes it.
+	// locks its drives nor checks a ring before it proposes it. Bucket quotas limit items and outlive their bucket, a
+	// [Bin] has the time of its last change, an account that is being deleted loses nothing to other clients, and
+	// the event log has all of the operator's changes.
 	Level6 Level = 6
 
 	// LevelNewest is the highest feature level that this program supports.

@@ -493,6 +493,7 @@ func (t *tx) checkDeletion(h Header, b Bucket, d ObjectDeletion, o *Object, bypa
 	}
 	t.checkMayOverwrite(h, b, d.Key, true)
 	if o == nil { // such a delete marker hides nothing and stays for ever
+		b.requireRoomForItems(quotaCostOfText(len(d.Key)))
 		t.requireWithinQuotas(t.mustGetOwner(b.Account).lastingUsage(t.level()), 0, quotaCostOfText(len(d.Key)), true)
 	}
 }
@@ -512,6 +513,7 @@ func (t *tx) checkObjectQuota(b Bucket, size int64, o, old *Object) {
 	b.requireWithinQuota(o.Size, sizeOf(old))
 	a := t.mustGetOwner(b.Account)
 	o.References = t.metadataQuotaCost(*o)
+	b.requireRoomForItems(itemsOf(o) - itemsOf(old))
 	if old != nil {
 		a.Free.References -= old.References
 	}

@@ -62,6 +62,11 @@ type Bucket struct { //nolint:recvcheck // readers get copies, counters are chan
 	// Level is the cluster's level when the bucket was created, or 0 if that was below Level6. A rule that would refuse
 	// what an earlier release accepted applies only to the buckets of its level.
 	Level Level `cbor:"28,keyasint,omitempty"`
+
+	// QuotaLimitsItems is set if the quota was set at Level6 or later. It then allows one item per KiB, as an account's does.
+	QuotaLimitsItems bool `cbor:"29,keyasint,omitempty"`
+	// ExtraItems is what long names, headers, tags and the parts of unfinished uploads have added since Level6.
+	ExtraItems int64 `cbor:"30,keyasint,omitempty"`
 }
 
 // InertOptions is a set of options in a bucket's S3 configurations that have no effect here. They are stored because
@@ -261,6 +266,7 @@ func (t *tx) createBucket(h Header, c CreateBucket) Bucket {
 	b.InitialOwnership = c.Ownership != OwnershipUnset
 	if t.level() >= Level6 {
 		b.Level = t.level()
+		t.restoreOperatorQuota(&b)
 	}
 	b.checkOwnership()
 	b.Number = t.incrementCounter(singleBucketNumber)
@@ -342,6 +348,7 @@ func (t *tx) deleteBucket(h Header, c DeleteBucket) Bucket {
 		t.scheduleRemoval(t.now.Settled, dueBucket, encodeBucketNumber(b.Number))
 	}
 	buckets.remove(t, b.Name)
+	t.keepOperatorQuota(b)
 	b.Search = 0
 	return b
 }

@@ -162,6 +162,11 @@ func (t *tx) updateObject(h Header, c UpdateObject) ObjectWritten {
 	if more > 0 {
 		t.requireWithinQuotas(t.mustGetOwner(b.Account), 0, more, true)
 	}
+	if more != 0 && t.level() >= Level6 {
+		b.requireRoomForItems(more)
+		t.countExtraItems(&b, more)
+		t.putBucket(b)
+	}
 	t.chargeMetadataQuota(b.Account, more)
 	o.References += more
 	table.Put(t, versionRowKey(t, b.Number, o.Key, o.Sequence), *o)

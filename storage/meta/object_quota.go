@@ -22,6 +22,7 @@ func (t *tx) setBucketQuota(h Header, c SetBucketQuota) Bucket {
 	operator := h.Actor == (Actor{})
 	refuseIf(b.QuotaByOperator && !operator, storage.KindConflict, CodeOperatorQuota)
 	b.QuotaBytes, b.QuotaByOperator = c.Bytes, operator && c.Bytes != 0
+	b.QuotaLimitsItems = c.Bytes != 0 && t.level() >= Level6
 	t.putBucket(b)
 	return b
 }
@@ -43,6 +44,48 @@ func (b Bucket) quotaExceededError(size, freed int64) *storage.Error {
 func (b Bucket) requireWithinQuota(size, freed int64) {
 	if refused := b.quotaExceededError(size, freed); refused != nil {
 		table.AbortOnError(refused)
+	}
+}
+
+// itemsExceededError returns an error if more items would exceed the bucket's quota.
+func (b Bucket) itemsExceededError(more int64) *storage.Error {
+	if !b.QuotaLimitsItems || more <= 0 {
+		return nil
+	}
+	return quota{reason: "bucket_quota", bytes: b.QuotaBytes, used: Usage{References: b.Objects + b.Versions + b.Uploads + b.ExtraItems}}.check(0, more)
+}
+
+// requireRoomForItems refuses the command if [Bucket.itemsExceededError] does.
+func (b Bucket) requireRoomForItems(more int64) {
+	if refused := b.itemsExceededError(more); refused != nil {
+		table.AbortOnError(refused)
+	}
+}
+
+// itemsOf returns how many items a version counts as, or 0 for nil.
+func itemsOf(o *Object) int64 {
+	switch {
+	case o == nil:
+		return 0
+	case o.Marker:
+		return max(o.References, 1)
+	}
+	return 1 + o.References
+}
+
+// countExtraItems changes b.ExtraItems. Versions from before Level6 were never added, so the count stops at 0.
+func (t *tx) countExtraItems(b *Bucket, n int64) {
+	if t.level() >= Level6 {
+		b.ExtraItems = max(b.ExtraItems+n, 0)
+	}
+}
+
+// addUploadItems adds items to an unfinished upload and to its bucket, within the quota. The caller writes both.
+func (t *tx) addUploadItems(b *Bucket, u *Upload, n int64) {
+	if t.level() >= Level6 {
+		b.requireRoomForItems(n)
+		u.ExtraItems += n
+		b.ExtraItems += n
 	}
 }
 
@@ -70,4 +113,5 @@ func (t *tx) countPartBytes(b Bucket, u *Upload, growth int64) {
 func (b *Bucket) uncountUpload(u Upload) {
 	b.Uploads--
 	b.PartBytes -= u.PartBytes
+	b.ExtraItems = max(b.ExtraItems-u.ExtraItems, 0)
 }

@@ -1,6 +1,7 @@
 package meta
 
 import (
+	"strings"
 	"testing"
 
 	"ringbin/storage"
@@ -164,4 +165,68 @@ func goldenRecord[T any](t *testing.T, name string, v T) {
 func TestGoldenBucketLevel(t *testing.T) {
 	t.Parallel()
 	goldenRecord(t, "Bucket.Level", Bucket{Name: "photos", Level: Level6})
+}
+
+func TestOperatorQuotaOutlivesItsBucket(t *testing.T) {
+	t.Parallel()
+	for level, want := range map[Level]int64{Level5: 0, Level6: 2000} {
+		w, _ := newSharing(t)
+		w.must(w.raise(level))
+		recreate := func(account string) Bucket {
+			w.must(DeleteBucket{Name: "tenant"})
+			w.sound(t)
+			return mustBe[Bucket](w, CreateBucket{Name: "tenant", Account: account})
+		}
+		w.must(CreateBucket{Name: "tenant", Account: "ann"})
+		w.mustAs(by("ann"), SetBucketQuota{Name: "tenant", Bytes: 1000})
+		equal(t, "the owner's quota", recreate("ann").QuotaBytes, int64(0))
+		w.must(SetBucketQuota{Name: "tenant", Bytes: 2000})
+		equal(t, "the quota of another account", recreate("bob").QuotaBytes, int64(0))
+		equal(t, "the operator's quota", recreate("ann").QuotaBytes, want)
+		w.must(SetBucketQuota{Name: "tenant"})
+		equal(t, "a removed quota", recreate("ann").QuotaBytes, int64(0))
+	}
+	goldenRecord(t, "keptQuota", keptQuota{"ann", "photos", 1000, true})
+}
+
+func TestNewBucketQuotasLimitItems(t *testing.T) {
+	t.Parallel()
+	w := newQuotaWorld(t)
+	w.must(w.raise(Level6))
+	w.must(w.object("a", 0))
+	w.must(w.object("b", 0)) // the quota is from level 5
+	tooMany := func(c Command) {
+		t.Helper()
+		equal(t, "reason", w.refused(Header{}, c, storage.KindFull, "insufficient_storage")["reason"], "bucket_quota_references")
+	}
+	w.must(SetBucketQuota{Name: "one", Bytes: 4 << 10})
+	long := w.object("c", 0)
+	long.Header.ContentType = strings.Repeat("a", 1500)
+	w.must(long)
+	w.must(w.object("a", 1))
+	tooMany(w.object("d", 0))
+	tooMany(BeginUpload{ID: "u", Bucket: "one", Key: "d"})
+	var tags []Tag
+	for _, name := range []string{"a", "b", "c", "d", "e"} {
+		tags = append(tags, Tag{Key: name, Value: strings.Repeat("v", 250)})
+	}
+	tooMany(UpdateObject{Bucket: "one", Key: "a", Tags: &tags})
+
+	w.must(DeleteObjects{Bucket: "one", Objects: []ObjectDeletion{{Key: "c"}}})
+	w.must(BeginUpload{ID: "u", Bucket: "one", Key: "d"})
+	for _, number := range []int64{1, 2, 2} {
+		w.must(w.part("u", number, 0))
+	}
+	tooMany(w.part("u", 3, 0))
+	w.must(AbortUpload{Upload: "u"})
+	equal(t, "extra items", w.bucketOne().ExtraItems, int64(0))
+
+	w.must(UpdateBucket{Name: "one", Versioning: new(VersionsEnabled)})
+	w.must(SetBucketQuota{Name: "one", Bytes: 2 << 10})
+	for _, want := range []string{"", "insufficient_storage"} { // only the first marker hides an object
+		equal(t, "deleting from a full bucket", w.code(Header{}, DeleteObjects{Bucket: "one", Objects: []ObjectDeletion{{Key: "a"}}}), want)
+	}
+	w.sound(t)
+	goldenRecord(t, "Bucket.ExtraItems", Bucket{Name: "photos", QuotaLimitsItems: true, ExtraItems: 2})
+	goldenRecord(t, "Upload.ExtraItems", Upload{ID: "u", ExtraItems: 2})
 }

@@ -46,6 +46,8 @@ type Upload struct {
 
 	// PartBytes is the size of the parts that count toward [Bucket].PartBytes while the upload is unfinished.
 	PartBytes int64 `cbor:"17,keyasint,omitempty"`
+	// ExtraItems is its share of [Bucket].ExtraItems while it is unfinished.
+	ExtraItems int64 `cbor:"21,keyasint,omitempty"`
 
 	// Match is the precondition of a completion that has none of its own. It is cleared on completion.
 	Match ObjectMatch `cbor:"18,keyasint,omitzero"`
@@ -246,7 +248,9 @@ func (t *tx) beginUpload(h Header, c BeginUpload) Upload {
 		u.By = h.Actor.Key
 		t.countUpload(&u)
 	}
+	b.requireRoomForItems(1)
 	b.Uploads++
+	t.addUploadItems(&b, &u, u.References-1)
 	t.putBucket(b)
 	t.Set(u.listKey(), nil)
 	t.scheduleRemoval(u.Ends, dueUpload, []byte(u.ID))
@@ -296,6 +300,9 @@ func (t *tx) putPart(h Header, c PutPart) ObjectWritten {
 		was, freed = new(u.partContentRef(old)), old.Size()
 	}
 	b.requireWithinQuota(p.Size(), freed)
+	if was == nil && c.Number > 1 { // the upload stands for its first part
+		t.addUploadItems(&b, &u, 1)
+	}
 	t.checkContentQuota(t.mustGetOwner(u.Account), c.CID, was)
 	t.countPartBytes(b, &u, p.Size()-freed)
 	u.Revision++
@@ -367,7 +374,7 @@ func (t *tx) completeUpload(h Header, c CompleteUpload) ObjectWritten {
 	t.unlistAndUncountUpload(&u)
 	b.uncountUpload(u)
 	u.Ends, u.Header, u.Traits, u.Size, u.Objects, u.By = 0, ObjectHeader{}, ObjectProperties{}, c.Size+c.Overhead, 1, ""
-	u.PartBytes, u.Match, u.Origin, u.Encryption = 0, ObjectMatch{}, "", Encryption{Mode: u.Encryption.Mode}
+	u.PartBytes, u.ExtraItems, u.Match, u.Origin, u.Encryption = 0, 0, ObjectMatch{}, "", Encryption{Mode: u.Encryption.Mode}
 	t.putUpload(u)
 	t.applyDefaultLock(b, &o)
 	t.queueObjectEvents(b, o, EventComplete)

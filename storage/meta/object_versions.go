@@ -181,6 +181,7 @@ func (t *tx) assignVersionSequence(b Bucket, current, o *Object, in *Import) (re
 func (t *tx) putCurrentVersion(b *Bucket, o Object) {
 	b.Sequence = max(b.Sequence, o.Sequence)
 	b.Objects++
+	t.countExtraItems(b, itemsOf(&o)-1)
 	b.Bytes += o.Size
 	t.counts.Objects++
 	table.Put(t, b.objectKey(o.Key), o)
@@ -189,6 +190,7 @@ func (t *tx) putCurrentVersion(b *Bucket, o Object) {
 // uncountCurrentVersion subtracts a current version from the counters. The caller replaces or deletes its row.
 func (t *tx) uncountCurrentVersion(b *Bucket, o Object) {
 	b.Objects--
+	t.countExtraItems(b, 1-itemsOf(&o))
 	b.Bytes -= o.Size
 	t.counts.Objects--
 }
@@ -197,6 +199,7 @@ func (t *tx) uncountCurrentVersion(b *Bucket, o Object) {
 func (t *tx) putNoncurrentVersion(b *Bucket, o Object) {
 	b.Sequence = max(b.Sequence, o.Sequence)
 	b.Versions++
+	t.countExtraItems(b, itemsOf(&o)-1)
 	b.OldBytes += o.Size
 	table.Put(t, versionKey(b.Number, o.Key, o.Sequence), o)
 	if o.isNullVersion() {
@@ -207,6 +210,7 @@ func (t *tx) putNoncurrentVersion(b *Bucket, o Object) {
 // removeNoncurrentVersion removes an old version or a delete marker, and subtracts it from the bucket's counters.
 func (t *tx) removeNoncurrentVersion(b *Bucket, o Object) {
 	b.Versions--
+	t.countExtraItems(b, 1-itemsOf(&o))
 	b.OldBytes -= o.Size
 	t.Del(versionKey(b.Number, o.Key, o.Sequence))
 	if o.isNullVersion() {

@@ -95,6 +95,7 @@ const (
 	tableBucketTexts  byte = 0x7a // number of the bucket, kind -> BucketText
 	tableEvents       byte = 0x7b // number of the target, then its events and their queues; see rowEvent
 	tableWebhooks     byte = 0x7c // name -> Webhook
+	tableKeptQuotas   byte = 0x7d // account, name of a deleted bucket -> keptQuota
 )
 
 // Keys of the table tableSingles, which holds records that exist only once in the cluster, such as the settings.

@@ -65,6 +65,9 @@ func explainQuota(e *storage.Error) *storage.Error {
 	switch reason {
 	case "bucket_quota":
 		explained.Text = fmt.Sprintf("The bucket's quota would be exceeded: raise it, or delete objects, old versions or incomplete uploads (%s)", figures)
+	case "bucket_quota_references":
+		explained.Text = fmt.Sprintf("The bucket's quota allows one item per KiB, and long names, headers and tags count extra: "+
+			"raise it, or delete objects, old versions or incomplete uploads (%d of %d items are in use)", d["used_references"], d["quota_references"])
 	case "quota":
 		explained.Text = fmt.Sprintf("The %s is used up: delete something, or ask the operator for more (%s)", quota, figures)
 	case "quota_references":
