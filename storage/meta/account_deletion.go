@@ -64,6 +64,14 @@ func (a Account) requireNotDeleted() {
 	refuseIf(a.Deletion.Requested != 0, storage.KindConflict, CodeAccountDeleted)
 }
 
+// requireOwnerNotDeleted refuses another client's change to an item of an account that is being deleted, so that
+// [RestoreAccount] finds it as it was. The account's own keys are refused anyway.
+func (t *tx) requireOwnerNotDeleted(owner string) {
+	if t.level() >= Level6 && owner != "" && owner != t.actor.Account {
+		t.mustGetOwner(owner).requireNotDeleted()
+	}
+}
+
 // DeleteAccount begins the deletion of an account, unless it has begun. Applying it returns the [Account].
 type DeleteAccount struct {
 	ID string `cbor:"1,keyasint"`

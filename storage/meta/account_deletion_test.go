@@ -458,3 +458,27 @@ func TestUndoDeadline(t *testing.T) {
 		}
 	}
 }
+
+func TestNoClientDeletesDuringTheGracePeriod(t *testing.T) {
+	t.Parallel()
+	w := newDeletionWorld(t)
+	w.must(w.raise(Level6))
+	w.must(SetBucketText{Bucket: "ann", Kind: TextPolicy, Text: []byte("{}"), Grants: []Grant{{Account: "eve", Acts: ActionAdd | ActionDelete | ActionAbort}}})
+	changes := []Command{
+		DeleteObjects{Bucket: "ann", Objects: []ObjectDeletion{{Key: "a"}}},
+		AbortUpload{Upload: "ann-open"},
+		SetPasteExpiry{ID: "ann-paste", Expires: w.now + minute},
+		DeletePaste{ID: "ann-paste"},
+		SetLinkExpiry{ID: "ann-link", Expires: w.now + minute},
+		DeleteLink{ID: "ann-link"},
+	}
+	w.must(DeleteAccount{ID: "ann"})
+	for _, c := range changes {
+		w.refused(by("eve"), c, storage.KindConflict, CodeAccountDeleted)
+	}
+	w.must(RestoreAccount{ID: "ann"})
+	equal(t, "contents", w.contentsOf("ann"), filledAccount)
+	for _, c := range changes {
+		w.mustAs(by("eve"), c)
+	}
+}

@@ -194,6 +194,7 @@ func (t *tx) requireOwnNote(hash, account string, admin bool) Note {
 func (t *tx) deleteNote(h Header, c DeleteNote) Note {
 	requireOwnAccount(h, c.Account)
 	n := t.requireOwnNote(c.Hash, c.Account, c.Admin)
+	t.requireOwnerNotDeleted(n.Account)
 	if n.HasContent() {
 		t.dropRef(n.refID(), n.toRefRecord())
 	}

@@ -154,6 +154,7 @@ func (t *tx) requireBucketAccess(h Header, actions Actions, bucket string, names
 	for _, name := range names {
 		h.requireActions(b, actions, name)
 	}
+	t.requireOwnerNotDeleted(b.Account)
 	return b
 }
 

@@ -204,6 +204,7 @@ func (t *tx) requireUpload(h Header, id string, actions Actions) (Upload, Bucket
 	t.requireKeyScope(h, ActionAdd, u.Bucket, u.Key)
 	refuseIf(h.Actor != (Actor{}) && !b.AllowsUpload(h.Actor, actions, u), storage.KindForbidden, codeDenied)
 	refuseIf(!u.OpenTo(h.Actor.Key) && !t.objectRights(h).Allow(ActionReplace), storage.KindForbidden, codeAppendOnly)
+	t.requireOwnerNotDeleted(b.Account)
 	return u, b
 }
 

@@ -116,6 +116,7 @@ func (t *tx) findLivePaste(id string) (Paste, bool) {
 func (t *tx) deletePaste(_ Header, c DeletePaste) Paste {
 	p, ok := t.findLivePaste(c.ID)
 	refuseMissingIf(!ok)
+	t.requireOwnerNotDeleted(p.Account)
 	t.dropRef(p.refID(), p.toRefRecord())
 	return p
 }
@@ -134,6 +135,7 @@ func (t *tx) dropPaste(id string) Paste {
 func (t *tx) setPasteExpiry(_ Header, c SetPasteExpiry) Paste {
 	p, ok := t.findLivePaste(c.ID)
 	refuseMissingIf(!ok)
+	t.requireOwnerNotDeleted(p.Account)
 	b, known := readBlobRecord(t, p.CID)
 	refuseMissingIf(!known || b.Blocked)
 	t.requireFutureExpiry(c.Expires)

@@ -123,6 +123,7 @@ func (t *tx) findLiveLink(id string) (Link, bool) {
 func (t *tx) deleteLink(_ Header, c DeleteLink) Link {
 	l, ok := t.findLiveLink(c.ID)
 	refuseMissingIf(!ok)
+	t.requireOwnerNotDeleted(l.Account)
 	links.remove(t, l.ID)
 	return l
 }
@@ -130,6 +131,7 @@ func (t *tx) deleteLink(_ Header, c DeleteLink) Link {
 func (t *tx) updateLink(_ Header, c UpdateLink) Link {
 	l, ok := t.findLiveLink(c.ID)
 	refuseMissingIf(!ok || isDestinationBlocked(t, l.Target))
+	t.requireOwnerNotDeleted(l.Account)
 	t.adjustLinkCount(l, -1)
 	if c.Target != nil && *c.Target != l.Target {
 		refuseIf(isDestinationBlocked(t, *c.Target), storage.KindForbidden, "content_blocked")
@@ -157,6 +159,7 @@ func (t *tx) updateLink(_ Header, c UpdateLink) Link {
 func (t *tx) setLinkExpiry(_ Header, c SetLinkExpiry) Link {
 	l, ok := t.findLiveLink(c.ID)
 	refuseMissingIf(!ok || isDestinationBlocked(t, l.Target))
+	t.requireOwnerNotDeleted(l.Account)
 	t.requireFutureExpiry(c.Expires)
 	l.Expires = c.Expires
 	links.put(t, l)
