@@ -224,7 +224,7 @@ func s3ImportRules() []HeaderRule {
 	newVersions := names("PutObject", "CompleteMultipartUpload", "DeleteObject")
 	elsewhere := rejected("Only \"ringbin bucket import\" sends this header, and not with this request: remove it")
 	return []HeaderRule{
-		rule(names("x-amz-ringbin-origin"), applied("The version records it, and does not get the default retention", append(names("CreateMultipartUpload"), newVersions...)...), elsewhere),
+		rule(names("x-amz-ringbin-origin"), applied("The version records it, and does not get the default retention, which requires the scope `backdate`", append(names("CreateMultipartUpload"), newVersions...)...), elsewhere),
 		rule(names("x-amz-ringbin-if-origin"),
 			applied("The version that is followed, changed or erased must have this origin",
 				append(names("PutObjectTagging", "PutObjectRetention", "PutObjectLegalHold", "PutObjectAcl"), newVersions...)...), elsewhere),

@@ -301,6 +301,7 @@ func (t *tx) putObject(h Header, c PutObject) ObjectWritten {
 	}
 	if c.Import != nil {
 		t.checkImportedVersion(h, b, c.Key, old, c.Import)
+		t.requireImportedLock(h, b, c.Traits.Lock)
 	}
 	content, known := t.requireContentAllowed(c.CID, c.Receipts)
 	if t.clientMayNotReplace(h, seen) {

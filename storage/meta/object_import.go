@@ -69,6 +69,22 @@ func (in *Import) Check(r ObjectRights, bucket string, now int64) error {
 	})
 }
 
+// CheckImportedLock returns an error if an imported version with this lock would escape the bucket's default retention
+// without ActionBackdate. Applying the default instead would irreversibly lock what is not locked at the source.
+func CheckImportedLock(b Bucket, r ObjectRights, lock ObjectLock, now int64) error {
+	if b.Level < Level6 || b.Lock.Mode == LockNone || lock.Mode != LockNone && lock.Until > now || r.Allow(ActionBackdate) {
+		return nil
+	}
+	return setRefusalOp(opCheckProperties, &storage.Error{
+		Kind: storage.KindForbidden, Code: codeDenied,
+		Text: "Importing a version without the bucket's default retention requires a key with the scope backdate: run the import with the admin token",
+	})
+}
+
+func (t *tx) requireImportedLock(h Header, b Bucket, lock ObjectLock) {
+	table.AbortOnError(CheckImportedLock(b, t.objectRights(h), lock, t.now.Date))
+}
+
 func isOriginID(id string) bool {
 	return len(id) <= originMax && !strings.ContainsFunc(id, func(r rune) bool { return r < ' ' || r > '~' })
 }

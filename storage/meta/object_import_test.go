@@ -196,3 +196,24 @@ func TestImportsNeedLevel5(t *testing.T) {
 		equal(t, fmt.Sprintf("%T", c), RequiredLevel(c), Level5)
 	}
 }
+
+func TestOnlyBackdateSkipsADefaultRetention(t *testing.T) {
+	t.Parallel()
+	w := newVersionedStore(t)
+	w.must(w.raise(Level6))
+	w.must(CreateBucket{Name: "new", Account: "ann", Lock: true})
+	writes, backdates := w.s3Key("w", []string{S3Write}, nil), w.s3Key("b", []string{S3Write, S3Backdate}, nil)
+	for bucket, want := range map[string]string{"one": "", "new": codeDenied} {
+		w.must(UpdateBucket{Name: bucket, Lock: &BucketLock{On: true, Mode: LockCompliance, Days: 9}})
+		put := func(key string, lock ObjectLock) PutObject {
+			c := w.imported(Import{Origin: "1"})
+			c.Bucket, c.Key, c.Traits.Lock = bucket, key, lock
+			return c
+		}
+		equal(t, "without a lock", w.code(writes, put("a", ObjectLock{})), want)
+		equal(t, "with an expired lock", w.code(writes, put("b", ObjectLock{Mode: LockCompliance, Until: w.now - dayMillis})), want)
+		equal(t, "in parts", w.code(writes, BeginUpload{ID: bucket, Bucket: bucket, Key: "c", Origin: "1"}), want)
+		w.mustAs(writes, put("d", ObjectLock{Mode: LockCompliance, Until: w.now + dayMillis}))
+		w.mustAs(backdates, put("e", ObjectLock{}))
+	}
+}

@@ -231,6 +231,7 @@ func (t *tx) beginUpload(h Header, c BeginUpload) Upload {
 	c.Traits.checkTags()
 	if c.Origin != "" {
 		t.requireMayImport(h, b, &Import{Origin: c.Origin})
+		t.requireImportedLock(h, b, c.Traits.Lock)
 	}
 	t.checkLock(b, c.Traits.Lock, c.Origin != "")
 	refuseInvalidIf(len(c.Sums.Algorithm) > objectFieldMax, "sums", "at most 100 bytes")
@@ -357,6 +358,7 @@ func (t *tx) completeUpload(h Header, c CompleteUpload) ObjectWritten {
 	refuseInvalidIf((in.Origin == "") != (u.Origin == ""), "origin", "only and always for an upload that began with one")
 	if c.Import != nil {
 		t.checkImportedVersion(h, b, u.Key, old, c.Import)
+		t.requireImportedLock(h, b, u.Traits.Lock)
 	}
 	t.requireMayReplace(h, seen)
 	t.checkMayOverwrite(h, b, u.Key, false)

@@ -254,6 +254,9 @@ func (s *Service) checkDestination(ctx context.Context, c accounts.Caller, w Wri
 	if err == nil {
 		err = found.Bucket.CheckTraits(c.Actor(), w.Traits)
 	}
+	if err == nil && w.Condition.Import != nil {
+		err = meta.CheckImportedLock(found.Bucket, c.Objects(), w.Traits.Lock, s.state.Now())
+	}
 	if err != nil {
 		return content.Claim{}, err
 	}

@@ -267,6 +267,11 @@ func (im *serverImport) recordBucketError(name string, err error) error {
 // prepareRun does what must precede the first write: it asks for the confirmation of deletions, and opens the directory
 // for version ids.
 func (im *serverImport) prepareRun(buckets []*bucketImport) (err error) {
+	for _, b := range buckets {
+		if !im.Verify && !im.backdates() && b.plan.Versions > 0 && strings.Contains(b.settings.want["object-lock"], "<Rule>") {
+			im.addRemark("%s has a default retention: without the admin token, ringbin may refuse its versions that are not locked", b.name)
+		}
+	}
 	if !im.Verify && !im.backdates() && slices.ContainsFunc(buckets, func(b *bucketImport) bool { return b.plan.Versions > 0 }) {
 		const warning = "without the admin token, copies get a new Last-Modified, so sync tools may copy them again and lifecycle rules start counting again"
 		if im.addRemark(warning); im.writes() {
