@@ -7,6 +7,7 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+	"time"
 
 	"ringbin/storage"
 )
@@ -35,6 +36,7 @@ func TestWritesApplyTheirConditions(t *testing.T) {
 	b.set(`{"price_cents_per_gib_month":0}`)
 	b.changeContentConditionally()
 	b.changeBinConditionally()
+	b.changePasteConditionally()
 	b.tagObjectsConditionally()
 }
 
@@ -63,8 +65,27 @@ func (b *budgetDesk) changeBinConditionally() {
 		b.sendExpecting(http.StatusPreconditionFailed, "jsonbin", "PUT "+path, "[3]", "If-None-Match: "+failing)
 		b.sendExpecting(http.StatusPreconditionFailed, "jsonbin", "DELETE "+path, "", "If-None-Match: "+failing)
 	}
+	b.sendExpecting(http.StatusPreconditionFailed, "jsonbin", "PUT "+path, "[3]", unmodifiedSince(-time.Hour))
 	b.sendExpecting(http.StatusNotModified, "jsonbin", "GET "+path, "", "If-None-Match: "+now)
+	b.sendExpecting(http.StatusOK, "jsonbin", "PUT "+path, "[3]", unmodifiedSince(time.Hour))
 	b.sendExpecting(http.StatusOK, "jsonbin", "DELETE "+path, "", "If-None-Match: "+old)
+}
+
+func unmodifiedSince(fromNow time.Duration) string {
+	return "If-Unmodified-Since: " + time.Now().Add(fromNow).UTC().Format(http.TimeFormat)
+}
+
+func (b *budgetDesk) changePasteConditionally() {
+	const later = `{"expires_in":"1h"}`
+	id := b.ids["/p/"]
+	own := b.sendExpecting(http.StatusOK, "paste69", "GET /raw/"+id, "", "").Header()
+	for _, failing := range []string{`If-Match: "other"`, "If-None-Match: *", unmodifiedSince(-time.Hour)} {
+		b.sendExpecting(http.StatusPreconditionFailed, "paste69", "DELETE /p/"+id, "", failing)
+		b.sendExpecting(http.StatusPreconditionFailed, "paste69", "DELETE /"+id, "", failing)
+		b.sendExpecting(http.StatusPreconditionFailed, "paste69", "PUT /p/"+id+"/expire", later, failing)
+	}
+	b.sendExpecting(http.StatusOK, "paste69", "PUT /p/"+id+"/expire", later, "If-Unmodified-Since: "+own.Get("Last-Modified"))
+	b.sendExpecting(http.StatusOK, "paste69", "DELETE /p/"+id, "", "If-Match: "+own.Get("ETag"))
 }
 
 func (b *budgetDesk) tagObjectsConditionally() {

@@ -13,10 +13,11 @@ import (
 	"ringbin/storage/meta"
 )
 
-// parseIfMatch parses the headers If-Match and If-None-Match, or returns nil if both are absent.
+// parseIfMatch parses the conditions of a write, or returns nil if it has none.
 func (c *call) parseIfMatch() *bins.IfMatch {
 	match, noneMatch := c.r.Header.Values("If-Match"), c.r.Header.Values("If-None-Match")
-	if len(match)+len(noneMatch) == 0 {
+	since := web.UnmodifiedSince(c.r.Header)
+	if len(match)+len(noneMatch) == 0 && since.IsZero() {
 		return nil
 	}
 	revisions, star := parseRevisions(match)
@@ -24,7 +25,7 @@ func (c *call) parseIfMatch() *bins.IfMatch {
 	if exceptAll {
 		return &bins.IfMatch{}
 	}
-	return &bins.IfMatch{Any: star || len(match) == 0, Revisions: revisions, Except: except}
+	return &bins.IfMatch{Any: star || len(match) == 0, Revisions: revisions, Except: except, UnmodifiedSince: since}
 }
 
 // parseRevisions returns the bin revisions in a list of ETags, and whether the list has *. It skips ETags that hold no

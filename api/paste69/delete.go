@@ -37,6 +37,9 @@ func (c *call) deletePasteOrLink() error {
 }
 
 func (c *call) deletePaste() error {
+	if err := c.checkPasteConditions(c.callerForDeletion()); err != nil {
+		return err
+	}
 	err := c.service().Pastes.DeletePaste(c.r.Context(), c.callerForDeletion(), c.pasteID(), c.deleteKeyFromRequest())
 	if err := c.countDeleteKeyFailure(c.withNotFoundMessage(err, noPaste)); err != nil {
 		return err
@@ -45,6 +48,9 @@ func (c *call) deletePaste() error {
 }
 
 func (c *call) deleteLink() error {
+	if err := c.checkLinkConditions(); err != nil {
+		return err
+	}
 	err := c.service().Pastes.DeleteLink(c.r.Context(), c.callerForDeletion(), c.pasteID(), c.deleteKeyFromRequest())
 	if err := c.countDeleteKeyFailure(c.withNotFoundMessage(err, noLink)); err != nil {
 		return err

@@ -366,6 +366,9 @@ func isAttrChar(b byte) bool {
 
 func (c *call) setPasteExpiry() error {
 	e, err := c.readNewExpiry()
+	if err == nil {
+		err = c.checkPasteConditions(c.caller)
+	}
 	if err != nil {
 		return err
 	}

@@ -101,17 +101,22 @@ func conditionRules() []HeaderRule {
 	onDeletions := rejected("Put the condition into each entry, as ETag, Size or LastModifiedTime", "DeleteObjects")
 	onBins := applied("The ETag is the revision", "/v3/b/:id", "/v3/b/:id/versions", "/v3/b/:id/meta/privacy", "/v3/b/:id/meta/name")
 	onContent := applied("The ETag is the CID", "/api/content/:cid", "/api/content/:cid/extend", "/api/admin/content/:cid")
+	onPastes := applied("The ETag is that of the raw text, and a short link has none",
+		"DELETE /p/:id", "DELETE /p/:id/:key", "DELETE /:id", "DELETE /delete/:id", "DELETE /delete/:id/:key", "/p/:id/expire", "/p/:id/expiry")
 	return []HeaderRule{
-		rule(names("If-Match"), onPageForms, onObjects, onParts, onDeletions, onBins, onContent,
+		rule(names("If-Match"), onPageForms, onObjects, onParts, onDeletions, onBins, onContent, onPastes,
 			harmless("Only an existing item can be changed").when("it is `*` and the request creates nothing", requiresExistingItem),
 			rejected(unchecked)),
-		rule(names("If-None-Match"), onPageForms, onObjects, onParts, onDeletions, onBins, onContent,
+		rule(names("If-None-Match"), onPageForms, onObjects, onParts, onDeletions, onBins, onContent, onPastes,
 			harmless("A new item never replaces another").when("the request creates an item", mayCreateItem),
 			harmless("A POST has no ETag to compare, and caches add the header automatically", http.MethodPost).when("it is not `*`", isNotStar),
 			rejected(unchecked)),
 		rule(names("If-Unmodified-Since"), onPageForms, onObjects, onParts, onDeletions,
 			harmless("Content never changes", onContent.On...),
-			harmless("If-Match takes precedence").when("the request has `If-Match`", hasIfMatch), rejected(unchecked)),
+			harmless("If-Match takes precedence").when("the request has `If-Match`", hasIfMatch),
+			applied("It fails for a bin that was last changed before 1.3.0, because that time is unknown", onBins.On...).when("it is a date", isDate),
+			applied("It is compared with the creation of a paste, and fails for a short link", onPastes.On...).when("it is a date", isDate),
+			harmless("Nothing has changed since then").when("it is not in the past", isNotInThePast), rejected(unchecked)),
 		rule(names("If-Modified-Since", "If-Range"), harmless("HTTP defines it only for reads, and caches add it automatically")),
 		rule(names("If", "X-Goog-If-*"), rejected("The conditions of WebDAV and Google Cloud Storage are not supported: use If-Match or If-None-Match")),
 	}

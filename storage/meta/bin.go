@@ -28,6 +28,8 @@ type Bin struct {
 	// XL marks an extra-large bin. Such a bin never has versions or a collection, and lists of bins
 	// leave it out. XL bins need the feature level [Level2].
 	XL bool `cbor:"12,keyasint,omitempty"`
+	// Modified is when Revision last grew. It is 0 if that has not happened since Level6.
+	Modified int64 `cbor:"13,keyasint,omitempty"`
 }
 
 // Match is the condition of a change, from the If-Match header of a request: the bin
@@ -157,6 +159,13 @@ func readBin(r table.Reader, id string) (Bin, bool) {
 	return b, true
 }
 
+func (t *tx) raiseRevision(b *Bin) {
+	b.Revision = nextCounterValue(t, b.Revision)
+	if t.level() >= Level6 {
+		b.Modified = t.now.Date
+	}
+}
+
 // requireRevision refuses a change if the bin does not have a revision that the client expects.
 func (m *Match) requireRevision(b Bin) {
 	switch {
@@ -217,7 +226,7 @@ func (t *tx) updateBin(h Header, c UpdateBin) BinUpdate {
 	old := t.versionContent(b, n, versioned)
 	content, known := t.requireContentAllowed(c.CID, c.Receipts)
 	t.checkContentQuota(a, c.CID, old)
-	b.Revision = nextCounterValue(t, b.Revision)
+	t.raiseRevision(&b)
 	b.Versions = n
 	t.setVersionContent(&b, n, c.CID, false, class, content, known, old)
 	u := BinUpdate{Bin: b}
@@ -280,7 +289,7 @@ func (t *tx) changeBin(h Header, id string, match *Match, by func(*Bin)) Bin {
 	b := t.requireBin(h, id)
 	match.requireRevision(b)
 	by(&b)
-	b.Revision = nextCounterValue(t, b.Revision)
+	t.raiseRevision(&b)
 	bins.put(t, b)
 	return b
 }

@@ -383,3 +383,15 @@ func TestDeleteBin(t *testing.T) {
 	}
 	w.sound(t)
 }
+
+func TestBinRecordsItsLastChange(t *testing.T) {
+	t.Parallel()
+	w := newCluster(t)
+	w.must(w.raise(Level5))
+	id := mustBe[Bin](w, w.newBin(1)).ID
+	equal(t, "at level 5", mustBe[Bin](w, RenameBin{ID: id, Name: "a"}).Modified, int64(0))
+	w.must(w.raise(Level6))
+	changed := mustBe[BinUpdate](w, w.update(id, 2)).Bin.Modified
+	equal(t, "at level 6", changed, w.now)
+	goldenRecord(t, "Bin.Modified", Bin{ID: "b", Base: sized(5, 1), Modified: 1000})
+}

@@ -121,7 +121,7 @@ func (t *tx) clearVersions(h Header, c ClearVersions) Cleared {
 		t.makeLatestVersionBase(&b)
 	}
 	t.scheduleVersionRemoval(b)
-	b.Revision = nextCounterValue(t, b.Revision)
+	t.raiseRevision(&b)
 	b.Clearings++
 	b.Versions = 0
 	res.Bin = b

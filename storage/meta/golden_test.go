@@ -368,6 +368,7 @@ var laterInValues = map[string]bool{
 	"Redeemed.Key.Sealed": true, "Redeemed.Key.Number": true, "Key.Number": true,
 	"Redeemed.Account.Number": true, "Redeemed.Account.Admin": true, "Redeemed.Account.Notes": true,
 	"Bin.XL": true, "BinUpdate.Bin.XL": true, "Cleared.Bin.XL": true, // in TestGoldenXLBin
+	"Bin.Modified": true, "BinUpdate.Bin.Modified": true, "Cleared.Bin.Modified": true, // in TestBinRecordsItsLastChange
 	"InitCluster.Settings": true, // in the files of SetSettings
 	"Backup.Target":        true, // in TestGoldenActivities
 	"Key.CreatedWith":      true, "Redeemed.Key.CreatedWith": true, "Session.LastUsed": true,

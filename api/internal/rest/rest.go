@@ -114,9 +114,5 @@ func PathCIDToChange(r *http.Request, p httprouter.Params) (storage.CID, error) 
 	if err != nil {
 		return cid, err
 	}
-	match := r.Header.Values("If-Match")
-	if web.ParseETags(match...) != nil && !web.MatchesETag(match, cid.String()) || web.MatchesETag(r.Header.Values("If-None-Match"), cid.String()) {
-		return cid, &storage.Error{Op: "rest.PathCIDToChange", Kind: storage.KindPrecondition, Code: web.CodePreconditionFailed}
-	}
-	return cid, nil
+	return cid, web.CheckConditions(r.Header, cid.String(), time.Time{})
 }

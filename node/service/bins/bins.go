@@ -5,6 +5,7 @@ package bins
 import (
 	"context"
 	"slices"
+	"time"
 
 	"ringbin/node/errcode"
 	"ringbin/node/internal/ids"
@@ -50,6 +51,21 @@ type IfMatch struct {
 	Any       bool // the client sent *
 	Revisions []uint64
 	Except    []uint64 // from If-None-Match: these never match, even if Any is set
+
+	UnmodifiedSince time.Time // zero: any time
+}
+
+// preconditionFor is [IfMatch.toPrecondition] for the bin as it is now. A time allows only its current revision, and
+// only if the bin is known not to have changed since.
+func (m *IfMatch) preconditionFor(b meta.Bin) *meta.Match {
+	if m == nil || m.UnmodifiedSince.IsZero() {
+		return m.toPrecondition(b.Revision)
+	}
+	exact := IfMatch{Except: m.Except}
+	if (b.Revision == 1 || b.Modified != 0) && max(b.Created, b.Modified)/1000 <= m.UnmodifiedSince.Unix() {
+		exact.Revisions = []uint64{b.Revision}
+	}
+	return exact.toPrecondition(b.Revision)
 }
 
 // toPrecondition converts m to the precondition of a Raft command, which can list at most meta.MatchMax revisions.
@@ -191,7 +207,7 @@ func (s *Service) UpdateBin(ctx context.Context, c accounts.Caller, id string, u
 		return meta.BinUpdate{}, err
 	}
 	cmd := meta.UpdateBin{
-		ID: id, Versioning: u.Versioning, Master: c.Master, Keyless: c == accounts.Caller{}, IfMatch: u.IfMatch.toPrecondition(b.Revision),
+		ID: id, Versioning: u.Versioning, Master: c.Master, Keyless: c == accounts.Caller{}, IfMatch: u.IfMatch.preconditionFor(b),
 	}
 	cmd.SchemaDoc, cmd.SchemaRevision = u.Schema.idAndRevision()
 	return content.CommitRecord[meta.BinUpdate](ctx, s.content, c, claim, u.Record, func(cid storage.CID, r []storage.Receipt) meta.Command {
@@ -224,7 +240,7 @@ func (s *Service) DeleteBin(ctx context.Context, c accounts.Caller, id string, m
 	if !c.OwnsBin(b) || !c.CanBins(meta.ScopeDelete) {
 		return meta.Bin{}, accounts.NotAuthorizedError(op)
 	}
-	return accounts.SubmitWithKey[meta.Bin](ctx, s.state, c, meta.DeleteBin{ID: id, IfMatch: m.toPrecondition(b.Revision)})
+	return accounts.SubmitWithKey[meta.Bin](ctx, s.state, c, meta.DeleteBin{ID: id, IfMatch: m.preconditionFor(b)})
 }
 
 // SetBinPrivacy makes a bin of the caller's account private or public. Error codes:
@@ -234,7 +250,7 @@ func (s *Service) SetBinPrivacy(ctx context.Context, c accounts.Caller, id strin
 	if err != nil {
 		return meta.Bin{}, err
 	}
-	return accounts.SubmitWithKey[meta.Bin](ctx, s.state, c, meta.SetBinPrivacy{ID: id, Private: private, IfMatch: m.toPrecondition(b.Revision)})
+	return accounts.SubmitWithKey[meta.Bin](ctx, s.state, c, meta.SetBinPrivacy{ID: id, Private: private, IfMatch: m.preconditionFor(b)})
 }
 
 // RenameBin changes the name of a bin of the caller's account. It returns the same
@@ -244,7 +260,7 @@ func (s *Service) RenameBin(ctx context.Context, c accounts.Caller, id, name str
 	if err != nil {
 		return meta.Bin{}, err
 	}
-	return accounts.SubmitWithKey[meta.Bin](ctx, s.state, c, meta.RenameBin{ID: id, Name: name, IfMatch: m.toPrecondition(b.Revision)})
+	return accounts.SubmitWithKey[meta.Bin](ctx, s.state, c, meta.RenameBin{ID: id, Name: name, IfMatch: m.preconditionFor(b)})
 }
 
 // ClearVersions removes all versions of a bin of the caller's account in one step. If preserveLatest is
@@ -255,7 +271,7 @@ func (s *Service) ClearVersions(ctx context.Context, c accounts.Caller, id strin
 	if err != nil {
 		return meta.Cleared{}, err
 	}
-	return accounts.SubmitWithKey[meta.Cleared](ctx, s.state, c, meta.ClearVersions{ID: id, PreserveLatest: preserveLatest, IfMatch: m.toPrecondition(b.Revision)})
+	return accounts.SubmitWithKey[meta.Cleared](ctx, s.state, c, meta.ClearVersions{ID: id, PreserveLatest: preserveLatest, IfMatch: m.preconditionFor(b)})
 }
 
 // findBinToChange finds a bin that is about to be changed. It may return outdated data, since

@@ -226,6 +226,11 @@ func (s *Service) Content(ctx context.Context, p meta.Paste) (*content.Content, 
 	return s.content.Open(ctx, p.CID, p.MediaType), nil
 }
 
+// FindManaged returns a paste that the caller may change, so that an API can check the conditions of a request.
+func FindManaged(ctx context.Context, s *Service, c accounts.Caller, id, deleteKey string) (meta.Paste, error) {
+	return s.findManagedPaste(ctx, "pastes.FindManaged", c, id, deleteKey)
+}
+
 // findManagedPaste finds a paste that the caller may change, as its owner or with its
 // delete key.
 func (s *Service) findManagedPaste(ctx context.Context, op string, c accounts.Caller, id, deleteKey string) (meta.Paste, error) {
