@@ -248,6 +248,10 @@ func unsupportedParameterError(name string) error {
 
 // requireExists returns an error unless the bucket or object of a request exists.
 func (c *call) requireExists() error {
+	if c.key == "" && c.r.Method != http.MethodGet && c.r.Method != http.MethodHead { // a write has its own permission, and needs none to read
+		_, err := c.s.Objects.Owner(c.r.Context(), c.caller, c.bucket)
+		return err
+	}
 	if c.key == "" {
 		return c.s.Objects.HasBucket(c.r.Context(), c.caller, c.bucket)
 	}

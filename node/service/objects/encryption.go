@@ -101,7 +101,7 @@ func (s *Service) HasMasterKey() bool { return len(s.state.Applied.MasterKeys())
 
 // EncryptionOf returns a bucket's encryption configuration to a caller with access to at least some names in it.
 func (s *Service) EncryptionOf(ctx context.Context, c accounts.Caller, bucket string) (meta.BucketEncryption, error) {
-	b, err := s.findAccessibleBucket(ctx, "objects.EncryptionOf", c, meta.ActionGet|meta.ActionList, bucket)
+	b, err := s.findAccessibleBucket(ctx, "objects.EncryptionOf", c, meta.ActionGet|meta.ActionList|meta.ActionManage, bucket)
 	return b.Encryption, err
 }
 
