@@ -37,6 +37,7 @@ type front struct {
 	render  web.ErrorFunc // for requests that fail before any API handles them
 	logger  *slog.Logger
 	audit   *auditLines // nil without an audit log
+	history *history
 	numbers *requestMetrics
 	slots   chan struct{}
 	// isQuick reports whether a request is answered at once from memory, like a health check. Such requests
@@ -52,7 +53,7 @@ type front struct {
 func newFront(s *node.Service, next http.Handler, render web.ErrorFunc) *front {
 	return &front{
 		next: next, render: render, logger: httpserver.SanitizingLogger(s.Logger()), numbers: newRequestMetrics(s.Metrics()), slots: make(chan struct{}, requestsMax),
-		linger: web.NewLinger(s.Closing()), onPanic: s.Recovered, audit: newAuditLines(s),
+		linger: web.NewLinger(s.Closing()), onPanic: s.Recovered, audit: newAuditLines(s), history: &history{s: s, bulk: map[string]time.Time{}},
 	}
 }
 
@@ -99,6 +100,7 @@ func (f *front) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	defer leave()
 	f.next.ServeHTTP(sent, own)
+	f.history.record(r, rec, sent.Status())
 }
 
 // escapeSemicolons returns a URL whose query has no literal semicolon. RFC 3986 allows that character, but package url

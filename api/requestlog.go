@@ -168,7 +168,7 @@ func appendTarget(line []byte, t audit.Target) []byte {
 
 // nameForLog masks API keys in a name. It shortens only names that are too long for any object.
 func nameForLog(name string) string {
-	if name = accounts.MaskSecrets(name); len(name) > meta.ObjectKeyMax {
+	if name = accounts.MaskCompleteKeys(name); len(name) > meta.ObjectKeyMax {
 		return name[:meta.ObjectKeyMax] + "..."
 	}
 	return name

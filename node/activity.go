@@ -22,10 +22,11 @@ import (
 
 // Timing of the activity log, which records events such as outages and logins for the operator.
 const (
-	observeEvery  = 10 * time.Second // minimum time between two entries with the leader's observations
-	awayAfter     = 5 * time.Second  // a shorter outage of a member is not recorded
-	problemAfter  = time.Minute      // a problem that is solved sooner is not recorded
-	loginRecorded = 2 * time.Second  // timeout for recording an operator's login
+	observeEvery   = 10 * time.Second // minimum time between two entries with the leader's observations
+	awayAfter      = 5 * time.Second  // a shorter outage of a member is not recorded
+	problemAfter   = time.Minute      // a problem that is solved sooner is not recorded
+	loginRecorded  = 2 * time.Second  // timeout for recording an operator's login
+	changeRecorded = 5 * time.Second  // the same for a change, which outlasts a failover
 )
 
 // recordedProblems are the codes of the health problems that the leader records in the cluster's activity log.
@@ -89,13 +90,29 @@ func (s *Service) FinishBackupTo(ctx context.Context, c accounts.Caller, target 
 	if s.n.fsm.Level() < meta.Level6 {
 		target = ""
 	}
-	printable := strings.Map(func(r rune) rune {
+	return s.state.RunCommand(ctx, meta.RecordActivity{Kind: meta.ActivityBackup, Node: s.n.selfID(), Target: printable(target)})
+}
+
+func printable(text string) string {
+	return strings.Map(func(r rune) rune {
 		if unicode.IsPrint(r) {
 			return r
 		}
 		return unicode.ReplacementChar
-	}, target)
-	return s.state.RunCommand(ctx, meta.RecordActivity{Kind: meta.ActivityBackup, Node: s.n.selfID(), Target: printable})
+	}, text)
+}
+
+// RecordOperatorChange adds a change that the operator has made to the history. The change has taken effect, so a
+// failure, as without a quorum, is only logged.
+func RecordOperatorChange(ctx context.Context, s *Service, change string) {
+	if s.n.fsm.Level() < meta.Level6 {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), changeRecorded) // hanging up must not hide the change
+	defer cancel()
+	if err := s.state.RunCommand(ctx, meta.RecordActivity{Kind: meta.ActivityChange, Node: s.n.selfID(), Change: printable(change)}); err != nil {
+		s.logger.Warn("a change by the operator may be missing from the cluster's events", "change", change, "err", err)
+	}
 }
 
 // backupTargetMax is the longest name of a backup's target that is accepted, in bytes. The metadata keeps only its start.

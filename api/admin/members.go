@@ -92,6 +92,7 @@ func (d *dialect) probeDrives(w http.ResponseWriter, r *http.Request, _ httprout
 			return err
 		}
 	}
+	web.RecordOf(r).Unchanged = true
 	unfinished, err := d.s.ProbeDrives(r.Context(), c, id)
 	if err != nil {
 		return err
@@ -142,6 +143,7 @@ func (d *dialect) reclaimDrive(w http.ResponseWriter, r *http.Request, p httprou
 	if err != nil {
 		return err
 	}
+	web.RecordOf(r).Unchanged = !q.sure
 	result, err := d.s.ReclaimDrive(r.Context(), c, q.member, q.path, q.sure)
 	if err != nil {
 		return err

@@ -49,6 +49,7 @@ func (d *dialect) planSettings(w http.ResponseWriter, r *http.Request, _ httprou
 	if err != nil {
 		return err
 	}
+	web.RecordOf(r).Unchanged = true
 	plan, err := d.s.PlanSettings(r.Context(), c, patch)
 	if err != nil {
 		return err

@@ -66,6 +66,12 @@ func DescribeEvent(e node.Event) EventWords {
 		return EventWords{FormatMoney(e.Amount) + " deposited for " + e.Account, e.Text, ""}
 	case "account_deleting", "account_restored", "account_deleted":
 		return describeAccountEvent(e)
+	}
+	return describeOperatorEvent(e)
+}
+
+func describeOperatorEvent(e node.Event) EventWords {
+	switch e.Kind {
 	case "settings":
 		return EventWords{"Settings were changed", e.Text, ""}
 	case "backup":
@@ -73,6 +79,8 @@ func DescribeEvent(e node.Event) EventWords {
 			return EventWords{"A backup was finished", "through " + e.Subject + ", in " + e.Text, ""}
 		}
 		return EventWords{"A backup was finished", "through " + e.Subject, ""}
+	case "operator_change":
+		return EventWords{"The operator made a change", e.Text, ""}
 	case "operator_login":
 		if e.Text != "" {
 			return EventWords{"The operator logged in", e.Text + " on " + e.Subject, ""}

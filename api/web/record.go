@@ -22,6 +22,8 @@ type Record struct {
 	Known   bool // the request has a known key, of any API, or the operator's token
 	Crowded bool // the client has many connections; unless Known is set, this one closes after the response
 	Counted bool // the request was counted against the rate limit of its key or of its IP address
+
+	Unchanged bool // the operator's request only asks, whatever its method, so the cluster's history omits it
 }
 
 type recordKey struct{}

@@ -2,6 +2,9 @@ package audit
 
 import (
 	"cmp"
+	"encoding/json"
+	"maps"
+	"slices"
 
 	"ringbin/storage"
 	"ringbin/storage/meta"
@@ -10,8 +13,17 @@ import (
 // AddCommand records what a command changed, or failed to change. Every API and page changes data through commands,
 // so none of them needs to report its own changes.
 func (t *Trail) AddCommand(cmd meta.Command, res meta.Result, err error) {
+	if err == nil {
+		t.remember(command{cmd, res})
+	}
 	if !t.WantsTargets() {
 		return
+	}
+	if c, ok := cmd.(meta.SetSettings); ok {
+		patch, _ := json.Marshal(c.Patch) // it has only numbers, strings and lists
+		for _, name := range settingNames(patch) {
+			t.Add(Target{Action: Update, Kind: Setting, ID: name, Error: ErrorCode(err)})
+		}
 	}
 	if c, ok := cmd.(meta.DeleteObjects); ok {
 		done, _ := res.Value.(meta.ObjectsDeleted)
@@ -24,14 +36,45 @@ func (t *Trail) AddCommand(cmd meta.Command, res meta.Result, err error) {
 		}
 		return
 	}
-	target := cmp.Or(bucketTarget(cmd, res), itemTarget(cmd), binTarget(cmd), accountTarget(cmd))
-	if target.Bucket == "" {
-		target.ID = cmp.Or(target.ID, resultID(res))
-	}
-	if target.Kind != "" && (target.Bucket != "" || target.ID != "") {
+	if target := targetOf(cmd, res); target.Kind != "" && (target.Bucket != "" || target.ID != "") {
 		target.Error = ErrorCode(err)
 		t.Add(target)
 	}
+}
+
+func targetOf(cmd meta.Command, res meta.Result) Target {
+	target := cmp.Or(bucketTarget(cmd, res), itemTarget(cmd), binTarget(cmd), accountTarget(cmd), clusterTarget(cmd))
+	if target.Bucket == "" {
+		target.ID = cmp.Or(target.ID, resultID(res))
+	}
+	return target
+}
+
+// settingNames returns the dotted names of the values in a patch. The values themselves may be secret.
+func settingNames(patch json.RawMessage) (names []string) {
+	var members map[string]json.RawMessage
+	_ = json.Unmarshal(patch, &members) // a value has no members
+	for _, name := range slices.Sorted(maps.Keys(members)) {
+		if members[name][0] != '{' {
+			names = append(names, name)
+		}
+		for _, inner := range settingNames(members[name]) {
+			names = append(names, name+"."+inner)
+		}
+	}
+	return names
+}
+
+func clusterTarget(cmd meta.Command) Target {
+	switch c := cmd.(type) {
+	case meta.DrainNode:
+		return Target{Action: Update, Kind: Member, ID: string(c.ID)}
+	case meta.SetWebhook:
+		return Target{Action: Update, Kind: Webhook, ID: c.Name}
+	case meta.RemoveWebhook:
+		return Target{Action: Delete, Kind: Webhook, ID: c.Name}
+	}
+	return Target{}
 }
 
 // ErrorCode returns the value of Target.Error for an error, which may be nil.

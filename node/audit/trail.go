@@ -64,6 +64,9 @@ const (
 	Key        Kind = "key"
 	Login      Kind = "login"
 	Account    Kind = "account"
+	Setting    Kind = "setting"
+	Member     Kind = "member"
+	Webhook    Kind = "event_target"
 )
 
 // Name names a bucket, an object or a version of an object.
@@ -93,6 +96,7 @@ type Trail struct {
 	targets       []Target
 	latest        map[subject]int // index in targets
 	omitted       int
+	commands      []command // the first that succeeded, up to commandsMax
 }
 
 // subject identifies a target regardless of its version.

@@ -46,6 +46,7 @@ const (
 	ActivityLogin     = "operator_login"   // Subject: name of the member on which the operator logged in
 	ActivityDriveOut  = "drive_out"        // Subject: name of the member; Text: the drive's path, " is ", and its state
 	ActivityDriveBack = "drive_back"       // Subject: name of the member; Text: the drive's path
+	ActivityChange    = "operator_change"  // Subject: name of the member that served the request; Text: what it changed
 
 	// In these kinds, Subject is the id of the account, Text its email address or name, and Amount its balance in cents.
 
@@ -75,10 +76,12 @@ type RecordActivity struct {
 	Drive string `cbor:"8,keyasint,omitempty"`
 	// Target is where a backup was stored, and the Text of its entry. From Level6 on.
 	Target string `cbor:"9,keyasint,omitempty"`
+	// Change is the Text of an entry of the kind ActivityChange. From Level6 on.
+	Change string `cbor:"10,keyasint,omitempty"`
 }
 
 func (c RecordActivity) requiredLevel() Level {
-	if c.Target != "" {
+	if c.Target != "" || c.Change != "" {
 		return Level6
 	}
 	if c.Drive != "" {
@@ -153,14 +156,17 @@ func truncateActivityText(text string) string {
 }
 
 func (t *tx) recordActivity(_ Header, c RecordActivity) none {
-	if c.Drive != "" {
+	switch {
+	case c.Change != "":
+		refuseInvalidIf(c.Kind != ActivityChange, "kind", ActivityChange)
+	case c.Drive != "":
 		refuseInvalidIf(c.Kind != ActivityDriveOut && c.Kind != ActivityDriveBack, "kind", "drive_out or drive_back")
-	} else {
+	default:
 		refuseInvalidIf(c.Kind != ActivityBackup && c.Kind != ActivityLogin, "kind", "backup or operator_login")
 	}
 	n, known := t.cache.nodes[c.Node]
 	refuseMissingIf(!known)
-	t.appendActivity(Activity{Kind: c.Kind, Subject: n.Name, Text: cmp.Or(c.Drive, c.Who, c.Target)})
+	t.appendActivity(Activity{Kind: c.Kind, Subject: n.Name, Text: cmp.Or(c.Change, c.Drive, c.Who, c.Target)})
 	if c.Kind == ActivityBackup {
 		table.Put(t, singletonKey(singleBackup), Backup{Date: t.now.Date, Node: n.Name, Target: truncateActivityText(c.Target)})
 	}

@@ -267,6 +267,7 @@ var laterFields = map[string]Command{
 	"BlockContent.Name":                      BlockContent{CID: sized(5, 'x'), Block: true, Reason: "reported", Name: "guard.go"},
 	"RecordActivity.Who":                     RecordActivity{Kind: ActivityLogin, Node: "n1", Who: "ann@example.org"},
 	"RecordActivity.Target":                  RecordActivity{Kind: ActivityBackup, Node: "n1", Target: "s3:https://s3.example/backups"},
+	"RecordActivity.Change":                  RecordActivity{Kind: ActivityChange, Node: "n1", Change: "delete bucket photos"},
 	"RecordActivity.Drive":                   RecordActivity{Kind: ActivityDriveOut, Node: "n1", Drive: "/srv/1 is missing"},
 	"CommitUpload.Filename":                  CommitUpload{Account: "acc_1", CID: sized(5, 'x'), Days: 30, EntryID: "txn_3", Filename: "trip/Änn.txt"},
 	"CommitUpload.TypeDeclared":              CommitUpload{Account: "acc_1", CID: sized(5, 'x'), Days: 30, ContentType: "text/css", EntryID: "txn_3", TypeDeclared: true},

@@ -131,12 +131,12 @@ func (p *Pages) login(v *forms.Visit) error {
 	}
 	p.s.RecordLogin(v.R.Context(), "")
 	site.SetOperatorCookie(v.W, cookie, accounts.OperatorLife)
-	v.Next = PathAfterLogin(v.Field("to"))
+	v.Next, web.RecordOf(v.R).Unchanged = PathAfterLogin(v.Field("to")), true
 	return nil
 }
 
 func (p *Pages) logout(v *forms.Visit) error {
 	site.SetOperatorCookie(v.W, "", 0)
-	v.Next = loginPath
+	v.Next, web.RecordOf(v.R).Unchanged = loginPath, true
 	return nil
 }

@@ -89,19 +89,28 @@ const maskedFrom = 16
 // MaskSecrets replaces everything in a text that looks like a key of one of the HTTP APIs, or
 // like the operator's token.
 func MaskSecrets(text string) string {
+	return maskKeys(text, func(secretForm) int { return maskedFrom })
+}
+
+// MaskCompleteKeys is [MaskSecrets] for the name of an item, which may well begin like a key, such as with "pw_".
+func MaskCompleteKeys(name string) string {
+	return maskKeys(name, func(f secretForm) int { return f.symbols })
+}
+
+func maskKeys(text string, symbolsMin func(secretForm) int) string {
 	if !strings.ContainsAny(text, "_$") { // every prefix has one of these, and most texts have neither
 		return text
 	}
-	text = maskPrefixed(text, cluster.AdminTokenPrefix, ids.IsAlphanumeric)
-	text = maskPrefixed(text, cluster.BackupTokenPrefix, ids.IsAlphanumeric)
-	text = maskPrefixed(text, binKeyPrefix, func(s string) bool { return strings.Trim(s, binKeySymbols) == "" })
+	text = maskPrefixed(text, cluster.AdminTokenPrefix, maskedFrom, ids.IsAlphanumeric)
+	text = maskPrefixed(text, cluster.BackupTokenPrefix, maskedFrom, ids.IsAlphanumeric)
+	text = maskPrefixed(text, binKeyPrefix, maskedFrom, func(s string) bool { return strings.Trim(s, binKeySymbols) == "" })
 	for _, f := range secretForms {
-		text = maskPrefixed(text, f.prefix, ids.IsAlphanumeric)
+		text = maskPrefixed(text, f.prefix, symbolsMin(f), ids.IsAlphanumeric)
 	}
 	return text
 }
 
-func maskPrefixed(text, prefix string, isSymbol func(string) bool) string {
+func maskPrefixed(text, prefix string, symbolsMin int, isSymbol func(string) bool) string {
 	if !strings.Contains(text, prefix) {
 		return text
 	}
@@ -116,7 +125,7 @@ func maskPrefixed(text, prefix string, isSymbol func(string) bool) string {
 		for n < len(after) && isSymbol(after[n:n+1]) {
 			n++
 		}
-		if n < maskedFrom { // the next prefix may follow at once
+		if n < symbolsMin { // the next prefix may follow at once
 			masked.WriteString(prefix)
 			text = after
 			continue

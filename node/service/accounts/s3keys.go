@@ -72,6 +72,9 @@ func (k NewKey) checkS3Fields(op string) error {
 	if k.AccessKey != "" && (!isAccessKeyID(k.AccessKey) || k.AccessKey[0] == '-') { // commands would take it for a flag
 		return invalid("access_key", "3 to 128 letters, digits, dots, hyphens and the characters _ and @; not beginning with a hyphen or "+strings.Join(reservedPrefixes, ", "))
 	}
+	if slices.Contains([]string{audit.AdminToken, audit.BackupToken, audit.AdminSession}, k.AccessKey) {
+		return invalid("access_key", "another id, because the logs use this one for the operator")
+	}
 	n := utf8.RuneCountInString(k.Secret)
 	unprintable := func(r rune) bool { return r == ' ' || r == utf8.RuneError || !unicode.IsPrint(r) }
 	if k.Secret != "" && (n < s3SecretMin || n > s3SecretMax || strings.ContainsFunc(k.Secret, unprintable)) {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 
+	"ringbin/node/audit"
 	"ringbin/node/errcode"
 	"ringbin/node/fairshare"
 	"ringbin/node/service/accounts"
@@ -80,6 +81,7 @@ func (s *Service) ReviewEncrypted(ctx context.Context, c accounts.Caller, n Name
 		return mode, nil, err
 	}
 	body, err := s.openRange(ctx, r, 0, limit)
+	audit.From(ctx).Add(audit.Target{Action: audit.Read, Kind: audit.Object, Name: n.forAudit(), Error: audit.ErrorCode(err)})
 	if err != nil {
 		return mode, nil, err
 	}

@@ -1,0 +1,86 @@
+package audit
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+
+	"ringbin/storage/meta"
+)
+
+// commandsMax limits the commands that a Trail remembers. One of the operator's requests needs a few at most.
+const commandsMax = 8
+
+type command struct {
+	body   meta.Command
+	result meta.Result
+}
+
+func (t *Trail) remember(c command) {
+	if t == nil {
+		return
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if len(t.commands) < commandsMax {
+		t.commands = append(t.commands, c)
+	}
+}
+
+// Changes describes the request's commands for the cluster's history. `covered` reports that a command has written an
+// event itself, or was only the repetition of an earlier one.
+func (t *Trail) Changes() (changes []string, covered bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, c := range t.commands {
+		if c.result.Replayed || writesOwnEvent(c.body) {
+			covered = true
+		} else if text := c.describe(); text != "" {
+			changes = append(changes, text)
+		}
+	}
+	return changes, covered
+}
+
+func writesOwnEvent(cmd meta.Command) bool {
+	switch cmd.(type) {
+	case meta.Deposit, meta.SetSettings, meta.DeleteAccount, meta.RestoreAccount, meta.BlockContent, meta.BlockDestination,
+		meta.DismissReports, meta.RecordActivity:
+		return true
+	}
+	return false
+}
+
+// describe returns "" for a command without a [Target].
+func (c command) describe() string {
+	target := targetOf(c.body, c.result)
+	text := strings.TrimSpace(fmt.Sprintf("%s %s %s", target.Action, target.Kind, cmp.Or(target.Bucket, target.ID)))
+	switch body := c.body.(type) {
+	case meta.UpdateAccount:
+		return text + field("disabled", body.Disabled) + field("admin", body.Admin) + field("quota_bytes", body.QuotaBytes) +
+			field("email", body.Email) + field("name", body.Name)
+	case meta.SetBucketQuota:
+		return text + field("quota_bytes", &body.Bytes)
+	case meta.DrainNode:
+		return text + field("leaving", &body.Drain)
+	case meta.HoldRing:
+		return "update rebalancing" + field("paused", &body.Hold)
+	}
+	switch made := c.result.Value.(type) {
+	case meta.Key:
+		if len(made.Scopes) > 0 {
+			text += field("scopes", new(strings.Join(made.Scopes, ",")))
+		}
+		return text + field("account", &made.Account) + field("api", &made.API) + field("name", &made.Name)
+	case meta.Account:
+		return text + field("email", &made.Email)
+	}
+	return text
+}
+
+func field[T bool | int64 | string](name string, value *T) string {
+	if value == nil {
+		return ""
+	}
+	return fmt.Sprintf(" %s=%#v", name, *value)
+}
