@@ -51,6 +51,7 @@ type call struct {
 	query       url.Values
 	bucket, key string    // "": none
 	ownHost     bool      // the host is BUCKET.DOMAIN, which serves only this bucket
+	prefix string // that a proxy has stripped from the signed path
 	op          operation // zero for forms and for requests without a signature
 	sign        *signature
 	caller      accounts.Caller // zero for requests without a signature
@@ -163,7 +164,7 @@ func (c *call) authenticate(ctx context.Context, now time.Time) error {
 	if c.ownHost {
 		sign.hostBucket = c.bucket
 	}
-	if err := sign.verify(c.r, c.query, secret, now); err != nil {
+	if err := sign.verify(c.r, c.query, secret, now); err != nil && !c.isSignedWithPrefix(sign, caller, secret, now) {
 		return err
 	}
 	c.sign, c.caller = sign, caller
@@ -172,6 +173,24 @@ func (c *call) authenticate(ctx context.Context, now time.Time) error {
 		c.r.Header = mergeQueryHeaders(c.r.Header, c.query)
 	}
 	return nil
+}
+
+// isSignedWithPrefix reports whether a signature covers the path with the prefix of the site's base URL, which the proxy
+// has stripped. If the signer can use a bucket that is named like the prefix, the signature may be meant for that.
+func (c *call) isSignedWithPrefix(sign *signature, signer accounts.Caller, secret string, now time.Time) bool {
+	base, err := url.Parse(strings.TrimRight(c.s.Config().PasteBaseURL, "/"))
+	if err != nil || base.Path == "" || c.ownHost {
+		return false
+	}
+	sent := c.r.Clone(c.r.Context())
+	sent.URL.Path, sent.URL.RawPath = base.Path+c.r.URL.Path, base.EscapedPath()+c.r.URL.EscapedPath()
+	if sign.verify(sent, c.query, secret, now) != nil {
+		return false
+	}
+	c.prefix = base.EscapedPath()
+	first, _, _ := strings.Cut(base.Path[1:], "/")
+	_, err = c.s.Objects.Owner(c.r.Context(), signer, first)
+	return err != nil && (storage.KindOf(err) == storage.KindNotFound || storage.KindOf(err) == storage.KindForbidden)
 }
 
 // recordSigner names the key in the request's log line, once its signature is verified.

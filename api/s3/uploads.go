@@ -197,7 +197,7 @@ func (c *call) completeMultipartUpload() error {
 
 // objectURL returns the URL of the object that a request is about.
 func (c *call) objectURL() string {
-	cfg, path := c.s.Config(), "/"+c.bucket
+	cfg, path := c.s.Config(), c.prefix+"/"+c.bucket
 	if c.ownHost {
 		path = ""
 	}
