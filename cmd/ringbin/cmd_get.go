@@ -13,12 +13,12 @@ import (
 	"os"
 	"path"
 	"path/filepath"
-	"strings"
 
 	"github.com/dustin/go-humanize"
 	"github.com/spf13/cobra"
 
 	"ringbin/api/client"
+	"ringbin/api/web"
 	"ringbin/api/web/encrypted"
 	"ringbin/cmd/ringbin/internal/exitcode"
 	"ringbin/storage"
@@ -96,7 +96,7 @@ func downloadVerified(ctx context.Context, c *client.Client, d download, w io.Wr
 	}
 	defer func() { _ = resp.Body.Close() }()
 	if !d.named {
-		if d.cid, err = storage.ParseCID(strings.Trim(strings.TrimPrefix(resp.Header.Get("ETag"), "W/"), `"`)); err != nil {
+		if d.cid, err = cidInETag(resp.Header); err != nil {
 			if client.IsFromS3(resp.Header) {
 				return exitcode.Attach(exitcode.NotFound, errLinkToObject)
 			}
@@ -275,4 +275,16 @@ func downloadOverwriting(ctx context.Context, c *client.Client, d download, f *o
 	out := &resultWriter{Writer: f}
 	err := downloadVerified(ctx, c, d, io.MultiWriter(out, written))
 	return cmp.Or(out.err, err) // report a write error, such as a full disk, first
+}
+
+// cidInETag returns the CID in a response's ETag, which a proxy may have changed.
+func cidInETag(h http.Header) (storage.CID, error) {
+	for _, tag := range web.ParseETags(h.Get("ETag")) {
+		for _, text := range tag.Originals() {
+			if cid, err := storage.ParseCID(text); err == nil {
+				return cid, nil
+			}
+		}
+	}
+	return storage.CID{}, errors.New("the ETag is not a CID")
 }

@@ -152,7 +152,7 @@ func (b *bucketImport) copyWhole(ctx context.Context, v version, after string) (
 		d.losses = append(d.losses, lossUnverified)
 	}
 	h, err := content.upload(ctx, request, nil)
-	if err == nil && unquoteETag(h.Get("Etag")) != v.ETag {
+	if err == nil && !v.hasETagOf(h) {
 		d.losses = append(d.losses, lossETag)
 	}
 	return d.losses, err

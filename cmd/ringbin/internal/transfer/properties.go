@@ -15,6 +15,7 @@ import (
 
 	"ringbin/api/client"
 	s3api "ringbin/api/s3"
+	"ringbin/api/web"
 	"ringbin/node/service/objects"
 	"ringbin/storage/meta"
 )
@@ -40,9 +41,14 @@ type description struct {
 // errChanged means that the version is no longer as listed. The import lists its key again.
 var errChanged = itemError{error: errors.New("it changed at the source while it was copied: run the import again"), again: true}
 
+// hasETagOf reports whether a response has the version's ETag, which a proxy may have changed.
+func (v version) hasETagOf(h http.Header) bool {
+	return unquoteETag(h.Get("Etag")) == v.ETag || web.MatchesETag(h.Values("Etag"), v.ETag)
+}
+
 // wasOverwritten reports whether a response has other content than the listed version. Only the version null can change.
 func (v version) wasOverwritten(h http.Header) bool {
-	return v.ID == meta.VersionNull && unquoteETag(h.Get("Etag")) != v.ETag
+	return v.ID == meta.VersionNull && !v.hasETagOf(h)
 }
 
 // readRequest returns the request for a version's content and headers.
