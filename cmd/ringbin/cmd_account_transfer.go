@@ -222,6 +222,7 @@ func accountQuotaCommand() *cobra.Command {
 		case set && len(args) == 0:
 			return exitcode.Usagef("set: requires an ACCOUNT, and the admin token")
 		case set:
+			warnOfTinyQuota(cmd, own)
 			return setQuota(cmd, o, args[0], own)
 		}
 		limits, err := readLimits(cmd, o, args)

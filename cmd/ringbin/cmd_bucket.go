@@ -246,11 +246,19 @@ func bucketQuotaCommand() *cobra.Command {
 	setRunOnBucket(cmd, func(c *client.Client, path string) error {
 		show := func(w io.Writer, b bucket) { _, _ = fmt.Fprintf(w, "%s quota: %s\n", b.Name, b.describeQuota()) }
 		if cmd.Flags().Changed("set") {
+			warnOfTinyQuota(cmd, size)
 			return printResponse(cmd, c, http.MethodPatch, path, map[string]int64{"quota_bytes": size}, show)
 		}
 		return printResponse(cmd, c, http.MethodGet, path, nil, show)
 	})
 	return cmd
+}
+
+// warnOfTinyQuota warns of a quota whose unit was probably forgotten.
+func warnOfTinyQuota(cmd *cobra.Command, bytes int64) {
+	if bytes > 0 && bytes < 1<<10 {
+		warn(cmd, "the quota is only %d bytes: if you meant more, add a unit, as in %[1]dGiB", bytes)
+	}
 }
 
 func bucketRemoveCommand() *cobra.Command {

@@ -145,7 +145,11 @@ func warnOfLikelyMistakes(c *node.Config) {
 
 // warnOfQuotedSecrets warns of secrets between quotes, which Docker's env files keep. They may be meant, so they stay.
 func warnOfQuotedSecrets(c *node.Config) {
-	for name, secret := range map[string]string{"init-secret": c.Init.Secret, "smtp-password": c.SMTP.Password} {
+	secrets := map[string]string{"init-secret": c.Init.Secret, "smtp-password": c.SMTP.Password}
+	if info, err := os.Stat(c.OIDC.ClientSecretFile); err == nil && info.Mode().IsRegular() { // a pipe can be read only once
+		secrets["oidc-client-secret-file"], _ = optionfile.ReadLine(c.OIDC.ClientSecretFile) // the node reports the error
+	}
+	for name, secret := range secrets {
 		if len(secret) > 1 && strings.ContainsAny(secret[:1], `"'`) && strings.HasSuffix(secret, secret[:1]) {
 			c.Logger.Warn("a secret begins and ends with a quote, and both count as a part of it: remove them unless they are meant", "option", name)
 		}

@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 	"time"
+	"unicode"
 
 	"ringbin/storage"
 	"ringbin/storage/quantity"
@@ -301,7 +302,7 @@ func (i SettingInfo) parse(typ reflect.Type, text string) (reflect.Value, error)
 		return v, fmt.Errorf("%q is not a list such as a,b: remove the quotes", text)
 	}
 	list := reflect.MakeSlice(typ, 0, 0)
-	for _, word := range strings.FieldsFunc(text, func(r rune) bool { return r == ',' || r == ' ' }) {
+	for _, word := range strings.FieldsFunc(text, func(r rune) bool { return r == ',' || unicode.IsSpace(r) }) {
 		item, err := i.parse(typ.Elem(), word)
 		if err != nil {
 			return v, err

@@ -154,7 +154,7 @@ func (p *Pages) deposit(v *forms.Visit) error {
 // changeAccount saves only the fields that were edited, so that an old page cannot undo a later change, such as
 // disabling the account.
 func (p *Pages) changeAccount(v *forms.Visit) error {
-	quota, err := parseQuota(v.Field("quota"))
+	quota, err := parseQuota(v)
 	if err != nil {
 		return err
 	}

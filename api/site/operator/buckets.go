@@ -48,7 +48,7 @@ func (p *Pages) showBucket(v *forms.Visit) error {
 }
 
 func (p *Pages) setBucketQuota(v *forms.Visit) error {
-	quota, err := parseQuota(v.Field("quota"))
+	quota, err := parseQuota(v)
 	if err == nil {
 		_, err = p.s.Objects.SetQuota(v.R.Context(), v.Caller, v.Params.ByName("name"), quota)
 	}
