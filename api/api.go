@@ -111,6 +111,7 @@ func newPublicHandler(s *node.Service) *root {
 	others := slices.Concat(rt.Routes(), pastewizard.PageRoutes())
 	bins, wizard, pastes := jsonbin.New(s), pastewizard.New(s), paste69.New(s, others)
 	s.Moving.SetReserved(reservedIDChecker(pastes))
+	node.SetSiteSegments(s, siteSegments(pastes, others))
 	open := newTenants(s)
 	buckets := s3.New(s3.Services{Service: s, ChargeToAccount: open.ChargeToAccount, IsSiteSegment: siteSegmentChecker(pastes)})
 	desk := dashboard.New(s, dashboard.APIs{

@@ -2,6 +2,7 @@ package api
 
 import (
 	"net/http"
+	"slices"
 	"strings"
 
 	"ringbin/api/paste69"
@@ -12,6 +13,7 @@ import (
 	"ringbin/node/httpserver"
 	"ringbin/node/service/abuse"
 	"ringbin/node/service/objects"
+	"ringbin/storage/meta"
 )
 
 // isS3Request reports whether a request belongs to S3 by its port, host, headers or query, whatever its path.
@@ -99,4 +101,21 @@ func minioHealthHandler(s *node.Service) http.HandlerFunc {
 			w.WriteHeader(http.StatusServiceUnavailable)
 		}
 	}
+}
+
+// siteSegments lists the names that [siteSegmentChecker] accepts. `others` are the routes besides those of Paste69.
+func siteSegments(pastes *paste69.Dialect, others []web.Route) []string {
+	paths := []string{site.OperatorPath, site.DashboardPath, minioHealthPath}
+	for _, route := range slices.Concat(paste69.Routes(), others) {
+		paths = append(paths, route.Pattern)
+	}
+	isSegment := siteSegmentChecker(pastes)
+	var names []string
+	for _, path := range paths {
+		if name, _, _ := strings.Cut(path[1:], "/"); meta.IsBucketName(name) && isSegment(name) {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
 }

@@ -73,7 +73,8 @@ type monitor struct {
 	statuses map[storage.NodeID]peer.Status // of the members that answered the last check
 	distant  []storage.NodeID               // voters whose round trip was too long at the last check
 
-	slowDisk slowDisk
+	slowDisk  slowDisk
+	sitePages sitePages
 
 	unreachable      health.Unreachable
 	outvoted         time.Time // begin of the first check that found this node's cluster secret to be the wrong one; zero: none did
@@ -229,7 +230,7 @@ func (mon *monitor) collectHealthReasons(statuses map[storage.NodeID]peer.Status
 	reasons = append(reasons, health.ClockJumpReasons(mon.clock.estimateTimes(), time.Duration(mon.fsm.Settings().ClockProofMillis())*time.Millisecond)...)
 	reasons = append(reasons, health.CertificateReasons(statuses, time.UnixMilli(mon.clock.nowForExpiry()))...)
 	reasons = append(append(reasons, health.ExposedSecretReasons(mon.cfg.worldReadableSecrets())...), health.UntrustedProxyReasons(mon.untrustedProxy.Load(), mon.cfg.TrustedProxies, time.Now())...)
-	reasons = append(reasons, health.WrongLinkReasons(mon.wrongLinks.Load(), time.Now())...)
+	reasons = slices.Concat(reasons, health.WrongLinkReasons(mon.wrongLinks.Load(), time.Now()), mon.downloadedPageReasons())
 	reasons = append(reasons, health.AbuseReportReasons(mon.fsm.RecordCounts().Reports)...)
 	if seen, last, err := mon.fsm.LastObservation(); err == nil { // after an error the node halts
 		reasons = append(reasons, health.BackupReasons(seen.Since, last, mon.clock.nowForExpiry())...)

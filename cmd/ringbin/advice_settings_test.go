@@ -14,6 +14,7 @@ import (
 	"ringbin/cluster"
 	"ringbin/node"
 	"ringbin/node/health"
+	"ringbin/node/service/objects"
 	"ringbin/storage/meta"
 )
 
@@ -50,6 +51,31 @@ var settingAdviceCases = []adviceCase{
 			o.named("numbers: 0")
 			o.told("remove the old secret from their secret files and restart them")
 			o.restartWith(0, func(c *node.Config) { c.Secret, c.SecretFile = nil, o.path("newer") })
+		},
+	},
+	{
+		code:      health.CodePagesDownloaded,
+		configure: func(_ *operator, _ int, c *node.Config) { c.Level = new(meta.Level5) },
+		provoke: func(o *operator) {
+			ctx, s := o.t.Context(), o.Running(0).Service()
+			account, _ := o.Account(0)
+			owner, _, err := s.Accounts.Key(ctx, strings.Fields(o.cli("key", "create", "--account", account, "--api", "s3", "--name", "site"))[0])
+			o.must(err)
+			for bucket, key := range map[string]string{"assets": "index.html", "docs": "a/index.html", "share": "a.png", "site": "index.html"} {
+				_, err := s.Objects.CreateBucket(ctx, owner, objects.NewBucket{Name: bucket, Public: true})
+				o.must(err)
+				_, err = s.Objects.Put(ctx, owner, objects.Write{Bucket: bucket, Key: key}, 1, strings.NewReader("a"),
+					func() (string, meta.ObjectChecksum, error) { return "e", meta.ObjectChecksum{}, nil })
+				o.must(err)
+			}
+			o.restartWith(0, func(c *node.Config) { c.Level = nil })
+		},
+		follow: func(o *operator) {
+			if named := o.detail("as files: "); named != "assets, docs" {
+				o.t.Errorf("doctor names %s", named)
+			}
+			o.told("Restart the nodes with --s3-domain")
+			o.restartWith(0, func(c *node.Config) { c.S3Domain = "s3.example" })
 		},
 	},
 	{

@@ -116,7 +116,7 @@ func (c adviceCase) test(t *testing.T) {
 
 var (
 	quotedCommand = regexp.MustCompile(`"ringbin ([^"]+)"`)
-	namedOption   = regexp.MustCompile(`--([a-z][a-z-]*)`)
+	namedOption   = regexp.MustCompile(`--([a-z][a-z0-9-]*)`)
 )
 
 // TestAdviceNamesWhatExists checks the commands and options in all advice, also in the parts that no case follows.

@@ -307,6 +307,11 @@ var clusterAdvice = []reasonInfo{
 		do:      "Review them on the operator's Reports page, or with \"ringbin admin reports\". Take an item down with \"ringbin admin rm LINK --reason TEXT\", or keep it with \"ringbin admin reports dismiss LINK\".",
 	},
 	{
+		code: CodePagesDownloaded, severity: SeverityInfo,
+		meaning: "Public buckets with web pages are named like this site's own paths. Visitors could take their pages for the site's, so since 1.2.0 browsers download them instead of displaying them.",
+		do:      "Restart the nodes with --s3-domain, which serves each bucket at its own host name, or move the pages to a bucket with another name. Then update the links to them.",
+	},
+	{
 		code: CodeZoneMajority, severity: SeverityInfo,
 		meaning: "One zone has so many voters that losing it would stop all writes. The leader moves votes to other zones automatically, once all voters are up and run this version.",
 		do:      "If it persists, add a node in another zone; one with --no-content is enough. It takes three zones to survive the loss of any one. If you have three, \"ringbin settings set voter_target=3\" gives each one vote.",

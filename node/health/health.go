@@ -105,7 +105,8 @@ const (
 	CodeRingHeld         = "ring_held" // the next ring would not fit, or would weaken coded content
 	CodeRebalanceStalled = "rebalance_stalled"
 
-	CodeRoundTrip = "round_trip_long" // Raft's timeouts are too short for a failover
+	CodeRoundTrip       = "round_trip_long"  // Raft's timeouts are too short for a failover
+	CodePagesDownloaded = "pages_downloaded" // a public site is in a bucket that is named like one of the site's own paths
 )
 
 // LogEntriesMax is the length at which a Raft log counts as too long. Normally
