@@ -7,8 +7,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -268,6 +270,9 @@ func secretOrFile(secret, flag, file string) (string, error) {
 // operatorClient returns a client with the operator's token.
 func (o *clientOptions) operatorClient() (*client.Client, error) {
 	token, err := o.operatorToken()
+	if errors.Is(err, errNoSecret) {
+		token, err = o.packagedOperatorToken(packagedConfig)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -277,6 +282,21 @@ func (o *clientOptions) operatorClient() (*client.Client, error) {
 	}
 	c.Key = token
 	return c, nil
+}
+
+// packagedOperatorToken returns the token of the packaged node on this machine. It returns errNoSecret if the options
+// describe another node, which must not get that token.
+func (o *clientOptions) packagedOperatorToken(packaged string) (string, error) {
+	if config := o.cmd.Flag("config"); config != nil && config.Changed || slices.ContainsFunc(o.urls, func(u string) bool { return !isLoopbackURL(u) }) {
+		return "", errNoSecret
+	}
+	if err := o.usePackagedNode(packaged); err != nil {
+		return "", fmt.Errorf("%w. The packaged node's is unavailable: %s", errNoSecret, errorLine(err))
+	}
+	if _, err := optionfile.Read(o.secretFile); errors.Is(err, fs.ErrPermission) {
+		return "", fmt.Errorf("%w. For the packaged node on this machine, run the command with sudo", errNoSecret)
+	}
+	return o.operatorToken()
 }
 
 var errNoSecret = exitcode.Attach(exitcode.Denied,

@@ -28,6 +28,11 @@ func tokenCommand(short string, of func(*cluster.Trust) string) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "token", Short: short, Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			if o.cmd = cmd; o.secret+o.secretFile == "" && !cmd.Flags().Changed("config") {
+				if err := o.usePackagedNode(packagedConfig); err != nil {
+					return err
+				}
+			}
 			if o.secret+o.secretFile == "" {
 				return exitcode.Usagef("cluster-secret-file: required")
 			}

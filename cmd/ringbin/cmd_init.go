@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"maps"
 	"net/http"
 	"net/url"
 	"os"
@@ -89,12 +90,8 @@ func (o *clientOptions) findLocalSecret(packaged string, dataDir *string) error 
 		if i := slices.IndexFunc(o.urls, func(u string) bool { return !isLoopbackURL(u) }); i >= 0 {
 			return exitcode.Attach(exitcode.Denied, fmt.Errorf("cluster-secret-file: required to initialize %s. Give the file that its nodes use", o.urls[i]))
 		}
-		file, err := readConfigFile(packaged)
-		if err == nil {
-			err = cmp.Or(applyEnvAndConfig(o.cmd, file, os.LookupEnv), setDefaultURLFromNodeConfig(o.cmd, file))
-		}
-		if err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return cmp.Or(adviseSudo(err), exitcode.Usagef("config %s: %w", packaged, err))
+		if err := o.usePackagedNode(packaged); err != nil {
+			return err
 		}
 	}
 	if !hasCredential() {
@@ -114,6 +111,23 @@ func (o *clientOptions) findLocalSecret(packaged string, dataDir *string) error 
 func isLoopbackURL(text string) bool {
 	u, err := url.Parse(text)
 	return err == nil && web.IsLoopbackHost(u.Host)
+}
+
+// usePackagedNode takes the secret and the default URL from the packaged service's configuration, if there is one. Only
+// init takes its other options, too. The caller has checked that the URLs are on this machine.
+func (o *clientOptions) usePackagedNode(packaged string) error {
+	file, err := readConfigFile(packaged)
+	if err == nil {
+		taken := maps.Clone(file)
+		maps.DeleteFunc(taken, func(key string, _ any) bool {
+			return !slices.Contains([]string{"cluster-secret", "cluster-secret-file", "admin-token", "admin-token-file", "url", "ca-file"}, key) && o.cmd.Name() != "init"
+		})
+		err = cmp.Or(applyEnvAndConfig(o.cmd, taken, os.LookupEnv), setDefaultURLFromNodeConfig(o.cmd, file))
+	}
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return cmp.Or(adviseSudo(err), exitcode.Usagef("config %s: %w", packaged, err))
+	}
+	return nil
 }
 
 // adviseSudo returns an error that tells the user to use sudo if err is a missing file permission, and otherwise nil.

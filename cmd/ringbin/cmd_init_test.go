@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"io/fs"
 	"net/http"
@@ -87,5 +88,25 @@ func TestInitFindsThePackagedNode(t *testing.T) {
 	denied := adviseSudo(&fs.PathError{Op: "open", Path: "/etc/ringbin/cluster.secret", Err: fs.ErrPermission})
 	if denied == nil || !strings.Contains(denied.Error(), "sudo ringbin init") {
 		t.Errorf("an unreadable secret is reported as %v", denied)
+	}
+}
+
+func TestOperatorCommandsFindThePackagedNode(t *testing.T) {
+	t.Parallel()
+	packaged := filepath.Join(t.TempDir(), "ringbin.toml")
+	if err := os.WriteFile(packaged, fmt.Appendf(nil, "data-dir = 'd'\nname = 'a'\ncluster-secret = %q\n", cluster.NewSecret()), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for args, want := range map[string]error{"": nil, "--url https://other.example": errNoSecret, "--config other.toml": errNoSecret} {
+		cmd := &cobra.Command{Use: "try"}
+		o, name := addOperatorFlags(cmd), cmd.Flags().String("name", "", "")
+		testRoot().AddCommand(cmd)
+		if err := cmd.ParseFlags(strings.Fields(args)); err != nil {
+			t.Fatal(err)
+		}
+		token, err := o.packagedOperatorToken(packaged)
+		if !errors.Is(err, want) || *name != "" || err == nil && (token == "" || o.urls[0] != "http://"+defaultAdmin) {
+			t.Errorf("%q uses %s, with the name %q: %v", args, o.urls, *name, err)
+		}
 	}
 }
