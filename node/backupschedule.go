@@ -16,6 +16,7 @@ import (
 	"ringbin/node/errcode"
 	"ringbin/node/health"
 	"ringbin/node/internal/periodic"
+	"ringbin/node/pathcheck"
 	"ringbin/node/service/accounts"
 	"ringbin/storage"
 )
@@ -77,6 +78,7 @@ type scheduledBackups struct {
 	last     time.Time  // when the newest complete backup began; zero: none is known
 	failures int        // in a row
 	cause    string     // of the last failure
+	unusable bool       // that cause is the target's path
 	unpruned string     // why pruning failed after this node's last backup; "": it did not, or a later backup is known
 }
 
@@ -126,13 +128,17 @@ func (s *scheduledBackups) backUpIfDue(ctx context.Context, raft *cluster.Raft) 
 	if ctx.Err() != nil {
 		return
 	}
+	var unusable error // no retry can succeed until the operator acts
+	if err != nil && backup.IsDirectory(s.To) {
+		unusable = cmp.Or(pathcheck.Lasting(s.To), pathcheck.Writable(s.To))
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if err == nil {
+	if s.unusable = unusable != nil; err == nil {
 		s.failures, s.cause = 0, ""
 		return
 	}
-	if cause := backup.ErrorMessage(err); leads || cause != s.cause {
+	if cause := backup.ErrorMessage(cmp.Or(unusable, err)); leads || cause != s.cause {
 		s.cause = cause
 		s.logger.Warn("backup failed", "to", s.To, "err", cause)
 	}
@@ -189,6 +195,11 @@ func runWhileLeader(ctx context.Context, raft *cluster.Raft, work func(context.C
 func (s *scheduledBackups) create(ctx context.Context) error {
 	if full := s.full(); full != "" {
 		return errors.New("the leader has too little free space for a copy of the metadata: " + full)
+	}
+	if backup.IsDirectory(s.To) {
+		if err := pathcheck.Lasting(s.To); err != nil {
+			return err
+		}
 	}
 	s.logger.Info("backup begins", "to", s.To)
 	s.locked = true
@@ -250,7 +261,7 @@ func (s *scheduledBackups) healthReasons(now time.Time) (reasons []health.Reason
 		due, last = s.last.Truncate(s.Every).Add(s.Every), "the last one is of "+s.last.UTC().Format(time.RFC3339)
 	}
 	late := now.Sub(due)
-	if late < s.Every/2 && s.failures < backupFailuresSeen {
+	if late < s.Every/2 && s.failures < backupFailuresSeen && !s.unusable {
 		return reasons
 	}
 	text := fmt.Sprintf("the backup that was due at %s is not finished (%s, in %s)", due.UTC().Format(time.RFC3339), last, s.To)

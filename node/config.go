@@ -55,7 +55,9 @@ type Config struct {
 
 	Secret     []byte // the cluster secret; if empty, SecretFile is read; without both, the node makes its own
 	SecretFile string
-	Join       []string // RPC addresses of other nodes; without a port: 8081
+	// IgnoredSecret names a configured secret that the program has passed over, for the health report.
+	IgnoredSecret string
+	Join          []string // RPC addresses of other nodes; without a port: 8081
 	// Replace is the name or the id of a dead member that a new node replaces when it
 	// joins. A node that is already a member ignores Replace.
 	Replace         string

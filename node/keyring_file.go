@@ -25,8 +25,8 @@ import (
 // A node reads its cluster secret only when it starts. If the file is overwritten later, the node's memory may have the
 // last copy, so each health check reads the file again.
 
-// packagedSecretFile is the file of which the packaged systemd service gets a private copy at each start.
-const packagedSecretFile = "/etc/ringbin/cluster.secret" //nolint:gosec // a path
+// PackagedSecretFile is the file of which the packaged systemd service gets a private copy at each start.
+const PackagedSecretFile = "/etc/ringbin/cluster.secret" //nolint:gosec // a path
 
 // secretFile is the file from which a node would get its cluster secret at its next start.
 type secretFile struct {

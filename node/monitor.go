@@ -82,7 +82,7 @@ type monitor struct {
 }
 
 func newMonitor(o monitorOptions) *monitor {
-	file := o.keys.findSecretFile(o.cfg, os.Getenv("CREDENTIALS_DIRECTORY"), packagedSecretFile)
+	file := o.keys.findSecretFile(o.cfg, os.Getenv("CREDENTIALS_DIRECTORY"), PackagedSecretFile)
 	return &monitor{monitorOptions: o, secretFile: file.withTimeLimit(), since: map[string]time.Time{}}
 }
 
@@ -238,6 +238,7 @@ func (mon *monitor) collectHealthReasons(statuses map[storage.NodeID]peer.Status
 	reasons = append(reasons, mon.backups.healthReasons(time.Now())...)
 	refused, _ := mon.fsm.ScopeRefusals(mon.clock.nowForExpiry()) // after an error the node halts
 	reasons = append(reasons, health.RefusedKeyReasons(refused)...)
+	add(health.CodeSecretIgnored, int64(boolToInt(mon.cfg.IgnoredSecret != "")), "this node uses "+PackagedSecretFile+" instead of "+mon.cfg.IgnoredSecret)
 	paused := mon.pausedWebhooks()
 	add(health.CodeEventsPaused, int64(len(paused)), "S3 event delivery is paused since a restore for these targets: "+strings.Join(paused, ", "))
 	if mon.isUpgradeOverdue() {

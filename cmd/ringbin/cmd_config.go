@@ -8,11 +8,15 @@ import (
 	"io"
 	"maps"
 	"os"
+	"os/exec"
+	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
 	"ringbin/cmd/ringbin/internal/exitcode"
+	"ringbin/cmd/ringbin/internal/systemd"
 	"ringbin/node"
 )
 
@@ -30,7 +34,8 @@ options are consistent and that the secret, certificate and other files are
 readable. It does not open any ports or the data directory, so it is safe to use
 while the node is running.
 
-FILE defaults to the value of --config, or to ` + packagedConfig + `.`,
+FILE defaults to the value of --config, or to ` + packagedConfig + `. If root
+checks that file under systemd, the command tests every path as the service sees it.`,
 		// Do not load this command's own options from the file that it checks.
 		PersistentPreRunE: func(cmd *cobra.Command, _ []string) error {
 			return exitcode.Attach(exitcode.Usage, errors.Join(applyEnvAndConfig(cmd, nil, os.LookupEnv), checkOutputFormat(cmd)))
@@ -47,7 +52,10 @@ FILE defaults to the value of --config, or to ` + packagedConfig + `.`,
 			if len(file) == 0 {
 				return exitcode.Usagef("%s sets no option: a node requires at least data-dir", path)
 			}
-			ofNode, err := checkConfigFile(cmd, file)
+			ofNode, err := checkAsService(cmd, path)
+			if !ofNode {
+				ofNode, err = checkConfigFile(cmd, file)
+			}
 			if err != nil {
 				return exitcode.Usagef("%s: %s", path, errorLine(err))
 			}
@@ -60,7 +68,39 @@ FILE defaults to the value of --config, or to ` + packagedConfig + `.`,
 			})
 		},
 	}
+	check.Flags().Bool(asServiceFlag, false, "this process has the user and the view of the service")
+	check.Flags().Lookup(asServiceFlag).Hidden = true
+	ignoreEnvironment(check.Flags(), asServiceFlag)
 	return groupCommand("config", "Work with configuration files", check)
+}
+
+const asServiceFlag = "as-service"
+
+// checkAsService repeats the command in a transient unit that is set up like the service. It reports whether it could.
+func checkAsService(cmd *cobra.Command, path string) (checked bool, err error) {
+	if absolute, _ := filepath.Abs(path); absolute != packagedConfig || isFlagTrue(cmd, asServiceFlag) || !systemd.IsRunning() {
+		return false, nil
+	}
+	if os.Geteuid() != 0 {
+		warn(cmd, "run the command with sudo to test the paths as the service sees them")
+		return false, nil
+	}
+	var inner *exec.Cmd
+	var out []byte
+	program, err := os.Executable()
+	if err == nil {
+		inner, err = systemd.CommandAs(cmd.Context(), "ringbin.service", program, "config", "check", "--"+asServiceFlag, packagedConfig)
+	}
+	if err == nil {
+		out, err = inner.CombinedOutput()
+	}
+	if exited, ok := errors.AsType[*exec.ExitError](err); ok && exited.ExitCode() == exitcode.Usage {
+		return true, errors.New(strings.ReplaceAll(string(out), "ringbin: "+packagedConfig+": ", ""))
+	}
+	if err != nil {
+		warn(cmd, "the paths were not tested as the service sees them: %v %s", err, strings.TrimSpace(string(out)))
+	}
+	return err == nil, nil
 }
 
 // checkConfigFile validates a configuration file. The result ofNode reports whether the file configures a node.
@@ -84,14 +124,26 @@ func checkConfigFile(cmd *cobra.Command, file map[string]any) (ofNode bool, err 
 	if err := errors.Join(faults...); err != nil || !ofNode {
 		return ofNode, err
 	}
-	serve := commandWithNodeFlags(func(_ context.Context, _ io.Writer, cfg node.Config) error { return cfg.Check() })
+	asService := isFlagTrue(cmd, asServiceFlag)
+	serve := commandWithNodeFlags(func(_ context.Context, _ io.Writer, cfg node.Config) error {
+		if asService {
+			return cmp.Or(testOtherPaths(cfg), cfg.Check(), ignoredSecretError(cfg))
+		}
+		return cfg.Check()
+	})
 	root.AddCommand(serve)
 	normalizeFlagValues(serve)
 	serve.SetContext(cmd.Context())
-	if err := applyEnvAndConfig(serve, file, os.LookupEnv); err != nil {
+	if asService { // the unit's command line
+		err = serve.ParseFlags([]string{"--config", packagedConfig, "--cluster-secret-file", serviceCredential()})
+	}
+	if err := cmp.Or(err, applyEnvAndConfig(serve, file, os.LookupEnv)); err != nil {
 		return true, err
 	}
-	return true, serve.RunE(serve, nil)
+	if err = serve.RunE(serve, nil); asService {
+		err = cmp.Or(testRequiredPaths(serve.Flags()), err)
+	}
+	return true, err
 }
 
 // commandsWithOption returns the commands in cmd's tree that can read the given option from a configuration file.

@@ -92,8 +92,8 @@ To form a larger cluster, start each node with the same cluster secret, --join a
 		if cfg.TrustedProxies, err = parsePrefixes(proxies); err != nil {
 			return err
 		}
-		if err := loadCredentialFiles(&cfg); err != nil {
-			return err
+		if err := cmp.Or(chooseServiceSecret(cmd, &cfg), loadCredentialFiles(&cfg)); err != nil {
+			return asConfigError(err)
 		}
 		lines := loglines.New(cmd.ErrOrStderr())
 		defer lines.Flush()
@@ -280,13 +280,14 @@ func serve(ctx context.Context, w io.Writer, cfg node.Config) error {
 	signal.Notify(hup, syscall.SIGHUP)
 	defer signal.Stop(hup)
 	if err := cfg.AuditLog.Open(); err != nil {
-		return err
+		return asConfigError(err)
 	}
 	n, err := openWatchedNode(ctx, cfg)
 	if err != nil {
-		return err
+		return markInvalidConfig(cfg, err)
 	}
 	printBanner(w, n, cfg)
+	reportStarted(ctx, cfg)
 	debug.FreeOSMemory() // returns memory used during the start, which an idle node would otherwise keep for minutes
 	nextStep := make(chan string, 1)
 	waiting, stopWaiting := context.WithCancel(ctx)

@@ -10,13 +10,18 @@ import (
 	"net/http"
 	"os"
 	"os/exec"
+	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
 	"time"
 
+	"ringbin/cluster"
 	"ringbin/cmd/ringbin/internal/exitcode"
+	"ringbin/node/datadir"
 	"ringbin/testcluster/testenv"
+	"ringbin/testcluster/wait"
 )
 
 // servedProcess is "ringbin serve" in a process of its own.
@@ -151,4 +156,37 @@ func TestSecondSignalExitsImmediately(t *testing.T) {
 	if code := p.wait(); code != exitcode.Interrupted {
 		t.Errorf("exit code %d", code)
 	}
+}
+
+// TestServeAsAService gives the node what its unit does: a socket for notifications, and a copy of the packaged secret.
+func TestServeAsAService(t *testing.T) {
+	testenv.Long(t)
+	t.Parallel()
+	dir, socket := t.TempDir(), "@ringbin-test-"+rand.Text()
+	data, own := filepath.Join(dir, "data"), cluster.NewSecret()
+	manager, err := net.ListenPacket("unixgram", socket)
+	if err == nil {
+		t.Cleanup(func() { _ = manager.Close() })
+		err = os.WriteFile(filepath.Join(dir, datadir.SecretFile), []byte(cluster.NewSecret()), 0o600)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	start := func(variables, want string) *servedProcess {
+		t.Helper()
+		p := startServe(t, data, fmt.Sprintf(`export NOTIFY_SOCKET=%s CREDENTIALS_DIRECTORY=%s %s; set -- "$@" --cluster-secret-file %[2]s/cluster.secret; `, socket, dir, variables), nil)
+		message := make([]byte, 4096)
+		_ = manager.SetDeadline(time.Now().Add(testenv.Scale(time.Minute)))
+		if n, _, err := manager.ReadFrom(message); err != nil || !strings.HasPrefix(string(message[:n]), want) {
+			t.Fatalf("systemd gets %q, want %q: %v", message[:n], want, err)
+		}
+		return p
+	}
+	for variables, want := range map[string]string{"RINGBIN_RAFT_LOG=paper": "STATUS=raft-log", "RINGBIN_GEOIP_FILE=/missing": "STATUS=geoip-file"} {
+		if code := start(variables, want).wait(); code != exitcode.Config {
+			t.Errorf("%s: exit code %d", variables, code)
+		}
+	}
+	start("RINGBIN_CLUSTER_SECRET="+own, "READY=1")
+	wait.For(t, time.Minute, "the configured secret", func() bool { return slices.Equal(datadir.PeekIdentity(data).SecretMarks, fingerprints(own, "")) })
 }

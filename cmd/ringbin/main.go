@@ -65,6 +65,7 @@ func execute(ctx context.Context, s streams, args []string) int {
 	err = addAdviceToError(explainSecretMismatch(cmd, err))
 	if cmd.Name() == "serve" { // the reader of its log may have stalled
 		defer watchdog.Arm(ctx, closeRest, err)()
+		err = explainFailedStart(ctx, cmd, err)
 	}
 	printErrorLine(s.err, err)
 	return exitcode.ForError(err)

@@ -8,7 +8,7 @@ func CheckAccess(address string, access Access) error {
 			return err
 		}
 	}
-	if isDirectory(address) {
+	if IsDirectory(address) {
 		return nil
 	}
 	_, err := openBucket(address, access) // connects only for its first request

@@ -16,9 +16,9 @@ const (
 	linksMax     = 40                      // symbolic links without an existing target that are followed in a path
 )
 
-// isDirectory reports whether the address of a backup is a local path. Anything that looks like a URL is not. Otherwise
+// IsDirectory reports whether the address of a backup is a local path. Anything that looks like a URL is not. Otherwise
 // a mistyped S3 address would silently put the backup into a local directory.
-func isDirectory(address string) bool {
+func IsDirectory(address string) bool {
 	return !strings.HasPrefix(address, bucketScheme) && !strings.Contains(address, "://")
 }
 
@@ -28,7 +28,7 @@ func isDirectory(address string) bool {
 // It rejects relative paths that scp, rsync, restic, rclone or a shell would interpret, because the backup would
 // end up on the local disk while the operator believes that it is elsewhere.
 func invalidAddressReason(address string) (want string) {
-	if !isDirectory(address) {
+	if !IsDirectory(address) {
 		_, want = parseBucketAddress(address)
 		return want
 	}
@@ -49,7 +49,7 @@ func invalidAddressReason(address string) (want string) {
 // target must not be inside a data directory, with which it would be lost or wiped. That applies to any existing data
 // directory, and to dataDir, which may be "" and need not exist yet. Reading a backup from there is allowed.
 func InvalidTargetReason(address, dataDir string) (want string) {
-	if want = invalidAddressReason(address); want != "" || !isDirectory(address) {
+	if want = invalidAddressReason(address); want != "" || !IsDirectory(address) {
 		return want
 	}
 	if dataDir != "" {
@@ -68,7 +68,7 @@ func InvalidTargetReason(address, dataDir string) (want string) {
 // TargetName returns how a valid address appears to the operator as the target of a backup. A directory gets the name of
 // this machine, because the backup may have run anywhere. A valid address contains no credentials.
 func TargetName(address string) string {
-	if !isDirectory(address) {
+	if !IsDirectory(address) {
 		return address
 	}
 	path, _ := filepath.Abs(address) // the backup was written, so there is a working directory
@@ -85,7 +85,7 @@ func MayHaveCredentials(name string) bool {
 
 // driveContaining returns the node's drive on which a backup at an address would be, or "".
 func driveContaining(address string) string {
-	for dir := realPath(address); isDirectory(address) && dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
+	for dir := realPath(address); IsDirectory(address) && dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
 		if _, err := os.Lstat(filepath.Join(dir, drive.MarkerFile)); err == nil {
 			return dir
 		}

@@ -113,7 +113,7 @@ func (b *bucket) leaseExpiredError() error {
 // RemoveLocks removes the locks that runs of access.Owner have left at an address, so that nobody has to wait until
 // they expire. None of these runs may be under way. A directory needs nothing, since its lock ends with the run.
 func RemoveLocks(ctx context.Context, address string, access Access) error {
-	if isDirectory(address) {
+	if IsDirectory(address) {
 		return nil
 	}
 	b, err := openBucket(address, access)

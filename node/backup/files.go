@@ -58,7 +58,7 @@ func openStorage(address string, access Access) (files, error) {
 	if want := invalidAddressReason(address); want != "" {
 		return nil, badOptionError(theAddress, "%s", want)
 	}
-	if isDirectory(address) {
+	if IsDirectory(address) {
 		return newDirectory(address), nil
 	}
 	return openBucket(address, access)

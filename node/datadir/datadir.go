@@ -179,6 +179,16 @@ func (d *Dir) handleLostData() error {
 	return err
 }
 
+// PeekIdentity reads the identity of a data directory without opening it. It returns the zero value if it cannot, and
+// leaves reporting the error to Open.
+func PeekIdentity(path string) Identity {
+	d := &Dir{fs: vfs.Default, path: path}
+	if d.readIdentity() != nil {
+		return Identity{}
+	}
+	return d.id
+}
+
 // WasInMultiHostCluster reports whether the node in a data directory has been in a cluster that spans several
 // machines. If node.json exists but can't be read, it returns true, and leaves reporting the error to Open.
 //

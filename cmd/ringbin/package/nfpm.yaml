@@ -29,7 +29,8 @@ contents:
   - {src: "${STAGE}/usr/share/zsh/site-functions/_ringbin", dst: /usr/share/zsh/site-functions/_ringbin, expand: true, packager: rpm}
   - {src: "${STAGE}/usr/share/doc/ringbin", dst: /usr/share/doc/ringbin, type: tree, expand: true}
   - {src: LICENSE, dst: /usr/share/doc/ringbin/copyright}
-  - {src: cmd/ringbin/package/ringbin.toml, dst: /etc/ringbin/ringbin.toml, type: config|noreplace}
+  # dpkg would ask about an edited conffile, so there setup.sh creates the file. rpm never asks, and would rename a file that it no longer owns.
+  - {src: cmd/ringbin/package/ringbin.toml, dst: /etc/ringbin/ringbin.toml, type: config|noreplace, packager: rpm}
 scripts:
   postinstall: cmd/ringbin/package/postinstall.sh
   preremove: cmd/ringbin/package/preremove.sh

@@ -9,5 +9,6 @@ restart=try-restart
 }
 if [ -d /run/systemd/system ]; then
 	systemctl daemon-reload
-	[ -z "$restart" ] || systemctl $restart ringbin.service
+	[ -z "$restart" ] || systemctl $restart ringbin.service ||
+		echo 'ringbin: the package is installed, but the service did not restart. "systemctl status ringbin" shows why.' >&2
 fi

@@ -12,6 +12,11 @@ getent passwd ringbin >/dev/null ||
 [ -e /etc/ringbin/ringbin.toml ] || install -m 644 "$share/ringbin.toml" /etc/ringbin/ringbin.toml
 [ -d /var/lib/ringbin ] || install -d -m 700 -o ringbin -g ringbin /var/lib/ringbin
 [ ! -e /etc/ringbin/cluster.secret ] || exit 0
+configured=$(sed -n 's/^ *cluster-secret-file *= *"\(.*\)".*/\1/p' /etc/ringbin/ringbin.toml)
+running=/run/credentials/ringbin.service/cluster.secret # it may be the last copy, which a restart would lose
+if [ -e "$configured" ] && { ! grep -qsvx missing $running || cmp -s $running "$configured"; }; then
+	exit 0
+fi
 
 # With a new secret, a member of a cluster could not reach the others any more. A new volume may have
 # lost+found.

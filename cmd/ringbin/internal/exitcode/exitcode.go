@@ -26,7 +26,8 @@ const (
 	Refused     = 5
 	Unavailable = 6
 	Corrupt     = 7
-	Removed     = 8 // the systemd unit file hard-codes this number, too
+	Removed     = 8  // the systemd unit file hard-codes this number, too
+	Config      = 78 // so does it with this one; it cannot use Usage, with which Go also exits after a panic
 	Interrupted = 130
 )
 
@@ -48,6 +49,7 @@ var Table = []Row{
 	{Unavailable, "no node completed the request within --timeout (429, 503, no response)", "try again later"},
 	{Corrupt, "the downloaded bytes do not match the CID", "try another node"},
 	{Removed, "this node has been permanently removed from the cluster", "run \"ringbin cluster rejoin\" to turn it into a new node"},
+	{Config, "the systemd service did not start, because of its configuration", `run "sudo ringbin config check"`},
 	{Interrupted, "the command was interrupted by Ctrl-C or SIGTERM", ""},
 }
 
