@@ -72,14 +72,14 @@ func (s *Service) Events(_ context.Context, c accounts.Caller, limit int, cursor
 	return page, nil
 }
 
-// FinishBackup is [Service.FinishBackupTo] for a backup whose target is not known.
+// FinishBackup is [FinishBackupTo] for a backup whose target is not known.
 func (s *Service) FinishBackup(ctx context.Context, c accounts.Caller) error {
-	return s.FinishBackupTo(ctx, c, "")
+	return FinishBackupTo(ctx, s, c, "")
 }
 
 // FinishBackupTo records that a backup of the whole cluster is complete, and from Level6 on where it is. It returns
 // KindUnavailable (upgrade_unfinished) while some member runs an older version that can't record backups.
-func (s *Service) FinishBackupTo(ctx context.Context, c accounts.Caller, target string) error {
+func FinishBackupTo(ctx context.Context, s *Service, c accounts.Caller, target string) error {
 	const op = "node.FinishBackup"
 	if err := accounts.RequireBackupAccess(op, c); err != nil {
 		return err

@@ -234,7 +234,7 @@ func (s *scheduledBackups) create(ctx context.Context) error {
 // upgrade can finish before the leader has raised the cluster level.
 func (s *scheduledBackups) recordEvent(ctx context.Context) error {
 	for try := 1; ; try++ {
-		err := s.service.FinishBackupTo(ctx, backupCaller, backup.TargetName(s.To))
+		err := FinishBackupTo(ctx, s.service, backupCaller, backup.TargetName(s.To))
 		if storage.KindOf(err) != storage.KindUnavailable || try == recordTries {
 			return err
 		}

@@ -71,7 +71,7 @@ func (mon *monitor) measureCoding(ctx context.Context) health.Coding {
 
 // MeasureMargin makes the members test their drives if any content is coded, so that [Service.Health] reports idle
 // drives that are gone.
-func (s *Service) MeasureMargin(ctx context.Context) {
+func MeasureMargin(ctx context.Context, s *Service) {
 	if s.n.member.Load() && s.n.hasCodedContent() {
 		s.n.monitor.measureCoding(ctx)
 	}

@@ -9,6 +9,7 @@ import (
 
 	"ringbin/api/internal/rest"
 	"ringbin/api/web"
+	"ringbin/node"
 	"ringbin/node/service/accounts"
 )
 
@@ -37,7 +38,7 @@ func (d *dialect) getSnapshot(w http.ResponseWriter, r *http.Request, _ httprout
 
 // finishBackup records that a backup is complete.
 func (d *dialect) finishBackup(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
-	if err := d.s.FinishBackupTo(r.Context(), c, r.URL.Query().Get("target")); err != nil {
+	if err := node.FinishBackupTo(r.Context(), d.s, c, r.URL.Query().Get("target")); err != nil {
 		return err
 	}
 	return rest.RespondJSON(w, http.StatusOK, struct {

@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"context"
 	"net/http"
 	"strings"
 
@@ -169,7 +170,7 @@ func (d *dialect) pauseOrResumeRebalance(w http.ResponseWriter, r *http.Request,
 		return storage.Invalid(op, "invalid_parameter", "force", "applies only if hold is false")
 	case force:
 		accepted = new(string)
-		*accepted, err = d.s.ForceRebalance(r.Context(), c)
+		*accepted, err = node.ForceRebalance(r.Context(), d.s, c)
 	default:
 		err = d.s.HoldMoves(r.Context(), c, *hold)
 	}
@@ -198,7 +199,9 @@ func (d *dialect) getClusterStatus(w http.ResponseWriter, r *http.Request, _ htt
 	if test, err := readQueryFlag(r, "test_drives"); err != nil {
 		return err
 	} else if test {
-		status = d.s.MeasureClusterStatus
+		status = func(ctx context.Context, c accounts.Caller) (node.ClusterStatus, error) {
+			return node.MeasureClusterStatus(ctx, d.s, c)
+		}
 	}
 	s, err := status(r.Context(), c)
 	if err != nil {

@@ -49,11 +49,21 @@ func (t *tx) checkProperties(h Header, b Bucket, p ObjectProperties, existing bo
 	if t.level() < Level4 {
 		return
 	}
-	r := t.objectRights(h)
+	table.AbortOnError(t.objectRights(h).checkScopes(b.Name, p, existing))
+}
+
+// CheckProperties returns KindForbidden unless the rights allow a new object in the bucket the lock and ACL in p.
+//
+// Deprecated: Use [ObjectRights.MissingScopes].
+func (r ObjectRights) CheckProperties(bucket string, p ObjectProperties) error {
+	return r.checkScopes(bucket, p, false)
+}
+
+func (r ObjectRights) checkScopes(bucket string, p ObjectProperties, existing bool) error {
 	var text string
-	switch missing := r.MissingScopes(b.Name, p, existing); {
+	switch missing := r.MissingScopes(bucket, p, existing); {
 	case len(missing) == 0:
-		return
+		return nil
 	case missing[0] == S3Lock:
 		text = "Setting a retention period or a legal hold requires a key with the scope write"
 	case r.Allow(ActionManage):
@@ -61,7 +71,7 @@ func (t *tx) checkProperties(h Header, b Bucket, p ObjectProperties, existing bo
 	default:
 		text = "Making an object public requires a key with the scope write"
 	}
-	table.AbortOnError(setRefusalOp(opCheckProperties, &storage.Error{Kind: storage.KindForbidden, Code: codeDenied, Text: text}))
+	return setRefusalOp(opCheckProperties, &storage.Error{Kind: storage.KindForbidden, Code: codeDenied, Text: text})
 }
 
 // NewVersion describes a client's write of an object or a delete marker.

@@ -113,7 +113,7 @@ func estimateOfflineReplicas(nodes []node.MemberStatus) int64 {
 }
 
 func (p *Pages) showCluster(v *forms.Visit) error {
-	s, err := p.s.MeasureClusterStatus(v.R.Context(), v.Caller)
+	s, err := node.MeasureClusterStatus(v.R.Context(), p.s, v.Caller)
 	if err != nil {
 		return err
 	}

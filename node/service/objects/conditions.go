@@ -78,7 +78,8 @@ func preconditionError(op string) error {
 
 // Check returns precondition_failed unless the source object o meets the conditions of the copy.
 func (s Source) Check(o meta.Object) error {
-	if s.ModifiedSince != nil && state.TruncateToSecond(o.Modified) <= *s.ModifiedSince {
+	modified := state.TruncateToSecond(o.Modified)
+	if s.ModifiedSince != nil && modified <= *s.ModifiedSince || s.Unmodified != 0 && modified > s.Unmodified || s.NoneMatch != "" && s.NoneMatch == o.ETag {
 		return preconditionError("objects.Check")
 	}
 	return s.Match.Check(meta.ObjectState{Object: o, Found: true})

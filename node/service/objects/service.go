@@ -352,6 +352,13 @@ func condition[T any](s *Service, old []T) *[]T {
 	return new(append([]T{}, old...)) // a nil slice would be decoded as no condition
 }
 
+// SetRules replaces the lifecycle rules of a bucket.
+//
+// Deprecated: Use [Service.Configure].
+func (s *Service) SetRules(ctx context.Context, c accounts.Caller, bucket string, rules []meta.ExpiryRule) error {
+	return s.Configure(ctx, c, meta.UpdateBucket{Name: bucket, Rules: &rules})
+}
+
 // Configure changes the settings of a bucket that are set in cmd. Lifecycle rules apply to existing objects too. It
 // returns KindInvalid (upload_days) for a rule that keeps unfinished uploads for longer than the cluster does.
 //
