@@ -97,6 +97,13 @@ func useProxy(t *testing.T, server, user machine) {
 		user.must("s3 -H x-amz-meta-my_name:kept -T big " + url)
 		user.must("s3 -D headers " + url + " -o back\ncmp big back\ngrep -i 'x-amz-meta-my_name: kept' headers")
 	}
+	// The longest key with the most headers, and the longest target of a short link.
+	url, target := "https://a.example/probes/"+strings.Repeat("%C3%A4", 512), "https://example.com/"+strings.Repeat("a", 8192-20)
+	user.must("s3 -H x-amz-meta-a:" + strings.Repeat("m", 2000) + " -H cache-control:" + strings.Repeat("c", 6000) + " -T big " + url)
+	user.must("s3 " + url + " -o back\ncmp big back")
+	if got := user.must(`curl -fsS -o /dev/null -w '%header{location}' "$(ringbin shorten --quiet ` + target + `)"`); got != target {
+		t.Errorf("a long link leads to %.200q", got)
+	}
 	link := user.must("curl -fsS -H 'X-Forwarded-Host: other.example' -H 'X-Forwarded-Proto: http' -o /dev/null -w '%header{content-location}' https://a.example/healthz")
 	if link != "https://a.example/healthz" {
 		t.Errorf("a visitor's own headers give the link %q", link)
