@@ -28,7 +28,6 @@ func (c *codedRig) waitMargin(want int) {
 }
 
 func TestHealthFollowsTheMargin(t *testing.T) {
-	t.Parallel()
 	oneDrive := testcluster.Options{Drives: func(int) []int64 { return []int64{driveBytes} }}
 	withCoded(t, 3, storage.Scheme42, oneDrive, func(c *codedRig) {
 		untilHealth(c.t, c.Cluster, 0, "being well", func(_ []string, h node.Health) bool { return h.Status == "ok" })
@@ -60,7 +59,6 @@ func TestHealthFollowsTheMargin(t *testing.T) {
 }
 
 func TestRemovalKeepsTheLastShards(t *testing.T) {
-	t.Parallel()
 	withCoded(t, 3, storage.Scheme42, testcluster.Options{Drives: func(int) []int64 { return []int64{driveBytes} }}, func(c *codedRig) {
 		c.Kill(2)
 		c.PullDrive(1, 0)
@@ -87,7 +85,6 @@ func TestRemovalKeepsTheLastShards(t *testing.T) {
 
 // TestReplacementKeepsTheLastShards replaces a member that is only down, while the drive of another is out of service.
 func TestReplacementKeepsTheLastShards(t *testing.T) {
-	t.Parallel()
 	for name, end := range map[string]func(c *codedRig, old storage.NodeID){
 		"the member returns": func(c *codedRig, _ storage.NodeID) {
 			c.ReplaceDrive(1, 0)
@@ -130,7 +127,6 @@ func TestReplacementKeepsTheLastShards(t *testing.T) {
 
 // TestCodedContentKeepsItsZones has enough nodes for the replicas and votes, but only node 2 is in the third zone.
 func TestCodedContentKeepsItsZones(t *testing.T) {
-	t.Parallel()
 	const why = "one zone would hold 3 of the 6 shards, and 12 MiB of content coded with 4+2 can lose only 2"
 	zones := func(i int, cfg *node.Config) { cfg.Zone = []string{"a", "b", "c", "a", "c"}[i] }
 	withCoded(t, 3, storage.Scheme42, testcluster.Options{Joining: 1, Later: 1, Configure: zones}, func(c *codedRig) {
@@ -160,7 +156,6 @@ func TestCodedContentKeepsItsZones(t *testing.T) {
 }
 
 func TestLeaveNeedsRoomForShards(t *testing.T) {
-	t.Parallel()
 	withCoded(t, 3, storage.Scheme42, testcluster.Options{Joining: 1, Drives: func(int) []int64 { return nil }}, func(c *codedRig) {
 		const why = "lack free space for the shards and replicas (n0 needs 1.5 MiB and has 0 B)"
 		setFloor := func(bytes int64) {

@@ -39,7 +39,6 @@ func (c *codedRig) listLost(i int) (cids []storage.CID) {
 // TestLostCodedContentIsListedAndRefilled destroys three drives. That costs some content three shards, and other
 // content fewer.
 func TestLostCodedContentIsListedAndRefilled(t *testing.T) {
-	t.Parallel()
 	withCoded(t, 3, storage.Scheme42, testcluster.Options{}, func(c *codedRig) {
 		c.waitSpread()
 		pulled := c.pullThreeShards()
@@ -120,7 +119,6 @@ func (c *codedRig) takeOver(i int, drives ...int) {
 }
 
 func TestSiblingsStayApartWhenDrivesChange(t *testing.T) {
-	t.Parallel()
 	withCoded(t, 3, storage.Scheme42, testcluster.Options{}, func(c *codedRig) {
 		c.Kill(2) // a new node adopts its drives
 		c.Wipe(2)
@@ -154,7 +152,6 @@ func TestSiblingsStayApartWhenDrivesChange(t *testing.T) {
 
 // TestDeadDriveWithIrreplaceableShardsNeedsForce also checks that repair rebuilds the discarded shards once it can.
 func TestDeadDriveWithIrreplaceableShardsNeedsForce(t *testing.T) {
-	t.Parallel()
 	withCoded(t, 3, storage.Scheme42, testcluster.Options{}, func(c *codedRig) {
 		pulled := c.pullThreeShards()
 		c.passGracePeriods(1)
@@ -173,7 +170,6 @@ func TestDeadDriveWithIrreplaceableShardsNeedsForce(t *testing.T) {
 }
 
 func TestReclaimCountsOnlyShardsOfDeletedContent(t *testing.T) {
-	t.Parallel()
 	withCoded(t, 3, storage.Scheme42, testcluster.Options{}, func(c *codedRig) {
 		c.waitSpread()
 		shard := c.Shards(c.cids[0])[0]
@@ -193,7 +189,6 @@ func TestReclaimCountsOnlyShardsOfDeletedContent(t *testing.T) {
 
 // TestClientsCannotNameShards sends every spelling of a shard's name to each route that takes a CID.
 func TestClientsCannotNameShards(t *testing.T) {
-	t.Parallel()
 	withCoded(t, 3, storage.Scheme42, testcluster.Options{}, func(c *codedRig) {
 		c.waitSpread()
 		shard, stored := c.Shards(c.cids[0])[0], c.storedBytes()

@@ -58,7 +58,6 @@ func (c *codedRig) mustHaveLostNothing() {
 }
 
 func TestShardsOutliveARollbackOfTheMetadata(t *testing.T) {
-	t.Parallel()
 	withCoded(t, 3, storage.Replicated, testcluster.Options{}, func(c *codedRig) {
 		all := c.running()
 		whileDown := func(do func(i int)) {
@@ -122,7 +121,6 @@ func (c *codedRig) reclaim(p place) {
 }
 
 func TestShardsOfTheFormerSchemeRestoreContent(t *testing.T) {
-	t.Parallel()
 	o := testcluster.Options{Drives: func(int) []int64 { return []int64{driveBytes, driveBytes} }}
 	// A shorter grace period takes effect at the next regular collection.
 	o.Configure = func(_ int, cfg *node.Config) { cfg.CollectEvery = 10 * time.Second }
@@ -146,7 +144,6 @@ func TestShardsOfTheFormerSchemeRestoreContent(t *testing.T) {
 }
 
 func TestDamageInDifferentChunksLosesNothing(t *testing.T) {
-	t.Parallel()
 	for _, scheme := range []storage.Scheme{storage.Scheme42, storage.Replicated} {
 		t.Run(scheme.String(), func(t *testing.T) {
 			t.Parallel()

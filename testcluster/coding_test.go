@@ -140,7 +140,6 @@ func (c *codedRig) passGracePeriods(n int) {
 }
 
 func TestCodedContentSurvivesWhatItsSchemePromises(t *testing.T) {
-	t.Parallel()
 	for _, tc := range []struct {
 		nodes  int
 		scheme storage.Scheme
@@ -191,7 +190,6 @@ func TestCodedContentSurvivesWhatItsSchemePromises(t *testing.T) {
 
 // TestGrowingMovesShardsAndCodesNothing also shrinks the cluster again.
 func TestGrowingMovesShardsAndCodesNothing(t *testing.T) {
-	t.Parallel()
 	withCoded(t, 3, storage.Scheme42, testcluster.Options{Later: 1}, func(c *codedRig) {
 		before, _ := c.Node(0).Rings()
 		shards := c.Shards(c.cids[0])
@@ -235,7 +233,6 @@ func (c *codedRig) pullThreeShards() (pulled []place) {
 
 // TestRemainsOfUnreadableContentAreKept takes three shards away for several grace periods and a ring change.
 func TestRemainsOfUnreadableContentAreKept(t *testing.T) {
-	t.Parallel()
 	withCoded(t, 3, storage.Scheme42, testcluster.Options{Later: 1}, func(c *codedRig) {
 		pulled := c.pullThreeShards()
 		c.passGracePeriods(3)
@@ -270,7 +267,6 @@ func TestRemainsOfUnreadableContentAreKept(t *testing.T) {
 // TestLostContentStartsNoPasses counts the log line that every repair pass writes for lost content. The nodes keep asking
 // each other for that content, and their questions must not start passes.
 func TestLostContentStartsNoPasses(t *testing.T) {
-	t.Parallel()
 	lines := &logLines{text: "lost: no owner"}
 	withCoded(t, 3, storage.Scheme42, testcluster.Options{Log: lines}, func(c *codedRig) {
 		c.passGracePeriods(2)
@@ -292,7 +288,6 @@ func TestLostContentStartsNoPasses(t *testing.T) {
 
 // TestUploadDoesNotRestOnShards uploads content again whose shards are too few.
 func TestUploadDoesNotRestOnShards(t *testing.T) {
-	t.Parallel()
 	withCoded(t, 3, storage.Scheme42, testcluster.Options{}, func(c *codedRig) {
 		pulled := c.pullThreeShards()
 		c.upload(c.contents[c.cids[0]])
@@ -312,7 +307,6 @@ func TestUploadDoesNotRestOnShards(t *testing.T) {
 }
 
 func TestCodingIsReversible(t *testing.T) {
-	t.Parallel()
 	withCoded(t, 3, storage.Scheme42, testcluster.Options{}, func(c *codedRig) {
 		for _, scheme := range []storage.Scheme{storage.Scheme33, storage.Replicated, storage.Scheme42} {
 			c.Code(scheme)
@@ -330,7 +324,6 @@ func TestCodingIsReversible(t *testing.T) {
 
 // TestCodedObjectsAreCopied covers the S3 calls that refer to stored content without sending it.
 func TestCodedObjectsAreCopied(t *testing.T) {
-	t.Parallel()
 	withCoded(t, 3, storage.Scheme42, testcluster.Options{}, func(c *codedRig) {
 		k := newBucketKey(c.t, c.Cluster)
 		parts := c.putMultipart(k, "films", "a")

@@ -62,7 +62,6 @@ func TestEncryptionNeedsSecretApartFromData(t *testing.T) {
 
 func TestEncryptionWaitsForLevel5(t *testing.T) {
 	testenv.Long(t)
-	t.Parallel()
 	testcluster.Simulate(t, 1, func(t *testing.T) {
 		t.Helper()
 		o := testcluster.Options{Configure: func(_ int, c *node.Config) { c.Level = new(meta.Level4) }}

@@ -77,7 +77,6 @@ func (c *codedRig) labelTwoOfThree() {
 }
 
 func TestZoneLabelIsHeldUntilTheSchemeAllowsIt(t *testing.T) {
-	t.Parallel()
 	withCoded(t, 3, storage.Scheme42, testcluster.Options{}, func(c *codedRig) {
 		c.labelTwoOfThree()
 		c.mustSurviveNodes(1)
@@ -89,7 +88,6 @@ func TestZoneLabelIsHeldUntilTheSchemeAllowsIt(t *testing.T) {
 }
 
 func TestForcedZoneLabelPutsTwoShardsOnEachNode(t *testing.T) {
-	t.Parallel()
 	withCoded(t, 3, storage.Scheme42, testcluster.Options{}, func(c *codedRig) {
 		c.labelTwoOfThree()
 		c.Stop(2) // so that nothing is decoded
@@ -102,7 +100,6 @@ func TestForcedZoneLabelPutsTwoShardsOnEachNode(t *testing.T) {
 }
 
 func TestReplacementPassesAHeldZoneLabel(t *testing.T) {
-	t.Parallel()
 	withCoded(t, 3, storage.Scheme42, testcluster.Options{Later: 1}, func(c *codedRig) {
 		c.labelTwoOfThree()
 		c.Lose(2)
@@ -129,7 +126,6 @@ func withSmallNode(founders, later int) testcluster.Options {
 }
 
 func TestSmallSixthNodeIsHeldAndBlocksNoReplacement(t *testing.T) {
-	t.Parallel()
 	withCoded(t, 5, storage.Scheme42, withSmallNode(5, 2), func(c *codedRig) {
 		c.Reconfigure(5, func(cfg *node.Config) { cfg.Capacity = 10 })
 		c.Join(5)
@@ -150,7 +146,6 @@ func TestSmallSixthNodeIsHeldAndBlocksNoReplacement(t *testing.T) {
 }
 
 func TestReplicasThatDoNotFitAreHeldAndAStuckRebalanceIsExplained(t *testing.T) {
-	t.Parallel()
 	withCoded(t, 3, storage.Replicated, withSmallNode(3, 1), func(c *codedRig) {
 		c.Join(3)
 		c.waitHeld("n3 needs 9.0 MiB and has ")
@@ -166,7 +161,6 @@ func TestReplicasThatDoNotFitAreHeldAndAStuckRebalanceIsExplained(t *testing.T) 
 }
 
 func TestCapacityThatLowersTheToleranceIsHeld(t *testing.T) {
-	t.Parallel()
 	o := testcluster.Options{Drives: func(int) []int64 { return []int64{driveBytes} }}
 	withCoded(t, 5, storage.Scheme33, o, func(c *codedRig) {
 		c.restartWith(4, func(cfg *node.Config) { cfg.Capacity = 10 })

@@ -38,7 +38,6 @@ type cutTotals struct {
 // one, with one cut in each stage. RINGBIN_POWER_CUTS sets the least number of cuts.
 func TestSimPowerCutsWhileCoding(t *testing.T) {
 	testenv.Long(t)
-	t.Parallel()
 	wanted, err := strconv.Atoi(cmp.Or(os.Getenv("RINGBIN_POWER_CUTS"), "1"))
 	if err != nil {
 		t.Fatalf("RINGBIN_POWER_CUTS: %v", err)
