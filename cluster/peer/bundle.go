@@ -45,7 +45,7 @@ func (c *Client) PutBlobs(ctx context.Context, to storage.NodeID, blobs []storag
 		return nil, storage.E(op, storage.KindInternal, err)
 	}
 	req.Header.Set(crcsHeader, encodeCRCs(blobs))
-	wire, err := sendAndDecode[[]bundleVerdict](c.byID, op, requestProgress(req))
+	wire, err := upload[[]bundleVerdict](c.byID, op, req)
 	if err != nil {
 		return nil, err
 	}

@@ -256,7 +256,7 @@ func (c *Client) PutBlob(ctx context.Context, to storage.NodeID, cid storage.CID
 	if req.ContentLength >= expectBytesMin {
 		req.Header.Set("Expect", "100-continue")
 	}
-	receipt, err := sendAndDecode[storage.Receipt](c.byID, op, requestProgress(req))
+	receipt, err := upload[storage.Receipt](c.byID, op, req)
 	if err == nil && (receipt.CID != cid || receipt.Node != to) {
 		err = storage.E(op, storage.KindCorrupt, errors.New("the receipt is for something else"))
 	}

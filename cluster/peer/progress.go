@@ -2,6 +2,7 @@ package peer
 
 import (
 	"context"
+	"errors"
 	"net/http"
 	"net/http/httptrace"
 	"net/textproto"
@@ -30,6 +31,27 @@ func requestProgress(req *http.Request) *http.Request {
 			return nil
 		},
 	}))
+}
+
+// A saturated link drops the packets that open a connection, too. So an upload dials again after a timeout, but not
+// after a refusal, which comes sooner than slowDial.
+const (
+	dialsMax = 8
+	slowDial = 900 * time.Millisecond
+)
+
+// upload is sendAndDecode for a request with content.
+func upload[A any](h *http.Client, op string, req *http.Request) (A, error) {
+	for dial := 1; ; dial++ {
+		attempt, began := requestProgress(req), time.Now()
+		if req.GetBody != nil { // otherwise net/http has read nothing unless it had a connection
+			attempt.Body, _ = req.GetBody() // it is in memory
+		}
+		a, err := sendAndDecode[A](h, op, attempt)
+		if !errors.Is(err, errUnsent) || time.Since(began) < slowDial || dial == dialsMax {
+			return a, err
+		}
+	}
 }
 
 // forwardProgress returns a context whose reports go to the caller. None may come once the final response has begun.

@@ -17,6 +17,7 @@ import (
 	"sync/atomic"
 	"testing"
 	"testing/iotest"
+	"testing/synctest"
 	"time"
 
 	"ringbin/cluster"
@@ -537,6 +538,24 @@ func TestPutBlobRefused(t *testing.T) {
 	if _, err := r.PutBlob(t.Context(), "server", small, io.LimitReader(body, storage.FramedSize(small.Size()))); storage.KindOf(err) != storage.KindFull || read.Load() == 0 {
 		t.Errorf("after %d bytes of a small blob: %v", read.Load(), err)
 	}
+}
+
+func TestUploadDialsAgainAfterATimeout(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		for failsAfter, want := range map[time.Duration]int{0: 1, time.Second: dialsMax} {
+			dials := 0
+			c := NewClient(ClientOptions{Dial: func(context.Context, storage.NodeID) (net.Conn, error) {
+				dials++
+				time.Sleep(failsAfter) // in the bubble's time
+				return nil, io.EOF
+			}})
+			body := bytes.NewReader(someContent)
+			if _, err := c.PutBlob(t.Context(), "server", someCID, body); storage.KindOf(err) != storage.KindUnavailable || dials != want || body.Len() < len(someContent) {
+				t.Errorf("%d dials that fail after %v, want %d: %v", dials, failsAfter, want, err)
+			}
+		}
+	})
 }
 
 func TestOwnerReportsProgress(t *testing.T) {
