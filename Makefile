@@ -62,13 +62,14 @@ race: ## all tests with the race detector, which makes them several times slower
 	$(ALL_TESTS) -race -p 2 -parallel $$(($(AT_ONCE) / 2)) -timeout 180m ./testcluster/... ./...
 
 # On one thread, because Go 1.26 can crash if the race detector runs the timers of a synctest bubble on two.
+# One test at a time, because one that computes would take that thread from the nodes of another.
 RACE_PACKAGES ?= ./storage/... ./cluster/... ./node/...
 RACE_QUICK    := -race -tags=$(TAGS),quick $(RACE_PACKAGES)
 
 race-quick: export RINGBIN_TEST_LONG := 0
 race-quick: export RAPID_CHECKS ?= 20
 race-quick: ## the quick tests of RACE_PACKAGES with the race detector
-	$(ALL_TESTS) -p 2 -cpu 1 -parallel 2 $(RACE_QUICK)
+	$(ALL_TESTS) -p 2 -cpu 1 -parallel 1 $(RACE_QUICK)
 
 precompile: export GOGC := 300
 precompile: ## fills the build cache for the targets that compile with other flags or from other sources

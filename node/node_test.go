@@ -54,7 +54,7 @@ func openEdited(t *testing.T, n int, edit func(*node.Config)) []*node.Node {
 			Logger: testLogger(i),
 		}
 		if n > 1 {
-			cfg.Join, cfg.BootstrapExpect = join, n
+			cfg.Join, cfg.BootstrapExpect, cfg.RaftMultiplier = join, n, testenv.RaftMultiplier()
 		}
 		if edit != nil {
 			edit(&cfg)

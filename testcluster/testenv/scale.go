@@ -42,5 +42,8 @@ func Scale(limit time.Duration) time.Duration {
 	return time.Duration(float64(limit) * factor())
 }
 
+// RaftMultiplier returns the multiplier of Raft's timeouts that matches [Scale], for a test that expects no election.
+func RaftMultiplier() int { return int(Scale(time.Second) / time.Second) }
+
 // inVirtualTime reports whether the caller is in a synctest bubble, whose clock has no monotonic reading.
 func inVirtualTime() bool { return !strings.Contains(time.Now().String(), " m=") }
