@@ -142,6 +142,27 @@ func TestPurgeBesideOtherRemovals(t *testing.T) {
 	w.sound(t)
 }
 
+func TestPurgeRemovesKeptQuotas(t *testing.T) {
+	t.Parallel()
+	w := newDeletionWorld(t)
+	w.must(w.raise(Level6))
+	w.sweep(sweepMax)
+	for _, account := range []string{"ann", "anna"} {
+		w.must(CreateBucket{Name: "tenant", Account: account})
+		w.must(SetBucketQuota{Name: "tenant", Bytes: 1000})
+		w.must(DeleteBucket{Name: "tenant"})
+	}
+	w.must(SetBucketQuota{Name: "ann", Bytes: 1000})
+	w.must(DeleteAccount{ID: "ann"})
+	w.wait(2 * dayMillis)
+	w.sweep(sweepMax)
+	equal(t, "deleted", w.account("ann").IsDeleted(), true)
+	for account, want := range map[string]bool{"ann": false, "anna": true} {
+		equal(t, "a kept quota of "+account, slices.Contains(w.tablesWithAccount(account), tableKeptQuotas), want)
+	}
+	w.sound(t)
+}
+
 func TestPurgeBesideLifecycleRules(t *testing.T) {
 	t.Parallel()
 	w := newVersioned(t)
