@@ -139,7 +139,7 @@ var errorResponsesByKind = map[storage.Kind]errorResponse{
 
 // quotaResponse answers requests that would exceed the account's quota. The code is AccessDenied because restic
 // gives up at once after that code, but retries for minutes after others.
-var quotaResponse = errorResponse{403, "AccessDenied", "The quota of the account is used up: delete something, or ask the operator for more"}
+var quotaResponse = errorResponse{403, "AccessDenied", "The quota of the account or of the bucket is used up: delete something, or ask the operator for more"}
 
 // Keys in the Details map of a storage.Error.
 const (
