@@ -479,6 +479,10 @@ var PermissionCorrections = []PermissionCorrection{
 		Cells: `GetObject in public by (append|read,write) of a guest`, Allowed: true,
 		Reason: "0.2.0 denied a public object to other accounts, although anonymous clients could read it",
 	},
+	{
+		Cells: `((Put|Delete)BucketEncryption|DeleteBucketOwnershipControls) in scratch by write`, Allowed: true,
+		Reason: "a key with the scope write could not change these settings without the scope read, although the manual allowed it",
+	},
 }
 
 // IsPermissionCorrected reports whether [PermissionCorrections] explains that a cell is now allowed, or now denied.
