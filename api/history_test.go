@@ -31,7 +31,7 @@ func TestHistoryHasEveryWriteOfTheOperator(t *testing.T) {
 	}
 	account := "/accounts/" + o.account
 	for _, c := range []struct{ request, body, want string }{
-		{"POST " + account + "/apikeys", `{"name":"taken"}`, `account="` + o.account + `" api="hashbin" name="taken"`},
+		{"POST " + account + "/apikeys", `{"name":"taken"}`, `account="` + o.account + `" name="taken"`},
 		{"PATCH " + account, `{"disabled":true}`, "update account " + o.account + " disabled=true"},
 		{"POST /cluster/repair", "", "POST /api/admin/cluster/repair"},
 		{"PATCH /settings", `{"quota_bytes":5000000}`, ""}, // it has an event of its own

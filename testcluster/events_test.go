@@ -59,7 +59,8 @@ func TestClusterRemembers(t *testing.T) {
 		}
 
 		want := happened(t, c, through)
-		if len(want) < 6 || want[0] != "A backup was finished through "+names[through] || !strings.HasPrefix(want[1], "$12.50 deposited for ") {
+		if len(want) < 8 || want[0] != "A backup was finished through "+names[through] || !strings.Contains(want[1], "create key") ||
+			!strings.Contains(want[2], "create account") || !strings.HasPrefix(want[3], "$12.50 deposited for ") {
 			t.Fatalf("what happened: %q", want)
 		}
 		same := func(when string) {

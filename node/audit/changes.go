@@ -71,7 +71,7 @@ func (c command) describe() string {
 		if len(made.Scopes) > 0 {
 			text += field("scopes", new(strings.Join(made.Scopes, ",")))
 		}
-		return text + field("account", &made.Account) + field("api", &made.API) + field("name", &made.Name)
+		return text + field("account", &made.Account) + field("name", &made.Name)
 	case meta.Account:
 		return text + field("email", &made.Email)
 	}
