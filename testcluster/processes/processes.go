@@ -13,6 +13,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"runtime/debug"
 	"slices"
 	"strconv"
@@ -177,12 +178,17 @@ func (o Options) addr(tb testing.TB, i int) string {
 	return net.JoinHostPort(o.Host(i), strconv.Itoa(testenv.FreePorts(tb, 1)))
 }
 
+var crashLine = regexp.MustCompile(`(?m)^(panic|fatal error|SIG\w+|ringbin): `)
+
 // printLog prints the end of a node's log.
 func (p *Cluster) printLog(i int) {
 	const tail = 4000
 	b, err := os.ReadFile(p.procs[i].log)
 	if err != nil {
 		return // the node never started
+	}
+	if at := crashLine.FindIndex(b); at != nil && at[0] < len(b)-tail { // the node was restarted since
+		p.tb.Logf("node %d has failed:\n%s", i, b[at[0]:at[0]+tail])
 	}
 	p.tb.Logf("end of the log of node %d:\n%s", i, b[max(0, len(b)-tail):])
 }
