@@ -168,6 +168,19 @@ func deletesOnFullDisks(t *testing.T, bin string, n int, log string) {
 	stopProcesses(p)
 }
 
+// metadataWALHasSpace reports whether Pebble has preallocated the current WAL of a node's metadata, which it does
+// when it writes the second block.
+func metadataWALHasSpace(t *testing.T, dir string) bool {
+	t.Helper()
+	const blockBytes = 32 << 10
+	logs, err := filepath.Glob(filepath.Join(dir, "meta", "*", "*.log"))
+	if len(logs) == 0 {
+		t.Fatalf("no WAL in %s: %v", dir, err)
+	}
+	info, err := os.Stat(logs[len(logs)-1])
+	return err == nil && info.Size() >= 2*blockBytes
+}
+
 // readsWithoutBallast checks that a single node serves linearizable reads when its Raft log accepts no
 // entries, and that it accepts writes again once there is space.
 func readsWithoutBallast(t *testing.T, bin string) {
@@ -177,8 +190,15 @@ func readsWithoutBallast(t *testing.T, bin string) {
 	if _, err := p.PutUntil(t.Context(), 0, key, kept, 30); err != nil {
 		t.Fatal(err)
 	}
-	free := keepFull(t, disks)
 	grace := 100_000
+	// The Raft log must fill up first: without ballast, a failed write to a WAL ends the node.
+	for !metadataWALHasSpace(t, p.Dir(0)) {
+		grace++
+		if status := setGrace(t, p, grace); status != http.StatusOK {
+			t.Fatalf("a write before the disk is full: status %d", status)
+		}
+	}
+	free := keepFull(t, disks)
 	p.WaitFor("a full Raft log", func() bool {
 		for setGrace(t, p, grace+1) == http.StatusOK {
 			grace++
