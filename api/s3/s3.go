@@ -51,7 +51,7 @@ type call struct {
 	query       url.Values
 	bucket, key string    // "": none
 	ownHost     bool      // the host is BUCKET.DOMAIN, which serves only this bucket
-	prefix string // that a proxy has stripped from the signed path
+	prefix      string    // that a proxy has stripped from the signed path
 	op          operation // zero for forms and for requests without a signature
 	sign        *signature
 	caller      accounts.Caller // zero for requests without a signature
