@@ -63,7 +63,7 @@ type Bucket struct { //nolint:recvcheck // readers get copies, counters are chan
 	// what an earlier release accepted applies only to the buckets of its level.
 	Level Level `cbor:"28,keyasint,omitempty"`
 
-	// QuotaLimitsItems is set if the quota was set at Level6 or later. It then allows one item per KiB, as an account's does.
+	// QuotaLimitsItems is set if the quota was set on a bucket of Level6 or later. It then allows one item per KiB, as an account's does.
 	QuotaLimitsItems bool `cbor:"29,keyasint,omitempty"`
 	// ExtraItems is what long names, headers, tags and the parts of unfinished uploads have added since Level6.
 	ExtraItems int64 `cbor:"30,keyasint,omitempty"`

@@ -22,7 +22,7 @@ func (t *tx) setBucketQuota(h Header, c SetBucketQuota) Bucket {
 	operator := h.Actor == (Actor{})
 	refuseIf(b.QuotaByOperator && !operator, storage.KindConflict, CodeOperatorQuota)
 	b.QuotaBytes, b.QuotaByOperator = c.Bytes, operator && c.Bytes != 0
-	b.QuotaLimitsItems = c.Bytes != 0 && t.level() >= Level6
+	b.QuotaLimitsItems = c.Bytes != 0 && b.Level >= Level6
 	t.putBucket(b)
 	return b
 }

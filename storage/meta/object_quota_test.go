@@ -193,8 +193,14 @@ func TestNewBucketQuotasLimitItems(t *testing.T) {
 	t.Parallel()
 	w := newQuotaWorld(t)
 	w.must(w.raise(Level6))
+	w.must(SetBucketQuota{Name: "one", Bytes: 1 << 10})
 	w.must(w.object("a", 0))
-	w.must(w.object("b", 0)) // the quota is from level 5
+	w.must(w.object("b", 0)) // the bucket is from level 5
+	w.must(DeleteObjects{Bucket: "one", Objects: []ObjectDeletion{{Key: "a"}, {Key: "b"}}})
+	owner := mustBe[Bucket](w, DeleteBucket{Name: "one"}).Account
+	w.must(CreateBucket{Name: "one", Account: owner})
+	w.must(w.object("a", 0))
+	w.must(w.object("b", 0)) // the kept quota is from that bucket
 	tooMany := func(c Command) {
 		t.Helper()
 		equal(t, "reason", w.refused(Header{}, c, storage.KindFull, "insufficient_storage")["reason"], "bucket_quota_references")
