@@ -8,6 +8,10 @@ const (
 	BundleNamesMax = BundleBlobsMax * CIDBinaryMax // total size of the binary CIDs
 )
 
+// FetchBytesMax limits the content of the up to CopyStatusMax small blobs that a node fetches together. No client waits
+// for them, so such a bundle is larger than one of uploads.
+const FetchBytesMax = 4 << 20
+
 // VerifiedBlob is a blob in memory whose bytes were verified against its CID. Only the functions
 // below make one. The bytes must not change afterwards.
 type VerifiedBlob struct {

@@ -39,9 +39,10 @@ func ServeContent(w http.ResponseWriter, r *http.Request, c Content, modified ti
 	if isUnconditionalFullGet(r) {
 		return sendWhole(w, r, c, modified)
 	}
-	source := &source{content: c, size: c.Size()}
+	ranged := withNormalizedRange(r, c.Size())
+	source := &source{content: c, size: c.Size(), ranges: strings.TrimPrefix(ranged.Header.Get("Range"), "bytes=")}
 	response := &contentWriter{ResponseWriter: w, source: source}
-	http.ServeContent(response, withResolvedETags(withNormalizedRange(r, source.size), w.Header().Get("ETag")), "", modified, source)
+	http.ServeContent(response, withResolvedETags(ranged, w.Header().Get("ETag")), "", modified, source)
 	failed := source.close()
 	switch {
 	case response.err != nil:
@@ -261,8 +262,9 @@ type source struct {
 	mu      sync.Mutex
 	content Content
 	size    int64
-	at      int64 // position of the next Read
-	under   int64 // actual position of content; Read first seeks it to `at`
+	ranges  string // from the normalized Range header
+	at      int64  // position of the next Read
+	under   int64  // actual position of content; Read first seeks it to `at`
 	closed  bool
 	failed  error // the error of a read that failed
 }
@@ -279,8 +281,21 @@ func (s *source) Seek(offset int64, whence int) (int64, error) {
 	if offset < 0 {
 		return 0, errors.New("web: seek before the start")
 	}
-	s.at = offset
+	if s.at = offset; !s.closed {
+		storage.ExpectEnd(s.content, s.endOfRangeAt(offset))
+	}
 	return offset, nil
+}
+
+// endOfRangeAt returns the end of the requested range that begins at an offset, or else the size.
+func (s *source) endOfRangeAt(offset int64) int64 {
+	for spec := range strings.SplitSeq(s.ranges, ",") {
+		if last, found := strings.CutPrefix(spec, strconv.FormatInt(offset, 10)+"-"); found && last != "" {
+			_, to := parseRangeBound(last)
+			return min(to, s.size-1) + 1
+		}
+	}
+	return s.size
 }
 
 func (s *source) Read(p []byte) (int, error) {

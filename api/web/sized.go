@@ -3,6 +3,8 @@ package web
 import (
 	"errors"
 	"io"
+
+	"ringbin/storage"
 )
 
 // Unsized is the [Content] interface without the methods Size and Next. [WithSize] adds them.
@@ -26,6 +28,9 @@ const copySize = 128 << 10
 
 // Size implements Content.
 func (c *sized) Size() int64 { return c.size }
+
+// ExpectEnd implements [storage.RangeReader].
+func (c *sized) ExpectEnd(offset int64) { storage.ExpectEnd(c.Unsized, offset) }
 
 // Next implements Content.
 func (c *sized) Next() ([]byte, error) {

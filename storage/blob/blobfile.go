@@ -146,19 +146,25 @@ func (b *blobFiles) unregister(cid storage.CID) {
 // readChunks reads chunks from a blob's open table, as [layout.readChunks] does. If the bool is false, it
 // read nothing, and the caller must read chunk i through Pebble.
 func (b *blobFiles) readChunks(cid storage.CID, i, end int64, buf []byte) ([]byte, bool) {
+	chunks := b.read(cid, func(f io.ReaderAt) ([]byte, error) { return b.lay.readChunks(f, cid, i, end, buf) })
+	return chunks, len(chunks) > 0
+}
+
+// read calls `from` with a blob's table, and returns its bytes. It returns nil if the table is not open.
+func (b *blobFiles) read(cid storage.CID, from func(io.ReaderAt) ([]byte, error)) []byte {
 	b.mu.Lock()
 	f := b.open[cid]
 	b.mu.Unlock()
 	if f == nil {
-		return nil, false
+		return nil
 	}
 	f.mu.RLock()
 	defer f.mu.RUnlock()
 	if f.closed {
-		return nil, false
+		return nil
 	}
-	chunks, _ := b.lay.readChunks(f.File, cid, i, end, buf) // Pebble classifies the error
-	return chunks, len(chunks) > 0
+	content, _ := from(f.File) // Pebble classifies the error
+	return content
 }
 
 // readChunks reads chunks from a blob's table into buf, starting with chunk i. The table may be in
@@ -174,7 +180,7 @@ func (l layout) readChunks(f io.ReaderAt, cid storage.CID, i, end int64, buf []b
 		// The next chunk overwrites this chunk's checksum in buf, so that the content is contiguous.
 		framed := buf[filled : filled+size+checksumBytes]
 		key := l.chunkKey(cid, uint32(at/l.chunk))
-		_, err := f.ReadAt(framed, l.blockOffset(at/l.chunk)+int64(len(appendRowHead(nil, key, size))))
+		_, err := f.ReadAt(framed, l.contentOffset(cid, at/l.chunk))
 		if err == nil {
 			_, err = verifyAndStripChecksum(key, framed)
 		}
@@ -187,6 +193,12 @@ func (l layout) readChunks(f io.ReaderAt, cid storage.CID, i, end int64, buf []b
 		filled += size
 	}
 	return buf[:filled], nil //nolint:nilerr // the next call begins at the chunk that failed, and returns its error
+}
+
+// contentOffset returns where the bytes of chunk i begin in a blob's table.
+func (l layout) contentOffset(cid storage.CID, i int64) int64 {
+	size := min(l.chunk, cid.Size()-i*l.chunk)
+	return l.blockOffset(i) + int64(len(appendRowHead(nil, l.chunkKey(cid, uint32(i)), int(size))))
 }
 
 // blockOffset returns where the block of chunk i begins in a blob's table.

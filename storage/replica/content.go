@@ -33,6 +33,18 @@ func (r *Replicator) Open(ctx context.Context, cid storage.CID, offset, length i
 	return c, nil
 }
 
+// ReadUnchecked returns a small range of content as this node's own replica or data shard has it, or else nil. The
+// caller must authenticate the bytes (invariant I2), and use Open if that fails, which finds and repairs the damage.
+func (r *Replicator) ReadUnchecked(ctx context.Context, cid storage.CID, offset, length int64) []byte {
+	if form, err := r.formOf(cid); err == nil && form.Scheme.IsCoded() {
+		size := form.Shards[0].Size()
+		cid, offset = form.Shards[offset/size], offset%size
+	}
+	ctx, cancel := context.WithTimeout(ctx, othersAfter)
+	defer cancel()
+	return r.o.Owner.store.ReadUnchecked(ctx, cid, offset, length)
+}
+
 // probeLaterShards reads one byte from each shard that begins within a range. The first bytes of lost content are readable
 // if their shard has survived, and a response that began with them would break off. Being listed as lost is not enough to
 // refuse the read, because shards come back, and the range may need only those that are left.

@@ -1,6 +1,7 @@
 package encryption
 
 import (
+	"bytes"
 	"cmp"
 	"errors"
 	"io"
@@ -56,6 +57,7 @@ type Reader struct {
 	size       int64
 
 	offset int64
+	wanted int64 // see ExpectEnd
 	buffer []byte
 	rest   []byte // decrypted bytes from offset on
 
@@ -63,7 +65,24 @@ type Reader struct {
 	source *strictReader
 	in     span
 	chunk  int64
+	end    int64 // of the stream in the plaintext: the end of a package
+
+	unchecked bool // the stream is from an uncheckedSource
+	distrusts bool // such a stream has failed
 }
+
+// uncheckedSource is ciphertext that can skip its own checksums. Their chunks are larger than packages and not aligned with
+// them, so they would cost up to eight times the bytes of a package, which has a stronger check anyway.
+type uncheckedSource interface {
+	// ReadUnchecked returns a range of one blob, or nil.
+	ReadUnchecked(offset, length int64) []byte
+}
+
+// uncheckedPackagesMax is the size of the largest range that is read from an uncheckedSource.
+const uncheckedPackagesMax = 2
+
+// ExpectEnd implements [storage.RangeReader].
+func (r *Reader) ExpectEnd(offset int64) { r.wanted = offset }
 
 // NewReader returns a reader of the concatenated blobs in `ciphertext`. The caller closes both.
 func (k *DataKey) NewReader(ciphertext io.ReadSeeker, blobs []Blob) *Reader {
@@ -151,7 +170,7 @@ func (r *Reader) fill() error {
 	if r.offset >= r.size {
 		return io.EOF
 	}
-	if r.stream == nil || r.offset == r.in.end {
+	if r.stream == nil || r.offset == r.end {
 		if err := r.openBlob(); err != nil {
 			return err
 		}
@@ -160,14 +179,17 @@ func (r *Reader) fill() error {
 		r.buffer = make([]byte, min(r.size, meta.PackageBytes)+1)
 	}
 	skipped := (r.offset - r.in.begin) % meta.PackageBytes
-	left := r.in.end - r.offset + skipped
-	room := r.chunk
-	if left <= room {
+	left := r.end - r.offset + skipped
+	room := min(left, r.chunk)
+	if left == room && r.end == r.in.end {
 		room = left + 1 // reading past the end makes the library check that the last package is marked as such
 	}
 	n, err := storage.ReadUntilFull(r.stream, r.buffer[:room])
 	if int64(n) != min(left, r.chunk) || err != nil && err != io.EOF { //nolint:errorlint // the library does not wrap it
-		r.stream = nil
+		if r.stream = nil; r.unchecked {
+			r.distrusts = true
+			return r.fill()
+		}
 		return cmp.Or(r.source.failed, damagedError(storage.WithoutEOF(err)))
 	}
 	r.rest, r.chunk = r.buffer[skipped:n], max(int64(len(r.buffer))-1, meta.PackageBytes)
@@ -178,12 +200,27 @@ func (r *Reader) fill() error {
 func (r *Reader) openBlob() error {
 	at, _ := slices.BinarySearchFunc(r.spans, r.offset+1, func(s span, end int64) int { return cmp.Compare(s.end, end) })
 	r.in, r.stream, r.chunk = r.spans[at], nil, meta.PackageBytes
-	first := (r.offset - r.in.begin) / meta.PackageBytes
-	skipped := first * (meta.PackageBytes + meta.PackageOverhead)
-	if _, err := r.ciphertext.Seek(r.in.stored+skipped, io.SeekStart); err != nil {
-		return storage.E("encryption.openBlob", storage.KindInternal, err)
+	end := r.in.end
+	if r.wanted > r.offset {
+		end = min(end, r.wanted)
 	}
-	r.source = &strictReader{r: io.LimitReader(r.ciphertext, r.in.Size-skipped), size: r.in.Size - skipped}
+	const storedBytes = meta.PackageBytes + meta.PackageOverhead
+	first, after := (r.offset-r.in.begin)/meta.PackageBytes, (end-1-r.in.begin)/meta.PackageBytes+1
+	r.end = min(r.in.end, r.in.begin+after*meta.PackageBytes)
+	offset, length := r.in.stored+first*storedBytes, min(r.in.Size, after*storedBytes)-first*storedBytes
+	var packages []byte
+	if source, ok := r.ciphertext.(uncheckedSource); ok && after-first <= uncheckedPackagesMax && length < r.in.Size && !r.distrusts {
+		packages = source.ReadUnchecked(offset, length)
+	}
+	if r.unchecked = packages != nil; r.unchecked {
+		r.source = &strictReader{r: bytes.NewReader(packages), size: length}
+	} else {
+		if _, err := r.ciphertext.Seek(offset, io.SeekStart); err != nil {
+			return storage.E("encryption.openBlob", storage.KindInternal, err)
+		}
+		storage.ExpectEnd(r.ciphertext, offset+length)
+		r.source = &strictReader{r: io.LimitReader(r.ciphertext, length), size: length}
+	}
 	r.stream = must(sio.DecryptReader(r.source, r.key.config(r.in.Part, first)))
 	return nil
 }

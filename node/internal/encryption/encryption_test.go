@@ -80,6 +80,7 @@ func TestRanges(t *testing.T) {
 		for _, from := range edges {
 			for _, length := range []int{1, 2, pkg + 1} {
 				want := plain[from:min(from+length, len(plain))]
+				r.ExpectEnd(int64(from + length%4)) // too early for the longest
 				_, seekErr := r.Seek(int64(from), io.SeekStart)
 				if got, err := io.ReadAll(io.LimitReader(r, int64(length))); errors.Join(seekErr, err) != nil || !bytes.Equal(got, want) {
 					t.Fatalf("size %d, %d bytes at %d: got %d, %v, %v", size, length, from, len(got), seekErr, err)
@@ -209,5 +210,37 @@ func TestStoredFormat(t *testing.T) {
 	}
 	if _, _, err := OpenMasterKey(sealer, meta.MasterKey{Number: 1, Sealed: decode(sealedMaster)}); err == nil {
 		t.Error("a master key opens under another number")
+	}
+}
+
+// rawCiphertext has a second copy for unchecked reads.
+type rawCiphertext struct {
+	*bytes.Reader
+
+	unchecked []byte
+}
+
+func (c rawCiphertext) ReadUnchecked(offset, length int64) []byte {
+	return c.unchecked[offset:][:length]
+}
+
+// TestUncheckedRangeIsAuthenticated (invariant I2) damages the copy that a small range reads first.
+func TestUncheckedRangeIsAuthenticated(t *testing.T) {
+	t.Parallel()
+	k, plain := NewDataKey(), randomBytes(5*pkg)
+	good := encrypt(t, k, 1, plain)
+	for _, damagedAt := range []int{0, storedPkg + 100, 2*storedPkg + 100} {
+		source := rawCiphertext{bytes.NewReader(good), slices.Clone(good)}
+		source.unchecked[damagedAt] ^= 1
+		const from, end = 2*pkg - 10, 2*pkg + 200
+		r := k.NewReader(source, []Blob{{1, int64(len(good))}})
+		r.ExpectEnd(end)
+		_, seekErr := r.Seek(from, io.SeekStart)
+		if got, err := io.ReadAll(io.LimitReader(r, end-from)); errors.Join(seekErr, err) != nil || !bytes.Equal(got, plain[from:end]) {
+			t.Errorf("damage at %d: %d bytes, %v, %v", damagedAt, len(got), seekErr, err)
+		}
+		if read := len(good) - source.Len(); read != min(damagedAt, 1)*3*storedPkg {
+			t.Errorf("damage at %d: the checked copy was read up to %d", damagedAt, read)
+		}
 	}
 }

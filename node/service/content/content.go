@@ -13,6 +13,7 @@ import (
 	"ringbin/node/service/state"
 	"ringbin/storage"
 	"ringbin/storage/meta"
+	"ringbin/storage/replica"
 )
 
 // Durations for serving content: the longest max-age for HTTP caches, and the clock tolerance for expiry.
@@ -32,12 +33,15 @@ type Content struct {
 	MaxAge      time.Duration
 
 	ctx    context.Context // methods of io.ReadSeeker take no context
-	open   func(ctx context.Context, part storage.CID, offset int64) (storage.PieceReader, error)
+	open   func(ctx context.Context, part storage.CID, offset, length int64) (storage.PieceReader, error)
 	parts  []storage.CID // read one after the other
 	size   int64
 	offset int64
 	reader storage.PieceReader // of one part; nil before the first Read, and after a Seek to another offset
-	end    int64               // offset at which that part ends
+	end    int64               // offset at which that reader ends
+	wanted int64               // see ExpectEnd
+
+	replicas *replica.Replicator
 
 	inUse   *blobsInUse
 	release func() // removes the parts from inUse; nil before the first Read, and after Close
@@ -84,18 +88,18 @@ func (s *Service) Open(ctx context.Context, cid storage.CID, mediaType string) *
 
 // OpenParts is like [Service.Open], but reads several parts one after the other as one content.
 func (s *Service) OpenParts(ctx context.Context, parts []storage.CID, mediaType string) *Content {
-	c := &Content{ContentType: mediaType, ctx: ctx, open: s.openPart, parts: parts, inUse: &s.inUse}
+	c := &Content{ContentType: mediaType, ctx: ctx, open: s.openPart, parts: parts, inUse: &s.inUse, replicas: s.replicas}
 	for _, cid := range parts {
 		c.size += cid.Size()
 	}
 	return c
 }
 
-func (s *Service) openPart(ctx context.Context, part storage.CID, offset int64) (storage.PieceReader, error) {
+func (s *Service) openPart(ctx context.Context, part storage.CID, offset, length int64) (storage.PieceReader, error) {
 	if part.Inline() {
-		return &inlineReader{part.Content()[offset:]}, nil
+		return &inlineReader{part.Content()[offset : offset+length]}, nil
 	}
-	return s.replicas.Open(ctx, part, offset, -1)
+	return s.replicas.Open(ctx, part, offset, length)
 }
 
 // inlineReader reads content so small that it is embedded in its CID instead of being stored as a blob.
@@ -252,21 +256,41 @@ func (c *Content) openPart() error {
 	if err := c.closePart(); err != nil {
 		return err
 	}
-	begin, at := int64(0), 0
-	for c.offset >= begin+c.parts[at].Size() {
-		begin += c.parts[at].Size()
-		at++
+	part, begin := c.partAt(c.offset)
+	end := begin + part.Size()
+	if c.wanted > c.offset {
+		end = min(end, c.wanted)
 	}
 	if c.release == nil {
 		c.release = c.inUse.add(c.parts...)
 	}
-	r, err := c.open(c.ctx, c.parts[at], c.offset-begin)
+	r, err := c.open(c.ctx, part, c.offset-begin, end-c.offset)
 	if err != nil {
 		_ = c.Close() // callers need not close content that they could not open
 		return err
 	}
-	c.reader, c.end = r, begin+c.parts[at].Size()
+	c.reader, c.end = r, end
 	return nil
+}
+
+// partAt returns the part that contains an offset below the size, and where it begins.
+func (c *Content) partAt(offset int64) (part storage.CID, begin int64) {
+	for _, part = range c.parts {
+		if offset < begin+part.Size() {
+			break
+		}
+		begin += part.Size()
+	}
+	return part, begin
+}
+
+// ExpectEnd implements [storage.RangeReader].
+func (c *Content) ExpectEnd(offset int64) { c.wanted = offset }
+
+// ReadUnchecked returns a range within one part without verifying it, or nil; see [replica.Replicator.ReadUnchecked].
+func (c *Content) ReadUnchecked(offset, length int64) []byte {
+	part, begin := c.partAt(offset)
+	return c.replicas.ReadUnchecked(c.ctx, part, offset-begin, length)
 }
 
 // Prepare opens a stored copy of the content before the response begins. If no copy can be

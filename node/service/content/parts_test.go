@@ -40,9 +40,9 @@ func TestParts(t *testing.T) {
 			parts, whole, contents[cid] = append(parts, cid), append(whole, b...), b
 		}
 		got := (&Service{}).OpenParts(t.Context(), parts, "")
-		got.open = func(_ context.Context, part storage.CID, offset int64) (storage.PieceReader, error) {
+		got.open = func(_ context.Context, part storage.CID, offset, length int64) (storage.PieceReader, error) {
 			open++
-			return &memory{inlineReader{contents[part][offset:]}, &open}, nil
+			return &memory{inlineReader{contents[part][offset : offset+length]}, &open}, nil
 		}
 		want := bytes.NewReader(whole)
 		for range 20 {
@@ -51,6 +51,7 @@ func TestParts(t *testing.T) {
 			if wantAt, wantErr := want.Seek(offset, whence); at != wantAt || (err == nil) != (wantErr == nil) {
 				t.Fatalf("seek to %d, %v; want %d, %v", at, err, wantAt, wantErr)
 			}
+			got.ExpectEnd(int64(random.IntN(len(whole) + 10))) // often wrong
 			if err := got.Prepare(); err != nil {
 				t.Fatal(err)
 			}

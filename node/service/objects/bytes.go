@@ -148,6 +148,7 @@ func (s *Service) openRange(ctx context.Context, o readable, offset, length int6
 	if _, err := bytes.Seek(offset, io.SeekStart); err != nil {
 		return nil, errors.Join(err, bytes.Close())
 	}
+	storage.ExpectEnd(bytes, offset+length)
 	return struct {
 		io.Reader
 		io.Closer
