@@ -18,6 +18,10 @@ const (
 	sweepLimit   = 500             // expired records that one command removes
 	condemnBatch = 200             // CIDs that one command marks for erasure
 	dropBatch    = 500             // records of erased content that one command deletes
+
+	// Pages in which no object has expired may take 1/searchPauseFactor of the time, averaged over searchCreditMax.
+	searchPauseFactor = 200
+	searchCreditMax   = 24 * time.Hour
 )
 
 // janitor runs on the leader and removes what has expired or was deleted. Users decide how much of that there is, so
@@ -30,9 +34,10 @@ type janitor struct {
 	state *state.State
 	clock *clusterClock
 
-	checked time.Time // when it last checked for work
-	reports time.Time // when it last searched the abuse reports
-	expiry  meta.ExpirySearch
+	checked         time.Time // when it last checked for work
+	reports         time.Time // when it last searched the abuse reports
+	expiry          meta.ExpirySearch
+	searchPaidUntil time.Time // the search for expired objects pauses while this is in the future
 }
 
 func newJanitor(view *localView, raft *cluster.Raft, st *state.State, clock *clusterClock) *janitor {
@@ -82,11 +87,16 @@ func (j *janitor) sweepExpired(ctx context.Context) (more bool, err error) {
 // expireObjects searches one page of a bucket, and deletes what its lifecycle rules have expired.
 func (j *janitor) expireObjects(ctx context.Context) (more bool, err error) {
 	began := time.Now()
+	if began.Before(j.searchPaidUntil) {
+		return false, nil
+	}
 	c, due, err := j.fsm.ExpiredObjects(&j.expiry, j.clock.estimateTimes().Settled)
 	if err != nil || !due || storage.BugEnabled(storage.BugExpiredServed) {
 		return false, err
 	}
 	if c.IsEmpty() {
+		credit := min(began.Sub(j.searchPaidUntil), searchCreditMax)
+		j.searchPaidUntil = began.Add(searchPauseFactor*time.Since(began) - credit)
 		// Each change of a bucket's rules restarts its search. Resting limits that to half a core.
 		select {
 		case <-ctx.Done():

@@ -42,7 +42,7 @@ func TestLifecycle(t *testing.T) {
 			c := testcluster.Start(t, 3, testcluster.Options{Log: installed, Configure: func(i int, cfg *node.Config) {
 				cfg.RaftLog = kind
 				if i != member { // the member takes no snapshot of its own, which could hide a gap
-					cfg.Raft = cluster.Tuning{SnapshotThreshold: 10, SnapshotInterval: 100 * time.Millisecond, TrailingLogs: trailing}
+					cfg.Raft = cluster.Tuning{SnapshotThreshold: 10, SnapshotInterval: 100 * time.Millisecond, TrailingLogs: trailing, RetainedBytes: -1}
 				}
 			}})
 			_, key := c.Account(100_000)

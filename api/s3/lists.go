@@ -71,6 +71,7 @@ func (c *call) fetchObjectPage(after string) (limit int, page objects.Listing, e
 	}
 	page, err = c.s.Objects.List(c.r.Context(), c.caller, objects.List{
 		Bucket: c.bucket, Prefix: prefix, Delimiter: c.query.Get("delimiter"), After: after, Limit: limit, Brief: !c.listsMetadata(),
+		SkipsMax: meta.ExpiredSkipsMax,
 	})
 	return limit, page, err
 }

@@ -148,7 +148,7 @@ func (c *call) listVersions() error {
 	q := c.query
 	l := objects.VersionList{
 		Bucket: c.bucket, Prefix: q.Get("prefix"), Delimiter: q.Get("delimiter"),
-		AfterKey: q.Get("key-marker"), AfterVersion: q.Get("version-id-marker"), Limit: limit, Brief: !c.listsMetadata(),
+		AfterKey: q.Get("key-marker"), AfterVersion: q.Get("version-id-marker"), Limit: limit, Brief: !c.listsMetadata(), SkipsMax: meta.ExpiredSkipsMax,
 	}
 	if l.AfterVersion != "" && (l.AfterKey == "" || !meta.IsVersionID(l.AfterVersion)) {
 		return invalidArgumentError("version-id-marker", "requires the key-marker from the same response")

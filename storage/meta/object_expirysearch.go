@@ -1,7 +1,9 @@
 package meta
 
 import (
+	"bytes"
 	"maps"
+	"slices"
 
 	"ringbin/storage/table"
 )
@@ -127,6 +129,29 @@ func (p *expiryPage) addUploads() bool {
 	return p.isFull()
 }
 
+// scanSelected is like [table.ScanRange] for the bucket's rows of one table, from the key `from` on. It reads only the
+// names below the prefixes of the enabled rules that `applies` accepts.
+func (p *expiryPage) scanSelected(rows keyBuilder, from []byte, applies func(ExpiryRule) bool, each func(k, v []byte) bool) {
+	var prefixes []string
+	for _, r := range p.bucket.Rules {
+		if !r.Disabled && applies(r) {
+			prefixes = append(prefixes, r.Prefix)
+		}
+	}
+	slices.Sort(prefixes)
+	more := true
+	for _, prefix := range prefixes {
+		begin := []byte(slices.Clip(rows).raw([]byte(prefix)))
+		if end := table.PrefixEnd(begin); more && bytes.Compare(from, end) < 0 {
+			table.ScanRange(p.r, slices.MaxFunc([][]byte{from, begin}, bytes.Compare), end, func(k, v []byte) bool {
+				more = each(k, v)
+				return more
+			})
+			from = end
+		}
+	}
+}
+
 // addObjects adds expired objects, and reports whether the page ended before the last object.
 func (s *bucketScan) addObjects(p *expiryPage) (more bool) {
 	names := bucketObjectsPrefix(p.bucket.Number)
@@ -134,7 +159,7 @@ func (s *bucketScan) addObjects(p *expiryPage) (more bool) {
 	if s.after != "" {
 		from = table.PrefixEnd(p.bucket.objectKey(s.after))
 	}
-	table.ScanRange(p.r, from, table.PrefixEnd(names), func(k, v []byte) bool {
+	p.scanSelected(names, from, func(r ExpiryRule) bool { return r.Days+r.Date > 0 }, func(k, v []byte) bool {
 		if more = p.isFull(); more {
 			return false
 		}
@@ -155,7 +180,8 @@ func (s *bucketScan) addObjects(p *expiryPage) (more bool) {
 func (s *bucketScan) addVersions(p *expiryPage) (more bool) {
 	var located *Object // the last row whose place is known
 	var position versionPosition
-	table.ScanRange(p.r, []byte(s.old+"\x00"), table.PrefixEnd(noncurrentVersionsPrefix(p.bucket.Number)), func(k, v []byte) bool {
+	applies := func(r ExpiryRule) bool { return r.OldDays+r.OldKept+r.Days > 0 || r.Markers } // Days also removes markers
+	p.scanSelected(noncurrentVersionsPrefix(p.bucket.Number), []byte(s.old+"\x00"), applies, func(k, v []byte) bool {
 		if more = p.isFull(); more {
 			return false
 		}

@@ -14,6 +14,7 @@ type ObjectList struct {
 	After          string // begin after this name or common prefix
 	Limit          int    // number of names and common prefixes together
 	Now            int64  // in Unix milliseconds; objects that have expired by then are left out
+	SkipsMax       int    // the page may end after so many of those; 0: no limit. See [ExpiredSkipsMax]
 	Detail         ListDetail
 	Budget         Budget
 }
@@ -24,7 +25,7 @@ type ObjectPage struct {
 	Objects  []Object
 	Prefixes []string
 	More     bool
-	Last     string // the last name or common prefix of the page
+	Last     string // After of the next page
 }
 
 // Objects returns one page of a bucket's object listing. Names that l.Delimiter groups into one common prefix are
@@ -48,8 +49,9 @@ func (f *FSM) Objects(l ObjectList) (page ObjectPage, err error) {
 func (p *ObjectPage) fill(it *table.Iterator, l ObjectList, accept func(*Object) bool) {
 	rows := slices.Clip(bucketObjectsPrefix(p.Bucket.Number)) // so that appending makes a copy
 	from := rows.raw([]byte(l.Prefix))
-	if l.After != "" {
-		from = table.PrefixEnd(rows.str(l.After))
+	at := newListPosition(p.Bucket, l)
+	if at.after != "" {
+		from = table.PrefixEnd(rows.str(at.after))
 	}
 	for ok := it.SeekGE(from); ok && l.Limit > 0; {
 		name := string(it.Key()[len(rows) : len(it.Key())-1])
@@ -60,8 +62,12 @@ func (p *ObjectPage) fill(it *table.Iterator, l ObjectList, accept func(*Object)
 			o.Key = name
 		}
 		switch {
-		case folded != "" && folded <= l.After: // the page before has ended with this prefix, or within it
+		case at.hasListed(folded):
 		case p.Bucket.isObjectExpired(o, l.Now):
+			if marker, ends := at.skipExpired(name, folded); ends {
+				p.Last, p.More = marker, true
+				return
+			}
 			ok = it.Next()
 			continue
 		case len(p.Objects)+len(p.Prefixes) == l.Limit, folded == "" && !accept(&o), folded != "" && !l.Budget.accepts(len(folded)):

@@ -298,6 +298,7 @@ type VersionList struct {
 	Now            int64 // in Unix milliseconds; as in [ObjectList]
 	Detail         ListDetail
 	Budget         Budget
+	SkipsMax       int // as in [ObjectList]
 }
 
 // VersionPage is one page of a bucket's listing of object versions, sorted by object name and then newest first.
@@ -327,7 +328,8 @@ func (f *FSM) ObjectVersions(l VersionList) (page VersionPage, err error) {
 			return
 		}
 		page.Bucket = b
-		w := versionWalk{bucket: b}
+		w := versionWalk{bucket: b, at: newListPosition(b, ObjectList{Prefix: l.Prefix, Delimiter: l.Delimiter, After: l.AfterKey, SkipsMax: l.SkipsMax})}
+		l.AfterKey = w.at.after
 		for i, rows := range []keyBuilder{bucketObjectsPrefix(b.Number), noncurrentVersionsPrefix(b.Number)} {
 			of := rows.raw([]byte(l.Prefix))
 			w.its[i] = table.Iterate(r, of, table.PrefixEnd(of))
@@ -342,6 +344,7 @@ func (f *FSM) ObjectVersions(l VersionList) (page VersionPage, err error) {
 // versionWalk goes through the rows of tableObjects and tableVersions together.
 type versionWalk struct {
 	bucket Bucket
+	at     listPosition
 	its    [2]*table.Iterator
 	last   string // name of the last version
 }
@@ -412,11 +415,15 @@ func (p *VersionPage) fill(w *versionWalk, l VersionList, accept func(*Object) b
 			return
 		}
 		folded := commonPrefix(o.Key, ObjectList{Prefix: l.Prefix, Delimiter: l.Delimiter})
-		if folded != "" && folded <= l.AfterKey { // the page before has ended with this prefix
+		if w.at.hasListed(folded) {
 			w.skipPrefix(folded)
 			continue
 		}
 		if p.Bucket.Versioning == VersionsNever && p.Bucket.isObjectExpired(*o, l.Now) {
+			if marker, ends := w.at.skipExpired(o.Key, folded); ends {
+				p.LastKey, p.Last, p.More = marker, "", true
+				return
+			}
 			step()
 			continue
 		}

@@ -69,7 +69,7 @@ func (s *Service) List(ctx context.Context, c accounts.Caller, l List) (Listing,
 	page, err := readListing(ctx, s, op, c, access, func(budget meta.Budget) (meta.ObjectPage, meta.Bucket, error) {
 		page, err := s.state.Applied.Objects(meta.ObjectList{
 			Bucket: l.Bucket, Prefix: l.Prefix, Delimiter: l.Delimiter, After: l.After, Limit: min(l.Limit, listMax), Now: s.state.ClusterTime(),
-			Detail: listDetail(l.Brief), Budget: budget,
+			Detail: listDetail(l.Brief), Budget: budget, SkipsMax: l.SkipsMax,
 		})
 		return page, page.Bucket, err
 	})

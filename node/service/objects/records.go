@@ -87,6 +87,7 @@ type List struct {
 	After          string // begin after this name or common prefix
 	Limit          int    // names and common prefixes together, at most 1000
 	Brief          bool   // omit headers and tags; with them, a page can end before Limit
+	SkipsMax       int    // as in [meta.ObjectList], for callers that continue after an empty page
 }
 
 // Listing is one page of a bucket's objects, sorted bytewise by name.

@@ -16,6 +16,7 @@ type VersionList struct {
 	AfterVersion   string
 	Limit          int  // versions and common prefixes together, at most 1000
 	Brief          bool // as in [List]
+	SkipsMax       int  // as in [List]
 }
 
 // VersionListing is one page of object versions, sorted by object name and then from newest to oldest.
@@ -47,7 +48,7 @@ func (s *Service) Versions(ctx context.Context, c accounts.Caller, l VersionList
 	page, err := readListing(ctx, s, op, c, access, func(budget meta.Budget) (meta.VersionPage, meta.Bucket, error) {
 		page, err := s.state.Applied.ObjectVersions(meta.VersionList{
 			Bucket: l.Bucket, Prefix: l.Prefix, Delimiter: l.Delimiter, AfterKey: l.AfterKey, AfterVersion: l.AfterVersion,
-			Limit: min(l.Limit, listMax), Now: s.state.ClusterTime(), Detail: listDetail(l.Brief), Budget: budget,
+			Limit: min(l.Limit, listMax), Now: s.state.ClusterTime(), Detail: listDetail(l.Brief), Budget: budget, SkipsMax: l.SkipsMax,
 		})
 		return page, page.Bucket, err
 	})
