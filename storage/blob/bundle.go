@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"io"
 	"slices"
 
 	"ringbin/storage"
@@ -28,6 +29,23 @@ func (s *Store) PutAll(ctx context.Context, verified []storage.VerifiedBlob, m M
 		blobs[i] = bundledBlob{cid: v.CID(), content: v.Content()}
 	}
 	return s.putAll(ctx, blobs, m)
+}
+
+// IsSmall reports whether PutAll stores a blob together with others.
+func (s *Store) IsSmall(cid storage.CID) bool { return s.lay.sizeClass(cid.Size()) == classSmall }
+
+// ReadSmall returns a whole blob that the caller knows to be small. Its errors are those of [Store.Open].
+func (s *Store) ReadSmall(ctx context.Context, cid storage.CID) ([]byte, error) {
+	r, err := s.Open(ctx, cid, 0, -1)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = r.Close() }() // never fails
+	content := make([]byte, cid.Size())
+	if _, err := io.ReadFull(r, content); err != nil {
+		return nil, err
+	}
+	return content, nil
 }
 
 // bundledBlob is a blob whose content has been verified against its CID.

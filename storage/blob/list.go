@@ -1,7 +1,10 @@
 package blob
 
 import (
+	"bytes"
 	"context"
+	"crypto/sha512"
+	"encoding/binary"
 	"math"
 	"slices"
 
@@ -29,6 +32,9 @@ func (s *Store) ListOnDrive(id drive.ID, after *storage.CID, limit int) ([]stora
 }
 
 func (s *Store) listOnDrivesMatching(after *storage.CID, limit int, include func(place drive.ID) bool) ([]storage.BlobInfo, error) {
+	if after == nil && !include(inDatabase) {
+		after = s.lay.beforeLargeBlobs()
+	}
 	page, err := s.listPage(after, limit, func(l listed) bool { return !l.absent && include(l.place) })
 	if len(page) == 0 {
 		return nil, err
@@ -43,7 +49,7 @@ func (s *Store) listOnDrivesMatching(after *storage.CID, limit int, include func
 // forEachLargeBlobOnDrives calls `each` for every large blob whose place `include` accepts, until it returns an error.
 // Until the index is complete, `include` must reject inDatabase.
 func (s *Store) forEachLargeBlobOnDrives(ctx context.Context, include func(place drive.ID) bool, each func(listed) error) error {
-	for after := (*storage.CID)(nil); ; {
+	for after := s.lay.beforeLargeBlobs(); ; {
 		page, err := s.listPage(after, s.opts.pageSize, func(l listed) bool {
 			return !l.absent && s.lay.sizeClass(l.CID.Size()) == classLarge && include(l.place)
 		})
@@ -57,6 +63,13 @@ func (s *Store) forEachLargeBlobOnDrives(ctx context.Context, include func(place
 		}
 		after = &page[len(page)-1].CID
 	}
+}
+
+// beforeLargeBlobs returns a name that sorts after every small blob, and before every other.
+func (l layout) beforeLargeBlobs() *storage.CID {
+	key := append(binary.BigEndian.AppendUint64(nil, uint64(l.smallMax-1)), bytes.Repeat([]byte{0xff}, sha512.Size)...)
+	cid, _ := storage.CIDFromKey(key[len(key)-storage.CIDBinaryMax:]) // it has the length of a key
+	return &cid
 }
 
 // listPage is listInView with a view of its own.

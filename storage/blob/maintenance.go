@@ -11,6 +11,10 @@ const (
 	maintenanceRetry     = time.Minute
 	maintenanceBusyRetry = time.Second
 	separationRetry      = 10 * time.Minute // a drive may get room for a shard without any event
+
+	// From the second retry on, which has little left to move, the pause is at least this multiple of the last attempt.
+	maintenancePauseFactor = 20
+	maintenancePauseMax    = 6 * time.Hour
 )
 
 // scheduleMaintenance makes runMaintenance look for work. It does not block.
@@ -39,22 +43,30 @@ func (s *Store) runMaintenance(ctx context.Context, v view) {
 		}
 		unlock()
 	}
-	for ctx.Err() == nil {
+	for retried := false; ctx.Err() == nil; {
 		var retry <-chan time.Time
-		switch err := s.runDueMaintenance(ctx); {
+		var rest time.Duration
+		began := time.Now()
+		err := s.runDueMaintenance(ctx)
+		if retried {
+			rest = min(maintenancePauseFactor*time.Since(began), maintenancePauseMax)
+		}
+		switch {
 		case err == nil || ctx.Err() != nil:
 		case errors.Is(err, errBusy):
 			retry = time.After(maintenanceBusyRetry)
 		case errors.Is(err, errShardsShareDrives):
-			retry = time.After(separationRetry)
+			retry = time.After(max(separationRetry, rest))
 		default:
 			s.logger.Warn("indexing or moving blobs is not finished, and will be retried", "err", err)
-			retry = time.After(maintenanceRetry)
+			retry = time.After(max(maintenanceRetry, rest))
 		}
 		select {
 		case <-ctx.Done():
 		case <-s.maintenanceDue:
+			retried = false
 		case <-retry:
+			retried = true
 		}
 	}
 }

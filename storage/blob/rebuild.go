@@ -58,7 +58,7 @@ func (s *Store) openReplacedDatabase(numbers []int) error {
 	}
 	if len(numbers) > 0 {
 		o := s.opts
-		o.ReadOnly, o.CacheBytes = true, memTableBytesMin
+		o.ReadOnly, o.CacheBytes, o.ExtraBlockBytes = true, memTableBytesMin, 0
 		old := newStore(s.dir, o)
 		if err := old.open(numbers[0]); err != nil {
 			return err
@@ -85,6 +85,26 @@ func (s *Store) acquireReplacedStore() (old *Store, done func()) {
 // Rebuilding reports whether the files of a replaced database still exist. That includes a database
 // that could not be opened and was set aside.
 func (s *Store) Rebuilding() bool { return s.rebuilding.Load() }
+
+// SalvageSmall copies those of the small blobs that are intact in the database that is being replaced, with one fsync.
+// All get the newest of their marks, which can only delay an erasure.
+func (s *Store) SalvageSmall(ctx context.Context, cids []storage.CID) {
+	old, done := s.acquireReplacedStore()
+	if old == nil {
+		return
+	}
+	defer done()
+	var blobs []storage.VerifiedBlob
+	var newest Mark
+	for _, cid := range cids { // SalvageBlob reports the errors
+		info, _, err := old.Stat(cid)
+		content, _ := old.ReadSmall(ctx, cid)
+		if blob, mismatch := storage.VerifyBlob(cid, content); err == nil && mismatch == nil {
+			blobs, newest = append(blobs, blob), Mark{max(newest.Generation, info.Generation), max(newest.Time, info.Time)}
+		}
+	}
+	s.PutAll(ctx, blobs, newest)
+}
 
 // SalvageBlob copies a blob from the database that is being replaced, or else from a drive that is out of service. The
 // error is KindNotFound if there is no such copy, and KindCorrupt if the copy failed a check.
