@@ -27,11 +27,17 @@ const (
 // runReencryption re-encrypts the secrets that are encrypted with old keys, whenever this node is the
 // leader. It returns when ctx ends.
 func (kr *keyring) runReencryption(ctx context.Context, raft *cluster.Raft) {
+	var pace periodic.Pace
+	var finished uint64 // the last term in which all were re-encrypted
 	periodic.Repeat(ctx, resealEvery, raft.WatchLeadership, func(ctx context.Context) {
-		if !raft.IsLeader() {
+		began, term, rotating := time.Now(), raft.Term(), len(kr.trust.RetiredNumbers()) > 0
+		if !raft.IsLeader() || term == finished && !rotating && !pace.IsDue() {
 			return
 		}
-		if err := kr.reencryptAllSecrets(ctx); err != nil && ctx.Err() == nil {
+		if err := kr.reencryptAllSecrets(ctx); err == nil {
+			finished = term
+			pace.Rest(began)
+		} else if ctx.Err() == nil {
 			kr.logger.Warn("failed to re-encrypt stored secrets", "err", err)
 		}
 	})

@@ -129,12 +129,14 @@ type pass struct {
 }
 
 // awaitNext returns after the time `every`, or sooner if something has changed. A ring change alters the metadata every
-// second, so even then it waits as long as the last listing took.
+// second, so it does not shorten the pause that the last listing has earned.
 func (p *pass) awaitNext(ctx context.Context, every time.Duration) {
-	earliest, latest := time.Now().Add(p.listing), time.Now().Add(every)
+	earliest, rested, latest := time.Now().Add(p.listing), time.Now().Add(min(idleFactor*p.listing, every)), time.Now().Add(every)
 	for {
 		wait := time.Until(latest)
-		switch {
+		switch _, next := p.o.FSM.Ring(); {
+		case p.changed && next != nil:
+			wait = time.Until(rested)
 		case p.changed:
 			wait = time.Until(earliest)
 		case p.paused && p.pauseReason() == "":

@@ -28,3 +28,15 @@ func Repeat(ctx context.Context, every time.Duration, watch func() (ticks <-chan
 		}
 	}
 }
+
+// pauseFactor keeps a [Pace] at a thousandth of the time.
+const pauseFactor = 1000
+
+// Pace spaces routine work whose cost grows with the state, so that its share of the time does not. The zero value is due.
+type Pace struct{ next time.Time }
+
+// IsDue reports whether the pause after the last work has passed.
+func (p *Pace) IsDue() bool { return !time.Now().Before(p.next) }
+
+// Rest begins the pause after work that began at the given time.
+func (p *Pace) Rest(began time.Time) { p.next = time.Now().Add(pauseFactor * time.Since(began)) }
