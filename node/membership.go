@@ -212,7 +212,7 @@ func (ms *membership) runPeriodicTasks(ctx context.Context) {
 		case <-peersChanged:
 			// A member that came back may have copies that this node could not fetch before.
 			if st := ms.replicas.Status(); st.Missing > 0 || st.Corrupt > 0 || st.Lost > 0 {
-				ms.replicas.ScheduleReconcile()
+				ms.replicas.RetryUnrestored()
 			}
 		case <-timer.C:
 		}
@@ -356,7 +356,7 @@ func (ms *membership) upgradeDataFormat() {
 func (ms *membership) notifyRingChange() {
 	cur, next := ms.fsm.Ring()
 	if cur != nil && ms.reconciledRing.Swap(cur.Version) != cur.Version {
-		ms.replicas.ScheduleReconcile()
+		ms.replicas.OnNewRing(time.Duration(ms.fsm.Settings().DeletionGraceSeconds) * time.Second)
 	}
 	if next != nil && ms.notifiedNextRing.Swap(next.Version) != next.Version {
 		ms.replicas.OnRingChange()

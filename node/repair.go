@@ -55,7 +55,7 @@ func (n *Node) openStore(fs vfs.FS) (*blob.Store, error) {
 
 func (n *Node) tryOpenStore(fs vfs.FS, dir string) (*blob.Store, error) {
 	return blob.Open(dir, blob.Options{
-		FS: fs, OnDiskSlow: n.slow.Add, Logger: n.logger, CacheBytes: n.memory.blobCache, FreeFloorBytes: n.cfg.FreeFloorBytes,
+		FS: fs, OnDiskSlow: n.slow.Add, Logger: n.logger, CacheBytes: n.memory.blobCache, ExtraBlockBytes: n.memory.blobBlocks, FreeFloorBytes: n.cfg.FreeFloorBytes,
 		OnCorrupt: func(cid storage.CID, err error) {
 			n.logger.Error("a stored replica is corrupt", "blob", cid, "err", err)
 			if r := n.replicasNow.Load(); r != nil {
@@ -67,8 +67,7 @@ func (n *Node) tryOpenStore(fs vfs.FS, dir string) (*blob.Store, error) {
 		OnDriveChange: func() {
 			n.driveChanges.Notify()
 			if r := n.replicasNow.Load(); r != nil {
-				r.ScheduleReconcile()
-				r.OnRingChange() // a rebalance may be waiting for a drive
+				r.OnDriveChange()
 			}
 		},
 		OnFatal:   func(err error) { n.faults.recordFatal("the blob store failed", err) },

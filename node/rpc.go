@@ -43,6 +43,14 @@ func (s rpcServer) OpenBlob(ctx context.Context, cid storage.CID, offset, length
 	return storage.NewFramedReader(cid, offset, length, r), nil
 }
 
+func (s rpcServer) ReadSmallBlob(ctx context.Context, cid storage.CID) ([]byte, error) {
+	content, err := s.n.store.ReadSmall(ctx, cid)
+	if err != nil && ctx.Err() == nil {
+		s.n.replicas.OnReportedMissing(cid)
+	}
+	return content, err
+}
+
 func (s rpcServer) OpenRemnant(ctx context.Context, cid storage.CID, offset, length int64) (io.ReadCloser, error) {
 	r, err := s.n.store.OpenRemnant(ctx, cid, offset, length)
 	if err != nil {

@@ -54,6 +54,7 @@ func NewServer(b Backend, o ServerOptions) *Server {
 	mux.HandleFunc("PUT "+pathBlob+"{cid}", s.wrapHandler(s.blobs, s.putBlob))
 	mux.HandleFunc("POST "+pathBundle, s.wrapHandler(s.blobs, s.putBundle))
 	mux.HandleFunc("GET "+pathBlob+"{cid}", s.wrapHandler(s.blobs, s.getBlob))
+	mux.HandleFunc("POST "+pathFetch, s.wrapHandler(s.blobs, s.fetchBlobs))
 	mux.HandleFunc("POST "+pathConfirm+"{cid}", s.wrapHandler(s.controls, blobQueryHandler(b.ConfirmBlob)))
 	mux.HandleFunc("POST "+pathBlob+"{cid}", s.wrapHandler(s.controls, blobQueryHandler(b.StatBlob)))
 	mux.HandleFunc("POST "+pathStats, s.wrapHandler(s.controls, cborRPCHandler(statBytesMax, controlTimeout, s.statBlobs)))

@@ -72,6 +72,8 @@ type Backend interface {
 	ConfirmBlob(ctx context.Context, cid storage.CID) (storage.Receipt, bool, error)
 	// OpenBlob returns a range of a blob as a framed stream.
 	OpenBlob(ctx context.Context, cid storage.CID, offset, length int64) (io.ReadCloser, error)
+	// ReadSmallBlob returns the content of a good copy.
+	ReadSmallBlob(ctx context.Context, cid storage.CID) ([]byte, error)
 	StatBlob(ctx context.Context, cid storage.CID) (storage.BlobInfo, bool, error)
 	StatBlobs(ctx context.Context, cids []storage.CID) ([]storage.CopyStatus, error)
 	// Remnants returns every blob that the node has of each content, in any form and any state.
@@ -230,7 +232,7 @@ type Status struct {
 	// Early signs of trouble on this node, which the health check of the whole cluster uses.
 	BallastOut bool   `cbor:"57,keyasint,omitempty"` // it has deleted its ballast file (reserved space) to make room
 	DiskSlow   int64  `cbor:"58,keyasint,omitempty"` // slow operations of its disk in the last minute
-	LogEntries uint64 `cbor:"59,keyasint,omitempty"` // entries in its Raft log
+	LogEntries uint64 `cbor:"59,keyasint,omitempty"` // entries of its Raft log that are waiting for compaction
 	LogFailing bool   `cbor:"60,keyasint,omitempty"` // its log of API requests is incomplete
 	LogWrite   int64  `cbor:"61,keyasint,omitempty"` // microseconds of the second slowest recent write to its Raft log (older programs: the median); 0: not known
 
@@ -270,6 +272,15 @@ type Status struct {
 
 	SecretPlace SecretPlace   `cbor:"120,keyasint,omitempty"`
 	Secrets     SecretsStatus `cbor:"121,keyasint,omitzero"`
+
+	Snapshot SnapshotStatus `cbor:"130,keyasint,omitzero"`
+}
+
+// SnapshotStatus is the progress of the leader's snapshot that a node is installing, in bytes. It is zero if there is none.
+type SnapshotStatus struct {
+	Size     int64 `cbor:"1,keyasint,omitempty"`
+	Received int64 `cbor:"2,keyasint,omitempty"`
+	Loaded   int64 `cbor:"3,keyasint,omitempty"`
 }
 
 // SecretPlace says whether a node's data directory has the cluster secret.

@@ -25,7 +25,7 @@ const (
 // repair pass instead. It does not block.
 func (r *Replicator) OnCommit(cids []storage.CID) {
 	if cids == nil || !r.commits.add(cids) {
-		r.ScheduleReconcile()
+		notify(r.overflow)
 	}
 }
 
@@ -39,7 +39,7 @@ func (r *Replicator) checkNewlyCommittedBlobs(_ context.Context, batch []queued)
 		}
 	}
 	if len(missing) > 0 && !r.lacking.add(missing) {
-		r.ScheduleReconcile()
+		notify(r.overflow)
 	}
 }
 
@@ -59,11 +59,18 @@ func (r *Replicator) canSkipFetch(cid storage.CID) bool {
 	return true
 }
 
-// queueMissing queues for repair each blob in the batch that this node should store but does not have.
-func (r *Replicator) queueMissing(_ context.Context, batch []queued) {
+// fetchLacking fetches the small blobs in the batch that this node should store but does not have, and queues the other
+// ones for repair.
+func (r *Replicator) fetchLacking(ctx context.Context, batch []queued) {
+	var window []*missingCopy
 	for _, c := range batch {
-		if !r.canSkipFetch(c.cid) && !r.wants.add(c.cid) {
-			r.ScheduleReconcile()
+		if !r.canSkipFetch(c.cid) && r.isNeeded(c.cid) {
+			window = append(window, &missingCopy{cid: c.cid})
+		}
+	}
+	for _, l := range r.pullSmall(ctx, window, func(l *missingCopy) { r.clearLost(l.cid) }) {
+		if !r.wants.add(l.cid) {
+			r.recordFetchFailure(l.cid)
 		}
 	}
 }
@@ -76,11 +83,15 @@ func (r *Replicator) owns(cid storage.CID) bool {
 	return cur != nil && cur.Owns(id, cid) || next != nil && next.Owns(id, cid)
 }
 
-// recordFetchFailure counts a copy that could not be fetched as missing, and requests a full repair pass.
-// That pass starts after the retry backoff, not at once.
-func (r *Replicator) recordFetchFailure() {
+// recordFetchFailure counts a copy that could not be fetched as missing, and requests another attempt after the backoff.
+func (r *Replicator) recordFetchFailure(cid storage.CID) {
 	r.mu.Lock()
 	r.status.Missing++
 	r.mu.Unlock()
+	r.retryLater(cid)
+}
+
+func (r *Replicator) retryLater(cid storage.CID) {
+	r.unrestored.add(cid)
 	notify(r.again)
 }

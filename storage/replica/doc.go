@@ -23,6 +23,8 @@ type Peers interface {
 	PutBlobs(ctx context.Context, to storage.NodeID, blobs []storage.VerifiedBlob) ([]storage.PutReply, error)
 	// OpenBlob returns a range of a blob as a framed stream.
 	OpenBlob(ctx context.Context, to storage.NodeID, cid storage.CID, offset, length int64) (io.ReadCloser, error)
+	// FetchBlobs returns the unverified content of small blobs, in the order of cids, and nil for those that the node lacks.
+	FetchBlobs(ctx context.Context, from storage.NodeID, cids []storage.CID) ([][]byte, error)
 	StatBlob(ctx context.Context, to storage.NodeID, cid storage.CID) (storage.BlobInfo, bool, error)
 	// CheckBlob calls [Replicator.CheckBlob] on another node.
 	CheckBlob(ctx context.Context, to storage.NodeID, cid storage.CID) error

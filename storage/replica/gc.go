@@ -67,6 +67,14 @@ func notify(ch chan struct{}) {
 	}
 }
 
+// drain takes a pending signal, because the work that it asks for is about to begin.
+func drain(ch chan struct{}) {
+	select {
+	case <-ch:
+	default:
+	}
+}
+
 // OnCondemn must be called when this node has applied a command that marks the given blobs for erasure. It
 // queues them for RunGarbageCollection, which checks and erases the copies soon. If cids is nil or the queue is full,
 // Condemned schedules a garbage collection of all copies instead. It does not block.
@@ -92,7 +100,7 @@ func (r *Replicator) awaitErasures() {
 }
 
 // RunGarbageCollection garbage-collects the copies that this node no longer needs, until ctx ends. It checks all copies
-// soon after the start, after ScheduleCollect, and every ten minutes (see listingTime). In between, it checks only the blobs
+// soon after the start, after ScheduleCollect, and routinely (see routinePauseFactor). In between, it checks only the blobs
 // that were passed to [Replicator.OnCondemn].
 //
 // RunGarbageCollection must not run before this node has applied everything that was committed when it
@@ -104,32 +112,62 @@ func (r *Replicator) RunGarbageCollection(ctx context.Context) {
 	defer wg.Wait()
 	wg.Go(func() { r.collector.condemned.run(ctx, r.eraseCondemnedBlobs) })
 	wg.Go(func() { r.reclaimSpace(ctx) })
-	for next := time.Now().Add(min(collectFirst, every)); ; {
+	listing, ended := &r.collector.listing, time.Now()
+	for next := ended.Add(min(collectFirst, every)); ; {
 		select {
 		case <-ctx.Done():
 			return
 		case within := <-r.collector.soon:
-			next = time.Now().Add(min(time.Until(next), r.collector.listing.delayUntilNextPass(within)))
-			continue
+			next = earlier(next, time.Now().Add(listing.pause(pendingPauseFactor, within)))
 		case <-r.collector.kick:
+			next = earlier(next, ended.Add(listing.pause(urgentPauseFactor, 0)))
 		case <-time.After(time.Until(next)):
+			drain(r.collector.kick)
+			err := r.CollectGarbage(ctx)
+			ended = time.Now()
+			if next = ended.Add(r.collectionPause()); err != nil && ctx.Err() == nil {
+				r.o.Logger.Warn("garbage collection failed", "err", err)
+				next = ended.Add(listing.pause(pendingPauseFactor, every))
+			}
 		}
-		if err := r.CollectGarbage(ctx); err != nil && ctx.Err() == nil {
-			r.o.Logger.Warn("garbage collection failed", "err", err)
-		}
-		next = time.Now().Add(r.collector.listing.delayUntilNextPass(every))
 	}
 }
 
-// revisitIfReplaced makes the next collection look at a replaced blob in time, if the grace period is so short that the
-// regular one would keep both forms for much longer. It does not block.
-func (c *collector) revisitIfReplaced(s storage.Standing) {
-	if s.Replaced {
-		select {
-		case c.soon <- time.Duration(s.Grace) * time.Millisecond / 2:
-		default: // a request is pending
-		}
+// collectionPause returns the time between two routine collections.
+func (r *Replicator) collectionPause() time.Duration {
+	if r.o.CollectEvery != 0 {
+		return r.collector.listing.pause(pendingPauseFactor, r.o.CollectEvery)
 	}
+	return r.collector.listing.pause(routinePauseFactor, collectEvery)
+}
+
+func earlier(a, b time.Time) time.Time {
+	if b.Before(a) {
+		return b
+	}
+	return a
+}
+
+// revisitIfReplaced makes a collection look in time at a blob that another form or another owner has replaced. The
+// routine one could keep it for much longer than the grace period. It does not block.
+func (c *collector) revisitIfReplaced(s storage.Standing) {
+	if s.Replaced || s.Referenced && !s.Owned {
+		c.collectWithin(time.Duration(s.Grace) * time.Millisecond / 2)
+	}
+}
+
+func (c *collector) collectWithin(d time.Duration) {
+	select {
+	case c.soon <- d:
+	default: // a request is pending
+	}
+}
+
+// OnNewRing must be called when the current ring has a new version, with the deletion grace period. It schedules a
+// check of this node's copies, and the erasure of those that it has given up. It does not block.
+func (r *Replicator) OnNewRing(grace time.Duration) {
+	r.ScheduleReconcile()
+	r.collector.collectWithin(grace)
 }
 
 // eraseCondemnedBlobs handles a batch of CIDs that a Condemn command has marked for erasure. It erases
@@ -199,7 +237,9 @@ func (r *Replicator) garbageCollectPage(ctx context.Context, page []storage.Blob
 	for i := range page {
 		cids[i] = page[i].CID
 	}
+	began := time.Now()
 	standings, err := r.o.Standings(cids)
+	r.collector.listing.addSince(began)
 	if err != nil {
 		return err
 	}

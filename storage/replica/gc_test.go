@@ -329,7 +329,7 @@ func TestRebalanceAwaitsErasing(t *testing.T) {
 	c.setRings(ringOf(1, "n2", "n3", "n4"), ringOf(2, "n1", "n2", "n3"))
 	c.r.o.RingChanges = &oneRebalance{partition: cid.Partition()}
 	synced := make(chan error, 1)
-	go func() { synced <- c.r.rebalance(t.Context()) }()
+	go func() { synced <- c.r.rebalancer.rebalance(t.Context()) }()
 	for c.r.collector.running.TryAcquire(1) { // until somebody waits for the exclusive lock
 		c.r.collector.running.Release(1)
 		select {

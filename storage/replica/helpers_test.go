@@ -34,7 +34,7 @@ func content(seed uint64, n int) []byte {
 // fault describes how a node fails.
 type fault struct {
 	down bool // it can't be reached
-	old  bool // it runs a release that knows no remnants
+	old  bool // it runs a release that knows no remnants, and sends no bundles
 	full bool // it has no room
 
 	takes   int64         // bytes that it accepts of a put before it waits for gate
@@ -527,6 +527,24 @@ func (g *gatedBody) Read(p []byte) (int, error) {
 // OpenBlob implements Peers.
 func (c *testCluster) OpenBlob(ctx context.Context, from storage.NodeID, cid storage.CID, offset, length int64) (io.ReadCloser, error) {
 	return c.openOn(ctx, from, cid, offset, length, false)
+}
+
+// FetchBlobs implements Peers.
+func (c *testCluster) FetchBlobs(ctx context.Context, from storage.NodeID, cids []storage.CID) ([][]byte, error) {
+	n, f := c.called(from, func(n *testNode) { n.bundles = append(n.bundles, len(cids)) })
+	switch {
+	case f.down || f.old || f.breakAt > 0 || f.shortAt > 0:
+		return nil, errBroke
+	case f.stallOpen || f.stallAt > 0:
+		return nil, waitFor(ctx, nil)
+	}
+	contents := make([][]byte, len(cids))
+	for i := 0; i < len(cids) && !f.corrupt; i++ {
+		if contents[i], _ = n.store.ReadSmall(ctx, cids[i]); f.flipAt > 0 && contents[i] != nil {
+			contents[i][0] ^= 1
+		}
+	}
+	return contents, nil
 }
 
 // OpenRemnant implements Peers.

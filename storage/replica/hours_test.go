@@ -34,10 +34,10 @@ func TestHours(t *testing.T) {
 
 func TestPauseFollowsTheListingTime(t *testing.T) {
 	t.Parallel()
-	for took, want := range map[time.Duration]time.Duration{time.Second: reconcileEvery, time.Minute: 50 * time.Minute, time.Hour: listingPauseMax} {
+	for took, want := range map[time.Duration]time.Duration{time.Second / 10: reconcileEvery, time.Minute: 1000 * time.Minute, time.Hour: listingPauseMax} {
 		var l listingTime
-		if l.nanoseconds.Store(int64(took)); l.delayUntilNextPass(reconcileEvery) != want {
-			t.Errorf("after a listing of %s: %s, want %s", took, l.delayUntilNextPass(reconcileEvery), want)
+		if l.nanoseconds.Store(int64(took)); l.pause(routinePauseFactor, reconcileEvery) != want {
+			t.Errorf("after a listing of %s: %s, want %s", took, l.pause(routinePauseFactor, reconcileEvery), want)
 		}
 	}
 }

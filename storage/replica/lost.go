@@ -67,7 +67,7 @@ func (r *Replicator) setLost(p *pass, whole bool, st *Status) {
 // clearLost schedules a repair pass, which updates that list and its alarm.
 func (r *Replicator) clearLost(cid storage.CID) {
 	if r.isListedLost(cid) {
-		r.ScheduleReconcile()
+		r.RetryUnrestored()
 	}
 }
 

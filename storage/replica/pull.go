@@ -30,6 +30,7 @@ type pulls struct {
 	rate         *rate.Limiter // nil: no limit
 	blobs, bytes atomic.Int64
 	fetches      chan struct{}
+	bundle       chan struct{} // has an element while small blobs are being fetched
 
 	// The locks keep concurrent jobs, such as repair and a ring change, from fetching the same blob twice. The
 	// previous holder of a lock may have fetched the blob already.
@@ -43,7 +44,7 @@ type cidLocks struct {
 }
 
 func newPulls(bytesPerSecond int64) *pulls {
-	p := &pulls{fetches: make(chan struct{}, fetchesMax)}
+	p := &pulls{fetches: make(chan struct{}, fetchesMax), bundle: make(chan struct{}, 1)}
 	if bytesPerSecond > 0 {
 		p.rate = rate.NewLimiter(rate.Limit(bytesPerSecond), storage.PieceBytes)
 	}

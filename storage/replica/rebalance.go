@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -12,15 +13,8 @@ import (
 	"ringbin/storage"
 )
 
-// Limits and times of moving copies to the owners of a new ring.
-const (
-	// rebalanceMissingMax is the most missing CIDs that one scan of the cluster's blobs keeps in memory. The
-	// next scan finds the others.
-	rebalanceMissingMax = 1 << 18
-	// reportEvery is how often a node reports the partitions that it has finished fetching. So a restart
-	// repeats at most the work of one such interval.
-	reportEvery = time.Second
-)
+// reportEvery is how often a node reports the partitions that it has finished fetching.
+const reportEvery = time.Second
 
 // RingChanges is a Replicator's interface to the metadata during a ring change. It lists the
 // partitions that this node must fetch, and records which of them are complete.
@@ -75,223 +69,247 @@ func (l *rebalanceLeft) clear() {
 
 // RebalanceLeft returns how many copies are left to fetch for the ring change in progress, and their size.
 func (r *Replicator) RebalanceLeft() RingChangeBacklog {
-	left := RingChangeBacklog{Blobs: r.left.blobs.Load(), Bytes: r.left.bytes.Load()}
-	if fault := r.left.fault.Load(); fault != nil {
+	left := RingChangeBacklog{Blobs: r.rebalancer.left.blobs.Load(), Bytes: r.rebalancer.left.bytes.Load()}
+	if fault := r.rebalancer.left.fault.Load(); fault != nil {
 		left.Fault = *fault
 	}
 	return left
 }
 
 // OnRingChange schedules a check of which copies the rings assign to this node. It does not block.
-func (r *Replicator) OnRingChange() { notify(r.ringChanged) }
+func (r *Replicator) OnRingChange() { notify(r.rebalancer.changed) }
 
-// runRebalancer runs until ctx ends. During a ring change it fetches the blobs that the next ring assigns to this
-// node, partition by partition. It records each finished partition in the metadata, so after a restart the
-// node continues with the remaining ones.
-func (r *Replicator) runRebalancer(ctx context.Context) {
-	if r.o.RingChanges == nil {
+// rebalancer fetches the blobs that the next ring assigns to this node. It records each finished partition in the
+// metadata. After a restart, one scan finds what the other partitions still lack.
+type rebalancer struct {
+	r         *Replicator
+	memoryMax int // see backlog
+
+	changed      chan struct{}
+	driveChanges atomic.Uint64
+	left         rebalanceLeft
+
+	// Only the goroutine of run uses these fields.
+	scannedFor uint64 // version of the newest ring for which the drives were scanned
+	listing    listingTime
+	plan       *rebalancePlan // nil: the next attempt scans
+}
+
+// rebalancePlan is the result of one scan, less what has been fetched since.
+type rebalancePlan struct {
+	version, driveChanges uint64
+	scanned               [storage.Partitions]bool
+	lacking               [storage.Partitions]atomic.Int64
+	backlog               *backlog
+}
+
+func (b *rebalancer) run(ctx context.Context) {
+	if b.r.o.RingChanges == nil {
 		return
 	}
-	retry := retryFirst
-	for {
+	defer b.dropPlan()
+	for retry := retryFirst; ctx.Err() == nil; {
 		wait := reconcileEvery // OnRingChange ends this wait early
-		if err := r.rebalance(ctx); err != nil {
-			if ctx.Err() == nil {
-				r.o.Logger.Info("not all replicas for the new ring were fetched, trying again", "in", retry, "err", err)
-			}
-			wait, retry = retry, min(2*retry, retryMax)
-		} else {
+		began, fetched := time.Now(), b.r.pulls.blobs.Load()
+		if err := b.rebalance(ctx); err == nil || ctx.Err() != nil {
 			retry = retryFirst
+		} else {
+			wait, retry = retry, min(2*retry, retryMax)
+			if b.plan == nil {
+				wait = b.listing.pause(urgentPauseFactor, wait)
+			} else if b.left.blobs.Load() >= unrestoredMax && b.r.pulls.blobs.Load() == fetched {
+				wait = max(wait, urgentPauseFactor*time.Since(began))
+			}
+			b.r.o.Logger.Info("not all replicas for the new ring were fetched, trying again", "in", wait, "err", err)
 		}
-		timer := time.NewTimer(wait)
 		select {
 		case <-ctx.Done():
-			timer.Stop()
-			return
-		case <-timer.C:
-		case <-r.ringChanged:
-			timer.Stop()
+		case <-time.After(wait):
+		case <-b.changed:
 		}
 	}
 }
 
-// rebalance fetches the blobs that the next ring assigns to this node, and reports each partition that it has
-// finished. All nodes fetch partitions in the same order. move lists the cluster's blobs only after it has
-// read the ring, so the list includes every blob that was committed before that ring.
-func (r *Replicator) rebalance(ctx context.Context) (err error) {
-	defer func() { r.left.finishPass(err) }()
+func (b *rebalancer) dropPlan() {
+	if b.plan != nil {
+		b.plan.backlog.close()
+		b.plan = nil
+	}
+}
+
+// isOutdated reports whether the ring change has ended, or a drive may have lost copies that the plan counts on.
+func (b *rebalancer) isOutdated(plan *rebalancePlan) bool {
+	return !b.r.isRebalancing(plan.version) || plan.driveChanges != b.driveChanges.Load()
+}
+
+// rebalance makes one attempt to finish this node's part of the ring change.
+func (b *rebalancer) rebalance(ctx context.Context) (err error) {
+	defer func() { b.left.finishPass(err) }()
 	for {
-		version, partitions, err := r.o.RingChanges.PartitionsToFetch()
+		version, partitions, err := b.r.o.RingChanges.PartitionsToFetch()
 		if err != nil || len(partitions) == 0 {
+			b.dropPlan()
 			return err
 		}
-		if err := r.checkDrives(ctx, r.scannedFor.Swap(version) != version); err != nil {
+		scanDrives := b.scannedFor != version
+		b.scannedFor = version
+		if err := b.r.checkDrives(ctx, scanDrives); err != nil {
 			return err
 		}
-		r.awaitErasures() // so that copies found now are not erased before the report
-		_, next := r.o.Placement.Rings()
-		if next == nil || next.Version != version {
-			return errRingChanged
-		}
-		missing, err := r.findMissing(ctx, next, partitions)
-		if err != nil {
-			return err
-		}
-		if err := r.fetchMissing(ctx, version, missing); err != nil {
-			return err
-		}
-	}
-}
-
-// missingOf has the CIDs that are missing in one partition. It has none if the partition is
-// complete.
-type missingOf struct {
-	partition int
-	cids      []storage.CID
-}
-
-// findMissing returns for each partition the blobs that this node owns in the next ring and lacks, in the order of
-// partitions. If it lacks more than rebalanceMissingMax CIDs in all, it omits the last partitions.
-func (r *Replicator) findMissing(ctx context.Context, next *storage.Ring, partitions []int) ([]missingOf, error) {
-	r.left.clear()
-	s := &search{missing: make([]missingOf, len(partitions)), at: make(map[int]int, len(partitions))}
-	for i, p := range partitions {
-		s.missing[i].partition = p
-		s.at[p] = i
-	}
-	var after *storage.CID
-	for {
-		if ctx.Err() != nil {
-			return nil, context.Cause(ctx)
-		}
-		page, err := r.o.Catalogue(after, pageSize)
-		if err != nil {
-			return nil, err
-		}
-		for _, cid := range page {
-			if _, wanted := s.at[cid.Partition()]; !wanted || !next.Owns(r.o.Owner.id, cid) {
-				continue
-			}
-			info, held, err := r.o.Owner.store.Stat(cid)
-			if err != nil {
-				return nil, err
-			}
-			if !held || info.Corrupt {
-				r.left.add(cid, 1)
-				s.add(cid)
-			}
-		}
-		if len(page) < pageSize {
-			return s.missing, nil
-		}
-		after = &page[len(page)-1]
-	}
-}
-
-// search collects, by partition, the CIDs that this node lacks during one scan of the cluster's blobs.
-type search struct {
-	missing []missingOf
-	at      map[int]int // index in missing; past its end if the partition was omitted
-	count   int         // number of CIDs in missing
-}
-
-func (s *search) add(cid storage.CID) {
-	i := s.at[cid.Partition()]
-	if i >= len(s.missing) {
-		return // the partition was omitted
-	}
-	s.missing[i].cids = append(s.missing[i].cids, cid)
-	for s.count++; s.count > rebalanceMissingMax && len(s.missing) > 1; {
-		last := len(s.missing) - 1
-		s.count -= len(s.missing[last].cids)
-		s.missing = s.missing[:last]
-	}
-}
-
-// fetchMissing fetches the missing copies and reports complete partitions. Partitions without
-// missing copies are reported first, the others as soon as they are complete. If a fetch fails, its
-// partition waits for the next pass, and the others continue.
-func (r *Replicator) fetchMissing(ctx context.Context, version uint64, missing []missingOf) error {
-	complete := make(chan int, len(missing))
-	for _, m := range missing {
-		if len(m.cids) == 0 {
-			complete <- m.partition
-		}
-	}
-	fetched := make(chan error, 1)
-	go func() {
-		defer close(complete)
-		var g errgroup.Group
-		g.SetLimit(pullsMax)
-		for _, m := range missing {
-			if len(m.cids) == 0 {
-				continue
-			}
-			g.Go(func() error {
-				if err := r.fetchPartition(ctx, version, m.cids); err != nil {
-					return err
-				}
-				complete <- m.partition
-				return nil
-			})
-		}
-		fetched <- g.Wait()
-	}()
-	reportErr := r.reportSyncedPartitions(ctx, version, complete)
-	if err := <-fetched; err != nil {
-		return err
-	}
-	return reportErr
-}
-
-// fetchPartition fetches the copies that are missing in one partition. It skips lost blobs, for which
-// every owner reports that it has no good copy. Waiting for a lost blob would block the ring change
-// for ever. The alarm for lost blobs stays on. If a node with a copy returns later, the copy is
-// fetched from it.
-func (r *Replicator) fetchPartition(ctx context.Context, version uint64, cids []storage.CID) error {
-	var errs []error
-	for some := range slices.Chunk(cids, windowMax) {
-		window := make([]*missingCopy, len(some))
-		for i, cid := range some {
-			window[i] = &missingCopy{cid: cid}
-		}
-		if err := r.locateSources(ctx, window); err != nil {
-			return err
-		}
-		// The owners may have erased a blob because of a deletion that this node has not applied yet.
-		if r.o.CatchUp != nil && slices.ContainsFunc(window, (*missingCopy).isLost) {
-			if err := r.o.CatchUp(ctx); err != nil {
+		if b.plan == nil || b.isOutdated(b.plan) || slices.ContainsFunc(partitions, func(p int) bool { return !b.plan.scanned[p] }) {
+			if err := b.scan(ctx, version, partitions); err != nil {
+				b.dropPlan()
 				return err
 			}
 		}
-		for _, l := range window {
-			if !r.isRebalancing(version) {
-				return errRingChanged
-			}
-			if err := r.fetchUnlessLost(ctx, l); err != nil {
-				errs = append(errs, err)
-				continue
-			}
-			r.left.add(l.cid, -1)
-			r.left.fault.Store(nil)
+		if err := b.fetchAndReport(ctx, partitions); err != nil {
+			return err
 		}
 	}
-	return errors.Join(errs...)
 }
 
-// fetchUnlessLost fetches a missing copy. If no node has one, it reports the blob as lost, unless it was deleted.
+func (b *rebalancer) newBacklog() *backlog {
+	return &backlog{store: b.r.o.Owner.store, memoryMax: b.memoryMax}
+}
+
+// scan makes a plan with the blobs that this node owns in the next ring and lacks. It lists the cluster's blobs only after
+// it has read the ring, so the list includes every blob that was committed before that ring.
+func (b *rebalancer) scan(ctx context.Context, version uint64, partitions []int) error {
+	r := b.r
+	b.dropPlan()
+	b.left.clear()
+	b.listing.reset()
+	plan := &rebalancePlan{version: version, driveChanges: b.driveChanges.Load(), backlog: b.newBacklog()}
+	b.plan = plan
+	for _, p := range partitions {
+		plan.scanned[p] = true
+	}
+	r.awaitErasures() // so that copies found now are not erased before the report
+	_, next := r.o.Placement.Rings()
+	if next == nil || next.Version != version {
+		return errRingChanged
+	}
+	local := localCopies{store: r.o.Owner.store, timing: &b.listing}
+	return r.scanCatalogue(ctx, &b.listing, func(cid storage.CID) error {
+		if !plan.scanned[cid.Partition()] || !next.Owns(r.o.Owner.id, cid) {
+			return nil
+		}
+		info, held, err := local.find(cid)
+		if err != nil || held && !info.Corrupt {
+			return err
+		}
+		b.left.add(cid, 1)
+		plan.lacking[cid.Partition()].Add(1)
+		return plan.backlog.add(cid)
+	})
+}
+
+// fetchAndReport fetches the plan's backlog, and reports each of the partitions as soon as it is complete. If a fetch
+// fails, its partition waits for the next attempt, and the others continue.
+func (b *rebalancer) fetchAndReport(ctx context.Context, partitions []int) error {
+	a := &rebalanceAttempt{rebalancer: b, complete: make(chan int, storage.Partitions), failed: b.newBacklog()}
+	for _, p := range partitions {
+		if b.plan.lacking[p].Load() == 0 {
+			a.complete <- p
+		}
+	}
+	var reports errgroup.Group
+	reports.Go(func() error { return b.reportSyncedPartitions(ctx, a.complete) })
+	err := b.plan.backlog.forEachWindow(func(cids []storage.CID) error { return a.fetchWindow(ctx, cids) })
+	close(a.complete)
+	reportErr := reports.Wait()
+	b.plan.backlog.close()
+	if b.plan.backlog = a.failed; err != nil {
+		b.dropPlan() // the new backlog lacks the blobs that were not tried
+	}
+	return cmp.Or(err, a.failure, reportErr)
+}
+
+// rebalanceAttempt is one walk through a backlog.
+type rebalanceAttempt struct {
+	*rebalancer
+
+	complete chan int // partitions to report
+	failed   *backlog
+	failure  error // of the first blob in failed
+}
+
+// countDone records that a copy has been fetched, or is not waited for any more.
+func (a *rebalanceAttempt) countDone(l *missingCopy) {
+	a.left.add(l.cid, -1)
+	a.left.fault.Store(nil)
+	if p := l.cid.Partition(); a.plan.lacking[p].Add(-1) == 0 {
+		a.complete <- p
+	}
+}
+
+// fetchWindow fetches some missing copies. It skips lost blobs, for which every owner reports that it has no good copy.
+// Waiting for a lost blob would block the ring change for ever. The alarm for lost blobs stays on, and if a node with a
+// copy returns later, the copy is fetched from it.
+func (a *rebalanceAttempt) fetchWindow(ctx context.Context, cids []storage.CID) error {
+	r := a.r
+	bundling, stop := context.WithCancel(ctx)
+	defer stop()
+	window := r.pullSmall(bundling, missingCopiesOf(cids), func(l *missingCopy) {
+		if a.countDone(l); a.isOutdated(a.plan) {
+			stop()
+		}
+	})
+	unsure := r.locateSources(ctx, window)
+	// The owners may have erased a blob because of a deletion that this node has not applied yet.
+	if unsure == nil && r.o.CatchUp != nil && slices.ContainsFunc(window, (*missingCopy).isLost) {
+		unsure = r.o.CatchUp(ctx)
+	}
+	errs := make([]error, len(window))
+	var g errgroup.Group
+	g.SetLimit(pullsMax)
+	for i, l := range window {
+		g.Go(func() error {
+			errs[i] = a.fetchCopy(ctx, l, unsure)
+			return nil
+		})
+	}
+	_ = g.Wait() // errs has the results
+	for i, err := range errs {
+		if a.failure = cmp.Or(a.failure, err); err != nil {
+			if err := a.failed.add(window[i].cid); err != nil {
+				return err
+			}
+		}
+	}
+	if a.isOutdated(a.plan) {
+		return errRingChanged
+	}
+	return context.Cause(ctx)
+}
+
+// fetchCopy fetches one copy, unless it was deleted since the scan. `unsure` is why the survey cannot be trusted, or nil.
+func (a *rebalanceAttempt) fetchCopy(ctx context.Context, l *missingCopy, unsure error) (err error) {
+	switch {
+	case unsure != nil:
+		return unsure
+	case a.isOutdated(a.plan):
+		return errRingChanged
+	case a.r.isNeeded(l.cid):
+		err = a.r.fetchUnlessLost(ctx, l)
+	}
+	if err == nil {
+		a.countDone(l)
+	}
+	return err
+}
+
+// fetchUnlessLost fetches a missing copy. If no node has one, it reports the blob as lost.
 func (r *Replicator) fetchUnlessLost(ctx context.Context, l *missingCopy) error {
 	if !l.isLost() {
 		return r.pullFromAny(ctx, l)
 	}
-	if r.isNeeded(l.cid) {
-		r.o.Logger.Error("lost: the ring changes without this blob", "blob", l.cid)
-	}
+	r.o.Logger.Error("lost: the ring changes without this blob", "blob", l.cid)
 	return nil
 }
 
-// errRingChanged stops the fetching of blobs for a ring change that is no longer in progress.
-var errRingChanged = errors.New("the next ring has changed")
+// errRingChanged stops the fetching of blobs for a plan that is outdated.
+var errRingChanged = errors.New("the next ring or a drive has changed")
 
 // isRebalancing reports whether the change to the ring with this version is still in progress.
 func (r *Replicator) isRebalancing(version uint64) bool {
@@ -301,7 +319,7 @@ func (r *Replicator) isRebalancing(version uint64) bool {
 
 // reportSyncedPartitions reports complete partitions, several at a time, until the channel is closed. It
 // reads the channel to its end even if a report fails.
-func (r *Replicator) reportSyncedPartitions(ctx context.Context, version uint64, complete <-chan int) error {
+func (b *rebalancer) reportSyncedPartitions(ctx context.Context, complete <-chan int) error {
 	var reportErr error
 	var batch []int
 	report := func() {
@@ -309,7 +327,9 @@ func (r *Replicator) reportSyncedPartitions(ctx context.Context, version uint64,
 			return
 		}
 		slices.Sort(batch)
-		reportErr = r.o.RingChanges.ReportComplete(ctx, version, batch)
+		if reportErr = errRingChanged; !b.isOutdated(b.plan) {
+			reportErr = b.r.o.RingChanges.ReportComplete(ctx, b.plan.version, batch)
+		}
 		batch = nil
 	}
 	tick := time.NewTicker(reportEvery)

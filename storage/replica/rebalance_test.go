@@ -177,7 +177,7 @@ func TestDeletedDuringRebalanceIsNotLost(t *testing.T) {
 		c.r.o.Standings = func(cids []storage.CID) ([]storage.Standing, error) {
 			return []storage.Standing{{Referenced: !current.Load() || cids[0] == lost}}, nil
 		}
-		if err := c.r.rebalance(t.Context()); err != nil || s.count() != storage.Partitions {
+		if err := c.r.rebalancer.rebalance(t.Context()); err != nil || s.count() != storage.Partitions {
 			t.Errorf("%d partitions are whole: %v", s.count(), err)
 		}
 		if text := log.String(); strings.Contains(text, deleted.LogValue().String()) || !strings.Contains(text, lost.LogValue().String()) {
@@ -200,14 +200,14 @@ func TestRebalanceGoesOn(t *testing.T) {
 		}
 		delete(s.whole, rest.Partition())
 		s.fail = errBroke
-		if err := c.r.rebalance(t.Context()); err == nil {
+		if err := c.r.rebalancer.rebalance(t.Context()); err == nil {
 			t.Error("what was not said counts")
 		}
 		c.mustHold(done, "n2")
 		c.mustHold(rest, "n1", "n2")
 		s.fail = nil
 		c.takeOpens()
-		if err := c.r.rebalance(t.Context()); err != nil || s.count() != storage.Partitions {
+		if err := c.r.rebalancer.rebalance(t.Context()); err != nil || s.count() != storage.Partitions {
 			t.Errorf("%d partitions are whole: %v", s.count(), err)
 		}
 		if opens := c.takeOpens(); len(opens) != 0 {
@@ -252,7 +252,7 @@ func TestRebalanceIsPaced(t *testing.T) {
 		}
 		c.r.pulls = newPulls(perSecond)
 		began := time.Now()
-		if err := c.r.rebalance(t.Context()); err != nil {
+		if err := c.r.rebalancer.rebalance(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 		if got := c.r.FetchedTotals(); got.Bytes != blobs*size {

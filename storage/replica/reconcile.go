@@ -66,95 +66,31 @@ func (r *Replicator) Status() Status {
 // 0 if there is none yet.
 func (r *Replicator) SyncedRingVersion() uint64 { return r.synced.Load() }
 
-// ScheduleReconcile schedules a pass that finds and restores missing copies, for example because
-// the ring changed or a peer came back. It does not block.
-func (r *Replicator) ScheduleReconcile() { notify(r.kick) }
-
-// Run keeps this node's copies complete until ctx ends. It runs Reconcile when the node's metadata is current,
-// after ScheduleReconcile, and every ten minutes (see listingTime). In between it checks each new commit. If a pass leaves
-// copies missing, or a replaced blob database still exists, Run repeats the pass with exponential backoff.
-func (r *Replicator) Run(ctx context.Context) {
-	var wg sync.WaitGroup
-	defer wg.Wait()
-	wg.Go(func() { r.commits.run(ctx, r.checkNewlyCommittedBlobs) })
-	wg.Go(func() { r.lacking.run(ctx, r.queueMissing) })
-	wg.Go(func() { r.runRebalancer(ctx) })
-	wg.Go(func() { r.runScrub(ctx) })
-	for range wantsWork {
-		wg.Go(func() { r.runRepairQueue(ctx) })
-	}
-	r.awaitFreshMetadata(ctx)
-	retry := retryFirst
-	for {
-		st, err := r.Reconcile(ctx)
-		wait := r.listing.delayUntilNextPass(reconcileEvery)
-		if err != nil && ctx.Err() == nil {
-			r.o.Logger.Warn("reconciling failed", "err", err)
-		}
-		if err != nil || st.Missing > 0 || r.IsRebuilding() {
-			wait = max(retry, r.listing.total())
-			retry = min(2*retry, retryMax)
-		} else {
-			retry = retryFirst
-		}
-		next := time.Now().Add(wait)
-		timer := time.NewTimer(wait)
-		lostCheck := time.NewTicker(max(lostCheckEvery, r.listing.total()))
-		for pass := false; !pass; {
-			select {
-			case <-ctx.Done():
-				timer.Stop()
-				lostCheck.Stop()
-				return
-			case <-timer.C:
-				pass = true
-			case <-r.kick:
-				pass = true
-			case <-lostCheck.C:
-				began := time.Now()
-				pass = r.isLostListOutdated(ctx)
-				lostCheck.Reset(max(lostCheckEvery, r.listing.total(), lostCheckPauseFactor*time.Since(began)))
-			case <-r.again:
-				if time.Until(next) > retry {
-					next = time.Now().Add(retry)
-					timer.Reset(retry)
-					retry = min(2*retry, retryMax)
-				}
-			}
-		}
-		timer.Stop()
-		lostCheck.Stop()
-	}
-}
-
-// awaitFreshMetadata returns once the node's metadata is current, or after startMax. It postpones the first
-// Reconcile pass, which looks up nearly every copy and would slow the node's start.
-func (r *Replicator) awaitFreshMetadata(ctx context.Context) {
-	if r.o.CatchUp == nil {
-		return
-	}
-	ctx, cancel := context.WithTimeout(ctx, startMax)
-	defer cancel()
-	for ctx.Err() == nil && r.o.CatchUp(ctx) != nil {
-		sleep(ctx, startPause)
-	}
-}
-
 // Reconcile compares the blobs that this node owns with its copies, by merging two sorted lists. It
 // fetches missing and corrupt copies, and deletes nothing.
-func (r *Replicator) Reconcile(ctx context.Context) (Status, error) {
+func (r *Replicator) Reconcile(ctx context.Context) (Status, error) { return r.reconcile(ctx, true) }
+
+// reconcile is Reconcile. Unless `whole` is set, it covers only the unrestored copies, if it knows them all.
+func (r *Replicator) reconcile(ctx context.Context, whole bool) (Status, error) {
 	cur, _ := r.o.Placement.Rings()
 	r.awaitErasures() // else an erasure based on older metadata could remove a copy that this pass finds
-	pass := &pass{r: r, ctx: ctx, cur: cur, slots: make(chan struct{}, pullsMax)}
-	pass.keptLongEnough = r.canFinishRebuild()
+	known, complete := r.unrestored.take()
+	whole = whole || !complete || cur == nil || cur.Version != r.checkedRing.Load()
+	pass := &pass{
+		r: r, ctx: ctx, cur: cur, slots: make(chan struct{}, pullsMax),
+		local: localCopies{store: r.o.Owner.store, timing: &r.listing, byStat: !whole}, keptLongEnough: whole && r.canFinishRebuild(),
+	}
 	r.updateProgress(func(g *Progress) { *g = Progress{} })
-	r.listing.reset()
-	err := pass.run()
+	err := pass.run(whole, known)
 	pass.wg.Wait()
+	if !whole {
+		pass.checked = r.Status().Checked
+	}
 	st := Status{Missing: pass.missing.Load(), Corrupt: pass.corrupt.Load(), Checked: pass.checked, Finished: time.Now()}
 	st.ShardsLacking = pass.shardsLacking.Load()
 	r.setLost(pass, err == nil && !pass.unsure, &st)
 	if err != nil { // the pass has not checked every blob
+		r.unrestored.markIncomplete()
 		before := r.Status()
 		st.Missing, st.Corrupt = max(st.Missing, before.Missing), max(st.Corrupt, before.Corrupt)
 		st.ShardsLacking, st.Finished = max(st.ShardsLacking, before.ShardsLacking), before.Finished
@@ -166,8 +102,11 @@ func (r *Replicator) Reconcile(ctx context.Context) (Status, error) {
 	if err != nil || cur == nil {
 		return st, err
 	}
-	if st.Missing == 0 {
+	if r.checkedRing.Store(cur.Version); st.Missing == 0 {
 		r.synced.Store(cur.Version)
+	}
+	if !whole && !pass.obsolete {
+		return st, nil
 	}
 	return st, errors.Join(pass.finishRebuild(st), r.ForgetUnneededAbsentCopies(ctx))
 }
@@ -178,11 +117,8 @@ type pass struct {
 	ctx context.Context // of one pass
 	cur *storage.Ring
 
-	held    []storage.BlobInfo // copies listed by the store, and not compared yet
-	lastOf  *storage.CID       // the last CID that was listed
-	heldEnd bool
-
-	byStat bool // the store can't list its copies, so each is looked up with Stat
+	local    localCopies
+	obsolete bool // a copy that was unrestored is no longer needed
 
 	checked   int64
 	lost      int64
@@ -204,34 +140,34 @@ type pass struct {
 	wg      sync.WaitGroup
 }
 
-func (p *pass) run() error {
-	if err := p.r.indexDriveFiles(p.ctx); err != nil || p.cur == nil {
+// run checks all blobs, or else the known ones.
+func (p *pass) run(whole bool, known []storage.CID) error {
+	r := p.r
+	err := r.indexDriveFiles(p.ctx)
+	switch {
+	case err != nil || p.cur == nil:
 		return err
-	}
-	var after *storage.CID
-	for {
-		if err := p.ctx.Err(); err != nil {
-			return context.Cause(p.ctx)
-		}
-		page, err := p.r.o.Catalogue(after, pageSize)
-		if err != nil {
-			return err
-		}
-		for i := range page {
-			if err := p.queueIfMissing(page[i]); err != nil {
-				return err
+	case !whole:
+		for i := 0; err == nil && i < len(known); i++ {
+			if r.isNeeded(known[i]) {
+				err = p.queueIfMissing(known[i])
+			} else {
+				p.obsolete = true
 			}
 		}
-		if len(page) < pageSize {
-			return p.restoreMissing(true)
-		}
-		after = &page[len(page)-1]
+	case p.cur.Stores(r.o.Owner.id) || r.IsRebuilding():
+		r.listing.reset()
+		err = r.scanCatalogue(p.ctx, &r.listing, p.queueIfMissing)
 	}
+	if err != nil {
+		return err
+	}
+	return p.restoreMissing(true)
 }
 
 // owns reports whether this node owns a CID in the ring that was current when the pass began. It
 // ignores the next ring of a pending ring change, because the pass reports its result for the
-// current ring; see SyncedRingVersion. [Replicator.runRebalancer] fetches the blobs of the next ring.
+// current ring; see SyncedRingVersion. The rebalancer fetches the blobs of the next ring.
 func (p *pass) owns(cid storage.CID) bool { return p.cur.Owns(p.r.o.Owner.id, cid) }
 
 // queueIfMissing queues a blob for restoring if this node should store it but has no good copy. While a corrupt
@@ -245,7 +181,7 @@ func (p *pass) queueIfMissing(cid storage.CID) error {
 	if !owned && !p.r.IsRebuilding() {
 		return nil
 	}
-	info, held, err := p.findLocalCopy(cid)
+	info, held, err := p.local.find(cid)
 	if err != nil {
 		return err
 	}
@@ -257,44 +193,6 @@ func (p *pass) queueIfMissing(cid storage.CID) error {
 	}
 	p.window = append(p.window, &missingCopy{cid: cid, corrupt: held})
 	return p.restoreMissing(false)
-}
-
-// findLocalCopy returns this node's copy of a CID, if there is one. It advances through the store's sorted
-// list of copies, so callers must pass CIDs in ascending order.
-func (p *pass) findLocalCopy(cid storage.CID) (storage.BlobInfo, bool, error) {
-	for {
-		for len(p.held) > 0 && p.held[0].CID.Compare(cid) < 0 {
-			if storage.BugEnabled(storage.BugDeleteByAbsence) {
-				if _, err := p.r.o.Owner.store.Erase(p.held[0].CID, ^uint64(0)); err != nil {
-					return storage.BlobInfo{}, false, err
-				}
-			}
-			p.held = p.held[1:]
-		}
-		if len(p.held) > 0 {
-			found := p.held[0].CID == cid
-			return p.held[0], found, nil
-		}
-		if p.byStat {
-			return p.r.o.Owner.store.Stat(cid)
-		}
-		if p.heldEnd {
-			return storage.BlobInfo{}, false, nil
-		}
-		page, err := p.r.listing.listPageTimed(p.r.o.Owner.store, p.lastOf)
-		if err != nil && storage.KindOf(err) == storage.KindCorrupt {
-			p.byStat = true
-			continue
-		}
-		if err != nil {
-			return storage.BlobInfo{}, false, err
-		}
-		p.held, p.heldEnd = page, len(page) < pageSize
-		if len(page) > 0 {
-			last := page[len(page)-1].CID
-			p.lastOf = &last
-		}
-	}
 }
 
 // pullFromOwners fetches a blob from its other owners. It tries them in turn, until the local store has

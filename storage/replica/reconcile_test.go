@@ -229,8 +229,8 @@ func TestReconcilePages(t *testing.T) {
 			c.keep(b, on...)
 		}
 		c.mustReconcile(Status{Checked: n / 5 * 4})
-		if opens := c.takeOpens(); len(opens) != n/5 {
-			t.Errorf("%d copies are fetched, want %d", len(opens), n/5)
+		if bundles := c.nodes["n2"].bundles; !slices.Equal(bundles, []int{n / 5}) {
+			t.Errorf("bundles of %d copies are fetched, want one of %d", bundles, n/5)
 		}
 		if stats := c.self.store.Stats(); stats.Blobs != n {
 			t.Errorf("%d blobs are held, want %d", stats.Blobs, n)
@@ -266,7 +266,7 @@ func TestRunRepeatsUntilNothingIsMissing(t *testing.T) {
 			t.Errorf("not settled: %+v", c.r.Status())
 		}
 		before := c.r.Status().Finished
-		time.Sleep(reconcileEvery - time.Second)
+		time.Sleep(reconcileEvery - time.Minute) // the next routine pass counts from the first, which was the only whole one
 		synctest.Wait()
 		if got := c.r.Status().Finished; !got.Equal(before) {
 			t.Errorf("a pass at %v, though all was there at %v", got, before)

@@ -21,6 +21,9 @@ func TestFewestCopiesFirst(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 4)
 		c.setRings(ringOf(1, "n1", "n2", "n3", "n4"), nil)
+		for _, id := range c.ids() {
+			c.set(id, fault{old: true}) // so that small blobs come one by one, as large ones do
+		}
 		rare := map[storage.CID]bool{}
 		for i := range 40 {
 			on := []storage.NodeID{"n2", "n3", "n4"}

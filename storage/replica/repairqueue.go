@@ -83,8 +83,8 @@ func (w *repairQueue) len() (n int) {
 // node should store the blob, it fetches a new copy without waiting for the next Reconcile pass.
 // RequestRepair does not block.
 func (r *Replicator) RequestRepair(cid storage.CID) {
-	if !cid.Inline() && r.owns(cid) {
-		r.wants.add(cid) // if the queue is full, the next pass finds the copy
+	if !cid.Inline() && r.owns(cid) && !r.wants.add(cid) {
+		r.retryLater(cid)
 	}
 }
 
@@ -102,8 +102,10 @@ func (r *Replicator) OnReportedMissing(cid storage.CID) {
 // OnCorrupt requests the repair of a copy that failed a check. If the caller does not know which
 // copy failed, it passes the zero CID, and OnCorrupt schedules a Reconcile pass. It does not block.
 func (r *Replicator) OnCorrupt(cid storage.CID) {
-	if cid.Inline() || !r.wants.add(cid) {
-		r.ScheduleReconcile()
+	if cid.Inline() {
+		notify(r.overflow) // a compaction that keeps failing reports this many times a second
+	} else if !r.wants.add(cid) {
+		r.retryLater(cid)
 	}
 }
 
@@ -120,7 +122,7 @@ func (r *Replicator) runRepairQueue(ctx context.Context) {
 			}
 			if err != nil {
 				r.o.Logger.Warn("requested replica not restored yet", "blob", cid, "err", err)
-				r.recordFetchFailure() // before repairQueue.allowRequeue, so that Status never omits the missing copy
+				r.recordFetchFailure(cid) // before repairQueue.allowRequeue, so that Status never omits the missing copy
 			}
 			r.wants.allowRequeue(cid, err == nil)
 		}

@@ -55,22 +55,25 @@ type Replicator struct {
 	bundles    bundles
 	late       lateOwners
 
-	kick      chan struct{}
-	again     chan struct{} // signals a failed fetch; Run then starts a pass after its retry delay
-	wants     repairQueue
-	commits   queue // newly committed content; r.look checks whether this node has it
-	lacking   queue // committed content that is missing here; r.fetch downloads it
-	collector *collector
-	checks    checks
-	listing   listingTime   // of the last Reconcile pass
-	synced    atomic.Uint64 // version of the newest ring for which this node had all its blobs
-	pulls     *pulls
-	salvages  *salvages
-	blockedBy atomic.Pointer[blob.Replaced] // see RebuildBlockedBy
+	kick       chan struct{} // asks for a whole pass
+	overflow   chan struct{} // asks for a whole pass, but may repeat itself, so the pass is paced
+	recheck    chan struct{} // asks for a pass over the unrestored copies
+	again      chan struct{} // signals a failed fetch; Run then starts a pass after its retry delay
+	wants      repairQueue
+	unrestored unrestored
+	commits    queue // newly committed content; r.look checks whether this node has it
+	lacking    queue // committed content that is missing here; r.fetch downloads it
+	collector  *collector
+	checks     checks
+	listing    listingTime   // of the last Reconcile pass
+	synced     atomic.Uint64 // version of the newest ring for which this node had all its blobs
+	pulls      *pulls
+	salvages   *salvages
+	blockedBy  atomic.Pointer[blob.Replaced] // see RebuildBlockedBy
 
-	ringChanged chan struct{}
-	left        rebalanceLeft
-	scannedFor  atomic.Uint64 // version of the newest ring for which the drives were scanned
+	checkedRing atomic.Uint64 // version of the ring for which the unrestored copies are known
+	scans       atomic.Int64
+	rebalancer  *rebalancer
 
 	mu     sync.Mutex // protects the fields below
 	status Status
@@ -90,9 +93,10 @@ func New(o Options) *Replicator {
 		collector:  newCollector(),
 		checks:     checks{turn: make(chan struct{}, 1)},
 		stragglers: make(chan struct{}, stragglersMax),
-		pulls:      newPulls(o.BytesPerSecond), ringChanged: make(chan struct{}, 1),
+		pulls:      newPulls(o.BytesPerSecond), overflow: make(chan struct{}, 1), recheck: make(chan struct{}, 1),
 		scrubs: map[string]ScrubStatus{}, salvages: newSalvages(),
 	}
+	r.rebalancer = &rebalancer{r: r, changed: make(chan struct{}, 1), memoryMax: backlogMemoryMax}
 	r.ctx, r.cancel = context.WithCancel(context.Background())
 	r.bundles = bundles{ctx: r.ctx, wg: &r.wg, deliver: r.deliverBundle, queues: map[storage.NodeID]*ownerQueue{}}
 	return r

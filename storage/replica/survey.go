@@ -196,6 +196,7 @@ func (p *pass) restoreMissing(end bool) error {
 			p.corrupt.Add(1)
 		}
 	}
+	window = p.r.pullSmall(p.ctx, window, p.countRestored)
 	if err := p.r.locateSources(p.ctx, window); err != nil {
 		p.missing.Add(int64(len(window)))
 		return err
@@ -229,6 +230,7 @@ func (p *pass) restoreMissing(end bool) error {
 // countMissing counts a copy that the pass has not restored.
 func (p *pass) countMissing(l *missingCopy) {
 	p.missing.Add(1)
+	p.r.unrestored.add(l.cid)
 	for most := p.shardsLacking.Load(); most < l.siblingsLacking && !p.shardsLacking.CompareAndSwap(most, l.siblingsLacking); {
 		most = p.shardsLacking.Load()
 	}
@@ -257,6 +259,7 @@ func (p *pass) declareLostIfReferenced(l *missingCopy) {
 	switch {
 	case p.r.isNeeded(l.cid):
 		p.countLost(l)
+		p.r.unrestored.add(l.cid)
 	case l.corrupt:
 		p.corrupt.Add(-1)
 	}
@@ -268,6 +271,10 @@ func (p *pass) restoreCopy(l *missingCopy) {
 		p.r.o.Logger.Debug("replica not restored yet", "blob", l.cid, "err", err)
 		return
 	}
+	p.countRestored(l)
+}
+
+func (p *pass) countRestored(l *missingCopy) {
 	p.r.updateProgress(func(g *Progress) { g.Restored++; g.RestoredBytes += l.cid.Size() })
 	if l.corrupt {
 		p.corrupt.Add(-1)
