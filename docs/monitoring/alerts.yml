@@ -118,6 +118,11 @@ groups:
         for: 1h
         labels: {severity: warning}
         annotations: {summary: "{{ $labels.job }} cannot rebalance: {{ $labels.code }}."}
+      - alert: RingbinMemberStalled
+        expr: max by (job) (ringbin_health_reason{code="member_stalled"}) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations: {summary: "A member of {{ $labels.job }} is not catching up with the Raft log."}
       - alert: RingbinSlow
         # The time to the end of a response would depend on its size and on the client's connection.
         expr: >-

@@ -200,6 +200,16 @@ var clusterAdvice = []reasonInfo{
 			"Then restart the nodes one at a time. To replace a wrong secret on all nodes instead, stop them all before you start one.",
 	},
 	{
+		code: CodeMemberStalled, severity: SeverityFailure,
+		meaning: "A member responds, but has come no closer to the end of the Raft log for five minutes. It serves no requests, and may not be able to stand in for another voter.",
+		do:      "Check that member's log, its free disk space, and its link to the leader. It needs space for the snapshot and for the metadata. If its disk or link is too slow for the current writes, reduce them until it has caught up.",
+	},
+	{
+		code: CodeMemberBehind, severity: SeverityWarning, byItself: true,
+		meaning: "A member is new or was away, and is fetching the metadata. It serves no requests yet.",
+		do:      "Wait, and do not stop another member meanwhile. \"ringbin cluster status\" shows the progress.",
+	},
+	{
 		code: CodeLogLong, severity: SeverityWarning,
 		meaning: "A node's Raft log keeps growing, because it cannot take snapshots.",
 		do:      "Search its log for \"snapshot\", and correct the cause, which is usually a full disk or a directory that it cannot write to. Do not delete the Raft log. The node retries automatically.",

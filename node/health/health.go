@@ -106,6 +106,9 @@ const (
 	CodeRingHeld         = "ring_held" // the next ring would not fit, or would weaken coded content
 	CodeRebalanceStalled = "rebalance_stalled"
 
+	CodeMemberBehind  = "member_behind"  // a member is installing a snapshot, or replaying the log
+	CodeMemberStalled = "member_stalled" // it is not catching up
+
 	CodeRoundTrip       = "round_trip_long"  // Raft's timeouts are too short for a failover
 	CodePagesDownloaded = "pages_downloaded" // a public site is in a bucket that is named like one of the site's own paths
 )

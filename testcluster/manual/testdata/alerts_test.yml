@@ -40,6 +40,7 @@ tests:
       - {values: 1x1500, series: 'ringbin_health_reason{job="ringbin", code="shards_share_drive"}'}
       - {values: 1x1500, series: 'ringbin_health_reason{job="ringbin", code="coding_stalled"}'}
       - {values: 1x1500, series: 'ringbin_health_reason{job="ringbin", code="ring_held"}'}
+      - {values: 1x1500, series: 'ringbin_health_reason{job="ringbin", code="member_stalled"}'}
       - {values: 0x1500, series: 'ringbin_store_floor_bytes{job="ringbin"}'}
       - {values: 0x1000 7x500, series: 'ringbin_events_lost{job="ringbin"}'}
     promql_expr_test:
@@ -58,6 +59,7 @@ tests:
           - {value: 1, labels: '{alertname="RingbinDiskRots"}'}
           - {value: 1, labels: '{alertname="RingbinSlow"}'}
           - {value: 1, labels: '{alertname="RingbinNodeBehind"}'}
+          - {value: 1, labels: '{alertname="RingbinMemberStalled"}'}
           - {value: 1, labels: '{alertname="RingbinFewFileDescriptors"}'}
           - {value: 1, labels: '{alertname="RingbinUpgradeUnfinished"}'}
           - {value: 1, labels: '{alertname="RingbinCertificate"}'}
