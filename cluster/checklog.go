@@ -173,6 +173,9 @@ func (c *logCheck) checkEntries(disk raftDisk) (err error) {
 	if err != nil {
 		return err
 	}
+	if err := c.checkArchive(stable); err != nil {
+		return err
+	}
 	switch {
 	case c.sum.First > c.sum.Snapshot+1:
 		c.reportProblem("it begins at %d, and the newest snapshot ends at %d: entries between are missing", c.sum.First, c.sum.Snapshot)
@@ -181,6 +184,26 @@ func (c *logCheck) checkEntries(disk raftDisk) (err error) {
 	}
 	if term > c.sum.Term {
 		c.reportProblem("its last entry is of term %d, and the node's term is %d", term, c.sum.Term)
+	}
+	return nil
+}
+
+// checkArchive checks the archived entries that lead up to those in the database, and extends the summary by them.
+func (c *logCheck) checkArchive(stable raft.StableStore) error {
+	a, err := openArchive(vfs.Default, c.dir, stable)
+	if err != nil || c.sum.First == 0 {
+		return err
+	}
+	last := c.sum.First - 1
+	c.sum.First = a.firstLeadingTo(last)
+	for i := c.sum.First; i <= last; i++ {
+		var e raft.Log
+		if err := a.read(i, &e); err != nil {
+			return fmt.Errorf("entry %d: %w", i, err)
+		}
+		if e.Type == raft.LogCommand {
+			c.sum.Commands++
+		}
 	}
 	return nil
 }

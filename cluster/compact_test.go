@@ -28,6 +28,9 @@ func TestSnapshotDue(t *testing.T) {
 		"the log is as large":        {logTail{entries: threshold, bytes: 30 * mb, snapshot: 30 * mb}, true},
 		"too many entries for start": {logTail{entries: 8 * threshold, bytes: mb, snapshot: 5000 * mb}, true},
 		"too many bytes for a start": {logTail{entries: threshold, bytes: 256 * mb, snapshot: 5000 * mb}, true},
+		"a long archive":             {logTail{entries: 1000 * threshold, bytes: 2499 * mb, snapshot: 5000 * mb, archived: true}, false},
+		"half of the snapshot":       {logTail{entries: 1000 * threshold, bytes: 2500 * mb, snapshot: 5000 * mb, archived: true}, true},
+		"damage":                     {logTail{entries: 1, snapshot: 5000 * mb, archived: true, damaged: true}, true},
 	} {
 		if due := c.log.isSnapshotDue(threshold); due != c.due {
 			t.Errorf("%s: due %v", name, due)
@@ -75,7 +78,7 @@ func TestLargeSnapshotsAreRare(t *testing.T) {
 		node := tt.nodes[0]
 		tt.stop(node)
 		tt.start(node)
-		tt.fill(2 * snapshotCheap)
+		tt.fill(16 << 20)
 		taken := func() uint64 {
 			time.Sleep(10 * time.Minute)
 			snapshot, err := node.raft.log.newestSnapshot()

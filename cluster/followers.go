@@ -3,7 +3,6 @@ package cluster
 import (
 	"context"
 	"errors"
-	"io"
 	"net"
 	"slices"
 	"sync"
@@ -44,8 +43,8 @@ const (
 // removed, when leadership is transferred, and on close. Raft then gets the error of the last
 // attempt.
 type followers struct {
-	*raft.NetworkTransport // for everything but entries and heartbeats
-	entries                *raft.NetworkTransport
+	*raft.NetworkTransport // for votes, and for the requests of other nodes
+	entries, snapshots     *raft.NetworkTransport
 	// heartbeats is the transport for heartbeats. Its timeout is short, so a follower that is back is noticed soon.
 	heartbeats *raft.NetworkTransport
 	leading    *leaderStream // dials for entries and heartbeats
@@ -75,7 +74,7 @@ func newFollowers(r *Raft, log hclog.Logger) *followers {
 	}
 	f.ctx, f.cancel = context.WithCancel(context.Background())
 	f.inbound = &inbound{r: r, ctx: f.ctx, mainLoop: make(chan raft.RPC)}
-	stream := &streamLayer{Listener: r.opts.Listener, o: r.opts, ctx: f.ctx, onOpen: f.contacts.recordContact, onClose: r.onPeerDisconnect}
+	stream := &streamLayer{Listener: r.opts.Listener, o: r.opts, ctx: f.ctx, onOpen: f.contacts.recordContact, onClose: r.onPeerDisconnect, votes: r.mayVote}
 	transport := func(s raft.StreamLayer, pool int, timeout time.Duration) *raft.NetworkTransport {
 		return raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
 			Stream: s, MaxPool: pool, Timeout: timeout, Logger: log, MsgpackUseNewTimeFormat: true,
@@ -86,6 +85,7 @@ func newFollowers(r *Raft, log hclog.Logger) *followers {
 	f.leading.disconnect()
 	f.entries = transport(f.leading, 1, rpcTimeout)
 	f.heartbeats = transport(f.leading, heartbeatsPool, r.scaleTimeout(heartbeatRPCTimeout))
+	f.snapshots = transport(snapshotStream{f.leading}, 0, rpcTimeout)
 	f.testing = &leaderStream{streamLayer: stream}
 	f.testing.disconnect()
 	f.linkTests = transport(f.testing, 0, r.scaleTimeout(linkTestTimeout))
@@ -98,6 +98,16 @@ func (r *Raft) replicatesTo(id storage.NodeID, term uint64) bool {
 	<-r.opened
 	return r.IsLeader() && r.Term() == term && r.transfers.Load() == 0 &&
 		slices.ContainsFunc(r.Servers(), func(s Server) bool { return s.ID == id })
+}
+
+// mayVote reports whether this node is a voter, or is still opening.
+func (r *Raft) mayVote() bool {
+	select {
+	case <-r.opened:
+		return slices.Contains(r.Voters(), r.opts.ID)
+	default:
+		return true
+	}
 }
 
 // leaderStream opens the connections on which a leader sends entries and heartbeats. It does not
@@ -191,7 +201,7 @@ func (f *followers) Close() error {
 	f.abortRequests()
 	f.leading.disconnect()
 	f.leading.opening.Wait()
-	return errors.Join(f.linkTests.Close(), f.heartbeats.Close(), f.entries.Close(), f.NetworkTransport.Close())
+	return errors.Join(f.linkTests.Close(), f.heartbeats.Close(), f.entries.Close(), f.snapshots.Close(), f.NetworkTransport.Close())
 }
 
 // CloseStreams implements raft's interface for transports that pool connections.
@@ -290,21 +300,6 @@ func countFittingEntries(entries []*raft.Log) int {
 		}
 	}
 	return len(entries)
-}
-
-// InstallSnapshot implements raft.Transport. It can't resend a snapshot after a failure, because
-// the reader `data` can be read only once. Instead it waits until there is contact with the
-// follower again, and then returns the error. Raft then sends the newest snapshot.
-//
-// The transfer continues even if this node loses its leadership. A snapshot has only committed entries, so the follower
-// can use it under any leader. Otherwise a leader that steps down for a moment would send hundreds of megabytes again.
-func (f *followers) InstallSnapshot(id raft.ServerID, target raft.ServerAddress, args *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader) error {
-	began := time.Now()
-	err := f.NetworkTransport.InstallSnapshot(id, target, args, resp, data)
-	if err != nil {
-		f.waitBeforeRetry(storage.NodeID(id), args.Term, began, retryPauseFirst)
-	}
-	return err
 }
 
 // retry calls the function `try` until it succeeds, or until this node stops replicating to the given node.

@@ -26,9 +26,13 @@ func (in *inbound) forwardRequests(requests <-chan raft.RPC) {
 	for {
 		select {
 		case rpc := <-requests:
-			if a, ok := rpc.Command.(*raft.AppendEntriesRequest); ok {
-				clampCommitIndex(a)
-				in.trimCompactedEntries(a)
+			switch request := rpc.Command.(type) {
+			case *raft.AppendEntriesRequest:
+				clampCommitIndex(request)
+				in.trimCompactedEntries(request)
+			case *raft.InstallSnapshotRequest:
+				in.installSnapshot(rpc, request.Size)
+				continue
 			}
 			in.enqueue(rpc)
 		case <-in.ctx.Done():
@@ -60,7 +64,8 @@ func (in *inbound) trimCompactedEntries(a *raft.AppendEntriesRequest) {
 	if a.PrevLogEntry == 0 || a.PrevLogEntry > applied {
 		return
 	}
-	if err := in.r.log.entries.GetLog(a.PrevLogEntry, new(raft.Log)); errors.Is(err, raft.ErrLogNotFound) {
+	archived := a.PrevLogEntry <= in.r.log.archive.lastIndex() // the archive can have gaps
+	if archived || errors.Is(in.r.log.entries.GetLog(a.PrevLogEntry, new(raft.Log)), raft.ErrLogNotFound) {
 		a.Entries = a.Entries[min(applied-a.PrevLogEntry, uint64(len(a.Entries))):]
 		a.PrevLogEntry, a.PrevLogTerm = 0, 0
 	}

@@ -123,9 +123,11 @@ type tailTest struct {
 	net   *pipes
 	nodes []*tailNode
 
-	kind      LogKind // "": the default kind
-	threshold uint64  // entries between snapshots; 0: the tests take all snapshots themselves
-	trailing  uint64  // entries kept before a snapshot; 0: tailTrailing
+	kind      LogKind                  // "": the default kind
+	threshold uint64                   // entries between snapshots; 0: the tests take all snapshots themselves
+	trailing  uint64                   // entries kept before a snapshot; 0: tailTrailing
+	archives  bool                     // the nodes archive their logs, and keep them for each other
+	volume    atomic.Pointer[LogSpace] // nil: ample
 }
 
 type tailNode struct {
@@ -243,8 +245,9 @@ func (tt *tailTest) start(node *tailNode) {
 	node.raft, err = OpenRaft(Options{
 		ID: node.id, Log: log, FSM: node.fsm, FSMIndex: index, Identity: identity,
 		Listener: node.mux.RaftListener(), Dial: from{tt.net, string(node.id)}, Logger: logger, Multiplier: node.multiplier,
-		Resolve: func(id storage.NodeID) (string, bool) { return string(id), true },
-		Tuning:  Tuning{TrailingLogs: cmp.Or(tt.trailing, tailTrailing), SnapshotThreshold: cmp.Or(tt.threshold, 1<<20)},
+		Resolve:   func(id storage.NodeID) (string, bool) { return string(id), true },
+		Tuning:    Tuning{TrailingLogs: cmp.Or(tt.trailing, tailTrailing), SnapshotThreshold: cmp.Or(tt.threshold, 1<<20)},
+		Retention: tt.retentionOf(node),
 		OnStuck: func(err error) {
 			select {
 			case node.stuck <- err:

@@ -13,7 +13,7 @@ import (
 
 // bbolt checks the headers of its pages, but not their contents. A flipped bit in a term or a vote
 // could let a node vote twice (invariant I15). A flipped bit in an entry would spread to nodes that
-// lack the entry. So terms and votes have a checksum, and a node reads its whole Raft log before it
+// lack the entry. So terms and votes have a checksum, and a node reads its log's database before it
 // takes part in consensus.
 
 // checkedStable is a stable store that adds a checksum to its values, and checks it when they are read.
@@ -110,14 +110,11 @@ func readEntries(logs raft.LogStore, snapshot position, intact func([]byte) erro
 	for i := first; i > 0 && i <= last; i++ {
 		var e raft.Log
 		fault := logs.GetLog(i, &e)
-		switch {
-		case fault != nil:
-		case e.Index != i:
-			fault = fmt.Errorf("it has the index %d", e.Index)
-		case e.Term < term:
+		if fault == nil {
+			fault = checkEntry(&e, i, intact)
+		}
+		if fault == nil && e.Term < term {
 			fault = fmt.Errorf("its term is %d, after one of term %d", e.Term, term)
-		case e.Type == raft.LogCommand && intact != nil:
-			fault = intact(e.Data)
 		}
 		if fault != nil {
 			fault = fmt.Errorf("raft log: entry %d: %w", i, fault)
@@ -128,4 +125,15 @@ func readEntries(logs raft.LogStore, snapshot position, intact func([]byte) erro
 		}
 	}
 	return first, last, nil
+}
+
+// checkEntry checks the entry that was read at an index. The callback `intact` may be nil.
+func checkEntry(e *raft.Log, index uint64, intact func([]byte) error) error {
+	switch {
+	case e.Index != index:
+		return fmt.Errorf("it has the index %d", e.Index)
+	case e.Type == raft.LogCommand && intact != nil:
+		return intact(e.Data)
+	}
+	return nil
 }

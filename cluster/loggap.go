@@ -3,7 +3,6 @@ package cluster
 import (
 	"errors"
 	"fmt"
-	"io"
 
 	"github.com/hashicorp/raft"
 
@@ -23,14 +22,8 @@ type position struct{ index, term uint64 }
 
 // newestSnapshot returns the position of the last entry in the newest snapshot.
 func (l *Log) newestSnapshot() (position, error) {
-	list, err := l.snapshots.List()
-	if err != nil {
-		return position{}, fmt.Errorf("list snapshots: %w", err)
-	}
-	if len(list) == 0 {
-		return position{}, nil
-	}
-	return position{list[0].Index, list[0].Term}, nil
+	s, err := l.snapshots.newest()
+	return position{s.Index, s.Term}, err
 }
 
 // logRange returns the first and the last index of the entries that are not obsolete, or zeros if there are none.
@@ -72,7 +65,7 @@ func (l *Log) deleteObsolete() error {
 	return l.deleteThrough(min(first-1, snapshot.index))
 }
 
-// deleteThrough deletes all entries up to and including index. A snapshot must cover them.
+// deleteThrough deletes the database's entries up to and including index. A snapshot or the archive must have them.
 func (l *Log) deleteThrough(index uint64) error {
 	first, err := l.disk.FirstIndex()
 	if err == nil && first != 0 && first <= index {
@@ -82,19 +75,4 @@ func (l *Log) deleteThrough(index uint64) error {
 		return fmt.Errorf("delete log entries up to index %d: %w", index, err)
 	}
 	return nil
-}
-
-// installer is the FSM as Raft sees it. It deletes obsolete entries after each snapshot that a leader has sent.
-type installer struct {
-	raft.BatchingFSM
-	log *Log
-}
-
-// Restore implements raft.FSM. Raft has stored the snapshot by now, and appends no entries until Restore returns.
-// After an error the leader sends the snapshot again.
-func (in installer) Restore(from io.ReadCloser) error {
-	if err := in.BatchingFSM.Restore(from); err != nil {
-		return err
-	}
-	return in.log.deleteObsolete()
 }

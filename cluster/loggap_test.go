@@ -9,6 +9,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/raft"
+
+	"ringbin/storage"
 )
 
 // run is a sequence of consecutive log entries of one term.
@@ -21,7 +23,7 @@ func writeLog(t *testing.T, o LogOptions, snapshot position, runs []run) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	err = l.writeInitialSnapshot(nodeID(0), snapshot.index, snapshot.term, listSnapshot{index: snapshot.index})
+	err = l.writeInitialSnapshot([]storage.NodeID{nodeID(0)}, snapshot.index, snapshot.term, listSnapshot{index: snapshot.index})
 	for _, r := range runs {
 		for i := r.first; i <= r.last; i++ {
 			err = errors.Join(err, l.disk.StoreLog(&raft.Log{Index: i, Term: r.term, Type: raft.LogCommand, Data: fmt.Append(nil, i)}))

@@ -53,11 +53,7 @@ func (r *Raft) Voters() []storage.NodeID {
 // The error is KindConflict if the log is not blank any more. That means that another founder has
 // already requested this node's vote. The same configuration then arrives by replication.
 func (r *Raft) Bootstrap(ids []storage.NodeID) error {
-	var c raft.Configuration
-	for _, id := range ids {
-		c.Servers = append(c.Servers, raft.Server{Suffrage: raft.Voter, ID: raft.ServerID(id), Address: raft.ServerAddress(id)})
-	}
-	err := r.raft.BootstrapCluster(c).Error()
+	err := r.raft.BootstrapCluster(configurationOf(ids...)).Error()
 	switch {
 	case err == nil:
 		return nil

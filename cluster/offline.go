@@ -71,10 +71,19 @@ func (l *OfflineLog) Replay(fsm raft.BatchingFSM, fsmIndex uint64) (LogEnd, erro
 	if fsmIndex > end.Index {
 		return LogEnd{}, storage.E(op, storage.KindCorrupt, fmt.Errorf("the metadata is at index %d and the log ends at %d: the log is not this node's, or lost its end", fsmIndex, end.Index))
 	}
+	start, err := l.log.startingPoint(fsmIndex)
+	if err != nil {
+		return LogEnd{}, storage.E(op, storage.KindCorrupt, err)
+	}
+	if start != nil {
+		end.Members = toServers(start.Configuration)
+	} else if snapshot, _ := l.log.newestSnapshot(); first != 0 { // startingPoint has read it
+		first = min(first, snapshot.index+1)
+	}
 	batch := make([]*raft.Log, 0, replayBatch)
 	for i := first; i != 0 && i <= end.Index; i++ {
 		var e raft.Log
-		if err := l.log.disk.GetLog(i, &e); err != nil {
+		if err := l.log.entries.GetLog(i, &e); err != nil {
 			return LogEnd{}, storage.E(op, storage.KindCorrupt, fmt.Errorf("entry %d: %w", i, err))
 		}
 		if e.Type == raft.LogConfiguration {
@@ -139,7 +148,7 @@ func (l *OfflineLog) ForceSingleVoter(id storage.NodeID, command []byte) (index 
 	}
 	term = max(term, end.Term)
 	entries := []*raft.Log{
-		{Index: end.Index + 1, Term: term, Type: raft.LogConfiguration, Data: raft.EncodeConfiguration(singleVoterConfig(id)), AppendedAt: time.Now()},
+		{Index: end.Index + 1, Term: term, Type: raft.LogConfiguration, Data: raft.EncodeConfiguration(configurationOf(id)), AppendedAt: time.Now()},
 		{Index: end.Index + 2, Term: term, Type: raft.LogCommand, Data: command, AppendedAt: time.Now()},
 	}
 	if err := l.log.disk.StoreLogs(entries); err != nil {
@@ -148,14 +157,17 @@ func (l *OfflineLog) ForceSingleVoter(id storage.NodeID, command []byte) (index 
 	return end.Index + 2, nil
 }
 
-func singleVoterConfig(id storage.NodeID) raft.Configuration {
-	return raft.Configuration{Servers: []raft.Server{{Suffrage: raft.Voter, ID: raft.ServerID(id), Address: raft.ServerAddress(id)}}}
+func configurationOf(voters ...storage.NodeID) (c raft.Configuration) {
+	for _, id := range voters {
+		c.Servers = append(c.Servers, raft.Server{Suffrage: raft.Voter, ID: raft.ServerID(id), Address: raft.ServerAddress(id)})
+	}
+	return c
 }
 
-// BootstrapFromState creates the Raft directory of a new one-node cluster that begins with an
+// BootstrapFromState creates the Raft directory of a new cluster that begins with an
 // existing state. The log is empty, and a snapshot of the state replaces all earlier entries. The
 // directory must be blank. Of the options, it uses Dir, Kind and Logger.
-func BootstrapFromState(o LogOptions, id storage.NodeID, index, term uint64, state raft.FSMSnapshot) error {
+func BootstrapFromState(o LogOptions, voters []storage.NodeID, index, term uint64, state raft.FSMSnapshot) error {
 	const op = "cluster.BootstrapFromState"
 	if err := durable.MkdirAll(vfs.Default, o.Dir); err != nil {
 		return storage.E(op, storage.KindInternal, err)
@@ -164,12 +176,11 @@ func BootstrapFromState(o LogOptions, id storage.NodeID, index, term uint64, sta
 	if err != nil {
 		return storage.E(op, storage.KindInternal, err)
 	}
-	return storage.Wrap(op, storage.KindInternal, errors.Join(log.writeInitialSnapshot(id, index, term, state), log.Close()))
+	return storage.Wrap(op, storage.KindInternal, errors.Join(log.writeInitialSnapshot(voters, index, term, state), log.Close()))
 }
 
-// writeInitialSnapshot writes the given FSM state into a blank Raft log as its first snapshot, with id as the only
-// voter.
-func (l *Log) writeInitialSnapshot(id storage.NodeID, index, term uint64, state raft.FSMSnapshot) error {
+// writeInitialSnapshot writes the given FSM state into a blank Raft log as its first snapshot.
+func (l *Log) writeInitialSnapshot(voters []storage.NodeID, index, term uint64, state raft.FSMSnapshot) error {
 	defer state.Release()
 	if l.hasState {
 		return errors.New("the directory is not empty")
@@ -177,7 +188,7 @@ func (l *Log) writeInitialSnapshot(id storage.NodeID, index, term uint64, state 
 	if err := l.stable.SetUint64(keyCurrentTerm, term); err != nil {
 		return fmt.Errorf("write term: %w", err)
 	}
-	sink, err := l.snapshots.Create(raft.SnapshotVersionMax, index, term, singleVoterConfig(id), index, noTransport{})
+	sink, err := l.snapshots.Create(raft.SnapshotVersionMax, index, term, configurationOf(voters...), index, noTransport{})
 	if err != nil {
 		return fmt.Errorf("make snapshot: %w", err)
 	}

@@ -4,8 +4,6 @@ import (
 	"context"
 	"fmt"
 	"time"
-
-	"ringbin/storage"
 )
 
 // deletedDropper is a log that can remove the bytes of its deleted entries from its files.
@@ -32,28 +30,28 @@ func (p *pebbleLog) dropDeleted(ctx context.Context) error {
 //
 // The FSM must have applied a later command, which stays in the log for [Raft.ReadIndex].
 func (r *Raft) Purge(ctx context.Context, through uint64) error {
-	const op = "cluster.Purge"
-	for range snapshotsKept {
-		if !r.sleep(time.Millisecond) { // snapshots of the same index are named by their time
-			return storage.E(op, storage.KindUnavailable, errClosing)
+	return r.compactor.inTurn(ctx, "cluster.Purge", func(ctx context.Context) error {
+		for range snapshotsKept {
+			if !r.sleep(time.Millisecond) { // snapshots of the same index are named by their time
+				return errClosing
+			}
+			if err := r.compactor.takeSnapshot(ctx); err != nil {
+				return err
+			}
 		}
-		if err := r.Snapshot(ctx); err != nil {
+		snapshot, err := r.log.newestSnapshot()
+		if err != nil {
 			return err
 		}
-	}
-	if !r.holdLog() {
-		return storage.E(op, storage.KindUnavailable, errClosing)
-	}
-	defer r.releaseLog()
-	snapshot, err := r.log.newestSnapshot()
-	if err == nil && snapshot.index <= through {
-		err = fmt.Errorf("the newest snapshot ends at index %d, and not after %d", snapshot.index, through)
-	}
-	if err == nil {
-		err = r.log.deleteThrough(through)
-	}
-	if err == nil {
-		err = r.log.dropper.dropDeleted(ctx)
-	}
-	return storage.Wrap(op, storage.KindInternal, err)
+		if needed := max(through+1, r.log.archive.lastIndex()); snapshot.index < needed {
+			return fmt.Errorf("the newest snapshot ends at index %d, before %d", snapshot.index, needed)
+		}
+		if err := r.log.archive.remove(func(s segment) bool { return s.first <= through }); err != nil {
+			return err
+		}
+		if err := r.log.deleteThrough(through); err != nil {
+			return err
+		}
+		return r.log.dropper.dropDeleted(ctx)
+	})
 }

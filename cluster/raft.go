@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"math"
 	"net"
@@ -58,6 +59,7 @@ type Options struct {
 	Multiplier int // multiplies the timeouts; 0 counts as 1
 	Logger     *slog.Logger
 	Tuning     Tuning
+	Retention  Retention // nil: the log has no archive and no readers
 	// IsRemoved reports whether a node was removed from the cluster. Connections from such a node
 	// are dropped. It may be nil.
 	IsRemoved func(storage.NodeID) bool
@@ -70,6 +72,7 @@ type Tuning struct {
 	SnapshotThreshold uint64        // new entries that trigger a snapshot, if the last snapshot was small
 	SnapshotInterval  time.Duration // between checks of the threshold
 	TrailingLogs      uint64        // entries from before a snapshot that are kept
+	RetainedBytes     int64         // of older entries that are kept for readers; negative: none
 }
 
 // Dialer opens connections. Simulations use their own.
@@ -87,9 +90,11 @@ type Raft struct {
 	logInUse  sync.RWMutex // protects logClosed; see holdLog
 	logClosed bool
 	transport *followers
+	compactor *compactor
+	warnings  hclog.Logger // drops repetitions
 
 	inFlight      atomic.Int64
-	inSnapshot    atomic.Int64 // bytes that had been stored in the log when the last snapshot began
+	installations installations
 	announcements *announcements
 	lags          *appendDelays
 	electing      atomic.Bool
@@ -111,12 +116,13 @@ type Raft struct {
 }
 
 // OpenRaft starts Raft. A blank node does nothing until it is bootstrapped or a leader adds it. The
-// error is KindCorrupt if a snapshot is damaged.
+// error is KindCorrupt if the FSM needs a snapshot or an archived entry that is damaged.
 func OpenRaft(o Options) (*Raft, error) {
 	const op = "cluster.OpenRaft"
 	if o.OnStuck == nil {
 		o.OnStuck = func(error) {}
 	}
+	o.Retention = cmp.Or[Retention](o.Retention, withoutArchive{})
 	r := &Raft{
 		opts: o, log: o.Log, announcements: newAnnouncements(), lags: newAppendDelays(), opened: make(chan struct{}),
 		transferWatch: transferWatch{stuck: o.OnStuck},
@@ -125,10 +131,16 @@ func OpenRaft(o Options) (*Raft, error) {
 	if err := r.log.restoreIfBehind(o.FSM, o.FSMIndex); err != nil {
 		return nil, storage.E(op, storage.KindCorrupt, errors.Join(err, r.log.Close()))
 	}
+	start, err := r.log.startingPoint(o.FSMIndex)
+	if err != nil {
+		return nil, storage.E(op, storage.KindCorrupt, errors.Join(fmt.Errorf("the Raft log cannot rebuild the metadata: %w", err), r.log.Close()))
+	}
+	r.log.snapshots.start.Store(start)
 	hlog := newHCLog(o.Logger, "raft")
+	r.compactor, r.warnings = newCompactor(r), hlog
 	r.transport = newFollowers(r, hlog)
 	entries := &truncationWatch{LogStore: r.log.entries, stuck: o.OnStuck}
-	rf, err := raft.NewRaft(r.raftConfig(hlog), installer{o.FSM, r.log}, entries, r.log.stable, r.log.snapshots, r.transport)
+	rf, err := raft.NewRaft(r.raftConfig(hlog), installer{o.FSM, r}, entries, r.log.stable, r.log.snapshots, r.transport)
 	if err != nil {
 		return nil, storage.E(op, storage.KindInternal, errors.Join(err, r.transport.Close(), r.log.Close()))
 	}
@@ -142,7 +154,7 @@ func OpenRaft(o Options) (*Raft, error) {
 	r.wg.Go(r.watchOwnDisk)
 	r.wg.Go(r.watchOwnLinks)
 	r.wg.Go(r.electAtStart)
-	r.wg.Go(r.runSnapshotLoop)
+	r.wg.Go(r.compactor.run)
 	return r, nil
 }
 
@@ -153,8 +165,7 @@ func (r *Raft) raftConfig(hlog hclog.Logger) *raft.Config {
 	c.ElectionTimeout = r.scaleTimeout(electionTimeout)
 	c.LeaderLeaseTimeout = r.scaleTimeout(leaseTimeout)
 	c.CommitTimeout = commitTimeout
-	c.TrailingLogs = cmp.Or(r.opts.Tuning.TrailingLogs, trailingLogs)
-	c.SnapshotThreshold = math.MaxUint64 // runSnapshotLoop decides when to take snapshots
+	c.TrailingLogs, c.SnapshotThreshold = math.MaxUint64, math.MaxUint64 // the compactor decides both
 	c.MaxAppendEntries = appendEntriesMax
 	// Turn off Raft's queue for commands. It would gain nothing, because the proposer has only one
 	// entry in flight. Without the queue, an entry that Raft can't accept at once is certainly not
@@ -276,21 +287,6 @@ func (r *Raft) ReadIndex() (uint64, error) {
 	return 0, nil
 }
 
-// LogEntryCount returns the number of entries in the Raft log. The log has the entries since the last
-// snapshot, and some older ones.
-func (r *Raft) LogEntryCount() uint64 {
-	if !r.holdLog() {
-		return 0
-	}
-	defer r.releaseLog()
-	first, err := r.log.disk.FirstIndex()
-	last := r.raft.LastIndex()
-	if err != nil || first == 0 || last < first {
-		return 0
-	}
-	return last - first + 1
-}
-
 // holdLog keeps the log open until releaseLog, or returns false if it is closed already. Every exported method that
 // reads or changes the log's entries needs it: Close does not wait for their callers, and a closed Pebble log panics.
 func (r *Raft) holdLog() bool {
@@ -308,6 +304,7 @@ func (r *Raft) releaseLog() { r.logInUse.RUnlock() }
 func (r *Raft) Close() error {
 	r.closeOnce.Do(func() {
 		r.cancel()
+		r.log.snapshots.closing.Store(true)
 		r.confirmations.close()
 		r.raft.DeregisterObserver(r.observer)
 		r.futures.close(futuresTimeout)

@@ -48,18 +48,7 @@ func openSnapshotFiles(fs vfs.FS, dir string) (*snapshotFiles, error) {
 	if err := durable.MkdirAll(fs, s.dir); err != nil {
 		return nil, err
 	}
-	names, err := fs.List(s.dir)
-	if err != nil {
-		return nil, fmt.Errorf("list snapshots: %w", err)
-	}
-	for _, name := range names {
-		if strings.HasSuffix(name, snapshotTmp) {
-			if err := fs.Remove(fs.PathJoin(s.dir, name)); err != nil {
-				return nil, fmt.Errorf("clear snapshots: %w", err)
-			}
-		}
-	}
-	return s, nil
+	return s, removeUnfinished(fs, s.dir)
 }
 
 // Create implements raft.SnapshotStore.

@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"sync/atomic"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -87,13 +88,17 @@ type LogOptions struct {
 type Log struct {
 	disk      *measuredDisk
 	stable    raft.StableStore // wraps the field disk and adds checksums
-	entries   raft.LogStore    // wraps the field disk and adds a cache
+	entries   raft.LogStore    // wraps the field disk, and adds the archive and a cache
 	dropper   deletedDropper   // the log inside the field disk
-	snapshots raft.SnapshotStore
+	archive   *archive
+	snapshots *snapshotStore
 	hasState  bool // whether the log had content when it was opened
+
+	checkCommand func(data []byte) error // may be nil
+	inSnapshot   atomic.Int64            // bytes that had been stored in the log when the last snapshot began
 }
 
-// OpenLog opens the Raft log of a node and reads all of it, which takes about a second for 100,000
+// OpenLog opens the Raft log of a node and reads all that is not archived, which takes about a second for 100,000
 // entries. It creates a missing log. The error is KindCorrupt if the log is damaged.
 func OpenLog(o LogOptions) (*Log, error) {
 	const op = "cluster.OpenLog"
@@ -121,8 +126,11 @@ func OpenLog(o LogOptions) (*Log, error) {
 	if err != nil {
 		return nil, storage.E(op, storage.KindCorrupt, errors.Join(err, l.Close()))
 	}
-	if err := l.deleteObsolete(); err != nil {
+	if err := errors.Join(l.deleteObsolete(), removeUnfinished(o.FS, l.snapshots.dir), removeUnfinished(o.FS, l.archive.dir)); err != nil {
 		return nil, storage.E(op, storage.KindInternal, errors.Join(err, l.Close()))
+	}
+	for _, s := range l.archive.all() {
+		stored += s.dataBytesAfter(snapshot.index)
 	}
 	l.disk.stored.Store(stored)
 	return l, nil
@@ -140,11 +148,16 @@ func openStores(o LogOptions) (*Log, error) {
 		return nil, err
 	}
 	disk := &measuredDisk{raftDisk: opened, onWrite: o.OnWrite}
-	cache, err := raft.NewLogCache(logCacheEntries, disk)
+	l := &Log{
+		disk: disk, stable: checkedStable{disk}, dropper: dropperOf(opened), checkCommand: o.CheckCommand,
+		snapshots: &snapshotStore{SnapshotStore: snaps, fs: o.FS, dir: o.FS.PathJoin(o.Dir, snapshotsDir)},
+	}
+	if l.archive, err = openArchive(o.FS, o.Dir, l.stable); err == nil {
+		l.entries, err = raft.NewLogCache(logCacheEntries, wholeLog{disk, l.archive})
+	}
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("open raft log: %w", err), disk.Close())
 	}
-	l := &Log{disk: disk, stable: checkedStable{disk}, entries: cache, dropper: dropperOf(opened), snapshots: snaps}
 	if l.hasState, err = raft.HasExistingState(l.entries, l.stable, l.snapshots); err != nil {
 		return nil, errors.Join(fmt.Errorf("read raft state: %w", err), disk.Close())
 	}

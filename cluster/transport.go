@@ -29,6 +29,7 @@ type streamLayer struct {
 	// The callback `onOpen` is called when another node opens a connection, and `onClose` when that
 	// connection closes. They must not block.
 	onOpen, onClose func(storage.NodeID)
+	votes           func() bool // whether an election may need this node
 
 	// Raft does not wait for the goroutine that accepts connections. That goroutine must not call
 	// Options.IsRemoved after Close, because the data that IsRemoved reads may be closed by then.
@@ -73,21 +74,30 @@ func (s *streamLayer) Accept() (net.Conn, error) {
 			_ = conn.Close() // removed, or this node is closing
 			continue
 		}
-		setFastKeepAlive(c.raw.Conn)
+		setKeepAlive(c.raw.Conn, s.votes())
 		s.onOpen(id)
-		return &watchedConn{Conn: conn, onClose: func() { s.onClose(id) }}, nil
+		detach := context.AfterFunc(s.ctx, func() { _ = c.raw.Close() }) // Raft would receive a whole snapshot before it shuts down
+		return &watchedConn{Conn: conn, onClose: func() {
+			detach()
+			s.onClose(id)
+		}}, nil
 	}
 }
 
-// setFastKeepAlive sets TCP keep-alives that detect a dead peer machine within 5 s. Raft answers no vote
+// setKeepAlive sets TCP keep-alives that let a voter detect a dead peer machine within 5 s. Raft answers no vote
 // request while it receives a snapshot. If the leader's machine loses power meanwhile, the default
-// settings would wait for minutes, and no new leader could be elected.
-func setFastKeepAlive(c net.Conn) {
+// settings would wait for minutes, and no new leader could be elected. No election needs a joining node, so its
+// transfer outlasts a network failure of a minute.
+func setKeepAlive(c net.Conn, voter bool) {
 	if admitted, ok := c.(*admission.Conn); ok {
 		c = admitted.Conn
 	}
+	probes := 60
+	if voter {
+		probes = 3
+	}
 	if tcp, ok := c.(*net.TCPConn); ok { // simulated connections are not TCP
-		_ = tcp.SetKeepAliveConfig(net.KeepAliveConfig{Enable: true, Idle: 2 * time.Second, Interval: time.Second, Count: 3})
+		_ = tcp.SetKeepAliveConfig(net.KeepAliveConfig{Enable: true, Idle: 2 * time.Second, Interval: time.Second, Count: probes})
 	}
 }
 

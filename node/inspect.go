@@ -5,6 +5,8 @@ import (
 	"context"
 	"time"
 
+	"ringbin/cluster"
+	"ringbin/node/internal/periodic"
 	"ringbin/storage"
 	"ringbin/storage/clock"
 	"ringbin/storage/meta"
@@ -26,22 +28,31 @@ func (n *Node) Audit(ctx context.Context) (meta.AuditReport, error) {
 // auditEvery is how often a node audits its own metadata.
 const auditEvery = 24 * time.Hour
 
-// runAudits audits this node's metadata daily until ctx ends. A failed audit stops
-// only this node, since the cause is its own disk or its own computation.
-func (n *Node) runAudits(ctx context.Context) {
+// runAudits audits this node's metadata and Raft's files until ctx ends: daily, or less often if that takes long. A failed
+// audit stops only this node, since the cause is its own disk or its own computation.
+func (n *Node) runAudits(ctx context.Context, raft *cluster.Raft) {
 	timer := time.NewTicker(cmp.Or(n.cfg.MaintenanceEvery, auditEvery))
 	defer timer.Stop()
+	var pace periodic.Pace
 	for {
 		select {
 		case <-ctx.Done():
 			return
 		case <-timer.C:
-			if _, err := n.Audit(ctx); storage.KindOf(err) == storage.KindCorrupt && err != nil {
-				n.faults.recordFatal("metadata audit failed", err)
-			} else if err != nil && ctx.Err() == nil {
-				n.logger.Warn("metadata not audited", "err", err)
-			}
 		}
+		if n.cfg.MaintenanceEvery == 0 && !pace.IsDue() {
+			continue
+		}
+		began := time.Now()
+		if _, err := n.Audit(ctx); storage.KindOf(err) == storage.KindCorrupt && err != nil {
+			n.faults.recordFatal("metadata audit failed", err)
+		} else if err != nil && ctx.Err() == nil {
+			n.logger.Warn("metadata not audited", "err", err)
+		}
+		if err := raft.VerifyHistory(ctx); err != nil && ctx.Err() == nil {
+			n.logger.Warn("a Raft snapshot or an archived entry is unreadable, and a new snapshot will replace it", "err", err)
+		}
+		pace.Rest(began)
 	}
 }
 

@@ -112,6 +112,9 @@ func (n *Node) registerRaftMetrics(gauge gaugeFunc) {
 		_, commands := n.proposer.CommitCounts()
 		return float64(commands)
 	})
+	gauge("raft_archive_bytes", "Size of the older Raft entries, which are kept until the next snapshot and for members that lag.", func() float64 { return float64(raft.ArchiveBytes()) })
+	n.registerCounter("raft_snapshot_written_bytes_total", "Bytes of snapshots that this node has taken or received.", func() float64 { return float64(raft.SnapshotBytesWritten()) })
+	n.registerCounter("raft_snapshots_received_total", "Transfers of a snapshot to this node, including failed ones.", func() float64 { return float64(raft.SnapshotsReceived()) })
 	gauge("raft_last_contact_seconds", "Time since this node last heard from the leader.", func() float64 { return time.Since(raft.LastContact()).Seconds() })
 }
 
@@ -230,6 +233,8 @@ func (n *Node) registerDiskMetrics() {
 }
 
 func (n *Node) registerRepairMetrics(gauge gaugeFunc) {
+	n.registerCounter("replica_scans_total", "Scans of all blobs in the metadata, for repair and rebalancing.", func() float64 { return float64(n.replicas.CatalogueScans()) })
+	gauge("replica_routine_load_ratio", "Share of the time that the routine passes of repair and garbage collection spend listing blobs.", n.replicas.RoutineLoad)
 	r := n.replicas
 	gauge("replica_lost_blobs", "Blobs that this node owns and of which no node has a good replica.", func() float64 { return float64(r.Status().Lost) })
 	gauge("replica_pass_lacking_copies", "Replicas that the current or last repair pass found missing or corrupt.", func() float64 { return float64(r.Status().Progress.ToRestore) })

@@ -75,6 +75,7 @@ type monitor struct {
 
 	slowDisk  slowDisk
 	sitePages sitePages
+	lags      health.Lags
 
 	unreachable      health.Unreachable
 	outvoted         time.Time // begin of the first check that found this node's cluster secret to be the wrong one; zero: none did
@@ -225,7 +226,7 @@ func (mon *monitor) collectHealthReasons(statuses map[storage.NodeID]peer.Status
 	coding.Untested = untested
 	reasons = append(append(reasons, health.DriveReasons(statuses)...), coding.Reasons()...)
 	reasons = append(reasons, coding.StalledReasons(time.Duration(mon.fsm.Settings().DeletionGraceSeconds)*time.Second)...)
-	reasons = append(reasons, mon.selfReportedReasons(statuses, size)...)
+	reasons = slices.Concat(reasons, mon.selfReportedReasons(statuses, size), mon.lags.Reasons(statuses, time.Now()))
 	reasons = append(append(reasons, health.RebuildReasons(statuses)...), health.ZoneReasons(mon.raftMembersWithZones())...)
 	reasons = append(reasons, health.ClockJumpReasons(mon.clock.estimateTimes(), time.Duration(mon.fsm.Settings().ClockProofMillis())*time.Millisecond)...)
 	reasons = append(reasons, health.CertificateReasons(statuses, time.UnixMilli(mon.clock.nowForExpiry()))...)

@@ -394,7 +394,7 @@ func (n *Node) openRaft() error {
 	raft, err := cluster.OpenRaft(cluster.Options{
 		ID: n.selfID(), Log: log, FSM: n.fsm, FSMIndex: n.fsm.AppliedIndex(),
 		Identity: n.identity, Listener: n.mux.RaftListener(), Dial: n.cfg.Network, Resolve: n.addresses.resolve, OnDial: n.addresses.hints.recordDial,
-		Multiplier: n.cfg.RaftMultiplier, Tuning: n.cfg.Raft, Logger: n.logger,
+		Multiplier: n.cfg.RaftMultiplier, Tuning: n.cfg.Raft, Retention: logRetention{n.monitor}, Logger: n.logger,
 		IsRemoved: n.wasRemoved,
 		OnRemoved: n.membership.stopAfterRemoval,
 		OnStuck:   func(err error) { n.faults.recordFatal("Raft is stuck", raftStuckError(err)) },
@@ -457,7 +457,7 @@ func (n *Node) startBackgroundLoops() {
 				State: n.state, Raft: raft, WaitTick: n.reads.waitTermStart, Token: n.keys.webhookToken, Dial: n.cfg.Network.DialContext, Logger: n.logger,
 			})
 		})
-		n.wg.Go(func() { n.runAudits(n.ctx) })
+		n.wg.Go(func() { n.runAudits(n.ctx, raft) })
 		n.wg.Go(func() { n.backups.run(n.ctx, raft) })
 	})
 	n.wg.Go(func() { n.service.Requests.Run(n.ctx) })

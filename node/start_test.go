@@ -65,7 +65,7 @@ func heavyNode(b *testing.B, references int) (dir string) {
 	if err != nil {
 		b.Fatal(err)
 	}
-	if err := cluster.BootstrapFromState(cluster.LogOptions{Dir: filepath.Join(dir, datadir.Raft), Logger: slog.New(slog.DiscardHandler)}, self.ID, fsm.AppliedIndex(), 1, state); err != nil {
+	if err := cluster.BootstrapFromState(cluster.LogOptions{Dir: filepath.Join(dir, datadir.Raft), Logger: slog.New(slog.DiscardHandler)}, []storage.NodeID{self.ID}, fsm.AppliedIndex(), 1, state); err != nil {
 		b.Fatal(err)
 	}
 	if err := fsm.Close(); err != nil {

@@ -63,7 +63,7 @@ func (sr *statusReporter) status() peer.Status {
 	st.BallastOut, st.DiskSlow = sr.ballast.IsReleased(), sr.slow.CountRecent()+sr.logWrites.CountSlow()
 	st.LogWrite = sr.logWrites.HighDuration().Microseconds()
 	if raft, ok := sr.raft(); ok {
-		st.LogEntries = raft.LogEntryCount()
+		st.LogEntries, st.Snapshot = raft.LogEntryCount(), peer.SnapshotStatus(raft.Installation())
 	}
 	st.LogFailing = sr.requestLogFails()
 	mustSucceed := sr.fsm.LastHashCheckpoint()

@@ -28,6 +28,8 @@ const (
 	BugLogGap          Bug = "log-gap"              // entries from before an installed snapshot stay, and the gap counts as damage
 	BugSplitCommit     Bug = "split-commit"         // the first part of an append commits entries that a later part replaces
 
+	BugLogIgnoresReaders Bug = "log-ignores-readers" // a snapshot truncates the log, although a member is still installing an older one
+
 	BugDriveDirUnsynced   Bug = "drive-dir-unsynced"   // a blob on a drive is acknowledged before its directory is synced
 	BugReceiptWithoutFile Bug = "receipt-without-file" // a node confirms a blob on a drive from its index row alone
 

@@ -59,14 +59,3 @@ func (c *Cluster) PowerLossOf(nodes ...int) {
 	}
 	runConcurrently(nodes, func(i int) { c.stop(cancelledContext(), i) })
 }
-
-// StallDisks blocks the syncs that [Sim.SlowDisk] would delay, until resume is called.
-func (s *Sim) StallDisks(nodes ...int) (resume func()) {
-	set := func(stalled bool) {
-		for _, i := range nodes {
-			s.machine(i).stall.Store(stalled)
-		}
-	}
-	set(true)
-	return func() { set(false) }
-}

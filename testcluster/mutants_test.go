@@ -68,6 +68,7 @@ var mutants = []mutant{
 	{storage.BugPartAsWhole, "cluster", "TestPartIsNotTheWhole", `is acknowledged, and the only other node has entries to`, formRaft},
 	{storage.BugRulesUnlock, "storage/meta", "TestRulesSpareLocks", `a rule has deleted a locked version`, formFSM},
 	{storage.BugLogGap, "", "TestLifecycle", `raft log: entry \d+: log not found`, formCluster},
+	{storage.BugLogIgnoresReaders, "", "TestReplacementNeedsOneSnapshot", `the new node needed [2-9] snapshots`, formCluster},
 	{storage.BugSplitCommit, "cluster", "TestSplitAppendCommitsOnlyItsEntries", `have applied different commands`, formRaft},
 	{storage.BugFinalVerdict, "testcluster/mistakes", "TestOperatorMistakes", `invariant 2: b\d+ is not served`, formSim},
 	{storage.BugCopyOwnsDrives, "testcluster/mistakes", "TestOperatorMistakes", `invariant 1: after "start a copy`, formSim},

@@ -214,6 +214,17 @@ func (s *Sim) SlowDisk(i int, d time.Duration) {
 	s.machine(i).slow.Store(int64(d))
 }
 
+// StallDisks blocks the syncs that [Sim.SlowDisk] would delay, until resume is called.
+func (s *Sim) StallDisks(nodes ...int) (resume func()) {
+	set := func(stalled bool) {
+		for _, i := range nodes {
+			s.machine(i).stall.Store(stalled)
+		}
+	}
+	set(true)
+	return func() { set(false) }
+}
+
 // FullDisk makes a node's disk report no free space. Writes of incoming uploads then fail with
 // ENOSPC. If the argument `full` is false, FullDisk ends the fault.
 func (s *Sim) FullDisk(i int, full bool) {

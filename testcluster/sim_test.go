@@ -38,7 +38,7 @@ const (
 )
 
 // simTuning makes every run take snapshots, and makes some followers need one.
-var simTuning = cluster.Tuning{SnapshotThreshold: 60, SnapshotInterval: 3 * time.Second, TrailingLogs: 40}
+var simTuning = cluster.Tuning{SnapshotThreshold: 60, SnapshotInterval: 3 * time.Second, TrailingLogs: 40, RetainedBytes: 32 << 10}
 
 // simScenarios are tests of real clusters that also run in virtual time.
 var simScenarios = []struct {
@@ -469,7 +469,7 @@ func simSnapshots(t *testing.T, kind cluster.LogKind) {
 	r := testcluster.Simulate(t, 1, func(t *testing.T) {
 		t.Helper()
 		testcluster.SimOf(t).UseLog(kind)
-		testcluster.SimOf(t).Tune(cluster.Tuning{SnapshotThreshold: 20, SnapshotInterval: time.Second, TrailingLogs: 10})
+		testcluster.SimOf(t).Tune(cluster.Tuning{SnapshotThreshold: 20, SnapshotInterval: time.Second, TrailingLogs: 10, RetainedBytes: -1})
 		installed := &logLines{text: "Installed remote snapshot"}
 		c := testcluster.Start(t, 3, testcluster.Options{Log: installed})
 		_, key := c.Account(simOpening)

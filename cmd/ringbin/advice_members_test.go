@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"io"
 	"net/http"
@@ -232,6 +233,8 @@ var memberAdviceCases = []adviceCase{
 		},
 		follow: func(o *operator) { o.told("Wait") },
 	},
+	stalledFollower(health.CodeMemberBehind, time.Minute, "Wait"),
+	stalledFollower(health.CodeMemberStalled, 6*time.Minute, "If its disk or link is too slow"),
 	{
 		code: health.CodeClosing,
 		provoke: func(o *operator) {
@@ -407,4 +410,26 @@ func (o *operator) forkState(victim int) {
 	o.must(errors.Join(os.RemoveAll(metadata), os.Rename(o.path("fork"), metadata)))
 	o.Restart(0)
 	o.Restart(1)
+}
+
+// stalledFollower keeps node 2 from storing entries for a while.
+func stalledFollower(code string, d time.Duration, advice string) adviceCase {
+	var resume func()
+	return adviceCase{
+		code: code, nodes: 3,
+		provoke: func(o *operator) {
+			if o.WaitLeader() == 2 {
+				o.must(o.Node(2).HandOver(context.Background()))
+				o.WaitConverged()
+			}
+			resume = o.Sim().StallDisks(2)
+			o.storeContent()
+			time.Sleep(d)
+		},
+		follow: func(o *operator) {
+			defer resume()
+			o.named("n2")
+			o.told(advice)
+		},
+	}
 }

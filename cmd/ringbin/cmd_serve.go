@@ -240,7 +240,7 @@ func addStoreFlags(f *pflag.FlagSet, c *node.Config, raftLog *string) {
 	option.SizeVar(f, &c.FreeFloorBytes, "free-floor-bytes", 0, "minimum free space for data-dir, below which uploads are rejected; 0: 5 % or 2 GiB, -1: no minimum")
 	option.SizeVar(f, &c.BallastBytes, "ballast-bytes", -1, "size of the ballast file, which reserves space for a full disk; 0: none, -1: 1 GiB or 1 % of the volume; default: -1, or 16MiB for a node with no option but data-dir")
 	f.Lookup("ballast-bytes").DefValue = "" // the text explains the default
-	option.SizeVar(f, &c.CacheBytes, "cache-bytes", 0, "cache size of the blob store; 0: a sixteenth of the memory limit, from 8 to 64 MiB")
+	option.SizeVar(f, &c.CacheBytes, "cache-bytes", 0, "cache size of the blob store; 0: a sixteenth of the memory limit, from 8 to 64 MiB, plus 1/32 of the limit above 2 GiB")
 	option.SizeVar(f, &c.RebalanceRate, "rebalance-rate", 64<<20, "bytes per second that this node fetches for rebalancing and repair; 0: no limit")
 	option.DurationVar(f, &c.ScrubEvery, "scrub-every", 0, "interval within which every replica is read and hashed; 0: 14 days (14d), -1s: never")
 	f.StringVar(&c.ScrubHours, "scrub-hours", "", "daily window in local time to which scrubbing is confined, such as 01:00-06:00; default: any time")

@@ -34,7 +34,7 @@ func scaleDownForSoak(cfg *node.Config) error {
 		d := skipped()
 		return time.Now().Add(d + d/9999)
 	}
-	cfg.Raft = cluster.Tuning{SnapshotThreshold: 64, SnapshotInterval: time.Second, TrailingLogs: 64}
+	cfg.Raft = cluster.Tuning{SnapshotThreshold: 64, SnapshotInterval: time.Second, TrailingLogs: 64, RetainedBytes: 256 << 10}
 	cfg.CollectEvery, cfg.MaintenanceEvery = 5*time.Second, 10*time.Second
 	return nil
 }

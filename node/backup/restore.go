@@ -209,7 +209,7 @@ func (r *restore) writeDataDir(ctx context.Context, fsm *meta.FSM, self meta.Nod
 	// Write only the Raft log with a snapshot. When the node starts, it restores the
 	// metadata from there.
 	log := cluster.LogOptions{Dir: filepath.Join(r.dir, datadir.Raft), Kind: r.o.RaftLog, Logger: r.logger}
-	return cluster.BootstrapFromState(log, self.ID, fsm.AppliedIndex(), max(fsm.AppliedTerm(), 1), state)
+	return cluster.BootstrapFromState(log, []storage.NodeID{self.ID}, fsm.AppliedIndex(), max(fsm.AppliedTerm(), 1), state)
 }
 
 func (r *restore) restoreBlobs(ctx context.Context, fsm *meta.FSM) error {

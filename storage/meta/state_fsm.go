@@ -240,6 +240,12 @@ func (f *FSM) commit(t *tx, at table.Position, check Checkpoint) error {
 // the call.
 func (f *FSM) Flush() error { return wrapInternalError("Flush", f.db.Flush()) }
 
+// Sync is a cheaper Flush. It returns an index up to which the state is durable.
+func (f *FSM) Sync() (uint64, error) {
+	index := f.AppliedIndex()
+	return index, wrapInternalError("Sync", f.db.Sync())
+}
+
 // Close flushes and closes the database.
 func (f *FSM) Close() error { return wrapInternalError("Close", f.db.Close()) }
 

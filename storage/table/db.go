@@ -126,7 +126,7 @@ func (d *DB) openDB(name string, loading bool) (pebbledb.DB, error) {
 	log := pebbledb.Log{Logger: d.opts.Logger, Fatal: d.opts.OnHalt, Slow: d.opts.OnDiskSlow}
 	o := &pebble.Options{
 		FS: pebbledb.OrderedFS(d.opts.FS), Cache: cache, FormatMajorVersion: format, MemTableSize: memTable, L0CompactionThreshold: 4,
-		Logger: log, ReadOnly: d.opts.ReadOnly,
+		Logger: log, ReadOnly: d.opts.ReadOnly, DisableWAL: loading, // a load ends with a flush
 		EventListener: &pebble.EventListener{
 			BackgroundError: log.BackgroundError,
 			FlushEnd:        log.WatchFlushes(!loading),
@@ -283,6 +283,12 @@ func Rehash(r Reader, stop func() error) (rows map[byte]int64, wrong []byte) {
 func (d *DB) Flush() error {
 	defer d.HoldOpen()()
 	return d.db.Flush()
+}
+
+// Sync is like Flush, but syncs the write-ahead log instead of writing a table.
+func (d *DB) Sync() error {
+	defer d.HoldOpen()()
+	return pebbledb.Unwrap(d.db).LogData(nil, pebble.Sync)
 }
 
 // Close flushes and closes the database.

@@ -1,0 +1,33 @@
+package node
+
+import (
+	"time"
+
+	"ringbin/cluster"
+	"ringbin/storage/meta"
+)
+
+// logRetention implements [cluster.Retention] with the results of the health checks.
+type logRetention struct{ mon *monitor }
+
+func (l logRetention) MayArchive() bool { return l.mon.fsm.Level() >= meta.Level6 }
+
+func (l logRetention) SyncFSM() (uint64, error) { return l.mon.fsm.Sync() }
+
+// Readers returns the other members. One that has not been asked yet counts as needing the whole log.
+func (l logRetention) Readers() (readers []cluster.LogReader) {
+	statuses := l.mon.lastStatuses()
+	for _, id := range l.mon.otherMembers() {
+		reader := cluster.LogReader{Applied: statuses[id].Applied}
+		if since, silent := l.mon.unreachable.Since(id); silent {
+			reader.Silent = time.Since(since)
+		}
+		readers = append(readers, reader)
+	}
+	return readers
+}
+
+func (l logRetention) Space() (cluster.LogSpace, error) {
+	free, total, err := l.mon.store.FreeBytes()
+	return cluster.LogSpace{Total: total, Spare: free - l.mon.store.FloorBytes()}, err
+}
