@@ -13,7 +13,7 @@ export GO PREFIX DESTDIR VERSION TARGETS
 TAGS := $(shell GO='$(GO)' sh cmd/ringbin/package/tags.sh)
 export GOFLAGS := $(strip -trimpath -tags=$(TAGS) $(GOFLAGS))
 
-.PHONY: docs dev build install dist try-install try-cluster test check race race-quick precompile lint chaos soak matrix mutants chaos-teeth sim screens images fixtures upgrade suites bench compare fuzz clean
+.PHONY: docs dev build install dist try-install try-cluster test check race race-quick precompile lint chaos soak matrix mutants chaos-teeth sim screens images fixtures upgrade suites bench compare scale fuzz clean
 
 dev: build ## three nodes on loopback, with an account, a key and curl lines
 	./bin/ringbin dev --data-dir ./dev
@@ -99,6 +99,7 @@ SOAK_TIME ?= 20m
 
 soak: ## real processes through a year of steady load in SOAK_TIME, all checks, and a summary
 	@echo "seed $(SEED)"
+	$(GO) test -vet=off -count=1 -v -run TestReplacementNeedsOneSnapshot ./testcluster
 	RINGBIN_CHAOS_SEED=$(SEED) RINGBIN_SOAK_TIME=$(SOAK_TIME) $(GO) test -vet=off -count=1 -v -timeout 120m -run '^TestSoak$$' ./testcluster/soak
 
 matrix: ## each fault alone on leader, follower and owner, then random pairs
@@ -152,6 +153,12 @@ bench: build ## measures single requests on one node and on three nodes BENCH_RU
 compare: build ## measures ringbin beside the installed S3 servers and the program BASELINE, and updates docs/reference/performance.md unless COMPARE has other flags, such as -help
 	$(GO) build -o bin/compare $(COMPARER)
 	sh $(COMPARER)/isolate.sh bin/compare -runs $(BENCH_RUNS) -baseline '$(BASELINE)' $(COMPARE)
+
+OBJECTS ?= 1e5 1e6
+
+scale: build ## fills three nodes with each number of OBJECTS, and measures how their costs grow; SCALE has further flags, such as -help
+	$(GO) build -o bin/scale ./cmd/ringbin/internal/bench/scale
+	bin/scale -objects '$(OBJECTS)' $(SCALE)
 
 fuzz: ## each fuzzer for FUZZTIME
 	@set -e; for p in $$($(GO) list ./...); do \

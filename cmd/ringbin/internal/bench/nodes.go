@@ -56,7 +56,7 @@ func (n *nodes) hasMetrics() bool { return len(n.urls) > 0 }
 func (n *nodes) sampleMetrics(ctx context.Context) (sample, error) {
 	s := make(sample, 0, len(n.urls))
 	for _, u := range n.urls {
-		m, err := scrapeMetrics(ctx, strings.TrimRight(u, "/")+"/metrics")
+		m, err := ScrapeMetrics(ctx, strings.TrimRight(u, "/")+"/metrics")
 		if err != nil {
 			return nil, err
 		}
@@ -211,8 +211,8 @@ func httpGet(ctx context.Context, url string) (io.ReadCloser, error) {
 	return resp.Body, nil
 }
 
-// scrapeMetrics reads a page of metrics in Prometheus's text format. The keys of the result include the labels.
-func scrapeMetrics(ctx context.Context, url string) (map[string]float64, error) {
+// ScrapeMetrics reads a page of metrics in Prometheus's text format. The keys of the result include the labels.
+func ScrapeMetrics(ctx context.Context, url string) (map[string]float64, error) {
 	ctx, cancel := context.WithTimeout(ctx, scrapeWithin)
 	defer cancel()
 	page, err := httpGet(ctx, url)

@@ -37,7 +37,7 @@ type process struct {
 	log    string        // path of the log file
 	exited chan struct{} // closed once cmd has exited and err is set
 	err    error
-	missed bool // checkRunning has reported the exit
+	missed bool // CheckRunning has reported the exit
 }
 
 // WithServers calls use with a new directory below parent. Then it stops the servers that use has started, and removes
@@ -79,6 +79,31 @@ func (s *Servers) Start(ctx context.Context, name string, env []string, args ...
 	return nil
 }
 
+// Stop ends the server with an index of [Servers.PIDs] by a signal, and waits for it.
+func (s *Servers) Stop(i int, signal os.Signal) error {
+	p := s.procs[i]
+	if err := p.cmd.Process.Signal(signal); err != nil {
+		return fmt.Errorf("%s: %w", p.name, err)
+	}
+	<-p.exited
+	p.err, p.missed = nil, true
+	return nil
+}
+
+// Restart starts a stopped server again, with further arguments. It keeps its index.
+func (s *Servers) Restart(ctx context.Context, i int, more ...string) error {
+	if err := s.Start(ctx, s.procs[i].name, nil, append(s.procs[i].cmd.Args, more...)...); err != nil {
+		return err
+	}
+	last := len(s.procs) - 1
+	s.procs[i] = s.procs[last]
+	s.procs = s.procs[:last]
+	return nil
+}
+
+// Usage is what servers use, in bytes. All values are 0 on other systems than Linux.
+type Usage struct{ Resident, Peak, Written, Disk float64 }
+
 // RuntimeVariables returns the names of the Go runtime's environment variables that child processes inherit.
 func RuntimeVariables() []string { return []string{"GOGC", "GOMEMLIMIT", "GODEBUG", "GOMAXPROCS"} }
 
@@ -112,7 +137,7 @@ func (s *Servers) WaitFor(ctx context.Context, what string, check func(context.C
 		if err == nil {
 			return nil
 		}
-		if err := s.checkRunning(); err != nil {
+		if err := s.CheckRunning(); err != nil {
 			return err
 		}
 		if !sleep(ctx, serverPoll) {
@@ -121,8 +146,8 @@ func (s *Servers) WaitFor(ctx context.Context, what string, check func(context.C
 	}
 }
 
-// checkRunning returns an error for each server that has exited, but only once.
-func (s *Servers) checkRunning() error {
+// CheckRunning returns an error for each server that has exited, but only once.
+func (s *Servers) CheckRunning() error {
 	var errs []error
 	for _, p := range s.procs {
 		select {
@@ -150,7 +175,7 @@ func (s *Servers) logTails() error {
 
 // Kill kills the servers, which saves the time of a graceful shutdown. It fails if one had exited unnoticed.
 func (s *Servers) Kill() error {
-	err := s.checkRunning()
+	err := s.CheckRunning()
 	for _, p := range s.procs {
 		_ = p.cmd.Process.Kill() // it fails only if the process has exited
 		<-p.exited

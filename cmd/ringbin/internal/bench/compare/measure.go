@@ -107,7 +107,7 @@ func order(n, run int) []int {
 // describeSetup returns results that have the machine and the versions, but no runs yet.
 func describeSetup(ctx context.Context, o *options, systems []system, jobs []job) (r *results, err error) {
 	r = &results{Sizes: o.sizes}
-	r.Machine.Processor, r.Machine.MemoryBytes = describeHardware()
+	r.Machine.Processor, r.Machine.MemoryBytes = bench.DescribeHardware()
 	if r.Machine.Machine, err = bench.MeasureMachine(o.dir); err != nil {
 		return nil, err
 	}
@@ -137,7 +137,7 @@ type trial struct {
 	servers   *bench.Servers
 	target    bench.Options
 	generator *bench.Generator
-	last      usage // after the previous job
+	last      bench.Usage // after the previous job
 }
 
 func (t *trial) measure(ctx context.Context, jobs []job) (runResults, error) {
@@ -199,39 +199,36 @@ func (t *trial) measureJob(ctx context.Context, j job) (m measurement, err error
 		}
 	}
 	pids, before := t.servers.PIDs(), t.last
-	began, cpuBefore := time.Now(), cpuSeconds(pids)
+	began, cpuBefore := time.Now(), bench.CPUSeconds(pids)
 	err = j.run(ctx, t, &m)
 	m.Seconds = time.Since(began).Seconds()
-	cpuAfter := cpuSeconds(pids)
+	cpuAfter := bench.CPUSeconds(pids)
 	if err = errors.Join(err, stopProfiles()); err == nil && j.verify != nil {
 		err = j.verify(ctx, t)
 	}
 	if err == nil {
 		err = t.settle(ctx)
 	}
-	m.CPUSeconds, m.CPUAfterSeconds = cpuAfter-cpuBefore, cpuSeconds(pids)-cpuAfter
-	m.MemoryBytes, m.PeakMemoryBytes = t.last.resident, t.last.peak
-	m.WrittenBytes, m.DiskBytes = t.last.written-before.written, t.last.disk-before.disk
+	m.CPUSeconds, m.CPUAfterSeconds = cpuAfter-cpuBefore, bench.CPUSeconds(pids)-cpuAfter
+	m.MemoryBytes, m.PeakMemoryBytes = t.last.Resident, t.last.Peak
+	m.WrittenBytes, m.DiskBytes = t.last.Written-before.Written, t.last.Disk-before.Disk
 	return m, err
 }
-
-// usage is what servers use, in bytes. All values are 0 on other systems than Linux.
-type usage struct{ resident, peak, written, disk float64 }
 
 // settle waits for the servers' background work and for the disk, so that the next job does not pay for them.
 func (t *trial) settle(ctx context.Context) error {
 	pids := t.servers.PIDs()
 	for deadline := time.Now().Add(quietWithin); time.Now().Before(deadline); {
-		before := cpuSeconds(pids)
+		before := bench.CPUSeconds(pids)
 		if err := pause(ctx, quietWindow); err != nil {
 			return err
 		}
-		if cpuSeconds(pids)-before < quietCPUs*quietWindow.Seconds() {
+		if bench.CPUSeconds(pids)-before < quietCPUs*quietWindow.Seconds() {
 			break
 		}
 	}
-	err := syncDisk(t.servers.Dir)
-	t.last = readUsage(pids, t.servers.Dir)
+	err := bench.SyncDisk(t.servers.Dir)
+	t.last = bench.ReadUsage(pids, t.servers.Dir)
 	return err
 }
 

@@ -161,7 +161,7 @@ func TestTrialMeasuresJobs(t *testing.T) {
 	if profile, err := os.ReadFile(filepath.Join(tr.o.profiles, "fake-write-run1-n1.pb.gz")); !strings.HasPrefix(string(profile), "\x1f\x8b") {
 		t.Errorf("the profile is not a gzip file: %q, %v", profile, err)
 	}
-	if cpuSeconds([]int{os.Getpid()}) <= 0 {
+	if bench.CPUSeconds([]int{os.Getpid()}) <= 0 {
 		t.Error("this process has used no CPU time")
 	}
 }
@@ -180,7 +180,7 @@ func TestFailedTrialLeavesNothing(t *testing.T) {
 	if left, err := os.ReadDir(tr.o.dir); err != nil || len(left) > 0 {
 		t.Errorf("got files %v, %v", left, err)
 	}
-	if cpuSeconds(tr.servers.PIDs()) != 0 {
+	if bench.CPUSeconds(tr.servers.PIDs()) != 0 {
 		t.Error("the server still runs")
 	}
 }

@@ -1,4 +1,4 @@
-package main
+package bench
 
 import (
 	"errors"
@@ -14,8 +14,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// cpuSeconds returns the CPU time of processes. Their CPU clocks are exact, whereas /proc counts in steps of 10 ms.
-func cpuSeconds(pids []int) float64 {
+// CPUSeconds returns the CPU time of processes. Their CPU clocks are exact, whereas /proc counts in steps of 10 ms.
+func CPUSeconds(pids []int) float64 {
 	var total time.Duration
 	for _, pid := range pids {
 		var t unix.Timespec
@@ -26,20 +26,20 @@ func cpuSeconds(pids []int) float64 {
 	return total.Seconds()
 }
 
-// readUsage returns the usage of processes whose data is in the subdirectories of dir.
-func readUsage(pids []int, dir string) usage {
-	var u usage
+// ReadUsage returns the usage of processes whose data is in the subdirectories of dir.
+func ReadUsage(pids []int, dir string) Usage {
+	var u Usage
 	for _, pid := range pids {
 		proc := fmt.Sprintf("/proc/%d/", pid)
-		u.resident += 1024 * procNumber(proc+"status", "VmRSS")
-		u.peak += 1024 * procNumber(proc+"status", "VmHWM")
-		u.written += procNumber(proc+"io", "write_bytes") - procNumber(proc+"io", "cancelled_write_bytes")
+		u.Resident += 1024 * procNumber(proc+"status", "VmRSS")
+		u.Peak += 1024 * procNumber(proc+"status", "VmHWM")
+		u.Written += procNumber(proc+"io", "write_bytes") - procNumber(proc+"io", "cancelled_write_bytes")
 	}
 	_ = filepath.WalkDir(dir, func(path string, _ fs.DirEntry, _ error) error { // files may vanish during the walk
 		var info unix.Stat_t
 		if filepath.Dir(path) != dir && unix.Lstat(path, &info) == nil {
 			// Space that is preallocated beyond the end of a file does not depend on what is stored.
-			u.disk += min(512*float64(info.Blocks), math.Ceil(float64(info.Size)/float64(info.Blksize))*float64(info.Blksize))
+			u.Disk += min(512*float64(info.Blocks), math.Ceil(float64(info.Size)/float64(info.Blksize))*float64(info.Blksize))
 		}
 		return nil
 	})
@@ -62,13 +62,13 @@ func procNumber(file, name string) float64 {
 	return n
 }
 
-// describeHardware returns the name of the processor and the bytes of memory.
-func describeHardware() (processor string, memory float64) {
+// DescribeHardware returns the name of the processor and the bytes of memory.
+func DescribeHardware() (processor string, memory float64) {
 	return procField("/proc/cpuinfo", "model name"), 1024 * procNumber("/proc/meminfo", "MemTotal")
 }
 
-// syncDisk writes the dirty pages of the file system that holds dir.
-func syncDisk(dir string) error {
+// SyncDisk writes the dirty pages of the file system that holds dir.
+func SyncDisk(dir string) error {
 	f, err := os.Open(dir)
 	if err != nil {
 		return err
