@@ -31,7 +31,7 @@ func (c *call) policyAsRequested(text []byte) ([]byte, error) {
 	if len(text) == 0 || c.r.Header.Get(effectiveHeader) == "" {
 		return text, nil
 	}
-	b, err := c.s.Objects.Bucket(c.r.Context(), c.caller, c.bucket)
+	b, err := c.ownBucket()
 	if err != nil || !c.omitsDormant(slices.ContainsFunc(b.Grants, meta.Grant.NeedsDomain)) {
 		return text, err
 	}

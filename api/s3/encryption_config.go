@@ -4,6 +4,7 @@ import (
 	"encoding/xml"
 	"net/http"
 
+	"ringbin/storage/access"
 	"ringbin/storage/meta"
 )
 
@@ -36,11 +37,13 @@ const (
 )
 
 func (c *call) getEncryption() error {
-	b, err := c.s.Objects.Bucket(c.r.Context(), c.caller, c.bucket)
+	b, err := c.ownBucket()
 	if err != nil { // clients with access to only part of the bucket see what applies to their uploads
-		if b.Encryption, err = c.s.Objects.EncryptionOf(c.r.Context(), c.caller, c.bucket); err != nil {
+		shared, err := c.s.Objects.Locate(c.r.Context(), c.caller, access.GetEncryption, c.bucket)
+		if err != nil {
 			return err
 		}
+		b.Encryption = shared.Encryption
 	}
 	rule := encryptionRule{BucketKey: b.Options&meta.OptionBucketKey != 0}
 	if b.Encryption.ByDefault || c.s.Settings().S3.Encryption.Requires(b) || c.onlyDeclaresEncryption() {

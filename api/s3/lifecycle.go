@@ -228,7 +228,7 @@ func parseDays(element, text string) (int64, error) {
 }
 
 func (c *call) getLifecycle() error {
-	b, err := c.s.Objects.Bucket(c.r.Context(), c.caller, c.bucket)
+	b, err := c.ownBucket()
 	if err != nil {
 		return err
 	}

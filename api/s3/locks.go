@@ -108,7 +108,7 @@ type lockRule struct {
 const yearDays = 365
 
 func (c *call) getObjectLockConfig() error {
-	b, err := c.s.Objects.Bucket(c.r.Context(), c.caller, c.bucket)
+	b, err := c.ownBucket()
 	if err != nil {
 		return err
 	}
@@ -188,7 +188,7 @@ func (c *call) objectLock() (meta.ObjectLock, error) {
 	if err != nil {
 		return meta.ObjectLock{}, err
 	}
-	b, err := c.s.Objects.Bucket(c.r.Context(), c.caller, c.bucket)
+	b, err := c.ownBucket()
 	if err == nil && !b.Lock.On {
 		err = codedError("no_object_lock")
 	}

@@ -1,6 +1,7 @@
 package s3
 
 import (
+	"cmp"
 	"encoding/xml"
 	"fmt"
 	"net/http"
@@ -10,6 +11,7 @@ import (
 	"ringbin/api/web"
 	"ringbin/node/service/objects"
 	"ringbin/storage"
+	"ringbin/storage/access"
 	"ringbin/storage/meta"
 )
 
@@ -28,26 +30,26 @@ type operation struct {
 	name        string
 	method      string
 	level       level
-	subresource string             // the parameter that selects it; "": none
-	copies      bool               // it has x-amz-copy-source
-	needs       objects.Permission // checked before the body is read
+	subresource string // the parameter that selects it; "": none
+	copies      bool   // it has x-amz-copy-source
+	needs       permission
 	body        bodyLimit
 	do          func(*call) error
 }
 
-// The permissions of operations. Those that parse a document are checked against the bucket as well. For the
-// others the scopes suffice here, because the object service checks the bucket before it does any work.
-var (
-	mayGet        = objects.Permission{Actions: meta.ActionGet}
-	mayList       = objects.Permission{Actions: meta.ActionList}
-	mayInspect    = objects.Permission{Actions: meta.ActionGet | meta.ActionList}
-	mayAdd        = objects.Permission{Actions: meta.ActionAdd}
-	mayDelete     = objects.Permission{Actions: meta.ActionDelete | meta.ActionLocks}
-	mayDeleteMany = objects.Permission{Actions: meta.ActionDelete | meta.ActionLocks, On: objects.OnSomeObjects}
-	mayComplete   = objects.Permission{Actions: meta.ActionAdd, On: objects.OnObject}
-	mayUpdate     = objects.Permission{Actions: meta.ActionReplace | meta.ActionLocks, On: objects.OnObject}
-	mayManage     = objects.Permission{Actions: meta.ActionManage, On: objects.OnBucket}
-)
+// permission is the action that an operation needs. If the operation parses a document, it is checked against the bucket
+// before the body is read. For the others the scopes suffice here, because the object service checks the bucket before it
+// does any work.
+type permission struct {
+	actions access.Actions
+	on      objects.Resource
+}
+
+func may(a access.Actions) permission       { return permission{a, objects.OnKey} }
+func mayChange(a access.Actions) permission { return permission{a, objects.OnObject} }
+func mayManage(a access.Actions) permission { return permission{a, objects.OnBucket} }
+
+var mayDeleteMany = permission{access.DeleteObject, objects.OnSomeObjects}
 
 const (
 	get  = http.MethodGet
@@ -62,82 +64,82 @@ const (
 // DELETE /BUCKET?website must not delete the bucket.
 func operations() []operation {
 	return []operation{
-		{name: "ListBuckets", method: get, level: service, needs: mayList, body: noBody, do: (*call).listBuckets},
+		{name: "ListBuckets", method: get, level: service, needs: may(access.ListBuckets), body: noBody, do: (*call).listBuckets},
 
-		{name: "CreateBucket", method: put, level: bucket, needs: mayAdd, body: settingsBody, do: (*call).createBucket},
-		{name: "HeadBucket", method: head, level: bucket, needs: mayInspect, body: noBody, do: (*call).headBucket},
-		{name: "DeleteBucket", method: del, level: bucket, needs: mayManage, body: noBody, do: (*call).deleteBucket},
-		{name: "ListObjects", method: get, level: bucket, needs: mayList, body: noBody, do: (*call).listObjects},
-		{name: "ListObjectVersions", method: get, level: bucket, subresource: "versions", needs: mayList, body: noBody, do: (*call).listVersions},
-		{name: "ListMultipartUploads", method: get, level: bucket, subresource: "uploads", needs: mayList, body: noBody, do: (*call).listMultipartUploads},
+		{name: "CreateBucket", method: put, level: bucket, needs: may(access.CreateBucket), body: settingsBody, do: (*call).createBucket},
+		{name: "HeadBucket", method: head, level: bucket, needs: may(access.HeadBucket), body: noBody, do: (*call).headBucket},
+		{name: "DeleteBucket", method: del, level: bucket, needs: mayManage(access.DeleteBucket), body: noBody, do: (*call).deleteBucket},
+		{name: "ListObjects", method: get, level: bucket, needs: may(access.ListObjects), body: noBody, do: (*call).listObjects},
+		{name: "ListObjectVersions", method: get, level: bucket, subresource: "versions", needs: may(access.ListVersions), body: noBody, do: (*call).listVersions},
+		{name: "ListMultipartUploads", method: get, level: bucket, subresource: "uploads", needs: may(access.ListUploads), body: noBody, do: (*call).listMultipartUploads},
 		{name: "DeleteObjects", method: post, level: bucket, subresource: "delete", needs: mayDeleteMany, body: listBody, do: (*call).deleteObjects},
-		{name: "PutBucketAcl", method: put, level: bucket, subresource: "acl", needs: mayManage, body: settingsBody, do: (*call).putACL},
-		{name: "GetBucketAcl", method: get, level: bucket, subresource: "acl", needs: mayInspect, body: noBody, do: (*call).getACL},
-		{name: "GetBucketLifecycleConfiguration", method: get, level: bucket, subresource: "lifecycle", needs: mayInspect, body: noBody, do: (*call).getLifecycle},
-		{name: "PutBucketLifecycleConfiguration", method: put, level: bucket, subresource: "lifecycle", needs: mayManage, body: settingsBody, do: (*call).putLifecycle},
-		{name: "DeleteBucketLifecycle", method: del, level: bucket, subresource: "lifecycle", needs: mayManage, body: noBody, do: (*call).deleteLifecycle},
-		{name: "GetBucketCors", method: get, level: bucket, subresource: "cors", needs: mayInspect, body: noBody, do: (*call).getCORS},
-		{name: "PutBucketCors", method: put, level: bucket, subresource: "cors", needs: mayManage, body: settingsBody, do: (*call).putCORS},
-		{name: "DeleteBucketCors", method: del, level: bucket, subresource: "cors", needs: mayManage, body: noBody, do: (*call).deleteCORS},
-		{name: "GetBucketVersioning", method: get, level: bucket, subresource: "versioning", needs: mayInspect, body: noBody, do: (*call).getVersioning},
-		{name: "PutBucketVersioning", method: put, level: bucket, subresource: "versioning", needs: mayManage, body: settingsBody, do: (*call).putVersioning},
-		{name: "GetObjectLockConfiguration", method: get, level: bucket, subresource: "object-lock", needs: mayInspect, body: noBody, do: (*call).getObjectLockConfig},
-		{name: "PutObjectLockConfiguration", method: put, level: bucket, subresource: "object-lock", needs: mayManage, body: settingsBody, do: (*call).putObjectLockConfig},
-		{name: "GetBucketTagging", method: get, level: bucket, subresource: "tagging", needs: mayInspect, body: noBody, do: (*call).getBucketTags},
-		{name: "PutBucketTagging", method: put, level: bucket, subresource: "tagging", needs: mayManage, body: settingsBody, do: (*call).putBucketTags},
-		{name: "DeleteBucketTagging", method: del, level: bucket, subresource: "tagging", needs: mayManage, body: noBody, do: (*call).deleteBucketTags},
-		{name: "GetBucketEncryption", method: get, level: bucket, subresource: "encryption", needs: mayInspect, body: noBody, do: (*call).getEncryption},
-		{name: "PutBucketEncryption", method: put, level: bucket, subresource: "encryption", needs: mayManage, body: settingsBody, do: (*call).putEncryption},
-		{name: "DeleteBucketEncryption", method: del, level: bucket, subresource: "encryption", needs: mayManage, body: noBody, do: (*call).deleteEncryption},
-		{name: "GetBucketNotificationConfiguration", method: get, level: bucket, subresource: "notification", needs: mayInspect, body: noBody, do: (*call).getNotification},
-		{name: "PutBucketNotificationConfiguration", method: put, level: bucket, subresource: "notification", needs: mayManage, body: settingsBody, do: (*call).putNotification},
-		{name: "GetBucketLocation", method: get, level: bucket, subresource: "location", needs: mayInspect, body: noBody, do: (*call).getLocation},
+		{name: "PutBucketAcl", method: put, level: bucket, subresource: "acl", needs: mayManage(access.PutBucketACL), body: settingsBody, do: (*call).putACL},
+		{name: "GetBucketAcl", method: get, level: bucket, subresource: "acl", needs: may(access.GetBucketACL), body: noBody, do: (*call).getACL},
+		{name: "GetBucketLifecycleConfiguration", method: get, level: bucket, subresource: "lifecycle", needs: may(access.GetLifecycle), body: noBody, do: (*call).getLifecycle},
+		{name: "PutBucketLifecycleConfiguration", method: put, level: bucket, subresource: "lifecycle", needs: mayManage(access.PutLifecycle), body: settingsBody, do: (*call).putLifecycle},
+		{name: "DeleteBucketLifecycle", method: del, level: bucket, subresource: "lifecycle", needs: mayManage(access.PutLifecycle), body: noBody, do: (*call).deleteLifecycle},
+		{name: "GetBucketCors", method: get, level: bucket, subresource: "cors", needs: may(access.GetCORS), body: noBody, do: (*call).getCORS},
+		{name: "PutBucketCors", method: put, level: bucket, subresource: "cors", needs: mayManage(access.PutCORS), body: settingsBody, do: (*call).putCORS},
+		{name: "DeleteBucketCors", method: del, level: bucket, subresource: "cors", needs: mayManage(access.PutCORS), body: noBody, do: (*call).deleteCORS},
+		{name: "GetBucketVersioning", method: get, level: bucket, subresource: "versioning", needs: may(access.GetVersioning), body: noBody, do: (*call).getVersioning},
+		{name: "PutBucketVersioning", method: put, level: bucket, subresource: "versioning", needs: mayManage(access.PutVersioning), body: settingsBody, do: (*call).putVersioning},
+		{name: "GetObjectLockConfiguration", method: get, level: bucket, subresource: "object-lock", needs: may(access.GetLock), body: noBody, do: (*call).getObjectLockConfig},
+		{name: "PutObjectLockConfiguration", method: put, level: bucket, subresource: "object-lock", needs: mayManage(access.PutLock), body: settingsBody, do: (*call).putObjectLockConfig},
+		{name: "GetBucketTagging", method: get, level: bucket, subresource: "tagging", needs: may(access.GetBucketTags), body: noBody, do: (*call).getBucketTags},
+		{name: "PutBucketTagging", method: put, level: bucket, subresource: "tagging", needs: mayManage(access.PutBucketTags), body: settingsBody, do: (*call).putBucketTags},
+		{name: "DeleteBucketTagging", method: del, level: bucket, subresource: "tagging", needs: mayManage(access.PutBucketTags), body: noBody, do: (*call).deleteBucketTags},
+		{name: "GetBucketEncryption", method: get, level: bucket, subresource: "encryption", needs: may(access.GetEncryption), body: noBody, do: (*call).getEncryption},
+		{name: "PutBucketEncryption", method: put, level: bucket, subresource: "encryption", needs: mayManage(access.PutEncryption), body: settingsBody, do: (*call).putEncryption},
+		{name: "DeleteBucketEncryption", method: del, level: bucket, subresource: "encryption", needs: mayManage(access.PutEncryption), body: noBody, do: (*call).deleteEncryption},
+		{name: "GetBucketNotificationConfiguration", method: get, level: bucket, subresource: "notification", needs: may(access.GetEvents), body: noBody, do: (*call).getNotification},
+		{name: "PutBucketNotificationConfiguration", method: put, level: bucket, subresource: "notification", needs: mayManage(access.PutEvents), body: settingsBody, do: (*call).putNotification},
+		{name: "GetBucketLocation", method: get, level: bucket, subresource: "location", needs: may(access.GetLocation), body: noBody, do: (*call).getLocation},
 
-		{name: "PutBucketPolicy", method: put, level: bucket, subresource: "policy", needs: mayManage, body: policyBody, do: (*call).putPolicy},
-		{name: "GetBucketPolicy", method: get, level: bucket, subresource: "policy", needs: mayInspect, body: noBody, do: (*call).getPolicy},
-		{name: "DeleteBucketPolicy", method: del, level: bucket, subresource: "policy", needs: mayManage, body: noBody, do: (*call).deletePolicy},
-		{name: "GetBucketPolicyStatus", method: get, level: bucket, subresource: "policyStatus", needs: mayInspect, body: noBody, do: (*call).getPolicyStatus},
-		{name: "PutPublicAccessBlock", method: put, level: bucket, subresource: "publicAccessBlock", needs: mayManage, body: settingsBody, do: (*call).putPublicBlock},
-		{name: "GetPublicAccessBlock", method: get, level: bucket, subresource: "publicAccessBlock", needs: mayInspect, body: noBody, do: (*call).getPublicBlock},
-		{name: "DeletePublicAccessBlock", method: del, level: bucket, subresource: "publicAccessBlock", needs: mayManage, body: noBody, do: (*call).deletePublicBlock},
-		{name: "PutBucketOwnershipControls", method: put, level: bucket, subresource: "ownershipControls", needs: mayManage, body: settingsBody, do: (*call).putOwnership},
-		{name: "GetBucketOwnershipControls", method: get, level: bucket, subresource: "ownershipControls", needs: mayInspect, body: noBody, do: (*call).getOwnership},
-		{name: "DeleteBucketOwnershipControls", method: del, level: bucket, subresource: "ownershipControls", needs: mayManage, body: noBody, do: (*call).deleteOwnership},
+		{name: "PutBucketPolicy", method: put, level: bucket, subresource: "policy", needs: mayManage(access.PutPolicy), body: policyBody, do: (*call).putPolicy},
+		{name: "GetBucketPolicy", method: get, level: bucket, subresource: "policy", needs: may(access.GetPolicy), body: noBody, do: (*call).getPolicy},
+		{name: "DeleteBucketPolicy", method: del, level: bucket, subresource: "policy", needs: mayManage(access.DeletePolicy), body: noBody, do: (*call).deletePolicy},
+		{name: "GetBucketPolicyStatus", method: get, level: bucket, subresource: "policyStatus", needs: may(access.GetPolicyStatus), body: noBody, do: (*call).getPolicyStatus},
+		{name: "PutPublicAccessBlock", method: put, level: bucket, subresource: "publicAccessBlock", needs: mayManage(access.PutPublicBlock), body: settingsBody, do: (*call).putPublicBlock},
+		{name: "GetPublicAccessBlock", method: get, level: bucket, subresource: "publicAccessBlock", needs: may(access.GetPublicBlock), body: noBody, do: (*call).getPublicBlock},
+		{name: "DeletePublicAccessBlock", method: del, level: bucket, subresource: "publicAccessBlock", needs: mayManage(access.PutPublicBlock), body: noBody, do: (*call).deletePublicBlock},
+		{name: "PutBucketOwnershipControls", method: put, level: bucket, subresource: "ownershipControls", needs: mayManage(access.PutOwnership), body: settingsBody, do: (*call).putOwnership},
+		{name: "GetBucketOwnershipControls", method: get, level: bucket, subresource: "ownershipControls", needs: may(access.GetOwnership), body: noBody, do: (*call).getOwnership},
+		{name: "DeleteBucketOwnershipControls", method: del, level: bucket, subresource: "ownershipControls", needs: mayManage(access.PutOwnership), body: noBody, do: (*call).deleteOwnership},
 
-		{name: "GetObject", method: get, level: object, needs: mayGet, body: noBody, do: (*call).getObject},
-		{name: "HeadObject", method: head, level: object, needs: mayGet, body: noBody, do: (*call).getObject},
-		{name: "PutObject", method: put, level: object, needs: mayAdd, body: streamedBody, do: (*call).putObject},
-		{name: "CopyObject", method: put, level: object, copies: true, needs: mayAdd, body: noBody, do: (*call).copyObject},
-		{name: "DeleteObject", method: del, level: object, needs: mayDelete, body: noBody, do: (*call).deleteObject},
-		{name: "GetObjectRetention", method: get, level: object, subresource: "retention", needs: mayGet, body: noBody, do: (*call).getRetention},
-		{name: "PutObjectAcl", method: put, level: object, subresource: "acl", needs: mayUpdate, body: settingsBody, do: (*call).putACL},
-		{name: "PutObjectRetention", method: put, level: object, subresource: "retention", needs: mayUpdate, body: settingsBody, do: (*call).putRetention},
-		{name: "GetObjectLegalHold", method: get, level: object, subresource: "legal-hold", needs: mayGet, body: noBody, do: (*call).getLegalHold},
-		{name: "PutObjectLegalHold", method: put, level: object, subresource: "legal-hold", needs: mayUpdate, body: settingsBody, do: (*call).putLegalHold},
-		{name: "GetObjectTagging", method: get, level: object, subresource: "tagging", needs: mayGet, body: noBody, do: (*call).getObjectTags},
-		{name: "PutObjectTagging", method: put, level: object, subresource: "tagging", needs: mayUpdate, body: settingsBody, do: (*call).putObjectTags},
-		{name: "DeleteObjectTagging", method: del, level: object, subresource: "tagging", needs: mayUpdate, body: noBody, do: (*call).deleteObjectTags},
-		{name: "GetObjectAttributes", method: get, level: object, subresource: "attributes", needs: mayGet, body: noBody, do: (*call).getAttributes},
+		{name: "GetObject", method: get, level: object, needs: may(access.GetObject), body: noBody, do: (*call).getObject},
+		{name: "HeadObject", method: head, level: object, needs: may(access.GetObject), body: noBody, do: (*call).getObject},
+		{name: "PutObject", method: put, level: object, needs: may(access.PutObject), body: streamedBody, do: (*call).putObject},
+		{name: "CopyObject", method: put, level: object, copies: true, needs: may(access.PutObject), body: noBody, do: (*call).copyObject},
+		{name: "DeleteObject", method: del, level: object, needs: may(access.DeleteObject), body: noBody, do: (*call).deleteObject},
+		{name: "GetObjectRetention", method: get, level: object, subresource: "retention", needs: may(access.GetRetention), body: noBody, do: (*call).getRetention},
+		{name: "PutObjectAcl", method: put, level: object, subresource: "acl", needs: mayChange(access.PutACL), body: settingsBody, do: (*call).putACL},
+		{name: "PutObjectRetention", method: put, level: object, subresource: "retention", needs: mayChange(access.PutRetention), body: settingsBody, do: (*call).putRetention},
+		{name: "GetObjectLegalHold", method: get, level: object, subresource: "legal-hold", needs: may(access.GetLegalHold), body: noBody, do: (*call).getLegalHold},
+		{name: "PutObjectLegalHold", method: put, level: object, subresource: "legal-hold", needs: mayChange(access.PutLegalHold), body: settingsBody, do: (*call).putLegalHold},
+		{name: "GetObjectTagging", method: get, level: object, subresource: "tagging", needs: may(access.GetTagging), body: noBody, do: (*call).getObjectTags},
+		{name: "PutObjectTagging", method: put, level: object, subresource: "tagging", needs: mayChange(access.PutTagging), body: settingsBody, do: (*call).putObjectTags},
+		{name: "DeleteObjectTagging", method: del, level: object, subresource: "tagging", needs: mayChange(access.DeleteTagging), body: noBody, do: (*call).deleteObjectTags},
+		{name: "GetObjectAttributes", method: get, level: object, subresource: "attributes", needs: may(access.GetAttributes), body: noBody, do: (*call).getAttributes},
 
-		{name: "CreateMultipartUpload", method: post, level: object, subresource: "uploads", needs: mayAdd, body: noBody, do: (*call).createMultipartUpload},
-		{name: "UploadPart", method: put, level: object, subresource: "uploadId", needs: mayAdd, body: streamedBody, do: (*call).uploadPart},
-		{name: "UploadPartCopy", method: put, level: object, subresource: "uploadId", copies: true, needs: mayAdd, body: noBody, do: (*call).copyPart},
-		{name: "ListParts", method: get, level: object, subresource: "uploadId", needs: mayList, body: noBody, do: (*call).listParts},
-		{name: "CompleteMultipartUpload", method: post, level: object, subresource: "uploadId", needs: mayComplete, body: listBody, do: (*call).completeMultipartUpload},
-		{name: "AbortMultipartUpload", method: del, level: object, subresource: "uploadId", needs: mayAdd, body: noBody, do: (*call).abortMultipartUpload},
+		{name: "CreateMultipartUpload", method: post, level: object, subresource: "uploads", needs: may(access.PutObject), body: noBody, do: (*call).createMultipartUpload},
+		{name: "UploadPart", method: put, level: object, subresource: "uploadId", needs: may(access.PutObject), body: streamedBody, do: (*call).uploadPart},
+		{name: "UploadPartCopy", method: put, level: object, subresource: "uploadId", copies: true, needs: may(access.PutObject), body: noBody, do: (*call).copyPart},
+		{name: "ListParts", method: get, level: object, subresource: "uploadId", needs: may(access.ListParts), body: noBody, do: (*call).listParts},
+		{name: "CompleteMultipartUpload", method: post, level: object, subresource: "uploadId", needs: mayChange(access.PutObject), body: listBody, do: (*call).completeMultipartUpload},
+		{name: "AbortMultipartUpload", method: del, level: object, subresource: "uploadId", needs: may(access.AbortUpload), body: noBody, do: (*call).abortMultipartUpload},
 
-		{name: "GetImportLimits", method: get, level: service, subresource: ImportResource, needs: mayList, body: noBody, do: (*call).getImportLimits},
-		{name: "GetBucketImport", method: get, level: bucket, subresource: ImportResource, needs: mayInspect, body: noBody, do: (*call).getImportRecord},
-		{name: "PutBucketImport", method: put, level: bucket, subresource: ImportResource, needs: mayManage, body: policyBody, do: (*call).putImportRecord},
+		{name: "GetImportLimits", method: get, level: service, subresource: ImportResource, needs: may(access.ListBuckets), body: noBody, do: (*call).getImportLimits},
+		{name: "GetBucketImport", method: get, level: bucket, subresource: ImportResource, needs: may(access.GetExtension), body: noBody, do: (*call).getImportRecord},
+		{name: "PutBucketImport", method: put, level: bucket, subresource: ImportResource, needs: mayManage(access.PutExtension), body: policyBody, do: (*call).putImportRecord},
 
 		// Bucket features that ringbin lacks. Clients query them routinely, and carry on if they are reported as
 		// not set.
-		{name: "GetBucketAccelerateConfiguration", method: get, level: bucket, subresource: "accelerate", needs: mayInspect, body: noBody, do: emptyElementHandler("AccelerateConfiguration")},
-		{name: "GetBucketLogging", method: get, level: bucket, subresource: "logging", needs: mayInspect, body: noBody, do: emptyElementHandler("BucketLoggingStatus")},
-		{name: "GetBucketReplication", method: get, level: bucket, subresource: "replication", needs: mayInspect, body: noBody, do: notConfiguredHandler("ReplicationConfigurationNotFoundError")},
-		{name: "GetBucketRequestPayment", method: get, level: bucket, subresource: "requestPayment", needs: mayInspect, body: noBody, do: (*call).getRequestPayment},
-		{name: "GetBucketWebsite", method: get, level: bucket, subresource: "website", needs: mayInspect, body: noBody, do: notConfiguredHandler("NoSuchWebsiteConfiguration")},
-		{name: "GetObjectAcl", method: get, level: object, subresource: "acl", needs: mayInspect, body: noBody, do: (*call).getACL},
+		{name: "GetBucketAccelerateConfiguration", method: get, level: bucket, subresource: "accelerate", needs: may(access.GetUnsupported), body: noBody, do: emptyElementHandler("AccelerateConfiguration")},
+		{name: "GetBucketLogging", method: get, level: bucket, subresource: "logging", needs: may(access.GetUnsupported), body: noBody, do: emptyElementHandler("BucketLoggingStatus")},
+		{name: "GetBucketReplication", method: get, level: bucket, subresource: "replication", needs: may(access.GetUnsupported), body: noBody, do: notConfiguredHandler("ReplicationConfigurationNotFoundError")},
+		{name: "GetBucketRequestPayment", method: get, level: bucket, subresource: "requestPayment", needs: may(access.GetUnsupported), body: noBody, do: (*call).getRequestPayment},
+		{name: "GetBucketWebsite", method: get, level: bucket, subresource: "website", needs: may(access.GetUnsupported), body: noBody, do: notConfiguredHandler("NoSuchWebsiteConfiguration")},
+		{name: "GetObjectAcl", method: get, level: object, subresource: "acl", needs: may(access.GetACL | access.Inspect), body: noBody, do: (*call).getACL},
 	}
 }
 
@@ -208,7 +210,7 @@ func (c *call) findOperation() (operation, error) {
 		}
 	}
 	if known && c.r.Method == del && slices.Contains(deletable, subresource) {
-		return operation{name: "DeleteUnset", needs: mayInspect, body: noBody, do: (*call).deleteUnsupportedConfig}, nil
+		return operation{name: "DeleteUnset", needs: may(access.GetUnsupported), body: noBody, do: (*call).deleteUnsupportedConfig}, nil
 	}
 	if known && subresource == "" {
 		c.w.Header().Set("Allow", strings.Join(allow, ", "))
@@ -246,17 +248,16 @@ func unsupportedParameterError(name string) error {
 	return storage.Invalid("s3.unsupportedParameterError", codeUnsupported, "query", fmt.Sprintf("this server does not have the function %q with this method", name))
 }
 
-// requireExists returns an error unless the bucket or object of a request exists.
+// requireExists returns an error unless the bucket of a request exists, and the caller may know that.
 func (c *call) requireExists() error {
-	if c.key == "" && c.r.Method != http.MethodGet && c.r.Method != http.MethodHead { // a write has its own permission, and needs none to read
-		_, err := c.s.Objects.Owner(c.r.Context(), c.caller, c.bucket)
-		return err
-	}
-	if c.key == "" {
-		return c.s.Objects.HasBucket(c.r.Context(), c.caller, c.bucket)
-	}
-	_, err := c.s.Objects.Object(c.r.Context(), c.caller, c.objectName())
+	_, err := c.s.Objects.Locate(c.r.Context(), c.caller, cmp.Or(c.op.needs.actions&access.Locate, access.Enter), c.bucket)
 	return err
+}
+
+// ownBucket returns the caller's bucket, for an operation that reads one of its settings or only depends on them.
+func (c *call) ownBucket() (meta.Bucket, error) {
+	const settings = access.ReadSettings | access.GetPolicy | access.GetEncryption
+	return c.s.Objects.BucketFor(c.r.Context(), c.caller, cmp.Or(c.op.needs.actions&settings, access.Inspect), c.bucket)
 }
 
 // notConfiguredHandler returns a handler that answers 404 with the given S3 error code, to report a configuration as
@@ -325,7 +326,7 @@ func (c *call) getACL() error {
 		Grantee    grantee
 		Permission string
 	}
-	b, err := c.s.Objects.Bucket(c.r.Context(), c.caller, c.bucket)
+	b, err := c.ownBucket()
 	public := b.Public
 	var o objects.Object
 	if err == nil && c.key != "" {

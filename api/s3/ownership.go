@@ -31,7 +31,7 @@ func (c *call) getOwnership() error {
 	if err := c.requireExists(); err != nil {
 		return err
 	}
-	b, err := c.s.Objects.Bucket(c.r.Context(), c.caller, c.bucket)
+	b, err := c.ownBucket()
 	if err != nil && storage.KindOf(err) != storage.KindForbidden { // clients with partial access get 404, as from released versions
 		return err
 	}

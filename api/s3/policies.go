@@ -409,7 +409,7 @@ func (c *call) getPolicy() error {
 
 // getPolicyStatus handles GetBucketPolicyStatus. It reports whether the policy grants any public access.
 func (c *call) getPolicyStatus() error {
-	b, err := c.s.Objects.Bucket(c.r.Context(), c.caller, c.bucket)
+	b, err := c.ownBucket()
 	if err != nil {
 		return err
 	}
@@ -465,7 +465,7 @@ func (c *call) setPublicBlock(block meta.PublicBlock, status int) error {
 }
 
 func (c *call) getPublicBlock() error {
-	b, err := c.s.Objects.Bucket(c.r.Context(), c.caller, c.bucket)
+	b, err := c.ownBucket()
 	if err != nil {
 		return err
 	}

@@ -37,6 +37,7 @@ func (c *call) serveAnonymous() error {
 		if err != nil || !slices.Contains(visitBucket, op.name) {
 			return unsigned
 		}
+		c.op = op
 		return op.do(c)
 	}
 	if c.r.Method != get && c.r.Method != head || c.bucket == "" {
@@ -128,7 +129,7 @@ func (c *call) checkACL() error {
 // blocksPublicACLs reports whether a partial public access block refuses all ACLs that Amazon counts as public. It only
 // chooses the response: Apply refuses those that make something public here, under a complete block too.
 func (c *call) blocksPublicACLs() bool {
-	b, err := c.s.Objects.Bucket(c.r.Context(), c.caller, c.bucket)
+	b, err := c.ownBucket()
 	return err == nil && b.Block.IsPartial() && b.Block.Has(meta.BlockPublicACLs)
 }
 

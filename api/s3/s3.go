@@ -14,6 +14,7 @@ import (
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/objects"
 	"ringbin/storage"
+	"ringbin/storage/access"
 	"ringbin/storage/meta"
 )
 
@@ -52,7 +53,7 @@ type call struct {
 	bucket, key string    // "": none
 	ownHost     bool      // the host is BUCKET.DOMAIN, which serves only this bucket
 	prefix      string    // that a proxy has stripped from the signed path
-	op          operation // zero for forms and for requests without a signature
+	op          operation // zero for forms, and for objects that are read without a signature
 	sign        *signature
 	caller      accounts.Caller // zero for requests without a signature
 
@@ -141,7 +142,8 @@ func (d *Dialect) serve(c *call, rec *web.Record) (err error) {
 
 // runOperation carries out an operation, within the permission and the body limit that it declares.
 func (c *call) runOperation(op operation) error {
-	if err := c.s.Objects.Authorize(c.r.Context(), c.caller, op.needs, c.bucket, c.key); err != nil {
+	q := access.To(op.needs.actions, c.bucket, c.key).OfVersion(c.query.Get("versionId"))
+	if err := c.s.Objects.Admit(c.r.Context(), c.caller, op.needs.on, q); err != nil {
 		return err
 	}
 	c.op = op

@@ -23,7 +23,7 @@ import (
 func TestOperationsDeclarePermissionAndLimit(t *testing.T) {
 	t.Parallel()
 	for _, op := range table {
-		if op.needs.Actions == 0 || op.body == 0 {
+		if op.needs.actions == 0 || op.body == 0 {
 			t.Errorf("%s must declare its permission and its body limit", op.name)
 		}
 	}

@@ -8,6 +8,7 @@ import (
 
 	"ringbin/node/service/objects"
 	"ringbin/storage"
+	"ringbin/storage/access"
 	"ringbin/storage/meta"
 )
 
@@ -21,7 +22,7 @@ const (
 
 // objectName returns the object or version that a request names.
 func (c *call) objectName() objects.Name {
-	return objects.Name{Bucket: c.bucket, Key: c.key, Version: c.query.Get("versionId"), ClientKey: c.protection.ClientKey}
+	return objects.Name{Bucket: c.bucket, Key: c.key, Version: c.query.Get("versionId"), ClientKey: c.protection.ClientKey, For: c.op.needs.actions & access.Read}
 }
 
 // checkVersionID refuses a malformed versionId, and any versionId on an operation that takes none.
@@ -87,7 +88,7 @@ const (
 )
 
 func (c *call) getVersioning() error {
-	b, err := c.s.Objects.Bucket(c.r.Context(), c.caller, c.bucket)
+	b, err := c.ownBucket()
 	if err != nil {
 		return err
 	}

@@ -64,7 +64,7 @@ func (t *tx) executeCommand(d decoded) Result {
 	var known Result
 	var replay bool
 	var value any
-	t.actor = d.header.Actor
+	t.actor, t.sender = d.header.Actor, Client{}
 	bug := storage.BugEnabled(storage.BugNoRequestIDs)
 	err := t.runWithRollback(func() {
 		t.checkDeadline(d.header)

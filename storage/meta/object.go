@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"ringbin/storage"
+	"ringbin/storage/access"
 	"ringbin/storage/table"
 )
 
@@ -177,22 +178,6 @@ type ObjectDeletion struct {
 	Import  *Import           `cbor:"5,keyasint,omitempty"`
 }
 
-// requiredAction returns the action that a bucket policy must allow for the deletion.
-func (d ObjectDeletion) requiredAction() Actions {
-	if d.Version != "" {
-		return ActionDeleteVersions
-	}
-	return ActionDelete
-}
-
-func (c DeleteObjects) names() []string {
-	names := make([]string, len(c.Objects))
-	for i, d := range c.Objects {
-		names[i] = d.Key
-	}
-	return names
-}
-
 // ObjectsDeleted is the result of DeleteObjects.
 type ObjectsDeleted struct {
 	// Refused has the error codes of objects that were not deleted, by their position in
@@ -285,7 +270,7 @@ func checkObject(etag string, h ObjectHeader, sum ObjectChecksum, mode Encryptio
 }
 
 func (t *tx) putObject(h Header, c PutObject) ObjectWritten {
-	b := t.requireBucketAccess(h, ActionAdd, c.Bucket, c.Key)
+	b := t.requireBucketAccess(h, access.To(access.PutObject, c.Bucket, c.Key))
 	if known, ok := t.storedS3Result(c.Call); ok {
 		return known
 	}
@@ -304,7 +289,7 @@ func (t *tx) putObject(h Header, c PutObject) ObjectWritten {
 		t.requireImportedLock(h, b, c.Traits.Lock)
 	}
 	content, known := t.requireContentAllowed(c.CID, c.Receipts)
-	if t.clientMayNotReplace(h, seen) {
+	if seen != nil && !t.client(h).Decide(nil, access.To(access.Replace, b.Name, c.Key)).Allowed {
 		refuseIf(!c.hasContentOf(*old), storage.KindForbidden, codeAppendOnly)
 		return b.objectWrittenResult(*old) // same content: succeed, since this may be a retry after a lost answer
 	}
@@ -364,8 +349,8 @@ func (t *tx) copyObject(h Header, c CopyObject) ObjectWritten {
 	from := t.requireBucket(c.FromBucket)
 	source := readObjectVersion(t, from, c.FromKey, c.FromVersion)
 	t.requireObjectReadable(h, from, c.FromKey, c.FromVersion, source)
-	b := t.requireBucketAccess(h, ActionAdd, c.Bucket, c.Key)
-	refuseIf(b.Account != from.Account && h.Actor == (Actor{}), storage.KindForbidden, codeDenied)
+	b := t.requireBucketAccess(h, access.To(access.PutObject, c.Bucket, c.Key))
+	refuseIf(b.Account != from.Account && t.client(h).System, storage.KindForbidden, codeDenied)
 	if known, ok := t.storedS3Result(c.Call); ok {
 		return known
 	}
@@ -383,7 +368,7 @@ func (t *tx) copyObject(h Header, c CopyObject) ObjectWritten {
 	old := currentVersion(t, b, c.Key)
 	seen := t.objectUnlessExpired(b, old)
 	c.Match.check(seen)
-	t.requireMayReplace(h, seen)
+	t.requireMayChange(h, b, seen, access.Replace)
 	o := t.newCopy(b, *source, c)
 	t.checkMayOverwrite(h, b, o.Key, false)
 	t.checkNewVersionLock(b, &o)
@@ -430,8 +415,7 @@ func (t *tx) newCopy(b Bucket, source Object, c CopyObject) Object {
 
 func (t *tx) deleteObjects(h Header, c DeleteObjects) ObjectsDeleted {
 	refuseInvalidIf(len(c.Objects) > deletionsMax, "objects", "at most 1000")
-	b := t.requireBucketAccess(h, ActionDelete|ActionLocks, c.Bucket)
-	t.requireKeyScope(h, ActionDelete|ActionLocks, c.Bucket, c.names()...)
+	b := t.requireDeletionAccess(h, c)
 	if known, ok := t.storedDeletions(c.Call); ok {
 		return known
 	}
@@ -480,14 +464,14 @@ func (t *tx) checkDeletion(h Header, b Bucket, d ObjectDeletion, o *Object, bypa
 	if d.Version == "" {
 		seen = t.objectUnlessExpired(b, o)
 	}
-	h.requireActions(b, d.requiredAction(), d.Key)
+	t.require(t.admittedClient(h).Decide(&b, access.To(access.DeleteObject, b.Name, d.Key).OfVersion(d.Version)), codeDenied)
 	t.checkDeletionMatch(b, d, seen)
 	if d.Import != nil {
 		t.checkImportedDeletion(h, b, d, o)
 	}
-	t.requireMayDelete(h, seen)
+	t.requireMayChange(h, b, seen, access.Remove)
 	if d.Version != "" && o != nil {
-		t.requireNotLocked(h, *o, bypass)
+		t.requireNotLocked(h, b, *o, bypass)
 	}
 	if d.Version != "" || b.Versioning == VersionsNever {
 		return

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"ringbin/storage"
+	"ringbin/storage/access"
 	"ringbin/storage/table"
 )
 
@@ -232,15 +233,6 @@ var buckets = declareTable(records[Bucket]{
 // faster than buckets.put.
 func (t *tx) putBucket(b Bucket) { table.Put(t, bucketKey(b.Name), b) }
 
-// requireManagedBucket returns the bucket that a command wants to change as a whole. It refuses the command if
-// the client's key belongs to another account, or is restricted to other buckets or to a prefix.
-func (t *tx) requireManagedBucket(h Header, name string) Bucket {
-	b := t.requireBucket(name)
-	h.requireBucketOwner(b)
-	refuseIf(!t.objectRights(h).Reach(name, ""), storage.KindForbidden, codeDenied)
-	return b
-}
-
 func (t *tx) requireBucket(name string) Bucket {
 	b, ok := buckets.Get(t, name)
 	refuseIf(!ok, storage.KindNotFound, "no_such_bucket")
@@ -249,7 +241,7 @@ func (t *tx) requireBucket(name string) Bucket {
 
 func (t *tx) createBucket(h Header, c CreateBucket) Bucket {
 	requireOwnAccount(h, c.Account)
-	refuseIf(!t.objectRights(h).Enter(c.Name), storage.KindForbidden, codeDenied)
+	t.require(t.client(h).Decide(nil, access.To(access.Enter, c.Name, "")), codeDenied)
 	refuseInvalidIf(c.Name == "" || len(c.Name) > bucketNameMax || strings.IndexByte(c.Name, 0) >= 0, "name", "1 to 63 bytes without NUL")
 	t.requireLiveAccount(c.Account)
 	old, taken := buckets.Get(t, c.Name)
@@ -280,8 +272,7 @@ func (t *tx) createBucket(h Header, c CreateBucket) Bucket {
 }
 
 func (t *tx) updateBucket(h Header, c UpdateBucket) none {
-	b := t.requireManagedBucket(h, c.Name)
-	refuseIf(t.lacksManageRight(h), storage.KindForbidden, codeAppendOnly)
+	b := t.requireManagedBucket(h, c.Name, c.Needs()...)
 	refuseIf(c.IfRules != nil && !slices.EqualFunc(*c.IfRules, b.Rules, ExpiryRule.Equal), storage.KindConflict, codeConfigChanged)
 	b.Options = b.Options&^c.Options.Clear | c.Options.Set
 	if c.Block != nil {

@@ -2,6 +2,7 @@ package meta
 
 import (
 	"ringbin/storage"
+	"ringbin/storage/access"
 	"ringbin/storage/table"
 )
 
@@ -11,20 +12,20 @@ import (
 
 // MissingScopes returns the scopes that the rights lack to give an object in a bucket the ACL and lock in p. `existing`
 // is true if the request does not write the object's content.
-//
-// Publishing must not let a key read what it otherwise cannot. So ActionPublish covers an existing object only with
-// ActionGet, and ActionManage needs ActionGet unless the key could publish the whole bucket anyway.
 func (r ObjectRights) MissingScopes(bucket string, p ObjectProperties, existing bool) (missing []string) {
-	manages := r.Allow(ActionManage) && (r.Allow(ActionGet) || r.Reach(bucket, ""))
-	if p.Access == AccessPublic && !manages {
-		if !r.Allow(ActionPublish) && (!existing || !r.Allow(ActionManage)) {
+	publish := access.PublishNew
+	if existing {
+		publish = access.PublishExisting
+	}
+	if p.Access == AccessPublic && !r.may(publish, bucket, "") {
+		if !existing || !r.Allow(ActionPublish|ActionManage) {
 			missing = append(missing, S3Publish)
 		}
 		if existing && !r.Allow(ActionGet) {
 			missing = append(missing, S3Get)
 		}
 	}
-	if p.Lock != (ObjectLock{}) && !r.Allow(ActionManage|ActionRetain) {
+	if p.Lock != (ObjectLock{}) && !r.may(access.Lock, bucket, "") {
 		missing = append(missing, S3Lock)
 	}
 	return missing
@@ -49,7 +50,7 @@ func (t *tx) checkProperties(h Header, b Bucket, p ObjectProperties, existing bo
 	if t.level() < Level4 {
 		return
 	}
-	table.AbortOnError(t.objectRights(h).checkScopes(b.Name, p, existing))
+	table.AbortOnError(t.client(h).Rights.checkScopes(b.Name, p, existing))
 }
 
 // CheckProperties returns KindForbidden unless the rights allow a new object in the bucket the lock and ACL in p.
@@ -76,8 +77,7 @@ func (r ObjectRights) checkScopes(bucket string, p ObjectProperties, existing bo
 
 // NewVersion describes a client's write of an object or a delete marker.
 type NewVersion struct {
-	Actor  Actor
-	Rights ObjectRights
+	Client Client
 	Key    string
 	Marker bool
 }
@@ -86,12 +86,14 @@ type NewVersion struct {
 // Replacing the current version is checked separately. Except at Level4, a client that may overwrite an object may
 // also overwrite its version null when that is not the current one.
 func (v NewVersion) check(r table.Reader, b Bucket, level Level) {
-	deletes := v.Rights.mayChange(ActionDelete, v.Key)
+	q := access.To(access.Remove, b.Name, v.Key)
+	deletes := v.Client.Decide(nil, q).Allowed
 	refuseIf(v.Marker && b.Versioning != VersionsNever && !deletes, storage.KindForbidden, codeAppendOnly)
-	if b.Versioning != VersionsSuspended || deletes && (v.Actor == Actor{} || b.Allows(v.Actor.Account, ActionDeleteVersions, v.Key)) {
+	if b.Versioning != VersionsSuspended {
 		return
 	}
-	if level != Level4 && !v.Marker && v.Rights.mayChange(ActionReplace, v.Key) && b.Allows(v.Actor.Account, ActionReplace, v.Key) {
+	erases := v.Client.Decide(&b, q.For(access.DeleteObject).OfVersion(VersionNull))
+	if deletes && erases.Allowed || level != Level4 && !v.Marker && v.Client.Decide(&b, q.For(access.OverwriteNull)).Allowed {
 		return
 	}
 	current := currentVersion(r, b, v.Key)
@@ -106,7 +108,7 @@ func (v NewVersion) check(r table.Reader, b Bucket, level Level) {
 // checkMayOverwrite refuses a command that writes an object or a delete marker if [NewVersion.check] does.
 func (t *tx) checkMayOverwrite(h Header, b Bucket, name string, marker bool) {
 	if t.level() >= Level4 && b.Versioning != VersionsNever {
-		NewVersion{Actor: h.Actor, Rights: t.objectRights(h), Key: name, Marker: marker}.check(t, b, t.level())
+		NewVersion{Client: t.client(h), Key: name, Marker: marker}.check(t, b, t.level())
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"ringbin/storage"
+	"ringbin/storage/access"
 	"ringbin/storage/table"
 )
 
@@ -58,8 +59,8 @@ func (in *Import) Check(r ObjectRights, bucket string, now int64) error {
 				table.AbortOnError(setRefusalOp(opCheckProperties, &storage.Error{Kind: storage.KindForbidden, Code: codeDenied, Text: text}))
 			}
 		}
-		deny(!r.Allow(ActionManage) || !r.Reach(bucket, ""), "An import requires a key with the scope write for the whole bucket")
-		deny((in.Modified != 0 || in.ETag != "") && !r.Allow(ActionBackdate),
+		deny(!r.may(access.PutExtension, bucket, ""), "An import requires a key with the scope write for the whole bucket")
+		deny((in.Modified != 0 || in.ETag != "") && !r.may(access.Backdate, bucket, ""),
 			"Setting Last-Modified or the ETag requires a key with the scope backdate, which only the operator can create")
 		refuseInvalidIf(!isOriginID(in.Origin) || !isOriginID(in.IfOrigin), "origin", "at most 2048 printable ASCII characters")
 		refuseInvalidIf(in.Modified < 0 || in.Modified > now+dayMillis, "modified", "a time from 1970 until tomorrow")
@@ -72,7 +73,7 @@ func (in *Import) Check(r ObjectRights, bucket string, now int64) error {
 // CheckImportedLock returns an error if an imported version with this lock would escape the bucket's default retention
 // without ActionBackdate. Applying the default instead would irreversibly lock what is not locked at the source.
 func CheckImportedLock(b Bucket, r ObjectRights, lock ObjectLock, now int64) error {
-	if b.Level < Level6 || b.Lock.Mode == LockNone || lock.Mode != LockNone && lock.Until > now || r.Allow(ActionBackdate) {
+	if b.Level < Level6 || b.Lock.Mode == LockNone || lock.Mode != LockNone && lock.Until > now || r.may(access.Backdate, b.Name, "") {
 		return nil
 	}
 	return setRefusalOp(opCheckProperties, &storage.Error{
@@ -82,7 +83,7 @@ func CheckImportedLock(b Bucket, r ObjectRights, lock ObjectLock, now int64) err
 }
 
 func (t *tx) requireImportedLock(h Header, b Bucket, lock ObjectLock) {
-	table.AbortOnError(CheckImportedLock(b, t.objectRights(h), lock, t.now.Date))
+	table.AbortOnError(CheckImportedLock(b, t.client(h).Rights, lock, t.now.Date))
 }
 
 func isOriginID(id string) bool {
@@ -95,8 +96,8 @@ func hasOrigin(o *Object, id string) bool {
 }
 
 func (t *tx) requireMayImport(h Header, b Bucket, in *Import) {
-	h.requireBucketOwner(b)
-	table.AbortOnError(in.Check(t.objectRights(h), b.Name, t.now.Date))
+	t.require(clientOfActor(h.Actor).Decide(&b, access.To(access.Own, b.Name, "")), codeDenied)
+	table.AbortOnError(in.Check(t.client(h).Rights, b.Name, t.now.Date))
 }
 
 // checkImportedChange refuses an import's change or erasure of the version o, unless it is the import's own.
@@ -122,7 +123,7 @@ func (t *tx) checkImportedVersion(h Header, b Bucket, name string, current *Obje
 	}
 	if null := nullVersion(t, b, name, current); null != nil {
 		requirePrecondition(hasOrigin(null, null.Origin.ID))
-		t.requireNotLocked(h, *null, false)
+		t.requireNotLocked(h, b, *null, false)
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"cmp"
 
 	"ringbin/storage"
+	"ringbin/storage/access"
 	"ringbin/storage/table"
 )
 
@@ -121,8 +122,10 @@ type UpdateObject struct {
 }
 
 func (t *tx) updateObject(h Header, c UpdateObject) ObjectWritten {
-	b := t.requireBucketAccess(h, ActionReplace|ActionLocks, c.Bucket, c.Key)
-	h.requireBucketOwner(b)
+	var b Bucket
+	for _, actions := range c.Needs() {
+		b = t.requireBucketAccess(h, access.To(actions, c.Bucket, c.Key).OfVersion(c.Version))
+	}
 	o := readObjectVersion(t, b, c.Key, c.Version)
 	if c.Version == "" {
 		o = t.objectUnlessExpired(b, o)
@@ -130,7 +133,7 @@ func (t *tx) updateObject(h Header, c UpdateObject) ObjectWritten {
 	refuseIf(o == nil && c.Version != "", storage.KindNotFound, "no_such_version")
 	refuseIf(o == nil, storage.KindNotFound, "no_such_key")
 	refuseIf(o.Marker, storage.KindConflict, "is_marker")
-	t.requireMayReplace(h, o)
+	t.requireMayChange(h, b, o, access.Replace)
 	c.Match.check(o)
 	t.checkProperties(h, b, c.RequestedProperties(), true)
 	if c.Import != nil {
@@ -142,11 +145,11 @@ func (t *tx) updateObject(h Header, c UpdateObject) ObjectWritten {
 	if c.Retention != nil {
 		b.requireObjectLock()
 		t.checkRetention(*c.Retention, c.Import != nil)
-		t.setRetention(h, o, *c.Retention, c.Bypass)
+		t.setRetention(h, b, o, *c.Retention, c.Bypass)
 	}
 	if c.Hold != nil {
 		b.requireObjectLock()
-		refuseIf(was.Hold && !*c.Hold && !t.mayBypassGovernance(h), storage.KindForbidden, codeLocked)
+		refuseIf(was.Hold && !*c.Hold && !t.mayBypassGovernance(h, b, o.Key), storage.KindForbidden, codeLocked)
 		o.Traits.Lock.Hold = *c.Hold
 	}
 	if c.Tags != nil {
@@ -175,9 +178,9 @@ func (t *tx) updateObject(h Header, c UpdateObject) ObjectWritten {
 
 // setRetention changes the mode and end date of an object version's lock. Any client that may lock can extend an active lock.
 // Shortening it or changing its mode is allowed only in governance mode, and needs the right to bypass the lock.
-func (t *tx) setRetention(h Header, o *Object, l ObjectLock, bypass bool) {
+func (t *tx) setRetention(h Header, b Bucket, o *Object, l ObjectLock, bypass bool) {
 	if was := o.Traits.Lock; was.Mode != LockNone && was.Until > t.now.Settled && (l.Mode != was.Mode || l.Until < was.Until) {
-		refuseIf(was.Mode == LockCompliance || !bypass || !t.mayBypassGovernance(h), storage.KindForbidden, codeLocked)
+		refuseIf(was.Mode == LockCompliance || !bypass || !t.mayBypassGovernance(h, b, o.Key), storage.KindForbidden, codeLocked)
 	}
 	o.Traits.Lock.Mode, o.Traits.Lock.Until = l.Mode, l.Until
 }

@@ -2,6 +2,7 @@ package meta
 
 import (
 	"ringbin/storage"
+	"ringbin/storage/access"
 	"ringbin/storage/table"
 )
 
@@ -17,9 +18,8 @@ const CodeOperatorQuota = "operator_quota"
 
 func (t *tx) setBucketQuota(h Header, c SetBucketQuota) Bucket {
 	refuseInvalidIf(c.Bytes < 0, "quota_bytes", "0 or more")
-	b := t.requireManagedBucket(h, c.Name)
-	refuseIf(t.lacksManageRight(h), storage.KindForbidden, codeAppendOnly)
-	operator := h.Actor == (Actor{})
+	b := t.requireManagedBucket(h, c.Name, access.PutExtension)
+	operator := t.client(h).System
 	refuseIf(b.QuotaByOperator && !operator, storage.KindConflict, CodeOperatorQuota)
 	b.QuotaBytes, b.QuotaByOperator = c.Bytes, operator && c.Bytes != 0
 	b.QuotaLimitsItems = c.Bytes != 0 && b.Level >= Level6

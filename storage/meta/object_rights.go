@@ -1,11 +1,6 @@
 package meta
 
-import (
-	"slices"
-	"strings"
-
-	"ringbin/storage"
-)
+import "ringbin/storage/access"
 
 // Actions is a bit set of the actions of an S3 client. Its values are stored in each [Grant].
 type Actions uint32
@@ -111,97 +106,11 @@ func (k Key) ObjectRights() ObjectRights {
 func (r ObjectRights) Allow(actions Actions) bool { return r.Acts&actions != 0 }
 
 // Reach reports whether the rights cover every object in the bucket whose name begins with prefix.
-func (r ObjectRights) Reach(bucket, prefix string) bool {
-	return len(r.Buckets) == 0 || slices.ContainsFunc(r.Buckets, func(bucketScope string) bool {
-		name, within, _ := strings.Cut(bucketScope, "/")
-		return name == bucket && strings.HasPrefix(prefix, within)
-	})
-}
+func (r ObjectRights) Reach(bucket, prefix string) bool { return r.may(access.Own, bucket, prefix) }
 
 // Enter reports whether the rights cover the bucket, either as a whole or under some prefix.
-func (r ObjectRights) Enter(bucket string) bool {
-	return len(r.Buckets) == 0 || slices.ContainsFunc(r.Buckets, func(bucketScope string) bool {
-		name, _, _ := strings.Cut(bucketScope, "/")
-		return name == bucket
-	})
+func (r ObjectRights) Enter(bucket string) bool { return r.may(access.Enter, bucket, "") }
+
+func (r ObjectRights) may(actions access.Actions, bucket, name string) bool {
+	return Client{Rights: r}.Decide(nil, access.To(actions, bucket, name)).Allowed
 }
-
-// mayChange reports whether the client may replace or delete an object with this name. action is
-// ActionReplace or ActionDelete.
-func (r ObjectRights) mayChange(action Actions, name string) bool {
-	return r.Allow(action) || r.Allow(ActionLocks) && isLockFile(name)
-}
-
-// objectRights returns the rights of the client that sent a command.
-func (t *tx) objectRights(h Header) ObjectRights {
-	if h.Actor.Key == "" {
-		return OwnerRights
-	}
-	k, _ := keys.Get(t, h.Actor.Key)
-	if k.API != APIS3 {
-		return OwnerRights
-	}
-	return t.cache.scopeUpgrade.keyRights(k, t.level())
-}
-
-// requireBucketAccess returns the bucket in which a command acts on the objects in `names`. It refuses the
-// command unless the client's account and key allow one of `actions` on each of them. If `names` is
-// empty, any right in the bucket is enough.
-func (t *tx) requireBucketAccess(h Header, actions Actions, bucket string, names ...string) Bucket {
-	b := t.requireBucket(bucket)
-	refuseIf(h.Actor != (Actor{}) && !b.IsSharedWith(h.Actor.Account), storage.KindForbidden, codeDenied)
-	t.requireKeyScope(h, actions, bucket, names...)
-	for _, name := range names {
-		h.requireActions(b, actions, name)
-	}
-	t.requireOwnerNotDeleted(b.Account)
-	return b
-}
-
-// requireKeyScope refuses a command if the client's key allows none of `actions`, or if any of `names` is
-// outside the key's buckets and prefixes.
-func (t *tx) requireKeyScope(h Header, actions Actions, bucket string, names ...string) {
-	if t.level() < Level3 {
-		return
-	}
-	r := t.objectRights(h)
-	refuseIf(!r.Allow(actions), storage.KindForbidden, codeDenied)
-	for _, name := range names {
-		refuseIf(!r.Reach(bucket, name), storage.KindForbidden, codeDenied)
-	}
-}
-
-// Error codes for a client whose key lacks a right.
-const (
-	codeDenied     = "access_denied"
-	codeAppendOnly = "append_only" // the key can add objects, but not make this change
-)
-
-// lacksManageRight reports whether the client's key lacks ActionManage, the right to change the settings of buckets.
-func (t *tx) lacksManageRight(h Header) bool { return !t.objectRights(h).Allow(ActionManage) }
-
-// isLockFile reports whether an object name is directly in a folder named "locks", where backup programs
-// keep their lock files. Even append-only API keys may replace and delete such objects.
-func isLockFile(name string) bool {
-	folder := name[:strings.LastIndexByte(name, '/')+1]
-	return folder == "locks/" || strings.HasSuffix(folder, "/locks/")
-}
-
-// clientMayNotReplace reports whether the object o exists and the client's API key lacks the right to replace it.
-// o is nil if there is no such object.
-func (t *tx) clientMayNotReplace(h Header, o *Object) bool {
-	return o != nil && !t.objectRights(h).mayChange(ActionReplace, o.Key)
-}
-
-// requireMayReplace refuses a command that replaces an object, if the client's key may not do so.
-func (t *tx) requireMayReplace(h Header, o *Object) {
-	refuseIf(t.clientMayNotReplace(h, o), storage.KindForbidden, codeAppendOnly)
-}
-
-// requireMayDelete refuses a command that deletes an object, if the client's key may not do so.
-func (t *tx) requireMayDelete(h Header, o *Object) {
-	refuseIf(o != nil && !t.objectRights(h).mayChange(ActionDelete, o.Key), storage.KindForbidden, codeAppendOnly)
-}
-
-// mayBypassGovernance reports whether the client's key may bypass object locks in governance mode.
-func (t *tx) mayBypassGovernance(h Header) bool { return t.objectRights(h).Allow(ActionBypass) }

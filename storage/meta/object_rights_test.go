@@ -90,7 +90,7 @@ func TestScopesOfCommands(t *testing.T) {
 			}
 		}
 		bypass := false
-		w.poke(func(x *tx) { bypass = x.mayBypassGovernance(h) })
+		w.poke(func(x *tx) { bypass = x.mayBypassGovernance(h, Bucket{Name: "b", Account: "ann"}, "x") })
 		equal(t, "bypass with "+scopes, bypass, scopes == S3Bypass)
 	}
 	w.sound(t)

@@ -1,9 +1,8 @@
 package meta
 
 import (
-	"slices"
-
 	"ringbin/storage"
+	"ringbin/storage/access"
 	"ringbin/storage/table"
 )
 
@@ -13,8 +12,7 @@ import (
 //   - ACLs. Everybody may read a public object, or the objects of a public bucket.
 //   - The public access block. It refuses or suspends public rights; see [BlockFlags].
 //
-// [Bucket.Allows] and [Bucket.Shows] check these rights for each read, and Apply calls them for each write. So a
-// command is refused if its right was revoked after it was proposed but before it is applied.
+// [Client.Decide] evaluates them.
 
 // Grant is one permission of a bucket policy: it allows Account the actions Acts on objects whose names begin
 // with Prefix. To list objects, a client needs a grant that covers the prefix in its request.
@@ -77,6 +75,8 @@ func (p PublicBlock) Has(flags BlockFlags) bool {
 const (
 	GrantsMax     = 100
 	GrantsTextMax = 4096 // bytes of all accounts and prefixes
+
+	GrantsWildcardMax = access.WildcardMax
 )
 
 // Error codes for an invalid bucket policy, and for a change that the bucket's public access block forbids.
@@ -88,29 +88,14 @@ const (
 // Allows reports whether an account may perform one of the actions in `actions` on the named object. `account` is empty
 // for a client without an API key. For a listing, `name` is the requested prefix.
 func (b Bucket) Allows(account string, actions Actions, name string) bool {
-	return b.hasGrant(account, func(g Grant) bool {
-		return g.Acts&actions != 0 && g.covers(name)
-	})
+	current, versions := actions.translate(grantMeanings)
+	c, q := clientOfAccount(account), access.To(current|access.Own, b.Name, name)
+	return c.Decide(&b, q).Allowed || c.Decide(&b, q.For(versions).OfVersion(VersionNull)).Allowed
 }
 
 // IsSharedWith reports whether an account owns the bucket, or the policy gives it any right.
 func (b Bucket) IsSharedWith(account string) bool {
-	return b.hasGrant(account, func(Grant) bool { return true })
-}
-
-// hasGrant reports whether an account owns the bucket, or has a grant for which `fits` returns true.
-func (b Bucket) hasGrant(account string, fits func(Grant) bool) bool {
-	if account != "" && account == b.Account {
-		return true
-	}
-	restricted := b.Block.Has(RestrictPublicBuckets)
-	// Amazon suspends all of a public policy. A complete block leaves its grants to named accounts, as released versions do.
-	if restricted && b.Block.IsPartial() && slices.ContainsFunc(b.Grants, Grant.isPublic) {
-		return false
-	}
-	return slices.ContainsFunc(b.Grants, func(g Grant) bool {
-		return (g.isPublic() && !restricted || !g.isPublic() && g.Account == account) && fits(g)
-	})
+	return clientOfAccount(account).Decide(&b, access.To(access.Enter, b.Name, "")).Allowed
 }
 
 // IsPublic reports whether the ACL of an object, or else that of the bucket, lets everybody read
@@ -120,36 +105,28 @@ func (b Bucket) IsPublic(o Object) bool {
 }
 
 // Shows reports whether an account may read an object. `account` is empty for a client without a
-// key. `version` is the version id that the client asks for, or empty. Only a policy, never an ACL,
-// lets others read by version id: owners do not expect a public bucket to expose old versions.
+// key. `version` is the version id that the client asks for, or empty.
 func (b Bucket) Shows(account string, o Object, version string) bool {
-	if version != "" {
-		return b.Allows(account, ActionGetVersions, o.Key)
-	}
-	return b.IsPublic(o) && !b.Block.Has(IgnorePublicACLs) || b.Allows(account, ActionGet, o.Key)
+	return clientOfAccount(account).DecideRead(&b, o, access.To(access.GetObject, b.Name, o.Key).OfVersion(version)).Allowed
 }
 
-// ShowsTags reports whether an account may read the tags of an object version. Public access opens only the
-// content, so that takes ownership, or a grant that names the account.
+// ShowsTags reports whether an account may read the tags of an object.
 func (b Bucket) ShowsTags(account, name string) bool {
-	return b.hasGrant(account, func(g Grant) bool {
-		return g.Account != "" && g.Acts&(ActionGet|ActionGetVersions) != 0 && g.covers(name)
-	})
+	return clientOfAccount(account).Decide(&b, access.To(access.SeeTags, b.Name, name)).Allowed
 }
 
 // AllowsUpload reports whether a client may do one of `actions` on an unfinished multipart upload. The API key that
 // began the upload may also list its parts and abort it, as long as it has the right to add the object.
 func (b Bucket) AllowsUpload(a Actor, actions Actions, u Upload) bool {
-	return b.Allows(a.Account, actions, u.Key) || u.By != "" && u.By == a.Key && b.Allows(a.Account, ActionAdd, u.Key)
+	return b.Allows(a.Account, actions, u.Key) || u.wasBegunBy(a.Key) && b.Allows(a.Account, ActionAdd, u.Key)
 }
 
 // CheckTraits returns KindForbidden if the client may not give an object the ACL or lock in s. Only the bucket's owner
 // may lock an object or make it public (access_denied). Nobody may make it public while the bucket's public access
 // block has BlockPublicACLs (public_blocked), or while ACLs are disabled (KindInvalid, acls_disabled).
 func (b Bucket) CheckTraits(a Actor, s ObjectProperties) error {
-	guest := a != (Actor{}) && a.Account != b.Account
 	switch {
-	case guest && (s.Access == AccessPublic || s.Lock != (ObjectLock{})):
+	case (s.Access == AccessPublic || s.Lock != (ObjectLock{})) && !clientOfActor(a).Decide(&b, access.To(access.Own, b.Name, "")).Allowed:
 		return setRefusalOp(opCheckProperties, refusalError(storage.KindForbidden, codeDenied, nil))
 	case s.Access == AccessPublic && b.Ownership == OwnershipEnforced:
 		return setRefusalOp(opCheckProperties, refusalError(storage.KindInvalid, CodeACLsDisabled, nil))
@@ -157,29 +134,6 @@ func (b Bucket) CheckTraits(a Actor, s ObjectProperties) error {
 		return setRefusalOp(opCheckProperties, refusalError(storage.KindForbidden, codePublicBlocked, nil))
 	}
 	return nil
-}
-
-// requireBucketOwner refuses a command of a client whose account does not own the bucket.
-func (h Header) requireBucketOwner(b Bucket) {
-	refuseIf(h.Actor != (Actor{}) && h.Actor.Account != b.Account, storage.KindForbidden, codeDenied)
-}
-
-// requireActions refuses a command unless the client's account may do one of `actions` with the named object.
-func (h Header) requireActions(b Bucket, actions Actions, name string) {
-	refuseIf(h.Actor != (Actor{}) && !b.Allows(h.Actor.Account, actions, name), storage.KindForbidden, codeDenied)
-}
-
-// requireObjectReadable refuses a command that copies an object which the client can't read. o is nil if there is no
-// object of this name.
-func (t *tx) requireObjectReadable(h Header, b Bucket, name, version string, o *Object) {
-	t.requireKeyScope(h, ActionGet, b.Name, name)
-	if h.Actor == (Actor{}) || h.Actor.Account == b.Account {
-		return
-	}
-	if o == nil {
-		o = &Object{Key: name}
-	}
-	refuseIf(t.level() < Level3 || !b.Shows(h.Actor.Account, *o, version), storage.KindForbidden, codeDenied)
 }
 
 // checkGrants refuses the command if a bucket policy is too large, names an unknown account, or grants public
@@ -199,7 +153,9 @@ func CheckGrantLimits(grants []Grant) error {
 	text, wildcards := 0, 0
 	for _, g := range grants {
 		text += len(g.Account) + len(g.Prefix)
-		wildcards += g.wildcardBytes()
+		if g.Pattern {
+			wildcards += access.WildcardBytes(g.Prefix)
+		}
 	}
 	switch {
 	case len(grants) > GrantsMax || text > GrantsTextMax:

@@ -65,8 +65,7 @@ var bucketTexts = declareTable(records[BucketText]{
 })
 
 func (t *tx) setBucketText(h Header, c SetBucketText) none {
-	b := t.requireManagedBucket(h, c.Bucket)
-	refuseIf(t.lacksManageRight(h), storage.KindForbidden, codeAppendOnly)
+	b := t.requireManagedBucket(h, c.Bucket, c.Needs()...)
 	refuseInvalidIf(c.Kind == "" || len(c.Kind) > 20 || strings.IndexByte(c.Kind, 0) >= 0, "kind", "1 to 20 bytes without NUL")
 	if c.IfText != nil {
 		old, _ := bucketTexts.Get(t, BucketText{Number: b.Number, Kind: c.Kind}.id())

@@ -7,6 +7,7 @@ import (
 	"fmt"
 
 	"ringbin/storage"
+	"ringbin/storage/access"
 	"ringbin/storage/table"
 )
 
@@ -188,7 +189,7 @@ func (t *tx) putUpload(u Upload) { table.Put(t, uploadKey(u.ID), u) }
 
 // requireUnfinishedUpload returns a multipart upload in progress, with its bucket. It refuses the command unless
 // the client is allowed at least one of the actions in `actions`.
-func (t *tx) requireUnfinishedUpload(h Header, id string, actions Actions) (Upload, Bucket) {
+func (t *tx) requireUnfinishedUpload(h Header, id string, actions access.Actions) (Upload, Bucket) {
 	u, b := t.requireUpload(h, id, actions)
 	refuseIf(u.Ends == 0, storage.KindNotFound, "no_such_upload")
 	return u, b
@@ -196,14 +197,16 @@ func (t *tx) requireUnfinishedUpload(h Header, id string, actions Actions) (Uplo
 
 // requireUpload returns a multipart upload that is in progress or completed, with its bucket. It refuses
 // the command unless the client is allowed at least one of the actions in `actions`.
-func (t *tx) requireUpload(h Header, id string, actions Actions) (Upload, Bucket) {
+func (t *tx) requireUpload(h Header, id string, actions access.Actions) (Upload, Bucket) {
 	u, ok := table.Get[Upload](t, uploadKey(id))
 	refuseIf(!ok || u.Ends != 0 && u.Ends <= t.now.Date, storage.KindNotFound, "no_such_upload")
 	b, ok := buckets.Get(t, u.Bucket)
 	refuseIf(!ok || b.Number != u.Number, storage.KindNotFound, "no_such_upload") // the bucket was deleted
-	t.requireKeyScope(h, ActionAdd, u.Bucket, u.Key)
-	refuseIf(h.Actor != (Actor{}) && !b.AllowsUpload(h.Actor, actions, u), storage.KindForbidden, codeDenied)
-	refuseIf(!u.OpenTo(h.Actor.Key) && !t.objectRights(h).Allow(ActionReplace), storage.KindForbidden, codeAppendOnly)
+	q := u.Request(actions, h.Actor.Key)
+	t.require(t.admittedClient(h).Decide(&b, q), codeDenied)
+	if !u.OpenTo(h.Actor.Key) {
+		t.require(t.client(h).Decide(nil, q.For(access.Replace)), codeAppendOnly)
+	}
 	t.requireOwnerNotDeleted(b.Account)
 	return u, b
 }
@@ -211,7 +214,14 @@ func (t *tx) requireUpload(h Header, id string, actions Actions) (Upload, Bucket
 // OpenTo reports whether the append-only API key with this id may change the upload. That is so if the key began the
 // upload, or if the upload records no key. It is also so in a folder named "locks", where append-only keys may replace
 // objects. Other keys need no such check: they may change all uploads of their account.
-func (u Upload) OpenTo(key string) bool { return u.By == "" || u.By == key || isLockFile(u.Key) }
+func (u Upload) OpenTo(key string) bool { return u.By == "" || u.By == key || access.IsLockFile(u.Key) }
+
+func (u Upload) wasBegunBy(key string) bool { return u.By != "" && u.By == key }
+
+// Request returns the request of the API key with this id for a step of the upload.
+func (u Upload) Request(actions access.Actions, key string) access.Request {
+	return access.Request{Actions: actions, Bucket: u.Bucket, Name: u.Key, OwnUpload: u.wasBegunBy(key)}
+}
 
 // completedUpload returns a completed multipart upload. It reports the database as damaged if the upload is missing or
 // no object uses its parts.
@@ -222,7 +232,7 @@ func (t *tx) completedUpload(id string) Upload {
 }
 
 func (t *tx) beginUpload(h Header, c BeginUpload) Upload {
-	b := t.requireBucketAccess(h, ActionAdd, c.Bucket, c.Key)
+	b := t.requireBucketAccess(h, access.To(access.PutObject, c.Bucket, c.Key))
 	checkObjectKey(c.Key)
 	table.AbortOnError(b.CheckTraits(h.Actor, c.Traits))
 	t.checkProperties(h, b, c.Traits, false)
@@ -288,7 +298,7 @@ func (t *tx) unlistAndUncountUpload(u *Upload) {
 }
 
 func (t *tx) putPart(h Header, c PutPart) ObjectWritten {
-	u, b := t.requireUnfinishedUpload(h, c.Upload, ActionAdd)
+	u, b := t.requireUnfinishedUpload(h, c.Upload, access.PutObject)
 	refuseInvalidIf(c.Number < 1 || c.Number > PartsMax, "number", "1 to 10000")
 	checkObject(c.ETag, ObjectHeader{}, c.Checksum, c.Mode)
 	refuseInvalidIf(c.Mode != u.Encryption.Mode, "encryption", "the mode of the upload")
@@ -316,7 +326,7 @@ func (t *tx) putPart(h Header, c PutPart) ObjectWritten {
 }
 
 func (t *tx) dropParts(h Header, c DropParts) none {
-	u, b := t.requireUnfinishedUpload(h, c.Upload, ActionAdd)
+	u, b := t.requireUnfinishedUpload(h, c.Upload, access.PutObject)
 	refuseInvalidIf(len(c.Numbers) > DropPartsMax, "numbers", "at most 1000")
 	var freed int64
 	for _, n := range c.Numbers {
@@ -341,7 +351,7 @@ func (t *tx) dropPart(u Upload, number int64) (size int64) {
 }
 
 func (t *tx) completeUpload(h Header, c CompleteUpload) ObjectWritten {
-	u, b := t.requireUpload(h, c.Upload, ActionAdd)
+	u, b := t.requireUpload(h, c.Upload, access.PutObject)
 	old := currentVersion(t, b, u.Key)
 	seen := t.objectUnlessExpired(b, old)
 	in := cmp.Or(c.Import, &Import{})
@@ -360,7 +370,7 @@ func (t *tx) completeUpload(h Header, c CompleteUpload) ObjectWritten {
 		t.checkImportedVersion(h, b, u.Key, old, c.Import)
 		t.requireImportedLock(h, b, u.Traits.Lock)
 	}
-	t.requireMayReplace(h, seen)
+	t.requireMayChange(h, b, seen, access.Replace)
 	t.checkMayOverwrite(h, b, u.Key, false)
 	o := Object{
 		Key: u.Key, Size: c.Size, ETag: c.ETag, Modified: t.now.Date, Upload: u.ID, Parts: c.Parts, Header: u.Header, Checksum: c.Checksum, Traits: u.Traits,
@@ -390,7 +400,7 @@ func (t *tx) completeUpload(h Header, c CompleteUpload) ObjectWritten {
 }
 
 func (t *tx) abortUpload(h Header, c AbortUpload) none {
-	u, b := t.requireUnfinishedUpload(h, c.Upload, ActionAbort)
+	u, b := t.requireUnfinishedUpload(h, c.Upload, access.AbortUpload)
 	b.uncountUpload(u)
 	t.putBucket(b)
 	t.abortUploadNow(u)

@@ -454,8 +454,8 @@ const codeLocked = "object_locked"
 
 // requireNotLocked refuses a client's deletion of a locked version, unless the client bypasses a lock in governance
 // mode.
-func (t *tx) requireNotLocked(h Header, o Object, bypass bool) {
+func (t *tx) requireNotLocked(h Header, b Bucket, o Object, bypass bool) {
 	free := !o.Traits.Lock.isInForce(t.now.Settled) ||
-		!o.Traits.Lock.Hold && o.Traits.Lock.Mode == LockGovernance && bypass && t.mayBypassGovernance(h)
+		!o.Traits.Lock.Hold && o.Traits.Lock.Mode == LockGovernance && bypass && t.mayBypassGovernance(h, b, o.Key)
 	refuseIf(!free, storage.KindForbidden, codeLocked)
 }

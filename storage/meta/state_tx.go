@@ -15,6 +15,7 @@ type tx struct {
 	now    clock.Times // the times of that entry
 	clocks clock.Record
 	actor  Actor  // of the command that is being applied
+	sender Client // of that command, once [tx.client] has read its key
 	newest Level  // the highest level that this program knows
 	stored Counts // the counts as last written to the database
 

@@ -17,6 +17,7 @@ import (
 	"ringbin/node/internal/ids"
 	"ringbin/node/service/state"
 	"ringbin/storage"
+	"ringbin/storage/access"
 	"ringbin/storage/meta"
 )
 
@@ -56,6 +57,11 @@ func (c Caller) Objects() meta.ObjectRights {
 		return meta.ObjectRights{}
 	}
 	return *c.objects
+}
+
+// Client returns the caller as [meta.Client.Decide] sees it.
+func (c Caller) Client() meta.Client {
+	return meta.Client{Principal: access.Principal{Account: c.Account}, Key: c.Key, Rights: c.Objects()}
 }
 
 // checkS3Fields checks the fields that only keys of S3 have.

@@ -2,8 +2,12 @@ package objects
 
 import (
 	"context"
+	"strings"
 
+	"ringbin/node/errcode"
 	"ringbin/node/service/accounts"
+	"ringbin/storage"
+	"ringbin/storage/access"
 	"ringbin/storage/meta"
 )
 
@@ -24,32 +28,147 @@ const (
 	OnBucket                      // the key must cover the whole bucket, and the caller must own it
 )
 
-// Authorize rejects a caller that lacks a permission, so that no work is spent on the body of its request. It
-// does not replace the checks of the operation itself, which also depend on the body and on the latest state.
+// Authorize is [Service.Admit] for the actions of scopes.
 func (s *Service) Authorize(ctx context.Context, c accounts.Caller, p Permission, bucket, key string) error {
-	const op = "objects.Authorize"
-	switch r := c.Objects(); {
-	case !r.Allow(p.Actions):
-		return s.requireActions(op, c, p.Actions)
-	case p.On == OnKey:
-		return nil
-	case !r.Enter(bucket), p.On != OnSomeObjects && !r.Reach(bucket, key):
-		return restrictedKeyError(op, r)
+	if !c.Objects().Allow(p.Actions) {
+		return missingScopeError("objects.Authorize", c, meta.ScopesFor(p.Actions))
 	}
-	if s.checkBucketAccess(op, c, p.On, bucket) == nil {
-		return nil
+	return s.Admit(ctx, c, p.On, access.To(access.Own, bucket, key))
+}
+
+// Admit rejects a caller that lacks a permission, so that no work is spent on the body of its request. It
+// does not replace the checks of the operation itself, which also depend on the body and on the latest state.
+func (s *Service) Admit(ctx context.Context, c accounts.Caller, on Resource, q access.Request) error {
+	const op = "objects.Admit"
+	if err := checkCredentials(op, c, anywhere(q.Actions)); err != nil || on == OnKey {
+		return err
 	}
-	// Only a rejection must be based on the latest state: another node may just have created the bucket.
+	if on == OnSomeObjects {
+		q.Actions = access.Enter
+	}
+	if err := checkCredentials(op, c, q); err != nil {
+		return err
+	}
+	if on != OnBucket {
+		q.Actions = access.Enter
+	}
+	return s.checkOnLatestBucket(ctx, q.Bucket, func(b meta.Bucket) error { return s.checkAccess(op, c, b, q) })
+}
+
+// checkOnLatestBucket returns the result of a check of a bucket, which is zero if it does not exist. Only a rejection
+// waits for the latest state: another node may just have created the bucket.
+func (s *Service) checkOnLatestBucket(ctx context.Context, bucket string, check func(meta.Bucket) error) error {
+	b, _, err := s.state.Applied.Bucket(bucket)
+	if err != nil || check(b) == nil {
+		return err
+	}
 	if err := s.state.CatchUp(ctx); err != nil {
 		return err
 	}
-	return s.checkBucketAccess(op, c, p.On, bucket)
-}
-
-func (s *Service) checkBucketAccess(op string, c accounts.Caller, on Resource, bucket string) error {
-	b, found, err := s.state.Applied.Bucket(bucket)
-	if err != nil || found && on != OnBucket && b.IsSharedWith(c.Account) {
+	if b, _, err = s.state.Applied.Bucket(bucket); err != nil {
 		return err
 	}
-	return checkBucketOwner(op, c, b)
+	return check(b)
+}
+
+func anywhere(actions access.Actions) access.Request {
+	return access.Request{Actions: actions, Extent: access.Anywhere}
+}
+
+// checkCredentials returns access_denied or append_only unless the caller's credentials allow a request. It reads no bucket.
+func checkCredentials(op string, c accounts.Caller, q access.Request) error {
+	if c.Objects().Acts == 0 {
+		return accessDeniedError(op)
+	}
+	return refusalError(op, c, c.Client().Decide(nil, q))
+}
+
+// requireCredentials is [checkCredentials] at the start of an operation. It records that the key was used.
+func (s *Service) requireCredentials(op string, c accounts.Caller, q access.Request) error {
+	err := checkCredentials(op, c, q)
+	if err == nil || checkCredentials(op, c, anywhere(q.Actions)) == nil {
+		s.accounts.CountUse(c)
+	}
+	return err
+}
+
+// requireEach is [Service.requireCredentials] for each of a command's actions.
+func (s *Service) requireEach(op string, c accounts.Caller, n Name, each []access.Actions) error {
+	for _, actions := range each {
+		if err := s.requireCredentials(op, c, n.request(actions)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (n Name) request(actions access.Actions) access.Request {
+	return access.To(actions, n.Bucket, n.Key).OfVersion(n.Version)
+}
+
+// authorizeRead prepares a read. It checks the caller's credentials, and then waits until this node has applied
+// everything committed before the call (invariant I4).
+func (s *Service) authorizeRead(ctx context.Context, op string, c accounts.Caller, q access.Request) error {
+	if err := s.requireCredentials(op, c, q); err != nil {
+		return err
+	}
+	return s.state.CatchUp(ctx)
+}
+
+// authorizeAnonymousRead is [Service.authorizeRead] for a read that may be anonymous.
+func (s *Service) authorizeAnonymousRead(ctx context.Context, op string, c accounts.Caller, q access.Request) error {
+	if c.Account == "" {
+		return s.state.CatchUp(ctx)
+	}
+	return s.authorizeRead(ctx, op, c, q)
+}
+
+// decide decides a request with the permissions that apply on this node. `acl` is that of the object to read, if any.
+func (s *Service) decide(c meta.Client, b meta.Bucket, acl meta.ObjectProperties, q access.Request) access.Decision {
+	if c.Account == "" {
+		c, b = c.WithoutCredentials(), s.Effective(b)
+		if !s.hasDomain {
+			acl = acl.WithoutDomain()
+		}
+	}
+	return c.DecideRead(&b, meta.Object{Traits: acl}, q)
+}
+
+// noACL stands in for the ACL in a request that reads no object.
+var noACL = meta.ObjectProperties{Access: meta.AccessPrivate}
+
+// checkAccess returns an error unless the caller may make a request to the bucket b. Anonymous callers get access_denied
+// even if the bucket does not exist.
+func (s *Service) checkAccess(op string, c accounts.Caller, b meta.Bucket, q access.Request) error {
+	if b.Name == "" && c.Account != "" {
+		return missingError(op, errcode.NoSuchBucket)
+	}
+	return refusalError(op, c, s.decide(c.Client(), b, noACL, q))
+}
+
+// refusalError returns the error for a decision, or nil if it allows the request.
+func refusalError(op string, c accounts.Caller, d access.Decision) error {
+	switch {
+	case d.Allowed:
+		return nil
+	case d.Layer != access.ScopeLayer:
+		return accessDeniedError(op)
+	case !c.Client().Decide(nil, anywhere(d.Actions)).Allowed:
+		return missingScopeError(op, c, meta.ScopesAllowing(d.Actions))
+	}
+	return &storage.Error{
+		Op: op, Kind: storage.KindForbidden, Code: "access_denied",
+		Text: "This key is restricted to " + strings.Join(c.Objects().Buckets, ", ") + ". A listing requires a prefix within these locations",
+	}
+}
+
+// missingScopeError returns the error for a key that has none of the scopes.
+func missingScopeError(op string, c accounts.Caller, scopes []string) *storage.Error {
+	e := &storage.Error{Op: op, Kind: storage.KindForbidden, Code: "access_denied"}
+	if names := strings.Join(scopes, " or "); c.Objects().Allow(meta.ActionLocks) {
+		e.Code, e.Text = "append_only", "This key can only add objects, and lacks the required scope: "+names
+	} else if c.Objects().Acts != 0 {
+		e.Text = "This key lacks the required scope: " + names
+	}
+	return e
 }

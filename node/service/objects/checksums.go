@@ -18,6 +18,7 @@ import (
 	"ringbin/node/service/content"
 	"ringbin/node/service/state"
 	"ringbin/storage"
+	"ringbin/storage/access"
 	"ringbin/storage/meta"
 )
 
@@ -107,7 +108,7 @@ func combineCRCs(algorithm string, values [][]byte, parts []Part) string {
 // Sums returns the kind of checksum that an unfinished multipart upload uses.
 func (s *Service) Sums(ctx context.Context, c accounts.Caller, bucket, key, upload string) (meta.UploadSums, error) {
 	const op = "objects.Sums"
-	if err := s.requireActionsOnPrefix(op, c, meta.ActionAdd, bucket, key); err != nil {
+	if err := s.requireCredentials(op, c, access.To(access.PutObject, bucket, key)); err != nil {
 		return meta.UploadSums{}, err
 	}
 	u, _, err := state.LookUp(ctx, s.state, func() (meta.UploadState, bool, error) {
@@ -115,7 +116,7 @@ func (s *Service) Sums(ctx context.Context, c accounts.Caller, bucket, key, uplo
 		return u, u.Found, err
 	})
 	if err == nil {
-		err = s.checkUnfinished(op, c, u, bucket, key, meta.ActionAdd)
+		err = s.checkUnfinished(op, c, u, bucket, key, access.PutObject)
 	}
 	return u.Upload.Sums, err
 }

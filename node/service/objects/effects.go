@@ -9,6 +9,7 @@ import (
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/state"
 	"ringbin/storage"
+	"ringbin/storage/access"
 	"ringbin/storage/meta"
 )
 
@@ -56,16 +57,17 @@ func (s *Service) checkMayOverwrite(ctx context.Context, c accounts.Caller, buck
 		return nil
 	}
 	b, _, err := s.state.Applied.Bucket(bucket)
-	if err != nil || b.Account == c.Account && c.Objects().Allow(meta.ActionDelete) {
+	client, q := c.Client(), access.To(access.Remove, bucket, key)
+	if err != nil || b.Account == c.Account && client.Decide(nil, q).Allowed {
 		return err
 	}
 	if err := s.state.CatchUp(ctx); err != nil {
 		return err
 	}
-	if b, _, err = s.state.Applied.Bucket(bucket); err != nil || !b.Allows(c.Account, meta.ActionAdd|meta.ActionDelete, key) {
+	if b, _, err = s.state.Applied.Bucket(bucket); err != nil || !client.Decide(&b, q.For(access.PutObject|access.DeleteObject)).Allowed {
 		return err // Apply rejects the write, with a message that reveals nothing about the bucket
 	}
-	return s.state.Applied.CheckMayOverwrite(bucket, meta.NewVersion{Actor: c.Actor(), Rights: c.Objects(), Key: key, Marker: marker})
+	return s.state.Applied.CheckMayOverwrite(bucket, meta.NewVersion{Client: client, Key: key, Marker: marker})
 }
 
 // checkDeletion checks the object name of a deletion, and the effects of the delete marker that it may write.

@@ -8,6 +8,7 @@ import (
 	"ringbin/node/internal/encryption"
 	"ringbin/node/service/accounts"
 	"ringbin/storage"
+	"ringbin/storage/access"
 	"ringbin/storage/meta"
 )
 
@@ -101,7 +102,7 @@ func (s *Service) HasMasterKey() bool { return len(s.state.Applied.MasterKeys())
 
 // EncryptionOf returns a bucket's encryption configuration to a caller with access to at least some names in it.
 func (s *Service) EncryptionOf(ctx context.Context, c accounts.Caller, bucket string) (meta.BucketEncryption, error) {
-	b, err := s.findAccessibleBucket(ctx, "objects.EncryptionOf", c, meta.ActionGet|meta.ActionList|meta.ActionManage, bucket)
+	b, err := s.Locate(ctx, c, access.GetEncryption|access.PutEncryption, bucket)
 	return b.Encryption, err
 }
 

@@ -11,8 +11,5 @@ import (
 // form. If both are empty, the bucket sends no events. SetEvents returns KindInvalid (unknown_target) if a rule names a
 // webhook that the operator has not configured.
 func (s *Service) SetEvents(ctx context.Context, c accounts.Caller, bucket string, text []byte, rules []meta.EventRule) error {
-	if err := s.requireActionsOnPrefix("objects.SetEvents", c, meta.ActionManage, bucket, ""); err != nil {
-		return err
-	}
-	return s.state.RunCommandFor(ctx, c, meta.SetBucketText{Bucket: bucket, Kind: meta.TextEvents, Text: text, Events: rules})
+	return s.writeText(ctx, c, meta.SetBucketText{Bucket: bucket, Kind: meta.TextEvents, Text: text, Events: rules})
 }

@@ -14,6 +14,7 @@ import (
 	"ringbin/node/service/lists"
 	"ringbin/node/service/state"
 	"ringbin/storage"
+	"ringbin/storage/access"
 	"ringbin/storage/meta"
 )
 
@@ -37,11 +38,11 @@ func (e Entry) IsFolder() bool { return strings.HasSuffix(e.Key, "/") }
 // It reads only the first SearchedMax entries. The result `more` reports whether the folder has further ones.
 func (s *Service) Search(ctx context.Context, c accounts.Caller, bucket, folder string, o lists.Order) (page []Entry, total int, more bool, err error) {
 	const op = "objects.Search"
-	if err := s.authorizeRead(ctx, op, c, meta.ActionList, bucket, folder); err != nil {
+	q := access.To(access.ListObjects, bucket, folder)
+	if err := s.authorizeRead(ctx, op, c, q); err != nil {
 		return nil, 0, false, err
 	}
-	access := listAccess{meta.ActionList, bucket, folder}
-	if err := s.authorizeListing(op, c, access); err != nil {
+	if err := s.authorizeListing(op, c, q); err != nil {
 		return nil, 0, false, err
 	}
 	now := s.state.ClusterTime()
@@ -50,7 +51,7 @@ func (s *Service) Search(ctx context.Context, c accounts.Caller, bucket, folder 
 		for range SearchedMax / listMax {
 			found, err := s.state.Applied.Objects(l)
 			if err == nil {
-				err = s.checkListing(op, c, access, found.Bucket)
+				err = s.checkAccess(op, c, found.Bucket, q)
 			}
 			if err != nil {
 				return err
@@ -178,10 +179,10 @@ func (s *Service) CheckMove(c accounts.Caller, all []Object, rename func(key str
 			return nameTakenError(key)
 		}
 		targets[key] = true
-		if err := s.requireActionsOnPrefix(op, c, meta.ActionDelete, o.Bucket, o.Key); err != nil {
+		if err := s.requireCredentials(op, c, access.To(access.Remove, o.Bucket, o.Key)); err != nil {
 			return err
 		}
-		if err := s.requireActionsOnPrefix(op, c, meta.ActionAdd, o.Bucket, key); err != nil {
+		if err := s.requireCredentials(op, c, access.To(access.PutObject, o.Bucket, key)); err != nil {
 			return err
 		}
 		if err := checkObjectKey(op, key); err != nil {

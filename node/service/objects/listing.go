@@ -5,6 +5,7 @@ import (
 
 	"ringbin/node/fairshare"
 	"ringbin/node/service/accounts"
+	"ringbin/storage/access"
 	"ringbin/storage/meta"
 )
 
@@ -27,39 +28,28 @@ func pageBudget(m *fairshare.Meter) meta.Budget {
 	}
 }
 
-// listAccess is the permission that a listing needs.
-type listAccess struct {
-	action         meta.Actions
-	bucket, prefix string
-}
-
-// checkListing returns an error unless b allows a listing.
-func (s *Service) checkListing(op string, c accounts.Caller, a listAccess, b meta.Bucket) error {
-	return checkBucketPermission(op, c, s.bucketWithEffectiveGrants(c.Account, b), a.action, a.prefix)
-}
-
 // authorizeListing checks a listing before its scan, so that the cost of a rejection does not depend on the objects.
-func (s *Service) authorizeListing(op string, c accounts.Caller, a listAccess) error {
-	b, _, err := s.state.Applied.Bucket(a.bucket)
+func (s *Service) authorizeListing(op string, c accounts.Caller, q access.Request) error {
+	b, _, err := s.state.Applied.Bucket(q.Bucket)
 	if err != nil {
 		return err
 	}
-	return s.checkListing(op, c, a, b)
+	return s.checkAccess(op, c, b, q)
 }
 
 // readListing authorizes a listing, scans one page and reserves its memory. It checks the permission again on the
 // bucket in the scan's snapshot, because the name may belong to another account by then.
 func readListing[T any](
-	ctx context.Context, s *Service, op string, c accounts.Caller, a listAccess, scan func(meta.Budget) (T, meta.Bucket, error),
+	ctx context.Context, s *Service, op string, c accounts.Caller, q access.Request, scan func(meta.Budget) (T, meta.Bucket, error),
 ) (T, error) {
 	var none T
-	if err := s.authorizeListing(op, c, a); err != nil {
+	if err := s.authorizeListing(op, c, q); err != nil {
 		return none, err
 	}
 	return fairshare.Load(ctx, op, func(m *fairshare.Meter) (T, error) {
 		page, b, err := scan(pageBudget(m))
 		if err == nil {
-			err = s.checkListing(op, c, a, b)
+			err = s.checkAccess(op, c, b, q)
 		}
 		if err != nil {
 			return none, err
@@ -79,12 +69,12 @@ func listDetail(brief bool) meta.ListDetail {
 // those that [Service.Object] would return for `version`.
 func (s *Service) listedObject(c accounts.Caller, b meta.Bucket, stored meta.Object, version string, brief bool) Object {
 	o := objectFromRecord(b, stored)
-	o.MetadataHidden = brief || stored.Taken || c.Account != "" && !c.Objects().Allow(meta.ActionGet) ||
-		!s.isObjectReadable(c.Account, b, stored, s.versionForCommand(b, version))
+	q := access.To(access.GetObject, b.Name, o.Key).OfVersion(s.versionForCommand(b, version))
+	o.MetadataHidden = brief || stored.Taken || !s.decide(c.Client(), b, stored.Traits, q).Allowed
 	if o.MetadataHidden {
 		o.Header = meta.ObjectHeader{}
 	}
-	if o.MetadataHidden || !b.ShowsTags(c.Account, o.Key) {
+	if o.MetadataHidden || !s.decide(c.Client(), b, noACL, q.For(access.SeeTags)).Allowed {
 		o.Traits.Tags = nil
 	}
 	return o

@@ -12,6 +12,7 @@ import (
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/state"
 	"ringbin/storage"
+	"ringbin/storage/access"
 	"ringbin/storage/meta"
 )
 
@@ -62,7 +63,7 @@ func TestListingIsAuthorizedBeforeAndAfterScan(t *testing.T) {
 	s, _, owner := newService(t)
 	for _, c := range []accounts.Caller{{}, owner} {
 		scanned := false
-		_, err := readListing(t.Context(), s, "test", c, listAccess{meta.ActionList, "one", ""}, func(meta.Budget) (int, meta.Bucket, error) {
+		_, err := readListing(t.Context(), s, "test", c, access.To(access.ListObjects, "one", ""), func(meta.Budget) (int, meta.Bucket, error) {
 			scanned = true
 			return 1, meta.Bucket{Name: "one", Account: "the next owner"}, nil
 		})

@@ -11,6 +11,7 @@ import (
 	"ringbin/node/service/content"
 	"ringbin/node/service/state"
 	"ringbin/storage"
+	"ringbin/storage/access"
 	"ringbin/storage/meta"
 )
 
@@ -62,11 +63,11 @@ func (s *Service) writtenObject(bucket, key string, h meta.ObjectHeader, w meta.
 // List returns a page of the names in a bucket.
 func (s *Service) List(ctx context.Context, c accounts.Caller, l List) (Listing, error) {
 	const op = "objects.List"
-	if err := s.authorizeAnonymousRead(ctx, op, c, meta.ActionList, l.Bucket, l.Prefix); err != nil {
+	q := access.To(access.ListObjects, l.Bucket, l.Prefix)
+	if err := s.authorizeAnonymousRead(ctx, op, c, q); err != nil {
 		return Listing{}, err
 	}
-	access := listAccess{meta.ActionList, l.Bucket, l.Prefix}
-	page, err := readListing(ctx, s, op, c, access, func(budget meta.Budget) (meta.ObjectPage, meta.Bucket, error) {
+	page, err := readListing(ctx, s, op, c, q, func(budget meta.Budget) (meta.ObjectPage, meta.Bucket, error) {
 		page, err := s.state.Applied.Objects(meta.ObjectList{
 			Bucket: l.Bucket, Prefix: l.Prefix, Delimiter: l.Delimiter, After: l.After, Limit: min(l.Limit, listMax), Now: s.state.ClusterTime(),
 			Detail: listDetail(l.Brief), Budget: budget, SkipsMax: l.SkipsMax,
@@ -92,7 +93,8 @@ const listMax = 1000
 // It returns access_denied if the operator has taken down any of its content, or if abuse reports hide it from other
 // accounts. It omits tags that the caller may not read.
 func (s *Service) findReadableObject(ctx context.Context, op string, c accounts.Caller, n Name) (meta.ObjectState, error) {
-	if err := s.authorizeAnonymousRead(ctx, op, c, meta.ActionGet, n.Bucket, n.Key); err != nil {
+	client, q := c.Client(), n.request(cmp.Or(n.For, access.GetObject))
+	if err := s.authorizeAnonymousRead(ctx, op, c, q); err != nil {
 		return meta.ObjectState{}, err
 	}
 	found, err := s.state.Applied.ObjectParts(n.Bucket, n.Key, n.Version, s.state.ClusterTime())
@@ -100,21 +102,21 @@ func (s *Service) findReadableObject(ctx context.Context, op string, c accounts.
 	if err == nil && found.Found && c.Account != found.Bucket.Account {
 		hidden, err = s.state.Applied.IsObjectHidden(n.Bucket, n.Key, n.Version)
 	}
-	wanted := found.Object
-	wanted.Key = n.Key // also if the object does not exist
+	q = q.OfVersion(s.versionForCommand(found.Bucket, n.Version))
+	read := s.decide(client, found.Bucket, found.Object.Traits, q)
 	switch {
 	case err != nil:
 	case found.Bucket.Name == "" && c.Account != "":
 		err = missingError(op, errcode.NoSuchBucket)
-	case !found.Found && n.Version == "" && s.bucketWithEffectiveGrants(c.Account, found.Bucket).Allows(c.Account, meta.ActionList, n.Key): // a list shows that too
+	case !found.Found && n.Version == "" && s.decide(client.WithoutCredentials(), found.Bucket, noACL, q.For(access.ListObjects)).Allowed: // a list shows that too
 		err = notFoundError(op, n, found)
-	case !s.isObjectReadable(c.Account, found.Bucket, wanted, s.versionForCommand(found.Bucket, n.Version)): // callers without access get the same error if there is no bucket
-		err = accessDeniedError(op)
+	case !read.Allowed: // callers without access get the same error if there is no bucket
+		err = refusalError(op, c, read)
 	case !found.Found:
 		err = notFoundError(op, n, found)
 	case found.Blocked, hidden:
 		err = accessDeniedError(op)
-	case !found.Bucket.ShowsTags(c.Account, n.Key):
+	case len(found.Object.Traits.Tags) > 0 && !s.decideTags(c, found.Bucket, n).Allowed:
 		found.Object.Traits.Tags = nil
 	}
 	// A name that an anonymous client got wrong may be a mangled link, with its signature or delete key.
@@ -125,6 +127,10 @@ func (s *Service) findReadableObject(ctx context.Context, op string, c accounts.
 		trail.Add(audit.Target{Action: audit.Read, Kind: audit.Object, Name: n.forAudit(), Error: audit.ErrorCode(err)})
 	}
 	return found, err
+}
+
+func (s *Service) decideTags(c accounts.Caller, b meta.Bucket, n Name) access.Decision {
+	return s.decide(c.Client(), b, noACL, n.request(access.SeeTags).OfVersion(s.versionForCommand(b, n.Version)))
 }
 
 func (n Name) forAudit() audit.Name {
@@ -162,6 +168,7 @@ func (s *Service) findMetadata(ctx context.Context, op string, c accounts.Caller
 
 // findReadableBytes is [Service.findReadableObject] for a request that reads the object's bytes.
 func (s *Service) findReadableBytes(ctx context.Context, op string, c accounts.Caller, n Name) (r readable, err error) {
+	n.For = access.GetObject
 	if r.ObjectState, err = s.findReadableObject(ctx, op, c, n); err == nil {
 		r.key, err = s.unwrap(r.Object.Encryption, n.ClientKey)
 	}
@@ -175,7 +182,7 @@ func (s *Service) Object(ctx context.Context, c accounts.Caller, n Name) (Object
 		return Object{}, err
 	}
 	o, err := objectWithKey(found)
-	o.TagsHidden = !found.Bucket.ShowsTags(c.Account, n.Key)
+	o.TagsHidden = !s.decideTags(c, found.Bucket, n).Allowed
 	return o, err
 }
 
@@ -196,7 +203,7 @@ func (s *Service) Open(ctx context.Context, c accounts.Caller, n Name) (Object, 
 
 // checkWrite makes the checks of a write that do not depend on the bucket.
 func (s *Service) checkWrite(ctx context.Context, op string, c accounts.Caller, w Write) error {
-	if err := s.requireActionsOnPrefix(op, c, meta.ActionAdd, w.Bucket, w.Key); err != nil {
+	if err := s.requireCredentials(op, c, access.To(access.PutObject, w.Bucket, w.Key)); err != nil {
 		return err
 	}
 	if err := checkObjectKey(op, w.Key); err != nil {
@@ -249,7 +256,7 @@ func (s *Service) checkDestination(ctx context.Context, c accounts.Caller, w Wri
 	const op = "objects.checkDestination"
 	found, err := s.state.Applied.Object(w.Bucket, w.Key, "", s.state.ClusterTime())
 	if err == nil {
-		err = checkBucketPermission(op, c, found.Bucket, meta.ActionAdd, w.Key)
+		err = s.checkAccess(op, c, found.Bucket, access.To(access.PutObject, w.Bucket, w.Key))
 	}
 	if err == nil {
 		err = found.Bucket.CheckTraits(c.Actor(), w.Traits)
@@ -365,7 +372,7 @@ func (s *Service) versionForCommand(b meta.Bucket, id string) string {
 // is set, it deletes that version permanently. A missing object is no error unless cond requires one.
 func (s *Service) Delete(ctx context.Context, c accounts.Caller, n Name, cond Condition) (Deleted, error) {
 	const op = "objects.Delete"
-	if err := s.requireActionsOnPrefix(op, c, meta.ActionDelete|meta.ActionLocks, n.Bucket, n.Key); err != nil {
+	if err := s.requireCredentials(op, c, n.request(access.DeleteObject)); err != nil {
 		return Deleted{}, err
 	}
 	if err := cmp.Or(s.checkImport(c, n.Bucket, cond.Import), s.checkDeletion(ctx, op, c, n)); err != nil {
@@ -431,7 +438,7 @@ func deletionSize(d meta.ObjectDeletion) int {
 // Invocation and Bypass of cond are used.
 func (s *Service) DeleteMany(ctx context.Context, c accounts.Caller, bucket string, all []meta.ObjectDeletion, cond Condition) ([]Deleted, error) {
 	const op = "objects.DeleteMany"
-	if err := s.requireActions(op, c, meta.ActionDelete|meta.ActionLocks); err != nil {
+	if err := s.requireCredentials(op, c, anywhere(access.DeleteObject)); err != nil {
 		return nil, err
 	}
 	results := make([]Deleted, len(all))
@@ -458,9 +465,7 @@ func (s *Service) DeleteMany(ctx context.Context, c accounts.Caller, bucket stri
 		results[i].Key = d.Key
 		d.Version = s.versionForCommand(b, d.Version)
 		name := Name{Bucket: bucket, Key: d.Key, Version: d.Version}
-		if r := c.Objects(); !r.Reach(bucket, d.Key) {
-			results[i].Err = restrictedKeyError(op, r)
-		} else {
+		if results[i].Err = checkCredentials(op, c, name.request(access.DeleteObject)); results[i].Err == nil {
 			results[i].Err = s.checkDeletion(ctx, op, c, name)
 		}
 		if results[i].Err == nil {

@@ -3,6 +3,7 @@ package objects
 import (
 	"context"
 
+	"ringbin/storage/access"
 	"ringbin/storage/meta"
 )
 
@@ -24,26 +25,9 @@ func (s *Service) Effective(b meta.Bucket) meta.Bucket {
 // IsPublic reports whether this node allows anonymous clients anything in a bucket, by its ACL or its policy.
 func (s *Service) IsPublic(b meta.Bucket) bool { return s.Effective(b).HasPublicAccess() }
 
-// bucketWithEffectiveGrants returns b with the permissions that apply to an account, which is "" for an anonymous
-// client.
-func (s *Service) bucketWithEffectiveGrants(account string, b meta.Bucket) meta.Bucket {
-	if account != "" {
-		return b
-	}
-	return s.Effective(b)
-}
-
-// isObjectReadable is [meta.Bucket.Shows] with the permissions that apply on this node.
-func (s *Service) isObjectReadable(account string, b meta.Bucket, o meta.Object, version string) bool {
-	if account == "" && !s.hasDomain {
-		o.Traits = o.Traits.WithoutDomain()
-	}
-	return s.bucketWithEffectiveGrants(account, b).Shows(account, o, version)
-}
-
 // IsOpen reports whether anonymous clients can read an object of a bucket.
 func (s *Service) IsOpen(b meta.Bucket, o Object) bool {
-	return s.isObjectReadable("", b, meta.Object{Key: o.Key, Traits: o.Traits}, "")
+	return s.decide(meta.Client{}, b, o.Traits, access.To(access.GetObject, b.Name, o.Key)).Allowed
 }
 
 // Knows reports whether this node's copy of the metadata has a bucket. It does not wait for the leader.

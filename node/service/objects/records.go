@@ -1,12 +1,17 @@
 package objects
 
-import "ringbin/storage/meta"
+import (
+	"ringbin/storage/access"
+	"ringbin/storage/meta"
+)
 
 // Name names an object, or one of its versions.
 type Name struct {
 	Bucket, Key string
 	Version     string     // "": the current one
 	ClientKey   *ClientKey // with which a read decrypts the object; nil: none
+
+	For access.Actions // what a read needs, if it returns only a part of the metadata; 0: GetObject
 }
 
 // UploadName names a multipart upload.

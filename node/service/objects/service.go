@@ -22,6 +22,7 @@
 package objects
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net"
@@ -38,6 +39,7 @@ import (
 	"ringbin/node/service/lists"
 	"ringbin/node/service/state"
 	"ringbin/storage"
+	"ringbin/storage/access"
 	"ringbin/storage/meta"
 )
 
@@ -115,78 +117,6 @@ func takenDownAsAccessDenied(op string, err error) error {
 	return err
 }
 
-// restrictedKeyError returns access_denied with a message that lists the buckets and prefixes to which the key is
-// restricted.
-func restrictedKeyError(op string, r meta.ObjectRights) error {
-	return &storage.Error{
-		Op: op, Kind: storage.KindForbidden, Code: "access_denied",
-		Text: "This key is restricted to " + strings.Join(r.Buckets, ", ") + ". A listing requires a prefix within these locations",
-	}
-}
-
-// requireActions checks that the caller's key allows at least one of the actions in `actions`, regardless of the
-// bucket. If not, it returns the error code access_denied or append_only.
-func (s *Service) requireActions(op string, c accounts.Caller, actions meta.Actions) error {
-	r := c.Objects()
-	switch {
-	case r.Allow(actions):
-		s.accounts.CountUse(c)
-		return nil
-	case r.Acts == 0:
-		return accessDeniedError(op)
-	}
-	scopes := strings.Join(meta.ScopesFor(actions), " or ")
-	if r.Allow(meta.ActionLocks) {
-		return &storage.Error{Op: op, Kind: storage.KindForbidden, Code: "append_only", Text: "This key can only add objects, and lacks the required scope: " + scopes}
-	}
-	return &storage.Error{Op: op, Kind: storage.KindForbidden, Code: "access_denied", Text: "This key lacks the required scope: " + scopes}
-}
-
-// requireActionsOnPrefix checks that the caller's key allows at least one of the actions in `actions`, on all object
-// names in the bucket that begin with prefix. If not, it returns the error code access_denied or
-// append_only. An empty prefix stands for the whole bucket and its settings.
-func (s *Service) requireActionsOnPrefix(op string, c accounts.Caller, actions meta.Actions, bucket, prefix string) error {
-	if err := s.requireActions(op, c, actions); err != nil {
-		return err
-	}
-	if r := c.Objects(); !r.Reach(bucket, prefix) {
-		return restrictedKeyError(op, r)
-	}
-	return nil
-}
-
-// requireActionsInBucket checks that the caller's key allows at least one of the actions in `actions`, on at least
-// some object names in the bucket. If not, it returns the error code access_denied or append_only.
-func (s *Service) requireActionsInBucket(op string, c accounts.Caller, actions meta.Actions, bucket string) error {
-	if err := s.requireActions(op, c, actions); err != nil {
-		return err
-	}
-	if r := c.Objects(); !r.Enter(bucket) {
-		return restrictedKeyError(op, r)
-	}
-	return nil
-}
-
-// authorizeRead prepares a read. It checks that the caller's key allows one of `actions` on the bucket and prefix.
-// It then waits until this node has applied everything committed before the call (invariant I4).
-func (s *Service) authorizeRead(ctx context.Context, op string, c accounts.Caller, actions meta.Actions, bucket, prefix string) error {
-	if err := s.requireActionsOnPrefix(op, c, actions, bucket, prefix); err != nil {
-		return err
-	}
-	return s.state.CatchUp(ctx)
-}
-
-// checkBucketOwner returns the error for a bucket that does not exist, or that another account owns.
-func checkBucketOwner(op string, c accounts.Caller, b meta.Bucket) error {
-	switch {
-	case b.Name == "":
-		return missingError(op, errcode.NoSuchBucket)
-	case b.Account != c.Account:
-		return accessDeniedError(op)
-	}
-	return nil
-}
-
 // Buckets returns the buckets of the caller's account in which the caller's key has access to
 // at least some names. There are at most 1000, sorted by name.
 func (s *Service) Buckets(ctx context.Context, c accounts.Caller) ([]meta.Bucket, error) {
@@ -199,33 +129,36 @@ func (s *Service) BucketSummaries(ctx context.Context, c accounts.Caller) ([]met
 }
 
 func (s *Service) listBuckets(ctx context.Context, c accounts.Caller, read func(string, meta.Budget) ([]meta.Bucket, error)) ([]meta.Bucket, error) {
-	if err := s.requireActions("objects.Buckets", c, meta.ActionList); err != nil {
-		return nil, err
-	}
-	if err := s.state.CatchUp(ctx); err != nil {
+	if err := s.authorizeRead(ctx, "objects.Buckets", c, access.Request{Actions: access.ListBuckets}); err != nil {
 		return nil, err
 	}
 	all, err := fairshare.Load(ctx, "objects.Buckets", func(m *fairshare.Meter) ([]meta.Bucket, error) {
 		return read(c.Account, lists.Budget(m))
 	})
-	return slices.DeleteFunc(all, func(b meta.Bucket) bool { return !c.Objects().Enter(b.Name) }), err
+	return slices.DeleteFunc(all, func(b meta.Bucket) bool { return !c.Client().Decide(nil, access.To(access.Enter, b.Name, "")).Allowed }), err
 }
 
 // HasBucket returns an error unless the bucket exists and the caller has access to at least some names in it.
 func (s *Service) HasBucket(ctx context.Context, c accounts.Caller, name string) error {
-	_, err := s.findAccessibleBucket(ctx, "objects.HasBucket", c, meta.ActionGet|meta.ActionList, name)
+	_, err := s.Locate(ctx, c, access.HeadBucket, name)
 	return err
 }
 
 // Bucket returns a bucket of the caller's account with its settings.
 func (s *Service) Bucket(ctx context.Context, c accounts.Caller, name string) (meta.Bucket, error) {
+	return s.BucketFor(ctx, c, access.ReadSettings, name)
+}
+
+// BucketFor is [Service.Bucket] for a caller that needs only the setting which `actions` reads.
+func (s *Service) BucketFor(ctx context.Context, c accounts.Caller, actions access.Actions, name string) (meta.Bucket, error) {
 	const op = "objects.Bucket"
-	if err := s.authorizeRead(ctx, op, c, meta.ActionGet|meta.ActionList, name, ""); err != nil {
+	q := access.To(access.Inspect, name, "")
+	if err := s.authorizeRead(ctx, op, c, q); err != nil {
 		return meta.Bucket{}, err
 	}
 	b, _, err := s.state.Applied.Bucket(name)
 	if err == nil {
-		err = checkBucketOwner(op, c, b)
+		err = cmp.Or(s.checkAccess(op, c, b, q), s.checkAccess(op, c, b, q.For(actions)))
 	}
 	if err != nil {
 		return meta.Bucket{}, err
@@ -246,36 +179,30 @@ type NewBucket struct {
 // CreateBucket makes a bucket for the caller's account.
 func (s *Service) CreateBucket(ctx context.Context, c accounts.Caller, b NewBucket) (meta.Bucket, error) {
 	const op = "objects.CreateBucket"
-	if err := s.requireActionsInBucket(op, c, meta.ActionAdd, b.Name); err != nil {
+	cmd := meta.CreateBucket{Name: b.Name, Account: c.Account, Public: b.Public, AnyHost: b.Public && s.anyHostFlag(), Lock: b.Lock, Tags: b.Tags}
+	if err := s.requireEach(op, c, Name{Bucket: b.Name}, cmd.Needs()); err != nil {
 		return meta.Bucket{}, err
-	}
-	if b.Public || b.Lock || b.Tags != nil {
-		if err := s.requireActionsOnPrefix(op, c, meta.ActionManage, b.Name, ""); err != nil {
-			return meta.Bucket{}, err
-		}
 	}
 	if err := checkBucketName(op, b.Name); err != nil {
 		return meta.Bucket{}, err
 	}
-	if s.state.Applied.Level() < meta.Level5 {
-		b.Ownership = meta.OwnershipUnset
+	if s.state.Applied.Level() >= meta.Level5 {
+		cmd.Ownership = b.Ownership
 	}
-	return state.Submit[meta.Bucket](ctx, s.state, c, meta.CreateBucket{
-		Name: b.Name, Account: c.Account, Public: b.Public, AnyHost: b.Public && s.anyHostFlag(), Lock: b.Lock, Tags: b.Tags, Ownership: b.Ownership,
-	})
+	return state.Submit[meta.Bucket](ctx, s.state, c, cmd)
 }
 
 // requireManagerOrOperator checks that the caller is the operator, or has a key that may manage the bucket.
-func (s *Service) requireManagerOrOperator(op string, c accounts.Caller, bucket string) error {
+func (s *Service) requireManagerOrOperator(op string, c accounts.Caller, actions access.Actions, bucket string) error {
 	if c.Operator {
 		return nil
 	}
-	return s.requireActionsOnPrefix(op, c, meta.ActionManage, bucket, "")
+	return s.requireCredentials(op, c, access.To(actions, bucket, ""))
 }
 
 // DeleteBucket removes a bucket without objects, for its owner or the operator. It aborts incomplete uploads.
 func (s *Service) DeleteBucket(ctx context.Context, c accounts.Caller, name string) error {
-	if err := s.requireManagerOrOperator("objects.DeleteBucket", c, name); err != nil {
+	if err := s.requireManagerOrOperator("objects.DeleteBucket", c, access.DeleteBucket, name); err != nil {
 		return err
 	}
 	err := s.state.RunCommandFor(ctx, c, meta.DeleteBucket{Name: name})
@@ -317,7 +244,7 @@ func (s *Service) awaitExpirySearch(ctx context.Context, name string) (empty boo
 // operator. The owner gets KindConflict (operator_quota) if the operator has set the quota.
 func (s *Service) SetQuota(ctx context.Context, c accounts.Caller, bucket string, bytes int64) (meta.Bucket, error) {
 	const op = "objects.SetQuota"
-	if err := s.requireManagerOrOperator(op, c, bucket); err != nil {
+	if err := s.requireManagerOrOperator(op, c, access.PutExtension, bucket); err != nil {
 		return meta.Bucket{}, err
 	}
 	if bytes < 0 {
@@ -332,10 +259,7 @@ func (s *Service) SetQuota(ctx context.Context, c accounts.Caller, bucket string
 
 // SetPublic lets everybody read the objects of a bucket, or only its owner.
 func (s *Service) SetPublic(ctx context.Context, c accounts.Caller, bucket string, public bool) error {
-	if err := s.requireActionsOnPrefix("objects.SetPublic", c, meta.ActionManage, bucket, ""); err != nil {
-		return err
-	}
-	return s.state.RunCommandFor(ctx, c, meta.UpdateBucket{Name: bucket, Public: &public, AnyHost: public && s.anyHostFlag()})
+	return s.Configure(ctx, c, meta.UpdateBucket{Name: bucket, Public: &public, AnyHost: public && s.anyHostFlag()})
 }
 
 // ReplaceRules replaces the lifecycle rules of a bucket, as [Service.Configure] does. From Level5 on it returns
@@ -365,7 +289,7 @@ func (s *Service) SetRules(ctx context.Context, c accounts.Caller, bucket string
 // Below Level5 it omits what has no effect, so that requests which released versions accepted still succeed.
 func (s *Service) Configure(ctx context.Context, c accounts.Caller, cmd meta.UpdateBucket) error {
 	const op = "objects.Configure"
-	if err := s.requireActionsOnPrefix(op, c, meta.ActionManage, cmd.Name, ""); err != nil {
+	if err := s.requireEach(op, c, Name{Bucket: cmd.Name}, cmd.Needs()); err != nil {
 		return err
 	}
 	upgrading := s.state.Applied.Level() < meta.Level5

@@ -10,7 +10,8 @@ import (
 // Text returns one of a bucket's configuration documents, such as its CORS rules. It returns nil if the
 // bucket has no document of this kind.
 func (s *Service) Text(ctx context.Context, c accounts.Caller, bucket, kind string) ([]byte, error) {
-	b, err := s.Bucket(ctx, c, bucket)
+	get, _ := meta.TextActions(kind)
+	b, err := s.BucketFor(ctx, c, get, bucket)
 	if err != nil {
 		return nil, err
 	}
@@ -19,19 +20,20 @@ func (s *Service) Text(ctx context.Context, c accounts.Caller, bucket, kind stri
 
 // SetText replaces one of a bucket's configuration documents, such as its CORS rules. An empty text removes it.
 func (s *Service) SetText(ctx context.Context, c accounts.Caller, bucket, kind string, text []byte) error {
-	if err := s.requireActionsOnPrefix("objects.SetText", c, meta.ActionManage, bucket, ""); err != nil {
-		return err
-	}
-	return s.state.RunCommandFor(ctx, c, meta.SetBucketText{Bucket: bucket, Kind: kind, Text: text})
+	return s.writeText(ctx, c, meta.SetBucketText{Bucket: bucket, Kind: kind, Text: text})
 }
 
 // ReplaceText is like [Service.SetText], but from Level5 on it returns KindConflict (configuration_changed) unless the
 // bucket still has the document `old`.
 func (s *Service) ReplaceText(ctx context.Context, c accounts.Caller, bucket, kind string, old, text []byte) error {
-	if err := s.requireActionsOnPrefix("objects.ReplaceText", c, meta.ActionManage, bucket, ""); err != nil {
+	return s.writeText(ctx, c, meta.SetBucketText{Bucket: bucket, Kind: kind, Text: text, IfText: condition(s, old)})
+}
+
+func (s *Service) writeText(ctx context.Context, c accounts.Caller, cmd meta.SetBucketText) error {
+	if err := s.requireEach("objects.writeText", c, Name{Bucket: cmd.Bucket}, cmd.Needs()); err != nil {
 		return err
 	}
-	return s.state.RunCommandFor(ctx, c, meta.SetBucketText{Bucket: bucket, Kind: kind, Text: text, IfText: condition(s, old)})
+	return s.state.RunCommandFor(ctx, c, cmd)
 }
 
 // CORS returns a bucket's CORS configuration, or nil. It needs no authentication, because the rules

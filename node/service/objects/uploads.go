@@ -17,6 +17,7 @@ import (
 	"ringbin/node/service/content"
 	"ringbin/node/service/state"
 	"ringbin/storage"
+	"ringbin/storage/access"
 	"ringbin/storage/meta"
 )
 
@@ -68,7 +69,7 @@ func (s *Service) Begin(ctx context.Context, c accounts.Caller, w Write) (meta.U
 
 // checkUploadMatches returns no_such_upload if u is not an upload to this bucket and key. It returns the
 // same error if the caller's account is allowed none of the actions in `actions` on the upload.
-func (s *Service) checkUploadMatches(op string, c accounts.Caller, u meta.UploadState, bucket, key string, actions meta.Actions) error {
+func (s *Service) checkUploadMatches(op string, c accounts.Caller, u meta.UploadState, bucket, key string, actions access.Actions) error {
 	if !u.Found || u.Upload.Bucket != bucket || u.Upload.Key != key {
 		return missingError(op, errcode.NoSuchUpload)
 	}
@@ -76,7 +77,7 @@ func (s *Service) checkUploadMatches(op string, c accounts.Caller, u meta.Upload
 		return nil
 	}
 	b, _, err := s.state.Applied.Bucket(bucket)
-	if err == nil && !b.AllowsUpload(c.Actor(), actions, u.Upload) {
+	if err == nil && !c.Client().Decide(&b, u.Upload.Request(actions, c.Key)).Allowed {
 		err = missingError(op, errcode.NoSuchUpload)
 	}
 	return err
@@ -84,7 +85,7 @@ func (s *Service) checkUploadMatches(op string, c accounts.Caller, u meta.Upload
 
 // checkUnfinished is like checkUploadMatches, and also returns no_such_upload if the upload is
 // complete.
-func (s *Service) checkUnfinished(op string, c accounts.Caller, u meta.UploadState, bucket, key string, actions meta.Actions) error {
+func (s *Service) checkUnfinished(op string, c accounts.Caller, u meta.UploadState, bucket, key string, actions access.Actions) error {
 	if u.Upload.Ends == 0 {
 		return missingError(op, errcode.NoSuchUpload)
 	}
@@ -93,9 +94,9 @@ func (s *Service) checkUnfinished(op string, c accounts.Caller, u meta.UploadSta
 
 // checkUploadWritable is like checkUnfinished, and also returns append_only if the caller's key is
 // append-only and did not begin the upload.
-func (s *Service) checkUploadWritable(op string, c accounts.Caller, u meta.UploadState, bucket, key string, actions meta.Actions) error {
+func (s *Service) checkUploadWritable(op string, c accounts.Caller, u meta.UploadState, bucket, key string, actions access.Actions) error {
 	err := s.checkUnfinished(op, c, u, bucket, key, actions)
-	if err == nil && !c.Objects().Allow(meta.ActionReplace) && !u.Upload.OpenTo(c.Key) {
+	if err == nil && !u.Upload.OpenTo(c.Key) && !c.Client().Decide(nil, access.To(access.Replace, bucket, key)).Allowed {
 		err = &storage.Error{Op: op, Kind: storage.KindForbidden, Code: "append_only", Text: "Another key began this upload. Changing it requires the scope put or write"}
 	}
 	return err
@@ -112,7 +113,7 @@ type partSlot struct {
 // checkPart validates a new part of a multipart upload before its body is read. size is the announced size of the part
 // in bytes, or negative if unknown.
 func (s *Service) checkPart(ctx context.Context, op string, c accounts.Caller, to UploadName, number int, size int64) (partSlot, error) {
-	if err := s.requireActionsOnPrefix(op, c, meta.ActionAdd, to.Bucket, to.Key); err != nil {
+	if err := s.requireCredentials(op, c, access.To(access.PutObject, to.Bucket, to.Key)); err != nil {
 		return partSlot{}, err
 	}
 	if number < 1 || number > meta.PartsMax {
@@ -123,7 +124,7 @@ func (s *Service) checkPart(ctx context.Context, op string, c accounts.Caller, t
 		return u, u.Found, err
 	})
 	if err == nil {
-		err = cmp.Or(s.checkUploadWritable(op, c, u, to.Bucket, to.Key, meta.ActionAdd), to.Protection.checkAgrees(u.Upload))
+		err = cmp.Or(s.checkUploadWritable(op, c, u, to.Bucket, to.Key, access.PutObject), to.Protection.checkAgrees(u.Upload))
 	}
 	if err == nil {
 		err = s.checkPartAllowed(ctx, u.Upload)
@@ -196,13 +197,13 @@ func (s *Service) Parts(ctx context.Context, c accounts.Caller, bucket, key, upl
 // whether further parts follow. If the upload has a client's key, the checksums need it.
 func (s *Service) ListParts(ctx context.Context, c accounts.Caller, n UploadName, after, limit int) (u meta.Upload, parts []Part, more bool, err error) {
 	const op = "objects.ListParts"
-	if err := s.authorizeRead(ctx, op, c, meta.ActionList, n.Bucket, n.Key); err != nil {
+	if err := s.authorizeRead(ctx, op, c, access.Request{Actions: access.ListParts, Bucket: n.Bucket, Name: n.Key, OwnUpload: true}); err != nil {
 		return meta.Upload{}, nil, false, err
 	}
 	read := func(limit int) (meta.UploadState, error) {
 		found, err := s.state.Applied.Upload(n.ID, int64(after), limit)
 		if err == nil {
-			err = s.checkUnfinished(op, c, found, n.Bucket, n.Key, meta.ActionListParts)
+			err = s.checkUnfinished(op, c, found, n.Bucket, n.Key, access.ListParts)
 		}
 		return found, err
 	}
@@ -240,12 +241,12 @@ func (s *Service) Uploads(
 // ListUploads is like [Service.Uploads], with a choice of detail. It ignores l.Budget.
 func (s *Service) ListUploads(ctx context.Context, c accounts.Caller, l meta.UploadList) ([]meta.Upload, bool, error) {
 	const op = "objects.ListUploads"
-	if err := s.authorizeRead(ctx, op, c, meta.ActionList, l.Bucket, l.Prefix); err != nil {
+	q := access.To(access.ListUploads, l.Bucket, l.Prefix)
+	if err := s.authorizeRead(ctx, op, c, q); err != nil {
 		return nil, false, err
 	}
 	var more bool
-	access := listAccess{meta.ActionListUploads, l.Bucket, l.Prefix}
-	uploads, err := readListing(ctx, s, op, c, access, func(budget meta.Budget) (uploads []meta.Upload, b meta.Bucket, err error) {
+	uploads, err := readListing(ctx, s, op, c, q, func(budget meta.Budget) (uploads []meta.Upload, b meta.Bucket, err error) {
 		l.Limit, l.Budget = min(l.Limit, listMax), budget
 		b, uploads, more, err = s.state.Applied.Uploads(l)
 		return uploads, b, err
@@ -265,7 +266,7 @@ func (s *Service) Complete(ctx context.Context, c accounts.Caller, bucket, key, 
 func (s *Service) CompleteUpload(ctx context.Context, c accounts.Caller, n UploadName, parts []Part, cond Condition) (Object, error) {
 	const op = "objects.CompleteUpload"
 	bucket, key, upload := n.Bucket, n.Key, n.ID
-	if err := s.requireActionsOnPrefix(op, c, meta.ActionAdd, bucket, key); err != nil {
+	if err := s.requireCredentials(op, c, access.To(access.PutObject, bucket, key)); err != nil {
 		return Object{}, err
 	}
 	for try := 1; ; try++ {
@@ -274,7 +275,7 @@ func (s *Service) CompleteUpload(ctx context.Context, c accounts.Caller, n Uploa
 		}
 		u, err := s.state.Applied.Upload(upload, 0, meta.PartsMax)
 		if err == nil {
-			err = cmp.Or(s.checkUploadMatches(op, c, u, bucket, key, meta.ActionAdd), n.Protection.checkAgrees(u.Upload))
+			err = cmp.Or(s.checkUploadMatches(op, c, u, bucket, key, access.PutObject), n.Protection.checkAgrees(u.Upload))
 		}
 		if err != nil {
 			return Object{}, err
@@ -451,7 +452,7 @@ func checksumsAgree(a, b meta.ObjectChecksum) bool {
 // second. That time never changes, so Apply need not check it.
 func (s *Service) Abort(ctx context.Context, c accounts.Caller, bucket, key, upload string, begun *int64) error {
 	const op = "objects.Abort"
-	if err := s.requireActionsOnPrefix(op, c, meta.ActionAdd, bucket, key); err != nil {
+	if err := s.requireCredentials(op, c, access.Request{Actions: access.AbortUpload, Bucket: bucket, Name: key, OwnUpload: true}); err != nil {
 		return err
 	}
 	u, _, err := state.LookUp(ctx, s.state, func() (meta.UploadState, bool, error) {
@@ -459,7 +460,7 @@ func (s *Service) Abort(ctx context.Context, c accounts.Caller, bucket, key, upl
 		return u, u.Found, err
 	})
 	if err == nil {
-		err = s.checkUploadWritable(op, c, u, bucket, key, meta.ActionAbort)
+		err = s.checkUploadWritable(op, c, u, bucket, key, access.AbortUpload)
 	}
 	if err != nil {
 		return err

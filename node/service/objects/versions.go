@@ -5,6 +5,7 @@ import (
 
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/state"
+	"ringbin/storage/access"
 	"ringbin/storage/meta"
 )
 
@@ -41,11 +42,11 @@ type Version struct {
 // Versions returns a page of the versions in a bucket.
 func (s *Service) Versions(ctx context.Context, c accounts.Caller, l VersionList) (VersionListing, error) {
 	const op = "objects.Versions"
-	if err := s.authorizeRead(ctx, op, c, meta.ActionList, l.Bucket, l.Prefix); err != nil {
+	q := access.To(access.ListVersions, l.Bucket, l.Prefix)
+	if err := s.authorizeRead(ctx, op, c, q); err != nil {
 		return VersionListing{}, err
 	}
-	access := listAccess{meta.ActionListVersions, l.Bucket, l.Prefix}
-	page, err := readListing(ctx, s, op, c, access, func(budget meta.Budget) (meta.VersionPage, meta.Bucket, error) {
+	page, err := readListing(ctx, s, op, c, q, func(budget meta.Budget) (meta.VersionPage, meta.Bucket, error) {
 		page, err := s.state.Applied.ObjectVersions(meta.VersionList{
 			Bucket: l.Bucket, Prefix: l.Prefix, Delimiter: l.Delimiter, AfterKey: l.AfterKey, AfterVersion: l.AfterVersion,
 			Limit: min(l.Limit, listMax), Now: s.state.ClusterTime(), Detail: listDetail(l.Brief), Budget: budget, SkipsMax: l.SkipsMax,
@@ -98,18 +99,18 @@ type Change struct {
 
 // Update changes the lock, tags or ACL of an object version, and returns the version's id.
 func (s *Service) Update(ctx context.Context, c accounts.Caller, n Name, change Change) (version string, err error) {
-	if err := s.requireActionsOnPrefix("objects.Update", c, meta.ActionReplace|meta.ActionLocks, n.Bucket, n.Key); err != nil {
+	cmd := meta.UpdateObject{
+		Bucket: n.Bucket, Key: n.Key, Version: n.Version, Retention: change.Retention, Hold: change.Hold, Tags: change.Tags,
+		Access: change.Access, AnyHost: change.Access != nil && *change.Access == meta.AccessPublic && s.anyHostFlag(), Bypass: change.Bypass,
+		Import: change.Import, Match: withoutExistence(change.Match),
+	}
+	if err := s.requireEach("objects.Update", c, n, cmd.Needs()); err != nil {
 		return "", err
 	}
 	if change.Tags != nil {
 		if err := CheckTags("objects.Update", *change.Tags, ObjectTagsMax); err != nil {
 			return "", err
 		}
-	}
-	cmd := meta.UpdateObject{
-		Bucket: n.Bucket, Key: n.Key, Version: n.Version, Retention: change.Retention, Hold: change.Hold, Tags: change.Tags,
-		Access: change.Access, AnyHost: change.Access != nil && *change.Access == meta.AccessPublic && s.anyHostFlag(), Bypass: change.Bypass,
-		Import: change.Import, Match: withoutExistence(change.Match),
 	}
 	if err := s.checkProperties(ctx, c, n.Bucket, cmd.RequestedProperties(), true); err != nil {
 		return "", err

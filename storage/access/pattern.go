@@ -1,4 +1,4 @@
-package meta
+package access
 
 import (
 	"strings"
@@ -9,24 +9,13 @@ import (
 // backtracks: each piece between two asterisks takes its leftmost match. A piece without ? is a substring search.
 // A piece with ? is tried at each position of the key, so the total length of such pieces has its own limit.
 
-// GrantsWildcardMax limits the bytes of all patterns in a policy that contain the wildcard ?, counted from their
-// first * on. Text before the first * is compared only once.
-const GrantsWildcardMax = 256
+// WildcardMax limits the sum of [WildcardBytes] over all patterns in a policy.
+const WildcardMax = 256
 
-// covers reports whether the grant applies to an object's key, or to the prefix of a listing.
-func (g Grant) covers(name string) bool {
-	switch {
-	case g.Pattern:
-		return matchPattern(g.Prefix, name)
-	case g.Exact:
-		return name == g.Prefix
-	}
-	return strings.HasPrefix(name, g.Prefix)
-}
-
-// wildcardBytes returns what the grant counts toward [GrantsWildcardMax].
-func (g Grant) wildcardBytes() int {
-	if _, rest, _ := strings.Cut(g.Prefix, "*"); g.Pattern && strings.Contains(rest, "?") {
+// WildcardBytes returns the bytes of a pattern after its first *, if they contain the wildcard ?. Text before the first *
+// is compared only once.
+func WildcardBytes(pattern string) int {
+	if _, rest, _ := strings.Cut(pattern, "*"); strings.Contains(rest, "?") {
 		return len(rest)
 	}
 	return 0

@@ -1,0 +1,179 @@
+package meta
+
+import (
+	"slices"
+
+	"ringbin/storage/access"
+)
+
+// This file translates ownership, scopes, ACLs and grants into the layers of [access.Decide].
+
+// Client is the sender of a request for a bucket, with what its credentials allow.
+type Client struct {
+	access.Principal
+
+	Key    string
+	Rights ObjectRights
+}
+
+// unrestricted are the rights of a client whose credentials are not in question.
+var unrestricted = ObjectRights{Acts: ^Actions(0)}
+
+// WithoutCredentials returns a client of c's principal that only the bucket restricts.
+func (c Client) WithoutCredentials() Client {
+	return Client{Principal: c.Principal, Key: c.Key, Rights: unrestricted}
+}
+
+func clientOfAccount(account string) Client {
+	return Client{Principal: access.Principal{Account: account}, Rights: unrestricted}
+}
+
+// clientOfActor returns the client of a command, without its credentials. Anonymous clients propose no command for a
+// bucket, so one without an actor is the system's.
+func clientOfActor(a Actor) Client {
+	return Client{Principal: access.Principal{Account: a.Account, System: a == Actor{}}, Key: a.Key, Rights: unrestricted}
+}
+
+// Decide decides a request for the bucket b. If b is nil, it decides only whether the credentials allow it.
+func (c Client) Decide(b *Bucket, q access.Request) access.Decision { return c.decide(b, q, false) }
+
+// DecideRead is like [Client.Decide] for a read of the object o, which its ACL may allow.
+func (c Client) DecideRead(b *Bucket, o Object, q access.Request) access.Decision {
+	return c.decide(b, q, b.IsPublic(o) && !b.Block.Has(IgnorePublicACLs))
+}
+
+func (c *Client) decide(b *Bucket, q access.Request, publicACL bool) access.Decision {
+	scopes := c.Rights.statements()
+	var few [2]access.Right // so that a request without a policy allocates nothing
+	layers := [...]access.Layer{{Kind: access.ScopeLayer, Rights: scopes[:]}, {Kind: access.BucketLayer}}
+	if b == nil {
+		return access.Decide(c.Principal, q, layers[:len(layers)-1])
+	}
+	layers[len(layers)-1].Rights = b.appendRights(few[:0], c.Account, publicACL)
+	return access.Decide(c.Principal, q, layers[:])
+}
+
+// translation says what one of [Actions] means.
+type translation struct {
+	from              Actions
+	actions, versions access.Actions
+}
+
+const inspecting = access.Inspect | access.Locate | access.ReadSettings | access.GetPolicy
+
+// scopeMeanings translates the actions of scopes, which treat all versions alike.
+var scopeMeanings = []translation{
+	{from: ActionGet, actions: access.Read | access.SeeTags | inspecting},
+	{from: ActionList, actions: access.ListBuckets | access.List | access.ListParts | inspecting},
+	{from: ActionAdd, actions: access.PutObject | access.AbortUpload | access.CreateBucket},
+	{from: ActionReplace, actions: access.Update | access.Replace | access.OverwriteNull},
+	{from: ActionDelete, actions: access.DeleteObject | access.Remove},
+	{from: ActionLocks, actions: access.Update | access.DeleteObject},
+	{from: ActionManage, actions: access.Configure | access.DeleteBucket | access.Lock},
+	{from: ActionBypass, actions: access.Bypass},
+	{from: ActionRetain, actions: access.Lock},
+	{from: ActionPublish, actions: access.PublishNew},
+	{from: ActionBackdate, actions: access.Backdate},
+}
+
+// grantMeanings translates the actions of a [Grant].
+var grantMeanings = []translation{
+	{from: ActionGet, actions: access.Read},
+	{from: ActionGetVersions, versions: access.Read},
+	{from: ActionList, actions: access.ListObjects},
+	{from: ActionListVersions, actions: access.ListVersions},
+	{from: ActionListUploads, actions: access.ListUploads},
+	{from: ActionListParts, actions: access.ListParts},
+	{from: ActionAdd, actions: access.PutObject},
+	{from: ActionReplace, actions: access.OverwriteNull},
+	{from: ActionDelete, actions: access.DeleteObject},
+	{from: ActionDeleteVersions, versions: access.DeleteObject | access.Bypass},
+	{from: ActionAbort, actions: access.AbortUpload},
+	{from: ActionLocate, actions: access.Locate},
+}
+
+func (a Actions) translate(meanings []translation) (actions, versions access.Actions) {
+	for _, m := range meanings {
+		if a&m.from != 0 {
+			actions, versions = actions|m.actions, versions|m.versions
+		}
+	}
+	return actions, versions
+}
+
+// ScopesAllowing returns the names of the S3 key scopes that allow at least one of the actions.
+func ScopesAllowing(actions access.Actions) []string {
+	var needed Actions
+	for _, m := range scopeMeanings {
+		if m.actions&actions != 0 {
+			needed |= m.from
+		}
+	}
+	return ScopesFor(needed)
+}
+
+// statements returns what the rights allow on any name, on lock files, and only with a key for the whole bucket.
+//
+// Publishing must not let a key read what it otherwise cannot. So ActionPublish covers an existing object only with
+// ActionGet, and ActionManage needs ActionGet unless the key could publish the whole bucket anyway.
+func (r ObjectRights) statements() [3]access.Right {
+	const publish = access.PublishNew | access.PublishExisting
+	var onLocks, onBucket access.Actions
+	always, _ := r.Acts.translate(scopeMeanings)
+	always |= access.Enter | access.Own
+	if r.Allow(ActionGet) && r.Allow(ActionManage|ActionPublish) {
+		always |= publish
+	}
+	if r.Allow(ActionLocks) {
+		onLocks = access.Replace | access.Remove | access.OverwriteNull
+	}
+	if r.Allow(ActionManage) {
+		onBucket = publish
+	}
+	return [...]access.Right{
+		{Actions: always, Versions: always, Within: r.Buckets},
+		{Actions: onLocks, Versions: onLocks, Within: r.Buckets, Names: access.LockFiles},
+		{Actions: onBucket, Versions: onBucket, Within: r.Buckets, Names: access.WholeBucket},
+	}
+}
+
+// appendRights appends what ownership, a public ACL and the grants allow an account, which is "" for an anonymous
+// client. An ACL opens no version by its id: owners do not expect a public bucket to expose old versions.
+func (b *Bucket) appendRights(rights []access.Right, account string, publicACL bool) []access.Right {
+	if account != "" && account == b.Account {
+		return append(rights, access.Right{Actions: access.All, Versions: access.All})
+	}
+	if publicACL {
+		rights = append(rights, access.Right{Actions: access.Read})
+	}
+	public, named := b.policyInEffect()
+	for _, g := range b.Grants {
+		if g.isPublic() && public || !g.isPublic() && named && g.Account == account {
+			rights = append(rights, g.statement())
+		}
+	}
+	return rights
+}
+
+// policyInEffect reports whether the public access block leaves what the policy allows everybody, and named accounts.
+// Amazon suspends all of a public policy. A complete block leaves its grants to named accounts, as released versions do.
+func (b *Bucket) policyInEffect() (public, named bool) {
+	public = !b.Block.Has(RestrictPublicBuckets)
+	return public, public || !b.Block.IsPartial() || !slices.ContainsFunc(b.Grants, Grant.isPublic)
+}
+
+// statement returns what g allows. Public access opens only the content, and not the tags.
+func (g Grant) statement() access.Right {
+	always := access.Enter | access.Locate
+	if !g.isPublic() && g.Acts&(ActionGet|ActionGetVersions) != 0 {
+		always |= access.SeeTags
+	}
+	actions, versions := g.Acts.translate(grantMeanings)
+	r := access.Right{Actions: actions | always, Versions: versions | always, Text: g.Prefix}
+	if g.Pattern {
+		r.Names = access.Matching
+	} else if g.Exact {
+		r.Names = access.Exactly
+	}
+	return r
+}

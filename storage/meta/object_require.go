@@ -1,0 +1,163 @@
+package meta
+
+import (
+	"ringbin/storage"
+	"ringbin/storage/access"
+)
+
+// Apply decides each command again, on the keys and policies at its place in the log. So a command is refused if its
+// right was revoked after it was proposed. The codes of refusals, and their order, are part of the hashed state.
+
+// Error codes for a client that lacks a right.
+const (
+	codeDenied     = "access_denied"
+	codeAppendOnly = "append_only" // the key can add objects, but not make this change
+)
+
+// client returns the sender of a command. It reads the key once for each command.
+func (t *tx) client(h Header) Client {
+	if h.Actor.Key != "" && t.sender.Key == h.Actor.Key {
+		return t.sender
+	}
+	c := clientOfActor(h.Actor)
+	c.Rights = OwnerRights
+	if h.Actor.Key != "" {
+		if k, _ := keys.Get(t, h.Actor.Key); k.API == APIS3 {
+			c.Rights = t.cache.scopeUpgrade.keyRights(k, t.level())
+		}
+		t.sender = c
+	}
+	return c
+}
+
+// admittedClient is like client for the first check of a command on objects. Below Level3, Apply leaves the scopes in
+// that check to the service.
+func (t *tx) admittedClient(h Header) Client {
+	if t.level() < Level3 {
+		return clientOfActor(h.Actor)
+	}
+	return t.client(h)
+}
+
+// require refuses the command with a code, unless the decision allows it.
+func (t *tx) require(d access.Decision, code string) {
+	refuseIf(!d.Allowed, storage.KindForbidden, code)
+}
+
+// requireBucketAccess returns the bucket of a request on an object, and refuses the command unless it is allowed.
+func (t *tx) requireBucketAccess(h Header, q access.Request) Bucket {
+	b := t.requireBucket(q.Bucket)
+	t.require(t.admittedClient(h).Decide(&b, q), codeDenied)
+	t.requireOwnerNotDeleted(b.Account)
+	return b
+}
+
+// requireDeletionAccess returns the bucket of a DeleteObjects. It refuses the whole command for a stranger to the bucket,
+// and for names outside the key's scopes. All else is decided for each object.
+func (t *tx) requireDeletionAccess(h Header, cmd DeleteObjects) Bucket {
+	b, c := t.requireBucket(cmd.Bucket), t.admittedClient(h)
+	t.require(c.WithoutCredentials().Decide(&b, access.To(access.Enter, b.Name, "")), codeDenied)
+	t.require(c.Decide(nil, access.Request{Actions: access.DeleteObject, Extent: access.Anywhere}), codeDenied)
+	t.requireOwnerNotDeleted(b.Account)
+	for _, d := range cmd.Objects {
+		t.require(Client{Rights: c.Rights}.Decide(nil, access.To(access.DeleteObject, b.Name, d.Key)), codeDenied)
+	}
+	return b
+}
+
+// requireManagedBucket returns the bucket that a command wants to change as a whole. It refuses the command unless the
+// client owns all of the bucket, and has each of the actions.
+func (t *tx) requireManagedBucket(h Header, name string, each ...access.Actions) Bucket {
+	b, c := t.requireBucket(name), t.client(h)
+	t.require(c.Decide(&b, access.To(access.Own, name, "")), codeDenied)
+	for _, actions := range each {
+		t.require(c.Decide(&b, access.To(actions, name, "")), codeAppendOnly)
+	}
+	return b
+}
+
+// requireObjectReadable refuses a command that copies an object which the client can't read. o is nil if there is no
+// object of this name. Below Level3, only the owner can copy.
+func (t *tx) requireObjectReadable(h Header, b Bucket, name, version string, o *Object) {
+	q := access.To(access.GetObject, b.Name, name).OfVersion(version)
+	if t.level() < Level3 {
+		q.Actions = access.Own
+	}
+	if o == nil {
+		o = &Object{Key: name}
+	}
+	t.require(t.admittedClient(h).DecideRead(&b, *o, q), codeDenied)
+}
+
+// requireMayChange refuses a command unless the client's key may replace or remove the object o, if that exists.
+func (t *tx) requireMayChange(h Header, b Bucket, o *Object, change access.Actions) {
+	if o != nil {
+		t.require(t.client(h).Decide(nil, access.To(change, b.Name, o.Key)), codeAppendOnly)
+	}
+}
+
+// mayBypassGovernance reports whether the client may bypass an object's lock in governance mode.
+func (t *tx) mayBypassGovernance(h Header, b Bucket, name string) bool {
+	return t.client(h).Decide(&b, access.Request{Actions: access.Bypass, Bucket: b.Name, Name: name, Version: true}).Allowed
+}
+
+// needs collects the actions that a command needs, each of which is a set of alternatives.
+type needs []access.Actions
+
+func (n needs) and(needed bool, actions access.Actions) needs {
+	if needed {
+		return append(n, actions)
+	}
+	return n
+}
+
+// Needs returns the actions that the command needs.
+func (c UpdateBucket) Needs() []access.Actions {
+	n := needs{}.and(c.Public != nil, access.PutBucketACL).
+		and(c.Rules != nil, access.PutLifecycle).
+		and(c.Block != nil, access.PutPublicBlock).
+		and(c.Versioning != nil, access.PutVersioning).
+		and(c.Lock != nil, access.PutLock).
+		and(c.Ownership != nil, access.PutOwnership).
+		and(c.Encryption != nil, access.PutEncryption)
+	return n.and(len(n) == 0, access.Configure)
+}
+
+// Needs returns the actions that the command needs.
+func (c CreateBucket) Needs() []access.Actions {
+	return needs{access.CreateBucket}.and(c.Public, access.PutBucketACL).and(c.Lock, access.PutLock).and(c.Tags != nil, access.PutBucketTags)
+}
+
+// Needs returns the actions that the command needs.
+func (c UpdateObject) Needs() []access.Actions {
+	n := needs{}.and(c.Retention != nil, access.PutRetention).
+		and(c.Hold != nil, access.PutLegalHold).
+		and(c.Access != nil, access.PutACL).
+		and(c.Tags != nil && len(*c.Tags) > 0, access.PutTagging).
+		and(c.Tags != nil && len(*c.Tags) == 0, access.PutTagging|access.DeleteTagging)
+	return n.and(len(n) == 0, access.Update)
+}
+
+// Needs returns the actions that the command needs.
+func (c SetBucketText) Needs() []access.Actions {
+	_, put := TextActions(c.Kind)
+	if c.Kind == TextPolicy && len(c.Text) == 0 {
+		put = access.DeletePolicy
+	}
+	return needs{put}
+}
+
+// TextActions returns the actions that read and write a kind of [BucketText].
+func TextActions(kind string) (get, put access.Actions) {
+	switch kind {
+	case TextCORS:
+		return access.GetCORS, access.PutCORS
+	case TextPolicy:
+		return access.GetPolicy, access.PutPolicy
+	case TextTags:
+		return access.GetBucketTags, access.PutBucketTags
+	case TextEvents:
+		return access.GetEvents, access.PutEvents
+	}
+	return access.GetExtension, access.PutExtension
+}
