@@ -37,6 +37,7 @@ type archive struct {
 
 	end     atomic.Pointer[archiveEnd]
 	damaged atomic.Uint64 // the highest index that is known to be unreadable
+	alarm   chan error    // wakes the compactor when that index rises
 }
 
 func openArchive(fs vfs.FS, raftDir string, stable raft.StableStore) (*archive, error) {
@@ -48,7 +49,7 @@ func openArchive(fs vfs.FS, raftDir string, stable raft.StableStore) (*archive, 
 	if err != nil && err.Error() != errNotFound.Error() {
 		return nil, fmt.Errorf("read the end of the log archive: %w", err)
 	}
-	a := &archive{}
+	a := &archive{alarm: make(chan error, 1)}
 	if a.segments, err = listSegments(fs, raftDir); err != nil {
 		return nil, err
 	}
@@ -75,17 +76,32 @@ func (a *archive) getEntry(index uint64, e *raft.Log) error {
 		return raft.ErrLogNotFound
 	}
 	err := a.read(index, e)
-	if err != nil && !errors.Is(err, raft.ErrLogNotFound) && index > a.damaged.Load() {
-		a.damaged.Store(index) // if that overwrites a higher one, its reader stores it again
+	if err != nil && !errors.Is(err, raft.ErrLogNotFound) {
+		a.recordDamage(index, err)
 	}
 	return err
+}
+
+func (a *archive) recordDamage(index uint64, cause error) {
+	if index <= a.damaged.Load() {
+		return
+	}
+	a.damaged.Store(index) // if that overwrites a higher one, its reader stores it again
+	select {
+	case a.alarm <- cause:
+	default:
+	}
 }
 
 // verifyAfter reads the archived entries that follow an index, unless `stop` returns an error first.
 func (a *archive) verifyAfter(index uint64, stop func() error) error {
 	for i, last := index+1, a.lastIndex(); i <= last; i++ {
-		if err := errors.Join(stop(), a.getEntry(i, new(raft.Log))); err != nil {
-			return fmt.Errorf("entry %d in %s: %w", i, a.dir, err)
+		if err := stop(); err != nil {
+			return err
+		}
+		if err := a.getEntry(i, new(raft.Log)); err != nil {
+			a.recordDamage(i, err) // also if it is missing
+			return fmt.Errorf("entry %d in the log archive: %w", i, err)
 		}
 	}
 	return nil

@@ -134,10 +134,12 @@ func TestLongLogNeedsNoSnapshot(t *testing.T) {
 		if at, entries := tt.snapshotIndexOf(node), node.raft.LogEntryCount(); at != first || entries > archiveThreshold+tailTrailing {
 			t.Fatalf("snapshots at %d and %d, and %d entries in the database", first, at, entries)
 		}
-		archive := node.raft.log.archive
-		for _, s := range archive.all() {
-			tt.overwrite(archive.fs, archive.path(s))
+		damage := func(a *archive) {
+			for _, s := range a.all() {
+				tt.overwrite(a.fs, a.path(s))
+			}
 		}
+		damage(node.raft.log.archive)
 		tt.stop(rebuilt)
 		rebuilt.fsm = newListFSM()
 		tt.start(rebuilt)
@@ -145,15 +147,16 @@ func TestLongLogNeedsNoSnapshot(t *testing.T) {
 			t.Errorf("members after the restart: %v", node.raft.Servers())
 		}
 		tt.checkAgreement()
-		if _, err := node.raft.log.startingPoint(0); !errors.Is(err, errSegmentCorrupt) {
+		damage(rebuilt.raft.log.archive)
+		if _, err := rebuilt.raft.log.startingPoint(0); !errors.Is(err, errSegmentCorrupt) {
 			t.Errorf("a rebuild from the damaged archive: %v", err)
 		}
 		if err := node.raft.VerifyHistory(t.Context()); !errors.Is(err, errSegmentCorrupt) {
 			t.Errorf("the check of the damaged archive: %v", err)
 		}
-		tt.compactAll(false)
+		time.Sleep(time.Second)
 		if err := node.raft.VerifyHistory(t.Context()); err != nil || tt.snapshotIndexOf(node) == first || rebuilt.raft.SnapshotsReceived() != 0 {
-			t.Errorf("after the next check: %v, %d snapshots sent", err, rebuilt.raft.SnapshotsReceived())
+			t.Errorf("a second later: %v, %d snapshots sent", err, rebuilt.raft.SnapshotsReceived())
 		}
 	})
 }

@@ -108,13 +108,24 @@ func (c *compactor) measureTail() logTail {
 func (c *compactor) run() {
 	r := c.r
 	soon := func() time.Duration { return r.scaleTimeout(compactPause) * time.Duration(1+r.electionRank("")) }
-	for wait := soon(); r.sleep(wait); {
+	for wait := soon(); c.awaitWork(wait); {
 		wait = c.interval + rand.N(c.interval) //nolint:gosec // jitter needs no secure randomness
 		if err := c.inTurn(r.ctx, "cluster.compact", c.compact); err != nil && r.ctx.Err() == nil {
 			r.warnings.Warn("the log is not compacted yet, which needs a snapshot or space in its archive", "error", err)
 			wait = min(wait, soon())
 		}
 	}
+}
+
+// awaitWork returns after the wait, or at once if a reader is stuck at damage. It returns false when Raft closes.
+func (c *compactor) awaitWork(wait time.Duration) bool {
+	select {
+	case <-c.r.ctx.Done():
+	case <-time.After(wait):
+	case err := <-c.r.log.archive.alarm:
+		c.r.opts.Logger.Warn("the log archive is damaged, and a snapshot will replace it: check the disk", "err", err)
+	}
+	return c.r.ctx.Err() == nil
 }
 
 // compact does whatever is due. A step that fails does not keep the others from freeing space.
@@ -165,7 +176,9 @@ func (c *compactor) archiveLog(ctx context.Context) error {
 	for more := true; more && err == nil && ctx.Err() == nil; {
 		more, err = r.log.archiveSegment(through, c.threshold)
 	}
-	c.archivedAt = stored
+	if err == nil {
+		c.archivedAt = stored
+	}
 	return err
 }
 

@@ -2,8 +2,12 @@ package cluster
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"io/fs"
 	"time"
+
+	"ringbin/storage/durable"
 )
 
 // deletedDropper is a log that can remove the bytes of its deleted entries from its files.
@@ -47,6 +51,9 @@ func (r *Raft) Purge(ctx context.Context, through uint64) error {
 			return fmt.Errorf("the newest snapshot ends at index %d, before %d", snapshot.index, needed)
 		}
 		if err := r.log.archive.remove(func(s segment) bool { return s.first <= through }); err != nil {
+			return err
+		}
+		if err := durable.SyncDir(r.log.archive.fs, r.log.archive.dir); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
 		if err := r.log.deleteThrough(through); err != nil {

@@ -120,7 +120,7 @@ func (d *segments) add(entries []*raft.Log) error {
 	return nil
 }
 
-// remove deletes the segments that `unneeded` selects. A power failure may bring them back, which does no harm.
+// remove deletes the segments that `unneeded` selects. A power failure may bring them back, unless the caller syncs the directory.
 func (d *segments) remove(unneeded func(segment) bool) error {
 	all := d.all()
 	d.sorted.Store(new(slices.DeleteFunc(slices.Clone(all), unneeded))) // first, so that no reader takes a removal for damage

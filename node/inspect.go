@@ -28,14 +28,25 @@ func (n *Node) Audit(ctx context.Context) (meta.AuditReport, error) {
 // auditEvery is how often a node audits its own metadata.
 const auditEvery = 24 * time.Hour
 
+// historyCheckAfter is when a node first reads Raft's files after its start. One that restarts daily has no audit.
+const historyCheckAfter = 10 * time.Minute
+
 // runAudits audits this node's metadata and Raft's files until ctx ends: daily, or less often if that takes long. A failed
 // audit stops only this node, since the cause is its own disk or its own computation.
 func (n *Node) runAudits(ctx context.Context, raft *cluster.Raft) {
 	timer := time.NewTicker(cmp.Or(n.cfg.MaintenanceEvery, auditEvery))
 	defer timer.Stop()
 	var pace periodic.Pace
-	for {
+	verifyHistory := func() {
+		if err := raft.VerifyHistory(ctx); err != nil && ctx.Err() == nil {
+			n.logger.Warn("a Raft snapshot or an archived entry is unreadable, and a new snapshot will replace it", "err", err)
+		}
+	}
+	for settled := time.After(historyCheckAfter); ; {
 		select {
+		case <-settled:
+			verifyHistory()
+			continue
 		case <-ctx.Done():
 			return
 		case <-timer.C:
@@ -49,9 +60,7 @@ func (n *Node) runAudits(ctx context.Context, raft *cluster.Raft) {
 		} else if err != nil && ctx.Err() == nil {
 			n.logger.Warn("metadata not audited", "err", err)
 		}
-		if err := raft.VerifyHistory(ctx); err != nil && ctx.Err() == nil {
-			n.logger.Warn("a Raft snapshot or an archived entry is unreadable, and a new snapshot will replace it", "err", err)
-		}
+		verifyHistory()
 		pace.Rest(began)
 	}
 }

@@ -29,8 +29,8 @@ func Repeat(ctx context.Context, every time.Duration, watch func() (ticks <-chan
 	}
 }
 
-// pauseFactor keeps a [Pace] at a thousandth of the time.
-const pauseFactor = 1000
+// pauseFactor keeps a [Pace] at a thousandth of the time. pauseMax applies after work that was stalled.
+const pauseFactor, pauseMax = 1000, 30 * 24 * time.Hour
 
 // Pace spaces routine work whose cost grows with the state, so that its share of the time does not. The zero value is due.
 type Pace struct{ next time.Time }
@@ -39,4 +39,6 @@ type Pace struct{ next time.Time }
 func (p *Pace) IsDue() bool { return !time.Now().Before(p.next) }
 
 // Rest begins the pause after work that began at the given time.
-func (p *Pace) Rest(began time.Time) { p.next = time.Now().Add(pauseFactor * time.Since(began)) }
+func (p *Pace) Rest(began time.Time) {
+	p.next = time.Now().Add(min(pauseFactor*time.Since(began), pauseMax))
+}
