@@ -32,6 +32,7 @@ type options struct {
 	requests     int
 	writeRate    float64
 	idle, backup time.Duration
+	events       bool
 }
 
 func main() {
@@ -55,6 +56,7 @@ func parseFlags(args []string, usage io.Writer) (*options, error) {
 	f.Float64Var(&o.writeRate, "write-rate", 50, "uploads per second during the restart and the replacement")
 	f.DurationVar(&o.idle, "idle", 30*time.Second, "how long to watch the idle nodes")
 	f.DurationVar(&o.backup, "backup", 10*time.Second, "how long the backup may copy content")
+	f.BoolVar(&o.events, "events", true, "also measure the restart, the replacement and the backup")
 	if err := f.Parse(args); err != nil {
 		return nil, err
 	}
@@ -81,7 +83,7 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) error {
 	if err != nil {
 		return err
 	}
-	results := &table{cells: map[string][]string{}, progress: stderr}
+	results := newTable(stderr)
 	for i := 0; err == nil && i < len(o.sizes); i++ {
 		results.add("Objects", humanize.Comma(int64(o.sizes[i])))
 		err = bench.WithServers(o.dir, func(s *bench.Servers) error {
@@ -98,6 +100,10 @@ type table struct {
 	rows     []string
 	cells    map[string][]string
 	progress io.Writer
+}
+
+func newTable(progress io.Writer) *table {
+	return &table{cells: map[string][]string{}, progress: progress}
 }
 
 func (t *table) add(row, cell string) {

@@ -35,7 +35,11 @@ type trial struct {
 }
 
 func (t *trial) measure(ctx context.Context) error {
-	for _, step := range []func(context.Context) error{t.startFilled, t.measureRequests, t.measureIdle, t.measureRestart, t.measureReplacement, t.measureBackup} {
+	steps := []func(context.Context) error{t.startFilled, t.measureRequests, t.awaitQuiet, t.measureIdle}
+	if t.o.events {
+		steps = append(steps, t.measureRestart, t.measureReplacement, t.measureBackup)
+	}
+	for _, step := range steps {
 		if err := step(ctx); err != nil {
 			return err
 		}
@@ -142,6 +146,8 @@ func costOf(pids []int) cost { return cost{bench.CPUSeconds(pids), bench.ReadUsa
 
 func (c cost) since(before cost) cost { return cost{c.cpu - before.cpu, c.written - before.written} }
 
+func (c cost) plus(more cost) cost { return cost{c.cpu + more.cpu, c.written + more.written} }
+
 func (c cost) times(factor float64) cost { return cost{c.cpu * factor, c.written * factor} }
 
 // report adds a row with a cost, and the highest peak memory among the processes. It then resets their peaks.
@@ -152,26 +158,6 @@ func (t *trial) report(row string, c cost, pids []int) {
 		_ = os.WriteFile(fmt.Sprintf("/proc/%d/clear_refs", pid[0]), []byte("5"), 0) // otherwise the next peak can only be too high
 	}
 	t.results.add(row, formatSeconds(c.cpu)+" / "+formatBytes(c.written)+" / "+formatBytes(peak))
-}
-
-func (t *trial) measureRequests(ctx context.Context) error {
-	const listingShare = 50 // a page costs about as much as so many other requests
-	pids := t.servers.PIDs()
-	for _, kind := range []struct {
-		row     string
-		count   int
-		request func(context.Context, int) error
-	}{
-		{"Upload", t.o.requests, t.client.upload}, {"Download", t.o.requests, t.client.download},
-		{"Listing of 1,000 names", 1 + t.o.requests/listingShare, t.client.list},
-	} {
-		before := costOf(pids)
-		if err := t.client.repeat(ctx, kind.count, kind.request); err != nil {
-			return fmt.Errorf("%s: %w", kind.row, err)
-		}
-		t.report(kind.row, costOf(pids).since(before).times(1/float64(kind.count)), pids)
-	}
-	return t.awaitQuiet(ctx)
 }
 
 // measureIdle scales a short time up to an hour. The routine passes are too rare to fall into it, so it adds their share.
