@@ -1,5 +1,5 @@
-// Package access decides what a client may do with buckets and objects. The rule is: the bucket grants, and credentials
-// only narrow.
+// Package access decides what a client may do with buckets and objects. The rule is: the bucket grants, credentials
+// only narrow, and any Deny wins.
 //
 // [Decide] is pure. Apply calls it, so its result for stored statements must never change.
 package access
@@ -8,6 +8,7 @@ package access
 type Principal struct {
 	Account string
 	System  bool // the operator or the cluster itself, which needs no grant from a bucket
+	Facts   Facts
 }
 
 // Request is what a principal wants to do.
@@ -19,6 +20,9 @@ type Request struct {
 	Extent  Extent
 	// OwnUpload is set for a multipart upload that the same key began. The right to upload then covers its other steps.
 	OwnUpload bool
+
+	Delimiter  string     // of a listing
+	Encryption Encryption // of an upload
 }
 
 // To returns the request for an action on a name in a bucket.
@@ -38,13 +42,20 @@ func (q Request) OfVersion(id string) Request {
 	return q
 }
 
+// With returns q for an upload with this encryption.
+func (q Request) With(e Encryption) Request {
+	q.Encryption = e
+	return q
+}
+
 // Extent says which names a [Request] is about.
 type Extent uint8
 
 // The extents of a request.
 const (
-	OneName  Extent = iota
-	Anywhere        // some name in some bucket. It rules out a request early, and never permits one
+	OneName    Extent = iota
+	Anywhere          // some name in some bucket. Only scopes have a say: it rules out a request early
+	SomeObject        // of the bucket. It asks whether a Deny protects any of them
 )
 
 // LayerKind names a source of statements.
@@ -54,49 +65,99 @@ type LayerKind uint8
 const (
 	ScopeLayer LayerKind = iota + 1
 	BucketLayer
+	KeyLayer
+	SessionLayer
 )
 
-// Layer is the statements from one source.
+// String returns the name of the layer in messages and logs.
+func (k LayerKind) String() string {
+	return [...]string{"", "scopes", "bucket", "key policy", "session policy"}[k]
+}
+
+// Layer is the statements from one source. One without a Kind is absent.
 type Layer struct {
 	Kind   LayerKind
 	Rights []Right
+	Policy Policy
 }
 
 // ignored returns the actions on which the layer has no say.
-func (l *Layer) ignored(p Principal) Actions {
+func (l *Layer) ignored(p *Principal, q *Request) Actions {
 	switch {
 	case l.Kind == ScopeLayer:
 		return 0
-	case p.System:
+	case l.Kind == BucketLayer && p.System, q.Extent == Anywhere:
 		return All
+	case l.Kind == BucketLayer:
+		return Replace | Remove | Backdate
 	}
-	return Replace | Remove | Backdate
+	return ^(OnObjects | OnBuckets | Enter)
+}
+
+// allowed returns those of the request's actions that the layer allows, and the number of a statement that does so, or 0.
+func (l *Layer) allowed(p *Principal, q *Request, path string) (allowed Actions, number int64) {
+	wanted := q.Actions
+	if q.OwnUpload && l.Kind != ScopeLayer {
+		wanted |= PutObject
+	}
+	allowed = l.ignored(p, q)
+	for i := 0; i < len(l.Rights) && wanted&^allowed != 0; i++ {
+		allowed |= l.Rights[i].match(q)
+	}
+	for i := 0; i < len(l.Policy) && wanted&^allowed != 0; i++ {
+		if s := &l.Policy[i]; !s.Deny {
+			if more := s.match(p, q, path, wanted&^allowed); more != 0 {
+				allowed, number = allowed|more, s.Number
+			}
+		}
+	}
+	if q.OwnUpload && wanted&allowed&PutObject != 0 {
+		allowed |= AbortUpload | ListParts
+	}
+	return allowed & q.Actions, number
 }
 
 // Decision is the result of [Decide], with its reason.
 type Decision struct {
-	Allowed bool
-	Actions Actions   // those of the request that are allowed, or that Layer has refused
-	Layer   LayerKind // that has refused; otherwise the last one
+	Allowed   bool
+	Denied    bool      // by a statement, and not merely for lack of one
+	Actions   Actions   // those of the request that are allowed, or that Layer has refused
+	Version   bool      // as in the request
+	Layer     LayerKind // that has refused; otherwise the last one
+	Statement int64     // the number of the deciding statement in that layer's policy, or 0
 }
 
-// Decide reports whether all layers allow one of the request's actions. Without layers, nothing is allowed.
-func Decide(p Principal, q Request, layers []Layer) Decision {
-	var d Decision
+// RefusedByPolicy reports whether a Deny, or the policy of a credential, has refused the request.
+func (d Decision) RefusedByPolicy() bool {
+	return d.Denied || !d.Allowed && (d.Layer == KeyLayer || d.Layer == SessionLayer)
+}
+
+// Decide reports whether one of the request's actions is allowed by all layers, and denied by none. Without layers,
+// nothing is allowed.
+func Decide(p Principal, q Request, layers []Layer) (d Decision) {
+	var path string
 	for i := range layers {
 		l := &layers[i]
-		allowed := l.ignored(p)
-		for j := range l.Rights {
-			allowed |= l.Rights[j].match(&q)
+		if len(l.Policy) > 0 && path == "" {
+			path = q.Bucket + "/" + q.Name
 		}
-		if q.OwnUpload && l.Kind != ScopeLayer && allowed&PutObject != 0 {
-			allowed |= AbortUpload | ListParts
+		for j := range l.Policy {
+			if s := &l.Policy[j]; s.Deny {
+				denied := s.match(&p, &q, path, q.Actions&^l.ignored(&p, &q))
+				if q.Actions &^= denied; q.Actions == 0 {
+					return Decision{Denied: true, Actions: denied, Version: q.Version, Layer: l.Kind, Statement: s.Number}
+				}
+			}
 		}
-		if q.Actions&allowed == 0 {
-			return Decision{Actions: q.Actions, Layer: l.Kind}
+	}
+	for i := range layers {
+		if l := &layers[i]; l.Kind != 0 {
+			allowed, number := l.allowed(&p, &q, path)
+			if allowed == 0 {
+				return Decision{Actions: q.Actions, Version: q.Version, Layer: l.Kind}
+			}
+			q.Actions, d = allowed, Decision{Allowed: true, Actions: allowed, Version: q.Version, Layer: l.Kind, Statement: number}
 		}
-		q.Actions &= allowed
-		d = Decision{Allowed: true, Actions: q.Actions, Layer: l.Kind}
 	}
 	return d
 }

@@ -9,6 +9,34 @@ import (
 // backtracks: each piece between two asterisks takes its leftmost match. A piece without ? is a substring search.
 // A piece with ? is tried at each position of the key, so the total length of such pieces has its own limit.
 
+// Escapes in a pattern. No object's key contains NUL.
+const (
+	escape          = "\x00"
+	literalAsterisk = escape + "\x01"
+	literalQuestion = escape + "\x02"
+
+	// KeyID stands for an access key id, until [Policy.ForKey] replaces it.
+	KeyID = escape + "\x03"
+)
+
+var (
+	quoter   = strings.NewReplacer("*", literalAsterisk, "?", literalQuestion)
+	unquoter = strings.NewReplacer(literalAsterisk, "*", literalQuestion, "?")
+)
+
+// Quote returns the pattern that matches only the text, which must not contain NUL.
+func Quote(text string) string { return quoter.Replace(text) }
+
+// MayMatchIn reports whether a pattern for BUCKET or BUCKET/KEY can match the bucket itself, and any of its objects.
+func MayMatchIn(pattern, bucket string) (itself, objects bool) {
+	head, _, open := strings.Cut(pattern, "*")
+	objects = open || len(head) > len(bucket)+1
+	for i := 0; i < len(head) && i <= len(bucket) && objects; i++ {
+		objects = head[i] == '?' || i < len(bucket) && head[i] == bucket[i] || i == len(bucket) && head[i] == '/'
+	}
+	return matchPattern(pattern, bucket), objects
+}
+
 // WildcardMax limits the sum of [WildcardBytes] over all patterns in a policy.
 const WildcardMax = 256
 
@@ -40,13 +68,18 @@ func matchPattern(pattern, name string) bool {
 
 // cutPatternPrefix returns what follows piece in name, if name starts with it.
 func cutPatternPrefix(name, piece string) (rest string, ok bool) {
-	for i := range len(piece) {
+	for i := 0; i < len(piece); i++ {
 		switch {
 		case name == "":
 			return "", false
 		case piece[i] == '?':
 			_, size := utf8.DecodeRuneInString(name)
 			name = name[size:]
+		case piece[i] == escape[0]:
+			if !isEscapeOf(piece[i:], name[0]) {
+				return "", false
+			}
+			i, name = i+1, name[1:]
 		case piece[i] == name[0]:
 			name = name[1:]
 		default:
@@ -56,9 +89,16 @@ func cutPatternPrefix(name, piece string) (rest string, ok bool) {
 	return name, true
 }
 
+func isEscapeOf(piece string, c byte) bool {
+	return c == '*' && strings.HasPrefix(piece, literalAsterisk) || c == '?' && strings.HasPrefix(piece, literalQuestion)
+}
+
 // cutAfterFirstMatch returns what follows the first occurrence of piece in name.
 func cutAfterFirstMatch(name, piece string) (rest string, ok bool) {
 	if !strings.Contains(piece, "?") {
+		if strings.Contains(piece, escape) {
+			piece = unquoter.Replace(piece)
+		}
 		_, rest, ok = strings.Cut(name, piece)
 		return rest, ok
 	}
@@ -73,7 +113,7 @@ func cutAfterFirstMatch(name, piece string) (rest string, ok bool) {
 // matchPatternSuffix reports whether name ends with piece.
 func matchPatternSuffix(name, piece string) bool {
 	start := len(name)
-	for range utf8.RuneCountInString(piece) {
+	for range utf8.RuneCountInString(piece) - strings.Count(piece, escape) {
 		_, size := utf8.DecodeLastRuneInString(name[:start])
 		start -= size
 	}

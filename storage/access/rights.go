@@ -71,7 +71,7 @@ func (r *Right) covers(name string) bool {
 	case Exactly:
 		return name == r.Text
 	case Matching:
-		return matchPattern(r.Text, name)
+		return !strings.Contains(r.Text, escape) && matchPattern(r.Text, name) // a grant has no escapes
 	case LockFiles:
 		return IsLockFile(name)
 	}

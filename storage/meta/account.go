@@ -224,7 +224,7 @@ func (t *tx) revokeKeyAndSessions(k Key) Key {
 	}
 	k.Revoked = t.now.Date
 	if k.API == APIS3 {
-		k.Sealed = nil // nobody needs the secret any more
+		k.Sealed, k.Policy = nil, nil // nobody needs them any more
 	}
 	t.removeSessions(k.ID)
 	keys.put(t, k)

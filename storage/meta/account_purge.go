@@ -165,7 +165,7 @@ func (s *purgeStep) hasBuckets() bool {
 // closeBucket ends all access of others to a bucket, and its event notifications. Removing a version can make an older
 // one current, which must not become public.
 func (s *purgeStep) closeBucket(b Bucket) Bucket {
-	if b.Block == BlockPublic && !b.Public && len(b.Grants)+len(b.Events) == 0 {
+	if b.Block == BlockPublic && !b.Public && !b.HasPolicy() && len(b.Events) == 0 {
 		return b
 	}
 	s.setBucketText(Header{}, SetBucketText{Bucket: b.Name, Kind: TextPolicy})

@@ -58,10 +58,14 @@ type CreateS3Key struct {
 	// and secret, so that several keys can share a secret. Nodes of older versions can't use such keys.
 	Chosen bool `cbor:"9,keyasint,omitempty"`
 	// Reassign lets the key take the id of a revoked S3 key of any account. It is set only for the operator.
-	Reassign bool `cbor:"10,keyasint,omitempty"`
+	Reassign bool       `cbor:"10,keyasint,omitempty"`
+	Policy   *KeyPolicy `cbor:"11,keyasint,omitempty"`
 }
 
 func (c CreateS3Key) requiredLevel() Level {
+	if c.Policy != nil {
+		return Level6
+	}
 	if slices.ContainsFunc(c.Scopes, isGrantable) || slices.Contains(c.Scopes, S3Backdate) {
 		return Level5
 	}
@@ -96,7 +100,10 @@ func (t *tx) createS3Key(h Header, c CreateS3Key) Key {
 	t.requireLiveAccount(c.Account)
 	k := Key{
 		ID: c.ID, Account: c.Account, API: APIS3, Name: c.Name, Hash: c.Hash, Created: t.nowInWholeSeconds(), Scopes: c.Scopes, Sealed: c.Sealed,
-		CreatedWith: t.creatorKeyID(h), Index: t.newKeyIndex(), Buckets: c.Buckets,
+		CreatedWith: t.creatorKeyID(h), Index: t.newKeyIndex(), Buckets: c.Buckets, Policy: c.Policy,
+	}
+	if k.Policy != nil {
+		k.checkPolicy()
 	}
 	if c.Days > 0 {
 		k.Expires = k.Created + int64(c.Days)*dayMillis

@@ -36,6 +36,9 @@ func (t *tx) recordScopeUpgrade(to Level) {
 // keyRights returns the rights of an S3 key at a cluster level.
 func (u scopeUpgrade) keyRights(k Key, level Level) ObjectRights {
 	r := k.ObjectRights()
+	if k.hasOnlyPolicy() {
+		r.Acts = OwnerRights.Acts | ActionBypass
+	}
 	if r.Allow(ActionAdd) && (level < Level4 || k.Index <= u.Index && u.From < Level4) {
 		r.Acts |= ActionRetain | ActionPublish
 	}
@@ -82,6 +85,7 @@ func (t *tx) grantScopes(_ Header, c GrantScopes) Key {
 	k, ok := keys.Get(t, c.ID)
 	refuseMissingIf(!ok || k.Account != c.Account || k.Revoked != 0 || k.revokedOrExpiresAt() <= t.now.Date)
 	refuseInvalidIf(k.API != APIS3, "id", "the access key id of an S3 key")
+	refuseInvalidIf(k.hasOnlyPolicy(), "id", "a key with scopes; change the policy of this one instead")
 	table.AbortOnError(CheckGrantable(c.Scopes))
 	k.Scopes = withScopes(k.Scopes, c.Scopes)
 	keys.put(t, k)

@@ -132,6 +132,7 @@ func goldenCommands() []Command {
 		FenceEpoch{Floor: testStart * 1000, PauseEvents: true},
 		ResumeEvents{},
 		GrantScopes{Account: "acc_1", ID: "minio-nas", Scopes: []string{S3Lock}},
+		SetKeyPolicy{Account: "acc_1", ID: "minio-nas", Policy: goldenKeyPolicy()},
 		RecordScopeRefusal{ID: "minio-nas", Scopes: []string{S3Lock}},
 		testInit("1", 7),
 		SetBucketQuota{Name: "photos", Bytes: 1 << 40},
@@ -247,6 +248,8 @@ func goldenPaste69() *Paste69Patch {
 // laterFields are fields that were added after the golden file of their command.
 // Each has a file of its own, in which it is set.
 var laterFields = map[string]Command{
+	"CreateS3Key.Policy":                     CreateS3Key{ID: "minio-nas", Account: "acc_1", Name: "nas", Sealed: []byte{1}, Policy: goldenKeyPolicy()},
+	"SetBucketText.Policy":                   SetBucketText{Bucket: "photos", Kind: TextPolicy, Text: []byte("{}"), Policy: goldenKeyPolicy().Statements},
 	"UpdateBucket.IfRules":                   UpdateBucket{Name: "photos", Rules: &[]ExpiryRule{{ID: "a", Days: 1}}, IfRules: &[]ExpiryRule{}},
 	"SetBucketText.IfText":                   SetBucketText{Bucket: "photos", Kind: TextCORS, Text: []byte("a"), IfText: &[]byte{}},
 	"SetSettings.Patch.DeletionGraceSeconds": SetSettings{Patch: SettingsPatch{DeletionGraceSeconds: new(int64(3600))}},
@@ -366,6 +369,7 @@ var laterFields = map[string]Command{
 // laterInValues are such fields in values. They are set in the golden file of
 // another value.
 var laterInValues = map[string]bool{
+	"InitCluster.S3Key.Policy": true, "Header.Temporary": true, "Header.Facts": true, "Key.Policy": true, "Redeemed.Key.Policy": true, "Bucket.Policy": true, // in TestGoldenPolicies
 	"Redeemed.Key.Sealed": true, "Redeemed.Key.Number": true, "Key.Number": true,
 	"Redeemed.Account.Number": true, "Redeemed.Account.Admin": true, "Redeemed.Account.Notes": true,
 	"Bin.XL": true, "BinUpdate.Bin.XL": true, "Cleared.Bin.XL": true, // in TestGoldenXLBin

@@ -131,7 +131,7 @@ func (t *tx) checkDeadline(h Header) {
 	}
 	k, ok := keys.Get(t, h.Actor.Key)
 	deny(!ok || k.Account != h.Actor.Account, storage.KindUnauthenticated, "auth_invalid")
-	deny(k.Revoked != 0, storage.KindUnauthenticated, "auth_revoked")
+	deny(k.Revoked != 0 || h.Temporary != nil && h.Temporary.KeyIndex != k.Index, storage.KindUnauthenticated, "auth_revoked")
 	deny(k.Expires != 0 && k.Expires <= t.now.Date, storage.KindUnauthenticated, "auth_expired")
 	a, ok := t.getAccount(k.Account)
 	deny(!ok || a.Disabled, storage.KindUnauthenticated, "account_disabled")

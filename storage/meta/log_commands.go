@@ -1,6 +1,9 @@
 package meta
 
-import "ringbin/storage"
+import (
+	"ringbin/storage"
+	"ringbin/storage/access"
+)
 
 // RequestID identifies one command. Even if the command is proposed several times, it takes effect
 // at most once (invariant I8).
@@ -29,6 +32,11 @@ type Header struct {
 	NotAfter int64        `cbor:"2,keyasint"` // running time after which Apply refuses the command; 0: never
 	Actor    Actor        `cbor:"3,keyasint"`
 	Idem     *Idempotency `cbor:"4,keyasint,omitempty"`
+
+	// The fields below are set from Level6 on.
+
+	Temporary *Temporary    `cbor:"5,keyasint,omitempty"`
+	Facts     *access.Facts `cbor:"6,keyasint,omitempty"` // see [CodeFactsNeeded]
 }
 
 // Command is one change of the replicated metadata: a value of a type that log_types.go lists. The

@@ -34,7 +34,7 @@ func TestStoredCommandNames(t *testing.T) {
 		151: "ObserveCluster", 160: "DeleteAccount", 161: "RestoreAccount", 175: "AdmitIdentity", 176: "BarIdentity",
 		32: "FenceEpoch", 33: "InitCluster", 148: "ResumeEvents", 149: "PutMasterKey",
 		27: "CondemnEarly", 28: "SetForm",
-		127: "GrantScopes", 128: "RecordScopeRefusal", 129: "SetBucketQuota",
+		127: "GrantScopes", 128: "RecordScopeRefusal", 129: "SetBucketQuota", 130: "SetKeyPolicy",
 	}
 	for typ, s := range specs {
 		var got storedOp

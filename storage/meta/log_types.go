@@ -107,6 +107,7 @@ var specs = indexSpecsByType(
 	defineCommand(127, "GrantScopes", (*tx).grantScopes).withMinLevel(Level5),
 	defineCommand(128, "RecordScopeRefusal", (*tx).recordScopeRefusal).withMinLevel(Level5),
 	defineCommand(129, "SetBucketQuota", (*tx).setBucketQuota).withMinLevel(Level5),
+	defineCommand(130, "SetKeyPolicy", (*tx).setKeyPolicy).withMinLevel(Level6),
 
 	defineCommand(145, "SetEventTarget", (*tx).setWebhook).withMinLevel(Level3),
 	defineCommand(146, "RemoveEventTarget", (*tx).removeWebhook).withMinLevel(Level3),

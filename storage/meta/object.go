@@ -270,7 +270,7 @@ func checkObject(etag string, h ObjectHeader, sum ObjectChecksum, mode Encryptio
 }
 
 func (t *tx) putObject(h Header, c PutObject) ObjectWritten {
-	b := t.requireBucketAccess(h, access.To(access.PutObject, c.Bucket, c.Key))
+	b := t.requireUploadAccess(h, c.Bucket, c.Key, c.Encryption.Mode, c.Traits)
 	if known, ok := t.storedS3Result(c.Call); ok {
 		return known
 	}
@@ -346,10 +346,14 @@ func (t *tx) writeObject(b Bucket, old, replaced *Object, o Object, call Call, r
 }
 
 func (t *tx) copyObject(h Header, c CopyObject) ObjectWritten {
-	from := t.requireBucket(c.FromBucket)
+	from := t.requireBucketFor(h, c.FromBucket)
 	source := readObjectVersion(t, from, c.FromKey, c.FromVersion)
 	t.requireObjectReadable(h, from, c.FromKey, c.FromVersion, source)
-	b := t.requireBucketAccess(h, access.To(access.PutObject, c.Bucket, c.Key))
+	mode := c.Encryption.Mode
+	if c.AsStored {
+		mode = c.FromEncryption.Mode
+	}
+	b := t.requireUploadAccess(h, c.Bucket, c.Key, mode, c.Traits)
 	refuseIf(b.Account != from.Account && t.client(h).System, storage.KindForbidden, codeDenied)
 	if known, ok := t.storedS3Result(c.Call); ok {
 		return known

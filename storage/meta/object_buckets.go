@@ -68,6 +68,9 @@ type Bucket struct { //nolint:recvcheck // readers get copies, counters are chan
 	QuotaLimitsItems bool `cbor:"29,keyasint,omitempty"`
 	// ExtraItems is what long names, headers, tags and the parts of unfinished uploads have added since Level6.
 	ExtraItems int64 `cbor:"30,keyasint,omitempty"`
+
+	// Policy has the statements of the bucket policy that Grants cannot express, from Level6 on.
+	Policy access.Policy `cbor:"31,keyasint,omitempty"`
 }
 
 // InertOptions is a set of options in a bucket's S3 configurations that have no effect here. They are stored because
@@ -218,7 +221,7 @@ var buckets = declareTable(records[Bucket]{
 	count: func(c *Counts) *int64 { return &c.Buckets },
 	extraCheck: func(c *check, b Bucket) {
 		c.checkOwnerExists(b.Account, "bucket "+b.Name)
-		if len(b.Grants) > 0 {
+		if b.HasPolicy() {
 			c.expectRow(bucketTexts.Key(BucketText{Number: b.Number, Kind: TextPolicy}.id()), nil, "the policy of bucket %s", b.Name)
 		}
 		if len(b.Events) > 0 {
@@ -241,6 +244,9 @@ func (t *tx) requireBucket(name string) Bucket {
 
 func (t *tx) createBucket(h Header, c CreateBucket) Bucket {
 	requireOwnAccount(h, c.Account)
+	for _, actions := range c.Needs() {
+		requireByPolicies(t.client(h).Decide(nil, access.To(actions, c.Name, "")))
+	}
 	t.require(t.client(h).Decide(nil, access.To(access.Enter, c.Name, "")), codeDenied)
 	refuseInvalidIf(c.Name == "" || len(c.Name) > bucketNameMax || strings.IndexByte(c.Name, 0) >= 0, "name", "1 to 63 bytes without NUL")
 	t.requireLiveAccount(c.Account)
@@ -293,6 +299,9 @@ func (t *tx) updateBucket(h Header, c UpdateBucket) none {
 	if c.Rules != nil {
 		t.setLifecycleRules(&b, *c.Rules)
 	}
+	if b.HasExpiry() && (c.Rules != nil || c.Versioning != nil && *c.Versioning == VersionsSuspended) {
+		requireNotDenied(t.client(h).DecideErasure(b))
+	}
 	if c.Versioning != nil {
 		refuseInvalidIf(*c.Versioning != VersionsEnabled && *c.Versioning != VersionsSuspended, "versioning", "enabled or suspended")
 		refuseIf(b.Lock.On && *c.Versioning != VersionsEnabled, storage.KindConflict, codeBucketState)
@@ -334,6 +343,7 @@ func (t *tx) setLifecycleRules(b *Bucket, rules []ExpiryRule) {
 
 func (t *tx) deleteBucket(h Header, c DeleteBucket) Bucket {
 	b := t.requireManagedBucket(h, c.Name)
+	requireByPolicies(t.client(h).Decide(&b, access.To(access.DeleteBucket, b.Name, "")))
 	refuseIf(b.Objects+b.Versions > 0, storage.KindConflict, "bucket_not_empty")
 	if b.Uploads > 0 {
 		t.scheduleRemoval(t.now.Settled, dueBucket, encodeBucketNumber(b.Number))
@@ -367,17 +377,8 @@ func (t *tx) abortBucketUploads(row, id []byte, limit int) int {
 }
 
 // Bucket returns a bucket by its name.
-func (f *FSM) Bucket(name string) (b Bucket, found bool, err error) {
-	b, found, drops := f.records.buckets.Get(name)
-	if found {
-		return b, true, nil
-	}
-	err = f.view("Bucket", func(r table.Reader) {
-		if b, found = buckets.Get(r, name); found && b.fitsInCache() {
-			f.records.buckets.Put(b.Name, b, drops)
-		}
-	})
-	return b, found, err
+func (f *FSM) Bucket(name string) (Bucket, bool, error) {
+	return readCached(f, "Bucket", &f.records.buckets, name, func(r table.Reader) (Bucket, bool) { return buckets.Get(r, name) })
 }
 
 // Buckets returns an account's buckets, sorted by name. There are at most [BucketsMax].

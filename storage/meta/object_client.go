@@ -14,6 +14,10 @@ type Client struct {
 
 	Key    string
 	Rights ObjectRights
+
+	KeyPolicy, SessionPolicy access.Policy // nil: none
+	// InPerson is set for a login or a full-access key. No Deny keeps these from the policy of their own bucket.
+	InPerson bool
 }
 
 // unrestricted are the rights of a client whose credentials are not in question.
@@ -24,8 +28,9 @@ func (c Client) WithoutCredentials() Client {
 	return Client{Principal: c.Principal, Key: c.Key, Rights: unrestricted}
 }
 
+// clientOfAccount returns a client for the question of what an account can reach, from wherever it connects.
 func clientOfAccount(account string) Client {
-	return Client{Principal: access.Principal{Account: account}, Rights: unrestricted}
+	return Client{Principal: access.Principal{Account: account, Facts: access.Facts{Any: true}}, Rights: unrestricted}
 }
 
 // clientOfActor returns the client of a command, without its credentials. Anonymous clients propose no command for a
@@ -45,12 +50,36 @@ func (c Client) DecideRead(b *Bucket, o Object, q access.Request) access.Decisio
 func (c *Client) decide(b *Bucket, q access.Request, publicACL bool) access.Decision {
 	scopes := c.Rights.statements()
 	var few [2]access.Right // so that a request without a policy allocates nothing
-	layers := [...]access.Layer{{Kind: access.ScopeLayer, Rights: scopes[:]}, {Kind: access.BucketLayer}}
-	if b == nil {
-		return access.Decide(c.Principal, q, layers[:len(layers)-1])
+	layers := [...]access.Layer{{}, {}, {Kind: access.ScopeLayer, Rights: scopes[:]}, {}}
+	session, key, bucket := 0, 1, 3
+	if c.SessionPolicy != nil {
+		layers[session] = access.Layer{Kind: access.SessionLayer, Policy: c.SessionPolicy}
 	}
-	layers[len(layers)-1].Rights = b.appendRights(few[:0], c.Account, publicACL)
+	if c.KeyPolicy != nil {
+		layers[key] = access.Layer{Kind: access.KeyLayer, Policy: c.KeyPolicy}
+	}
+	if c.KeyPolicy.OnlyDenies() { // it subtracts from the scopes, which such a key must have
+		layers[key].Rights = allRights
+	}
+	if b != nil {
+		layers[bucket] = access.Layer{Kind: access.BucketLayer, Rights: b.appendRights(few[:0], c.Account, publicACL), Policy: c.bindingPolicy(b, q)}
+	}
 	return access.Decide(c.Principal, q, layers[:])
+}
+
+var allRights = []access.Right{{Actions: access.All, Versions: access.All}}
+
+// bindingPolicy returns the statements of b that count for a request. A public access block never suspends a Deny.
+func (c *Client) bindingPolicy(b *Bucket, q access.Request) access.Policy {
+	const repair = access.GetPolicy | access.PutPolicy | access.DeletePolicy
+	if len(b.Policy) == 0 || c.InPerson && c.Account == b.Account && q.Actions&^repair == 0 {
+		return nil
+	}
+	public, named := b.policyInEffect()
+	if public {
+		return b.Policy
+	}
+	return slices.DeleteFunc(slices.Clone(b.Policy), func(s access.Statement) bool { return s.IsPublic() || !s.Deny && !named })
 }
 
 // translation says what one of [Actions] means.
@@ -141,7 +170,7 @@ func (r ObjectRights) statements() [3]access.Right {
 // client. An ACL opens no version by its id: owners do not expect a public bucket to expose old versions.
 func (b *Bucket) appendRights(rights []access.Right, account string, publicACL bool) []access.Right {
 	if account != "" && account == b.Account {
-		return append(rights, access.Right{Actions: access.All, Versions: access.All})
+		return allRights
 	}
 	if publicACL {
 		rights = append(rights, access.Right{Actions: access.Read})
@@ -159,7 +188,7 @@ func (b *Bucket) appendRights(rights []access.Right, account string, publicACL b
 // Amazon suspends all of a public policy. A complete block leaves its grants to named accounts, as released versions do.
 func (b *Bucket) policyInEffect() (public, named bool) {
 	public = !b.Block.Has(RestrictPublicBuckets)
-	return public, public || !b.Block.IsPartial() || !slices.ContainsFunc(b.Grants, Grant.isPublic)
+	return public, public || !b.Block.IsPartial() || !b.HasPublicPolicy()
 }
 
 // statement returns what g allows. Public access opens only the content, and not the tags.

@@ -93,11 +93,17 @@ func (v NewVersion) check(r table.Reader, b Bucket, level Level) {
 		return
 	}
 	erases := v.Client.Decide(&b, q.For(access.DeleteObject).OfVersion(VersionNull))
-	if deletes && erases.Allowed || level != Level4 && !v.Marker && v.Client.Decide(&b, q.For(access.OverwriteNull)).Allowed {
+	overwrites := level != Level4 && !v.Marker && !erases.Denied && v.Client.Decide(&b, q.For(access.OverwriteNull)).Allowed
+	if deletes && erases.Allowed || overwrites {
 		return
 	}
 	current := currentVersion(r, b, v.Key)
-	if null := nullVersion(r, b, v.Key, current); null != nil && null != current && !null.Marker {
+	null := nullVersion(r, b, v.Key, current)
+	if null == nil || null.Marker {
+		return
+	}
+	requireNotDenied(erases)
+	if null != current {
 		table.AbortOnError(&storage.Error{
 			Kind: storage.KindForbidden, Code: codeDenied,
 			Text: "Versioning is suspended, so this write would erase the old version null. Enable versioning, or use a key that can delete versions",

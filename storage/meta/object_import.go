@@ -97,6 +97,7 @@ func hasOrigin(o *Object, id string) bool {
 
 func (t *tx) requireMayImport(h Header, b Bucket, in *Import) {
 	t.require(clientOfActor(h.Actor).Decide(&b, access.To(access.Own, b.Name, "")), codeDenied)
+	requireByPolicies(t.client(h).Decide(&b, access.To(access.PutExtension, b.Name, "")))
 	table.AbortOnError(in.Check(t.client(h).Rights, b.Name, t.now.Date))
 }
 
@@ -123,6 +124,7 @@ func (t *tx) checkImportedVersion(h Header, b Bucket, name string, current *Obje
 	}
 	if null := nullVersion(t, b, name, current); null != nil {
 		requirePrecondition(hasOrigin(null, null.Origin.ID))
+		requireNotDenied(t.client(h).Decide(&b, access.To(access.DeleteObject, b.Name, name).OfVersion(VersionNull)))
 		t.requireNotLocked(h, b, *null, false)
 	}
 }

@@ -136,6 +136,9 @@ func (t *tx) updateObject(h Header, c UpdateObject) ObjectWritten {
 	t.requireMayChange(h, b, o, access.Replace)
 	c.Match.check(o)
 	t.checkProperties(h, b, c.RequestedProperties(), true)
+	if c.RequestedProperties().Access == AccessPublic { // publishing must not let a key read what it otherwise cannot
+		requireByPolicies(t.client(h).Decide(&b, access.To(access.GetObject, b.Name, c.Key)))
+	}
 	if c.Import != nil {
 		t.checkImportedChange(h, b, o, c.Import)
 	} else if o.Origin.ID != "" {

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"ringbin/storage"
+	"ringbin/storage/access"
 )
 
 // Ownership is a bucket's object ownership control. The bucket's owner always owns all objects, so a value under which
@@ -45,6 +46,5 @@ func (b Bucket) checkOwnership() {
 
 // hasForeignOwners reports whether the ownership control and the policy together would let another account own objects.
 func (b Bucket) hasForeignOwners() bool {
-	uploads := func(g Grant) bool { return g.Account != b.Account && g.Acts&ActionAdd != 0 }
-	return (b.Ownership == OwnershipPreferred || b.Ownership == OwnershipWriter) && slices.ContainsFunc(b.Grants, uploads)
+	return (b.Ownership == OwnershipPreferred || b.Ownership == OwnershipWriter) && b.letsOthers(access.PutObject)
 }

@@ -19,7 +19,7 @@ func (b Bucket) WithoutDomain() Bucket {
 // HasPublicAccess reports whether the bucket's ACL or policy allows anonymous clients anything. Single objects can be
 // public in any bucket without a public access block.
 func (b Bucket) HasPublicAccess() bool {
-	return b.Public && !b.Block.Has(IgnorePublicACLs) || slices.ContainsFunc(b.Grants, Grant.isPublic) && !b.Block.Has(RestrictPublicBuckets)
+	return b.Public && !b.Block.Has(IgnorePublicACLs) || b.HasPublicPolicy() && !b.Block.Has(RestrictPublicBuckets)
 }
 
 func (g Grant) isPublic() bool { return g.Account == "" }
@@ -49,6 +49,9 @@ func (g Grant) requiredLevel() Level {
 }
 
 func (c SetBucketText) requiredLevel() Level {
+	if len(c.Policy) > 0 {
+		return Level6
+	}
 	if c.IfText != nil || c.Kind == TextImport {
 		return Level5
 	}

@@ -16,18 +16,39 @@ const (
 
 // client returns the sender of a command. It reads the key once for each command.
 func (t *tx) client(h Header) Client {
-	if h.Actor.Key != "" && t.sender.Key == h.Actor.Key {
+	c := clientOfActor(h.Actor)
+	if c.Rights = OwnerRights; c.Key == "" {
+		return c
+	}
+	if t.sender.Key == c.Key {
 		return t.sender
 	}
-	c := clientOfActor(h.Actor)
-	c.Rights = OwnerRights
-	if h.Actor.Key != "" {
-		if k, _ := keys.Get(t, h.Actor.Key); k.API == APIS3 {
-			c.Rights = t.cache.scopeUpgrade.keyRights(k, t.level())
-		}
-		t.sender = c
+	k, _ := keys.Get(t, c.Key)
+	if k.API == APIS3 {
+		c.Rights, c.KeyPolicy = t.cache.scopeUpgrade.keyRights(k, t.level()), k.Policy.Parsed()
 	}
+	if c.InPerson = k.API != APIS3 && h.Temporary == nil; h.Temporary != nil {
+		c.SessionPolicy = h.Temporary.Policy
+	}
+	if h.Facts != nil {
+		c.Facts = *h.Facts
+	}
+	h.requireFactsFor(c.KeyPolicy)
+	h.requireFactsFor(c.SessionPolicy)
+	t.sender = c
 	return c
+}
+
+// requireFactsFor refuses a client's command that lacks the facts which a policy tests.
+func (h Header) requireFactsFor(p access.Policy) {
+	refuseIf(h.Facts == nil && h.Actor.Key != "" && p.TestsFacts(), storage.KindForbidden, CodeFactsNeeded)
+}
+
+// requireBucketFor returns a bucket for which a client's command can be decided.
+func (t *tx) requireBucketFor(h Header, name string) Bucket {
+	b := t.requireBucket(name)
+	h.requireFactsFor(b.Policy)
+	return b
 }
 
 // admittedClient is like client for the first check of a command on objects. Below Level3, Apply leaves the scopes in
@@ -41,12 +62,38 @@ func (t *tx) admittedClient(h Header) Client {
 
 // require refuses the command with a code, unless the decision allows it.
 func (t *tx) require(d access.Decision, code string) {
+	requireByPolicies(d)
+	if !d.Allowed && t.level() >= Level6 {
+		refuse(storage.KindForbidden, code, d.Details())
+	}
 	refuseIf(!d.Allowed, storage.KindForbidden, code)
+}
+
+// requireByPolicies is for the effects that scopes and grants leave to another check.
+func requireByPolicies(d access.Decision) {
+	if d.RefusedByPolicy() {
+		refuse(storage.KindForbidden, codeDenied, d.Details())
+	}
+}
+
+// requireNotDenied is for the effects that need no Allow.
+func requireNotDenied(d access.Decision) {
+	if d.Denied {
+		refuse(storage.KindForbidden, codeDenied, d.Details())
+	}
+}
+
+// requireUploadAccess is [tx.requireBucketAccess] for a new object with an encryption, an ACL, a lock and tags.
+func (t *tx) requireUploadAccess(h Header, bucket, name string, mode EncryptionMode, p ObjectProperties) Bucket {
+	q := access.To(access.PutObject, bucket, name).With(mode.ForPolicies())
+	b := t.requireBucketAccess(h, q)
+	requireByPolicies(t.client(h).DecideProperties(&b, q, p))
+	return b
 }
 
 // requireBucketAccess returns the bucket of a request on an object, and refuses the command unless it is allowed.
 func (t *tx) requireBucketAccess(h Header, q access.Request) Bucket {
-	b := t.requireBucket(q.Bucket)
+	b := t.requireBucketFor(h, q.Bucket)
 	t.require(t.admittedClient(h).Decide(&b, q), codeDenied)
 	t.requireOwnerNotDeleted(b.Account)
 	return b
@@ -55,7 +102,7 @@ func (t *tx) requireBucketAccess(h Header, q access.Request) Bucket {
 // requireDeletionAccess returns the bucket of a DeleteObjects. It refuses the whole command for a stranger to the bucket,
 // and for names outside the key's scopes. All else is decided for each object.
 func (t *tx) requireDeletionAccess(h Header, cmd DeleteObjects) Bucket {
-	b, c := t.requireBucket(cmd.Bucket), t.admittedClient(h)
+	b, c := t.requireBucketFor(h, cmd.Bucket), t.admittedClient(h)
 	t.require(c.WithoutCredentials().Decide(&b, access.To(access.Enter, b.Name, "")), codeDenied)
 	t.require(c.Decide(nil, access.Request{Actions: access.DeleteObject, Extent: access.Anywhere}), codeDenied)
 	t.requireOwnerNotDeleted(b.Account)
@@ -68,7 +115,7 @@ func (t *tx) requireDeletionAccess(h Header, cmd DeleteObjects) Bucket {
 // requireManagedBucket returns the bucket that a command wants to change as a whole. It refuses the command unless the
 // client owns all of the bucket, and has each of the actions.
 func (t *tx) requireManagedBucket(h Header, name string, each ...access.Actions) Bucket {
-	b, c := t.requireBucket(name), t.client(h)
+	b, c := t.requireBucketFor(h, name), t.client(h)
 	t.require(c.Decide(&b, access.To(access.Own, name, "")), codeDenied)
 	for _, actions := range each {
 		t.require(c.Decide(&b, access.To(actions, name, "")), codeAppendOnly)

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"ringbin/storage"
+	"ringbin/storage/access"
 	"ringbin/storage/table"
 )
 
@@ -41,7 +42,8 @@ type SetBucketText struct {
 	// Events is the parsed form of Text, if that is an event configuration. Apply stores it in the bucket's record.
 	Events []EventRule `cbor:"40,keyasint,omitempty"`
 	// IfText is the text that the bucket must have, empty if it must have none. If it is nil, any text is replaced.
-	IfText *[]byte `cbor:"5,keyasint,omitempty"`
+	IfText *[]byte       `cbor:"5,keyasint,omitempty"`
+	Policy access.Policy `cbor:"6,keyasint,omitempty"` // stored with Grants
 }
 
 func (c BucketText) id() string { return string(encodeBucketNumber(c.Number)) + c.Kind }
@@ -56,7 +58,7 @@ var bucketTexts = declareTable(records[BucketText]{
 		b := c.objects.buckets[v.Number]
 		if b == nil {
 			c.reportProblem("the configuration %s belongs to bucket number %d, which is not there", v.Kind, v.Number)
-		} else if v.Kind == TextPolicy && len(b.Grants) == 0 {
+		} else if v.Kind == TextPolicy && !b.HasPolicy() {
 			c.reportProblem("bucket %s has a policy, and no grants", b.Name)
 		} else if v.Kind == TextEvents && len(b.Events) == 0 {
 			c.reportProblem("bucket %s has a configuration of events, and no rules", b.Name)
@@ -71,10 +73,13 @@ func (t *tx) setBucketText(h Header, c SetBucketText) none {
 		old, _ := bucketTexts.Get(t, BucketText{Number: b.Number, Kind: c.Kind}.id())
 		refuseIf(!bytes.Equal(*c.IfText, old.Text), storage.KindConflict, codeConfigChanged)
 	}
-	refuseInvalidIf((c.Kind == TextPolicy && len(c.Text) > 0) != (len(c.Grants) > 0), "grants", "those of a policy")
+	refuseInvalidIf((c.Kind == TextPolicy && len(c.Text) > 0) != (len(c.Grants)+len(c.Policy) > 0), "grants", "those of a policy")
 	if c.Kind == TextPolicy {
 		t.checkGrants(b, c.Grants)
-		b.Grants = c.Grants
+		t.checkBucketPolicy(b, c.Policy)
+		if b.Grants, b.Policy = c.Grants, c.Policy; b.letsOthers(access.DeleteObject | access.PutObject) { // an upload can replace the version null
+			requireNotDenied(t.client(h).DecideErasure(Bucket{Name: b.Name}))
+		}
 		// Released versions ignored the control of a new bucket, so it must not make a policy fail that they accepted.
 		if b.InitialOwnership && b.hasForeignOwners() {
 			b.Ownership, b.InitialOwnership = OwnershipUnset, false

@@ -202,6 +202,7 @@ func (t *tx) requireUpload(h Header, id string, actions access.Actions) (Upload,
 	refuseIf(!ok || u.Ends != 0 && u.Ends <= t.now.Date, storage.KindNotFound, "no_such_upload")
 	b, ok := buckets.Get(t, u.Bucket)
 	refuseIf(!ok || b.Number != u.Number, storage.KindNotFound, "no_such_upload") // the bucket was deleted
+	h.requireFactsFor(b.Policy)
 	q := u.Request(actions, h.Actor.Key)
 	t.require(t.admittedClient(h).Decide(&b, q), codeDenied)
 	if !u.OpenTo(h.Actor.Key) {
@@ -220,7 +221,7 @@ func (u Upload) wasBegunBy(key string) bool { return u.By != "" && u.By == key }
 
 // Request returns the request of the API key with this id for a step of the upload.
 func (u Upload) Request(actions access.Actions, key string) access.Request {
-	return access.Request{Actions: actions, Bucket: u.Bucket, Name: u.Key, OwnUpload: u.wasBegunBy(key)}
+	return access.Request{Actions: actions, Bucket: u.Bucket, Name: u.Key, OwnUpload: u.wasBegunBy(key), Encryption: u.Encryption.Mode.ForPolicies()}
 }
 
 // completedUpload returns a completed multipart upload. It reports the database as damaged if the upload is missing or
@@ -232,7 +233,7 @@ func (t *tx) completedUpload(id string) Upload {
 }
 
 func (t *tx) beginUpload(h Header, c BeginUpload) Upload {
-	b := t.requireBucketAccess(h, access.To(access.PutObject, c.Bucket, c.Key))
+	b := t.requireUploadAccess(h, c.Bucket, c.Key, c.Encryption.Mode, c.Traits)
 	checkObjectKey(c.Key)
 	table.AbortOnError(b.CheckTraits(h.Actor, c.Traits))
 	t.checkProperties(h, b, c.Traits, false)
@@ -371,6 +372,7 @@ func (t *tx) completeUpload(h Header, c CompleteUpload) ObjectWritten {
 		t.requireImportedLock(h, b, u.Traits.Lock)
 	}
 	t.requireMayChange(h, b, seen, access.Replace)
+	requireByPolicies(t.client(h).DecideProperties(&b, u.Request(access.PutObject, h.Actor.Key), u.Traits))
 	t.checkMayOverwrite(h, b, u.Key, false)
 	o := Object{
 		Key: u.Key, Size: c.Size, ETag: c.ETag, Modified: t.now.Date, Upload: u.ID, Parts: c.Parts, Header: u.Header, Checksum: c.Checksum, Traits: u.Traits,

@@ -29,10 +29,19 @@ type liveContent struct {
 	from, until int64
 }
 
-// cachedRulesMax keeps large bucket records out of the cache, which limits only the number of its entries.
-const cachedRulesMax = 4
+// These limits keep large records out of the cache, which limits only the number of its entries.
+const (
+	cachedRulesMax       = 4
+	cachedPolicyBytesMax = 2 << 10
+)
 
-func (b Bucket) fitsInCache() bool { return len(b.Rules)+len(b.Grants)+len(b.Events) <= cachedRulesMax }
+func (b Bucket) fitsInCache() bool {
+	return len(b.Rules)+len(b.Grants)+len(b.Events) <= cachedRulesMax && b.Policy.Size() <= cachedPolicyBytesMax
+}
+
+func (k Key) fitsInCache() bool {
+	return k.Policy == nil || max(len(k.Policy.Text), k.Policy.Statements.Size()) <= cachedPolicyBytesMax
+}
 
 // changedRecords lists the cache entries to evict, because a batch of Raft log entries has changed their records.
 type changedRecords struct {

@@ -2,7 +2,6 @@ package meta
 
 import (
 	"bytes"
-	"slices"
 
 	"ringbin/storage/table"
 )
@@ -30,12 +29,12 @@ func listWithin[T any](r table.Reader, of *records[T], prefix []byte, budget Bud
 // [Bucket.HasExpiry] and [Bucket.HasPublicAccess] return the same as for b.
 func (b Bucket) summary() Bucket {
 	s := b
-	s.Rules, s.Grants, s.Events = nil, nil, nil
+	s.Rules, s.Grants, s.Policy, s.Events = nil, nil, nil, nil
 	if b.HasExpiry() {
 		s.Rules = []ExpiryRule{{OldDays: daysAheadMax}}
 	}
-	if slices.ContainsFunc(b.Grants, Grant.isPublic) {
-		s.Grants = []Grant{{AnyHost: slices.ContainsFunc(b.WithoutDomain().Grants, Grant.isPublic)}}
+	if b.HasPublicPolicy() {
+		s.Grants = []Grant{{AnyHost: b.WithoutDomain().HasPublicPolicy()}}
 	}
 	return s
 }

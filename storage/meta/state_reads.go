@@ -43,7 +43,8 @@ func readCached[K comparable, V any](f *FSM, op string, kept *table.Recent[K, V]
 		return v, true, nil
 	}
 	err = f.view(op, func(r table.Reader) {
-		if v, found = read(r); found {
+		v, found = read(r)
+		if sized, ok := any(v).(interface{ fitsInCache() bool }); found && (!ok || sized.fitsInCache()) {
 			kept.Put(k, v, drops)
 		}
 	})

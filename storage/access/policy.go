@@ -1,0 +1,162 @@
+package access
+
+import (
+	"slices"
+	"strings"
+
+	"ringbin/storage"
+)
+
+// Everybody is the account in a [Statement] that stands for all principals, including anonymous ones.
+const Everybody = "*"
+
+// Statement is a parsed statement of a policy. An empty field matches nothing, except for Conditions.
+type Statement struct {
+	Number     int64       `cbor:"1,keyasint"` // its position in the policy's text, from 1
+	Deny       bool        `cbor:"2,keyasint,omitempty"`
+	Accounts   []string    `cbor:"3,keyasint,omitempty"`
+	Actions    Actions     `cbor:"4,keyasint,omitempty"`
+	Versions   Actions     `cbor:"5,keyasint,omitempty"` // in place of Actions, if the request names a version
+	Resources  []string    `cbor:"6,keyasint,omitempty"` // patterns for BUCKET or BUCKET/KEY
+	Conditions []Condition `cbor:"7,keyasint,omitempty"` // all must hold
+}
+
+// IsPublic reports whether s allows anonymous clients something, under any conditions.
+func (s Statement) IsPublic() bool { return !s.Deny && slices.Contains(s.Accounts, Everybody) }
+
+// match returns those of the wanted actions to which s applies. `path` is BUCKET/KEY.
+func (s *Statement) match(p *Principal, q *Request, path string, wanted Actions) Actions {
+	if !slices.Contains(s.Accounts, Everybody) && (p.Account == "" || !slices.Contains(s.Accounts, p.Account)) {
+		return 0
+	}
+	actions := s.Actions & wanted
+	if q.Version {
+		actions = s.Versions & wanted
+	}
+	var covered Actions
+	for i := 0; i < len(s.Resources) && actions&^covered != 0; i++ {
+		covered |= coveredBy(s.Resources[i], q, path, actions&^covered)
+	}
+	actions &= covered
+	for i := 0; i < len(s.Conditions) && actions != 0; i++ {
+		if !s.Conditions[i].holds(p, q, s.Deny) {
+			return actions & Enter
+		}
+	}
+	return actions
+}
+
+// coveredBy returns the kinds of actions for which a pattern matches the resource of a request.
+func coveredBy(pattern string, q *Request, path string, wanted Actions) (covered Actions) {
+	itself, objects := MayMatchIn(pattern, q.Bucket)
+	if itself {
+		covered = OnBuckets | Enter
+	}
+	if objects {
+		covered |= Enter
+	}
+	if objects && wanted&OnObjects != 0 && (q.Extent == SomeObject || matchPattern(pattern, path)) {
+		covered |= OnObjects
+	}
+	return covered
+}
+
+// Policy is the statements of a bucket, a key or temporary credentials.
+type Policy []Statement
+
+// OnlyDenies reports whether there are statements, and none allows anything.
+func (p Policy) OnlyDenies() bool {
+	return len(p) > 0 && !slices.ContainsFunc(p, func(s Statement) bool { return !s.Deny })
+}
+
+// DeniesOnlyFirst reports whether a Deny names the first BUCKET/KEY but not the second, for whichever client.
+func (p Policy) DeniesOnlyFirst(first, second string) bool {
+	names := func(s Statement, path string) bool {
+		return slices.ContainsFunc(s.Resources, func(pattern string) bool { return matchPattern(pattern, path) })
+	}
+	return slices.ContainsFunc(p, func(s Statement) bool { return s.Deny && names(s, first) && !names(s, second) })
+}
+
+// TestsFacts reports whether a decision can depend on the [Facts].
+func (p Policy) TestsFacts() bool {
+	for i := range p {
+		if slices.ContainsFunc(p[i].Conditions, func(c Condition) bool { return c.Key.isFact() }) {
+			return true
+		}
+	}
+	return false
+}
+
+// Size returns about how many bytes p takes in a record.
+func (p Policy) Size() (bytes int) {
+	const overhead = 10 // of a list and the numbers beside it
+	count := func(texts []string) {
+		bytes += overhead
+		for _, text := range texts {
+			bytes += len(text) + 1
+		}
+	}
+	for i := range p {
+		count(p[i].Accounts)
+		count(p[i].Resources)
+		for _, c := range p[i].Conditions {
+			count(c.Values)
+		}
+	}
+	return bytes
+}
+
+// ForKey returns p with an access key id in place of each [KeyID].
+func (p Policy) ForKey(id string) Policy {
+	expand := func(patterns []string) (expanded []string) {
+		for _, pattern := range patterns {
+			expanded = append(expanded, strings.ReplaceAll(pattern, KeyID, Quote(id)))
+		}
+		return expanded
+	}
+	p = slices.Clone(p)
+	for i := range p {
+		p[i].Resources, p[i].Conditions = expand(p[i].Resources), slices.Clone(p[i].Conditions)
+		for j, c := range p[i].Conditions {
+			p[i].Conditions[j].Values = expand(c.Values)
+		}
+	}
+	return p
+}
+
+// Limits of a policy, besides [WildcardMax]. They bound the time of a decision and the size of a command.
+const (
+	PolicyBytesMax = 20 << 10 // of its text, and of [Policy.Size]
+	resourcesMax   = 200
+	valuesMax      = 200 // of all conditions
+)
+
+// CodeMalformed is the error code for an invalid policy.
+const CodeMalformed = "malformed_policy"
+
+// CheckLimits returns KindInvalid if p is too large. bytesMax limits [Policy.Size].
+func (p Policy) CheckLimits(bytesMax int) error {
+	var resources, values []string
+	for _, s := range p {
+		resources = append(resources, s.Resources...)
+		for _, c := range s.Conditions {
+			values = append(values, c.Values...)
+		}
+	}
+	wildcards := 0
+	for _, pattern := range slices.Concat(resources, values) {
+		wildcards += WildcardBytes(pattern)
+	}
+	e := &storage.Error{Kind: storage.KindInvalid, Code: CodeMalformed}
+	switch {
+	case len(resources) > resourcesMax || len(values) > valuesMax:
+		e.Text = "A policy can have at most 200 resources and 200 values in conditions: combine some with wildcards"
+	case wildcards > WildcardMax:
+		e.Text = "A policy can have at most 256 bytes in all patterns that have a ? after a *"
+	case p.Size() > bytesMax:
+		e.Text = "The policy is too large with its variables replaced: shorten it"
+	default:
+		return nil
+	}
+	return e
+}
