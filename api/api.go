@@ -116,8 +116,7 @@ func newPublicHandler(s *node.Service) *root {
 	buckets := s3.New(s3.Services{Service: s, ChargeToAccount: open.ChargeToAccount, IsSiteSegment: siteSegmentChecker(pastes)})
 	desk := dashboard.New(s, dashboard.APIs{
 		CreatePaste: pastes.CreatePasteFromForm, Shorten: pastes.ShortenForUser, Redirect: pastes.UpdateLinkForUser, SaveBin: bins.SaveBinForUser,
-		ShareFolder: buckets.ShareFolder, RevokeFolders: buckets.RevokeFolders, Upload: buckets.ServeDashboardUpload, StoreFile: buckets.StoreFile,
-		SignedURL: buckets.PresignURL,
+		Upload: buckets.ServeDashboardUpload, StoreFile: buckets.StoreFile, SignedURL: buckets.PresignURL,
 	})
 	operators, domain := operator.New(s), s.Config().S3Domain
 	provider := logins.New(s, pastewizard.PathAfterLogin, operator.PathAfterLogin)

@@ -48,16 +48,14 @@ func TestLinksToFiles(t *testing.T) {
 	}
 	b.fill(http.StatusBadRequest, page, "do", "link", "life", "for ever")
 
-	a := b.get("/dashboard/keys", b.cookie)
-	if strings.Count(a.body, ">Links to files<") != 1 {
-		t.Fatalf("the keys are %s", a.body)
+	login, err := b.n.Service().Accounts.Authenticate(t.Context(), "hashbin", b.keys["hashbin"])
+	if a := b.get("/dashboard/keys", b.cookie); err != nil || strings.Contains(a.body, "/dashboard/keys/RB") {
+		t.Fatalf("%v; the keys are %s", err, a.body)
 	}
-	id := regexp.MustCompile(`/dashboard/keys/(RB[A-Z0-9]+)`).FindStringSubmatch(a.body)[1]
-	b.fill(http.StatusSeeOther, "/dashboard/keys/"+id, "do", "revoke")
+	b.fill(http.StatusSeeOther, "/dashboard/keys/"+login.Key, "do", "revoke")
 	if a := request(t, http.MethodGet, links[1], ""); a.status != http.StatusForbidden {
 		t.Errorf("after its key was revoked, the link gives %d", a.status)
 	}
-	b.fill(http.StatusOK, page, "do", "link", "life", "a day")
 }
 
 // The page of a file shows pictures and text. Nothing in a file runs, or is part of the page.

@@ -19,6 +19,7 @@ import (
 	"ringbin/node/httpserver"
 	"ringbin/node/service/accounts"
 	"ringbin/storage"
+	"ringbin/storage/access"
 	"ringbin/storage/meta"
 )
 
@@ -54,7 +55,7 @@ func (f *front) logRequest(r *http.Request, rec *web.Record, sent *web.Response,
 	}
 	f.logger.LogAttrs(r.Context(), level, RequestLine, attrs...)
 	if f.audit != nil {
-		f.audit.write(r, attrs, trail)
+		f.audit.write(r, attrs, trail, access.DecisionOf(rec.Err))
 	}
 }
 
@@ -122,7 +123,7 @@ const auditTime = "2006-01-02T15:04:05.000000Z"
 
 // write writes one line for each target of a request, or one line if it has none. Unlike one line with a list, these
 // stay below the line limits of journald, Docker and log shippers.
-func (a *auditLines) write(r *http.Request, attrs []slog.Attr, trail *audit.Trail) {
+func (a *auditLines) write(r *http.Request, attrs []slog.Attr, trail *audit.Trail, refusal access.Decision) {
 	who := trail.Identity()
 	targets, omitted := trail.TakeTargets()
 	line := append(make([]byte, 0, 1024), `{"time":"`...)
@@ -131,7 +132,11 @@ func (a *auditLines) write(r *http.Request, attrs []slog.Attr, trail *audit.Trai
 	for _, attr := range attrs {
 		line = audit.AppendFields(line, httpserver.SanitizeAttr(attr))
 	}
-	line = audit.AppendFields(line, slog.String("via", who.Via), slog.String("person", who.Person))
+	line = audit.AppendFields(line, slog.String("via", who.Via), slog.String("person", who.Person),
+		slog.String("session_name", nameForLog(who.Temporary)), slog.String("refused_by", refusal.Layer.String()))
+	if refusal.Denied {
+		line = audit.AppendFields(line, slog.Int64("statement", refusal.Statement))
+	}
 	if omitted > 0 {
 		line = audit.AppendFields(line, slog.Int("items_omitted", omitted))
 	}

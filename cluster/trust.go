@@ -56,6 +56,7 @@ const (
 	SealAccessKeys SealInfo = "ringbin/jsonbin/access-key/v1" // the access keys of JSONBin
 	SealNotes      SealInfo = "ringbin/pastewizard/burn/v1"   // the keys of PasteWizard's notes that burn after reading
 	SealS3Keys     SealInfo = "ringbin/s3/secret/v1"          // the secrets of S3 access keys
+	SealTemporary  SealInfo = "ringbin/s3/session-token/v1"   // the tokens of temporary credentials, which only clients keep
 	SealWebhooks   SealInfo = "ringbin/s3/event-token/v1"     // the tokens of S3 event targets
 	SealMasterKeys SealInfo = "ringbin/s3/master-key/v1"      // the master keys of encrypted objects
 )

@@ -76,6 +76,7 @@ type Config struct {
 	GeoIPFile      string         // database of the countries of IP addresses; "": none
 	SMTP           SMTPConfig     // mail server for key requests; without a host no mail is sent
 	TrustedProxies []netip.Prefix // proxies whose X-Forwarded-For, -Proto and -Host are trusted; none: private networks if BehindTLS is set
+	proxiesAssumed bool           // TrustedProxies has that default
 
 	OIDC openid.Config // the provider that people log in with; without an issuer there is none
 
@@ -164,7 +165,7 @@ func (c Config) withDefaults() Config {
 		c.Network = httpserver.System{}
 	}
 	if c.BehindTLS && len(c.TrustedProxies) == 0 {
-		c.TrustedProxies = health.PrivateNetworks
+		c.TrustedProxies, c.proxiesAssumed = health.PrivateNetworks, true
 	}
 	c.Join = normalizeJoinAddresses(c.Join)
 	c.HSTSMaxAge = cmp.Or(c.HSTSMaxAge, defaultHSTSMaxAge)

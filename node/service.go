@@ -151,3 +151,8 @@ func (s *Service) ReportWrongLinks(sender netip.Addr, why string) {
 func (s *Service) mayBeProxy(addr netip.Addr) bool {
 	return s.n.cfg.BehindTLS || addr.IsLoopback() || addr.IsPrivate()
 }
+
+// Proxies returns [Config].TrustedProxies, and whether they are only the default of BehindTLS.
+func (s *Service) Proxies() (trusted []netip.Prefix, assumed bool) {
+	return s.n.cfg.TrustedProxies, s.n.cfg.proxiesAssumed
+}

@@ -48,6 +48,7 @@ func (d *dialect) addRoutes(rt *web.Router) {
 	rt.Handle(http.MethodGet, "/api/admin/buckets/:name", web.NoBody, d.requireOperator(d.getBucket))
 	rt.Handle(http.MethodPatch, "/api/admin/buckets/:name", web.SmallBody, d.requireOperator(d.setBucketQuota))
 	rt.Handle(http.MethodDelete, "/api/admin/buckets/:name", web.NoBody, d.requireOperator(d.deleteBucket))
+	rest.HandlePolicies(rt, d.s, "/api/admin", "/api/admin/buckets", d.requireOperator)
 	rt.Handle(http.MethodDelete, "/api/admin/content/:cid", web.SmallBody, d.requireOperator(d.blockContent))
 	rt.Handle(http.MethodGet, "/api/admin/takedowns", web.NoBody, d.requireOperator(d.listTakedowns))
 	rt.Handle(http.MethodPost, "/api/admin/takedowns", web.SmallBody, d.requireOperator(d.takeDown))

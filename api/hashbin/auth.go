@@ -25,6 +25,7 @@ func (d *dialect) requireKey(h rest.CallerHandler) web.Handler {
 		if err != nil {
 			return err
 		}
+		c.Facts = web.Facts(r, d.s)
 		return h(w, r, p, c)
 	}
 }

@@ -21,6 +21,7 @@ func TestDocument(t *testing.T) {
 		"BucketDetails.lifecycle_rules", "BucketDetails.public_access_block", "BucketDetails.object_ownership",
 		"LifecycleRule.prefix", "LifecycleRule.tags", "LifecycleRule.size_greater_than", "LifecycleRule.size_less_than", "LifecycleRule.expire_days",
 		"LifecycleRule.expire_date", "LifecycleRule.noncurrent_days", "LifecycleRule.noncurrent_kept", "LifecycleRule.remove_delete_markers", "LifecycleRule.abort_upload_days",
+		"Credential.has_policy", "Policy.scopes", "Policy.expiring_buckets",
 		"Member.no_content", "Cluster.zones", "Cluster.capacity",
 		"Cluster.coding", "Coding.margin", "Coding.any_lost", "Coding.obstacle", "Coding.drives_tested", "Move.obstacle", "Held.accepted",
 		"SettingsPlan.erasure_coding", "SettingsPlan.encryption",

@@ -2,12 +2,14 @@ package hashbin
 
 import (
 	"net/http"
+	"slices"
 
 	"github.com/julienschmidt/httprouter"
 
 	"ringbin/api/internal/rest"
 	"ringbin/api/web"
 	"ringbin/node/service/accounts"
+	"ringbin/storage"
 	"ringbin/storage/meta"
 )
 
@@ -55,4 +57,28 @@ func (d *dialect) createOwnS3Key(w http.ResponseWriter, r *http.Request, _ httpr
 
 func (d *dialect) grantOwnScopes(w http.ResponseWriter, r *http.Request, p httprouter.Params, c accounts.Caller) error {
 	return rest.GrantScopes(d.s, w, r, c, c.Account, p.ByName("id"))
+}
+
+// issueTemporary is AssumeRole for a full-access key, which cannot sign requests.
+func (d *dialect) issueTemporary(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
+	const op = "hashbin.issueTemporary"
+	in, err := web.ReadJSONObject(r)
+	if err != nil {
+		return err
+	}
+	scopes := rest.ValueOr(in.StringListMember("scopes"), nil)
+	if err := rest.OnlyMembers(op, in, "scopes"); err != nil {
+		return err
+	}
+	if len(scopes) == 0 || slices.ContainsFunc(scopes, func(s string) bool { return s != meta.S3Read && s != meta.S3Write }) {
+		return storage.Invalid(op, web.CodeInvalidParameter, "scopes", "read, write or both")
+	}
+	made, err := d.s.Accounts.IssueTemporary(r.Context(), c, "transfer", accounts.TemporaryLifeMax, meta.ScopePolicy(scopes...))
+	if storage.CodeOf(err) == meta.CodeUpgradeUnfinished { // as the older members respond, so that clients do not retry
+		return &storage.Error{Op: op, Kind: storage.KindNotFound, Text: "Temporary credentials are available once all nodes are upgraded"}
+	}
+	if err != nil {
+		return err
+	}
+	return rest.RespondJSON(w, http.StatusOK, map[string]string{"id": made.ID, "key": made.Secret, "token": made.Token, "expires": rest.FormatTime(made.Expires)})
 }

@@ -170,6 +170,241 @@ paths:
           $ref: '#/components/responses/Internal'
         "503":
           $ref: '#/components/responses/Unavailable'
+  /api/auth/s3keys/{id}/policy:
+    get:
+      operationId: getKeyPolicy
+      tags: [keys]
+      summary: Show the policy of an S3 key
+      security: [{bearer: []}, {apiKey: []}]
+      parameters:
+        - $ref: '#/components/parameters/credential'
+      responses:
+        "200":
+          description: The policy as it is now
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Policy'}
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthenticated'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "429":
+          $ref: '#/components/responses/RateLimited'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+    put:
+      operationId: putKeyPolicy
+      tags: [keys]
+      summary: Replace the policy of an S3 key
+      security: [{bearer: []}, {apiKey: []}]
+      parameters:
+        - $ref: '#/components/parameters/credential'
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/PolicyWish'}
+      responses:
+        "200":
+          description: The policy as it is now
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Policy'}
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthenticated'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "413":
+          $ref: '#/components/responses/TooLarge'
+        "429":
+          $ref: '#/components/responses/RateLimited'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+    delete:
+      operationId: deleteKeyPolicy
+      tags: [keys]
+      summary: Remove the policy of an S3 key
+      security: [{bearer: []}, {apiKey: []}]
+      parameters:
+        - $ref: '#/components/parameters/credential'
+      responses:
+        "200":
+          description: The policy as it is now
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Policy'}
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthenticated'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "429":
+          $ref: '#/components/responses/RateLimited'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+  /api/buckets/{name}/policy:
+    get:
+      operationId: getBucketPolicy
+      tags: [keys]
+      summary: Show the policy of a bucket
+      security: [{bearer: []}, {apiKey: []}]
+      parameters:
+        - $ref: '#/components/parameters/bucket'
+      responses:
+        "200":
+          description: The policy as it is now
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Policy'}
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthenticated'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "429":
+          $ref: '#/components/responses/RateLimited'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+    put:
+      operationId: putBucketPolicy
+      tags: [keys]
+      summary: Replace the policy of a bucket
+      security: [{bearer: []}, {apiKey: []}]
+      parameters:
+        - $ref: '#/components/parameters/bucket'
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/PolicyWish'}
+      responses:
+        "200":
+          description: The policy as it is now
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Policy'}
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthenticated'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "413":
+          $ref: '#/components/responses/TooLarge'
+        "429":
+          $ref: '#/components/responses/RateLimited'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+    delete:
+      operationId: deleteBucketPolicy
+      tags: [keys]
+      summary: Remove the policy of a bucket
+      security: [{bearer: []}, {apiKey: []}]
+      parameters:
+        - $ref: '#/components/parameters/bucket'
+      responses:
+        "200":
+          description: The policy as it is now
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Policy'}
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthenticated'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "429":
+          $ref: '#/components/responses/RateLimited'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+  /api/auth/explain:
+    get:
+      operationId: explainAccess
+      tags: [keys]
+      summary: Decide a request to S3 without carrying it out
+      security: [{bearer: []}, {apiKey: []}]
+      parameters:
+        - {name: action, in: query, schema: {type: string}, description: "Required, as policies name it"}
+        - {name: resource, in: query, schema: {type: string}, description: "BUCKET, BUCKET/KEY or BUCKET/PREFIX"}
+        - {name: access_key, in: query, schema: {type: string}, description: "Default: an anonymous client"}
+        - {name: from, in: query, schema: {type: string}, description: "The IP address of the client"}
+        - {name: tls, in: query, schema: {type: string}, description: "Default: true"}
+        - {name: referrer, in: query, schema: {type: string}, description: "The Referer header"}
+        - {name: delimiter, in: query, schema: {type: string}, description: "Of a listing"}
+      responses:
+        "200":
+          description: The decision with its reasons
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Explanation'}
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthenticated'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "429":
+          $ref: '#/components/responses/RateLimited'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+  /api/auth/temporary-credentials:
+    post:
+      operationId: issueTemporaryCredentials
+      tags: [keys]
+      summary: Obtain S3 credentials that last seven days and end with this key
+      security: [{bearer: []}, {apiKey: []}]
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/TemporaryWish'}
+      responses:
+        "200":
+          description: The credentials
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/TemporaryCredentials'}
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthenticated'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "413":
+          $ref: '#/components/responses/TooLarge'
+        "429":
+          $ref: '#/components/responses/RateLimited'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
   /api/auth/credentials/{id}/scopes:
     post:
       operationId: grantScopes
@@ -1481,6 +1716,210 @@ paths:
           $ref: '#/components/responses/Internal'
         "503":
           $ref: '#/components/responses/Unavailable'
+  /api/admin/s3keys/{id}/policy:
+    get:
+      operationId: getAnyKeyPolicy
+      tags: [operator]
+      summary: Show the policy of an S3 key
+      security: [{operator: []}, {operatorHeader: []}]
+      parameters:
+        - $ref: '#/components/parameters/credential'
+      responses:
+        "200":
+          description: The policy as it is now
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Policy'}
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthenticated'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "429":
+          $ref: '#/components/responses/RateLimited'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+    put:
+      operationId: putAnyKeyPolicy
+      tags: [operator]
+      summary: Replace the policy of an S3 key
+      security: [{operator: []}, {operatorHeader: []}]
+      parameters:
+        - $ref: '#/components/parameters/credential'
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/PolicyWish'}
+      responses:
+        "200":
+          description: The policy as it is now
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Policy'}
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthenticated'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "413":
+          $ref: '#/components/responses/TooLarge'
+        "429":
+          $ref: '#/components/responses/RateLimited'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+    delete:
+      operationId: deleteAnyKeyPolicy
+      tags: [operator]
+      summary: Remove the policy of an S3 key
+      security: [{operator: []}, {operatorHeader: []}]
+      parameters:
+        - $ref: '#/components/parameters/credential'
+      responses:
+        "200":
+          description: The policy as it is now
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Policy'}
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthenticated'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "429":
+          $ref: '#/components/responses/RateLimited'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+  /api/admin/buckets/{name}/policy:
+    get:
+      operationId: getAnyBucketPolicy
+      tags: [operator]
+      summary: Show the policy of a bucket
+      security: [{operator: []}, {operatorHeader: []}]
+      parameters:
+        - $ref: '#/components/parameters/bucket'
+      responses:
+        "200":
+          description: The policy as it is now
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Policy'}
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthenticated'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "429":
+          $ref: '#/components/responses/RateLimited'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+    put:
+      operationId: putAnyBucketPolicy
+      tags: [operator]
+      summary: Replace the policy of a bucket
+      security: [{operator: []}, {operatorHeader: []}]
+      parameters:
+        - $ref: '#/components/parameters/bucket'
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/PolicyWish'}
+      responses:
+        "200":
+          description: The policy as it is now
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Policy'}
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthenticated'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "413":
+          $ref: '#/components/responses/TooLarge'
+        "429":
+          $ref: '#/components/responses/RateLimited'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+    delete:
+      operationId: deleteAnyBucketPolicy
+      tags: [operator]
+      summary: Remove the policy of a bucket
+      security: [{operator: []}, {operatorHeader: []}]
+      parameters:
+        - $ref: '#/components/parameters/bucket'
+      responses:
+        "200":
+          description: The policy as it is now
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Policy'}
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthenticated'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "429":
+          $ref: '#/components/responses/RateLimited'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+  /api/admin/explain:
+    get:
+      operationId: explainAnyAccess
+      tags: [operator]
+      summary: Decide a request to S3 without carrying it out
+      security: [{operator: []}, {operatorHeader: []}]
+      parameters:
+        - {name: action, in: query, schema: {type: string}, description: "Required, as policies name it"}
+        - {name: resource, in: query, schema: {type: string}, description: "BUCKET, BUCKET/KEY or BUCKET/PREFIX"}
+        - {name: access_key, in: query, schema: {type: string}, description: "Default: an anonymous client"}
+        - {name: from, in: query, schema: {type: string}, description: "The IP address of the client"}
+        - {name: tls, in: query, schema: {type: string}, description: "Default: true"}
+        - {name: referrer, in: query, schema: {type: string}, description: "The Referer header"}
+        - {name: delimiter, in: query, schema: {type: string}, description: "Of a listing"}
+      responses:
+        "200":
+          description: The decision with its reasons
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Explanation'}
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthenticated'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "429":
+          $ref: '#/components/responses/RateLimited'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
   /api/admin/buckets/{name}:
     get:
       operationId: getAnyBucket
@@ -2780,6 +3219,7 @@ components:
         name: {type: string, description: Empty for logins}
         scopes: {type: array, items: {type: string}, description: "For PasteWizard tokens, JSONBin access keys and S3 keys"}
         buckets: {type: array, maxItems: 20, items: {type: string}, description: "For restricted S3 keys: BUCKET or BUCKET/PREFIX"}
+        has_policy: {type: boolean, description: For S3 keys with a policy}
         token_id: {type: integer, format: int64, minimum: 1, nullable: true, description: What PasteWizard and its logs call a token}
         created: {type: string, pattern: '^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}Z$'}
         expires: {type: string, nullable: true, description: "Null: never", pattern: '^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}Z$'}
@@ -2790,6 +3230,52 @@ components:
           description: >-
             Id of the key that created this one, directly or in a login, or that opened this login. Null if the
             operator created it, and for keys from before the cluster had level 2
+    PolicyWish:
+      type: object
+      required: [policy]
+      additionalProperties: false
+      properties:
+        policy: {description: "The JSON document, or a string that contains it"}
+    Policy:
+      type: object
+      required: [policy]
+      additionalProperties: false
+      properties:
+        policy: {type: string, nullable: true, description: "Null: none"}
+        scopes: {type: array, items: {type: string}, description: "Of a key, which they restrict as well"}
+        expiring_buckets: {type: array, items: {type: string}, description: Their lifecycle rules may delete what a key's policy protects}
+    Explanation:
+      type: object
+      required: [allowed, reasons]
+      additionalProperties: false
+      properties:
+        allowed: {type: boolean}
+        reasons:
+          type: array
+          items:
+            type: object
+            required: [layer, text]
+            additionalProperties: false
+            properties:
+              layer: {type: string, enum: [scopes, key policy, bucket]}
+              text: {type: string}
+              statement_number: {type: integer, minimum: 1}
+              statement: {description: Only for those who may read the policy}
+    TemporaryWish:
+      type: object
+      required: [scopes]
+      additionalProperties: false
+      properties:
+        scopes: {type: array, minItems: 1, items: {type: string, enum: [read, write]}}
+    TemporaryCredentials:
+      type: object
+      required: [id, key, token, expires]
+      additionalProperties: false
+      properties:
+        id: {type: string, description: The access key id}
+        key: {type: string, description: The secret key}
+        token: {type: string, description: The session token}
+        expires: {type: string}
     ScopesWish:
       type: object
       required: [scopes]
@@ -3886,11 +4372,12 @@ components:
     CredentialWish:
       type: object
       properties:
-        api: {type: string, enum: [hashbin, paste69, jsonbin, jsonbin-access, pastewizard, s3], default: hashbin, description: jsonbin is the master key}
+        api: {type: string, enum: [hashbin, paste69, jsonbin, jsonbin-access, pastewizard, s3, s3-policy], default: hashbin, description: jsonbin is the master key}
         name: {type: string, description: Required except for jsonbin and pastewizard}
         expiresInDays: {type: integer, minimum: 1, maximum: 1825, nullable: true, description: "For hashbin (default 365), paste69 and s3 (default never)"}
         scopes: {type: array, items: {type: string}, description: "For s3, as in KeyWishOfOperator. For pastewizard: read, write. For jsonbin-access: create, read, update, delete"}
         replace: {type: boolean, description: "For jsonbin: revoke the existing master key instead of failing with 409"}
+        policy: {description: As in KeyWishOfOperator}
         access_key: {type: string, description: As in S3KeyWish}
         secret: {type: string, description: As in S3KeyWish}
         buckets: {type: array, maxItems: 20, items: {type: string}, description: As in S3KeyWish}
@@ -3901,6 +4388,7 @@ components:
         name: {type: string, minLength: 1}
         expiresInDays: {type: integer, minimum: 1, maximum: 1825, nullable: true, description: "If omitted, the key does not expire"}
         scopes: {type: array, items: {type: string}, description: As in KeyWishOfOperator}
+        policy: {description: As in KeyWishOfOperator}
         access_key: {type: string, description: "As in KeyWishOfOperator, but also 409 for the id of a revoked key"}
         secret: {type: string, description: As in KeyWishOfOperator}
         buckets: {type: array, maxItems: 20, items: {type: string}, description: As in KeyWishOfOperator}
@@ -3909,8 +4397,9 @@ components:
       properties:
         name: {type: string, description: "Required except for jsonbin and pastewizard"}
         expiresInDays: {type: integer, minimum: 1, maximum: 1825, nullable: true, description: "Defaults to 365 for hashbin. Keys for paste69 and s3 do not expire by default, and those for jsonbin and pastewizard cannot expire"}
-        api: {type: string, enum: [hashbin, paste69, jsonbin, pastewizard, s3], default: hashbin, description: "For jsonbin, the key replaces the account's master key. For s3, the id is the access key id"}
+        api: {type: string, enum: [hashbin, paste69, jsonbin, pastewizard, s3, s3-policy], default: hashbin, description: "For jsonbin, the key replaces the account's master key. For s3, the id is the access key id"}
         scopes: {type: array, items: {type: string}, description: "For pastewizard: read, write, admin. For s3: read, write, append (adds objects but cannot replace or delete them), get, list, put, delete, lock, publish, and bypass (removes locks). Defaults to read and write"}
+        policy: {description: "For s3, as in PolicyWish. The key then gets no default scopes. Nodes before 1.3.0 ignore it, so send it with the api s3-policy, which they refuse"}
         access_key: {type: string, pattern: '^[A-Za-z0-9._@][A-Za-z0-9._@-]{2,127}$', description: "For s3: the access key id, which cannot begin with a hyphen. 409 if an unrevoked key has it. Random by default"}
         secret: {type: string, minLength: 8, maxLength: 128, description: "For s3: printable characters without spaces. Random by default"}
         buckets: {type: array, maxItems: 20, items: {type: string}, description: "For s3: restricts the key to these locations, each BUCKET or BUCKET/PREFIX. Defaults to all of the account's buckets"}

@@ -14,8 +14,10 @@ import (
 	"strings"
 
 	"ringbin/api/web"
+	"ringbin/node/errcode"
 	"ringbin/node/service/objects"
 	"ringbin/storage"
+	"ringbin/storage/access"
 	"ringbin/storage/meta"
 )
 
@@ -24,11 +26,11 @@ type bodyLimit int64
 
 // The body limits of operations.
 const (
-	noBody       bodyLimit = -1        // a body is never read
-	streamedBody bodyLimit = -2        // content, which the object service limits while it streams it to disk
-	policyBody   bodyLimit = policyMax // a bucket policy
-	settingsBody bodyLimit = 256 << 10 // any other configuration; 50 tags fit, even if every character is escaped
-	listBody     bodyLimit = 8 << 20   // 1,000 keys of 1,024 bytes fit, even if every character is escaped
+	noBody       bodyLimit = -1                    // a body is never read
+	streamedBody bodyLimit = -2                    // content, which the object service limits while it streams it to disk
+	policyBody   bodyLimit = access.PolicyBytesMax // a bucket policy
+	settingsBody bodyLimit = 256 << 10             // any other configuration; 50 tags fit, even if every character is escaped
+	listBody     bodyLimit = 8 << 20               // 1,000 keys of 1,024 bytes fit, even if every character is escaped
 )
 
 // Codes of errors about bodies.
@@ -39,7 +41,7 @@ const (
 	codeIncomplete  = web.CodeIncompleteBody
 	codeInvalidMD5  = "invalid_digest"
 	codeNoLength    = "length_missing"
-	codeUnsupported = "not_implemented"
+	codeUnsupported = errcode.NotImplemented
 )
 
 // checksumHeader is the start of the names of the headers and trailers with a checksum.

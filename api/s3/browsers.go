@@ -110,3 +110,19 @@ func isFont(h http.Header, key string) bool {
 	return hasAnyPrefix(mediaType, []string{"font/", "application/font-", "application/x-font-"}) ||
 		slices.Contains([]string{".woff", ".woff2", ".ttf", ".otf"}, strings.ToLower(path.Ext(key)))
 }
+
+// forbidSharedCaches keeps a proxy from serving a response to clients that do not meet the conditions of a policy. S3
+// clients get the stored header, which they copy with the object; their responses vary by Authorization.
+func (c *call) forbidSharedCaches(h http.Header) {
+	if c.r.Header["Authorization"] != nil {
+		return
+	}
+	directives := []string{"private"}
+	for directive := range strings.SplitSeq(h.Get("Cache-Control"), ",") {
+		directive = strings.ToLower(strings.TrimSpace(directive))
+		if directive != "" && !hasAnyPrefix(directive, []string{"public", "private", "s-maxage"}) {
+			directives = append(directives, directive)
+		}
+	}
+	h.Set("Cache-Control", strings.Join(directives, ", "))
+}

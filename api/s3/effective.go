@@ -3,6 +3,8 @@ package s3
 import (
 	"slices"
 
+	"ringbin/api/web/policy"
+
 	"ringbin/storage/meta"
 )
 
@@ -35,13 +37,5 @@ func (c *call) policyAsRequested(text []byte) ([]byte, error) {
 	if err != nil || !c.omitsDormant(slices.ContainsFunc(b.Grants, meta.Grant.NeedsDomain)) {
 		return text, err
 	}
-	id, all, err := parseStatements(text, c.bucket)
-	if err != nil {
-		return nil, err
-	}
-	all = slices.DeleteFunc(all, func(s oneStatement) bool {
-		return slices.ContainsFunc(allowPublicGrantsOnAnyHost(s.grants, b.Grants), meta.Grant.NeedsDomain)
-	})
-	text, _, err = encodePolicy(id, all, c.bucket)
-	return text, err
+	return policy.WithoutDormant(b, text)
 }

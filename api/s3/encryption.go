@@ -133,9 +133,9 @@ func (c *call) isConfidential() bool {
 }
 
 // signedClientKey matches a client's key or its digest in the text that a signature covers.
-var signedClientKey = regexp.MustCompile(`(?i)(server-side-encryption-customer-key(?:-md5)?[:=])[^\n&]*`)
+var signedClientKey = regexp.MustCompile(`(?i)((?:server-side-encryption-customer-key(?:-md5)?|x-amz-security-token)[:=])[^\n&]*`)
 
-// withoutClientKeys removes clients' keys from a canonical request. Clients log the errors that show it.
+// withoutClientKeys removes clients' keys and session tokens from a canonical request. Clients log the errors that show it.
 func withoutClientKeys(signed string) string {
 	return signedClientKey.ReplaceAllString(signed, "${1}(hidden)")
 }

@@ -8,8 +8,10 @@ import (
 
 	"ringbin/api/web"
 	"ringbin/node/errcode"
+	"ringbin/node/service/accounts"
 	"ringbin/node/service/objects"
 	"ringbin/storage"
+	"ringbin/storage/access"
 	"ringbin/storage/meta"
 )
 
@@ -39,21 +41,23 @@ var errorResponses = map[string]errorResponse{
 	"retain_until":              {400, "InvalidArgument", "The retain-until date must be in the future and within the limit set by s3.lock_days"},
 	codeRetentionDays:           {400, "InvalidRetentionPeriod", "The default retention must be between 1 day and the limit set by s3.lock_days"},
 	codeACL:                     {400, "AccessControlListNotSupported", "The ACL must be private or public-read. Use a bucket policy to give access to other accounts"},
-	codeMalformedPolicy:         {400, "MalformedPolicy", "The policy is not valid"},
+	access.CodeMalformed:        {400, "MalformedPolicy", "The policy is not valid"},
 	"upload_days":               {400, "InvalidArgument", "The period exceeds the maximum lifetime of incomplete multipart uploads"},
 	codeStorageClass:            {400, "InvalidStorageClass", "Invalid storage class"},
 	web.CodePreconditionFailed:  {412, "PreconditionFailed", "A precondition of the request failed"},
 	web.CodeRangeNotSatisfiable: {416, "InvalidRange", "The requested range is outside the object"},
 
 	// About the signature.
-	codeVersion:          {400, "InvalidRequest", ""},
-	codeMalformed:        {400, "AuthorizationHeaderMalformed", ""},
-	codeURLParameter:     {400, "AuthorizationQueryParametersError", ""},
-	codeExpired:          {403, "AccessDenied", ""},
-	codeUnsigned:         {403, "AccessDenied", ""},
-	codeSkewed:           {403, "RequestTimeTooSkewed", ""},
-	codeMismatch:         {403, "SignatureDoesNotMatch", "The signature does not match: check the secret, and whether a proxy changes Host or another signed header"},
-	"invalid_access_key": {403, "InvalidAccessKeyId", "The access key does not exist, was revoked or has expired, or its account is disabled"},
+	codeVersion:               {400, "InvalidRequest", ""},
+	codeMalformed:             {400, "AuthorizationHeaderMalformed", ""},
+	codeURLParameter:          {400, "AuthorizationQueryParametersError", ""},
+	codeExpired:               {403, "AccessDenied", ""},
+	codeUnsigned:              {403, "AccessDenied", ""},
+	codeSkewed:                {403, "RequestTimeTooSkewed", ""},
+	codeMismatch:              {403, "SignatureDoesNotMatch", "The signature does not match: check the secret, and whether a proxy changes Host or another signed header"},
+	accounts.CodeTokenInvalid: {403, "InvalidToken", "These temporary credentials need their own session token, and it is missing or not valid in this cluster"},
+	accounts.CodeTokenExpired: {403, "ExpiredToken", "The link or the temporary credentials have expired: obtain new ones"},
+	"invalid_access_key":      {403, "InvalidAccessKeyId", "The access key does not exist, was revoked or has expired, or its account is disabled"},
 
 	// Errors of browser form uploads and of CORS.
 	codeFormRefused:  {403, "AccessDenied", "The POST policy does not allow this upload"},

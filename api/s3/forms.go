@@ -224,7 +224,7 @@ func (c *call) authenticateForm(ctx context.Context, values map[string]string) e
 	if err != nil {
 		return err
 	}
-	caller, secret, err := c.s.Accounts.Key(ctx, s.keyID)
+	caller, secret, err := c.findSigner(ctx, s.keyID, values[strings.ToLower(sessionToken)])
 	if err != nil {
 		return err
 	}
@@ -235,7 +235,7 @@ func (c *call) authenticateForm(ctx context.Context, values map[string]string) e
 		s.deriveSigningKey(secret)
 		valid = s.matches(values["policy"])
 	}
-	if !valid && slices.ContainsFunc(slices.Collect(maps.Keys(values)), isAboutClientKey) { // the policy may contain the key
+	if !valid && (caller.TemporaryName() != "" || slices.ContainsFunc(slices.Collect(maps.Keys(values)), isAboutClientKey)) { // the policy may contain the token or the key
 		return signatureMismatchError("", "")
 	}
 	if !valid {

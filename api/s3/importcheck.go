@@ -8,6 +8,8 @@ import (
 	"strings"
 	"time"
 
+	"ringbin/api/web/policy"
+
 	"ringbin/node/service/objects"
 	"ringbin/storage/meta"
 )
@@ -23,13 +25,14 @@ func asClientError(err error) error {
 	return errors.New(strings.Replace(errorResponseFor(err).text, errorResponses[codeUnsupported].text+":", "ringbin does not support", 1))
 }
 
-// ParsePolicy returns the grants of a bucket policy.
+// ParsePolicy returns the grants of another server's bucket policy. It refuses any other statement, because servers
+// differ in whom a Deny or a condition binds.
 func ParsePolicy(text []byte, bucket string) ([]meta.Grant, error) {
-	if len(text) > policyMax {
-		return nil, asClientError(policyTooLargeError())
+	p, err := policy.ForBucket(text, bucket)
+	if err == nil && len(p.Statements) > 0 {
+		return nil, errors.New(`an import carries over no Deny, Condition or wildcard bucket: review the policy, and set it with "ringbin bucket policy"`)
 	}
-	grants, err := parsePolicyGrants(text, bucket)
-	return grants, asClientError(err)
+	return p.Grants, asClientError(err)
 }
 
 // ParseLifecycle returns the rules of a lifecycle configuration.

@@ -19,6 +19,7 @@ func (d *Dialect) Opens(r *http.Request) bool {
 	if IsSigned(r) && c.authenticate(ctx, d.now()) == nil {
 		reader = c.caller
 	}
+	reader.Facts.Any = true
 	_, err := d.s.Objects.Object(ctx, reader, ObjectAt(r, domain))
 	return err == nil
 }

@@ -74,9 +74,9 @@ func (d *Dialect) newCallForUser(w http.ResponseWriter, r *http.Request, caller 
 }
 
 // PresignURL returns a presigned URL with which anybody can read an object for the duration `life`, at most a
-// week. `base` is the URL of the site, and `key` is the id of the access key that signs.
-func (d *Dialect) PresignURL(ctx context.Context, key, base string, at objects.Name, life time.Duration) (string, error) {
-	_, secret, err := d.s.Accounts.Key(ctx, key)
+// week. `base` is the URL of the site. The URL ends with the caller's key.
+func (d *Dialect) PresignURL(ctx context.Context, c accounts.Caller, base string, at objects.Name, life time.Duration) (string, error) {
+	signer, err := d.s.Accounts.LinkCredentials(ctx, c, life)
 	if err != nil {
 		return "", err
 	}
@@ -87,12 +87,15 @@ func (d *Dialect) PresignURL(ctx context.Context, key, base string, at objects.N
 	now := d.now().UTC()
 	s := &signature{date: now.Format(stampFormat), scope: now.Format("20060102") + "/" + Region + "/s3/aws4_request", headers: []string{"host"}, payload: unsignedPayload}
 	q := url.Values{
-		"X-Amz-Algorithm": {algorithm}, "X-Amz-Credential": {key + "/" + s.scope}, "X-Amz-Date": {s.date}, "X-Amz-SignedHeaders": {"host"},
+		"X-Amz-Algorithm": {algorithm}, "X-Amz-Credential": {signer.ID + "/" + s.scope}, "X-Amz-Date": {s.date}, "X-Amz-SignedHeaders": {"host"},
 		"X-Amz-Expires": {strconv.Itoa(int(life / time.Second))},
+	}
+	if signer.Token != "" {
+		q.Set(sessionToken, signer.Token)
 	}
 	path := "/" + at.Bucket + "/" + at.Key
 	request, _ := joinLineVariants(s.canonicalLines(&http.Request{Method: get, Host: site.Host, URL: &url.URL{Path: path}}, q, isBlank), 0)
-	s.deriveSigningKey(secret)
+	s.deriveSigningKey(signer.Secret)
 	q.Set("X-Amz-Signature", s.sign(s.stringToSign(request)))
 	return base + uriEncode(path, "/") + "?" + q.Encode(), nil
 }

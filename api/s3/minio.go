@@ -59,7 +59,7 @@ func (c *call) rejectMinIOExtensions() error {
 	h := c.r.Header
 	switch {
 	case isSTS(c.r) && c.bucket == "":
-		return notImplementedError("STS or IAM", "Create an access key with 'ringbin key create --api s3', or use presigned URLs")
+		return noIdentityAPIError()
 	case isMinIOAdminPath(c.r) && strings.Contains(c.r.UserAgent(), "madmin"):
 		return noAdminAPIError()
 	case c.key == "" && c.query.Has("events") && IsSigned(c.r):

@@ -61,9 +61,9 @@ func TestHeadNamesError(t *testing.T) {
 func TestMinIOExtensions(t *testing.T) {
 	t.Parallel()
 	r, _ := newBucket(t)
-	const sts = "Authorization: AWS4-HMAC-SHA256 Credential=KEY/20130524/us-east-1/sts/aws4_request,SignedHeaders=host,Signature=0"
+	const iam = "Authorization: AWS4-HMAC-SHA256 Credential=KEY/20130524/us-east-1/iam/aws4_request,SignedHeaders=host,Signature=0"
 	for q, advice := range map[*http.Request]string{
-		request(post, "/", sts):                                                 "ringbin key create",
+		request(post, "/", iam):                                                 "ringbin key create",
 		request(post, "/photos/a.csv?select=&select-type=2"):                    "S3 Select",
 		request(put, "/minio/admin/v3/add-user?accessKey=app"):                  "ringbin key create",
 		request(post, "/minio/admin/v3/service?action=restart"):                 "ringbin key create",
@@ -90,13 +90,12 @@ func TestSTSErrorFormat(t *testing.T) {
 	r, _ := newBucket(t)
 	const credential, form = "Authorization: AWS4-HMAC-SHA256 Credential=KEY/20130524/us-east-1/", "Content-Type: application/x-www-form-urlencoded; charset=utf-8"
 	for name, q := range map[string]*http.Request{
-		"STS":          request(post, "/", credential+"sts/aws4_request,SignedHeaders=host,Signature=0"),
 		"IAM":          request(post, "/", credential+"iam/aws4_request,SignedHeaders=host,Signature=0"),
 		"in the query": request(post, "/?Action=AssumeRoleWithWebIdentity"),
 		"in a form":    request(post, "/", form),
 	} {
 		w := serveSigned(r, q)
-		if want := "<Error><Type>Sender</Type><Code>NotImplemented</Code><Message>ringbin does not support STS"; !strings.Contains(w.Body.String(), `/">`+want) {
+		if want := "<Error><Type>Sender</Type><Code>NotImplemented</Code><Message>ringbin does not support IAM"; !strings.Contains(w.Body.String(), `/">`+want) {
 			t.Errorf("%s: %d %s", name, w.Code, w.Body)
 		}
 	}

@@ -109,6 +109,9 @@ func (c *call) setExpirationHeader(o objects.Object) {
 	}
 }
 
+// WithheldHeader is in the response for an object if a Deny hides its tags or its lock, so that an export can say so.
+const WithheldHeader = "X-Ringbin-Withheld"
+
 // getObject answers GET and HEAD.
 func (c *call) getObject() error {
 	if err := c.restoreKeyControlChars(); err != nil {
@@ -132,8 +135,14 @@ func (c *call) getObject() error {
 	}
 	setStoredHeaders(h, o.Header)
 	applyResponseOverrides(h, c.query)
+	if client := c.caller.Client(); o.Conditional || client.KeyPolicy.TestsFacts() || client.SessionPolicy.TestsFacts() {
+		c.forbidSharedCaches(h)
+	}
 	c.setVersionHeader(o.Version)
 	setLockHeaders(h, o.Traits.Lock)
+	if o.Withheld && c.sign != nil {
+		h.Set(WithheldHeader, "true")
+	}
 	c.setTagCountHeader(o)
 	c.setExpirationHeader(o)
 	h.Add("Vary", "Service-Worker")

@@ -5,6 +5,7 @@ import (
 	"net/http"
 
 	"ringbin/storage"
+	"ringbin/storage/access"
 	"ringbin/storage/meta"
 )
 
@@ -32,6 +33,9 @@ func (c *call) getOwnership() error {
 		return err
 	}
 	b, err := c.ownBucket()
+	if access.DecisionOf(err).RefusedByPolicy() {
+		return err
+	}
 	if err != nil && storage.KindOf(err) != storage.KindForbidden { // clients with partial access get 404, as from released versions
 		return err
 	}

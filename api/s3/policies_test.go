@@ -9,6 +9,7 @@ import (
 
 	"github.com/minio/minio-go/v7/pkg/policy"
 
+	parser "ringbin/api/web/policy"
 	"ringbin/storage/meta"
 )
 
@@ -69,49 +70,38 @@ func TestPolicies(t *testing.T) {
 			want: []meta.Grant{{Acts: meta.ActionList, Exact: true}},
 		},
 
-		"no JSON":                    {text: "{", code: malformed},
-		"nothing":                    {text: "", code: malformed},
-		"an array":                   {text: "[]", code: malformed},
-		"no statement":               {text: `{"Version":"2012-10-17"}`, code: malformed, says: "Statement"},
-		"an unknown version":         {text: `{"Version":"2030-01-01","Statement":[]}`, code: malformed, says: "Version"},
-		"an unknown element":         {text: `{"Statement":[],"Owner":"me"}`, code: malformed, says: "Owner"},
-		"an element in small":        {text: strings.Replace(statementOf(nil), "Effect", "effect", 1), code: malformed, says: "effect"},
-		"an element twice":           {text: strings.Replace(statementOf(nil), `"Effect"`, `"Effect":"Deny","Effect"`, 1), code: malformed, says: "Effect"},
-		"no effect":                  {text: statementOf(map[string]string{"Effect": ""}), code: malformed, says: "Effect"},
-		"no principal":               {text: statementOf(map[string]string{"Principal": ""}), code: malformed, says: "Principal"},
-		"no action":                  {text: statementOf(map[string]string{"Action": "[]"}), code: malformed, says: "Action"},
-		"no resource":                {text: statementOf(map[string]string{"Resource": ""}), code: malformed, says: "Resource"},
-		"a service":                  {text: statementOf(map[string]string{"Principal": `{"Service":"x.amazonaws.com"}`}), code: malformed, says: "Principal"},
-		"two sorts of principals":    {text: statementOf(map[string]string{"Principal": `{"AWS":"*","Service":"x"}`}), code: malformed, says: "Principal"},
-		"a user of an account":       {text: statementOf(map[string]string{"Principal": `{"AWS":"arn:aws:iam::user_ann:user/x"}`}), code: malformed, says: "Principal"},
-		"an account without AWS":     {text: statementOf(map[string]string{"Principal": `"user_ann"`}), code: malformed, says: "Principal"},
-		"another bucket":             {text: statementOf(map[string]string{"Resource": `"arn:aws:s3:::other/*"`}), code: malformed, says: "Resource"},
-		"all buckets":                {text: statementOf(map[string]string{"Resource": `"arn:aws:s3:::*"`}), code: malformed, says: "Resource"},
-		"a bucket with this start":   {text: statementOf(map[string]string{"Resource": `"arn:aws:s3:::b*"`}), code: malformed, says: "Resource"},
-		"a number":                   {text: statementOf(map[string]string{"Action": "1"}), code: malformed, says: "Action"},
-		"objects of the bucket":      {text: statementOf(map[string]string{"Resource": bucketB}), code: malformed, says: "s3:GetObject does not apply to any Resource"},
-		"a list of objects":          {text: statementOf(map[string]string{"Action": `"s3:ListBucket"`}), code: malformed, says: "s3:ListBucket does not apply to any Resource"},
-		"deny":                       {text: statementOf(map[string]string{"Effect": `"Deny"`}), code: "NotImplemented", says: "Deny"},
-		"everything but":             {text: strings.Replace(statementOf(nil), `"Action"`, `"NotAction"`, 1), code: "NotImplemented", says: "NotAction"},
-		"strangers write":            {text: statementOf(map[string]string{"Action": `"s3:PutObject"`}), code: "NotImplemented", says: "mc anonymous set download"},
-		"strangers do everything":    {text: statementOf(map[string]string{"Action": `"s3:*"`}), code: "NotImplemented", says: "s3:*"},
-		"strangers among accounts":   {text: statementOf(map[string]string{"Action": `"s3:DeleteObject"`, "Principal": `{"AWS":["user_ann","*"]}`}), code: "NotImplemented", says: "s3:DeleteObject"},
-		"settings of the bucket":     {text: statementOf(map[string]string{"Principal": ann, "Action": `"s3:PutBucketPolicy"`}), code: "NotImplemented", says: "s3:PutBucketPolicy"},
-		"one object":                 {text: statementOf(map[string]string{"Resource": `"arn:aws:s3:::b/a.jpg"`}), want: []meta.Grant{{Acts: meta.ActionGet, Prefix: "a.jpg", Exact: true}}},
-		"a pattern":                  {text: statementOf(map[string]string{"Resource": `"arn:aws:s3:::b/*/a*"`}), want: []meta.Grant{{Acts: meta.ActionGet, Prefix: "*/a*", Pattern: true}}},
-		"no object":                  {text: statementOf(map[string]string{"Resource": `"arn:aws:s3:::b/"`}), code: malformed, says: "names no object"},
-		"a variable":                 {text: statementOf(map[string]string{"Resource": `"arn:aws:s3:::b/${aws:username}/*"`}), code: "NotImplemented", says: "username"},
-		"a condition on the address": {text: statementOf(map[string]string{"Condition": `{"IpAddress":{"aws:SourceIp":"192.0.2.1"}}`}), code: "NotImplemented", says: "IpAddress"},
-		"on another key":             {text: statementOf(map[string]string{"Condition": `{"StringLike":{"aws:Referer":"x"}}`}), code: "NotImplemented", says: "aws:Referer"},
-		"two conditions": {
-			text: statementOf(map[string]string{"Action": `"s3:ListBucket"`, "Resource": bucketB, "Condition": `{"StringLike":{"s3:prefix":"a*"},"StringEquals":{"s3:prefix":"a"}}`}),
-			code: "NotImplemented", says: "Condition",
-		},
-		"a condition for objects":  {text: statementOf(map[string]string{"Condition": prefix("StringLike", `"a*"`)}), code: "NotImplemented", says: "Condition"},
-		"a condition of no sense":  {text: statementOf(map[string]string{"Action": `"s3:ListBucket"`, "Resource": bucketB, "Condition": `{}`}), code: "NotImplemented", says: "Condition"},
-		"a pattern in a condition": {text: statementOf(map[string]string{"Action": `"s3:ListBucket"`, "Resource": bucketB, "Condition": prefix("StringLike", `"a?b*"`)}), code: "NotImplemented", says: "a?b*"},
+		"no JSON":                  {text: "{", code: malformed},
+		"nothing":                  {text: "", code: malformed},
+		"an array":                 {text: "[]", code: malformed},
+		"no statement":             {text: `{"Version":"2012-10-17"}`, code: malformed, says: "Statement"},
+		"an unknown version":       {text: `{"Version":"2030-01-01","Statement":[]}`, code: malformed, says: "Version"},
+		"an unknown element":       {text: `{"Statement":[],"Owner":"me"}`, code: malformed, says: "Owner"},
+		"an element in small":      {text: strings.Replace(statementOf(nil), "Effect", "effect", 1), code: malformed, says: "effect"},
+		"an element twice":         {text: strings.Replace(statementOf(nil), `"Effect"`, `"Effect":"Deny","Effect"`, 1), code: malformed, says: "Effect"},
+		"no effect":                {text: statementOf(map[string]string{"Effect": ""}), code: malformed, says: "Effect"},
+		"no principal":             {text: statementOf(map[string]string{"Principal": ""}), code: malformed, says: "Principal"},
+		"no action":                {text: statementOf(map[string]string{"Action": "[]"}), code: malformed, says: "Action"},
+		"no resource":              {text: statementOf(map[string]string{"Resource": ""}), code: malformed, says: "Resource"},
+		"a service":                {text: statementOf(map[string]string{"Principal": `{"Service":"x.amazonaws.com"}`}), code: malformed, says: "Principal"},
+		"two sorts of principals":  {text: statementOf(map[string]string{"Principal": `{"AWS":"*","Service":"x"}`}), code: malformed, says: "Principal"},
+		"a user of an account":     {text: statementOf(map[string]string{"Principal": `{"AWS":"arn:aws:iam::user_ann:user/x"}`}), code: malformed, says: "Principal"},
+		"an account without AWS":   {text: statementOf(map[string]string{"Principal": `"user_ann"`}), code: malformed, says: "Principal"},
+		"another bucket":           {text: statementOf(map[string]string{"Resource": `"arn:aws:s3:::other/*"`}), code: malformed, says: "Resource"},
+		"a number":                 {text: statementOf(map[string]string{"Action": "1"}), code: malformed, says: "Action"},
+		"objects of the bucket":    {text: statementOf(map[string]string{"Resource": bucketB}), code: malformed, says: "s3:GetObject does not apply to any Resource"},
+		"a list of objects":        {text: statementOf(map[string]string{"Action": `"s3:ListBucket"`}), code: malformed, says: "s3:ListBucket does not apply to any Resource"},
+		"everything but":           {text: strings.Replace(statementOf(nil), `"Action"`, `"NotAction"`, 1), code: "NotImplemented", says: "NotAction"},
+		"strangers write":          {text: statementOf(map[string]string{"Action": `"s3:PutObject"`}), code: "NotImplemented", says: "mc anonymous set download"},
+		"strangers do everything":  {text: statementOf(map[string]string{"Action": `"s3:*"`}), code: "NotImplemented", says: "s3:*"},
+		"strangers among accounts": {text: statementOf(map[string]string{"Action": `"s3:DeleteObject"`, "Principal": `{"AWS":["user_ann","*"]}`}), code: "NotImplemented", says: "s3:DeleteObject"},
+		"settings of the bucket":   {text: statementOf(map[string]string{"Principal": ann, "Action": `"s3:PutBucketPolicy"`}), code: "NotImplemented", says: "s3:PutBucketPolicy"},
+		"one object":               {text: statementOf(map[string]string{"Resource": `"arn:aws:s3:::b/a.jpg"`}), want: []meta.Grant{{Acts: meta.ActionGet, Prefix: "a.jpg", Exact: true}}},
+		"a pattern":                {text: statementOf(map[string]string{"Resource": `"arn:aws:s3:::b/*/a*"`}), want: []meta.Grant{{Acts: meta.ActionGet, Prefix: "*/a*", Pattern: true}}},
+		"no object":                {text: statementOf(map[string]string{"Resource": `"arn:aws:s3:::b/"`}), code: malformed, says: "names no object"},
+		"a variable":               {text: statementOf(map[string]string{"Resource": `"arn:aws:s3:::b/${aws:username}/*"`}), code: "NotImplemented", says: "username"},
 	} {
-		got, err := parsePolicyGrants([]byte(tt.text), "b")
+		parsed, err := parser.ForBucket([]byte(tt.text), "b")
+		got := parsed.Grants
 		switch r := errorResponseFor(err); {
 		case tt.code == "" && (err != nil || !reflect.DeepEqual(got, tt.want)):
 			t.Errorf("%s: %+v, %v; want %+v", name, got, err, tt.want)

@@ -1,10 +1,12 @@
 package s3
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 	"net/url"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -55,7 +57,7 @@ type call struct {
 	prefix      string    // that a proxy has stripped from the signed path
 	op          operation // zero for forms, and for objects that are read without a signature
 	sign        *signature
-	caller      accounts.Caller // zero for requests without a signature
+	caller      accounts.Caller // anonymous for requests without a signature
 
 	form       *http.Request // the request of a form upload, whose fields have replaced the headers in r
 	protection objects.Protection
@@ -75,7 +77,7 @@ func (d *Dialect) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if r.Header["Authorization"] != nil { // an object's own Cache-Control may invite a shared cache to store it
 		w.Header().Add("Vary", "Authorization")
 	}
-	c := &call{s: d.s, w: w, r: r}
+	c := &call{s: d.s, w: w, r: r, caller: accounts.Caller{Facts: web.Facts(r, d.s.Service)}}
 	c.bucket, c.key, c.ownHost = splitAddress(r, d.s.Config().S3Domain)
 	defer c.recordTarget()
 	var err error
@@ -88,6 +90,7 @@ func (d *Dialect) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	if err != nil {
 		rec.Err = err
+		c.setRefusalHeader(err)
 		d.WriteError(c.w, r, err)
 	}
 }
@@ -107,6 +110,10 @@ func (d *Dialect) serve(c *call, rec *web.Record) (err error) {
 	r := c.r
 	if c.query, err = url.ParseQuery(r.URL.RawQuery); err != nil {
 		return invalidArgumentError("query", "must be percent-encoded")
+	}
+	if c.bucket == "" && isSignedForSTS(r) {
+		rec.Route = "STS"
+		return c.serveSTS(d.now())
 	}
 	if err := c.rejectMinIOExtensions(); err != nil {
 		rec.Route = "Unsupported"
@@ -142,11 +149,11 @@ func (d *Dialect) serve(c *call, rec *web.Record) (err error) {
 
 // runOperation carries out an operation, within the permission and the body limit that it declares.
 func (c *call) runOperation(op operation) error {
+	c.op = op
 	q := access.To(op.needs.actions, c.bucket, c.key).OfVersion(c.query.Get("versionId"))
 	if err := c.s.Objects.Admit(c.r.Context(), c.caller, op.needs.on, q); err != nil {
 		return err
 	}
-	c.op = op
 	return op.do(c)
 }
 
@@ -159,7 +166,22 @@ func (c *call) authenticate(ctx context.Context, now time.Time) error {
 	if err != nil {
 		return err
 	}
-	caller, secret, err := c.s.Accounts.Key(ctx, sign.keyID)
+	return c.verify(ctx, sign, now)
+}
+
+// sessionToken is the header, parameter or form field with the token of temporary credentials.
+const sessionToken = "X-Amz-Security-Token" //nolint:gosec // a name
+
+// findSigner returns the caller and the secret of the credentials that a request names.
+func (c *call) findSigner(ctx context.Context, id, token string) (accounts.Caller, string, error) {
+	caller, secret, err := c.s.Accounts.Signer(ctx, id, token)
+	caller.Facts = c.caller.Facts
+	return caller, secret, err
+}
+
+// verify is authenticate for a parsed signature.
+func (c *call) verify(ctx context.Context, sign *signature, now time.Time) error {
+	caller, secret, err := c.findSigner(ctx, sign.keyID, cmp.Or(c.r.Header.Get(sessionToken), c.query.Get(sessionToken), c.query.Get("x-amz-security-token")))
 	if err != nil {
 		return err
 	}
@@ -195,9 +217,17 @@ func (c *call) isSignedWithPrefix(sign *signature, signer accounts.Caller, secre
 	return err != nil && (storage.KindOf(err) == storage.KindNotFound || storage.KindOf(err) == storage.KindForbidden)
 }
 
+// setRefusalHeader names the action and the layer of a refusal, also in responses without a body.
+func (c *call) setRefusalHeader(err error) {
+	if d := access.DecisionOf(err); d.Layer != 0 {
+		action := cmp.Or(d.Actions.Name(d.Version), c.op.needs.actions.Name(d.Version), access.PutObject.Name(false)) // a form has no operation
+		c.w.Header().Set("X-Ringbin-Refused", action+"; layer="+strconv.Quote(d.Layer.String()))
+	}
+}
+
 // recordSigner names the key in the request's log line, once its signature is verified.
 func (c *call) recordSigner() {
-	who := audit.Identity{Account: c.caller.Account, Key: c.caller.Key}
+	who := audit.Identity{Account: c.caller.Account, Key: c.caller.Key, Temporary: c.caller.TemporaryName()}
 	switch {
 	case c.sign.keyID == "": // a login of the dashboard, which is recorded already
 		return

@@ -1,6 +1,7 @@
 package s3
 
 import (
+	"cmp"
 	"crypto/hmac"
 	"crypto/sha256"
 	"encoding/hex"
@@ -70,9 +71,10 @@ type signature struct {
 	hostBucket string // the bucket that the host names, or ""; counts in version 2 only
 
 	// The fields below are set only for Signature Version 4. The signatures of the body's chunks use them too.
-	date  string // X-Amz-Date
-	scope string // DATE/REGION/s3/aws4_request
-	key   []byte // derived from the secret; nil before verify
+	date    string // X-Amz-Date
+	scope   string // DATE/REGION/s3/aws4_request
+	service string // that the scope must name; "": s3
+	key     []byte // derived from the secret; nil before verify
 }
 
 func authError(kind storage.Kind, code, text string) error {
@@ -86,7 +88,7 @@ func parseSignature(r *http.Request, q url.Values) (*signature, error) {
 	case header != "" && (q.Has("X-Amz-Signature") || q.Has("AWSAccessKeyId")):
 		return nil, authError(storage.KindInvalid, codeVersion, "Sign the request either in Authorization or in the query, not in both")
 	case header != "":
-		return parseAuthHeader(r, header)
+		return parseAuthHeader(r, header, Name)
 	case q.Has("X-Amz-Signature"):
 		return parsePresignedQuery(r, q)
 	case q.Has("AWSAccessKeyId"):
@@ -95,7 +97,7 @@ func parseSignature(r *http.Request, q url.Values) (*signature, error) {
 	return nil, authError(storage.KindForbidden, codeMalformed, "The request is not signed")
 }
 
-func parseAuthHeader(r *http.Request, header string) (*signature, error) {
+func parseAuthHeader(r *http.Request, header, service string) (*signature, error) {
 	if credential, ok := strings.CutPrefix(header, "AWS "); ok {
 		return parseAuthHeaderV2(r, credential)
 	}
@@ -108,7 +110,7 @@ func parseAuthHeader(r *http.Request, header string) (*signature, error) {
 		name, value, _ := strings.Cut(strings.TrimSpace(field), "=")
 		fields[name] = value
 	}
-	s := &signature{given: fields["Signature"], payload: r.Header.Get("X-Amz-Content-Sha256"), date: r.Header.Get("X-Amz-Date")}
+	s := &signature{service: service, given: fields["Signature"], payload: r.Header.Get("X-Amz-Content-Sha256"), date: r.Header.Get("X-Amz-Date")}
 	if s.payload == "" { // curl sends none with a request that has no body
 		s.payload = emptySHA256
 	}
@@ -149,7 +151,7 @@ func parsePresignedQuery(r *http.Request, q url.Values) (*signature, error) {
 func (s *signature) setCredential(credential, headers string) error {
 	id, scope, _ := strings.Cut(credential, "/")
 	parts := strings.Split(scope, "/")
-	if id == "" || len(parts) != 4 || parts[2] != "s3" || parts[3] != "aws4_request" || s.given == "" || headers == "" {
+	if id == "" || len(parts) != 4 || parts[2] != cmp.Or(s.service, Name) || parts[3] != "aws4_request" || s.given == "" || headers == "" {
 		return authError(storage.KindInvalid, codeMalformed, "The signature must have a Credential of the form KEY/DATE/REGION/s3/aws4_request, SignedHeaders and a Signature")
 	}
 	s.keyID, s.scope, s.headers = id, scope, strings.Split(headers, ";")

@@ -215,7 +215,7 @@ func s3RequestRules() []HeaderRule {
 			applied("It overrides a lock in governance mode, if the key may", "DeleteObject", "DeleteObjects", "PutObjectRetention"), harmless("The request shortens no lock")),
 		rule(names("x-amz-bucket-object-lock-enabled", "x-amz-object-ownership"), applied("The bucket gets this setting", "CreateBucket"), harmless(ofBucket)),
 		rule(names("x-amz-transition-default-minimum-object-size"), applied("It is stored and returned with the rules", "PutBucketLifecycleConfiguration"), harmless(ofBucket)),
-		rule(names("x-amz-date", "x-amz-security-token"), harmless("It is part of the signature, which the key's secret alone verifies")),
+		rule(names("x-amz-date", "x-amz-security-token"), harmless("It is part of the signature. Only temporary credentials need the token")),
 		rule(names("amz-sdk-invocation-id"), applied("A retry of a conditional request gets the first response")),
 		rule(names("x-amz-request-payer"), harmless("No bucket charges its requesters")),
 		rule(names("x-amz-mfa"), harmless("No bucket requires a second factor: enabling `MfaDelete` is refused")),

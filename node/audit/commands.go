@@ -176,6 +176,8 @@ func accountTarget(cmd meta.Command) Target {
 	switch c := cmd.(type) {
 	case meta.CreateKey, meta.CreateS3Key, meta.CreateToken, meta.CreateAccessKey, meta.SetMasterKey, meta.OpenKey, meta.RedeemToken:
 		return Target{Action: Create, Kind: Key}
+	case meta.SetKeyPolicy:
+		return Target{Action: Update, Kind: Key, ID: c.ID}
 	case meta.RenameKey:
 		return Target{Action: Update, Kind: Key, ID: c.ID}
 	case meta.UpdateAccessKey, meta.UpdateToken, meta.GrantScopes, meta.AdmitIdentity:

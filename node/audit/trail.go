@@ -7,12 +7,13 @@ import (
 
 // Identity says who sent a request. It holds no secret.
 type Identity struct {
-	Account string // the account's id, or Operator; "": anonymous
-	Key     string // the id that "ringbin key list" shows, or one of the operator's credentials
-	Session string // the id of the login, if the request came with its cookie
-	Failure string // why the key was rejected; "": it was not
-	Via     string // ViaPresigned or ViaForm, if the sender need not hold the key
-	Person  string // the operator's name at the OpenID Connect provider
+	Account   string // the account's id, or Operator; "": anonymous
+	Key       string // the id that "ringbin key list" shows, or one of the operator's credentials
+	Session   string // the id of the login, if the request came with its cookie
+	Failure   string // why the key was rejected; "": it was not
+	Via       string // ViaPresigned or ViaForm, if the sender need not hold the key
+	Temporary string // the name of the temporary credentials of Key
+	Person    string // the operator's name at the OpenID Connect provider
 }
 
 // Values of Identity.Account and Identity.Key for the operator, whose credentials have no records.

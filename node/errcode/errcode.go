@@ -34,6 +34,7 @@ const (
 	NotAuthorized         = "not_authorized"
 	NotEnoughReplicas     = "not_enough_replicas"
 	NotFound              = "not_found"
+	NotImplemented        = "not_implemented"
 	OutcomeUnknown        = "outcome_unknown"
 	OwnedLimitReached     = "owned_limit_reached"
 	PreconditionFailed    = "precondition_failed"

@@ -12,6 +12,7 @@ import (
 	"ringbin/node"
 	"ringbin/node/service/accounts"
 	"ringbin/storage"
+	"ringbin/storage/access"
 	"ringbin/storage/meta"
 )
 
@@ -104,12 +105,14 @@ var bucketErrors = map[string]struct {
 	kind   storage.Kind
 	format string
 }{
-	"no_such_bucket":   {storage.KindNotFound, "There is no bucket named %.63q"},
-	"access_denied":    {storage.KindNotFound, "The bucket %.63q belongs to another account"},
-	"bucket_exists":    {storage.KindConflict, "Another account has a bucket named %.63q. Bucket names are unique in the cluster, so choose another"},
-	"bucket_owned":     {storage.KindConflict, "You already have a bucket named %.63q"},
-	"too_many_buckets": {storage.KindConflict, "Cannot create %.63q, because the account has the maximum of 1000 buckets. Remove one first"},
-	"bucket_not_empty": {storage.KindConflict, "The bucket %.63q is not empty. Delete its objects, old versions and delete markers first, with an S3 client or in the dashboard"},
+	"no_such_bucket":        {storage.KindNotFound, "There is no bucket named %.63q"},
+	"access_denied":         {storage.KindNotFound, "The bucket %.63q belongs to another account"},
+	"public_blocked":        {storage.KindConflict, "The bucket %.63q blocks public access. Remove its public access block first"},
+	meta.CodeForeignWriters: {storage.KindConflict, "The object ownership of %.63q lets no other account upload. Remove its ownership controls first"},
+	"bucket_exists":         {storage.KindConflict, "Another account has a bucket named %.63q. Bucket names are unique in the cluster, so choose another"},
+	"bucket_owned":          {storage.KindConflict, "You already have a bucket named %.63q"},
+	"too_many_buckets":      {storage.KindConflict, "Cannot create %.63q, because the account has the maximum of 1000 buckets. Remove one first"},
+	"bucket_not_empty":      {storage.KindConflict, "The bucket %.63q is not empty. Delete its objects, old versions and delete markers first, with an S3 client or in the dashboard"},
 }
 
 // ExplainBucketError gives an error about a bucket a message that names it. The original code becomes the detail "reason".
@@ -122,7 +125,10 @@ func ExplainBucketError(name string, err error) error {
 	if !ok {
 		return err
 	}
-	return &storage.Error{Op: e.Op, Kind: known.kind, Text: fmt.Sprintf(known.format, name), Details: map[string]any{"reason": e.Code}}
+	if access.DecisionOf(err).Denied {
+		known.kind, known.format = storage.KindConflict, `The policy of the bucket %.63q denies this request. Its owner can change it with "ringbin bucket policy"`
+	}
+	return &storage.Error{Op: e.Op, Kind: known.kind, Err: e.Err, Text: fmt.Sprintf(known.format, name), Details: map[string]any{"reason": e.Code}}
 }
 
 // OnlyMembers returns the first error in a JSON object, or an error for a member that is not among `known`.

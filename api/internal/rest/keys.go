@@ -4,6 +4,8 @@ import (
 	"net/http"
 	"time"
 
+	"ringbin/api/web/policy"
+
 	"ringbin/api/web"
 	"ringbin/api/web/fields"
 	"ringbin/node"
@@ -45,9 +47,13 @@ func CreateKey(s *node.Service, r *http.Request, c accounts.Caller, account stri
 		n := int(min(*days, 1<<30))
 		k.ExpiresInDays = &n
 	}
-	key, secret, err := s.Accounts.CreateKey(r.Context(), c, account, k)
+	k, err := withPolicy(k, in)
 	if err != nil {
 		return NewKeyJSON{}, err
+	}
+	key, secret, err := s.Accounts.CreateKey(r.Context(), c, account, k)
+	if err != nil {
+		return NewKeyJSON{}, policy.Describe(err)
 	}
 	return NewKeyJSON{key.ID, secret, key.Name, FormatTime(key.Created), FormatTimeOrNull(key.Expires)}, nil
 }
@@ -65,15 +71,16 @@ func daysUntil(text string) (int64, error) {
 }
 
 type credentialJSON struct {
-	ID       string           `json:"id"`
-	Kind     accounts.KeyKind `json:"kind"`
-	Name     string           `json:"name"`
-	Scopes   []string         `json:"scopes"`
-	Buckets  []string         `json:"buckets,omitempty"` // the buckets that an S3 key is restricted to, if any
-	TokenID  *int64           `json:"token_id"`          // the numeric id, if the key is a PasteWizard token
-	Created  string           `json:"created"`
-	Expires  *string          `json:"expires"`   // null: never
-	LastUsed *string          `json:"last_used"` // a day; null: never
+	ID        string           `json:"id"`
+	Kind      accounts.KeyKind `json:"kind"`
+	Name      string           `json:"name"`
+	Scopes    []string         `json:"scopes"`
+	Buckets   []string         `json:"buckets,omitempty"` // the buckets that an S3 key is restricted to, if any
+	HasPolicy bool             `json:"has_policy,omitempty"`
+	TokenID   *int64           `json:"token_id"` // the numeric id, if the key is a PasteWizard token
+	Created   string           `json:"created"`
+	Expires   *string          `json:"expires"`   // null: never
+	LastUsed  *string          `json:"last_used"` // a day; null: never
 	// CreatedWith is the id of the key that was used to create this key or to start this login. It
 	// is null if the operator created the key, or if the origin is unknown.
 	CreatedWith *string `json:"created_with"`
@@ -82,7 +89,7 @@ type credentialJSON struct {
 func renderCredential(c accounts.Credential) credentialJSON {
 	shown := credentialJSON{
 		ID: c.ID, Kind: c.Kind, Name: c.Name, Scopes: c.Scopes, Buckets: c.Buckets, TokenID: web.OrNull(c.Token), Created: FormatTime(c.Created),
-		Expires: FormatTimeOrNull(c.Expires), CreatedWith: web.OrNull(c.CreatedWith),
+		Expires: FormatTimeOrNull(c.Expires), CreatedWith: web.OrNull(c.CreatedWith), HasPolicy: c.HasPolicy,
 	}
 	if shown.Scopes == nil {
 		shown.Scopes = []string{}

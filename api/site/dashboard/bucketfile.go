@@ -121,6 +121,9 @@ func (filePreview) LinkLifetimes() []string {
 	return slices.SortedFunc(maps.Keys(lives), func(a, b string) int { return cmp.Compare(lives[a], lives[b]) })
 }
 
+// HasToken reports whether temporary credentials have signed the link, as they do once all nodes are upgraded.
+func (p filePreview) HasToken() bool { return strings.Contains(p.Signed, "X-Amz-Security-Token=") }
+
 // PreviewMax returns how many bytes of a text file the page shows.
 func (filePreview) PreviewMax() int64 { return previewMax }
 
@@ -134,11 +137,7 @@ func (d *Dashboard) createPresignedLink(v *forms.Visit) error {
 	if o, err := d.s.Objects.Object(v.R.Context(), v.Caller, n); err != nil || needsClientKey(o) {
 		return cmp.Or(err, objects.KeyMissingError())
 	}
-	key, err := d.s.Accounts.LinkKey(v.R.Context(), v.Caller)
-	if err != nil {
-		return err
-	}
-	link, err := d.s.SignedURL(v.R.Context(), key, v.Base, n, life)
+	link, err := d.s.SignedURL(v.R.Context(), v.Caller, v.Base, n, life)
 	if err != nil {
 		return err
 	}

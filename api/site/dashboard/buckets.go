@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"ringbin/api/web/policy"
+
 	"ringbin/api/site"
 	"ringbin/api/site/forms"
 	"ringbin/node/fairshare"
@@ -168,7 +170,9 @@ func (d *Dashboard) unshareFolders(v *forms.Visit, names []string) error {
 	if len(folders) == 0 {
 		return nil
 	}
-	return d.s.RevokeFolders(v.R, v.Caller, v.Params.ByName("name"), folders)
+	return d.editPolicy(v, func(b meta.Bucket, text []byte) (objects.Policy, error) {
+		return policy.RevokeFolders(b, text, folders)
+	})
 }
 
 // publicURL returns the URL of a file or folder of a public bucket, or "" if this node can't make objects public. If
@@ -189,11 +193,15 @@ func (d *Dashboard) makeBucketPrivate(v *forms.Visit) error {
 }
 
 func (d *Dashboard) shareFolder(v *forms.Visit) error {
-	return d.s.ShareFolder(v.R, v.Caller, v.Params.ByName("name"), v.Field("folder"), true)
+	return d.editPolicy(v, func(b meta.Bucket, text []byte) (objects.Policy, error) {
+		return policy.ShareFolder(b, text, v.Field("folder"))
+	})
 }
 
 func (d *Dashboard) unshareFolder(v *forms.Visit) error {
-	return d.s.ShareFolder(v.R, v.Caller, v.Params.ByName("name"), v.Field("shared"), false)
+	return d.editPolicy(v, func(b meta.Bucket, text []byte) (objects.Policy, error) {
+		return policy.UnshareFolder(b, text, v.Field("shared"))
+	})
 }
 
 func (d *Dashboard) deleteBucket(v *forms.Visit) error {

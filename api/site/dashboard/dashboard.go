@@ -15,6 +15,7 @@ import (
 	"ringbin/api/site/chart"
 	"ringbin/api/site/forms"
 	"ringbin/api/site/highlight"
+	"ringbin/api/web"
 	"ringbin/api/web/fields"
 	"ringbin/node"
 	"ringbin/node/service/accounts"
@@ -40,11 +41,6 @@ type APIs struct {
 	// SaveBin stores a record that somebody typed, in a new bin if b.ID is empty. An existing bin must
 	// still have the revision b.Revision.
 	SaveBin func(r *http.Request, c accounts.Caller, b meta.Bin, record []byte) (meta.Bin, error)
-	// ShareFolder lets everybody read the files of a bucket whose names begin with folder. If
-	// shared is false, it withdraws that access.
-	ShareFolder func(r *http.Request, c accounts.Caller, bucket, folder string, shared bool) error
-	// RevokeFolders removes all that a bucket's policy grants in the folders, to any principal.
-	RevokeFolders func(r *http.Request, c accounts.Caller, bucket string, folders []string) error
 	// Upload handles an S3 request that uploads an object or a part of one. On success it writes
 	// the response. On failure it returns an error and leaves the response to the caller.
 	Upload func(w http.ResponseWriter, r *http.Request, c accounts.Caller, bucket, key string) error
@@ -52,7 +48,7 @@ type APIs struct {
 	StoreFile func(r *http.Request, c accounts.Caller, bucket, key string, file *fields.Field, replace bool) error
 	// SignedURL returns a presigned URL with which anybody can read an object until the given lifetime
 	// is over. key is the id of the S3 access key that signs the URL, and base is the URL of the site.
-	SignedURL func(ctx context.Context, key, base string, at objects.Name, life time.Duration) (string, error)
+	SignedURL func(ctx context.Context, c accounts.Caller, base string, at objects.Name, life time.Duration) (string, error)
 }
 
 //go:embed templates
@@ -108,13 +104,14 @@ func New(s *node.Service, apis APIs) *Dashboard {
 		}},
 		{Pattern: site.DashboardPath + "/buckets/:name/lifecycle", Show: d.showLifecycleRule, Do: map[string]func(*forms.Visit) error{"save": d.saveLifecycleRule, "delete": d.deleteLifecycleRule}},
 		{Pattern: site.DashboardPath + "/buckets/:name/cors", Show: d.showCORSRule, Do: map[string]func(*forms.Visit) error{"save": d.saveCORSRule, "delete": d.deleteCORSRule}},
+		{Pattern: site.DashboardPath + "/buckets/:name/policy", Show: d.showBucketPolicy, Do: map[string]func(*forms.Visit) error{"policy": d.saveBucketPolicy}},
 		{Pattern: site.DashboardPath + "/buckets/:name/versions", Show: d.showVersions, Do: map[string]func(*forms.Visit) error{
 			"restore": d.restoreVersion, "undelete": d.removeDeleteMarkers, "erase": d.eraseVersion, "lock": d.lockVersion,
 		}},
 		{Pattern: site.DashboardPath + "/buckets/:name/file", Show: d.showBucketFile, Do: map[string]func(*forms.Visit) error{"link": d.createPresignedLink}},
 		{Pattern: site.DashboardPath + "/buckets/:name/object", Show: d.sendObject},
 		{Pattern: site.DashboardPath + "/keys", Show: d.showKeys, Do: map[string]func(*forms.Visit) error{"create": d.createKey}},
-		{Pattern: site.DashboardPath + "/keys/:id", Show: d.showKey, Do: map[string]func(*forms.Visit) error{"rename": d.renameKey, "replace": d.rotateMasterKey, "revoke": d.revokeKey}},
+		{Pattern: site.DashboardPath + "/keys/:id", Show: d.showKey, Do: map[string]func(*forms.Visit) error{"rename": d.renameKey, "replace": d.rotateMasterKey, "revoke": d.revokeKey, "policy": d.saveKeyPolicy}},
 		{Pattern: site.DashboardPath + "/money", Show: d.showBalance},
 		{Pattern: site.DashboardPath + "/account", Show: d.showAccount, Do: map[string]func(*forms.Visit) error{"end": d.revokeLogins}},
 	})
@@ -140,6 +137,7 @@ func (d *Dashboard) authenticate(v *forms.Visit) (login string, err error) {
 	if v.Caller, err = d.logins.CurrentUser(v.R.Context(), v.R); err != nil {
 		return "", err
 	}
+	v.Caller.Facts = web.Facts(v.R, d.s)
 	v.Visitor = d.logins.HeaderInfo(v.Caller)
 	if v.Caller.Account == "" {
 		return "/login?" + url.Values{"to": {v.R.URL.Path}}.Encode(), nil

@@ -47,6 +47,9 @@ func describeKey(c accounts.Credential) string {
 	if len(c.Scopes) > 0 {
 		name += ": " + strings.Join(c.Scopes, ", ")
 	}
+	if c.HasPolicy {
+		name += " · with a policy"
+	}
 	if len(c.Buckets) > 0 {
 		name += " · only " + strings.Join(c.Buckets, ", ")
 	}
@@ -169,6 +172,9 @@ func (d *Dashboard) createKey(v *forms.Visit) error {
 			k.AccessKey, k.Secret = strings.TrimSpace(v.Field("access_key")), strings.TrimSpace(v.Field("secret"))
 			k.Scopes = strings.FieldsFunc(v.Field("scopes"), func(r rune) bool { return r == ',' })
 		}
+		if k.Policy, err = typedKeyPolicy(v); err != nil {
+			return err
+		}
 		var made meta.Key
 		made, secret, err = d.s.Accounts.CreateKey(ctx, v.Caller, v.Caller.Account, k)
 		if api == meta.APIS3 {
@@ -184,7 +190,7 @@ func (d *Dashboard) createKey(v *forms.Visit) error {
 // checkKeyOptions rejects restrictions that the chosen kind of key does not support, so that none is dropped silently.
 func checkKeyOptions(v *forms.Visit) error {
 	api := v.Field("api")
-	s3Only := strings.TrimSpace(v.Field("buckets")+v.Field("access_key")+v.Field("secret")) != "" || cmp.Or(v.Field("scopes"), "read,write") != "read,write"
+	s3Only := strings.TrimSpace(v.Field("buckets")+v.Field("access_key")+v.Field("secret")+v.Field("policy")) != "" || cmp.Or(v.Field("scopes"), "read,write") != "read,write"
 	switch {
 	case api != meta.APIS3 && s3Only:
 		return invalidFormError("The S3 options apply only to keys for buckets: choose “Buckets”, or reset these options", nil)
@@ -229,7 +235,17 @@ func (d *Dashboard) showKey(v *forms.Visit) error {
 	if err != nil {
 		return err
 	}
-	return v.Show("key", c.Name, keyRow{c, c.ID == v.Caller.Key})
+	page := struct {
+		keyRow
+
+		Policy policyForm
+	}{keyRow: keyRow{c, c.ID == v.Caller.Key}}
+	if c.Kind == accounts.KindS3Key {
+		if page.Policy, err = d.readKeyPolicy(v); err != nil {
+			return err
+		}
+	}
+	return v.Show("key", c.Name, page)
 }
 
 func (d *Dashboard) renameKey(v *forms.Visit) error {

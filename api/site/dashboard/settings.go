@@ -1,16 +1,20 @@
 package dashboard
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"net/http"
 	"slices"
 	"strings"
 	"unicode/utf8"
 
 	"ringbin/api/s3"
+	"ringbin/api/site"
 	"ringbin/api/site/forms"
 	"ringbin/storage"
+	"ringbin/storage/access"
 	"ringbin/storage/meta"
 )
 
@@ -40,10 +44,10 @@ func settingsPath(bucket string) string { return bucketPath(bucket) + "/settings
 
 func (d *Dashboard) showSettings(v *forms.Visit) error {
 	b, err := d.s.Objects.Bucket(v.R.Context(), v.Caller, v.Params.ByName("name"))
-	if err != nil {
-		return err
+	cors, _, corsErr := d.readCORSRules(v)
+	if err = cmp.Or(err, corsErr); access.DecisionOf(err).Denied && v.Wrong == "" { // the way out of a lock-out
+		return site.Redirect(v.W, http.StatusSeeOther, v.Path(bucketPath(v.Params.ByName("name"))+"/policy"))
 	}
-	cors, _, err := d.readCORSRules(v)
 	if err != nil {
 		return err
 	}

@@ -96,6 +96,9 @@ func (d *Dashboard) planZip(v *forms.Visit) ([]zipEntry, error) {
 			return nil, &storage.Error{Op: op, Kind: storage.KindInvalid, Text: fmt.Sprintf(
 				"“%s” is encrypted with a client’s key (SSE-C), so only an S3 client with that key can download it: select other files", wish)}
 		}
+		if o.MetadataHidden && !strings.HasSuffix(o.Key, "/") {
+			return nil, &storage.Error{Op: op, Kind: storage.KindForbidden, Text: fmt.Sprintf("“%s” was taken down, or the bucket policy denies reading it: select other files", wish)}
+		}
 		if inner, isFolder := strings.CutSuffix(wish, "/"); isFolder {
 			entries = append(entries, zipEntry{o.Key, names.AllocateFolder(inner)})
 		} else if wish != "" { // "" is the placeholder of the page's own folder

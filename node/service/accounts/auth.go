@@ -12,6 +12,7 @@ import (
 	"ringbin/node/internal/ids"
 	"ringbin/node/service/state"
 	"ringbin/storage"
+	"ringbin/storage/access"
 	"ringbin/storage/meta"
 )
 
@@ -37,7 +38,13 @@ type Caller struct {
 	Master bool
 	rights binRights
 
-	objects *meta.ObjectRights // set for keys of S3 and HashBin, and for logins that may use buckets
+	objects   *meta.ObjectRights // set for keys of S3 and HashBin, and for logins that may use buckets
+	policy    *meta.KeyPolicy
+	keyIndex  uint64        // see [meta.Key].Index; set with objects
+	temporary *sessionToken // set if the caller has temporary credentials of Key
+
+	// Facts must be set for requests to buckets, or else conditions on them refuse the caller.
+	Facts access.Facts
 
 	// The fields below hold the permissions of PasteWizard tokens and of login sessions.
 	Token   int64 // the token's number; 0: none

@@ -12,15 +12,16 @@ import (
 // Credential is a secret that works for an account: a key of any API, or a login.
 // Times are in Unix milliseconds.
 type Credential struct {
-	ID      string
-	Account string
-	Kind    KeyKind
-	Name    string   // "" for logins
-	Scopes  []string // of tokens of PasteWizard, access keys of JSONBin and keys of S3
-	Buckets []string // of keys of S3, see [NewKey]
-	Token   int64    // number of a token of PasteWizard; 0 for others
-	Created int64
-	Expires int64 // 0: never
+	ID        string
+	Account   string
+	Kind      KeyKind
+	Name      string   // "" for logins
+	Scopes    []string // of tokens of PasteWizard, access keys of JSONBin and keys of S3
+	Buckets   []string // of keys of S3, see [NewKey]
+	HasPolicy bool
+	Token     int64 // number of a token of PasteWizard; 0 for others
+	Created   int64
+	Expires   int64 // 0: never
 	// LastUsed is when the credential was last used, or 0 if never. Only the date (UTC) is exact: the
 	// time may be that of an earlier use on the same day.
 	LastUsed int64
@@ -35,7 +36,7 @@ const createdMax = 100
 func (s *Service) credentialOf(k meta.Key) Credential {
 	c := Credential{
 		ID: k.ID, Account: k.Account, Kind: keyKindOf(k), Name: k.Name, Token: k.Number, Created: k.Created, Expires: k.Expires,
-		LastUsed: max(k.LastUsed, s.counts.LastUse(k.ID)), CreatedWith: k.CreatedWith, Buckets: k.Buckets,
+		LastUsed: max(k.LastUsed, s.counts.LastUse(k.ID)), CreatedWith: k.CreatedWith, Buckets: k.Buckets, HasPolicy: k.Policy != nil,
 	}
 	if c.Kind == KindToken || c.Kind == KindAccessKey || c.Kind == KindS3Key {
 		c.Scopes = k.Scopes

@@ -37,9 +37,10 @@ type NewKey struct {
 
 	// The fields below are only for keys of S3.
 
-	AccessKey string   // the id, which must be free in the cluster; "": a random one
-	Secret    string   // "": a random one
-	Buckets   []string // limits the key to these: BUCKET or BUCKET/PREFIX; empty: all buckets of the account
+	AccessKey string          // the id, which must be free in the cluster; "": a random one
+	Secret    string          // "": a random one
+	Buckets   []string        // limits the key to these: BUCKET or BUCKET/PREFIX; empty: all buckets of the account
+	Policy    *meta.KeyPolicy // with one, the key gets no default scopes
 }
 
 // Account returns the caller's account, read from up-to-date metadata. It returns KindNotFound
@@ -95,6 +96,9 @@ func (s *Service) CreateKey(ctx context.Context, c Caller, account string, k New
 	const op = "accounts.CreateKey"
 	if err := requireKeyManager(op, c, account); err != nil {
 		return meta.Key{}, "", err
+	}
+	if k.API != meta.APIS3 && k.Policy != nil {
+		return meta.Key{}, "", storage.Invalid(op, "invalid_parameter", "api", "s3, for a key with a policy")
 	}
 	if k.API != meta.APIS3 && (k.AccessKey != "" || k.Secret != "" || len(k.Buckets) > 0) {
 		return meta.Key{}, "", storage.Invalid(op, "invalid_parameter", "api", "s3, for a key with access_key, secret or buckets")

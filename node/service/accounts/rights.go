@@ -149,7 +149,7 @@ func (s *Service) callerForKey(k meta.Key, a meta.Account, login bool) Caller {
 	}
 	c := Caller{Account: k.Account, Key: k.ID, Scopes: allowed.scopes, keys: allowed.keys, session: login}
 	if allowed.buckets {
-		c.objects = &meta.OwnerRights
+		c.objects, c.keyIndex = &meta.OwnerRights, k.Index
 	}
 	if login {
 		c.money, c.Master = allowed.money, allowed.bins
@@ -160,7 +160,7 @@ func (s *Service) callerForKey(k meta.Key, a meta.Account, login bool) Caller {
 		c.Master, c.rights = isMaster(k), rightsFromScopes(k.Scopes)
 	}
 	if k.API == meta.APIS3 {
-		c.objects = new(s.state.Applied.KeyRights(k))
+		c.objects, c.keyIndex, c.policy = new(s.state.Applied.KeyRights(k)), k.Index, k.Policy
 	}
 	return c
 }

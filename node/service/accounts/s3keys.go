@@ -61,7 +61,13 @@ func (c Caller) Objects() meta.ObjectRights {
 
 // Client returns the caller as [meta.Client.Decide] sees it.
 func (c Caller) Client() meta.Client {
-	return meta.Client{Principal: access.Principal{Account: c.Account}, Key: c.Key, Rights: c.Objects()}
+	client := meta.Client{
+		Principal: access.Principal{Account: c.Account, Facts: c.Facts}, Key: c.Key, Rights: c.Objects(), KeyPolicy: c.policy.Parsed(), InPerson: c.keys,
+	}
+	if c.temporary != nil {
+		client.SessionPolicy = c.temporary.Limits.Policy
+	}
+	return client
 }
 
 // checkS3Fields checks the fields that only keys of S3 have.
@@ -123,12 +129,15 @@ func (s *Service) createS3Key(ctx context.Context, c Caller, account string, k N
 	cmd := meta.CreateS3Key{
 		ID: k.AccessKey, Account: account, Name: name, Scopes: k.Scopes, Days: days, Buckets: k.Buckets, Chosen: k.AccessKey != "" || k.Secret != "",
 	}
-	if len(cmd.Scopes) == 0 {
+	if len(cmd.Scopes) == 0 && k.Policy == nil {
 		cmd.Scopes = []string{meta.S3Read, meta.S3Write}
 	}
 	cmd.Reassign = c.Operator && k.AccessKey != "" && s.state.Applied.Level() >= meta.Level4
 	if cmd.ID == "" {
 		cmd.ID = s3IDPrefix + rand.Text()[:s3IDSymbols]
+	}
+	if cmd.Policy, err = policyForKey(k.Policy, cmd.ID); err != nil {
+		return meta.Key{}, "", err
 	}
 	secret := cmp.Or(k.Secret, ids.Random(s3SecretSymbols))
 	cmd.Hash = sha256.Sum256([]byte(secret))
@@ -143,7 +152,7 @@ func (s *Service) createS3Key(ctx context.Context, c Caller, account string, k N
 			Text: "Another key has or had this access key id. Choose another id; only the operator can reassign the id of a revoked key",
 		}
 	}
-	return key, secret, err
+	return key, secret, explainKeyPolicyError(err)
 }
 
 // GrantScopes adds the scope lock, publish or both to an S3 key of an account. The key keeps its secret.
@@ -166,8 +175,8 @@ func (s *Service) GrantScopes(ctx context.Context, c Caller, account, id string,
 // in the user's list of keys. Revoking it invalidates all those links.
 const linkKeyName = "Links to files"
 
-// LinkKey returns the access key id of the key that signs the account's links to files. It makes the key if there is
-// none.
+// LinkKey returns the access key id of the key that signs the account's links to files below Level6. It makes the key
+// if there is none.
 func (s *Service) LinkKey(ctx context.Context, c Caller) (id string, err error) {
 	all, err := s.Keys(ctx, c, meta.APIS3)
 	if err != nil {
@@ -189,27 +198,10 @@ func (s *Service) LinkKey(ctx context.Context, c Caller) (id string, err error) 
 // can't confirm that this metadata is up to date.
 func (s *Service) Key(ctx context.Context, id string) (c Caller, secret string, err error) {
 	const op = "accounts.Key"
-	invalid := UnauthenticatedError(op, "invalid_access_key")
 	if !isAccessKeyID(id) {
-		return Caller{}, "", ExplainWrongKind(invalid, "Invalid access key ID", KindS3Key, id)
+		return Caller{}, "", ExplainWrongKind(UnauthenticatedError(op, codeInvalidAccessKey), "Invalid access key ID", KindS3Key, id)
 	}
-	if err := s.waitFresh(ctx, op); err != nil {
-		return Caller{}, "", err
-	}
-	key, found, err := state.LookUp(ctx, s.state, func() (meta.Key, bool, error) { return s.state.Applied.Key(id) })
-	if err != nil {
-		return Caller{}, "", err
-	}
-	if !found || key.API != meta.APIS3 {
-		return Caller{}, "", invalid
-	}
-	account, err := s.accountOfUsableKey(op, key)
-	who := keyIdentity(key, err)
-	who.Failure = cmp.Or(who.Failure, audit.Unverified) // until the S3 API has verified the signature
-	audit.From(ctx).Presume(who)
-	if storage.KindOf(err) == storage.KindUnauthenticated {
-		return Caller{}, "", invalid
-	}
+	key, account, err := s.findSigningKey(ctx, id, func(k meta.Key) bool { return k.API == meta.APIS3 })
 	if err != nil {
 		return Caller{}, "", err
 	}
@@ -221,6 +213,31 @@ func (s *Service) Key(ctx context.Context, id string) (c Caller, secret string, 
 		return Caller{}, "", err
 	}
 	return s.callerForKey(key, account, false), secret, nil
+}
+
+const codeInvalidAccessKey = "invalid_access_key"
+
+// findSigningKey returns the valid key with an id if it fits, with the errors of [Service.Key].
+func (s *Service) findSigningKey(ctx context.Context, id string, fits func(meta.Key) bool) (key meta.Key, account meta.Account, err error) {
+	const op = "accounts.Key"
+	if err := s.waitFresh(ctx, op); err != nil {
+		return key, account, err
+	}
+	key, found, err := state.LookUp(ctx, s.state, func() (meta.Key, bool, error) {
+		k, found, err := s.state.Applied.Key(id)
+		return k, found && fits(k), err
+	})
+	if err != nil || !found {
+		return key, account, cmp.Or(err, UnauthenticatedError(op, codeInvalidAccessKey))
+	}
+	account, err = s.accountOfUsableKey(op, key)
+	who := keyIdentity(key, err)
+	who.Failure = cmp.Or(who.Failure, audit.Unverified) // until the S3 API has verified the signature
+	audit.From(ctx).Presume(who)
+	if storage.KindOf(err) == storage.KindUnauthenticated {
+		err = UnauthenticatedError(op, codeInvalidAccessKey)
+	}
+	return key, account, err
 }
 
 // CountUse updates the last-used time of an S3 key. Call it after verifying the request's signature.

@@ -43,16 +43,38 @@ func (s *Service) Admit(ctx context.Context, c accounts.Caller, on Resource, q a
 	if err := checkCredentials(op, c, anywhere(q.Actions)); err != nil || on == OnKey {
 		return err
 	}
+	if q.Actions == access.PutObject {
+		q.Encryption = access.NotChosen
+	}
 	if on == OnSomeObjects {
 		q.Actions = access.Enter
 	}
 	if err := checkCredentials(op, c, q); err != nil {
 		return err
 	}
-	if on != OnBucket {
-		q.Actions = access.Enter
-	}
-	return s.checkOnLatestBucket(ctx, q.Bucket, func(b meta.Bucket) error { return s.checkAccess(op, c, b, q) })
+	return s.checkOnLatestBucket(ctx, q.Bucket, func(b meta.Bucket) error {
+		err := s.checkAccess(op, c, b, q)
+		if err == nil || on == OnBucket || access.DecisionOf(err).Denied {
+			return err
+		}
+		return s.checkAccess(op, c, b, q.For(access.Enter)) // the operation has its own error for a missing grant
+	})
+}
+
+// checkPolicies refuses a write before any work if a policy forbids it, or its ACL, lock or tags. Apply decides the rest.
+func (s *Service) checkPolicies(ctx context.Context, op string, c accounts.Caller, q access.Request, p meta.ObjectProperties) error {
+	return s.checkOnLatestBucket(ctx, q.Bucket, func(b meta.Bucket) error {
+		d := c.Client().Decide(&b, q)
+		if !d.RefusedByPolicy() {
+			d = c.Client().DecideProperties(&b, q, p)
+		}
+		return refusalError(op, c, d)
+	})
+}
+
+// toUpload returns the request for a step of an upload, before its encryption is known.
+func toUpload(actions access.Actions, bucket, key string) access.Request {
+	return access.Request{Actions: actions, Bucket: bucket, Name: key, OwnUpload: true, Encryption: access.NotChosen}
 }
 
 // checkOnLatestBucket returns the result of a check of a bucket, which is zero if it does not exist. Only a rejection
@@ -146,20 +168,23 @@ func (s *Service) checkAccess(op string, c accounts.Caller, b meta.Bucket, q acc
 	return refusalError(op, c, s.decide(c.Client(), b, noACL, q))
 }
 
-// refusalError returns the error for a decision, or nil if it allows the request.
+// refusalError returns the error for a decision, or nil if it allows the request. Anonymous callers all get the same text.
 func refusalError(op string, c accounts.Caller, d access.Decision) error {
-	switch {
-	case d.Allowed:
+	if d.Allowed {
 		return nil
+	}
+	e := &storage.Error{Op: op, Kind: storage.KindForbidden, Code: "access_denied"}
+	switch {
+	case c.Account == "":
+		e.Err = access.Refusal{Decision: d}
+		return e
 	case d.Layer != access.ScopeLayer:
-		return accessDeniedError(op)
 	case !c.Client().Decide(nil, anywhere(d.Actions)).Allowed:
-		return missingScopeError(op, c, meta.ScopesAllowing(d.Actions))
+		e = missingScopeError(op, c, meta.ScopesAllowing(d.Actions))
+	default:
+		e.Text = "This key is restricted to " + strings.Join(c.Objects().Buckets, ", ") + ". A listing requires a prefix within these locations"
 	}
-	return &storage.Error{
-		Op: op, Kind: storage.KindForbidden, Code: "access_denied",
-		Text: "This key is restricted to " + strings.Join(c.Objects().Buckets, ", ") + ". A listing requires a prefix within these locations",
-	}
+	return d.Explain(e)
 }
 
 // missingScopeError returns the error for a key that has none of the scopes.
@@ -171,4 +196,18 @@ func missingScopeError(op string, c accounts.Caller, scopes []string) *storage.E
 		e.Text = "This key lacks the required scope: " + names
 	}
 	return e
+}
+
+// withhold removes the parts of o's lock that a Deny hides from the client.
+func (o *Object) withhold(c meta.Client, b meta.Bucket, n Name) {
+	if len(b.Policy)+len(c.KeyPolicy)+len(c.SessionPolicy) == 0 {
+		return
+	}
+	denies := func(a access.Actions) bool { return c.Decide(&b, n.request(a)).Denied }
+	if o.Withheld = denies(access.SeeTags); denies(access.GetRetention) {
+		o.Withheld, o.Traits.Lock = true, meta.ObjectLock{Hold: o.Traits.Lock.Hold}
+	}
+	if denies(access.GetLegalHold) {
+		o.Withheld, o.Traits.Lock.Hold = true, false
+	}
 }

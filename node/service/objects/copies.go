@@ -18,6 +18,7 @@ import (
 	"ringbin/node/service/content"
 	"ringbin/node/service/state"
 	"ringbin/storage"
+	"ringbin/storage/access"
 	"ringbin/storage/meta"
 )
 
@@ -53,6 +54,7 @@ func (s *Service) Copy(ctx context.Context, c accounts.Caller, from Source, to W
 // copyOnce copies the source as it is now. Apply refuses the copy if the source changes meanwhile, so that a copy onto
 // itself never undoes a concurrent write.
 func (s *Service) copyOnce(ctx context.Context, c accounts.Caller, from Source, to Write, replaceHeader bool) (Object, error) {
+	from.For, from.copiesTags = access.GetObject, to.KeepTags
 	found, err := s.findReadableObject(ctx, "objects.Copy", c, from.Name)
 	source := found.Object
 	if err == nil {

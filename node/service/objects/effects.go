@@ -1,6 +1,7 @@
 package objects
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -72,7 +73,7 @@ func (s *Service) checkMayOverwrite(ctx context.Context, c accounts.Caller, buck
 
 // checkDeletion checks the object name of a deletion, and the effects of the delete marker that it may write.
 func (s *Service) checkDeletion(ctx context.Context, op string, c accounts.Caller, n Name) error {
-	if err := checkObjectKey(op, n.Key); err != nil || n.Version != "" {
+	if err := cmp.Or(checkObjectKey(op, n.Key), s.checkPolicies(ctx, op, c, n.request(access.DeleteObject), noACL)); err != nil || n.Version != "" {
 		return err
 	}
 	return s.checkMayOverwrite(ctx, c, n.Bucket, n.Key, true)

@@ -1,6 +1,7 @@
 package objects
 
 import (
+	"cmp"
 	"context"
 	"reflect"
 	"slices"
@@ -38,7 +39,7 @@ func (e Entry) IsFolder() bool { return strings.HasSuffix(e.Key, "/") }
 // It reads only the first SearchedMax entries. The result `more` reports whether the folder has further ones.
 func (s *Service) Search(ctx context.Context, c accounts.Caller, bucket, folder string, o lists.Order) (page []Entry, total int, more bool, err error) {
 	const op = "objects.Search"
-	q := access.To(access.ListObjects, bucket, folder)
+	q := access.Request{Actions: access.ListObjects, Bucket: bucket, Name: folder, Delimiter: "/"}
 	if err := s.authorizeRead(ctx, op, c, q); err != nil {
 		return nil, 0, false, err
 	}
@@ -69,7 +70,7 @@ func (s *Service) Search(ctx context.Context, c accounts.Caller, bucket, folder 
 			return Entry{Object{Bucket: bucket, Key: key}}, true, nil
 		}
 		found, err := s.state.Applied.Object(bucket, key, "", now)
-		return Entry{objectFromRecord(found.Bucket, found.Object)}, found.Found, err
+		return Entry{s.listedObject(c, found.Bucket, found.Object, "", false)}, found.Found, err
 	}, func(e Entry) int { return len(e.Key) + meta.MetadataBytes(e.Header, e.Traits.Tags) })
 	return page, total, more, err
 }
@@ -179,10 +180,7 @@ func (s *Service) CheckMove(c accounts.Caller, all []Object, rename func(key str
 			return nameTakenError(key)
 		}
 		targets[key] = true
-		if err := s.requireCredentials(op, c, access.To(access.Remove, o.Bucket, o.Key)); err != nil {
-			return err
-		}
-		if err := s.requireCredentials(op, c, access.To(access.PutObject, o.Bucket, key)); err != nil {
+		if err := s.checkMayMove(op, c, o, key); err != nil {
 			return err
 		}
 		if err := checkObjectKey(op, key); err != nil {
@@ -193,6 +191,16 @@ func (s *Service) CheckMove(c accounts.Caller, all []Object, rename func(key str
 		}
 	}
 	return nil
+}
+
+func (s *Service) checkMayMove(op string, c accounts.Caller, o Object, key string) error {
+	b, _, err := s.state.Applied.Bucket(o.Bucket)
+	if b.Policy.DeniesOnlyFirst(o.Bucket+"/"+o.Key, o.Bucket+"/"+key) {
+		err = &storage.Error{Op: op, Kind: storage.KindConflict, Text: "A Deny in the bucket policy protects " + o.Key + ", but not its new name. Change the policy first"}
+	}
+	from, to := access.To(access.Remove, o.Bucket, o.Key), access.To(access.PutObject, o.Bucket, key).With(o.Encryption.ForPolicies())
+	return cmp.Or(err, s.requireCredentials(op, c, from), s.checkAccess(op, c, b, to),
+		refusalError(op, c, s.decide(c.Client(), b, o.Traits, from.For(access.GetObject))), s.checkAccess(op, c, b, from.For(access.DeleteObject)))
 }
 
 // Move renames objects within their bucket, and returns how many it renamed. The function `rename` maps an old key to

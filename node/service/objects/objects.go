@@ -32,7 +32,7 @@ func objectFromRecord(b meta.Bucket, o meta.Object) Object {
 // objectFromState returns an object with its effective ACL.
 func objectFromState(s meta.ObjectState) Object {
 	o := objectFromRecord(s.Bucket, s.Object)
-	o.Public = s.Bucket.IsPublic(s.Object)
+	o.Public, o.Conditional = s.Bucket.IsPublic(s.Object), s.Bucket.Policy.TestsFacts()
 	return o
 }
 
@@ -63,7 +63,7 @@ func (s *Service) writtenObject(bucket, key string, h meta.ObjectHeader, w meta.
 // List returns a page of the names in a bucket.
 func (s *Service) List(ctx context.Context, c accounts.Caller, l List) (Listing, error) {
 	const op = "objects.List"
-	q := access.To(access.ListObjects, l.Bucket, l.Prefix)
+	q := access.Request{Actions: access.ListObjects, Bucket: l.Bucket, Name: l.Prefix, Delimiter: l.Delimiter}
 	if err := s.authorizeAnonymousRead(ctx, op, c, q); err != nil {
 		return Listing{}, err
 	}
@@ -108,7 +108,7 @@ func (s *Service) findReadableObject(ctx context.Context, op string, c accounts.
 	case err != nil:
 	case found.Bucket.Name == "" && c.Account != "":
 		err = missingError(op, errcode.NoSuchBucket)
-	case !found.Found && n.Version == "" && s.decide(client.WithoutCredentials(), found.Bucket, noACL, q.For(access.ListObjects)).Allowed: // a list shows that too
+	case !found.Found && n.Version == "" && !read.Denied && s.decide(client.WithoutCredentials(), found.Bucket, noACL, q.For(access.ListObjects)).Allowed: // a list shows that too
 		err = notFoundError(op, n, found)
 	case !read.Allowed: // callers without access get the same error if there is no bucket
 		err = refusalError(op, c, read)
@@ -116,8 +116,12 @@ func (s *Service) findReadableObject(ctx context.Context, op string, c accounts.
 		err = notFoundError(op, n, found)
 	case found.Blocked, hidden:
 		err = accessDeniedError(op)
-	case len(found.Object.Traits.Tags) > 0 && !s.decideTags(c, found.Bucket, n).Allowed:
-		found.Object.Traits.Tags = nil
+	case len(found.Object.Traits.Tags) > 0:
+		if d := s.decideTags(c, found.Bucket, n); d.RefusedByPolicy() && n.copiesTags {
+			err = refusalError(op, c, d)
+		} else if !d.Allowed {
+			found.Object.Traits.Tags = nil
+		}
 	}
 	// A name that an anonymous client got wrong may be a mangled link, with its signature or delete key.
 	if trail := audit.From(ctx); trail.WantsTargets() && (found.Found || c.Account != "") {
@@ -183,6 +187,7 @@ func (s *Service) Object(ctx context.Context, c accounts.Caller, n Name) (Object
 	}
 	o, err := objectWithKey(found)
 	o.TagsHidden = !s.decideTags(c, found.Bucket, n).Allowed
+	o.withhold(c.Client(), found.Bucket, n)
 	return o, err
 }
 
@@ -197,16 +202,20 @@ func (s *Service) Open(ctx context.Context, c accounts.Caller, n Name) (Object, 
 	if err != nil {
 		return Object{}, nil, err
 	}
+	o.withhold(c.Client(), found.Bucket, n)
 	bytes, err := s.openContent(ctx, found)
 	return o, bytes, err
 }
 
 // checkWrite makes the checks of a write that do not depend on the bucket.
 func (s *Service) checkWrite(ctx context.Context, op string, c accounts.Caller, w Write) error {
-	if err := s.requireCredentials(op, c, access.To(access.PutObject, w.Bucket, w.Key)); err != nil {
+	if err := s.requireCredentials(op, c, toUpload(access.PutObject, w.Bucket, w.Key)); err != nil {
 		return err
 	}
 	if err := checkObjectKey(op, w.Key); err != nil {
+		return err
+	}
+	if err := s.checkPolicies(ctx, op, c, toUpload(access.PutObject, w.Bucket, w.Key), w.Traits); err != nil {
 		return err
 	}
 	if err := s.checkProperties(ctx, c, w.Bucket, w.Traits, false); err != nil {
@@ -256,7 +265,7 @@ func (s *Service) checkDestination(ctx context.Context, c accounts.Caller, w Wri
 	const op = "objects.checkDestination"
 	found, err := s.state.Applied.Object(w.Bucket, w.Key, "", s.state.ClusterTime())
 	if err == nil {
-		err = s.checkAccess(op, c, found.Bucket, access.To(access.PutObject, w.Bucket, w.Key))
+		err = s.checkAccess(op, c, found.Bucket, access.To(access.PutObject, w.Bucket, w.Key).With(mode.ForPolicies()))
 	}
 	if err == nil {
 		err = found.Bucket.CheckTraits(c.Actor(), w.Traits)
@@ -372,17 +381,18 @@ func (s *Service) versionForCommand(b meta.Bucket, id string) string {
 // is set, it deletes that version permanently. A missing object is no error unless cond requires one.
 func (s *Service) Delete(ctx context.Context, c accounts.Caller, n Name, cond Condition) (Deleted, error) {
 	const op = "objects.Delete"
-	if err := s.requireCredentials(op, c, n.request(access.DeleteObject)); err != nil {
-		return Deleted{}, err
-	}
-	if err := cmp.Or(s.checkImport(c, n.Bucket, cond.Import), s.checkDeletion(ctx, op, c, n)); err != nil {
-		return Deleted{}, err
-	}
 	b, _, err := s.state.Applied.Bucket(n.Bucket)
 	if err != nil {
 		return Deleted{}, err
 	}
 	wanted := meta.ObjectDeletion{Key: n.Key, ETag: cond.ETag, If: cond.If, Version: s.versionForCommand(b, n.Version), Import: cond.Import}
+	name := Name{Bucket: n.Bucket, Key: n.Key, Version: wanted.Version}
+	if err := s.requireCredentials(op, c, name.request(access.DeleteObject)); err != nil {
+		return Deleted{}, err
+	}
+	if err := cmp.Or(s.checkImport(c, n.Bucket, cond.Import), s.checkDeletion(ctx, op, c, name)); err != nil {
+		return Deleted{}, err
+	}
 	for try := 1; ; try++ {
 		d, err := s.deletionForLevel(ctx, c, n.Bucket, wanted)
 		if err != nil {
@@ -441,7 +451,7 @@ func (s *Service) DeleteMany(ctx context.Context, c accounts.Caller, bucket stri
 	if err := s.requireCredentials(op, c, anywhere(access.DeleteObject)); err != nil {
 		return nil, err
 	}
-	results := make([]Deleted, len(all))
+	results, checking := make([]Deleted, len(all)), state.WithOneBarrier(ctx)
 	b, _, err := s.state.Applied.Bucket(bucket)
 	if err != nil {
 		return nil, err
@@ -466,7 +476,7 @@ func (s *Service) DeleteMany(ctx context.Context, c accounts.Caller, bucket stri
 		d.Version = s.versionForCommand(b, d.Version)
 		name := Name{Bucket: bucket, Key: d.Key, Version: d.Version}
 		if results[i].Err = checkCredentials(op, c, name.request(access.DeleteObject)); results[i].Err == nil {
-			results[i].Err = s.checkDeletion(ctx, op, c, name)
+			results[i].Err = s.checkDeletion(checking, op, c, name)
 		}
 		if results[i].Err == nil {
 			d, results[i].Err = s.deletionForLevel(ctx, c, bucket, d)

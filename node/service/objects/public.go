@@ -27,7 +27,7 @@ func (s *Service) IsPublic(b meta.Bucket) bool { return s.Effective(b).HasPublic
 
 // IsOpen reports whether anonymous clients can read an object of a bucket.
 func (s *Service) IsOpen(b meta.Bucket, o Object) bool {
-	return s.decide(meta.Client{}, b, o.Traits, access.To(access.GetObject, b.Name, o.Key)).Allowed
+	return s.decide(meta.Client{Principal: access.Principal{Facts: access.Facts{Any: true}}}, b, o.Traits, access.To(access.GetObject, b.Name, o.Key)).Allowed
 }
 
 // Knows reports whether this node's copy of the metadata has a bucket. It does not wait for the leader.

@@ -11,7 +11,8 @@ type Name struct {
 	Version     string     // "": the current one
 	ClientKey   *ClientKey // with which a read decrypts the object; nil: none
 
-	For access.Actions // what a read needs, if it returns only a part of the metadata; 0: GetObject
+	For        access.Actions // what a read needs, if it returns only a part of the metadata; 0: GetObject
+	copiesTags bool           // the read fails if a policy hides the tags
 }
 
 // UploadName names a multipart upload.
@@ -36,6 +37,10 @@ type Object struct {
 	// Public reports whether the ACL of the object, or else that of the bucket, lets everybody read
 	// it. It is not set in the results of a list or a copy.
 	Public bool
+	// Withheld reports whether a Deny hides its tags, its retention or its legal hold.
+	Withheld bool
+	// Conditional reports whether access depends on where a request comes from, so that no shared cache may serve it.
+	Conditional bool
 	// Version is the id of the version. It is "" if the bucket never had versions.
 	Version string
 	// SourceVersion is the id of the version that was copied. Only [Service.Copy] sets it.

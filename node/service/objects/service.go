@@ -153,7 +153,7 @@ func (s *Service) Bucket(ctx context.Context, c accounts.Caller, name string) (m
 func (s *Service) BucketFor(ctx context.Context, c accounts.Caller, actions access.Actions, name string) (meta.Bucket, error) {
 	const op = "objects.Bucket"
 	q := access.To(access.Inspect, name, "")
-	if err := s.authorizeRead(ctx, op, c, q); err != nil {
+	if err := cmp.Or(s.authorizeRead(ctx, op, c, q), checkCredentials(op, c, q.For(actions))); err != nil {
 		return meta.Bucket{}, err
 	}
 	b, _, err := s.state.Applied.Bucket(name)
@@ -314,7 +314,12 @@ func (s *Service) Configure(ctx context.Context, c accounts.Caller, cmd meta.Upd
 			cmd.Encryption = nil
 		}
 	}
-	return s.state.RunCommandFor(ctx, c, cmd)
+	err := s.state.RunCommandFor(ctx, c, cmd)
+	if d := access.DecisionOf(err); d.Actions == access.DeleteObject {
+		text := access.Refusal{Decision: d}.Error() + ", which lifecycle rules would do. The owner can make this change in the dashboard"
+		return d.Explain(&storage.Error{Op: op, Kind: storage.KindForbidden, Code: "access_denied", Text: text})
+	}
+	return err
 }
 
 // CheckUploadDays returns KindInvalid (upload_days) if a rule keeps unfinished uploads for more than `days`.

@@ -44,20 +44,48 @@ func (s *Service) Owner(ctx context.Context, c accounts.Caller, bucket string) (
 	return b.Account, nil
 }
 
-// HasPublicGrant reports whether any of the grants is for everybody.
-func HasPublicGrant(grants []meta.Grant) bool {
-	return slices.ContainsFunc(grants, func(g meta.Grant) bool { return g.Account == "" })
+// SetPolicy is [Service.ReplacePolicy] for a policy that consists of grants.
+func (s *Service) SetPolicy(ctx context.Context, c accounts.Caller, bucket string, text []byte, grants []meta.Grant) error {
+	return s.ReplacePolicy(ctx, c, bucket, Policy{Text: text, Grants: grants}, nil)
 }
 
-// SetPolicy replaces the policy of a bucket. `text` is the policy document, and `grants` is its parsed form. If both
-// are empty, the policy is removed. SetPolicy returns KindInvalid (invalid_grants) for too many grants, and for
-// accounts that do not exist.
-func (s *Service) SetPolicy(ctx context.Context, c accounts.Caller, bucket string, text []byte, grants []meta.Grant) error {
-	grants = slices.Clone(grants)
-	for i := range grants {
-		grants[i].AnyHost = grants[i].AnyHost && s.anyHostFlag()
+// Policy is a bucket policy with its parsed form. The zero value stands for none.
+type Policy struct {
+	Text       []byte
+	Grants     []meta.Grant
+	Statements access.Policy // those that grants cannot express
+}
+
+// ReplacePolicy replaces the policy of a bucket, for its owner or the operator. Unless `old` is nil, the bucket must still
+// have that text, as in [Service.ReplaceText]. It returns KindInvalid (invalid_grants) for accounts that do not exist.
+func (s *Service) ReplacePolicy(ctx context.Context, c accounts.Caller, bucket string, p Policy, old *[]byte) error {
+	cmd := meta.SetBucketText{Bucket: bucket, Kind: meta.TextPolicy, Text: p.Text, Grants: slices.Clone(p.Grants), Policy: p.Statements}
+	for i, g := range cmd.Grants {
+		cmd.Grants[i].AnyHost = g.AnyHost && s.anyHostFlag()
 	}
-	return s.writeText(ctx, c, meta.SetBucketText{Bucket: bucket, Kind: meta.TextPolicy, Text: text, Grants: grants})
+	if old != nil {
+		cmd.IfText = condition(s, *old)
+	}
+	if c.Operator {
+		return s.state.RunCommandFor(ctx, c, cmd)
+	}
+	return s.writeText(ctx, c, cmd)
+}
+
+// PolicyOf returns a bucket and the text of its policy, for its owner or the operator.
+func (s *Service) PolicyOf(ctx context.Context, c accounts.Caller, bucket string) (meta.Bucket, []byte, error) {
+	var b OwnedBucket
+	var err error
+	if c.Operator {
+		b, err = s.AnyBucket(ctx, c, bucket)
+	} else {
+		b.Bucket, err = s.BucketFor(ctx, c, access.GetPolicy, bucket)
+	}
+	if err != nil {
+		return meta.Bucket{}, nil, err
+	}
+	text, err := s.state.Applied.BucketText(b.Bucket, meta.TextPolicy)
+	return b.Bucket, text, err
 }
 
 // SetPublicBlock blocks all public access to a bucket, or lifts that block.

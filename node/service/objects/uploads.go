@@ -73,11 +73,12 @@ func (s *Service) checkUploadMatches(op string, c accounts.Caller, u meta.Upload
 	if !u.Found || u.Upload.Bucket != bucket || u.Upload.Key != key {
 		return missingError(op, errcode.NoSuchUpload)
 	}
-	if u.Upload.Account == c.Account {
-		return nil
-	}
 	b, _, err := s.state.Applied.Bucket(bucket)
-	if err == nil && !c.Client().Decide(&b, u.Upload.Request(actions, c.Key)).Allowed {
+	switch d := c.Client().Decide(&b, u.Upload.Request(actions, c.Key)); {
+	case err != nil:
+	case d.RefusedByPolicy():
+		err = refusalError(op, c, d)
+	case !d.Allowed && u.Upload.Account != c.Account:
 		err = missingError(op, errcode.NoSuchUpload)
 	}
 	return err
@@ -113,7 +114,7 @@ type partSlot struct {
 // checkPart validates a new part of a multipart upload before its body is read. size is the announced size of the part
 // in bytes, or negative if unknown.
 func (s *Service) checkPart(ctx context.Context, op string, c accounts.Caller, to UploadName, number int, size int64) (partSlot, error) {
-	if err := s.requireCredentials(op, c, access.To(access.PutObject, to.Bucket, to.Key)); err != nil {
+	if err := s.requireCredentials(op, c, toUpload(access.PutObject, to.Bucket, to.Key)); err != nil {
 		return partSlot{}, err
 	}
 	if number < 1 || number > meta.PartsMax {
@@ -197,7 +198,7 @@ func (s *Service) Parts(ctx context.Context, c accounts.Caller, bucket, key, upl
 // whether further parts follow. If the upload has a client's key, the checksums need it.
 func (s *Service) ListParts(ctx context.Context, c accounts.Caller, n UploadName, after, limit int) (u meta.Upload, parts []Part, more bool, err error) {
 	const op = "objects.ListParts"
-	if err := s.authorizeRead(ctx, op, c, access.Request{Actions: access.ListParts, Bucket: n.Bucket, Name: n.Key, OwnUpload: true}); err != nil {
+	if err := s.authorizeRead(ctx, op, c, toUpload(access.ListParts, n.Bucket, n.Key)); err != nil {
 		return meta.Upload{}, nil, false, err
 	}
 	read := func(limit int) (meta.UploadState, error) {
@@ -266,7 +267,7 @@ func (s *Service) Complete(ctx context.Context, c accounts.Caller, bucket, key, 
 func (s *Service) CompleteUpload(ctx context.Context, c accounts.Caller, n UploadName, parts []Part, cond Condition) (Object, error) {
 	const op = "objects.CompleteUpload"
 	bucket, key, upload := n.Bucket, n.Key, n.ID
-	if err := s.requireCredentials(op, c, access.To(access.PutObject, bucket, key)); err != nil {
+	if err := s.requireCredentials(op, c, toUpload(access.PutObject, bucket, key)); err != nil {
 		return Object{}, err
 	}
 	for try := 1; ; try++ {
@@ -452,7 +453,7 @@ func checksumsAgree(a, b meta.ObjectChecksum) bool {
 // second. That time never changes, so Apply need not check it.
 func (s *Service) Abort(ctx context.Context, c accounts.Caller, bucket, key, upload string, begun *int64) error {
 	const op = "objects.Abort"
-	if err := s.requireCredentials(op, c, access.Request{Actions: access.AbortUpload, Bucket: bucket, Name: key, OwnUpload: true}); err != nil {
+	if err := s.requireCredentials(op, c, toUpload(access.AbortUpload, bucket, key)); err != nil {
 		return err
 	}
 	u, _, err := state.LookUp(ctx, s.state, func() (meta.UploadState, bool, error) {

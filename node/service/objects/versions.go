@@ -42,7 +42,7 @@ type Version struct {
 // Versions returns a page of the versions in a bucket.
 func (s *Service) Versions(ctx context.Context, c accounts.Caller, l VersionList) (VersionListing, error) {
 	const op = "objects.Versions"
-	q := access.To(access.ListVersions, l.Bucket, l.Prefix)
+	q := access.Request{Actions: access.ListVersions, Bucket: l.Bucket, Name: l.Prefix, Delimiter: l.Delimiter}
 	if err := s.authorizeRead(ctx, op, c, q); err != nil {
 		return VersionListing{}, err
 	}

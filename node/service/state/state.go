@@ -11,9 +11,9 @@ import (
 	"sync"
 	"time"
 
-	"ringbin/node/audit"
 	"ringbin/storage"
 	"ringbin/storage/meta"
+	"ringbin/storage/table"
 )
 
 // Log proposes commands for the Raft log.
@@ -52,6 +52,8 @@ type State struct {
 
 	mu       sync.Mutex // protects inFlight
 	inFlight map[requestKey]struct{}
+
+	factsUntil table.Recent[string, int64] // by key id; see factsKept
 }
 
 // New returns a State.
@@ -81,11 +83,7 @@ func (s *State) RunCommand(ctx context.Context, c meta.Command) error {
 
 // RunCommandFor executes a command on behalf of a caller. If the FSM refuses the command, the refusal is the error.
 func (s *State) RunCommandFor(ctx context.Context, a Actor, c meta.Command) error {
-	res, err := s.Log.Propose(ctx, meta.Header{Actor: a.Actor()}, c)
-	if err == nil && res.Err != nil {
-		err = res.Err
-	}
-	audit.From(ctx).AddCommand(c, res, err)
+	_, err := s.propose(ctx, a, c, nil)
 	return err
 }
 

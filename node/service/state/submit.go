@@ -5,7 +5,6 @@ import (
 	"crypto/sha256"
 	"fmt"
 
-	"ringbin/node/audit"
 	"ringbin/node/errcode"
 	"ringbin/storage"
 	"ringbin/storage/meta"
@@ -50,11 +49,7 @@ func Submit[T any](ctx context.Context, s *State, c Actor, cmd meta.Command) (T,
 // SubmitIdempotent is like Submit, but makes the command idempotent under the key in idem, which may be nil. The result
 // `replayed` is true if an earlier request with the same key already ran the command.
 func SubmitIdempotent[T any](ctx context.Context, s *State, c Actor, cmd meta.Command, idem *meta.Idempotency) (v T, replayed bool, err error) {
-	res, err := s.Log.Propose(ctx, meta.Header{Actor: c.Actor(), Idem: idem}, cmd)
-	if err == nil && res.Err != nil {
-		err = res.Err
-	}
-	audit.From(ctx).AddCommand(cmd, res, err)
+	res, err := s.propose(ctx, c, cmd, idem)
 	if err != nil {
 		return v, false, err
 	}

@@ -30,7 +30,7 @@ func TestReducePolicy(t *testing.T) {
 		"a user":        {statement("Allow", `{"AWS":["alice"]}`, get, ""), false, false, "is not an account of this cluster"},
 		"a user too":    {reads + "," + statement("Allow", `{"AWS":"arn:aws:iam::1:user/bob"}`, `"s3:DeleteObject"`, ""), true, false, "s3:DeleteObject"},
 		"deny":          {reads + "," + statement("Deny", `"*"`, get, ""), false, true, "stays private"},
-		"a condition":   {statement("Allow", `"*"`, get, `,"Condition":{"IpAddress":{"aws:SourceIp":"192.0.2.0/24"}}`), false, true, "aws:SourceIp"},
+		"a condition":   {statement("Allow", `"*"`, get, `,"Condition":{"IpAddress":{"aws:SourceIp":"192.0.2.0/24"}}`), false, true, "Condition"},
 		"NotAction":     {`{"Effect":"Allow","Principal":"*","NotAction":"s3:PutObject","Resource":"arn:aws:s3:::pics/*"}`, false, true, "NotAction"},
 		"not an object": {`7`, false, true, "stays private"},
 	} {

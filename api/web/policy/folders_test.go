@@ -1,4 +1,4 @@
-package s3
+package policy
 
 import (
 	"slices"
@@ -21,9 +21,10 @@ func TestSharedFolderInPolicy(t *testing.T) {
 		mc = `{"Effect":"Allow","Principal":{"AWS":["*"]},"Action":["s3:GetBucketLocation"],"Resource":["arn:aws:s3:::b"]},` +
 			`{"Effect":"Allow","Principal":{"AWS":["*"]},"Action":["s3:ListBucket"],"Resource":["arn:aws:s3:::b"],"Condition":{"StringEquals":{"s3:prefix":["2026/"]}}},` +
 			`{"Effect":"Allow","Principal":{"AWS":["*"]},"Action":["s3:GetObject"],"Resource":["arn:aws:s3:::b/2026/*"]}`
-		end = `]}`
+		deny = `{"Effect":"Deny","Principal":"*","Action":"s3:GetObject","Resource":"arn:aws:s3:::b/2026/*"}`
+		end  = `]}`
 	)
-	everybody := meta.Grant{Acts: meta.ActionGet, Prefix: "2026/"}
+	everybody := meta.Grant{Acts: meta.ActionGet, Prefix: "2026/", AnyHost: true}
 	for name, tt := range map[string]struct {
 		text, folder string
 		shared       bool
@@ -31,6 +32,7 @@ func TestSharedFolderInPolicy(t *testing.T) {
 	}{
 		"the first statement":            {folder: "2026/", shared: true, want: head + folder + end},
 		"beside another one":             {text: head + ann + end, folder: "2026/", shared: true, want: head + ann + "," + folder + end},
+		"the end beside a Deny":          {text: head + deny + "," + mc + end, folder: "2026/", want: head + deny + end},
 		"again":                          {text: head + folder + end, folder: "2026/", shared: true, want: head + folder + end},
 		"the end of the only statement":  {text: head + folder + end, folder: "2026/"},
 		"the end beside other ones":      {text: `{"Id":"x","Statement":[` + ann + "," + folder + "," + whole + end, folder: "2026/", want: `{"Version":"2012-10-17","Id":"x","Statement":[` + ann + "," + whole + end},
@@ -38,7 +40,12 @@ func TestSharedFolderInPolicy(t *testing.T) {
 		"the end of what mc has written": {text: head + mc + end, folder: "2026/"},
 		"mc's for another folder":        {text: head + mc + "," + strings.ReplaceAll(folder, "2026", "2025") + end, folder: "2025/", want: head + mc + end},
 	} {
-		text, grants, err := setFolderInPolicy([]byte(tt.text), "b", tt.folder, tt.shared)
+		edit := UnshareFolder
+		if tt.shared {
+			edit = ShareFolder
+		}
+		p, err := edit(meta.Bucket{Name: "b"}, []byte(tt.text), tt.folder)
+		text, grants := p.Text, p.Grants
 		if err != nil || string(text) != tt.want {
 			t.Errorf("%s: %v\n%s\nwant\n%s", name, err, text, tt.want)
 		}
@@ -46,7 +53,7 @@ func TestSharedFolderInPolicy(t *testing.T) {
 			t.Errorf("%s: nobody can read the folder: %v", name, grants)
 		}
 	}
-	if _, _, err := setFolderInPolicy([]byte(head+both+end), "b", "2026/", false); storage.KindOf(err) != storage.KindConflict {
+	if _, err := UnshareFolder(meta.Bucket{Name: "b"}, []byte(head+both+end), "2026/"); storage.KindOf(err) != storage.KindConflict {
 		t.Errorf("a statement about two folders: %v", err)
 	}
 }
@@ -67,7 +74,9 @@ func TestPolicyWithoutFolders(t *testing.T) {
 		policy(ann, `"s3:GetObject","s3:ListBucket"`, `"b","b/team/*"`, ""):                                        {{Account: "user_ann", Acts: meta.ActionList}},
 		policy(ann, `"s3:ListBucket"`, `"b"`, `,"Condition":{"StringLike":{"s3:prefix":["team/*","team","x/*"]}}`): {{Account: "user_ann", Acts: meta.ActionList, Prefix: "x/"}},
 	} {
-		left, grants, err := withoutFolders([]byte(text), "b", []string{"team/"})
+		p, err := RevokeFolders(meta.Bucket{Name: "b"}, []byte(text), []string{"team/"})
+		d, _ := parseStored(p.Text, "b")
+		left, grants := p.Text, d.grants
 		if err != nil || !slices.Equal(grants, want) || (left == nil) != (want == nil) {
 			t.Errorf("%s\nbecomes %s\n%+v, %v", text, left, grants, err)
 		}

@@ -1,0 +1,67 @@
+package objects
+
+import (
+	"context"
+
+	"ringbin/node/errcode"
+	"ringbin/node/fairshare"
+	"ringbin/node/service/accounts"
+	"ringbin/node/service/lists"
+	"ringbin/storage/access"
+	"ringbin/storage/meta"
+)
+
+// Explain decides a request of `subject` without carrying it out. If it is allowed, the result has the decision of the
+// key's policy, if any, and then that of the bucket. Otherwise it has only the refusal. An upload is taken to get the
+// bucket's default encryption.
+func (s *Service) Explain(ctx context.Context, subject accounts.Caller, q access.Request) ([]access.Decision, error) {
+	if err := s.state.CatchUp(ctx); err != nil {
+		return nil, err
+	}
+	found, err := s.state.Applied.Object(q.Bucket, q.Name, "", s.state.ClusterTime())
+	switch {
+	case err != nil:
+		return nil, err
+	case q.Actions&(access.ListBuckets|access.CreateBucket) != 0:
+		found.Bucket = meta.Bucket{Name: q.Bucket, Account: subject.Account}
+	case found.Bucket.Name == "":
+		return nil, missingError("objects.Explain", errcode.NoSuchBucket)
+	case q.Actions == access.PutObject:
+		mode, _ := s.chooseMode(found.Bucket, Protection{}) // an error is not about access
+		q.Encryption = mode.ForPolicies()
+	}
+	c := subject.Client()
+	d := s.decide(c, found.Bucket, found.Object.Traits, q)
+	if change := changeOf(q.Actions); d.Allowed && found.Found && change != 0 && !c.Decide(nil, q.For(change)).Allowed {
+		d = access.Decision{Actions: q.Actions, Version: q.Version, Layer: access.ScopeLayer}
+	}
+	if !d.Allowed || c.KeyPolicy == nil || c.KeyPolicy.OnlyDenies() {
+		return []access.Decision{d}, nil
+	}
+	return []access.Decision{access.Decide(c.Principal, q, []access.Layer{{Kind: access.KeyLayer, Policy: c.KeyPolicy}}), d}, nil
+}
+
+// changeOf returns what else the scopes must allow if the object of an action exists, or 0.
+func changeOf(actions access.Actions) access.Actions {
+	switch {
+	case actions&(access.PutObject|access.Update) != 0:
+		return access.Replace
+	case actions == access.DeleteObject:
+		return access.Remove
+	}
+	return 0
+}
+
+// ExpiringDespite returns the buckets of a key's account whose lifecycle rules may delete what the key's policy protects.
+func (s *Service) ExpiringDespite(ctx context.Context, key accounts.Caller) (names []string, err error) {
+	key.Facts.Any = true
+	all, err := fairshare.Load(ctx, "objects.ExpiringDespite", func(m *fairshare.Meter) ([]meta.Bucket, error) {
+		return s.state.Applied.BucketSummaries(key.Account, lists.Budget(m))
+	})
+	for _, b := range all {
+		if b.HasExpiry() && key.Objects().Enter(b.Name) && key.Client().DecideErasure(b).Denied {
+			names = append(names, b.Name)
+		}
+	}
+	return names, err
+}

@@ -1,0 +1,42 @@
+package state
+
+import (
+	"context"
+	"time"
+
+	"ringbin/node/audit"
+	"ringbin/storage/access"
+	"ringbin/storage/meta"
+)
+
+// client is an [Actor] whose commands policies can restrict.
+type client interface {
+	ForPolicies() (*meta.Temporary, access.Facts)
+}
+
+// factsKept is how long a key's commands carry their facts after Apply has asked for them.
+const factsKept = 10 * time.Minute
+
+// propose carries out a command for an actor, and records it for the audit log. A refusal is also the error.
+func (s *State) propose(ctx context.Context, a Actor, cmd meta.Command, idem *meta.Idempotency) (meta.Result, error) {
+	h := meta.Header{Actor: a.Actor(), Idem: idem}
+	var facts access.Facts
+	if c, ok := a.(client); ok {
+		h.Temporary, facts = c.ForPolicies()
+	}
+	until, asked, drops := s.factsUntil.Get(h.Actor.Key)
+	if asked && facts.Known && until > s.Now() {
+		h.Facts = new(facts)
+	}
+	res, err := s.Log.Propose(ctx, h, cmd)
+	if err == nil && res.Err != nil && res.Err.Code == meta.CodeFactsNeeded {
+		s.factsUntil.Put(h.Actor.Key, s.Now()+factsKept.Milliseconds(), drops)
+		h.Facts = new(facts)
+		res, err = s.Log.Propose(ctx, h, cmd)
+	}
+	if err == nil && res.Err != nil {
+		err = access.ExplainStored(res.Err)
+	}
+	audit.From(ctx).AddCommand(cmd, res, err)
+	return res, err
+}
