@@ -3,6 +3,7 @@ package transfer
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"encoding/xml"
 	"fmt"
 	"net/http"
@@ -31,6 +32,9 @@ type destination struct {
 	// configurable is false if the bucket had objects before the import. Its settings then stay as they are, even
 	// missing ones, because they decide who can read those objects and when they expire.
 	configurable bool
+	// denies is set if the exported policy has a Deny. Public ACLs are then left out: they would open what it protects
+	// until the policy is set, and for good if this cluster refuses it.
+	denies bool
 }
 
 // ignoresACLs reports whether a bucket's settings include a public access block that suspends public ACLs.
@@ -41,6 +45,14 @@ func ignoresACLs(all map[string]string) bool {
 // restrictsPolicy reports whether a bucket's settings include a public access block that suspends a public policy.
 func restrictsPolicy(all map[string]string) bool {
 	return strings.Contains(all["publicAccessBlock"], "<RestrictPublicBuckets>true<")
+}
+
+// hasDeny reports whether a policy has a statement that is not plainly an Allow.
+func hasDeny(text string) bool {
+	var policy jsonObject
+	_ = json.Unmarshal([]byte(text), &policy) // else it has no statements
+	statements, err := oneOrMany[jsonObject](policy["Statement"])
+	return text != "" && (err != nil || slices.ContainsFunc(statements, func(s jsonObject) bool { return string(s["Effect"]) != `"Allow"` }))
 }
 
 // interimBlock returns the public access block that a bucket has while an import fills it. That is the exported one,
@@ -69,7 +81,7 @@ func hasPassedDate(lifecycle string) bool {
 
 // readExistingBucketSettings reads the settings of the existing bucket that the entry b is imported into.
 func (im *importer) readExistingBucketSettings(ctx context.Context, s3 *client.Client, b entry) (d destination, err error) {
-	d = destination{name: b.ID, want: b.Settings}
+	d = destination{name: b.ID, want: b.Settings, denies: hasDeny(b.Settings["policy"])}
 	if d.has, err = readBucketSettings(ctx, s3, b.ID); err != nil {
 		return d, err
 	}
@@ -155,6 +167,8 @@ func (d destination) forEachSetting(put func(name, text string) error) error {
 			err = skipItemError("not applied, because it would also affect the objects that the bucket already had")
 		case name == "acl" && ignoresACLs(d.want), name == "policy" && restrictsPolicy(d.want) && !restrictsPolicy(d.has):
 			err = skipItemError("not applied, because the exported bucket blocks public access")
+		case name == "acl" && d.denies:
+			err = skipItemError("not applied, because a Deny restricts it: check the imported policy, and then make the bucket public")
 		case name == "lifecycle" && hasPassedDate(text):
 			err = skipItemError("not applied, because a rule's date has passed, so it would delete the imported objects immediately")
 		default:

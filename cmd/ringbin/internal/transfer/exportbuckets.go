@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"ringbin/api/client"
+	s3api "ringbin/api/s3"
 	"ringbin/node/service/transfer"
 	"ringbin/storage"
 	"ringbin/storage/quantity"
@@ -42,6 +43,9 @@ func (r *run) exportBuckets(ctx context.Context, c *client.Client) error {
 		cluster, _, err := readClusterLimits(ctx, s3)
 		for i := 0; i < len(buckets) && err == nil; i++ {
 			err = bucketExport{r, cluster.HasMasterKey}.exportBucket(ctx, s3, buckets[i])
+		}
+		if httpStatusOf(err) == http.StatusForbidden { // skipping the bucket would drop it from an earlier export
+			err = fmt.Errorf(`%w. Connect as the bucket's policy requires, or change it with "ringbin bucket policy"`, err)
 		}
 		return err
 	})
@@ -132,6 +136,9 @@ func (x bucketExport) fetchObjectEntry(ctx context.Context, s3 *client.Client, v
 		return e, err
 	}
 	e.Headers = objectHeaders(h)
+	if h.Get(s3api.WithheldHeader) != "" {
+		x.addRemarkOnce("the policy of bucket " + e.Bucket + " denies reading the tags or locks of objects, so the export lacks them")
+	}
 	if x.encrypts && h.Get(sseHeader) != "" { // as a header, so that no version of the import can ignore it
 		e.Headers[sseHeader] = sseAlgorithm
 		x.addRemarkOnce("bucket " + e.Bucket + " has encrypted objects (SSE-S3), which the export contains as plaintext: protect the directory")

@@ -183,6 +183,10 @@ func (im *importer) putObject(ctx context.Context, s3 *client.Client, e entry, d
 	if ignoresACLs(d.want) { // the object's ACL had no effect at the source
 		e.Privacy = transfer.Private
 	}
+	if d.denies && e.Privacy == transfer.Public && (isPublic || !wasPublic) {
+		e.Privacy = transfer.Private
+		im.addRemarkOnce("bucket " + e.Bucket + " has objects that lose their public ACL, because a Deny restricts it: check the imported policy, and then publish them again")
+	}
 	// This header makes the write idempotent: a retry gets the same response as the first attempt.
 	once := map[string]string{"Amz-Sdk-Invocation-Id": rand.Text()}
 	if e.Deleted {

@@ -111,5 +111,5 @@ func (im *importer) publishOldVersions(ctx context.Context, s3 *client.Client, d
 
 // needsPublicACL reports whether an object was public at the source by an ACL of its own.
 func (d destination) needsPublicACL(e entry) bool {
-	return e.Privacy == transfer.Public && d.want["acl"] != publicRead && !ignoresACLs(d.want)
+	return e.Privacy == transfer.Public && d.want["acl"] != publicRead && !ignoresACLs(d.want) && !d.denies
 }

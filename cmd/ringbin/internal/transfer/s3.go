@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/minio/minio-go/v7/pkg/s3utils"
-	"github.com/minio/minio-go/v7/pkg/signer"
 
 	"ringbin/api/client"
 	"ringbin/cmd/ringbin/internal/exitcode"
@@ -49,14 +48,8 @@ type s3Key struct {
 	account, operatorToken string // set if the operator must create the key
 }
 
-// withS3Client calls the function `use` with an S3 client for the account. The client's key exists only during the
-// call.
-func (r *run) withS3Client(ctx context.Context, c *client.Client, scopes []string, use func(s3 *client.Client) error) error {
-	return r.withS3Key(ctx, c, s3Key{name: "Export or import", scopes: scopes}, use)
-}
-
 // createS3Key creates a key, and returns its id and its secret.
-func createS3Key(ctx context.Context, c *client.Client, k s3Key) (key struct{ ID, Key string }, err error) {
+func createS3Key(ctx context.Context, c *client.Client, k s3Key) (key s3Credentials, err error) {
 	wish, path := map[string]any{"name": k.name, "scopes": k.scopes, "expiresInDays": s3KeyDays}, "/api/auth/s3keys"
 	creator := c.Clone()
 	if k.operatorToken != "" {
@@ -87,7 +80,8 @@ func revokeKeysNamed(ctx context.Context, c *client.Client, name string) error {
 	return err
 }
 
-// withS3Key is withS3Client with a choice of key.
+// withS3Key calls `use` with an S3 client whose key exists only during the call. Unlike temporary credentials, a key can have
+// scopes that the account's key lacks, and a later run can stop this one by revoking it.
 func (r *run) withS3Key(ctx context.Context, c *client.Client, k s3Key, use func(s3 *client.Client) error) error {
 	if k.exclusive {
 		if err := revokeKeysNamed(ctx, c, k.name); err != nil {
@@ -105,12 +99,7 @@ func (r *run) withS3Key(ctx context.Context, c *client.Client, k s3Key, use func
 			r.addRemark(`the temporary S3 key of this run could not be revoked: do that later with "ringbin key revoke %s"`, key.ID)
 		}
 	}()
-	keyless := r.Client.Clone()
-	keyless.Key = ""
-	return use(r.rateLimitedClient(keyless, func(req *http.Request) *http.Request {
-		req.Header.Set("X-Amz-Content-Sha256", "UNSIGNED-PAYLOAD") // uploads have Content-MD5
-		return signer.SignV4(*req, key.ID, key.Key, "", "ringbin")
-	}))
+	return use(r.signingClient(func(context.Context) s3Credentials { return key }))
 }
 
 // listBuckets returns the buckets of an account, without their settings.
