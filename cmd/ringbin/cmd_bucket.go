@@ -72,7 +72,7 @@ func (b bucket) state() string {
 
 func bucketCommand() *cobra.Command {
 	cmd := groupCommand("bucket", "Create, import, inspect and remove S3 buckets",
-		bucketCreateCommand(), bucketImportCommand(), bucketListCommand(), bucketShowCommand(), bucketQuotaCommand(), bucketRemoveCommand())
+		bucketCreateCommand(), bucketImportCommand(), bucketListCommand(), bucketShowCommand(), bucketQuotaCommand(), bucketPolicyCommand(), bucketRemoveCommand())
 	cmd.Long = "Create, import, inspect and remove S3 buckets. To upload, download or list objects, use an S3 client such as aws, mc or rclone, " +
 		"or the dashboard. \"ringbin key create --api s3\" creates an access key for such a client."
 	return cmd

@@ -31,7 +31,7 @@ type apiKey struct {
 }
 
 func keyCommand() *cobra.Command {
-	return groupCommand("key", "Create, list and revoke API keys", keyCreateCommand(), keyListCommand(), keyGrantCommand(), keyRevokeCommand())
+	return groupCommand("key", "Create, list and revoke API keys", keyCreateCommand(), keyListCommand(), keyGrantCommand(), keyPolicyCommand(), keyRevokeCommand())
 }
 
 // secretGood is the recommended minimum length of an S3 secret, in characters. keyCreateCommand warns of shorter ones.
@@ -49,6 +49,16 @@ type keyRequest struct {
 	AccessKey string   `json:"access_key,omitempty"`
 	Secret    string   `json:"secret,omitempty"`
 	Buckets   []string `json:"buckets,omitempty"`
+	Policy    string   `json:"policy,omitempty"`
+}
+
+func (r *keyRequest) setPolicy(files []string) (err error) {
+	if r.API != meta.APIS3 {
+		return exitcode.Usagef("policy: applies only to --api s3")
+	}
+	r.API = accounts.APIS3Policy
+	r.Policy, err = readPolicyFile("policy", files)
+	return err
 }
 
 // ownPath returns the route that creates the key for the caller's own account. It prefers those that older nodes have,
@@ -100,11 +110,18 @@ operator can set --rate-limit or grant the PasteWizard scope admin.`,
 	f.StringSliceVar(&in.Buckets, "bucket", nil, "restrict an S3 key to BUCKET or BUCKET/PREFIX; can be given up to 20 times; default: all of the account's buckets")
 	f.Int64Var(&rate, "rate-limit", 0, "requests per minute for a PasteWizard token; 0: unlimited; default: the cluster setting")
 	f.BoolVar(&in.Replace, "replace", false, "revoke and replace an existing JSONBin master key; --account always replaces it")
+	policyFile := f.StringArray("policy", nil, "restrict an S3 key by the JSON policy in this `file`; the key then gets no default scopes")
+	ignoreEnvironment(f, "policy")
 	ignoreEnvironment(f, "name")
 	ignoreEnvironment(f, "replace")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) (err error) {
 		if in.Secret, err = secretOrFile("", "secret-file", secretFile); err != nil {
 			return err
+		}
+		if f.Changed("policy") {
+			if err := in.setPolicy(*policyFile); err != nil {
+				return err
+			}
 		}
 		if days != 0 {
 			in.Days = &days
@@ -146,10 +163,16 @@ func (o *clientOptions) createKey(account string, in keyRequest) error {
 	switch err := c.CallOnce(o.cmd.Context(), http.MethodPost, path, in, &k); {
 	case client.Unclear(err):
 		return fmt.Errorf("%w. The key may have been created: see \"ringbin key list --all\"", err)
+	case in.Policy != "" && lacksKeyPolicies(o.cmd.Context(), c, account != "", err):
+		return upgradeError("--policy", meta.Level6, c.URL())
 	case hasStatus(err, http.StatusMethodNotAllowed):
 		return fmt.Errorf("at this node, only the operator or the dashboard can create this key: %w", err)
 	case err != nil:
 		return err
+	}
+	var p storedPolicy
+	if in.Policy != "" && c.Call(o.cmd.Context(), http.MethodGet, keysPath(account != "")+"/s3keys/"+url.PathEscape(k.ID)+"/policy", nil, &p) == nil {
+		p.warnOfLifecycle(o.cmd)
 	}
 	return printNewKey(o.cmd, in.API, k)
 }
@@ -157,7 +180,7 @@ func (o *clientOptions) createKey(account string, in keyRequest) error {
 // printNewKey prints a key. Scripts parse standard output, so the explanations go to standard error.
 func printNewKey(cmd *cobra.Command, api string, k apiKey) error {
 	line, what := k.Key, "the key"
-	if api == meta.APIS3 {
+	if api == meta.APIS3 || api == accounts.APIS3Policy {
 		line, what = k.ID+" "+k.Key, "the access key ID is "+k.ID+", followed by the secret key, which"
 	}
 	if err := printResult(cmd, k, func(w io.Writer) { _, _ = fmt.Fprintln(w, line) }); err != nil {

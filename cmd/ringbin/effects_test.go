@@ -101,6 +101,7 @@ var badLastOperand = []struct {
 	code int
 	says string
 }{
+	{"explain GetObject photos", exitcode.Usage, "BUCKET/KEY"},
 	{"put new missing", exitcode.NotFound, "no such file"},
 	{"put other missing", exitcode.NotFound, "no such file"},
 	{"put new s3://photos/", exitcode.NotFound, "S3 client"},

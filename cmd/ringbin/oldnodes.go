@@ -53,6 +53,15 @@ func requireLevel3AtNode(ctx context.Context, c *client.Client, options string) 
 	return nil
 }
 
+// lacksKeyPolicies reports whether a node has refused a key with a policy because it knows no such keys.
+func lacksKeyPolicies(ctx context.Context, c *client.Client, operator bool, refusal error) bool {
+	if !hasStatus(refusal, http.StatusBadRequest) && !hasStatus(refusal, http.StatusMethodNotAllowed) {
+		return false
+	}
+	e, responded := errors.AsType[*client.Error](c.Call(ctx, http.MethodGet, keysPath(operator)+"/explain", nil, nil))
+	return responded && isMissingRoute(e)
+}
+
 func upgradeError(options string, level meta.Level, nodes string) error {
 	return exitcode.Attach(exitcode.Refused,
 		fmt.Errorf("nothing was changed, because nodes before version %s would ignore %s. First upgrade %s", levelReleases[level], options, nodes))
