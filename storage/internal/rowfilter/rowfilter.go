@@ -1,4 +1,4 @@
-// Package rowfilter is a Bloom filter of a few MiB over the keys of a database. With it, most
+// Package rowfilter is a Bloom filter over the keys of a database. With it, most
 // look-ups of missing keys need not search the database.
 package rowfilter
 
@@ -19,6 +19,8 @@ type Filter struct {
 // line is one CPU cache line of the filter. All bits of a key are in the same line.
 type line [8]atomic.Uint64
 
+const lineBytes = 64
+
 // HashBytes is the length of a key's hash. All bits of the hash must be random.
 const HashBytes = 16
 
@@ -28,7 +30,7 @@ const bitsPerKey = 6
 
 // New returns a filter that takes at most size bytes of memory, and at least 64.
 func New(size int64) *Filter {
-	return &Filter{lines: make([]line, max(1, size/64))}
+	return &Filter{lines: make([]line, max(1, size/lineBytes))}
 }
 
 // Add records the key with this hash.
@@ -48,17 +50,18 @@ func (f *Filter) MarkComplete() { f.complete.Store(true) }
 
 // IsDefinitelyAbsent reports whether the database certainly lacks the key with this hash.
 func (f *Filter) IsDefinitelyAbsent(hash [HashBytes]byte) bool {
-	if !f.complete.Load() {
-		return false
-	}
+	return f.complete.Load() && !f.mayContain(hash)
+}
+
+func (f *Filter) mayContain(hash [HashBytes]byte) bool {
 	l, bits := f.locateBits(hash)
 	for range bitsPerKey {
 		if l[bits>>6&7].Load()&(1<<(bits&63)) == 0 {
-			return true
+			return false
 		}
 		bits >>= 9
 	}
-	return false
+	return true
 }
 
 // locateBits returns the cache line for a key, and the positions of the key's six bits in that line. The

@@ -15,8 +15,25 @@ func hashOf(i int) (h [HashBytes]byte) {
 
 func TestFilter(t *testing.T) {
 	t.Parallel()
-	const keys = 100_000
-	f := New(keys * 10 / 8)
+	checkFilter(t, New(keys*10/8), 97)
+}
+
+// A filter that starts with a twentieth of the memory that its keys need would exclude none of the others.
+func TestGrowingFilter(t *testing.T) {
+	t.Parallel()
+	checkFilter(t, NewGrowing(keys/16, 2*keys), 90)
+}
+
+const keys = 100_000
+
+type filter interface {
+	Add(hash [HashBytes]byte)
+	MarkComplete()
+	IsDefinitelyAbsent(hash [HashBytes]byte) bool
+}
+
+func checkFilter(t *testing.T, f filter, percent int) {
+	t.Helper()
 	var wg sync.WaitGroup
 	for part := range 4 {
 		wg.Go(func() {
@@ -39,8 +56,8 @@ func TestFilter(t *testing.T) {
 			excluded++
 		}
 	}
-	if excluded < keys*97/100 {
-		t.Errorf("%d of %d missing keys are excluded, want 97 %%", excluded, keys)
+	if excluded < keys*percent/100 {
+		t.Errorf("%d of %d missing keys are excluded, want %d %%", excluded, keys, percent)
 	}
 }
 
