@@ -252,7 +252,8 @@ func numberedEntry(i uint64) *raft.Log {
 
 func archiveUpTo(t *testing.T, l *Log, through, entriesEach uint64) {
 	t.Helper()
-	for more, err := true, error(nil); more; {
+	var err error
+	for more := true; more; {
 		if more, err = l.archiveSegment(through, entriesEach); err != nil {
 			t.Fatal(err)
 		}

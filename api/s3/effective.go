@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"ringbin/api/web/policy"
-
 	"ringbin/storage/meta"
 )
 

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"ringbin/api/web/policy"
-
 	"ringbin/node/service/objects"
 	"ringbin/storage/meta"
 )

@@ -101,7 +101,7 @@ func parseAssumeRole(form url.Values) (w temporaryWish, err error) {
 	seconds, ok := web.ParseUint(cmp.Or(form.Get("DurationSeconds"), "3600"), int64(accounts.TemporaryLifeMax/time.Second))
 	w = temporaryWish{name: cmp.Or(form.Get("RoleSessionName"), "unnamed"), life: time.Duration(seconds) * time.Second}
 	switch {
-	case !ok || w.life < accounts.TemporaryLifeMin:
+	case !ok || w.life < accounts.TemporaryLifeShortest:
 		err = invalidArgumentError("DurationSeconds", "must be from 900 to 604800")
 	case !sessionName.MatchString(w.name):
 		err = invalidArgumentError("RoleSessionName", "must be at most 64 letters, digits and the characters _+=,.@-")

@@ -63,7 +63,7 @@ func (r *keyRequest) setPolicy(files []string) (err error) {
 
 // ownPath returns the route that creates the key for the caller's own account. It prefers those that older nodes have,
 // unless they would ignore an option.
-func (r keyRequest) ownPath() string {
+func (r *keyRequest) ownPath() string {
 	switch {
 	case r.Rate != nil || r.Replace:
 	case r.API == meta.APIS3:

@@ -11,7 +11,7 @@ import (
 const Everybody = "*"
 
 // Statement is a parsed statement of a policy. An empty field matches nothing, except for Conditions.
-type Statement struct {
+type Statement struct { //nolint:recvcheck // decisions do not copy it, and IsPublic serves as a predicate
 	Number     int64       `cbor:"1,keyasint"` // its position in the policy's text, from 1
 	Deny       bool        `cbor:"2,keyasint,omitempty"`
 	Accounts   []string    `cbor:"3,keyasint,omitempty"`

@@ -9,7 +9,7 @@ import (
 // This file translates ownership, scopes, ACLs and grants into the layers of [access.Decide].
 
 // Client is the sender of a request for a bucket, with what its credentials allow.
-type Client struct {
+type Client struct { //nolint:recvcheck // callers have values, and a decision copies it only once
 	access.Principal
 
 	Key    string

@@ -26,7 +26,8 @@ func newExpiringStore(t *testing.T, keys []string, size func() int64) *world {
 // listInPages returns the sorted entries of all pages of objects and of versions, and how many pages were empty.
 func (w *world) listInPages(l ObjectList) (objects, versions []string, empty int) {
 	w.t.Helper()
-	for page, err := (ObjectPage{More: true}), error(nil); page.More; l.After = page.Last {
+	var err error
+	for page := (ObjectPage{More: true}); page.More; l.After = page.Last {
 		if page, err = w.f.Objects(l); err != nil {
 			w.t.Fatal(err)
 		}
@@ -39,7 +40,7 @@ func (w *world) listInPages(l ObjectList) (objects, versions []string, empty int
 		}
 	}
 	v := VersionList{Bucket: l.Bucket, Prefix: l.Prefix, Delimiter: l.Delimiter, Limit: l.Limit, Now: l.Now, SkipsMax: l.SkipsMax}
-	for page, err := (VersionPage{More: true}), error(nil); page.More; v.AfterKey, v.AfterVersion = page.LastKey, page.Last {
+	for page := (VersionPage{More: true}); page.More; v.AfterKey, v.AfterVersion = page.LastKey, page.Last {
 		if page, err = w.f.ObjectVersions(v); err != nil {
 			w.t.Fatal(err)
 		}
@@ -94,8 +95,12 @@ func TestExpirySearchReadsOnlyPrefixesOfRules(t *testing.T) {
 		w.must(PutObject{Bucket: "one", Key: name, CID: sized(1, 1), ETag: "e"})
 	}
 	w.must(UpdateBucket{Name: "one", Rules: &[]ExpiryRule{
-		{ID: "1", Prefix: "z/", Days: 1}, {ID: "2", Prefix: "a/b/", Days: 1}, {ID: "3", Prefix: "a/", Days: 1}, {ID: "4", Prefix: "empty/", Days: 1},
-		{ID: "5", UploadDays: 1}, {ID: "6", Days: 1, Disabled: true},
+		{ID: "1", Prefix: "z/", Days: 1},
+		{ID: "2", Prefix: "a/b/", Days: 1},
+		{ID: "3", Prefix: "a/", Days: 1},
+		{ID: "4", Prefix: "empty/", Days: 1},
+		{ID: "5", UploadDays: 1},
+		{ID: "6", Days: 1, Disabled: true},
 	}})
 	w.atMidnight(1)
 	before := w.f.db.IteratorSteps()

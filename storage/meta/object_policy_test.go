@@ -9,15 +9,15 @@ import (
 	"ringbin/storage/table"
 )
 
-func onEverything(deny bool, actions, versions access.Actions, conditions ...access.Condition) access.Policy {
-	return access.Policy{{Number: 1, Deny: deny, Accounts: []string{access.Everybody}, Actions: actions, Versions: versions, Resources: []string{"*"}, Conditions: conditions}}
+func denyOf(actions, versions access.Actions, conditions ...access.Condition) access.Policy {
+	return access.Policy{{Number: 1, Deny: true, Accounts: []string{access.Everybody}, Actions: actions, Versions: versions, Resources: []string{"*"}, Conditions: conditions}}
 }
 
 // TestApplyDecidesAgain checks commands that the service has admitted just before a policy changed.
 func TestApplyDecidesAgain(t *testing.T) {
 	t.Parallel()
 	const named = access.OnObjects | access.OnBuckets
-	plain := onEverything(true, named, named, access.Condition{Key: access.SecureTransport, Values: []string{"false"}})
+	plain := denyOf(named, named, access.Condition{Key: access.SecureTransport, Values: []string{"false"}})
 	for _, layer := range []string{"bucket", "key", "session"} {
 		w := newKeyStore(t)
 		h := w.s3Key("k", []string{S3Read, S3Write}, nil)
@@ -60,7 +60,7 @@ func TestDenyKeepsEveryVersion(t *testing.T) {
 	t.Parallel()
 	w := newKeyStore(t)
 	h := w.s3Key("k", []string{S3Read, S3Write}, nil)
-	w.must(SetKeyPolicy{Account: "ann", ID: "k", Policy: &KeyPolicy{Statements: onEverything(true, 0, access.DeleteObject)}})
+	w.must(SetKeyPolicy{Account: "ann", ID: "k", Policy: &KeyPolicy{Statements: denyOf(0, access.DeleteObject)}})
 	w.must(CreateAccount{ID: "bob", Email: "bob@example.com", Name: "Bob"})
 	w.must(w.object("current", 100))
 	w.must(w.object("hidden", 100))
@@ -78,14 +78,14 @@ func TestDenyKeepsEveryVersion(t *testing.T) {
 	} {
 		equal(t, fmt.Sprint("command ", i), w.refusal(h, c), codeDenied)
 	}
-	w.must(SetBucketText{Bucket: "one", Kind: TextPolicy, Text: []byte("{}"), Policy: onEverything(true, 0, access.DeleteObject)})
+	w.must(SetBucketText{Bucket: "one", Kind: TextPolicy, Text: []byte("{}"), Policy: denyOf(0, access.DeleteObject)})
 	expire := UpdateBucket{Name: "one", Rules: &[]ExpiryRule{{ID: "all", Days: 1}}}
 	equal(t, "under the bucket's Deny", w.refusal(w.s3Key("p", []string{S3Write}, nil), expire), codeDenied)
 }
 
 func goldenKeyPolicy() *KeyPolicy {
 	condition := access.Condition{Key: access.ClientKeyAlgorithm, Values: []string{access.Quote("a*?")}, Absent: true, Negated: true, IfExists: true}
-	return &KeyPolicy{Text: "{}", Statements: onEverything(true, access.ListParts|access.PutExtension|access.Enter, access.DeleteObject, condition)}
+	return &KeyPolicy{Text: "{}", Statements: denyOf(access.ListParts|access.PutExtension|access.Enter, access.DeleteObject, condition)}
 }
 
 // TestGoldenPolicies fixes the stored form of policies, including the numbers of actions.

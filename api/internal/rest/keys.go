@@ -4,10 +4,9 @@ import (
 	"net/http"
 	"time"
 
-	"ringbin/api/web/policy"
-
 	"ringbin/api/web"
 	"ringbin/api/web/fields"
+	"ringbin/api/web/policy"
 	"ringbin/node"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/state"

@@ -7,10 +7,9 @@ import (
 	"slices"
 	"strings"
 
-	"ringbin/api/web/policy"
-
 	"ringbin/api/site"
 	"ringbin/api/site/forms"
+	"ringbin/api/web/policy"
 	"ringbin/node/fairshare"
 	"ringbin/node/service/abuse"
 	"ringbin/node/service/accounts"

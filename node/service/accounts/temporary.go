@@ -23,8 +23,8 @@ const temporaryIDPrefix = "key_temp_"
 
 // Limits of temporary credentials.
 const (
-	TemporaryLifeMin = 15 * time.Minute
-	TemporaryLifeMax = 7 * 24 * time.Hour
+	TemporaryLifeShortest = 15 * time.Minute
+	TemporaryLifeMax      = 7 * 24 * time.Hour
 
 	sessionPolicyMax = 4 << 10 // see [access.Policy.Size]; the token must fit into a proxy's limit for one header
 	tokenMax         = 8 << 10
