@@ -386,6 +386,8 @@ var releasesBefore120 = []string{"0239ac2", "db00ed9", "585526c", "d021cd40"}
 
 // CorrectionsSince120 is like [Corrections] for the responses that were still wrong in 1.2.0.
 var CorrectionsSince120 = []Correction{
+	{"s3/sharing.txtar", `"Deny", "Principal": "*", "Action": "s3:*"`, `"Deny", "Principal": "*", "NotAction": "s3:GetObject"`, "a Deny was not implemented"},
+	{"s3/sharing.txtar", "Effect Deny in a policy", "NotAction in a policy", "a Deny was not implemented"},
 	{"s3/cors.txtar", "Vary: Service-Worker, Origin", "Vary: Authorization, Service-Worker, Origin", "a shared cache gave a private object to anonymous clients"},
 	{
 		File: "hashbin/read.txtar", Old: "If-Match: W/\"$TEN\"\n\n=> 412\n\nerror precondition_failed {}\n",
