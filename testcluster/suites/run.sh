@@ -60,6 +60,7 @@ fi
 
 cd "$SUITES_WORK"
 unset AWS_CA_BUNDLE # rclone fails if it is set, even over HTTP
+export BOTO_DISABLE_CRT=true # the optional C signer hides the errors that some tests expect
 ip link set lo up
 echo '127.0.0.1 localhost s3.test' >hosts
 mount --bind hosts /etc/hosts
