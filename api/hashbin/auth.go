@@ -8,6 +8,7 @@ import (
 	"ringbin/api/internal/rest"
 	"ringbin/api/site"
 	"ringbin/api/web"
+	"ringbin/node"
 	"ringbin/node/service/accounts"
 )
 
@@ -25,7 +26,7 @@ func (d *dialect) requireKey(h rest.CallerHandler) web.Handler {
 		if err != nil {
 			return err
 		}
-		c.Facts = web.Facts(r, d.s)
+		c.Facts = web.Facts(r, node.ProxiesOf(d.s))
 		return h(w, r, p, c)
 	}
 }

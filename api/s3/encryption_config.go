@@ -4,6 +4,7 @@ import (
 	"encoding/xml"
 	"net/http"
 
+	"ringbin/node/service/objects"
 	"ringbin/storage/access"
 	"ringbin/storage/meta"
 )
@@ -39,7 +40,7 @@ const (
 func (c *call) getEncryption() error {
 	b, err := c.ownBucket()
 	if err != nil { // clients with access to only part of the bucket see what applies to their uploads
-		shared, err := c.s.Objects.Locate(c.r.Context(), c.caller, access.GetEncryption, c.bucket)
+		shared, err := objects.Locate(c.r.Context(), c.s.Objects, c.caller, access.GetEncryption, c.bucket)
 		if err != nil {
 			return err
 		}

@@ -250,14 +250,14 @@ func unsupportedParameterError(name string) error {
 
 // requireExists returns an error unless the bucket of a request exists, and the caller may know that.
 func (c *call) requireExists() error {
-	_, err := c.s.Objects.Locate(c.r.Context(), c.caller, cmp.Or(c.op.needs.actions&access.Locate, access.Enter), c.bucket)
+	_, err := objects.Locate(c.r.Context(), c.s.Objects, c.caller, cmp.Or(c.op.needs.actions&access.Locate, access.Enter), c.bucket)
 	return err
 }
 
 // ownBucket returns the caller's bucket, for an operation that reads one of its settings or only depends on them.
 func (c *call) ownBucket() (meta.Bucket, error) {
 	const settings = access.ReadSettings | access.GetPolicy | access.GetEncryption
-	return c.s.Objects.BucketFor(c.r.Context(), c.caller, cmp.Or(c.op.needs.actions&settings, access.Inspect), c.bucket)
+	return objects.BucketFor(c.r.Context(), c.s.Objects, c.caller, cmp.Or(c.op.needs.actions&settings, access.Inspect), c.bucket)
 }
 
 // notConfiguredHandler returns a handler that answers 404 with the given S3 error code, to report a configuration as

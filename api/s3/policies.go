@@ -5,6 +5,7 @@ import (
 	"net/http"
 
 	"ringbin/api/web/policy"
+	"ringbin/node/service/objects"
 	"ringbin/storage"
 	"ringbin/storage/meta"
 )
@@ -22,7 +23,7 @@ func (c *call) putPolicy() error {
 	if err != nil {
 		return err
 	}
-	if err := c.s.Objects.ReplacePolicy(c.r.Context(), c.caller, c.bucket, policy.OnAnyHost(p, nil), nil); err != nil {
+	if err := objects.ReplacePolicy(c.r.Context(), c.s.Objects, c.caller, c.bucket, policy.OnAnyHost(p, nil), nil); err != nil {
 		return err
 	}
 	return c.respondEmpty(http.StatusNoContent)

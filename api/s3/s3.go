@@ -77,7 +77,7 @@ func (d *Dialect) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if r.Header["Authorization"] != nil { // an object's own Cache-Control may invite a shared cache to store it
 		w.Header().Add("Vary", "Authorization")
 	}
-	c := &call{s: d.s, w: w, r: r, caller: accounts.Caller{Facts: web.Facts(r, d.s.Service)}}
+	c := &call{s: d.s, w: w, r: r, caller: accounts.Caller{Facts: web.Facts(r, node.ProxiesOf(d.s.Service))}}
 	c.bucket, c.key, c.ownHost = splitAddress(r, d.s.Config().S3Domain)
 	defer c.recordTarget()
 	var err error
@@ -151,7 +151,7 @@ func (d *Dialect) serve(c *call, rec *web.Record) (err error) {
 func (c *call) runOperation(op operation) error {
 	c.op = op
 	q := access.To(op.needs.actions, c.bucket, c.key).OfVersion(c.query.Get("versionId"))
-	if err := c.s.Objects.Admit(c.r.Context(), c.caller, op.needs.on, q); err != nil {
+	if err := objects.Admit(c.r.Context(), c.s.Objects, c.caller, op.needs.on, q); err != nil {
 		return err
 	}
 	return op.do(c)
@@ -174,7 +174,7 @@ const sessionToken = "X-Amz-Security-Token" //nolint:gosec // a name
 
 // findSigner returns the caller and the secret of the credentials that a request names.
 func (c *call) findSigner(ctx context.Context, id, token string) (accounts.Caller, string, error) {
-	caller, secret, err := c.s.Accounts.Signer(ctx, id, token)
+	caller, secret, err := accounts.Signer(ctx, c.s.Accounts, id, token)
 	caller.Facts = c.caller.Facts
 	return caller, secret, err
 }

@@ -41,6 +41,7 @@ var leftOut = []struct{ page, begins, why string }{
 	{"docs/use/s3.md", "ringbin serve", "it runs until it is stopped"},
 	{"docs/use/s3.md", "aws", "the client may not be installed"},
 	{"docs/use/s3.md", "mc", "the client may not be installed"},
+	{"docs/use/access.md", "", "the reader saves its policies as files; TestOneKeyIsEnough runs the commands of ringbin"},
 	{"docs/use/migration.md", "", "TestMigrationPage runs them with a second cluster"},
 	{"docs/operate/audit-log.md", "", "TestAuditLogPage runs them on nodes with audit logs"},
 	{"docs/operate/hardware.md", "", "they need spare disks; the script drives.txtar runs the commands of ringbin"},

@@ -15,6 +15,7 @@ import (
 	"ringbin/api/web"
 	"ringbin/api/web/policy"
 	"ringbin/node/service/accounts"
+	"ringbin/node/service/objects"
 	"ringbin/storage"
 	"ringbin/storage/access"
 	"ringbin/storage/meta"
@@ -70,12 +71,12 @@ func (p policies) explain(w http.ResponseWriter, r *http.Request, _ httprouter.P
 	var key meta.Key
 	var subject accounts.Caller
 	if id := query.Get("access_key"); id != "" && err == nil {
-		key, subject, err = p.s.Accounts.S3Key(ctx, c, id)
+		key, subject, err = accounts.S3Key(ctx, p.s.Accounts, c, id)
 	}
 	if err != nil {
 		return err
 	}
-	b, text, err := p.s.Objects.PolicyOf(ctx, c, q.Bucket)
+	b, text, err := objects.PolicyOf(ctx, p.s.Objects, c, q.Bucket)
 	foreign := storage.KindOf(err) == storage.KindForbidden
 	switch subject.Facts = facts; {
 	case foreign && query.Get("from") != "": // the answers would reveal the networks in the policy
@@ -85,7 +86,7 @@ func (p policies) explain(w http.ResponseWriter, r *http.Request, _ httprouter.P
 	case err != nil && storage.KindOf(err) != storage.KindNotFound:
 		return err
 	}
-	decisions, err := p.s.Objects.Explain(ctx, subject, q)
+	decisions, err := objects.Explain(ctx, p.s.Objects, subject, q)
 	if err != nil {
 		return ExplainBucketError(q.Bucket, err)
 	}

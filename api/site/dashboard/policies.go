@@ -7,6 +7,7 @@ import (
 
 	"ringbin/api/site/forms"
 	"ringbin/api/web/policy"
+	"ringbin/node/service/accounts"
 	"ringbin/node/service/objects"
 	"ringbin/storage"
 	"ringbin/storage/meta"
@@ -47,7 +48,7 @@ func typedKeyPolicy(v *forms.Visit) (p *meta.KeyPolicy, err error) {
 }
 
 func (d *Dashboard) showBucketPolicy(v *forms.Visit) error {
-	b, text, err := d.s.Objects.PolicyOf(v.R.Context(), v.Caller, v.Params.ByName("name"))
+	b, text, err := objects.PolicyOf(v.R.Context(), d.s.Objects, v.Caller, v.Params.ByName("name"))
 	if err != nil {
 		return err
 	}
@@ -65,7 +66,7 @@ func (d *Dashboard) saveBucketPolicy(v *forms.Visit) error {
 
 // editPolicy changes a bucket's policy. It fails if somebody else does so meanwhile, whose Deny would be lost otherwise.
 func (d *Dashboard) editPolicy(v *forms.Visit, edit func(b meta.Bucket, text []byte) (objects.Policy, error)) error {
-	b, text, err := d.s.Objects.PolicyOf(v.R.Context(), v.Caller, v.Params.ByName("name"))
+	b, text, err := objects.PolicyOf(v.R.Context(), d.s.Objects, v.Caller, v.Params.ByName("name"))
 	if err != nil {
 		return err
 	}
@@ -73,14 +74,14 @@ func (d *Dashboard) editPolicy(v *forms.Visit, edit func(b meta.Bucket, text []b
 	if err != nil || slices.Equal(p.Text, text) && slices.Equal(p.Grants, b.Grants) {
 		return err
 	}
-	return d.s.Objects.ReplacePolicy(v.R.Context(), v.Caller, b.Name, p, &text)
+	return objects.ReplacePolicy(v.R.Context(), d.s.Objects, v.Caller, b.Name, p, &text)
 }
 
 func (d *Dashboard) readKeyPolicy(v *forms.Visit) (form policyForm, err error) {
-	k, holder, err := d.s.Accounts.S3Key(v.R.Context(), v.Caller, v.Params.ByName("id"))
+	k, holder, err := accounts.S3Key(v.R.Context(), d.s.Accounts, v.Caller, v.Params.ByName("id"))
 	if err == nil && k.Policy != nil {
 		form.Text = k.Policy.Text
-		form.Expiring, err = d.s.Objects.ExpiringDespite(v.R.Context(), holder)
+		form.Expiring, err = objects.ExpiringDespite(v.R.Context(), d.s.Objects, holder)
 	}
 	return form, err
 }
@@ -91,5 +92,5 @@ func (d *Dashboard) saveKeyPolicy(v *forms.Visit) error {
 	if err := cmp.Or(err, checkPolicyUnchanged(v, stored.Text), invalid); err != nil {
 		return err
 	}
-	return d.s.Accounts.SetKeyPolicy(v.R.Context(), v.Caller, v.Params.ByName("id"), p)
+	return accounts.SetKeyPolicy(v.R.Context(), d.s.Accounts, v.Caller, v.Params.ByName("id"), p)
 }

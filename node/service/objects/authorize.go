@@ -28,17 +28,17 @@ const (
 	OnBucket                      // the key must cover the whole bucket, and the caller must own it
 )
 
-// Authorize is [Service.Admit] for the actions of scopes.
+// Authorize is [Admit] for the actions of scopes.
 func (s *Service) Authorize(ctx context.Context, c accounts.Caller, p Permission, bucket, key string) error {
 	if !c.Objects().Allow(p.Actions) {
 		return missingScopeError("objects.Authorize", c, meta.ScopesFor(p.Actions))
 	}
-	return s.Admit(ctx, c, p.On, access.To(access.Own, bucket, key))
+	return Admit(ctx, s, c, p.On, access.To(access.Own, bucket, key))
 }
 
 // Admit rejects a caller that lacks a permission, so that no work is spent on the body of its request. It
 // does not replace the checks of the operation itself, which also depend on the body and on the latest state.
-func (s *Service) Admit(ctx context.Context, c accounts.Caller, on Resource, q access.Request) error {
+func Admit(ctx context.Context, s *Service, c accounts.Caller, on Resource, q access.Request) error {
 	const op = "objects.Admit"
 	if err := checkCredentials(op, c, anywhere(q.Actions)); err != nil || on == OnKey {
 		return err

@@ -102,7 +102,7 @@ func (s *Service) HasMasterKey() bool { return len(s.state.Applied.MasterKeys())
 
 // EncryptionOf returns a bucket's encryption configuration to a caller with access to at least some names in it.
 func (s *Service) EncryptionOf(ctx context.Context, c accounts.Caller, bucket string) (meta.BucketEncryption, error) {
-	b, err := s.Locate(ctx, c, access.GetEncryption|access.PutEncryption, bucket)
+	b, err := Locate(ctx, s, c, access.GetEncryption|access.PutEncryption, bucket)
 	return b.Encryption, err
 }
 

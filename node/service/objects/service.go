@@ -140,17 +140,17 @@ func (s *Service) listBuckets(ctx context.Context, c accounts.Caller, read func(
 
 // HasBucket returns an error unless the bucket exists and the caller has access to at least some names in it.
 func (s *Service) HasBucket(ctx context.Context, c accounts.Caller, name string) error {
-	_, err := s.Locate(ctx, c, access.HeadBucket, name)
+	_, err := Locate(ctx, s, c, access.HeadBucket, name)
 	return err
 }
 
 // Bucket returns a bucket of the caller's account with its settings.
 func (s *Service) Bucket(ctx context.Context, c accounts.Caller, name string) (meta.Bucket, error) {
-	return s.BucketFor(ctx, c, access.ReadSettings, name)
+	return BucketFor(ctx, s, c, access.ReadSettings, name)
 }
 
 // BucketFor is [Service.Bucket] for a caller that needs only the setting which `actions` reads.
-func (s *Service) BucketFor(ctx context.Context, c accounts.Caller, actions access.Actions, name string) (meta.Bucket, error) {
+func BucketFor(ctx context.Context, s *Service, c accounts.Caller, actions access.Actions, name string) (meta.Bucket, error) {
 	const op = "objects.Bucket"
 	q := access.To(access.Inspect, name, "")
 	if err := cmp.Or(s.authorizeRead(ctx, op, c, q), checkCredentials(op, c, q.For(actions))); err != nil {

@@ -22,7 +22,7 @@ func (s *Service) newObjectProperties(w Write, b meta.Bucket) meta.ObjectPropert
 }
 
 // Locate returns a bucket of any account, if the caller has one of the actions on it.
-func (s *Service) Locate(ctx context.Context, c accounts.Caller, actions access.Actions, name string) (meta.Bucket, error) {
+func Locate(ctx context.Context, s *Service, c accounts.Caller, actions access.Actions, name string) (meta.Bucket, error) {
 	const op = "objects.Locate"
 	q := access.To(actions, name, "")
 	if err := s.authorizeAnonymousRead(ctx, op, c, q); err != nil {
@@ -37,16 +37,16 @@ func (s *Service) Locate(ctx context.Context, c accounts.Caller, actions access.
 
 // Owner returns the account that owns a bucket, if the caller has any right in the bucket.
 func (s *Service) Owner(ctx context.Context, c accounts.Caller, bucket string) (account string, err error) {
-	b, err := s.Locate(ctx, c, access.Enter, bucket)
+	b, err := Locate(ctx, s, c, access.Enter, bucket)
 	if err != nil {
 		return "", err
 	}
 	return b.Account, nil
 }
 
-// SetPolicy is [Service.ReplacePolicy] for a policy that consists of grants.
+// SetPolicy is [ReplacePolicy] for a policy that consists of grants.
 func (s *Service) SetPolicy(ctx context.Context, c accounts.Caller, bucket string, text []byte, grants []meta.Grant) error {
-	return s.ReplacePolicy(ctx, c, bucket, Policy{Text: text, Grants: grants}, nil)
+	return ReplacePolicy(ctx, s, c, bucket, Policy{Text: text, Grants: grants}, nil)
 }
 
 // Policy is a bucket policy with its parsed form. The zero value stands for none.
@@ -58,7 +58,7 @@ type Policy struct {
 
 // ReplacePolicy replaces the policy of a bucket, for its owner or the operator. Unless `old` is nil, the bucket must still
 // have that text, as in [Service.ReplaceText]. It returns KindInvalid (invalid_grants) for accounts that do not exist.
-func (s *Service) ReplacePolicy(ctx context.Context, c accounts.Caller, bucket string, p Policy, old *[]byte) error {
+func ReplacePolicy(ctx context.Context, s *Service, c accounts.Caller, bucket string, p Policy, old *[]byte) error {
 	cmd := meta.SetBucketText{Bucket: bucket, Kind: meta.TextPolicy, Text: p.Text, Grants: slices.Clone(p.Grants), Policy: p.Statements}
 	for i, g := range cmd.Grants {
 		cmd.Grants[i].AnyHost = g.AnyHost && s.anyHostFlag()
@@ -73,13 +73,13 @@ func (s *Service) ReplacePolicy(ctx context.Context, c accounts.Caller, bucket s
 }
 
 // PolicyOf returns a bucket and the text of its policy, for its owner or the operator.
-func (s *Service) PolicyOf(ctx context.Context, c accounts.Caller, bucket string) (meta.Bucket, []byte, error) {
+func PolicyOf(ctx context.Context, s *Service, c accounts.Caller, bucket string) (meta.Bucket, []byte, error) {
 	var b OwnedBucket
 	var err error
 	if c.Operator {
 		b, err = s.AnyBucket(ctx, c, bucket)
 	} else {
-		b.Bucket, err = s.BucketFor(ctx, c, access.GetPolicy, bucket)
+		b.Bucket, err = BucketFor(ctx, s, c, access.GetPolicy, bucket)
 	}
 	if err != nil {
 		return meta.Bucket{}, nil, err
