@@ -99,6 +99,9 @@ func TestShardsOutliveARollbackOfTheMetadata(t *testing.T) {
 			c.ReturnDrive(p.node, p.drive)
 			c.reclaim(p)
 		}
+		for _, p := range c.places() { // each takeover protects the node's other drives again, which would keep erased shards' files
+			c.endProtection(p)
+		}
 		c.mustHaveLostNothing()
 		for _, cid := range c.cids {
 			if places := c.placesOf(cid); len(places) != 3 {
@@ -114,6 +117,11 @@ func (c *codedRig) reclaim(p place) {
 	if err := c.TakeOverDrive(p.node, p.drive); err != nil {
 		c.t.Fatal(err)
 	}
+	c.endProtection(p)
+}
+
+func (c *codedRig) endProtection(p place) {
+	c.t.Helper()
 	c.WaitFor("the end of a drive's protection", func() bool {
 		c.Node(p.node).ProbeDrives(c.t.Context())
 		return c.Node(p.node).ReclaimDrive(c.t.Context(), c.DrivePath(p.node, p.drive)) == nil

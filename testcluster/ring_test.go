@@ -67,6 +67,7 @@ func watchRings(t *testing.T, c *testcluster.Cluster, i int, known func() []stor
 	w := &ringWatch{held: map[uint64]bool{}}
 	ctx, cancel := context.WithCancel(t.Context())
 	rings := map[uint64]*storage.Ring{}
+	var last *storage.Ring
 	look := func() {
 		cur, next := c.Node(i).Rings()
 		w.mu.Lock()
@@ -74,7 +75,11 @@ func watchRings(t *testing.T, c *testcluster.Cluster, i int, known func() []stor
 		w.held[cur.Version] = true
 		if rings[cur.Version] == nil {
 			rings[cur.Version] = cur // the first ring, or one that a cancelled change has left
+			if last != nil {         // its finished partitions have moved
+				w.changes = append(w.changes, ringStep{from: last, to: cur, known: known()})
+			}
 		}
+		last = rings[cur.Version] // as it was before any partition had moved
 		if next != nil && rings[next.Version] == nil {
 			rings[next.Version] = next
 			w.changes = append(w.changes, ringStep{from: rings[cur.Version], to: next, known: known()})
