@@ -117,7 +117,7 @@ func (c *compactor) run() {
 	}
 }
 
-// awaitWork returns after the wait, or at once if a reader is stuck at damage. It returns false when Raft closes.
+// awaitWork returns after the wait, or immediately if a reader is stuck at damage. It returns false when Raft closes.
 func (c *compactor) awaitWork(wait time.Duration) bool {
 	select {
 	case <-c.r.ctx.Done():

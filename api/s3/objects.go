@@ -109,7 +109,7 @@ func (c *call) setExpirationHeader(o objects.Object) {
 	}
 }
 
-// WithheldHeader is in the response for an object if a Deny hides its tags or its lock, so that an export can say so.
+// WithheldHeader is in the response for an object if a Deny hides its tags or its lock, so that an export can report that.
 const WithheldHeader = "X-Ringbin-Withheld"
 
 // getObject answers GET and HEAD.

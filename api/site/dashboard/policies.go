@@ -64,7 +64,7 @@ func (d *Dashboard) saveBucketPolicy(v *forms.Visit) error {
 	}))
 }
 
-// editPolicy changes a bucket's policy. It fails if somebody else does so meanwhile, whose Deny would be lost otherwise.
+// editPolicy changes a bucket's policy. It fails on a concurrent change, which could otherwise lose a Deny.
 func (d *Dashboard) editPolicy(v *forms.Visit, edit func(b meta.Bucket, text []byte) (objects.Policy, error)) error {
 	b, text, err := objects.PolicyOf(v.R.Context(), d.s.Objects, v.Caller, v.Params.ByName("name"))
 	if err != nil {

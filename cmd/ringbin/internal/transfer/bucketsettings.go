@@ -33,7 +33,7 @@ type destination struct {
 	// missing ones, because they decide who can read those objects and when they expire.
 	configurable bool
 	// denies is set if the exported policy has a Deny. Public ACLs are then left out: they would open what it protects
-	// until the policy is set, and for good if this cluster refuses it.
+	// until the policy is set, and permanently if this cluster refuses it.
 	denies bool
 }
 
