@@ -226,6 +226,9 @@ func (t *tx) revokeKeyAndSessions(k Key) Key {
 	if k.API == APIS3 {
 		k.Sealed, k.Policy = nil, nil // nobody needs them any more
 	}
+	if k.API == APIIdentity {
+		t.followRoles(k.Account, nil)
+	}
 	t.removeSessions(k.ID)
 	keys.put(t, k)
 	return k

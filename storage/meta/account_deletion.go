@@ -116,7 +116,7 @@ var purges = declareTable(records[purge]{
 
 // requireAccountForOperator returns an account. It refuses a command that has a client's key.
 func (t *tx) requireAccountForOperator(h Header, id string) Account {
-	refuseIf(h.Actor != (Actor{}), storage.KindForbidden, codeDenied)
+	requireOperator(h)
 	a, ok := t.getAccount(id)
 	refuseMissingIf(!ok)
 	return a

@@ -50,6 +50,17 @@ type AdmitIdentity struct {
 	UnverifiedEmail string `cbor:"8,keyasint,omitempty"`
 	NewAccount      string `cbor:"9,keyasint,omitempty"`  // id for a new account
 	Name            string `cbor:"10,keyasint,omitempty"` // of a new account
+
+	// Roles are those of the person's roles that groups follow. RolesUnknown leaves the groups as they are.
+	Roles        []string `cbor:"11,keyasint,omitempty"`
+	RolesUnknown bool     `cbor:"12,keyasint,omitempty"`
+}
+
+func (c AdmitIdentity) requiredLevel() Level {
+	if len(c.Roles) > 0 || c.RolesUnknown {
+		return Level6
+	}
+	return LevelReleased
 }
 
 // BarIdentity ends the sessions of a person who may no longer log in. It also revokes the administrator role if the
@@ -118,6 +129,9 @@ func (t *tx) admitIdentity(h Header, c AdmitIdentity) Key {
 		k = t.connectIdentity(h, c, t.accountForIdentity(c))
 	}
 	refuseIf(t.mustGetOwner(k.Account).Disabled, storage.KindUnauthenticated, "account_disabled")
+	if !c.RolesUnknown {
+		t.followRoles(k.Account, c.Roles)
+	}
 	return t.setIdentityRole(k, c.Admin)
 }
 
@@ -174,6 +188,7 @@ func (t *tx) setIdentityRole(k Key, admin bool) Key {
 func (t *tx) barIdentity(_ Header, c BarIdentity) none {
 	if k, known := t.findIdentityKey(c.Issuer, c.Subject); known {
 		t.setIdentityRole(k, false)
+		t.followRoles(k.Account, nil)
 		t.removeSessions(k.ID)
 	}
 	return none{}

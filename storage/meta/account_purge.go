@@ -89,7 +89,7 @@ func (s *purgeStep) run() (passed bool) {
 		s.removeBins, s.removeCollections, s.removeSchemaDocs, s.removeIdentities, s.removeKeys,
 	}
 	if s.level() >= Level6 {
-		stages = append(stages, s.removeKeptQuotas)
+		stages = append(stages, s.removeKeptQuotas, s.leaveGroups, s.leaveBuckets)
 	}
 	for s.job.Stage < len(stages) && stages[s.job.Stage]() {
 		s.job.Stage, s.job.From = s.job.Stage+1, nil
@@ -165,6 +165,10 @@ func (s *purgeStep) hasBuckets() bool {
 // closeBucket ends all access of others to a bucket, and its event notifications. Removing a version can make an older
 // one current, which must not become public.
 func (s *purgeStep) closeBucket(b Bucket) Bucket {
+	if len(b.Members) > 0 {
+		b.Members = nil
+		buckets.put(s.tx, b)
+	}
 	if b.Block == BlockPublic && !b.Public && !b.HasPolicy() && len(b.Events) == 0 {
 		return b
 	}

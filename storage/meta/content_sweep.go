@@ -27,6 +27,7 @@ const (
 	dueActivity   byte = 'a' // an entry of the cluster's activity log is removed
 	dueFilenames  byte = 'f' // the filenames of an upload that is gone are removed
 	duePurge      byte = 'z' // the next records of a deleted account are removed
+	dueMembership byte = 'g' // a role that no login has confirmed lapses
 )
 
 // sweepMax is the largest number of records that one Sweep removes.

@@ -76,7 +76,8 @@ const (
 	// Level6 adds the target of a [Backup], and the level of a [Bucket]. It also keeps out version 1.2.0, which neither
 	// locks its drives nor checks a ring before it proposes it. Bucket quotas limit items and outlive their bucket, a
 	// [Bin] has the time of its last change, an account that is being deleted loses nothing to other clients, and
-	// the event log has all of the operator's changes.
+	// the event log has all of the operator's changes. It also adds policies with Deny, members, groups, the transfer of
+	// buckets, and imported keys.
 	Level6 Level = 6
 
 	// LevelNewest is the highest feature level that this program supports.
@@ -107,6 +108,9 @@ func (t *tx) raiseLevel(_ Header, c RaiseLevel) Level {
 	if t.level() < Level2 && c.Level >= Level2 {
 		t.backfillAdminRoles()
 		t.backfillDepositTotals()
+	}
+	if t.level() < Level6 && c.Level >= Level6 {
+		t.backfillGuests()
 	}
 	t.recordScopeUpgrade(c.Level)
 	table.Put(t, singletonKey(singleLevel), c.Level)

@@ -123,6 +123,11 @@ var specs = indexSpecsByType(
 
 	defineCommand(175, "AdmitIdentity", (*tx).admitIdentity).withMinLevel(Level3),
 	defineCommand(176, "BarIdentity", (*tx).barIdentity).withMinLevel(Level3),
+
+	defineCommand(180, "CreateGroup", (*tx).createGroup).withMinLevel(Level6),
+	defineCommand(181, "ChangeGroup", (*tx).changeGroup).withMinLevel(Level6),
+	defineCommand(182, "DeleteGroup", (*tx).deleteGroup).withMinLevel(Level6),
+	defineCommand(183, "SetMembers", (*tx).setMembers).withMinLevel(Level6),
 )
 
 // byCommand maps the Go type of each command to its spec.

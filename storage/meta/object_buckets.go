@@ -71,6 +71,9 @@ type Bucket struct { //nolint:recvcheck // readers get copies, counters are chan
 
 	// Policy has the statements of the bucket policy that Grants cannot express, from Level6 on.
 	Policy access.Policy `cbor:"31,keyasint,omitempty"`
+	// GuestsIndexed is set from Level6 on if the policy has [Bucket.Guests], who can then find the bucket.
+	GuestsIndexed bool     `cbor:"32,keyasint,omitempty"`
+	Members       []Member `cbor:"33,keyasint,omitempty"`
 }
 
 // InertOptions is a set of options in a bucket's S3 configurations that have no effect here. They are stored because
@@ -210,17 +213,20 @@ var buckets = declareTable(records[Bucket]{
 	Table: table.Table[Bucket]{
 		Name: "bucket", Letter: tableBuckets, Key: bucketKey, ID: func(b Bucket) string { return b.Name },
 		Rows: func(b Bucket) []table.Row {
-			rows := accountIndexRow(tableBucketsOf, b.Account, b.Name)
+			rows := append(accountIndexRow(tableBucketsOf, b.Account, b.Name), b.sharingRows()...)
 			if b.Search != 0 {
 				rows = append(rows, table.Row{Key: expirySearchKey(b.Search, b.Name)})
 			}
 			return rows
 		},
-		Indexes: map[byte]string{tableBucketsOf: "buckets by account", tableExpirySearch: "buckets by their next search for expired objects"},
+		Indexes: map[byte]string{
+			tableBucketsOf: "buckets by account", tableExpirySearch: "buckets by their next search for expired objects", tableSharedWith: "shared buckets",
+		},
 	},
 	count: func(c *Counts) *int64 { return &c.Buckets },
 	extraCheck: func(c *check, b Bucket) {
 		c.checkOwnerExists(b.Account, "bucket "+b.Name)
+		c.checkBucketMembers(b)
 		if b.HasPolicy() {
 			c.expectRow(bucketTexts.Key(BucketText{Number: b.Number, Kind: TextPolicy}.id()), nil, "the policy of bucket %s", b.Name)
 		}

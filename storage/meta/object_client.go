@@ -6,7 +6,7 @@ import (
 	"ringbin/storage/access"
 )
 
-// This file translates ownership, scopes, ACLs and grants into the layers of [access.Decide].
+// This file translates ownership, members, scopes, ACLs and grants into the layers of [access.Decide].
 
 // Client is the sender of a request for a bucket, with what its credentials allow.
 type Client struct { //nolint:recvcheck // callers have values, and a decision copies it only once
@@ -14,6 +14,7 @@ type Client struct { //nolint:recvcheck // callers have values, and a decision c
 
 	Key    string
 	Rights ObjectRights
+	Groups GroupLookup // nil: it is in none
 
 	KeyPolicy, SessionPolicy access.Policy // nil: none
 	// InPerson is set for a login or a full-access key. No Deny keeps these from the policy of their own bucket.
@@ -25,7 +26,7 @@ var unrestricted = ObjectRights{Acts: ^Actions(0)}
 
 // WithoutCredentials returns a client of c's principal that only the bucket restricts.
 func (c Client) WithoutCredentials() Client {
-	return Client{Principal: c.Principal, Key: c.Key, Rights: unrestricted}
+	return Client{Principal: c.Principal, Key: c.Key, Rights: unrestricted, Groups: c.Groups}
 }
 
 // clientOfAccount returns a client for the question of what an account can reach, from wherever it connects.
@@ -62,7 +63,7 @@ func (c *Client) decide(b *Bucket, q access.Request, publicACL bool) access.Deci
 		layers[key].Rights = allRights
 	}
 	if b != nil {
-		layers[bucket] = access.Layer{Kind: access.BucketLayer, Rights: b.appendRights(few[:0], c.Account, publicACL), Policy: c.bindingPolicy(b, q)}
+		layers[bucket] = access.Layer{Kind: access.BucketLayer, Rights: b.appendRights(few[:0], c, publicACL), Policy: c.bindingPolicy(b, q)}
 	}
 	return access.Decide(c.Principal, q, layers[:])
 }
@@ -166,18 +167,21 @@ func (r ObjectRights) statements() [3]access.Right {
 	}
 }
 
-// appendRights appends what ownership, a public ACL and the grants allow an account, which is "" for an anonymous
-// client. An ACL opens no version by its id: owners do not expect a public bucket to expose old versions.
-func (b *Bucket) appendRights(rights []access.Right, account string, publicACL bool) []access.Right {
-	if account != "" && account == b.Account {
+// appendRights appends what ownership, membership, a public ACL and the grants allow a client. An ACL opens no version by
+// its id: owners do not expect a public bucket to expose old versions.
+func (b *Bucket) appendRights(rights []access.Right, c *Client, publicACL bool) []access.Right {
+	if c.Account != "" && c.Account == b.Account {
 		return allRights
+	}
+	if role := c.RoleIn(b); role != NoRole {
+		rights = append(rights, role.right())
 	}
 	if publicACL {
 		rights = append(rights, access.Right{Actions: access.Read})
 	}
 	public, named := b.policyInEffect()
 	for _, g := range b.Grants {
-		if g.isPublic() && public || !g.isPublic() && named && g.Account == account {
+		if g.isPublic() && public || !g.isPublic() && named && g.Account == c.Account {
 			rights = append(rights, g.statement())
 		}
 	}

@@ -44,7 +44,17 @@ func (b Bucket) checkOwnership() {
 	refuseIf(b.hasForeignOwners(), storage.KindInvalid, CodeForeignWriters)
 }
 
-// hasForeignOwners reports whether the ownership control and the policy together would let another account own objects.
+// hasForeignOwners reports whether the ownership control would let a member or a guest own objects.
 func (b Bucket) hasForeignOwners() bool {
-	return (b.Ownership == OwnershipPreferred || b.Ownership == OwnershipWriter) && b.letsOthers(access.PutObject)
+	othersWrite := b.letsOthers(access.PutObject) || slices.ContainsFunc(b.Members, func(m Member) bool { return m.Role == Writer })
+	return (b.Ownership == OwnershipPreferred || b.Ownership == OwnershipWriter) && othersWrite
+}
+
+// admitForeignWriters is [Bucket.checkOwnership] for a command that shares the bucket. Released versions ignored the control
+// of a new bucket, so it must not make a policy fail that they accepted.
+func (b *Bucket) admitForeignWriters() {
+	if b.InitialOwnership && b.hasForeignOwners() {
+		b.Ownership, b.InitialOwnership = OwnershipUnset, false
+	}
+	b.checkOwnership()
 }

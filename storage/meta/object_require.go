@@ -17,7 +17,7 @@ const (
 // client returns the sender of a command. It reads the key once for each command.
 func (t *tx) client(h Header) Client {
 	c := clientOfActor(h.Actor)
-	if c.Rights = OwnerRights; c.Key == "" {
+	if c.Rights, c.Groups = OwnerRights, t; c.Key == "" {
 		return c
 	}
 	if t.sender.Key == c.Key {

@@ -6,8 +6,9 @@ import (
 	"ringbin/storage/table"
 )
 
-// The account that owns a bucket may do everything in it. Three mechanisms control what others may do:
+// The account that owns a bucket may do everything in it. Four mechanisms control what others may do:
 //
+//   - Its members; see [Member].
 //   - The bucket policy. Its parsed grants are in the bucket's record, and its text is a [BucketText].
 //   - ACLs. Everybody may read a public object, or the objects of a public bucket.
 //   - The public access block. It refuses or suspends public rights; see [BlockFlags].

@@ -80,11 +80,8 @@ func (t *tx) setBucketText(h Header, c SetBucketText) none {
 		if b.Grants, b.Policy = c.Grants, c.Policy; b.letsOthers(access.DeleteObject | access.PutObject) { // an upload can replace the version null
 			requireNotDenied(t.client(h).DecideErasure(Bucket{Name: b.Name}))
 		}
-		// Released versions ignored the control of a new bucket, so it must not make a policy fail that they accepted.
-		if b.InitialOwnership && b.hasForeignOwners() {
-			b.Ownership, b.InitialOwnership = OwnershipUnset, false
-		}
-		b.checkOwnership()
+		b.admitForeignWriters()
+		b.GuestsIndexed = t.level() >= Level6 && len(b.Guests()) > 0
 	}
 	refuseInvalidIf((c.Kind == TextEvents && len(c.Text) > 0) != (len(c.Events) > 0), "events", "those of a configuration of events")
 	if c.Kind == TextEvents {
@@ -94,7 +91,7 @@ func (t *tx) setBucketText(h Header, c SetBucketText) none {
 	growth := len(c.Text) - t.bucketTextSize(b, c.Kind)
 	t.putBucketText(BucketText{Number: b.Number, Kind: c.Kind, Text: c.Text})
 	t.chargeBucketConfigQuota(&b, growth)
-	t.putBucket(b)
+	buckets.put(t, b)
 	return none{}
 }
 

@@ -32,7 +32,10 @@ type declared interface {
 }
 
 // declaredRecords lists every record type that is described by a records[T] value.
-var declaredRecords = []declared{keys, keyRequests, sessions, identities, links, bins, collections, schemaDocs, buckets, bucketTexts, webhooks, activities, purges, keptQuotas}
+var declaredRecords = []declared{
+	keys, keyRequests, sessions, identities, links, bins, collections, schemaDocs, buckets, bucketTexts, webhooks, activities, purges, keptQuotas,
+	groups, memberships,
+}
 
 // recordTypeForRemovalKind returns the record type whose scheduled removals are of the kind `kind`, an due constant. It
 // returns nil if there is none.

@@ -26,7 +26,7 @@ func listWithin[T any](r table.Reader, of *records[T], prefix []byte, budget Bud
 }
 
 // summary returns b without its rules and grants, which can take many kilobytes. It keeps only placeholders, so that
-// [Bucket.HasExpiry] and [Bucket.HasPublicAccess] return the same as for b.
+// [Bucket.HasExpiry], [Bucket.HasPublicAccess] and [Bucket.IsShared] return the same as for b.
 func (b Bucket) summary() Bucket {
 	s := b
 	s.Rules, s.Grants, s.Policy, s.Events = nil, nil, nil, nil
@@ -35,6 +35,9 @@ func (b Bucket) summary() Bucket {
 	}
 	if b.HasPublicPolicy() {
 		s.Grants = []Grant{{AnyHost: b.WithoutDomain().HasPublicPolicy()}}
+	}
+	if s.Members = nil; b.IsShared() {
+		s.Members = []Member{{}}
 	}
 	return s
 }

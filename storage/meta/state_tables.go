@@ -74,6 +74,10 @@ const (
 
 	tablePurges byte = 0x58 // account -> purge
 
+	tableGroups        byte = 0x59 // name -> Group
+	tableMemberships   byte = 0x5a // account, group -> Membership
+	tableGroupAccounts byte = 0x5b // group, account, group
+
 	tableIdentities   byte = 0x5c // issuer, subject -> Identity
 	tableIdentitiesOf byte = 0x5d // account, issuer, subject
 
@@ -96,6 +100,7 @@ const (
 	tableEvents       byte = 0x7b // number of the target, then its events and their queues; see rowEvent
 	tableWebhooks     byte = 0x7c // name -> Webhook
 	tableKeptQuotas   byte = 0x7d // account, name of a deleted bucket -> keptQuota
+	tableSharedWith   byte = 0x7e // kind, account or group, name of the bucket
 )
 
 // Keys of the table tableSingles, which holds records that exist only once in the cluster, such as the settings.
