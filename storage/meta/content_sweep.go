@@ -28,6 +28,7 @@ const (
 	dueFilenames  byte = 'f' // the filenames of an upload that is gone are removed
 	duePurge      byte = 'z' // the next records of a deleted account are removed
 	dueMembership byte = 'g' // a role that no login has confirmed lapses
+	dueTransfer   byte = 't' // the next charges of a bucket move to its new owner
 )
 
 // sweepMax is the largest number of records that one Sweep removes.
@@ -141,6 +142,9 @@ func (t *tx) runScheduledRemoval(row []byte, limit int) int {
 	case duePurge:
 		t.continuePurge(string(id), limit)
 		return limit // ends the sweep, whose other rows may be for records that are gone now
+	case dueTransfer:
+		t.continueTransfer(string(id), limit)
+		return limit
 	case dueEvents:
 		return t.removeRows(row, limit, key(tableEvents).raw(id))
 	case dueCall:
@@ -229,6 +233,9 @@ func (c *check) isRemovalValid(at int64, kind byte, id []byte) bool {
 	case duePurge:
 		p, ok := purges.Get(c.r, string(id))
 		return ok && p.Due == at
+	case dueTransfer:
+		b, _ := buckets.Get(c.r, string(id))
+		return b.Transfer != nil && b.Transfer.Due == at
 	case dueFilenames:
 		return len(id) > 8
 	case dueBucket, dueEvents:

@@ -128,6 +128,7 @@ var specs = indexSpecsByType(
 	defineCommand(181, "ChangeGroup", (*tx).changeGroup).withMinLevel(Level6),
 	defineCommand(182, "DeleteGroup", (*tx).deleteGroup).withMinLevel(Level6),
 	defineCommand(183, "SetMembers", (*tx).setMembers).withMinLevel(Level6),
+	defineCommand(184, "TransferBucket", (*tx).transferBucket).withMinLevel(Level6),
 )
 
 // byCommand maps the Go type of each command to its spec.

@@ -223,7 +223,7 @@ func (b Bucket) objectContentRef(name string, o Object) heldContent {
 	if o.Sequence != 0 {
 		holder = string(holderNumbered) + strconv.FormatInt(b.Number, numberBase) + "." + strconv.FormatInt(o.Sequence, numberBase)
 	}
-	return heldContent{kind: refObject, holder: holder + "/" + name, account: b.Account, cid: o.CID, takenDown: o.Taken}
+	return heldContent{kind: refObject, holder: holder + "/" + name, account: b.payer(name, o.Sequence), cid: o.CID, takenDown: o.Taken}
 }
 
 // rowKeyFromObjectHolder returns the database key of the object version or upload part that `holder`, the refID.holder
@@ -333,11 +333,10 @@ func (t *tx) writeObject(b Bucket, old, replaced *Object, o Object, call Call, r
 	if replaced != nil && replaced.Upload != "" {
 		t.releaseUpload(replaced.Upload)
 	}
-	more := o.References
 	if replaced != nil {
-		more -= replaced.References
+		t.chargeVersion(b, replaced, -replaced.References)
 	}
-	t.chargeMetadataQuota(b.Account, more)
+	t.chargeVersion(b, &o, o.References)
 	t.archiveOrDropCurrentVersion(&b, old, replaced)
 	t.putCurrentVersion(&b, o)
 	t.putBucket(b)
@@ -369,6 +368,9 @@ func (t *tx) copyObject(h Header, c CopyObject) ObjectWritten {
 	// another account's bucket.
 	refuseIf(b.Account != from.Account && source.Upload != "" && c.Content == nil, storage.KindInvalid, "other_owner")
 	refuseIf(source.ETag != c.FromETag || source.Modified != c.FromModified || !source.Encryption.Equal(c.FromEncryption), storage.KindConflict, "source_changed")
+	if from.Transfer != nil && source.Upload != "" {
+		t.moveParts(from, source)
+	}
 	old := currentVersion(t, b, c.Key)
 	seen := t.objectUnlessExpired(b, old)
 	c.Match.check(seen)

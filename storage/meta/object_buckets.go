@@ -72,8 +72,9 @@ type Bucket struct { //nolint:recvcheck // readers get copies, counters are chan
 	// Policy has the statements of the bucket policy that Grants cannot express, from Level6 on.
 	Policy access.Policy `cbor:"31,keyasint,omitempty"`
 	// GuestsIndexed is set from Level6 on if the policy has [Bucket.Guests], who can then find the bucket.
-	GuestsIndexed bool     `cbor:"32,keyasint,omitempty"`
-	Members       []Member `cbor:"33,keyasint,omitempty"`
+	GuestsIndexed bool      `cbor:"32,keyasint,omitempty"`
+	Members       []Member  `cbor:"33,keyasint,omitempty"`
+	Transfer      *Transfer `cbor:"34,keyasint,omitempty"` // nil unless a former owner is still charged
 }
 
 // InertOptions is a set of options in a bucket's S3 configurations that have no effect here. They are stored because
@@ -217,6 +218,9 @@ var buckets = declareTable(records[Bucket]{
 			if b.Search != 0 {
 				rows = append(rows, table.Row{Key: expirySearchKey(b.Search, b.Name)})
 			}
+			if b.Transfer != nil {
+				rows = append(rows, table.Row{Key: scheduledRemovalKey(b.Transfer.Due, dueTransfer, []byte(b.Name))})
+			}
 			return rows
 		},
 		Indexes: map[byte]string{
@@ -264,7 +268,7 @@ func (t *tx) createBucket(h Header, c CreateBucket) Bucket {
 	own := accountBucketsPrefix(c.Account)
 	has := table.Keys(t, own, table.PrefixEnd(own), BucketsMax)
 	if len(has) == BucketsMax {
-		refuse(storage.KindInvalid, "too_many_buckets", map[string]any{"limit": int64(BucketsMax)})
+		refuse(storage.KindInvalid, CodeTooManyBuckets, map[string]any{"limit": int64(BucketsMax)})
 	}
 	b := Bucket{Name: c.Name, Account: c.Account, Created: t.now.Date, Public: c.Public, AnyHost: c.AnyHost, Ownership: c.Ownership}
 	b.InitialOwnership = c.Ownership != OwnershipUnset

@@ -2,6 +2,7 @@ package meta
 
 import (
 	"encoding/binary"
+	"strings"
 
 	"ringbin/storage/table"
 )
@@ -47,6 +48,7 @@ func (c *check) checkBucketObjects() {
 		id := k[1 : 1+8]
 		if b := c.objects.buckets[int64(binary.BigEndian.Uint64(id))]; b != nil {
 			u, _ := table.Get[Upload](c.r, uploadKey(uploadIDFromListKey(k)))
+			c.checkUploadCharged(b.Bucket, u.ID)
 			b.uploads++
 			b.partBytes += u.PartBytes
 		} else if !c.isRemovalScheduled(dueBucket, id) {
@@ -79,6 +81,7 @@ func (c *check) checkObjectContent(b *bucketCheck, name string, o Object) {
 	}
 	if o.Upload != "" {
 		c.objects.users[o.Upload]++
+		c.checkUploadCharged(b.Bucket, o.Upload)
 		return
 	}
 	c.checkReferenceExists(b.objectContentRef(name, o))
@@ -181,10 +184,10 @@ func (c *check) checkObjectHolder(id refID) {
 
 // countObjects adds the extra quota cost of objects with long names and headers (Object.References) to each account's usage.
 func (a *audit) countObjects(r table.Reader) {
-	owners := map[int64]string{} // by the number of the bucket
+	owners := map[int64]Bucket{} // by their numbers
 	table.Scan(r, []byte{tableBuckets}, func(k, v []byte) bool {
 		b := table.Decode[Bucket](k, v)
-		owners[b.Number] = b.Account
+		owners[b.Number] = Bucket{Account: b.Account, Transfer: b.Transfer}
 		a.updateRecomputedUsage(b.Account, func(u *Account) { u.Free.References += b.References })
 		return true
 	})
@@ -192,7 +195,9 @@ func (a *audit) countObjects(r table.Reader) {
 		table.Scan(r, []byte{letter}, func(k, v []byte) bool {
 			o := table.Decode[Object](k, v)
 			if o.References != 0 {
-				a.updateRecomputedUsage(owners[int64(binary.BigEndian.Uint64(k[1:]))], func(u *Account) { u.Free.References += o.References })
+				name, _, _ := strings.Cut(string(k[1+8:]), "\x00")
+				payer := owners[int64(binary.BigEndian.Uint64(k[1:]))].payer(name, o.Sequence)
+				a.updateRecomputedUsage(payer, func(u *Account) { u.Free.References += o.References })
 			}
 			return true
 		})

@@ -369,7 +369,7 @@ func (t *tx) checkEventRules(rules []EventRule) {
 		refuseInvalidIf(!r.Created && !r.Removed, "events", "objects that are written, deleted or both")
 		v, ok := webhooks.Get(t, r.Target)
 		refuseIf(!ok, storage.KindInvalid, "unknown_target")
-		refuseIf(!v.allowsAccount(t.actor.Account), storage.KindForbidden, "target_denied") // only a bucket's owner sets its rules
+		refuseIf(!v.allowsAccount(t.actor.Account), storage.KindForbidden, CodeTargetDenied) // only a bucket's owner sets its rules
 	}
 	refuseInvalidIf(len(rules) > RulesMax || text > RulesTextMax, "events", "at most 100 rules, with 4096 bytes of targets, prefixes and suffixes")
 }

@@ -173,7 +173,7 @@ func (t *tx) updateObject(h Header, c UpdateObject) ObjectWritten {
 		t.countExtraItems(&b, more)
 		t.putBucket(b)
 	}
-	t.chargeMetadataQuota(b.Account, more)
+	t.chargeVersion(b, o, more)
 	o.References += more
 	table.Put(t, versionRowKey(t, b.Number, o.Key, o.Sequence), *o)
 	return b.objectWrittenResult(*o)

@@ -209,6 +209,9 @@ func (t *tx) requireUpload(h Header, id string, actions access.Actions) (Upload,
 		t.require(t.client(h).Decide(nil, q.For(access.Replace)), codeAppendOnly)
 	}
 	t.requireOwnerNotDeleted(b.Account)
+	if u.Ends != 0 && b.Transfer != nil {
+		t.moveUpload(&u, b.Account)
+	}
 	return u, b
 }
 

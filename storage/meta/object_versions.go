@@ -248,7 +248,7 @@ func (t *tx) addDeleteMarker(b *Bucket, name string, current *Object, in *Import
 		t.releaseVersionContent(*b, *replaced)
 	}
 	t.putNoncurrentVersion(b, m)
-	t.chargeMetadataQuota(b.Account, m.References) // no quota check: a full account must still be able to delete
+	t.chargeVersion(*b, &m, m.References) // no quota check: a full account must still be able to delete
 	t.queueObjectEvents(*b, m, EventMarker)
 	return m
 }
@@ -278,7 +278,7 @@ func (t *tx) eraseVersion(b *Bucket, o Object) {
 // releaseVersionContent frees what a deleted object version used: its quota, and its reference to its content or upload
 // parts.
 func (t *tx) releaseVersionContent(b Bucket, o Object) {
-	t.chargeMetadataQuota(b.Account, -o.References)
+	t.chargeVersion(b, &o, -o.References)
 	switch {
 	case o.Marker:
 	case o.Upload != "":
