@@ -60,10 +60,16 @@ func (s *Service) Init(ctx context.Context, c accounts.Caller, a accounts.FirstA
 		settings = privateSettings()
 		// The health warning about the missing quota stays on while anyone can sign up.
 		settings.UnlimitedOK = new(len(done.Warnings) == 0)
+		if s.n.fsm.Level() != meta.Level5 { // below that, the cluster is still forming, and refuses the command
+			settings.KeysMax = new(int64(privateKeysMax))
+		}
 	}
 	done.InitResult, err = s.Accounts.Init(ctx, c, a, settings)
 	return done, err
 }
+
+// privateKeysMax is the setting keys_max of a private server.
+const privateKeysMax = 500
 
 // privateSettings returns the changes that make a cluster a private server. The limits for clients without a key stay,
 // because anybody who can reach the server can still send requests.

@@ -1,6 +1,7 @@
 package meta
 
 import (
+	"cmp"
 	"strings"
 
 	"ringbin/storage"
@@ -128,8 +129,11 @@ func (t *tx) updateAccount(_ Header, c UpdateAccount) Account {
 	return a
 }
 
-// keysMax is the number of valid keys that an account may have in each API.
-const keysMax = 25
+// The number of valid keys that an account may have in each API: by default, and with any setting.
+const (
+	keysMax     = 25
+	keysCeiling = 5000
+)
 
 const dayMillis = 86_400_000
 
@@ -182,13 +186,16 @@ func (t *tx) newKeyIndex() uint64 {
 }
 
 // requireKeyUniqueAndWithinLimit refuses a new key if another key has the same id or hash, or if the account
-// already has keysMax valid keys in this API.
+// has reached its limit in this API. The setting does not bind the operator's S3 keys, so that it cannot stop a migration.
 func (t *tx) requireKeyUniqueAndWithinLimit(k Key) {
 	t.requireRowAbsent(key(tableKeyHashes).raw(k.Hash[:]))
 	t.requireRowAbsent(apiKeyRowKey(k.ID))
-	active := t.countActiveKeys(k.Account, k.API)
-	if active >= keysMax {
-		refuse(storage.KindInvalid, "key_limit_reached", map[string]any{"limit": int64(keysMax), "active": active})
+	active, limit := t.countActiveKeys(k.Account, k.API), cmp.Or(t.cache.settings.KeysMax, keysMax)
+	if t.level() >= Level6 && k.API == APIS3 && t.actor == (Actor{}) {
+		limit = keysCeiling
+	}
+	if active >= limit {
+		refuse(storage.KindInvalid, "key_limit_reached", map[string]any{"limit": limit, "active": active})
 	}
 }
 

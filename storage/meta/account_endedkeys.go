@@ -37,9 +37,12 @@ func (k Key) revokedOrExpiresAt() int64 {
 // pruneRevokedAndExpiredKeys removes revoked and expired keys of an account that has more than keyRecordsKept records.
 // An account from before Level4 can have any number, and reaches the cap only over several cleanups.
 func (t *tx) pruneRevokedAndExpiredKeys(account string) {
-	prefix := key(tableKeysOf).str(account)
-	rows := table.Keys(t, prefix, table.PrefixEnd(prefix), keyRecordsKept+2*keysPerCleanup)
-	if len(rows) <= keyRecordsKept {
+	prefix, kept := key(tableKeysOf).str(account), keyRecordsKept
+	if t.level() >= Level6 { // valid keys alone can exceed the cap
+		kept = max(kept, countLiveKeys(t, account, t.now.Date)+keysPerCleanup)
+	}
+	rows := table.Keys(t, prefix, table.PrefixEnd(prefix), kept+2*keysPerCleanup)
+	if len(rows) <= kept {
 		return
 	}
 	linked := identities.ListByIndex(t, accountIdentitiesPrefix(account)) // a revoked identity needs its key to stay revoked
@@ -52,7 +55,7 @@ func (t *tx) pruneRevokedAndExpiredKeys(account string) {
 		}
 	}
 	slices.SortStableFunc(ended, func(a, b Key) int { return cmp.Compare(a.revokedOrExpiresAt(), b.revokedOrExpiresAt()) })
-	ended = ended[:min(len(ended), len(rows)-keyRecordsKept)]
+	ended = ended[:min(len(ended), len(rows)-kept)]
 	// Creators go first, so that removeKeyRecord does not pass the same keys up a chain many times.
 	slices.SortStableFunc(ended, func(a, b Key) int { return cmp.Or(cmp.Compare(a.Created, b.Created), cmp.Compare(a.Index, b.Index)) })
 	for _, k := range ended {

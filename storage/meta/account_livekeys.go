@@ -1,7 +1,9 @@
 package meta
 
 import (
+	"bytes"
 	"cmp"
+	"encoding/binary"
 
 	"ringbin/storage/table"
 )
@@ -29,4 +31,16 @@ func liveKeys(r table.Reader, account, api string, now int64) (live []Key) {
 		return true
 	})
 	return live
+}
+
+// countLiveKeys returns the number of [liveKeys] in all APIs.
+func countLiveKeys(r table.Reader, account string, now int64) (n int) {
+	prefix := listIndexPrefix(tableKeys, account)
+	table.Scan(r, prefix, func(row, _ []byte) bool {
+		if _, expiry, _ := bytes.Cut(row[len(prefix):], []byte{0}); int64(binary.BigEndian.Uint64(expiry)) > now {
+			n++
+		}
+		return true
+	})
+	return n
 }

@@ -159,6 +159,9 @@ type Settings struct {
 	// ErasureCoding is the scheme for large content. It is stored only from feature level Level5 on.
 	ErasureCoding CodingSetting `cbor:"67,keyasint,omitempty" json:"erasure_coding"`
 
+	// KeysMax limits the valid keys of an account in each API. 0 means 25. It is stored only from Level6 on.
+	KeysMax int64 `cbor:"68,keyasint,omitempty" json:"keys_max"`
+
 	Paste69 Paste69Settings `cbor:"46,keyasint" json:"paste69"`
 
 	JSONBin JSONBinSettings `cbor:"47,keyasint" json:"jsonbin"`
@@ -214,6 +217,7 @@ type SettingsPatch struct {
 	ClockProofSeconds    *int64 `cbor:"66,keyasint,omitempty" json:"clock_proof_seconds,omitempty"`
 
 	ErasureCoding *CodingSetting `cbor:"67,keyasint,omitempty" json:"erasure_coding,omitempty"`
+	KeysMax       *int64         `cbor:"68,keyasint,omitempty" json:"keys_max,omitempty"`
 
 	Paste69 *Paste69Patch `cbor:"46,keyasint,omitempty" json:"paste69,omitempty"`
 
