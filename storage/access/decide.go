@@ -67,11 +67,12 @@ const (
 	BucketLayer
 	KeyLayer
 	SessionLayer
+	ParentLayer // of an imported service account
 )
 
 // String returns the name of the layer in messages and logs.
 func (k LayerKind) String() string {
-	return [...]string{"", "scopes", "bucket", "key policy", "session policy"}[k]
+	return [...]string{"", "scopes", "bucket", "key policy", "session policy", "parent policy"}[k]
 }
 
 // Layer is the statements from one source. One without a Kind is absent.
@@ -129,7 +130,7 @@ type Decision struct {
 
 // RefusedByPolicy reports whether a Deny, or the policy of a credential, has refused the request.
 func (d Decision) RefusedByPolicy() bool {
-	return d.Denied || !d.Allowed && (d.Layer == KeyLayer || d.Layer == SessionLayer)
+	return d.Denied || !d.Allowed && (d.Layer == KeyLayer || d.Layer == SessionLayer || d.Layer == ParentLayer)
 }
 
 // Decide reports whether one of the request's actions is allowed by all layers, and denied by none. Without layers,

@@ -236,8 +236,14 @@ func (t *tx) revokeKeyAndSessions(k Key) Key {
 	if k.API == APIIdentity {
 		t.followRoles(k.Account, nil)
 	}
+	if k.Imported != nil {
+		k.Imported = &ImportedKey{NoTemporary: true}
+	}
 	t.removeSessions(k.ID)
 	keys.put(t, k)
+	for _, child := range t.childrenOf(k) {
+		t.revokeKeyAndSessions(child)
+	}
 	return k
 }
 

@@ -35,6 +35,7 @@ func (t *tx) setKeyPolicy(_ Header, c SetKeyPolicy) none {
 	k.Policy = c.Policy
 	k.checkPolicy()
 	keys.put(t, k)
+	t.passOnPolicy(k)
 	return none{}
 }
 

@@ -129,6 +129,7 @@ var specs = indexSpecsByType(
 	defineCommand(182, "DeleteGroup", (*tx).deleteGroup).withMinLevel(Level6),
 	defineCommand(183, "SetMembers", (*tx).setMembers).withMinLevel(Level6),
 	defineCommand(184, "TransferBucket", (*tx).transferBucket).withMinLevel(Level6),
+	defineCommand(185, "ImportS3Key", (*tx).importS3Key).withMinLevel(Level6),
 )
 
 // byCommand maps the Go type of each command to its spec.

@@ -17,6 +17,7 @@ type Client struct { //nolint:recvcheck // callers have values, and a decision c
 	Groups GroupLookup // nil: it is in none
 
 	KeyPolicy, SessionPolicy access.Policy // nil: none
+	Imported                 *ImportedKey
 	// InPerson is set for a login or a full-access key. No Deny keeps these from the policy of their own bucket.
 	InPerson bool
 }
@@ -51,8 +52,12 @@ func (c Client) DecideRead(b *Bucket, o Object, q access.Request) access.Decisio
 func (c *Client) decide(b *Bucket, q access.Request, publicACL bool) access.Decision {
 	scopes := c.Rights.statements()
 	var few [2]access.Right // so that a request without a policy allocates nothing
-	layers := [...]access.Layer{{}, {}, {Kind: access.ScopeLayer, Rights: scopes[:]}, {}}
-	session, key, bucket := 0, 1, 3
+	layers := [...]access.Layer{{}, {}, {}, {Kind: access.ScopeLayer, Rights: scopes[:]}, {}}
+	session, key, parent, bucket := 0, 1, 2, 4
+	q.OwnUpload = q.OwnUpload && c.Imported == nil
+	if inherited := c.Imported.ParentPolicy(); inherited != nil {
+		layers[parent] = access.Layer{Kind: access.ParentLayer, Policy: inherited}
+	}
 	if c.SessionPolicy != nil {
 		layers[session] = access.Layer{Kind: access.SessionLayer, Policy: c.SessionPolicy}
 	}

@@ -25,7 +25,7 @@ func (t *tx) client(h Header) Client {
 	}
 	k, _ := keys.Get(t, c.Key)
 	if k.API == APIS3 {
-		c.Rights, c.KeyPolicy = t.cache.scopeUpgrade.keyRights(k, t.level()), k.Policy.Parsed()
+		c.Rights, c.KeyPolicy, c.Imported = t.cache.scopeUpgrade.keyRights(k, t.level()), k.Policy.Parsed(), k.Imported
 	}
 	if c.InPerson = k.API != APIS3 && h.Temporary == nil; h.Temporary != nil {
 		c.SessionPolicy = h.Temporary.Policy
@@ -34,6 +34,7 @@ func (t *tx) client(h Header) Client {
 		c.Facts = *h.Facts
 	}
 	h.requireFactsFor(c.KeyPolicy)
+	h.requireFactsFor(c.Imported.ParentPolicy())
 	h.requireFactsFor(c.SessionPolicy)
 	t.sender = c
 	return c

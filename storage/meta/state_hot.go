@@ -40,7 +40,10 @@ func (b Bucket) fitsInCache() bool {
 }
 
 func (k Key) fitsInCache() bool {
-	return k.Policy == nil || max(len(k.Policy.Text), k.Policy.Statements.Size()) <= cachedPolicyBytesMax
+	fits := func(p *KeyPolicy) bool {
+		return p == nil || max(len(p.Text), p.Statements.Size()) <= cachedPolicyBytesMax
+	}
+	return fits(k.Policy) && (k.Imported == nil || fits(k.Imported.Inherited))
 }
 
 // changedRecords lists the cache entries to evict, because a batch of Raft log entries has changed their records.

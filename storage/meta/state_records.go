@@ -78,8 +78,9 @@ type Key struct {
 	Index uint64 `cbor:"15,keyasint,omitempty"`
 	// Buckets restricts an S3 key. Each entry is BUCKET, or BUCKET/PREFIX for the names that begin with
 	// PREFIX. If it is empty, the key works for all buckets of the account.
-	Buckets []string   `cbor:"16,keyasint,omitempty"`
-	Policy  *KeyPolicy `cbor:"17,keyasint,omitempty"`
+	Buckets  []string     `cbor:"16,keyasint,omitempty"`
+	Policy   *KeyPolicy   `cbor:"17,keyasint,omitempty"`
+	Imported *ImportedKey `cbor:"18,keyasint,omitempty"`
 }
 
 // Plain marks the type as safe to cache; see [table.Plain].

@@ -1,0 +1,120 @@
+package meta
+
+import (
+	"ringbin/storage"
+	"ringbin/storage/access"
+)
+
+// ImportedKey marks an S3 key that came from MinIO, from Level6 on. Such a key has only what its policy names, and none
+// of the rights that ringbin otherwise implies.
+type ImportedKey struct {
+	// Inherited is the policy of a service account's user, which restricts the key besides its own. If that user has a
+	// key too, it is the [Key].CreatedWith, and passes on its changes and its revocation.
+	Inherited   *KeyPolicy `cbor:"1,keyasint,omitempty"`
+	NoTemporary bool       `cbor:"2,keyasint,omitempty"` // it cannot obtain temporary credentials
+}
+
+// ParentPolicy returns the inherited statements, or nil. k may be nil.
+func (k *ImportedKey) ParentPolicy() access.Policy {
+	if k == nil {
+		return nil
+	}
+	return k.Inherited.Parsed()
+}
+
+// ImportS3Key creates a key, or replaces the one that an earlier import has made. Only the operator may send it.
+// Applying it returns nothing.
+type ImportS3Key struct {
+	Key      CreateS3Key `cbor:"1,keyasint"`
+	Imported ImportedKey `cbor:"2,keyasint"`
+	Parent   string      `cbor:"3,keyasint,omitempty"`
+	Expires  int64       `cbor:"4,keyasint,omitempty"`
+	// Suspend only makes an imported key of this id expire now. Unlike a revocation, the next import can undo that.
+	Suspend bool `cbor:"5,keyasint,omitempty"`
+}
+
+// Error codes of [ImportS3Key].
+const (
+	CodeKeyNotImported = "key_not_imported" // another key has the id
+	CodeKeyRevoked     = "key_revoked"
+	CodeParentRevoked  = "parent_revoked"
+)
+
+// IsImportOf reports whether an import has made the key for this account, and it is not revoked.
+func (k Key) IsImportOf(account string) bool {
+	return k.Imported != nil && k.Account == account && k.Revoked == 0
+}
+
+// Conflict returns the code with which the command is refused, or "". The keys with its id and with that of its parent
+// are zero if there are none. An import never undoes a revocation, whose reason may be a leak of the same secret.
+func (c ImportS3Key) Conflict(old, parent Key) string {
+	switch {
+	case c.Suspend:
+	case old.ID != "" && old.Revoked == 0 && !old.IsImportOf(c.Key.Account):
+		return CodeKeyNotImported
+	case old.Imported != nil && old.Revoked != 0 && old.Account == c.Key.Account && old.Hash == c.Key.Hash:
+		return CodeKeyRevoked
+	case parent.Imported != nil && parent.Revoked != 0 && parent.Account == c.Key.Account:
+		return CodeParentRevoked
+	}
+	return ""
+}
+
+func (t *tx) importS3Key(h Header, c ImportS3Key) none {
+	requireOperator(h)
+	k, _ := keys.Get(t, c.Key.ID)
+	parent, _ := keys.Get(t, c.Parent)
+	if code := c.Conflict(k, parent); code != "" {
+		refuse(storage.KindConflict, code, nil)
+	}
+	if c.Suspend {
+		t.suspendImportedKey(k, c.Key.Account)
+		return none{}
+	}
+	if !k.IsImportOf(c.Key.Account) {
+		k = t.createS3Key(h, c.Key)
+	} else if k.Hash != c.Key.Hash {
+		t.requireRowAbsent(key(tableKeyHashes).raw(c.Key.Hash[:]))
+		k.Hash, k.Sealed, k.Index = c.Key.Hash, c.Key.Sealed, t.newKeyIndex() // which ends its temporary credentials
+	}
+	k.Policy, k.Imported, k.Expires, k.CreatedWith = c.Key.Policy, &c.Imported, c.Expires, ""
+	if k.checkPolicy(); c.Imported.Inherited != nil {
+		Key{Policy: c.Imported.Inherited}.checkPolicy()
+		if parent.IsImportOf(k.Account) && parent.Imported.Inherited == nil && parent.ID != k.ID {
+			k.CreatedWith = parent.ID
+		}
+	}
+	keys.put(t, k)
+	t.passOnPolicy(k)
+	return none{}
+}
+
+func (t *tx) suspendImportedKey(k Key, account string) {
+	if !k.IsImportOf(account) {
+		return
+	}
+	for _, k := range append(t.childrenOf(k), k) {
+		k.Expires = min(k.revokedOrExpiresAt(), t.nowInWholeSeconds())
+		keys.put(t, k)
+	}
+}
+
+// childrenOf returns the unrevoked service accounts of an imported user.
+func (t *tx) childrenOf(k Key) (children []Key) {
+	if k.Imported == nil {
+		return nil
+	}
+	for _, child := range keys.ListByIndex(t, createdKeysPrefix(k.ID)) {
+		if child.IsImportOf(k.Account) {
+			children = append(children, child)
+		}
+	}
+	return children
+}
+
+func (t *tx) passOnPolicy(k Key) {
+	for _, child := range t.childrenOf(k) {
+		child.Imported = &ImportedKey{Inherited: k.Policy, NoTemporary: child.Imported.NoTemporary}
+		keys.put(t, child)
+	}
+}
