@@ -67,6 +67,7 @@ func (f *Filter) mayContain(hash [HashBytes]byte) bool {
 // locateBits returns the cache line for a key, and the positions of the key's six bits in that line. The
 // positions are packed into the lowest 54 bits of the number, 9 bits each.
 func (f *Filter) locateBits(hash [HashBytes]byte) (*line, uint64) {
-	i := binary.LittleEndian.Uint64(hash[:]) % uint64(len(f.lines))
+	// Hashes may arrive sorted. If their first bytes chose the line, they would saturate one line after another.
+	i := binary.BigEndian.Uint64(hash[:]) % uint64(len(f.lines))
 	return &f.lines[i], binary.LittleEndian.Uint64(hash[8:])
 }

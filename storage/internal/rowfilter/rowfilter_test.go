@@ -3,6 +3,7 @@ package rowfilter
 import (
 	"crypto/sha256"
 	"encoding/binary"
+	"slices"
 	"sync"
 	"testing"
 )
@@ -22,6 +23,21 @@ func TestFilter(t *testing.T) {
 func TestGrowingFilter(t *testing.T) {
 	t.Parallel()
 	checkFilter(t, NewGrowing(keys/16, 2*keys), 90)
+}
+
+// A scan at startup and a ring change add digests in ascending order.
+func TestGrowingFilterOfSortedKeys(t *testing.T) {
+	t.Parallel()
+	hashes := make([][HashBytes]byte, keys)
+	for i := range hashes {
+		hashes[i] = hashOf(i)
+	}
+	slices.SortFunc(hashes, func(a, b [HashBytes]byte) int { return slices.Compare(a[:], b[:]) })
+	f := NewGrowing(16<<10, 4*keys)
+	for _, hash := range hashes {
+		f.Add(hash)
+	}
+	checkFilter(t, f, 90)
 }
 
 const keys = 100_000
