@@ -21,7 +21,6 @@ type Derived struct {
 	Format byte   // version of the rows' encoding; change it when the encoding changes
 	Tables []byte // the tables whose records are indexed
 	// Row returns the index row for a record of a table. The key is nil if the record is not indexed.
-	// A change of a record may add or remove its row, but must not give the row another key.
 	Row func(table byte, record []byte) (key, value []byte)
 }
 
@@ -36,17 +35,22 @@ func (d *Derived) applyRowChange(b pebbledb.Batch, r *row) error {
 	if d == nil || !slices.Contains(d.Tables, r.key[0]) {
 		return nil
 	}
-	if r.now != nil {
-		if k, v := d.Row(r.key[0], r.now); k != nil {
-			return b.Set(k, v, nil)
-		}
-	}
+	var old, k, v []byte
 	if r.was != nil {
-		if k, _ := d.Row(r.key[0], r.was); k != nil {
-			return b.Delete(k, nil)
+		old, _ = d.Row(r.key[0], r.was)
+	}
+	if r.now != nil {
+		k, v = d.Row(r.key[0], r.now)
+	}
+	if old != nil && !slices.Equal(old, k) {
+		if err := b.Delete(old, nil); err != nil {
+			return err
 		}
 	}
-	return nil
+	if k == nil {
+		return nil
+	}
+	return b.Set(k, v, nil)
 }
 
 func (d *Derived) markerValue(applied []byte) []byte { return append([]byte{d.Format}, applied...) }
