@@ -204,7 +204,7 @@ func goldenValues() []any {
 }
 
 func allGoldenCommands() []Command {
-	return slices.Concat(goldenCommands(), goldenBinCommands(), goldenNoteCommands(), goldenReportCommands(), goldenObjectCommands(), goldenActivityCommands(), goldenIdentityCommands())
+	return slices.Concat(goldenCommands(), goldenBinCommands(), goldenNoteCommands(), goldenReportCommands(), goldenObjectCommands(), goldenActivityCommands(), goldenIdentityCommands(), goldenTeamCommands())
 }
 
 // TestGoldenValues checks the stored form of answers, and that it can be read.
@@ -248,6 +248,9 @@ func goldenPaste69() *Paste69Patch {
 // laterFields are fields that were added after the golden file of their command.
 // Each has a file of its own, in which it is set.
 var laterFields = map[string]Command{
+	"AdmitIdentity.Roles":                    AdmitIdentity{Issuer: "i", Subject: "s", Roles: []string{"staff"}},
+	"AdmitIdentity.RolesUnknown":             AdmitIdentity{Issuer: "i", Subject: "s", RolesUnknown: true},
+	"SetSettings.Patch.KeysMax":              SetSettings{Patch: SettingsPatch{KeysMax: new(int64(500))}},
 	"CreateS3Key.Policy":                     CreateS3Key{ID: "minio-nas", Account: "acc_1", Name: "nas", Sealed: []byte{1}, Policy: goldenKeyPolicy()},
 	"SetBucketText.Policy":                   SetBucketText{Bucket: "photos", Kind: TextPolicy, Text: []byte("{}"), Policy: goldenKeyPolicy().Statements},
 	"UpdateBucket.IfRules":                   UpdateBucket{Name: "photos", Rules: &[]ExpiryRule{{ID: "a", Days: 1}}, IfRules: &[]ExpiryRule{}},
@@ -369,6 +372,8 @@ var laterFields = map[string]Command{
 // laterInValues are such fields in values. They are set in the golden file of
 // another value.
 var laterInValues = map[string]bool{
+	"Key.Imported": true, "Redeemed.Key.Imported": true, "Bucket.GuestsIndexed": true, "Bucket.Members": true, "Bucket.Transfer": true, // in TestGoldenTeams
+	"ImportS3Key.Key": true, "Settings.KeysMax": true,
 	"InitCluster.S3Key.Policy": true, "Header.Temporary": true, "Header.Facts": true, "Key.Policy": true, "Redeemed.Key.Policy": true, "Bucket.Policy": true, // in TestGoldenPolicies
 	"Redeemed.Key.Sealed": true, "Redeemed.Key.Number": true, "Key.Number": true,
 	"Redeemed.Account.Number": true, "Redeemed.Account.Admin": true, "Redeemed.Account.Notes": true,

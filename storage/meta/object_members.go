@@ -1,7 +1,6 @@
 package meta
 
 import (
-	"cmp"
 	"slices"
 
 	"ringbin/storage"
@@ -208,14 +207,15 @@ func sharedNames(r table.Reader, prefix []byte) (names []string) {
 
 // SharedBucket is another account's bucket, and the ways in which an account reaches it.
 type SharedBucket struct {
-	Bucket // in the form of [FSM.BucketSummaries]
+	Bucket
 
 	Role     MemberRole
 	Through  []Member
 	ByPolicy bool
 }
 
-// SharedBuckets returns the buckets of which an account is a member or, if asGuest is set, a guest. They are sorted by name.
+// SharedBuckets returns the buckets of which an account is a member or, if asGuest is set, a guest. They are in the
+// form of [FSM.BucketSummaries], and in no order.
 func (f *FSM) SharedBuckets(account string, asGuest bool, budget Budget) (all []SharedBucket, err error) {
 	err = f.viewSnapshot("SharedBuckets", func(r table.Reader) {
 		as := []Member{{Account: account}}
@@ -230,7 +230,9 @@ func (f *FSM) SharedBuckets(account string, asGuest bool, budget Budget) (all []
 				}
 				seen[name] = true
 				if b := buckets.MustGet(r, name); b.Account != account {
-					all = append(all, b.sharedWith(account, as))
+					shared := b.SharedWith(account, func(m Member) bool { return slices.ContainsFunc(as, m.Is) })
+					shared.Bucket = b.summary()
+					all = append(all, shared)
 				}
 			}
 		}
@@ -241,14 +243,14 @@ func (f *FSM) SharedBuckets(account string, asGuest bool, budget Budget) (all []
 			add(guestBucketsPrefix(account))
 		}
 	})
-	slices.SortFunc(all, func(a, b SharedBucket) int { return cmp.Compare(a.Name, b.Name) })
 	return all, err
 }
 
-func (b Bucket) sharedWith(account string, as []Member) SharedBucket {
-	s := SharedBucket{Bucket: b.summary(), ByPolicy: slices.Contains(b.Guests(), account)}
+// SharedWith returns how an account reaches b. `isAmong` is as [Client.IsAmong].
+func (b Bucket) SharedWith(account string, isAmong func(Member) bool) SharedBucket {
+	s := SharedBucket{Bucket: b, ByPolicy: slices.Contains(b.Guests(), account)}
 	for _, m := range b.Members {
-		if slices.ContainsFunc(as, m.Is) {
+		if isAmong(m) {
 			s.Role, s.Through = max(s.Role, m.Role), append(s.Through, m)
 		}
 	}
