@@ -61,6 +61,18 @@ func (c command) describe() string {
 			field("email", body.Email) + field("name", body.Name)
 	case meta.SetBucketQuota:
 		return text + field("quota_bytes", &body.Bytes)
+	case meta.TransferBucket:
+		return text + field("owner", &body.To)
+	case meta.SetMembers:
+		roles := make([]string, len(body.Members))
+		for i, m := range body.Members {
+			roles[i] = m.Account + m.Group + ":" + cmp.Or(m.Role.String(), "none")
+		}
+		return text + listField("members", roles)
+	case meta.ChangeGroup:
+		return text + listField("add", body.Add) + listField("remove", body.Remove)
+	case meta.ImportS3Key:
+		return "import key " + target.ID + field("account", &body.Key.Account) + field("suspended", &body.Suspend)
 	case meta.DrainNode:
 		return text + field("leaving", &body.Drain)
 	case meta.HoldRing:
@@ -68,10 +80,7 @@ func (c command) describe() string {
 	}
 	switch made := c.result.Value.(type) {
 	case meta.Key:
-		if len(made.Scopes) > 0 {
-			text += field("scopes", new(strings.Join(made.Scopes, ",")))
-		}
-		return text + field("account", &made.Account) + field("name", &made.Name)
+		return text + listField("scopes", made.Scopes) + field("account", &made.Account) + field("name", &made.Name)
 	case meta.Account:
 		return text + field("email", &made.Email)
 	}
@@ -83,4 +92,11 @@ func field[T bool | int64 | string](name string, value *T) string {
 		return ""
 	}
 	return fmt.Sprintf(" %s=%#v", name, *value)
+}
+
+func listField(name string, values []string) string {
+	if len(values) == 0 {
+		return ""
+	}
+	return field(name, new(strings.Join(values, ",")))
 }

@@ -43,7 +43,7 @@ func (t *Trail) AddCommand(cmd meta.Command, res meta.Result, err error) {
 }
 
 func targetOf(cmd meta.Command, res meta.Result) Target {
-	target := cmp.Or(bucketTarget(cmd, res), itemTarget(cmd), binTarget(cmd), accountTarget(cmd), clusterTarget(cmd))
+	target := cmp.Or(bucketTarget(cmd, res), itemTarget(cmd), binTarget(cmd), accountTarget(cmd), teamTarget(cmd), clusterTarget(cmd))
 	if target.Bucket == "" {
 		target.ID = cmp.Or(target.ID, resultID(res))
 	}
@@ -63,6 +63,24 @@ func settingNames(patch json.RawMessage) (names []string) {
 		}
 	}
 	return names
+}
+
+func teamTarget(cmd meta.Command) Target {
+	switch c := cmd.(type) {
+	case meta.SetMembers:
+		return Target{Action: Update, Kind: Bucket, Name: Name{Bucket: c.Bucket}}
+	case meta.TransferBucket:
+		return Target{Action: Update, Kind: Bucket, Name: Name{Bucket: c.Name}}
+	case meta.CreateGroup:
+		return Target{Action: Create, Kind: Group, ID: c.Group.Name}
+	case meta.ChangeGroup:
+		return Target{Action: Update, Kind: Group, ID: c.Name}
+	case meta.DeleteGroup:
+		return Target{Action: Delete, Kind: Group, ID: c.Name}
+	case meta.ImportS3Key:
+		return Target{Action: Update, Kind: Key, ID: c.Key.ID}
+	}
+	return Target{}
 }
 
 func clusterTarget(cmd meta.Command) Target {

@@ -65,6 +65,7 @@ const (
 	Key        Kind = "key"
 	Login      Kind = "login"
 	Account    Kind = "account"
+	Group      Kind = "group"
 	Setting    Kind = "setting"
 	Member     Kind = "member"
 	Webhook    Kind = "event_target"

@@ -69,6 +69,8 @@ type Attempt struct {
 	Nonce    string `json:"nonce"`
 	Verifier string `json:"verifier"` // of PKCE
 	Callback string `json:"callback"` // the URL to which the provider sends the browser back
+
+	NeedsRoles bool `json:"-"` // even if no option names a role
 }
 
 // BeginLogin returns a new attempt, and the URL at the provider that the browser must open. Its errors have the codes
@@ -112,7 +114,7 @@ func (p *Provider) FinishLogin(ctx context.Context, a Attempt, query url.Values)
 		if err != nil {
 			return fmt.Errorf("token endpoint: %w", err)
 		}
-		who, err = p.personFromTokens(ctx, found, requests, tokens, a.Nonce)
+		who, err = p.personFromTokens(ctx, found, requests, tokens, a)
 		return err
 	})
 	return who, err

@@ -36,14 +36,14 @@ func (p Person) HasRole(role string) bool { return role != "" && slices.Contains
 
 // personFromTokens verifies the ID token and returns the person that it describes. Many providers leave the
 // email address or the roles out of that token. personFromTokens then asks the UserInfo endpoint for them.
-func (p *Provider) personFromTokens(ctx context.Context, found *oidc.Provider, requests *watched, tokens *oauth2.Token, nonce string) (Person, error) {
-	subject, signed, err := p.verifyIDToken(ctx, found, tokens, nonce)
+func (p *Provider) personFromTokens(ctx context.Context, found *oidc.Provider, requests *watched, tokens *oauth2.Token, a Attempt) (Person, error) {
+	subject, signed, err := p.verifyIDToken(ctx, found, tokens, a.Nonce)
 	if err != nil {
 		return Person{}, err
 	}
 	var asked claims
 	var failed error
-	lacksRoles := p.UserRole+p.AdminRole+p.OperatorRole != "" && signed.lookup(p.RolesClaim) == nil
+	lacksRoles := (a.NeedsRoles || p.UserRole+p.AdminRole+p.OperatorRole != "") && signed.lookup(p.RolesClaim) == nil
 	lacksMail := signed["email"] == nil || signed.emailVerified() == nil
 	if (lacksRoles || lacksMail) && found.UserInfoEndpoint() != "" {
 		if asked, failed = fetchUserInfo(ctx, found, requests, tokens); failed == nil && asked.stringClaim("sub") != subject {

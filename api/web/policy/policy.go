@@ -178,6 +178,9 @@ func parsePrincipals(v value, ofBucket bool) ([]string, error) {
 		if name != access.Everybody && (arn != root || account == "" || strings.ContainsAny(account, ":*/\x00")) {
 			return nil, malformedError("Principal", want)
 		}
+		if strings.Contains(account, "@") {
+			return nil, malformedError("Principal", `must be the ID of an account. To share by email address, use "ringbin bucket share" or the bucket's settings`)
+		}
 		all[i] = account
 	}
 	return deduplicate(all), err

@@ -40,8 +40,10 @@ type Caller struct {
 
 	objects   *meta.ObjectRights // set for keys of S3 and HashBin, and for logins that may use buckets
 	policy    *meta.KeyPolicy
-	keyIndex  uint64        // see [meta.Key].Index; set with objects
-	temporary *sessionToken // set if the caller has temporary credentials of Key
+	imported  *meta.ImportedKey
+	groups    meta.GroupLookup // set with objects
+	keyIndex  uint64           // see [meta.Key].Index; set with objects
+	temporary *sessionToken    // set if the caller has temporary credentials of Key
 
 	// Facts must be set for requests to buckets, or else conditions on them refuse the caller.
 	Facts access.Facts

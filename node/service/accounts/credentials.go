@@ -19,6 +19,7 @@ type Credential struct {
 	Scopes    []string // of tokens of PasteWizard, access keys of JSONBin and keys of S3
 	Buckets   []string // of keys of S3, see [NewKey]
 	HasPolicy bool
+	Imported  bool
 	Token     int64 // number of a token of PasteWizard; 0 for others
 	Created   int64
 	Expires   int64 // 0: never
@@ -37,6 +38,7 @@ func (s *Service) credentialOf(k meta.Key) Credential {
 	c := Credential{
 		ID: k.ID, Account: k.Account, Kind: keyKindOf(k), Name: k.Name, Token: k.Number, Created: k.Created, Expires: k.Expires,
 		LastUsed: max(k.LastUsed, s.counts.LastUse(k.ID)), CreatedWith: k.CreatedWith, Buckets: k.Buckets, HasPolicy: k.Policy != nil,
+		Imported: k.Imported != nil,
 	}
 	if c.Kind == KindToken || c.Kind == KindAccessKey || c.Kind == KindS3Key {
 		c.Scopes = k.Scopes

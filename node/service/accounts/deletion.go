@@ -2,10 +2,8 @@ package accounts
 
 import (
 	"context"
-	"errors"
 
 	"ringbin/node/service/state"
-	"ringbin/storage"
 	"ringbin/storage/meta"
 )
 
@@ -48,8 +46,5 @@ func (s *Service) Restore(ctx context.Context, c Caller, id string, keepRemainin
 		return meta.Account{}, err
 	}
 	a, err := state.Submit[meta.Account](ctx, s.state, c, meta.RestoreAccount{ID: id, Partly: keepRemaining})
-	if e, ok := errors.AsType[*storage.Error](err); ok && restoreTexts[e.Code] != "" {
-		return a, &storage.Error{Op: op, Kind: e.Kind, Code: e.Code, Text: restoreTexts[e.Code], Details: map[string]any{"reason": e.Code}}
-	}
-	return a, err
+	return a, state.Explain(err, restoreTexts)
 }

@@ -7,6 +7,7 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
 	"unicode"
@@ -140,6 +141,13 @@ func (s *Service) FinishLogin(ctx context.Context, c Caller, t Ticket, query url
 	if err := s.requireProvider(op, c, t.Purpose); err != nil {
 		return "", "", err
 	}
+	var followed []string
+	if t.Purpose != AsOperator {
+		if followed, err = s.followedRoles(ctx); err != nil {
+			return "", "", err
+		}
+	}
+	t.Attempt.NeedsRoles = len(followed) > 0
 	person, err := s.provider.FinishLogin(ctx, t.Attempt, query)
 	if err != nil {
 		return "", "", err
@@ -148,21 +156,25 @@ func (s *Service) FinishLogin(ctx context.Context, c Caller, t Ticket, query url
 		return "", "", person.RolesErr
 	}
 	if t.Purpose == AsOperator {
-		if !person.HasRole(s.provider.OperatorRole) {
-			return "", "", s.roleMissingError(person, s.provider.OperatorRole)
-		}
-		cookie, err = s.newOperatorCookie()
-		if _, expires, invalid := s.OperatorLogin(cookie); invalid == nil {
-			operator := OperatorIdentity(expires)
-			operator.Person = displayName(person)
-			audit.From(ctx).Identify(operator)
-		}
-		return cookie, displayName(person), err
+		return s.admitOperator(ctx, person)
 	}
-	key, err := s.keyForOIDCIdentity(ctx, c, person)
+	key, err := s.keyForOIDCIdentity(ctx, c, person, followed)
 	if err == nil && t.Purpose == AsUser {
 		audit.From(ctx).Identify(keyIdentity(key, nil))
 		_, cookie, err = s.openSessionAs(ctx, Caller{Account: key.Account, Key: key.ID})
+	}
+	return cookie, displayName(person), err
+}
+
+func (s *Service) admitOperator(ctx context.Context, person openid.Person) (cookie, who string, err error) {
+	if !person.HasRole(s.provider.OperatorRole) {
+		return "", "", s.roleMissingError(person, s.provider.OperatorRole)
+	}
+	cookie, err = s.newOperatorCookie()
+	if _, expires, invalid := s.OperatorLogin(cookie); invalid == nil {
+		operator := OperatorIdentity(expires)
+		operator.Person = displayName(person)
+		audit.From(ctx).Identify(operator)
 	}
 	return cookie, displayName(person), err
 }
@@ -174,8 +186,8 @@ func (s *Service) lacksRequiredRoleData(p Purpose, failure error) bool {
 }
 
 // keyForOIDCIdentity returns the key record that represents a person who logged in at the OpenID Connect
-// provider. It also stores the person's current roles.
-func (s *Service) keyForOIDCIdentity(ctx context.Context, c Caller, person openid.Person) (meta.Key, error) {
+// provider. It also stores the person's current roles, of which groups follow those in `followed`.
+func (s *Service) keyForOIDCIdentity(ctx context.Context, c Caller, person openid.Person, followed []string) (meta.Key, error) {
 	p := s.provider
 	if p.UserRole != "" && !person.HasRole(p.UserRole) && !person.HasRole(p.AdminRole) {
 		if err := s.state.RunCommand(ctx, meta.BarIdentity{Issuer: p.Issuer, Subject: person.Subject}); err != nil {
@@ -186,7 +198,9 @@ func (s *Service) keyForOIDCIdentity(ctx context.Context, c Caller, person openi
 	address, verified := validEmailOf(person)
 	admit := meta.AdmitIdentity{
 		Issuer: p.Issuer, Subject: person.Subject, Admin: person.HasRole(p.AdminRole), KeyID: ids.New("key"),
-		KeyName: sanitizeName(cmp.Or(address, sanitizeName(person.Name), person.Subject) + " at " + p.Name),
+		KeyName:      sanitizeName(cmp.Or(address, sanitizeName(person.Name), person.Subject) + " at " + p.Name),
+		RolesUnknown: len(followed) > 0 && storage.CodeOf(person.RolesErr) == openid.CodeDown,
+		Roles:        slices.DeleteFunc(followed, func(role string) bool { return !person.HasRole(role) }),
 	}
 	_, _ = rand.Read(admit.KeyHash[:]) // never fails
 	if !verified {

@@ -120,3 +120,9 @@ func (s *Service) Init(ctx context.Context, c Caller, a FirstAccount, settings m
 	}
 	return state.Submit[meta.InitResult](ctx, s.state, c, cmd)
 }
+
+// IsPrivateServer reports whether visitors can neither store anything nor get an account, as after "ringbin init".
+func IsPrivateServer(s *Service) bool {
+	settings := s.state.Settings().Paste69
+	return !settings.AnonymousUploads && settings.KeysMode == "closed"
+}

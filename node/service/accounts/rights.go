@@ -149,7 +149,7 @@ func (s *Service) callerForKey(k meta.Key, a meta.Account, login bool) Caller {
 	}
 	c := Caller{Account: k.Account, Key: k.ID, Scopes: allowed.scopes, keys: allowed.keys, session: login}
 	if allowed.buckets {
-		c.objects, c.keyIndex = &meta.OwnerRights, k.Index
+		c.objects, c.keyIndex, c.groups = &meta.OwnerRights, k.Index, s.state.Applied
 	}
 	if login {
 		c.money, c.Master = allowed.money, allowed.bins
@@ -161,6 +161,7 @@ func (s *Service) callerForKey(k meta.Key, a meta.Account, login bool) Caller {
 	}
 	if k.API == meta.APIS3 {
 		c.objects, c.keyIndex, c.policy = new(s.state.Applied.KeyRights(k)), k.Index, k.Policy
+		c.imported, c.groups = k.Imported, s.state.Applied
 	}
 	return c
 }

@@ -63,6 +63,7 @@ func (c Caller) Objects() meta.ObjectRights {
 func (c Caller) Client() meta.Client {
 	client := meta.Client{
 		Principal: access.Principal{Account: c.Account, Facts: c.Facts}, Key: c.Key, Rights: c.Objects(), KeyPolicy: c.policy.Parsed(), InPerson: c.keys,
+		Imported: c.imported, Groups: c.groups,
 	}
 	if c.temporary != nil {
 		client.SessionPolicy = c.temporary.Limits.Policy
@@ -104,29 +105,28 @@ func (k NewKey) checkS3Fields(op string) error {
 	return nil
 }
 
-// createS3Key makes a key for S3. Its id is the access key id. Anybody who can create keys can choose an unused id.
-// The operator can also choose the id of a revoked key, so that no user can block an id.
-func (s *Service) createS3Key(ctx context.Context, c Caller, account string, k NewKey) (meta.Key, string, error) {
-	const op = "accounts.createS3Key"
+// newS3Key checks k, and returns the command that makes it.
+func (s *Service) newS3Key(c Caller, account string, k NewKey) (cmd meta.CreateS3Key, secret string, err error) {
+	const op = "accounts.newS3Key"
 	days, err := k.lifetimeDays(op)
 	if err != nil {
-		return meta.Key{}, "", err
+		return cmd, "", err
 	}
 	name, err := ValidateText(op, "name", k.Name, keyNameMax)
 	if err != nil {
-		return meta.Key{}, "", err
+		return cmd, "", err
 	}
 	if err := k.checkS3Fields(op); err != nil {
-		return meta.Key{}, "", err
+		return cmd, "", err
 	}
 	if slices.Contains(k.Scopes, meta.S3Backdate) && !c.Operator {
-		return meta.Key{}, "", storage.Invalid(op, "invalid_parameter", "scopes", "without backdate, which only the operator can give to a key")
+		return cmd, "", storage.Invalid(op, "invalid_parameter", "scopes", "without backdate, which only the operator can give to a key")
 	}
 	sealer, err := s.sealers(cluster.SealS3Keys)
 	if err != nil {
-		return meta.Key{}, "", err
+		return cmd, "", err
 	}
-	cmd := meta.CreateS3Key{
+	cmd = meta.CreateS3Key{
 		ID: k.AccessKey, Account: account, Name: name, Scopes: k.Scopes, Days: days, Buckets: k.Buckets, Chosen: k.AccessKey != "" || k.Secret != "",
 	}
 	if len(cmd.Scopes) == 0 && k.Policy == nil {
@@ -137,14 +137,25 @@ func (s *Service) createS3Key(ctx context.Context, c Caller, account string, k N
 		cmd.ID = s3IDPrefix + rand.Text()[:s3IDSymbols]
 	}
 	if cmd.Policy, err = policyForKey(k.Policy, cmd.ID); err != nil {
-		return meta.Key{}, "", err
+		return cmd, "", err
 	}
-	secret := cmp.Or(k.Secret, ids.Random(s3SecretSymbols))
+	secret = cmp.Or(k.Secret, ids.Random(s3SecretSymbols))
 	cmd.Hash = sha256.Sum256([]byte(secret))
 	if cmd.Chosen {
 		cmd.Hash = hashChosenKey(cmd.ID, secret)
 	}
 	cmd.Sealed = EncryptKey(sealer, account, cmd.Hash, secret)
+	return cmd, secret, nil
+}
+
+// createS3Key makes a key for S3. Its id is the access key id. Anybody who can create keys can choose an unused id.
+// The operator can also choose the id of a revoked key, so that no user can block an id.
+func (s *Service) createS3Key(ctx context.Context, c Caller, account string, k NewKey) (meta.Key, string, error) {
+	const op = "accounts.createS3Key"
+	cmd, secret, err := s.newS3Key(c, account, k)
+	if err != nil {
+		return meta.Key{}, "", err
+	}
 	key, err := state.Submit[meta.Key](ctx, s.state, c, cmd)
 	if k.AccessKey != "" && storage.CodeOf(err) == errcode.IDTaken {
 		err = &storage.Error{

@@ -74,6 +74,9 @@ func IssueTemporary(ctx context.Context, s *Service, c Caller, name string, life
 	if c.objects == nil || c.temporary != nil {
 		return none, &storage.Error{Op: op, Kind: storage.KindForbidden, Code: "access_denied", Text: "Only a permanent key with access to buckets can obtain temporary credentials"}
 	}
+	if c.imported != nil && c.imported.NoTemporary {
+		return none, &storage.Error{Op: op, Kind: storage.KindForbidden, Code: "access_denied", Text: "This imported key could not obtain temporary credentials at its source either. Use another key"}
+	}
 	if s.state.Applied.Level() < meta.Level6 {
 		return none, &storage.Error{Op: op, Kind: storage.KindUnavailable, Code: meta.CodeUpgradeUnfinished}
 	}
@@ -141,7 +144,10 @@ func Signer(ctx context.Context, s *Service, id, token string) (c Caller, secret
 		return Caller{}, "", err
 	}
 	parent := s.callerForKey(key, account, key.API != meta.APIS3)
-	return Caller{Account: key.Account, Key: key.ID, Rate: key.RatePerMinute, objects: parent.objects, policy: parent.policy, temporary: t}, t.Secret, nil
+	return Caller{
+		Account: key.Account, Key: key.ID, Rate: key.RatePerMinute, temporary: t,
+		objects: parent.objects, policy: parent.policy, imported: parent.imported, groups: parent.groups,
+	}, t.Secret, nil
 }
 
 // LinkCredentials returns the credentials that sign one link to a file. Their secret never leaves the node, so they open

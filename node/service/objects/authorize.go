@@ -198,12 +198,15 @@ func missingScopeError(op string, c accounts.Caller, scopes []string) *storage.E
 	return e
 }
 
-// withhold removes the parts of o's lock that a Deny hides from the client.
+// withhold removes the parts of o's lock that a Deny hides from the client. An imported key needs an Allow.
 func (o *Object) withhold(c meta.Client, b meta.Bucket, n Name) {
 	if len(b.Policy)+len(c.KeyPolicy)+len(c.SessionPolicy) == 0 {
 		return
 	}
-	denies := func(a access.Actions) bool { return c.Decide(&b, n.request(a)).Denied }
+	denies := func(a access.Actions) bool {
+		d := c.Decide(&b, n.request(a))
+		return d.Denied || !d.Allowed && c.Imported != nil
+	}
 	if o.Withheld = denies(access.SeeTags); denies(access.GetRetention) {
 		o.Withheld, o.Traits.Lock = true, meta.ObjectLock{Hold: o.Traits.Lock.Hold}
 	}

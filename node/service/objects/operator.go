@@ -1,6 +1,7 @@
 package objects
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -11,6 +12,7 @@ import (
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/lists"
 	"ringbin/node/service/state"
+	"ringbin/storage"
 	"ringbin/storage/meta"
 )
 
@@ -92,4 +94,29 @@ func (s *Service) ReviewEncrypted(ctx context.Context, c accounts.Caller, n Name
 func (s *Service) withOwner(b meta.Bucket) (OwnedBucket, error) {
 	owner, _, err := s.state.Applied.Account(b.Account)
 	return OwnedBucket{b, owner}, err
+}
+
+var transferTexts = map[string]string{
+	meta.CodeTransferRunning:  `The bucket's previous transfer has not finished. "ringbin bucket show" reports its progress`,
+	meta.CodeOwnerDisabled:    "The new owner's account is disabled. Enable it first",
+	meta.CodeAccountDeleted:   "The new owner's account is deleted or being deleted",
+	meta.CodePolicyNamesOwner: `The bucket policy names the current owner, who could keep rights through it. Change it first with "ringbin bucket policy"`,
+	meta.CodeTargetDenied:     `The bucket sends events to a target that the new owner may not use. Allow that account with "ringbin s3 target add", or remove the notification`,
+}
+
+// Transfer gives a bucket to the account with an id or an email address, for the operator. The leader then moves the
+// charges; see [meta.Transfer].
+func Transfer(ctx context.Context, s *Service, c accounts.Caller, bucket, account string) error {
+	const op = "objects.Transfer"
+	to, err := s.accounts.Find(ctx, c, account)
+	if err = cmp.Or(err, checkBucketName(op, bucket)); err == nil {
+		err = s.state.RunCommandFor(ctx, c, meta.TransferBucket{Name: bucket, To: to.ID})
+	}
+	switch {
+	case storage.IsQuotaFull(err):
+		return &storage.Error{Op: op, Kind: storage.KindConflict, Text: `The bucket does not fit into the new owner's quota. Raise it first with "ringbin account quota"`}
+	case storage.CodeOf(err) == meta.CodeTooManyBuckets:
+		return &storage.Error{Op: op, Kind: storage.KindConflict, Text: "The new owner has the maximum of 1000 buckets. Remove one first"}
+	}
+	return state.Explain(err, transferTexts)
 }

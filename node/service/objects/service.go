@@ -180,7 +180,11 @@ type NewBucket struct {
 func (s *Service) CreateBucket(ctx context.Context, c accounts.Caller, b NewBucket) (meta.Bucket, error) {
 	const op = "objects.CreateBucket"
 	cmd := meta.CreateBucket{Name: b.Name, Account: c.Account, Public: b.Public, AnyHost: b.Public && s.anyHostFlag(), Lock: b.Lock, Tags: b.Tags}
-	if err := s.requireEach(op, c, Name{Bucket: b.Name}, cmd.Needs()); err != nil {
+	needs := cmd.Needs()
+	if b.Lock && c.Client().Imported != nil { // as at MinIO
+		needs = append(needs, access.PutVersioning)
+	}
+	if err := s.requireEach(op, c, Name{Bucket: b.Name}, needs); err != nil {
 		return meta.Bucket{}, err
 	}
 	if err := checkBucketName(op, b.Name); err != nil {

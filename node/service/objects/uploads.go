@@ -74,11 +74,15 @@ func (s *Service) checkUploadMatches(op string, c accounts.Caller, u meta.Upload
 		return missingError(op, errcode.NoSuchUpload)
 	}
 	b, _, err := s.state.Applied.Bucket(bucket)
+	owner := u.Upload.Account
+	if b.Number == u.Upload.Number { // the upload may still be charged to a former owner
+		owner = b.Account
+	}
 	switch d := c.Client().Decide(&b, u.Upload.Request(actions, c.Key)); {
 	case err != nil:
 	case d.RefusedByPolicy():
 		err = refusalError(op, c, d)
-	case !d.Allowed && u.Upload.Account != c.Account:
+	case !d.Allowed && owner != c.Account:
 		err = missingError(op, errcode.NoSuchUpload)
 	}
 	return err

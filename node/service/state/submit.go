@@ -3,6 +3,7 @@ package state
 import (
 	"context"
 	"crypto/sha256"
+	"errors"
 	"fmt"
 
 	"ringbin/node/errcode"
@@ -123,3 +124,12 @@ func (Nobody) Actor() meta.Actor { return meta.Actor{} }
 
 // Scope implements Actor.
 func (Nobody) Scope() string { return "" }
+
+// Explain gives a refusal of Apply the text that `texts` has for its code, which also becomes the detail "reason".
+func Explain(err error, texts map[string]string) error {
+	e, ok := errors.AsType[*storage.Error](err)
+	if !ok || texts[e.Code] == "" {
+		return err
+	}
+	return &storage.Error{Op: e.Op, Kind: e.Kind, Code: e.Code, Text: texts[e.Code], Details: map[string]any{"reason": e.Code}}
+}

@@ -1,0 +1,87 @@
+package accounts
+
+import (
+	"cmp"
+	"context"
+
+	"ringbin/node/service/state"
+	"ringbin/storage"
+	"ringbin/storage/meta"
+)
+
+// KeyImport is a credential from MinIO; see [meta.ImportS3Key].
+type KeyImport struct {
+	meta.ImportedKey
+
+	AccessKey, Secret, Name, Parent string
+	Policy                          *meta.KeyPolicy
+	Expires                         int64
+	Suspend, DryRun                 bool
+}
+
+// ImportOutcome says what an import has done to a key.
+type ImportOutcome string
+
+// The outcomes of an import.
+const (
+	KeyCreated   ImportOutcome = "created"
+	KeyUpdated   ImportOutcome = "updated"
+	KeyUnchanged ImportOutcome = "unchanged"
+	KeySuspended ImportOutcome = "suspended"
+)
+
+var importTexts = map[string]string{
+	meta.CodeKeyNotImported: "Another key has this access key ID, and keeps its own rights. To replace it, revoke it and import again",
+	meta.CodeKeyRevoked:     "This key was revoked after an earlier import. To import it again, first change its secret at the source",
+	meta.CodeParentRevoked:  "The key of its user was revoked after an earlier import",
+}
+
+// ImportKey creates, updates or suspends an imported key, for the operator.
+func ImportKey(ctx context.Context, s *Service, c Caller, account string, in KeyImport) (ImportOutcome, error) {
+	if _, err := s.Find(ctx, c, account); err != nil {
+		return "", err
+	}
+	cmd, err := s.importCommand(c, account, in)
+	old, _, oldErr := s.state.Applied.Key(in.AccessKey)
+	parent, _, parentErr := s.state.Applied.Key(in.Parent)
+	if err := cmp.Or(err, oldErr, parentErr); err != nil {
+		return "", err
+	}
+	outcome := importOutcome(cmd, old, s.state.ClusterTime())
+	if code := cmd.Conflict(old, parent); code != "" {
+		err = &storage.Error{Op: "accounts.ImportKey", Kind: storage.KindConflict, Code: code}
+	} else if !in.DryRun && (outcome != KeyUnchanged || parent.IsImportOf(account) && old.CreatedWith != parent.ID) {
+		err = s.state.RunCommandFor(ctx, c, cmd)
+	}
+	return outcome, state.Explain(explainKeyPolicyError(err), importTexts)
+}
+
+func (s *Service) importCommand(c Caller, account string, in KeyImport) (cmd meta.ImportS3Key, err error) {
+	if in.Suspend {
+		return meta.ImportS3Key{Key: meta.CreateS3Key{ID: in.AccessKey, Account: account}, Suspend: true}, nil
+	}
+	if in.AccessKey == "" || in.Secret == "" || in.Policy == nil {
+		return cmd, storage.Invalid("accounts.importCommand", "invalid_parameter", "access_key", "required, with secret and policy")
+	}
+	cmd = meta.ImportS3Key{Imported: in.ImportedKey, Parent: in.Parent, Expires: in.Expires}
+	if cmd.Imported.Inherited, err = policyForKey(in.Inherited, in.Parent); err == nil {
+		cmd.Key, _, err = s.newS3Key(c, account, NewKey{Name: in.Name, AccessKey: in.AccessKey, Secret: in.Secret, Policy: in.Policy})
+	}
+	return cmd, err
+}
+
+func importOutcome(cmd meta.ImportS3Key, old meta.Key, now int64) ImportOutcome {
+	same := func(a, b *meta.KeyPolicy) bool { return a == b || a != nil && b != nil && a.Text == b.Text }
+	switch exists := old.IsImportOf(cmd.Key.Account); {
+	case cmd.Suspend && exists && (old.Expires == 0 || old.Expires > now):
+		return KeySuspended
+	case cmd.Suspend:
+		return KeyUnchanged
+	case !exists:
+		return KeyCreated
+	case old.Hash != cmd.Key.Hash, old.Expires != cmd.Expires, old.Imported.NoTemporary != cmd.Imported.NoTemporary,
+		!same(old.Policy, cmd.Key.Policy), !same(old.Imported.Inherited, cmd.Imported.Inherited):
+		return KeyUpdated
+	}
+	return KeyUnchanged
+}
