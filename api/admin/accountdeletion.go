@@ -8,6 +8,7 @@ import (
 	"ringbin/api/internal/rest"
 	"ringbin/api/web"
 	"ringbin/node/service/accounts"
+	"ringbin/node/service/objects"
 	"ringbin/storage"
 	"ringbin/storage/meta"
 )
@@ -59,6 +60,7 @@ type contentsJSON struct {
 	BinCollections int64     `json:"collections"`
 	Schemas        int64     `json:"schemas"`
 	Keys           int64     `json:"keys"`
+	Shared         []string  `json:"shared_buckets,omitempty"`
 }
 
 // getAccount responds with an account and with what it contains, which is what deleting it removes.
@@ -71,6 +73,10 @@ func (d *dialect) getAccount(w http.ResponseWriter, r *http.Request, p httproute
 	if err != nil {
 		return err
 	}
+	reach, err := objects.ReachOf(r.Context(), d.s.Objects, c, a.ID)
+	if err != nil {
+		return err
+	}
 	return rest.RespondJSON(w, http.StatusOK, struct {
 		accountJSON
 
@@ -78,6 +84,7 @@ func (d *dialect) getAccount(w http.ResponseWriter, r *http.Request, p httproute
 		GraceSeconds int64        `json:"deletion_grace_seconds"`
 	}{d.renderAccount(a), contentsJSON{
 		n.Buckets, n.Objects, n.OldVersions, renderLocks(n.Locked), n.Uploads, n.Pastes, n.Links, n.Notes, n.Bins, n.Collections, n.SchemaDocs, n.Keys,
+		reach.SharedByOwner(),
 	}, d.s.Settings().DeletionGraceSeconds})
 }
 

@@ -40,7 +40,9 @@ func (d *dialect) getBucket(w http.ResponseWriter, r *http.Request, p httprouter
 		return rest.ExplainBucketError(p.ByName("name"), err)
 	}
 	out := d.renderBucket(b)
-	out.BucketSettingsJSON = rest.RenderBucketSettings(b.Bucket)
+	if out.BucketSettingsJSON, err = rest.RenderBucketSettings(r.Context(), d.s, c, b.Bucket); err != nil {
+		return err
+	}
 	return rest.RespondJSON(w, http.StatusOK, out)
 }
 

@@ -2,6 +2,7 @@ package hashbin
 
 import (
 	"net/http"
+	"slices"
 
 	"github.com/julienschmidt/httprouter"
 
@@ -10,26 +11,30 @@ import (
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/objects"
 	"ringbin/storage"
-	"ringbin/storage/meta"
 )
 
-// listBuckets includes the details only on request, because released responses gain no fields.
+// listBuckets includes the details and the buckets of other accounts only on request, because released clients expect neither.
 func (d *dialect) listBuckets(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
-	details := r.URL.Query().Get("details")
-	if details != "" && details != "true" && details != "false" {
-		return storage.Invalid("hashbin.listBuckets", web.CodeInvalidParameter, "details", "true or false")
+	query := r.URL.Query()
+	for _, name := range []string{"details", "shared"} {
+		if !slices.Contains([]string{"", "true", "false"}, query.Get(name)) {
+			return storage.Invalid("hashbin.listBuckets", web.CodeInvalidParameter, name, "true or false")
+		}
 	}
-	all, err := d.s.Objects.BucketSummaries(r.Context(), c)
-	switch {
-	case err != nil:
+	all, err := objects.Reachable(r.Context(), d.s.Objects, c, false)
+	if err != nil {
 		return err
-	case details == "true":
-		return respondBuckets(w, all, func(b meta.Bucket) rest.BucketDetailsJSON { return rest.RenderBucketDetails(d.s, b) })
 	}
-	return respondBuckets(w, all, rest.RenderBucket)
+	if query.Get("shared") != "true" {
+		all = slices.DeleteFunc(all, func(b objects.Reached) bool { return !b.IsOwn() })
+	}
+	if query.Get("details") == "true" {
+		return respondBuckets(w, all, func(b objects.Reached) rest.BucketDetailsJSON { return rest.RenderReached(d.s, b) })
+	}
+	return respondBuckets(w, all, func(b objects.Reached) rest.BucketJSON { return rest.RenderBucket(b.Bucket) })
 }
 
-func respondBuckets[J any](w http.ResponseWriter, all []meta.Bucket, render func(meta.Bucket) J) error {
+func respondBuckets[J any](w http.ResponseWriter, all []objects.Reached, render func(objects.Reached) J) error {
 	shown := make([]J, len(all))
 	for i, b := range all {
 		shown[i] = render(b)
@@ -54,13 +59,27 @@ func (d *dialect) createBucket(w http.ResponseWriter, r *http.Request, _ httprou
 }
 
 func (d *dialect) getBucket(w http.ResponseWriter, r *http.Request, p httprouter.Params, c accounts.Caller) error {
-	b, err := d.s.Objects.Bucket(r.Context(), c, p.ByName("name"))
+	b, err := objects.Enter(r.Context(), d.s.Objects, c, p.ByName("name"))
+	if err == nil && b.Role == objects.RolePolicy { // a guest may not know its size
+		_, err = d.s.Objects.Bucket(r.Context(), c, b.Name)
+	}
+	out := rest.RenderReached(d.s, b)
+	if err == nil && b.IsOwn() {
+		out.BucketSettingsJSON, err = rest.RenderBucketSettings(r.Context(), d.s, c, b.Bucket)
+	}
 	if err != nil {
 		return rest.ExplainBucketError(p.ByName("name"), err)
 	}
-	out := rest.RenderBucketDetails(d.s, b)
-	out.BucketSettingsJSON = rest.RenderBucketSettings(b)
 	return rest.RespondJSON(w, http.StatusOK, out)
+}
+
+func (d *dialect) leaveBucket(w http.ResponseWriter, r *http.Request, p httprouter.Params, c accounts.Caller) error {
+	name := p.ByName("name")
+	if err := objects.Leave(r.Context(), d.s.Objects, c, name); err != nil {
+		return rest.ExplainBucketError(name, err)
+	}
+	left, _ := objects.Enter(r.Context(), d.s.Objects, c, name) // it fails if no access remains
+	return rest.RespondJSON(w, http.StatusOK, map[string][]string{"remaining_access": left.Ways()})
 }
 
 func (d *dialect) setBucketQuota(w http.ResponseWriter, r *http.Request, p httprouter.Params, c accounts.Caller) error {

@@ -61,6 +61,8 @@ func (d *dialect) addAccountRoutes(rt *web.Router) {
 	rt.Handle(http.MethodGet, "/api/buckets/:name", web.NoBody, d.requireKey(d.getBucket))
 	rt.Handle(http.MethodPatch, "/api/buckets/:name", web.SmallBody, d.requireKey(d.setBucketQuota))
 	rt.Handle(http.MethodDelete, "/api/buckets/:name", web.NoBody, d.requireKey(d.deleteBucket))
+	rt.Handle(http.MethodDelete, "/api/buckets/:name/membership", web.NoBody, d.requireKey(d.leaveBucket))
+	rest.HandleMembers(rt, d.s, "/api/buckets", d.requireKey)
 	rest.HandlePolicies(rt, d.s, "/api/auth", "/api/buckets", d.requireKey)
 	rt.Handle(http.MethodGet, "/api/balance", web.NoBody, d.requireKey(d.getBalance))
 	rt.Handle(http.MethodGet, "/api/balance/history", web.NoBody, d.requireKey(d.getBalanceHistory))

@@ -579,6 +579,7 @@ paths:
       summary: List the account's S3 buckets with their sizes (extension)
       security: [{bearer: []}, {apiKey: []}]
       parameters:
+        - {name: shared, in: query, description: "true: include the buckets of which the account is a member", schema: {type: boolean, default: false}}
         - {name: details, in: query, description: "true: include the quota and state of each bucket", schema: {type: boolean, default: false}}
       responses:
         "200":
@@ -1682,6 +1683,393 @@ paths:
           $ref: '#/components/responses/Unauthenticated'
         "404":
           $ref: '#/components/responses/NotFound'
+        "429":
+          $ref: '#/components/responses/RateLimited'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+  /api/buckets/{name}/members:
+    get:
+      operationId: getBucketMembers
+      tags: [buckets]
+      summary: List who has access to a bucket
+      security: [{bearer: []}, {apiKey: []}]
+      parameters:
+        - $ref: '#/components/parameters/bucket'
+      responses:
+        "200":
+          description: The owner, the members and the accounts in the policy
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/People'}
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthenticated'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "429":
+          $ref: '#/components/responses/RateLimited'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+    patch:
+      operationId: changeBucketMembers
+      tags: [buckets]
+      summary: Add, change and remove members in one step
+      security: [{bearer: []}, {apiKey: []}]
+      parameters:
+        - $ref: '#/components/parameters/bucket'
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/MembersWish'}
+      responses:
+        "200":
+          description: Who has access now
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/People'}
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthenticated'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "413":
+          $ref: '#/components/responses/TooLarge'
+        "429":
+          $ref: '#/components/responses/RateLimited'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+  /api/admin/buckets/{name}/members:
+    get:
+      operationId: getAnyBucketMembers
+      tags: [operator]
+      summary: List who has access to a bucket
+      security: [{operator: []}, {operatorHeader: []}]
+      parameters:
+        - $ref: '#/components/parameters/bucket'
+      responses:
+        "200":
+          description: The owner, the members and the accounts in the policy
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/People'}
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthenticated'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "429":
+          $ref: '#/components/responses/RateLimited'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+    patch:
+      operationId: changeAnyBucketMembers
+      tags: [operator]
+      summary: Add, change and remove members in one step
+      security: [{operator: []}, {operatorHeader: []}]
+      parameters:
+        - $ref: '#/components/parameters/bucket'
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/MembersWish'}
+      responses:
+        "200":
+          description: Who has access now
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/People'}
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthenticated'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "413":
+          $ref: '#/components/responses/TooLarge'
+        "429":
+          $ref: '#/components/responses/RateLimited'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+  /api/buckets/{name}/membership:
+    delete:
+      operationId: leaveBucket
+      tags: [buckets]
+      summary: Leave another account's bucket
+      security: [{bearer: []}, {apiKey: []}]
+      parameters:
+        - $ref: '#/components/parameters/bucket'
+      responses:
+        "200":
+          description: The account is no longer a member
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Departure'}
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthenticated'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "429":
+          $ref: '#/components/responses/RateLimited'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+  /api/admin/buckets/{name}/transfer:
+    post:
+      operationId: transferBucket
+      tags: [operator]
+      summary: Give a bucket to another account
+      security: [{operator: []}, {operatorHeader: []}]
+      parameters:
+        - $ref: '#/components/parameters/bucket'
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/TransferWish'}
+      responses:
+        "200":
+          description: The bucket with its new owner
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/BucketDetails'}
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthenticated'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "413":
+          $ref: '#/components/responses/TooLarge'
+        "429":
+          $ref: '#/components/responses/RateLimited'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+  /api/admin/accounts/{id}/access:
+    get:
+      operationId: getAccountAccess
+      tags: [operator]
+      summary: List the buckets that an account can reach, and its groups
+      security: [{operator: []}, {operatorHeader: []}]
+      parameters:
+        - $ref: '#/components/parameters/account'
+      responses:
+        "200":
+          description: All except public buckets
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Access'}
+        "401":
+          $ref: '#/components/responses/Unauthenticated'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "429":
+          $ref: '#/components/responses/RateLimited'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+  /api/admin/accounts/{id}/imported-keys:
+    post:
+      operationId: importKey
+      tags: [operator]
+      summary: Create, update or suspend an S3 key that comes from MinIO
+      security: [{operator: []}, {operatorHeader: []}]
+      parameters:
+        - $ref: '#/components/parameters/account'
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/ImportedKeyWish'}
+      responses:
+        "200":
+          description: What was done, or would be in a dry run
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/ImportOutcome'}
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthenticated'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "413":
+          $ref: '#/components/responses/TooLarge'
+        "429":
+          $ref: '#/components/responses/RateLimited'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+  /api/admin/groups:
+    get:
+      operationId: listGroups
+      tags: [operator]
+      summary: List the groups
+      security: [{operator: []}, {operatorHeader: []}]
+      responses:
+        "200":
+          description: All groups
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Groups'}
+        "401":
+          $ref: '#/components/responses/Unauthenticated'
+        "429":
+          $ref: '#/components/responses/RateLimited'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+    post:
+      operationId: createGroup
+      tags: [operator]
+      summary: Create a group
+      security: [{operator: []}, {operatorHeader: []}]
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/GroupWish'}
+      responses:
+        "201":
+          description: The group
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Group'}
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthenticated'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "413":
+          $ref: '#/components/responses/TooLarge'
+        "429":
+          $ref: '#/components/responses/RateLimited'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+  /api/admin/groups/{name}:
+    get:
+      operationId: getGroup
+      tags: [operator]
+      summary: Show a group with its accounts and buckets
+      security: [{operator: []}, {operatorHeader: []}]
+      parameters:
+        - {name: name, in: path, required: true, description: The name of the group, schema: {type: string}}
+      responses:
+        "200":
+          description: The group
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Group'}
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthenticated'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "429":
+          $ref: '#/components/responses/RateLimited'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+    patch:
+      operationId: changeGroup
+      tags: [operator]
+      summary: Add and remove accounts
+      security: [{operator: []}, {operatorHeader: []}]
+      parameters:
+        - {name: name, in: path, required: true, description: The name of the group, schema: {type: string}}
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/GroupChangeWish'}
+      responses:
+        "200":
+          description: The group
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Group'}
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthenticated'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "413":
+          $ref: '#/components/responses/TooLarge'
+        "429":
+          $ref: '#/components/responses/RateLimited'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+    delete:
+      operationId: deleteGroup
+      tags: [operator]
+      summary: Delete a group and its access to buckets
+      security: [{operator: []}, {operatorHeader: []}]
+      parameters:
+        - {name: name, in: path, required: true, description: The name of the group, schema: {type: string}}
+      responses:
+        "200":
+          description: The group is deleted
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/DeletedGroup'}
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthenticated'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
         "429":
           $ref: '#/components/responses/RateLimited'
         "500":
@@ -3219,6 +3607,7 @@ components:
         name: {type: string, description: Empty for logins}
         scopes: {type: array, items: {type: string}, description: "For PasteWizard tokens, JSONBin access keys and S3 keys"}
         buckets: {type: array, maxItems: 20, items: {type: string}, description: "For restricted S3 keys: BUCKET or BUCKET/PREFIX"}
+        imported: {type: boolean, description: For S3 keys that come from MinIO}
         has_policy: {type: boolean, description: For S3 keys with a policy}
         token_id: {type: integer, format: int64, minimum: 1, nullable: true, description: What PasteWizard and its logs call a token}
         created: {type: string, pattern: '^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}Z$'}
@@ -3243,6 +3632,7 @@ components:
       properties:
         policy: {type: string, nullable: true, description: "Null: none"}
         scopes: {type: array, items: {type: string}, description: "Of a key, which they restrict as well"}
+        parent_policy: {type: string, description: It also restricts an imported service account}
         expiring_buckets: {type: array, items: {type: string}, description: Their lifecycle rules may delete what a key's policy protects}
     Explanation:
       type: object
@@ -3363,6 +3753,131 @@ components:
         objects: {type: integer, format: int64, minimum: 0}
         bytes: {type: integer, format: int64, minimum: 0, description: "Total for all current objects"}
         old_bytes: {type: integer, format: int64, minimum: 0, description: "Total for noncurrent versions, which also count toward the quota"}
+    People:
+      type: object
+      required: [people]
+      additionalProperties: false
+      properties:
+        people: {type: array, items: {$ref: '#/components/schemas/Person'}}
+    Person:
+      type: object
+      required: [who, role]
+      additionalProperties: false
+      properties:
+        who: {type: string, description: "An email address, the id of an account, or group:NAME"}
+        role: {type: string, enum: [owner, write, read, policy]}
+        account_id: {type: string}
+        name: {type: string}
+        disabled: {type: boolean}
+        group_size: {type: integer, format: int64}
+        group_accounts: {type: array, items: {type: string}, description: "Up to 20, for the operator and those in the group"}
+    MembersWish:
+      type: object
+      additionalProperties: false
+      properties:
+        read: {type: array, items: {type: string}}
+        write: {type: array, items: {type: string}}
+        remove: {type: array, items: {type: string}}
+    Departure:
+      type: object
+      required: [remaining_access]
+      additionalProperties: false
+      properties:
+        remaining_access: {type: array, items: {type: string}, description: The groups or the policy that still give access}
+    TransferWish:
+      type: object
+      required: [account]
+      additionalProperties: false
+      properties:
+        account: {type: string, description: The id or email address of the new owner}
+    BucketTransfer:
+      type: object
+      required: [from_account_id, moved_versions]
+      additionalProperties: false
+      properties:
+        from_account_id: {type: string}
+        moved_versions: {type: integer, format: int64}
+    Access:
+      type: object
+      required: [account_id, disabled, buckets, groups]
+      additionalProperties: false
+      properties:
+        account_id: {type: string}
+        disabled: {type: boolean}
+        buckets: {type: array, items: {$ref: '#/components/schemas/ReachedBucket'}}
+        groups: {type: array, items: {$ref: '#/components/schemas/Membership'}}
+    ReachedBucket:
+      type: object
+      required: [name, role, owner, through, imported]
+      additionalProperties: false
+      properties:
+        name: {type: string}
+        role: {type: string, enum: [owner, write, read, policy]}
+        owner: {type: string}
+        through: {type: array, items: {type: string}}
+        imported: {type: boolean}
+    Membership:
+      type: object
+      required: [name, until]
+      additionalProperties: false
+      properties:
+        name: {type: string, description: Of the group or of the account}
+        until: {type: string, nullable: true, description: When a role lapses without a new login}
+    Groups:
+      type: object
+      required: [groups]
+      additionalProperties: false
+      properties:
+        groups: {type: array, items: {$ref: '#/components/schemas/Group'}}
+    Group:
+      type: object
+      required: [name, role]
+      additionalProperties: false
+      properties:
+        name: {type: string}
+        role: {type: string, nullable: true}
+        accounts: {type: array, items: {$ref: '#/components/schemas/Membership'}}
+        buckets: {type: array, items: {type: string}}
+    GroupWish:
+      type: object
+      required: [name]
+      additionalProperties: false
+      properties:
+        name: {type: string}
+        role: {type: string, description: The role of single sign-on that the group follows}
+    GroupChangeWish:
+      type: object
+      additionalProperties: false
+      properties:
+        add: {type: array, items: {type: string}}
+        remove: {type: array, items: {type: string}}
+    DeletedGroup:
+      type: object
+      required: [deleted]
+      additionalProperties: false
+      properties:
+        deleted: {type: boolean}
+    ImportedKeyWish:
+      type: object
+      required: [access_key]
+      additionalProperties: false
+      properties:
+        access_key: {type: string}
+        secret: {type: string}
+        name: {type: string}
+        policy: {description: "A policy, or a string that contains it"}
+        parent: {type: string, description: The user of a service account}
+        parent_policy: {description: That user's policy}
+        expires_at: {type: string}
+        no_temporary_credentials: {type: boolean}
+        suspend: {type: boolean, description: Only make the imported key with this id expire}
+        dry_run: {type: boolean}
+    ImportOutcome:
+      type: object
+      required: [outcome]
+      additionalProperties: false
+      properties:
+        outcome: {type: string, enum: [created, updated, unchanged, suspended]}
     BucketDetails:
       type: object
       required: [name, created, versioning, objects, bytes, old_bytes, account_id, old_versions, incomplete_uploads, used_bytes, quota_bytes, quota_set_by_operator, public, object_lock, expiring]
@@ -3386,6 +3901,11 @@ components:
         expiring: {type: boolean, description: A lifecycle rule deletes objects or old versions}
         lifecycle_rules: {type: array, items: {$ref: '#/components/schemas/LifecycleRule'}, description: Only when a single bucket is read}
         public_access_block: {type: array, items: {type: string}, description: "Only when a single bucket is read: the flags that are on, such as BlockPublicAcls"}
+        shared: {type: boolean, description: Only if it has members or its policy names other accounts}
+        role: {type: string, enum: [read, write], description: Only for a member}
+        owner_email: {type: string, description: Only for a member}
+        people: {type: array, items: {$ref: '#/components/schemas/Person'}, description: Only when the owner or the operator reads a shared bucket}
+        transfer: {$ref: '#/components/schemas/BucketTransfer'}
         object_ownership: {type: string, enum: [BucketOwnerEnforced, BucketOwnerPreferred, ObjectWriter], description: Only when a single bucket is read}
     LifecycleRule:
       type: object
@@ -3626,6 +4146,7 @@ components:
             files: {type: integer, format: int64, minimum: 0}
             pastes: {type: integer, format: int64, minimum: 0}
             links: {type: integer, format: int64, minimum: 0}
+            shared_buckets: {type: array, items: {type: string}, description: Those that other accounts use}
             pastewizard_pastes: {type: integer, format: int64, minimum: 0}
             bins: {type: integer, format: int64, minimum: 0}
             collections: {type: integer, format: int64, minimum: 0}
@@ -3743,7 +4264,7 @@ components:
         next_cursor: {type: string, nullable: true}
     Settings:
       type: object
-      required: [contact, hide_after_reports, hashbin, s3, paste69, jsonbin, pastewizard, deletion_grace_seconds, clock_proof_seconds, erasure_coding, max_upload_bytes, price_cents_per_gib_month, rate_limit_key_per_minute, rate_limit_ip_per_minute, cors_origins, admin_api, quota_bytes, anonymous_quota_bytes, anonymous_daily_bytes, free_quota_bytes, unlimited_ok, copies, voter_target, concurrent_requests_key, concurrent_requests_ip]
+      required: [contact, hide_after_reports, hashbin, s3, paste69, jsonbin, pastewizard, deletion_grace_seconds, clock_proof_seconds, keys_max, erasure_coding, max_upload_bytes, price_cents_per_gib_month, rate_limit_key_per_minute, rate_limit_ip_per_minute, cors_origins, admin_api, quota_bytes, anonymous_quota_bytes, anonymous_daily_bytes, free_quota_bytes, unlimited_ok, copies, voter_target, concurrent_requests_key, concurrent_requests_ip]
       additionalProperties: false
       properties:
         max_upload_bytes: {type: integer, format: int64}
@@ -3763,6 +4284,7 @@ components:
         concurrent_requests_ip: {type: integer, format: int64, description: "Requests without a key that one address may have open on a node at a time; 0: no limit."}
         deletion_grace_seconds: {type: integer, format: int64, minimum: 1}
         clock_proof_seconds: {type: integer, format: int64, minimum: 0, description: "How long the clocks must agree on a date before content that expired by then is removed"}
+        keys_max: {type: integer, format: int64, minimum: 0, maximum: 5000, description: "Valid keys per account and API; 0: 25"}
         erasure_coding: {type: string, enum: ["off", "4+2", "3+3"], description: "The scheme with which old content of 2 MiB and more is stored as six shards instead of replicas"}
         hide_after_reports: {type: integer, format: int64, minimum: 0, maximum: 10, description: "Number of reporters after which an item is hidden from the public until the operator decides; 0 to disable"}
         contact: {type: string, maxLength: 2048, description: "The operator's contact: an email address, a URL, or empty"}
@@ -3792,6 +4314,7 @@ components:
         concurrent_requests_ip: {type: integer, format: int64}
         deletion_grace_seconds: {type: integer, format: int64, minimum: 1}
         clock_proof_seconds: {type: integer, format: int64, minimum: 0, description: "How long the clocks must agree on a date before content that expired by then is removed"}
+        keys_max: {type: integer, format: int64, minimum: 0, maximum: 5000, description: "Valid keys per account and API; 0: 25"}
         erasure_coding: {type: string, enum: ["off", "4+2", "3+3"], description: "The scheme with which old content of 2 MiB and more is stored as six shards instead of replicas"}
         hide_after_reports: {type: integer, format: int64, minimum: 0, maximum: 10, description: Not 1}
         contact: {type: string, maxLength: 2048, description: "The operator's contact: an email address, a URL, or empty"}

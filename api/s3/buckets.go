@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"ringbin/node/service/objects"
+	"ringbin/storage/access"
 	"ringbin/storage/meta"
 )
 
@@ -24,12 +25,12 @@ func (c *call) listBuckets() error {
 	if err != nil {
 		return err
 	}
-	all, err := c.s.Objects.BucketSummaries(c.r.Context(), c.caller)
+	all, err := objects.Reachable(c.r.Context(), c.s.Objects, c.caller, false)
 	if err != nil {
 		return err
 	}
 	prefix, region := c.query.Get("prefix"), c.query.Get("bucket-region")
-	all = slices.DeleteFunc(all, func(b meta.Bucket) bool {
+	all = slices.DeleteFunc(all, func(b objects.Reached) bool {
 		return !strings.HasPrefix(b.Name, prefix) || b.Name <= after || region != "" && region != Region
 	})
 	type item struct {
@@ -72,7 +73,7 @@ func (c *call) createBucket() error {
 	if err != nil {
 		return err
 	}
-	public := parseCannedACL(c.r.Header)
+	public := c.initialACL(access.PutBucketACL)
 	_, err = c.s.Objects.CreateBucket(c.r.Context(), c.caller, objects.NewBucket{
 		Name: c.bucket, Public: public != nil && *public, Lock: strings.EqualFold(c.r.Header.Get(bucketHeader), "true"), Tags: tags, Ownership: ownership,
 	})

@@ -15,6 +15,7 @@ import (
 	"ringbin/api/web"
 	"ringbin/node/service/objects"
 	"ringbin/storage"
+	"ringbin/storage/access"
 	"ringbin/storage/meta"
 )
 
@@ -24,7 +25,7 @@ const deletionsMax = 1000
 // parseWriteHeaders parses the headers of a write request: the object's ACL, metadata, lock and tags, and the precondition.
 func (c *call) parseWriteHeaders() (objects.Write, error) {
 	w := objects.Write{Bucket: c.bucket, Key: c.key, Protection: c.protection}
-	if public := parseCannedACL(c.r.Header); public != nil && *public {
+	if public := c.initialACL(access.PutACL); public != nil && *public {
 		w.Traits.Access, w.Traits.AnyHost = meta.AccessPublic, true
 	} else if public != nil {
 		w.Traits.Access = meta.AccessPrivate
@@ -472,4 +473,17 @@ func deletedEntry(named string, d objects.Deleted) deletedObject {
 		out.MarkerID = d.Version
 	}
 	return out
+}
+
+// initialACL is [parseCannedACL] for a new object or bucket. MinIO accepts a public ACL without any effect, and so does
+// ringbin from an imported key that lacks the action to publish.
+func (c *call) initialACL(publish access.Actions) *bool {
+	public := parseCannedACL(c.r.Header)
+	if public == nil || !*public {
+		return public
+	}
+	if client := c.caller.Client(); client.Imported != nil && !client.Decide(nil, access.To(publish, c.bucket, c.key)).Allowed {
+		return nil
+	}
+	return public
 }

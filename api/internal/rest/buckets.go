@@ -11,6 +11,7 @@ import (
 	"ringbin/api/web"
 	"ringbin/node"
 	"ringbin/node/service/accounts"
+	"ringbin/node/service/objects"
 	"ringbin/storage"
 	"ringbin/storage/access"
 	"ringbin/storage/meta"
@@ -40,8 +41,19 @@ type BucketDetailsJSON struct {
 	Public          bool   `json:"public"`
 	ObjectLock      bool   `json:"object_lock"`
 	Expiring        bool   `json:"expiring"`
+	Shared          bool   `json:"shared,omitempty"`
+
+	Role       string        `json:"role,omitempty"`        // only in another account's bucket
+	OwnerEmail string        `json:"owner_email,omitempty"` // only for its members
+	Transfer   *transferJSON `json:"transfer,omitempty"`
 
 	BucketSettingsJSON // only in the response for a single bucket
+}
+
+// transferJSON is the progress of a transfer whose charges are still moving.
+type transferJSON struct {
+	From  string `json:"from_account_id"`
+	Moved int64  `json:"moved_versions"`
 }
 
 // RenderBucket returns a bucket with its sizes.
@@ -51,10 +63,24 @@ func RenderBucket(b meta.Bucket) BucketJSON {
 
 // RenderBucketDetails returns a bucket with its quota, and with its state on this node.
 func RenderBucketDetails(s *node.Service, b meta.Bucket) BucketDetailsJSON {
-	return BucketDetailsJSON{
+	out := BucketDetailsJSON{
 		BucketJSON: RenderBucket(b), AccountID: b.Account, OldVersions: b.Versions, Uploads: b.Uploads, UsedBytes: b.UsedBytes(),
 		QuotaBytes: web.OrNull(b.QuotaBytes), QuotaByOperator: b.QuotaByOperator, Public: s.Objects.IsPublic(b), ObjectLock: b.Lock.On, Expiring: b.HasExpiry(),
+		Shared: b.IsShared(),
 	}
+	if b.Transfer != nil {
+		out.Transfer = &transferJSON{b.Transfer.From, b.Transfer.Moved}
+	}
+	return out
+}
+
+// RenderReached is [RenderBucketDetails] for a bucket that may be another account's.
+func RenderReached(s *node.Service, b objects.Reached) BucketDetailsJSON {
+	out := RenderBucketDetails(s, b.Bucket)
+	if !b.IsOwn() {
+		out.Role, out.OwnerEmail, out.Transfer = b.Role, b.Owner.Email, nil
+	}
+	return out
 }
 
 func versioningName(v meta.Versioning) string {

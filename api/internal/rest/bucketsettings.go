@@ -1,7 +1,11 @@
 package rest
 
 import (
+	"context"
+
 	"ringbin/api/web"
+	"ringbin/node"
+	"ringbin/node/service/accounts"
 	"ringbin/storage/meta"
 )
 
@@ -10,6 +14,7 @@ type BucketSettingsJSON struct {
 	Rules     []lifecycleRuleJSON `json:"lifecycle_rules,omitempty"`
 	Block     []string            `json:"public_access_block,omitempty"` // the flags that are on
 	Ownership string              `json:"object_ownership,omitempty"`
+	People    []PersonJSON        `json:"people,omitempty"` // only if it is shared
 }
 
 type lifecycleRuleJSON struct {
@@ -30,8 +35,8 @@ type lifecycleRuleJSON struct {
 }
 
 // RenderBucketSettings returns the settings of a bucket, which must not be a summary.
-func RenderBucketSettings(b meta.Bucket) BucketSettingsJSON {
-	out := BucketSettingsJSON{Ownership: b.Ownership.String()}
+func RenderBucketSettings(ctx context.Context, s *node.Service, c accounts.Caller, b meta.Bucket) (out BucketSettingsJSON, err error) {
+	out = BucketSettingsJSON{Ownership: b.Ownership.String()}
 	for i, name := range []string{"BlockPublicAcls", "IgnorePublicAcls", "BlockPublicPolicy", "RestrictPublicBuckets"} {
 		if b.Block.Has(meta.BlockPublicACLs << i) {
 			out.Block = append(out.Block, name)
@@ -50,5 +55,8 @@ func RenderBucketSettings(b meta.Bucket) BucketSettingsJSON {
 		}
 		out.Rules = append(out.Rules, rule)
 	}
-	return out
+	if b.IsShared() {
+		out.People, err = readPeople(ctx, s, c, b.Name)
+	}
+	return out, err
 }

@@ -94,9 +94,12 @@ func (p policies) explain(w http.ResponseWriter, r *http.Request, _ httprouter.P
 	for _, d := range decisions {
 		owns := subject.Account == b.Account && b.Account != "" || q.Actions&(access.ListBuckets|access.CreateBucket) != 0
 		reason := reasonJSON{Layer: d.Layer.String(), Text: describeDecision(d, key, owns)}
-		if d.Layer == access.KeyLayer {
+		switch {
+		case d.Layer == access.KeyLayer:
 			reason.Number, reason.Statement = policy.Deciding([]byte(key.Policy.Text), "", subject.Client(), q, d)
-		} else if d.Denied || d.Allowed && !owns {
+		case d.Layer == access.ParentLayer:
+			reason.Number, reason.Statement = policy.Deciding([]byte(key.Imported.Inherited.Text), "", subject.Client(), q, d)
+		case d.Denied || d.Allowed && !owns:
 			reason.Number, reason.Statement = policy.Deciding(text, q.Bucket, subject.Client(), q, d)
 		}
 		out.Reasons = append(out.Reasons, reason)
@@ -116,5 +119,5 @@ func describeDecision(d access.Decision, key meta.Key, owns bool) string {
 	case owns:
 		return "The key's account owns the bucket"
 	}
-	return "The bucket allows it by its policy or a public ACL"
+	return "The bucket allows it by its members, its policy or a public ACL"
 }

@@ -76,6 +76,7 @@ type credentialJSON struct {
 	Scopes    []string         `json:"scopes"`
 	Buckets   []string         `json:"buckets,omitempty"` // the buckets that an S3 key is restricted to, if any
 	HasPolicy bool             `json:"has_policy,omitempty"`
+	Imported  bool             `json:"imported,omitempty"`
 	TokenID   *int64           `json:"token_id"` // the numeric id, if the key is a PasteWizard token
 	Created   string           `json:"created"`
 	Expires   *string          `json:"expires"`   // null: never
@@ -88,7 +89,7 @@ type credentialJSON struct {
 func renderCredential(c accounts.Credential) credentialJSON {
 	shown := credentialJSON{
 		ID: c.ID, Kind: c.Kind, Name: c.Name, Scopes: c.Scopes, Buckets: c.Buckets, TokenID: web.OrNull(c.Token), Created: FormatTime(c.Created),
-		Expires: FormatTimeOrNull(c.Expires), CreatedWith: web.OrNull(c.CreatedWith), HasPolicy: c.HasPolicy,
+		Expires: FormatTimeOrNull(c.Expires), CreatedWith: web.OrNull(c.CreatedWith), HasPolicy: c.HasPolicy, Imported: c.Imported,
 	}
 	if shown.Scopes == nil {
 		shown.Scopes = []string{}

@@ -32,15 +32,16 @@ func HandlePolicies(rt *web.Router, s *node.Service, keys, buckets string, guard
 type policies struct{ s *node.Service }
 
 type policyJSON struct {
-	Policy   *string  `json:"policy"` // null: none
-	Scopes   []string `json:"scopes,omitempty"`
-	Expiring []string `json:"expiring_buckets,omitempty"` // whose lifecycle rules may delete what the policy protects
+	Policy    *string  `json:"policy"` // null: none
+	Scopes    []string `json:"scopes,omitempty"`
+	Inherited string   `json:"parent_policy,omitempty"`    // of an imported service account
+	Expiring  []string `json:"expiring_buckets,omitempty"` // whose lifecycle rules may delete what the policy protects
 }
 
-// policyMember returns the text of the member "policy", which is the document itself or a string that contains it.
-func policyMember(in *web.Object) []byte {
+// PolicyMember returns the text of a member that is a policy, or a string that contains one.
+func PolicyMember(in *web.Object, name string) []byte {
 	var text string
-	if raw := in.Members()["policy"]; !utf8.Valid(raw) || json.Unmarshal(raw, &text) != nil {
+	if raw := in.Members()[name]; !utf8.Valid(raw) || json.Unmarshal(raw, &text) != nil {
 		return raw
 	}
 	return []byte(text)
@@ -49,7 +50,7 @@ func policyMember(in *web.Object) []byte {
 // withPolicy adds the policy in the request for a new key to k.
 func withPolicy(k accounts.NewKey, in *web.Object) (_ accounts.NewKey, err error) {
 	if k.API == accounts.APIS3Policy || in.Has("policy") {
-		k.Policy, err = policy.ForKey(policyMember(in))
+		k.Policy, err = policy.ForKey(PolicyMember(in, "policy"))
 	}
 	if k.API == accounts.APIS3Policy {
 		k.API = meta.APIS3
@@ -71,7 +72,7 @@ func changePolicy[P any](r *http.Request, parse func([]byte) (P, error), set fun
 		err = OnlyMembers("rest.changePolicy", in, "policy")
 	}
 	if err == nil {
-		p, err = parse(policyMember(in))
+		p, err = parse(PolicyMember(in, "policy"))
 	}
 	if err == nil {
 		err = set(p)
@@ -92,6 +93,9 @@ func (p policies) serveKey(w http.ResponseWriter, r *http.Request, params httpro
 	out := policyJSON{Scopes: k.Scopes}
 	if k.Policy != nil {
 		out.Policy = &k.Policy.Text
+	}
+	if k.Imported.ParentPolicy() != nil {
+		out.Inherited = k.Imported.Inherited.Text
 	}
 	if out.Expiring, err = objects.ExpiringDespite(ctx, p.s.Objects, holder); err != nil {
 		return err
