@@ -303,3 +303,45 @@ func TestTemporaryCredentials(t *testing.T) {
 	}
 	d.says(d.signed(credentials.Value{AccessKeyID: made.ID, SecretAccessKey: made.Secret, SessionToken: made.Token}, read, "").body, "ExpiredToken")
 }
+
+// TestGuestOfOneFolder checks that the dashboard leads a guest to its folder, and shows nothing else of the bucket.
+func TestGuestOfOneFolder(t *testing.T) {
+	t.Parallel()
+	d := newAccessDesk(t)
+	guest := d.operator("/api/admin/accounts", `{"email":"guest@example.com","name":"Guest"}`)["id"]
+	d.keys["guest"] = d.operator("/api/admin/accounts/"+guest+"/apikeys", `{"name":"k"}`)["key"]
+	d.expect(http.StatusOK, d.owner, "PUT /photos/inbox/letter", "text")
+	allow := `"Effect":"Allow","Principal":{"AWS":"` + guest + `"},"Action":"s3:ListBucket","Resource":"arn:aws:s3:::photos",` +
+		`"Condition":{"StringLike":{"s3:prefix":"inbox/*"}}`
+	d.says(d.expect(http.StatusBadRequest, d.owner, "PUT /photos?policy", policyOf(strings.Replace(allow, guest, "guest@example.com", 1))).body, "bucket share")
+	d.expect(http.StatusNoContent, d.owner, "PUT /photos?policy", policyOf(allow))
+	cookie := d.login("guest")
+	for path, want := range map[string]string{
+		"/dashboard/buckets": "shared with you", d.page: "folder=inbox%2f", d.page + "?folder=inbox/": "letter", d.page + "?folder=a/": "does not let you list",
+		d.page + "/settings": "permission", d.page + "/file?key=a/secret": "permission", d.page + "/versions": "permission",
+	} {
+		body := strings.ToLower(d.get(path, cookie).body)
+		if d.says(body, want); regexp.MustCompile(`classified|>secret<|2 files|ann@example`).MatchString(body) {
+			t.Errorf("%s shows too much: %s", path, body)
+		}
+	}
+}
+
+// TestImportedKeyHasNoImpliedRights checks the rules in which an imported key follows MinIO.
+func TestImportedKeyHasNoImpliedRights(t *testing.T) {
+	t.Parallel()
+	d := newAccessDesk(t)
+	d.expect(http.StatusOK, d.owner, "PUT /payroll", "")
+	d.operator("/api/admin/accounts/"+d.account+"/imported-keys", `{"access_key":"old","secret":"not-a-secret","name":"k","policy":`+
+		policyOf(`"Effect":"Allow","Action":["s3:PutObject","s3:ListBucket"],"Resource":"arn:aws:s3:::photos*"`)+"}")
+	key := credentials.Value{AccessKeyID: "old", SecretAccessKey: "not-a-secret"}
+	for _, with := range []credentials.Value{key, d.assume(key, "")} {
+		d.expect(http.StatusOK, with, "PUT /photos/new", "text", "X-Amz-Acl", "public-read")
+		d.expect(http.StatusForbidden, credentials.Value{}, "GET /photos/new", "")
+		if list := d.expect(http.StatusOK, with, "GET /", "").body; !strings.Contains(list, "photos") || strings.Contains(list, "payroll") {
+			t.Error(list)
+		}
+		id := regexp.MustCompile("<UploadId>(.*?)<").FindStringSubmatch(d.expect(http.StatusOK, with, "POST /photos/big?uploads", "").body)[1]
+		d.expect(http.StatusForbidden, with, "DELETE /photos/big?uploadId="+id, "")
+	}
+}

@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"net/url"
 	"path"
+	"slices"
 	"strings"
 	"time"
 
@@ -157,7 +158,8 @@ type Visitor struct {
 	Own, Out       string // paths of the account page, and of the form for logging out
 	Home, HomeName string // the link to the page that follows a login
 
-	Billing bool // billing is on, or the account has or had money
+	Billing      bool // billing is on, or the account has or had money
+	BucketsFirst bool // the server is private, and the login may use buckets
 
 	Provider string // name of the OpenID Connect provider for users; "": there is none
 }
@@ -179,6 +181,7 @@ func (l Logins) HeaderInfo(c accounts.Caller) Visitor {
 		return v
 	}
 	v.Name, v.Own, v.Out = "Account", DashboardPath+"/account", "/logout"
+	v.BucketsFirst = accounts.IsPrivateServer(l.Accounts) && c.May(accounts.UseBuckets)
 	if a, err := l.Accounts.ByID(c.Account); err == nil {
 		if name := strings.TrimSpace(a.Name); name != "" {
 			v.Name = name
@@ -213,7 +216,9 @@ func UserTabs(c accounts.Caller, v Visitor) []Tab {
 		{accounts.UseBuckets, Tab{DashboardPath + "/buckets", "Buckets"}},
 		{accounts.See, Tab{DashboardPath + "/keys", "Keys"}},
 	} {
-		if c.May(t.need) {
+		if t.need == accounts.UseBuckets && v.BucketsFirst {
+			tabs = slices.Insert(tabs, 1, t.tab)
+		} else if c.May(t.need) {
 			tabs = append(tabs, t.tab)
 		}
 	}

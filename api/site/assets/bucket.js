@@ -192,7 +192,7 @@ function uploads(form) {
   window.addEventListener("beforeunload", (event) => { if (running > 0) event.preventDefault(); });
 }
 
-uploads(byID("upload"));
+if (byID("upload")) uploads(byID("upload"));
 
 // Ticks.
 

@@ -37,6 +37,7 @@ type filePreview struct {
 	Shown     string // path from which the page embeds the file
 	Truncated bool   // the page has only the start of a text
 	Versions  string // path of the old versions; "": there are none
+	IsOwn     bool
 
 	Public string // public URL of the file; "": it has none
 	Signed string // a presigned URL that was just created
@@ -47,7 +48,7 @@ func (d *Dashboard) showBucketFile(v *forms.Visit) error { return d.showFilePrev
 
 func (d *Dashboard) showFilePreview(v *forms.Visit, signed, life string) error {
 	ctx := v.R.Context()
-	b, err := d.s.Objects.Bucket(ctx, v.Caller, v.Params.ByName("name"))
+	b, err := d.enterBucket(v)
 	if err != nil {
 		return err
 	}
@@ -63,7 +64,7 @@ func (d *Dashboard) showFilePreview(v *forms.Visit, signed, life string) error {
 	}
 	name, own := baseName(o.Key), bucketPath(b.Name)
 	page := filePreview{
-		Object: o, Name: name, folderView: newFolderView(v, own, b.Name, o.Key+"/", nil), Kind: previewKind(o), Signed: signed, Life: life,
+		Object: o, Name: name, folderView: newFolderView(v, own, b.Name, o.Key+"/", nil), Kind: previewKind(o), Signed: signed, Life: life, IsOwn: b.IsOwn(),
 		Bytes: v.Path(own + "/object?" + url.Values{"key": {o.Key}}.Encode()), Shown: v.Path(own + "/object?" + url.Values{"key": {o.Key}, "show": {"1"}}.Encode()),
 	}
 	if page.Kind == "none" && content != nil {
@@ -79,10 +80,10 @@ func (d *Dashboard) showFilePreview(v *forms.Visit, signed, life string) error {
 			page.Listing = d.code.RenderListing(ctx, highlight.NormalizeText(text), highlight.Hint{Filename: name, MediaType: o.Header.ContentType})
 		}
 	}
-	if b.Versioning != meta.VersionsNever {
+	if b.Versioning != meta.VersionsNever && controlsIn(v, b, o.Key).MayListVersions {
 		page.Versions = v.Path(versionsPath(b.Name) + "?" + url.Values{"file": {o.Key}}.Encode())
 	}
-	if d.s.Objects.IsOpen(b, o) {
+	if d.s.Objects.IsOpen(b.Bucket, o) {
 		page.Public = d.publicURL(v, b.Name, o.Key)
 	}
 	if signed != "" {

@@ -36,10 +36,10 @@ func (d *Dashboard) showBuckets(v *forms.Visit) error {
 }
 
 func (d *Dashboard) listBuckets(v *forms.Visit) ([]bucket, error) {
-	found, err := d.s.Objects.BucketSummaries(v.R.Context(), v.Caller)
+	found, err := objects.Reachable(v.R.Context(), d.s.Objects, v.Caller, true)
 	all := make([]bucket, len(found))
 	for i, b := range found {
-		all[i] = d.describeBucket(b)
+		all[i] = d.describeReached(b)
 	}
 	return all, err
 }
@@ -54,14 +54,20 @@ func bucketPath(name string) string { return site.DashboardPath + "/buckets/" + 
 
 // bucket wraps an S3 bucket to add methods for the page templates.
 type bucket struct {
-	meta.Bucket
+	objects.Reached
 
 	IsPublic bool // its ACL or policy gives anonymous clients access
 }
 
-// describeBucket returns b with only the public permissions that are in effect.
+// describeBucket is [Dashboard.describeReached] for the visitor's own bucket.
 func (d *Dashboard) describeBucket(b meta.Bucket) bucket {
-	return bucket{d.s.Objects.Effective(b), d.s.Objects.IsPublic(b)}
+	return d.describeReached(objects.Reached{Bucket: b, Role: objects.RoleOwner})
+}
+
+// describeReached returns b with only the public permissions that are in effect.
+func (d *Dashboard) describeReached(b objects.Reached) bucket {
+	b.Bucket = d.s.Objects.Effective(b.Bucket)
+	return bucket{b, d.s.Objects.IsPublic(b.Bucket)}
 }
 
 // IsSuspended reports whether versioning was enabled and then suspended.
@@ -136,7 +142,7 @@ func (p *folderPage) markSharedFolders(v *forms.Visit) {
 			continue
 		}
 		if strings.HasPrefix(p.Folder, g.Prefix) && len(g.Prefix) >= len(p.Shared) {
-			p.IsShared, p.Shared = true, g.Prefix
+			p.IsPublished, p.Shared = true, g.Prefix
 		}
 		if g.Prefix != "" {
 			p.SharedFolders = append(p.SharedFolders, folder{g.Prefix, v.Path(folderPath(bucketPath(p.Name), g.Prefix))})
@@ -168,6 +174,9 @@ func (d *Dashboard) unshareFolders(v *forms.Visit, names []string) error {
 	folders := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !strings.HasSuffix(name, "/") })
 	if len(folders) == 0 {
 		return nil
+	}
+	if b, err := d.enterBucket(v); err != nil || !b.IsOwn() {
+		return cmp.Or(err, checkNotShared(b.Bucket, folders))
 	}
 	return d.editPolicy(v, func(b meta.Bucket, text []byte) (objects.Policy, error) {
 		return policy.RevokeFolders(b, text, folders)

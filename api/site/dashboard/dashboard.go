@@ -98,9 +98,11 @@ func New(s *node.Service, apis APIs) *Dashboard {
 		{Pattern: site.DashboardPath + "/buckets/:name", Show: d.showBucket, Files: d.uploadToBucket, FilesMax: manyFiles, Max: ticks, Do: map[string]func(*forms.Visit) error{
 			"drop": d.deleteSelected, "move": d.moveSelected, "zip": d.zipSelected, "folder": d.createFolder, "delete": d.deleteBucket, "open": d.makeBucketPublic, "close": d.makeBucketPrivate,
 			"share": d.shareFolder, "unshare": d.unshareFolder, "keep": d.enableVersioning, "replace": d.suspendVersioning, "locks": d.enableObjectLock,
+			"leave": d.leaveBucket,
 		}},
 		{Pattern: site.DashboardPath + "/buckets/:name/settings", Show: d.showSettings, Do: map[string]func(*forms.Visit) error{
 			"keep": d.enableVersioning, "replace": d.suspendVersioning, "locks": d.enableObjectLock, "quota": d.setBucketQuota,
+			"add": d.addMembers, "role": d.addMembers, "remove": d.removeMember,
 		}},
 		{Pattern: site.DashboardPath + "/buckets/:name/lifecycle", Show: d.showLifecycleRule, Do: map[string]func(*forms.Visit) error{"save": d.saveLifecycleRule, "delete": d.deleteLifecycleRule}},
 		{Pattern: site.DashboardPath + "/buckets/:name/cors", Show: d.showCORSRule, Do: map[string]func(*forms.Visit) error{"save": d.saveCORSRule, "delete": d.deleteCORSRule}},

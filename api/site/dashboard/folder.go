@@ -9,6 +9,7 @@ import (
 	"ringbin/api/site/forms"
 	"ringbin/node/service/lists"
 	"ringbin/node/service/objects"
+	"ringbin/storage"
 	"ringbin/storage/meta"
 )
 
@@ -19,6 +20,7 @@ const filesPerPage = 100
 type folderPage struct {
 	bucket
 	folderView
+	controls
 
 	Rows    []row
 	Columns []column
@@ -26,13 +28,14 @@ type folderPage struct {
 	Next    string // path of the next page; "": there is none
 	Total   int64  // number of entries that match; set only for a search or a custom order
 	Cut     bool   // the search stopped before it had read all names
+	Closed  bool   // a guest may not list the folder
 
 	Space freeSpace
 
 	Open          string   // the folder's URL if it is public; "": this node can't make objects public
 	Website       bool     // the bucket has its own host, where scripts run
 	Blocked       bool     // a public access block suspends both ACLs and policies
-	IsShared      bool     // the policy lets everybody read the folder
+	IsPublished   bool     // the policy lets everybody read the folder
 	Shared        string   // the prefix in the policy that grants this access
 	Listed        bool     // everybody can list the folder
 	SharedFolders []folder // all shared folders of the bucket
@@ -45,7 +48,7 @@ type folderPage struct {
 
 // IsReadableByAll reports whether everybody can read the folder.
 func (p *folderPage) IsReadableByAll() bool {
-	return p.Open != "" && !p.Blocked && (p.Public || p.IsShared)
+	return p.Open != "" && !p.Blocked && (p.Public || p.IsPublished)
 }
 
 // ExpiryRules returns the enabled lifecycle rules that expire files in or below the folder.
@@ -138,12 +141,11 @@ func requestedFolder(v *forms.Visit) string {
 }
 
 func (d *Dashboard) showBucket(v *forms.Visit) error {
-	ctx := v.R.Context()
-	b, err := d.s.Objects.Bucket(ctx, v.Caller, v.Params.ByName("name"))
+	reached, err := d.enterBucket(v)
 	if err != nil {
 		return err
 	}
-	prefix, o := requestedFolder(v), parseOrder(v)
+	b, prefix, o := reached.Bucket, requestedFolder(v), parseOrder(v)
 	if err := checkPrefixLength("folder", prefix); err != nil {
 		return err
 	}
@@ -153,13 +155,15 @@ func (d *Dashboard) showBucket(v *forms.Visit) error {
 	}
 	o.Reverse = (o.Sort != "") != (v.Field("turn") != "") // the largest and the newest first
 	page := folderPage{
-		bucket: d.describeBucket(b), folderView: newFolderView(v, bucketPath(b.Name), b.Name, prefix, nil), Columns: sortableColumns(v, o), Search: o.Search,
+		bucket: d.describeReached(reached), folderView: newFolderView(v, bucketPath(b.Name), b.Name, prefix, nil), Columns: sortableColumns(v, o), Search: o.Search,
 		Blocked: b.Block.Has(meta.IgnorePublicACLs) && b.Block.Has(meta.RestrictPublicBuckets),
-		Open:    d.publicURL(v, b.Name, prefix), Website: d.s.Config().S3Domain != "",
+		Open:    d.publicURL(v, b.Name, prefix), Website: d.s.Config().S3Domain != "", controls: controlsIn(v, reached, prefix),
 	}
 	page.Public = page.Public && !b.Block.Has(meta.IgnorePublicACLs)
 	entries, err := d.listFolderPage(v, b.Name, prefix, o, &page)
-	if err != nil {
+	if page.Closed = reached.Role == objects.RolePolicy && storage.KindOf(err) == storage.KindForbidden; page.Closed {
+		entries = listableFolders(v, b, prefix)
+	} else if err != nil {
 		return err
 	}
 	ticked := selectedNames(v)
@@ -171,16 +175,21 @@ func (d *Dashboard) showBucket(v *forms.Visit) error {
 	if page.Space, err = d.bucketFreeSpace(v, b); err != nil {
 		return err
 	}
-	if page.Open != "" && !b.Block.Has(meta.RestrictPublicBuckets) {
-		page.markSharedFolders(v)
-	}
-	if page.Open != "" && !page.Blocked && !page.IsReadableByAll() {
-		if err := d.countPublicObjects(v, b, &page); err != nil {
-			return err
-		}
+	if err := d.markPublicAccess(v, b, &page); err != nil {
+		return err
 	}
 	v.Script = "bucket.js"
 	return v.Show("bucket", b.Name, &page)
+}
+
+func (d *Dashboard) markPublicAccess(v *forms.Visit, b meta.Bucket, page *folderPage) error {
+	if page.Open != "" && !b.Block.Has(meta.RestrictPublicBuckets) {
+		page.markSharedFolders(v)
+	}
+	if page.Open == "" || page.Blocked || page.IsReadableByAll() || !page.IsOwn() {
+		return nil
+	}
+	return d.countPublicObjects(v, b, page)
 }
 
 // listFolderPage returns the files and subfolders for one page of a folder listing. In the default order, by name,

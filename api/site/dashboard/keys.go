@@ -47,6 +47,9 @@ func describeKey(c accounts.Credential) string {
 	if len(c.Scopes) > 0 {
 		name += ": " + strings.Join(c.Scopes, ", ")
 	}
+	if c.Imported {
+		name += " · imported"
+	}
 	if c.HasPolicy {
 		name += " · with a policy"
 	}
@@ -123,7 +126,10 @@ func (k keyRow) IDLabel() string {
 func (k keyRow) Purpose() string { return describeKey(k.Credential) }
 
 func (d *Dashboard) showKeys(v *forms.Visit) error {
-	page := keysPage{Manages: v.Caller.ManagesKeys(v.Caller.Account), API: v.Field("api"), Choices: keyChoices}
+	page := keysPage{Manages: v.Caller.ManagesKeys(v.Caller.Account), API: v.Field("api"), Choices: slices.Clone(keyChoices)}
+	if v.Visitor.BucketsFirst {
+		slices.Reverse(page.Choices[:2])
+	}
 	if page.Manages {
 		all, err := d.listCredentials(v)
 		if err != nil {
@@ -133,7 +139,7 @@ func (d *Dashboard) showKeys(v *forms.Visit) error {
 			page.Keys = append(page.Keys, keyRow{c, c.ID == v.Caller.Key})
 		}
 		if slices.ContainsFunc(page.Keys, keyRow.IsMaster) { // an account can have only one
-			page.Choices = slices.DeleteFunc(slices.Clone(keyChoices), func(c keyChoice) bool { return c.API == accounts.APIJSONBin })
+			page.Choices = slices.DeleteFunc(page.Choices, func(c keyChoice) bool { return c.API == accounts.APIJSONBin })
 		}
 	}
 	if page.NewSecret = site.TakeNewKeyCookie(v.W, v.R); page.NewSecret != "" {

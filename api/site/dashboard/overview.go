@@ -105,8 +105,10 @@ func (d *Dashboard) addBuckets(v *forms.Visit, page *overviewPage) error {
 	}
 	var expiring []string
 	for _, b := range all {
-		page.Old, page.Objects = page.Old+b.OldBytes, page.Objects+b.Objects
-		if b.HasExpiry() && b.Objects > 0 {
+		if page.Objects += b.Objects; !b.IsOwn() {
+			continue
+		}
+		if page.Old += b.OldBytes; b.HasExpiry() && b.Objects > 0 {
 			expiring = append(expiring, b.Name)
 		}
 	}

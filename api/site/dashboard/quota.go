@@ -22,6 +22,9 @@ func (d *Dashboard) bucketFreeSpace(v *forms.Visit, b meta.Bucket) (least freeSp
 		return least, err
 	}
 	least = freeSpace{max(0, b.QuotaBytes-b.UsedBytes()), b.QuotaBytes, true}
+	if b.Account != a.ID { // its objects count toward the owner's quota
+		return least, nil
+	}
 	for _, q := range d.s.Settings().Rooms(a) {
 		if free := max(0, q.Bytes-q.UsedBytes); least.Quota == 0 || free < least.Free {
 			least = freeSpace{free, q.Bytes, false}
@@ -47,7 +50,7 @@ func (d *Dashboard) setBucketQuota(v *forms.Visit) error {
 	if err != nil {
 		return err
 	}
-	if v.Field("was") != (bucket{Bucket: b}).QuotaText() && !b.QuotaByOperator {
+	if v.Field("was") != site.FormatQuota(b.QuotaBytes) && !b.QuotaByOperator {
 		now := "removed"
 		if b.QuotaBytes != 0 {
 			now = "set to " + site.FormatSize(b.QuotaBytes)

@@ -42,7 +42,7 @@ func (d *Dashboard) storePlaceholder(v *forms.Visit, bucket, folder string) erro
 // preserveEmptiedSharedFolders stores a placeholder for each shared folder that became empty when `removed` were
 // deleted or moved. Otherwise the folder would vanish, and its share would apply to the next folder of that name.
 func (d *Dashboard) preserveEmptiedSharedFolders(v *forms.Visit, removed []string) error {
-	b, err := d.s.Objects.Bucket(v.R.Context(), v.Caller, v.Params.ByName("name"))
+	b, err := d.enterBucket(v)
 	if err != nil {
 		return err
 	}
@@ -55,7 +55,7 @@ func (d *Dashboard) preserveEmptiedSharedFolders(v *forms.Visit, removed []strin
 		if err == nil && len(left.Objects) == 0 && !left.More {
 			err = d.storePlaceholder(v, b.Name, g.Prefix)
 		}
-		if err != nil {
+		if err != nil && (b.IsOwn() || storage.KindOf(err) != storage.KindForbidden) { // a guest may be allowed only to delete
 			return err
 		}
 	}

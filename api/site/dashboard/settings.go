@@ -13,6 +13,7 @@ import (
 	"ringbin/api/s3"
 	"ringbin/api/site"
 	"ringbin/api/site/forms"
+	"ringbin/node/service/objects"
 	"ringbin/storage"
 	"ringbin/storage/access"
 	"ringbin/storage/meta"
@@ -25,6 +26,7 @@ import (
 type settingsPage struct {
 	bucket
 
+	People    []objects.Participant
 	Space     freeSpace
 	Lifecycle []ruleRow[lifecycleRule]
 	CORS      []ruleRow[s3.CORSRule]
@@ -54,6 +56,9 @@ func (d *Dashboard) showSettings(v *forms.Visit) error {
 	page := settingsPage{bucket: d.describeBucket(b), CORS: withFingerprints(cors), Origins: d.s.Settings().CORSOrigins}
 	setting := d.s.Settings().S3.Encryption
 	page.Encrypts, page.Encrypted = setting.IsOn(), setting.Requires(b)
+	if page.People, err = objects.People(v.R.Context(), d.s.Objects, v.Caller, b.Name); err != nil {
+		return err
+	}
 	if page.Space, err = d.bucketFreeSpace(v, b); err != nil {
 		return err
 	}

@@ -16,6 +16,7 @@ import (
 type versionsPage struct {
 	bucket
 	folderView
+	controls
 
 	File string // the file whose versions are listed; "": all files in the folder
 	Rows []version
@@ -56,11 +57,11 @@ func versionsPath(bucket string) string { return bucketPath(bucket) + "/versions
 
 func (d *Dashboard) showVersions(v *forms.Visit) error {
 	ctx := v.R.Context()
-	b, err := d.s.Objects.Bucket(ctx, v.Caller, v.Params.ByName("name"))
+	b, err := d.enterBucket(v)
 	if err != nil {
 		return err
 	}
-	page := versionsPage{bucket: d.describeBucket(b), File: v.Field("file")}
+	page := versionsPage{bucket: d.describeReached(b), File: v.Field("file")}
 	list := objects.VersionList{Bucket: b.Name, Prefix: page.File, AfterKey: v.Field("after"), AfterVersion: v.Field("after_version"), Limit: perPage, Brief: true}
 	if page.File == "" {
 		list.Prefix, list.Delimiter = v.Field("folder"), "/"
@@ -73,6 +74,7 @@ func (d *Dashboard) showVersions(v *forms.Visit) error {
 		return err
 	}
 	folder := list.Prefix[:strings.LastIndexByte(list.Prefix, '/')+1]
+	page.controls = controlsIn(v, b, list.Prefix)
 	page.folderView = newFolderView(v, versionsPath(b.Name), b.Name, folder, found.Prefixes)
 	for i, o := range found.Versions {
 		if page.File != "" && o.Key != page.File { // another file, whose name only begins with page.File
@@ -112,7 +114,7 @@ func (d *Dashboard) restoreVersion(v *forms.Visit) error {
 	if err != nil {
 		return err
 	}
-	b, err := d.s.Objects.Bucket(ctx, v.Caller, n.Bucket)
+	b, err := d.enterBucket(v)
 	if err != nil {
 		return err
 	}

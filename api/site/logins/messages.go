@@ -25,6 +25,7 @@ var messages = map[string]string{
 	accounts.CodeRoleMissing: "Your identity at PROVIDER does not have the required role. Contact its administrator",
 	meta.CodeIdentityUnknown: "No account is connected to your identity at PROVIDER. Log in with a full-access key and connect it on the Account page, or ask the operator. Accounts are matched by email address only if PROVIDER has verified the address",
 	meta.CodeIdentityRevoked: "Your identity at PROVIDER was disconnected from its account. Log in with a full-access key and connect it on the Account page",
+	meta.CodeGroupFull:       "A group that follows one of your roles is full. Contact the operator",
 	meta.CodeIdentityOther:   "The account with your email address is connected to another identity at PROVIDER. If the account is yours, log in with a full-access key and connect this identity on the Account page",
 	meta.CodeIdentityTaken:   "Your identity at PROVIDER is connected to another account. Revoke it there first, on the Keys page",
 

@@ -9,6 +9,7 @@ import (
 	"ringbin/api/site"
 	"ringbin/api/site/forms"
 	"ringbin/node/service/accounts"
+	"ringbin/node/service/objects"
 	"ringbin/node/service/state"
 	"ringbin/storage"
 	"ringbin/storage/meta"
@@ -92,7 +93,8 @@ type accountPage struct {
 	Billing   bool
 	Defaults  []meta.Quota // what applies if the account has no quota of its own
 	Buckets   []bucketRow
-	Remaining contents // only while the account is being deleted
+	Reach     objects.Reach // without its own buckets
+	Remaining contents      // only while the account is being deleted
 
 	NewID, NewSecret string // a key that was just created; no other page ever shows it. Only S3 keys have NewID
 	Keys             []accounts.Credential
@@ -121,7 +123,10 @@ func (p *Pages) showAccount(v *forms.Visit) error {
 	if err != nil {
 		return err
 	}
-	page.Buckets = buckets.Buckets
+	if page.Reach, err = objects.ReachOf(v.R.Context(), p.s.Objects, v.Caller, a.ID); err != nil {
+		return err
+	}
+	page.Buckets, page.Reach.Buckets = buckets.Buckets, slices.DeleteFunc(page.Reach.Buckets, objects.Reached.IsOwn)
 	if a.IsBeingDeleted() {
 		if page.Remaining, err = p.countContents(v, a); err != nil {
 			return err

@@ -44,7 +44,15 @@ func (p *Pages) showBucket(v *forms.Visit) error {
 	if err != nil {
 		return err
 	}
-	return v.Show("bucket", b.Name, p.newBucketRow(b))
+	people, err := objects.People(v.R.Context(), p.s.Objects, v.Caller, b.Name)
+	if err != nil {
+		return err
+	}
+	return v.Show("bucket", b.Name, struct {
+		bucketRow
+
+		People []objects.Participant
+	}{p.newBucketRow(b), people})
 }
 
 func (p *Pages) setBucketQuota(v *forms.Visit) error {

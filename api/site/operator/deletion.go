@@ -8,6 +8,7 @@ import (
 
 	"ringbin/api/site"
 	"ringbin/api/site/forms"
+	"ringbin/node/service/objects"
 	"ringbin/storage"
 	"ringbin/storage/meta"
 )
@@ -17,6 +18,7 @@ type contents struct {
 	Bytes  int64
 	Items  []itemCount // without the kinds of which it has none
 	Locked meta.Locks
+	Shared []string // buckets that others use
 }
 
 type itemCount struct {
@@ -38,7 +40,8 @@ func (p *Pages) countContents(v *forms.Visit, a meta.Account) (contents, error) 
 		{"Schemas", n.SchemaDocs},
 		{"Keys", n.Keys},
 	}
-	return contents{a.UsedBytes, slices.DeleteFunc(items, func(c itemCount) bool { return c.Count == 0 }), n.Locked}, err
+	reach, reachErr := objects.ReachOf(v.R.Context(), p.s.Objects, v.Caller, a.ID)
+	return contents{a.UsedBytes, slices.DeleteFunc(items, func(c itemCount) bool { return c.Count == 0 }), n.Locked, reach.SharedByOwner()}, cmp.Or(err, reachErr)
 }
 
 type deletionPage struct {
