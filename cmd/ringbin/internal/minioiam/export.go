@@ -1,0 +1,161 @@
+// Package minioiam turns the output of "mc admin cluster iam export" into keys for ringbin. No key can do more than
+// its credential did at MinIO: an Allow that ringbin cannot express is dropped, such a Deny is widened, and both are reported.
+package minioiam
+
+import (
+	"archive/zip"
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path"
+	"slices"
+	"time"
+
+	"ringbin/node/optionfile"
+)
+
+// fileBytesMax limits the archive, and each file in it.
+const fileBytesMax = 64 << 20
+
+// Export is the content of an export.
+type Export struct {
+	policies map[string]document
+	users    map[string]user
+	groups   map[string]group
+	services map[string]serviceAccount
+
+	userPolicies, groupPolicies map[string]mapping
+	externalPolicies            map[string]mapping // of users from LDAP or OpenID Connect
+}
+
+type user struct{ SecretKey, Status string }
+
+type group struct {
+	Status  string
+	Members []string
+}
+
+type mapping struct{ Policy string } // names, separated by commas
+
+type serviceAccount struct {
+	Parent, SecretKey, Status string
+	Groups                    []string
+	SessionPolicy             *document
+	Expiration                time.Time // in 1970 or before: never
+	Claims                    struct {
+		Kind string `json:"sa-policy"`
+	}
+}
+
+// Read reads an export from its ZIP file, or from the directory into which it was unpacked.
+func Read(name string) (*Export, error) {
+	if info, err := os.Stat(name); err == nil && info.IsDir() {
+		return readFiles(os.DirFS(name))
+	}
+	data, err := optionfile.ReadBytes(name, fileBytesMax)
+	if err != nil {
+		return nil, err
+	}
+	archive, err := zip.NewReader(bytes.NewReader(data), int64(len(data)))
+	if err != nil {
+		return nil, fmt.Errorf("%s is not a complete ZIP file", name)
+	}
+	return readFiles(archive)
+}
+
+// readFiles requires every file that can hold a Deny, or lead to one.
+func readFiles(files fs.FS) (*Export, error) {
+	var found []string
+	for _, pattern := range []string{"users.json", "*/users.json", "*/*/users.json"} {
+		names, _ := fs.Glob(files, pattern) // the patterns are valid
+		found = append(found, names...)
+	}
+	if len(found) != 1 {
+		return nil, fmt.Errorf("it has %d files named users.json instead of one", len(found))
+	}
+	files, err := fs.Sub(files, path.Dir(found[0]))
+	if err != nil {
+		return nil, err
+	}
+	var e Export
+	if err := readJSON(files, "stsuser_mappings.json", &e.externalPolicies); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, err
+	}
+	return &e, cmp.Or(
+		readJSON(files, "policies.json", &e.policies), readJSON(files, "users.json", &e.users),
+		readJSON(files, "groups.json", &e.groups), readJSON(files, "svcaccts.json", &e.services),
+		readJSON(files, "user_mappings.json", &e.userPolicies), readJSON(files, "group_mappings.json", &e.groupPolicies),
+	)
+}
+
+func readJSON[T any](files fs.FS, name string, into *map[string]T) error {
+	f, err := files.Open(name)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = f.Close() }() // only read
+	data, err := io.ReadAll(io.LimitReader(f, fileBytesMax))
+	var text string
+	if err == nil {
+		text, err = optionfile.Decode(data)
+	}
+	if err == nil {
+		err = json.Unmarshal([]byte(text), into)
+	}
+	if err != nil {
+		return fmt.Errorf("%s: %w", name, err)
+	}
+	return nil
+}
+
+// document is a policy of MinIO or of ringbin.
+type document struct {
+	Version   string
+	Statement []statement
+}
+
+type statement struct {
+	Sid         string `json:",omitempty"`
+	Effect      string
+	Action      texts
+	NotAction   texts `json:",omitempty"`
+	Resource    texts
+	NotResource texts      `json:",omitempty"`
+	Condition   conditions `json:",omitempty"`
+}
+
+// UnmarshalJSON refuses an unknown element, which might restrict the statement.
+func (s *statement) UnmarshalJSON(data []byte) error {
+	type plain statement
+	d := json.NewDecoder(bytes.NewReader(data))
+	d.DisallowUnknownFields()
+	return d.Decode((*plain)(s))
+}
+
+// conditions has the values for each operator and key.
+type conditions map[string]map[string]texts
+
+// texts is one value or a list, sorted, because MinIO writes them in any order.
+type texts []string
+
+// UnmarshalJSON also takes numbers and truth values as texts.
+func (t *texts) UnmarshalJSON(data []byte) error {
+	var items []json.RawMessage
+	if json.Unmarshal(data, &items) != nil {
+		items = []json.RawMessage{data}
+	}
+	for _, item := range items {
+		var text string
+		if json.Unmarshal(item, &text) != nil {
+			text = string(item)
+		}
+		*t = append(*t, text)
+	}
+	slices.Sort(*t)
+	return nil
+}

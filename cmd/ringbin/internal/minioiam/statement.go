@@ -1,0 +1,180 @@
+package minioiam
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+const arnPrefix = "arn:aws:s3:::"
+
+// part is what one of MinIO's statements says about the actions of one level.
+type part struct {
+	t      *translation
+	from   string
+	source *statement
+	level  level
+
+	affected []string // MinIO's actions
+}
+
+func (p *part) denies() bool { return p.source.Effect == deny }
+
+// cannotExpress records that the part is narrower than at the source if it allows, and wider if it denies.
+func (p *part) cannotExpress(what string) {
+	outcome := "that Allow is dropped"
+	if p.denies() {
+		outcome = "that Deny is widened"
+	}
+	p.t.lose(fmt.Sprintf("%s: ringbin cannot express %s, so %s", p.from, what, outcome), withDependents(p.affected)...)
+}
+
+func (p *part) translate() {
+	out := statement{Effect: p.source.Effect, Action: p.actions()}
+	if len(out.Action) == 0 {
+		return
+	}
+	if out.Resource = p.resources(); len(out.Resource) == 0 {
+		return
+	}
+	for _, operator := range slices.Sorted(maps.Keys(p.source.Condition)) {
+		for _, key := range slices.Sorted(maps.Keys(p.source.Condition[operator])) {
+			if !p.addCondition(&out, operator, key) {
+				return
+			}
+		}
+	}
+	p.t.emit(out)
+}
+
+// actions returns ringbin's actions for the part, and sets p.affected.
+func (p *part) actions() (all texts) {
+	s := p.source
+	for _, action := range common[p.level] {
+		old := versioned[action]
+		switch {
+		case s.appliesTo(action):
+			all, p.affected = append(all, action, cmp.Or(old, action)), append(p.affected, action)
+		case p.denies() && old != "" && s.names(old):
+			all, p.affected = append(all, old), append(p.affected, action)
+		case !p.denies() && s.mayApplyTo(action):
+			p.t.lose(p.from+": it is only implied by "+strings.Join(implying[action], ", "), withDependents([]string{action})...)
+		}
+		if p.denies() && old != "" && action != deleteObject && s.names(action) != s.names(old) && (action == listBucket || s.names(old)) {
+			p.t.lose(fmt.Sprintf("%s: ringbin enforces a Deny of %s or %s that MinIO may ignore", p.from, action, old), lostByStricterDeny(action))
+		}
+	}
+	slices.Sort(all)
+	return slices.Compact(all)
+}
+
+func lostByStricterDeny(action string) string {
+	if action == listBucket {
+		return listVersions
+	}
+	return action
+}
+
+// withUser replaces the variables for the user, which is the parent in the policy of a service account too.
+func (p *part) withUser(text string) string {
+	return strings.NewReplacer("${aws:username}", p.t.user, "${aws:userid}", p.t.user).Replace(text)
+}
+
+// inexact matches the other variables, and the wildcard ?, which stands for a byte at MinIO and for a character in ringbin.
+var inexact = regexp.MustCompile(`\$\{[^}]*\}?|\?`)
+
+func (p *part) resources() (all texts) {
+	names := p.source.Resource
+	if len(p.source.NotResource) > 0 || len(names) == 0 {
+		if p.cannotExpress("NotResource, or a statement without Resource"); !p.denies() {
+			return nil
+		}
+		names = texts{"*"}
+	}
+	for _, name := range names {
+		pattern, inS3 := strings.CutPrefix(p.withUser(name), arnPrefix)
+		if !inS3 && name != "*" {
+			continue
+		}
+		if inexact.MatchString(pattern) {
+			if p.cannotExpress("the resource " + name); !p.denies() {
+				continue
+			}
+			pattern = inexact.ReplaceAllString(pattern, "*")
+		}
+		for _, pattern := range p.patterns(pattern) {
+			// The parser refuses only what no name of a bucket can match.
+			if _, err := encode(statement{Effect: allow, Action: texts{getObject}, Resource: texts{arnPrefix + pattern}}); err == nil {
+				all = append(all, arnPrefix+pattern)
+			}
+		}
+	}
+	return all
+}
+
+// patterns returns what one of MinIO's patterns matches at the part's level.
+func (p *part) patterns(pattern string) []string {
+	bucket, key, hasKey := strings.Cut(pattern, "/")
+	isLiteral := !strings.Contains(pattern, "*")
+	matchesBuckets := hasKey && strings.Trim(key, "*") == "" || !hasKey && (isLiteral || strings.HasSuffix(pattern, "*"))
+	switch {
+	case p.level == onObjects && hasKey && key == "" && !isLiteral: // the names of folders, which ringbin's parser takes for a mistake
+		if p.cannotExpress("the resource " + pattern); p.denies() {
+			return []string{pattern + "*"}
+		}
+	case p.level == onObjects && isLiteral && key != "" && p.denies(): // MinIO ignores a slash at the end of a name
+		return []string{pattern, pattern + "/"}
+	case p.level == onObjects && (key != "" || !isLiteral):
+		return []string{pattern}
+	case p.level == onObjects, !matchesBuckets, p.level == onService && strings.Trim(bucket, "*") != "":
+	case p.level == changesBucket && hasKey && !p.denies():
+		p.t.lose(p.from+": a resource that names objects does not allow changing their bucket in ringbin", p.affected...)
+	default:
+		return []string{bucket}
+	}
+	return nil
+}
+
+// addCondition adds one of the source's conditions to `out`, and reports whether that can still apply to any request.
+func (p *part) addCondition(out *statement, operator, key string) (applies bool) {
+	var values texts
+	for _, value := range p.source.Condition[operator][key] {
+		values = append(values, p.withUser(value))
+	}
+	if !p.meansTheSame(operator, key, values) {
+		p.cannotExpress("the condition " + operator + " of " + key)
+		return p.denies()
+	}
+	if ofListings := key == "s3:prefix" || key == "s3:delimiter"; ofListings && p.level != onListings {
+		return strings.Contains(operator, "Not") // the request lacks the key
+	}
+	if out.Condition == nil {
+		out.Condition = conditions{}
+	}
+	if out.Condition[operator] == nil {
+		out.Condition[operator] = map[string]texts{}
+	}
+	out.Condition[operator][key] = values
+	return true
+}
+
+// meansTheSame reports whether both servers support a condition, and agree on it. They differ on whether an empty value
+// is an absent one.
+func (p *part) meansTheSame(operator, key string, values texts) bool {
+	_, err := encode(statement{Effect: allow, Action: texts{listBucket}, Resource: texts{"*"}, Condition: conditions{operator: {key: values}}})
+	if err != nil || slices.ContainsFunc(values, inexact.MatchString) || strings.HasSuffix(operator, "IfExists") {
+		return false
+	}
+	switch key {
+	case "s3:prefix", "s3:delimiter", "aws:SourceIp", "aws:SecureTransport":
+		return operator != "Null"
+	case "aws:Referer":
+		return operator != "Null" && !slices.ContainsFunc(values, func(v string) bool { return strings.Trim(v, "*") == "" })
+	case "s3:x-amz-server-side-encryption", "s3:x-amz-server-side-encryption-customer-algorithm":
+		return slices.Equal(p.affected, []string{putObject}) && !slices.Contains(values, "aws:kms")
+	}
+	return false
+}
