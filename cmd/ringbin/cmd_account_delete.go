@@ -2,10 +2,10 @@ package main
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
+	"strings"
 	"time"
 
 	"github.com/dustin/go-humanize"
@@ -114,17 +114,8 @@ func confirmDeletion(cmd *cobra.Command, a accountDetails, yes bool) error {
 	if a.BalanceCents > 0 {
 		_, _ = fmt.Fprintf(w, "The balance of %s is not refunded. It stays in the ledger under the account's id.\n", formatDollars(a.BalanceCents))
 	}
-	switch {
-	case yes:
-		return nil
-	case !isTerminal(cmd.InOrStdin()):
-		return exitcode.Usagef("nothing was deleted: add --yes to confirm")
+	if shared := a.Contents.Shared; len(shared) > 0 {
+		_, _ = fmt.Fprintf(w, "Other accounts use these shared buckets, and lose the files in them: %s.\nTo keep one, run: ringbin bucket transfer %s ACCOUNT\n", strings.Join(shared, ", "), shared[0])
 	}
-	_, _ = fmt.Fprintf(w, "Delete %s? [y/N] ", name)
-	return readInterruptibly(cmd.Context(), func() error {
-		if !readConfirmation(cmd.InOrStdin()) {
-			return errors.New("nothing was deleted")
-		}
-		return nil
-	})
+	return confirm(cmd, yes, "Delete "+name+"?", "nothing was deleted")
 }

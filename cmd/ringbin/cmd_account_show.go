@@ -30,6 +30,8 @@ type accountDetails struct {
 		Collections int64 `json:"collections"`
 		Schemas     int64 `json:"schemas"`
 		Keys        int64 `json:"keys"`
+
+		Shared []string `json:"shared_buckets,omitempty"`
 	} `json:"contents"`
 }
 
@@ -96,6 +98,9 @@ func accountShowCommand() *cobra.Command {
 			}, a.contentFields()...)
 			if l := a.Contents.Locked; l.Versions > 0 {
 				fields = append(fields, [2]string{"locked versions", l.String()})
+			}
+			if shared := a.Contents.Shared; len(shared) > 0 {
+				fields = append(fields, [2]string{"shared buckets", strings.Join(shared, ", ")})
 			}
 			printFields(w, fields)
 		})

@@ -7,6 +7,7 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
 
@@ -16,6 +17,7 @@ import (
 	"ringbin/api/client"
 	"ringbin/cmd/ringbin/internal/exitcode"
 	"ringbin/cmd/ringbin/internal/option"
+	"ringbin/node/service/objects"
 )
 
 // bucket is a bucket as the API returns it. Nodes of 1.1.0 and earlier return only the fields up to OldBytes.
@@ -37,6 +39,12 @@ type bucket struct {
 	Public          bool   `json:"public"`
 	ObjectLock      bool   `json:"object_lock"`
 	Expiring        bool   `json:"expiring"`
+	Shared          bool   `json:"shared,omitempty"`
+
+	Role       string          `json:"role,omitempty"`
+	OwnerEmail string          `json:"owner_email,omitempty"`
+	People     []person        `json:"people,omitempty"`
+	Transfer   *bucketTransfer `json:"transfer,omitempty"`
 
 	Rules     []lifecycleRule `json:"lifecycle_rules,omitempty"`
 	Block     []string        `json:"public_access_block,omitempty"`
@@ -57,9 +65,15 @@ func (b bucket) state() string {
 	if b.AccountID == "" {
 		return "unknown" // the node runs an older version
 	}
-	states := []string{"private"}
+	var states []string
 	if b.Public {
-		states[0] = "public"
+		states = append(states, "public")
+	}
+	if b.Shared {
+		states = append(states, "shared")
+	}
+	if len(states) == 0 {
+		states = append(states, "private")
 	}
 	if b.ObjectLock {
 		states = append(states, "locked")
@@ -71,9 +85,10 @@ func (b bucket) state() string {
 }
 
 func bucketCommand() *cobra.Command {
-	cmd := groupCommand("bucket", "Create, import, inspect and remove S3 buckets",
-		bucketCreateCommand(), bucketImportCommand(), bucketListCommand(), bucketShowCommand(), bucketQuotaCommand(), bucketPolicyCommand(), bucketRemoveCommand())
-	cmd.Long = "Create, import, inspect and remove S3 buckets. To upload, download or list objects, use an S3 client such as aws, mc or rclone, " +
+	cmd := groupCommand("bucket", "Create, import, share and remove S3 buckets",
+		bucketCreateCommand(), bucketImportCommand(), bucketListCommand(), bucketShowCommand(), bucketQuotaCommand(), bucketPolicyCommand(),
+		bucketShareCommand(), bucketLeaveCommand(), bucketTransferCommand(), bucketRemoveCommand())
+	cmd.Long = "Create, import, share and remove S3 buckets. To upload, download or list objects, use an S3 client such as aws, mc or rclone, " +
 		"or the dashboard. \"ringbin key create --api s3\" creates an access key for such a client."
 	return cmd
 }
@@ -117,7 +132,7 @@ func addLongFlag(cmd *cobra.Command, columns string) func() bool {
 func bucketListCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "list", Aliases: []string{"ls"}, Short: "List buckets and their sizes", Args: cobra.NoArgs,
-		Long: "List your buckets with the size of their objects and old versions. The STATE column shows whether a bucket is public, has object lock " +
+		Long: "List your buckets, and those of which you are a member, with their sizes. The STATE column shows whether a bucket is public or shared, has object lock " +
 			"enabled, or has a lifecycle rule that expires objects. With the admin token, --all and --account list the buckets of other accounts.",
 	}
 	o, f := addOwnOrOperatorFlags(cmd, 0, "all", "account"), cmd.Flags()
@@ -138,19 +153,23 @@ func bucketListCommand() *cobra.Command {
 		if operator {
 			list.Buckets, err = fetchAllPages[bucket](cmd.Context(), c, "/api/admin/buckets?account="+url.QueryEscape(*owner), "buckets")
 		} else {
-			err = c.Call(cmd.Context(), http.MethodGet, "/api/buckets?details=true", nil, &list)
+			err = c.Call(cmd.Context(), http.MethodGet, "/api/buckets?details=true&shared=true", nil, &list)
 		}
 		if err != nil {
 			return err
 		}
 		head, columns := []string{"NAME", "OBJECTS", "SIZE", "OLD VERSIONS", "VERSIONING", "QUOTA", "STATE", "OWNER"}, 5
-		if operator {
+		if operator || isLong() && slices.ContainsFunc(list.Buckets, func(b bucket) bool { return b.Role != "" }) {
 			columns = 8
 		} else if isLong() {
 			columns = 7
 		}
 		return printList(cmd, list.Buckets, strings.Join(head[:columns], "\t"), func(b bucket) []any {
-			return []any{b.Name, b.Objects, formatBytes(b.Bytes), formatBytes(b.OldBytes), b.Versioning, b.quota(), b.state(), cmp.Or(b.AccountEmail, b.AccountID)}[:columns]
+			owner := cmp.Or(b.AccountEmail, b.OwnerEmail, b.AccountID)
+			if !operator && b.Role == "" {
+				owner = "you"
+			}
+			return []any{b.Name, b.Objects, formatBytes(b.Bytes), formatBytes(b.OldBytes), b.Versioning, b.quota(), b.state(), owner}[:columns]
 		})
 	}
 	return cmd
@@ -203,7 +222,9 @@ func bucketShowCommand() *cobra.Command {
 		return printResponse(cmd, c, http.MethodGet, path, nil, func(w io.Writer, b bucket) {
 			fields := [][2]string{
 				{"name", b.Name},
-				{"owner", strings.TrimSpace(b.AccountID + " " + b.AccountEmail)},
+				{"owner", strings.TrimSpace(b.AccountID + " " + cmp.Or(b.AccountEmail, b.OwnerEmail))},
+				{"your access", b.Role},
+				{"transfer", b.describeTransfer()},
 				{"created", formatMoment(b.Created)},
 				{"objects", fmt.Sprintf("%s (%s)", humanize.Comma(b.Objects), formatBytes(b.Bytes))},
 				{"old versions", fmt.Sprintf("%s (%s)", humanize.Comma(b.OldVersions), formatBytes(b.OldBytes))},
@@ -213,6 +234,11 @@ func bucketShowCommand() *cobra.Command {
 				{"state", b.state()},
 				{"public access block", strings.Join(b.Block, ", ")},
 				{"object ownership", b.Ownership},
+			}
+			for _, p := range b.People {
+				if p.Role != objects.RoleOwner {
+					fields = append(fields, [2]string{"shared with", fmt.Sprintf("%s (%s)", p.Who, p.Role)})
+				}
 			}
 			for _, r := range b.Rules {
 				fields = append(fields, [2]string{"lifecycle rule", r.describe()})

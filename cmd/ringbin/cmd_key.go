@@ -26,6 +26,7 @@ type credential struct {
 	Scopes      []string   `json:"scopes"`
 	Buckets     []string   `json:"buckets,omitempty"` // the buckets or prefixes that an S3 key is limited to
 	HasPolicy   bool       `json:"has_policy,omitempty"`
+	Imported    bool       `json:"imported,omitempty"`
 	TokenID     *int64     `json:"token_id"`
 	Created     time.Time  `json:"created"`
 	Expires     *time.Time `json:"expires"`      // nil: never

@@ -31,7 +31,7 @@ type apiKey struct {
 }
 
 func keyCommand() *cobra.Command {
-	return groupCommand("key", "Create, list and revoke API keys", keyCreateCommand(), keyListCommand(), keyGrantCommand(), keyPolicyCommand(), keyRevokeCommand())
+	return groupCommand("key", "Create, list and revoke API keys", keyCreateCommand(), keyImportCommand(), keyListCommand(), keyGrantCommand(), keyPolicyCommand(), keyRevokeCommand())
 }
 
 // secretGood is the recommended minimum length of an S3 secret, in characters. keyCreateCommand warns of shorter ones.

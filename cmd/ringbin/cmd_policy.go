@@ -17,9 +17,10 @@ import (
 
 // storedPolicy is the policy of a key or a bucket as the API returns it.
 type storedPolicy struct {
-	Policy   *string  `json:"policy"`
-	Scopes   []string `json:"scopes,omitempty"`
-	Expiring []string `json:"expiring_buckets,omitempty"`
+	Policy    *string  `json:"policy"`
+	Scopes    []string `json:"scopes,omitempty"`
+	Inherited string   `json:"parent_policy,omitempty"`
+	Expiring  []string `json:"expiring_buckets,omitempty"`
 }
 
 func (p storedPolicy) warnOfLifecycle(cmd *cobra.Command) {
@@ -80,6 +81,9 @@ func addPolicyFlags(cmd *cobra.Command) func(c *client.Client, path string) erro
 		}
 		if p.warnOfLifecycle(cmd); len(p.Scopes) > 0 {
 			printHint(cmd, "the key is also limited to the scopes %s", strings.Join(p.Scopes, ","))
+		}
+		if p.Inherited != "" {
+			printNotice(cmd, "the key is also limited by the policy of its MinIO user: %s", sanitizeForTerminal(p.Inherited))
 		}
 		return printResult(cmd, p, func(w io.Writer) { _, _ = fmt.Fprintln(w, text) })
 	}

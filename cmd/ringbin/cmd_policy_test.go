@@ -13,21 +13,24 @@ import (
 	"ringbin/storage/meta"
 )
 
+// says runs a command, and checks that it prints all the parts.
+func (r userRig) says(line string, parts ...string) {
+	r.t.Helper()
+	out := r.ok("", strings.Fields(line)...)
+	for _, part := range parts {
+		if !strings.Contains(out, part) {
+			r.t.Errorf("%s: no %q in %s", line, part, out)
+		}
+	}
+}
+
 func usePolicies(r userRig) {
 	const reading, deleting = `"Effect":"Allow","Action":"s3:GetObject","Resource":"arn:aws:s3:::docs/*"`, `"Effect":"Deny","Action":"s3:DeleteObject","Resource":"*"`
 	r.t.Chdir(fileSet{
 		"read": "\ufeff{\"Statement\":\r\n{" + reading + "}}\r\n", "deny": `{"Statement":{` + deleting + `}}`, "empty": "", "latin": "b\xfcro",
 		"bucket": `{"Statement":[{"Principal":"*",` + reading + `},{"Principal":"*",` + deleting + `}]}`,
 	}.write(r.t))
-	says := func(line string, parts ...string) {
-		r.t.Helper()
-		out := r.ok("", strings.Fields(line)...)
-		for _, part := range parts {
-			if !strings.Contains(out, part) {
-				r.t.Errorf("%s: no %q in %s", line, part, out)
-			}
-		}
-	}
+	says := r.says
 	const create = "key create --api s3 --name app --access-key app --policy="
 	says("bucket create docs")
 	for file, text := range map[string]string{

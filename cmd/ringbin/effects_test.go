@@ -101,6 +101,9 @@ var badLastOperand = []struct {
 	code int
 	says string
 }{
+	{"bucket transfer photos nobody@example.com --yes", exitcode.NotFound, "There is no"},
+	{"group add design nobody@example.com", exitcode.NotFound, "There is no account"},
+	{"group remove design nobody@example.com", exitcode.NotFound, "There is no account"},
 	{"explain GetObject photos", exitcode.Usage, "BUCKET/KEY"},
 	{"put new missing", exitcode.NotFound, "no such file"},
 	{"put other missing", exitcode.NotFound, "no such file"},

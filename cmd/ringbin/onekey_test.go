@@ -49,7 +49,7 @@ func TestOneKeyIsEnough(t *testing.T) {
 	for _, step := range []struct { //nolint:paralleltest // the steps share one login, and change the environment
 		name string
 		run  func(userRig)
-	}{{"pastes", usePastes}, {"notes", useNotes}, {"keys", createKeys}, {"policies", usePolicies}, {"wrong kinds", sendWrongKinds}, {"full quota", exceedQuota}, {"login", logInAgain}} {
+	}{{"pastes", usePastes}, {"notes", useNotes}, {"keys", createKeys}, {"policies", usePolicies}, {"team", workAsTeam}, {"wrong kinds", sendWrongKinds}, {"full quota", exceedQuota}, {"login", logInAgain}} {
 		t.Run(step.name, func(t *testing.T) {
 			r.t = t
 			step.run(r)

@@ -2,10 +2,14 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"os"
 
+	"ringbin/cmd/ringbin/internal/exitcode"
+
+	"github.com/spf13/cobra"
 	"golang.org/x/term"
 )
 
@@ -36,4 +40,27 @@ func terminalOf(stream io.Reader) *os.File {
 		return f
 	}
 	return nil
+}
+
+// confirm returns an error that begins with `declined` unless --yes was given, or the user agrees to a question.
+func confirm(cmd *cobra.Command, yes bool, question, declined string) error {
+	switch {
+	case yes:
+		return nil
+	case !isTerminal(cmd.InOrStdin()):
+		return exitcode.Usagef("%s: add --yes to confirm", declined)
+	}
+	_, _ = fmt.Fprintf(cmd.ErrOrStderr(), "%s [y/N] ", question)
+	return readInterruptibly(cmd.Context(), func() error {
+		if !readConfirmation(cmd.InOrStdin()) {
+			return errors.New(declined)
+		}
+		return nil
+	})
+}
+
+func addYesFlag(cmd *cobra.Command) *bool {
+	yes := cmd.Flags().Bool("yes", false, "do not ask for confirmation")
+	ignoreEnvironment(cmd.Flags(), "yes")
+	return yes
 }

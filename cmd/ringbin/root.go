@@ -46,7 +46,7 @@ func newRootCommand(s streams) *cobra.Command {
 	addCommandGroup(root, "Content", putCommand(), getCommand(), lsCommand(), statCommand(), rmCommand(), cidCommand(), pasteCommand(), shortenCommand())
 	addCommandGroup(root, "Your account", loginCommand(), logoutCommand(), balanceCommand(), keyCommand(), bucketCommand(), explainCommand())
 	addCommandGroup(root, "Nodes", serveCommand(), initCommand(), configCommand(), driveCommand(), devCommand(), secretCommand(), doctorCommand(), fsckCommand(), backupCommand(), benchCommand())
-	addCommandGroup(root, "For operators", clusterCommand(), settingsCommand(), accountCommand(), adminCommand(), s3Command())
+	addCommandGroup(root, "For operators", clusterCommand(), settingsCommand(), accountCommand(), accountGroupsCommand(), adminCommand(), s3Command())
 	root.AddCommand(versionCommand(), manCommand())
 	finishCommandTree(root)
 	addUsageHints(root)

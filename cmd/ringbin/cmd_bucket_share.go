@@ -1,0 +1,104 @@
+package main
+
+import (
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"strings"
+
+	"github.com/dustin/go-humanize/english"
+	"github.com/spf13/cobra"
+
+	"ringbin/api/client"
+	"ringbin/cmd/ringbin/internal/exitcode"
+)
+
+// person is an account or a group with access to a bucket, as the API returns it.
+type person struct {
+	Who       string   `json:"who"`
+	Role      string   `json:"role"`
+	AccountID string   `json:"account_id,omitempty"`
+	Name      string   `json:"name,omitempty"`
+	Disabled  bool     `json:"disabled,omitempty"`
+	Size      *int64   `json:"group_size,omitempty"`
+	Some      []string `json:"group_accounts,omitempty"`
+}
+
+func (p person) details() string {
+	switch {
+	case p.Disabled:
+		return p.Name + " (disabled)"
+	case p.Size == nil:
+		return p.Name
+	case len(p.Some) > 0 && *p.Size == int64(len(p.Some)):
+		return strings.Join(p.Some, ", ")
+	}
+	return english.Plural(int(*p.Size), "account", "")
+}
+
+func bucketShareCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "share BUCKET", Short: "Show or change who has access to a bucket",
+		Long: "Add members to a bucket, change their access or remove them, and list everyone with access. Name a member by email address, or as group:NAME. " +
+			"Members use their own logins and keys. A writer can upload and delete, but cannot erase old versions or change settings.",
+	}
+	f := cmd.Flags()
+	flags := map[string]*[]string{
+		"read":   f.StringSlice("read", nil, "let these `members` list and read"),
+		"write":  f.StringSlice("write", nil, "let these `members` also upload and delete"),
+		"remove": f.StringSlice("remove", nil, "remove these `members`"),
+	}
+	for name := range flags {
+		ignoreEnvironment(f, name)
+	}
+	setRunOnBucket(cmd, func(c *client.Client, path string) (err error) {
+		changes := map[string][]string{}
+		for name, members := range flags {
+			if f.Changed(name) && len(*members) == 0 {
+				return exitcode.Usagef("%s: expected an email address or group:NAME", name)
+			}
+			if f.Changed(name) {
+				changes[name] = *members
+			}
+		}
+		var out struct{ People []person }
+		if len(changes) == 0 {
+			err = c.Call(cmd.Context(), http.MethodGet, path+"/members", nil, &out)
+		} else {
+			err = c.Call(cmd.Context(), http.MethodPatch, path+"/members", changes, &out)
+		}
+		if err != nil {
+			return err
+		}
+		var b bucket
+		if f.Changed("write") && c.Call(cmd.Context(), http.MethodGet, path, nil, &b) == nil && b.Versioning != "enabled" {
+			printHint(cmd, "writers can overwrite and delete files permanently, unless you enable versioning in the bucket's settings")
+		}
+		return printList(cmd, out.People, "WHO\tACCESS\tDETAILS", func(p person) []any { return []any{p.Who, p.Role, p.details()} })
+	})
+	return cmd
+}
+
+func bucketLeaveCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "leave BUCKET", Short: "Give up your membership of another account's bucket", Args: cobra.ExactArgs(1),
+		Long: "Remove your account from the members of a bucket. The files that you have uploaded stay.",
+	}
+	o := addClientFlags(cmd)
+	o.setRunWithClient(o.accountClient, func(cmd *cobra.Command, c *client.Client, args []string) error {
+		name, err := bucketName(args[0])
+		if err != nil {
+			return err
+		}
+		type departure struct {
+			Remaining []string `json:"remaining_access"`
+		}
+		return printResponse(cmd, c, http.MethodDelete, "/api/buckets/"+url.PathEscape(name)+"/membership", nil, func(w io.Writer, d departure) {
+			if _, _ = fmt.Fprintln(w, "left", name); len(d.Remaining) > 0 {
+				warn(cmd, "you still have access through %s", strings.Join(d.Remaining, ", "))
+			}
+		})
+	})
+	return cmd
+}

@@ -1,0 +1,51 @@
+package main
+
+import "strings"
+
+func workAsTeam(r userRig) {
+	operator := " --url " + r.base + " " + r.operator
+	fails := func(line string, parts ...string) {
+		r.t.Helper()
+		code, out, problems := failing(strings.Fields(line)...)
+		for _, part := range parts {
+			if code == 0 || !strings.Contains(out+problems, part) {
+				r.t.Errorf("%s: exit code %d, and no %q in %s%s", line, code, part, out, problems)
+			}
+		}
+	}
+	r.says("account create --email ben@team.example" + operator)
+	ben := " --key " + r.ok("", strings.Fields("key create --name cli --account ben@team.example"+operator)...)
+	r.says("group create design" + operator)
+	r.says("group add design ben@team.example"+operator, "ben@team.example")
+	r.says("bucket create team")
+	fails("bucket share team --remove=", "expected an email address")
+	fails("bucket share team --read design", "group:NAME")
+	fails("bucket share team --read ben@team.example --write BEN@team.example", "named twice")
+	r.says("bucket share team --write ben@team.example --read group:design", "ben@team.example  write", "1 account")
+	r.says("bucket show team", "  shared\n", "group:design (read)")
+	r.says("bucket list"+ben, "team")
+	r.says("bucket show team"+ben, "your access")
+	r.says("account access ben@team.example"+operator, "group:design, member", "in group design")
+	fails("bucket transfer team ben@team.example"+operator, "will stop working", "add --yes")
+	if code, out, problems := failing(strings.Fields("bucket transfer team ben@team.example --yes" + operator)...); code != 0 || out != "team belongs to ben@team.example\n" {
+		r.t.Errorf("the transfer exits with %d: %s%s", code, out, problems)
+	}
+	fails("bucket show team", "belongs to another account")
+	fails("bucket leave team", "not a direct member")
+	fails("account delete ben@team.example"+operator, "shared buckets, and lose the files in them: team")
+
+	export := fileSet{
+		"policies.json": `{"p":{"Statement":[{"Effect":"Allow","Action":["s3:GetObject"],"Resource":["arn:aws:s3:::*"]}]}}`, "user_mappings.json": "\ufeff{}",
+		"users.json":  `{"viewer":{"secretKey":"not-a-secret","status":"enabled"},"ci+deploy":{"secretKey":"not-a-secret","status":"enabled"}}`,
+		"groups.json": `{"all":{"status":"enabled","members":["viewer","ci+deploy"]}}`, "group_mappings.json": `{"all":{"policy":"p"}}`,
+		"svcaccts.json": `{"runner":{"parent":"ci+deploy","secretKey":"not-a-secret","status":"on"},"tool":{"parent":"root","status":"on"}}`,
+	}
+	importKeys := "key import --account ben@team.example" + operator + " "
+	fails(importKeys+export.write(r.t), "has not copied into this account: team", "nothing was imported")
+	fails(importKeys+export.write(r.t)+" --yes", "runner      ci+deploy  created", "--root-user root", "3 to 128 letters")
+	r.says("explain --access-key runner GetObjectVersion team/a"+ben, "allowed")
+	r.says("explain --access-key runner PutObject team/a"+ben, "The parent policy does not allow")
+	export["users.json"], export["svcaccts.json"] = `{"viewer":{"status":"disabled"}}`, "{}"
+	r.says(importKeys+export.write(r.t), "is now suspended", `key revoke": runner`)
+	fails("explain --access-key viewer GetObject team/a"+ben, "no valid S3 key")
+}

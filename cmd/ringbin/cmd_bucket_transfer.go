@@ -1,0 +1,104 @@
+package main
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"strings"
+	"time"
+
+	"github.com/dustin/go-humanize"
+	"github.com/dustin/go-humanize/english"
+	"github.com/spf13/cobra"
+
+	"ringbin/api/client"
+)
+
+// bucketTransfer is the progress of a transfer, as the API returns it.
+type bucketTransfer struct {
+	From  string `json:"from_account_id"`
+	Moved int64  `json:"moved_versions"`
+}
+
+func (b bucket) describeTransfer() string {
+	if b.Transfer == nil {
+		return ""
+	}
+	return fmt.Sprintf("the usage of %s of %s versions has moved from %s", humanize.Comma(b.Transfer.Moved), humanize.Comma(b.Objects+b.OldVersions), b.Transfer.From)
+}
+
+// How often the command asks for the progress of a transfer, and how often it prints it.
+const (
+	transferPollEvery   = 250 * time.Millisecond
+	transferReportEvery = 10 * time.Second
+)
+
+func bucketTransferCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "transfer BUCKET ACCOUNT", Short: "Give a bucket to another account", Args: cobra.ExactArgs(2),
+		Long: "Give a bucket to another account, with its versions, locks, settings and members. This requires the admin token. " +
+			"The previous owner's keys and links stop working for it immediately. The command then waits until the usage has moved " +
+			"to the new owner, which the cluster finishes even if you interrupt it. No content is copied.",
+	}
+	o, yes := addOperatorFlags(cmd), addYesFlag(cmd)
+	o.setRunWithClient(o.operatorClient, func(cmd *cobra.Command, c *client.Client, args []string) error {
+		name, err := bucketName(args[0])
+		if err != nil {
+			return err
+		}
+		ctx, path := cmd.Context(), "/api/admin/buckets/"+url.PathEscape(name)
+		var before bucket
+		if err := c.Call(ctx, http.MethodGet, path, nil, &before); err != nil {
+			return err
+		}
+		to, err := fetchAccess(ctx, c, args[1])
+		if err != nil {
+			return err
+		}
+		if before.AccountID != to.ID {
+			warn(cmd, "%s, with %s in %s, will belong to %s. The keys and links of %s will stop working for it", name, formatBytes(before.UsedBytes),
+				english.Plural(int(before.Objects), "object", ""), args[1], sanitizeForTerminal(cmp.Or(before.AccountEmail, before.AccountID)))
+			if err := confirm(cmd, *yes, "Transfer "+name+"?", "nothing was changed"); err != nil {
+				return err
+			}
+			if err := c.Call(ctx, http.MethodPost, path+"/transfer", map[string]string{"account": to.ID}, nil); err != nil {
+				return err
+			}
+			warnOfRemainingAccess(cmd, c, before)
+		}
+		return awaitTransfer(cmd, c, path)
+	})
+	return cmd
+}
+
+func warnOfRemainingAccess(cmd *cobra.Command, c *client.Client, before bucket) {
+	former, err := fetchAccess(cmd.Context(), c, before.AccountID)
+	if err != nil {
+		warn(cmd, "cannot check whether a group leaves the previous owner any access: %s", errorLine(err))
+	}
+	for _, b := range former.Buckets {
+		if b.Name == before.Name {
+			warn(cmd, `the previous owner can still %s through %s. To change that, use "ringbin group remove"`, b.Role, strings.Join(b.Through, ", "))
+		}
+	}
+}
+
+func awaitTransfer(cmd *cobra.Command, c *client.Client, path string) error {
+	for reported := time.Now(); ; time.Sleep(transferPollEvery) {
+		var b bucket
+		if err := c.Call(cmd.Context(), http.MethodGet, path, nil, &b); err != nil {
+			return fmt.Errorf(`%w. The transfer continues, and "ringbin bucket show" reports its progress`, err)
+		}
+		if b.Transfer == nil {
+			return printResult(cmd, b, func(w io.Writer) {
+				_, _ = fmt.Fprintln(w, b.Name, "belongs to", sanitizeForTerminal(cmp.Or(b.AccountEmail, b.AccountID)))
+			})
+		}
+		if time.Since(reported) > transferReportEvery {
+			reported = time.Now()
+			printNotice(cmd, "%s", b.describeTransfer())
+		}
+	}
+}

@@ -1,0 +1,187 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"ringbin/api/client"
+	"ringbin/cmd/ringbin/internal/exitcode"
+	"ringbin/cmd/ringbin/internal/minioiam"
+	"ringbin/node/service/accounts"
+	"ringbin/node/service/objects"
+)
+
+// keyImport is one run of "ringbin key import".
+type keyImport struct {
+	account, rootUser string
+	dryRun, yes       bool
+}
+
+// keyImportReport is the result of a run.
+type keyImportReport struct {
+	Keys     []importedKey `json:"keys"`
+	External []string      `json:"external_users,omitempty"`
+	Absent   []string      `json:"not_in_export,omitempty"` // keys from earlier imports
+}
+
+type importedKey struct {
+	AccessKey string          `json:"access_key"`
+	Parent    string          `json:"parent,omitempty"`
+	Outcome   string          `json:"outcome"`
+	Reason    string          `json:"reason,omitempty"`
+	Losses    []minioiam.Loss `json:"losses,omitempty"`
+}
+
+// Outcomes of a key besides those of the server.
+const (
+	keySkipped = "skipped"
+	keyLeftOut = "left out"
+)
+
+func keyImportCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "import FILE", Short: "Import MinIO's users and service accounts as S3 keys", Args: cobra.ExactArgs(1),
+		Long: `Import the ZIP file that "mc admin cluster iam export" writes. Each user and service account becomes an S3 key of one account, ` +
+			"with its secret and its policies, including those of its groups. This requires the admin token.\n\n" +
+			"No key can do more than it did at MinIO, and the report lists what each can no longer do. Another run updates the keys, " +
+			"and suspends those that are disabled at the source. The exit status is 1 if a credential was left out.",
+	}
+	var run keyImport
+	f := cmd.Flags()
+	f.StringVar(&run.account, "account", "", "ID or email address of the account that owns the imported buckets (required)")
+	f.StringVar(&run.rootUser, "root-user", "", "`name` of MinIO's root user, whose service accounts are otherwise left out")
+	f.BoolVar(&run.dryRun, "dry-run", false, "only print the report")
+	f.BoolVar(&run.yes, "yes", false, "continue even if the keys reach buckets that were not imported")
+	for _, name := range []string{"root-user", "dry-run", "yes"} {
+		ignoreEnvironment(f, name)
+	}
+	setRunAsOperator(cmd, func(cmd *cobra.Command, c *client.Client, args []string) error { return run.run(cmd, c, args[0]) })
+	return cmd
+}
+
+func (r *keyImport) run(cmd *cobra.Command, c *client.Client, file string) error {
+	if r.account == "" {
+		return exitcode.Usagef("account: required. Name the account that owns the imported buckets")
+	}
+	export, err := minioiam.Read(file)
+	if err != nil {
+		return exitcode.Usagef(`FILE: %v. Create the export with "mc admin cluster iam export ALIAS"`, err)
+	}
+	keys := export.Keys(r.rootUser, time.Now())
+	if err := r.confirmOtherBuckets(cmd, c, keys); err != nil {
+		return err
+	}
+	report := keyImportReport{Keys: []importedKey{}, External: export.ExternalNames()}
+	if report.Absent, err = r.findAbsent(cmd.Context(), c, keys); err != nil {
+		return err
+	}
+	for _, k := range keys {
+		done, err := r.importKey(cmd.Context(), c, k)
+		if err != nil {
+			return fmt.Errorf("%s: %w. Run the command again to continue", sanitizeForTerminal(k.AccessKey), err)
+		}
+		report.Keys = append(report.Keys, done)
+	}
+	if err := printResult(cmd, report, report.print); err != nil {
+		return err
+	}
+	if r.dryRun {
+		printNotice(cmd, "this was a dry run, so nothing was changed")
+	}
+	if slices.ContainsFunc(report.Keys, func(k importedKey) bool { return k.Outcome == keyLeftOut }) {
+		return errors.New(`some credentials were left out. Resolve the causes, or give their holders new keys with "ringbin key create"`)
+	}
+	return nil
+}
+
+// confirmOtherBuckets asks before a policy for all buckets opens some that MinIO never had.
+func (r *keyImport) confirmOtherBuckets(cmd *cobra.Command, c *client.Client, keys []minioiam.Key) error {
+	reach, err := fetchAccess(cmd.Context(), c, r.account)
+	var others []string
+	for _, b := range reach.Buckets {
+		if !b.Imported || b.Role != objects.RoleOwner {
+			others = append(others, b.Name)
+		}
+	}
+	if others = minioiam.Reached(keys, others); err != nil || len(others) == 0 {
+		return err
+	}
+	warn(cmd, `the policies also cover these buckets, which "ringbin bucket import" has not copied into this account: %s`, strings.Join(others, ", "))
+	return confirm(cmd, r.yes || r.dryRun, "Give the imported keys access to them?", "nothing was imported")
+}
+
+// findAbsent returns the imported keys that the export lacks. They stay, because they may be from another server.
+func (r *keyImport) findAbsent(ctx context.Context, c *client.Client, keys []minioiam.Key) (absent []string, err error) {
+	all, err := fetchAllPages[credential](ctx, c, accountPath(r.account)+"/credentials", "credentials")
+	for _, has := range all {
+		if has.Imported && !slices.ContainsFunc(keys, func(k minioiam.Key) bool { return k.AccessKey == has.ID }) {
+			absent = append(absent, has.ID)
+		}
+	}
+	return absent, err
+}
+
+// importKey imports one credential. If it cannot, it suspends the key of an earlier run, whose rights may be outdated.
+func (r *keyImport) importKey(ctx context.Context, c *client.Client, k minioiam.Key) (done importedKey, err error) {
+	done = importedKey{AccessKey: k.AccessKey, Parent: k.Parent, Reason: cmp.Or(k.Inactive, k.LeftOut), Losses: k.Losses}
+	if done.Reason == "" {
+		if done.Outcome, err = r.send(ctx, c, k, false); !hasStatus(err, http.StatusBadRequest) && !hasStatus(err, http.StatusConflict) {
+			return done, err
+		}
+		done.Reason, done.Losses = errorLine(err), nil
+	}
+	outcome, err := r.send(ctx, c, minioiam.Key{AccessKey: k.AccessKey}, true)
+	if outcome == string(accounts.KeySuspended) {
+		done.Reason += "; its key from an earlier import is now suspended"
+	}
+	if done.Outcome = keyLeftOut; k.Inactive != "" {
+		done.Outcome = keySkipped
+	}
+	return done, err
+}
+
+func (r *keyImport) send(ctx context.Context, c *client.Client, k minioiam.Key, suspend bool) (outcome string, err error) {
+	var out struct{ Outcome string }
+	err = c.Call(ctx, http.MethodPost, accountPath(r.account)+"/imported-keys", struct {
+		minioiam.Key
+
+		Suspend bool `json:"suspend"`
+		DryRun  bool `json:"dry_run"`
+	}{k, suspend, r.dryRun}, &out)
+	return out.Outcome, err
+}
+
+func (r keyImportReport) print(w io.Writer) {
+	printTable(w, "ACCESS KEY\tOF USER\tRESULT", r.Keys, func(k importedKey) []any {
+		return []any{k.AccessKey, k.Parent, strings.TrimSuffix(k.Outcome+": "+k.Reason, ": ")}
+	})
+	var order []string
+	holders := map[string][]string{}
+	for _, k := range r.Keys {
+		for _, l := range k.Losses {
+			text := fmt.Sprintf("  %s\n  (%s)", strings.Join(l.Actions, ", "), sanitizeForTerminal(l.Reason))
+			if holders[text] = append(holders[text], k.AccessKey); len(holders[text]) == 1 {
+				order = append(order, text)
+			}
+		}
+	}
+	list := func(names []string) string { return sanitizeForTerminal(strings.Join(names, ", ")) }
+	for _, text := range order {
+		_, _ = fmt.Fprintf(w, "\nNot carried over for %s:\n%s\n", list(holders[text]), text)
+	}
+	if len(r.External) > 0 {
+		_, _ = fmt.Fprintf(w, "\nThese users and groups from LDAP or OpenID Connect have no secret to import: %s\n", list(r.External))
+	}
+	if len(r.Absent) > 0 {
+		_, _ = fmt.Fprintf(w, "\nThese keys from an earlier import are not in this export, and still work. If MinIO has deleted them, use \"ringbin key revoke\": %s\n", list(r.Absent))
+	}
+}
