@@ -42,6 +42,7 @@ var leftOut = []struct{ page, begins, why string }{
 	{"docs/use/s3.md", "aws", "the client may not be installed"},
 	{"docs/use/s3.md", "mc", "the client may not be installed"},
 	{"docs/use/access.md", "", "the reader saves its policies as files; TestOneKeyIsEnough runs the commands of ringbin"},
+	{"docs/use/teams.md", "", "it needs an identity provider and several people; TestOneKeyIsEnough and TestTeamInBrowser do the same"},
 	{"docs/use/migration.md", "", "TestMigrationPage runs them with a second cluster"},
 	{"docs/operate/audit-log.md", "", "TestAuditLogPage runs them on nodes with audit logs"},
 	{"docs/operate/hardware.md", "", "they need spare disks; the script drives.txtar runs the commands of ringbin"},
