@@ -93,5 +93,9 @@ run_import() (
 	[ "$subject" != import-speed ] || script=speed
 	RINGBIN_KEY=$(../ringbin key create --account "$2" --name import) HOME=$PWD PATH=$SUITES_WORK:$PATH \
 		AWS_EC2_METADATA_DISABLED=true python3 -B "$here/imports/$script.py" "$1" \
-		"$url $region $id $secret" "http://127.0.0.1:8094 us-east-1 $3 $4"
+		"$url $region $id $secret" "http://127.0.0.1:8094 us-east-1 $3 $4" || exit
+	[ "$1 $script" = "minio scenarios" ] || exit 0
+	../ringbin account create --email team@example.com >/dev/null &&
+		key=$(../ringbin key create --account team@example.com --api s3 --name owner --scopes read,write) &&
+		PATH=$SUITES_WORK:$PATH python3 -B "$here/imports/users.py" "$url $region $id $secret" "http://127.0.0.1:8094 us-east-1 $key" team@example.com
 )
