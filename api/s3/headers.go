@@ -38,7 +38,7 @@ func (c *call) checkHeaders(operation string) error {
 	if class := c.r.Header.Get("X-Amz-Storage-Class"); class != "" && !slices.Contains(storageClasses, class) {
 		return codedError(codeStorageClass)
 	}
-	if err := cmp.Or(c.checkACL(), c.parseEncryption()); err != nil {
+	if err := cmp.Or(c.checkACL(), c.parseEncryption(), c.parseImportRecord()); err != nil {
 		return err
 	}
 	return c.checkExpectedOwner()

@@ -1,11 +1,13 @@
 package s3
 
 import (
+	"encoding/base64"
 	"encoding/xml"
 	"net/http"
 	"strings"
 	"time"
 
+	"ringbin/node/service/objects"
 	"ringbin/storage/meta"
 )
 
@@ -19,6 +21,8 @@ const (
 	NullHeader     = "X-Amz-Ringbin-Null-Version"
 	ModifiedHeader = "X-Amz-Ringbin-Modified"
 	ETagHeader     = "X-Amz-Ringbin-Etag"
+	// RecordHeader has the text for ImportResource in base64, with the change of a bucket's setting.
+	RecordHeader = "X-Amz-Ringbin-Import-Record"
 )
 
 // Query parameters of an import.
@@ -27,6 +31,8 @@ const (
 	ImportResource = "ringbin-import"
 	// OriginsParameter, with the value true, adds origins to the owner's listings of versions and uploads.
 	OriginsParameter = "ringbin-origins"
+	// DetailsParameter, with the value true, completes the [ImportLimits].
+	DetailsParameter = "ringbin-details"
 )
 
 // parseImport returns the fields of an import's write, or nil if the request has none of their headers.
@@ -49,6 +55,18 @@ func parseImport(h http.Header) (*meta.Import, error) {
 		return nil, invalidArgumentError(strings.ToLower(OriginHeader), "is required with the headers of a new version")
 	}
 	return &in, nil
+}
+
+// parseImportRecord makes the request's change of a setting store the record in RecordHeader too.
+func (c *call) parseImportRecord() error {
+	text, err := base64.StdEncoding.DecodeString(c.r.Header.Get(RecordHeader))
+	if err != nil {
+		return invalidArgumentError(strings.ToLower(RecordHeader), "must be base64")
+	}
+	if len(text) > 0 {
+		c.r = c.r.WithContext(objects.WithImportRecord(c.r.Context(), text))
+	}
+	return nil
 }
 
 // listedOrigin is what OriginsParameter adds to an entry of a listing.
@@ -75,18 +93,31 @@ type ImportLimits struct {
 	Encryption       meta.EncryptionSetting
 	// HasMasterKey is true once s3.encryption has been on. Until then, only EncryptedVolumes makes a response report SSE-S3.
 	HasMasterKey bool `xml:",omitempty"`
+
+	// The fields below need DetailsParameter, which version 1.2.0 ignores.
+
+	Level   meta.Level `xml:",omitempty"`
+	Targets []string   `xml:"Target"`     // the webhooks that the account may use
+	Secure  bool       `xml:",omitempty"` // aws:SecureTransport of this request
 }
 
 // getImportLimits fails during an upgrade, because older nodes would ignore the headers of an import.
-func (c *call) getImportLimits() error {
+func (c *call) getImportLimits() (err error) {
 	if err := c.s.Objects.CheckImports(c.r.Context()); err != nil {
 		return err
 	}
 	s := c.s.Settings()
-	return c.respond(ImportLimits{
+	l := ImportLimits{
 		MaxUploadBytes: s.MaxUploadBytes, LockDays: s.LockDays(), UploadDays: s.UploadDays(),
 		EncryptedVolumes: s.S3.EncryptedVolumes, Encryption: s.S3.Encryption, HasMasterKey: c.s.Objects.HasMasterKey(),
-	})
+	}
+	if c.query.Get(DetailsParameter) == "true" {
+		if l.Level, l.Targets, err = objects.ImportSupport(c.s.Objects, c.caller); err != nil {
+			return err
+		}
+		l.Secure = c.caller.Facts.Secure
+	}
+	return c.respond(l)
 }
 
 func (c *call) getImportRecord() error {

@@ -235,15 +235,19 @@ func (c *call) getLifecycle() error {
 	if len(b.Rules) == 0 {
 		return notConfiguredError("NoSuchLifecycleConfiguration")
 	}
-	out := lifecycle{Namespace: namespace}
-	for _, r := range b.Rules {
-		out.Rules = append(out.Rules, newLifecycleRule(r))
-	}
 	c.w.Header().Set(transitionSizeHeader, transitionSizeDefault)
 	if b.Options&meta.OptionSizeVaries != 0 {
 		c.w.Header().Set(transitionSizeHeader, transitionSizeVaries)
 	}
-	return c.respond(out)
+	return c.respond(newLifecycle(b.Rules))
+}
+
+func newLifecycle(rules []meta.ExpiryRule) lifecycle {
+	out := lifecycle{Namespace: namespace}
+	for _, r := range rules {
+		out.Rules = append(out.Rules, newLifecycleRule(r))
+	}
+	return out
 }
 
 func (c *call) deleteLifecycle() error {

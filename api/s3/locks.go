@@ -115,17 +115,21 @@ func (c *call) getObjectLockConfig() error {
 	if !b.Lock.On {
 		return notConfiguredError("ObjectLockConfigurationNotFoundError")
 	}
+	return c.respond(newBucketLock(b.Lock))
+}
+
+func newBucketLock(l meta.BucketLock) bucketLock {
 	out := bucketLock{Namespace: namespace, Enabled: enabled}
-	if b.Lock.Mode != meta.LockNone {
+	if l.Mode != meta.LockNone {
 		out.Rule = &lockRule{}
-		out.Rule.Default.Mode = lockModeName(b.Lock.Mode)
-		if years := b.Lock.Days / yearDays; b.Lock.Days%yearDays == 0 && !b.Lock.InDays {
+		out.Rule.Default.Mode = lockModeName(l.Mode)
+		if years := l.Days / yearDays; l.Days%yearDays == 0 && !l.InDays {
 			out.Rule.Default.Years = new(strconv.FormatInt(years, 10))
 		} else {
-			out.Rule.Default.Days = new(strconv.FormatInt(b.Lock.Days, 10))
+			out.Rule.Default.Days = new(strconv.FormatInt(l.Days, 10))
 		}
 	}
-	return c.respond(out)
+	return out
 }
 
 func (c *call) putObjectLockConfig() error {

@@ -28,6 +28,13 @@ type ownershipControls struct {
 	Ownership string   `xml:"Rule>ObjectOwnership"`
 }
 
+func (in ownershipControls) toRecord() (meta.Ownership, error) {
+	if in.Ownership == "" {
+		return 0, malformedXMLError("OwnershipControls must have one Rule with an ObjectOwnership")
+	}
+	return parseOwnership("ObjectOwnership", in.Ownership)
+}
+
 func (c *call) getOwnership() error {
 	if err := c.requireExists(); err != nil {
 		return err
@@ -50,10 +57,7 @@ func (c *call) putOwnership() error {
 	if err := c.readXML(&in, true); err != nil {
 		return err
 	}
-	if in.Ownership == "" {
-		return malformedXMLError("OwnershipControls must have one Rule with an ObjectOwnership")
-	}
-	to, err := parseOwnership("ObjectOwnership", in.Ownership)
+	to, err := in.toRecord()
 	if err != nil {
 		return err
 	}

@@ -89,13 +89,16 @@ func (c *call) putPublicBlock() error {
 	if err := c.readXML(&in, true); err != nil {
 		return err
 	}
-	var flags meta.BlockFlags
-	for flag, on := range in.fields() {
+	return c.setPublicBlock(meta.NewPublicBlock(in.flags()), http.StatusOK)
+}
+
+func (p *publicBlock) flags() (flags meta.BlockFlags) {
+	for flag, on := range p.fields() {
 		if *on {
 			flags |= flag
 		}
 	}
-	return c.setPublicBlock(meta.NewPublicBlock(flags), http.StatusOK)
+	return flags
 }
 
 func (c *call) deletePublicBlock() error {
@@ -117,9 +120,13 @@ func (c *call) getPublicBlock() error {
 	if b.Block == meta.BlockUnset {
 		return notConfiguredError("NoSuchPublicAccessBlockConfiguration")
 	}
+	return c.respond(newPublicBlock(b.Block))
+}
+
+func newPublicBlock(block meta.PublicBlock) publicBlock {
 	out := publicBlock{Namespace: namespace}
 	for flag, on := range out.fields() {
-		*on = b.Block.Has(flag)
+		*on = block.Has(flag)
 	}
-	return c.respond(out)
+	return out
 }

@@ -105,15 +105,9 @@ func (c *call) putVersioning() error {
 	if err := c.readXML(&in, true); err != nil {
 		return err
 	}
-	if in.MFADelete != "" && in.MFADelete != disabled { // some clients always say that it is off
-		return unsupportedError("MfaDelete: " + in.MFADelete)
-	}
-	if in.Status != enabled && in.Status != suspended {
-		return malformedXMLError("Status must be Enabled or Suspended")
-	}
-	to := meta.VersionsSuspended
-	if in.Status == enabled {
-		to = meta.VersionsEnabled
+	to, err := in.toRecord()
+	if err != nil {
+		return err
 	}
 	cmd := meta.UpdateBucket{Name: c.bucket, Versioning: &to, Options: meta.OptionMFADisabled.Change(in.MFADelete != "")}
 	if err := c.s.Objects.Configure(c.r.Context(), c.caller, cmd); err != nil {
@@ -192,4 +186,18 @@ func (c *call) listVersions() error {
 		out.NextKeyMarker, out.NextVersionIDMarker = text(page.LastKey), page.Last
 	}
 	return c.respond(out)
+}
+
+func (in versioning) toRecord() (meta.Versioning, error) {
+	if in.MFADelete != "" && in.MFADelete != disabled { // some clients always say that it is off
+		return 0, unsupportedError("MfaDelete: " + in.MFADelete)
+	}
+	if in.Status != enabled && in.Status != suspended {
+		return 0, malformedXMLError("Status must be Enabled or Suspended")
+	}
+	to := meta.VersionsSuspended
+	if in.Status == enabled {
+		to = meta.VersionsEnabled
+	}
+	return to, nil
 }

@@ -235,6 +235,10 @@ func s3ImportRules() []HeaderRule {
 				append(names("PutObjectTagging", "PutObjectRetention", "PutObjectLegalHold", "PutObjectAcl"), newVersions...)...), elsewhere),
 		rule(names("x-amz-ringbin-null-version", "x-amz-ringbin-modified"), applied("The version gets the ID `null`, or this `Last-Modified`", newVersions...), elsewhere),
 		rule(names("x-amz-ringbin-etag"), applied("The object gets this ETag", "CompleteMultipartUpload"), elsewhere),
+		rule(names("x-amz-ringbin-import-record"), applied("The bucket's import record changes together with the setting",
+			"PutBucketVersioning", "PutObjectLockConfiguration", "PutBucketLifecycleConfiguration", "DeleteBucketLifecycle", "PutBucketCors", "DeleteBucketCors",
+			"PutBucketNotificationConfiguration", "PutBucketOwnershipControls", "DeleteBucketOwnershipControls", "PutBucketTagging", "DeleteBucketTagging",
+			"PutBucketPolicy", "DeleteBucketPolicy", "PutBucketAcl", "PutPublicAccessBlock", "DeletePublicAccessBlock"), elsewhere),
 	}
 }
 

@@ -254,6 +254,8 @@ var laterFields = map[string]Command{
 	"CreateS3Key.Policy":                     CreateS3Key{ID: "minio-nas", Account: "acc_1", Name: "nas", Sealed: []byte{1}, Policy: goldenKeyPolicy()},
 	"SetBucketText.Policy":                   SetBucketText{Bucket: "photos", Kind: TextPolicy, Text: []byte("{}"), Policy: goldenKeyPolicy().Statements},
 	"UpdateBucket.IfRules":                   UpdateBucket{Name: "photos", Rules: &[]ExpiryRule{{ID: "a", Days: 1}}, IfRules: &[]ExpiryRule{}},
+	"UpdateBucket.ImportRecord":              UpdateBucket{Name: "photos", Public: new(true), ImportRecord: []byte("{}")},
+	"SetBucketText.ImportRecord":             SetBucketText{Bucket: "photos", Kind: TextCORS, Text: []byte("a"), ImportRecord: []byte("{}")},
 	"SetBucketText.IfText":                   SetBucketText{Bucket: "photos", Kind: TextCORS, Text: []byte("a"), IfText: &[]byte{}},
 	"SetSettings.Patch.DeletionGraceSeconds": SetSettings{Patch: SettingsPatch{DeletionGraceSeconds: new(int64(3600))}},
 	"SetSettings.Patch.ClockProofSeconds":    SetSettings{Patch: SettingsPatch{ClockProofSeconds: new(int64(3600))}},

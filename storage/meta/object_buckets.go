@@ -142,9 +142,14 @@ type UpdateBucket struct {
 	Options   OptionChange `cbor:"25,keyasint,omitzero"`
 
 	Encryption *BucketEncryption `cbor:"27,keyasint,omitempty"`
+
+	ImportRecord []byte `cbor:"50,keyasint,omitempty"` // replaces the bucket's TextImport, unless it is empty
 }
 
 func (c UpdateBucket) requiredLevel() Level {
+	if len(c.ImportRecord) > 0 {
+		return Level6
+	}
 	if c.IfRules != nil || c.Ownership != nil || c.Encryption != nil || c.Options != (OptionChange{}) || c.Block != nil && c.Block.IsPartial() {
 		return Level5
 	}
@@ -326,6 +331,7 @@ func (t *tx) updateBucket(h Header, c UpdateBucket) none {
 		}
 		b.Lock = l
 	}
+	t.putImportRecord(&b, c.ImportRecord)
 	buckets.put(t, b)
 	return none{}
 }

@@ -159,3 +159,14 @@ func (b Bucket) expiryImport(o *Object) *Import {
 	}
 	return &Import{Origin: OriginExpiry, Null: b.Versioning == VersionsSuspended}
 }
+
+// putImportRecord stores the record that an import has sent with a setting, if there is one. Because both change in one
+// command, a setting that differs from the record is always a client's. The caller must store b.
+func (t *tx) putImportRecord(b *Bucket, text []byte) {
+	if len(text) == 0 {
+		return
+	}
+	growth := len(text) - t.bucketTextSize(*b, TextImport)
+	t.putBucketText(BucketText{Number: b.Number, Kind: TextImport, Text: text})
+	t.chargeBucketConfigQuota(b, growth)
+}

@@ -217,3 +217,28 @@ func TestOnlyBackdateSkipsADefaultRetention(t *testing.T) {
 		w.mustAs(backdates, put("e", ObjectLock{}))
 	}
 }
+
+// TestImportRecordChangesWithItsSetting checks that a command stores both or neither.
+func TestImportRecordChangesWithItsSetting(t *testing.T) {
+	t.Parallel()
+	w, tooLong := newVersionedStore(t), make([]byte, bucketTextMax+1)
+	w.must(w.raise(Level6))
+	for i, step := range []struct {
+		command Command
+		want    string // whether the bucket is public, its tags, and the record
+	}{
+		{UpdateBucket{Name: "one", Public: new(true), ImportRecord: tooLong}, "false  "},
+		{UpdateBucket{Name: "one", Public: new(true), ImportRecord: []byte("first")}, "true  first"},
+		{SetBucketText{Bucket: "one", Kind: TextTags, Text: tooLong, ImportRecord: []byte("second")}, "true  first"},
+		{SetBucketText{Bucket: "one", Kind: TextTags, Text: []byte("tags"), ImportRecord: tooLong}, "true  first"},
+		{SetBucketText{Bucket: "one", Kind: TextTags, Text: []byte("tags"), ImportRecord: []byte("second")}, "true tags second"},
+	} {
+		w.do(Header{}, step.command)
+		b, _, _ := w.f.Bucket("one")
+		tags, _ := w.f.BucketText(b, TextTags)
+		record, _ := w.f.BucketText(b, TextImport)
+		if got := fmt.Sprintf("%t %s %s", b.Public, tags, record); got != step.want || RequiredLevel(step.command) != Level6 {
+			t.Errorf("step %d: %q at level %d, want %q at level 6", i, got, RequiredLevel(step.command), step.want)
+		}
+	}
+}

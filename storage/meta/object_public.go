@@ -49,7 +49,7 @@ func (g Grant) requiredLevel() Level {
 }
 
 func (c SetBucketText) requiredLevel() Level {
-	if len(c.Policy) > 0 {
+	if len(c.Policy) > 0 || len(c.ImportRecord) > 0 {
 		return Level6
 	}
 	if c.IfText != nil || c.Kind == TextImport {

@@ -168,7 +168,7 @@ func (c UpdateBucket) Needs() []access.Actions {
 		and(c.Lock != nil, access.PutLock).
 		and(c.Ownership != nil, access.PutOwnership).
 		and(c.Encryption != nil, access.PutEncryption)
-	return n.and(len(n) == 0, access.Configure)
+	return n.and(len(n) == 0, access.Configure).and(len(c.ImportRecord) > 0, access.PutExtension)
 }
 
 // Needs returns the actions that the command needs.
@@ -192,7 +192,7 @@ func (c SetBucketText) Needs() []access.Actions {
 	if c.Kind == TextPolicy && len(c.Text) == 0 {
 		put = access.DeletePolicy
 	}
-	return needs{put}
+	return needs{put}.and(len(c.ImportRecord) > 0, access.PutExtension)
 }
 
 // TextActions returns the actions that read and write a kind of [BucketText].

@@ -44,6 +44,8 @@ type SetBucketText struct {
 	// IfText is the text that the bucket must have, empty if it must have none. If it is nil, any text is replaced.
 	IfText *[]byte       `cbor:"5,keyasint,omitempty"`
 	Policy access.Policy `cbor:"6,keyasint,omitempty"` // stored with Grants
+
+	ImportRecord []byte `cbor:"50,keyasint,omitempty"` // replaces the bucket's TextImport, unless it is empty
 }
 
 func (c BucketText) id() string { return string(encodeBucketNumber(c.Number)) + c.Kind }
@@ -91,6 +93,7 @@ func (t *tx) setBucketText(h Header, c SetBucketText) none {
 	growth := len(c.Text) - t.bucketTextSize(b, c.Kind)
 	t.putBucketText(BucketText{Number: b.Number, Kind: c.Kind, Text: c.Text})
 	t.chargeBucketConfigQuota(&b, growth)
+	t.putImportRecord(&b, c.ImportRecord)
 	buckets.put(t, b)
 	return none{}
 }

@@ -2,6 +2,7 @@ package objects
 
 import (
 	"context"
+	"slices"
 
 	"ringbin/node/service/accounts"
 	"ringbin/storage"
@@ -36,4 +37,28 @@ func (w Write) CheckLimits(op string) error {
 		return err
 	}
 	return checkHeaderSize(op, w.Header)
+}
+
+type importRecordKey struct{}
+
+// WithImportRecord returns a context in which a change of a bucket's setting also replaces its [meta.TextImport], in the
+// same command. That needs Level6.
+func WithImportRecord(ctx context.Context, text []byte) context.Context {
+	return context.WithValue(ctx, importRecordKey{}, text)
+}
+
+func importRecordOf(ctx context.Context) []byte {
+	text, _ := ctx.Value(importRecordKey{}).([]byte)
+	return text
+}
+
+// ImportSupport returns the cluster's level, and the names of the webhooks that the caller's account may use.
+func ImportSupport(s *Service, c accounts.Caller) (level meta.Level, targets []string, err error) {
+	all, err := s.state.Applied.Webhooks()
+	for _, w := range all {
+		if len(w.Accounts) == 0 || slices.Contains(w.Accounts, c.Account) {
+			targets = append(targets, w.Name)
+		}
+	}
+	return s.state.Applied.Level(), targets, err
 }

@@ -293,6 +293,7 @@ func (s *Service) SetRules(ctx context.Context, c accounts.Caller, bucket string
 // Below Level5 it omits what has no effect, so that requests which released versions accepted still succeed.
 func (s *Service) Configure(ctx context.Context, c accounts.Caller, cmd meta.UpdateBucket) error {
 	const op = "objects.Configure"
+	cmd.ImportRecord = importRecordOf(ctx)
 	if err := s.requireEach(op, c, Name{Bucket: cmd.Name}, cmd.Needs()); err != nil {
 		return err
 	}

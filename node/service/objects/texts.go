@@ -30,6 +30,7 @@ func (s *Service) ReplaceText(ctx context.Context, c accounts.Caller, bucket, ki
 }
 
 func (s *Service) writeText(ctx context.Context, c accounts.Caller, cmd meta.SetBucketText) error {
+	cmd.ImportRecord = importRecordOf(ctx)
 	if err := s.requireEach("objects.writeText", c, Name{Bucket: cmd.Bucket}, cmd.Needs()); err != nil {
 		return err
 	}
