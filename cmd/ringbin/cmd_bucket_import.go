@@ -22,7 +22,7 @@ import (
 
 // sourceOptions are the options that name the S3 server from which buckets are imported.
 type sourceOptions struct {
-	url, accessKey, secret, secretFile, caFile string
+	url, accessKey, secret, secretFile, token, tokenFile, caFile string
 }
 
 func bucketImportCommand() *cobra.Command {
@@ -43,6 +43,8 @@ func bucketImportCommand() *cobra.Command {
 	f.StringVar(&from.accessKey, "from-access-key", "", "access key id at the source (required)")
 	addSecretOption(f, &from.secret, "from-secret", "from-secret-file", "the secret access key at the source")
 	f.StringVar(&from.secretFile, "from-secret-file", "", "file with the secret access key at the source; RINGBIN_FROM_SECRET can hold the secret itself")
+	addSecretOption(f, &from.token, "from-session-token", "from-session-token-file", "the session token at the source")
+	f.StringVar(&from.tokenFile, "from-session-token-file", "", "file with the session token of temporary credentials at the source; RINGBIN_FROM_SESSION_TOKEN can hold the token itself")
 	f.StringVar(&from.caFile, "from-ca-file", "", "additional certificate (PEM) to trust for the source")
 	f.BoolVar(&in.DryRun, "dry-run", false, "only show what would be copied, whether it fits, and what cannot be carried over")
 	f.BoolVar(&in.Verify, "verify", false, "only compare both sides byte for byte, with their metadata, tags, locks and configuration")
@@ -115,6 +117,9 @@ func (s sourceOptions) open(own *clientOptions) (source transfer.Source, err err
 	}
 	if source.Secret == "" {
 		return source, exitcode.Usagef("from-secret-file: required, or RINGBIN_FROM_SECRET: the secret access key at the source")
+	}
+	if source.SessionToken, err = secretOrFile(s.token, "from-session-token-file", s.tokenFile); err != nil {
+		return source, err
 	}
 	// A signature covers the host as it is sent, and proxies drop a default port.
 	base := u.Scheme + "://" + strings.TrimSuffix(u.Host, map[string]string{"http": ":80", "https": ":443"}[u.Scheme])

@@ -30,6 +30,7 @@ func TestEveryOptionFileIsDecoded(t *testing.T) {
 		"token-file":              {command: "s3 target add hook http://127.0.0.1:1 --admin-token t --token-file BAD" + client},
 		"from-key-file":           {command: "account fetch jsonbin DIR --from http://127.0.0.1:1 --from-key-file BAD"},
 		"from-secret-file":        {command: "bucket import --key k --from http://127.0.0.1:1 --from-access-key id --from-secret-file BAD" + client},
+		"from-session-token-file": {command: "bucket import --key k --from http://127.0.0.1:1 --from-access-key id --from-secret-file GOOD --from-session-token-file BAD" + client},
 		"from-ca-file":            {command: "bucket import --key k --from http://127.0.0.1:1 --from-access-key id --from-secret-file GOOD --from-ca-file BAD" + client},
 		"ids":                     {command: "account fetch jsonbin DIR --from http://127.0.0.1:1 --ids BAD"},
 		"tls-cert":                {check, "tls-cert = 'BAD'\ntls-key = 'GOOD'"},

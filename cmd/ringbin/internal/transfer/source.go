@@ -25,6 +25,7 @@ import (
 type Source struct {
 	Client            *client.Client // without a key
 	AccessKey, Secret string
+	SessionToken      string // of temporary credentials
 }
 
 // defaultRegion is the region with which the first request is signed. A server that needs another one names it.
@@ -50,7 +51,7 @@ func (im *serverImport) sourceBucket(name, region string) *remote {
 	if region != "" {
 		sign = func(r *http.Request) *http.Request {
 			r.Header.Set("X-Amz-Content-Sha256", emptySHA256)
-			return signer.SignV4(*r, im.From.AccessKey, im.From.Secret, "", region)
+			return signer.SignV4(*r, im.From.AccessKey, im.From.Secret, im.From.SessionToken, region)
 		}
 	}
 	c := im.From.Client.Through(func(next http.RoundTripper) http.RoundTripper { return readOnly{next} })
@@ -171,8 +172,10 @@ func (im *serverImport) explainFirstError(ctx context.Context, err error) error 
 		return explain(exitcode.Unavailable, "Check that the source is running at "+at)
 	case e != nil && e.Code() == "RequestTimeTooSkewed":
 		return explain(exitcode.Denied, "Correct the clock of this machine or of the source")
+	case e != nil && isTokenError(e.Code()):
+		return explain(exitcode.Denied, "Obtain new temporary credentials, and give their token with --from-session-token-file")
 	case status == http.StatusUnauthorized || status == http.StatusForbidden:
-		return explain(exitcode.Denied, "Check --from-access-key and the secret. If the key cannot list buckets, name them as operands")
+		return explain(exitcode.Denied, "Check --from-access-key and the secret; temporary credentials also need --from-session-token-file. If the key cannot list buckets, name them as operands")
 	case errors.Is(err, errNotS3) || status == http.StatusNotFound:
 		return exitcode.Usagef("from: %s does not respond like an S3 server: give the URL of its S3 API, not that of its web console", at)
 	}

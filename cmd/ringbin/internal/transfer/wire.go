@@ -110,6 +110,8 @@ func translateErrorResponse(resp *http.Response) {
 	// S3 and JSONBin answer 403 when a quota is used up. Callers skip one item after a 403 and go on,
 	// so replace it with a status that makes them stop.
 	switch {
+	case isTokenError(other.Code): // Amazon's status for these is 400
+		resp.StatusCode = http.StatusUnauthorized
 	case resp.StatusCode != http.StatusForbidden:
 	case other.Code == "InvalidAccessKeyId" || resp.Header.Get("X-Minio-Error-Code") == "InvalidAccessKeyId": // it was revoked
 		resp.StatusCode = http.StatusUnauthorized
@@ -131,6 +133,11 @@ func translateErrorResponse(resp *http.Response) {
 		text, _ = json.Marshal(translated) // strings never fail
 	}
 	resp.Body = io.NopCloser(bytes.NewReader(text))
+}
+
+// isTokenError reports whether an S3 error code rejects the session token, and so all further requests.
+func isTokenError(code string) bool {
+	return code == "ExpiredToken" || code == "InvalidToken" || code == "InvalidTokenId"
 }
 
 // bodyOpener returns a function that opens `content` as a request body. It returns nil if `content` is empty.
