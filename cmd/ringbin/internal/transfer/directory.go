@@ -92,6 +92,10 @@ type entry struct {
 	Deleted    bool              `json:"delete_marker,omitempty"`
 	ETag       string            `json:"etag,omitempty"`
 	Headers    map[string]string `json:"headers,omitempty"`
+	// Checksum has the headers of an object's checksum. They are not among Headers, which earlier releases would send with
+	// uploads in other parts.
+	Checksum  map[string]string `json:"checksum,omitempty"`
+	PartSizes []int64           `json:"part_sizes,omitempty"` // of an object with several parts, on which its ETag and checksum depend
 
 	// For a JSON file that was edited after the export; see reindexEditedFiles.
 	compactCID storage.CID // of the content as it is stored

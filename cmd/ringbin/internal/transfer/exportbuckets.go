@@ -128,6 +128,7 @@ func (x bucketExport) fetchObjectEntry(ctx context.Context, s3 *client.Client, v
 		return client.Request{Path: objectPath(e, url.Values{name: {""}, "versionId": {v.versionID}})}
 	}
 	head := client.Request{Method: http.MethodHead, Path: objectPath(e, url.Values{"versionId": {v.versionID}})}
+	head.Header = map[string]string{checksumPrefix + "Mode": "ENABLED"}
 	_, h, err := call(ctx, s3, head)
 	if httpStatusOf(err) == http.StatusBadRequest { // the response to HEAD has no message
 		err = errClientKey
@@ -135,7 +136,10 @@ func (x bucketExport) fetchObjectEntry(ctx context.Context, s3 *client.Client, v
 	if err != nil {
 		return e, err
 	}
-	e.Headers = objectHeaders(h)
+	e.Headers, e.Checksum = objectHeaders(h), checksumHeaders(h)
+	if e.PartSizes, err = readPartSizes(ctx, s3, subresource("attributes"), partCount(unquoteETag(e.ETag))); err != nil {
+		return e, err
+	}
 	if h.Get(s3api.WithheldHeader) != "" {
 		x.addRemarkOnce("the policy of bucket " + e.Bucket + " denies reading the tags or locks of objects, so the export lacks them")
 	}
@@ -158,6 +162,39 @@ func (x bucketExport) fetchObjectEntry(ctx context.Context, s3 *client.Client, v
 	}
 	e.Privacy = transfer.PrivacyOf(!isPublicACL(acl))
 	return e, err
+}
+
+func checksumHeaders(h http.Header) (kept map[string]string) {
+	for name := range h {
+		if strings.HasPrefix(name, checksumPrefix) {
+			if kept == nil {
+				kept = map[string]string{}
+			}
+			kept[name] = h.Get(name)
+		}
+	}
+	return kept
+}
+
+// readPartSizes sends a request for GetObjectAttributes, and returns the sizes of the object's parts. It returns none for
+// a single part, or unless the server lists `count` of them.
+func readPartSizes(ctx context.Context, s3 *client.Client, request client.Request, count int) (sizes []int64, err error) {
+	for marker, more := "0", count > 1; more && len(sizes) <= count; {
+		request.Header = map[string]string{"X-Amz-Object-Attributes": "ObjectParts", "X-Amz-Part-Number-Marker": marker}
+		page, err := callXML[struct {
+			Sizes     []int64 `xml:"ObjectParts>Part>Size"`
+			Next      string  `xml:"ObjectParts>NextPartNumberMarker"`
+			Truncated bool    `xml:"ObjectParts>IsTruncated"`
+		}](ctx, s3, request)
+		if err != nil && !isUnsupported(err) && httpStatusOf(err) != http.StatusForbidden { // the import reports what is lost without them
+			return nil, err
+		}
+		sizes, marker, more = append(sizes, page.Sizes...), page.Next, page.Truncated && len(page.Sizes) > 0
+	}
+	if len(sizes) != count {
+		return nil, nil
+	}
+	return sizes, nil
 }
 
 // objectHeaders returns the headers of a response that are stored with the object.
